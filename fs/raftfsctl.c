@@ -95,7 +95,7 @@ static int check_name(const char *name, struct buffer *problem)
 	return -EINVAL;
 }
 
-static int check_names(const struct kv_member_change *change,
+static int check_names(const struct member_change *change,
 		       struct buffer *problem)
 {
 	int rc = check_name(change->old, problem);
@@ -118,7 +118,7 @@ static int check_names(const struct kv_member_change *change,
 static int check_words(const struct arguments *a, struct buffer *problem)
 {
 	struct message_request request = {.word_count = a->word_count};
-	struct kv_member_change change;
+	struct member_change change;
 	struct buffer usage = {0};
 	bool list;
 	int rc;

@@ -14,6 +14,7 @@
 #include "base/limits.h"
 #include "kv/machine.h"
 #include "kv/store.h"
+#include "raft/membership/member_change.h"
 
 struct kv;
 
@@ -154,31 +155,6 @@ void kv_release(struct kv *kv, uint64_t id);
 
 /* --- Members -------------------------------------------------------------- */
 
-enum kv_change_kind {
-	KV_ADD,	    /* invite `name`, which can be reached at `address` */
-	KV_PROMOTE, /* make a learner a voter */
-	/* Remove a member. If `name` was invited to replace itself, this
-	 * withdraws only the invitation. */
-	KV_REMOVE,
-	KV_REPLACE,  /* invite `name` to replace `old`; both may be equal */
-	KV_ADDRESS,  /* change the address of a member */
-	KV_TRANSFER, /* make `name` the leader; NULL: the best other voter */
-	/* These change the level in force (raft/membership/level.h); name is
-	 * NULL. NOW raises it at once to the newest one that all members know,
-	 * HOLD stops it from rising, and AUTO lets it rise again. */
-	KV_LEVEL_NOW,
-	KV_LEVEL_HOLD,
-	KV_LEVEL_AUTO,
-};
-
-struct kv_member_change {
-	enum kv_change_kind kind;
-	const char *name;
-	const char *old;     /* REPLACE; else NULL */
-	const char *address; /* ADD, REPLACE, ADDRESS; else NULL */
-	bool stay;	     /* ADD: it remains a learner */
-};
-
 /* Called exactly once for each kv_change(), on a thread of kv's or the
  * caller's. text is a line for the user; it is borrowed and may be empty.
  * 0: the change is committed.
@@ -192,7 +168,7 @@ typedef void (*kv_changed)(void *context, int status, const char *text);
 /* Change the members or the leader. This works on any node and takes up to
  * about ten seconds. change is copied. Return a number for
  * kv_change_interrupt(). */
-uint64_t kv_change(struct kv *kv, const struct kv_member_change *change,
+uint64_t kv_change(struct kv *kv, const struct member_change *change,
 		   kv_changed changed, void *context);
 void kv_change_interrupt(struct kv *kv, uint64_t number);
 

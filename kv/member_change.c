@@ -36,21 +36,10 @@ static void answer(struct kv *kv, uint64_t ticket, int status, const char *text)
 	}
 }
 
-static_assert((int)KV_ADD == (int)NODE_ADD &&
-		      (int)KV_LEVEL_AUTO == (int)NODE_LEVEL_AUTO,
-	      "the kinds are those of the node");
-
-uint64_t kv_change(struct kv *kv, const struct kv_member_change *change,
+uint64_t kv_change(struct kv *kv, const struct member_change *change,
 		   kv_changed changed, void *context)
 {
 	struct kv_changing *c = mem_zalloc(sizeof *c);
-	struct node_change ask = {
-		.kind = (enum node_change_kind)change->kind,
-		.name = change->name,
-		.old = change->old,
-		.address = change->address,
-		.stay = change->stay,
-	};
 	uint64_t ticket;
 
 	pthread_mutex_lock(&kv->lock);
@@ -61,7 +50,7 @@ uint64_t kv_change(struct kv *kv, const struct kv_member_change *change,
 				  .context = context};
 	kv->changing = c;
 	pthread_mutex_unlock(&kv->lock);
-	if (node_change(kv->node, ticket, &ask) != 0) {
+	if (node_change(kv->node, ticket, change) != 0) {
 		answer(kv, ticket, STATUS_INVALID,
 		       "that is no name or address of a node");
 	}

@@ -131,7 +131,7 @@ enum job_turn job_members(struct job *job, struct message_response *response)
 	static const struct message_request none;
 	const struct message_request *words =
 		job->words != NULL ? job->words : &none;
-	struct kv_member_change change;
+	struct member_change change;
 	struct buffer problem = {0};
 	bool only_list;
 	int rc = member_parse(command_id(job->command), words, &only_list,

@@ -8,23 +8,23 @@ static const struct {
 	const char *word;
 	const char *usage;
 	size_t words; /* after it */
-	enum kv_change_kind kind;
+	enum member_change_kind kind;
 } actions[] = {
-	{"add", "add ID HOST:PORT [--learner]", 2, KV_ADD},
-	{"promote", "promote ID", 1, KV_PROMOTE},
-	{"remove", "remove ID", 1, KV_REMOVE},
-	{"replace", "replace OLD ID HOST:PORT", 3, KV_REPLACE},
-	{"address", "address ID HOST:PORT", 2, KV_ADDRESS},
+	{"add", "add ID HOST:PORT [--learner]", 2, MEMBER_ADD},
+	{"promote", "promote ID", 1, MEMBER_PROMOTE},
+	{"remove", "remove ID", 1, MEMBER_REMOVE},
+	{"replace", "replace OLD ID HOST:PORT", 3, MEMBER_REPLACE},
+	{"address", "address ID HOST:PORT", 2, MEMBER_ADDRESS},
 };
 
 static int take(const struct message_request *request, size_t action,
-		struct kv_member_change *change, struct buffer *problem)
+		struct member_change *change, struct buffer *problem)
 {
 	size_t count = request->word_count - 1;
 	const char(*words)[MESSAGE_WORD_BYTES + 1] = request->words + 1;
 
 	change->kind = actions[action].kind;
-	if (change->kind == KV_ADD && count > 0 &&
+	if (change->kind == MEMBER_ADD && count > 0 &&
 	    strcmp(words[count - 1], "--learner") == 0) {
 		change->stay = true;
 		count--;
@@ -33,7 +33,7 @@ static int take(const struct message_request *request, size_t action,
 		buffer_printf(problem, "member %s", actions[action].usage);
 		return -EINVAL;
 	}
-	if (change->kind == KV_REPLACE) {
+	if (change->kind == MEMBER_REPLACE) {
 		change->old = words[0];
 		words++;
 		count--;
@@ -44,15 +44,15 @@ static int take(const struct message_request *request, size_t action,
 }
 
 static int parse_level(const struct message_request *request, bool *list,
-		       struct kv_member_change *change, struct buffer *problem)
+		       struct member_change *change, struct buffer *problem)
 {
 	static const struct {
 		const char *word;
-		enum kv_change_kind kind;
+		enum member_change_kind kind;
 	} words[] = {
-		{"now", KV_LEVEL_NOW},
-		{"hold", KV_LEVEL_HOLD},
-		{"auto", KV_LEVEL_AUTO},
+		{"now", MEMBER_LEVEL_NOW},
+		{"hold", MEMBER_LEVEL_HOLD},
+		{"auto", MEMBER_LEVEL_AUTO},
 	};
 
 	*list = request->word_count == 0;
@@ -70,13 +70,13 @@ static int parse_level(const struct message_request *request, bool *list,
 }
 
 int member_parse(enum command_id command, const struct message_request *request,
-		 bool *list, struct kv_member_change *change,
+		 bool *list, struct member_change *change,
 		 struct buffer *problem)
 {
 	const char *word = request->word_count > 0 ? request->words[0] : "";
 
 	*list = false;
-	*change = (struct kv_member_change){.kind = KV_TRANSFER};
+	*change = (struct member_change){.kind = MEMBER_TRANSFER};
 	if (command == COMMAND_LEVEL) {
 		return parse_level(request, list, change, problem);
 	}

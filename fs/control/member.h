@@ -13,7 +13,6 @@
  * line. */
 MUST_USE int member_parse(enum command_id command,
 			  const struct message_request *request, bool *list,
-			  struct kv_member_change *change,
-			  struct buffer *problem);
+			  struct member_change *change, struct buffer *problem);
 
 #endif

@@ -258,7 +258,7 @@ static int check_addresses(const struct wire_config *c,
 			return STATUS_EXISTS;
 		}
 		if (!address_is_callable(m->address) &&
-		    change->kind != WIRE_CHANGE_ADDRESS) {
+		    change->kind != MEMBER_ADDRESS) {
 			buffer_printf(problem,
 				      "%s has no address where others can call "
 				      "it: run raftfsctl member address %s "
@@ -498,22 +498,22 @@ int config_change(struct wire_config *c, const struct wire_change *change,
 		return STATUS_PENDING;
 	}
 	switch (change->kind) {
-	case WIRE_CHANGE_ADD:
+	case MEMBER_ADD:
 		return add(c, change, problem);
-	case WIRE_CHANGE_PROMOTE:
+	case MEMBER_PROMOTE:
 		return promote(c, change, problem);
-	case WIRE_CHANGE_REMOVE:
+	case MEMBER_REMOVE:
 		return take_away(c, change, problem);
-	case WIRE_CHANGE_REPLACE:
+	case MEMBER_REPLACE:
 		return replace(c, change, problem);
-	case WIRE_CHANGE_ADDRESS:
+	case MEMBER_ADDRESS:
 		return readdress(c, change, problem);
-	case WIRE_CHANGE_UNINVITE:
+	case MEMBER_UNINVITE:
 		return uninvite(c, change, problem);
-	case WIRE_CHANGE_TRANSFER:
-	case WIRE_CHANGE_LEVEL_NOW:
-	case WIRE_CHANGE_LEVEL_HOLD:
-	case WIRE_CHANGE_LEVEL_AUTO:
+	case MEMBER_TRANSFER:
+	case MEMBER_LEVEL_NOW:
+	case MEMBER_LEVEL_HOLD:
+	case MEMBER_LEVEL_AUTO:
 		break;
 	}
 	CHECK(false); /* it does not change the members */
@@ -525,26 +525,26 @@ bool config_shows(const struct wire_config *c, const struct wire_change *change)
 	const struct wire_member *m = config_named(c, change->name);
 
 	switch (change->kind) {
-	case WIRE_CHANGE_ADD:
-	case WIRE_CHANGE_ADDRESS:
+	case MEMBER_ADD:
+	case MEMBER_ADDRESS:
 		return m != NULL && strcmp(m->address, change->address) == 0;
-	case WIRE_CHANGE_PROMOTE:
+	case MEMBER_PROMOTE:
 		return m != NULL && m->standing == WIRE_VOTER && !c->joint;
-	case WIRE_CHANGE_REMOVE:
+	case MEMBER_REMOVE:
 		return m == NULL;
-	case WIRE_CHANGE_REPLACE:
+	case MEMBER_REPLACE:
 		return m != NULL && strcmp(m->address, change->address) == 0 &&
 		       (m->replaces != 0 ||
 			(strcmp(change->old, change->name) != 0 &&
 			 config_named(c, change->old) == NULL));
-	case WIRE_CHANGE_UNINVITE:
+	case MEMBER_UNINVITE:
 		return config_successor(c, change->name) == NULL;
-	case WIRE_CHANGE_LEVEL_HOLD:
+	case MEMBER_LEVEL_HOLD:
 		return c->held;
-	case WIRE_CHANGE_LEVEL_AUTO:
+	case MEMBER_LEVEL_AUTO:
 		return !c->held;
-	case WIRE_CHANGE_LEVEL_NOW: /* only the leader knows */
-	case WIRE_CHANGE_TRANSFER:
+	case MEMBER_LEVEL_NOW: /* only the leader knows */
+	case MEMBER_TRANSFER:
 		break;
 	}
 	return false;

@@ -132,20 +132,8 @@ static bool fill(char *to, size_t to_size, const char *from)
 	return true;
 }
 
-static const enum wire_change_kind kinds[] = {
-	[NODE_ADD] = WIRE_CHANGE_ADD,
-	[NODE_PROMOTE] = WIRE_CHANGE_PROMOTE,
-	[NODE_REMOVE] = WIRE_CHANGE_REMOVE,
-	[NODE_REPLACE] = WIRE_CHANGE_REPLACE,
-	[NODE_ADDRESS] = WIRE_CHANGE_ADDRESS,
-	[NODE_TRANSFER] = WIRE_CHANGE_TRANSFER,
-	[NODE_LEVEL_NOW] = WIRE_CHANGE_LEVEL_NOW,
-	[NODE_LEVEL_HOLD] = WIRE_CHANGE_LEVEL_HOLD,
-	[NODE_LEVEL_AUTO] = WIRE_CHANGE_LEVEL_AUTO,
-};
-
 int node_change(struct node *n, uint64_t ticket,
-		const struct node_change *change)
+		const struct member_change *change)
 {
 	struct inbox *inbox = &n->inbox;
 	struct inbox_change *asked = mem_zalloc(sizeof *asked);
@@ -153,7 +141,7 @@ int node_change(struct node *n, uint64_t ticket,
 
 	CHECK(ticket != 0);
 	to->ticket = ticket;
-	to->kind = kinds[change->kind];
+	to->kind = change->kind;
 	to->stay = change->stay;
 	if (!fill(to->name, sizeof to->name, change->name) ||
 	    !fill(to->old, sizeof to->old, change->old) ||

@@ -458,7 +458,7 @@ static int refuse_running(struct node *n, const struct asked *a,
 	for (size_t i = 0; i < now->count; i++) {
 		const struct wire_member *m = &now->members[i];
 
-		if (change->kind != WIRE_CHANGE_REPLACE || m->id == 0 ||
+		if (change->kind != MEMBER_REPLACE || m->id == 0 ||
 		    strcmp(change->old, change->name) != 0 ||
 		    strcmp(change->name, m->name) != 0 ||
 		    !publish_hears(n, m)) {
@@ -484,7 +484,7 @@ static int carry(struct node *n, const struct asked *a, struct buffer *problem)
 	const struct wire_member *m;
 	int rc;
 
-	if (change->kind == WIRE_CHANGE_TRANSFER) {
+	if (change->kind == MEMBER_TRANSFER) {
 		return carry_transfer(n, a, problem);
 	}
 	if (!is_settled(n) || now->joint) {
@@ -494,8 +494,7 @@ static int carry(struct node *n, const struct asked *a, struct buffer *problem)
 		return 0; /* member_request.c, X2 */
 	}
 	m = config_named(now, change->name);
-	if (change->kind == WIRE_CHANGE_PROMOTE &&
-	    is_silent(n, m, WIRE_LEARNER)) {
+	if (change->kind == MEMBER_PROMOTE && is_silent(n, m, WIRE_LEARNER)) {
 		return refuse_silent(n, a, m, problem);
 	}
 	n->draft = *now;

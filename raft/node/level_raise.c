@@ -203,9 +203,9 @@ int raise_change(struct node *n, const struct wire_change *change,
 		 struct wire_config *draft, struct buffer *problem)
 {
 	*draft = n->configs.now;
-	if (change->kind == WIRE_CHANGE_LEVEL_NOW) {
+	if (change->kind == MEMBER_LEVEL_NOW) {
 		return raise_now(n, draft, problem);
 	}
-	draft->held = change->kind == WIRE_CHANGE_LEVEL_HOLD;
+	draft->held = change->kind == MEMBER_LEVEL_HOLD;
 	return 0;
 }

@@ -39,9 +39,9 @@ void change_request(struct node *n, const struct wire_change *change)
 		.change = *change,
 		.until = clock_ms() + CHANGE_MS,
 	};
-	if (change->kind == WIRE_CHANGE_REMOVE &&
+	if (change->kind == MEMBER_REMOVE &&
 	    config_successor(&n->configs.now, change->name) != NULL) {
-		r->change.kind = WIRE_CHANGE_UNINVITE;
+		r->change.kind = MEMBER_UNINVITE;
 	}
 	n->request_count++;
 	n->dirty = true;
@@ -115,7 +115,7 @@ static void say_promoted_later(const struct wire_member *m, struct buffer *out)
 static void say_invited(const struct wire_change *change, const char *from,
 			struct buffer *out)
 {
-	bool again = change->kind == WIRE_CHANGE_REPLACE &&
+	bool again = change->kind == MEMBER_REPLACE &&
 		     strcmp(change->old, change->name) == 0;
 	bool open = (from != NULL && !address_is_loopback(from)) ||
 		    !address_is_loopback(change->address);
@@ -164,7 +164,7 @@ static bool shows(struct node *n, const struct request *r, struct buffer *out)
 	const struct wire_member *m = config_named(now, change->name);
 	const struct wire_member *own = config_of(now, n->identity.self);
 
-	if (change->kind == WIRE_CHANGE_TRANSFER) {
+	if (change->kind == MEMBER_TRANSFER) {
 		buffer_printf(out, "%s leads", node_name_of(n, n->raft.leader));
 		return change->name[0] != 0
 			       ? m != NULL && m->id == n->raft.leader
@@ -178,8 +178,8 @@ static bool shows(struct node *n, const struct request *r, struct buffer *out)
 		return false;
 	}
 	switch (change->kind) {
-	case WIRE_CHANGE_ADD:
-	case WIRE_CHANGE_REPLACE:
+	case MEMBER_ADD:
+	case MEMBER_REPLACE:
 		say_invited(change,
 			    own != NULL && address_is_callable(own->address)
 				    ? own->address
@@ -187,7 +187,7 @@ static bool shows(struct node *n, const struct request *r, struct buffer *out)
 			    out);
 		say_unheard(n, own, out);
 		break;
-	case WIRE_CHANGE_PROMOTE:
+	case MEMBER_PROMOTE:
 		if (m != NULL && m->standing == WIRE_INVITED && !m->stay) {
 			/* It becomes a voter later, by itself. */
 			say_promoted_later(m, out);
@@ -195,7 +195,7 @@ static bool shows(struct node *n, const struct request *r, struct buffer *out)
 		}
 		buffer_printf(out, "%s is a voter", change->name);
 		break;
-	case WIRE_CHANGE_REMOVE:
+	case MEMBER_REMOVE:
 		buffer_printf(out, "%s is removed", change->name);
 		if (m != NULL && m == own && own->standing == WIRE_OUTGOING) {
 			/* This node is removed and will not learn of the
@@ -203,16 +203,16 @@ static bool shows(struct node *n, const struct request *r, struct buffer *out)
 			return true;
 		}
 		break;
-	case WIRE_CHANGE_UNINVITE:
+	case MEMBER_UNINVITE:
 		say_uninvited(m, change->name, out);
 		break;
-	case WIRE_CHANGE_LEVEL_NOW:
-	case WIRE_CHANGE_LEVEL_HOLD:
-	case WIRE_CHANGE_LEVEL_AUTO:
+	case MEMBER_LEVEL_NOW:
+	case MEMBER_LEVEL_HOLD:
+	case MEMBER_LEVEL_AUTO:
 		buffer_printf(out, "the cluster is at level %u%s",
 			      (unsigned)now->level,
 			      now->held ? " and stays there" : "");
-		return now->held == (change->kind == WIRE_CHANGE_LEVEL_HOLD);
+		return now->held == (change->kind == MEMBER_LEVEL_HOLD);
 	default:
 		buffer_printf(out, "%s is called at %s from now on",
 			      change->name, change->address);
@@ -236,7 +236,7 @@ static void expire(struct node *n, struct request *r)
 	} else if (!r->accepted) {
 		buffer_printf(&text, "it may still be done: %s", why);
 		done(n, r, STATUS_UNKNOWN, buffer_text(&text));
-	} else if (r->change.kind != WIRE_CHANGE_PROMOTE || m == NULL) {
+	} else if (r->change.kind != MEMBER_PROMOTE || m == NULL) {
 		done(n, r, STATUS_UNKNOWN, "it is not known to be done yet");
 	} else {
 		say_promoted_later(m, &text);
@@ -362,7 +362,7 @@ void change_removed(struct node *n)
 	for (size_t i = n->request_count; i > 0; i--) {
 		struct request *r = &n->requests[i - 1];
 
-		if (r->change.kind == WIRE_CHANGE_REMOVE &&
+		if (r->change.kind == MEMBER_REMOVE &&
 		    strcmp(r->change.name, n->identity.name) == 0) {
 			done(n, r, 0, buffer_text(&text));
 		}

@@ -13,6 +13,7 @@
 #define RAFT_NODE_NODE_H
 
 #include "raft/log/entry.h"
+#include "raft/membership/member_change.h"
 #include "raft/raft.h"
 
 struct node;
@@ -289,31 +290,6 @@ uint64_t node_space_pace(const struct node *node);
  * voter has not answered lately or is far behind. */
 void node_hand_over(struct node *node, raft_id to);
 
-enum node_change_kind {
-	NODE_ADD,     /* invite `name`, which can be reached at `address` */
-	NODE_PROMOTE, /* make a learner a voter */
-	/* Remove a member. If `name` was invited to replace itself, this
-	 * withdraws only the invitation. */
-	NODE_REMOVE,
-	NODE_REPLACE,  /* invite `name` to replace `old`; both may be equal */
-	NODE_ADDRESS,  /* change the address of a member */
-	NODE_TRANSFER, /* make `name` the leader; "": the best other voter */
-	/* These change the level in force; name is "". NOW raises it at once to
-	 * the newest one that all members know, HOLD stops it from rising, and
-	 * AUTO lets it rise again. */
-	NODE_LEVEL_NOW,
-	NODE_LEVEL_HOLD,
-	NODE_LEVEL_AUTO,
-};
-
-struct node_change {
-	enum node_change_kind kind;
-	const char *name;
-	const char *old;     /* REPLACE; else NULL */
-	const char *address; /* ADD, REPLACE, ADDRESS; else NULL */
-	bool stay;	     /* ADD: it remains a learner */
-};
-
 /* (any) Ask the leader, on whatever node it is, to change the members or to
  * hand over. change is copied. ticket is not 0 and not in use. STATUS_INVALID
  * is returned for an impossible name or address, and changed() is not called
@@ -329,7 +305,7 @@ struct node_change {
  * STATUS_NOT_FOUND, STATUS_EXISTS, STATUS_INVALID, STATUS_FULL, STATUS_PENDING,
  * STATUS_ENDED: refused. Nothing was changed. */
 MUST_USE int node_change(struct node *node, uint64_t ticket,
-			 const struct node_change *change);
+			 const struct member_change *change);
 
 struct node_member {
 	raft_id id;

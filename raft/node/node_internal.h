@@ -497,7 +497,7 @@ MUST_USE bool raise_admits(struct node *n, uint32_t level);
 void raise_sweep(struct node *n);
 /* On the leader: is the next level due? If so, *draft is its configuration. */
 bool raise_due(struct node *n, struct wire_config *draft);
-/* Make the configuration that a WIRE_CHANGE_LEVEL_* asks for. STATUS_INVALID:
+/* Make the configuration that a MEMBER_LEVEL_* asks for. STATUS_INVALID:
  * problem says why it cannot be. */
 MUST_USE int raise_change(struct node *n, const struct wire_change *change,
 			  struct wire_config *draft, struct buffer *problem);

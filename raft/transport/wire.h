@@ -20,6 +20,7 @@
 
 #include "raft/log/entry.h"
 #include "raft/membership/level.h"
+#include "raft/membership/member_change.h"
 #include "raft/raft.h"
 
 enum wire_kind {
@@ -142,27 +143,11 @@ struct wire_denied {
 	uint64_t boot; /* start number of the connected process; 0: not told */
 };
 
-enum wire_change_kind {
-	WIRE_CHANGE_ADD = 1,
-	WIRE_CHANGE_PROMOTE,
-	WIRE_CHANGE_REMOVE,
-	WIRE_CHANGE_REPLACE,
-	WIRE_CHANGE_ADDRESS,
-	WIRE_CHANGE_TRANSFER,
-	/* Take back the invitation that replaces a member under its
-	 * own name. */
-	WIRE_CHANGE_UNINVITE,
-	/* From level 2 on; name is "". A node of release 0.1.0 would close the
-	 * connection. */
-	/* Raise the level at once to the newest that all members know. */
-	WIRE_CHANGE_LEVEL_NOW,
-	WIRE_CHANGE_LEVEL_HOLD, /* the level must not rise */
-	WIRE_CHANGE_LEVEL_AUTO, /* the level may rise again */
-};
-
+/* The message that asks the leader for a struct member_change. It has copies of
+ * the texts, with "" for NULL. */
 struct wire_change {
 	uint64_t ticket;
-	enum wire_change_kind kind;
+	enum member_change_kind kind;
 	/* How often this change was requested before. An earlier leader may
 	 * have carried it out. */
 	uint32_t asked;

@@ -351,26 +351,24 @@ static bool word_valid(const char *text, bool wanted)
 
 bool wire_change_is_of_level(const struct wire_change *change)
 {
-	return change->kind >= WIRE_CHANGE_LEVEL_NOW &&
-	       change->kind <= WIRE_CHANGE_LEVEL_AUTO;
+	return change->kind >= MEMBER_LEVEL_NOW &&
+	       change->kind <= MEMBER_LEVEL_AUTO;
 }
 
 bool wire_change_valid(const struct wire_change *change)
 {
-	enum wire_change_kind kind = change->kind;
-	bool replace = kind == WIRE_CHANGE_REPLACE;
-	bool address = replace || kind == WIRE_CHANGE_ADD ||
-		       kind == WIRE_CHANGE_ADDRESS;
-	bool name = (kind != WIRE_CHANGE_TRANSFER || change->name[0] != 0) &&
+	enum member_change_kind kind = change->kind;
+	bool replace = kind == MEMBER_REPLACE;
+	bool address = replace || kind == MEMBER_ADD || kind == MEMBER_ADDRESS;
+	bool name = (kind != MEMBER_TRANSFER || change->name[0] != 0) &&
 		    !wire_change_is_of_level(change);
 
-	return change->ticket != 0 && kind >= WIRE_CHANGE_ADD &&
-	       kind <= WIRE_CHANGE_LEVEL_AUTO &&
-	       word_valid(change->name, name) &&
+	return change->ticket != 0 && kind >= MEMBER_ADD &&
+	       kind <= MEMBER_LEVEL_AUTO && word_valid(change->name, name) &&
 	       word_valid(change->old, replace) &&
 	       (change->address[0] != 0) == address &&
 	       address_valid(change->address) &&
-	       (!change->stay || kind == WIRE_CHANGE_ADD);
+	       (!change->stay || kind == MEMBER_ADD);
 }
 
 static bool decode_change(pb_istream_t *stream, struct wire_change *out)
@@ -378,12 +376,12 @@ static bool decode_change(pb_istream_t *stream, struct wire_change *out)
 	raft_Change message = raft_Change_init_zero;
 
 	if (!pb_decode(stream, raft_Change_fields, &message) ||
-	    message.kind > WIRE_CHANGE_LEVEL_AUTO) {
+	    message.kind > MEMBER_LEVEL_AUTO) {
 		return false;
 	}
 	*out = (struct wire_change){
 		.ticket = message.ticket,
-		.kind = (enum wire_change_kind)message.kind,
+		.kind = (enum member_change_kind)message.kind,
 		.stay = message.stay,
 		.asked = message.asked,
 	};

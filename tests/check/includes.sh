@@ -20,7 +20,7 @@ log ^raft/log/
 	project ^raft/log/ ^raft/raft\.h$ ^base/
 	library xxhash
 transport ^raft/transport/
-	project ^raft/transport/ ^raft/membership/(configuration|level)\.h$
+	project ^raft/transport/ ^raft/membership/(configuration|level|member_change)\.h$
 	project ^raft/log/entry\.h$ ^raft/(raft|flight)\.h$ ^(proto|base)/
 	library uv pb xxhash
 membership ^raft/membership/
@@ -43,6 +43,7 @@ syscalls ^kv/(backup/archive[a-z_]*|state_file|store_rocksdb|store_system)\.c$
 	library rocksdb pb
 kv ^kv/
 	project ^(kv|proto|base)/ ^raft/node/node\.h$ ^raft/log/entry\.h$ ^raft/raft\.h$
+	project ^raft/membership/member_change\.h$
 	library rocksdb pb uthash xxhash
 	system ^errno\.h$
 tree ^fs/tree/

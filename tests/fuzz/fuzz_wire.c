@@ -153,10 +153,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		CHECK(name_valid(first.denied.name));
 		break;
 	case WIRE_CHANGE:
-		CHECK(first.change.kind == WIRE_CHANGE_TRANSFER ||
-		      first.change.kind == WIRE_CHANGE_LEVEL_NOW ||
-		      first.change.kind == WIRE_CHANGE_LEVEL_HOLD ||
-		      first.change.kind == WIRE_CHANGE_LEVEL_AUTO ||
+		CHECK(first.change.kind == MEMBER_TRANSFER ||
+		      first.change.kind == MEMBER_LEVEL_NOW ||
+		      first.change.kind == MEMBER_LEVEL_HOLD ||
+		      first.change.kind == MEMBER_LEVEL_AUTO ||
 		      name_valid(first.change.name));
 		break;
 	case WIRE_CHANGED:

@@ -90,7 +90,7 @@ static void seed_changes(const char *folder, struct buffer *body)
 	};
 	struct wire_change change = {
 		.ticket = 7,
-		.kind = WIRE_CHANGE_REPLACE,
+		.kind = MEMBER_REPLACE,
 		.name = "n4",
 		.old = "n3",
 		.address = "[::1]:7004",

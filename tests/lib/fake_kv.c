@@ -464,11 +464,11 @@ void kv_backup_interrupt(struct kv *kv)
 }
 
 /* Only a removal is refused. */
-uint64_t kv_change(struct kv *kv, const struct kv_member_change *change,
+uint64_t kv_change(struct kv *kv, const struct member_change *change,
 		   kv_changed changed, void *context)
 {
 	(void)kv;
-	if (change->kind == KV_REMOVE) {
+	if (change->kind == MEMBER_REMOVE) {
 		changed(context, STATUS_INVALID, "n1 is the only voter");
 	} else {
 		changed(context, 0, change->name ? change->name : "");

@@ -39,7 +39,7 @@ struct node {
 	struct buffer sent;
 	raft_id sent_to;
 	uint64_t change_ticket;
-	struct node_change change; /* its texts are the caller's */
+	struct member_change change; /* its texts are the caller's */
 };
 
 static struct fakelog *log_in_use;
@@ -278,7 +278,7 @@ void node_send(struct node *n, raft_id to, struct bytes message)
 }
 
 int node_change(struct node *n, uint64_t ticket,
-		const struct node_change *change)
+		const struct member_change *change)
 {
 	pthread_mutex_lock(&n->lock);
 	n->change_ticket = ticket;
@@ -354,7 +354,7 @@ void fakenode_led(struct node *n)
 	pthread_mutex_unlock(&n->lock);
 }
 
-uint64_t fakenode_change(const struct node *n, struct node_change *change)
+uint64_t fakenode_change(const struct node *n, struct member_change *change)
 {
 	*change = n->change;
 	return n->change_ticket;

@@ -41,7 +41,7 @@ void fakenode_role(struct node *n, raft_id leader);
 /* Its leader is heard now. */
 void fakenode_led(struct node *n);
 /* What was asked last, and its ticket; and the answer to one. */
-uint64_t fakenode_change(const struct node *n, struct node_change *change);
+uint64_t fakenode_change(const struct node *n, struct member_change *change);
 void fakenode_changed(struct node *n, uint64_t ticket, int status,
 		      const char *text);
 /* Its status: n1 and n2 are known by name, and have no ids yet. */

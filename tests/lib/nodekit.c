@@ -505,12 +505,12 @@ bool kit_await_failed(struct kit_node *k, const char *text)
 	return done;
 }
 
-uint64_t kit_change_begin(struct kit_node *k, enum node_change_kind kind,
+uint64_t kit_change_begin(struct kit_node *k, enum member_change_kind kind,
 			  const char *name, const char *old,
 			  const char *address, bool stay)
 {
 	static uint64_t ticket = 1;
-	struct node_change change = {
+	struct member_change change = {
 		.kind = kind,
 		.name = name,
 		.old = old,
@@ -539,8 +539,9 @@ int kit_change_end(struct kit_node *k)
 	return status;
 }
 
-int kit_change(struct kit_node *k, enum node_change_kind kind, const char *name,
-	       const char *old, const char *address, bool stay)
+int kit_change(struct kit_node *k, enum member_change_kind kind,
+	       const char *name, const char *old, const char *address,
+	       bool stay)
 {
 	kit_change_begin(k, kind, name, old, address, stay);
 	return kit_change_end(k);

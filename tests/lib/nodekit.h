@@ -142,10 +142,11 @@ int kit_on_snapshot(void *context, const char *folder,
 		    struct node_snapshot_info *info);
 int kit_on_load(void *context, const char *folder, struct raft_pos pos);
 /* node_change() and its answer: the status, and the line in change_text. */
-int kit_change(struct kit_node *k, enum node_change_kind kind, const char *name,
-	       const char *old, const char *address, bool stay);
+int kit_change(struct kit_node *k, enum member_change_kind kind,
+	       const char *name, const char *old, const char *address,
+	       bool stay);
 /* Ask only; kit_change_end() waits. The ticket. */
-uint64_t kit_change_begin(struct kit_node *k, enum node_change_kind kind,
+uint64_t kit_change_begin(struct kit_node *k, enum member_change_kind kind,
 			  const char *name, const char *old,
 			  const char *address, bool stay);
 int kit_change_end(struct kit_node *k);

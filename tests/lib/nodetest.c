@@ -74,7 +74,7 @@ struct kit_node *GIVEN_FOUNDER(struct kit *kit)
 
 void kit_add(struct kit_node *by, const struct kit_node *k, bool stay)
 {
-	if (kit_change(by, NODE_ADD, k->name, NULL, k->address, stay) != 0) {
+	if (kit_change(by, MEMBER_ADD, k->name, NULL, k->address, stay) != 0) {
 		fail_msg("%s is not added: %s", k->name, by->change_text);
 	}
 }

@@ -12,7 +12,7 @@
 enum { ANSWER_MS = 15000 };
 
 struct ask {
-	struct kv_member_change change;
+	struct member_change change;
 	int node;      /* who is asked */
 	bool answered; /* once */
 	int status;
@@ -51,12 +51,12 @@ static void ask_now(void *context)
 	(void)kv_change(sim_kv(ask->node), &ask->change, on_changed, ask);
 }
 
-static const char *kind_text(enum kv_change_kind kind)
+static const char *kind_text(enum member_change_kind kind)
 {
 	static const char *const words[] = {
-		[KV_ADD] = "add",	  [KV_PROMOTE] = "promote",
-		[KV_REMOVE] = "remove",	  [KV_REPLACE] = "replace",
-		[KV_ADDRESS] = "address", [KV_TRANSFER] = "transfer",
+		[MEMBER_ADD] = "add",	      [MEMBER_PROMOTE] = "promote",
+		[MEMBER_REMOVE] = "remove",   [MEMBER_REPLACE] = "replace",
+		[MEMBER_ADDRESS] = "address", [MEMBER_TRANSFER] = "transfer",
 	};
 
 	return words[kind];
@@ -82,7 +82,7 @@ static void await_answer(struct ask *a, unsigned life)
 }
 
 /* The status; STATUS_UNKNOWN when the node ended without an answer. */
-static int ask(const struct kv_member_change *change)
+static int ask(const struct member_change *change)
 {
 	struct ask *a = arena_alloc(SIM_WORLD, sizeof *a);
 	unsigned life;
@@ -137,8 +137,8 @@ static void add(void)
 {
 	int node = draw((int)sim_nodes());
 	struct host *h = &sim.hosts[node];
-	struct kv_member_change change = {
-		.kind = KV_ADD,
+	struct member_change change = {
+		.kind = MEMBER_ADD,
 		.name = h->name,
 		.address = h->address,
 		.stay = draw(5) == 0,
@@ -166,7 +166,7 @@ static void take_away(void)
 {
 	int node = draw((int)sim_nodes());
 	struct host *h = &sim.hosts[node];
-	struct kv_member_change change = {.kind = KV_REMOVE, .name = h->name};
+	struct member_change change = {.kind = MEMBER_REMOVE, .name = h->name};
 	bool is_open;
 	int status;
 
@@ -187,7 +187,7 @@ static void take_away(void)
 static void promote(void)
 {
 	struct host *h = &sim.hosts[draw((int)sim_nodes())];
-	struct kv_member_change change = {.kind = KV_PROMOTE, .name = h->name};
+	struct member_change change = {.kind = MEMBER_PROMOTE, .name = h->name};
 
 	if (h->in_use && ask(&change) == 0) {
 		sim_count(SIM_CHANGES);
@@ -197,8 +197,8 @@ static void promote(void)
 static void hand_over(void)
 {
 	struct host *h = &sim.hosts[draw((int)sim_nodes())];
-	struct kv_member_change change = {
-		.kind = KV_TRANSFER,
+	struct member_change change = {
+		.kind = MEMBER_TRANSFER,
 		.name = draw(2) == 0 ? h->name : NULL,
 	};
 
@@ -231,8 +231,8 @@ static void lose(void)
 static void replace(int node)
 {
 	struct host *h = &sim.hosts[node];
-	struct kv_member_change change = {
-		.kind = KV_REPLACE,
+	struct member_change change = {
+		.kind = MEMBER_REPLACE,
 		.name = h->name,
 		.old = h->name,
 		.address = h->address,

@@ -14,7 +14,7 @@
 #include "fs/control/member.h"
 
 static struct message_request request;
-static struct kv_member_change change;
+static struct member_change change;
 static bool list;
 
 /* "add n4 h:4" */
@@ -34,7 +34,7 @@ static int parse(enum command_id command, const char *line,
 	return member_parse(command, &request, &list, &change, problem);
 }
 
-static void GIVEN_MEMBER(const char *line, enum kv_change_kind kind)
+static void GIVEN_MEMBER(const char *line, enum member_change_kind kind)
 {
 	struct buffer problem = {0};
 
@@ -57,21 +57,21 @@ static void each_action_takes_its_words(void **state)
 {
 	(void)state;
 
-	GIVEN_MEMBER("add n4 h:4", KV_ADD);
+	GIVEN_MEMBER("add n4 h:4", MEMBER_ADD);
 	assert_string_equal(change.name, "n4");
 	assert_string_equal(change.address, "h:4");
 	assert_false(change.stay);
-	GIVEN_MEMBER("add n4 h:4 --learner", KV_ADD);
+	GIVEN_MEMBER("add n4 h:4 --learner", MEMBER_ADD);
 	assert_true(change.stay);
-	GIVEN_MEMBER("promote n4", KV_PROMOTE);
+	GIVEN_MEMBER("promote n4", MEMBER_PROMOTE);
 	assert_string_equal(change.name, "n4");
 	assert_null(change.address);
-	GIVEN_MEMBER("remove n4", KV_REMOVE);
-	GIVEN_MEMBER("replace n3 n4 h:4", KV_REPLACE);
+	GIVEN_MEMBER("remove n4", MEMBER_REMOVE);
+	GIVEN_MEMBER("replace n3 n4 h:4", MEMBER_REPLACE);
 	assert_string_equal(change.old, "n3");
 	assert_string_equal(change.name, "n4");
 	assert_string_equal(change.address, "h:4");
-	GIVEN_MEMBER("address n4 h:5", KV_ADDRESS);
+	GIVEN_MEMBER("address n4 h:5", MEMBER_ADDRESS);
 	assert_string_equal(change.address, "h:5");
 }
 
@@ -92,7 +92,7 @@ static void a_transfer_names_who_shall_lead_or_nobody(void **state)
 	(void)state;
 
 	assert_int_equal(parse(COMMAND_TRANSFER, "", &problem), 0);
-	assert_int_equal(change.kind, KV_TRANSFER);
+	assert_int_equal(change.kind, MEMBER_TRANSFER);
 	assert_null(change.name);
 	assert_int_equal(parse(COMMAND_TRANSFER, "n2", &problem), 0);
 	assert_string_equal(change.name, "n2");
@@ -108,11 +108,11 @@ static void the_level_is_shown_raised_held_or_let_go(void **state)
 	assert_true(list);
 	assert_int_equal(parse(COMMAND_LEVEL, "now", &problem), 0);
 	assert_false(list);
-	assert_int_equal(change.kind, KV_LEVEL_NOW);
+	assert_int_equal(change.kind, MEMBER_LEVEL_NOW);
 	assert_int_equal(parse(COMMAND_LEVEL, "hold", &problem), 0);
-	assert_int_equal(change.kind, KV_LEVEL_HOLD);
+	assert_int_equal(change.kind, MEMBER_LEVEL_HOLD);
 	assert_int_equal(parse(COMMAND_LEVEL, "auto", &problem), 0);
-	assert_int_equal(change.kind, KV_LEVEL_AUTO);
+	assert_int_equal(change.kind, MEMBER_LEVEL_AUTO);
 	assert_refused(COMMAND_LEVEL, "2", "level [now | hold | auto]");
 	assert_refused(COMMAND_LEVEL, "now now", "level [now | hold | auto]");
 }

@@ -25,10 +25,10 @@ static void on_changed(void *context, int status, const char *text)
 	(void)snprintf(a->text, sizeof a->text, "%s", text);
 }
 
-static uint64_t ask(struct home *h, struct asker *a, enum kv_change_kind kind,
-		    const char *name)
+static uint64_t ask(struct home *h, struct asker *a,
+		    enum member_change_kind kind, const char *name)
 {
-	struct kv_member_change change = {.kind = kind, .name = name};
+	struct member_change change = {.kind = kind, .name = name};
 
 	*a = (struct asker){0};
 	return kv_change(h->kv, &change, on_changed, a);
@@ -37,18 +37,18 @@ static uint64_t ask(struct home *h, struct asker *a, enum kv_change_kind kind,
 static void the_answer_of_the_node_is_passed_on(void **state)
 {
 	struct home *h = *state;
-	struct node_change asked;
+	struct member_change asked;
 	struct asker a, b;
 	uint64_t first, second;
 
 	GIVEN_FOLLOWER(h);
-	ask(h, &a, KV_REMOVE, "n3");
+	ask(h, &a, MEMBER_REMOVE, "n3");
 	first = fakenode_change(h->node, &asked);
-	assert_int_equal(asked.kind, NODE_REMOVE);
+	assert_int_equal(asked.kind, MEMBER_REMOVE);
 	assert_string_equal(asked.name, "n3");
-	ask(h, &b, KV_TRANSFER, NULL);
+	ask(h, &b, MEMBER_TRANSFER, NULL);
 	second = fakenode_change(h->node, &asked);
-	assert_int_equal(asked.kind, NODE_TRANSFER);
+	assert_int_equal(asked.kind, MEMBER_TRANSFER);
 
 	fakenode_changed(h->node, second, 0, "n2 leads");
 	fakenode_changed(h->node, first, STATUS_NOT_FOUND, "no n3");
@@ -67,7 +67,7 @@ static void what_can_not_be_is_answered_at_once(void **state)
 	struct asker a;
 
 	GIVEN_FOLLOWER(h);
-	ask(h, &a, KV_PROMOTE, "-n3");
+	ask(h, &a, MEMBER_PROMOTE, "-n3");
 
 	assert_int_equal(a.answers, 1);
 	assert_int_equal(a.status, STATUS_INVALID);
@@ -76,12 +76,12 @@ static void what_can_not_be_is_answered_at_once(void **state)
 static void who_is_interrupted_hears_nothing_more(void **state)
 {
 	struct home *h = *state;
-	struct node_change asked;
+	struct member_change asked;
 	struct asker a;
 	uint64_t number;
 
 	GIVEN_FOLLOWER(h);
-	number = ask(h, &a, KV_PROMOTE, "n3");
+	number = ask(h, &a, MEMBER_PROMOTE, "n3");
 	kv_change_interrupt(h->kv, number);
 	kv_change_interrupt(h->kv, number);
 	fakenode_changed(h->node, fakenode_change(h->node, &asked), 0, "late");
@@ -96,7 +96,7 @@ static void closing_answers_who_still_waits(void **state)
 	struct asker a;
 
 	GIVEN_FOLLOWER(h);
-	ask(h, &a, KV_PROMOTE, "n3");
+	ask(h, &a, MEMBER_PROMOTE, "n3");
 	home_close(h);
 
 	assert_int_equal(a.answers, 1);

@@ -486,8 +486,9 @@ static void a_survivor_is_recovered_wherever_it_was_called(void **state)
 {
 	struct world *w = *state;
 	struct kv_config config = config_of(w, NULL, "d1");
-	struct kv_member_change move = {
-		.kind = KV_ADDRESS, .name = "n1", .address = "192.0.2.1:7000"};
+	struct member_change move = {.kind = MEMBER_ADDRESS,
+				     .name = "n1",
+				     .address = "192.0.2.1:7000"};
 	struct kv_survivor s;
 	struct buffer problem = {0};
 	unsigned before;

@@ -28,7 +28,7 @@ static struct wire_config GIVEN_VOTERS(size_t count) {
 }
 
 static int
-change(struct wire_config *c, enum wire_change_kind kind, const char *name,
+change(struct wire_config *c, enum member_change_kind kind, const char *name,
        const char *old, const char *address, const char *line)
 {
 	struct wire_change change = {.kind = kind};
@@ -54,13 +54,13 @@ change(struct wire_config *c, enum wire_change_kind kind, const char *name,
 
 static int add(struct wire_config *c, const char *name, const char *address)
 {
-	return change(c, WIRE_CHANGE_ADD, name, "", address, NULL);
+	return change(c, MEMBER_ADD, name, "", address, NULL);
 }
 
 static int add_learner(struct wire_config *c, const char *name,
 		       const char *address)
 {
-	struct wire_change change = {.kind = WIRE_CHANGE_ADD, .stay = true};
+	struct wire_change change = {.kind = MEMBER_ADD, .stay = true};
 	struct buffer problem = {0};
 	int rc;
 
@@ -144,11 +144,10 @@ static void a_learner_for_good_is_promoted_by_command_alone(void **state)
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
 	assert_int_equal(config_promote(&c, 22), STATUS_NOT_FOUND);
 
-	assert_int_equal(change(&c, WIRE_CHANGE_PROMOTE, "n2", "", "", NULL),
-			 0);
+	assert_int_equal(change(&c, MEMBER_PROMOTE, "n2", "", "", NULL), 0);
 	assert_int_equal(config_promote(&c, 22), 0);
 	config_leave(&c);
-	assert_int_equal(change(&c, WIRE_CHANGE_PROMOTE, "n2", "", "",
+	assert_int_equal(change(&c, MEMBER_PROMOTE, "n2", "", "",
 				"n2 is a voter already"),
 			 STATUS_EXISTS);
 }
@@ -159,12 +158,12 @@ static void a_voter_goes_by_a_joint_configuration(void **state)
 	struct raft_members m;
 	(void)state;
 
-	assert_int_equal(change(&c, WIRE_CHANGE_REMOVE, "n1", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n1", "", "", NULL), 0);
 	assert_is(&c, "*n1:outgoing n2:voter n3:voter");
 	config_members(&c, &m);
 	assert_int_equal(m.voter_count, 2);
 	assert_int_equal(m.outgoing_count, 3);
-	assert_int_equal(change(&c, WIRE_CHANGE_REMOVE, "n2", "", "",
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "",
 				"another change is under way"),
 			 STATUS_PENDING);
 
@@ -180,8 +179,8 @@ static void learners_and_invitations_go_at_once(void **state)
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
 	assert_int_equal(add(&c, "n3", "h:3"), 0);
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
-	assert_int_equal(change(&c, WIRE_CHANGE_REMOVE, "n2", "", "", NULL), 0);
-	assert_int_equal(change(&c, WIRE_CHANGE_REMOVE, "n3", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n3", "", "", NULL), 0);
 	assert_is(&c, "n1:voter");
 }
 
@@ -191,10 +190,10 @@ static void the_only_voter_stays(void **state)
 	(void)state;
 
 	assert_int_equal(add_learner(&c, "n2", "h:2"), 0);
-	assert_int_equal(change(&c, WIRE_CHANGE_REMOVE, "n1", "", "",
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n1", "", "",
 				"n1 is the only voter"),
 			 STATUS_INVALID);
-	assert_int_equal(change(&c, WIRE_CHANGE_REMOVE, "n9", "", "",
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n9", "", "",
 				"there is no member n9"),
 			 STATUS_NOT_FOUND);
 }
@@ -205,8 +204,8 @@ static void a_wiped_voter_is_replaced_under_its_name(void **state)
 	struct raft_members m;
 	(void)state;
 
-	assert_int_equal(
-		change(&c, WIRE_CHANGE_REPLACE, "n2", "n2", "h:2", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", NULL),
+			 0);
 	assert_is(&c, "n1:voter n2:voter n2:invited n3:voter");
 	assert_non_null(config_invited(&c, "n2"));
 
@@ -227,8 +226,8 @@ static void a_voter_is_replaced_by_another_name(void **state)
 	struct wire_config c = GIVEN_VOTERS(3);
 	(void)state;
 
-	assert_int_equal(
-		change(&c, WIRE_CHANGE_REPLACE, "a9", "n2", "h:9", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REPLACE, "a9", "n2", "h:9", NULL),
+			 0);
 	assert_is(&c, "a9:invited n1:voter n2:voter n3:voter");
 	assert_int_equal(config_bind(&c, "a9", 99), 0);
 	assert_int_equal(config_promote(&c, 99), 0);
@@ -242,19 +241,19 @@ static void a_second_replacement_takes_the_place_of_the_first(void **state)
 	struct wire_config c = GIVEN_VOTERS(3);
 	(void)state;
 
-	assert_int_equal(
-		change(&c, WIRE_CHANGE_REPLACE, "n2", "n2", "h:2", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", NULL),
+			 0);
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
-	assert_int_equal(
-		change(&c, WIRE_CHANGE_REPLACE, "n2", "n2", "h:7", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:7", NULL),
+			 0);
 	assert_is(&c, "n1:voter n2:voter n2:invited n3:voter");
-	assert_int_equal(
-		change(&c, WIRE_CHANGE_REPLACE, "n7", "n2", "h:7", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n7", "n2", "h:7", NULL),
+			 0);
 	assert_is(&c, "n1:voter n2:voter n3:voter n7:invited");
-	assert_int_equal(change(&c, WIRE_CHANGE_REPLACE, "n8", "n7", "h:8",
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n8", "n7", "h:8",
 				"n7 has not joined yet: remove it instead"),
 			 STATUS_INVALID);
-	assert_int_equal(change(&c, WIRE_CHANGE_REPLACE, "n3", "n2", "h:3",
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n3", "n2", "h:3",
 				"n3 is a voter already"),
 			 STATUS_EXISTS);
 }
@@ -266,8 +265,8 @@ static void a_learner_is_replaced_when_its_successor_comes(void **state)
 
 	assert_int_equal(add_learner(&c, "n2", "h:2"), 0);
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
-	assert_int_equal(
-		change(&c, WIRE_CHANGE_REPLACE, "n2", "n2", "h:2", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", NULL),
+			 0);
 	assert_is(&c, "n1:voter n2:learner n2:invited");
 	assert_int_equal(config_bind(&c, "n2", 23), 0);
 	assert_is(&c, "n1:voter n2:learner");
@@ -280,46 +279,45 @@ static void removing_a_name_removes_who_replaces_it_under_it(void **state)
 	struct wire_config c = GIVEN_VOTERS(3);
 	(void)state;
 
-	assert_int_equal(
-		change(&c, WIRE_CHANGE_REPLACE, "n2", "n2", "h:2", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", NULL),
+			 0);
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
-	assert_int_equal(change(&c, WIRE_CHANGE_REMOVE, "n2", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "", NULL), 0);
 	assert_is(&c, "*n1:voter n2:outgoing n3:voter");
 }
 
 static void who_is_invited_in_its_own_place_is_uninvited_first(void **state)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
-	struct wire_change ask = {.kind = WIRE_CHANGE_UNINVITE, .name = "n2"};
+	struct wire_change ask = {.kind = MEMBER_UNINVITE, .name = "n2"};
 	(void)state;
 
-	assert_int_equal(
-		change(&c, WIRE_CHANGE_REPLACE, "n2", "n2", "h:9", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:9", NULL),
+			 0);
 	assert_int_equal(config_successor(&c, "n2")->replaces, 2);
 	assert_null(config_successor(&c, "n1"));
 	assert_false(config_shows(&c, &ask));
-	assert_int_equal(change(&c, WIRE_CHANGE_REMOVE, "n2", "", "",
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "",
 				"n2 was just invited in its own place: ask "
 				"again to take that back first"),
 			 STATUS_INVALID);
 
-	assert_int_equal(change(&c, WIRE_CHANGE_UNINVITE, "n2", "", "", NULL),
-			 0);
+	assert_int_equal(change(&c, MEMBER_UNINVITE, "n2", "", "", NULL), 0);
 	assert_is(&c, "n1:voter n2:voter n3:voter");
 	assert_string_equal(c.members[1].address, "h:2");
 	assert_true(config_shows(&c, &ask));
-	assert_int_equal(change(&c, WIRE_CHANGE_UNINVITE, "n2", "", "",
+	assert_int_equal(change(&c, MEMBER_UNINVITE, "n2", "", "",
 				"n2 is not invited any more"),
 			 STATUS_NOT_FOUND); /* and stays */
 
 	assert_int_equal(add(&c, "n4", "h:4"), 0); /* in nobody's place */
 	assert_null(config_successor(&c, "n4"));
-	assert_int_equal(change(&c, WIRE_CHANGE_UNINVITE, "n4", "", "", NULL),
+	assert_int_equal(change(&c, MEMBER_UNINVITE, "n4", "", "", NULL),
 			 STATUS_NOT_FOUND);
-	assert_int_equal(
-		change(&c, WIRE_CHANGE_REPLACE, "n5", "n1", "h:5", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n5", "n1", "h:5", NULL),
+			 0);
 	assert_null(config_successor(&c, "n5"));
-	assert_int_equal(change(&c, WIRE_CHANGE_REMOVE, "n5", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n5", "", "", NULL), 0);
 	assert_is(&c, "n1:voter n2:voter n3:voter n4:invited");
 }
 
@@ -328,9 +326,9 @@ static void a_replaced_one_that_goes_first_leaves_a_plain_newcomer(void **state)
 	struct wire_config c = GIVEN_VOTERS(3);
 	(void)state;
 
-	assert_int_equal(
-		change(&c, WIRE_CHANGE_REPLACE, "n9", "n2", "h:9", NULL), 0);
-	assert_int_equal(change(&c, WIRE_CHANGE_REMOVE, "n2", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n9", "n2", "h:9", NULL),
+			 0);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "", NULL), 0);
 	config_leave(&c);
 	assert_is(&c, "n1:voter n3:voter n9:invited");
 	assert_int_equal(c.members[2].replaces, 0);
@@ -341,15 +339,14 @@ static void an_address_belongs_to_one(void **state)
 	struct wire_config c = GIVEN_VOTERS(2);
 	(void)state;
 
-	assert_int_equal(change(&c, WIRE_CHANGE_ADD, "n3", "", "h:2",
+	assert_int_equal(change(&c, MEMBER_ADD, "n3", "", "h:2",
 				"h:2 is the address of n2"),
 			 STATUS_EXISTS);
-	assert_int_equal(change(&c, WIRE_CHANGE_ADDRESS, "n1", "", "h:2", NULL),
+	assert_int_equal(change(&c, MEMBER_ADDRESS, "n1", "", "h:2", NULL),
 			 STATUS_EXISTS);
-	assert_int_equal(change(&c, WIRE_CHANGE_ADDRESS, "n1", "", "h:9", NULL),
-			 0);
+	assert_int_equal(change(&c, MEMBER_ADDRESS, "n1", "", "h:9", NULL), 0);
 	assert_string_equal(c.members[0].address, "h:9");
-	assert_int_equal(change(&c, WIRE_CHANGE_ADDRESS, "n7", "", "h:7", NULL),
+	assert_int_equal(change(&c, MEMBER_ADDRESS, "n7", "", "h:7", NULL),
 			 STATUS_NOT_FOUND);
 }
 
@@ -360,8 +357,7 @@ static void who_has_no_address_can_not_be_joined(void **state)
 
 	c.members[0].address[0] = 0;
 	assert_int_equal(add(&c, "n2", "h:2"), STATUS_INVALID);
-	assert_int_equal(change(&c, WIRE_CHANGE_ADDRESS, "n1", "", "h:1", NULL),
-			 0);
+	assert_int_equal(change(&c, MEMBER_ADDRESS, "n1", "", "h:1", NULL), 0);
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
 }
 
@@ -370,12 +366,11 @@ static void a_wildcard_is_not_where_anybody_is_called(void **state)
 	struct wire_config c = GIVEN_VOTERS(1);
 	(void)state;
 
-	assert_int_equal(change(&c, WIRE_CHANGE_ADD, "n2", "", "0.0.0.0:2",
+	assert_int_equal(change(&c, MEMBER_ADD, "n2", "", "0.0.0.0:2",
 				"0.0.0.0:2 is no address where others can call "
 				"n2: give that of its machine"),
 			 STATUS_INVALID);
-	assert_int_equal(change(&c, WIRE_CHANGE_ADDRESS, "n1", "", "[::]:1",
-				NULL),
+	assert_int_equal(change(&c, MEMBER_ADDRESS, "n1", "", "[::]:1", NULL),
 			 STATUS_INVALID);
 	strcpy(c.members[0].address, "0.0.0.0:1"); /* by an older release */
 	assert_int_equal(add(&c, "n2", "h:2"), STATUS_INVALID);
@@ -386,23 +381,23 @@ static void names_are_added_once(void **state)
 	struct wire_config c = GIVEN_VOTERS(1);
 	(void)state;
 
-	assert_int_equal(change(&c, WIRE_CHANGE_ADD, "n1", "", "h:5",
+	assert_int_equal(change(&c, MEMBER_ADD, "n1", "", "h:5",
 				"n1 is a voter already"),
 			 STATUS_EXISTS);
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
-	assert_int_equal(change(&c, WIRE_CHANGE_ADD, "n2", "", "h:2",
+	assert_int_equal(change(&c, MEMBER_ADD, "n2", "", "h:2",
 				"n2 is invited already at h:2, to be a voter"),
 			 STATUS_EXISTS);
 	assert_int_equal(config_bind(&c, "n3", 33), STATUS_NOT_FOUND);
 	assert_int_equal(config_bind(&c, "n2", 1), STATUS_EXISTS);
-	assert_int_equal(
-		change(&c, WIRE_CHANGE_REPLACE, "n5", "n1", "h:5", NULL), 0);
-	assert_int_equal(change(&c, WIRE_CHANGE_ADD, "n5", "", "h:5",
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n5", "n1", "h:5", NULL),
+			 0);
+	assert_int_equal(change(&c, MEMBER_ADD, "n5", "", "h:5",
 				"n5 is invited already at h:5, to be a voter "
 				"in the place of n1"),
 			 STATUS_EXISTS);
 	assert_int_equal(config_bind(&c, "n5", 55), 0);
-	assert_int_equal(change(&c, WIRE_CHANGE_ADD, "n5", "", "h:5",
+	assert_int_equal(change(&c, MEMBER_ADD, "n5", "", "h:5",
 				"n5 is a learner already, to be a voter in the "
 				"place of n1"),
 			 STATUS_EXISTS);
@@ -411,7 +406,7 @@ static void names_are_added_once(void **state)
 static void what_one_becomes_is_known_from_the_start(void **state)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
-	struct wire_change stays = {.kind = WIRE_CHANGE_ADD,
+	struct wire_change stays = {.kind = MEMBER_ADD,
 				    .name = "n3",
 				    .address = "h:3",
 				    .stay = true};
@@ -424,7 +419,7 @@ static void what_one_becomes_is_known_from_the_start(void **state)
 	assert_string_equal(config_becomes(config_named(&c, "n2")), "voter");
 	assert_string_equal(config_becomes(config_named(&c, "n3")), "learner");
 	assert_int_equal(
-		change(&c, WIRE_CHANGE_ADD, "n3", "", "h:3",
+		change(&c, MEMBER_ADD, "n3", "", "h:3",
 		       "n3 is invited already at h:3, to be a learner"),
 		STATUS_EXISTS);
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
@@ -442,8 +437,8 @@ static void voters_and_members_are_bounded(void **state)
 	(void)state;
 
 	assert_int_equal(add(&c, "n99", "h:99"), STATUS_FULL);
-	assert_int_equal(
-		change(&c, WIRE_CHANGE_REPLACE, "r1", "n1", "h:91", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REPLACE, "r1", "n1", "h:91", NULL),
+			 0);
 	assert_int_equal(config_bind(&c, "r1", 91), 0);
 	assert_int_equal(config_promote(&c, 91), 0);
 	config_leave(&c);
@@ -454,7 +449,7 @@ static void voters_and_members_are_bounded(void **state)
 	}
 	assert_int_equal(add_learner(&c, "n99", "h:99"), STATUS_FULL);
 	assert_int_equal(config_bind(&c, "n10", 10), 0);
-	assert_int_equal(change(&c, WIRE_CHANGE_PROMOTE, "n10", "", "", NULL),
+	assert_int_equal(change(&c, MEMBER_PROMOTE, "n10", "", "", NULL),
 			 STATUS_FULL);
 	assert_true(config_valid(&c));
 }
@@ -463,7 +458,7 @@ static void what_is_asked_for_shows_when_it_is_there(void **state)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	struct wire_change ask = {
-		.kind = WIRE_CHANGE_ADD, .name = "n2", .address = "h:2"};
+		.kind = MEMBER_ADD, .name = "n2", .address = "h:2"};
 	struct buffer problem = {0};
 	(void)state;
 
@@ -471,7 +466,7 @@ static void what_is_asked_for_shows_when_it_is_there(void **state)
 	assert_int_equal(config_change(&c, &ask, &problem), 0);
 	assert_true(config_shows(&c, &ask));
 
-	ask.kind = WIRE_CHANGE_PROMOTE;
+	ask.kind = MEMBER_PROMOTE;
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
 	assert_false(config_shows(&c, &ask));
 	assert_int_equal(config_promote(&c, 22), 0);
@@ -479,7 +474,7 @@ static void what_is_asked_for_shows_when_it_is_there(void **state)
 	config_leave(&c);
 	assert_true(config_shows(&c, &ask));
 
-	ask.kind = WIRE_CHANGE_REMOVE;
+	ask.kind = MEMBER_REMOVE;
 	assert_false(config_shows(&c, &ask));
 	assert_int_equal(config_change(&c, &ask, &problem), 0);
 	assert_false(config_shows(&c, &ask));

@@ -340,7 +340,7 @@ static void who_is_left_alone_does_not_start(void **state)
 		struct kit_node *k = &kit->nodes[i];
 
 		if (k != leader) {
-			assert_int_equal(kit_change(leader, NODE_REMOVE,
+			assert_int_equal(kit_change(leader, MEMBER_REMOVE,
 						    k->name, NULL, NULL, false),
 					 0);
 			kit_stop(k);

@@ -18,7 +18,7 @@ static void a_removed_node_that_is_added_again_comes_back(void **state)
 
 	GIVEN_CLUSTER(kit);
 	assert_int_equal(
-		kit_change(first, NODE_REMOVE, "n3", NULL, NULL, false), 0);
+		kit_change(first, MEMBER_REMOVE, "n3", NULL, NULL, false), 0);
 	assert_true(kit_await_failed(k, "was removed"));
 	kit_stop(k);
 	kit_add(first, k, false);
@@ -82,14 +82,14 @@ static void who_can_not_listen_where_it_was_added_does_not_join(void **state)
 	struct kit_node *first = GIVEN_FOUNDER(kit);
 	struct kit_node *k = &kit->nodes[1];
 
-	assert_int_equal(kit_change(first, NODE_ADD, "n2", NULL, "[100::1]:7",
+	assert_int_equal(kit_change(first, MEMBER_ADD, "n2", NULL, "[100::1]:7",
 				    false),
 			 0);
 	kit_join(k, first);
 	assert_true(kit_await_failed(k, "not have the address [100::1]:7"));
 	kit_stop(k);
-	assert_int_equal(kit_change(first, NODE_ADDRESS, "n2", NULL, k->address,
-				    false),
+	assert_int_equal(kit_change(first, MEMBER_ADDRESS, "n2", NULL,
+				    k->address, false),
 			 0);
 	kit_start(k);
 	assert_true(kit_await_members(k, "n1:voter n2:voter"));

@@ -36,7 +36,7 @@ static void a_learner_that_is_down_is_not_promoted(void **state)
 	kit_stop(k);
 	assert_true(kit_await_status(leader, is_silent, 1));
 	asked = clock_ms();
-	assert_int_equal(kit_change(leader, NODE_PROMOTE, "n2", NULL, NULL,
+	assert_int_equal(kit_change(leader, MEMBER_PROMOTE, "n2", NULL, NULL,
 				    false),
 			 STATUS_INVALID);
 	assert_true(clock_ms() - asked < SOON_MS);
@@ -47,7 +47,7 @@ static void a_learner_that_is_down_is_not_promoted(void **state)
 	kit_propose(k, 0, 10, 100);
 	assert_all_have(kit, 10);
 	assert_true(kit_await_members(k, "n1:voter n2:learner"));
-	assert_int_equal(kit_change(k, NODE_PROMOTE, "n2", NULL, NULL, false),
+	assert_int_equal(kit_change(k, MEMBER_PROMOTE, "n2", NULL, NULL, false),
 			 0);
 	assert_true(kit_await_members(k, "n1:voter n2:voter"));
 }
@@ -67,9 +67,10 @@ static void a_name_is_not_bound_to_who_was_cut_off(void **state)
 	leader = kit_leader(kit);
 	fd = caller_links(k, leader);
 	assert_int_equal(
-		kit_change(leader, NODE_REMOVE, "n3", NULL, NULL, false), 0);
-	assert_int_equal(
-		kit_change(leader, NODE_ADD, "n3", NULL, k->address, false), 0);
+		kit_change(leader, MEMBER_REMOVE, "n3", NULL, NULL, false), 0);
+	assert_int_equal(kit_change(leader, MEMBER_ADD, "n3", NULL, k->address,
+				    false),
+			 0);
 	assert_true(caller_is_closed(fd)); /* and called again by nobody */
 
 	kit_wipe(k);
@@ -106,8 +107,8 @@ static void leadership_does_not_go_to_who_is_silent(void **state)
 	assert_true(kit_await_status(leader, hears, 2));
 	for (int turn = 0; turn < 4; turn++) {
 		asked = clock_ms();
-		assert_int_equal(kit_change(leader, NODE_TRANSFER, silent->name,
-					    NULL, NULL, false),
+		assert_int_equal(kit_change(leader, MEMBER_TRANSFER,
+					    silent->name, NULL, NULL, false),
 				 STATUS_INVALID);
 		assert_non_null(
 			strstr(leader->change_text, "does not answer: "));
@@ -132,7 +133,7 @@ static void who_asked_for_a_transfer_is_told_that_it_failed(void **state)
 	kit_stop(gone);
 	kit_propose(leader, 0, 10, 100); /* which it does not have */
 	asked = clock_ms();
-	assert_int_not_equal(kit_change(by, NODE_TRANSFER, gone->name, NULL,
+	assert_int_not_equal(kit_change(by, MEMBER_TRANSFER, gone->name, NULL,
 					NULL, false),
 			     0);
 	assert_true(clock_ms() - asked < SOON_MS);
@@ -162,12 +163,12 @@ static void a_removal_that_leaves_a_silent_majority_is_refused(void **state)
 	assert_true(kit_await_status(leader, hears, 2));
 
 	asked = clock_ms();
-	assert_int_equal(kit_change(leader, NODE_REMOVE, alive->name, NULL,
+	assert_int_equal(kit_change(leader, MEMBER_REMOVE, alive->name, NULL,
 				    NULL, false),
 			 STATUS_INVALID);
 	assert_non_null(strstr(leader->change_text, "1 of the 2 voters"));
 	assert_true(clock_ms() - asked >= 2 * (raft_ms)kit->election_ms);
-	assert_int_equal(kit_change(leader, NODE_REMOVE, silent->name, NULL,
+	assert_int_equal(kit_change(leader, MEMBER_REMOVE, silent->name, NULL,
 				    NULL, false),
 			 0);
 
@@ -224,7 +225,7 @@ ask_to_remove(int fd, uint64_t number, uint64_t ticket, uint32_t asked,
 	      const char *name)
 {
 	struct wire_change change = {
-		.ticket = ticket, .kind = WIRE_CHANGE_REMOVE, .asked = asked};
+		.ticket = ticket, .kind = MEMBER_REMOVE, .asked = asked};
 	struct buffer body = {0};
 
 	strcpy(change.name, name);
@@ -287,7 +288,7 @@ static void what_an_earlier_start_asked_for_is_forgotten(void **state)
 static uint64_t GIVEN_ASKED(struct kit_node *k)
 {
 	uint64_t ticket =
-		kit_change_begin(k, NODE_REMOVE, k->name, NULL, NULL, false);
+		kit_change_begin(k, MEMBER_REMOVE, k->name, NULL, NULL, false);
 
 	kit_propose(k, 0, 10, 100);
 	assert_true(kit_await(k, 10));
@@ -327,10 +328,10 @@ static void what_is_done_is_not_seen_in_an_earlier_configuration(void **state)
 	struct buffer body = {0};
 	uint64_t number = 1;
 
-	kit_change_begin(leader, NODE_REMOVE, k->name, NULL, NULL, false);
+	kit_change_begin(leader, MEMBER_REMOVE, k->name, NULL, NULL, false);
 	kit_propose(leader, 0, 10, 100); /* later: so that comes first */
 	assert_true(kit_await(leader, 10));
-	changed.ticket = kit_change_begin(k, NODE_ADDRESS, "n3", NULL,
+	changed.ticket = kit_change_begin(k, MEMBER_ADDRESS, "n3", NULL,
 					  kit->nodes[2].address, false);
 	kit_propose(k, 10, 10, 100);
 	assert_true(kit_await(k, 20));

@@ -21,13 +21,13 @@
 static int replace(struct kit_node *by, const struct kit_node *old,
 		   const struct kit_node *k)
 {
-	return kit_change(by, NODE_REPLACE, k->name, old->name, k->address,
+	return kit_change(by, MEMBER_REPLACE, k->name, old->name, k->address,
 			  false);
 }
 
 static int take_away(struct kit_node *by, const char *name)
 {
-	return kit_change(by, NODE_REMOVE, name, NULL, NULL, false);
+	return kit_change(by, MEMBER_REMOVE, name, NULL, NULL, false);
 }
 
 static void assert_runs(struct kit_node *by, const struct kit_node *k)

@@ -62,7 +62,7 @@ static void upgrade(struct kit *kit, size_t i)
 	(void)kit_leader(kit);
 }
 
-static int change_level(struct kit *kit, enum node_change_kind kind)
+static int change_level(struct kit *kit, enum member_change_kind kind)
 {
 	return kit_change(&kit->nodes[0], kind, NULL, NULL, NULL, false);
 }
@@ -136,12 +136,12 @@ static void level_now_waits_for_nobodys_hour(void **state)
 	GIVEN_OLD_CLUSTER(kit);
 	upgrade(kit, 0);
 	upgrade(kit, 1);
-	assert_int_equal(change_level(kit, NODE_LEVEL_NOW), STATUS_INVALID);
+	assert_int_equal(change_level(kit, MEMBER_LEVEL_NOW), STATUS_INVALID);
 	assert_non_null(strstr(kit->nodes[0].change_text, "n3 "));
 
 	upgrade(kit, 2);
 	assert_true(kit_await_status(&kit->nodes[0], all_know, 0));
-	assert_int_equal(change_level(kit, NODE_LEVEL_NOW), 0);
+	assert_int_equal(change_level(kit, MEMBER_LEVEL_NOW), 0);
 
 	assert_string_equal(kit->nodes[0].change_text,
 			    "the cluster is at level 2");
@@ -158,15 +158,15 @@ static void a_held_level_does_not_rise(void **state)
 	upgrade(kit, 0);
 	upgrade(kit, 1);
 	/* Only a leader that knows of levels can hold one. */
-	assert_int_equal(kit_change(&kit->nodes[0], NODE_TRANSFER, "n1", NULL,
+	assert_int_equal(kit_change(&kit->nodes[0], MEMBER_TRANSFER, "n1", NULL,
 				    NULL, false),
 			 0);
-	assert_int_equal(change_level(kit, NODE_LEVEL_HOLD), 0);
+	assert_int_equal(change_level(kit, MEMBER_LEVEL_HOLD), 0);
 	upgrade(kit, 2);
 	assert_true(kit_await_status(&kit->nodes[2], is_held, 1));
 	assert_true(kit_await_status(&kit->nodes[0], is_at, 1));
 
-	assert_int_equal(change_level(kit, NODE_LEVEL_AUTO), 0);
+	assert_int_equal(change_level(kit, MEMBER_LEVEL_AUTO), 0);
 
 	assert_true(kit_await_status(&kit->nodes[2], is_at, 2));
 }
@@ -202,7 +202,7 @@ static void who_comes_back_with_an_old_program_is_not_spoken_to(void **state)
 	assert_true(kit_await_status(&kit->nodes[0], all_know, 0));
 	kit_stop(&kit->nodes[2]);
 	(void)kit_leader(kit);
-	assert_int_equal(change_level(kit, NODE_LEVEL_NOW), 0);
+	assert_int_equal(change_level(kit, MEMBER_LEVEL_NOW), 0);
 
 	start_as(&kit->nodes[2], 1);
 

@@ -19,7 +19,7 @@ static struct kit_node *GIVEN_MOVED_N2(struct kit *kit, const char *to)
 	kit->count = 3;
 	GIVEN_CLUSTER(kit);
 	kit_stop(k);
-	assert_int_equal(kit_change(kit_leader(kit), NODE_ADDRESS, "n2", NULL,
+	assert_int_equal(kit_change(kit_leader(kit), MEMBER_ADDRESS, "n2", NULL,
 				    to, false),
 			 0);
 	return k;
@@ -134,7 +134,7 @@ static void an_invitation_says_how_to_start_it(void **state)
 		      "n4 is invited; start it: raftfs --id n4 --join "
 		      "%s ...",
 		      first->address);
-	assert_int_equal(kit_change(k, NODE_ADD, "n4", NULL,
+	assert_int_equal(kit_change(k, MEMBER_ADD, "n4", NULL,
 				    kit->nodes[3].address, false),
 			 0);
 	assert_string_equal(k->change_text, buffer_text(&line));
@@ -144,8 +144,9 @@ static void an_invitation_says_how_to_start_it(void **state)
 		      "n5 is invited; start it: raftfs --id n5 "
 		      "--insecure --join %s ...",
 		      first->address);
-	assert_int_equal(
-		kit_change(k, NODE_ADD, "n5", NULL, "[100::1]:7420", true), 0);
+	assert_int_equal(kit_change(k, MEMBER_ADD, "n5", NULL, "[100::1]:7420",
+				    true),
+			 0);
 	assert_string_equal(k->change_text, buffer_text(&line));
 
 	kit_stop(&kit->nodes[2]);
@@ -155,7 +156,7 @@ static void an_invitation_says_how_to_start_it(void **state)
 		      "n3 is invited; start it as before, or: raftfs "
 		      "--id n3 --join %s ...",
 		      first->address);
-	assert_int_equal(kit_change(k, NODE_REPLACE, "n3", "n3",
+	assert_int_equal(kit_change(k, MEMBER_REPLACE, "n3", "n3",
 				    kit->nodes[2].address, false),
 			 0);
 	assert_string_equal(k->change_text, buffer_text(&line));

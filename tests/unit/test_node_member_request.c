@@ -60,7 +60,7 @@ static void a_cluster_shrinks_from_five_to_three_to_one(void **state)
 		struct kit_node *k = &kit->nodes[i];
 
 		kit_propose(&kit->nodes[0], 2000 + 100 * (uint32_t)i, 100, 100);
-		assert_int_equal(kit_change(&kit->nodes[0], NODE_REMOVE,
+		assert_int_equal(kit_change(&kit->nodes[0], MEMBER_REMOVE,
 					    k->name, NULL, NULL, false),
 				 0);
 		assert_true(kit_await_failed(k, "was removed from cluster"));
@@ -70,7 +70,8 @@ static void a_cluster_shrinks_from_five_to_three_to_one(void **state)
 	last = &kit->nodes[0];
 	assert_true(kit_await_members(last, "n1:voter"));
 	assert_true(kit_await(last, 2400));
-	assert_int_equal(kit_change(last, NODE_REMOVE, "n1", NULL, NULL, false),
+	assert_int_equal(kit_change(last, MEMBER_REMOVE, "n1", NULL, NULL,
+				    false),
 			 STATUS_INVALID);
 	assert_string_equal(last->change_text, "n1 is the only voter");
 	kit_propose(last, 5000, 10, 100);
@@ -84,7 +85,7 @@ static void a_leader_may_be_removed_and_ends(void **state)
 	struct kit_node *other = other_than(kit, leader);
 
 	kit_propose(other, 0, 1000, 100);
-	assert_int_equal(kit_change(leader, NODE_REMOVE, leader->name, NULL,
+	assert_int_equal(kit_change(leader, MEMBER_REMOVE, leader->name, NULL,
 				    NULL, false),
 			 0);
 	assert_true(kit_await_failed(leader, "was removed from cluster"));
@@ -108,8 +109,8 @@ static void who_asks_for_its_own_removal_is_told(void **state)
 	struct kit_node *other = other_than(kit, leader);
 	char text[32];
 
-	assert_int_equal(kit_change(other, NODE_REMOVE, other->name, NULL, NULL,
-				    false),
+	assert_int_equal(kit_change(other, MEMBER_REMOVE, other->name, NULL,
+				    NULL, false),
 			 0);
 	(void)snprintf(text, sizeof text, "%s is removed", other->name);
 	assert_string_equal(other->change_text, text);
@@ -150,7 +151,7 @@ a_learner_reads_and_writes_and_stays_one_until_promoted(void **state)
 	kit_start(k);
 	assert_true(kit_await_status(first, has_all, index));
 
-	assert_int_equal(kit_change(k, NODE_PROMOTE, "n2", NULL, NULL, false),
+	assert_int_equal(kit_change(k, MEMBER_PROMOTE, "n2", NULL, NULL, false),
 			 0);
 	assert_string_equal(k->change_text, "n2 is a voter");
 	assert_true(kit_await_members(first, "n1:voter n2:voter"));
@@ -173,8 +174,8 @@ static void a_wiped_node_is_replaced_under_its_name(void **state)
 	kit_start(k); /* as it was started before: with --peers */
 	assert_true(kit_await_failed(k, "raftfsctl member replace n3 n3"));
 	kit_stop(k);
-	assert_int_equal(kit_change(first, NODE_REPLACE, "n3", "n3", k->address,
-				    false),
+	assert_int_equal(kit_change(first, MEMBER_REPLACE, "n3", "n3",
+				    k->address, false),
 			 0);
 
 	kit_start(k);
@@ -203,7 +204,7 @@ static void a_dead_node_is_replaced_by_another_name(void **state)
 	kit_join(third, first);
 	assert_true(kit_await_members(first, "n1:voter n2:voter n3:voter"));
 	kit_stop(&kit->nodes[1]);
-	assert_int_equal(kit_change(third, NODE_REPLACE, "n4", "n2",
+	assert_int_equal(kit_change(third, MEMBER_REPLACE, "n4", "n2",
 				    kit->nodes[3].address, false),
 			 0);
 
@@ -227,7 +228,7 @@ static void a_member_that_moved_is_called_there(void **state)
 	kit_add(first, k, false);
 	kit_join(k, first);
 	assert_true(kit_await_members(k, "n1:voter n2:voter"));
-	assert_int_equal(kit_change(k, NODE_ADDRESS, "n2", NULL,
+	assert_int_equal(kit_change(k, MEMBER_ADDRESS, "n2", NULL,
 				    kit->nodes[2].address, false),
 			 0);
 	kit_stop(k);
@@ -235,7 +236,8 @@ static void a_member_that_moved_is_called_there(void **state)
 	kit_leader(kit);
 	kit_propose(first, 0, 10, 100);
 	assert_true(kit_await(k, 10));
-	assert_int_equal(kit_change(k, NODE_ADD, "n3", NULL, k->address, false),
+	assert_int_equal(kit_change(k, MEMBER_ADD, "n3", NULL, k->address,
+				    false),
 			 0); /* that place is free again */
 }
 
@@ -258,7 +260,7 @@ static void a_joint_configuration_outlives_restarts(void **state)
 	leader = GIVEN_CLUSTER(kit);
 	other = other_than(kit, leader);
 	kit_stop(other);
-	kit_change_begin(leader, NODE_REMOVE, other->name, NULL, NULL, false);
+	kit_change_begin(leader, MEMBER_REMOVE, other->name, NULL, NULL, false);
 	assert_true(kit_await_status(leader, is_joint, true));
 	kit_stop(leader);
 	assert_int_equal(kit_change_end(leader), STATUS_UNKNOWN);
@@ -282,7 +284,7 @@ static void a_change_outlives_the_leader_it_was_asked_of(void **state)
 	struct kit_node *other = other_than(kit, leader);
 	int rc;
 
-	kit_change_begin(other, NODE_ADD, "n9", NULL, "127.0.0.1:9", true);
+	kit_change_begin(other, MEMBER_ADD, "n9", NULL, "127.0.0.1:9", true);
 	kit_stop(leader);
 
 	rc = kit_change_end(other);
@@ -303,7 +305,7 @@ static void without_a_leader_a_change_is_given_up(void **state)
 
 	kit_stop(leader);
 	asked = clock_ms();
-	assert_int_equal(kit_change(other, NODE_REMOVE, leader->name, NULL,
+	assert_int_equal(kit_change(other, MEMBER_REMOVE, leader->name, NULL,
 				    NULL, false),
 			 STATUS_TIMED_OUT);
 	assert_non_null(strstr(other->change_text, "no quorum: 1 of 2"));
@@ -311,15 +313,15 @@ static void without_a_leader_a_change_is_given_up(void **state)
 
 	/* From then on it is known, until a leader is. */
 	asked = clock_ms();
-	assert_int_equal(kit_change(other, NODE_TRANSFER, NULL, NULL, NULL,
+	assert_int_equal(kit_change(other, MEMBER_TRANSFER, NULL, NULL, NULL,
 				    false),
 			 STATUS_TIMED_OUT);
 	assert_non_null(strstr(other->change_text, "no quorum: 1 of 2"));
 	assert_true(clock_ms() - asked < LIMIT_TIMEOUT_MS / 2);
 	kit_start(leader);
 	assert_non_null(kit_leader(kit));
-	assert_int_equal(kit_change(other, NODE_ADD, "n9", NULL, "127.0.0.1:9",
-				    false),
+	assert_int_equal(kit_change(other, MEMBER_ADD, "n9", NULL,
+				    "127.0.0.1:9", false),
 			 0);
 }
 
@@ -332,7 +334,7 @@ static void an_invited_one_is_promoted_beforehand(void **state)
 
 	kit_add(first, &kit->nodes[1], true);
 	assert_int_equal(
-		kit_change(first, NODE_PROMOTE, "n2", NULL, NULL, false), 0);
+		kit_change(first, MEMBER_PROMOTE, "n2", NULL, NULL, false), 0);
 	assert_string_equal(
 		first->change_text,
 		"n2 will be a voter as soon as it has come and caught up");

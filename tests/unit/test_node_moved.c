@@ -12,7 +12,7 @@
 
 static void move(struct kit *kit, struct kit_node *k, const char *to)
 {
-	assert_int_equal(kit_change(kit_leader(kit), NODE_ADDRESS, k->name,
+	assert_int_equal(kit_change(kit_leader(kit), MEMBER_ADDRESS, k->name,
 				    NULL, to, false),
 			 0);
 	kit_stop(k);
@@ -76,7 +76,7 @@ static void a_leader_that_is_only_heard_is_no_quorum(void **state)
 	kit->count = 3;
 	leader = GIVEN_STEADY(kit);
 	k = other_than(kit, leader);
-	assert_int_equal(kit_change(leader, NODE_ADDRESS, leader->name, NULL,
+	assert_int_equal(kit_change(leader, MEMBER_ADDRESS, leader->name, NULL,
 				    kit->nodes[3].address, false),
 			 0);
 	kit_propose(leader, 0, 10, 8);
@@ -105,7 +105,7 @@ static void who_moved_untold_is_named_the_command(void **state)
 	assert_true(kit_await_waiting(k, "; n1: answers, but does not call "
 					 "this node; if it has moved: "
 					 "raftfsctl member address n3"));
-	assert_int_equal(kit_change(&kit->nodes[0], NODE_ADDRESS, "n3", NULL,
+	assert_int_equal(kit_change(&kit->nodes[0], MEMBER_ADDRESS, "n3", NULL,
 				    k->listen, false),
 			 0);
 	assert_true(kit_await_status(k, has_links, 3));

@@ -53,7 +53,7 @@ static void who_lost_its_data_hears_of_it_from_a_later_member(void **state)
 	kit_join(later, &kit->nodes[0]);
 	assert_true(kit_await_members(&kit->nodes[0], "n1:voter n2:voter "
 						      "n3:voter n4:voter"));
-	assert_int_equal(kit_change(&kit->nodes[0], NODE_TRANSFER, "n4", NULL,
+	assert_int_equal(kit_change(&kit->nodes[0], MEMBER_TRANSFER, "n4", NULL,
 				    NULL, false),
 			 0);
 	kit_stop(lost);
@@ -118,7 +118,7 @@ static void who_is_invited_is_not_denied_where_the_lost_one_was(void **state)
 	leader = kit_leader(kit);
 	assert_true(is_denied_when_called(k, leader));
 
-	assert_int_equal(kit_change(leader, NODE_REPLACE, k->name, k->name,
+	assert_int_equal(kit_change(leader, MEMBER_REPLACE, k->name, k->name,
 				    k->address, false),
 			 0);
 
@@ -144,7 +144,7 @@ static void a_removed_member_is_told_whatever_its_log_ends_with(void **state)
 
 	GIVEN_N3_AWAY(kit, &leader, &hello);
 	assert_int_equal(
-		kit_change(leader, NODE_REMOVE, "n3", NULL, NULL, false), 0);
+		kit_change(leader, MEMBER_REMOVE, "n3", NULL, NULL, false), 0);
 
 	ear.fd = caller_dial(leader);
 	caller_say(ear.fd, buffer_bytes(&hello));
@@ -167,8 +167,9 @@ static void who_is_removed_is_told_whatever_it_called_with(void **state)
 	caller_say(fd, buffer_bytes(&hello));
 	ear = caller_called_by(k, leader, buffer_bytes(&hello));
 
-	assert_int_equal(
-		kit_change(leader, NODE_REMOVE, k->name, NULL, NULL, false), 0);
+	assert_int_equal(kit_change(leader, MEMBER_REMOVE, k->name, NULL, NULL,
+				    false),
+			 0);
 
 	assert_true(is_denied(&ear));
 	buffer_deinit(&hello);

@@ -258,7 +258,8 @@ static void row_34_an_offer_has_the_committed_members(void **state)
 			kit_stop(k); /* nothing is committed from here on */
 		}
 	}
-	kit_change_begin(s->leader, NODE_ADD, "n9", NULL, "127.0.0.1:9", false);
+	kit_change_begin(s->leader, MEMBER_ADD, "n9", NULL, "127.0.0.1:9",
+			 false);
 	assert_true(kit_await_status(s->leader, has_a_change_under_way, 0));
 	say_verdict(s, STATUS_NO_SPACE, 0);
 	close_ear(&s->snap);

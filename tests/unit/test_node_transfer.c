@@ -18,14 +18,14 @@ static void leadership_goes_where_it_is_wanted(void **state)
 	struct kit_node *other = other_than(kit, leader);
 
 	kit_propose(leader, 0, 1000, 100);
-	assert_int_equal(kit_change(other, NODE_TRANSFER, other->name, NULL,
+	assert_int_equal(kit_change(other, MEMBER_TRANSFER, other->name, NULL,
 				    NULL, false),
 			 0);
 	assert_ptr_equal(kit_leader(kit), other);
 	assert_int_equal(
-		kit_change(other, NODE_TRANSFER, NULL, NULL, NULL, false), 0);
+		kit_change(other, MEMBER_TRANSFER, NULL, NULL, NULL, false), 0);
 	assert_ptr_not_equal(kit_leader(kit), other);
-	assert_int_equal(kit_change(other, NODE_TRANSFER, "n8", NULL, NULL,
+	assert_int_equal(kit_change(other, MEMBER_TRANSFER, "n8", NULL, NULL,
 				    false),
 			 STATUS_NOT_FOUND);
 	assert_all_have(kit, 1000);

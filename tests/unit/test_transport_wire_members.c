@@ -118,7 +118,7 @@ static void change_comes_through_with_what_its_kind_needs(void **state)
 {
 	struct wire_change change = {
 		.ticket = 5,
-		.kind = WIRE_CHANGE_REPLACE,
+		.kind = MEMBER_REPLACE,
 		.name = "n4",
 		.old = "n3",
 		.address = "h:4",
@@ -128,25 +128,25 @@ static void change_comes_through_with_what_its_kind_needs(void **state)
 
 	assert_int_equal(change_through(&change), 0);
 	assert_memory_equal(&message.change, &change, sizeof change);
-	change.kind = WIRE_CHANGE_ADD;
+	change.kind = MEMBER_ADD;
 	assert_int_equal(change_through(&change), STATUS_MALFORMED);
 	change.old[0] = 0;
 	change.stay = true;
 	assert_int_equal(change_through(&change), 0);
-	change.kind = WIRE_CHANGE_REMOVE;
+	change.kind = MEMBER_REMOVE;
 	assert_int_equal(change_through(&change), STATUS_MALFORMED);
 	change.stay = false;
 	change.address[0] = 0;
 	assert_int_equal(change_through(&change), 0);
 	change.name[0] = 0;
 	assert_int_equal(change_through(&change), STATUS_MALFORMED);
-	change.kind = WIRE_CHANGE_TRANSFER;
+	change.kind = MEMBER_TRANSFER;
 	assert_int_equal(change_through(&change), 0);
-	change.kind = WIRE_CHANGE_UNINVITE;
+	change.kind = MEMBER_UNINVITE;
 	assert_int_equal(change_through(&change), STATUS_MALFORMED);
 	strcpy(change.name, "n4");
 	assert_int_equal(change_through(&change), 0);
-	change.kind = (enum wire_change_kind)(WIRE_CHANGE_UNINVITE + 1);
+	change.kind = (enum member_change_kind)(MEMBER_UNINVITE + 1);
 	assert_int_equal(change_through(&change), STATUS_MALFORMED);
 }
 
