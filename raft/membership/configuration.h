@@ -1,23 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* configuration.h - a cluster's configuration, and each step from one to the
- * next.
+/* configuration.h - checks a cluster's configuration and finds its members.
  *
- * A new member is first invited by name. When a node connects under that name,
- * the leader binds the name to the node's incarnation, as a learner. When the
- * learner has caught up, it becomes a voter through a joint configuration. A
- * voter that is removed or replaced leaves through a joint configuration, too:
- *
- *   -ADD, REPLACE-> INVITED -bind-> LEARNER -promote-> INCOMING -leave-> VOTER
- *                                                  VOTER -REMOVE, promote of
- *                                  its replacement-> OUTGOING -leave-> gone
- *
- * A member that is to be replaced under its own name appears twice until its
- * successor connects. UNINVITE removes only the invitation, and REMOVE is
- * refused while the invitation exists. So neither command, if it is sent twice,
- * does what the other one is for.
- *
- * Pure. A step that is refused leaves the configuration unchanged. Several
- * steps may make a draft joint before it is proposed. */
+ * These functions are pure and only read the configuration.
+ * configuration_steps.h has those that change it. */
 #ifndef RAFT_MEMBERSHIP_CONFIGURATION_H
 #define RAFT_MEMBERSHIP_CONFIGURATION_H
 
@@ -38,29 +23,12 @@ const struct wire_member *config_invited(const struct wire_config *c,
  * there is none. */
 const struct wire_member *config_successor(const struct wire_config *c,
 					   const char *name);
+/* Is m a voter? Of a joint configuration, only the new half counts. */
+bool config_votes_new(const struct wire_member *m);
+/* The number of members for which config_votes_new() is true. */
+size_t config_voter_count(const struct wire_config *c);
 /* Convert c to the form that the core uses. */
 void config_members(const struct wire_config *c, struct raft_members *members);
-
-/* Carry out a member command, any but TRANSFER and those of levels. If it is
- * refused, problem receives one line. STATUS_NOT_FOUND, STATUS_EXISTS,
- * STATUS_FULL, STATUS_INVALID. STATUS_PENDING: the configuration is joint, so
- * the command has to wait. */
-MUST_USE int config_change(struct wire_config *c,
-			   const struct wire_change *change,
-			   struct buffer *problem);
-/* Does c already show the result of the command? */
-bool config_shows(const struct wire_config *c,
-		  const struct wire_change *change);
-
-/* Bind the invited name to this incarnation. STATUS_NOT_FOUND: the name is not
- * invited. STATUS_EXISTS: the incarnation already has a name. */
-MUST_USE int config_bind(struct wire_config *c, const char *name, raft_id id);
-/* Begin to make a learner a voter, and to remove the member that it replaces.
- * STATUS_NOT_FOUND: there is no such learner, or it is to stay one.
- * STATUS_FULL: there would be too many voters. */
-MUST_USE int config_promote(struct wire_config *c, raft_id id);
-/* Leave the joint configuration. */
-void config_leave(struct wire_config *c);
 
 /* "voter", "learner", "incoming", "outgoing", "invited". */
 const char *config_standing_text(enum wire_standing standing);

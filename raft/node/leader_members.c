@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "raft/membership/configuration_steps.h"
 #include "raft/node/node_internal.h"
 #include "raft/transport/address.h"
 

@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "raft/membership/configuration_steps.h"
 #include "raft/node/node_internal.h"
 #include "raft/transport/address.h"
 

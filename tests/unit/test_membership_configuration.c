@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "raft/membership/configuration.h"
+#include "raft/membership/configuration_steps.h"
 
 /* Voters n1 = 1, n2 = 2 ... */
 static struct wire_config GIVEN_VOTERS(size_t count) {
