@@ -14,7 +14,8 @@
 
 enum {
 	CALLER_PATIENCE_MS = 5000,
-	CALLED_PATIENCE_MS = 20000, /* it may have given up for a while */
+	/* The node may have stopped dialling for a while. */
+	CALLED_PATIENCE_MS = 20000,
 };
 
 static struct sockaddr_in address_of(const struct kit_node *k)
@@ -205,7 +206,7 @@ static int64_t now_ms(void)
 	return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
 }
 
-/* Append what is there to what is not parsed yet; false: nothing came. */
+/* Append the received bytes to the unparsed ones. Return false if none came. */
 static bool listen_until(struct caller_ear *ear, int64_t until)
 {
 	uint8_t piece[4096];

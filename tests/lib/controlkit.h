@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* controlkit.h - a control socket over a fake map, for tests (cmocka). */
+/* controlkit.h - a control socket on top of a fake kv, for cmocka tests. */
 #ifndef TESTS_LIB_CONTROLKIT_H
 #define TESTS_LIB_CONTROLKIT_H
 
@@ -16,7 +16,8 @@ struct world {
 	struct control *control; /* NULL: a test has stopped it */
 };
 
-/* cmocka's; the state is a struct world. unborn: the map has no root yet. */
+/* cmocka fixtures whose state is a struct world. After the "unborn" setup the
+ * tree has no root yet. */
 int controlkit_setup(void **state);
 int controlkit_setup_unborn(void **state);
 int controlkit_teardown(void **state);
@@ -27,10 +28,11 @@ int controlkit_apply(const struct world *w, const struct fs_op *op);
 struct client *controlkit_connect(const struct world *w);
 void controlkit_send(struct client *client, const char *command,
 		     const char *path, struct bytes data);
-/* The whole answer: its errno, and its data appended to out (may be NULL). */
+/* Receive a complete response and return its errno. Its data is appended to
+ * out, which may be NULL. */
 int controlkit_receive(struct client *client, struct buffer *out);
 
-/* On a connection of its own: connect, send, receive. */
+/* Send a request on a new connection and receive the response. */
 int controlkit_ask(const struct world *w, const char *command, const char *path,
 		   struct bytes data, struct buffer *out);
 int controlkit_do(const struct world *w, const char *command, const char *path);

@@ -102,8 +102,8 @@ static void apply(struct kv *kv, struct bytes operation, struct buffer *result)
 	CHECK(kv->store->ops->commit(kv->store, b) == 0);
 }
 
-/* How a proposal ends that cannot be committed now. 0: it waits. The lock is
- * held. */
+/* Return the status for a proposal that cannot be committed now, or 0 if it
+ * keeps waiting. The lock is held. */
 static int ending(const struct kv *kv, const struct waiting *w)
 {
 	uint64_t now = clock_ms();

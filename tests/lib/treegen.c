@@ -111,7 +111,7 @@ static struct bytes any_name(struct treegen *g, unsigned which)
 	return bytes_of_text(name);
 }
 
-/* Mostly small, sometimes anywhere. */
+/* Return a size that is usually small and sometimes of any allowed value. */
 static uint64_t any_size(struct treegen *g)
 {
 	static const uint64_t most[] = {10, 5000, 40000, 200000};

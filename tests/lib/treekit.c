@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "fs/tree/counters.h"
 
-/* A batch that counts on its way to the store's. */
+/* A batch that counts calls and forwards them to the batch of the store. */
 struct counting {
 	struct kv_batch batch;
 	struct treekit *k;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* treekit.h - a tree on a store of its own, for tests: operations in one line.
+/* treekit.h - a tree on its own store, with one-line calls for operations.
  *
- * Every operation goes the whole way: encoded, applied, its result decoded.
- * Each one also shows T4: refused, it staged nothing and told nobody. */
+ * Every operation is encoded and applied, and its result is decoded. The kit
+ * also checks that a refused operation stages no change and sends no
+ * notification. */
 #ifndef TESTS_LIB_TREEKIT_H
 #define TESTS_LIB_TREEKIT_H
 
@@ -16,39 +17,39 @@ struct treekit {
 	struct store *store;
 	struct kv_machine machine;
 	struct kv_batch *batch; /* open, or NULL */
-	unsigned batch_size;	/* operations of one batch; 1 at first */
+	unsigned batch_size;	/* operations per batch; initially 1 */
 	unsigned in_batch;
 	uint64_t index;	  /* of the last operation */
-	uint64_t time_ns; /* of the next; rises by a second each */
-	uint32_t level;	  /* in force; 0: as 1 */
+	uint64_t time_ns; /* of the next operation; each adds a second */
+	uint32_t level;	  /* in force; 0 means 1 */
 	struct fs_result result;
 	struct buffer encoded_result;
 	unsigned gets; /* of the last operation */
-	unsigned puts; /* with removes */
+	unsigned puts; /* including removals */
 	unsigned notes;
 	struct buffer last_note;
 	unsigned fail_read; /* the nth read fails; 0: none does */
 	unsigned reads;
 };
 
-/* Open and make the root: owned by 0, 0, mode 0755. */
+/* Open the store and create the root with uid 0, gid 0 and mode 0755. */
 void treekit_open(struct treekit *k);
 void treekit_open_rocksdb(struct treekit *k, const char *path);
 void treekit_close(struct treekit *k);
 /* Commit, flush, close, open again. */
 void treekit_restart(struct treekit *k);
 void treekit_commit(struct treekit *k);
-/* What is read sees everything applied. */
+/* Return a reader that sees every applied operation. */
 struct kv_reader *treekit_reader(struct treekit *k);
 /* Replace the limits in force. */
 void treekit_limits(struct treekit *k, uint64_t file_bytes, uint64_t bytes,
 		    uint64_t inodes);
 
-/* All return the result's error; k->result has the rest. */
+/* These return the error of the result. The rest of it is in k->result. */
 int treekit_apply_bytes(struct treekit *k, struct bytes operation);
 int treekit_apply(struct treekit *k, const struct fs_op *op);
-/* Apply op with its nth read failing, and take it back whatever came. Return
- * what apply did: 0 when op reads less often than that. */
+/* Apply op with its nth read failing, and then always roll it back. Return the
+ * status of apply, which is 0 if op has fewer than nth reads. */
 int treekit_apply_failing(struct treekit *k, const struct fs_op *op,
 			  unsigned nth);
 int kit_create(struct treekit *k, uint64_t dir, const char *name,
@@ -65,7 +66,7 @@ int kit_rename(struct treekit *k, uint64_t dir, const char *name,
 	       uint64_t new_dir, const char *new_name, uint32_t flags);
 int kit_write(struct treekit *k, uint64_t ino, uint64_t offset,
 	      const char *text, uint32_t flags);
-/* size bytes, all of them `fill`. */
+/* Write size bytes of the value `fill`. */
 int kit_fill(struct treekit *k, uint64_t ino, uint64_t offset, size_t size,
 	     char fill, uint32_t flags);
 int kit_set(struct treekit *k, uint64_t dir, const char *name,
@@ -73,7 +74,7 @@ int kit_set(struct treekit *k, uint64_t dir, const char *name,
 int kit_truncate(struct treekit *k, uint64_t ino, uint64_t size);
 int kit_purge(struct treekit *k, uint64_t ino);
 
-/* The same where success is given: they return the inode number. */
+/* These assert that the operation succeeds, and return the inode number. */
 uint64_t GIVEN_FILE(struct treekit *k, uint64_t dir, const char *name);
 uint64_t GIVEN_TEXT(struct treekit *k, uint64_t dir, const char *name,
 		    const char *text);
@@ -81,14 +82,14 @@ uint64_t GIVEN_DIR(struct treekit *k, uint64_t dir, const char *name);
 
 struct fs_attr kit_attr(struct treekit *k, uint64_t ino);
 struct fs_usage kit_usage(struct treekit *k);
-/* A lookup's inode number, or its negative errno. */
+/* Look the name up. Return its inode number or a negative errno. */
 int64_t kit_lookup(struct treekit *k, uint64_t dir, const char *name);
-/* The whole content equals text. */
+/* Assert that the whole content equals text. */
 void assert_content(struct treekit *k, uint64_t ino, const char *text);
-/* size bytes from offset are all `fill`. */
+/* Assert that the size bytes at offset all equal `fill`. */
 void assert_filled(struct treekit *k, uint64_t ino, uint64_t offset,
 		   size_t size, char fill);
-/* fs_check() finds nothing. */
+/* Assert that fs_check() finds no inconsistency. */
 void assert_sound(struct treekit *k);
 /* The number of keys that begin with prefix. */
 size_t kit_keys(struct treekit *k, char prefix);

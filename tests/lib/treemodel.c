@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* treemodel.c - the model beside the tree, and their comparison. */
+/* treemodel.c - runs the model next to the tree and compares the two. */
 #include "tests/lib/treemodel.h"
 
 #include <errno.h>
@@ -18,7 +18,8 @@ static void compare_attr(const struct fs_attr *is_now,
 {
 	struct fs_attr attr = *wanted;
 
-	attr.blocks = is_now->blocks; /* not modelled: fs_check has it */
+	/* The blocks are not modelled; fs_check() verifies them. */
+	attr.blocks = is_now->blocks;
 	assert_memory_equal(is_now, &attr, sizeof(attr));
 }
 

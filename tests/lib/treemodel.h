@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* treemodel.h - POSIX in plain memory, to judge the tree by: files are flat
- * arrays, names a list. Slow and simple, on purpose nothing like fs/tree. */
+/* treemodel.h - an in-memory model of POSIX to compare the tree with.
+ *
+ * Files are flat arrays and names are a list. The model is slow and simple, and
+ * deliberately unlike fs/tree. */
 #ifndef TESTS_LIB_TREEMODEL_H
 #define TESTS_LIB_TREEMODEL_H
 

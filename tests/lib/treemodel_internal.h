@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* treemodel_internal.h - what the two halves of the model share. */
+/* treemodel_internal.h - what treemodel.c and treemodel_ops.c share. */
 #ifndef TESTS_LIB_TREEMODEL_INTERNAL_H
 #define TESTS_LIB_TREEMODEL_INTERNAL_H
 
@@ -28,7 +28,7 @@ struct model {
 	size_t node_count;
 	struct name names[NAMES_MAX];
 	size_t name_count;
-	/* Of the operation under way. */
+	/* These describe the current operation. */
 	const struct fs_op *op;
 	int64_t now;
 	uint64_t index;
@@ -36,9 +36,9 @@ struct model {
 	struct node *about;
 };
 
-/* NULL: never made, or purged. */
+/* Return NULL if the inode was never created or has been purged. */
 struct node *model_find(struct model *m, uint64_t ino);
-/* Do m->op in the model; return the errno it deserves. */
+/* Apply m->op to the model. Return the errno that the tree must return. */
 int model_expect(struct model *m);
 
 #endif

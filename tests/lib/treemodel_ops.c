@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* treemodel_ops.c - what POSIX says of each operation. */
+/* treemodel_ops.c - the effect of each operation according to POSIX. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -66,7 +66,7 @@ static uint64_t living(struct model *m)
 	return count;
 }
 
-/* What every use of a name in a directory meets first. */
+/* Do the checks with which every use of a name in a directory begins. */
 static int dir_of(struct model *m, uint64_t ino, struct bytes name,
 		  struct node **dir)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: nodes that --peers names and a cluster of one does not have are
- * named, with the commands that add them. */
+/* Promise: if --peers names nodes that a single-node cluster lacks, the advice
+ * lists them with the commands that add them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -64,7 +64,7 @@ static void who_is_still_missing_is_named_until_others_have_come(void **state)
 		      "with an empty data folder");
 }
 
-/* member remove n3, or member replace n3 n4, and the same --peers as before. */
+/* --peers is unchanged after `member remove n3` or `member replace n3 n4`. */
 static void nobody_is_told_to_add_who_was_removed(void **state)
 {
 	struct kv_status status = {
@@ -91,7 +91,7 @@ static void nothing_is_said_of_a_cluster_as_it_was_asked_for(void **state)
 	assert_advice(&status, "");
 	advice_set_peers(NULL, 0);
 	assert_advice(&status, "");
-	status.quorum = false; /* who is in it may be out of date */
+	status.quorum = false; /* the list of members may be outdated */
 	advice_set_peers(three, COUNT_OF(three));
 	assert_advice(&status, "");
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: neither garbage, nor peers that go away, nor a stop while
- * requests are under way does any harm; the socket is its owner's. */
+/* Promise: the control socket tolerates garbage, clients that disconnect, and a
+ * stop while requests are in progress. Only its owner can use it. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -26,7 +26,7 @@ static void one_connection_serves_many_requests(void **state)
 	struct client *client = controlkit_connect(w);
 	struct buffer out = {0};
 
-	/* All sent before the first answer is read. */
+	/* All requests are sent before the first response is read. */
 	controlkit_send(client, "set", "/a", bytes_of_text("1"));
 	controlkit_send(client, "set", "/a", bytes_of_text("2"));
 	controlkit_send(client, "get", "/a", bytes_of(NULL, 0));
@@ -50,7 +50,7 @@ static int raw_connection(const struct world *w)
 	return fd;
 }
 
-/* The daemon closes it without a word. */
+/* Assert that the daemon closes the connection without a response. */
 static void assert_cut_off(const struct world *w, const void *bytes,
 			   size_t size)
 {
@@ -70,7 +70,7 @@ static void garbage_closes_the_connection_only(void **state)
 	struct message_request r = {.command = "status"};
 	struct buffer replayed = {0};
 
-	/* A frame that is the second on no connection. */
+	/* This frame is numbered as the second, but is sent first. */
 	message_encode_request(&r, 1, &replayed);
 
 	assert_cut_off(w, "GET / HTTP/1.1\r\n\r\n", 18);
@@ -80,7 +80,8 @@ static void garbage_closes_the_connection_only(void **state)
 	buffer_deinit(&replayed);
 }
 
-/* The bound of a request is known from the header: nothing is awaited. */
+/* The header shows that the frame is too large, so the daemon does not wait for
+ * the body. */
 static void a_frame_larger_than_any_request_is_cut_off_at_once(void **state)
 {
 	uint8_t header[16] = {0};
@@ -225,7 +226,7 @@ static void a_stale_socket_is_replaced(void **state)
 	buffer_deinit(&problem);
 }
 
-/* Another daemon may have begun at the same path, in a folder of its own. */
+/* Another daemon may have started in a new folder at the same path. */
 static void the_end_removes_the_own_socket_alone(void **state)
 {
 	struct world *w = *state;
@@ -235,7 +236,7 @@ static void the_end_removes_the_own_socket_alone(void **state)
 
 	assert_int_equal(rename(w->folder, moved), 0);
 	assert_int_equal(mkdir(w->folder, 0700), 0);
-	fclose(fopen(w->socket, "w")); /* of the other one */
+	fclose(fopen(w->socket, "w")); /* the other daemon's socket */
 
 	control_stop(w->control);
 

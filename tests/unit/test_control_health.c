@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: health names each thing that is wrong, with what to do about it, and
- * its exit code says how bad that is, as monitoring plugins do. */
+/* Promise: `raftfsctl health` names each problem and its remedy. The exit code
+ * gives the severity, as that of a monitoring plugin does. */
 #include <jansson.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -123,7 +123,7 @@ static void a_member_that_is_down_is_a_warning(void **state)
 {
 	(void)state;
 
-	status.members[2].heard_ms_ago = 2500; /* frozen: the link is up */
+	status.members[2].heard_ms_ago = 2500; /* frozen, but connected */
 	THEN_IT_SAYS(HEALTH_WARNING, "WARNING: n3 (voter, 10.0.0.3:7000) does "
 				     "not answer (last heard 2 s ago): ");
 	status.members[2].heard_ms_ago = UINT64_MAX;
@@ -135,7 +135,7 @@ static void a_member_that_is_down_is_a_warning(void **state)
 				"come yet: n3\n");
 }
 
-/* There is nothing yet that could replace one. */
+/* No cluster exists yet that could replace a node. */
 static void before_the_founding_nodes_are_to_be_started(void **state)
 {
 	(void)state;
@@ -154,8 +154,8 @@ static void before_the_founding_nodes_are_to_be_started(void **state)
 		     "raftfsctl member add\n");
 }
 
-/* To recover this one, too, or to start one more of it, would make a second
- * cluster. */
+/* To recover this node too, or to start another node of the old cluster, would
+ * create a second cluster. */
 static void who_was_left_behind_by_a_recovery_is_told_to_join_it(void **state)
 {
 	(void)state;
@@ -179,7 +179,7 @@ static void who_was_left_behind_by_a_recovery_is_told_to_join_it(void **state)
 		     "empty the data folder there: raftfsctl member replace\n");
 }
 
-/* It is there: a recovery would make a second cluster. */
+/* The leader is alive, so a recovery would create a second cluster. */
 static void who_does_not_reach_its_leader_is_not_told_to_recover(void **state)
 {
 	(void)state;
@@ -200,7 +200,7 @@ static void a_node_that_is_called_and_listens_nowhere_is_named(void **state)
 		     "WARNING: this node listens nowhere, but the cluster "
 		     "calls it at 10.0.0.1:7000: start it again, with "
 		     "--insecure unless that is a loopback address\n");
-	status.members[0].address[0] = '\0'; /* one node, for a trial */
+	status.members[0].address[0] = '\0'; /* a single node for a trial */
 	THEN_IT_SAYS(HEALTH_OK, "OK: ");
 }
 
@@ -229,7 +229,7 @@ static void a_disk_that_runs_full_is_told_before_it_is(void **state)
 				     "199 MiB left of 2000: make room there");
 	status.disk_free = 201 << 20;
 	THEN_IT_SAYS(HEALTH_OK, "OK: ");
-	status.disk_bytes = 2000ULL << 30; /* 1 % is plenty of this one */
+	status.disk_bytes = 2000ULL << 30; /* 1 % of this disk is plenty */
 	status.disk_free = 20ULL << 30;
 	THEN_IT_SAYS(HEALTH_OK, "OK: ");
 }
@@ -249,7 +249,7 @@ static void who_lags_or_waits_is_warned_of(void **state)
 {
 	(void)state;
 
-	status.behind_ms = 900; /* as under any load */
+	status.behind_ms = 900; /* normal under load */
 	THEN_IT_SAYS(HEALTH_OK, "OK: ");
 	status.behind_ms = 7000;
 	THEN_IT_SAYS(HEALTH_WARNING,
@@ -303,7 +303,7 @@ static void programs_read_it_as_json(void **state)
 
 	health_deinit(&health);
 	buffer_reset(&text);
-	health_json(&health, &text); /* of nothing that is wrong */
+	health_json(&health, &text); /* there is no problem to report */
 	object = json_loads(buffer_text(&text), 0, &error);
 	assert_non_null(object);
 	assert_int_equal(json_array_size(json_object_get(object, "problems")),

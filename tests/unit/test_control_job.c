@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: through the socket one reads and changes the tree without a
- * mount, and errors carry the errno a mount would give. */
+/* Promise: a client can read and change the tree through the socket, without a
+ * mount. Errors carry the errno that a mount would return. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -82,7 +82,8 @@ static void content_of_many_chunks_is_whole(void **state)
 	buffer_deinit(&out);
 }
 
-/* The next request of a connection is taken when all of the last is done. */
+/* A connection serves its next request only when the previous one is complete.
+ * So the status request waits for the end of the read. */
 static void a_read_keeps_no_view_open(void **state)
 {
 	struct world *w = *state;
@@ -187,7 +188,7 @@ static void paths_that_do_not_lead_there_are_told(void **state)
 	assert_int_equal(controlkit_do(w, "frob", "/key"), EINVAL);
 }
 
-/* Nothing is known of any path: not that it is absent either. */
+/* The node knows nothing about any path, not even that it is absent. */
 static void before_founding_no_path_is_said_to_be_absent(void **state)
 {
 	static const char why[] = "no quorum: not founded yet, waiting for n2";
@@ -293,7 +294,7 @@ static void a_backup_is_made_where_it_is_asked_for(void **state)
 	buffer_deinit(&out);
 }
 
-/* Done, and yet there is something to be said. */
+/* The backup succeeds, but with a warning. */
 static void a_backup_of_a_node_that_is_cut_off_says_so(void **state)
 {
 	struct world *w = *state;

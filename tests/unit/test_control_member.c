@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: the words of a member command become what was meant, or one line
- * with its usage. */
+/* Promise: the arguments of a member command are parsed as intended, or refused
+ * with one line that shows the usage. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -17,7 +17,7 @@ static struct message_request request;
 static struct member_change change;
 static bool list;
 
-/* "add n4 h:4" */
+/* line is, for example, "add n4 h:4". */
 static int parse(enum command_id command, const char *line,
 		 struct buffer *problem)
 {

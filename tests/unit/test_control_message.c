@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: what raftfsctl says is what the daemon hears, and the other way
- * round; whatever else comes is refused. */
+/* Promise: messages between raftfsctl and the daemon are decoded as they were
+ * encoded. Any other input is refused. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: names come out sorted and as they are, and a terminal is not steered
- * by them. */
+/* Promise: names are printed sorted and unchanged, but cannot send control
+ * sequences to a terminal. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -54,7 +54,8 @@ static void a_terminal_is_not_steered(void **state)
 	PRINTED("\33[2Jx\177", NAMES_TERMINAL, "\\033[2Jx\\177\n");
 	PRINTED("c:\\d", NAMES_TERMINAL, "c:\\\\d\n");
 	PRINTED("x\302\2332J", NAMES_TERMINAL, "x\\302\\2332J\n");
-	/* What is no control character is left alone, a torn one too. */
+	/* Only control characters are changed. An incomplete UTF-8 sequence is
+	 * left alone. */
 	PRINTED("gr\303\274n a\302\240b\302", NAMES_TERMINAL,
 		"gr\303\274n a\302\240b\302\n");
 }

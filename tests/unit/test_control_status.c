@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: the status says how the node stands, line by line and as JSON, and
- * without a quorum why. */
+/* Promise: the status reports the state of the node, as text and as JSON. If
+ * there is no quorum, it gives the reason. */
 #include <jansson.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -215,7 +215,7 @@ static void what_an_invitation_is_for_is_told(void **state)
 	buffer_deinit(&text);
 }
 
-/* Nobody is a member of what is not there yet. */
+/* A cluster that is not founded yet has no members. */
 static void before_founding_members_are_founding(void **state)
 {
 	struct kv_status status = {
@@ -290,7 +290,7 @@ static void a_repair_says_what_from_and_how_far(void **state)
 	buffer_deinit(&text);
 }
 
-/* Commit may be known later than what is applied after a restart. */
+/* After a restart the known commit index may be below the applied index. */
 static void lag_is_never_below_zero(void **state)
 {
 	struct kv_status status = {.commit = 5, .applied = 7};
@@ -376,8 +376,9 @@ static void who_listens_nowhere_says_where_it_is_called(void **state)
 	buffer_deinit(&text);
 }
 
-/* Given a cluster at level 1 and a node that knows level 2, JSON tells what the
- * text does: who does not know it, when the level rises, whether it is held. */
+/* The cluster is at level 1 and the node knows level 2. Like the text, the JSON
+ * says which members lack that level, when the level rises, and whether it is
+ * held. */
 static void json_tells_what_the_level_waits_for(void **state)
 {
 	struct kv_status status = {.level = 1,

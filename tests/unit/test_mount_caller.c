@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: what a waiting thread does, and whether a signal will end it, is
- * known from /proc; what can not be seen is taken for what does least harm. */
+/* Promise: /proc shows which system call a waiting thread is in, and whether a
+ * signal will end the thread. If /proc hides that, the least harmful case is
+ * assumed. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -65,7 +66,7 @@ static void a_signal_that_it_handles_does_not_end_it(void **state)
 	end(pid);
 }
 
-/* It waits in splice(2), once its parent has seen that. */
+/* The parent polls until it sees the child blocked in splice(2). */
 static void a_splice_is_seen(void **state)
 {
 	int from[2], to[2];
@@ -86,7 +87,7 @@ static void a_splice_is_seen(void **state)
 	end(pid);
 }
 
-/* It waits in pwritev2(2), for room in a pipe. */
+/* The child blocks in pwritev2(2) on a full pipe. */
 static void an_append_is_seen(void **state)
 {
 	struct iovec v = {.iov_base = (char[]){"x"}, .iov_len = 1};
@@ -109,7 +110,7 @@ static void an_append_is_seen(void **state)
 	end(pid);
 }
 
-/* Another PID namespace, or no right to look. */
+/* The caller is in another PID namespace, or may not be inspected. */
 static void a_hidden_caller_is_taken_for_what_does_least_harm(void **state)
 {
 	(void)state;

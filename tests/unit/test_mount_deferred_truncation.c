@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a file opened with O_TRUNC is truncated once, with the first write
- * or alone, and not at all after that write was refused. */
+/* Promise: a file opened with O_TRUNC is truncated once, either with the first
+ * write or separately. If that write is refused, the file is not truncated. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a program sees the errno of the manual's table. */
+/* Promise: each failure gives the errno that the table in the manual lists. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: what this node changes after an open(O_TRUNC) takes effect after
- * its truncation, and nothing waits when none is owed. */
+/* Promise: a change that this node makes after an open(O_TRUNC) takes effect
+ * after the truncation. If no truncation is pending, no change waits. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -311,7 +311,7 @@ static void a_close_after_a_refused_write_leaves_the_old_content(void **state)
 	handles_deinit(&m.handles);
 }
 
-/* Two `echo v > f` at one time: each replaces the whole content. */
+/* Two `echo v > f` run concurrently. Each replaces the whole content. */
 static void a_write_with_a_truncation_serves_the_other_handles(void **state)
 {
 	struct handle *first, *second;
@@ -353,7 +353,7 @@ static void a_served_handle_does_not_empty_the_file_at_its_close(void **state)
 	held = GIVEN_TRUNCATING(&m, 7);
 	writer = GIVEN_TRUNCATING(&m, 7);
 	enter(&r, &m, writer, 7, GATE_WRITE);
-	gate_close(&m, held); /* while it is under way */
+	gate_close(&m, held); /* while the write is in progress */
 	gate_leave(&r, true);
 
 	gate_close(&m, writer);
@@ -363,7 +363,8 @@ static void a_served_handle_does_not_empty_the_file_at_its_close(void **state)
 	handles_deinit(&m.handles);
 }
 
-/* `exec 3>f` fails alone; `echo y >>f` is acknowledged; `exec 3>&-`. */
+/* The truncation of `exec 3>f` is sent alone and fails. Then `echo y >>f` is
+ * acknowledged, and `exec 3>&-` follows. */
 static void a_failed_truncation_never_cuts_off_what_came_after(void **state)
 {
 	struct handle *failed, *other;
@@ -374,7 +375,8 @@ static void a_failed_truncation_never_cuts_off_what_came_after(void **state)
 	GIVEN_MOUNT(&m);
 	failed = GIVEN_TRUNCATING(&m, 7);
 	other = handle_new(&m.handles, 7, false, 2);
-	enter(&r, &m, other, 7, GATE_WRITE); /* sends it, and waits */
+	/* Sends the truncation and waits. */
+	enter(&r, &m, other, 7, GATE_WRITE);
 	answer(0, STATUS_TIMED_OUT);
 	assert_int_equal(r.error, 0);
 	gate_leave(&r, true);
@@ -437,7 +439,8 @@ static void a_served_truncation_is_not_repeated_over_an_append(void **state)
 	handles_deinit(&m.handles);
 }
 
-/* Another thread's SETATTR was taken for that of an open that is over. */
+/* The SETATTR of another thread was attributed to an open whose handle has been
+ * closed since. */
 static void an_open_that_was_closed_meanwhile_defers_nothing(void **state)
 {
 	struct handle *handle;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: an inode is held while it is open, and pages older than what a
- * request found are dropped once. */
+/* Promise: an inode is held while it is open. Cached pages that are older than
+ * the content a request found are dropped once. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -66,7 +66,7 @@ static void what_is_open_at_the_end_is_released(void **state)
 	assert_int_equal(holds, 0);
 }
 
-/* A READ fills pages of inode 7; a drop of them ends. */
+/* These simulate a READ that fills pages of inode 7, and the end of a drop. */
 static void fill(struct handles *h)
 {
 	(void)handles_filling(h, 7, 0);
@@ -114,7 +114,7 @@ static void a_newer_version_needs_a_drop_until_it_was_made(void **state)
 	handles_deinit(&h);
 }
 
-/* Its pages may have come after the drop had passed them. */
+/* The read may have filled its pages after the drop had passed them. */
 static void a_read_beside_a_drop_needs_another(void **state)
 {
 	struct handles h;
@@ -191,7 +191,7 @@ static void a_longer_file_is_told_once_for_each_shorter_size(void **state)
 	assert_true(handles_must_grow(&h, 7, 10));
 	assert_false(handles_must_grow(&h, 7, 10));
 	assert_false(handles_must_grow(&h, 7, 3));
-	handles_sized(&h, 7, 20); /* the kernel may not have taken it */
+	handles_sized(&h, 7, 20); /* the kernel may have ignored this size */
 	assert_true(handles_must_grow(&h, 7, 11));
 	handles_sized(&h, 7, 4);
 	assert_true(handles_must_grow(&h, 7, 5));
@@ -214,8 +214,8 @@ static void what_is_written_here_alone_is_not_told(void **state)
 	handles_deinit(&h);
 }
 
-/* The kernel appends at the size that it has: one that others made longer is
- * not what the writer had seen. */
+/* The kernel appends at the size that it has cached. If other nodes have
+ * extended the file, that is not the size which the writer has seen. */
 static void an_offset_below_the_last_write_is_no_append(void **state)
 {
 	struct handles h;
@@ -261,8 +261,7 @@ static void pieces_begin_one_by_one_in_the_order_of_the_file(void **state)
 	handles_deinit(&h);
 }
 
-/* Several threads take requests, so the third may be the first to be put off.
- */
+/* Several threads take requests, so the third piece may be postponed first. */
 static void a_piece_waits_for_one_that_has_not_arrived(void **state)
 {
 	struct handles h;
@@ -285,7 +284,8 @@ static void a_piece_waits_for_one_that_has_not_arrived(void **state)
 	handles_deinit(&h);
 }
 
-/* The kernel takes the file for longer than another node has left it. */
+/* Another node has shortened the file, and the kernel still has the old
+ * size. */
 static void a_piece_does_not_wait_for_ever(void **state)
 {
 	struct handles h;

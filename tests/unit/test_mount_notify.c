@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: who waits for a drop goes on after it, requests for one inode share
- * one, and when the state was replaced the pages of every open file go. */
+/* Promise: a request that waits for a drop of cached pages continues after it.
+ * Requests for the same inode share one drop. When the state is replaced, the
+ * pages of every open file are dropped. */
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,7 +17,8 @@
 #include "fs/mount/refresh.h"
 #include "fs/mount/request.h"
 
-/* What the kernel was told, in any order; calls may be held. */
+/* Records the notifications to the kernel, in any order. A test can block
+ * them. */
 static struct {
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
@@ -172,7 +174,7 @@ static void a_replaced_state_drops_every_open_file(void **state)
 	assert_int_equal(kernel.count, 2);
 	assert_true(was_told(7));
 	assert_true(was_told(8));
-	notify_noted(m, 6, bytes_of("", 0)); /* too late: the mount goes */
+	notify_noted(m, 6, bytes_of("", 0)); /* too late: the mount is ending */
 	assert_int_equal(kernel.count, 2);
 }
 
@@ -209,7 +211,8 @@ static void pages_expire_in_their_time(void **state)
 	notify_expire(&m->notify, 9, 5);
 	stop(m);
 
-	assert_int_equal(kernel.count, 2); /* the mount goes */
+	/* Not inode 9: the mount is ending. */
+	assert_int_equal(kernel.count, 2);
 }
 
 /* The notifiers sleep until the first time that was given. */
@@ -223,7 +226,7 @@ static void an_expiry_can_be_brought_forward(void **state)
 	notify_change(&m->notify, 9);
 	await_calls(2);
 	notify_expire(&m->notify, 7, 0);
-	alarm(LIMIT_SECONDS); /* which ends the test */
+	alarm(LIMIT_SECONDS); /* ends the test if it hangs */
 	await_calls(3);
 	alarm(0);
 	assert_true(was_told(7));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a text stays as it is for whoever holds its node, and those that
- * nobody uses take a bounded room. */
+/* Promise: a text does not change while its node is held. Unused texts take a
+ * bounded amount of memory. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,7 +17,7 @@ static struct text *GIVEN_TEXT(struct texts *t, uint64_t node, const char *said)
 
 	buffer_printf(&content, "%s", said);
 	text = texts_add(t, node, &content);
-	assert_null(content.data); /* taken over */
+	assert_null(content.data); /* texts_add() owns the content now */
 	return text;
 }
 

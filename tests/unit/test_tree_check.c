@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fs_check names every kind of breach; each is planted in a sound tree. */
+/* Promise: fs_check() reports every kind of inconsistency. The tests plant each
+ * kind in a consistent tree. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -54,7 +55,7 @@ static struct inode *GIVEN_INODE(struct planted *p, uint64_t ino)
 	return &p->inode;
 }
 
-/* The breach that fs_check tells begins with this. */
+/* Assert that the report of fs_check() begins with `breach`. */
 static void assert_breach(struct planted *p, const char *breach)
 {
 	struct buffer problem = {0};
@@ -166,7 +167,7 @@ static void a_cycle_is_found(void **state)
 	(void)state;
 	GIVEN_TREE(&p);
 
-	/* /d moves into itself, counts and all. */
+	/* Move /d into itself, and adjust the counts to match. */
 	assert_int_equal(dentry_get(&p.b->reader, FS_ROOT, bytes_of_text("d"),
 				    &entry),
 			 0);

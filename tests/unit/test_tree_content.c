@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What was written is read, what was not is zero, what was cut never shows
- * again, and the usage is exact. */
+/* Promise: a read returns what was written, and zeros for holes. Truncated data
+ * never reappears. The usage counters are exact. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -150,7 +150,7 @@ static void a_full_write_touches_no_more_than_33_blocks(void **state)
 	treekit_open(&k);
 	ino = GIVEN_FILE(&k, FS_ROOT, "f");
 
-	/* Across the border of two chunks. */
+	/* The write crosses the boundary between two chunks. */
 	assert_int_equal(kit_fill(&k, ino, CHUNK_BYTES - 1000, MIB, 'a', 0), 0);
 
 	assert_int_equal(kit_keys(&k, 'b'), 33);
@@ -306,7 +306,7 @@ static void what_a_file_stores_is_bounded(void **state)
 	treekit_close(&k);
 }
 
-/* A cut touches a key for each chunk. */
+/* A truncation touches one key for each chunk. */
 static void a_file_is_in_no_more_chunks_than_one_cut_may_touch(void **state)
 {
 	struct treekit k;
@@ -330,7 +330,7 @@ static void a_file_is_in_no_more_chunks_than_one_cut_may_touch(void **state)
 	treekit_close(&k);
 }
 
-/* Level 1 counts the length. */
+/* At level 1 the limit applies to the length of the file. */
 static void too_large_is_refused_and_nothing_changes(void **state)
 {
 	struct treekit k;

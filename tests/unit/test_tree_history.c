@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One history gives the same bytes and the same results on every replica,
- * whatever the batches, the restarts and the store. */
+/* Promise: the same operations give the same bytes and results on every
+ * replica, regardless of batching, restarts and the kind of store. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +15,8 @@
 
 enum { OPERATIONS = 20000 };
 
-/* What was applied and what came back: items of size 8, bytes. */
+/* The applied operations and their results. Each item is an 8-byte size
+ * followed by the data. */
 struct history {
 	struct buffer operations;
 	struct buffer results;
@@ -39,7 +40,7 @@ static struct bytes next_item(struct bytes *left)
 	return item;
 }
 
-/* One in twenty is damaged on its way. */
+/* Corrupt one operation in twenty. */
 static void damage(struct treegen *g, struct buffer *encoded)
 {
 	if (encoded->size > 0 && treegen_random(g, 20) == 0) {
@@ -50,7 +51,7 @@ static void damage(struct treegen *g, struct buffer *encoded)
 	}
 }
 
-/* Apply at random on the store of k, and write the history down. */
+/* Apply random operations to the store of k, and record them in h. */
 static void invent(struct treekit *k, uint64_t seed, struct history *h)
 {
 	struct buffer encoded = {0};
@@ -73,7 +74,7 @@ static void invent(struct treekit *k, uint64_t seed, struct history *h)
 	treegen_deinit(&g);
 }
 
-/* Apply the same on another store; restart_every 0: never. */
+/* Replay h on another store. If restart_every is 0, it is never restarted. */
 static void repeat(struct treekit *k, const struct history *h,
 		   unsigned batch_size, unsigned restart_every)
 {
@@ -124,7 +125,7 @@ static void GIVEN_HISTORY(struct treekit *k, uint64_t seed, struct history *h)
 {
 	*h = (struct history){0};
 	treekit_open(k);
-	/* Small enough that full comes up. */
+	/* The limits are so low that the tree becomes full. */
 	treekit_limits(k, 10 << 20, 3 << 20, 60);
 	invent(k, seed, h);
 	assert_sound(k);
@@ -189,8 +190,8 @@ static void memory_and_rocksdb_make_no_difference(void **state)
 	mem_free(command);
 }
 
-/* For n = 1, 2, ...: a read that fails is told as that, never as an outcome,
- * and is not mistaken for a missing key. */
+/* The nth read fails, for n = 1, 2, ... It must be reported as a failure of the
+ * store, never as a result of the operation or as a missing key. */
 static void a_failing_store_is_no_outcome(void **state)
 {
 	unsigned failures = 0;

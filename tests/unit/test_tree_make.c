@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What makes a name makes exactly one inode for it, or refuses with the errno
- * of a local filesystem. */
+/* Promise: an operation that creates a name creates exactly one inode for it,
+ * or fails with the errno of a local filesystem. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The tree answers every operation of a random history as a plain model of
- * POSIX does, and holds the same names, attributes and bytes. */
+/* Promise: in a random history, the tree answers every operation as a simple
+ * model of POSIX does. Both hold the same names, attributes and bytes. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,7 +14,7 @@
 /* Chunks end at 8 MiB. */
 #define FILE_BYTES (12ULL << 20)
 
-/* How often each errno came. */
+/* Counts how often each errno has occurred. */
 static unsigned seen[256];
 
 static void run(uint64_t seed, uint64_t size_max, unsigned count)
@@ -61,7 +61,7 @@ static void large_files_agree_with_the_model(void **state)
 	run(3, FILE_BYTES + 3000000, 8000);
 }
 
-/* Were the histories worth anything? */
+/* This shows that the random histories were varied enough. */
 static void every_outcome_has_come_up(void **state)
 {
 	static const int errors[] = {EPERM,  ENOENT, EEXIST,	ENOTDIR,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Operations and results survive the way through the log, and what is not one
- * is refused before it is applied. */
+/* Promise: operations and results are decoded as they were encoded. A malformed
+ * operation is refused before it is applied. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -15,7 +15,7 @@ static int decode_text(const char *text, size_t size, struct fs_op *op)
 	return fs_op_decode(bytes_of(text, size), op);
 }
 
-/* Encode op, return what decoding says of it. */
+/* Encode op and return the status of decoding it. */
 static int refused(const struct fs_op *op)
 {
 	struct buffer encoded = {0};
@@ -214,7 +214,7 @@ static void garbage_is_refused(void **state)
 	/* A name that claims 100 bytes. */
 	assert_int_equal(decode_text("\x08\x03\x22\x64y", 5, &op),
 			 STATUS_MALFORMED);
-	/* More inodes than there is room for. */
+	/* The list has more inodes than an operation can hold. */
 	assert_int_equal(decode_text("\x08\x0d\x92\x01\x41"
 				     "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 				     "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa",

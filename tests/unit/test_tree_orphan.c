@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What lost its last name stays usable until a purge, counts for nothing at
- * once, and goes in bounded slices. */
+/* Promise: an inode that has lost its last name stays usable until it is
+ * purged. It stops counting towards the usage at once, and is removed in
+ * bounded steps. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -18,14 +19,14 @@
 #define MIB (1ULL << 20)
 #define SECOND 1000000000ULL
 
-/* What tidy proposed, and what it is told. */
+/* A fake leader that answers the queries of tidy and records its proposals. */
 struct leader {
 	struct kv_tidy tidy;
 	uint64_t held_ino;
 	size_t proposals;
 	size_t numbers;
-	size_t most;		  /* numbers of one proposal */
-	struct buffer operations; /* each: size 8, bytes */
+	size_t most;		  /* the most numbers in one proposal */
+	struct buffer operations; /* each is an 8-byte size and the data */
 };
 
 static bool held(const struct kv_tidy *t, uint64_t id)
@@ -55,7 +56,7 @@ static void propose(const struct kv_tidy *t, struct bytes operation)
 	buffer_append_bytes(&l->operations, operation);
 }
 
-/* Let the machine tidy as the leader at that moment, then apply. */
+/* Run tidy as a leader would at now_ns, and apply its proposals. */
 static size_t tidy(struct treekit *k, struct leader *l, uint64_t now_ns,
 		   uint64_t everywhere)
 {
@@ -123,7 +124,7 @@ static void the_last_name_gives_the_space_back(void **state)
 	assert_int_equal(kit_usage(&k).bytes_used, 0);
 	assert_int_equal(kit_usage(&k).inodes_used, 1);
 
-	/* What it grows by then is counted, and first to be given back. */
+	/* Later growth of the orphan is counted, and is released first. */
 	assert_int_equal(kit_fill(&k, ino, 50000, 10000, 'b', 0), 0);
 	assert_int_equal(kit_usage(&k).bytes_used, 10000);
 	assert_sound(&k);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Names are found, paths walked, and a listing under change neither skips nor
- * repeats a name that was there all along. */
+/* Promise: lookups find names and resolve paths. A listing of a changing
+ * directory neither skips nor repeats a name that existed throughout. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,7 +14,7 @@
 
 struct names {
 	char text[256];
-	unsigned left; /* visits until it says stop */
+	unsigned left; /* visits left before the listing stops */
 	uint64_t last;
 };
 
@@ -104,7 +104,7 @@ static void removals_do_not_shift_a_listing(void **state)
 	treekit_close(&k);
 }
 
-/* `mv t k` over and over: k was there all along. */
+/* `mv t k` is repeated, so the name k exists throughout. */
 static void a_replaced_name_is_neither_skipped_nor_repeated(void **state)
 {
 	struct names names = {0};

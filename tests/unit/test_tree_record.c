@@ -78,7 +78,7 @@ static void assert_ends_and_says_why(int (*look)(void))
 	assert_ptr_equal(strchr(said, '\n'), said + strlen(said) - 1);
 }
 
-/* Its size may be another one, too. */
+/* A newer record may also have a different size. */
 static int read_longer(void)
 {
 	return read_record(3);
@@ -101,7 +101,7 @@ static int list_name(void)
 				&entry, &name);
 }
 
-/* `ls` called the folder damaged. */
+/* `ls` must not report the directory as damaged. */
 static void so_does_one_that_a_listing_finds(void **state)
 {
 	(void)state;

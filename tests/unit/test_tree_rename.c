@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* rename is atomic, counts right, and refuses in the order of rename(2); what
- * it and its relatives take away becomes an orphan. */
+/* Promise: rename is atomic, keeps the counts correct, and checks for errors in
+ * the order of rename(2). An inode that loses its last name to rename or a
+ * related operation becomes an orphan. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
