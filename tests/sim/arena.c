@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* arena.c - memory by owner: a node's is gone when it dies, at any point.
+/* arena.c - groups memory by owner, so that a node can die at any point without
+ * a leak.
  *
- * The allocator of the C library is replaced for all that is linked here, by
- * one that knows who runs. Each owner has a range of addresses; blocks have a
- * size class and go back to its list. Dropping an owner forgets its lists.
+ * This allocator replaces that of the C library for all code that is linked
+ * here. A block belongs to the running node or to the world. Each owner has an
+ * address range, and a free list for each size class. To free all memory of an
+ * owner, the allocator forgets its lists.
  *
- * Under a sanitizer the blocks are the C library's, in a list for each owner,
- * so that it sees each of them. */
+ * Under a sanitizer the blocks come from the C library, so that the sanitizer
+ * sees each one. Each owner then has a list of its blocks. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -55,8 +57,8 @@ void *arena_alloc(int owner, size_t size)
 	return h + 1;
 }
 
-/* What stands before a block that a library made is not ours to read, but it
- * can be, and is not the mark. */
+/* If a library allocated the block, this reads out of bounds. Those bytes are
+ * readable, and they do not hold HEADER_MARK. */
 __attribute__((no_sanitize_address)) static struct header *
 header_of(void *block)
 {
@@ -106,7 +108,7 @@ uint64_t arena_used(int owner)
 
 struct header {
 	uint32_t class;
-	uint32_t owner; /* its place */
+	uint32_t owner; /* the result of place_of() */
 	uint64_t size;
 };
 static_assert(sizeof(struct header) == 16, "blocks stay aligned");
@@ -119,7 +121,8 @@ struct arena {
 static uint8_t *ranges;
 static struct arena arenas[OWNERS];
 
-/* Classes: 16 bytes apart up to 1 KiB, then four to each power of two. */
+/* Size classes are 16 bytes apart up to 1 KiB. Above that, there are four for
+ * each power of two. */
 static uint32_t class_of(size_t size)
 {
 	uint32_t power;
@@ -170,7 +173,7 @@ void *arena_alloc(int owner, size_t size)
 	if (ranges == NULL) {
 		map_ranges();
 	}
-	CHECK(bytes <= RANGE_BYTES - a->used); /* what a run may need */
+	CHECK(bytes <= RANGE_BYTES - a->used); /* enough for any run */
 	h = (struct header *)(void *)(ranges + place * RANGE_BYTES + a->used);
 	a->used += bytes;
 	*h = (struct header){class, (uint32_t)place, size};
@@ -183,7 +186,7 @@ static struct header *header_of(void *block)
 
 	if (ranges == NULL || at < ranges ||
 	    at >= ranges + OWNERS * RANGE_BYTES) {
-		return NULL; /* a library's */
+		return NULL; /* a library allocated it */
 	}
 	return (struct header *)block - 1;
 }
@@ -221,7 +224,7 @@ uint64_t arena_used(int owner)
 
 #endif
 
-/* --- What the C library offers -------------------------------------------- */
+/* --- Replacements for the C library --------------------------------------- */
 
 void *__wrap_malloc(size_t size)
 {

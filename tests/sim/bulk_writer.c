@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* bulk_writer.c - someone who writes much and asks for nothing: a few files, again
- * and again, so that logs are cut and states are worth a transfer. */
+/* bulk_writer.c - overwrites a few files again and again, and ignores the
+ * results. This forces log compaction and makes the state large enough to
+ * exercise snapshot transfers. */
 #include <stdio.h>
 
 #include "fs/tree/tree.h"
@@ -8,9 +9,9 @@
 
 static struct {
 	unsigned files;
-	uint32_t bytes; /* of one write, at most */
+	uint32_t bytes; /* the maximum size of a write */
 	uint64_t gap_ns;
-	int node; /* the next write's */
+	int node; /* the node that makes the next write */
 	struct sim_random random;
 } bulk;
 

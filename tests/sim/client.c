@@ -11,8 +11,8 @@
 #include "tests/sim/leader_contact.h"
 
 enum {
-	GRACE_MS = 2500,   /* beyond a deadline (C1) */
-	BARRIER_MS = 1000, /* a barrier's longest */
+	GRACE_MS = 2500,   /* allowed beyond a deadline (C1) */
+	BARRIER_MS = 1000, /* the longest time of a barrier */
 };
 
 static struct {
@@ -57,8 +57,8 @@ bool client_busy(int node)
 	return clients.inside[node] > 0;
 }
 
-/* Wait for the answer; C1. again_ms: so long it may take from the end of a
- * pause on, in which the node has heard nobody; 0: it does not begin anew. */
+/* Wait for the answer and check C1. A paused node receives nothing, so the call
+ * gets another again_ms after a pause. With 0 it gets no new time. */
 static void wait_answer(struct client *c, uint64_t due_ms, uint64_t again_ms)
 {
 	uint64_t last_ms = kv_now_ms();
@@ -74,7 +74,7 @@ static void wait_answer(struct client *c, uint64_t due_ms, uint64_t again_ms)
 		if (now_ms > due_ms &&
 		    (now_ms - last_ms > 500 ||
 		     sim_stalled_until(c->node) > sim_now())) {
-			due_ms = now_ms; /* it was paused meanwhile, or waits */
+			due_ms = now_ms; /* a pause or a disk stall */
 		}
 		last_ms = now_ms;
 		if (!c->answered && now_ms > due_ms + GRACE_MS) {
@@ -130,7 +130,7 @@ static void on_ready(void *context, int status, bool fell_back)
 	sim_wake(&c->wait);
 }
 
-/* Entered; leaves. */
+/* The caller has called client_enter(). This function calls client_leave(). */
 static void barrier(struct client *c, enum kv_reads reads)
 {
 	const uint64_t patience_ms = BARRIER_MS + sim_plan()->timeout_ms;
@@ -199,7 +199,8 @@ static void finish_read(struct client *c, struct deed *d, int rc,
 	sim_leave(was);
 }
 
-/* -EAGAIN: not made sure in time, or it is stopping; -EINTR. */
+/* -EAGAIN means that the barrier timed out or that the node is stopping. -EINTR
+ * means that it was interrupted. */
 static int errno_of_barrier(const struct client *c)
 {
 	switch (c->status) {
@@ -251,7 +252,8 @@ bool client_read(struct client *c, struct deed what)
 
 /* --- Changing ------------------------------------------------------------- */
 
-/* What frees is never refused, nor anything before a disk was full. */
+/* Only a change that adds data may fail for lack of space, and only after a
+ * disk was full. */
 static void check_no_space(const struct client *c, enum linear_kind kind)
 {
 	bool adds = kind == LINEAR_SET || kind == LINEAR_APPEND ||
@@ -335,7 +337,8 @@ static void on_done(void *context, int status, struct bytes result)
 	sim_wake(&c->wait);
 }
 
-/* Propose, leave and wait; true: acknowledged. op names what is changed. */
+/* Propose op, call client_leave() and wait. Return true if the change was
+ * acknowledged and took effect. */
 static bool propose(struct client *c, struct deed what, struct fs_op *op)
 {
 	uint64_t patience_ms = sim_plan()->timeout_ms;
@@ -372,7 +375,7 @@ static bool propose(struct client *c, struct deed what, struct fs_op *op)
 	return d->how == DEED_DONE;
 }
 
-/* A line that nobody else writes, now and then a long one. */
+/* Make a unique line of text. Some lines are long. */
 static struct bytes draw_text(struct client *c, struct buffer *text)
 {
 	size_t size = 0;
@@ -459,7 +462,7 @@ bool client_change(struct client *c, struct deed what)
 					  : change_name(c, what);
 }
 
-/* --- Ends ----------------------------------------------------------------- */
+/* --- The death of a node -------------------------------------------------- */
 
 void client_died(int node)
 {

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* client.h - one client of a node: its calls, as the mount would make them.
+/* client.h - one client of a node, which calls kv as the mount would.
  *
- * A client is a task of its node's process, one deed at a time: a barrier and a
- * look at the state, or a proposal, at times with an impatient deadline or a
- * signal. Deeds and their ends go to history.h. Memory is the world's; the
+ * A client is a task of its node's process and has one operation at a time. A
+ * read passes a barrier and then reads the state. A change is a proposal. Some
+ * calls get a short deadline or are interrupted by a signal. The operations and
+ * their outcomes are recorded in history.h. The world owns the memory. The
  * functions run as the node, in the client's task.
  *
- *   C1  every call is answered within its deadline and a little more, on the
- *       clock of its node, while that runs and its disk answers, and with a
- *       status that kv.h names: no space only where a disk was full, and only
- *       to what adds to the tree
- */
+ *   C1  While a node runs and its disk responds, it answers every call by the
+ *       deadline plus a grace period, on its own clock. The status is one that
+ *       kv.h names. "No space" occurs only after a disk was full, and a change
+ *       gets it only if it adds to the tree. */
 #ifndef TESTS_SIM_CLIENT_H
 #define TESTS_SIM_CLIENT_H
 
@@ -21,7 +21,7 @@ enum client_count {
 	CLIENT_CHANGES_REFUSED,
 	CLIENT_CHANGES_UNKNOWN,
 	CLIENT_INTERRUPTS,
-	CLIENT_FRESH, /* reads, answered and sure */
+	CLIENT_FRESH, /* fresh reads that did not fall back */
 	CLIENT_STRICT,
 	CLIENT_LOCAL,
 	CLIENT_FELL_BACK,
@@ -29,7 +29,7 @@ enum client_count {
 	CLIENT_COUNTS,
 };
 
-/* Chances of a million. */
+/* Chances, in parts per million. */
 struct client_habits {
 	unsigned impatient; /* a shorter deadline */
 	unsigned signal;
@@ -38,36 +38,39 @@ struct client_habits {
 
 struct client {
 	int node;
-	unsigned slot; /* of the node's clients */
+	unsigned slot; /* its index among the node's clients */
 	struct sim_random random;
 	const struct client_habits *habits;
 	struct sim_wait wait;
-	struct deed *deed; /* the change that waits, NULL: none */
+	struct deed *deed; /* the pending change; NULL: none */
 	bool answered;
 	bool in_interrupt;
 	int status;
 	bool fell_back;
-	enum kv_reads reads; /* of the read that waits; when it began, ... */
+	enum kv_reads reads; /* the mode of the pending read */
 	uint64_t began_ms;
-	bool unproven; /* ... and whether the node could not fall back then */
+	bool unproven; /* the node could not fall back when the read began */
 };
 
 void client_begin(void);
 uint64_t client_counted(enum client_count count);
 
-/* kv may be called until client_leave(); false: it may not (the node stops). */
+/* Allow calls of kv until client_leave(). Return false if they are not allowed
+ * because the node is stopping. */
 bool client_enter(struct client *c);
 void client_leave(struct client *c);
-bool client_busy(int node);	    /* is any of its clients within? */
-void client_died(int node);	    /* none is any more */
+bool client_busy(int node);	    /* has any client entered and not left? */
+void client_died(int node);	    /* counts all its clients as having left */
 void client_gone(struct client *c); /* its node died */
 
-/* The deed says object, cell, and reads or kind and to. True: answered, and
- * what was seen is sure to be fresh / acknowledged, and took effect. */
+/* The caller sets object and cell in `what`. A read also needs `reads`, and a
+ * change needs `kind` and `to`. A read returns true if it was answered without
+ * falling back. A change returns true if it was acknowledged and took
+ * effect. */
 bool client_read(struct client *c, struct deed what);
 bool client_change(struct client *c, struct deed what);
 
-/* The content of a name as r shows it: 0, or a negative errno. */
+/* Read the file of this name from r into text. Return 0 or a negative errno. */
 int client_look(struct kv_reader *r, const char *name, struct buffer *text);
 
 #endif

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* clock.c - each node's clocks, and its random numbers.
+/* clock.c - the clocks and the random numbers of each node.
  *
- * A node's boot clock goes at a rate of its own and never back; a new start of
- * the process does not reset it, a new start of the machine does. Its wall
- * clock goes with it, from a start of its own, and may be set. */
+ * A node's boot clock has its own rate and never goes back. A reboot of the
+ * machine resets it, but a restart of the process does not. The wall clock has
+ * the same rate and its own offset, and it can be set. */
 #include <sys/random.h>
 #include <time.h>
 
@@ -13,7 +13,8 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *time);
 int __real_clock_gettime(clockid_t clock, struct timespec *time);
 ssize_t __wrap_getrandom(void *data, size_t size, unsigned flags);
 
-#define EPOCH_NS 1700000000000000000ULL /* of the wall clock of the world */
+/* The start of the world's wall clock. */
+#define EPOCH_NS 1700000000000000000ULL
 
 void clock_begin(int node)
 {
@@ -22,7 +23,8 @@ void clock_begin(int node)
 	h->boot_ns = 100 * SIM_S + sim_below(&sim.plan_random, 1000 * SIM_S);
 }
 
-/* The world's time as the node counts it; a run is short enough. */
+/* Scale virtual time by the node's clock rate. A run is too short for this to
+ * overflow. */
 static uint64_t scaled(const struct host *h, uint64_t ns)
 {
 	return ns + (uint64_t)((int64_t)ns * h->rate_ppm / 1000000);
@@ -37,7 +39,7 @@ uint64_t clock_boot_ns(int node)
 
 uint64_t clock_world_ns(int node, uint64_t ns)
 {
-	/* Late rather than early. */
+	/* Round up, so that no timer fires early. */
 	return ns * 1000000 / (uint64_t)(1000000 + sim.hosts[node].rate_ppm) +
 	       2;
 }

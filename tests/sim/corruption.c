@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* corruption.c - a bit of what is synced that is no more what it was: in a segment of
- * the log, or in what names the state. And: is the node whole again? */
+/* corruption.c - flips a bit of synced data, in a log segment or in the marker
+ * file of the state. It also finds out whether the repair has ended. */
 #include <string.h>
 
 #include "tests/sim/files.h"
 #include "tests/sim/sim_internal.h"
 
 struct target {
-	struct vnode *folder; /* the log's; what was set aside has one, too */
+	struct vnode *folder; /* the current log, not one that was set aside */
 	struct vnode *file;
-	unsigned files; /* fit so far */
+	unsigned files; /* suitable files so far */
 };
 
 static struct vnode *look(int node, const char *name)
@@ -30,7 +30,7 @@ static void fit(void *context, const char *name, struct vnode *file)
 {
 	struct target *target = context;
 
-	/* Only what is synced: the rest a crash may have lost anyway. */
+	/* Choose only synced files. A crash may lose other data anyway. */
 	if (file->parent == target->folder && strncmp(name, "log-0", 5) == 0 &&
 	    file->inode->write_count == 0 &&
 	    sim_below(&sim.disk, ++target->files) == 0) {
@@ -56,7 +56,8 @@ bool disk_is_repaired(int node)
 	       !has(&data->durable, "repair");
 }
 
-/* The marker of the state, whole: as if a sector of the database had gone. */
+/* Return the marker file of the state if it is synced. Corrupting it stands in
+ * for a bad sector in the database. */
 static struct vnode *marker_of(int node)
 {
 	struct vnode *file = look(node, "state");
@@ -92,7 +93,7 @@ bool disk_corrupt(int node)
 	at = (size_t)sim_below(&sim.disk, used);
 	was = used > 0 ? now->data[at] : 0;
 	is = was ^ (uint8_t)(1u << sim_below(&sim.disk, 8));
-	/* Zeros are what a torn write leaves: segment.h. */
+	/* Avoid zeros, because they look like a torn write (segment.h). */
 	if (was == 0 || is == 0) {
 		return false;
 	}

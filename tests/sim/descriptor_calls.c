@@ -141,7 +141,7 @@ static int sync_one(int fd)
 	return call_end(c, error, 0);
 }
 
-/* Room for all of it, or nothing. */
+/* Allocates the whole range or nothing. */
 WRAP(int, posix_fallocate, int fd, off_t offset, off_t bytes)
 {
 	struct descriptor *d = descriptor_of(fd);
@@ -181,7 +181,7 @@ WRAP(int, statvfs, const char *path, struct statvfs *st)
 	return path_is_simulated(path) ? space(st) : __real_statvfs(path, st);
 }
 
-/* It syncs more than its callers need, which is the folder. */
+/* This syncs only the folder, which is all that the callers need. */
 WRAP(int, syncfs, int fd)
 {
 	return descriptor_of(fd) != NULL ? sync_one(fd) : __real_syncfs(fd);
@@ -199,7 +199,7 @@ WRAP(int, fdatasync, int fd)
 
 int __wrap_options_listen(const char *text, int *fd, struct buffer *problem);
 
-/* stream.c does without the socket behind this descriptor. */
+/* The descriptor has no socket behind it, because stream.c needs none. */
 int __wrap_options_listen(const char *text, int *fd, struct buffer *problem)
 {
 	struct call c = call_begin();

@@ -66,7 +66,7 @@ void durable_log_save(struct durable_log *t, const struct raft *core,
 	}
 }
 
-/* The oldest save under way is on disk. */
+/* Record that the oldest pending save is on disk. */
 static void settle(struct durable_log *t)
 {
 	struct durable_log_save s = t->saves[0];

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* durable_log.h - what is durable of a node's log, as the core was told.
+/* durable_log.h - tracks what a core has been told is durable in its log.
  *
- * Follows the core's saves and their completion: terms by index, term and
- * vote, commit index. What a later boot finds must be exactly that, plus the
- * first few of the saves that were under way:
+ * The tracker follows the core's saves and their completion. It records the
+ * term of each entry, the hard state and the commit index. A later boot must
+ * find exactly that, plus a prefix of the saves that were in progress:
  *
- *   D1  a durable save survives; one that was not may, in order, as a whole;
- *       a snapshot that was being loaded is there wholly or not at all
+ *   D1  A completed save survives a crash. Saves in progress may survive, in
+ *       order and each as a whole. A snapshot that was being loaded is there
+ *       completely or not at all.
  *
- * All memory is the world's. */
+ * The world owns all memory. */
 #ifndef TESTS_SIM_DURABLE_LOG_H
 #define TESTS_SIM_DURABLE_LOG_H
 
@@ -24,12 +25,12 @@ struct durable_log_save {
 struct durable_log {
 	raft_id id; /* 0: nothing is known yet */
 	struct raft_hard hard;
-	raft_index commit; /* as saved with the log, no more */
+	raft_index commit; /* only what was saved with the log */
 	raft_index base;   /* the log on disk begins after it */
 	raft_index last;
-	raft_term *terms; /* by index; not to be trusted below the base */
+	raft_term *terms; /* by index; not valid below base */
 	size_t capacity;
-	struct durable_log_save *saves; /* under way, in order */
+	struct durable_log_save *saves; /* in progress, oldest first */
 	size_t save_count;
 	size_t save_capacity;
 	struct raft_pos loading; /* a snapshot; index 0: none */
@@ -37,23 +38,25 @@ struct durable_log {
 
 void durable_log_reset(struct durable_log *t); /* the disk is gone */
 
-/* The core did this SAVE; it is asked for the terms. */
+/* Record a SAVE act. The terms of its entries are read from the core. */
 void durable_log_save(struct durable_log *t, const struct raft *core,
 		      const struct raft_act *act);
-/* Durable up to this save. */
+/* All saves up to seq are durable. */
 void durable_log_saved(struct durable_log *t, raft_seq seq);
 
-/* The core did this LOAD_SNAP; and it was carried out. */
+/* Record a LOAD_SNAP act, and later its completion. */
 void durable_log_load(struct durable_log *t, const struct raft_act *act);
 void durable_log_loaded(struct durable_log *t);
 
-/* A new life of id begins with this. trust: the disk was damaged, so take it
- * as it is. Return NULL, or what breaks D1: a static text. */
+/* Check what a new life of incarnation id has found on its disk. With trust,
+ * which is for a damaged disk, anything is accepted. Return NULL, or a static
+ * text that says how D1 is violated. */
 const char *durable_log_boot(struct durable_log *t, raft_id id,
 			     const struct raft_boot *boot, bool trust);
 
-/* Is the entry of this index and term durable? It is when a snapshot holds
- * it, which is the caller's to know to be of committed entries. */
+/* Is the entry with this index and term durable? Any index that a snapshot
+ * covers counts as durable. The caller must check that snapshots hold only
+ * committed entries. */
 bool durable_log_has(const struct durable_log *t, raft_index index,
 		     raft_term term);
 

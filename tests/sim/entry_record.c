@@ -8,7 +8,7 @@
 #include "tests/lib/raft_properties.h"
 #include "tests/sim/sim.h"
 
-/* An entry of some log. Its index is that of the place it is in. */
+/* An entry that was seen in some log. Its log index is the index in places. */
 struct sighting {
 	raft_term term;
 	raft_term before; /* of the entry before it */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* entry_record.h - every entry that any log has ever had.
+/* entry_record.h - records every entry that any log has ever had.
  *
- * Each entry must follow the same one everywhere, from which log matching
- * follows by induction (raft_properties.h, RP3). And if it brings a
- * configuration, that must be the same for all nodes (raft_invariants.h, RI5).
- * What does not hold fails the run. */
+ * An entry must have the same predecessor in all logs. Log matching follows
+ * from that by induction (raft_properties.h, RP3). If the entry holds a
+ * configuration, all nodes must see the same one (raft_invariants.h, RI5). A
+ * violation fails the run. */
 #ifndef TESTS_SIM_ENTRY_RECORD_H
 #define TESTS_SIM_ENTRY_RECORD_H
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* events.c - what happened, told to the oracle and to the hash; the log of the
- * nodes (base/log.h); and how a run or a node's process ends by itself. */
+/* events.c - passes events to the oracle and adds them to the trace hash. It
+ * also implements base/log.h for the nodes, and handles failed runs and
+ * processes that end themselves. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,7 +41,8 @@ void emit_event(enum sim_event_kind kind, int node, int other, uint64_t number,
 	sim_trace((uint64_t)kind << 32 ^ (uint64_t)(unsigned)node << 16 ^
 		  (unsigned)other);
 	sim_trace(number);
-	/* That of a frame is there only for a narrative. */
+	/* A frame has a text only for reports, so the hash must not depend on
+	 * it. */
 	if (kind != SIM_EV_SENT) {
 		hash_text(text);
 	}
@@ -180,8 +182,8 @@ static const char *who_text(void)
 						 : sim.hosts[t->node].name;
 }
 
-/* A broken condition of a node fails the run. The simulator's own end it, as
- * anywhere else, for there may be nothing left to go on with. */
+/* A failed CHECK in a node fails the run. One in the simulator aborts the
+ * process as usual, because the simulator may be unable to continue. */
 NORETURN void __wrap_check_failed(const char *condition, const char *file,
 				  int line)
 {
@@ -213,7 +215,7 @@ NORETURN void __wrap__exit(int code)
 	__wrap_exit(code);
 }
 
-/* --- Frames in words ------------------------------------------------------ */
+/* --- Describing frames ---------------------------------------------------- */
 
 static void describe_core(const struct wire_message *m, char *text, size_t size)
 {

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fault.c - what goes wrong and when, and then no more.
+/* fault.c - decides which faults are injected, and when.
  *
- * One task of the world directs the run: founding, fire, calm. In the fire
- * each kind of fault comes at drawn times, independent of the others. The calm
- * mends a drawn quorum and the links among it; the rest stays as it is.
+ * One task of the world takes the run through its phases (sim.h). In the fault
+ * phase, each kind of fault occurs at drawn times, independently of the others.
+ * The recovery phase heals a drawn quorum and the links within it. All other
+ * faults remain.
  *
- * The atlas: what no protocol survives is not done. Bytes rot at a minority
- * only, each of which counts as lost until it has repaired itself. */
+ * A fault that no protocol could survive is never injected (quorums.h). So only
+ * a minority of the nodes is corrupted, and each of them counts as lost until
+ * it has repaired itself. */
 #include <string.h>
 
 #include "tests/sim/old_disks.h"
@@ -33,7 +35,7 @@ static bool leads_or_wants_to(int node)
 	return status.role == RAFT_LEADER || status.role == RAFT_CANDIDATE;
 }
 
-/* One in use; in some runs, where it hurts. */
+/* Draw a node that is in use. Some runs prefer a leader or candidate. */
 static int any_node(void)
 {
 	int first = (int)sim_below(r(), sim_nodes());
@@ -67,9 +69,10 @@ static bool is_up(int node)
 	return sim_state(node) == SIM_UP;
 }
 
-/* --- Ends and new starts -------------------------------------------------- */
+/* --- Deaths and restarts -------------------------------------------------- */
 
-/* At once, or at a later point of its own tasks, between any two acts. */
+/* End the node at once or at a later switch point, which can lie between any
+ * two acts. */
 static void end_node(int node, enum sim_death death)
 {
 	struct host *h = &sim.hosts[node];
@@ -113,13 +116,14 @@ void fault_died(int node, enum sim_death death)
 		sim_count(SIM_OUTAGES);
 	}
 	if (death == SIM_NOT_STARTED) {
-		ns += SIM_S / 2; /* as a supervisor that does not spin */
+		ns += SIM_S / 2; /* back off, as a supervisor would */
 	}
 	h->back_at = sim.now + ns;
 	if (h->sync_fails == 0) {
 		h->may_end = false;
 	}
-	if (death == SIM_DENIED) { /* until someone does something */
+	if (death == SIM_DENIED) {
+		/* The node stays down until an administrator acts. */
 		h->back_at = 0;
 		h->in_use = h->is_lost;
 		sim.healed[node] = false;
@@ -224,8 +228,9 @@ static void on_room(void *context, uint64_t number)
 	report(SIM_EV_DISK, (int)(h - sim.hosts), "the disk has room");
 }
 
-/* Someone else fills it, once or more; the first of them clears it. Every other
- * one takes what the node frees, too: then its reserve is of no use. */
+/* Another program fills the disk. If several such faults overlap, the first one
+ * that ends frees all their space. In half of the cases the program also takes
+ * whatever the node frees, so the node's reserve does not help. */
 static void do_full(void)
 {
 	int node = any_node();
@@ -322,7 +327,7 @@ static void split(void)
 	}
 }
 
-/* Two sides, and one node that reaches all. */
+/* Split the cluster in two, but let one node reach both sides. */
 static void bridge(void)
 {
 	int node = any_node();
@@ -395,7 +400,7 @@ static void do_cut(void)
 		   on_heal, NULL, partition.number);
 }
 
-/* --- The fire ------------------------------------------------------------- */
+/* --- The fault phase ------------------------------------------------------ */
 
 struct kind {
 	uint32_t mean_ms;

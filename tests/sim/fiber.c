@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fiber.c - stacks of their own, and the switch from one to another.
+/* fiber.c - allocates the stacks of tasks and switches between them.
  *
- * The switch keeps what the calling convention of x86-64 asks a function to
- * keep, and nothing else: no system call. Other machines use ucontext. Stacks
- * are used again and never given back; below each is a page that faults. */
+ * On x86-64 a switch saves only the callee-saved registers and makes no system
+ * call. Other architectures use ucontext. Stacks are reused and never unmapped.
+ * Each has a guard page below it. */
 #include <string.h>
 #include <sys/mman.h>
 
@@ -21,7 +21,7 @@ enum { GUARD_BYTES = 4096, STACKS_KEPT = 1024 };
 
 static void *kept[STACKS_KEPT];
 static size_t kept_count;
-static struct fiber *before; /* which the switch came from */
+static struct fiber *before; /* the fiber that the last switch left */
 
 #ifdef __x86_64__
 void fiber_swap(void **save, void *load);
@@ -51,8 +51,8 @@ static void prepare(struct fiber *f, void (*entry)(void))
 	uintptr_t top = (uintptr_t)f->bottom + f->bytes;
 	void **at = (void **)(top & ~(uintptr_t)15);
 
-	/* As if entry() had been called: its stack is 8 off a multiple of 16.
-	 */
+	/* Align the stack as a call of entry() would: 8 bytes off a multiple of
+	 * 16. */
 	*--at = NULL;
 	memcpy(--at, &entry, sizeof entry);
 	for (int i = 0; i < 6; i++) {
@@ -135,7 +135,8 @@ void fiber_begun(struct fiber *f)
 	size_t bytes;
 
 	__sanitizer_finish_switch_fiber(f->fake, &bottom, &bytes);
-	/* The thread's own stack becomes known by leaving it. */
+	/* The bounds of the thread's own stack are reported when it is first
+	 * left. */
 	if (before->bottom == NULL) {
 		before->bottom = (void *)(uintptr_t)bottom;
 		before->bytes = bytes;

@@ -277,7 +277,7 @@ bool files_crash(struct files *f, uint64_t seed)
 	return crash_folder(f->root, &seed);
 }
 
-/* --- Looking -------------------------------------------------------------- */
+/* --- Queries -------------------------------------------------------------- */
 
 void files_each(struct vnode *folder,
 		void (*visit)(void *context, const char *name,

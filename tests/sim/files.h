@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* files.h - the files of a machine: as they are, and as they would be after a
- * power cut. What a sync has not made durable may be kept in part, drawn.
+/* files.h - the files of a machine, with their current and their durable
+ * contents. A power cut keeps a drawn part of what has not been synced.
  *
- *   D1  a file's contents are durable by its sync, its name by a sync of its
- *       folder; a folder's own name by a sync of the folder it is in
- *   D2  of the changes to names that are not durable, a prefix is kept
- *   D3  after a failed sync the pages count as clean: a later sync does not
- *       write them, and they are gone with the machine
+ *   D1  A sync of a file makes its contents durable. The name of a file or
+ *       folder becomes durable by a sync of the parent folder.
+ *   D2  A power cut keeps a prefix of the name changes that are not durable.
+ *   D3  After a failed sync the pages count as clean. A later sync does not
+ *       write them, and a power cut loses them.
  *
- * Functions return 0 or an errno. All as the world. */
+ * Functions that can fail return 0 or an errno. All run as the world. */
 #ifndef TESTS_SIM_FILES_H
 #define TESTS_SIM_FILES_H
 
@@ -42,7 +42,7 @@ struct vnode {
 };
 
 struct files_change {
-	struct vnode *from_folder; /* NULL: made anew */
+	struct vnode *from_folder; /* NULL: created */
 	char from[FILES_NAME_BYTES];
 	struct vnode *to_folder; /* NULL: removed */
 	char to[FILES_NAME_BYTES];
@@ -57,7 +57,8 @@ struct files {
 
 struct files *files_new(void);
 
-/* The folder a path ends in and its last name; the path begins within root. */
+/* Resolve a path to its parent folder and its last component. An absolute path
+ * starts at f->root. */
 int files_walk(struct files *f, struct vnode *from, const char *path,
 	       struct vnode **folder, const char **last);
 struct vnode *files_look(struct vnode *folder, const char *name);
@@ -68,14 +69,15 @@ void files_rename(struct files *f, struct vnode *from_folder, const char *from,
 		  struct vnode *to_folder, const char *to);
 void files_truncate(struct vnode *v);
 void files_sync(struct vnode *v);
-/* The sync fails: some of what was written is on disk, the rest never. */
+/* Simulate a failed sync. Some pending writes reach the disk, and the others
+ * never will. */
 void files_sync_failed(struct vnode *v, uint64_t seed);
 void files_sync_folder(struct files *f, struct vnode *folder);
-/* The power is cut. Return whether a write was left in part. */
+/* Simulate a power cut. Return whether a write may have been torn. */
 bool files_crash(struct files *f, uint64_t seed);
 uint64_t files_bytes(const struct files *f);
 uint64_t files_size(const struct vnode *file);
-/* Call visit for each file, with the folder it is in. */
+/* Call visit for each file in the folder and its subfolders. */
 void files_each(struct vnode *folder,
 		void (*visit)(void *context, const char *name,
 			      struct vnode *file),

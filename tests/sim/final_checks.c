@@ -9,9 +9,9 @@
 #include "tests/sim/replica_agreement.h"
 #include "tests/sim/workload.h"
 
-enum { PROOFS = 2 }; /* of each kind, of each node */
+enum { PROOFS = 2 }; /* successful calls needed, per kind and node */
 
-/* What a node has shown in the calm, in this life. */
+/* What the current life of a node has passed in the recovery phase. */
 struct proof {
 	unsigned changes, strict, fresh;
 	raft_index audited;
@@ -76,7 +76,7 @@ static void be_served(struct client *c)
 
 /* --- P2, P3 --------------------------------------------------------------- */
 
-/* H5, of one name. */
+/* Check one name (history.h, H5). */
 static void audit_name(int node, unsigned object, unsigned cell,
 		       struct kv_reader *r)
 {
@@ -110,8 +110,8 @@ static void audit_view(int node, struct kv_reader *r)
 	proofs.audits++;
 }
 
-/* Only where all is applied that is applied anywhere can be known what should
- * be there; and not again what was seen already. */
+/* Check P3, at most once for each index. The expected content is known only if
+ * no other node has applied more than this one. */
 static void audit(struct client *c)
 {
 	struct applied applied;
@@ -142,7 +142,7 @@ void final_checks_step(struct client *c)
 	}
 }
 
-/* --- All of it ------------------------------------------------------------ */
+/* --- The verdict ---------------------------------------------------------- */
 
 static bool is_settled(int node, struct buffer *problem)
 {

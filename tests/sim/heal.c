@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* heal.c - a drawn quorum is healed, and must go on. The rest stays as it is,
- * but where nothing could go on with it, or it is no member. */
+/* heal.c - heals a drawn quorum, which must then make progress. The other nodes
+ * are left as they are, unless they could block progress or are not voters. */
 #include <string.h>
 
 #include "tests/sim/quorums.h"
@@ -12,8 +12,9 @@ static struct sim_random *r(void)
 	return &sim.fault;
 }
 
-/* All that are fit, less some, as long as they are a quorum of whatever
- * configuration may be in force; and who is damaged, to be repaired by them. */
+/* Start with all fit members (quorums.h) and drop some. The rest must remain a
+ * quorum of every configuration that may be in force. Then add the damaged
+ * members, so that the quorum repairs them. */
 static void choose_healed(void)
 {
 	bool is_all = sim_below(r(), 3) == 0;
@@ -46,8 +47,9 @@ static void choose_healed(void)
 	}
 }
 
-/* One that is not healed must not be able to lead: whom it reaches both ways
- * is no quorum, or the healed ones it does not reach would wait for ever. */
+/* Cut links until this unhealed node has no two-way contact with a quorum.
+ * Otherwise it could lead, and the healed nodes that it cannot reach would wait
+ * for ever. */
 static void limit_reach(int node)
 {
 	bool reached[SIM_NODES_MAX] = {false};
@@ -68,7 +70,8 @@ static void limit_reach(int node)
 	}
 }
 
-/* A learner that caught up would be made a voter, and then be needed. */
+/* An unhealed learner is killed. If it caught up, it would become a voter and
+ * could be needed for the quorum. */
 static void leave_alone(int node)
 {
 	struct host *h = &sim.hosts[node];
@@ -107,8 +110,8 @@ static void end_faults(void)
 
 	s->lose = s->lose_other = s->duplicate = s->reorder = s->corrupt = 0;
 	s->refuse = s->slow_sync = 0;
-	/* Links stay slow, but bear what they must: nodes of the first release
-	 * wait for whole frames. */
+	/* Slow links stay slow but get a minimum bandwidth, because nodes of
+	 * the first release wait for whole frames. */
 	for (int i = 0; i < SIM_NODES_MAX; i++) {
 		for (int j = 0; j < SIM_NODES_MAX; j++) {
 			uint64_t least =
@@ -156,7 +159,8 @@ void recovery_begin(void)
 	}
 }
 
-/* Without an oracle: the healed have one leader, and have applied the same. */
+/* The check for a run without an oracle: the healed nodes have the same leader
+ * and the same applied index. */
 static bool is_settled(struct buffer *problem)
 {
 	struct raft_status first = {0}, status;

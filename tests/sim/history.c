@@ -204,7 +204,8 @@ void history_abandoned(struct deed *d)
 
 /* --- Judging -------------------------------------------------------------- */
 
-/* What of a deed the model has to explain; false: nothing. */
+/* Convert a deed for the linearizability check. Return false if the check does
+ * not cover it. */
 static bool evidence(const struct deed *d, struct linear_op *op)
 {
 	static const enum linear_outcome outcomes[] = {
@@ -251,7 +252,7 @@ static void judge_object(unsigned object, unsigned *undecided)
 	case LINEAR_YES:
 		break;
 	case LINEAR_UNDECIDED:
-		/* The order in which they were applied is one that is known. */
+		/* Try the order in which the operations were applied. */
 		*undecided += !linear_holds(ops, count);
 		break;
 	case LINEAR_NO:
@@ -274,7 +275,7 @@ void history_judge(unsigned *judged, unsigned *undecided)
 	}
 }
 
-/* --- What applied changes make -------------------------------------------- */
+/* --- The expected content ------------------------------------------------- */
 
 static int by_index(const void *a, const void *b)
 {
@@ -344,7 +345,7 @@ bool history_expected(unsigned object, unsigned cell, struct buffer *text)
 	return exists[cell];
 }
 
-/* --- Words ---------------------------------------------------------------- */
+/* --- Describing deeds ----------------------------------------------------- */
 
 const char *history_end_text(enum deed_end how)
 {

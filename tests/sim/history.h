@@ -1,24 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* history.h - what clients did, what they were told, and whether it is true.
+/* history.h - records the operations of clients and checks their results.
  *
- * A deed is one operation of one client, from its call to its end; changes
- * carry their number within the operation, so that it is known again where it
- * is applied. Deeds are about objects: a few names in the root that files move
- * between, mostly one.
+ * A deed is one operation of one client, from its call to its end. A change
+ * carries the deed's number in its proposal, so that it can be recognised when
+ * it is applied. Each deed acts on an object. An object is usually one name in
+ * the root directory, and otherwise a few names between which files move.
  *
- *   H1  the deeds on an object are linearizable (linear.h): the changes, and
- *       the reads that were strict, or fresh and did not fall back
- *   H2  such a read shows at least all that was told to any client before it
- *       was called: it looks at no older index
- *   H3  no read of a node looks at an older index than one before it on the
- *       same node, nor than a change that this node has answered; only a
- *       power cut or the loss of a disk may take that back
- *   H4  a change is applied at one index at most; told done: at one; told
- *       refused: at none
- *   H5  at the end every node that was healed holds exactly what the applied
- *       changes make: nothing acknowledged is lost
+ *   H1  The deeds on an object are linearizable (linear.h). This covers
+ *       changes, strict reads, and fresh reads that did not fall back.
+ *   H2  Such a read sees at least the highest index that was acknowledged to
+ *       any client before the read was called.
+ *   H3  No read sees a lower index than a read or change that the same node has
+ *       answered before. The only exceptions are a power cut and the loss of a
+ *       disk.
+ *   H4  A change is applied at most at one index. If it was acknowledged, it is
+ *       applied. If it was refused, it is never applied.
+ *   H5  At the end, every healed node holds exactly the result of the applied
+ *       changes. So nothing that was acknowledged is lost.
  *
- * All memory is the world's. Broken promises end the run (sim_fail). */
+ * The world owns all memory. A violation ends the run (sim_fail()). */
 #ifndef TESTS_SIM_HISTORY_H
 #define TESTS_SIM_HISTORY_H
 
@@ -30,7 +30,8 @@ enum {
 	HISTORY_NAME_BYTES = 16,
 };
 
-/* r: may be removed; j: only grows; m: three names between which files move. */
+/* A register may be removed, and a journal only grows. OBJECT_MOVES has three
+ * names between which files move. The names begin with r, j and m. */
 enum object_kind { OBJECT_REGISTER, OBJECT_JOURNAL, OBJECT_MOVES };
 
 struct object {
@@ -44,9 +45,9 @@ enum deed_end {
 	DEED_DONE,    /* read: saw the text; change: took effect */
 	DEED_MISSING, /* ENOENT */
 	DEED_EXISTS,  /* EEXIST */
-	DEED_VOID,    /* says nothing: an append to what has no name any more */
-	DEED_REFUSED, /* certainly never applied; a read: not answered */
-	DEED_UNKNOWN, /* a change that may have been or be applied, or not */
+	DEED_VOID,    /* an append to an unlinked file; not checked */
+	DEED_REFUSED, /* change: never applied; read: failed */
+	DEED_UNKNOWN, /* a change that may or may not get applied */
 };
 
 struct deed {
@@ -59,44 +60,48 @@ struct deed {
 	int node;
 	unsigned client;
 	uint64_t call_ns, end_ns;
-	uint64_t call, end; /* places in the order of all calls and ends */
+	uint64_t call, end; /* positions among all calls and ends */
 	enum deed_end how;
 	bool fell_back;
 
-	raft_index floor; /* told to clients before the call */
-	raft_index shown; /* by the node before the call */
-	raft_index index; /* read: looked at; change: applied at, 0: not */
+	raft_index floor; /* highest index acknowledged before the call */
+	raft_index shown; /* highest index the node had shown by then */
+	raft_index index; /* where it read or was applied; 0: nowhere */
 	bool result_ok;	  /* change: applied without an error */
-	uint64_t result;  /* and this told (hash) */
+	uint64_t result;  /* change: the hash of its result */
 };
 
 void history_begin(void);
-unsigned history_object(enum object_kind kind); /* make one; its number */
+/* Create an object and return its number. */
+unsigned history_object(enum object_kind kind);
 unsigned history_objects(void);
 const struct object *history_object_of(unsigned object);
 
-/* A client calls: `what` is copied, its text too. The number is given. */
+/* Record a call and give it a number. `what` and its text are copied. */
 struct deed *history_call(const struct deed *what);
-/* A change was answered; result: of the machine, when applied. */
+/* Record the answer to a change. If the change was applied, result is what the
+ * state machine returned. */
 void history_changed(struct deed *d, enum deed_end how, struct bytes result);
-/* A read looked at the state of index, or was refused. text is copied. */
+/* Record that a read saw the state at index, or was refused. text is copied. */
 void history_read(struct deed *d, enum deed_end how, bool fell_back,
 		  raft_index index, struct bytes text);
 
-/* An operation with this number (0: none) was applied; ok: no error. */
+/* Record that the deed with this number was applied; ok means without an error.
+ * Number 0 is ignored. */
 void history_applied(uint64_t number, raft_index index, bool ok,
 		     struct bytes result);
-/* What a node had shown may be gone, but for what it had applied up to kept. */
+/* The node may have lost what it had shown beyond the index kept (H3). */
 void history_node_lost(int node, raft_index kept);
-/* A deed of a node that ended: nobody will answer. */
+/* The deed will never be answered, because its node has died. */
 void history_abandoned(struct deed *d);
 
-/* What applied changes make of a name; false: absent. For H5. */
+/* Compute the content of a name from the applied changes, for H5. Return false
+ * if the name should not exist. */
 bool history_expected(unsigned object, unsigned cell, struct buffer *text);
-/* H1, of all objects; *undecided: how many could not be judged. */
+/* Check H1 for all objects. *undecided counts those without a verdict. */
 void history_judge(unsigned *judged, unsigned *undecided);
 
-/* "append r1 'n2.7'", for people. */
+/* Describe a deed in words, such as "append to r1 'n2.7'". */
 void history_text(const struct deed *d, struct buffer *out);
 const char *history_end_text(enum deed_end how);
 

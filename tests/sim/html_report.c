@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* html_report.c - the run as data (JSON) between the halves of page.html.
+/* html_report.c - inserts the run, as JSON, into html_report.html.
  *
- * Memory of the run is gone when the page is written, so events go to streams
- * of the C library at once, and messages to a ring: the number of a message
- * names its place. Times are microseconds. */
+ * The run's memory is freed before the page is written. So events go straight
+ * to memory streams of the C library. Messages go to a ring that is indexed by
+ * their number. Times are in microseconds. */
 #include "tests/sim/html_report.h"
 
 #include <stdio.h>
@@ -18,7 +18,7 @@ enum fate { FATE_NONE, FATE_FLIES, FATE_ARRIVED, FATE_LOST };
 
 struct message {
 	uint64_t number;
-	uint64_t sent, arrived, again; /* again: a copy; 0: none */
+	uint64_t sent, arrived, again; /* again: of a duplicate; 0: none */
 	int from, to;
 	enum fate fate;
 	char text[TEXT_BYTES];
@@ -27,7 +27,7 @@ struct message {
 static struct {
 	struct html_report_window window;
 	struct message ring[PAGE_MESSAGES];
-	uint64_t dropped; /* overwritten */
+	uint64_t dropped; /* messages overwritten in the ring */
 	FILE *events, *roles;
 	char *events_text, *roles_text;
 	size_t events_size, roles_size;
@@ -35,7 +35,7 @@ static struct {
 	unsigned node_count;
 } page;
 
-/* page.html, linked in as it is. */
+/* The linker embeds html_report.html unchanged. */
 extern const char _binary_tests_sim_html_report_html_start[];
 extern const char _binary_tests_sim_html_report_html_end[];
 
@@ -48,7 +48,7 @@ void html_report_begin(const struct html_report_window *window)
 	CHECK(page.events != NULL && page.roles != NULL);
 }
 
-/* In quotes, and harmless within a script element. */
+/* Write a JSON string that is safe inside a script element. */
 static void put_text(FILE *out, const char *text)
 {
 	fputc('"', out);

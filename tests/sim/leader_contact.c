@@ -6,14 +6,14 @@
 #include "tests/sim/raft_invariants.h"
 
 enum {
-	SLACK_MS = 100, /* kv looks once in so long */
-	GRACE_MS = 500, /* until kv knows that a leader is heard again */
+	SLACK_MS = 100, /* the interval at which kv checks */
+	GRACE_MS = 500, /* for kv to notice that contact is back */
 };
 
-/* By the node's clock. */
+/* The times are on the node's clock. */
 struct contact {
-	uint64_t heard_ms;    /* last; 0: never in this life */
-	uint64_t regained_ms; /* the last silence ended */
+	uint64_t heard_ms;    /* the last contact; 0: none in this life */
+	uint64_t regained_ms; /* when the last silence ended */
 };
 
 static struct contact contacts[SIM_NODES_MAX];

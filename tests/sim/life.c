@@ -5,8 +5,9 @@
  *     ^               |                 |  \-pause-> PAUSED -> UP
  *     '---------------'-----------------'   (ends anywhere)
  *
- * Whoever asks for the end of a life that is not its own gets it at once; one
- * of its own tasks stops running, and the scheduler buries it. */
+ * If life_end() is called from outside the node, the life ends at once. If one
+ * of the node's own tasks calls it, that task stops and the scheduler cleans
+ * up. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -24,7 +25,7 @@ static struct {
 	bool is_denied;
 	struct kv_machine tree;
 	struct raft *core;
-	raft_index settled; /* of the configuration known to be committed */
+	raft_index settled; /* index of the last committed configuration */
 } lives[SIM_NODES_MAX];
 
 static const struct sim_oracle *oracle(void)
@@ -46,7 +47,7 @@ void life_reset(void)
 	memset(lives, 0, sizeof lives);
 }
 
-/* --- The machine, seen by the oracle -------------------------------------- */
+/* --- Oracle hooks in the state machine ------------------------------------ */
 
 static int on_apply(void *context, struct kv_batch *b, const struct kv_at *at,
 		    struct bytes operation, struct buffer *result)
@@ -92,7 +93,7 @@ static void on_tidy(void *context, const struct kv_tidy *t)
 	lives[node].tree.tidy(lives[node].tree.context, t);
 }
 
-/* --- The core, seen by the oracle ----------------------------------------- */
+/* --- Oracle hooks in the core --------------------------------------------- */
 
 struct raft *__real_raft_init(void *memory, const struct raft_config *config,
 			      const struct raft_boot *boot);
@@ -103,8 +104,8 @@ int __real_raft_step(struct raft *r, const struct raft_event *ev,
 int __wrap_raft_step(struct raft *r, const struct raft_event *ev,
 		     struct raft_out *out);
 
-/* One that starts as if nothing was is not damaged any more: what had rotted
- * was not in use, or the log has come past it. */
+/* A node that restarts without a repair no longer counts as damaged. The
+ * corrupted bytes were unused, or the log has moved past them. */
 static void look_at_damage(struct host *h, const struct raft_boot *boot)
 {
 	h->repairs = boot->repair != 0;
@@ -153,7 +154,8 @@ struct raft *__wrap_raft_init(void *memory, const struct raft_config *config,
 	return r;
 }
 
-/* A core that is gone can not be asked whether what it led to was committed. */
+/* Record a committed configuration at once. The core may die before quorums.c
+ * asks it. */
 static void look_at_members(int node)
 {
 	struct raft_status status;
@@ -242,7 +244,7 @@ static void on_failed(void *context, const char *line)
 	sim_leave(was);
 }
 
-/* Whom a newcomer calls. */
+/* Draw the node through which a new node joins. */
 static int someone(int node)
 {
 	int first = (int)sim_below(&sim.fault, sim_nodes());
@@ -314,7 +316,8 @@ static void not_started(int node, const char *line)
 {
 	struct host *h = &sim.hosts[node];
 
-	/* It was no member yet; or a promise was cut short before the rot. */
+	/* A damaged node may refuse to start in two cases: it was not a member
+	 * yet, or a write of its vote file was torn before the corruption. */
 	if (h->is_damaged &&
 	    (h->id == 0 || strstr(line, "must be replaced") != NULL)) {
 		h->is_refused = true;
@@ -324,7 +327,7 @@ static void not_started(int node, const char *line)
 	life_end(node, SIM_NOT_STARTED, line);
 }
 
-/* Until nobody is within a call of kv's. */
+/* Wait until no task is inside a call of kv. */
 static void await_idle(int node)
 {
 	bool busy = true;
@@ -478,7 +481,8 @@ void life_reap(void)
 	}
 }
 
-/* A full disk ends no member; who is none yet is told, and tries again. */
+/* A full disk must not end a member. A node that is not a member yet may end
+ * with an error, and is started again. */
 static bool may_lack_room(const struct host *h)
 {
 	return h->id == 0 && h->foreign > 0;
@@ -496,7 +500,7 @@ NORETURN void life_fatal(const char *line)
 	task_abandon();
 }
 
-/* --- Looking -------------------------------------------------------------- */
+/* --- Queries -------------------------------------------------------------- */
 
 enum sim_state sim_state(int node)
 {
@@ -529,7 +533,7 @@ struct kv *sim_kv(int node)
 
 const struct raft *sim_core(int node)
 {
-	/* A stop frees it at some time. */
+	/* During a stop, the core may already be freed. */
 	return sim.hosts[node].state != SIM_STOPPING ? lives[node].core : NULL;
 }
 

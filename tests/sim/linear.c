@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* linear.c - the search, over a list of calls and ends in order of time.
+/* linear.c - the search, which works on a list of calls and ends sorted by
+ * time.
  *
- * What may be taken next are the calls before the first end in the list. Taking
- * an operation unlinks its call and its end; undoing it links them again. An
- * operation of unknown outcome has no end, so it never has to be taken.
+ * Any call before the first end in the list may be taken next. Taking an
+ * operation unlinks its call and its end, and undoing it links them again. An
+ * operation with an unknown outcome has no end. It is optional: the search
+ * never has to take it.
  *
- * What keeps the search short, besides the memory:
- *   - what changes nothing (a read that fits) is taken at once and for good:
- *     whatever order works without it works with it in this place
- *   - what need not be taken is tried last, and only where it can matter:
- *     written content that no read from now on begins with matters to none,
- *     unless it made the file
- *   - of operations that need not be taken and do the same, the one called
- *     first is taken first */
+ * Besides memoization, three rules keep the search short:
+ *   - An operation that changes nothing, such as a matching read, is taken at
+ *     once and never tried later. Any order that works without it also works
+ *     with it in this position.
+ *   - Optional operations are tried last, and only where they can matter. A
+ *     write matters only if it creates the file, or if a remaining read begins
+ *     with the resulting content.
+ *   - Optional operations with the same effect are taken in call order. */
 #include "tests/sim/linear.h"
 
 #include <stdlib.h>
@@ -31,8 +33,8 @@ struct mark {
 	uint64_t a, b; /* both 0: free */
 };
 
-/* Open addressing, at most half full; when it may not grow, nothing more is
- * remembered: slower, but as right. */
+/* A hash set with open addressing, at most half full. At its size limit it
+ * accepts no more entries. The search is then slower but still correct. */
 struct memory {
 	struct mark *slots;
 	size_t capacity; /* a power of two */
@@ -66,7 +68,7 @@ static struct mark configuration(const struct mark *taken,
 		m.a = mix(m.a ^ c->exists) ^ mix(c->text.sum + i);
 		m.b = mix(m.b ^ c->text.scale) ^ mix(~c->text.sum);
 	}
-	m.a |= 1; /* never the free one */
+	m.a |= 1; /* zero marks a free slot */
 	return m;
 }
 
@@ -96,7 +98,7 @@ static void grow(struct memory *m)
 	m->capacity = capacity;
 }
 
-/* Was it seen before? It is from now on. */
+/* Add the mark to the set. Return whether it was already there. */
 static bool seen(struct memory *m, struct mark mark)
 {
 	struct mark *slot;
@@ -118,7 +120,7 @@ static bool seen(struct memory *m, struct mark mark)
 	return false;
 }
 
-/* --- What reads begin with ------------------------------------------------ */
+/* --- Prefixes of the texts that were read --------------------------------- */
 
 struct prefix {
 	struct digest text; /* scale 0: free */
@@ -209,13 +211,14 @@ struct search {
 	const struct linear_op *ops;
 	struct digest *texts;	  /* of each operation */
 	struct prefixes prefixes; /* of what reads saw */
-	/* Optional operations of one kind and effect are a chain in the order
-	 * of their calls: call of the one before, or NULL. */
+	/* Optional operations with the same kind and effect form a chain in
+	 * call order. For each, this is the call of the previous one, or
+	 * NULL. */
 	struct moment **twin;
 	bool *is_taken;
 	struct moment head; /* of the list */
 	struct moment *moments;
-	size_t left; /* that must be taken */
+	size_t left; /* operations that must still be taken */
 	struct mark set;
 	struct linear_state state;
 	struct taken *taken;
@@ -225,7 +228,7 @@ struct search {
 	struct linear_report report;
 };
 
-/* By time; at the same time calls come first. */
+/* Order by time. At equal times, calls come first. */
 static int compare(const void *a, const void *b)
 {
 	const struct moment *x = a;
@@ -284,7 +287,7 @@ static bool is_unread(const struct search *s, size_t op)
 	return prefix_slot(&s->prefixes, s->texts[op])->end == 0;
 }
 
-/* Would it make no difference which of the two, both optional, is taken? */
+/* Are these two optional operations interchangeable? */
 static bool is_twin(const struct search *s, size_t a, size_t b)
 {
 	const struct linear_op *x = &s->ops[a];
@@ -333,7 +336,8 @@ static void relink_moment(struct moment *m)
 
 /* --- Taking and undoing --------------------------------------------------- */
 
-/* Optional, and its effect would take s->state to next: could that matter? */
+/* The optional operation op would change s->state to next. Could that
+ * matter? */
 static bool matters(const struct search *s, size_t op,
 		    const struct linear_state *next,
 		    const struct moment *first_end)
@@ -363,7 +367,8 @@ static bool matters(const struct search *s, size_t op,
 		       first_end->time;
 }
 
-/* Take the operation of this call, if it can be and leads anywhere new. */
+/* Take the operation of this call if the model allows it and the resulting
+ * configuration is new. */
 static bool take(struct search *s, struct moment *call,
 		 const struct moment *first_end)
 {
@@ -396,8 +401,8 @@ static bool take(struct search *s, struct moment *call,
 	return true;
 }
 
-/* Undo the last one taken that could have been left for later; its call.
- * NULL: there is none, every order has been tried. */
+/* Backtrack to the last operation that could have been taken later, and return
+ * its call. Return NULL if every order has been tried. */
 static struct moment *undo(struct search *s)
 {
 	while (s->taken_count > 0) {
@@ -418,8 +423,9 @@ static struct moment *undo(struct search *s)
 	return NULL;
 }
 
-/* From m on: the next call that can be taken, of those that must be
- * (optional: need not be), is taken; false: none before the first end. */
+/* Take the first possible call from m on. `optional` selects whether optional
+ * or required operations are tried. Return false if no call before the first
+ * end can be taken. */
 static bool take_next(struct search *s, struct moment *m, bool optional)
 {
 	struct moment *first_end = m;

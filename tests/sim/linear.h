@@ -1,23 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* linear.h - is a history of operations on a few names linearizable?
+/* linear.h - checks whether a history of operations on a few names is
+ * linearizable.
  *
- * The search of Wing and Gong ("Testing and verifying concurrent objects",
- * 1993) with the memory of Lowe ("Testing for linearizability", 2017): take
- * the operations in any order that keeps real time, as long as a model of the
- * names gives each the outcome it had; never go on twice from the same set
- * of operations taken and the same state.
+ * This is the search of Wing and Gong ("Testing and verifying concurrent
+ * objects", 1993) with the memoization of Lowe ("Testing for linearizability",
+ * 2017). It tries the orders that respect real time, as long as a model gives
+ * each operation its recorded outcome. A configuration is the set of operations
+ * taken so far, together with the model's state. The search does not continue
+ * twice from the same configuration.
  *
- * The model is a folder of LINEAR_CELLS names, each absent or a file with
- * content. One that is never renamed is an object of its own; names between
- * which files move are cells of one object.
+ * The model is a folder of LINEAR_CELLS names. Each name is absent or is a file
+ * with content. A name that is never renamed is an object of its own. Names
+ * between which files move are the cells of one object.
  *
- *   L1  an operation takes effect at one moment between call and end
- *   L2  of unknown outcome: at one moment after its call, or never
- *   L3  refused: never; it is not given here
+ *   L1  An operation takes effect at one moment between its call and its end.
+ *   L2  An operation with an unknown outcome takes effect at one moment after
+ *       its call, or never.
+ *   L3  A refused operation never takes effect. The caller leaves it out.
  *
- * Steps and memory are bounded; beyond them the verdict is "undecided". Then an
- * order that someone knows of may still be shown to explain them.
- * Contents are compared by digests of 61 bits, configurations by 127. */
+ * If the search exceeds its limits on steps and memory, the verdict is
+ * "undecided". The caller can then still check a known order with
+ * linear_holds(). Contents are compared by 61-bit digests, and configurations
+ * by 127-bit digests. */
 #ifndef TESTS_SIM_LINEAR_H
 #define TESTS_SIM_LINEAR_H
 
@@ -28,8 +32,8 @@ enum { LINEAR_CELLS = 4 };
 
 enum linear_kind {
 	LINEAR_READ,   /* text: what it saw */
-	LINEAR_SET,    /* the whole content is text; made if missing */
-	LINEAR_APPEND, /* text at the end of what must be there */
+	LINEAR_SET,    /* sets the content to text; may create */
+	LINEAR_APPEND, /* appends text to an existing file */
 	LINEAR_CREATE, /* with content text, only if missing */
 	LINEAR_REMOVE,
 	LINEAR_RENAME,	   /* cell -> to, replacing what is there */
@@ -39,13 +43,13 @@ enum linear_kind {
 
 enum linear_outcome {
 	LINEAR_DONE,
-	LINEAR_MISSING, /* cell (or the other one of an exchange) was absent */
-	LINEAR_EXISTS,	/* what was to be made was there */
+	LINEAR_MISSING, /* cell was absent, or `to` in an exchange */
+	LINEAR_EXISTS,	/* the name to be created existed */
 	LINEAR_UNKNOWN, /* end is LINEAR_NEVER */
 };
 
-/* Any clock will do that orders calls and ends; at the same time: concurrent.
- */
+/* call and end may come from any clock that orders them. Equal times count as
+ * concurrent. */
 struct linear_op {
 	enum linear_kind kind;
 	enum linear_outcome outcome;
@@ -61,14 +65,15 @@ struct linear_limits {
 	uint64_t steps;	     /* operations tried */
 	size_t memory_bytes; /* of configurations remembered */
 };
-extern const struct linear_limits linear_limits; /* enough for hundreds */
+/* These limits are enough for hundreds of operations. */
+extern const struct linear_limits linear_limits;
 
 enum linear_verdict { LINEAR_YES, LINEAR_NO, LINEAR_UNDECIDED };
 
 struct linear_report {
 	uint64_t steps;
-	/* LINEAR_NO: the operation that no order found a place for, in the
-	 * longest attempt; its index. */
+	/* For LINEAR_NO: the index of the operation at which the longest
+	 * attempt got stuck. */
 	size_t stuck;
 };
 
@@ -78,10 +83,10 @@ enum linear_verdict linear_check(const struct linear_op *ops, size_t count,
 				 const struct linear_limits *limits,
 				 struct linear_report *report);
 
-/* Is this order one that explains them: by rising places, reads after the
- * changes of the same place? All have one but those of unknown outcome that
- * never took effect. True is as good as LINEAR_YES, and never hard to find;
- * false says nothing of other orders. */
+/* Check a single order: by ascending place, with reads after the changes of the
+ * same place. Every operation needs a place, unless its outcome is unknown and
+ * it never took effect. This check is always fast. True is as good as
+ * LINEAR_YES, but false says nothing about other orders. */
 bool linear_holds(const struct linear_op *ops, size_t count);
 
 #endif

@@ -15,7 +15,7 @@ static uint64_t multiply(uint64_t a, uint64_t b)
 	wide product = (wide)a * b;
 	uint64_t sum = (uint64_t)(product & PRIME) + (uint64_t)(product >> 61);
 
-	return sum >= PRIME ? sum - PRIME : sum; /* as 2^61 is 1 */
+	return sum >= PRIME ? sum - PRIME : sum; /* 2^61 mod PRIME is 1 */
 }
 
 const struct digest digest_empty = {.sum = 0, .scale = 1};
@@ -65,7 +65,7 @@ static enum linear_effect move(struct linear_cell *from, struct linear_cell *to,
 	return EFFECT_CHANGE;
 }
 
-/* The operation succeeds now, changing s. Impossible: it can not. */
+/* Apply op to s as a success. Return EFFECT_IMPOSSIBLE if it cannot succeed. */
 static enum linear_effect
 succeed(struct linear_state *s, const struct linear_op *op, struct digest text)
 {

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* linear_model.h - the names of linear.h as plain data: what they hold, and
- * what an operation makes of them. Contents are digests: a polynomial over the
- * bytes, modulo 2^61 - 1, so that the digest of a whole follows from those of
- * its parts. */
+/* linear_model.h - the model for linear.h: what the names hold, and how an
+ * operation changes them.
+ *
+ * A content is represented by a digest, which is a polynomial over its bytes
+ * modulo 2^61 - 1. So the digest of a concatenation can be computed from the
+ * digests of its parts. */
 #ifndef TESTS_SIM_LINEAR_MODEL_H
 #define TESTS_SIM_LINEAR_MODEL_H
 
@@ -30,8 +32,8 @@ struct linear_state {
 
 enum linear_effect { EFFECT_IMPOSSIBLE, EFFECT_NONE, EFFECT_CHANGE };
 
-/* Let op take effect with the outcome it had, or any that changes something
- * where that is unknown. text: the digest of op's. */
+/* Apply op with its recorded outcome. An unknown outcome is treated as success.
+ * text is the digest of op->text. */
 enum linear_effect linear_apply(struct linear_state *s,
 				const struct linear_op *op, struct digest text);
 

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* linear_order.c - an order that is known is looked at, not searched for. */
+/* linear_order.c - checks one known order of operations, without a search. */
 #include <stdlib.h>
 
 #include "base/mem.h"
 #include "tests/sim/linear_model.h"
 
-/* Reads look at what the changes of their place and before have made; among
- * themselves their calls decide, for the model says the same of any order. */
+/* A read sees the changes up to and including its place. Reads of the same
+ * place are sorted by call, because their order does not matter to the
+ * model. */
 static int compare(const void *a, const void *b)
 {
 	const struct linear_op *x = *(const struct linear_op *const *)a;
@@ -23,7 +24,7 @@ static int compare(const void *a, const void *b)
 	return (x->call > y->call) - (x->call < y->call);
 }
 
-/* False: it has no place although it must have one. */
+/* Sort the operations. Return false if one that needs a place has none. */
 static bool in_order(const struct linear_op *ops, size_t count,
 		     const struct linear_op **order, size_t *placed)
 {

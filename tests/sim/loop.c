@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* loop.c - libuv's loop, in the order of libuv 1.44: timers, prepare, poll,
- * check, closing. Its task waits in the poll for the next timer or a poke. */
+/* loop.c - replaces libuv's event loop. The phases have the order of libuv
+ * 1.44: timers, prepare, poll, check, closing. In the poll phase, the task
+ * waits for the next timer or for loop_poke(). */
 #include <string.h>
 
 #include "base/mem.h"
@@ -20,8 +21,8 @@ struct loop {
 	size_t count;
 	uv_handle_t *closing[HANDLES_MAX];
 	size_t closing_count;
-	size_t requests; /* that keep it going */
-	uint64_t starts; /* of timers */
+	size_t requests; /* pending requests keep the loop alive */
+	uint64_t starts; /* counts the starts of timers */
 };
 
 static struct loop *loop_of(const uv_loop_t *uv)
@@ -103,7 +104,8 @@ int uv_is_active(const uv_handle_t *h)
 
 static void run_closing(struct loop *loop)
 {
-	/* Closing one may close more: those wait for the next turn. */
+	/* A callback may close more handles. Those wait for the next
+	 * iteration. */
 	size_t count = loop->closing_count;
 
 	for (size_t i = 0; i < count; i++) {
@@ -286,7 +288,7 @@ static void do_work(uv_handle_t *h)
 	}
 }
 
-/* What has something to tell now, each once, from a drawn one on. */
+/* Serve each ready handle once, starting at a drawn one. */
 static void run_poll(struct loop *loop)
 {
 	uv_handle_t *todo[HANDLES_MAX];
@@ -302,7 +304,8 @@ static void run_poll(struct loop *loop)
 	for (size_t i = 0; i < count; i++) {
 		uv_handle_t *h = todo[(first + i) % count];
 
-		/* Closing handles are not freed before the end of the turn. */
+		/* A closing handle stays valid until the end of the
+		 * iteration. */
 		if (!uv_is_closing(h) && has_work(h)) {
 			do_work(h);
 		}
@@ -322,7 +325,8 @@ static uint64_t poll_ns(const struct loop *loop)
 	if (t == NULL) {
 		return UINT64_MAX;
 	}
-	/* Rounded as libuv does: from the time it read at the turn's start. */
+	/* Like libuv, count from the time that was read at the start of the
+	 * iteration. */
 	then = t->timeout > loop->uv->time ? t->timeout - loop->uv->time : 0;
 	then = now + then * SIM_MS;
 	return then > now ? clock_world_ns(node, then - now) : 0;

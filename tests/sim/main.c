@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* main.c - the program: one seed with its story, or many with their totals.
+/* main.c - runs one seed and reports its events, or many seeds and their
+ * totals.
  *
  *   sim --seed N [--tell] [--html FILE [--window FROM-TO]]
  *   sim --from N --count N [--workers N] [--seconds N] [--kept FILE]
  *       [--floors] [--ledger FILE --commit TEXT]
  *
- * Exit code 0 only if no seed failed, and with --floors enough of everything
- * was counted. */
+ * The exit code is 0 only if no seed failed. With --floors, the counters must
+ * also reach their minimums. */
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -68,9 +69,9 @@ static int play_one(const struct arguments *a)
 	return result.failed;
 }
 
-/* --- Many ----------------------------------------------------------------- */
+/* --- Many seeds ----------------------------------------------------------- */
 
-/* Lines of a seed, then perhaps words about it; # begins a comment. */
+/* Each line has a seed and an optional description. # begins a comment. */
 static size_t load_kept(const char *path, uint64_t *seeds)
 {
 	FILE *in = fopen(path, "r");
@@ -90,7 +91,7 @@ static size_t load_kept(const char *path, uint64_t *seeds)
 	return count;
 }
 
-/* What was played, for the record. */
+/* Append the range of seeds and its result to the ledger. */
 static void add_to_ledger(const struct arguments *a,
 			  const struct seeds_totals *t)
 {

@@ -1,29 +1,42 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sim.h - a whole cluster in one thread, one seed and virtual time.
+/* sim.h - runs a whole cluster in one thread, from one seed, in virtual time.
  *
- * The code of the daemon's rooms runs unmodified: its threads are tasks (small
- * coroutines), its clocks, random numbers, files, sockets and memory are the
- * simulator's (replaced at link time: sim.mk). One run at a time in a process;
- * everything here is about that run and is called from its only thread.
+ * The daemon's code runs unmodified. Its threads become tasks, which are small
+ * coroutines. The simulator replaces its clocks, random numbers, files, sockets
+ * and memory at link time (sim.mk). A process has one run at a time. Every
+ * function here refers to that run and is called from its only thread.
  *
- *   S1  everything that is not code under test is drawn from the seed: equal
- *       seeds give equal traces (sim_hash), whatever the process
- *   S2  a node's memory, files' descriptors, tasks and connections belong to
- *       one of its lives and end with it, at any point where a task may be
- *       switched; its disk stays
- *   S3  oracles see, and never change what happens: hooks draw nothing from
- *       the streams of the runtime, do not wait, and run as the world
+ * The simulator uses these terms:
  *
- * Who runs: code runs as a node (within one of its tasks) or as the world.
- * What is allocated (mem_*, malloc, a buffer that grows) belongs to who runs,
- * and a node's is gone when it dies. Callbacks of kv (kv_done, kv_ready, ...)
- * come as the node: what shall outlive it is made between sim_enter(SIM_WORLD)
- * and sim_leave(). All of the world's is dropped after the run, so oracles
- * need not free.
+ *   life    one process of a node, from its start to its end
+ *   world   everything outside the nodes: the simulator and the oracles
+ *   oracle  code that observes a run and checks it
+ *   draw    to take a pseudorandom value that depends only on the seed
  *
- * A run: settings are drawn -> nodes are founded -> SIM_FAULTS: faults of all
- * kinds for a drawn time -> SIM_RECOVERY: only a connected quorum is healed, the
- * others stay as they are -> the oracle is satisfied, or the run has failed. */
+ * It guarantees:
+ *
+ *   S1  Every decision outside the code under test is drawn. Equal seeds give
+ *       equal traces (sim_hash()) in any process.
+ *   S2  A node's memory, file descriptors, tasks and connections belong to one
+ *       life and end with it. A life can end wherever tasks can be switched.
+ *       The disk survives.
+ *   S3  Oracles only observe. Their hooks run as the world, do not wait, and do
+ *       not draw from the simulator's random streams.
+ *
+ * Code runs either as a node, in one of its tasks, or as the world. That
+ * decides who owns the memory it allocates (mem_*, malloc, a growing buffer). A
+ * node's memory is freed when the node dies. The callbacks of kv (kv_done,
+ * kv_ready, ...) run as the node. If they need memory that outlives the node,
+ * they allocate it between sim_enter(SIM_WORLD) and sim_leave(). The world's
+ * memory is freed after the run, so oracles need not free anything.
+ *
+ * A run draws its settings and then has three phases:
+ *
+ *   SIM_FOUNDING  The nodes found the cluster.
+ *   SIM_FAULTS    Faults of all kinds are injected for a drawn time.
+ *   SIM_RECOVERY  A connected quorum is healed, and the other nodes keep their
+ *                 faults. The run fails unless the oracle is satisfied in
+ *                 time. */
 #ifndef TESTS_SIM_SIM_H
 #define TESTS_SIM_SIM_H
 
@@ -31,7 +44,7 @@
 #include "raft/raft.h"
 
 enum { SIM_NODES_MAX = 9, SIM_WORLD = -1 };
-#define SIM_MS 1000000ULL /* of sim_now() */
+#define SIM_MS 1000000ULL /* in the unit of sim_now() */
 #define SIM_S 1000000000ULL
 
 /* --- A run ---------------------------------------------------------------- */
@@ -40,46 +53,47 @@ struct sim_oracle;
 
 struct sim_options {
 	uint64_t seed;
-	bool has_texts; /* events have texts: for a narrative, slower */
+	/* All events carry a text for the reports, which is slower. */
+	bool has_texts;
 	const struct sim_oracle *oracle; /* may be NULL */
-	/* 0: as drawn. */
+	/* These override the drawn values unless they are 0. */
 	unsigned nodes;
 	unsigned faults_ms;
 };
 
-/* What is counted in a run; names by sim_count_name(). */
+/* The counters of a run. sim_count_name() returns their names. */
 enum sim_count {
-	SIM_STEPS,     /* of tasks */
-	SIM_ELECTIONS, /* won */
-	SIM_COMMITS,   /* entries applied by the first node that did */
+	SIM_STEPS,     /* steps of tasks */
+	SIM_ELECTIONS, /* elections that were won */
+	SIM_COMMITS,   /* applied entries, each counted once */
 	SIM_MESSAGES,  /* frames delivered */
 	SIM_LOST,
 	SIM_DUPLICATED,
 	SIM_REORDERED,
-	SIM_BROKEN,	/* connections */
+	SIM_BROKEN,	/* broken connections */
 	SIM_PARTITIONS, /* of any kind */
-	SIM_KILLS,	/* of a process: the disk keeps what was written */
+	SIM_KILLS,	/* killed processes; the disk keeps all writes */
 	SIM_POWER_CUTS,
 	SIM_RESTARTS,
-	SIM_STOPS, /* clean */
+	SIM_STOPS, /* clean stops */
 	SIM_OUTAGES,
 	SIM_PAUSES,
 	SIM_WIPES,
-	SIM_STALLS,	 /* of a disk */
+	SIM_STALLS,	 /* disk stalls */
 	SIM_SYNC_FAILS,	 /* a failed sync ended a node */
 	SIM_FULLS,	 /* a disk was full for a while */
-	SIM_CORRUPTIONS, /* bytes of a log or a state rotted */
-	SIM_REPAIRS,	 /* nodes that were whole again after that */
-	SIM_TORN,	 /* power cuts that left a write in part */
-	SIM_CLOCK_JUMPS, /* of the wall clock */
+	SIM_CORRUPTIONS, /* corrupted bytes in a log or a state */
+	SIM_REPAIRS,	 /* completed repairs */
+	SIM_TORN,	 /* power cuts that left a partial write */
+	SIM_CLOCK_JUMPS, /* jumps of a wall clock */
 	SIM_SNAPSHOTS,
 	SIM_INSTALLS,
-	SIM_CHANGES, /* of the membership */
+	SIM_CHANGES, /* membership changes */
 	SIM_TRANSFERS,
-	SIM_RAISES,	/* of the level in force */
-	SIM_OPERATIONS, /* of clients: begun */
-	SIM_DONE,	/* and of these answered */
-	SIM_UNKNOWN,	/* or outcome unknown */
+	SIM_RAISES,	/* raises of the cluster's level */
+	SIM_OPERATIONS, /* operations that clients began */
+	SIM_DONE,	/* changes that were acknowledged */
+	SIM_UNKNOWN,	/* changes with an unknown outcome */
 	SIM_READS,
 	SIM_FALLBACKS, /* reads that fell back */
 	SIM_COUNTS,
@@ -94,19 +108,19 @@ struct sim_result {
 	uint64_t counts[SIM_COUNTS];
 };
 
-/* Play the seed. Nothing of it is left afterwards. */
+/* Run one seed, and free everything that the run has used. */
 void sim_run(const struct sim_options *options, struct sim_result *result);
 
 /* --- During a run --------------------------------------------------------- */
 
 enum sim_phase { SIM_FOUNDING, SIM_FAULTS, SIM_RECOVERY };
 
-/* What was drawn that others may want to know. */
+/* The drawn settings that oracles may need. */
 struct sim_plan {
 	uint64_t seed;
 	unsigned nodes;	     /* founders; named n1, n2, ... */
-	unsigned spares;     /* that may join; named after them */
-	uint32_t timeout_ms; /* kv's */
+	unsigned spares;     /* nodes that may join; numbered after those */
+	uint32_t timeout_ms; /* the timeout of kv */
 	uint32_t session_ms;
 	uint32_t heartbeat_ms;
 	uint32_t election_ms;
@@ -116,7 +130,7 @@ struct sim_plan {
 	uint32_t flush_entries, flush_ms;
 	unsigned faults_ms;
 	bool rocksdb;  /* the state is in RocksDB, not in memory */
-	bool lossless; /* no frame but a core's is lost */
+	bool lossless; /* only frames of the Raft core can be lost */
 };
 const struct sim_plan *sim_plan(void);
 enum sim_phase sim_phase(void);
@@ -126,13 +140,13 @@ uint64_t sim_hash(void);
 void sim_trace(uint64_t value);
 void sim_count(enum sim_count count);
 uint64_t sim_counted(enum sim_count count);
-/* The run has failed: the first call counts, and the run ends after it. It
- * does not return when called as a node or by a task. */
+/* Fail the run and end it. Only the first failure is recorded. If a node or any
+ * task calls this function, it does not return. */
 void sim_fail(const char *format, ...) PRINTF_LIKE(1, 2);
 bool sim_failed(void);
 
-/* Random numbers of the caller's own: a stream is named by a number that no
- * other stream has (the runtime's are below 1000). */
+/* A private stream of random numbers. Each stream needs a unique number as its
+ * name. The numbers below 1000 are reserved for the simulator. */
 struct sim_random {
 	uint64_t state;
 };
@@ -143,30 +157,32 @@ bool sim_chance(struct sim_random *r, unsigned of_a_million);
 
 /* --- Tasks ---------------------------------------------------------------- */
 
-/* Run main(context) beside all others; node: it is a thread of that node's
- * process, which must be up, and dies with it; SIM_WORLD: of the world.
- * name is lent for ever. */
+/* Start a task that runs main(context). The task is a thread of the node's
+ * process and dies with it. The node must be up. With SIM_WORLD, the task
+ * belongs to the world. name is lent for ever. */
 void sim_spawn(int node, const char *name, void (*main)(void *context),
 	       void *context);
 
-/* Where tasks wait; zero is an empty one. It must outlive those who wait. */
+/* A queue of waiting tasks, which is empty when zeroed. It must outlive the
+ * tasks that wait in it. */
 struct sim_wait {
 	struct sim_task *first, *last;
 };
-/* Sleep until woken (true) or for ns (false); UINT64_MAX: for ever. */
+/* Wait at most ns, or for ever with UINT64_MAX. Return true if the task was
+ * woken, and false on a timeout. */
 bool sim_wait(struct sim_wait *w, uint64_t ns);
-void sim_wake(struct sim_wait *w); /* all of them; by anyone */
+void sim_wake(struct sim_wait *w); /* wakes all; any code may call it */
 void sim_sleep(uint64_t ns);
-/* Let others run. */
+/* Let other tasks run. */
 void sim_yield(void);
 
-/* A task of the world has main(context) run as a thread of the node's process
- * and waits until that has returned: true; false: the node was not up, or has
- * died meanwhile. So whatever main asks of kv is asked as the node. */
+/* Run main(context) as a thread of the node's process, and wait until it
+ * returns. This is how a task of the world calls kv as the node. Return false
+ * if the node was not up or has died meanwhile. */
 bool sim_call(int node, void (*main)(void *context), void *context);
 
-/* Run as someone else, SIM_WORLD, until sim_leave(was). As the world no task
- * is switched, so nothing happens meanwhile. */
+/* Run as the world until the result is passed to sim_leave(). who must be
+ * SIM_WORLD. Tasks are not switched meanwhile, so nothing else happens. */
 int sim_enter(int who);
 void sim_leave(int was);
 int sim_who(void);
@@ -177,37 +193,37 @@ enum sim_state {
 	SIM_DOWN,
 	SIM_STARTING, /* kv_open() is under way */
 	SIM_UP,
-	SIM_PAUSED, /* was up */
+	SIM_PAUSED, /* up, but its tasks do not run */
 	SIM_STOPPING,
-	SIM_REFUSED, /* it did not start, or ended by itself, rightly */
+	SIM_REFUSED, /* did not start, or ended, for a valid reason */
 };
 
 /* Why a life ended. */
 enum sim_death {
-	SIM_KILLED,    /* kill -9 */
-	SIM_POWER_CUT, /* and what was not synced may be gone */
-	SIM_STOPPED,   /* kv_close() */
-	SIM_FATAL, /* it ended itself (log_fatal) after a fault that allows it
-		    */
+	SIM_KILLED,	 /* kill -9 */
+	SIM_POWER_CUT,	 /* data that was not synced may be lost */
+	SIM_STOPPED,	 /* kv_close() */
+	SIM_FATAL,	 /* log_fatal(), after a fault that allows it */
 	SIM_NOT_STARTED, /* kv_open() refused, after a fault that allows it */
 	SIM_DENIED,	 /* kv called failed() */
 };
 
 enum sim_state sim_state(int node);
-/* Starts so far; a life's number, 1 ... */
+/* The number of the node's latest life. The first life is 1. */
 unsigned sim_life(int node);
 unsigned sim_nodes(void); /* numbers are 0 ... sim_nodes() - 1 */
 const char *sim_name(int node);
-/* The node's map while it is SIM_UP or SIM_PAUSED, and in a clean stop while
- * somebody is within a call; else NULL. Only its tasks may call it (sim_call);
- * kv_newest() may be read by the world too. */
+/* Return the node's kv, or NULL. It is available in SIM_UP and SIM_PAUSED, and
+ * during a clean stop as long as a call is in progress. Only the node's tasks
+ * may call it (sim_call()), but the world may also read kv_newest(). */
 struct kv *sim_kv(int node);
-/* The core, for looking; NULL: none yet. */
+/* The node's Raft core, for inspection. NULL: it has none. */
 const struct raft *sim_core(int node);
-/* This life of it began with a repair, or it has not applied again what it may
- * have shown before: its reads do not fall back at once. */
+/* Is the node unable to fall back to local reads at once? That is so if this
+ * life began with a repair. It is also so until the node has reapplied
+ * everything that an earlier life may have shown. */
 bool sim_is_unproven(int node);
-/* Is it one of these? */
+/* Is id among the ids? */
 static inline bool sim_has(const raft_id *ids, uint32_t count, raft_id id)
 {
 	uint32_t i = 0;
@@ -218,36 +234,38 @@ static inline bool sim_has(const raft_id *ids, uint32_t count, raft_id id)
 	return i < count;
 }
 raft_id sim_id(int node);	 /* incarnation; 0: not known yet */
-uint64_t sim_clock_ms(int node); /* CLOCK_BOOTTIME as it reads it */
-/* Its disk answers nothing before then (sim_now()). */
+uint64_t sim_clock_ms(int node); /* the node's CLOCK_BOOTTIME */
+/* The node's disk is stalled until sim_now() reaches this time. */
 uint64_t sim_stalled_until(int node);
-/* During applied(): the batch that is open, to be looked at. NULL: none, or
- * the state is not in memory (plan.rocksdb). */
+/* Return the open batch, which the hook applied() may read. Return NULL if
+ * there is none, or if the state is not in memory (plan.rocksdb). */
 struct kv_reader *sim_batch(int node);
-/* May frames go from one to the other now (cuts and states)? */
+/* Can frames pass now? They can if the link is not cut and both machines have
+ * power. */
 bool sim_reaches(int from, int to);
-/* SIM_RECOVERY: is it one of the connected quorum that was healed? */
+/* In SIM_RECOVERY: does the node belong to the healed quorum? */
 bool sim_healed(int node);
 
-/* --- What is seen --------------------------------------------------------- */
+/* --- Events and oracles --------------------------------------------------- */
 
 enum sim_event_kind {
 	SIM_EV_LOG,	/* a log line; text without time and name */
-	SIM_EV_SENT,	/* a frame: node -> other; number: of the frame */
-	SIM_EV_ARRIVED, /* same number; other -> node */
+	SIM_EV_SENT,	/* frame `number` leaves `node` for `other` */
+	SIM_EV_ARRIVED, /* has the same fields as its SIM_EV_SENT */
 	SIM_EV_LOST,
 	SIM_EV_DUPLICATED,
 	SIM_EV_LINK,  /* connection node -> other opened or broke */
-	SIM_EV_CUT,   /* the network: text tells what is cut */
-	SIM_EV_DISK,  /* stall, full, failed sync, rot, torn */
-	SIM_EV_LIFE,  /* start, up, end, pause, ...; death by text */
+	SIM_EV_CUT,   /* a partition; text says what is cut */
+	SIM_EV_DISK,  /* stall, full, failed sync, corrupt, torn */
+	SIM_EV_LIFE,  /* start, up, end, pause, ...; text says which */
 	SIM_EV_CLOCK, /* wall clock set */
 	SIM_EV_PHASE,
 	SIM_EV_CLIENT, /* sim_note() */
 	SIM_EV_FAILED,
 };
 
-/* text is "" for the frequent kinds unless options.tell; all borrowed. */
+/* The event and its text are borrowed for the call. For the frequent kinds,
+ * text is "" unless options.has_texts is set. */
 struct sim_event {
 	enum sim_event_kind kind;
 	uint64_t time_ns;
@@ -256,47 +274,49 @@ struct sim_event {
 	uint64_t number;
 	const char *text;
 };
-/* An event of the oracle's own (SIM_EV_CLIENT): seen by event(), hashed. */
+/* Emit an event of the oracle (SIM_EV_CLIENT). It is passed to the hook event()
+ * and added to the trace hash. */
 void sim_note(int node, const char *format, ...) PRINTF_LIKE(2, 3);
 
 /* All hooks run as the world and may be NULL. */
 struct sim_oracle {
-	/* Settings are drawn, no node runs: spawn clients. */
+	/* The settings are drawn and no node runs yet. Spawn clients here. */
 	void (*begin)(void);
 	void (*event)(const struct sim_event *event);
-	/* A core was made (raft_init) of what was found on the disk. */
+	/* raft_init() has made a core from what the node found on its disk. */
 	void (*booted)(int node, const struct raft *core,
 		       const struct raft_boot *boot);
 	/* A core has stepped; its acts are not carried out yet. */
 	void (*stepped)(int node, const struct raft *core,
 			const struct raft_event *event, int rc,
 			const struct raft_out *out);
-	/* A core's message leaves: from now on others may have seen it, and
-	 * what it stands for must be on the sender's disk
+	/* A core's message leaves the node. Others may see it from now on, so
+	 * the state that it reports must be on the sender's disk
 	 * (docs/known-bugs.md, 2). */
 	void (*sent)(int node, const struct raft_msg *msg);
-	/* The machine has applied an operation within the batch that is open:
-	 * after a crash it may be applied again by the next life. */
+	/* The state machine has applied an operation in the open batch. After a
+	 * crash, the next life may apply it again. */
 	void (*applied)(int node, const struct kv_at *at,
 			struct bytes operation, struct bytes result);
-	/* For want of room the batch was not committed: the state is at this
-	 * index still, and what follows it will be applied again. */
+	/* The batch was not committed because the disk is full. The state is
+	 * still at this index, and the later entries will be applied again. */
 	void (*dropped)(int node, raft_index applied);
-	/* kv_open() returned; watch and look from here on. */
+	/* kv_open() has returned. The node can be watched and read now. */
 	void (*up)(int node);
-	/* A clean stop, the state is SIM_STOPPING: is someone of the node's
-	 * within a call of kv's still? kv_close() comes once nobody is. */
+	/* Called in SIM_STOPPING: is a task of the node still inside a call of
+	 * kv? kv_close() is delayed until none is. */
 	bool (*busy)(int node);
-	/* A life is over; none of its tasks runs any more, and what clients
-	 * asked of it will not be answered. line: what it said last. */
+	/* A life has ended. Its tasks no longer run, and its clients get no
+	 * more answers. line is its last message. */
 	void (*died)(int node, enum sim_death why, const char *line);
-	/* The calm begins; from now on no fault is made. */
+	/* The recovery phase begins. No more faults are injected. */
 	void (*recovery)(void);
-	/* Asked now and then in the calm: has all been seen that must be?
-	 * Else say into problem what is missing: the failure, once too much
-	 * time has passed. */
+	/* Polled in the recovery phase: has everything happened that must
+	 * happen? If not, the hook describes in problem what is missing. When
+	 * the time is up, the run fails with that text. */
 	bool (*satisfied)(struct buffer *problem);
-	/* The run is over and has not failed; all nodes are as they were. */
+	/* The run is over and has not failed. The nodes are not torn down
+	 * yet. */
 	void (*end)(void);
 };
 

@@ -1,19 +1,32 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sim_internal.h - the parts of the simulator, as they know each other.
+/* sim_internal.h - the interfaces between the parts of the simulator.
  *
- *   random.c  streams of random numbers, the trace hash
- *   arena.c   memory, by who owns it         fiber.c   switching stacks
- *   task.c    tasks, the scheduler, time     thread.c  pthreads as tasks
- *   clock.c   each node's clocks             files.c   each node's files
- *   disk.c    system calls on those          net.c     frames on their way
- *   stream.c  libuv's streams over the net   loop.c    libuv's loop
- *   state.c   the store below kv             life.c    a node from start to end
- *   events.c     log lines, events, failures    plan.c    what is drawn at first
- *   bulk_writer.c    much is written
- *   member_churn.c   members come and go        quorums.c   what can be survived
- *   heal.c    a quorum is healed         upgrade.c old and new programs
- *   fault.c   what goes wrong, and when      run.c     one run
- *   main.c    the program: many runs */
+ *   main.c          the program, which runs one seed or many
+ *   run.c           one run
+ *   plan.c          the settings that are drawn before a run
+ *   random.c        streams of random numbers, and the trace hash
+ *   events.c        log lines, events and failures
+ *
+ *   arena.c         memory, grouped by owner
+ *   fiber.c         stack switching
+ *   task.c          tasks, the scheduler and virtual time
+ *   thread.c        pthreads as tasks
+ *   clock.c         the clocks of each node
+ *   files.c         the files of each node
+ *   disk.c          disk space and power cuts
+ *   system_call.c   what the system calls on those files share
+ *   net.c           frames in flight
+ *   stream.c        libuv's streams over the simulated network
+ *   loop.c          libuv's event loop
+ *   state.c         the store below kv
+ *   life.c          a node from its start to its end
+ *
+ *   fault.c         which faults are injected, and when
+ *   quorums.c       which faults the cluster can survive
+ *   bulk_writer.c   background writes
+ *   member_churn.c  membership changes
+ *   upgrade.c       old and new releases
+ *   heal.c          the recovery phase */
 #ifndef TESTS_SIM_SIM_INTERNAL_H
 #define TESTS_SIM_SIM_INTERNAL_H
 
@@ -27,7 +40,7 @@ enum sim_stream_name {
 	STREAM_SCHEDULE = 1,
 	STREAM_NET,
 	STREAM_DISK,
-	STREAM_NODE, /* what the nodes draw themselves */
+	STREAM_NODE, /* for getrandom() on the nodes */
 	STREAM_PLAN,
 	STREAM_FAULT,
 	STREAM_STATE,
@@ -38,47 +51,48 @@ enum sim_stream_name {
 };
 
 enum {
-	SIM_STEPS_MAX = 40000000, /* of tasks in a run: it does not end */
+	SIM_STEPS_MAX = 40000000, /* a run with more steps counts as endless */
 	SIM_STACK_BYTES = 256 << 10,
 };
 
-/* --- Rates, each drawn (plan.c) ------------------------------------------- */
+/* --- Drawn rates (plan.c) ------------------------------------------------- */
 
-/* Chances are of a million. */
+/* Chances are in parts per million. */
 struct sim_rates {
 	/* Scheduling. */
-	unsigned yield;	   /* at a point where tasks may be switched */
-	unsigned nap;	   /* and of not going on for a while */
-	uint64_t nap_ns;   /* at most */
-	unsigned spurious; /* wake-ups of conditions */
-	uint64_t step_ns;  /* a task's step takes as long */
-	/* Network, each frame or connection. */
+	unsigned yield;	   /* chance of a task switch in task_point() */
+	unsigned nap;	   /* chance of a short sleep there */
+	uint64_t nap_ns;   /* the longest such sleep */
+	unsigned spurious; /* chance of a spurious wake-up */
+	uint64_t step_ns;  /* the duration of one step of a task */
+	/* The network. Chances are per frame or per connection. */
 	uint64_t delay_ns, jitter_ns; /* of a good link */
-	bool is_slow;		      /* more than elections bear */
+	bool is_slow;		      /* too slow for elections */
 	unsigned lose, duplicate, reorder, corrupt, tear;
-	unsigned lose_other; /* frames that are not a core's */
+	unsigned lose_other; /* for frames that are not from a core */
 	unsigned refuse;
 	unsigned short_read, short_write;
-	uint64_t late_ns; /* duplicates and reordered ones, at most */
+	uint64_t late_ns; /* longest delay of a duplicate or reordering */
 	uint32_t window_bytes;
-	/* Disk, each call. */
-	uint64_t write_ns, sync_ns; /* about */
-	unsigned slow_sync;	    /* takes up to slow_ns */
+	/* The disk. The values are per call. */
+	uint64_t write_ns, sync_ns; /* mean durations */
+	unsigned slow_sync;	    /* chance of a delay up to slow_ns */
 	uint64_t slow_ns;
-	/* Faults (fault.c): mean time between two of a kind, ms; 0: none. */
+	/* The mean time between two faults of each kind (fault.c). 0 disables
+	 * the kind. */
 	uint32_t kill_ms, power_ms, stop_ms, pause_ms, cut_ms, break_ms;
 	uint32_t stall_ms, full_ms, sync_fail_ms, corrupt_ms, jump_ms, all_ms;
 	uint32_t wipe_ms;
-	unsigned aim;	   /* at a leader or candidate */
+	unsigned aim;	   /* chance to target a leader or candidate */
 	uint32_t churn_ms; /* mean time between changes of members; 0: none */
 	uint32_t down_ms, outage_ms; /* how long a node stays down */
-	unsigned outage;	     /* that it is a long one */
+	unsigned outage;	     /* chance that outage_ms applies */
 };
 
 /* --- Memory (arena.c) ----------------------------------------------------- */
 
 void arena_reset(int owner);
-uint64_t arena_used(int owner); /* bytes, at most so far */
+uint64_t arena_used(int owner); /* the peak, in bytes */
 void *arena_alloc(int owner, size_t size);
 void arena_free(void *block);
 
@@ -88,13 +102,13 @@ struct fiber {
 	void *pointer;
 	void *bottom; /* NULL: the thread's own stack */
 	size_t bytes;
-	void *fake; /* a sanitizer's */
+	void *fake; /* the fake stack of AddressSanitizer */
 };
 /* Make f so that the first switch to it calls entry(), which never returns. */
 void fiber_make(struct fiber *f, void (*entry)(void));
 void fiber_drop(struct fiber *f); /* its stack may be used again */
 void fiber_switch(struct fiber *from, struct fiber *to);
-void fiber_begun(struct fiber *f); /* first of all within entry() */
+void fiber_begun(struct fiber *f); /* entry() must call this first */
 
 /* --- Tasks and time (task.c) ---------------------------------------------- */
 
@@ -108,15 +122,15 @@ struct sim_task {
 	void (*main)(void *context);
 	void *context;
 	enum task_state state;
-	size_t place; /* among the ready ones; SIZE_MAX: not there */
+	size_t place; /* index in the ready list; SIZE_MAX: not in it */
 	struct sim_wait *waits;
-	struct sim_task *next, *previous; /* in it */
-	uint64_t waiting; /* counts waits, so that old timers are known */
+	struct sim_task *next, *previous; /* in the queue `waits` */
+	uint64_t waiting; /* counts waits, to detect stale timers */
 	bool woken;
 	int saved_errno;
 	int who;
 	struct sim_task *next_of_all;
-	struct sim_wait over; /* waited on by who joins */
+	struct sim_wait over; /* the tasks that wait for its end */
 	bool is_joined;
 	void *(*start)(void *context); /* of a pthread */
 	void *result;
@@ -128,18 +142,18 @@ void task_after(uint64_t ns, sim_due due, void *context, uint64_t number);
 
 struct sim_task *task_new(int node, const char *name, void (*main)(void *),
 			  void *context);
-/* A point where another task may go on, or the node may end. */
+/* Mark a switch point: here another task may run, or the node may die. */
 void task_point(void);
-/* Wait; who runs is kept. */
+/* Wait like sim_wait(). sim_who() is the same afterwards. */
 bool task_wait(struct sim_wait *w, uint64_t ns);
 void task_wake_one(struct sim_wait *w);
 void task_kill_all(int node);
-void task_hold(int node, bool hold); /* a pause */
+void task_hold(int node, bool hold); /* pauses or resumes the node */
 NORETURN void task_exit(void);
-/* Switch to the scheduler without being ready again: as a dying node. */
+/* Switch to the scheduler and never run again. A dying node does this. */
 NORETURN void task_abandon(void);
 struct sim_task *task_current(void); /* NULL: the scheduler */
-/* Until sim.over. */
+/* Run the scheduler until sim.over is set. */
 void task_run(void);
 void task_reset(void);
 
@@ -154,24 +168,24 @@ struct host {
 	char folder[32];
 	enum sim_state state;
 	unsigned life;
-	bool on;      /* the machine has power: it answers what it knows not */
-	bool is_held; /* paused */
-	unsigned calls; /* of sim_call() under way */
+	bool on;	/* the machine has power (net.h, N4) */
+	bool is_held;	/* paused */
+	unsigned calls; /* calls of sim_call() in progress */
 	struct kv *kv;
 	struct node *node; /* from node_open() on */
 	raft_id id;
-	uint64_t points;      /* where tasks could be switched, so far */
-	uint64_t death_point; /* the life ends at this one; 0: not */
+	uint64_t points;      /* switch points passed in this life */
+	uint64_t death_point; /* the life ends at this point; 0: never */
 	enum sim_death death_kind;
-	bool may_end;	 /* by itself: a fault allows it */
-	bool is_damaged; /* and not known to be repaired */
-	bool repairs;	 /* this life began in one */
-	raft_index
-		shown_applied; /* this life began on a full disk, with less applied
-			      than it may have shown: up to here; 0: not so */
-	bool is_repairing;     /* and is not known to have ended it */
-	bool is_refused;       /* it can not be repaired: it must be replaced */
-	unsigned damaged_life; /* when it was damaged */
+	bool may_end;	 /* a fault allows the node to end itself */
+	bool is_damaged; /* damaged, and not known to be repaired */
+	bool repairs;	 /* this life began with a repair */
+	/* If this life began on a full disk, it may have applied less than an
+	 * earlier life has shown. This is then the index to reach, else 0. */
+	raft_index shown_applied;
+	bool is_repairing;     /* the repair is not known to have ended */
+	bool is_refused;       /* cannot be repaired and must be replaced */
+	unsigned damaged_life; /* the life in which it was damaged */
 	char last_line[256];
 	/* Clocks: see clock.c. */
 	int64_t rate_ppm;
@@ -179,63 +193,65 @@ struct host {
 	int64_t wall_ns;
 	/* Disk: see disk.c. */
 	struct files *files;
-	uint64_t foreign;   /* bytes on it that are not this node's */
-	uint64_t room_most; /* someone takes what more is freed; 0: nobody */
+	uint64_t foreign; /* bytes that other programs use */
+	/* Other programs take any free space beyond this. 0: they do not. */
+	uint64_t room_most;
 	uint64_t stalled_until; /* ns */
-	unsigned sync_fails;	/* of the next syncs */
+	unsigned sync_fails;	/* this many of the next syncs fail */
 	bool lost_pages;	/* a sync failed in this life */
 	struct listener *listener;
 	void *store; /* state.c */
 	/* Faults. */
 	bool is_founded;  /* it has had a core */
-	bool in_use;	  /* else nobody has started it, or it was removed */
-	bool joins;	  /* it is started to be let in */
-	bool is_lost;	  /* its data are, and nobody has replaced it yet */
+	bool in_use;	  /* false: never started, or removed */
+	bool joins;	  /* it starts by joining, not by founding */
+	bool is_lost;	  /* it has lost its data and is not replaced yet */
 	bool may_leave;	  /* it may be told that it is no member */
-	uint64_t back_at; /* when it is to start again; 0: not by itself */
+	uint64_t back_at; /* the time of its next start; 0: none */
 };
 
 void life_reset(void);
 void life_start(int node);
-/* End the life of a node now, from outside of it or by one of its tasks (then
- * it does not return). */
+/* End the life of a node now. If one of the node's own tasks calls this
+ * function, it does not return. */
 void life_end(int node, enum sim_death death, const char *line);
 void life_stop(int node); /* begin a clean stop */
 bool life_is(int node, unsigned life);
-/* At a point of the scheduler: deaths that tasks asked for. */
+/* The scheduler calls this to finish the lives that their own tasks ended. */
 void life_reap(void);
-/* As one of the node's tasks, when its code ends the process. */
+/* A task of a node calls this when the daemon's code ends the process. */
 NORETURN void life_fatal(const char *line);
 
-/* --- Programs (upgrade.c) ------------------------------------------------- */
+/* --- Releases (upgrade.c) ------------------------------------------------- */
 
 void upgrade_begin(void);
-/* Draw which program the node starts, and have it know that. */
+/* Draw which release the node starts, and set tuning accordingly. */
 void upgrade_start(int node, struct node_config *tuning);
-/* Its folder is of a higher level than it knows: true, it has another program
- * now; false: it had the newest. */
+/* The node's data folder has a higher level than its release knows. Switch to
+ * the newest release. Return false if the node already had it. */
 bool upgrade_needed(int node, struct node_config *tuning);
-void upgrade_saw(uint32_t level); /* an entry is applied at it */
-void upgrade_recover(int node);	  /* it is healed */
+void upgrade_saw(uint32_t level); /* an entry is applied at this level */
+void upgrade_recover(int node);	  /* the node is being healed */
 
 /* --- Clocks (clock.c) ----------------------------------------------------- */
 
 void clock_begin(int node);
 uint64_t clock_boot_ns(int node);
-/* World time until the node's clock has gone on by ns. */
+/* The virtual time in which the node's clock advances by ns. */
 uint64_t clock_world_ns(int node, uint64_t ns);
 
 /* --- Disk (disk.c) -------------------------------------------------------- */
 
-#define SIM_DISK_BYTES (1ULL << 30) /* files take as much as they hold */
+#define SIM_DISK_BYTES (1ULL << 30) /* files have no overhead */
 
 void disk_begin(int node);
-void disk_power_cut(int node); /* forget what was not synced, in part */
+void disk_power_cut(int node); /* loses some of the unsynced data */
 void disk_wipe(int node);
 uint64_t disk_free(int node); /* bytes */
-/* Flip bits within a synced record of the log; false: there is none fit. */
+/* Flip a bit in a synced file of the log or the state. Return false if no
+ * suitable byte was found. */
 bool disk_corrupt(int node);
-/* No repair is under way there, whatever a power cut leaves. */
+/* Is the file `repair` gone from the disk, even after a power cut? */
 bool disk_is_repaired(int node);
 
 /* --- Open files (system_call.c) ------------------------------------------- */
@@ -248,13 +264,14 @@ void descriptors_life_over(int node);
 struct net_links {
 	bool cut[SIM_NODES_MAX][SIM_NODES_MAX]; /* from, to */
 	uint64_t delay_ns[SIM_NODES_MAX][SIM_NODES_MAX];
-	uint64_t rate[SIM_NODES_MAX][SIM_NODES_MAX]; /* bytes a second; 0: no
-							bound */
+	/* The bandwidth in bytes per second. 0: unlimited. */
+	uint64_t rate[SIM_NODES_MAX][SIM_NODES_MAX];
 };
 void net_reset(void);
 void net_cut(int from, int to, bool cut);
-void net_break(int from, int to); /* a connection, as a router would */
-/* Its ends: with resets (a process ended), or silently (no power). */
+void net_break(int from, int to); /* resets connections, as a router can */
+/* Close the node's connections. The peers are notified, as when a process ends,
+ * unless silent is set for a power cut. */
 void net_life_over(int node, bool silent);
 
 /* --- State (state.c) ------------------------------------------------------ */
@@ -268,11 +285,11 @@ void state_life_over(int node);
 void state_wipe(int node);
 void state_end(int node);
 
-/* --- Words (events.c) -------------------------------------------------------- */
+/* --- Events (events.c) ---------------------------------------------------- */
 
 NORETURN void __real_abort(void);
 NORETURN void __real_exit(int code);
-/* What a frame says, for a narrative. */
+/* Describe a frame in words, for a report. */
 void describe_frame(struct bytes frame, char *text, size_t size);
 void emit_event(enum sim_event_kind kind, int node, int other, uint64_t number,
 		const char *text);
@@ -305,7 +322,7 @@ void plan_draw(void);
 void bulk_begin(void);
 void churn_begin(void);
 void recovery_begin(void);
-void recovery_await(void);	/* until all is well */
+void recovery_await(void);	/* waits until the oracle is satisfied */
 void fault_main(void *context); /* the task that directs the run */
 void fault_died(int node, enum sim_death death);
 void fault_start_due(void);
