@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* applykit.h - a replica that applies entries: the toy machine over a map in
- * memory, without a node, a log or a thread. For one test at a time; what fails
- * in here fails the test. */
+/* applykit.h - a replica that applies entries with the toy state machine.
+ *
+ * It uses an in-memory store and has no node, log or thread. Only one test may
+ * use it at a time. A failure in the kit fails the test. */
 #ifndef TESTS_LIB_APPLYKIT_H
 #define TESTS_LIB_APPLYKIT_H
 
@@ -19,21 +20,23 @@ struct replica {
 	struct applier applier;
 };
 
-/* A replica, to be dropped; on a disk it finds what one before it has left. */
+/* Create a replica, which the test frees with drop(). On a given disk it starts
+ * with the state that the previous replica left there. */
 void GIVEN_REPLICA_ON(struct replica *r, struct memdisk *disk);
 void GIVEN_REPLICA(struct replica *r);
 void drop(struct replica *r);
 
-/* Entries, without an index yet. */
+/* These create entries that have no log index yet. */
 struct entry *operation(uint64_t session, uint64_t number, uint64_t low,
 			const char *text);
 struct entry *opening(uint64_t boot, uint64_t count);
 
-/* Apply the next entry, given, as a batch of its own. */
+/* Apply e as the next entry, in a batch of its own. This takes ownership of
+ * e. */
 void apply_at(struct replica *r, struct entry *e, uint64_t time_ns);
 void apply(struct replica *r, struct entry *e);
 
-/* The number of a session that was opened as the next entry. */
+/* Open a session with the next entry and return the session's number. */
 uint64_t GIVEN_SESSION(struct replica *r);
 
 #endif

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fakenode.h - raft/node/node.h with the test in the place of Raft, and a
- * clock that stands still until the test moves it (kv_now_ms).
+/* fakenode.h - a fake of raft/node/node.h in which the test plays Raft.
  *
- * The test's thread is the loop thread. What it takes is under way until it
- * commits it, commits it twice or loses it. Linked before the real node. */
+ * The clock (kv_now_ms) advances only when the test moves it. The test's thread
+ * acts as the event loop. A proposal that the test takes is "under way": the
+ * test can commit it, commit it twice or lose it. Link this fake before the
+ * real node. */
 #ifndef TESTS_LIB_FAKENODE_H
 #define TESTS_LIB_FAKENODE_H
 
@@ -11,7 +12,7 @@
 
 enum { FAKENODE_SELF = 101, FAKENODE_OTHER = 102 };
 
-/* What a data folder outlives its node with. */
+/* The part of a data folder that survives a restart of the node. */
 struct fakelog {
 	struct entry **entries; /* (base, last] */
 	size_t count;
@@ -19,85 +20,94 @@ struct fakelog {
 	raft_term base_term;
 	raft_index commit;
 	uint64_t boot;
-	bool repairs; /* it is being repaired, and what was damaged aside */
+	bool repairs; /* under repair; the damaged data was moved aside */
 };
 
 void fakelog_deinit(struct fakelog *log);
-/* Append an entry (given) as committed. */
+/* Append e as a committed entry. This takes ownership of e. */
 void fakelog_append(struct fakelog *log, struct entry *e);
 
 /* The log that the next node_open() uses; lent until node_close(). */
 void fakenode_use(struct fakelog *log);
 
 void fakenode_clock(uint64_t now_ms);
-/* Move it on, with a tick whenever one is due and at the end. */
+/* Advance the clock. Tick whenever a tick is due, and once at the end. */
 void fakenode_sleep(struct node *n, uint64_t ms);
-/* Move it, then tick: the process did not run meanwhile. */
+/* Advance the clock and tick only then, as if the process had been
+ * suspended. */
 void fakenode_stop_for(struct node *n, uint64_t ms);
 void fakenode_tick(struct node *n);
 
 void fakenode_route(struct node *n, bool open);
 void fakenode_role(struct node *n, raft_id leader);
-/* Its leader is heard now. */
+/* Simulate that the node hears from its leader now. */
 void fakenode_led(struct node *n);
-/* What was asked last, and its ticket; and the answer to one. */
+/* Return the last requested membership change and its ticket.
+ * fakenode_changed() answers such a request. */
 uint64_t fakenode_change(const struct node *n, struct member_change *change);
 void fakenode_changed(struct node *n, uint64_t ticket, int status,
 		      const char *text);
-/* Its status: n1 and n2 are known by name, and have no ids yet. */
+/* Make the status show a founding: n1 and n2 have names, but no ids yet. */
 void fakenode_founding(struct node *n);
-/* From any lease call on: valid, at what is committed. */
+/* Set whether node_lease() reports a valid lease at the commit index. */
 void fakenode_lease(struct node *n, bool valid);
-/* It leads, and so many of three voters were heard lately. */
+/* Simulate a leader that has recently heard from `voters` of three voters. */
 void fakenode_heard(struct node *n, uint32_t voters);
 
-/* Its data disk is nearly full; said at the next tick. */
+/* Set whether the data disk is nearly full. The next tick reports it. */
 void fakenode_low(struct node *n, bool low);
-/* Its disk has no room for anything. */
+/* Set whether the disk is completely full. */
 void fakenode_roomless(struct node *n, bool roomless);
-/* How often it was told that a write was refused. */
+/* Return how often a refused write was reported to the node. */
 unsigned fakenode_refusals(struct node *n);
-/* Called by node_stop(), which blocks on the real disk. */
+/* Set a callback for node_stop(), where a real node blocks on its disk. */
 void fakenode_on_stop(struct node *n, void (*stops)(void *context),
 		      void *context);
-/* It and the ids after its own are the voters; how one of them stands in a
- * joint configuration: "incoming", "outgoing". */
+/* fakenode_voters() makes `count` consecutive ids the voters, starting with
+ * this node's. fakenode_stands() marks one of them as "incoming" or "outgoing"
+ * in a joint configuration. */
 enum { FAKENODE_THIRD = 103, FAKENODE_FOURTH = 104 };
 void fakenode_voters(struct node *n, size_t count);
 void fakenode_stands(struct node *n, raft_id id, const char *standing);
-/* To whom it was to hand over since the last call; 0: was not. */
+/* Return the target of a leadership transfer that was requested since the last
+ * call, or 0. */
 raft_id fakenode_handed_over(struct node *n);
 
-/* Take what is wanted; how many are under way then. */
+/* Take the queued proposals. Return how many are under way then. */
 size_t fakenode_take(struct node *n);
-/* Commit the nth under way (0: the oldest) and wait until it is applied; it
- * stays under way, to be committed again or lost. */
+/* Commit the nth proposal under way (0: the oldest) and wait until it is
+ * applied. It stays under way, so it can be committed again or lost. */
 void fakenode_commit(struct node *n, size_t nth);
-void fakenode_lose(struct node *n); /* everything under way */
-/* Take and commit until nothing more is wanted. */
+void fakenode_lose(struct node *n); /* loses all proposals under way */
+/* Take and commit proposals until none is queued. */
 void fakenode_settle(struct node *n);
-/* Commit an entry of somebody else's (given), and wait as above. */
+/* Commit an entry of another node and wait until it is applied. This takes
+ * ownership of e. */
 void fakenode_commit_entry(struct node *n, struct entry *e);
-void fakenode_commit_soon(struct node *n, struct entry *e); /* without a wait */
-/* What its log held as committed, and the state lacked, at its start; waits. */
+void fakenode_commit_soon(struct node *n, struct entry *e); /* does not wait */
+/* Deliver the committed entries that the state lacked at the start, and wait
+ * until they are applied. */
 void fakenode_deliver(struct node *n);
-/* A copy of the nth under way, as it would stand in a log; returned. */
+/* Return the nth proposal under way as a log entry. The caller owns the
+ * copy. */
 struct entry *fakenode_under_way(struct node *n, size_t nth);
 
-/* The client's calls. After a load the log is empty behind pos, unless the
- * node is to crash first: then it is what it was. */
+/* These call the client's snapshot callbacks. After fakenode_load() the log is
+ * empty and begins after pos. fakenode_load_and_crash() leaves it unchanged. */
 int fakenode_snapshot(struct node *n, const char *folder,
 		      struct node_snapshot_info *info);
 int fakenode_load(struct node *n, const char *folder, struct raft_pos pos);
 int fakenode_load_and_crash(struct node *n, const char *folder,
 			    struct raft_pos pos);
 
-/* The read index asked for last, 0: none since; it must be answered. */
+/* Return the ticket of the last read index request, which the test must answer.
+ * Return 0 if there was none since the last call. */
 uint64_t fakenode_ticket(struct node *n, bool *lease);
 void fakenode_answer(struct node *n, uint64_t ticket, raft_index index,
 		     int status);
 
-/* The last message sent; empty: none since. Lent until the next call. */
+/* Return the last message sent, which is lent until the next call. It is empty
+ * if none was sent since the last call. */
 struct bytes fakenode_sent(struct node *n, raft_id *to);
 void fakenode_message(struct node *n, raft_id from, struct bytes message);
 

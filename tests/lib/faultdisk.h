@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* faultdisk.h - a disk in memory that fails, forgets, tears and rots.
+/* faultdisk.h - an in-memory disk that injects faults: errors, lost writes,
+ * torn writes and corruption.
  *
- * It keeps the contract of raft/log/disk.h and knows what was synced: file
- * contents by sync, names by sync_folder. The calls that change something
- * (create, write, sync, rename, remove, sync_folder) are counted, so that a
- * test can let the 1st, 2nd, ... of them fail, or the power go there. All it
- * chooses is drawn from a seed. Any thread. */
+ * It keeps the contract of raft/log/disk.h and tracks what is durable: sync
+ * covers the content of a file, and sync_folder the names. It counts the calls
+ * that change something (create, write, sync, rename, remove, sync_folder). A
+ * test can make the nth of them fail, or cut the power there. All random
+ * choices come from a seed. Any thread may call. */
 #ifndef TESTS_LIB_FAULTDISK_H
 #define TESTS_LIB_FAULTDISK_H
 
@@ -14,39 +15,42 @@
 struct faultdisk;
 
 struct faultdisk *faultdisk_new(void);
-void faultdisk_free(struct faultdisk *f); /* no file is open */
-/* As it is now, all of it durable, without faults. Returned. */
+void faultdisk_free(struct faultdisk *f); /* no file may be open */
+/* Return a copy of the current content, fully durable and without faults. The
+ * caller owns it. */
 struct faultdisk *faultdisk_copy(struct faultdisk *f);
-/* Borrowed: it lives as long as f, and its free does nothing. */
+/* The returned disk lives as long as f. Its free operation does nothing. */
 struct disk *faultdisk_disk(struct faultdisk *f);
 
 /* --- Faults --------------------------------------------------------------- */
 
-/* The nth counted call from now (1: the next) fails with status, once; a
- * write then has written half, and what a sync was to make durable may never
- * be, although it is read and no later sync says so. 0: none. */
+/* Make the nth counted call from now (1: the next; 0: none) fail once with
+ * status. A failed write has written half of its data. After a failed sync the
+ * data may never become durable, although reads return it and later syncs
+ * succeed. */
 void faultdisk_fail(struct faultdisk *f, unsigned nth, int status);
-/* The power goes in the nth counted call from now: it may have happened in
- * part, later ones do not happen at all, and all return STATUS_IO until
- * faultdisk_crash(). 0: it stays. */
+/* Cut the power during the nth counted call from now (0: never). That call may
+ * take effect in part, and later calls have no effect. All of them return
+ * STATUS_IO until faultdisk_crash(). */
 void faultdisk_cut_power(struct faultdisk *f, unsigned nth);
-bool faultdisk_is_dark(struct faultdisk *f); /* the power went */
-/* Leave what was synced and some of the rest, drawn from seed: for each file
- * none, all, a prefix torn at any byte, or any of the 512-byte sectors of what
- * was written; of the names' changes, a prefix. Files stay open but must only
- * be closed. The power is back. */
+bool faultdisk_is_dark(struct faultdisk *f); /* the power is off */
+/* Simulate a crash and restore the power. Synced data survives, and seed
+ * selects what else does. Each file keeps none of its unsynced writes, all of
+ * them, a prefix torn at any byte, or any of their 512-byte sectors. A prefix
+ * of the changes to names survives. Open files may only be closed
+ * afterwards. */
 void faultdisk_crash(struct faultdisk *f, uint64_t seed);
-/* The power is back and nothing is lost: as if only the process had ended. */
+/* Restore the power without losing data, as if only the process had ended. */
 void faultdisk_restart(struct faultdisk *f);
-/* Files take at most so many bytes together: STATUS_NO_SPACE beyond. */
+/* Limit the total size of all files. Exceeding it gives STATUS_NO_SPACE. */
 void faultdisk_limit(struct faultdisk *f, uint64_t bytes);
-/* The same, and space() does not know of it. */
+/* Like faultdisk_limit(), but space() does not report the limit. */
 void faultdisk_quota(struct faultdisk *f, uint64_t bytes);
-/* From now on it takes as much room to write over what is there as to write
- * anew. */
+/* From now on, overwriting data needs as much free space as writing new
+ * data. */
 void faultdisk_copy_on_write(struct faultdisk *f);
 
-/* Flip the bits of mask in one byte of a file, now and for ever. */
+/* Flip the bits of mask in one byte of a file, at once and durably. */
 void faultdisk_flip(struct faultdisk *f, const char *name, uint64_t at,
 		    uint8_t mask);
 /* Write these bytes into a file, now and durably. No call is counted. */

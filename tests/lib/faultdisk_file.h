@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* faultdisk_file.h - what a faultdisk is made of: files and lists of names.
+/* faultdisk_file.h - the parts of a faultdisk: files and lists of names.
  *
- * A file has its contents as read, its contents as durable, and the writes
- * that lie between. The disk's mutex protects all. */
+ * A file consists of the content that reads return, the durable content, and
+ * the unsynced writes by which the two differ. The disk's mutex protects
+ * everything. */
 #ifndef TESTS_LIB_FAULTDISK_FILE_H
 #define TESTS_LIB_FAULTDISK_FILE_H
 
@@ -44,7 +45,7 @@ struct names {
 	size_t count;
 };
 
-/* from NULL: created as to; to NULL: removed. */
+/* A change of a name. from is NULL for a creation, to is NULL for a removal. */
 struct change {
 	char *from;
 	char *to;
@@ -64,9 +65,9 @@ void inode_sync(struct inode *inode);
 /* The sync fails: some of the writes become durable, the others never will, and
  * the file still reads as if all had. */
 void inode_sync_failed(struct inode *inode, uint64_t *seed);
-/* It reads as what is durable, and the writes since the last sync. */
+/* Rebuild the readable content from the durable one and the unsynced writes. */
 void inode_reread(struct inode *inode);
-/* Some of the writes become durable, the others never were. */
+/* Make some of the unsynced writes durable and discard the others. */
 void inode_crash(struct inode *inode, uint64_t *seed);
 void inode_free(struct inode *inode);
 

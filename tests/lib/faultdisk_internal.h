@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* faultdisk_internal.h - what faultdisk.c and faultdisk_ops.c share.
  *
- * The folder has its names as they are read, its names as they are durable, and
- * the changes that lead from these to those. A file has its contents in the
- * same way (faultdisk_file.h). A crash makes some of the changes durable and
- * forgets the others. */
+ * The folder consists of the visible names, the durable names, and the changes
+ * by which the two differ. The content of a file is kept in the same way
+ * (faultdisk_file.h). A crash makes some of the changes durable and discards
+ * the others. */
 #ifndef TESTS_LIB_FAULTDISK_INTERNAL_H
 #define TESTS_LIB_FAULTDISK_INTERNAL_H
 
@@ -15,7 +15,7 @@
 
 struct faultdisk {
 	struct disk disk;
-	pthread_mutex_t mutex; /* for all below */
+	pthread_mutex_t mutex; /* guards everything below */
 	pthread_cond_t held_changed;
 	LIST_HEAD(, inode) inodes;
 	struct names now;
@@ -23,7 +23,7 @@ struct faultdisk {
 	struct change changes[NAMES_MAX];
 	size_t change_count;
 	unsigned calls;
-	unsigned fail_at; /* count of calls; 0: never */
+	unsigned fail_at; /* number of the call that fails; 0: none */
 	unsigned dark_at;
 	int fail_status;
 	bool is_dark;

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* forget_store.h - files and folders that live twice: as they are, and as a
- * power cut would leave them.
+/* forget_store.h - files and folders in two versions: the current one ("live")
+ * and the one that a power cut would leave ("kept").
  *
- *   G1  A file's bytes and size are kept by forget_sync() of the file, no
- *       sooner; its names by forget_sync() of the folders that hold them.
- *   G2  After forget_cut() everything is as it was kept, and nothing else.
- *   G3  Bytes behind a file's end are zero, in both lives.
+ *   G1  Only forget_sync() of a file makes its bytes and size durable. Its names
+ *       become durable by forget_sync() of the folders that hold them.
+ *   G2  After forget_cut() exactly the durable version remains.
+ *   G3  Bytes after the end of a file are zero in both versions.
  *
- * That is the least POSIX promises, and less than most disks do. Modes and
- * times are not forgotten. One thread. */
+ * That is the minimum that POSIX promises, and less than most disks do. Modes
+ * and times are never lost. Only one thread may use a store. */
 #ifndef TESTS_LIB_FORGET_STORE_H
 #define TESTS_LIB_FORGET_STORE_H
 
@@ -26,32 +26,32 @@ struct name {
 };
 
 struct file {
-	struct file *next, *previous; /* all of them */
-	struct file *parent;	      /* folders */
-	struct stat st;		      /* as it lives; st_nlink too */
+	struct file *next, *previous; /* the list of all files */
+	struct file *parent;	      /* only for folders */
+	struct stat st;		      /* the live version, including st_nlink */
 	uint64_t lookups;	      /* the kernel's references */
 	unsigned kept_links;
-	uint8_t *live, *kept; /* space bytes each */
+	uint8_t *live, *kept; /* each has `space` bytes */
 	size_t space, kept_size;
-	uint8_t *dirty;			 /* a byte a page: live differs */
-	struct name *names, *kept_names; /* folders */
+	uint8_t *dirty; /* a byte per page: live differs from kept */
+	struct name *names, *kept_names; /* only for folders */
 };
 
 struct store {
 	struct file *root;
 	struct file *files;
-	bool ignore_sync; /* the sync that is left out */
+	bool ignore_sync; /* simulates a missing sync */
 	uint64_t forgotten_bytes, forgotten_names;
 };
 
 void store_init(struct store *s);
 struct file *store_make(struct store *s, mode_t mode);
-/* Free it if nothing refers to it any more. */
+/* Free f if nothing refers to it any more. */
 void store_release(struct store *s, struct file *f);
 
 struct name *folder_find(struct file *folder, const char *text);
 void folder_add(struct file *folder, const char *text, struct file *f);
-/* The file stays; see store_release(). */
+/* This does not free the file; see store_release(). */
 struct file *folder_remove(struct file *folder, const char *text);
 
 void file_resize(struct file *f, size_t size);

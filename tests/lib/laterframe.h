@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* laterframe.h - a frame as a later release may write it: a higher version, and
- * a checksum that holds. */
+/* laterframe.h - builds a frame as a later release may write it, with a higher
+ * version and a valid checksum. */
 #ifndef TESTS_LIB_LATERFRAME_H
 #define TESTS_LIB_LATERFRAME_H
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* logkit.h - a log on a faultdisk, and a plain account of what it must hold.
+/* logkit.h - a log on a faultdisk, and a simple model of what it must hold.
  *
- * Every entry's payload follows from its salt, a number no two entries share,
- * so that the account is small and a mix-up is noticed. One thread. */
+ * The payload of each entry is derived from a unique number, its salt. So the
+ * model is small, and a mix-up of entries is noticed. Only one thread may use
+ * the kit. */
 #ifndef TESTS_LIB_LOGKIT_H
 #define TESTS_LIB_LOGKIT_H
 
@@ -21,7 +22,8 @@ struct logkit_entry {
 	uint32_t size;
 };
 
-/* A value: copy it to remember. Entries up to the base keep their terms. */
+/* The model can be copied by assignment. It also keeps the terms of the entries
+ * up to the base. */
 struct logkit_model {
 	struct raft_hard hard;
 	raft_index commit;
@@ -52,21 +54,22 @@ MUST_USE int logkit_open(struct logkit *k);
 void logkit_close(struct logkit *k);
 const char *logkit_problem(struct logkit *k);
 
-/* The account after s. */
+/* Update the model for the save s. */
 void logkit_apply(struct logkit_model *m, const struct logkit_save *s);
-/* The account after a reset. */
+/* Update the model for a reset to pos. */
 void logkit_reset(struct logkit_model *m, struct raft_pos pos);
-/* Save s, which leads to m. */
+/* Save s to the log. m is the model after that save. */
 MUST_USE int logkit_write(struct logkit *k, const struct logkit_save *s,
 			  const struct logkit_model *m);
-/* Both, where nothing fails: entries of one term and size behind keep. */
+/* Append entries of one term and size after keep, to the model and to the log.
+ * The save must succeed. */
 void logkit_append(struct logkit *k, struct logkit_model *m, raft_term term,
 		   raft_index keep, size_t count, uint32_t size);
-/* The entry of the account; returned. */
+/* Return the model's entry at index. The caller owns it. */
 struct entry *logkit_entry(const struct logkit_model *m, raft_index index);
 
-/* NULL when the log holds m to the byte; else what differs. Its base may be
- * anywhere from m's up to base_max. */
+/* Return NULL if the log equals m byte for byte, or else a description of the
+ * difference. The log's base may be anywhere from that of m up to base_max. */
 const char *logkit_differs(struct log *log, const struct logkit_model *m,
 			   raft_index base_max);
 

@@ -14,14 +14,14 @@ struct fixture {
 	struct logkit_model model; /* what the log must hold */
 };
 
-/* cmocka's set-up: *state is a fixture, its log open and empty. */
+/* The cmocka setup makes *state a fixture with an open, empty log. */
 int logtest_setup(void **state);
 int logtest_teardown(void **state);
 
 #define LOG_TEST(name)                                                         \
 	cmocka_unit_test_setup_teardown(name, logtest_setup, logtest_teardown)
 
-/* Save so many entries of term 1, one by one. Three of them fill a segment. */
+/* Save count entries of term 1, one by one. Three of them fill a segment. */
 void GIVEN_ENTRIES(struct fixture *f, size_t count);
 void crash_and_open(struct fixture *f, uint64_t seed);
 void assert_holds(struct fixture *f);

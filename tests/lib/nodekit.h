@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* nodekit.h - whole nodes in one process, with a toy client each.
+/* nodekit.h - complete nodes in one process, each with a toy client.
  *
- * The toy's state is the list of numbers applied, in order. It proposes
- * numbers, offers again what may be lost, and skips what was applied before:
- * so every number comes out once, in the same order at every node. */
+ * The client's state is the ordered list of the numbers that it has applied. It
+ * proposes numbers, repeats proposals that may be lost, and skips duplicates.
+ * So every node applies each number once, and in the same order. */
 #ifndef TESTS_LIB_NODEKIT_H
 #define TESTS_LIB_NODEKIT_H
 
@@ -11,17 +11,18 @@
 
 #include "raft/node/node.h"
 
-/* For what is to come: so long that only what never comes fails. */
+/* The timeout of waits. It is so long that only an event that never happens
+ * fails a test. */
 enum { KIT_PATIENCE_MS = 120000 };
-/* A log that is cut soon, so that a test need not write much: two messages fit
- * into a segment. So many entries of a MiB reach beyond it. */
+/* A small log is compacted early, so a test need not write much. Two messages
+ * fit into a segment. KIT_BEYOND_SHORT_LOG entries of 1 MiB exceed that log. */
 enum { KIT_SHORT_LOG_BYTES = 8 << 20, KIT_BEYOND_SHORT_LOG = 24 };
 
 enum {
 	KIT_NODES_MAX = 6,
 	KIT_NUMBERS_MAX = 1 << 17,
 	KIT_ELECTION_MS = 300,
-	/* Where the leader is to stay, whatever keeps a node waiting. */
+	/* This election timeout keeps the leader even if a node is delayed. */
 	KIT_STEADY_MS = 1500,
 };
 
@@ -34,18 +35,19 @@ struct kit_node {
 	char folder[64];
 	struct node *node; /* NULL: stopped */
 	raft_id id;
-	/* What it is started with; else all nodes as its peers. */
+	/* Start options. By default all nodes of the kit are the peers. */
 	const char *join;      /* an address */
-	bool alone;	       /* founds by itself, and listens */
+	bool alone;	       /* founds its own cluster and listens */
 	const char *listen;    /* --listen; NULL: not given */
-	uint32_t level_newest; /* that it knows; 0: as this build */
-	/* Called when it is open, before its threads start; or NULL. */
+	uint32_t level_newest; /* that it knows; 0: that of this build */
+	/* Called after the node is opened and before its threads start. It may
+	 * be NULL. */
 	void (*opened)(struct kit_node *k);
 
-	pthread_mutex_t mutex; /* over all below */
+	pthread_mutex_t mutex; /* guards everything below */
 	pthread_cond_t changed;
 	bool route;
-	size_t ways; /* that were opened */
+	size_t ways; /* how often a route to a leader has opened */
 	char failed[256];
 	uint32_t *waiting; /* proposed here and not applied here */
 	size_t waiting_count, taken;
@@ -64,99 +66,106 @@ struct kit_node {
 	char change_text[256];
 	raft_id message_from;
 	size_t message_size;
-	bool holding; /* what is delivered is not said to be applied */
+	bool holding; /* delivered entries are not reported as applied */
 
 	/* Snapshots (nodekit_snap.c). */
 	raft_term applied_term;
-	struct raft_pos installed; /* the state was, and nothing after it */
-	size_t ballast; /* files of a MiB that a snapshot has besides */
+	struct raft_pos installed; /* the end of the last loaded snapshot */
+	size_t ballast;		   /* extra files of 1 MiB in each snapshot */
 	unsigned made, loaded;
-	bool holding_load, in_load; /* it waits for the end of the hold */
-	bool holding_copy, in_copy; /* the same, of a snapshot that is made */
-	const char *keep_before, *keep_after; /* copies of the folder, of when
-						 the next one is loaded */
+	bool holding_load, in_load; /* a load waits while it is held */
+	bool holding_copy, in_copy; /* the same for creating a snapshot */
+	/* Where to copy the data folder before and after the next load. */
+	const char *keep_before, *keep_after;
 };
 
 struct kit {
 	size_t count;
 	char root[32];
-	uint64_t snapshot_rate; /* 0: the usual */
+	uint64_t snapshot_rate; /* 0: the default */
 	uint32_t election_ms;	/* 0: KIT_ELECTION_MS */
-	uint32_t log_bytes;	/* KIT_SHORT_LOG_BYTES, or 0: the usual */
-	uint32_t level_rest_ms; /* 0: the usual */
-	size_t made;		/* nodes; count may be set lower, and back */
-	bool only_loopback; /* nodes that are started now listen nowhere else */
+	uint32_t log_bytes;	/* KIT_SHORT_LOG_BYTES, or 0: the default */
+	uint32_t level_rest_ms; /* 0: the default */
+	size_t made; /* nodes created; a test may lower count for a while */
+	bool only_loopback; /* applies to nodes started from now on */
 	struct node_peer peers[KIT_NODES_MAX];
 	struct kit_node nodes[KIT_NODES_MAX];
 };
 
-/* Where node i of this process listens: on a loopback address that no other
- * process has, so that its port is not taken by chance, as the source of
- * somebody's connection either. */
+/* Give the listening address of node i. No other process uses this loopback
+ * address, so the port cannot be taken by chance, not even as the source port
+ * of a connection. */
 void kit_address(size_t i, char address[32]);
-/* Folders and addresses for count nodes n1, n2, ...; none runs yet. */
+/* Prepare folders and addresses for count nodes n1, n2, ... None runs yet. */
 void kit_init(struct kit *kit, size_t count);
 void kit_deinit(struct kit *kit); /* stops all, removes the folders */
 
-/* Open with the kit's peers; 0 or node_open()'s status. */
+/* Open k with the kit's peers. Return the status of node_open(). */
 int kit_open(struct kit_node *k, struct buffer *problem);
-/* Open and start; the state is what was kept, or empty after kit_forget. */
+/* Open and start k. It keeps its previous state, unless kit_forget() has
+ * emptied that. */
 void kit_start(struct kit_node *k);
 void kit_start_all(struct kit *kit);
 void kit_stop(struct kit_node *k);
 void kit_forget(struct kit_node *k);
-void kit_wipe(struct kit_node *k); /* its folder too, while stopped */
+void kit_wipe(struct kit_node *k); /* also its folder; k must be stopped */
 
-/* Propose count numbers, from first on, with so many bytes each (>= 4). */
+/* Propose count numbers, starting with first. Each entry has `bytes` bytes, at
+ * least 4. */
 void kit_propose(struct kit_node *k, uint32_t first, uint32_t count,
 		 size_t bytes);
-/* Until k has applied so many numbers; false after a minute. */
+/* Wait until k has applied this many numbers. Return false on timeout. */
 bool kit_await(struct kit_node *k, size_t applied);
 size_t kit_applied(struct kit_node *k);
 raft_index kit_index(struct kit_node *k); /* of the last entry applied */
-/* End what `holding` began: all that was delivered is applied now. */
+/* End `holding`, and report all delivered entries as applied. */
 void kit_catch_up(struct kit_node *k);
-/* Until a message of that node has come; its size, 0: none came. */
+/* Wait for a message from that node. Return its size, or 0 on timeout. */
 size_t kit_await_message(struct kit_node *k, raft_id from);
-/* Until a node leads with a lease and every running node follows it. */
+/* Wait until a node leads with a lease and every running node follows it. */
 struct kit_node *kit_leader(struct kit *kit);
-/* Until it is so; false: it never was. */
+/* Wait until is_so() returns true. Return false on timeout. */
 bool kit_await_until(bool (*is_so)(void *context), void *context);
-/* Until the status of k fulfils the condition; false: it never did. */
+/* Wait until the status of k fulfils the condition. Return false on timeout. */
 typedef bool (*kit_condition)(const struct node_status *status,
 			      uint64_t argument);
 bool kit_await_status(struct kit_node *k, kit_condition condition,
 		      uint64_t argument);
-/* Until what it waits for contains the text. */
+/* Wait until k reports a reason for waiting that contains text. */
 bool kit_await_waiting(struct kit_node *k, const char *text);
 bool kit_await_failed(struct kit_node *k, const char *text);
-/* Keep the next load from going on; let it go on; wait for one. */
+/* These block the next load of a snapshot, release it, and wait for one. */
 void kit_hold_load(struct kit_node *k);
 void kit_release_load(struct kit_node *k);
 bool kit_await_load(struct kit_node *k);
-/* The same for the next snapshot that is made; kit_release_load() ends both. */
+/* These do the same for creating a snapshot. kit_release_load() releases
+ * both. */
 void kit_hold_copy(struct kit_node *k);
 bool kit_await_copy(struct kit_node *k);
-/* The client's half of snapshots, for nodekit.c alone. */
+/* The client's snapshot callbacks. Only nodekit.c uses them. */
 int kit_on_snapshot(void *context, const char *folder,
 		    struct node_snapshot_info *info);
 int kit_on_load(void *context, const char *folder, struct raft_pos pos);
-/* node_change() and its answer: the status, and the line in change_text. */
+/* Call node_change() and wait for the answer. Return its status. Its message is
+ * in change_text. */
 int kit_change(struct kit_node *k, enum member_change_kind kind,
 	       const char *name, const char *old, const char *address,
 	       bool stay);
-/* Ask only; kit_change_end() waits. The ticket. */
+/* Request the change and return its ticket. kit_change_end() waits for it. */
 uint64_t kit_change_begin(struct kit_node *k, enum member_change_kind kind,
 			  const char *name, const char *old,
 			  const char *address, bool stay);
 int kit_change_end(struct kit_node *k);
-/* Until k's members are these, "n1:voter n2:learner", and not joint. */
+/* Wait until the configuration of k is not joint and has these members, for
+ * example "n1:voter n2:learner". */
 bool kit_await_members(struct kit_node *k, const char *members);
-/* Answer of a read index; its index in *index. */
+/* Request a read index and store it in *index. Return the answer's status. */
 int kit_read(struct kit_node *k, bool lease, raft_index *index);
-/* Until so many ways were opened to it; false after some seconds. */
+/* Wait until a route to a leader has opened `ways` times. Return false on
+ * timeout. */
 bool kit_await_ways(struct kit_node *k, size_t ways);
-/* Both have applied the same, as far as the shorter goes. */
+/* Return whether the numbers applied by one node are a prefix of the
+ * other's. */
 bool kit_agree(struct kit_node *a, struct kit_node *b);
 
 #endif

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* nodetest.h - what tests with whole nodes (nodekit.h) have in common: set-ups
- * and the end of them, what is demanded, conditions to wait for. */
+/* nodetest.h - fixtures, assertions and wait conditions for tests with complete
+ * nodes (nodekit.h). */
 #ifndef TESTS_LIB_NODETEST_H
 #define TESTS_LIB_NODETEST_H
 
 #include "tests/lib/nodekit.h"
 
-/* cmocka's set-ups: *state is a kit of so many nodes, of which none runs. */
+/* These cmocka setups make *state a kit with that many nodes. None runs yet. */
 int GIVEN_ONE(void **state);
 int GIVEN_TWO(void **state);
 int GIVEN_THREE(void **state);
@@ -17,25 +17,26 @@ int kit_teardown(void **state);
 #define KIT_TEST(given, name)                                                  \
 	cmocka_unit_test_setup_teardown(name, given, kit_teardown)
 
-/* All nodes of the kit are voters of one cluster, which has this leader. */
+/* Start all nodes of the kit as voters of one cluster. Return the leader. */
 struct kit_node *GIVEN_CLUSTER(struct kit *kit);
-/* The same, for a test whose leader is to stay: KIT_STEADY_MS. */
+/* Like GIVEN_CLUSTER(), with KIT_STEADY_MS so that the leader does not
+ * change. */
 struct kit_node *GIVEN_STEADY(struct kit *kit);
 /* n1 has founded a cluster of its own, which others may join. */
 struct kit_node *GIVEN_FOUNDER(struct kit *kit);
-/* The same, and n2 is a learner for good. Return n1. */
+/* Like GIVEN_FOUNDER(), with n2 as a permanent learner. Return n1. */
 struct kit_node *GIVEN_LEARNER(struct kit *kit);
-/* Add k to the cluster of `by`, as a learner for good if it is to stay one. */
+/* Add k to the cluster of `by`. If stay is true, k is a permanent learner. */
 void kit_add(struct kit_node *by, const struct kit_node *k, bool stay);
 /* Start k, which joins the cluster of that member. */
 void kit_join(struct kit_node *k, const struct kit_node *member);
-/* n1 or n2, whichever it is not. */
+/* Return n1 or n2, whichever is not k. */
 struct kit_node *other_than(struct kit *kit, const struct kit_node *k);
-/* All that run have applied so much, and the same. */
+/* Assert that all running nodes have applied the same `count` numbers. */
 void assert_all_have(struct kit *kit, size_t count);
 
 struct node_status status_of(const struct kit_node *k);
-/* For kit_await_status(). */
+/* Conditions for kit_await_status(). */
 bool begins_after(const struct node_status *status, uint64_t index);
 bool has_links(const struct node_status *status, uint64_t members);
 bool has_applied_all(const struct node_status *status, uint64_t unused);

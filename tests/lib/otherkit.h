@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* otherkit.h - another node's state beside a home (kvkit.h), and snapshots of
- * it to be loaded there. */
+/* otherkit.h - the state of a second node. It provides snapshots for the node
+ * under test (struct home, kvkit.h) to load. */
 #ifndef TESTS_LIB_OTHERKIT_H
 #define TESTS_LIB_OTHERKIT_H
 
@@ -18,14 +18,15 @@ struct other {
 	unsigned made;
 };
 
-/* It has what h's log has; RocksDB if h has. */
+/* Create a state from the entries in the log of h. It uses RocksDB if h
+ * does. */
 void GIVEN_OTHER(struct other *o, struct home *h);
-void other_apply(struct other *o, struct entry *e); /* e is given */
-void other_skip(struct other *o, unsigned count);   /* entries of nothing */
-/* An operation in a session that nobody here knows. */
+void other_apply(struct other *o, struct entry *e); /* takes ownership of e */
+void other_skip(struct other *o, unsigned count);   /* applies empty entries */
+/* Apply an operation in a session that the node under test does not know. */
 void other_operation(struct other *o, const char *text);
 void other_snapshot(struct other *o);
-void other_load(struct other *o); /* make one, and load it in h */
+void other_load(struct other *o); /* makes a snapshot and loads it in h */
 void other_deinit(struct other *o);
 
 /* Is a file or folder of this name in h's data folder? */

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* quota.h - a disk quota for a test: linked as a library, its write(2) and the
- * like stand between the program's own and libc's, as the kernel would. */
+/* quota.h - simulates a disk quota. The library intercepts write(2) and similar
+ * calls before they reach libc, and fails them as the kernel would. */
 #ifndef TESTS_LIB_QUOTA_H
 #define TESTS_LIB_QUOTA_H
 
 #include <stdbool.h>
 
-/* From now on nothing can be added to a file, nor a file made. */
+/* While the quota is used up, no file can be extended or created. */
 void quota_use_up(bool used_up);
-/* As NFS has it: a write is taken, and the next sync tells. */
+/* Behave like NFS: a write succeeds, and the next sync reports the error. */
 void quota_use_up_unsaid(bool used_up);
 
 #endif

@@ -39,8 +39,8 @@ struct committed_entry {
 	raft_term committed_in; /* the term of the node that committed it */
 };
 
-/* What a cluster has done, whatever its nodes have forgotten since. Zero: it
- * has done nothing yet. */
+/* The history of a cluster, including what its nodes have forgotten since. A
+ * zeroed record is empty. */
 struct cluster_record {
 	raft_id *leaders; /* by term; 0: none is known */
 	size_t leader_capacity;
@@ -66,16 +66,17 @@ bool record_commit(struct cluster_record *r, raft_index index, raft_term term,
 /* The term of a committed entry; 0: none is committed there. */
 raft_term record_term(const struct cluster_record *r, raft_index index);
 
-/* The first entry from index first on that a leader of this term must have and
- * lacks (RP4), or 0. */
+/* Return the lowest index, from `first` on, of an entry that a leader of this
+ * term must have but lacks (RP4). Return 0 if there is none. */
 raft_index record_missing(const struct cluster_record *r, raft_term term,
 			  raft_index first,
 			  bool (*has)(const void *context, raft_index index,
 				      raft_term term),
 			  const void *context);
 
-/* Does has() hold for a majority of the voters, as defined above? If not,
- * *yes and *of tell how many of the voters of one half; both may be NULL. */
+/* Return whether has() holds for a majority of the voters, as defined above. If
+ * not, it holds for *yes of the *of voters in one half of the configuration.
+ * Both pointers may be NULL. */
 bool has_majority(const struct raft_members *members,
 		  bool (*has)(const void *context, raft_id voter),
 		  const void *context, uint32_t *yes, uint32_t *of);

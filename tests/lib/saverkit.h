@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* saverkit.h - a saver over a log on a disk that can be full, with a model of
- * what the log holds, and all that the saver has reported. */
+/* saverkit.h - a saver with a log on a disk that can become full. The kit keeps
+ * a model of the log and records all reports of the saver. */
 #ifndef TESTS_LIB_SAVERKIT_H
 #define TESTS_LIB_SAVERKIT_H
 
@@ -20,33 +20,34 @@ struct saverkit {
 	struct vote_file *promise; /* NULL: none */
 	raft_seq seq;
 
-	pthread_mutex_t mutex; /* for all below */
+	pthread_mutex_t mutex; /* guards everything below */
 	pthread_cond_t reported;
 	raft_seq reports[REPORTS_MAX];
 	size_t report_count;
 	raft_index first_base, cut_base;
 	unsigned full_count;
-	unsigned room_at; /* full_count */
+	unsigned room_at; /* the full_count at which the disk has room again */
 	bool is_filled_at_cut;
 };
 
-/* cmocka's set-up and its end; the saver runs. */
+/* The cmocka setup and teardown. The setup starts the saver. */
 int saverkit_setup(void **state);
 int saverkit_teardown(void **state);
 void saverkit_start(struct saverkit *f);
-void saverkit_stop(struct saverkit *f); /* also if it has stopped */
+void saverkit_stop(struct saverkit *f); /* the saver may be stopped already */
 
-/* For saver_reset(). */
+/* The callback for saver_reset(). */
 void saverkit_on_reset(void *context, struct raft_pos base);
 
-/* Save so many entries of a term after keep, each of that size; the model has
- * them at once. */
+/* Queue a save of count entries of this term and size after keep. The model is
+ * updated at once. */
 void saverkit_queue(struct saverkit *f, raft_term term, raft_index keep,
 		    size_t count, uint32_t size);
-void saverkit_await(struct saverkit *f, raft_seq seq); /* is reported */
-/* The saver has met a full disk. */
+/* Wait until the save seq is reported. */
+void saverkit_await(struct saverkit *f, raft_seq seq);
+/* Wait until the saver has found the disk full. */
 void saverkit_await_full(struct saverkit *f);
-/* The log is as the model. */
+/* Assert that the log equals the model. */
 void saverkit_assert_holds(struct saverkit *f);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* snaptest.h - what tests of snapshots between whole nodes have in common: a
- * node that was away for longer than the log of the others reaches. */
+/* snaptest.h - fixtures for tests of snapshots between complete nodes. One node
+ * is down until the others have compacted the entries that it needs. */
 #ifndef TESTS_LIB_SNAPTEST_H
 #define TESTS_LIB_SNAPTEST_H
 
@@ -14,8 +14,8 @@ enum {
 
 /* cmocka's set-up: three nodes, none of which runs. */
 int GIVEN_THREE_WITH_BALLAST(void **state);
-/* One of them is down, and the logs of the others begin after all it has. All
- * have applied 100 + LONG entries but this one, which has 100. */
+/* Return a stopped node that has applied 100 entries. The others have applied
+ * 100 + LONG, and their logs begin after its last entry. */
 struct kit_node *GIVEN_ONE_AWAY(struct kit *kit, struct kit_node **leader);
 
 struct node_snapshots snapshots_of(struct kit_node *k);

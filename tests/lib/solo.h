@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* solo.h - one core, node 1, whose peers, disk and clock are the test. */
+/* solo.h - a single Raft core, node 1. The test plays its peers, disk and
+ * clock. */
 #ifndef TESTS_LIB_SOLO_H
 #define TESTS_LIB_SOLO_H
 
@@ -32,8 +33,8 @@ struct solo {
 	raft_ms now;
 };
 
-/* Node 1 of `voters`, in `term`, fresh, with a log of one entry for each of
- * the terms given (0 ends them), of which `commit` are committed. */
+/* Initialise node 1 as a fresh one of `voters` voters, in `term`. log lists the
+ * terms of its entries and ends with 0. The first `commit` are committed. */
 void solo_init(struct solo *s, uint32_t voters, raft_term term,
 	       raft_index commit, const raft_term *log);
 /* Node 1 leads the voters 1, 2 and 3 in term 2. Its log, (1,1) (2,2), is
@@ -41,30 +42,30 @@ void solo_init(struct solo *s, uint32_t voters, raft_term term,
 void solo_init_leader(struct solo *s);
 void solo_deinit(struct solo *s);
 
-/* One step at s->now, and raft_check(). */
+/* Run one step at the time s->now, and then raft_check(). */
 int solo_step(struct solo *s, struct raft_event ev);
-int solo_clock(struct solo *s, raft_ms ms); /* after ms more */
+int solo_clock(struct solo *s, raft_ms ms); /* advances the clock by ms */
 int solo_saved(struct solo *s, raft_seq seq);
 int solo_recv(struct solo *s, struct raft_msg msg);
-/* An append of leader 2 in `term`, of one entry for each of the terms given
- * (0 ends them) after pos, of 10 bytes each. */
+/* Deliver an append from leader 2 in `term`, with 10-byte entries after pos.
+ * `entries` lists their terms and ends with 0. */
 int solo_append(struct solo *s, raft_term term, struct raft_pos pos,
 		raft_index commit, const raft_term *entries);
-/* An append of leader 2 after (1,1), of one entry for each of the terms given,
- * some of which bring a configuration. */
+/* Deliver an append from leader 2 with entries of the given terms after (1,1).
+ * Some of the entries hold a configuration. */
 void solo_append_changes(struct solo *s, const raft_term *entries,
 			 const struct raft_change *changes, size_t count);
-/* A member has everything up to match on disk, in answer to round 1. */
+/* Deliver a member's answer to round 1: its log is durable up to match. */
 void solo_acknowledge(struct solo *s, raft_id from, raft_index match);
-/* The save that the last step asked for is durable. */
+/* Complete the save that the last step requested. */
 void solo_save_newest(struct solo *s);
 int solo_propose(struct solo *s); /* one entry of 10 bytes */
 int solo_change(struct solo *s, const struct raft_members *members);
 int solo_transfer(struct solo *s, raft_id target); /* 0: to the best one */
-/* Let it win an election, with the vote of 2, and save its no-op. */
+/* Let node 1 win an election with the vote of node 2, and save its no-op. */
 void solo_lead(struct solo *s);
 
-/* The nth act of a kind in the last step, from 0; NULL: there are fewer. */
+/* Return the nth act (from 0) of this kind in the last step, or NULL. */
 const struct raft_act *solo_act(const struct solo *s, enum raft_act_kind kind,
 				size_t nth);
 /* The nth message of a kind sent to a node. */

@@ -45,8 +45,8 @@ struct world_entry {
 struct world_log {
 	struct raft_hard hard;
 	raft_index commit;
-	struct raft_pos base; /* entries up to it are kept, but not given */
-	struct raft_change base_change; /* in force there */
+	struct raft_pos base; /* the core does not get the entries up to here */
+	struct raft_change base_change; /* the configuration at the base */
 	raft_index last;
 	struct world_entry entry[WORLD_LOG]; /* by index */
 };
@@ -69,13 +69,13 @@ struct world_held {
 	struct world_message *message; /* of a SEND */
 };
 
-/* One of a node's state, on its way to another or staged there. */
+/* A snapshot of a node's state, in transit to another node or staged there. */
 struct world_snapshot {
 	raft_id from;
 	raft_id to;
 	raft_term term; /* of the leader that sent it */
-	uint32_t life;	/* of the sender, which waits for the answer ... */
-	bool answered;	/* ... or does not */
+	uint32_t life;	/* the run of the sender that awaits the answer */
+	bool answered;	/* the sender does not wait any more */
 	struct raft_pos pos;
 	struct raft_change change;
 	struct world_snapshot *next;
@@ -100,23 +100,24 @@ struct world_node {
 	raft_index change; /* entry of the configuration in force (W3) */
 	struct world_snapshot *loading;
 	bool load_due;		       /* the core has asked for it */
-	bool sending[WORLD_NODES + 1]; /* asked of this life, unanswered */
+	bool sending[WORLD_NODES + 1]; /* requested in this run, unanswered */
 	uint32_t restarts;
-	uint64_t lost; /* its disk was: the number of its repair; 0: whole */
+	uint64_t lost; /* number of its repair after a disk loss; 0: none */
 	struct world_log *image; /* of its disk; NULL: none was taken */
-	/* Where its log had ended when its disk was put back from the image;
-	 * index 0: it was not, or all of that is there again. */
+	/* The end of the log before the disk was restored from the image. The
+	 * index is 0 if there was no restore or the node has caught up
+	 * again. */
 	struct raft_pos restored_end;
 };
 
 struct world_ticket {
 	raft_id node;	  /* 0: answered, or its node died */
-	raft_index least; /* what the answer must not be older than */
+	raft_index least; /* the lowest valid read index */
 };
 
 struct world;
 
-/* Told of everything, for a narrative. Any may be NULL. */
+/* Callbacks that observe everything, to print a trace. Each may be NULL. */
 struct world_watch {
 	void *context;
 	void (*event)(void *context, struct world *w, raft_id node,
@@ -138,7 +139,8 @@ struct world {
 	uint64_t loads, changed, losses, repairs;
 	struct raft_act *acts;
 	uint64_t value; /* of the last proposal */
-	/* In no entry here: every state holds it, whatever a log does. */
+	/* The founding configuration is in no entry here. Every state holds it,
+	 * regardless of the log. */
 	struct raft_members founding;
 	uint32_t change_count;
 	struct raft_members changes[WORLD_CHANGES];
@@ -150,29 +152,33 @@ struct world {
 	struct world_watch watch;
 };
 
-/* Nodes 1 ... count, founded and up; their cores' seeds from seed. The first
- * LIMIT_VOTERS are voters, the others learners. */
+/* Create a founded cluster of the running nodes 1 ... count. The seeds of their
+ * cores derive from seed. The first LIMIT_VOTERS nodes are voters, and the
+ * others are learners. */
 struct world *world_new(uint32_t count, const struct raft_config *config,
 			uint64_t seed);
 void world_free(struct world *w);
-/* Begin anew with these members; all others know nobody. */
+/* Found the cluster again with these members. The other nodes know no
+ * members. */
 void world_found(struct world *w, const struct raft_members *members);
 
 int world_step(struct world *w, raft_id node, struct raft_event ev);
-/* Complete the oldest save; false: none waits. */
+/* Complete the oldest save. Return false if none is pending. */
 bool world_save(struct world *w, raft_id node);
 void world_apply_report(struct world *w, raft_id node);
 void world_crash(struct world *w, raft_id node);
-/* A crash, and of its disk nothing is left but term and vote: its next start,
- * and all until it is whole again, begin a repair. */
+/* Crash the node and erase its disk, except for term and vote. Each later start
+ * begins a repair, until one is complete. */
 void world_lose(struct world *w, raft_id node);
-/* Take an image of its disk; a crash, and its disk is the image again. */
+/* world_take_image() copies the node's disk. world_restore_image() crashes the
+ * node and replaces its disk with that copy. */
 void world_take_image(struct world *w, raft_id node);
 void world_restore_image(struct world *w, raft_id node);
 /* Start from what is on disk. fresh as in raft_boot. */
 void world_start(struct world *w, raft_id node, bool fresh);
 int world_propose(struct world *w, raft_id node, size_t count, uint32_t size);
-/* Return 0 or why it was refused; *ticket names it in the act. */
+/* Return 0, or the status of the refusal. *ticket identifies the read in the
+ * act that answers it. */
 int world_read(struct world *w, raft_id node, bool lease, uint64_t *ticket);
 int world_change(struct world *w, raft_id node,
 		 const struct raft_members *members);
@@ -186,15 +192,15 @@ void world_deliver(struct world *w, struct world_message *message);
 void world_copy(struct world *w, const struct world_message *message);
 void world_message_free(struct world_message *message);
 
-/* Take a snapshot off its way and give it to its receiver; the sender hears
- * how it went, now or when it is loaded. */
+/* Deliver a snapshot to its receiver. The sender learns the outcome now, or
+ * when the snapshot is loaded. */
 void world_snap_deliver(struct world *w, struct world_snapshot **at);
-/* It is lost: the sender hears of a failure. */
+/* Drop a snapshot. The sender learns that the transfer failed. */
 void world_snap_drop(struct world *w, struct world_snapshot **at);
-/* It will arrive once more, and nobody waits for it. */
+/* Duplicate a snapshot. The sender does not wait for the duplicate. */
 void world_snap_copy(struct world *w, const struct world_snapshot *snapshot);
-/* Let node, which is loading one, have it: on disk, and if it does not crash
- * right after that, in its core. */
+/* Complete the node's load of a snapshot on its disk. Then crash the node if
+ * `crash` is set, or else tell its core. */
 void world_load(struct world *w, raft_id node, bool crash);
 
 /* Compare all logs with each other (RP3). */

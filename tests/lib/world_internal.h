@@ -14,23 +14,24 @@ struct world_message *world_message_new(const struct raft_msg *msg,
 /* The message is lost if the link is cut. */
 void world_post(struct world *w, struct world_message *message);
 
-/* Checks (world_checks.c); what does not hold ends the process. */
+/* Checks (world_checks.c). A failed check ends the process. */
 void world_check_new_leader(struct world *w, const struct world_node *n,
 			    raft_term term);
 void world_check_read(struct world *w, const struct world_node *n,
 		      const struct raft_act *act);
-/* After each step, with the status that it has led to. */
+/* These run after each step, with the resulting status. */
 void world_check_commit(struct world *w, struct world_node *n,
 			const struct raft_status *s);
 void world_check_leader(const struct world *w, const struct world_node *n,
 			const struct raft_status *s);
 
 /* Configurations (world_members.c). */
-/* The newest one of the log up to index, which is not below its base. */
+/* Return the newest configuration in the log up to index. index must not be
+ * below the log's base. */
 struct raft_change world_change_at(const struct world *w,
 				   const struct world_log *log,
 				   raft_index index);
-/* The number of a new one. */
+/* Register a new configuration and return its number. */
 uint32_t world_change_new(struct world *w, const struct raft_members *members);
 void world_boot_members(const struct world *w, const struct world_log *log,
 			struct raft_boot *boot);
@@ -44,7 +45,7 @@ void world_check_members(const struct world *w, const struct world_node *n,
 void world_snap_send(struct world *w, struct world_node *n, raft_id to);
 void world_snap_load(struct world *w, struct world_node *n,
 		     struct raft_pos pos);
-/* A crash: what it waited for, and who waited for it. */
+/* n has crashed: end its waits for snapshots, and the waits of others for n. */
 void world_snap_forget(struct world *w, struct world_node *n);
 
 #endif
