@@ -1,38 +1,35 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "raft/log/committed_file.h"
 
-#include <xxhash.h>
-
 #include "base/log.h"
+#include "raft/log/record_file.h"
 
 static const char FILE_NAME[] = "committed";
-enum { MARK_BYTES = 16 }; /* index, checksum of it; little-endian */
+/* The only field is the index, little-endian. */
+enum { FIELDS_BYTES = 8, RECORD_BYTES = FIELDS_BYTES + RECORD_CHECKSUM_BYTES };
+static const struct record_layout LAYOUT = {FIELDS_BYTES, RECORD_BYTES};
 
-static int write_mark(struct committed_file *m, raft_index index)
+static int write_index(struct committed_file *m, raft_index index)
 {
-	uint8_t data[MARK_BYTES];
+	uint8_t data[RECORD_BYTES];
 
 	m->index = index;
 	put_le64(data, index);
-	put_le64(data + 8, XXH3_64bits(data, 8));
-	/* Written in place within one sector: a crash leaves the old index, the
-	 * new one, or a record whose checksum fails. */
-	return m->disk->ops->write(m->file, 0, data, sizeof data);
+	return record_file_write(m->disk, m->file, LAYOUT, 0, data);
 }
 
-/* A file of MARK_BYTES already has its space on the disk. It is not written
+/* A file of RECORD_BYTES already has its space on the disk. It is not written
  * here, so the node can start on a full disk. */
 static int load_or_make(struct committed_file *m)
 {
-	uint8_t data[MARK_BYTES];
+	uint8_t data[RECORD_BYTES];
 	uint64_t size;
 	int rc = m->disk->ops->size(m->file, &size);
 
-	if (rc != 0 || size < MARK_BYTES) {
-		return rc != 0 ? rc : write_mark(m, 0);
+	if (rc != 0 || size < RECORD_BYTES) {
+		return rc != 0 ? rc : write_index(m, 0);
 	}
-	if (m->disk->ops->read(m->file, 0, data, sizeof data) == 0 &&
-	    XXH3_64bits(data, 8) == get_le64(data + 8)) {
+	if (record_file_read(m->disk, m->file, LAYOUT, 0, data)) {
 		m->index = get_le64(data);
 	}
 	return 0;
@@ -40,26 +37,18 @@ static int load_or_make(struct committed_file *m)
 
 void committed_file_close(struct committed_file *m)
 {
-	if (m->file != NULL) {
-		m->disk->ops->close(m->file);
-		m->file = NULL;
-	}
+	record_file_close(m->disk, &m->file);
 }
 
 int committed_file_open(struct committed_file *m, struct disk *disk)
 {
-	int rc = disk->ops->open(disk, FILE_NAME, false, &m->file);
+	int rc = record_file_open(disk, FILE_NAME, &m->file, NULL);
 
 	m->index = 0;
 	m->disk = disk;
-	if (rc == STATUS_NOT_FOUND) {
-		rc = disk->ops->open(disk, FILE_NAME, true, &m->file);
+	if (rc == 0) {
+		rc = load_or_make(m);
 	}
-	if (rc != 0) {
-		m->file = NULL;
-		return rc;
-	}
-	rc = load_or_make(m);
 	if (rc != 0) {
 		committed_file_close(m);
 	}
@@ -71,7 +60,7 @@ void committed_file_reset(struct committed_file *m)
 	int rc = 0;
 
 	if (m->index > 0) {
-		rc = write_mark(m, 0);
+		rc = write_index(m, 0);
 		rc = rc == 0 ? m->disk->ops->sync(m->file) : rc;
 	}
 	if (rc != 0) {
@@ -83,6 +72,6 @@ void committed_file_reset(struct committed_file *m)
 void committed_file_set(struct committed_file *m, raft_index index)
 {
 	if (index > m->index) {
-		(void)write_mark(m, index);
+		(void)write_index(m, index);
 	}
 }

@@ -2,7 +2,8 @@
 #include "raft/log/notes_file.h"
 
 #include <string.h>
-#include <xxhash.h>
+
+#include "raft/log/record_file.h"
 
 static const char FILE_NAME[] = "notes";
 
@@ -11,19 +12,20 @@ static const char FILE_NAME[] = "notes";
 enum {
 	HEAD_BYTES = 24,
 	NOTE_BYTES = 32,
-	SUM_AT = HEAD_BYTES + LIMIT_PEERS * NOTE_BYTES,
+	FIELDS_BYTES = HEAD_BYTES + LIMIT_PEERS * NOTE_BYTES,
 	SLOT_BYTES = 4096,
 	SLOTS = 2,
 };
-static_assert(SUM_AT + 8 <= SLOT_BYTES, "all notes fit in a slot");
+static_assert(FIELDS_BYTES + RECORD_CHECKSUM_BYTES <= SLOT_BYTES,
+	      "all notes fit in a slot");
+static const struct record_layout LAYOUT = {FIELDS_BYTES, SLOT_BYTES};
 
 static void parse(struct notes_file *f, const uint8_t *slot)
 {
 	uint64_t writes = get_le64(slot);
 	uint64_t count = get_le64(slot + 16);
 
-	if (XXH3_64bits(slot, SUM_AT) != get_le64(slot + SUM_AT) ||
-	    count > LIMIT_PEERS || writes <= f->writes) {
+	if (count > LIMIT_PEERS || writes <= f->writes) {
 		return;
 	}
 	f->writes = writes;
@@ -45,8 +47,7 @@ static void load(struct notes_file *f)
 	uint8_t slot[SLOT_BYTES];
 
 	for (unsigned i = 0; i < SLOTS; i++) {
-		if (f->disk->ops->read(f->file, (uint64_t)i * SLOT_BYTES, slot,
-				       sizeof slot) == 0) {
+		if (record_file_read(f->disk, f->file, LAYOUT, i, slot)) {
 			parse(f, slot);
 		}
 	}
@@ -57,30 +58,22 @@ int notes_file_open(struct notes_file *f, struct disk *disk)
 	int rc;
 
 	*f = (struct notes_file){.disk = disk};
-	rc = disk->ops->open(disk, FILE_NAME, false, &f->file);
-	if (rc == STATUS_NOT_FOUND) {
-		rc = disk->ops->open(disk, FILE_NAME, true, &f->file);
+	rc = record_file_open(disk, FILE_NAME, &f->file, NULL);
+	if (rc == 0) {
+		load(f);
 	}
-	if (rc != 0) {
-		f->file = NULL;
-		return rc;
-	}
-	load(f);
-	return 0;
+	return rc;
 }
 
 void notes_file_close(struct notes_file *f)
 {
-	if (f->file != NULL) {
-		f->disk->ops->close(f->file);
-		f->file = NULL;
-	}
+	record_file_close(f->disk, &f->file);
 }
 
 void notes_file_write(struct notes_file *f, const struct raft_note *notes,
 		      size_t count, uint64_t now_s)
 {
-	uint64_t at = (f->writes + 1) % SLOTS * SLOT_BYTES;
+	uint64_t next = (f->writes + 1) % SLOTS;
 	uint8_t slot[SLOT_BYTES] = {0};
 
 	CHECK(f->file != NULL && count <= LIMIT_PEERS);
@@ -95,8 +88,7 @@ void notes_file_write(struct notes_file *f, const struct raft_note *notes,
 		put_le64(to + 16, notes[i].pos.term);
 		put_le64(to + 24, notes[i].pos.index);
 	}
-	put_le64(slot + SUM_AT, XXH3_64bits(slot, SUM_AT));
-	if (f->disk->ops->write(f->file, at, slot, sizeof slot) != 0) {
+	if (record_file_write(f->disk, f->file, LAYOUT, next, slot) != 0) {
 		return;
 	}
 	f->writes++;

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "raft/log/vote_file.h"
 
-#include <xxhash.h>
+#include "raft/log/record_file.h"
 
 static const char FILE_NAME[] = "promise";
-/* term, vote, others (1 or 0), checksum of them; little-endian */
-enum { PROMISE_BYTES = 32 };
+/* The fields, little-endian: term, vote, others (1 or 0). */
+enum { FIELDS_BYTES = 24, RECORD_BYTES = FIELDS_BYTES + RECORD_CHECKSUM_BYTES };
+static const struct record_layout LAYOUT = {FIELDS_BYTES, RECORD_BYTES};
 
-static void parse(struct vote_file *p, const uint8_t *data)
+static void load(struct vote_file *p)
 {
-	if (XXH3_64bits(data, 24) != get_le64(data + 24) ||
+	uint8_t data[RECORD_BYTES];
+
+	if (!record_file_read(p->disk, p->file, LAYOUT, 0, data) ||
 	    get_le64(data + 16) > 1) {
 		return;
 	}
@@ -21,19 +24,15 @@ static void parse(struct vote_file *p, const uint8_t *data)
 
 int vote_file_open(struct vote_file *p, struct disk *disk)
 {
-	uint8_t data[PROMISE_BYTES];
+	bool is_new;
 	int rc;
 
 	*p = (struct vote_file){.disk = disk};
-	rc = disk->ops->open(disk, FILE_NAME, false, &p->file);
-	if (rc == STATUS_NOT_FOUND) {
-		rc = disk->ops->open(disk, FILE_NAME, true, &p->file);
-		if (rc == 0) {
-			rc = disk->ops->sync_folder(disk);
-		}
-	} else if (rc == 0 &&
-		   disk->ops->read(p->file, 0, data, sizeof data) == 0) {
-		parse(p, data);
+	rc = record_file_open(disk, FILE_NAME, &p->file, &is_new);
+	if (rc == 0 && is_new) {
+		rc = disk->ops->sync_folder(disk);
+	} else if (rc == 0) {
+		load(p);
 	}
 	if (rc != 0) {
 		vote_file_close(p);
@@ -43,29 +42,25 @@ int vote_file_open(struct vote_file *p, struct disk *disk)
 
 void vote_file_close(struct vote_file *p)
 {
-	if (p->file != NULL) {
-		p->disk->ops->close(p->file);
-		p->file = NULL;
-	}
+	record_file_close(p->disk, &p->file);
 }
 
-static bool says(const struct vote_file *p, struct raft_hard hard, bool others)
+static bool contains(const struct vote_file *p, struct raft_hard hard,
+		     bool others)
 {
 	return p->known && p->hard.term == hard.term &&
 	       p->hard.vote == hard.vote && p->others == others;
 }
 
-static int write_promise(struct vote_file *p, struct raft_hard hard,
-			 bool others)
+static int write_synced(struct vote_file *p, struct raft_hard hard, bool others)
 {
-	uint8_t data[PROMISE_BYTES];
+	uint8_t data[RECORD_BYTES];
 	int rc;
 
 	put_le64(data, hard.term);
 	put_le64(data + 8, hard.vote);
 	put_le64(data + 16, others ? 1 : 0);
-	put_le64(data + 24, XXH3_64bits(data, 24));
-	rc = p->disk->ops->write(p->file, 0, data, sizeof data);
+	rc = record_file_write(p->disk, p->file, LAYOUT, 0, data);
 	return rc == 0 ? p->disk->ops->sync(p->file) : rc;
 }
 
@@ -73,12 +68,12 @@ int vote_file_save(struct vote_file *p, struct raft_hard hard, bool others)
 {
 	int rc;
 
-	if (p->is_saved && says(p, hard, others)) {
+	if (p->is_saved && contains(p, hard, others)) {
 		return 0;
 	}
 	p->is_saved = false;
-	rc = write_promise(p, hard, others);
-	if (rc == STATUS_NO_SPACE && says(p, hard, others)) {
+	rc = write_synced(p, hard, others);
+	if (rc == STATUS_NO_SPACE && contains(p, hard, others)) {
 		/* A start on a full disk; the next save tries again. */
 		return 0;
 	}
