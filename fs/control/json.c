@@ -5,9 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fs/control/advice.h"
-#include "fs/control/level.h"
-#include "fs/control/status.h"
+#include "fs/control/status_field.h"
 
 /* Names and reasons come from options and from other nodes. A text that is not
  * valid UTF-8 becomes null, so that the document stays valid. */
@@ -70,105 +68,38 @@ static json_t *members_of(const struct kv_status *status)
 	return array;
 }
 
-static json_t *clock_of(const struct kv_status *status)
+static json_t *value_of(const struct kv_status *status,
+			const struct status_field *field)
 {
-	struct buffer text = {0};
-	json_t *value;
-
-	kv_clocks_text(status, &text);
-	value = text_of(buffer_text(&text));
-	buffer_deinit(&text);
-	return value;
+	switch (field->type) {
+	case FIELD_STRING:
+		return text_of(field->string);
+	case FIELD_FLAG:
+		return json_boolean(field->flag);
+	case FIELD_NUMBER:
+		return number_of(field->number);
+	case FIELD_MEMBERS:
+		break;
+	}
+	return members_of(status);
 }
 
-static json_t *advice_of(const struct kv_status *status)
+void status_fields_json(const struct kv_status *status,
+			const struct status_field *fields, size_t count,
+			struct buffer *out)
 {
-	struct buffer advice = {0};
-	json_t *value;
-
-	advice_give(status, &advice);
-	value = text_of(buffer_text(&advice));
-	buffer_deinit(&advice);
-	return value;
-}
-
-static void set_words(json_t *object, const struct kv_status *status,
-		      enum kv_reads reads)
-{
-	int rc = 0;
-
-	rc |= json_object_set_new(object, "version", text_of(RAFTFS_VERSION));
-	rc |= json_object_set_new(object, "name", text_of(status->name));
-	rc |= json_object_set_new(object, "cluster", text_of(status->cluster));
-	rc |= json_object_set_new(object, "role", text_of(status->role));
-	rc |= json_object_set_new(object, "leader", text_of(status->leader));
-	rc |= json_object_set_new(object, "quorum",
-				  json_boolean(status->quorum));
-	rc |= json_object_set_new(object, "why",
-				  text_of(status->quorum ? "" : status->why));
-	rc |= json_object_set_new(object, "reads",
-				  text_of(status_reads_word(reads)));
-	rc |= json_object_set_new(object, "cut_off",
-				  json_boolean(status->cut_off));
-	rc |= json_object_set_new(object, "disk_low",
-				  json_boolean(status->disk_low));
-	rc |= json_object_set_new(object, "full", json_boolean(status->full));
-	rc |= json_object_set_new(object, "listen", text_of(status->listens));
-	rc |= json_object_set_new(object, "called_at",
-				  text_of(status->elsewhere));
-	rc |= json_object_set_new(object, "repair", text_of(status->repair));
-	rc |= json_object_set_new(object, "clock", clock_of(status));
-	rc |= json_object_set_new(object, "advice", advice_of(status));
-	rc |= json_object_set_new(object, "members", members_of(status));
-	rc |= json_object_set_new(object, "level_held",
-				  json_boolean(status->level_held));
-	rc |= json_object_set_new(object, "level_missing",
-				  text_of(status->level_missing));
-	rc |= json_object_set_new(object, "joint", json_boolean(status->joint));
-	rc |= json_object_set_new(object, "transfer",
-				  text_of(status->transfer));
-	CHECK(rc == 0);
-}
-
-void status_json(const struct kv_status *status, enum kv_reads reads,
-		 struct buffer *out)
-{
-	const struct {
-		const char *key;
-		uint64_t value;
-	} numbers[] = {
-		{"term", status->term},
-		{"level", status->level},
-		{"level_known", level_known(status)},
-		{"level_rest_ms", status->level_rest_ms},
-		{"commit", status->commit},
-		{"applied", status->applied},
-		{"lag", status_lag(status)},
-		{"behind_ms", status->behind_ms},
-		{"last", status->last},
-		{"repair_until", status->repair_until},
-		{"disk_free", status->disk_free},
-		{"disk_bytes", status->disk_bytes},
-		{"log_bytes", status->log_bytes},
-		{"state_bytes", status->state_bytes},
-		{"session", status->session},
-		{"proposals", status->proposals},
-		{"bad_frames", status->bad_frames},
-		{"snapshots_sent", status->snapshots_sent},
-		{"snapshots_failed", status->snapshots_failed},
-		{"snapshots_installed", status->snapshots_installed},
-		{"snapshot_bytes_sent", status->snapshot_bytes_sent},
-		{"snapshot_bytes_taken", status->snapshot_bytes_taken},
-		{"snapshot_bytes_kept", status->snapshot_bytes_kept},
-	};
 	json_t *object = json_object();
+	json_t *numbers = json_object();
 	char *text;
 
-	set_words(object, status, reads);
-	for (size_t i = 0; i < COUNT_OF(numbers); i++) {
-		CHECK(json_object_set_new(object, numbers[i].key,
-					  number_of(numbers[i].value)) == 0);
+	for (size_t i = 0; i < count; i++) {
+		json_t *to = fields[i].type == FIELD_NUMBER ? numbers : object;
+
+		CHECK(json_object_set_new(to, fields[i].key,
+					  value_of(status, &fields[i])) == 0);
 	}
+	CHECK(json_object_update(object, numbers) == 0);
+	json_decref(numbers);
 	text = json_dumps(object, JSON_INDENT(2));
 	CHECK(text);
 	buffer_append(out, text, strlen(text));

@@ -16,6 +16,7 @@
 #include "fs/control/control.h"
 #include "fs/control/health.h"
 #include "fs/control/level.h"
+#include "fs/control/status_field.h"
 
 /* Global, because the callback for a text gets only the kv, which knows no
  * sockets. A process serves at most one. */
@@ -198,67 +199,169 @@ static void advice_line(const struct kv_status *status, struct buffer *out)
 	buffer_deinit(&advice);
 }
 
-static void snapshot_lines(const struct kv_status *status, struct buffer *out)
+static void advice_and_clock_lines(const struct kv_status *status,
+				   struct buffer *out)
 {
-	const struct {
-		const char *key;
-		uint64_t value;
-	} lines[] = {
-		{"snapshots-sent", status->snapshots_sent},
-		{"snapshots-failed", status->snapshots_failed},
-		{"snapshots-installed", status->snapshots_installed},
-		{"snapshot-bytes-sent", status->snapshot_bytes_sent},
-		{"snapshot-bytes-taken", status->snapshot_bytes_taken},
-		{"snapshot-bytes-kept", status->snapshot_bytes_kept},
-	};
-
-	for (size_t i = 0; i < COUNT_OF(lines); i++) {
-		buffer_printf(out, "%s: %" PRIu64 "\n", lines[i].key,
-			      lines[i].value);
-	}
-}
-
-void status_text_lines(const struct kv_status *status, enum kv_reads reads,
-		       struct buffer *out)
-{
-	buffer_printf(out, "version: " RAFTFS_VERSION "\n");
-	buffer_printf(out, "name: %s\n", status->name);
-	buffer_printf(out, "cluster: %s\n", status->cluster);
-	buffer_printf(out, "role: %s\n", status->role);
-	buffer_printf(out, "term: %" PRIu64 "\n", status->term);
-	buffer_printf(out, "leader: %s\n", status->leader);
-	quorum_line(status, out);
-	buffer_printf(out, "reads: %s%s\n", status_reads_word(reads),
-		      status->cut_off ? cut_off_text(status, reads) : "");
-	buffer_printf(out, "disk: %s\n", disk_word(status));
-	listen_line(status, out);
-	repair_line(status, out);
 	advice_line(status, out);
 	clock_line(status, out);
+}
+
+static void disk_line(const struct kv_status *status, struct buffer *out)
+{
+	buffer_printf(out, "disk: %s\n", disk_word(status));
+}
+
+static void member_lines(const struct kv_status *status, struct buffer *out)
+{
 	buffer_printf(out, "members: %zu\n", status->member_count);
 	for (size_t i = 0; i < status->member_count; i++) {
 		buffer_printf(out, "member: ");
 		status_member(&status->members[i], out);
 	}
+}
+
+static void level_line(const struct kv_status *status, struct buffer *out)
+{
 	buffer_printf(out, "level: ");
 	level_text(status, out);
-	buffer_printf(out, "\njoint: %s\n", status->joint ? "yes" : "no");
+	buffer_printf(out, "\n");
+}
+
+static void transfer_line(const struct kv_status *status, struct buffer *out)
+{
 	buffer_printf(out, "transfer: %s\n",
 		      status->transfer[0] != 0 ? status->transfer : "none");
-	buffer_printf(out, "commit: %" PRIu64 "\n", status->commit);
-	buffer_printf(out, "applied: %" PRIu64 "\n", status->applied);
-	buffer_printf(out, "lag: %" PRIu64 "\n", status_lag(status));
-	buffer_printf(out, "behind-ms: %" PRIu64 "\n", status->behind_ms);
-	buffer_printf(out, "last: %" PRIu64 "\n", status->last);
-	buffer_printf(out, "disk-free: %" PRIu64 "\n", status->disk_free);
-	buffer_printf(out, "disk-bytes: %" PRIu64 "\n", status->disk_bytes);
-	buffer_printf(out, "log-bytes: %" PRIu64 "\n", status->log_bytes);
-	buffer_printf(out, "state-bytes: %" PRIu64 "\n", status->state_bytes);
-	buffer_printf(out, "session: %" PRIu64 "\n", status->session);
-	buffer_printf(out, "proposals: %" PRIu64 "\n", status->proposals);
-	buffer_printf(out, "bad-frames: %" PRIu64 "\n", status->bad_frames);
-	snapshot_lines(status, out);
 }
+
+/* For a field that the text shows together with another one. */
+static void no_line(const struct kv_status *status, struct buffer *out)
+{
+	(void)status;
+	(void)out;
+}
+
+static void plain_line(const struct status_field *field, struct buffer *out)
+{
+	for (const char *c = field->key; *c != 0; c++) {
+		buffer_append(out, *c == '_' ? "-" : c, 1);
+	}
+	if (field->type == FIELD_NUMBER) {
+		buffer_printf(out, ": %" PRIu64, field->number);
+	} else if (field->type == FIELD_FLAG) {
+		buffer_printf(out, ": %s", field->flag ? "yes" : "no");
+	} else {
+		CHECK(field->type == FIELD_STRING);
+		buffer_printf(out, ": %s", field->string);
+	}
+	buffer_printf(out, "%s\n", field->remark != NULL ? field->remark : "");
+}
+
+static void fields_text(const struct kv_status *status,
+			const struct status_field *fields, size_t count,
+			struct buffer *out)
+{
+	for (size_t i = 0; i < count; i++) {
+		if (fields[i].text != NULL) {
+			fields[i].text(status, out);
+		} else {
+			plain_line(&fields[i], out);
+		}
+	}
+}
+
+/* --- The fields ----------------------------------------------------------- */
+
+#define STRING(value) FIELD_STRING, .string = (value)
+#define FLAG(value) FIELD_FLAG, .flag = (value)
+#define NUMBER(value) FIELD_NUMBER, .number = (value)
+
+typedef void (*status_format)(const struct kv_status *status,
+			      const struct status_field *fields, size_t count,
+			      struct buffer *out);
+
+/* A row that is added here appears in the text and in JSON. */
+static void print_fields(const struct kv_status *s, enum kv_reads reads,
+			 const char *clock, const char *advice,
+			 status_format format, struct buffer *out)
+{
+	const struct status_field fields[] = {
+		{"version", STRING(RAFTFS_VERSION)},
+		{"name", STRING(s->name)},
+		{"cluster", STRING(s->cluster)},
+		{"role", STRING(s->role)},
+		{"term", NUMBER(s->term)},
+		{"leader", STRING(s->leader)},
+		{"quorum", FLAG(s->quorum), .text = quorum_line},
+		{"why", STRING(s->quorum ? "" : s->why), .text = no_line},
+		{"reads", STRING(status_reads_word(reads)),
+		 .remark = s->cut_off ? cut_off_text(s, reads) : ""},
+		{"cut_off", FLAG(s->cut_off), .text = no_line},
+		{"disk_low", FLAG(s->disk_low), .text = disk_line},
+		{"full", FLAG(s->full), .text = no_line},
+		{"listen", STRING(s->listens), .text = listen_line},
+		{"called_at", STRING(s->elsewhere), .text = no_line},
+		{"repair", STRING(s->repair), .text = repair_line},
+		{"clock", STRING(clock), .text = no_line},
+		{"advice", STRING(advice), .text = advice_and_clock_lines},
+		{"members", FIELD_MEMBERS, .text = member_lines},
+		{"level", NUMBER(s->level), .text = level_line},
+		{"level_known", NUMBER(level_known(s)), .text = no_line},
+		{"level_rest_ms", NUMBER(s->level_rest_ms), .text = no_line},
+		{"level_held", FLAG(s->level_held), .text = no_line},
+		{"level_missing", STRING(s->level_missing), .text = no_line},
+		{"joint", FLAG(s->joint)},
+		{"transfer", STRING(s->transfer), .text = transfer_line},
+		{"commit", NUMBER(s->commit)},
+		{"applied", NUMBER(s->applied)},
+		{"lag", NUMBER(status_lag(s))},
+		{"behind_ms", NUMBER(s->behind_ms)},
+		{"last", NUMBER(s->last)},
+		{"repair_until", NUMBER(s->repair_until), .text = no_line},
+		{"disk_free", NUMBER(s->disk_free)},
+		{"disk_bytes", NUMBER(s->disk_bytes)},
+		{"log_bytes", NUMBER(s->log_bytes)},
+		{"state_bytes", NUMBER(s->state_bytes)},
+		{"session", NUMBER(s->session)},
+		{"proposals", NUMBER(s->proposals)},
+		{"bad_frames", NUMBER(s->bad_frames)},
+		{"snapshots_sent", NUMBER(s->snapshots_sent)},
+		{"snapshots_failed", NUMBER(s->snapshots_failed)},
+		{"snapshots_installed", NUMBER(s->snapshots_installed)},
+		{"snapshot_bytes_sent", NUMBER(s->snapshot_bytes_sent)},
+		{"snapshot_bytes_taken", NUMBER(s->snapshot_bytes_taken)},
+		{"snapshot_bytes_kept", NUMBER(s->snapshot_bytes_kept)},
+	};
+
+	format(s, fields, COUNT_OF(fields), out);
+}
+
+static void print_status(const struct kv_status *status, enum kv_reads reads,
+			 status_format format, struct buffer *out)
+{
+	struct buffer clock = {0};
+	struct buffer advice = {0};
+
+	kv_clocks_text(status, &clock);
+	advice_give(status, &advice);
+	print_fields(status, reads, buffer_text(&clock), buffer_text(&advice),
+		     format, out);
+	buffer_deinit(&advice);
+	buffer_deinit(&clock);
+}
+
+void status_text_lines(const struct kv_status *status, enum kv_reads reads,
+		       struct buffer *out)
+{
+	print_status(status, reads, fields_text, out);
+}
+
+void status_json(const struct kv_status *status, enum kv_reads reads,
+		 struct buffer *out)
+{
+	print_status(status, reads, status_fields_json, out);
+}
+
+/* --- The files ------------------------------------------------------------ */
 
 static void file_status(struct kv *kv, enum kv_reads reads, struct buffer *out)
 {

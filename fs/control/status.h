@@ -16,7 +16,7 @@ void status_text_lines(const struct kv_status *status, enum kv_reads reads,
 void status_json(const struct kv_status *status, enum kv_reads reads,
 		 struct buffer *out);
 
-/* Used by both formats. */
+/* The values of the keys "reads" and "lag". */
 const char *status_reads_word(enum kv_reads reads);
 uint64_t status_lag(const struct kv_status *status);
 
