@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* member_churn.c - people at work: members are added, promoted, removed, replaced
- * after a loss of their data, and leaders asked to hand over.
+/* member_churn.c - acts as an administrator. It adds, promotes and removes
+ * members, replaces those that have lost their data, and transfers the
+ * leadership.
  *
- * They ask any node, and go by its answer as a person would; an answer may be
- * lost, and what was asked may be done all the same. */
+ * Like a person, it asks any node and relies on the answer. An answer may be
+ * lost although the change takes effect. */
 #include <stdio.h>
 #include <string.h>
 
@@ -13,8 +14,8 @@ enum { ANSWER_MS = 15000 };
 
 struct ask {
 	struct member_change change;
-	int node;      /* who is asked */
-	bool answered; /* once */
+	int node;      /* the node that is asked */
+	bool answered; /* a second answer fails the run */
 	int status;
 	struct sim_wait wait;
 };
@@ -62,8 +63,8 @@ static const char *kind_text(enum member_change_kind kind)
 	return words[kind];
 }
 
-/* kv.h: exactly one answer, in about ten seconds, of a node that runs and whose
- * disk does not hold it up. */
+/* Check the contract of kv.h: a node answers exactly once, within about ten
+ * seconds, unless it is paused or its disk stalls. */
 static void await_answer(struct ask *a, unsigned life)
 {
 	uint64_t due = sim.now + ANSWER_MS * SIM_MS;
@@ -81,7 +82,8 @@ static void await_answer(struct ask *a, unsigned life)
 	}
 }
 
-/* The status; STATUS_UNKNOWN when the node ended without an answer. */
+/* Ask a drawn node and return its status. Return STATUS_UNKNOWN if the node
+ * dies without an answer. */
 static int ask(const struct member_change *change)
 {
 	struct ask *a = arena_alloc(SIM_WORLD, sizeof *a);
@@ -117,7 +119,8 @@ static void wipe(int node)
 	state_wipe(node);
 	h->id = 0;
 	h->is_damaged = h->is_refused = false;
-	/* Who was told of no peers founds a cluster of its own again. */
+	/* Do not restart a sole founder. It has no peers, so it would found a
+	 * second cluster. */
 	h->back_at = sim.plan.nodes > 1 || h->joins ? h->back_at : 0;
 	report(SIM_EV_LIFE, node, "wiped: its data are gone");
 }
@@ -156,7 +159,7 @@ static void add(void)
 	if (status == 0) {
 		sim_count(SIM_CHANGES);
 	}
-	/* Some try before they are let in. */
+	/* Some nodes try to join before they are invited. */
 	if (may_be_done(status) || draw(4) == 0) {
 		start_joining(node);
 	}
@@ -227,7 +230,7 @@ static void lose(void)
 	}
 }
 
-/* One that has lost its data, or can not be repaired, gets a new life. */
+/* Replace a member that has lost its data or cannot be repaired. */
 static void replace(int node)
 {
 	struct host *h = &sim.hosts[node];
@@ -239,7 +242,8 @@ static void replace(int node)
 	};
 
 	h->may_leave = true;
-	quorums_answered(node, false); /* nor that it stays */
+	/* This overrides an earlier refusal to remove the member. */
+	quorums_answered(node, false);
 	if (h->is_refused) {
 		wipe(node);
 		h->is_lost = true;

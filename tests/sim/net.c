@@ -11,12 +11,12 @@
 struct packet {
 	struct packet *next;
 	struct end *to;
-	uint64_t number; /* of the event that tells of it */
+	uint64_t number; /* identifies it in events */
 	bool is_fin;
 	bool is_frame;
 	bool is_counted; /* as having arrived */
 	uint8_t kind;
-	uint64_t sealed; /* the number it bears */
+	uint64_t sealed; /* the sequence number it is sealed with */
 	size_t size;
 	uint8_t data[];
 };
@@ -210,7 +210,7 @@ static void on_due(void *context, uint64_t number)
 	mem_free(p);
 }
 
-/* --- The box in the middle ------------------------------------------------ */
+/* --- The middlebox -------------------------------------------------------- */
 
 static struct packet *new_packet(struct end *from, struct bytes bytes)
 {
@@ -226,7 +226,8 @@ static struct packet *new_packet(struct end *from, struct bytes bytes)
 	return p;
 }
 
-/* When the link has carried so many bytes more (N5). */
+/* Queue size bytes on the link. Return when they will have been carried
+ * (N5). */
 static uint64_t carried(int from, int to, size_t size)
 {
 	uint64_t rate = sim.links.rate[from][to];
@@ -276,7 +277,7 @@ static void report_sent(const struct end *from, const struct packet *p)
 	emit_event(SIM_EV_SENT, from->node, from->other->node, p->number, text);
 }
 
-/* What the box loses or delays has arrived as far as TCP goes. */
+/* For TCP, a frame that the middlebox drops or delays counts as arrived. */
 static void send_frame(struct end *from, struct bytes bytes)
 {
 	struct packet *p = new_packet(from, bytes);
@@ -322,7 +323,7 @@ static void send_frame(struct end *from, struct bytes bytes)
 	}
 }
 
-/* Whole frames go on at once; a broken header would be passed as it is. */
+/* Forward all complete frames. A malformed header is not detected here. */
 static void send_frames(struct end *from)
 {
 	size_t start = 0;
@@ -371,7 +372,7 @@ void net_read(struct end *e, size_t size)
 	}
 }
 
-/* --- Beginning and end ---------------------------------------------------- */
+/* --- Opening and closing -------------------------------------------------- */
 
 static void answer(struct end *e, int error)
 {
@@ -406,7 +407,7 @@ static void on_refused(void *context, uint64_t number)
 	}
 }
 
-/* The dialler's first packet is there. */
+/* The connection request has arrived. */
 static void on_dialled(void *context, uint64_t number)
 {
 	struct end *e = context;

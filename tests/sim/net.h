@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* net.h - connections between nodes, and the box in their middle that knows
- * where frames begin.
+/* net.h - the connections between nodes. Each passes through a middlebox that
+ * knows the frame boundaries.
  *
- *   N1  bytes of a connection arrive whole and in order, but for frames of the
- *       kinds that the protocol may lose: these the box loses, doubles or
- *       delays beyond others, and seals anew with the number that the
- *       receiver expects
- *   N2  nothing overtakes a HELLO or a FOUND
- *   N3  a cut link says nothing: what is sent over it waits; acknowledgements
- *       need the way back; who is not acknowledged for CONN_SILENT_MS gives up
- *   N4  a machine without power says nothing; one with power answers what it
- *       does not know with a reset
- *   N5  where a link has a rate, all connections over it share that, in the
- * order of sending; a frame arrives when all of it has been carried
+ *   N1  The bytes of a connection arrive complete and in order, except for
+ *       frames whose loss the protocol tolerates. The middlebox may drop,
+ *       duplicate or reorder those. It then reseals the frames with the
+ *       sequence numbers that the receiver expects.
+ *   N2  No frame overtakes a HELLO or a FOUND.
+ *   N3  A cut link reports no error, and the data sent over it waits.
+ *       Acknowledgements need the reverse link. A sender that gets none for
+ *       CONN_SILENT_MS times out.
+ *   N4  A machine without power does not respond. A machine with power answers
+ *       data for an unknown connection with a reset.
+ *   N5  If a link has a limited bandwidth, its connections share that in the
+ *       order of sending. A frame arrives when its last byte does.
  *
- * An end belongs to a life of a node and to a handle of libuv, until either
- * is gone. All of it is the world's. */
+ * Each end of a connection belongs to one life of a node and to a libuv handle,
+ * until either is gone. The world owns all memory. */
 #ifndef TESTS_SIM_NET_H
 #define TESTS_SIM_NET_H
 
@@ -31,7 +32,7 @@ struct packets {
 };
 
 struct end {
-	struct end *next; /* of all */
+	struct end *next; /* in the list of all ends */
 	struct end *other;
 	int node;
 	unsigned life;
@@ -39,20 +40,20 @@ struct end {
 	uv_tcp_t *handle; /* NULL: closed, or not accepted yet */
 	bool is_dialler;
 	bool is_open;	 /* established, and not closed here */
-	bool has_answer; /* to its dialling: error */
+	bool has_answer; /* the connect has ended; see error */
 	bool has_fin;
 	int error; /* of libuv; 0: none */
 	struct buffer in;
 	size_t in_start;
 	uint64_t in_number; /* of the next frame to arrive */
 	/* Sending. */
-	struct buffer out; /* less than a frame */
+	struct buffer out; /* the start of an incomplete frame */
 	uint64_t out_number;
 	uint64_t sent, arrived, acknowledged; /* bytes */
 	uint64_t silent_since; /* ns; unacknowledged since then */
-	bool is_watched;       /* a timer looks at that */
+	bool is_watched;       /* a timer checks silent_since */
 	uint64_t fifo_due, floor_due;
-	struct packets held; /* on their way to here, behind a cut */
+	struct packets held; /* incoming packets that wait behind a cut */
 };
 
 struct listener {
@@ -63,19 +64,19 @@ struct listener {
 	size_t count;
 };
 
-/* stream.c asks: */
+/* --- For stream.c --------------------------------------------------------- */
 
-/* A connection from node to the host of that number; the answer comes to the
- * end. */
+/* Start to connect node to the host `to`. The result is stored later in the
+ * returned end. */
 struct end *net_dial(int node, int to, uv_tcp_t *handle);
-/* How many of the bytes the window takes; they are sent. */
+/* Send as many bytes as the window allows, and return their number. */
 size_t net_send(struct end *e, const void *data, size_t size);
-/* Its life or its handle is over. */
+/* Close the end because its life or its handle has ended. */
 void net_close(struct end *e, bool silent);
-/* Forget what was read. */
+/* Discard bytes that have been read. */
 void net_read(struct end *e, size_t size);
 
-/* loop.c is asked to look at the handle. */
+/* Wake the loop (loop.c), so that it polls its handles. */
 void loop_poke(struct loop *loop);
 
 #endif

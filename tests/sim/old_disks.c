@@ -1,23 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* old_disks.c - a node's disk goes back to an earlier moment of its own, as that
- * of a machine that is put back from an image.
+/* old_disks.c - resets a node's disk to an earlier state, as when a machine is
+ * restored from an image.
  *
- * The image holds all files and databases of one moment, taken as the node ran.
- * Some time later the node ends and starts again from it, minutes later by its
- * wall clock. What it had acknowledged meanwhile is gone, so it counts as lost
- * (quorums.h) until its log reaches again where it had ended.
+ * The image holds all files and databases of one moment, and is taken while the
+ * node runs. Later the node is killed and restarted from the image, with its
+ * wall clock minutes ahead. It has forgotten what it acknowledged in between.
+ * So it counts as lost (quorums.h) until its log has reached its former end.
  *
- * Nothing is lost as long as the node meets the others: that is the promise
- * (raft/notes.c). So all others are mended when it starts, and nothing else
- * goes wrong until it has caught up. How far each of them is then, who leads
- * and in which term, is as the fire left it.
+ * raft/notes.c guarantees that no data is lost, provided that the node reaches
+ * the other members. So they are all healed when it starts, and no fault is
+ * injected until it has caught up. Their logs, the leader and the term are as
+ * the earlier faults have left them.
  *
- * Or the node starts at once, while a leader that was replaced with its help is
- * still in office: that one was paused, and goes on with an answer of the node
- * that was on its way. For a while the two meet nobody else.
+ * In a second variant the node's leader is paused while a reply from the node
+ * is in flight. The node helps to elect a new leader, and is then restarted
+ * from the image at once. The old leader resumes and still believes that it
+ * leads. For a while these two reach only each other.
  *
- * Drawn from a stream of its own, and not in the seeds that were kept before
- * there was this fault: they would be others. */
+ * This fault has its own random stream. It is disabled below SEED_FIRST,
+ * because it would change the runs of the lower seeds in tests/sim/SEEDS. */
 #include <string.h>
 
 #include "raft/node/node_internal.h"
@@ -29,12 +30,13 @@
 enum {
 	STREAM_REWIND = 50,
 	SEED_FIRST = 220001,
-	/* From here on nodes also start at once, and only from images that they
-	 * know to be old; and not where links are too slow for elections. */
+	/* From this seed on, the second variant is used too. Only images that
+	 * the node can recognise as old are restored. Runs whose links are too
+	 * slow for elections are left out. */
 	SEED_AT_ONCE = 500000,
 	DISKS_MAX = 256,
-	AWAY_S = 600,	     /* by its wall clock */
-	CATCH_UP_MS = 60000, /* to catch up, at most */
+	AWAY_S = 600,	     /* the downtime, on the node's wall clock */
+	CATCH_UP_MS = 60000, /* the time limit for catching up */
 };
 
 struct database {
@@ -44,8 +46,8 @@ struct database {
 };
 
 struct image {
-	raft_id id;    /* of whom; 0: there is none */
-	bool is_dated; /* who starts from it knows that it is old */
+	raft_id id;    /* the node's incarnation; 0: no image */
+	bool is_dated; /* the node can tell that the image is old */
 	struct raft_members members;
 	struct files *files;
 	struct database disks[DISKS_MAX];
@@ -55,10 +57,10 @@ struct image {
 static struct {
 	struct sim_random random;
 	struct image image;
-	int node;	/* that goes back */
-	bool is_on;	/* it has gone back, and not caught up yet */
-	int replaced;	/* a leader that does not know it; -1: none */
-	bool has_ended; /* the node; then it meets only that one */
+	int node;	/* the node that is restored */
+	bool is_on;	/* it has not caught up yet */
+	int replaced;	/* the deposed, unaware leader; -1: none */
+	bool has_ended; /* the node has been killed; see is_apart() */
 } rewind_state;
 
 static uint64_t up_to_ms(uint64_t ms)
@@ -148,10 +150,10 @@ static void put_image(int node)
 	}
 }
 
-/* --- Going back ----------------------------------------------------------- */
+/* --- Restoring ------------------------------------------------------------ */
 
-/* Before the node ends the replaced leader meets only the node, and after that
- * the node only it. */
+/* Must this link be cut? The replaced leader reaches only the node. Once the
+ * node has been killed, it in turn reaches only that leader. */
 static bool is_apart(int a, int b)
 {
 	int node = rewind_state.node;
@@ -187,8 +189,9 @@ static void heal_links_and_disks(void)
 	}
 }
 
-/* Its configuration is that of the image still: an image from before a change
- * of members knows others than those who know of it. */
+/* The node must still have the configuration of the image. After a membership
+ * change, the members that the image lists are not those that have notes about
+ * the node. */
 static bool may_restore(int node)
 {
 	const struct image *image = &rewind_state.image;
@@ -230,13 +233,15 @@ static bool has(int node, struct raft_pos pos)
 	       (end.term == pos.term && end.index >= pos.index);
 }
 
-/* Changes of members go on: it may be removed, or replaced, meanwhile. */
+/* Membership changes continue, so the node may be removed or replaced
+ * meanwhile. */
 static bool is_still(int node, raft_id id)
 {
 	return sim.hosts[node].in_use && sim.hosts[node].id == id;
 }
 
-/* The last start was long ago: so is what its clock says. */
+/* Set the wall clock ahead while the node starts, so that its previous start
+ * seems long ago. */
 static void start_later(int node, raft_id id)
 {
 	struct host *h = &sim.hosts[node];
@@ -263,7 +268,8 @@ static void await_caught_up(int node, raft_id id, struct raft_pos end)
 	}
 }
 
-/* Perhaps only after the node has begun to answer (raft/notes.c, N5). */
+/* Heal all links after a drawn delay. The node may have begun to answer by then
+ * (raft/notes.c, N5). */
 static void meet_all(void)
 {
 	if (rewind_state.replaced >= 0) {
@@ -282,11 +288,12 @@ static void restore_old_disk(int node)
 	life_end(node, SIM_KILLED, "");
 	put_image(node);
 	h->is_damaged = true;
-	h->damaged_life = UINT32_MAX; /* no start mends it */
+	h->damaged_life = UINT32_MAX; /* a restart does not clear is_damaged */
 	report(SIM_EV_DISK, node, "the disk goes back in time");
 	rewind_state.has_ended = true;
 	heal_links_and_disks();
-	/* Whoever stood with its vote has given up when it is back. */
+	/* Except in the second variant, wait until any candidate that had the
+	 * node's vote has given up. */
 	h->back_at = sim.now + (rewind_state.replaced >= 0
 					? up_to_ms(10)
 					: 4 * election_ns() + up_to_ms(2000));
@@ -310,7 +317,7 @@ static raft_ms leader_heard(int node)
 	return status.leader_heard;
 }
 
-/* Whom the node follows, or -1. */
+/* Return the leader that the node follows, or -1. */
 static int leader_of(int node)
 {
 	struct raft_status status;
@@ -335,8 +342,8 @@ static void await_append(int node, uint64_t limit)
 	}
 }
 
-/* Pause the node's leader, with an answer on its way there, until the node
- * follows another one. */
+/* Pause the node's leader while a reply to it is in flight. Then wait until the
+ * node follows another leader. */
 static void replace_leader(int node)
 {
 	uint64_t limit = sim.now + 8 * election_ns();

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* old_disks.h - disks that go back in time, for fault.c. */
+/* old_disks.h - the interface through which fault.c restores old disk
+ * images. */
 #ifndef TESTS_SIM_OLD_DISKS_H
 #define TESTS_SIM_OLD_DISKS_H
 
 #include <stdbool.h>
 
-void old_disks_begin(void); /* the fire */
-/* A node has gone back and not caught up yet: no other fault is made. */
+void old_disks_begin(void); /* call it when the fault phase begins */
+/* Is a restored node still catching up? No other fault is injected
+ * meanwhile. */
 bool old_disks_is_on(void);
 
 #endif

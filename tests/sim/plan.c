@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* plan.c - what is drawn before a run: sizes, times, and how often what goes
- * wrong. Most kinds of fault are left out of most runs: a rare one shows only
- * where it is not drowned by others (swarm testing: Groce and others, 2012). */
+/* plan.c - draws the settings of a run: sizes, times and fault rates.
+ *
+ * Most runs leave out most kinds of fault, because the effect of a rare fault
+ * shows only if others do not mask it (swarm testing: Groce and others,
+ * 2012). */
 #include <stdio.h>
 #include <string.h>
 
@@ -17,7 +19,7 @@ static uint64_t between(uint64_t low, uint64_t high)
 	return low + sim_below(r(), high - low + 1);
 }
 
-/* As many between 1 and 2 as between 100 and 200. */
+/* Draw on a logarithmic scale: 1 to 2 is as likely as 100 to 200. */
 static uint64_t scaled(uint64_t low, uint64_t high)
 {
 	uint64_t octaves = 0;
@@ -35,7 +37,8 @@ static bool maybe(unsigned percent)
 	return sim_below(r(), 100) < percent;
 }
 
-/* Of a million: at most so many, and none in some runs. */
+/* Draw a chance of at most `most` per million in `percent` of the runs. In the
+ * others it is 0. */
 static unsigned rate(unsigned percent, unsigned most)
 {
 	return maybe(percent) ? (unsigned)scaled(most / 64 + 1, most) : 0;
@@ -68,7 +71,7 @@ static void draw_times(struct sim_plan *p)
 
 static void draw_sizes(struct sim_plan *p)
 {
-	bool is_tight = maybe(60); /* the log is cut to its tip */
+	bool is_tight = maybe(60); /* the log is compacted almost to its end */
 
 	p->message_bytes = (uint32_t)scaled(2048, is_tight ? 4096 : 16384);
 	p->segment_bytes = 8192 + 4 * p->message_bytes +
@@ -95,7 +98,9 @@ static void draw_network(struct sim_rates *s, const struct sim_plan *p)
 {
 	uint64_t most = p->heartbeat_ms * SIM_MS / 5;
 
-	if (maybe(15)) { /* so slow that elections meet: until the calm */
+	if (maybe(15)) {
+		/* Until the recovery phase, links are so slow that elections
+		 * collide. */
 		most = p->election_ms * SIM_MS / 2;
 		s->is_slow = true;
 	}
@@ -119,15 +124,15 @@ static void draw_network(struct sim_rates *s, const struct sim_plan *p)
 	}
 }
 
-/* None of the kept seeds is one of these, so they go on with what they found.
- */
+/* These seeds were chosen to avoid those in tests/sim/SEEDS, whose runs must
+ * not change. */
 static bool has_slow_links(uint64_t seed)
 {
 	return seed % 20 == 3 || seed % 20 == 4 || seed % 20 >= 18;
 }
 
-/* Slow is what carries little in the time of an election. One node has slow
- * links, or all have. */
+/* Draw the bandwidth of slow links, relative to the election timeout. Either
+ * one node has slow links or all have. */
 static void draw_rates(const struct sim_plan *p)
 {
 	struct sim_random random = sim_stream(STREAM_RATE);
@@ -153,13 +158,15 @@ static void draw_disk(struct sim_rates *s)
 	s->slow_ns = scaled(10 * SIM_MS, 2 * SIM_S);
 }
 
-/* The mean time between two of a kind, from low on; 0: none in this run. */
+/* Draw the mean time between two faults of a kind, at least low_ms. 0 disables
+ * the kind for this run. */
 static uint32_t every(unsigned percent, uint32_t low_ms)
 {
 	return maybe(percent) ? (uint32_t)scaled(low_ms, 16 * low_ms) : 0;
 }
 
-/* What makes elections comes as often as elections can take place. */
+/* The intervals of faults that cause elections scale with the election
+ * timeout. */
 static void draw_faults(struct sim_rates *s, uint32_t election_ms)
 {
 	s->kill_ms = every(50, election_ms);

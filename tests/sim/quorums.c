@@ -3,7 +3,8 @@
 
 #include <string.h>
 
-/* A removal is asked for so long, and what was sent may come later still. */
+/* LEAVING_MS covers the retries of a removal and the late arrival of its
+ * messages. */
 enum { CONFIGS_MAX = 64, LEAVING_MS = 30000 };
 
 struct config {
@@ -18,7 +19,7 @@ static struct {
 	struct config settled; /* the newest that is known to be committed */
 	uint64_t leaves_until[SIM_NODES_MAX]; /* ns */
 	raft_id stays[SIM_NODES_MAX]; /* its removal was refused; 0: not */
-	raft_id goes[SIM_NODES_MAX];  /* its removal was said to be done */
+	raft_id goes[SIM_NODES_MAX];  /* its removal was acknowledged */
 	raft_id been[SIM_NODES_MAX];  /* it was seen as a member; 0: not */
 } atlas;
 
@@ -37,8 +38,8 @@ static void forget(size_t i)
 	atlas.at[i] = atlas.at[--atlas.count];
 }
 
-/* What came before the committed one is over, and what stands in its place;
- * one that was away for long may have it still. */
+/* A configuration is obsolete if it precedes the committed one, or differs from
+ * it at the same index. A node that was away for long may still have it. */
 static bool is_over(const struct config *c)
 {
 	return c->index < atlas.settled.index ||
@@ -100,7 +101,7 @@ void quorums_saw(const struct raft *core)
 	for (size_t i = 0; i < atlas.count; i++) {
 		if (atlas.at[i].index == c.index &&
 		    is_same(&atlas.at[i].members, &c.members)) {
-			c.index = 0; /* known */
+			c.index = 0; /* already recorded */
 			break;
 		}
 	}
@@ -182,13 +183,13 @@ void quorums_answered(int node, bool refused)
 	if (!refused) {
 		atlas.goes[node] = id;
 	}
-	/* A joint configuration that is committed is left at some time, whoever
-	 * asks, and of whom, until then. */
+	/* Once a joint configuration is committed, the removal will complete.
+	 * The answers to later requests do not change that. */
 	atlas.stays[node] = refused && atlas.goes[node] != id ? id : 0;
 }
 
-/* Of the nodes that are being removed, those of the nth set are gone; false:
- * there is no such set, or nobody would be left. The first is of nobody. */
+/* Remove the nth subset of the nodes whose removal is pending. Subset 0 is
+ * empty. Return false if there is no such subset or no voter would remain. */
 static bool remove_set(struct raft_members *m, unsigned n)
 {
 	for (int i = 0; i < (int)sim_nodes(); i++) {
@@ -203,7 +204,7 @@ static bool remove_set(struct raft_members *m, unsigned n)
 	return n == 0 && m->voter_count > 0;
 }
 
-/* Whatever is removed. */
+/* Are the hosts a quorum, whichever pending removals take effect? */
 static bool is_quorum_always(const struct raft_members *m, const bool *hosts)
 {
 	for (unsigned n = 0; n < 1U << SIM_NODES_MAX; n++) {
@@ -216,7 +217,8 @@ static bool is_quorum_always(const struct raft_members *m, const bool *hosts)
 	return true;
 }
 
-/* Or once the joint configuration is left. */
+/* Could the hosts be a quorum after some of the pending removals, or after the
+ * joint configuration is left? */
 static bool is_quorum_ever(const struct raft_members *m, const bool *hosts)
 {
 	for (unsigned n = 0; n < 1U << SIM_NODES_MAX; n++) {
@@ -297,7 +299,7 @@ bool quorums_is_member(int node)
 	return false;
 }
 
-/* On its way in: no configuration has had it yet. */
+/* Is the node joining, and not yet in any configuration? */
 static bool is_newcomer(int node)
 {
 	const struct host *h = &sim.hosts[node];
@@ -306,15 +308,16 @@ static bool is_newcomer(int node)
 	       (h->id == 0 || h->id != atlas.been[node]);
 }
 
-/* One without data yet has nothing to lose, unless it is this one's turn. */
+/* A newcomer has no data to lose. It counts as sound unless it is damaged or is
+ * the node `lost`. */
 static bool is_sound(int newcomer, int lost)
 {
 	return newcomer != lost && is_newcomer(newcomer) &&
 	       !sim.hosts[newcomer].is_damaged;
 }
 
-/* A newcomer or a learner is made a voter by a leader that does not know what
- * it has lost. */
+/* Return m with the node as a voter, if it is a newcomer or a learner. A leader
+ * may promote it without knowing that it has lost data. */
 static struct raft_members promoted(const struct raft_members *m, int node)
 {
 	struct raft_members all = *m;
@@ -348,8 +351,8 @@ bool quorums_can_lose(int node)
 	return true;
 }
 
-/* What would be left must have a quorum of fit ones, and so must what is now:
- * the change is joint. */
+/* A removal goes through a joint configuration. So the fit hosts must be a
+ * quorum both with and without the node. */
 bool quorums_can_remove(int node)
 {
 	bool fit[SIM_NODES_MAX];

@@ -1,35 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* quorums.h - what a cluster can survive: which hosts are fit, and of which
- * configurations they must be a quorum.
+/* quorums.h - decides which faults the cluster can survive.
  *
- * A configuration may be in force if some core ever had it, unless a later one
- * is committed; and so may what a removal that is under way would leave. Fit is
- * who has the data of a member: not rotten, not wiped.
- * Faults that last are made only where the fit ones stay a quorum of each. */
+ * A host is fit if it has the data of a member, neither corrupted nor wiped. A
+ * lasting fault is injected only if the fit hosts remain a quorum of every
+ * configuration that may be in force.
+ *
+ * Any configuration that a core has had may be in force, until a later one is
+ * committed. So may the configuration that a pending removal would produce. */
 #ifndef TESTS_SIM_QUORUMS_H
 #define TESTS_SIM_QUORUMS_H
 
 #include "tests/sim/sim_internal.h"
 
 void quorums_reset(void);
-/* The core has, or may have, another configuration in force. */
+/* Record the core's configuration, which may have changed. */
 void quorums_saw(const struct raft *core);
 
-/* A removal is asked for; it may come into force for a while. True: so may an
- * earlier one, whose outcome was never heard. */
+/* Record a request to remove the node. For a while it may take effect. Return
+ * true if an earlier request with an unknown outcome may also still do so. */
 bool quorums_leaves(int node);
-/* It was answered. Refused, the member must not be removed by it any more: the
- * run fails if it is before somebody asks again; unless an earlier one was said
- * to be done. */
+/* Record the answer to a removal. After a refusal, the run fails if the member
+ * is removed without a new request. That check is skipped if an earlier removal
+ * of the member was acknowledged. */
 void quorums_answered(int node, bool refused);
 
-/* Are these hosts a quorum of each configuration? Or of any? */
+/* Are these hosts a quorum of every configuration that may be in force? The
+ * second function asks whether they are a quorum of at least one. */
 bool quorums_is_quorum(const bool *hosts);
 bool quorums_is_any_quorum(const bool *hosts);
 void quorums_fit(bool *hosts);
-bool quorums_is_member(int node); /* of any of them, as a learner too */
+/* Is the node a voter or learner in any such configuration? */
+bool quorums_is_member(int node);
 bool quorums_is_voter(int node);
-/* May it lose its data? May it be removed? */
+/* Does the cluster survive if the node loses its data, or if it is removed? */
 bool quorums_can_lose(int node);
 bool quorums_can_remove(int node);
 

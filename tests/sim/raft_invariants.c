@@ -11,19 +11,22 @@
 
 struct member {
 	struct durable_log log;
-	bool is_damaged;       /* something rotted that no boot has read yet */
-	unsigned damaged_life; /* in which it did: it may have read it before */
-	bool is_repairing; /* it has lost what it had, and is not whole yet */
-	/* Where its log ended when its disk went back in time; index 0: it has
-	 * not, or the log is there again. */
+	bool is_damaged; /* has corruption that no boot has read yet */
+	/* The life in which the corruption occurred. Its boot may have read the
+	 * data earlier. */
+	unsigned damaged_life;
+	bool is_repairing; /* it has lost data and not regained it yet */
+	/* Where its log ended before an old disk was restored. The index is 0
+	 * if none was restored, or if the node has caught up. */
 	struct raft_pos restored_end;
 	bool is_alive; /* status is of this life */
 	struct raft_status status;
-	/* Entry of the first configuration it was seen in since it was in none;
-	 * index 0: in none. */
+	/* The entry of the first configuration in which it was seen since it
+	 * last joined. The index is 0 if it is in no configuration. */
 	struct raft_pos member_since;
-	/* Up to here entries may be settled without it: by a leader in whose
-	 * configuration it was not, which may have been lost since. */
+	/* Entries up to this index may be settled without this member. Their
+	 * leader had a configuration without it, which may have been lost
+	 * since. */
 	raft_index settled_without;
 	struct read_tickets tickets;
 };
@@ -143,8 +146,9 @@ static void check_leases(int node)
 	}
 }
 
-/* booting: what is committed already, entry 1 among it, which founders agree
- * on without an election. */
+/* Record new commits. With booting, RP6 and RP8 are not checked, because the
+ * entries were committed earlier. They include entry 1, on which the founders
+ * agree without an election. */
 static void note_commit(int node, const struct raft *core,
 			const struct raft_status *now, raft_index from,
 			bool booting)
@@ -155,7 +159,7 @@ static void note_commit(int node, const struct raft *core,
 		raft_term term = raft_term_at(core, i);
 
 		if (term == 0) {
-			continue; /* cut off in the same step */
+			continue; /* compacted in the same step */
 		}
 		if (!record_commit(&cluster.record, i, term, now->term)) {
 			sim_fail("RP5 %s has committed entry %lu of term %lu, "
@@ -219,7 +223,8 @@ static void check_new_leader(int node, const struct raft *core, raft_term term)
 	}
 }
 
-/* Of what a core has cut away it does not know the term. */
+/* A core does not know the term of a compacted entry, so use the record
+ * then. */
 static raft_term term_of(const struct raft *core, raft_index index)
 {
 	raft_term term = raft_term_at(core, index);
@@ -227,8 +232,8 @@ static raft_term term_of(const struct raft *core, raft_index index)
 	return term != 0 ? term : invariants_term(index);
 }
 
-/* RP7, RI3, of one peer. A peer that has gone on to a later term may have cut off
- * what it once acknowledged to this leader. */
+/* Check RP7 and RI3 for one peer. A peer in a later term may have truncated
+ * entries that it acknowledged to this leader. */
 static void check_match(int node, const struct raft *core,
 			const struct raft_status *s, raft_id id)
 {
@@ -252,7 +257,8 @@ static void check_match(int node, const struct raft *core,
 			 sim_name(node), (unsigned long)peer.match,
 			 sim_name(at), (unsigned long)t->last);
 	}
-	/* What was settled before it came it never had. */
+	/* A member need not have the entries that were settled before it
+	 * joined. */
 	member_since = &cluster.member[at].member_since;
 	if (member_since->index == 0) {
 		member_since->index = s->members_index;
@@ -274,8 +280,8 @@ static bool is_member(const struct raft_members *m, raft_id id)
 	       sim_has(m->learners, m->learner_count, id);
 }
 
-/* Who was removed and is added again comes as anyone else does, and so does
- * who was in a configuration that was lost. */
+/* If a removed member is added again, it counts as new. So does a member whose
+ * configuration entry was lost. */
 static void note_removed(const struct raft_members *members,
 			 const struct raft_status *s)
 {

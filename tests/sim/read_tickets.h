@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* read_tickets.h - the reads that a core has accepted and not answered yet, and
- * what each must not be older than (raft_properties.h, RP8; raft_invariants.h,
- * RI7). */
+/* read_tickets.h - tracks the reads that a core has accepted and not answered
+ * yet, and the lowest read index that each may get (raft_properties.h, RP8;
+ * raft_invariants.h, RI7). */
 #ifndef TESTS_SIM_READ_TICKETS_H
 #define TESTS_SIM_READ_TICKETS_H
 
@@ -12,7 +12,7 @@ enum { TICKETS_MAX = 256 };
 struct read_tickets {
 	struct ticket {
 		uint64_t number;
-		raft_index floor; /* what was committed when it was asked */
+		raft_index floor; /* the commit index when the read began */
 	} at[TICKETS_MAX];
 	size_t count;
 };

@@ -11,13 +11,13 @@
 #include "tests/sim/history.h"
 #include "tests/sim/raft_invariants.h"
 
-/* What was applied at an index, by whoever was first. */
+/* What the first node to reach an index applied there. */
 struct applied_at {
 	uint64_t operation; /* hash; 0: no operation of the machine */
 	uint64_t result;
 	uint64_t time_ns;
 	uint64_t state;		  /* 0: not known */
-	uint64_t state_hash_read; /* of the state as it is read; 0: not known */
+	uint64_t state_hash_read; /* from a full scan; 0: not known */
 	int node;
 };
 
@@ -87,7 +87,7 @@ uint64_t agreement_number(struct bytes operation)
 		       : 0;
 }
 
-/* The operation had an effect on what a name shows. */
+/* Did the operation affect a file that has a name? */
 static bool took_effect(struct bytes result)
 {
 	struct fs_result r;

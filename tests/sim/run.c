@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* run.c - one run, and nothing of it left. */
+/* run.c - sets up one run, executes it and frees everything afterwards. */
 #include <string.h>
 
 #include "tests/sim/quorums.h"

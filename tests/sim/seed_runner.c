@@ -14,7 +14,8 @@
 
 enum { PROGRESS_S = 60 };
 
-/* What a worker sends for each seed; less than PIPE_BUF, so in one piece. */
+/* A worker sends this for each seed. It is smaller than PIPE_BUF, so the write
+ * is atomic. */
 struct report {
 	uint64_t seed;
 	struct sim_result result;
@@ -25,7 +26,7 @@ static_assert(sizeof(struct report) < 4096, "a report is written at once");
 struct order {
 	uint64_t seed;
 	bool again;
-	uint64_t hash; /* of the first time */
+	uint64_t hash; /* of the first run */
 };
 
 struct worker {
@@ -40,7 +41,7 @@ struct runner {
 	const struct seeds_options *options;
 	struct seeds_totals *totals;
 	double start;
-	double said; /* when progress was last told */
+	double said; /* when progress was last printed */
 	size_t kept_at;
 	struct order *again; /* to be played a second time */
 	size_t again_count;
@@ -106,7 +107,8 @@ static void start_worker(struct runner *f, struct worker *w)
 	if (w->pid == 0) {
 		close(orders[1]);
 		close(reports[0]);
-		/* The others' ends: or they would not hear that it is over. */
+		/* Close the pipes of the other workers, or they would never see
+		 * end of file. */
 		for (unsigned i = 0; i < f->options->workers; i++) {
 			if (f->worker[i].pid > 0) {
 				close(f->worker[i].orders);
@@ -122,7 +124,7 @@ static void start_worker(struct runner *f, struct worker *w)
 	w->busy = false;
 }
 
-/* Returns how it ended. */
+/* Return the worker's wait status. */
 static int end_worker(struct worker *w)
 {
 	int status = 0;
@@ -207,7 +209,7 @@ static void lost(struct runner *f, struct worker *w, const char *why)
 	failed(f, w->order.seed, why != NULL ? why : "the process ended");
 }
 
-/* --- Giving out ----------------------------------------------------------- */
+/* --- Distributing seeds --------------------------------------------------- */
 
 static bool next_order(struct runner *f, struct order *o)
 {
@@ -229,7 +231,7 @@ static bool next_order(struct runner *f, struct order *o)
 	return true;
 }
 
-/* False: nothing is left to do for it. */
+/* Give the worker its next seed. Return false if none is left. */
 static bool feed(struct runner *f, struct worker *w)
 {
 	struct order o;
@@ -266,7 +268,7 @@ static void listen_to(struct runner *f, struct worker *w, short events)
 	}
 }
 
-/* One round: everyone has work, then wait for the first that is done. */
+/* Give each idle worker a seed, then wait for the first result. */
 static bool run_once(struct runner *f)
 {
 	struct pollfd fds[RUNNER_WORKERS_MAX];
@@ -341,8 +343,8 @@ void seeds_print(const struct seeds_totals *t)
 	}
 }
 
-/* At least this many of each in a thousand seeds: half of what was counted
- * when it was written down. */
+/* The minimum of each counter per thousand seeds. Each is half of a measured
+ * count. */
 static const struct {
 	enum sim_count count;
 	uint64_t floor;

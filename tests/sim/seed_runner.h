@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* seed_runner.h - many seeds, played by forked workers; totals and failures.
+/* seed_runner.h - runs many seeds in forked workers, and collects totals and
+ * failures.
  *
- * A worker plays one seed at a time. One that crashes or takes too long is a
- * failed seed, not a failed farm. Now and then a seed is played a second time,
- * by whichever worker is free: its trace hash must be the same. */
+ * A worker runs one seed at a time. If it crashes or takes too long, that seed
+ * fails and the others continue. Some seeds are run a second time by any free
+ * worker, and must give the same trace hash. */
 #ifndef TESTS_SIM_SEED_RUNNER_H
 #define TESTS_SIM_SEED_RUNNER_H
 
@@ -18,8 +19,8 @@ struct seeds_options {
 	uint64_t count;
 	unsigned workers;
 	unsigned seconds;      /* begin no new seed after this; 0: no limit */
-	unsigned seed_seconds; /* one seed may take, on the wall's clock */
-	unsigned again; /* every so many seeds is played twice; 0: none */
+	unsigned seed_seconds; /* the limit for one seed, in real time */
+	unsigned again;	       /* one seed in this many runs twice; 0: none */
 };
 
 struct seeds_totals {
@@ -34,12 +35,13 @@ struct seeds_totals {
 	uint64_t failures[RUNNER_FAILURES_SHOWN]; /* seeds */
 };
 
-/* Failures are printed as they happen, with how to replay them. */
+/* Run the seeds. Each failure is printed at once, with the command that replays
+ * it. */
 void seeds_run(const struct seeds_options *options,
 	       struct seeds_totals *totals);
 
 void seeds_print(const struct seeds_totals *totals);
-/* Is enough of everything in it? What is not is printed. */
+/* Has every counter reached its minimum? Print those that have not. */
 bool seeds_floors(const struct seeds_totals *totals);
 
 #endif

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* state.c - the store below a node's kv.
  *
- * It stands before one in memory (or RocksDB's) and hands on every call as the
- * world, so that a node may end between any two, and what it was kept in does
- * not end with it. A crash keeps what was flushed and some of the commits after
- * it, drawn; RocksDB keeps what it has on disk. */
+ * It wraps an in-memory store or RocksDB, and forwards every call as the world.
+ * So a node can die between any two calls, and the inner store survives that.
+ * After a crash, an in-memory store keeps what was flushed and a drawn prefix
+ * of the later commits. RocksDB keeps what it has on disk. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +14,7 @@
 #include "kv/record.h"
 #include "tests/sim/state.h"
 
-/* Of the disk, in the place of what a database in memory would take. */
+/* The disk space that an in-memory database pretends to need. */
 enum { NEED_BYTES = 32 << 10, FLUSH_BYTES = 4 << 10 };
 
 struct front_view {
@@ -37,7 +37,7 @@ struct front {
 	LIST_ENTRY(front) link;
 };
 
-/* Open ones, of all nodes. */
+/* The open stores of all nodes. */
 static LIST_HEAD(, front) fronts;
 
 static struct front *front_of(struct store *s)
@@ -56,8 +56,8 @@ static int get(struct kv_reader *inner, struct bytes key, struct buffer *value)
 	return rc;
 }
 
-/* Visits are the node's own business: it may lock, wait, and end. Nothing of
- * a scan in memory minds; RocksDB's is over before the first. */
+/* A visitor runs as the node, so it may lock, wait or die. An in-memory scan
+ * tolerates that. A scan of RocksDB is completed before the first visit. */
 struct scanning {
 	kv_visit visit;
 	void *context;
@@ -200,7 +200,7 @@ static void batch_remove(struct kv_batch *b, struct bytes key)
 	sim_leave(was);
 }
 
-/* Straight on to who asked for notes: they are the node's. */
+/* Notes belong to the node, so their callback does not run as the world. */
 static void batch_note(struct kv_batch *b, struct bytes note)
 {
 	batched(b)->ops->note(batched(b), note);
@@ -250,7 +250,7 @@ static int abort_inner(struct store *s, struct kv_batch *batch)
 	return 0;
 }
 
-/* What is in memory lives on the simulated disk as if it were there. */
+/* An in-memory store behaves as if it were on the simulated disk. */
 static bool is_full(const struct front *f)
 {
 	return !sim.plan.rocksdb && disk_free(f->node) < FLUSH_BYTES;
@@ -272,7 +272,7 @@ static int drop(struct front *f, struct kv_batch *batch)
 	return STATUS_NO_SPACE;
 }
 
-/* Now and then one is met by what the disk did to a flush before. */
+/* On a full disk some commits fail, as they would after a failed flush. */
 static int front_commit(struct store *s, struct kv_batch *batch)
 {
 	struct front *f = front_of(s);
@@ -299,7 +299,7 @@ struct kv_reader *sim_batch(int node)
 	return NULL;
 }
 
-/* --- The rest ------------------------------------------------------------- */
+/* --- Other operations ----------------------------------------------------- */
 
 static struct kv_view *front_view(struct store *s)
 {
@@ -329,7 +329,7 @@ static void front_view_close(struct store *s, struct kv_view *view)
 	sim_leave(was);
 }
 
-/* It takes its time, and what comes meanwhile may be in it. */
+/* A flush takes time, and may include commits that happen meanwhile. */
 static int front_flush(struct store *s)
 {
 	struct front *f = front_of(s);
@@ -345,7 +345,7 @@ static int front_flush(struct store *s)
 	return rc;
 }
 
-/* Half made it may be left, as by any program that ends. */
+/* If the node dies, a partial checkpoint may remain, as in a real process. */
 static int front_checkpoint(struct store *s, const char *folder)
 {
 	struct front *f = front_of(s);
@@ -372,7 +372,7 @@ static void front_shrink(struct store *s)
 	sim_leave(was);
 }
 
-/* That is RocksDB's business, and a matter of its threads. */
+/* These failures come from RocksDB's own threads and are not simulated. */
 static uint64_t front_failures(struct store *s)
 {
 	(void)s;
@@ -395,7 +395,8 @@ static uint64_t front_slack(struct store *s)
 
 static uint64_t front_bytes(struct store *s)
 {
-	/* RocksDB's depends on what its own threads have done. */
+	/* RocksDB's size depends on its own threads, so it is not
+	 * deterministic. */
 	return sim.plan.rocksdb
 		       ? 0
 		       : front_of(s)->inner->ops->bytes(front_of(s)->inner);
@@ -430,7 +431,7 @@ static const struct store_ops front_ops = {
 	.close = front_close,
 };
 
-/* --- Life ----------------------------------------------------------------- */
+/* --- Lifecycle ------------------------------------------------------------ */
 
 static struct store *front_new(int node, struct store *inner)
 {
@@ -481,7 +482,7 @@ int state_peek(void *context, const char *path, struct store **store,
 	return rc;
 }
 
-/* Whoever wrote is no more: what was open is dropped. */
+/* The node has died. Drop its open batches, views and stores. */
 void state_life_over(int node)
 {
 	struct state *state = sim.hosts[node].store;
@@ -511,7 +512,7 @@ void state_life_over(int node)
 			continue;
 		}
 
-		/* All of it, none of it, or anything between. */
+		/* Keep none, all or some of the unflushed commits. */
 		switch (sim_below(&sim.stores, 3)) {
 		case 0:
 			memdisk_crash(d->memory, 0);

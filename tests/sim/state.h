@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* state.h - state folders, for state.c and state_disk.c. */
+/* state.h - the state folders of a node, shared by state.c and state_disk.c. */
 #ifndef TESTS_SIM_STATE_H
 #define TESTS_SIM_STATE_H
 
@@ -12,22 +12,23 @@ struct state_disk {
 	LIST_ENTRY(state_disk) link;
 	uint64_t id;
 	struct memdisk *memory; /* NULL: in RocksDB */
-	bool is_held;		/* its number is in the folder, durably */
+	bool is_held;		/* its id is durable in the file `held` */
 };
 
-/* All that a node's folders hold, or have held. */
+/* All databases that a node's folders hold or have held. */
 struct state {
 	LIST_HEAD(, state_disk) disks;
 	uint64_t ids;	 /* given so far */
-	char folder[64]; /* of RocksDB; "" */
+	char folder[64]; /* the real folder for RocksDB, or "" */
 };
 
-/* Open what the folder holds; a new or a received one becomes a database. */
+/* Open the database in the folder. If the folder is new or holds a received
+ * snapshot, create the database first. */
 int state_disk_open(struct state *state, const char *path, struct store **store,
 		    struct buffer *problem);
-/* A copy that was received or made, to be read only. */
+/* Open a snapshot, received or made locally, for reading only. */
 int state_disk_peek(const char *path, struct store **store);
-/* Make such a copy. */
+/* Write a snapshot of the store to the folder. */
 int state_disk_copy(struct store *store, const char *folder);
 void state_remove_real(const char *path);
 

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* state_disk.c - what a state folder of a node's disk holds.
+/* state_disk.c - maps a state folder on a simulated disk to its database.
  *
- * A database is a folder, which may be lost, moved or removed like any other:
- * so what it holds hangs on a file in it, `held`, which bears a number. Behind
- * the number is a map in memory, or a folder of the real file system with
- * RocksDB in it. A folder without the file is new, or a copy that was received:
- * then its files are the state, as memstore writes them. RocksDB's own would
- * differ from run to run.
+ * A state folder can be lost, moved or removed like any other. So the database
+ * is tied to a file in the folder, `held`, which contains an id. The id refers
+ * to a map in memory, or to a RocksDB folder on the real file system.
  *
- * All as the world, in one of the node's tasks: the disk takes its time. */
+ * A folder without that file is either new or a received snapshot. A snapshot
+ * has the file format of memstore, because RocksDB's files would differ from
+ * run to run.
+ *
+ * Everything here runs as the world. It needs one of the node's tasks, because
+ * disk calls take time. */
 #include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,7 +38,7 @@ void state_remove_real(const char *path)
 	CHECK(nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS) == 0);
 }
 
-/* --- The number ----------------------------------------------------------- */
+/* --- The id --------------------------------------------------------------- */
 
 static uint64_t read_id(struct disk *disk)
 {
@@ -46,7 +48,8 @@ static uint64_t read_id(struct disk *disk)
 	if (disk->ops->open(disk, HELD, false, &file) != 0) {
 		return 0;
 	}
-	/* Cut short by a power cut: of a database that was never used. */
+	/* A power cut may have truncated the file. The database was never used
+	 * then. */
 	if (disk->ops->read(file, 0, data, sizeof data) != 0) {
 		memset(data, 0, sizeof data);
 	}
@@ -84,7 +87,7 @@ static bool put_one(void *context, struct bytes key, struct bytes value)
 	return true;
 }
 
-/* All of the one into the other, which is empty, durably. */
+/* Copy all keys into an empty store, and flush it. */
 static int pour(struct kv_reader *from, struct store *to)
 {
 	struct kv_batch *b = to->ops->begin(to, NULL, NULL);
@@ -158,7 +161,7 @@ static int open_held(const struct state *state, const struct state_disk *d,
 	return store_open_rocksdb(real, store, problem);
 }
 
-/* What was received goes into a RocksDB that is new. */
+/* Copy a received snapshot into a new RocksDB database. */
 static int pour_in(const struct state *state, const struct state_disk *d,
 		   struct memdisk *received, struct buffer *problem)
 {
@@ -208,7 +211,7 @@ int state_disk_open(struct state *state, const char *path, struct store **store,
 	int rc;
 
 	if (mkdir(path, 0700) != 0) {
-		rc = 0; /* it is there, or opening it tells why not */
+		rc = 0; /* it exists, or opening it reports the error */
 	}
 	rc = disk_system(path, &disk);
 	if (rc != 0) {
@@ -219,7 +222,7 @@ int state_disk_open(struct state *state, const char *path, struct store **store,
 	if (d == NULL) {
 		rc = add(state, path, &d, problem);
 	}
-	/* Who opened it first may have ended before that was durable. */
+	/* An earlier life may have ended before the id was durable. */
 	if (rc == 0 && !d->is_held) {
 		rc = write_id(disk, d->id);
 		d->is_held = rc == 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* stream.c - libuv's TCP handles over the ends of net.c; addresses. */
+/* stream.c - implements libuv's TCP handles on top of net.c, and libuv's
+ * address functions. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,16 +9,16 @@
 #include "base/mem.h"
 #include "tests/sim/stream.h"
 
-/* What stands behind a handle; the node's. */
+/* The state of a handle. The node owns the memory. */
 struct stream {
 	struct end *end;
 	struct listener *listener;
 	uv_connect_t *connect;
 	uv_write_t *write;
-	const char *rest; /* of it, not yet sent */
+	const char *rest; /* the unsent part of the write */
 	size_t rest_bytes;
 	bool is_reading;
-	bool said_end; /* the reader knows of the end or the error */
+	bool said_end; /* end of file or the error has been reported */
 };
 
 static struct stream *stream_of(const void *handle)
@@ -43,7 +44,7 @@ int uv_ip6_addr(const char *ip, int port, struct sockaddr_in6 *to)
 	return inet_pton(AF_INET6, ip, &to->sin6_addr) == 1 ? 0 : UV_EINVAL;
 }
 
-/* All addresses are numbers here. */
+/* The simulator has only numeric addresses. */
 int uv_getaddrinfo(uv_loop_t *uv, uv_getaddrinfo_t *request,
 		   uv_getaddrinfo_cb cb, const char *node, const char *service,
 		   const struct addrinfo *hints)
@@ -128,7 +129,7 @@ int uv_tcp_nodelay(uv_tcp_t *tcp, int enable)
 int uv_fileno(const uv_handle_t *handle, uv_os_fd_t *fd)
 {
 	(void)handle;
-	*fd = 1 << 20; /* setsockopt() of disk.c takes it */
+	*fd = 1 << 20; /* FD_FIRST, for which setsockopt() does nothing */
 	return 0;
 }
 
@@ -140,7 +141,7 @@ int uv_tcp_getpeername(const uv_tcp_t *tcp, struct sockaddr *name, int *size)
 	if (e == NULL || e->error != 0) {
 		return UV_ENOTCONN;
 	}
-	/* Who calls has a port of its own. */
+	/* The side that connected has an ephemeral port. */
 	in.sin_port = htons(e->is_dialler ? 7000 : 40000);
 	in.sin_addr.s_addr = htonl(0x0a000000u + (uint32_t)e->other->node + 1);
 	memcpy(name, &in, sizeof in);
@@ -310,7 +311,7 @@ static void write_more(struct stream *s)
 	}
 }
 
-/* --- What happens --------------------------------------------------------- */
+/* --- Callbacks ------------------------------------------------------------ */
 
 static bool can_read(const struct stream *s)
 {

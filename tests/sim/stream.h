@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* stream.h - what the loop and the streams of libuv need of each other. */
+/* stream.h - the interface between the simulated libuv loop and its streams. */
 #ifndef TESTS_SIM_STREAM_H
 #define TESTS_SIM_STREAM_H
 
@@ -12,7 +12,7 @@ void loop_request(struct loop *loop, bool begins);
 
 /* stream.c */
 bool stream_has_work(const uv_tcp_t *tcp);
-void stream_work(uv_tcp_t *tcp); /* its callbacks */
+void stream_work(uv_tcp_t *tcp); /* runs its callbacks */
 void stream_close(uv_tcp_t *tcp);
 void stream_closed(uv_tcp_t *tcp); /* before the handle's callback */
 

@@ -43,7 +43,7 @@ void call_take_time(struct call *c, uint64_t about_ns)
 	}
 	sim_leave(c->was);
 	sim_sleep(ns);
-	/* The calm ends a stall before its time. */
+	/* Poll, because the recovery phase can end a stall early. */
 	while (sim.now < c->host->stalled_until) {
 		sim_sleep(10 * SIM_MS);
 	}

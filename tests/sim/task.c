@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* task.c - tasks, who of them runs next, and the time.
+/* task.c - tasks, their scheduler and virtual time.
  *
- * The scheduler takes one of the tasks that are ready, drawn; when there is
- * none, time goes on to the next thing that is due. A step of a task takes a
- * little time too, so that nothing spins for ever at one moment. */
+ * The scheduler draws one of the ready tasks. If none is ready, time jumps to
+ * the next timer. Each step of a task also takes a little time, so that a busy
+ * loop cannot stop the clock. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -31,7 +31,7 @@ static struct {
 	uint64_t numbers;
 } tasks;
 
-/* --- What is due ---------------------------------------------------------- */
+/* --- Timers --------------------------------------------------------------- */
 
 static bool is_sooner(const struct due *a, const struct due *b)
 {
@@ -99,7 +99,7 @@ static struct due take_due(void)
 	return first;
 }
 
-/* --- Who is ready --------------------------------------------------------- */
+/* --- The ready list ------------------------------------------------------- */
 
 static bool is_held(const struct sim_task *t)
 {
@@ -193,7 +193,8 @@ static void wake(struct sim_task *t, bool woken)
 
 static void on_timeout(void *context, uint64_t number)
 {
-	/* Tasks are not freed within a run, so context is one, if over. */
+	/* Tasks are not freed during a run, so t is valid even if it has
+	 * ended. */
 	struct sim_task *t = context;
 
 	if (t->state == TASK_WAITING && t->waiting == number) {
@@ -355,7 +356,7 @@ static void run_call(void *context)
 	struct call *call = context;
 	struct host *h = &sim.hosts[tasks.current->node];
 
-	/* It may have been told to stop since. */
+	/* The node may have begun to stop since sim_call(). */
 	if (h->state == SIM_UP) {
 		h->calls++;
 		call->main(call->context);
@@ -416,8 +417,8 @@ static void drop(struct sim_task *t)
 	}
 }
 
-/* The list of all forgets those that are over; their memory stays, because
- * timers may point to it. */
+/* Unlink the tasks that have ended. Their memory stays, because timers may
+ * point to it. */
 static void unlink_over(void)
 {
 	struct sim_task **at = &tasks.all;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/text_report.h"
 
-/* What one node says within this long is told as one thing. */
+/* Events of one node that are this close are printed as a group. */
 #define TOGETHER_NS (3 * SIM_MS)
 
 static struct {

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* text_report.h - a run told in lines: virtual time, node, event, what followed.
+/* text_report.h - prints a run as lines with the virtual time, the node and the
+ * event.
  *
  *    3.218.440  n2  election timeout: candidate in term 4
  *                     > leader in term 4
  *
- * What a node does within the next few milliseconds follows indented. Frames
- * are not told: they are in the page (html_report.h). */
+ * Events of the same node within the next few milliseconds are indented. The
+ * report calls the fault phase "fire" and the recovery phase "calm". Frames
+ * appear only in the HTML report (html_report.h). */
 #ifndef TESTS_SIM_TEXT_REPORT_H
 #define TESTS_SIM_TEXT_REPORT_H
 

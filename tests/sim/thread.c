@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* thread.c - POSIX threads as tasks of the node that makes them.
+/* thread.c - implements POSIX threads as tasks of the node that creates them.
  *
- * Mutexes and conditions live in the memory of the pthread types; all zero is
- * unlocked and nobody waits. Whoever is woken may find the mutex taken: the
- * order is drawn. */
+ * Mutexes and condition variables are stored inside the pthread types. All
+ * zeros means unlocked and without waiters. The order of tasks is drawn, so a
+ * woken task may find the mutex taken again. */
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
@@ -113,7 +113,7 @@ WRAP(int, pthread_cond_destroy, pthread_cond_t *c)
 	return 0;
 }
 
-/* Return whether it was woken; now and then it is although nobody did. */
+/* Return whether the task was woken. Some wake-ups are spurious. */
 static bool wait_until(pthread_cond_t *c, struct mutex *m, uint64_t ns)
 {
 	struct condition *condition = (void *)c;

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* upgrade.c - which program each life of a node runs: one that knows level 1
- * alone, or today's.
+/* upgrade.c - decides which release each life of a node runs: the current one,
+ * or an old one that knows only level 1.
  *
- * Most runs have today's on all nodes. In some all are old to the end, and in
- * some each start draws one: upgrades and ways back in any order, beside all
- * other faults. A data folder that needs the new program gets it. In the calm
- * the administrator ends what was begun: a node that was away while the level
- * rose, and came back with the old program, is not spoken to. */
+ * Most runs use the current release on all nodes, and some use only the old
+ * one. In the rest, each start draws a release. That mixes upgrades and
+ * downgrades, in any order, with all other faults. If a data folder needs the
+ * current release, the node gets it.
+ *
+ * The recovery phase completes a partial upgrade. Otherwise the cluster would
+ * reject a node that was away while the level rose and came back with the old
+ * release. */
 #include "tests/sim/old_disks.h"
 #include "tests/sim/sim_internal.h"
 
@@ -16,7 +19,7 @@ static struct {
 	struct sim_random random;
 	int kind;
 	uint32_t rest_ms;
-	uint32_t newest[SIM_NODES_MAX]; /* that each node knows */
+	uint32_t newest[SIM_NODES_MAX]; /* highest level each node knows */
 	uint32_t level;			/* the highest seen in force; 0: none */
 } upgrade;
 
@@ -59,7 +62,7 @@ bool upgrade_needed(int node, struct node_config *tuning)
 void upgrade_saw(uint32_t level)
 {
 	if (level > upgrade.level) {
-		if (upgrade.level != 0) { /* else it was founded so */
+		if (upgrade.level != 0) { /* the first level is no raise */
 			sim_count(SIM_RAISES);
 		}
 		upgrade.level = level;

@@ -8,16 +8,16 @@
 
 enum {
 	STREAM_LOAD = 2000,
-	STREAM_CLIENT = 3000, /* and the number of the client */
-	CLIENTS_MAX = 4,      /* of a node at a time */
+	STREAM_CLIENT = 3000, /* plus the number of the client */
+	CLIENTS_MAX = 4,      /* per node, at a time */
 	REST_MS = 50,
 };
 
 static struct {
-	unsigned clients; /* of a node */
+	unsigned clients; /* per node */
 	uint64_t think_ns;
-	unsigned deeds_max; /* under fire, of all clients */
-	unsigned read;	    /* chances of a million */
+	unsigned deeds_max; /* for all clients, before the recovery phase */
+	unsigned read;	    /* chances, in parts per million */
 	unsigned strict, local;
 	struct client_habits habits;
 	unsigned shared_register;
@@ -32,7 +32,7 @@ unsigned workload_register(void)
 	return load.shared_register;
 }
 
-/* --- What is drawn -------------------------------------------------------- */
+/* --- Drawing the settings ------------------------------------------------- */
 
 static void draw_objects(struct sim_random *r)
 {
@@ -70,7 +70,7 @@ void workload_begin(void)
 	draw_objects(&r);
 }
 
-/* --- What to do ----------------------------------------------------------- */
+/* --- Drawing an operation ------------------------------------------------- */
 
 static enum linear_kind draw_change(struct sim_random *r, enum object_kind kind)
 {
@@ -123,9 +123,9 @@ static void do_anything(struct client *c)
 	client_change(c, what);
 }
 
-/* --- Life ----------------------------------------------------------------- */
+/* --- The client tasks ----------------------------------------------------- */
 
-/* Bursts, and long pauses between them. */
+/* Calls come in bursts, with long pauses between them. */
 static uint64_t draw_pause(struct sim_random *r)
 {
 	uint64_t ns =

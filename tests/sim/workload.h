@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* workload.h - what the clients of all nodes do, drawn for each run: how many they
- * are, how fast, what mix of calls, on which objects.
+/* workload.h - drives the clients of all nodes. Each run draws their number,
+ * their speed, their mix of calls and their objects.
  *
- * Under fire they do anything. In the calm those of healed nodes prove that
- * they are served (final_checks.h), the others go on until that is done. */
+ * In the fault phase the clients make random calls. In the recovery phase, the
+ * clients of healed nodes run the final checks (final_checks.h). The others
+ * continue until all healed nodes have served their clients. */
 #ifndef TESTS_SIM_WORKLOAD_H
 #define TESTS_SIM_WORKLOAD_H
 
 #include "tests/sim/client.h"
 
 void workload_begin(void);
-void workload_up(int node); /* its clients begin */
+void workload_up(int node); /* starts the node's clients */
 void workload_died(int node);
-/* No change waits for its answer on a node that runs. */
+/* Have all running nodes answered all their changes? */
 bool workload_rests(void);
-unsigned
-workload_register(void); /* the object that all may change: a register */
+unsigned workload_register(void); /* a register that all clients may change */
 
 #endif
