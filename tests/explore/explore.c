@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* explore.c - every behaviour of a few real cores, within bounds.
+/* explore.c - explores every behaviour of a few real Raft cores, within bounds.
  *
  * usage: explore [NAME=VALUE...]
  *
@@ -7,13 +7,16 @@
  *   NODES=3 HEARTBEATS=1 ENTRIES=1 LAG=0 PREVOTES=0 PROMISES=0 SYMMETRY=1
  *                                    what can happen: struct bounds, model.h
  *   NOTES=0 REWINDS=0                disks that go back in time
- *   SECONDS=1800 STATES=20000000     where it ends if it is not complete
- *   NEAREST=0                        1: shortest story (search.h)
- *   QUIET=0                          1: no line every ten seconds
- *   WALK=0 SEED=1                    starts of walk.h, instead of all this
+ *   SECONDS=1800 STATES=20000000     limits that end an incomplete search
+ *   NEAREST=0                        1: shortest counterexample (search.h)
+ *   QUIET=0                          1: no progress line every ten seconds
+ *   WALK=0 SEED=1                    random walks instead of a search (walk.h)
  *
- * Exit code: 0 nothing is broken, and the last line says whether all was
- * seen; 1 something is, and the story is told; 2 wrong usage. */
+ * Exit codes:
+ *   0  No violation was found. The last line says whether the search is
+ *      complete.
+ *   1  An invariant is violated, and a counterexample is printed.
+ *   2  The usage is wrong. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

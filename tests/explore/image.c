@@ -27,7 +27,7 @@ struct image {
 
 /* --- Bytes ---------------------------------------------------------------- */
 
-/* The next part ends at `from`; what follows, up to `to`, is not kept. */
+/* End the current part at `from`, and leave out the bytes up to `to`. */
 static void skip(struct image *image, size_t from, size_t to)
 {
 	struct part *part = &image->part[image->part_count++];
@@ -89,7 +89,8 @@ void image_free(struct image *image)
 	mem_free(image);
 }
 
-/* A bit for each word that differs from the model's, then these words. */
+/* An image is a bitmap of the words that differ from the model, followed by
+ * those words. */
 size_t image_store(const struct image *image, const struct raft *r,
 		   unsigned char *bytes)
 {
@@ -158,7 +159,7 @@ static void settle_time(struct raft *r, const struct bounds *bounds)
 	memset(r->reads.sent, 0, sizeof(r->reads.sent)); /* no lease is read */
 }
 
-/* A leader's view of a peer; nobody else has one: election begins it anew. */
+/* Only a leader needs the progress of its peers. An election resets it. */
 static void settle_peer(struct raft *r, struct progress *p)
 {
 	if (r->role != RAFT_LEADER || p->id == r->config.self) {
@@ -177,9 +178,9 @@ static void settle_peer(struct raft *r, struct progress *p)
 	}
 	p->heard = IMAGE_NOW;
 	p->replied = 0;
-	p->round = 0; /* for reads, as are the next two */
+	p->round = 0; /* only for reads, as is round_sent */
 	p->round_sent = 0;
-	p->applied = 0;	  /* shown to people */
+	p->applied = 0;	  /* only for the status */
 	p->note_turn = 0; /* step.c */
 	p->greeted = false;
 	p->end = (struct raft_pos){0};
@@ -201,8 +202,8 @@ static void sort_notes(struct notes *n)
 	qsort(n->at, n->count, sizeof(n->at[0]), compare_notes);
 }
 
-/* A node whose disk has not gone back lacks nothing, and its notes forbid it
- * nothing (notes.c, N3). If nobody is told of them they do not matter. */
+/* Unless its disk was restored, a node lacks nothing and its notes do not
+ * restrict it (notes.c, N3). So notes that are never sent do not matter. */
 static void settle_notes(struct raft *r, const struct bounds *bounds)
 {
 	struct notes *n = &r->notes;
@@ -261,14 +262,14 @@ raft_seq image_settle(struct raft *r, const struct bounds *bounds)
 	if (r->role != RAFT_LEADER) {
 		r->noop = 0;
 	}
-	r->settled = 0; /* for cutting the log */
+	r->settled = 0; /* only for log compaction */
 	r->reason = RAFT_BECAUSE_STARTED;
 	memset(&r->counters, 0, sizeof(r->counters));
 	memset(&r->stage, 0, sizeof(r->stage));
 	return settle_saves(&r->saves);
 }
 
-/* --- Names ---------------------------------------------------------------- */
+/* --- Permutations --------------------------------------------------------- */
 
 void image_reorder(struct raft *r, const struct order *order)
 {

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* image.h - a core as a short string of bytes, and back.
+/* image.h - converts a core to a short byte string and back.
  *
- * All of struct raft is kept but the unused tails of its arrays, so a field
- * that is new is kept too. What no core and no peer can see, or only sees by
- * a clock, is made equal first (image_settle). */
+ * An image holds all of struct raft except the unused tails of its arrays, so a
+ * new field is included automatically. First, image_settle() normalises the
+ * values that no core or peer can observe, or can observe only through a clock.
+ * Such a core is called settled here. */
 #ifndef TESTS_EXPLORE_IMAGE_H
 #define TESTS_EXPLORE_IMAGE_H
 
@@ -11,7 +12,7 @@
 
 enum {
 	IMAGE_BYTES_MAX = 8192,
-	/* The time at which every settled core is; far from 0. */
+	/* The current time of every settled core. It is far from 0. */
 	IMAGE_NOW = 1 << 20,
 	IMAGE_HEARTBEAT_MS = 100,
 	IMAGE_ELECTION_MS = 1000,
@@ -19,25 +20,27 @@ enum {
 
 struct image;
 
-/* model: a core as it starts; images are the difference to it. */
+/* model is a newly started core. An image stores only the differences from
+ * it. */
 struct image *image_new(const struct raft *model);
 void image_free(struct image *image);
 
-/* The size of what was written to bytes (IMAGE_BYTES_MAX). */
+/* Write the image to bytes, which has room for IMAGE_BYTES_MAX. Return its
+ * size. */
 size_t image_store(const struct image *image, const struct raft *r,
 		   unsigned char *bytes);
-/* r has been a core before: unused tails are left as they are. */
+/* r must already hold a core, because the unused tails are not written. */
 void image_load(const struct image *image, const unsigned char *bytes,
 		struct raft *r);
 
-/* Give r the form that stands for all cores that behave as it does. Saves
- * are counted from 0 again: return by how much their numbers fell. */
+/* Give r the canonical form of all cores that behave like it. Saves are
+ * renumbered from 0. Return the amount by which their numbers fell. */
 raft_seq image_settle(struct raft *r, const struct bounds *bounds);
 
-/* The nodes change names. */
+/* Rename the nodes according to the permutation. */
 void image_reorder(struct raft *r, const struct order *order);
 
-/* The log's terms. */
+/* Return the terms of the log, with 4 bits for each entry. */
 uint64_t image_log(const struct raft *r);
 
 #endif

@@ -9,7 +9,7 @@
 
 #include "base/mem.h"
 
-/* Address space of a pool, not memory: that comes with use. */
+/* A pool reserves this much address space. Memory is allocated on first use. */
 #define POOL_BYTES (1ull << 37)
 
 enum { FIRST_SLOTS = 1024 };

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* intern.h - whatever is met more than once, as a small number.
+/* intern.h - represents recurring values by small numbers.
  *
- * A pool is address space that grows at its end and never moves. An intern
- * table gives equal byte strings the same number, 1, 2, ... in the order in
- * which they came. A memo holds a number for a 64-bit key. All of them only
- * grow, and end the process when memory does. */
+ * A pool is an address range that grows at its end and never moves. An intern
+ * table gives equal byte strings the same number, counting from 1 in the order
+ * of insertion. A memo maps a 64-bit key to a number. All three only grow, and
+ * end the process when memory runs out. */
 #ifndef TESTS_EXPLORE_INTERN_H
 #define TESTS_EXPLORE_INTERN_H
 
@@ -19,11 +19,11 @@ struct pool {
 
 void pool_open(struct pool *p);
 void pool_close(struct pool *p);
-/* The next bytes, zero, at a multiple of 8; they stay where they are. */
+/* Allocate zeroed bytes, aligned to 8. They never move. */
 void *pool_take(struct pool *p, size_t bytes);
 
 struct intern {
-	struct pool bytes;  /* each string: its size, then itself */
+	struct pool bytes;  /* each string, preceded by its size */
 	struct pool offset; /* by number, from 1 on: uint64_t */
 	uint64_t *table;    /* hash << 32 | number; 0: free */
 	uint32_t mask;
@@ -32,7 +32,7 @@ struct intern {
 
 void intern_open(struct intern *t);
 void intern_close(struct intern *t);
-/* The number of this string; it is a new one if count has grown. */
+/* Return the number of the string. The string was new if t->count has grown. */
 uint32_t intern_add(struct intern *t, const void *bytes, size_t size);
 /* The string of a number, borrowed for the table's life. */
 const void *intern_at(const struct intern *t, uint32_t number, size_t *size);
@@ -48,7 +48,8 @@ struct memo {
 
 void memo_open(struct memo *t);
 void memo_close(struct memo *t);
-/* The value of key, which is not 0: 0 if it is new. Lent until the next key. */
+/* Return a pointer to the value of key, which is valid until the next call. A
+ * new key has the value 0. The key must not be 0. */
 uint32_t *memo_at(struct memo *t, uint64_t key);
 
 #endif

@@ -9,9 +9,9 @@
 #include "tests/explore/packet.h"
 #include "tests/explore/step.h"
 
-/* --- Life ----------------------------------------------------------------- */
+/* --- Lifecycle ------------------------------------------------------------ */
 
-/* Every order of three nodes, the first one as they are. */
+/* List all permutations of three nodes. The first is the identity. */
 static void find_orders(struct model *m)
 {
 	static const struct order all[ORDERS_MAX] = {
@@ -93,13 +93,14 @@ void model_free(struct model *m)
 
 /* --- Sites ---------------------------------------------------------------- */
 
-/* A reply of a term, or a candidacy, that its receiver has left for good. */
+/* Is this a stale reply, for a term or a candidacy that its receiver has left
+ * for good? */
 static bool is_void(const struct raft_msg *msg, const struct sight *s)
 {
 	bool is_now = s->disk_term == msg->term && s->term == msg->term;
 
 	if (msg->kind != RAFT_MSG_NONE && msg->note.id != 0) {
-		return false; /* it tells something of another time */
+		return false; /* its note can still matter */
 	}
 	switch (msg->kind) {
 	case RAFT_MSG_NONE: /* a greeting: one is enough */
@@ -175,7 +176,7 @@ uint32_t site_reorder(struct model *m, uint32_t site, uint32_t order)
 	return s->order[order];
 }
 
-/* May it be taken as often as one likes? */
+/* Can the choice be repeated without limit? */
 static bool is_free(uint32_t choice)
 {
 	return (choice & (CHOICE_CUT | CHOICE_COPY)) == 0 &&
@@ -184,7 +185,8 @@ static bool is_free(uint32_t choice)
 		choice_kind(choice) == CHOICE_PASS);
 }
 
-/* Note where the choice leads; 1 if it is an edge, as most are not. */
+/* Record the outcome of the choice. Return 1 if it makes an edge; most choices
+ * do not. */
 static uint32_t edge_try(struct model *m, struct site *s, struct edge *edge,
 			 uint32_t choice)
 {
@@ -205,15 +207,16 @@ static uint32_t edge_try(struct model *m, struct site *s, struct edge *edge,
 	}
 	edge->choice = choice;
 	edge->outcome = number;
-	if (choice_kind(choice) == CHOICE_BACK) { /* with new connections */
+	if (choice_kind(choice) == CHOICE_BACK) {
+		/* New connections start with an empty inbox. */
 		inbox = inbox_of(m, NULL, 0);
 	}
 	edge->site = o->node == BROKEN ? 0 : site_of(m, o->node, inbox);
 	return 1;
 }
 
-/* The choice, and where saves do not lag, a crash in the middle of it; or with
- * a copy of the disk before. */
+/* Add the edges for the choice and its variants. One variant crashes during the
+ * step, if saves do not lag. The other copies the disk first. */
 static uint32_t edges_of(struct model *m, struct site *s, struct edge *edges,
 			 uint32_t choice)
 {
@@ -229,14 +232,15 @@ static uint32_t edges_of(struct model *m, struct site *s, struct edge *edges,
 	return count;
 }
 
-/* What can not matter must not: else states were left out that count. */
+/* Check that a stale reply has no effect. Otherwise the search would skip
+ * states that matter. */
 static uint32_t edges_of_void(struct model *m, struct site *s,
 			      struct edge *edges, uint32_t choice)
 {
 	uint32_t pass = (uint32_t)CHOICE_PASS << CHOICE_SHIFT;
 
 	if (step_choice(m, s->node, choice) == step_choice(m, s->node, pass)) {
-		return 0; /* there is an edge for that */
+		return 0; /* CHOICE_PASS has the same edge */
 	}
 	if (m->void_choice == 0) {
 		m->void_node = s->node;

@@ -1,26 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* model.h - a small cluster of real cores, as a graph of states.
+/* model.h - models a small cluster of real Raft cores as a graph of states.
  *
- * A state is one site a node and a ledger. A site is a node (its core, its
- * disk, what waits for the disk) and its inbox: the set of all messages ever
- * sent to it. Messages are never taken out, so each may come at any time, in
- * any order, any number of times, or never: loss, delay, reordering and
- * duplication are all in that. The ledger holds what no node knows: what was
- * ever committed, and what of the bounds is used up.
+ *   node    a core, its disk, and the acts that wait for the disk
+ *   inbox   the set of all messages that were ever sent to a node
+ *   site    a node together with its inbox
+ *   ledger  what no node knows: all entries that were ever committed, and how
+ *           much of each bound is used up
+ *   state   one site for each node, and a ledger
+ *   choice  something that can happen next at one node
  *
- * What a node answers without changing itself is answered at once: more
- * messages in an inbox only allow more. For the same reason a state is left
- * out that differs from another only by having less in its inboxes; replies
- * that come too late to matter do not count there, and that they do no more
- * than wake their receiver is checked.
+ * Messages are never removed from an inbox. So each may arrive at any time, any
+ * number of times, or never. That covers loss, delay, reordering and
+ * duplication.
  *
- * Sites, nodes, inboxes and messages are interned: a number stands for each.
- * What one node does with one event is computed once, by the real raft_step(),
- * and remembered; the search (search.h) only puts sites together.
+ * More messages in an inbox only allow more behaviours. So if a node can reply
+ * without changing, it replies at once. For the same reason, a state is skipped
+ * if it differs from another only by lacking messages. That comparison ignores
+ * stale replies. The model checks that these do no more than wake the receiver.
  *
- * What the cores can not tell apart is made equal (image.h), so that states
- * merge. In particular clocks: each node has its own, which moves only when
- * a choice needs it; an election timeout may come at any moment. */
+ * Sites, nodes, inboxes and messages are interned, so a number stands for each.
+ * The real raft_step() computes once what a node does with an event, and the
+ * result is cached. The search (search.h) only combines sites.
+ *
+ * Differences that no core can observe are normalised (image.h), so that states
+ * merge. This applies to clocks in particular. Each node has its own clock,
+ * which advances only when a choice needs it. An election timeout may occur at
+ * any moment. */
 #ifndef TESTS_EXPLORE_MODEL_H
 #define TESTS_EXPLORE_MODEL_H
 
@@ -32,10 +37,10 @@
 enum {
 	NODES_MAX = 5,
 	TERMS_MAX = 7,
-	LOG_MAX = 15, /* entries: a term of 4 bits each in a uint64_t */
+	LOG_MAX = 15, /* entries; 4 bits each in a uint64_t */
 	LAG_MAX = 3,
 	HELD_MAX = 64,
-	ORDERS_MAX = 6,	   /* orders of the nodes, where these are equal */
+	ORDERS_MAX = 6,	   /* permutations of the nodes, for symmetry */
 	SENT_MAX = 256,	   /* messages of one choice */
 	INBOX_MAX = 8192,  /* messages of an inbox */
 	CHOICES_MAX = 512, /* of one site */
@@ -46,23 +51,25 @@ struct bounds {
 	uint32_t terms;
 	uint32_t crashes;
 	uint32_t proposals;
-	/* Saves a node may leave unfinished. 0: each is finished at once, or
-	 * lost in a crash in the middle of the step. */
+	/* The number of saves that a node may have pending. With 0, each save
+	 * completes at once, or is lost in a crash during the step. */
 	uint32_t lag;
-	uint32_t entries; /* of an append, at most */
+	uint32_t entries; /* the most entries in one append */
 	bool heartbeats;  /* a leader may send one at any time */
-	/* Pre-votes are messages; otherwise whoever wants one has it: the
-	 * safety of elections must not rest on them. */
+	/* If true, pre-votes are real messages. Otherwise they are always
+	 * granted, because election safety must not depend on them. */
 	bool prevotes;
-	/* Whether a node still keeps its promise to the leader that it heard
-	 * is a choice; otherwise it never does. */
+	/* A node that has just heard a leader promises not to vote. If true,
+	 * the expiry of that promise is a choice. Otherwise it has always
+	 * expired. */
 	bool promises;
-	/* Messages tell what their senders have noted (notes.c); otherwise
-	 * only the greetings of rewind.h do. */
+	/* If true, all messages carry their sender's notes (raft/notes.c).
+	 * Otherwise only the greetings of rewind.h do. */
 	bool notes;
-	/* How many disks go back in time (rewind.h); not with crashes. */
+	/* The number of disks that go back in time (rewind.h). It cannot be
+	 * combined with crashes. */
 	uint32_t rewinds;
-	bool symmetry; /* nodes that only change places make no new state */
+	bool symmetry; /* permuting the nodes gives no new state */
 };
 
 /* --- One node ------------------------------------------------------------- */
@@ -72,8 +79,8 @@ struct disk {
 	raft_index last;
 	raft_index commit;
 	uint64_t log;	 /* its terms */
-	uint64_t is_old; /* it was put back from a copy */
-	uint64_t led;	 /* bit of each term that it led (RP1) */
+	uint64_t is_old; /* it was restored from a copy */
+	uint64_t led;	 /* a bit for each term that it led (RP1) */
 };
 
 struct pending {
@@ -89,64 +96,65 @@ struct held {
 	raft_index index;
 };
 
-/* All of a node that is not its core. */
+/* Everything in a node except its core. */
 struct rest {
 	struct disk disk;
 	struct disk copy; /* if there is one */
 	uint64_t has_copy;
-	uint64_t met; /* bit of each node that it has met since it is old */
+	uint64_t met; /* a bit for each node met since the restore */
 	uint32_t pending_count;
 	uint32_t held_count;
 	struct pending pending[LAG_MAX + 1];
 	struct held held[HELD_MAX];
 };
 
-/* What the oracles look at. */
+/* The summary of a node that the oracle checks. */
 struct sight {
 	uint64_t log;  /* as the core knows it */
 	uint64_t disk; /* as a crash leaves it */
 	uint8_t last, disk_last, commit;
 	uint8_t term, disk_term;
 	uint8_t is_leader, is_candidate, is_old, met, led;
-	uint16_t rank; /* how far it has got: most steps raise it */
+	uint16_t rank; /* a measure of progress; most steps raise it */
 	uint8_t match[NODES_MAX];
 };
 
 struct packet {
 	struct raft_msg msg;
-	uint64_t terms; /* of its entries, the first one lowest */
+	uint64_t terms; /* of its entries; the first in the low bits */
 };
 
-/* Who sent what into an inbox: bit of the node (id - 1) in the term's byte. */
+/* The summary of an inbox. The first three fields have a byte for each term.
+ * Bit id - 1 of that byte is set if node id sent such a message. */
 struct mail {
-	uint64_t grants;  /* their vote, to this node */
+	uint64_t grants;  /* a vote for this node */
 	uint64_t stands;  /* a request for votes */
 	uint64_t leads;	  /* an append */
-	uint64_t blur[2]; /* a bit for each message; some share one */
+	uint64_t blur[2]; /* a Bloom filter of the messages */
 };
 
 /* --- Choices -------------------------------------------------------------- */
 
 enum choice_kind {
 	CHOICE_NONE,
-	CHOICE_DELIVER, /* the message numbered */
+	CHOICE_DELIVER, /* the packet named in the choice arrives */
 	CHOICE_TIMEOUT, /* the election timeout passes */
 	CHOICE_HEARTBEAT,
-	CHOICE_RESIGN, /* as long as it takes without answers */
+	CHOICE_RESIGN, /* a leader gets no replies and steps down */
 	CHOICE_PROPOSE,
 	CHOICE_SAVE,  /* its oldest save is durable */
-	CHOICE_CRASH, /* and start again from the disk */
-	CHOICE_PASS,  /* nothing: it is only woken, and goes on */
-	CHOICE_BACK,  /* start again from the copy */
-	CHOICE_GREET, /* connect to the others: they learn, it does not */
+	CHOICE_CRASH, /* it crashes and restarts from its disk */
+	CHOICE_PASS,  /* it is woken, and nothing else happens */
+	CHOICE_BACK,  /* it restarts from the copy of its disk */
+	CHOICE_GREET, /* it greets the others, but learns nothing */
 };
 
-/* kind << CHOICE_SHIFT | packet, and: */
+/* A choice is kind << CHOICE_SHIFT | packet, plus these flags. */
 enum {
 	CHOICE_SHIFT = 24,
 	CHOICE_LATE = 1 << 28, /* after its promise to a leader has passed */
 	CHOICE_CUT = 1 << 29,  /* crash in the step, before its save */
-	CHOICE_COPY = 1 << 30, /* of its disk, which then changes */
+	CHOICE_COPY = 1 << 30, /* copy the disk before the step changes it */
 	CHOICE_PACKET = 0xffff,
 };
 
@@ -155,8 +163,8 @@ static inline enum choice_kind choice_kind(uint32_t choice)
 	return (enum choice_kind)(choice >> CHOICE_SHIFT & 15);
 }
 
-/* What a choice leads to. If node is BROKEN an invariant does not hold: which,
- * is the text that sent[0] is the number of, among the bundles. */
+/* The result of a choice. If node is BROKEN, an invariant is violated. sent[0]
+ * is then the number of its description, which is interned in model.bundles. */
 struct outcome {
 	uint32_t node;
 	uint32_t sent[NODES_MAX]; /* bundles by receiver's slot; 0: none */
@@ -172,7 +180,7 @@ struct edge {
 struct site {
 	uint32_t node;
 	uint32_t inbox;
-	uint32_t live; /* the inbox without what can not matter any more */
+	uint32_t live;	     /* the inbox without stale replies */
 	uint32_t edge_count; /* UNOPENED: not yet computed */
 	uint32_t order[ORDERS_MAX];
 	uint32_t sent[NODES_MAX]; /* bundles: what it sends without changing */
@@ -180,7 +188,7 @@ struct site {
 };
 #define UNOPENED UINT32_MAX
 
-/* The nodes in another order: to[id] is the id it gets. */
+/* A permutation of the nodes, which renames node id to to[id]. */
 struct order {
 	uint8_t to[NODES_MAX + 1];
 };
@@ -191,7 +199,7 @@ struct model {
 	struct bounds bounds;
 	struct image *image;
 
-	/* The node at work: load it, do something, store it. */
+	/* The current node, which is loaded, stepped and stored again. */
 	struct raft *core;
 	struct rest rest;
 	struct raft_act *acts;
@@ -199,9 +207,9 @@ struct model {
 	uint32_t sent_count;
 	uint32_t sent[SENT_MAX];
 	bool has_saved;	    /* it has asked for a save in this choice */
-	bool has_crashed;   /* and is to be started anew */
+	bool has_crashed;   /* it must be restarted */
 	raft_index applied; /* to be reported; 0: nothing */
-	FILE *say;	    /* what it does, in words; or NULL */
+	FILE *say;	    /* where steps are printed, or NULL */
 
 	struct intern nodes, packets, bundles, inboxes, outcomes, pairs, disks;
 	struct pool sights, mails, sites, edges, boots;
@@ -211,9 +219,9 @@ struct model {
 	uint32_t start[NODES_MAX];
 	uint32_t order_count;
 	struct order order[ORDERS_MAX];
-	/* A late reply that did more than to wake its node; 0: none. */
+	/* A stale reply that did more than wake its node; 0: none. */
 	uint32_t void_node, void_choice;
-	char broken[256]; /* what did not hold last */
+	char broken[256]; /* the text of the latest violation */
 };
 
 struct model *model_new(const struct bounds *bounds);
@@ -221,11 +229,11 @@ void model_free(struct model *m);
 
 /* The site of a node and an inbox. */
 uint32_t site_of(struct model *m, uint32_t node, uint32_t inbox);
-/* With its edges: everything that can happen at its node. */
+/* Return the site with its edges, which are all that can happen at its node. */
 const struct site *site_open(struct model *m, uint32_t site);
 uint32_t site_add(struct model *m, uint32_t site, uint32_t bundle);
-/* Let all sites answer whatever they answer without changing themselves: more
- * messages only allow more. */
+/* Deliver to the inboxes all messages that the sites can send without changing.
+ * More messages only allow more behaviours. */
 void sites_answer(struct model *m, uint32_t *sites);
 uint32_t site_reorder(struct model *m, uint32_t site, uint32_t order);
 

@@ -19,7 +19,7 @@ void node_config(const struct bounds *bounds, raft_id self,
 		.heartbeat_ms = IMAGE_HEARTBEAT_MS,
 		.election_ms = IMAGE_ELECTION_MS,
 		.lease_ms = IMAGE_ELECTION_MS / 2,
-		.disk_stall_ms = 1 << 30, /* stalls are not looked at */
+		.disk_stall_ms = 1 << 30, /* stalls are not modelled */
 		.message_entries = bounds->entries,
 		.message_bytes = LIMIT_MESSAGE_BYTES,
 		.inflight_messages = LOG_MAX,
@@ -131,7 +131,8 @@ static void see(struct model *m)
 	}
 }
 
-/* What is held is a set: in what order the core said it does not matter. */
+/* Held acts are a set. The order in which the core emitted them does not
+ * matter. */
 static int compare(const void *a, const void *b)
 {
 	const struct held *x = a, *y = b;
@@ -203,7 +204,7 @@ void node_load(struct model *m, uint32_t node)
 	m->now = IMAGE_NOW;
 }
 
-/* --- Others --------------------------------------------------------------- */
+/* --- Booted and permuted nodes -------------------------------------------- */
 
 uint32_t node_started(struct model *m, raft_id self, const struct disk *disk,
 		      bool fresh)

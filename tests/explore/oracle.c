@@ -8,14 +8,14 @@
 struct view {
 	uint32_t count;
 	uint32_t quorum;
-	bool has_old; /* a disk was put back: it lacks what others count on */
+	bool has_old; /* a restored disk lacks acknowledged entries */
 	const struct sight *node[NODES_MAX];
 	const struct mail *mail[NODES_MAX];
 };
 
 /* --- Elections, from all messages ever sent ------------------------------- */
 
-/* Has no byte more than one bit? */
+/* Does every byte have at most one bit set? */
 static bool is_single(uint64_t sets)
 {
 	uint32_t i;
@@ -128,7 +128,7 @@ static bool is_behind(uint64_t a, raft_index a_last, uint64_t b,
 	return a_term < b_term || (a_term == b_term && a_last <= b_last);
 }
 
-/* Could node i win an election that all vote in? */
+/* Could node i win an election in which all nodes vote? */
 static bool is_electable(const struct view *v, uint32_t i, bool on_disk)
 {
 	const struct sight *a = v->node[i];

@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* oracle.h - what must hold in every state of the exploration.
+/* oracle.h - the invariants of every explored state.
  *
- * These are the properties RP1 to RP7 of tests/lib/raft_properties.h, for the
- * logs in memory and on disk, and one that makes RP4 fail earlier:
+ * They are RP1 to RP7 of tests/lib/raft_properties.h, for the logs in memory
+ * and on disk. One more invariant detects a violation of RP4 earlier:
  *
- *   E1  Any node that could win an election has all committed entries: with the
- *       logs as they are, and with those that a crash of all nodes would leave.
+ *   E1  Any node that could win an election has all committed entries. This
+ *       holds for the current logs, and for those that a crash of all nodes
+ *       would leave.
  *
- * What a node must keep by itself is checked with its steps: raft_check(); the
- * term, the durable vote and the commit index never go back; and what it
- * applies is durable there. */
+ * Each step also checks the invariants of its own node. raft_check() must pass.
+ * The term, the durable vote and the commit index never go back. An entry is
+ * durable on the node before the node applies it. */
 #ifndef TESTS_EXPLORE_ORACLE_H
 #define TESTS_EXPLORE_ORACLE_H
 
 #include "tests/explore/model.h"
 
-/* What the cluster has done; no node knows it. */
+/* The history of the cluster, which no single node knows. */
 struct ledger {
 	uint64_t log;	/* the committed entries' terms ... */
 	uint64_t in;	/* ... and in which term each was committed */

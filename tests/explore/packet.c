@@ -26,7 +26,8 @@ uint32_t packet_add(struct model *m, const struct raft_msg *msg, uint64_t log)
 {
 	struct packet p;
 
-	/* Field by field into zeros: padding must not tell them apart. */
+	/* Copy field by field into zeros, so that equal messages have equal
+	 * padding. */
 	memset(&p, 0, sizeof(p));
 	p.msg.kind = msg->kind;
 	p.msg.from = msg->from;
@@ -35,12 +36,12 @@ uint32_t packet_add(struct model *m, const struct raft_msg *msg, uint64_t log)
 	p.msg.pos = msg->pos;
 	p.msg.last = msg->last;
 	p.msg.commit = msg->commit;
-	p.msg.round = msg->round != 0; /* for reads: one is as good as many */
+	p.msg.round = msg->round != 0; /* only reads need the exact round */
 	p.msg.reject = msg->reject;
 	p.msg.lease = msg->lease;
 	p.msg.transfer = msg->transfer;
-	/* settled is for cutting the log; a reply's applied index is shown to
-	 * people. Both are left out, or they would only make more states. */
+	/* Leave out two fields that would only add states. settled is for log
+	 * compaction, and the applied index in a reply is for the status. */
 	if (msg->kind == RAFT_APPEND_REPLY) {
 		p.msg.commit = 0;
 	}
@@ -202,7 +203,7 @@ uint32_t inbox_of(struct model *m, const uint16_t *numbers, size_t count)
 	return inbox;
 }
 
-/* The union of two sets, in order; its size. */
+/* Write the sorted union of two sets, and return its size. */
 static size_t join(const uint16_t *a, size_t a_count, const uint16_t *b,
 		   size_t b_count, uint16_t *to)
 {

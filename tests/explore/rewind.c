@@ -7,7 +7,7 @@
 #include "tests/explore/packet.h"
 #include "tests/explore/step.h"
 
-/* --- The node at work ----------------------------------------------------- */
+/* --- The current node ----------------------------------------------------- */
 
 bool rewind_copy(struct rest *rest)
 {
@@ -105,7 +105,7 @@ static const struct outcome *greetings(struct model *m, uint32_t site)
 	return step_outcome(m, step_choice(m, site_at(m, site)->node, choice));
 }
 
-/* What a node does that hears this greeting; NULL: nothing. */
+/* Deliver a greeting and return the outcome, or NULL if nothing changes. */
 static const struct outcome *receive_greeting(struct model *m, uint32_t site,
 					      uint32_t greeting)
 {

@@ -60,7 +60,7 @@ static void enqueue(struct search *s, uint32_t state)
 	s->queued++;
 }
 
-/* The next one, + 1; 0: none. */
+/* Return the next state + 1, or 0 if there is none. */
 static uint32_t dequeue(struct search *s)
 {
 	struct rank *rank = &s->ranks[s->rank];
@@ -83,7 +83,8 @@ static uint32_t dequeue(struct search *s)
 
 /* --- The set of states ---------------------------------------------------- */
 
-/* Of the same kind: has a every message that matters to b? */
+/* For two states of the same kind: does a have every message that matters to
+ * b? */
 static bool covers(const struct search *s, const uint32_t *a, const uint32_t *b)
 {
 	const struct model *m = s->model;
@@ -118,7 +119,8 @@ static void append(struct search *s, const uint32_t *state, uint32_t parent)
 {
 	size_t size = s->stride * sizeof(state[0]);
 
-	/* A pool gives multiples of 8 bytes: two numbers, or none. */
+	/* A pool allocates multiples of 8 bytes, so allocate for two states at
+	 * a time. */
 	if (s->count % 2 == 0) {
 		pool_take(&s->states, 2 * size);
 		pool_take(&s->parents, 2 * sizeof(parent));
@@ -131,7 +133,7 @@ static void append(struct search *s, const uint32_t *state, uint32_t parent)
 	enqueue(s, s->count++);
 }
 
-/* Keep it, unless one is kept that can do all that it can. */
+/* Store the state, unless a stored state covers it. */
 static void add(struct search *s, const uint32_t *state, uint32_t parent)
 {
 	uint32_t *nexts = by_state(&s->nexts);
@@ -157,7 +159,8 @@ static void add(struct search *s, const uint32_t *state, uint32_t parent)
 	*head = s->count;
 }
 
-/* By the nodes first, so that a kind has one order; then by the inboxes. */
+/* Compare the nodes before the inboxes, so that all states of a kind get the
+ * same order of nodes. */
 static int compare(const struct model *m, const uint32_t *a, const uint32_t *b)
 {
 	uint32_t i;
@@ -301,7 +304,7 @@ bool search_go(struct search *s, uint32_t states)
 	return true;
 }
 
-/* --- Life ----------------------------------------------------------------- */
+/* --- Lifecycle ------------------------------------------------------------ */
 
 struct search *search_new(struct model *m, bool nearest_first)
 {

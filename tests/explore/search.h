@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* search.h - every state that can be reached.
+/* search.h - visits every reachable state.
  *
- * States are kept whole, not as fingerprints, in the order in which they were
- * found, each with the one it was found from: so none is missed because two
- * look alike. Those with the same nodes and ledger are a kind. Within a kind,
- * a state whose inboxes hold no more than those of another is dropped: the
- * other can do all that it can. To find that other one early, the states that
- * have got least far are expanded first; with nearest_first those that take
- * the fewest choices, which gives the shortest story. */
+ * States are stored in the order of discovery, each with its parent. They are
+ * stored whole, so no hash collision can hide one.
+ *
+ * States with the same nodes and the same ledger form a kind. Within a kind, a
+ * state is dropped if its inboxes are subsets of another state's inboxes. The
+ * other state has all its behaviours. To find that state early, the search
+ * first expands the states with the least progress. With nearest_first the
+ * search is breadth-first instead, which gives the shortest counterexample. */
 #ifndef TESTS_EXPLORE_SEARCH_H
 #define TESTS_EXPLORE_SEARCH_H
 
@@ -19,27 +20,27 @@ enum { RANKS_MAX = 65536, STRIDE_MAX = NODES_MAX + 1 };
 struct search {
 	struct model *model;
 	bool nearest_first;
-	uint32_t stride; /* uint32_t of a state: a site each, the ledger */
+	uint32_t stride; /* words per state: its sites and its ledger */
 	struct pool states;
-	struct pool parents; /* by state: a state */
+	struct pool parents; /* by state: its parent */
 	uint32_t count;	     /* of states; the first is 0 */
 	uint32_t expanded;
 	uint32_t dropped;
 	struct intern ledgers;
 
 	struct intern kinds;
-	struct pool heads; /* by kind: a state + 1, and 0 */
+	struct pool heads; /* by kind: its first state + 1, and padding */
 	struct pool nexts; /* by state: the next one of its kind + 1 */
 
-	/* What is to be expanded: a queue for each rank. */
+	/* The states to expand, in one queue for each rank. */
 	struct pool queue; /* by state: the next one + 1 */
 	struct rank {
 		uint32_t head, tail;
 	} ranks[RANKS_MAX];
-	uint32_t rank;	 /* no lower one has any */
+	uint32_t rank;	 /* the queues of lower ranks are empty */
 	uint32_t queued; /* dropped ones included */
 
-	/* Set when something does not hold: */
+	/* These are set when an invariant is violated. */
 	const char *broken;
 	uint32_t broken_parent;
 };
@@ -47,20 +48,21 @@ struct search {
 struct search *search_new(struct model *m, bool nearest_first);
 void search_free(struct search *s);
 
-/* Expand up to so many states. False: there are none left, or something
- * broken was found. */
+/* Expand at most this many states. Return false if none is left or a violation
+ * was found. */
 bool search_go(struct search *s, uint32_t states);
 
-/* Print how the broken state comes about, from the beginning (story.c). */
+/* Print the steps from the initial state to the violation (story.c). */
 void search_story(struct search *s, FILE *out);
 
-/* For the story. */
+/* The remaining functions are for story.c. */
 const uint32_t *search_state(const struct search *s, uint32_t state);
-/* Nodes are equal: of all orders of a state, the least stands for all. */
+/* Compute the least permutation of a state. The nodes are symmetric, so it
+ * represents all permutations. */
 void search_canonical(const struct search *s, const uint32_t *state,
 		      uint32_t *least);
-/* Where the edge of node `slot` leads: false if beyond the bounds, or nowhere
- * else. s->broken is set if that is broken. */
+/* Follow an edge of node `slot` to the state `to`. Return false if the edge
+ * exceeds the bounds or changes nothing. A violation sets s->broken. */
 bool search_follow(struct search *s, const uint32_t *from, uint32_t slot,
 		   const struct edge *edge, uint32_t *to);
 

@@ -11,10 +11,10 @@
 #include "tests/explore/print_step.h"
 #include "tests/explore/rewind.h"
 
-/* --- What is broken ------------------------------------------------------- */
+/* --- Violations ----------------------------------------------------------- */
 
-/* The checks of the core, and ours, end here and not in base/check.c: within
- * a step of the search they are a result. */
+/* This replaces base/check.c for the core and the explorer. During a step of
+ * the search, a failed CHECK becomes the outcome of the step. */
 
 static jmp_buf *rescue;
 static char *rescue_text;
@@ -34,7 +34,7 @@ void check_failed(const char *condition, const char *file, int line)
 
 /* --- The driver ----------------------------------------------------------- */
 
-/* A vote, once durable, stands for its term; terms only rise. */
+/* A durable vote never changes within its term, and the term never falls. */
 static bool is_vote_kept(const struct raft_hard *old,
 			 const struct raft_hard *new)
 {
@@ -53,7 +53,7 @@ static void release(struct model *m, const struct held *held)
 		return;
 	}
 	p = packet_at(m, held->packet);
-	/* Where pre-votes are given nobody asks for them. */
+	/* If pre-votes are always granted, their messages are not sent. */
 	if (!m->bounds.prevotes && (p->msg.kind == RAFT_PREVOTE ||
 				    p->msg.kind == RAFT_PREVOTE_REPLY)) {
 		return;
@@ -80,7 +80,8 @@ static void on_save(struct model *m, const struct raft_act *act)
 	print_save(m, p);
 }
 
-/* Once `after` is durable: a packet leaves, or (0) index is applied. */
+/* Once the save `after` is durable, send the packet. If packet is 0, apply up
+ * to index instead. */
 static void hold(struct model *m, raft_seq after, uint32_t packet,
 		 raft_index index)
 {
@@ -96,7 +97,7 @@ static void hold(struct model *m, raft_seq after, uint32_t packet,
 		release(m, &held);
 		return;
 	}
-	/* The network is a set: what leaves twice might as well leave once. */
+	/* An inbox is a set, so it is enough to send a packet once. */
 	for (i = 0; i < rest->held_count; i++) {
 		if (held.packet != 0 && rest->held[i].packet == held.packet &&
 		    rest->held[i].after <= held.after) {
@@ -119,8 +120,8 @@ static void on_send(struct model *m, const struct raft_act *act)
 	    r->peer[msg.to - 1].state != PROGRESS_REPLICATE) {
 		return;
 	}
-	/* It tells of one member, in turn (notes.c, N2): here of any, since
-	 * each of these may be lost. */
+	/* Real heartbeats carry the note of each member in turn (notes.c, N2).
+	 * Any of them may be lost, so the model sends one for every member. */
 	for (i = 0; i < r->peer_count; i++) {
 		msg.note = raft_noted(r, r->peer[i].id);
 		hold(m, act->after, packet_add(m, &msg, image_log(r)), 0);
@@ -190,7 +191,8 @@ static void save_oldest(struct model *m)
 	event(m, ev);
 }
 
-/* What goes on by itself: the state machine, and a disk that may not lag. */
+/* Do what needs no choice: apply entries, and complete the saves that exceed
+ * the allowed lag. */
 static void settle(struct model *m)
 {
 	struct raft_event ev = {.kind = RAFT_EV_APPLIED};
@@ -209,7 +211,7 @@ static void settle(struct model *m)
 
 /* --- The choices ---------------------------------------------------------- */
 
-/* When its promises to a leader are over. */
+/* The time at which the node's promises to a leader expire. */
 static raft_ms promised_until(const struct raft *r)
 {
 	raft_ms until =
@@ -249,7 +251,7 @@ static bool deliver(struct model *m, uint32_t choice)
 	return true;
 }
 
-/* Where pre-votes are given, whoever wants one has it. */
+/* Grant the node's pre-votes without messages (bounds.prevotes is false). */
 static void consent(struct model *m)
 {
 	struct raft *r = m->core;
@@ -286,7 +288,7 @@ static bool pass_election_timeout(struct model *m)
 	return true;
 }
 
-/* When a leader that hears nothing gives up. */
+/* The time at which a leader without replies steps down. */
 static raft_ms lost_at(const struct raft *r)
 {
 	return election_quorum_heard(r) + r->config.election_ms;
@@ -391,7 +393,7 @@ bool step_run(struct model *m, uint32_t choice)
 	return (choice & CHOICE_CUT) == 0 || m->has_saved;
 }
 
-/* --- Remembered ----------------------------------------------------------- */
+/* --- Cached outcomes ------------------------------------------------------ */
 
 static uint32_t attempt(struct model *m, uint32_t node, uint32_t choice)
 {

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* story.c - how a broken state comes about (search.h).
+/* story.c - prints the counterexample that leads to a violation (search.h).
  *
- * States are kept in the order of nodes that stands for all; the story is told
- * of nodes that keep their names. So it is found anew: from each state that
- * choice is taken whose result stands for the next one on the way. */
+ * The search stores each state in its canonical permutation, but in a
+ * counterexample the nodes must keep their names. So the path is replayed. Each
+ * step takes the choice whose result is a permutation of the next stored
+ * state. */
 #include "tests/explore/search.h"
 
 #include <string.h>
@@ -12,7 +13,7 @@
 #include "tests/explore/node.h"
 #include "tests/explore/step.h"
 
-/* The states from the first one to `state`; their count. */
+/* Collect the path from the initial state to `state`, and return its length. */
 static uint32_t way_to(const struct search *s, uint32_t state, uint32_t **way)
 {
 	const uint32_t *parents = (const void *)s->parents.base;
@@ -36,8 +37,8 @@ static void print_site(struct search *s, uint32_t site, uint32_t choice,
 	s->model->say = NULL;
 }
 
-/* Take from *actual the choice that leads to `next` (NULL: to what is broken);
- * say it. */
+/* Take and print the choice that leads from *actual to `next`. If next is NULL,
+ * take the choice that leads to the violation. */
 static void take(struct search *s, uint32_t *actual, const uint32_t *next,
 		 FILE *out)
 {

@@ -14,7 +14,7 @@ enum {
 	LOG_ROOM = 4, /* entries to be kept free: elections add some */
 };
 
-/* A real node beside its number in the model. */
+/* A real node, and the number of its counterpart in the model. */
 struct walker {
 	uint32_t node;
 	struct raft *core;
@@ -30,7 +30,7 @@ struct walks {
 	uint64_t taken; /* choices */
 };
 
-/* Put the real node to work, in place of a number. */
+/* Make the real node the current one. */
 static struct raft *swap_in(struct model *m, struct walker *w)
 {
 	struct raft *own = m->core;
@@ -60,7 +60,7 @@ static void begin(struct walks *s)
 		w->node = site_at(m, m->start[i])->node;
 		s->inbox[i] = inbox_of(m, NULL, 0);
 		memset(&w->rest, 0, sizeof(w->rest));
-		/* Not that of the model, and another for each. */
+		/* Each clock differs from the model's and from the others. */
 		w->now = 5000 + random_from(&s->random, 0, 1000);
 		own = swap_in(m, w);
 		node_boot(m, i + 1, true);
@@ -109,7 +109,8 @@ static bool has_room(const struct model *m, uint32_t node, uint32_t choice)
 	       node_sight(m, node)->last + LOG_ROOM < LOG_MAX;
 }
 
-/* The same outcome of the real node, settled; 0: it has no such choice. */
+/* Execute the choice on the real node, and store the settled outcome in o.
+ * Return 0 if the node does not have the choice. */
 static uint32_t really(struct walks *s, uint32_t slot, uint32_t choice,
 		       struct outcome *o)
 {
@@ -203,7 +204,8 @@ static bool take(struct walks *s, uint32_t slot, uint32_t choice, FILE *out)
 	uint32_t number = step_choice(m, node, choice);
 	struct outcome model, real;
 
-	/* Nothing changes: not worth a real step, which might only wait. */
+	/* If the model does not change, skip the real step. It might only let
+	 * time pass. */
 	if (number == 0) {
 		return true;
 	}
@@ -212,7 +214,7 @@ static bool take(struct walks *s, uint32_t slot, uint32_t choice, FILE *out)
 		return complain(s, slot, choice, m->broken, out);
 	}
 	if (really(s, slot, choice, &real) == 0) {
-		return true; /* its clock is not where the model's is */
+		return true; /* its clock differs from the model's */
 	}
 	s->taken++;
 	if (memcmp(&model, &real, sizeof(model)) != 0) {

@@ -1,20 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* walk.h - is the model true to the cores? */
+/* walk.h - checks that the model behaves like real cores. */
 #ifndef TESTS_EXPLORE_WALK_H
 #define TESTS_EXPLORE_WALK_H
 
 #include "tests/explore/model.h"
 
-/* Walk at random through the model, so many choices from each start, and
- * beside it with cores that are never settled: their clocks, counters and
- * save numbers run on. After each choice, both
+/* Make `starts` random walks through the model, each of `choices` choices. Real
+ * cores take the same choices. They are never settled, so their clocks,
+ * counters and save numbers keep running. Two things are checked after each
+ * choice:
  *
- *   - must be the same once the real ones are settled, and have sent the same:
- *     what image_settle() makes equal, no core can tell apart;
- *   - must come out in any other order of the nodes as they do in this one:
- *     nodes are equal (image_reorder).
+ *   - A settled copy of the real core equals the model's node, and both have
+ *     sent the same messages. So image_settle() hides nothing that a core can
+ *     observe.
+ *   - Every permutation of the nodes gives the same outcome, permuted. So the
+ *     nodes are symmetric (image_reorder()).
  *
- * Return false, and say where to `out`, at the first difference. */
+ * At the first difference, describe it to `out` and return false. */
 bool walk(struct model *m, uint32_t starts, uint32_t choices, uint64_t seed,
 	  FILE *out);
 
