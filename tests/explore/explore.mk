@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# explore.mk - the core's behaviours, all of them within bounds. Included by the
-# Makefile.
+# explore.mk - builds and runs the bounded, exhaustive search of the Raft core.
+# The Makefile includes this file.
 EXPLORE = $(BUILD)/tests/explore/explore
 $(EXPLORE): $(call objects,$(call room,tests/explore,explore image intern model node oracle \
 	packet print_step rewind search step story walk) tests/scenarios/print.c) $(A_RAFT) $(A_BASE)

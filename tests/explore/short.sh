@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# short.sh - small bounds that the exploration of the core sees all of, and
-# that its model is true to the cores. About 20 seconds on one core.
+# short.sh - a complete search within small bounds finds no violation, and the
+# model behaves like real cores. This takes about 20 seconds on one CPU.
 # limit: 240
 set -u
 cd "$(dirname "$0")/../.." || exit 1
@@ -28,7 +28,7 @@ run "$walks" WALK=50 TERMS=5 LAG=3 PROMISES=1 ENTRIES=8
 run "$walks" WALK=50 TERMS=5 PREVOTES=1 PROMISES=1
 run "$walks" WALK=50 TERMS=5 NODES=5
 run "$walks" WALK=200 TERMS=5 NOTES=1
-# A core that differs by more than it shows may have states without end.
+# If the model does not match the cores, the search may never end.
 [ "$rc" = 0 ] || exit 1
 
 complete='complete: nothing is broken within the bounds'

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# long.sh - new seeds for an hour; the range goes to tests/sim/LEDGER.
+# long.sh - runs new seeds for an hour and adds their range to tests/sim/LEDGER.
 #
 # usage: BUILD=FOLDER [SECONDS_ALL=N] [WORKERS=N] tests/sim/long.sh
 #

@@ -4,9 +4,9 @@
 #
 # usage: mutants.sh [BUG...]	all patches of a bug, or one: mutants.sh 5 50b
 #
-# For each line of mutants/TABLE: what is to catch the bug passes without it;
-# then the patch is applied to a copy of the tree, and it has to fail. Prints
-# one line each; exit code 1 if a bug was not caught. KEEP=1 leaves the copies.
+# The test of each line in mutants/TABLE must pass without the bug. It must then
+# fail in a copy of the tree that has the patch. The script prints one line for
+# each, and exits with 1 if a bug was not caught. KEEP=1 keeps the copies.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 MAKE=${MAKE:-make}
@@ -18,10 +18,11 @@ rc=0
 declare -A passes # what is known to pass without a bug
 
 # --- What catches -------------------------------------------------------------
-# For each kind: target_KIND prints what to make of its arguments, short_KIND
-# the arguments that do not take for ever where there is no bug. catch_KIND
-# runs it in a tree's root and fails if it has found something: $evidence says
-# what. $limit is how many seconds it may take.
+# Each kind of test has three functions:
+#   target_KIND  prints the make target that the test needs.
+#   short_KIND   prints arguments with which the test ends soon without the bug.
+#   catch_KIND   runs the test in the root of a tree, for at most $limit seconds.
+#                If it finds a bug, it fails and describes the bug in $evidence.
 
 target_explore() { echo tests/explore/explore; }
 short_explore() { echo "$* STATES=100000"; }
@@ -87,8 +88,8 @@ build() { # TREE TARGET...
 	return 1
 }
 
-# The tree as it is, with what all catchers need already built: copies of it
-# only build what is patched.
+# Build all tests in an unpatched tree, so that its copies rebuild only what a
+# patch changes.
 prepare() {
 	local targets
 	mkdir "$work/clean"

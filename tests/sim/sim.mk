@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# sim.mk - the simulator: the daemon's rooms over a world of its own, replaced
-# at link time. Included by the Makefile.
+# sim.mk - builds the simulator: the daemon's code, with its calls to the system
+# replaced at link time. The Makefile includes this file.
 SIM_C = $(call room,tests/sim,arena quorums bulk_writer heal member_churn clock disk fault fiber files life loop net plan random \
 	old_disks corruption run events state state_disk stream system_call path_calls descriptor_calls \
 	task thread upgrade)
-# What the rooms call of the system, and the simulator answers.
+# The functions that the simulator replaces or intercepts.
 SIM_WRAPS = malloc calloc realloc free vasprintf abort exit _exit check_failed \
 	pthread_create pthread_join pthread_sigmask pthread_mutex_init pthread_mutex_destroy \
 	pthread_mutex_lock pthread_mutex_unlock pthread_condattr_init pthread_condattr_setclock \

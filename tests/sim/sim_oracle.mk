@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-# sim_oracle.mk - what judges a run of the simulator; included by the Makefile.
+# sim_oracle.mk - builds the simulator's oracles and its program. The Makefile
+# includes this file.
 UNIT_SIM = sim_linear sim_linear_long sim_linear_order
 UNITS += $(UNIT_SIM)
 $(call unit_bins,$(UNIT_SIM)): $(call objects,$(call room,tests/sim,linear linear_model linear_order)) \
 	$(A_RAFT) $(A_BASE)
 $(call unit_bins,$(UNIT_SIM)): UNIT_LIBS = -lxxhash
 
-# The program: the simulator, its oracles, and the farm that plays many seeds.
+# The program consists of the simulator, its oracles and the seed runner.
 SIM = $(BUILD)/tests/sim/sim
 ORACLE = $(call objects,$(call room,tests/sim,replica_agreement client leader_contact seed_runner history raft_invariants linear linear_model linear_order workload \
 	main oracle html_report final_checks text_report read_tickets durable_log \
@@ -18,8 +19,10 @@ $(BUILD)/tests/sim/html_report_html.o: tests/sim/html_report.html
 $(SIM): $(ORACLE) $(BUILD)/tests/sim/html_report_html.o $(SIM_OBJECTS) $(SIM_ROOMS)
 	$(call link,$(SIM_LINK))
 
-# SEED=n: one seed, told; HTML=file: drawn (WINDOW=ms-ms: only its messages of
-# that time). Else the kept seeds and COUNT more from FROM on, with floors.
+# SEED=n runs one seed and prints its events. HTML=file writes them as a chart
+# instead, and WINDOW=ms-ms limits the chart's messages to that time.
+# Without SEED, the seeds of tests/sim/SEEDS run, and then COUNT seeds from FROM on.
+# Unless COUNT is given, the counters must reach their minimums.
 build-sim: $(SIM)
 sim: $(SIM) ## play the simulator: 3,000 seeds; SEED=, HTML=, FROM=, COUNT=
 ifneq ($(SEED),)
