@@ -124,7 +124,7 @@ static void draw_network(struct sim_rates *s, const struct sim_plan *p)
 	}
 }
 
-/* These seeds were chosen to avoid those in tests/sim/SEEDS, whose runs must
+/* These remainders avoid the older seeds in tests/sim/SEEDS, whose runs must
  * not change. */
 static bool has_slow_links(uint64_t seed)
 {

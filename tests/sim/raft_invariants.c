@@ -330,9 +330,7 @@ static void check_leader(int node, const struct raft *core,
 	}
 }
 
-/* --- Voting, reading ------------------------------------------------------ */
-
-/* --- Snapshots, configurations -------------------------------------------- */
+/* --- Votes and snapshots -------------------------------------------------- */
 
 static void note_vote(const struct raft_msg *m)
 {
