@@ -28,7 +28,7 @@ void faultdisk_free_unused(struct faultdisk *f)
 	}
 }
 
-/* --- Life ----------------------------------------------------------------- */
+/* --- Lifecycle ------------------------------------------------------------ */
 
 struct faultdisk *faultdisk_new(void)
 {
@@ -240,7 +240,7 @@ void faultdisk_release(struct faultdisk *f)
 	pthread_mutex_unlock(&f->mutex);
 }
 
-/* --- How it stands -------------------------------------------------------- */
+/* --- Queries -------------------------------------------------------------- */
 
 unsigned faultdisk_calls(struct faultdisk *f)
 {

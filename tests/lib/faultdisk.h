@@ -64,7 +64,7 @@ void faultdisk_hold_reads(struct faultdisk *f, const char *name);
 void faultdisk_await_held(struct faultdisk *f); /* until one blocks */
 void faultdisk_release(struct faultdisk *f);
 
-/* --- How it stands -------------------------------------------------------- */
+/* --- Queries -------------------------------------------------------------- */
 
 unsigned faultdisk_calls(struct faultdisk *f); /* counted so far */
 unsigned faultdisk_syncs(struct faultdisk *f, const char *name);

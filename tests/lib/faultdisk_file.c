@@ -166,7 +166,7 @@ static void keep_sectors(struct inode *inode, uint64_t *seed)
 		const struct write *w = &inode->writes[i];
 
 		for (size_t at = 0; at < w->size;) {
-			/* Sectors of the file, not of the write. */
+			/* Sectors are aligned to the file, not to the write. */
 			size_t size = SECTOR_BYTES -
 				      (size_t)((w->at + at) % SECTOR_BYTES);
 

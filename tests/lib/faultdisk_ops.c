@@ -32,7 +32,8 @@ static int broken(int status)
 	return status;
 }
 
-/* Count a call. Return 0, or how it fails; *in_part: it may happen. */
+/* Count a call. Return 0 or the status with which it fails. *in_part tells
+ * whether a failed call may still take effect in part. */
 static int count(struct faultdisk *f, bool *in_part)
 {
 	f->calls++;
@@ -217,7 +218,7 @@ static void op_reread(struct disk_file *file)
 	pthread_mutex_unlock(&file->f->mutex);
 }
 
-/* to NULL: remove. */
+/* If `to` is NULL, the file is removed. */
 static int rename_or_remove(struct disk *d, const char *from, const char *to)
 {
 	struct faultdisk *f = of(d);

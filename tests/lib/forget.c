@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* forget.c - a filesystem in memory that forgets what was not synced.
+/* forget.c - an in-memory filesystem that forgets what was not synced.
  *
  *   forget MOUNTPOINT [ignore-sync]
  *
- * The power cut of tests/cluster/powercut.sh: the data folder of a daemon lies
- * in here; once the daemon is dead, `mkdir MOUNTPOINT/.power-cut` turns
- * everything back into what was synced (forget_store.h) and says how much was
- * forgotten. With ignore-sync nothing ever counts as synced.
+ * It simulates the power cut for tests/cluster/powercut.sh, which puts a
+ * daemon's data folder on it. Once the daemon is dead, `mkdir
+ * MOUNTPOINT/.power-cut` reverts everything to the synced version
+ * (forget_store.h) and reports how much was lost. With ignore-sync nothing ever
+ * counts as synced.
  *
- * It stays in the foreground. One thread; an inode's number is its address. */
+ * The program stays in the foreground and has one thread. The number of an
+ * inode is its address. */
 #define FUSE_USE_VERSION 31
 #include <errno.h>
 #include <fuse_lowlevel.h>
@@ -266,8 +268,8 @@ static void on_fsync(fuse_req_t req, fuse_ino_t ino, int data_only,
 	fuse_reply_err(req, 0);
 }
 
-/* A listing is made when the folder is opened, so that nothing that happens
- * meanwhile skips or repeats a name. */
+/* A listing is built when the folder is opened, so that concurrent changes
+ * cannot make it skip or repeat a name. */
 struct listing {
 	char *data;
 	size_t *ends; /* of each entry */

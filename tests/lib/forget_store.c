@@ -224,7 +224,7 @@ void forget_sync(struct store *s, struct file *f)
 		return;
 	}
 	for (struct name *n = f->names; n != NULL; n = n->next) {
-		n->file->kept_links++; /* none is freed between */
+		n->file->kept_links++; /* so that names_free() frees none */
 	}
 	names_free(&f->kept_names, true);
 	for (struct name *n = f->names; n != NULL; n = n->next) {

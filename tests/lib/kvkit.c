@@ -13,7 +13,7 @@
 #include "kv/command.h"
 #include "tests/lib/toy.h"
 
-/* What lies in the folder path, as a checkpoint. */
+/* Load the checkpoint in the folder `path`. */
 static int load_disk(struct home *h, const char *path, struct memdisk **disk)
 {
 	int rc = memdisk_load(path, disk);
@@ -74,7 +74,7 @@ static int peek_memory(void *context, const char *path, struct store **store,
 	if (rc != 0) {
 		return STATUS_CORRUPT;
 	}
-	h->more[h->more_count - 1].path[0] = 0; /* not to be found again */
+	h->more[h->more_count - 1].path[0] = 0; /* no later lookup finds it */
 	*store = memstore_open(disk);
 	return 0;
 }
@@ -183,7 +183,7 @@ int home_teardown(void **state)
 	return 0;
 }
 
-/* --- Asking and being told ------------------------------------------------ */
+/* --- Requests and answers ------------------------------------------------- */
 
 static void on_done(void *context, int status, struct bytes result)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* memstore.c - a store is the newest version of a map (memversion.h).
  *
- * A view is a counted reference, a commit swaps one pointer, and the flushed
- * state is just the version that was newest then. The store's lock guards its
- * pointers only. */
+ * A view is a counted reference to a version. A commit swaps one pointer. The
+ * flushed state is the version that was newest at the flush. The store's lock
+ * guards only its pointers. */
 #include "tests/lib/memstore.h"
 
 #include <pthread.h>
@@ -23,16 +23,16 @@ struct memdisk {
 struct memstore {
 	struct store store;
 	pthread_mutex_t lock;
-	struct version *newest; /* lock */
-	struct memdisk *disk;	/* its version: lock */
+	struct version *newest; /* guarded by lock */
+	struct memdisk *disk;	/* lock guards its version */
 	bool owns_disk;
-	bool batch_open;    /* the writer's */
-	unsigned fail_next; /* lock; 0: never */
-	bool failing;	    /* lock */
-	unsigned full;	    /* lock: so many more find no room */
-	bool strained;	    /* lock */
-	uint64_t failures;  /* lock */
-	unsigned reopened;  /* lock: so often */
+	bool batch_open;    /* only the writer uses it */
+	unsigned fail_next; /* guarded by lock; 0: never */
+	bool failing;	    /* guarded by lock */
+	unsigned full;	    /* guarded by lock; see memstore_fill() */
+	bool strained;	    /* guarded by lock */
+	uint64_t failures;  /* guarded by lock */
+	unsigned reopened;  /* guarded by lock; a count */
 };
 
 struct memview {
@@ -351,7 +351,7 @@ unsigned memstore_reopened(struct store *s)
 
 static void memstore_shrink(struct store *s)
 {
-	(void)s; /* what was removed is gone */
+	(void)s; /* removed items take no space */
 }
 
 static uint64_t memstore_bytes(struct store *s)

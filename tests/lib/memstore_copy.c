@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* memstore_copy.c - a checkpoint of a store in memory: files on a disk.
+/* memstore_copy.c - writes and reads checkpoints of an in-memory store.
  *
- * A folder of parts, "part-0000" and on, each a row of items: sizes of key and
- * value (le32), both, and behind them all the checksum. Only public operations
- * of the store are used. */
+ * A checkpoint is a folder of files "part-0000", "part-0001" and so on. Each
+ * holds a sequence of items and then a checksum. An item is the sizes of key
+ * and value (le32), followed by both. This file uses only the public operations
+ * of the store. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <xxhash.h>
@@ -74,7 +75,9 @@ static int write_all(struct store *s, struct disk *disk)
 
 	s->ops->view_close(s, view);
 	rc = rc == 0 ? w.rc : rc;
-	if (rc == 0) { /* the last one may be empty: none is not a checkpoint */
+	/* Write the last part even if it is empty: a checkpoint needs at least
+	 * one. */
+	if (rc == 0) {
 		write_part(&w);
 		rc = w.rc;
 	}

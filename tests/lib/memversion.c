@@ -78,7 +78,7 @@ static void leaf_unref(struct leaf *l)
 	mem_free(l);
 }
 
-/* Items [from, to) of l, counted anew. */
+/* Return a new leaf with its own references to the items [from, to) of l. */
 static struct leaf *leaf_part(const struct leaf *l, size_t from, size_t to)
 {
 	struct leaf *part = mem_zalloc(sizeof *part);
@@ -151,8 +151,8 @@ struct version *version_copy(const struct version *from)
 	return v;
 }
 
-/* The leaf that holds key, or the one it belongs to: the last whose first key
- * is not above it, else the first. */
+/* Return the leaf in which key is or belongs. That is the last leaf whose first
+ * key is not above key, or else the first leaf. */
 static size_t version_find(const struct version *v, struct bytes key)
 {
 	size_t low = 0;
@@ -171,7 +171,7 @@ static size_t version_find(const struct version *v, struct bytes key)
 	return low == 0 ? 0 : low - 1;
 }
 
-/* Give leaf a place before the one at `at`. */
+/* Insert leaf before position `at`. */
 static void version_insert(struct version *v, size_t at, struct leaf *leaf)
 {
 	if (v->count == v->capacity) {
@@ -185,7 +185,7 @@ static void version_insert(struct version *v, size_t at, struct leaf *leaf)
 	v->count++;
 }
 
-/* The leaf at `at`, fit to be changed (M1). */
+/* Return the leaf at `at`. A shared one is copied first (memversion.h, M1). */
 static struct leaf *version_own(struct version *v, size_t at)
 {
 	struct leaf *shared = v->leaves[at];
@@ -263,7 +263,7 @@ void version_remove(struct version *v, struct bytes key)
 	}
 }
 
-/* NULL: none. */
+/* Return NULL if the key does not exist. */
 static const struct item *version_item(const struct version *v,
 				       struct bytes key)
 {

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* nodbsync.c - syncs that RocksDB asks for in vain: linked into a test build of
- * the daemon, its fsync and fdatasync are found before libc's by every library.
- * Those of the tables and of the manifest within a folder state-N do nothing,
- * all others are carried out. The power cut must then lose what was
- * acknowledged, once the log was cut behind a flush. */
+/* nodbsync.c - disables the syncs of RocksDB in a test build of the daemon.
+ *
+ * Every library finds this fsync and fdatasync before those of libc. They do
+ * nothing for the tables and the manifest in a folder state-N, and sync all
+ * other files. Once the log has been compacted after a flush, a power cut must
+ * then lose acknowledged writes. */
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>

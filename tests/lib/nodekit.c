@@ -37,7 +37,7 @@ static size_t on_take(void *context, struct entry **entries, size_t count_max,
 	return count;
 }
 
-/* Drop a number from the waiting ones, wherever it stands. */
+/* Remove a number from any position of the waiting list. */
 static void answered(struct kit_node *k, uint32_t number)
 {
 	for (size_t i = 0; i < k->waiting_count; i++) {
@@ -85,7 +85,7 @@ static void on_commit(void *context, struct entry **entries, size_t count)
 	bool holding;
 
 	pthread_mutex_lock(&k->mutex);
-	CHECK(!k->in_load); /* S3 */
+	CHECK(!k->in_load); /* raft/node/snap.h, S3 */
 	for (size_t i = 0; i < count; i++) {
 		apply(k, entries[i]);
 		entry_unref(entries[i]);
@@ -186,7 +186,7 @@ static const struct node_client client = {
 	.load = kit_on_load,
 };
 
-/* --- Life ----------------------------------------------------------------- */
+/* --- Lifecycle ------------------------------------------------------------ */
 
 void kit_address(size_t i, char address[32])
 {
@@ -298,7 +298,7 @@ static void forget_state(struct kit_node *k)
 	memset(k->seen, 0, KIT_NUMBERS_MAX);
 }
 
-/* A repair begins: its state goes, too. */
+/* When a repair begins, the client's state is discarded too. */
 static void clear_aside(struct kit_node *k)
 {
 	struct buffer problem = {0};
@@ -330,7 +330,8 @@ void kit_start(struct kit_node *k)
 	k->route = false;
 	k->failed[0] = 0;
 	clear_aside(k);
-	/* docs/known-bugs.md, 53: it ended before the log was reset. */
+	/* The node stopped before its log was reset
+	 * (docs/known-bugs.md, 53). */
 	if (k->installed.index != 0 && k->installed.index == k->applied &&
 	    node_term(k->node, k->applied) != k->installed.term) {
 		CHECK(node_reset(k->node, k->installed, &problem) == 0);
@@ -384,7 +385,7 @@ void kit_propose(struct kit_node *k, uint32_t first, uint32_t count,
 	node_wake(k->node);
 }
 
-/* Wait for a change, with k->mutex held; false: patience is over. */
+/* Wait for a change, with k->mutex held. Return false on timeout. */
 static bool await_change(struct kit_node *k, const struct timespec *until)
 {
 	return pthread_cond_timedwait(&k->changed, &k->mutex, until) == 0;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The toy's state as a snapshot: one file with its numbers, and ballast, which
- * is the same at every node and never changes, as most files of a database. */
+/* nodekit_snap.c - snapshots of the toy client's state.
+ *
+ * A snapshot has one file with the numbers, and ballast files. The ballast is
+ * the same on every node and never changes, like most files of a database. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -136,7 +138,7 @@ static void take_over(struct kit_node *k, const struct buffer *state)
 	k->loaded++;
 }
 
-/* Its own proposals that are in there are answered by it. */
+/* Treat this node's proposals that the snapshot contains as answered. */
 static void settle(struct kit_node *k)
 {
 	size_t kept = 0, taken = 0;

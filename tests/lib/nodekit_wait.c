@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* nodekit_wait.c - until nodes stand as a test wants them to: their status,
- * their members, a leader. */
+/* nodekit_wait.c - waits until nodes have a certain status, certain members or
+ * a leader. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -85,7 +85,7 @@ bool kit_await_members(struct kit_node *k, const char *members)
 	return kit_await_status(k, has_members, (uintptr_t)members);
 }
 
-/* Who leads in the eyes of all that run, or NULL. */
+/* Return the leader on which all running nodes agree, or NULL. */
 static struct kit_node *agreed_leader(struct kit *kit)
 {
 	struct kit_node *leader = NULL;

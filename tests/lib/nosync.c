@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* nosync.c - the sync that is left out: linked into a test build of the daemon
- * with the linker's --wrap, it answers every sync of our own code at once. The
- * power cut must then lose what was acknowledged. */
+/* nosync.c - disables the syncs of our own code in a test build of the daemon,
+ * through the linker's --wrap. A power cut must then lose acknowledged
+ * writes. */
 int __wrap_fdatasync(int fd);
 int __wrap_fsync(int fd);
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 static atomic_bool is_used_up;
-static atomic_bool is_unsaid; /* until a sync */
+static atomic_bool is_unsaid; /* only a sync reports the quota */
 
 void quota_use_up(bool used_up)
 {
@@ -24,7 +24,7 @@ void quota_use_up_unsaid(bool used_up)
 	atomic_store(&is_unsaid, used_up);
 }
 
-/* Not what the test itself prints. */
+/* The quota does not apply to the test's own output. */
 static bool forbids(int fd)
 {
 	if (!atomic_load(&is_used_up) || fd <= STDERR_FILENO) {

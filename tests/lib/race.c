@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* race.c - two threads write one number without a lock: the thread sanitizer
- * must say so, or its silence over our own code would mean nothing. */
+/* race.c - two threads write one variable without a lock. The thread sanitizer
+ * must report that, or its silence about our own code would prove nothing. */
 #include <pthread.h>
 #include <stdio.h>
 

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* replay - one log, applied by this build of kv and the tree.
+/* replay - applies one log with this build of kv and the tree.
  *
- *   replay make SEED COUNT >LOG   entries at random, as nodes propose them
- *   replay play <LOG              apply them; print the state's hash, now and
- * then
+ *   replay make SEED COUNT >LOG   write random entries, as nodes propose them
+ *   replay play <LOG              apply them; print the state's hash regularly
  *
- * It is built with today's sources and with those of an earlier release: as
- * long as the level in force is one that both know, they must print the same.
- * So it uses only what both have. */
+ * The program is built with the current sources and with those of an earlier
+ * release, so it uses only interfaces that both have. While both know the level
+ * in force, they must print the same. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,8 +35,8 @@ struct replica {
 	struct kv_machine machine;
 	struct feed feed;
 	struct applier applier;
-	uint64_t results; /* of all that was answered, mixed */
-	bool says;	  /* its hashes */
+	uint64_t results; /* a hash of all results */
+	bool says;	  /* it prints its hashes */
 };
 
 static void open_replica(struct replica *r)
@@ -62,7 +61,7 @@ static void mix(uint64_t *hash, struct bytes data)
 	}
 }
 
-/* The reference is given. */
+/* This takes over the caller's reference to e. */
 static void apply(struct replica *r, struct entry *e)
 {
 	e->index = r->applier.applied.index + 1;
@@ -115,7 +114,7 @@ struct maker {
 	struct replica replica;
 	struct treegen generate;
 	uint64_t time_ns;
-	uint64_t sessions[SESSIONS]; /* indexes of their openings */
+	uint64_t sessions[SESSIONS]; /* the log indexes that opened them */
 	uint64_t numbers[SESSIONS];
 	uint64_t openings[SESSIONS];
 };
@@ -137,8 +136,8 @@ static void open_session(struct maker *m, size_t i)
 	m->numbers[i] = 0;
 }
 
-/* Sometimes damaged, and sometimes of a kind that nobody knows: both have an
- * answer, too. */
+/* Sometimes corrupt the operation, or give it an unknown kind. Such operations
+ * have a result too. */
 static void spoil(struct maker *m, struct buffer *operation)
 {
 	uint64_t chance = treegen_random(&m->generate, 40);

@@ -41,7 +41,7 @@ void saverkit_on_reset(void *context, struct raft_pos base)
 	on_cut(context, base);
 }
 
-/* As the reserve does: the second time, say, there is room. */
+/* Act like the reserve: make room at call number room_at. */
 static bool on_full(void *context)
 {
 	struct saverkit *f = context;
@@ -63,7 +63,8 @@ void saverkit_start(struct saverkit *f)
 			       f);
 }
 
-/* The spare is made first, so that the preparer rests: calls are counted. */
+/* The spare segment is made first. The preparer is then idle and does not
+ * disturb the count of disk calls. */
 int saverkit_setup(void **state)
 {
 	struct saverkit *f = mem_zalloc(sizeof *f);

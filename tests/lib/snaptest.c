@@ -16,7 +16,7 @@ int GIVEN_THREE_WITH_BALLAST(void **state)
 	for (size_t i = 0; i < kit->count; i++) {
 		kit->nodes[i].ballast = BALLAST;
 	}
-	/* So much is written that a shared disk keeps a node waiting. */
+	/* The test writes so much that a shared disk can stall a node. */
 	kit->election_ms = KIT_STEADY_MS;
 	kit->log_bytes = KIT_SHORT_LOG_BYTES;
 	return 0;

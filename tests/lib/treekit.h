@@ -3,7 +3,7 @@
  *
  * Every operation is encoded and applied, and its result is decoded. The kit
  * also checks that a refused operation stages no change and sends no
- * notification. */
+ * notification (T4 in fs/tree/check.c). */
 #ifndef TESTS_LIB_TREEKIT_H
 #define TESTS_LIB_TREEKIT_H
 

@@ -10,7 +10,7 @@ bool world_is_same(const struct world_entry *a, const struct world_entry *b)
 	return a->term == b->term && a->value == b->value;
 }
 
-/* --- Life ----------------------------------------------------------------- */
+/* --- Lifecycle ------------------------------------------------------------ */
 
 struct world *world_new(uint32_t count, const struct raft_config *config,
 			uint64_t seed)
@@ -189,7 +189,7 @@ void world_start(struct world *w, raft_id node, bool fresh)
 	n->log = *d;
 	n->change = boot.members_index;
 	if (n->lost != 0) {
-		boot.repair = n->lost = ++w->losses; /* each life its own */
+		boot.repair = n->lost = ++w->losses; /* new for each run */
 	}
 	n->settled = 0;
 	n->durable = 0;

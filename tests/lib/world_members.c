@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* world_members.c - configurations as the logs have them, found without any
- * help of the cores. */
+/* world_members.c - derives configurations from the logs, independently of the
+ * cores. */
 #include "tests/lib/world_internal.h"
 
 #include <string.h>

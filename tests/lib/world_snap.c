@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* world_snap.c - snapshots between the nodes of a world. They carry no bytes:
- * what they hold is what was committed up to their end. */
+/* world_snap.c - snapshots between the nodes of a world. A snapshot carries no
+ * data. It stands for the committed entries up to its position. */
 #include "tests/lib/world_internal.h"
 
 #include <string.h>
@@ -34,7 +34,7 @@ static void tell(struct world *w, raft_id node, struct raft_event *ev)
 	}
 }
 
-/* The end of one: whoever waits for it hears. */
+/* End a transfer, and tell the sender if it still waits. */
 static void answer(struct world *w, struct world_snapshot *snapshot, bool ok)
 {
 	struct world_node *n = &w->node[snapshot->from];
@@ -57,8 +57,8 @@ void world_snap_send(struct world *w, struct world_node *n, raft_id to)
 	struct raft_status s;
 
 	raft_status(n->core, &s);
-	/* A leader of a later term may ask before it has heard the end of
-	 * what it asked for in an earlier one; that is one request then. */
+	/* The leader may ask again in a later term while its earlier request is
+	 * unanswered. The two count as one request. */
 	if (n->sending[to]) {
 		return;
 	}
@@ -108,7 +108,7 @@ void world_snap_deliver(struct world *w, struct world_snapshot **at)
 	ev.snap_received.pos = snapshot->pos;
 	ev.snap_received.change = &snapshot->change;
 	tell(w, n->id, &ev);
-	n->loading = snapshot; /* if it is to be, this is the one */
+	n->loading = snapshot; /* in case the core decides to load it */
 	rc = world_step(w, n->id, ev);
 	raft_status(n->core, &s);
 	if (s.loading) {

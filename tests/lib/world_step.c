@@ -66,7 +66,7 @@ static void stage_save(struct world *w, struct world_node *n,
 
 		switch (act->save.source) {
 		case RAFT_FROM_NOTHING:
-			CHECK(false); /* entries from nothing */
+			CHECK(false); /* the entries have no source */
 			break;
 		case RAFT_FROM_CHANGE:
 			*e = (struct world_entry){

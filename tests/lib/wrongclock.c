@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* wrongclock.c - to be preloaded: the wall clock of a program is ahead by
- * $WRONGCLOCK seconds; all other clocks are right. */
+/* wrongclock.c - a library to preload. It puts the wall clock of a program
+ * ahead by $WRONGCLOCK seconds and leaves all other clocks alone. */
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <time.h>

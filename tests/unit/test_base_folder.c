@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a folder is moved and removed as one thing. */
+/* Promise: a folder is moved or removed as a whole. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -30,7 +30,7 @@ static int teardown(void **state)
 	return folder_remove(home);
 }
 
-/* Lent until the next but one call. */
+/* The result stays valid during one more call. */
 static const char *at(const char *name)
 {
 	static char paths[2][128];
@@ -133,7 +133,7 @@ static void a_list_has_every_name_once(void **state)
 	assert_int_equal(folder_list(at("no"), visit, names), STATUS_NOT_FOUND);
 }
 
-/* The second time it is called it refuses. */
+/* The second call fails. */
 static int remove_one(void *context, const char *name)
 {
 	unsigned *calls = context;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a frame is taken only whole, unchanged, in its place and within
- * the bound; how much to wait for is known before anything is awaited. */
+/* Promise: a frame is accepted only if it is complete, intact, in sequence and
+ * within the size limit. The receiver knows the size before it waits for the
+ * data. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a daemon in the background has a file that says why it died, which
- * is never larger than its bound, and for its owner alone. */
+/* Promise: a background daemon has a log file that says why it died. The file
+ * never exceeds its size limit, and only its owner has access. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -69,7 +69,7 @@ static void read_whole(struct home *h, const char *name, struct buffer *out)
 	close(fd);
 }
 
-/* In a process of its own, whose stderr may be taken away. */
+/* Run `what` in a child process, where it may redirect stderr. */
 static void run(struct home *h, void (*what)(void), int expected)
 {
 	int status = -1;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: who logs never waits for who takes the lines. What is lost then is
- * said, in its place, once lines are taken again. */
+/* Promise: a thread that logs never waits for the reader of the log. When the
+ * reader resumes, a message marks the place where lines were lost. */
 #include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -33,7 +33,7 @@ static void say_burst(void)
 	}
 }
 
-/* In a process of its own: one that hangs is ended by its alarm. */
+/* Run `what` in a child process. An alarm ends the child if it hangs. */
 static void run(int (*what)(void))
 {
 	int status = -1;
@@ -52,8 +52,8 @@ static void run(int (*what)(void))
 	assert_int_equal(WEXITSTATUS(status), 0);
 }
 
-/* Lines are numbered; return whether these are all from the first on, then one
- * that says how many are missing, and then the last. */
+/* The lines are numbered. The reader expects consecutive lines from the first
+ * on, then one that says how many are missing, and then the last. */
 struct reader {
 	int next;
 	int missing;
@@ -81,7 +81,8 @@ static void read_line(struct reader *r, const char *line)
 
 /* --- A system log that hangs ---------------------------------------------- */
 
-/* A /dev/log of this process alone; -1: it may not make one. */
+/* Create a /dev/log private to this process. Return -1 if that is not
+ * allowed. */
 static int make_system_log(void)
 {
 	struct sockaddr_un at = {.sun_family = AF_UNIX, .sun_path = "/dev/log"};
@@ -162,7 +163,7 @@ static void a_pipe_that_nobody_reads_holds_up_nobody(void **state)
 	run(log_to_a_full_pipe);
 }
 
-/* It ends although nobody will ever read. */
+/* The process must exit although the pipe is never read. */
 static int die_with_a_full_pipe(void)
 {
 	int ends[2];

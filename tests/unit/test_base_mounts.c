@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: it is known which file system a path leads into, however that is
- * named. */
+/* Promise: the filesystem that contains a path is found, however the path is
+ * spelled. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: every status has a text, and every errno a status. */
+/* Promise: every status has a text, and every errno maps to a status. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -42,7 +42,7 @@ static void each_errno_has_its_status(void **state)
 		{EROFS, STATUS_DENIED},
 		{EIO, STATUS_IO},
 		{ENOTDIR, STATUS_IO},
-		{0, STATUS_IO}, /* it failed, whatever it says */
+		{0, STATUS_IO}, /* a failure even if errno is 0 */
 	};
 	(void)state;
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: an entry is applied at the level that was in force before it, and a
- * command that this build does not know is skipped at level 1 alone. */
+/* Promise: an entry is applied at the level that was in force before it. A
+ * command that this build does not know is skipped only at level 1. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a barrier is ready only when this node has applied what a ticket
- * asked for after it came says, and never waits longer than its timeout. It
- * falls back only while no leader is heard. */
+/* Promise: a barrier passes only when this node has applied a read index that
+ * was requested after the barrier arrived. It never waits longer than its
+ * timeout. It falls back to local data only while no leader is heard. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -59,7 +59,7 @@ static void assert_told(struct reads *r, const char *expected)
 	buffer_reset(&r->text);
 }
 
-/* A ticket must be asked for now. */
+/* Assert that a read index is requested now, and return the ticket. */
 static uint64_t ask(struct reads *r, uint64_t now, bool lease_expected)
 {
 	bool lease;
@@ -160,7 +160,7 @@ static void a_refusal_is_asked_again_after_a_pause(void **state)
 	assert_no_ask(&r, 5);
 	ticket = ask(&r, 20, true);
 	barriers_answered(&r.b, ticket, 0, STATUS_NOT_LEADER, 9, &r.answers);
-	/* A new leader: no pause. */
+	/* A new leader is asked without delay. */
 	assert_int_not_equal(barriers_ask(&r.b, 21, true, &lease), 0);
 	drop(&r);
 }
@@ -205,7 +205,7 @@ static void a_barrier_that_waits_too_long_cuts_the_node_off(void **state)
 	assert_true(r.b.cut_off);
 	assert_told(&r, "a=fell back b=fell back ");
 
-	/* With nobody waiting a ticket goes on being asked for. */
+	/* The requests continue although no barrier is waiting. */
 	ticket = ask(&r, 1200, true);
 	barriers_answered(&r.b, ticket, 5, 0, 9, &r.answers);
 	assert_false(r.b.cut_off);
@@ -232,7 +232,7 @@ static void a_strict_barrier_fails_without_a_quorum(void **state)
 	drop(&r);
 }
 
-/* Else a walk of three names takes three times as long to fail. */
+/* Otherwise a path of three names would take three times as long to fail. */
 static void cut_off_no_strict_barrier_goes_on_waiting(void **state)
 {
 	struct reads r;
@@ -249,7 +249,7 @@ static void cut_off_no_strict_barrier_goes_on_waiting(void **state)
 	drop(&r);
 }
 
-/* A leader is heard every 100 ms from then on, until the end. */
+/* Simulate a message from the leader every 100 ms between `from` and `end`. */
 static void hear_leader(struct reads *r, uint64_t from, uint64_t end)
 {
 	for (uint64_t now = from; now <= end; now += 100) {
@@ -258,8 +258,8 @@ static void hear_leader(struct reads *r, uint64_t from, uint64_t end)
 	}
 }
 
-/* The status was out of reach while a node caught up: the way to it leads
- * through the root. */
+/* The path to the status leads through the root. It must stay reachable while
+ * the node catches up. */
 static void who_yields_waits_a_second_for_a_node_that_catches_up(void **state)
 {
 	struct reads r;
@@ -277,8 +277,8 @@ static void who_yields_waits_a_second_for_a_node_that_catches_up(void **state)
 	drop(&r);
 }
 
-/* A disk that stalls again and again looks like such pauses: the whole timeout
- * began anew each time. */
+/* A disk that stalls repeatedly looks like a series of pauses. They must not
+ * each restart the whole timeout. */
 static void a_pause_gives_time_to_hear_a_leader_and_no_more(void **state)
 {
 	struct reads r;
@@ -297,7 +297,7 @@ static void a_pause_gives_time_to_hear_a_leader_and_no_more(void **state)
 	drop(&r);
 }
 
-/* It answered with what it had after a second, however old that was. */
+/* The node must not answer after a second with data that may be of any age. */
 static void who_catches_up_waits_and_then_fails(void **state)
 {
 	struct reads r;
@@ -324,7 +324,7 @@ static void who_catches_up_waits_and_then_fails(void **state)
 	drop(&r);
 }
 
-/* The answer stands in line behind what the node has to catch up with. */
+/* The answer is queued behind the entries that the node has yet to receive. */
 static void a_slow_answer_of_a_leader_that_is_heard_is_waited_for(void **state)
 {
 	struct reads r;
@@ -386,8 +386,8 @@ static void a_leader_that_is_heard_again_ends_the_cut(void **state)
 	drop(&r);
 }
 
-/* Else it would fail before it knows that nobody leads. However short the
- * timeout is, a leader may be as late as it may be for an election. */
+/* Otherwise the read would fail before the node knows that there is no leader.
+ * However short the timeout, a leader may be late by an election timeout. */
 static void with_a_short_timeout_it_falls_back_instead_of_failing(void **state)
 {
 	struct reads r;
@@ -407,7 +407,8 @@ static void with_a_short_timeout_it_falls_back_instead_of_failing(void **state)
 	drop(&r);
 }
 
-/* B4; and one that is unproven anyway is not proven by it. */
+/* See barrier.h, B4. A node that is unproven for another reason stays so when
+ * it reaches the index. */
 static void who_owes_what_it_has_shown_falls_back_when_it_has_it(void **state)
 {
 	struct reads r;

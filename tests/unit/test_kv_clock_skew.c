@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a wall clock that is off is told to every node, and whose it is by
- * what most of them say; a slow network is no wrong clock. */
+/* Promise: every node is told about a wrong wall clock. The majority decides
+ * whose clock is wrong. Network delay is not mistaken for skew. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -30,7 +30,7 @@ static int teardown(void **state)
 	return 0;
 }
 
-/* What a node said of its clock, relative to this leader's. */
+/* A node reports how far its clock is ahead of this leader's. */
 static void GIVEN_CLOCK(uint64_t node, int64_t ahead_ms)
 {
 	struct alive a = {
@@ -55,7 +55,8 @@ static void the_way_of_the_answer_is_no_difference(void **state)
 
 	assert_int_equal(clocks_compare(0, 0, 5000, 5000), 0);
 	assert_int_equal(clocks_compare(0, 100, DAY_MS + 100, 50), DAY_MS - 50);
-	/* It took 10 s: the leader's clock was read at any moment of them. */
+	/* The exchange took 10 s, and the leader may have read its clock at any
+	 * time in between. */
 	assert_int_equal(clocks_compare(0, 10000, 20000, 10000), 0);
 	assert_int_equal(clocks_compare(0, 10000, 20000, 20000), 0);
 	assert_int_equal(clocks_compare(0, 10000, 20000, 21000), -1000);
@@ -104,14 +105,16 @@ static void of_two_nobody_knows_whose_is_right(void **state)
 
 	GIVEN_CLOCK(2, DAY_MS);
 	WHEN_JUDGED();
-	assert_int_equal(off.verdict, CLOCKS_UNKNOWN); /* a third may say it */
+	/* A third node may still decide it. */
+	assert_int_equal(off.verdict, CLOCKS_UNKNOWN);
 	WHEN_JUDGED_AFTER(CLOCKS_ASK_MS);
 	assert_int_equal(off.verdict, CLOCKS_UNDECIDED);
 	assert_int_equal(off.count, 1);
 	assert_int_equal(off.nodes[0], 2);
 }
 
-/* As of a version that does not know it, or before it has heard this leader. */
+/* The node's release does not compare clocks, or it has not heard from this
+ * leader yet. */
 static void who_says_nothing_does_not_count(void **state)
 {
 	struct alive silent = {.session = 9, .ahead_ms = DAY_MS};

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: on three real nodes over loopback, with RocksDB below, operations
- * proposed anywhere are applied exactly once while leaders stop and return,
- * every node ends with the same state, and a fresh read sees what was
- * acknowledged on another node. */
+/* Promise: an operation proposed on any node is applied exactly once while
+ * leaders stop and return. All nodes end with the same state. A fresh read sees
+ * what another node has acknowledged.
+ *
+ * The tests run three real nodes with RocksDB over loopback. */
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -34,7 +35,7 @@ struct member {
 	char address[32];
 	struct kv *kv; /* NULL: stopped */
 	pthread_t writer;
-	/* All: cluster lock. */
+	/* The cluster's lock guards these. */
 	bool writing;
 	size_t budget; /* operations still to be written */
 	size_t waiting;
@@ -47,13 +48,13 @@ struct cluster {
 	struct kv_machine machine;
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
-	/* Both: lock. */
+	/* lock guards these. */
 	struct operation operations[OPERATIONS_MAX];
 	size_t operation_count;
 	size_t acknowledged;
 };
 
-/* --- Life ----------------------------------------------------------------- */
+/* --- Lifecycle ------------------------------------------------------------ */
 
 static void on_failed(void *context, const char *line)
 {
@@ -184,7 +185,8 @@ static void await_answers(struct member *m, size_t at_most)
 	pthread_mutex_unlock(&c->lock);
 }
 
-/* Wait for leave to write one more; false: stop. */
+/* Wait for permission to write once more. Return false if the writer must
+ * stop. */
 static bool may_write(struct member *m)
 {
 	struct cluster *c = m->cluster;
@@ -229,7 +231,7 @@ static void stop_writing(struct member *m)
 	assert_int_equal(pthread_join(m->writer, NULL), 0);
 }
 
-/* Let every writer write so many more. */
+/* Allow every writer `count` more operations. */
 static void grant(struct cluster *c, size_t count)
 {
 	pthread_mutex_lock(&c->lock);
@@ -273,7 +275,8 @@ static void GIVEN_CLUSTER(struct cluster *c)
 		struct operation *o;
 
 		do {
-			/* Else it may be refused at once. */
+			/* Without a leader the proposal may be refused at
+			 * once. */
 			assert_true(kit_await_until(is_led, &c->members[i]));
 			o = propose(&c->members[i]);
 			assert_non_null(o);
@@ -462,7 +465,7 @@ static void a_whole_cluster_restarts_with_what_it_had(void **state)
 
 /* --- Damage --------------------------------------------------------------- */
 
-/* By a shell command that uses $D, its folder. */
+/* Run a shell command in which $D is the data folder of m. */
 static void shell(struct member *m, const char *command)
 {
 	char *line = mem_printf("D=%s; %s", m->folder, command);
@@ -485,7 +488,8 @@ static void write_some(struct cluster *c, struct member *but)
 	}
 }
 
-/* Everything, m too, and its files are kept. */
+/* Assert that all nodes, including m, have everything, and that the damaged
+ * files of m are kept. */
 static void assert_mended(struct cluster *c, struct member *m)
 {
 	struct operation *o;
@@ -513,7 +517,7 @@ static void a_rotten_state_is_repaired(void **state)
 	start(m);
 	assert_mended(c, m);
 	stop(m);
-	start(m); /* a node like any */
+	start(m); /* it is a normal member again */
 	assert_mended(c, m);
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: what kv writes into entries and messages comes back as it was, and
- * whatever else comes is refused without a crash. */
+/* Promise: the entries and messages of kv are decoded as they were encoded. Any
+ * other input is refused without a crash. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -101,9 +101,9 @@ static void commands_that_break_a_rule_are_refused(void **state)
 	assert_refused("\x22\x01x", 3);
 	/* A number for the operation, where bytes belong. */
 	assert_refused("\x20\x05", 2);
-	/* A birth and an end in one. */
+	/* One command holds both a birth and the end of a session. */
 	assert_refused("\x32\x00\x3a\x01x", 5);
-	/* An opening of nobody. */
+	/* The opening of a session names no node. */
 	assert_refused("\x2a\x00", 2);
 	/* Two births. */
 	assert_refused("\x3a\x01x\x3a\x01y", 6);

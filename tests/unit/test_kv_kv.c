@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a read waits until what was acknowledged is applied here, or says
- * that it fell back; the state fits the log or is refused with a line that says
- * what and where. */
+/* Promise: a read waits until all acknowledged changes are applied here, or
+ * reports that it fell back. A state that does not match the log is refused
+ * with a line that says what is wrong and where. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -134,7 +134,7 @@ static void cut_off_reads_fall_back_until_a_leader_answers(void **state)
 	assert_told(h, "c=fresh ");
 }
 
-/* B4: what it has may be older than what it has shown. */
+/* barrier.h, B4: the node's state may be older than data that it has served. */
 static void a_repaired_node_falls_back_to_nothing(void **state)
 {
 	struct home *h = *state;
@@ -156,7 +156,7 @@ static void a_repaired_node_falls_back_to_nothing(void **state)
 	assert_told(h, "b=no quorum ");
 
 	fakenode_role(h->node, FAKENODE_OTHER);
-	ticket = fakenode_ticket(h->node, &lease); /* of before */
+	ticket = fakenode_ticket(h->node, &lease); /* an earlier request */
 	fakenode_answer(h->node, ticket, h->log.commit, 0);
 	home_barrier(h, &w[3], "c", KV_READS_LOCAL);
 	ticket = fakenode_ticket(h->node, &lease);
@@ -167,7 +167,7 @@ static void a_repaired_node_falls_back_to_nothing(void **state)
 	assert_told(h, "d=fresh ");
 }
 
-/* The status says that there is a leader: no read may be older than that. */
+/* Once the status shows a leader, no read may return older data. */
 static void reads_wait_again_once_a_leader_is_heard(void **state)
 {
 	struct home *h = *state;
@@ -194,7 +194,7 @@ static void reads_wait_again_once_a_leader_is_heard(void **state)
 	assert_told(h, "b=fresh ");
 }
 
-/* 100 reads of 100 showed what was long replaced, and the status a quorum. */
+/* Reads must not return long replaced data while the status shows a quorum. */
 static void who_catches_up_shows_nothing_old(void **state)
 {
 	struct home *h = *state;
@@ -223,7 +223,7 @@ static void who_catches_up_shows_nothing_old(void **state)
 	assert_told(h, "b=fresh ");
 }
 
-/* One more than may wait. */
+/* There is one read more than are allowed to wait. */
 static void too_many_reads_are_refused_and_show_nothing_old(void **state)
 {
 	struct home *h = *state;
@@ -242,7 +242,8 @@ static void too_many_reads_are_refused_and_show_nothing_old(void **state)
 	free(many);
 }
 
-/* SIGSTOP, or a suspended machine: what waits in the sockets comes first. */
+/* After SIGSTOP or a suspend, the node first reads what waits in its
+ * sockets. */
 static void time_in_which_it_did_not_run_cuts_nothing_off(void **state)
 {
 	struct home *h = *state;
@@ -266,8 +267,8 @@ static void time_in_which_it_did_not_run_cuts_nothing_off(void **state)
 	assert_told(h, "a=fresh s=fresh ");
 }
 
-/* With --timeout 1, 0.5 and 0.3 reads showed old content after such pauses, of
- * which one was the longest that did not count as one. */
+/* With --timeout 1, 0.5 or 0.3, reads must not return old content after these
+ * pauses. One of them is the longest delay that does not count as a pause. */
 static void a_short_timeout_makes_no_pause_a_lost_leader(void **state)
 {
 	static const struct {
@@ -292,7 +293,7 @@ static void a_short_timeout_makes_no_pause_a_lost_leader(void **state)
 	}
 }
 
-/* The leader was late before, too. */
+/* The leader was already late before the pause. */
 static void with_a_short_timeout_a_short_pause_counts_as_one(void **state)
 {
 	struct home *h = *state;
@@ -409,7 +410,7 @@ static void GIVEN_HISTORY(struct home *h)
 	assert_told(h, "a=ok:a; b=ok:a;b; ");
 }
 
-/* Another node may have begun at the same path meanwhile. */
+/* Another node may have started at the same path meanwhile. */
 static void what_comes_to_stand_at_its_path_is_left_alone(void **state)
 {
 	struct home *h = *state;
@@ -439,7 +440,7 @@ static void mark_the_end(void *context)
 	pthread_mutex_unlock(&h->lock);
 }
 
-/* It finishes what it saves, for as long as a slow disk takes. */
+/* A stopping node finishes its saves, which can take long on a slow disk. */
 static void nobody_waits_for_the_end_of_the_node(void **state)
 {
 	struct home *h = *state;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: whoever asks for a change of members is answered exactly once. */
+/* Promise: each request for a membership change is answered exactly once. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: through leader changes, lost and doubled entries and ended sessions,
- * every proposal takes effect at most once and is answered with what is
- * certain. */
+/* Promise: every proposal takes effect at most once, and its answer claims only
+ * what is certain. This holds across leader changes, lost or duplicated
+ * entries, and ended sessions. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -150,7 +150,7 @@ static void without_a_leader_a_proposal_times_out(void **state)
 	home_propose(h, &a, "a");
 	assert_told(h, "");
 
-	/* It has been long enough by now, for all that wait and at once. */
+	/* The time is up now for all waiting proposals at once. */
 	fakenode_sleep(h->node, 100);
 	assert_told(h, "a=timed out before it was proposed ");
 	home_propose(h, &b, "b");

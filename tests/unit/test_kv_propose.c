@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: every proposal is answered once, with what is certain: a number is
- * offered again only under the same session, and an answer that says "not
- * applied" is never wrong. */
+/* Promise: every proposal is answered once, and the answer claims only what is
+ * certain. The answer "not applied" is never wrong. A proposal number is resent
+ * only within the same session. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -55,7 +55,7 @@ static void drop(struct told *t)
 	free(t->p);
 }
 
-/* Add one named as its text, due at 1000. */
+/* Add a proposal with the deadline 1000. name is also its operation. */
 static uint64_t add(struct told *t, struct waiter *w, const char *name)
 {
 	int status = 0;
@@ -72,7 +72,7 @@ static void assert_told(struct told *t, const char *expected)
 	buffer_reset(&t->text);
 }
 
-/* Take the next, which must be this. */
+/* Take the next proposal and assert that it has these values. */
 static void assert_take(struct told *t, uint64_t session, uint64_t number,
 			uint64_t low, const char *operation)
 {
@@ -256,8 +256,8 @@ static void handed_over_is_unknown_at_the_deadline(void **state)
 	assert_take_nothing(&t);
 	applied(&t, SESSION, 1, "late");
 	assert_told(&t, "");
-	/* The number it had counts no more: a copy of it is ignored from the
-	 * next entry on. */
+	/* The old number is void now. From the next entry on, a copy of that
+	 * proposal is ignored. */
 	add(&t, &b, "b");
 	assert_take(&t, SESSION, 2, 2, "b");
 	drop(&t);
@@ -291,8 +291,8 @@ static void the_end_of_the_session_gives_a_new_number(void **state)
 	drop(&t);
 }
 
-/* Its end was applied here, and none of its copies before: it did not happen.
- */
+/* The end of the session was applied before any copy of the proposal. So the
+ * proposal certainly had no effect. */
 static void after_the_end_a_deadline_is_certain(void **state)
 {
 	struct told t;
@@ -313,7 +313,7 @@ static void after_the_end_a_deadline_is_certain(void **state)
 	drop(&t);
 }
 
-/* P3a: its end is known from a snapshot alone. */
+/* kv/propose.h, P3a: only a snapshot shows that the session has ended. */
 static void what_a_lost_session_was_given_is_unknown(void **state)
 {
 	struct told t;

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a snapshot taken over replaces the state, under readers and
- * proposals, as one step: nobody sees a mixture, everybody who waits is
- * answered exactly once, and every crash leaves the old state or the new one.
- */
+/* Promise: loading a snapshot replaces the state atomically, even during reads
+ * and proposals. No reader sees a mixture. Each waiting request is answered
+ * exactly once. A crash leaves the old state or the new one. */
 #include <limits.h>
 #include <pthread.h>
 #include <sched.h>
@@ -20,14 +19,14 @@
 #include "tests/lib/otherkit.h"
 #include "tests/lib/toy.h"
 
-/* A follower, and another node's state that is as far. */
+/* Create a follower, and a second node's state at the same log index. */
 static void GIVEN_PAIR(struct home *h, struct other *o)
 {
 	GIVEN_FOLLOWER(h);
 	GIVEN_OTHER(o, h);
 }
 
-/* --- Making one ----------------------------------------------------------- */
+/* --- Creating a snapshot -------------------------------------------------- */
 
 static void a_snapshot_says_where_it_ends_and_who_is_a_member(void **state)
 {
@@ -158,7 +157,7 @@ static void a_birth_within_it_counts(void **state)
 	fakenode_route(h->node, true);
 	fakenode_settle(h->node);
 	home_propose(h, &a, "a");
-	assert_int_equal(fakenode_take(h->node), 0); /* not born */
+	assert_int_equal(fakenode_take(h->node), 0); /* no initial state */
 	GIVEN_OTHER(&o, h);
 	other_apply(&o, command_birth(bytes_of_text("skip")));
 	other_load(&o);
@@ -204,8 +203,8 @@ static void await_install(struct kv *kv)
 	}
 }
 
-/* The apply thread is in the middle of an entry, and more wait behind it: that
- * one is finished, and those are not applied on top of the new state. */
+/* The apply thread is in the middle of an entry, and more are queued. It
+ * finishes that entry, but does not apply the others to the new state. */
 static void entries_before_its_end_are_dropped(void **state)
 {
 	struct home *h = *state;
@@ -272,7 +271,7 @@ static void *load_in_vain(void *context)
 	return NULL;
 }
 
-/* The state is the old one then, at the next start too. */
+/* The old state then remains, also at the next start. */
 static void it_does_not_wait_for_room_when_the_node_stops(void **state)
 {
 	struct home *h = *state;
@@ -299,7 +298,8 @@ static void it_does_not_wait_for_room_when_the_node_stops(void **state)
 
 /* --- Proposals ------------------------------------------------------------ */
 
-/* a's entry is within the snapshot, b's is behind it, c's is lost. */
+/* The snapshot includes the entry of a. That of b follows it; that of c is
+ * lost. */
 static void what_was_under_way_is_settled_exactly_once(void **state)
 {
 	struct home *h = *state;
@@ -331,7 +331,7 @@ static void what_was_under_way_is_settled_exactly_once(void **state)
 	other_deinit(&o);
 }
 
-/* The same entries again behind it: a late copy changes nothing. */
+/* The same entries are committed again after the snapshot. */
 static void a_copy_behind_it_changes_nothing(void **state)
 {
 	struct home *h = *state;
@@ -355,8 +355,8 @@ static void a_copy_behind_it_changes_nothing(void **state)
 	other_deinit(&o);
 }
 
-/* The session ended within the snapshot, with all that it knew: a was applied
- * before, b was not, and nobody can tell. c was never handed over. */
+/* The snapshot includes the end of the session, so its results are gone. The
+ * node cannot tell that a was applied and b was not. c was never sent. */
 static void what_an_ended_session_did_is_unknown(void **state)
 {
 	struct home *h = *state;
@@ -431,7 +431,7 @@ static void what_does_not_end_there_is_refused(void **state)
 	other_deinit(&o);
 }
 
-/* --- Many ----------------------------------------------------------------- */
+/* --- Several threads ------------------------------------------------------ */
 
 enum { LOADS = 30, READERS = 3 };
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: wherever a crash comes while a snapshot is taken over, the next
- * start has the old state with its log, or the new one with an empty log behind
- * it. */
+/* Promise: after a crash at any point of loading a snapshot, the node starts
+ * with the old state and its log, or with the new state and an empty log. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -35,9 +34,10 @@ static void row_53_the_reset_of_the_log_is_made_up_for(void **state)
 	assert_int_equal(h->log.count, 0);
 	assert_log(h, "a;x;");
 	fakenode_commit_entry(h->node, entry_new(ENTRY_NOOP, "", 0));
-	home_close(h); /* which flushes: from here on the log was begun */
+	home_close(h); /* this flushes, so the new log counts as begun */
 
-	/* A log behind the state is again what it always was: a loss. */
+	/* From now on, a log that ends before the state means data loss
+	 * again. */
 	entry_unref(h->log.entries[--h->log.count]);
 	h->log.commit--;
 	assert_int_equal(home_open(h, &problem), STATUS_CORRUPT);
@@ -61,7 +61,7 @@ static void a_state_whose_log_is_of_another_history_is_refused(void **state)
 	h->log.entries[h->log.count - 1]->term = 1;
 }
 
-/* The power went between the rename and the marker. */
+/* The power failed after the rename and before the marker was written. */
 static void row_53_a_state_that_no_marker_names_is_removed(void **state)
 {
 	struct home *h = *state;
@@ -88,7 +88,7 @@ static void row_53_a_state_that_no_marker_names_is_removed(void **state)
 	other_deinit(&o);
 }
 
-/* Too late for the apply thread: the next start has it. */
+/* The load comes too late for the apply thread. */
 static void a_load_while_closing_counts_at_the_next_start(void **state)
 {
 	struct home *h = *state;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: the files of a store have the form that every build of RocksDB from
- * 7.8 on reads, whatever the defaults of the one that wrote them; beside them
- * nothing is left, and closing writes nothing. */
+/* Promise: every build of RocksDB from 7.8 on can read the files of a store,
+ * whatever the defaults of the build that wrote them. The store leaves no other
+ * files, and closing it writes nothing. */
 #include <dirent.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -72,7 +72,8 @@ static void put_all(struct store *s, const char *value)
 	assert_int_equal(s->ops->commit(s, b), 0);
 }
 
-/* The path of a file whose name holds this; mem_free() it. NULL: none. */
+/* Return the path of a file whose name contains `part`, or NULL. The caller
+ * frees it with mem_free(). */
 static char *find(const struct disk *d, const char *part)
 {
 	DIR *folder = opendir(d->folder);
@@ -106,9 +107,9 @@ static bool holds(const struct buffer *file, const void *what, size_t size)
 	return memmem(file->data, file->size, what, size) != NULL;
 }
 
-/* An end of 53 bytes: the kind of checksum; where the indexes are, padded; the
- * format; a number that all tables end with. Names of properties lack what they
- * share with the one before. */
+/* The 53-byte footer holds the kind of checksum, the padded positions of the
+ * indexes, the format version and a magic number. The name of a property omits
+ * the prefix that it shares with the previous one. */
 static void a_table_is_of_the_form_that_all_builds_read(void **state)
 {
 	static const char index[] =
@@ -132,7 +133,7 @@ static void a_table_is_of_the_form_that_all_builds_read(void **state)
 	buffer_deinit(&table);
 }
 
-/* It counted as damage: the node threw its state away. */
+/* If this counted as damage, the node would discard its state. */
 static void a_table_of_a_later_form_is_no_damage(void **state)
 {
 	struct disk *d = *state;
@@ -158,7 +159,7 @@ static void a_table_of_a_later_form_is_no_damage(void **state)
 	buffer_deinit(&problem);
 }
 
-/* A copy on another node would be of the same id. */
+/* A copy on another node would have the same id. */
 static void the_manifest_does_not_name_the_database(void **state)
 {
 	struct disk *d = *state;
@@ -175,7 +176,7 @@ static void the_manifest_does_not_name_the_database(void **state)
 	buffer_deinit(&manifest);
 }
 
-/* 17 KB at each opening, and two of them were kept. */
+/* RocksDB would write 17 KB of log at each opening, and keep two such files. */
 static void no_log_of_its_own_is_left(void **state)
 {
 	static const char *const old[] = {"LOG", "LOG.old.1797614400000000"};
@@ -202,8 +203,8 @@ static void no_log_of_its_own_is_left(void **state)
 	buffer_deinit(&problem);
 }
 
-/* What is not flushed is in the Raft log; and a state that was replaced is
- * removed right after it. */
+/* Unflushed changes are in the Raft log. A replaced state is removed right
+ * after it is closed. */
 static void closing_does_not_flush(void **state)
 {
 	struct disk *d = *state;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a store that has met a full disk goes on once there is room; and
- * opened anew, also where it would hold on to what it has met. */
+/* Promise: a store that has found the disk full continues once there is room.
+ * If it keeps failing, reopening it clears the error. */
 #include <fcntl.h>
 #include <poll.h>
 #include <sched.h>
@@ -26,7 +26,7 @@ struct disk {
 	struct store *store;
 };
 
-/* A file system of its own, in a namespace of this process. */
+/* Mount a separate filesystem in a private namespace. */
 static int setup(void **state)
 {
 	struct disk *d = calloc(1, sizeof *d);
@@ -60,7 +60,7 @@ static int teardown(void **state)
 	return 0;
 }
 
-/* Noise in keys; or their removal. A flush after so many. */
+/* Write random data to the keys, or remove them. Flush at intervals. */
 static void change(struct store *s, unsigned first, unsigned end, bool remove)
 {
 	uint8_t noise[KEY_BYTES];
@@ -112,8 +112,8 @@ static bool count_one(void *context, struct bytes key, struct bytes value)
 	return true;
 }
 
-/* RocksDB compacts no more after that until there is room for all that the
- * compaction would have read, and sometimes never; opened anew it tries. */
+/* After a full disk RocksDB stops compacting until there is room for the whole
+ * input of the compaction, and sometimes for ever. Reopening makes it retry. */
 static void opened_anew_it_gives_back_what_was_removed(void **state)
 {
 	struct disk *d = *state;
@@ -140,7 +140,7 @@ static void opened_anew_it_gives_back_what_was_removed(void **state)
 	}
 	assert_true(tries > 0);
 	assert_int_equal(unlink(d->filler), 0);
-	fill(d, 24 * MIB); /* enough for what is left, not for what was */
+	fill(d, 24 * MIB); /* enough for the remaining data only */
 
 	assert_int_equal(s->ops->reopen(s), 0);
 	while (s->ops->bytes(s) > before / 2 && --looks > 0) {
@@ -153,7 +153,7 @@ static void opened_anew_it_gives_back_what_was_removed(void **state)
 	assert_int_equal(count, (KEYS + 2) / 3);
 }
 
-/* The process was aborted by RocksDB, whose own log found no room. */
+/* RocksDB must not abort the process because its own log finds no room. */
 static void a_start_on_a_disk_without_a_free_byte_says_so(void **state)
 {
 	struct disk *d = *state;

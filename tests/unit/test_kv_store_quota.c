@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a disk quota that is used up is a full disk to the store: it says
- * so, loses nothing, and goes on once the quota is raised. */
+/* Promise: the store treats an exhausted quota as a full disk. It reports that,
+ * loses nothing, and continues once the quota is raised. */
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -74,7 +74,7 @@ static void assert_value(struct store *s, const char *expected)
 	buffer_deinit(&value);
 }
 
-/* It never wrote again, and the daemon ended. */
+/* Assert that the store writes again later. Otherwise the daemon would end. */
 static void assert_waits_for(struct disk *d, void (*use_up)(bool used_up))
 {
 	int tries = 0;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a store is replaced under its readers: who has begun goes on with
- * the old one, who begins has the new one, and nothing is closed too early or
- * left behind. */
+/* Promise: a store can be replaced while it is read. Reads in progress continue
+ * on the old store, and new reads use the new one. No store is closed too early
+ * or left behind. */
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -49,7 +49,7 @@ static bool there(const struct place *p, unsigned n)
 	return is_there;
 }
 
-/* A store with the keys "a" and "b", both of this value, and its folder. */
+/* Create a store and its folder. The keys "a" and "b" both have this value. */
 static struct store *new_store(struct place *p, const char *value)
 {
 	struct store *s = memstore_open(NULL);
@@ -239,7 +239,7 @@ static void a_scan_stays_with_the_old_one(void **state)
 	assert_false(there(s.p, 1));
 }
 
-/* W4 */
+/* swappable_store.h, W4 */
 static void it_is_opened_anew_when_nobody_uses_it(void **state)
 {
 	struct place *p = *state;
@@ -270,7 +270,7 @@ static void what_was_replaced_goes_at_close(void **state)
 	assert_true(there(p, 3));
 }
 
-/* --- Many ----------------------------------------------------------------- */
+/* --- Several threads ------------------------------------------------------ */
 
 struct readers {
 	struct store *front;

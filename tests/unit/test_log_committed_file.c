@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: what was marked is known after the process was killed, and after
- * a power cut the mark is never more than was marked. */
+/* Promise: the recorded commit index survives a kill of the process. After a
+ * power cut it is never higher than what was recorded. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -80,7 +80,7 @@ static void a_log_begun_anew_has_marked_nothing(void **state)
 	faultdisk_free(f);
 }
 
-/* Of a log that was begun anew just before. */
+/* The mark is reset right after the log has been started afresh. */
 static void a_mark_that_was_reset_stays_so_after_a_power_cut(void **state)
 {
 	(void)state;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: the log drops its oldest entries in whole segments, their files are
- * used again, and a reader never gets an entry that is no longer in the log.
- * "row_N" is bug N of docs/known-bugs.md. */
+/* Promise: the log drops its oldest entries in whole segments and reuses their
+ * files. A reader never gets an entry that is no longer in the log. "row_N" is
+ * bug N of docs/known-bugs.md. */
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,7 +11,8 @@
 
 #include "tests/lib/logtest.h"
 
-/* Segments go oldest first, each for good before the next. */
+/* Segments are removed oldest first. Each removal is durable before the
+ * next. */
 static void row_46_a_cut_over_segments_leaves_no_hole(void **state)
 {
 	struct fixture *f = *state;
@@ -48,8 +49,8 @@ static void a_cut_drops_whole_segments_up_to_the_index(void **state)
 	assert_false(faultdisk_has(f->kit.disk, FIRST));
 }
 
-/* The driver cuts what the state machine has flushed, although the commit
- * index saved last may be lower: a cut tells as much. */
+/* The driver cuts what the state machine has flushed, although the last saved
+ * commit index may be lower. So a cut proves that the entries are committed. */
 static void a_cut_raises_the_commit_index(void **state)
 {
 	struct fixture *f = *state;
@@ -65,7 +66,8 @@ static void a_cut_raises_the_commit_index(void **state)
 	assert_int_equal(s.commit, 3);
 }
 
-/* The remaining segment's first record reaches back behind its header. */
+/* The first record of the remaining segment truncates the log to before the
+ * position in the segment's header. */
 static void
 the_base_is_known_after_a_truncation_over_a_cut_segment(void **state)
 {
@@ -120,8 +122,8 @@ static void a_recycled_segment_is_empty_wherever_the_power_goes(void **state)
 	}
 }
 
-/* A reader found its entry, and then the segment was cut, taken for the next
- * spare and overwritten with zeros: that is not damage. */
+/* After a reader has located its entry, the segment is cut, reused as the spare
+ * and zeroed. That is not damage. */
 static void *read_first(void *context)
 {
 	struct fixture *f = context;
@@ -147,7 +149,7 @@ static void a_read_that_a_cut_overtakes_finds_nothing(void **state)
 	assert_int_equal(pthread_join(reader, NULL), 0);
 }
 
-/* The same for an entry that was replaced meanwhile: the new one is read. */
+/* If the entry is replaced during the read, the reader gets the new one. */
 static void *read_replaced(void *context)
 {
 	struct fixture *f = context;

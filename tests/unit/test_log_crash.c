@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: whatever call fails, wherever the power goes and whatever single
- * bit rots, the log opens with everything that was acknowledged, and at most
- * the one save under way besides, or says which file is damaged.
+/* Promise: after any failed call, power cut or flipped bit, the log either
+ * opens or names the damaged file. If it opens, it has every acknowledged save,
+ * and at most the one in progress besides.
  *
  * A random history of saves, truncations, cuts, resets, preparations and
- * restarts is run again and again; in run n the fault strikes in the nth call
- * that the disk counts, until a run is over before it strikes. After a lack of
- * room the run goes on. */
+ * restarts is run repeatedly. In run n the fault strikes in the nth counted
+ * disk call. The test ends when a run finishes before the fault. If the fault
+ * is a full disk, the run continues after it. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -95,7 +95,7 @@ static int step_cut(struct run *r, uint64_t *seed)
 	return rc;
 }
 
-/* As a snapshot asks for: somewhere beyond what is committed. */
+/* Reset the log to a position after the commit index, as a snapshot does. */
 static int step_reset(struct run *r, uint64_t *seed)
 {
 	const struct logkit_model *m = &r->acked;
@@ -115,8 +115,7 @@ static int step_reset(struct run *r, uint64_t *seed)
 	return rc;
 }
 
-/* Nothing is lost that was acknowledged, nothing is there that was not asked
- * for. */
+/* Assert that the log has all acknowledged saves and nothing unrequested. */
 static void then_the_log_holds(struct run *r)
 {
 	const char *acked = logkit_differs(r->kit.log, &r->acked, r->base_max);
@@ -140,8 +139,8 @@ static void then_the_log_holds(struct run *r)
 	r->base_max = 0;
 }
 
-/* The process was killed and started anew, and then the power goes: what it
- * found the first time must be there the second time. */
+/* Restart the process before the power cut. Whatever this start finds must also
+ * be there after the power cut. */
 static void restart(struct run *r)
 {
 	faultdisk_restart(r->kit.disk);
@@ -150,7 +149,7 @@ static void restart(struct run *r)
 	logkit_close(&r->kit);
 }
 
-/* Open, while the power may go again, and again. */
+/* Open the log. The power may fail several more times meanwhile. */
 static void reopen(struct run *r, uint64_t *seed)
 {
 	unsigned times = 0;
@@ -183,7 +182,7 @@ static int step(struct run *r, uint64_t *seed)
 		return step_cut(r, seed);
 	case 1:
 		rc = log_prepare(r->kit.log);
-		/* It harms nothing that this fails, while there is power. */
+		/* A failure is harmless here unless the power is off. */
 		return faultdisk_is_dark(r->kit.disk) ? rc : 0;
 	case 2:
 		logkit_close(&r->kit);
@@ -199,8 +198,8 @@ static int step(struct run *r, uint64_t *seed)
 	}
 }
 
-/* There was no room, and now there is: the log goes on from what was
- * acknowledged, and no restart is needed unless it was in one. */
+/* The disk has room again, so the log continues from the acknowledged saves. It
+ * is reopened only if the fault struck during a restart. */
 static int go_on(struct run *r)
 {
 	if (r->kit.log == NULL) {
@@ -258,7 +257,7 @@ static void run_all(enum fault fault)
 			nth++;
 			assert_true(nth < NTH_MAX);
 		}
-		assert_true(nth > 50); /* the history is worth its name */
+		assert_true(nth > 50); /* the history is not trivial */
 	}
 }
 
@@ -280,9 +279,9 @@ static void nothing_acknowledged_is_lost_when_space_runs_out(void **state)
 	run_all(FAULT_NO_SPACE);
 }
 
-/* --- Rot ------------------------------------------------------------------ */
+/* --- Corruption ----------------------------------------------------------- */
 
-/* Several segments, truncations, a cut, and all of it acknowledged. */
+/* Build an acknowledged log with several segments, truncations and a cut. */
 static void GIVEN_HISTORY(struct run *r)
 {
 	uint64_t seed = 77;
@@ -295,7 +294,7 @@ static void GIVEN_HISTORY(struct run *r)
 	logkit_close(&r->kit);
 }
 
-/* Open a rotten copy: it names the file, or holds everything. */
+/* Open a corrupted copy. The log must name the file or hold everything. */
 static bool is_harmless_or_named(struct run *r, struct logkit *k,
 				 const char *name, uint64_t at)
 {
@@ -322,8 +321,8 @@ static bool flip_is_harmless_or_named(struct run *r, const char *name,
 	return is_harmless_or_named(r, &k, name, at);
 }
 
-/* Up to 600 bytes of garbage; none of it is zero, which is what a power cut
- * leaves. */
+/* Write up to 600 bytes of garbage. It has no zeros, because those would look
+ * like a power cut. */
 static bool garbage_is_harmless_or_named(struct run *r, const char *name,
 					 uint64_t seed)
 {
@@ -388,7 +387,7 @@ static void garbage_anywhere_is_harmless_or_named(void **state)
 	mem_free(r);
 }
 
-/* The log is open when it rots: a read must not believe it. */
+/* The log is corrupted while it is open. A read must detect that. */
 static void an_entry_that_rots_is_named_when_read(void **state)
 {
 	struct logkit_model *m = mem_zalloc(sizeof *m);
@@ -408,7 +407,7 @@ static void an_entry_that_rots_is_named_when_read(void **state)
 	mem_free(m);
 }
 
-/* What faultdisk does, but no file reads beyond its first block. */
+/* Like the read of faultdisk, but it fails after the first block of a file. */
 static int read_first_block(struct disk_file *file, uint64_t at, void *data,
 			    size_t size)
 {
@@ -418,8 +417,7 @@ static int read_first_block(struct disk_file *file, uint64_t at, void *data,
 	return at + size > 4096 ? STATUS_IO : STATUS_SHORT;
 }
 
-/* A disk that no longer gives what it had is damage as any: not an error that
- * may pass. */
+/* An unreadable sector counts as damage, not as a transient error. */
 static void a_sector_that_does_not_read_is_named(void **state)
 {
 	struct logkit_model *m = mem_zalloc(sizeof *m);

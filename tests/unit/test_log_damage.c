@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a log that is damaged is refused when it is opened, and the problem
- * names the file. "row_N" is bug N of docs/known-bugs.md. */
+/* Promise: opening a damaged log fails with a message that names the file.
+ * "row_N" is bug N of docs/known-bugs.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -36,7 +36,7 @@ static void row_45_rot_in_the_middle_is_named(void **state)
 	assert_damage(f, FIRST, "offset 4096: record checksum");
 }
 
-/* Zeros look like a torn write; what follows tells that it is none. */
+/* Zeros look like a torn write, but the records after them rule that out. */
 static void row_45_a_lost_sector_in_the_middle_is_named(void **state)
 {
 	struct fixture *f = *state;
@@ -113,7 +113,7 @@ static void a_damaged_header_is_named(void **state)
 	assert_damage(f, SECOND, "header");
 }
 
-/* A whole file in the place of another is valid but for its number. */
+/* A segment under another segment's name is valid except for its number. */
 static void a_segment_under_another_name_is_named(void **state)
 {
 	struct fixture *f = *state;
@@ -159,7 +159,8 @@ static void a_header_that_breaks_the_rules_is_named(void **state)
 	assert_damage(f, FIRST, "the header makes no sense");
 }
 
-/* Every checksum is right, but no correct node wrote it (L4). */
+/* Every checksum is valid, but no correct node writes this
+ * (raft/log/log.h, L4). */
 static void a_record_that_breaks_the_rules_is_named(void **state)
 {
 	struct fixture *f = *state;

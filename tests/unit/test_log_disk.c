@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: the real disk and the one tests use keep the same contract. */
+/* Promise: the real disk and the faultdisk keep the same contract. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -156,7 +156,7 @@ static void a_list_has_the_names_there_are(void **state)
 	assert_string_equal(names, "b");
 }
 
-/* --- The real one --------------------------------------------------------- */
+/* --- The real disk -------------------------------------------------------- */
 
 static void a_folder_that_is_not_there_is_refused(void **state)
 {
@@ -169,7 +169,7 @@ static void a_folder_that_is_not_there_is_refused(void **state)
 	assert_string_equal(disk_status_text(STATUS_IO), "Not a directory");
 }
 
-/* --- The test's ----------------------------------------------------------- */
+/* --- The faultdisk -------------------------------------------------------- */
 
 static void what_was_not_synced_may_be_lost(void **state)
 {

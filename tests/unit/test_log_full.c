@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a log on a disk without room refuses saves and is otherwise as it
- * was, wherever the lack of room shows; it takes them once there is room, and
- * nothing that failed before is left behind them. */
+/* Promise: on a full disk the log refuses saves and stays unchanged, whichever
+ * call reports the error. It accepts saves again once there is room, and no
+ * remains of a failed save follow them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -36,8 +36,8 @@ static int try_save(struct fixture *f, const struct logkit_save *s)
 	return rc;
 }
 
-/* btrfs and ZFS: blocks that are allocated and synced are no room for others.
- */
+/* On btrfs and ZFS, overwriting needs room even if the blocks are allocated and
+ * synced. */
 static void a_full_disk_that_copies_on_write_refuses_saves(void **state)
 {
 	struct fixture *f = *state;
@@ -62,7 +62,8 @@ static void a_full_disk_that_copies_on_write_refuses_saves(void **state)
 	assert_holds(f);
 }
 
-/* A quota on a network file system: the write is taken, the sync is not. */
+/* With a quota on a network filesystem, the write succeeds and the sync
+ * fails. */
 static void a_sync_without_room_makes_nothing_durable(void **state)
 {
 	struct fixture *f = *state;
@@ -80,7 +81,7 @@ static void a_sync_without_room_makes_nothing_durable(void **state)
 	assert_holds(f);
 }
 
-/* What is left of the long record would stand behind the short one. */
+/* The remains of the long record must not follow the short one. */
 static void a_shorter_save_follows_one_that_failed(void **state)
 {
 	struct fixture *f = *state;
@@ -98,7 +99,8 @@ static void a_shorter_save_follows_one_that_failed(void **state)
 	}
 }
 
-/* It may be whole on the disk: then the next segment would contradict it. */
+/* The failed record may be complete on disk. The next segment would then
+ * contradict it. */
 static void a_larger_save_follows_in_the_next_segment(void **state)
 {
 	struct fixture *f = *state;
@@ -116,8 +118,8 @@ static void a_larger_save_follows_in_the_next_segment(void **state)
 	assert_holds(f);
 }
 
-/* The process ends after a failed sync, and the next one reads from memory what
- * the disk may not have. */
+/* The process ends after a failed sync. The next one reads data from the page
+ * cache that the disk may not have. */
 static void what_a_start_has_read_survives_a_power_cut(void **state)
 {
 	struct fixture *f = *state;
@@ -144,7 +146,7 @@ static void what_a_start_has_read_survives_a_power_cut(void **state)
 	assert_in_range(found, 1, CRASH_SEEDS - 1);
 }
 
-/* The header is written over zeros that have their place. */
+/* The header overwrites zeros that are already allocated. */
 static void a_segment_begins_once_its_header_has_room(void **state)
 {
 	struct fixture *f = *state;
@@ -165,7 +167,7 @@ static void a_segment_begins_once_its_header_has_room(void **state)
 	assert_holds(f);
 }
 
-/* btrfs may need room to remove a file. An older one must not stay behind. */
+/* btrfs may need room to remove a file. No old segment may be left behind. */
 static void a_cut_without_room_is_made_up_for_by_the_next(void **state)
 {
 	struct fixture *f = *state;

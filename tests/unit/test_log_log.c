@@ -88,7 +88,8 @@ static void a_discarded_entry_is_not_read(void **state)
 
 /* --- Known bugs ----------------------------------------------------------- */
 
-/* Do s, with the power going in its nth call; open; true: it had it all. */
+/* Save s with a power cut in the nth disk call, and reopen the log. Return
+ * whether the save was complete. */
 static bool save_in_the_dark(struct fixture *f, const struct logkit_save *s,
 			     unsigned nth, uint64_t seed)
 {

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What was noted is known after a restart; a write that was cut short takes no
- * more than itself. */
+/* Promise: notes survive a restart. A torn write loses only its own update. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -67,7 +66,7 @@ static void a_torn_write_leaves_the_one_before_it(void **state)
 	assert_int_equal(notes_file_open(&n, disk), 0);
 	assert_int_equal(n.count, 1);
 	assert_int_equal(n.written_s, 1000);
-	notes_file_write(&n, notes, 2, 1002); /* and not over that one */
+	notes_file_write(&n, notes, 2, 1002); /* must spare the intact slot */
 	notes_file_close(&n);
 	assert_int_equal(notes_file_open(&n, disk), 0);
 	assert_int_equal(n.count, 2);

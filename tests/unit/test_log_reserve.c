@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a part of the disk is kept for bad times, given back when they come
- * and taken again when they are over; nobody else's failure ends the node. */
+/* Promise: the reserve holds a part of the disk. It releases the space when the
+ * disk is full and takes it back afterwards. Another program that fills the
+ * disk does not end the node. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -45,14 +46,14 @@ static void GIVEN_OPEN(struct fixture *f)
 	reserve_open(&f->reserve, faultdisk_disk(f->disk), true);
 }
 
-/* A second later. */
+/* Advance the time by a second and let the reserve check the disk. */
 static void look(struct fixture *f)
 {
 	f->now_ms += 1000;
 	reserve_look(&f->reserve, f->now_ms);
 }
 
-/* Another program's file takes all but so many bytes. */
+/* Let another program's file fill the disk until `bytes` are free. */
 static void WHEN_FREE(struct fixture *f, uint64_t bytes)
 {
 	struct disk *d = faultdisk_disk(f->disk);
@@ -114,7 +115,7 @@ static void a_disk_that_runs_full_is_told_before_it_is(void **state)
 	assert_true(reserve_is_low(&f->reserve));
 	assert_true(is_held(f));
 
-	WHEN_FREE(f, RESERVE - 1); /* not to and fro */
+	WHEN_FREE(f, RESERVE - 1); /* the state must not flap */
 	look(f);
 	assert_true(reserve_is_low(&f->reserve));
 	WHEN_FREE(f, RESERVE);
@@ -144,7 +145,7 @@ static void a_full_disk_gets_the_reserve_and_gives_it_back_later(void **state)
 	assert_false(reserve_is_low(&f->reserve));
 }
 
-/* It goes on until it is refused itself, and takes what it finds. */
+/* The other program takes all free space each time, until its write fails. */
 static void another_program_gets_one_piece_at_a_time(void **state)
 {
 	struct fixture *f = *state;
@@ -206,7 +207,8 @@ static void a_start_on_a_full_disk_has_the_reserve(void **state)
 	assert_true(reserve_has(&f->reserve, RESERVE));
 }
 
-/* The node has used it, and another program took the room. */
+/* The node has released the reserve, and another program has taken the
+ * space. */
 static void
 a_start_on_a_disk_without_a_reserve_has_a_part_of_its_own(void **state)
 {
@@ -223,7 +225,8 @@ a_start_on_a_disk_without_a_reserve_has_a_part_of_its_own(void **state)
 	reserve_begin(&f->reserve, START);
 	assert_true(reserve_has(&f->reserve, START));
 
-	WHEN_FREE(f, RESERVE - 1); /* there for the next start */
+	/* With enough room, the part for the next start is taken again. */
+	WHEN_FREE(f, RESERVE - 1);
 	look(f);
 	assert_false(faultdisk_has(f->disk, "reserve-start"));
 	WHEN_FREE(f, RESERVE);
@@ -242,7 +245,7 @@ static void a_half_made_reserve_is_made_whole(void **state)
 	assert_true(is_held(f));
 }
 
-/* That was one file; the disk is full. */
+/* The first release kept the reserve in one file. The disk is full. */
 static void the_reserve_of_the_first_release_is_taken_over(void **state)
 {
 	struct fixture *f = *state;
@@ -256,7 +259,7 @@ static void the_reserve_of_the_first_release_is_taken_over(void **state)
 	assert_true(is_held(f));
 }
 
-/* The file system does not say that there is a quota; a refused write does. */
+/* The filesystem does not report a quota. Only a refused write reveals it. */
 static void a_quota_is_a_full_disk(void **state)
 {
 	struct fixture *f = *state;
@@ -274,7 +277,7 @@ static void a_quota_is_a_full_disk(void **state)
 	assert_false(is_held(f));
 	assert_true(reserve_is_low(&f->reserve));
 	assert_false(reserve_has(&f->reserve, RESERVE + 1));
-	look(f); /* not to and fro */
+	look(f); /* the state must not flap */
 	assert_false(is_held(f));
 	assert_true(reserve_is_low(&f->reserve));
 
@@ -285,7 +288,7 @@ static void a_quota_is_a_full_disk(void **state)
 	assert_false(reserve_is_low(&f->reserve));
 }
 
-/* What a look tries takes the room of others meanwhile. */
+/* While the trial file exists, other writers lack its space. */
 static void a_quota_is_tried_with_a_large_file_every_ten_seconds(void **state)
 {
 	struct fixture *f = *state;
@@ -294,7 +297,7 @@ static void a_quota_is_tried_with_a_large_file_every_ten_seconds(void **state)
 	unsigned calls;
 
 	GIVEN_OPEN(f);
-	/* A start has used it. */
+	/* A start has used up its part of the reserve. */
 	assert_int_equal(d->ops->remove(d, "reserve-start"), 0);
 	f->reserve.start_held = false;
 	assert_int_equal(d->ops->space(d, &free, &total), 0);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: after a reset the log is empty behind its position, whatever it
- * held; wherever the power goes it is as it was or as it shall be, and what is
- * left of the old one never counts again. */
+/* Promise: after a reset the log is empty and begins after the given position.
+ * A power cut at any point leaves the old log or the new one. Remains of the
+ * old log never become valid again. */
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -33,7 +33,8 @@ static void save(struct fixture *f, raft_term term, raft_id vote, size_t count,
 	assert_int_equal(logkit_write(&f->kit, &s, &f->model), 0);
 }
 
-/* Three entries to a segment: eight in three segments, two are committed. */
+/* Save eight entries, of which two are committed. A segment holds three, so
+ * there are three segments. */
 static void GIVEN_A_LOG(struct fixture *f)
 {
 	save(f, 1, 0, 3, 0);
@@ -47,7 +48,7 @@ static void reset(struct fixture *f, struct raft_pos pos)
 	assert_int_equal(log_reset(f->kit.log, pos), 0);
 }
 
-/* --- What it leaves ------------------------------------------------------- */
+/* --- The log after a reset ------------------------------------------------ */
 
 static void a_reset_leaves_an_empty_log_after_the_position(void **state)
 {
@@ -136,7 +137,7 @@ static void what_is_committed_is_not_discarded(void **state)
 
 /* --- Crashes -------------------------------------------------------------- */
 
-/* The log is m, or m after the reset; which one? */
+/* The log must equal `before` or `after`. Return whether it equals `after`. */
 static bool is_reset(struct logkit *k, const struct logkit_model *before,
 		     const struct logkit_model *after)
 {
@@ -165,7 +166,8 @@ static bool lose_power(struct fixture *f, unsigned nth, uint64_t seed)
 	logkit_close(&k);
 	faultdisk_crash(k.disk, seed);
 
-	/* Once there, it stays: recovery may be cut short too. */
+	/* A reset that was visible once must stay, even if the recovery is
+	 * interrupted too. */
 	faultdisk_cut_power(k.disk, 1 + (unsigned)(seed % 3));
 	if (logkit_open(&k) == 0) {
 		was_reset = is_reset(&k, &f->model, after);
@@ -217,7 +219,8 @@ static void GIVEN_STALE_SEGMENTS(struct fixture *f)
 	GIVEN_A_LOG(f);
 	logkit_reset(&f->model, far);
 	assert_int_equal(log_prepare(f->kit.log), 0);
-	/* After the header's write and sync, the rename and the folder's. */
+	/* The first four calls write and sync the header, rename the file and
+	 * sync the folder. */
 	nth = 5;
 	faultdisk_cut_power(f->kit.disk, nth);
 	assert_int_equal(log_reset(f->kit.log, far), STATUS_IO);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: the log is cut as far as nobody needs it, and stays bounded whoever
- * is away; what a transfer needs stays, within bounds of its own. */
+/* Promise: entries that no member needs are dropped. The log stays bounded even
+ * if members are down. Entries that a snapshot transfer needs are kept, within
+ * separate limits. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -14,7 +15,7 @@
 
 enum { TAIL = CUT_TAIL_ENTRIES, MANY = 10 * CUT_TAIL_ENTRIES };
 
-/* Everybody has everything, in little space. */
+/* Every member has every entry, and the log is small. */
 static struct retention_view all_well(void)
 {
 	return (struct retention_view){
@@ -44,7 +45,7 @@ static void a_tail_stays(void **state)
 	assert_int_equal(look(&v), 0);
 }
 
-/* C1. */
+/* retention.h, C1 */
 static void nothing_goes_that_the_state_does_not_hold(void **state)
 {
 	struct retention_view v = all_well();
@@ -57,7 +58,7 @@ static void nothing_goes_that_the_state_does_not_hold(void **state)
 	assert_int_equal(look(&v), TAIL);
 }
 
-/* C2. */
+/* retention.h, C2 */
 static void a_tail_of_large_entries_is_shorter(void **state)
 {
 	struct retention_view v = all_well();
@@ -67,7 +68,7 @@ static void a_tail_of_large_entries_is_shorter(void **state)
 	assert_int_equal(look(&v), MANY - 30);
 }
 
-/* C3. */
+/* retention.h, C3 */
 static void row_51_who_is_away_is_waited_for_only_so_long(void **state)
 {
 	struct retention_view v = all_well();
@@ -84,7 +85,7 @@ static void row_51_who_is_away_is_waited_for_only_so_long(void **state)
 	assert_int_equal(look(&v), 700);
 }
 
-/* C4. */
+/* retention.h, C4 */
 static void row_51_what_follows_a_pin_stays(void **state)
 {
 	struct retention c = {.last_pin = 0};
@@ -117,7 +118,7 @@ static void row_51_a_pin_that_asks_for_too_much_is_lost(void **state)
 	a = retention_pin(&c, 5000, v.now);
 	b = retention_pin(&c, 6000, v.now);
 	v.excess.limit = 7000;
-	v.excess.pinned = 5000; /* it is no larger for what follows 5000 */
+	v.excess.pinned = 5000; /* the entries after 5000 just fit the limit */
 	assert_int_equal(retention_look(&c, &v), 5000);
 	v.excess.pinned = 5001;
 	assert_int_equal(retention_look(&c, &v), 6000);
@@ -205,7 +206,7 @@ static void the_excess_of_a_log_is_in_whole_segments(void **state)
 	assert_int_equal(log_excess(k.log, 2 * segment - 1), 6);
 	assert_int_equal(log_excess(k.log, 0), 6);
 
-	/* A cut up to there leaves just as much. */
+	/* A cut up to that index leaves exactly that size. */
 	assert_int_equal(log_cut(k.log, log_excess(k.log, 2 * segment)), 0);
 	log_state(k.log, &s);
 	assert_int_equal(s.bytes, 2 * segment);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: what is queued at one moment becomes one record and one sync, in
- * order, and is reported only once durable; a failed save ends the process. */
+/* Promise: saves that are queued together become one record with one sync. They
+ * keep their order and are reported only when durable. A failed save ends the
+ * process. */
 #include <limits.h>
 #include <pthread.h>
 #include <setjmp.h>
@@ -17,7 +18,7 @@
 
 enum { MANY = 1500 };
 
-/* One save is in its sync, and waits there. */
+/* Block one save in its sync. */
 static void GIVEN_A_HELD_SYNC(struct saverkit *f)
 {
 	faultdisk_hold(f->kit.disk, SAVERKIT_FIRST);
@@ -97,7 +98,7 @@ static void row_22_a_completion_names_the_save_it_is_for(void **state)
 	saverkit_assert_holds(f);
 }
 
-/* 3 of 3500 bytes fit in one record here; all in the queue at once. */
+/* Three entries of 3500 bytes fit in a record here. All are queued at once. */
 static void a_record_larger_than_the_bound_is_split_between_saves(void **state)
 {
 	struct saverkit *f = *state;
@@ -135,7 +136,7 @@ static void a_cut_comes_after_the_saves_before_it(void **state)
 	assert_int_equal(s.last, 10);
 }
 
-/* What stands before it is saved first, its term above all. */
+/* Saves that were queued before the reset come first, above all its term. */
 static void a_reset_comes_between_the_saves_around_it(void **state)
 {
 	struct saverkit *f = *state;
@@ -168,7 +169,7 @@ static void queued_bytes_are_those_not_yet_durable(void **state)
 	assert_int_equal(saver_queued_bytes(f->saver), 0);
 }
 
-/* Readers, the saver and the preparer at once, over many segments. */
+/* Readers, the saver and the preparer run concurrently over many segments. */
 static void *read_all(void *context)
 {
 	struct saverkit *f = context;
@@ -222,7 +223,7 @@ static void readers_see_whole_entries_while_saves_and_cuts_go_on(void **state)
 	saverkit_assert_holds(f);
 }
 
-/* Run in a child: its saver must end it. */
+/* This runs in a child process, which the saver must end. */
 static void save_on_a_failing_disk(int err)
 {
 	struct saverkit *f = mem_zalloc(sizeof *f);

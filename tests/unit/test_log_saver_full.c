@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: on a full disk saves wait until there is room, and what only frees
- * room passes them; a saver that stops leaves a log that is true. */
+/* Promise: on a full disk, saves wait until there is room. Requests that only
+ * free space overtake them. A saver that is stopped leaves a correct log. */
 #include <limits.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -29,8 +29,8 @@ static void row_47_no_space_for_a_spare_stops_no_save(void **state)
 	saverkit_assert_holds(f);
 }
 
-/* A segment is needed and there is no room: the save waits, is reported only
- * once durable, and nothing ends. */
+/* There is no room for the next segment. The save waits and is reported only
+ * when durable. The process does not end. */
 static void row_47_a_save_waits_until_the_disk_has_room(void **state)
 {
 	struct saverkit *f = *state;
@@ -55,7 +55,7 @@ static void row_47_a_save_waits_until_the_disk_has_room(void **state)
 	saverkit_assert_holds(f);
 }
 
-/* On btrfs that is so for every save, whatever was allocated. */
+/* On btrfs every save needs room, even in allocated blocks. */
 static void a_save_waits_for_room_to_overwrite(void **state)
 {
 	struct saverkit *f = *state;
@@ -72,7 +72,7 @@ static void a_save_waits_for_room_to_overwrite(void **state)
 	saverkit_assert_holds(f);
 }
 
-/* Whatever the saver does next, the room is gone after it. */
+/* The room lasts only for the saver's next action. */
 static void room_is_used_before_another_program_takes_it(void **state)
 {
 	struct saverkit *f = *state;
@@ -93,7 +93,7 @@ static void room_is_used_before_another_program_takes_it(void **state)
 	saverkit_assert_holds(f);
 }
 
-/* Three segments, and no room for a fourth: saves wait for it. */
+/* Create three segments. Saves then wait for room for a fourth. */
 static void GIVEN_A_SAVE_THAT_WAITS(struct saverkit *f)
 {
 	struct log_state s;
@@ -113,7 +113,7 @@ static void GIVEN_A_SAVE_THAT_WAITS(struct saverkit *f)
 	saverkit_await_full(f);
 }
 
-/* Only the cut makes room, for the save before it. */
+/* Only the cut can make room for the save that was queued before it. */
 static void row_47_a_cut_passes_a_save_that_waits_for_room(void **state)
 {
 	struct saverkit *f = *state;
@@ -129,7 +129,7 @@ static void row_47_a_cut_passes_a_save_that_waits_for_room(void **state)
 	saverkit_assert_holds(f);
 }
 
-/* Behind one, it is of the log that begins there. */
+/* A cut that is queued after a reset refers to the new log. */
 static void row_47_a_cut_does_not_pass_a_reset(void **state)
 {
 	struct saverkit *f = *state;
@@ -139,7 +139,8 @@ static void row_47_a_cut_does_not_pass_a_reset(void **state)
 	saver_reset(f->saver, pos, saverkit_on_reset);
 	saver_cut(f->saver, 900);
 	pthread_mutex_lock(&f->mutex);
-	f->room_at = f->full_count + 2; /* it has looked at the queue then */
+	/* By then the saver has seen the queue. */
+	f->room_at = f->full_count + 2;
 	pthread_mutex_unlock(&f->mutex);
 	pthread_mutex_lock(&f->mutex);
 	while (f->first_base == 0) {
@@ -153,7 +154,8 @@ static void row_47_a_cut_does_not_pass_a_reset(void **state)
 	saverkit_assert_holds(f);
 }
 
-/* Four entries, and no room for more; the saver is to be started again. */
+/* Save four entries and leave no room for more. The caller restarts the
+ * saver. */
 static void fill(struct saverkit *f)
 {
 	saverkit_stop(f);
@@ -180,7 +182,7 @@ static void row_47_a_reset_waits_until_the_disk_has_room(void **state)
 	saverkit_assert_holds(f);
 }
 
-/* What comes behind a reset that waits is of the log that begins there, too. */
+/* The cut refers to the new log even while the reset waits for room. */
 static void row_47_a_cut_does_not_pass_a_reset_that_waits(void **state)
 {
 	struct saverkit *f = *state;
@@ -236,7 +238,8 @@ static void row_47_a_saver_stops_although_the_disk_is_full(void **state)
 	assert_null(logkit_differs(f->kit.log, &before, 0));
 }
 
-/* Whoever saves a commit index behind them would have them committed. */
+/* Otherwise a higher commit index, saved later, would commit the replaced
+ * entries. */
 static void a_saver_that_stops_leaves_nothing_that_was_replaced(void **state)
 {
 	struct saverkit *f = *state;
@@ -258,8 +261,8 @@ static void a_saver_that_stops_leaves_nothing_that_was_replaced(void **state)
 	assert_int_equal(s.last, 2);
 }
 
-/* The entries are durable: without them a commit index that came with them was
- * behind the end of the log. */
+/* The entries are durable. Without them, the commit index that was saved with
+ * them would be past the end of the log. */
 static void what_is_logged_stays_if_only_the_promise_has_no_room(void **state)
 {
 	struct saverkit *f = *state;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a record is taken only whole and in its place in the chain; a
- * write cut short is told from one that rotted. */
+/* Promise: a record is accepted only if it is complete and at its place in the
+ * chain. A torn write is distinguished from corruption. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -19,7 +19,7 @@ static const struct record_place place = {
 	.chain = 99,
 };
 
-/* An area of zeros with one record of two entries at AT; its size. */
+/* Put a record of two entries at AT in a zeroed area. Return its size. */
 static size_t GIVEN_RECORD(uint8_t *area, uint32_t payload)
 {
 	struct entry *entries[2];
@@ -166,8 +166,8 @@ static void a_record_with_an_unknown_entry_is_of_a_newer_release(void **state)
 	assert_int_equal(judge(area, &place), RECORD_DAMAGED);
 }
 
-/* A user may store a log in the tree: records inside a payload. Only who knows
- * the seed can make one that counts. */
+/* A user may store a log in the tree, so a payload can contain records. A valid
+ * record cannot be made without the seed. */
 static void a_payload_can_not_pose_as_a_later_record(void **state)
 {
 	uint8_t area[AREA_BYTES];

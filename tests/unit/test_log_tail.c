@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: the tail keeps what is not durable, and no more than its bounds
- * of the rest. */
+/* Promise: the tail keeps all entries that are not durable yet. It keeps
+ * durable ones only within its limits. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

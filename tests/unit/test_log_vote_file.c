@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Term and vote survive beside the log; what does not check is not known. */
+/* Promise: term and vote survive in a file beside the log. If its checksum
+ * fails, they count as unknown. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -98,7 +99,8 @@ static void a_failed_sync_promises_nothing(void **state)
 	faultdisk_free(f);
 }
 
-/* The next process reads what the kernel remembers, not what the disk has. */
+/* The next process reads from the page cache, which may differ from the
+ * disk. */
 static void what_a_start_has_read_is_saved_anew(void **state)
 {
 	(void)state;

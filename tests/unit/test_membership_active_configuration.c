@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: the newest configuration is in force, the one before it comes back
- * when that is truncated, and the log knows where they are. */
+/* Promise: the newest configuration is in force. If it is truncated, the
+ * previous one is in force again. The log knows the indexes of both. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +15,7 @@
 
 static struct configs c;
 
-/* One whose only voter has that id. */
+/* Return a configuration whose only voter has this id. */
 static const struct wire_config *GIVEN(raft_id id)
 {
 	static struct wire_config config;

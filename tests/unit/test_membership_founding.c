@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a cluster begins once, with all its nodes empty, and whoever
- * comes back empty or from elsewhere is told so. */
+/* Promise: a cluster is founded once, and only if all its nodes are empty. A
+ * node that returns empty, or comes from another cluster, is told so. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -34,7 +34,7 @@ static struct wire_hello GIVEN_HELLO(const char *from, raft_id id,
 	return hello;
 }
 
-/* Of a member of the cluster {n1 = 1, n2 = 2, n3 = 3}. */
+/* Return the HELLO of a member of the cluster {n1 = 1, n2 = 2, n3 = 3}. */
 static struct wire_hello
 GIVEN_FOUNDED_HELLO(const char *from, raft_id id, const char *to) {
 	struct wire_hello hello = GIVEN_HELLO(from, id, to);
@@ -273,7 +273,7 @@ static void a_hello_for_someone_else_is_not_answered(void **state)
 	assert_int_equal(judge(&id, &hello, NULL, "another node"),
 			 STATUS_INVALID);
 	strcpy(hello.target, "n1");
-	hello.target_id = 99; /* an incarnation that was */
+	hello.target_id = 99; /* a former incarnation */
 	assert_int_equal(judge(&id, &hello, NULL, "that is gone"),
 			 STATUS_NOT_FOUND);
 }
@@ -293,7 +293,8 @@ static void unexpected_names_are_refused(void **state)
 	assert_int_equal(judge(&id, &n2, "n3", NULL), STATUS_INVALID);
 }
 
-/* Its name may be anyone's, even this node's: that is for admission_judge(). */
+/* A joining node may have any name, even this node's. admission_judge() checks
+ * the name. */
 static void who_joins_speaks_to_any_node_of_a_cluster(void **state)
 {
 	struct identity member = GIVEN_MEMBER("n1", 1);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: whatever happens while it is replaced, the identity is the old
- * one or the new one, and a damaged one is named. */
+/* Promise: after any fault during an update, the identity file is the old one
+ * or the new one. A damaged file is reported by name. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -101,7 +101,7 @@ static void who_joined_keeps_the_configuration_of_that_day(void **state)
 	buffer_deinit(&problem);
 }
 
-/* The disk of the second start was put back from an image of the first. */
+/* Before the second start, the disk is restored from an image of the first. */
 static void a_start_has_a_number_that_no_other_had(void **state)
 {
 	struct identity id, image;
@@ -144,8 +144,8 @@ static void incarnations_differ(void **state)
 	assert_true(a.self != 0 && b.self != 0 && a.self != b.self);
 }
 
-/* One crash: the power goes in the nth call of a save of boot 2 over boot 1.
- * Return whether it went at all. */
+/* Save boot 2 over boot 1, with a power cut in the nth disk call. Return
+ * whether that call was reached. */
 static bool crash_in(unsigned nth, uint64_t seed)
 {
 	struct faultdisk *f = faultdisk_new();
@@ -166,7 +166,7 @@ static bool crash_in(unsigned nth, uint64_t seed)
 	assert_int_equal(back.self, id.self);
 	assert_true(back.boot == 2 || (dark && back.boot == 1));
 
-	/* And it can be saved again over whatever was left behind. */
+	/* Another save succeeds, whatever the crash left behind. */
 	back.boot = 3;
 	assert_int_equal(identity_save(disk, &back, &problem), 0);
 	faultdisk_free(f);
@@ -188,7 +188,8 @@ static void a_power_cut_at_any_step_leaves_the_old_or_the_new(void **state)
 	assert_true(nth > 5); /* create, write, sync, rename, sync the folder */
 }
 
-/* One save of boot 2 over boot 1 whose nth call fails; whether it did. */
+/* Save boot 2 over boot 1, failing the nth disk call. Return whether it
+ * failed. */
 static bool fail_in(unsigned nth)
 {
 	struct faultdisk *f = faultdisk_new();

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: whole nodes found a cluster, agree on one sequence whoever
- * proposes, and go on through the loss and return of any one of them. */
+/* Promise: complete nodes found a cluster and agree on one sequence, whichever
+ * of them proposes. They continue when any one node stops and returns. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -29,7 +29,7 @@ static void a_single_node_commits_alone_and_replays(void **state)
 
 	kit_forget(k);
 	assert_int_equal(kit_open(k, &problem), 0);
-	node_log(k->node, &base, &commit, &last); /* before it adds to it */
+	node_log(k->node, &base, &commit, &last); /* before the node appends */
 	assert_int_equal(base, 0);
 	assert_int_equal(commit, 502);
 	assert_int_equal(last, 502);
@@ -170,8 +170,8 @@ static void reads_see_what_was_written_before(void **state)
 	}
 }
 
-/* The lease ends some time before the leader notes that it is alone: in between
- * nothing but the clock says so. */
+/* The lease ends before the leader notices that it is alone. In between, only
+ * the clock shows that. */
 static void an_ended_lease_is_false_and_leaves_the_index_alone(void **state)
 {
 	struct kit *kit = *state;
@@ -216,7 +216,8 @@ static bool has_committed(const struct node_status *status, uint64_t index)
 	return status->raft.commit >= index;
 }
 
-/* N4: deliveries stop at the bound and go on when the state has moved. */
+/* node_internal.h, N4: deliveries stop at the limit, and resume when the state
+ * machine has advanced. */
 static void a_slow_state_is_not_flooded(void **state)
 {
 	struct kit *kit = *state;
@@ -255,8 +256,8 @@ static void what_all_have_flushed_is_cut_from_the_log(void **state)
 	assert_true(kit_await(k, 20010));
 }
 
-/* More at once than a leader takes: it refused, and all was offered again, and
- * appended again, until little else was. */
+/* The follower forwards more than the leader accepts at once. A refusal must
+ * not make it resend everything, or duplicates would crowd the log. */
 static void what_a_follower_forwards_is_appended_once(void **state)
 {
 	struct kit *kit = *state;
@@ -265,8 +266,8 @@ static void what_a_follower_forwards_is_appended_once(void **state)
 	struct kit_node *leader, *follower;
 	raft_index before;
 
-	/* Another leader is rightly offered it again, so there must be none,
-	 * even if a busy machine keeps this one waiting. */
+	/* A new leader would rightly get the proposals again. So the leader
+	 * must not change, even on a busy machine. */
 	kit->election_ms = 4 * KIT_STEADY_MS;
 	leader = GIVEN_CLUSTER(kit);
 	follower = other_than(kit, leader);
@@ -282,8 +283,8 @@ static bool is_bounded(const struct node_status *status, uint64_t bytes)
 	return status->log_bytes <= bytes;
 }
 
-/* docs/known-bugs.md, 51, the other half: who is away does not fill the
- * disk. */
+/* A member that is down must not make the log fill the disk. This is the other
+ * half of docs/known-bugs.md, 51. */
 static void the_log_stays_bounded_while_a_member_is_away(void **state)
 {
 	struct kit *kit = *state;
@@ -291,7 +292,7 @@ static void the_log_stays_bounded_while_a_member_is_away(void **state)
 	struct node_status status;
 	uint32_t count = LIMIT_LOG_BYTES / LIMIT_WRITE_BYTES + 32;
 
-	/* So much is written that a shared disk keeps a node waiting. */
+	/* The test writes so much that a shared disk can stall a node. */
 	kit->election_ms = KIT_STEADY_MS;
 	kit_start(k);
 	kit_start(&kit->nodes[1]);
@@ -301,12 +302,12 @@ static void the_log_stays_bounded_while_a_member_is_away(void **state)
 	kit_stop(&kit->nodes[2]);
 	kit_propose(k, 10, count, LIMIT_WRITE_BYTES);
 	assert_true(kit_await(k, 10 + count));
-	/* On a slow disk some were offered twice. */
+	/* On a slow disk some proposals are sent twice. */
 	assert_true(kit_await_status(k, has_applied_all, 0));
 	node_status(k->node, &status);
 	node_flushed(k->node, status.raft.applied);
 
-	/* And the segment in use. */
+	/* The segment in use comes on top of the limit. */
 	assert_true(kit_await_status(k, is_bounded,
 				     LIMIT_LOG_BYTES + LIMIT_SEGMENT_BYTES));
 	assert_true(kit_await_status(k, begins_after, 13));
@@ -318,7 +319,8 @@ static bool is_linked(const struct node_status *status, uint64_t argument)
 	return status->members[1].connected;
 }
 
-/* Somebody empties its folder while the others still wait for a third. */
+/* The folder of one founder is emptied while the third node is still
+ * missing. */
 static void a_founder_may_come_back_as_another_before_the_founding(void **state)
 {
 	struct kit *kit = *state;
@@ -337,7 +339,8 @@ static void a_founder_may_come_back_as_another_before_the_founding(void **state)
 	assert_all_have(kit, 10);
 }
 
-/* F2: a crash between receiving the record and saving it. */
+/* founding.h, F2: the node crashes after it has received the founding record
+ * and before it has saved it. */
 static void a_member_that_missed_the_founding_is_handed_it_again(void **state)
 {
 	struct kit *kit = *state;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a member whose log or state is damaged begins anew and is repaired
- * from its peers by itself; it does not vote until it is whole; who has no
- * peers, or does not know what it has promised, is not begun anew. */
+/* Promise: a member with a damaged log or state starts empty and is repaired
+ * from its peers automatically. It does not vote until the repair is complete.
+ * A node that has no peers, or has lost its term and vote, begins no repair. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,7 +22,7 @@
 
 enum { MIB = 1 << 20, NUMBERS = 100 };
 
-/* By a shell command that uses $D, its folder. */
+/* Run a shell command in which $D is the data folder of k. */
 static bool shell(struct kit_node *k, const char *command)
 {
 	char *line = mem_printf("D=%s; %s", k->folder, command);
@@ -32,7 +32,8 @@ static bool shell(struct kit_node *k, const char *command)
 	return rc == 0;
 }
 
-/* Of the oldest segment, behind its first record: no torn tail. */
+/* Corrupt the oldest segment after its first record, where the damage cannot be
+ * mistaken for a torn tail. */
 static void damage_log(struct kit_node *k)
 {
 	assert_true(shell(k, "f=$(ls $D/log/log-0* | head -n 1) && "
@@ -57,7 +58,7 @@ static bool has_refused(const struct node_status *status, uint64_t count)
 	return status->raft.counters.prevotes_refused >= count;
 }
 
-/* And it does not win an election that it has begun. */
+/* The node has also begun an election that it does not win. */
 static bool has_no_leader(const struct node_status *status, uint64_t unused)
 {
 	(void)unused;
@@ -70,7 +71,7 @@ static bool has_leader(const struct node_status *status, uint64_t unused)
 	return status->raft.leader != 0;
 }
 
-/* All have NUMBERS, and the follower given is stopped. */
+/* Return a stopped follower. All nodes have applied NUMBERS numbers. */
 static struct kit_node *GIVEN_STOPPED(struct kit *kit, struct kit_node **leader)
 {
 	struct kit_node *follower;
@@ -106,7 +107,8 @@ static void a_damaged_log_is_repaired(void **state)
 	assert_repaired(kit, k);
 	assert_true(shell(k, "test -e $D/damaged/log/log-0000000000000001"));
 
-	/* It votes: with one of the others gone, there is a leader. */
+	/* The repaired node votes: a leader is elected without one of the
+	 * others. */
 	kit_stop(leader);
 	assert_true(kit_await_status(k, has_leader, 0));
 	kit_propose(k, NUMBERS, 10, 8);
@@ -136,7 +138,7 @@ static void a_log_of_yesterday_is_repaired(void **state)
 	k = GIVEN_STOPPED(kit, &leader);
 	assert_true(shell(k, "cp -r $D/log $D/old"));
 	kit_start(k);
-	kit_stop(leader); /* it votes, or stands, in a later term */
+	kit_stop(leader); /* k votes or stands in a later term */
 	assert_true(kit_await_status(k, has_leader, 0));
 	kit_start(leader);
 	(void)kit_leader(kit);
@@ -155,7 +157,8 @@ static void a_damaged_state_is_repaired_by_a_snapshot(void **state)
 
 	kit->log_bytes = KIT_SHORT_LOG_BYTES;
 	k = GIVEN_STOPPED(kit, &leader);
-	/* So much that the others have no log of it any more. */
+	/* Write so much that the others drop the old entries from their
+	 * logs. */
 	kit_propose(leader, NUMBERS, KIT_BEYOND_SHORT_LOG, MIB);
 	assert_all_have(kit, NUMBERS + KIT_BEYOND_SHORT_LOG);
 	for (size_t i = 0; i < kit->count; i++) {
@@ -178,7 +181,7 @@ static void a_damaged_state_is_repaired_by_a_snapshot(void **state)
 	buffer_deinit(&problem);
 }
 
-/* The last of three, which has no leader any more. */
+/* Stop the leader and return the last running node of the three. */
 static struct kit_node *stop_leader(struct kit *kit, struct kit_node *leader,
 				    struct kit_node *stopped)
 {
@@ -190,8 +193,8 @@ static struct kit_node *stop_leader(struct kit *kit, struct kit_node *leader,
 	return &kit->nodes[other];
 }
 
-/* Two that have it both, one of which has lost it: the third can not be
- * elected by that one. */
+/* Two nodes had an entry, and one of them has lost it. That one must not help
+ * to elect the third node. */
 static void the_damaged_do_not_vote(void **state)
 {
 	struct kit *kit = *state;
@@ -211,7 +214,7 @@ static void the_damaged_do_not_vote(void **state)
 	node_status(other->node, &status);
 	assert_int_equal(status.raft.leader, 0);
 
-	/* It is not whole in its next life either. */
+	/* The node is still under repair after a restart. */
 	kit_stop(k);
 	kit_start(k);
 	assert_true(kit_await_status(k, is_repairing, 0));
@@ -277,7 +280,8 @@ static void one_set_is_kept(void **state)
 	}
 }
 
-/* n1 founded it alone, and its identity still says so: the others find it. */
+/* n1 founded the cluster alone, so its identity names no peers. The other
+ * members connect to it. */
 static void the_founder_of_a_cluster_that_grew_is_repaired(void **state)
 {
 	struct kit *kit = *state;
@@ -296,7 +300,7 @@ static void the_founder_of_a_cluster_that_grew_is_repaired(void **state)
 	assert_repaired(kit, first);
 }
 
-/* --- Not mended ----------------------------------------------------------- */
+/* --- No repair ------------------------------------------------------------ */
 
 static void refuses_for(struct kit_node *k, int status, const char *line)
 {
@@ -328,7 +332,7 @@ static void a_node_alone_does_not_start(void **state)
 	refuses(k, "damaged at offset");
 }
 
-/* It was one of three. */
+/* The cluster once had three nodes. */
 static void who_is_left_alone_does_not_start(void **state)
 {
 	struct kit *kit = *state;
@@ -362,7 +366,7 @@ static void an_unknown_promise_is_not_guessed(void **state)
 	refuses(k, "must be replaced, see raftfsctl member replace");
 }
 
-/* Write a record with an entry of an unknown kind behind those of a segment. */
+/* Append a record with an entry of an unknown kind to a segment. */
 static void write_newer(uint8_t *bytes, size_t size)
 {
 	struct entry *e = entry_new(ENTRY_COMMAND + 1, "x", 1);
@@ -387,7 +391,7 @@ static void write_newer(uint8_t *bytes, size_t size)
 	entry_unref(e);
 }
 
-/* No damage: the node has peers that could repair it, but ends instead. */
+/* This is not damage. The node ends, although its peers could repair it. */
 static void what_a_newer_release_wrote_is_left_alone(void **state)
 {
 	struct kit *kit = *state;
@@ -463,11 +467,11 @@ static void the_file_says_what_was_saved(void **state)
 	faultdisk_free(f);
 }
 
-/* In a frame of today, with a kind or a content that is not known. */
+/* The frame has the current version, but an unknown kind or content. */
 static void a_file_that_checks_and_is_not_understood_is_newer(void **state)
 {
 	static const uint8_t content[1000] = {1 << 3 |
-					      5}; /* begun, as 4 bytes */
+					      5}; /* `begun` as 4 bytes */
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
 	struct damage got;

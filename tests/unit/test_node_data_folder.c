@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a data folder is a node's alone, and one that never became a member
- * leaves nothing in it. */
+/* Promise: a data folder belongs to exactly one node. A node that never became
+ * a member leaves nothing in it. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -19,7 +19,7 @@
 
 struct fixture {
 	char top[32];
-	char *data; /* missing so far */
+	char *data; /* does not exist yet */
 };
 
 static int setup(void **state)
@@ -139,7 +139,7 @@ static void an_empty_one_is_empty_again(void **state)
 	mem_free(log);
 }
 
-/* Why it ended stands there, when nobody was told. */
+/* The text log may be the only record of why the node ended. */
 static void the_text_log_stays(void **state)
 {
 	const struct fixture *f = *state;
@@ -156,7 +156,7 @@ static void the_text_log_stays(void **state)
 	assert_true(home.fresh);
 }
 
-/* It looks for room before it has an identity. */
+/* A node checks for room before it has an identity. */
 static void what_a_first_start_cut_short_left_is_fresh(void **state)
 {
 	const struct fixture *f = *state;
@@ -183,7 +183,7 @@ static void one_with_an_identity_is_not_fresh(void **state)
 	assert_false(home.fresh || home.made);
 }
 
-/* Of a restoration, whose state is there before a node is. */
+/* A restoration creates the state before the node exists. */
 static void one_with_a_state_is_not_fresh(void **state)
 {
 	const struct fixture *f = *state;
@@ -249,13 +249,14 @@ static void read_removed(int watch, struct buffer *names)
 	for (const char *at = events; at < events + size;
 	     at += sizeof *e + e->len) {
 		e = (const void *)at;
-		if (e->len > 0) { /* else of the folder itself */
+		if (e->len > 0) { /* otherwise it is about the folder itself */
 			buffer_printf(names, "%s ", e->name);
 		}
 	}
 }
 
-/* A power cut may end it anywhere, and a log without identity is refused. */
+/* A power cut may interrupt the removal at any point, and a log without an
+ * identity is refused. */
 static void the_identity_goes_after_the_log(void **state)
 {
 	static const char *const names[] = {"log",	 "identity", "promise",

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a node whose disk is full never takes an entry for committed that
- * its cluster did not commit. */
+/* Promise: a node with a full disk never treats an entry as committed unless
+ * its cluster has committed it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -78,7 +78,8 @@ static void close_log(struct log *log, struct disk *disk)
 	disk->ops->free(disk);
 }
 
-/* All have voted for it in a term after those in which they ran. */
+/* Record a vote for the third node, in a later term than any that really
+ * ran. */
 static void vote(const struct kit_node *k, struct raft_hard hard)
 {
 	struct disk *disk;
@@ -92,7 +93,7 @@ static void vote(const struct kit_node *k, struct raft_hard hard)
 	close_log(log, disk);
 }
 
-/* One more entry, of a number that is proposed nowhere else. */
+/* Append an entry with a number that is proposed nowhere else. */
 static void lead(struct log *log, struct raft_hard hard, uint32_t number,
 		 size_t size)
 {
@@ -111,7 +112,8 @@ static void lead(struct log *log, struct raft_hard hard, uint32_t number,
 	entry_unref(e);
 }
 
-/* They fill its segment, so that what replaces them needs another. */
+/* The entries fill the node's segment, so replacing them needs a new
+ * segment. */
 static raft_index GIVEN_ENTRIES_THAT_ONLY_IT_HAS(const struct kit_node *k,
 						 struct raft_hard hard)
 {
@@ -163,7 +165,8 @@ static void what_was_replaced_on_a_full_disk_is_not_committed(void **state)
 	kit_propose(&kit->nodes[0], OTHERS, 100, LEFT_BYTES);
 	assert_true(kit_await(&kit->nodes[0], COMMITTED + 100));
 
-	/* It hears that its log is wrong, and can not put that right. */
+	/* The node learns that its log conflicts, but has no room to correct
+	 * it. */
 	remove_spare(third);
 	atomic_store(&is_full, true);
 	third->opened = give_full_disk;

@@ -39,7 +39,8 @@ static bool has_entries(const struct node_status *status, uint64_t count)
 	return status->raft.last >= count;
 }
 
-/* Its log begins long before it was a member, so does what it knows. */
+/* The log begins long before the node was a member. So the first configurations
+ * that the node sees do not include it. */
 static void a_newcomer_may_be_restarted_at_any_time(void **state)
 {
 	struct kit *kit = *state;

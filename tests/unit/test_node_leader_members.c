@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a leader refuses what can not be done, as soon as it knows, and
- * whoever asked is told why. */
+/* Promise: a leader refuses an impossible membership change as soon as it can
+ * tell, and gives the requester the reason. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -15,7 +15,7 @@
 #include "tests/lib/caller.h"
 #include "tests/lib/nodetest.h"
 
-/* Far from the 10 s after which a change is given up. */
+/* This is far below the 10 s after which a change is given up. */
 enum { SOON_MS = 4 * KIT_STEADY_MS };
 
 /* --- Learners ------------------------------------------------------------- */
@@ -25,7 +25,7 @@ static bool is_silent(const struct node_status *status, uint64_t member)
 	return clock_ms() - status->members[member].heard > KIT_ELECTION_MS;
 }
 
-/* Nothing has changed: it does not become one by itself once it is back. */
+/* The refusal has no effect: the learner is not promoted when it returns. */
 static void a_learner_that_is_down_is_not_promoted(void **state)
 {
 	struct kit *kit = *state;
@@ -54,7 +54,8 @@ static void a_learner_that_is_down_is_not_promoted(void **state)
 
 /* --- Binding a name ------------------------------------------------------- */
 
-/* Its machine has gone without a word: to the leader its link is up. */
+/* The node's machine has vanished, but its connection to the leader looks
+ * open. */
 static void a_name_is_not_bound_to_who_was_cut_off(void **state)
 {
 	struct kit *kit = *state;
@@ -71,7 +72,7 @@ static void a_name_is_not_bound_to_who_was_cut_off(void **state)
 	assert_int_equal(kit_change(leader, MEMBER_ADD, "n3", NULL, k->address,
 				    false),
 			 0);
-	assert_true(caller_is_closed(fd)); /* and called again by nobody */
+	assert_true(caller_is_closed(fd)); /* and no node reconnects */
 
 	kit_wipe(k);
 	k->join = leader->address;
@@ -81,7 +82,8 @@ static void a_name_is_not_bound_to_who_was_cut_off(void **state)
 
 /* --- Handing over --------------------------------------------------------- */
 
-/* Not only taken to be there, as all are by a new leader for a while. */
+/* Count real answers only. A new leader assumes for a while that all voters are
+ * alive. */
 static bool hears(const struct node_status *status, uint64_t voters)
 {
 	uint64_t answered = 0;
@@ -93,7 +95,7 @@ static bool hears(const struct node_status *status, uint64_t voters)
 	       status->raft.voters_heard == voters && answered >= voters;
 }
 
-/* Nothing new is taken while the leadership is on its way to nobody. */
+/* The leader would accept no proposals during the futile transfer. */
 static void leadership_does_not_go_to_who_is_silent(void **state)
 {
 	struct kit *kit = *state;
@@ -119,7 +121,7 @@ static void leadership_does_not_go_to_who_is_silent(void **state)
 	assert_ptr_equal(kit_leader(kit), leader);
 }
 
-/* It was heard a moment ago, so the transfer begins, and comes to nothing. */
+/* The target was heard a moment ago, so the transfer begins and then fails. */
 static void who_asked_for_a_transfer_is_told_that_it_failed(void **state)
 {
 	struct kit *kit = *state;
@@ -131,7 +133,7 @@ static void who_asked_for_a_transfer_is_told_that_it_failed(void **state)
 
 	assert_true(kit_await_status(leader, hears, 3));
 	kit_stop(gone);
-	kit_propose(leader, 0, 10, 100); /* which it does not have */
+	kit_propose(leader, 0, 10, 100); /* the stopped node lacks these */
 	asked = clock_ms();
 	assert_int_not_equal(kit_change(by, MEMBER_TRANSFER, gone->name, NULL,
 					NULL, false),
@@ -145,8 +147,8 @@ static void who_asked_for_a_transfer_is_told_that_it_failed(void **state)
 
 /* --- A majority that answers ---------------------------------------------- */
 
-/* With n1 and n2 left and n2 silent, nothing could be committed any more. It
- * has the time of two elections to be heard: a new leader has heard nobody. */
+/* If only n1 and a silent n2 remained, nothing could be committed. n2 gets two
+ * election timeouts to answer, because a new leader has heard from no node. */
 static void a_removal_that_leaves_a_silent_majority_is_refused(void **state)
 {
 	struct kit *kit = *state;
@@ -177,17 +179,18 @@ static void a_removal_that_leaves_a_silent_majority_is_refused(void **state)
 	assert_true(kit_await(leader, 100));
 }
 
-/* --- Asked again ---------------------------------------------------------- */
+/* --- Repeated requests ---------------------------------------------------- */
 
 static struct wire_message message;
 
-/* n3 has ended, and its leader knows: it is spoken for by hand. */
+/* Stop n3 and wait until the leader has noticed. The test then plays n3. */
 static struct kit_node *GIVEN_N3_BY_HAND(struct kit *kit)
 {
 	struct kit_node *leader;
 
-	/* The test is its quorum at times, and silent for as long as a removal
-	 * is put off: the time of two elections, not of all of a call's. */
+	/* At times the leader needs the test for its quorum. The test is silent
+	 * while a removal is postponed, which takes two election timeouts and
+	 * not the whole timeout of a call. */
 	kit->election_ms = 1000;
 	leader = GIVEN_CLUSTER(kit);
 	assert_true(kit_await_status(leader, hears, 3));
@@ -197,7 +200,7 @@ static struct kit_node *GIVEN_N3_BY_HAND(struct kit *kit)
 	return leader;
 }
 
-/* n3's way to a node, as of that start of it. */
+/* Connect to a node as n3 in its start number `boot`. */
 static int GIVEN_CALL(struct kit *kit, struct kit_node *to, uint64_t boot)
 {
 	struct buffer hello = {0};
@@ -209,7 +212,7 @@ static int GIVEN_CALL(struct kit *kit, struct kit_node *to, uint64_t boot)
 	return fd;
 }
 
-/* And the way back. */
+/* Accept the connection of a node to n3. */
 static struct caller_ear GIVEN_EAR(struct kit *kit, struct kit_node *of) {
 	struct buffer hello = {0};
 	struct caller_ear ear;
@@ -242,7 +245,8 @@ static const struct wire_changed *hear_answer(struct caller_ear *ear)
 	return &message.changed;
 }
 
-/* X1: else the one is refused, and the other carried out a moment later. */
+/* member_request.c, X1: otherwise one copy of the request could be refused, and
+ * the other carried out a moment later. */
 static void who_asks_again_is_answered_once(void **state)
 {
 	struct kit *kit = *state;
@@ -265,7 +269,7 @@ static void who_asks_again_is_answered_once(void **state)
 	close(fd);
 }
 
-/* Their tickets may be the same. */
+/* Two runs of a node may use the same tickets. */
 static void what_an_earlier_start_asked_for_is_forgotten(void **state)
 {
 	struct kit *kit = *state;
@@ -284,7 +288,8 @@ static void what_an_earlier_start_asked_for_is_forgotten(void **state)
 	close(fd);
 }
 
-/* What it proposes after it has asked comes later. */
+/* Let k request its own removal. Its later proposals arrive after the
+ * request. */
 static uint64_t GIVEN_ASKED(struct kit_node *k)
 {
 	uint64_t ticket =
@@ -315,8 +320,8 @@ static void an_answer_to_an_earlier_question_is_not_taken(void **state)
 	close(fd);
 }
 
-/* X1: one that lags may have a configuration of before it was made otherwise,
- * which looks as if it were done. */
+/* member_request.c, X1: a lagging node may have an outdated configuration in
+ * which the change appears to be done. */
 static void what_is_done_is_not_seen_in_an_earlier_configuration(void **state)
 {
 	struct kit *kit = *state;
@@ -329,7 +334,7 @@ static void what_is_done_is_not_seen_in_an_earlier_configuration(void **state)
 	uint64_t number = 1;
 
 	kit_change_begin(leader, MEMBER_REMOVE, k->name, NULL, NULL, false);
-	kit_propose(leader, 0, 10, 100); /* later: so that comes first */
+	kit_propose(leader, 0, 10, 100); /* these follow the request */
 	assert_true(kit_await(leader, 10));
 	changed.ticket = kit_change_begin(k, MEMBER_ADDRESS, "n3", NULL,
 					  kit->nodes[2].address, false);
@@ -346,8 +351,8 @@ static void what_is_done_is_not_seen_in_an_earlier_configuration(void **state)
 
 /* --- A leader of which nothing is committed yet --------------------------- */
 
-/* n3 by hand, of one that has its disk stand still: it votes, and holds what it
- * is sent, but has saved nothing after this entry. */
+/* The test plays an n3 whose disk has stalled. It votes and receives entries,
+ * but has saved none after the index `saved`. */
 struct stalled {
 	int fd;
 	uint64_t number;
@@ -355,7 +360,7 @@ struct stalled {
 	raft_index saved;
 };
 
-/* Until a message of the core has come. */
+/* Wait for a message of the Raft core. */
 static const struct raft_msg *hear_core(struct stalled *s)
 {
 	struct bytes body;
@@ -365,7 +370,7 @@ static const struct raft_msg *hear_core(struct stalled *s)
 	return &message.core;
 }
 
-/* Yes, to what was heard last. */
+/* Send a positive reply to the last message. */
 static void say_core(struct stalled *s)
 {
 	const struct raft_msg *m = &message.core;
@@ -390,8 +395,8 @@ static void say_core(struct stalled *s)
 	caller_say_frame(s->fd, &s->number, WIRE_CORE, &body);
 }
 
-/* The vote of n3 makes it one, and the disk of n3 keeps its first entry from
- * being committed. */
+/* The vote of n3 elects a new leader. The stalled disk of n3 keeps that
+ * leader's first entry from being committed. */
 static struct stalled GIVEN_NEW_LEADER(struct kit *kit) {
 	struct kit_node *old = GIVEN_N3_BY_HAND(kit);
 	struct kit_node *k = other_than(kit, old);
@@ -407,8 +412,9 @@ static struct stalled GIVEN_NEW_LEADER(struct kit *kit) {
 	return s;
 }
 
-/* X1: what an earlier leader began of it may be in other logs, and be committed
- * yet. Its log says nothing about that before it has committed an entry. */
+/* member_request.c, X1: an earlier leader may have put the change into other
+ * logs, where it can still be committed. The new leader cannot rule that out
+ * until it has committed an entry. */
 static void
 a_new_leader_refuses_nothing_before_its_first_commit(void **state)
 {
@@ -418,7 +424,9 @@ a_new_leader_refuses_nothing_before_its_first_commit(void **state)
 	ask_to_remove(n3.fd, n3.number++, 5, 0, "n9");
 	ask_to_remove(n3.fd, n3.number++, 6, 1, "n9");
 	for (int heartbeat = 0; heartbeat < 5; heartbeat++) {
-		hear_core(&n3); /* an answer before it would be missed below */
+		/* This skips a premature answer, so the check below would
+		 * fail. */
+		hear_core(&n3);
 		say_core(&n3);
 	}
 	n3.saved = UINT64_MAX;

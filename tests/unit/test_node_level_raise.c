@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a cluster is upgraded node by node, and back, until every node
- * knows the next level; then the level rises, and older programs are refused.
- */
+/* Promise: a cluster can be upgraded and downgraded node by node until every
+ * node knows the next level. Then the level rises, and older programs are
+ * refused. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -25,7 +25,7 @@ static bool is_held(const struct node_status *s, uint64_t held)
 	return s->level_held == (held != 0);
 }
 
-/* Who does not know the next level is known. */
+/* Return whether the status names a member that lacks the next level. */
 static bool names_missing(const struct node_status *s, uint64_t unused)
 {
 	(void)unused;
@@ -44,7 +44,7 @@ static void start_as(struct kit_node *k, uint32_t newest)
 	kit_start(k);
 }
 
-/* Three nodes of the first release, that have a cluster. */
+/* Start a cluster of three nodes of the first release. */
 static void GIVEN_OLD_CLUSTER(struct kit *kit)
 {
 	for (size_t i = 0; i < 3; i++) {
@@ -189,7 +189,8 @@ static void an_old_program_refuses_the_folder_of_a_higher_level(void **state)
 	buffer_deinit(&problem);
 }
 
-/* It was away when the level rose, and knew the new one when it was heard. */
+/* The node was down when the level rose. It knew the new level when it was last
+ * heard. */
 static void who_comes_back_with_an_old_program_is_not_spoken_to(void **state)
 {
 	struct kit *kit = *state;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a member that was away while the others moved finds them again, by
- * --join or because they call it; and one that hears a leader without reaching
- * it does not say that all is well. */
+/* Promise: a member that was down while the others changed their addresses
+ * finds them again, through --join or because they connect to it. A node that
+ * hears a leader but cannot reach it does not report that all is well. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -20,7 +20,7 @@ static void move(struct kit *kit, struct kit_node *k, const char *to)
 	assert_string_equal(status_of(k).listens, to);
 }
 
-/* n3 is off; n1 and n2 are where n4 and n5 would be. */
+/* n3 is stopped. n1 and n2 have moved to the addresses of n4 and n5. */
 static struct kit_node *GIVEN_OTHERS_MOVED(struct kit *kit)
 {
 	struct kit_node *away = &kit->nodes[2];
@@ -55,7 +55,7 @@ static void who_was_away_finds_the_others_by_join(void **state)
 	THEN_IT_IS_BACK(kit, away);
 }
 
-/* Nothing is given, as the README says: the others call it. */
+/* The node needs no option, as documented, because the others connect to it. */
 static void who_was_away_finds_the_others_as_they_call(void **state)
 {
 	struct kit *kit = *state;
@@ -67,7 +67,7 @@ static void who_was_away_finds_the_others_as_they_call(void **state)
 	THEN_IT_IS_BACK(kit, away);
 }
 
-/* The cluster has its leader where nobody listens. */
+/* The configuration has an address for the leader at which no node listens. */
 static void a_leader_that_is_only_heard_is_no_quorum(void **state)
 {
 	struct kit *kit = *state;
@@ -90,7 +90,7 @@ static void a_leader_that_is_only_heard_is_no_quorum(void **state)
 	assert_int_equal(status_of(k).raft.leader_heard, 0);
 }
 
-/* The others call it where it was. */
+/* The others still dial the node's old address. */
 static void who_moved_untold_is_named_the_command(void **state)
 {
 	struct kit *kit = *state;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: the core hears of each link when it is up, and when it is not,
- * once. */
+/* Promise: the core is told once when a link comes up and once when it goes
+ * down. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "tests/lib/nodetest.h"
 
-/* What the nodes of a kit say while it lasts; their traces are among it. */
+/* Captures the stderr of a kit's nodes, which includes their traces. */
 struct ear {
 	char path[64];
 	int stderr_was;
@@ -43,7 +43,7 @@ static void stop_listening(struct ear *ear)
 	close(ear->stderr_was);
 }
 
-/* How often an event of a link that is up, or down, stands there. */
+/* Count the captured link events with this state, up or down. */
 static unsigned count(const struct ear *ear, const char *state)
 {
 	FILE *f = fopen(ear->path, "r");
@@ -61,7 +61,7 @@ static unsigned count(const struct ear *ear, const char *state)
 	return found;
 }
 
-/* Three nodes have six halves of links. */
+/* Three nodes have three links, each with two ends. */
 static void the_core_is_told_of_each_link_once(void **state)
 {
 	struct kit *kit = *state;
@@ -78,7 +78,8 @@ static void the_core_is_told_of_each_link_once(void **state)
 	up = count(&ear, "up");
 	down = count(&ear, "down");
 	for (size_t i = 0; i < kit->count; i++) {
-		kit_stop(&kit->nodes[i]); /* they read what is set back */
+		/* Running nodes read the settings that are restored next. */
+		kit_stop(&kit->nodes[i]);
 	}
 	stop_listening(&ear);
 

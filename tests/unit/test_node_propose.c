@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: whatever may have lost a proposal or the refusal of one is a
- * change of the way, and a refusal is not lost for want of a way. */
+/* Promise: any event that may have lost a proposal or its refusal is reported
+ * as a change of the route to the leader. A refusal is not lost because there
+ * is no connection to send it on. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -13,8 +14,8 @@
 #include "tests/lib/caller.h"
 #include "tests/lib/nodetest.h"
 
-/* The leader answers over a new connection before the end of the old one was
- * noticed: a refusal may have been on that. */
+/* The leader uses a new connection before the follower has noticed the end of
+ * the old one. A refusal may have been lost with the old one. */
 static void a_replaced_link_is_another_way(void **state)
 {
 	struct kit *kit = *state;
@@ -39,8 +40,8 @@ static void a_replaced_link_is_another_way(void **state)
 	assert_true(kit_await(follower, 50));
 }
 
-/* A PROPOSE as frame number 1, and what is no frame: once the connection is
- * ended for that, the PROPOSE has been answered. */
+/* Encode a PROPOSE as frame 1, followed by garbage. When the node closes the
+ * connection because of the garbage, it has answered the PROPOSE. */
 static void GIVEN_PROPOSE_AND_NOISE(struct buffer *out)
 {
 	struct entry *e = entry_new(ENTRY_COMMAND, "12345678", 8);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: whoever does not belong to a cluster is told so, and whatever
- * comes in on the port, the cluster goes on. */
+/* Promise: a node that does not belong to the cluster is told so. The cluster
+ * keeps working whatever arrives at its ports. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -40,8 +40,7 @@ static void a_member_that_lost_its_data_is_told_to_be_replaced(void **state)
 	assert_int_equal(kit_applied(k), 0);
 }
 
-/* It has never had a core: nobody relies on what it forgets. */
-/* The others only know who leads, and that one is none of its --peers. */
+/* The other nodes only know the leader, which is not in this node's --peers. */
 static void who_lost_its_data_hears_of_it_from_a_later_member(void **state)
 {
 	struct kit *kit = *state;
@@ -64,6 +63,7 @@ static void who_lost_its_data_hears_of_it_from_a_later_member(void **state)
 	assert_true(kit_await_failed(lost, "raftfsctl member replace n2 n2"));
 }
 
+/* The node has never run a core, so no other node relies on its data. */
 static void who_is_denied_before_it_was_a_member_leaves_nothing(void **state)
 {
 	struct kit *kit = *state;
@@ -73,7 +73,8 @@ static void who_is_denied_before_it_was_a_member_leaves_nothing(void **state)
 	kit_start_all(kit);
 	kit_leader(kit);
 	kit_stop(k);
-	assert_int_equal(access(k->folder, F_OK), 0); /* of a member it stays */
+	/* A member's folder stays. */
+	assert_int_equal(access(k->folder, F_OK), 0);
 	kit_wipe(k);
 	kit_start(k);
 	assert_int_equal(access(k->folder, F_OK), 0);
@@ -85,7 +86,7 @@ static void who_is_denied_before_it_was_a_member_leaves_nothing(void **state)
 	mem_free(reserve);
 }
 
-/* Ends the call. */
+/* This also closes the connection. */
 static bool is_denied(struct caller_ear *ear)
 {
 	struct bytes body;
@@ -106,7 +107,8 @@ static bool is_denied_when_called(struct kit_node *k, struct kit_node *by)
 	return is_denied(&ear);
 }
 
-/* The leader still calls the lost one when its successor is there already. */
+/* The leader still dials the lost node when its successor is already
+ * running. */
 static void who_is_invited_is_not_denied_where_the_lost_one_was(void **state)
 {
 	struct kit *kit = *state;
@@ -218,7 +220,8 @@ static void a_member_of_another_cluster_is_left_out(void **state)
 	assert_true(kit_await(k, 2));
 }
 
-/* Two of its three peers: it can never have a quorum of its own here. */
+/* Two of the three peers are in another cluster, so the node can never have a
+ * quorum. */
 static void the_data_of_another_cluster_is_refused_by_its_node(void **state)
 {
 	struct kit *kit = *state;
@@ -249,8 +252,7 @@ static void the_data_of_another_cluster_is_refused_by_its_node(void **state)
 	assert_true(kit_await(&kit->nodes[1], 10));
 }
 
-/* Somebody at n2's port, who says who it is, and then that it does not speak
- * to whoever calls. */
+/* The test listens as n2. It identifies itself and then refuses the caller. */
 static void GIVEN_N2_ENDS_A_CALL_OF_N1(struct kit *kit)
 {
 	struct caller_ear ear = {.fd = caller_called(&kit->nodes[1])};
@@ -363,7 +365,7 @@ static void a_length_beyond_the_bound_is_closed_at_once(void **state)
 	caller_say(fd, bytes_of(header, sizeof header));
 	assert_true(caller_is_closed(fd));
 
-	/* Within the bound, but not before a HELLO. */
+	/* This size is allowed, but only after a HELLO. */
 	put_le32(header, WIRE_HELLO_BYTES_MAX + 1);
 	fd = caller_dial(&kit->nodes[0]);
 	caller_say(fd, bytes_of(header, sizeof header));
@@ -428,7 +430,7 @@ static void a_hello_of_an_earlier_start_is_refused(void **state)
 
 	GIVEN_CLUSTER(kit);
 	kit_stop(&kit->nodes[1]);
-	kit_start(&kit->nodes[1]); /* its second */
+	kit_start(&kit->nodes[1]); /* its second start */
 	kit_leader(kit);
 	caller_hello_of(&kit->nodes[1], &kit->nodes[0], 1, 0, &hello);
 	fd = caller_dial(&kit->nodes[0]);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: of a node and a copy of its machine exactly one takes part, in
- * whatever order the other members meet them. */
+/* Promise: if a node and a copy of its machine both run, exactly one takes
+ * part. The order in which the other members meet them does not matter. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -59,7 +59,8 @@ static bool has_ended(void *context)
 	return p->ended != NULL;
 }
 
-/* Some members met one first, and some the other: both ended. */
+/* Some members meet the original first, and others the copy. That must not end
+ * both. */
 static void one_of_two_copies_goes_on(void **state)
 {
 	struct kit *kit = *state;

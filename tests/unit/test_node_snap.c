@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a follower that was away for longer than the log reaches comes back
- * by a snapshot, and a newcomer begins with one. test_node_snap_cut.c has what
- * goes wrong meanwhile. */
+/* Promise: a follower that needs compacted entries catches up through a
+ * snapshot, and a new node starts with one. test_node_snap_cut.c tests failures
+ * during the transfer. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -94,7 +94,7 @@ static void a_newcomer_gets_what_the_log_has_not(void **state)
 	assert_all_have(kit, LONG + 10);
 	assert_int_equal(k->loaded, 1);
 
-	/* What it knows of the cluster is in its state. */
+	/* The node gets its configuration from the state. */
 	kit_stop(k);
 	kit_start(k);
 	kit_propose(k, 2000, 10, 8);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a node that comes back by a snapshot gets there, whatever happens
- * to it, its leader or their connection meanwhile, and never to another state
- * than the others. */
+/* Promise: a node that needs a snapshot catches up despite failures of itself,
+ * its leader or their connection. It always reaches the same state as the
+ * others. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -42,7 +42,7 @@ static void a_transfer_that_was_cut_is_gone_on_with(void **state)
 	struct kit_node *leader, *away;
 	struct node_snapshots sent;
 
-	kit->snapshot_rate = MIB; /* so it is under way yet */
+	kit->snapshot_rate = MIB; /* so that the transfer is still running */
 	away = GIVEN_ONE_AWAY(kit, &leader);
 	kit_start(away);
 	assert_true(kit_await_status(away, has_taken, 5 * MIB));
@@ -52,7 +52,7 @@ static void a_transfer_that_was_cut_is_gone_on_with(void **state)
 	kit_start(away);
 	assert_all_have(kit, 100 + LONG);
 
-	/* What it had it was not sent again. */
+	/* Data that the node already had was not sent again. */
 	assert_true(kit_await_status(leader, has_sent, 1));
 	sent = snapshots_of(leader);
 	assert_true(sent.bytes_kept >= 4 * MIB);
@@ -66,7 +66,8 @@ static void a_new_leader_goes_on_where_the_old_one_was(void **state)
 	struct kit *kit = *state;
 	struct kit_node *leader, *away, *other;
 
-	/* So slow that it is under way yet when its leader has handed over. */
+	/* The transfer must still be running when the leader has handed
+	 * over. */
 	kit->snapshot_rate = MIB;
 	away = GIVEN_ONE_AWAY(kit, &leader);
 	kit_start(away);
@@ -84,7 +85,7 @@ static void a_new_leader_goes_on_where_the_old_one_was(void **state)
 	assert_all_have(kit, 110 + LONG);
 }
 
-/* It neither votes nor follows until it has loaded what it got. */
+/* The node neither votes nor follows until it has loaded the snapshot. */
 static void the_leader_may_change_while_it_is_loaded(void **state)
 {
 	struct kit *kit = *state;
@@ -107,7 +108,8 @@ static void the_leader_may_change_while_it_is_loaded(void **state)
 	assert_all_have(kit, 120 + LONG);
 }
 
-/* The state is the snapshot's then, the log may be the old one. */
+/* The node then has the state of the snapshot, but may still have the old
+ * log. */
 static void a_stop_while_it_is_loaded_is_mended(void **state)
 {
 	struct kit *kit = *state;
@@ -117,7 +119,7 @@ static void a_stop_while_it_is_loaded_is_mended(void **state)
 	kit_hold_load(away);
 	kit_start(away);
 	assert_true(kit_await_load(away));
-	kit_stop(away); /* lets it go on, and waits for it */
+	kit_stop(away); /* releases the load and waits for it */
 	assert_int_equal(away->loaded, 1);
 	kit_start(away);
 
@@ -129,7 +131,7 @@ static void a_stop_while_it_is_loaded_is_mended(void **state)
 
 /* --- Crashes -------------------------------------------------------------- */
 
-/* Put a copy of the folder, made by the kit, in the folder's place. */
+/* Replace the data folder with a copy that the kit has made. */
 static void go_back_to(struct kit_node *k, const char *copy)
 {
 	char *command = mem_printf("rm -r '%s' && mv '%s/%s' '%s'", k->folder,
@@ -153,7 +155,7 @@ static void a_crash_before_the_state_is_replaced_is_mended(void **state)
 	go_back_to(away, "kept");
 	kit_forget(away);
 
-	/* It has its old log, and all of the snapshot staged. */
+	/* The node has its old log, and the whole snapshot is staged. */
 	kit_start(away);
 	assert_all_have(kit, 100 + LONG);
 	assert_int_equal(away->loaded, 2);
@@ -179,7 +181,7 @@ static void a_crash_between_state_and_log_is_mended(void **state)
 	assert_int_equal(installed, away->applied);
 	go_back_to(away, "kept");
 
-	/* The state is the snapshot's, the log the old one. */
+	/* The node has the state of the snapshot and the old log. */
 	kit_start(away);
 	assert_true(kit_await_status(away, begins_after, installed - 1));
 	kit_propose(away, 1000, 10, 8);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a follower takes a snapshot only of the leader of the newest term,
- * one at a time, and only whole; what does not check is refused, and counted
- * if it can only be malice or a mistake. */
+/* Promise: a follower accepts only complete snapshots from the leader of the
+ * newest term, one at a time. Invalid input is refused. It is also counted if
+ * only malice or a bug can explain it. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -22,7 +22,7 @@
 enum { AHEAD = 1000 }; /* entries that the snapshot is ahead */
 #define LARGE_BYTES (64ULL << 30)
 
-/* A connection on which a snapshot is sent, by hand. */
+/* A connection on which the test sends a snapshot. */
 struct talk {
 	struct caller_ear ear;
 	uint64_t number; /* of the next frame out */
@@ -32,8 +32,8 @@ static struct snap_message message; /* of the last answer */
 static struct buffer content[2];    /* of the files */
 static struct snap_file files[2] = {{"000001.sst", 0}, {"state", 0}};
 
-/* It has waited for a leader in vain: the hand-over of those that stopped is
- * over, and with it the last change of its term. */
+/* Return whether the node has timed out waiting for a leader. The stopped nodes
+ * have then finished their leadership transfers, so its term is stable. */
 static bool is_alone(const struct node_status *status, uint64_t argument)
 {
 	(void)argument;
@@ -46,7 +46,7 @@ static bool has_counted(const struct node_status *status, uint64_t bad_frames)
 	return status->bad_frames == bad_frames;
 }
 
-/* n3 is alone; n1 is who sends. */
+/* Only n3 runs. The test sends as n1. */
 static int setup(void **state)
 {
 	struct kit *kit;
@@ -70,7 +70,7 @@ static int teardown(void **state)
 	return kit_teardown(state);
 }
 
-/* --- What is said --------------------------------------------------------- */
+/* --- Messages ------------------------------------------------------------- */
 
 static struct talk GIVEN_TALK(struct kit *kit) {
 	struct talk t = {.number = 1};
@@ -105,7 +105,7 @@ static struct raft_pos pos_of(struct kit_node *k, raft_index ahead)
 	return (struct raft_pos){status.raft.term, status.raft.commit + ahead};
 }
 
-/* A state of the toy that ends at pos, and some ballast. */
+/* Fill the files with a toy state that ends at pos, and some ballast. */
 static void fill_files(const struct kit_node *k, struct raft_pos pos)
 {
 	uint8_t head[40];
@@ -188,7 +188,8 @@ static void assert_verdict(struct talk *t, int status)
 	assert_int_equal(message.verdict.status, status);
 }
 
-/* A connection on which a snapshot that ends there was offered, and taken. */
+/* Return a connection on which the offer of a snapshot up to pos was
+ * accepted. */
 static struct talk GIVEN_OFFER(struct kit *kit, struct raft_pos pos) {
 	struct talk t = GIVEN_TALK(kit);
 
@@ -197,7 +198,7 @@ static struct talk GIVEN_OFFER(struct kit *kit, struct raft_pos pos) {
 	return t;
 }
 
-/* --- The way it goes ------------------------------------------------------ */
+/* --- The normal case ------------------------------------------------------ */
 
 static void
 a_whole_snapshot_is_loaded_and_told(void **state)
@@ -235,8 +236,8 @@ static void what_is_here_already_is_not_sent(void **state)
 	end(&t);
 }
 
-/* Much lies there from an earlier attempt: hashing it takes longer than a
- * sweep, and the sender is to know that it goes on. */
+/* An earlier attempt has left so much data that hashing it takes longer than a
+ * sweep. The sender must be told that the receiver is still working. */
 static void who_works_on_an_offer_says_so(void **state)
 {
 	struct kit *kit = *state;
@@ -258,8 +259,7 @@ static void who_works_on_an_offer_says_so(void **state)
 
 	(void)mkdir(path, 0700);
 	assert_int_equal(close(creat(file, 0600)), 0);
-	assert_int_equal(truncate(file, LARGE_BYTES), 0); /* no more than a size
-							   */
+	assert_int_equal(truncate(file, LARGE_BYTES), 0); /* a sparse file */
 	snap_encode_offer(&body, &o, &large);
 	caller_say_frame(t.ear.fd, &t.number, SNAP_OFFER, &body);
 
@@ -272,7 +272,7 @@ static void who_works_on_an_offer_says_so(void **state)
 	end(&t);
 }
 
-/* Its sender has noticed first that the connection is dead. */
+/* The sender has noticed before the receiver that the connection is dead. */
 static void the_leaders_second_connection_takes_over(void **state)
 {
 	struct kit *kit = *state;
@@ -297,7 +297,7 @@ static void the_leaders_second_connection_takes_over(void **state)
 	end(&second);
 }
 
-/* --- Who may -------------------------------------------------------------- */
+/* --- Permitted senders ---------------------------------------------------- */
 
 static void a_second_one_is_not_taken_while_one_is_loaded(void **state)
 {
@@ -336,7 +336,7 @@ static void an_offer_of_an_old_term_is_refused(void **state)
 	end(&t);
 }
 
-/* --- What does not check -------------------------------------------------- */
+/* --- Invalid input -------------------------------------------------------- */
 
 static void a_corrupt_chunk_ends_the_connection(void **state)
 {
@@ -349,7 +349,8 @@ static void a_corrupt_chunk_ends_the_connection(void **state)
 	assert_closed(&t);
 	assert_true(kit_await_status(k, has_counted, 1));
 
-	/* Nothing of it is kept, and the next one is taken. */
+	/* Nothing of the refused snapshot is kept, and the next one is
+	 * accepted. */
 	t = GIVEN_OFFER(kit, pos);
 	assert_int_equal(message.pieces, 0);
 	say_all(&t);
@@ -391,7 +392,7 @@ static void frames_out_of_place_end_the_connection(void **state)
 
 	t = GIVEN_OFFER(kit, pos);
 	snap_encode_done(&body);
-	/* Not all is there. */
+	/* The snapshot is incomplete. */
 	caller_say_frame(t.ear.fd, &t.number, SNAP_DONE, &body);
 	assert_closed(&t);
 

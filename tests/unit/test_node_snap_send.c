@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a leader sends a snapshot no faster than its receiver takes it,
- * leaves out what is there, and goes on after any answer, sensible or not. */
+/* Promise: a leader sends a snapshot no faster than the receiver takes it, and
+ * omits data that the receiver has. It keeps working after any answer, valid or
+ * not. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -25,7 +26,7 @@ enum {
 	STALL_MS = 2000, /* a few sweeps */
 };
 
-/* In the place of a member that is away. */
+/* The test plays a member that is down. */
 struct stand_in {
 	struct kit_node *leader, *away;
 	int in;			/* its link to the leader */
@@ -38,7 +39,7 @@ struct stand_in {
 
 static struct stand_in stand_in;
 static struct snap_message message;		/* of the last frame */
-static struct wire_message greeting, core_said; /* large */
+static struct wire_message greeting, core_said; /* too large for the stack */
 
 static bool has_counted(const struct node_status *status, uint64_t bad_frames)
 {
@@ -68,7 +69,7 @@ static int setup(void **state)
 	for (size_t i = 0; i < kit->count; i++) {
 		kit->nodes[i].ballast = BALLAST;
 	}
-	/* So much is written that a shared disk keeps a node waiting. */
+	/* The test writes so much that a shared disk can stall a node. */
 	kit->election_ms = KIT_STEADY_MS;
 	kit->log_bytes = KIT_SHORT_LOG_BYTES;
 	kit_start_all(kit);
@@ -78,9 +79,9 @@ static int setup(void **state)
 	kit_stop(s->away);
 	kit_propose(s->leader, 0, LONG, MIB);
 	assert_true(kit_await(s->leader, LONG));
-	s->leader = kit_leader(kit); /* of those two, after all of that */
+	s->leader = kit_leader(kit); /* it may have changed meanwhile */
 	assert_true(kit_await(s->leader, LONG));
-	/* On a slow disk some were offered twice. */
+	/* On a slow disk some proposals are sent twice. */
 	assert_true(kit_await_status(s->leader, has_applied_all, 0));
 	node_flushed(s->leader->node, kit_index(s->leader));
 	assert_true(kit_await_status(s->leader, begins_after, 2));
@@ -110,7 +111,8 @@ static int teardown(void **state)
 
 /* --- Standing in ---------------------------------------------------------- */
 
-/* The leader dials for this: answer its HELLO. Others are not answered. */
+/* Wait until the leader connects for this purpose, and answer its HELLO. Other
+ * connections get no answer. */
 static struct caller_ear answer(struct stand_in *s, enum wire_purpose purpose)
 {
 	struct caller_ear ear = {0};
@@ -132,7 +134,7 @@ static struct caller_ear answer(struct stand_in *s, enum wire_purpose purpose)
 	return ear;
 }
 
-/* What is asked for is not there: nothing is. */
+/* Reject an append as a node with an empty log does. */
 static void reject(struct stand_in *s, const struct raft_msg *append)
 {
 	struct raft_msg msg = {
@@ -150,7 +152,7 @@ static void reject(struct stand_in *s, const struct raft_msg *append)
 	caller_say_frame(s->in, &s->in_number, WIRE_CORE, &out);
 }
 
-/* Until the link ends. */
+/* Answer the leader until the link closes. */
 static void *stand_there(void *context)
 {
 	struct stand_in *s = context;
@@ -165,7 +167,7 @@ static void *stand_there(void *context)
 	return NULL;
 }
 
-/* Link up, and the leader knows how far behind this one is. */
+/* Bring the link up and let the leader learn how far behind the member is. */
 static struct stand_in *GIVEN_STAND_IN(void)
 {
 	struct stand_in *s = &stand_in;
@@ -185,7 +187,7 @@ static bool hears(struct stand_in *s, enum snap_kind kind)
 	       snap_decode(body, (uint8_t)kind, &message) == 0;
 }
 
-/* The leader calls and offers. */
+/* Wait until the leader connects and offers a snapshot. */
 static void GIVEN_OFFER(struct stand_in *s)
 {
 	s->snap = answer(s, WIRE_FOR_SNAPSHOT);
@@ -219,7 +221,7 @@ static void say_verdict(struct stand_in *s, int status, raft_index index)
 	caller_say_frame(s->snap.fd, &s->snap_number, SNAP_VERDICT, &body);
 }
 
-/* --- The way it goes ------------------------------------------------------ */
+/* --- The normal case ------------------------------------------------------ */
 
 static void an_offer_tells_what_it_is(void **state)
 {
@@ -244,7 +246,7 @@ static bool has_a_change_under_way(const struct node_status *status,
 	return !status->raft.members_committed;
 }
 
-/* Who installs it could not take back what is not committed. */
+/* The receiver could not undo an uncommitted configuration. */
 static void row_34_an_offer_has_the_committed_members(void **state)
 {
 	struct kit *kit = *state;
@@ -286,7 +288,7 @@ static void chunks_wait_for_who_takes_them(void **state)
 		assert_true(hears(s, SNAP_CHUNK));
 		came += message.chunk.data.size;
 	}
-	/* Nothing but its pings comes now, for two sweeps. */
+	/* For two sweeps the leader sends only pings. */
 	number = s->snap.number;
 	assert_true(caller_hears(&s->snap, WIRE_PING, &body));
 	assert_true(caller_hears(&s->snap, WIRE_PING, &body));
@@ -344,7 +346,7 @@ static void say_ping(struct stand_in *s, enum snap_ping ping)
 	caller_say_frame(s->snap.fd, &s->snap_number, WIRE_PING, &body);
 }
 
-/* Its disk hashes what it has; that may take longer than an answer may. */
+/* The receiver hashes its files, which may exceed the timeout for an answer. */
 static void who_works_on_an_offer_is_waited_for(void **state)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
@@ -360,7 +362,7 @@ static void who_works_on_an_offer_is_waited_for(void **state)
 	}
 	assert_int_equal(status_of(s->leader).snapshots.failed, 0);
 
-	/* It is still there, but its disk hangs. */
+	/* The receiver is alive, but its disk hangs. */
 	while (status_of(s->leader).snapshots.failed == 0 &&
 	       caller_hears(&s->snap, WIRE_PING, &body)) {
 		say_ping(s, SNAP_IS_HERE);
@@ -368,7 +370,7 @@ static void who_works_on_an_offer_is_waited_for(void **state)
 	assert_true(kit_await_status(s->leader, has_failed, 1));
 }
 
-/* The whole state is read for it. */
+/* Making the copy reads the whole state. */
 static void a_copy_may_take_its_time(void **state)
 {
 	struct stand_in *s = &stand_in;

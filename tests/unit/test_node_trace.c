@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: events and acts read as one line each. */
+/* Promise: the trace prints each event and each act as one line. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -36,7 +36,7 @@ static bool has_another(const struct node_status *status, uint64_t not_this)
 	return status->raft.leader != 0 && status->raft.leader != not_this;
 }
 
-/* The others never were without a leader for an election's time. */
+/* The others have a new leader in less than an election timeout. */
 static void a_leader_hands_over_before_it_ends(void **state)
 {
 	struct kit *kit = *state;
@@ -59,7 +59,8 @@ struct hand_over {
 	struct kit_node *from, *to;
 };
 
-/* Ask again and again, as kv does: who has not saved lately is far behind. */
+/* Repeat the request, as kv does. A target that has not saved lately counts as
+ * too far behind. */
 static bool hands_over(const struct node_status *status, uint64_t argument)
 {
 	const struct hand_over *h = (const void *)(uintptr_t)argument;
@@ -70,7 +71,7 @@ static bool hands_over(const struct node_status *status, uint64_t argument)
 	return status->raft.leader == h->to->id;
 }
 
-/* As kv asks for, when its disk is nearly full. */
+/* kv requests this when the leader's disk is nearly full. */
 static void a_leader_hands_over_when_it_is_told_to(void **state)
 {
 	struct kit *kit = *state;
@@ -86,7 +87,7 @@ static void a_leader_hands_over_when_it_is_told_to(void **state)
 	assert_ptr_equal(kit_leader(kit), other);
 }
 
-/* For as long as that takes nothing new would be taken. */
+/* The leader would accept no proposals during the attempt. */
 static void a_leader_does_not_hand_over_to_who_is_away(void **state)
 {
 	struct kit *kit = *state;

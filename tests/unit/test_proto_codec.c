@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a message stands behind what a buffer holds, a long field is found
- * in the body itself, and a field of a wrong type is refused. */
+/* Promise: encoding appends a message to the buffer. A decoded long field
+ * points into the body. A field of the wrong type is refused. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -76,7 +76,7 @@ static void an_empty_field_is_left_out(void **state)
 	buffer_deinit(&out);
 }
 
-/* And it is told how often it came. */
+/* The caller also learns how often the field occurred. */
 static void the_last_of_several_counts(void **state)
 {
 	struct buffer out = {0};

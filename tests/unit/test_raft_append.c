@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A follower takes what its leader says, and acknowledges what is durable. */
+/* Promise: a follower accepts its leader's entries and acknowledges only
+ * durable ones. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -23,7 +24,7 @@ static void an_entry_is_acknowledged_once_it_is_saved(void **state)
 	assert_int_equal(save->save.keep, 1);
 	assert_int_equal(save->save.last, 3);
 	assert_int_equal(save->save.source, RAFT_FROM_MESSAGE);
-	early = solo_sent(&s, RAFT_APPEND_REPLY, 2, 0); /* of the round */
+	early = solo_sent(&s, RAFT_APPEND_REPLY, 2, 0); /* answers the round */
 	assert_int_equal(early->after, 0);
 	assert_int_equal(early->send.pos.index, 1);
 	reply = solo_sent(&s, RAFT_APPEND_REPLY, 2, 1);
@@ -50,8 +51,8 @@ static void a_copy_is_acknowledged_with_the_pending_save(void **state)
 }
 
 /* docs/known-bugs.md, 22: a save of (T2,2) is overwritten by (T3,2), and that
- * by (T4,2); the completion of the first says nothing of what stands at 2
- * now. */
+ * by (T4,2). The completion of the first says nothing about the current entry
+ * 2. */
 static void completion_of_an_overwritten_save_does_not_count(void **state)
 {
 	(void)state;
@@ -105,7 +106,8 @@ static void entries_with_a_gap_are_ignored(void **state)
 	assert_int_equal(solo_status(&s).last, 1);
 	assert_int_equal(solo_status(&s).counters.messages_ignored, 1);
 
-	/* The same after the entry that is there: nothing is contradicted. */
+	/* The gap is also ignored after an existing entry, where nothing
+	 * conflicts. */
 	ev.recv.msg.pos = POS(1, 1);
 	solo_step(&s, ev);
 
@@ -195,7 +197,8 @@ static void an_old_leader_is_told_the_term(void **state)
 	solo_deinit(&s);
 }
 
-/* More unfinished saves than are told apart: later is fine, earlier is not. */
+/* More saves are pending than the core tracks separately. An acknowledgement
+ * may then be late, but never early. */
 static void a_very_slow_disk_only_delays_acknowledgements(void **state)
 {
 	raft_index i;

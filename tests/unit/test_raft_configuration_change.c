@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A leader takes only a legal next configuration, one at a time. It is an entry
- * of the log, and is in force from the moment it is appended. */
+/* Promise: a leader accepts only a legal next configuration, one at a time. A
+ * configuration is a log entry and is in force as soon as it is appended. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,7 +12,8 @@
 
 static struct solo s;
 
-/* And {1,2,3} -> {1,2,4} is joint, committed, and saved by 1, 2 and 4. */
+/* The joint configuration {1,2,3} -> {1,2,4} is committed. Nodes 1, 2 and 4
+ * have saved it. */
 static void given_joint(void)
 {
 	solo_init_leader(&s);
@@ -63,7 +64,8 @@ static void only_legal_successors_are_taken(void **state)
 	(void)state;
 
 	solo_init_leader(&s);
-	/* Voters only by joint consensus, from the voters of now. */
+	/* Voters change only by joint consensus, starting from the current
+	 * voters. */
 	assert_int_equal(solo_change(&s, MEMBERS(VOTERS(1, 2))),
 			 STATUS_INVALID);
 	assert_int_equal(solo_change(&s, MEMBERS(VOTERS(1, 2, 3, 4))),
@@ -73,7 +75,7 @@ static void only_legal_successors_are_taken(void **state)
 	assert_int_equal(solo_change(&s,
 				     MEMBERS(VOTERS(1, 2), OUTGOING(1, 2, 4))),
 			 STATUS_INVALID);
-	/* And sound in themselves. */
+	/* The configuration must also be valid in itself. */
 	assert_int_equal(solo_change(&s, MEMBERS(OUTGOING(1, 2, 3))),
 			 STATUS_INVALID);
 	assert_int_equal(solo_change(&s, MEMBERS(VOTERS(1, 3, 2))),
@@ -171,7 +173,7 @@ static void what_a_change_makes_a_majority_is_committed_at_once(void **state)
 	assert_int_equal(solo_status(&s).commit, 3);
 	assert_int_equal(solo_change(&s, MEMBERS(VOTERS(1))), 0);
 	assert_int_equal(solo_status(&s).commit, 4);
-	assert_null(solo_sent(&s, RAFT_APPEND, 2, 0)); /* it is gone */
+	assert_null(solo_sent(&s, RAFT_APPEND, 2, 0)); /* 2 is removed */
 	solo_save_newest(&s);
 
 	assert_int_equal(solo_status(&s).commit, 5);

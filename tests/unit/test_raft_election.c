@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who leads, who may, and who stops (Raft paper, section 5.2; Raft thesis,
- * sections 6.2 and 9.6). */
+/* Promise: nodes stand for election, win and step down by the rules (Raft
+ * paper, section 5.2; Raft thesis, sections 6.2 and 9.6). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -77,7 +77,9 @@ static void a_grant_waits_for_its_save(void **state)
 	assert_false(reply->send.reject);
 	assert_int_equal(reply->after, seq);
 
-	solo_recv(&s, vote(3, 4)); /* asked again: the same, saved or not */
+	/* A repeated request gets the same answer, whether the vote is saved or
+	 * not. */
+	solo_recv(&s, vote(3, 4));
 	reply = solo_sent(&s, RAFT_VOTE_REPLY, 3, 0);
 	assert_false(reply->send.reject);
 	assert_int_equal(reply->after, seq);
@@ -142,7 +144,7 @@ static void a_stalled_disk_grants_no_prevote_and_does_not_stand(void **state)
 	solo_deinit(&s);
 }
 
-/* docs/known-bugs.md, 13: it may be a member that does not know it yet. */
+/* docs/known-bugs.md, 13: the node may be a member without knowing it yet. */
 static void an_observer_votes_and_follows_but_does_not_stand(void **state)
 {
 	struct raft_boot boot = {.now = 1000, .fresh = true};
@@ -167,12 +169,13 @@ static void an_observer_votes_and_follows_but_does_not_stand(void **state)
 	s.now = raft_deadline(s.core);
 	solo_clock(&s, 0);
 	assert_int_equal(solo_status(&s).role, RAFT_FOLLOWER);
-	assert_int_equal(solo_status(&s).leader, 0); /* lost, but no more */
+	/* It only forgets the leader. */
+	assert_int_equal(solo_status(&s).leader, 0);
 	assert_true(raft_deadline(s.core) == UINT64_MAX);
 	solo_deinit(&s);
 }
 
-/* A grant, an acknowledgement, a read of somebody who is no member. */
+/* A node that is not a member sends a vote, an acknowledgement and a read. */
 static void answers_of_strangers_do_not_count(void **state)
 {
 	const enum raft_msg_kind kinds[] = {RAFT_PREVOTE_REPLY, RAFT_VOTE_REPLY,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_raft_flight.c - no more is in flight than the link carries in the slack.
- */
+/* Promise: no more data is in flight than the link carries in the slack
+ * time. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -20,7 +20,7 @@ static void begin(void)
 	flight_init(&f, now);
 }
 
-/* So many bytes pass a link of that rate, at the end of a way of way_ms. */
+/* Send `bytes` over a link with this rate and a latency of way_ms. */
 static void pass(uint64_t bytes, uint64_t rate, uint64_t way_ms)
 {
 	flight_mark(&f, bytes, now);
@@ -103,7 +103,7 @@ static void what_is_not_used_is_forgotten(void **state)
 	pass_all(8, 1000 * MBIT, 0);
 	before = flight_limit(&f, now);
 	now += FLIGHT_KEPT_MS;
-	pass(100, 1000 * MBIT, 0); /* shows nothing */
+	pass(100, 1000 * MBIT, 0); /* says nothing about the rate */
 	assert_int_equal(flight_limit(&f, now), before / 2);
 	now += 100 * (raft_ms)FLIGHT_KEPT_MS;
 	assert_int_equal(flight_limit(&f, now), FLIGHT_FIRST_BYTES);

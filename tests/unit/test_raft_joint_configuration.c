@@ -88,7 +88,7 @@ static void a_joint_candidate_needs_both_halves(void **state)
 		solo_recv(&s, reply);
 	}
 	assert_int_equal(solo_status(&s).role, RAFT_PRECANDIDATE);
-	reply.from = 6; /* a learner says what it likes */
+	reply.from = 6; /* a learner's answer does not count */
 	solo_recv(&s, reply);
 	assert_int_equal(solo_status(&s).role, RAFT_PRECANDIDATE);
 	reply.from = 4;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The configuration of a node follows its log: it changes with what is appended
- * or truncated, and is found again at a start. */
+/* Promise: a node's configuration follows its log. It changes when entries are
+ * appended or truncated, and is recovered at a start. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -44,8 +44,8 @@ static void a_copy_of_a_message_changes_nothing(void **state)
 	solo_deinit(&s);
 }
 
-/* Known bug 33: the one before is back, and what then comes at the same index
- * is another one. */
+/* Known bug 33: the previous configuration is in force again. A later one at
+ * the same index is a different configuration. */
 static void a_truncated_configuration_is_out_of_force(void **state)
 {
 	const struct raft_change first = {2,
@@ -68,7 +68,8 @@ static void a_truncated_configuration_is_out_of_force(void **state)
 	solo_deinit(&s);
 }
 
-/* The one before the newest is committed: no leader can cut it. */
+/* The second newest configuration is committed, so no leader can truncate
+ * it. */
 static void no_message_cuts_two_configurations(void **state)
 {
 	const struct raft_change changes[] = {
@@ -129,8 +130,8 @@ static void boot_knows_the_configurations_of_the_log(void **state)
 	solo_deinit(&s);
 }
 
-/* Known bug 63, for one that has become the only voter: the leader before it
- * may still answer reads by the lease that it acknowledged. */
+/* Known bug 63, for a node that has become the only voter. The previous leader
+ * may still answer reads under a lease that this node acknowledged. */
 static void who_became_the_only_voter_waits_after_a_restart(void **state)
 {
 	struct raft_run runs[] = {{2, 9}, {3, 12}};
@@ -151,21 +152,21 @@ static void who_became_the_only_voter_waits_after_a_restart(void **state)
 	s.core = raft_init(s.core, &s.config, &boot);
 	assert_true(raft_deadline(s.core) >= 1600);
 
-	/* It has led since, in T3: the log shows it. */
+	/* The log shows that this node has led since, in T3. */
 	boot.hard.term = 3;
 	boot.run_count = 2;
 	s.core = raft_init(s.core, &s.config, &boot);
 	assert_int_equal(raft_deadline(s.core), 1000);
 
-	/* Or another has, for all the log shows. */
+	/* With this vote, another node may have been the leader of T3. */
 	boot.hard.vote = 2;
 	s.core = raft_init(s.core, &s.config, &boot);
 	assert_true(raft_deadline(s.core) >= 1600);
 	solo_deinit(&s);
 }
 
-/* It follows a leader that it makes a majority for: every save of its own must
- * not make it stand. */
+/* The node still follows a leader and is that leader's whole majority.
+ * Completing a save must not make it start an election. */
 static void an_only_voter_does_not_stand_against_its_leader(void **state)
 {
 	const struct raft_change alone = {3, {VOTERS(1)}};
@@ -184,7 +185,8 @@ static void an_only_voter_does_not_stand_against_its_leader(void **state)
 	solo_deinit(&s);
 }
 
-/* Nor by a save after its leader is forgotten: the promise is not. */
+/* The node's promise still holds after it has forgotten its leader. So a save
+ * must not start an election then either. */
 static void an_only_voter_keeps_its_promise(void **state)
 {
 	const struct raft_change alone = {3, {VOTERS(1), LEARNERS(3)}};

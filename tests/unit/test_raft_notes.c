@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who has forgotten what it acknowledged, because its disk was put back from an
- * image, helps nobody to lead who lacks that, and does not lead itself. */
+/* Promise: a node that was restored from an image and has lost acknowledged
+ * entries does not lead. It votes for no candidate that lacks those entries. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -94,7 +94,7 @@ static void row_64_who_went_back_votes_for_logs_that_have_it(void **state)
 	solo_deinit(&s);
 }
 
-/* The candidate is the only one that knows, and its log lacks the entry too. */
+/* Only the candidate knows of the lost entry, and its own log lacks it too. */
 static void who_asks_for_a_vote_tells_what_it_knows(void **state)
 {
 	struct raft_msg ask = {
@@ -147,7 +147,8 @@ static void it_is_a_normal_member_once_its_log_is_back(void **state)
 	solo_deinit(&s);
 }
 
-/* What 2 knows is of T2: the disk is of T3, so it was cut since. */
+/* The note of node 2 is from T2 and the disk is from T3. So the log was
+ * truncated since. */
 static void a_log_that_was_cut_has_lost_nothing(void **state)
 {
 	(void)state;
@@ -155,7 +156,7 @@ static void a_log_that_was_cut_has_lost_nothing(void **state)
 	given_restart(3, false);
 	connect(2, (struct raft_greeting){.noted = {1, 2, {2, 9}}});
 	assert_int_equal(solo_status(&s).lost.index, 0);
-	/* And so it is when the leader of T4 cuts it in this life. */
+	/* The same holds if the leader of T4 truncates the log in this run. */
 	solo_append(&s, 4, (struct raft_pos){1, 2}, 0, LOG(2));
 	connect(3, (struct raft_greeting){.noted = {1, 3, {3, 3}}});
 	assert_int_equal(solo_status(&s).last, 3);
@@ -186,7 +187,8 @@ static void a_loss_is_known_to_the_next_start(void **state)
 	solo_append(&s, 7, (struct raft_pos){3, 3}, 0, LOG(3));
 	assert_int_equal(raft_notes(s.core, notes), 1);
 	assert_int_equal(notes[0].id, 1);
-	assert_int_equal(notes[0].term, 7); /* it will start in no later one */
+	/* The next start is in no later term. */
+	assert_int_equal(notes[0].term, 7);
 	assert_int_equal(notes[0].pos.index, 9);
 	solo_deinit(&s);
 }
@@ -255,7 +257,7 @@ static void an_old_disk_waits_for_every_voter(void **state)
 	assert_false(is_granted(RAFT_PREVOTE, 4, (struct raft_pos){3, 3}));
 	solo_clock(&s, s.config.election_ms);
 	assert_int_equal(solo_status(&s).role, RAFT_FOLLOWER);
-	connect(3, plain); /* at once: its time has come long ago */
+	connect(3, plain); /* its election timeout has long expired */
 	assert_int_equal(solo_status(&s).role, RAFT_PRECANDIDATE);
 	assert_true(is_granted(RAFT_PREVOTE, 4, (struct raft_pos){3, 3}));
 	solo_deinit(&s);
@@ -275,7 +277,7 @@ static void an_old_disk_goes_on_without_those_who_never_come(void **state)
 	solo_deinit(&s);
 }
 
-/* Its disk may have gone back by more than 2 knows. */
+/* The disk may have lost more entries than node 2 knows of. */
 static void who_went_back_waits_for_every_voter(void **state)
 {
 	(void)state;
@@ -289,7 +291,8 @@ static void who_went_back_waits_for_every_voter(void **state)
 	solo_deinit(&s);
 }
 
-/* 3 has an entry that nobody has noted: this node may have acknowledged it. */
+/* Node 3 has an entry that no note covers. This node may have acknowledged
+ * it. */
 static void an_old_disk_votes_for_the_longest_log_it_has_met(void **state)
 {
 	(void)state;
@@ -304,7 +307,7 @@ static void an_old_disk_votes_for_the_longest_log_it_has_met(void **state)
 	solo_deinit(&s);
 }
 
-/* It may have led in T4, or voted in it. */
+/* The node may have led or voted in T4. */
 static void an_old_disk_does_not_stand_in_a_forgotten_term(void **state)
 {
 	(void)state;
@@ -341,8 +344,8 @@ static bool is_answered(raft_term term)
 	return solo_sent(&s, RAFT_APPEND_REPLY, 2, 0) != NULL;
 }
 
-/* 3, or a member that joined after the image, may lead in T4 with the vote of
- * this node, and 2 not know it. */
+/* This node may have voted in T4 for node 3, or for a member that joined after
+ * the image. Node 2 need not know of that leader. */
 static void row_64_an_old_disk_does_not_answer_a_replaced_leader(void **state)
 {
 	(void)state;
@@ -365,7 +368,7 @@ static void who_went_back_answers_no_replaced_leader(void **state)
 	solo_deinit(&s);
 }
 
-/* Without its answers 2 would have resigned by then. */
+/* If node 2 needed this node's answers, it would have stepped down by then. */
 static void an_old_disk_answers_who_leads_without_it(void **state)
 {
 	(void)state;
@@ -399,7 +402,7 @@ static void the_only_voter_leads_at_once(void **state)
 	solo_deinit(&s);
 }
 
-/* Others may have joined since, and call again within seconds. */
+/* Other members may have joined since. They would reconnect within seconds. */
 static void the_only_voter_of_an_old_disk_waits_for_a_call(void **state)
 {
 	(void)state;

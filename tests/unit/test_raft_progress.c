@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A peer is probed downwards, then fed through a bounded window. */
+/* Promise: the leader probes a peer's log backwards, and then replicates
+ * through a bounded window. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +16,7 @@ static const struct raft_config config = {
 	.inflight_bytes = 100,
 };
 
-/* A peer in step with a log that ends at last. */
+/* Set up a peer that has the whole log, which ends at `last`. */
 static void given_replicating(raft_index last)
 {
 	progress_init(&p, 2, last, 0);
@@ -51,7 +52,7 @@ static void probes_strictly_fall_and_never_below_match(void **state)
 	assert_int_equal(p.next, 7);
 }
 
-/* Its disk was put back from an image while this leader stayed in office. */
+/* The peer's disk was restored from an image during this leader's term. */
 static void who_refuses_what_it_had_acknowledged_is_probed_anew(void **state)
 {
 	(void)state;
@@ -73,7 +74,7 @@ static void a_late_refusal_means_nothing(void **state)
 
 	progress_init(&p, 2, 9, 0);
 	assert_true(progress_reject(&p, 9, 5));
-	assert_false(progress_reject(&p, 9, 3)); /* its copy */
+	assert_false(progress_reject(&p, 9, 3)); /* a duplicate */
 	progress_accept(&p, 5, 5);
 	assert_false(progress_reject(&p, 5, 0));
 
@@ -81,7 +82,7 @@ static void a_late_refusal_means_nothing(void **state)
 	assert_int_equal(p.state, PROGRESS_REPLICATE);
 }
 
-/* The link was lost, the probe begins again further up. */
+/* After a lost link, probing restarts at a higher index. */
 static void a_refusal_of_no_outstanding_probe_means_nothing(void **state)
 {
 	(void)state;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Majorities are counted right, for every number of voters. */
+/* Promise: majorities are computed correctly for every number of voters. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,8 +9,8 @@
 
 #include "raft/quorum.h"
 
-/* Every vector of small values: the greatest value that more than half reach,
- * found by trying each (docs/known-bugs.md, 17). */
+/* For every vector of small values, brute force finds the greatest value that
+ * more than half of them reach (docs/known-bugs.md, 17). */
 static void value_agrees_with_brute_force(void **state)
 {
 	uint64_t values[6], best, candidate;
@@ -49,7 +49,7 @@ static void nine_voters_need_five(void **state)
 	assert_int_equal(quorum_size(4), 3);
 }
 
-/* An election is open as long as the missing voters could turn it. */
+/* An election is undecided while the missing votes could change the result. */
 static void votes_agree_with_brute_force(void **state)
 {
 	size_t voters, yes, no;

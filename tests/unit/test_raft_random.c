@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Random clusters, networks, crashes, changes of members, hand-overs and
- * snapshots, and lost disks of a minority, keep every promise of
- * tests/lib/world.h, and get on once they heal. RANDOM_SEED=n runs one seed,
- * RANDOM_COUNT=n that many from it; without them, a fixed few seconds' worth.
- */
+/* Promise: random clusters keep every invariant of tests/lib/world.h, and make
+ * progress once the faults end. The runs mix network faults, crashes,
+ * membership changes, leadership transfers, snapshots, and disk losses of a
+ * minority.
+ *
+ * RANDOM_SEED=n runs one seed, and RANDOM_COUNT=n that many seeds from there.
+ * By default a fixed set runs for a few seconds. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -20,12 +22,12 @@ enum { SEEDS = 1000, ACTIONS = 8000 };
 struct run {
 	struct world *w;
 	uint64_t random;
-	/* Rates, in a thousand, drawn anew for each run. */
+	/* These rates are per thousand, and are drawn for each run. */
 	uint64_t speed, loss, copy, disorder, crash, stall, cut, compact;
 	uint64_t hurry; /* of snapshots */
 	uint64_t change, leave, transfer;
-	uint64_t lose; /* of disks, never so many that no quorum is whole */
-	uint64_t back; /* of those that are down */
+	uint64_t lose; /* disk losses; a quorum always stays intact */
+	uint64_t back; /* restarts of nodes that are down */
 	bool paused[WORLD_NODES + 1];
 };
 
@@ -64,7 +66,7 @@ static void deliver_oldest(struct run *run)
 	}
 }
 
-/* Some message arrives, is lost, or arrives and stays under way. */
+/* Deliver, drop or duplicate a random message. */
 static void deliver_some(struct run *run)
 {
 	struct world *w = run->w;
@@ -125,8 +127,9 @@ static bool leads(struct run *run, raft_id id)
 	return s.role == RAFT_LEADER;
 }
 
-/* All links work again, or some do not, one way or both; or those that lead,
- * or believe it, are alone, or whole sides are. */
+/* Choose one of these: heal all links, cut random links in one or both
+ * directions, isolate the nodes that believe they lead, or split the
+ * cluster. */
 static void cut_some(struct run *run)
 {
 	raft_id a, b, nodes = run->w->node_count;
@@ -160,7 +163,7 @@ static void crash_or_start(struct run *run, raft_id id)
 		continue;
 	}
 	world_crash(run->w, id);
-	if (happens(run, 600)) { /* back at once */
+	if (happens(run, 600)) { /* restart at once */
 		world_start(run->w, id, false);
 	}
 }
@@ -177,7 +180,7 @@ static void compact_some(struct run *run, raft_id id)
 	}
 }
 
-/* Snapshots arrive, get lost, are loaded: sooner, later, in any order. */
+/* Deliver, drop and load snapshots with random delays and in any order. */
 static void snapshots_move(struct run *run)
 {
 	struct world *w = run->w;
@@ -214,7 +217,7 @@ static bool has(const raft_id *list, uint32_t count, raft_id id)
 	return false;
 }
 
-/* Another set of voters: mostly one more, one less, or one for another. */
+/* Draw a new set of voters. Usually one voter is added, removed or replaced. */
 static void draw_voters(struct run *run, const struct raft_members *now,
 			struct raft_members *next)
 {
@@ -254,7 +257,7 @@ static void draw_learners(struct run *run, struct raft_members *next)
 	}
 }
 
-/* What a driver does that is told to, or has caught up, or whatever. */
+/* Propose a random membership change, as a driver might for any reason. */
 static void change_some(struct run *run, raft_id id)
 {
 	const struct raft_members *now = raft_members(run->w->node[id].core);
@@ -392,7 +395,7 @@ static void heal(struct run *run)
 	}
 }
 
-/* Everything works: messages arrive, disks take saves, for this long. */
+/* Run without faults for ms: messages arrive and saves complete. */
 static void calm(struct run *run, raft_ms ms)
 {
 	raft_ms end = run->w->node[1].now + ms;
@@ -421,7 +424,7 @@ static void calm(struct run *run, raft_ms ms)
 	}
 }
 
-/* The newest. */
+/* Return the leader with the highest term. */
 static raft_id leader_of(struct run *run, struct raft_status *s)
 {
 	raft_term term = 0;
@@ -472,7 +475,7 @@ static void gets_on(struct run *run)
 	world_check_logs(w);
 }
 
-/* How often what happens in this run. */
+/* Draw the rates of the events for this run. */
 static void GIVEN_CHANCES(struct run *run)
 {
 	random_next(&run->random);
@@ -572,7 +575,7 @@ static void random_worlds_keep_every_promise(void **state)
 		}
 		one_run(i);
 	}
-	/* A repair that nothing needs would prove nothing. */
+	/* The runs prove nothing about repairs unless enough of them happen. */
 	printf("%llu disks lost, %llu repaired\n",
 	       (unsigned long long)totals.losses,
 	       (unsigned long long)totals.repairs);

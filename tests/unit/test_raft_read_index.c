@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads are answered once each, and never from the past. */
+/* Promise: each read is answered once, and never with a stale read index. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -62,7 +62,7 @@ static void reads_gather_for_the_next_round(void **state)
 	acknowledge(1, 2);
 	assert_int_equal(read_one(1, false), 0);
 	assert_int_equal(solo_sent(&s, RAFT_APPEND, 2, 0)->send.round, 2);
-	assert_int_equal(read_one(2, false), 0); /* 2 is under way */
+	assert_int_equal(read_one(2, false), 0); /* round 2 is under way */
 	assert_null(solo_sent(&s, RAFT_APPEND, 2, 0));
 	assert_int_equal(read_one(3, false), 0);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A voter that is removed from the configuration takes part until that is
- * committed. If it is the leader, it then hands over. */
+/* Promise: a removed voter takes part until its removal is committed. If it is
+ * the leader, it then transfers its leadership. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,7 +12,8 @@
 
 static struct solo s;
 
-/* Known bug 40: it may hold the only copy of the last configuration. */
+/* Known bug 40: the removed voter may hold the only copy of the last
+ * configuration. */
 static void who_is_removed_stands_until_that_is_committed(void **state)
 {
 	const struct raft_change without = {2, {VOTERS(2, 3)}};
@@ -134,7 +135,7 @@ static void a_removed_leader_waits_for_a_laggard_but_not_for_ever(void **state)
 	(void)state;
 
 	given_removed_leader();
-	assert_int_equal(solo_propose(&s), 0); /* 5 */
+	assert_int_equal(solo_propose(&s), 0); /* entry 5 */
 	solo_save_newest(&s);
 	solo_acknowledge(&s, 3, 4);
 	assert_int_equal(solo_status(&s).role, RAFT_LEADER);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who has lost its log does not vote, until it has all again that may rest on
- * what it once acknowledged. */
+/* Promise: a node that has lost its log does not vote until it again has every
+ * entry that may depend on its earlier acknowledgements. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -74,7 +74,7 @@ static void it_grants_nothing_and_does_not_stand(void **state)
 	assert_true(solo_sent(&s, RAFT_PREVOTE_REPLY, 2, 0)->send.reject);
 	ask(RAFT_VOTE, 9, false);
 	assert_true(solo_sent(&s, RAFT_VOTE_REPLY, 2, 0)->send.reject);
-	ask(RAFT_VOTE, 9, true); /* its leader would have it, too */
+	ask(RAFT_VOTE, 9, true); /* even for a leadership transfer */
 	assert_true(solo_sent(&s, RAFT_VOTE_REPLY, 2, 0)->send.reject);
 	assert_int_equal(solo_status(&s).term, 5);
 	assert_true(solo_status(&s).repairing);
@@ -193,17 +193,17 @@ static void what_it_had_counts_no_more(void **state)
 
 	solo_init(&s, 3, 1, 1, LOG(1));
 	solo_lead(&s);	  /* entry 2 */
-	save = propose(); /* 3, not saved here yet */
+	save = propose(); /* entry 3, not saved here yet */
 	reply(2, 3, 0, false);
 	assert_int_equal(solo_status(&s).commit, 2);
-	reply(2, 3, NUMBER, true); /* it has lost it ... */
+	reply(2, 3, NUMBER, true); /* node 2 has lost entry 3 */
 	assert_true(peer(2).repairing);
 	assert_int_equal(peer(2).match, 0);
 	reply(3, 3, 0, false);
-	assert_int_equal(solo_status(&s).commit, 2); /* ... so one has it */
+	assert_int_equal(solo_status(&s).commit, 2); /* only node 3 has it */
 	solo_saved(&s, save);
 	assert_int_equal(solo_status(&s).commit, 3);
-	reply(2, 3, NUMBER, false); /* there once more */
+	reply(2, 3, NUMBER, false); /* node 2 has it again */
 	assert_int_equal(peer(2).match, 3);
 	reply(2, 3, 0, false);
 	assert_false(peer(2).repairing);
@@ -220,14 +220,14 @@ static void the_proof_is_the_log_as_of_the_first_word(void **state)
 	solo_lead(&s); /* entry 2 */
 	reply(3, 2, 0, false);
 	reply(2, 2, NUMBER, true);
-	(void)propose(); /* 3 is not part of it */
+	(void)propose(); /* entry 3 is not part of the proof */
 	reply(2, 1, NUMBER, false);
 	act = solo_sent(&s, RAFT_APPEND, 2, 0);
 	assert_non_null(act);
 	assert_int_equal(act->send.repair, NUMBER);
 	assert_int_equal(act->send.proof, 2);
 
-	reply(2, 2, NUMBER + 1, true); /* it has been lost again */
+	reply(2, 2, NUMBER + 1, true); /* node 2 has lost its log again */
 	act = solo_sent(&s, RAFT_APPEND, 2, 0);
 	assert_non_null(act);
 	assert_int_equal(act->send.repair, NUMBER + 1);
@@ -243,7 +243,7 @@ static void nobody_hands_over_to_it(void **state)
 	solo_init(&s, 3, 1, 1, LOG(1));
 	solo_lead(&s);
 	reply(3, 1, 0, false);
-	reply(2, 2, NUMBER, false); /* it has more, and is no better for it */
+	reply(2, 2, NUMBER, false); /* node 2 is ahead, but under repair */
 	ev.transfer.target = 2;
 	assert_int_equal(solo_step(&s, ev), STATUS_NOT_FOUND);
 	ev.transfer.target = 0;

@@ -12,7 +12,7 @@
 
 static struct runs t;
 
-/* A log of entries of these terms, 0 ends them. */
+/* Build a log whose entries have these terms. The list ends with 0. */
 static void given_runs(const raft_term *terms)
 {
 	raft_index last = 0;
@@ -117,7 +117,7 @@ static void a_new_run_is_refused_when_all_are_taken(void **state)
 	assert_true(runs_append(&t, RUNS_MAX + 1, RUNS_MAX + 2));
 }
 
-/* Against an array of terms, through a long random history. */
+/* Compare the runs with a plain array of terms over a long random history. */
 static void random_histories_agree_with_an_array(void **state)
 {
 	static raft_term array[1 << 16];

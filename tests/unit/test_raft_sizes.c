@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The sizes of recent entries are known, older ones are taken for large. */
+/* Promise: the sizes of recent entries are known. Older entries count as
+ * large. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

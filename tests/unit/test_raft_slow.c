@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_raft_slow.c - while much is written over slow links, leaders stay,
- * entries are committed and reads are answered.
+/* Promise: during heavy writes over slow links the leader stays, entries are
+ * committed and reads are answered.
  *
- * The cores of world.h, over links that carry so many bytes a millisecond. A
- * link is what raft/transport/connection.h makes of it: entries pass in order, and
- * whatever has none of them overtakes them, in the middle of a message too. To
- * a node of the first release everything passes in order. */
+ * The tests connect the cores of world.h by links of limited bandwidth. A link
+ * behaves like raft/transport/connection.h: entries pass in order, and messages
+ * without entries overtake them, even in the middle of a message. To a node of
+ * the first release everything passes in order. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -54,7 +54,8 @@ static size_t payload(const struct world_message *m)
 	return size;
 }
 
-/* An append without entries is in order too, unless the core says otherwise. */
+/* An append without entries also keeps its order, unless the core sets
+ * `ahead`. */
 static bool is_urgent(const struct world_message *m)
 {
 	return !net.in_order && (m->msg.kind != RAFT_APPEND || m->msg.ahead);
@@ -74,7 +75,7 @@ static void begin_way(struct world_message *m)
 	lane->last = &m->next;
 }
 
-/* Let the lane carry as much of the bytes as it has; the rest is returned. */
+/* Let the lane carry up to `bytes` bytes. Return how many were not used. */
 static size_t carry(struct lane *lane, size_t bytes)
 {
 	while (bytes > 0 && lane->first != NULL) {
@@ -256,8 +257,8 @@ static int read_ms(raft_id id)
 	return ms;
 }
 
-/* For so many seconds entries of that size are proposed, as many at once as
- * writers would. The leader must stay, reads go on, and the link be in use. */
+/* Propose entries of this size for `seconds`, with `writers` of them at a time.
+ * The leader must stay, reads must continue, and the link must be busy. */
 static void write_for(unsigned seconds, uint32_t size, unsigned writers)
 {
 	raft_id lead = leader(), reader = lead == 1 ? 2 : 1;
@@ -309,7 +310,7 @@ static void many_small_writes_change_no_leader(void **state)
 	drop_nodes();
 }
 
-/* Nothing overtakes an entry on its way to an old node, so they must be few. */
+/* No message overtakes entries sent to an old node, so few may be in flight. */
 static void nodes_of_the_first_release_keep_up_too(void **state)
 {
 	static const uint32_t sizes[] = {1500, 4096, 16384};
@@ -333,8 +334,8 @@ static void sixty_four_members_keep_their_leader(void **state)
 	drop_nodes();
 }
 
-/* Entries have arrived, and disks take their time: nothing more is to be said.
- */
+/* The entries have arrived and the disks are slow. The leader has nothing more
+ * to send. */
 static void a_slow_disk_is_not_asked_again_and_again(void **state)
 {
 	struct raft_status before, after;
@@ -360,8 +361,8 @@ static void a_slow_disk_is_not_asked_again_and_again(void **state)
 	drop_nodes();
 }
 
-/* The links of most members were fast, and carry nothing any more: what the
- * leader has sent to all of them together stays in its memory. */
+/* The links to most members were fast and have now stalled. Everything that the
+ * leader has sent to them stays in its memory. */
 static void what_is_in_flight_to_all_members_is_bounded(void **state)
 {
 	raft_id lead, id;
@@ -384,7 +385,7 @@ static void what_is_in_flight_to_all_members_is_bounded(void **state)
 	drop_nodes();
 }
 
-/* Most members are slow. Who is fast has all that the leader can send. */
+/* Most members are slow. A fast one still gets all that the leader can send. */
 static void slow_members_hold_up_no_fast_one(void **state)
 {
 	raft_id lead, id;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A snapshot takes the place of a log, and of nothing that is committed. */
+/* Promise: a snapshot replaces the log, but never discards a committed
+ * entry. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -46,8 +47,8 @@ static void sent(raft_id peer, raft_index index, bool ok)
 	solo_step(&s, ev);
 }
 
-/* Node 1 leads in T2; its log is cut after 3 of (1,1) (1,2) (1,3) (2,4), which
- * node 2 has too; node 3 has refused a probe. */
+/* Node 1 leads in T2. Its log, (1,1) (1,2) (1,3) (2,4), is compacted up to
+ * index 3. Node 2 has all entries, and node 3 has refused a probe. */
 static void given_leader_with_a_cut_log(void)
 {
 	struct raft_event ev = {.kind = RAFT_EV_APPLIED};
@@ -243,7 +244,7 @@ static void loading_waits_for_every_save(void **state)
 	solo_deinit(&s);
 }
 
-/* Known bug 48: entry 2 is another than the snapshot's last. */
+/* Known bug 48: entry 2 of the log differs from the snapshot's last entry. */
 static void a_loaded_snapshot_is_the_whole_log(void **state)
 {
 	struct raft_status st;
@@ -347,7 +348,8 @@ static void one_is_loaded_at_a_time(void **state)
 	solo_deinit(&s);
 }
 
-/* Known bug 54, and no vote: nothing may be saved meanwhile. */
+/* Known bug 54. The node does not vote either, because it may save nothing
+ * during the load. */
 static void who_loads_neither_stands_nor_votes_nor_saves(void **state)
 {
 	(void)state;
@@ -384,7 +386,8 @@ static void who_loads_neither_stands_nor_votes_nor_saves(void **state)
 	solo_deinit(&s);
 }
 
-/* Else the leader of two, one of which is loading, would resign. */
+/* Otherwise the leader of two nodes would step down while the other one
+ * loads. */
 static void who_loads_is_heard_by_its_leader(void **state)
 {
 	const struct raft_act *reply;

@@ -23,7 +23,7 @@ static uint64_t below(uint64_t range)
 	return random_from(&random_state, 0, range);
 }
 
-/* Mostly small and near the truth, now and then absurd. */
+/* Return a number that is usually small and plausible, and sometimes absurd. */
 static uint64_t some_number(uint64_t near)
 {
 	switch (below(8)) {
@@ -36,7 +36,7 @@ static uint64_t some_number(uint64_t near)
 	}
 }
 
-/* Nodes 1 ... 5 in any places; now and then unsound. */
+/* Give the nodes 1 ... 5 random roles. The result is sometimes invalid. */
 static struct raft_members some_members(void)
 {
 	struct raft_members m = {0};
@@ -80,7 +80,7 @@ static void some_changes(struct raft_event *ev, raft_index last)
 	}
 }
 
-/* What it would be asked for, or something near it. */
+/* Return a plausible membership change, or one that is slightly off. */
 static struct raft_event some_change(void)
 {
 	static struct raft_members next;
@@ -252,7 +252,7 @@ static void begin(uint64_t seed, uint32_t voters)
 	solo_init(&s, voters, 1, 0, EMPTY);
 }
 
-/* And what is to be remembered of it. */
+/* Run one step and record the acts that later events refer to. */
 static int step(raft_seq *newest, struct raft_event ev)
 {
 	const struct raft_act *act;
@@ -275,7 +275,8 @@ static int step(raft_seq *newest, struct raft_event ev)
 	return rc;
 }
 
-/* Lies, nonsense and bad luck of every kind: CHECKs would end the test. */
+/* Feed the core false, absurd and badly timed events. A failed CHECK would end
+ * the test. */
 static void no_message_breaks_an_invariant(void **state)
 {
 	uint64_t seed;
@@ -321,7 +322,8 @@ static void equal_state_and_event_give_equal_acts(void **state)
 	mem_free(out.acts);
 }
 
-/* 9 voters and 55 learners, all windows open, all reads waiting. */
+/* There are 9 voters and 55 learners. All windows are open and all reads
+ * wait. */
 static void the_largest_cluster_fits_the_acts(void **state)
 {
 	static const uint32_t sizes[64] = {0};
@@ -379,7 +381,7 @@ static void the_largest_cluster_fits_the_acts(void **state)
 	ev.propose.count = 64;
 	assert_int_equal(solo_step(&s, ev), 0);
 	assert_true(s.out.count > 4 * (LIMIT_PEERS - 1));
-	solo_clock(&s, 700); /* resigns, answering all */
+	solo_clock(&s, 700); /* it steps down and answers all reads */
 	assert_true(s.out.count >= LIMIT_READS + LIMIT_PEERS - 1);
 	solo_deinit(&s);
 }

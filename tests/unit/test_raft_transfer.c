@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A leader hands over to another voter, and leads on if that fails. */
+/* Promise: a leader transfers its leadership to another voter, and keeps it if
+ * the transfer fails. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -54,7 +55,7 @@ static void the_best_is_heard(void **state)
 	solo_init_leader(&s);
 	solo_acknowledge(&s, 3, 1);
 	solo_clock(&s, 599);
-	solo_acknowledge(&s, 3, 1); /* less, but there */
+	solo_acknowledge(&s, 3, 1); /* node 3 is behind, but alive */
 	solo_clock(&s, 100);
 	assert_int_equal(solo_transfer(&s, 0), 0);
 
@@ -103,8 +104,8 @@ static void refusals_say_why(void **state)
 	solo_deinit(&s);
 }
 
-/* One that ends while it is joint hands over as any other does: its successor
- * needs both majorities, and leaves the joint configuration. */
+/* A leader that stops during a joint configuration hands over as usual. Its
+ * successor needs both majorities, and leaves the joint configuration. */
 static void a_joint_configuration_is_handed_over(void **state)
 {
 	struct raft_event change = {.kind = RAFT_EV_CHANGE};
@@ -121,14 +122,16 @@ static void a_joint_configuration_is_handed_over(void **state)
 	change.change.members = &next;
 	assert_int_equal(solo_step(&s, change), 0);
 	solo_save_newest(&s);
-	assert_int_equal(solo_transfer(&s, 3), STATUS_NOT_FOUND); /* it goes */
+	/* Node 3 is outgoing. */
+	assert_int_equal(solo_transfer(&s, 3), STATUS_NOT_FOUND);
 	assert_int_equal(solo_transfer(&s, 0), 0);
 	assert_int_equal(solo_status(&s).transfer_target, 2);
 	assert_null(solo_sent(&s, RAFT_TIMEOUT_NOW, 2, 0));
 	solo_acknowledge(&s, 2, 3);
 
 	assert_non_null(solo_sent(&s, RAFT_TIMEOUT_NOW, 2, 0));
-	/* It is committed, and left by who leads next. */
+	/* The joint configuration is committed. The next leader will leave
+	 * it. */
 	assert_int_equal(solo_status(&s).commit, 3);
 	assert_false(solo_status(&s).leave_due);
 	solo_deinit(&s);
@@ -205,7 +208,8 @@ static void it_ends_with_the_targets_link(void **state)
 	solo_step(&s, link);
 
 	assert_int_equal(solo_status(&s).transfer_target, 0);
-	assert_true(solo_status(&s).lease_until > s.now); /* nobody was told */
+	/* No RAFT_TIMEOUT_NOW was sent. */
+	assert_true(solo_status(&s).lease_until > s.now);
 	solo_deinit(&s);
 }
 
@@ -225,7 +229,7 @@ static void the_lease_does_not_come_back_in_this_term(void **state)
 	solo_step(&s, read);
 	assert_null(solo_act(&s, RAFT_DO_READ, 0));
 	append = solo_sent(&s, RAFT_APPEND, 3, 0);
-	assert_int_equal(append->send.round, 2); /* it asks */
+	assert_int_equal(append->send.round, 2); /* the read needs a round */
 	solo_recv(&s, (struct raft_msg){.kind = RAFT_APPEND_REPLY,
 					.from = 3,
 					.term = 2,
@@ -284,7 +288,7 @@ static void who_is_told_stands_at_once_and_says_so(void **state)
 	solo_deinit(&s);
 }
 
-/* If it fails it asks like anyone. */
+/* If the target loses that election, its next one is an ordinary election. */
 static void the_right_to_be_helped_ends_with_the_election(void **state)
 {
 	const struct raft_act *vote;
@@ -311,7 +315,7 @@ static void only_its_leader_can_tell_it(void **state)
 	(void)state;
 
 	solo_init(&s, 3, 2, 1, LOG(1));
-	timeout_now(2, 2); /* which leader? */
+	timeout_now(2, 2); /* the node knows no leader yet */
 	solo_append(&s, 2, (struct raft_pos){1, 1}, 1, EMPTY);
 	timeout_now(3, 2);
 	timeout_now(2, 1);
@@ -336,8 +340,8 @@ static void waiting_reads_of_the_target_are_answered(void **state)
 	solo_deinit(&s);
 }
 
-/* Known bug 59: nobody refuses because it has heard a leader, or has just
- * started. */
+/* Known bug 59: a voter grants this vote even if it has just heard from a
+ * leader or has just started. */
 static void a_vote_of_a_transfer_is_no_breach_of_promise(void **state)
 {
 	struct raft_msg vote = {
@@ -352,7 +356,7 @@ static void a_vote_of_a_transfer_is_no_breach_of_promise(void **state)
 	solo_recv(&s, vote);
 	assert_false(solo_sent(&s, RAFT_VOTE_REPLY, 3, 0)->send.reject);
 
-	vote.kind = RAFT_PREVOTE; /* there is no such thing */
+	vote.kind = RAFT_PREVOTE; /* a transfer has no pre-vote */
 	vote.term = 4;
 	solo_append(&s, 3, (struct raft_pos){1, 1}, 1, EMPTY);
 	solo_recv(&s, vote);

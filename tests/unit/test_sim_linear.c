@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The checker finds what no order explains, and nothing else. */
+/* Promise: the checker rejects exactly the histories that are not
+ * linearizable. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,8 +14,8 @@
 #include "raft/random.h"
 #include "tests/sim/linear.h"
 
-/* One line of a history: what, which name, its content, from when to when.
- * An end of 0: the outcome is unknown. */
+/* One operation of a history: its kind, name and content, and the times of its
+ * call and end. If end is 0, the outcome is unknown. */
 struct line {
 	enum linear_kind kind;
 	unsigned cell;
@@ -40,7 +41,8 @@ struct line {
 #define MISSING .outcome = LINEAR_MISSING
 #define EXISTS .outcome = LINEAR_EXISTS
 
-/* Each letter becomes a line. They live until the next few hundred. */
+/* Each letter becomes a line. The result stays valid for a few hundred
+ * calls. */
 static struct bytes GIVEN_TEXT(const char *letters) {
 	static char ring[512][64];
 	static size_t next;
@@ -132,7 +134,7 @@ static void an_unknown_change_explains_a_refusal(void **state)
 	LEGAL(CREATE(0, "", 1, 0), REMOVE(0, NULL, 2, 3), CREATE(0, "", 4, 5));
 }
 
-/* Two unknown appends, of which the second shows first. */
+/* Two appends have an unknown outcome, and the second becomes visible first. */
 static void unknown_appends_show_in_any_order(void **state)
 {
 	(void)state;
@@ -160,7 +162,8 @@ static void a_file_moves_between_names(void **state)
 	      RENAME(0, NULL, 15, 16, .to = 1), READ(1, "a", 17, 18));
 }
 
-/* Both names missing at the same time: read before and after the move. */
+/* Both names seem missing: one is read before the rename, the other after
+ * it. */
 static void a_move_hides_from_two_reads(void **state)
 {
 	(void)state;
@@ -273,8 +276,8 @@ static void the_operation_that_fits_nowhere_is_named(void **state)
 
 /* --- Bounds --------------------------------------------------------------- */
 
-/* Fourteen appends at once, and a read that saw an order with a gap: every
- * subset is tried before that is clear. */
+/* Fourteen appends are concurrent, and a read sees an order with a gap. The
+ * checker must try every subset to find that out. */
 static size_t GIVEN_A_HARD_ONE(struct linear_op *ops)
 {
 	size_t count = 0;
@@ -322,8 +325,8 @@ static void without_memory_it_is_as_right(void **state)
 
 /* --- Against every order -------------------------------------------------- */
 
-/* Small random histories, judged a second time by trying each permutation of
- * each subset on names with plain strings. */
+/* A second checker judges small random histories. It tries each permutation of
+ * each subset on a model with plain strings. */
 
 enum { SMALL = 6, SMALL_CELLS = 2 };
 
@@ -397,7 +400,8 @@ static bool plays(struct names *n, const struct line *l)
 	return true;
 }
 
-/* Does this order of these operations keep real time and play? */
+/* Does this order of the operations respect real time and give their
+ * results? */
 static bool order_plays(const struct small *s, const size_t *order,
 			unsigned subset)
 {
@@ -470,7 +474,7 @@ static bool any_order_plays(const struct small *s)
 	return false;
 }
 
-/* Few names, letters and times, so that about half are legal. */
+/* With few names, letters and times, about half of the histories are legal. */
 static void GIVEN_SMALL(struct small *s, uint64_t *seed)
 {
 	s->count = 3 + random_from(seed, 0, SMALL - 2);

@@ -14,8 +14,8 @@
 #include "raft/random.h"
 #include "tests/sim/linear.h"
 
-/* Clients take turns on one file that is what a file should be; each
- * operation takes effect at a moment of its own, one in ten is unknown. */
+/* Several clients use one correct file. Each operation takes effect at a
+ * distinct moment. One in ten has an unknown outcome. */
 
 enum { LONG = 400, CLIENTS = 6 };
 
@@ -67,7 +67,7 @@ static void GIVEN_END(struct history *h, struct pending *p, unsigned now,
 
 	p->busy = false;
 	if (p->op.kind == LINEAR_READ && !p->done) {
-		return; /* gave up, saw nothing */
+		return; /* the read gave up without a result */
 	}
 	p->op.end = now;
 	if (unknown && p->op.kind != LINEAR_READ) {
@@ -107,7 +107,7 @@ static void GIVEN_HISTORY(struct history *h, uint64_t *seed)
 	}
 }
 
-/* A read, not the first few. */
+/* Pick a random read, but none of the first few. */
 static size_t some_read(const struct history *h, uint64_t *seed)
 {
 	size_t at;
@@ -137,7 +137,8 @@ static void long_histories_are_decided(void **state)
 	assert_in_range(steps / 200, LONG / 2, 100 * LONG);
 }
 
-/* The value of a read long before, or a value that nobody wrote. */
+/* One read gets the value of a much earlier read, or one that was never
+ * written. */
 static void one_wrong_line_in_a_long_history_is_found(void **state)
 {
 	static struct history h;

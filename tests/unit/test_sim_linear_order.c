@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An order holds only if real time and the model agree to every step of it. */
+/* Promise: an order is accepted only if each step agrees with real time and
+ * with the model. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -52,10 +53,10 @@ static void an_order_against_time_does_not_hold(void **state)
 	(void)state;
 	assert_false(HOLDS(OP(SET, "a\n", 3, 4, 1, ), OP(SET, "b\n", 1, 2, 2, ),
 			   OP(READ, "b\n", 5, 6, 2, )));
-	/* Not of neighbours only. */
+	/* Real time also orders operations that are not adjacent. */
 	assert_false(HOLDS(OP(SET, "a\n", 5, 9, 1, ), OP(SET, "b\n", 1, 9, 2, ),
 			   OP(READ, "b\n", 2, 4, 3, )));
-	/* At the same time is beside each other. */
+	/* Operations whose times touch count as concurrent. */
 	assert_true(HOLDS(OP(SET, "a\n", 2, 3, 1, ), OP(SET, "b\n", 1, 2, 2, ),
 			  OP(READ, "b\n", 3, 4, 2, )));
 }

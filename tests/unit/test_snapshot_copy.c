@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: what a reader gives is all that the receiver does not have, in
- * order, and checks; a copy that can not be sent is not made. */
+/* Promise: a reader returns all data that the receiver lacks, in order and with
+ * valid checksums. A copy that cannot be sent is not made. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,7 +20,7 @@
 
 enum { BIG = 3 * SNAP_CHUNK_BYTES + 1000 };
 
-/* The client: what it puts in the folder. */
+/* Describes the files that the client puts into the folder. */
 struct toy {
 	const char *extra; /* one more file's name */
 	int fails;
@@ -107,7 +107,8 @@ static int teardown(void **state)
 	return 0;
 }
 
-/* Read all of it for a receiver that has these; how many chunks. */
+/* Read the whole copy for a receiver that has these pieces. Return the number
+ * of chunks. */
 static unsigned read_all(const struct snap_piece *pieces, size_t count,
 			 uint64_t *kept)
 {
@@ -197,7 +198,7 @@ static void what_the_receiver_has_is_not_read_again(void **state)
 static void what_the_receiver_has_otherwise_is_read_again(void **state)
 {
 	struct snap_piece pieces[] = {{0, 1000, XXH3_64bits(big, 999)},
-				      {1, 1, 7}, /* larger than it is */
+				      {1, 1, 7}, /* larger than the file */
 				      {2, 8, XXH3_64bits("manifesx", 8)}};
 	uint64_t kept;
 	(void)state;

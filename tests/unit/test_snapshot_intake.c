@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: what is given lies in the folder when it is said to be finished,
- * what waits for the disk is bounded, and after a failure nothing more is
- * done. */
+/* Promise: when the intake reports that it has finished, all data is in the
+ * folder. The data that waits for the disk is bounded. After a failure the
+ * intake does nothing more. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -96,7 +96,7 @@ static int teardown(void **state)
 	return folder_remove(root);
 }
 
-/* Until so many jobs have run, and been answered. */
+/* Wait until this many jobs have run and been answered. */
 static void collect(unsigned jobs)
 {
 	while (jobs-- > 0) {
@@ -188,7 +188,7 @@ static void what_lies_there_is_named(void **state)
 	assert_int_equal(snap_intake_missing(intake), BIG - SNAP_CHUNK_BYTES);
 }
 
-/* I1. Nothing is answered before it is collected. */
+/* snap_intake.h, I1. No job is answered before collect(). */
 static void more_than_the_window_is_not_taken(void **state)
 {
 	(void)state;
@@ -203,7 +203,7 @@ static void more_than_the_window_is_not_taken(void **state)
 	collect(1);
 }
 
-/* I1: such as have no bytes are counted. */
+/* snap_intake.h, I1: empty chunks count too. */
 static void more_chunks_than_files_can_be_are_not_taken(void **state)
 {
 	unsigned taken = 0;
@@ -217,7 +217,7 @@ static void more_chunks_than_files_can_be_are_not_taken(void **state)
 	collect(taken);
 }
 
-/* I2. */
+/* snap_intake.h, I2 */
 static void after_a_failure_nothing_is_done(void **state)
 {
 	(void)state;

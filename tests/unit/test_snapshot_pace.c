@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: no more than the rate goes over any time, and all of it if somebody
- * always asks, however late its timer is. */
+/* Promise: a sender never exceeds the rate over any interval. A sender that
+ * always has data reaches the rate, however late its timer is. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,7 +17,7 @@ static void a_piece_goes_at_once_and_the_next_in_its_time(void **state)
 	(void)state;
 
 	assert_true(snap_pace_take(&p, 5000, PIECE));
-	while (snap_pace_take(&p, 5000, PIECE)) { /* what was kept */
+	while (snap_pace_take(&p, 5000, PIECE)) { /* use up the saved budget */
 	}
 	assert_int_equal(p.budget, 0);
 	assert_int_equal(snap_pace_wait(&p, PIECE), 26);
@@ -38,7 +38,7 @@ static void what_was_not_used_is_not_saved_up(void **state)
 	assert_int_equal(sent, RATE / 20 + PIECE);
 }
 
-/* Asked every so many milliseconds, for ten seconds. */
+/* Return the bytes sent in ten seconds if the sender asks every `every` ms. */
 static uint64_t sent_in_ten_seconds(raft_ms every)
 {
 	struct snap_pace p = {.rate = RATE, .at = 1000};

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: what was staged is byte for byte what was sent, and durable, or it
- * is not called finished; an attempt that was cut anywhere is gone on with. */
+/* Promise: staging finishes only if the files are durable and equal those sent,
+ * byte for byte. An attempt that is interrupted at any point is resumed. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -16,7 +16,7 @@
 
 enum { FILES = 4, BIG = 600000, CHUNK = 100000 };
 
-/* What the sender has: names rise. */
+/* The sender's files, sorted by name. */
 static struct snap_file files[FILES] = {
 	{"000007.sst", BIG}, {"CURRENT", 16}, {"EMPTY", 0}, {"MANIFEST", 5000}};
 static uint8_t *content[FILES];
@@ -71,7 +71,7 @@ static struct snap_chunk chunk_at(uint32_t file, uint64_t at)
 	};
 }
 
-/* Send a file from there on; bytes: stop after so many. */
+/* Send at most `bytes` bytes of a file, starting at the offset `from`. */
 static int send_file(struct snap_stage *s, uint32_t file, uint64_t from,
 		     uint64_t bytes)
 {
@@ -98,7 +98,7 @@ static const struct snap_piece *piece_of(uint32_t file)
 	return NULL;
 }
 
-/* As a sender does it: what is the same is let stand. */
+/* Send all files as a sender does, skipping data that is already staged. */
 static int send_all(struct snap_stage *s)
 {
 	int rc = snap_stage_scan(s, pieces, &piece_count);
@@ -148,7 +148,7 @@ static void assert_staged(void)
 	}
 }
 
-/* --- The way it goes ------------------------------------------------------ */
+/* --- The normal case ------------------------------------------------------ */
 
 static void what_was_finished_survives_a_crash(void **state)
 {
@@ -285,7 +285,7 @@ static void chunks_out_of_place_are_refused(void **state)
 	snap_stage_free(s);
 }
 
-/* Each once, in their order: so what a sender can have written is bounded. */
+/* Files are written once and in order. That bounds what a sender can write. */
 static void a_file_that_was_left_is_not_written_again(void **state)
 {
 	struct snap_stage *s = GIVEN_STAGE();

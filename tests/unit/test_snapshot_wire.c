@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: what is said about a snapshot comes through as it was meant, and
- * nothing out of bounds gets past the decoder. */
+/* Promise: snapshot messages are decoded as they were encoded. The decoder
+ * refuses values that are out of bounds. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +15,7 @@
 #include "raft/transport/wire.h"
 
 static struct snap_message message; /* large: not on the stack */
-static struct buffer body;	    /* of the last one */
+static struct buffer body;	    /* of the last message */
 
 static int teardown(void **state)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: jobs run one after the other in the order they were given, each is
- * told of once, and a stop waits only for the one that runs. */
+/* Promise: jobs run one at a time in the order of submission. Each is reported
+ * once. A stop waits only for the running job. */
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -25,7 +25,7 @@ static unsigned ran[JOBS], ran_count;
 static unsigned told[JOBS], told_count;
 static unsigned not_run;
 static bool held;  /* jobs wait until it is cleared */
-static bool waits; /* one does */
+static bool waits; /* a job is waiting */
 
 static void reset(bool hold)
 {
@@ -97,7 +97,7 @@ static void jobs_run_and_are_told_in_order(void **state)
 	w = snap_work_start(on_ready, &mutex);
 	GIVEN_JOBS(w, jobs);
 	await_ran(JOBS);
-	while (told_count < JOBS) { /* the last one is put there a bit later */
+	while (told_count < JOBS) { /* the last report is queued a bit later */
 		snap_work_collect(w);
 	}
 

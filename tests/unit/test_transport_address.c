@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: names and addresses are what they should be, or refused. */
+/* Promise: valid names and addresses are accepted, and all others are
+ * refused. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

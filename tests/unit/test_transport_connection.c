@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a long frame that goes on arriving is a sign of life, so a slow
- * link is not taken for a broken one. */
+/* Promise: progress on a long frame counts as a sign of life, so a slow link is
+ * not mistaken for a broken one. */
 #include <arpa/inet.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -91,7 +91,7 @@ static int teardown(void **state)
 	return 0;
 }
 
-/* So many bytes of the frame arrive, after some sweeps without any. */
+/* Deliver `bytes` bytes of the frame after some sweeps without data. */
 static void arrive(size_t bytes)
 {
 	size_t before = way.conn->in.size;
@@ -118,7 +118,7 @@ static void a_part_of_a_long_frame_is_a_sign_of_life(void **state)
 	assert_int_equal(way.conn->silent, 0);
 }
 
-/* Nobody stays for long by a byte now and then. */
+/* An occasional byte must not keep a connection alive. */
 static void a_few_bytes_are_none(void **state)
 {
 	(void)state;
@@ -126,7 +126,7 @@ static void a_few_bytes_are_none(void **state)
 	assert_int_equal(way.conn->silent, SWEEPS);
 	arrive(CONN_LIFE_BYTES - 2);
 	assert_int_equal(way.conn->silent, SWEEPS);
-	arrive(1); /* with those before it */
+	arrive(1); /* the bytes now add up to CONN_LIFE_BYTES */
 	assert_int_equal(way.conn->silent, 0);
 }
 

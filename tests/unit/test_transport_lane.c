@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: frames with much data arrive whole and in order over a link of any
- * rate, and what is said beside them hardly waits. */
+/* Promise: large data frames arrive complete and in order over a link of any
+ * rate. They hardly delay other frames. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -47,7 +47,7 @@ static struct lane_stream stream(void)
 	return (struct lane_stream){&link.stream, &link.out_number};
 }
 
-/* What the receiver makes of a frame. */
+/* Handle a frame as the receiver does. */
 static void take(const struct frame *frame)
 {
 	switch (frame->kind) {
@@ -136,7 +136,7 @@ static void send_data(size_t size, uint8_t first_byte)
 	lane_fill(&link.lane, stream(), link.now);
 }
 
-/* How long a frame that is sent beside the data is on its way. */
+/* Return how long another frame takes to arrive while data is being sent. */
 static unsigned other_ms(void)
 {
 	size_t start = frame_begin(&link.stream);
@@ -164,7 +164,7 @@ static void others_hardly_wait_behind_1_mib_at_1_mbit(void **state)
 	}
 	assert_in_range(longest, 1, 2 * SLACK_MS);
 	assert_int_equal(link.data_bytes, 1 << 20);
-	/* And the link was in use: 8.4 s is all that it takes. */
+	/* The link was kept busy: the data needs 8.4 s at the full rate. */
 	assert_in_range(link.now, 1000 + 8388, 1000 + 10000);
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: what one node encodes the other decodes to the same, and nothing
- * that is out of bounds gets past the decoder. */
+/* Promise: messages between nodes are decoded as they were encoded. The decoder
+ * refuses values that are out of bounds. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -208,7 +208,7 @@ static void entry_of_term_zero_is_refused(void **state)
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
-/* docs/known-bugs.md, 24: 0 stands for "unknown" nowhere. */
+/* docs/known-bugs.md, 24: the term 0 never means "unknown". */
 static void append_after_an_unknown_term_is_refused(void **state)
 {
 	struct raft_msg msg = append_message(10, 10);
@@ -384,7 +384,7 @@ static void empty_and_foreign_bodies_are_refused(void **state)
 
 	for (uint8_t kind = WIRE_HELLO; kind <= WIRE_CHANGED; kind++) {
 		if (kind == WIRE_OPAQUE) {
-			continue; /* any bytes */
+			continue; /* any bytes are valid */
 		}
 		assert_int_equal(wire_decode(bytes_of(noise, 0), kind,
 					     &message),

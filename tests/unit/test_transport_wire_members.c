@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: what is said about members comes through whole, within bounds. */
+/* Promise: messages about members are decoded intact, and only within
+ * bounds. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -168,7 +169,7 @@ static void an_answer_to_a_change_is_within_bounds_and_printable(void **state)
 	assert_memory_equal(&message.changed, &changed, sizeof changed);
 
 	buffer_reset(&body);
-	changed.index++; /* W3 */
+	changed.index++; /* raft/transport/wire.h, W3 */
 	wire_encode_changed(&body, &changed);
 	assert_int_equal(wire_decode(buffer_bytes(&body), WIRE_CHANGED,
 				     &message),
