@@ -375,7 +375,7 @@ static void a_failed_truncation_never_cuts_off_what_came_after(void **state)
 	GIVEN_MOUNT(&m);
 	failed = GIVEN_TRUNCATING(&m, 7);
 	other = handle_new(&m.handles, 7, false, 2);
-	/* Sends the truncation and waits. */
+	/* This write sends the truncation and waits. */
 	enter(&r, &m, other, 7, GATE_WRITE);
 	answer(0, STATUS_TIMED_OUT);
 	assert_int_equal(r.error, 0);

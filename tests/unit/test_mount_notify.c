@@ -211,7 +211,7 @@ static void pages_expire_in_their_time(void **state)
 	notify_expire(&m->notify, 9, 5);
 	stop(m);
 
-	/* Not inode 9: the mount is ending. */
+	/* Inode 9 is skipped because the mount is ending. */
 	assert_int_equal(kernel.count, 2);
 }
 

@@ -169,7 +169,7 @@ static void an_observer_votes_and_follows_but_does_not_stand(void **state)
 	s.now = raft_deadline(s.core);
 	solo_clock(&s, 0);
 	assert_int_equal(solo_status(&s).role, RAFT_FOLLOWER);
-	/* It only forgets the leader. */
+	/* The node only forgets its leader. */
 	assert_int_equal(solo_status(&s).leader, 0);
 	assert_true(raft_deadline(s.core) == UINT64_MAX);
 	solo_deinit(&s);
