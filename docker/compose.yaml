@@ -6,7 +6,7 @@
 #   docker compose exec n2 cat /mnt/raftfs/key
 #
 # --insecure confirms that traffic between the nodes is not encrypted. It stays on
-# this network. SYS_PTRACE is for some kinds of appends: see raftfs(8), "Appending".
+# this network. SYS_PTRACE is for some kinds of appends: see raftfs(7), "Appending".
 # With AppArmor, mounting also needs security_opt apparmor:unconfined.
 
 x-node: &node

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# atomic.sh - a write(2) or writev(2) up to the size that raftfs(8) calls atomic
+# atomic.sh - a write(2) or writev(2) up to the size that raftfs(7) calls atomic
 # becomes a single entry of the log, whatever the alignment of its buffer.
 set -u
 cd "$(dirname "$0")/../.." || exit 1

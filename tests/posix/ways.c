@@ -6,7 +6,7 @@
  *
  * FILE is opened once and read after each change. The changes are made through
  * the same path, or through OTHER, the same file on another node. What the
- * kernel serves without asking may be late there (raftfs(8), READS): it is read
+ * kernel serves without asking may be late there (raftfs(7), READS): it is read
  * again until it is right. */
 #include <errno.h>
 #include <fcntl.h>
