@@ -193,8 +193,8 @@ struct fs_usage {
 };
 MUST_USE int fs_usage(struct kv_reader *r, struct fs_usage *usage);
 
-/* Walk the whole tree and verify its invariants (T1 ...: link counts, no cycle
- * of directories, no entry without an inode, usage, cookies, orphans).
+/* Walk the whole tree and verify its invariants (fs/tree/check.c: link counts,
+ * no cycle of directories, no entry without an inode, usage, cookies, orphans).
  * -EUCLEAN: an invariant is violated, and problem describes the first
  * violation. For tests and repair. */
 MUST_USE int fs_check(struct kv_reader *r, struct buffer *problem);

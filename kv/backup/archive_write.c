@@ -93,7 +93,8 @@ static int write_begin(struct writer *w)
 	memcpy(record.name, a->name, sizeof record.name);
 	memcpy(record.requires, a->requires, sizeof record.requires);
 	rc = write_record(w, ARCHIVE_BEGIN, kv_Backup_fields, &record);
-	w->number += record.made_ns; /* V2: the numbers of two backups differ */
+	/* The numbers of two backups differ (archive.h, V2). */
+	w->number += record.made_ns;
 	return rc;
 }
 

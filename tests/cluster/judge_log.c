@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* judge_log.c - J2 and J3: files that were only appended to. */
+/* judge_log.c - J2 and J3 of judge.h: files that were only appended to. */
 #include <stdlib.h>
 #include <string.h>
 

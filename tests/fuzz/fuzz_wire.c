@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_wire.c - whatever a peer sends is refused, or within every bound (W1
- * ... W4), and means the same when it is said again.
+/* fuzz_wire.c - whatever a peer sends is refused, or within every bound
+ * (wire.h, W1 ... W4), and means the same when it is said again.
  *
  * The first byte is the kind of the frame, the rest its body. */
 #include "raft/membership/configuration.h"
