@@ -240,7 +240,7 @@ void fakenode_deliver(struct node *n)
 	}
 }
 
-/* As Raft does: what goes into the log is a copy of its own. */
+/* As in Raft, the log gets its own copy of the entry. */
 void fakenode_commit(struct node *n, size_t nth)
 {
 	fakenode_commit_entry(n, fakenode_under_way(n, nth));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: the store on RocksDB and the one in memory are the same map: what
- * one answers the other does, through batches, views, flush and reopening. */
+/* Promise: the RocksDB store and the in-memory store give the same answers,
+ * across batches, views, flushes and reopening. */
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -285,7 +285,7 @@ static void a_damaged_database_is_named(void **state)
 	GIVEN_STORES(p);
 }
 
-/* Noise in `count` keys of 4 KiB; or their removal. */
+/* Write 4 KiB of random data to each of `count` keys, or remove the keys. */
 static void change_many(struct store *s, unsigned count, bool remove)
 {
 	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
@@ -309,7 +309,7 @@ static void change_many(struct store *s, unsigned count, bool remove)
 	assert_int_equal(s->ops->flush(s), 0);
 }
 
-/* Two tables set off no compaction of themselves, nor do so few keys. */
+/* Two tables and so few keys trigger no automatic compaction. */
 static void what_was_removed_gives_its_space_back(void **state)
 {
 	struct pair *p = *state;
@@ -328,7 +328,7 @@ static void what_was_removed_gives_its_space_back(void **state)
 	assert_same_scan(&s->reader, &p->memory->reader, "", "");
 }
 
-/* As a large file's blocks are, when it is purged. */
+/* This happens to the blocks of a large file when it is purged. */
 static void many_keys_removed_give_their_space_back_unasked(void **state)
 {
 	struct pair *p = *state;
