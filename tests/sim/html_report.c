@@ -35,7 +35,7 @@ static struct {
 	unsigned node_count;
 } page;
 
-/* The linker embeds html_report.html unchanged. */
+/* The linker embeds html_report.html, with its scripts inserted. */
 extern const char _binary_tests_sim_html_report_html_start[];
 extern const char _binary_tests_sim_html_report_html_end[];
 

@@ -13,9 +13,12 @@ ORACLE = $(call objects,$(call room,tests/sim,replica_agreement client leader_co
 	main oracle html_report final_checks text_report read_tickets durable_log \
 	entry_record vote_record) tests/lib/raft_properties.c)
 $(ORACLE): | $(PROTO_H)
-$(BUILD)/tests/sim/html_report_html.o: tests/sim/html_report.html
+# Each line "@INCLUDE FILE" of the page is replaced by that file. The linker names its
+# symbols after the path of its input, so it runs in the build folder.
+$(BUILD)/tests/sim/html_report_html.o: tests/sim/html_report.html $(wildcard tests/sim/*.js)
 	@mkdir -p $(@D)
-	$(Q)$(LD) -z noexecstack --relocatable --format=binary --output=$@ $<
+	$(Q)awk '$$1 != "@INCLUDE" { print; next } system("cat " $$2) { exit 1 }' $< >$(BUILD)/$<
+	$(Q)cd $(BUILD) && $(LD) -z noexecstack --relocatable --format=binary --output=$(abspath $@) $<
 $(SIM): $(ORACLE) $(BUILD)/tests/sim/html_report_html.o $(SIM_OBJECTS) $(SIM_ROOMS)
 	$(call link,$(SIM_LINK))
 
