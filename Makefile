@@ -130,7 +130,7 @@ $(call unit_bins,$(UNIT_NODE)): UNIT_LIBS = -luv -lprotobuf-nanopb -lxxhash
 FAKENODE = $(call objects,$(call room,tests/lib,fakenode fakenode_api kvkit otherkit))
 $(call unit_bins,kv_member_change kv_node_events kv_snapshot kv_snapshot_crash kv_keeper kv_kv kv_space): $(FAKENODE)
 $(FAKENODE): | $(PROTO_H)
-$(call unit_bins,kv_apply kv_apply_level): $(call objects,tests/lib/applykit.c)
+$(call unit_bins,kv_apply kv_apply_batch kv_apply_level): $(call objects,tests/lib/applykit.c)
 $(BUILD)/tests/lib/applykit.o: | $(PROTO_H)
 $(call unit_bins,kv_store kv_store_checkpoint): $(BUILD)/tests/lib/storekit.o
 $(BUILD)/tests/lib/storekit.o: | $(PROTO_H)
