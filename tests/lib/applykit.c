@@ -47,7 +47,8 @@ struct entry *opening(uint64_t boot, uint64_t count)
 	return command_open(&owner);
 }
 
-/* Apply the next entry, given, as a batch of its own. */
+/* Apply e as the next entry, in a batch of its own. This takes ownership of
+ * e. */
 void apply_at(struct replica *r, struct entry *e, uint64_t time_ns)
 {
 	e->index = r->applier.applied.index + 1;

@@ -17,7 +17,7 @@ static void assert_log(struct replica *r, const char *expected)
 	buffer_deinit(&text);
 }
 
-/* The last batch answered exactly this. */
+/* Assert that the last batch produced exactly this answer. */
 static void assert_answer(struct replica *r, uint64_t session, uint64_t number,
 			  const char *result)
 {
