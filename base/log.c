@@ -172,7 +172,8 @@ static void write_syslog(const struct log_line *line)
 static void syslog_lost(unsigned lines)
 {
 	syslog(LOG_WARNING,
-	       "%s: %u lines are missing here: the system log took none",
+	       "%s: %u lines are missing here: the system log did not accept "
+	       "them",
 	       node_name, lines);
 }
 

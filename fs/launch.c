@@ -73,7 +73,7 @@ static void leave_terminal(void)
 
 	setsid();
 	if (chdir("/") != 0) {
-		log_warn("can not leave the working folder: %s",
+		log_warn("cannot leave the working folder: %s",
 			 strerror(errno));
 	}
 	umask(077);
@@ -93,7 +93,7 @@ bool launch_begin(struct launch *l, int *exit_code)
 	pid_t child;
 
 	if (pipe2(ends, O_CLOEXEC) != 0 || (child = fork()) < 0) {
-		fprintf(stderr, "raftfs: can not go to the background: %s\n",
+		fprintf(stderr, "raftfs: cannot go to the background: %s\n",
 			strerror(errno));
 		*exit_code = 1;
 		return true;

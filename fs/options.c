@@ -17,25 +17,23 @@ static const char help[] =
 	"usage: raftfs [options] [SOURCE] MOUNTPOINT\n"
 	"       raftfs [options] --no-mount\n"
 	"Run one node of a raftfs cluster and mount its tree.\n"
-	"\n"
-	"  --id NAME              this node's name (as in its data folder; of "
-	"a "
-	"new\n"
-	"                         one the short host name)\n"
+	"Defaults are in parentheses.\n\n"
+	"  --id NAME              this node's name (the one in its data "
+	"folder;\n"
+	"                         for a new node, the short host name)\n"
 	"  --data DIR             its data folder, made if missing\n"
 	"                         (/var/lib/raftfs; ~/.local/state/raftfs\n"
-	"                         for other users than root)\n"
+	"                         for users other than root)\n"
 	"  --peers ID=HOST:PORT,... the founding nodes, this one included\n"
 	"                         (none: a single node)\n"
-	"  --join HOST:PORT       instead: join the cluster of that member, to "
-	"which\n"
-	"                         raftfsctl member add has added this node\n"
-	"  --restore FILE         instead: a new cluster of this node alone, "
-	"from a\n"
-	"                         backup, in an empty data folder\n"
-	"  --listen HOST:PORT     where to listen (as the cluster has this "
-	"node, or\n"
-	"                         its own address in --peers)\n"
+	"  --join HOST:PORT       join the cluster of the member at this "
+	"address;\n"
+	"                         run raftfsctl member add there first\n"
+	"  --restore FILE         make a new single-node cluster from a "
+	"backup;\n"
+	"                         the data folder must be empty\n"
+	"  --listen HOST:PORT     where to listen (this node's address in the\n"
+	"                         cluster, or in --peers)\n"
 	"  --insecure             allow listening beyond loopback without TLS\n"
 	"  --reads MODE           fresh (default), strict or local\n"
 	"  --timeout SECONDS      how long a change waits for a quorum (5)\n"
@@ -46,7 +44,7 @@ static const char help[] =
 	"(64)\n"
 	"  --no-mount             serve without a mount\n"
 	"  -f                     stay in the foreground, log to stderr\n"
-	"  -d                     as -f, and log each request\n"
+	"  -d                     like -f, and log each request\n"
 	"  -o OPTION[,OPTION...]  mount options; also id=, data=, listen=, "
 	"join=,\n"
 	"                         peer=ID=HOST:PORT (one for each), reads=,\n"
@@ -112,11 +110,11 @@ static int refuse_stray(const char *word, struct buffer *problem)
 	if (!is_peer && !settings_has(word) && strcmp(word, "ro") != 0) {
 		return 0;
 	}
-	buffer_printf(problem,
-		      "'%s' stands outside of %s: separate %s by commas, not "
-		      "by blanks",
-		      word, is_peer ? "--peers" : "-o",
-		      is_peer ? "peers" : "mount options");
+	buffer_printf(
+		problem,
+		"'%s' is not part of %s: separate %s with commas, not spaces",
+		word, is_peer ? "--peers" : "-o",
+		is_peer ? "peers" : "mount options");
 	return STATUS_INVALID;
 }
 
@@ -160,8 +158,7 @@ static int read_places(struct options *o, int argc, char **argv,
 	}
 	if (strpbrk(argv[argc - 1], "\r\n") != NULL) {
 		buffer_printf(problem,
-			      "bad mount point '%s': it holds a line "
-			      "end",
+			      "bad mount point '%s': it contains a newline",
 			      argv[argc - 1]);
 		return STATUS_INVALID;
 	}
@@ -178,7 +175,7 @@ static int refuse(int argc, char **argv, int letter, struct buffer *problem)
 	const char *word = optind > 0 && optind <= argc ? argv[optind - 1] : "";
 
 	if (letter == ':') {
-		buffer_printf(problem, "option '%s' wants a value", word);
+		buffer_printf(problem, "option '%s' needs a value", word);
 	} else if (optopt > 0 && optopt < LONG_FIRST) {
 		buffer_printf(problem,
 			      "unknown option '-%c'; see raftfs --help",

@@ -69,8 +69,8 @@ static int refuse_stranger(const struct options *o, enum source source,
 		break;
 	case OF_HOST:
 		buffer_printf(problem,
-			      "this host's name '%s' is no ID in --peers; give "
-			      "--id",
+			      "this host's name '%s' is not an ID in --peers; "
+			      "give --id",
 			      o->id);
 		break;
 	}
@@ -159,23 +159,23 @@ static int check_join(const struct options *o, struct buffer *problem)
 	}
 	if (!peer_address_is_valid(o->join)) {
 		buffer_printf(problem,
-			      "bad address to join at '%s': want HOST:PORT or "
-			      "[IPv6]:PORT",
+			      "bad address to join at '%s': expected HOST:PORT "
+			      "or [IPv6]:PORT",
 			      o->join);
 		return STATUS_INVALID;
 	}
 	if (peer_address_is_wildcard(o->join)) {
 		buffer_printf(problem,
-			      "nobody can be called at %s: give --join the "
+			      "no node can be reached at %s: give --join the "
 			      "address of a member's machine",
 			      o->join);
 		return STATUS_INVALID;
 	}
 	if (!o->insecure && !peer_address_is_loopback(o->join)) {
 		buffer_printf(problem,
-			      "joining at %s opens this node to the network, "
-			      "not encrypted; say --insecure if that network "
-			      "is trusted",
+			      "joining at %s opens this node to the network "
+			      "and is not encrypted; use --insecure if that "
+			      "network is trusted",
 			      o->join);
 		return STATUS_INVALID;
 	}
@@ -199,7 +199,7 @@ static int check_address(const char *listen, struct buffer *problem)
 {
 	if (!peer_address_is_valid(listen)) {
 		buffer_printf(problem,
-			      "bad listen address '%s': want HOST:PORT or "
+			      "bad listen address '%s': expected HOST:PORT or "
 			      "[IPv6]:PORT",
 			      listen);
 		return STATUS_INVALID;
@@ -226,11 +226,11 @@ static int check_listen(struct options *o, struct buffer *problem)
 		return STATUS_INVALID;
 	}
 	if (!o->insecure && !peer_address_is_loopback(at)) {
-		buffer_printf(problem,
-			      "listening on %s is open to the network and not "
-			      "encrypted; say --insecure if that network is "
-			      "trusted",
-			      at);
+		buffer_printf(
+			problem,
+			"listening on %s is open to the network and not "
+			"encrypted; use --insecure if that network is trusted",
+			at);
 		return STATUS_INVALID;
 	}
 	return 0;
@@ -251,14 +251,15 @@ static int fit_recovery(struct options *o, struct buffer *problem)
 	if (rc == 0 && o->listen != NULL &&
 	    peer_address_is_wildcard(o->listen)) {
 		buffer_printf(problem,
-			      "the others could not call this node at %s: give "
-			      "--listen the address of this machine",
+			      "other nodes could not reach this node at %s: "
+			      "give --listen the address of this machine",
 			      o->listen);
 		rc = STATUS_INVALID;
 	}
 	if (rc == 0 && (o->peer_count > 0 || o->join != NULL)) {
-		buffer_printf(problem, "--recover makes a cluster of this node "
-				       "alone: no --peers, no --join");
+		buffer_printf(problem,
+			      "--recover makes a cluster of this node alone "
+			      "and takes neither --peers nor --join");
 		rc = STATUS_INVALID;
 	}
 	return rc;

@@ -69,10 +69,10 @@ static int refuse_repeats(const struct options *o, const char *name,
 			return STATUS_INVALID;
 		}
 		if (strcasecmp(o->peers[i].address, address) == 0) {
-			buffer_printf(problem,
-				      "peers '%s' and '%s' have one address, "
-				      "%s",
-				      o->peers[i].name, name, address);
+			buffer_printf(
+				problem,
+				"peers '%s' and '%s' have the same address, %s",
+				o->peers[i].name, name, address);
 			return STATUS_INVALID;
 		}
 	}
@@ -116,15 +116,14 @@ static int check_peer(const struct options *o, const char *item,
 	}
 	if (!peer_address_is_valid(address)) {
 		buffer_printf(problem,
-			      "bad peer '%s': want HOST:PORT or [IPv6]:PORT "
-			      "after '='",
+			      "bad peer '%s': expected HOST:PORT or "
+			      "[IPv6]:PORT after '='",
 			      item);
 		return STATUS_INVALID;
 	}
 	if (o->peer_count == LIMIT_VOTERS) {
 		buffer_printf(problem,
-			      "too many peers: at most %d found a "
-			      "cluster",
+			      "too many peers: at most %d can found a cluster",
 			      LIMIT_VOTERS);
 		return STATUS_INVALID;
 	}
@@ -138,7 +137,7 @@ int list_add_peer(struct options *o, const char *item, struct buffer *problem)
 	int rc;
 
 	if (address == NULL) {
-		buffer_printf(problem, "bad peer '%s': want ID=HOST:PORT",
+		buffer_printf(problem, "bad peer '%s': expected ID=HOST:PORT",
 			      item);
 		return STATUS_INVALID;
 	}

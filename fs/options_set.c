@@ -55,8 +55,9 @@ static int set_ms(uint32_t *ms, const char *name, const char *value,
 		  struct buffer *problem)
 {
 	if (!read_ms(value, ms)) {
-		buffer_printf(problem, "bad %s '%s': want seconds, up to %d",
-			      name, value, SECONDS_MAX);
+		buffer_printf(problem,
+			      "bad %s '%s': expected seconds, up to %d", name,
+			      value, SECONDS_MAX);
 		return STATUS_INVALID;
 	}
 	return 0;
@@ -69,11 +70,11 @@ static int set_session(uint32_t *ms, const char *value, struct buffer *problem)
 	int rc = set_ms(ms, "session timeout", value, problem);
 
 	if (rc == 0 && *ms < LIMIT_SESSION_MS_MIN) {
-		buffer_printf(problem,
-			      "bad session timeout '%s': want at least %d "
-			      "seconds, longer than the election of a leader "
-			      "takes",
-			      value, LIMIT_SESSION_MS_MIN / 1000);
+		buffer_printf(
+			problem,
+			"bad session timeout '%s': expected at least %d "
+			"seconds, longer than the election of a leader takes",
+			value, LIMIT_SESSION_MS_MIN / 1000);
 		rc = STATUS_INVALID;
 	}
 	return rc;
@@ -86,7 +87,7 @@ static int set_rate(uint64_t *rate, const char *value, struct buffer *problem)
 
 	if (digits == 0 || digits > 5 || value[digits] != '\0' || mib == 0) {
 		buffer_printf(problem,
-			      "bad snapshot rate '%s': want MiB a second, "
+			      "bad snapshot rate '%s': expected MiB a second, "
 			      "above 0",
 			      value);
 		return STATUS_INVALID;
@@ -109,8 +110,8 @@ static int set_reads(struct options *o, const char *value,
 			return 0;
 		}
 	}
-	buffer_printf(problem, "bad reads '%s': want fresh, strict or local",
-		      value);
+	buffer_printf(problem,
+		      "bad reads '%s': expected fresh, strict or local", value);
 	return STATUS_INVALID;
 }
 
@@ -127,7 +128,7 @@ static int set_recover(struct options *o, const char *value,
 		o->action = OPTIONS_RECOVER;
 		return 0;
 	}
-	buffer_printf(problem, "bad recover '%s': want look or go", value);
+	buffer_printf(problem, "bad recover '%s': expected look or go", value);
 	return STATUS_INVALID;
 }
 
@@ -217,7 +218,7 @@ static int set_word(struct options *o, enum kind kind, const char *value,
 	case SET_SOURCE:
 		if (*value == '\0') {
 			buffer_printf(problem,
-				      "mount option 'fsname=' wants a value");
+				      "mount option 'fsname=' needs a value");
 			return STATUS_INVALID;
 		}
 		replace(&o->source, value);
@@ -237,7 +238,7 @@ static int set(struct options *o, enum kind kind, const char *value,
 	int rc;
 
 	if (is_path && strpbrk(word, "\r\n") != NULL) {
-		buffer_printf(problem, "bad path '%s': it holds a line end",
+		buffer_printf(problem, "bad path '%s': it contains a newline",
 			      word);
 		rc = STATUS_INVALID;
 	} else {
@@ -305,7 +306,7 @@ static int read_setting(struct options *o, size_t i, const char *word,
 
 	if (settings[i].has_value != (equals != NULL)) {
 		buffer_printf(problem, "mount option '%s' %s", word,
-			      settings[i].has_value ? "wants a value"
+			      settings[i].has_value ? "needs a value"
 						    : "takes no value");
 		return STATUS_INVALID;
 	}

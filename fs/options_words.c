@@ -5,10 +5,10 @@
 
 #include "base/check.h"
 
-static const char stale[] = "the kernel would answer from what it keeps, "
-			    "stale once another node has changed it";
+static const char stale[] = "the kernel would answer from its cache, which is "
+			    "stale after a change on another node";
 static const char owners[] =
-	"modes and owners are the tree's, equal on all nodes";
+	"modes and owners are stored in the tree and are the same on all nodes";
 
 /* Words of mount(8) and fstab that are not for raftfs. Those about access times
  * have no effect, because raftfs does not update these by itself. Neither has
@@ -80,12 +80,13 @@ static const char *why_not(const char *word)
 		{"entry_timeout=", stale},
 		{"negative_timeout=", stale},
 		{"writeback_cache", stale},
-		{"direct_io", "caching is raftfs's own to choose"},
+		{"direct_io", "raftfs controls caching itself"},
 		{"subtype=", "it is always raftfs"},
-		{"max_read=", "raftfs agrees on sizes with the kernel itself"},
-		{"max_write=", "raftfs agrees on sizes with the kernel itself"},
-		{"blksize=", "this is no block device"},
-		{"blkdev", "this is no block device"},
+		{"max_read=", "raftfs negotiates sizes with the kernel itself"},
+		{"max_write=",
+		 "raftfs negotiates sizes with the kernel itself"},
+		{"blksize=", "raftfs does not use a block device"},
+		{"blkdev", "raftfs does not use a block device"},
 		{"umask=", owners},
 		{"uid=", owners},
 		{"gid=", owners},
@@ -110,8 +111,8 @@ void words_refuse(const char *word, struct buffer *problem)
 	const char *why = why_not(word);
 
 	if (why != NULL) {
-		buffer_printf(problem, "no mount option '%s' here: %s", word,
-			      why);
+		buffer_printf(problem, "mount option '%s' is not supported: %s",
+			      word, why);
 	} else {
 		buffer_printf(problem,
 			      "unknown mount option '%s'; see raftfs --help",

@@ -77,11 +77,11 @@ static int refuse(const struct predecessor *p, const char *data,
 
 	buffer_printf(problem, "%s is in use by a running node", data);
 	if (pid > 0) {
-		buffer_printf(problem,
-			      " (pid %d); if that was unmounted and goes on, a "
-			      "container or a program still uses its tree: end "
-			      "it with: kill %d",
-			      pid, pid);
+		buffer_printf(
+			problem,
+			" (pid %d); if it is already unmounted, a container or "
+			"a program still uses its tree; stop it with: kill %d",
+			pid, pid);
 	} else if (!is_serving(p)) {
 		buffer_printf(problem, " that has been ending for %d s",
 			      ENDING_MS / 1000);

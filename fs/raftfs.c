@@ -95,7 +95,7 @@ static int make_parents(const char *path, struct buffer *problem)
 		*slash = '\0';
 		if (mkdir(copy, 0755) != 0 && errno != EEXIST &&
 		    access(copy, F_OK) != 0) {
-			buffer_printf(problem, "can not make the folder %s: %s",
+			buffer_printf(problem, "cannot make the folder %s: %s",
 				      copy, strerror(errno));
 			rc = STATUS_DENIED;
 		}
@@ -341,7 +341,7 @@ static void note_launch(const struct daemon *d, const struct kv_status *status,
 	if (d->covered.size > 0) {
 		buffer_printf(note,
 			      "%s%s was not empty: the mount covers %.*s; "
-			      "umount %s to see that again",
+			      "umount %s to get the old content back",
 			      note->size > 0 ? "; " : "", d->options.mountpoint,
 			      (int)d->covered.size,
 			      (const char *)d->covered.data,
@@ -381,7 +381,7 @@ static void start_announcer(struct daemon *d)
 	sigfillset(&all);
 	pthread_sigmask(SIG_BLOCK, &all, &before);
 	if (pthread_create(&d->announcer, NULL, announce, d) != 0) {
-		log_fatal("no thread to be had");
+		log_fatal("cannot start a thread");
 	}
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 }

@@ -73,7 +73,7 @@ static void print_help(const struct command *command)
 	print_usage("recover", recover_usage, recover_help);
 	puts("\n"
 	     "  --data DIR      data folder of the daemon (/var/lib/raftfs;\n"
-	     "                  ~/.local/state/raftfs for other users than "
+	     "                  ~/.local/state/raftfs for users other than "
 	     "root)\n"
 	     "  --socket PATH   its socket (DIR/control)\n"
 	     "  MOUNTPOINT      ask the daemon that serves this mount\n"
@@ -106,7 +106,7 @@ static int check_names(const struct member_change *change,
 	if (rc == 0 && change->address != NULL &&
 	    !peer_address_is_valid(change->address)) {
 		buffer_printf(problem,
-			      "bad address '%s': want HOST:PORT or "
+			      "bad address '%s': expected HOST:PORT or "
 			      "[IPv6]:PORT; see raftfsctl --help",
 			      change->address);
 		rc = -EINVAL;
@@ -192,10 +192,11 @@ static int find_socket(const struct arguments *a, struct buffer *socket,
 	/* Looking for the socket in a mount would ask its daemon, which may
 	 * hang. */
 	if (mounts_lead_into(buffer_text(socket), "fuse.raftfs")) {
-		buffer_printf(problem,
-			      "%s is in a mount of raftfs, and no data folder: "
-			      "raftfsctl MOUNTPOINT %s; see raftfsctl --help",
-			      a->data ? a->data : a->socket, a->command->name);
+		buffer_printf(
+			problem,
+			"%s is in a raftfs mount and is not a data folder: use "
+			"raftfsctl MOUNTPOINT %s; see raftfsctl --help",
+			a->data ? a->data : a->socket, a->command->name);
 		return -EINVAL;
 	}
 	return 0;

@@ -21,8 +21,8 @@ enum { EXIT_USAGE = 2 };
 const char recover_usage[] =
 	"[--yes] [--again] [--id NAME] [--listen HOST:PORT]";
 
-const char recover_help[] = "make a new cluster of a stopped node, when the "
-			    "others are gone for good";
+const char recover_help[] = "make a new cluster from a stopped node when the "
+			    "majority is lost for good";
 
 /* The arguments of the command. */
 struct wish {
@@ -88,9 +88,8 @@ static bool is_agreed(void)
 	char line[16] = "";
 
 	if (!isatty(STDIN_FILENO)) {
-		fprintf(stderr,
-			"raftfsctl: recover: nobody is there to say yes: give "
-			"--yes; nothing changed\n");
+		fprintf(stderr, "raftfsctl: recover: no terminal to ask for "
+				"confirmation: give --yes; nothing changed\n");
 		return false;
 	}
 	printf("Go on? Type yes: ");
@@ -120,7 +119,7 @@ static bool take_words(struct wish *w, char **words, int count)
 			w->options[w->count++] = words[i++];
 			w->options[w->count++] = words[i];
 		} else if (is_passed_on(words[i])) {
-			complaint_print("recover: option %s wants a value; see "
+			complaint_print("recover: option %s needs a value; see "
 					"raftfsctl --help",
 					words[i]);
 			return false;

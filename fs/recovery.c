@@ -17,13 +17,15 @@ static void say_survivor(const struct kv_survivor *s, const char *data)
 	       "%llu\n"
 	       "A recovery makes a new cluster of this node alone, with all of "
 	       "its log:\n"
-	       "- what the others acknowledged without this node is lost;\n"
-	       "- what this node had not heard to be committed is kept, also "
-	       "if "
-	       "its writer\n  was told that it failed;\n"
-	       "- the other nodes are refused from then on, and refuse this "
-	       "one: do it on one\n  node only, and when the majority is gone "
-	       "for good.\n",
+	       "- writes that the others acknowledged without this node are "
+	       "lost;\n"
+	       "- writes in this log that are not known to be committed are "
+	       "kept, even if\n"
+	       "  their writers were told that they failed;\n"
+	       "- this node and the nodes of the old cluster will refuse each "
+	       "other.\n"
+	       "Recover only one node, and only when the majority is gone for "
+	       "good.\n",
 	       s->name, s->cluster, data, (unsigned long long)s->last,
 	       (unsigned long long)s->commit);
 }
@@ -36,16 +38,17 @@ static int check_need(const struct options *o, const struct kv_survivor *s,
 		return 0;
 	}
 	if (!o->again) {
-		buffer_printf(problem,
-			      "%s is the only voter of its cluster already: "
-			      "start it as it is; --again makes a new cluster "
-			      "of it all the same",
-			      s->name);
+		buffer_printf(
+			problem,
+			"%s is the only voter of its cluster already: start it "
+			"as it is; --again makes a new cluster from it anyway",
+			s->name);
 		return STATUS_EXISTS;
 	}
-	printf("It is NOT NEEDED here: %s is the only voter of its cluster "
-	       "already, and needs\nbut a start. Learners of this cluster "
-	       "would have to be added anew.\n\n",
+	printf("Recovery is NOT NEEDED here: %s is the only voter of its "
+	       "cluster already, so\n"
+	       "you can simply start it. After a recovery, learners must be "
+	       "added again.\n\n",
 	       s->name);
 	return 0;
 }
@@ -88,8 +91,9 @@ int recovery_run(const struct options *o, const struct kv_config *config)
 		rc = look(o, &s, &problem);
 	} else if (rc == 0) {
 		printf("Done. %s is a new cluster of its own, up to index "
-		       "%llu: start raftfs as\nbefore, without --peers, and "
-		       "add other nodes, with empty data folders, to it\n"
+		       "%llu: start raftfs as\n"
+		       "before, without --peers, then add other nodes with "
+		       "empty data folders\n"
 		       "(raftfsctl member add).\n",
 		       s.name, (unsigned long long)s.last);
 	}

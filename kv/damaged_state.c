@@ -85,7 +85,7 @@ void kv_damaged(struct kv *kv, int rc, const char *what)
 
 	if (rc == STATUS_CORRUPT && atomic_load(&kv->running) &&
 	    node_want_repair(kv->node, what, &unsaid) == 0) {
-		log_fatal("%s: this node ends, and its next start has it "
+		log_fatal("%s: this node stops; at its next start it will be "
 			  "repaired from its peers",
 			  what);
 	}

@@ -54,8 +54,7 @@ static int flush(struct kv *kv, struct buffer *problem)
 	rc = kv->store->ops->flush(kv->store);
 	if (rc != 0) {
 		buffer_printf(problem,
-			      "the state database can not be made "
-			      "durable: %s",
+			      "the state database cannot be made durable: %s",
 			      status_text(rc));
 		return rc;
 	}
@@ -111,8 +110,8 @@ static void flush_or_die(struct kv *kv)
 			tell_refused(kv, need);
 		}
 	} else {
-		buffer_printf(&problem, "the state waits for room on the disk "
-					"to be made durable");
+		buffer_printf(&problem, "the state database cannot be flushed "
+					"until there is room on the disk");
 	}
 	if (rc == STATUS_NO_SPACE) {
 		if (!kv->flush_failed) {
@@ -175,10 +174,10 @@ static void look_at_store(struct kv *kv)
 		return; /* tried again soon */
 	}
 	if (rc != 0) {
-		log_fatal("the state database can not be opened anew: %s",
+		log_fatal("the state database cannot be reopened: %s",
 			  status_text(rc));
 	}
-	log_info("the state database failed for want of room: opened anew");
+	log_info("the state database ran out of disk space and was reopened");
 	m->failures = ops->failures(kv->store);
 	m->since_ms = 0;
 	m->last_ms = now;
@@ -282,7 +281,7 @@ static bool call_roll(struct kv *kv, const struct live *live, uint64_t now,
 			e->ended_ms = now;
 			kv_own_push(kv, command_end(e->session));
 			*wake = true;
-			log_info("a session was not heard: ending it "
+			log_info("a session timed out: ending it "
 				 "session=%" PRIu64,
 				 e->session);
 		}
@@ -363,7 +362,7 @@ void kv_duties(struct kv *kv)
 	}
 	rc = session_each(&kv->store->reader, add_live, &live);
 	if (rc != 0) {
-		log_error("the sessions can not be read: %s", status_text(rc));
+		log_error("the sessions cannot be read: %s", status_text(rc));
 		return;
 	}
 	pthread_mutex_lock(&kv->lock);

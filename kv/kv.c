@@ -135,11 +135,11 @@ static int start(struct kv *kv, struct buffer *problem)
 
 	atomic_store(&kv->running, true);
 	if (pthread_create(&kv->apply_thread, NULL, kv_apply_main, kv) != 0) {
-		buffer_printf(problem, "no thread to be had");
+		buffer_printf(problem, "cannot start a thread");
 		return STATUS_IO;
 	}
 	if (pthread_create(&kv->keeper_thread, NULL, kv_keeper_main, kv) != 0) {
-		log_fatal("no thread to be had");
+		log_fatal("cannot start a thread");
 	}
 	rc = start_node(kv);
 	if (rc != 0) {

@@ -52,7 +52,7 @@ uint64_t kv_change(struct kv *kv, const struct member_change *change,
 	pthread_mutex_unlock(&kv->lock);
 	if (node_change(kv->node, ticket, change) != 0) {
 		answer(kv, ticket, STATUS_INVALID,
-		       "that is no name or address of a node");
+		       "invalid node name or address");
 	}
 	return ticket;
 }

@@ -279,8 +279,9 @@ static void on_heard(struct kv *kv, const struct heard *h)
 	}
 	pthread_mutex_unlock(&kv->lock);
 	if (odd) {
-		log_warn("--session-timeout differs from the leader's, and is "
-			 "to be the same on every node: seconds=%g leader=%g",
+		log_warn("--session-timeout differs from the leader's, but "
+			 "should be the same on every node: seconds=%g "
+			 "leader=%g",
 			 kv->session_ms / 1000.0, h->session_ms / 1000.0);
 	}
 	if (log) {
@@ -465,8 +466,8 @@ static raft_ms on_tick(void *context, raft_ms now)
 	mem_free(status);
 
 	if (silent) {
-		log_warn("no word from a leader with a quorum: the session "
-			 "counts as ended");
+		log_warn("no contact with a leader that has a quorum: the "
+			 "session counts as ended");
 	}
 	if (is_cut_off != was_cut_off) {
 		say_cut_off(is_cut_off);

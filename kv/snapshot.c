@@ -57,7 +57,7 @@ static int read_info(struct kv *kv, const char *folder, bool verify,
 	info->pos.index = applied.index;
 	info->pos.term = applied.term;
 	if (rc != 0) {
-		log_error("the snapshot in %s does not read: %s", folder,
+		log_error("the snapshot in %s cannot be read: %s", folder,
 			  problem.size > 0 ? buffer_text(&problem)
 					   : status_text(rc));
 	}
@@ -174,7 +174,7 @@ static int take_folder(struct kv *kv, const char *folder, const char *path,
 		(*store)->ops->close(*store);
 	}
 	if (rc != 0 && rc != STATUS_ENDED) {
-		log_error("cannot take a snapshot over from %s: %s", folder,
+		log_error("cannot install the snapshot in %s: %s", folder,
 			  problem.size > 0 ? buffer_text(&problem)
 					   : status_text(rc));
 	}

@@ -47,10 +47,10 @@ bool kv_space_set(struct kv *kv, bool full)
 	kv->full = full;
 	atomic_store(&kv->refusing, kv->full || kv->low);
 	if (changed && full) {
-		log_warn("the data disks are nearly full: what adds to the "
-			 "tree is refused");
+		log_warn("the data disks are nearly full: writes that add data "
+			 "are refused");
 	} else if (changed) {
-		log_info("the data disks have room: writes are taken again");
+		log_info("the data disks have room: writes are accepted again");
 	}
 	return changed;
 }
@@ -194,8 +194,8 @@ void kv_space_do(struct kv *kv, const struct kv_space_due *due)
 		tell(kv);
 	}
 	if (due->to != 0) {
-		log_info("this leader's data disk is nearly full: one that has "
-			 "room is to lead");
+		log_info("this leader's data disk is nearly full: transferring "
+			 "leadership to a voter with room");
 		node_hand_over(kv->node, due->to);
 	}
 }

@@ -63,10 +63,10 @@ int state_file_load(int folder, const char *data, struct state_file *m,
 			buffer_printf(
 				problem,
 				rc == STATUS_VERSION
-					? "%s was written by a newer "
-					  "raftfs than this, " RAFTFS_VERSION
-					  ": install that one on this node and "
-					  "start it again"
+					? "%s was written by a newer raftfs "
+					  "than this, " RAFTFS_VERSION
+					  ": install the newer release on this "
+					  "node and start it again"
 					: "%s is damaged: it does not "
 					  "name the state database",
 				path);

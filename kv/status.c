@@ -168,8 +168,8 @@ void kv_log_clocks(struct kv *kv)
 	kv_status(kv, status);
 	kv_clocks_text(status, &text);
 	if (text.size > 0) {
-		log_warn("wall clocks differ: %s; the leader's stamps all "
-			 "files: set the wrong one right",
+		log_warn("wall clocks differ: %s; file times come from the "
+			 "leader's clock: correct the wrong clock",
 			 buffer_text(&text));
 	} else {
 		log_info("wall clocks agree again");

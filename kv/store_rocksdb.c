@@ -189,7 +189,7 @@ static int rocks_reopen(struct store *s)
 		}
 	} while (rc == STATUS_NO_SPACE);
 	if (rc != 0) {
-		log_fatal("the state database does not open again: %s",
+		log_fatal("the state database cannot be reopened: %s",
 			  status_text(rc));
 	}
 	return 0;

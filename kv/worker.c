@@ -230,13 +230,13 @@ static bool apply_batch(struct kv *kv, struct entry **entries, size_t count)
 			  entries[0]->index, entries[count - 1]->index);
 	}
 	if (rc != 0) {
-		log_fatal("the state can not go on: entries %" PRIu64
-			  " to %" PRIu64 " do not apply: %s",
+		log_fatal("cannot apply the entries %" PRIu64 " to %" PRIu64
+			  " to the state: %s",
 			  entries[0]->index, entries[count - 1]->index,
 			  status_text(rc));
 	}
 	if (waited) {
-		log_info("the state goes on: there is room");
+		log_info("the disk has room again: applying entries resumes");
 	}
 	return true;
 }

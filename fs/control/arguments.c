@@ -31,11 +31,11 @@ static int wrong(struct buffer *problem, const char *text, const char *word)
 static int wrong_option(int letter, const char *word, struct buffer *problem)
 {
 	if (letter == ':') {
-		buffer_printf(problem, "option %s wants a value" SEE_HELP,
+		buffer_printf(problem, "option %s needs a value" SEE_HELP,
 			      word);
 	} else if (strcmp(word, "--json") == 0 || strcmp(word, "-0") == 0) {
 		buffer_printf(problem,
-			      "option %s comes behind its command" SEE_HELP,
+			      "option %s must follow its command" SEE_HELP,
 			      word);
 	} else {
 		buffer_printf(problem, "no such option: %s" SEE_HELP, word);
@@ -47,7 +47,7 @@ static int take_place(struct arguments *a, int letter, const char *value,
 		      struct buffer *problem)
 {
 	if (value[0] == '\0') {
-		return wrong(problem, "an empty name is given to ",
+		return wrong(problem, "an empty path was given to ",
 			     letter == 'd' ? "--data" : "--socket");
 	}
 	a->data = letter == 'd' ? value : NULL;
@@ -131,7 +131,7 @@ static int take_mountpoint(struct arguments *a, const char *word,
 		return no_such_command(word, problem);
 	}
 	if (next == NULL) {
-		return wrong(problem, "no command given behind ", word);
+		return wrong(problem, "no command given after ", word);
 	}
 	if (is_recover(next)) {
 		return wrong(problem,
@@ -141,7 +141,9 @@ static int take_mountpoint(struct arguments *a, const char *word,
 	}
 	if (a->data != NULL || a->socket != NULL) {
 		return wrong(problem,
-			     "a mount point and --data or --socket: ", word);
+			     "a mount point cannot be combined with --data or "
+			     "--socket: ",
+			     word);
 	}
 	a->mountpoint = word;
 	return 0;
@@ -164,7 +166,7 @@ static int wrong_behind(const char *word, struct buffer *problem)
 {
 	if (is_place(word)) {
 		buffer_printf(problem,
-			      "option %s comes before the command" SEE_HELP,
+			      "option %s must come before the command" SEE_HELP,
 			      word);
 		return STATUS_INVALID;
 	}
@@ -251,7 +253,7 @@ static int take_path(struct arguments *a, struct buffer *problem)
 	if (a->word_count == 0 && a->mountpoint != NULL &&
 	    !served_is_folder(a->mountpoint)) {
 		buffer_printf(problem,
-			      "a path comes behind its command: raftfsctl %s "
+			      "a path must follow its command: raftfsctl %s "
 			      "%s" SEE_HELP,
 			      a->command->name, a->mountpoint);
 		return STATUS_INVALID;
@@ -261,7 +263,7 @@ static int take_path(struct arguments *a, struct buffer *problem)
 	}
 	a->path = a->words[0];
 	if (a->path[0] != '/') {
-		return wrong(problem, "a path begins with /: ", a->path);
+		return wrong(problem, "a path must begin with /: ", a->path);
 	}
 	return 0;
 }

@@ -48,8 +48,8 @@ static int complain_refused(const struct arguments *a,
 	if (response->error == ENOENT && a->command->path &&
 	    mounts_lead_into(a->path, "fuse.raftfs")) {
 		return complain(a, ENOENT,
-				"a path is that in the tree, without the mount "
-				"point");
+				"give the path within the tree, without the "
+				"mount point");
 	}
 	if (!a->command->words || !response->reason[0]) {
 		return complain(a, response->error, response->reason);
@@ -67,7 +67,7 @@ static int complain_silent(const struct arguments *a, int error)
 	return complain(a, error,
 			error == ECONNRESET  ? "the daemon is ending, or ended"
 			: error == ETIMEDOUT ? "the daemon does not answer"
-					     : "speaking with the daemon");
+					     : "talking to the daemon");
 }
 
 /* Read all of stdin, or one byte more than fits. */

@@ -6,15 +6,16 @@
 enum { AT_ONCE_S = 3, QUICK_S = 10, SLOW_S = 60, BACKUP_S = 24 * 3600 };
 
 const struct command command_table[COMMAND_COUNT] = {
-	[COMMAND_STATUS] = {.name = "status",
-			    .usage = "[--json]",
-			    .help = "say how the node and its cluster stand",
-			    .json = true,
-			    .patience_s = QUICK_S},
+	[COMMAND_STATUS] =
+		{.name = "status",
+		 .usage = "[--json]",
+		 .help = "show the state of the node and its cluster",
+		 .json = true,
+		 .patience_s = QUICK_S},
 	[COMMAND_HEALTH] = {.name = "health",
 			    .usage = "[--json]",
-			    .help = "say what is wrong and what to do; exit "
-				    "code 0: nothing",
+			    .help = "show problems and what to do about them; "
+				    "exit code 0 if there are none",
 			    .json = true,
 			    .patience_s = AT_ONCE_S},
 	[COMMAND_GET] = {.name = "get",
@@ -22,13 +23,13 @@ const struct command command_table[COMMAND_COUNT] = {
 			 .help = "write the content of a file to stdout",
 			 .path = true,
 			 .patience_s = SLOW_S},
-	[COMMAND_SET] = {.name = "set",
-			 .usage = "PATH [VALUE|-]",
-			 .help = "make VALUE and a newline, or stdin, "
-				 "the content of a file",
-			 .path = true,
-			 .data = true,
-			 .patience_s = SLOW_S},
+	[COMMAND_SET] =
+		{.name = "set",
+		 .usage = "PATH [VALUE|-]",
+		 .help = "write VALUE and a newline, or stdin, to a file",
+		 .path = true,
+		 .data = true,
+		 .patience_s = SLOW_S},
 	[COMMAND_LS] = {.name = "ls",
 			.usage = "[-0] PATH",
 			.help = "list a directory, one name a line",
@@ -47,21 +48,22 @@ const struct command command_table[COMMAND_COUNT] = {
 			    .help = "show or change the members of the cluster",
 			    .words = true,
 			    .patience_s = SLOW_S},
-	[COMMAND_TRANSFER] = {.name = "transfer",
-			      .usage = "[ID]",
-			      .help = "have ID lead, or the best other voter",
-			      .words = true,
-			      .patience_s = SLOW_S},
+	[COMMAND_TRANSFER] =
+		{.name = "transfer",
+		 .usage = "[ID]",
+		 .help = "make ID the leader; without ID, the best other voter",
+		 .words = true,
+		 .patience_s = SLOW_S},
 	[COMMAND_LEVEL] = {.name = "level",
 			   .usage = "[now | hold | auto]",
-			   .help = "show the level of the cluster; raise it at "
-				   "once, keep it, or let it rise by itself",
+			   .help = "show the cluster's level, raise it now, "
+				   "hold it, or let it rise",
 			   .words = true,
 			   .patience_s = SLOW_S},
 	[COMMAND_SNAPSHOT] = {.name = "snapshot",
 			      .usage = "save FILE",
-			      .help = "save what this node has applied to a "
-				      "file of its machine",
+			      .help = "write a backup of this node's state to "
+				      "a file on its machine",
 			      .words = true,
 			      .patience_s = BACKUP_S},
 };

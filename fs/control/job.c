@@ -150,7 +150,7 @@ static enum job_turn begin(struct job *job, struct message_response *response)
 	}
 	if (job->path[0] != '/') {
 		job_answer(response, EINVAL);
-		job_explain(response, "a path begins with /");
+		job_explain(response, "a path must begin with /");
 		return JOB_ANSWERS;
 	}
 	job->deadline_ms = kv_now_ms() + job->env->timeout_ms;

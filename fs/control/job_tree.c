@@ -30,11 +30,11 @@ static enum job_turn answer_path(struct job *job,
 	status = mem_zalloc(sizeof *status);
 	kv_status(job->env->kv, status);
 	job_answer(response, EAGAIN);
-	job_explain(response,
-		    !status->quorum && status->why[0]
-			    ? status->why
-			    : "nothing of the cluster's state is here "
-			      "yet");
+	job_explain(
+		response,
+		!status->quorum && status->why[0]
+			? status->why
+			: "this node has not received the cluster's state yet");
 	mem_free(status);
 	return JOB_ANSWERS;
 }

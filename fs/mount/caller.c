@@ -122,9 +122,9 @@ static void warn_hidden(void)
 	static atomic_flag is_told = ATOMIC_FLAG_INIT;
 
 	if (!atomic_flag_test_and_set(&is_told)) {
-		log_warn("the calls of some programs are hidden: what they "
-			 "append by RWF_APPEND may overwrite what other nodes "
-			 "append; give raftfs CAP_SYS_PTRACE");
+		log_warn("cannot inspect the system calls of some programs: "
+			 "their appends with RWF_APPEND may overwrite those of "
+			 "other nodes; give raftfs CAP_SYS_PTRACE");
 	}
 }
 

@@ -118,7 +118,7 @@ int mount_point_prepare(const char *mountpoint, struct buffer *problem)
 	    is_own_mount(mountpoint)) {
 		if (clear_dead(mountpoint) != 0) {
 			buffer_printf(problem,
-				      "a dead mount is at %s and can not be "
+				      "a dead mount is at %s and cannot be "
 				      "cleared: umount -l %s",
 				      mountpoint, mountpoint);
 			return STATUS_DENIED;

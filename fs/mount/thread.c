@@ -18,7 +18,8 @@ void thread_start(pthread_t *thread, const char *name, void *(*run)(void *),
 	rc = pthread_create(thread, NULL, run, context);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (rc != 0) {
-		log_fatal("no thread for the mount: %s", strerror(rc));
+		log_fatal("cannot start a thread for the mount: %s",
+			  strerror(rc));
 	}
 	pthread_setname_np(*thread, name);
 }

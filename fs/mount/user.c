@@ -51,16 +51,16 @@ static int judge(const struct mount_user *user, const char *word,
 	if ((strcmp(word, "allow_other") == 0 ||
 	     strcmp(word, "allow_root") == 0) &&
 	    !allows_others(user->fuse_conf)) {
-		buffer_printf(problem,
-			      "mount option '%s' is for root, unless a line "
-			      "'user_allow_other' in %s allows it to all",
-			      word, user->fuse_conf);
+		buffer_printf(
+			problem,
+			"mount option '%s' needs root, unless a line "
+			"'user_allow_other' in %s allows it for all users",
+			word, user->fuse_conf);
 		return STATUS_DENIED;
 	}
 	if (strcmp(word, "dev") == 0 || strcmp(word, "suid") == 0 ||
 	    strstr(word, "context=") != NULL) {
-		buffer_printf(problem, "mount option '%s' is for root alone",
-			      word);
+		buffer_printf(problem, "mount option '%s' needs root", word);
 		return STATUS_DENIED;
 	}
 	return 0;

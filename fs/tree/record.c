@@ -10,7 +10,8 @@ int record_check(struct bytes value, size_t size_min)
 	if (value.size > 0 && value.data[0] > RECORD_VERSION) {
 		log_fatal("the tree has a record of version %u, written by a "
 			  "newer raftfs than this, " RAFTFS_VERSION
-			  ": install that one on this node and start it again",
+			  ": install the newer release on this node and start "
+			  "it again",
 			  value.data[0]);
 	}
 	return value.size >= size_min && value.size > 0 &&

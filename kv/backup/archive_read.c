@@ -97,7 +97,7 @@ static int read_frame(struct reader *r)
 			 &unused);
 	if (rc == STATUS_VERSION &&
 	    frame_is_later(bytes_of(r->bytes, size), r->number)) {
-		return newer(r, "parts are of another form");
+		return newer(r, "the parts have an unknown format");
 	}
 	if (rc != 0) {
 		return damage(r, "checksum");
@@ -150,7 +150,7 @@ static int read_head(struct reader *r, char requires[ARCHIVE_REQUIRES_BYTES])
 	    (rc == 0 &&
 	     memcmp(head, ARCHIVE_MAGIC, ARCHIVE_MAGIC_BYTES) != 0)) {
 		buffer_reset(r->problem);
-		buffer_printf(r->problem, "%s is no backup of raftfs", r->path);
+		buffer_printf(r->problem, "%s is not a raftfs backup", r->path);
 		return STATUS_CORRUPT;
 	}
 	r->at += sizeof head;
@@ -169,10 +169,10 @@ static int read_begin(struct reader *r)
 	}
 	if (r->frame.kind != ARCHIVE_BEGIN ||
 	    !decode(r, kv_Backup_fields, &record) || record.index == 0) {
-		return newer(r, "it does not begin as one of this version");
+		return newer(r, "the header has an unknown format");
 	}
 	if (strcmp(record.requires, requires) != 0) {
-		return damage(r, "its first line is another");
+		return damage(r, "its first line does not match its header");
 	}
 	*r->archive = (struct archive){
 		.index = record.index,
@@ -224,11 +224,11 @@ static int open_file(struct reader *r)
 		return rc;
 	}
 	if (!decode(r, kv_BackupFile_fields, &record)) {
-		return newer(r, "a file is named in another way");
+		return newer(r, "a file record has an unknown format");
 	}
 	if (!is_plain(record.name) || r->archive->files == FILES_MAX ||
 	    record.size > INT64_MAX) {
-		return damage(r, "a file that makes no sense");
+		return damage(r, "a file record is invalid");
 	}
 	r->left = record.size;
 	r->archive->files++;
@@ -241,7 +241,7 @@ static int open_file(struct reader *r)
 			      0600);
 		if (r->out < 0) {
 			rc = errno == EEXIST
-				     ? damage(r, "a file that came before")
+				     ? damage(r, "a file appears twice")
 				     : status_failed(r->problem, "make", path);
 		}
 		mem_free(path);
@@ -282,10 +282,11 @@ static int read_end(struct reader *r)
 	}
 	if (!decode(r, kv_BackupEnd_fields, &end) ||
 	    end.files != r->archive->files || end.bytes != r->archive->bytes) {
-		return damage(r, "its end does not fit");
+		return damage(r, "the end record does not match the content");
 	}
-	return read(r->fd, &more, 1) == 0 ? 0
-					  : damage(r, "more behind its end");
+	return read(r->fd, &more, 1) == 0
+		       ? 0
+		       : damage(r, "there is data after the end record");
 }
 
 static int unknown_part(struct reader *r)
@@ -294,8 +295,9 @@ static int unknown_part(struct reader *r)
 
 	(void)snprintf(what, sizeof what, "there is a part of unknown kind %u",
 		       r->frame.kind);
-	return r->frame.kind == ARCHIVE_BEGIN ? damage(r, "a second beginning")
-					      : newer(r, what);
+	return r->frame.kind == ARCHIVE_BEGIN
+		       ? damage(r, "there is a second header")
+		       : newer(r, what);
 }
 
 static int read_parts(struct reader *r)

@@ -71,8 +71,8 @@ static int check_place(const struct kv *kv, struct buffer *text)
 	if (mounts_lead_into(path, "fuse.raftfs")) {
 		buffer_printf(text,
 			      "%s is in a raftfs tree, and each backup there "
-			      "would hold the one before: save it outside, for "
-			      "example in /var/backups",
+			      "would contain the previous one: save it "
+			      "outside, for example in /var/backups",
 			      path);
 		return STATUS_INVALID;
 	}
@@ -172,7 +172,7 @@ void kv_backup(struct kv *kv, const char *path, kv_saved saved, void *context)
 		pthread_mutex_lock(&kv->lock);
 		kv->backup.runs = false;
 		pthread_mutex_unlock(&kv->lock);
-		saved(context, STATUS_IO, "no thread to be had");
+		saved(context, STATUS_IO, "cannot start a thread");
 	}
 }
 

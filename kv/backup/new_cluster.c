@@ -63,7 +63,7 @@ int new_cluster_found(struct kv *kv, const char *address,
 	node_alone(kv->node, kv->applier.level, address, &record);
 	rc = change_state(kv, buffer_bytes(&record));
 	if (rc != 0) {
-		buffer_printf(problem, "the state can not be changed: %s",
+		buffer_printf(problem, "the state cannot be changed: %s",
 			      status_text(rc));
 	}
 	if (rc == 0) {

@@ -26,7 +26,7 @@ static int look(struct kv *kv, struct kv_survivor *s, struct buffer *problem)
 		state.members = buffer_bytes(&members);
 		s->alone = node_is_alone(kv->node, &state);
 	} else {
-		buffer_printf(problem, "the state can not be read: %s",
+		buffer_printf(problem, "the state cannot be read: %s",
 			      status_text(rc));
 	}
 	buffer_deinit(&members);
@@ -42,7 +42,7 @@ static int recover(struct kv *kv, const char *address, struct buffer *problem)
 
 	node_log(kv->node, &base, &commit, &last);
 	if (last == 0) {
-		buffer_printf(problem, "%s holds no state to go on from",
+		buffer_printf(problem, "%s holds no state to recover from",
 			      kv->data);
 		return STATUS_NOT_READY;
 	}

@@ -91,7 +91,7 @@ static int newer(struct log *log, const char *name, uint64_t at)
 		&log->problem,
 		"%s: what is at offset %" PRIu64
 		" was written by a newer raftfs than this, " RAFTFS_VERSION
-		": install that one on this node and start it again",
+		": install the newer release on this node and start it again",
 		name, at);
 	return STATUS_VERSION;
 }

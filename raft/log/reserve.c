@@ -68,8 +68,7 @@ static int remove_piece(struct reserve *r, unsigned number)
 static bool is_gone(int rc)
 {
 	if (rc != 0) {
-		log_warn("the reserve on the data disk can not be given back: "
-			 "%s",
+		log_warn("the reserve on the data disk cannot be released: %s",
 			 disk_status_text(rc));
 	}
 	return rc == 0;
@@ -161,9 +160,9 @@ static void judge(struct reserve *r)
 
 	atomic_store(&r->low, low);
 	if (low && !was_low && r->is_doubted) {
-		log_warn("the data disk takes no more, although it says that "
-			 "%" PRIu64 " MiB are free: look for a quota, or for "
-			 "what its file system needs for itself",
+		log_warn("the data disk refuses writes although it reports "
+			 "%" PRIu64 " MiB free: check for a quota, or for "
+				    "space that its file system reserves",
 			 r->free / MIB);
 	} else if (low && !was_low) {
 		log_warn("the data disk is nearly full: free-mib=%" PRIu64

@@ -83,10 +83,11 @@ static void cut(struct saver *s, raft_index index)
 	int rc = log_cut(s->log, index);
 
 	if (rc != 0 && rc != STATUS_NO_SPACE) {
-		log_fatal("cannot cut the log: %s", log_problem(s->log));
+		log_fatal("cannot compact the log: %s", log_problem(s->log));
 	}
 	if (rc != 0 && !s->is_cut_late) {
-		log_warn("the log is not cut yet: %s", log_problem(s->log));
+		log_warn("the log is not compacted yet: %s",
+			 log_problem(s->log));
 	}
 	s->is_cut_late = rc != 0;
 	log_state(s->log, &state);
@@ -174,7 +175,8 @@ static bool insist(struct saver *s, const char *what, action act,
 		rc = attempt(s, act, pos);
 		if (rc == 0) {
 			if (waited) {
-				log_info("the log goes on: there is room");
+				log_info("the disk has room again: saving the "
+					 "log resumes");
 			}
 			return true;
 		}
@@ -210,7 +212,7 @@ static bool follow(struct saver *s, struct raft_hard hard)
 			break;
 		}
 		if (rc != STATUS_NO_SPACE) {
-			log_fatal("cannot save the file promise: %s",
+			log_fatal("cannot save the file 'promise': %s",
 				  disk_status_text(rc));
 		}
 		s->is_dropping = !pause_full(s);

@@ -82,25 +82,25 @@ void admission_line(const struct wire_denied *denied, bool founded,
 			      denied->address);
 		return;
 	case WIRE_DENIED_REMOVED:
-		buffer_printf(out,
-			      "node %s was removed from cluster %s; to have it "
-			      "back, run on a member: raftfsctl member add %s "
-			      "%s",
-			      own, cluster, own, at);
+		buffer_printf(
+			out,
+			"node %s was removed from cluster %s; to add it again, "
+			"run on a member: raftfsctl member add %s %s",
+			own, cluster, own, at);
 		return;
 	case WIRE_DENIED_REPLACED:
 		buffer_printf(out,
 			      "this name was a member: node %s of cluster %s "
-			      "has lost its data, or is another one; run on a "
-			      "member, then start this node again: raftfsctl "
-			      "member replace %s %s %s",
+			      "has lost its data, or this is another machine; "
+			      "run this on a member, then start this node "
+			      "again: raftfsctl member replace %s %s %s",
 			      own, cluster, own, own, at);
 		return;
 	case WIRE_DENIED_UNKNOWN:
 		buffer_printf(out,
 			      "%s belongs to cluster %s, which does not know "
-			      "%s; run on a member, then start this node%s: "
-			      "raftfsctl member add %s %s",
+			      "%s; run this on a member, then start this "
+			      "node%s: raftfsctl member add %s %s",
 			      name, cluster, own,
 			      founded ? " again" : " with --join", own, at);
 		return;

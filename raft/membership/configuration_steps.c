@@ -76,8 +76,8 @@ static int check_addresses(const struct wire_config *c,
 {
 	if (!address_is_callable(change->address)) {
 		buffer_printf(problem,
-			      "%s is no address where others can call %s: give "
-			      "that of its machine",
+			      "%s is not an address where others can reach %s: "
+			      "give its machine's address",
 			      change->address, change->name);
 		return STATUS_INVALID;
 	}
@@ -96,10 +96,10 @@ static int check_addresses(const struct wire_config *c,
 		if (!address_is_callable(m->address) &&
 		    change->kind != MEMBER_ADDRESS) {
 			buffer_printf(problem,
-				      "%s has no address where others can call "
-				      "it: run raftfsctl member address %s "
-				      "HOST:PORT; if it listens nowhere yet, "
-				      "then start it again with --insecure",
+				      "%s has no address where others can "
+				      "reach it: run raftfsctl member address "
+				      "%s HOST:PORT; if it is not listening "
+				      "yet, also restart it with --insecure",
 				      m->name, m->name);
 			return STATUS_INVALID;
 		}
@@ -123,12 +123,14 @@ static int invite(struct wire_config *c, const struct wire_change *change,
 		return rc;
 	}
 	if (c->count == LIMIT_PEERS) {
-		buffer_printf(problem, "%d members are the most", LIMIT_PEERS);
+		buffer_printf(problem, "a cluster has at most %d members",
+			      LIMIT_PEERS);
 		return STATUS_FULL;
 	}
 	if (adds_a_vote(c, &m) && votes_to_come(c) >= LIMIT_VOTERS) {
 		buffer_printf(problem,
-			      "%d voters are the most: add it with --learner",
+			      "a cluster has at most %d voters: add it with "
+			      "--learner",
 			      LIMIT_VOTERS);
 		return STATUS_FULL;
 	}
@@ -242,7 +244,8 @@ static int promote(struct wire_config *c, const struct wire_change *change,
 		return STATUS_EXISTS;
 	}
 	if (m->stay && votes_to_come(c) >= LIMIT_VOTERS) {
-		buffer_printf(problem, "%d voters are the most", LIMIT_VOTERS);
+		buffer_printf(problem, "a cluster has at most %d voters",
+			      LIMIT_VOTERS);
 		return STATUS_FULL;
 	}
 	m->stay = false;
@@ -262,8 +265,8 @@ static int take_away(struct wire_config *c, const struct wire_change *change,
 	}
 	if (config_successor(&draft, change->name) != NULL) {
 		buffer_printf(problem,
-			      "%s was just invited in its own place: ask again "
-			      "to take that back first",
+			      "%s was just invited to replace itself: repeat "
+			      "the command to withdraw that invitation first",
 			      m->name);
 		return STATUS_INVALID;
 	}

@@ -123,14 +123,14 @@ static int refuse(struct node *n, struct buffer *problem)
 	}
 	if (!n->promise.known && n->identity.founding.count > 1) {
 		buffer_printf(problem,
-			      "; nor is it known any more what this node has "
-			      "promised: it can not be repaired and must be "
-			      "replaced, see raftfsctl member replace");
+			      "; this node's term and vote are lost too: it "
+			      "cannot be repaired and must be replaced, see "
+			      "raftfsctl member replace");
 	} else if (!atomic_load(&n->others)) {
 		buffer_printf(problem,
 			      "; it has no other voters to be repaired from: "
-			      "begin anew from a backup, in another data "
-			      "folder (raftfs --restore FILE)");
+			      "restore a backup into another data folder "
+			      "(raftfs --restore FILE)");
 	}
 	return STATUS_CORRUPT;
 }
@@ -149,7 +149,7 @@ static int want(struct node *n, const char *what, struct buffer *problem)
 		rc = damage_save(n->disk, &next);
 	}
 	if (rc != 0) {
-		buffer_printf(problem, "; and its repair can not begin: %s",
+		buffer_printf(problem, "; and its repair cannot begin: %s",
 			      disk_status_text(rc));
 	} else {
 		n->mend = next;

@@ -77,8 +77,8 @@ static int check_content(const char *path, bool *fresh, struct buffer *problem)
 	}
 	if (!c.is_nodes && c.foreign[0] != 0) {
 		buffer_printf(problem,
-			      "%s holds '%s' and is no data folder: give one "
-			      "that is empty or missing",
+			      "%s holds '%s' and is not a data folder: give "
+			      "one that is empty or missing",
 			      path, c.foreign);
 		return STATUS_FOREIGN;
 	}
@@ -101,7 +101,7 @@ static int check_mode(const char *path, const struct stat *st,
 		return 0;
 	}
 	if (chmod(path, S_IRWXU) != 0) {
-		return status_failed(problem, "give mode 700 to", path);
+		return status_failed(problem, "set mode 700 on", path);
 	}
 	log_info("gave mode 0700 to the data folder %s", path);
 	return 0;

@@ -22,7 +22,7 @@ static void end_damaged(struct node *n, raft_index index)
 	struct buffer unsaid = {0};
 
 	if (damage_want(n, what, &unsaid) == 0) {
-		log_fatal("%s: this node ends, and its next start has it "
+		log_fatal("%s: this node stops; at its next start it will be "
 			  "repaired from its peers",
 			  what);
 	}

@@ -113,8 +113,8 @@ static bool is_served(const struct node *n, const struct wire_config *draft,
 		return true;
 	}
 	buffer_printf(problem,
-		      "only %zu of the %zu voters there would be "
-		      "answer, so nothing could be changed any more",
+		      "only %zu of the %zu voters of the new configuration "
+		      "answer, so the cluster would lose its quorum",
 		      there, voters);
 	return false;
 }
@@ -334,7 +334,7 @@ void lead_forget(struct node *n, raft_id from)
 static void transfer_text(int rc, const char *name, struct buffer *out)
 {
 	if (rc == STATUS_NOT_FOUND && name[0] != 0) {
-		buffer_printf(out, "%s is no voter that could lead", name);
+		buffer_printf(out, "%s is not a voter that could lead", name);
 	} else if (rc == STATUS_NOT_FOUND) {
 		buffer_printf(out, "there is no other voter");
 	}

@@ -75,8 +75,8 @@ static void say_not_this_one(const struct node *n, const char *own,
 		      address, own);
 	if (here != NULL) {
 		buffer_printf(problem,
-			      "it has that of %s, so it is probably %s; start "
-			      "it with --id %s (in fstab, id=%s)",
+			      "it has the address of %s, so it is probably %s; "
+			      "start it with --id %s (in fstab, id=%s)",
 			      here, here, here, here);
 	} else {
 		buffer_printf(problem,
@@ -99,10 +99,10 @@ static void say_not_here(const struct node *n, const char *address,
 	} else if (n->identity.founded) {
 		buffer_printf(
 			problem,
-			"this machine does not have the address %s, where "
-			"the cluster had node %s: start it with --listen "
-			"HOST:PORT and, unless the cluster was told, run on a "
-			"member: raftfsctl member address %s HOST:PORT",
+			"this machine does not have the address %s, which the "
+			"cluster had for node %s: start it with --listen "
+			"HOST:PORT and, unless already done, run on a member: "
+			"raftfsctl member address %s HOST:PORT",
 			address, n->identity.name, n->identity.name);
 	} else if (own != NULL) {
 		say_not_this_one(n, own, address, problem);
@@ -147,12 +147,11 @@ static int bind_to(struct node *n, const char *address, struct buffer *problem)
 	int rc = STATUS_NOT_FOUND;
 
 	if (reach == LOCAL_NETWORK) {
-		buffer_printf(
-			problem,
-			"the cluster has this node at %s, which is open "
-			"to the network and not encrypted; say --insecure "
-			"if that network is trusted",
-			address);
+		buffer_printf(problem,
+			      "the cluster has this node at %s, which is open "
+			      "to the network and not encrypted; use "
+			      "--insecure if that network is trusted",
+			      address);
 		return STATUS_DENIED;
 	}
 	if (reach == LOCAL_UNKNOWN) {
@@ -311,7 +310,7 @@ void listen_compare(struct node *n)
 	}
 	name_copy(n->elsewhere, sizeof n->elsewhere, called);
 	log_warn("listening on %s, but the cluster has this node at %s: start "
-		 "it again to listen there, with another --listen if it has "
-		 "one, or run: raftfsctl member address %s HOST:PORT",
+		 "it again to listen there (change --listen if you gave it), "
+		 "or run: raftfsctl member address %s HOST:PORT",
 		 n->listens, called, n->identity.name);
 }

@@ -40,7 +40,7 @@ static int append_of_log(struct node *n, raft_index index,
 		configs_append(&n->configs, index, &n->parsed);
 	} else {
 		buffer_printf(problem,
-			      "the log's configuration at index %llu does not "
+			      "the log's configuration at index %llu cannot be "
 			      "read: %s",
 			      (unsigned long long)index, status_text(rc));
 	}

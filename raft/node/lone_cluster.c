@@ -24,7 +24,8 @@ int node_name_in(const char *data, char name[LIMIT_NODE_NAME_BYTES + 1],
 	rc = identity_load(disk, LEVEL_NEWEST, &id, problem);
 	disk->ops->free(disk);
 	if (rc == STATUS_NOT_FOUND) {
-		buffer_printf(problem, "%s is no data folder of a node", data);
+		buffer_printf(problem, "%s is not a data folder of a node",
+			      data);
 	} else if (rc != 0) {
 		buffer_printf(problem, " in %s", data);
 	}

@@ -107,7 +107,7 @@ void change_answered(struct node *n, const struct wire_changed *changed)
 static void say_promoted_later(const struct wire_member *m, struct buffer *out)
 {
 	buffer_printf(out, "%s will be a voter as soon as it has %s", m->name,
-		      m->standing == WIRE_INVITED ? "come and caught up"
+		      m->standing == WIRE_INVITED ? "joined and caught up"
 						  : "caught up");
 }
 
@@ -136,8 +136,7 @@ static void say_unheard(const struct node *n, const struct wire_member *own,
 	if (own != NULL && n->listens[0] == 0 && n->elsewhere[0] == 0) {
 		buffer_printf(
 			out,
-			"; but first start %s again%s: it listens nowhere "
-			"yet",
+			"; but first start %s again%s: it is not listening yet",
 			own->name,
 			address_is_loopback(own->address)
 				? ""
@@ -148,11 +147,11 @@ static void say_unheard(const struct node *n, const struct wire_member *own,
 static void say_uninvited(const struct wire_member *m, const char *name,
 			  struct buffer *out)
 {
-	buffer_printf(out, "the invitation of %s is taken back", name);
+	buffer_printf(out, "the invitation of %s is withdrawn", name);
 	if (m != NULL) {
 		buffer_printf(out,
-			      "; %s itself stays a %s, which the same command "
-			      "removes",
+			      "; %s itself stays a %s; repeat the command to "
+			      "remove it",
 			      name, config_standing_text(m->standing));
 	}
 }
@@ -215,7 +214,7 @@ static bool shows(struct node *n, const struct request *r, struct buffer *out)
 			      now->held ? " and stays there" : "");
 		return now->held == (change->kind == MEMBER_LEVEL_HOLD);
 	default:
-		buffer_printf(out, "%s is called at %s from now on",
+		buffer_printf(out, "%s has the address %s from now on",
 			      change->name, change->address);
 		break;
 	}
@@ -259,8 +258,8 @@ static void refuse_too_old(struct node *n, struct request *r)
 	struct buffer text = {0};
 
 	buffer_printf(&text,
-		      "%s leads and runs an older raftfs, which does not know "
-		      "of levels: upgrade it first",
+		      "%s leads and runs an older raftfs, which does not "
+		      "support levels: upgrade it first",
 		      node_name_of(n, n->raft.leader));
 	done(n, r, STATUS_INVALID, buffer_text(&text));
 	buffer_deinit(&text);

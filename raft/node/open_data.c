@@ -223,8 +223,8 @@ static int open_repair(struct node *n, struct buffer *problem)
 		buffer_printf(problem,
 			      "%s/repair was written by a newer raftfs than "
 			      "this, " RAFTFS_VERSION
-			      ": install that one on this node and start it "
-			      "again",
+			      ": install the newer release on this node and "
+			      "start it again",
 			      n->folder);
 	} else if (rc != 0) {
 		buffer_printf(problem, "cannot open the files of %s: %s",
@@ -236,7 +236,7 @@ static int open_repair(struct node *n, struct buffer *problem)
 			      n->mend.what);
 		rc = STATUS_CORRUPT;
 	} else if (n->mend.phase == MEND_BEGUN) {
-		log_info("goes on being repaired: %s", n->mend.what);
+		log_info("the repair continues: %s", n->mend.what);
 	}
 	return rc;
 }

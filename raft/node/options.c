@@ -130,9 +130,9 @@ int options_check_founders(const struct node *n, struct buffer *problem)
 		if (!address_is_callable(m->address)) {
 			buffer_printf(problem,
 				      "--peers gives node %s the address %s, "
-				      "where the others cannot call it: give "
-				      "that of its machine there, and --listen "
-				      "%s besides to listen on all of them",
+				      "where the others cannot reach it: give "
+				      "its machine's address there, and add "
+				      "--listen %s to listen on all addresses",
 				      m->name, m->address, m->address);
 			return STATUS_INVALID;
 		}

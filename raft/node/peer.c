@@ -83,8 +83,9 @@ void peer_is_foreign(struct peer *p, const char *problem)
 	founding_cluster_text(n->identity.founding.cluster, own);
 	(void)snprintf(line, sizeof line,
 		       "the data folder %s belongs to cluster %s, but %s; if "
-		       "that was made of this one by raftfsctl recover, empty "
-		       "the folder and run there: raftfsctl member add %s %s",
+		       "raftfsctl recover made that cluster from this one, "
+		       "empty the folder and run on a member: "
+		       "raftfsctl member add %s %s",
 		       n->folder, own, problem, n->identity.name,
 		       address[0] != 0 ? address : "HOST:PORT");
 	begin_fail(n, line);
@@ -447,7 +448,7 @@ static void is_seed(struct peer *p, const struct wire_hello *hello)
 	founding_cluster_text(hello->cluster, other);
 	(void)snprintf(line, sizeof line,
 		       "the data folder %s belongs to cluster %s, but %s to "
-		       "cluster %s: give another --data to join that",
+		       "cluster %s: give another --data to join that cluster",
 		       n->folder, own, p->member.address, other);
 	begin_fail(n, line);
 }

@@ -30,7 +30,7 @@ void restored_open(struct node *n, struct raft_boot *boot)
 	int rc = notes_file_open(f, n->disk);
 
 	if (rc != 0) {
-		log_warn("cannot open the file notes: %s",
+		log_warn("cannot open the file 'notes': %s",
 			 disk_status_text(rc));
 	}
 	boot->notes = f->notes;
@@ -186,10 +186,9 @@ static void end_leader(struct node *n)
 	struct buffer line = {0};
 
 	if (damage_want(n, what, &line) == 0) {
-		log_fatal(
-			"%s: it ends, and its next start has it repaired from "
-			"its peers",
-			what);
+		log_fatal("%s: it stops; at its next start it will be repaired "
+			  "from its peers",
+			  what);
 	}
 	buffer_reset(&line);
 	buffer_printf(&line,
@@ -294,8 +293,8 @@ void restored_look(struct node *n, bool led)
 			end_leader(n);
 		}
 	} else if (raft->lost.index == 0) {
-		log_info("this node has again all that it had acknowledged "
-			 "last=%llu",
+		log_info("this node has regained all entries that it had "
+			 "acknowledged last=%llu",
 			 (unsigned long long)raft->last);
 	}
 }

@@ -312,7 +312,8 @@ static void on_finished(void *context, int rc)
 		return;
 	}
 	if (rc == STATUS_SHORT) {
-		conn_close(r->conn, STATUS_MALFORMED, "done, and not all sent");
+		conn_close(r->conn, STATUS_MALFORMED,
+			   "the sender finished before all data was sent");
 	} else if (rc != 0) {
 		refuse(r, rc);
 	} else {
@@ -359,7 +360,7 @@ static void on_frame(struct conn *c, const struct frame *frame)
 	m = &r->snap->message;
 	rc = snap_decode(frame->body, frame->kind, m);
 	if (rc != 0) {
-		conn_close(c, rc, "what it says of a snapshot does not check");
+		conn_close(c, rc, "an invalid snapshot message");
 	} else if (m->kind == SNAP_OFFER && r->state == RECEIVE_GREETED) {
 		on_offer(r);
 	} else if (m->kind == SNAP_CHUNK && r->state == RECEIVE_TAKING) {
@@ -368,8 +369,7 @@ static void on_frame(struct conn *c, const struct frame *frame)
 		on_done(r);
 	} else {
 		conn_close(c, STATUS_MALFORMED,
-			   "a snapshot's frame out of "
-			   "turn");
+			   "an unexpected snapshot message");
 	}
 }
 

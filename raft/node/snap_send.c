@@ -76,7 +76,7 @@ void snap_send(struct node *n, raft_id to)
 	LIST_FOREACH (s, &snap->sends, link) {
 		if (s->to == to && !s->told) {
 			s->told = true;
-			snap_send_lose(s, 0, "it is asked for anew");
+			snap_send_lose(s, 0, "a new one was requested");
 		} else if (s->to == to && s->state == SEND_FOLLOWED) {
 			s->due = 0;
 		}
@@ -170,13 +170,13 @@ static void check(struct snap_send *s)
 	if (n->raft.role != RAFT_LEADER || n->raft.term != s->term) {
 		s->told = true; /* the core does not wait for it */
 		s->due = 0;
-		snap_send_lose(s, 0, "it was asked for by an earlier term");
+		snap_send_lose(s, 0, "it was requested in an earlier term");
 	} else if (s->state == SEND_FOLLOWED) {
 		follow(s);
 	} else if (s->state == SEND_LOST) {
 		return;
 	} else if (raft_peer(n->core, s->to, &peer) != 0) {
-		snap_send_lose(s, 0, "it is no member any more");
+		snap_send_lose(s, 0, "the receiver is no longer a member");
 	} else if (s->state > SEND_BEGUN &&
 		   !retention_pinned(&n->cut, s->pin)) {
 		snap_send_lose(s, SNAP_AGAIN_MS,

@@ -178,8 +178,9 @@ static void on_ack(struct snap_send *s)
 	uint64_t taken = s->snap->message.ack;
 
 	if (taken < s->taken || taken > s->sent) {
-		snap_send_lose(s, SNAP_AGAIN_MS,
-			       "it has taken what was not sent");
+		snap_send_lose(
+			s, SNAP_AGAIN_MS,
+			"the receiver acknowledged data that was not sent");
 		return;
 	}
 	s->taken = taken;
@@ -198,7 +199,7 @@ static void on_verdict(struct snap_send *s)
 	}
 	if (verdict->index != s->index) {
 		snap_send_lose(s, SNAP_AGAIN_MS,
-			       "it has installed another one");
+			       "the receiver has installed another snapshot");
 		return;
 	}
 	snap_send_move(s, SEND_FOLLOWED);
@@ -228,7 +229,7 @@ static void on_answer(struct snap_send *s, const struct frame *frame)
 			 : snap_decode(frame->body, frame->kind, m);
 
 	if (rc != 0) {
-		conn_close(s->conn, rc, "an answer that does not check");
+		conn_close(s->conn, rc, "an invalid answer");
 	} else if (frame->kind == WIRE_PING) {
 		on_ping(s, frame->body);
 	} else if (frame->kind == SNAP_VERDICT) {
@@ -238,7 +239,7 @@ static void on_answer(struct snap_send *s, const struct frame *frame)
 	} else if (frame->kind == SNAP_ACK && s->state >= SEND_STREAMING) {
 		on_ack(s);
 	} else {
-		snap_send_lose(s, SNAP_AGAIN_MS, "an answer out of turn");
+		snap_send_lose(s, SNAP_AGAIN_MS, "an unexpected answer");
 	}
 }
 

@@ -129,7 +129,7 @@ static void begin_promise(struct node *n, struct raft_hard hard)
 	members_count(n);
 	rc = vote_file_save(&n->promise, hard, atomic_load(&n->others));
 	if (rc != 0) {
-		log_fatal("cannot save the file promise: %s",
+		log_fatal("cannot save the file 'promise': %s",
 			  disk_status_text(rc));
 	}
 }

@@ -65,7 +65,7 @@ struct snap_work *snap_work_start(void (*ready)(void *context), void *context)
 	CHECK(pthread_mutex_init(&w->mutex, NULL) == 0);
 	CHECK(pthread_cond_init(&w->wake, NULL) == 0);
 	if (pthread_create(&w->thread, NULL, run, w) != 0) {
-		log_fatal("cannot start the thread of snapshots");
+		log_fatal("cannot start the snapshot thread");
 	}
 	return w;
 }

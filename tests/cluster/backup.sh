@@ -74,9 +74,9 @@ node_kill9 "$f"
 forget_mount "$f"
 within 30 "$RAFTFSCTL" --data "${DATA[f]}" recover </dev/null \
 	>"$CLUSTER_DIR/said" 2>"$CLUSTER_DIR/err" && fail "without a yes"
-grep -q "nobody is there to say yes" "$CLUSTER_DIR/err" ||
+grep -q "no terminal to ask for confirmation" "$CLUSTER_DIR/err" ||
 	fail "$(cat "$CLUSTER_DIR/err")"
-grep -q "is lost" "$CLUSTER_DIR/said" || fail "$(cat "$CLUSTER_DIR/said")"
+grep -q "are lost" "$CLUSTER_DIR/said" || fail "$(cat "$CLUSTER_DIR/said")"
 recover_says() { # RC TEXT INPUT [OPTION...]: runs it on a terminal and types INPUT
 	local rc=$1 text=$2 input=$3 got
 	shift 3

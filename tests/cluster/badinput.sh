@@ -60,7 +60,7 @@ command_line() {
 	refused "raftfsctl: recover of a socket" '--data DIR' \
 		"$RAFTFSCTL" --socket "$where/socket" recover
 	refused "raftfsctl: recover of no data folder" \
-		'^raftfsctl: recover: .*no data folder' \
+		'^raftfsctl: recover: .*not a data folder' \
 		"$RAFTFSCTL" --data "$where/full" recover --yes
 	refused "raftfsctl: a word that steers a terminal" ': .*x\\033\[31m\\n; ' \
 		"$RAFTFSCTL" --data "$where/data" $'x\e[31m\n'
@@ -99,9 +99,9 @@ words() { # values that look like options, the word --, and names with newlines
 	holds -- /v -- --
 	usage_of 'too many arguments: y' set /v x y
 	usage_of 'no such option: --json' get --json /v
-	usage_of "bad address '127.0.0.1': want HOST:PORT" \
+	usage_of "bad address '127.0.0.1': expected HOST:PORT" \
 		member add n4 127.0.0.1
-	usage_of "bad address 'h:0': want HOST:PORT" member address n2 h:0
+	usage_of "bad address 'h:0': expected HOST:PORT" member address n2 h:0
 	usage_of "bad ID 'a/b': 1 to" member promote a/b
 	usage_of "bad ID 'n:2': 1 to" member replace n:2 n4 h:1
 	usage_of "bad ID 'n 2': 1 to" transfer 'n 2'

@@ -34,7 +34,7 @@ boot 1 --insecure --listen 0.0.0.0:7420
 [[ $out == *"$told" ]] || fail "it said: $out"
 [[ $(status_of 1 advice) == *"$told" ]] || fail "advice: $(status_of 1 advice)"
 refused "$told" member add n2 "${ADDR[2]}"
-refused "is no address where others can call n1" member address n1 0.0.0.0:7420
+refused "is not an address where others can reach n1" member address n1 0.0.0.0:7420
 
 note "what it says is what works"
 must ctl 1 member address n1 "${ADDR[1]}"
@@ -55,7 +55,7 @@ said=$(ctl 3 health) && fail "n3 is healthy: $said"
 [[ $said == *"listens nowhere"*"start it again, with --insecure"* ]] ||
 	fail "health: $said"
 said=$(ctl 3 member add n4 10.77.0.4:7420) || fail "n4 is not added"
-[[ $said == *"but first start n3 again, with --insecure: it listens nowhere yet" ]] ||
+[[ $said == *"but first start n3 again, with --insecure: it is not listening yet" ]] ||
 	fail "it said: $said"
 must umount "${MNT[3]}"
 boot 3 --insecure

@@ -117,7 +117,7 @@ copied() { # the command line was copied from another node
 	ip netns add "$net" 2>/dev/null || skip "needs network namespaces"
 	must ip -n "$net" link set lo up
 	must ip -n "$net" address add 10.77.1.3/32 dev lo
-	refused_in "$net" 'that --peers gives to node n2: it has that of n3' \
+	refused_in "$net" 'that --peers gives to node n2: it has the address of n3' \
 		--id n2 --peers n1=10.77.1.1:7420,n2=10.77.1.2:7420,n3=10.77.1.3:7420
 	refused_in "$net" 'its --id is probably that of another node' \
 		--id n2 --peers n1=10.77.1.1:7420,n2=10.77.1.2:7420

@@ -13,7 +13,7 @@ mounts() { # wrong mount options
 	local raftfs=("$RAFTFS" -f --data "$where/data")
 	refused "a mount option that nobody knows" \
 		"unknown mount option 'nosuch'" "${raftfs[@]}" -o nosuch "$where/mnt"
-	refused "a caching mount option" "'attr_timeout=1' here: .*stale" \
+	refused "a caching mount option" "'attr_timeout=1' is not supported: .*stale" \
 		"${raftfs[@]}" -o ro,attr_timeout=1 "$where/mnt"
 	refused "SELinux where there is none" 'SELinux' \
 		"${raftfs[@]}" -o context=a "$where/mnt"
@@ -46,7 +46,7 @@ users() { # what only root may do
 		"${as[@]}" 600 "${raftfs[@]}" "$where/home/mnt"
 	refused "a mount point of others" 'no right to mount at' \
 		"${as[@]}" 666 "${raftfs[@]}" "$where/mnt"
-	refused "devices for a user" "'dev' is for root" \
+	refused "devices for a user" "'dev' needs root" \
 		"${as[@]}" 666 "${raftfs[@]}" -o rw,dev "$where/home/mnt"
 	grep -qs '^ *user_allow_other' /etc/fuse.conf || refused "others for a user" \
 		'user_allow_other. in /etc/fuse.conf' \
@@ -99,7 +99,7 @@ folders() { # folders that are no data folders, or that others may write to
 	local raftfs=("$RAFTFS" -f --no-mount)
 	mkdir -m 755 "$where/thesis"
 	echo words >"$where/thesis/text"
-	refused "somebody's folder" "thesis holds 'text' and is no data folder" \
+	refused "somebody's folder" "thesis holds 'text' and is not a data folder" \
 		"${raftfs[@]}" --data "$where/thesis"
 	mkdir -m 1777 "$where/tmp"
 	refused "a folder that all may write" '.mode 1777.: chmod 700 it' \

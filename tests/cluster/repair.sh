@@ -95,7 +95,7 @@ node_launch 3
 wait_for 15 serves_or_ended 3 || fail "n3 did not start"
 node_is_gone 3 || wait_for 60 ends_on_reading 3 || fail "n3 does not mind its damage"
 wait "${PID[3]}" && fail "n3 ended well"
-grep -q 'is damaged.*this node ends, and its next start has it repaired' \
+grep -q 'is damaged.*this node stops; at its next start it will be repaired' \
 	"${LOG[3]}" || fail "n3 does not say why it ended"
 umount -l "${MNT[3]}" 2>/dev/null
 PID[3]=''

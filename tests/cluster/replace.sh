@@ -55,8 +55,8 @@ refused 1 3
 wait_for 20 members_are 3 "$three n3=invited" || fail "n3: $(members_of 3)"
 
 note "the invitation alone is taken back"
-[ "$(ctl 2 member remove n3)" = "the invitation of n3 is taken back; n3 itself stays a voter,\
- which the same command removes" ] || fail "it does not say so"
+[ "$(ctl 2 member remove n3)" = "the invitation of n3 is withdrawn; n3 itself stays a voter;\
+ repeat the command to remove it" ] || fail "it does not say so"
 are "$three"
 must ctl 3 set /after back
 [ "$(ctl 1 get /after)" = back ] || fail "n3 does not write"

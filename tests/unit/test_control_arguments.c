@@ -107,9 +107,10 @@ static void a_mount_point_stands_before_the_command(void **state)
 	assert_int_equal(chdir("/"), 0);
 	GIVEN("tmp status"); /* a folder of here */
 	assert_string_equal(a.mountpoint, "tmp");
-	assert_wrong("/tmp", "no command given behind /tmp");
+	assert_wrong("/tmp", "no command given after /tmp");
 	assert_wrong("--data /d /tmp status",
-		     "a mount point and --data or --socket: /tmp");
+		     "a mount point cannot be combined with --data or "
+		     "--socket: /tmp");
 	assert_wrong("/tmp recover",
 		     "recover takes --data DIR, the folder of a stopped node, "
 		     "and not the mount point /tmp");
@@ -145,29 +146,29 @@ static void too_many_and_too_few_words_are_told(void **state)
 
 	assert_wrong("", "no command given");
 	assert_wrong("get", "no path given to get");
-	assert_wrong("get x", "a path begins with /: x");
+	assert_wrong("get x", "a path must begin with /: x");
 	assert_wrong("get /x y", "too many arguments: y");
 	assert_wrong("status now", "too many arguments: now");
 	assert_wrong("snapshot save", "usage: raftfsctl snapshot save FILE");
 	assert_wrong("snapshot load x", "usage: raftfsctl snapshot save FILE");
 	assert_wrong("/no/key get",
-		     "a path comes behind its command: raftfsctl get /no/key");
+		     "a path must follow its command: raftfsctl get /no/key");
 }
 
 static void an_option_has_its_place(void **state)
 {
 	(void)state;
 
-	assert_wrong("--json status", "option --json comes behind its command");
+	assert_wrong("--json status", "option --json must follow its command");
 	assert_wrong("status --data /d",
-		     "option --data comes before the command");
+		     "option --data must come before the command");
 	assert_wrong("recover --yes --data /d",
-		     "option --data comes before the command");
+		     "option --data must come before the command");
 	assert_wrong("get --json /x", "no such option: --json");
 	assert_wrong("--jsn status", "no such option: --jsn");
 	assert_wrong("-x status", "no such option: -x");
-	assert_wrong("--data", "option --data wants a value");
-	assert_wrong("--data= status", "an empty name is given to --data");
+	assert_wrong("--data", "option --data needs a value");
+	assert_wrong("--data= status", "an empty path was given to --data");
 }
 
 static int teardown(void **state)

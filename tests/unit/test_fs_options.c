@@ -119,19 +119,20 @@ static void a_recovery_needs_no_mount_point(void **state)
 	GIVEN_PARSED(&o, "--recover go --listen 10.0.0.2:7000");
 	assert_string_equal(o.listen, "10.0.0.2:7000");
 	options_deinit(&o);
-	assert_refused("--recover now", "bad recover 'now': want look or go");
-	assert_refused("--recover go --listen here",
-		       "bad listen address 'here': want HOST:PORT or "
-		       "[IPv6]:PORT");
+	assert_refused("--recover now",
+		       "bad recover 'now': expected look or go");
+	assert_refused(
+		"--recover go --listen here",
+		"bad listen address 'here': expected HOST:PORT or [IPv6]:PORT");
 	assert_refused("--recover go --listen 0.0.0.0:7000",
-		       "the others could not call this node at 0.0.0.0:7000: "
+		       "other nodes could not reach this node at 0.0.0.0:7000: "
 		       "give --listen the address of this machine");
 	assert_refused("--recover go --id a/b",
 		       "bad id 'a/b': 1 to 63 letters, digits, '.', '_' or "
 		       "'-'");
 	assert_refused("--recover go --peers n1=127.0.0.1:1",
-		       "--recover makes a cluster of this node alone: no "
-		       "--peers, no --join");
+		       "--recover makes a cluster of this node alone and takes "
+		       "neither --peers nor --join");
 }
 
 static void who_joins_is_given_the_address_of_a_member(void **state)
@@ -150,14 +151,15 @@ static void who_joins_is_given_the_address_of_a_member(void **state)
 		       "a node founds a cluster with --peers or joins one "
 		       "with --join, not both");
 	assert_refused("--id a --join h /m",
-		       "bad address to join at 'h': want HOST:PORT or "
+		       "bad address to join at 'h': expected HOST:PORT or "
 		       "[IPv6]:PORT");
 	assert_refused("--id a --insecure --join [::]:1 /m",
-		       "nobody can be called at [::]:1: give --join the "
+		       "no node can be reached at [::]:1: give --join the "
 		       "address of a member's machine");
-	assert_refused("--id a --join h:1 /m",
-		       "joining at h:1 opens this node to the network, not "
-		       "encrypted; say --insecure if that network is trusted");
+	assert_refused(
+		"--id a --join h:1 /m",
+		"joining at h:1 opens this node to the network and is not "
+		"encrypted; use --insecure if that network is trusted");
 }
 
 static void peers_are_no_address_to_listen_on_for_ever(void **state)
@@ -237,16 +239,17 @@ static void unknown_options_are_named(void **state)
 	assert_refused("-x /m", "unknown option '-x'; see raftfs --help");
 	assert_refused("-o foo /m",
 		       "unknown mount option 'foo'; see raftfs --help");
-	assert_refused("--id", "option '--id' wants a value");
+	assert_refused("--id", "option '--id' needs a value");
 	assert_refused("-o kernel_cache /m",
-		       "no mount option 'kernel_cache' here: the kernel would "
-		       "answer from what it keeps, stale once another node has "
-		       "changed it");
-	assert_refused("-o ro,umask=022 /m",
-		       "no mount option 'umask=022' here: modes and owners are "
-		       "the tree's, equal on all nodes");
-	assert_refused("-o fsname= /m", "mount option 'fsname=' wants a value");
-	assert_refused("-o id /m", "mount option 'id' wants a value");
+		       "mount option 'kernel_cache' is not supported: the "
+		       "kernel would answer from its cache, which is stale "
+		       "after a change on another node");
+	assert_refused(
+		"-o ro,umask=022 /m",
+		"mount option 'umask=022' is not supported: modes and owners "
+		"are stored in the tree and are the same on all nodes");
+	assert_refused("-o fsname= /m", "mount option 'fsname=' needs a value");
+	assert_refused("-o id /m", "mount option 'id' needs a value");
 	assert_refused("-o insecure=1 /m",
 		       "mount option 'insecure=1' takes no value");
 	assert_refused("--no-mount=1", "option '--no-mount=1' takes no value");
@@ -255,19 +258,19 @@ static void unknown_options_are_named(void **state)
 static void a_bad_peer_is_named(void **state)
 {
 	(void)state;
-	assert_refused("--peers n1 /m", "bad peer 'n1': want ID=HOST:PORT");
+	assert_refused("--peers n1 /m", "bad peer 'n1': expected ID=HOST:PORT");
 	assert_refused("--peers n1=127.0.0.1:1,,n2=127.0.0.1:2 /m",
 		       "bad peer list 'n1=127.0.0.1:1,,n2=127.0.0.1:2': an "
 		       "item is empty");
 	assert_refused("--peers n1=host /m",
-		       "bad peer 'n1=host': want HOST:PORT or [IPv6]:PORT "
+		       "bad peer 'n1=host': expected HOST:PORT or [IPv6]:PORT "
 		       "after '='");
 	assert_refused("--peers n/1=h:1 /m",
 		       "bad peer 'n/1=h:1': an ID has 1 to 63 letters, digits, "
 		       "'.', '_' or '-'");
 	assert_refused("--peers a=h:1,a=h:2 /m", "peer 'a' is given twice");
 	assert_refused("--peers a=h:1,b=h:1 /m",
-		       "peers 'a' and 'b' have one address, h:1");
+		       "peers 'a' and 'b' have the same address, h:1");
 	assert_refused("--id n3 --peers n1=127.0.0.1:1 /m",
 		       "this node's id 'n3' is not in --peers");
 }
@@ -355,8 +358,8 @@ static void a_list_is_taken_as_people_type_and_paste_it(void **state)
 }
 
 #define STRAY                                                                  \
-	"'b=h:2' stands outside of --peers: separate peers by commas, "        \
-	"not by blanks"
+	"'b=h:2' is not part of --peers: separate peers with commas, not "     \
+	"spaces"
 
 /* Silently, it would be another cluster than the one that was typed. */
 static void a_list_that_may_be_meant_otherwise_is_refused(void **state)
@@ -371,11 +374,11 @@ static void a_list_that_may_be_meant_otherwise_is_refused(void **state)
 	assert_refused("--id a --peers , /m",
 		       "bad peer list ',': an item is empty");
 	assert_refused("-o id=a ro /m",
-		       "'ro' stands outside of -o: separate mount options by "
-		       "commas, not by blanks");
+		       "'ro' is not part of -o: separate mount options with "
+		       "commas, not spaces");
 	assert_refused("-o id=a insecure /m",
-		       "'insecure' stands outside of -o: separate mount "
-		       "options by commas, not by blanks");
+		       "'insecure' is not part of -o: separate mount options "
+		       "with commas, not spaces");
 	assert_refused("-o b=h:2 /m",
 		       "unknown mount option 'b=h:2'; see raftfs --help");
 }
@@ -401,9 +404,9 @@ static void a_value_may_come_from_a_file_of_lines(void **state)
 	options_deinit(&o);
 
 	assert_refused("--data /d\r /m",
-		       "bad path '/d\\x0d': it holds a line end");
+		       "bad path '/d\\x0d': it contains a newline");
 	assert_refused("--data /d /m\r",
-		       "bad mount point '/m\\x0d': it holds a line end");
+		       "bad mount point '/m\\x0d': it contains a newline");
 	assert_refused("--id a\nb /m",
 		       "bad id 'a\\x0ab': 1 to 63 letters, digits, '.', '_' or "
 		       "'-'");
@@ -428,25 +431,26 @@ static void a_bad_value_is_named(void **state)
 {
 	(void)state;
 	assert_refused("--reads soon /m",
-		       "bad reads 'soon': want fresh, strict or local");
+		       "bad reads 'soon': expected fresh, strict or local");
 	assert_refused("--snapshot-rate 0 /m",
-		       "bad snapshot rate '0': want MiB a second, above 0");
-	assert_refused("--snapshot-rate 8M /m",
-		       "bad snapshot rate '8M': want MiB a second, above 0");
+		       "bad snapshot rate '0': expected MiB a second, above 0");
+	assert_refused(
+		"--snapshot-rate 8M /m",
+		"bad snapshot rate '8M': expected MiB a second, above 0");
 	assert_refused("--timeout 0 /m",
-		       "bad timeout '0': want seconds, up to 3600");
+		       "bad timeout '0': expected seconds, up to 3600");
 	assert_refused("--timeout 1.2345 /m",
-		       "bad timeout '1.2345': want seconds, up to 3600");
+		       "bad timeout '1.2345': expected seconds, up to 3600");
 	assert_refused("--session-timeout 0.001 /m",
-		       "bad session timeout '0.001': want at least 2 seconds, "
-		       "longer than the election of a leader takes");
+		       "bad session timeout '0.001': expected at least 2 "
+		       "seconds, longer than the election of a leader takes");
 	assert_refused("-o session_timeout=1.999 /m",
-		       "bad session timeout '1.999': want at least 2 seconds, "
-		       "longer than the election of a leader takes");
+		       "bad session timeout '1.999': expected at least 2 "
+		       "seconds, longer than the election of a leader takes");
 	assert_refused("--id a/b /m", "bad id 'a/b': 1 to 63 letters, digits, "
 				      "'.', '_' or '-'");
 	assert_refused("--listen 127.0.0.1 --id a /m",
-		       "bad listen address '127.0.0.1': want HOST:PORT or "
+		       "bad listen address '127.0.0.1': expected HOST:PORT or "
 		       "[IPv6]:PORT");
 }
 
@@ -457,7 +461,7 @@ static void listening_to_a_network_wants_insecure(void **state)
 
 	assert_refused("--id a --listen 10.0.0.1:7 /m",
 		       "listening on 10.0.0.1:7 is open to the network and not "
-		       "encrypted; say --insecure if that network is trusted");
+		       "encrypted; use --insecure if that network is trusted");
 	GIVEN_PARSED(&o, "--id a --listen 10.0.0.1:7 --insecure /m");
 	assert_string_equal(o.listen, "10.0.0.1:7");
 	options_deinit(&o);

@@ -268,7 +268,8 @@ static void what_is_no_backup_is_called_that(void **state)
 	buffer_reset(&problem);
 	GIVEN_FILE("backup", 5000, 4);
 	assert_int_equal(load(NULL, &problem), STATUS_CORRUPT);
-	assert_non_null(strstr(buffer_text(&problem), "is no backup"));
+	assert_non_null(
+		strstr(buffer_text(&problem), "is not a raftfs backup"));
 	buffer_deinit(&problem);
 }
 
@@ -401,7 +402,7 @@ static void a_file_that_is_in_it_twice_is_named(void **state)
 	assert_int_equal(fclose(f), 0);
 
 	assert_int_equal(load("back", &problem), STATUS_CORRUPT);
-	assert_non_null(strstr(buffer_text(&problem), "came before"));
+	assert_non_null(strstr(buffer_text(&problem), "appears twice"));
 	assert_false(there("back"));
 	buffer_deinit(&problem);
 }

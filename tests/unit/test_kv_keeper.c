@@ -133,9 +133,9 @@ static void a_session_timeout_of_its_own_is_said_once(void **state)
 	assert_string_equal(said, "");
 	hear_leader(h, 2500, said);
 	assert_non_null(strstr(said, " warn "));
-	assert_non_null(strstr(said, "--session-timeout differs from the "
-				     "leader's, and is to be the same on every "
-				     "node: seconds=10 leader=2.5\n"));
+	assert_non_null(strstr(
+		said, "--session-timeout differs from the leader's, but should "
+		      "be the same on every node: seconds=10 leader=2.5\n"));
 	hear_leader(h, 0, said);
 	hear_leader(h, 2500, said);
 	assert_string_equal(said, "");

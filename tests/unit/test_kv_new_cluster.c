@@ -605,7 +605,7 @@ static void there_must_be_something_to_recover(void **state)
 	assert_int_equal(kv_recover(&config, &s, true, &problem),
 			 STATUS_NOT_FOUND);
 	assert_non_null(strstr(buffer_text(&problem),
-			       "empty is no data folder of a node"));
+			       "empty is not a data folder of a node"));
 	assert_int_equal(rmdir(at(w, "empty")), 0);
 	buffer_deinit(&problem);
 }

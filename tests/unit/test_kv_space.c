@@ -445,7 +445,7 @@ static void a_clean_end_on_a_full_disk_is_no_error(void **state)
 	memstore_fill(h->newest, UINT_MAX);
 	close_and_hear(h, said, sizeof said);
 	assert_non_null(strstr(said, " warn "));
-	assert_non_null(strstr(said, "can not be made durable: no space"));
+	assert_non_null(strstr(said, "cannot be made durable: no space"));
 	assert_null(strstr(said, " error "));
 
 	GIVEN_OPEN(h);

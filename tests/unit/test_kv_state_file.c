@@ -138,8 +138,9 @@ static void what_a_newer_raftfs_wrote_is_called_that(void **state)
 	buffer_reset(&file);
 	later_frame(&file, 0);
 	GIVEN_FILE(d, buffer_bytes(&file));
-	assert_load(d, STATUS_VERSION,
-		    ": install that one on this node and start it again");
+	assert_load(
+		d, STATUS_VERSION,
+		": install the newer release on this node and start it again");
 	buffer_deinit(&file);
 }
 

@@ -223,20 +223,20 @@ static void each_line_has_the_command_to_run(void **state)
 
 	assert_line(WIRE_DENIED_UNKNOWN, true,
 		    "h:1 belongs to cluster ab000000000000000000000000000000, "
-		    "which does not know n4; run on a member, then start this "
-		    "node again: raftfsctl member add n4 h:4");
+		    "which does not know n4; run this on a member, then start "
+		    "this node again: raftfsctl member add n4 h:4");
 	assert_line(WIRE_DENIED_UNKNOWN, false,
 		    "h:1 belongs to cluster ab000000000000000000000000000000, "
-		    "which does not know n4; run on a member, then start this "
-		    "node with --join: raftfsctl member add n4 h:4");
+		    "which does not know n4; run this on a member, then start "
+		    "this node with --join: raftfsctl member add n4 h:4");
 	assert_line(WIRE_DENIED_REPLACED, true,
 		    "this name was a member: node n4 of cluster "
-		    "ab000000000000000000000000000000 has lost its data, or is "
-		    "another one; run on a member, then start this node again: "
-		    "raftfsctl member replace n4 n4 h:4");
+		    "ab000000000000000000000000000000 has lost its data, or "
+		    "this is another machine; run this on a member, then start "
+		    "this node again: raftfsctl member replace n4 n4 h:4");
 	assert_line(WIRE_DENIED_REMOVED, true,
 		    "node n4 was removed from cluster "
-		    "ab000000000000000000000000000000; to have it back, run on "
+		    "ab000000000000000000000000000000; to add it again, run on "
 		    "a member: raftfsctl member add n4 h:4");
 	assert_line(WIRE_DENIED_LATER, true,
 		    "it does not know this node; the leader is at h:4");

@@ -297,10 +297,11 @@ static void who_is_invited_in_its_own_place_is_uninvited_first(void **state)
 	assert_int_equal(config_successor(&c, "n2")->replaces, 2);
 	assert_null(config_successor(&c, "n1"));
 	assert_false(config_shows(&c, &ask));
-	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "",
-				"n2 was just invited in its own place: ask "
-				"again to take that back first"),
-			 STATUS_INVALID);
+	assert_int_equal(
+		change(&c, MEMBER_REMOVE, "n2", "", "",
+		       "n2 was just invited to replace itself: repeat the "
+		       "command to withdraw that invitation first"),
+		STATUS_INVALID);
 
 	assert_int_equal(change(&c, MEMBER_UNINVITE, "n2", "", "", NULL), 0);
 	assert_is(&c, "n1:voter n2:voter n3:voter");
@@ -367,8 +368,8 @@ static void a_wildcard_is_not_where_anybody_is_called(void **state)
 	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_ADD, "n2", "", "0.0.0.0:2",
-				"0.0.0.0:2 is no address where others can call "
-				"n2: give that of its machine"),
+				"0.0.0.0:2 is not an address where others can "
+				"reach n2: give its machine's address"),
 			 STATUS_INVALID);
 	assert_int_equal(change(&c, MEMBER_ADDRESS, "n1", "", "[::]:1", NULL),
 			 STATUS_INVALID);

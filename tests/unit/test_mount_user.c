@@ -55,9 +55,9 @@ static void devices_and_ids_are_for_root(void **state)
 
 	assert_judged(false, "rw,nodev,nosuid,noexec", 0, "");
 	assert_judged(false, "rw,dev", STATUS_DENIED,
-		      "mount option 'dev' is for root alone");
+		      "mount option 'dev' needs root");
 	assert_judged(false, "suid,rw", STATUS_DENIED,
-		      "mount option 'suid' is for root alone");
+		      "mount option 'suid' needs root");
 }
 
 static void others_are_let_in_by_a_line_of_its_own(void **state)
@@ -92,9 +92,9 @@ static void without_a_file_nobody_is(void **state)
 	assert_int_equal(user_allowed(&user, "allow_root", &said),
 			 STATUS_DENIED);
 	assert_string_equal(buffer_text(&said),
-			    "mount option 'allow_root' is for root, unless a "
+			    "mount option 'allow_root' needs root, unless a "
 			    "line 'user_allow_other' in /nowhere/fuse.conf "
-			    "allows it to all");
+			    "allows it for all users");
 	buffer_deinit(&said);
 }
 

@@ -141,10 +141,9 @@ static void an_invitation_is_taken_back_without_the_member(void **state)
 	struct kit_node *leader = kit_leader(kit);
 
 	assert_int_equal(take_away(other_than(kit, leader), "n3"), 0);
-	assert_string_equal(
-		other_than(kit, leader)->change_text,
-		"the invitation of n3 is taken back; n3 itself stays a voter, "
-		"which the same command removes");
+	assert_string_equal(other_than(kit, leader)->change_text,
+			    "the invitation of n3 is withdrawn; n3 itself "
+			    "stays a voter; repeat the command to remove it");
 	assert_true(kit_await_members(leader, THREE));
 	assert_true(kit_await_members(k, THREE));
 	kit_propose(k, 0, 10, 100);

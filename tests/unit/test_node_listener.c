@@ -115,7 +115,7 @@ static void who_listens_on_loopback_only_is_not_called_beyond(void **state)
 	kit_stop(k);
 
 	assert_int_equal(kit_open(k, &problem), STATUS_DENIED);
-	assert_non_null(strstr(buffer_text(&problem), "say --insecure"));
+	assert_non_null(strstr(buffer_text(&problem), "use --insecure"));
 	buffer_deinit(&problem);
 	k->node = NULL;
 }

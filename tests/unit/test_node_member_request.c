@@ -337,7 +337,7 @@ static void an_invited_one_is_promoted_beforehand(void **state)
 		kit_change(first, MEMBER_PROMOTE, "n2", NULL, NULL, false), 0);
 	assert_string_equal(
 		first->change_text,
-		"n2 will be a voter as soon as it has come and caught up");
+		"n2 will be a voter as soon as it has joined and caught up");
 	assert_true(clock_ms() - asked < LIMIT_TIMEOUT_MS);
 	kit_join(&kit->nodes[1], first);
 	assert_true(kit_await_members(first, "n1:voter n2:voter"));

@@ -91,11 +91,11 @@ static void founders_are_given_where_others_can_call_them(void **state)
 	struct node_peer peers[] = {{"n1", kit->nodes[0].address},
 				    {"n2", "0.0.0.0:7002"}};
 
-	assert_int_equal(open_with(kit, peers, 2,
-				   "--peers gives node n2 the address "
-				   "0.0.0.0:7002, where the others cannot call "
-				   "it"),
-			 STATUS_INVALID);
+	assert_int_equal(
+		open_with(kit, peers, 2,
+			  "--peers gives node n2 the address 0.0.0.0:7002, "
+			  "where the others cannot reach it"),
+		STATUS_INVALID);
 	assert_no_folder(kit);
 }
 
