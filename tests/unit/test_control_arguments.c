@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: the command line of raftfsctl is understood as it was meant, or gets
- * one line that says what is wrong with it and what to write instead. */
+/* Promise: raftfsctl parses a valid command line as intended. For an invalid
+ * one it prints one line that says what is wrong and what to write instead. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -18,7 +18,8 @@ static char *argv[16];
 static struct arguments a;
 static struct buffer problem;
 
-/* "status --json", behind the program's name. */
+/* line holds the arguments after the program's name, such as "status
+ * --json". */
 static int parse(const char *line)
 {
 	char *rest;
@@ -105,7 +106,7 @@ static void a_mount_point_stands_before_the_command(void **state)
 	assert_string_equal(a.mountpoint, "/no/such/mount");
 	assert_string_equal(a.command->name, "status");
 	assert_int_equal(chdir("/"), 0);
-	GIVEN("tmp status"); /* a folder of here */
+	GIVEN("tmp status"); /* a folder in the current directory */
 	assert_string_equal(a.mountpoint, "tmp");
 	assert_wrong("/tmp", "no command given after /tmp");
 	assert_wrong("--data /d /tmp status",
@@ -116,7 +117,7 @@ static void a_mount_point_stands_before_the_command(void **state)
 		     "and not the mount point /tmp");
 }
 
-/* However many words follow it. */
+/* The number of arguments after the command does not matter. */
 static void an_unknown_command_is_told_with_the_nearest_ones(void **state)
 {
 	(void)state;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a command line becomes what was meant, or one clear line. */
+/* Promise: the command line of raftfs is parsed as intended, or refused with
+ * one clear line. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -110,7 +111,7 @@ static void a_recovery_needs_no_mount_point(void **state)
 	GIVEN_PARSED(&o, "--recover look-again --data /d");
 	assert_int_equal(o.action, OPTIONS_LOOK);
 	assert_true(o.again);
-	assert_null(o.id); /* the folder says */
+	assert_null(o.id); /* the id comes from the data folder */
 	options_deinit(&o);
 	GIVEN_PARSED(&o, "--id n4 --recover go");
 	assert_int_equal(o.action, OPTIONS_RECOVER);
@@ -182,7 +183,7 @@ static void peers_are_no_address_to_listen_on_for_ever(void **state)
 	options_deinit(&o);
 }
 
-/* mount -t fuse.raftfs none /m, as fstab has it. */
+/* An fstab entry amounts to `mount -t fuse.raftfs none /m`. */
 static void fstab_says_all_of_it_with_mount_options(void **state)
 {
 	struct options o;
@@ -275,7 +276,7 @@ static void a_bad_peer_is_named(void **state)
 		       "this node's id 'n3' is not in --peers");
 }
 
-/* Words of a command line as the shell passes them, up to a NULL. */
+/* words holds the arguments as the shell passes them, and ends with NULL. */
 static int parse_words(struct options *o, char *const *words,
 		       struct buffer *problem)
 {
@@ -315,7 +316,7 @@ static void assert_three_peers(char *const *words)
 	options_deinit(&o);
 }
 
-/* Each can be meant in one way only. */
+/* Each of these lists is unambiguous. */
 static void a_list_is_taken_as_people_type_and_paste_it(void **state)
 {
 	static char *const lists[] = {
@@ -339,12 +340,12 @@ static void a_list_is_taken_as_people_type_and_paste_it(void **state)
 		assert_three_peers(WORDS("--peers", lists[i], "--id", "a",
 					 "--insecure", "/m"));
 	}
-	/* The shell made several words of it. */
+	/* The shell has split the list into several arguments. */
 	assert_three_peers(WORDS("--id=a", "--insecure", "--peers", "a=h:1,",
 				 "b=[::1]:2,", "c=h:3", "/m"));
 	assert_three_peers(WORDS("--insecure", "/m", "--id", "a", "--peers",
 				 "a=h:1", ",b=[::1]:2", ",", "c=h:3"));
-	/* fstab protects no commas; it writes a blank as \040. */
+	/* fstab cannot escape commas. It writes a blank as \040. */
 	assert_three_peers(WORDS("-o",
 				 "id=a,insecure,peers=a=h:1,b=[::1]:2,"
 				 "c=h:3",
@@ -361,7 +362,8 @@ static void a_list_is_taken_as_people_type_and_paste_it(void **state)
 	"'b=h:2' is not part of --peers: separate peers with commas, not "     \
 	"spaces"
 
-/* Silently, it would be another cluster than the one that was typed. */
+/* A wrong guess would silently create a different cluster than the user
+ * meant. */
 static void a_list_that_may_be_meant_otherwise_is_refused(void **state)
 {
 	(void)state;
@@ -514,7 +516,8 @@ static void addresses_are_checked(void **state)
 	assert_false(peer_address_is_loopback("127.host:7"));
 }
 
-/* As mount(8) would say them; libfuse is asked as the mount asks it. */
+/* The options are spelled as mount(8) passes them. The test calls libfuse as
+ * the mount does. */
 static void libfuse_knows_whatever_is_passed_on(void **state)
 {
 	static const char *const words[] = {

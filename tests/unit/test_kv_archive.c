@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a backup comes back as it was, or is refused with a line that says
- * where it is damaged; nothing half made is ever found under its name. */
+/* Promise: a backup is read back unchanged, or refused with a line that says
+ * where it is damaged. An incomplete backup never appears under its name. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -40,7 +40,7 @@ static int teardown(void **state)
 	return 0;
 }
 
-/* Lent for a while. */
+/* The result stays valid during three more calls. */
 static const char *at(const char *name)
 {
 	static char paths[4][128];
@@ -129,7 +129,7 @@ static void a_backup_comes_back_as_it_was(void **state)
 	assert_int_equal(system(command), 0);
 }
 
-/* V2: not one bit, and no byte less or more. */
+/* archive.h, V2: a flipped bit, a missing byte or an extra byte is detected. */
 static void assert_any_damage_is_refused(void)
 {
 	struct buffer problem = {0};
@@ -137,7 +137,7 @@ static void assert_any_damage_is_refused(void)
 
 	assert_int_equal(stat(at("backup"), &s), 0);
 	for (off_t i = 0; i < s.st_size; i += i < 2000 ? 1 : 4999) {
-		bool in_folder = i % 101 == 0; /* which takes syncs */
+		bool in_folder = i % 101 == 0; /* seldom: it needs syncs */
 		FILE *f = fopen(at("backup"), "r+");
 		int byte;
 
@@ -187,7 +187,8 @@ static bool begins_with(const char *name, const char *text)
 	return strcmp(first, text) == 0;
 }
 
-/* V5: 0.1.0 takes only what begins with "raftfsbk". */
+/* archive.h, V5: release 0.1.0 accepts only files that begin with
+ * "raftfsbk". */
 static void the_first_line_names_the_release_that_is_required(void **state)
 {
 	struct buffer problem = {0};
@@ -206,7 +207,7 @@ static void the_first_line_names_the_release_that_is_required(void **state)
 	buffer_deinit(&problem);
 }
 
-/* The same files, of other content and at another time. */
+/* This backup has the same file names, but other content and another time. */
 static void GIVEN_SECOND_BACKUP(const char *name)
 {
 	struct archive a = {.index = 43, .term = 7, .made_ns = 9000000};
@@ -227,14 +228,15 @@ static void read_file(const char *name, struct buffer *out)
 	fclose(f);
 }
 
-/* As when a copy over an older one is cut short: each part checks by itself. */
+/* An interrupted copy over an older backup leaves such a file. Each of its
+ * parts is valid by itself. */
 static void what_is_of_two_backups_is_refused(void **state)
 {
 	struct buffer first = {0};
 	struct buffer second = {0};
 	struct buffer problem = {0};
 	unsigned seams = 0;
-	size_t seam = 8; /* behind the name of the format */
+	size_t seam = 8; /* after the name of the format */
 	(void)state;
 
 	GIVEN_BACKUP();
@@ -253,7 +255,8 @@ static void what_is_of_two_backups_is_refused(void **state)
 		seam += FRAME_HEADER_BYTES + get_le32(second.data + seam);
 		seams++;
 	}
-	assert_int_equal(seams, 8); /* three files, of 1, 3 and 0 parts; end */
+	/* Three files with 1, 3 and 0 parts, and the end. */
+	assert_int_equal(seams, 8);
 	buffer_deinit(&first);
 	buffer_deinit(&second);
 	buffer_deinit(&problem);
@@ -324,13 +327,13 @@ static void GIVEN_ONE_OF_EACH_KIND(void)
 	assert_int_equal(mkdir(at("folder"), 0700), 0);
 	assert_int_equal(symlink("backup", at("link")), 0);
 	assert_int_equal(symlink("nowhere", at("dangling")), 0);
-	if (geteuid() == 0) { /* of no driver: nothing can be done with it */
+	if (geteuid() == 0) { /* the device has no driver, so it is harmless */
 		assert_int_equal(
 			mknod(at("device"), S_IFCHR | 0600, makedev(0, 0)), 0);
 	}
 }
 
-/* V4, of the name and of the one that is made first. */
+/* archive.h, V4 holds for the final name and for the temporary one. */
 static void only_a_regular_file_is_replaced(void **state)
 {
 	static const struct {
@@ -363,7 +366,7 @@ static void only_a_regular_file_is_replaced(void **state)
 		assert_false(there("b"));
 		assert_int_equal(remove(at("b.partial")), 0);
 	}
-	assert_int_equal(load(NULL, &problem), 0); /* the link's end */
+	assert_int_equal(load(NULL, &problem), 0); /* the link's target */
 	GIVEN_FILE("b.partial", 1000, 4);
 	GIVEN_FILE("b", 1000, 5);
 	assert_int_equal(save("b", &problem), 0);
@@ -383,7 +386,7 @@ static void add_part(FILE *f, uint64_t number, uint8_t kind,
 	buffer_deinit(&part);
 }
 
-/* Nobody makes such a backup; the checksums are right. */
+/* No release writes such a backup, but its checksums are valid. */
 static void a_file_that_is_in_it_twice_is_named(void **state)
 {
 	kv_Backup begin = {.index = 9, .term = 2, .name = "n1"};
@@ -407,7 +410,7 @@ static void a_file_that_is_in_it_twice_is_named(void **state)
 	buffer_deinit(&problem);
 }
 
-/* One that has a part of kind 9, and one whose parts are of version 2. */
+/* One backup has a part of kind 9. The other has parts of version 2. */
 static void what_a_newer_raftfs_made_is_called_that(void **state)
 {
 	kv_Backup begin = {.index = 9, .term = 2, .name = "n1"};

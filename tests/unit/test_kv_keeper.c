@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a leader gives birth once, ends only sessions it does not hear, and
- * tidies only when it has heard them all; a follower tells it what counts.
- * What removes much is made durable soon. */
+/* Promise: a leader creates the initial state once, and ends only sessions that
+ * are silent. It tidies only after it has heard from all sessions. A follower
+ * reports what the leader needs to know. Large removals are flushed soon. */
 #include <limits.h>
 #include <poll.h>
 #include <setjmp.h>
@@ -46,7 +46,8 @@ static void a_follower_tells_its_leader_what_it_holds(void **state)
 	assert_int_equal(get_be64(alive.held.data + 8), 9);
 }
 
-/* Both in the answer that tells it the leader's. */
+/* One answer of the leader carries both its wall clock and its applied
+ * index. */
 static void a_follower_tells_how_far_its_clock_is_from_the_leaders(void **state)
 {
 	const uint64_t hour_ms = 3600000;
@@ -63,7 +64,8 @@ static void a_follower_tells_how_far_its_clock_is_from_the_leaders(void **state)
 	heard.wall_ms = kv_realtime_ns() / 1000000 + hour_ms;
 	heard_encode(&heard, &reply);
 	fakenode_message(h->node, FAKENODE_OTHER, buffer_bytes(&reply));
-	fakenode_sleep(h->node, 100); /* soon, not with the next that is due */
+	/* The report is sent before the next regular one is due. */
+	fakenode_sleep(h->node, 100);
 
 	assert_int_equal(peer_decode(fakenode_sent(h->node, &to), &kind, &alive,
 				     &heard),
@@ -97,7 +99,7 @@ static void word_from_the_leader_keeps_a_session(void **state)
 	buffer_deinit(&reply);
 }
 
-/* What is said on stderr while the leader's word comes. */
+/* Deliver an answer of the leader, and capture stderr meanwhile. */
 static void hear_leader(struct home *h, uint32_t session_ms, char said[512])
 {
 	struct heard heard = {.session = HOME_FIRST_SESSION,
@@ -129,7 +131,7 @@ static void a_session_timeout_of_its_own_is_said_once(void **state)
 	GIVEN_FOLLOWER(h);
 	hear_leader(h, HOME_SESSION, said);
 	assert_string_equal(said, "");
-	hear_leader(h, 0, said); /* of a leader that does not say */
+	hear_leader(h, 0, said); /* this leader names no timeout */
 	assert_string_equal(said, "");
 	hear_leader(h, 2500, said);
 	assert_non_null(strstr(said, " warn "));
@@ -219,7 +221,7 @@ static void a_leader_ends_a_session_it_does_not_hear(void **state)
 	assert_true(home_session_usable(h));
 }
 
-/* The roll is called with a time read before a keep-alive came in. */
+/* call_roll() uses a time that was read before a keep-alive arrived. */
 static void a_keep_alive_later_than_the_roll_counts(void **state)
 {
 	struct home *h = *state;
@@ -243,7 +245,8 @@ static void a_keep_alive_later_than_the_roll_counts(void **state)
 	assert_int_equal(session_load(kv_newest(h->kv), peer, &s), 0);
 }
 
-/* It was ended at once when this node had led for longer than that. */
+/* The session must not expire at once because this node has led for longer than
+ * the session timeout. */
 static void a_new_session_is_given_its_time_by_an_old_leader(void **state)
 {
 	struct home *h = *state;
@@ -322,7 +325,7 @@ static void without_a_majority_a_leader_has_no_duties(void **state)
 	assert_int_equal(atomic_load(&h->tidied), 0);
 }
 
-/* A transfer that came to nothing ends the lease for the whole term. */
+/* A failed leadership transfer ends the lease for the rest of the term. */
 static void without_a_lease_the_duties_go_on(void **state)
 {
 	struct home *h = *state;
@@ -378,7 +381,7 @@ static void what_removes_much_is_flushed_soon(void **state)
 	assert_true(looks > 0);
 }
 
-/* The keeper looks about once a second. */
+/* The keeper runs about once a second. */
 static void let_it_look(void)
 {
 	(void)poll(NULL, 0, 1500);
@@ -394,7 +397,7 @@ static bool is_told(struct home *h, unsigned refusals)
 	return fakenode_refusals(h->node) == refusals;
 }
 
-/* A quota: only a refused write tells. Each time it is told costs a piece of
+/* Only a refused write reveals a quota. Each report of one uses up a piece of
  * the reserve. */
 static void a_flush_refused_by_a_disk_with_room_is_told(void **state)
 {
@@ -429,7 +432,7 @@ static bool is_reopened(struct home *h, unsigned count)
 	return memstore_reopened(h->newest) == count;
 }
 
-/* It may hold on to a full disk that is none any more. */
+/* The store may keep reporting a full disk after space has been freed. */
 static void a_store_that_keeps_failing_is_opened_anew(void **state)
 {
 	struct home *h = *state;
@@ -441,14 +444,15 @@ static void a_store_that_keeps_failing_is_opened_anew(void **state)
 	let_it_look();
 	fakenode_sleep(h->node, KV_MEND_MS);
 	let_it_look();
-	assert_int_equal(memstore_reopened(h->newest), 0); /* it is right */
+	/* The disk is full. */
+	assert_int_equal(memstore_reopened(h->newest), 0);
 	fakenode_roomless(h->node, false);
 	assert_true(is_reopened(h, 1));
 
 	let_it_look();
 	fakenode_sleep(h->node, KV_MEND_MS);
 	let_it_look();
-	assert_int_equal(memstore_reopened(h->newest), 1); /* more seldom */
+	assert_int_equal(memstore_reopened(h->newest), 1); /* it backs off */
 	fakenode_sleep(h->node, KV_MEND_MS);
 	assert_true(is_reopened(h, 2));
 	assert_log(h, "a;");

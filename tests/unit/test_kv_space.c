@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a full disk ends nothing and loses nothing: what can not be applied
- * or flushed is tried until there is room; what adds is refused meanwhile, and
- * what frees is not. A leader's hands the leadership to one that has room. */
+/* Promise: a full disk neither ends the node nor loses data. Applying and
+ * flushing are retried until there is room. Meanwhile operations that add data
+ * are refused, and those that free space work. A leader with a full disk
+ * transfers its leadership to a voter with room. */
 #include <limits.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,7 +17,7 @@
 #include "tests/lib/otherkit.h"
 #include "tests/lib/toy.h"
 
-/* Entries: this node's session, the birth, and theirs. */
+/* Entry 1 opens this node's session and entry 2 is the birth. These follow. */
 enum { OTHER_SESSION = 3, THIRD_SESSION = 4, FOURTH_SESSION = 5 };
 
 /* --- Refusing ------------------------------------------------------------- */
@@ -86,7 +87,7 @@ static uint64_t GIVEN_SESSION(struct home *h, raft_id id, uint64_t boot)
 	return h->log.commit;
 }
 
-/* Of three voters, of which the others have a session each. */
+/* This node leads three voters. Each of the other two has a session. */
 static void GIVEN_LEADER_OF_THREE(struct home *h)
 {
 	h->machine = toy_machine(NULL);
@@ -143,11 +144,12 @@ static void a_leader_whose_disk_is_low_hands_over_to_who_has_room(void **state)
 
 	assert_int_equal(fakenode_handed_over(h->node), 0);
 	assert_false(is_full(h));
-	home_propose(h, &a, "a"); /* its own users */
+	home_propose(h, &a, "a"); /* a local proposal */
 	assert_told(h, "a=no space left on the data disk ");
 }
 
-/* It is tried again, not all the time; then nothing is added to its disk. */
+/* The leader retries the transfer at intervals. After some time it refuses to
+ * add data to its disk. */
 static void nobody_takes_over_for_long_and_what_adds_is_refused(void **state)
 {
 	struct home *h = *state;
@@ -171,8 +173,8 @@ static void nobody_takes_over_for_long_and_what_adds_is_refused(void **state)
 	assert_false(is_full(h));
 }
 
-/* One full disk stopped all writes where members had been added: their number
- * was that of the day on which the leader was elected. */
+/* Members may have been added since the election. If the leader used the old
+ * count, one full disk would stop all writes. */
 static void who_is_a_voter_now_decides_whether_the_cluster_is_full(void **state)
 {
 	struct home *h = *state;
@@ -214,7 +216,7 @@ static void while_a_voter_is_replaced_each_half_counts(void **state)
 	assert_true(is_full(h));
 }
 
-/* Else the leadership would go round and round. */
+/* Otherwise the nodes would pass the leadership around for ever. */
 static void without_room_anywhere_nobody_is_handed_over_to(void **state)
 {
 	struct home *h = *state;
@@ -232,7 +234,7 @@ static void without_room_anywhere_nobody_is_handed_over_to(void **state)
 	assert_true(is_full(h));
 }
 
-/* Who is silent can not take over, whatever it said last. */
+/* A silent voter cannot take over, whatever it reported last. */
 static void a_leader_does_not_hand_over_to_who_is_silent(void **state)
 {
 	struct home *h = *state;
@@ -246,7 +248,7 @@ static void a_leader_does_not_hand_over_to_who_is_silent(void **state)
 	assert_int_equal(fakenode_handed_over(h->node), 0);
 }
 
-/* The session of its life before has not ended yet. */
+/* The session of the node's previous run has not ended yet. */
 static void a_node_that_was_started_anew_counts_once(void **state)
 {
 	struct home *h = *state;
@@ -311,7 +313,7 @@ static void what_fits_into_memory_is_applied_without_any_room(void **state)
 	assert_told(h, "free=ok:free; ");
 }
 
-/* What others have written since is there, but not here. */
+/* Later writes of other nodes are committed, but not applied here. */
 static void a_read_that_waits_for_room_fails_and_shows_nothing_old(void **state)
 {
 	struct home *h = *state;
@@ -341,7 +343,7 @@ static void a_read_that_waits_for_room_fails_and_shows_nothing_old(void **state)
 	free(status);
 }
 
-/* A snapshot stands for the entries that wait, and for those behind them. */
+/* The snapshot covers the waiting entries and later ones. */
 static void a_snapshot_takes_the_place_of_what_waits_for_room(void **state)
 {
 	struct home *h = *state;
@@ -363,7 +365,7 @@ static void a_snapshot_takes_the_place_of_what_waits_for_room(void **state)
 	other_deinit(&o);
 }
 
-/* A log of entries that the state on the disk, which is full, lacks. */
+/* The disk is full, and the log has entries that the durable state lacks. */
 static void GIVEN_STARTED_ON_A_FULL_DISK(struct home *h)
 {
 	GIVEN_FOLLOWER(h);
@@ -375,7 +377,7 @@ static void GIVEN_STARTED_ON_A_FULL_DISK(struct home *h)
 	h->filled = 0;
 }
 
-/* It ended at once, until somebody had made room by hand. */
+/* The node must not need an operator to make room first. */
 static void a_node_starts_on_a_full_disk(void **state)
 {
 	struct home *h = *state;
@@ -397,7 +399,7 @@ static void a_node_starts_on_a_full_disk(void **state)
 	assert_told(h, "b=ok:a;b; ");
 }
 
-/* It has shown more before it ended, and does not go back. */
+/* The node served newer data before it stopped, and reads must not go back. */
 static void nothing_older_is_read_until_the_rest_is_applied(void **state)
 {
 	struct home *h = *state;
@@ -416,7 +418,7 @@ static void nothing_older_is_read_until_the_rest_is_applied(void **state)
 	assert_told(h, "fresh=fell back local=fresh ");
 }
 
-/* What is said as the node ends. */
+/* Close the node and capture stderr meanwhile. */
 static void close_and_hear(struct home *h, char *said, size_t size)
 {
 	int before = dup(STDERR_FILENO);

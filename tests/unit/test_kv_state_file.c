@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: the file `state` says again what was saved; what is damaged is told
- * from what a newer raftfs wrote. */
+/* Promise: the file `state` is read back as it was saved. A damaged file is
+ * distinguished from one that a newer raftfs wrote. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -122,7 +122,7 @@ static void any_damage_is_called_that(void **state)
 	}
 }
 
-/* It counted as damage: the node had itself repaired, or did not start. */
+/* If this counted as damage, the node would begin a repair or fail to start. */
 static void what_a_newer_raftfs_wrote_is_called_that(void **state)
 {
 	const struct data *d = *state;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: members and those who may know better are heard, newcomers come in
- * by invitation, and nobody is denied by who may be behind. */
+/* Promise: a node admits members, and nodes that may have a newer
+ * configuration. New nodes need an invitation. A node whose configuration may
+ * be outdated denies no other node. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,7 +15,7 @@
 static struct configs configs;
 static struct wire_config founding;
 
-/* {n1 = 1, n2 = 2, n3 = 3} at entry 5 of a leader that has a lease. */
+/* Return a leader with a lease. Entry 5 holds {n1 = 1, n2 = 2, n3 = 3}. */
 static struct admission_self GIVEN_LEADER(void) {
 	struct wire_config c = {
 		.cluster = {7},
@@ -79,7 +80,8 @@ static void an_empty_founder_gets_its_founding(void **state)
 	(void)state;
 
 	assert_admits(&self, &n2, ADMIT_MEMBER);
-	self.founding = NULL; /* this node joined later: others have it */
+	/* This node joined later, so only others have the founding record. */
+	self.founding = NULL;
 	assert_admits(&self, &n2, ADMIT_JOIN);
 }
 
@@ -160,7 +162,7 @@ static void who_may_know_better_is_a_guest(void **state)
 	assert_admits(&self, &n9, ADMIT_GUEST);
 }
 
-/* What others have beyond it is not committed, and never will be. */
+/* A later configuration on another node is not committed, and never will be. */
 static void nobody_knows_better_than_a_leader_that_decides(void **state)
 {
 	struct admission_self self = GIVEN_LEADER();
@@ -172,7 +174,8 @@ static void nobody_knows_better_than_a_leader_that_decides(void **state)
 	assert_denies(&self, &n9, WIRE_DENIED_REMOVED);
 }
 
-/* This node may be restored from an old image, and 0.1.0 would believe it. */
+/* This node may have been restored from an old image, and release 0.1.0 would
+ * believe its denial. */
 static void a_node_of_the_first_release_that_may_know_better_waits(void **state)
 {
 	struct admission_self self = GIVEN_LEADER();
@@ -185,7 +188,7 @@ static void a_node_of_the_first_release_that_may_know_better_waits(void **state)
 	assert_denies(&self, &n9, WIRE_DENIED_REMOVED);
 }
 
-/* Its vote may be needed: the removal may be truncated yet. */
+/* The removal may still be truncated, so the node's vote may be needed. */
 static void a_member_until_just_now_is_a_guest(void **state)
 {
 	struct admission_self self = GIVEN_LEADER();

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: every step leads from one valid configuration to another, and what
- * is refused changes nothing and says why. */
+/* Promise: every change leads from one valid configuration to another. A
+ * refused change has no effect and gives the reason. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -71,7 +71,7 @@ static int add_learner(struct wire_config *c, const char *name,
 	return rc;
 }
 
-/* "n1:voter n2:learner", with a * for joint in front. */
+/* text is like "n1:voter n2:learner". A leading * means joint. */
 static void assert_is(const struct wire_config *c, const char *text)
 {
 	struct buffer out = {0};
@@ -309,9 +309,9 @@ static void who_is_invited_in_its_own_place_is_uninvited_first(void **state)
 	assert_true(config_shows(&c, &ask));
 	assert_int_equal(change(&c, MEMBER_UNINVITE, "n2", "", "",
 				"n2 is not invited any more"),
-			 STATUS_NOT_FOUND); /* and stays */
+			 STATUS_NOT_FOUND); /* n2 stays a member */
 
-	assert_int_equal(add(&c, "n4", "h:4"), 0); /* in nobody's place */
+	assert_int_equal(add(&c, "n4", "h:4"), 0); /* replaces no member */
 	assert_null(config_successor(&c, "n4"));
 	assert_int_equal(change(&c, MEMBER_UNINVITE, "n4", "", "", NULL),
 			 STATUS_NOT_FOUND);
@@ -488,20 +488,20 @@ static void what_no_step_leads_to_is_not_valid(void **state)
 	struct wire_config c = GIVEN_VOTERS(2);
 	(void)state;
 
-	c.members[1].id = 1; /* twice */
+	c.members[1].id = 1; /* a duplicate id */
 	assert_false(config_valid(&c));
 	c = GIVEN_VOTERS(2);
-	c.members[1].id = 0; /* a voter of no incarnation */
+	c.members[1].id = 0; /* a voter without an incarnation */
 	assert_false(config_valid(&c));
 	c = GIVEN_VOTERS(2);
-	c.members[1].standing = WIRE_INCOMING; /* and not joint */
+	c.members[1].standing = WIRE_INCOMING; /* but it is not joint */
 	assert_false(config_valid(&c));
 	c = GIVEN_VOTERS(2);
-	strcpy(c.members[1].name, "n1"); /* that replaces nobody */
+	strcpy(c.members[1].name, "n1"); /* a duplicate, not a replacement */
 	assert_false(config_valid(&c));
 	c = GIVEN_VOTERS(2);
 	c.members[1].standing = WIRE_LEARNER;
-	c.members[1].replaces = 9; /* whom nobody knows */
+	c.members[1].replaces = 9; /* an unknown member */
 	assert_false(config_valid(&c));
 	c = GIVEN_VOTERS(1);
 	c.members[0].standing = WIRE_LEARNER; /* no voter */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: what a mount will not be granted is said before it is tried. */
+/* Promise: a missing permission is reported before the mount is attempted. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

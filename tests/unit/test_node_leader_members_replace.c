@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a leader replaces nobody that runs by another of its name, replaces
- * whoever has just ended, and takes back an invitation without the member. */
+/* Promise: a running node cannot be replaced under its own name, but one that
+ * has just ended can. Withdrawing an invitation does not remove the member. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -41,7 +41,8 @@ static void assert_runs(struct kit_node *by, const struct kit_node *k)
 	assert_string_equal(by->change_text, line);
 }
 
-/* n3 was invited in its own place, and has come back with all its data. */
+/* A replacement for n3 was invited under that name. Then the old n3 has
+ * returned with all its data. */
 static struct kit_node *GIVEN_INVITED_AND_RUNNING(struct kit *kit)
 {
 	struct kit_node *k = &kit->nodes[2];
@@ -90,8 +91,8 @@ static void a_learner_that_runs_is_not_replaced_either(void **state)
 	assert_true(kit_await_members(k, "n1:voter n2:learner"));
 }
 
-/* Heard a moment ago, as one that was killed; the leader's link is up, as to a
- * machine that has lost its power. */
+/* The node was heard a moment ago, as after a kill. The leader's connection to
+ * it looks open, as after a power cut. */
 static void who_has_just_ended_is_replaced(void **state)
 {
 	struct kit *kit = *state;
@@ -113,7 +114,8 @@ static void who_has_just_ended_is_replaced(void **state)
 	close(fd);
 }
 
-/* It goes when the other one has come: no vote is missed on the way. */
+/* The old node leaves only when the new one has joined, so no vote is missing
+ * in between. */
 static void who_runs_may_be_replaced_by_another_name(void **state)
 {
 	struct kit *kit = *state;

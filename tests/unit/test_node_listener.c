@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a member listens where its cluster calls it, whatever its --peers
- * says, and its peers call it there; where it does not, it says so. */
+/* Promise: a member listens at its address in the configuration, regardless of
+ * --peers, and its peers connect there. If it does not listen there, it reports
+ * that. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -10,8 +11,8 @@
 
 #include "tests/lib/nodetest.h"
 
-/* A cluster of n1, n2, n3; the fourth's address is free. n2 is stopped, and
- * the cluster has been told that it is elsewhere now. */
+/* Start n1, n2 and n3; the address of the fourth node is free. Then stop n2 and
+ * change its address in the configuration to `to`. */
 static struct kit_node *GIVEN_MOVED_N2(struct kit *kit, const char *to)
 {
 	struct kit_node *k = &kit->nodes[1];
@@ -37,7 +38,7 @@ static void a_member_listens_where_its_cluster_calls_it(void **state)
 	const char *to = kit->nodes[3].address;
 	struct kit_node *k = GIVEN_MOVED_N2(kit, to);
 
-	kit_start(k); /* by the entries that it missed, it learns it */
+	kit_start(k); /* it learns its address from the missed entries */
 	assert_true(kit_await_status(k, is_elsewhere, 0));
 	assert_string_equal(status_of(k).listens, k->address);
 	assert_string_equal(status_of(k).elsewhere, to);
@@ -51,7 +52,7 @@ static void a_member_listens_where_its_cluster_calls_it(void **state)
 	assert_all_have(kit, 10);
 }
 
-/* Their --peers has it where it was when the cluster was founded. */
+/* Their --peers still has the address that n2 had at the founding. */
 static void peers_that_were_given_the_old_address_call_the_new_one(void **state)
 {
 	struct kit *kit = *state;
@@ -86,7 +87,7 @@ static void what_is_asked_for_by_itself_wins_and_is_said(void **state)
 	assert_true(kit_await_status(k, has_links, 3));
 }
 
-/* Its machine was given another one, and only --peers knows yet. */
+/* The machine has a new address, which so far is only in --peers. */
 static void an_address_of_no_machine_here_gives_way_to_peers(void **state)
 {
 	struct kit *kit = *state;
@@ -102,7 +103,8 @@ static void an_address_of_no_machine_here_gives_way_to_peers(void **state)
 	assert_string_equal(status_of(k).elsewhere, "[100::1]:7420");
 }
 
-/* A member address that another one gave must not open it to the network. */
+/* An address that was set on another node must not expose this one to the
+ * network. */
 static void who_listens_on_loopback_only_is_not_called_beyond(void **state)
 {
 	struct kit *kit = *state;
@@ -110,7 +112,7 @@ static void who_listens_on_loopback_only_is_not_called_beyond(void **state)
 	struct buffer problem = {0};
 
 	kit->only_loopback = true;
-	kit_start(k); /* it learns of it */
+	kit_start(k); /* it learns its new address */
 	assert_true(kit_await_status(k, is_elsewhere, 0));
 	kit_stop(k);
 
@@ -120,7 +122,7 @@ static void who_listens_on_loopback_only_is_not_called_beyond(void **state)
 	k->node = NULL;
 }
 
-/* What the invitation says is what works. */
+/* The instructions in the invitation must work. */
 static void an_invitation_says_how_to_start_it(void **state)
 {
 	struct kit *kit = *state;

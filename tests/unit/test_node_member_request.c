@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: nodes come and go while the cluster works, each at a command, and
- * nothing that was proposed is lost. */
+/* Promise: one command adds or removes a node while the cluster is in use. No
+ * proposal is lost. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -29,7 +29,8 @@ static void a_cluster_grows_from_one_to_three_to_five(void **state)
 				      "n1:voter n2:voter n3:voter"));
 	kit_propose(&kit->nodes[1], 2000, 2000, 100);
 
-	/* Asked of any member, and joining at any. */
+	/* Any member takes the request, and the new node may join at any
+	 * member. */
 	kit_add(&kit->nodes[1], &kit->nodes[3], false);
 	kit_join(&kit->nodes[3], &kit->nodes[2]);
 	kit_add(&kit->nodes[2], &kit->nodes[4], false);
@@ -93,7 +94,7 @@ static void a_leader_may_be_removed_and_ends(void **state)
 	kit_propose(other, 1000, 10, 100);
 	assert_true(kit_await(other, 1010));
 
-	/* Its data is no way back in. */
+	/* The removed node cannot rejoin with its old data. */
 	kit_start(leader);
 	assert_true(kit_await_failed(leader, "raftfsctl member add"));
 	kit_stop(leader);
@@ -101,7 +102,7 @@ static void a_leader_may_be_removed_and_ends(void **state)
 	assert_true(kit_await(other, 1020));
 }
 
-/* It need not hear of its end by the log. */
+/* The node may never receive the entry that removes it. */
 static void who_asks_for_its_own_removal_is_told(void **state)
 {
 	struct kit *kit = *state;
@@ -119,7 +120,7 @@ static void who_asks_for_its_own_removal_is_told(void **state)
 
 /* --- Learners ------------------------------------------------------------- */
 
-/* The second member, and it has said so. */
+/* Return whether the second member has acknowledged the log up to index. */
 static bool has_all(const struct node_status *status, uint64_t index)
 {
 	return status->members[1].match >= index;
@@ -180,12 +181,14 @@ static void a_wiped_node_is_replaced_under_its_name(void **state)
 
 	kit_start(k);
 
-	/* Not by k alone, whose log begins with the old n3 in its place. */
+	/* Asking k alone is not enough: its log begins with a configuration
+	 * that has the old n3. */
 	assert_true(kit_await_members(first, "n1:voter n2:voter n3:voter"));
 	assert_true(kit_await_members(k, "n1:voter n2:voter n3:voter"));
 	assert_all_have(kit, 500);
 	node_status(k->node, &status);
-	assert_int_equal(status.bad_frames, 0); /* it is where n3 was */
+	/* Although k has the address of the old n3. */
+	assert_int_equal(status.bad_frames, 0);
 	kit_stop(first);
 	kit_propose(k, 500, 10, 100);
 	assert_true(kit_await(k, 510));
@@ -238,10 +241,10 @@ static void a_member_that_moved_is_called_there(void **state)
 	assert_true(kit_await(k, 10));
 	assert_int_equal(kit_change(k, MEMBER_ADD, "n3", NULL, k->address,
 				    false),
-			 0); /* that place is free again */
+			 0); /* that address is free again */
 }
 
-/* --- Troubles ------------------------------------------------------------- */
+/* --- Failures ------------------------------------------------------------- */
 
 static bool is_joint(const struct node_status *status, uint64_t argument)
 {
@@ -255,7 +258,8 @@ static void a_joint_configuration_outlives_restarts(void **state)
 	struct kit_node *leader, *other;
 	char voters[16];
 
-	/* It counts as there until its leader has missed it for so long. */
+	/* A stopped node counts as alive until it has been silent for this
+	 * long. */
 	kit->election_ms = 4 * KIT_STEADY_MS;
 	leader = GIVEN_CLUSTER(kit);
 	other = other_than(kit, leader);
@@ -311,7 +315,8 @@ static void without_a_leader_a_change_is_given_up(void **state)
 	assert_non_null(strstr(other->change_text, "no quorum: 1 of 2"));
 	assert_true(clock_ms() - asked < LIMIT_TIMEOUT_MS + 3000);
 
-	/* From then on it is known, until a leader is. */
+	/* Now the node knows that there is no quorum. Requests fail early until
+	 * it has a leader again. */
 	asked = clock_ms();
 	assert_int_equal(kit_change(other, MEMBER_TRANSFER, NULL, NULL, NULL,
 				    false),
@@ -325,7 +330,8 @@ static void without_a_leader_a_change_is_given_up(void **state)
 			 0);
 }
 
-/* Whenever it comes: who asked need not wait for it. */
+/* The promotion applies whenever the node joins. The requester does not
+ * wait. */
 static void an_invited_one_is_promoted_beforehand(void **state)
 {
 	struct kit *kit = *state;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promised: a node that can not be opened says why in one line, and has
- * changed nothing. */
+/* Promise: a node that cannot be opened says why in one line and changes
+ * nothing. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -240,7 +240,7 @@ static void a_state_from_beyond_the_log_is_refused(void **state)
 	buffer_deinit(&problem);
 }
 
-/* Entries 2 and 3 are in the log of n1, only entry 1 saved as committed. */
+/* The log of n1 has entries 2 and 3, but its saved commit index is 1. */
 static void GIVEN_UNSAVED_COMMIT(struct kit *kit, raft_index marked)
 {
 	struct log_config config = {.segment_bytes = LIMIT_SEGMENT_BYTES};
@@ -298,7 +298,8 @@ static raft_index commit_of(struct kit *kit)
 	return commit;
 }
 
-/* It was killed after it had shown entry 3: it never shows less again. */
+/* The node was killed after it had served entry 3. It must never serve an older
+ * state. */
 static void what_was_shown_before_a_kill_is_committed(void **state)
 {
 	struct kit *kit = *state;
