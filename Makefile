@@ -132,6 +132,8 @@ $(call unit_bins,kv_member_change kv_node_events kv_snapshot kv_snapshot_crash k
 $(FAKENODE): | $(PROTO_H)
 $(call unit_bins,kv_apply kv_apply_batch kv_apply_level): $(call objects,tests/lib/applykit.c)
 $(BUILD)/tests/lib/applykit.o: | $(PROTO_H)
+$(call unit_bins,kv_restore kv_recover): $(BUILD)/tests/lib/backupkit.o
+$(BUILD)/tests/lib/backupkit.o: | $(PROTO_H)
 $(call unit_bins,kv_store kv_store_checkpoint): $(BUILD)/tests/lib/storekit.o
 $(BUILD)/tests/lib/storekit.o: | $(PROTO_H)
 $(call unit_bins,$(UNIT_KV)): $(A_TESTLIB) $(A_KV) $(A_NODE) $(A_RAFT) $(A_PROTO) $(A_BASE)
