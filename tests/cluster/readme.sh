@@ -1,15 +1,18 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # limit: 180
-# readme.sh - the commands in README.md work as they are written there.
+# readme.sh - the commands in README.md and docs/operations.md work as they are
+# written there.
 #
-# The script takes each command of four sections from the text and runs it, in
+# The script takes each command of the sections named at its end and runs it, in
 # order, on machines with the names and addresses of the text. play() adds what
 # the text says around a command, for example that a node has lost its data.
+# The demo and the containers have their own tests: tests/cluster/demo.sh and
+# tests/docker/run.sh.
 #
 # A machine is a set of namespaces with its own host name, mounts, processes,
 # /mnt and /var/lib. All machines share the folder of backups and one network,
-# in which the addresses of README.md are local.
+# in which the addresses of the text are local.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/cluster.sh
@@ -43,7 +46,7 @@ machine_boot() { # NAME
 	outside=$!
 	wait_for 10 test -e "$home/up" || fail "no machine $1"
 	machine[$1]=$(pgrep -P "$outside")
-	must on "$1" "$(commands_of "Use it" | grep '^mkdir /mnt/')"
+	must on "$1" "$(commands_of "Quick start" | grep '^mkdir /mnt/')"
 }
 machine_dies() { # NAME: all its processes end
 	kill -KILL "${machine[$1]}"
@@ -57,7 +60,9 @@ on() { # NAME COMMAND: runs it there as root, and answers "yes" to questions
 		--mount --uts --pid "${run[@]}" 2>&1
 }
 
-# --- The README -----------------------------------------------------------------
+# --- The pages ------------------------------------------------------------------
+
+PAGES=(README.md docs/operations.md)
 
 commands_of() { # SECTION: prints its commands, one a line, each with its prompt
 	awk -v title="## $1" '
@@ -68,7 +73,7 @@ commands_of() { # SECTION: prints its commands, one a line, each with its prompt
 			if (sub(/\\$/, "", line)) next
 			print line
 			line = ""
-		}' README.md
+		}' "${PAGES[@]}"
 }
 
 type_it() { # NAME COMMAND: runs it there; it must succeed
@@ -176,7 +181,7 @@ play() { # NAME COMMAND
 	esac
 }
 
-play_section() { # TITLE
+play_section() { # TITLE LEAST: the section has at least so many commands
 	local line name played=0
 	note "$1"
 	while IFS= read -r -u 3 line; do
@@ -187,17 +192,21 @@ play_section() { # TITLE
 		play "$name" "$line"
 		played=$((played + 1))
 	done 3< <(commands_of "$1")
-	[ "$played" -ge 4 ] || fail "the README has no section '$1'"
+	[ "$played" -ge "$2" ] || fail "the section '$1' has only $played commands"
 }
 
 # The new mount namespace has inherited the mounts of other tests.
 findmnt --noheadings --types fuse.raftfs --output TARGET |
 	xargs --no-run-if-empty umount --lazy
 ip link set lo up
-for address in $(grep -oE '\b10(\.[0-9]+){3}\b' README.md | sort -u); do
+for address in $(grep -ohE '\b10(\.[0-9]+){3}\b' "${PAGES[@]}" | sort -u); do
 	must ip address add "$address/32" dev lo
 done
-play_section "Use it"
-play_section "Adding and replacing nodes"
-play_section "Upgrades"
-play_section "Backups, and the last survivor"
+play_section "Quick start" 7
+play_section "Run a cluster" 1
+play_section "Starting and stopping" 1
+play_section "Monitoring" 5
+play_section "Members" 7
+play_section "Upgrades" 7
+play_section "Backups" 2
+play_section "Recovery" 3
