@@ -40,7 +40,7 @@ wait_for() {
 	shift
 	until "$@"; do
 		[ "$SECONDS" -lt "$end" ] || return 1
-		sleep 0.05 # between two looks
+		sleep 0.05 # the polling interval
 	done
 }
 
@@ -122,10 +122,10 @@ write_stop() {
 	cat >"$DIR/stop" <<'STOP'
 #!/bin/sh
 # Stop the demo cluster and remove its folder.
-pid_of() { # MOUNT: of a raftfs that serves it
+pid_of() { # MOUNT: prints the pid of the raftfs that serves it
 	for place in /proc/[0-9]*; do
 		case $(readlink "$place/exe" 2>/dev/null) in
-		*/raftfs | */raftfs\ *) ;; # it may have been built anew since
+		*/raftfs | */raftfs\ *) ;; # it may have been rebuilt since
 		*) continue ;;
 		esac
 		cat "$place/cmdline" 2>/dev/null | tr "\\0" " " |
@@ -161,7 +161,7 @@ finish() {
 	[ -z "$DIR" ] || { write_stop && "$DIR/stop"; }
 }
 
-# --- The walk --------------------------------------------------------------------
+# --- The demo --------------------------------------------------------------------
 
 check_machine() {
 	[ -x "$BUILD/raftfs" ] || fail "no raftfs in $BUILD: run make first"
@@ -202,7 +202,7 @@ write_and_read() {
 	done
 	show $'line of n1\nline of n2\nline of n3' 'cat n1/mnt/log'
 
-	say 'It is a filesystem: folders, renames, modes, links, equal everywhere:'
+	say 'Folders, renames, modes and links are the same on all nodes:'
 	show '' 'mkdir n1/mnt/etc && mv n2/mnt/greeting n2/mnt/etc/motd'
 	show '' 'chmod 640 n3/mnt/etc/motd && ln -s etc/motd n3/mnt/motd'
 	show 'hello from n1' 'cat n1/mnt/motd'
@@ -215,13 +215,13 @@ write_and_read() {
 
 lose_leader() {
 	LEADER=$(leader_of n1)
-	case $LEADER in n1 | n2 | n3) ;; *) fail 'nobody leads' ;; esac
+	case $LEADER in n1 | n2 | n3) ;; *) fail 'there is no leader' ;; esac
 	SURVIVORS=$(for node in $NODES; do
 		[ "$node" = "$LEADER" ] || printf '%s ' "$node"
 	done)
 	read -r A B <<<"$SURVIVORS"
 
-	say "The leader is lost, without warning:"
+	say "The leader is killed without warning:"
 	show "$LEADER" "cat n1/mnt/.raftfs/leader"
 	local start_ms pid
 	pid=$(pid_of "$LEADER")
@@ -238,7 +238,7 @@ lose_leader() {
 }
 
 bring_back() {
-	say "$LEADER returns, over its own dead mount, and finds what it missed:"
+	say "$LEADER restarts, clears its dead mount and catches up:"
 	printf '  $ %s\n' "$(command_of "$LEADER")"
 	bash -c "$(command_of "$LEADER")" >"$DIR/$LEADER/said" 2>&1 </dev/null ||
 		fail "$LEADER: $(cat "$DIR/$LEADER/said")"
@@ -265,10 +265,10 @@ keep() {
 	trap - EXIT INT TERM HUP
 	say "The cluster stays up. Use it through its mounts:"
 	printf '    %s/n1/mnt  %s/n2/mnt  %s/n3/mnt\n' "$DIR" "$DIR" "$DIR"
-	echo 'Ask it how it stands:'
+	echo 'Show its status:'
 	printf '    cat %s/n1/mnt/.raftfs/status\n' "$DIR"
 	printf '    %s/raftfsctl --data %s/n1/data status\n' "$BUILD" "$DIR"
-	echo 'Lose a node, and start it again:'
+	echo 'Kill a node, and start it again:'
 	printf '    kill -KILL %s\n' "$(pid_of n1)"
 	printf '    %s/%s\n' "$BUILD" "$(command_of n1)"
 	echo 'Stop it and remove everything:'
