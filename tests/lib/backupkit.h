@@ -15,9 +15,9 @@ struct world {
 	struct kv *kv;
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
-	unsigned answered; /* lock */
-	int status;	   /* lock, of the last */
-	char text[256];	   /* lock */
+	unsigned answered; /* guarded by lock */
+	int status;	   /* of the last answer; guarded by lock */
+	char text[256];	   /* guarded by lock */
 };
 
 /* For cmocka: *state is a struct world without an open node. */

@@ -73,7 +73,7 @@ bool node_repairs(const struct node *n)
 	return n->log->repairs;
 }
 
-/* It is alone. */
+/* The fake has no peers that could repair it. */
 int node_want_repair(struct node *n, const char *what, struct buffer *problem)
 {
 	(void)n;
@@ -120,7 +120,7 @@ void node_stop(struct node *n)
 
 void node_forget(struct node *n)
 {
-	(void)n; /* it has no folder */
+	(void)n; /* the fake has no data folder */
 }
 
 void node_close(struct node *n)
@@ -167,13 +167,14 @@ void node_read_index(struct node *n, uint64_t ticket, bool lease)
 
 bool node_lease(const struct node *node, raft_index *index)
 {
-	/* The test's node is no constant. */
+	/* Cast away const: the fake node is mutable. */
 	struct node *n = CONTAINER_OF(&node->lock, struct node, lock);
 	bool lease;
 
 	pthread_mutex_lock(&n->lock);
 	lease = n->lease;
-	/* Without a lease the index means nothing: whoever uses it is found. */
+	/* Without a lease the index is wrong on purpose, to expose code that
+	 * uses it. */
 	*index = lease ? n->commit : 1;
 	pthread_mutex_unlock(&n->lock);
 	return lease;

@@ -27,7 +27,7 @@ struct node {
 
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
-	/* All below: lock. */
+	/* lock guards everything below. */
 	struct node_status status;
 	raft_index applied;
 	raft_index flushed;
@@ -39,7 +39,7 @@ struct node {
 	struct buffer sent;
 	raft_id sent_to;
 	uint64_t change_ticket;
-	struct member_change change; /* its texts are the caller's */
+	struct member_change change; /* the caller owns its strings */
 };
 
 /* Drop all entries; the log then begins after pos. */

@@ -118,8 +118,8 @@ static void apply_each(struct replica *r, struct entry **entries, size_t count)
 	}
 }
 
-/* Apply them, and lose all but the first `kept` commits. Return how many there
- * were. */
+/* Apply the entries and crash, keeping only the first `kept` commits. Return
+ * the number of commits before the crash. */
 static size_t crash_after(struct entry **entries, size_t count, size_t kept,
 			  struct memdisk *disk)
 {
@@ -135,7 +135,7 @@ static size_t crash_after(struct entry **entries, size_t count, size_t kept,
 	return commits;
 }
 
-/* Whatever a crash keeps: the state is that of the applied index it tells. */
+/* Whichever commits survive a crash, the state matches its applied index. */
 static void row_41_an_index_is_kept_only_with_what_it_covers(void **state)
 {
 	enum { ENTRIES = 60 };

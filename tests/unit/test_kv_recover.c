@@ -15,8 +15,8 @@
 #include "raft/log/log.h"
 #include "tests/lib/backupkit.h"
 
-/* Of three nodes this one alone: it was made by hand, from a cluster of one
- * whose log has more than is known to be committed. */
+/* A single-node cluster stands in for the last survivor of three nodes. Its log
+ * has more entries than are known to be committed. */
 static void a_survivor_becomes_a_new_cluster(void **state)
 {
 	struct world *w = *state;
@@ -28,13 +28,13 @@ static void a_survivor_becomes_a_new_cluster(void **state)
 
 	GIVEN_BACKUP(w, old);
 	close_node(w);
-	config.name = NULL; /* the folder knows */
+	config.name = NULL; /* the name comes from the data folder */
 	assert_int_equal(kv_recover(&config, &s, false, &problem), 0);
 	assert_string_equal(s.name, "n1");
 	assert_string_equal(s.cluster, old);
 	assert_true(s.alone && !s.unfinished);
 	assert_true(s.last > 3);
-	open_node(w, "n1", "d1"); /* it was only looked at */
+	open_node(w, "n1", "d1"); /* the dry run changed nothing */
 	get_cluster(w, new);
 	assert_string_equal(old, new);
 	close_node(w);
@@ -59,8 +59,8 @@ static void on_moved(void *context, int status, const char *text)
 	answer(context, status, bytes_of_text(text));
 }
 
-/* The address is of a network, or of a machine that is gone: a recovery listens
- * nowhere, so it needs neither a permission nor the address. */
+/* The address is not on loopback, or its machine is gone. A recovery does not
+ * listen, so it needs neither a permission nor the address. */
 static void a_survivor_is_recovered_wherever_it_was_called(void **state)
 {
 	struct world *w = *state;
@@ -87,7 +87,7 @@ static void a_survivor_is_recovered_wherever_it_was_called(void **state)
 		}
 	}
 
-	config.name = "n1"; /* it listens when it is started, and not before */
+	config.name = "n1"; /* the node listens only once it is started */
 	assert_int_equal(kv_open(&config, &w->kv, &problem), STATUS_DENIED);
 	buffer_deinit(&problem);
 }
@@ -116,7 +116,7 @@ static void what_was_cut_short_is_not_started_but_done_again(void **state)
 	buffer_deinit(&problem);
 }
 
-/* One more entry in the log, which nobody knows to be committed. */
+/* Append an entry that is not known to be committed. */
 static void GIVEN_UNCOMMITTED_TAIL(struct world *w)
 {
 	struct log_config config = {.segment_bytes = LIMIT_SEGMENT_BYTES};
@@ -141,8 +141,8 @@ static void GIVEN_UNCOMMITTED_TAIL(struct world *w)
 	buffer_deinit(&problem);
 }
 
-/* What is applied counts as committed ever after: so not before the node is
- * kept from going on in its old cluster. */
+/* An applied entry counts as committed for ever. So the tail is applied only
+ * after the node has been barred from its old cluster. */
 static void no_tail_is_applied_before_it_has_begun(void **state)
 {
 	struct world *w = *state;

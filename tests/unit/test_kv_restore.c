@@ -18,7 +18,7 @@
 #include "kv/kv_internal.h"
 #include "tests/lib/backupkit.h"
 
-/* By whatever way it is named. */
+/* The spelling of the path does not matter. */
 static void a_backup_does_not_replace_what_the_node_lives_on(void **state)
 {
 	static const char *const names[] = {"d1/identity", "d1/log/new",
@@ -72,7 +72,7 @@ static void a_backup_becomes_a_new_cluster(void **state)
 	buffer_deinit(&problem);
 }
 
-/* Its content may be of forms that an earlier level does not have. */
+/* The backup may contain formats that an earlier level does not have. */
 static void a_restored_cluster_has_the_level_of_its_backup(void **state)
 {
 	struct world *w = *state;
@@ -111,7 +111,8 @@ static void assert_begins(struct world *w, const char *name, const char *text)
 	assert_string_equal(first, text);
 }
 
-/* 0.1.0 takes what begins with "raftfsbk", and knows level 1 alone. */
+/* Release 0.1.0 accepts files that begin with "raftfsbk"; it has only level
+ * 1. */
 static void only_a_backup_of_level_1_is_for_every_release(void **state)
 {
 	struct world *w = *state;
@@ -173,7 +174,7 @@ static void a_damaged_backup_makes_nothing(void **state)
 	buffer_deinit(&problem);
 }
 
-static bool marker_fails; /* it can not be put in place */
+static bool marker_fails; /* the marker cannot be put in place */
 
 int renameat(int from, const char *old, int to, const char *new)
 {
@@ -194,7 +195,7 @@ static int open_nothing(void *context, const char *path, struct store **store,
 	return STATUS_NO_SPACE;
 }
 
-/* Wherever it fails, nothing is left, and it can be done again. */
+/* A failure at any point leaves nothing behind, and a retry is possible. */
 static void a_restoration_that_fails_leaves_what_was_there(void **state)
 {
 	struct world *w = *state;
@@ -222,7 +223,7 @@ static void a_restoration_that_fails_leaves_what_was_there(void **state)
 	assert_int_equal(kv_restore_on(&config, &below, at(w, "backup"), &info,
 				       &problem),
 			 STATUS_NO_SPACE);
-	assert_false(there(w, "d2")); /* nor was it before */
+	assert_false(there(w, "d2")); /* it did not exist before either */
 	assert_int_equal(kv_restore(&config, at(w, "backup"), &info, &problem),
 			 0);
 	buffer_deinit(&problem);

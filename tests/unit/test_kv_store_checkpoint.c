@@ -16,7 +16,7 @@
 #include "tests/lib/memstore.h"
 #include "tests/lib/storekit.h"
 
-/* The folder's names, sizes and contents. */
+/* Hash the names, sizes and contents of the files in the folder. */
 static void fingerprint(const char *folder, char text[33])
 {
 	char command[256];
@@ -75,7 +75,7 @@ static void a_checkpoint_is_a_store_of_its_own(void **state)
 		copies[i]->ops->close(copies[i]);
 	}
 	fingerprint(folders[0], after);
-	assert_string_equal(before, after); /* to be read only */
+	assert_string_equal(before, after); /* reading changed nothing */
 	memdisk_free(disk);
 	buffer_deinit(&problem);
 }
@@ -104,7 +104,7 @@ struct writer {
 	atomic_bool stop;
 };
 
-/* Each batch: one more key, and how many there are. */
+/* Each batch adds a key and updates the count of keys. */
 static void *write_on(void *context)
 {
 	struct writer *w = context;
@@ -132,8 +132,8 @@ static bool count_one(void *context, struct bytes key, struct bytes value)
 	return true;
 }
 
-/* One moment of the store: all of each batch up to some index, at least what
- * was committed before it was asked for. */
+/* A checkpoint holds whole batches up to some index, including all that were
+ * committed before it was requested. */
 static void a_checkpoint_beside_a_writer_is_one_moment(void **state)
 {
 	struct pair *p = *state;
