@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* floor.c - what durability costs on this machine without any software.
+/* floor.c - measures the bare cost of durability on this machine.
  *
  *   floor sync FOLDER SECONDS     fdatasync of 512 bytes in a file that was
  *                                 written before, one after another

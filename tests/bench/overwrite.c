@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* overwrite.c - so many overwrites of a few files.
+/* overwrite.c - overwrites a few files COUNT times.
  *
  *   overwrite FOLDER FILES THREADS COUNT BYTES
  *
  * The files stay open, and each overwrite is one pwrite(2) at offset 0 of bytes
- * that differ from those before: one entry of the log. A thread keeps to its
- * own files. */
+ * that differ from those before, so it makes one log entry. Each thread uses
+ * only its own files. */
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>

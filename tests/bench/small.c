@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* small.c - small files on a mount, by one or many threads.
+/* small.c - measures small files on a mount, with one or many threads.
  *
  *   small load FOLDER THREADS SECONDS   create, overwrite, read and stat, each
  *                                       for SECONDS
  *   small seen FOLDER OTHER SECONDS     the time from the return of a write in
  *                                       FOLDER until the same folder on another
- *                                       node, OTHER, shows it; and of the whole
+ *                                       node, OTHER, shows it; also the total time
  *   small overwrite FOLDER THREADS STOP until there is a file STOP
  *
  * A file holds 100 bytes. Each thread has a folder and files of its own. */
@@ -25,7 +25,7 @@
 enum {
 	CONTENT_BYTES = 100,
 	THREADS_MAX = 64,
-	HOT_FILES = 32, /* of a thread: overwritten, read */
+	HOT_FILES = 32, /* per thread, to overwrite and read */
 	SAMPLES_MAX = 1 << 18,
 	SEEN_LIMIT_NS = 2000000000,
 };
@@ -41,7 +41,7 @@ struct thread {
 
 static char content[CONTENT_BYTES];
 static pthread_barrier_t all_ready;
-static const char *stop_file; /* NULL: seconds count */
+static const char *stop_file; /* NULL: run for `seconds` */
 static atomic_bool stopped;
 
 static void path_of(const struct thread *t, char *path, size_t size,
@@ -204,7 +204,8 @@ static bool shows(const char *path, const char *want)
 	return n == CONTENT_BYTES && memcmp(data, want, CONTENT_BYTES) == 0;
 }
 
-/* One file a turn (fresh) or the same file again and again. */
+/* If `fresh`, each write makes a new file. Otherwise all go to the same
+ * file. */
 static void seen(const char *folder, const char *other, double seconds,
 		 bool fresh)
 {

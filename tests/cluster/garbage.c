@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* garbage.c - say wrong things to a daemon's port.
+/* garbage.c - sends invalid data to a daemon's port.
  *
  *   garbage ADDRESS PORT
  *
@@ -34,8 +34,8 @@ static int dial(void)
 	return fd;
 }
 
-/* Send it all, then read to the end, which must come. A daemon that closes
- * early is right too. */
+/* Send all bytes, then read until the daemon closes the connection. The daemon
+ * may also close it early. */
 static int closes(const char *what, const void *data, size_t size, bool end)
 {
 	struct pollfd p = {.fd = dial(), .events = POLLIN};

@@ -4,11 +4,11 @@
  *   history setup FOLDER WRITERS            make the files of a round
  *   history write FOLDER WRITER WRITERS NODE SEED SECONDS LEAST KEPT
  *       for SECONDS, and on until LEAST changes are acknowledged, for 20 s
- *       more at most; KEPT/w<WRITER> is there as soon as it is whole
+ *       more at most; KEPT/w<WRITER> appears when it is complete
  *   history watch STATUS NODE WRITERS KEPT
  *       print when NODE was cut off, as lines "NODE FROM UNTIL", until all
  *       the writers have ended
- *   history now                             the time as it stands in there
+ *   history now                             print the time as histories do
  *
  * A round's folder holds
  *   reg/s0 s1 s2, reg/o<w>  registers: whole values, overwritten or replaced
@@ -19,8 +19,8 @@
  * s: shared by all writers; o<w>: written by w alone, read by all.
  *
  * Every operation becomes a line of w<WRITER> with the times of its call and
- * its return. What a writer may believe: success is acknowledged; EROFS and
- * ENOTCONN mean "certainly not"; every other error leaves the outcome open. */
+ * its return. Success means that the change is acknowledged. EROFS and ENOTCONN
+ * mean that it did not happen. After any other error its outcome is unknown. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -34,7 +34,7 @@
 enum { REGISTERS = 3, LOGS = 2, PLACES = 4, TAIL_BYTES_MAX = 4 << 20 };
 enum { PATH_BYTES_MAX = 4096 };
 
-/* A busy machine lets few changes through in a round's time. */
+/* On a busy machine, few changes complete within the time of a round. */
 static const int64_t late_ns_max = 20000000000;
 
 struct writer {
@@ -45,8 +45,8 @@ struct writer {
 	int place;	  /* of the file that moves, as far as known */
 	int dir;	  /* the round's folder, open for one operation */
 	int64_t end_ns;	  /* of the round */
-	unsigned least;	  /* changes that are to be acknowledged */
-	unsigned changes; /* that were */
+	unsigned least;	  /* changes that must be acknowledged */
+	unsigned changes; /* changes acknowledged so far */
 	FILE *out;
 };
 
@@ -92,7 +92,7 @@ static enum outcome outcome_of(int error)
 	}
 }
 
-/* One write(2) of a token's text. A short one is an error of ours. */
+/* Write a token's text with one write(2). A short write counts as an error. */
 static int put(int fd, struct token token)
 {
 	char text[TOKEN_BYTES_MAX];
@@ -105,7 +105,8 @@ static int put(int fd, struct token token)
 	return (size_t)rc == size ? 0 : EIO;
 }
 
-/* Open, put, close; *write_ns: see struct event. */
+/* Open the file, write the token and close it. For *write_ns, see struct
+ * event. */
 static int store(struct writer *w, const char *file, int flags,
 		 struct token token, int64_t *write_ns)
 {
@@ -162,8 +163,8 @@ static void do_replace(struct writer *w, struct event *e)
 	}
 }
 
-/* once: by one read(2), which is atomic; what two of them return may be of
- * two values, on every filesystem. */
+/* If `once`, use a single read(2), which is atomic. On any filesystem, two
+ * reads may return parts of two different values. */
 static ssize_t slurp(int dir, const char *file, char *out, size_t size,
 		     bool once)
 {
@@ -359,8 +360,8 @@ static bool goes_on(const struct writer *w)
 	return late_ns < 0 || (w->changes < w->least && late_ns < late_ns_max);
 }
 
-/* While the mount is away (its daemon killed), its folder is not there: wait
- * for it, within the round. */
+/* The round's folder is missing while the daemon is down. Wait for it, at most
+ * until the round ends. */
 static bool enter(struct writer *w)
 {
 	while (goes_on(w)) {
@@ -385,7 +386,7 @@ static void write_round(struct writer *w, double seconds)
 	}
 }
 
-/* Only when it is whole its file is there. */
+/* The file of the history appears only when it is complete. */
 static void write_file(struct writer *w, double seconds, const char *kept)
 {
 	char part[PATH_BYTES_MAX], whole[PATH_BYTES_MAX];
@@ -460,7 +461,8 @@ static bool is_fresh(const char *status)
 	return strstr(text, "cut off") == NULL;
 }
 
-/* Have the writers from *next on ended? *next is the first who has not. */
+/* Have all writers from *next on ended? *next becomes the first that has
+ * not. */
 static bool have_ended(const char *kept, unsigned writers, unsigned *next)
 {
 	char path[PATH_BYTES_MAX];
@@ -483,7 +485,7 @@ static void watch(const char *status, const char *node, unsigned writers,
 	unsigned next = 1;
 
 	do {
-		/* The last look comes after the last read. */
+		/* The status is checked once more after the last read. */
 		is_last = have_ended(kept, writers, &next);
 		call_ns = now_ns();
 		if (!is_fresh(status)) {

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* judge.c - read a history, put it to every check, say what is wrong.
+/* judge.c - runs all checks on a history and prints the violations.
  *
  *   judge [--calm=MS] HISTORY MINIMUM TREE...
  *
  * HISTORY: a folder with the writers' files w1 w2 ..., and perhaps a file
  * `stale` with lines "NODE FROM UNTIL" (ns), see judge.h. At least MINIMUM
- * changes must have been acknowledged. --calm: none may have failed, or taken
- * longer than that, but while its node was restarted, which the lines of a file
- * `away` tell in the same way. Exit code 0 only without a violation. */
+ * changes must have been acknowledged. With --calm, no change may have failed
+ * or taken longer than MS, except while its node was restarting. A file `away`
+ * lists those times in the same format. The exit code is 0 only if there is no
+ * violation. */
 #include "tests/cluster/judge.h"
 
 #include <stdarg.h>
@@ -130,7 +131,7 @@ static void load_writer(struct judge *j, const char *path)
 	fclose(in);
 }
 
-/* The lines of a file of the history, if it is there: how many. */
+/* Read a file of the history, if it exists. Return the number of its lines. */
 static size_t load_windows(const char *history, const char *name,
 			   struct window *windows)
 {
@@ -190,7 +191,7 @@ static bool has_failed(const struct event *e)
 	return e->outcome == OUTCOME_NO || e->outcome == OUTCOME_UNKNOWN;
 }
 
-/* Whatever went on in the cluster, nobody noticed. */
+/* Check that no writer noticed what happened in the cluster. */
 static void judge_calm(struct judge *j, long long most_ms)
 {
 	long long longest = 0;

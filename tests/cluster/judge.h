@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* judge.h - a round's history against what the nodes hold at its end.
+/* judge.h - checks a round's history against the nodes' final trees.
  *
- * The checks, each a file:
+ * The checks and their files:
  *   judge_register.c  J1  every register is linearizable: each read returns
  *                         the value of some write that may have happened, and
  *                         one order of all writes and reads keeps real time
- *   judge_log.c       J2  an acknowledged line stands exactly once, a refused
+ *   judge_log.c       J2  an acknowledged line occurs exactly once, a refused
  *                         one never, an unknown one at most once, all whole
  *                     J3  lines follow real time; a reader saw a prefix that
  *                         holds all that was acknowledged before
@@ -30,8 +30,8 @@ struct judge {
 	const char *trees[TREES_MAX]; /* the round's folder on each node */
 	size_t tree_count;
 	int64_t end_ns; /* when the trees are read: after every operation */
-	/* While a node can not reach a leader it says so in its status, and
-	 * its reads that overlap such a time may be stale (J1, J3). */
+	/* While a node cannot reach a leader it says so in its status, and its
+	 * reads that overlap such a time may be stale (J1, J3). */
 	struct window windows[WINDOWS_MAX];
 	size_t window_count;
 	/* While a node was restarted, changes on it may fail (--calm). */
@@ -42,7 +42,7 @@ struct judge {
 
 __attribute__((format(printf, 2, 3))) void violation(struct judge *j,
 						     const char *format, ...);
-/* The whole of a file in a tree, or NULL; to be freed. */
+/* Return the content of a file in a tree, or NULL. The caller frees it. */
 char *content(const struct judge *j, size_t tree, const char *file,
 	      size_t *size);
 /* May this read be stale? */

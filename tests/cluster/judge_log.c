@@ -7,7 +7,7 @@
 
 struct line {
 	const struct event *event;
-	size_t end; /* offset behind it */
+	size_t end; /* the offset after it */
 };
 
 static const struct event *append_of(const struct judge *j, const char *file,
@@ -25,7 +25,8 @@ static const struct event *append_of(const struct judge *j, const char *file,
 	return NULL;
 }
 
-/* Split the file; every line is whole and may be there. */
+/* Split the file into lines. Each must be complete and allowed by the
+ * history. */
 static size_t split(struct judge *j, const char *file, const char *data,
 		    size_t size, struct line *lines)
 {
@@ -82,7 +83,8 @@ static void judge_presence(struct judge *j, const char *file,
 	}
 }
 
-/* A line that returned before another was called stands before it. */
+/* If one append returned before another was called, its line must come
+ * first. */
 static void judge_line_order(struct judge *j, const char *file,
 			     const struct line *lines, size_t count)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* judge_names.c - J4 and J5: renames, and names that many race for.
+/* judge_names.c - J4 and J5: renames, and names that writers race for.
  *
- * Where a writer's file may be is a set of places (bits): an acknowledged
- * rename makes it one place, a rename of unknown outcome may add its target,
+ * The possible places of a writer's file are a bit set. An acknowledged rename
+ * reduces the set to one place. A rename of unknown outcome may add its target,
  * at once or at any later time. */
 #include <stdlib.h>
 #include <string.h>
@@ -21,7 +21,7 @@ static unsigned place_of(const char *file)
 	return (unsigned)(file[1] - '0') % PLACES; /* dN/... */
 }
 
-/* All that pending renames could make of the set. */
+/* Extend the set by all places that pending renames could lead to. */
 static unsigned closure(unsigned set, const struct pending *p, size_t count)
 {
 	unsigned before;
@@ -109,7 +109,7 @@ static void judge_moves(struct judge *j, unsigned writer)
 
 struct race {
 	size_t won, unknown, lost;
-	int64_t first_call_ns; /* of whoever may have won */
+	int64_t first_call_ns; /* of the possible winners */
 	int64_t first_loss_ns; /* earliest return of EEXIST */
 };
 

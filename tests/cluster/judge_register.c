@@ -2,23 +2,23 @@
 /* judge_register.c - J1: is the history of a register linearizable?
  *
  * Every value is written once, so the test is simple (Gibbons and Korach,
- * "Testing shared memories", 1997). All operations of one value form a
- * cluster; let f be the earliest return and s the latest call in it. With
- * f < s the value certainly ruled from f to s (a forward zone), else there
- * was some moment between s and f (a backward zone). An order exists exactly
- * when no read ends before its write begins, no two forward zones overlap,
- * and no backward zone lies inside a forward one.
+ * "Testing shared memories", 1997). All operations of one value form a cluster;
+ * let f be the earliest return and s the latest call in it. With f < s the
+ * register certainly held the value from f to s (a forward zone), else it held
+ * it at some moment between s and f (a backward zone). An order exists exactly
+ * when no read ends before its write begins, no two forward zones overlap, and
+ * no backward zone lies inside a forward one.
  *
  * A write of unknown outcome that nobody saw is left out; one that was seen
- * happened, at some time after its call. A failed overwrite may have left
- * the file empty (its O_TRUNC). So may, until it ended, one whose writer did
- * not run for 100 ms between its open and its write. */
+ * happened, at some time after its call. A failed overwrite may have left the
+ * file empty (its O_TRUNC). If a writer paused for 100 ms between its open and
+ * its write, the file may also be empty until that overwrite ends. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "tests/cluster/judge.h"
 
-enum { PAUSE_NS = 90000000 }; /* before the 100 ms are over */
+enum { PAUSE_NS = 90000000 }; /* a little less than the 100 ms */
 
 struct value {
 	struct token token;
@@ -48,7 +48,7 @@ static struct value *find(struct values *v, struct token token)
 
 static void gather_writes(struct judge *j, struct values *v)
 {
-	/* The value it was made with. */
+	/* The register's initial value. */
 	v->all[v->count++] = (struct value){.token = {0, 1},
 					    .call_ns = INT64_MIN,
 					    .first_ns = INT64_MIN,
@@ -114,7 +114,7 @@ static void gather_read(struct judge *j, struct values *v, struct token token,
 	}
 }
 
-/* Did this read meet what such a writer had emptied? */
+/* Could this read have seen the file while a paused writer had emptied it? */
 static bool met_pause(const struct judge *j, const struct event *read)
 {
 	for (size_t i = 0; i < j->count; i++) {
@@ -204,7 +204,7 @@ static void judge_order(struct judge *j, const struct values *v)
 				continue;
 			}
 			if (is_forward(b) && k < i) {
-				continue; /* seen from the other side */
+				continue; /* this pair is already checked */
 			}
 			if (a->first_ns < b->last_ns &&
 			    b->first_ns < a->last_ns) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* token.c - texts that name their writer; a history's lines. */
+/* token.c - see token.h. */
 #include "tests/cluster/token.h"
 
 #include <string.h>

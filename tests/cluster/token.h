@@ -19,10 +19,10 @@ struct token {
 	unsigned number;
 };
 
-/* The text of a token, its newline last; out has TOKEN_BYTES_MAX. Returns its
- * size. */
+/* Write the text of a token, which ends with a newline, and return its size.
+ * `out` has room for TOKEN_BYTES_MAX bytes. */
 size_t token_text(struct token token, char *out);
-/* A whole text at the start of in? Then its token and size. */
+/* If `in` starts with a complete text, give its token and size. */
 bool token_parse(const char *in, size_t size, struct token *token,
 		 size_t *used);
 
@@ -43,7 +43,7 @@ enum outcome {
 	OUTCOME_UNKNOWN, /* may have happened, or may yet, once */
 	OUTCOME_EXISTS,	 /* CLAIM, MKDIR: another was first */
 	OUTCOME_MISSING, /* ENOENT */
-	OUTCOME_EMPTY,	 /* READ: nothing in it */
+	OUTCOME_EMPTY,	 /* READ: the file was empty */
 	OUTCOME_TORN,	 /* READ, TAIL: not the text of a token */
 };
 
@@ -64,7 +64,7 @@ struct event {
 
 void event_print(FILE *out, const struct event *e);
 bool event_parse(const char *line, struct event *e);
-/* FNV-1a, over what was hashed before (0: the start). */
+/* FNV-1a. It continues from an earlier hash, or starts anew from 0. */
 uint64_t hash_bytes(uint64_t hash, const void *data, size_t size);
 int64_t now_ns(void);
 

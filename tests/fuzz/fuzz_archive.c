@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_archive.c - whatever a backup holds, it is refused whole, or makes a
- * folder whose own backup has the same.
+/* fuzz_archive.c - any backup is either refused as a whole, or restored to a
+ * folder whose own backup has the same content.
  *
- * The first byte: even, the rest is the file as it is; odd, it is a list of
- * parts, each kind 1, size 2 (little-endian), bytes, which get their frames. In
- * a folder in TMPDIR. */
+ * If the first byte is even, the rest is the file itself. If it is odd, the
+ * rest is a list of parts, which the target puts into frames. A part is a kind
+ * (1 byte), a size (2 bytes, little-endian) and its bytes. The files are in a
+ * folder in TMPDIR. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -45,7 +46,7 @@ static void folder_begin(void)
 	CHECK(atexit(folder_end) == 0);
 }
 
-/* What the frames behind the first are numbered on from. */
+/* The base of the numbers of all frames after the first. */
 static uint64_t made_ns(struct bytes begin)
 {
 	kv_Backup record = kv_Backup_init_zero;
@@ -88,7 +89,7 @@ static void put_file(struct bytes content)
 	CHECK(close(fd) == 0);
 }
 
-/* Accepted: what it made is saved, and that says the same. */
+/* The backup was accepted. Saving the restored folder must give the same. */
 static void check_again(const struct archive *first, struct buffer *problem)
 {
 	struct archive copy = *first, loaded;
@@ -129,7 +130,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		CHECK(rc == 0 && verified.bytes == made.bytes);
 		check_again(&made, &problem);
 	} else {
-		/* Verified only, a name that comes twice is not noticed. */
+		/* Verifying without restoring does not detect a duplicate
+		 * name. */
 		CHECK(problem.size > 0 && access(into, F_OK) != 0);
 	}
 	buffer_deinit(&content);

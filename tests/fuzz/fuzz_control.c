@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_control.c - whatever comes over the control socket is refused, or
- * within every bound, and means the same when it is said again.
+/* fuzz_control.c - any message on the control socket is either refused, or is
+ * within all bounds and survives encoding and decoding.
  *
- * The first byte: even a request, odd a response; the rest is its body. */
+ * The first byte is even for a request and odd for a response. The rest is the
+ * body. */
 #include <string.h>
 
 #include "base/frame.h"
@@ -32,7 +33,7 @@ static void fuzz_request(struct bytes body)
 	CHECK(strlen(first.command) <= MESSAGE_COMMAND_BYTES);
 	CHECK(strlen(first.path) < LIMIT_PATH_BYTES);
 	if (first.command[0] == '\0') {
-		return; /* nobody says that: no frame is empty */
+		return; /* never sent: no frame is empty */
 	}
 	message_encode_request(&first, 0, &b);
 	CHECK(message_decode_request(body_of(&b), &again) == 0);
@@ -52,7 +53,7 @@ static void fuzz_response(struct bytes body)
 	}
 	CHECK(strlen(first.reason) <= MESSAGE_REASON_BYTES);
 	if (first.more && first.data.size == 0) {
-		return; /* nor that */
+		return; /* never sent either */
 	}
 	message_encode_response(&first, 0, &b);
 	CHECK(message_decode_response(body_of(&b), &again) == 0);

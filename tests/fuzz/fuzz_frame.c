@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* fuzz_frame.c - a stream of frames is read as it was written, or not at all.
  *
- * The first byte chooses: even, the rest is a stream as it came from outside;
- * odd, the rest is split into bodies that are sealed into a stream, and one
- * bit of it is flipped: every frame before the flip must come back, and
- * nothing else. */
+ * If the first byte is even, the rest is a raw stream. If it is odd, the rest
+ * is split into bodies that are sealed into a stream, and one bit is flipped.
+ * The reader must then return every frame before that bit, and nothing else. */
 #include "base/frame.h"
 #include "base/limits.h"
 #include "base/status.h"
@@ -35,7 +34,7 @@ static size_t read_stream(struct bytes stream, struct frame *frames)
 	return count;
 }
 
-/* Seal bodies of the bytes, as long as there are some. */
+/* Split the input into bodies and seal each, until the input is used up. */
 static size_t write_stream(struct bytes bodies, struct buffer *out,
 			   size_t *ends)
 {

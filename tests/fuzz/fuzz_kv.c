@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_kv.c - whatever an entry or a message between kv rooms holds, nothing
- * crashes, and how the entries are cut into batches does not matter.
+/* fuzz_kv.c - no entry and no message between the kv layers of two nodes causes
+ * a crash, and the result does not depend on how entries are batched.
  *
- * The input is a list of payloads: size 2 (little-endian), bytes. */
+ * The input is a list of payloads. Each is a size (2 bytes, little-endian) and
+ * its bytes. */
 #include "kv/apply.h"
 #include "kv/command.h"
 #include "tests/lib/memstore.h"

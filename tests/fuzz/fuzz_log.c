@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_log.c - whatever segments a folder holds, the log names the damage, or
- * opens to one that keeps L4: it reads, takes a save, and opens again to that.
+/* fuzz_log.c - with any segments in its folder, the log either reports the
+ * damage or opens and satisfies log.h, L4. It can then be read, accepts a save,
+ * and has the same content when it is opened again.
  *
- * The input, a byte a number where nothing else is said:
+ * Each number in the input is one byte, unless a size is given:
  *
  *     segment: term, vote, commit, last index, last term, begun
  *     records: how, size 2 (little-endian), term, vote, keep index and term,
  *              commit, entries; so many bytes of entries; then the next
  *
- * What `how` does not leave out is sealed: checksums, places, the entries' own.
- * It may also begin another segment first. */
+ * The target fills in valid checksums, positions and entry checksums, except
+ * those that `how` leaves out. `how` can also begin a new segment first. */
 #include <string.h>
 #include <xxhash.h>
 
@@ -37,7 +38,7 @@ struct maker {
 	size_t end;
 };
 
-/* A small number, or one that is as large as any. */
+/* A small number, or a huge one for the byte 255. */
 static uint64_t number_of(uint8_t byte)
 {
 	return byte == 255 ? 1ULL << 62 : byte;
@@ -183,7 +184,7 @@ static void make(struct maker *m, struct bytes in)
 	CHECK(m->disk->ops->sync_folder(m->disk) == 0);
 }
 
-/* L4; and every entry reads, or its damage is named. */
+/* Check log.h, L4. Every entry must be readable or be reported as damaged. */
 static bool check_log(struct log *log, struct log_state *s)
 {
 	raft_term term;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_op.c - whatever an entry holds, applying it neither crashes nor leaves
- * an unsound tree.
+/* fuzz_op.c - applying any entry neither crashes nor leaves an inconsistent
+ * tree.
  *
- * The input is a list of entries: size 2 (little-endian), bytes. */
+ * The input is a list of entries. Each is a size (2 bytes, little-endian) and
+ * its bytes. */
 #include "fs/tree/tree.h"
 #include "tests/lib/memstore.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_snap.c - whatever a peer says about a snapshot is refused, or within
- * every bound (SW1 ... SW3), and means the same when it is said again.
+/* fuzz_snap.c - any snapshot message is either refused, or is within all bounds
+ * (snap_wire.h, SW1 to SW3) and survives encoding and decoding.
  *
  * The first byte is the kind of the frame, the rest its body. */
 #include "base/status.h"
@@ -71,7 +71,7 @@ static void encode(const struct snap_message *m, struct buffer *out)
 	}
 }
 
-/* Encoded and decoded again, it encodes to the same bytes. */
+/* After encoding and decoding, the message must encode to the same bytes. */
 static void check_again(const struct snap_message *m)
 {
 	struct buffer once = {0}, twice = {0};

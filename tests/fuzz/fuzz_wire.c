@@ -107,7 +107,7 @@ static void encode(const struct wire_message *m, struct buffer *out)
 	}
 }
 
-/* Encoded and decoded again, it encodes to the same bytes. */
+/* After encoding and decoding, the message must encode to the same bytes. */
 static void check_again(const struct wire_message *m)
 {
 	struct buffer once = {0}, twice = {0};

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # run.sh - fuzz every decoder, each fuzz_*.c for SECONDS_EACH (600) seconds,
-# built by clang with the address and undefined-behaviour sanitizers. What was
-# found is kept in $BUILD-fuzz/found, what helped in $BUILD-fuzz/corpus.
+# built by clang with the address and undefined-behaviour sanitizers. Failing
+# inputs are kept in $BUILD-fuzz/found, useful ones in $BUILD-fuzz/corpus.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 BUILD=${BUILD:-build}-fuzz
@@ -32,7 +32,7 @@ objects=()
 for name in "${targets[@]}" "${seeds[@]}"; do
 	objects+=("$BUILD/tests/fuzz/$name.o")
 done
-# The archives first: with them come the generated headers.
+# Build the archives first, because that also generates the headers.
 for goals in "${archives[*]}" "${objects[*]}"; do
 	# shellcheck disable=SC2086 # goals are words
 	"${MAKE:-make}" --no-print-directory -j"$(nproc)" BUILD="$BUILD" \
@@ -50,14 +50,14 @@ for name in "${seeds[@]}"; do
 	"$BUILD/$name" "$BUILD/seeds" || exit 1
 done
 
-# Targets that need files have them in memory, where there is some.
+# Targets that need files keep them in memory if possible.
 [ ! -w /dev/shm ] || TMPDIR=/dev/shm
 TMPDIR=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-fuzz.XXXXXX") || exit 1
 export TMPDIR
 trap 'rm -rf "$TMPDIR"' EXIT
 trap 'exit 1' INT TERM HUP
 
-# No decoder has a use for more memory at once than the 8 MiB that hold a frame
+# No decoder needs more memory at once than the 8 MiB that hold a frame
 # of LIMIT_FRAME_BYTES, whatever lengths its input names.
 rc=0
 mkdir -p "$BUILD/found"

@@ -20,7 +20,7 @@ static void write_seed(const char *folder, const char *name, struct bytes seed)
 	mem_free(path);
 }
 
-/* One seed of each target for a body of this kind. */
+/* Write one seed for each target from a body of this kind. */
 static void seed(const char *folder, const char *name, enum wire_kind kind,
 		 struct buffer *body)
 {

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* appends.c - lines at the end of a file, in each way that a program can ask
- * for.
+/* appends.c - appends lines to a file, in each way that Linux offers.
  *
  *   appends FILE flag|pwritev2|io_submit|io_uring TAG COUNT
  *   appends beyond <>FILE     an asynchronous write that must be refused
@@ -38,7 +37,7 @@ static ssize_t by_io_uring(int fd, char *line, size_t size)
 	ssize_t count = async_ring(&(struct transfer){
 		.writes = true, .fd = fd, .data = line, .size = size});
 
-	/* This kernel may not have it. */
+	/* The kernel may not support this. */
 	return count < 0 && errno == ENOSYS ? write(fd, line, size) : count;
 }
 
@@ -71,7 +70,7 @@ static int append(const char *path, const struct way *way, const char *tag,
 	return close(fd);
 }
 
-/* Beyond what a file may hold; the file itself is short. */
+/* Write beyond the size limit of a file. The file itself is short. */
 static int write_beyond(int fd)
 {
 	char byte = 'x';
@@ -84,8 +83,8 @@ static int write_beyond(int fd)
 	return async_submit(&t) == -1 && errno == EFBIG ? 0 : 1;
 }
 
-/* By io_uring(7): one that follows a refused write of any kind is no undoing of
- * it. */
+/* Truncate with io_uring(7). A truncation after a refused write of any kind
+ * must not be mistaken for the undoing of that write. */
 static int cut(int fd)
 {
 	if (write_beyond(fd) != 0 || pwrite(fd, "x", 1, (off_t)1 << 40) != -1) {
@@ -94,7 +93,7 @@ static int cut(int fd)
 	if (async_ring_truncate(fd, 1) == 0) {
 		return 0;
 	}
-	/* This kernel may not have it. */
+	/* The kernel may not support this. */
 	return errno == ENOSYS || errno == EINVAL ? ftruncate(fd, 1) : 1;
 }
 

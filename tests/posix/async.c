@@ -44,7 +44,8 @@ ssize_t async_submit(const struct transfer *t)
 	return result_of(event.res);
 }
 
-/* One transfer in a ring of one place. Waiting may end before it is done. */
+/* Run one transfer in a ring with one slot. A wait may return before the
+ * transfer is done. */
 static ssize_t enter(int ring, const struct io_uring_params *p, uint8_t *queues)
 {
 	const struct io_uring_cqe *result =

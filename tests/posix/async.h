@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* async.h - one read or write by io_submit(2) or io_uring(7), without their
- * libraries. Return as pread(2) and pwrite(2). */
+ * libraries. The functions return the same as pread(2) and pwrite(2). */
 #ifndef TESTS_POSIX_ASYNC_H
 #define TESTS_POSIX_ASYNC_H
 
@@ -18,7 +18,7 @@ struct transfer {
 
 ssize_t async_submit(const struct transfer *t);
 ssize_t async_ring(const struct transfer *t);
-/* As ftruncate(2), by io_uring(7); EINVAL: the kernel is older than 6.9. */
+/* Like ftruncate(2), with io_uring(7). Fails with EINVAL before Linux 6.9. */
 int async_ring_truncate(int fd, off_t size);
 
 #endif

@@ -26,9 +26,9 @@ extern const struct promise promises_folders[];
 extern const struct promise promises_data[];
 extern const struct promise promises_attributes[];
 extern const struct promise promises_signals[];
-extern const struct promise promises_raftfs[]; /* of this filesystem only */
+extern const struct promise promises_raftfs[]; /* only raftfs promises these */
 
-/* The call failed with this errno; 0: it succeeded. */
+/* Check that the call fails with this errno, or succeeds if it is 0. */
 #define EXPECT(want, call)                                                     \
 	expect(__FILE__, __LINE__, #call, want, (errno = 0, (long)(call)))
 #define TRUE(condition) expect_true(__FILE__, __LINE__, #condition, condition)
@@ -39,7 +39,8 @@ void expect_true(const char *file, int line, const char *text, bool is_true);
 void GIVEN_FILE(const char *name, const char *content);
 bool holds(const char *name, const char *content); /* exactly */
 struct stat stat_of(const char *name);		   /* lstat; must succeed */
-/* Run it in a child as a user without any rights; 0 or its errno. */
+/* Run the function in a child as an unprivileged user. Return 0 or its
+ * errno. */
 int as_nobody(int (*run)(const char *name), const char *name);
 
 #endif

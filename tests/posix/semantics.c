@@ -3,7 +3,7 @@
  *
  *   semantics FOLDER [raftfs]
  *
- * raftfs: also what only this filesystem promises. As root. */
+ * The word raftfs adds the promises that only raftfs makes. Run it as root. */
 #include <grp.h>
 #include <stdlib.h>
 #include <sys/wait.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* semantics_attributes.c - modes, owners, times, rights, and what only raftfs
- * says: no locks yet, a size limit, the folder .raftfs. */
+/* semantics_attributes.c - modes, owners, times and permissions. Also what is
+ * specific to raftfs: no locks yet, a size limit, and the folder .raftfs. */
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/statvfs.h>
@@ -107,7 +107,7 @@ static void times_move_with_changes(void)
 	TRUE(later(stat_of("f").st_mtim, before.st_mtim));
 }
 
-/* What is set last stays: no late flush moves it. */
+/* The time that was set last stays: a late flush does not change it. */
 static void a_set_time_outlives_the_close(void)
 {
 	struct timespec old[2] = {{1000, 0}, {1000, 5}};
@@ -205,7 +205,8 @@ static int try_ftruncate(const char *name)
 	return fd >= 0 && ftruncate(fd, 2) == 0 ? close(fd) : -1;
 }
 
-/* Else whoever may write a program of another runs it as that one. */
+/* Otherwise a user who may write to another user's program could run code as
+ * that user. */
 static void a_change_by_another_ends_setuid_and_setgid(void)
 {
 	static int (*const changes[])(const char *name) = {
@@ -216,13 +217,13 @@ static void a_change_by_another_ends_setuid_and_setgid(void)
 	for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
 		GIVEN_FILE("f", "content");
 		EXPECT(0, chmod("f", 06777));
-		EXPECT(0, changes[i]("f")); /* by root, who may */
+		EXPECT(0, changes[i]("f")); /* root is allowed to */
 		TRUE((stat_of("f").st_mode & 07777) == 06777);
 		GIVEN_FILE("f", "content");
 		TRUE(as_nobody(changes[i], "f") == 0);
 		TRUE((stat_of("f").st_mode & 07777) == 0777);
 		GIVEN_FILE("f", "content");
-		EXPECT(0, chmod("f", 04767)); /* setgid is no more there */
+		EXPECT(0, chmod("f", 04767)); /* now without setgid */
 		TRUE(as_nobody(changes[i], "f") == 0);
 		TRUE((stat_of("f").st_mode & 07777) == 0767);
 	}
@@ -276,7 +277,8 @@ static void locks_are_refused(void)
 	close(fd);
 }
 
-/* What it stores is limited, which takes long to reach: test_tree_content. */
+/* The stored bytes are limited. Reaching that limit takes long, so
+ * test_tree_content checks it. */
 static void a_file_with_holes_may_be_long(void)
 {
 	const off_t far = (off_t)3 << 40;
@@ -297,7 +299,7 @@ static void a_file_with_holes_may_be_long(void)
 
 static void the_status_folder_stays(void)
 {
-	/* The folders of the promises are two below the root. */
+	/* The folder of a promise is two levels below the root. */
 	EXPECT(EPERM, rmdir("../../.raftfs"));
 	EXPECT(EPERM, unlink("../../.raftfs/status"));
 	EXPECT(EPERM, rename("../../.raftfs", "mine"));
@@ -318,7 +320,7 @@ static void the_status_folder_stays(void)
 	EXPECT(EPERM, open("../../.raftfs/new", O_CREAT | O_WRONLY, 0644));
 	EXPECT(0, access("../../.raftfs/leader", R_OK));
 	EXPECT(0, access("../../.raftfs/status", R_OK));
-	/* Only there is the name special. */
+	/* The name is special only in the root. */
 	EXPECT(0, mkdir(".raftfs", 0755));
 	EXPECT(0, rmdir(".raftfs"));
 }

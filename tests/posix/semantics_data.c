@@ -62,7 +62,7 @@ static void opening_with_truncation_empties(void)
 	TRUE(stat_of("f").st_size == 0);
 	EXPECT(0, close(fd));
 
-	/* Neither written to nor synced: empty soon after the close. */
+	/* Without a write or a sync, the file is empty soon after the close. */
 	GIVEN_FILE("f", "old content");
 	fd = open("f", O_WRONLY | O_TRUNC);
 	EXPECT(0, close(fd));
@@ -96,7 +96,7 @@ static void holes_read_as_zeroes(void)
 	close(fd);
 }
 
-/* Many sizes and places, beside a copy in memory. */
+/* Use many sizes and offsets, and compare with a copy in memory. */
 static void random_writes_read_back(void)
 {
 	char *want = calloc(1, BIG_BYTES), *got = malloc(BIG_BYTES);

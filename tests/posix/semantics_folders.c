@@ -46,7 +46,7 @@ static bool differs(struct timespec a, struct timespec b)
 	return a.tv_sec != b.tv_sec || a.tv_nsec != b.tv_nsec;
 }
 
-/* The folder's times change with each of its names. */
+/* A folder's times change whenever one of its entries does. */
 static void a_change_of_names_shows_in_the_times(void)
 {
 	struct stat before, after;
@@ -102,7 +102,8 @@ static void a_listing_is_whole_while_names_come_and_go(void)
 			continue;
 		}
 		repeated += seen[i]++;
-		/* Odd ones go, others come, while it is read. */
+		/* During the listing, the odd names are removed and others are
+		 * added. */
 		if (++count % 10 == 0 && count < ENTRIES) {
 			snprintf(name, sizeof name, "f%d", count | 1);
 			unlink(name);

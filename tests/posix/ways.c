@@ -67,8 +67,8 @@ static ssize_t by_io_uring(int fd, char *buf, size_t size)
 		&(struct transfer){.fd = fd, .data = buf, .size = size});
 }
 
-/* The same past the kernel's pages. An asynchronous read ends at the size that
- * the kernel keeps. */
+/* The same, bypassing the page cache. An asynchronous read ends at the size
+ * that the kernel has cached. */
 static ssize_t directly(int fd, char *buf, size_t size,
 			ssize_t (*by)(int fd, char *buf, size_t size))
 {
@@ -95,7 +95,7 @@ static ssize_t by_direct_ring(int fd, char *buf, size_t size)
 	return directly(fd, buf, size, by_io_uring);
 }
 
-/* A map has no length of its own: that of the file is read beside it. */
+/* A map does not tell the length of the file, so pread(2) finds it. */
 static ssize_t by_map(int fd, char *buf, size_t size)
 {
 	static const char *map;
@@ -116,7 +116,7 @@ static ssize_t by_map(int fd, char *buf, size_t size)
 static const struct way {
 	const char *name;
 	ssize_t (*read)(int fd, char *buf, size_t size);
-	bool asks; /* the daemon, each time */
+	bool asks; /* each read goes to the daemon */
 } ways[] = {
 	{"read", by_read, true},
 	{"O_DIRECT", by_direct, true},
@@ -130,7 +130,8 @@ static const struct way {
 	{"mmap", by_map, false},
 };
 
-/* Longer, shorter, or of the same length; in place, anew or appended. */
+/* Make the file longer or shorter, or keep its length. The change overwrites in
+ * place, rewrites the file or appends. */
 static size_t change(const char *path, unsigned round, char *content,
 		     size_t size)
 {
@@ -158,7 +159,7 @@ static const char *judge(const struct way *way, int fd, const char *content,
 	ssize_t count = way->read(fd, got, sizeof got);
 
 	if (count < 0) {
-		/* This kernel may not have that way. */
+		/* The kernel may not support this. */
 		return errno == ENOSYS ? NULL : strerror(errno);
 	}
 	if (count == (ssize_t)size && memcmp(got, content, size) == 0) {

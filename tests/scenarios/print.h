@@ -23,7 +23,7 @@ void print_members(FILE *out, const struct raft_members *m);
 void print_status(struct stage *s, const struct world_node *n);
 void print_node_log(struct stage *s, const struct world_node *n);
 
-/* What a world calls for each event and act; context is the stage. */
+/* The world calls these for each event and act. The context is the stage. */
 void print_event(void *context, struct world *w, raft_id node,
 		 const struct raft_event *ev,
 		 const struct world_message *message);

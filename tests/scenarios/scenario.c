@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* scenario.c - plays a script on a small cluster of cores (tests/lib/world.h).
  *
- * usage: scenario FILE. If something else happens than the script says, the
- * first difference is printed and the exit code is 1. With GOLDEN=write in the
+ * usage: scenario FILE. If the output differs from the script, the first
+ * difference is printed and the exit code is 1. With GOLDEN=write in the
  * environment, the script is rewritten with what happened.
  *
  * A script consists of blocks: comments (#) and commands, a line "----", what
@@ -10,7 +10,7 @@
  * clock of its own. Brackets enclose what may be left out.
  *
  * Nodes, time and disks:
- *   cluster 3 [learners=1] [others=1]  a new cluster; others are no members
+ *   cluster 3 [learners=1] [others=1]  a new cluster; others are non-members
  *       [entries=8] [inflight=4] [uncommitted=9999]  limits, see raft/raft.h
  *   boot A [term=2] [vote=B] [log=1,1,2] [commit=1] [voters=AB]
  *                          A restarts with this disk
@@ -151,7 +151,7 @@ static void end_block(struct text *result, struct text *block, bool open)
 	text_open(block);
 }
 
-/* Play the script, and write it anew with what happens. */
+/* Play the script, and rewrite it with the actual output. */
 static void play(FILE *script, struct text *result)
 {
 	struct text block;

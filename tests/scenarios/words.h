@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* words.h - the words of one line of a script. A word that makes no sense is
- * reported in stage.error. */
+/* words.h - the words of one line of a script. An invalid word is reported in
+ * stage.error. */
 #ifndef TESTS_SCENARIOS_WORDS_H
 #define TESTS_SCENARIOS_WORDS_H
 
