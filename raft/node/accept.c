@@ -21,14 +21,15 @@ void accept_bad(struct node *n, const char *who, const char *why)
 {
 	raft_ms now = clock_ms();
 
-	n->bad_frames++;
-	n->dirty = true;
-	if (n->bad_frames_said != 0 && now - n->bad_frames_said < 1000) {
+	n->links.bad_frames++;
+	n->loop.dirty = true;
+	if (n->links.bad_frames_logged_at != 0 &&
+	    now - n->links.bad_frames_logged_at < 1000) {
 		return; /* the next line will have their number */
 	}
 	log_warn("closed a connection of %s: %s; bad_frames=%llu", who, why,
-		 (unsigned long long)n->bad_frames);
-	n->bad_frames_said = now;
+		 (unsigned long long)n->links.bad_frames);
+	n->links.bad_frames_logged_at = now;
 }
 
 static void caller_text(const struct conn *c, char *text, size_t size)
@@ -54,9 +55,10 @@ static void caller_text(const struct conn *c, char *text, size_t size)
 /* Remove c from the list of accepted connections. */
 static void give_up(struct node *n, const struct conn *c)
 {
-	for (size_t i = 0; i < n->accepted_count; i++) {
-		if (n->accepted[i] == c) {
-			n->accepted[i] = n->accepted[--n->accepted_count];
+	for (size_t i = 0; i < n->links.accepted_count; i++) {
+		if (n->links.accepted[i] == c) {
+			n->links.accepted[i] =
+				n->links.accepted[--n->links.accepted_count];
 			break;
 		}
 	}
@@ -72,7 +74,7 @@ static void on_closed(struct conn *c, int status, const char *why)
 	if (p != NULL && p->in == c) {
 		p->in = NULL;
 	}
-	n->dirty = true;
+	n->loop.dirty = true;
 	if (status == STATUS_MALFORMED || status == STATUS_CORRUPT ||
 	    status == STATUS_VERSION || status == STATUS_INVALID) {
 		caller_text(c, who, sizeof who);
@@ -164,8 +166,9 @@ void accept_deny(struct node *n, struct conn *c, const struct wire_hello *hello,
 	conn_send(c, start, WIRE_DENIED);
 	conn_flush(c);
 	if (reason != WIRE_DENIED_LATER &&
-	    (n->denied_said == 0 || now - n->denied_said >= SAY_AGAIN_MS)) {
-		n->denied_said = now;
+	    (n->links.denied_logged_at == 0 ||
+	     now - n->links.denied_logged_at >= SAY_AGAIN_MS)) {
+		n->links.denied_logged_at = now;
 		log_info("denied %s incarnation=%016llx: %s", hello->name,
 			 (unsigned long long)hello->id,
 			 reason == WIRE_DENIED_COPY
@@ -192,11 +195,12 @@ static void admit(struct node *n, struct conn *c,
 	enum wire_denial denial = WIRE_DENIED_LATER;
 	enum admit verdict;
 
-	if (n->follow) { /* the caller may be new in this configuration */
+	if (n->links.outdated) {
+		/* The caller may be new in this configuration. */
 		peers_follow(n);
 	}
 	restored_hear(n, hello); /* may end this node, so it comes first */
-	if (n->failed) {
+	if (n->ending.failed) {
 		conn_close(c, STATUS_ENDED, "this node ends");
 		return;
 	}
@@ -229,7 +233,7 @@ static void admit(struct node *n, struct conn *c,
 
 static void refuse(struct node *n, struct conn *c, int rc, const char *problem)
 {
-	const struct wire_hello *hello = &n->message.hello;
+	const struct wire_hello *hello = &n->scratch.message.hello;
 	struct peer *p = peer_for(n, hello);
 
 	/* The caller may have dialled a wrong address. Only nodes that this
@@ -245,13 +249,13 @@ static void refuse(struct node *n, struct conn *c, int rc, const char *problem)
 static void on_hello(struct node *n, struct conn *c, const struct frame *frame)
 {
 	struct founding_self self = peers_self(n);
-	struct wire_hello *hello = &n->message.hello;
+	struct wire_hello *hello = &n->scratch.message.hello;
 	struct buffer problem = {0};
 	bool copy;
 	int rc;
 
 	if (frame->kind != WIRE_HELLO ||
-	    wire_decode(frame->body, frame->kind, &n->message) != 0) {
+	    wire_decode(frame->body, frame->kind, &n->scratch.message) != 0) {
 		conn_close(c, STATUS_MALFORMED, "not a HELLO");
 		return;
 	}
@@ -282,7 +286,7 @@ static void on_hello(struct node *n, struct conn *c, const struct frame *frame)
 
 static void on_core(struct node *n, struct conn *c, struct peer *p)
 {
-	const struct raft_msg *msg = &n->message.core;
+	const struct raft_msg *msg = &n->scratch.message.core;
 
 	if (n->core == NULL || msg->from != p->member.id ||
 	    msg->to != n->identity.self) {
@@ -296,12 +300,12 @@ static void on_peer(struct node *n, struct conn *c, const struct frame *frame)
 {
 	struct peer *p = c->peer;
 
-	if (wire_decode(frame->body, frame->kind, &n->message) != 0) {
+	if (wire_decode(frame->body, frame->kind, &n->scratch.message) != 0) {
 		conn_close(c, STATUS_MALFORMED, "a message out of bounds");
 		return;
 	}
 	p->heard = clock_ms();
-	switch (n->message.kind) {
+	switch (n->scratch.message.kind) {
 	case WIRE_FOUND:
 		begin_found(n, c, p, frame->body);
 		return;
@@ -317,7 +321,7 @@ static void on_peer(struct node *n, struct conn *c, const struct frame *frame)
 	case WIRE_OPAQUE:
 		if (n->core != NULL) {
 			n->client->message(n->context, p->member.id,
-					   n->message.opaque);
+					   n->scratch.message.opaque);
 		}
 		return;
 	case WIRE_PING:
@@ -326,10 +330,10 @@ static void on_peer(struct node *n, struct conn *c, const struct frame *frame)
 		begin_denied(n, c, NULL);
 		return;
 	case WIRE_CHANGE:
-		lead_asked(n, p->member.id, &n->message.change);
+		lead_asked(n, p->member.id, &n->scratch.message.change);
 		return;
 	case WIRE_CHANGED:
-		change_answered(n, &n->message.changed);
+		change_answered(n, &n->scratch.message.changed);
 		return;
 	case WIRE_JOIN:
 		conn_close(c, STATUS_MALFORMED, "not asked for");
@@ -364,35 +368,36 @@ static void on_connection(uv_stream_t *listener, int status)
 		log_warn("cannot accept a connection: %s", uv_strerror(status));
 		return;
 	}
-	c = conn_new(&n->loop, &ops, n, WIRE_HELLO_BYTES_MAX);
+	c = conn_new(&n->loop.uv, &ops, n, WIRE_HELLO_BYTES_MAX);
 	if (uv_accept(listener, (uv_stream_t *)&c->tcp) != 0) {
 		conn_close(c, STATUS_IO, "cannot accept");
 		return;
 	}
-	if (n->accepted_count == ACCEPTED_MAX || n->failed) {
+	if (n->links.accepted_count == ACCEPTED_MAX || n->ending.failed) {
 		conn_close(c, STATUS_FULL, "too many connections");
 		return;
 	}
-	n->accepted[n->accepted_count++] = c;
+	n->links.accepted[n->links.accepted_count++] = c;
 	conn_begin(c);
 }
 
 void accept_init(struct node *n)
 {
-	CHECK(uv_tcp_init(&n->loop, &n->listener) == 0);
-	n->listener.data = n;
+	CHECK(uv_tcp_init(&n->loop.uv, &n->listener.tcp) == 0);
+	n->listener.tcp.data = n;
 	accept_listen(n);
 }
 
 void accept_listen(struct node *n)
 {
-	if (n->listen_fd < 0) {
+	if (n->listener.fd < 0) {
 		return;
 	}
-	CHECK(uv_tcp_open(&n->listener, n->listen_fd) == 0);
-	n->listen_fd = -1; /* it belongs to the handle now */
-	n->listening = true;
-	CHECK(uv_listen((uv_stream_t *)&n->listener, 128, on_connection) == 0);
+	CHECK(uv_tcp_open(&n->listener.tcp, n->listener.fd) == 0);
+	n->listener.fd = -1; /* it belongs to the handle now */
+	n->listener.listening = true;
+	CHECK(uv_listen((uv_stream_t *)&n->listener.tcp, 128, on_connection) ==
+	      0);
 }
 
 /* Silence is counted in sweeps, not in time. A process that was stopped for a
@@ -401,8 +406,8 @@ void accept_sweep(struct node *n)
 {
 	size_t i = 0;
 
-	while (i < n->accepted_count) {
-		struct conn *c = n->accepted[i];
+	while (i < n->links.accepted_count) {
+		struct conn *c = n->links.accepted[i];
 		unsigned most =
 			c->peer == NULL ? SWEEPS_GREETING : SWEEPS_SILENT;
 
@@ -416,16 +421,16 @@ void accept_sweep(struct node *n)
 
 void accept_flush(struct node *n)
 {
-	for (size_t i = 0; i < n->accepted_count; i++) {
-		conn_flush(n->accepted[i]);
+	for (size_t i = 0; i < n->links.accepted_count; i++) {
+		conn_flush(n->links.accepted[i]);
 	}
 }
 
 void accept_stop(struct node *n)
 {
-	while (n->accepted_count > 0) {
-		conn_close(n->accepted[n->accepted_count - 1], STATUS_ENDED,
-			   "stopping");
+	while (n->links.accepted_count > 0) {
+		conn_close(n->links.accepted[n->links.accepted_count - 1],
+			   STATUS_ENDED, "stopping");
 	}
-	uv_close((uv_handle_t *)&n->listener, NULL);
+	uv_close((uv_handle_t *)&n->listener.tcp, NULL);
 }

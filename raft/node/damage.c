@@ -113,20 +113,20 @@ int damage_save(struct disk *disk, const struct damage *m)
 
 static char *aside(const struct node *n)
 {
-	return mem_printf("%s/damaged", n->folder);
+	return mem_printf("%s/damaged", n->files.path);
 }
 
 static int refuse(struct node *n, struct buffer *problem)
 {
-	if (!n->mends || !n->identity.founded) {
+	if (!n->repair.enabled || !n->identity.founded) {
 		return STATUS_CORRUPT;
 	}
-	if (!n->promise.known && n->identity.founding.count > 1) {
+	if (!n->files.vote_file.known && n->identity.founding.count > 1) {
 		buffer_printf(problem,
 			      "; this node's term and vote are lost too: it "
 			      "cannot be repaired and must be replaced, see "
 			      "raftfsctl member replace");
-	} else if (!atomic_load(&n->others)) {
+	} else if (!atomic_load(&n->repair.has_other_voters)) {
 		buffer_printf(problem,
 			      "; it has no other voters to be repaired from: "
 			      "restore a backup into another data folder "
@@ -142,17 +142,17 @@ static int want(struct node *n, const char *what, struct buffer *problem)
 	int rc = 0;
 
 	(void)snprintf(next.what, sizeof next.what, "%s", what);
-	if (n->mend.phase == MEND_NONE) {
+	if (n->repair.damage.phase == MEND_NONE) {
 		rc = folder_remove(folder);
 	}
 	if (rc == 0) {
-		rc = damage_save(n->disk, &next);
+		rc = damage_save(n->files.disk, &next);
 	}
 	if (rc != 0) {
 		buffer_printf(problem, "; and its repair cannot begin: %s",
 			      disk_status_text(rc));
 	} else {
-		n->mend = next;
+		n->repair.damage = next;
 	}
 	mem_free(folder);
 	return rc;
@@ -162,12 +162,13 @@ int damage_want(struct node *n, const char *what, struct buffer *problem)
 {
 	int rc;
 
-	if (!n->mends || !atomic_load(&n->others) || !n->promise.known) {
+	if (!n->repair.enabled || !atomic_load(&n->repair.has_other_voters) ||
+	    !n->files.vote_file.known) {
 		return refuse(n, problem);
 	}
-	pthread_mutex_lock(&n->mend_mutex);
+	pthread_mutex_lock(&n->repair.mutex);
 	rc = want(n, what, problem);
-	pthread_mutex_unlock(&n->mend_mutex);
+	pthread_mutex_unlock(&n->repair.mutex);
 	return rc;
 }
 
@@ -177,7 +178,7 @@ int damage_want(struct node *n, const char *what, struct buffer *problem)
  * It is not kept. */
 static int move_log(struct node *n, const char *folder)
 {
-	char *from = mem_printf("%s/log", n->folder);
+	char *from = mem_printf("%s/log", n->files.path);
 	char *to = mem_printf("%s/log", folder);
 	int rc = 0;
 
@@ -195,7 +196,7 @@ int damage_set_aside(struct node *n, struct buffer *problem)
 	char *folder = aside(n);
 	int rc = folder_make(folder);
 
-	CHECK(n->mend.phase == MEND_WANTED && n->log == NULL);
+	CHECK(n->repair.damage.phase == MEND_WANTED && n->log == NULL);
 	if (rc == STATUS_EXISTS) {
 		rc = 0;
 	}
@@ -205,7 +206,7 @@ int damage_set_aside(struct node *n, struct buffer *problem)
 	if (rc == 0) {
 		log_error("%s: this node does not vote until it is repaired "
 			  "from its peers; what was damaged is kept in %s",
-			  n->mend.what, folder);
+			  n->repair.damage.what, folder);
 	} else {
 		buffer_printf(problem,
 			      "cannot set the damaged log aside in %s: %s",
@@ -217,29 +218,29 @@ int damage_set_aside(struct node *n, struct buffer *problem)
 
 char *node_aside(const struct node *n)
 {
-	return n->mend.phase == MEND_WANTED ? aside(n) : NULL;
+	return n->repair.damage.phase == MEND_WANTED ? aside(n) : NULL;
 }
 
 int node_cleared(struct node *n, struct buffer *problem)
 {
-	struct damage next = n->mend;
+	struct damage next = n->repair.damage;
 	int rc;
 
 	CHECK(next.phase == MEND_WANTED);
 	next.phase = MEND_BEGUN;
-	rc = damage_save(n->disk, &next);
+	rc = damage_save(n->files.disk, &next);
 	if (rc != 0) {
-		buffer_printf(problem, "cannot write %s/%s: %s", n->folder,
+		buffer_printf(problem, "cannot write %s/%s: %s", n->files.path,
 			      FILE_NAME, disk_status_text(rc));
 		return rc;
 	}
-	n->mend = next;
+	n->repair.damage = next;
 	return 0;
 }
 
 bool node_repairs(const struct node *n)
 {
-	return n->mend.phase != MEND_NONE;
+	return n->repair.damage.phase != MEND_NONE;
 }
 
 int node_want_repair(struct node *n, const char *what, struct buffer *problem)
@@ -249,7 +250,7 @@ int node_want_repair(struct node *n, const char *what, struct buffer *problem)
 
 int damage_promise(struct node *n, struct buffer *problem)
 {
-	const struct raft_hard *hard = &n->promise.hard;
+	const struct raft_hard *hard = &n->files.vote_file.hard;
 	struct log_record record = {.hard = *hard};
 	struct log_state log;
 	int rc = 0;
@@ -273,41 +274,41 @@ int damage_promise(struct node *n, struct buffer *problem)
 
 static void run_end(struct snap_job *job)
 {
-	struct node *n = CONTAINER_OF(job, struct node, mend_job.job);
+	struct node *n = CONTAINER_OF(job, struct node, repair.end.job);
 	const struct damage none = {.phase = MEND_NONE};
 
-	pthread_mutex_lock(&n->mend_mutex);
-	n->mend_job.rc = 0;
+	pthread_mutex_lock(&n->repair.mutex);
+	n->repair.end.rc = 0;
 	/* No new damage was found meanwhile. */
-	if (n->mend.phase == MEND_BEGUN) {
-		n->mend_job.rc = damage_save(n->disk, &none);
-		if (n->mend_job.rc == 0) {
-			n->mend = none;
+	if (n->repair.damage.phase == MEND_BEGUN) {
+		n->repair.end.rc = damage_save(n->files.disk, &none);
+		if (n->repair.end.rc == 0) {
+			n->repair.damage = none;
 		}
 	}
-	pthread_mutex_unlock(&n->mend_mutex);
+	pthread_mutex_unlock(&n->repair.mutex);
 }
 
 /* If this failed, the next run finds out again that the node is whole. */
 static void end_done(struct snap_job *job, bool ran)
 {
-	struct node *n = CONTAINER_OF(job, struct node, mend_job.job);
+	struct node *n = CONTAINER_OF(job, struct node, repair.end.job);
 
-	if (ran && n->mend_job.rc != 0) {
-		log_warn("cannot remove %s/%s: %s", n->folder, FILE_NAME,
-			 status_text(n->mend_job.rc));
+	if (ran && n->repair.end.rc != 0) {
+		log_warn("cannot remove %s/%s: %s", n->files.path, FILE_NAME,
+			 status_text(n->repair.end.rc));
 	}
 }
 
 void damage_turn(struct node *n)
 {
-	if (!n->mending || n->raft.repairing) {
+	if (!n->repair.under_way || n->raft.repairing) {
 		return;
 	}
-	n->mending = false;
+	n->repair.under_way = false;
 	log_info("repaired: this node has all entries that it may have "
 		 "acknowledged, and votes again saved=%llu",
 		 (unsigned long long)n->raft.saved);
-	n->mend_job.job = (struct snap_job){.run = run_end, .done = end_done};
-	snap_work_add(n->snap->work, &n->mend_job.job);
+	n->repair.end.job = (struct snap_job){.run = run_end, .done = end_done};
+	snap_work_add(n->snap->work, &n->repair.end.job);
 }

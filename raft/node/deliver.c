@@ -111,12 +111,12 @@ void deliver_turn(struct node *n)
 			inbox_poke(n);
 			return;
 		}
-		count = chunk(n, n->gathered, &bytes);
+		count = chunk(n, n->scratch.gathered, &bytes);
 		d->delivered += count;
 		total += count;
 		add_piece(d, d->delivered, bytes);
-		committed_file_set(&n->mark, d->delivered);
+		committed_file_set(&n->files.committed_file, d->delivered);
 		propose_delivered(n, bytes);
-		n->client->commit(n->context, n->gathered, count);
+		n->client->commit(n->context, n->scratch.gathered, count);
 	}
 }

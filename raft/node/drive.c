@@ -58,10 +58,10 @@ bool drive_gather(struct node *n, raft_index after, raft_index last)
 
 	CHECK(last >= after && last - after <= LIMIT_MESSAGE_ENTRIES);
 	for (size_t i = 0; i < count; i++) {
-		n->gathered[i] = drive_entry(n, after + 1 + i);
-		if (n->gathered[i] == NULL) {
+		n->scratch.gathered[i] = drive_entry(n, after + 1 + i);
+		if (n->scratch.gathered[i] == NULL) {
 			while (i > 0) {
-				entry_unref(n->gathered[--i]);
+				entry_unref(n->scratch.gathered[--i]);
 			}
 			return false;
 		}
@@ -85,15 +85,15 @@ static size_t save_entries(struct node *n, const struct raft_act *act,
 {
 	raft_index keep = act->save.keep;
 	size_t count = (size_t)(act->save.last - keep);
-	const struct wire_message *m = &n->message;
+	const struct wire_message *m = &n->scratch.message;
 	uint64_t wall = clock_wall_ns();
 
 	switch (act->save.source) {
 	case RAFT_FROM_NOTHING:
 		return 0;
 	case RAFT_FROM_CHANGE:
-		CHECK(count == 1 && n->change != NULL);
-		entries[0] = entry_ref(n->change);
+		CHECK(count == 1 && n->scratch.change != NULL);
+		entries[0] = entry_ref(n->scratch.change);
 		break;
 	case RAFT_FROM_NOOP:
 		CHECK(count == 1);
@@ -132,7 +132,7 @@ static size_t save_entries(struct node *n, const struct raft_act *act,
 
 static void carry_save(struct node *n, const struct raft_act *act)
 {
-	struct entry **entries = n->gathered;
+	struct entry **entries = n->scratch.gathered;
 	size_t count = save_entries(n, act, entries);
 	struct log_record record = {
 		.hard = act->save.hard,
@@ -186,15 +186,15 @@ static void carry_send(struct node *n, const struct raft_act *act)
 	if (count > 0 && !drive_gather(n, msg->pos.index, msg->last)) {
 		return;
 	}
-	transmit(n, msg, n->gathered, count);
-	unref_all(n->gathered, count);
+	transmit(n, msg, n->scratch.gathered, count);
+	unref_all(n->scratch.gathered, count);
 }
 
 /* Log one line for each change of role. A node that cannot win an election logs
  * that only once. */
 static void say_role(struct node *n, const struct raft_act *act)
 {
-	const struct raft_status *was = &n->role_said;
+	const struct raft_status *was = &n->role_logged;
 
 	if (act->role.role == was->role && act->role.leader == was->leader &&
 	    (act->role.leader == 0 || act->role.term == was->term)) {
@@ -215,9 +215,9 @@ static void say_role(struct node *n, const struct raft_act *act)
 			 node_name_of(n, act->role.leader),
 			 raft_reason_text(act->role.reason));
 	}
-	n->role_said.role = act->role.role;
-	n->role_said.leader = act->role.leader;
-	n->role_said.term = act->role.term;
+	n->role_logged.role = act->role.role;
+	n->role_logged.leader = act->role.leader;
+	n->role_logged.term = act->role.term;
 }
 
 static void carry(struct node *n, const struct raft_act *act)
@@ -267,11 +267,11 @@ static void hold(struct node *n, const struct raft_act *act)
 		if (!drive_gather(n, msg->pos.index, msg->last)) {
 			return;
 		}
-		held.entries = mem_copy(n->gathered,
+		held.entries = mem_copy(n->scratch.gathered,
 					held.count * sizeof(struct entry *));
 	}
 	if (act->kind == RAFT_DO_APPLY) {
-		n->held_applies++;
+		n->held.apply_count++;
 	}
 	if (q->head + q->count == q->capacity) {
 		if (q->head > q->count) {
@@ -302,7 +302,7 @@ static void release(struct node *n)
 			continue;
 		}
 		if (held.act.kind == RAFT_DO_APPLY) {
-			n->held_applies--;
+			n->held.apply_count--;
 		}
 		carry(n, &held.act);
 	}
@@ -338,7 +338,7 @@ int drive_step(struct node *n, struct raft_event *ev)
 
 	CHECK(n->core != NULL && !n->stepping); /* N1 */
 	n->stepping = true;
-	n->dirty = true;
+	n->loop.dirty = true;
 	n->now = now > n->now ? now : n->now;
 	ev->now = n->now;
 
@@ -348,14 +348,14 @@ int drive_step(struct node *n, struct raft_event *ev)
 	restored_look(n, led);
 	publish_lease(n); /* N2 */
 	publish_led(n);
-	if (n->traced) {
+	if (n->options.traced) {
 		trace_step(ev, rc, &n->out);
 	}
 	for (size_t i = 0; i < n->out.count; i++) {
 		const struct raft_act *act = &n->out.acts[i];
 
 		if (act->after > n->saved ||
-		    (act->kind == RAFT_DO_APPLY && n->held_applies > 0)) {
+		    (act->kind == RAFT_DO_APPLY && n->held.apply_count > 0)) {
 			hold(n, act);
 		} else {
 			carry(n, act);
@@ -397,11 +397,11 @@ static void note_repair(struct peer *p, const struct raft_msg *msg)
 	}
 }
 
-/* n->message is a message of p's core that has arrived over c. It is decoded
- * and checked. */
+/* n->scratch.message is a message of p's core that has arrived over c. It is
+ * decoded and checked. */
 void drive_receive(struct node *n, struct conn *c, struct peer *p)
 {
-	const struct wire_message *m = &n->message;
+	const struct wire_message *m = &n->scratch.message;
 	struct raft_event ev = {.kind = RAFT_EV_RECV, .recv.msg = m->core};
 	size_t runs = 0;
 
@@ -414,15 +414,16 @@ void drive_receive(struct node *n, struct conn *c, struct peer *p)
 		return;
 	}
 	for (size_t i = 0; i < m->count; i++) {
-		if (runs == 0 || n->runs[runs - 1].term != m->entries[i].term) {
-			n->runs[runs++].term = m->entries[i].term;
+		if (runs == 0 ||
+		    n->scratch.runs[runs - 1].term != m->entries[i].term) {
+			n->scratch.runs[runs++].term = m->entries[i].term;
 		}
-		n->runs[runs - 1].last = m->core.pos.index + 1 + i;
-		n->sizes[i] = (uint32_t)m->entries[i].data.size;
+		n->scratch.runs[runs - 1].last = m->core.pos.index + 1 + i;
+		n->scratch.sizes[i] = (uint32_t)m->entries[i].data.size;
 	}
-	ev.recv.runs = n->runs;
+	ev.recv.runs = n->scratch.runs;
 	ev.recv.run_count = runs;
-	ev.recv.sizes = n->sizes;
+	ev.recv.sizes = n->scratch.sizes;
 	(void)drive_step(n, &ev);
 }
 
@@ -433,8 +434,8 @@ static void on_timer(uv_timer_t *timer)
 	struct node *n = timer->data;
 	struct raft_event ev = {.kind = RAFT_EV_CLOCK};
 
-	n->dirty = true;
-	n->due = 0;
+	n->loop.dirty = true;
+	n->loop.due = 0;
 	if (n->core != NULL && clock_ms() >= raft_deadline(n->core)) {
 		(void)drive_step(n, &ev);
 	}
@@ -447,19 +448,19 @@ static void tick(struct node *n)
 	raft_ms next;
 
 	n->now = clock_ms();
-	if (n->now < n->tick_due) {
+	if (n->now < n->loop.tick_due) {
 		return;
 	}
 	next = n->client->tick(n->context, n->now);
-	n->tick_due = n->now + 1000;
-	if (next < n->tick_due) {
-		n->tick_due = next > n->now ? next : n->now + 1;
+	n->loop.tick_due = n->now + 1000;
+	if (next < n->loop.tick_due) {
+		n->loop.tick_due = next > n->now ? next : n->now + 1;
 	}
 }
 
 static void arm(struct node *n)
 {
-	raft_ms due = n->tick_due;
+	raft_ms due = n->loop.tick_due;
 
 	if (n->core != NULL && raft_deadline(n->core) < due) {
 		due = raft_deadline(n->core);
@@ -467,19 +468,19 @@ static void arm(struct node *n)
 	if (n->route.reopen != 0 && n->route.reopen < due) {
 		due = n->route.reopen;
 	}
-	if (n->leaving != 0 && n->leaving < due) {
-		due = n->leaving;
+	if (n->ending.hand_over_until != 0 && n->ending.hand_over_until < due) {
+		due = n->ending.hand_over_until;
 	}
 	if (change_due(n) < due) {
 		due = change_due(n);
 	}
-	if (due == n->due) {
+	if (due == n->loop.due) {
 		return;
 	}
-	n->due = due;
+	n->loop.due = due;
 	n->now = clock_ms();
-	uv_update_time(&n->loop);
-	CHECK(uv_timer_start(&n->timer, on_timer,
+	uv_update_time(&n->loop.uv);
+	CHECK(uv_timer_start(&n->loop.timer, on_timer,
 			     due > n->now ? due - n->now : 0, 0) == 0);
 }
 
@@ -487,30 +488,31 @@ static void arm(struct node *n)
 static void cut(struct node *n)
 {
 	/* On a disk that is nearly full, no extra entries are kept. */
-	bool low = reserve_is_low(&n->reserve);
+	bool low = reserve_is_low(&n->files.reserve);
 	struct retention_view v = {
 		.now = n->now,
 		.last = n->raft.last,
 		.flushed = atomic_load(&n->inbox.flushed),
 		.applied = n->delivery.applied,
 		.settled = n->raft.settled,
-		.tail = low ? 0 : n->cut_tail,
+		.tail = low ? 0 : n->options.retained_entries,
 	};
 	struct log_state state;
 	raft_index oldest;
 	raft_index to;
 
-	if (snap_is_loading(n) || !retention_due(&n->cut, v.applied, v.now)) {
+	if (snap_is_loading(n) ||
+	    !retention_due(&n->retention, v.applied, v.now)) {
 		return;
 	}
 	log_state(n->log, &state);
 	oldest = log_excess(n->log, state.bytes - 1);
 	v.excess = (struct retention_excess){
 		.tail = log_excess(n->log, CUT_TAIL_BYTES),
-		.limit = log_excess(n->log, n->log_bytes),
+		.limit = log_excess(n->log, n->options.log_bytes),
 		.pinned = log_excess(n->log, CUT_PIN_BYTES),
 	};
-	to = retention_look(&n->cut, &v);
+	to = retention_look(&n->retention, &v);
 	if (oldest > 0 && to >= oldest) {
 		saver_cut(n->saver, to);
 	}
@@ -518,13 +520,13 @@ static void cut(struct node *n)
 
 void drive_turn(struct node *n)
 {
-	if (n->stopped || !n->dirty) {
+	if (n->ending.stopped || !n->loop.dirty) {
 		return;
 	}
-	n->dirty = false;
+	n->loop.dirty = false;
 	tick(n);
 	if (n->core != NULL) {
-		if (n->follow) {
+		if (n->links.outdated) {
 			peers_follow(n);
 		}
 		peers_settle(n);

@@ -50,7 +50,7 @@ void inbox_poke(struct node *n)
 	}
 	pthread_mutex_lock(&inbox->mutex);
 	if (inbox->alive) {
-		CHECK(uv_async_send(&n->wake) == 0);
+		CHECK(uv_async_send(&n->loop.wake) == 0);
 	}
 	pthread_mutex_unlock(&inbox->mutex);
 }
@@ -184,7 +184,7 @@ bool inbox_full(void *context)
 {
 	struct node *n = context;
 
-	return reserve_refused(&n->reserve, FULL_BYTES);
+	return reserve_refused(&n->files.reserve, FULL_BYTES);
 }
 
 /* --- On the loop ---------------------------------------------------------- */
@@ -226,7 +226,7 @@ static void hand_over(struct node *n, raft_id to)
 
 	if (to == 0 || n->core == NULL ||
 	    raft_peer(n->core, to, &status) != 0 || status.heard == 0 ||
-	    n->now - status.heard >= n->config.election_ms ||
+	    n->now - status.heard >= n->options.core.election_ms ||
 	    status.match + HAND_OVER_ENTRIES < n->raft.commit) {
 		return;
 	}
@@ -261,7 +261,7 @@ void inbox_turn(struct node *n)
 	struct raft_pos base;
 	size_t read_count;
 
-	n->dirty = true;
+	n->loop.dirty = true;
 	pthread_mutex_lock(&inbox->mutex);
 	reads = inbox->reads;
 	read_count = inbox->read_count;

@@ -55,12 +55,12 @@ static int propose(struct node *n, const struct wire_config *draft)
 	}
 	config_members(draft, &members);
 	wire_encode_config(&record, draft);
-	n->change = entry_new(ENTRY_MEMBERS, record.data, record.size);
+	n->scratch.change = entry_new(ENTRY_MEMBERS, record.data, record.size);
 	ev.change.members = &members;
-	ev.change.size = n->change->size;
+	ev.change.size = n->scratch.change->size;
 	rc = drive_step(n, &ev);
-	entry_unref(n->change);
-	n->change = NULL;
+	entry_unref(n->scratch.change);
+	n->scratch.change = NULL;
 	buffer_deinit(&record);
 	if (rc == 0) {
 		say_config(draft);
@@ -91,7 +91,7 @@ static bool is_there(const struct node *n, raft_id id)
 
 	return id == n->identity.self ||
 	       (raft_peer(n->core, id, &status) == 0 && status.heard != 0 &&
-		n->now - status.heard < n->config.election_ms);
+		n->now - status.heard < n->options.core.election_ms);
 }
 
 /* Would a majority of the new voters answer? If not, nothing could be committed
@@ -127,10 +127,10 @@ static bool is_served(const struct node *n, const struct wire_config *draft,
 static struct wire_config *draft_of(struct node *n, bool *begun)
 {
 	if (!*begun) {
-		n->draft = n->configs.now;
+		n->scratch.draft = n->configs.now;
 		*begun = true;
 	}
-	return &n->draft;
+	return &n->scratch.draft;
 }
 
 /* Bind invited nodes that have connected to their invitation. The connection of
@@ -140,8 +140,8 @@ static bool bind_callers(struct node *n, bool *begun)
 {
 	bool changed = false;
 
-	for (size_t i = 0; i < n->peer_count; i++) {
-		const struct peer *p = n->peers[i];
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		const struct peer *p = n->links.peers[i];
 		const char *name = p->member.name;
 
 		if (!p->guest || p->in == NULL ||
@@ -163,7 +163,7 @@ static struct catching *catching_of(struct node *n, raft_id id)
 	struct catching *free = NULL;
 
 	for (size_t i = 0; i < LIMIT_PEERS; i++) {
-		struct catching *c = &n->catching[i];
+		struct catching *c = &n->leader.catching[i];
 
 		if (c->id == id) {
 			return c;
@@ -201,7 +201,7 @@ static bool has_caught_up(struct node *n, raft_id id)
 	if (status.match < c->target) {
 		return false;
 	}
-	quick = n->now - c->began <= n->config.election_ms;
+	quick = n->now - c->began <= n->options.core.election_ms;
 	c->target = 0;
 	return quick;
 }
@@ -221,7 +221,7 @@ static bool promote_learners(struct node *n, bool *begun)
 			changed = true;
 		}
 	}
-	changed = changed && is_served(n, &n->draft, &problem);
+	changed = changed && is_served(n, &n->scratch.draft, &problem);
 	buffer_deinit(&problem);
 	return changed;
 }
@@ -233,8 +233,8 @@ static void dismiss(struct node *n)
 {
 	struct wire_hello hello = {0};
 
-	for (size_t i = n->peer_count; i > 0; i--) {
-		struct peer *p = n->peers[i - 1];
+	for (size_t i = n->links.peer_count; i > 0; i--) {
+		struct peer *p = n->links.peers[i - 1];
 		struct conn *way = peer_way(p);
 
 		if (!p->guest || way == NULL ||
@@ -277,8 +277,8 @@ static void answer(struct node *n, raft_id to, const struct wire_change *change,
 
 static struct asked *asked_before(struct node *n, raft_id from, uint64_t ticket)
 {
-	for (size_t i = 0; i < n->asked_count; i++) {
-		struct asked *a = &n->asked[i];
+	for (size_t i = 0; i < n->leader.asked_count; i++) {
+		struct asked *a = &n->leader.asked[i];
 
 		if (a->from == from && a->change.ticket == ticket) {
 			return a;
@@ -302,32 +302,32 @@ void lead_asked(struct node *n, raft_id from, const struct wire_change *change)
 		a->until = clock_ms() + ASKED_MS;
 		return;
 	}
-	if (n->asked_count == CHANGES_ASKED_MAX) {
+	if (n->leader.asked_count == CHANGES_ASKED_MAX) {
 		answer(n, from, change, STATUS_FULL,
 		       "too many changes are under way");
 		return;
 	}
-	n->asked[n->asked_count++] = (struct asked){
+	n->leader.asked[n->leader.asked_count++] = (struct asked){
 		.from = from,
 		.change = *change,
 		.began = clock_ms(),
 		.until = clock_ms() + ASKED_MS,
 	};
-	n->dirty = true;
+	n->loop.dirty = true;
 }
 
 void lead_forget(struct node *n, raft_id from)
 {
 	size_t kept = 0;
 
-	for (size_t i = 0; i < n->asked_count; i++) {
-		if (n->asked[i].from != from) {
-			n->asked[kept++] = n->asked[i];
+	for (size_t i = 0; i < n->leader.asked_count; i++) {
+		if (n->leader.asked[i].from != from) {
+			n->leader.asked[kept++] = n->leader.asked[i];
 		}
 	}
-	n->asked_count = kept;
-	if (n->handing.from == from) {
-		n->handing = (struct handing){0};
+	n->leader.asked_count = kept;
+	if (n->leader.handing.from == from) {
+		n->leader.handing = (struct handing){0};
 	}
 }
 
@@ -344,7 +344,7 @@ static void transfer_text(int rc, const char *name, struct buffer *out)
  * new leader has heard from nobody yet, and a slow member is not gone. */
 static int refuse_unserved(const struct node *n, const struct asked *a)
 {
-	return n->now < a->began + 2 * (raft_ms)n->config.election_ms
+	return n->now < a->began + 2 * (raft_ms)n->options.core.election_ms
 		       ? STATUS_PENDING
 		       : STATUS_INVALID;
 }
@@ -365,7 +365,7 @@ static bool has_gone(const struct node *n, raft_id id)
 	struct raft_peer_status status;
 
 	return raft_peer(n->core, id, &status) == 0 && status.heard != 0 &&
-	       n->now - status.heard > 2 * (raft_ms)n->config.election_ms;
+	       n->now - status.heard > 2 * (raft_ms)n->options.core.election_ms;
 }
 
 static void say_why(struct node *n, raft_id id, struct buffer *problem)
@@ -395,7 +395,7 @@ static int refuse_silent(struct node *n, const struct asked *a,
  * wanted. */
 static void settle_transfer(struct node *n)
 {
-	const struct handing *h = &n->handing;
+	const struct handing *h = &n->leader.handing;
 	struct buffer problem = {0};
 
 	if (h->target == 0 || n->raft.transfer_target != 0) {
@@ -409,7 +409,7 @@ static void settle_transfer(struct node *n)
 		       buffer_text(&problem));
 	}
 	buffer_deinit(&problem);
-	n->handing = (struct handing){0};
+	n->leader.handing = (struct handing){0};
 }
 
 /* STATUS_NOT_READY and STATUS_PENDING mean: try again later. */
@@ -436,7 +436,7 @@ static int carry_transfer(struct node *n, const struct asked *a,
 	rc = m != NULL && m->id == 0 ? STATUS_NOT_FOUND : drive_step(n, &ev);
 	transfer_text(rc, change->name, problem);
 	if (rc == 0) {
-		n->handing = (struct handing){
+		n->leader.handing = (struct handing){
 			.from = a->from,
 			.change = *change,
 			.target = n->raft.transfer_target,
@@ -498,20 +498,21 @@ static int carry(struct node *n, const struct asked *a, struct buffer *problem)
 	if (change->kind == MEMBER_PROMOTE && is_silent(n, m, WIRE_LEARNER)) {
 		return refuse_silent(n, a, m, problem);
 	}
-	n->draft = *now;
+	n->scratch.draft = *now;
 	rc = wire_change_is_of_level(change)
-		     ? raise_change(n, change, &n->draft, problem)
-		     : config_change(&n->draft, change, problem);
+		     ? raise_change(n, change, &n->scratch.draft, problem)
+		     : config_change(&n->scratch.draft, change, problem);
 	if (rc == 0) {
 		rc = refuse_running(n, a, problem);
 	}
-	if (rc != 0 || memcmp(&n->draft, now, sizeof *now) == 0) {
+	if (rc != 0 || memcmp(&n->scratch.draft, now, sizeof *now) == 0) {
 		return rc;
 	}
-	if (n->draft.joint && !is_served(n, &n->draft, problem)) {
+	if (n->scratch.draft.joint &&
+	    !is_served(n, &n->scratch.draft, problem)) {
 		return refuse_unserved(n, a);
 	}
-	rc = propose(n, &n->draft);
+	rc = propose(n, &n->scratch.draft);
 	return rc == STATUS_NOT_READY ? STATUS_PENDING : rc;
 }
 
@@ -529,22 +530,22 @@ static void carry_asked(struct node *n)
 	struct asked first;
 	int rc;
 
-	if (n->asked_count == 0) {
+	if (n->leader.asked_count == 0) {
 		return;
 	}
-	first = n->asked[0];
+	first = n->leader.asked[0];
 	rc = carry(n, &first, &problem);
 	if (rc == STATUS_NOT_READY) {
 		rc = STATUS_PENDING;
 	}
 	if (rc != STATUS_PENDING || n->now >= first.until) {
-		n->asked_count--;
-		memmove(n->asked, n->asked + 1,
-			n->asked_count * sizeof n->asked[0]);
+		n->leader.asked_count--;
+		memmove(n->leader.asked, n->leader.asked + 1,
+			n->leader.asked_count * sizeof n->leader.asked[0]);
 		answer(n, first.from, &first.change, rc,
 		       rc == STATUS_PENDING ? pending_text(n)
 					    : buffer_text(&problem));
-		n->dirty = true;
+		n->loop.dirty = true;
 	}
 	buffer_deinit(&problem);
 }
@@ -555,7 +556,7 @@ static void do_due(struct node *n)
 
 	if (n->raft.leave_due) {
 		config_leave(draft_of(n, &begun));
-		(void)propose(n, &n->draft);
+		(void)propose(n, &n->scratch.draft);
 		return;
 	}
 	carry_asked(n);
@@ -565,8 +566,8 @@ static void do_due(struct node *n)
 	dismiss(n);
 	if (!n->configs.now.joint &&
 	    (bind_callers(n, &begun) || promote_learners(n, &begun) ||
-	     raise_due(n, &n->draft))) {
-		(void)propose(n, &n->draft);
+	     raise_due(n, &n->scratch.draft))) {
+		(void)propose(n, &n->scratch.draft);
 	}
 }
 
@@ -578,10 +579,11 @@ void lead_turn(struct node *n)
 		settle_transfer(n);
 		do_due(n);
 	} else {
-		n->handing.target = 0;
+		n->leader.handing.target = 0;
 	}
-	while (!node_leads(n) && n->asked_count > 0) {
-		const struct asked *a = &n->asked[--n->asked_count];
+	while (!node_leads(n) && n->leader.asked_count > 0) {
+		const struct asked *a =
+			&n->leader.asked[--n->leader.asked_count];
 
 		answer(n, a->from, &a->change, STATUS_NOT_LEADER, "");
 	}
@@ -591,8 +593,9 @@ raft_ms lead_due(const struct node *n)
 {
 	raft_ms due = UINT64_MAX;
 
-	for (size_t i = 0; i < n->asked_count; i++) {
-		due = n->asked[i].until < due ? n->asked[i].until : due;
+	for (size_t i = 0; i < n->leader.asked_count; i++) {
+		due = n->leader.asked[i].until < due ? n->leader.asked[i].until
+						     : due;
 	}
 	return due;
 }

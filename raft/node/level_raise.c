@@ -44,13 +44,13 @@ bool raise_admits(struct node *n, uint32_t level)
 	if (level <= before) {
 		return true;
 	}
-	if (!levels_has(n->levels, level)) {
+	if (!levels_has(n->options.levels, level)) {
 		fail(n, level);
 		return false;
 	}
 	n->identity.level = level;
-	(void)reserve_has(&n->reserve, IDENTITY_SAVE_BYTES);
-	rc = identity_save(n->disk, &n->identity, &problem);
+	(void)reserve_has(&n->files.reserve, IDENTITY_SAVE_BYTES);
+	rc = identity_save(n->files.disk, &n->identity, &problem);
 	if (rc != 0) {
 		n->identity.level = before;
 		log_warn("cannot follow the cluster to level %u yet: %s",
@@ -63,7 +63,7 @@ bool raise_admits(struct node *n, uint32_t level)
 bool node_knows_level(const struct node *n, uint32_t level,
 		      struct buffer *problem)
 {
-	if (levels_has(n->levels, level)) {
+	if (levels_has(n->options.levels, level)) {
 		return true;
 	}
 	level_needs(level, problem);
@@ -79,7 +79,7 @@ static uint32_t newest_of(struct node *n, const struct wire_member *m)
 	const struct peer *p = peer_of(n, m->id);
 
 	if (m->id == n->identity.self) {
-		return n->levels.newest;
+		return n->options.levels.newest;
 	}
 	return p != NULL ? p->levels.newest : 0;
 }
@@ -89,7 +89,7 @@ static uint32_t newest_of(struct node *n, const struct wire_member *m)
 static uint32_t known_by_all(struct node *n)
 {
 	const struct wire_config *c = &n->configs.now;
-	uint32_t known = n->levels.newest;
+	uint32_t known = n->options.levels.newest;
 
 	for (size_t i = 0; i < c->count; i++) {
 		uint32_t newest = newest_of(n, &c->members[i]);
@@ -116,7 +116,7 @@ bool raise_due(struct node *n, struct wire_config *draft)
 	const struct raise *r = &n->raise;
 
 	if (c->held || r->known <= c->level ||
-	    n->now - r->since < n->level_rest_ms) {
+	    n->now - r->since < n->options.level_rest_ms) {
 		return false;
 	}
 	*draft = *c;
@@ -164,15 +164,15 @@ void raise_publish(struct node *n, struct node_status *s)
 	raft_ms waited = clock_ms() - r->since;
 
 	s->level = c != NULL ? c->level : 0;
-	s->level_newest = n->levels.newest;
+	s->level_newest = n->options.levels.newest;
 	s->level_held = c != NULL && c->held;
 	s->level_missing[0] = 0;
 	s->level_rest_ms = 0;
-	if (n->configs.index == 0 || s->level >= n->levels.newest) {
+	if (n->configs.index == 0 || s->level >= n->options.levels.newest) {
 		return;
 	}
-	if (r->known > s->level && waited < n->level_rest_ms) {
-		s->level_rest_ms = n->level_rest_ms - waited;
+	if (r->known > s->level && waited < n->options.level_rest_ms) {
+		s->level_rest_ms = n->options.level_rest_ms - waited;
 	}
 	say_missing(n, s->level + 1, &missing);
 	(void)snprintf(s->level_missing, sizeof s->level_missing, "%s",
@@ -189,7 +189,7 @@ static int raise_now(struct node *n, struct wire_config *draft,
 
 	draft->held = false;
 	draft->level = known;
-	if (known > n->configs.now.level || known == n->levels.newest) {
+	if (known > n->configs.now.level || known == n->options.levels.newest) {
 		return 0;
 	}
 	buffer_printf(problem,

@@ -32,18 +32,18 @@ static const char *wanted(const struct node *n)
 {
 	const struct wire_member *own = peers_own(n);
 
-	return !n->listen_given && own != NULL && own->address[0] != 0
+	return !n->listener.given && own != NULL && own->address[0] != 0
 		       ? own->address
-		       : n->listen;
+		       : n->listener.wanted;
 }
 
 /* --- Explanations of errors ----------------------------------------------- */
 
 static const char *peer_at(const struct node *n, const char *address)
 {
-	for (size_t i = 0; i < n->configured_count; i++) {
-		if (strcmp(n->configured[i].address, address) == 0) {
-			return n->configured[i].name;
+	for (size_t i = 0; i < n->options.founder_count; i++) {
+		if (strcmp(n->options.founders[i].address, address) == 0) {
+			return n->options.founders[i].name;
 		}
 	}
 	return NULL;
@@ -53,10 +53,10 @@ static const char *peer_at(const struct node *n, const char *address)
  * service file was copied from another node, --id still names that one. */
 static const char *name_here(const struct node *n)
 {
-	for (size_t i = 0; i < n->configured_count; i++) {
-		if (n->configured[i].address[0] != 0 &&
-		    local_address_is_here(n->configured[i].address)) {
-			return n->configured[i].name;
+	for (size_t i = 0; i < n->options.founder_count; i++) {
+		if (n->options.founders[i].address[0] != 0 &&
+		    local_address_is_here(n->options.founders[i].address)) {
+			return n->options.founders[i].name;
 		}
 	}
 	return NULL;
@@ -91,7 +91,7 @@ static void say_not_here(const struct node *n, const char *address,
 {
 	const char *own = peer_at(n, address);
 
-	if (n->listen_given && strcmp(address, n->listen) == 0) {
+	if (n->listener.given && strcmp(address, n->listener.wanted) == 0) {
 		buffer_printf(problem,
 			      "cannot listen on %s: this machine does not have "
 			      "that address; give another --listen",
@@ -117,18 +117,18 @@ static void say_not_here(const struct node *n, const char *address,
  * (127.0.1.1). Other nodes cannot connect to that. */
 static void warn_if_hidden(const struct node *n)
 {
-	if (address_is_loopback(n->listens) ||
-	    local_address_reach(n->listens) != LOCAL_LOOPBACK) {
+	if (address_is_loopback(n->listener.bound) ||
+	    local_address_reach(n->listener.bound) != LOCAL_LOOPBACK) {
 		return;
 	}
-	for (size_t i = 0; i < n->configured_count; i++) {
-		if (local_address_reach(n->configured[i].address) ==
+	for (size_t i = 0; i < n->options.founder_count; i++) {
+		if (local_address_reach(n->options.founders[i].address) ==
 		    LOCAL_NETWORK) {
 			log_warn(
 				"%s is a loopback address on this machine, "
 				"where the other nodes cannot call it: correct "
 				"/etc/hosts, or give --listen",
-				n->listens);
+				n->listener.bound);
 			return;
 		}
 	}
@@ -140,7 +140,7 @@ static void warn_if_hidden(const struct node *n)
  * missing during boot. */
 static int bind_to(struct node *n, const char *address, struct buffer *problem)
 {
-	enum local_address_reach reach = n->only_loopback
+	enum local_address_reach reach = n->options.only_loopback
 						 ? local_address_reach(address)
 						 : LOCAL_LOOPBACK;
 	size_t start = problem->size;
@@ -160,11 +160,11 @@ static int bind_to(struct node *n, const char *address, struct buffer *problem)
 			      "resolve",
 			      address);
 	} else {
-		rc = options_listen(address, &n->listen_fd, problem);
+		rc = options_listen(address, &n->listener.fd, problem);
 	}
 	if (rc == 0) {
-		name_copy(n->listens, sizeof n->listens, address);
-		n->elsewhere[0] = 0;
+		name_copy(n->listener.bound, sizeof n->listener.bound, address);
+		n->listener.elsewhere[0] = 0;
 		warn_if_hidden(n);
 	}
 	if (rc == STATUS_INVALID && !local_address_has_network()) {
@@ -179,7 +179,7 @@ static int bind_to(struct node *n, const char *address, struct buffer *problem)
 /* Is the node still waiting for its address? */
 static bool is_late(const struct node *n)
 {
-	return n->listens[0] == 0 && n->elsewhere[0] != 0;
+	return n->listener.bound[0] == 0 && n->listener.elsewhere[0] != 0;
 }
 
 /* If it may work later, log that once and continue without an error. */
@@ -191,7 +191,8 @@ static int wait_if_late(struct node *n, int rc, size_t start,
 	}
 	if (!is_late(n)) {
 		log_warn("%s; trying again", buffer_text(problem) + start);
-		name_copy(n->elsewhere, sizeof n->elsewhere, wanted(n));
+		name_copy(n->listener.elsewhere, sizeof n->listener.elsewhere,
+			  wanted(n));
 	}
 	problem->size = start;
 	return 0;
@@ -212,19 +213,19 @@ static int bind_known(struct node *n, struct buffer *problem)
 	int rc = at[0] != 0 ? bind_to(n, at, problem) : 0;
 
 	if ((rc == STATUS_INVALID || rc == STATUS_NOT_FOUND) &&
-	    n->listen[0] != 0 && strcmp(at, n->listen) != 0) {
+	    n->listener.wanted[0] != 0 && strcmp(at, n->listener.wanted) != 0) {
 		if (!is_late(n)) {
 			log_warn("%s", buffer_text(problem) + start);
 		}
 		problem->size = start;
-		rc = bind_to(n, n->listen, problem);
+		rc = bind_to(n, n->listener.wanted, problem);
 	}
 	return wait_if_late(n, rc, start, problem);
 }
 
 int listen_as_known(struct node *n, struct buffer *problem)
 {
-	return n->listen_fd < 0 && !is_late(n) ? bind_known(n, problem) : 0;
+	return n->listener.fd < 0 && !is_late(n) ? bind_known(n, problem) : 0;
 }
 
 /* --- Trying again --------------------------------------------------------- */
@@ -244,16 +245,17 @@ static void on_resolved(uv_getaddrinfo_t *request, int status,
 	uv_freeaddrinfo(list);
 	mem_free(request);
 	atomic_store(&is_asking, false);
-	if (status != 0 || n->stopped || n->failed || n->listening) {
+	if (status != 0 || n->ending.stopped || n->ending.failed ||
+	    n->listener.listening) {
 		return;
 	}
 	if (bind_known(n, &problem) != 0) {
 		log_debug("%s", buffer_text(&problem));
-	} else if (n->listen_fd >= 0) {
+	} else if (n->listener.fd >= 0) {
 		accept_listen(n);
-		log_info("listening on %s", n->listens);
+		log_info("listening on %s", n->listener.bound);
 		listen_compare(n);
-		n->dirty = true;
+		n->loop.dirty = true;
 	}
 	buffer_deinit(&problem);
 }
@@ -264,13 +266,14 @@ void listen_sweep(struct node *n)
 	struct address address;
 	uv_getaddrinfo_t *request;
 
-	if (!is_late(n) || address_parse(n->elsewhere, &address) != 0 ||
+	if (!is_late(n) ||
+	    address_parse(n->listener.elsewhere, &address) != 0 ||
 	    atomic_exchange(&is_asking, true)) {
 		return;
 	}
 	request = mem_zalloc(sizeof *request);
 	request->data = n;
-	if (uv_getaddrinfo(&n->loop, request, on_resolved, address.host,
+	if (uv_getaddrinfo(&n->loop.uv, request, on_resolved, address.host,
 			   address.port, &hints) != 0) {
 		mem_free(request);
 		atomic_store(&is_asking, false);
@@ -285,10 +288,10 @@ static bool is_elsewhere(const struct node *n, const char *called)
 {
 	struct address own, other;
 
-	if (!n->listen_given) {
-		return strcmp(n->listens, called) != 0;
+	if (!n->listener.given) {
+		return strcmp(n->listener.bound, called) != 0;
 	}
-	return address_parse(n->listens, &own) != 0 ||
+	return address_parse(n->listener.bound, &own) != 0 ||
 	       address_parse(called, &other) != 0 ||
 	       strcmp(own.port, other.port) != 0;
 }
@@ -301,16 +304,17 @@ void listen_compare(struct node *n)
 	if (is_late(n)) {
 		return; /* it is logged once the node listens */
 	}
-	if (n->listens[0] == 0 || called[0] == 0 || !is_elsewhere(n, called)) {
-		n->elsewhere[0] = 0;
+	if (n->listener.bound[0] == 0 || called[0] == 0 ||
+	    !is_elsewhere(n, called)) {
+		n->listener.elsewhere[0] = 0;
 		return;
 	}
-	if (strcmp(n->elsewhere, called) == 0) {
+	if (strcmp(n->listener.elsewhere, called) == 0) {
 		return;
 	}
-	name_copy(n->elsewhere, sizeof n->elsewhere, called);
+	name_copy(n->listener.elsewhere, sizeof n->listener.elsewhere, called);
 	log_warn("listening on %s, but the cluster has this node at %s: start "
 		 "it again to listen there (change --listen if you gave it), "
 		 "or run: raftfsctl member address %s HOST:PORT",
-		 n->listens, called, n->identity.name);
+		 n->listener.bound, called, n->identity.name);
 }

@@ -17,10 +17,10 @@
 static bool parse(struct node *n, struct bytes data,
 		  struct raft_members *members)
 {
-	if (wire_decode_config(data, &n->parsed) != 0) {
+	if (wire_decode_config(data, &n->scratch.parsed) != 0) {
 		return false;
 	}
-	config_members(&n->parsed, members);
+	config_members(&n->scratch.parsed, members);
 	return true;
 }
 
@@ -33,11 +33,11 @@ static int append_of_log(struct node *n, raft_index index,
 	int rc = log_read(n->log, index, &e);
 
 	if (rc == 0) {
-		rc = wire_decode_config(entry_bytes(e), &n->parsed);
+		rc = wire_decode_config(entry_bytes(e), &n->scratch.parsed);
 		rc = rc != 0 ? STATUS_CORRUPT : 0;
 	}
 	if (rc == 0) {
-		configs_append(&n->configs, index, &n->parsed);
+		configs_append(&n->configs, index, &n->scratch.parsed);
 	} else {
 		buffer_printf(problem,
 			      "the log's configuration at index %llu cannot be "
@@ -73,14 +73,14 @@ int members_start(struct node *n, const struct node_state *state)
 	if (state->members_index == 0 || !wanted) {
 		return 0;
 	}
-	if (wire_decode_config(state->members, &n->parsed) != 0) {
+	if (wire_decode_config(state->members, &n->scratch.parsed) != 0) {
 		return STATUS_CORRUPT;
 	}
 	if (c->index == 0) {
-		configs_reset(c, state->members_index, &n->parsed);
+		configs_reset(c, state->members_index, &n->scratch.parsed);
 	} else {
 		c->before_index = state->members_index;
-		c->before = n->parsed;
+		c->before = n->scratch.parsed;
 	}
 	return 0;
 }
@@ -131,11 +131,11 @@ static void leave_from(struct wire_message *m, struct raft_event *ev, size_t i)
 
 bool members_receive(struct node *n, struct raft_event *ev)
 {
-	struct wire_message *m = &n->message;
+	struct wire_message *m = &n->scratch.message;
 	size_t count = 0;
 
 	for (size_t i = 0; i < m->count; i++) {
-		struct raft_change *change = &n->changes[count];
+		struct raft_change *change = &n->scratch.changes[count];
 
 		if (m->entries[i].kind != ENTRY_MEMBERS) {
 			continue;
@@ -147,14 +147,14 @@ bool members_receive(struct node *n, struct raft_event *ev)
 		if (!parse(n, m->entries[i].data, &change->members)) {
 			return false;
 		}
-		if (!raise_admits(n, n->parsed.level)) {
+		if (!raise_admits(n, n->scratch.parsed.level)) {
 			leave_from(m, ev, i);
 			break;
 		}
 		change->index = m->core.pos.index + 1 + i;
 		count++;
 	}
-	ev->recv.changes = n->changes;
+	ev->recv.changes = n->scratch.changes;
 	ev->recv.change_count = count;
 	return true;
 }
@@ -163,10 +163,10 @@ bool members_receive(struct node *n, struct raft_event *ev)
  * So a damaged node always knows whether it can be repaired. */
 static void note_others(struct node *n)
 {
-	bool others = atomic_load(&n->others);
+	bool others = atomic_load(&n->repair.has_other_voters);
 
 	members_count(n);
-	if (others != atomic_load(&n->others)) {
+	if (others != atomic_load(&n->repair.has_other_voters)) {
 		saver_others(n->saver, !others);
 	}
 }
@@ -179,9 +179,9 @@ void members_saved(struct node *n, raft_index keep,
 		if (entries[i]->kind == ENTRY_MEMBERS) {
 			/* It was decoded when it was received, or made here. */
 			CHECK(wire_decode_config(entry_bytes(entries[i]),
-						 &n->parsed) == 0);
+						 &n->scratch.parsed) == 0);
 			configs_append(&n->configs, entries[i]->index,
-				       &n->parsed);
+				       &n->scratch.parsed);
 		}
 	}
 	note_others(n);
@@ -190,14 +190,14 @@ void members_saved(struct node *n, raft_index keep,
 void members_loaded(struct node *n, raft_index index, struct bytes record)
 {
 	/* It was decoded when it was received. */
-	CHECK(wire_decode_config(record, &n->parsed) == 0);
-	configs_reset(&n->configs, index, &n->parsed);
+	CHECK(wire_decode_config(record, &n->scratch.parsed) == 0);
+	configs_reset(&n->configs, index, &n->scratch.parsed);
 }
 
 void members_enforced(struct node *n, raft_index index)
 {
 	CHECK(index == n->configs.index); /* M1 */
-	n->follow = true;
+	n->links.outdated = true;
 	note_others(n); /* after a snapshot was loaded */
 }
 
@@ -222,6 +222,6 @@ void members_count(struct node *n)
 	}
 	/* Otherwise the node is joining or being repaired. */
 	if (c->index > 0) {
-		atomic_store(&n->others, others);
+		atomic_store(&n->repair.has_other_voters, others);
 	}
 }

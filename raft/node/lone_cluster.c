@@ -78,13 +78,13 @@ static int forget_others(struct node *n, struct buffer *problem)
 	int rc;
 
 	log_state(n->log, &log);
-	rc = vote_file_save(&n->promise, log.hard, false);
+	rc = vote_file_save(&n->files.vote_file, log.hard, false);
 	if (rc == 0) {
-		rc = damage_save(n->disk, &none);
+		rc = damage_save(n->files.disk, &none);
 	}
 	if (rc != 0) {
 		buffer_printf(problem, "cannot write the files of %s: %s",
-			      n->folder, disk_status_text(rc));
+			      n->files.path, disk_status_text(rc));
 	}
 	return rc;
 }
@@ -97,7 +97,7 @@ int node_begin_alone(struct node *n, struct raft_pos pos,
 	if (rc != 0) {
 		return rc;
 	}
-	committed_file_reset(&n->mark);
-	rc = identity_save(n->disk, &n->identity, problem);
+	committed_file_reset(&n->files.committed_file);
+	rc = identity_save(n->files.disk, &n->identity, problem);
 	return rc == 0 ? forget_others(n, problem) : rc;
 }

@@ -29,9 +29,9 @@
 
 void change_request(struct node *n, const struct wire_change *change)
 {
-	struct request *r = &n->requests[n->request_count];
+	struct request *r = &n->requests.at[n->requests.count];
 
-	if (n->request_count == REQUESTS_MAX) {
+	if (n->requests.count == REQUESTS_MAX) {
 		n->client->changed(n->context, change->ticket, STATUS_FULL,
 				   "too many changes are under way");
 		return;
@@ -44,8 +44,8 @@ void change_request(struct node *n, const struct wire_change *change)
 	    config_successor(&n->configs.now, change->name) != NULL) {
 		r->change.kind = MEMBER_UNINVITE;
 	}
-	n->request_count++;
-	n->dirty = true;
+	n->requests.count++;
+	n->loop.dirty = true;
 }
 
 static void done(struct node *n, struct request *r, int status,
@@ -53,7 +53,7 @@ static void done(struct node *n, struct request *r, int status,
 {
 	uint64_t ticket = r->change.ticket;
 
-	*r = n->requests[--n->request_count];
+	*r = n->requests.at[--n->requests.count];
 	n->client->changed(n->context, ticket, status, text);
 }
 
@@ -75,8 +75,8 @@ static bool says_nothing(const struct request *r, int status)
 
 void change_answered(struct node *n, const struct wire_changed *changed)
 {
-	for (size_t i = 0; i < n->request_count; i++) {
-		struct request *r = &n->requests[i];
+	for (size_t i = 0; i < n->requests.count; i++) {
+		struct request *r = &n->requests.at[i];
 
 		if (r->change.ticket != changed->ticket) {
 			continue;
@@ -87,7 +87,7 @@ void change_answered(struct node *n, const struct wire_changed *changed)
 		if (!r->sent || changed->asked + 1 != r->change.asked) {
 			return;
 		}
-		n->dirty = true;
+		n->loop.dirty = true;
 		if (changed->status == STATUS_NOT_LEADER) {
 			r->sent = false; /* there will be another leader */
 			r->rest = clock_ms() + CHANGE_REST_MS;
@@ -133,7 +133,8 @@ static void say_invited(const struct wire_change *change, const char *from,
 static void say_unheard(const struct node *n, const struct wire_member *own,
 			struct buffer *out)
 {
-	if (own != NULL && n->listens[0] == 0 && n->elsewhere[0] == 0) {
+	if (own != NULL && n->listener.bound[0] == 0 &&
+	    n->listener.elsewhere[0] == 0) {
 		buffer_printf(
 			out,
 			"; but first start %s again%s: it is not listening yet",
@@ -226,8 +227,8 @@ static void expire(struct node *n, struct request *r)
 {
 	const struct wire_member *m =
 		config_named(&n->configs.now, r->change.name);
-	const char *why = n->published.waiting[0] != 0
-				  ? n->published.waiting
+	const char *why = n->published.status.waiting[0] != 0
+				  ? n->published.status.waiting
 				  : "the leader does not answer";
 	struct buffer text = {0};
 
@@ -304,10 +305,11 @@ static void ask(struct node *n, struct request *r)
  * limited time after the leader was lost. */
 static raft_ms due_of(const struct node *n, const struct request *r)
 {
-	raft_ms lost = n->unled + LIMIT_TIMEOUT_MS;
+	raft_ms lost = n->contact.unled + LIMIT_TIMEOUT_MS;
 
-	return !r->accepted && n->unled != 0 && lost < r->until ? lost
-								: r->until;
+	return !r->accepted && n->contact.unled != 0 && lost < r->until
+		       ? lost
+		       : r->until;
 }
 
 static void look_for_leader(struct node *n)
@@ -317,7 +319,9 @@ static void look_for_leader(struct node *n)
 	if (led && node_leads(n)) {
 		led = 2 * n->raft.voters_heard > n->raft.voters;
 	}
-	n->unled = led ? 0 : n->unled != 0 ? n->unled : n->now;
+	n->contact.unled = led			   ? 0
+			   : n->contact.unled != 0 ? n->contact.unled
+						   : n->now;
 }
 
 void change_turn(struct node *n)
@@ -325,8 +329,8 @@ void change_turn(struct node *n)
 	struct buffer text = {0};
 
 	look_for_leader(n);
-	for (size_t i = n->request_count; i > 0; i--) {
-		struct request *r = &n->requests[i - 1];
+	for (size_t i = n->requests.count; i > 0; i--) {
+		struct request *r = &n->requests.at[i - 1];
 
 		buffer_reset(&text);
 		if (r->accepted && shows(n, r, &text)) {
@@ -345,8 +349,8 @@ raft_ms change_due(const struct node *n)
 {
 	raft_ms due = lead_due(n);
 
-	for (size_t i = 0; i < n->request_count; i++) {
-		const struct request *r = &n->requests[i];
+	for (size_t i = 0; i < n->requests.count; i++) {
+		const struct request *r = &n->requests.at[i];
 
 		due = due_of(n, r) < due ? due_of(n, r) : due;
 		due = r->rest > n->now && r->rest < due ? r->rest : due;
@@ -359,8 +363,8 @@ void change_removed(struct node *n)
 	struct buffer text = {0};
 
 	buffer_printf(&text, "%s is removed", n->identity.name);
-	for (size_t i = n->request_count; i > 0; i--) {
-		struct request *r = &n->requests[i - 1];
+	for (size_t i = n->requests.count; i > 0; i--) {
+		struct request *r = &n->requests.at[i - 1];
 
 		if (r->change.kind == MEMBER_REMOVE &&
 		    strcmp(r->change.name, n->identity.name) == 0) {
@@ -372,8 +376,8 @@ void change_removed(struct node *n)
 
 void change_stop(struct node *n)
 {
-	while (n->request_count > 0) {
-		struct request *r = &n->requests[0];
+	while (n->requests.count > 0) {
+		struct request *r = &n->requests.at[0];
 
 		if (may_be_done(r)) {
 			done(n, r, STATUS_UNKNOWN,

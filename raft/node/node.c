@@ -24,25 +24,26 @@
 static void free_node(struct node *n)
 {
 	open_data_close(n);
-	committed_file_close(&n->mark);
-	vote_file_close(&n->promise);
-	reserve_close(&n->reserve);
-	if (n->disk != NULL) {
-		n->disk->ops->free(n->disk);
+	committed_file_close(&n->files.committed_file);
+	vote_file_close(&n->files.vote_file);
+	reserve_close(&n->files.reserve);
+	if (n->files.disk != NULL) {
+		n->files.disk->ops->free(n->files.disk);
 	}
-	if (n->listen_fd >= 0) {
-		close(n->listen_fd);
+	if (n->listener.fd >= 0) {
+		close(n->listener.fd);
 	}
-	if (n->lock_fd >= 0) {
-		if (n->forgets) {
-			data_folder_clear(n->folder, &n->home);
+	if (n->files.lock_fd >= 0) {
+		if (n->files.clear_on_close) {
+			data_folder_clear(n->files.path, &n->files.data_folder);
 		}
-		close(n->lock_fd); /* only now may another process begin */
+		/* Only now may another process begin. */
+		close(n->files.lock_fd);
 	}
 	inbox_deinit(&n->inbox);
-	CHECK(pthread_mutex_destroy(&n->mend_mutex) == 0);
-	CHECK(pthread_mutex_destroy(&n->status_mutex) == 0);
-	mem_free(n->folder);
+	CHECK(pthread_mutex_destroy(&n->repair.mutex) == 0);
+	CHECK(pthread_mutex_destroy(&n->published.mutex) == 0);
+	mem_free(n->files.path);
 	mem_free(n);
 }
 
@@ -60,7 +61,7 @@ static bool knows_address(const struct node *n)
  * it than --peers. */
 static bool is_known(const struct node *n)
 {
-	char *path = mem_printf("%s/identity", n->folder);
+	char *path = mem_printf("%s/identity", n->files.path);
 	bool is_there = access(path, F_OK) == 0;
 
 	mem_free(path);
@@ -73,26 +74,30 @@ int node_open(const struct node_config *config, struct node **node,
 	struct node *n = mem_zalloc(sizeof *n);
 	int rc;
 
-	n->lock_fd = n->listen_fd = -1;
-	n->traced = getenv("RAFTFS_TRACE") != NULL;
+	n->files.lock_fd = n->listener.fd = -1;
+	n->options.traced = getenv("RAFTFS_TRACE") != NULL;
 	inbox_init(&n->inbox);
-	CHECK(pthread_mutex_init(&n->status_mutex, NULL) == 0);
-	CHECK(pthread_mutex_init(&n->mend_mutex, NULL) == 0);
-	n->mends = config->repair;
+	CHECK(pthread_mutex_init(&n->published.mutex, NULL) == 0);
+	CHECK(pthread_mutex_init(&n->repair.mutex, NULL) == 0);
+	n->repair.enabled = config->repair;
 	n->restored.life = random_id();
-	n->levels = (struct levels){LEVEL_FIRST, config->level_newest != 0
-							 ? config->level_newest
-							 : LEVEL_NEWEST};
-	n->level_rest_ms = config->level_rest_ms != 0 ? config->level_rest_ms
-						      : LIMIT_LEVEL_REST_MS;
-	n->folder = mem_strdup(config->data);
+	n->options.levels =
+		(struct levels){LEVEL_FIRST, config->level_newest != 0
+						     ? config->level_newest
+						     : LEVEL_NEWEST};
+	n->options.level_rest_ms = config->level_rest_ms != 0
+					   ? config->level_rest_ms
+					   : LIMIT_LEVEL_REST_MS;
+	n->files.path = mem_strdup(config->data);
 
 	rc = options_take(n, config, problem);
-	if (rc == 0 && n->listen[0] != 0 && (n->listen_given || !is_known(n))) {
-		rc = listen_bind(n, n->listen, problem);
+	if (rc == 0 && n->listener.wanted[0] != 0 &&
+	    (n->listener.given || !is_known(n))) {
+		rc = listen_bind(n, n->listener.wanted, problem);
 	}
 	if (rc == 0) {
-		rc = data_folder_open(n->folder, &n->home, problem);
+		rc = data_folder_open(n->files.path, &n->files.data_folder,
+				      problem);
 	}
 	if (rc == 0) {
 		rc = open_data(n, config->name, problem);
@@ -104,9 +109,9 @@ int node_open(const struct node_config *config, struct node **node,
 		rc = listen_as_known(n, problem);
 	}
 	if (rc != 0) {
-		n->forgets = n->home.fresh;
-		if (n->home.made && n->lock_fd < 0) {
-			(void)rmdir(n->folder);
+		n->files.clear_on_close = n->files.data_folder.fresh;
+		if (n->files.data_folder.made && n->files.lock_fd < 0) {
+			(void)rmdir(n->files.path);
 		}
 		free_node(n);
 		return rc;
@@ -118,14 +123,16 @@ int node_open(const struct node_config *config, struct node **node,
 
 void node_close(struct node *n)
 {
-	n->forgets = n->forgets || (n->denied && n->home.fresh && /* E3 */
-				    !n->identity.founded);
+	n->files.clear_on_close =
+		n->files.clear_on_close ||
+		(n->ending.denied && n->files.data_folder.fresh && /* E3 */
+		 !n->identity.founded);
 	free_node(n);
 }
 
 void node_forget(struct node *n)
 {
-	n->forgets = n->home.fresh;
+	n->files.clear_on_close = n->files.data_folder.fresh;
 }
 
 void node_identity(const struct node *n, struct node_identity *identity)
@@ -150,27 +157,27 @@ void node_log(const struct node *n, raft_index *base, raft_index *commit,
 
 void node_space_look(struct node *n)
 {
-	reserve_look(&n->reserve, clock_ms());
+	reserve_look(&n->files.reserve, clock_ms());
 }
 
 bool node_space_has(struct node *n, uint64_t bytes)
 {
-	return reserve_has(&n->reserve, bytes);
+	return reserve_has(&n->files.reserve, bytes);
 }
 
 void node_space_refused(struct node *n, uint64_t bytes)
 {
-	(void)reserve_refused(&n->reserve, bytes);
+	(void)reserve_refused(&n->files.reserve, bytes);
 }
 
 uint64_t node_space_pace(const struct node *n)
 {
-	return reserve_pace(&n->reserve);
+	return reserve_pace(&n->files.reserve);
 }
 
 bool node_space_low(const struct node *n)
 {
-	return reserve_is_low(&n->reserve);
+	return reserve_is_low(&n->files.reserve);
 }
 
 int node_read(struct node *n, raft_index index, struct entry **entry)
@@ -246,7 +253,7 @@ static void save_commit(struct node *n)
 
 static void stop(struct node *n)
 {
-	n->stopped = true;
+	n->ending.stopped = true;
 	change_stop(n);
 	if (n->saver != NULL) {
 		saver_stop(n->saver);
@@ -259,11 +266,11 @@ static void stop(struct node *n)
 	snap_stop(n);
 	peers_stop(n);
 	accept_stop(n);
-	uv_close((uv_handle_t *)&n->wake, NULL);
-	uv_close((uv_handle_t *)&n->timer, NULL);
-	uv_close((uv_handle_t *)&n->sweep, NULL);
-	uv_close((uv_handle_t *)&n->check, NULL);
-	uv_close((uv_handle_t *)&n->prepare, NULL);
+	uv_close((uv_handle_t *)&n->loop.wake, NULL);
+	uv_close((uv_handle_t *)&n->loop.timer, NULL);
+	uv_close((uv_handle_t *)&n->loop.sweep, NULL);
+	uv_close((uv_handle_t *)&n->loop.check, NULL);
+	uv_close((uv_handle_t *)&n->loop.prepare, NULL);
 }
 
 /* Begin to hand over if this node leads. False: there is no need to wait. */
@@ -271,13 +278,13 @@ static bool leave(struct node *n)
 {
 	struct raft_event ev = {.kind = RAFT_EV_TRANSFER};
 
-	if (n->core == NULL || n->raft.role != RAFT_LEADER || n->failed ||
-	    drive_step(n, &ev) != 0) {
+	if (n->core == NULL || n->raft.role != RAFT_LEADER ||
+	    n->ending.failed || drive_step(n, &ev) != 0) {
 		return false;
 	}
 	log_info("handing over to %s",
 		 node_name_of(n, n->raft.transfer_target));
-	n->leaving = clock_ms() + HAND_OVER_MS;
+	n->ending.hand_over_until = clock_ms() + HAND_OVER_MS;
 	return true;
 }
 
@@ -285,11 +292,12 @@ static void on_wake(uv_async_t *wake)
 {
 	struct node *n = wake->data;
 
-	if (n->stopped) {
+	if (n->ending.stopped) {
 		return;
 	}
 	atomic_store(&n->inbox.poked, false); /* before anything is read */
-	if (atomic_load(&n->inbox.stop) && n->leaving == 0 && !leave(n)) {
+	if (atomic_load(&n->inbox.stop) && n->ending.hand_over_until == 0 &&
+	    !leave(n)) {
 		stop(n);
 		return;
 	}
@@ -300,12 +308,12 @@ static void on_wake(uv_async_t *wake)
  * the other one leads. */
 void node_leave_turn(struct node *n)
 {
-	if (n->leaving == 0 || n->stopped) {
+	if (n->ending.hand_over_until == 0 || n->ending.stopped) {
 		return;
 	}
 	if ((n->raft.leader != 0 && n->raft.role != RAFT_LEADER) ||
 	    (n->raft.role == RAFT_LEADER && n->raft.transfer_target == 0) ||
-	    clock_ms() >= n->leaving) {
+	    clock_ms() >= n->ending.hand_over_until) {
 		stop(n);
 	}
 }
@@ -314,7 +322,7 @@ static void on_sweep(uv_timer_t *sweep)
 {
 	struct node *n = sweep->data;
 
-	n->dirty = true;
+	n->loop.dirty = true;
 	peers_sweep(n);
 	peers_ping(n);
 	raise_sweep(n);
@@ -338,23 +346,24 @@ static void *run(void *context)
 {
 	struct node *n = context;
 
-	CHECK(uv_run(&n->loop, UV_RUN_DEFAULT) == 0);
+	CHECK(uv_run(&n->loop.uv, UV_RUN_DEFAULT) == 0);
 	return NULL;
 }
 
 static void init_handles(struct node *n)
 {
-	CHECK(uv_loop_init(&n->loop) == 0);
-	CHECK(uv_async_init(&n->loop, &n->wake, on_wake) == 0);
-	CHECK(uv_timer_init(&n->loop, &n->timer) == 0);
-	CHECK(uv_timer_init(&n->loop, &n->sweep) == 0);
-	CHECK(uv_check_init(&n->loop, &n->check) == 0);
-	CHECK(uv_prepare_init(&n->loop, &n->prepare) == 0);
-	n->wake.data = n->timer.data = n->sweep.data = n;
-	n->check.data = n->prepare.data = n;
-	CHECK(uv_timer_start(&n->sweep, on_sweep, SWEEP_MS, SWEEP_MS) == 0);
-	CHECK(uv_check_start(&n->check, on_check) == 0);
-	CHECK(uv_prepare_start(&n->prepare, on_prepare) == 0);
+	CHECK(uv_loop_init(&n->loop.uv) == 0);
+	CHECK(uv_async_init(&n->loop.uv, &n->loop.wake, on_wake) == 0);
+	CHECK(uv_timer_init(&n->loop.uv, &n->loop.timer) == 0);
+	CHECK(uv_timer_init(&n->loop.uv, &n->loop.sweep) == 0);
+	CHECK(uv_check_init(&n->loop.uv, &n->loop.check) == 0);
+	CHECK(uv_prepare_init(&n->loop.uv, &n->loop.prepare) == 0);
+	n->loop.wake.data = n->loop.timer.data = n->loop.sweep.data = n;
+	n->loop.check.data = n->loop.prepare.data = n;
+	CHECK(uv_timer_start(&n->loop.sweep, on_sweep, SWEEP_MS, SWEEP_MS) ==
+	      0);
+	CHECK(uv_check_start(&n->loop.check, on_check) == 0);
+	CHECK(uv_prepare_start(&n->loop.prepare, on_prepare) == 0);
 }
 
 int node_start(struct node *n, const struct node_state *state)
@@ -393,8 +402,8 @@ int node_start(struct node *n, const struct node_state *state)
 	if (n->identity.founded) {
 		begin_core(n);
 	}
-	n->dirty = true;
-	if (pthread_create(&n->thread, NULL, run, n) != 0) {
+	n->loop.dirty = true;
+	if (pthread_create(&n->loop.thread, NULL, run, n) != 0) {
 		log_fatal("cannot start the node's thread");
 	}
 	CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
@@ -405,8 +414,8 @@ void node_stop(struct node *n)
 {
 	atomic_store(&n->inbox.stop, true);
 	inbox_poke(n);
-	CHECK(pthread_join(n->thread, NULL) == 0);
-	CHECK(uv_loop_close(&n->loop) == 0);
+	CHECK(pthread_join(n->loop.thread, NULL) == 0);
+	CHECK(uv_loop_close(&n->loop.uv) == 0);
 	propose_deinit(n);
 	snap_deinit(n);
 	if (n->core != NULL) {

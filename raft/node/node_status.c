@@ -13,18 +13,18 @@
  * (N2). */
 void publish_lease(struct node *n)
 {
-	atomic_store_explicit(&n->lease_commit, n->raft.commit,
+	atomic_store_explicit(&n->published.lease_commit, n->raft.commit,
 			      memory_order_relaxed);
-	atomic_store_explicit(&n->lease_until, n->raft.lease_until,
+	atomic_store_explicit(&n->published.lease_until, n->raft.lease_until,
 			      memory_order_release);
 }
 
 bool node_lease(const struct node *n, raft_index *index)
 {
-	raft_ms until =
-		atomic_load_explicit(&n->lease_until, memory_order_acquire);
-	raft_index commit =
-		atomic_load_explicit(&n->lease_commit, memory_order_relaxed);
+	raft_ms until = atomic_load_explicit(&n->published.lease_until,
+					     memory_order_acquire);
+	raft_index commit = atomic_load_explicit(&n->published.lease_commit,
+						 memory_order_relaxed);
 
 	if (until == 0 || clock_ms() >= until) {
 		return false;
@@ -189,9 +189,9 @@ static void say_quorum(struct node *n, struct buffer *out)
 /* Return why nothing answers at --join; "": not known yet. */
 static const char *seed_problem(const struct node *n)
 {
-	for (size_t i = 0; i < n->peer_count; i++) {
-		if (n->peers[i]->seed) {
-			return n->peers[i]->problem;
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		if (n->links.peers[i]->seed) {
+			return n->links.peers[i]->problem;
 		}
 	}
 	return "";
@@ -201,18 +201,18 @@ static void say_joining(const struct node *n, struct buffer *out)
 {
 	const char *problem = seed_problem(n);
 
-	buffer_printf(out, "joining: waiting for %s%s%s", n->join,
+	buffer_printf(out, "joining: waiting for %s%s%s", n->options.join,
 		      problem[0] != 0 ? ": " : "", problem);
 }
 
 static void say_waiting(struct node *n, struct buffer *out)
 {
-	if (n->failed) {
-		buffer_printf(out, "%s", n->failure);
-	} else if (!n->identity.founded && n->join[0] != 0) {
+	if (n->ending.failed) {
+		buffer_printf(out, "%s", n->ending.failure);
+	} else if (!n->identity.founded && n->options.join[0] != 0) {
 		say_joining(n, out);
 	} else if (!n->identity.founded) {
-		founding_waiting(&n->found, out);
+		founding_waiting(&n->founding, out);
 	} else {
 		say_quorum(n, out);
 	}
@@ -287,25 +287,25 @@ void publish_led(struct node *n)
 	    2 * raft->voters_heard > raft->voters) {
 		led = n->now;
 	}
-	n->led = led > n->led ? led : n->led;
+	n->contact.led = led > n->contact.led ? led : n->contact.led;
 }
 
 /* Return when the leader was last heard and could be reached as well. */
 static raft_ms leader_heard(struct node *n)
 {
 	if (is_led(n)) {
-		n->reached = n->now;
+		n->contact.reached = n->now;
 	}
-	return n->raft.leader_heard < n->reached ? n->raft.leader_heard
-						 : n->reached;
+	return n->raft.leader_heard < n->contact.reached ? n->raft.leader_heard
+							 : n->contact.reached;
 }
 
 void publish_status(struct node *n)
 {
-	struct node_status *s = &n->published;
+	struct node_status *s = &n->published.status;
 	const struct wire_config *c = peers_config(n);
-	const struct wire_member *members = n->configured;
-	size_t count = n->configured_count;
+	const struct wire_member *members = n->options.founders;
+	size_t count = n->options.founder_count;
 	struct buffer waiting = {0};
 	struct log_state log;
 
@@ -316,28 +316,30 @@ void publish_status(struct node *n)
 	say_waiting(n, &waiting);
 	log_state(n->log, &log);
 
-	pthread_mutex_lock(&n->status_mutex);
+	pthread_mutex_lock(&n->published.mutex);
 	s->raft = n->raft;
 	s->raft.self = n->identity.self;
 	s->raft.leader_heard = leader_heard(n);
 	s->founded = n->identity.founded;
-	s->joining = !s->founded && n->join[0] != 0;
-	s->asking = n->join[0] != 0 && !n->seeded && seed_problem(n)[0] == 0;
+	s->joining = !s->founded && n->options.join[0] != 0;
+	s->asking = n->options.join[0] != 0 && !n->links.seeded &&
+		    seed_problem(n)[0] == 0;
 	memcpy(s->cluster, n->identity.founding.cluster, sizeof s->cluster);
 	(void)snprintf(s->waiting, sizeof s->waiting, "%s",
 		       buffer_text(&waiting));
-	name_copy(s->listens, sizeof s->listens, n->listens);
-	name_copy(s->elsewhere, sizeof s->elsewhere, n->elsewhere);
+	name_copy(s->listens, sizeof s->listens, n->listener.bound);
+	name_copy(s->elsewhere, sizeof s->elsewhere, n->listener.elsewhere);
 	publish_led(n);
-	s->led = n->led;
+	s->led = n->contact.led;
 	s->damage[0] = 0;
 	if (n->raft.repairing) {
-		pthread_mutex_lock(&n->mend_mutex);
-		(void)snprintf(s->damage, sizeof s->damage, "%s", n->mend.what);
-		pthread_mutex_unlock(&n->mend_mutex);
+		pthread_mutex_lock(&n->repair.mutex);
+		(void)snprintf(s->damage, sizeof s->damage, "%s",
+			       n->repair.damage.what);
+		pthread_mutex_unlock(&n->repair.mutex);
 	}
 	s->log_bytes = log.bytes;
-	s->bad_frames = n->bad_frames;
+	s->bad_frames = n->links.bad_frames;
 	name_copy(s->transfer, sizeof s->transfer,
 		  n->raft.transfer_target != 0
 			  ? node_name_of(n, n->raft.transfer_target)
@@ -348,13 +350,13 @@ void publish_status(struct node *n)
 	for (size_t i = 0; i < count; i++) {
 		fill_member(n, &members[i], &s->members[i]);
 	}
-	pthread_mutex_unlock(&n->status_mutex);
+	pthread_mutex_unlock(&n->published.mutex);
 	buffer_deinit(&waiting);
 }
 
 void node_status(struct node *n, struct node_status *status)
 {
-	pthread_mutex_lock(&n->status_mutex);
-	*status = n->published;
-	pthread_mutex_unlock(&n->status_mutex);
+	pthread_mutex_lock(&n->published.mutex);
+	*status = n->published.status;
+	pthread_mutex_unlock(&n->published.mutex);
 }

@@ -33,24 +33,25 @@ static int open_disk(const char *path, struct disk **disk,
 static int open_identity(struct node *n, const char *name,
 			 struct buffer *problem)
 {
-	int rc = open_disk(n->folder, &n->disk, problem);
+	int rc = open_disk(n->files.path, &n->files.disk, problem);
 	size_t start = problem->size;
 
 	if (rc != 0) {
 		return rc;
 	}
-	rc = identity_load(n->disk, n->levels.newest, &n->identity, problem);
+	rc = identity_load(n->files.disk, n->options.levels.newest,
+			   &n->identity, problem);
 	if (rc == STATUS_NOT_FOUND) {
 		identity_make(&n->identity, name);
 		return 0;
 	}
 	if (rc == 0 && strcmp(n->identity.name, name) != 0) {
 		buffer_printf(problem, "%s belongs to node %s, not %s",
-			      n->folder, n->identity.name, name);
+			      n->files.path, n->identity.name, name);
 		return STATUS_FOREIGN;
 	}
 	if (rc != 0 && problem->size > start) {
-		buffer_printf(problem, " in %s", n->folder);
+		buffer_printf(problem, " in %s", n->files.path);
 	}
 	return rc;
 }
@@ -61,9 +62,9 @@ void open_data_close(struct node *n)
 		log_close(n->log);
 		n->log = NULL;
 	}
-	if (n->log_disk != NULL) {
-		n->log_disk->ops->free(n->log_disk);
-		n->log_disk = NULL;
+	if (n->files.log_disk != NULL) {
+		n->files.log_disk->ops->free(n->files.log_disk);
+		n->files.log_disk = NULL;
 	}
 }
 
@@ -71,11 +72,11 @@ void open_data_close(struct node *n)
  * ahead of the log (vote_file.h, H1). */
 static int check_end(struct node *n, struct buffer *problem)
 {
-	const struct vote_file *p = &n->promise;
+	const struct vote_file *p = &n->files.vote_file;
 	struct log_state log;
 
 	log_state(n->log, &log);
-	if (n->mend.phase == MEND_NONE && p->known &&
+	if (n->repair.damage.phase == MEND_NONE && p->known &&
 	    (log.hard.term < p->hard.term ||
 	     (log.hard.term == p->hard.term && p->hard.vote != 0 &&
 	      log.hard.vote != p->hard.vote))) {
@@ -86,7 +87,7 @@ static int check_end(struct node *n, struct buffer *problem)
 			      (unsigned long long)p->hard.term);
 		return STATUS_CORRUPT;
 	}
-	if (n->mend.phase == MEND_NONE && log.last == 0 &&
+	if (n->repair.damage.phase == MEND_NONE && log.last == 0 &&
 	    n->identity.log_begun && !n->identity.joined) {
 		buffer_printf(problem, GONE);
 		return STATUS_CORRUPT;
@@ -96,12 +97,12 @@ static int check_end(struct node *n, struct buffer *problem)
 
 static void say_where(struct node *n, int rc, struct buffer *problem)
 {
-	const uint64_t need = START_BYTES + n->segment_bytes;
+	const uint64_t need = START_BYTES + n->options.segment_bytes;
 	uint64_t free, total;
 
-	buffer_printf(problem, " (in %s/log", n->folder);
+	buffer_printf(problem, " (in %s/log", n->files.path);
 	if (rc == STATUS_NO_SPACE &&
-	    n->disk->ops->space(n->disk, &free, &total) == 0) {
+	    n->files.disk->ops->space(n->files.disk, &free, &total) == 0) {
 		buffer_printf(
 			problem,
 			"; a start takes %llu MiB there, and %llu MiB are "
@@ -115,16 +116,16 @@ static void say_where(struct node *n, int rc, struct buffer *problem)
 
 static int try_log(struct node *n, struct buffer *problem)
 {
-	char *path = mem_printf("%s/log", n->folder);
-	struct log_config config = {.segment_bytes = n->segment_bytes};
+	char *path = mem_printf("%s/log", n->files.path);
+	struct log_config config = {.segment_bytes = n->options.segment_bytes};
 	bool made = false;
 	int rc = options_folder(path, &made, problem);
 
 	if (rc == 0) {
-		rc = open_disk(path, &n->log_disk, problem);
+		rc = open_disk(path, &n->files.log_disk, problem);
 	}
 	if (rc == 0) {
-		config.disk = n->log_disk;
+		config.disk = n->files.log_disk;
 		rc = log_open(&config, &n->log, problem);
 		if (rc == 0 && problem->size > 0) {
 			log_warn("%s", buffer_text(problem));
@@ -145,7 +146,7 @@ static int open_log(struct node *n, struct buffer *problem)
 {
 	int rc = 0;
 
-	if (n->mend.phase != MEND_WANTED) {
+	if (n->repair.damage.phase != MEND_WANTED) {
 		rc = try_log(n, problem);
 	}
 	if (rc == STATUS_CORRUPT) {
@@ -155,13 +156,13 @@ static int open_log(struct node *n, struct buffer *problem)
 			buffer_reset(problem);
 		}
 	}
-	if (rc == 0 && n->mend.phase == MEND_WANTED) {
+	if (rc == 0 && n->repair.damage.phase == MEND_WANTED) {
 		rc = damage_set_aside(n, problem);
 		if (rc == 0) {
 			rc = try_log(n, problem);
 		}
 	}
-	return rc != 0 || n->mend.phase == MEND_NONE
+	return rc != 0 || n->repair.damage.phase == MEND_NONE
 		       ? rc
 		       : damage_promise(n, problem);
 }
@@ -173,12 +174,12 @@ static void found_alone(struct node *n)
 	struct wire_config founding;
 	struct buffer record = {0};
 
-	if (n->identity.founded || n->configured_count != 1 ||
-	    !founding_ready(&n->found)) {
+	if (n->identity.founded || n->options.founder_count != 1 ||
+	    !founding_ready(&n->founding)) {
 		return;
 	}
 	random_bytes(cluster, sizeof cluster);
-	founding_make(&n->found, cluster, &founding);
+	founding_make(&n->founding, cluster, &founding);
 	wire_encode_config(&record, &founding);
 	identity_found(&n->identity, buffer_bytes(&record), &founding);
 	buffer_deinit(&record);
@@ -188,18 +189,18 @@ static void found_alone(struct node *n)
  * The node may have voted and acknowledged entries there. */
 static int check_new(struct node *n, struct buffer *problem)
 {
-	char *path = mem_printf("%s/log", n->folder);
+	char *path = mem_printf("%s/log", n->files.path);
 	int rc = 0;
 
 	if (n->identity.boot == 0 && access(path, F_OK) == 0) {
 		buffer_printf(problem,
 			      "%s has a log, but its file identity is "
 			      "missing",
-			      n->folder);
+			      n->files.path);
 		rc = STATUS_CORRUPT;
 	}
 	if (n->identity.log_begun && access(path, F_OK) != 0 &&
-	    n->mend.phase != MEND_WANTED) {
+	    n->repair.damage.phase != MEND_WANTED) {
 		buffer_printf(problem, GONE);
 		rc = damage_want(n, GONE, problem);
 		if (rc == 0) {
@@ -213,11 +214,12 @@ static int check_new(struct node *n, struct buffer *problem)
 /* Open the files that a repair needs, and see whether one is under way. */
 static int open_repair(struct node *n, struct buffer *problem)
 {
-	int rc = vote_file_open(&n->promise, n->disk);
+	int rc = vote_file_open(&n->files.vote_file, n->files.disk);
 
 	if (rc == 0) {
-		atomic_store(&n->others, n->promise.others);
-		rc = damage_load(n->disk, &n->mend);
+		atomic_store(&n->repair.has_other_voters,
+			     n->files.vote_file.others);
+		rc = damage_load(n->files.disk, &n->repair.damage);
 	}
 	if (rc == STATUS_VERSION) {
 		buffer_printf(problem,
@@ -225,18 +227,19 @@ static int open_repair(struct node *n, struct buffer *problem)
 			      "this, " RAFTFS_VERSION
 			      ": install the newer release on this node and "
 			      "start it again",
-			      n->folder);
+			      n->files.path);
 	} else if (rc != 0) {
 		buffer_printf(problem, "cannot open the files of %s: %s",
-			      n->folder, disk_status_text(rc));
-	} else if (n->mend.phase == MEND_WANTED && !n->mends) {
+			      n->files.path, disk_status_text(rc));
+	} else if (n->repair.damage.phase == MEND_WANTED &&
+		   !n->repair.enabled) {
 		buffer_printf(problem,
 			      "%s: this node waits to be repaired from its "
 			      "peers",
-			      n->mend.what);
+			      n->repair.damage.what);
 		rc = STATUS_CORRUPT;
-	} else if (n->mend.phase == MEND_BEGUN) {
-		log_info("the repair continues: %s", n->mend.what);
+	} else if (n->repair.damage.phase == MEND_BEGUN) {
+		log_info("the repair continues: %s", n->repair.damage.what);
 	}
 	return rc;
 }
@@ -244,7 +247,7 @@ static int open_repair(struct node *n, struct buffer *problem)
 int open_data(struct node *n, const char *name, struct buffer *problem)
 {
 	bool is_new;
-	int rc = identity_lock(n->folder, &n->lock_fd, problem);
+	int rc = identity_lock(n->files.path, &n->files.lock_fd, problem);
 
 	if (rc == 0) {
 		rc = open_identity(n, name, problem);
@@ -259,36 +262,38 @@ int open_data(struct node *n, const char *name, struct buffer *problem)
 		return rc;
 	}
 	is_new = n->identity.boot == 0;
-	if (n->configured_count > 0) {
-		founding_init(&n->found, name, n->identity.self, n->levels,
-			      n->configured, n->configured_count);
+	if (n->options.founder_count > 0) {
+		founding_init(&n->founding, name, n->identity.self,
+			      n->options.levels, n->options.founders,
+			      n->options.founder_count);
 	}
 	found_alone(n);
-	reserve_open(&n->reserve, n->disk, false);
-	reserve_begin(&n->reserve, START_BYTES);
+	reserve_open(&n->files.reserve, n->files.disk, false);
+	reserve_begin(&n->files.reserve, START_BYTES);
 	identity_start(&n->identity, clock_wall_ns() / 1000000);
 	if (is_new) { /* first, because a log without it counts as damage */
-		rc = identity_save(n->disk, &n->identity, problem);
+		rc = identity_save(n->files.disk, &n->identity, problem);
 	}
 	if (rc == 0) {
 		rc = open_log(n, problem);
 	}
 	if (rc == 0 && !is_new) {
-		rc = identity_save(n->disk, &n->identity, problem);
+		rc = identity_save(n->files.disk, &n->identity, problem);
 	}
 	if (rc == 0) {
-		rc = committed_file_open(&n->mark, n->disk);
+		rc = committed_file_open(&n->files.committed_file,
+					 n->files.disk);
 		if (rc != 0) {
 			buffer_printf(problem, "cannot open %s/committed: %s",
-				      n->folder, disk_status_text(rc));
+				      n->files.path, disk_status_text(rc));
 		}
 	}
 	if (rc == 0) {
 		rc = begin_log(n, problem);
 	}
 	if (rc == 0 && n->identity.founded) { /* else it may be unused */
-		reserve_want(&n->reserve);
-		reserve_look(&n->reserve, clock_ms());
+		reserve_want(&n->files.reserve);
+		reserve_look(&n->files.reserve, clock_ms());
 	}
 	return rc;
 }

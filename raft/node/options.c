@@ -48,7 +48,7 @@ static int take_peer(struct wire_member *to, const struct node_peer *peer,
 static int take_peers(struct node *n, const struct node_config *config,
 		      struct buffer *problem)
 {
-	struct wire_member *members = n->configured;
+	struct wire_member *members = n->options.founders;
 	int rc;
 
 	if (config->peer_count > LIMIT_VOTERS) {
@@ -62,9 +62,9 @@ static int take_peers(struct node *n, const struct node_config *config,
 			return rc;
 		}
 	}
-	n->configured_count = config->peer_count;
-	qsort(members, n->configured_count, sizeof *members, by_name);
-	for (size_t i = 1; i < n->configured_count; i++) {
+	n->options.founder_count = config->peer_count;
+	qsort(members, n->options.founder_count, sizeof *members, by_name);
+	for (size_t i = 1; i < n->options.founder_count; i++) {
 		if (strcmp(members[i - 1].name, members[i].name) == 0) {
 			buffer_printf(problem, "peer %s is named twice",
 				      members[i].name);
@@ -82,12 +82,12 @@ static int take_own(struct node *n, const struct node_config *config,
 	const struct wire_member *own = NULL;
 	struct address address;
 
-	for (size_t i = 0; i < n->configured_count; i++) {
-		if (strcmp(n->configured[i].name, config->name) == 0) {
-			own = &n->configured[i];
+	for (size_t i = 0; i < n->options.founder_count; i++) {
+		if (strcmp(n->options.founders[i].name, config->name) == 0) {
+			own = &n->options.founders[i];
 		}
 	}
-	if (n->configured_count > 0 && own == NULL) {
+	if (n->options.founder_count > 0 && own == NULL) {
 		buffer_printf(problem, "node %s is not among its own peers",
 			      config->name);
 		return STATUS_INVALID;
@@ -100,32 +100,36 @@ static int take_own(struct node *n, const struct node_config *config,
 				      config->listen);
 			return STATUS_INVALID;
 		}
-		name_copy(n->listen, sizeof n->listen, config->listen);
-		n->listen_given = true;
+		name_copy(n->listener.wanted, sizeof n->listener.wanted,
+			  config->listen);
+		n->listener.given = true;
 	} else if (own != NULL) {
-		name_copy(n->listen, sizeof n->listen, own->address);
+		name_copy(n->listener.wanted, sizeof n->listener.wanted,
+			  own->address);
 	}
 	if (own == NULL && config->join == NULL) {
 		/* A node alone is its own only peer. */
-		name_copy(n->configured[0].name, sizeof n->configured[0].name,
-			  config->name);
-		name_copy(n->configured[0].address,
-			  sizeof n->configured[0].address, n->listen);
-		n->configured_count = 1;
+		name_copy(n->options.founders[0].name,
+			  sizeof n->options.founders[0].name, config->name);
+		name_copy(n->options.founders[0].address,
+			  sizeof n->options.founders[0].address,
+			  n->listener.wanted);
+		n->options.founder_count = 1;
 	}
-	if (n->configured_count == 1 &&
-	    !address_is_callable(n->configured[0].address)) {
+	if (n->options.founder_count == 1 &&
+	    !address_is_callable(n->options.founders[0].address)) {
 		/* It can be set later: raftfsctl member address. */
-		n->configured[0].address[0] = 0;
+		n->options.founders[0].address[0] = 0;
 	}
 	return 0;
 }
 
 int options_check_founders(const struct node *n, struct buffer *problem)
 {
-	for (size_t i = 0; n->configured_count > 1 && i < n->configured_count;
+	for (size_t i = 0;
+	     n->options.founder_count > 1 && i < n->options.founder_count;
 	     i++) {
-		const struct wire_member *m = &n->configured[i];
+		const struct wire_member *m = &n->options.founders[i];
 
 		if (!address_is_callable(m->address)) {
 			buffer_printf(problem,
@@ -159,7 +163,7 @@ static int take_join(struct node *n, const struct node_config *config,
 			      config->join);
 		return STATUS_INVALID;
 	}
-	name_copy(n->join, sizeof n->join, config->join);
+	name_copy(n->options.join, sizeof n->options.join, config->join);
 	return 0;
 }
 
@@ -180,33 +184,37 @@ int options_take(struct node *n, const struct node_config *config,
 	if (rc == 0) {
 		rc = take_own(n, config, problem);
 	}
-	n->config = (struct raft_config){
+	n->options.core = (struct raft_config){
 		.heartbeat_ms = config->heartbeat_ms,
 		.election_ms = config->election_ms,
 		.disk_stall_ms = config->disk_stall_ms,
 	};
-	n->only_loopback = config->only_loopback;
-	n->snapshot_rate = config->snapshot_rate != 0 ? config->snapshot_rate
-						      : LIMIT_SNAPSHOT_RATE;
-	if (n->config.heartbeat_ms == 0) {
-		n->config.heartbeat_ms = LIMIT_HEARTBEAT_MS;
+	n->options.only_loopback = config->only_loopback;
+	n->options.snapshot_rate = config->snapshot_rate != 0
+					   ? config->snapshot_rate
+					   : LIMIT_SNAPSHOT_RATE;
+	if (n->options.core.heartbeat_ms == 0) {
+		n->options.core.heartbeat_ms = LIMIT_HEARTBEAT_MS;
 	}
-	if (n->config.election_ms == 0) {
-		n->config.election_ms = LIMIT_ELECTION_MS;
+	if (n->options.core.election_ms == 0) {
+		n->options.core.election_ms = LIMIT_ELECTION_MS;
 	}
-	if (n->config.disk_stall_ms == 0) {
-		n->config.disk_stall_ms = LIMIT_DISK_STALL_MS;
+	if (n->options.core.disk_stall_ms == 0) {
+		n->options.core.disk_stall_ms = LIMIT_DISK_STALL_MS;
 	}
-	n->config.message_bytes = config->message_bytes != 0
-					  ? config->message_bytes
-					  : LIMIT_MESSAGE_BYTES;
-	n->segment_bytes = config->segment_bytes != 0 ? config->segment_bytes
-						      : LIMIT_SEGMENT_BYTES;
-	n->log_bytes =
+	n->options.core.message_bytes = config->message_bytes != 0
+						? config->message_bytes
+						: LIMIT_MESSAGE_BYTES;
+	n->options.segment_bytes = config->segment_bytes != 0
+					   ? config->segment_bytes
+					   : LIMIT_SEGMENT_BYTES;
+	n->options.log_bytes =
 		config->log_bytes != 0 ? config->log_bytes : LIMIT_LOG_BYTES;
-	n->cut_tail = config->cut_tail_entries != 0 ? config->cut_tail_entries
-						    : CUT_TAIL_ENTRIES;
-	if (rc == 0 && n->config.election_ms < 2 * n->config.heartbeat_ms) {
+	n->options.retained_entries = config->cut_tail_entries != 0
+					      ? config->cut_tail_entries
+					      : CUT_TAIL_ENTRIES;
+	if (rc == 0 &&
+	    n->options.core.election_ms < 2 * n->options.core.heartbeat_ms) {
 		buffer_printf(problem, "the election timeout must be at least "
 				       "twice the heartbeat");
 		rc = STATUS_INVALID;

@@ -2,7 +2,7 @@
 /* peer.c - the dialled half of a link: resolve, connect, greet, and keep the
  * connection.
  *
- * The diagram of the states is in node_internal.h. Everything that ends a
+ * The diagram of the states is in links.h. Everything that ends a
  * connection leads to peer_retry(), the only place that begins a back-off. The
  * back-off grows until a link has been up for a while, because a peer may
  * accept the HELLO and refuse right after it, each time.
@@ -58,7 +58,8 @@ static const char *own_address(const struct node *n)
 	if (own != NULL && address_is_callable(own->address)) {
 		return own->address;
 	}
-	return address_is_callable(n->listen) ? n->listen : "";
+	return address_is_callable(n->listener.wanted) ? n->listener.wanted
+						       : "";
 }
 
 void peer_is_foreign(struct peer *p, const char *problem)
@@ -70,9 +71,9 @@ void peer_is_foreign(struct peer *p, const char *problem)
 
 	p->foreign = true;
 	peer_note(p, problem);
-	for (size_t i = 0; i < n->peer_count; i++) {
-		others += n->peers[i]->guest ? 0 : 1;
-		foreign += n->peers[i]->foreign ? 1 : 0;
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		others += n->links.peers[i]->guest ? 0 : 1;
+		foreign += n->links.peers[i]->foreign ? 1 : 0;
 	}
 	/* The members are the others and this node. If the core knows when it
 	 * last heard a leader, this node has had one. */
@@ -86,7 +87,7 @@ void peer_is_foreign(struct peer *p, const char *problem)
 		       "raftfsctl recover made that cluster from this one, "
 		       "empty the folder and run on a member: "
 		       "raftfsctl member add %s %s",
-		       n->folder, own, problem, n->identity.name,
+		       n->files.path, own, problem, n->identity.name,
 		       address[0] != 0 ? address : "HOST:PORT");
 	begin_fail(n, line);
 }
@@ -98,15 +99,15 @@ static void peer_retry(struct peer *p, const char *why)
 
 	p->out = NULL;
 	p->state = PEER_WAITING;
-	n->dirty = true;
-	if (p->seed && n->seeded) {
+	n->loop.dirty = true;
+	if (p->seed && n->links.seeded) {
 		return; /* it has answered what it was asked */
 	}
 	peer_note(p, why);
 	if (!n->identity.founded && !p->seed) {
-		founding_lost(&n->found, p->member.name, why);
+		founding_lost(&n->founding, p->member.name, why);
 	}
-	if (n->failed) {
+	if (n->ending.failed) {
 		return;
 	}
 	random_bytes(&jitter, sizeof jitter);
@@ -146,7 +147,7 @@ static void connect_to(struct peer *p)
 	size_t turn = p->attempts % p->address_count;
 	const struct sockaddr *to =
 		(const struct sockaddr *)&p->addresses[turn];
-	struct conn *c = conn_new(&p->node->loop, &dialled_ops, p->node,
+	struct conn *c = conn_new(&p->node->loop.uv, &dialled_ops, p->node,
 				  WIRE_CONFIG_BYTES_MAX);
 	int rc;
 
@@ -192,7 +193,7 @@ static void on_resolved(uv_getaddrinfo_t *resolve, int status,
 	if (count > 0) {
 		p->address_count = count;
 	}
-	if (p->node->stopped || p->state != PEER_RESOLVING) {
+	if (p->node->ending.stopped || p->state != PEER_RESOLVING) {
 		return;
 	}
 	if (count == 0) {
@@ -230,7 +231,7 @@ static void resolve(struct peer *p)
 		return;
 	}
 	p->resolve.data = p;
-	rc = uv_getaddrinfo(&p->node->loop, &p->resolve, on_resolved,
+	rc = uv_getaddrinfo(&p->node->loop.uv, &p->resolve, on_resolved,
 			    address.host, address.port, &hints);
 	p->resolving = rc == 0;
 }
@@ -290,7 +291,7 @@ void peer_hello(struct node *n, struct conn *c, const char *target,
 	bool joining = target[0] == 0;
 	struct wire_hello hello = {
 		.level = peers_self(n).level,
-		.levels = n->levels,
+		.levels = n->options.levels,
 		.release = RAFTFS_VERSION,
 		.founded = id->founded && !joining,
 		.id = id->self,
@@ -312,8 +313,8 @@ void peer_hello(struct node *n, struct conn *c, const char *target,
 		memcpy(hello.cluster, id->founding.cluster,
 		       sizeof hello.cluster);
 	} else if (!joining) {
-		hello.count = n->configured_count;
-		memcpy(hello.members, n->configured,
+		hello.count = n->options.founder_count;
+		memcpy(hello.members, n->options.founders,
 		       hello.count * sizeof hello.members[0]);
 	}
 	wire_encode_hello(conn_frame(c, &start), &hello);
@@ -368,7 +369,7 @@ static void on_room(struct conn *c)
 {
 	struct node *n = c->owner;
 
-	n->dirty = true;
+	n->loop.dirty = true;
 }
 
 void peer_share(struct node *n, struct conn *c, const struct wire_hello *hello)
@@ -376,10 +377,10 @@ void peer_share(struct node *n, struct conn *c, const struct wire_hello *hello)
 	struct peer *p = c->peer;
 	bool sends = p->out == c; /* the accepted connection only receives */
 
-	if (n->levels.newest >= LEVEL_LANES &&
+	if (n->options.levels.newest >= LEVEL_LANES &&
 	    hello->levels.newest >= LEVEL_LANES) {
 		c->room = on_room;
-		conn_share(c, sends ? n->config.election_ms / 4 : 0);
+		conn_share(c, sends ? n->options.core.election_ms / 4 : 0);
 	}
 }
 
@@ -399,7 +400,7 @@ static void greeted(struct peer *p, const struct wire_hello *hello)
 	p->member.id = p->seed ? 0 : hello->id;
 	p->answered = hello->id;
 	p->problem[0] = 0;
-	n->dirty = true;
+	n->loop.dirty = true;
 	if (!p->seed) { /* an address to join at is not used as a link */
 		peer_share(n, p->out, hello);
 	}
@@ -410,7 +411,7 @@ static void greeted(struct peer *p, const struct wire_hello *hello)
 	if (n->identity.founded) {
 		peer_hand_on(p);
 	} else if (!p->seed) {
-		founding_heard(&n->found, hello);
+		founding_heard(&n->founding, hello);
 		begin_check(n);
 	}
 }
@@ -436,7 +437,7 @@ static void is_seed(struct peer *p, const struct wire_hello *hello)
 	struct node *n = p->node;
 	char own[33], other[33], line[512];
 
-	n->seeded = true; /* peers_sweep() removes the peer */
+	n->links.seeded = true; /* peers_sweep() removes the peer */
 	if (!hello->founded) {
 		return;
 	}
@@ -449,14 +450,14 @@ static void is_seed(struct peer *p, const struct wire_hello *hello)
 	(void)snprintf(line, sizeof line,
 		       "the data folder %s belongs to cluster %s, but %s to "
 		       "cluster %s: give another --data to join that cluster",
-		       n->folder, own, p->member.address, other);
+		       n->files.path, own, p->member.address, other);
 	begin_fail(n, line);
 }
 
 static void on_answer(struct peer *p, struct conn *c)
 {
 	struct node *n = p->node;
-	const struct wire_hello *hello = &n->message.hello;
+	const struct wire_hello *hello = &n->scratch.message.hello;
 	struct founding_self self = peers_self(n);
 	struct buffer problem = {0};
 	int rc = 0;
@@ -502,7 +503,8 @@ static void on_frame(struct conn *c, const struct frame *frame)
 	    frame->kind != WIRE_DENIED) {
 		conn_close(c, STATUS_MALFORMED, "not said to a caller");
 	} else if (greeting != (frame->kind == WIRE_HELLO) ||
-		   wire_decode(frame->body, frame->kind, &n->message) != 0) {
+		   wire_decode(frame->body, frame->kind, &n->scratch.message) !=
+			   0) {
 		conn_close(c, STATUS_MALFORMED, "not an answer to a HELLO");
 	} else if (frame->kind == WIRE_HELLO) {
 		on_answer(p, c);
@@ -518,7 +520,7 @@ static void on_closed(struct conn *c, int status, const char *why)
 	struct node *n = c->owner;
 	struct peer *p = c->peer;
 
-	if (n->stopped || p->closing) {
+	if (n->ending.stopped || p->closing) {
 		p->out = NULL;
 		return;
 	}
@@ -548,7 +550,7 @@ void peer_moved(struct peer *p)
 void peer_start(struct peer *p)
 {
 	p->backoff_ms = BACKOFF_MIN_MS;
-	CHECK(uv_timer_init(&p->node->loop, &p->timer) == 0);
+	CHECK(uv_timer_init(&p->node->loop.uv, &p->timer) == 0);
 	p->timer.data = p;
 	arm(p, 0);
 }
@@ -579,9 +581,9 @@ void peer_stop(struct peer *p)
 	if (p->out != NULL) {
 		conn_close(p->out, STATUS_ENDED, "not wanted any more");
 	}
-	for (size_t i = n->accepted_count; i > 0; i--) {
-		if (n->accepted[i - 1]->peer == p) {
-			conn_close(n->accepted[i - 1], STATUS_ENDED,
+	for (size_t i = n->links.accepted_count; i > 0; i--) {
+		if (n->links.accepted[i - 1]->peer == p) {
+			conn_close(n->links.accepted[i - 1], STATUS_ENDED,
 				   "not wanted any more");
 		}
 	}

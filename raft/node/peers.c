@@ -23,8 +23,8 @@ static struct peer *add(struct node *n, const struct wire_member *member)
 {
 	struct peer *p = mem_zalloc(sizeof *p);
 
-	CHECK(n->peer_count < PEERS_MAX);
-	n->peers[n->peer_count++] = p;
+	CHECK(n->links.peer_count < PEERS_MAX);
+	n->links.peers[n->links.peer_count++] = p;
 	p->node = n;
 	p->member = *member;
 	return p;
@@ -32,11 +32,11 @@ static struct peer *add(struct node *n, const struct wire_member *member)
 
 static void drop(struct node *n, size_t i)
 {
-	struct peer *p = n->peers[i];
+	struct peer *p = n->links.peers[i];
 
-	n->peer_count--;
-	memmove(n->peers + i, n->peers + i + 1,
-		(n->peer_count - i) * sizeof n->peers[0]);
+	n->links.peer_count--;
+	memmove(n->links.peers + i, n->links.peers + i + 1,
+		(n->links.peer_count - i) * sizeof n->links.peers[0]);
 	peer_stop(p);
 }
 
@@ -56,10 +56,10 @@ struct founding_self peers_self(const struct node *n)
 
 	return (struct founding_self){
 		.identity = &n->identity,
-		.levels = n->levels,
-		.level = now != NULL ? now->level : n->levels.first,
-		.members = n->configured,
-		.count = n->configured_count,
+		.levels = n->options.levels,
+		.level = now != NULL ? now->level : n->options.levels.first,
+		.members = n->options.founders,
+		.count = n->options.founder_count,
 	};
 }
 
@@ -86,9 +86,9 @@ const struct wire_member *peers_own(const struct node *n)
 static const struct wire_member *configured(const struct node *n,
 					    const char *name)
 {
-	for (size_t i = 0; i < n->configured_count; i++) {
-		if (strcmp(n->configured[i].name, name) == 0) {
-			return &n->configured[i];
+	for (size_t i = 0; i < n->options.founder_count; i++) {
+		if (strcmp(n->options.founders[i].name, name) == 0) {
+			return &n->options.founders[i];
 		}
 	}
 	return NULL;
@@ -220,8 +220,8 @@ void peers_found_at(struct node *n, raft_id id, const char *address)
  * id. */
 static struct peer *peer_named(struct node *n, const char *name)
 {
-	for (size_t i = 0; i < n->peer_count; i++) {
-		struct peer *p = n->peers[i];
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		struct peer *p = n->links.peers[i];
 
 		if ((p->member.id == 0 || !n->identity.founded) && !p->seed &&
 		    strcmp(p->member.name, name) == 0) {
@@ -233,9 +233,9 @@ static struct peer *peer_named(struct node *n, const char *name)
 
 struct peer *peer_of(struct node *n, raft_id id)
 {
-	for (size_t i = 0; id != 0 && i < n->peer_count; i++) {
-		if (n->peers[i]->member.id == id) {
-			return n->peers[i];
+	for (size_t i = 0; id != 0 && i < n->links.peer_count; i++) {
+		if (n->links.peers[i]->member.id == id) {
+			return n->links.peers[i];
 		}
 	}
 	return NULL;
@@ -291,8 +291,8 @@ static size_t guests(const struct node *n)
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i < n->peer_count; i++) {
-		count += n->peers[i]->guest ? 1 : 0;
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		count += n->links.peers[i]->guest ? 1 : 0;
 	}
 	return count;
 }
@@ -302,8 +302,8 @@ static void make_room(struct node *n)
 {
 	size_t count = guests(n);
 
-	for (size_t i = n->peer_count; i > 0 && count > GUESTS_MAX; i--) {
-		if (n->peers[i - 1]->guest) {
+	for (size_t i = n->links.peer_count; i > 0 && count > GUESTS_MAX; i--) {
+		if (n->links.peers[i - 1]->guest) {
 			drop(n, i - 1);
 			count--;
 		}
@@ -314,12 +314,12 @@ void peers_follow(struct node *n)
 {
 	const struct wire_config *c = peers_config(n);
 
-	n->follow = false;
-	if (n->stopped) {
+	n->links.outdated = false;
+	if (n->ending.stopped) {
 		return;
 	}
-	for (size_t i = 0; i < n->peer_count; i++) {
-		struct peer *p = n->peers[i];
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		struct peer *p = n->links.peers[i];
 
 		if (config_of(c, p->member.id) == NULL && p->member.id != 0) {
 			p->stale = p->stale || !p->guest;
@@ -338,13 +338,14 @@ void peers_follow(struct node *n)
 			follow_one(n, member);
 		}
 	}
-	for (size_t i = n->peer_count; i > 0; i--) {
-		if (n->peers[i - 1]->member.id == 0 && !n->peers[i - 1]->seed) {
+	for (size_t i = n->links.peer_count; i > 0; i--) {
+		if (n->links.peers[i - 1]->member.id == 0 &&
+		    !n->links.peers[i - 1]->seed) {
 			drop(n, i - 1); /* it is in --peers, but not a member */
 		}
 	}
 	listen_compare(n);
-	n->dirty = true;
+	n->loop.dirty = true;
 }
 
 struct peer *peer_guest(struct node *n, const struct wire_hello *hello)
@@ -365,10 +366,10 @@ struct peer *peer_guest(struct node *n, const struct wire_hello *hello)
 
 void peers_sweep(struct node *n)
 {
-	for (size_t i = n->peer_count; i > 0; i--) {
-		struct peer *p = n->peers[i - 1];
+	for (size_t i = n->links.peer_count; i > 0; i--) {
+		struct peer *p = n->links.peers[i - 1];
 
-		if (p->seed && n->seeded) {
+		if (p->seed && n->links.seeded) {
 			drop(n, i - 1);
 			continue;
 		}
@@ -383,11 +384,11 @@ void peers_sweep(struct node *n)
 /* Log the nodes in --peers that are not members of the cluster. */
 static void say_strangers(const struct node *n)
 {
-	for (size_t i = 0; i < n->configured_count; i++) {
-		if (config_named(peers_config(n), n->configured[i].name) ==
-		    NULL) {
+	for (size_t i = 0; i < n->options.founder_count; i++) {
+		if (config_named(peers_config(n),
+				 n->options.founders[i].name) == NULL) {
 			log_warn("peer %s is not a member of this cluster",
-				 n->configured[i].name);
+				 n->options.founders[i].name);
 		}
 	}
 }
@@ -405,11 +406,11 @@ static void add_seed(struct node *n, const char *address)
 
 void peers_ask_leader(struct node *n, const char *address)
 {
-	if (strcmp(address, n->listen) == 0) {
+	if (strcmp(address, n->listener.wanted) == 0) {
 		return; /* this node led before it lost its data */
 	}
-	for (size_t i = 0; i < n->peer_count; i++) {
-		struct peer *p = n->peers[i];
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		struct peer *p = n->links.peers[i];
 
 		if (p->seed && strcmp(p->member.address, address) != 0) {
 			name_copy(p->member.address, sizeof p->member.address,
@@ -426,17 +427,18 @@ void peers_ask_leader(struct node *n, const char *address)
 
 void peers_init(struct node *n)
 {
-	if (n->join[0] != 0) {
-		add_seed(n, n->join);
+	if (n->options.join[0] != 0) {
+		add_seed(n, n->options.join);
 	}
 	if (n->identity.founded) {
 		peers_follow(n);
 		say_strangers(n);
 		return;
 	}
-	for (size_t i = 0; i < n->configured_count; i++) {
-		if (strcmp(n->configured[i].name, n->identity.name) != 0) {
-			struct peer *p = add(n, &n->configured[i]);
+	for (size_t i = 0; i < n->options.founder_count; i++) {
+		if (strcmp(n->options.founders[i].name, n->identity.name) !=
+		    0) {
+			struct peer *p = add(n, &n->options.founders[i]);
 
 			p->member.id = 0;
 			peer_start(p);
@@ -461,8 +463,8 @@ static void tell_link(struct peer *p, bool up)
 /* A step may bring a new configuration, which changes the list of peers. */
 void peers_settle(struct node *n)
 {
-	for (size_t i = 0; i < n->peer_count; i++) {
-		struct peer *p = n->peers[i];
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		struct peer *p = n->links.peers[i];
 		uint64_t link = peer_link(p);
 		uint64_t told = p->told;
 
@@ -481,9 +483,9 @@ void peers_settle(struct node *n)
 
 void peers_flush(struct node *n)
 {
-	for (size_t i = 0; i < n->peer_count; i++) {
-		if (n->peers[i]->state == PEER_UP) {
-			conn_flush(n->peers[i]->out);
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		if (n->links.peers[i]->state == PEER_UP) {
+			conn_flush(n->links.peers[i]->out);
 		}
 	}
 }
@@ -493,8 +495,8 @@ void peers_ping(struct node *n)
 	static const uint8_t here = 1;
 	size_t start;
 
-	for (size_t i = 0; i < n->peer_count; i++) {
-		struct peer *p = n->peers[i];
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		struct peer *p = n->links.peers[i];
 
 		if (p->state == PEER_UP) {
 			buffer_append(conn_frame(p->out, &start), &here,
@@ -506,7 +508,7 @@ void peers_ping(struct node *n)
 
 void peers_stop(struct node *n)
 {
-	while (n->peer_count > 0) {
-		drop(n, n->peer_count - 1);
+	while (n->links.peer_count > 0) {
+		drop(n, n->links.peer_count - 1);
 	}
 }

@@ -89,8 +89,8 @@ static void save_batch_reset(struct node *n)
 		entry_unref(batch->entries[i]);
 	}
 	batch->count = batch->bytes = batch->own = 0;
-	for (size_t i = 0; i < n->peer_count; i++) {
-		n->peers[i]->batched = false;
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		n->links.peers[i]->batched = false;
 	}
 }
 
@@ -135,9 +135,9 @@ static void propose_batch(struct node *n)
 		return;
 	}
 	rc = drive_step(n, &ev);
-	for (size_t i = 0; rc != 0 && i < n->peer_count; i++) {
-		if (n->peers[i]->batched) {
-			refuse(n, n->peers[i], rc);
+	for (size_t i = 0; rc != 0 && i < n->links.peer_count; i++) {
+		if (n->links.peers[i]->batched) {
+			refuse(n, n->links.peers[i], rc);
 		}
 	}
 	if (rc != 0 && batch->own > 0) {
@@ -151,16 +151,16 @@ static void propose_batch(struct node *n)
 static uint64_t room(const struct node *n)
 {
 	uint64_t used = n->raft.uncommitted_bytes + n->batch.bytes;
-	uint64_t most = n->config.uncommitted_bytes;
+	uint64_t most = n->options.core.uncommitted_bytes;
 
 	return used < most ? most - used : 0;
 }
 
-/* n->message is a PROPOSE of p. Its entries are added to the batch of this
- * turn. */
+/* n->scratch.message is a PROPOSE of p. Its entries are added to the batch of
+ * this turn. */
 void propose_receive(struct node *n, struct peer *p)
 {
-	const struct wire_message *m = &n->message;
+	const struct wire_message *m = &n->scratch.message;
 	struct save_batch *batch = &n->batch;
 
 	if (!node_leads(n)) {
@@ -168,7 +168,7 @@ void propose_receive(struct node *n, struct peer *p)
 		return;
 	}
 	if (batch->count + m->count > LIMIT_MESSAGE_ENTRIES ||
-	    batch->bytes + m->payload_bytes > n->config.message_bytes) {
+	    batch->bytes + m->payload_bytes > n->options.core.message_bytes) {
 		propose_batch(n);
 	}
 	if (room(n) < m->payload_bytes) {
@@ -185,7 +185,7 @@ void propose_receive(struct node *n, struct peer *p)
 	}
 	batch->bytes += m->payload_bytes;
 	p->batched = true;
-	n->dirty = true;
+	n->loop.dirty = true;
 }
 
 /* Add proposals of this node's client to the batch, and return how many there
@@ -211,7 +211,7 @@ static size_t take(struct node *n, size_t bytes_max)
  * and one message. */
 static size_t batch_room(const struct node *n)
 {
-	size_t most = n->config.message_bytes;
+	size_t most = n->options.core.message_bytes;
 	uint64_t free = room(n);
 
 	if (n->batch.count == LIMIT_MESSAGE_ENTRIES || n->batch.bytes >= most ||
@@ -261,7 +261,7 @@ static void forward(struct node *n)
 		    !atomic_exchange(&n->inbox.proposals, false)) {
 			return;
 		}
-		if (take(n, n->config.message_bytes) == 0) {
+		if (take(n, n->options.core.message_bytes) == 0) {
 			return;
 		}
 		atomic_store(&n->inbox.proposals, true);
@@ -281,24 +281,24 @@ void propose_delivered(struct node *n, uint64_t bytes)
 	r->ahead -= bytes < r->ahead ? bytes : r->ahead;
 }
 
-/* n->message is a REFUSED of p. */
+/* n->scratch.message is a REFUSED of p. */
 void propose_refused(struct node *n, struct peer *p)
 {
-	const struct wire_refused *refused = &n->message.refused;
+	const struct wire_refused *refused = &n->scratch.message.refused;
 
 	if (n->core == NULL || !n->route.open ||
 	    n->route.leader != p->member.id || refused->term < n->route.term) {
 		return; /* the refused route does not exist any more */
 	}
-	n->dirty = true;
+	n->loop.dirty = true;
 	pause_route(n, refused->reason == STATUS_FULL ? REOPEN_FULL_MS
 						      : REOPEN_REFUSED_MS);
 }
 
 void propose_turn(struct node *n)
 {
-	for (size_t i = 0; i < n->peer_count; i++) {
-		send_refusal(n->peers[i]);
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		send_refusal(n->links.peers[i]);
 	}
 	update_route(n);
 	if (node_leads(n)) {

@@ -27,7 +27,7 @@ static bool is_old(const struct notes_file *f)
 void restored_open(struct node *n, struct raft_boot *boot)
 {
 	struct notes_file *f = &n->restored.file;
-	int rc = notes_file_open(f, n->disk);
+	int rc = notes_file_open(f, n->files.disk);
 
 	if (rc != 0) {
 		log_warn("cannot open the file 'notes': %s",
@@ -155,7 +155,7 @@ static void fail_as_copy(struct node *n)
 		      "have another node, give it a name and an empty data "
 		      "folder of its own, and run on a member: raftfsctl "
 		      "member add NAME HOST:PORT",
-		      n->restored.why, n->folder);
+		      n->restored.why, n->files.path);
 	begin_fail(n, buffer_text(&line));
 	buffer_deinit(&line);
 }
@@ -196,7 +196,7 @@ static void end_leader(struct node *n)
 		      "has other members; keep the data folder %s if you need "
 		      "that, then run on a member: raftfsctl member replace %s "
 		      "%s HOST:PORT",
-		      what, n->folder, n->identity.name, n->identity.name);
+		      what, n->files.path, n->identity.name, n->identity.name);
 	begin_fail(n, buffer_text(&line));
 	buffer_deinit(&line);
 }
@@ -241,14 +241,15 @@ void restored_hear(struct node *n, const struct wire_hello *hello)
 	/* A leader with other voters leads with their votes. They know what it
 	 * had acknowledged. */
 	if (n->core == NULL || !hello->founded ||
-	    (leads && atomic_load(&n->others))) {
+	    (leads && atomic_load(&n->repair.has_other_voters))) {
 		return;
 	}
 	hear_greeting(n, hello);
 	/* The term of this node may have risen since its disk was restored.
 	 * Then the greeting does not show the loss, but the configuration
 	 * does. */
-	if (leads && !n->failed && contradicts(n, hello->config_committed)) {
+	if (leads && !n->ending.failed &&
+	    contradicts(n, hello->config_committed)) {
 		end_leader(n);
 	}
 }
@@ -363,8 +364,8 @@ static const char *who_lacks(const struct node *n, struct raft_pos *lost)
 	if (lost->index != 0) {
 		name = n->identity.name;
 	}
-	for (size_t i = 0; i < n->peer_count; i++) {
-		const struct peer *p = n->peers[i];
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		const struct peer *p = n->links.peers[i];
 
 		if (peer_link(p) == 0) {
 			continue;

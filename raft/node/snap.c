@@ -34,9 +34,10 @@ static int remove_left(void *context, const char *name)
 static void run_clean(struct snap_job *job)
 {
 	struct snap *snap = CONTAINER_OF(job, struct snap, clean);
-	int rc = snap->clean_all ? folder_list(snap->node->folder, remove_left,
-					       snap->node->folder)
-				 : folder_remove(snap->incoming);
+	int rc = snap->clean_all
+			 ? folder_list(snap->node->files.path, remove_left,
+				       snap->node->files.path)
+			 : folder_remove(snap->incoming);
 
 	if (rc != 0) {
 		log_warn("cannot remove an old snapshot: %s",
@@ -83,11 +84,11 @@ void snap_begin(struct node *n)
 	snap->node = n;
 	LIST_INIT(&snap->sends);
 	LIST_INIT(&snap->receives);
-	snap->pace.rate = n->snapshot_rate;
+	snap->pace.rate = n->options.snapshot_rate;
 	atomic_init(&snap->stall_ms, SNAP_STALL_MS);
-	snap->incoming = mem_printf("%s/%s", n->folder, INCOMING);
+	snap->incoming = mem_printf("%s/%s", n->files.path, INCOMING);
 	snap->staging_used = n->now;
-	CHECK(uv_timer_init(&n->loop, &snap->pacer) == 0);
+	CHECK(uv_timer_init(&n->loop.uv, &snap->pacer) == 0);
 	snap->pacer.data = snap;
 	snap->work = snap_work_start(ready, n);
 	n->snap = snap;
@@ -189,7 +190,7 @@ struct snap_copy *snap_copy_get(struct snap *snap, int *rc)
 		snap->make_rc = 0;
 		return NULL;
 	}
-	make(snap, mem_printf("%s/%s%" PRIu64, n->folder, COPY_PREFIX,
+	make(snap, mem_printf("%s/%s%" PRIu64, n->files.path, COPY_PREFIX,
 			      n->delivery.applied));
 	return NULL;
 }
@@ -256,7 +257,7 @@ static void load_done(struct snap_job *job, bool ran)
 
 	/* The node was stopped in between. The next start continues from here
 	 * (S4). */
-	if (!ran || n->stopped || snap->load_rc == STATUS_ENDED) {
+	if (!ran || n->ending.stopped || snap->load_rc == STATUS_ENDED) {
 		return;
 	}
 	if (snap->load_rc != 0) {
@@ -294,7 +295,7 @@ static void loaded(struct snap *snap)
 	tail_init(&n->tail, pos.index, TAIL_BYTES, TAIL_ENTRIES);
 	deliver_init(&n->delivery, pos.index);
 	atomic_store(&n->inbox.applied, pos.index);
-	committed_file_set(&n->mark, pos.index);
+	committed_file_set(&n->files.committed_file, pos.index);
 	propose_delivered(n, UINT64_MAX);
 	n->base = pos.index;
 	members_loaded(n, snap->staged.change.index,
@@ -316,7 +317,7 @@ void snap_collect(struct node *n)
 {
 	struct snap *snap = n->snap;
 
-	if (snap == NULL || n->stopped) {
+	if (snap == NULL || n->ending.stopped) {
 		return;
 	}
 	snap_work_collect(snap->work);

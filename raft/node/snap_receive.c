@@ -66,7 +66,7 @@ static const struct snap_intake_answers intake_answers = {
 static void move(struct snap_receive *r, enum receive_state state)
 {
 	r->state = state;
-	r->snap->node->dirty = true;
+	r->snap->node->loop.dirty = true;
 	r->snap->staging_used = clock_ms();
 }
 
@@ -128,7 +128,7 @@ static void on_scanned(void *context, int rc)
 	struct conn *c = r->conn;
 	size_t start, count;
 
-	r->snap->node->dirty = true; /* it can perhaps be freed now */
+	r->snap->node->loop.dirty = true; /* it can perhaps be freed now */
 	if (r->state != RECEIVE_SCANNING) {
 		return;
 	}
@@ -230,7 +230,7 @@ static void on_written(void *context, int rc, size_t bytes)
 	struct conn *c = r->conn;
 	size_t start;
 
-	r->snap->node->dirty = true;
+	r->snap->node->loop.dirty = true;
 	if (c == NULL || r->state < RECEIVE_TAKING ||
 	    r->state > RECEIVE_FINISHING) {
 		return;
@@ -307,7 +307,7 @@ static void on_finished(void *context, int rc)
 {
 	struct snap_receive *r = context;
 
-	r->snap->node->dirty = true;
+	r->snap->node->loop.dirty = true;
 	if (r->state != RECEIVE_FINISHING) {
 		return;
 	}
@@ -383,14 +383,14 @@ static void on_closed(struct conn *c, int status, const char *why)
 	}
 	n = r->snap->node;
 	r->conn = NULL;
-	n->dirty = true;
+	n->loop.dirty = true;
 	if (status == STATUS_MALFORMED || status == STATUS_CORRUPT ||
 	    status == STATUS_VERSION) {
 		accept_bad(n, node_name_of(n, r->from), why);
 	}
 	/* A complete snapshot is loaded even without its sender. */
 	if (r->state == RECEIVE_LOADING || r->state == RECEIVE_OVER ||
-	    n->stopped) {
+	    n->ending.stopped) {
 		return;
 	}
 	if (r->state > RECEIVE_GREETED) {

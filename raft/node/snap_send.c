@@ -17,7 +17,7 @@ void snap_send_move(struct snap_send *s, enum send_state state)
 {
 	s->state = state;
 	s->moved = clock_ms();
-	s->snap->node->dirty = true;
+	s->snap->node->loop.dirty = true;
 }
 
 /* Keep the log from this index on. */
@@ -25,14 +25,14 @@ static void pin(struct snap_send *s, raft_index index)
 {
 	struct node *n = s->snap->node;
 
-	retention_unpin(&n->cut, s->pin);
-	s->pin = retention_pin(&n->cut, index, clock_ms());
+	retention_unpin(&n->retention, s->pin);
+	s->pin = retention_pin(&n->retention, index, clock_ms());
 	s->pinned = index;
 }
 
 static void unpin(struct snap_send *s)
 {
-	retention_unpin(&s->snap->node->cut, s->pin);
+	retention_unpin(&s->snap->node->retention, s->pin);
 	s->pin = 0;
 }
 
@@ -140,8 +140,8 @@ static void follow(struct snap_send *s)
 	struct raft_peer_status peer;
 
 	if (raft_peer(n->core, s->to, &peer) != 0 ||
-	    !retention_pinned(&n->cut, s->pin) ||
-	    peer.match + n->cut_tail / 2 >= n->raft.last) {
+	    !retention_pinned(&n->retention, s->pin) ||
+	    peer.match + n->options.retained_entries / 2 >= n->raft.last) {
 		s->due = 0;
 	} else if (peer.match > s->pinned) {
 		pin(s, peer.match);
@@ -164,7 +164,7 @@ static void check(struct snap_send *s)
 	struct raft_peer_status peer;
 
 	if (s->state < SEND_FOLLOWED) {
-		retention_renew(&n->cut, s->pin,
+		retention_renew(&n->retention, s->pin,
 				n->now); /* is_stalled() checks for progress */
 	}
 	if (n->raft.role != RAFT_LEADER || n->raft.term != s->term) {
@@ -178,7 +178,7 @@ static void check(struct snap_send *s)
 	} else if (raft_peer(n->core, s->to, &peer) != 0) {
 		snap_send_lose(s, 0, "the receiver is no longer a member");
 	} else if (s->state > SEND_BEGUN &&
-		   !retention_pinned(&n->cut, s->pin)) {
+		   !retention_pinned(&n->retention, s->pin)) {
 		snap_send_lose(s, SNAP_AGAIN_MS,
 			       "the log grew too long meanwhile");
 	} else if (is_stalled(s)) {

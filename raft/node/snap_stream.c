@@ -57,7 +57,8 @@ static void read_done(struct snap_job *job, bool ran)
 
 	s->reading = false;
 	if (!ran || s->state != SEND_STREAMING) {
-		s->snap->node->dirty = true; /* it can perhaps be freed now */
+		s->snap->node->loop.dirty =
+			true; /* it can perhaps be freed now */
 		return;
 	}
 	if (s->rc != 0) {
@@ -99,7 +100,7 @@ static bool may_send(struct snap *snap)
 	}
 	if (!snap->is_pacing) {
 		snap->is_pacing = true;
-		uv_update_time(&snap->node->loop);
+		uv_update_time(&snap->node->loop.uv);
 		CHECK(uv_timer_start(&snap->pacer, on_pace,
 				     snap_pace_wait(&snap->pace,
 						    SNAP_CHUNK_BYTES),
@@ -150,10 +151,10 @@ static void offer(struct snap_send *s)
 static void on_hello(struct snap_send *s, const struct frame *frame)
 {
 	struct node *n = s->snap->node;
-	const struct wire_hello *hello = &n->message.hello;
+	const struct wire_hello *hello = &n->scratch.message.hello;
 
 	if (frame->kind != WIRE_HELLO ||
-	    wire_decode(frame->body, frame->kind, &n->message) != 0) {
+	    wire_decode(frame->body, frame->kind, &n->scratch.message) != 0) {
 		snap_send_lose(s, SNAP_AGAIN_MS, "it does not answer a HELLO");
 	} else if (hello->id != s->to || !hello->founded ||
 		   memcmp(hello->cluster, n->identity.founding.cluster,
@@ -310,7 +311,7 @@ void snap_stream_dial(struct snap_send *s, struct peer *p)
 		snap_send_lose(s, 0, uv_strerror(rc));
 		return;
 	}
-	c = conn_new(&n->loop, &send_ops, n, WIRE_HELLO_BYTES_MAX);
+	c = conn_new(&n->loop.uv, &send_ops, n, WIRE_HELLO_BYTES_MAX);
 	c->peer = s;
 	c->purpose = WIRE_FOR_SNAPSHOT;
 	s->conn = c;

@@ -24,13 +24,13 @@
 
 void begin_fail(struct node *n, const char *line)
 {
-	if (n->failed) {
+	if (n->ending.failed) {
 		return;
 	}
-	n->failed = true;
-	n->dirty = true;
-	(void)snprintf(n->failure, sizeof n->failure, "%s", line);
-	n->client->failed(n->context, n->failure);
+	n->ending.failed = true;
+	n->loop.dirty = true;
+	(void)snprintf(n->ending.failure, sizeof n->ending.failure, "%s", line);
+	n->client->failed(n->context, n->ending.failure);
 }
 
 /* --- The log's first entry ------------------------------------------------ */
@@ -70,7 +70,7 @@ int begin_log(struct node *n, struct buffer *problem)
 		return STATUS_CORRUPT;
 	}
 	if (state.last == 0 && !n->identity.joined &&
-	    n->mend.phase == MEND_NONE) {
+	    n->repair.damage.phase == MEND_NONE) {
 		/* Else node.c has reported damage. */
 		CHECK(!n->identity.log_begun);
 		rc = save_first(n);
@@ -85,9 +85,9 @@ int begin_log(struct node *n, struct buffer *problem)
 		return rc;
 	}
 	if (!n->identity.log_begun) {
-		committed_file_reset(&n->mark);
+		committed_file_reset(&n->files.committed_file);
 		n->identity.log_begun = true;
-		rc = identity_save(n->disk, &n->identity, problem);
+		rc = identity_save(n->files.disk, &n->identity, problem);
 	}
 	return rc;
 }
@@ -96,7 +96,7 @@ int begin_log(struct node *n, struct buffer *problem)
 
 static void fill_config(struct node *n)
 {
-	struct raft_config *config = &n->config;
+	struct raft_config *config = &n->options.core;
 
 	config->self = n->identity.self;
 	config->seed = random_id();
@@ -105,15 +105,16 @@ static void fill_config(struct node *n)
 	config->inflight_messages = LIMIT_INFLIGHT_MESSAGES;
 	config->inflight_bytes = LIMIT_INFLIGHT_BYTES;
 	config->inflight_all_bytes = LIMIT_INFLIGHT_ALL_BYTES;
-	config->adapts = n->levels.newest >= LEVEL_LANES;
+	config->adapts = n->options.levels.newest >= LEVEL_LANES;
 	config->uncommitted_bytes = LIMIT_UNCOMMITTED_BYTES;
 }
 
 raft_index begin_commit(const struct node *n, const struct log_state *log)
 {
 	/* An index above the log belongs to another log. */
-	return n->mark.index > log->commit && n->mark.index <= log->last
-		       ? n->mark.index
+	return n->files.committed_file.index > log->commit &&
+			       n->files.committed_file.index <= log->last
+		       ? n->files.committed_file.index
 		       : log->commit;
 }
 
@@ -122,12 +123,13 @@ static void begin_promise(struct node *n, struct raft_hard hard)
 {
 	int rc;
 
-	if (!n->promise.known) {
+	if (!n->files.vote_file.known) {
 		/* At least the node that has admitted it. */
-		atomic_store(&n->others, true);
+		atomic_store(&n->repair.has_other_voters, true);
 	}
 	members_count(n);
-	rc = vote_file_save(&n->promise, hard, atomic_load(&n->others));
+	rc = vote_file_save(&n->files.vote_file, hard,
+			    atomic_load(&n->repair.has_other_voters));
 	if (rc != 0) {
 		log_fatal("cannot save the file 'promise': %s",
 			  disk_status_text(rc));
@@ -155,10 +157,10 @@ void begin_core(struct node *n)
 	boot.applied = n->start_applied;
 	boot.runs = runs;
 	boot.sizes = sizes;
-	n->mending = n->mend.phase != MEND_NONE;
-	boot.repair = n->mending ? n->identity.boot : 0;
+	n->repair.under_way = n->repair.damage.phase != MEND_NONE;
+	boot.repair = n->repair.under_way ? n->identity.boot : 0;
 	boot.fresh = state.last == 1 && state.hard.term == 1 &&
-		     state.hard.vote == 0 && !n->mending;
+		     state.hard.vote == 0 && !n->repair.under_way;
 	members_boot(n, &boot);
 	restored_open(n, &boot);
 	fill_config(n);
@@ -168,15 +170,15 @@ void begin_core(struct node *n)
 	tail_init(&n->tail, state.last, TAIL_BYTES, TAIL_ENTRIES);
 	deliver_init(&n->delivery, n->start_applied);
 	begin_promise(n, state.hard);
-	n->saver = saver_start(n->log, &n->promise, inbox_saved, inbox_cut,
-			       inbox_full, n);
+	n->saver = saver_start(n->log, &n->files.vote_file, inbox_saved,
+			       inbox_cut, inbox_full, n);
 	n->out.capacity = raft_acts_max();
 	n->out.acts = mem_alloc(n->out.capacity * sizeof *n->out.acts);
-	n->core = raft_init(mem_zalloc(raft_size()), &n->config, &boot);
+	n->core = raft_init(mem_zalloc(raft_size()), &n->options.core, &boot);
 	raft_check(n->core);
 	raft_status(n->core, &n->raft);
 	snap_begin(n);
-	n->dirty = true;
+	n->loop.dirty = true;
 	mem_free(runs);
 	mem_free(sizes);
 	log_info("started term=%llu last=%llu commit=%llu applied=%llu",
@@ -198,21 +200,21 @@ static void adopt(struct node *n, struct bytes record,
 	int rc;
 
 	identity_found(&n->identity, record, founding);
-	rc = identity_save(n->disk, &n->identity, &problem);
+	rc = identity_save(n->files.disk, &n->identity, &problem);
 	if (rc == 0) {
 		rc = begin_log(n, &problem);
 	}
 	if (rc != 0) {
 		log_fatal("%s", buffer_text(&problem));
 	}
-	reserve_want(&n->reserve);
+	reserve_want(&n->files.reserve);
 	founding_cluster_text(founding->cluster, cluster);
 	log_info("founded cluster=%s members=%zu", cluster, founding->count);
 	begin_core(n);
 	peers_follow(n);
-	for (size_t i = 0; i < n->peer_count; i++) {
-		if (n->peers[i]->state == PEER_UP) {
-			peer_hand_on(n->peers[i]);
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		if (n->links.peers[i]->state == PEER_UP) {
+			peer_hand_on(n->links.peers[i]);
 		}
 	}
 }
@@ -222,7 +224,7 @@ static void adopt(struct node *n, struct bytes record,
 static bool listen_for(struct node *n, const char *address)
 {
 	struct buffer problem = {0};
-	bool listens = n->listening;
+	bool listens = n->listener.listening;
 
 	if (!listens && address[0] != 0 &&
 	    listen_bind(n, address, &problem) == 0) {
@@ -246,18 +248,18 @@ static void join(struct node *n, struct bytes record,
 	int rc;
 
 	identity_join(&n->identity, record, config);
-	rc = identity_save(n->disk, &n->identity, &problem);
+	rc = identity_save(n->files.disk, &n->identity, &problem);
 	if (rc == 0) {
-		committed_file_reset(&n->mark);
+		committed_file_reset(&n->files.committed_file);
 		rc = begin_log(n, &problem);
 	}
 	if (rc != 0) {
 		log_fatal("%s", buffer_text(&problem));
 	}
-	reserve_want(&n->reserve);
+	reserve_want(&n->files.reserve);
 	founding_cluster_text(config->cluster, cluster);
 	log_info("joined cluster=%s members=%zu", cluster, config->count);
-	n->seeded = true;
+	n->links.seeded = true;
 	begin_core(n);
 	peers_follow(n);
 }
@@ -265,13 +267,13 @@ static void join(struct node *n, struct bytes record,
 void begin_join(struct node *n, struct conn *c, struct peer *p,
 		struct bytes record)
 {
-	const struct wire_config *config = &n->message.config;
+	const struct wire_config *config = &n->scratch.message.config;
 	const struct wire_member *own = config_of(config, n->identity.self);
 	struct wire_config kept;
 	bool by_address;
 
 	own = own != NULL ? own : config_invited(config, n->identity.name);
-	if (n->identity.founded || n->failed) {
+	if (n->identity.founded || n->ending.failed) {
 		return;
 	}
 	if (own == NULL || strcmp(own->name, n->identity.name) != 0) {
@@ -292,7 +294,7 @@ void begin_join(struct node *n, struct conn *c, struct peer *p,
 
 void begin_denied(struct node *n, struct conn *c, struct peer *p)
 {
-	const struct wire_denied *denied = &n->message.denied;
+	const struct wire_denied *denied = &n->scratch.message.denied;
 	const struct peer *from = c->peer;
 	struct buffer line = {0};
 
@@ -303,7 +305,7 @@ void begin_denied(struct node *n, struct conn *c, struct peer *p)
 		conn_close(c, STATUS_INVALID, "a denial for another node");
 		return;
 	}
-	admission_line(denied, n->identity.founded || n->join[0] != 0,
+	admission_line(denied, n->identity.founded || n->options.join[0] != 0,
 		       from->seed ? from->member.address : from->member.name,
 		       &line);
 	if (denied->reason != WIRE_DENIED_LATER &&
@@ -321,13 +323,13 @@ void begin_denied(struct node *n, struct conn *c, struct peer *p)
 	if (denied->reason == WIRE_DENIED_COPY) {
 		restored_refused(n, denied->boot, buffer_text(&line));
 	} else if (denied->reason != WIRE_DENIED_LATER) {
-		n->denied = n->denied || !n->failed;
+		n->ending.denied = n->ending.denied || !n->ending.failed;
 		begin_fail(n, buffer_text(&line));
 	} else if (p != NULL && p->seed &&
 		   address_is_callable(denied->address) &&
 		   strcmp(p->member.address, denied->address) != 0) {
 		/* Ask there, and ask here again if there is no answer. */
-		name_copy(p->other, sizeof p->other, n->join);
+		name_copy(p->other, sizeof p->other, n->options.join);
 		name_copy(p->member.address, sizeof p->member.address,
 			  denied->address);
 		peer_moved(p);
@@ -335,7 +337,8 @@ void begin_denied(struct node *n, struct conn *c, struct peer *p)
 		   address_is_callable(denied->address)) {
 		peers_ask_leader(n, denied->address);
 	}
-	conn_close(c, STATUS_ENDED, n->failed ? "denied" : buffer_text(&line));
+	conn_close(c, STATUS_ENDED,
+		   n->ending.failed ? "denied" : buffer_text(&line));
 	buffer_deinit(&line);
 }
 
@@ -345,11 +348,12 @@ void begin_check(struct node *n)
 	struct wire_config founding;
 	struct buffer record = {0};
 
-	if (n->identity.founded || n->failed || !founding_ready(&n->found)) {
+	if (n->identity.founded || n->ending.failed ||
+	    !founding_ready(&n->founding)) {
 		return;
 	}
 	random_bytes(cluster, sizeof cluster);
-	founding_make(&n->found, cluster, &founding);
+	founding_make(&n->founding, cluster, &founding);
 	wire_encode_config(&record, &founding);
 	adopt(n, buffer_bytes(&record), &founding);
 	buffer_deinit(&record);
@@ -358,7 +362,7 @@ void begin_check(struct node *n)
 void begin_found(struct node *n, struct conn *c, struct peer *p,
 		 struct bytes record)
 {
-	const struct wire_config founding = n->message.config;
+	const struct wire_config founding = n->scratch.message.config;
 
 	if (n->identity.founded) {
 		if (memcmp(founding.cluster, n->identity.founding.cluster,
@@ -368,7 +372,7 @@ void begin_found(struct node *n, struct conn *c, struct peer *p,
 		}
 		return;
 	}
-	if (n->failed || founding_accept(&n->found, &founding) != 0) {
+	if (n->ending.failed || founding_accept(&n->founding, &founding) != 0) {
 		peer_note(p, "its founding record is not for this node");
 		conn_close(c, STATUS_INVALID,
 			   "a founding record for another node");

@@ -39,7 +39,7 @@ static int open_unless_full(struct disk *d, const char *name, bool create,
 
 static void give_full_disk(struct kit_node *k)
 {
-	struct disk *disk = k->node->log_disk;
+	struct disk *disk = k->node->files.log_disk;
 
 	real_open = disk->ops->open;
 	full_ops = *disk->ops;

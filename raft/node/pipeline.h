@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* pipeline.h - the way of an entry through a node.
+ *
+ * propose.c brings proposals to the leader, drive.c steps the core and carries
+ * out its acts, and deliver.c passes committed entries to the client. For
+ * raft/node/ only; the loop thread owns all of it. */
+#ifndef RAFT_NODE_PIPELINE_H
+#define RAFT_NODE_PIPELINE_H
+
+#include "raft/node/links.h"
+#include "raft/node/node.h"
+
+enum {
+	TAIL_BYTES = LIMIT_UNAPPLIED_BYTES,
+	TAIL_ENTRIES = 1 << 16,
+	/* Bytes forwarded to the leader and not delivered here yet. */
+	FORWARD_BYTES_MAX = 8 << 20,
+	REOPEN_FULL_MS = 20,
+	REOPEN_REFUSED_MS = 500,
+};
+
+/* --- The route for proposals ---------------------------------------------- */
+
+struct route {
+	bool open;
+	raft_term term; /* The route is identified by term, leader and link. */
+	raft_id leader; /* 0: there is none */
+	uint64_t link;	/* to the leader; 0: none */
+	raft_ms reopen; /* closed by a refusal until then; 0: it is not */
+	/* Bytes that were forwarded on it and not delivered here yet. */
+	uint64_t ahead;
+};
+
+struct save_batch {
+	size_t count;
+	size_t bytes;
+	size_t own; /* entries that this node's client proposed */
+	struct entry *entries[LIMIT_MESSAGE_ENTRIES];
+	uint32_t sizes[LIMIT_MESSAGE_ENTRIES];
+};
+
+/* --- Acts that wait, entries that are delivered --------------------------- */
+
+struct held {
+	struct raft_act act;
+	struct entry **entries; /* of a SEND */
+	size_t count;
+};
+
+struct held_queue {
+	struct held *at;
+	size_t head, count, capacity;
+	size_t apply_count; /* of the acts that are a RAFT_DO_APPLY */
+};
+
+enum { PIECES_MAX = 128, PIECE_BYTES = LIMIT_UNAPPLIED_BYTES / 64 };
+
+/* How much of what was delivered is not applied yet, counted in pieces. */
+struct delivery {
+	raft_index committed; /* entries up to here may be delivered */
+	raft_index delivered;
+	raft_index applied;
+	uint64_t bytes; /* delivered and not applied */
+	struct {
+		raft_index last;
+		uint64_t bytes;
+	} pieces[PIECES_MAX];
+	size_t head, count;
+};
+
+/* drive.c: step the core with *ev, set ev->now, and carry out the resulting
+ * acts. Return the result of raft_step(). */
+int drive_step(struct node *n, struct raft_event *ev);
+void drive_saved(struct node *n, raft_seq seq);
+void drive_receive(struct node *n, struct conn *c, struct peer *p);
+void drive_turn(struct node *n);
+void drive_deinit(struct node *n);
+/* Fetch the entries (after, last] into n->scratch.gathered, with one reference
+ * each. Return false if the log no longer has all of them. */
+MUST_USE bool drive_gather(struct node *n, raft_index after, raft_index last);
+/* Return the entry from memory or disk, with one reference. NULL: it was cut
+ * off the log. If the log cannot be read, the process ends. */
+struct entry *drive_entry(struct node *n, raft_index index);
+
+/* deliver.c */
+void deliver_init(struct delivery *d, raft_index applied);
+void deliver_turn(struct node *n);
+
+/* propose.c */
+void propose_receive(struct node *n, struct peer *p);
+void propose_refused(struct node *n, struct peer *p);
+/* So many bytes were committed, whoever proposed them. UINT64_MAX: a snapshot
+ * replaced everything. */
+void propose_delivered(struct node *n, uint64_t bytes);
+void propose_turn(struct node *n);
+void propose_deinit(struct node *n);
+
+#endif
