@@ -130,6 +130,11 @@ void node_close(struct node *n)
 	free_node(n);
 }
 
+bool node_leads(const struct node *n)
+{
+	return n->core != NULL && n->raft.role == RAFT_LEADER;
+}
+
 void node_forget(struct node *n)
 {
 	n->files.clear_on_close = n->files.data_folder.fresh;

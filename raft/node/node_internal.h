@@ -234,7 +234,9 @@ void begin_core(struct node *n);
 raft_index begin_commit(const struct node *n, const struct log_state *log);
 void begin_fail(struct node *n, const char *line);
 
-/* node.c: stop the node once another one leads. */
+/* node.c */
+bool node_leads(const struct node *n);
+/* Stop the node once another one leads. */
 void node_leave_turn(struct node *n);
 
 /* node_status.c */

@@ -119,7 +119,7 @@ void change_removed(struct node *n);
 void change_stop(struct node *n);
 
 /* leader_members.c */
-bool node_leads(const struct node *n);
+
 /* A request from this node or another one has arrived. It is answered with a
  * CHANGED. */
 void lead_asked(struct node *n, raft_id from, const struct wire_change *change);
@@ -127,6 +127,12 @@ void lead_asked(struct node *n, raft_id from, const struct wire_change *change);
 void lead_forget(struct node *n, raft_id from);
 void lead_turn(struct node *n);
 raft_ms lead_due(const struct node *n);
+
+/* catch_up.c */
+
+/* On the leader: has the learner caught up? A call begins a round if none is
+ * under way, and ends one that is complete. */
+bool catch_up_is_done(struct node *n, raft_id id);
 
 /* level_raise.c */
 
