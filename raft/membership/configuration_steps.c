@@ -140,8 +140,9 @@ static int invite(struct wire_config *c, const struct wire_change *change,
 	return 0;
 }
 
-static void say_there(const struct wire_config *c, const struct wire_member *m,
-		      struct buffer *problem)
+static void describe_existing(const struct wire_config *c,
+			      const struct wire_member *m,
+			      struct buffer *problem)
 {
 	const struct wire_member *old = config_of(c, m->replaces);
 
@@ -170,7 +171,7 @@ static int add(struct wire_config *c, const struct wire_change *change,
 	if (m == NULL) {
 		return invite(c, change, NULL, problem);
 	}
-	say_there(c, m, problem);
+	describe_existing(c, m, problem);
 	return STATUS_EXISTS;
 }
 
@@ -221,7 +222,7 @@ static int replace(struct wire_config *c, const struct wire_change *change,
 	}
 	other = at(&draft, config_named(&draft, change->name));
 	if (other != NULL && other != old) {
-		say_there(&draft, other, problem);
+		describe_existing(&draft, other, problem);
 		return STATUS_EXISTS;
 	}
 	rc = invite(&draft, change, old, problem);

@@ -206,7 +206,7 @@ bool founding_is_foreign(const struct identity *self,
 		      WIRE_CLUSTER_BYTES) != 0;
 }
 
-static void say_release(const struct wire_hello *hello, struct buffer *out)
+static void describe_release(const struct wire_hello *hello, struct buffer *out)
 {
 	buffer_printf(out, "%s runs %s%s", hello->name,
 		      hello->release[0] != 0 ? "raftfs " : "an older raftfs",
@@ -229,7 +229,7 @@ int founding_judge_level(const struct founding_self *self,
 		return STATUS_VERSION;
 	}
 	if (!levels_has(hello->levels, level)) {
-		say_release(hello, problem);
+		describe_release(hello, problem);
 		buffer_printf(problem,
 			      ", which does not know level %u of this cluster: "
 			      "install ",

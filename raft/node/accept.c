@@ -87,11 +87,11 @@ static void on_closed(struct conn *c, int status, const char *why)
 static void welcome(struct node *n, struct conn *c,
 		    const struct wire_hello *hello)
 {
-	struct peer *p = peer_for(n, hello);
+	struct peer *p = peers_by_hello(n, hello);
 
 	if (hello->purpose == WIRE_FOR_SNAPSHOT) {
 		give_up(n, c);
-		snap_welcome(n, c, hello->id);
+		snap_receive_welcome(n, c, hello->id);
 		return;
 	}
 	CHECK(p != NULL); /* founding_judge() has refused unknown nodes */
@@ -103,7 +103,7 @@ static void welcome(struct node *n, struct conn *c,
 	p->links++;
 	p->owed = false; /* the peer offers all its proposals again */
 	if (p->boot != hello->boot) {
-		lead_forget(n, hello->id);
+		leader_members_forget(n, hello->id);
 	}
 	p->boot = hello->boot;
 	p->greeted.life = hello->life;
@@ -113,7 +113,7 @@ static void welcome(struct node *n, struct conn *c,
 	c->peer = p;
 	c->frame_bytes_max = LIMIT_FRAME_BYTES;
 	peer_share(n, c, hello);
-	peer_says_where(p, hello);
+	peers_learn_address(p, hello);
 	peer_soon(p);
 }
 
@@ -122,7 +122,7 @@ static void welcome(struct node *n, struct conn *c,
  * connected, the disk of that node was restored from an image. */
 static bool outlived(struct node *n, const struct wire_hello *hello)
 {
-	struct peer *p = peer_for(n, hello);
+	struct peer *p = peers_by_hello(n, hello);
 
 	return p != NULL && p->in != NULL && p->member.id == hello->id &&
 	       hello->boot < p->boot;
@@ -130,7 +130,7 @@ static bool outlived(struct node *n, const struct wire_hello *hello)
 
 static bool is_copy(struct node *n, const struct wire_hello *hello)
 {
-	struct peer *p = peer_for(n, hello);
+	struct peer *p = peers_by_hello(n, hello);
 
 	return n->identity.founded && p != NULL && restored_is_copy(p, hello);
 }
@@ -149,7 +149,7 @@ void accept_deny(struct node *n, struct conn *c, const struct wire_hello *hello,
 		reason == WIRE_DENIED_LATER ? config_of(config, n->raft.leader)
 					    : config_named(config, hello->name);
 	const struct peer *there =
-		reason == WIRE_DENIED_COPY ? peer_for(n, hello) : NULL;
+		reason == WIRE_DENIED_COPY ? peers_by_hello(n, hello) : NULL;
 	struct wire_denied denied = {
 		.reason = reason,
 		.boot = there != NULL ? there->boot : 0,
@@ -167,7 +167,7 @@ void accept_deny(struct node *n, struct conn *c, const struct wire_hello *hello,
 	conn_flush(c);
 	if (reason != WIRE_DENIED_LATER &&
 	    (n->links.denied_logged_at == 0 ||
-	     now - n->links.denied_logged_at >= SAY_AGAIN_MS)) {
+	     now - n->links.denied_logged_at >= LOG_AGAIN_MS)) {
 		n->links.denied_logged_at = now;
 		log_info("denied %s incarnation=%016llx: %s", hello->name,
 			 (unsigned long long)hello->id,
@@ -211,8 +211,8 @@ static void admit(struct node *n, struct conn *c,
 		.founding = n->identity.joined ? NULL : &n->identity.founding,
 	};
 	verdict = admission_judge(&self, hello, &denial);
-	if (verdict == ADMIT_GUEST && peer_for(n, hello) == NULL &&
-	    peer_guest(n, hello) == NULL) {
+	if (verdict == ADMIT_GUEST && peers_by_hello(n, hello) == NULL &&
+	    peers_add_guest(n, hello) == NULL) {
 		verdict = ADMIT_DENIED;
 	}
 	switch (verdict) {
@@ -234,7 +234,7 @@ static void admit(struct node *n, struct conn *c,
 static void refuse(struct node *n, struct conn *c, int rc, const char *problem)
 {
 	const struct wire_hello *hello = &n->scratch.message.hello;
-	struct peer *p = peer_for(n, hello);
+	struct peer *p = peers_by_hello(n, hello);
 
 	/* The caller may have dialled a wrong address. Only nodes that this
 	 * node dials itself count as peers in another cluster. */
@@ -307,7 +307,7 @@ static void on_peer(struct node *n, struct conn *c, const struct frame *frame)
 	p->heard = clock_ms();
 	switch (n->scratch.message.kind) {
 	case WIRE_FOUND:
-		begin_found(n, c, p, frame->body);
+		start_on_found(n, c, p, frame->body);
 		return;
 	case WIRE_CORE:
 		on_core(n, c, p);
@@ -327,13 +327,14 @@ static void on_peer(struct node *n, struct conn *c, const struct frame *frame)
 	case WIRE_PING:
 		return;
 	case WIRE_DENIED:
-		begin_denied(n, c, NULL);
+		start_on_denied(n, c, NULL);
 		return;
 	case WIRE_CHANGE:
-		lead_asked(n, p->member.id, &n->scratch.message.change);
+		leader_members_asked(n, p->member.id,
+				     &n->scratch.message.change);
 		return;
 	case WIRE_CHANGED:
-		change_answered(n, &n->scratch.message.changed);
+		member_request_answered(n, &n->scratch.message.changed);
 		return;
 	case WIRE_JOIN:
 		conn_close(c, STATUS_MALFORMED, "not asked for");

@@ -29,7 +29,7 @@ static struct catching *catching_of(struct node *n, raft_id id)
 bool catch_up_is_done(struct node *n, raft_id id)
 {
 	struct catching *c = catching_of(n, id);
-	struct peer *p = peer_of(n, id);
+	struct peer *p = peers_by_id(n, id);
 	struct raft_peer_status status;
 	bool quick;
 

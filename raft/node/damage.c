@@ -47,7 +47,7 @@ static int parse(struct bytes data, struct damage *m)
 	if (message.what[0] == '\0') {
 		return STATUS_CORRUPT;
 	}
-	m->phase = message.begun ? MEND_BEGUN : MEND_WANTED;
+	m->phase = message.begun ? REPAIR_BEGUN : REPAIR_WANTED;
 	(void)snprintf(m->what, sizeof m->what, "%s", message.what);
 	return 0;
 }
@@ -59,7 +59,7 @@ int damage_load(struct disk *disk, struct damage *m)
 	uint64_t size = 0;
 	int rc = disk->ops->open(disk, FILE_NAME, false, &file);
 
-	*m = (struct damage){.phase = MEND_NONE};
+	*m = (struct damage){.phase = REPAIR_NONE};
 	if (rc != 0) {
 		return rc == STATUS_NOT_FOUND ? 0 : rc;
 	}
@@ -75,7 +75,7 @@ int damage_load(struct disk *disk, struct damage *m)
 	}
 	if (rc == STATUS_CORRUPT) {
 		rc = 0;
-		m->phase = MEND_WANTED;
+		m->phase = REPAIR_WANTED;
 		(void)snprintf(m->what, sizeof m->what,
 			       "the file %s is damaged", FILE_NAME);
 	}
@@ -84,13 +84,13 @@ int damage_load(struct disk *disk, struct damage *m)
 
 int damage_save(struct disk *disk, const struct damage *m)
 {
-	raft_Repair message = {.begun = m->phase == MEND_BEGUN};
+	raft_Repair message = {.begun = m->phase == REPAIR_BEGUN};
 	struct buffer data = {0};
 	pb_ostream_t stream;
 	size_t start;
 	int rc;
 
-	if (m->phase == MEND_NONE) {
+	if (m->phase == REPAIR_NONE) {
 		rc = disk->ops->remove(disk, FILE_NAME);
 		if (rc != 0 && rc != STATUS_NOT_FOUND) {
 			return rc;
@@ -137,12 +137,12 @@ static int refuse(struct node *n, struct buffer *problem)
 
 static int want(struct node *n, const char *what, struct buffer *problem)
 {
-	struct damage next = {.phase = MEND_WANTED};
+	struct damage next = {.phase = REPAIR_WANTED};
 	char *folder = aside(n);
 	int rc = 0;
 
 	(void)snprintf(next.what, sizeof next.what, "%s", what);
-	if (n->repair.damage.phase == MEND_NONE) {
+	if (n->repair.damage.phase == REPAIR_NONE) {
 		rc = folder_remove(folder);
 	}
 	if (rc == 0) {
@@ -196,7 +196,7 @@ int damage_set_aside(struct node *n, struct buffer *problem)
 	char *folder = aside(n);
 	int rc = folder_make(folder);
 
-	CHECK(n->repair.damage.phase == MEND_WANTED && n->log == NULL);
+	CHECK(n->repair.damage.phase == REPAIR_WANTED && n->log == NULL);
 	if (rc == STATUS_EXISTS) {
 		rc = 0;
 	}
@@ -218,7 +218,7 @@ int damage_set_aside(struct node *n, struct buffer *problem)
 
 char *node_aside(const struct node *n)
 {
-	return n->repair.damage.phase == MEND_WANTED ? aside(n) : NULL;
+	return n->repair.damage.phase == REPAIR_WANTED ? aside(n) : NULL;
 }
 
 int node_cleared(struct node *n, struct buffer *problem)
@@ -226,8 +226,8 @@ int node_cleared(struct node *n, struct buffer *problem)
 	struct damage next = n->repair.damage;
 	int rc;
 
-	CHECK(next.phase == MEND_WANTED);
-	next.phase = MEND_BEGUN;
+	CHECK(next.phase == REPAIR_WANTED);
+	next.phase = REPAIR_BEGUN;
 	rc = damage_save(n->files.disk, &next);
 	if (rc != 0) {
 		buffer_printf(problem, "cannot write %s/%s: %s", n->files.path,
@@ -240,7 +240,7 @@ int node_cleared(struct node *n, struct buffer *problem)
 
 bool node_repairs(const struct node *n)
 {
-	return n->repair.damage.phase != MEND_NONE;
+	return n->repair.damage.phase != REPAIR_NONE;
 }
 
 int node_want_repair(struct node *n, const char *what, struct buffer *problem)
@@ -248,7 +248,7 @@ int node_want_repair(struct node *n, const char *what, struct buffer *problem)
 	return damage_want(n, what, problem);
 }
 
-int damage_promise(struct node *n, struct buffer *problem)
+int damage_restore_vote(struct node *n, struct buffer *problem)
 {
 	const struct raft_hard *hard = &n->files.vote_file.hard;
 	struct log_record record = {.hard = *hard};
@@ -275,12 +275,12 @@ int damage_promise(struct node *n, struct buffer *problem)
 static void run_end(struct snap_job *job)
 {
 	struct node *n = CONTAINER_OF(job, struct node, repair.end.job);
-	const struct damage none = {.phase = MEND_NONE};
+	const struct damage none = {.phase = REPAIR_NONE};
 
 	pthread_mutex_lock(&n->repair.mutex);
 	n->repair.end.rc = 0;
 	/* No new damage was found meanwhile. */
-	if (n->repair.damage.phase == MEND_BEGUN) {
+	if (n->repair.damage.phase == REPAIR_BEGUN) {
 		n->repair.end.rc = damage_save(n->files.disk, &none);
 		if (n->repair.end.rc == 0) {
 			n->repair.damage = none;

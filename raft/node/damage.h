@@ -30,18 +30,19 @@
 
 #include "raft/log/disk.h"
 
-enum damage_phase { MEND_NONE, MEND_WANTED, MEND_BEGUN };
-enum { MEND_WHAT_BYTES = 512 };
+enum damage_phase { REPAIR_NONE, REPAIR_WANTED, REPAIR_BEGUN };
+enum { REPAIR_WHAT_BYTES = 512 };
 
 struct damage {
 	enum damage_phase phase;
-	char what[MEND_WHAT_BYTES]; /* what was damaged, and where */
+	char what[REPAIR_WHAT_BYTES]; /* what was damaged, and where */
 };
 
 /* Read the file `repair`. A damaged file counts as damage of the node.
  * STATUS_VERSION: a newer release wrote it. */
 MUST_USE int damage_load(struct disk *disk, struct damage *m);
-/* Write the file, or remove it if the phase is MEND_NONE. Durable on return. */
+/* Write the file, or remove it if the phase is REPAIR_NONE. Durable on
+ * return. */
 MUST_USE int damage_save(struct disk *disk, const struct damage *m);
 
 struct node;
@@ -57,7 +58,7 @@ MUST_USE int damage_want(struct node *n, const char *what,
 MUST_USE int damage_set_aside(struct node *n, struct buffer *problem);
 /* At open, during a repair: give the log the term and the vote of the file
  * `promise`. */
-MUST_USE int damage_promise(struct node *n, struct buffer *problem);
+MUST_USE int damage_restore_vote(struct node *n, struct buffer *problem);
 /* On the loop thread: end the repair if the core finds the node whole. */
 void damage_turn(struct node *n);
 

@@ -107,21 +107,21 @@ static int check_mode(const char *path, const struct stat *st,
 	return 0;
 }
 
-int data_folder_open(const char *path, struct data_folder *home,
+int data_folder_open(const char *path, struct data_folder *data_folder,
 		     struct buffer *problem)
 {
 	struct stat st;
 	int rc;
 
-	*home = (struct data_folder){.fresh = true};
+	*data_folder = (struct data_folder){.fresh = true};
 	if (stat(path, &st) != 0 || !S_ISDIR(st.st_mode)) {
-		return options_folder(path, &home->made, problem);
+		return options_folder(path, &data_folder->made, problem);
 	}
-	rc = check_content(path, &home->fresh, problem);
+	rc = check_content(path, &data_folder->fresh, problem);
 	if (rc == 0) {
 		rc = check_mode(path, &st, problem);
 	}
-	return rc == 0 ? options_folder(path, &home->made, problem) : rc;
+	return rc == 0 ? options_folder(path, &data_folder->made, problem) : rc;
 }
 
 /* --- Emptying the folder -------------------------------------------------- */
@@ -143,19 +143,19 @@ static int clear(void *context, const char *name)
 	return 0;
 }
 
-void data_folder_clear(const char *path, const struct data_folder *home)
+void data_folder_clear(const char *path, const struct data_folder *data_folder)
 {
 	char *identity = mem_printf("%s/identity", path);
 	char *lock = mem_printf("%s/lock", path);
 
-	CHECK(home->fresh);
+	CHECK(data_folder->fresh);
 	if (folder_list(path, clear, &path) != 0 || folder_sync(path) != 0) {
 		log_warn("cannot clear the folder %s", path);
 	} else { /* a log without it would keep the next start out */
 		(void)unlink(identity);
 	}
 	(void)unlink(lock);
-	if (home->made) {
+	if (data_folder->made) {
 		(void)rmdir(path); /* fails if a text log remains */
 	}
 	mem_free(lock);

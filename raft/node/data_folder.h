@@ -31,11 +31,11 @@ struct data_folder {
  * STATUS_DENIED: refused by E2, or there is no permission.
  * STATUS_INVALID: it is not a folder.
  * STATUS_IO, STATUS_NO_SPACE: it cannot be created or read. */
-MUST_USE int data_folder_open(const char *path, struct data_folder *home,
+MUST_USE int data_folder_open(const char *path, struct data_folder *data_folder,
 			      struct buffer *problem);
 /* E3: remove all files of the node except its text log, the file `lock` last.
- * If home->made is set and the folder is empty then, remove it as well. Errors
- * are ignored. */
-void data_folder_clear(const char *path, const struct data_folder *home);
+ * If data_folder->made is set and the folder is empty then, remove it as well.
+ * Errors are ignored. */
+void data_folder_clear(const char *path, const struct data_folder *data_folder);
 
 #endif

@@ -142,7 +142,7 @@ static void carry_save(struct node *n, const struct raft_act *act)
 		.count = count,
 	};
 
-	members_saved(n, act->save.keep, entries, count);
+	log_configurations_saved(n, act->save.keep, entries, count);
 	tail_truncate(&n->tail, act->save.keep);
 	for (size_t i = 0; i < count; i++) {
 		tail_append(&n->tail, entries[i]);
@@ -158,7 +158,7 @@ static bool has_entries(const struct raft_msg *msg)
 static void transmit(struct node *n, const struct raft_msg *msg,
 		     struct entry *const *entries, size_t count)
 {
-	struct peer *p = peer_of(n, msg->to);
+	struct peer *p = peers_by_id(n, msg->to);
 	struct conn *way = p != NULL ? peer_way(p) : NULL;
 	struct buffer *out;
 	size_t start;
@@ -192,7 +192,7 @@ static void carry_send(struct node *n, const struct raft_act *act)
 
 /* Log one line for each change of role. A node that cannot win an election logs
  * that only once. */
-static void say_role(struct node *n, const struct raft_act *act)
+static void log_role(struct node *n, const struct raft_act *act)
 {
 	const struct raft_status *was = &n->role_logged;
 
@@ -212,7 +212,7 @@ static void say_role(struct node *n, const struct raft_act *act)
 		log_info("became %s term=%llu leader=%s reason=%s",
 			 raft_role_text(act->role.role),
 			 (unsigned long long)act->role.term,
-			 node_name_of(n, act->role.leader),
+			 peers_name_of(n, act->role.leader),
 			 raft_reason_text(act->role.reason));
 	}
 	n->role_logged.role = act->role.role;
@@ -239,11 +239,11 @@ static void carry(struct node *n, const struct raft_act *act)
 				     act->read.index, act->read.status);
 		return;
 	case RAFT_DO_ROLE:
-		say_role(n, act);
+		log_role(n, act);
 		n->client->role(n->context, &n->raft);
 		return;
 	case RAFT_DO_MEMBERS:
-		members_enforced(n, act->members.index);
+		log_configurations_enforced(n, act->members.index);
 		return;
 	case RAFT_DO_SEND_SNAP:
 		snap_send(n, act->send_snap.to);
@@ -346,8 +346,8 @@ int drive_step(struct node *n, struct raft_event *ev)
 	raft_check(n->core);
 	raft_status(n->core, &n->raft);
 	restored_look(n, led);
-	publish_lease(n); /* N2 */
-	publish_led(n);
+	node_status_publish_lease(n); /* N2 */
+	node_status_update_contact(n);
 	if (n->options.traced) {
 		trace_step(ev, rc, &n->out);
 	}
@@ -409,7 +409,7 @@ void drive_receive(struct node *n, struct conn *c, struct peer *p)
 		return;
 	}
 	note_repair(p, &m->core);
-	if (!members_receive(n, &ev)) {
+	if (!log_configurations_receive(n, &ev)) {
 		conn_close(c, STATUS_MALFORMED, "a configuration of no sense");
 		return;
 	}
@@ -471,8 +471,8 @@ static void arm(struct node *n)
 	if (n->ending.hand_over_until != 0 && n->ending.hand_over_until < due) {
 		due = n->ending.hand_over_until;
 	}
-	if (change_due(n) < due) {
-		due = change_due(n);
+	if (member_request_due(n) < due) {
+		due = member_request_due(n);
 	}
 	if (due == n->loop.due) {
 		return;
@@ -485,7 +485,7 @@ static void arm(struct node *n)
 }
 
 /* Ask the saver to cut the log if at least the oldest segment can go. */
-static void cut(struct node *n)
+static void apply_retention(struct node *n)
 {
 	/* On a disk that is nearly full, no extra entries are kept. */
 	bool low = reserve_is_low(&n->files.reserve);
@@ -535,16 +535,17 @@ void drive_turn(struct node *n)
 		snap_turn(n);
 		deliver_turn(n);
 		propose_turn(n);
-		change_turn(n);
+		member_request_turn(n);
 		deliver_turn(n);
-		cut(n);
+		apply_retention(n);
 		tail_trim(&n->tail, n->raft.saved);
 	} else {
-		change_turn(n); /* requests expire without a core, too */
+		member_request_turn(
+			n); /* requests expire without a core, too */
 	}
 	peers_flush(n);
 	accept_flush(n);
-	publish_status(n);
+	node_status_publish(n);
 	arm(n);
 	node_leave_turn(n);
 }

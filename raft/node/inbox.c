@@ -204,7 +204,7 @@ static void read_one(struct node *n, const struct inbox_read *read)
 
 static void send_one(struct node *n, const struct inbox_send *send)
 {
-	struct peer *p = peer_of(n, send->to);
+	struct peer *p = peers_by_id(n, send->to);
 	struct conn *way = p != NULL ? peer_way(p) : NULL;
 	size_t start;
 
@@ -231,7 +231,7 @@ static void hand_over(struct node *n, raft_id to)
 		return;
 	}
 	if (drive_step(n, &ev) == 0) {
-		log_info("handing over to %s", node_name_of(n, to));
+		log_info("handing over to %s", peers_name_of(n, to));
 	}
 }
 
@@ -290,7 +290,7 @@ void inbox_turn(struct node *n)
 		struct inbox_change *first = changes;
 
 		changes = first->next;
-		change_request(n, &first->change);
+		member_request_add(n, &first->change);
 		mem_free(first);
 	}
 	for (; sends != NULL; sends = next) {

@@ -23,7 +23,7 @@
 
 /* --- Proposing ------------------------------------------------------------ */
 
-static void say_config(const struct wire_config *c)
+static void log_members(const struct wire_config *c)
 {
 	struct buffer text = {0};
 
@@ -45,7 +45,7 @@ static int propose(struct node *n, const struct wire_config *draft)
 	int rc;
 
 	CHECK(config_valid(draft));
-	if (!raise_admits(n, draft->level)) {
+	if (!level_raise_admits(n, draft->level)) {
 		return STATUS_NOT_READY;
 	}
 	config_members(draft, &members);
@@ -58,7 +58,7 @@ static int propose(struct node *n, const struct wire_config *draft)
 	n->scratch.change = NULL;
 	buffer_deinit(&record);
 	if (rc == 0) {
-		say_config(draft);
+		log_members(draft);
 	}
 	return rc;
 }
@@ -209,13 +209,13 @@ static void answer(struct node *n, raft_id to, const struct wire_change *change,
 		.asked = change->asked,
 		.index = status == 0 ? n->configs.index : 0,
 	};
-	struct peer *p = peer_of(n, to);
+	struct peer *p = peers_by_id(n, to);
 	struct conn *way = p != NULL ? peer_way(p) : NULL;
 	size_t start;
 
 	(void)snprintf(changed.text, sizeof changed.text, "%s", text);
 	if (to == n->identity.self) {
-		change_answered(n, &changed);
+		member_request_answered(n, &changed);
 	} else if (way != NULL) {
 		wire_encode_changed(conn_frame(way, &start), &changed);
 		conn_send(way, start, WIRE_CHANGED);
@@ -234,7 +234,8 @@ static struct asked *asked_before(struct node *n, raft_id from, uint64_t ticket)
 	return NULL;
 }
 
-void lead_asked(struct node *n, raft_id from, const struct wire_change *change)
+void leader_members_asked(struct node *n, raft_id from,
+			  const struct wire_change *change)
 {
 	struct asked *a = asked_before(n, from, change->ticket);
 
@@ -263,7 +264,7 @@ void lead_asked(struct node *n, raft_id from, const struct wire_change *change)
 	n->loop.dirty = true;
 }
 
-void lead_forget(struct node *n, raft_id from)
+void leader_members_forget(struct node *n, raft_id from)
 {
 	size_t kept = 0;
 
@@ -315,9 +316,9 @@ static bool has_gone(const struct node *n, raft_id id)
 	       n->now - status.heard > 2 * (raft_ms)n->options.core.election_ms;
 }
 
-static void say_why(struct node *n, raft_id id, struct buffer *problem)
+static void describe_why(struct node *n, raft_id id, struct buffer *problem)
 {
-	const struct peer *p = peer_of(n, id);
+	const struct peer *p = peers_by_id(n, id);
 
 	if (p != NULL && p->problem[0] != 0) {
 		buffer_printf(problem, ": %s", p->problem);
@@ -329,7 +330,7 @@ static int refuse_silent(struct node *n, const struct asked *a,
 			 const struct wire_member *m, struct buffer *problem)
 {
 	buffer_printf(problem, "%s does not answer", m->name);
-	say_why(n, m->id, problem);
+	describe_why(n, m->id, problem);
 	if (m->standing == WIRE_LEARNER && !m->stay) {
 		buffer_printf(problem, "; it will be a voter as soon as it has "
 				       "caught up");
@@ -350,8 +351,8 @@ static void settle_transfer(struct node *n)
 	}
 	if (h->term == n->raft.term) {
 		buffer_printf(&problem, "%s did not take over in time",
-			      node_name_of(n, h->target));
-		say_why(n, h->target, &problem);
+			      peers_name_of(n, h->target));
+		describe_why(n, h->target, &problem);
 		answer(n, h->from, &h->change, STATUS_UNKNOWN,
 		       buffer_text(&problem));
 	}
@@ -409,11 +410,11 @@ static int refuse_running(struct node *n, const struct asked *a,
 		if (change->kind != MEMBER_REPLACE || m->id == 0 ||
 		    strcmp(change->old, change->name) != 0 ||
 		    strcmp(change->name, m->name) != 0 ||
-		    !publish_hears(n, m)) {
+		    !node_status_hears(n, m)) {
 			continue;
 		}
 		if (m->id != n->identity.self &&
-		    peer_of(n, m->id)->heard < a->began + SWEEP_MS) {
+		    peers_by_id(n, m->id)->heard < a->began + SWEEP_MS) {
 			return STATUS_PENDING;
 		}
 		buffer_printf(problem,
@@ -447,7 +448,7 @@ static int carry(struct node *n, const struct asked *a, struct buffer *problem)
 	}
 	n->scratch.draft = *now;
 	rc = wire_change_is_of_level(change)
-		     ? raise_change(n, change, &n->scratch.draft, problem)
+		     ? level_raise_change(n, change, &n->scratch.draft, problem)
 		     : config_change(&n->scratch.draft, change, problem);
 	if (rc == 0) {
 		rc = refuse_running(n, a, problem);
@@ -513,14 +514,14 @@ static void do_due(struct node *n)
 	dismiss(n);
 	if (!n->configs.now.joint &&
 	    (bind_callers(n, &begun) || promote_learners(n, &begun) ||
-	     raise_due(n, &n->scratch.draft))) {
+	     level_raise_due(n, &n->scratch.draft))) {
 		(void)propose(n, &n->scratch.draft);
 	}
 }
 
 /* --- Each turn ------------------------------------------------------------ */
 
-void lead_turn(struct node *n)
+void leader_members_turn(struct node *n)
 {
 	if (node_leads(n)) {
 		settle_transfer(n);
@@ -536,7 +537,7 @@ void lead_turn(struct node *n)
 	}
 }
 
-raft_ms lead_due(const struct node *n)
+raft_ms leader_members_due(const struct node *n)
 {
 	raft_ms due = UINT64_MAX;
 

@@ -31,11 +31,11 @@ static void fail(struct node *n, uint32_t level)
 		      (unsigned)level);
 	level_needs(level, &line);
 	buffer_printf(&line, " on this node and start it again");
-	begin_fail(n, buffer_text(&line));
+	start_fail(n, buffer_text(&line));
 	buffer_deinit(&line);
 }
 
-bool raise_admits(struct node *n, uint32_t level)
+bool level_raise_admits(struct node *n, uint32_t level)
 {
 	struct buffer problem = {0};
 	uint32_t before = n->identity.level;
@@ -76,7 +76,7 @@ bool node_knows_level(const struct node *n, uint32_t level,
  * that. */
 static uint32_t newest_of(struct node *n, const struct wire_member *m)
 {
-	const struct peer *p = peer_of(n, m->id);
+	const struct peer *p = peers_by_id(n, m->id);
 
 	if (m->id == n->identity.self) {
 		return n->options.levels.newest;
@@ -99,7 +99,7 @@ static uint32_t known_by_all(struct node *n)
 	return known > c->level ? known : c->level;
 }
 
-void raise_sweep(struct node *n)
+void level_raise_sweep(struct node *n)
 {
 	uint32_t known = n->configs.index > 0 ? known_by_all(n) : 0;
 
@@ -107,10 +107,10 @@ void raise_sweep(struct node *n)
 		n->raise.known = known;
 		n->raise.since = clock_ms();
 	}
-	listen_sweep(n);
+	listener_sweep(n);
 }
 
-bool raise_due(struct node *n, struct wire_config *draft)
+bool level_raise_due(struct node *n, struct wire_config *draft)
 {
 	const struct wire_config *c = &n->configs.now;
 	const struct raise *r = &n->raise;
@@ -129,14 +129,15 @@ bool raise_due(struct node *n, struct wire_config *draft)
 
 /* Append the members that do not know the level `wanted`, for example "n2
  * (raftfs 0.1.0), n3 (not heard yet)". */
-static void say_missing(struct node *n, uint32_t wanted, struct buffer *out)
+static void describe_missing(struct node *n, uint32_t wanted,
+			     struct buffer *out)
 {
 	const struct wire_config *c = &n->configs.now;
 	const char *separator = "";
 
 	for (size_t i = 0; i < c->count; i++) {
 		const struct wire_member *m = &c->members[i];
-		const struct peer *p = peer_of(n, m->id);
+		const struct peer *p = peers_by_id(n, m->id);
 		uint32_t newest = newest_of(n, m);
 
 		if (newest >= wanted) {
@@ -156,7 +157,7 @@ static void say_missing(struct node *n, uint32_t wanted, struct buffer *out)
 	}
 }
 
-void raise_publish(struct node *n, struct node_status *s)
+void level_raise_publish(struct node *n, struct node_status *s)
 {
 	const struct wire_config *c = peers_config(n);
 	const struct raise *r = &n->raise;
@@ -174,7 +175,7 @@ void raise_publish(struct node *n, struct node_status *s)
 	if (r->known > s->level && waited < n->options.level_rest_ms) {
 		s->level_rest_ms = n->options.level_rest_ms - waited;
 	}
-	say_missing(n, s->level + 1, &missing);
+	describe_missing(n, s->level + 1, &missing);
 	(void)snprintf(s->level_missing, sizeof s->level_missing, "%s",
 		       buffer_text(&missing));
 	buffer_deinit(&missing);
@@ -195,12 +196,12 @@ static int raise_now(struct node *n, struct wire_config *draft,
 	buffer_printf(problem,
 		      "the level stays at %u: level %u is not known to ",
 		      (unsigned)known, (unsigned)known + 1);
-	say_missing(n, known + 1, problem);
+	describe_missing(n, known + 1, problem);
 	return STATUS_INVALID;
 }
 
-int raise_change(struct node *n, const struct wire_change *change,
-		 struct wire_config *draft, struct buffer *problem)
+int level_raise_change(struct node *n, const struct wire_change *change,
+		       struct wire_config *draft, struct buffer *problem)
 {
 	*draft = n->configs.now;
 	if (change->kind == MEMBER_LEVEL_NOW) {

@@ -32,7 +32,7 @@ enum {
 	SWEEPS_GREETING = 4,
 	SWEEPS_SILENT = 7, /* later it may be silent for so many sweeps */
 	HEARD_MS = 3 * SWEEP_MS,
-	SAY_AGAIN_MS = 10000,
+	LOG_AGAIN_MS = 10000,
 };
 
 /* Each node dials every other one. It sends only on the connection that it
@@ -90,9 +90,9 @@ struct peer {
 	raft_ms up;	   /* since when it is */
 	/* The present or last connection has been up for LINK_PROVEN_MS. */
 	bool proven;
-	bool up_said; /* that this connection is up has been logged */
+	bool up_logged; /* that this connection is up has been logged */
 	/* When a problem was last logged since the link was proven; 0: none. */
-	raft_ms said;
+	raft_ms problem_logged_at;
 	bool batched;	/* the current batch has entries of this peer */
 	bool repairing; /* as it last reported */
 	struct greeted greeted;
@@ -133,11 +133,11 @@ struct founding_self peers_self(const struct node *n);
 const struct wire_member *peers_own(const struct node *n);
 /* Return the peer that sent the HELLO. Before founding, its name alone decides.
  * NULL: it is unknown. */
-struct peer *peer_for(struct node *n, const struct wire_hello *hello);
+struct peer *peers_by_hello(struct node *n, const struct wire_hello *hello);
 /* Return the address to dial next; "": none is known. */
-const char *peer_address(const struct peer *p);
+const char *peers_address(const struct peer *p);
 /* A peer has connected and named its own address, which may be new. */
-void peer_says_where(struct peer *p, const struct wire_hello *hello);
+void peers_learn_address(struct peer *p, const struct wire_hello *hello);
 /* Ask the leader at address whether this node, which has no cluster and no
  * --join, may join. The leader alone decides that, and --peers may not name
  * it. */
@@ -147,14 +147,14 @@ void peers_ask_leader(struct node *n, const char *address);
 void peers_found_at(struct node *n, raft_id id, const char *address);
 /* Add a node of this cluster that is not a member here. NULL: there are too
  * many of them. */
-struct peer *peer_guest(struct node *n, const struct wire_hello *hello);
+struct peer *peers_add_guest(struct node *n, const struct wire_hello *hello);
 void peers_settle(struct node *n); /* tell the core which links are up */
 void peers_flush(struct node *n);
 void peers_ping(struct node *n);
 void peers_sweep(struct node *n); /* remove guests that have left */
 void peers_stop(struct node *n);
-struct peer *peer_of(struct node *n, raft_id id);     /* NULL: unknown */
-const char *node_name_of(struct node *n, raft_id id); /* "none", "n1" */
+struct peer *peers_by_id(struct node *n, raft_id id);  /* NULL: unknown */
+const char *peers_name_of(struct node *n, raft_id id); /* "none", "n1" */
 
 /* peer.c */
 void peer_start(struct peer *p);

@@ -64,8 +64,8 @@ static const char *name_here(const struct node *n)
 
 /* Explain that the address of this new node in --peers belongs to another
  * machine. */
-static void say_not_this_one(const struct node *n, const char *own,
-			     const char *address, struct buffer *problem)
+static void describe_not_this_one(const struct node *n, const char *own,
+				  const char *address, struct buffer *problem)
 {
 	const char *here = name_here(n);
 
@@ -86,8 +86,8 @@ static void say_not_this_one(const struct node *n, const char *own,
 	}
 }
 
-static void say_not_here(const struct node *n, const char *address,
-			 struct buffer *problem)
+static void describe_not_here(const struct node *n, const char *address,
+			      struct buffer *problem)
 {
 	const char *own = peer_at(n, address);
 
@@ -105,7 +105,7 @@ static void say_not_here(const struct node *n, const char *address,
 			"raftfsctl member address %s HOST:PORT",
 			address, n->identity.name, n->identity.name);
 	} else if (own != NULL) {
-		say_not_this_one(n, own, address, problem);
+		describe_not_this_one(n, own, address, problem);
 	} else {
 		buffer_printf(problem,
 			      "this machine does not have the address %s",
@@ -171,7 +171,7 @@ static int bind_to(struct node *n, const char *address, struct buffer *problem)
 		rc = STATUS_NOT_FOUND;
 	} else if (rc == STATUS_INVALID) {
 		problem->size = start;
-		say_not_here(n, address, problem);
+		describe_not_here(n, address, problem);
 	}
 	return rc;
 }
@@ -198,7 +198,7 @@ static int wait_if_late(struct node *n, int rc, size_t start,
 	return 0;
 }
 
-int listen_bind(struct node *n, const char *address, struct buffer *problem)
+int listener_bind(struct node *n, const char *address, struct buffer *problem)
 {
 	size_t start = problem->size;
 	int rc = bind_to(n, address, problem);
@@ -223,7 +223,7 @@ static int bind_known(struct node *n, struct buffer *problem)
 	return wait_if_late(n, rc, start, problem);
 }
 
-int listen_as_known(struct node *n, struct buffer *problem)
+int listener_bind_known(struct node *n, struct buffer *problem)
 {
 	return n->listener.fd < 0 && !is_late(n) ? bind_known(n, problem) : 0;
 }
@@ -254,13 +254,13 @@ static void on_resolved(uv_getaddrinfo_t *request, int status,
 	} else if (n->listener.fd >= 0) {
 		accept_listen(n);
 		log_info("listening on %s", n->listener.bound);
-		listen_compare(n);
+		listener_compare(n);
 		n->loop.dirty = true;
 	}
 	buffer_deinit(&problem);
 }
 
-void listen_sweep(struct node *n)
+void listener_sweep(struct node *n)
 {
 	struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
 	struct address address;
@@ -296,7 +296,7 @@ static bool is_elsewhere(const struct node *n, const char *called)
 	       strcmp(own.port, other.port) != 0;
 }
 
-void listen_compare(struct node *n)
+void listener_compare(struct node *n)
 {
 	const struct wire_member *own = peers_own(n);
 	const char *called = own != NULL ? own->address : "";

@@ -22,16 +22,16 @@ struct node_listener {
 };
 
 /* Listen on address. STATUS_BUSY, STATUS_INVALID, ...: problem says why not. */
-MUST_USE int listen_bind(struct node *n, const char *address,
-			 struct buffer *problem);
+MUST_USE int listener_bind(struct node *n, const char *address,
+			   struct buffer *problem);
 /* If the node does not listen yet, listen on the address that the cluster or
  * --peers has for it. */
-MUST_USE int listen_as_known(struct node *n, struct buffer *problem);
+MUST_USE int listener_bind_known(struct node *n, struct buffer *problem);
 /* Log once if the other nodes use another address; on the loop. */
-void listen_compare(struct node *n);
+void listener_compare(struct node *n);
 /* Try again to listen if that failed at the start, because a host name did not
- * resolve or this machine had no address yet. raise_sweep() calls this
+ * resolve or this machine had no address yet. level_raise_sweep() calls this
  * with each sweep. */
-void listen_sweep(struct node *n);
+void listener_sweep(struct node *n);
 
 #endif

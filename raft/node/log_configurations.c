@@ -2,8 +2,10 @@
 /* log_configurations.c - passes the configurations in the log to the core, and
  * follows them.
  *
- *   entries -> members_receive() -> the core -> members_saved() -> configs
- *                                        '-> DO_MEMBERS -> links are adapted
+ *   entries -> log_configurations_receive() -> the core
+ *                                                 |
+ *       configs <- log_configurations_saved() <---+
+ *             links are adapted <- DO_MEMBERS <---'
  *
  *   M1  After each step, n->configs.now is the configuration that the core has
  *       in force.
@@ -48,7 +50,7 @@ static int append_of_log(struct node *n, raft_index index,
 	return rc;
 }
 
-int members_open(struct node *n, struct buffer *problem)
+int log_configurations_open(struct node *n, struct buffer *problem)
 {
 	raft_index now = log_find(n->log, ENTRY_MEMBERS, UINT64_MAX);
 	raft_index before = now > 0 ? log_find(n->log, ENTRY_MEMBERS, now) : 0;
@@ -64,7 +66,7 @@ int members_open(struct node *n, struct buffer *problem)
 	return rc;
 }
 
-int members_start(struct node *n, const struct node_state *state)
+int log_configurations_start(struct node *n, const struct node_state *state)
 {
 	struct configs *c = &n->configs;
 	bool wanted = c->index == 0 ||
@@ -105,7 +107,7 @@ bool node_is_alone(const struct node *n, const struct node_state *state)
 	       members.voters[0] == n->identity.self;
 }
 
-void members_boot(const struct node *n, struct raft_boot *boot)
+void log_configurations_boot(const struct node *n, struct raft_boot *boot)
 {
 	const struct configs *c = &n->configs;
 
@@ -129,7 +131,7 @@ static void leave_from(struct wire_message *m, struct raft_event *ev, size_t i)
 	ev->recv.msg.last = m->core.last;
 }
 
-bool members_receive(struct node *n, struct raft_event *ev)
+bool log_configurations_receive(struct node *n, struct raft_event *ev)
 {
 	struct wire_message *m = &n->scratch.message;
 	size_t count = 0;
@@ -147,7 +149,7 @@ bool members_receive(struct node *n, struct raft_event *ev)
 		if (!parse(n, m->entries[i].data, &change->members)) {
 			return false;
 		}
-		if (!raise_admits(n, n->scratch.parsed.level)) {
+		if (!level_raise_admits(n, n->scratch.parsed.level)) {
 			leave_from(m, ev, i);
 			break;
 		}
@@ -165,14 +167,14 @@ static void note_others(struct node *n)
 {
 	bool others = atomic_load(&n->repair.has_other_voters);
 
-	members_count(n);
+	log_configurations_count_voters(n);
 	if (others != atomic_load(&n->repair.has_other_voters)) {
 		saver_others(n->saver, !others);
 	}
 }
 
-void members_saved(struct node *n, raft_index keep,
-		   struct entry *const *entries, size_t count)
+void log_configurations_saved(struct node *n, raft_index keep,
+			      struct entry *const *entries, size_t count)
 {
 	configs_truncate(&n->configs, keep);
 	for (size_t i = 0; i < count; i++) {
@@ -187,27 +189,28 @@ void members_saved(struct node *n, raft_index keep,
 	note_others(n);
 }
 
-void members_loaded(struct node *n, raft_index index, struct bytes record)
+void log_configurations_loaded(struct node *n, raft_index index,
+			       struct bytes record)
 {
 	/* It was decoded when it was received. */
 	CHECK(wire_decode_config(record, &n->scratch.parsed) == 0);
 	configs_reset(&n->configs, index, &n->scratch.parsed);
 }
 
-void members_enforced(struct node *n, raft_index index)
+void log_configurations_enforced(struct node *n, raft_index index)
 {
 	CHECK(index == n->configs.index); /* M1 */
 	n->links.outdated = true;
 	note_others(n); /* after a snapshot was loaded */
 }
 
-raft_index members_committed(const struct node *n)
+raft_index log_configurations_committed(const struct node *n)
 {
 	return n->raft.members_committed ? n->configs.index
 					 : n->configs.before_index;
 }
 
-void members_count(struct node *n)
+void log_configurations_count_voters(struct node *n)
 {
 	const struct configs *c = &n->configs;
 	bool others = false;

@@ -73,7 +73,7 @@ void node_alone(struct node *n, uint32_t level, const char *address,
  * no longer matters. */
 static int forget_others(struct node *n, struct buffer *problem)
 {
-	const struct damage none = {.phase = MEND_NONE};
+	const struct damage none = {.phase = REPAIR_NONE};
 	struct log_state log;
 	int rc;
 

@@ -27,7 +27,7 @@
 
 /* --- Requests of this node ------------------------------------------------ */
 
-void change_request(struct node *n, const struct wire_change *change)
+void member_request_add(struct node *n, const struct wire_change *change)
 {
 	struct request *r = &n->requests.at[n->requests.count];
 
@@ -73,7 +73,7 @@ static bool says_nothing(const struct request *r, int status)
 		status == STATUS_BUSY);
 }
 
-void change_answered(struct node *n, const struct wire_changed *changed)
+void member_request_answered(struct node *n, const struct wire_changed *changed)
 {
 	for (size_t i = 0; i < n->requests.count; i++) {
 		struct request *r = &n->requests.at[i];
@@ -104,7 +104,8 @@ void change_answered(struct node *n, const struct wire_changed *changed)
 	}
 }
 
-static void say_promoted_later(const struct wire_member *m, struct buffer *out)
+static void describe_promoted_later(const struct wire_member *m,
+				    struct buffer *out)
 {
 	buffer_printf(out, "%s will be a voter as soon as it has %s", m->name,
 		      m->standing == WIRE_INVITED ? "joined and caught up"
@@ -113,8 +114,8 @@ static void say_promoted_later(const struct wire_member *m, struct buffer *out)
 
 /* If a node with this name has lost its data, it can be started with the same
  * options as before. from is the address of this node, or NULL. */
-static void say_invited(const struct wire_change *change, const char *from,
-			struct buffer *out)
+static void describe_invited(const struct wire_change *change, const char *from,
+			     struct buffer *out)
 {
 	bool again = change->kind == MEMBER_REPLACE &&
 		     strcmp(change->old, change->name) == 0;
@@ -130,8 +131,8 @@ static void say_invited(const struct wire_change *change, const char *from,
 }
 
 /* The new node could not connect to this one. */
-static void say_unheard(const struct node *n, const struct wire_member *own,
-			struct buffer *out)
+static void describe_unheard(const struct node *n,
+			     const struct wire_member *own, struct buffer *out)
 {
 	if (own != NULL && n->listener.bound[0] == 0 &&
 	    n->listener.elsewhere[0] == 0) {
@@ -145,8 +146,8 @@ static void say_unheard(const struct node *n, const struct wire_member *own,
 	}
 }
 
-static void say_uninvited(const struct wire_member *m, const char *name,
-			  struct buffer *out)
+static void describe_uninvited(const struct wire_member *m, const char *name,
+			       struct buffer *out)
 {
 	buffer_printf(out, "the invitation of %s is withdrawn", name);
 	if (m != NULL) {
@@ -166,7 +167,8 @@ static bool shows(struct node *n, const struct request *r, struct buffer *out)
 	const struct wire_member *own = config_of(now, n->identity.self);
 
 	if (change->kind == MEMBER_TRANSFER) {
-		buffer_printf(out, "%s leads", node_name_of(n, n->raft.leader));
+		buffer_printf(out, "%s leads",
+			      peers_name_of(n, n->raft.leader));
 		return change->name[0] != 0
 			       ? m != NULL && m->id == n->raft.leader
 			       : n->raft.leader != 0 &&
@@ -181,17 +183,18 @@ static bool shows(struct node *n, const struct request *r, struct buffer *out)
 	switch (change->kind) {
 	case MEMBER_ADD:
 	case MEMBER_REPLACE:
-		say_invited(change,
-			    own != NULL && address_is_callable(own->address)
-				    ? own->address
-				    : NULL,
-			    out);
-		say_unheard(n, own, out);
+		describe_invited(
+			change,
+			own != NULL && address_is_callable(own->address)
+				? own->address
+				: NULL,
+			out);
+		describe_unheard(n, own, out);
 		break;
 	case MEMBER_PROMOTE:
 		if (m != NULL && m->standing == WIRE_INVITED && !m->stay) {
 			/* It becomes a voter later, by itself. */
-			say_promoted_later(m, out);
+			describe_promoted_later(m, out);
 			return true;
 		}
 		buffer_printf(out, "%s is a voter", change->name);
@@ -205,7 +208,7 @@ static bool shows(struct node *n, const struct request *r, struct buffer *out)
 		}
 		break;
 	case MEMBER_UNINVITE:
-		say_uninvited(m, change->name, out);
+		describe_uninvited(m, change->name, out);
 		break;
 	case MEMBER_LEVEL_NOW:
 	case MEMBER_LEVEL_HOLD:
@@ -240,7 +243,7 @@ static void expire(struct node *n, struct request *r)
 	} else if (r->change.kind != MEMBER_PROMOTE || m == NULL) {
 		done(n, r, STATUS_UNKNOWN, "it is not known to be done yet");
 	} else {
-		say_promoted_later(m, &text);
+		describe_promoted_later(m, &text);
 		done(n, r, 0, buffer_text(&text));
 	}
 	buffer_deinit(&text);
@@ -261,14 +264,14 @@ static void refuse_too_old(struct node *n, struct request *r)
 	buffer_printf(&text,
 		      "%s leads and runs an older raftfs, which does not "
 		      "support levels: upgrade it first",
-		      node_name_of(n, n->raft.leader));
+		      peers_name_of(n, n->raft.leader));
 	done(n, r, STATUS_INVALID, buffer_text(&text));
 	buffer_deinit(&text);
 }
 
 static void ask(struct node *n, struct request *r)
 {
-	struct peer *p = peer_of(n, n->raft.leader);
+	struct peer *p = peers_by_id(n, n->raft.leader);
 	struct conn *way = p != NULL ? peer_way(p) : NULL;
 	uint64_t link = p != NULL ? peer_link(p) : 0;
 	const struct wire_change change = r->change;
@@ -292,7 +295,7 @@ static void ask(struct node *n, struct request *r)
 	r->link = link;
 	r->change.asked++; /* X2 */
 	if (node_leads(n)) {
-		lead_asked(n, n->identity.self, &change);
+		leader_members_asked(n, n->identity.self, &change);
 	} else {
 		wire_encode_change(conn_frame(way, &start), &change);
 		conn_send(way, start, WIRE_CHANGE);
@@ -324,7 +327,7 @@ static void look_for_leader(struct node *n)
 						   : n->now;
 }
 
-void change_turn(struct node *n)
+void member_request_turn(struct node *n)
 {
 	struct buffer text = {0};
 
@@ -342,12 +345,12 @@ void change_turn(struct node *n)
 		}
 	}
 	buffer_deinit(&text);
-	lead_turn(n);
+	leader_members_turn(n);
 }
 
-raft_ms change_due(const struct node *n)
+raft_ms member_request_due(const struct node *n)
 {
-	raft_ms due = lead_due(n);
+	raft_ms due = leader_members_due(n);
 
 	for (size_t i = 0; i < n->requests.count; i++) {
 		const struct request *r = &n->requests.at[i];
@@ -358,7 +361,7 @@ raft_ms change_due(const struct node *n)
 	return due;
 }
 
-void change_removed(struct node *n)
+void member_request_removed(struct node *n)
 {
 	struct buffer text = {0};
 
@@ -374,7 +377,7 @@ void change_removed(struct node *n)
 	buffer_deinit(&text);
 }
 
-void change_stop(struct node *n)
+void member_request_stop(struct node *n)
 {
 	while (n->requests.count > 0) {
 		struct request *r = &n->requests.at[0];

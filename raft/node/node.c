@@ -93,7 +93,7 @@ int node_open(const struct node_config *config, struct node **node,
 	rc = options_take(n, config, problem);
 	if (rc == 0 && n->listener.wanted[0] != 0 &&
 	    (n->listener.given || !is_known(n))) {
-		rc = listen_bind(n, n->listener.wanted, problem);
+		rc = listener_bind(n, n->listener.wanted, problem);
 	}
 	if (rc == 0) {
 		rc = data_folder_open(n->files.path, &n->files.data_folder,
@@ -106,7 +106,7 @@ int node_open(const struct node_config *config, struct node **node,
 		rc = options_check_founders(n, problem);
 	}
 	if (rc == 0 && !config->idle && knows_address(n)) {
-		rc = listen_as_known(n, problem);
+		rc = listener_bind_known(n, problem);
 	}
 	if (rc != 0) {
 		n->files.clear_on_close = n->files.data_folder.fresh;
@@ -116,7 +116,7 @@ int node_open(const struct node_config *config, struct node **node,
 		free_node(n);
 		return rc;
 	}
-	publish_status(n);
+	node_status_publish(n);
 	*node = n;
 	return 0;
 }
@@ -156,7 +156,7 @@ void node_log(const struct node *n, raft_index *base, raft_index *commit,
 
 	log_state(n->log, &state);
 	*base = state.base.index;
-	*commit = begin_commit(n, &state);
+	*commit = start_commit_index(n, &state);
 	*last = state.last;
 }
 
@@ -225,7 +225,8 @@ int node_reset(struct node *n, struct raft_pos pos, struct buffer *problem)
 			      log_problem(n->log));
 		return rc == STATUS_INVALID ? STATUS_CORRUPT : rc;
 	}
-	return members_open(n, problem); /* the old configurations are gone */
+	return log_configurations_open(
+		n, problem); /* the old configurations are gone */
 }
 
 /* --- The loop ------------------------------------------------------------- */
@@ -259,7 +260,7 @@ static void save_commit(struct node *n)
 static void stop(struct node *n)
 {
 	n->ending.stopped = true;
-	change_stop(n);
+	member_request_stop(n);
 	if (n->saver != NULL) {
 		saver_stop(n->saver);
 		n->saver = NULL;
@@ -288,7 +289,7 @@ static bool leave(struct node *n)
 		return false;
 	}
 	log_info("handing over to %s",
-		 node_name_of(n, n->raft.transfer_target));
+		 peers_name_of(n, n->raft.transfer_target));
 	n->ending.hand_over_until = clock_ms() + HAND_OVER_MS;
 	return true;
 }
@@ -330,7 +331,7 @@ static void on_sweep(uv_timer_t *sweep)
 	n->loop.dirty = true;
 	peers_sweep(n);
 	peers_ping(n);
-	raise_sweep(n);
+	level_raise_sweep(n);
 	accept_sweep(n);
 	snap_sweep(n);
 }
@@ -383,9 +384,9 @@ int node_start(struct node *n, const struct node_state *state)
 	if (applied < log.base.index || applied > log.last) {
 		return STATUS_CORRUPT; /* they do not belong together */
 	}
-	rc = members_start(n, state);
+	rc = log_configurations_start(n, state);
 	if (rc == 0) {
-		rc = listen_as_known(n, &problem);
+		rc = listener_bind_known(n, &problem);
 	}
 	if (problem.size > 0) {
 		log_error("%s", buffer_text(&problem));
@@ -405,7 +406,7 @@ int node_start(struct node *n, const struct node_state *state)
 	accept_init(n);
 	peers_init(n);
 	if (n->identity.founded) {
-		begin_core(n);
+		start_core(n);
 	}
 	n->loop.dirty = true;
 	if (pthread_create(&n->loop.thread, NULL, run, n) != 0) {

@@ -216,23 +216,24 @@ MUST_USE int open_data(struct node *n, const char *name,
 void open_data_close(struct node *n); /* the log and its threads */
 
 /* start.c */
-void begin_check(struct node *n);
+void start_try_founding(struct node *n);
 /* The peer p has sent a FOUND over c. */
-void begin_found(struct node *n, struct conn *c, struct peer *p,
-		 struct bytes record);
+void start_on_found(struct node *n, struct conn *c, struct peer *p,
+		    struct bytes record);
 /* The peer p has sent a JOIN over c. */
-void begin_join(struct node *n, struct conn *c, struct peer *p,
-		struct bytes record);
+void start_on_join(struct node *n, struct conn *c, struct peer *p,
+		   struct bytes record);
 /* A DENIED has arrived over c. p is the peer that was dialled, or NULL if the
  * other side had dialled. */
-void begin_denied(struct node *n, struct conn *c, struct peer *p);
+void start_on_denied(struct node *n, struct conn *c, struct peer *p);
 /* Write entry 1 to an empty log, once. */
-MUST_USE int begin_log(struct node *n, struct buffer *problem);
-void begin_core(struct node *n);
+MUST_USE int start_log(struct node *n, struct buffer *problem);
+void start_core(struct node *n);
 /* Return the highest index known to be committed, from the log or from the file
  * `committed`. */
-raft_index begin_commit(const struct node *n, const struct log_state *log);
-void begin_fail(struct node *n, const char *line);
+raft_index start_commit_index(const struct node *n,
+			      const struct log_state *log);
+void start_fail(struct node *n, const char *line);
 
 /* node.c */
 bool node_leads(const struct node *n);
@@ -240,13 +241,13 @@ bool node_leads(const struct node *n);
 void node_leave_turn(struct node *n);
 
 /* node_status.c */
-void publish_lease(struct node *n);
+void node_status_publish_lease(struct node *n);
 /* Update n->contact.led. This is done after each step, because a later one in
  * the same turn may end the leader's term. */
-void publish_led(struct node *n);
-void publish_status(struct node *n);
+void node_status_update_contact(struct node *n);
+void node_status_publish(struct node *n);
 /* Has this incarnation been heard lately? This node itself always counts as
  * heard. */
-bool publish_hears(struct node *n, const struct wire_member *member);
+bool node_status_hears(struct node *n, const struct wire_member *member);
 
 #endif

@@ -11,7 +11,7 @@
 /* A reader that sees this lease also sees this commit index or a later one.
  * That covers everything that was acknowledged before its request arrived
  * (N2). */
-void publish_lease(struct node *n)
+void node_status_publish_lease(struct node *n)
 {
 	atomic_store_explicit(&n->published.lease_commit, n->raft.commit,
 			      memory_order_relaxed);
@@ -45,9 +45,9 @@ static bool votes(const struct wire_member *member)
 	       member->standing == WIRE_OUTGOING;
 }
 
-bool publish_hears(struct node *n, const struct wire_member *member)
+bool node_status_hears(struct node *n, const struct wire_member *member)
 {
-	const struct peer *p = peer_of(n, member->id);
+	const struct peer *p = peers_by_id(n, member->id);
 
 	return member->id == n->identity.self ||
 	       (p != NULL && heard_lately(n, p));
@@ -55,8 +55,8 @@ bool publish_hears(struct node *n, const struct wire_member *member)
 
 /* A member that answers this node but has never connected to it does not know
  * its address. */
-static void say_silent(const struct node *n, const struct peer *p,
-		       struct buffer *out)
+static void describe_silent(const struct node *n, const struct peer *p,
+			    struct buffer *out)
 {
 	if (p != NULL && p->heard == 0 && peer_way(p) != NULL) {
 		buffer_printf(out,
@@ -71,24 +71,24 @@ static void say_silent(const struct node *n, const struct peer *p,
 }
 
 /* Append the voters that are silent, each with the reason. */
-static void say_missing(struct node *n, struct buffer *out)
+static void describe_missing(struct node *n, struct buffer *out)
 {
 	const struct wire_config *c = peers_config(n);
 
 	for (size_t i = 0; i < c->count; i++) {
 		const struct wire_member *member = &c->members[i];
-		const struct peer *p = peer_of(n, member->id);
+		const struct peer *p = peers_by_id(n, member->id);
 
-		if (votes(member) && !publish_hears(n, member)) {
+		if (votes(member) && !node_status_hears(n, member)) {
 			buffer_printf(out, "; %s: ", member->name);
-			say_silent(n, p, out);
+			describe_silent(n, p, out);
 		}
 	}
 }
 
 static bool is_repairing(struct node *n, const struct wire_member *member)
 {
-	const struct peer *p = peer_of(n, member->id);
+	const struct peer *p = peers_by_id(n, member->id);
 
 	return member->id == n->identity.self ? n->raft.repairing
 					      : p != NULL && p->repairing;
@@ -96,7 +96,7 @@ static bool is_repairing(struct node *n, const struct wire_member *member)
 
 /* Append the voters that are being repaired. Without them there is no
  * quorum. */
-static void say_repairs(struct node *n, size_t voters, struct buffer *out)
+static void describe_repairs(struct node *n, size_t voters, struct buffer *out)
 {
 	const struct wire_config *c = peers_config(n);
 	const char *separator = "no quorum: damaged, and not voting until "
@@ -113,7 +113,7 @@ static void say_repairs(struct node *n, size_t voters, struct buffer *out)
 		}
 	}
 	if (2 * (voters - ill) > voters) {
-		say_missing(n, out);
+		describe_missing(n, out);
 	} else {
 		buffer_printf(out, "; too many: raftfsctl recover, or restore "
 				   "a backup");
@@ -125,13 +125,13 @@ static void say_repairs(struct node *n, size_t voters, struct buffer *out)
  * answered. */
 static bool is_led(struct node *n)
 {
-	const struct peer *leader = peer_of(n, n->raft.leader);
+	const struct peer *leader = peers_by_id(n, n->raft.leader);
 
 	return n->raft.role == RAFT_FOLLOWER && leader != NULL &&
 	       peer_way(leader) != NULL;
 }
 
-static void say_one_way(const struct peer *leader, struct buffer *out)
+static void describe_one_way(const struct peer *leader, struct buffer *out)
 {
 	buffer_printf(out,
 		      "no quorum: %s leads and is heard, but this node does "
@@ -140,7 +140,7 @@ static void say_one_way(const struct peer *leader, struct buffer *out)
 		      leader->problem);
 }
 
-static void say_quorum(struct node *n, struct buffer *out)
+static void describe_quorum(struct node *n, struct buffer *out)
 {
 	const struct raft_status *raft = &n->raft;
 	const struct wire_config *c = peers_config(n);
@@ -151,24 +151,24 @@ static void say_quorum(struct node *n, struct buffer *out)
 		return;
 	}
 	if (raft->role == RAFT_FOLLOWER && raft->leader != 0) {
-		if (!is_led(n) && peer_of(n, raft->leader) != NULL) {
-			say_one_way(peer_of(n, raft->leader), out);
+		if (!is_led(n) && peers_by_id(n, raft->leader) != NULL) {
+			describe_one_way(peers_by_id(n, raft->leader), out);
 		}
 		return;
 	}
 	for (size_t i = 0; i < c->count; i++) {
 		if (votes(&c->members[i])) {
 			voters++;
-			heard += publish_hears(n, &c->members[i]) ? 1 : 0;
+			heard += node_status_hears(n, &c->members[i]) ? 1 : 0;
 			whole +=
-				publish_hears(n, &c->members[i]) &&
+				node_status_hears(n, &c->members[i]) &&
 						!is_repairing(n, &c->members[i])
 					? 1
 					: 0;
 		}
 	}
 	if (whole < heard && 2 * whole <= voters) {
-		say_repairs(n, voters, out);
+		describe_repairs(n, voters, out);
 	} else if (restored_explain(n, out)) {
 		return;
 	} else if (2 * heard > voters) {
@@ -179,7 +179,7 @@ static void say_quorum(struct node *n, struct buffer *out)
 	} else {
 		buffer_printf(out, "no quorum: %zu of %zu voters heard", heard,
 			      voters);
-		say_missing(n, out);
+		describe_missing(n, out);
 	}
 	if (raft->disk_stalled) {
 		buffer_printf(out, "; this node's disk is stalled");
@@ -197,7 +197,7 @@ static const char *seed_problem(const struct node *n)
 	return "";
 }
 
-static void say_joining(const struct node *n, struct buffer *out)
+static void describe_joining(const struct node *n, struct buffer *out)
 {
 	const char *problem = seed_problem(n);
 
@@ -205,16 +205,16 @@ static void say_joining(const struct node *n, struct buffer *out)
 		      problem[0] != 0 ? ": " : "", problem);
 }
 
-static void say_waiting(struct node *n, struct buffer *out)
+static void describe_waiting(struct node *n, struct buffer *out)
 {
 	if (n->ending.failed) {
 		buffer_printf(out, "%s", n->ending.failure);
 	} else if (!n->identity.founded && n->options.join[0] != 0) {
-		say_joining(n, out);
+		describe_joining(n, out);
 	} else if (!n->identity.founded) {
 		founding_waiting(&n->founding, out);
 	} else {
-		say_quorum(n, out);
+		describe_quorum(n, out);
 	}
 }
 
@@ -269,14 +269,14 @@ static void fill_member(struct node *n, const struct wire_member *member,
 		return;
 	}
 	name_copy(by_name.name, sizeof by_name.name, member->name);
-	p = n->identity.founded ? peer_of(n, member->id)
-				: peer_for(n, &by_name);
+	p = n->identity.founded ? peers_by_id(n, member->id)
+				: peers_by_hello(n, &by_name);
 	if (p != NULL) {
 		fill_peer(n, p, to);
 	}
 }
 
-void publish_led(struct node *n)
+void node_status_update_contact(struct node *n)
 {
 	const struct raft_status *raft = &n->raft;
 	raft_ms led = raft->role == RAFT_FOLLOWER && raft->leader != 0
@@ -300,7 +300,7 @@ static raft_ms leader_heard(struct node *n)
 							 : n->contact.reached;
 }
 
-void publish_status(struct node *n)
+void node_status_publish(struct node *n)
 {
 	struct node_status *s = &n->published.status;
 	const struct wire_config *c = peers_config(n);
@@ -313,7 +313,7 @@ void publish_status(struct node *n)
 		members = c->members;
 		count = c->count;
 	}
-	say_waiting(n, &waiting);
+	describe_waiting(n, &waiting);
 	log_state(n->log, &log);
 
 	pthread_mutex_lock(&n->published.mutex);
@@ -329,7 +329,7 @@ void publish_status(struct node *n)
 		       buffer_text(&waiting));
 	name_copy(s->listens, sizeof s->listens, n->listener.bound);
 	name_copy(s->elsewhere, sizeof s->elsewhere, n->listener.elsewhere);
-	publish_led(n);
+	node_status_update_contact(n);
 	s->led = n->contact.led;
 	s->damage[0] = 0;
 	if (n->raft.repairing) {
@@ -342,9 +342,9 @@ void publish_status(struct node *n)
 	s->bad_frames = n->links.bad_frames;
 	name_copy(s->transfer, sizeof s->transfer,
 		  n->raft.transfer_target != 0
-			  ? node_name_of(n, n->raft.transfer_target)
+			  ? peers_name_of(n, n->raft.transfer_target)
 			  : "");
-	raise_publish(n, s);
+	level_raise_publish(n, s);
 	snap_status(n, &s->snapshots);
 	s->member_count = count;
 	for (size_t i = 0; i < count; i++) {

@@ -76,7 +76,7 @@ static int check_end(struct node *n, struct buffer *problem)
 	struct log_state log;
 
 	log_state(n->log, &log);
-	if (n->repair.damage.phase == MEND_NONE && p->known &&
+	if (n->repair.damage.phase == REPAIR_NONE && p->known &&
 	    (log.hard.term < p->hard.term ||
 	     (log.hard.term == p->hard.term && p->hard.vote != 0 &&
 	      log.hard.vote != p->hard.vote))) {
@@ -87,7 +87,7 @@ static int check_end(struct node *n, struct buffer *problem)
 			      (unsigned long long)p->hard.term);
 		return STATUS_CORRUPT;
 	}
-	if (n->repair.damage.phase == MEND_NONE && log.last == 0 &&
+	if (n->repair.damage.phase == REPAIR_NONE && log.last == 0 &&
 	    n->identity.log_begun && !n->identity.joined) {
 		buffer_printf(problem, GONE);
 		return STATUS_CORRUPT;
@@ -95,7 +95,7 @@ static int check_end(struct node *n, struct buffer *problem)
 	return 0;
 }
 
-static void say_where(struct node *n, int rc, struct buffer *problem)
+static void describe_where(struct node *n, int rc, struct buffer *problem)
 {
 	const uint64_t need = START_BYTES + n->options.segment_bytes;
 	uint64_t free, total;
@@ -136,7 +136,7 @@ static int try_log(struct node *n, struct buffer *problem)
 		rc = check_end(n, problem);
 	}
 	if (rc != 0) {
-		say_where(n, rc, problem);
+		describe_where(n, rc, problem);
 	}
 	mem_free(path);
 	return rc;
@@ -146,7 +146,7 @@ static int open_log(struct node *n, struct buffer *problem)
 {
 	int rc = 0;
 
-	if (n->repair.damage.phase != MEND_WANTED) {
+	if (n->repair.damage.phase != REPAIR_WANTED) {
 		rc = try_log(n, problem);
 	}
 	if (rc == STATUS_CORRUPT) {
@@ -156,15 +156,15 @@ static int open_log(struct node *n, struct buffer *problem)
 			buffer_reset(problem);
 		}
 	}
-	if (rc == 0 && n->repair.damage.phase == MEND_WANTED) {
+	if (rc == 0 && n->repair.damage.phase == REPAIR_WANTED) {
 		rc = damage_set_aside(n, problem);
 		if (rc == 0) {
 			rc = try_log(n, problem);
 		}
 	}
-	return rc != 0 || n->repair.damage.phase == MEND_NONE
+	return rc != 0 || n->repair.damage.phase == REPAIR_NONE
 		       ? rc
-		       : damage_promise(n, problem);
+		       : damage_restore_vote(n, problem);
 }
 
 /* A node without peers founds its cluster at once. */
@@ -200,7 +200,7 @@ static int check_new(struct node *n, struct buffer *problem)
 		rc = STATUS_CORRUPT;
 	}
 	if (n->identity.log_begun && access(path, F_OK) != 0 &&
-	    n->repair.damage.phase != MEND_WANTED) {
+	    n->repair.damage.phase != REPAIR_WANTED) {
 		buffer_printf(problem, GONE);
 		rc = damage_want(n, GONE, problem);
 		if (rc == 0) {
@@ -231,14 +231,14 @@ static int open_repair(struct node *n, struct buffer *problem)
 	} else if (rc != 0) {
 		buffer_printf(problem, "cannot open the files of %s: %s",
 			      n->files.path, disk_status_text(rc));
-	} else if (n->repair.damage.phase == MEND_WANTED &&
+	} else if (n->repair.damage.phase == REPAIR_WANTED &&
 		   !n->repair.enabled) {
 		buffer_printf(problem,
 			      "%s: this node waits to be repaired from its "
 			      "peers",
 			      n->repair.damage.what);
 		rc = STATUS_CORRUPT;
-	} else if (n->repair.damage.phase == MEND_BEGUN) {
+	} else if (n->repair.damage.phase == REPAIR_BEGUN) {
 		log_info("the repair continues: %s", n->repair.damage.what);
 	}
 	return rc;
@@ -289,7 +289,7 @@ int open_data(struct node *n, const char *name, struct buffer *problem)
 		}
 	}
 	if (rc == 0) {
-		rc = begin_log(n, problem);
+		rc = start_log(n, problem);
 	}
 	if (rc == 0 && n->identity.founded) { /* else it may be unused */
 		reserve_want(&n->files.reserve);

@@ -41,8 +41,9 @@ void peer_note(struct peer *p, const char *problem)
 		return;
 	}
 	(void)snprintf(p->problem, sizeof p->problem, "%s", problem);
-	if (p->said == 0 || now - p->said >= SAY_AGAIN_MS) {
-		p->said = now;
+	if (p->problem_logged_at == 0 ||
+	    now - p->problem_logged_at >= LOG_AGAIN_MS) {
+		p->problem_logged_at = now;
 		log_info("no link to %s: %s",
 			 p->seed ? p->member.address : p->member.name,
 			 p->problem);
@@ -89,7 +90,7 @@ void peer_is_foreign(struct peer *p, const char *problem)
 		       "raftfsctl member add %s %s",
 		       n->files.path, own, problem, n->identity.name,
 		       address[0] != 0 ? address : "HOST:PORT");
-	begin_fail(n, line);
+	start_fail(n, line);
 }
 
 static void peer_retry(struct peer *p, const char *why)
@@ -226,7 +227,7 @@ static void resolve(struct peer *p)
 	struct address address;
 	int rc;
 
-	if (p->resolving || address_parse(peer_address(p), &address) != 0 ||
+	if (p->resolving || address_parse(peers_address(p), &address) != 0 ||
 	    is_numeric(p, &address)) {
 		return;
 	}
@@ -239,7 +240,7 @@ static void resolve(struct peer *p)
 static void dial(struct peer *p)
 {
 	p->state = PEER_RESOLVING;
-	name_copy(p->dialled, sizeof p->dialled, peer_address(p));
+	name_copy(p->dialled, sizeof p->dialled, peers_address(p));
 	resolve(p);
 	if (p->address_count > 0) {
 		connect_to(p);
@@ -300,7 +301,7 @@ void peer_hello(struct node *n, struct conn *c, const char *target,
 		.purpose = (enum wire_purpose)c->purpose,
 		.joining = joining,
 		.config = n->configs.index,
-		.config_committed = members_committed(n),
+		.config_committed = log_configurations_committed(n),
 		.repairing = n->raft.repairing,
 	};
 	size_t start;
@@ -337,13 +338,13 @@ void peer_hand_on(struct peer *p)
 	p->empty = false; /* later messages arrive after it */
 }
 
-static void say_up(struct peer *p)
+static void log_link_up(struct peer *p)
 {
-	if (!p->seed && !p->up_said) {
+	if (!p->seed && !p->up_logged) {
 		log_info("link to %s is up%s", p->member.name,
 			 p->empty ? ", it is empty" : "");
 	}
-	p->up_said = true;
+	p->up_logged = true;
 }
 
 void peer_sweep(struct peer *p)
@@ -352,8 +353,8 @@ void peer_sweep(struct peer *p)
 	    clock_ms() - p->up >= LINK_PROVEN_MS) {
 		p->proven = true;
 		p->backoff_ms = BACKOFF_MIN_MS;
-		p->said = 0;
-		say_up(p);
+		p->problem_logged_at = 0;
+		log_link_up(p);
 	}
 }
 
@@ -393,7 +394,7 @@ static void greeted(struct peer *p, const struct wire_hello *hello)
 	p->links++;
 	p->up = clock_ms();
 	p->proven = false;
-	p->up_said = false;
+	p->up_logged = false;
 	p->empty = !hello->founded;
 	p->foreign = false;
 	peer_greets(p, hello);
@@ -405,14 +406,14 @@ static void greeted(struct peer *p, const struct wire_hello *hello)
 		peer_share(n, p->out, hello);
 	}
 	/* Otherwise it is logged once the link has proved to work. */
-	if (p->said == 0) {
-		say_up(p);
+	if (p->problem_logged_at == 0) {
+		log_link_up(p);
 	}
 	if (n->identity.founded) {
 		peer_hand_on(p);
 	} else if (!p->seed) {
 		founding_heard(&n->founding, hello);
-		begin_check(n);
+		start_try_founding(n);
 	}
 }
 
@@ -451,7 +452,7 @@ static void is_seed(struct peer *p, const struct wire_hello *hello)
 		       "the data folder %s belongs to cluster %s, but %s to "
 		       "cluster %s: give another --data to join that cluster",
 		       n->files.path, own, p->member.address, other);
-	begin_fail(n, line);
+	start_fail(n, line);
 }
 
 static void on_answer(struct peer *p, struct conn *c)
@@ -509,9 +510,9 @@ static void on_frame(struct conn *c, const struct frame *frame)
 	} else if (frame->kind == WIRE_HELLO) {
 		on_answer(p, c);
 	} else if (frame->kind == WIRE_JOIN) {
-		begin_join(n, c, p, frame->body);
+		start_on_join(n, c, p, frame->body);
 	} else {
-		begin_denied(n, c, p);
+		start_on_denied(n, c, p);
 	}
 }
 

@@ -160,7 +160,7 @@ static size_t ways_to(const struct peer *p, const char *ways[WAYS_MAX])
 	return count;
 }
 
-const char *peer_address(const struct peer *p)
+const char *peers_address(const struct peer *p)
 {
 	const char *ways[WAYS_MAX];
 	size_t count = ways_to(p, ways);
@@ -183,7 +183,7 @@ static bool is_dialled_at(const struct peer *p, const char *address)
 
 /* If the other nodes have moved while this one was away, it knows none of their
  * addresses. But they know its own and connect to it. */
-void peer_says_where(struct peer *p, const struct wire_hello *hello)
+void peers_learn_address(struct peer *p, const struct wire_hello *hello)
 {
 	bool is_newer = hello->config > p->node->configs.index ||
 			!address_is_callable(p->member.address);
@@ -201,7 +201,7 @@ void peer_says_where(struct peer *p, const struct wire_hello *hello)
 
 void peers_found_at(struct node *n, raft_id id, const char *address)
 {
-	struct peer *p = peer_of(n, id);
+	struct peer *p = peers_by_id(n, id);
 	const char *ways[WAYS_MAX];
 
 	if (p == NULL || is_dialled_at(p, address)) {
@@ -231,7 +231,7 @@ static struct peer *peer_named(struct node *n, const char *name)
 	return NULL;
 }
 
-struct peer *peer_of(struct node *n, raft_id id)
+struct peer *peers_by_id(struct node *n, raft_id id)
 {
 	for (size_t i = 0; id != 0 && i < n->links.peer_count; i++) {
 		if (n->links.peers[i]->member.id == id) {
@@ -241,16 +241,16 @@ struct peer *peer_of(struct node *n, raft_id id)
 	return NULL;
 }
 
-struct peer *peer_for(struct node *n, const struct wire_hello *hello)
+struct peer *peers_by_hello(struct node *n, const struct wire_hello *hello)
 {
-	struct peer *p = peer_of(n, hello->id);
+	struct peer *p = peers_by_id(n, hello->id);
 
 	return p != NULL ? p : peer_named(n, hello->name);
 }
 
-const char *node_name_of(struct node *n, raft_id id)
+const char *peers_name_of(struct node *n, raft_id id)
 {
-	struct peer *p = peer_of(n, id);
+	struct peer *p = peers_by_id(n, id);
 
 	if (id == n->identity.self) {
 		return n->identity.name;
@@ -263,7 +263,7 @@ const char *node_name_of(struct node *n, raft_id id)
 /* Keep a link to a member of the configuration. */
 static void follow_one(struct node *n, const struct wire_member *member)
 {
-	struct peer *p = peer_of(n, member->id);
+	struct peer *p = peers_by_id(n, member->id);
 	bool is_new = false;
 
 	if (p == NULL) {
@@ -344,11 +344,11 @@ void peers_follow(struct node *n)
 			drop(n, i - 1); /* it is in --peers, but not a member */
 		}
 	}
-	listen_compare(n);
+	listener_compare(n);
 	n->loop.dirty = true;
 }
 
-struct peer *peer_guest(struct node *n, const struct wire_hello *hello)
+struct peer *peers_add_guest(struct node *n, const struct wire_hello *hello)
 {
 	struct wire_member member = {.id = hello->id};
 	struct peer *p;
@@ -382,7 +382,7 @@ void peers_sweep(struct node *n)
 }
 
 /* Log the nodes in --peers that are not members of the cluster. */
-static void say_strangers(const struct node *n)
+static void log_strangers(const struct node *n)
 {
 	for (size_t i = 0; i < n->options.founder_count; i++) {
 		if (config_named(peers_config(n),
@@ -432,7 +432,7 @@ void peers_init(struct node *n)
 	}
 	if (n->identity.founded) {
 		peers_follow(n);
-		say_strangers(n);
+		log_strangers(n);
 		return;
 	}
 	for (size_t i = 0; i < n->options.founder_count; i++) {

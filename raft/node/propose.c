@@ -24,7 +24,7 @@ enum { EVENTS_MAX = 4 }; /* limit for one turn, so that it ends */
 
 static struct conn *leader_way(struct node *n)
 {
-	struct peer *p = peer_of(n, n->raft.leader);
+	struct peer *p = peers_by_id(n, n->raft.leader);
 
 	return p != NULL && peer_link(p) != 0 ? peer_way(p) : NULL;
 }
@@ -51,7 +51,7 @@ static void pause_route(struct node *n, raft_ms delay)
 
 static uint64_t link_to(struct node *n, raft_id leader)
 {
-	struct peer *p = peer_of(n, leader);
+	struct peer *p = peers_by_id(n, leader);
 
 	if (node_leads(n)) {
 		return 1; /* the leader itself: always there, never changes */

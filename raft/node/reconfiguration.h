@@ -85,48 +85,54 @@ struct raise {
 
 /* Before the start: read the newest configurations from the log.
  * STATUS_CORRUPT, STATUS_IO: the log cannot be read. */
-MUST_USE int members_open(struct node *n, struct buffer *problem);
+MUST_USE int log_configurations_open(struct node *n, struct buffer *problem);
 /* Then take from the state what the log lacks. STATUS_CORRUPT: the state's
  * configuration does not decode. */
-MUST_USE int members_start(struct node *n, const struct node_state *state);
-void members_boot(const struct node *n, struct raft_boot *boot);
+MUST_USE int log_configurations_start(struct node *n,
+				      const struct node_state *state);
+void log_configurations_boot(const struct node *n, struct raft_boot *boot);
 /* Add the configurations among the entries of n->scratch.message to ev. Return
  * false if one of them does not decode. */
-MUST_USE bool members_receive(struct node *n, struct raft_event *ev);
+MUST_USE bool log_configurations_receive(struct node *n, struct raft_event *ev);
 /* The log now ends with these entries, which follow `keep`, or they are about
  * to be saved. */
-void members_saved(struct node *n, raft_index keep,
-		   struct entry *const *entries, size_t count);
+void log_configurations_saved(struct node *n, raft_index keep,
+			      struct entry *const *entries, size_t count);
 /* A snapshot was loaded, so the log has no configuration. That of the snapshot
  * is in force. */
-void members_loaded(struct node *n, raft_index index, struct bytes record);
+void log_configurations_loaded(struct node *n, raft_index index,
+			       struct bytes record);
 /* Set n->repair.has_other_voters. */
-void members_count(struct node *n);
+void log_configurations_count_voters(struct node *n);
 /* Return the index of the newest configuration that is known to be
  * committed. */
-raft_index members_committed(const struct node *n);
+raft_index log_configurations_committed(const struct node *n);
 /* The core reports that the configuration at index is in force. */
-void members_enforced(struct node *n, raft_index index);
+void log_configurations_enforced(struct node *n, raft_index index);
 
 /* member_request.c */
-void change_request(struct node *n, const struct wire_change *change);
-void change_answered(struct node *n, const struct wire_changed *changed);
-void change_turn(struct node *n);	  /* calls lead_turn() as well */
-raft_ms change_due(const struct node *n); /* when the next turn is needed */
+void member_request_add(struct node *n, const struct wire_change *change);
+void member_request_answered(struct node *n,
+			     const struct wire_changed *changed);
+/* This calls leader_members_turn() as well. */
+void member_request_turn(struct node *n);
+/* Return when the next turn is needed. */
+raft_ms member_request_due(const struct node *n);
 /* A leader reports that this node was removed. That answers the requests to
  * remove it. */
-void change_removed(struct node *n);
-void change_stop(struct node *n);
+void member_request_removed(struct node *n);
+void member_request_stop(struct node *n);
 
 /* leader_members.c */
 
 /* A request from this node or another one has arrived. It is answered with a
  * CHANGED. */
-void lead_asked(struct node *n, raft_id from, const struct wire_change *change);
+void leader_members_asked(struct node *n, raft_id from,
+			  const struct wire_change *change);
 /* That node has started again, so it no longer waits for its requests. */
-void lead_forget(struct node *n, raft_id from);
-void lead_turn(struct node *n);
-raft_ms lead_due(const struct node *n);
+void leader_members_forget(struct node *n, raft_id from);
+void leader_members_turn(struct node *n);
+raft_ms leader_members_due(const struct node *n);
 
 /* catch_up.c */
 
@@ -138,14 +144,16 @@ bool catch_up_is_done(struct node *n, raft_id id);
 
 /* May an entry or a snapshot of that level be accepted? False: not yet, or the
  * node does not know the level and fails. */
-MUST_USE bool raise_admits(struct node *n, uint32_t level);
-void raise_sweep(struct node *n);
+MUST_USE bool level_raise_admits(struct node *n, uint32_t level);
+void level_raise_sweep(struct node *n);
 /* On the leader: is the next level due? If so, *draft is its configuration. */
-bool raise_due(struct node *n, struct wire_config *draft);
+bool level_raise_due(struct node *n, struct wire_config *draft);
 /* Make the configuration that a MEMBER_LEVEL_* asks for. STATUS_INVALID:
  * problem says why it cannot be. */
-MUST_USE int raise_change(struct node *n, const struct wire_change *change,
-			  struct wire_config *draft, struct buffer *problem);
-void raise_publish(struct node *n, struct node_status *s);
+MUST_USE int level_raise_change(struct node *n,
+				const struct wire_change *change,
+				struct wire_config *draft,
+				struct buffer *problem);
+void level_raise_publish(struct node *n, struct node_status *s);
 
 #endif

@@ -156,7 +156,7 @@ static void fail_as_copy(struct node *n)
 		      "folder of its own, and run on a member: raftfsctl "
 		      "member add NAME HOST:PORT",
 		      n->restored.why, n->files.path);
-	begin_fail(n, buffer_text(&line));
+	start_fail(n, buffer_text(&line));
 	buffer_deinit(&line);
 }
 
@@ -197,7 +197,7 @@ static void end_leader(struct node *n)
 		      "that, then run on a member: raftfsctl member replace %s "
 		      "%s HOST:PORT",
 		      what, n->files.path, n->identity.name, n->identity.name);
-	begin_fail(n, buffer_text(&line));
+	start_fail(n, buffer_text(&line));
 	buffer_deinit(&line);
 }
 
@@ -264,7 +264,7 @@ bool restored_doubts(const struct node *n, const struct peer *p)
 	}
 	/* The newest HELLO of the peer may be old. In that case the next link
 	 * decides. */
-	return p->greeted.config < members_committed(n) ||
+	return p->greeted.config < log_configurations_committed(n) ||
 	       (leader != 0 && leader != p->member.id);
 }
 

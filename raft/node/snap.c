@@ -263,7 +263,7 @@ static void load_done(struct snap_job *job, bool ran)
 	if (snap->load_rc != 0) {
 		log_fatal("cannot load the snapshot of %s that ends at "
 			  "index=%" PRIu64 ": %s",
-			  node_name_of(n, snap->staged.from),
+			  peers_name_of(n, snap->staged.from),
 			  snap->staged.pos.index, status_text(snap->load_rc));
 	}
 	saver_reset(n->saver, snap->staged.pos, on_reset);
@@ -298,14 +298,14 @@ static void loaded(struct snap *snap)
 	committed_file_set(&n->files.committed_file, pos.index);
 	propose_delivered(n, UINT64_MAX);
 	n->base = pos.index;
-	members_loaded(n, snap->staged.change.index,
-		       buffer_bytes(&snap->staged.members));
+	log_configurations_loaded(n, snap->staged.change.index,
+				  buffer_bytes(&snap->staged.members));
 	snap->loading = false;
 	snap->staging_used = 0;
 	snap->counts.installed++;
 	snap->counts.installed_index = pos.index;
 	log_info("loaded the snapshot of %s index=%" PRIu64 " term=%" PRIu64,
-		 node_name_of(n, snap->staged.from), pos.index, pos.term);
+		 peers_name_of(n, snap->staged.from), pos.index, pos.term);
 	(void)drive_step(n, &ev);
 	snap->staged.from = 0;
 	snap_receive_loaded(snap);

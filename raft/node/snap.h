@@ -111,7 +111,7 @@ void snap_send(struct node *n, raft_id to);
 void snap_load(struct node *n, struct raft_pos pos);
 /* A member has connected to offer a snapshot, and its HELLO is answered. The
  * connection is given. */
-void snap_welcome(struct node *n, struct conn *c, raft_id from);
+void snap_receive_welcome(struct node *n, struct conn *c, raft_id from);
 
 /* Return the copy for a transfer; give it back with snap_copy_put(). NULL with
  * *rc 0: it is being made, so try again next turn. NULL otherwise: *rc is the

@@ -90,7 +90,7 @@ static void over(struct snap_receive *r)
 }
 
 /* Send the verdict, after which the sender closes the connection. */
-static void say_verdict(struct snap_receive *r, int status, raft_index index)
+static void send_verdict(struct snap_receive *r, int status, raft_index index)
 {
 	struct snap_verdict verdict = {status, index};
 	struct conn *c = r->conn;
@@ -110,13 +110,13 @@ static void refuse(struct snap_receive *r, int status)
 		return;
 	}
 	log_info("snapshot of %s not taken: %s; bytes=%" PRIu64,
-		 node_name_of(r->snap->node, r->from), status_text(status),
+		 peers_name_of(r->snap->node, r->from), status_text(status),
 		 r->written);
 	r->snap->counts.refused++;
 	if (status == STATUS_NO_SPACE) {
 		snap_clean(r->snap); /* make room for the log */
 	}
-	say_verdict(r, status, 0);
+	send_verdict(r, status, 0);
 }
 
 /* --- Files that are present ----------------------------------------------- */
@@ -140,7 +140,7 @@ static void on_scanned(void *context, int rc)
 	move(r, RECEIVE_TAKING);
 	log_info("receiving a snapshot of %s index=%" PRIu64 " bytes=%" PRIu64
 		 " missing=%" PRIu64,
-		 node_name_of(r->snap->node, r->from), r->pos.index, r->bytes,
+		 peers_name_of(r->snap->node, r->from), r->pos.index, r->bytes,
 		 snap_intake_missing(r->intake));
 	snap_encode_have(conn_frame(c, &start), pieces, count);
 	conn_send(c, start, SNAP_HAVE);
@@ -178,7 +178,7 @@ static int read_members(struct snap_receive *r, const struct snap_offer *offer)
 	struct wire_config config;
 	int rc = wire_decode_config(offer->members, &config);
 
-	if (rc == 0 && !raise_admits(r->snap->node, config.level)) {
+	if (rc == 0 && !level_raise_admits(r->snap->node, config.level)) {
 		rc = STATUS_VERSION;
 	}
 	if (rc == 0) {
@@ -200,7 +200,7 @@ static void on_offer(struct snap_receive *r)
 	r->pos = offer->pos;
 	if (rc == 0 && offer->pos.index <= snap->node->raft.commit) {
 		/* This node has all of it already. */
-		say_verdict(r, 0, offer->pos.index);
+		send_verdict(r, 0, offer->pos.index);
 		return;
 	}
 	if (rc == 0) {
@@ -288,7 +288,7 @@ static void stage(struct snap_receive *r)
 	buffer_append_bytes(&staged->members, buffer_bytes(&r->members));
 	log_info("received the snapshot of %s index=%" PRIu64 " bytes=%" PRIu64
 		 " ms=%" PRIu64,
-		 node_name_of(n, r->from), r->pos.index, r->written,
+		 peers_name_of(n, r->from), r->pos.index, r->written,
 		 clock_ms() - r->began);
 	rc = drive_step(n, &ev);
 	if (rc == 0 && n->raft.loading) {
@@ -297,7 +297,7 @@ static void stage(struct snap_receive *r)
 	}
 	staged->from = 0;
 	if (rc == 0) {
-		say_verdict(r, 0, r->pos.index);
+		send_verdict(r, 0, r->pos.index);
 	} else {
 		refuse(r, rc);
 	}
@@ -332,7 +332,7 @@ void snap_receive_loaded(struct snap *snap)
 	struct snap_receive *r = snap->receiving;
 
 	if (r != NULL && r->state == RECEIVE_LOADING) {
-		say_verdict(r, 0, r->pos.index);
+		send_verdict(r, 0, r->pos.index);
 	}
 }
 
@@ -386,7 +386,7 @@ static void on_closed(struct conn *c, int status, const char *why)
 	n->loop.dirty = true;
 	if (status == STATUS_MALFORMED || status == STATUS_CORRUPT ||
 	    status == STATUS_VERSION) {
-		accept_bad(n, node_name_of(n, r->from), why);
+		accept_bad(n, peers_name_of(n, r->from), why);
 	}
 	/* A complete snapshot is loaded even without its sender. */
 	if (r->state == RECEIVE_LOADING || r->state == RECEIVE_OVER ||
@@ -396,12 +396,12 @@ static void on_closed(struct conn *c, int status, const char *why)
 	if (r->state > RECEIVE_GREETED) {
 		n->snap->counts.refused++;
 		log_info("snapshot of %s cut off: %s; bytes=%" PRIu64,
-			 node_name_of(n, r->from), why, r->written);
+			 peers_name_of(n, r->from), why, r->written);
 	}
 	over(r);
 }
 
-void snap_welcome(struct node *n, struct conn *c, raft_id from)
+void snap_receive_welcome(struct node *n, struct conn *c, raft_id from)
 {
 	struct snap *snap = n->snap;
 	struct snap_receive *r;
@@ -459,7 +459,7 @@ void snap_receive_turn(struct snap *snap)
 	}
 }
 
-static void say_ping(struct snap_receive *r)
+static void send_ping(struct snap_receive *r)
 {
 	uint64_t steps = snap_work_steps(r->snap->work);
 	uint8_t ping = steps != r->steps ? SNAP_WORKS : SNAP_IS_HERE;
@@ -484,7 +484,7 @@ void snap_receive_sweep(struct snap *snap)
 		if (++c->silent > SNAP_SILENT_SWEEPS) {
 			conn_close(c, STATUS_TIMED_OUT, "silent");
 		} else if (r->state > RECEIVE_GREETED) {
-			say_ping(r);
+			send_ping(r);
 		}
 	}
 }

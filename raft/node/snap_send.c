@@ -61,7 +61,7 @@ void snap_send_lose(struct snap_send *s, raft_ms after_ms, const char *why)
 	snap->counts.failed++;
 	snap_send_hang_up(s);
 	log_info("snapshot to %s not sent: %s; bytes=%" PRIu64,
-		 node_name_of(n, s->to), why, s->sent);
+		 peers_name_of(n, s->to), why, s->sent);
 }
 
 /* --- Turns ---------------------------------------------------------------- */
@@ -104,7 +104,7 @@ static size_t active(const struct snap *snap)
 static void go_on(struct snap_send *s)
 {
 	struct snap *snap = s->snap;
-	struct peer *p = peer_of(snap->node, s->to);
+	struct peer *p = peers_by_id(snap->node, s->to);
 	bool is_linked = p != NULL && peer_way(p) != NULL;
 	int rc;
 

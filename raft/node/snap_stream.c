@@ -141,7 +141,7 @@ static void offer(struct snap_send *s)
 	snap_send_move(s, SEND_OFFERED);
 	log_info("sending a snapshot to %s index=%" PRIu64 " term=%" PRIu64
 		 " files=%zu bytes=%" PRIu64,
-		 node_name_of(n, s->to), offer.pos.index, offer.pos.term,
+		 peers_name_of(n, s->to), offer.pos.index, offer.pos.term,
 		 offer.count, s->copy->bytes);
 	snap_encode_offer(conn_frame(c, &start), &offer, s->copy->files);
 	conn_send(c, start, SNAP_OFFER);
@@ -208,7 +208,7 @@ static void on_verdict(struct snap_send *s)
 	snap->counts.sent++;
 	log_info("snapshot to %s sent index=%" PRIu64 " bytes=%" PRIu64
 		 " ms=%" PRIu64,
-		 node_name_of(snap->node, s->to), s->index, s->sent,
+		 peers_name_of(snap->node, s->to), s->index, s->sent,
 		 s->moved - s->began);
 	snap_send_hang_up(s);
 }
@@ -269,7 +269,7 @@ static void on_closed(struct conn *c, int status, const char *why)
 	s->conn = NULL;
 	if (status == STATUS_MALFORMED || status == STATUS_CORRUPT ||
 	    status == STATUS_VERSION) {
-		accept_bad(s->snap->node, node_name_of(s->snap->node, s->to),
+		accept_bad(s->snap->node, peers_name_of(s->snap->node, s->to),
 			   why);
 	}
 	snap_send_lose(s, 0, why);
@@ -292,8 +292,8 @@ static void on_connected(uv_connect_t *connect, int status)
 	snap_send_move(s, SEND_GREETING);
 	conn_begin(c);
 	if (!c->closing) {
-		peer_hello(s->snap->node, c, node_name_of(s->snap->node, s->to),
-			   s->to);
+		peer_hello(s->snap->node, c,
+			   peers_name_of(s->snap->node, s->to), s->to);
 		conn_flush(c);
 	}
 }

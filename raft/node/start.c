@@ -22,7 +22,7 @@
 #include "raft/node/snap.h"
 #include "raft/transport/address.h"
 
-void begin_fail(struct node *n, const char *line)
+void start_fail(struct node *n, const char *line)
 {
 	if (n->ending.failed) {
 		return;
@@ -55,7 +55,7 @@ static int save_first(struct node *n)
 	return rc;
 }
 
-int begin_log(struct node *n, struct buffer *problem)
+int start_log(struct node *n, struct buffer *problem)
 {
 	struct log_state state;
 	int rc = 0;
@@ -70,7 +70,7 @@ int begin_log(struct node *n, struct buffer *problem)
 		return STATUS_CORRUPT;
 	}
 	if (state.last == 0 && !n->identity.joined &&
-	    n->repair.damage.phase == MEND_NONE) {
+	    n->repair.damage.phase == REPAIR_NONE) {
 		/* Else node.c has reported damage. */
 		CHECK(!n->identity.log_begun);
 		rc = save_first(n);
@@ -80,7 +80,7 @@ int begin_log(struct node *n, struct buffer *problem)
 			return rc;
 		}
 	}
-	rc = members_open(n, problem);
+	rc = log_configurations_open(n, problem);
 	if (rc != 0) {
 		return rc;
 	}
@@ -109,7 +109,7 @@ static void fill_config(struct node *n)
 	config->uncommitted_bytes = LIMIT_UNCOMMITTED_BYTES;
 }
 
-raft_index begin_commit(const struct node *n, const struct log_state *log)
+raft_index start_commit_index(const struct node *n, const struct log_state *log)
 {
 	/* An index above the log belongs to another log. */
 	return n->files.committed_file.index > log->commit &&
@@ -119,7 +119,7 @@ raft_index begin_commit(const struct node *n, const struct log_state *log)
 }
 
 /* The file is new, or older than the last vote after a crash. */
-static void begin_promise(struct node *n, struct raft_hard hard)
+static void update_vote_file(struct node *n, struct raft_hard hard)
 {
 	int rc;
 
@@ -127,7 +127,7 @@ static void begin_promise(struct node *n, struct raft_hard hard)
 		/* At least the node that has admitted it. */
 		atomic_store(&n->repair.has_other_voters, true);
 	}
-	members_count(n);
+	log_configurations_count_voters(n);
 	rc = vote_file_save(&n->files.vote_file, hard,
 			    atomic_load(&n->repair.has_other_voters));
 	if (rc != 0) {
@@ -136,7 +136,7 @@ static void begin_promise(struct node *n, struct raft_hard hard)
 	}
 }
 
-void begin_core(struct node *n)
+void start_core(struct node *n)
 {
 	struct log_state state;
 	struct raft_boot boot = {.now = clock_ms()};
@@ -148,7 +148,7 @@ void begin_core(struct node *n)
 		 &boot.size_count);
 	boot.hard = state.hard;
 	boot.base = state.base;
-	boot.commit = begin_commit(n, &state);
+	boot.commit = start_commit_index(n, &state);
 	/* What the state has applied was committed, even if the log does not
 	 * say so. */
 	if (boot.commit < n->start_applied) {
@@ -157,11 +157,11 @@ void begin_core(struct node *n)
 	boot.applied = n->start_applied;
 	boot.runs = runs;
 	boot.sizes = sizes;
-	n->repair.under_way = n->repair.damage.phase != MEND_NONE;
+	n->repair.under_way = n->repair.damage.phase != REPAIR_NONE;
 	boot.repair = n->repair.under_way ? n->identity.boot : 0;
 	boot.fresh = state.last == 1 && state.hard.term == 1 &&
 		     state.hard.vote == 0 && !n->repair.under_way;
-	members_boot(n, &boot);
+	log_configurations_boot(n, &boot);
 	restored_open(n, &boot);
 	fill_config(n);
 
@@ -169,7 +169,7 @@ void begin_core(struct node *n)
 	n->base = state.base.index;
 	tail_init(&n->tail, state.last, TAIL_BYTES, TAIL_ENTRIES);
 	deliver_init(&n->delivery, n->start_applied);
-	begin_promise(n, state.hard);
+	update_vote_file(n, state.hard);
 	n->saver = saver_start(n->log, &n->files.vote_file, inbox_saved,
 			       inbox_cut, inbox_full, n);
 	n->out.capacity = raft_acts_max();
@@ -202,7 +202,7 @@ static void adopt(struct node *n, struct bytes record,
 	identity_found(&n->identity, record, founding);
 	rc = identity_save(n->files.disk, &n->identity, &problem);
 	if (rc == 0) {
-		rc = begin_log(n, &problem);
+		rc = start_log(n, &problem);
 	}
 	if (rc != 0) {
 		log_fatal("%s", buffer_text(&problem));
@@ -210,7 +210,7 @@ static void adopt(struct node *n, struct bytes record,
 	reserve_want(&n->files.reserve);
 	founding_cluster_text(founding->cluster, cluster);
 	log_info("founded cluster=%s members=%zu", cluster, founding->count);
-	begin_core(n);
+	start_core(n);
 	peers_follow(n);
 	for (size_t i = 0; i < n->links.peer_count; i++) {
 		if (n->links.peers[i]->state == PEER_UP) {
@@ -227,14 +227,14 @@ static bool listen_for(struct node *n, const char *address)
 	bool listens = n->listener.listening;
 
 	if (!listens && address[0] != 0 &&
-	    listen_bind(n, address, &problem) == 0) {
+	    listener_bind(n, address, &problem) == 0) {
 		accept_listen(n);
 		listens = true;
 	}
 	if (!listens) {
 		buffer_printf(&problem, "; give --listen, or change it with "
 					"raftfsctl member address");
-		begin_fail(n, buffer_text(&problem));
+		start_fail(n, buffer_text(&problem));
 	}
 	buffer_deinit(&problem);
 	return listens;
@@ -251,7 +251,7 @@ static void join(struct node *n, struct bytes record,
 	rc = identity_save(n->files.disk, &n->identity, &problem);
 	if (rc == 0) {
 		committed_file_reset(&n->files.committed_file);
-		rc = begin_log(n, &problem);
+		rc = start_log(n, &problem);
 	}
 	if (rc != 0) {
 		log_fatal("%s", buffer_text(&problem));
@@ -260,12 +260,12 @@ static void join(struct node *n, struct bytes record,
 	founding_cluster_text(config->cluster, cluster);
 	log_info("joined cluster=%s members=%zu", cluster, config->count);
 	n->links.seeded = true;
-	begin_core(n);
+	start_core(n);
 	peers_follow(n);
 }
 
-void begin_join(struct node *n, struct conn *c, struct peer *p,
-		struct bytes record)
+void start_on_join(struct node *n, struct conn *c, struct peer *p,
+		   struct bytes record)
 {
 	const struct wire_config *config = &n->scratch.message.config;
 	const struct wire_member *own = config_of(config, n->identity.self);
@@ -292,7 +292,7 @@ void begin_join(struct node *n, struct conn *c, struct peer *p,
 	}
 }
 
-void begin_denied(struct node *n, struct conn *c, struct peer *p)
+void start_on_denied(struct node *n, struct conn *c, struct peer *p)
 {
 	const struct wire_denied *denied = &n->scratch.message.denied;
 	const struct peer *from = c->peer;
@@ -318,13 +318,13 @@ void begin_denied(struct node *n, struct conn *c, struct peer *p)
 		return;
 	}
 	if (denied->reason == WIRE_DENIED_REMOVED) {
-		change_removed(n);
+		member_request_removed(n);
 	}
 	if (denied->reason == WIRE_DENIED_COPY) {
 		restored_refused(n, denied->boot, buffer_text(&line));
 	} else if (denied->reason != WIRE_DENIED_LATER) {
 		n->ending.denied = n->ending.denied || !n->ending.failed;
-		begin_fail(n, buffer_text(&line));
+		start_fail(n, buffer_text(&line));
 	} else if (p != NULL && p->seed &&
 		   address_is_callable(denied->address) &&
 		   strcmp(p->member.address, denied->address) != 0) {
@@ -342,7 +342,7 @@ void begin_denied(struct node *n, struct conn *c, struct peer *p)
 	buffer_deinit(&line);
 }
 
-void begin_check(struct node *n)
+void start_try_founding(struct node *n)
 {
 	uint8_t cluster[WIRE_CLUSTER_BYTES];
 	struct wire_config founding;
@@ -359,8 +359,8 @@ void begin_check(struct node *n)
 	buffer_deinit(&record);
 }
 
-void begin_found(struct node *n, struct conn *c, struct peer *p,
-		 struct bytes record)
+void start_on_found(struct node *n, struct conn *c, struct peer *p,
+		    struct bytes record)
 {
 	const struct wire_config founding = n->scratch.message.config;
 

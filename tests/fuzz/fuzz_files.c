@@ -129,7 +129,7 @@ static void fuzz_repair(void)
 		return; /* it stays as it is */
 	}
 	CHECK(rc == 0);
-	CHECK(first.phase != MEND_NONE); /* the file is there */
+	CHECK(first.phase != REPAIR_NONE); /* the file is there */
 	CHECK(damage_save(disk, &first) == 0);
 	CHECK(damage_load(disk, &again) == 0);
 	CHECK(first.phase == again.phase);

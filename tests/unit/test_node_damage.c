@@ -443,24 +443,24 @@ static void the_file_says_what_was_saved(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
-	struct damage m = {.phase = MEND_WANTED, .what = "log-1: rot"}, got;
+	struct damage m = {.phase = REPAIR_WANTED, .what = "log-1: rot"}, got;
 	(void)state;
 
 	assert_int_equal(damage_load(disk, &got), 0);
-	assert_int_equal(got.phase, MEND_NONE);
+	assert_int_equal(got.phase, REPAIR_NONE);
 	assert_int_equal(damage_save(disk, &m), 0);
 	assert_int_equal(damage_load(disk, &got), 0);
-	assert_int_equal(got.phase, MEND_WANTED);
+	assert_int_equal(got.phase, REPAIR_WANTED);
 	assert_string_equal(got.what, m.what);
-	m.phase = MEND_BEGUN;
+	m.phase = REPAIR_BEGUN;
 	assert_int_equal(damage_save(disk, &m), 0);
 	faultdisk_crash(f, 1);
 	assert_int_equal(damage_load(disk, &got), 0);
-	assert_int_equal(got.phase, MEND_BEGUN);
+	assert_int_equal(got.phase, REPAIR_BEGUN);
 	faultdisk_flip(f, "repair", 20, 1);
 	assert_int_equal(damage_load(disk, &got), 0);
-	assert_int_equal(got.phase, MEND_WANTED);
-	m.phase = MEND_NONE;
+	assert_int_equal(got.phase, REPAIR_WANTED);
+	m.phase = REPAIR_NONE;
 	assert_int_equal(damage_save(disk, &m), 0);
 	assert_int_equal(damage_save(disk, &m), 0);
 	assert_false(faultdisk_has(f, "repair"));
@@ -487,7 +487,7 @@ static void a_file_that_checks_and_is_not_understood_is_newer(void **state)
 					      buffer_bytes(&data)),
 				 0);
 		assert_int_equal(damage_load(disk, &got), STATUS_VERSION);
-		assert_int_equal(got.phase, MEND_NONE);
+		assert_int_equal(got.phase, REPAIR_NONE);
 		buffer_deinit(&data);
 	}
 	faultdisk_free(f);
@@ -509,7 +509,7 @@ static void a_file_that_names_nothing_is_damaged(void **state)
 		disk_replace(disk, "repair", "new", buffer_bytes(&data)), 0);
 
 	assert_int_equal(damage_load(disk, &got), 0);
-	assert_int_equal(got.phase, MEND_WANTED);
+	assert_int_equal(got.phase, REPAIR_WANTED);
 	assert_string_equal(got.what, "the file repair is damaged");
 	assert_int_equal(damage_save(disk, &got), 0);
 	buffer_deinit(&data);
