@@ -27,8 +27,8 @@ KV = $(wildcard kv/*.c kv/backup/*.c)
 TREE = $(wildcard fs/tree/*.c)
 MOUNT = $(wildcard fs/mount/*.c)
 CONTROL = $(wildcard fs/control/*.c)
-DAEMON = $(call room,fs,raftfs launch options options_path options_peer options_words)
-CLI = fs/raftfsctl.c fs/recover.c fs/options_peer.c
+DAEMON = $(call room,fs,raftfs launch options options_path options_words)
+CLI = fs/raftfsctl.c fs/recover.c
 TESTLIB = $(call room,tests/lib,caller faultdisk faultdisk_file faultdisk_ops logkit logtest \
 	memstore saverkit memstore_copy memversion nodekit nodekit_snap nodekit_wait nodetest snaptest toy treegen treekit \
 	treemodel treemodel_ops)

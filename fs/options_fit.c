@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/address.h"
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/options_list.h"
-#include "fs/options_peer.h"
 #include "raft/node/node.h"
 
 /* Where the id comes from. */
@@ -17,11 +17,9 @@ enum source { GIVEN, OF_FOLDER, OF_HOST };
 
 static int check_id(const struct options *o, struct buffer *problem)
 {
-	if (!peer_name_is_valid(o->id)) {
-		buffer_printf(problem,
-			      "bad id '%s': 1 to %d letters, digits, '.', '_' "
-			      "or '-'",
-			      o->id, LIMIT_NODE_NAME_BYTES);
+	if (!name_valid(o->id)) {
+		buffer_printf(problem, "bad id '%s': " NAME_RULE, o->id,
+			      LIMIT_NODE_NAME_BYTES);
 		return STATUS_INVALID;
 	}
 	return 0;
@@ -108,7 +106,7 @@ static int default_id(struct options *o, struct buffer *problem)
 		source = OF_HOST;
 		o->id = name_of_host();
 	}
-	if (source == OF_HOST && !peer_name_is_valid(o->id)) {
+	if (source == OF_HOST && !name_valid(o->id)) {
 		buffer_printf(problem, "this host has no name that can be "
 				       "used; give --id");
 		return STATUS_INVALID;
@@ -157,21 +155,21 @@ static int check_join(const struct options *o, struct buffer *problem)
 			      "joins one with --join, not both");
 		return STATUS_INVALID;
 	}
-	if (!peer_address_is_valid(o->join)) {
+	if (!address_valid(o->join)) {
 		buffer_printf(problem,
 			      "bad address to join at '%s': expected HOST:PORT "
 			      "or [IPv6]:PORT",
 			      o->join);
 		return STATUS_INVALID;
 	}
-	if (peer_address_is_wildcard(o->join)) {
+	if (!address_is_callable(o->join)) {
 		buffer_printf(problem,
 			      "no node can be reached at %s: give --join the "
 			      "address of a member's machine",
 			      o->join);
 		return STATUS_INVALID;
 	}
-	if (!o->insecure && !peer_address_is_loopback(o->join)) {
+	if (!o->insecure && !address_is_loopback(o->join)) {
 		buffer_printf(problem,
 			      "joining at %s opens this node to the network "
 			      "and is not encrypted; use --insecure if that "
@@ -197,7 +195,7 @@ static int check_restore(const struct options *o, struct buffer *problem)
 
 static int check_address(const char *listen, struct buffer *problem)
 {
-	if (!peer_address_is_valid(listen)) {
+	if (!address_valid(listen)) {
 		buffer_printf(problem,
 			      "bad listen address '%s': expected HOST:PORT or "
 			      "[IPv6]:PORT",
@@ -225,7 +223,7 @@ static int check_listen(struct options *o, struct buffer *problem)
 	if (check_address(at, problem) != 0) {
 		return STATUS_INVALID;
 	}
-	if (!o->insecure && !peer_address_is_loopback(at)) {
+	if (!o->insecure && !address_is_loopback(at)) {
 		buffer_printf(
 			problem,
 			"listening on %s is open to the network and not "
@@ -248,8 +246,7 @@ static int fit_recovery(struct options *o, struct buffer *problem)
 	if (rc == 0 && o->listen != NULL) {
 		rc = check_address(o->listen, problem);
 	}
-	if (rc == 0 && o->listen != NULL &&
-	    peer_address_is_wildcard(o->listen)) {
+	if (rc == 0 && o->listen != NULL && !address_is_callable(o->listen)) {
 		buffer_printf(problem,
 			      "other nodes could not reach this node at %s: "
 			      "give --listen the address of this machine",

@@ -4,9 +4,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/address.h"
 #include "base/mem.h"
 #include "base/status.h"
-#include "fs/options_peer.h"
 
 static const char blanks[] = " \t\r\n\v\f";
 static const char quotes[] = "\"'";
@@ -96,8 +96,7 @@ bool list_is_peer(const char *text)
 {
 	char *name = NULL;
 	const char *address = split(text, &name);
-	bool is = address != NULL && peer_name_is_valid(name) &&
-		  peer_address_is_valid(address);
+	bool is = address != NULL && name_valid(name) && address_valid(address);
 
 	mem_free(name);
 	return is;
@@ -107,14 +106,12 @@ static int check_peer(const struct options *o, const char *item,
 		      const char *name, const char *address,
 		      struct buffer *problem)
 {
-	if (!peer_name_is_valid(name)) {
-		buffer_printf(problem,
-			      "bad peer '%s': an ID has 1 to %d letters, "
-			      "digits, '.', '_' or '-'",
+	if (!name_valid(name)) {
+		buffer_printf(problem, "bad peer '%s': an ID has " NAME_RULE,
 			      item, LIMIT_NODE_NAME_BYTES);
 		return STATUS_INVALID;
 	}
-	if (!peer_address_is_valid(address)) {
+	if (!address_valid(address)) {
 		buffer_printf(problem,
 			      "bad peer '%s': expected HOST:PORT or "
 			      "[IPv6]:PORT after '='",

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/address.h"
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "fs/control/arguments.h"
@@ -19,7 +20,6 @@
 #include "fs/control/health_ask.h"
 #include "fs/control/member.h"
 #include "fs/control/served.h"
-#include "fs/options_peer.h"
 #include "fs/recover.h"
 
 enum {
@@ -85,13 +85,12 @@ static void print_help(const struct command *command)
 
 static int check_name(const char *name, struct buffer *problem)
 {
-	if (name == NULL || peer_name_is_valid(name)) {
+	if (name == NULL || name_valid(name)) {
 		return 0;
 	}
 	buffer_printf(problem,
-		      "bad ID '%s': 1 to %d letters, digits, '.', '_' or '-'; "
-		      "see raftfsctl --help",
-		      name, LIMIT_NODE_NAME_BYTES);
+		      "bad ID '%s': " NAME_RULE "; see raftfsctl --help", name,
+		      LIMIT_NODE_NAME_BYTES);
 	return -EINVAL;
 }
 
@@ -104,7 +103,7 @@ static int check_names(const struct member_change *change,
 		rc = check_name(change->name, problem);
 	}
 	if (rc == 0 && change->address != NULL &&
-	    !peer_address_is_valid(change->address)) {
+	    !address_valid(change->address)) {
 		buffer_printf(problem,
 			      "bad address '%s': expected HOST:PORT or "
 			      "[IPv6]:PORT; see raftfsctl --help",

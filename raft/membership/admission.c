@@ -3,8 +3,8 @@
 
 #include <string.h>
 
+#include "base/address.h"
 #include "raft/membership/founding.h"
-#include "raft/transport/address.h"
 
 static bool is_founder(const struct admission_self *self,
 		       const struct wire_hello *hello)

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "raft/transport/address.h"
+#include "base/address.h"
 
 /* --- Adding and removing members ------------------------------------------ */
 

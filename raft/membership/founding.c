@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "raft/membership/founding.h"
-#include "raft/transport/address.h"
+#include "base/address.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -8,11 +8,11 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "base/address.h"
 #include "base/frame.h"
 #include "base/mem.h"
 #include "proto/codec.h"
 #include "proto/raft.pb.h"
-#include "raft/transport/address.h"
 
 #define FILE_NAME "identity"
 #define FILE_NEW "identity.new"

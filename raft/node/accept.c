@@ -10,12 +10,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/address.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "raft/membership/admission.h"
 #include "raft/node/node_internal.h"
 #include "raft/node/snap.h"
-#include "raft/transport/address.h"
 
 void accept_bad(struct node *n, const char *who, const char *why)
 {

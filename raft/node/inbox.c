@@ -7,11 +7,11 @@
  * before it reads anything, so whatever is stored later wakes it again. */
 #include <string.h>
 
+#include "base/address.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "raft/node/node_internal.h"
 #include "raft/node/snap.h"
-#include "raft/transport/address.h"
 
 enum { FULL_BYTES = 2 * LIMIT_SEGMENT_BYTES }; /* room that a saver needs */
 /* Limit for messages of node_send() that wait. */

@@ -15,11 +15,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/address.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "raft/membership/configuration_steps.h"
 #include "raft/node/node_internal.h"
-#include "raft/transport/address.h"
 
 /* --- Proposing ------------------------------------------------------------ */
 

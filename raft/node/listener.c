@@ -20,11 +20,11 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "base/address.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "raft/node/node_internal.h"
 #include "raft/node/options.h"
-#include "raft/transport/address.h"
 #include "raft/transport/local_address.h"
 
 /* "": it does not listen, or the address is not known yet. */

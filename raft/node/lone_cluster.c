@@ -6,8 +6,8 @@
  * the client's state must contain them, and saved last, after the log. */
 #include <string.h>
 
+#include "base/address.h"
 #include "raft/node/node_internal.h"
-#include "raft/transport/address.h"
 
 int node_name_in(const char *data, char name[LIMIT_NODE_NAME_BYTES + 1],
 		 struct buffer *problem)

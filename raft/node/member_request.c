@@ -20,10 +20,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/address.h"
 #include "base/clock.h"
 #include "raft/membership/configuration_steps.h"
 #include "raft/node/node_internal.h"
-#include "raft/transport/address.h"
 
 /* --- Requests of this node ------------------------------------------------ */
 

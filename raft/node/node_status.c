@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/address.h"
 #include "base/clock.h"
 #include "raft/node/node_internal.h"
 #include "raft/node/snap.h"
-#include "raft/transport/address.h"
 
 /* A reader that sees this lease also sees this commit index or a later one.
  * That covers everything that was acknowledged before its request arrived

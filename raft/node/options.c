@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/address.h"
 #include "base/mem.h"
-#include "raft/transport/address.h"
 
 /* --- Options -------------------------------------------------------------- */
 

@@ -14,11 +14,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/address.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "raft/node/node_internal.h"
-#include "raft/transport/address.h"
 
 static void on_timer(uv_timer_t *timer);
 static void on_frame(struct conn *c, const struct frame *frame);

@@ -7,10 +7,10 @@
  * its leader or a candidate as a member yet (docs/known-bugs.md, 13). */
 #include <string.h>
 
+#include "base/address.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "raft/node/node_internal.h"
-#include "raft/transport/address.h"
 
 enum {
 	SWEEPS_GUEST = 6, /* a guest may be disconnected for so long */

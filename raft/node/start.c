@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/address.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -20,7 +21,6 @@
 #include "raft/node/node_internal.h"
 #include "raft/node/options.h"
 #include "raft/node/snap.h"
-#include "raft/transport/address.h"
 
 void start_fail(struct node *n, const char *line)
 {

@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "raft/transport/address.h"
+#include "base/address.h"
 
 static struct addrinfo *find(const char *text)
 {

@@ -2,7 +2,7 @@
 /* wire.c - the encoders. This program has made or checked everything that it
  * encodes, so a failure is a bug. */
 #include "raft/transport/wire.h"
-#include "raft/transport/address.h"
+#include "base/address.h"
 
 #include <string.h>
 

@@ -6,10 +6,10 @@
  * reads from the body itself. */
 #include <string.h>
 
+#include "base/address.h"
 #include "proto/codec.h"
 #include "proto/raft.pb.h"
 #include "raft/membership/configuration.h"
-#include "raft/transport/address.h"
 
 static bool number_valid(uint64_t number)
 {
@@ -62,11 +62,9 @@ static bool decode_entry(pb_istream_t *stream, const pb_field_t *field,
 
 /* --- Members -------------------------------------------------------------- */
 
-static bool address_valid(const char *text)
+static bool optional_address_valid(const char *text)
 {
-	struct address address;
-
-	return text[0] == 0 || address_parse(text, &address) == 0;
+	return text[0] == 0 || address_valid(text);
 }
 
 static bool read_members(const raft_Member *from, size_t count,
@@ -74,7 +72,7 @@ static bool read_members(const raft_Member *from, size_t count,
 {
 	for (size_t i = 0; i < count; i++) {
 		if (!name_valid(from[i].name) ||
-		    !address_valid(from[i].address) ||
+		    !optional_address_valid(from[i].address) ||
 		    from[i].standing > WIRE_INVITED) {
 			return false;
 		}
@@ -166,7 +164,7 @@ static bool greeting_valid(const raft_Hello *message)
 static bool hello_valid(const raft_Hello *message)
 {
 	return name_valid(message->name) && target_valid(message) &&
-	       address_valid(message->address) && message->id != 0 &&
+	       optional_address_valid(message->address) && message->id != 0 &&
 	       message->boot != 0 && number_valid(message->config) &&
 	       message->config_committed <= message->config &&
 	       message->purpose <= WIRE_FOR_SNAPSHOT &&
@@ -330,7 +328,7 @@ static bool decode_denied(pb_istream_t *stream, struct wire_denied *out)
 	    message.reason < WIRE_DENIED_LATER ||
 	    message.reason > WIRE_DENIED_COPY ||
 	    !cluster_valid(message.cluster) || !name_valid(message.name) ||
-	    !address_valid(message.address)) {
+	    !optional_address_valid(message.address)) {
 		return false;
 	}
 	*out = (struct wire_denied){
@@ -367,7 +365,7 @@ bool wire_change_valid(const struct wire_change *change)
 	       kind <= MEMBER_LEVEL_AUTO && word_valid(change->name, name) &&
 	       word_valid(change->old, replace) &&
 	       (change->address[0] != 0) == address &&
-	       address_valid(change->address) &&
+	       optional_address_valid(change->address) &&
 	       (!change->stay || kind == MEMBER_ADD);
 }
 

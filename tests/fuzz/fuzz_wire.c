@@ -3,8 +3,8 @@
  * (wire.h, W1 ... W4), and means the same when it is said again.
  *
  * The first byte is the kind of the frame, the rest its body. */
+#include "base/address.h"
 #include "raft/membership/configuration.h"
-#include "raft/transport/address.h"
 
 #include <string.h>
 

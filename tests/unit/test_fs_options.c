@@ -11,10 +11,14 @@
 
 #include <cmocka.h>
 
+#include "base/address.h"
 #include "base/status.h"
 #include "fs/mount/mount_internal.h"
 #include "fs/options.h"
-#include "fs/options_peer.h"
+
+#define ID_RULE                                                                \
+	"1 to 63 letters, digits, '.', '_' or '-', not beginning with '.' or " \
+	"'-'"
 
 enum { WORDS_MAX = 16 };
 
@@ -67,7 +71,7 @@ static void a_mount_point_is_enough(void **state)
 
 	assert_string_equal(o.mountpoint, "/nowhere/mnt");
 	assert_string_equal(o.source, "raftfs");
-	assert_true(peer_name_is_valid(o.id));
+	assert_true(name_valid(o.id));
 	assert_int_equal(o.data[0], '/');
 	assert_null(o.listen);
 	assert_int_equal(o.peer_count, 0);
@@ -128,9 +132,7 @@ static void a_recovery_needs_no_mount_point(void **state)
 	assert_refused("--recover go --listen 0.0.0.0:7000",
 		       "other nodes could not reach this node at 0.0.0.0:7000: "
 		       "give --listen the address of this machine");
-	assert_refused("--recover go --id a/b",
-		       "bad id 'a/b': 1 to 63 letters, digits, '.', '_' or "
-		       "'-'");
+	assert_refused("--recover go --id a/b", "bad id 'a/b': " ID_RULE);
 	assert_refused("--recover go --peers n1=127.0.0.1:1",
 		       "--recover makes a cluster of this node alone and takes "
 		       "neither --peers nor --join");
@@ -267,8 +269,7 @@ static void a_bad_peer_is_named(void **state)
 		       "bad peer 'n1=host': expected HOST:PORT or [IPv6]:PORT "
 		       "after '='");
 	assert_refused("--peers n/1=h:1 /m",
-		       "bad peer 'n/1=h:1': an ID has 1 to 63 letters, digits, "
-		       "'.', '_' or '-'");
+		       "bad peer 'n/1=h:1': an ID has " ID_RULE);
 	assert_refused("--peers a=h:1,a=h:2 /m", "peer 'a' is given twice");
 	assert_refused("--peers a=h:1,b=h:1 /m",
 		       "peers 'a' and 'b' have the same address, h:1");
@@ -409,9 +410,7 @@ static void a_value_may_come_from_a_file_of_lines(void **state)
 		       "bad path '/d\\x0d': it contains a newline");
 	assert_refused("--data /d /m\r",
 		       "bad mount point '/m\\x0d': it contains a newline");
-	assert_refused("--id a\nb /m",
-		       "bad id 'a\\x0ab': 1 to 63 letters, digits, '.', '_' or "
-		       "'-'");
+	assert_refused("--id a\nb /m", "bad id 'a\\x0ab': " ID_RULE);
 }
 
 static void names_are_found_in_any_case(void **state)
@@ -449,8 +448,7 @@ static void a_bad_value_is_named(void **state)
 	assert_refused("-o session_timeout=1.999 /m",
 		       "bad session timeout '1.999': expected at least 2 "
 		       "seconds, longer than the election of a leader takes");
-	assert_refused("--id a/b /m", "bad id 'a/b': 1 to 63 letters, digits, "
-				      "'.', '_' or '-'");
+	assert_refused("--id a/b /m", "bad id 'a/b': " ID_RULE);
 	assert_refused("--listen 127.0.0.1 --id a /m",
 		       "bad listen address '127.0.0.1': expected HOST:PORT or "
 		       "[IPv6]:PORT");
@@ -499,21 +497,11 @@ static void neighbours_with_a_common_beginning_are_no_parents(void **state)
 	assert_true(options_is_within("/a", "/"));
 }
 
-static void addresses_are_checked(void **state)
+static void a_name_that_no_node_may_have_is_refused(void **state)
 {
 	(void)state;
-	assert_true(peer_address_is_valid("host:1"));
-	assert_true(peer_address_is_valid("[fe80::1]:65535"));
-	assert_false(peer_address_is_valid("host:0"));
-	assert_false(peer_address_is_valid("host:65536"));
-	assert_false(peer_address_is_valid("::1:7"));
-	assert_false(peer_address_is_valid(":7"));
-	assert_false(peer_address_is_valid("host:7x"));
-	assert_true(peer_address_is_loopback("localhost:7"));
-	assert_true(peer_address_is_loopback("127.9.9.9:7"));
-	assert_true(peer_address_is_loopback("[::1]:7"));
-	assert_false(peer_address_is_loopback("0.0.0.0:7"));
-	assert_false(peer_address_is_loopback("127.host:7"));
+	assert_refused("--id=-a /m", "bad id '-a': " ID_RULE);
+	assert_refused("--id=.a /m", "bad id '.a': " ID_RULE);
 }
 
 /* The options are spelled as mount(8) passes them. The test calls libfuse as
@@ -589,7 +577,7 @@ int main(void)
 		cmocka_unit_test(places_must_not_hold_each_other),
 		cmocka_unit_test(
 			neighbours_with_a_common_beginning_are_no_parents),
-		cmocka_unit_test(addresses_are_checked),
+		cmocka_unit_test(a_name_that_no_node_may_have_is_refused),
 		cmocka_unit_test(libfuse_knows_whatever_is_passed_on),
 		cmocka_unit_test(the_source_is_named_in_either_way),
 	};

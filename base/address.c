@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "raft/transport/address.h"
+#include "base/address.h"
 
 #include <arpa/inet.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 
-static bool is_word(char c)
+static bool is_name_char(char c)
 {
 	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
 	       (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
@@ -22,7 +22,7 @@ bool name_valid(const char *name)
 		return false;
 	}
 	for (size_t i = 0; i < size; i++) {
-		if (!is_word(name[i])) {
+		if (!is_name_char(name[i])) {
 			return false;
 		}
 	}
@@ -42,7 +42,7 @@ void name_copy(char *to, size_t to_size, const char *from)
 static bool host_valid(const char *host, size_t size, bool bracketed)
 {
 	for (size_t i = 0; i < size; i++) {
-		if (!is_word(host[i]) &&
+		if (!is_name_char(host[i]) &&
 		    !(bracketed && (host[i] == ':' || host[i] == '%'))) {
 			return false;
 		}
@@ -90,6 +90,13 @@ int address_parse(const char *text, struct address *address)
 	address->host[size] = 0;
 	name_copy(address->port, sizeof address->port, colon + 1);
 	return 0;
+}
+
+bool address_valid(const char *text)
+{
+	struct address address;
+
+	return address_parse(text, &address) == 0;
 }
 
 bool address_is_callable(const char *text)

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
+#include "base/address.h"
 #include "base/status.h"
-#include "raft/transport/address.h"
 
 static void host_and_port_are_told_apart(void **state)
 {
@@ -93,9 +93,27 @@ static void a_wildcard_is_no_address_to_call(void **state)
 	}
 }
 
+static void addresses_are_checked(void **state)
+{
+	(void)state;
+	assert_true(address_valid("host:1"));
+	assert_true(address_valid("[fe80::1]:65535"));
+	assert_false(address_valid("host:0"));
+	assert_false(address_valid("host:65536"));
+	assert_false(address_valid("::1:7"));
+	assert_false(address_valid(":7"));
+	assert_false(address_valid("host:7x"));
+	assert_true(address_is_loopback("localhost:7"));
+	assert_true(address_is_loopback("127.9.9.9:7"));
+	assert_true(address_is_loopback("[::1]:7"));
+	assert_false(address_is_loopback("0.0.0.0:7"));
+	assert_false(address_is_loopback("127.host:7"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(addresses_are_checked),
 		cmocka_unit_test(host_and_port_are_told_apart),
 		cmocka_unit_test(bad_addresses_are_refused),
 		cmocka_unit_test(names_are_words),
@@ -103,6 +121,5 @@ int main(void)
 		cmocka_unit_test(a_wildcard_is_no_address_to_call),
 	};
 
-	return cmocka_run_group_tests_name("raft/transport/address", tests,
-					   NULL, NULL);
+	return cmocka_run_group_tests_name("base/address", tests, NULL, NULL);
 }
