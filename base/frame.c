@@ -78,3 +78,14 @@ bool frame_is_later(struct bytes in, uint64_t number)
 	       checksum(in.data, bytes_of(in.data + FRAME_HEADER_BYTES, size),
 			number) == get_le64(in.data + 8);
 }
+
+int frame_parse_file(struct bytes file, struct frame *frame)
+{
+	size_t used;
+	int rc = frame_parse(file, 0, frame, &used);
+
+	if (rc == STATUS_VERSION && frame_is_later(file, 0)) {
+		return STATUS_VERSION;
+	}
+	return rc == 0 && used == file.size ? 0 : STATUS_CORRUPT;
+}

@@ -54,4 +54,10 @@ MUST_USE int frame_parse(struct bytes in, uint64_t number, struct frame *frame,
  * mistaken for a later version. */
 bool frame_is_later(struct bytes in, uint64_t number);
 
+/* Read the content of a file that is exactly one frame, with the number 0.
+ * Errors:
+ *   STATUS_VERSION  The file is intact, and a later release wrote it.
+ *   STATUS_CORRUPT  Anything else, also bytes that are missing or left over. */
+MUST_USE int frame_parse_file(struct bytes file, struct frame *frame);
+
 #endif

@@ -21,15 +21,11 @@ static int parse(struct bytes file, struct state_file *m)
 {
 	kv_Marker record = kv_Marker_init_zero;
 	struct frame frame;
-	size_t used;
 	pb_istream_t in;
-	int rc = frame_parse(file, 0, &frame, &used);
+	int rc = frame_parse_file(file, &frame);
 
-	if (rc == STATUS_VERSION && frame_is_later(file, 0)) {
-		return STATUS_VERSION;
-	}
-	if (rc != 0 || used != file.size) {
-		return STATUS_CORRUPT;
+	if (rc != 0) {
+		return rc;
 	}
 	in = pb_istream_from_buffer(frame.body.data, frame.body.size);
 	if (frame.kind != MARKER_KIND ||

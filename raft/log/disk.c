@@ -50,6 +50,28 @@ int disk_replace(struct disk *d, const char *name, const char *beside,
 	return rc != 0 ? rc : d->ops->sync_folder(d);
 }
 
+int disk_read_file(struct disk *d, const char *name, uint8_t *data,
+		   size_t capacity, size_t *size)
+{
+	struct disk_file *file;
+	uint64_t whole;
+	int rc = d->ops->open(d, name, false, &file);
+
+	if (rc != 0) {
+		return rc;
+	}
+	rc = d->ops->size(file, &whole);
+	if (rc == 0 && whole > capacity) {
+		rc = STATUS_CORRUPT;
+	}
+	if (rc == 0) {
+		*size = (size_t)whole;
+		rc = d->ops->read(file, 0, data, *size);
+	}
+	d->ops->close(file);
+	return rc;
+}
+
 const char *disk_status_text(int rc)
 {
 	const char *text = rc == STATUS_IO ? strerrordesc_np(errno) : NULL;

@@ -63,6 +63,11 @@ struct disk_ops {
  * *disk and frees it through its table. */
 MUST_USE int disk_system(const char *path, struct disk **disk);
 
+/* Read the whole file `name` into data, and set *size. STATUS_CORRUPT: it has
+ * more than `capacity` bytes. */
+MUST_USE int disk_read_file(struct disk *d, const char *name, uint8_t *data,
+			    size_t capacity, size_t *size);
+
 /* Replace the content of the file `name`. The data is written to the file
  * `beside` first, so a crash at any point leaves the old content or the new
  * one. Durable on return. */

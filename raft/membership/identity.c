@@ -145,27 +145,6 @@ static int decode(struct bytes body, struct identity *id)
 	return 0;
 }
 
-static int read_file(struct disk *disk, uint8_t *data, size_t *size)
-{
-	struct disk_file *file;
-	uint64_t whole;
-	int rc = disk->ops->open(disk, FILE_NAME, false, &file);
-
-	if (rc != 0) {
-		return rc;
-	}
-	rc = disk->ops->size(file, &whole);
-	if (rc == 0 && whole > FILE_BYTES_MAX) {
-		rc = STATUS_CORRUPT;
-	}
-	if (rc == 0) {
-		*size = (size_t)whole;
-		rc = disk->ops->read(file, 0, data, *size);
-	}
-	disk->ops->close(file);
-	return rc;
-}
-
 /* Remove the line of I4 from the front of the file. The line is empty if there
  * is none. STATUS_CORRUPT: it has no end. */
 static int take_line(struct bytes *file, char line[LINE_BYTES_MAX])
@@ -194,12 +173,9 @@ static int take_line(struct bytes *file, char line[LINE_BYTES_MAX])
 static int parse(struct bytes file, struct identity *id)
 {
 	struct frame frame;
-	size_t used;
-	int rc = frame_parse(file, 0, &frame, &used);
+	int rc = frame_parse_file(file, &frame);
 
-	if (rc == STATUS_SHORT || rc == STATUS_MALFORMED ||
-	    (rc == STATUS_VERSION && !frame_is_later(file, 0)) ||
-	    (rc == 0 && (used != file.size || frame.kind != FILE_KIND))) {
+	if (rc == 0 && frame.kind != FILE_KIND) {
 		return STATUS_CORRUPT;
 	}
 	return rc == 0 ? decode(frame.body, id) : rc;
@@ -212,7 +188,7 @@ int identity_load(struct disk *disk, uint32_t newest, struct identity *id,
 	char line[LINE_BYTES_MAX] = "";
 	struct bytes file;
 	size_t size = 0;
-	int rc = read_file(disk, data, &size);
+	int rc = disk_read_file(disk, FILE_NAME, data, sizeof data, &size);
 
 	if (rc == STATUS_NOT_FOUND) {
 		return rc;

@@ -2,7 +2,6 @@
 #include "raft/node/damage.h"
 
 #include <pb_decode.h>
-#include <pb_encode.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -11,6 +10,7 @@
 #include "base/frame.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "proto/codec.h"
 #include "proto/raft.pb.h"
 #include "raft/node/snap.h"
 
@@ -30,14 +30,10 @@ static int parse(struct bytes data, struct damage *m)
 	raft_Repair message = raft_Repair_init_zero;
 	pb_istream_t stream;
 	struct frame frame;
-	size_t used;
-	int rc = frame_parse(data, 0, &frame, &used);
+	int rc = frame_parse_file(data, &frame);
 
-	if (rc == STATUS_VERSION && frame_is_later(data, 0)) {
-		return STATUS_VERSION;
-	}
-	if (rc != 0 || used != data.size) {
-		return STATUS_CORRUPT;
+	if (rc != 0) {
+		return rc;
 	}
 	stream = pb_istream_from_buffer(frame.body.data, frame.body.size);
 	if (frame.kind != FILE_KIND ||
@@ -55,23 +51,15 @@ static int parse(struct bytes data, struct damage *m)
 int damage_load(struct disk *disk, struct damage *m)
 {
 	uint8_t data[FILE_BYTES_MAX];
-	struct disk_file *file;
-	uint64_t size = 0;
-	int rc = disk->ops->open(disk, FILE_NAME, false, &file);
+	size_t size = 0;
+	int rc = disk_read_file(disk, FILE_NAME, data, sizeof data, &size);
 
 	*m = (struct damage){.phase = REPAIR_NONE};
-	if (rc != 0) {
-		return rc == STATUS_NOT_FOUND ? 0 : rc;
+	if (rc == STATUS_NOT_FOUND) {
+		return 0;
 	}
-	rc = disk->ops->size(file, &size);
-	if (rc == 0 && size <= sizeof data) {
-		rc = disk->ops->read(file, 0, data, (size_t)size);
-	}
-	disk->ops->close(file);
 	if (rc == 0) {
-		rc = size > sizeof data
-			     ? STATUS_CORRUPT
-			     : parse(bytes_of(data, (size_t)size), m);
+		rc = parse(bytes_of(data, size), m);
 	}
 	if (rc == STATUS_CORRUPT) {
 		rc = 0;
@@ -86,7 +74,6 @@ int damage_save(struct disk *disk, const struct damage *m)
 {
 	raft_Repair message = {.begun = m->phase == REPAIR_BEGUN};
 	struct buffer data = {0};
-	pb_ostream_t stream;
 	size_t start;
 	int rc;
 
@@ -99,10 +86,7 @@ int damage_save(struct disk *disk, const struct damage *m)
 	}
 	(void)snprintf(message.what, sizeof message.what, "%s", m->what);
 	start = frame_begin(&data);
-	stream = pb_ostream_from_buffer(buffer_reserve(&data, raft_Repair_size),
-					raft_Repair_size);
-	CHECK(pb_encode(&stream, raft_Repair_fields, &message));
-	buffer_grow(&data, stream.bytes_written);
+	codec_encode(&data, raft_Repair_fields, &message, raft_Repair_size);
 	frame_seal(&data, start, FILE_KIND, 0);
 	rc = disk_replace(disk, FILE_NAME, FILE_NEW, buffer_bytes(&data));
 	buffer_deinit(&data);
