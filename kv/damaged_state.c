@@ -81,15 +81,15 @@ int kv_set_aside(struct kv *kv, struct buffer *problem)
 
 void kv_damaged(struct kv *kv, int rc, const char *what)
 {
-	struct buffer unsaid = {0};
+	struct buffer ignored = {0};
 
 	if (rc == STATUS_CORRUPT && atomic_load(&kv->running) &&
-	    node_want_repair(kv->node, what, &unsaid) == 0) {
+	    node_want_repair(kv->node, what, &ignored) == 0) {
 		log_fatal("%s: this node stops; at its next start it will be "
 			  "repaired from its peers",
 			  what);
 	}
-	buffer_deinit(&unsaid);
+	buffer_deinit(&ignored);
 }
 
 void kv_on_damage(void *context, const char *path)

@@ -14,7 +14,7 @@ void holds_deinit(struct holds *h)
 		HASH_DEL(h->set, at);
 		mem_free(at);
 	}
-	buffer_deinit(&h->told);
+	buffer_deinit(&h->encoded);
 	*h = (struct holds){0};
 }
 
@@ -65,21 +65,21 @@ static int compare_ids(const void *a, const void *b)
 			     bytes_of(b, sizeof(uint64_t)));
 }
 
-struct bytes holds_told(struct holds *h, bool *many)
+struct bytes holds_encode(struct holds *h, bool *many)
 {
 	const struct hold *at;
 
 	*many = HASH_COUNT(h->set) > COMMAND_HELD;
-	buffer_reset(&h->told);
+	buffer_reset(&h->encoded);
 	for (at = h->set; at != NULL && !*many; at = at->hh.next) {
-		put_be64(buffer_reserve(&h->told, sizeof(uint64_t)), at->id);
-		buffer_grow(&h->told, sizeof(uint64_t));
+		put_be64(buffer_reserve(&h->encoded, sizeof(uint64_t)), at->id);
+		buffer_grow(&h->encoded, sizeof(uint64_t));
 	}
-	if (h->told.size > 0) {
-		qsort(h->told.data, h->told.size / sizeof(uint64_t),
+	if (h->encoded.size > 0) {
+		qsort(h->encoded.data, h->encoded.size / sizeof(uint64_t),
 		      sizeof(uint64_t), compare_ids);
 	}
-	return buffer_bytes(&h->told);
+	return buffer_bytes(&h->encoded);
 }
 
 /* --- The leader's roster -------------------------------------------------- */
@@ -129,7 +129,8 @@ struct roster_entry *roster_find(struct roster *r, uint64_t session,
 	return found;
 }
 
-const struct roster_entry *roster_said(const struct roster *r, uint64_t node)
+const struct roster_entry *roster_last_report(const struct roster *r,
+					      uint64_t node)
 {
 	const struct roster_entry *at = r->sessions;
 
@@ -141,7 +142,7 @@ const struct roster_entry *roster_said(const struct roster *r, uint64_t node)
 
 /* Separate the node from its sessions. After a restart it has a new one, and
  * what it reported in the old one no longer counts. */
-static void forget_said(struct roster *r, uint64_t node)
+static void forget_report(struct roster *r, uint64_t node)
 {
 	struct roster_entry *at;
 
@@ -160,7 +161,7 @@ bool roster_hear(struct roster *r, const struct alive *a, uint64_t node,
 	if (e == NULL) {
 		return false;
 	}
-	forget_said(r, node);
+	forget_report(r, node);
 	e->heard_ms = now_ms;
 	e->applied = a->applied;
 	e->many = a->many;

@@ -24,7 +24,7 @@ struct hold {
 
 struct holds {
 	struct hold *set;
-	struct buffer told;
+	struct buffer encoded;
 };
 
 void holds_deinit(struct holds *h); /* zeroed memory is an empty set */
@@ -34,7 +34,7 @@ bool holds_remove(struct holds *h, uint64_t id);
 bool holds_has(const struct holds *h, uint64_t id);
 /* Return the ids as a keep-alive sends them, or set *many if there are too
  * many. The result is lent until the next call on h. */
-struct bytes holds_told(struct holds *h, bool *many);
+struct bytes holds_encode(struct holds *h, bool *many);
 
 enum { ROSTER_SESSIONS = 4 * LIMIT_PEERS };
 
@@ -70,7 +70,8 @@ bool roster_hear(struct roster *r, const struct alive *a, uint64_t node,
 		 uint64_t now_ms);
 /* Return the last keep-alive of the node, or NULL if there was none since the
  * roster began. */
-const struct roster_entry *roster_said(const struct roster *r, uint64_t node);
+const struct roster_entry *roster_last_report(const struct roster *r,
+					      uint64_t node);
 /* Return the entry of a live session; it is created if necessary. NULL: the
  * roster is full. */
 struct roster_entry *roster_find(struct roster *r, uint64_t session,

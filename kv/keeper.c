@@ -32,10 +32,10 @@ void kv_own_push(struct kv *kv, struct entry *e)
 
 /* --- Flush ---------------------------------------------------------------- */
 
-/* marker_lock held. */
+/* state_file_lock held. */
 static int flush(struct kv *kv, struct buffer *problem)
 {
-	struct state_file next = kv->marker;
+	struct state_file next = kv->state_file;
 	int rc;
 
 	pthread_mutex_lock(&kv->lock);
@@ -45,7 +45,7 @@ static int flush(struct kv *kv, struct buffer *problem)
 	kv->dirty_entries = 0;
 	kv->dirty_removed = 0;
 	pthread_mutex_unlock(&kv->lock);
-	if (next.index <= kv->marker.index) {
+	if (next.index <= kv->state_file.index) {
 		return 0;
 	}
 	/* Entries were applied after the snapshot, so the log has been
@@ -60,7 +60,7 @@ static int flush(struct kv *kv, struct buffer *problem)
 	}
 	rc = state_file_save(kv->folder, kv->data, &next, problem);
 	if (rc == 0) {
-		kv->marker = next;
+		kv->state_file = next;
 	}
 	return rc;
 }
@@ -70,10 +70,10 @@ int kv_flush(struct kv *kv, struct buffer *problem)
 	raft_index flushed;
 	int rc;
 
-	pthread_mutex_lock(&kv->marker_lock);
+	pthread_mutex_lock(&kv->state_file_lock);
 	rc = flush(kv, problem);
-	flushed = kv->marker.index;
-	pthread_mutex_unlock(&kv->marker_lock);
+	flushed = kv->state_file.index;
+	pthread_mutex_unlock(&kv->state_file_lock);
 	if (rc == 0) {
 		node_flushed(kv->node, flushed);
 	}
@@ -150,7 +150,7 @@ static void look_at_store(struct kv *kv)
 {
 	const struct store_ops *ops = kv->store->ops;
 	uint64_t failures = ops->failures(kv->store);
-	struct kv_mending *m = &kv->mending;
+	struct kv_reopening *m = &kv->reopening;
 	uint64_t now = kv_now_ms();
 	int rc;
 
@@ -158,15 +158,16 @@ static void look_at_store(struct kv *kv)
 		m->since_ms = m->since_ms == 0 ? now : m->since_ms;
 		m->last_ms = now;
 		m->failures = failures;
-	} else if (kv_elapsed(m->last_ms, now) >= KV_MEND_GAP_MS) {
+	} else if (kv_elapsed(m->last_ms, now) >= KV_REOPEN_GAP_MS) {
 		m->since_ms = 0;
-		if (kv_elapsed(m->last_ms, now) >= KV_MEND_QUIET_MS) {
+		if (kv_elapsed(m->last_ms, now) >= KV_REOPEN_QUIET_MS) {
 			m->count = 0;
 		}
 	}
 	if (m->since_ms == 0 ||
-	    kv_elapsed(m->since_ms, now) < ((uint64_t)KV_MEND_MS << m->count) ||
-	    !node_space_has(kv->node, ops->need(kv->store) + KV_MEND_BYTES)) {
+	    kv_elapsed(m->since_ms, now) <
+		    ((uint64_t)KV_REOPEN_MS << m->count) ||
+	    !node_space_has(kv->node, ops->need(kv->store) + KV_REOPEN_BYTES)) {
 		return;
 	}
 	rc = ops->reopen(kv->store);
@@ -181,7 +182,7 @@ static void look_at_store(struct kv *kv)
 	m->failures = ops->failures(kv->store);
 	m->since_ms = 0;
 	m->last_ms = now;
-	m->count += m->count < KV_MEND_COUNT ? 1 : 0;
+	m->count += m->count < KV_REOPEN_COUNT ? 1 : 0;
 }
 
 /* Return how long applied entries may wait for a flush. It is shorter on a disk
@@ -416,7 +417,7 @@ void *kv_keeper_main(void *context)
 		if (due) {
 			flush_or_die(kv);
 		}
-		(void)swap_sweep(kv->store);
+		(void)swappable_sweep(kv->store);
 	} while (!stopping);
 	return NULL;
 }

@@ -56,7 +56,7 @@ static struct kv *kv_new(const struct kv_config *config)
 	kv->failed = config->failed;
 	kv->context = config->context;
 	pthread_mutex_init(&kv->lock, NULL);
-	pthread_mutex_init(&kv->marker_lock, NULL);
+	pthread_mutex_init(&kv->state_file_lock, NULL);
 	wait_init(&kv->apply_wake);
 	wait_init(&kv->keeper_wake);
 	wait_init(&kv->ended);
@@ -90,7 +90,7 @@ static void kv_free(struct kv *kv)
 	pthread_cond_destroy(&kv->ended);
 	pthread_cond_destroy(&kv->keeper_wake);
 	pthread_cond_destroy(&kv->apply_wake);
-	pthread_mutex_destroy(&kv->marker_lock);
+	pthread_mutex_destroy(&kv->state_file_lock);
 	pthread_mutex_destroy(&kv->lock);
 	if (kv->folder >= 0) {
 		close(kv->folder);

@@ -4,13 +4,13 @@
  * Any number of the callers' threads, the node's event loop, the apply thread
  * and the keeper work on it. Only the apply thread writes to the store.
  *
- * Locks are taken in this order: marker_lock before lock, and the feed's lock
- * before lock, because watchers call into kv. marker_lock is held during disk
- * accesses, by the keeper (to flush) and by the node's snapshot thread; no
- * other running thread takes it. While `lock` is held, nothing is called that
- * could take another lock or wait: no callback, no node_*() function, not the
- * store and not the machine. What has to be done is decided under the lock and
- * carried out after it.
+ * Locks are taken in this order: state_file_lock before lock, and the feed's
+ * lock before lock, because watchers call into kv. state_file_lock is held
+ * during disk accesses, by the keeper (to flush) and by the node's snapshot
+ * thread; no other running thread takes it. While `lock` is held, nothing is
+ * called that could take another lock or wait: no callback, no node_*()
+ * function, not the store and not the machine. What has to be done is decided
+ * under the lock and carried out after it.
  *
  * Fields marked (lock) are used only while it is held, and those marked
  * (apply) or (keeper) only by that thread. Unmarked ones never change after
@@ -54,13 +54,13 @@ enum {
 	KV_ENTRY_BYTES = 1 << 10,
 	/* Open the store anew after it has failed for this long. The time
 	 * doubles with each attempt, ... */
-	KV_MEND_MS = 10000,
-	KV_MEND_COUNT = 5, /* ... so often */
+	KV_REOPEN_MS = 10000,
+	KV_REOPEN_COUNT = 5, /* ... so often */
 	/* Without a failure for this long, it has recovered. */
-	KV_MEND_GAP_MS = 5000,
-	/* Without one for this long, begin with KV_MEND_MS again. */
-	KV_MEND_QUIET_MS = 60000,
-	KV_MEND_BYTES = 16 << 20, /* room that a new attempt needs */
+	KV_REOPEN_GAP_MS = 5000,
+	/* Without one for this long, begin with KV_REOPEN_MS again. */
+	KV_REOPEN_QUIET_MS = 60000,
+	KV_REOPEN_BYTES = 16 << 20, /* room that a new attempt needs */
 	/* Written at most when the state is opened. */
 	KV_OPEN_BYTES = 4 << 20,
 };
@@ -96,7 +96,7 @@ struct kv_below {
 };
 
 /* The state of look_at_store() in keeper.c, for a store whose threads fail. */
-struct kv_mending {
+struct kv_reopening {
 	uint64_t failures; /* the store's count when it was last read */
 	/* Since when it has failed repeatedly; 0: it has not. */
 	uint64_t since_ms;
@@ -132,16 +132,16 @@ struct kv {
 	struct node_identity identity;
 	struct kv_below below;
 	struct store *store; /* a swappable_store */
-	pthread_mutex_t marker_lock;
-	struct state_file marker; /* (marker_lock) */
+	pthread_mutex_t state_file_lock;
+	struct state_file state_file; /* (state_file_lock) */
 	/* (keeper) the last flush failed for want of room. */
 	bool flush_failed;
 	/* (keeper) although the disk had reported room. */
 	bool flush_refused;
 	/* (keeper) when that was last reported to the node. */
 	uint64_t refused_ms;
-	struct kv_mending mending; /* (keeper) */
-	struct applier applier;	   /* (apply) */
+	struct kv_reopening reopening; /* (keeper) */
+	struct applier applier;	       /* (apply) */
 	/* (apply) bytes since the free space was last measured. */
 	uint64_t unlooked;
 	/* (apply), except for adding and removing watchers. */
@@ -176,9 +176,9 @@ struct kv {
 	size_t own_count;
 	/* When the next tick is due; 0: there was none yet. */
 	uint64_t tick_due_ms;
-	bool said_cut_off; /* cut_off as last logged */
-	bool closing;	   /* no new proposals and barriers are accepted */
-	bool stopping;	   /* the threads must end */
+	bool logged_cut_off; /* cut_off as last logged */
+	bool closing;	     /* no new proposals and barriers are accepted */
+	bool stopping;	     /* the threads must end */
 
 	struct kv_changing *changing;
 	uint64_t last_change;
@@ -201,7 +201,7 @@ struct kv {
 	uint64_t open_offered_ms;
 	/* When the last answered keep-alive was sent. The session's
 	 * time counts from there. */
-	uint64_t word_ms;
+	uint64_t renewed_ms;
 	/* The leader's session time, if it differs and that was logged; else
 	 * 0. */
 	uint32_t odd_session_ms;
@@ -304,7 +304,7 @@ MUST_USE int kv_set_aside(struct kv *kv, struct buffer *problem);
  * return: the process ends, and the next start begins the repair. Any thread;
  * no lock may be held. */
 void kv_damaged(struct kv *kv, int rc, const char *what);
-void kv_on_damage(void *kv, const char *path); /* swap_damaged */
+void kv_on_damage(void *kv, const char *path); /* swappable_damaged */
 /* Can all of the copy be read? STATUS_CORRUPT: no. STATUS_ENDED: kv is
  * closing. */
 MUST_USE int kv_verify(struct kv *kv, struct store *copy);

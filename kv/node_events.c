@@ -270,9 +270,9 @@ static void on_heard(struct kv *kv, const struct heard *h)
 	log = hear_clocks(kv, h);
 	/* Count from when the keep-alive was sent. The leader counts from its
 	 * arrival, which is later, so this node gives up its session first. */
-	if (h->session == kv->proposals.session && h->sent_ms > kv->word_ms &&
-	    h->sent_ms <= kv->alive_ms) {
-		kv->word_ms = h->sent_ms;
+	if (h->session == kv->proposals.session &&
+	    h->sent_ms > kv->renewed_ms && h->sent_ms <= kv->alive_ms) {
+		kv->renewed_ms = h->sent_ms;
 	}
 	if (h->session == kv->proposals.session && !kv->leading) {
 		(void)kv_space_set(kv, h->full);
@@ -360,7 +360,7 @@ static raft_id alive_due(struct kv *kv, uint64_t now, struct buffer *message)
 	    now - kv->alive_ms < gap) {
 		return 0;
 	}
-	a.held = holds_told(&kv->holds, &a.many);
+	a.held = holds_encode(&kv->holds, &a.many);
 	alive_encode(&a, message);
 	kv->alive_ms = now;
 	kv->alive_soon = false;
@@ -372,10 +372,10 @@ static raft_id alive_due(struct kv *kv, uint64_t now, struct buffer *message)
 static bool silence(struct kv *kv, uint64_t now, bool quorum)
 {
 	if (quorum) {
-		kv->word_ms = now;
+		kv->renewed_ms = now;
 	}
 	if (!kv->proposals.usable ||
-	    kv_elapsed(kv->word_ms, now) <
+	    kv_elapsed(kv->renewed_ms, now) <
 		    kv->session_ms - kv->session_ms / 5) {
 		return false;
 	}
@@ -398,7 +398,7 @@ static void duties(struct kv *kv, uint64_t now)
 	}
 }
 
-static void say_cut_off(bool is_cut_off)
+static void log_cut_off(bool is_cut_off)
 {
 	if (is_cut_off) {
 		log_warn("no leader with a quorum answers: reads fall back to "
@@ -441,7 +441,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	node_status(kv->node, status);
 	pthread_mutex_lock(&kv->lock);
 	proposals_expire(&kv->proposals, now, &answers);
-	was_cut_off = kv->said_cut_off;
+	was_cut_off = kv->logged_cut_off;
 	if (has_paused(kv, now)) {
 		barriers_renew(&kv->barriers, now);
 	}
@@ -449,7 +449,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	kv->barriers.lacks_room = node_space_low(kv->node);
 	barriers_expire(&kv->barriers, now, &barriers);
 	is_cut_off = kv->barriers.cut_off;
-	kv->said_cut_off = is_cut_off;
+	kv->logged_cut_off = is_cut_off;
 	if (is_cut_off && !was_cut_off) {
 		proposals_shorten(&kv->proposals, kv_patience(kv));
 	}
@@ -470,7 +470,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 			 "session counts as ended");
 	}
 	if (is_cut_off != was_cut_off) {
-		say_cut_off(is_cut_off);
+		log_cut_off(is_cut_off);
 	}
 	proposals_tell(&answers);
 	barriers_tell(&barriers);

@@ -12,10 +12,12 @@
 #include "kv/kv_internal.h"
 #include "kv/swappable_store.h"
 
-static int load_marker(struct kv *kv, raft_index last, struct buffer *problem)
+static int load_state_file(struct kv *kv, raft_index last,
+			   struct buffer *problem)
 {
 	const struct state_file first = {.folder = 1};
-	int rc = state_file_load(kv->folder, kv->data, &kv->marker, problem);
+	int rc =
+		state_file_load(kv->folder, kv->data, &kv->state_file, problem);
 
 	if (rc != STATUS_NOT_FOUND) {
 		return rc;
@@ -30,20 +32,20 @@ static int load_marker(struct kv *kv, raft_index last, struct buffer *problem)
 			      kv->data);
 		return STATUS_CORRUPT;
 	}
-	kv->marker = first;
-	return state_file_save(kv->folder, kv->data, &kv->marker, problem);
+	kv->state_file = first;
+	return state_file_save(kv->folder, kv->data, &kv->state_file, problem);
 }
 
 static int open_store(struct kv *kv, struct buffer *problem)
 {
-	char *path = state_file_folder(kv->data, &kv->marker);
+	char *path = state_file_folder(kv->data, &kv->state_file);
 	struct store *store;
 	int rc;
 
 	(void)node_space_has(kv->node, KV_OPEN_BYTES);
 	rc = kv->below.store_open(kv->below.context, path, &store, problem);
 	if (rc == 0) {
-		kv->store = swap_new(store, path, kv_on_damage, kv);
+		kv->store = swappable_new(store, path, kv_on_damage, kv);
 		rc = applier_init(&kv->applier, kv->store, &kv->machine,
 				  &kv->feed);
 		if (rc != 0) {
@@ -64,7 +66,8 @@ static int reset_log(struct kv *kv, struct buffer *problem)
 	const struct applied *applied = &kv->applier.applied;
 	struct raft_pos pos = {.index = applied->index, .term = applied->term};
 
-	if (!kv->marker.installed || applied->index != kv->marker.index ||
+	if (!kv->state_file.installed ||
+	    applied->index != kv->state_file.index ||
 	    node_term(kv->node, pos.index) == pos.term) {
 		return 0;
 	}
@@ -77,7 +80,7 @@ static int reset_log(struct kv *kv, struct buffer *problem)
 /* Does the database agree with the marker and the log? */
 static int check_state(struct kv *kv, struct buffer *problem)
 {
-	char *path = state_file_folder(kv->data, &kv->marker);
+	char *path = state_file_folder(kv->data, &kv->state_file);
 	const struct applied *at = &kv->applier.applied;
 	uint64_t applied = at->index;
 	raft_index base;
@@ -86,12 +89,12 @@ static int check_state(struct kv *kv, struct buffer *problem)
 	int rc = STATUS_CORRUPT;
 
 	node_log(kv->node, &base, &commit, &last);
-	if (applied < kv->marker.index) {
+	if (applied < kv->state_file.index) {
 		buffer_printf(problem,
 			      "the state database in %s lost its tail: it ends "
 			      "at index %" PRIu64 ", but %" PRIu64
 			      " was durable",
-			      path, applied, kv->marker.index);
+			      path, applied, kv->state_file.index);
 	} else if (applied > last) {
 		buffer_printf(problem,
 			      "the log lost its tail: it ends at index %" PRIu64
@@ -215,7 +218,7 @@ int kv_load(struct kv *kv, struct buffer *problem)
 	kv->opening += kv->identity.life / 2;
 	atomic_store(&kv->barriers.unproven, node_repairs(kv->node));
 	node_log(kv->node, &base, &commit, &last);
-	rc = load_marker(kv, last, problem);
+	rc = load_state_file(kv, last, problem);
 	if (rc == 0) {
 		kv_remove_strays(kv);
 		rc = open_store(kv, problem);
@@ -237,8 +240,8 @@ int kv_load(struct kv *kv, struct buffer *problem)
 		return rc;
 	}
 	kv->dirty = kv->applier.applied;
-	if (kv->dirty.index > kv->marker.index) {
-		kv->dirty_entries = kv->dirty.index - kv->marker.index;
+	if (kv->dirty.index > kv->state_file.index) {
+		kv->dirty_entries = kv->dirty.index - kv->state_file.index;
 		kv->dirty_ms = kv_now_ms();
 	}
 	atomic_store(&kv->applied, kv->applier.applied.index);

@@ -151,7 +151,7 @@ static int use_taken(struct kv *kv, const char *path,
 }
 
 /* Move the folder to its place and use it. STATUS_ENDED: the node stops, and
- * the old state is still in use. marker_lock held. */
+ * the old state is still in use. state_file_lock held. */
 static int take_folder(struct kv *kv, const char *folder, const char *path,
 		       const struct state_file *next, struct store **store)
 {
@@ -201,11 +201,11 @@ static bool hand_over(struct kv *kv, struct kv_install *install)
 	return handed;
 }
 
-/* marker_lock held. */
+/* state_file_lock held. */
 static int load(struct kv *kv, const char *folder, struct raft_pos pos)
 {
 	struct state_file next = {
-		.folder = kv->marker.folder + 1,
+		.folder = kv->state_file.folder + 1,
 		.index = pos.index,
 		.term = pos.term,
 		.installed = true,
@@ -215,7 +215,7 @@ static int load(struct kv *kv, const char *folder, struct raft_pos pos)
 	int rc = take_folder(kv, folder, path, &next, &install.store);
 
 	if (rc == 0) {
-		kv->marker = next;
+		kv->state_file = next;
 		install.path = path;
 		if (!hand_over(kv, &install)) {
 			install.store->ops->close(install.store);
@@ -235,9 +235,9 @@ int kv_on_load(void *context, const char *folder, struct raft_pos pos)
 	if (rc != 0) {
 		return STATUS_CORRUPT;
 	}
-	pthread_mutex_lock(&kv->marker_lock);
+	pthread_mutex_lock(&kv->state_file_lock);
 	rc = load(kv, folder, pos);
-	pthread_mutex_unlock(&kv->marker_lock);
+	pthread_mutex_unlock(&kv->state_file_lock);
 	if (rc == 0) {
 		log_info("snapshot installed index=%" PRIu64 " term=%" PRIu64
 			 " ms=%" PRIu64,
@@ -403,7 +403,7 @@ void kv_install(struct kv *kv, struct kv_install *install)
 	int rc;
 
 	CHECK(install->pos.index > kv->applier.applied.index);
-	swap_replace(kv->store, install->store, install->path);
+	swappable_replace(kv->store, install->store, install->path);
 	rc = applier_reload(&kv->applier);
 	if (rc == 0) {
 		CHECK(kv->applier.applied.index == install->pos.index);
@@ -427,7 +427,8 @@ static bool is_stray(const struct kv *kv, const char *name)
 	int end = 0;
 	bool is_state = sscanf(name, "state-%" SCNu64 "%n", &folder, &end) == 1;
 
-	return (is_state && (folder != kv->marker.folder || name[end] != 0)) ||
+	return (is_state &&
+		(folder != kv->state_file.folder || name[end] != 0)) ||
 	       strcmp(name, "saving") == 0 || strncmp(name, "saving.", 7) == 0;
 }
 

@@ -78,9 +78,10 @@ static bool is_self(const struct node_status *s, const struct node_member *m)
 static bool is_low(const struct kv *kv, const struct node_status *s,
 		   const struct node_member *m, bool low)
 {
-	const struct roster_entry *said = roster_said(&kv->roster, m->id);
+	const struct roster_entry *report =
+		roster_last_report(&kv->roster, m->id);
 
-	return is_self(s, m) ? low : said != NULL && said->low;
+	return is_self(s, m) ? low : report != NULL && report->low;
 }
 
 /* A joint configuration has two halves and needs a majority in each. */
@@ -117,14 +118,15 @@ static raft_id find_roomy(const struct kv *kv, const struct node_status *s,
 
 	for (size_t i = 0; i < s->member_count; i++) {
 		const struct node_member *m = &s->members[i];
-		const struct roster_entry *said =
+		const struct roster_entry *report =
 			m->voter && !is_self(s, m)
-				? roster_said(&kv->roster, m->id)
+				? roster_last_report(&kv->roster, m->id)
 				: NULL;
 
-		if (said != NULL && !said->low && said->heard_ms >= since_ms &&
-		    (best == NULL || said->applied > best->applied)) {
-			best = said;
+		if (report != NULL && !report->low &&
+		    report->heard_ms >= since_ms &&
+		    (best == NULL || report->applied > best->applied)) {
+			best = report;
 		}
 	}
 	return best != NULL ? best->node : 0;

@@ -13,7 +13,7 @@
 #include "proto/codec.h"
 #include "proto/kv.pb.h"
 
-enum { MARKER_BYTES_MAX = 4096, MARKER_KIND = 1 };
+enum { FILE_BYTES_MAX = 4096, FILE_KIND = 1 };
 
 /* A file with a correct checksum that cannot be understood was written by a
  * newer release. */
@@ -28,7 +28,7 @@ static int parse(struct bytes file, struct state_file *m)
 		return rc;
 	}
 	in = pb_istream_from_buffer(frame.body.data, frame.body.size);
-	if (frame.kind != MARKER_KIND ||
+	if (frame.kind != FILE_KIND ||
 	    !pb_decode(&in, kv_Marker_fields, &record) || record.folder == 0) {
 		return STATUS_VERSION;
 	}
@@ -41,7 +41,7 @@ int state_file_load(int folder, const char *data, struct state_file *m,
 		    struct buffer *problem)
 {
 	char *path = mem_printf("%s/state", data);
-	uint8_t bytes[MARKER_BYTES_MAX];
+	uint8_t bytes[FILE_BYTES_MAX];
 	int fd = openat(folder, "state", O_RDONLY | O_CLOEXEC);
 	ssize_t size = -1;
 	int rc = 0;
@@ -82,7 +82,7 @@ static void encode(const struct state_file *m, struct buffer *out)
 
 	CHECK(m->folder > 0);
 	codec_encode(out, kv_Marker_fields, &record, kv_Marker_size);
-	frame_seal(out, start, MARKER_KIND, 0);
+	frame_seal(out, start, FILE_KIND, 0);
 }
 
 static int write_synced(int folder, const char *name, struct bytes bytes)

@@ -23,7 +23,7 @@ struct front {
 	struct behind *current;	 /* (lock); the writer reads it without */
 	struct behind *replaced; /* (lock) */
 	bool batch_open;	 /* the writer's; changed only under the lock */
-	swap_damaged damaged;
+	swappable_damaged damaged;
 	void *context;
 };
 
@@ -199,7 +199,8 @@ static void front_abort(struct store *s, struct kv_batch *b)
 	set_batch(f, false);
 }
 
-void swap_replace(struct store *front, struct store *next, const char *path)
+void swappable_replace(struct store *front, struct store *next,
+		       const char *path)
 {
 	struct front *f = front_of(front);
 	struct behind *b = behind_new(next, path);
@@ -321,7 +322,7 @@ static bool remove_behind(struct behind *b)
 	return true;
 }
 
-size_t swap_sweep(struct store *front)
+size_t swappable_sweep(struct store *front)
 {
 	struct front *f = front_of(front);
 	struct behind *list;
@@ -361,7 +362,7 @@ static void front_close(struct store *s)
 	struct behind *b = f->current;
 
 	CHECK(!f->batch_open && atomic_load(&b->references) == 1);
-	(void)swap_sweep(s);
+	(void)swappable_sweep(s);
 	while (f->replaced != NULL) { /* their folders could not be removed */
 		struct behind *left = f->replaced;
 
@@ -394,8 +395,8 @@ static const struct store_ops front_ops = {
 	.close = front_close,
 };
 
-struct store *swap_new(struct store *first, const char *path,
-		       swap_damaged damaged, void *context)
+struct store *swappable_new(struct store *first, const char *path,
+			    swappable_damaged damaged, void *context)
 {
 	struct front *f = mem_zalloc(sizeof *f);
 

@@ -72,7 +72,7 @@ void kv_session_opened(struct kv *kv, uint64_t session,
 		return;
 	}
 	proposals_open(&kv->proposals, session);
-	kv->word_ms = kv_now_ms();
+	kv->renewed_ms = kv_now_ms();
 	kv->alive_soon = true;
 	log_info("session opened session=%" PRIu64, session);
 }

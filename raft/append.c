@@ -125,11 +125,11 @@ static void take(struct raft *r, const struct raft_event *ev, size_t i,
 		 raft_index at)
 {
 	const struct raft_msg *m = &ev->recv.msg;
-	bool cut = at <= runs_last(&r->runs);
+	bool truncates = at <= runs_last(&r->runs);
 	raft_index last;
 
-	if (cut) {
-		notes_before_cut(r);
+	if (truncates) {
+		notes_before_truncation(r);
 		runs_truncate(&r->runs, at - 1);
 		save_truncate(r, at - 1);
 		members_truncate(r, at - 1); /* known bug 33 */
@@ -144,7 +144,7 @@ static void take(struct raft *r, const struct raft_event *ev, size_t i,
 	last = runs_last(&r->runs);
 	if (last >= at) {
 		save_entries(r, at - 1, RAFT_FROM_MESSAGE);
-	} else if (cut) {
+	} else if (truncates) {
 		save_entries(r, at - 1, RAFT_FROM_NOTHING);
 	}
 	take_changes(r, ev, at, last);

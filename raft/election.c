@@ -263,7 +263,7 @@ static bool is_bound(const struct raft *r, raft_id candidate)
 	       r->now < r->heard + r->config.election_ms;
 }
 
-bool election_is_promised(const struct raft *r, const struct raft_msg *m)
+bool election_must_refuse(const struct raft *r, const struct raft_msg *m)
 {
 	/* While a snapshot is loaded, no vote can be saved. A node under repair
 	 * cannot judge whether another log is complete (known bug 45). */
@@ -300,7 +300,7 @@ void election_on_prevote(struct raft *r, const struct raft_msg *m)
 		.term = m->term,
 	};
 
-	reply.reject = election_is_promised(r, m) || m->term <= r->hard.term ||
+	reply.reject = election_must_refuse(r, m) || m->term <= r->hard.term ||
 		       save_stalled(r) || !is_complete(r, m->pos) ||
 		       !notes_may_grant(r, m);
 	if (reply.reject) {
@@ -312,7 +312,7 @@ void election_on_prevote(struct raft *r, const struct raft_msg *m)
 	act_send(r, reply, 0);
 }
 
-/* The caller has taken over a higher term, unless election_is_promised(). */
+/* The caller has taken over a higher term, unless election_must_refuse(). */
 void election_on_vote(struct raft *r, const struct raft_msg *m)
 {
 	struct raft_msg reply = {
@@ -321,7 +321,7 @@ void election_on_vote(struct raft *r, const struct raft_msg *m)
 		.repair = r->repair,
 	};
 
-	reply.reject = election_is_promised(r, m) || m->term != r->hard.term ||
+	reply.reject = election_must_refuse(r, m) || m->term != r->hard.term ||
 		       (r->hard.vote != 0 && r->hard.vote != m->from) ||
 		       r->leader != 0 || !is_complete(r, m->pos) ||
 		       !notes_may_grant(r, m);

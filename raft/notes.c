@@ -271,7 +271,7 @@ void notes_init(struct raft *r, const struct raft_boot *boot)
 	r->notes.until = boot->now + NOTES_WAIT_MS;
 }
 
-void notes_before_cut(struct raft *r)
+void notes_before_truncation(struct raft *r)
 {
 	r->notes.held = later(r->notes.held, runs_last_pos(&r->runs));
 }

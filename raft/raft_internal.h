@@ -251,7 +251,7 @@ raft_ms election_deadline(const struct raft *r);
 raft_ms election_quorum_heard(const struct raft *r);
 /* Must this (pre-)vote request be refused whatever its term is, because of a
  * promise to a leader (Raft thesis, section 6.4.1)? */
-bool election_is_promised(const struct raft *r, const struct raft_msg *m);
+bool election_must_refuse(const struct raft *r, const struct raft_msg *m);
 
 /* The follower's side of replication. */
 void append_on_append(struct raft *r, const struct raft_event *ev);
@@ -299,9 +299,9 @@ void notes_init(struct raft *r, const struct raft_boot *boot);
 void notes_attach(struct raft *r, struct raft_msg *m);
 void notes_hear(struct raft *r, const struct raft_note *note);
 void notes_greet(struct raft *r, raft_id peer, const struct raft_greeting *g);
-void notes_keep(struct raft *r);       /* before a leader steps down */
-void notes_led(struct raft *r);	       /* a leader is known */
-void notes_before_cut(struct raft *r); /* before entries are discarded */
+void notes_keep(struct raft *r);	      /* before a leader steps down */
+void notes_led(struct raft *r);		      /* a leader is known */
+void notes_before_truncation(struct raft *r); /* before entries are discarded */
 /* The position that this node had acknowledged and has lost. index 0: none. */
 struct raft_pos notes_lost(const struct raft *r);
 /* This node grants no (pre-)vote for this term or an earlier one, because it

@@ -111,7 +111,7 @@ void snapshot_on_loaded(struct raft *r, struct raft_pos pos)
 {
 	CHECK(pos.index == r->loading.index && pos.term == r->loading.term);
 
-	notes_before_cut(r);
+	notes_before_truncation(r);
 	runs_init(&r->runs, pos);
 	sizes_init(&r->sizes, pos.index);
 	save_reset(r);

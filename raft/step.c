@@ -227,7 +227,7 @@ static void on_recv(struct raft *r, const struct raft_event *ev)
 		on_stale(r, m);
 		return;
 	}
-	if (m->kind == RAFT_VOTE && election_is_promised(r, m)) {
+	if (m->kind == RAFT_VOTE && election_must_refuse(r, m)) {
 		election_on_vote(r, m); /* refuses, and ignores the term */
 		return;
 	}

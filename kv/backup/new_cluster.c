@@ -57,7 +57,7 @@ int new_cluster_found(struct kv *kv, const char *address,
 		.term = kv->applier.applied.term,
 	};
 	struct buffer record = {0};
-	struct state_file next = kv->marker;
+	struct state_file next = kv->state_file;
 	int rc;
 
 	node_alone(kv->node, kv->applier.level, address, &record);

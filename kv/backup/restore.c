@@ -65,15 +65,15 @@ static int remove_name(void *context, const char *name)
  * and keeps daemons out. */
 static void undo(const char *data, bool made)
 {
-	struct buffer unsaid = {0};
+	struct buffer ignored = {0};
 
 	if (folder_list(data, remove_name, &data) == 0) {
-		(void)unfinished_remove(data, &unsaid);
+		(void)unfinished_remove(data, &ignored);
 		if (made) {
 			(void)rmdir(data);
 		}
 	}
-	buffer_deinit(&unsaid);
+	buffer_deinit(&ignored);
 }
 
 static int make_folder(const char *data, bool *made, struct buffer *problem)
@@ -103,8 +103,8 @@ static int make_folder(const char *data, bool *made, struct buffer *problem)
 static int place_state(const char *data, const char *file, struct archive *a,
 		       struct buffer *problem)
 {
-	struct state_file marker = {.folder = 1, .installed = true};
-	char *path = state_file_folder(data, &marker);
+	struct state_file state_file = {.folder = 1, .installed = true};
+	char *path = state_file_folder(data, &state_file);
 	int rc = archive_load(file, path, a, problem);
 	int folder = -1;
 
@@ -116,9 +116,9 @@ static int place_state(const char *data, const char *file, struct archive *a,
 		rc = STATUS_IO;
 	}
 	if (rc == 0) {
-		marker.index = a->index;
-		marker.term = a->term;
-		rc = state_file_save(folder, data, &marker, problem);
+		state_file.index = a->index;
+		state_file.term = a->term;
+		rc = state_file_save(folder, data, &state_file, problem);
 	}
 	if (folder >= 0) {
 		close(folder);
@@ -175,7 +175,7 @@ int kv_restore_on(const struct kv_config *config, const struct kv_below *below,
 		  struct buffer *problem)
 {
 	struct archive a = {.index = 0};
-	struct buffer unsaid = {0};
+	struct buffer ignored = {0};
 	bool made;
 	int rc = make_folder(config->data, &made, problem);
 
@@ -190,11 +190,11 @@ int kv_restore_on(const struct kv_config *config, const struct kv_below *below,
 		rc = restore(config, below, &a, problem);
 	}
 	if (rc == STATUS_EXISTS) { /* another node now uses the folder */
-		(void)unfinished_remove(config->data, &unsaid);
+		(void)unfinished_remove(config->data, &ignored);
 	} else if (rc != 0 && rc != STATUS_BUSY) {
 		undo(config->data, made);
 	}
-	buffer_deinit(&unsaid);
+	buffer_deinit(&ignored);
 	describe(&a, info);
 	return rc;
 }

@@ -24,8 +24,9 @@
  *       again only after all of them have been written and synced anew, by this
  *       process (log_save) or by the next one (log_open).
  *
- * log_save, log_cut and log_reset are called by the log thread alone (saver.h),
- * log_read and log_state by any thread. Source: Raft paper, section 5.1. */
+ * log_save, log_compact and log_reset are called by the log thread alone
+ * (saver.h), log_read and log_state by any thread. Source: Raft paper, section
+ * 5.1. */
 #ifndef RAFT_LOG_LOG_H
 #define RAFT_LOG_LOG_H
 
@@ -99,8 +100,8 @@ MUST_USE int log_save(struct log *log, const struct log_record *record);
 void log_disown(struct log *log, raft_index keep);
 /* LOG_RECORD_BYTES_MAX, or less if the segments are small. */
 size_t log_record_bytes_max(const struct log *log);
-/* After log_save, log_cut or log_reset failed: one line that says what failed,
- * and where. Lent until the next call; the log thread only. */
+/* After log_save, log_compact or log_reset failed: one line that says what
+ * failed, and where. Lent until the next call; the log thread only. */
 const char *log_problem(struct log *log);
 
 /* The term of the entry at index, which may be the base; 0: the log does not
@@ -124,9 +125,9 @@ MUST_USE int log_read(struct log *log, raft_index index, struct entry **entry);
 /* Drop entries up to index, oldest first and only in whole segments. Entries
  * above `index` and the segment in use always remain. log_state() then has the
  * new base. The files may be kept for reuse. A crash midway leaves a valid log.
- * STATUS_NO_SPACE: the file system needs room to remove a file; the next cut
+ * STATUS_NO_SPACE: the file system needs room to remove a file; the next call
  * tries again. Other errors poison the log. */
-MUST_USE int log_cut(struct log *log, raft_index index);
+MUST_USE int log_compact(struct log *log, raft_index index);
 
 /* Drop all entries, so that the log is empty after pos, which is committed.
  * Term and vote remain. Durable on return. A crash midway leaves the log as it

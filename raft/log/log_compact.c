@@ -56,7 +56,7 @@ static uint64_t forget_oldest(struct log *log, raft_index index)
 	return number;
 }
 
-int log_cut(struct log *log, raft_index index)
+int log_compact(struct log *log, raft_index index)
 {
 	if (log->is_poisoned) {
 		return STATUS_IO;

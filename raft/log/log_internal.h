@@ -101,7 +101,7 @@ MUST_USE int log_advance(struct log *log);
 /* Begin the next segment as the first one of a log that is empty after base.
  * Once it is durable, the segments before it no longer count. The log thread
  * only. */
-MUST_USE int log_begin_anew(struct log *log, struct raft_pos base);
+MUST_USE int log_begin_empty(struct log *log, struct raft_pos base);
 /* Durably remove the file of a segment that is no longer needed, or keep it as
  * material for the next spare. STATUS_NO_SPACE: the file still exists. The log
  * thread only. */

@@ -343,7 +343,7 @@ static int read_segment(struct recovery *r, uint64_t number)
 
 /* After the last record the segment must be zero. Otherwise the torn record
  * could come back or be taken for damage after the next save. */
-static int cut_tail(struct recovery *r, size_t used)
+static int truncate_tail(struct recovery *r, size_t used)
 {
 	struct log *log = r->log;
 	struct segment *s = log->segments[log->segment_count - 1];
@@ -396,7 +396,7 @@ static int settle_tail(struct recovery *r, uint64_t number)
 	    record_after(segment, log->end, &place) != 0) {
 		return damage(log, r->name, log->end, r->reason);
 	}
-	return used > log->end ? cut_tail(r, used) : renew_last(r);
+	return used > log->end ? truncate_tail(r, used) : renew_last(r);
 }
 
 static int remove_stale(struct recovery *r)
@@ -460,7 +460,7 @@ static struct log *log_new(const struct log_config *config)
 	return log;
 }
 
-static int make_anew(struct log *log, uint64_t seed)
+static int create_empty(struct log *log, uint64_t seed)
 {
 	log->seed = seed;
 	if (seed == 0 && getrandom(&log->seed, sizeof log->seed, 0) !=
@@ -479,7 +479,7 @@ int log_open(const struct log_config *config, struct log **log,
 	int rc = recover(&r);
 
 	if (rc == 0 && r.found.count == 0) {
-		rc = make_anew(r.log, config->seed);
+		rc = create_empty(r.log, config->seed);
 	}
 	buffer_append_bytes(problem, buffer_bytes(&r.log->problem));
 	if (r.file != NULL) {

@@ -69,7 +69,7 @@ int log_reset(struct log *log, struct raft_pos pos)
 	if (text != NULL) {
 		return log_trouble(log, STATUS_INVALID, "a reset", text);
 	}
-	rc = log_begin_anew(log, pos);
+	rc = log_begin_empty(log, pos);
 	if (rc == STATUS_NO_SPACE) {
 		return rc; /* nothing has changed */
 	}

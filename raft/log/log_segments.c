@@ -257,7 +257,7 @@ int log_advance(struct log *log)
 	return add_segment(log, &h);
 }
 
-int log_begin_anew(struct log *log, struct raft_pos base)
+int log_begin_empty(struct log *log, struct raft_pos base)
 {
 	struct segment_header h = header_next(log);
 	int rc;

@@ -18,7 +18,7 @@ static raft_index less(raft_index index, raft_index count)
 
 unsigned retention_pin(struct retention *c, raft_index index, raft_ms now)
 {
-	for (size_t i = 0; i < CUT_PINS; i++) {
+	for (size_t i = 0; i < RETENTION_PINS; i++) {
 		if (c->pins[i].number == 0) {
 			c->last_pin += c->last_pin == UINT32_MAX ? 2 : 1;
 			c->pins[i].index = index;
@@ -32,7 +32,7 @@ unsigned retention_pin(struct retention *c, raft_index index, raft_ms now)
 
 bool retention_pinned(const struct retention *c, unsigned pin)
 {
-	for (size_t i = 0; i < CUT_PINS; i++) {
+	for (size_t i = 0; i < RETENTION_PINS; i++) {
 		if (pin != 0 && c->pins[i].number == pin) {
 			return true;
 		}
@@ -42,7 +42,7 @@ bool retention_pinned(const struct retention *c, unsigned pin)
 
 void retention_renew(struct retention *c, unsigned pin, raft_ms now)
 {
-	for (size_t i = 0; i < CUT_PINS; i++) {
+	for (size_t i = 0; i < RETENTION_PINS; i++) {
 		if (pin != 0 && c->pins[i].number == pin) {
 			c->pins[i].since = now;
 		}
@@ -51,7 +51,7 @@ void retention_renew(struct retention *c, unsigned pin, raft_ms now)
 
 void retention_unpin(struct retention *c, unsigned pin)
 {
-	for (size_t i = 0; i < CUT_PINS; i++) {
+	for (size_t i = 0; i < RETENTION_PINS; i++) {
 		if (pin != 0 && c->pins[i].number == pin) {
 			c->pins[i].number = 0;
 		}
@@ -60,19 +60,19 @@ void retention_unpin(struct retention *c, unsigned pin)
 
 bool retention_due(const struct retention *c, raft_index applied, raft_ms now)
 {
-	return applied >= c->looked_at + CUT_LOOK_ENTRIES ||
-	       now >= c->looked_ms + CUT_LOOK_MS;
+	return applied >= c->looked_at + RETENTION_LOOK_ENTRIES ||
+	       now >= c->looked_ms + RETENTION_LOOK_MS;
 }
 
 /* C4. */
 static raft_index below_pins(struct retention *c,
 			     const struct retention_view *v, raft_index to)
 {
-	for (size_t i = 0; i < CUT_PINS; i++) {
+	for (size_t i = 0; i < RETENTION_PINS; i++) {
 		if (c->pins[i].number == 0) {
 			continue;
 		}
-		if (v->now >= c->pins[i].since + CUT_PIN_MS ||
+		if (v->now >= c->pins[i].since + RETENTION_PIN_MS ||
 		    c->pins[i].index < v->excess.pinned) {
 			c->pins[i].number = 0;
 			continue;

@@ -4,15 +4,15 @@
  *
  *   C1  No entry is dropped that the state does not hold durably.
  *   C2  A tail of the log is kept for members that are a little behind:
- *       CUT_TAIL_ENTRIES, as far as they fit in CUT_TAIL_BYTES.
+ *       RETENTION_TAIL_ENTRIES, as far as they fit in RETENTION_TAIL_BYTES.
  *   C3  Entries that some member has not saved are kept as well, until the log
  *       is larger than LIMIT_LOG_BYTES or LIMIT_LOG_ENTRIES. A member that is
  *       away for longer gets a snapshot (docs/known-bugs.md, 51).
  *   C4  Entries after a pin are kept. A pin is the log index of a snapshot that
  *       is on its way to a member; without the entries after it, the transfer
- *       would be useless. A pin is lost if it is not renewed for CUT_PIN_MS, or
- *       if the log grows larger than CUT_PIN_BYTES because of it. The transfer
- *       must then be given up.
+ *       would be useless. A pin is lost if it is not renewed for
+ *       RETENTION_PIN_MS, or if the log grows larger than RETENTION_PIN_BYTES
+ *       because of it. The transfer must then be given up.
  *
  * Event loop only. Only whole segments are dropped, so up to one more segment
  * is kept. */
@@ -22,13 +22,13 @@
 #include "raft/raft.h"
 
 enum {
-	CUT_TAIL_ENTRIES = 4096,
-	CUT_TAIL_BYTES = 2 * LIMIT_SEGMENT_BYTES,
-	CUT_PINS = 4,
-	CUT_PIN_BYTES = 256 << 20,
-	CUT_PIN_MS = 900000,
-	CUT_LOOK_ENTRIES = 1024, /* applied since the last look */
-	CUT_LOOK_MS = 1000,
+	RETENTION_TAIL_ENTRIES = 4096,
+	RETENTION_TAIL_BYTES = 2 * LIMIT_SEGMENT_BYTES,
+	RETENTION_PINS = 4,
+	RETENTION_PIN_BYTES = 256 << 20,
+	RETENTION_PIN_MS = 900000,
+	RETENTION_LOOK_ENTRIES = 1024, /* applied since the last look */
+	RETENTION_LOOK_MS = 1000,
 };
 
 struct retention {
@@ -36,7 +36,7 @@ struct retention {
 		raft_index index;
 		raft_ms since;
 		unsigned number; /* 0: free, or lost */
-	} pins[CUT_PINS];
+	} pins[RETENTION_PINS];
 	unsigned last_pin;
 	raft_index looked_at; /* applied index at the last look */
 	raft_ms looked_ms;
@@ -47,8 +47,8 @@ struct retention {
 unsigned retention_pin(struct retention *c, raft_index index, raft_ms now);
 /* Does the pin still hold? */
 bool retention_pinned(const struct retention *c, unsigned pin);
-/* The transfer is making progress: CUT_PIN_MS begin anew. A lost pin stays
- * lost. */
+/* The transfer is making progress: RETENTION_PIN_MS begin anew. A lost pin
+ * stays lost. */
 void retention_renew(struct retention *c, unsigned pin, raft_ms now);
 void retention_unpin(struct retention *c,
 		     unsigned pin); /* the pin may be lost already */
@@ -60,9 +60,9 @@ bool retention_due(const struct retention *c, raft_index applied, raft_ms now);
  * be dropped, so that no more than that many bytes remain; 0: the log is not
  * larger. From log_excess(). */
 struct retention_excess {
-	raft_index tail;   /* CUT_TAIL_BYTES */
+	raft_index tail;   /* RETENTION_TAIL_BYTES */
 	raft_index limit;  /* LIMIT_LOG_BYTES */
-	raft_index pinned; /* CUT_PIN_BYTES */
+	raft_index pinned; /* RETENTION_PIN_BYTES */
 };
 
 struct retention_view {
@@ -71,7 +71,8 @@ struct retention_view {
 	raft_index flushed; /* applied index that is durable in the state */
 	raft_index applied;
 	raft_index settled; /* every member has saved up to here */
-	raft_index tail;    /* number of entries: CUT_TAIL_ENTRIES, or fewer */
+	raft_index
+		tail; /* number of entries: RETENTION_TAIL_ENTRIES, or fewer */
 	struct retention_excess excess;
 };
 

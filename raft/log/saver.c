@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The log thread takes the whole queue at once. Consecutive saves become one
- * batch (save_batch.h). A batch ends at a cut or a reset, or before the save
- * that would make its record too large. While a save waits for room, the cuts
- * queued behind it are carried out first, because they free some.
+ * batch (save_batch.h). A batch ends at a compaction or a reset, or before the
+ * save that would make its record too large. While a save waits for room, the
+ * compactions queued behind it are carried out first, because they free some.
  *
  * If a record has another term or vote than the file `promise`, a second sync
  * follows, for that file. Elections are rare, so this costs little.
@@ -20,12 +20,12 @@
 #include "raft/log/preparer.h"
 #include "raft/log/save_batch.h"
 
-enum work_kind { WORK_SAVE, WORK_CUT, WORK_RESET, WORK_OTHERS };
+enum work_kind { WORK_SAVE, WORK_COMPACT, WORK_RESET, WORK_OTHERS };
 
 struct work {
 	STAILQ_ENTRY(work) link;
 	enum work_kind kind;
-	struct raft_pos pos; /* of a reset; of a cut, only the index */
+	struct raft_pos pos; /* of a reset; of a compaction, only the index */
 	saver_reset_done reset_done;
 	bool others;
 	raft_seq seq;
@@ -37,11 +37,11 @@ STAILQ_HEAD(work_list, work);
 
 struct saver {
 	struct log *log;
-	struct vote_file *promise;
-	struct raft_hard promised; /* to be in that file; log thread only */
-	bool others;		   /* likewise */
+	struct vote_file *vote_file;
+	struct raft_hard hard; /* to be in that file; log thread only */
+	bool others;	       /* likewise */
 	saver_done done;
-	saver_cut_done cut_done;
+	saver_compacted compacted;
 	saver_full full;
 	void *context;
 	pthread_t saver;
@@ -49,7 +49,7 @@ struct saver {
 	struct save_batch batch; /* log thread only */
 	struct work_list taken;	 /* taken off the queue, not carried out yet */
 	bool is_dropping;	 /* stopping, without room for what is queued */
-	bool is_cut_late;	 /* the last cut had no room to remove files */
+	bool is_compaction_late; /* the last one had no room to remove files */
 	atomic_uint_fast64_t queued_bytes;
 
 	pthread_mutex_t mutex; /* for all below */
@@ -76,27 +76,27 @@ static bool pause_full(struct saver *s)
 }
 
 /* Files that cannot be removed now for lack of room are removed by the next
- * cut. */
-static void cut(struct saver *s, raft_index index)
+ * compaction. */
+static void compact(struct saver *s, raft_index index)
 {
 	struct log_state state;
-	int rc = log_cut(s->log, index);
+	int rc = log_compact(s->log, index);
 
 	if (rc != 0 && rc != STATUS_NO_SPACE) {
 		log_fatal("cannot compact the log: %s", log_problem(s->log));
 	}
-	if (rc != 0 && !s->is_cut_late) {
+	if (rc != 0 && !s->is_compaction_late) {
 		log_warn("the log is not compacted yet: %s",
 			 log_problem(s->log));
 	}
-	s->is_cut_late = rc != 0;
+	s->is_compaction_late = rc != 0;
 	log_state(s->log, &state);
-	s->cut_done(s->context, state.base);
+	s->compacted(s->context, state.base);
 }
 
-/* Take the first cut off the list. NULL: there is none before the first reset.
- * A cut after a reset is meant for the log that begins there. */
-static struct work *take_cut(struct work_list *list)
+/* Take the first compaction off the list. NULL: there is none before the first
+ * reset. A compaction after a reset is meant for the log that begins there. */
+static struct work *take_compaction(struct work_list *list)
 {
 	struct work *w;
 
@@ -104,7 +104,7 @@ static struct work *take_cut(struct work_list *list)
 		if (w->kind == WORK_RESET) {
 			return NULL;
 		}
-		if (w->kind == WORK_CUT) {
+		if (w->kind == WORK_COMPACT) {
 			STAILQ_REMOVE(list, w, work, link);
 			return w;
 		}
@@ -112,23 +112,23 @@ static struct work *take_cut(struct work_list *list)
 	return NULL;
 }
 
-/* Carry out the queued cuts. A cut drops only entries that are saved, applied
- * and flushed, so it may overtake a save that waits. Return whether there was
- * one. */
-static bool cut_ahead(struct saver *s)
+/* Carry out the queued compactions. A compaction drops only entries that are
+ * saved, applied and flushed, so it may overtake a save that waits. Return
+ * whether there was one. */
+static bool compact_ahead(struct saver *s)
 {
 	struct work *w;
-	bool has_cut = false;
+	bool has_compacted = false;
 
 	pthread_mutex_lock(&s->mutex);
 	STAILQ_CONCAT(&s->taken, &s->queue);
 	pthread_mutex_unlock(&s->mutex);
-	while ((w = take_cut(&s->taken)) != NULL) {
-		cut(s, w->pos.index);
+	while ((w = take_compaction(&s->taken)) != NULL) {
+		compact(s, w->pos.index);
 		mem_free(w);
-		has_cut = true;
+		has_compacted = true;
 	}
-	return has_cut;
+	return has_compacted;
 }
 
 typedef int (*action)(struct saver *s, struct raft_pos pos);
@@ -144,10 +144,10 @@ static int reset_to(struct saver *s, struct raft_pos pos)
 	return log_reset(s->log, pos);
 }
 
-static int save_promise(struct saver *s, struct raft_pos unused)
+static int save_vote_file(struct saver *s, struct raft_pos unused)
 {
 	(void)unused;
-	return vote_file_save(s->promise, s->promised, s->others);
+	return vote_file_save(s->vote_file, s->hard, s->others);
 }
 
 /* Try once, and once more if s->full() has freed room. Another program that
@@ -190,9 +190,9 @@ static bool insist(struct saver *s, const char *what, action act,
 				 log_problem(s->log));
 		}
 		waited = true;
-		/* Cuts queued behind a reset are meant for the log that begins
-		 * there, so they must wait for it. */
-		if (act != save_batch || !cut_ahead(s)) {
+		/* Compactions queued behind a reset are meant for the log that
+		 * begins there, so they must wait for it. */
+		if (act != save_batch || !compact_ahead(s)) {
 			s->is_dropping = !pause_full(s);
 		}
 	}
@@ -205,9 +205,9 @@ static bool follow(struct saver *s, struct raft_hard hard)
 {
 	int rc;
 
-	s->promised = hard;
-	while (s->promise != NULL && !s->is_dropping) {
-		rc = attempt(s, save_promise, (struct raft_pos){0});
+	s->hard = hard;
+	while (s->vote_file != NULL && !s->is_dropping) {
+		rc = attempt(s, save_vote_file, (struct raft_pos){0});
 		if (rc == 0) {
 			break;
 		}
@@ -262,13 +262,13 @@ static void process_other(struct saver *s, const struct work *w)
 	if (s->is_dropping) {
 		return;
 	}
-	if (w->kind == WORK_CUT) {
-		cut(s, w->pos.index);
+	if (w->kind == WORK_COMPACT) {
+		compact(s, w->pos.index);
 	} else if (w->kind == WORK_RESET) {
 		reset(s, w);
 	} else {
 		s->others = w->others;
-		(void)follow(s, s->promise->hard);
+		(void)follow(s, s->vote_file->hard);
 	}
 }
 
@@ -280,7 +280,7 @@ static void process(struct saver *s)
 
 	while ((w = STAILQ_FIRST(&s->taken)) != NULL || s->batch.seq != 0) {
 		if (w == NULL || (w->kind != WORK_SAVE && s->batch.seq != 0)) {
-			/* This may take cuts off the list, so look at
+			/* This may take compactions off the list, so look at
 			 * it again. */
 			flush(s);
 			continue;
@@ -318,17 +318,17 @@ static void *run_saver(void *context)
 
 /* --- Starting and stopping ------------------------------------------------ */
 
-struct saver *saver_start(struct log *log, struct vote_file *promise,
-			  saver_done done, saver_cut_done cut_done,
+struct saver *saver_start(struct log *log, struct vote_file *vote_file,
+			  saver_done done, saver_compacted compacted,
 			  saver_full full, void *context)
 {
 	struct saver *s = mem_zalloc(sizeof *s);
 
 	s->log = log;
-	s->promise = promise;
-	s->others = promise != NULL && promise->others;
+	s->vote_file = vote_file;
+	s->others = vote_file != NULL && vote_file->others;
 	s->done = done;
-	s->cut_done = cut_done;
+	s->compacted = compacted;
 	s->full = full;
 	s->context = context;
 	atomic_init(&s->queued_bytes, 0);
@@ -383,11 +383,11 @@ void saver_save(struct saver *s, raft_seq seq, const struct log_record *record)
 	enqueue(s, w);
 }
 
-void saver_cut(struct saver *s, raft_index index)
+void saver_compact(struct saver *s, raft_index index)
 {
 	struct work *w = mem_alloc(sizeof *w);
 
-	*w = (struct work){.kind = WORK_CUT, .pos.index = index};
+	*w = (struct work){.kind = WORK_COMPACT, .pos.index = index};
 	enqueue(s, w);
 }
 
@@ -403,7 +403,7 @@ void saver_others(struct saver *s, bool others)
 {
 	struct work *w = mem_alloc(sizeof *w);
 
-	CHECK(s->promise != NULL);
+	CHECK(s->vote_file != NULL);
 	*w = (struct work){.kind = WORK_OTHERS, .others = others};
 	enqueue(s, w);
 }

@@ -19,8 +19,9 @@ struct saver;
 /* Called on the log thread after each sync: all saves up to seq are durable.
  * Must not block; it may set a number and wake the event loop. */
 typedef void (*saver_done)(void *context, raft_seq seq);
-/* Called on the log thread after a cut: the log now begins after base. */
-typedef void (*saver_cut_done)(void *context, struct raft_pos base);
+/* Called on the log thread after a compaction: the log now begins after
+ * base. */
+typedef void (*saver_compacted)(void *context, struct raft_pos base);
 /* Called on the log thread when a write of a save or a reset was refused for
  * lack of room. May block. True: it has freed some room, and the write is tried
  * again at once, before another program takes that room. If that fails too, or
@@ -29,10 +30,10 @@ typedef void (*saver_cut_done)(void *context, struct raft_pos base);
 typedef bool (*saver_full)(void *context);
 enum { SAVER_RETRY_MS = 100 };
 
-/* promise is saved after each change of the log's hard state (vote_file.h, H1).
- * It is lent until saver_stop(); NULL: there is none. */
-struct saver *saver_start(struct log *log, struct vote_file *promise,
-			  saver_done done, saver_cut_done cut_done,
+/* vote_file is saved after each change of the log's hard state (vote_file.h,
+ * H1). It is lent until saver_stop(); NULL: there is none. */
+struct saver *saver_start(struct log *log, struct vote_file *vote_file,
+			  saver_done done, saver_compacted compacted,
 			  saver_full full, void *context);
 /* Finish the queued work, then stop and free the saver. Blocks until then. Work
  * for which there is no room is dropped: it was never reported as durable, and
@@ -43,16 +44,16 @@ void saver_stop(struct saver *s);
 /* Queue a save. The saver takes over the references of the record's entries and
  * copies the array. seq must rise with each call. Never blocks on the disk. */
 void saver_save(struct saver *s, raft_seq seq, const struct log_record *record);
-/* Queue a cut (log_cut) after the saves queued so far. All entries that it
- * drops must already be durable on this node, because the cut may overtake a
- * save that waits for room. */
-void saver_cut(struct saver *s, raft_index index);
+/* Queue a compaction (log_compact) after the saves queued so far. All entries
+ * that it drops must already be durable on this node, because the compaction
+ * may overtake a save that waits for room. */
+void saver_compact(struct saver *s, raft_index index);
 /* Queue a reset (log_reset) after the work queued so far. done is called on the
  * log thread once the reset is durable. The caller must not pass a position
  * that the log refuses; that is a bug. */
 typedef void (*saver_reset_done)(void *context, struct raft_pos base);
 void saver_reset(struct saver *s, struct raft_pos pos, saver_reset_done done);
-/* Queue a change of promise->others after the work queued so far. */
+/* Queue a change of vote_file->others after the work queued so far. */
 void saver_others(struct saver *s, bool others);
 /* Payload bytes that are queued and not yet durable. Any thread. */
 uint64_t saver_queued_bytes(const struct saver *s);

@@ -508,13 +508,13 @@ static void apply_retention(struct node *n)
 	log_state(n->log, &state);
 	oldest = log_excess(n->log, state.bytes - 1);
 	v.excess = (struct retention_excess){
-		.tail = log_excess(n->log, CUT_TAIL_BYTES),
+		.tail = log_excess(n->log, RETENTION_TAIL_BYTES),
 		.limit = log_excess(n->log, n->options.log_bytes),
-		.pinned = log_excess(n->log, CUT_PIN_BYTES),
+		.pinned = log_excess(n->log, RETENTION_PIN_BYTES),
 	};
 	to = retention_look(&n->retention, &v);
 	if (oldest > 0 && to >= oldest) {
-		saver_cut(n->saver, to);
+		saver_compact(n->saver, to);
 	}
 }
 

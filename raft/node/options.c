@@ -212,7 +212,7 @@ int options_take(struct node *n, const struct node_config *config,
 		config->log_bytes != 0 ? config->log_bytes : LIMIT_LOG_BYTES;
 	n->options.retained_entries = config->cut_tail_entries != 0
 					      ? config->cut_tail_entries
-					      : CUT_TAIL_ENTRIES;
+					      : RETENTION_TAIL_ENTRIES;
 	if (rc == 0 &&
 	    n->options.core.election_ms < 2 * n->options.core.heartbeat_ms) {
 		buffer_printf(problem, "the election timeout must be at least "

@@ -442,7 +442,7 @@ static void a_store_that_keeps_failing_is_opened_anew(void **state)
 	memstore_strain(h->newest, true);
 	fakenode_roomless(h->node, true);
 	let_it_look();
-	fakenode_sleep(h->node, KV_MEND_MS);
+	fakenode_sleep(h->node, KV_REOPEN_MS);
 	let_it_look();
 	/* The disk is full. */
 	assert_int_equal(memstore_reopened(h->newest), 0);
@@ -450,10 +450,10 @@ static void a_store_that_keeps_failing_is_opened_anew(void **state)
 	assert_true(is_reopened(h, 1));
 
 	let_it_look();
-	fakenode_sleep(h->node, KV_MEND_MS);
+	fakenode_sleep(h->node, KV_REOPEN_MS);
 	let_it_look();
 	assert_int_equal(memstore_reopened(h->newest), 1); /* it backs off */
-	fakenode_sleep(h->node, KV_MEND_MS);
+	fakenode_sleep(h->node, KV_REOPEN_MS);
 	assert_true(is_reopened(h, 2));
 	assert_log(h, "a;");
 }
@@ -466,7 +466,7 @@ static void a_store_that_has_failed_and_goes_on_is_left_alone(void **state)
 	memstore_strain(h->newest, true);
 	let_it_look();
 	memstore_strain(h->newest, false);
-	fakenode_sleep(h->node, KV_MEND_MS);
+	fakenode_sleep(h->node, KV_REOPEN_MS);
 	let_it_look();
 	memstore_strain(h->newest, true);
 	let_it_look();

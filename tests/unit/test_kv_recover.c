@@ -44,7 +44,7 @@ static void a_survivor_becomes_a_new_cluster(void **state)
 	get_cluster(w, new);
 	assert_string_not_equal(old, new);
 	assert_state(w, "born;a;b;c;");
-	assert_int_equal(w->kv->marker.folder, 1);
+	assert_int_equal(w->kv->state_file.folder, 1);
 	propose(w, "d");
 	assert_int_equal(sessions(w), 1);
 	close_node(w);

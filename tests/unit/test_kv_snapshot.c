@@ -485,13 +485,13 @@ static void readers_live_through_many_installs(void **state)
 		other_load(&o);
 		fakenode_commit_entry(h->node, e);
 		other_skip(&o, 1);
-		(void)swap_sweep(h->kv->store);
+		(void)swappable_sweep(h->kv->store);
 	}
 	atomic_store(&r.stop, true);
 	for (int i = 0; i < READERS; i++) {
 		pthread_join(threads[i], NULL);
 	}
-	assert_int_equal(swap_sweep(h->kv->store), 0);
+	assert_int_equal(swappable_sweep(h->kv->store), 0);
 	other_deinit(&o);
 }
 

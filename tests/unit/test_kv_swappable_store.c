@@ -69,7 +69,7 @@ static void replace(struct place *p, const char *value)
 	struct store *next = new_store(p, value);
 	char *path = path_of(p, p->count);
 
-	swap_replace(p->front, next, path);
+	swappable_replace(p->front, next, path);
 	mem_free(path);
 }
 
@@ -83,7 +83,7 @@ static int setup(void **state)
 	assert_non_null(mkdtemp(p->home));
 	first = new_store(p, "one");
 	path = path_of(p, 1);
-	p->front = swap_new(first, path, on_damage, p);
+	p->front = swappable_new(first, path, on_damage, p);
 	mem_free(path);
 	*state = p;
 	return 0;
@@ -142,7 +142,7 @@ static void damage_of_what_is_read_is_told(void **state)
 	struct buffer value = {0};
 
 	first->reader.ops = &rotten;
-	swap_replace(p->front, first, path);
+	swappable_replace(p->front, first, path);
 	assert_int_equal(kv_get(&p->front->reader, bytes_of_text("a"), &value),
 			 STATUS_CORRUPT);
 	assert_int_equal(p->damaged, 1);
@@ -198,13 +198,13 @@ static void a_view_stays_with_the_old_one(void **state)
 	later = p->front->ops->view(p->front);
 	assert_value(&view->reader, "a", "one");
 	assert_value(&later->reader, "a", "two");
-	assert_int_equal(swap_sweep(p->front), 1);
+	assert_int_equal(swappable_sweep(p->front), 1);
 	assert_true(there(p, 1));
 	assert_value(&view->reader, "b", "one");
 
 	p->front->ops->view_close(p->front, view);
 	p->front->ops->view_close(p->front, later);
-	assert_int_equal(swap_sweep(p->front), 0);
+	assert_int_equal(swappable_sweep(p->front), 0);
 	assert_false(there(p, 1));
 	assert_true(there(p, 2));
 }
@@ -222,7 +222,7 @@ static bool replace_within(void *context, struct bytes key, struct bytes value)
 	strncat(s->values, (const char *)value.data, value.size);
 	if (s->p->count == 1) {
 		replace(s->p, "two");
-		assert_int_equal(swap_sweep(s->p->front), 1);
+		assert_int_equal(swappable_sweep(s->p->front), 1);
 	}
 	return true;
 }
@@ -235,7 +235,7 @@ static void a_scan_stays_with_the_old_one(void **state)
 				 bytes_of("", 0), replace_within, &s),
 			 0);
 	assert_string_equal(s.values, "oneone");
-	assert_int_equal(swap_sweep(s.p->front), 0);
+	assert_int_equal(swappable_sweep(s.p->front), 0);
 	assert_false(there(s.p, 1));
 }
 
@@ -312,7 +312,7 @@ static void *sweep_on(void *context)
 	struct readers *r = context;
 
 	while (!atomic_load(&r->stop)) {
-		(void)swap_sweep(r->front);
+		(void)swappable_sweep(r->front);
 	}
 	return NULL;
 }
@@ -340,7 +340,7 @@ static void readers_live_through_many_replacements(void **state)
 	for (int i = 0; i <= READERS; i++) {
 		pthread_join(threads[i], NULL);
 	}
-	assert_int_equal(swap_sweep(p->front), 0);
+	assert_int_equal(swappable_sweep(p->front), 0);
 	assert_false(there(p, p->count - 1));
 	assert_true(there(p, p->count));
 }

@@ -22,7 +22,7 @@ static void row_46_a_cut_over_segments_leaves_no_hole(void **state)
 	GIVEN_ENTRIES(f, 12);
 	for (unsigned nth = 1; f->model.base < 9; nth++) {
 		faultdisk_cut_power(f->kit.disk, nth % 7);
-		rc = log_cut(f->kit.log, 12);
+		rc = log_compact(f->kit.log, 12);
 		assert_true(rc == 0 || faultdisk_is_dark(f->kit.disk));
 		crash_and_open(f, nth);
 
@@ -40,7 +40,7 @@ static void a_cut_drops_whole_segments_up_to_the_index(void **state)
 	struct log_state s;
 
 	GIVEN_ENTRIES(f, 8);
-	assert_int_equal(log_cut(f->kit.log, 5), 0);
+	assert_int_equal(log_compact(f->kit.log, 5), 0);
 	log_state(f->kit.log, &s);
 
 	assert_int_equal(s.base.index, 3);
@@ -57,7 +57,7 @@ static void a_cut_raises_the_commit_index(void **state)
 	struct log_state s;
 
 	GIVEN_ENTRIES(f, 8);
-	assert_int_equal(log_cut(f->kit.log, 5), 0);
+	assert_int_equal(log_compact(f->kit.log, 5), 0);
 	log_state(f->kit.log, &s);
 	assert_int_equal(s.commit, 3);
 
@@ -76,7 +76,7 @@ the_base_is_known_after_a_truncation_over_a_cut_segment(void **state)
 
 	GIVEN_ENTRIES(f, 3);
 	logkit_append(&f->kit, &f->model, 5, 1, 1, 3500);
-	assert_int_equal(log_cut(f->kit.log, 1), 0);
+	assert_int_equal(log_compact(f->kit.log, 1), 0);
 	crash_and_open(f, 1);
 	log_state(f->kit.log, &s);
 
@@ -110,7 +110,7 @@ static void a_recycled_segment_is_empty_wherever_the_power_goes(void **state)
 
 	for (unsigned nth = 0; nth < 60; nth++) {
 		GIVEN_ENTRIES(f, 1 + nth % 4);
-		assert_int_equal(log_cut(f->kit.log, f->model.last), 0);
+		assert_int_equal(log_compact(f->kit.log, f->model.last), 0);
 		log_state(f->kit.log, &s);
 		f->model.base = s.base.index;
 		f->model.commit = s.commit;
@@ -142,7 +142,7 @@ static void a_read_that_a_cut_overtakes_finds_nothing(void **state)
 	faultdisk_hold_reads(f->kit.disk, FIRST);
 	assert_int_equal(pthread_create(&reader, NULL, read_first, f), 0);
 	faultdisk_await_held(f->kit.disk);
-	assert_int_equal(log_cut(f->kit.log, 3), 0);
+	assert_int_equal(log_compact(f->kit.log, 3), 0);
 	assert_int_equal(log_prepare(f->kit.log), 0);
 	faultdisk_release(f->kit.disk);
 

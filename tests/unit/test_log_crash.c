@@ -83,7 +83,7 @@ static int step_cut(struct run *r, uint64_t *seed)
 	int rc;
 
 	r->base_max = logkit_draw(seed, r->acked.commit + 1);
-	rc = log_cut(r->kit.log, r->base_max);
+	rc = log_compact(r->kit.log, r->base_max);
 	if (rc == 0) {
 		log_state(r->kit.log, &state);
 		assert_true(state.base.index >= r->acked.base);

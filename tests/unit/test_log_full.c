@@ -178,10 +178,10 @@ static void a_cut_without_room_is_made_up_for_by_the_next(void **state)
 	}
 	assert_int_equal(log_prepare(f->kit.log), 0); /* so files are removed */
 	faultdisk_fail(f->kit.disk, 1, STATUS_NO_SPACE);
-	assert_int_equal(log_cut(f->kit.log, 3), STATUS_NO_SPACE);
+	assert_int_equal(log_compact(f->kit.log, 3), STATUS_NO_SPACE);
 	assert_true(faultdisk_has(f->kit.disk, FIRST));
 
-	assert_int_equal(log_cut(f->kit.log, 3), 0);
+	assert_int_equal(log_compact(f->kit.log, 3), 0);
 	assert_false(faultdisk_has(f->kit.disk, FIRST));
 	crash_and_open(f, 1);
 	log_state(f->kit.log, &s);

@@ -13,7 +13,7 @@
 #include "raft/log/segment.h"
 #include "tests/lib/logkit.h"
 
-enum { TAIL = CUT_TAIL_ENTRIES, MANY = 10 * CUT_TAIL_ENTRIES };
+enum { TAIL = RETENTION_TAIL_ENTRIES, MANY = 10 * RETENTION_TAIL_ENTRIES };
 
 /* Every member has every entry, and the log is small. */
 static struct retention_view all_well(void)
@@ -24,7 +24,7 @@ static struct retention_view all_well(void)
 		.flushed = MANY,
 		.applied = MANY,
 		.settled = MANY,
-		.tail = CUT_TAIL_ENTRIES,
+		.tail = RETENTION_TAIL_ENTRIES,
 	};
 }
 
@@ -123,7 +123,7 @@ static void row_51_a_pin_that_asks_for_too_much_is_lost(void **state)
 	v.excess.pinned = 5001;
 	assert_int_equal(retention_look(&c, &v), 6000);
 	assert_false(retention_pinned(&c, a));
-	v.now += CUT_PIN_MS;
+	v.now += RETENTION_PIN_MS;
 	assert_int_equal(retention_look(&c, &v), MANY - TAIL);
 	assert_false(retention_pinned(&c, b));
 }
@@ -135,9 +135,9 @@ static void a_pin_is_lost_when_it_is_not_renewed(void **state)
 	unsigned a = retention_pin(&c, 9000, v.now);
 	(void)state;
 
-	v.now += CUT_PIN_MS - 1;
+	v.now += RETENTION_PIN_MS - 1;
 	retention_renew(&c, a, v.now);
-	v.now += CUT_PIN_MS - 1;
+	v.now += RETENTION_PIN_MS - 1;
 	(void)retention_look(&c, &v);
 	assert_true(retention_pinned(&c, a));
 
@@ -151,10 +151,10 @@ static void a_pin_is_lost_when_it_is_not_renewed(void **state)
 static void pins_are_bounded_and_their_numbers_never_repeat(void **state)
 {
 	struct retention c = {.last_pin = UINT32_MAX - 1};
-	unsigned pins[CUT_PINS];
+	unsigned pins[RETENTION_PINS];
 	(void)state;
 
-	for (size_t i = 0; i < CUT_PINS; i++) {
+	for (size_t i = 0; i < RETENTION_PINS; i++) {
 		pins[i] = retention_pin(&c, 10, 0);
 		assert_int_not_equal(pins[i], 0);
 		assert_true(retention_pinned(&c, pins[i]));
@@ -174,10 +174,11 @@ static void it_looks_again_after_so_many_entries_or_a_while(void **state)
 	(void)state;
 
 	(void)retention_look(&c, &v);
-	assert_false(retention_due(&c, MANY + CUT_LOOK_ENTRIES - 1, v.now));
-	assert_true(retention_due(&c, MANY + CUT_LOOK_ENTRIES, v.now));
-	assert_false(retention_due(&c, MANY, v.now + CUT_LOOK_MS - 1));
-	assert_true(retention_due(&c, MANY, v.now + CUT_LOOK_MS));
+	assert_false(
+		retention_due(&c, MANY + RETENTION_LOOK_ENTRIES - 1, v.now));
+	assert_true(retention_due(&c, MANY + RETENTION_LOOK_ENTRIES, v.now));
+	assert_false(retention_due(&c, MANY, v.now + RETENTION_LOOK_MS - 1));
+	assert_true(retention_due(&c, MANY, v.now + RETENTION_LOOK_MS));
 }
 
 /* --- log_excess ----------------------------------------------------------- */
@@ -207,11 +208,11 @@ static void the_excess_of_a_log_is_in_whole_segments(void **state)
 	assert_int_equal(log_excess(k.log, 0), 6);
 
 	/* A cut up to that index leaves exactly that size. */
-	assert_int_equal(log_cut(k.log, log_excess(k.log, 2 * segment)), 0);
+	assert_int_equal(log_compact(k.log, log_excess(k.log, 2 * segment)), 0);
 	log_state(k.log, &s);
 	assert_int_equal(s.bytes, 2 * segment);
 	assert_int_equal(log_excess(k.log, segment), 6);
-	assert_int_equal(log_cut(k.log, 6), 0);
+	assert_int_equal(log_compact(k.log, 6), 0);
 	assert_int_equal(log_excess(k.log, 0), 0);
 	logkit_deinit(&k);
 	mem_free(m);

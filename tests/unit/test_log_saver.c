@@ -125,7 +125,7 @@ static void a_cut_comes_after_the_saves_before_it(void **state)
 	for (raft_index i = 1; i < 9; i++) {
 		saverkit_queue(f, 1, i, 1, 3500);
 	}
-	saver_cut(f->saver, 9);
+	saver_compact(f->saver, 9);
 	saverkit_queue(f, 1, 9, 1, 3500);
 	faultdisk_release(f->kit.disk);
 	saverkit_stop(f);
@@ -208,7 +208,7 @@ static void readers_see_whole_entries_while_saves_and_cuts_go_on(void **state)
 		saverkit_queue(f, 1, i, 1, 500);
 		if (i % 100 == 99) {
 			saverkit_await(f, i - 50);
-			saver_cut(f->saver, i - 60);
+			saver_compact(f->saver, i - 60);
 		}
 	}
 	saverkit_await(f, MANY);

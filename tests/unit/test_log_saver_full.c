@@ -84,7 +84,7 @@ static void room_is_used_before_another_program_takes_it(void **state)
 	saverkit_queue(f, 1, 0, 1, 100);
 	faultdisk_await_held(f->kit.disk);
 	saverkit_queue(f, 1, 1, 1, 100); /* refused */
-	saver_cut(f->saver, 1);
+	saver_compact(f->saver, 1);
 	faultdisk_limit(f->kit.disk, 0);
 	faultdisk_release(f->kit.disk);
 	saverkit_await(f, 2);
@@ -120,7 +120,7 @@ static void row_47_a_cut_passes_a_save_that_waits_for_room(void **state)
 
 	GIVEN_A_SAVE_THAT_WAITS(f);
 	saverkit_queue(f, 1, f->model.last, 1, 100);
-	saver_cut(f->saver, f->model.last - 4); /* all that is saved */
+	saver_compact(f->saver, f->model.last - 4); /* all that is saved */
 	saverkit_await(f, f->seq);
 	saverkit_stop(f);
 
@@ -137,7 +137,7 @@ static void row_47_a_cut_does_not_pass_a_reset(void **state)
 
 	GIVEN_A_SAVE_THAT_WAITS(f);
 	saver_reset(f->saver, pos, saverkit_on_reset);
-	saver_cut(f->saver, 900);
+	saver_compact(f->saver, 900);
 	pthread_mutex_lock(&f->mutex);
 	/* By then the saver has seen the queue. */
 	f->room_at = f->full_count + 2;
@@ -192,7 +192,7 @@ static void row_47_a_cut_does_not_pass_a_reset_that_waits(void **state)
 	f->room_at = 3;
 	saverkit_start(f);
 	saver_reset(f->saver, pos, saverkit_on_reset);
-	saver_cut(f->saver, 900);
+	saver_compact(f->saver, 900);
 	logkit_reset(&f->model, pos);
 	saverkit_queue(f, 3, 900, 1, 100);
 	saverkit_await(f, 1);
