@@ -215,7 +215,7 @@ enum job_turn job_next_chunk(struct job *job, struct message_response *response)
 	return JOB_ANSWERS;
 }
 
-/* J3: the view is taken once, after the barrier. */
+/* job_internal.h, J3: the view is taken once, after the barrier. */
 static int open_view(struct job *job)
 {
 	job->view = kv_view_open(job->env->kv);

@@ -11,8 +11,9 @@
  * A segment does not say where its records end. That follows from the next
  * header, which names its own first record and the checksum of the record
  * before it. So a segment that ends too early is found there. The end of the
- * newest segment is judged by the rules of segment.h and by L1: if a later
- * record is valid, the record that fails its check had been synced before. */
+ * newest segment is judged by the rules of segment.h and by log.h, L1: if a
+ * later record is valid, the record that fails its check had been synced
+ * before. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -362,7 +363,7 @@ static int truncate_tail(struct recovery *r, size_t used)
 /* The last record may have been read from the page cache alone: after a failed
  * sync the kernel returns data that the disk does not have, and a sync without
  * a new write succeeds. So the record is written again. All records before it
- * are durable (L1). */
+ * are durable (log.h, L1). */
 static int renew_last(struct recovery *r)
 {
 	struct log *log = r->log;

@@ -231,7 +231,8 @@ static void carry(struct node *n, const struct raft_act *act)
 		return;
 	case RAFT_DO_APPLY:
 		CHECK(act->apply.first == n->delivery.committed + 1 &&
-		      act->apply.last >= act->apply.first); /* N4 */
+		      act->apply.last >=
+			      act->apply.first); /* node_internal.h, N4 */
 		n->delivery.committed = act->apply.last;
 		return;
 	case RAFT_DO_READ:
@@ -336,7 +337,7 @@ int drive_step(struct node *n, struct raft_event *ev)
 	bool led = n->raft.role == RAFT_LEADER;
 	int rc;
 
-	CHECK(n->core != NULL && !n->stepping); /* N1 */
+	CHECK(n->core != NULL && !n->stepping); /* node_internal.h, N1 */
 	n->stepping = true;
 	n->loop.dirty = true;
 	n->now = now > n->now ? now : n->now;
@@ -346,7 +347,7 @@ int drive_step(struct node *n, struct raft_event *ev)
 	raft_check(n->core);
 	raft_status(n->core, &n->raft);
 	restored_look(n, led);
-	node_status_publish_lease(n); /* N2 */
+	node_status_publish_lease(n); /* node_internal.h, N2 */
 	node_status_update_contact(n);
 	if (n->options.traced) {
 		trace_step(ev, rc, &n->out);

@@ -125,7 +125,8 @@ void node_close(struct node *n)
 {
 	n->files.clear_on_close =
 		n->files.clear_on_close ||
-		(n->ending.denied && n->files.data_folder.fresh && /* E3 */
+		(n->ending.denied &&
+		 n->files.data_folder.fresh && /* data_folder.h, E3 */
 		 !n->identity.founded);
 	free_node(n);
 }

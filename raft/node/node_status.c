@@ -10,7 +10,7 @@
 
 /* A reader that sees this lease also sees this commit index or a later one.
  * That covers everything that was acknowledged before its request arrived
- * (N2). */
+ * (node_internal.h, N2). */
 void node_status_publish_lease(struct node *n)
 {
 	atomic_store_explicit(&n->published.lease_commit, n->raft.commit,

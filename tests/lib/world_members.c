@@ -79,8 +79,9 @@ void world_check_members(const struct world *w, const struct world_node *n,
 	if (n->change > n->log.base.index) {
 		want = &w->changes[n->log.entry[n->change].change];
 	}
-	CHECK(s->members_index == n->change);			 /* W3 */
-	CHECK(is_same(raft_members(n->core), want));		 /* W3 */
-	CHECK(s->members_committed == (n->change <= s->commit)); /* W3 */
-	CHECK(s->joint == (want->outgoing_count > 0));		 /* W3 */
+	CHECK(s->members_index == n->change);	     /* world.h, W3 */
+	CHECK(is_same(raft_members(n->core), want)); /* world.h, W3 */
+	CHECK(s->members_committed ==
+	      (n->change <= s->commit));	       /* world.h, W3 */
+	CHECK(s->joint == (want->outgoing_count > 0)); /* world.h, W3 */
 }

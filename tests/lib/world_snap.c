@@ -62,7 +62,7 @@ void world_snap_send(struct world *w, struct world_node *n, raft_id to)
 	if (n->sending[to]) {
 		return;
 	}
-	CHECK(s.first > 1); /* W4 */
+	CHECK(s.first > 1); /* world.h, W4 */
 	n->sending[to] = true;
 	snapshot = mem_zalloc(sizeof(*snapshot));
 	snapshot->from = n->id;
@@ -125,7 +125,7 @@ void world_snap_load(struct world *w, struct world_node *n, struct raft_pos pos)
 
 	CHECK(snapshot != NULL && pos.index == snapshot->pos.index &&
 	      pos.term == snapshot->pos.term);
-	CHECK(n->save_count == 0); /* W4: it waited for all of them */
+	CHECK(n->save_count == 0); /* world.h, W4: it waited for all of them */
 	n->load_due = true;
 }
 
@@ -151,7 +151,7 @@ void world_load(struct world *w, raft_id node, bool crash)
 	struct world_snapshot *snapshot = n->loading;
 	struct raft_event ev = {.kind = RAFT_EV_SNAP_LOADED};
 
-	CHECK(n->load_due && n->save_count == 0); /* W4 */
+	CHECK(n->load_due && n->save_count == 0); /* world.h, W4 */
 	put(w, &n->disk, snapshot);
 	w->loads++;
 	if (crash) {

@@ -23,11 +23,11 @@ static void release(struct world *w, struct world_node *n,
 		world_post(w, held->message);
 		break;
 	case RAFT_DO_APPLY:
-		CHECK(act->apply.first == n->applied + 1); /* W1 */
+		CHECK(act->apply.first == n->applied + 1); /* world.h, W1 */
 		for (i = act->apply.first; i <= act->apply.last; i++) {
 			CHECK(i <= n->disk.last &&
 			      world_is_same(&n->disk.entry[i],
-					    &w->entry[i])); /* W1 */
+					    &w->entry[i])); /* world.h, W1 */
 		}
 		n->applied = act->apply.last;
 		break;
@@ -40,7 +40,7 @@ static void release(struct world *w, struct world_node *n,
 		}
 		break;
 	case RAFT_DO_MEMBERS:
-		CHECK(act->members.index == n->change); /* W3 */
+		CHECK(act->members.index == n->change); /* world.h, W3 */
 		break;
 	case RAFT_DO_SEND_SNAP:
 		world_snap_send(w, n, act->send_snap.to);
@@ -96,7 +96,7 @@ static void stage_save(struct world *w, struct world_node *n,
 	n->log.last = act->save.last;
 	world_members_moved(w, n, act->save.keep);
 	CHECK(n->loading == NULL || ev->kind == RAFT_EV_SNAP_RECEIVED);
-	/* W4 */
+	/* world.h, W4 */
 
 	CHECK(n->save_count < WORLD_SAVES);
 	save = &n->save[n->save_count++];

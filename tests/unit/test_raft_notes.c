@@ -334,8 +334,7 @@ static void a_leader_ends_the_doubt(void **state)
 	solo_deinit(&s);
 }
 
-/* --- Leaders that may have been replaced (N5) ------------------------------
- */
+/* --- Leaders that may have been replaced (notes.c, N5) -------------------- */
 
 static bool is_answered(raft_term term)
 {
