@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # style.sh [ROOT] - the rules of style that a script can check: a licence line,
 # no marks of unfinished work, braces around each body, lines of at most 100
-# columns, functions of at most 70 lines, and C files of at most 700, with a
-# note from 500 on. Without ROOT it checks this tree, and then that one planted
-# breach of each kind is found.
+# columns, functions of at most 70 lines, and files of any kind of at most 600,
+# with a note for C files from 500 on. Without ROOT it checks this tree, and then
+# that one planted breach of each kind is found.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
@@ -28,11 +28,8 @@ function balanced(line) { return gsub(/[(]/, "", line) == gsub(/[)]/, "", line) 
 function end_of_file() {
 	if (name != "" && !licensed)
 		print name ": no SPDX line at its top"
-	if (name ~ /\.[ch]$/ && lines > 700)
-		print name ": " lines " lines"
 }
 FNR == 1 { end_of_file(); name = FILENAME; licensed = start = bare = 0 }
-{ lines = FNR }
 FNR <= 2 && /SPDX-License-Identifier: Apache-2.0/ { licensed = 1 }
 $0 ~ unfinished { print name ":" FNR ":" $0 }
 name != "Makefile" && width($0) > 100 { print name ":" FNR " is too long" }
@@ -56,10 +53,18 @@ END { end_of_file() }
 RULES
 unfinished='(^|[^A-Za-z0-9_])(TO''DO|FIX''ME|XX''X|HA''CK)([^A-Za-z0-9_]|$)'
 
+# Programs write the compressed fixtures and the simulator's ledger.
+long_files() {
+	find base proto raft kv fs tests docs man docker packaging .ci ./*.md Makefile \
+		-type f ! -name '*.gz' ! -path tests/sim/LEDGER -exec wc -l {} + 2>/dev/null |
+		awk '$2 != "total" && $1 > 600 { print $2 ": " $1 " lines, more than 600" }'
+}
+
 check_tree() { # ROOT
 	(
 		cd "$1" || exit 1
 		sources | xargs awk -v unfinished="$unfinished" "$rules"
+		long_files
 	)
 }
 
@@ -103,7 +108,10 @@ int f(void)
 		y();
 }"
 planted "a long file" "$spdx
-$(seq 700 | sed 's|.*|/* & */|')"
+$(seq 600 | sed 's|.*|/* & */|')"
 planted "a line that is long with its tabs" "$spdx
 $(printf '\t\t\t\t\t\t\t\t\t\t\t\t')/* 1 */"
+mkdir "$scratch/man"
+seq 601 >"$scratch/man/plant.8"
+planted "a long file that is not a source" "$spdx"
 exit "$rc"
