@@ -162,7 +162,7 @@ static void judge(struct reserve *r)
 	if (low && !was_low && r->is_doubted) {
 		log_warn("the data disk refuses writes although it reports "
 			 "%" PRIu64 " MiB free: check for a quota, or for "
-				    "space that its file system reserves",
+			 "space that its file system reserves",
 			 r->free / MIB);
 	} else if (low && !was_low) {
 		log_warn("the data disk is nearly full: free-mib=%" PRIu64
