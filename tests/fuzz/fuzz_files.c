@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_files.c - the small files of a data folder: whatever is in one, it is
- * refused, or what it says can be saved and says the same again.
+/* fuzz_files.c - any content of a small file of the data folder is either
+ * refused, or can be saved and read back unchanged.
  *
- * The first byte: which file (low two bits), and whether the rest is the file
- * as it is or a body that gets the right checksum. In a folder in TMPDIR. */
+ * The first byte selects the file (low two bits). It also says whether the rest
+ * is the file itself or a body that gets a valid checksum. The files are in a
+ * folder in TMPDIR. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -111,7 +112,7 @@ static void fuzz_vote_file(void)
 	if (!first.known) {
 		CHECK(hard.term == 0 && hard.vote == 0 && !first.others);
 	}
-	hard.vote++; /* or nothing would be written */
+	hard.vote++; /* an unchanged vote would not be written */
 	CHECK(vote_file_save(&first, hard, first.others) == 0);
 	vote_file_close(&first);
 	CHECK(vote_file_open(&again, disk) == 0);
@@ -126,7 +127,7 @@ static void fuzz_repair(void)
 	int rc = damage_load(disk, &first);
 
 	if (rc == STATUS_VERSION) {
-		return; /* it stays as it is */
+		return; /* the file is left unchanged */
 	}
 	CHECK(rc == 0);
 	CHECK(first.phase != REPAIR_NONE); /* the file is there */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_wire.c - whatever a peer sends is refused, or within every bound
- * (wire.h, W1 ... W4), and means the same when it is said again.
+/* fuzz_wire.c - any message of a peer is either refused, or is within all
+ * bounds (wire.h, W1 to W4) and survives encoding and decoding.
  *
  * The first byte is the kind of the frame, the rest its body. */
 #include "base/address.h"

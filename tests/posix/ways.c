@@ -5,9 +5,9 @@
  *   ways FILE [OTHER]
  *
  * FILE is opened once and read after each change. The changes are made through
- * the same path, or through OTHER, the same file on another node. What the
- * kernel serves without asking may be late there (raftfs(7), READS): it is read
- * again until it is right. */
+ * the same path, or through OTHER, the same file on another node. In that case,
+ * what the kernel serves from its cache may lag (raftfs(7), READS), so the
+ * read is repeated until it is right. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
