@@ -14,14 +14,14 @@
 #include "tests/lib/toy.h"
 
 /* Load the checkpoint in the folder `path`. */
-static int load_disk(struct home *h, const char *path, struct memdisk **disk)
+static int load_disk(struct kvkit *kit, const char *path, struct memdisk **disk)
 {
 	int rc = memdisk_load(path, disk);
 
 	if (rc == 0) {
-		assert_true(h->more_count < HOME_DISKS);
-		strcpy(h->more[h->more_count].path, path);
-		h->more[h->more_count++].disk = *disk;
+		assert_true(kit->more_count < KVKIT_DISKS);
+		strcpy(kit->more[kit->more_count].path, path);
+		kit->more[kit->more_count++].disk = *disk;
 	}
 	return rc;
 }
@@ -29,52 +29,53 @@ static int load_disk(struct home *h, const char *path, struct memdisk **disk)
 static int open_memory(void *context, const char *path, struct store **store,
 		       struct buffer *problem)
 {
-	struct home *h = context;
+	struct kvkit *kit = context;
 	struct memdisk *disk = NULL;
 
-	if (atomic_load(&h->full) > 0) {
-		atomic_fetch_sub(&h->full, 1);
+	if (atomic_load(&kit->full) > 0) {
+		atomic_fetch_sub(&kit->full, 1);
 		return STATUS_NO_SPACE;
 	}
-	if (h->rocks) {
+	if (kit->rocks) {
 		return store_open_rocksdb(path, store, problem);
 	}
-	for (size_t i = 0; i < h->more_count; i++) {
-		if (strcmp(h->more[i].path, path) == 0) {
-			disk = h->more[i].disk;
+	for (size_t i = 0; i < kit->more_count; i++) {
+		if (strcmp(kit->more[i].path, path) == 0) {
+			disk = kit->more[i].disk;
 		}
 	}
 	if (strcmp(strrchr(path, '/'), "/state-1") == 0) {
-		disk = h->disk;
+		disk = kit->disk;
 	}
 	if (disk == NULL) {
-		int rc = load_disk(h, path, &disk);
+		int rc = load_disk(kit, path, &disk);
 
 		if (rc != 0) {
 			buffer_printf(problem, "no state in %s", path);
 			return rc;
 		}
 	}
-	h->newest = *store = memstore_open(disk);
-	memstore_fill(*store, h->filled);
+	kit->newest = *store = memstore_open(disk);
+	memstore_fill(*store, kit->filled);
 	return 0;
 }
 
 static int peek_memory(void *context, const char *path, struct store **store,
 		       struct buffer *problem)
 {
-	struct home *h = context;
+	struct kvkit *kit = context;
 	struct memdisk *disk;
 	int rc;
 
-	if (h->rocks) {
+	if (kit->rocks) {
 		return store_peek_rocksdb(path, store, problem);
 	}
-	rc = load_disk(h, path, &disk);
+	rc = load_disk(kit, path, &disk);
 	if (rc != 0) {
 		return STATUS_CORRUPT;
 	}
-	h->more[h->more_count - 1].path[0] = 0; /* no later lookup finds it */
+	kit->more[kit->more_count - 1].path[0] =
+		0; /* no later lookup finds it */
 	*store = memstore_open(disk);
 	return 0;
 }
@@ -85,101 +86,101 @@ static void on_failed(void *context, const char *line)
 	fail_msg("%s", line);
 }
 
-int home_open(struct home *h, struct buffer *problem)
+int kvkit_open(struct kvkit *kit, struct buffer *problem)
 {
 	struct kv_config config = {
 		.name = "n1",
-		.data = h->folder,
-		.timeout_ms = HOME_TIMEOUT,
-		.session_ms = HOME_SESSION,
-		.machine = &h->machine,
+		.data = kit->folder,
+		.timeout_ms = KVKIT_TIMEOUT,
+		.session_ms = KVKIT_SESSION,
+		.machine = &kit->machine,
 		.failed = on_failed,
 	};
 	struct kv_below below = {
 		.store_open = open_memory,
 		.store_peek = peek_memory,
-		.context = h,
+		.context = kit,
 	};
 
-	fakenode_use(&h->log);
-	return kv_open_on(&config, &below, &h->kv, problem);
+	fakenode_use(&kit->log);
+	return kv_open_on(&config, &below, &kit->kv, problem);
 }
 
-void GIVEN_OPEN(struct home *h)
+void GIVEN_OPEN(struct kvkit *kit)
 {
 	struct buffer problem = {0};
 
-	assert_int_equal(home_open(h, &problem), 0);
-	h->node = h->kv->node;
+	assert_int_equal(kvkit_open(kit, &problem), 0);
+	kit->node = kit->kv->node;
 	buffer_deinit(&problem);
 }
 
-void GIVEN_FOLLOWER(struct home *h)
+void GIVEN_FOLLOWER(struct kvkit *kit)
 {
-	GIVEN_OPEN(h);
-	fakenode_role(h->node, FAKENODE_OTHER);
-	fakenode_route(h->node, true);
-	fakenode_settle(h->node);
-	fakenode_commit_entry(h->node, command_birth(bytes_of_text("skip")));
+	GIVEN_OPEN(kit);
+	fakenode_role(kit->node, FAKENODE_OTHER);
+	fakenode_route(kit->node, true);
+	fakenode_settle(kit->node);
+	fakenode_commit_entry(kit->node, command_birth(bytes_of_text("skip")));
 }
 
-void GIVEN_LEADER(struct home *h)
+void GIVEN_LEADER(struct kvkit *kit)
 {
-	GIVEN_OPEN(h);
-	fakenode_role(h->node, FAKENODE_SELF);
-	fakenode_route(h->node, true);
-	fakenode_settle(h->node);
-	fakenode_lease(h->node, true);
+	GIVEN_OPEN(kit);
+	fakenode_role(kit->node, FAKENODE_SELF);
+	fakenode_route(kit->node, true);
+	fakenode_settle(kit->node);
+	fakenode_lease(kit->node, true);
 }
 
-void home_close(struct home *h)
+void kvkit_close(struct kvkit *kit)
 {
-	if (h->kv != NULL) {
-		fakenode_route(h->node, false);
-		kv_close(h->kv);
-		h->kv = NULL;
+	if (kit->kv != NULL) {
+		fakenode_route(kit->node, false);
+		kv_close(kit->kv);
+		kit->kv = NULL;
 	}
 }
 
-int home_setup(void **state)
+int kvkit_setup(void **state)
 {
-	struct home *h = calloc(1, sizeof *h);
+	struct kvkit *kit = calloc(1, sizeof *kit);
 
-	strcpy(h->folder, "/tmp/test_kv.XXXXXX");
-	assert_non_null(mkdtemp(h->folder));
-	h->disk = memdisk_new();
-	h->machine = toy_machine(&h->tidied);
-	pthread_mutex_init(&h->lock, NULL);
+	strcpy(kit->folder, "/tmp/test_kv.XXXXXX");
+	assert_non_null(mkdtemp(kit->folder));
+	kit->disk = memdisk_new();
+	kit->machine = toy_machine(&kit->tidied);
+	pthread_mutex_init(&kit->lock, NULL);
 	fakenode_clock(1000000);
-	*state = h;
+	*state = kit;
 	return 0;
 }
 
-int home_setup_rocks(void **state)
+int kvkit_setup_rocks(void **state)
 {
-	int rc = home_setup(state);
-	struct home *h = *state;
+	int rc = kvkit_setup(state);
+	struct kvkit *kit = *state;
 
-	h->rocks = true;
+	kit->rocks = true;
 	return rc;
 }
 
-int home_teardown(void **state)
+int kvkit_teardown(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	char command[128];
 
-	home_close(h);
-	fakelog_deinit(&h->log);
-	memdisk_free(h->disk);
-	for (size_t i = 0; i < h->more_count; i++) {
-		memdisk_free(h->more[i].disk);
+	kvkit_close(kit);
+	fakelog_deinit(&kit->log);
+	memdisk_free(kit->disk);
+	for (size_t i = 0; i < kit->more_count; i++) {
+		memdisk_free(kit->more[i].disk);
 	}
-	buffer_deinit(&h->told);
-	pthread_mutex_destroy(&h->lock);
-	snprintf(command, sizeof command, "rm -rf '%s'", h->folder);
+	buffer_deinit(&kit->told);
+	pthread_mutex_destroy(&kit->lock);
+	snprintf(command, sizeof command, "rm -rf '%s'", kit->folder);
 	assert_int_equal(system(command), 0);
-	free(h);
+	free(kit);
 	return 0;
 }
 
@@ -189,81 +190,81 @@ static void on_done(void *context, int status, struct bytes result)
 {
 	struct waiter *w = context;
 
-	pthread_mutex_lock(&w->h->lock);
-	buffer_printf(&w->h->told, "%s=%s%.*s ", w->name,
+	pthread_mutex_lock(&w->kit->lock);
+	buffer_printf(&w->kit->told, "%s=%s%.*s ", w->name,
 		      status == 0 ? "ok:" : status_text(status),
 		      (int)result.size, (const char *)result.data);
-	pthread_mutex_unlock(&w->h->lock);
+	pthread_mutex_unlock(&w->kit->lock);
 }
 
 static void on_ready(void *context, int status, bool fell_back)
 {
 	struct waiter *w = context;
 
-	pthread_mutex_lock(&w->h->lock);
-	buffer_printf(&w->h->told, "%s=%s ", w->name,
+	pthread_mutex_lock(&w->kit->lock);
+	buffer_printf(&w->kit->told, "%s=%s ", w->name,
 		      status != 0 ? status_text(status)
 		      : fell_back ? "fell back"
 				  : "fresh");
-	pthread_mutex_unlock(&w->h->lock);
+	pthread_mutex_unlock(&w->kit->lock);
 }
 
-void home_noted(void *context, uint64_t index, struct bytes note)
+void kvkit_noted(void *context, uint64_t index, struct bytes note)
 {
-	struct home *h = context;
+	struct kvkit *kit = context;
 
 	(void)index;
-	pthread_mutex_lock(&h->lock);
-	buffer_printf(&h->told, "(%.*s) ", (int)note.size,
+	pthread_mutex_lock(&kit->lock);
+	buffer_printf(&kit->told, "(%.*s) ", (int)note.size,
 		      (const char *)note.data);
-	pthread_mutex_unlock(&h->lock);
+	pthread_mutex_unlock(&kit->lock);
 }
 
-void home_propose(struct home *h, struct waiter *w, const char *name)
+void kvkit_propose(struct kvkit *kit, struct waiter *w, const char *name)
 {
-	*w = (struct waiter){.h = h, .name = name};
-	w->id = kv_propose(h->kv, bytes_of_text(name),
-			   kv_now_ms() + HOME_TIMEOUT, on_done, w);
+	*w = (struct waiter){.kit = kit, .name = name};
+	w->id = kv_propose(kit->kv, bytes_of_text(name),
+			   kv_now_ms() + KVKIT_TIMEOUT, on_done, w);
 }
 
-void home_barrier(struct home *h, struct waiter *w, const char *name,
-		  enum kv_reads reads)
+void kvkit_barrier(struct kvkit *kit, struct waiter *w, const char *name,
+		   enum kv_reads reads)
 {
-	*w = (struct waiter){.h = h, .name = name};
-	w->id = kv_barrier(h->kv, reads, on_ready, w);
+	*w = (struct waiter){.kit = kit, .name = name};
+	w->id = kv_barrier(kit->kv, reads, on_ready, w);
 }
 
-void assert_told(struct home *h, const char *expected)
+void assert_told(struct kvkit *kit, const char *expected)
 {
-	pthread_mutex_lock(&h->lock);
-	assert_string_equal(buffer_text(&h->told), expected);
-	buffer_reset(&h->told);
-	pthread_mutex_unlock(&h->lock);
+	pthread_mutex_lock(&kit->lock);
+	assert_string_equal(buffer_text(&kit->told), expected);
+	buffer_reset(&kit->told);
+	pthread_mutex_unlock(&kit->lock);
 }
 
-void home_done(struct home *h, const char *name, const char *expected)
+void kvkit_done(struct kvkit *kit, const char *name, const char *expected)
 {
 	struct waiter w;
 
-	home_propose(h, &w, name);
-	fakenode_settle(h->node);
-	assert_told(h, expected);
+	kvkit_propose(kit, &w, name);
+	fakenode_settle(kit->node);
+	assert_told(kit, expected);
 }
 
-void assert_log(struct home *h, const char *expected)
+void assert_log(struct kvkit *kit, const char *expected)
 {
 	struct buffer text = {0};
 
-	assert_string_equal(toy_log(kv_newest(h->kv), &text), expected);
+	assert_string_equal(toy_log(kv_newest(kit->kv), &text), expected);
 	buffer_deinit(&text);
 }
 
-bool home_session_usable(struct home *h)
+bool kvkit_session_usable(struct kvkit *kit)
 {
 	struct kv_status *status = malloc(sizeof *status);
 	bool usable;
 
-	kv_status(h->kv, status);
+	kv_status(kit->kv, status);
 	usable = status->session != 0;
 	free(status);
 	return usable;

@@ -19,15 +19,15 @@ void other_apply(struct other *o, struct entry *e)
 	entry_unref(e);
 }
 
-void GIVEN_OTHER(struct other *o, struct home *h)
+void GIVEN_OTHER(struct other *o, struct kvkit *kit)
 {
 	struct buffer problem = {0};
 
-	*o = (struct other){.h = h, .machine = toy_machine(NULL)};
-	if (h->rocks) {
+	*o = (struct other){.kit = kit, .machine = toy_machine(NULL)};
+	if (kit->rocks) {
 		char path[96];
 
-		snprintf(path, sizeof path, "%s/other", h->folder);
+		snprintf(path, sizeof path, "%s/other", kit->folder);
 		assert_int_equal(store_open_rocksdb(path, &o->store, &problem),
 				 0);
 	} else {
@@ -36,8 +36,8 @@ void GIVEN_OTHER(struct other *o, struct home *h)
 	feed_init(&o->feed);
 	assert_int_equal(
 		applier_init(&o->applier, o->store, &o->machine, &o->feed), 0);
-	for (size_t i = 0; i < h->log.count; i++) {
-		const struct entry *e = h->log.entries[i];
+	for (size_t i = 0; i < kit->log.count; i++) {
+		const struct entry *e = kit->log.entries[i];
 		struct entry *copy = entry_new(e->kind, e->data, e->size);
 
 		copy->time_ns = e->time_ns;
@@ -70,7 +70,7 @@ void other_operation(struct other *o, const char *text)
 
 void other_snapshot(struct other *o)
 {
-	snprintf(o->folder, sizeof o->folder, "%s/incoming-%u", o->h->folder,
+	snprintf(o->folder, sizeof o->folder, "%s/incoming-%u", o->kit->folder,
 		 ++o->made);
 	assert_int_equal(o->store->ops->checkpoint(o->store, o->folder), 0);
 	o->pos.index = o->applier.applied.index;
@@ -87,13 +87,13 @@ void other_deinit(struct other *o)
 void other_load(struct other *o)
 {
 	other_snapshot(o);
-	assert_int_equal(fakenode_load(o->h->node, o->folder, o->pos), 0);
+	assert_int_equal(fakenode_load(o->kit->node, o->folder, o->pos), 0);
 }
 
-bool home_has(struct home *h, const char *name)
+bool kvkit_has(struct kvkit *kit, const char *name)
 {
 	char path[160];
 
-	snprintf(path, sizeof path, "%s/%s", h->folder, name);
+	snprintf(path, sizeof path, "%s/%s", kit->folder, name);
 	return access(path, F_OK) == 0;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* otherkit.h - the state of a second node. It provides snapshots for the node
- * under test (struct home, kvkit.h) to load. */
+ * under test (struct kvkit, kvkit.h) to load. */
 #ifndef TESTS_LIB_OTHERKIT_H
 #define TESTS_LIB_OTHERKIT_H
 
@@ -8,7 +8,7 @@
 #include "tests/lib/kvkit.h"
 
 struct other {
-	struct home *h;
+	struct kvkit *kit;
 	struct kv_machine machine;
 	struct store *store;
 	struct feed feed;
@@ -20,7 +20,7 @@ struct other {
 
 /* Create a state from the entries in the log of h. It uses RocksDB if h
  * does. */
-void GIVEN_OTHER(struct other *o, struct home *h);
+void GIVEN_OTHER(struct other *o, struct kvkit *kit);
 void other_apply(struct other *o, struct entry *e); /* takes ownership of e */
 void other_skip(struct other *o, unsigned count);   /* applies empty entries */
 /* Apply an operation in a session that the node under test does not know. */
@@ -30,6 +30,6 @@ void other_load(struct other *o); /* makes a snapshot and loads it in h */
 void other_deinit(struct other *o);
 
 /* Is a file or folder of this name in h's data folder? */
-bool home_has(struct home *h, const char *name);
+bool kvkit_has(struct kvkit *kit, const char *name);
 
 #endif

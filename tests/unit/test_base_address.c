@@ -57,7 +57,7 @@ static void names_are_words(void **state)
 				"012345678901234567890123"));
 }
 
-static void loopback_is_what_says_so_itself(void **state)
+static void only_a_literal_loopback_host_counts_as_loopback(void **state)
 {
 	static const char *const own[] = {"127.0.0.1:1", "127.200.3.4:7",
 					  "[::1]:7", "localhost:7"};
@@ -117,7 +117,8 @@ int main(void)
 		cmocka_unit_test(host_and_port_are_told_apart),
 		cmocka_unit_test(bad_addresses_are_refused),
 		cmocka_unit_test(names_are_words),
-		cmocka_unit_test(loopback_is_what_says_so_itself),
+		cmocka_unit_test(
+			only_a_literal_loopback_host_counts_as_loopback),
 		cmocka_unit_test(a_wildcard_is_no_address_to_call),
 	};
 

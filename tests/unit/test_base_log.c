@@ -19,14 +19,14 @@
 #include "base/limits.h"
 #include "base/log.h"
 
-struct home {
+struct fixture {
 	char path[32];
 	int folder;
 };
 
 static int GIVEN_FOLDER(void **state)
 {
-	static struct home h;
+	static struct fixture h;
 
 	strcpy(h.path, "/tmp/raftfs-log-XXXXXX");
 	assert_non_null(mkdtemp(h.path));
@@ -38,7 +38,7 @@ static int GIVEN_FOLDER(void **state)
 
 static int teardown(void **state)
 {
-	struct home *h = *state;
+	struct fixture *h = *state;
 
 	(void)unlinkat(h->folder, "raftfs.log", 0);
 	(void)unlinkat(h->folder, "raftfs.log.old", 0);
@@ -46,7 +46,7 @@ static int teardown(void **state)
 	return rmdir(h->path);
 }
 
-static struct stat stat_of(struct home *h, const char *name)
+static struct stat stat_of(struct fixture *h, const char *name)
 {
 	struct stat st = {0};
 
@@ -54,7 +54,7 @@ static struct stat stat_of(struct home *h, const char *name)
 	return st;
 }
 
-static void read_whole(struct home *h, const char *name, struct buffer *out)
+static void read_whole(struct fixture *h, const char *name, struct buffer *out)
 {
 	int fd = openat(h->folder, name, O_RDONLY);
 	ssize_t got;
@@ -70,7 +70,7 @@ static void read_whole(struct home *h, const char *name, struct buffer *out)
 }
 
 /* Run `what` in a child process, where it may redirect stderr. */
-static void run(struct home *h, void (*what)(void), int expected)
+static void run(struct fixture *h, void (*what)(void), int expected)
 {
 	int status = -1;
 	pid_t child = fork();
@@ -118,7 +118,7 @@ static void say_more_than_fits_twice(void)
 
 static void lines_are_appended_for_the_owner_alone(void **state)
 {
-	struct home *h = *state;
+	struct fixture *h = *state;
 	struct buffer text = {0};
 	const char *first;
 
@@ -134,7 +134,7 @@ static void lines_are_appended_for_the_owner_alone(void **state)
 	buffer_deinit(&text);
 }
 
-static void say_before_and_after(struct home *h)
+static void say_before_and_after(struct fixture *h)
 {
 	log_to_syslog();
 	log_info("state recovered");
@@ -144,9 +144,9 @@ static void say_before_and_after(struct home *h)
 	log_info("became leader");
 }
 
-static void what_was_said_before_it_was_open_comes_first(void **state)
+static void lines_logged_before_the_open_come_first(void **state)
 {
-	struct home *h = *state;
+	struct fixture *h = *state;
 	struct buffer text = {0};
 	const char *first;
 	pid_t child = fork();
@@ -166,9 +166,9 @@ static void what_was_said_before_it_was_open_comes_first(void **state)
 	buffer_deinit(&text);
 }
 
-static void the_last_words_are_in_it(void **state)
+static void a_fatal_message_reaches_the_file(void **state)
 {
-	struct home *h = *state;
+	struct fixture *h = *state;
 	struct buffer text = {0};
 
 	run(h, die_fatal, 1);
@@ -183,7 +183,7 @@ static void the_last_words_are_in_it(void **state)
 
 static void a_full_file_makes_room_for_a_new_one(void **state)
 {
-	struct home *h = *state;
+	struct fixture *h = *state;
 	struct buffer text = {0};
 
 	run(h, say_more_than_fits_twice, 0);
@@ -199,7 +199,7 @@ static void a_full_file_makes_room_for_a_new_one(void **state)
 
 static void a_full_disk_does_not_silence_it(void **state)
 {
-	struct home *h = *state;
+	struct fixture *h = *state;
 	int fd = openat(h->folder, "raftfs.log", O_WRONLY | O_CREAT, 0600);
 	int rc = fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, 4096);
 	struct stat st;
@@ -220,8 +220,8 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, GIVEN_FOLDER, teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(lines_are_appended_for_the_owner_alone),
-		TEST(what_was_said_before_it_was_open_comes_first),
-		TEST(the_last_words_are_in_it),
+		TEST(lines_logged_before_the_open_come_first),
+		TEST(a_fatal_message_reaches_the_file),
 		TEST(a_full_file_makes_room_for_a_new_one),
 		TEST(a_full_disk_does_not_silence_it),
 	};

@@ -63,7 +63,7 @@ static void symbolic_links_are_followed(void **state)
 	assert_false(mounts_lead_into(at("loop/x"), "proc"));
 }
 
-static void who_only_passes_a_mount_does_not_enter(void **state)
+static void a_path_that_only_passes_a_mount_is_not_inside_it(void **state)
 {
 	(void)state;
 
@@ -76,7 +76,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_path_into_a_mount_is_found),
 		cmocka_unit_test(symbolic_links_are_followed),
-		cmocka_unit_test(who_only_passes_a_mount_does_not_enter),
+		cmocka_unit_test(
+			a_path_that_only_passes_a_mount_is_not_inside_it),
 	};
 
 	return cmocka_run_group_tests_name("base/mounts", tests, setup,

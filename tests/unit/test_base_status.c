@@ -52,7 +52,7 @@ static void each_errno_has_its_status(void **state)
 	}
 }
 
-static void what_failed_is_said_with_its_name(void **state)
+static void a_failure_message_names_what_failed(void **state)
 {
 	struct buffer problem = {0};
 	(void)state;
@@ -73,7 +73,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_status_has_a_text),
 		cmocka_unit_test(each_errno_has_its_status),
-		cmocka_unit_test(what_failed_is_said_with_its_name),
+		cmocka_unit_test(a_failure_message_names_what_failed),
 	};
 
 	return cmocka_run_group_tests_name("base/status", tests, NULL, NULL);

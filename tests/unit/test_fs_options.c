@@ -138,7 +138,7 @@ static void a_recovery_needs_no_mount_point(void **state)
 		       "neither --peers nor --join");
 }
 
-static void who_joins_is_given_the_address_of_a_member(void **state)
+static void join_takes_the_address_of_a_member(void **state)
 {
 	struct options o;
 	(void)state;
@@ -165,7 +165,7 @@ static void who_joins_is_given_the_address_of_a_member(void **state)
 		"encrypted; use --insecure if that network is trusted");
 }
 
-static void peers_are_no_address_to_listen_on_for_ever(void **state)
+static void peers_give_only_a_default_listen_address(void **state)
 {
 	struct options o;
 	(void)state;
@@ -467,7 +467,7 @@ static void listening_to_a_network_wants_insecure(void **state)
 	options_deinit(&o);
 }
 
-static void places_must_not_hold_each_other(void **state)
+static void mount_point_and_data_folder_must_not_nest(void **state)
 {
 	(void)state;
 	assert_refused("--data /nowhere/d /nowhere/d/m",
@@ -485,7 +485,7 @@ static void places_must_not_hold_each_other(void **state)
 		       "--no-mount takes no mount point, but '/m' was given");
 }
 
-static void neighbours_with_a_common_beginning_are_no_parents(void **state)
+static void paths_with_a_common_prefix_are_not_nested(void **state)
 {
 	struct options o;
 	(void)state;
@@ -561,8 +561,8 @@ int main(void)
 		cmocka_unit_test(a_mount_point_is_enough),
 		cmocka_unit_test(a_backup_is_restored_into_a_cluster_of_one),
 		cmocka_unit_test(a_recovery_needs_no_mount_point),
-		cmocka_unit_test(who_joins_is_given_the_address_of_a_member),
-		cmocka_unit_test(peers_are_no_address_to_listen_on_for_ever),
+		cmocka_unit_test(join_takes_the_address_of_a_member),
+		cmocka_unit_test(peers_give_only_a_default_listen_address),
 		cmocka_unit_test(fstab_says_all_of_it_with_mount_options),
 		cmocka_unit_test(debugging_stays_in_the_foreground),
 		cmocka_unit_test(help_and_version_need_nothing_else),
@@ -574,9 +574,8 @@ int main(void)
 		cmocka_unit_test(names_are_found_in_any_case),
 		cmocka_unit_test(a_bad_value_is_named),
 		cmocka_unit_test(listening_to_a_network_wants_insecure),
-		cmocka_unit_test(places_must_not_hold_each_other),
-		cmocka_unit_test(
-			neighbours_with_a_common_beginning_are_no_parents),
+		cmocka_unit_test(mount_point_and_data_folder_must_not_nest),
+		cmocka_unit_test(paths_with_a_common_prefix_are_not_nested),
 		cmocka_unit_test(a_name_that_no_node_may_have_is_refused),
 		cmocka_unit_test(libfuse_knows_whatever_is_passed_on),
 		cmocka_unit_test(the_source_is_named_in_either_way),

@@ -234,7 +234,7 @@ static void garbage_moves_the_applied_index_only(void **state)
 	drop(&r);
 }
 
-static void the_birth_happens_once(void **state)
+static void the_initial_state_is_created_once(void **state)
 {
 	struct replica r;
 	(void)state;
@@ -310,7 +310,7 @@ static void write_note(void *context, uint64_t index, struct bytes note)
 		      (const char *)note.data);
 }
 
-static void notes_are_told_in_order_with_their_index(void **state)
+static void watchers_are_notified_in_order_with_the_index(void **state)
 {
 	struct replica r;
 	struct buffer told = {0};
@@ -332,7 +332,7 @@ static void notes_are_told_in_order_with_their_index(void **state)
 	drop(&r);
 }
 
-static void who_watches_no_longer_is_not_told(void **state)
+static void a_removed_watcher_is_not_notified(void **state)
 {
 	struct replica r;
 	struct buffer told = {0};
@@ -372,12 +372,12 @@ int main(void)
 		cmocka_unit_test(a_late_copy_of_an_opening_ends_nothing),
 		cmocka_unit_test(a_window_of_results_is_all_a_session_keeps),
 		cmocka_unit_test(garbage_moves_the_applied_index_only),
-		cmocka_unit_test(the_birth_happens_once),
+		cmocka_unit_test(the_initial_state_is_created_once),
 		cmocka_unit_test(members_are_kept_as_they_came),
 		cmocka_unit_test(time_never_falls_by_less_than_the_skew),
 		cmocka_unit_test(the_time_rule_outlives_a_restart),
-		cmocka_unit_test(who_watches_no_longer_is_not_told),
-		cmocka_unit_test(notes_are_told_in_order_with_their_index),
+		cmocka_unit_test(a_removed_watcher_is_not_notified),
+		cmocka_unit_test(watchers_are_notified_in_order_with_the_index),
 	};
 
 	return cmocka_run_group_tests_name("kv/apply", tests, NULL, NULL);

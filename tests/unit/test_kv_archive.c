@@ -230,7 +230,7 @@ static void read_file(const char *name, struct buffer *out)
 
 /* An interrupted copy over an older backup leaves such a file. Each of its
  * parts is valid by itself. */
-static void what_is_of_two_backups_is_refused(void **state)
+static void a_mix_of_two_backups_is_refused(void **state)
 {
 	struct buffer first = {0};
 	struct buffer second = {0};
@@ -262,7 +262,7 @@ static void what_is_of_two_backups_is_refused(void **state)
 	buffer_deinit(&problem);
 }
 
-static void what_is_no_backup_is_called_that(void **state)
+static void a_foreign_file_is_reported_as_not_a_backup(void **state)
 {
 	struct buffer problem = {0};
 	(void)state;
@@ -276,7 +276,7 @@ static void what_is_no_backup_is_called_that(void **state)
 	buffer_deinit(&problem);
 }
 
-static void one_that_fails_leaves_the_earlier_one(void **state)
+static void a_failed_backup_keeps_the_earlier_one(void **state)
 {
 	struct archive a = {.index = 1, .name = "n1"};
 	struct buffer problem = {0};
@@ -411,7 +411,7 @@ static void a_file_that_is_in_it_twice_is_named(void **state)
 }
 
 /* One backup has a part of kind 9. The other has parts of version 2. */
-static void what_a_newer_raftfs_made_is_called_that(void **state)
+static void a_newer_backup_is_reported_as_newer(void **state)
 {
 	kv_Backup begin = {.index = 9, .term = 2, .name = "n1"};
 	kv_BackupEnd later = {.files = 2};
@@ -442,7 +442,7 @@ static void what_a_newer_raftfs_made_is_called_that(void **state)
 	buffer_deinit(&problem);
 }
 
-static void it_does_not_go_into_a_folder_that_is_there(void **state)
+static void unpacking_refuses_an_existing_folder(void **state)
 {
 	struct buffer problem = {0};
 	(void)state;
@@ -464,13 +464,13 @@ int main(void)
 		ARCHIVE_TEST(a_backup_comes_back_as_it_was),
 		ARCHIVE_TEST(any_damage_is_refused_and_leaves_nothing),
 		ARCHIVE_TEST(the_first_line_names_the_release_that_is_required),
-		ARCHIVE_TEST(what_is_of_two_backups_is_refused),
-		ARCHIVE_TEST(what_is_no_backup_is_called_that),
-		ARCHIVE_TEST(one_that_fails_leaves_the_earlier_one),
+		ARCHIVE_TEST(a_mix_of_two_backups_is_refused),
+		ARCHIVE_TEST(a_foreign_file_is_reported_as_not_a_backup),
+		ARCHIVE_TEST(a_failed_backup_keeps_the_earlier_one),
 		ARCHIVE_TEST(only_a_regular_file_is_replaced),
 		ARCHIVE_TEST(a_file_that_is_in_it_twice_is_named),
-		ARCHIVE_TEST(what_a_newer_raftfs_made_is_called_that),
-		ARCHIVE_TEST(it_does_not_go_into_a_folder_that_is_there),
+		ARCHIVE_TEST(a_newer_backup_is_reported_as_newer),
+		ARCHIVE_TEST(unpacking_refuses_an_existing_folder),
 	};
 
 	return cmocka_run_group_tests_name("kv/archive", tests, NULL, NULL);

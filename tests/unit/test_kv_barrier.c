@@ -233,7 +233,7 @@ static void a_strict_barrier_fails_without_a_quorum(void **state)
 }
 
 /* Otherwise a path of three names would take three times as long to fail. */
-static void cut_off_no_strict_barrier_goes_on_waiting(void **state)
+static void waiting_strict_barriers_fail_when_the_node_is_cut_off(void **state)
 {
 	struct reads r;
 	struct waiter a, b;
@@ -260,7 +260,7 @@ static void hear_leader(struct reads *r, uint64_t from, uint64_t end)
 
 /* The path to the status leads through the root. It must stay reachable while
  * the node catches up. */
-static void who_yields_waits_a_second_for_a_node_that_catches_up(void **state)
+static void a_yielding_barrier_waits_a_second_during_catch_up(void **state)
 {
 	struct reads r;
 	struct waiter a;
@@ -298,7 +298,7 @@ static void a_pause_gives_time_to_hear_a_leader_and_no_more(void **state)
 }
 
 /* The node must not answer after a second with data that may be of any age. */
-static void who_catches_up_waits_and_then_fails(void **state)
+static void a_barrier_waits_and_then_fails_during_catch_up(void **state)
 {
 	struct reads r;
 	struct waiter a, b, s;
@@ -344,7 +344,7 @@ static void a_slow_answer_of_a_leader_that_is_heard_is_waited_for(void **state)
 	drop(&r);
 }
 
-static void who_loses_its_leader_while_it_catches_up_falls_back(void **state)
+static void reads_fall_back_if_the_leader_is_lost_during_catch_up(void **state)
 {
 	struct reads r;
 	struct waiter a, s;
@@ -366,7 +366,7 @@ static void who_loses_its_leader_while_it_catches_up_falls_back(void **state)
 	drop(&r);
 }
 
-static void a_leader_that_is_heard_again_ends_the_cut(void **state)
+static void hearing_a_leader_ends_the_cut_off_state(void **state)
 {
 	struct reads r;
 	struct waiter a;
@@ -409,7 +409,7 @@ static void with_a_short_timeout_it_falls_back_instead_of_failing(void **state)
 
 /* See barrier.h, B4. A node that is unproven for another reason stays so when
  * it reaches the index. */
-static void who_owes_what_it_has_shown_falls_back_when_it_has_it(void **state)
+static void reads_fall_back_only_once_served_entries_are_reapplied(void **state)
 {
 	struct reads r;
 	struct waiter a;
@@ -483,19 +483,21 @@ int main(void)
 		cmocka_unit_test(
 			a_barrier_that_waits_too_long_cuts_the_node_off),
 		cmocka_unit_test(a_strict_barrier_fails_without_a_quorum),
-		cmocka_unit_test(cut_off_no_strict_barrier_goes_on_waiting),
-		cmocka_unit_test(who_catches_up_waits_and_then_fails),
+		cmocka_unit_test(
+			waiting_strict_barriers_fail_when_the_node_is_cut_off),
+		cmocka_unit_test(
+			a_barrier_waits_and_then_fails_during_catch_up),
 		cmocka_unit_test(
 			a_slow_answer_of_a_leader_that_is_heard_is_waited_for),
 		cmocka_unit_test(
-			who_loses_its_leader_while_it_catches_up_falls_back),
-		cmocka_unit_test(a_leader_that_is_heard_again_ends_the_cut),
+			reads_fall_back_if_the_leader_is_lost_during_catch_up),
+		cmocka_unit_test(hearing_a_leader_ends_the_cut_off_state),
 		cmocka_unit_test(
 			with_a_short_timeout_it_falls_back_instead_of_failing),
 		cmocka_unit_test(
-			who_owes_what_it_has_shown_falls_back_when_it_has_it),
+			reads_fall_back_only_once_served_entries_are_reapplied),
 		cmocka_unit_test(
-			who_yields_waits_a_second_for_a_node_that_catches_up),
+			a_yielding_barrier_waits_a_second_during_catch_up),
 		cmocka_unit_test(
 			a_pause_gives_time_to_hear_a_leader_and_no_more),
 		cmocka_unit_test(an_interrupted_barrier_is_answered_at_once),

@@ -49,7 +49,7 @@ static void WHEN_JUDGED(void)
 	WHEN_JUDGED_AFTER(0);
 }
 
-static void the_way_of_the_answer_is_no_difference(void **state)
+static void network_delay_is_not_clock_skew(void **state)
 {
 	(void)state;
 
@@ -99,7 +99,7 @@ static void a_leader_against_the_majority_is_off_itself(void **state)
 	assert_int_equal(off.verdict, CLOCKS_DECIDED);
 }
 
-static void of_two_nobody_knows_whose_is_right(void **state)
+static void two_nodes_cannot_tell_whose_clock_is_wrong(void **state)
 {
 	(void)state;
 
@@ -115,7 +115,7 @@ static void of_two_nobody_knows_whose_is_right(void **state)
 
 /* The node's release does not compare clocks, or it has not heard from this
  * leader yet. */
-static void who_says_nothing_does_not_count(void **state)
+static void a_member_that_reports_no_skew_does_not_count(void **state)
 {
 	struct alive silent = {.session = 9, .ahead_ms = DAY_MS};
 	(void)state;
@@ -156,12 +156,12 @@ static void a_verdict_is_logged_when_it_is_new_and_once_in_a_while(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		CLOCKS_TEST(the_way_of_the_answer_is_no_difference),
+		CLOCKS_TEST(network_delay_is_not_clock_skew),
 		CLOCKS_TEST(clocks_that_agree_are_not_off),
 		CLOCKS_TEST(a_follower_against_the_majority_is_off),
 		CLOCKS_TEST(a_leader_against_the_majority_is_off_itself),
-		CLOCKS_TEST(of_two_nobody_knows_whose_is_right),
-		CLOCKS_TEST(who_says_nothing_does_not_count),
+		CLOCKS_TEST(two_nodes_cannot_tell_whose_clock_is_wrong),
+		CLOCKS_TEST(a_member_that_reports_no_skew_does_not_count),
 		CLOCKS_TEST(
 			a_verdict_is_logged_when_it_is_new_and_once_in_a_while),
 	};

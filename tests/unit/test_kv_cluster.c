@@ -490,7 +490,7 @@ static void write_some(struct cluster *c, struct member *but)
 
 /* Assert that all nodes, including m, have everything, and that the damaged
  * files of m are kept. */
-static void assert_mended(struct cluster *c, struct member *m)
+static void assert_repaired(struct cluster *c, struct member *m)
 {
 	struct operation *o;
 
@@ -503,7 +503,7 @@ static void assert_mended(struct cluster *c, struct member *m)
 		 "ls -d $D/damaged/state-*");
 }
 
-static void a_rotten_state_is_repaired(void **state)
+static void a_corrupt_state_is_repaired(void **state)
 {
 	struct cluster *c = *state;
 	struct member *m = &c->members[1];
@@ -515,13 +515,13 @@ static void a_rotten_state_is_repaired(void **state)
 	shell(m, "for f in $D/state-*/*.sst; do printf '\\377\\377\\377' |"
 		 " dd of=$f bs=1 seek=20 conv=notrunc 2>/dev/null; done");
 	start(m);
-	assert_mended(c, m);
+	assert_repaired(c, m);
 	stop(m);
 	start(m); /* it is a normal member again */
-	assert_mended(c, m);
+	assert_repaired(c, m);
 }
 
-static void a_state_of_yesterday_is_repaired(void **state)
+static void a_rolled_back_state_is_repaired(void **state)
 {
 	struct cluster *c = *state;
 	struct member *m = &c->members[2];
@@ -535,7 +535,7 @@ static void a_state_of_yesterday_is_repaired(void **state)
 	stop(m);
 	shell(m, "rm -r $D/state-1 && mv $D/old $D/state-1");
 	start(m);
-	assert_mended(c, m);
+	assert_repaired(c, m);
 }
 
 #define CLUSTER_TEST(name)                                                     \
@@ -547,8 +547,8 @@ int main(void)
 		CLUSTER_TEST(a_fresh_read_sees_what_another_node_acknowledged),
 		CLUSTER_TEST(leaders_come_and_go_and_everything_happens_once),
 		CLUSTER_TEST(a_whole_cluster_restarts_with_what_it_had),
-		CLUSTER_TEST(a_rotten_state_is_repaired),
-		CLUSTER_TEST(a_state_of_yesterday_is_repaired),
+		CLUSTER_TEST(a_corrupt_state_is_repaired),
+		CLUSTER_TEST(a_rolled_back_state_is_repaired),
 	};
 
 	return cmocka_run_group_tests_name("kv/cluster", tests, NULL, NULL);

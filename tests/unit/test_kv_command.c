@@ -58,7 +58,7 @@ static void an_empty_operation_is_one(void **state)
 	entry_unref(e);
 }
 
-static void openings_ends_and_births_come_back(void **state)
+static void session_and_initial_state_commands_round_trip(void **state)
 {
 	struct session_owner owner = {7, 8, 9};
 	struct entry *open = command_open(&owner);
@@ -119,7 +119,7 @@ static void a_kind_that_is_not_known_is_of_a_newer_build(void **state)
 			 STATUS_VERSION);
 }
 
-static void a_low_that_is_no_window_is_refused(void **state)
+static void a_low_mark_outside_the_window_is_refused(void **state)
 {
 	struct entry *e = command_operation(bytes_of_text("x"));
 	struct command c;
@@ -227,10 +227,10 @@ int main(void)
 		cmocka_unit_test(an_operation_comes_back_as_it_was),
 		cmocka_unit_test(the_largest_operation_fits_in_an_entry),
 		cmocka_unit_test(an_empty_operation_is_one),
-		cmocka_unit_test(openings_ends_and_births_come_back),
+		cmocka_unit_test(session_and_initial_state_commands_round_trip),
 		cmocka_unit_test(commands_that_break_a_rule_are_refused),
 		cmocka_unit_test(a_kind_that_is_not_known_is_of_a_newer_build),
-		cmocka_unit_test(a_low_that_is_no_window_is_refused),
+		cmocka_unit_test(a_low_mark_outside_the_window_is_refused),
 		cmocka_unit_test(
 			mutated_commands_never_reach_outside_their_bytes),
 		cmocka_unit_test(messages_between_nodes_come_back),

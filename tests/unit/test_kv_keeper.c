@@ -21,25 +21,25 @@
 
 static void a_follower_tells_its_leader_what_it_holds(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	enum peer_kind kind;
 	struct alive alive;
 	struct heard heard;
 	raft_id to;
 
-	GIVEN_FOLLOWER(h);
-	kv_hold(h->kv, 9);
-	kv_hold(h->kv, 9);
-	kv_hold(h->kv, 3);
-	kv_release(h->kv, 9);
-	fakenode_sleep(h->node, 100);
+	GIVEN_FOLLOWER(kit);
+	kv_hold(kit->kv, 9);
+	kv_hold(kit->kv, 9);
+	kv_hold(kit->kv, 3);
+	kv_release(kit->kv, 9);
+	fakenode_sleep(kit->node, 100);
 
-	assert_int_equal(peer_decode(fakenode_sent(h->node, &to), &kind, &alive,
-				     &heard),
+	assert_int_equal(peer_decode(fakenode_sent(kit->node, &to), &kind,
+				     &alive, &heard),
 			 0);
 	assert_int_equal(kind, PEER_ALIVE);
 	assert_int_equal(to, FAKENODE_OTHER);
-	assert_int_equal(alive.session, HOME_FIRST_SESSION);
+	assert_int_equal(alive.session, KVKIT_FIRST_SESSION);
 	assert_int_equal(alive.applied, 2);
 	assert_int_equal(alive.held.size, 16);
 	assert_int_equal(get_be64(alive.held.data), 3);
@@ -51,58 +51,58 @@ static void a_follower_tells_its_leader_what_it_holds(void **state)
 static void a_follower_tells_how_far_its_clock_is_from_the_leaders(void **state)
 {
 	const uint64_t hour_ms = 3600000;
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	enum peer_kind kind;
 	struct alive alive;
-	struct heard heard = {.session = HOME_FIRST_SESSION, .applied = 99};
+	struct heard heard = {.session = KVKIT_FIRST_SESSION, .applied = 99};
 	struct buffer reply = {0};
 	struct kv_status *status = malloc(sizeof *status);
 	raft_id to;
 
-	GIVEN_FOLLOWER(h);
+	GIVEN_FOLLOWER(kit);
 	heard.sent_ms = kv_now_ms();
 	heard.wall_ms = kv_realtime_ns() / 1000000 + hour_ms;
 	heard_encode(&heard, &reply);
-	fakenode_message(h->node, FAKENODE_OTHER, buffer_bytes(&reply));
+	fakenode_message(kit->node, FAKENODE_OTHER, buffer_bytes(&reply));
 	/* The report is sent before the next regular one is due. */
-	fakenode_sleep(h->node, 100);
+	fakenode_sleep(kit->node, 100);
 
-	assert_int_equal(peer_decode(fakenode_sent(h->node, &to), &kind, &alive,
-				     &heard),
+	assert_int_equal(peer_decode(fakenode_sent(kit->node, &to), &kind,
+				     &alive, &heard),
 			 0);
 	assert_int_equal(kind, PEER_ALIVE);
 	assert_true(alive.compared);
 	assert_true(alive.ahead_ms == -(int64_t)hour_ms);
-	fakenode_sleep(h->node, 900);
-	kv_status(h->kv, status);
+	fakenode_sleep(kit->node, 900);
+	kv_status(kit->kv, status);
 	assert_int_equal(status->behind_ms, 1000);
 	free(status);
 	buffer_deinit(&reply);
 }
 
-static void word_from_the_leader_keeps_a_session(void **state)
+static void a_reply_from_the_leader_keeps_a_session_alive(void **state)
 {
-	struct home *h = *state;
-	struct heard heard = {.session = HOME_FIRST_SESSION};
+	struct kvkit *kit = *state;
+	struct heard heard = {.session = KVKIT_FIRST_SESSION};
 	struct buffer reply = {0};
 
-	GIVEN_FOLLOWER(h);
-	fakenode_sleep(h->node, 4000);
+	GIVEN_FOLLOWER(kit);
+	fakenode_sleep(kit->node, 4000);
 	heard.sent_ms = kv_now_ms();
 	heard_encode(&heard, &reply);
-	fakenode_message(h->node, FAKENODE_OTHER, buffer_bytes(&reply));
+	fakenode_message(kit->node, FAKENODE_OTHER, buffer_bytes(&reply));
 
-	fakenode_sleep(h->node, 7900);
-	assert_true(home_session_usable(h));
-	fakenode_sleep(h->node, 100);
-	assert_false(home_session_usable(h));
+	fakenode_sleep(kit->node, 7900);
+	assert_true(kvkit_session_usable(kit));
+	fakenode_sleep(kit->node, 100);
+	assert_false(kvkit_session_usable(kit));
 	buffer_deinit(&reply);
 }
 
 /* Deliver an answer of the leader, and capture stderr meanwhile. */
-static void hear_leader(struct home *h, uint32_t session_ms, char said[512])
+static void hear_leader(struct kvkit *kit, uint32_t session_ms, char said[512])
 {
-	struct heard heard = {.session = HOME_FIRST_SESSION,
+	struct heard heard = {.session = KVKIT_FIRST_SESSION,
 			      .session_ms = session_ms};
 	struct buffer reply = {0};
 	int was = dup(STDERR_FILENO);
@@ -112,7 +112,7 @@ static void hear_leader(struct home *h, uint32_t session_ms, char said[512])
 	assert_int_equal(pipe(fds), 0);
 	assert_int_equal(dup2(fds[1], STDERR_FILENO), STDERR_FILENO);
 	heard_encode(&heard, &reply);
-	fakenode_message(h->node, FAKENODE_OTHER, buffer_bytes(&reply));
+	fakenode_message(kit->node, FAKENODE_OTHER, buffer_bytes(&reply));
 	assert_int_equal(dup2(was, STDERR_FILENO), STDERR_FILENO);
 	close(was);
 	close(fds[1]);
@@ -123,38 +123,38 @@ static void hear_leader(struct home *h, uint32_t session_ms, char said[512])
 	buffer_deinit(&reply);
 }
 
-static void a_session_timeout_of_its_own_is_said_once(void **state)
+static void a_differing_session_timeout_is_logged_once(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	char said[512];
 
-	GIVEN_FOLLOWER(h);
-	hear_leader(h, HOME_SESSION, said);
+	GIVEN_FOLLOWER(kit);
+	hear_leader(kit, KVKIT_SESSION, said);
 	assert_string_equal(said, "");
-	hear_leader(h, 0, said); /* this leader names no timeout */
+	hear_leader(kit, 0, said); /* this leader names no timeout */
 	assert_string_equal(said, "");
-	hear_leader(h, 2500, said);
+	hear_leader(kit, 2500, said);
 	assert_non_null(strstr(said, " warn "));
 	assert_non_null(strstr(
 		said, "--session-timeout differs from the leader's, but should "
 		      "be the same on every node: seconds=10 leader=2.5\n"));
-	hear_leader(h, 0, said);
-	hear_leader(h, 2500, said);
+	hear_leader(kit, 0, said);
+	hear_leader(kit, 2500, said);
 	assert_string_equal(said, "");
-	hear_leader(h, HOME_SESSION, said); /* another leader */
+	hear_leader(kit, KVKIT_SESSION, said); /* another leader */
 	assert_string_equal(said, "");
-	hear_leader(h, 2500, said);
+	hear_leader(kit, 2500, said);
 	assert_non_null(strstr(said, "leader=2.5"));
 }
 
-static void GIVEN_PEER_SESSION(struct home *h)
+static void GIVEN_PEER_SESSION(struct kvkit *kit)
 {
 	struct session_owner peer = {FAKENODE_OTHER, 1, 1};
 
-	fakenode_commit_entry(h->node, command_open(&peer));
+	fakenode_commit_entry(kit->node, command_open(&peer));
 }
 
-static void hear_peer(struct home *h, uint64_t session, uint64_t held)
+static void hear_peer(struct kvkit *kit, uint64_t session, uint64_t held)
 {
 	uint8_t id[8] = {0};
 	struct alive a = {.session = session,
@@ -164,181 +164,181 @@ static void hear_peer(struct home *h, uint64_t session, uint64_t held)
 
 	put_be64(id, held);
 	alive_encode(&a, &message);
-	fakenode_message(h->node, FAKENODE_OTHER, buffer_bytes(&message));
+	fakenode_message(kit->node, FAKENODE_OTHER, buffer_bytes(&message));
 	buffer_deinit(&message);
 }
 
-static void the_first_leader_gives_birth_once(void **state)
+static void the_first_leader_proposes_the_initial_state_once(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 
-	h->machine = toy_machine(NULL);
-	GIVEN_LEADER(h);
-	fakenode_sleep(h->node, 100);
-	fakenode_await_wake(h->node);
-	fakenode_settle(h->node);
-	assert_log(h, "born;");
+	kit->machine = toy_machine(NULL);
+	GIVEN_LEADER(kit);
+	fakenode_sleep(kit->node, 100);
+	fakenode_await_wake(kit->node);
+	fakenode_settle(kit->node);
+	assert_log(kit, "born;");
 
-	home_close(h);
-	GIVEN_LEADER(h);
-	fakenode_sleep(h->node, 100);
-	fakenode_sleep(h->node, 10000);
-	fakenode_settle(h->node);
-	assert_log(h, "born;");
+	kvkit_close(kit);
+	GIVEN_LEADER(kit);
+	fakenode_sleep(kit->node, 100);
+	fakenode_sleep(kit->node, 10000);
+	fakenode_settle(kit->node);
+	assert_log(kit, "born;");
 }
 
-static void GIVEN_BORN(struct home *h)
+static void GIVEN_INITIAL_STATE(struct kvkit *kit)
 {
-	fakenode_commit_entry(h->node, command_birth(bytes_of_text("born")));
+	fakenode_commit_entry(kit->node, command_birth(bytes_of_text("born")));
 }
 
 static void a_leader_ends_a_session_it_does_not_hear(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	uint64_t peer;
 	struct session s;
 	int rc;
 
-	GIVEN_LEADER(h);
-	GIVEN_BORN(h);
-	GIVEN_PEER_SESSION(h);
-	peer = h->log.commit;
-	fakenode_settle(h->node);
-	hear_peer(h, peer, 5);
-	fakenode_sleep(h->node, HOME_SESSION - 1);
-	fakenode_settle(h->node);
-	assert_int_equal(session_load(kv_newest(h->kv), peer, &s), 0);
+	GIVEN_LEADER(kit);
+	GIVEN_INITIAL_STATE(kit);
+	GIVEN_PEER_SESSION(kit);
+	peer = kit->log.commit;
+	fakenode_settle(kit->node);
+	hear_peer(kit, peer, 5);
+	fakenode_sleep(kit->node, KVKIT_SESSION - 1);
+	fakenode_settle(kit->node);
+	assert_int_equal(session_load(kv_newest(kit->kv), peer, &s), 0);
 
-	(void)fakenode_take(h->node);
-	fakenode_sleep(h->node, 1001);
+	(void)fakenode_take(kit->node);
+	fakenode_sleep(kit->node, 1001);
 	do { /* another duty of an earlier tick may come before it */
-		fakenode_await_wake(h->node);
-		fakenode_settle(h->node);
-		rc = session_load(kv_newest(h->kv), peer, &s);
+		fakenode_await_wake(kit->node);
+		fakenode_settle(kit->node);
+		rc = session_load(kv_newest(kit->kv), peer, &s);
 	} while (rc == 0);
 
 	assert_int_equal(rc, STATUS_NOT_FOUND);
-	assert_true(home_session_usable(h));
+	assert_true(kvkit_session_usable(kit));
 }
 
 /* call_roll() uses a time that was read before a keep-alive arrived. */
-static void a_keep_alive_later_than_the_roll_counts(void **state)
+static void a_keep_alive_during_the_session_scan_counts(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct session s;
 	uint64_t peer;
 	uint64_t now;
 
-	GIVEN_LEADER(h);
-	GIVEN_BORN(h);
-	GIVEN_PEER_SESSION(h);
-	peer = h->log.commit;
-	fakenode_settle(h->node);
+	GIVEN_LEADER(kit);
+	GIVEN_INITIAL_STATE(kit);
+	GIVEN_PEER_SESSION(kit);
+	peer = kit->log.commit;
+	fakenode_settle(kit->node);
 	now = kv_now_ms();
 	fakenode_clock(now + 1);
-	hear_peer(h, peer, 5);
+	hear_peer(kit, peer, 5);
 	fakenode_clock(now);
 
-	kv_duties(h->kv);
-	fakenode_settle(h->node);
+	kv_duties(kit->kv);
+	fakenode_settle(kit->node);
 
-	assert_int_equal(session_load(kv_newest(h->kv), peer, &s), 0);
+	assert_int_equal(session_load(kv_newest(kit->kv), peer, &s), 0);
 }
 
 /* The session must not expire at once because this node has led for longer than
  * the session timeout. */
 static void a_new_session_is_given_its_time_by_an_old_leader(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct session s;
 	uint64_t peer;
 
-	GIVEN_LEADER(h);
-	GIVEN_BORN(h);
-	fakenode_settle(h->node);
-	fakenode_sleep(h->node, 2 * HOME_SESSION);
-	fakenode_settle(h->node);
+	GIVEN_LEADER(kit);
+	GIVEN_INITIAL_STATE(kit);
+	fakenode_settle(kit->node);
+	fakenode_sleep(kit->node, 2 * KVKIT_SESSION);
+	fakenode_settle(kit->node);
 
-	GIVEN_PEER_SESSION(h);
-	peer = h->log.commit;
-	kv_duties(h->kv);
-	fakenode_settle(h->node);
+	GIVEN_PEER_SESSION(kit);
+	peer = kit->log.commit;
+	kv_duties(kit->kv);
+	fakenode_settle(kit->node);
 
-	assert_int_equal(session_load(kv_newest(h->kv), peer, &s), 0);
+	assert_int_equal(session_load(kv_newest(kit->kv), peer, &s), 0);
 }
 
 static void a_leader_answers_keep_alives_while_it_has_a_quorum(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	enum peer_kind kind;
 	struct alive alive;
 	struct heard heard;
 	raft_id to;
 
-	GIVEN_LEADER(h);
-	GIVEN_PEER_SESSION(h);
-	hear_peer(h, h->log.commit, 5);
-	assert_int_equal(peer_decode(fakenode_sent(h->node, &to), &kind, &alive,
-				     &heard),
+	GIVEN_LEADER(kit);
+	GIVEN_PEER_SESSION(kit);
+	hear_peer(kit, kit->log.commit, 5);
+	assert_int_equal(peer_decode(fakenode_sent(kit->node, &to), &kind,
+				     &alive, &heard),
 			 0);
 	assert_int_equal(to, FAKENODE_OTHER);
 	assert_int_equal(kind, PEER_HEARD);
-	assert_int_equal(heard.session, h->log.commit);
-	assert_int_equal(heard.session_ms, HOME_SESSION);
+	assert_int_equal(heard.session, kit->log.commit);
+	assert_int_equal(heard.session_ms, KVKIT_SESSION);
 
-	fakenode_role(h->node, FAKENODE_OTHER);
-	fakenode_lease(h->node, false);
-	hear_peer(h, h->log.commit, 5);
+	fakenode_role(kit->node, FAKENODE_OTHER);
+	fakenode_lease(kit->node, false);
+	hear_peer(kit, kit->log.commit, 5);
 
-	assert_int_equal(fakenode_sent(h->node, &to).size, 0);
+	assert_int_equal(fakenode_sent(kit->node, &to).size, 0);
 }
 
 static void tidy_waits_until_every_session_was_heard(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 
-	GIVEN_LEADER(h);
-	GIVEN_BORN(h);
-	GIVEN_PEER_SESSION(h);
-	kv_duties(h->kv);
-	assert_int_equal(atomic_load(&h->tidied), 0);
+	GIVEN_LEADER(kit);
+	GIVEN_INITIAL_STATE(kit);
+	GIVEN_PEER_SESSION(kit);
+	kv_duties(kit->kv);
+	assert_int_equal(atomic_load(&kit->tidied), 0);
 
-	hear_peer(h, h->log.commit, 5);
-	kv_duties(h->kv);
-	fakenode_settle(h->node);
+	hear_peer(kit, kit->log.commit, 5);
+	kv_duties(kit->kv);
+	fakenode_settle(kit->node);
 
-	assert_int_equal(atomic_load(&h->tidied), 1);
-	assert_log(h, "born;tidy1held;");
+	assert_int_equal(atomic_load(&kit->tidied), 1);
+	assert_log(kit, "born;tidy1held;");
 }
 
 static void without_a_majority_a_leader_has_no_duties(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 
-	GIVEN_LEADER(h);
-	GIVEN_BORN(h);
-	fakenode_lease(h->node, false);
-	fakenode_heard(h->node, 1);
+	GIVEN_LEADER(kit);
+	GIVEN_INITIAL_STATE(kit);
+	fakenode_lease(kit->node, false);
+	fakenode_heard(kit->node, 1);
 
-	kv_duties(h->kv);
+	kv_duties(kit->kv);
 
-	assert_int_equal(atomic_load(&h->tidied), 0);
+	assert_int_equal(atomic_load(&kit->tidied), 0);
 }
 
 /* A failed leadership transfer ends the lease for the rest of the term. */
 static void without_a_lease_the_duties_go_on(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 
-	GIVEN_OPEN(h);
-	fakenode_role(h->node, FAKENODE_SELF);
-	fakenode_route(h->node, true);
-	fakenode_settle(h->node);
+	GIVEN_OPEN(kit);
+	fakenode_role(kit->node, FAKENODE_SELF);
+	fakenode_route(kit->node, true);
+	fakenode_settle(kit->node);
 
-	kv_duties(h->kv);
-	fakenode_settle(h->node);
+	kv_duties(kit->kv);
+	fakenode_settle(kit->node);
 
-	assert_log(h, "born;");
+	assert_log(kit, "born;");
 }
 
 /* --- Flush ---------------------------------------------------------------- */
@@ -363,19 +363,19 @@ static int remove_many(void *context, struct kv_batch *b,
 }
 
 /* Only a flushed removal gives space back. */
-static void what_removes_much_is_flushed_soon(void **state)
+static void a_large_deletion_is_flushed_soon(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct waiter a;
 	int looks = 1000;
 
-	h->machine.apply = remove_many;
-	GIVEN_FOLLOWER(h);
-	home_propose(h, &a, "purge");
-	fakenode_settle(h->node);
-	fakenode_sleep(h->node, KV_FLUSH_REMOVED_MS);
+	kit->machine.apply = remove_many;
+	GIVEN_FOLLOWER(kit);
+	kvkit_propose(kit, &a, "purge");
+	fakenode_settle(kit->node);
+	fakenode_sleep(kit->node, KV_FLUSH_REMOVED_MS);
 
-	while (fakenode_flushed(h->node) < h->log.commit && --looks > 0) {
+	while (fakenode_flushed(kit->node) < kit->log.commit && --looks > 0) {
 		(void)poll(NULL, 0, 10);
 	}
 	assert_true(looks > 0);
@@ -387,113 +387,113 @@ static void let_it_look(void)
 	(void)poll(NULL, 0, 1500);
 }
 
-static bool is_told(struct home *h, unsigned refusals)
+static bool is_told(struct kvkit *kit, unsigned refusals)
 {
 	int looks = 1000;
 
-	while (fakenode_refusals(h->node) < refusals && --looks > 0) {
+	while (fakenode_refusals(kit->node) < refusals && --looks > 0) {
 		(void)poll(NULL, 0, 10);
 	}
-	return fakenode_refusals(h->node) == refusals;
+	return fakenode_refusals(kit->node) == refusals;
 }
 
 /* Only a refused write reveals a quota. Each report of one uses up a piece of
  * the reserve. */
 static void a_flush_refused_by_a_disk_with_room_is_told(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 
-	GIVEN_FOLLOWER(h);
-	home_done(h, "a", "a=ok:a; ");
-	memstore_fill(h->newest, UINT_MAX);
-	fakenode_sleep(h->node, KV_FLUSH_MS);
-	assert_true(is_told(h, 1));
+	GIVEN_FOLLOWER(kit);
+	kvkit_done(kit, "a", "a=ok:a; ");
+	memstore_fill(kit->newest, UINT_MAX);
+	fakenode_sleep(kit->node, KV_FLUSH_MS);
+	assert_true(is_told(kit, 1));
 	let_it_look();
-	assert_int_equal(fakenode_refusals(h->node), 1);
-	fakenode_sleep(h->node, KV_REFUSED_MS);
-	assert_true(is_told(h, 2));
+	assert_int_equal(fakenode_refusals(kit->node), 1);
+	fakenode_sleep(kit->node, KV_REFUSED_MS);
+	assert_true(is_told(kit, 2));
 
-	memstore_fill(h->newest, 0);
+	memstore_fill(kit->newest, 0);
 	let_it_look();
-	assert_int_equal(fakenode_flushed(h->node), h->log.commit);
-	home_done(h, "b", "b=ok:a;b; ");
-	memstore_fill(h->newest, 1);
-	fakenode_sleep(h->node, KV_FLUSH_MS);
-	assert_true(is_told(h, 3));
+	assert_int_equal(fakenode_flushed(kit->node), kit->log.commit);
+	kvkit_done(kit, "b", "b=ok:a;b; ");
+	memstore_fill(kit->newest, 1);
+	fakenode_sleep(kit->node, KV_FLUSH_MS);
+	assert_true(is_told(kit, 3));
 }
 
-static bool is_reopened(struct home *h, unsigned count)
+static bool is_reopened(struct kvkit *kit, unsigned count)
 {
 	int looks = 1000;
 
-	while (memstore_reopened(h->newest) < count && --looks > 0) {
+	while (memstore_reopened(kit->newest) < count && --looks > 0) {
 		(void)poll(NULL, 0, 10);
 	}
-	return memstore_reopened(h->newest) == count;
+	return memstore_reopened(kit->newest) == count;
 }
 
 /* The store may keep reporting a full disk after space has been freed. */
 static void a_store_that_keeps_failing_is_opened_anew(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 
-	GIVEN_FOLLOWER(h);
-	home_done(h, "a", "a=ok:a; ");
-	memstore_strain(h->newest, true);
-	fakenode_roomless(h->node, true);
+	GIVEN_FOLLOWER(kit);
+	kvkit_done(kit, "a", "a=ok:a; ");
+	memstore_strain(kit->newest, true);
+	fakenode_roomless(kit->node, true);
 	let_it_look();
-	fakenode_sleep(h->node, KV_REOPEN_MS);
+	fakenode_sleep(kit->node, KV_REOPEN_MS);
 	let_it_look();
 	/* The disk is full. */
-	assert_int_equal(memstore_reopened(h->newest), 0);
-	fakenode_roomless(h->node, false);
-	assert_true(is_reopened(h, 1));
+	assert_int_equal(memstore_reopened(kit->newest), 0);
+	fakenode_roomless(kit->node, false);
+	assert_true(is_reopened(kit, 1));
 
 	let_it_look();
-	fakenode_sleep(h->node, KV_REOPEN_MS);
+	fakenode_sleep(kit->node, KV_REOPEN_MS);
 	let_it_look();
-	assert_int_equal(memstore_reopened(h->newest), 1); /* it backs off */
-	fakenode_sleep(h->node, KV_REOPEN_MS);
-	assert_true(is_reopened(h, 2));
-	assert_log(h, "a;");
+	assert_int_equal(memstore_reopened(kit->newest), 1); /* it backs off */
+	fakenode_sleep(kit->node, KV_REOPEN_MS);
+	assert_true(is_reopened(kit, 2));
+	assert_log(kit, "a;");
 }
 
 static void a_store_that_has_failed_and_goes_on_is_left_alone(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 
-	GIVEN_FOLLOWER(h);
-	memstore_strain(h->newest, true);
+	GIVEN_FOLLOWER(kit);
+	memstore_strain(kit->newest, true);
 	let_it_look();
-	memstore_strain(h->newest, false);
-	fakenode_sleep(h->node, KV_REOPEN_MS);
+	memstore_strain(kit->newest, false);
+	fakenode_sleep(kit->node, KV_REOPEN_MS);
 	let_it_look();
-	memstore_strain(h->newest, true);
+	memstore_strain(kit->newest, true);
 	let_it_look();
 
-	assert_int_equal(memstore_reopened(h->newest), 0);
+	assert_int_equal(memstore_reopened(kit->newest), 0);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		HOME_TEST(a_follower_tells_its_leader_what_it_holds),
-		HOME_TEST(
+		KVKIT_TEST(a_follower_tells_its_leader_what_it_holds),
+		KVKIT_TEST(
 			a_follower_tells_how_far_its_clock_is_from_the_leaders),
-		HOME_TEST(word_from_the_leader_keeps_a_session),
-		HOME_TEST(a_session_timeout_of_its_own_is_said_once),
-		HOME_TEST(the_first_leader_gives_birth_once),
-		HOME_TEST(a_leader_ends_a_session_it_does_not_hear),
-		HOME_TEST(a_new_session_is_given_its_time_by_an_old_leader),
-		HOME_TEST(a_keep_alive_later_than_the_roll_counts),
-		HOME_TEST(a_leader_answers_keep_alives_while_it_has_a_quorum),
-		HOME_TEST(tidy_waits_until_every_session_was_heard),
-		HOME_TEST(without_a_majority_a_leader_has_no_duties),
-		HOME_TEST(without_a_lease_the_duties_go_on),
-		HOME_TEST(what_removes_much_is_flushed_soon),
-		HOME_TEST(a_flush_refused_by_a_disk_with_room_is_told),
-		HOME_TEST(a_store_that_keeps_failing_is_opened_anew),
-		HOME_TEST(a_store_that_has_failed_and_goes_on_is_left_alone),
+		KVKIT_TEST(a_reply_from_the_leader_keeps_a_session_alive),
+		KVKIT_TEST(a_differing_session_timeout_is_logged_once),
+		KVKIT_TEST(the_first_leader_proposes_the_initial_state_once),
+		KVKIT_TEST(a_leader_ends_a_session_it_does_not_hear),
+		KVKIT_TEST(a_new_session_is_given_its_time_by_an_old_leader),
+		KVKIT_TEST(a_keep_alive_during_the_session_scan_counts),
+		KVKIT_TEST(a_leader_answers_keep_alives_while_it_has_a_quorum),
+		KVKIT_TEST(tidy_waits_until_every_session_was_heard),
+		KVKIT_TEST(without_a_majority_a_leader_has_no_duties),
+		KVKIT_TEST(without_a_lease_the_duties_go_on),
+		KVKIT_TEST(a_large_deletion_is_flushed_soon),
+		KVKIT_TEST(a_flush_refused_by_a_disk_with_room_is_told),
+		KVKIT_TEST(a_store_that_keeps_failing_is_opened_anew),
+		KVKIT_TEST(a_store_that_has_failed_and_goes_on_is_left_alone),
 	};
 
 	return cmocka_run_group_tests_name("kv/keeper", tests, NULL, NULL);

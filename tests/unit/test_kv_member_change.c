@@ -25,34 +25,34 @@ static void on_changed(void *context, int status, const char *text)
 	(void)snprintf(a->text, sizeof a->text, "%s", text);
 }
 
-static uint64_t ask(struct home *h, struct asker *a,
+static uint64_t ask(struct kvkit *kit, struct asker *a,
 		    enum member_change_kind kind, const char *name)
 {
 	struct member_change change = {.kind = kind, .name = name};
 
 	*a = (struct asker){0};
-	return kv_change(h->kv, &change, on_changed, a);
+	return kv_change(kit->kv, &change, on_changed, a);
 }
 
 static void the_answer_of_the_node_is_passed_on(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct member_change asked;
 	struct asker a, b;
 	uint64_t first, second;
 
-	GIVEN_FOLLOWER(h);
-	ask(h, &a, MEMBER_REMOVE, "n3");
-	first = fakenode_change(h->node, &asked);
+	GIVEN_FOLLOWER(kit);
+	ask(kit, &a, MEMBER_REMOVE, "n3");
+	first = fakenode_change(kit->node, &asked);
 	assert_int_equal(asked.kind, MEMBER_REMOVE);
 	assert_string_equal(asked.name, "n3");
-	ask(h, &b, MEMBER_TRANSFER, NULL);
-	second = fakenode_change(h->node, &asked);
+	ask(kit, &b, MEMBER_TRANSFER, NULL);
+	second = fakenode_change(kit->node, &asked);
 	assert_int_equal(asked.kind, MEMBER_TRANSFER);
 
-	fakenode_changed(h->node, second, 0, "n2 leads");
-	fakenode_changed(h->node, first, STATUS_NOT_FOUND, "no n3");
-	fakenode_changed(h->node, first, 0, "again");
+	fakenode_changed(kit->node, second, 0, "n2 leads");
+	fakenode_changed(kit->node, first, STATUS_NOT_FOUND, "no n3");
+	fakenode_changed(kit->node, first, 0, "again");
 
 	assert_int_equal(a.answers, 1);
 	assert_int_equal(a.status, STATUS_NOT_FOUND);
@@ -61,43 +61,44 @@ static void the_answer_of_the_node_is_passed_on(void **state)
 	assert_string_equal(b.text, "n2 leads");
 }
 
-static void what_can_not_be_is_answered_at_once(void **state)
+static void an_invalid_change_is_refused_at_once(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct asker a;
 
-	GIVEN_FOLLOWER(h);
-	ask(h, &a, MEMBER_PROMOTE, "-n3");
+	GIVEN_FOLLOWER(kit);
+	ask(kit, &a, MEMBER_PROMOTE, "-n3");
 
 	assert_int_equal(a.answers, 1);
 	assert_int_equal(a.status, STATUS_INVALID);
 }
 
-static void who_is_interrupted_hears_nothing_more(void **state)
+static void an_interrupted_caller_gets_no_second_answer(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct member_change asked;
 	struct asker a;
 	uint64_t number;
 
-	GIVEN_FOLLOWER(h);
-	number = ask(h, &a, MEMBER_PROMOTE, "n3");
-	kv_change_interrupt(h->kv, number);
-	kv_change_interrupt(h->kv, number);
-	fakenode_changed(h->node, fakenode_change(h->node, &asked), 0, "late");
+	GIVEN_FOLLOWER(kit);
+	number = ask(kit, &a, MEMBER_PROMOTE, "n3");
+	kv_change_interrupt(kit->kv, number);
+	kv_change_interrupt(kit->kv, number);
+	fakenode_changed(kit->node, fakenode_change(kit->node, &asked), 0,
+			 "late");
 
 	assert_int_equal(a.answers, 1);
 	assert_int_equal(a.status, STATUS_INTERRUPTED);
 }
 
-static void closing_answers_who_still_waits(void **state)
+static void closing_answers_waiting_callers(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct asker a;
 
-	GIVEN_FOLLOWER(h);
-	ask(h, &a, MEMBER_PROMOTE, "n3");
-	home_close(h);
+	GIVEN_FOLLOWER(kit);
+	ask(kit, &a, MEMBER_PROMOTE, "n3");
+	kvkit_close(kit);
 
 	assert_int_equal(a.answers, 1);
 	assert_int_equal(a.status, STATUS_ENDED);
@@ -105,13 +106,11 @@ static void closing_answers_who_still_waits(void **state)
 
 int main(void)
 {
-#define HOME(name)                                                             \
-	cmocka_unit_test_setup_teardown(name, home_setup, home_teardown)
 	const struct CMUnitTest tests[] = {
-		HOME(the_answer_of_the_node_is_passed_on),
-		HOME(what_can_not_be_is_answered_at_once),
-		HOME(who_is_interrupted_hears_nothing_more),
-		HOME(closing_answers_who_still_waits),
+		KVKIT_TEST(the_answer_of_the_node_is_passed_on),
+		KVKIT_TEST(an_invalid_change_is_refused_at_once),
+		KVKIT_TEST(an_interrupted_caller_gets_no_second_answer),
+		KVKIT_TEST(closing_answers_waiting_callers),
 	};
 
 	return cmocka_run_group_tests_name("kv/member_change", tests, NULL,

@@ -145,7 +145,7 @@ static void low_is_the_lowest_number_unanswered(void **state)
 	drop(&t);
 }
 
-static void a_lost_way_offers_again_under_the_same_number(void **state)
+static void a_lost_route_resends_under_the_same_number(void **state)
 {
 	struct told t;
 	struct waiter a, b, c;
@@ -170,7 +170,7 @@ static void a_lost_way_offers_again_under_the_same_number(void **state)
 	drop(&t);
 }
 
-static void what_was_applied_meanwhile_is_not_offered_again(void **state)
+static void an_applied_proposal_is_not_resent(void **state)
 {
 	struct told t;
 	struct waiter a, b;
@@ -218,7 +218,7 @@ static void a_second_copy_is_another_entry(void **state)
 	drop(&t);
 }
 
-static void never_handed_over_is_timed_out(void **state)
+static void an_unsent_proposal_times_out(void **state)
 {
 	struct told t;
 	struct waiter a;
@@ -238,7 +238,7 @@ static void never_handed_over_is_timed_out(void **state)
 	drop(&t);
 }
 
-static void handed_over_is_unknown_at_the_deadline(void **state)
+static void a_sent_proposal_has_an_unknown_outcome_at_the_deadline(void **state)
 {
 	struct told t;
 	struct waiter a, b;
@@ -293,7 +293,8 @@ static void the_end_of_the_session_gives_a_new_number(void **state)
 
 /* The end of the session was applied before any copy of the proposal. So the
  * proposal certainly had no effect. */
-static void after_the_end_a_deadline_is_certain(void **state)
+static void
+a_timeout_after_the_session_ended_is_a_definite_failure(void **state)
 {
 	struct told t;
 	struct waiter a;
@@ -314,7 +315,7 @@ static void after_the_end_a_deadline_is_certain(void **state)
 }
 
 /* kv/propose.h, P3a: only a snapshot shows that the session has ended. */
-static void what_a_lost_session_was_given_is_unknown(void **state)
+static void proposals_of_a_lost_session_have_an_unknown_outcome(void **state)
 {
 	struct told t;
 	struct waiter a;
@@ -367,7 +368,7 @@ static void a_suspended_session_hands_nothing_over(void **state)
 	drop(&t);
 }
 
-static void an_interrupt_answers_at_once_what_waits(void **state)
+static void an_interrupt_answers_an_unsent_proposal_at_once(void **state)
 {
 	struct told t;
 	struct waiter a;
@@ -385,7 +386,7 @@ static void an_interrupt_answers_at_once_what_waits(void **state)
 	drop(&t);
 }
 
-static void an_interrupt_gives_what_is_under_way_a_second(void **state)
+static void an_interrupt_gives_a_sent_proposal_a_second(void **state)
 {
 	struct told t;
 	struct waiter a, b;
@@ -493,7 +494,7 @@ static void what_is_too_big_or_too_many_is_refused(void **state)
 	free(bytes);
 }
 
-static void the_close_says_what_is_certain(void **state)
+static void closing_tells_failed_from_unknown_outcomes(void **state)
 {
 	struct told t;
 	struct waiter a, b;
@@ -517,22 +518,25 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_proposal_waits_for_a_session),
 		cmocka_unit_test(low_is_the_lowest_number_unanswered),
-		cmocka_unit_test(a_lost_way_offers_again_under_the_same_number),
-		cmocka_unit_test(
-			what_was_applied_meanwhile_is_not_offered_again),
+		cmocka_unit_test(a_lost_route_resends_under_the_same_number),
+		cmocka_unit_test(an_applied_proposal_is_not_resent),
 		cmocka_unit_test(a_second_copy_is_another_entry),
-		cmocka_unit_test(never_handed_over_is_timed_out),
-		cmocka_unit_test(handed_over_is_unknown_at_the_deadline),
+		cmocka_unit_test(an_unsent_proposal_times_out),
+		cmocka_unit_test(
+			a_sent_proposal_has_an_unknown_outcome_at_the_deadline),
 		cmocka_unit_test(the_end_of_the_session_gives_a_new_number),
-		cmocka_unit_test(after_the_end_a_deadline_is_certain),
-		cmocka_unit_test(what_a_lost_session_was_given_is_unknown),
+		cmocka_unit_test(
+			a_timeout_after_the_session_ended_is_a_definite_failure),
+		cmocka_unit_test(
+			proposals_of_a_lost_session_have_an_unknown_outcome),
 		cmocka_unit_test(a_suspended_session_hands_nothing_over),
-		cmocka_unit_test(an_interrupt_answers_at_once_what_waits),
-		cmocka_unit_test(an_interrupt_gives_what_is_under_way_a_second),
+		cmocka_unit_test(
+			an_interrupt_answers_an_unsent_proposal_at_once),
+		cmocka_unit_test(an_interrupt_gives_a_sent_proposal_a_second),
 		cmocka_unit_test(the_window_bounds_what_is_handed_over),
 		cmocka_unit_test(large_proposals_wait_for_room),
 		cmocka_unit_test(what_is_too_big_or_too_many_is_refused),
-		cmocka_unit_test(the_close_says_what_is_certain),
+		cmocka_unit_test(closing_tells_failed_from_unknown_outcomes),
 	};
 
 	return cmocka_run_group_tests_name("kv/propose", tests, NULL, NULL);

@@ -61,7 +61,7 @@ static void on_moved(void *context, int status, const char *text)
 
 /* The address is not on loopback, or its machine is gone. A recovery does not
  * listen, so it needs neither a permission nor the address. */
-static void a_survivor_is_recovered_wherever_it_was_called(void **state)
+static void a_survivor_is_recovered_whatever_its_address_was(void **state)
 {
 	struct world *w = *state;
 	struct kv_config config = world_config(w, NULL, "d1");
@@ -92,7 +92,8 @@ static void a_survivor_is_recovered_wherever_it_was_called(void **state)
 	buffer_deinit(&problem);
 }
 
-static void what_was_cut_short_is_not_started_but_done_again(void **state)
+static void
+an_interrupted_recovery_must_be_repeated_before_a_start(void **state)
 {
 	struct world *w = *state;
 	struct kv_config config = world_config(w, "n1", "d1");
@@ -143,7 +144,7 @@ static void GIVEN_UNCOMMITTED_TAIL(struct world *w)
 
 /* An applied entry counts as committed for ever. So the tail is applied only
  * after the node has been barred from its old cluster. */
-static void no_tail_is_applied_before_it_has_begun(void **state)
+static void the_log_tail_is_not_applied_before_recovery_begins(void **state)
 {
 	struct world *w = *state;
 	struct kv_config config = world_config(w, "n1", "d1");
@@ -195,9 +196,10 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		BACKUP_TEST(a_survivor_becomes_a_new_cluster),
-		BACKUP_TEST(a_survivor_is_recovered_wherever_it_was_called),
-		BACKUP_TEST(what_was_cut_short_is_not_started_but_done_again),
-		BACKUP_TEST(no_tail_is_applied_before_it_has_begun),
+		BACKUP_TEST(a_survivor_is_recovered_whatever_its_address_was),
+		BACKUP_TEST(
+			an_interrupted_recovery_must_be_repeated_before_a_start),
+		BACKUP_TEST(the_log_tail_is_not_applied_before_recovery_begins),
 		BACKUP_TEST(there_must_be_something_to_recover),
 	};
 

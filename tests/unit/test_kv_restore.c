@@ -19,7 +19,7 @@
 #include "tests/lib/backupkit.h"
 
 /* The spelling of the path does not matter. */
-static void a_backup_does_not_replace_what_the_node_lives_on(void **state)
+static void a_backup_does_not_overwrite_the_nodes_own_files(void **state)
 {
 	static const char *const names[] = {"d1/identity", "d1/log/new",
 					    "here/identity", "d1/../d1/new"};
@@ -255,7 +255,7 @@ int main(void)
 		BACKUP_TEST(a_backup_becomes_a_new_cluster),
 		BACKUP_TEST(a_restored_cluster_has_the_level_of_its_backup),
 		BACKUP_TEST(only_a_backup_of_level_1_is_for_every_release),
-		BACKUP_TEST(a_backup_does_not_replace_what_the_node_lives_on),
+		BACKUP_TEST(a_backup_does_not_overwrite_the_nodes_own_files),
 		BACKUP_TEST(a_backup_goes_into_no_folder_that_is_in_use),
 		BACKUP_TEST(a_damaged_backup_makes_nothing),
 		BACKUP_TEST(a_restoration_that_fails_leaves_what_was_there),

@@ -22,84 +22,84 @@ enum { OTHER_SESSION = 3, THIRD_SESSION = 4, FOURTH_SESSION = 5 };
 
 /* --- Refusing ------------------------------------------------------------- */
 
-static void WHEN_LEADER_SAYS_FULL(struct home *h, bool full)
+static void WHEN_LEADER_SAYS_FULL(struct kvkit *kit, bool full)
 {
-	struct heard heard = {.session = HOME_FIRST_SESSION, .full = full};
+	struct heard heard = {.session = KVKIT_FIRST_SESSION, .full = full};
 	struct buffer reply = {0};
 
-	fakenode_sleep(h->node, HOME_SESSION / 5); /* it asks again */
+	fakenode_sleep(kit->node, KVKIT_SESSION / 5); /* it asks again */
 	heard.sent_ms = kv_now_ms();
 	heard_encode(&heard, &reply);
-	fakenode_message(h->node, FAKENODE_OTHER, buffer_bytes(&reply));
+	fakenode_message(kit->node, FAKENODE_OTHER, buffer_bytes(&reply));
 	buffer_deinit(&reply);
 }
 
-static void what_adds_is_refused_while_the_leader_says_full(void **state)
+static void growth_is_refused_while_the_leader_reports_full(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct waiter a, b, c;
 	struct kv_status *status = calloc(1, sizeof *status);
 
-	GIVEN_FOLLOWER(h);
-	WHEN_LEADER_SAYS_FULL(h, true);
-	home_propose(h, &a, "a");
-	assert_told(h, "a=no space left on the data disk ");
-	kv_status(h->kv, status);
+	GIVEN_FOLLOWER(kit);
+	WHEN_LEADER_SAYS_FULL(kit, true);
+	kvkit_propose(kit, &a, "a");
+	assert_told(kit, "a=no space left on the data disk ");
+	kv_status(kit->kv, status);
 	assert_true(status->full);
 	assert_false(status->disk_low);
-	home_propose(h, &b, "free");
-	fakenode_settle(h->node);
-	assert_told(h, "free=ok:free; ");
+	kvkit_propose(kit, &b, "free");
+	fakenode_settle(kit->node);
+	assert_told(kit, "free=ok:free; ");
 
-	WHEN_LEADER_SAYS_FULL(h, false);
-	home_propose(h, &c, "c");
-	fakenode_settle(h->node);
-	assert_told(h, "c=ok:free;c; ");
+	WHEN_LEADER_SAYS_FULL(kit, false);
+	kvkit_propose(kit, &c, "c");
+	fakenode_settle(kit->node);
+	assert_told(kit, "c=ok:free;c; ");
 	free(status);
 }
 
 static void a_follower_tells_at_once_that_its_disk_is_low(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	enum peer_kind kind;
 	struct alive alive;
 	struct heard heard;
 	raft_id to;
 
-	GIVEN_FOLLOWER(h);
-	fakenode_sleep(h->node, 100);
-	(void)fakenode_sent(h->node, &to);
-	fakenode_low(h->node, true);
-	fakenode_sleep(h->node, 100);
+	GIVEN_FOLLOWER(kit);
+	fakenode_sleep(kit->node, 100);
+	(void)fakenode_sent(kit->node, &to);
+	fakenode_low(kit->node, true);
+	fakenode_sleep(kit->node, 100);
 
-	assert_int_equal(peer_decode(fakenode_sent(h->node, &to), &kind, &alive,
-				     &heard),
+	assert_int_equal(peer_decode(fakenode_sent(kit->node, &to), &kind,
+				     &alive, &heard),
 			 0);
 	assert_int_equal(kind, PEER_ALIVE);
 	assert_true(alive.low);
 }
 
-static uint64_t GIVEN_SESSION(struct home *h, raft_id id, uint64_t boot)
+static uint64_t GIVEN_SESSION(struct kvkit *kit, raft_id id, uint64_t boot)
 {
 	struct session_owner owner = {id, boot, 1};
 
-	fakenode_commit_entry(h->node, command_open(&owner));
-	return h->log.commit;
+	fakenode_commit_entry(kit->node, command_open(&owner));
+	return kit->log.commit;
 }
 
 /* This node leads three voters. Each of the other two has a session. */
-static void GIVEN_LEADER_OF_THREE(struct home *h)
+static void GIVEN_LEADER_OF_THREE(struct kvkit *kit)
 {
-	h->machine = toy_machine(NULL);
-	GIVEN_LEADER(h);
-	fakenode_voters(h->node, 3);
-	fakenode_commit_entry(h->node, command_birth(bytes_of_text("free")));
-	assert_int_equal(GIVEN_SESSION(h, FAKENODE_OTHER, 1), OTHER_SESSION);
-	assert_int_equal(GIVEN_SESSION(h, FAKENODE_THIRD, 1), THIRD_SESSION);
+	kit->machine = toy_machine(NULL);
+	GIVEN_LEADER(kit);
+	fakenode_voters(kit->node, 3);
+	fakenode_commit_entry(kit->node, command_birth(bytes_of_text("free")));
+	assert_int_equal(GIVEN_SESSION(kit, FAKENODE_OTHER, 1), OTHER_SESSION);
+	assert_int_equal(GIVEN_SESSION(kit, FAKENODE_THIRD, 1), THIRD_SESSION);
 }
 
-static void WHEN_VOTER_SAYS(struct home *h, uint64_t session, uint64_t applied,
-			    bool low)
+static void WHEN_VOTER_SAYS(struct kvkit *kit, uint64_t session,
+			    uint64_t applied, bool low)
 {
 	raft_id id = session == THIRD_SESSION	 ? FAKENODE_THIRD
 		     : session == FOURTH_SESSION ? FAKENODE_FOURTH
@@ -109,235 +109,236 @@ static void WHEN_VOTER_SAYS(struct home *h, uint64_t session, uint64_t applied,
 
 	a.sent_ms = kv_now_ms();
 	alive_encode(&a, &message);
-	fakenode_message(h->node, id, buffer_bytes(&message));
+	fakenode_message(kit->node, id, buffer_bytes(&message));
 	buffer_deinit(&message);
 }
 
-static bool is_full(struct home *h)
+static bool is_full(struct kvkit *kit)
 {
 	struct kv_status *status = calloc(1, sizeof *status);
 	bool full;
 
-	kv_status(h->kv, status);
+	kv_status(kit->kv, status);
 	full = status->full;
 	free(status);
 	return full;
 }
 
-static void a_leader_whose_disk_is_low_hands_over_to_who_has_room(void **state)
+static void a_leader_low_on_space_hands_over_to_a_voter_with_space(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct waiter a;
 
-	GIVEN_LEADER_OF_THREE(h);
-	WHEN_VOTER_SAYS(h, OTHER_SESSION, 7, false);
-	WHEN_VOTER_SAYS(h, THIRD_SESSION, 9, false);
-	fakenode_sleep(h->node, 100);
-	assert_int_equal(fakenode_handed_over(h->node), 0);
+	GIVEN_LEADER_OF_THREE(kit);
+	WHEN_VOTER_SAYS(kit, OTHER_SESSION, 7, false);
+	WHEN_VOTER_SAYS(kit, THIRD_SESSION, 9, false);
+	fakenode_sleep(kit->node, 100);
+	assert_int_equal(fakenode_handed_over(kit->node), 0);
 
-	fakenode_low(h->node, true);
-	fakenode_sleep(h->node, 100);
-	assert_int_equal(fakenode_handed_over(h->node), FAKENODE_THIRD);
-	assert_false(is_full(h));
-	fakenode_role(h->node, FAKENODE_THIRD);
-	fakenode_sleep(h->node, 2000);
+	fakenode_low(kit->node, true);
+	fakenode_sleep(kit->node, 100);
+	assert_int_equal(fakenode_handed_over(kit->node), FAKENODE_THIRD);
+	assert_false(is_full(kit));
+	fakenode_role(kit->node, FAKENODE_THIRD);
+	fakenode_sleep(kit->node, 2000);
 
-	assert_int_equal(fakenode_handed_over(h->node), 0);
-	assert_false(is_full(h));
-	home_propose(h, &a, "a"); /* a local proposal */
-	assert_told(h, "a=no space left on the data disk ");
+	assert_int_equal(fakenode_handed_over(kit->node), 0);
+	assert_false(is_full(kit));
+	kvkit_propose(kit, &a, "a"); /* a local proposal */
+	assert_told(kit, "a=no space left on the data disk ");
 }
 
 /* The leader retries the transfer at intervals. After some time it refuses to
  * add data to its disk. */
-static void nobody_takes_over_for_long_and_what_adds_is_refused(void **state)
+static void growth_is_refused_if_no_voter_takes_over_in_time(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	unsigned tries = 0;
 
-	GIVEN_LEADER_OF_THREE(h);
-	fakenode_low(h->node, true);
+	GIVEN_LEADER_OF_THREE(kit);
+	fakenode_low(kit->node, true);
 	for (unsigned ms = 0; ms < 4900; ms += 100) {
-		WHEN_VOTER_SAYS(h, OTHER_SESSION, 7, false);
-		fakenode_sleep(h->node, 100);
-		tries += fakenode_handed_over(h->node) != 0;
-		assert_false(is_full(h));
+		WHEN_VOTER_SAYS(kit, OTHER_SESSION, 7, false);
+		fakenode_sleep(kit->node, 100);
+		tries += fakenode_handed_over(kit->node) != 0;
+		assert_false(is_full(kit));
 	}
 	assert_in_range(tries, 4, 5);
 
-	WHEN_VOTER_SAYS(h, OTHER_SESSION, 7, false);
-	fakenode_sleep(h->node, 200);
-	assert_true(is_full(h));
-	fakenode_low(h->node, false);
-	fakenode_sleep(h->node, 100);
-	assert_false(is_full(h));
+	WHEN_VOTER_SAYS(kit, OTHER_SESSION, 7, false);
+	fakenode_sleep(kit->node, 200);
+	assert_true(is_full(kit));
+	fakenode_low(kit->node, false);
+	fakenode_sleep(kit->node, 100);
+	assert_false(is_full(kit));
 }
 
 /* Members may have been added since the election. If the leader used the old
  * count, one full disk would stop all writes. */
-static void who_is_a_voter_now_decides_whether_the_cluster_is_full(void **state)
+static void the_current_voters_decide_whether_the_cluster_is_full(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 
-	GIVEN_LEADER_OF_THREE(h);
-	WHEN_VOTER_SAYS(h, OTHER_SESSION, 7, true);
-	WHEN_VOTER_SAYS(h, THIRD_SESSION, 7, true);
-	assert_true(is_full(h));
+	GIVEN_LEADER_OF_THREE(kit);
+	WHEN_VOTER_SAYS(kit, OTHER_SESSION, 7, true);
+	WHEN_VOTER_SAYS(kit, THIRD_SESSION, 7, true);
+	assert_true(is_full(kit));
 
-	fakenode_voters(h->node, 5);
-	fakenode_sleep(h->node, 100);
-	assert_false(is_full(h));
+	fakenode_voters(kit->node, 5);
+	fakenode_sleep(kit->node, 100);
+	assert_false(is_full(kit));
 
-	fakenode_voters(h->node, 1);
-	fakenode_sleep(h->node, 100);
-	assert_false(is_full(h));
-	fakenode_voters(h->node, 2);
-	fakenode_sleep(h->node, 100);
-	assert_true(is_full(h));
+	fakenode_voters(kit->node, 1);
+	fakenode_sleep(kit->node, 100);
+	assert_false(is_full(kit));
+	fakenode_voters(kit->node, 2);
+	fakenode_sleep(kit->node, 100);
+	assert_true(is_full(kit));
 }
 
 /* Each half of {self, other, third} and {self, other, fourth} has a majority
  * with room. */
 static void while_a_voter_is_replaced_each_half_counts(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 
-	GIVEN_LEADER_OF_THREE(h);
-	assert_int_equal(GIVEN_SESSION(h, FAKENODE_FOURTH, 1), FOURTH_SESSION);
-	fakenode_voters(h->node, 4);
-	fakenode_stands(h->node, FAKENODE_THIRD, "outgoing");
-	fakenode_stands(h->node, FAKENODE_FOURTH, "incoming");
-	WHEN_VOTER_SAYS(h, THIRD_SESSION, 7, true);
-	WHEN_VOTER_SAYS(h, FOURTH_SESSION, 7, true);
-	assert_false(is_full(h));
+	GIVEN_LEADER_OF_THREE(kit);
+	assert_int_equal(GIVEN_SESSION(kit, FAKENODE_FOURTH, 1),
+			 FOURTH_SESSION);
+	fakenode_voters(kit->node, 4);
+	fakenode_stands(kit->node, FAKENODE_THIRD, "outgoing");
+	fakenode_stands(kit->node, FAKENODE_FOURTH, "incoming");
+	WHEN_VOTER_SAYS(kit, THIRD_SESSION, 7, true);
+	WHEN_VOTER_SAYS(kit, FOURTH_SESSION, 7, true);
+	assert_false(is_full(kit));
 
-	WHEN_VOTER_SAYS(h, FOURTH_SESSION, 7, false);
-	WHEN_VOTER_SAYS(h, OTHER_SESSION, 7, true);
-	assert_true(is_full(h));
+	WHEN_VOTER_SAYS(kit, FOURTH_SESSION, 7, false);
+	WHEN_VOTER_SAYS(kit, OTHER_SESSION, 7, true);
+	assert_true(is_full(kit));
 }
 
 /* Otherwise the nodes would pass the leadership around for ever. */
-static void without_room_anywhere_nobody_is_handed_over_to(void **state)
+static void leadership_stays_if_no_voter_has_space(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 
-	GIVEN_LEADER_OF_THREE(h);
-	WHEN_VOTER_SAYS(h, OTHER_SESSION, 7, true);
-	WHEN_VOTER_SAYS(h, THIRD_SESSION, 7, false);
-	fakenode_low(h->node, true);
-	fakenode_sleep(h->node, 100);
-	assert_true(is_full(h)); /* one with room is no majority */
-	WHEN_VOTER_SAYS(h, THIRD_SESSION, 7, true);
-	fakenode_sleep(h->node, 2000);
+	GIVEN_LEADER_OF_THREE(kit);
+	WHEN_VOTER_SAYS(kit, OTHER_SESSION, 7, true);
+	WHEN_VOTER_SAYS(kit, THIRD_SESSION, 7, false);
+	fakenode_low(kit->node, true);
+	fakenode_sleep(kit->node, 100);
+	assert_true(is_full(kit)); /* one with room is no majority */
+	WHEN_VOTER_SAYS(kit, THIRD_SESSION, 7, true);
+	fakenode_sleep(kit->node, 2000);
 
-	assert_int_equal(fakenode_handed_over(h->node), 0);
-	assert_true(is_full(h));
+	assert_int_equal(fakenode_handed_over(kit->node), 0);
+	assert_true(is_full(kit));
 }
 
 /* A silent voter cannot take over, whatever it reported last. */
-static void a_leader_does_not_hand_over_to_who_is_silent(void **state)
+static void a_leader_does_not_hand_over_to_a_silent_voter(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 
-	GIVEN_LEADER_OF_THREE(h);
-	WHEN_VOTER_SAYS(h, OTHER_SESSION, 7, false);
-	fakenode_sleep(h->node, HOME_SESSION - 1000);
-	fakenode_low(h->node, true);
-	fakenode_sleep(h->node, 100);
+	GIVEN_LEADER_OF_THREE(kit);
+	WHEN_VOTER_SAYS(kit, OTHER_SESSION, 7, false);
+	fakenode_sleep(kit->node, KVKIT_SESSION - 1000);
+	fakenode_low(kit->node, true);
+	fakenode_sleep(kit->node, 100);
 
-	assert_int_equal(fakenode_handed_over(h->node), 0);
+	assert_int_equal(fakenode_handed_over(kit->node), 0);
 }
 
 /* The session of the node's previous run has not ended yet. */
 static void a_node_that_was_started_anew_counts_once(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 
-	GIVEN_LEADER_OF_THREE(h);
-	WHEN_VOTER_SAYS(h, OTHER_SESSION, 7, true);
-	WHEN_VOTER_SAYS(h, GIVEN_SESSION(h, FAKENODE_OTHER, 2), 7, true);
-	fakenode_sleep(h->node, 100);
+	GIVEN_LEADER_OF_THREE(kit);
+	WHEN_VOTER_SAYS(kit, OTHER_SESSION, 7, true);
+	WHEN_VOTER_SAYS(kit, GIVEN_SESSION(kit, FAKENODE_OTHER, 2), 7, true);
+	fakenode_sleep(kit->node, 100);
 
-	assert_false(is_full(h));
+	assert_false(is_full(kit));
 }
 
-static void a_leader_whose_disk_is_low_refuses_what_adds(void **state)
+static void a_leader_low_on_space_refuses_growth(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct waiter a, b;
 
-	h->machine = toy_machine(NULL);
-	GIVEN_LEADER(h);
-	fakenode_commit_entry(h->node, command_birth(bytes_of_text("free")));
-	fakenode_low(h->node, true);
-	fakenode_sleep(h->node, 1100); /* it has heard of nobody with room */
-	home_propose(h, &a, "a");
-	assert_told(h, "a=no space left on the data disk ");
+	kit->machine = toy_machine(NULL);
+	GIVEN_LEADER(kit);
+	fakenode_commit_entry(kit->node, command_birth(bytes_of_text("free")));
+	fakenode_low(kit->node, true);
+	fakenode_sleep(kit->node, 1100); /* it has heard of nobody with room */
+	kvkit_propose(kit, &a, "a");
+	assert_told(kit, "a=no space left on the data disk ");
 
-	fakenode_low(h->node, false);
-	fakenode_sleep(h->node, 100);
-	home_propose(h, &b, "b");
-	fakenode_settle(h->node);
-	assert_told(h, "b=ok:free;b; ");
+	fakenode_low(kit->node, false);
+	fakenode_sleep(kit->node, 100);
+	kvkit_propose(kit, &b, "b");
+	fakenode_settle(kit->node);
+	assert_told(kit, "b=ok:free;b; ");
 }
 
 /* --- Waiting for room ----------------------------------------------------- */
 
 static void a_batch_without_room_is_applied_once_there_is(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct waiter a, b;
 
-	GIVEN_FOLLOWER(h);
-	kv_watch(h->kv, home_noted, h);
-	memstore_fill(h->newest, 2);
-	home_propose(h, &a, "a");
-	home_propose(h, &b, "b");
-	fakenode_settle(h->node);
+	GIVEN_FOLLOWER(kit);
+	kv_watch(kit->kv, kvkit_noted, kit);
+	memstore_fill(kit->newest, 2);
+	kvkit_propose(kit, &a, "a");
+	kvkit_propose(kit, &b, "b");
+	fakenode_settle(kit->node);
 
-	assert_told(h, "(a) a=ok:a; (b) b=ok:a;b; ");
-	assert_log(h, "a;b;");
+	assert_told(kit, "(a) a=ok:a; (b) b=ok:a;b; ");
+	assert_log(kit, "a;b;");
 }
 
 static void what_fits_into_memory_is_applied_without_any_room(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct waiter a;
 
-	GIVEN_FOLLOWER(h);
-	fakenode_low(h->node, true);
-	fakenode_roomless(h->node, true);
-	home_propose(h, &a, "free");
-	fakenode_settle(h->node);
+	GIVEN_FOLLOWER(kit);
+	fakenode_low(kit->node, true);
+	fakenode_roomless(kit->node, true);
+	kvkit_propose(kit, &a, "free");
+	fakenode_settle(kit->node);
 
-	assert_told(h, "free=ok:free; ");
+	assert_told(kit, "free=ok:free; ");
 }
 
 /* Later writes of other nodes are committed, but not applied here. */
 static void a_read_that_waits_for_room_fails_and_shows_nothing_old(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct waiter a;
 	struct kv_status *status = calloc(1, sizeof *status);
 	uint64_t ticket;
 	bool lease;
 
-	GIVEN_FOLLOWER(h);
-	memstore_fill(h->newest, UINT_MAX);
-	fakenode_low(h->node, true);
-	fakenode_commit_soon(h->node, entry_new(ENTRY_NOOP, "", 0));
-	home_barrier(h, &a, "a", KV_READS_FRESH);
-	ticket = fakenode_ticket(h->node, &lease);
-	fakenode_answer(h->node, ticket, h->log.commit, 0);
-	for (int i = 1; i < HOME_TIMEOUT / 500; i++) {
-		fakenode_sleep(h->node, 500);
-		fakenode_led(h->node);
+	GIVEN_FOLLOWER(kit);
+	memstore_fill(kit->newest, UINT_MAX);
+	fakenode_low(kit->node, true);
+	fakenode_commit_soon(kit->node, entry_new(ENTRY_NOOP, "", 0));
+	kvkit_barrier(kit, &a, "a", KV_READS_FRESH);
+	ticket = fakenode_ticket(kit->node, &lease);
+	fakenode_answer(kit->node, ticket, kit->log.commit, 0);
+	for (int i = 1; i < KVKIT_TIMEOUT / 500; i++) {
+		fakenode_sleep(kit->node, 500);
+		fakenode_led(kit->node);
 	}
-	assert_told(h, "");
-	fakenode_sleep(h->node, 500);
+	assert_told(kit, "");
+	fakenode_sleep(kit->node, 500);
 
-	assert_told(h, "a=no space left on the data disk ");
-	kv_status(h->kv, status);
+	assert_told(kit, "a=no space left on the data disk ");
+	kv_status(kit->kv, status);
 	assert_false(status->cut_off);
 	assert_true(status->quorum);
 	free(status);
@@ -346,80 +347,80 @@ static void a_read_that_waits_for_room_fails_and_shows_nothing_old(void **state)
 /* The snapshot covers the waiting entries and later ones. */
 static void a_snapshot_takes_the_place_of_what_waits_for_room(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct other o;
 	struct waiter a;
 
-	GIVEN_FOLLOWER(h);
-	home_propose(h, &a, "a");
-	assert_int_equal(fakenode_take(h->node), 1);
-	memstore_fill(h->newest, UINT_MAX);
-	fakenode_commit_soon(h->node, fakenode_under_way(h->node, 0));
-	fakenode_commit_soon(h->node, entry_new(ENTRY_NOOP, "", 0));
-	GIVEN_OTHER(&o, h);
+	GIVEN_FOLLOWER(kit);
+	kvkit_propose(kit, &a, "a");
+	assert_int_equal(fakenode_take(kit->node), 1);
+	memstore_fill(kit->newest, UINT_MAX);
+	fakenode_commit_soon(kit->node, fakenode_under_way(kit->node, 0));
+	fakenode_commit_soon(kit->node, entry_new(ENTRY_NOOP, "", 0));
+	GIVEN_OTHER(&o, kit);
 	other_operation(&o, "x");
 	other_load(&o);
 
-	assert_told(h, "a=ok:a; ");
-	assert_log(h, "a;x;");
+	assert_told(kit, "a=ok:a; ");
+	assert_log(kit, "a;x;");
 	other_deinit(&o);
 }
 
 /* The disk is full, and the log has entries that the durable state lacks. */
-static void GIVEN_STARTED_ON_A_FULL_DISK(struct home *h)
+static void GIVEN_STARTED_ON_A_FULL_DISK(struct kvkit *kit)
 {
-	GIVEN_FOLLOWER(h);
-	home_done(h, "a", "a=ok:a; ");
-	home_close(h);
-	fakelog_append(&h->log, entry_new(ENTRY_NOOP, "", 0));
-	h->filled = UINT_MAX;
-	GIVEN_OPEN(h);
-	h->filled = 0;
+	GIVEN_FOLLOWER(kit);
+	kvkit_done(kit, "a", "a=ok:a; ");
+	kvkit_close(kit);
+	fakelog_append(&kit->log, entry_new(ENTRY_NOOP, "", 0));
+	kit->filled = UINT_MAX;
+	GIVEN_OPEN(kit);
+	kit->filled = 0;
 }
 
 /* The node must not need an operator to make room first. */
 static void a_node_starts_on_a_full_disk(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	raft_index applied;
 	struct waiter b;
 
-	GIVEN_STARTED_ON_A_FULL_DISK(h);
-	applied = atomic_load(&h->kv->applied);
-	assert_int_equal(applied, h->log.commit - 1);
+	GIVEN_STARTED_ON_A_FULL_DISK(kit);
+	applied = atomic_load(&kit->kv->applied);
+	assert_int_equal(applied, kit->log.commit - 1);
 
-	memstore_fill(h->newest, 1);
-	fakenode_deliver(h->node);
-	assert_int_equal(atomic_load(&h->kv->applied), applied + 1);
-	fakenode_role(h->node, FAKENODE_OTHER);
-	fakenode_route(h->node, true);
-	fakenode_settle(h->node);
-	home_propose(h, &b, "b");
-	fakenode_settle(h->node);
-	assert_told(h, "b=ok:a;b; ");
+	memstore_fill(kit->newest, 1);
+	fakenode_deliver(kit->node);
+	assert_int_equal(atomic_load(&kit->kv->applied), applied + 1);
+	fakenode_role(kit->node, FAKENODE_OTHER);
+	fakenode_route(kit->node, true);
+	fakenode_settle(kit->node);
+	kvkit_propose(kit, &b, "b");
+	fakenode_settle(kit->node);
+	assert_told(kit, "b=ok:a;b; ");
 }
 
 /* The node served newer data before it stopped, and reads must not go back. */
 static void nothing_older_is_read_until_the_rest_is_applied(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	struct waiter w[2];
 
-	GIVEN_STARTED_ON_A_FULL_DISK(h);
-	home_barrier(h, &w[0], "fresh", KV_READS_FRESH);
-	home_barrier(h, &w[1], "local", KV_READS_LOCAL);
-	fakenode_sleep(h->node, LIMIT_BARRIER_MS);
-	assert_told(h, "fresh=no quorum local=no quorum ");
+	GIVEN_STARTED_ON_A_FULL_DISK(kit);
+	kvkit_barrier(kit, &w[0], "fresh", KV_READS_FRESH);
+	kvkit_barrier(kit, &w[1], "local", KV_READS_LOCAL);
+	fakenode_sleep(kit->node, LIMIT_BARRIER_MS);
+	assert_told(kit, "fresh=no quorum local=no quorum ");
 
-	memstore_fill(h->newest, 0);
-	fakenode_deliver(h->node);
-	home_barrier(h, &w[0], "fresh", KV_READS_FRESH);
-	home_barrier(h, &w[1], "local", KV_READS_LOCAL);
-	assert_told(h, "fresh=fell back local=fresh ");
+	memstore_fill(kit->newest, 0);
+	fakenode_deliver(kit->node);
+	kvkit_barrier(kit, &w[0], "fresh", KV_READS_FRESH);
+	kvkit_barrier(kit, &w[1], "local", KV_READS_LOCAL);
+	assert_told(kit, "fresh=fell back local=fresh ");
 }
 
 /* Close the node and capture stderr meanwhile. */
-static void close_and_hear(struct home *h, char *said, size_t size)
+static void close_and_hear(struct kvkit *kit, char *said, size_t size)
 {
 	int before = dup(STDERR_FILENO);
 	int ends[2];
@@ -427,7 +428,7 @@ static void close_and_hear(struct home *h, char *said, size_t size)
 
 	assert_int_equal(pipe(ends), 0);
 	assert_int_equal(dup2(ends[1], STDERR_FILENO), STDERR_FILENO);
-	home_close(h);
+	kvkit_close(kit);
 	assert_int_equal(dup2(before, STDERR_FILENO), STDERR_FILENO);
 	close(before);
 	close(ends[1]);
@@ -439,44 +440,44 @@ static void close_and_hear(struct home *h, char *said, size_t size)
 /* The log has what the state on the disk lacks. */
 static void a_clean_end_on_a_full_disk_is_no_error(void **state)
 {
-	struct home *h = *state;
+	struct kvkit *kit = *state;
 	char said[1024];
 
-	GIVEN_FOLLOWER(h);
-	home_done(h, "a", "a=ok:a; ");
-	memstore_fill(h->newest, UINT_MAX);
-	close_and_hear(h, said, sizeof said);
+	GIVEN_FOLLOWER(kit);
+	kvkit_done(kit, "a", "a=ok:a; ");
+	memstore_fill(kit->newest, UINT_MAX);
+	close_and_hear(kit, said, sizeof said);
 	assert_non_null(strstr(said, " warn "));
 	assert_non_null(strstr(said, "cannot be made durable: no space"));
 	assert_null(strstr(said, " error "));
 
-	GIVEN_OPEN(h);
-	assert_log(h, "a;");
+	GIVEN_OPEN(kit);
+	assert_log(kit, "a;");
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		HOME_TEST(what_adds_is_refused_while_the_leader_says_full),
-		HOME_TEST(a_follower_tells_at_once_that_its_disk_is_low),
-		HOME_TEST(a_leader_whose_disk_is_low_refuses_what_adds),
-		HOME_TEST(
-			a_leader_whose_disk_is_low_hands_over_to_who_has_room),
-		HOME_TEST(nobody_takes_over_for_long_and_what_adds_is_refused),
-		HOME_TEST(
-			who_is_a_voter_now_decides_whether_the_cluster_is_full),
-		HOME_TEST(while_a_voter_is_replaced_each_half_counts),
-		HOME_TEST(without_room_anywhere_nobody_is_handed_over_to),
-		HOME_TEST(a_leader_does_not_hand_over_to_who_is_silent),
-		HOME_TEST(a_node_that_was_started_anew_counts_once),
-		HOME_TEST(a_batch_without_room_is_applied_once_there_is),
-		HOME_TEST(what_fits_into_memory_is_applied_without_any_room),
-		HOME_TEST(
+		KVKIT_TEST(growth_is_refused_while_the_leader_reports_full),
+		KVKIT_TEST(a_follower_tells_at_once_that_its_disk_is_low),
+		KVKIT_TEST(a_leader_low_on_space_refuses_growth),
+		KVKIT_TEST(
+			a_leader_low_on_space_hands_over_to_a_voter_with_space),
+		KVKIT_TEST(growth_is_refused_if_no_voter_takes_over_in_time),
+		KVKIT_TEST(
+			the_current_voters_decide_whether_the_cluster_is_full),
+		KVKIT_TEST(while_a_voter_is_replaced_each_half_counts),
+		KVKIT_TEST(leadership_stays_if_no_voter_has_space),
+		KVKIT_TEST(a_leader_does_not_hand_over_to_a_silent_voter),
+		KVKIT_TEST(a_node_that_was_started_anew_counts_once),
+		KVKIT_TEST(a_batch_without_room_is_applied_once_there_is),
+		KVKIT_TEST(what_fits_into_memory_is_applied_without_any_room),
+		KVKIT_TEST(
 			a_read_that_waits_for_room_fails_and_shows_nothing_old),
-		HOME_TEST(a_snapshot_takes_the_place_of_what_waits_for_room),
-		HOME_TEST(a_node_starts_on_a_full_disk),
-		HOME_TEST(nothing_older_is_read_until_the_rest_is_applied),
-		HOME_TEST(a_clean_end_on_a_full_disk_is_no_error),
+		KVKIT_TEST(a_snapshot_takes_the_place_of_what_waits_for_room),
+		KVKIT_TEST(a_node_starts_on_a_full_disk),
+		KVKIT_TEST(nothing_older_is_read_until_the_rest_is_applied),
+		KVKIT_TEST(a_clean_end_on_a_full_disk_is_no_error),
 	};
 
 	return cmocka_run_group_tests_name("kv/space", tests, NULL, NULL);

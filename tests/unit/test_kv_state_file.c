@@ -81,7 +81,7 @@ static void assert_load(const struct data *d, int expected, const char *says)
 	buffer_deinit(&problem);
 }
 
-static void it_is_as_it_was_saved(void **state)
+static void the_state_file_round_trips(void **state)
 {
 	const struct data *d = *state;
 	struct state_file m;
@@ -98,7 +98,7 @@ static void it_is_as_it_was_saved(void **state)
 	assert_int_equal(m.installed, saved.installed);
 }
 
-static void any_damage_is_called_that(void **state)
+static void any_damage_is_reported_as_corruption(void **state)
 {
 	static const uint8_t fills[] = {0, 2, 'x', 0xff};
 	const struct data *d = *state;
@@ -123,7 +123,7 @@ static void any_damage_is_called_that(void **state)
 }
 
 /* If this counted as damage, the node would begin a repair or fail to start. */
-static void what_a_newer_raftfs_wrote_is_called_that(void **state)
+static void a_newer_file_is_reported_as_newer(void **state)
 {
 	const struct data *d = *state;
 	struct buffer file = {0};
@@ -149,9 +149,9 @@ static void what_a_newer_raftfs_wrote_is_called_that(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		MARKER_TEST(it_is_as_it_was_saved),
-		MARKER_TEST(any_damage_is_called_that),
-		MARKER_TEST(what_a_newer_raftfs_wrote_is_called_that),
+		MARKER_TEST(the_state_file_round_trips),
+		MARKER_TEST(any_damage_is_reported_as_corruption),
+		MARKER_TEST(a_newer_file_is_reported_as_newer),
 	};
 
 	return cmocka_run_group_tests_name("kv/state_file", tests, NULL, NULL);

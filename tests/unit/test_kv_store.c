@@ -244,7 +244,7 @@ static void a_database_open_elsewhere_is_busy(void **state)
 	buffer_deinit(&problem);
 }
 
-static void what_comes_to_stand_at_its_path_is_left_alone(void **state)
+static void a_new_folder_at_the_same_path_is_left_alone(void **state)
 {
 	struct pair *p = *state;
 	char moved[128];
@@ -359,7 +359,7 @@ int main(void)
 		STORE_TEST(memory_keeps_some_of_what_was_not_flushed),
 		STORE_TEST(the_hash_of_memory_tells_contents_apart),
 		STORE_TEST(a_database_open_elsewhere_is_busy),
-		STORE_TEST(what_comes_to_stand_at_its_path_is_left_alone),
+		STORE_TEST(a_new_folder_at_the_same_path_is_left_alone),
 		STORE_TEST(a_damaged_database_is_named),
 		STORE_TEST(what_was_removed_gives_its_space_back),
 		STORE_TEST(many_keys_removed_give_their_space_back_unasked),

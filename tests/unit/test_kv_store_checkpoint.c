@@ -134,7 +134,7 @@ static bool count_one(void *context, struct bytes key, struct bytes value)
 
 /* A checkpoint holds whole batches up to some index, including all that were
  * committed before it was requested. */
-static void a_checkpoint_beside_a_writer_is_one_moment(void **state)
+static void a_checkpoint_during_writes_is_consistent(void **state)
 {
 	struct pair *p = *state;
 	struct writer w = {.store = p->rocks};
@@ -180,7 +180,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		STORE_TEST(a_checkpoint_is_a_store_of_its_own),
 		STORE_TEST(what_is_no_checkpoint_is_not_opened),
-		STORE_TEST(a_checkpoint_beside_a_writer_is_one_moment),
+		STORE_TEST(a_checkpoint_during_writes_is_consistent),
 	};
 
 	return cmocka_run_group_tests_name("kv/store_checkpoint", tests, NULL,

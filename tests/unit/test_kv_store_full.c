@@ -114,7 +114,7 @@ static bool count_one(void *context, struct bytes key, struct bytes value)
 
 /* After a full disk RocksDB stops compacting until there is room for the whole
  * input of the compaction, and sometimes for ever. Reopening makes it retry. */
-static void opened_anew_it_gives_back_what_was_removed(void **state)
+static void a_reopened_store_reclaims_deleted_space(void **state)
 {
 	struct disk *d = *state;
 	struct store *s = d->store;
@@ -188,7 +188,7 @@ int main(void)
 			a_start_on_a_disk_without_a_free_byte_says_so, setup,
 			teardown),
 		cmocka_unit_test_setup_teardown(
-			opened_anew_it_gives_back_what_was_removed, setup,
+			a_reopened_store_reclaims_deleted_space, setup,
 			teardown),
 	};
 

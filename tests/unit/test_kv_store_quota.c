@@ -102,12 +102,12 @@ static void a_flush_waits_for_a_quota_and_loses_nothing(void **state)
 	assert_waits_for(*state, quota_use_up);
 }
 
-static void so_it_does_when_a_sync_tells_of_the_quota(void **state)
+static void a_flush_also_waits_when_a_sync_exceeds_the_quota(void **state)
 {
 	assert_waits_for(*state, quota_use_up_unsaid);
 }
 
-static void it_does_not_open_without_a_quota_and_says_why(void **state)
+static void opening_over_quota_fails_and_says_why(void **state)
 {
 	struct disk *d = *state;
 
@@ -129,11 +129,10 @@ int main(void)
 			a_flush_waits_for_a_quota_and_loses_nothing, setup,
 			teardown),
 		cmocka_unit_test_setup_teardown(
-			so_it_does_when_a_sync_tells_of_the_quota, setup,
+			a_flush_also_waits_when_a_sync_exceeds_the_quota, setup,
 			teardown),
 		cmocka_unit_test_setup_teardown(
-			it_does_not_open_without_a_quota_and_says_why, setup,
-			teardown),
+			opening_over_quota_fails_and_says_why, setup, teardown),
 	};
 
 	return cmocka_run_group_tests_name("kv/store_quota", tests, NULL, NULL);

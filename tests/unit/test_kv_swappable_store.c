@@ -113,8 +113,8 @@ static void assert_value(struct kv_reader *r, const char *key,
 
 /* --- One thread ----------------------------------------------------------- */
 
-static int rotten_get(struct kv_reader *r, struct bytes key,
-		      struct buffer *value)
+static int corrupt_get(struct kv_reader *r, struct bytes key,
+		       struct buffer *value)
 {
 	(void)r;
 	(void)key;
@@ -122,8 +122,8 @@ static int rotten_get(struct kv_reader *r, struct bytes key,
 	return STATUS_CORRUPT;
 }
 
-static int rotten_scan(struct kv_reader *r, struct bytes from,
-		       struct bytes prefix, kv_visit visit, void *context)
+static int corrupt_scan(struct kv_reader *r, struct bytes from,
+			struct bytes prefix, kv_visit visit, void *context)
 {
 	(void)r;
 	(void)from;
@@ -133,9 +133,9 @@ static int rotten_scan(struct kv_reader *r, struct bytes from,
 	return STATUS_CORRUPT;
 }
 
-static void damage_of_what_is_read_is_told(void **state)
+static void corruption_found_by_a_read_is_reported(void **state)
 {
-	static const struct kv_reader_ops rotten = {rotten_get, rotten_scan};
+	static const struct kv_reader_ops rotten = {corrupt_get, corrupt_scan};
 	struct place *p = *state;
 	struct store *first = new_store(p, "rot");
 	char *path = path_of(p, p->count);
@@ -153,7 +153,7 @@ static void damage_of_what_is_read_is_told(void **state)
 	mem_free(path);
 }
 
-static void it_is_the_store_behind_it(void **state)
+static void calls_reach_the_wrapped_store(void **state)
 {
 	struct place *p = *state;
 	struct store *s = p->front;
@@ -178,7 +178,7 @@ static void it_is_the_store_behind_it(void **state)
 	mem_free(copy);
 }
 
-static void who_comes_after_sees_the_new_one(void **state)
+static void a_read_after_a_swap_sees_the_new_store(void **state)
 {
 	struct place *p = *state;
 
@@ -257,7 +257,7 @@ static void it_is_opened_anew_when_nobody_uses_it(void **state)
 	assert_int_equal(f->ops->reopen(f), 0);
 }
 
-static void what_was_replaced_goes_at_close(void **state)
+static void a_replaced_store_is_released_at_close(void **state)
 {
 	struct place *p = *state;
 
@@ -350,13 +350,13 @@ static void readers_live_through_many_replacements(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		SWAP_TEST(it_is_the_store_behind_it),
-		SWAP_TEST(damage_of_what_is_read_is_told),
-		SWAP_TEST(who_comes_after_sees_the_new_one),
+		SWAP_TEST(calls_reach_the_wrapped_store),
+		SWAP_TEST(corruption_found_by_a_read_is_reported),
+		SWAP_TEST(a_read_after_a_swap_sees_the_new_store),
 		SWAP_TEST(a_view_stays_with_the_old_one),
 		SWAP_TEST(a_scan_stays_with_the_old_one),
 		SWAP_TEST(it_is_opened_anew_when_nobody_uses_it),
-		SWAP_TEST(what_was_replaced_goes_at_close),
+		SWAP_TEST(a_replaced_store_is_released_at_close),
 		SWAP_TEST(readers_live_through_many_replacements),
 	};
 

@@ -11,7 +11,7 @@
 #include "raft/log/committed_file.h"
 #include "tests/lib/faultdisk.h"
 
-static void a_new_folder_has_marked_nothing(void **state)
+static void a_new_folder_has_no_commit_index(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
@@ -24,7 +24,7 @@ static void a_new_folder_has_marked_nothing(void **state)
 	faultdisk_free(f);
 }
 
-static void a_mark_outlives_the_process(void **state)
+static void the_commit_index_survives_a_restart(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
@@ -43,7 +43,7 @@ static void a_mark_outlives_the_process(void **state)
 	faultdisk_free(f);
 }
 
-static void a_mark_never_goes_back(void **state)
+static void the_commit_index_never_decreases(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
@@ -61,7 +61,7 @@ static void a_mark_never_goes_back(void **state)
 	faultdisk_free(f);
 }
 
-static void a_log_begun_anew_has_marked_nothing(void **state)
+static void a_new_log_has_no_commit_index(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
@@ -81,7 +81,7 @@ static void a_log_begun_anew_has_marked_nothing(void **state)
 }
 
 /* The mark is reset right after the log has been started afresh. */
-static void a_mark_that_was_reset_stays_so_after_a_power_cut(void **state)
+static void a_reset_of_the_commit_index_survives_a_power_cut(void **state)
 {
 	(void)state;
 
@@ -104,7 +104,7 @@ static void a_mark_that_was_reset_stays_so_after_a_power_cut(void **state)
 	}
 }
 
-static void a_disk_that_runs_full_takes_marks_still(void **state)
+static void the_commit_index_is_saved_on_a_full_disk(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
@@ -127,7 +127,7 @@ static void a_disk_that_runs_full_takes_marks_still(void **state)
 	faultdisk_free(f);
 }
 
-static void a_new_mark_without_room_is_refused(void **state)
+static void creating_the_file_on_a_full_disk_fails(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
@@ -141,7 +141,7 @@ static void a_new_mark_without_room_is_refused(void **state)
 	faultdisk_free(f);
 }
 
-static void a_power_cut_leaves_a_mark_that_was_set_or_none(void **state)
+static void a_power_cut_leaves_a_saved_commit_index_or_none(void **state)
 {
 	(void)state;
 
@@ -166,16 +166,16 @@ static void a_power_cut_leaves_a_mark_that_was_set_or_none(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_new_folder_has_marked_nothing),
-		cmocka_unit_test(a_mark_outlives_the_process),
-		cmocka_unit_test(a_mark_never_goes_back),
-		cmocka_unit_test(a_log_begun_anew_has_marked_nothing),
+		cmocka_unit_test(a_new_folder_has_no_commit_index),
+		cmocka_unit_test(the_commit_index_survives_a_restart),
+		cmocka_unit_test(the_commit_index_never_decreases),
+		cmocka_unit_test(a_new_log_has_no_commit_index),
 		cmocka_unit_test(
-			a_mark_that_was_reset_stays_so_after_a_power_cut),
-		cmocka_unit_test(a_disk_that_runs_full_takes_marks_still),
-		cmocka_unit_test(a_new_mark_without_room_is_refused),
+			a_reset_of_the_commit_index_survives_a_power_cut),
+		cmocka_unit_test(the_commit_index_is_saved_on_a_full_disk),
+		cmocka_unit_test(creating_the_file_on_a_full_disk_fails),
 		cmocka_unit_test(
-			a_power_cut_leaves_a_mark_that_was_set_or_none),
+			a_power_cut_leaves_a_saved_commit_index_or_none),
 	};
 	return cmocka_run_group_tests_name("node/mark", tests, NULL, NULL);
 }

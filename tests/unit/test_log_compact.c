@@ -13,7 +13,7 @@
 
 /* Segments are removed oldest first. Each removal is durable before the
  * next. */
-static void row_46_a_cut_over_segments_leaves_no_hole(void **state)
+static void row_46_compaction_over_segments_leaves_no_hole(void **state)
 {
 	struct fixture *f = *state;
 	struct log_state s;
@@ -34,7 +34,7 @@ static void row_46_a_cut_over_segments_leaves_no_hole(void **state)
 	assert_holds(f);
 }
 
-static void a_cut_drops_whole_segments_up_to_the_index(void **state)
+static void compaction_drops_whole_segments_up_to_the_index(void **state)
 {
 	struct fixture *f = *state;
 	struct log_state s;
@@ -51,7 +51,7 @@ static void a_cut_drops_whole_segments_up_to_the_index(void **state)
 
 /* The driver cuts what the state machine has flushed, although the last saved
  * commit index may be lower. So a cut proves that the entries are committed. */
-static void a_cut_raises_the_commit_index(void **state)
+static void compaction_raises_the_commit_index(void **state)
 {
 	struct fixture *f = *state;
 	struct log_state s;
@@ -133,7 +133,7 @@ static void *read_first(void *context)
 	return NULL;
 }
 
-static void a_read_that_a_cut_overtakes_finds_nothing(void **state)
+static void a_read_that_compaction_overtakes_finds_nothing(void **state)
 {
 	struct fixture *f = *state;
 	pthread_t reader;
@@ -179,14 +179,14 @@ static void a_read_that_a_truncation_overtakes_finds_the_new_entry(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		LOG_TEST(row_46_a_cut_over_segments_leaves_no_hole),
-		LOG_TEST(a_cut_drops_whole_segments_up_to_the_index),
-		LOG_TEST(a_cut_raises_the_commit_index),
+		LOG_TEST(row_46_compaction_over_segments_leaves_no_hole),
+		LOG_TEST(compaction_drops_whole_segments_up_to_the_index),
+		LOG_TEST(compaction_raises_the_commit_index),
 		LOG_TEST(
 			the_base_is_known_after_a_truncation_over_a_cut_segment),
 		LOG_TEST(a_spare_is_taken_when_there_is_one),
 		LOG_TEST(a_recycled_segment_is_empty_wherever_the_power_goes),
-		LOG_TEST(a_read_that_a_cut_overtakes_finds_nothing),
+		LOG_TEST(a_read_that_compaction_overtakes_finds_nothing),
 		LOG_TEST(
 			a_read_that_a_truncation_overtakes_finds_the_new_entry),
 	};

@@ -388,7 +388,7 @@ static void garbage_anywhere_is_harmless_or_named(void **state)
 }
 
 /* The log is corrupted while it is open. A read must detect that. */
-static void an_entry_that_rots_is_named_when_read(void **state)
+static void a_corrupt_entry_is_reported_when_read(void **state)
 {
 	struct logkit_model *m = mem_zalloc(sizeof *m);
 	struct logkit k;
@@ -464,7 +464,7 @@ int main(void)
 			nothing_acknowledged_is_lost_when_space_runs_out),
 		cmocka_unit_test(any_flipped_bit_is_harmless_or_named),
 		cmocka_unit_test(garbage_anywhere_is_harmless_or_named),
-		cmocka_unit_test(an_entry_that_rots_is_named_when_read),
+		cmocka_unit_test(a_corrupt_entry_is_reported_when_read),
 		cmocka_unit_test(a_sector_that_does_not_read_is_named),
 	};
 

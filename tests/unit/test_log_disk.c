@@ -244,7 +244,7 @@ static void the_nth_call_fails_and_no_other(void **state)
 	f->disk->ops->close(file);
 }
 
-static void in_the_dark_nothing_happens(void **state)
+static void no_call_takes_effect_after_a_power_cut(void **state)
 {
 	struct fixture *f = *state;
 	struct disk_file *file = GIVEN_FILE(f->disk, "a", "x");
@@ -277,7 +277,7 @@ int main(void)
 		FAULT(what_was_synced_is_never_lost),
 		FAULT(names_need_a_sync_of_the_folder),
 		FAULT(the_nth_call_fails_and_no_other),
-		FAULT(in_the_dark_nothing_happens),
+		FAULT(no_call_takes_effect_after_a_power_cut),
 	};
 
 	return cmocka_run_group_tests_name("raft/log/disk", tests, NULL, NULL);

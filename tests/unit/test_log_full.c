@@ -168,7 +168,7 @@ static void a_segment_begins_once_its_header_has_room(void **state)
 }
 
 /* btrfs may need room to remove a file. No old segment may be left behind. */
-static void a_cut_without_room_is_made_up_for_by_the_next(void **state)
+static void compaction_without_space_is_completed_by_the_next(void **state)
 {
 	struct fixture *f = *state;
 	struct log_state s;
@@ -198,7 +198,7 @@ int main(void)
 		LOG_TEST(a_larger_save_follows_in_the_next_segment),
 		LOG_TEST(what_a_start_has_read_survives_a_power_cut),
 		LOG_TEST(a_segment_begins_once_its_header_has_room),
-		LOG_TEST(a_cut_without_room_is_made_up_for_by_the_next),
+		LOG_TEST(compaction_without_space_is_completed_by_the_next),
 	};
 
 	return cmocka_run_group_tests_name("raft/log/log on a full disk", tests,

@@ -90,8 +90,9 @@ static void a_discarded_entry_is_not_read(void **state)
 
 /* Save s with a power cut in the nth disk call, and reopen the log. Return
  * whether the save was complete. */
-static bool save_in_the_dark(struct fixture *f, const struct logkit_save *s,
-			     unsigned nth, uint64_t seed)
+static bool save_during_power_cut(struct fixture *f,
+				  const struct logkit_save *s, unsigned nth,
+				  uint64_t seed)
 {
 	struct logkit_model wanted = f->model;
 	bool saved;
@@ -118,7 +119,7 @@ static void row_3_term_and_vote_are_saved_as_one(void **state)
 		struct logkit_save s = {
 			.hard = {.term = ++term, .vote = 100 + term}};
 
-		(void)save_in_the_dark(f, &s, 1 + seed % 2, seed);
+		(void)save_during_power_cut(f, &s, 1 + seed % 2, seed);
 	}
 }
 
@@ -137,7 +138,7 @@ static void row_21_an_entry_never_outruns_its_term(void **state)
 			.term = f->model.hard.term + 4,
 			.sizes = {900}};
 
-		both += save_in_the_dark(f, &s, 1 + seed % 2, seed);
+		both += save_during_power_cut(f, &s, 1 + seed % 2, seed);
 	}
 
 	assert_in_range(both, 1, CRASH_SEEDS - 1);
@@ -171,7 +172,7 @@ static void row_45_a_torn_tail_is_cut_and_stays_cut(void **state)
 					.term = seed + 1,
 					.sizes = {500, 700}};
 
-		(void)save_in_the_dark(f, &s, 2, seed);
+		(void)save_during_power_cut(f, &s, 2, seed);
 		cut += strstr(logkit_problem(&f->kit), "cut a torn") != NULL;
 		logkit_close(&f->kit);
 		assert_int_equal(logkit_open(&f->kit), 0);
@@ -197,7 +198,7 @@ static void row_46_a_truncation_over_segments_leaves_no_hole(void **state)
 			.term = f->model.hard.term + 1,
 			.sizes = {900}};
 
-		done += save_in_the_dark(f, &s, 1 + seed % 9, seed);
+		done += save_during_power_cut(f, &s, 1 + seed % 9, seed);
 	}
 
 	assert_in_range(done, 1, CRASH_SEEDS - 1);

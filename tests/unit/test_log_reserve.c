@@ -105,7 +105,7 @@ static void with_room_the_reserve_is_made(void **state)
 	assert_int_equal(free, SIZE - RESERVE - START);
 }
 
-static void a_disk_that_runs_full_is_told_before_it_is(void **state)
+static void low_space_is_reported_before_the_disk_is_full(void **state)
 {
 	struct fixture *f = *state;
 
@@ -161,7 +161,7 @@ static void another_program_gets_one_piece_at_a_time(void **state)
 	assert_false(reserve_refused(&f->reserve, START));
 }
 
-static void who_asks_for_room_gets_no_more_than_it_takes(void **state)
+static void a_request_for_space_releases_no_more_than_needed(void **state)
 {
 	struct fixture *f = *state;
 
@@ -173,7 +173,7 @@ static void who_asks_for_room_gets_no_more_than_it_takes(void **state)
 	assert_int_equal(held_bytes(f), RESERVE / 4 * 3);
 }
 
-static void what_is_left_is_found_at_a_start_and_made_whole(void **state)
+static void a_partly_used_reserve_is_found_at_a_start_and_refilled(void **state)
 {
 	struct fixture *f = *state;
 
@@ -341,11 +341,11 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(with_room_the_reserve_is_made),
-		TEST(a_disk_that_runs_full_is_told_before_it_is),
+		TEST(low_space_is_reported_before_the_disk_is_full),
 		TEST(a_full_disk_gets_the_reserve_and_gives_it_back_later),
 		TEST(another_program_gets_one_piece_at_a_time),
-		TEST(who_asks_for_room_gets_no_more_than_it_takes),
-		TEST(what_is_left_is_found_at_a_start_and_made_whole),
+		TEST(a_request_for_space_releases_no_more_than_needed),
+		TEST(a_partly_used_reserve_is_found_at_a_start_and_refilled),
 		TEST(a_start_on_a_full_disk_has_the_reserve),
 		TEST(a_start_on_a_disk_without_a_reserve_has_a_part_of_its_own),
 		TEST(a_half_made_reserve_is_made_whole),

@@ -229,7 +229,7 @@ static void GIVEN_STALE_SEGMENTS(struct fixture *f)
 	assert_true(faultdisk_has(f->kit.disk, SECOND));
 }
 
-static void what_is_left_from_before_does_not_count(void **state)
+static void segments_from_before_a_reset_are_ignored(void **state)
 {
 	struct fixture *f = *state;
 	struct disk *d = faultdisk_disk(f->kit.disk);
@@ -331,7 +331,7 @@ int main(void)
 		LOG_TEST(an_empty_log_can_be_reset),
 		LOG_TEST(what_is_committed_is_not_discarded),
 		LOG_TEST(row_53_the_power_may_go_at_any_operation),
-		LOG_TEST(what_is_left_from_before_does_not_count),
+		LOG_TEST(segments_from_before_a_reset_are_ignored),
 		LOG_TEST(a_lost_beginning_is_named),
 		LOG_TEST(a_failed_reset_poisons_the_log),
 		LOG_TEST(without_room_nothing_is_reset_yet),

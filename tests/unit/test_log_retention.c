@@ -46,7 +46,7 @@ static void a_tail_stays(void **state)
 }
 
 /* retention.h, C1 */
-static void nothing_goes_that_the_state_does_not_hold(void **state)
+static void only_entries_in_the_state_are_compacted(void **state)
 {
 	struct retention_view v = all_well();
 	(void)state;
@@ -69,7 +69,7 @@ static void a_tail_of_large_entries_is_shorter(void **state)
 }
 
 /* retention.h, C3 */
-static void row_51_who_is_away_is_waited_for_only_so_long(void **state)
+static void row_51_retention_for_an_absent_member_is_bounded(void **state)
 {
 	struct retention_view v = all_well();
 	(void)state;
@@ -167,7 +167,7 @@ static void pins_are_bounded_and_their_numbers_never_repeat(void **state)
 	assert_false(retention_pinned(&c, pins[1]));
 }
 
-static void it_looks_again_after_so_many_entries_or_a_while(void **state)
+static void retention_is_rechecked_by_entry_count_or_time(void **state)
 {
 	struct retention c = {.last_pin = 0};
 	struct retention_view v = all_well();
@@ -222,16 +222,16 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_tail_stays),
-		cmocka_unit_test(nothing_goes_that_the_state_does_not_hold),
+		cmocka_unit_test(only_entries_in_the_state_are_compacted),
 		cmocka_unit_test(a_tail_of_large_entries_is_shorter),
-		cmocka_unit_test(row_51_who_is_away_is_waited_for_only_so_long),
+		cmocka_unit_test(
+			row_51_retention_for_an_absent_member_is_bounded),
 		cmocka_unit_test(row_51_what_follows_a_pin_stays),
 		cmocka_unit_test(row_51_a_pin_that_asks_for_too_much_is_lost),
 		cmocka_unit_test(a_pin_is_lost_when_it_is_not_renewed),
 		cmocka_unit_test(
 			pins_are_bounded_and_their_numbers_never_repeat),
-		cmocka_unit_test(
-			it_looks_again_after_so_many_entries_or_a_while),
+		cmocka_unit_test(retention_is_rechecked_by_entry_count_or_time),
 		cmocka_unit_test(the_excess_of_a_log_is_in_whole_segments),
 	};
 

@@ -46,7 +46,7 @@ static void saves_queued_during_a_sync_become_one_record(void **state)
 	saverkit_assert_holds(f);
 }
 
-static void a_save_is_reported_without_waiting_for_company(void **state)
+static void a_save_completes_without_waiting_for_a_batch(void **state)
 {
 	struct saverkit *f = *state;
 
@@ -116,7 +116,7 @@ static void a_record_larger_than_the_bound_is_split_between_saves(void **state)
 	saverkit_assert_holds(f);
 }
 
-static void a_cut_comes_after_the_saves_before_it(void **state)
+static void compaction_runs_after_earlier_saves(void **state)
 {
 	struct saverkit *f = *state;
 	struct log_state s;
@@ -274,11 +274,11 @@ int main(void)
 	cmocka_unit_test_setup_teardown(name, saverkit_setup, saverkit_teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(saves_queued_during_a_sync_become_one_record),
-		TEST(a_save_is_reported_without_waiting_for_company),
+		TEST(a_save_completes_without_waiting_for_a_batch),
 		TEST(a_later_save_discards_what_is_still_queued),
 		TEST(row_22_a_completion_names_the_save_it_is_for),
 		TEST(a_record_larger_than_the_bound_is_split_between_saves),
-		TEST(a_cut_comes_after_the_saves_before_it),
+		TEST(compaction_runs_after_earlier_saves),
 		TEST(a_reset_comes_between_the_saves_around_it),
 		TEST(queued_bytes_are_those_not_yet_durable),
 		TEST(readers_see_whole_entries_while_saves_and_cuts_go_on),

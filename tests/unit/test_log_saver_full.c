@@ -114,7 +114,7 @@ static void GIVEN_A_SAVE_THAT_WAITS(struct saverkit *f)
 }
 
 /* Only the cut can make room for the save that was queued before it. */
-static void row_47_a_cut_passes_a_save_that_waits_for_room(void **state)
+static void row_47_compaction_overtakes_a_save_waiting_for_space(void **state)
 {
 	struct saverkit *f = *state;
 
@@ -130,7 +130,7 @@ static void row_47_a_cut_passes_a_save_that_waits_for_room(void **state)
 }
 
 /* A cut that is queued after a reset refers to the new log. */
-static void row_47_a_cut_does_not_pass_a_reset(void **state)
+static void row_47_compaction_does_not_overtake_a_reset(void **state)
 {
 	struct saverkit *f = *state;
 	const struct raft_pos pos = {.index = 900, .term = 1};
@@ -183,7 +183,7 @@ static void row_47_a_reset_waits_until_the_disk_has_room(void **state)
 }
 
 /* The cut refers to the new log even while the reset waits for room. */
-static void row_47_a_cut_does_not_pass_a_reset_that_waits(void **state)
+static void row_47_compaction_does_not_overtake_a_waiting_reset(void **state)
 {
 	struct saverkit *f = *state;
 	const struct raft_pos pos = {.index = 900, .term = 3};
@@ -263,7 +263,7 @@ static void a_saver_that_stops_leaves_nothing_that_was_replaced(void **state)
 
 /* The entries are durable. Without them, the commit index that was saved with
  * them would be past the end of the log. */
-static void what_is_logged_stays_if_only_the_promise_has_no_room(void **state)
+static void logged_entries_stay_if_only_the_vote_file_lacks_space(void **state)
 {
 	struct saverkit *f = *state;
 	struct faultdisk *full = faultdisk_new();
@@ -297,14 +297,14 @@ int main(void)
 		TEST(row_47_a_save_waits_until_the_disk_has_room),
 		TEST(a_save_waits_for_room_to_overwrite),
 		TEST(room_is_used_before_another_program_takes_it),
-		TEST(row_47_a_cut_passes_a_save_that_waits_for_room),
-		TEST(row_47_a_cut_does_not_pass_a_reset),
+		TEST(row_47_compaction_overtakes_a_save_waiting_for_space),
+		TEST(row_47_compaction_does_not_overtake_a_reset),
 		TEST(row_47_a_reset_waits_until_the_disk_has_room),
-		TEST(row_47_a_cut_does_not_pass_a_reset_that_waits),
+		TEST(row_47_compaction_does_not_overtake_a_waiting_reset),
 		TEST(row_47_a_saver_that_stops_drops_a_reset_without_room),
 		TEST(row_47_a_saver_stops_although_the_disk_is_full),
 		TEST(a_saver_that_stops_leaves_nothing_that_was_replaced),
-		TEST(what_is_logged_stays_if_only_the_promise_has_no_room),
+		TEST(logged_entries_stay_if_only_the_vote_file_lacks_space),
 	};
 
 	return cmocka_run_group_tests_name("raft/log/saver, full disks", tests,

@@ -48,7 +48,7 @@ static void what_was_saved_outlives_a_power_cut(void **state)
 	faultdisk_free(f);
 }
 
-static void the_same_again_is_not_written(void **state)
+static void an_unchanged_vote_is_not_rewritten(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct vote_file p;
@@ -66,7 +66,7 @@ static void the_same_again_is_not_written(void **state)
 	faultdisk_free(f);
 }
 
-static void a_rotten_byte_is_no_promise(void **state)
+static void a_corrupt_file_yields_no_vote(void **state)
 {
 	(void)state;
 
@@ -85,7 +85,7 @@ static void a_rotten_byte_is_no_promise(void **state)
 	}
 }
 
-static void a_failed_sync_promises_nothing(void **state)
+static void a_failed_sync_does_not_count_as_saved(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct vote_file p;
@@ -151,9 +151,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_new_file_knows_nothing),
 		cmocka_unit_test(what_was_saved_outlives_a_power_cut),
-		cmocka_unit_test(the_same_again_is_not_written),
-		cmocka_unit_test(a_rotten_byte_is_no_promise),
-		cmocka_unit_test(a_failed_sync_promises_nothing),
+		cmocka_unit_test(an_unchanged_vote_is_not_rewritten),
+		cmocka_unit_test(a_corrupt_file_yields_no_vote),
+		cmocka_unit_test(a_failed_sync_does_not_count_as_saved),
 		cmocka_unit_test(what_a_start_has_read_is_saved_anew),
 		cmocka_unit_test(a_start_on_a_full_disk_takes_what_it_reads),
 	};

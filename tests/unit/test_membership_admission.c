@@ -62,7 +62,7 @@ static void assert_denies(const struct admission_self *self,
 	assert_int_equal(denial, reason);
 }
 
-static void members_are_heard(void **state)
+static void members_are_admitted(void **state)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, true);
@@ -148,7 +148,7 @@ static void a_removed_member_is_told_by_the_leader(void **state)
 	assert_denies(&self, &n9, WIRE_DENIED_LATER);
 }
 
-static void who_may_know_better_is_a_guest(void **state)
+static void a_node_with_a_possibly_newer_configuration_is_a_guest(void **state)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
@@ -163,7 +163,7 @@ static void who_may_know_better_is_a_guest(void **state)
 }
 
 /* A later configuration on another node is not committed, and never will be. */
-static void nobody_knows_better_than_a_leader_that_decides(void **state)
+static void a_deciding_leader_trusts_its_own_configuration(void **state)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
@@ -176,7 +176,7 @@ static void nobody_knows_better_than_a_leader_that_decides(void **state)
 
 /* This node may have been restored from an old image, and release 0.1.0 would
  * believe its denial. */
-static void a_node_of_the_first_release_that_may_know_better_waits(void **state)
+static void a_first_release_node_that_may_be_ahead_waits(void **state)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
@@ -248,18 +248,18 @@ static void each_line_has_the_command_to_run(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(members_are_heard),
+		cmocka_unit_test(members_are_admitted),
 		cmocka_unit_test(an_empty_founder_gets_its_founding),
 		cmocka_unit_test(a_bound_newcomer_may_ask_again),
 		cmocka_unit_test(an_invited_name_joins_and_calls_as_a_guest),
 		cmocka_unit_test(a_wiped_member_is_told_to_be_replaced),
 		cmocka_unit_test(an_unknown_name_is_told_by_the_leader),
 		cmocka_unit_test(a_removed_member_is_told_by_the_leader),
-		cmocka_unit_test(who_may_know_better_is_a_guest),
 		cmocka_unit_test(
-			nobody_knows_better_than_a_leader_that_decides),
+			a_node_with_a_possibly_newer_configuration_is_a_guest),
 		cmocka_unit_test(
-			a_node_of_the_first_release_that_may_know_better_waits),
+			a_deciding_leader_trusts_its_own_configuration),
+		cmocka_unit_test(a_first_release_node_that_may_be_ahead_waits),
 		cmocka_unit_test(a_member_until_just_now_is_a_guest),
 		cmocka_unit_test(each_line_has_the_command_to_run),
 	};

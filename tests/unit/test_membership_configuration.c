@@ -135,7 +135,7 @@ static void several_may_become_voters_at_once(void **state)
 	assert_is(&c, "n1:voter n2:voter n3:voter");
 }
 
-static void a_learner_for_good_is_promoted_by_command_alone(void **state)
+static void a_permanent_learner_is_promoted_only_by_command(void **state)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	(void)state;
@@ -274,7 +274,7 @@ static void a_learner_is_replaced_when_its_successor_comes(void **state)
 	assert_int_equal(c.members[1].replaces, 0);
 }
 
-static void removing_a_name_removes_who_replaces_it_under_it(void **state)
+static void removing_a_name_removes_its_same_name_replacement(void **state)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 	(void)state;
@@ -286,7 +286,7 @@ static void removing_a_name_removes_who_replaces_it_under_it(void **state)
 	assert_is(&c, "*n1:voter n2:outgoing n3:voter");
 }
 
-static void who_is_invited_in_its_own_place_is_uninvited_first(void **state)
+static void removal_first_withdraws_a_same_name_invitation(void **state)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 	struct wire_change ask = {.kind = MEMBER_UNINVITE, .name = "n2"};
@@ -322,7 +322,7 @@ static void who_is_invited_in_its_own_place_is_uninvited_first(void **state)
 	assert_is(&c, "n1:voter n2:voter n3:voter n4:invited");
 }
 
-static void a_replaced_one_that_goes_first_leaves_a_plain_newcomer(void **state)
+static void removing_the_replaced_member_leaves_a_plain_newcomer(void **state)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 	(void)state;
@@ -335,7 +335,7 @@ static void a_replaced_one_that_goes_first_leaves_a_plain_newcomer(void **state)
 	assert_int_equal(c.members[2].replaces, 0);
 }
 
-static void an_address_belongs_to_one(void **state)
+static void two_members_cannot_share_an_address(void **state)
 {
 	struct wire_config c = GIVEN_VOTERS(2);
 	(void)state;
@@ -351,7 +351,7 @@ static void an_address_belongs_to_one(void **state)
 			 STATUS_NOT_FOUND);
 }
 
-static void who_has_no_address_can_not_be_joined(void **state)
+static void a_member_without_an_address_cannot_be_joined(void **state)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	(void)state;
@@ -362,7 +362,7 @@ static void who_has_no_address_can_not_be_joined(void **state)
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
 }
 
-static void a_wildcard_is_not_where_anybody_is_called(void **state)
+static void a_wildcard_is_refused_as_a_member_address(void **state)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	(void)state;
@@ -404,7 +404,7 @@ static void names_are_added_once(void **state)
 			 STATUS_EXISTS);
 }
 
-static void what_one_becomes_is_known_from_the_start(void **state)
+static void a_newcomers_final_role_is_known_from_the_start(void **state)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	struct wire_change stays = {.kind = MEMBER_ADD,
@@ -455,7 +455,7 @@ static void voters_and_members_are_bounded(void **state)
 	assert_true(config_valid(&c));
 }
 
-static void what_is_asked_for_shows_when_it_is_there(void **state)
+static void a_completed_change_is_recognised_in_the_configuration(void **state)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	struct wire_change ask = {
@@ -483,7 +483,7 @@ static void what_is_asked_for_shows_when_it_is_there(void **state)
 	assert_true(config_shows(&c, &ask));
 }
 
-static void what_no_step_leads_to_is_not_valid(void **state)
+static void an_unreachable_configuration_is_invalid(void **state)
 {
 	struct wire_config c = GIVEN_VOTERS(2);
 	(void)state;
@@ -520,7 +520,7 @@ int main(void)
 		cmocka_unit_test(a_newcomer_becomes_a_voter_step_by_step),
 		cmocka_unit_test(several_may_become_voters_at_once),
 		cmocka_unit_test(
-			a_learner_for_good_is_promoted_by_command_alone),
+			a_permanent_learner_is_promoted_only_by_command),
 		cmocka_unit_test(a_voter_goes_by_a_joint_configuration),
 		cmocka_unit_test(learners_and_invitations_go_at_once),
 		cmocka_unit_test(the_only_voter_stays),
@@ -531,19 +531,21 @@ int main(void)
 		cmocka_unit_test(
 			a_learner_is_replaced_when_its_successor_comes),
 		cmocka_unit_test(
-			removing_a_name_removes_who_replaces_it_under_it),
+			removing_a_name_removes_its_same_name_replacement),
 		cmocka_unit_test(
-			who_is_invited_in_its_own_place_is_uninvited_first),
+			removal_first_withdraws_a_same_name_invitation),
 		cmocka_unit_test(
-			a_replaced_one_that_goes_first_leaves_a_plain_newcomer),
-		cmocka_unit_test(an_address_belongs_to_one),
-		cmocka_unit_test(who_has_no_address_can_not_be_joined),
-		cmocka_unit_test(a_wildcard_is_not_where_anybody_is_called),
+			removing_the_replaced_member_leaves_a_plain_newcomer),
+		cmocka_unit_test(two_members_cannot_share_an_address),
+		cmocka_unit_test(a_member_without_an_address_cannot_be_joined),
+		cmocka_unit_test(a_wildcard_is_refused_as_a_member_address),
 		cmocka_unit_test(names_are_added_once),
-		cmocka_unit_test(what_one_becomes_is_known_from_the_start),
+		cmocka_unit_test(
+			a_newcomers_final_role_is_known_from_the_start),
 		cmocka_unit_test(voters_and_members_are_bounded),
-		cmocka_unit_test(what_is_asked_for_shows_when_it_is_there),
-		cmocka_unit_test(what_no_step_leads_to_is_not_valid),
+		cmocka_unit_test(
+			a_completed_change_is_recognised_in_the_configuration),
+		cmocka_unit_test(an_unreachable_configuration_is_invalid),
 	};
 
 	return cmocka_run_group_tests_name("raft/membership/configuration",

@@ -295,7 +295,7 @@ static void unexpected_names_are_refused(void **state)
 
 /* A joining node may have any name, even this node's. admission_judge() checks
  * the name. */
-static void who_joins_speaks_to_any_node_of_a_cluster(void **state)
+static void a_joining_node_accepts_any_node_of_a_cluster(void **state)
 {
 	struct identity member = GIVEN_MEMBER("n1", 1);
 	struct identity empty = GIVEN_EMPTY("n1", 7);
@@ -323,7 +323,7 @@ static void a_cluster_at_an_unknown_level_is_not_spoken_to(void **state)
 			 STATUS_VERSION);
 }
 
-static void who_does_not_know_the_level_in_force_is_told(void **state)
+static void a_node_without_the_current_level_is_told(void **state)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
@@ -357,10 +357,10 @@ int main(void)
 		cmocka_unit_test(a_member_of_another_cluster_is_foreign),
 		cmocka_unit_test(a_hello_for_someone_else_is_not_answered),
 		cmocka_unit_test(unexpected_names_are_refused),
-		cmocka_unit_test(who_joins_speaks_to_any_node_of_a_cluster),
+		cmocka_unit_test(a_joining_node_accepts_any_node_of_a_cluster),
 		cmocka_unit_test(
 			a_cluster_at_an_unknown_level_is_not_spoken_to),
-		cmocka_unit_test(who_does_not_know_the_level_in_force_is_told),
+		cmocka_unit_test(a_node_without_the_current_level_is_told),
 	};
 
 	return cmocka_run_group_tests_name("raft/membership/founding", tests,

@@ -60,7 +60,7 @@ static void identity_comes_back_as_it_was_saved(void **state)
 	buffer_deinit(&problem);
 }
 
-static void who_joined_keeps_the_configuration_of_that_day(void **state)
+static void a_joined_node_keeps_the_configuration_it_joined_with(void **state)
 {
 	static struct wire_config config;
 	struct faultdisk *f = faultdisk_new();
@@ -301,7 +301,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(identity_comes_back_as_it_was_saved),
 		cmocka_unit_test(
-			who_joined_keeps_the_configuration_of_that_day),
+			a_joined_node_keeps_the_configuration_it_joined_with),
 		cmocka_unit_test(a_start_has_a_number_that_no_other_had),
 		cmocka_unit_test(an_empty_folder_has_none),
 		cmocka_unit_test(incarnations_differ),

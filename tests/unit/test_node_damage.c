@@ -130,7 +130,7 @@ static void a_log_that_is_gone_is_repaired(void **state)
 	assert_repaired(kit, k);
 }
 
-static void a_log_of_yesterday_is_repaired(void **state)
+static void a_rolled_back_log_is_repaired(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader, *k;
@@ -195,7 +195,7 @@ static struct kit_node *stop_leader(struct kit *kit, struct kit_node *leader,
 
 /* Two nodes had an entry, and one of them has lost it. That one must not help
  * to elect the third node. */
-static void the_damaged_do_not_vote(void **state)
+static void damaged_nodes_do_not_vote(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader, *k, *other;
@@ -239,7 +239,7 @@ static void too_many_damaged_stay_without_a_leader(void **state)
 	}
 }
 
-static void a_crash_before_it_is_cleared_begins_it_again(void **state)
+static void a_crash_before_the_folder_is_cleared_restarts_repair(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader, *k = GIVEN_STOPPED(kit, &leader);
@@ -264,7 +264,7 @@ static void a_crash_before_it_is_cleared_begins_it_again(void **state)
 	buffer_deinit(&problem);
 }
 
-static void one_set_is_kept(void **state)
+static void only_one_set_of_damaged_files_is_kept(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader, *k = GIVEN_STOPPED(kit, &leader);
@@ -320,7 +320,7 @@ static void refuses(struct kit_node *k, const char *line)
 	refuses_for(k, STATUS_CORRUPT, line);
 }
 
-static void a_node_alone_does_not_start(void **state)
+static void a_damaged_single_node_does_not_start(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *k = GIVEN_FOUNDER(kit);
@@ -333,7 +333,7 @@ static void a_node_alone_does_not_start(void **state)
 }
 
 /* The cluster once had three nodes. */
-static void who_is_left_alone_does_not_start(void **state)
+static void a_damaged_last_member_does_not_start(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader = GIVEN_CLUSTER(kit);
@@ -355,7 +355,7 @@ static void who_is_left_alone_does_not_start(void **state)
 	refuses(leader, "damaged at offset");
 }
 
-static void an_unknown_promise_is_not_guessed(void **state)
+static void a_lost_term_and_vote_are_not_guessed(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader, *k = GIVEN_STOPPED(kit, &leader);
@@ -522,16 +522,16 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		THREE(a_damaged_log_is_repaired),
 		THREE(a_log_that_is_gone_is_repaired),
-		THREE(a_log_of_yesterday_is_repaired),
+		THREE(a_rolled_back_log_is_repaired),
 		THREE(a_damaged_state_is_repaired_by_a_snapshot),
-		THREE(the_damaged_do_not_vote),
+		THREE(damaged_nodes_do_not_vote),
 		THREE(too_many_damaged_stay_without_a_leader),
-		THREE(a_crash_before_it_is_cleared_begins_it_again),
-		THREE(one_set_is_kept),
+		THREE(a_crash_before_the_folder_is_cleared_restarts_repair),
+		THREE(only_one_set_of_damaged_files_is_kept),
 		THREE(the_founder_of_a_cluster_that_grew_is_repaired),
-		THREE(a_node_alone_does_not_start),
-		THREE(who_is_left_alone_does_not_start),
-		THREE(an_unknown_promise_is_not_guessed),
+		THREE(a_damaged_single_node_does_not_start),
+		THREE(a_damaged_last_member_does_not_start),
+		THREE(a_lost_term_and_vote_are_not_guessed),
 		THREE(what_a_newer_release_wrote_is_left_alone),
 		THREE(a_repair_that_a_newer_release_began_is_left_to_it),
 		cmocka_unit_test(the_file_says_what_was_saved),

@@ -103,7 +103,7 @@ static void WHEN_OPENED(const struct fixture *f, struct data_folder *home)
 	buffer_deinit(&said);
 }
 
-static void a_missing_one_is_made_and_goes_again(void **state)
+static void a_missing_folder_is_created_and_removed_again(void **state)
 {
 	const struct fixture *f = *state;
 	struct data_folder home;
@@ -157,7 +157,7 @@ static void the_text_log_stays(void **state)
 }
 
 /* A node checks for room before it has an identity. */
-static void what_a_first_start_cut_short_left_is_fresh(void **state)
+static void the_folder_of_an_interrupted_first_start_is_fresh(void **state)
 {
 	const struct fixture *f = *state;
 	struct data_folder home;
@@ -208,7 +208,7 @@ static void what_is_not_ours_is_left_alone(void **state)
 	assert_int_equal(mode_of(f), 0755);
 }
 
-static void what_others_write_to_is_refused(void **state)
+static void a_folder_writable_by_others_is_refused(void **state)
 {
 	const struct fixture *f = *state;
 
@@ -219,7 +219,7 @@ static void what_others_write_to_is_refused(void **state)
 	assert_int_equal(mode_of(f), 0770);
 }
 
-static void what_others_read_is_closed_to_them(void **state)
+static void a_folder_readable_by_others_is_made_private(void **state)
 {
 	const struct fixture *f = *state;
 	struct data_folder home;
@@ -286,16 +286,16 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
-		TEST(a_missing_one_is_made_and_goes_again),
+		TEST(a_missing_folder_is_created_and_removed_again),
 		TEST(an_empty_one_is_empty_again),
 		TEST(the_text_log_stays),
 		TEST(the_identity_goes_after_the_log),
-		TEST(what_a_first_start_cut_short_left_is_fresh),
+		TEST(the_folder_of_an_interrupted_first_start_is_fresh),
 		TEST(one_with_an_identity_is_not_fresh),
 		TEST(one_with_a_state_is_not_fresh),
 		TEST(what_is_not_ours_is_left_alone),
-		TEST(what_others_write_to_is_refused),
-		TEST(what_others_read_is_closed_to_them),
+		TEST(a_folder_writable_by_others_is_refused),
+		TEST(a_folder_readable_by_others_is_made_private),
 		TEST(a_file_is_no_folder),
 	};
 

@@ -63,7 +63,7 @@ static void a_newcomer_may_be_restarted_at_any_time(void **state)
 	assert_all_have(kit, 50000);
 }
 
-static void who_was_not_added_is_told_the_command(void **state)
+static void an_uninvited_node_is_told_the_command_to_add_it(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *first = GIVEN_FOUNDER(kit);
@@ -77,7 +77,7 @@ static void who_was_not_added_is_told_the_command(void **state)
 	assert_true(kit_await_members(k, "n1:voter n2:voter"));
 }
 
-static void who_can_not_listen_where_it_was_added_does_not_join(void **state)
+static void a_node_that_cannot_bind_its_address_does_not_join(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *first = GIVEN_FOUNDER(kit);
@@ -122,9 +122,10 @@ int main(void)
 		KIT_TEST(GIVEN_THREE,
 			 a_removed_node_that_is_added_again_comes_back),
 		KIT_TEST(GIVEN_TWO, a_newcomer_may_be_restarted_at_any_time),
-		KIT_TEST(GIVEN_TWO, who_was_not_added_is_told_the_command),
 		KIT_TEST(GIVEN_TWO,
-			 who_can_not_listen_where_it_was_added_does_not_join),
+			 an_uninvited_node_is_told_the_command_to_add_it),
+		KIT_TEST(GIVEN_TWO,
+			 a_node_that_cannot_bind_its_address_does_not_join),
 		KIT_TEST(GIVEN_TWO, a_member_of_another_cluster_does_not_join),
 	};
 

@@ -56,7 +56,7 @@ static void a_learner_that_is_down_is_not_promoted(void **state)
 
 /* The node's machine has vanished, but its connection to the leader looks
  * open. */
-static void a_name_is_not_bound_to_who_was_cut_off(void **state)
+static void a_name_is_not_bound_to_a_disconnected_node(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *k = &kit->nodes[2];
@@ -96,7 +96,7 @@ static bool hears(const struct node_status *status, uint64_t voters)
 }
 
 /* The leader would accept no proposals during the futile transfer. */
-static void leadership_does_not_go_to_who_is_silent(void **state)
+static void leadership_does_not_go_to_a_silent_voter(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader = GIVEN_STEADY(kit);
@@ -122,7 +122,7 @@ static void leadership_does_not_go_to_who_is_silent(void **state)
 }
 
 /* The target was heard a moment ago, so the transfer begins and then fails. */
-static void who_asked_for_a_transfer_is_told_that_it_failed(void **state)
+static void a_failed_transfer_is_reported_to_the_requester(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader = GIVEN_STEADY(kit);
@@ -213,7 +213,9 @@ static int GIVEN_CALL(struct kit *kit, struct kit_node *to, uint64_t boot)
 }
 
 /* Accept the connection of a node to n3. */
-static struct caller_ear GIVEN_EAR(struct kit *kit, struct kit_node *of) {
+static struct caller_ear given_accepted_call(struct kit *kit,
+					     struct kit_node *of)
+{
 	struct buffer hello = {0};
 	struct caller_ear ear;
 
@@ -223,9 +225,8 @@ static struct caller_ear GIVEN_EAR(struct kit *kit, struct kit_node *of) {
 	return ear;
 }
 
-static void
-ask_to_remove(int fd, uint64_t number, uint64_t ticket, uint32_t asked,
-	      const char *name)
+static void ask_to_remove(int fd, uint64_t number, uint64_t ticket,
+			  uint32_t asked, const char *name)
 {
 	struct wire_change change = {
 		.ticket = ticket, .kind = MEMBER_REMOVE, .asked = asked};
@@ -247,13 +248,13 @@ static const struct wire_changed *hear_answer(struct caller_ear *ear)
 
 /* member_request.c, X1: otherwise one copy of the request could be refused, and
  * the other carried out a moment later. */
-static void who_asks_again_is_answered_once(void **state)
+static void a_repeated_request_is_answered_once(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader = GIVEN_N3_BY_HAND(kit);
 	const char *other = other_than(kit, leader)->name;
 	int fd = GIVEN_CALL(kit, leader, 1);
-	struct caller_ear ear = GIVEN_EAR(kit, leader);
+	struct caller_ear ear = given_accepted_call(kit, leader);
 
 	ask_to_remove(fd, 1, 5, 0, other);
 	ask_to_remove(fd, 2, 5, 1, other);
@@ -270,12 +271,12 @@ static void who_asks_again_is_answered_once(void **state)
 }
 
 /* Two runs of a node may use the same tickets. */
-static void what_an_earlier_start_asked_for_is_forgotten(void **state)
+static void requests_from_before_a_restart_are_forgotten(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader = GIVEN_N3_BY_HAND(kit);
 	int old = GIVEN_CALL(kit, leader, 1);
-	struct caller_ear ear = GIVEN_EAR(kit, leader);
+	struct caller_ear ear = given_accepted_call(kit, leader);
 	int fd;
 
 	ask_to_remove(old, 1, 5, 0, other_than(kit, leader)->name);
@@ -322,7 +323,7 @@ static void an_answer_to_an_earlier_question_is_not_taken(void **state)
 
 /* member_request.c, X1: a lagging node may have an outdated configuration in
  * which the change appears to be done. */
-static void what_is_done_is_not_seen_in_an_earlier_configuration(void **state)
+static void an_earlier_configuration_does_not_complete_a_change(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader = GIVEN_N3_BY_HAND(kit);
@@ -402,7 +403,7 @@ static struct stalled GIVEN_NEW_LEADER(struct kit *kit) {
 	struct kit_node *k = other_than(kit, old);
 	struct stalled s = {.fd = GIVEN_CALL(kit, k, 1), .number = 1};
 
-	s.ear = GIVEN_EAR(kit, k);
+	s.ear = given_accepted_call(kit, k);
 	kit_stop(old);
 	while (hear_core(&s)->kind != RAFT_APPEND) {
 		say_core(&s);
@@ -445,21 +446,22 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		KIT_TEST(GIVEN_TWO, a_learner_that_is_down_is_not_promoted),
-		KIT_TEST(GIVEN_THREE, a_name_is_not_bound_to_who_was_cut_off),
-		KIT_TEST(GIVEN_THREE, leadership_does_not_go_to_who_is_silent),
 		KIT_TEST(GIVEN_THREE,
-			 who_asked_for_a_transfer_is_told_that_it_failed),
+			 a_name_is_not_bound_to_a_disconnected_node),
+		KIT_TEST(GIVEN_THREE, leadership_does_not_go_to_a_silent_voter),
+		KIT_TEST(GIVEN_THREE,
+			 a_failed_transfer_is_reported_to_the_requester),
 		KIT_TEST(GIVEN_THREE,
 			 a_removal_that_leaves_a_silent_majority_is_refused),
-		KIT_TEST(GIVEN_THREE, who_asks_again_is_answered_once),
+		KIT_TEST(GIVEN_THREE, a_repeated_request_is_answered_once),
 		KIT_TEST(GIVEN_THREE,
-			 what_an_earlier_start_asked_for_is_forgotten),
+			 requests_from_before_a_restart_are_forgotten),
 		KIT_TEST(GIVEN_THREE,
 			 an_answer_to_an_earlier_question_is_not_taken),
 		KIT_TEST(GIVEN_THREE,
 			 a_new_leader_refuses_nothing_before_its_first_commit),
 		KIT_TEST(GIVEN_THREE,
-			 what_is_done_is_not_seen_in_an_earlier_configuration),
+			 an_earlier_configuration_does_not_complete_a_change),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/leader_members", tests,

@@ -61,7 +61,7 @@ static struct kit_node *GIVEN_INVITED_AND_RUNNING(struct kit *kit)
 
 /* --- Replacing ------------------------------------------------------------ */
 
-static void who_runs_is_not_replaced_under_its_name(void **state)
+static void a_running_node_is_not_replaced_under_its_name(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader = GIVEN_STEADY(kit);
@@ -93,7 +93,7 @@ static void a_learner_that_runs_is_not_replaced_either(void **state)
 
 /* The node was heard a moment ago, as after a kill. The leader's connection to
  * it looks open, as after a power cut. */
-static void who_has_just_ended_is_replaced(void **state)
+static void a_node_that_just_stopped_can_be_replaced(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *k = &kit->nodes[2];
@@ -116,7 +116,7 @@ static void who_has_just_ended_is_replaced(void **state)
 
 /* The old node leaves only when the new one has joined, so no vote is missing
  * in between. */
-static void who_runs_may_be_replaced_by_another_name(void **state)
+static void a_running_node_can_be_replaced_under_another_name(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *first = GIVEN_FOUNDER(kit);
@@ -159,10 +159,12 @@ static void an_invitation_is_taken_back_without_the_member(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		KIT_TEST(GIVEN_THREE, who_runs_is_not_replaced_under_its_name),
+		KIT_TEST(GIVEN_THREE,
+			 a_running_node_is_not_replaced_under_its_name),
 		KIT_TEST(GIVEN_TWO, a_learner_that_runs_is_not_replaced_either),
-		KIT_TEST(GIVEN_THREE, who_has_just_ended_is_replaced),
-		KIT_TEST(GIVEN_THREE, who_runs_may_be_replaced_by_another_name),
+		KIT_TEST(GIVEN_THREE, a_node_that_just_stopped_can_be_replaced),
+		KIT_TEST(GIVEN_THREE,
+			 a_running_node_can_be_replaced_under_another_name),
 		KIT_TEST(GIVEN_THREE,
 			 an_invitation_is_taken_back_without_the_member),
 	};

@@ -128,7 +128,7 @@ static void until_it_rises_a_node_may_go_back(void **state)
 	assert_true(kit_await_status(&kit->nodes[0], names_missing, 0));
 }
 
-static void level_now_waits_for_nobodys_hour(void **state)
+static void level_now_skips_the_waiting_period(void **state)
 {
 	struct kit *kit = *state;
 
@@ -191,7 +191,7 @@ static void an_old_program_refuses_the_folder_of_a_higher_level(void **state)
 
 /* The node was down when the level rose. It knew the new level when it was last
  * heard. */
-static void who_comes_back_with_an_old_program_is_not_spoken_to(void **state)
+static void a_member_that_returns_with_an_old_release_is_refused(void **state)
 {
 	struct kit *kit = *state;
 
@@ -225,12 +225,12 @@ int main(void)
 		KIT_TEST(GIVEN_THREE,
 			 the_level_rises_once_every_member_has_known_the_next),
 		KIT_TEST(GIVEN_THREE, until_it_rises_a_node_may_go_back),
-		KIT_TEST(GIVEN_THREE, level_now_waits_for_nobodys_hour),
+		KIT_TEST(GIVEN_THREE, level_now_skips_the_waiting_period),
 		KIT_TEST(GIVEN_THREE, a_held_level_does_not_rise),
 		KIT_TEST(GIVEN_THREE,
 			 an_old_program_refuses_the_folder_of_a_higher_level),
 		KIT_TEST(GIVEN_THREE,
-			 who_comes_back_with_an_old_program_is_not_spoken_to),
+			 a_member_that_returns_with_an_old_release_is_refused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

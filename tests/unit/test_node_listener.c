@@ -70,7 +70,7 @@ static void peers_that_were_given_the_old_address_call_the_new_one(void **state)
 	assert_true(kit_await(k, 10));
 }
 
-static void what_is_asked_for_by_itself_wins_and_is_said(void **state)
+static void an_explicit_listen_address_wins_and_is_logged(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *k = GIVEN_MOVED_N2(kit, kit->nodes[3].address);
@@ -88,7 +88,7 @@ static void what_is_asked_for_by_itself_wins_and_is_said(void **state)
 }
 
 /* The machine has a new address, which so far is only in --peers. */
-static void an_address_of_no_machine_here_gives_way_to_peers(void **state)
+static void a_non_local_address_falls_back_to_the_peer_list(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *k = GIVEN_MOVED_N2(kit, "[100::1]:7420");
@@ -105,7 +105,7 @@ static void an_address_of_no_machine_here_gives_way_to_peers(void **state)
 
 /* An address that was set on another node must not expose this one to the
  * network. */
-static void who_listens_on_loopback_only_is_not_called_beyond(void **state)
+static void a_move_to_a_network_address_requires_insecure(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *k = GIVEN_MOVED_N2(kit, "255.255.255.255:7");
@@ -171,14 +171,14 @@ int main(void)
 		KIT_TEST(GIVEN_FOUR,
 			 a_member_listens_where_its_cluster_calls_it),
 		KIT_TEST(GIVEN_FOUR,
-			 who_listens_on_loopback_only_is_not_called_beyond),
+			 a_move_to_a_network_address_requires_insecure),
 		KIT_TEST(
 			GIVEN_FOUR,
 			peers_that_were_given_the_old_address_call_the_new_one),
 		KIT_TEST(GIVEN_FOUR,
-			 what_is_asked_for_by_itself_wins_and_is_said),
+			 an_explicit_listen_address_wins_and_is_logged),
 		KIT_TEST(GIVEN_FOUR,
-			 an_address_of_no_machine_here_gives_way_to_peers),
+			 a_non_local_address_falls_back_to_the_peer_list),
 		KIT_TEST(GIVEN_FOUR, an_invitation_says_how_to_start_it),
 	};
 

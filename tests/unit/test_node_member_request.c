@@ -103,7 +103,7 @@ static void a_leader_may_be_removed_and_ends(void **state)
 }
 
 /* The node may never receive the entry that removes it. */
-static void who_asks_for_its_own_removal_is_told(void **state)
+static void a_node_that_requests_its_own_removal_is_answered(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader = GIVEN_CLUSTER(kit);
@@ -356,7 +356,8 @@ int main(void)
 		KIT_TEST(GIVEN_FIVE,
 			 a_cluster_shrinks_from_five_to_three_to_one),
 		KIT_TEST(GIVEN_THREE, a_leader_may_be_removed_and_ends),
-		KIT_TEST(GIVEN_THREE, who_asks_for_its_own_removal_is_told),
+		KIT_TEST(GIVEN_THREE,
+			 a_node_that_requests_its_own_removal_is_answered),
 		KIT_TEST(
 			GIVEN_TWO,
 			a_learner_reads_and_writes_and_stays_one_until_promoted),

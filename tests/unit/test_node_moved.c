@@ -44,7 +44,7 @@ static void THEN_IT_IS_BACK(struct kit *kit, struct kit_node *k)
 	assert_string_equal(status_of(k).waiting, "");
 }
 
-static void who_was_away_finds_the_others_by_join(void **state)
+static void a_returning_node_finds_moved_members_by_join(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *away = GIVEN_OTHERS_MOVED(kit);
@@ -56,7 +56,7 @@ static void who_was_away_finds_the_others_by_join(void **state)
 }
 
 /* The node needs no option, as documented, because the others connect to it. */
-static void who_was_away_finds_the_others_as_they_call(void **state)
+static void a_returning_node_finds_moved_members_when_they_connect(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *away = GIVEN_OTHERS_MOVED(kit);
@@ -91,7 +91,8 @@ static void a_leader_that_is_only_heard_is_no_quorum(void **state)
 }
 
 /* The others still dial the node's old address. */
-static void who_moved_untold_is_named_the_command(void **state)
+static void
+an_unannounced_move_is_reported_with_the_command_to_run(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *k = &kit->nodes[2];
@@ -114,10 +115,14 @@ static void who_moved_untold_is_named_the_command(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		KIT_TEST(GIVEN_FIVE, who_was_away_finds_the_others_by_join),
 		KIT_TEST(GIVEN_FIVE,
-			 who_was_away_finds_the_others_as_they_call),
-		KIT_TEST(GIVEN_FOUR, who_moved_untold_is_named_the_command),
+			 a_returning_node_finds_moved_members_by_join),
+		KIT_TEST(
+			GIVEN_FIVE,
+			a_returning_node_finds_moved_members_when_they_connect),
+		KIT_TEST(
+			GIVEN_FOUR,
+			an_unannounced_move_is_reported_with_the_command_to_run),
 		KIT_TEST(GIVEN_FOUR, a_leader_that_is_only_heard_is_no_quorum),
 	};
 

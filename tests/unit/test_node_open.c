@@ -300,7 +300,7 @@ static raft_index commit_of(struct kit *kit)
 
 /* The node was killed after it had served entry 3. It must never serve an older
  * state. */
-static void what_was_shown_before_a_kill_is_committed(void **state)
+static void entries_served_before_a_kill_stay_committed(void **state)
 {
 	struct kit *kit = *state;
 
@@ -310,7 +310,7 @@ static void what_was_shown_before_a_kill_is_committed(void **state)
 	assert_int_equal(commit_of(kit), 3);
 }
 
-static void a_mark_beyond_the_log_is_not_believed(void **state)
+static void a_saved_commit_index_beyond_the_log_is_ignored(void **state)
 {
 	struct kit *kit = *state;
 
@@ -341,8 +341,10 @@ int main(void)
 		KIT_TEST(GIVEN_TWO, a_log_without_an_identity_is_refused),
 		KIT_TEST(GIVEN_TWO, a_lost_log_is_never_begun_again),
 		KIT_TEST(GIVEN_TWO, a_state_from_beyond_the_log_is_refused),
-		KIT_TEST(GIVEN_TWO, what_was_shown_before_a_kill_is_committed),
-		KIT_TEST(GIVEN_TWO, a_mark_beyond_the_log_is_not_believed),
+		KIT_TEST(GIVEN_TWO,
+			 entries_served_before_a_kill_stay_committed),
+		KIT_TEST(GIVEN_TWO,
+			 a_saved_commit_index_beyond_the_log_is_ignored),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/open", tests, NULL, NULL);

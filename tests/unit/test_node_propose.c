@@ -16,7 +16,7 @@
 
 /* The leader uses a new connection before the follower has noticed the end of
  * the old one. A refusal may have been lost with the old one. */
-static void a_replaced_link_is_another_way(void **state)
+static void a_replaced_connection_is_a_new_route(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader = GIVEN_CLUSTER(kit);
@@ -57,7 +57,7 @@ static void GIVEN_PROPOSE_AND_NOISE(struct buffer *out)
 	buffer_append(out, noise, sizeof noise);
 }
 
-static void a_refusal_waits_for_a_way(void **state)
+static void a_refusal_waits_for_a_route(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *alone = &kit->nodes[0], *gone = &kit->nodes[1];
@@ -93,8 +93,8 @@ static void a_refusal_waits_for_a_way(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		KIT_TEST(GIVEN_THREE, a_replaced_link_is_another_way),
-		KIT_TEST(GIVEN_TWO, a_refusal_waits_for_a_way),
+		KIT_TEST(GIVEN_THREE, a_replaced_connection_is_a_new_route),
+		KIT_TEST(GIVEN_TWO, a_refusal_waits_for_a_route),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/propose", tests, NULL,

@@ -41,7 +41,7 @@ static void a_member_that_lost_its_data_is_told_to_be_replaced(void **state)
 }
 
 /* The other nodes only know the leader, which is not in this node's --peers. */
-static void who_lost_its_data_hears_of_it_from_a_later_member(void **state)
+static void a_wiped_node_is_told_by_a_member_that_joined_later(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *lost = &kit->nodes[1], *later = &kit->nodes[3];
@@ -64,7 +64,7 @@ static void who_lost_its_data_hears_of_it_from_a_later_member(void **state)
 }
 
 /* The node has never run a core, so no other node relies on its data. */
-static void who_is_denied_before_it_was_a_member_leaves_nothing(void **state)
+static void a_node_denied_before_joining_leaves_no_data(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *k = &kit->nodes[2];
@@ -109,7 +109,8 @@ static bool is_denied_when_called(struct kit_node *k, struct kit_node *by)
 
 /* The leader still dials the lost node when its successor is already
  * running. */
-static void who_is_invited_is_not_denied_where_the_lost_one_was(void **state)
+static void
+an_invited_node_is_admitted_at_the_lost_members_address(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *k = &kit->nodes[2];
@@ -155,7 +156,7 @@ static void a_removed_member_is_told_whatever_its_log_ends_with(void **state)
 	buffer_deinit(&hello);
 }
 
-static void who_is_removed_is_told_whatever_it_called_with(void **state)
+static void a_removed_member_is_told_whatever_its_hello_said(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *k = &kit->nodes[2];
@@ -267,7 +268,7 @@ static void GIVEN_N2_ENDS_A_CALL_OF_N1(struct kit *kit)
 	close(ear.fd);
 }
 
-static void who_greets_and_refuses_is_called_less_and_less_often(void **state)
+static void reconnects_back_off_if_a_peer_refuses_after_hello(void **state)
 {
 	struct kit *kit = *state;
 	raft_ms began;
@@ -493,24 +494,25 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		KIT_TEST(GIVEN_FOUR,
-			 who_lost_its_data_hears_of_it_from_a_later_member),
+			 a_wiped_node_is_told_by_a_member_that_joined_later),
 		KIT_TEST(GIVEN_THREE,
 			 a_member_that_lost_its_data_is_told_to_be_replaced),
 		KIT_TEST(GIVEN_THREE,
-			 who_is_denied_before_it_was_a_member_leaves_nothing),
-		KIT_TEST(GIVEN_THREE,
-			 who_is_invited_is_not_denied_where_the_lost_one_was),
+			 a_node_denied_before_joining_leaves_no_data),
+		KIT_TEST(
+			GIVEN_THREE,
+			an_invited_node_is_admitted_at_the_lost_members_address),
 		KIT_TEST(GIVEN_THREE,
 			 a_removed_member_is_told_whatever_its_log_ends_with),
 		KIT_TEST(GIVEN_THREE,
-			 who_is_removed_is_told_whatever_it_called_with),
+			 a_removed_member_is_told_whatever_its_hello_said),
 		KIT_TEST(GIVEN_FOUR,
 			 a_name_the_cluster_does_not_know_is_told_so),
 		KIT_TEST(GIVEN_THREE, a_member_of_another_cluster_is_left_out),
 		KIT_TEST(GIVEN_THREE,
 			 the_data_of_another_cluster_is_refused_by_its_node),
 		KIT_TEST(GIVEN_TWO,
-			 who_greets_and_refuses_is_called_less_and_less_often),
+			 reconnects_back_off_if_a_peer_refuses_after_hello),
 		KIT_TEST(GIVEN_THREE, different_peer_lists_wait_and_say_so),
 		KIT_TEST(GIVEN_THREE, noise_is_closed_and_counted),
 		KIT_TEST(GIVEN_THREE,

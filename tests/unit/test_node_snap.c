@@ -24,7 +24,7 @@ static bool has_taken(const struct node_status *status, uint64_t bytes)
 	return status->snapshots.bytes_taken >= bytes;
 }
 
-static void a_follower_beyond_the_cut_catches_up(void **state)
+static void a_follower_behind_the_compacted_log_catches_up(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader;
@@ -79,7 +79,7 @@ static void write_beyond_the_log(struct kit_node *k, raft_index has)
 	assert_true(kit_await_status(k, begins_after, has));
 }
 
-static void a_newcomer_gets_what_the_log_has_not(void **state)
+static void a_newcomer_gets_compacted_entries_by_snapshot(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *first = GIVEN_FOUNDER(kit);
@@ -103,7 +103,7 @@ static void a_newcomer_gets_what_the_log_has_not(void **state)
 
 /* docs/known-bugs.md, 34 and 35: the configurations of the old log are gone
  * with it. */
-static void who_was_away_has_the_members_of_the_snapshot(void **state)
+static void a_returning_node_takes_the_snapshots_configuration(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *first = GIVEN_FOUNDER(kit);
@@ -157,10 +157,10 @@ static void the_rate_is_kept(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(a_follower_beyond_the_cut_catches_up),
+		TEST(a_follower_behind_the_compacted_log_catches_up),
 		TEST(writes_go_on_while_it_is_sent),
-		TEST(a_newcomer_gets_what_the_log_has_not),
-		TEST(who_was_away_has_the_members_of_the_snapshot),
+		TEST(a_newcomer_gets_compacted_entries_by_snapshot),
+		TEST(a_returning_node_takes_the_snapshots_configuration),
 		TEST(the_rate_is_kept),
 	};
 

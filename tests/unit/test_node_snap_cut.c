@@ -36,7 +36,7 @@ static bool has_kept(const struct node_status *status, uint64_t bytes)
 
 /* --- What goes wrong ------------------------------------------------------ */
 
-static void a_transfer_that_was_cut_is_gone_on_with(void **state)
+static void an_interrupted_transfer_is_resumed(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader, *away;
@@ -61,7 +61,7 @@ static void a_transfer_that_was_cut_is_gone_on_with(void **state)
 }
 
 /* The other node's snapshot has most files in common with the first one's. */
-static void a_new_leader_goes_on_where_the_old_one_was(void **state)
+static void a_new_leader_resumes_the_old_leaders_transfer(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader, *away, *other;
@@ -110,7 +110,7 @@ static void the_leader_may_change_while_it_is_loaded(void **state)
 
 /* The node then has the state of the snapshot, but may still have the old
  * log. */
-static void a_stop_while_it_is_loaded_is_mended(void **state)
+static void a_node_recovers_from_a_stop_during_an_install(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader;
@@ -141,7 +141,7 @@ static void go_back_to(struct kit_node *k, const char *copy)
 	mem_free(command);
 }
 
-static void a_crash_before_the_state_is_replaced_is_mended(void **state)
+static void a_node_recovers_from_a_crash_before_the_state_swap(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader;
@@ -165,7 +165,7 @@ static void a_crash_before_the_state_is_replaced_is_mended(void **state)
 	assert_all_have(kit, 110 + LONG);
 }
 
-static void a_crash_between_state_and_log_is_mended(void **state)
+static void a_node_recovers_from_a_crash_before_the_log_reset(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader;
@@ -194,12 +194,12 @@ static void a_crash_between_state_and_log_is_mended(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(a_transfer_that_was_cut_is_gone_on_with),
-		TEST(a_new_leader_goes_on_where_the_old_one_was),
+		TEST(an_interrupted_transfer_is_resumed),
+		TEST(a_new_leader_resumes_the_old_leaders_transfer),
 		TEST(the_leader_may_change_while_it_is_loaded),
-		TEST(a_stop_while_it_is_loaded_is_mended),
-		TEST(a_crash_before_the_state_is_replaced_is_mended),
-		TEST(a_crash_between_state_and_log_is_mended),
+		TEST(a_node_recovers_from_a_stop_during_an_install),
+		TEST(a_node_recovers_from_a_crash_before_the_state_swap),
+		TEST(a_node_recovers_from_a_crash_before_the_log_reset),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/snap: interruptions",

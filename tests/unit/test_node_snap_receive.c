@@ -238,7 +238,7 @@ static void what_is_here_already_is_not_sent(void **state)
 
 /* An earlier attempt has left so much data that hashing it takes longer than a
  * sweep. The sender must be told that the receiver is still working. */
-static void who_works_on_an_offer_says_so(void **state)
+static void a_receiver_reports_that_it_is_busy_with_an_offer(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *k = &kit->nodes[2];
@@ -358,7 +358,7 @@ static void a_corrupt_chunk_ends_the_connection(void **state)
 	end(&t);
 }
 
-static void a_file_that_is_not_what_was_read_is_refused(void **state)
+static void a_file_with_the_wrong_checksum_is_refused(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *k = &kit->nodes[2];
@@ -411,12 +411,12 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_whole_snapshot_is_loaded_and_told),
 		TEST(what_is_here_already_is_not_sent),
-		TEST(who_works_on_an_offer_says_so),
+		TEST(a_receiver_reports_that_it_is_busy_with_an_offer),
 		TEST(the_leaders_second_connection_takes_over),
 		TEST(a_second_one_is_not_taken_while_one_is_loaded),
 		TEST(an_offer_of_an_old_term_is_refused),
 		TEST(a_corrupt_chunk_ends_the_connection),
-		TEST(a_file_that_is_not_what_was_read_is_refused),
+		TEST(a_file_with_the_wrong_checksum_is_refused),
 		TEST(frames_out_of_place_end_the_connection),
 	};
 

@@ -88,7 +88,7 @@ static int setup(void **state)
 	return 0;
 }
 
-static void close_ear(struct caller_ear *ear)
+static void close_listener(struct caller_ear *ear)
 {
 	if (ear->fd > 0) {
 		close(ear->fd);
@@ -103,8 +103,8 @@ static int teardown(void **state)
 
 	shutdown(s->link.fd, SHUT_RDWR);
 	pthread_join(s->thread, NULL);
-	close_ear(&s->link);
-	close_ear(&s->snap);
+	close_listener(&s->link);
+	close_listener(&s->snap);
 	close(s->in);
 	return kit_teardown(state);
 }
@@ -122,7 +122,7 @@ static struct caller_ear answer(struct stand_in *s, enum wire_purpose purpose)
 
 	do {
 		assert_true(seconds() - began < OFFER_SECONDS);
-		close_ear(&ear);
+		close_listener(&ear);
 		ear.fd = caller_called(s->away);
 		assert_true(caller_hears(&ear, WIRE_HELLO, &body));
 		assert_int_equal(wire_decode(body, WIRE_HELLO, &greeting), 0);
@@ -223,7 +223,7 @@ static void say_verdict(struct stand_in *s, int status, raft_index index)
 
 /* --- The normal case ------------------------------------------------------ */
 
-static void an_offer_tells_what_it_is(void **state)
+static void an_offer_describes_the_snapshot(void **state)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	(void)state;
@@ -264,7 +264,7 @@ static void row_34_an_offer_has_the_committed_members(void **state)
 			 false);
 	assert_true(kit_await_status(s->leader, has_a_change_under_way, 0));
 	say_verdict(s, STATUS_NO_SPACE, 0);
-	close_ear(&s->snap);
+	close_listener(&s->snap);
 
 	GIVEN_OFFER(s);
 
@@ -275,7 +275,7 @@ static void row_34_an_offer_has_the_committed_members(void **state)
 	assert_true(kit_await_status(s->leader, has_a_change_under_way, 0));
 }
 
-static void chunks_wait_for_who_takes_them(void **state)
+static void chunks_wait_for_the_receiver(void **state)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	uint64_t came = 0, number;
@@ -299,7 +299,7 @@ static void chunks_wait_for_who_takes_them(void **state)
 	assert_int_equal(came, SNAP_WINDOW_BYTES);
 }
 
-static void what_is_there_is_left_out(void **state)
+static void data_that_the_receiver_has_is_skipped(void **state)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	struct snap_piece first = {0};
@@ -320,7 +320,7 @@ static void what_is_there_is_left_out(void **state)
 	assert_int_equal(message.chunk.hash, XXH3_64bits_digest(hash));
 	first = (struct snap_piece){0, MIB, XXH3_64bits_digest(hash)};
 	(void)XXH3_freeState(hash);
-	close_ear(&s->snap);
+	close_listener(&s->snap);
 	assert_true(kit_await_status(s->leader, has_failed, 1));
 
 	GIVEN_OFFER(s);
@@ -347,7 +347,7 @@ static void say_ping(struct stand_in *s, enum snap_ping ping)
 }
 
 /* The receiver hashes its files, which may exceed the timeout for an answer. */
-static void who_works_on_an_offer_is_waited_for(void **state)
+static void the_sender_waits_for_a_busy_receiver(void **state)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	struct bytes body;
@@ -393,7 +393,7 @@ static void a_copy_may_take_its_time(void **state)
 
 /* --- What goes wrong ------------------------------------------------------ */
 
-static void who_refuses_is_asked_again_later(void **state)
+static void a_refused_offer_is_repeated_later(void **state)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	double began;
@@ -403,7 +403,7 @@ static void who_refuses_is_asked_again_later(void **state)
 	say_verdict(s, STATUS_NO_SPACE, 0);
 	began = seconds();
 	assert_true(kit_await_status(s->leader, has_failed, 1));
-	close_ear(&s->snap);
+	close_listener(&s->snap);
 
 	GIVEN_OFFER(s);
 	assert_true(seconds() - began > SNAP_AGAIN_MS / 1000.0 - 0.1);
@@ -419,7 +419,7 @@ static void nonsense_ends_the_transfer(void **state)
 	say_have(s, NULL, 0);
 	say_ack(s, 1ULL << 40); /* more than was sent */
 	assert_true(kit_await_status(s->leader, has_failed, 1));
-	close_ear(&s->snap);
+	close_listener(&s->snap);
 
 	GIVEN_OFFER(s);
 	buffer_append(&noise, "noise", 5);
@@ -433,13 +433,13 @@ static void nonsense_ends_the_transfer(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(an_offer_tells_what_it_is),
+		TEST(an_offer_describes_the_snapshot),
 		TEST(row_34_an_offer_has_the_committed_members),
-		TEST(chunks_wait_for_who_takes_them),
-		TEST(what_is_there_is_left_out),
-		TEST(who_works_on_an_offer_is_waited_for),
+		TEST(chunks_wait_for_the_receiver),
+		TEST(data_that_the_receiver_has_is_skipped),
+		TEST(the_sender_waits_for_a_busy_receiver),
 		TEST(a_copy_may_take_its_time),
-		TEST(who_refuses_is_asked_again_later),
+		TEST(a_refused_offer_is_repeated_later),
 		TEST(nonsense_ends_the_transfer),
 	};
 

@@ -88,7 +88,7 @@ static void a_leader_hands_over_when_it_is_told_to(void **state)
 }
 
 /* The leader would accept no proposals during the attempt. */
-static void a_leader_does_not_hand_over_to_who_is_away(void **state)
+static void a_leader_does_not_hand_over_to_an_absent_voter(void **state)
 {
 	struct kit *kit = *state;
 	struct kit_node *leader = GIVEN_STEADY(kit);
@@ -115,7 +115,7 @@ int main(void)
 		KIT_TEST(GIVEN_THREE, a_leader_hands_over_before_it_ends),
 		KIT_TEST(GIVEN_THREE, a_leader_hands_over_when_it_is_told_to),
 		KIT_TEST(GIVEN_THREE,
-			 a_leader_does_not_hand_over_to_who_is_away),
+			 a_leader_does_not_hand_over_to_an_absent_voter),
 	};
 
 	return cmocka_run_group_tests_name("raft/node: leadership transfer",

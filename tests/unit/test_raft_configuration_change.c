@@ -100,7 +100,7 @@ static void only_legal_successors_are_taken(void **state)
 	solo_deinit(&s);
 }
 
-static void a_joint_one_is_left_for_its_own_voters(void **state)
+static void a_joint_configuration_leads_only_to_its_new_voters(void **state)
 {
 	(void)state;
 
@@ -121,7 +121,7 @@ static void a_joint_one_is_left_for_its_own_voters(void **state)
 }
 
 /* Known bugs 30, 32 and 38. */
-static void one_gate_for_every_change(void **state)
+static void every_change_has_the_same_preconditions(void **state)
 {
 	const struct raft_members *next = MEMBERS(VOTERS(1, 2, 3), LEARNERS(4));
 	(void)state;
@@ -157,7 +157,7 @@ static void changes_count_against_the_bytes_allowed(void **state)
 	solo_deinit(&s);
 }
 
-static void what_a_change_makes_a_majority_is_committed_at_once(void **state)
+static void entries_with_a_quorum_after_a_change_commit_at_once(void **state)
 {
 	(void)state;
 
@@ -181,7 +181,7 @@ static void what_a_change_makes_a_majority_is_committed_at_once(void **state)
 	solo_deinit(&s);
 }
 
-static void who_stays_keeps_what_is_known_of_it(void **state)
+static void a_remaining_member_keeps_its_progress(void **state)
 {
 	struct raft_peer_status peer;
 	(void)state;
@@ -207,12 +207,13 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_change_is_an_entry_and_counts_at_once),
 		cmocka_unit_test(only_legal_successors_are_taken),
-		cmocka_unit_test(a_joint_one_is_left_for_its_own_voters),
-		cmocka_unit_test(one_gate_for_every_change),
+		cmocka_unit_test(
+			a_joint_configuration_leads_only_to_its_new_voters),
+		cmocka_unit_test(every_change_has_the_same_preconditions),
 		cmocka_unit_test(changes_count_against_the_bytes_allowed),
 		cmocka_unit_test(
-			what_a_change_makes_a_majority_is_committed_at_once),
-		cmocka_unit_test(who_stays_keeps_what_is_known_of_it),
+			entries_with_a_quorum_after_a_change_commit_at_once),
+		cmocka_unit_test(a_remaining_member_keeps_its_progress),
 	};
 
 	return cmocka_run_group_tests_name("raft/configuration_change", tests,

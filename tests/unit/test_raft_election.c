@@ -40,7 +40,7 @@ static void timeouts_lie_between_one_and_two_election_times(void **state)
 	solo_deinit(&s);
 }
 
-static void a_promise_outlives_a_change_of_term(void **state)
+static void the_lease_promise_outlives_a_change_of_term(void **state)
 {
 	(void)state;
 
@@ -204,7 +204,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(
 			timeouts_lie_between_one_and_two_election_times),
-		cmocka_unit_test(a_promise_outlives_a_change_of_term),
+		cmocka_unit_test(the_lease_promise_outlives_a_change_of_term),
 		cmocka_unit_test(a_grant_waits_for_its_save),
 		cmocka_unit_test(a_leader_resigns_when_its_quorum_is_silent),
 		cmocka_unit_test(a_paused_leader_takes_no_proposal),

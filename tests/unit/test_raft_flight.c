@@ -61,7 +61,7 @@ static void it_at_most_doubles_with_each_answer(void **state)
 	assert_int_equal(flight_limit(&f, now), 2048 * FLIGHT_FIRST_BYTES);
 }
 
-static void a_long_way_is_no_slow_link(void **state)
+static void high_latency_is_not_low_bandwidth(void **state)
 {
 	(void)state;
 	begin();
@@ -125,7 +125,7 @@ int main(void)
 		cmocka_unit_test(
 			the_limit_settles_at_what_the_link_carries_in_the_slack),
 		cmocka_unit_test(it_at_most_doubles_with_each_answer),
-		cmocka_unit_test(a_long_way_is_no_slow_link),
+		cmocka_unit_test(high_latency_is_not_low_bandwidth),
 		cmocka_unit_test(a_link_that_becomes_slow_is_noticed),
 		cmocka_unit_test(one_pause_costs_no_more_than_half),
 		cmocka_unit_test(what_is_not_used_is_forgotten),

@@ -120,7 +120,7 @@ static void one_refusing_half_ends_a_campaign(void **state)
 }
 
 /* docs/known-bugs.md, 37. */
-static void one_half_of_one_voter_is_no_only_voter(void **state)
+static void a_lone_voter_in_one_half_is_not_the_only_voter(void **state)
 {
 	const struct raft_change joint = {2, {VOTERS(1), OUTGOING(1, 2, 3)}};
 	(void)state;
@@ -143,7 +143,8 @@ int main(void)
 		cmocka_unit_test(a_joint_leader_needs_to_hear_both_halves),
 		cmocka_unit_test(a_joint_candidate_needs_both_halves),
 		cmocka_unit_test(one_refusing_half_ends_a_campaign),
-		cmocka_unit_test(one_half_of_one_voter_is_no_only_voter),
+		cmocka_unit_test(
+			a_lone_voter_in_one_half_is_not_the_only_voter),
 	};
 
 	return cmocka_run_group_tests_name("raft/joint_configuration", tests,

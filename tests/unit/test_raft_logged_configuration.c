@@ -132,7 +132,7 @@ static void boot_knows_the_configurations_of_the_log(void **state)
 
 /* Known bug 63, for a node that has become the only voter. The previous leader
  * may still answer reads under a lease that this node acknowledged. */
-static void who_became_the_only_voter_waits_after_a_restart(void **state)
+static void a_new_sole_voter_waits_after_a_restart(void **state)
 {
 	struct raft_run runs[] = {{2, 9}, {3, 12}};
 	struct raft_boot boot = {
@@ -219,8 +219,7 @@ int main(void)
 		cmocka_unit_test(no_message_cuts_two_configurations),
 		cmocka_unit_test(unsound_configurations_are_ignored),
 		cmocka_unit_test(boot_knows_the_configurations_of_the_log),
-		cmocka_unit_test(
-			who_became_the_only_voter_waits_after_a_restart),
+		cmocka_unit_test(a_new_sole_voter_waits_after_a_restart),
 		cmocka_unit_test(
 			an_only_voter_does_not_stand_against_its_leader),
 		cmocka_unit_test(an_only_voter_keeps_its_promise),

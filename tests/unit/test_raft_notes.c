@@ -67,7 +67,7 @@ static void wait_quiet(void)
 	solo_clock(&s, s.config.election_ms);
 }
 
-static void row_64_who_went_back_does_not_stand(void **state)
+static void row_64_a_rolled_back_node_does_not_stand(void **state)
 {
 	(void)state;
 
@@ -79,7 +79,7 @@ static void row_64_who_went_back_does_not_stand(void **state)
 	solo_deinit(&s);
 }
 
-static void row_64_who_went_back_votes_for_logs_that_have_it(void **state)
+static void row_64_a_rolled_back_node_votes_only_for_complete_logs(void **state)
 {
 	(void)state;
 
@@ -95,7 +95,7 @@ static void row_64_who_went_back_votes_for_logs_that_have_it(void **state)
 }
 
 /* Only the candidate knows of the lost entry, and its own log lacks it too. */
-static void who_asks_for_a_vote_tells_what_it_knows(void **state)
+static void a_vote_request_carries_a_note(void **state)
 {
 	struct raft_msg ask = {
 		.kind = RAFT_VOTE,
@@ -113,7 +113,7 @@ static void who_asks_for_a_vote_tells_what_it_knows(void **state)
 	solo_deinit(&s);
 }
 
-static void who_stands_already_stops_when_it_is_told(void **state)
+static void a_candidate_withdraws_when_told_of_its_rollback(void **state)
 {
 	(void)state;
 
@@ -164,7 +164,7 @@ static void a_log_that_was_cut_has_lost_nothing(void **state)
 	solo_deinit(&s);
 }
 
-static void a_leader_that_went_back_with_its_memory_resigns(void **state)
+static void a_leader_rolled_back_with_its_memory_resigns(void **state)
 {
 	(void)state;
 
@@ -278,7 +278,7 @@ static void an_old_disk_goes_on_without_those_who_never_come(void **state)
 }
 
 /* The disk may have lost more entries than node 2 knows of. */
-static void who_went_back_waits_for_every_voter(void **state)
+static void a_rolled_back_node_waits_for_every_voter(void **state)
 {
 	(void)state;
 
@@ -322,7 +322,7 @@ static void an_old_disk_does_not_stand_in_a_forgotten_term(void **state)
 	solo_deinit(&s);
 }
 
-static void a_leader_ends_the_doubt(void **state)
+static void a_leader_ends_the_suspicion_of_a_rollback(void **state)
 {
 	(void)state;
 
@@ -357,7 +357,7 @@ static void row_64_an_old_disk_does_not_answer_a_replaced_leader(void **state)
 	solo_deinit(&s);
 }
 
-static void who_went_back_answers_no_replaced_leader(void **state)
+static void a_rolled_back_node_does_not_answer_a_deposed_leader(void **state)
 {
 	(void)state;
 
@@ -368,7 +368,7 @@ static void who_went_back_answers_no_replaced_leader(void **state)
 }
 
 /* If node 2 needed this node's answers, it would have stepped down by then. */
-static void an_old_disk_answers_who_leads_without_it(void **state)
+static void an_old_disk_answers_a_leader_with_a_quorum_without_it(void **state)
 {
 	(void)state;
 
@@ -430,31 +430,33 @@ row_64_the_only_voter_that_is_told_of_a_loss_does_not_stand(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(row_64_who_went_back_does_not_stand),
+		cmocka_unit_test(row_64_a_rolled_back_node_does_not_stand),
 		cmocka_unit_test(
-			row_64_who_went_back_votes_for_logs_that_have_it),
-		cmocka_unit_test(who_asks_for_a_vote_tells_what_it_knows),
-		cmocka_unit_test(who_stands_already_stops_when_it_is_told),
+			row_64_a_rolled_back_node_votes_only_for_complete_logs),
+		cmocka_unit_test(a_vote_request_carries_a_note),
+		cmocka_unit_test(
+			a_candidate_withdraws_when_told_of_its_rollback),
 		cmocka_unit_test(it_is_a_normal_member_once_its_log_is_back),
 		cmocka_unit_test(a_log_that_was_cut_has_lost_nothing),
-		cmocka_unit_test(
-			a_leader_that_went_back_with_its_memory_resigns),
+		cmocka_unit_test(a_leader_rolled_back_with_its_memory_resigns),
 		cmocka_unit_test(a_loss_is_known_to_the_next_start),
 		cmocka_unit_test(heartbeats_spread_what_members_acknowledged),
 		cmocka_unit_test(a_leader_that_resigned_still_knows),
 		cmocka_unit_test(an_old_disk_waits_for_every_voter),
 		cmocka_unit_test(
 			an_old_disk_goes_on_without_those_who_never_come),
-		cmocka_unit_test(who_went_back_waits_for_every_voter),
+		cmocka_unit_test(a_rolled_back_node_waits_for_every_voter),
 		cmocka_unit_test(
 			an_old_disk_votes_for_the_longest_log_it_has_met),
 		cmocka_unit_test(
 			an_old_disk_does_not_stand_in_a_forgotten_term),
-		cmocka_unit_test(a_leader_ends_the_doubt),
+		cmocka_unit_test(a_leader_ends_the_suspicion_of_a_rollback),
 		cmocka_unit_test(
 			row_64_an_old_disk_does_not_answer_a_replaced_leader),
-		cmocka_unit_test(who_went_back_answers_no_replaced_leader),
-		cmocka_unit_test(an_old_disk_answers_who_leads_without_it),
+		cmocka_unit_test(
+			a_rolled_back_node_does_not_answer_a_deposed_leader),
+		cmocka_unit_test(
+			an_old_disk_answers_a_leader_with_a_quorum_without_it),
 		cmocka_unit_test(a_normal_restart_answers_at_once),
 		cmocka_unit_test(the_only_voter_leads_at_once),
 		cmocka_unit_test(

@@ -53,7 +53,7 @@ static void probes_strictly_fall_and_never_below_match(void **state)
 }
 
 /* The peer's disk was restored from an image during this leader's term. */
-static void who_refuses_what_it_had_acknowledged_is_probed_anew(void **state)
+static void a_follower_that_lost_acknowledged_entries_is_probed(void **state)
 {
 	(void)state;
 
@@ -184,7 +184,7 @@ int main(void)
 		cmocka_unit_test(one_probe_at_a_time),
 		cmocka_unit_test(probes_strictly_fall_and_never_below_match),
 		cmocka_unit_test(
-			who_refuses_what_it_had_acknowledged_is_probed_anew),
+			a_follower_that_lost_acknowledged_entries_is_probed),
 		cmocka_unit_test(a_late_refusal_means_nothing),
 		cmocka_unit_test(
 			a_refusal_of_no_outstanding_probe_means_nothing),

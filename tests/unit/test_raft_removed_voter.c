@@ -14,7 +14,7 @@ static struct solo s;
 
 /* Known bug 40: the removed voter may hold the only copy of the last
  * configuration. */
-static void who_is_removed_stands_until_that_is_committed(void **state)
+static void a_removed_voter_stands_until_its_removal_commits(void **state)
 {
 	const struct raft_change without = {2, {VOTERS(2, 3)}};
 	struct raft_boot boot = {
@@ -44,8 +44,7 @@ static void who_is_removed_stands_until_that_is_committed(void **state)
 	solo_deinit(&s);
 }
 
-static void
-its_own_grant_is_no_vote_of_a_candidate_that_is_removed(void **state)
+static void a_removed_candidate_does_not_count_its_own_vote(void **state)
 {
 	struct raft_boot boot = {
 		.now = 1000,
@@ -194,9 +193,10 @@ static void a_removed_leaders_followers_read_and_stand(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(who_is_removed_stands_until_that_is_committed),
 		cmocka_unit_test(
-			its_own_grant_is_no_vote_of_a_candidate_that_is_removed),
+			a_removed_voter_stands_until_its_removal_commits),
+		cmocka_unit_test(
+			a_removed_candidate_does_not_count_its_own_vote),
 		cmocka_unit_test(a_removed_leader_tells_hands_over_and_resigns),
 		cmocka_unit_test(
 			a_removed_leader_waits_for_a_laggard_but_not_for_ever),

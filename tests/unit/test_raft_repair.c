@@ -62,7 +62,7 @@ static void append(raft_index before, bool entry, uint64_t repair,
 	solo_step(&s, ev);
 }
 
-static void it_grants_nothing_and_does_not_stand(void **state)
+static void a_node_under_repair_neither_votes_nor_stands(void **state)
 {
 	(void)state;
 
@@ -113,7 +113,7 @@ static void leaders_of_lower_terms_repair_nothing(void **state)
 	solo_deinit(&s);
 }
 
-static void row_45_it_is_whole_with_the_proof_on_disk(void **state)
+static void row_45_repair_ends_when_the_proof_index_is_durable(void **state)
 {
 	(void)state;
 
@@ -137,7 +137,7 @@ static void row_45_it_is_whole_with_the_proof_on_disk(void **state)
 	solo_deinit(&s);
 }
 
-static void a_proof_for_another_life_proves_nothing(void **state)
+static void a_proof_for_another_start_is_ignored(void **state)
 {
 	(void)state;
 
@@ -186,7 +186,7 @@ static raft_seq propose(void)
 	return solo_act(&s, RAFT_DO_SAVE, 0)->save.seq;
 }
 
-static void what_it_had_counts_no_more(void **state)
+static void the_old_match_of_a_node_under_repair_does_not_count(void **state)
 {
 	raft_seq save;
 	(void)state;
@@ -211,7 +211,7 @@ static void what_it_had_counts_no_more(void **state)
 	solo_deinit(&s);
 }
 
-static void the_proof_is_the_log_as_of_the_first_word(void **state)
+static void the_proof_is_the_last_index_at_the_first_report(void **state)
 {
 	const struct raft_act *act;
 	(void)state;
@@ -235,7 +235,7 @@ static void the_proof_is_the_log_as_of_the_first_word(void **state)
 	solo_deinit(&s);
 }
 
-static void nobody_hands_over_to_it(void **state)
+static void leadership_does_not_go_to_a_node_under_repair(void **state)
 {
 	struct raft_event ev = {.kind = RAFT_EV_TRANSFER};
 	(void)state;
@@ -255,14 +255,17 @@ static void nobody_hands_over_to_it(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(it_grants_nothing_and_does_not_stand),
+		cmocka_unit_test(a_node_under_repair_neither_votes_nor_stands),
 		cmocka_unit_test(the_only_voter_does_not_stand_either),
 		cmocka_unit_test(leaders_of_lower_terms_repair_nothing),
-		cmocka_unit_test(row_45_it_is_whole_with_the_proof_on_disk),
-		cmocka_unit_test(a_proof_for_another_life_proves_nothing),
-		cmocka_unit_test(what_it_had_counts_no_more),
-		cmocka_unit_test(the_proof_is_the_log_as_of_the_first_word),
-		cmocka_unit_test(nobody_hands_over_to_it),
+		cmocka_unit_test(
+			row_45_repair_ends_when_the_proof_index_is_durable),
+		cmocka_unit_test(a_proof_for_another_start_is_ignored),
+		cmocka_unit_test(
+			the_old_match_of_a_node_under_repair_does_not_count),
+		cmocka_unit_test(
+			the_proof_is_the_last_index_at_the_first_report),
+		cmocka_unit_test(leadership_does_not_go_to_a_node_under_repair),
 	};
 
 	return cmocka_run_group_tests_name("raft/repair", tests, NULL, NULL);

@@ -83,7 +83,7 @@ static const char *state_of(raft_id id)
 	return peer.state;
 }
 
-static void what_is_cut_away_is_sent_as_a_snapshot_once(void **state)
+static void compacted_entries_are_sent_as_a_snapshot_once(void **state)
 {
 	(void)state;
 
@@ -143,7 +143,7 @@ static void a_failed_snapshot_is_repeated_later(void **state)
 	solo_deinit(&s);
 }
 
-static void nobody_sends_to_who_is_silent(void **state)
+static void no_snapshot_is_sent_to_a_silent_follower(void **state)
 {
 	const struct raft_msg from_2 = {.kind = RAFT_APPEND_REPLY,
 					.from = 2,
@@ -350,7 +350,7 @@ static void one_is_loaded_at_a_time(void **state)
 
 /* Known bug 54. The node does not vote either, because it may save nothing
  * during the load. */
-static void who_loads_neither_stands_nor_votes_nor_saves(void **state)
+static void an_installing_node_neither_stands_nor_votes_nor_saves(void **state)
 {
 	(void)state;
 
@@ -388,7 +388,7 @@ static void who_loads_neither_stands_nor_votes_nor_saves(void **state)
 
 /* Otherwise the leader of two nodes would step down while the other one
  * loads. */
-static void who_loads_is_heard_by_its_leader(void **state)
+static void an_installing_node_still_answers_its_leader(void **state)
 {
 	const struct raft_act *reply;
 	(void)state;
@@ -423,10 +423,10 @@ static void a_candidate_follows_whoever_sent_the_snapshot(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(what_is_cut_away_is_sent_as_a_snapshot_once),
+		cmocka_unit_test(compacted_entries_are_sent_as_a_snapshot_once),
 		cmocka_unit_test(after_the_snapshot_its_end_is_probed),
 		cmocka_unit_test(a_failed_snapshot_is_repeated_later),
-		cmocka_unit_test(nobody_sends_to_who_is_silent),
+		cmocka_unit_test(no_snapshot_is_sent_to_a_silent_follower),
 		cmocka_unit_test(a_lost_link_begins_no_second_snapshot),
 		cmocka_unit_test(
 			a_snapshot_before_the_base_is_followed_by_another),
@@ -438,8 +438,9 @@ int main(void)
 		cmocka_unit_test(a_snapshot_of_no_leader_of_ours_is_refused),
 		cmocka_unit_test(a_leader_takes_no_snapshot),
 		cmocka_unit_test(one_is_loaded_at_a_time),
-		cmocka_unit_test(who_loads_neither_stands_nor_votes_nor_saves),
-		cmocka_unit_test(who_loads_is_heard_by_its_leader),
+		cmocka_unit_test(
+			an_installing_node_neither_stands_nor_votes_nor_saves),
+		cmocka_unit_test(an_installing_node_still_answers_its_leader),
 		cmocka_unit_test(a_candidate_follows_whoever_sent_the_snapshot),
 	};
 

@@ -386,7 +386,7 @@ static void the_largest_cluster_fits_the_acts(void **state)
 	solo_deinit(&s);
 }
 
-static void a_peers_place_is_told_by_leaders_only(void **state)
+static void only_a_leader_reports_a_peers_progress(void **state)
 {
 	struct raft_peer_status peer;
 	(void)state;
@@ -406,7 +406,7 @@ int main(void)
 		cmocka_unit_test(no_message_breaks_an_invariant),
 		cmocka_unit_test(equal_state_and_event_give_equal_acts),
 		cmocka_unit_test(the_largest_cluster_fits_the_acts),
-		cmocka_unit_test(a_peers_place_is_told_by_leaders_only),
+		cmocka_unit_test(only_a_leader_reports_a_peers_progress),
 	};
 
 	return cmocka_run_group_tests_name("raft/step", tests, NULL, NULL);

@@ -37,7 +37,7 @@ static void the_target_is_told_once_it_has_everything(void **state)
 	solo_deinit(&s);
 }
 
-static void the_best_is_who_has_most(void **state)
+static void the_default_target_has_the_highest_match(void **state)
 {
 	(void)state;
 
@@ -48,7 +48,7 @@ static void the_best_is_who_has_most(void **state)
 	solo_deinit(&s);
 }
 
-static void the_best_is_heard(void **state)
+static void the_default_target_must_be_responsive(void **state)
 {
 	(void)state;
 
@@ -63,7 +63,7 @@ static void the_best_is_heard(void **state)
 	solo_deinit(&s);
 }
 
-static void nothing_new_is_taken_meanwhile(void **state)
+static void proposals_are_refused_during_a_transfer(void **state)
 {
 	struct raft_event change = {.kind = RAFT_EV_CHANGE};
 	const struct raft_members same = {.voter_count = 3,
@@ -157,7 +157,7 @@ static void a_learner_is_no_target(void **state)
 }
 
 /* docs/known-bugs.md, 60. */
-static void it_is_given_up_after_an_election_time(void **state)
+static void a_transfer_is_aborted_after_an_election_timeout(void **state)
 {
 	raft_ms until;
 	(void)state;
@@ -181,7 +181,7 @@ static void it_is_given_up_after_an_election_time(void **state)
 	solo_deinit(&s);
 }
 
-static void it_is_given_up_in_time_though_nobody_woke_us(void **state)
+static void a_transfer_expires_without_a_timer_event(void **state)
 {
 	(void)state;
 
@@ -195,7 +195,7 @@ static void it_is_given_up_in_time_though_nobody_woke_us(void **state)
 	solo_deinit(&s);
 }
 
-static void it_ends_with_the_targets_link(void **state)
+static void a_transfer_ends_when_the_target_disconnects(void **state)
 {
 	struct raft_event link = {.kind = RAFT_EV_LINK, .link.peer = 2};
 	(void)state;
@@ -268,7 +268,7 @@ static void the_next_term_has_its_own_lease(void **state)
 	solo_deinit(&s);
 }
 
-static void who_is_told_stands_at_once_and_says_so(void **state)
+static void timeout_now_starts_a_transfer_election_at_once(void **state)
 {
 	const struct raft_act *vote;
 	(void)state;
@@ -289,7 +289,7 @@ static void who_is_told_stands_at_once_and_says_so(void **state)
 }
 
 /* If the target loses that election, its next one is an ordinary election. */
-static void the_right_to_be_helped_ends_with_the_election(void **state)
+static void the_transfer_flag_ends_with_the_election(void **state)
 {
 	const struct raft_act *vote;
 	(void)state;
@@ -310,7 +310,7 @@ static void the_right_to_be_helped_ends_with_the_election(void **state)
 	solo_deinit(&s);
 }
 
-static void only_its_leader_can_tell_it(void **state)
+static void timeout_now_is_accepted_only_from_the_leader(void **state)
 {
 	(void)state;
 
@@ -342,7 +342,7 @@ static void waiting_reads_of_the_target_are_answered(void **state)
 
 /* Known bug 59: a voter grants this vote even if it has just heard from a
  * leader or has just started. */
-static void a_vote_of_a_transfer_is_no_breach_of_promise(void **state)
+static void a_transfer_vote_is_granted_despite_the_lease(void **state)
 {
 	struct raft_msg vote = {
 		.kind = RAFT_VOTE, .from = 3, .term = 3, .pos = {1, 1}};
@@ -364,7 +364,7 @@ static void a_vote_of_a_transfer_is_no_breach_of_promise(void **state)
 	solo_deinit(&s);
 }
 
-static void but_the_log_must_be_complete_and_the_vote_free(void **state)
+static void a_transfer_vote_needs_a_current_log_and_an_unused_vote(void **state)
 {
 	struct raft_msg vote = {.kind = RAFT_VOTE,
 				.from = 3,
@@ -390,24 +390,26 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_target_is_told_once_it_has_everything),
-		cmocka_unit_test(the_best_is_who_has_most),
-		cmocka_unit_test(the_best_is_heard),
-		cmocka_unit_test(nothing_new_is_taken_meanwhile),
+		cmocka_unit_test(the_default_target_has_the_highest_match),
+		cmocka_unit_test(the_default_target_must_be_responsive),
+		cmocka_unit_test(proposals_are_refused_during_a_transfer),
 		cmocka_unit_test(refusals_say_why),
 		cmocka_unit_test(a_joint_configuration_is_handed_over),
 		cmocka_unit_test(a_learner_is_no_target),
-		cmocka_unit_test(it_is_given_up_after_an_election_time),
-		cmocka_unit_test(it_is_given_up_in_time_though_nobody_woke_us),
-		cmocka_unit_test(it_ends_with_the_targets_link),
+		cmocka_unit_test(
+			a_transfer_is_aborted_after_an_election_timeout),
+		cmocka_unit_test(a_transfer_expires_without_a_timer_event),
+		cmocka_unit_test(a_transfer_ends_when_the_target_disconnects),
 		cmocka_unit_test(the_lease_does_not_come_back_in_this_term),
 		cmocka_unit_test(the_next_term_has_its_own_lease),
-		cmocka_unit_test(who_is_told_stands_at_once_and_says_so),
-		cmocka_unit_test(the_right_to_be_helped_ends_with_the_election),
-		cmocka_unit_test(only_its_leader_can_tell_it),
-		cmocka_unit_test(waiting_reads_of_the_target_are_answered),
-		cmocka_unit_test(a_vote_of_a_transfer_is_no_breach_of_promise),
 		cmocka_unit_test(
-			but_the_log_must_be_complete_and_the_vote_free),
+			timeout_now_starts_a_transfer_election_at_once),
+		cmocka_unit_test(the_transfer_flag_ends_with_the_election),
+		cmocka_unit_test(timeout_now_is_accepted_only_from_the_leader),
+		cmocka_unit_test(waiting_reads_of_the_target_are_answered),
+		cmocka_unit_test(a_transfer_vote_is_granted_despite_the_lease),
+		cmocka_unit_test(
+			a_transfer_vote_needs_a_current_log_and_an_unused_vote),
 	};
 
 	return cmocka_run_group_tests_name("raft/transfer", tests, NULL, NULL);

@@ -292,7 +292,7 @@ static size_t GIVEN_A_HARD_ONE(struct linear_op *ops)
 	return count;
 }
 
-static void beyond_its_steps_it_is_undecided(void **state)
+static void an_exhausted_step_budget_leaves_a_history_undecided(void **state)
 {
 	const struct linear_limits few = {.steps = 1000,
 					  .memory_bytes = 1 << 20};
@@ -304,7 +304,7 @@ static void beyond_its_steps_it_is_undecided(void **state)
 			 LINEAR_UNDECIDED);
 }
 
-static void without_memory_it_is_as_right(void **state)
+static void the_verdict_is_the_same_without_memoization(void **state)
 {
 	const struct linear_limits none = {.steps = 1000000};
 	const struct line bad = READ(0, "a", 7, 8);
@@ -557,8 +557,9 @@ int main(void)
 		cmocka_unit_test(a_race_has_one_winner),
 		cmocka_unit_test(a_file_is_in_one_place),
 		cmocka_unit_test(the_operation_that_fits_nowhere_is_named),
-		cmocka_unit_test(beyond_its_steps_it_is_undecided),
-		cmocka_unit_test(without_memory_it_is_as_right),
+		cmocka_unit_test(
+			an_exhausted_step_budget_leaves_a_history_undecided),
+		cmocka_unit_test(the_verdict_is_the_same_without_memoization),
 		cmocka_unit_test(it_agrees_with_trying_every_order),
 	};
 

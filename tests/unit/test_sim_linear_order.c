@@ -24,7 +24,7 @@
 	linear_holds((const struct linear_op[]){__VA_ARGS__},                  \
 		     COUNT_OF(((const struct linear_op[]){__VA_ARGS__})))
 
-static void the_order_of_the_places_explains_what_was_seen(void **state)
+static void the_log_order_explains_the_observed_results(void **state)
 {
 	(void)state;
 	assert_true(HOLDS(OP(READ, "a\n", 4, 6, 1, ), OP(SET, "a\n", 1, 9, 1, ),
@@ -35,7 +35,7 @@ static void the_order_of_the_places_explains_what_was_seen(void **state)
 			   OP(READ, "a\n", 7, 9, 7, )));
 }
 
-static void what_never_was_has_no_place(void **state)
+static void an_operation_that_never_applied_has_no_position(void **state)
 {
 	(void)state;
 	assert_true(HOLDS(OP(SET, "a\n", 1, 2, 1, ),
@@ -77,9 +77,9 @@ static void an_order_against_the_model_does_not_hold(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(the_log_order_explains_the_observed_results),
 		cmocka_unit_test(
-			the_order_of_the_places_explains_what_was_seen),
-		cmocka_unit_test(what_never_was_has_no_place),
+			an_operation_that_never_applied_has_no_position),
 		cmocka_unit_test(an_order_against_time_does_not_hold),
 		cmocka_unit_test(an_order_against_the_model_does_not_hold),
 	};

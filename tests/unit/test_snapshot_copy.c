@@ -163,7 +163,7 @@ static void a_copy_knows_its_files(void **state)
 	assert_int_equal(copy->info.pos.index, 50);
 }
 
-static void all_of_it_is_read_for_who_has_nothing(void **state)
+static void everything_is_read_for_an_empty_receiver(void **state)
 {
 	uint64_t kept;
 	(void)state;
@@ -195,7 +195,7 @@ static void what_the_receiver_has_is_not_read_again(void **state)
 	assert_int_equal(hashes[0], XXH3_64bits(big, BIG));
 }
 
-static void what_the_receiver_has_otherwise_is_read_again(void **state)
+static void data_that_differs_at_the_receiver_is_read_again(void **state)
 {
 	struct snap_piece pieces[] = {{0, 1000, XXH3_64bits(big, 999)},
 				      {1, 1, 7}, /* larger than the file */
@@ -263,9 +263,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_copy_knows_its_files),
-		TEST(all_of_it_is_read_for_who_has_nothing),
+		TEST(everything_is_read_for_an_empty_receiver),
 		TEST(what_the_receiver_has_is_not_read_again),
-		TEST(what_the_receiver_has_otherwise_is_read_again),
+		TEST(data_that_differs_at_the_receiver_is_read_again),
 		TEST(a_file_that_shrank_is_noticed),
 		TEST(what_an_earlier_attempt_left_is_removed_first),
 		TEST(what_can_not_be_sent_is_not_left_there),

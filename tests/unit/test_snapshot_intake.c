@@ -138,7 +138,7 @@ static void GIVEN_SCANNED(void)
 	assert_told("scanned=ok ");
 }
 
-static void what_was_given_lies_in_the_folder(void **state)
+static void received_chunks_are_written_to_the_folder(void **state)
 {
 	struct stat st;
 	char path[96];
@@ -167,7 +167,7 @@ static void what_was_given_lies_in_the_folder(void **state)
 	assert_int_equal(st.st_size, BIG);
 }
 
-static void what_lies_there_is_named(void **state)
+static void a_scan_reports_the_staged_files(void **state)
 {
 	const struct snap_piece *pieces;
 	size_t count;
@@ -245,7 +245,7 @@ static void a_scan_that_fails_is_the_end(void **state)
 	assert_int_equal(mkdir(root, 0700), 0);
 }
 
-static void what_a_stop_leaves_is_not_answered(void **state)
+static void jobs_dropped_by_a_stop_are_not_answered(void **state)
 {
 	(void)state;
 
@@ -266,13 +266,13 @@ static void what_a_stop_leaves_is_not_answered(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(what_was_given_lies_in_the_folder),
-		TEST(what_lies_there_is_named),
+		TEST(received_chunks_are_written_to_the_folder),
+		TEST(a_scan_reports_the_staged_files),
 		TEST(more_than_the_window_is_not_taken),
 		TEST(more_chunks_than_files_can_be_are_not_taken),
 		TEST(after_a_failure_nothing_is_done),
 		TEST(a_scan_that_fails_is_the_end),
-		TEST(what_a_stop_leaves_is_not_answered),
+		TEST(jobs_dropped_by_a_stop_are_not_answered),
 	};
 
 	return cmocka_run_group_tests_name("raft/snapshot/snap_intake", tests,

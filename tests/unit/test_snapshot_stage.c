@@ -180,7 +180,7 @@ static void what_is_not_of_the_offer_is_removed(void **state)
 	assert_staged();
 }
 
-static void an_attempt_that_was_cut_goes_on_where_it_was(void **state)
+static void an_interrupted_attempt_resumes_where_it_stopped(void **state)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 	(void)state;
@@ -213,7 +213,7 @@ static void a_whole_file_is_not_sent_again(void **state)
 	assert_staged();
 }
 
-static void a_file_that_is_another_is_sent_again(void **state)
+static void a_file_that_differs_is_sent_again(void **state)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 	(void)state;
@@ -230,7 +230,7 @@ static void a_file_that_is_another_is_sent_again(void **state)
 
 /* --- What goes wrong ------------------------------------------------------ */
 
-static void a_file_that_is_not_what_was_meant_is_corrupt(void **state)
+static void a_file_with_the_wrong_checksum_is_corrupt(void **state)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 	struct snap_chunk chunk = chunk_at(1, 0);
@@ -336,7 +336,7 @@ static void a_scan_ends_when_it_is_asked_to(void **state)
 	snap_stage_free(s);
 }
 
-static void so_does_the_end(void **state)
+static void finishing_ends_when_it_is_asked_to(void **state)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 	(void)state;
@@ -349,7 +349,7 @@ static void so_does_the_end(void **state)
 	snap_stage_free(s);
 }
 
-static void a_power_cut_at_any_call_is_gone_on_from(void **state)
+static void staging_resumes_after_a_power_cut_at_any_call(void **state)
 {
 	unsigned cuts = 0;
 	int rc = STATUS_IO;
@@ -379,7 +379,7 @@ static void a_power_cut_at_any_call_is_gone_on_from(void **state)
 	assert_true(cuts > 20);
 }
 
-static void any_call_that_fails_is_told_and_gone_on_from(void **state)
+static void any_failed_call_is_reported_and_staging_resumes(void **state)
 {
 	unsigned fails = 0;
 	bool reached = true; /* the nth call was made */
@@ -419,18 +419,18 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(what_was_finished_survives_a_crash),
 		TEST(what_is_not_of_the_offer_is_removed),
-		TEST(an_attempt_that_was_cut_goes_on_where_it_was),
+		TEST(an_interrupted_attempt_resumes_where_it_stopped),
 		TEST(a_whole_file_is_not_sent_again),
-		TEST(a_file_that_is_another_is_sent_again),
-		TEST(a_file_that_is_not_what_was_meant_is_corrupt),
+		TEST(a_file_that_differs_is_sent_again),
+		TEST(a_file_with_the_wrong_checksum_is_corrupt),
 		TEST(a_piece_that_rotted_meanwhile_is_noticed),
 		TEST(chunks_out_of_place_are_refused),
 		TEST(a_file_that_was_left_is_not_written_again),
 		TEST(what_is_missing_is_not_called_finished),
 		TEST(a_scan_ends_when_it_is_asked_to),
-		TEST(so_does_the_end),
-		TEST(a_power_cut_at_any_call_is_gone_on_from),
-		TEST(any_call_that_fails_is_told_and_gone_on_from),
+		TEST(finishing_ends_when_it_is_asked_to),
+		TEST(staging_resumes_after_a_power_cut_at_any_call),
+		TEST(any_failed_call_is_reported_and_staging_resumes),
 	};
 
 	return cmocka_run_group_tests_name("raft/snapshot/snap_stage", tests,

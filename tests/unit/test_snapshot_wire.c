@@ -278,7 +278,7 @@ static void acks_and_verdicts_come_through(void **state)
 			 0);
 }
 
-static void a_verdict_that_is_none_is_refused(void **state)
+static void an_invalid_verdict_is_refused(void **state)
 {
 	struct snap_verdict strange = {1, 900};
 	(void)state;
@@ -325,7 +325,7 @@ int main(void)
 			a_chunk_that_changed_on_its_way_is_named_corrupt),
 		cmocka_unit_test(a_chunk_out_of_bounds_is_refused),
 		cmocka_unit_test(acks_and_verdicts_come_through),
-		cmocka_unit_test(a_verdict_that_is_none_is_refused),
+		cmocka_unit_test(an_invalid_verdict_is_refused),
 		cmocka_unit_test(other_kinds_are_refused),
 	};
 

@@ -116,7 +116,7 @@ static void *stop(void *w)
 	return NULL;
 }
 
-static void a_stop_waits_for_the_one_that_runs_alone(void **state)
+static void a_stop_waits_only_for_the_running_job(void **state)
 {
 	static struct numbered jobs[JOBS];
 	struct snap_work *w;
@@ -149,7 +149,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(jobs_run_and_are_told_in_order),
-		cmocka_unit_test(a_stop_waits_for_the_one_that_runs_alone),
+		cmocka_unit_test(a_stop_waits_only_for_the_running_job),
 	};
 
 	return cmocka_run_group_tests_name("raft/snapshot/snap_work", tests,

@@ -119,7 +119,7 @@ static void a_part_of_a_long_frame_is_a_sign_of_life(void **state)
 }
 
 /* An occasional byte must not keep a connection alive. */
-static void a_few_bytes_are_none(void **state)
+static void a_few_bytes_are_not_a_sign_of_life(void **state)
 {
 	(void)state;
 	arrive(1);
@@ -136,8 +136,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(
 			a_part_of_a_long_frame_is_a_sign_of_life, setup,
 			teardown),
-		cmocka_unit_test_setup_teardown(a_few_bytes_are_none, setup,
-						teardown),
+		cmocka_unit_test_setup_teardown(
+			a_few_bytes_are_not_a_sign_of_life, setup, teardown),
 	};
 
 	return cmocka_run_group_tests_name("node/conn", tests, NULL, NULL);

@@ -274,7 +274,7 @@ static void message_of_an_unknown_kind_is_refused(void **state)
 	assert_int_equal(through(&msg, NULL, 0), STATUS_MALFORMED);
 }
 
-static void message_of_nobody_is_refused(void **state)
+static void message_without_a_sender_is_refused(void **state)
 {
 	struct raft_msg msg = append_message(10, 10);
 	(void)state;
@@ -431,7 +431,7 @@ int main(void)
 		cmocka_unit_test(payload_of_another_wire_type_is_refused),
 		cmocka_unit_test(entries_in_a_vote_are_refused),
 		cmocka_unit_test(message_of_an_unknown_kind_is_refused),
-		cmocka_unit_test(message_of_nobody_is_refused),
+		cmocka_unit_test(message_without_a_sender_is_refused),
 		cmocka_unit_test(number_that_could_overflow_is_refused),
 		cmocka_unit_test(too_many_entries_are_refused),
 		cmocka_unit_test(proposals_come_through_without_term_and_time),

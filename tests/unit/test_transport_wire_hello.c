@@ -111,7 +111,7 @@ static void hello_of_a_founded_node_names_its_cluster(void **state)
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void hello_with_a_name_for_the_terminal_is_refused(void **state)
+static void hello_with_control_characters_in_a_name_is_refused(void **state)
 {
 	struct wire_hello hello = valid_hello();
 	(void)state;
@@ -141,7 +141,7 @@ static void hello_without_an_incarnation_is_refused(void **state)
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void joining_is_said_to_nobody_by_who_has_no_cluster(void **state)
+static void a_joining_hello_has_no_recipient_and_no_cluster(void **state)
 {
 	struct wire_hello hello = valid_hello();
 	(void)state;
@@ -167,11 +167,12 @@ int main(void)
 		cmocka_unit_test(a_range_of_levels_that_falls_is_refused),
 		cmocka_unit_test(hello_says_what_the_connection_is_for),
 		cmocka_unit_test(hello_of_a_founded_node_names_its_cluster),
-		cmocka_unit_test(hello_with_a_name_for_the_terminal_is_refused),
+		cmocka_unit_test(
+			hello_with_control_characters_in_a_name_is_refused),
 		cmocka_unit_test(hello_with_members_out_of_order_is_refused),
 		cmocka_unit_test(hello_without_an_incarnation_is_refused),
 		cmocka_unit_test(
-			joining_is_said_to_nobody_by_who_has_no_cluster),
+			a_joining_hello_has_no_recipient_and_no_cluster),
 	};
 
 	return cmocka_run_group_tests_name("raft/transport/wire: HELLO", tests,
