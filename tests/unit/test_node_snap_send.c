@@ -88,7 +88,7 @@ static int setup(void **state)
 	return 0;
 }
 
-static void close_listener(struct caller_ear *ear)
+static void close_accepted_call(struct caller_ear *ear)
 {
 	if (ear->fd > 0) {
 		close(ear->fd);
@@ -103,8 +103,8 @@ static int teardown(void **state)
 
 	shutdown(s->link.fd, SHUT_RDWR);
 	pthread_join(s->thread, NULL);
-	close_listener(&s->link);
-	close_listener(&s->snap);
+	close_accepted_call(&s->link);
+	close_accepted_call(&s->snap);
 	close(s->in);
 	return kit_teardown(state);
 }
@@ -122,7 +122,7 @@ static struct caller_ear answer(struct stand_in *s, enum wire_purpose purpose)
 
 	do {
 		assert_true(seconds() - began < OFFER_SECONDS);
-		close_listener(&ear);
+		close_accepted_call(&ear);
 		ear.fd = caller_called(s->away);
 		assert_true(caller_hears(&ear, WIRE_HELLO, &body));
 		assert_int_equal(wire_decode(body, WIRE_HELLO, &greeting), 0);
@@ -264,7 +264,7 @@ static void row_34_an_offer_has_the_committed_members(void **state)
 			 false);
 	assert_true(kit_await_status(s->leader, has_a_change_under_way, 0));
 	say_verdict(s, STATUS_NO_SPACE, 0);
-	close_listener(&s->snap);
+	close_accepted_call(&s->snap);
 
 	GIVEN_OFFER(s);
 
@@ -320,7 +320,7 @@ static void data_that_the_receiver_has_is_skipped(void **state)
 	assert_int_equal(message.chunk.hash, XXH3_64bits_digest(hash));
 	first = (struct snap_piece){0, MIB, XXH3_64bits_digest(hash)};
 	(void)XXH3_freeState(hash);
-	close_listener(&s->snap);
+	close_accepted_call(&s->snap);
 	assert_true(kit_await_status(s->leader, has_failed, 1));
 
 	GIVEN_OFFER(s);
@@ -403,7 +403,7 @@ static void a_refused_offer_is_repeated_later(void **state)
 	say_verdict(s, STATUS_NO_SPACE, 0);
 	began = seconds();
 	assert_true(kit_await_status(s->leader, has_failed, 1));
-	close_listener(&s->snap);
+	close_accepted_call(&s->snap);
 
 	GIVEN_OFFER(s);
 	assert_true(seconds() - began > SNAP_AGAIN_MS / 1000.0 - 0.1);
@@ -419,7 +419,7 @@ static void nonsense_ends_the_transfer(void **state)
 	say_have(s, NULL, 0);
 	say_ack(s, 1ULL << 40); /* more than was sent */
 	assert_true(kit_await_status(s->leader, has_failed, 1));
-	close_listener(&s->snap);
+	close_accepted_call(&s->snap);
 
 	GIVEN_OFFER(s);
 	buffer_append(&noise, "noise", 5);
