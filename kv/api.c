@@ -131,6 +131,18 @@ void kv_view_close(struct kv *kv, struct kv_view *view)
 	kv->store->ops->view_close(kv->store, view);
 }
 
+uint32_t kv_level(struct kv *kv)
+{
+	return atomic_load(&kv->level);
+}
+
+bool kv_session_has_ended(struct kv *kv, uint64_t session)
+{
+	struct session found;
+
+	return session_load(kv_newest(kv), session, &found) != 0;
+}
+
 /* --- Watching and holding ------------------------------------------------- */
 
 void kv_watch(struct kv *kv, kv_noted noted, void *context)

@@ -105,14 +105,24 @@ static void on_note(void *context, struct bytes note)
 	feed_add(a->feed, a->index, note);
 }
 
-static int run_machine(struct applier *a, struct kv_batch *b,
-		       struct bytes operation)
+int applier_end_session(struct applier *a, struct kv_batch *b, uint64_t session)
 {
-	struct kv_at at = {a->index, a->applied.time_ns, a->level};
+	struct kv_at at = {a->index, a->applied.time_ns, a->level, session};
+
+	if (a->machine->end_session == NULL) {
+		return 0;
+	}
+	return a->machine->end_session(a->machine->context, b, &at);
+}
+
+static int run_machine(struct applier *a, struct kv_batch *b,
+		       const struct command *c)
+{
+	struct kv_at at = {a->index, a->applied.time_ns, a->level, c->session};
 	int rc;
 
 	buffer_reset(&a->result);
-	rc = a->machine->apply(a->machine->context, b, &at, operation,
+	rc = a->machine->apply(a->machine->context, b, &at, c->operation,
 			       &a->result);
 	CHECK(rc != 0 || a->result.size <= LIMIT_RESULT_BYTES);
 	return rc;
@@ -128,7 +138,7 @@ static int apply_operation(struct applier *a, struct kv_batch *b,
 		return rc;
 	}
 	if (verdict == SESSION_NEW) {
-		rc = run_machine(a, b, c->operation);
+		rc = run_machine(a, b, c);
 		if (rc != 0) {
 			return rc;
 		}
@@ -158,7 +168,7 @@ static int apply_birth(struct applier *a, struct kv_batch *b,
 	if (rc != STATUS_NOT_FOUND) {
 		return rc;
 	}
-	rc = run_machine(a, b, c->operation);
+	rc = run_machine(a, b, c);
 	if (rc == 0) {
 		kv_put(b, record_bytes(&born), bytes_of("", 0));
 		add_event(a, (struct apply_event){.kind = APPLY_BORN});
@@ -174,6 +184,9 @@ static int apply_session(struct applier *a, struct kv_batch *b,
 			 ? session_open(b, a->index, &c->owner, &change)
 			 : session_end(b, c->session, &change);
 
+	if (rc == 0 && change.ended != 0) {
+		rc = applier_end_session(a, b, change.ended);
+	}
 	if (rc != 0) {
 		return rc;
 	}

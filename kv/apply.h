@@ -80,4 +80,9 @@ struct bytes applier_result(const struct applier *a,
  * last_ns, so that small clock differences do not turn time back. */
 uint64_t applier_time(uint64_t stamp_ns, uint64_t last_ns);
 
+/* Let the machine remove within b what belonged to a session that has ended.
+ * STATUS_CORRUPT, STATUS_IO: the store failed. */
+MUST_USE int applier_end_session(struct applier *a, struct kv_batch *b,
+				 uint64_t session);
+
 #endif

@@ -134,6 +134,14 @@ struct kv_reader *kv_newest(struct kv *kv);
 struct kv_view *kv_view_open(struct kv *kv);
 void kv_view_close(struct kv *kv, struct kv_view *view);
 
+/* Return the level of the newest applied state. It never falls. An operation
+ * must not be proposed before this has reached its level. */
+uint32_t kv_level(struct kv *kv);
+/* Has a session ended in the newest applied state? It never comes back then.
+ * `session` is one that the machine has seen here (kv_at.session). A failure of
+ * the store counts as an end. */
+bool kv_session_has_ended(struct kv *kv, uint64_t session);
+
 /* --- Watching and holding ------------------------------------------------- */
 
 /* Called on the apply thread for each note that the machine made (kv_note) when

@@ -154,6 +154,7 @@ struct kv {
 	/* Published after the notes are delivered and before proposals are
 	 * answered. */
 	atomic_uint_fast64_t applied;
+	_Atomic uint32_t level; /* of the state; published before `applied` */
 	pthread_t apply_thread;
 	pthread_t keeper_thread;
 	struct backup backup;

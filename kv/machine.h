@@ -19,8 +19,9 @@
 struct kv_at {
 	uint64_t index;	  /* of the log entry; it rises and never repeats */
 	uint64_t time_ns; /* since 1970; if it falls, then by 10 s or more */
-	uint32_t
-		level; /* in force (raft/membership/level.h); below 2: level 1 */
+	/* In force (raft/membership/level.h); below 2: level 1. */
+	uint32_t level;
+	uint64_t session; /* of the node that proposed it (session.h) */
 };
 
 /* What tidy() may use. It runs only on the leader. */
@@ -48,6 +49,11 @@ struct kv_machine {
 	 * the operation. */
 	int (*apply)(void *context, struct kv_batch *b, const struct kv_at *at,
 		     struct bytes operation, struct buffer *result);
+	/* The session at->session has ended. Remove within b what belonged to
+	 * it. Errors as for apply(). NULL: nothing belongs to sessions. */
+	int (*end_session)(void *context, struct kv_batch *b,
+			   const struct kv_at *at);
+
 	/* Can the operation make the state larger by more than a few bytes?
 	 * Such operations are refused while the disks are full. NULL: none can.
 	 * Called on any thread. */

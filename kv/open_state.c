@@ -244,6 +244,7 @@ int kv_load(struct kv *kv, struct buffer *problem)
 		kv->dirty_entries = kv->dirty.index - kv->state_file.index;
 		kv->dirty_ms = kv_now_ms();
 	}
+	atomic_store(&kv->level, kv->applier.level);
 	atomic_store(&kv->applied, kv->applier.applied.index);
 	return 0;
 }

@@ -381,6 +381,7 @@ static void tell(struct kv *kv, const struct outcomes *f,
 	pthread_mutex_lock(&kv->lock);
 	settle(kv, f, &answers);
 	mark_clean(kv);
+	atomic_store(&kv->level, kv->applier.level);
 	atomic_store(&kv->applied, index);
 	barriers_applied(&kv->barriers, index, &barriers);
 	wake = kv_wanted(kv, kv_now_ms());

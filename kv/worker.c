@@ -166,6 +166,7 @@ static void finish_batch(struct kv *kv, uint64_t bytes, size_t count)
 	pthread_mutex_lock(&kv->lock);
 	handle_events(kv, &answers);
 	mark_dirty(kv, bytes, count);
+	atomic_store(&kv->level, kv->applier.level);
 	atomic_store(&kv->applied, index);
 	barriers_applied(&kv->barriers, index, &barriers);
 	wake = kv_wanted(kv, kv_now_ms());

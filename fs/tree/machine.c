@@ -33,6 +33,9 @@ static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 	int rc = fs_op_decode(operation, &op);
 
 	(void)context;
+	if (rc == 0 && at->level < fs_op_level(&op)) {
+		rc = STATUS_VERSION; /* as for a build of that level */
+	}
 	if (rc == STATUS_VERSION && at->level >= LEVEL_STRICT) {
 		return rc;
 	}

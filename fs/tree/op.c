@@ -21,20 +21,22 @@ enum shape {
 static const struct {
 	unsigned shape;
 	uint32_t flags;
+	uint32_t level; /* from which it exists; 0: from the first */
 } kinds[] = {
-	[FS_OP_BIRTH] = {0, 0},
-	[FS_OP_CREATE] = {HAS_NAME, FS_EXCL | FS_TRUNCATE},
-	[FS_OP_MKDIR] = {HAS_NAME, 0},
-	[FS_OP_SYMLINK] = {HAS_NAME | HAS_DATA, 0},
-	[FS_OP_MKNOD] = {HAS_NAME, 0},
-	[FS_OP_LINK] = {HAS_NAME, 0},
-	[FS_OP_UNLINK] = {HAS_NAME, 0},
-	[FS_OP_RMDIR] = {HAS_NAME, 0},
-	[FS_OP_RENAME] = {HAS_NAME | HAS_NEW_NAME, FS_NOREPLACE | FS_EXCHANGE},
-	[FS_OP_WRITE] = {HAS_DATA, FS_APPEND | FS_TRUNCATE | FS_KILLPRIV},
-	[FS_OP_SET] = {HAS_NAME | HAS_DATA, 0},
-	[FS_OP_SETATTR] = {0, 0},
-	[FS_OP_PURGE] = {HAS_INOS, 0},
+	[FS_OP_BIRTH] = {0, 0, 0},
+	[FS_OP_CREATE] = {HAS_NAME, FS_EXCL | FS_TRUNCATE, 0},
+	[FS_OP_MKDIR] = {HAS_NAME, 0, 0},
+	[FS_OP_SYMLINK] = {HAS_NAME | HAS_DATA, 0, 0},
+	[FS_OP_MKNOD] = {HAS_NAME, 0, 0},
+	[FS_OP_LINK] = {HAS_NAME, 0, 0},
+	[FS_OP_UNLINK] = {HAS_NAME, 0, 0},
+	[FS_OP_RMDIR] = {HAS_NAME, 0, 0},
+	[FS_OP_RENAME] = {HAS_NAME | HAS_NEW_NAME, FS_NOREPLACE | FS_EXCHANGE,
+			  0},
+	[FS_OP_WRITE] = {HAS_DATA, FS_APPEND | FS_TRUNCATE | FS_KILLPRIV, 0},
+	[FS_OP_SET] = {HAS_NAME | HAS_DATA, 0, 0},
+	[FS_OP_SETATTR] = {0, 0, 0},
+	[FS_OP_PURGE] = {HAS_INOS, 0, 0},
 };
 
 static_assert(sizeof(((FsOp *)0)->inos) / sizeof(uint64_t) == FS_PURGE_MAX,
@@ -87,6 +89,11 @@ static bool op_is_known(const struct fs_op *op)
 	return op->kind < COUNT_OF(kinds) &&
 	       (op->flags & ~kinds[op->kind].flags) == 0 &&
 	       op->valid < FS_SET_MTIME_NOW << 1;
+}
+
+uint32_t fs_op_level(const struct fs_op *op)
+{
+	return kinds[op->kind].level;
 }
 
 static bool op_fits(const struct fs_op *op)

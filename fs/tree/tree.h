@@ -23,6 +23,10 @@
 
 enum { FS_ROOT = 1 };
 
+/* The level that brings locks, extended attributes, operations on ranges of a
+ * file, and limits that can be changed (docs/formats.md). */
+enum { FS_LEVEL_POSIX = 3 };
+
 struct fs_attr {
 	uint64_t ino;
 	uint32_t mode; /* type and permission bits, as st_mode */
@@ -114,6 +118,8 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out);
  * slashes, data size). STATUS_VERSION: this build does not know the operation
  * or one of its flags. */
 MUST_USE int fs_op_decode(struct bytes encoded, struct fs_op *op);
+/* Return the level that must be in force before op is proposed; 0: any. */
+uint32_t fs_op_level(const struct fs_op *op);
 
 struct fs_result {
 	int error;	     /* 0, or a positive errno: nothing has changed */

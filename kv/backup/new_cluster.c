@@ -34,11 +34,33 @@ static int remove_sessions(struct kv_batch *b)
 	return rc;
 }
 
+static bool add_session(void *context, const struct session *s)
+{
+	uint8_t id[8];
+
+	put_le64(id, s->id);
+	buffer_append(context, id, sizeof id);
+	return true;
+}
+
+static int end_sessions(struct kv *kv, struct kv_batch *b)
+{
+	struct buffer ids = {0};
+	int rc = session_each(&b->reader, add_session, &ids);
+
+	for (size_t at = 0; at < ids.size && rc == 0; at += 8) {
+		rc = applier_end_session(&kv->applier, b,
+					 get_le64(ids.data + at));
+	}
+	buffer_deinit(&ids);
+	return rc == 0 ? remove_sessions(b) : rc;
+}
+
 static int change_state(struct kv *kv, struct bytes record)
 {
 	struct store *s = kv->store;
 	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
-	int rc = remove_sessions(b);
+	int rc = end_sessions(kv, b);
 
 	if (rc != 0) {
 		s->ops->abort(s, b);

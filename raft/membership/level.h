@@ -29,7 +29,7 @@
 
 enum {
 	LEVEL_FIRST = 1,
-	LEVEL_NEWEST = 2, /* that this build knows */
+	LEVEL_NEWEST = 3, /* that this build knows */
 	LEVEL_LANES = 2,  /* a build that knows this level also has lane.h */
 	LEVEL_RELEASE_BYTES = 31, /* of a release's name */
 	/* A flag in the field `level` of an encoded configuration: the level

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/wait.h"
+#include "raft/membership/level.h"
 #include "tests/lib/memstore.h"
 
 enum { POLL_MS = 1, WAIT_HELD_MS = 10000 };
@@ -95,7 +96,10 @@ static void drop_note(void *context, struct bytes note)
 static void apply(struct kv *kv, struct bytes operation, struct buffer *result)
 {
 	struct kv_batch *b = kv->store->ops->begin(kv->store, drop_note, NULL);
-	struct kv_at at = {.index = ++kv->applied, .time_ns = clock_wall_ns()};
+	struct kv_at at = {.index = ++kv->applied,
+			   .time_ns = clock_wall_ns(),
+			   .level = kv_level(kv),
+			   .session = 1};
 
 	CHECK(kv->machine.apply(kv->machine.context, b, &at, operation,
 				result) == 0);
@@ -403,6 +407,19 @@ void kv_barrier_interrupt(struct kv *kv, uint64_t number)
 {
 	(void)kv; /* every barrier is answered soon */
 	(void)number;
+}
+
+uint32_t kv_level(struct kv *kv)
+{
+	(void)kv;
+	return LEVEL_NEWEST;
+}
+
+bool kv_session_has_ended(struct kv *kv, uint64_t session)
+{
+	(void)kv;
+	(void)session;
+	return false;
 }
 
 struct kv_reader *kv_newest(struct kv *kv)

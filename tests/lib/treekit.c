@@ -174,6 +174,7 @@ static int apply(struct treekit *k, struct bytes operation)
 		.k = k,
 	};
 	struct kv_at at = {
+		.session = k->session,
 		.index = ++k->index,
 		.time_ns = k->time_ns,
 		.level = k->level,

@@ -22,6 +22,7 @@ struct treekit {
 	uint64_t index;	  /* of the last operation */
 	uint64_t time_ns; /* of the next operation; each adds a second */
 	uint32_t level;	  /* in force; 0 means 1 */
+	uint64_t session; /* that proposes the next operation */
 	struct fs_result result;
 	struct buffer encoded_result;
 	unsigned gets; /* of the last operation */
