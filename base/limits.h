@@ -26,6 +26,13 @@ enum {
 	LIMIT_PURGE_BLOCKS = 1024,   /* blocks that one PURGE entry deletes */
 	LIMIT_LINKS = 65000,	     /* LINK_MAX */
 };
+/* Locks. A request that waits counts like a lock. */
+enum {
+	LIMIT_LOCKS = 65536,	      /* in the whole tree */
+	LIMIT_FILE_LOCKS = 4096,      /* on one file */
+	LIMIT_CONTENDED_FILES = 4096, /* files for which requests wait */
+	LIMIT_YIELD_MS = 1000,	      /* fs/tree/lock_rules.h, LK3 */
+};
 #define LIMIT_FILE_BYTES (1ULL << 30) /* stored bytes; holes do not count */
 #define LIMIT_TOTAL_BYTES (8ULL << 30)
 #define LIMIT_INODES (1ULL << 20)

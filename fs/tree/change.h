@@ -68,6 +68,7 @@ void change_result(struct change *c, const struct inode *inode);
 
 void note_content(struct change *c, uint64_t ino);
 void note_attr(struct change *c, uint64_t ino);
+void note_locks(struct change *c, uint64_t ino);
 void note_entry(struct change *c, uint64_t dir, struct bytes name,
 		uint64_t ino);
 
@@ -85,5 +86,11 @@ MUST_USE int op_write(struct change *c);
 MUST_USE int op_set(struct change *c);
 MUST_USE int op_setattr(struct change *c);
 MUST_USE int op_purge(struct change *c);
+MUST_USE int op_lock(struct change *c); /* all four kinds of lock.h */
+
+/* Remove the locks and requests of c->at->session. There is no c->op. */
+MUST_USE int op_lock_end_session(struct change *c);
+/* Propose FS_OP_GRANT for each file where it would grant something. */
+void op_lock_tidy(const struct kv_tidy *t);
 
 #endif

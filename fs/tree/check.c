@@ -28,6 +28,7 @@
 #include "fs/tree/counters.h"
 #include "fs/tree/dentry.h"
 #include "fs/tree/key.h"
+#include "fs/tree/lock_rules.h"
 #include "fs/tree/record.h"
 
 struct seen {
@@ -447,7 +448,7 @@ static bool on_key(void *context, struct bytes key, struct bytes value)
 	struct check *k = context;
 
 	(void)value;
-	if (key.size == 0 || memchr("idcebgofms", key.data[0], 10) == NULL ||
+	if (key.size == 0 || memchr("idcebgoflkms", key.data[0], 12) == NULL ||
 	    (key.data[0] == KEY_COUNTERS && key.size != 1)) {
 		return breach(k, "T12: a key that nobody knows");
 	}
@@ -498,5 +499,5 @@ int fs_check(struct kv_reader *r, struct buffer *problem)
 	check_all(&k);
 	buffer_deinit(&k.inodes);
 	buffer_deinit(&k.chunks);
-	return k.rc;
+	return k.rc == 0 ? lock_check(r, problem) : k.rc;
 }

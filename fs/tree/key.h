@@ -10,6 +10,8 @@
  *   g id            a detached chunk
  *   o ino           orphan: when its last name was removed
  *   f               counters and limits
+ *   l ino           the locks of a file, held and waiting
+ *   k               the summary of all locks
  *
  *   d 1 "etc" --> i 7 (directory) <-- parent -- i 9 (file, 20 MiB)
  *                  d 7 "big" ------------------^ |-- chunk 0 --> b 10 0 ...
@@ -42,6 +44,8 @@ enum key_prefix {
 	KEY_DETACHED = 'g',
 	KEY_ORPHAN = 'o',
 	KEY_COUNTERS = 'f',
+	KEY_LOCKS = 'l',
+	KEY_LOCK_SUMMARY = 'k',
 };
 
 /* Build a key in *key. The returned slice points into it. */

@@ -10,13 +10,24 @@ static int (*const operations[])(struct change *c) = {
 	[FS_OP_UNLINK] = op_unlink, [FS_OP_RMDIR] = op_rmdir,
 	[FS_OP_RENAME] = op_rename, [FS_OP_WRITE] = op_write,
 	[FS_OP_SET] = op_set,	    [FS_OP_SETATTR] = op_setattr,
-	[FS_OP_PURGE] = op_purge,
+	[FS_OP_PURGE] = op_purge,   [FS_OP_LOCK] = op_lock,
+	[FS_OP_WITHDRAW] = op_lock, [FS_OP_RELEASE] = op_lock,
+	[FS_OP_GRANT] = op_lock,
 };
 
 /* From this level on, an unknown operation ends the node. At level 1 it is
  * answered with EINVAL, because older builds do that, and all nodes of a
  * cluster must give the same result. */
 enum { LEVEL_STRICT = 2 };
+
+/* Has the caller lost a lock on which the operation relies? kv proposes an
+ * operation again in the next session if its own has ended. Without this check
+ * it would then overwrite what the next holder of the lock has written. */
+static bool is_fenced(const struct fs_op *op, const struct kv_at *at)
+{
+	return at->level >= FS_LEVEL_POSIX && op->fence != 0 &&
+	       op->fence != at->session;
+}
 
 static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 		 struct bytes operation, struct buffer *result)
@@ -39,6 +50,10 @@ static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 	if (rc == STATUS_VERSION && at->level >= LEVEL_STRICT) {
 		return rc;
 	}
+	if (rc == 0 && is_fenced(&op, at)) {
+		fs_result_encode(&(struct fs_result){.error = EIO}, result);
+		return 0;
+	}
 	rc = rc == 0 ? operations[op.kind](&c) : -EINVAL;
 	if (record_failed(rc)) {
 		return record_status(rc);
@@ -54,9 +69,19 @@ static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 	return 0;
 }
 
+static int end_session(void *context, struct kv_batch *b,
+		       const struct kv_at *at)
+{
+	struct change c = {.b = b, .r = &b->reader, .at = at};
+	int rc = op_lock_end_session(&c);
+
+	(void)context;
+	return rc == 0 ? 0 : record_status(rc);
+}
+
 /* Does the operation add data? Everything else works even if the disks are
  * full: what frees space, and what only changes existing names or attributes
- * (rm, truncate, mv, chmod). */
+ * (rm, truncate, mv, chmod). So do locks, which are small and limited in number. */
 static bool adds(void *context, struct bytes operation)
 {
 	struct fs_op op;
@@ -81,6 +106,10 @@ static bool adds(void *context, struct bytes operation)
 	case FS_OP_RENAME:
 	case FS_OP_SETATTR:
 	case FS_OP_PURGE:
+	case FS_OP_LOCK:
+	case FS_OP_WITHDRAW:
+	case FS_OP_RELEASE:
+	case FS_OP_GRANT:
 		break;
 	}
 	return false;
@@ -105,6 +134,7 @@ static void tidy(void *context, const struct kv_tidy *t)
 {
 	(void)context;
 	orphan_tidy(t);
+	op_lock_tidy(t);
 }
 
 static_assert(sizeof(void *) == sizeof(uint64_t), "birth() packs two ids");
@@ -114,6 +144,7 @@ void fs_machine(uint32_t uid, uint32_t gid, struct kv_machine *machine)
 	*machine = (struct kv_machine){
 		.context = (void *)(uintptr_t)((uint64_t)uid << 32 | gid),
 		.apply = apply,
+		.end_session = end_session,
 		.adds = adds,
 		.birth = birth,
 		.tidy = tidy,

@@ -35,6 +35,11 @@ void note_attr(struct change *c, uint64_t ino)
 	note(c, FS_NOTE_ATTR, ino, 0, bytes_of(NULL, 0));
 }
 
+void note_locks(struct change *c, uint64_t ino)
+{
+	note(c, FS_NOTE_LOCKS, ino, 0, bytes_of(NULL, 0));
+}
+
 void note_entry(struct change *c, uint64_t dir, struct bytes name, uint64_t ino)
 {
 	note(c, FS_NOTE_ENTRY, ino, dir, name);
@@ -56,7 +61,7 @@ int fs_note_decode(struct bytes encoded, struct fs_note *decoded)
 		.name = bytes_of(encoded.data + NOTE_HEAD_BYTES,
 				 encoded.size - NOTE_HEAD_BYTES),
 	};
-	if (decoded->kind < FS_NOTE_CONTENT || decoded->kind > FS_NOTE_ENTRY ||
+	if (decoded->kind < FS_NOTE_CONTENT || decoded->kind > FS_NOTE_LOCKS ||
 	    has_name != (decoded->kind == FS_NOTE_ENTRY)) {
 		return STATUS_MALFORMED;
 	}

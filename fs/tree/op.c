@@ -37,6 +37,10 @@ static const struct {
 	[FS_OP_SET] = {HAS_NAME | HAS_DATA, 0, 0},
 	[FS_OP_SETATTR] = {0, 0, 0},
 	[FS_OP_PURGE] = {HAS_INOS, 0, 0},
+	[FS_OP_LOCK] = {HAS_DATA, FS_WAIT, FS_LEVEL_POSIX},
+	[FS_OP_WITHDRAW] = {HAS_DATA, 0, FS_LEVEL_POSIX},
+	[FS_OP_RELEASE] = {HAS_DATA, 0, FS_LEVEL_POSIX},
+	[FS_OP_GRANT] = {0, 0, FS_LEVEL_POSIX},
 };
 
 static_assert(sizeof(((FsOp *)0)->inos) / sizeof(uint64_t) == FS_PURGE_MAX,
@@ -63,6 +67,7 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out)
 		.atime_ns = op->atime_ns,
 		.mtime_ns = op->mtime_ns,
 		.inos_count = (pb_size_t)op->ino_count,
+		.fence = op->fence,
 	};
 
 	CHECK(op->ino_count <= FS_PURGE_MAX);
@@ -144,6 +149,7 @@ int fs_op_decode(struct bytes encoded, struct fs_op *op)
 		.atime_ns = message.atime_ns,
 		.mtime_ns = message.mtime_ns,
 		.ino_count = message.inos_count,
+		.fence = message.fence,
 	};
 	memcpy(op->inos, message.inos, op->ino_count * sizeof(op->inos[0]));
 	if (!op_is_known(op)) {
@@ -160,6 +166,9 @@ void fs_result_encode(const struct fs_result *result, struct buffer *out)
 		.created = result->created,
 		.written = result->written,
 		.offset = result->offset,
+		.session = result->session,
+		.waits = result->waits,
+		.holds = result->holds,
 		.has_attr = attr->ino != 0,
 		.attr =
 			{
@@ -196,6 +205,9 @@ int fs_result_decode(struct bytes encoded, struct fs_result *result)
 		.created = message.created,
 		.written = message.written,
 		.offset = message.offset,
+		.session = message.session,
+		.waits = message.waits,
+		.holds = message.holds,
 		.attr =
 			{
 				.ino = attr->ino,

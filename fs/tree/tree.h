@@ -62,6 +62,11 @@ enum fs_op_kind {
 	FS_OP_SETATTR,	 /* set the attributes of ino that `valid` names */
 	FS_OP_PURGE, /* free what inos names, a limited number of blocks at a
 			time */
+	/* lock.h explains these four. */
+	FS_OP_LOCK,
+	FS_OP_WITHDRAW,
+	FS_OP_RELEASE,
+	FS_OP_GRANT,
 };
 
 enum fs_op_flags {
@@ -73,6 +78,7 @@ enum fs_op_flags {
 	/* WRITE: the writer lacks the privilege to keep setuid and setgid
 	 * bits */
 	FS_KILLPRIV = 1 << 5,
+	FS_WAIT = 1 << 6, /* LOCK: wait instead of failing with EAGAIN */
 };
 
 enum fs_op_valid { /* SETATTR */
@@ -110,6 +116,9 @@ struct fs_op {
 	int64_t mtime_ns;
 	uint64_t inos[FS_PURGE_MAX];
 	size_t ino_count;
+	/* Any kind: the session in which the caller's descriptor holds a lock.
+	 * In another session the operation fails with EIO. 0: it holds none. */
+	uint64_t fence;
 };
 
 /* Append the encoding. The caller has checked the limits of limits.h. */
@@ -127,6 +136,10 @@ struct fs_result {
 	uint64_t written;    /* WRITE: number of bytes */
 	uint64_t offset;     /* WRITE: where the bytes were written */
 	struct fs_attr attr; /* the inode after the operation */
+	/* Operations on locks. */
+	uint64_t session; /* in which it was applied */
+	bool waits;	  /* the request waits */
+	bool holds;	  /* its owner holds a lock on the file now */
 };
 
 void fs_result_encode(const struct fs_result *result, struct buffer *out);
@@ -144,6 +157,7 @@ enum fs_note_kind {
 	FS_NOTE_ATTR,	     /* only the attributes of ino changed */
 	FS_NOTE_ENTRY, /* name in dir was added, removed or changed; ino: its
 			  inode */
+	FS_NOTE_LOCKS, /* the locks of ino changed */
 };
 struct fs_note {
 	enum fs_note_kind kind;

@@ -199,12 +199,7 @@ static void fill_by_kind(struct treegen *g, struct fs_op *op)
 			op->inos[i] = any_ino(g);
 		}
 		break;
-	case FS_OP_BIRTH:
-	case FS_OP_MKDIR:
-	case FS_OP_MKNOD:
-	case FS_OP_LINK:
-	case FS_OP_UNLINK:
-	case FS_OP_RMDIR:
+	default:
 		break;
 	}
 }

@@ -579,6 +579,7 @@ int model_expect(struct model *m)
 		return do_setattr(m);
 	case FS_OP_PURGE:
 		return do_purge(m);
+	default: /* the model is of level 1 */
+		return EINVAL;
 	}
-	return EINVAL;
 }

@@ -170,7 +170,7 @@ static void a_kind_of_zero_is_refused(void **state)
 
 static void what_is_not_known_is_of_a_newer_build(void **state)
 {
-	struct fs_op op = {.kind = (enum fs_op_kind)(FS_OP_PURGE + 1)};
+	struct fs_op op = {.kind = (enum fs_op_kind)1000};
 	(void)state;
 
 	assert_int_equal(refused(&op), STATUS_VERSION);
