@@ -136,6 +136,16 @@ uint32_t kv_level(struct kv *kv)
 	return atomic_load(&kv->level);
 }
 
+uint64_t kv_session(struct kv *kv)
+{
+	uint64_t session;
+
+	pthread_mutex_lock(&kv->lock);
+	session = kv->proposals.session;
+	pthread_mutex_unlock(&kv->lock);
+	return session;
+}
+
 bool kv_session_has_ended(struct kv *kv, uint64_t session)
 {
 	struct session found;

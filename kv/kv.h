@@ -137,6 +137,8 @@ void kv_view_close(struct kv *kv, struct kv_view *view);
 /* Return the level of the newest applied state. It never falls. An operation
  * must not be proposed before this has reached its level. */
 uint32_t kv_level(struct kv *kv);
+/* Return the session that this node has opened last; 0: it has none. */
+uint64_t kv_session(struct kv *kv);
 /* Has a session ended in the newest applied state? It never comes back then.
  * `session` is one that the machine has seen here (kv_at.session). A failure of
  * the store counts as an end. */

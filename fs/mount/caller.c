@@ -115,6 +115,21 @@ bool caller_splices(pid_t pid)
 	       call.number == SYS_copy_file_range || is_async(&call);
 }
 
+bool caller_waits_for_ofd_lock(pid_t pid)
+{
+	struct call call = call_of(pid, LOOKS);
+
+	return call.number == SYS_fcntl && call.arguments[1] == F_OFD_SETLKW;
+}
+
+void caller_name(pid_t pid, char *name, size_t size)
+{
+	if (!read_proc(pid, "comm", name, size)) {
+		name[0] = '\0';
+	}
+	name[strcspn(name, "\n")] = '\0';
+}
+
 /* A hidden caller is not assumed to append. Writes at a chosen offset are much
  * more frequent, and would go to the wrong place. */
 static void warn_hidden(void)

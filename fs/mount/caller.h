@@ -27,4 +27,9 @@ bool caller_may_be_async(pid_t pid);
  * daemon? If hidden: no. */
 bool caller_is_killed(pid_t pid);
 
+/* Is it in fcntl(2) with F_OFD_SETLKW? If hidden: no. */
+bool caller_waits_for_ofd_lock(pid_t pid);
+/* Get the name of its program. If hidden: "". */
+void caller_name(pid_t pid, char *name, size_t size);
+
 #endif

@@ -37,48 +37,21 @@ enum { DRAIN_SECONDS = 3, NUDGE_NS = 10000000 };
 
 /* --- What needs no file of its own ---------------------------------------- */
 
-/* Inode numbers are never reused, so lookups need not be counted. */
+/* Inode numbers are never reused, so most lookups need not be counted. */
 static void on_forget(fuse_req_t req, fuse_ino_t ino, uint64_t count)
 {
-	(void)ino;
-	(void)count;
+	sqlite_files_forget(&mount_of(req)->sqlite_files, ino, count);
 	fuse_reply_none(req);
 }
 
 static void on_forget_multi(fuse_req_t req, size_t count,
 			    struct fuse_forget_data *forgets)
 {
-	(void)count;
-	(void)forgets;
+	for (size_t i = 0; i < count; i++) {
+		sqlite_files_forget(&mount_of(req)->sqlite_files,
+				    forgets[i].ino, forgets[i].nlookup);
+	}
 	fuse_reply_none(req);
-}
-
-/* Locks are refused, because a lock that only one node knows protects
- * nothing. */
-static void on_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
-		     struct flock *lock)
-{
-	(void)ino;
-	(void)fi;
-	(void)lock;
-	fuse_reply_err(req, ENOLCK);
-}
-
-static void on_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
-		     struct flock *lock, int sleep)
-{
-	(void)ino;
-	(void)fi;
-	(void)sleep;
-	fuse_reply_err(req, lock->l_type == F_UNLCK ? 0 : ENOLCK);
-}
-
-static void on_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
-		     int op)
-{
-	(void)ino;
-	(void)fi;
-	fuse_reply_err(req, op & LOCK_UN ? 0 : ENOLCK);
 }
 
 /* Missing on purpose: access (default_permissions), xattrs (the kernel then
@@ -335,11 +308,13 @@ static struct mount *mount_new(const struct mount_config *config)
 	pthread_cond_init(&m->idle, NULL);
 	LIST_INIT(&m->flying);
 	handles_init(&m->handles, m->kv);
+	sqlite_files_init(&m->sqlite_files);
 	return m;
 }
 
 static void mount_free(struct mount *m)
 {
+	sqlite_files_deinit(&m->sqlite_files);
 	handles_deinit(&m->handles);
 	pthread_cond_destroy(&m->idle);
 	pthread_mutex_destroy(&m->lock);
@@ -435,6 +410,7 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	workers_start(&m->workers);
 	notify_start(&m->notify, m);
 	kv_watch(m->kv, notify_noted, m);
+	ops_start_locker(m);
 	thread_start(&m->timer, "raftfs-timer", gate_timer, m);
 	start_serving(m);
 	*mount = m;
@@ -510,12 +486,14 @@ void mount_close(struct mount *m)
 {
 	atomic_store(&m->stopping, true);
 	kv_unwatch(m->kv, notify_noted, m);
+	locker_stop(m->locker);
 	gate_timer_stop(m);
 	drain(m, true);
 	notify_stop(&m->notify);
 	stop_serving(m);
 	drain(m, false); /* what arrived meanwhile; it has deadlines */
 	workers_stop(&m->workers);
+	locker_free(m->locker);
 	notify_deinit(&m->notify);
 	if (table_is_gone(&m->watch)) {
 		part_from_place(m);

@@ -60,6 +60,7 @@ static void collect(struct handles *h, struct handle *handle,
 {
 	trunc_send(&handle->trunc);
 	handles_timer_remove(h, handle);
+	atomic_fetch_add(&h->unproposed, 1);
 	handle->users++;
 	STAILQ_INSERT_TAIL(list, handle, send_link);
 }
@@ -78,10 +79,13 @@ static void send_all(struct mount *m, struct handle_queue *list)
 
 		STAILQ_REMOVE_HEAD(list, send_link);
 		*s = (struct sending){.mount = m, .handle = handle};
-		mount_busy(m);
+		mount_busy(m); /* until sent() */
+		mount_busy(m); /* until it is counted below */
 		fs_op_encode(&op, &encoded);
 		kv_propose(m->kv, buffer_bytes(&encoded),
 			   kv_now_ms() + m->config.timeout_ms, sent, s);
+		atomic_fetch_sub(&m->handles.unproposed, 1);
+		mount_done(m);
 		buffer_deinit(&encoded);
 	}
 }
@@ -368,6 +372,21 @@ void gate_flush(struct mount *m)
 	}
 	pthread_mutex_unlock(&h->lock);
 	send_all(m, &list);
+}
+
+bool gate_holds_back(void *context, uint64_t since_ms)
+{
+	struct handles *h = &((struct mount *)context)->handles;
+	const struct handle *oldest;
+	bool holds_back;
+
+	pthread_mutex_lock(&h->lock);
+	oldest = TAILQ_FIRST(&h->timers);
+	holds_back = atomic_load(&h->unproposed) > 0 ||
+		     (oldest != NULL &&
+		      oldest->due_ms <= since_ms + LIMIT_TRUNCATE_MS);
+	pthread_mutex_unlock(&h->lock);
+	return holds_back;
 }
 
 /* If the timer is this late, the process did not run in the meantime (SIGSTOP,

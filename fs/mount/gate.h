@@ -61,6 +61,9 @@ void gate_abandon(struct mount *m, struct handle *handle);
 void gate_close(struct mount *m, struct handle *handle);
 /* Send every truncation that is still owed, because the mount ends. */
 void gate_flush(struct mount *m);
+/* Is a truncation that was deferred by since_ms not proposed yet? context: the
+ * mount. */
+bool gate_holds_back(void *context, uint64_t since_ms);
 /* The thread that sends truncations which no write has carried in time;
  * context: the mount. */
 void *gate_timer(void *context);

@@ -44,6 +44,7 @@ struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
 		HASH_ADD(hh, h->inodes, ino, sizeof inode->ino, inode);
 	}
 	inode->opens++;
+	handle->id = ++h->last_id;
 	handle->inode = inode;
 	handle->users = 1;
 	handle->is_dir = is_dir;

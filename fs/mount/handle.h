@@ -56,6 +56,7 @@ struct inode {
 };
 
 struct handle {
+	uint64_t id; /* never 0, and never reused */
 	struct inode *inode;
 	int users;
 	bool is_dir;
@@ -93,6 +94,8 @@ struct handles {
 	pthread_mutex_t lock;
 	struct inode *inodes; /* uthash by ino */
 	uint64_t fills;	      /* counts READs that fill pages, of all files */
+	uint64_t last_id;
+	atomic_uint unproposed; /* truncations about to be sent alone */
 	LIST_HEAD(, handle) all;
 	struct texts texts;	     /* of `.raftfs`; these have no inodes */
 	TAILQ_HEAD(, handle) timers; /* by ascending due_ms */

@@ -6,9 +6,9 @@
  * barrier. Two notifiers tell the kernel to drop pages. One timer sends
  * truncations that no write has carried in time.
  *
- * Lock order: the lock of a request, then libfuse's own. The lock of the
- * handles is held alone. No lock is held while calling the kernel or kv (except
- * for kv_release, which calls nothing back). */
+ * Lock order: the lock of a request, libfuse's own, the locker's, that of the
+ * handles. No lock is held while calling the kernel, or a function of kv that
+ * calls back. */
 #ifndef FS_MOUNT_MOUNT_INTERNAL_H
 #define FS_MOUNT_MOUNT_INTERNAL_H
 
@@ -17,9 +17,11 @@
 #include <stdatomic.h>
 
 #include "fs/mount/handle.h"
+#include "fs/mount/locker.h"
 #include "fs/mount/mount.h"
 #include "fs/mount/mount_table.h"
 #include "fs/mount/notify.h"
+#include "fs/mount/sqlite_files.h"
 #include "fs/mount/worker.h"
 #include "fs/tree/tree.h"
 
@@ -32,6 +34,10 @@ struct mount {
 	struct workers workers;
 	struct notify notify;
 	struct handles handles;
+	struct locker *locker;
+	struct job locker_job; /* its next tick */
+	struct sqlite_files sqlite_files;
+	char node_name[LIMIT_NODE_NAME_BYTES + 1];
 	pthread_t servers[SERVERS];
 	pthread_t timer;
 	int wake_fd; /* eventfd: mount_stop(), or a server that ended */

@@ -340,6 +340,7 @@ void on_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
 		handle_touch(r->handle);
 	}
 	r->op.ino = ino;
+	r->op.fence = ops_fence(r);
 	if (r->handle != NULL && undoes_write(req, r->handle, to_set)) {
 		to_set = 0;
 	}

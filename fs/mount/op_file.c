@@ -129,6 +129,7 @@ static void create_applied(struct request *r, int error,
 	}
 	r->attr = result->attr;
 	r->ino = result->attr.ino;
+	sqlite_files_learn(&m->sqlite_files, r->ino, buffer_bytes(&r->text));
 	r->handle = handle_new(&m->handles, r->ino, false, 0);
 	handle_touch(r->handle); /* no SETATTR follows a CREATE */
 	r->handle->was_emptied = (r->fi.flags & O_TRUNC) != 0;
@@ -160,43 +161,48 @@ void on_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 	}
 	r = request_new(req);
 	r->fi = *fi;
+	buffer_append_bytes(&r->text, op.name);
 	request_propose(r, &op, create_applied);
 }
 
 /* --- flush, fsync, release ------------------------------------------------ */
 
-static void sync_passed(struct request *r, int error)
-{
-	request_reply_error(r, error);
-}
-
-static void sync_handle(fuse_req_t req, uint64_t ino, struct handle *handle)
+static struct request *sync_request(fuse_req_t req, uint64_t ino,
+				    const struct fuse_file_info *fi)
 {
 	struct request *r = request_new(req);
 
 	r->ino = ino;
-	r->handle = handle;
-	handle_touch(handle);
-	gate_enter(r, GATE_SYNC, sync_passed);
+	r->fi = *fi;
+	r->handle = (void *)(uintptr_t)fi->fh;
+	handle_touch(r->handle);
+	return r;
 }
 
 void on_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-	struct handle *handle = (void *)(uintptr_t)fi->fh;
 	struct handles *h = &mount_of(req)->handles;
-	bool waits = false;
+	struct request *r;
+	bool waits;
 
-	if (!status_files_owns(ino)) {
-		handle_touch(handle);
-		pthread_mutex_lock(&h->lock);
-		waits = trunc_flush(&handle->trunc);
-		pthread_mutex_unlock(&h->lock);
-	}
-	if (!waits) {
+	if (status_files_owns(ino)) {
 		fuse_reply_err(req, 0);
 		return;
 	}
-	sync_handle(req, ino, handle);
+	r = sync_request(req, ino, fi);
+	pthread_mutex_lock(&h->lock);
+	waits = trunc_flush(&r->handle->trunc);
+	pthread_mutex_unlock(&h->lock);
+	if (waits) {
+		gate_enter(r, GATE_SYNC, ops_unlock_at_close);
+	} else {
+		ops_unlock_at_close(r, 0);
+	}
+}
+
+static void sync_passed(struct request *r, int error)
+{
+	request_reply_error(r, ops_is_fenced(r) ? EIO : error);
 }
 
 /* Everything that was answered is already on the disks of a majority. Only a
@@ -209,15 +215,19 @@ void on_fsync(fuse_req_t req, fuse_ino_t ino, int datasync,
 		fuse_reply_err(req, 0);
 		return;
 	}
-	sync_handle(req, ino, (void *)(uintptr_t)fi->fh);
+	gate_enter(sync_request(req, ino, fi), GATE_SYNC, sync_passed);
 }
 
 void on_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
+	struct handle *handle = (void *)(uintptr_t)fi->fh;
+	struct mount *m = mount_of(req);
+
 	if (status_files_owns(ino)) {
 		status_files_release(req, fi);
 		return;
 	}
-	gate_close(mount_of(req), (void *)(uintptr_t)fi->fh);
+	locker_release(m->locker, ino, handle->id);
+	gate_close(m, handle);
 	fuse_reply_err(req, 0);
 }

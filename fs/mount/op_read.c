@@ -46,6 +46,8 @@ static void lookup_reply(struct request *r)
 {
 	handles_walked(&r->mount->handles, r->attr.ino,
 		       fuse_req_ctx(r->req)->pid);
+	sqlite_files_learn(&r->mount->sqlite_files, r->attr.ino,
+			   buffer_bytes(&r->text));
 	request_reply_entry(r, &r->attr);
 }
 
@@ -242,6 +244,9 @@ static void read_ready(struct request *r, int error, bool fell_back)
 	struct kv_view *view;
 
 	(void)fell_back;
+	if (error == 0 && ops_is_fenced(r)) {
+		error = EIO;
+	}
 	if (error != 0) {
 		request_reply_error(r, error);
 		return;

@@ -171,6 +171,7 @@ void on_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 			       .ino = ino,
 			       .offset = (uint64_t)offset,
 			       .data = bytes_of(data, size)};
+	r->op.fence = ops_fence(r);
 	if (appends(r)) {
 		r->op.flags |= FS_APPEND;
 		r->op.offset = 0;

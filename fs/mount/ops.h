@@ -20,6 +20,16 @@ struct fs_attr ops_unborn_root(const struct mount *m);
  * statfs are reached through it. */
 enum kv_reads ops_reads_of(const struct mount *m, uint64_t ino);
 
+/* Set m->locker, after the workers have started. */
+void ops_start_locker(struct mount *m);
+/* Return fs_op.fence for a change through r->handle, which may be NULL. */
+uint64_t ops_fence(const struct request *r);
+/* Has r->handle lost a lock? A request that changes nothing asks this after its
+ * barrier, and then fails with EIO. */
+bool ops_is_fenced(const struct request *r);
+/* Free the record locks of the process of a FLUSH, then reply with error. */
+void ops_unlock_at_close(struct request *r, int error);
+
 void on_lookup(fuse_req_t req, fuse_ino_t dir, const char *name);
 void on_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void on_readlink(fuse_req_t req, fuse_ino_t ino);
@@ -56,5 +66,12 @@ void on_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void on_fsync(fuse_req_t req, fuse_ino_t ino, int datasync,
 	      struct fuse_file_info *fi);
 void on_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
+
+void on_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
+	      struct flock *range);
+void on_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
+	      struct flock *range, int may_wait);
+void on_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
+	      int op);
 
 #endif

@@ -91,6 +91,12 @@ void request_reply_data(struct request *r, const void *data, size_t size)
 	request_unuse(r);
 }
 
+void request_reply_lock(struct request *r, const struct flock *range)
+{
+	fuse_reply_lock(r->req, range);
+	request_unuse(r);
+}
+
 void request_reply_written(struct request *r, size_t size)
 {
 	fuse_reply_write(r->req, size);

@@ -71,6 +71,7 @@ struct request {
 	struct fs_op op;
 	struct buffer text; /* owns what op points to, if r has to wait */
 	struct fs_attr attr;
+	struct locker_call call;
 };
 
 /* Create a request. Its reply frees it. */
@@ -101,6 +102,7 @@ void request_reply_error(struct request *r, int error); /* 0: done */
 void request_reply_attr(struct request *r, const struct fs_attr *attr);
 void request_reply_entry(struct request *r, const struct fs_attr *attr);
 void request_reply_data(struct request *r, const void *data, size_t size);
+void request_reply_lock(struct request *r, const struct flock *range);
 void request_reply_written(struct request *r, size_t size);
 /* False: the caller no longer exists, so no RELEASE will follow. */
 MUST_USE bool request_reply_open(struct request *r);

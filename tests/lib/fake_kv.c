@@ -99,7 +99,7 @@ static void apply(struct kv *kv, struct bytes operation, struct buffer *result)
 	struct kv_at at = {.index = ++kv->applied,
 			   .time_ns = clock_wall_ns(),
 			   .level = kv_level(kv),
-			   .session = 1};
+			   .session = kv_session(kv)};
 
 	CHECK(kv->machine.apply(kv->machine.context, b, &at, operation,
 				result) == 0);
@@ -413,6 +413,12 @@ uint32_t kv_level(struct kv *kv)
 {
 	(void)kv;
 	return LEVEL_NEWEST;
+}
+
+uint64_t kv_session(struct kv *kv)
+{
+	(void)kv;
+	return 1;
 }
 
 bool kv_session_has_ended(struct kv *kv, uint64_t session)

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* semantics_attributes.c - modes, owners, times and permissions. Also what is
- * specific to raftfs: no locks yet, a size limit, and the folder .raftfs. */
+ * specific to raftfs: a size limit and the folder .raftfs. */
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/statvfs.h>
 #include <time.h>
 
@@ -262,21 +261,6 @@ const struct promise promises_attributes[] = {
 	{NULL, NULL},
 };
 
-/* Until locks are cluster-wide they are refused, never silently local. */
-static void locks_are_refused(void)
-{
-	struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-	int fd;
-
-	GIVEN_FILE("f", "x");
-	fd = open("f", O_RDWR);
-	EXPECT(ENOLCK, flock(fd, LOCK_EX));
-	EXPECT(ENOLCK, flock(fd, LOCK_SH | LOCK_NB));
-	EXPECT(ENOLCK, fcntl(fd, F_SETLK, &lock));
-	EXPECT(ENOLCK, fcntl(fd, F_OFD_SETLK, &lock));
-	close(fd);
-}
-
 /* The stored bytes are limited. Reaching that limit takes long, so
  * test_tree_content checks it. */
 static void a_file_with_holes_may_be_long(void)
@@ -326,7 +310,6 @@ static void the_status_folder_stays(void)
 }
 
 const struct promise promises_raftfs[] = {
-	{"locks are refused", locks_are_refused},
 	{"a file with holes may be long", a_file_with_holes_may_be_long},
 	{"the status folder stays", the_status_folder_stays},
 	{NULL, NULL},

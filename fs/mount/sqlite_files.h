@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* sqlite_files.h - recognises the files beside an SQLite database by name.
+ *
+ * Plain locks would not keep a database whole in two cases:
+ *
+ * - In WAL mode all connections map DATABASE-shm, and memory is shared within
+ *   one machine only. Each connection holds a shared lock on byte 128 of that
+ *   file. The mount makes this lock exclusive between nodes, so a second node
+ *   gets an error until the first has closed the database.
+ * - DATABASE-wal and DATABASE-journal are written under locks on other files.
+ *   So writes to them get the fence of the whole process (locker.h, LC5).
+ *
+ * Requests on open files have no names, so the inodes are remembered for as
+ * long as the kernel knows them. Any thread. */
+#ifndef FS_MOUNT_SQLITE_FILES_H
+#define FS_MOUNT_SQLITE_FILES_H
+
+#include <pthread.h>
+
+#include "base/bytes.h"
+
+enum { SQLITE_IN_USE_BYTE = 128 };
+
+enum sqlite_file { SQLITE_OTHER, SQLITE_SHARED_MEMORY, SQLITE_JOURNAL };
+
+struct sqlite_files {
+	pthread_mutex_t lock;
+	struct sqlite_inode *inodes; /* uthash by ino */
+};
+
+void sqlite_files_init(struct sqlite_files *s);
+void sqlite_files_deinit(struct sqlite_files *s);
+/* The kernel is about to learn that name refers to ino. */
+void sqlite_files_learn(struct sqlite_files *s, uint64_t ino,
+			struct bytes name);
+/* The kernel has forgotten so many of these lookups. */
+void sqlite_files_forget(struct sqlite_files *s, uint64_t ino, uint64_t count);
+enum sqlite_file sqlite_files_kind(struct sqlite_files *s, uint64_t ino);
+
+#endif
