@@ -153,6 +153,16 @@ static void need_batch(struct treekit *k)
 	}
 }
 
+void treekit_end_session(struct treekit *k, uint64_t session)
+{
+	struct kv_at at = {++k->index, k->time_ns, k->level, session};
+
+	need_batch(k);
+	assert_int_equal(
+		k->machine.end_session(k->machine.context, k->batch, &at), 0);
+	treekit_commit(k);
+}
+
 void treekit_limits(struct treekit *k, uint64_t file_bytes, uint64_t bytes,
 		    uint64_t inodes)
 {

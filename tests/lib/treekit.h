@@ -42,6 +42,7 @@ void treekit_restart(struct treekit *k);
 void treekit_commit(struct treekit *k);
 /* Return a reader that sees every applied operation. */
 struct kv_reader *treekit_reader(struct treekit *k);
+void treekit_end_session(struct treekit *k, uint64_t session);
 /* Replace the limits in force. */
 void treekit_limits(struct treekit *k, uint64_t file_bytes, uint64_t bytes,
 		    uint64_t inodes);
