@@ -71,6 +71,20 @@ static int on_apply(void *context, struct kv_batch *b, const struct kv_at *at,
 	return rc;
 }
 
+static int on_end_session(void *context, struct kv_batch *b,
+			  const struct kv_at *at)
+{
+	int node = (int)((struct host *)context - sim.hosts);
+	struct kv_machine *tree = &lives[node].tree;
+	int was = sim_enter(SIM_WORLD);
+
+	if (oracle()->session_ended != NULL) {
+		oracle()->session_ended(at);
+	}
+	sim_leave(was);
+	return tree->end_session(tree->context, b, at);
+}
+
 static bool on_adds(void *context, struct bytes operation)
 {
 	int node = (int)((struct host *)context - sim.hosts);
@@ -263,7 +277,14 @@ static int open_kv(int node, struct buffer *problem)
 {
 	struct host *h = &sim.hosts[node];
 	struct kv_peer peers[SIM_NODES_MAX];
-	struct kv_machine machine = {h, on_apply, on_adds, on_birth, on_tidy};
+	struct kv_machine machine = {
+		.context = h,
+		.apply = on_apply,
+		.end_session = on_end_session,
+		.adds = on_adds,
+		.birth = on_birth,
+		.tidy = on_tidy,
+	};
 	const struct sim_plan *p = &sim.plan;
 	struct node_config tuning = {
 		.heartbeat_ms = p->heartbeat_ms,

@@ -7,6 +7,8 @@
 #include "tests/sim/final_checks.h"
 #include "tests/sim/history.h"
 #include "tests/sim/leader_contact.h"
+#include "tests/sim/lock_client.h"
+#include "tests/sim/lock_history.h"
 #include "tests/sim/raft_invariants.h"
 #include "tests/sim/replica_agreement.h"
 #include "tests/sim/vote_record.h"
@@ -32,9 +34,29 @@ const char *oracle_count_name(enum oracle_count count)
 		[ORACLE_AUDITS] = "audits",
 		[ORACLE_HISTORIES] = "histories judged",
 		[ORACLE_UNDECIDED] = "histories undecided",
+		[ORACLE_LOCKS_SHARED] = "shared locks",
+		[ORACLE_LOCKS_EXCLUSIVE] = "exclusive locks",
+		[ORACLE_LOCKS_REFUSED] = "locks refused",
+		[ORACLE_LOCKS_INTERRUPTED] = "lock requests interrupted",
+		[ORACLE_LOCKS_TIMED_OUT] = "lock requests timed out",
+		[ORACLE_LOCKS_LOST] = "locks lost with their session",
+		[ORACLE_DEADLOCKS] = "deadlocks",
+		[ORACLE_WAITS] = "waits served",
+		[ORACLE_WAITS_ELECTION] = "waits served after an election",
+		[ORACLE_WAITS_SNAPSHOT] = "waits served after a snapshot",
+		[ORACLE_WAITS_RENEWED] = "waits renewed in a new session",
+		[ORACLE_UNLOCKS] = "unlocks",
+		[ORACLE_RELEASES] = "handles released",
+		[ORACLE_LOCKED_WRITES] = "writes under a lock",
+		[ORACLE_FENCED_WRITES] = "writes fenced",
 	};
 
 	return names[count];
+}
+
+void oracle_count(enum oracle_count count)
+{
+	counts[count]++;
 }
 
 uint64_t oracle_counted(enum oracle_count count)
@@ -60,6 +82,8 @@ static void on_begin(void)
 	leader_contact_begin();
 	final_checks_begin();
 	workload_begin();
+	lock_history_begin();
+	lock_client_begin();
 }
 
 static void on_event(const struct sim_event *event)
@@ -88,11 +112,32 @@ static void on_stepped(int node, const struct raft *core,
 {
 	invariants_stepped(node, core, event, rc, out);
 	leader_contact_stepped(node);
+	if (event->kind == RAFT_EV_SNAP_LOADED) {
+		lock_history_installed(node);
+	}
 	for (size_t i = 0; watch_role != NULL && i < out->count; i++) {
 		if (out->acts[i].kind == RAFT_DO_ROLE) {
 			watch_role(node, &out->acts[i]);
 		}
 	}
+}
+
+static void on_applied(int node, const struct kv_at *at, struct bytes operation,
+		       struct bytes result)
+{
+	agreement_applied(node, at, operation, result);
+	lock_history_applied(at, operation, result);
+}
+
+static void on_up(int node)
+{
+	workload_up(node);
+	lock_client_up(node);
+}
+
+static bool on_busy(int node)
+{
+	return client_busy(node) || lock_client_busy(node);
 }
 
 static void on_died(int node, enum sim_death why, const char *line)
@@ -110,7 +155,7 @@ static void on_died(int node, enum sim_death why, const char *line)
 
 static bool on_satisfied(struct buffer *problem)
 {
-	return final_checks_is_done(problem);
+	return final_checks_is_done(problem) && lock_client_is_done(problem);
 }
 
 static void take_counts(void)
@@ -132,6 +177,7 @@ static void on_end(void)
 	unsigned undecided = 0;
 
 	take_counts();
+	lock_history_judge();
 	history_judge(&judged, &undecided);
 	counts[ORACLE_HISTORIES] = judged;
 	counts[ORACLE_UNDECIDED] = undecided;
@@ -143,10 +189,11 @@ const struct sim_oracle oracle = {
 	.booted = invariants_booted,
 	.stepped = on_stepped,
 	.sent = votes_sent,
-	.applied = agreement_applied,
+	.applied = on_applied,
+	.session_ended = lock_history_session_ended,
 	.dropped = agreement_dropped,
-	.up = workload_up,
-	.busy = client_busy,
+	.up = on_up,
+	.busy = on_busy,
 	.died = on_died,
 	.satisfied = on_satisfied,
 	.end = on_end,

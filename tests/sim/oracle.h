@@ -7,6 +7,8 @@
  *   history.h            the results that clients get, checked with linear.h
  *   leader_contact.h     when a read may fall back
  *   client.h             each call of the clients that workload.h drives
+ *   lock_history.h       what the holders of locks were promised
+ *   lock_client.h        that waiters are served and no lock is left
  *   final_checks.h       the recovery phase */
 #ifndef TESTS_SIM_ORACLE_H
 #define TESTS_SIM_ORACLE_H
@@ -27,12 +29,28 @@ enum oracle_count {
 	ORACLE_AUDITS,	  /* final checks of a node's whole state */
 	ORACLE_HISTORIES, /* checked for linearizability */
 	ORACLE_UNDECIDED, /* those of them without a verdict */
+	ORACLE_LOCKS_SHARED,
+	ORACLE_LOCKS_EXCLUSIVE,
+	ORACLE_LOCKS_REFUSED,
+	ORACLE_LOCKS_INTERRUPTED,
+	ORACLE_LOCKS_TIMED_OUT,
+	ORACLE_LOCKS_LOST,
+	ORACLE_DEADLOCKS,
+	ORACLE_WAITS,
+	ORACLE_WAITS_ELECTION,
+	ORACLE_WAITS_SNAPSHOT,
+	ORACLE_WAITS_RENEWED,
+	ORACLE_UNLOCKS,
+	ORACLE_RELEASES,
+	ORACLE_LOCKED_WRITES,
+	ORACLE_FENCED_WRITES,
 	ORACLE_COUNTS,
 };
 const char *oracle_count_name(enum oracle_count count);
 
 extern const struct sim_oracle oracle;
 
+void oracle_count(enum oracle_count count);
 /* Return a counter of the last run. It is valid once that run has ended. */
 uint64_t oracle_counted(enum oracle_count count);
 

@@ -200,6 +200,15 @@ static void draw_clocks(void)
 	}
 }
 
+/* These remainders avoid the older seeds in tests/sim/SEEDS and the older
+ * ranges in tests/sim/mutants/TABLE. */
+static bool has_locks(uint64_t seed)
+{
+	uint64_t rest = seed % 1000;
+
+	return (rest >= 720 && rest < 790) || (rest >= 920 && rest < 990);
+}
+
 void plan_draw(void)
 {
 	struct sim_plan *p = &sim.plan;
@@ -207,7 +216,11 @@ void plan_draw(void)
 	p->nodes = draw_nodes();
 	p->rocksdb = p->seed % 50 == 49;
 	p->lossless = maybe(70);
+	p->has_locks = has_locks(p->seed);
 	draw_times(p);
+	if (p->has_locks && p->seed % 3 != 0) {
+		p->session_ms = LIMIT_SESSION_MS_MIN; /* so that many expire */
+	}
 	draw_sizes(p);
 	draw_schedule(&sim.rates);
 	draw_network(&sim.rates, p);

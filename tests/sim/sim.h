@@ -129,8 +129,9 @@ struct sim_plan {
 	uint32_t segment_bytes, message_bytes, cut_tail_entries, log_bytes;
 	uint32_t flush_entries, flush_ms;
 	unsigned faults_ms;
-	bool rocksdb;  /* the state is in RocksDB, not in memory */
-	bool lossless; /* only frames of the Raft core can be lost */
+	bool rocksdb;	/* the state is in RocksDB, not in memory */
+	bool lossless;	/* only frames of the Raft core can be lost */
+	bool has_locks; /* clients take locks (lock_client.h) */
 };
 const struct sim_plan *sim_plan(void);
 enum sim_phase sim_phase(void);
@@ -298,6 +299,8 @@ struct sim_oracle {
 	 * crash, the next life may apply it again. */
 	void (*applied)(int node, const struct kv_at *at,
 			struct bytes operation, struct bytes result);
+	/* A node applies the end of at->session. */
+	void (*session_ended)(const struct kv_at *at);
 	/* The batch was not committed because the disk is full. The state is
 	 * still at this index, and the later entries will be applied again. */
 	void (*dropped)(int node, raft_index applied);

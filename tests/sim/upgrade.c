@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* upgrade.c - decides which release each life of a node runs: the current one,
- * or an old one that knows only level 1.
+ * or an old one that knows only level 1 or 2.
  *
- * Most runs use the current release on all nodes, and some use only the old
+ * Most runs use the current release on all nodes, and some use only the oldest
  * one. In the rest, each start draws a release. That mixes upgrades and
  * downgrades, in any order, with all other faults. If a data folder needs the
  * current release, the node gets it.
  *
  * The recovery phase completes a partial upgrade. Otherwise the cluster would
- * reject a node that was away while the level rose and came back with the old
+ * reject a node that was away while the level rose and came back with an old
  * release. */
 #include "tests/sim/old_disks.h"
 #include "tests/sim/sim_internal.h"
@@ -35,6 +35,16 @@ void upgrade_begin(void)
 	upgrade.level = 0;
 }
 
+/* Only runs with locks have level 2, so that those in tests/sim/SEEDS stay as
+ * they are. */
+static uint32_t draw_old_level(void)
+{
+	if (upgrade.kind != MIXED || !sim.plan.has_locks) {
+		return LEVEL_FIRST;
+	}
+	return sim_below(&upgrade.random, 3) == 0 ? LEVEL_FIRST : LEVEL_LANES;
+}
+
 void upgrade_start(int node, struct node_config *tuning)
 {
 	const struct host *h = &sim.hosts[node];
@@ -44,7 +54,7 @@ void upgrade_start(int node, struct node_config *tuning)
 	    !old_disks_is_on()) {
 		old = sim_below(&upgrade.random, 10) < (h->life == 1 ? 7 : 2);
 	}
-	upgrade.newest[node] = old ? LEVEL_FIRST : LEVEL_NEWEST;
+	upgrade.newest[node] = old ? draw_old_level() : LEVEL_NEWEST;
 	tuning->level_newest = upgrade.newest[node];
 	tuning->level_rest_ms = upgrade.rest_ms;
 }
@@ -71,7 +81,7 @@ void upgrade_saw(uint32_t level)
 
 void upgrade_recover(int node)
 {
-	if (upgrade.kind == MIXED && upgrade.newest[node] == LEVEL_FIRST &&
+	if (upgrade.kind == MIXED && upgrade.newest[node] < LEVEL_NEWEST &&
 	    sim.hosts[node].state != SIM_DOWN) {
 		life_end(node, SIM_KILLED, "to be upgraded");
 	}
