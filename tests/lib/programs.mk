@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # programs.mk - programs that the scripts of the tests run; included by the
 # Makefile.
-PROGRAMS = $(patsubst %,$(BUILD)/tests/%,cluster/history cluster/judge lib/forget \
+PROGRAMS = $(patsubst %,$(BUILD)/tests/%,cluster/history cluster/judge lib/forget lib/puppet \
 	posix/semantics posix/ways posix/appends bench/floor bench/overwrite bench/small cluster/garbage)
 $(BUILD)/tests/lib/forget.o: ALL_CPPFLAGS += $(FUSE_CFLAGS)
 $(BUILD)/tests/lib/forget: TEST_LIBS = $(FUSE_LIBS)
