@@ -17,6 +17,7 @@ named() { # DOCUMENT: print NUMBER KIND TEST for each of its bugs
 		/^  Test: .*,$/ { start = $0; getline; $0 = start $0 }
 		/^  Test: / { print number, $0 }' "$1" |
 		sed -E 's|  Test: `tests/scenarios/(.*)\.txt`|scenario \1|
+			s|  Test: simulator, seeds |sim |
 			s|  Test: `tests/unit/(.*)\.c`, *`(.*)`|unit \1:\2|'
 }
 
@@ -103,7 +104,7 @@ untold() { # WHAT SED: in the document
 }
 planted "a bug is gone" '/^26 /d'
 planted "a bug with letters is gone" '/^31/d'
-planted "the last bug is gone" '/^64/d'
+planted "the last bug is gone" '/^68/d'
 planted "a bug that is not in the document" '$a99 none : x'
 planted "no reason" 's/^6 *none .*/6 none/'
 planted "an empty reason" 's/^6 *none .*/6 none : /'
