@@ -54,9 +54,19 @@ static void on_forget_multi(fuse_req_t req, size_t count,
 	fuse_reply_none(req);
 }
 
+/* As on NFS, there are no ioctls, and so no flags for chattr(1). Without this
+ * handler older kernels pass ENOSYS to the caller. */
+static void on_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned command,
+		     void *argument, struct fuse_file_info *fi, unsigned flags,
+		     const void *in, size_t in_size, size_t out_size)
+{
+	(void)ino, (void)command, (void)argument, (void)fi, (void)flags;
+	(void)in, (void)in_size, (void)out_size;
+	fuse_reply_err(req, ENOTTY);
+}
+
 /* Missing on purpose: access (default_permissions), xattrs (the kernel then
- * stops asking), fallocate, lseek and copy_file_range (the kernel's fallbacks
- * are correct), ioctl, poll. */
+ * stops asking), poll. libfuse 3.14 has neither tmpfile nor statx. */
 static const struct fuse_lowlevel_ops operations = {
 	.init = init_agree,
 	.lookup = on_lookup,
@@ -87,6 +97,10 @@ static const struct fuse_lowlevel_ops operations = {
 	.getlk = on_getlk,
 	.setlk = on_setlk,
 	.flock = on_flock,
+	.fallocate = on_fallocate,
+	.copy_file_range = on_copy_file_range,
+	.lseek = on_lseek,
+	.ioctl = on_ioctl,
 };
 
 /* --- libfuse's messages --------------------------------------------------- */

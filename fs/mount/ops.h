@@ -67,6 +67,15 @@ void on_fsync(fuse_req_t req, fuse_ino_t ino, int datasync,
 	      struct fuse_file_info *fi);
 void on_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 
+void on_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset,
+		  off_t size, struct fuse_file_info *fi);
+void on_copy_file_range(fuse_req_t req, fuse_ino_t source, off_t source_offset,
+			struct fuse_file_info *source_fi, fuse_ino_t ino,
+			off_t offset, struct fuse_file_info *fi, size_t size,
+			int flags);
+void on_lseek(fuse_req_t req, fuse_ino_t ino, off_t offset, int whence,
+	      struct fuse_file_info *fi);
+
 void on_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 	      struct flock *range);
 void on_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,

@@ -97,6 +97,12 @@ void request_reply_lock(struct request *r, const struct flock *range)
 	request_unuse(r);
 }
 
+void request_reply_offset(struct request *r)
+{
+	fuse_reply_lseek(r->req, (off_t)r->offset);
+	request_unuse(r);
+}
+
 void request_reply_written(struct request *r, size_t size)
 {
 	fuse_reply_write(r->req, size);

@@ -182,6 +182,19 @@ void status_files_read(fuse_req_t req, size_t size, off_t offset,
 		       size);
 }
 
+void status_files_seek(fuse_req_t req, enum fs_seek what, uint64_t offset,
+		       struct fuse_file_info *fi)
+{
+	const struct text *text = (void *)(uintptr_t)fi->fh;
+	int error = -fs_seek_dense(text->content.size, what, &offset);
+
+	if (error != 0) {
+		fuse_reply_err(req, error);
+		return;
+	}
+	fuse_reply_lseek(req, (off_t)offset);
+}
+
 void status_files_release(fuse_req_t req, struct fuse_file_info *fi)
 {
 	texts_unuse(texts_of(req), (void *)(uintptr_t)fi->fh);

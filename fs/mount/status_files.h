@@ -26,6 +26,8 @@ void status_files_open(fuse_req_t req, fuse_ino_t ino,
 		       struct fuse_file_info *fi);
 void status_files_read(fuse_req_t req, size_t size, off_t offset,
 		       struct fuse_file_info *fi);
+void status_files_seek(fuse_req_t req, enum fs_seek what, uint64_t offset,
+		       struct fuse_file_info *fi);
 void status_files_release(fuse_req_t req, struct fuse_file_info *fi);
 void status_files_opendir(fuse_req_t req, fuse_ino_t ino,
 			  struct fuse_file_info *fi);

@@ -86,7 +86,17 @@ MUST_USE int op_write(struct change *c);
 MUST_USE int op_set(struct change *c);
 MUST_USE int op_setattr(struct change *c);
 MUST_USE int op_purge(struct change *c);
-MUST_USE int op_lock(struct change *c); /* all four kinds of lock.h */
+MUST_USE int op_lock(struct change *c);	 /* all four kinds of lock.h */
+MUST_USE int op_range(struct change *c); /* ALLOCATE, PUNCH and ZERO */
+MUST_USE int op_copy(struct change *c);
+
+/* Do what op_write() does, with this data instead of that of the operation. */
+MUST_USE int op_write_data(struct change *c, struct bytes data);
+/* The content of inode was written to: clear its privileges, update its times,
+ * stage it and tell the watchers. This is never refused. */
+MUST_USE int op_write_finish(struct change *c, struct inode *inode);
+/* Return how many bytes a COPY writes if its source is long enough. */
+size_t op_copy_bytes_max(const struct fs_op *op);
 
 /* Remove the locks and requests of c->at->session. There is no c->op. */
 MUST_USE int op_lock_end_session(struct change *c);

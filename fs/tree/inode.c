@@ -76,6 +76,16 @@ int inode_get(struct kv_reader *r, uint64_t ino, struct inode *inode)
 	return 0;
 }
 
+int inode_get_file(struct kv_reader *r, uint64_t ino, struct inode *inode)
+{
+	int rc = inode_get(r, ino, inode);
+
+	if (rc != 0 || inode_is_file(inode)) {
+		return rc;
+	}
+	return inode_is_dir(inode) ? -EISDIR : -EINVAL;
+}
+
 void inode_put(struct kv_batch *b, struct inode *inode)
 {
 	struct fs_attr *attr = &inode->attr;

@@ -38,6 +38,9 @@ void inode_init(struct inode *inode, uint64_t ino, uint32_t mode);
 void inode_deinit(struct inode *inode);
 /* -ESTALE: no such inode. */
 MUST_USE int inode_get(struct kv_reader *r, uint64_t ino, struct inode *inode);
+/* The same for a regular file. -EISDIR, -EINVAL: it is something else. */
+MUST_USE int inode_get_file(struct kv_reader *r, uint64_t ino,
+			    struct inode *inode);
 void inode_put(struct kv_batch *b, struct inode *inode);
 
 /* Return the inline content, lent until its next change. */

@@ -12,7 +12,9 @@ static int (*const operations[])(struct change *c) = {
 	[FS_OP_SET] = op_set,	    [FS_OP_SETATTR] = op_setattr,
 	[FS_OP_PURGE] = op_purge,   [FS_OP_LOCK] = op_lock,
 	[FS_OP_WITHDRAW] = op_lock, [FS_OP_RELEASE] = op_lock,
-	[FS_OP_GRANT] = op_lock,
+	[FS_OP_GRANT] = op_lock,    [FS_OP_ALLOCATE] = op_range,
+	[FS_OP_PUNCH] = op_range,   [FS_OP_ZERO] = op_range,
+	[FS_OP_COPY] = op_copy,
 };
 
 /* From this level on, an unknown operation ends the node. At level 1 it is
@@ -97,6 +99,9 @@ static bool adds(void *context, struct bytes operation)
 	case FS_OP_MKNOD:
 	case FS_OP_LINK:
 	case FS_OP_SET:
+	case FS_OP_ALLOCATE:
+	case FS_OP_ZERO:
+	case FS_OP_COPY:
 		return true;
 	case FS_OP_WRITE:
 		return op.data.size > 0;
@@ -110,6 +115,7 @@ static bool adds(void *context, struct bytes operation)
 	case FS_OP_WITHDRAW:
 	case FS_OP_RELEASE:
 	case FS_OP_GRANT:
+	case FS_OP_PUNCH:
 		break;
 	}
 	return false;

@@ -41,6 +41,10 @@ static const struct {
 	[FS_OP_WITHDRAW] = {HAS_DATA, 0, FS_LEVEL_POSIX},
 	[FS_OP_RELEASE] = {HAS_DATA, 0, FS_LEVEL_POSIX},
 	[FS_OP_GRANT] = {0, 0, FS_LEVEL_POSIX},
+	[FS_OP_ALLOCATE] = {0, FS_KEEP_SIZE | FS_KILLPRIV, FS_LEVEL_POSIX},
+	[FS_OP_PUNCH] = {0, FS_KILLPRIV, FS_LEVEL_POSIX},
+	[FS_OP_ZERO] = {0, FS_KEEP_SIZE | FS_KILLPRIV, FS_LEVEL_POSIX},
+	[FS_OP_COPY] = {0, FS_TRUNCATE | FS_KILLPRIV, FS_LEVEL_POSIX},
 };
 
 static_assert(sizeof(((FsOp *)0)->inos) / sizeof(uint64_t) == FS_PURGE_MAX,
@@ -68,6 +72,8 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out)
 		.mtime_ns = op->mtime_ns,
 		.inos_count = (pb_size_t)op->ino_count,
 		.fence = op->fence,
+		.source = op->source,
+		.source_offset = op->source_offset,
 	};
 
 	CHECK(op->ino_count <= FS_PURGE_MAX);
@@ -150,6 +156,8 @@ int fs_op_decode(struct bytes encoded, struct fs_op *op)
 		.mtime_ns = message.mtime_ns,
 		.ino_count = message.inos_count,
 		.fence = message.fence,
+		.source = message.source,
+		.source_offset = message.source_offset,
 	};
 	memcpy(op->inos, message.inos, op->ino_count * sizeof(op->inos[0]));
 	if (!op_is_known(op)) {

@@ -5,14 +5,6 @@
 #include "fs/tree/block.h"
 #include "fs/tree/change.h"
 
-static int must_be_file(const struct inode *inode)
-{
-	if (inode_is_file(inode)) {
-		return 0;
-	}
-	return inode_is_dir(inode) ? -EISDIR : -EINVAL;
-}
-
 static void touch_content(struct change *c, struct inode *inode)
 {
 	inode->attr.mtime_ns = change_now(c);
@@ -29,38 +21,46 @@ static void kill_privileges(struct fs_attr *attr)
 	}
 }
 
-int op_write(struct change *c)
+int op_write_finish(struct change *c, struct inode *inode)
+{
+	if (c->op->flags & FS_KILLPRIV) {
+		kill_privileges(&inode->attr);
+	}
+	touch_content(c, inode);
+	inode_put(c->b, inode);
+	note_content(c, inode->attr.ino);
+	return 0;
+}
+
+int op_write_data(struct change *c, struct bytes data)
 {
 	const struct fs_op *op = c->op;
 	bool cut = (op->flags & FS_TRUNCATE) != 0;
 	uint64_t offset = op->offset;
 	struct inode inode = {0};
-	int rc = inode_get(c->r, op->ino, &inode);
+	int rc = inode_get_file(c->r, op->ino, &inode);
 
-	if (rc == 0) {
-		rc = must_be_file(&inode);
-	}
 	if (rc == 0) {
 		if (op->flags & FS_APPEND) {
 			offset = cut ? 0 : inode.attr.size;
 		}
-		rc = content_write(c, &inode, cut, offset, op->data);
+		rc = content_write(c, &inode, cut, offset, data);
+	}
+	if (rc == 0 && (cut || data.size > 0)) {
+		rc = op_write_finish(c, &inode);
 	}
 	if (rc == 0) {
-		if (cut || op->data.size > 0) {
-			if (op->flags & FS_KILLPRIV) {
-				kill_privileges(&inode.attr);
-			}
-			touch_content(c, &inode);
-			inode_put(c->b, &inode);
-			note_content(c, op->ino);
-		}
-		c->result->written = op->data.size;
+		c->result->written = data.size;
 		c->result->offset = offset;
 		change_result(c, &inode);
 	}
 	inode_deinit(&inode);
 	return rc;
+}
+
+int op_write(struct change *c)
+{
+	return op_write_data(c, c->op->data);
 }
 
 static void set_plain(struct change *c, struct inode *inode)
@@ -95,13 +95,11 @@ int op_setattr(struct change *c)
 	const struct fs_op *op = c->op;
 	bool sizes = (op->valid & FS_SET_SIZE) != 0;
 	struct inode inode = {0};
-	int rc = inode_get(c->r, op->ino, &inode);
+	int rc = sizes ? inode_get_file(c->r, op->ino, &inode)
+		       : inode_get(c->r, op->ino, &inode);
 
 	if (rc == 0 && sizes) {
-		rc = must_be_file(&inode);
-		if (rc == 0) {
-			rc = content_cut(c, &inode, op->size);
-		}
+		rc = content_cut(c, &inode, op->size);
 	}
 	if (rc == 0) {
 		if (op->valid != 0) {

@@ -118,11 +118,8 @@ int fs_read(struct kv_reader *r, uint64_t ino, uint64_t offset, size_t size,
 	    struct buffer *out, struct fs_attr *attr)
 {
 	struct inode inode = {0};
-	int rc = inode_get(r, ino, &inode);
+	int rc = inode_get_file(r, ino, &inode);
 
-	if (rc == 0 && !inode_is_file(&inode)) {
-		rc = inode_is_dir(&inode) ? -EISDIR : -EINVAL;
-	}
 	if (rc == 0 && offset < inode.attr.size && size > 0) {
 		uint64_t there = inode.attr.size - offset;
 

@@ -67,18 +67,25 @@ enum fs_op_kind {
 	FS_OP_WITHDRAW,
 	FS_OP_RELEASE,
 	FS_OP_GRANT,
+	/* These four work on the size bytes of ino at offset. */
+	FS_OP_ALLOCATE, /* check that they fit, and extend the file to them */
+	FS_OP_PUNCH,	/* make them a hole */
+	FS_OP_ZERO,	/* ALLOCATE and PUNCH in one step */
+	FS_OP_COPY,	/* WRITE what source has at source_offset: up to its
+			   end, and at most LIMIT_WRITE_BYTES */
 };
 
 enum fs_op_flags {
 	FS_EXCL = 1 << 0,      /* CREATE: EEXIST if the name exists */
-	FS_TRUNCATE = 1 << 1,  /* CREATE, WRITE: first truncate to size 0 */
+	FS_TRUNCATE = 1 << 1,  /* CREATE, WRITE, COPY: first empty it */
 	FS_APPEND = 1 << 2,    /* WRITE: at the end, as of when it is applied */
 	FS_NOREPLACE = 1 << 3, /* RENAME: EEXIST if new_name exists */
 	FS_EXCHANGE = 1 << 4,  /* RENAME: exchange the two names */
-	/* WRITE: the writer lacks the privilege to keep setuid and setgid
-	 * bits */
+	/* WRITE, and ALLOCATE to COPY: the writer lacks the privilege to keep
+	 * setuid and setgid bits */
 	FS_KILLPRIV = 1 << 5,
-	FS_WAIT = 1 << 6, /* LOCK: wait instead of failing with EAGAIN */
+	FS_WAIT = 1 << 6,      /* LOCK: wait instead of failing with EAGAIN */
+	FS_KEEP_SIZE = 1 << 7, /* ALLOCATE, ZERO: do not extend the file */
 };
 
 enum fs_op_valid { /* SETATTR */
@@ -116,6 +123,8 @@ struct fs_op {
 	int64_t mtime_ns;
 	uint64_t inos[FS_PURGE_MAX];
 	size_t ino_count;
+	uint64_t source; /* an inode */
+	uint64_t source_offset;
 	/* Any kind: the session in which the caller's descriptor holds a lock.
 	 * In another session the operation fails with EIO. 0: it holds none. */
 	uint64_t fence;
@@ -133,7 +142,7 @@ uint32_t fs_op_level(const struct fs_op *op);
 struct fs_result {
 	int error;	     /* 0, or a positive errno: nothing has changed */
 	bool created;	     /* CREATE, SET: the name did not exist before */
-	uint64_t written;    /* WRITE: number of bytes */
+	uint64_t written;    /* WRITE, COPY: number of bytes */
 	uint64_t offset;     /* WRITE: where the bytes were written */
 	struct fs_attr attr; /* the inode after the operation */
 	/* Operations on locks. */
@@ -188,6 +197,15 @@ MUST_USE int fs_resolve(struct kv_reader *r, const char *path,
 MUST_USE int fs_read(struct kv_reader *r, uint64_t ino, uint64_t offset,
 		     size_t size, struct buffer *out, struct fs_attr *attr);
 MUST_USE int fs_readlink(struct kv_reader *r, uint64_t ino, struct buffer *out);
+
+enum fs_seek { FS_SEEK_DATA, FS_SEEK_HOLE };
+/* Move *offset forward to data or to a hole, unless it is there already. The
+ * end of the file counts as a hole. -ENXIO: *offset is not below the size, or
+ * no data follows. Other errors as for fs_read(). */
+MUST_USE int fs_seek(struct kv_reader *r, uint64_t ino, enum fs_seek what,
+		     uint64_t *offset);
+/* The same for a file of this size that has no holes. */
+MUST_USE int fs_seek_dense(uint64_t size, enum fs_seek what, uint64_t *offset);
 
 struct fs_dirent {
 	struct bytes name;

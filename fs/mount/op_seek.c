@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lseek(2) with SEEK_DATA or SEEK_HOLE. The kernel answers the other kinds.
+ *
+ * No answer may be ENOSYS, because the kernel would never ask again. */
+#include <errno.h>
+#include <unistd.h>
+
+#include "fs/mount/ops.h"
+#include "fs/mount/status_files.h"
+
+/* A file of up to this size shows no holes. cp(1) copies each piece of data
+ * with a call of its own, and would not replace its target in one step. */
+enum { DENSE_BYTES = 65536 };
+
+static int seek(struct request *r, enum fs_seek what)
+{
+	struct kv *kv = r->mount->kv;
+	struct kv_view *view = kv_view_open(kv);
+	int rc = fs_getattr(&view->reader, r->ino, &r->attr);
+
+	if (rc == 0) {
+		rc = r->attr.size > DENSE_BYTES &&
+				     kv_level(kv) >= FS_LEVEL_POSIX
+			     ? fs_seek(&view->reader, r->ino, what, &r->offset)
+			     : fs_seek_dense(r->attr.size, what, &r->offset);
+	}
+	kv_view_close(kv, view);
+	return -rc;
+}
+
+static void seek_ready(struct request *r, int error, enum fs_seek what)
+{
+	if (error == 0 && ops_is_fenced(r)) {
+		error = EIO;
+	}
+	if (error == 0) {
+		error = handle_hides_content(&r->mount->handles, r->handle)
+				? ENXIO
+				: seek(r, what);
+	}
+	if (error != 0) {
+		request_reply_error(r, error);
+		return;
+	}
+	/* The caller may go on to copy what it has found, which ends at the
+	 * size that the kernel has cached. */
+	r->dropped = request_reply_offset;
+	notify_drop(&r->mount->notify, r->ino, r->attr.version, r);
+}
+
+static void data_ready(struct request *r, int error, bool fell_back)
+{
+	(void)fell_back;
+	seek_ready(r, error, FS_SEEK_DATA);
+}
+
+static void hole_ready(struct request *r, int error, bool fell_back)
+{
+	(void)fell_back;
+	seek_ready(r, error, FS_SEEK_HOLE);
+}
+
+void on_lseek(fuse_req_t req, fuse_ino_t ino, off_t offset, int whence,
+	      struct fuse_file_info *fi)
+{
+	bool wants_data = whence == SEEK_DATA;
+	struct request *r;
+
+	if (!wants_data && whence != SEEK_HOLE) {
+		fuse_reply_err(req, EINVAL);
+		return;
+	}
+	if (status_files_owns(ino)) {
+		status_files_seek(req, wants_data ? FS_SEEK_DATA : FS_SEEK_HOLE,
+				  (uint64_t)offset, fi);
+		return;
+	}
+	r = request_new(req);
+	r->ino = ino;
+	r->offset = (uint64_t)offset; /* if negative, it lies beyond the end */
+	r->handle = (void *)(uintptr_t)fi->fh;
+	handle_touch(r->handle);
+	request_barrier(r, r->mount->config.reads,
+			wants_data ? data_ready : hole_ready);
+}
