@@ -162,7 +162,7 @@ test: ## the main tests of each kind: check, sim, sanitizers, cluster, posix, do
 	@packaging/deps.sh build run test
 	@LONG= $(RUN) check sim asan tsan docker posix fuzz cluster timed
 long: ## the long tests: clusters under sanitizers, many seeds and rounds, known bugs; hours
-	@packaging/deps.sh build run test
+	@packaging/deps.sh build run test long
 	@LONG=1 $(RUN) check sim posix docker cluster timed tsan asan fuzz mutants
 asan: ## tests under the address and undefined-behaviour sanitizers
 tsan: ## tests under the thread sanitizer

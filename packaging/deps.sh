@@ -4,7 +4,7 @@
 # 24.04. On other systems it prints their names and leaves it to the build
 # to find what is missing.
 #
-# usage: packaging/deps.sh SET...     (build run check test)
+# usage: packaging/deps.sh SET...     (build run check test long)
 #
 # If no package is missing, it does nothing and uses no network. Otherwise it
 # runs apt-get as root or through sudo. If neither is possible, it prints the
@@ -24,6 +24,7 @@ declare -A sets=(
 	[test]="libcmocka-dev clang clang-format clang-tidy $runtime
 		shellcheck git patch vim ed rsync sqlite3 xxd file attr man-db
 		python3 iproute2 util-linux debootstrap iptables"
+	[long]='certbot logrotate php-cli rrdtool sudo'
 )
 # Docker may be installed from another source, and Debian's packages
 # would conflict with it.
