@@ -58,13 +58,27 @@ void applier_deinit(struct applier *a)
 	*a = (struct applier){0};
 }
 
-size_t applier_batch(struct entry *const *entries, size_t count)
+size_t applier_bytes(const struct applier *a, const struct entry *e)
+{
+	const struct kv_machine *machine = a->machine;
+	struct command c;
+
+	if (machine->extra_bytes == NULL || e->kind != ENTRY_COMMAND ||
+	    command_decode(&c, entry_bytes(e)) != 0 ||
+	    c.kind != COMMAND_OPERATION) {
+		return e->size;
+	}
+	return e->size + machine->extra_bytes(machine->context, c.operation);
+}
+
+size_t applier_batch(const struct applier *a, struct entry *const *entries,
+		     size_t count)
 {
 	size_t bytes = 0;
 	size_t taken = 0;
 
 	while (taken < count && taken < LIMIT_APPLY_ENTRIES) {
-		bytes += entries[taken]->size;
+		bytes += applier_bytes(a, entries[taken]);
 		if (taken > 0 && bytes > LIMIT_APPLY_BYTES) {
 			break;
 		}

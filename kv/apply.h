@@ -60,9 +60,12 @@ void applier_deinit(struct applier *a);
  * as for applier_init(). */
 MUST_USE int applier_reload(struct applier *a);
 
+/* Return roughly how many bytes the entry writes to the state. */
+size_t applier_bytes(const struct applier *a, const struct entry *e);
 /* Return how many of the entries go into one batch, at least 1
  * (LIMIT_APPLY_...). */
-size_t applier_batch(struct entry *const *entries, size_t count);
+size_t applier_batch(const struct applier *a, struct entry *const *entries,
+		     size_t count);
 
 /* Apply the entries as one batch. The first must be the one after
  * applied.index. On success the batch is committed, and its notes are in the

@@ -58,6 +58,10 @@ struct kv_machine {
 	 * Such operations are refused while the disks are full. NULL: none can.
 	 * Called on any thread. */
 	bool (*adds)(void *context, struct bytes operation);
+	/* Return how many bytes the operation may write that it does not
+	 * contain, as a copy does. With its own size these are at most
+	 * LIMIT_ENTRY_BYTES. NULL: always 0. */
+	size_t (*extra_bytes)(void *context, struct bytes operation);
 	/* Write the operation that creates the first state (the root). It must
 	 * not be empty. The first leader proposes it, with its own uid and gid.
 	 * Applying it again must change nothing. */

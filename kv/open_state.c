@@ -135,7 +135,7 @@ static int read_batch(struct kv *kv, raft_index commit, struct entry **entries,
 		if (rc != 0) {
 			break;
 		}
-		bytes += entries[*count]->size;
+		bytes += applier_bytes(&kv->applier, entries[*count]);
 		(*count)++;
 		index++;
 	}

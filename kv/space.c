@@ -206,12 +206,13 @@ void kv_space_do(struct kv *kv, const struct kv_space_due *due)
 
 /* Return roughly what the entries need in the state: their content, keys and
  * records. */
-static uint64_t batch_bytes(struct entry **entries, size_t count)
+static uint64_t batch_bytes(const struct kv *kv, struct entry **entries,
+			    size_t count)
 {
 	uint64_t bytes = count * KV_ENTRY_BYTES;
 
 	for (size_t i = 0; i < count; i++) {
-		bytes += 2 * (uint64_t)entries[i]->size;
+		bytes += 2 * applier_bytes(&kv->applier, entries[i]);
 	}
 	return bytes;
 }
@@ -230,7 +231,7 @@ static bool has_room(struct kv *kv, struct entry **entries, size_t count)
 		kv->unlooked = 0;
 		node_space_look(kv->node);
 	}
-	return batch_bytes(entries, count) <= ops->slack(kv->store) ||
+	return batch_bytes(kv, entries, count) <= ops->slack(kv->store) ||
 	       node_space_has(kv->node, ops->need(kv->store));
 }
 

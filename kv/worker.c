@@ -249,15 +249,15 @@ static void apply_all(struct kv *kv, struct entry **entries, size_t count)
 		count > 0 && entries[0]->index == kv->applier.applied.index + 1;
 
 	while (count > 0) {
-		size_t part = applier_batch(entries, count);
+		size_t part = applier_batch(&kv->applier, entries, count);
 		uint64_t bytes = 0;
 
 		applies = applies && apply_batch(kv, entries, part);
 		for (size_t i = 0; i < part; i++) {
-			bytes += entries[i]->size;
-			kv->unlooked += entries[i]->size;
+			bytes += applier_bytes(&kv->applier, entries[i]);
 			entry_unref(entries[i]);
 		}
+		kv->unlooked += bytes;
 		if (applies) {
 			finish_batch(kv, bytes, part);
 		}

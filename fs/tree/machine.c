@@ -121,6 +121,20 @@ static bool adds(void *context, struct bytes operation)
 	return false;
 }
 
+static size_t extra_bytes(void *context, struct bytes operation)
+{
+	struct fs_op op;
+
+	(void)context;
+	if (fs_op_decode(operation, &op) != 0) {
+		return 0;
+	}
+	if (op.kind == FS_OP_PUNCH || op.kind == FS_OP_ZERO) {
+		return 2 * (size_t)LIMIT_BLOCK_BYTES; /* one at each end */
+	}
+	return op.kind == FS_OP_COPY ? op_copy_bytes_max(&op) : 0;
+}
+
 /* Encode the operation that makes the root. The context contains the uid and
  * gid that fs_machine() was given. */
 static void birth(void *context, struct buffer *operation)
@@ -152,6 +166,7 @@ void fs_machine(uint32_t uid, uint32_t gid, struct kv_machine *machine)
 		.apply = apply,
 		.end_session = end_session,
 		.adds = adds,
+		.extra_bytes = extra_bytes,
 		.birth = birth,
 		.tidy = tidy,
 	};

@@ -204,18 +204,37 @@ static void a_batch_is_bounded_in_entries_and_bytes(void **state)
 	struct entry *big = entry_new(ENTRY_COMMAND, NULL, LIMIT_ENTRY_BYTES);
 	struct entry *many[LIMIT_APPLY_ENTRIES + 1];
 	struct entry *bulk[] = {big, big, big, big, big};
+	struct applier a = {.machine = &(struct kv_machine){0}};
 	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(many); i++) {
 		many[i] = small;
 	}
 
-	assert_int_equal(applier_batch(many, COUNT_OF(many)),
+	assert_int_equal(applier_batch(&a, many, COUNT_OF(many)),
 			 LIMIT_APPLY_ENTRIES);
-	assert_int_equal(applier_batch(bulk, COUNT_OF(bulk)), 3);
-	assert_int_equal(applier_batch(bulk, 1), 1);
+	assert_int_equal(applier_batch(&a, bulk, COUNT_OF(bulk)), 3);
+	assert_int_equal(applier_batch(&a, bulk, 1), 1);
 	entry_unref(small);
 	entry_unref(big);
+}
+
+static size_t one_mib(void *context, struct bytes text)
+{
+	(void)context, (void)text;
+	return 1 << 20;
+}
+
+static void a_batch_counts_what_short_operations_write(void **state)
+{
+	struct kv_machine machine = {.extra_bytes = one_mib};
+	struct applier a = {.machine = &machine};
+	struct entry *copy = operation(1, 1, 1, "copy");
+	struct entry *copies[] = {copy, copy, copy, copy, copy};
+	(void)state;
+
+	assert_int_equal(applier_batch(&a, copies, COUNT_OF(copies)), 3);
+	entry_unref(copy);
 }
 
 int main(void)
@@ -227,6 +246,7 @@ int main(void)
 			row_41_an_index_is_kept_only_with_what_it_covers),
 		cmocka_unit_test(a_batch_that_fails_leaves_the_state_as_it_was),
 		cmocka_unit_test(a_batch_is_bounded_in_entries_and_bytes),
+		cmocka_unit_test(a_batch_counts_what_short_operations_write),
 	};
 
 	return cmocka_run_group_tests_name("kv/apply_batch", tests, NULL, NULL);
