@@ -27,6 +27,7 @@ extern const struct promise promises_data[];
 extern const struct promise promises_attributes[];
 extern const struct promise promises_signals[];
 extern const struct promise promises_raftfs[]; /* only raftfs promises these */
+extern const struct promise promises_ranges[]; /* and these */
 
 /* Check that the call fails with this errno, or succeeds if it is 0. */
 #define EXPECT(want, call)                                                     \

@@ -128,6 +128,7 @@ int main(int argc, char **argv)
 	broken += run_all(promises_signals, &count);
 	if (argc > 2) {
 		broken += run_all(promises_raftfs, &count);
+		broken += run_all(promises_ranges, &count);
 	}
 	printf("%zu promises, %zu broken\n", count, broken);
 	return broken != 0;
