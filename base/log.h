@@ -7,9 +7,9 @@
  * votes=2". Log each fact once, where it is handled. Any thread may log.
  *
  * In a daemon no call waits until a line is written. Separate threads write the
- * lines (log_writer.h). If the system log, for example, accepts none for a
- * while, it loses lines and then gets one that tells how many. A process that
- * is killed or aborts may lose its last lines. */
+ * lines (log_writer.h). If a destination such as the system log blocks for a
+ * while, lines are dropped. A later line tells how many. A process that is
+ * killed or aborts may lose its last lines. */
 #ifndef BASE_LOG_H
 #define BASE_LOG_H
 

@@ -31,9 +31,9 @@ MUST_USE bool launch_begin(struct launch *l, int *exit_code);
  * it. If the process aborts, a line says whether the disk was full. folder is a
  * descriptor, lent for ever. */
 void launch_log(struct launch *l, int folder);
-/* Remove the log file if the program that waits for the launch will be told why
- * the daemon ends. False: the file may still be needed, or it cannot be
- * removed. */
+/* Remove the log file if the parent still waits, because the parent will then
+ * report why the daemon ends. False: the file may still be needed, or it cannot
+ * be removed. */
 bool launch_unlog(const struct launch *l, int folder);
 /* The daemon serves. note: a line for the user, or NULL. Call it once, and not
  * while another thread calls launch_failed(). */

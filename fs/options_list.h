@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* options_list.h - values and lists as people type and paste them.
  *
- * A list of peers that is misread founds another cluster. So only what can have
- * one meaning is accepted: blanks and line ends around an item, quotes that a
- * configuration file did not remove, a comma at the end. Everything else is
- * refused. */
+ * A list of peers that is misread founds another cluster. So only extra
+ * characters that cannot change the meaning are tolerated: blanks and line ends
+ * around an item, quotes that a configuration file did not remove, a comma at
+ * the end. Everything else is refused. */
 #ifndef FS_OPTIONS_LIST_H
 #define FS_OPTIONS_LIST_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* recovery.h - the part of raftfs in `raftfsctl recover`: shows what a stopped
- * node would start a new cluster with, or starts it. */
+/* recovery.h - the part of `raftfsctl recover` that runs in raftfs. It makes a
+ * new cluster from the data of a stopped node, or only describes that data. */
 #ifndef FS_RECOVERY_H
 #define FS_RECOVERY_H
 

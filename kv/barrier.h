@@ -36,7 +36,8 @@
  * issued beside it. Time in which the process did not run does not count as
  * waiting, because the node could not hear a leader then.
  *
- * Like propose.h, this has no lock and no clock. */
+ * These functions take no lock and read no clock: the caller holds the lock and
+ * passes the time. */
 #ifndef KV_BARRIER_H
 #define KV_BARRIER_H
 
@@ -77,17 +78,17 @@ struct barriers {
 	bool cut_off;
 	bool lacks_room;   /* this node's disk is nearly full */
 	uint64_t heard_ms; /* when a leader was last known to be heard */
-	/* B4 applies, until a barrier is served with a read index or a lease,
-	 * or until `owed` is applied. Any thread may read it. */
+	/* True while B4 applies: until a barrier is served with a read index or
+	 * a lease, or until `owed` is applied. Any thread may read it. */
 	atomic_bool unproven;
 	uint64_t owed; /* B4: see barriers_owe(); 0: no such index */
-	/* Since when a barrier had waited for a leader when the node was cut
-	 * off. */
+	/* If the node is cut off: when its unsuccessful wait for a leader
+	 * began. */
 	uint64_t cut_off_ms;
 };
 
-/* A timeout shorter than two elections counts as that long. Otherwise a leader
- * that is only late would be taken for lost. */
+/* The timeout is raised to at least the time of two elections. Otherwise a
+ * leader that is only late would be taken for lost. */
 void barriers_init(struct barriers *b, uint32_t timeout_ms);
 /* B4: this node has already shown the state up to `index`, and has to apply it
  * again. If B4 applies already for another reason, that reason stays. */

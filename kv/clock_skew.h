@@ -4,11 +4,12 @@
  * The leader's clock stamps all files. The leader sends its time with each
  * answer to a keep-alive. A follower compares its own clock with that, allows
  * for the round trip, and reports the difference with its next keep-alive. So
- * the leader knows all clocks relative to its own. It judges them by the time
- * on which more than half of them agree, and tells all nodes which clocks are
- * off.
+ * the leader knows all clocks relative to its own. If more than half of the
+ * clocks agree, their time counts as correct. The leader tells all nodes which
+ * clocks differ from it.
  *
- * Like propose.h, this has no lock and no clock. */
+ * These functions take no lock and read no clock: the caller holds the lock and
+ * passes all times. */
 #ifndef KV_CLOCK_SKEW_H
 #define KV_CLOCK_SKEW_H
 
@@ -37,8 +38,8 @@ struct clocks {
 };
 
 /* Return how far this node's clock is ahead of the leader's, which was read
- * between sent_ms and now_ms (kv_now_ms). Only the certain part counts: after a
- * long round trip that is less than the measured difference. */
+ * between sent_ms and now_ms (kv_now_ms). The measurement is uncertain by half
+ * the round trip, so the result is moved towards 0 by that much. */
 int64_t clocks_compare(uint64_t sent_ms, uint64_t now_ms, uint64_t own_wall_ms,
 		       uint64_t leader_wall_ms);
 

@@ -32,7 +32,7 @@ static int move_one(const char *from, const char *to)
 	if (access(to, F_OK) != 0) {
 		return folder_move(from, to);
 	}
-	if (unlink(from) == 0) { /* the marker */
+	if (unlink(from) == 0) { /* the state file */
 		return folder_sync_name(from);
 	}
 	return folder_remove(from);

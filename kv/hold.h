@@ -7,7 +7,8 @@
  * keep-alive names at most COMMAND_HELD ids, and a roster has at most
  * ROSTER_SESSIONS sessions.
  *
- * Like propose.h, this has no lock and no clock. */
+ * These functions take no lock and read no clock: the caller holds the lock and
+ * passes the time. */
 #ifndef KV_HOLD_H
 #define KV_HOLD_H
 

@@ -2,7 +2,7 @@
 /* keeper.c - the keeper thread: flushes, and the duties of a leader.
  *
  * Applying never waits for a flush. The applied index is read before the flush
- * begins, so the marker never claims more than is durable.
+ * begins, so the state file never claims more than is durable.
  *
  * Duties are carried out only while a majority follows this node and its state
  * is the newest. They are to create the first state, to end sessions whose node

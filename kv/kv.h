@@ -24,7 +24,8 @@ enum kv_reads {
 	KV_READS_STRICT, /* linearizable or an error; never by a lease */
 	KV_READS_LOCAL,	 /* this node's applied state, no messages */
 	/* Fresh if that takes at most a second, else the applied state. This is
-	 * for reads on the way to the status, which must always answer. */
+	 * for reads of the root directory, so that the status files below it
+	 * can always be reached. */
 	KV_READS_TRIED,
 };
 
@@ -74,7 +75,7 @@ struct kv_config {
  * be used. */
 MUST_USE int kv_open(const struct kv_config *config, struct kv **kv,
 		     struct buffer *problem);
-/* End the session, for which this waits at most a second, stop the threads,
+/* End the session (waiting at most a second), stop the threads,
  * flush the state and unlock the folder. Outstanding calls are answered with
  * STATUS_ENDED, or with STATUS_UNKNOWN if a proposal was handed over and may
  * still be applied. Blocks. No other call may be under way or follow. */
@@ -96,9 +97,9 @@ typedef void (*kv_done)(void *context, int status, struct bytes result);
 
 /* Propose an operation, which is copied. It waits for this node's session and
  * for the first state of the machine. deadline_ms is kv_now_ms() plus the time
- * allowed. kv shortens it: without a leader, no proposal waits longer than
- * config.timeout_ms after the leader was lost or was first waited for in vain.
- * Return a number for kv_interrupt(), never 0. */
+ * allowed. Without a leader, a proposal may end sooner: config.timeout_ms after
+ * the leader was lost, or after this node began to wait for one. Return a
+ * number for kv_interrupt(), never 0. */
 uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 		    kv_done done, void *context);
 /* Interrupt a proposal, because a signal has arrived. If it has not been handed
@@ -135,7 +136,7 @@ struct kv_view *kv_view_open(struct kv *kv);
 void kv_view_close(struct kv *kv, struct kv_view *view);
 
 /* Return the level of the newest applied state. It never falls. An operation
- * must not be proposed before this has reached its level. */
+ * that needs a higher level must not be proposed. */
 uint32_t kv_level(struct kv *kv);
 /* Return the session that this node has opened last; 0: it has none. */
 uint64_t kv_session(struct kv *kv);
@@ -243,11 +244,12 @@ struct kv_survivor {
 	bool repairing; /* it was damaged and may lack entries */
 };
 
-/* Make the data folder that of a new cluster of this node alone. This is for a
- * cluster whose quorum is lost for good. The state gets everything that the log
- * holds, committed or not. What the other nodes acknowledged without this one
- * is lost. If `go` is false, only fill in survivor. An interrupted recovery
- * must be repeated. If config->name is NULL, the name is read from the folder.
+/* Begin a new cluster in the data folder, with this node as its only member.
+ * This is for a cluster whose quorum is lost for good. The state gets
+ * everything that the log holds, committed or not. What the other nodes
+ * acknowledged without this one is lost. If `go` is false, only fill in
+ * survivor. An interrupted recovery must be repeated. If config->name is NULL,
+ * the name is read from the folder.
  * STATUS_NOT_FOUND: the folder is not that of a node.
  * Other errors as for kv_open(). */
 MUST_USE int kv_recover(const struct kv_config *config,
@@ -269,9 +271,9 @@ struct kv_member {
 	bool self;
 	bool leader;
 	bool connected; /* a connection is open; self: true */
-	/* Damaged, so it does not vote; as it reports. */
+	/* It reports that it is under repair, so it does not vote. */
 	bool repairing;
-	bool foreign; /* it is in another cluster; as it reports */
+	bool foreign; /* it reports that it is in another cluster */
 	/* How far its wall clock is off; 0: it is right, or that is not
 	 * known. */
 	int64_t clock_ahead_ms;

@@ -38,7 +38,8 @@ enum {
 	KV_DUTY_MS = 1000,
 	KV_OWN_ENTRIES = 64, /* kv's own entries that wait to be handed over */
 	KV_CLOSE_MS = 1000,
-	KV_FLUSH_BYTES = 64 << 20, /* Flush after so many bytes of entries. */
+	/* Flush after this many bytes, entries or milliseconds. */
+	KV_FLUSH_BYTES = 64 << 20,
 	KV_FLUSH_ENTRIES = 100000,
 	KV_FLUSH_MS = 60000,
 	KV_FLUSH_LOW_MS = 2000, /* when the disk is nearly full */
@@ -47,7 +48,8 @@ enum {
 	KV_FLUSH_REMOVED = 1024,
 	KV_FLUSH_REMOVED_MS = 10000, /* then after this long */
 	KV_FULL_MS = 200,	     /* between two attempts on a full disk */
-	/* Between two pieces of the reserve for a flush. */
+	/* A flush that keeps failing releases one piece of the reserve in each
+	 * such interval. */
 	KV_REFUSED_MS = 10000,
 	/* A rough bound on what an entry adds to the state besides its
 	 * content. */
@@ -55,10 +57,10 @@ enum {
 	/* Open the store anew after it has failed for this long. The time
 	 * doubles with each attempt, ... */
 	KV_REOPEN_MS = 10000,
-	KV_REOPEN_COUNT = 5, /* ... so often */
+	KV_REOPEN_COUNT = 5, /* ... at most this many times */
 	/* Without a failure for this long, it has recovered. */
 	KV_REOPEN_GAP_MS = 5000,
-	/* Without one for this long, begin with KV_REOPEN_MS again. */
+	/* Without a failure for this long, begin with KV_REOPEN_MS again. */
 	KV_REOPEN_QUIET_MS = 60000,
 	KV_REOPEN_BYTES = 16 << 20, /* room that a new attempt needs */
 	/* Written at most when the state is opened. */
@@ -101,7 +103,7 @@ struct kv_reopening {
 	/* Since when it has failed repeatedly; 0: it has not. */
 	uint64_t since_ms;
 	uint64_t last_ms; /* when it last failed or was opened anew */
-	/* Attempts since it was last free of failures for long. */
+	/* Attempts since the last KV_REOPEN_QUIET_MS without a failure. */
 	unsigned count;
 };
 
@@ -136,7 +138,7 @@ struct kv {
 	struct state_file state_file; /* (state_file_lock) */
 	/* (keeper) the last flush failed for want of room. */
 	bool flush_failed;
-	/* (keeper) although the disk had reported room. */
+	/* (keeper) it failed although the disk had reported room. */
 	bool flush_refused;
 	/* (keeper) when that was last reported to the node. */
 	uint64_t refused_ms;
@@ -189,7 +191,7 @@ struct kv {
 	bool leading;
 	raft_id leader; /* 0: unknown */
 	bool low;	/* this node's data disk is nearly full */
-	/* Since when it has also been the leader; 0: it is not. */
+	/* Since when this node has led while `low` is set; 0: it does not. */
 	uint64_t low_leads_ms;
 	/* When it last tried to hand over for that reason. */
 	uint64_t hand_over_ms;
@@ -211,7 +213,7 @@ struct kv {
 	 * node has to reach. */
 	raft_index due_index;
 	uint64_t due_ms;
-	uint64_t alive_ms; /* when the last one was sent */
+	uint64_t alive_ms; /* when the last keep-alive was sent */
 	bool alive_soon;
 
 	bool flush_wanted; /* the apply thread waits for room */
@@ -317,9 +319,10 @@ void kv_backup_join(struct kv *kv);
 extern const struct node_client kv_client;
 /* Would the node get an entry if it asked now? Lock held. */
 bool kv_wanted(const struct kv *kv, uint64_t now);
-/* Return when those who wait for a leader give up: timeout_ms after it was lost
- * or was first waited for in vain. So a path walk and the open that follows
- * share one timeout. UINT64_MAX: there is a leader. Lock held. */
+/* Return when those who wait for a leader give up: timeout_ms after the leader
+ * was lost, or after this node began to wait for one. So a path walk and the
+ * open that follows share one timeout. UINT64_MAX: there is a leader. Lock
+ * held. */
 uint64_t kv_patience(const struct kv *kv);
 /* Ask for a read index if barriers need one. hurry: see barriers_ask(). */
 void kv_ask(struct kv *kv, bool hurry);

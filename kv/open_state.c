@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* open_state.c - loads the state at open, and applies the log to it.
  *
- * The state database is opened and compared with the marker and the log. Then
- * the log is applied up to the saved commit index, so that the state is never
- * older than what this node has acknowledged. If the disk has no room for that,
- * the apply thread does the rest later. */
+ * The state database is opened and compared with the state file and the log.
+ * Then the log is applied up to the saved commit index, so that the state is
+ * never older than what this node has acknowledged. If the disk has no room for
+ * that, the apply thread does the rest later. */
 #include <inttypes.h>
 
 #include "base/log.h"
@@ -77,7 +77,7 @@ static int reset_log(struct kv *kv, struct buffer *problem)
 	return node_reset(kv->node, pos, problem);
 }
 
-/* Does the database agree with the marker and the log? */
+/* Does the database agree with the state file and the log? */
 static int check_state(struct kv *kv, struct buffer *problem)
 {
 	char *path = state_file_folder(kv->data, &kv->state_file);

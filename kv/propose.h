@@ -12,11 +12,11 @@
  *   P2  A proposal that was handed over has its own number in the session. It
  *       is offered again only under that number, after the route to the leader
  *       has changed.
- *   P3  When this node applies the end of its session, the proposals handed
- *       over in it that it has not seen applied have had no effect and never
- *       will. Earlier copies would have been seen, and later ones find the
- *       session ended (session.h, E2). So these proposals may get new numbers
- *       in a new session.
+ *   P3  Suppose that this node applies the end of its session, and some
+ *       proposals that were handed over are not applied yet. These have had no
+ *       effect and never will. Earlier copies would have been seen, and later
+ *       ones find the session ended (session.h, E2). So these proposals may get
+ *       new numbers in a new session.
  *   P3a If the node learns of that end from a snapshot, it has not seen the
  *       entries before it. The outcome of all proposals handed over is then
  *       unknown.
@@ -26,9 +26,9 @@
  * proposal comes after an entry with a higher low, every replica ignores it. So
  * a proposal that was given up takes effect at most once.
  *
- * There is no lock and no clock here. The owner's lock is held around every
- * call. Answers are collected in a list, which proposals_tell() delivers
- * without the lock. */
+ * These functions take no lock and read no clock. The owner's lock is held
+ * around every call. Answers are collected in a list, which proposals_tell()
+ * delivers without the lock. */
 #ifndef KV_PROPOSE_H
 #define KV_PROPOSE_H
 

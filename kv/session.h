@@ -42,7 +42,8 @@ struct session_change {
 	uint64_t ended; /* the session that ended; 0: none */
 	/* The session that is open now; 0: the command was an old copy. */
 	uint64_t opened;
-	/* The command is older than the session of this start; 0: it is not. */
+	/* If the node already has a newer session: the number of the start that
+	 * opened it. Otherwise 0. */
 	uint64_t outdated_by;
 };
 

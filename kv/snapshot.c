@@ -4,19 +4,22 @@
  * A snapshot is installed by the node's snapshot thread and then the apply
  * thread:
  *
- *   the folder is checked: it has a state, which ends at pos
- *   -> renamed to state-N+1 and opened      after a crash it is removed
- *   -> the marker names it, `installed`     from here on it is the state (I1)
- *   -> apply thread: readers get it (swappable_store.h), and entries that
- *      wait are dropped
- *   -> watchers, proposals and barriers are told
+ *   1. Check that the received folder holds a state that ends at pos.
+ *   2. Rename the folder to state-N+1 and open it. After a crash here, the
+ *      next start removes it.
+ *   3. Save the state file with the new folder and the flag `installed`. From
+ *      here on, a restart uses the new state (I1).
+ *   4. On the apply thread, switch readers to the new state
+ *      (swappable_store.h) and drop the entries that wait to be applied.
+ *   5. Tell watchers, proposals and barriers.
  *
- *   I1  The marker is durable before anything reads the new state. So no
+ *   I1  The state file is durable before anything reads the new state. So no
  *       restart returns to a state older than what was shown.
- *   I2  Until the log is reset to pos, it is that of the old state. `installed`
- *       records that, and the next start resets the log if necessary
- *       (open_state.c). The flag is cleared by the first flush after an entry
- *       was applied to the new state, because that entry came from the new log.
+ *   I2  The log still belongs to the old state until it is reset to pos.
+ *       `installed` records that, and the next start resets the log if
+ *       necessary (open_state.c). The flag is cleared by the first flush after
+ *       an entry was applied to the new state, because that entry came from the
+ *       new log.
  *   I3  This node will never see the entries before pos. Its proposals among
  *       them are settled from the session records in the new state, each
  *       exactly once. */
@@ -131,8 +134,8 @@ static int await_room(struct kv *kv, bool *waited, struct buffer *problem)
 	return kv_pause_full(kv, &kv->installed) ? 0 : STATUS_ENDED;
 }
 
-/* Open the state at its new place, unless it is open, and make the marker name
- * it. */
+/* Open the state at its new place, unless it is open, and record that place in
+ * the state file. */
 static int use_taken(struct kv *kv, const char *path,
 		     const struct state_file *next, struct store **store,
 		     struct buffer *problem)

@@ -3,9 +3,9 @@
  *
  * Every node watches its own disk (raft/log/reserve.h) and reports to the
  * leader with its keep-alives, at once when something changes. A leader whose
- * disk is nearly full hands over, at most once a second, to a voter that has
- * room, has applied most and is not far behind. So the leadership moves only
- * while some voter has room.
+ * disk is nearly full tries to hand over, at most once a second. Of the voters
+ * with room, it chooses the one with the highest applied index. That voter must
+ * not be far behind. So the leadership moves only while some voter has room.
  *
  * The cluster counts as full when no majority of the voters has room, or when
  * the leader has none and no other voter takes over in time. The voters are

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* state_file.h - the file `state` of the data folder, also called the marker.
+/* state_file.h - the state file, named `state` in the data folder.
  *
  * It names the folder of the live state database (state-N) and the last log
  * index that is durable there. Both change by one rename, so a whole state can
- * be replaced at one crash point. The database has no log of its own. The
- * marker shows whether it has lost its tail, or is missing.
+ * be replaced at one crash point. The database has no log of its own. Only the
+ * state file shows whether the database is missing or has lost its newest
+ * changes.
  *
  * In all functions, folder is the open data folder, because another one may get
  * its path later. data is that path, for messages. */
@@ -19,18 +20,18 @@ struct state_file {
 	uint64_t folder; /* N, from 1 */
 	uint64_t index;	 /* the state is durable at least up to here */
 	uint64_t term;
-	/* The state is a snapshot that was installed. The log may still be that
-	 * of the state before it, and must be reset then. */
+	/* The state is a snapshot that was installed. If the log still belongs
+	 * to the replaced state, it must be reset. */
 	bool installed;
 };
 
-/* Read the marker. On failure problem receives one line.
+/* Read the state file. On failure problem receives one line.
  * STATUS_NOT_FOUND: there is none yet. STATUS_VERSION: a newer raftfs wrote it.
  * STATUS_CORRUPT, STATUS_IO, STATUS_DENIED: it cannot be read. */
 MUST_USE int state_file_load(int folder, const char *data, struct state_file *m,
 			     struct buffer *problem);
-/* Replace the marker, durably. STATUS_IO, STATUS_NO_SPACE, STATUS_DENIED: the
- * old one remains. */
+/* Replace the state file, durably. STATUS_IO, STATUS_NO_SPACE, STATUS_DENIED:
+ * the old one remains. */
 MUST_USE int state_file_save(int folder, const char *data,
 			     const struct state_file *m,
 			     struct buffer *problem);

@@ -40,7 +40,7 @@ int rocks_status(const char *error);
  * be read counts as damage there. */
 int rocks_status_of_read(const char *error);
 /* Log the error after "state database: WHAT failed", free it and return its
- * status; the second one for a database that was only read. */
+ * status. rocks_unreadable() is for a database that was only read. */
 int rocks_failure(const char *what, char *error);
 int rocks_unreadable(const char *what, char *error);
 

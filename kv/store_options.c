@@ -10,8 +10,8 @@
  *       RocksDB 9.0 would write format 6, which 8.5 cannot read, and 10.11
  *       would write format 7.
  *   F2  The compression is LZ4. RocksDB 11 has changed the default.
- *   F3  The manifest has no database id, which 9.8 would write, because a copy
- *       on another node is a database of its own. */
+ *   F3  The manifest has no database id, because a copy on another node is a
+ *       database of its own. RocksDB 9.8 would write one. */
 #include "base/folder.h"
 #include "base/log.h"
 #include "kv/store_internal.h"

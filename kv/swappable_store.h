@@ -10,8 +10,9 @@
  *   W4  While nothing reads or writes, the store may be opened anew. Calls that
  *       arrive meanwhile wait.
  *
- * It fulfils the contract of store.h. The thread that writes also replaces,
- * between two batches. Only one thread at a time may sweep. */
+ * It fulfils the contract of store.h. Only the thread that writes may replace
+ * the store, and only between two batches. Only one thread at a time may
+ * sweep. */
 #ifndef KV_SWAPPABLE_STORE_H
 #define KV_SWAPPABLE_STORE_H
 

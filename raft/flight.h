@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* flight.h - how many bytes may be in flight to one peer. Pure.
  *
- * A message that is sent behind data arrives only after the data. So no more is
- * in flight than the link carries in a short time, the slack. To measure that,
- * the sender now and then sends a message without data, the mark, behind the
- * data. The answer to the mark shows how long both took together. Even an
- * answer that waits for no data takes the round-trip time. That time is allowed
- * on top of the slack, because a link with a high latency need not be slow.
+ * A message that is sent behind data arrives only after the data. So the bytes
+ * in flight are limited to what the link carries in a short time, called the
+ * slack. To measure that, the sender now and then sends a message without data,
+ * the mark, behind the data. The answer to the mark shows how long both took
+ * together. Even an answer that waits for no data takes the round-trip time.
+ * That time is allowed on top of the slack, because a link with a high latency
+ * need not be slow.
  *
  *   L1  The limit is small at first. It at most doubles with each mark that is
  *       answered in time.
- *   L2  The limit falls towards what the link has carried in time, by at most
- *       half with each mark, because a busy machine may have paused once.
+ *   L2  If the answer is late, the limit falls towards what the link carries in
+ *       the time allowed. It falls by at most half with each mark, because a
+ *       busy machine may have paused once.
  *   L3  The limit halves regularly while nothing needs it, because the link may
  *       have become slow meanwhile. */
 #ifndef RAFT_FLIGHT_H

@@ -10,13 +10,14 @@
  *
  *   N1  A note only rises. A leader notes what members acknowledge to it. Its
  *       note of itself is what is committed and durable on its own disk.
- *   N2  A leader sends one note with each heartbeat, of one member after the
- *       other. A node that connects, asks for a (pre-)vote or answers such a
+ *   N2  A leader sends one note with each heartbeat, going through the members
+ *       in turn. A node that connects, asks for a (pre-)vote or answers such a
  *       request sends the receiver its note of that receiver.
- *   N3  A node has gone back if it began in no later term than that of its own
- *       note, and its log has never reached the note since. Until the log does,
- *       the node does not stand for election, and votes only for logs that
- *       reach the note. Otherwise it is a normal member.
+ *   N3  A node has gone back if two things hold: its term at the start was at
+ *       most the term of its own note, and its log has not reached the note
+ *       since. Until the log does, the node does not stand for election, and
+ *       votes only for logs that reach the note. Otherwise it is a normal
+ *       member.
  *   N4  A leader forgets the match of a member that refuses what it had
  *       acknowledged (progress.h, P2).
  *   N5  A node that has gone back, or whose disk was old (raft_boot), answers
@@ -24,9 +25,9 @@
  *       knows may all be in earlier terms, because others can have joined
  *       since.
  *
- * N3 never blames a node that has lost nothing. What it acknowledged in a term
- * was durable before, and so was the term. Its log may be cut later, but only
- * by the leader of a later term, which is durable before that.
+ * N3 never blames a node that has lost nothing. Entries and term are durable
+ * before the node acknowledges them. Only the leader of a later term can cut
+ * these entries, and the node saves that later term first.
  *
  * N3 is enough. Let entry e be committed in term t with the help of voter V:
  * then V has acknowledged an entry c of term t, at e or after it (Raft paper,
@@ -52,10 +53,10 @@
  * that had its vote has given up.
  *
  * The only member that knows of a loss may start late, for example after a
- * power cut. So a node that has gone back, or whose disk was old, and that
- * hears no leader votes only once all voters have connected. It then votes only
- * for a log that reaches all of theirs. After NOTES_WAIT_MS it no longer waits
- * for missing voters, because they may never come back.
+ * power cut. So a node that has gone back, or whose disk was old, waits: unless
+ * it hears a leader, it votes only once all voters have connected. It then
+ * votes only for a log that reaches all of theirs. After NOTES_WAIT_MS it no
+ * longer waits for missing voters, because they may never come back.
  *
  * A node that was the only voter when its image was made knows of no member to
  * wait for. If members have joined since, they try to connect to it. So the

@@ -12,8 +12,8 @@
  *              one message at a time, and next only falls (progress_reject()).
  *   REPLICATE  The logs agree up to next - 1. Messages are pipelined within a
  *              window of messages and bytes (progress_sent()).
- *   SNAPSHOT   The member needs a snapshot, which is asked for once until it
- *              has ended (snapshot.c). Heartbeats go on, at the log's base.
+ *   SNAPSHOT   The member needs a snapshot. Only one is requested at a time
+ *              (snapshot.c). Heartbeats go on, at the log's base.
  *
  *   P1  match < next <= last + 1, for members other than the leader.
  *   P2  Within a term match only rises, and only when the member accepts an
@@ -71,8 +71,8 @@ struct progress {
 	uint64_t read_round;
 	raft_index read_index;
 	/* For notes.c. greeted: the member has connected since this node
-	 * started, and its log ended at `end` then. note_turn chooses the
-	 * member of which this one gets the next note. */
+	 * started, and its log ended at `end` then. note_turn chooses whose
+	 * note is sent to this member next. */
 	bool greeted;
 	struct raft_pos end;
 	uint32_t note_turn;

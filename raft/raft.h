@@ -203,8 +203,8 @@ struct raft_act {
 	raft_seq after; /* wait until this save is durable; 0: do not wait */
 	union {
 		/* Discard the entries above keep, append (keep, last], and save
-		 * the hard state and the commit index with them. A step has at
-		 * most one save. */
+		 * the term, the vote and the commit index with them. A step has
+		 * at most one save. */
 		struct {
 			raft_seq seq;
 			struct raft_hard hard;
@@ -329,7 +329,7 @@ struct raft_boot {
 	/* Not 0: the node is under repair. It has lost its log or its state to
 	 * damage, and does not vote until it has everything again (repair.c).
 	 * `hard` is as it was before the loss; the other fields describe what
-	 * there is now. The number is another one at each start. */
+	 * there is now. Each start uses a different number. */
 	uint64_t repair;
 };
 
@@ -379,11 +379,11 @@ struct raft *raft_init(void *memory, const struct raft_config *config,
  *     STATUS_PENDING    the configuration in force is not committed yet, or a
  *                       leadership transfer is under way
  *     STATUS_FULL       as for PROPOSE
- *     STATUS_INVALID    the configuration may not follow the one in force. It
- *                       may do so if it is not joint and has the same `voters`:
- *                       then it changes learners or leaves a joint one. A joint
- *                       configuration may follow one that is not joint, and its
- *                       `outgoing` are the `voters` of that one.
+ *     STATUS_INVALID    the configuration cannot follow the one in force.
+ *                       One that is not joint must keep the same `voters`: it
+ *                       changes learners or leaves a joint one. A joint one
+ *                       must follow one that is not joint, and must have the
+ *                       old `voters` as its `outgoing`.
  *   TRANSFER
  *     STATUS_NOT_LEADER
  *     STATUS_NOT_READY  no entry of this term is committed yet

@@ -6,8 +6,8 @@
  * step handles the event first, then the timeouts. After that it adds the
  * messages, the entries to apply and the one save that result.
  *
- * A message may contain a promise. So none leaves before the term and the vote
- * with which it was made are durable (act_send()). */
+ * A message may contain a promise. So it is sent only after the term and the
+ * vote on which it is based are durable (act_send()). */
 #ifndef RAFT_RAFT_INTERNAL_H
 #define RAFT_RAFT_INTERNAL_H
 
@@ -180,8 +180,8 @@ void act_send(struct raft *r, struct raft_msg msg, raft_seq after);
 
 /* Saves. */
 void save_init(struct raft *r);
-/* Add the hard state, or entries, to the save of this step. Return its number.
- */
+/* Add the term and the vote, or entries, to the save of this step. Return its
+ * number. */
 raft_seq save_hard(struct raft *r);
 raft_seq save_entries(struct raft *r, raft_index keep, enum raft_source source);
 /* The log was truncated to keep, so earlier saves cover nothing above it. */

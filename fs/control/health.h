@@ -20,7 +20,7 @@ enum health_severity {
 
 enum {
 	HEALTH_PROBLEMS = LIMIT_PEERS + 32,
-	HEALTH_SLOW_MS = 5000, /* a lag from this on is a problem */
+	HEALTH_SLOW_MS = 5000, /* a lag this long is a problem */
 };
 
 struct health_problem {

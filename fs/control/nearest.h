@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* nearest.h - suggests commands for a word that is none. Pure. */
+/* nearest.h - suggests commands when the user types an unknown one. Pure. */
 #ifndef FS_CONTROL_NEAREST_H
 #define FS_CONTROL_NEAREST_H
 

@@ -18,8 +18,8 @@ struct status_field {
 		bool flag;
 		uint64_t number;
 	};
-	/* Appends what the text has in place of the line "key: value". NULL: it
-	 * has that line. */
+	/* Appends the field to the status text. NULL: the field is printed as
+	 * the line "key: value". */
 	void (*text)(const struct kv_status *status, struct buffer *out);
 	const char *remark; /* follows the value in that line; may be NULL */
 };

@@ -98,7 +98,7 @@ static int make_folder(const char *data, bool *made, struct buffer *problem)
 	return 0;
 }
 
-/* Write the content of the backup to state-1. The marker describes it as an
+/* Write the content of the backup to state-1. The state file describes it as an
  * installed snapshot, so that the log begins after it (open_state.c). */
 static int place_state(const char *data, const char *file, struct archive *a,
 		       struct buffer *problem)

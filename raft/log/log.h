@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* log.h - the durable Raft log: hard state, commit index and entries.
+/* log.h - the durable Raft log: term, vote, commit index and entries.
  *
  * The log is a sequence of segment files ("log-%016x", the number in hex) of
  * one fixed size. A segment is filled with zeros before use. So a save is one
@@ -93,10 +93,10 @@ void log_runs(const struct log *log, size_t sizes_max, struct raft_run **runs,
  * commit index. Its bytes must be at most log_record_bytes_max(). A commit
  * index below the saved one leaves the saved one unchanged. */
 MUST_USE int log_save(struct log *log, const struct log_record *record);
-/* A save that would have kept only the entries up to `keep` is given up for
- * lack of room. The entries it was to replace were never committed and must not
- * be taken for committed ones. So the log now ends at keep; on the disk it does
- * so from the next save on. */
+/* Call this after giving up, for lack of room, a save that would have discarded
+ * the entries above `keep`. The entries it was to replace were never committed
+ * and must not be taken for committed ones. So the log now ends at keep; on the
+ * disk it does so from the next save on. */
 void log_disown(struct log *log, raft_index keep);
 /* LOG_RECORD_BYTES_MAX, or less if the segments are small. */
 size_t log_record_bytes_max(const struct log *log);

@@ -67,8 +67,8 @@ struct log {
 
 /* log.c. These take the mutex themselves. */
 
-/* What in r violates log.h, L4, given the state so far; NULL: nothing. Only in
- * recovery, which learns the base from r, may r reach below the base. */
+/* What in r violates log.h, L4, given the state so far; NULL: nothing. r may
+ * reach below the base only during recovery, which learns the base from r. */
 const char *log_objection(struct log *log, const struct record *r,
 			  bool recovering);
 /* Add r, which is at log->end of the last segment, to the state. */

@@ -3,7 +3,7 @@
  * damaged.
  *
  *   list -> the newest header: where the log begins, if it was ever reset
- *        -> each segment: header -> its records, taken as a save is
+ *        -> each segment: header -> its records, each passed to log_take()
  *        -> the newest segment's tail: cut, or damage
  *        -> the last record is written and synced anew (L6)
  *        -> segments from before a reset are removed

@@ -6,8 +6,8 @@
  *
  *   NF1  The file is written in place and seldom synced. A power cut can lose
  *        the newest notes. That is safe, because a lost note forbids nothing to
- *        any node (raft/notes.c). What this node itself has forgotten is
- *        synced.
+ *        any node (raft/notes.c). The file is synced when a note shows that
+ *        this node itself has lost entries.
  *   NF2  Writes alternate between two slots, so an incomplete write leaves the
  *        previous one intact.
  *   NF3  If the file is missing or its checksum fails, it counts as empty:

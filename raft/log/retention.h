@@ -56,9 +56,8 @@ void retention_unpin(struct retention *c,
 /* Is it time to call retention_look()? */
 bool retention_due(const struct retention *c, raft_index applied, raft_ms now);
 
-/* For each limit, the index up to which the oldest whole segments would have to
- * be dropped, so that no more than that many bytes remain; 0: the log is not
- * larger. From log_excess(). */
+/* For each limit: the index up to which whole segments must be dropped for the
+ * log to fit; 0: it fits already. From log_excess(). */
 struct retention_excess {
 	raft_index tail;   /* RETENTION_TAIL_BYTES */
 	raft_index limit;  /* LIMIT_LOG_BYTES */

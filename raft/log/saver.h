@@ -30,14 +30,14 @@ typedef void (*saver_compacted)(void *context, struct raft_pos base);
 typedef bool (*saver_full)(void *context);
 enum { SAVER_RETRY_MS = 100 };
 
-/* vote_file is saved after each change of the log's hard state (vote_file.h,
+/* vote_file is saved after each change of the log's term or vote (vote_file.h,
  * H1). It is lent until saver_stop(); NULL: there is none. */
 struct saver *saver_start(struct log *log, struct vote_file *vote_file,
 			  saver_done done, saver_compacted compacted,
 			  saver_full full, void *context);
 /* Finish the queued work, then stop and free the saver. Blocks until then. Work
- * for which there is no room is dropped: it was never reported as durable, and
- * a reset not as done. The log then ends before the entries that a dropped save
+ * for which there is no room is dropped: such a save or reset was never
+ * reported as done. The log then ends before the entries that a dropped save
  * was to replace. */
 void saver_stop(struct saver *s);
 

@@ -25,7 +25,8 @@ struct vote_file {
 	struct disk *disk;
 	struct disk_file *file; /* NULL: closed */
 	bool known;		/* the file was valid, or has been saved */
-	/* By this process. Until then the values may be only in memory. */
+	/* This process has saved the values. Until then they may be only in
+	 * memory. */
 	bool is_saved;
 	struct raft_hard hard;
 	bool others; /* the cluster has another voter than this node */

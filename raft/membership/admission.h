@@ -49,8 +49,8 @@ enum admit admission_judge(const struct admission_self *self,
 			   const struct wire_hello *hello,
 			   enum wire_denial *denial);
 
-/* Append the line with which the denied node ends, or which says what it waits
- * for. name is the node that refused it. */
+/* Append a line for the user of the denied node: why the node ends, or what it
+ * waits for. name is the node that refused it. */
 void admission_line(const struct wire_denied *denied, bool founded,
 		    const char *name, struct buffer *out);
 

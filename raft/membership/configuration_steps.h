@@ -12,8 +12,8 @@
  *
  * A member that is to be replaced under its own name appears twice until its
  * successor connects. UNINVITE removes only the invitation, and REMOVE is
- * refused while the invitation exists. So neither command, if it is sent twice,
- * does what the other one is for.
+ * refused while the invitation exists. So a repeated UNINVITE cannot remove the
+ * member, and a repeated REMOVE cannot withdraw the invitation.
  *
  * Pure. A step that is refused leaves the configuration unchanged. Several
  * steps may make a draft joint before it is proposed. */

@@ -8,9 +8,9 @@
  *   I1  The incarnation is random, is never 0 and never changes.
  *   I2  The number of a start is above that of each earlier start, and is saved
  *       before it is used anywhere. It is taken from the wall clock if that is
- *       higher. The reason is a disk that has gone back in time: it has
- *       forgotten the newest starts, and what belongs to one of them, for
- *       example a session, must not be taken for that of another.
+ *       higher. That protects a disk that has gone back in time and forgotten
+ *       the newest starts. If a number were used again, a session of a
+ *       forgotten start could be mistaken for one of the new start.
  *   I3  log_begun is saved after entry 1 is durable or, on a node that joins,
  *       together with the configuration that it was sent. So a log that is
  *       missing later is a loss, and the node never begins a second one.

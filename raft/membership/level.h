@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* level.h - which replicated behaviour a cluster has, and a build knows.
+/* level.h - levels: the numbered versions of the replicated behaviour.
  *
  * Whatever changes the result of applying an entry belongs to a level. The
  * level in force is a field of the configuration (struct wire_config). So it is

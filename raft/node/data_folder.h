@@ -2,8 +2,8 @@
 /* data_folder.h - the data folder as a whole: who may use it, and when it is
  * emptied.
  *
- *   E1  A folder that has neither identity nor log, but anything that is not a
- *       node's, belongs to someone else. Nothing is changed there.
+ *   E1  A folder belongs to someone else if it has no identity, no log, and at
+ *       least one file that a node would not create. Nothing is changed there.
  *   E2  Only its owner has access: the mode is 0700. A folder that others may
  *       write to is refused. Ownership is not checked.
  *   E3  A folder is emptied only if it was new at open and the node has not had

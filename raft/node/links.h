@@ -54,9 +54,10 @@ struct peer {
 	struct node *node;
 	struct wire_member member;	     /* id 0: not known yet */
 	char other[LIMIT_ADDRESS_BYTES + 1]; /* second address; may be "" */
-	/* `called` is the address that the peer gave for itself with a
-	 * configuration that this node does not have yet, at index called_at.
-	 * `found_at` is where --join reached it. Both may be "". */
+	/* `called` is the address that the peer gave for itself in a HELLO. It
+	 * is taken if the peer's configuration, at index called_at, is newer
+	 * than this node's, or if no callable address is known. `found_at` is
+	 * where --join reached it. Both may be "". */
 	char called[LIMIT_ADDRESS_BYTES + 1];
 	char found_at[LIMIT_ADDRESS_BYTES + 1];
 	raft_index called_at;
@@ -180,9 +181,9 @@ void peer_hello(struct node *n, struct conn *c, const char *target,
 /* Store what the HELLO says about the peer's release and log. */
 void peer_greets(struct peer *p, const struct wire_hello *hello);
 void peer_note(struct peer *p, const char *problem);
-/* The peer belongs to another cluster, as problem explains. If so many do that
- * this node can never have a quorum, it was given the wrong data folder or
- * --peers. It then fails, unless it has ever had a leader. */
+/* The peer belongs to another cluster, as problem explains. If too few peers
+ * remain for a quorum, this node was given the wrong data folder or --peers. It
+ * then fails, unless it has ever had a leader. */
 void peer_is_foreign(struct peer *p, const char *problem);
 void peer_hand_on(struct peer *p); /* send the founding record if it needs it */
 

@@ -10,7 +10,7 @@
  *       requested configuration is committed, when it is refused, or when its
  *       time is over. That configuration must not be older than the one by
  *       which the leader judged the request. A request counts as refused only
- *       if no leader that was asked can have begun it.
+ *       if it is certain that no leader has begun it.
  *   X2  A request is sent again to each new leader and over each new link,
  *       marked as repeated. If the requested configuration is in force already,
  *       the leader accepts it as done.

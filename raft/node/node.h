@@ -61,8 +61,8 @@ struct node_client {
 	/* Answers node_change(). text is a line for the user. */
 	void (*changed)(void *context, uint64_t ticket, int status,
 			const char *text);
-	/* Called as soon as the time that it returned last has come, and at
-	 * least once a second. Return when it is needed next. */
+	/* A timer: return when it should be called next. It is also called at
+	 * least once a second. */
 	raft_ms (*tick)(void *context, raft_ms now);
 	/* The node cannot continue, for example because its cluster has refused
 	 * it. line is for the user. Called once. */
@@ -170,11 +170,11 @@ MUST_USE int node_open(const struct node_config *config, struct node **node,
 void node_identity(const struct node *node, struct node_identity *identity);
 
 /* Between open and start: does a repair begin? If so, return the folder to
- * which the client must move its whole state; mem_free() the path. What has the
- * same name there already is removed instead. The client then confirms that
- * durably with node_cleared() and begins with an empty state. The log is empty
- * already. Until node_cleared() succeeds, each open begins with this again.
- * NULL: nothing is to be done. */
+ * which the client must move its whole state; mem_free() the path. If a name
+ * already exists in that folder, the client removes its own file instead of
+ * moving it. The client then confirms that durably with node_cleared() and
+ * begins with an empty state. The log is empty already. Until node_cleared()
+ * succeeds, each open begins with this again. NULL: nothing is to be done. */
 char *node_aside(const struct node *node);
 MUST_USE int node_cleared(struct node *node, struct buffer *problem);
 /* Was a repair under way when the node was opened? If so, it may lack entries
@@ -202,9 +202,9 @@ MUST_USE int node_read(struct node *node, raft_index index,
  * the base. 0: the log does not have it. */
 raft_term node_term(const struct node *node, raft_index index);
 /* Between open and start: make the log empty and let it begin after pos,
- * durably. This is for a state that was replaced by a snapshot up to pos when
- * the log was not. STATUS_CORRUPT: the log cannot continue at pos. Other errors
- * as for log_save(). */
+ * durably. This is needed if a snapshot that ends at pos has replaced the
+ * state, but the log was not reset. STATUS_CORRUPT: the log cannot continue at
+ * pos. Other errors as for log_save(). */
 MUST_USE int node_reset(struct node *node, struct raft_pos pos,
 			struct buffer *problem);
 
@@ -233,9 +233,9 @@ struct node_state {
  * configuration, according to the log or else the state? */
 bool node_is_alone(const struct node *node, const struct node_state *state);
 
-/* Start the threads. commit() begins after state->applied. That index may be
- * above the commit index found in the log, which is saved later than the state
- * may be, but not above the last entry; it counts as committed. state is
+/* Start the threads. commit() begins after state->applied. That index counts as
+ * committed and must not be above the last entry. It may be above the log's
+ * commit index, which is sometimes saved later than the state. state is
  * borrowed. STATUS_CORRUPT: the state does not fit the log. */
 MUST_USE int node_start(struct node *node, const struct node_state *state);
 /* Stop the threads. A leader first tries for up to a second to hand over. On
@@ -323,8 +323,8 @@ struct node_member {
 	bool connected;
 	raft_ms heard;	  /* when anything last came from it; 0: never */
 	raft_index match; /* on the leader; elsewhere 0 */
-	bool repairing;	  /* damaged, so it does not vote; as it reports */
-	bool foreign;	  /* it is in another cluster; as it reports */
+	bool repairing;	  /* it reports a repair, so it does not vote */
+	bool foreign;	  /* it reports that it is in another cluster */
 };
 
 /* Counted since the start. */

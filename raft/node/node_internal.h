@@ -50,8 +50,8 @@
 enum {
 	/* How long a leader that stops tries to hand over. */
 	HAND_OVER_MS = 1000,
-	/* A voter may lack so many entries for a hand-over because of a full
-	 * disk. */
+	/* A leader with a full disk hands over only to a voter that lacks at
+	 * most this many committed entries. */
 	HAND_OVER_ENTRIES = 64,
 };
 
@@ -115,7 +115,8 @@ struct node_loop {
 
 /* Whether the node stops or has failed, and why. */
 struct node_ending {
-	/* The node stops, but tries until then to hand over; 0: it does not. */
+	/* Until when a stopping node tries to hand over; 0: it is not
+	 * trying. */
 	raft_ms hand_over_until;
 	bool stopped; /* everything is being closed */
 	bool failed;

@@ -34,11 +34,11 @@
  *        A leader with other voters ignores callers that it does not know: it
  *        leads with their votes, and they know what it had acknowledged.
  *   RS6  No leader lacks a committed configuration, and a member that follows a
- *        leader belongs to its cluster. So a node is not believed when it denies
- *        a member, if it lacks such a configuration or if the member has another
- *        leader.
+ *        leader belongs to its cluster. So a member ignores a denial if the
+ *        sender lacks such a configuration, or if the member knows a leader
+ *        other than the sender.
  *
- * A node of the first release sends no such number. Its newest connection
+ * A node of the first release sends no life (RS1). Its newest connection
  * counts.
  *
  * All functions except restored_open() are for the loop thread. */
@@ -70,7 +70,7 @@ struct restored {
 	/* Since when this node is refused as a copy; 0: it is not. */
 	raft_ms copy;
 	raft_ms refused; /* when it was last refused */
-	/* The other process's number of its start; 0: not known. */
+	/* The start number of the other process; 0: not known. */
 	uint64_t other;
 	char why[2 * LIMIT_NODE_NAME_BYTES + 64];
 };

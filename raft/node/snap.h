@@ -38,7 +38,8 @@ enum {
 	SNAP_KEEP_MS = 60000, /* how long an unused copy is kept */
 	/* How long `incoming` is kept without a transfer. */
 	SNAP_STAGING_KEEP_MS = 600000,
-	/* How long the receiver may take for the entries after it. */
+	/* How long the receiver may take to make progress with the entries
+	 * after the snapshot. */
 	SNAP_FOLLOW_MS = 15000,
 };
 

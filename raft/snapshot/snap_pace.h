@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* snap_pace.h - limits a transfer to a number of bytes a second. A burst is no
- * larger than a late timer explains. Pure. */
+/* snap_pace.h - limits a transfer to a number of bytes a second. It allows only
+ * small bursts, to make up for a late timer. Pure. */
 #ifndef RAFT_SNAPSHOT_SNAP_PACE_H
 #define RAFT_SNAPSHOT_SNAP_PACE_H
 

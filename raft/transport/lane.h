@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lane.h - frames with much data, which other frames of a connection overtake.
+/* lane.h - queues large frames, so that they do not delay heartbeats.
  *
  * A connection is one stream: behind an entry of 1 MiB, a heartbeat waits 8 s
  * at 1 Mbit/s. So the sender gives the stream no more data than the link
@@ -13,8 +13,8 @@
  *                                    these bytes have arrived
  *
  * connection.c handles these frames itself; its owner sees only whole frames.
- * They are used only between nodes that know them, which the HELLOs tell
- * (conn_share).
+ * The four kinds above are used only if the peer's HELLO shows that it supports
+ * them (conn_share).
  *
  *   A1  Data frames keep their order among themselves.
  *   A2  While data waits, a mark is always on its way. Its echo lets more data
@@ -32,8 +32,8 @@
 #include "base/frame.h"
 #include "raft/flight.h"
 
-/* Above every enum wire_kind. Those of enum snap_kind are the same: a connection
- * for snapshots has no lanes. */
+/* These numbers are above those of enum wire_kind. They overlap with enum
+ * snap_kind, which is safe because a connection for snapshots has no lane. */
 enum lane_kind { LANE_PART = 64, LANE_LAST, LANE_MARK, LANE_ECHO };
 
 enum { LANE_SILENT_MS = 10000 };

@@ -10,11 +10,13 @@
  *       not fall, are at least pos.term and at most the term of the message.
  *   W3  Terms and indexes are below WIRE_NUMBER_MAX, so that sums do not
  *       overflow. Rounds may be any number.
- *   W4  Names, addresses and texts are printable.
+ *   W4  Names pass name_valid() and addresses pass address_valid()
+ *       (base/address.h); optional ones may be "". Other texts are printable.
  *   W5  A configuration is one that a cluster can have (struct wire_config).
  *
  * raft/node/peer.c and raft/node/accept.c decide which node may send which
- * message. */
+ * message. lane.h has four more kinds of frames, with which a connection sends
+ * large messages in parts. */
 #ifndef RAFT_TRANSPORT_WIRE_H
 #define RAFT_TRANSPORT_WIRE_H
 

@@ -174,7 +174,7 @@ static void a_damaged_backup_makes_nothing(void **state)
 	buffer_deinit(&problem);
 }
 
-static bool marker_fails; /* the marker cannot be put in place */
+static bool marker_fails; /* the state file cannot be put in place */
 
 int renameat(int from, const char *old, int to, const char *new)
 {

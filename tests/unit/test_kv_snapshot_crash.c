@@ -62,7 +62,7 @@ static void a_state_whose_log_is_of_another_history_is_refused(void **state)
 	kit->log.entries[kit->log.count - 1]->term = 1;
 }
 
-/* The power failed after the rename and before the marker was written. */
+/* The power failed after the rename and before the state file was written. */
 static void row_53_a_state_that_no_marker_names_is_removed(void **state)
 {
 	struct kvkit *kit = *state;
