@@ -21,6 +21,7 @@ enum {
 	LIMIT_LINK_BYTES = 4095,     /* target of a symbolic link */
 	LIMIT_WRITE_BYTES = 1 << 20, /* data of one write(2) = one entry */
 	LIMIT_INLINE_BYTES = 4096,   /* content stored in the inode record */
+	LIMIT_XATTR_BYTES = 4096,    /* all extended attributes of an inode */
 	LIMIT_BLOCK_BYTES = 32768,   /* block of a file with more content */
 	LIMIT_FILE_CHUNKS = 1024,    /* chunks (8 MiB) of a file with data */
 	LIMIT_PURGE_BLOCKS = 1024,   /* blocks that one PURGE entry deletes */

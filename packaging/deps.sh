@@ -22,7 +22,7 @@ declare -A sets=(
 	[run]='fuse3 procps'
 	[check]='libcmocka-dev git patch'
 	[test]="libcmocka-dev clang clang-format clang-tidy $runtime
-		shellcheck git patch vim ed rsync sqlite3 xxd file attr man-db
+		shellcheck git patch vim ed rsync sqlite3 xxd file acl attr man-db
 		python3 iproute2 util-linux debootstrap iptables"
 	[long]='certbot logrotate php-cli rrdtool sudo'
 )

@@ -65,8 +65,7 @@ static void on_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned command,
 	fuse_reply_err(req, ENOTTY);
 }
 
-/* Missing on purpose: access (default_permissions), xattrs (the kernel then
- * stops asking), poll. libfuse 3.14 has neither tmpfile nor statx. */
+/* Missing on purpose: access (default_permissions), poll. libfuse 3.14 has neither tmpfile nor statx. */
 static const struct fuse_lowlevel_ops operations = {
 	.init = init_agree,
 	.lookup = on_lookup,
@@ -94,6 +93,10 @@ static const struct fuse_lowlevel_ops operations = {
 	.releasedir = on_releasedir,
 	.fsyncdir = on_fsyncdir,
 	.statfs = on_statfs,
+	.getxattr = on_getxattr,
+	.listxattr = on_listxattr,
+	.setxattr = on_setxattr,
+	.removexattr = on_removexattr,
 	.getlk = on_getlk,
 	.setlk = on_setlk,
 	.flock = on_flock,

@@ -48,6 +48,8 @@ void init_agree(void *context, struct fuse_conn_info *conn)
 	 *   when other nodes write.
 	 * - READDIRPLUS: a listing would have to look up each name.
 	 * - HANDLE_KILLPRIV: the kernel has to clear setuid and setgid bits.
+	 * - POSIX_ACL and DONT_MASK are on: the kernel enforces ACLs, and leaves
+	 *   the umask to the tree, which knows the default ACL.
 	 * - ASYNC_DIO is on, because without it, an io_uring read of a short
 	 *   file returns the content again and again until the buffer is
 	 *   full. */
@@ -58,8 +60,9 @@ void init_agree(void *context, struct fuse_conn_info *conn)
 			    FUSE_CAP_SPLICE_WRITE | FUSE_CAP_SPLICE_MOVE);
 	conn->want |=
 		conn->capable & (FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_ASYNC_DIO |
-				 FUSE_CAP_PARALLEL_DIROPS |
-				 FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS);
+				 FUSE_CAP_PARALLEL_DIROPS | FUSE_CAP_POSIX_ACL |
+				 FUSE_CAP_DONT_MASK | FUSE_CAP_POSIX_LOCKS |
+				 FUSE_CAP_FLOCK_LOCKS);
 	conn->max_write = LIMIT_WRITE_BYTES;
 	conn->max_background = BACKGROUND_MAX;
 	m->wants_parallel_dirops =

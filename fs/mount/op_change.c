@@ -41,7 +41,6 @@ static void plain_applied(struct request *r, int error,
  * is new. */
 static void make(fuse_req_t req, struct fs_op *op, const char *name)
 {
-	const struct fuse_ctx *caller = fuse_req_ctx(req);
 	int error = ops_refuse_name(op->dir, name);
 
 	if (error != 0) {
@@ -49,8 +48,7 @@ static void make(fuse_req_t req, struct fs_op *op, const char *name)
 		return;
 	}
 	op->name = bytes_of_text(name);
-	op->uid = caller->uid;
-	op->gid = caller->gid;
+	ops_set_creator(req, op);
 	request_propose(request_new(req), op, entry_applied);
 }
 
@@ -314,6 +312,15 @@ static bool undoes_write(fuse_req_t req, struct handle *handle, int to_set)
 	       caller_is_async(fuse_req_ctx(req)->pid);
 }
 
+/* The kernel clears setuid and setgid only if it knows of them, but another
+ * node may have set them since it last asked. */
+static bool kills_privileges(fuse_req_t req, const struct fs_op *op)
+{
+	return kv_level(mount_of(req)->kv) >= FS_LEVEL_POSIX &&
+	       ((op->valid & (FS_SET_UID | FS_SET_GID)) ||
+		((op->valid & FS_SET_SIZE) && fuse_req_ctx(req)->uid != 0));
+}
+
 void on_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
 		struct fuse_file_info *fi)
 {
@@ -345,5 +352,8 @@ void on_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
 		to_set = 0;
 	}
 	setattr_op(&r->op, st, to_set);
+	if (kills_privileges(req, &r->op)) {
+		r->op.flags |= FS_KILLPRIV;
+	}
 	gate_enter(r, GATE_CHANGE, setattr_passed);
 }

@@ -80,8 +80,7 @@ void on_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 /* --- create --------------------------------------------------------------- */
 
 /* The kernel does not check permissions for a file that CREATE opens, so this
- * function does. It ignores supplementary groups: a caller who needs them is
- * refused here, and the kernel continues with LOOKUP and OPEN. */
+ * function does. If the answer could depend on supplementary groups or an ACL, or if a truncation might have to clear setuid or setgid, the caller is refused here, and the kernel continues with LOOKUP and OPEN. */
 static bool may_open(struct request *r, const struct fs_attr *attr)
 {
 	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
@@ -92,6 +91,9 @@ static bool may_open(struct request *r, const struct fs_attr *attr)
 	if (caller->uid == 0) {
 		return true;
 	}
+	if (attr->mode & (S_ISUID | S_ISGID)) {
+		return false;
+	}
 	if (access != O_WRONLY) {
 		want |= 4;
 	}
@@ -100,8 +102,12 @@ static bool may_open(struct request *r, const struct fs_attr *attr)
 	}
 	if (caller->uid == attr->uid) {
 		bits >>= 6;
+	} else if (!ops_lacks_xattr(r->mount, attr->ino, FS_ACL_ACCESS)) {
+		return false;
 	} else if (caller->gid == attr->gid) {
 		bits >>= 3;
+	} else {
+		bits &= bits >> 3; /* it may be in the group or not */
 	}
 	return (bits & want) == want;
 }
@@ -142,13 +148,10 @@ static void create_applied(struct request *r, int error,
 void on_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 	       struct fuse_file_info *fi)
 {
-	const struct fuse_ctx *caller = fuse_req_ctx(req);
 	struct fs_op op = {.kind = FS_OP_CREATE,
 			   .dir = dir,
 			   .name = bytes_of_text(name),
-			   .mode = mode,
-			   .uid = caller->uid,
-			   .gid = caller->gid};
+			   .mode = mode};
 	int error = ops_refuse_name(dir, name);
 	struct request *r;
 
@@ -156,6 +159,7 @@ void on_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 		fuse_reply_err(req, error);
 		return;
 	}
+	ops_set_creator(req, &op);
 	if (fi->flags & O_EXCL) {
 		op.flags |= FS_EXCL;
 	}

@@ -20,6 +20,11 @@ struct fs_attr ops_unborn_root(const struct mount *m);
  * statfs are reached through it. */
 enum kv_reads ops_reads_of(const struct mount *m, uint64_t ino);
 
+/* Is the attribute certainly absent in the newest applied state? */
+bool ops_lacks_xattr(struct mount *m, uint64_t ino, const char *name);
+/* Give an operation that makes an inode the caller's ids and umask. */
+void ops_set_creator(fuse_req_t req, struct fs_op *op);
+
 /* Set m->locker, after the workers have started. */
 void ops_start_locker(struct mount *m);
 /* Return fs_op.fence for a change through r->handle, which may be NULL. */
@@ -75,6 +80,12 @@ void on_copy_file_range(fuse_req_t req, fuse_ino_t source, off_t source_offset,
 			int flags);
 void on_lseek(fuse_req_t req, fuse_ino_t ino, off_t offset, int whence,
 	      struct fuse_file_info *fi);
+
+void on_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size);
+void on_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size);
+void on_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name,
+		 const char *value, size_t size, int flags);
+void on_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name);
 
 void on_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 	      struct flock *range);

@@ -103,6 +103,12 @@ void request_reply_offset(struct request *r)
 	request_unuse(r);
 }
 
+void request_reply_xattr_size(struct request *r, size_t size)
+{
+	fuse_reply_xattr(r->req, size);
+	request_unuse(r);
+}
+
 void request_reply_written(struct request *r, size_t size)
 {
 	fuse_reply_write(r->req, size);

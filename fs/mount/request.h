@@ -104,6 +104,7 @@ void request_reply_entry(struct request *r, const struct fs_attr *attr);
 void request_reply_data(struct request *r, const void *data, size_t size);
 void request_reply_lock(struct request *r, const struct flock *range);
 void request_reply_offset(struct request *r); /* r->offset */
+void request_reply_xattr_size(struct request *r, size_t size);
 void request_reply_written(struct request *r, size_t size);
 /* False: the caller no longer exists, so no RELEASE will follow. */
 MUST_USE bool request_reply_open(struct request *r);

@@ -46,28 +46,38 @@ static uint64_t charge_for(const struct inode *inode, uint64_t stored)
 	return inode->charged > less ? inode->charged - less : 0;
 }
 
-int change_charge(struct change *c, struct inode *inode, uint64_t stored)
+int change_usage(struct change *c, uint64_t before, uint64_t after)
 {
-	uint64_t charged = charge_for(inode, stored);
 	struct fs_usage *usage = &c->counters.usage;
 	uint64_t used;
 	int rc;
 
-	if (charged != inode->charged) {
-		rc = change_counters(c);
-		if (rc != 0) {
-			return rc;
-		}
-		used = usage->bytes_used - inode->charged + charged;
-		if (charged > inode->charged && used > usage->bytes_max) {
-			return -ENOSPC;
-		}
-		usage->bytes_used = used;
-		c->counters_changed = true;
-		inode->charged = charged;
+	if (after == before) {
+		return 0;
 	}
-	inode->stored = stored;
+	rc = change_counters(c);
+	if (rc != 0) {
+		return rc;
+	}
+	used = usage->bytes_used - before + after;
+	if (after > before && used > usage->bytes_max) {
+		return -ENOSPC;
+	}
+	usage->bytes_used = used;
+	c->counters_changed = true;
 	return 0;
+}
+
+int change_charge(struct change *c, struct inode *inode, uint64_t stored)
+{
+	uint64_t charged = charge_for(inode, stored);
+	int rc = change_usage(c, inode->charged, charged);
+
+	if (rc == 0) {
+		inode->charged = charged;
+		inode->stored = stored;
+	}
+	return rc;
 }
 
 int change_dir(struct change *c, uint64_t ino, struct bytes name,
@@ -100,7 +110,7 @@ bool name_is_dots(struct bytes name)
 	       bytes_equal(name, bytes_of_text(".."));
 }
 
-int change_make(struct change *c, const struct inode *dir, uint32_t type,
+int change_make(struct change *c, struct inode *dir, uint32_t type,
 		struct inode *made)
 {
 	struct fs_usage *usage = &c->counters.usage;
@@ -130,7 +140,7 @@ int change_make(struct change *c, const struct inode *dir, uint32_t type,
 		made->parent = dir->attr.ino;
 		made->cookie = DENTRY_COOKIE_NONE;
 	}
-	return 0;
+	return op_xattr_inherit(c, dir, made);
 }
 
 void change_link(struct change *c, struct inode *dir, struct bytes name,
@@ -167,7 +177,8 @@ void change_unlink(struct change *c, struct inode *inode)
 	inode->attr.ctime_ns = change_now(c);
 	if (inode->attr.nlink == 0) {
 		c->counters.usage.inodes_used--;
-		c->counters.usage.bytes_used -= inode->charged;
+		c->counters.usage.bytes_used -=
+			inode->charged + inode->xattr_bytes;
 		c->counters_changed = true;
 		inode->charged = 0;
 		orphan_put(c->b, inode->attr.ino, c->at);

@@ -35,6 +35,8 @@ int64_t change_now(const struct change *c);
 MUST_USE int change_counters(struct change *c);
 /* Return a number that was never used before. Call change_counters() first. */
 uint64_t change_draw(struct change *c);
+/* Something that was charged `before` bytes now takes `after`. -ENOSPC: it grows, and the total would exceed its limit. */
+MUST_USE int change_usage(struct change *c, uint64_t before, uint64_t after);
 /* Record that inode holds `stored` bytes, and charge it for them (inode.h, T2
  * and T3). -ENOSPC: the total would exceed its limit. A smaller charge is never
  * refused. */
@@ -51,9 +53,9 @@ bool name_is_reserved(uint64_t dir, struct bytes name); /* .raftfs */
 
 /* Fill in a new inode for a name in dir: number it and count it, but do not
  * link it yet. Its mode, uid and gid are those of the operation, and a
- * set-group-ID bit of dir is honoured. -ENOSPC: too many inodes. */
-MUST_USE int change_make(struct change *c, const struct inode *dir,
-			 uint32_t type, struct inode *made);
+ * set-group-ID bit and a default ACL of dir are honoured. -ENOSPC: too many inodes, or no room for the ACL. */
+MUST_USE int change_make(struct change *c, struct inode *dir, uint32_t type,
+			 struct inode *made);
 /* Stage a name in dir for inode, together with dir and inode themselves. */
 void change_link(struct change *c, struct inode *dir, struct bytes name,
 		 struct inode *inode);
@@ -85,6 +87,7 @@ MUST_USE int op_rename(struct change *c);
 MUST_USE int op_write(struct change *c);
 MUST_USE int op_set(struct change *c);
 MUST_USE int op_setattr(struct change *c);
+MUST_USE int op_xattr(struct change *c); /* SETXATTR and REMOVEXATTR */
 MUST_USE int op_purge(struct change *c);
 MUST_USE int op_lock(struct change *c);	 /* all four kinds of lock.h */
 MUST_USE int op_range(struct change *c); /* ALLOCATE, PUNCH and ZERO */
@@ -97,6 +100,14 @@ MUST_USE int op_write_data(struct change *c, struct bytes data);
 MUST_USE int op_write_finish(struct change *c, struct inode *inode);
 /* Return how many bytes a COPY writes if its source is long enough. */
 size_t op_copy_bytes_max(const struct fs_op *op);
+
+/* Give a new inode the default ACL of dir, or else apply the umask. -ENOSPC. */
+MUST_USE int op_xattr_inherit(struct change *c, struct inode *dir,
+			      struct inode *made);
+/* The content or the owner of inode changes: remove its file capabilities. With
+ * FS_KILLPRIV also clear setuid, and setgid if the group may execute. This is
+ * never refused, so it may follow staging. The caller puts the inode. */
+MUST_USE int op_xattr_drop_privileges(struct change *c, struct inode *inode);
 
 /* Remove the locks and requests of c->at->session. There is no c->op. */
 MUST_USE int op_lock_end_session(struct change *c);

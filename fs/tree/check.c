@@ -3,6 +3,7 @@
  *
  *   T1 T2 T3  inode.h: link counts, bytes stored, bytes charged
  *   T5 T6     block.h: blocks lie within the file, sizes add up
+ *   X1 X2 X3  xattr.h: extended attributes
  *   T7   An entry and its cookie record agree. The inode that they name exists
  *        and has that type. The size of a directory is the number of its
  *        entries.
@@ -30,6 +31,7 @@
 #include "fs/tree/key.h"
 #include "fs/tree/lock_rules.h"
 #include "fs/tree/record.h"
+#include "fs/tree/xattr.h"
 
 struct seen {
 	uint64_t ino;
@@ -38,6 +40,7 @@ struct seen {
 	uint64_t size;
 	uint64_t stored;
 	uint64_t charged;
+	uint64_t xattr_bytes;
 	uint64_t parent;
 	uint64_t cookie;
 	bool in_blocks;
@@ -173,6 +176,11 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 		inode_deinit(&inode);
 		return breach(k, "inode %lu: bad record", seen.ino);
 	}
+	if (xattr_load(k->r, &inode) != 0 || !xattr_is_sound(&inode)) {
+		inode_deinit(&inode);
+		return breach(k, "X1, X2: inode %lu: bad attributes", seen.ino);
+	}
+	seen.xattr_bytes = inode.xattr_bytes;
 	seen.mode = inode.attr.mode;
 	seen.nlink = inode.attr.nlink;
 	seen.size = inode.attr.size;
@@ -191,6 +199,19 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 	}
 	buffer_append(&k->inodes, &seen, sizeof(seen));
 	inode_deinit(&inode);
+	return true;
+}
+
+static bool on_xattrs(void *context, struct bytes key, struct bytes value)
+{
+	struct check *k = context;
+	struct seen *inode =
+		key.size == 9 ? find_inode(k, key_first(key)) : NULL;
+
+	(void)value;
+	if (inode == NULL || inode->xattr_bytes == 0) {
+		return breach(k, "X1: attributes that belong to no inode");
+	}
 	return true;
 }
 
@@ -433,6 +454,7 @@ static void check_inodes(struct check *k)
 			breach(k, "T10: inode number %lu", s->ino);
 		}
 		sum.bytes_used += s->charged;
+		sum.bytes_used += s->nlink > 0 ? s->xattr_bytes : 0;
 		sum.inodes_used += s->nlink > 0 ? 1 : 0;
 	}
 	if (sum.bytes_used != usage->bytes_used ||
@@ -448,7 +470,7 @@ static bool on_key(void *context, struct bytes key, struct bytes value)
 	struct check *k = context;
 
 	(void)value;
-	if (key.size == 0 || memchr("idcebgoflkms", key.data[0], 12) == NULL ||
+	if (key.size == 0 || memchr("idcebgoflkxms", key.data[0], 13) == NULL ||
 	    (key.data[0] == KEY_COUNTERS && key.size != 1)) {
 		return breach(k, "T12: a key that nobody knows");
 	}
@@ -464,6 +486,7 @@ static void check_all(struct check *k)
 		k->rc = record_error(rc);
 	}
 	scan(k, KEY_INODE, on_inode);
+	scan(k, KEY_XATTRS, on_xattrs);
 	scan(k, KEY_CHUNK, on_chunk);
 	scan(k, KEY_DETACHED, on_detached);
 	if (k->chunks.size > 0) {

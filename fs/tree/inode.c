@@ -3,7 +3,7 @@
  *
  *    0  1  version            40  8  mtime, nanoseconds
  *    1  1  1: in blocks       48  8  ctime
- *    2  2  zero               56  8  version of content or entries
+ *    2  2  bytes of xattrs    56  8  version of content or entries
  *    4  4  mode               64  8  bytes stored
  *    8  4  uid                72  8  bytes charged
  *   12  4  gid                80  8  parent, or id of chunk 0
@@ -31,6 +31,7 @@ void inode_init(struct inode *inode, uint64_t ino, uint32_t mode)
 void inode_deinit(struct inode *inode)
 {
 	buffer_deinit(&inode->record);
+	buffer_deinit(&inode->xattrs);
 }
 
 static void head_read(struct inode *inode, const uint8_t *head)
@@ -50,6 +51,7 @@ static void head_read(struct inode *inode, const uint8_t *head)
 	attr->ctime_ns = (int64_t)get_le64(head + 48);
 	attr->version = get_le64(head + 56);
 	inode->in_blocks = head[1] != 0;
+	inode->xattr_bytes = get_le16(head + 2);
 	inode->stored = get_le64(head + 64);
 	inode->charged = get_le64(head + 72);
 	if (inode_is_dir(inode)) {
@@ -86,6 +88,19 @@ int inode_get_file(struct kv_reader *r, uint64_t ino, struct inode *inode)
 	return inode_is_dir(inode) ? -EISDIR : -EINVAL;
 }
 
+static void put_xattrs(struct kv_batch *b, const struct inode *inode)
+{
+	struct key key;
+	struct bytes name = key_number(&key, KEY_XATTRS, inode->attr.ino);
+
+	CHECK(inode->xattrs.size == inode->xattr_bytes);
+	if (inode->xattr_bytes == 0) {
+		kv_remove(b, name);
+	} else {
+		kv_put(b, name, buffer_bytes(&inode->xattrs));
+	}
+}
+
 void inode_put(struct kv_batch *b, struct inode *inode)
 {
 	struct fs_attr *attr = &inode->attr;
@@ -96,6 +111,7 @@ void inode_put(struct kv_batch *b, struct inode *inode)
 	attr->blocks = (inode->stored + SECTOR_BYTES - 1) / SECTOR_BYTES;
 	head[0] = RECORD_VERSION;
 	head[1] = inode->in_blocks;
+	put_le16(head + 2, inode->xattr_bytes);
 	put_le32(head + 4, attr->mode);
 	put_le32(head + 8, attr->uid);
 	put_le32(head + 12, attr->gid);
@@ -112,6 +128,9 @@ void inode_put(struct kv_batch *b, struct inode *inode)
 	put_le64(head + 88, is_dir ? inode->cookie : inode->chunk_stored);
 	kv_put(b, key_number(&key, KEY_INODE, attr->ino),
 	       buffer_bytes(&inode->record));
+	if (inode->xattrs_changed) {
+		put_xattrs(b, inode);
+	}
 }
 
 struct bytes inode_content(const struct inode *inode)

@@ -32,6 +32,10 @@ struct inode {
 	uint64_t chunk_stored; /* files: bytes in chunk 0 */
 	bool in_blocks;	       /* files: nothing is inline */
 	struct buffer record;  /* header and inline content */
+	/* Extended attributes (xattr.h). */
+	uint16_t xattr_bytes;
+	struct buffer xattrs; /* their record, once it is loaded */
+	bool xattrs_changed;
 };
 
 void inode_init(struct inode *inode, uint64_t ino, uint32_t mode);

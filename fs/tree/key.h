@@ -2,6 +2,7 @@
 /* key.h - the keys of the tree in the ordered map.
  *
  *   i ino           inode: attributes, then inline content or link target
+ *   x ino           the extended attributes of an inode
  *   d dir name      entry: inode, type, cookie
  *   c dir cookie    the same entry in listing order: inode, type, name
  *   e ino chunk     chunk 1, 2, ... of a file: its id and size (chunk 0 is
@@ -37,6 +38,7 @@ struct key {
 
 enum key_prefix {
 	KEY_INODE = 'i',
+	KEY_XATTRS = 'x',
 	KEY_ENTRY = 'd',
 	KEY_COOKIE = 'c',
 	KEY_CHUNK = 'e',

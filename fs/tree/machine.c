@@ -4,17 +4,18 @@
 #include "fs/tree/orphan.h"
 
 static int (*const operations[])(struct change *c) = {
-	[FS_OP_BIRTH] = op_birth,   [FS_OP_CREATE] = op_create,
-	[FS_OP_MKDIR] = op_mkdir,   [FS_OP_SYMLINK] = op_symlink,
-	[FS_OP_MKNOD] = op_mknod,   [FS_OP_LINK] = op_link,
-	[FS_OP_UNLINK] = op_unlink, [FS_OP_RMDIR] = op_rmdir,
-	[FS_OP_RENAME] = op_rename, [FS_OP_WRITE] = op_write,
-	[FS_OP_SET] = op_set,	    [FS_OP_SETATTR] = op_setattr,
-	[FS_OP_PURGE] = op_purge,   [FS_OP_LOCK] = op_lock,
-	[FS_OP_WITHDRAW] = op_lock, [FS_OP_RELEASE] = op_lock,
-	[FS_OP_GRANT] = op_lock,    [FS_OP_ALLOCATE] = op_range,
-	[FS_OP_PUNCH] = op_range,   [FS_OP_ZERO] = op_range,
-	[FS_OP_COPY] = op_copy,
+	[FS_OP_BIRTH] = op_birth,	[FS_OP_CREATE] = op_create,
+	[FS_OP_MKDIR] = op_mkdir,	[FS_OP_SYMLINK] = op_symlink,
+	[FS_OP_MKNOD] = op_mknod,	[FS_OP_LINK] = op_link,
+	[FS_OP_UNLINK] = op_unlink,	[FS_OP_RMDIR] = op_rmdir,
+	[FS_OP_RENAME] = op_rename,	[FS_OP_WRITE] = op_write,
+	[FS_OP_SET] = op_set,		[FS_OP_SETATTR] = op_setattr,
+	[FS_OP_PURGE] = op_purge,	[FS_OP_LOCK] = op_lock,
+	[FS_OP_WITHDRAW] = op_lock,	[FS_OP_RELEASE] = op_lock,
+	[FS_OP_GRANT] = op_lock,	[FS_OP_ALLOCATE] = op_range,
+	[FS_OP_PUNCH] = op_range,	[FS_OP_ZERO] = op_range,
+	[FS_OP_COPY] = op_copy,		[FS_OP_SETXATTR] = op_xattr,
+	[FS_OP_REMOVEXATTR] = op_xattr,
 };
 
 /* From this level on, an unknown operation ends the node. At level 1 it is
@@ -99,6 +100,7 @@ static bool adds(void *context, struct bytes operation)
 	case FS_OP_MKNOD:
 	case FS_OP_LINK:
 	case FS_OP_SET:
+	case FS_OP_SETXATTR:
 	case FS_OP_ALLOCATE:
 	case FS_OP_ZERO:
 	case FS_OP_COPY:
@@ -110,6 +112,7 @@ static bool adds(void *context, struct bytes operation)
 	case FS_OP_RMDIR:
 	case FS_OP_RENAME:
 	case FS_OP_SETATTR:
+	case FS_OP_REMOVEXATTR:
 	case FS_OP_PURGE:
 	case FS_OP_LOCK:
 	case FS_OP_WITHDRAW:

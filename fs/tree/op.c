@@ -15,6 +15,7 @@ enum shape {
 	HAS_NEW_NAME = 1 << 1,
 	HAS_DATA = 1 << 2,
 	HAS_INOS = 1 << 3,
+	ALLOWS_SLASH = 1 << 4, /* in the name */
 };
 
 /* The fields and flags that each kind may have. */
@@ -35,7 +36,7 @@ static const struct {
 			  0},
 	[FS_OP_WRITE] = {HAS_DATA, FS_APPEND | FS_TRUNCATE | FS_KILLPRIV, 0},
 	[FS_OP_SET] = {HAS_NAME | HAS_DATA, 0, 0},
-	[FS_OP_SETATTR] = {0, 0, 0},
+	[FS_OP_SETATTR] = {0, FS_KILLPRIV, 0},
 	[FS_OP_PURGE] = {HAS_INOS, 0, 0},
 	[FS_OP_LOCK] = {HAS_DATA, FS_WAIT, FS_LEVEL_POSIX},
 	[FS_OP_WITHDRAW] = {HAS_DATA, 0, FS_LEVEL_POSIX},
@@ -45,6 +46,10 @@ static const struct {
 	[FS_OP_PUNCH] = {0, FS_KILLPRIV, FS_LEVEL_POSIX},
 	[FS_OP_ZERO] = {0, FS_KEEP_SIZE | FS_KILLPRIV, FS_LEVEL_POSIX},
 	[FS_OP_COPY] = {0, FS_TRUNCATE | FS_KILLPRIV, FS_LEVEL_POSIX},
+	[FS_OP_SETXATTR] = {HAS_NAME | ALLOWS_SLASH | HAS_DATA,
+			    FS_EXCL | FS_MUST_EXIST | FS_KILLPRIV,
+			    FS_LEVEL_POSIX},
+	[FS_OP_REMOVEXATTR] = {HAS_NAME | ALLOWS_SLASH, 0, FS_LEVEL_POSIX},
 };
 
 static_assert(sizeof(((FsOp *)0)->inos) / sizeof(uint64_t) == FS_PURGE_MAX,
@@ -63,6 +68,7 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out)
 		.ino = op->ino,
 		.offset = op->offset,
 		.mode = op->mode,
+		.umask = op->umask,
 		.uid = op->uid,
 		.gid = op->gid,
 		.rdev = op->rdev,
@@ -84,13 +90,13 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out)
 	codec_encode(out, FsOp_fields, &message, LIMIT_ENTRY_BYTES);
 }
 
-static bool name_fits(struct bytes name, bool wanted)
+static bool name_fits(struct bytes name, bool wanted, bool allows_slash)
 {
 	if (!wanted) {
 		return name.size == 0;
 	}
 	return name.size > 0 && name.size <= LIMIT_NAME_BYTES &&
-	       memchr(name.data, '/', name.size) == NULL &&
+	       (allows_slash || memchr(name.data, '/', name.size) == NULL) &&
 	       memchr(name.data, 0, name.size) == NULL;
 }
 
@@ -104,6 +110,9 @@ static bool op_is_known(const struct fs_op *op)
 
 uint32_t fs_op_level(const struct fs_op *op)
 {
+	if (op->kind == FS_OP_SETATTR && op->flags != 0) {
+		return FS_LEVEL_POSIX;
+	}
 	return kinds[op->kind].level;
 }
 
@@ -113,8 +122,8 @@ static bool op_fits(const struct fs_op *op)
 
 	return op->kind >= FS_OP_BIRTH &&
 	       op->flags != (FS_NOREPLACE | FS_EXCHANGE) &&
-	       name_fits(op->name, shape & HAS_NAME) &&
-	       name_fits(op->new_name, shape & HAS_NEW_NAME) &&
+	       name_fits(op->name, shape & HAS_NAME, shape & ALLOWS_SLASH) &&
+	       name_fits(op->new_name, shape & HAS_NEW_NAME, false) &&
 	       (op->data.size == 0 || (shape & HAS_DATA)) &&
 	       op->data.size <= LIMIT_WRITE_BYTES &&
 	       (op->ino_count == 0 || (shape & HAS_INOS)) &&
@@ -147,6 +156,7 @@ int fs_op_decode(struct bytes encoded, struct fs_op *op)
 		.offset = message.offset,
 		.data = data.found,
 		.mode = message.mode,
+		.umask = message.umask,
 		.uid = message.uid,
 		.gid = message.gid,
 		.rdev = message.rdev,

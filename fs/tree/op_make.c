@@ -89,6 +89,9 @@ static int open_existing(struct change *c, uint64_t ino)
 	if (rc == 0 && (c->op->flags & FS_TRUNCATE) && inode_is_file(&file)) {
 		rc = content_cut(c, &file, 0);
 		if (rc == 0) {
+			rc = op_xattr_drop_privileges(c, &file);
+		}
+		if (rc == 0) {
 			file.attr.mtime_ns = change_now(c);
 			file.attr.ctime_ns = change_now(c);
 			file.attr.version = c->at->index;
@@ -235,6 +238,9 @@ static int set_existing(struct change *c, const struct dentry *entry)
 	rc = inode_get(c->r, entry->ino, &file);
 	if (rc == 0) {
 		rc = content_write(c, &file, true, 0, c->op->data);
+	}
+	if (rc == 0) {
+		rc = op_xattr_drop_privileges(c, &file);
 	}
 	if (rc == 0) {
 		file.attr.mtime_ns = change_now(c);

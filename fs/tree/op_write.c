@@ -12,19 +12,12 @@ static void touch_content(struct change *c, struct inode *inode)
 	inode->attr.version = c->at->index;
 }
 
-/* As write(2) does: clear setuid, and clear setgid if the group may execute. */
-static void kill_privileges(struct fs_attr *attr)
-{
-	attr->mode &= ~(uint32_t)S_ISUID;
-	if (attr->mode & S_IXGRP) {
-		attr->mode &= ~(uint32_t)S_ISGID;
-	}
-}
-
 int op_write_finish(struct change *c, struct inode *inode)
 {
-	if (c->op->flags & FS_KILLPRIV) {
-		kill_privileges(&inode->attr);
+	int rc = op_xattr_drop_privileges(c, inode);
+
+	if (rc != 0) {
+		return rc;
 	}
 	touch_content(c, inode);
 	inode_put(c->b, inode);
@@ -100,6 +93,10 @@ int op_setattr(struct change *c)
 
 	if (rc == 0 && sizes) {
 		rc = content_cut(c, &inode, op->size);
+	}
+	if (rc == 0 && !inode_is_dir(&inode) &&
+	    (op->valid & (FS_SET_SIZE | FS_SET_UID | FS_SET_GID))) {
+		rc = op_xattr_drop_privileges(c, &inode);
 	}
 	if (rc == 0) {
 		if (op->valid != 0) {

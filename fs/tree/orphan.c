@@ -49,6 +49,10 @@ static int purge_inode(struct change *c, uint64_t ino, uint64_t *keys)
 		kv_remove(c->b, key_number(&key, KEY_ORPHAN, ino));
 		*keys += 2;
 	}
+	if (rc == 0 && inode.xattr_bytes > 0) {
+		kv_remove(c->b, key_number(&key, KEY_XATTRS, ino));
+		*keys += 1;
+	}
 	inode_deinit(&inode);
 	return rc == -ESTALE ? -EUCLEAN : rc;
 }

@@ -73,19 +73,21 @@ enum fs_op_kind {
 	FS_OP_ZERO,	/* ALLOCATE and PUNCH in one step */
 	FS_OP_COPY,	/* WRITE what source has at source_offset: up to its
 			   end, and at most LIMIT_WRITE_BYTES */
+	FS_OP_SETXATTR, /* the attribute `name` of ino becomes data */
+	FS_OP_REMOVEXATTR, /* the attribute `name` of ino */
 };
 
 enum fs_op_flags {
-	FS_EXCL = 1 << 0,      /* CREATE: EEXIST if the name exists */
+	FS_EXCL = 1 << 0,      /* CREATE, SETXATTR: the name must be new */
 	FS_TRUNCATE = 1 << 1,  /* CREATE, WRITE, COPY: first empty it */
 	FS_APPEND = 1 << 2,    /* WRITE: at the end, as of when it is applied */
 	FS_NOREPLACE = 1 << 3, /* RENAME: EEXIST if new_name exists */
 	FS_EXCHANGE = 1 << 4,  /* RENAME: exchange the two names */
-	/* WRITE, and ALLOCATE to COPY: the writer lacks the privilege to keep
-	 * setuid and setgid bits */
+	/* The change clears setuid and setgid bits. SETXATTR of an access ACL clears only setgid, and only if gid is not the group of the file. */
 	FS_KILLPRIV = 1 << 5,
-	FS_WAIT = 1 << 6,      /* LOCK: wait instead of failing with EAGAIN */
-	FS_KEEP_SIZE = 1 << 7, /* ALLOCATE, ZERO: do not extend the file */
+	FS_WAIT = 1 << 6,	/* LOCK: wait instead of failing with EAGAIN */
+	FS_KEEP_SIZE = 1 << 7,	/* ALLOCATE, ZERO: do not extend the file */
+	FS_MUST_EXIST = 1 << 8, /* SETXATTR: ENODATA if the name is new */
 };
 
 enum fs_op_valid { /* SETATTR */
@@ -114,7 +116,8 @@ struct fs_op {
 	uint64_t offset;
 	struct bytes data;
 	uint32_t mode;
-	uint32_t uid; /* owner of a new inode, or the value to set */
+	uint32_t umask; /* for a new inode, unless dir has a default ACL */
+	uint32_t uid;	/* owner of a new inode, or the value to set */
 	uint32_t gid;
 	uint32_t rdev;
 	uint32_t valid;
@@ -206,6 +209,22 @@ MUST_USE int fs_seek(struct kv_reader *r, uint64_t ino, enum fs_seek what,
 		     uint64_t *offset);
 /* The same for a file of this size that has no holes. */
 MUST_USE int fs_seek_dense(uint64_t size, enum fs_seek what, uint64_t *offset);
+
+/* Extended attributes that have a meaning for the tree. */
+#define FS_ACL_ACCESS "system.posix_acl_access"
+#define FS_ACL_DEFAULT "system.posix_acl_default"
+#define FS_CAPABILITY "security.capability"
+
+/* -ERANGE: empty or too long; -EOPNOTSUPP: an unknown namespace; -EINVAL: only
+ * a namespace. */
+MUST_USE int fs_xattr_check_name(struct bytes name);
+/* Replace out (may be NULL) by the value. -ENODATA: no such attribute. Unless r
+ * is a view, a concurrent change can cause -EUCLEAN. */
+MUST_USE int fs_getxattr(struct kv_reader *r, uint64_t ino, struct bytes name,
+			 struct buffer *out);
+/* Append the names, each with a NUL. r must not change meanwhile. */
+MUST_USE int fs_listxattr(struct kv_reader *r, uint64_t ino,
+			  struct buffer *out);
 
 struct fs_dirent {
 	struct bytes name;

@@ -3,7 +3,7 @@
  * tree.
  *
  * The input is a list of entries. Each is a size (2 bytes, little-endian) and
- * its bytes. */
+ * its bytes. The list is applied at the first level and at the newest. */
 #include "fs/tree/tree.h"
 #include "tests/lib/memstore.h"
 
@@ -20,15 +20,21 @@ static void ignore(void *context, struct bytes note)
 }
 
 static void apply(const struct kv_machine *machine, struct kv_batch *b,
-		  uint64_t index, struct bytes operation)
+		  uint32_t level, uint64_t index, struct bytes operation)
 {
-	struct kv_at at = {.index = index, .time_ns = index * 1000};
+	struct kv_at at = {.index = index,
+			   .time_ns = index * 1000,
+			   .level = level,
+			   .session = 1 + index % 2};
 	struct buffer result = {0};
 	struct fs_result decoded;
+	int rc = machine->apply(machine->context, b, &at, operation, &result);
 
-	CHECK(machine->apply(machine->context, b, &at, operation, &result) ==
-	      0);
-	CHECK(fs_result_decode(buffer_bytes(&result), &decoded) == 0);
+	if (rc == 0) {
+		CHECK(fs_result_decode(buffer_bytes(&result), &decoded) == 0);
+	} else {
+		CHECK(rc == STATUS_VERSION && level > 1);
+	}
 	buffer_deinit(&result);
 }
 
@@ -40,29 +46,34 @@ static void check(struct kv_reader *r)
 	buffer_deinit(&problem);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void apply_all(uint32_t level, struct bytes left)
 {
 	struct store *store = memstore_open(NULL);
 	struct kv_batch *b = store->ops->begin(store, ignore, NULL);
-	struct bytes left = bytes_of(data, size);
 	struct buffer birth = {0};
 	struct kv_machine machine;
 	uint64_t index = 1;
 
 	fs_machine(0, 0, &machine);
 	machine.birth(machine.context, &birth);
-	apply(&machine, b, index++, buffer_bytes(&birth));
+	apply(&machine, b, level, index++, buffer_bytes(&birth));
 	while (left.size >= 2 && index < ENTRIES_MAX) {
 		size_t entry = get_le16(left.data);
 
 		left = bytes_of(left.data + 2, left.size - 2);
 		entry = entry < left.size ? entry : left.size;
-		apply(&machine, b, index++, bytes_of(left.data, entry));
+		apply(&machine, b, level, index++, bytes_of(left.data, entry));
 		left = bytes_of(left.data + entry, left.size - entry);
 	}
 	check(&b->reader);
 	buffer_deinit(&birth);
 	CHECK(store->ops->commit(store, b) == 0);
 	store->ops->close(store);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	apply_all(1, bytes_of(data, size));
+	apply_all(FS_LEVEL_POSIX, bytes_of(data, size));
 	return 0;
 }

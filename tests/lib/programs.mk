@@ -7,7 +7,7 @@ $(BUILD)/tests/lib/forget.o: ALL_CPPFLAGS += $(FUSE_CFLAGS)
 $(BUILD)/tests/lib/forget: TEST_LIBS = $(FUSE_LIBS)
 $(BUILD)/tests/lib/forget: $(BUILD)/tests/lib/forget_store.o
 $(BUILD)/tests/cluster/history $(BUILD)/tests/cluster/judge: $(BUILD)/tests/cluster/token.o
-$(BUILD)/tests/posix/semantics: $(call objects,$(patsubst %,tests/posix/semantics_%.c,names folders data attributes signals ranges))
+$(BUILD)/tests/posix/semantics: $(call objects,$(patsubst %,tests/posix/semantics_%.c,names folders data attributes xattrs signals ranges))
 $(BUILD)/tests/posix/ways $(BUILD)/tests/posix/appends $(BUILD)/tests/posix/semantics: $(BUILD)/tests/posix/async.o
 $(BUILD)/tests/bench/floor $(BUILD)/tests/bench/overwrite $(BUILD)/tests/bench/small: $(BUILD)/tests/bench/measure.o
 $(BUILD)/tests/cluster/garbage: $(A_BASE)

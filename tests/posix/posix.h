@@ -25,6 +25,7 @@ extern const struct promise promises_names[];
 extern const struct promise promises_folders[];
 extern const struct promise promises_data[];
 extern const struct promise promises_attributes[];
+extern const struct promise promises_xattrs[];
 extern const struct promise promises_signals[];
 extern const struct promise promises_raftfs[]; /* only raftfs promises these */
 extern const struct promise promises_ranges[]; /* and these */

@@ -125,6 +125,7 @@ int main(int argc, char **argv)
 	broken += run_all(promises_folders, &count);
 	broken += run_all(promises_data, &count);
 	broken += run_all(promises_attributes, &count);
+	broken += run_all(promises_xattrs, &count);
 	broken += run_all(promises_signals, &count);
 	if (argc > 2) {
 		broken += run_all(promises_raftfs, &count);

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* seeds_xattr.c - write an input for fuzz_op that sets, inherits and removes
+ * extended attributes. The fuzzer would hardly find a valid ACL by itself. */
+#include <stdio.h>
+
+#include "fs/tree/tree.h"
+#include "tests/lib/acl_bytes.h"
+
+static void write_entry(FILE *file, const struct fs_op *op)
+{
+	struct buffer entry = {0};
+	uint8_t size[2];
+
+	fs_op_encode(op, &entry);
+	put_le16(size, (uint16_t)entry.size);
+	CHECK(fwrite(size, sizeof size, 1, file) == 1);
+	CHECK(fwrite(entry.data, entry.size, 1, file) == 1);
+	buffer_deinit(&entry);
+}
+
+static void write_entries(FILE *file)
+{
+	static const uint8_t list[] = ACL_WITH_NOBODY(7, 6, 5, 7, 0);
+	const struct bytes acl = bytes_of(list, sizeof list);
+	const struct bytes name = bytes_of_text("user.a");
+	const struct fs_op ops[] = {
+		{FS_OP_SETXATTR, .ino = FS_ROOT,
+		 .name = bytes_of_text(FS_ACL_DEFAULT), .data = acl},
+		{FS_OP_CREATE, .dir = FS_ROOT, .name = name, .mode = 0666,
+		 .umask = 022},
+		{FS_OP_MKDIR, .dir = FS_ROOT, .name = bytes_of_text("d")},
+		{FS_OP_SETXATTR, FS_KILLPRIV, .ino = 2,
+		 .name = bytes_of_text(FS_ACL_ACCESS), .data = acl},
+		{FS_OP_SETXATTR, .ino = 2,
+		 .name = bytes_of_text(FS_CAPABILITY)},
+		{FS_OP_SETXATTR, FS_EXCL, .ino = 2, .name = name, .data = name},
+		{FS_OP_WRITE, .ino = 2, .data = name},
+		{FS_OP_UNLINK, .dir = FS_ROOT, .name = name},
+		{FS_OP_REMOVEXATTR, .ino = 2, .name = name},
+		{FS_OP_PURGE, .inos = {2}, .ino_count = 1},
+	};
+
+	for (size_t i = 0; i < COUNT_OF(ops); i++) {
+		write_entry(file, &ops[i]);
+	}
+}
+
+int main(int argc, char **argv)
+{
+	char path[LIMIT_PATH_BYTES];
+	FILE *file;
+
+	if (argc != 2) {
+		(void)fprintf(stderr, "usage: seeds_xattr FOLDER\n");
+		return 2;
+	}
+	(void)snprintf(path, sizeof path, "%s/op-xattr", argv[1]);
+	file = fopen(path, "wb");
+	if (file == NULL) {
+		perror(path);
+		return 1;
+	}
+	write_entries(file);
+	return fclose(file) != 0;
+}
