@@ -27,7 +27,27 @@ static void drop_run(struct mount *m, struct drop *d)
 		STAILQ_REMOVE_HEAD(&d->waiters, queue);
 		request_dropped(r);
 	}
-	mem_free(d);
+}
+
+static struct drop *drop_find(struct drop_queue *queue, uint64_t ino)
+{
+	struct drop *d = STAILQ_FIRST(queue);
+
+	while (d != NULL && d->ino != ino) {
+		d = STAILQ_NEXT(d, link);
+	}
+	return d;
+}
+
+/* Return the first drop that may begin, or NULL. The lock is held. */
+static struct drop *drop_next(struct notify *n)
+{
+	struct drop *d = STAILQ_FIRST(&n->drops);
+
+	while (d != NULL && drop_find(&n->running, d->ino) != NULL) {
+		d = STAILQ_NEXT(d, link);
+	}
+	return d;
 }
 
 /* Queue the expiries that are due. Return the ms until the next one, or 0 if
@@ -59,13 +79,16 @@ static void *notify_run(void *context)
 	pthread_mutex_lock(&n->lock);
 	for (;;) {
 		uint64_t wait_ms = expire(n);
-		struct drop *d = STAILQ_FIRST(&n->drops);
+		struct drop *d = drop_next(n);
 
 		if (d != NULL) {
-			STAILQ_REMOVE_HEAD(&n->drops, link);
+			STAILQ_REMOVE(&n->drops, d, drop, link);
+			STAILQ_INSERT_TAIL(&n->running, d, link);
 			pthread_mutex_unlock(&n->lock);
 			drop_run(n->mount, d);
 			pthread_mutex_lock(&n->lock);
+			STAILQ_REMOVE(&n->running, d, drop, link);
+			mem_free(d);
 		} else if (n->stopping) {
 			break;
 		} else if (wait_ms != 0) {
@@ -88,6 +111,7 @@ void notify_start(struct notify *n, struct mount *mount)
 	wait_init(&n->wake);
 	STAILQ_INIT(&n->drops);
 	STAILQ_INIT(&n->expiries);
+	STAILQ_INIT(&n->running);
 	for (i = 0; i < NOTIFIERS; i++) {
 		thread_start(&n->threads[i], "raftfs-notify", notify_run, n);
 	}
@@ -98,12 +122,10 @@ void notify_start(struct notify *n, struct mount *mount)
 static struct drop *drop_in(struct notify *n, struct drop_queue *queue,
 			    uint64_t ino)
 {
-	struct drop *d;
+	struct drop *d = drop_find(queue, ino);
 
-	STAILQ_FOREACH (d, queue, link) {
-		if (d->ino == ino) {
-			return d;
-		}
+	if (d != NULL) {
+		return d;
 	}
 	d = mem_zalloc(sizeof *d);
 	d->ino = ino;

@@ -9,7 +9,8 @@
  * content than the request has found.
  *
  * Requests that wait for the same inode share one drop if it has not begun yet:
- * it then covers what all of them found.
+ * it then covers what all of them found. Drops of one inode run one at a time,
+ * because each relies on the size that the one before it has told the kernel.
  *
  * Each change of an open file is reported as soon as it is applied here,
  * whichever node made it, because the kernel serves its pages without asking.
@@ -39,6 +40,7 @@ struct notify {
 	pthread_cond_t wake;
 	struct drop_queue drops;    /* not begun; protected by lock */
 	struct drop_queue expiries; /* not due; protected by lock */
+	struct drop_queue running;  /* protected by lock */
 	bool stopping;		    /* protected by lock */
 	pthread_t threads[NOTIFIERS];
 };
