@@ -2,7 +2,11 @@
 #include "fs/mount/refresh.h"
 
 #include <errno.h>
+#include <linux/fuse.h>
 #include <string.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
+#include <unistd.h>
 
 #include "base/log.h"
 
@@ -16,54 +20,47 @@ static void check(struct mount *m, uint64_t ino, int rc)
 	}
 }
 
-/* Store the last byte of the file. Byte and size must be of one moment, because
- * the kernel may make a whole page of them. That page is dropped at once, so
- * that none is left (handle.h, H4). */
-static void store_last(struct mount *m, uint64_t ino, uint64_t size,
-		       const struct buffer *last)
+/* Raise the size that the kernel caches, by a STORE of the last byte.
+ *
+ * The byte itself must not arrive: it would overwrite what a program has just
+ * put there through a shared memory map. So its address is NULL. The kernel
+ * raises the size first, and then fails with EFAULT (fuse_notify_store() in
+ * Linux; tests/cluster/ways.sh fails otherwise). libfuse would print that
+ * error, so the message is written here. The empty page that the kernel has
+ * made is dropped at once (handle.h, H4). */
+static void grow(struct mount *m, uint64_t ino, uint64_t size)
 {
-	struct fuse_bufvec bytes = FUSE_BUFVEC_INIT(1);
-	off_t at = (off_t)size - 1;
+	struct fuse_notify_store_out store = {
+		.nodeid = ino, .offset = size - 1, .size = 1};
+	struct fuse_out_header header = {.len = sizeof header + sizeof store +
+						1,
+					 .error = FUSE_NOTIFY_STORE};
+	struct iovec parts[] = {
+		{&header, sizeof header}, {&store, sizeof store}, {NULL, 1}};
+	int fd = fuse_session_fd(m->session);
 
-	bytes.buf[0].mem = last->data;
+	if (syscall(SYS_writev, fd, parts, COUNT_OF(parts)) < 0 &&
+	    errno != EFAULT) {
+		check(m, ino, -errno);
+	}
 	check(m, ino,
-	      fuse_lowlevel_notify_store(m->session, ino, at, &bytes,
-					 FUSE_BUF_NO_SPLICE));
-	check(m, ino, fuse_lowlevel_notify_inval_inode(m->session, ino, at, 1));
-}
-
-/* Read the size and the last byte. Return true if the kernel's size may be too
- * small. */
-static bool read_last(struct mount *m, uint64_t ino, uint64_t *size,
-		      struct buffer *last)
-{
-	struct kv_view *view = kv_view_open(m->kv);
-	struct fs_attr attr;
-	bool is_short;
-
-	is_short = fs_getattr(&view->reader, ino, &attr) == 0 &&
-		   handles_must_grow(&m->handles, ino, attr.size) &&
-		   fs_read(&view->reader, ino, attr.size - 1, 1, last, NULL) ==
-			   0 &&
-		   last->size == 1;
-	kv_view_close(m->kv, view);
-	*size = attr.size;
-	return is_short;
+	      fuse_lowlevel_notify_inval_inode(m->session, ino,
+					       (off_t)store.offset, 1));
 }
 
 void refresh_inode(struct mount *m, uint64_t ino, uint64_t version)
 {
-	struct buffer last = {0};
+	struct fs_attr attr;
 	uint64_t fills;
-	uint64_t size;
 
 	if (handles_dropping(&m->handles, ino, &fills)) {
 		check(m, ino,
 		      fuse_lowlevel_notify_inval_inode(m->session, ino, 0, 0));
 	}
-	if (read_last(m, ino, &size, &last)) {
-		store_last(m, ino, size, &last);
+	if (fs_getattr(kv_newest(m->kv), ino, &attr) == 0 &&
+	    S_ISREG(attr.mode) &&
+	    handles_must_grow(&m->handles, ino, attr.size)) {
+		grow(m, ino, attr.size);
 	}
-	buffer_deinit(&last);
 	handles_dropped(&m->handles, ino, version, fills, kv_now_ms());
 }

@@ -7,8 +7,8 @@
  * and where an append is placed. None of them asks the daemon if the kernel has
  * what it needs, so the kernel must be told of each change of an open file.
  *
- * Outdated pages are dropped. If the cached size is too small, the last byte of
- * the file is stored in the kernel, because no other notification makes that
+ * Outdated pages are dropped. If the cached size is too small, the kernel gets
+ * a STORE at the end of the file, because no other notification makes that
  * size grow. A cached size that is too large does no harm: the READ that
  * follows is short, and the kernel then reduces its size. */
 #ifndef FS_MOUNT_REFRESH_H

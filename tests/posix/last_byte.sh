@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# last_byte.sh - what a program writes through a shared memory map to the end of
+# a file that has just grown stays there, although the daemon tells the kernel
+# the new size at the same time (fs/mount/refresh.c).
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+. tests/lib/cluster.sh
+
+cluster_begin 1
+cluster_start
+within $((60 * SLOW)) python3 - "${MNT[1]}/f" <<'EOF'
+import errno, mmap, os, sys
+
+ROUNDS = 400
+file = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
+os.ftruncate(file, ROUNDS)
+try:
+    shared = mmap.mmap(file, ROUNDS)
+except OSError as error:
+    sys.exit(77 if error.errno == errno.ENODEV else error)
+for at in range(ROUNDS):
+    os.ftruncate(file, at + 1)
+    shared[at] = 1
+    shared.flush()
+lost = ROUNDS - os.pread(file, ROUNDS, 0).count(1)
+assert lost == 0, f"{lost} of {ROUNDS} bytes are lost"
+EOF
+case $? in
+0) ;;
+77) skip "shared memory maps need Linux 6.6" ;;
+*) fail "writes through a map" ;;
+esac
