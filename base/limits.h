@@ -4,11 +4,11 @@
  *
  * A limit is in bytes (_BYTES), in milliseconds (_MS) or a number of things.
  *
- * All nodes must apply an entry to the same effect, so a limit that decides about
- * that changes with a level only (docs/formats.md). These are the limits of the
- * tree, and LIMIT_STAMP_SKEW_MS. LIMIT_FILE_BYTES, LIMIT_TOTAL_BYTES and
- * LIMIT_INODES are stored when a tree begins (fs/tree/counters.h): a new value
- * reaches only new trees. */
+ * An entry must have the same effect on all nodes. So a limit on which that
+ * effect depends may be changed only by a new level (docs/formats.md). This
+ * applies to the limits of the tree and to LIMIT_STAMP_SKEW_MS.
+ * LIMIT_FILE_BYTES, LIMIT_TOTAL_BYTES and LIMIT_INODES are stored when a tree
+ * begins (fs/tree/counters.h): a new value reaches only new trees. */
 #ifndef BASE_LIMITS_H
 #define BASE_LIMITS_H
 
@@ -86,8 +86,8 @@ enum {
 	LIMIT_TRUNCATE_MS = 100, /* an O_TRUNC waits so long for a write */
 	LIMIT_ORPHAN_MS =
 		10000, /* an unlinked inode exists at least this long */
-	/* A time stamp that is behind the last one by less becomes equal to
-	 * it. */
+	/* If the time goes back by less than this, an entry gets the time of
+	 * the entry before it. */
 	LIMIT_STAMP_SKEW_MS = 10000,
 };
 
