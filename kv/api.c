@@ -146,11 +146,32 @@ uint64_t kv_session(struct kv *kv)
 	return session;
 }
 
+/* Lock held. */
+static bool is_in_use(const struct kv *kv, uint64_t session)
+{
+	return kv->proposals.usable && kv->proposals.session == session;
+}
+
+/* The state shows an end a moment before the proposals learn of it. */
 bool kv_session_has_ended(struct kv *kv, uint64_t session)
 {
 	struct session found;
+	bool is_given_up;
 
-	return session_load(kv_newest(kv), session, &found) != 0;
+	pthread_mutex_lock(&kv->lock);
+	is_given_up = !is_in_use(kv, session);
+	pthread_mutex_unlock(&kv->lock);
+	return is_given_up || session_load(kv_newest(kv), session, &found) != 0;
+}
+
+bool kv_session_is_confirmed(struct kv *kv, uint64_t session)
+{
+	bool is_confirmed;
+
+	pthread_mutex_lock(&kv->lock);
+	is_confirmed = is_in_use(kv, session) && kv_is_renewed(kv, kv_now_ms());
+	pthread_mutex_unlock(&kv->lock);
+	return is_confirmed;
 }
 
 /* --- Watching and holding ------------------------------------------------- */

@@ -140,10 +140,13 @@ void kv_view_close(struct kv *kv, struct kv_view *view);
 uint32_t kv_level(struct kv *kv);
 /* Return the session that this node has opened last; 0: it has none. */
 uint64_t kv_session(struct kv *kv);
-/* Has a session ended in the newest applied state? It never comes back then.
- * `session` is one that the machine has seen here (kv_at.session). A failure of
- * the store counts as an end. */
+/* Has this session of this node ended, or has the node given it up? It never
+ * comes back then. A failure of the store counts as an end. */
 bool kv_session_has_ended(struct kv *kv, uint64_t session);
+/* Has a leader confirmed the session so recently that it cannot have ended,
+ * not even in entries that this node lacks? If not, it is soon confirmed again
+ * or given up. */
+bool kv_session_is_confirmed(struct kv *kv, uint64_t session);
 
 /* --- Watching and holding ------------------------------------------------- */
 

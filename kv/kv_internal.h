@@ -324,6 +324,9 @@ bool kv_wanted(const struct kv *kv, uint64_t now);
  * open that follows share one timeout. UINT64_MAX: there is a leader. Lock
  * held. */
 uint64_t kv_patience(const struct kv *kv);
+/* Was the session renewed so recently that no leader can have ended it? Lock
+ * held. */
+bool kv_is_renewed(const struct kv *kv, uint64_t now);
 /* Ask for a read index if barriers need one. hurry: see barriers_ask(). */
 void kv_ask(struct kv *kv, bool hurry);
 /* Is this node the leader, and has a majority answered it lately? */

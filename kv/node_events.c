@@ -367,6 +367,12 @@ static raft_id alive_due(struct kv *kv, uint64_t now, struct buffer *message)
 	return kv->leader;
 }
 
+bool kv_is_renewed(const struct kv *kv, uint64_t now)
+{
+	return kv_elapsed(kv->renewed_ms, now) <
+	       kv->session_ms - kv->session_ms / 5;
+}
+
 /* If no leader with a quorum has answered for too long, stop using the session,
  * because the leader may end it. Return whether that happened. Lock held. */
 static bool silence(struct kv *kv, uint64_t now, bool quorum)
@@ -374,9 +380,7 @@ static bool silence(struct kv *kv, uint64_t now, bool quorum)
 	if (quorum) {
 		kv->renewed_ms = now;
 	}
-	if (!kv->proposals.usable ||
-	    kv_elapsed(kv->renewed_ms, now) <
-		    kv->session_ms - kv->session_ms / 5) {
+	if (!kv->proposals.usable || kv_is_renewed(kv, now)) {
 		return false;
 	}
 	proposals_suspend(&kv->proposals);

@@ -122,6 +122,18 @@ bool caller_waits_for_ofd_lock(pid_t pid)
 	return call.number == SYS_fcntl && call.arguments[1] == F_OFD_SETLKW;
 }
 
+pid_t caller_process(pid_t pid)
+{
+	static const char key[] = "\nTgid:";
+	char status[256];
+	const char *line = NULL;
+
+	if (read_proc(pid, "status", status, sizeof status)) {
+		line = strstr(status, key);
+	}
+	return line != NULL ? (pid_t)strtol(line + strlen(key), NULL, 10) : pid;
+}
+
 void caller_name(pid_t pid, char *name, size_t size)
 {
 	if (!read_proc(pid, "comm", name, size)) {

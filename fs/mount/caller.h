@@ -29,6 +29,8 @@ bool caller_is_killed(pid_t pid);
 
 /* Is it in fcntl(2) with F_OFD_SETLKW? If hidden: no. */
 bool caller_waits_for_ofd_lock(pid_t pid);
+/* Return the process to which the thread belongs. If hidden: pid. */
+pid_t caller_process(pid_t pid);
 /* Get the name of its program. If hidden: "". */
 void caller_name(pid_t pid, char *name, size_t size);
 

@@ -300,7 +300,8 @@ static void owe(struct handles *h, struct handle *handle)
 {
 	trunc_open(&handle->trunc);
 	handle->was_emptied = true;
-	handle->due_ms = kv_now_ms() + LIMIT_TRUNCATE_MS;
+	handle->opened_ms = kv_now_ms();
+	handle->due_ms = handle->opened_ms + LIMIT_TRUNCATE_MS;
 	LIST_INSERT_HEAD(&handle->inode->truncs, handle, trunc_link);
 	handles_timer_add(h, handle);
 }
@@ -377,14 +378,14 @@ void gate_flush(struct mount *m)
 bool gate_holds_back(void *context, uint64_t since_ms)
 {
 	struct handles *h = &((struct mount *)context)->handles;
-	const struct handle *oldest;
+	const struct handle *handle;
 	bool holds_back;
 
 	pthread_mutex_lock(&h->lock);
-	oldest = TAILQ_FIRST(&h->timers);
-	holds_back = atomic_load(&h->unproposed) > 0 ||
-		     (oldest != NULL &&
-		      oldest->due_ms <= since_ms + LIMIT_TRUNCATE_MS);
+	holds_back = atomic_load(&h->unproposed) > 0;
+	TAILQ_FOREACH (handle, &h->timers, timer_link) {
+		holds_back = holds_back || handle->opened_ms <= since_ms;
+	}
 	pthread_mutex_unlock(&h->lock);
 	return holds_back;
 }

@@ -79,6 +79,7 @@ struct handle {
 	struct trunc trunc;
 	struct handle *server; /* SERVED: the handle whose write carries it */
 	int trunc_error;       /* positive errno of the last one sent alone */
+	uint64_t opened_ms;    /* when it was deferred */
 	uint64_t due_ms;       /* when it is sent without a write */
 	bool in_timer;
 	LIST_ENTRY(handle) trunc_link;
@@ -116,6 +117,8 @@ void handle_unuse(struct handles *h, struct handle *handle);
 /* A request found this version of a file. Return true if the kernel may have
  * older pages; they must be dropped before the request is answered. */
 bool handles_must_drop(struct handles *h, uint64_t ino, uint64_t version);
+/* May the kernel have pages of the file (H4)? */
+bool handle_has_pages(struct handles *h, const struct handle *handle);
 /* A READ is about to fill pages of the kernel (H4). Return how many ms ago the
  * last drop ended. */
 uint64_t handles_filling(struct handles *h, uint64_t ino, uint64_t now_ms);

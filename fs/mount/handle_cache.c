@@ -29,6 +29,16 @@ bool handles_must_drop(struct handles *h, uint64_t ino, uint64_t version)
 	return must;
 }
 
+bool handle_has_pages(struct handles *h, const struct handle *handle)
+{
+	bool may;
+
+	pthread_mutex_lock(&h->lock);
+	may = may_have_pages(handle->inode);
+	pthread_mutex_unlock(&h->lock);
+	return may;
+}
+
 uint64_t handles_filling(struct handles *h, uint64_t ino, uint64_t now_ms)
 {
 	struct inode *inode;

@@ -51,7 +51,8 @@ static void advance(struct lock_file *f)
 {
 	commands_advance(f);
 	holders_sweep(f);
-	set_ticking(f, !TAILQ_EMPTY(&f->queue) || !TAILQ_EMPTY(&f->lingering));
+	set_ticking(f, !TAILQ_EMPTY(&f->queue) || !TAILQ_EMPTY(&f->lingering) ||
+			       (f->has_changed && !TAILQ_EMPTY(&f->waiting)));
 	if (!f->is_ticking && LIST_EMPTY(&f->holders)) {
 		HASH_DEL(f->locker->files, f);
 		mem_free(f);
@@ -289,7 +290,22 @@ uint64_t locker_fence(struct locker *l, uint64_t ino, uint64_t handle)
 	return fence;
 }
 
-uint64_t locker_fence_of_process(struct locker *l, uint64_t owner)
+bool locker_fences_processes(struct locker *l, uint64_t ino)
+{
+	const struct lock_file *f;
+	const struct holder *h;
+
+	pthread_mutex_lock(&l->mutex);
+	f = file_find(l, ino);
+	h = f != NULL ? LIST_FIRST(&f->holders) : NULL;
+	while (h != NULL && !h->fences_process) {
+		h = LIST_NEXT(h, link);
+	}
+	pthread_mutex_unlock(&l->mutex);
+	return h != NULL;
+}
+
+uint64_t locker_fence_of_process(struct locker *l, uint32_t pid)
 {
 	const struct holder *h;
 	uint64_t fence = 0;
@@ -297,7 +313,7 @@ uint64_t locker_fence_of_process(struct locker *l, uint64_t owner)
 	pthread_mutex_lock(&l->mutex);
 	for (const struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
 		LIST_FOREACH (h, &f->holders, link) {
-			if (h->owner == owner && !h->is_flock &&
+			if (h->fences_process && h->pid == pid &&
 			    h->fence != 0 && h->closing_ms != UINT64_MAX &&
 			    (fence == 0 || h->fence < fence)) {
 				fence = h->fence;

@@ -13,6 +13,8 @@
  *        is answered within timeout_ms.
  *   LC5  A handle that holds a lock has a fence: the session of that lock. If
  *        that session ends, the fence stays until the handle is released.
+ *   LC6  A grant is reported only while its session is confirmed (kv/kv.h). A
+ *        node that wakes up may apply a grant long after the lock was lost.
  *
  * Any thread may call any function, and none blocks. The level of locks must be
  * in force (FS_LEVEL_POSIX). */
@@ -36,12 +38,13 @@ struct locker_config {
 	void *context;
 };
 
-/* The caller zeroes it and sets the first four fields. It is lent until done()
+/* The caller zeroes it and sets the first five fields. It is lent until done()
  * is called: exactly once, on any thread, possibly before the call returns. */
 struct locker_call {
 	uint64_t ino;
 	struct fs_lock lock; /* without session, ticket and time */
 	bool may_wait;
+	bool fences_process; /* see locker_fence_of_process() */
 	void (*done)(struct locker_call *call);
 	int error; /* 0 or a positive errno, of lock.h or errmap.h */
 	uint64_t interrupted_ms; /* 0: it is not */
@@ -73,7 +76,10 @@ void locker_release(struct locker *l, uint64_t ino, uint64_t handle);
 
 /* Return the fence of a handle, for fs_op.fence; 0: it has none. */
 uint64_t locker_fence(struct locker *l, uint64_t ino, uint64_t handle);
-/* Return the oldest fence of the record locks of a process, on any file. */
-uint64_t locker_fence_of_process(struct locker *l, uint64_t owner);
+/* Return the oldest fence of the locks that a process has taken with
+ * fences_process, on any file; 0: there is none. */
+uint64_t locker_fence_of_process(struct locker *l, uint32_t pid);
+/* Has any process taken such a lock on this file? */
+bool locker_fences_processes(struct locker *l, uint64_t ino);
 
 #endif

@@ -64,6 +64,10 @@ void command_add(struct lock_file *f, enum command_kind kind,
 
 static void grant(struct lock_file *f, struct lock_command *c)
 {
+	if (c->call->fences_process) {
+		c->holder->fences_process = true;
+		c->holder->pid = c->lock.pid;
+	}
 	c->holder->may_hold = true;
 	if (c->holder->fence == 0) {
 		c->holder->fence = c->lock.session;
@@ -83,6 +87,18 @@ static void give_up(struct lock_file *f, struct lock_command *c, int error)
 	}
 }
 
+/* Does the command before c unlock the same? Dropping c then keeps the queue
+ * short while a program tries again and again without a quorum. */
+static bool repeats_unlock(struct lock_command *c)
+{
+	const struct lock_command *before = TAILQ_PREV(c, command_list, link);
+
+	return before != NULL && before->kind == COMMAND_UNLOCK &&
+	       c->kind == COMMAND_UNLOCK && before->holder == c->holder &&
+	       before->lock.first == c->lock.first &&
+	       before->lock.last == c->lock.last;
+}
+
 static void expire(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 {
 	if (c->call != NULL && c->call->interrupted_ms != 0 &&
@@ -92,12 +108,12 @@ static void expire(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 		   now_ms >= c->began_ms + f->locker->config.timeout_ms) {
 		give_up(f, c, c == f->proposed ? ETIMEDOUT : EROFS);
 	}
-	if (c->kind != COMMAND_ACQUIRE || c->call != NULL || c == f->proposed) {
+	if (c->call != NULL || c == f->proposed) {
 		return;
 	}
-	if (c->may_be_stored) {
+	if (c->kind == COMMAND_ACQUIRE && c->may_be_stored) {
 		c->kind = COMMAND_WITHDRAW;
-	} else {
+	} else if (c->kind == COMMAND_ACQUIRE || repeats_unlock(c)) {
 		finish(f, c, 0);
 	}
 }
@@ -151,12 +167,31 @@ static void applied(struct lock_file *f, struct lock_command *c,
 		finish(f, c, c->kind == COMMAND_WITHDRAW ? EINTR : 0);
 	} else if (c->call == NULL) {
 		c->kind = COMMAND_WITHDRAW;
-	} else if (result->waits) {
-		c->has_waited = true;
+	} else if (result->waits ||
+		   !kv_session_is_confirmed(f->locker->config.kv,
+					    result->session)) {
+		c->has_waited = c->has_waited || result->waits;
 		f->has_changed = true; /* its grant may be applied already */
 		move(c, &f->waiting);
 	} else {
 		grant(f, c);
+	}
+}
+
+/* Without a quorum, the calls behind the first would fail in the same way. */
+static void fail_queue(struct lock_file *f, struct lock_command *first,
+		       int status)
+{
+	int error = status == STATUS_FULL ? ENOLCK : errmap_status(status);
+	struct lock_command *c;
+
+	f->has_failed = true;
+	first->may_be_stored = first->may_be_stored || status == STATUS_UNKNOWN;
+	TAILQ_FOREACH (c, &f->queue, link) {
+		if (!c->has_waited &&
+		    (c == first || status == STATUS_TIMED_OUT)) {
+			give_up(f, c, error);
+		}
 	}
 }
 
@@ -170,13 +205,7 @@ void command_done(struct lock_file *f, int status, struct bytes encoded)
 		status = STATUS_UNKNOWN;
 	}
 	if (status != 0) {
-		f->has_failed = true;
-		c->may_be_stored = c->may_be_stored || status == STATUS_UNKNOWN;
-		if (!c->has_waited) {
-			give_up(f, c,
-				status == STATUS_FULL ? ENOLCK
-						      : errmap_status(status));
-		}
+		fail_queue(f, c, status);
 	} else if (result.error == EAGAIN && c->call != NULL &&
 		   c->refused_ms == 0) {
 		c->refused_ms = kv_now_ms();
@@ -279,8 +308,10 @@ static void find_granted(struct lock_file *f)
 		}
 		if (kv_session_has_ended(kv, own.session)) {
 			move(c, &f->queue);
-		} else {
+		} else if (kv_session_is_confirmed(kv, own.session)) {
 			grant(f, c);
+		} else {
+			f->has_changed = true; /* look again at the next tick */
 		}
 	}
 	buffer_deinit(&tickets);

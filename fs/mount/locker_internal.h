@@ -27,6 +27,8 @@ struct holder {
 	bool is_flock;
 	bool may_hold;
 	uint64_t fence;
+	bool fences_process; /* the fence is that of the process `pid` too */
+	uint32_t pid;
 	unsigned commands;
 	/* Until when the release of the handle is expected; 0: it is not. */
 	uint64_t closing_ms;

@@ -107,6 +107,9 @@ static void remove_name(fuse_req_t req, enum fs_op_kind kind, uint64_t dir,
 		fuse_reply_err(req, error);
 		return;
 	}
+	if (sqlite_files_kind_of(op.name) != SQLITE_OTHER) {
+		op.fence = ops_fence_of_process(req);
+	}
 	request_propose(request_new(req), &op, plain_applied);
 }
 

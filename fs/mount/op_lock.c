@@ -48,23 +48,31 @@ void ops_start_locker(struct mount *m)
 	m->locker = locker_new(&config);
 }
 
+uint64_t ops_fence_of_process(fuse_req_t req)
+{
+	pid_t process = caller_process(fuse_req_ctx(req)->pid);
+
+	return locker_fence_of_process(mount_of(req)->locker,
+				       (uint32_t)process);
+}
+
 uint64_t ops_fence(const struct request *r)
 {
 	struct mount *m = r->mount;
+	uint64_t fence;
+	uint64_t ino;
 
 	if (r->handle == NULL) {
 		return 0;
 	}
-	if (r->fi.lock_owner != 0 &&
-	    sqlite_files_kind(&m->sqlite_files, r->ino) == SQLITE_JOURNAL) {
-		uint64_t fence =
-			locker_fence_of_process(m->locker, r->fi.lock_owner);
-
-		if (fence != 0) {
-			return fence;
-		}
+	ino = r->handle->inode->ino;
+	fence = locker_fence(m->locker, ino, r->handle->id);
+	if (fence == 0 &&
+	    (sqlite_files_kind(&m->sqlite_files, ino) != SQLITE_OTHER ||
+	     locker_fences_processes(m->locker, ino))) {
+		return ops_fence_of_process(r->req);
 	}
-	return locker_fence(m->locker, r->handle->inode->ino, r->handle->id);
+	return fence;
 }
 
 bool ops_is_fenced(const struct request *r)
@@ -137,6 +145,8 @@ static void set_range(struct request *r, const struct flock *range)
 	if (range->l_len > 0) {
 		lock->last = lock->first + (uint64_t)range->l_len - 1;
 	}
+	r->call.fences_process = lock->first >= SQLITE_FIRST_LOCK_BYTE &&
+				 lock->last <= SQLITE_LAST_LOCK_BYTE;
 	if (lock->first == SQLITE_IN_USE_BYTE && lock->last == lock->first &&
 	    sqlite_files_kind(&r->mount->sqlite_files, r->ino) ==
 		    SQLITE_SHARED_MEMORY) {
@@ -164,14 +174,34 @@ static void set_done(struct locker_call *call)
 	}
 }
 
+static void set_now(struct request *r)
+{
+	call_begin(r, set_done);
+	locker_set(r->mount->locker, &r->call);
+}
+
+/* May the request let another node in, which must see what was stored in memory
+ * maps here? Dropping the pages makes the kernel write them back. */
+static bool must_write_back(struct request *r)
+{
+	struct mount *m = r->mount;
+
+	return r->call.lock.type != FS_EXCLUSIVE &&
+	       handle_has_pages(&m->handles, r->handle) &&
+	       sqlite_files_kind(&m->sqlite_files, r->ino) !=
+		       SQLITE_SHARED_MEMORY;
+}
+
 static void set_passed(struct request *r, int error)
 {
 	if (error != 0) {
 		request_reply_error(r, error);
-		return;
+	} else if (must_write_back(r)) {
+		r->dropped = set_now;
+		notify_drop(&r->mount->notify, r->ino, 0, r);
+	} else {
+		set_now(r);
 	}
-	call_begin(r, set_done);
-	locker_set(r->mount->locker, &r->call);
 }
 
 /* The truncation of an open(O_TRUNC) must come before the lock, as it does on a

@@ -244,9 +244,6 @@ static void read_ready(struct request *r, int error, bool fell_back)
 	struct kv_view *view;
 
 	(void)fell_back;
-	if (error == 0 && ops_is_fenced(r)) {
-		error = EIO;
-	}
 	if (error != 0) {
 		request_reply_error(r, error);
 		return;
@@ -263,6 +260,9 @@ static void read_ready(struct request *r, int error, bool fell_back)
 	error = -fs_read(&view->reader, r->ino, r->offset, r->size, &r->text,
 			 &r->attr);
 	kv_view_close(m->kv, view);
+	if (ops_is_fenced(r)) { /* asked last, so that it covers the view */
+		error = EIO;
+	}
 	if (error != 0) {
 		request_reply_error(r, error);
 		return;

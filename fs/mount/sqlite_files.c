@@ -20,7 +20,7 @@ static bool ends_with(struct bytes name, const char *suffix)
 	       memcmp(name.data + name.size - size, suffix, size) == 0;
 }
 
-static enum sqlite_file kind_of(struct bytes name)
+enum sqlite_file sqlite_files_kind_of(struct bytes name)
 {
 	if (ends_with(name, "-wal") || ends_with(name, "-journal")) {
 		return SQLITE_JOURNAL;
@@ -52,7 +52,7 @@ void sqlite_files_deinit(struct sqlite_files *s)
 
 void sqlite_files_learn(struct sqlite_files *s, uint64_t ino, struct bytes name)
 {
-	enum sqlite_file kind = kind_of(name);
+	enum sqlite_file kind = sqlite_files_kind_of(name);
 	struct sqlite_inode *inode;
 
 	if (kind == SQLITE_OTHER) {

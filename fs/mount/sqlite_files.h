@@ -7,8 +7,10 @@
  *   one machine only. Each connection holds a shared lock on byte 128 of that
  *   file. The mount makes this lock exclusive between nodes, so a second node
  *   gets an error until the first has closed the database.
- * - DATABASE-wal and DATABASE-journal are written under locks on other files.
- *   So writes to them get the fence of the whole process (locker.h, LC5).
+ * - One descriptor holds the lock for all connections of a process. Under that
+ *   lock, the process also writes and removes DATABASE-wal and
+ *   DATABASE-journal. So all its changes of these files and of the database get
+ *   the fence of that descriptor (locker.h, LC5).
  *
  * Requests on open files have no names, so the inodes are remembered for as
  * long as the kernel knows them. Any thread. */
@@ -19,7 +21,12 @@
 
 #include "base/bytes.h"
 
-enum { SQLITE_IN_USE_BYTE = 128 };
+enum {
+	SQLITE_IN_USE_BYTE = 128,
+	/* Its locks on the database itself lie in this range. */
+	SQLITE_FIRST_LOCK_BYTE = 1 << 30,
+	SQLITE_LAST_LOCK_BYTE = SQLITE_FIRST_LOCK_BYTE + 511,
+};
 
 enum sqlite_file { SQLITE_OTHER, SQLITE_SHARED_MEMORY, SQLITE_JOURNAL };
 
@@ -27,6 +34,8 @@ struct sqlite_files {
 	pthread_mutex_t lock;
 	struct sqlite_inode *inodes; /* uthash by ino */
 };
+
+enum sqlite_file sqlite_files_kind_of(struct bytes name);
 
 void sqlite_files_init(struct sqlite_files *s);
 void sqlite_files_deinit(struct sqlite_files *s);

@@ -421,6 +421,11 @@ uint64_t kv_session(struct kv *kv)
 	return 1;
 }
 
+bool kv_session_is_confirmed(struct kv *kv, uint64_t session)
+{
+	return session == kv_session(kv);
+}
+
 bool kv_session_has_ended(struct kv *kv, uint64_t session)
 {
 	(void)kv;

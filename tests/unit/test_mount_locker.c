@@ -23,6 +23,7 @@ static struct {
 	uint64_t session;
 	bool is_tick_due;
 	bool holds_back;
+	bool is_unconfirmed;
 	kv_noted noted;
 	/* The proposal under way. */
 	struct buffer operation;
@@ -70,6 +71,11 @@ uint64_t kv_session(struct kv *kv)
 bool kv_session_has_ended(struct kv *kv, uint64_t session)
 {
 	return session != kv_session(kv);
+}
+
+bool kv_session_is_confirmed(struct kv *kv, uint64_t session)
+{
+	return session == kv_session(kv) && !node.is_unconfirmed;
 }
 
 void kv_watch(struct kv *kv, kv_noted noted, void *context)
@@ -176,7 +182,8 @@ static void set(struct call *c, enum fs_lock_type type, bool may_wait)
 	c->answer = UNANSWERED;
 	c->call = (struct locker_call){
 		.ino = INO,
-		.lock = {.type = type, .owner = id, .handle = id},
+		.lock = {.type = type, .owner = id, .handle = id, .pid = 1},
+		.fences_process = true,
 		.may_wait = may_wait,
 		.done = on_answer};
 	locker_set(node.locker, &c->call);
@@ -361,11 +368,45 @@ static void an_unlock_waits_for_a_change_that_is_held_back(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
+static void a_grant_that_is_learnt_too_late_is_not_reported(void **state)
+{
+	(void)state;
+	GIVEN_A_WAITS();
+	node.is_unconfirmed = true;
+	assert_int_equal(other_node(FS_UNLOCKED), 0);
+	assert_int_equal(a.answer, UNANSWERED);
+	lose_session();
+	commit();
+	assert_int_equal(a.answer, UNANSWERED);
+	node.is_unconfirmed = false;
+	pass(20);
+	assert_int_equal(a.answer, 0);
+	assert_int_equal(locker_fence(node.locker, INO, 1), 11);
+}
+
+static void without_a_quorum_calls_fail_soon_and_do_not_pile_up(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS();
+	for (int i = 0; i < 3; i++) {
+		set(&a, FS_UNLOCKED, false);
+		set(&b, FS_EXCLUSIVE, false);
+		answer_proposal(STATUS_TIMED_OUT);
+		assert_int_equal(a.answer, 0);
+		assert_int_equal(b.answer, EROFS);
+		pass(20);
+	}
+	commit();
+	THEN_NO_LOCK_IS_LEFT();
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		TEST(a_grant_that_is_learnt_too_late_is_not_reported),
+		TEST(without_a_quorum_calls_fail_soon_and_do_not_pile_up),
 		TEST(a_lock_and_its_unlock_cost_one_proposal_each),
 		TEST(an_unlock_is_repeated_and_later_calls_keep_their_deadline),
 		TEST(a_lock_with_an_unknown_outcome_is_withdrawn),
