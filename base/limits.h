@@ -8,7 +8,7 @@
  * effect depends may be changed only by a new level (docs/formats.md). This
  * applies to the limits of the tree and to LIMIT_STAMP_SKEW_MS.
  * LIMIT_FILE_BYTES, LIMIT_TOTAL_BYTES and LIMIT_INODES are stored when a tree
- * begins (fs/tree/counters.h): a new value reaches only new trees. */
+ * begins (fs/tree/counters.h): a new value reaches only new trees, and `raftfsctl limits` changes those that exist. */
 #ifndef BASE_LIMITS_H
 #define BASE_LIMITS_H
 
@@ -37,6 +37,13 @@ enum {
 #define LIMIT_FILE_BYTES (1ULL << 30) /* stored bytes; holes do not count */
 #define LIMIT_TOTAL_BYTES (8ULL << 30)
 #define LIMIT_INODES (1ULL << 20)
+/* The bounds within which these three can be changed. */
+#define LIMIT_FILE_BYTES_MIN LIMIT_INLINE_BYTES
+#define LIMIT_FILE_BYTES_MAX (8ULL << 30)
+#define LIMIT_TOTAL_BYTES_MIN (1ULL << 20)
+#define LIMIT_TOTAL_BYTES_MAX (1ULL << 40)
+#define LIMIT_INODES_MIN 16
+#define LIMIT_INODES_MAX (16ULL << 20)
 
 /* The log and the connections between nodes. */
 enum {

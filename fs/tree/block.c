@@ -132,7 +132,9 @@ static int check_stored(struct change *c, const struct inode *inode,
 	if (c->at->level < LEVEL_SPARSE) {
 		return 0;
 	}
-	if (stored + span_adds(s) > c->counters.file_bytes_max) {
+	/* A file may be above a limit that was lowered. It only cannot grow. */
+	if (stored + span_adds(s) > c->counters.file_bytes_max &&
+	    stored + span_adds(s) > inode->stored) {
 		return -EFBIG;
 	}
 	list.count = 0;

@@ -74,7 +74,7 @@ void note_locks(struct change *c, uint64_t ino);
 void note_entry(struct change *c, uint64_t dir, struct bytes name,
 		uint64_t ino);
 
-/* The operations, in the files op_*.c and orphan.c. */
+/* The operations, in the files op_*.c, capacity.c and orphan.c. */
 MUST_USE int op_birth(struct change *c);
 MUST_USE int op_create(struct change *c);
 MUST_USE int op_mkdir(struct change *c);
@@ -89,6 +89,7 @@ MUST_USE int op_set(struct change *c);
 MUST_USE int op_setattr(struct change *c);
 MUST_USE int op_xattr(struct change *c); /* SETXATTR and REMOVEXATTR */
 MUST_USE int op_purge(struct change *c);
+MUST_USE int op_limits(struct change *c);
 MUST_USE int op_lock(struct change *c);	 /* all four kinds of lock.h */
 MUST_USE int op_range(struct change *c); /* ALLOCATE, PUNCH and ZERO */
 MUST_USE int op_copy(struct change *c);

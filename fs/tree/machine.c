@@ -15,7 +15,7 @@ static int (*const operations[])(struct change *c) = {
 	[FS_OP_GRANT] = op_lock,	[FS_OP_ALLOCATE] = op_range,
 	[FS_OP_PUNCH] = op_range,	[FS_OP_ZERO] = op_range,
 	[FS_OP_COPY] = op_copy,		[FS_OP_SETXATTR] = op_xattr,
-	[FS_OP_REMOVEXATTR] = op_xattr,
+	[FS_OP_REMOVEXATTR] = op_xattr, [FS_OP_LIMITS] = op_limits,
 };
 
 /* From this level on, an unknown operation ends the node. At level 1 it is
@@ -118,6 +118,7 @@ static bool adds(void *context, struct bytes operation)
 	case FS_OP_WITHDRAW:
 	case FS_OP_RELEASE:
 	case FS_OP_GRANT:
+	case FS_OP_LIMITS:
 	case FS_OP_PUNCH:
 		break;
 	}

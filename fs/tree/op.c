@@ -50,6 +50,7 @@ static const struct {
 			    FS_EXCL | FS_MUST_EXIST | FS_KILLPRIV,
 			    FS_LEVEL_POSIX},
 	[FS_OP_REMOVEXATTR] = {HAS_NAME | ALLOWS_SLASH, 0, FS_LEVEL_POSIX},
+	[FS_OP_LIMITS] = {HAS_DATA, 0, FS_LEVEL_POSIX},
 };
 
 static_assert(sizeof(((FsOp *)0)->inos) / sizeof(uint64_t) == FS_PURGE_MAX,

@@ -75,6 +75,7 @@ enum fs_op_kind {
 			   end, and at most LIMIT_WRITE_BYTES */
 	FS_OP_SETXATTR, /* the attribute `name` of ino becomes data */
 	FS_OP_REMOVEXATTR, /* the attribute `name` of ino */
+	FS_OP_LIMITS,	   /* capacity.h */
 };
 
 enum fs_op_flags {
