@@ -18,6 +18,7 @@
 #include "fs/control/command.h"
 #include "fs/control/complaint.h"
 #include "fs/control/health_ask.h"
+#include "fs/control/limit_text.h"
 #include "fs/control/member.h"
 #include "fs/control/served.h"
 #include "fs/recover.h"
@@ -113,6 +114,18 @@ static int check_names(const struct member_change *change,
 	return rc;
 }
 
+static int check_limits(const struct message_request *request,
+			struct buffer *problem)
+{
+	struct fs_capacity wanted;
+	int rc = limit_parse(request, &wanted, problem);
+
+	if (rc != 0) {
+		buffer_printf(problem, "; see raftfsctl --help");
+	}
+	return rc;
+}
+
 /* Check the words here, so that a wrong command is not sent. */
 static int check_words(const struct arguments *a, struct buffer *problem)
 {
@@ -135,6 +148,9 @@ static int check_words(const struct arguments *a, struct buffer *problem)
 			return -EINVAL;
 		}
 		strcpy(request.words[i], a->words[i]);
+	}
+	if (command_id(a->command) == COMMAND_LIMITS) {
+		return check_limits(&request, problem);
 	}
 	rc = member_parse(command_id(a->command), &request, &list, &change,
 			  &usage);

@@ -192,7 +192,7 @@ static int take_option(struct arguments *a, const char *word, bool *taken,
 	} else if (command_id(c) == COMMAND_LS && strcmp(word, "-0") == 0) {
 		a->nul = true;
 	} else if (c->words) {
-		*taken = false; /* member.h interprets it */
+		*taken = false; /* for member.h or limit_text.h */
 	} else {
 		return wrong_behind(word, problem);
 	}

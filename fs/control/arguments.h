@@ -2,7 +2,7 @@
 /* arguments.h - reads the command line of raftfsctl.
  *
  * Nothing is printed, asked or changed here. member.h interprets the words of
- * `member` and `transfer`. */
+ * `member` and `transfer`, and limit_text.h those of `limits`. */
 #ifndef FS_CONTROL_ARGUMENTS_H
 #define FS_CONTROL_ARGUMENTS_H
 

@@ -40,6 +40,18 @@ const struct command command_table[COMMAND_COUNT] = {
 			.help = "remove a file or an empty directory",
 			.path = true,
 			.patience_s = SLOW_S},
+	[COMMAND_LOCKS] = {.name = "locks",
+			   .usage = "[--json]",
+			   .help = "show who holds file locks and who waits",
+			   .json = true,
+			   .patience_s = SLOW_S},
+	[COMMAND_LIMITS] = {.name = "limits",
+			    .usage = "[--max-file SIZE] [--bytes SIZE] "
+				     "[--inodes N] [--json]",
+			    .help = "show or change how much the tree may hold",
+			    .words = true,
+			    .json = true,
+			    .patience_s = SLOW_S},
 	[COMMAND_MEMBER] = {.name = "member",
 			    .usage = "[list] | add ID HOST:PORT [--learner] | "
 				     "promote ID | remove ID |\n"

@@ -15,6 +15,8 @@ enum command_id {
 	COMMAND_SET,
 	COMMAND_LS,
 	COMMAND_RM,
+	COMMAND_LOCKS,
+	COMMAND_LIMITS,
 	COMMAND_MEMBER,
 	COMMAND_TRANSFER,
 	COMMAND_LEVEL,
@@ -28,7 +30,7 @@ struct command {
 	const char *help;    /* one sentence */
 	bool path;	     /* the first argument is a path */
 	bool data;	     /* the content follows */
-	bool words;	     /* further arguments are words: member.h */
+	bool words;	     /* further arguments are sent as words */
 	bool json;	     /* the command takes --json */
 	unsigned patience_s; /* how long raftfsctl waits without an answer */
 };

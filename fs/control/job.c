@@ -30,10 +30,14 @@ struct job *job_new(const struct job_env *env,
 
 void job_free(struct job *job)
 {
+	if (job->paths) {
+		fs_paths_free(job->paths);
+	}
 	if (job->view) {
 		kv_view_close(job->env->kv, job->view);
 	}
 	buffer_deinit(&job->data);
+	buffer_deinit(&job->rows);
 	mem_free(job->words);
 	mem_free(job);
 }
@@ -119,6 +123,8 @@ static const struct {
 	[COMMAND_SET] = {job_set, true},
 	[COMMAND_LS] = {job_ls, true},
 	[COMMAND_RM] = {job_rm, true},
+	[COMMAND_LOCKS] = {job_locks, true},
+	[COMMAND_LIMITS] = {job_limits, true},
 	[COMMAND_MEMBER] = {job_members, false},
 	[COMMAND_TRANSFER] = {job_members, false},
 	[COMMAND_LEVEL] = {job_members, false},
@@ -138,6 +144,11 @@ static void on_ready(void *context, int status, bool fell_back)
 	job->env->wake(job->env->context, job);
 }
 
+static bool has_path(const struct command *command)
+{
+	return command->path || command_id(command) == COMMAND_SNAPSHOT;
+}
+
 static enum job_turn begin(struct job *job, struct message_response *response)
 {
 	if (!job->command) {
@@ -148,7 +159,7 @@ static enum job_turn begin(struct job *job, struct message_response *response)
 	if (!work[command_id(job->command)].waits) {
 		return work[command_id(job->command)].start(job, response);
 	}
-	if (job->path[0] != '/') {
+	if (has_path(job->command) && job->path[0] != '/') {
 		job_answer(response, EINVAL);
 		job_explain(response, "a path must begin with /");
 		return JOB_ANSWERS;
@@ -184,6 +195,8 @@ enum job_turn job_step(struct job *job, struct message_response *response)
 		return job_on_changed(job, response);
 	case JOB_STREAM:
 		return job_next_chunk(job, response);
+	case JOB_LOCKS:
+		return job_next_locks(job, response);
 	case JOB_MEMBERS:
 		return job_on_members(job, response);
 	case JOB_BACKUP:

@@ -7,7 +7,8 @@
  *     +--status--> ended
  *     +--change--> MEMBERS --answered--> ended
  *
- * A backup goes from BARRIER to BACKUP, and ends when it is answered.
+ * A backup goes from BARRIER to BACKUP, and ends when it is answered. A list of
+ * locks goes from BARRIER to LOCKS, and ends with its last chunk.
  *
  * job.c performs the transitions, with the functions of job_internal.h. One
  * thread, that of the control loop, steps a job. While a job waits, it belongs

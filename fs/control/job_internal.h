@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* job_internal.h - what the files fs/control/job*.c share; for them only.
  *
- *   J1  A job is waiting exactly while kv owes it one callback.
+ *   J1  A job is waiting exactly while kv owes it one callback, or after it
+ *       has called wake() itself to let other jobs run.
  *   J2  The errno of an answer is the one that a mount gives in the same case.
  *       The exception is EAGAIN: before the cluster is founded, a mount shows
  *       an empty root, while an answer here says that nothing is known yet.
@@ -11,6 +12,7 @@
 #define FS_CONTROL_JOB_INTERNAL_H
 
 #include "fs/control/job.h"
+#include "fs/tree/paths.h"
 #include "fs/tree/tree.h"
 
 enum job_phase {
@@ -18,6 +20,7 @@ enum job_phase {
 	JOB_BARRIER,
 	JOB_CHANGE,
 	JOB_STREAM,
+	JOB_LOCKS,
 	JOB_MEMBERS,
 	JOB_BACKUP,
 };
@@ -46,6 +49,10 @@ struct job {
 	struct fs_attr attr;
 	uint64_t at;  /* offset, or the cookie of the last name */
 	uint64_t end; /* highest cookie of the listing */
+
+	/* LOCKS also uses view. `at` and `end` count the rows. */
+	struct buffer rows; /* an array of struct lock_row */
+	struct fs_paths *paths;
 };
 
 /* --- job.c: answers ------------------------------------------------------- */
@@ -70,6 +77,23 @@ enum job_turn job_next_chunk(struct job *job,
 			     struct message_response *response);
 enum job_turn job_on_changed(struct job *job,
 			     struct message_response *response);
+/* Open job->view. -ENOENT: the tree has no root yet. */
+MUST_USE int job_open_root(struct job *job);
+/* Answer with rc, the result for a path. Before there is a root, -ENOENT only
+ * means that nothing is known yet (J2). */
+enum job_turn job_answer_path(struct job *job,
+			      struct message_response *response, int rc);
+/* Propose op. The job continues in job_on_changed(). */
+enum job_turn job_propose(struct job *job, const struct fs_op *op);
+
+/* --- job_locks.c and job_limits.c: after a barrier ------------------------ */
+
+enum job_turn job_locks(struct job *job, struct message_response *response);
+enum job_turn job_next_locks(struct job *job,
+			     struct message_response *response);
+enum job_turn job_limits(struct job *job, struct message_response *response);
+enum job_turn job_show_limits(struct job *job,
+			      struct message_response *response);
 
 /* --- job_cluster.c: the node and its cluster ------------------------------ */
 

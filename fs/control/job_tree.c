@@ -17,10 +17,8 @@ static bool is_born(struct job *job)
 	return fs_getattr(kv_newest(job->env->kv), FS_ROOT, &root) == 0;
 }
 
-/* Answer with rc, the result for a path. Before there is a root, -ENOENT only
- * means that nothing is known yet (J2). */
-static enum job_turn answer_path(struct job *job,
-				 struct message_response *response, int rc)
+enum job_turn job_answer_path(struct job *job,
+			      struct message_response *response, int rc)
 {
 	struct kv_status *status;
 
@@ -107,7 +105,7 @@ static void on_done(void *context, int status, struct bytes result)
 	job->env->wake(job->env->context, job);
 }
 
-static enum job_turn propose(struct job *job, const struct fs_op *op)
+enum job_turn job_propose(struct job *job, const struct fs_op *op)
 {
 	struct buffer encoded = {0};
 
@@ -123,6 +121,10 @@ enum job_turn job_on_changed(struct job *job, struct message_response *response)
 {
 	if (job->status != 0) {
 		return job_refuse(job, response);
+	}
+	if (job->result.error == 0 &&
+	    command_id(job->command) == COMMAND_LIMITS) {
+		return job_show_limits(job, response);
 	}
 	/* ESTALE: the directory was removed in the meantime. To the user, the
 	 * path does not exist. */
@@ -140,7 +142,8 @@ enum job_turn job_set(struct job *job, struct message_response *response)
 			   .data = buffer_bytes(&job->data)};
 	int rc = split(job, kv_newest(job->env->kv), &op.dir, &op.name);
 
-	return rc != 0 ? answer_path(job, response, rc) : propose(job, &op);
+	return rc != 0 ? job_answer_path(job, response, rc)
+		       : job_propose(job, &op);
 }
 
 enum job_turn job_rm(struct job *job, struct message_response *response)
@@ -155,7 +158,7 @@ enum job_turn job_rm(struct job *job, struct message_response *response)
 	}
 	rc = resolve(r, job->path, &attr);
 	if (rc != 0) {
-		return answer_path(job, response, rc);
+		return job_answer_path(job, response, rc);
 	}
 	if (S_ISDIR(attr.mode)) {
 		op.kind = FS_OP_RMDIR;
@@ -165,7 +168,7 @@ enum job_turn job_rm(struct job *job, struct message_response *response)
 	if (rc != 0) {
 		return job_answer(response, rc == -EISDIR ? ENOTDIR : -rc);
 	}
-	return propose(job, &op);
+	return job_propose(job, &op);
 }
 
 /* --- Reads ---------------------------------------------------------------- */
@@ -223,6 +226,12 @@ static int open_view(struct job *job)
 	return resolve(&job->view->reader, job->path, &job->attr);
 }
 
+int job_open_root(struct job *job)
+{
+	strcpy(job->path, "/");
+	return open_view(job);
+}
+
 enum job_turn job_get(struct job *job, struct message_response *response)
 {
 	int rc = open_view(job);
@@ -234,7 +243,7 @@ enum job_turn job_get(struct job *job, struct message_response *response)
 	} else if (rc == 0 && !S_ISREG(job->attr.mode)) {
 		rc = -EINVAL;
 	}
-	return rc != 0 ? answer_path(job, response, rc)
+	return rc != 0 ? job_answer_path(job, response, rc)
 		       : job_next_chunk(job, response);
 }
 
@@ -250,6 +259,6 @@ enum job_turn job_ls(struct job *job, struct message_response *response)
 	if (rc == 0) {
 		rc = fs_dir_end(&job->view->reader, job->attr.ino, &job->end);
 	}
-	return rc != 0 ? answer_path(job, response, rc)
+	return rc != 0 ? job_answer_path(job, response, rc)
 		       : job_next_chunk(job, response);
 }

@@ -15,7 +15,7 @@ enum message_kind { MESSAGE_REQUEST = 1, MESSAGE_RESPONSE = 2 };
 enum {
 	MESSAGE_COMMAND_BYTES = 15,
 	MESSAGE_REASON_BYTES = 511,
-	MESSAGE_WORDS = 5,
+	MESSAGE_WORDS = 6,
 	MESSAGE_WORD_BYTES = 255,
 	MESSAGE_CHUNK_BYTES = 256 << 10, /* the content in one response */
 	/* Size of a body: the largest data, and room for the other fields. */

@@ -53,10 +53,10 @@ tree ^fs/tree/
 	system ^sys/(time|random|socket)\.h$
 mount ^fs/mount/
 	project ^(fs/mount|proto|base)/ ^fs/control/control\.h$
-	project ^fs/tree/tree\.h$ ^kv/(kv|batch|machine)\.h$
+	project ^fs/tree/(tree|lock)\.h$ ^kv/(kv|batch|machine)\.h$
 	library fuse uthash
 control ^fs/control/
-	project ^(fs/control|proto|base)/ ^fs/tree/tree\.h$
+	project ^(fs/control|proto|base)/ ^fs/tree/(tree|capacity|lock|paths)\.h$
 	project ^kv/(kv|batch|machine)\.h$
 	library uv pb jansson
 program ^fs/[^/]*$

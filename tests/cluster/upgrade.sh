@@ -74,6 +74,8 @@ level_is_raised() { # N: it is higher than that of the first release
 	local level
 	level=$(ctl "$1" level) && [[ $level =~ ^[0-9]+$ ]] && [ "$level" -gt 1 ]
 }
+ctl 1 limits --bytes 9G 2>&1 | grep 'before the cluster is at level 3' ||
+	fail "a change of the limits is not refused at level 1"
 ctl 1 level now || fail "the level is not raised"
 for ((n = 1; n <= NODES; n++)); do
 	wait_for 20 level_is_raised "$n" || fail "n$n: level $(ctl "$n" level)"

@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/control/limit_text.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+static const char units[] = "KMGTPE"; /* powers of 1024 */
+
+struct limit_option {
+	const char *name;
+	bool is_size; /* otherwise it is a count */
+	uint64_t min;
+	uint64_t max;
+	uint64_t *value;
+};
+
+/* --- Sizes ---------------------------------------------------------------- */
+
+static void print_size(uint64_t bytes, struct buffer *out)
+{
+	double number = (double)bytes / 1024;
+	const char *unit = units;
+
+	if (bytes < 1024) {
+		buffer_printf(out, "%" PRIu64 " B", bytes);
+		return;
+	}
+	while (number >= 1024) {
+		number /= 1024;
+		unit++;
+	}
+	buffer_printf(out, "%.4g %ciB", number, *unit);
+}
+
+/* Return what a unit stands for, or 0 if there is no such unit. As in
+ * truncate(1), "M" and "MiB" are powers of 1024 and "MB" is a power of 1000. */
+static uint64_t factor_of(const char *unit, bool is_size)
+{
+	const char *letter = strchr(units, toupper((unsigned char)unit[0]));
+	uint64_t base = 0;
+	uint64_t factor = 1;
+
+	if (unit[0] == '\0' || (is_size && strcasecmp(unit, "B") == 0)) {
+		return 1;
+	}
+	if (letter == NULL) {
+		return 0;
+	}
+	if (unit[1] == '\0' || strcasecmp(unit + 1, "i") == 0 ||
+	    (is_size && strcasecmp(unit + 1, "iB") == 0)) {
+		base = 1024;
+	} else if (is_size && strcasecmp(unit + 1, "B") == 0) {
+		base = 1000;
+	}
+	for (const char *at = units; at <= letter; at++) {
+		factor *= base;
+	}
+	return factor;
+}
+
+/* Read "4096", "500M" or "1.5 GiB". 0: the text is none of these. A double
+ * holds every valid limit exactly, and does not wrap around. */
+static double number_of(const char *text, bool is_size)
+{
+	char *end;
+	double number = strtod(text, &end);
+	uint64_t factor = factor_of(end + strspn(end, " "), is_size);
+
+	if (end != text + strspn(text, "0123456789.") ||
+	    (factor == 1 && strchr(text, '.') != NULL)) {
+		return 0;
+	}
+	return number * (double)factor;
+}
+
+/* --- Options -------------------------------------------------------------- */
+
+static int refuse_value(const struct limit_option *o, const char *text,
+			struct buffer *problem)
+{
+	buffer_printf(problem, "bad %s '%s': expected ", o->name, text);
+	if (o->is_size) {
+		buffer_printf(problem, "a size from ");
+		print_size(o->min, problem);
+		buffer_printf(problem, " to ");
+		print_size(o->max, problem);
+		buffer_printf(problem, ", such as 500M or 1.5G");
+	} else {
+		buffer_printf(problem, "a number from %" PRIu64 " to %" PRIu64,
+			      o->min, o->max);
+	}
+	return -EINVAL;
+}
+
+/* text is NULL if the option was the last word. */
+static int take_value(const struct limit_option *o, const char *text,
+		      struct buffer *problem)
+{
+	double number;
+
+	if (text == NULL || *o->value != 0) {
+		buffer_printf(problem, "option %s %s", o->name,
+			      text == NULL ? "needs a value"
+					   : "was given twice");
+		return -EINVAL;
+	}
+	number = number_of(text, o->is_size);
+	if (number < (double)o->min || number > (double)o->max) {
+		return refuse_value(o, text, problem);
+	}
+	*o->value = ((uint64_t)(2 * number) + 1) / 2; /* the nearest integer */
+	return 0;
+}
+
+int limit_parse(const struct message_request *request,
+		struct fs_capacity *wanted, struct buffer *problem)
+{
+	const struct limit_option options[] = {
+		{"--max-file", true, LIMIT_FILE_BYTES_MIN, LIMIT_FILE_BYTES_MAX,
+		 &wanted->file_bytes},
+		{"--bytes", true, LIMIT_TOTAL_BYTES_MIN, LIMIT_TOTAL_BYTES_MAX,
+		 &wanted->bytes},
+		{"--inodes", false, LIMIT_INODES_MIN, LIMIT_INODES_MAX,
+		 &wanted->inodes},
+		{0},
+	};
+	int rc = 0;
+
+	*wanted = (struct fs_capacity){0};
+	for (size_t i = 0; i < request->word_count && rc == 0; i++) {
+		const char *word = request->words[i];
+		struct bytes name = bytes_of(word, strcspn(word, "="));
+		const struct limit_option *o = options;
+		const char *value = NULL;
+
+		while (o->name && !bytes_equal(name, bytes_of_text(o->name))) {
+			o++;
+		}
+		if (o->name == NULL) {
+			buffer_printf(problem, "no such option of limits: %s",
+				      word);
+			return -EINVAL;
+		}
+		if (word[name.size] == '=') {
+			value = word + name.size + 1;
+		} else if (++i < request->word_count) {
+			value = request->words[i];
+		}
+		rc = take_value(o, value, problem);
+	}
+	return rc;
+}
+
+/* --- The answer ----------------------------------------------------------- */
+
+void limit_text(const struct fs_capacity *capacity,
+		const struct fs_usage *usage, struct buffer *out)
+{
+	buffer_printf(out, "max-file: ");
+	print_size(capacity->file_bytes, out);
+	buffer_printf(out, "\nbytes: ");
+	print_size(capacity->bytes, out);
+	buffer_printf(out, " (");
+	print_size(usage->bytes_used, out);
+	buffer_printf(out, " used)\ninodes: %" PRIu64 " (%" PRIu64 " used)\n",
+		      capacity->inodes, usage->inodes_used);
+}
+
+void limit_json(const struct fs_capacity *capacity,
+		const struct fs_usage *usage, struct buffer *out)
+{
+	buffer_printf(out,
+		      "{\n"
+		      "  \"max_file\": %" PRIu64 ",\n"
+		      "  \"bytes\": %" PRIu64 ",\n"
+		      "  \"bytes_used\": %" PRIu64 ",\n"
+		      "  \"inodes\": %" PRIu64 ",\n"
+		      "  \"inodes_used\": %" PRIu64 "\n"
+		      "}\n",
+		      capacity->file_bytes, capacity->bytes, usage->bytes_used,
+		      capacity->inodes, usage->inodes_used);
+}
