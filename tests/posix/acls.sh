@@ -40,6 +40,30 @@ os.ftruncate(fd, 1)' "$b/program" "$a/program"
 	must has_mode "$a/program" 755
 }
 
+# If a file appears between the kernel's lookup and its request to create it,
+# the daemon has to check the permissions.
+creation() {
+	local mover
+	must mkdir -m 777 "$a/race"
+	must install -m 666 /dev/null "$a/by-acl"
+	must setfacl -m u:1234:- "$a/by-acl"
+	must install -m 606 -g 77 /dev/null "$a/by-group"
+	{
+		for _ in {1..40}; do
+			ln -f "$a/by-acl" "$a/race/f"
+			ln -f "$a/by-group" "$a/race/f"
+		done 2>/dev/null
+		touch "$CLUSTER_DIR/moved"
+	} &
+	mover=$!
+	# shellcheck disable=SC2016 # the inner shell expands it
+	as_user bash -c 'until [ -e "$2" ]; do rm -f "$1"; echo x >>"$1"; done' \
+		_ "$b/race/f" "$CLUSTER_DIR/moved" 2>/dev/null
+	must wait "$mover"
+	[ ! -s "$a/by-acl" ] || fail "a user wrote in spite of the ACL"
+	[ ! -s "$a/by-group" ] || fail "a user wrote in spite of the group's rights"
+}
+
 describe() ( # FOLDER
 	cd "$1" && stat -c '%n %a %h' d/f d/link plain &&
 		getfattr -d -m - -e hex d d/f d/link plain
@@ -84,7 +108,7 @@ chmod 711 "$CLUSTER_DIR" # a user without rights must reach the mount
 cluster_start --reads strict
 l=$(the_leader) && f=$(follower "$l") || exit 1
 a=${MNT[l]} b=${MNT[f]}
-for part in ${PARTS:-rights setgid setuid copies without_quorum}; do
+for part in ${PARTS:-rights setgid setuid creation copies without_quorum}; do
 	note "$part"
 	"$part"
 done

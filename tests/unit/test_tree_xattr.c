@@ -196,11 +196,14 @@ static void a_default_acl_replaces_the_umask(void **state)
 static void changes_remove_privileges(void **state)
 {
 	const struct bytes f = bytes_of_text("f");
+	const uint64_t source = GIVEN_TEXT(&k, FS_ROOT, "source", "x");
 	const struct fs_op changes[] = {
 		{FS_OP_WRITE, .ino = file, .data = f},
 		{FS_OP_WRITE, FS_KILLPRIV, .ino = file, .data = f},
 		{FS_OP_SETATTR, .ino = file, .valid = FS_SET_SIZE},
 		{FS_OP_SETATTR, FS_KILLPRIV, .ino = file, .valid = FS_SET_UID},
+		{FS_OP_PUNCH, FS_KILLPRIV, .ino = file, .size = 1},
+		{FS_OP_COPY, .ino = file, .source = source, .size = 1},
 		{FS_OP_SET, .dir = FS_ROOT, .name = f},
 		{FS_OP_CREATE, FS_TRUNCATE, .dir = FS_ROOT, .name = f},
 	};
