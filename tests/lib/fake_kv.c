@@ -411,8 +411,10 @@ void kv_barrier_interrupt(struct kv *kv, uint64_t number)
 
 uint32_t kv_level(struct kv *kv)
 {
+	const char *level = getenv("FAKE_KV_LEVEL");
+
 	(void)kv;
-	return LEVEL_NEWEST;
+	return level != NULL ? (uint32_t)atoi(level) : LEVEL_NEWEST;
 }
 
 uint64_t kv_session(struct kv *kv)

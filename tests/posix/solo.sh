@@ -127,7 +127,7 @@ mkdir d || fail "what was interrupted was done"
 solo_stop
 
 note "a refused asynchronous write cuts nothing off"
-solo_start
+solo_start FAKE_KV_LEVEL=1 # where a write far beyond the end is refused
 echo short >f
 exec 3<>f
 ctl 1 set /f "what another node has made longer" # fake_kv does not tell the kernel
