@@ -6,6 +6,7 @@
  *   appends cut <>FILE        refused writes, then a truncation to one byte */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -70,7 +71,10 @@ static int append(const char *path, const struct way *way, const char *tag,
 	return close(fd);
 }
 
-/* Write beyond the size limit of a file. The file itself is short. */
+/* The tree refuses a write at this offset at every level (fs/tree/op.c). */
+#define BEYOND (INT64_MAX - 4096)
+
+/* Write beyond the largest offset. The file itself is short. */
 static int write_beyond(int fd)
 {
 	char byte = 'x';
@@ -78,16 +82,16 @@ static int write_beyond(int fd)
 			     .fd = fd,
 			     .data = &byte,
 			     .size = 1,
-			     .offset = (off_t)1 << 40};
+			     .offset = BEYOND};
 
-	return async_submit(&t) == -1 && errno == EFBIG ? 0 : 1;
+	return async_submit(&t) == -1 && errno == EINVAL ? 0 : 1;
 }
 
 /* Truncate with io_uring(7). A truncation after a refused write of any kind
  * must not be mistaken for the undoing of that write. */
 static int cut(int fd)
 {
-	if (write_beyond(fd) != 0 || pwrite(fd, "x", 1, (off_t)1 << 40) != -1) {
+	if (write_beyond(fd) != 0 || pwrite(fd, "x", 1, BEYOND) != -1) {
 		return 1;
 	}
 	if (async_ring_truncate(fd, 1) == 0) {
