@@ -149,6 +149,7 @@ static void a_copy_replaces_the_content_or_changes_nothing(void **state)
 	assert_int_equal(copy(FS_ROOT, 0, 0, 9, FS_TRUNCATE), EISDIR);
 	assert_int_equal(copy(source, 0, 100, 9, FS_TRUNCATE), ENOSPC);
 	assert_int_equal(copy(source, UINT64_MAX, 50, 9, 0), 0);
+	assert_int_equal(kit_attr(&k, file).size, 12);
 	assert_content(&k, file, "old and long");
 	assert_int_equal(copy(source, 0, 0, 9, FS_TRUNCATE), 0);
 	assert_content(&k, file, "new");
