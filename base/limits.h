@@ -8,7 +8,8 @@
  * effect depends may be changed only by a new level (docs/formats.md). This
  * applies to the limits of the tree and to LIMIT_STAMP_SKEW_MS.
  * LIMIT_FILE_BYTES, LIMIT_TOTAL_BYTES and LIMIT_INODES are stored when a tree
- * begins (fs/tree/counters.h): a new value reaches only new trees, and `raftfsctl limits` changes those that exist. */
+ * begins (fs/tree/counters.h): a new value reaches only new trees, and
+ * `raftfsctl limits` changes those that exist. */
 #ifndef BASE_LIMITS_H
 #define BASE_LIMITS_H
 
