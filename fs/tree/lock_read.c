@@ -2,7 +2,42 @@
 /* lock_read.c - the functions of lock.h that read.
  *
  * They show the locks of an owner merged (lock_rules.h, LK4). */
+#include <stdlib.h>
+
 #include "fs/tree/lock_rules.h"
+
+static int by_first_byte(const void *a, const void *b)
+{
+	const struct fs_lock *x = a;
+	const struct fs_lock *y = b;
+
+	return (x->first > y->first) - (x->first < y->first);
+}
+
+static bool continues(const struct fs_lock *lower, const struct fs_lock *upper)
+{
+	return lock_same_owner(lower, upper) && lower->type == upper->type &&
+	       lower->last + 1 == upper->first;
+}
+
+/* Adjacent ranges that a process has locked through different handles are stored
+ * apart, but they are one lock. Return all of it. */
+static struct fs_lock whole_of(struct lock_list *held, struct fs_lock lock)
+{
+	qsort(held->at, held->count, sizeof *held->at, by_first_byte);
+	for (size_t i = 0; i < held->count; i++) {
+		const struct fs_lock *upper = &held->at[i];
+		const struct fs_lock *lower = &held->at[held->count - 1 - i];
+
+		if (continues(&lock, upper)) {
+			lock.last = upper->last;
+		}
+		if (continues(lower, &lock)) {
+			lock.first = lower->first;
+		}
+	}
+	return lock;
+}
 
 /* Like Linux, report the lowest conflicting range of one owner. */
 static struct fs_lock lowest_of(struct lock_table *t, struct fs_lock owner,
@@ -20,7 +55,7 @@ static struct fs_lock lowest_of(struct lock_table *t, struct fs_lock owner,
 			lowest = *held;
 		}
 	}
-	return lowest;
+	return whole_of(&t->held, lowest);
 }
 
 int fs_lock_test(struct kv_reader *r, uint64_t ino,
