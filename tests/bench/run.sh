@@ -65,10 +65,12 @@ for p in p50 p99; do
 	show "bare commit of three replicas, $p" "commit.$p"
 done
 for threads in 1 32; do
-	for what in create overwrite read stat; do
+	for what in create overwrite read stat write flock; do
 		case $what in
 		create) text='create+write+close' ;;
 		read) text='open+read+close' ;;
+		write) text='write to an open file' ;;
+		flock) text='flock on a free file' ;;
 		*) text=$what ;;
 		esac
 		for p in p50 p99 rate; do

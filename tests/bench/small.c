@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* small.c - measures small files on a mount, with one or many threads.
  *
- *   small load FOLDER THREADS SECONDS   create, overwrite, read and stat, each
- *                                       for SECONDS
+ *   small load FOLDER THREADS SECONDS   create, overwrite, read, stat, write
+ *                                       and flock, each for SECONDS
  *   small seen FOLDER OTHER SECONDS     the time from the return of a write in
  *                                       FOLDER until the same folder on another
  *                                       node, OTHER, shows it; also the total time
@@ -17,6 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -33,8 +34,10 @@ enum {
 struct thread {
 	pthread_t id;
 	char folder[4096];
+	int fd;		 /* of a file that stays open, to write and to lock */
 	uint64_t number; /* of the operation */
 	void (*operate)(struct thread *t);
+	void (*undo)(struct thread *t); /* counts only for the rate; or NULL */
 	struct samples samples;
 	int64_t seconds_ns;
 };
@@ -101,6 +104,27 @@ static void stat_one(struct thread *t)
 	}
 }
 
+static void write_one(struct thread *t)
+{
+	if (pwrite(t->fd, content, CONTENT_BYTES, 0) != CONTENT_BYTES) {
+		die("write");
+	}
+}
+
+static void flock_one(struct thread *t)
+{
+	if (flock(t->fd, LOCK_EX) != 0) {
+		die("flock");
+	}
+}
+
+static void unlock_one(struct thread *t)
+{
+	if (flock(t->fd, LOCK_UN) != 0) {
+		die("unlock");
+	}
+}
+
 static void *work(void *argument)
 {
 	struct thread *t = argument;
@@ -115,6 +139,10 @@ static void *work(void *argument)
 		t->number++;
 		now = clock_ns();
 		samples_add(&t->samples, now - before);
+		if (t->undo != NULL) {
+			t->undo(t);
+			now = clock_ns();
+		}
 	}
 	return NULL;
 }
@@ -170,6 +198,28 @@ static void make_files(struct thread *threads, const char *folder, size_t count)
 	}
 }
 
+static void load_open_files(struct thread *threads, size_t count,
+			    double seconds)
+{
+	char path[4200];
+
+	for (size_t i = 0; i < count; i++) {
+		path_of(&threads[i], path, sizeof path, "hot", 0);
+		threads[i].fd = open(path, O_WRONLY);
+		if (threads[i].fd < 0) {
+			die(path);
+		}
+	}
+	measure("write", write_one, threads, count, seconds);
+	for (size_t i = 0; i < count; i++) {
+		threads[i].undo = unlock_one;
+	}
+	measure("flock", flock_one, threads, count, seconds);
+	for (size_t i = 0; i < count; i++) {
+		close(threads[i].fd);
+	}
+}
+
 static void load(const char *folder, size_t count, double seconds)
 {
 	static struct thread threads[THREADS_MAX];
@@ -179,6 +229,7 @@ static void load(const char *folder, size_t count, double seconds)
 	measure("overwrite", overwrite_one, threads, count, seconds);
 	measure("read", read_one, threads, count, seconds);
 	measure("stat", stat_one, threads, count, seconds);
+	load_open_files(threads, count, seconds);
 }
 
 static void overwrite(const char *folder, size_t count, const char *stop)
