@@ -84,7 +84,7 @@ static void wait_answer(struct client *c, uint64_t due_ms, uint64_t again_ms)
 	}
 }
 
-static void note(const struct deed *d)
+static void note(const struct operation *d)
 {
 	struct buffer text = {0};
 
@@ -97,10 +97,10 @@ static void note(const struct deed *d)
 	buffer_deinit(&text);
 }
 
-static struct deed *call(struct client *c, struct deed what)
+static struct operation *call(struct client *c, struct operation what)
 {
 	int was = sim_enter(SIM_WORLD);
-	struct deed *d;
+	struct operation *d;
 
 	what.node = c->node;
 	what.client = c->slot;
@@ -168,16 +168,16 @@ int client_look(struct kv_reader *r, const char *name, struct buffer *text)
 	return rc == -ESTALE ? -ENOENT : rc;
 }
 
-static void finish_read(struct client *c, struct deed *d, int rc,
+static void finish_read(struct client *c, struct operation *d, int rc,
 			raft_index index, struct bytes text)
 {
 	int was = sim_enter(SIM_WORLD);
-	enum deed_end how = DEED_DONE;
+	enum operation_end how = OPERATION_DONE;
 
 	if (rc == -ENOENT) {
-		how = DEED_MISSING;
+		how = OPERATION_MISSING;
 	} else if (rc != 0) {
-		how = DEED_REFUSED;
+		how = OPERATION_REFUSED;
 	}
 	if (rc != 0 && rc != -ENOENT && rc != -EINTR && rc != -EAGAIN) {
 		sim_fail("C1 client %u of %s gets error %d reading",
@@ -185,7 +185,7 @@ static void finish_read(struct client *c, struct deed *d, int rc,
 	}
 	history_read(d, how, c->fell_back, index, text);
 	sim_count(SIM_READS);
-	if (how == DEED_REFUSED) {
+	if (how == OPERATION_REFUSED) {
 		count(CLIENT_READS_REFUSED);
 	} else if (c->fell_back) {
 		count(CLIENT_FELL_BACK);
@@ -218,13 +218,13 @@ static int errno_of_barrier(const struct client *c)
 	}
 }
 
-bool client_read(struct client *c, struct deed what)
+bool client_read(struct client *c, struct operation what)
 {
 	const struct object *o = history_object_of(what.object);
 	struct buffer text = {0};
 	struct applied applied = {0};
 	struct kv_view *view;
-	struct deed *d;
+	struct operation *d;
 	int rc;
 
 	if (!client_enter(c)) {
@@ -266,44 +266,44 @@ static void check_no_space(const struct client *c, enum linear_kind kind)
 	}
 }
 
-static enum deed_end end_of(struct client *c, const struct fs_result *result,
-			    enum linear_kind kind)
+static enum operation_end
+end_of(struct client *c, const struct fs_result *result, enum linear_kind kind)
 {
 	switch (c->status) {
 	case 0:
 		break;
 	case STATUS_NO_SPACE:
 		check_no_space(c, kind);
-		return DEED_REFUSED;
+		return OPERATION_REFUSED;
 	case STATUS_TIMED_OUT:
 	case STATUS_ENDED:
 	case STATUS_FULL:
-		return DEED_REFUSED;
+		return OPERATION_REFUSED;
 	case STATUS_INTERRUPTED:
-		return c->in_interrupt ? DEED_REFUSED : DEED_UNKNOWN;
+		return c->in_interrupt ? OPERATION_REFUSED : OPERATION_UNKNOWN;
 	case STATUS_UNKNOWN:
-		return DEED_UNKNOWN;
+		return OPERATION_UNKNOWN;
 	default:
 		sim_fail("C1 client %u of %s: a change ends with '%s'",
 			 c->slot + 1, sim_name(c->node),
 			 status_text(c->status));
-		return DEED_UNKNOWN;
+		return OPERATION_UNKNOWN;
 	}
 	switch (result->error) {
 	case 0:
 		return kind == LINEAR_APPEND && result->attr.nlink == 0
-			       ? DEED_VOID
-			       : DEED_DONE;
+			       ? OPERATION_VOID
+			       : OPERATION_DONE;
 	case ENOENT:
-		return DEED_MISSING;
+		return OPERATION_MISSING;
 	case EEXIST:
-		return DEED_EXISTS;
+		return OPERATION_EXISTS;
 	case ESTALE:
-		return DEED_VOID;
+		return OPERATION_VOID;
 	default:
 		sim_fail("C1 client %u of %s: a change ends with error %d",
 			 c->slot + 1, sim_name(c->node), result->error);
-		return DEED_VOID;
+		return OPERATION_VOID;
 	}
 }
 
@@ -311,22 +311,22 @@ static void on_done(void *context, int status, struct bytes result)
 {
 	struct client *c = context;
 	int was = sim_enter(SIM_WORLD);
-	struct deed *d = c->deed;
+	struct operation *d = c->operation;
 	struct fs_result decoded = {0};
-	enum deed_end how;
+	enum operation_end how;
 
 	c->answered = true;
 	c->status = status;
-	c->deed = NULL;
+	c->operation = NULL;
 	if (status == 0 && fs_result_decode(result, &decoded) != 0) {
 		sim_fail("C1 %s: a result is malformed", sim_name(c->node));
 	}
 	how = end_of(c, &decoded, d->kind);
 	history_changed(d, how, result);
-	if (how == DEED_UNKNOWN) {
+	if (how == OPERATION_UNKNOWN) {
 		count(CLIENT_CHANGES_UNKNOWN);
 		sim_count(SIM_UNKNOWN);
-	} else if (how == DEED_REFUSED) {
+	} else if (how == OPERATION_REFUSED) {
 		count(CLIENT_CHANGES_REFUSED);
 	} else {
 		count(CLIENT_CHANGES);
@@ -339,13 +339,13 @@ static void on_done(void *context, int status, struct bytes result)
 
 /* Propose op, call client_leave() and wait. Return true if the change was
  * acknowledged and took effect. */
-static bool propose(struct client *c, struct deed what, struct fs_op *op)
+static bool propose(struct client *c, struct operation what, struct fs_op *op)
 {
 	uint64_t patience_ms = sim_plan()->timeout_ms;
 	struct buffer encoded = {0};
 	uint64_t due_ms;
 	uint64_t id;
-	struct deed *d;
+	struct operation *d;
 
 	if (sim_chance(&c->random, c->habits->impatient)) {
 		patience_ms = sim_below(&c->random, patience_ms);
@@ -355,7 +355,7 @@ static bool propose(struct client *c, struct deed what, struct fs_op *op)
 	op->data = d->text;
 	fs_op_encode(op, &encoded);
 	c->answered = false;
-	c->deed = d;
+	c->operation = d;
 	due_ms = kv_now_ms() + patience_ms;
 	id = kv_propose(sim_kv(c->node), buffer_bytes(&encoded), due_ms,
 			on_done, c);
@@ -372,7 +372,7 @@ static bool propose(struct client *c, struct deed what, struct fs_op *op)
 		}
 	}
 	wait_answer(c, due_ms, 0);
-	return d->how == DEED_DONE;
+	return d->how == OPERATION_DONE;
 }
 
 /* Make a unique line of text. Some lines are long. */
@@ -394,7 +394,7 @@ static struct bytes draw_text(struct client *c, struct buffer *text)
 }
 
 /* Look the file up as this node sees it, then append. */
-static bool append(struct client *c, struct deed what)
+static bool append(struct client *c, struct operation what)
 {
 	const struct object *o = history_object_of(what.object);
 	struct fs_op op = {.kind = FS_OP_WRITE, .flags = FS_APPEND};
@@ -418,7 +418,7 @@ static bool append(struct client *c, struct deed what)
 	return done;
 }
 
-static bool change_name(struct client *c, struct deed what)
+static bool change_name(struct client *c, struct operation what)
 {
 	static const struct {
 		enum fs_op_kind kind;
@@ -456,7 +456,7 @@ static bool change_name(struct client *c, struct deed what)
 	return done;
 }
 
-bool client_change(struct client *c, struct deed what)
+bool client_change(struct client *c, struct operation what)
 {
 	return what.kind == LINEAR_APPEND ? append(c, what)
 					  : change_name(c, what);
@@ -471,10 +471,10 @@ void client_died(int node)
 
 void client_gone(struct client *c)
 {
-	if (c->deed != NULL) {
+	if (c->operation != NULL) {
 		count(CLIENT_CHANGES_UNKNOWN);
 		sim_count(SIM_UNKNOWN);
-		history_abandoned(c->deed);
-		c->deed = NULL;
+		history_abandoned(c->operation);
+		c->operation = NULL;
 	}
 }

@@ -42,7 +42,7 @@ struct client {
 	struct sim_random random;
 	const struct client_habits *habits;
 	struct sim_wait wait;
-	struct deed *deed; /* the pending change; NULL: none */
+	struct operation *operation; /* the pending change; NULL: none */
 	bool answered;
 	bool in_interrupt;
 	int status;
@@ -67,8 +67,8 @@ void client_gone(struct client *c); /* its node died */
  * change needs `kind` and `to`. A read returns true if it was answered without
  * falling back. A change returns true if it was acknowledged and took
  * effect. */
-bool client_read(struct client *c, struct deed what);
-bool client_change(struct client *c, struct deed what);
+bool client_read(struct client *c, struct operation what);
+bool client_change(struct client *c, struct operation what);
 
 /* Read the file of this name from r into text. Return 0 or a negative errno. */
 int client_look(struct kv_reader *r, const char *name, struct buffer *text);

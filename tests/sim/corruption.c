@@ -99,7 +99,7 @@ bool disk_corrupt(int node)
 	}
 	now->data[at] = is;
 	target.file->inode->durable.data[at] = is;
-	report(SIM_EV_DISK, node, "rot: a byte of the %s, offset %zu", what,
-	       at);
+	report(SIM_EV_DISK, node, "corruption: a byte of the %s, offset %zu",
+	       what, at);
 	return true;
 }

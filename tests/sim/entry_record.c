@@ -9,14 +9,14 @@
 #include "tests/sim/sim.h"
 
 /* An entry that was seen in some log. Its log index is the index in places. */
-struct sighting {
+struct seen_entry {
 	raft_term term;
 	raft_term before; /* of the entry before it */
 	uint64_t members; /* hash of its configuration; 0: none is known */
 };
 
 struct place {
-	struct sighting *seen; /* one for each term: few */
+	struct seen_entry *seen; /* one for each term: few */
 	uint32_t count;
 	uint32_t capacity;
 };
@@ -36,7 +36,7 @@ static struct place *place_of(raft_index index)
 	return &places[index];
 }
 
-static struct sighting *sighting_of(raft_index index, raft_term term)
+static struct seen_entry *seen_entry_of(raft_index index, raft_term term)
 {
 	struct place *p = place_of(index);
 
@@ -51,7 +51,7 @@ static struct sighting *sighting_of(raft_index index, raft_term term)
 void entries_add(int node, raft_index index, raft_term term, raft_term before)
 {
 	struct place *p = place_of(index);
-	struct sighting *seen = sighting_of(index, term);
+	struct seen_entry *seen = seen_entry_of(index, term);
 
 	if (seen != NULL) {
 		if (seen->before != before) {
@@ -67,7 +67,8 @@ void entries_add(int node, raft_index index, raft_term term, raft_term before)
 		p->capacity = 2 * p->capacity + 1;
 		p->seen = mem_realloc(p->seen, p->capacity * sizeof *p->seen);
 	}
-	p->seen[p->count++] = (struct sighting){.term = term, .before = before};
+	p->seen[p->count++] =
+		(struct seen_entry){.term = term, .before = before};
 }
 
 static uint64_t hash_members(const struct raft_members *m)
@@ -87,7 +88,8 @@ void entries_add_members(int node, raft_index index, raft_term term,
 			 const struct raft_members *members)
 {
 	uint64_t hash = hash_members(members);
-	struct sighting *seen = index != 0 ? sighting_of(index, term) : NULL;
+	struct seen_entry *seen =
+		index != 0 ? seen_entry_of(index, term) : NULL;
 
 	if (seen == NULL) {
 		return; /* no node had it as an entry since the run began */

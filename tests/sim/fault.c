@@ -414,7 +414,7 @@ static void draw_next(struct kind *k)
 				  : sim.now + up_to_ms(2 * k->mean_ms);
 }
 
-static void burn(void)
+static void inject_faults(void)
 {
 	const struct sim_rates *s = &sim.rates;
 	struct kind kinds[] = {
@@ -488,9 +488,9 @@ void fault_main(void *context)
 	(void)context;
 	found();
 	sim.phase = SIM_FAULTS;
-	report(SIM_EV_PHASE, SIM_WORLD, "fire");
+	report(SIM_EV_PHASE, SIM_WORLD, "faults");
 	old_disks_begin();
-	burn();
+	inject_faults();
 	recovery_begin();
 	recovery_await();
 	if (sim.options.oracle != NULL && sim.options.oracle->end != NULL) {

@@ -2,10 +2,10 @@
 /* files.h - the files of a machine, with their current and their durable
  * contents. A power cut keeps a drawn part of what has not been synced.
  *
- *   D1  A sync of a file makes its contents durable. The name of a file or
+ *   F1  A sync of a file makes its contents durable. The name of a file or
  *       folder becomes durable by a sync of the parent folder.
- *   D2  A power cut keeps a prefix of the name changes that are not durable.
- *   D3  After a failed sync the pages count as clean. A later sync does not
+ *   F2  A power cut keeps a prefix of the name changes that are not durable.
+ *   F3  After a failed sync the pages count as clean. A later sync does not
  *       write them, and a power cut loses them.
  *
  * Functions that can fail return 0 or an errno. All run as the world. */

@@ -60,7 +60,8 @@ bool final_checks_is_given(void)
 static void be_served(struct client *c)
 {
 	struct proof *p = &proofs.of[c->node];
-	struct deed what = {.object = workload_register(), .kind = LINEAR_READ};
+	struct operation what = {.object = workload_register(),
+				 .kind = LINEAR_READ};
 
 	if (p->changes < PROOFS) {
 		what.kind = LINEAR_SET;

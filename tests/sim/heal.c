@@ -152,7 +152,7 @@ void recovery_begin(void)
 			leave_alone(i);
 		}
 	}
-	report(SIM_EV_PHASE, SIM_WORLD, "calm");
+	report(SIM_EV_PHASE, SIM_WORLD, "recovery");
 	if (sim.options.oracle != NULL &&
 	    sim.options.oracle->recovery != NULL) {
 		sim.options.oracle->recovery();

@@ -11,7 +11,7 @@
 static struct {
 	struct object object[HISTORY_OBJECTS_MAX];
 	unsigned object_count;
-	struct deed **deeds; /* by number - 1 */
+	struct operation **operations; /* by number - 1 */
 	size_t count;
 	size_t capacity;
 	uint64_t moments;
@@ -66,37 +66,37 @@ static struct bytes keep(struct bytes text)
 		       : bytes_of(mem_copy(text.data, text.size), text.size);
 }
 
-struct deed *history_call(const struct deed *what)
+struct operation *history_call(const struct operation *what)
 {
-	struct deed *d = mem_copy(what, sizeof *what);
+	struct operation *d = mem_copy(what, sizeof *what);
 
 	if (history.count == history.capacity) {
 		history.capacity = 2 * history.capacity + 256;
-		history.deeds =
-			mem_realloc(history.deeds,
-				    history.capacity * sizeof(struct deed *));
+		history.operations = mem_realloc(
+			history.operations,
+			history.capacity * sizeof(struct operation *));
 	}
-	history.deeds[history.count++] = d;
+	history.operations[history.count++] = d;
 	d->number = history.count;
 	d->text = keep(what->text);
 	d->call_ns = sim_now();
 	d->call = ++history.moments;
 	d->end = LINEAR_NEVER;
-	d->how = DEED_OPEN;
+	d->how = OPERATION_OPEN;
 	d->floor = history.acknowledged;
 	d->shown = history.shown[d->node];
 	return d;
 }
 
-static void end(struct deed *d, enum deed_end how)
+static void end(struct operation *d, enum operation_end how)
 {
-	CHECK(d->how == DEED_OPEN);
+	CHECK(d->how == OPERATION_OPEN);
 	d->how = how;
 	d->end_ns = sim_now();
 	d->end = ++history.moments;
 }
 
-static void acknowledge(struct deed *d, raft_index index)
+static void acknowledge(struct operation *d, raft_index index)
 {
 	if (index > history.acknowledged) {
 		history.acknowledged = index;
@@ -106,13 +106,14 @@ static void acknowledge(struct deed *d, raft_index index)
 	}
 }
 
-void history_changed(struct deed *d, enum deed_end how, struct bytes result)
+void history_changed(struct operation *d, enum operation_end how,
+		     struct bytes result)
 {
 	end(d, how);
-	if (how == DEED_UNKNOWN) {
+	if (how == OPERATION_UNKNOWN) {
 		return;
 	}
-	if (how == DEED_REFUSED) {
+	if (how == OPERATION_REFUSED) {
 		if (d->index != 0) {
 			sim_fail("H4 %s: operation %lu was refused, but "
 				 "applied at %lu",
@@ -134,13 +135,13 @@ void history_changed(struct deed *d, enum deed_end how, struct bytes result)
 	acknowledge(d, d->index);
 }
 
-void history_read(struct deed *d, enum deed_end how, bool fell_back,
+void history_read(struct operation *d, enum operation_end how, bool fell_back,
 		  raft_index index, struct bytes text)
 {
 	bool is_sure = d->reads != KV_READS_LOCAL && !fell_back;
 
 	end(d, how);
-	if (how == DEED_REFUSED) {
+	if (how == OPERATION_REFUSED) {
 		return;
 	}
 	d->fell_back = fell_back;
@@ -168,13 +169,13 @@ void history_read(struct deed *d, enum deed_end how, bool fell_back,
 void history_applied(uint64_t number, raft_index index, bool ok,
 		     struct bytes result)
 {
-	struct deed *d;
+	struct operation *d;
 
 	if (number == 0 || number > history.count) {
 		return;
 	}
-	d = history.deeds[number - 1];
-	if (d->how == DEED_REFUSED) {
+	d = history.operations[number - 1];
+	if (d->how == OPERATION_REFUSED) {
 		sim_fail("H4 operation %lu of %s was refused, and now is "
 			 "applied at %lu",
 			 (unsigned long)number, sim_name(d->node),
@@ -197,27 +198,30 @@ void history_node_lost(int node, raft_index kept)
 	}
 }
 
-void history_abandoned(struct deed *d)
+void history_abandoned(struct operation *d)
 {
-	end(d, d->kind == LINEAR_READ ? DEED_REFUSED : DEED_UNKNOWN);
+	end(d, d->kind == LINEAR_READ ? OPERATION_REFUSED : OPERATION_UNKNOWN);
 }
 
 /* --- Judging -------------------------------------------------------------- */
 
-/* Convert a deed for the linearizability check. Return false if the check does
- * not cover it. */
-static bool evidence(const struct deed *d, struct linear_op *op)
+/* Convert an operation for the linearizability check. Return false if the check
+ * does not cover it. */
+static bool evidence(const struct operation *d, struct linear_op *op)
 {
 	static const enum linear_outcome outcomes[] = {
-		[DEED_OPEN] = LINEAR_UNKNOWN,	 [DEED_DONE] = LINEAR_DONE,
-		[DEED_MISSING] = LINEAR_MISSING, [DEED_EXISTS] = LINEAR_EXISTS,
-		[DEED_UNKNOWN] = LINEAR_UNKNOWN,
+		[OPERATION_OPEN] = LINEAR_UNKNOWN,
+		[OPERATION_DONE] = LINEAR_DONE,
+		[OPERATION_MISSING] = LINEAR_MISSING,
+		[OPERATION_EXISTS] = LINEAR_EXISTS,
+		[OPERATION_UNKNOWN] = LINEAR_UNKNOWN,
 	};
 	bool is_read = d->kind == LINEAR_READ;
 
-	if (d->how == DEED_VOID || d->how == DEED_REFUSED ||
-	    (is_read && (d->how == DEED_OPEN || d->how == DEED_UNKNOWN ||
-			 d->fell_back || d->reads == KV_READS_LOCAL))) {
+	if (d->how == OPERATION_VOID || d->how == OPERATION_REFUSED ||
+	    (is_read &&
+	     (d->how == OPERATION_OPEN || d->how == OPERATION_UNKNOWN ||
+	      d->fell_back || d->reads == KV_READS_LOCAL))) {
 		return false;
 	}
 	*op = (struct linear_op){.kind = d->kind,
@@ -238,15 +242,16 @@ static bool evidence(const struct deed *d, struct linear_op *op)
 static void judge_object(unsigned object, unsigned *undecided)
 {
 	struct linear_op *ops = mem_zalloc((history.count + 1) * sizeof *ops);
-	const struct deed **of = mem_zalloc((history.count + 1) * sizeof *of);
+	const struct operation **of =
+		mem_zalloc((history.count + 1) * sizeof *of);
 	struct linear_report report;
 	struct buffer text = {0};
 	size_t count = 0;
 
 	for (size_t i = 0; i < history.count; i++) {
-		of[count] = history.deeds[i];
-		count += history.deeds[i]->object == object &&
-			 evidence(history.deeds[i], &ops[count]);
+		of[count] = history.operations[i];
+		count += history.operations[i]->object == object &&
+			 evidence(history.operations[i], &ops[count]);
 	}
 	switch (linear_check(ops, count, &linear_limits, &report)) {
 	case LINEAR_YES:
@@ -279,13 +284,13 @@ void history_judge(unsigned *judged, unsigned *undecided)
 
 static int by_index(const void *a, const void *b)
 {
-	const struct deed *x = *(const struct deed *const *)a;
-	const struct deed *y = *(const struct deed *const *)b;
+	const struct operation *x = *(const struct operation *const *)a;
+	const struct operation *y = *(const struct operation *const *)b;
 
 	return (x->index > y->index) - (x->index < y->index);
 }
 
-static void make(const struct deed *d, struct buffer *text, bool *exists)
+static void make(const struct operation *d, struct buffer *text, bool *exists)
 {
 	struct buffer moved = text[d->cell];
 	bool was = exists[d->cell];
@@ -320,20 +325,20 @@ static void make(const struct deed *d, struct buffer *text, bool *exists)
 
 bool history_expected(unsigned object, unsigned cell, struct buffer *text)
 {
-	struct deed **by = mem_zalloc((history.count + 1) * sizeof *by);
+	struct operation **by = mem_zalloc((history.count + 1) * sizeof *by);
 	struct buffer texts[LINEAR_CELLS] = {0};
 	bool exists[LINEAR_CELLS] = {0};
 	size_t count = 0;
 
 	for (size_t i = 0; i < history.count; i++) {
-		struct deed *d = history.deeds[i];
+		struct operation *d = history.operations[i];
 
 		if (d->object == object && d->kind != LINEAR_READ &&
-		    d->index != 0 && d->result_ok && d->how != DEED_VOID) {
+		    d->index != 0 && d->result_ok && d->how != OPERATION_VOID) {
 			by[count++] = d;
 		}
 	}
-	qsort(by, count, sizeof(struct deed *), by_index);
+	qsort(by, count, sizeof(struct operation *), by_index);
 	for (size_t i = 0; i < count; i++) {
 		make(by[i], texts, exists);
 	}
@@ -345,15 +350,17 @@ bool history_expected(unsigned object, unsigned cell, struct buffer *text)
 	return exists[cell];
 }
 
-/* --- Describing deeds ----------------------------------------------------- */
+/* --- Describing operations ------------------------------------------------ */
 
-const char *history_end_text(enum deed_end how)
+const char *history_end_text(enum operation_end how)
 {
-	static const char *const texts[] = {
-		[DEED_OPEN] = "waits",	      [DEED_DONE] = "done",
-		[DEED_MISSING] = "no such",   [DEED_EXISTS] = "is there",
-		[DEED_VOID] = "to no effect", [DEED_REFUSED] = "refused",
-		[DEED_UNKNOWN] = "unknown"};
+	static const char *const texts[] = {[OPERATION_OPEN] = "waits",
+					    [OPERATION_DONE] = "done",
+					    [OPERATION_MISSING] = "no such",
+					    [OPERATION_EXISTS] = "is there",
+					    [OPERATION_VOID] = "to no effect",
+					    [OPERATION_REFUSED] = "refused",
+					    [OPERATION_UNKNOWN] = "unknown"};
 
 	return texts[how];
 }
@@ -379,7 +386,7 @@ static void short_text(struct bytes text, struct buffer *out)
 	}
 }
 
-void history_text(const struct deed *d, struct buffer *out)
+void history_text(const struct operation *d, struct buffer *out)
 {
 	static const char *const kinds[] = {
 		[LINEAR_READ] = "read",	       [LINEAR_SET] = "set",

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* history.h - records the operations of clients and checks their results.
  *
- * A deed is one operation of one client, from its call to its end. A change
- * carries the deed's number in its proposal, so that it can be recognised when
- * it is applied. Each deed acts on an object. An object is usually one name in
- * the root directory, and otherwise a few names between which files move.
+ * An operation belongs to one client and lasts from its call to its end. A
+ * change carries the operation's number in its proposal, so that it can be
+ * recognised when it is applied. Each operation acts on an object. An object is
+ * usually one name in the root directory, and otherwise a few names between
+ * which files move.
  *
- *   H1  The deeds on an object are linearizable (linear.h). This covers
+ *   H1  The operations on an object are linearizable (linear.h). This covers
  *       changes, strict reads, and fresh reads that did not fall back.
  *   H2  Such a read sees at least the highest index that was acknowledged to
  *       any client before the read was called.
@@ -40,17 +41,17 @@ struct object {
 	char name[LINEAR_CELLS][HISTORY_NAME_BYTES];
 };
 
-enum deed_end {
-	DEED_OPEN,    /* not answered yet */
-	DEED_DONE,    /* read: saw the text; change: took effect */
-	DEED_MISSING, /* ENOENT */
-	DEED_EXISTS,  /* EEXIST */
-	DEED_VOID,    /* an append to an unlinked file; not checked */
-	DEED_REFUSED, /* change: never applied; read: failed */
-	DEED_UNKNOWN, /* a change that may or may not get applied */
+enum operation_end {
+	OPERATION_OPEN,	   /* not answered yet */
+	OPERATION_DONE,	   /* read: saw the text; change: took effect */
+	OPERATION_MISSING, /* ENOENT */
+	OPERATION_EXISTS,  /* EEXIST */
+	OPERATION_VOID,	   /* an append to an unlinked file; not checked */
+	OPERATION_REFUSED, /* change: never applied; read: failed */
+	OPERATION_UNKNOWN, /* a change that may or may not get applied */
 };
 
-struct deed {
+struct operation {
 	uint64_t number; /* 1 ... */
 	enum linear_kind kind;
 	unsigned object, cell, to;
@@ -61,7 +62,7 @@ struct deed {
 	unsigned client;
 	uint64_t call_ns, end_ns;
 	uint64_t call, end; /* positions among all calls and ends */
-	enum deed_end how;
+	enum operation_end how;
 	bool fell_back;
 
 	raft_index floor; /* highest index acknowledged before the call */
@@ -78,22 +79,23 @@ unsigned history_objects(void);
 const struct object *history_object_of(unsigned object);
 
 /* Record a call and give it a number. `what` and its text are copied. */
-struct deed *history_call(const struct deed *what);
+struct operation *history_call(const struct operation *what);
 /* Record the answer to a change. If the change was applied, result is what the
  * state machine returned. */
-void history_changed(struct deed *d, enum deed_end how, struct bytes result);
+void history_changed(struct operation *d, enum operation_end how,
+		     struct bytes result);
 /* Record that a read saw the state at index, or was refused. text is copied. */
-void history_read(struct deed *d, enum deed_end how, bool fell_back,
+void history_read(struct operation *d, enum operation_end how, bool fell_back,
 		  raft_index index, struct bytes text);
 
-/* Record that the deed with this number was applied; ok means without an error.
- * Number 0 is ignored. */
+/* Record that the operation with this number was applied; ok means without an
+ * error. Number 0 is ignored. */
 void history_applied(uint64_t number, raft_index index, bool ok,
 		     struct bytes result);
 /* The node may have lost what it had shown beyond the index kept (H3). */
 void history_node_lost(int node, raft_index kept);
-/* The deed will never be answered, because its node has died. */
-void history_abandoned(struct deed *d);
+/* The operation will never be answered, because its node has died. */
+void history_abandoned(struct operation *d);
 
 /* Compute the content of a name from the applied changes, for H5. Return false
  * if the name should not exist. */
@@ -101,8 +103,8 @@ bool history_expected(unsigned object, unsigned cell, struct buffer *text);
 /* Check H1 for all objects. *undecided counts those without a verdict. */
 void history_judge(unsigned *judged, unsigned *undecided);
 
-/* Describe a deed in words, such as "append to r1 'n2.7'". */
-void history_text(const struct deed *d, struct buffer *out);
-const char *history_end_text(enum deed_end how);
+/* Describe an operation in words, such as "append to r1 'n2.7'". */
+void history_text(const struct operation *d, struct buffer *out);
+const char *history_end_text(enum operation_end how);
 
 #endif

@@ -24,7 +24,7 @@ function paint() {
 	for (let n = 0; n < N; n++) paintLife(n, from, to);
 	found = null;
 	paintMessages(from, to);
-	if (shown.clients) paintDeeds(from, to);
+	if (shown.clients) paintOperations(from, to);
 	paintRoles(from, to);
 	if (shown.faults) paintFaults(from, to);
 	paintPhases(from, to);
@@ -258,9 +258,10 @@ function arrow(x0, y0, x1, y1) {
 	g.fill();
 }
 
-function paintDeeds(from, to) {
-	for (let i = firstFrom(deeds, from - byEnd); i < deeds.length && deeds[i].t0 <= to; i++) {
-		const d = deeds[i];
+function paintOperations(from, to) {
+	for (let i = firstFrom(operations, from - byEnd);
+	     i < operations.length && operations[i].t0 <= to; i++) {
+		const d = operations[i];
 		if (d.t1 < from) continue;
 		const x = xOf(d.node) - 19 - 5 * Math.min(d.lane, 5), y = yOf(d.t0);
 		const h = Math.max(2, yOf(d.t1) - y);
@@ -268,7 +269,7 @@ function paintDeeds(from, to) {
 		g.globalAlpha = d.look === "look" ? 0.65 : 0.95;
 		g.fillRect(x, y, 3, h);
 		g.globalAlpha = 1;
-		consider(x - 2, y - 2, 7, h + 4, { kind: "deed", title: `${d.what}: ${d.how}`,
+		consider(x - 2, y - 2, 7, h + 4, { kind: "operation", title: `${d.what}: ${d.how}`,
 			lines: [`client of ${nameOf(d.node)}, operation ${d.number}`,
 				`${brief(d.t0)} to ${brief(d.t1)} s, ${((d.t1 - d.t0) / 1000).toFixed(1)} ms`] });
 	}

@@ -73,23 +73,23 @@ const stateAt = (n, t) => {
 };
 
 /* Clients: the end of each call says how long it took. Calls side by side go to lanes. */
-const deeds = [];
+const operations = [];
 const lanes = run.nodes.map(() => []);
 for (const [t, n, , kind, text] of run.events) {
 	const m = kind === "client" && n >= 0 && text.match(/^(\d+) (.*): ([^:]*), (\d+\.\d+) ms$/);
 	if (!m) continue;
 	const isRead = /^(fresh|strict|local) read/.test(m[2]);
-	deeds.push({ t0: t - m[4] * 1000, t1: t, node: n, number: m[1], what: m[2], how: m[3], lane: 0,
-		look: /fell back/.test(m[3]) ? "fell" : /refused/.test(m[3]) ? "refused"
+	operations.push({ t0: t - m[4] * 1000, t1: t, node: n, number: m[1], what: m[2], how: m[3],
+		lane: 0, look: /fell back/.test(m[3]) ? "fell" : /refused/.test(m[3]) ? "refused"
 			: /unknown/.test(m[3]) ? "unknown" : isRead ? "look" : "done" });
 }
-deeds.sort((a, b) => a.t0 - b.t0);
-for (const d of deeds) {
+operations.sort((a, b) => a.t0 - b.t0);
+for (const d of operations) {
 	const taken = lanes[d.node];
 	while ((taken[d.lane] || 0) > d.t0) d.lane++;
 	taken[d.lane] = d.t1;
 }
-const byEnd = Math.max(0, ...deeds.map(d => d.t1 - d.t0));
+const byEnd = Math.max(0, ...operations.map(d => d.t1 - d.t0));
 
 /* Faults: marks on a node, and stretches in which the network is cut. */
 const faultLook = (kind, text) => {
@@ -112,8 +112,8 @@ for (const [t, n, , kind, text] of run.events) {
 		if (!/whole/.test(text)) cuts.push({ t0: t, t1: 0, text });
 	} else if (kind === "phase") {
 		phases.push({ t, text });
-		if (text === "calm" && cuts.length && !cuts[cuts.length - 1].t1)
-			cuts[cuts.length - 1].text += " (in the calm: but for the healed)";
+		if (text === "recovery" && cuts.length && !cuts[cuts.length - 1].t1)
+			cuts[cuts.length - 1].text += " (during recovery: except between healed nodes)";
 	} else if (kind === "failed") {
 		failures.push({ t, text });
 	}

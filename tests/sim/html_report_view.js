@@ -33,7 +33,7 @@ for (const [key, label, colour] of kinds) addChip(key, label, colour, count(key)
 addWord("beside them");
 addChip("faults", "faults", "bad", faults.length, true);
 addChip("cuts", "cuts", "cut-ink", cuts.length, true);
-addChip("clients", "clients", "done", deeds.length, true);
+addChip("clients", "clients", "done", operations.length, true);
 
 $("title").textContent = "Seed " + run.seed;
 document.title = "seed " + run.seed + " - raftfs simulator";

@@ -89,7 +89,7 @@ static void on_begin(void)
 static void on_event(const struct sim_event *event)
 {
 	if (event->node >= 0 && event->kind == SIM_EV_DISK &&
-	    strncmp(event->text, "rot", 3) == 0) {
+	    strncmp(event->text, "corruption", 10) == 0) {
 		invariants_damaged(event->node);
 	}
 	if (event->node >= 0 && event->kind == SIM_EV_DISK &&

@@ -21,11 +21,11 @@ static struct {
 	raft_id stays[SIM_NODES_MAX]; /* its removal was refused; 0: not */
 	raft_id goes[SIM_NODES_MAX];  /* its removal was acknowledged */
 	raft_id been[SIM_NODES_MAX];  /* it was seen as a member; 0: not */
-} atlas;
+} configs;
 
 void quorums_reset(void)
 {
-	memset(&atlas, 0, sizeof atlas);
+	memset(&configs, 0, sizeof configs);
 }
 
 static bool is_same(const struct raft_members *a, const struct raft_members *b)
@@ -35,25 +35,25 @@ static bool is_same(const struct raft_members *a, const struct raft_members *b)
 
 static void forget(size_t i)
 {
-	atlas.at[i] = atlas.at[--atlas.count];
+	configs.at[i] = configs.at[--configs.count];
 }
 
 /* A configuration is obsolete if it precedes the committed one, or differs from
  * it at the same index. A node that was away for long may still have it. */
 static bool is_over(const struct config *c)
 {
-	return c->index < atlas.settled.index ||
-	       (c->index == atlas.settled.index &&
-		!is_same(&c->members, &atlas.settled.members));
+	return c->index < configs.settled.index ||
+	       (c->index == configs.settled.index &&
+		!is_same(&c->members, &configs.settled.members));
 }
 
 static void settle(const struct config *committed)
 {
 	size_t i = 0;
 
-	atlas.settled = *committed;
-	while (i < atlas.count) {
-		if (is_over(&atlas.at[i])) {
+	configs.settled = *committed;
+	while (i < configs.count) {
+		if (is_over(&configs.at[i])) {
 			forget(i);
 		} else {
 			i++;
@@ -64,7 +64,7 @@ static void settle(const struct config *committed)
 static void check_stays(const struct raft_members *m)
 {
 	for (int i = 0; i < (int)sim_nodes(); i++) {
-		raft_id id = atlas.stays[i];
+		raft_id id = configs.stays[i];
 
 		if (id != 0 && !sim_has(m->voters, m->voter_count, id) &&
 		    !sim_has(m->learners, m->learner_count, id)) {
@@ -81,7 +81,7 @@ static void note_members(const struct raft_members *m)
 
 		if (id != 0 && (sim_has(m->voters, m->voter_count, id) ||
 				sim_has(m->learners, m->learner_count, id))) {
-			atlas.been[i] = id;
+			configs.been[i] = id;
 		}
 	}
 }
@@ -98,16 +98,16 @@ void quorums_saw(const struct raft *core)
 	if (is_over(&c)) {
 		return;
 	}
-	for (size_t i = 0; i < atlas.count; i++) {
-		if (atlas.at[i].index == c.index &&
-		    is_same(&atlas.at[i].members, &c.members)) {
+	for (size_t i = 0; i < configs.count; i++) {
+		if (configs.at[i].index == c.index &&
+		    is_same(&configs.at[i].members, &c.members)) {
 			c.index = 0; /* already recorded */
 			break;
 		}
 	}
 	if (c.index != 0) {
-		CHECK(atlas.count < CONFIGS_MAX);
-		atlas.at[atlas.count++] = c;
+		CHECK(configs.count < CONFIGS_MAX);
+		configs.at[configs.count++] = c;
 		check_stays(&c.members);
 		note_members(&c.members);
 	}
@@ -168,10 +168,10 @@ static void take_out(raft_id *ids, uint32_t *count, raft_id id)
 
 bool quorums_leaves(int node)
 {
-	bool is_open = atlas.leaves_until[node] > sim.now;
+	bool is_open = configs.leaves_until[node] > sim.now;
 
-	atlas.leaves_until[node] = sim.now + LEAVING_MS * SIM_MS;
-	atlas.stays[node] = 0;
+	configs.leaves_until[node] = sim.now + LEAVING_MS * SIM_MS;
+	configs.stays[node] = 0;
 	return is_open;
 }
 
@@ -179,13 +179,13 @@ void quorums_answered(int node, bool refused)
 {
 	raft_id id = sim.hosts[node].id;
 
-	atlas.leaves_until[node] = 0;
+	configs.leaves_until[node] = 0;
 	if (!refused) {
-		atlas.goes[node] = id;
+		configs.goes[node] = id;
 	}
 	/* Once a joint configuration is committed, the removal will complete.
 	 * The answers to later requests do not change that. */
-	atlas.stays[node] = refused && atlas.goes[node] != id ? id : 0;
+	configs.stays[node] = refused && configs.goes[node] != id ? id : 0;
 }
 
 /* Remove the nth subset of the nodes whose removal is pending. Subset 0 is
@@ -193,7 +193,7 @@ void quorums_answered(int node, bool refused)
 static bool remove_set(struct raft_members *m, unsigned n)
 {
 	for (int i = 0; i < (int)sim_nodes(); i++) {
-		if (atlas.leaves_until[i] <= sim.now) {
+		if (configs.leaves_until[i] <= sim.now) {
 			continue;
 		}
 		if ((n & 1) != 0) {
@@ -235,8 +235,8 @@ static bool is_quorum_ever(const struct raft_members *m, const bool *hosts)
 bool quorums_is_quorum(const bool *hosts)
 {
 	look_at_all();
-	for (size_t i = 0; i < atlas.count; i++) {
-		if (!is_quorum_always(&atlas.at[i].members, hosts)) {
+	for (size_t i = 0; i < configs.count; i++) {
+		if (!is_quorum_always(&configs.at[i].members, hosts)) {
 			return false;
 		}
 	}
@@ -246,8 +246,8 @@ bool quorums_is_quorum(const bool *hosts)
 bool quorums_is_any_quorum(const bool *hosts)
 {
 	look_at_all();
-	for (size_t i = 0; i < atlas.count; i++) {
-		if (is_quorum_ever(&atlas.at[i].members, hosts)) {
+	for (size_t i = 0; i < configs.count; i++) {
+		if (is_quorum_ever(&configs.at[i].members, hosts)) {
 			return true;
 		}
 	}
@@ -271,8 +271,8 @@ bool quorums_is_voter(int node)
 	raft_id id = sim.hosts[node].id;
 
 	look_at_all();
-	for (size_t i = 0; id != 0 && i < atlas.count; i++) {
-		const struct raft_members *m = &atlas.at[i].members;
+	for (size_t i = 0; id != 0 && i < configs.count; i++) {
+		const struct raft_members *m = &configs.at[i].members;
 
 		if (sim_has(m->voters, m->voter_count, id) ||
 		    sim_has(m->outgoing, m->outgoing_count, id)) {
@@ -289,8 +289,8 @@ bool quorums_is_member(int node)
 	if (quorums_is_voter(node)) {
 		return true;
 	}
-	for (size_t i = 0; id != 0 && i < atlas.count; i++) {
-		const struct raft_members *m = &atlas.at[i].members;
+	for (size_t i = 0; id != 0 && i < configs.count; i++) {
+		const struct raft_members *m = &configs.at[i].members;
 
 		if (sim_has(m->learners, m->learner_count, id)) {
 			return true;
@@ -305,7 +305,7 @@ static bool is_newcomer(int node)
 	const struct host *h = &sim.hosts[node];
 
 	return h->in_use && h->joins &&
-	       (h->id == 0 || h->id != atlas.been[node]);
+	       (h->id == 0 || h->id != configs.been[node]);
 }
 
 /* A newcomer has no data to lose. It counts as sound unless it is damaged or is
@@ -338,8 +338,8 @@ bool quorums_can_lose(int node)
 	quorums_fit(fit);
 	fit[node] = false;
 	look_at_all();
-	for (size_t i = 0; i < atlas.count; i++) {
-		struct raft_members m = atlas.at[i].members;
+	for (size_t i = 0; i < configs.count; i++) {
+		struct raft_members m = configs.at[i].members;
 
 		for (int n = 0; n < (int)sim_nodes(); n++) {
 			m = fit[n] || is_sound(n, node) ? m : promoted(&m, n);
@@ -361,8 +361,8 @@ bool quorums_can_remove(int node)
 	if (!quorums_is_quorum(fit)) {
 		return false;
 	}
-	for (size_t i = 0; i < atlas.count; i++) {
-		struct raft_members m = atlas.at[i].members;
+	for (size_t i = 0; i < configs.count; i++) {
+		struct raft_members m = configs.at[i].members;
 
 		take_out(m.voters, &m.voter_count, sim.hosts[node].id);
 		if (m.voter_count == 0 || !is_quorum_always(&m, fit)) {

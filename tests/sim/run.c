@@ -53,7 +53,7 @@ const char *sim_count_name(enum sim_count count)
 		[SIM_STALLS] = "stalled disks",
 		[SIM_SYNC_FAILS] = "failed syncs",
 		[SIM_FULLS] = "full disks",
-		[SIM_CORRUPTIONS] = "rotten bytes",
+		[SIM_CORRUPTIONS] = "corrupted bytes",
 		[SIM_REPAIRS] = "repairs",
 		[SIM_TORN] = "torn writes",
 		[SIM_CLOCK_JUMPS] = "clock jumps",

@@ -5,8 +5,7 @@
  *    3.218.440  n2  election timeout: candidate in term 4
  *                     > leader in term 4
  *
- * Events of the same node within the next few milliseconds are indented. The
- * report calls the fault phase "fire" and the recovery phase "calm". Frames
+ * Events of the same node within the next few milliseconds are indented. Frames
  * appear only in the HTML report (html_report.h). */
 #ifndef TESTS_SIM_TEXT_REPORT_H
 #define TESTS_SIM_TEXT_REPORT_H

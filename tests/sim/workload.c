@@ -16,15 +16,16 @@ enum {
 static struct {
 	unsigned clients; /* per node */
 	uint64_t think_ns;
-	unsigned deeds_max; /* for all clients, before the recovery phase */
-	unsigned read;	    /* chances, in parts per million */
+	unsigned
+		operations_max; /* for all clients, before the recovery phase */
+	unsigned read;		/* chances, in parts per million */
 	unsigned strict, local;
 	struct client_habits habits;
 	unsigned shared_register;
 
 	struct client *at[SIM_NODES_MAX][CLIENTS_MAX];
 	uint64_t numbers;
-	unsigned deeds;
+	unsigned operations;
 } load;
 
 unsigned workload_register(void)
@@ -58,9 +59,9 @@ void workload_begin(void)
 
 	memset(&load, 0, sizeof load);
 	load.clients = 1 + (unsigned)sim_below(&r, 3);
-	load.deeds_max = 200 + (unsigned)sim_below(&r, 500);
+	load.operations_max = 200 + (unsigned)sim_below(&r, 500);
 	load.think_ns = sim_plan()->faults_ms * SIM_MS * load.clients *
-			sim_plan()->nodes / load.deeds_max;
+			sim_plan()->nodes / load.operations_max;
 	load.read = 200000 + (unsigned)sim_below(&r, 500000);
 	load.strict = (unsigned)sim_below(&r, 400000);
 	load.local = (unsigned)sim_below(&r, 200000);
@@ -101,8 +102,8 @@ static enum linear_kind draw_change(struct sim_random *r, enum object_kind kind)
 static void do_anything(struct client *c)
 {
 	struct sim_random *r = &c->random;
-	struct deed what = {.object =
-				    (unsigned)sim_below(r, history_objects())};
+	struct operation what = {
+		.object = (unsigned)sim_below(r, history_objects())};
 	const struct object *o = history_object_of(what.object);
 
 	what.cell = (unsigned)sim_below(r, o->cells);
@@ -141,8 +142,8 @@ static void client_main(void *context)
 	for (;;) {
 		if (sim_phase() != SIM_RECOVERY) {
 			sim_sleep(draw_pause(&c->random));
-			if (load.deeds < load.deeds_max) {
-				load.deeds++;
+			if (load.operations < load.operations_max) {
+				load.operations++;
 				do_anything(c);
 			}
 			continue;
@@ -187,7 +188,7 @@ bool workload_rests(void)
 		for (unsigned i = 0; i < CLIENTS_MAX; i++) {
 			const struct client *c = load.at[n][i];
 
-			if (c != NULL && c->deed != NULL &&
+			if (c != NULL && c->operation != NULL &&
 			    sim_state(n) == SIM_UP) {
 				return false;
 			}
