@@ -61,13 +61,21 @@ static void settle(const struct config *committed)
 	}
 }
 
+static bool is_listed(const struct raft_members *m, raft_id id)
+{
+	return sim_has(m->voters, m->voter_count, id) ||
+	       sim_has(m->learners, m->learner_count, id);
+}
+
+/* A node whose admission is not committed may lose it with the next leader.
+ * That is no removal. */
 static void check_stays(const struct raft_members *m)
 {
 	for (int i = 0; i < (int)sim_nodes(); i++) {
 		raft_id id = configs.stays[i];
 
-		if (id != 0 && !sim_has(m->voters, m->voter_count, id) &&
-		    !sim_has(m->learners, m->learner_count, id)) {
+		if (id != 0 && is_listed(&configs.settled.members, id) &&
+		    !is_listed(m, id)) {
 			sim_fail("%s is removed, which had been refused",
 				 sim_name(i));
 		}
@@ -79,8 +87,7 @@ static void note_members(const struct raft_members *m)
 	for (int i = 0; i < (int)sim_nodes(); i++) {
 		raft_id id = sim.hosts[i].id;
 
-		if (id != 0 && (sim_has(m->voters, m->voter_count, id) ||
-				sim_has(m->learners, m->learner_count, id))) {
+		if (id != 0 && is_listed(m, id)) {
 			configs.been[i] = id;
 		}
 	}
