@@ -65,7 +65,8 @@ static void on_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned command,
 	fuse_reply_err(req, ENOTTY);
 }
 
-/* Missing on purpose: access (default_permissions), poll. libfuse 3.14 has neither tmpfile nor statx. */
+/* Missing on purpose: access (default_permissions), poll. libfuse 3.14 has
+ * neither tmpfile nor statx. */
 static const struct fuse_lowlevel_ops operations = {
 	.init = init_agree,
 	.lookup = on_lookup,

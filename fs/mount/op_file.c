@@ -80,7 +80,9 @@ void on_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 /* --- create --------------------------------------------------------------- */
 
 /* The kernel does not check permissions for a file that CREATE opens, so this
- * function does. If the answer could depend on supplementary groups or an ACL, or if a truncation might have to clear setuid or setgid, the caller is refused here, and the kernel continues with LOOKUP and OPEN. */
+ * function does. If the answer could depend on supplementary groups or an ACL,
+ * or if a truncation might have to clear setuid or setgid, the caller is
+ * refused here, and the kernel continues with LOOKUP and OPEN. */
 static bool may_open(struct request *r, const struct fs_attr *attr)
 {
 	const struct fuse_ctx *caller = fuse_req_ctx(r->req);

@@ -35,7 +35,8 @@ int64_t change_now(const struct change *c);
 MUST_USE int change_counters(struct change *c);
 /* Return a number that was never used before. Call change_counters() first. */
 uint64_t change_draw(struct change *c);
-/* Something that was charged `before` bytes now takes `after`. -ENOSPC: it grows, and the total would exceed its limit. */
+/* Something that was charged `before` bytes now takes `after`. -ENOSPC: it
+ * grows, and the total would exceed its limit. */
 MUST_USE int change_usage(struct change *c, uint64_t before, uint64_t after);
 /* Record that inode holds `stored` bytes, and charge it for them (inode.h, T2
  * and T3). -ENOSPC: the total would exceed its limit. A smaller charge is never
@@ -53,7 +54,8 @@ bool name_is_reserved(uint64_t dir, struct bytes name); /* .raftfs */
 
 /* Fill in a new inode for a name in dir: number it and count it, but do not
  * link it yet. Its mode, uid and gid are those of the operation, and a
- * set-group-ID bit and a default ACL of dir are honoured. -ENOSPC: too many inodes, or no room for the ACL. */
+ * set-group-ID bit and a default ACL of dir are honoured. -ENOSPC: too many
+ * inodes, or no room for the ACL. */
 MUST_USE int change_make(struct change *c, struct inode *dir, uint32_t type,
 			 struct inode *made);
 /* Stage a name in dir for inode, together with dir and inode themselves. */

@@ -84,7 +84,8 @@ enum fs_op_flags {
 	FS_APPEND = 1 << 2,    /* WRITE: at the end, as of when it is applied */
 	FS_NOREPLACE = 1 << 3, /* RENAME: EEXIST if new_name exists */
 	FS_EXCHANGE = 1 << 4,  /* RENAME: exchange the two names */
-	/* The change clears setuid and setgid bits. SETXATTR of an access ACL clears only setgid, and only if gid is not the group of the file. */
+	/* The change clears setuid and setgid bits. SETXATTR of an access ACL
+	 * clears only setgid, and only if gid is not the group of the file. */
 	FS_KILLPRIV = 1 << 5,
 	FS_WAIT = 1 << 6,	/* LOCK: wait instead of failing with EAGAIN */
 	FS_KEEP_SIZE = 1 << 7,	/* ALLOCATE, ZERO: do not extend the file */

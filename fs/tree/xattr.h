@@ -5,7 +5,8 @@
  * The inode has the size of that record, so an inode without attributes costs
  * no further read. They are changed in memory, and inode_put() stages them.
  *
- *   X1  The record exists exactly if inode.xattr_bytes is not 0, and has that size.
+ *   X1  The record exists exactly if inode.xattr_bytes is not 0, and has
+ *       that size.
  *   X2  Names are unique, and each attribute passes xattr_refusal().
  *   X3  The record counts against the total while the inode has a name.
  *
@@ -34,7 +35,8 @@ MUST_USE int xattr_load(struct kv_reader *r, struct inode *inode);
 bool xattr_find(const struct inode *inode, struct bytes name,
 		struct bytes *value);
 /* Change the attributes in memory; the caller checks the limit and updates
- * xattr_bytes. The name to add must be new; the name to remove may be absent. */
+ * xattr_bytes. The name to add must be new; the name to remove may be
+ * absent. */
 void xattr_add(struct inode *inode, struct xattr xattr);
 void xattr_remove(struct inode *inode, struct bytes name);
 /* Does X2 hold? */
