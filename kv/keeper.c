@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* keeper.c - the keeper thread: flushes, and the duties of a leader.
  *
+ * A flush makes the database durable (flush_due() says when). What a power cut
+ * takes before that is applied again from the Raft log.
+ *
  * Applying never waits for a flush. The applied index is read before the flush
  * begins, so the state file never claims more than is durable.
  *
  * Duties are carried out only while a majority follows this node and its state
- * is the newest. They are to create the first state, to end sessions whose node
- * has been silent for too long, and to call the machine's tidy once every live
- * session has sent a keep-alive. Silence is counted from the election at the
- * earliest, because the state has no clock. */
+ * is the newest. The leader creates the first state and ends the sessions of
+ * silent nodes. When every live session has sent a keep-alive, it calls the
+ * machine's tidy(). The state does not record when a node was last heard, so a
+ * new leader counts silence from its election. */
 #include <inttypes.h>
 #include <time.h>
 

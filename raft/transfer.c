@@ -10,8 +10,8 @@
  * During a transfer the leader accepts no proposals. TIMEOUT_NOW tells the
  * target to stand at once. The target needs no pre-votes, and voters grant
  * their votes even if they have just heard the leader (docs/known-bugs.md, 59).
- * The lease relies on their promise not to do that. So it ends with TIMEOUT_NOW
- * and does not come back in this term, even if the transfer fails (known bug
+ * The lease assumes that voters refuse then. So the leader gives it up with
+ * TIMEOUT_NOW for the rest of its term, even if the transfer fails (known bug
  * 58). If the leader still leads when the time for the transfer is over, it
  * stands for election itself, because without a lease each read costs a round.
  * When the leader loses its role, the transfer ends (known bug 60).
@@ -21,9 +21,9 @@
  * leaves the joint configuration.
  *
  * If a committed configuration leaves the leader without a vote, the leader
- * starts a transfer itself and steps down when the target is told to stand. In
- * the same step before that, it tells all members of the commit (known bug
- * 40). */
+ * starts a transfer itself and steps down when the target is told to stand.
+ * Just before it steps down, it tells all members that the configuration is
+ * committed (known bug 40). */
 #include "raft/raft_internal.h"
 
 bool transfer_is_on(const struct raft *r)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests that list directories. OPENDIR waits for a barrier and records where
  * the listing will end, and so does a later READDIR at offset 0 (rewinddir).
- * Each of the other READDIRs reads from a view of its own. Offset 1 is after
- * ".", 2 is after "..", and the others are cookies. */
+ * Each of the other READDIRs reads from a view of its own. An offset names the
+ * last entry returned: 1 is ".", 2 is "..", and a higher one is the cookie of a
+ * name (fs/tree/dentry.h). */
 #include <errno.h>
 
 #include "base/mem.h"

@@ -4,8 +4,8 @@
  * save that would make its record too large. While a save waits for room, the
  * compactions queued behind it are carried out first, because they free some.
  *
- * If a record has another term or vote than the file `promise`, a second sync
- * follows, for that file. Elections are rare, so this costs little.
+ * When term or vote change, their copy in the file `promise` (vote_file.h)
+ * needs a second sync. Elections are rare, so this costs little.
  *
  * The log thread and the preparer share only the log, which has its
  * own lock. */

@@ -8,8 +8,8 @@
  * Any state: snap_send_lose() -> LOST -after a delay-> removed. Only
  * snap_send_turn() tells the core; everything else only changes the state.
  *
- * snap_send.c takes the turns, and so begins and ends a transfer. snap_stream.c
- * exchanges the messages from DIALLING to JUDGED. */
+ * snap_send.c checks each transfer in every turn of the loop, and begins and
+ * ends it. snap_stream.c exchanges the messages from DIALLING to JUDGED. */
 #ifndef RAFT_NODE_SNAP_SENDING_H
 #define RAFT_NODE_SNAP_SENDING_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* snap_pace.h - limits a transfer to a number of bytes a second. It allows only
- * small bursts, to make up for a late timer. Pure. */
+/* snap_pace.h - limits the bytes a second that all transfers of a leader send
+ * together. It allows only small bursts, to make up for a late timer. Pure. */
 #ifndef RAFT_SNAPSHOT_SNAP_PACE_H
 #define RAFT_SNAPSHOT_SNAP_PACE_H
 
