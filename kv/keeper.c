@@ -258,6 +258,14 @@ static bool propose_birth(struct kv *kv, uint64_t now)
 	return born;
 }
 
+/* Return after how much silence a session is ended. Its node has given it up
+ * after 80 % of the session time (kv_is_renewed()). The last 15 % are left for
+ * an election, so that the locks of a dead leader are free in time as well. */
+static uint64_t silence_ms_max(const struct kv *kv)
+{
+	return (uint64_t)kv->session_ms * 85 / 100;
+}
+
 /* Propose the end of each session that has been silent for too long. Return
  * whether all live sessions have sent a keep-alive. *applied is the lowest
  * index that all their nodes have applied. Lock held. */
@@ -267,20 +275,26 @@ static bool call_roll(struct kv *kv, const struct live *live, uint64_t now,
 	bool all = true;
 
 	*applied = atomic_load(&kv->applied);
+	kv->expiry_ms = UINT64_MAX;
 	roster_keep(&kv->roster, live->ids, live->count);
 	for (size_t i = 0; i < live->count; i++) {
 		struct roster_entry *e =
 			roster_find(&kv->roster, live->ids[i], now);
-		uint64_t last;
+		uint64_t expiry_ms;
 
 		if (live->ids[i] == kv->proposals.session) {
 			continue; /* this node's own session is alive */
 		}
 		CHECK(e != NULL); /* there are at most ROSTER_SESSIONS */
-		last = e->heard_ms > e->since_ms ? e->heard_ms : e->since_ms;
+		expiry_ms =
+			silence_ms_max(kv) +
+			(e->heard_ms > e->since_ms ? e->heard_ms : e->since_ms);
 		all = all && e->heard_ms > 0;
 		*applied = e->applied < *applied ? e->applied : *applied;
-		if (kv_elapsed(last, now) >= kv->session_ms &&
+		if (now < expiry_ms && expiry_ms < kv->expiry_ms) {
+			kv->expiry_ms = expiry_ms;
+		}
+		if (now >= expiry_ms &&
 		    (e->ended_ms == 0 || now - e->ended_ms >= AGAIN_MS)) {
 			e->ended_ms = now;
 			kv_own_push(kv, command_end(e->session));

@@ -218,7 +218,9 @@ struct kv {
 
 	bool flush_wanted; /* the apply thread waits for room */
 	bool duty;	   /* the keeper must carry out the leader's duties */
-	uint64_t duty_ms;  /* when they were last due */
+	/* They are also due then, because a session may have to be ended. */
+	uint64_t expiry_ms;
+	uint64_t duty_ms; /* when they were last due */
 	/* The machine has its first state. Operations wait for that. */
 	bool born;
 	uint64_t birth_ms; /* when that was last proposed */

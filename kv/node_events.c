@@ -320,6 +320,7 @@ static void on_role(void *context, const struct raft_status *status)
 		roster_reset(&kv->roster);
 		kv->low_leads_ms = 0;
 		kv->duty_ms = 0;
+		kv->expiry_ms = 0;
 		kv->clocks.undecided_ms = 0;
 	}
 	found = status->leader != 0 && status->leader != kv->leader;
@@ -395,7 +396,7 @@ static void duties(struct kv *kv, uint64_t now)
 {
 	uint64_t gap = kv->born ? KV_DUTY_MS : 0;
 
-	if (kv->leading && now - kv->duty_ms >= gap) {
+	if (kv->leading && (now - kv->duty_ms >= gap || now >= kv->expiry_ms)) {
 		kv->duty = true;
 		kv->duty_ms = now;
 		pthread_cond_signal(&kv->keeper_wake);

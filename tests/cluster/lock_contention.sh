@@ -10,7 +10,7 @@
 # A holder appends a word of its own several times through the locked descriptor.
 # So the file itself shows whose writes took effect, and in which order.
 #
-# Variables: ROUNDS (50; the long half: 1,000) and SEED.
+# Variables: ROUNDS (50; the long half: 1,000), SESSION_SECONDS and SEED.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/cluster.sh
@@ -20,7 +20,7 @@ cd "$(dirname "$0")/../.." || exit 1
 ROUNDS=${ROUNDS:-50}
 SEED=${SEED:-$$}
 RANDOM=$((SEED % 32768))
-SESSION_SECONDS=$((1 + SLOW)) # the shortest that is allowed, unless SLOW is set
+SESSION_SECONDS=${SESSION_SECONDS:-$((1 + SLOW))} # without SLOW, the shortest allowed
 GRANT_MS_MAX=$((1000 * SESSION_SECONDS + 3000 * SLOW))
 CONTENDERS=(1 2 3 4 5 6 7 8) # the first three run on the node of their number
 TIME='[0-9]+'

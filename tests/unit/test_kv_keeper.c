@@ -205,12 +205,12 @@ static void a_leader_ends_a_session_it_does_not_hear(void **state)
 	peer = kit->log.commit;
 	fakenode_settle(kit->node);
 	hear_peer(kit, peer, 5);
-	fakenode_sleep(kit->node, KVKIT_SESSION - 1);
+	fakenode_sleep(kit->node, 8499);
 	fakenode_settle(kit->node);
 	assert_int_equal(session_load(kv_newest(kit->kv), peer, &s), 0);
 
 	(void)fakenode_take(kit->node);
-	fakenode_sleep(kit->node, 1001);
+	fakenode_sleep(kit->node, 101); /* a tick after 85 % of its time */
 	do { /* another duty of an earlier tick may come before it */
 		fakenode_await_wake(kit->node);
 		fakenode_settle(kit->node);
