@@ -95,6 +95,7 @@ static bool repeats_unlock(struct lock_command *c)
 
 	return before != NULL && before->kind == COMMAND_UNLOCK &&
 	       c->kind == COMMAND_UNLOCK && before->holder == c->holder &&
+	       before->lock.handle == c->lock.handle &&
 	       before->lock.first == c->lock.first &&
 	       before->lock.last == c->lock.last;
 }
