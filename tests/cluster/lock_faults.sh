@@ -54,6 +54,32 @@ suspended_holder_is_fenced_until_it_closes() {
 	does unlocked write fine, try flock ex
 }
 
+lost_database_lock_fences_the_whole_process() {
+	puppet old "$f" "$file"
+	puppet new "$g" "$file"
+	does old try posix ex $((1 << 30)) 1, use 1, open "${MNT[f]}/$file", \
+		use 2, open "${MNT[f]}/$file-journal", use 3, open "${MNT[f]}/$file.log"
+	blocks new wait posix ex
+	node_freeze "$f"
+	answers new ok
+	node_thaw "$f"
+	gets old EIO use 1, write late
+	gets old EIO use 2, truncate
+	gets old EIO unlink "${MNT[f]}/$file-journal"
+	does old use 3, write fine
+}
+
+read_fails() { gets "$1" '.*' read && [ "$ANSWER" = EIO ]; }
+holder_without_a_quorum_stops_reading() {
+	puppet holder "$f" "$file"
+	does holder try flock ex, write mine
+	node_freeze "$l"
+	node_freeze "$g"
+	must wait_for 20 read_fails holder
+	node_thaw "$l"
+	node_thaw "$g"
+}
+
 wait_survives_the_end_of_its_session() {
 	puppet holder "$l" "$file"
 	puppet waiter "$f" "$file"
@@ -152,6 +178,8 @@ cluster_start
 run suspended_holder_is_fenced_until_it_closes
 [ -n "${LONG:-}${ONLY:-}" ] || exit 0
 run wait_survives_the_end_of_its_session
+run lost_database_lock_fences_the_whole_process
+run holder_without_a_quorum_stops_reading
 
 # From here on, no lock may disappear because a session times out.
 stop_all

@@ -7,7 +7,8 @@
  *
  *   use SLOT                   choose the descriptor for later commands (0)
  *   open PATH [trunc]          for reading and appending; creates the file
- *   close, dup SLOT, fsync, truncate, write WORD
+ *   close, dup SLOT, fsync, truncate, write WORD, unlink PATH
+ *   store WORD                 at the start, through a map that stays
  *   read                       value: the lines of the file, joined by spaces
  *   try KIND TYPE [START LEN]  KIND: flock, posix or ofd; TYPE: sh, ex or un
  *   wait KIND TYPE [START LEN] the same, but it blocks
@@ -28,6 +29,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -112,6 +114,19 @@ static long lock(const char **words)
 	return 0;
 }
 
+static int store(const char *word)
+{
+	char *map = mmap(NULL, 1, PROT_READ | PROT_WRITE, MAP_SHARED, *fd, 0);
+
+	if (map == MAP_FAILED) {
+		return -1;
+	}
+	while (*word != '\0') {
+		*map++ = *word++;
+	}
+	return 0;
+}
+
 static long read_lines(void)
 {
 	ssize_t size = pread(*fd, value, sizeof value - 1, 0);
@@ -164,6 +179,10 @@ static long call(const char **words)
 		rc = ftruncate(*fd, 0);
 	} else if (is(name, "write")) {
 		rc = dprintf(*fd, "%s\n", words[1]);
+	} else if (is(name, "store")) {
+		rc = store(words[1]);
+	} else if (is(name, "unlink")) {
+		rc = unlink(words[1]);
 	} else if (is(name, "read")) {
 		rc = read_lines();
 	} else if (is(name, "pid")) {

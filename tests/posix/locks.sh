@@ -339,6 +339,13 @@ truncation_at_open_comes_before_the_unlock() {
 	gets b new read
 }
 
+stores_to_a_shared_map_come_before_the_unlock() {
+	does a try "$1" ex, write old, store new
+	blocks b wait "$1" ex, read
+	does a try "$1" un
+	answers b new
+}
+
 # --- The runs -----------------------------------------------------------------
 
 count=0
@@ -392,6 +399,7 @@ run_all() { # HERE THERE
 	run killed_holder_and_killed_waiter_leave_nothing flock posix ofd
 	run lock_and_unlock_cost_one_commit_each flock posix ofd
 	run truncation_at_open_comes_before_the_unlock flock posix ofd
+	run stores_to_a_shared_map_come_before_the_unlock flock posix
 }
 
 cluster_begin 3
