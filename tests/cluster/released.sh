@@ -56,6 +56,16 @@ for backup in backup backup-2; do
 	rm -r "${DATA[1]}"
 done
 
+note "the backup of level 3"
+gunzip <"$released/backup-3.gz" >"$CLUSTER_DIR/backup" || fail "no backup-3"
+node_start 1 --restore "$CLUSTER_DIR/backup"
+must test "$(getfattr --only-values -n user.colour "${MNT[1]}/hard")" = blue
+getfacl -n "${MNT[1]}/dir" | grep -qx default:user:1234:rw- || fail "no ACL"
+must test "$(stat -f -c %c "${MNT[1]}")" = 5000
+must within 20 flock -n "${MNT[1]}/hard" true
+must node_stop 1
+rm -r "${DATA[1]}"
+
 mkdir "${DATA[1]}" && tar -C "${DATA[1]}" -xzf "$released/data.tar.gz" ||
 	fail "no data folder"
 opens "the data folder"

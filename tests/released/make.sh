@@ -5,10 +5,11 @@
 #                  killed while a file was open that had no name any more
 #   backup.gz      what raftfsctl snapshot save wrote after its next start
 #   tree.gz        all that users saw of the tree: tree_of in tests/lib/cluster.sh
-# and by the programs that are built here:
+# and by programs whose newest level is 2 or 3:
 #   backup-2.gz    the same tree, saved by a cluster of level 2
+#   backup-3.gz    the same with an attribute, an ACL, a held lock and a limit
 #
-# usage: tests/released/make.sh [2]    as root; it replaces them, or the last one
+# usage: tests/released/make.sh [2|3]    as root; replaces the first three, or one
 #
 # tests/cluster/released.sh opens them with the programs of today.
 set -u
@@ -16,7 +17,7 @@ cd "$(dirname "$0")/../.." || exit 1
 # The database notes the name of the machine.
 [ "${NAMED:-}" = yes ] || NAMED=yes exec unshare --uts \
 	sh -c 'hostname raftfs && exec "$0" "$@"' "$0" "$@"
-[ "${1:-}" = 2 ] || RAFTFS_BUILD=$(tests/lib/released.sh) ||
+[ -n "${1:-}" ] || RAFTFS_BUILD=$(tests/lib/released.sh) ||
 	{ echo "$RAFTFS_BUILD"; exit 1; }
 CLUSTER_NET=netns # where the node has the address 10.77.0.1
 . tests/lib/cluster.sh
@@ -59,12 +60,20 @@ FAKETIME=$(($(date -d '2025-01-01 UTC' +%s) - $(date +%s)))s
 export FAKETIME
 RAFTFS=$CLUSTER_DIR/raftfs
 
-if [ "${1:-}" = 2 ]; then
+if [ -n "${1:-}" ]; then
 	gunzip <"$to/backup.gz" >"$CLUSTER_DIR/backup" || fail "no backup.gz"
 	node_start 1 --restore "$CLUSTER_DIR/backup"
 	must ctl 1 level now
+	[ "$(ctl 1 level)" = "$1" ] || fail "these programs are not of level $1"
+	if [ "$1" = 3 ]; then
+		must setfattr -n user.colour -v blue "${MNT[1]}/hard"
+		must setfacl -d -m u:1234:rw "${MNT[1]}/dir"
+		must ctl 1 limits --inodes 5000
+		exec 7<"${MNT[1]}/hard"
+		must flock 7
+	fi
 	must ctl 1 snapshot save "$CLUSTER_DIR/backup"
-	gzip -9 -n <"$CLUSTER_DIR/backup" >"$to/backup-2.gz"
+	gzip -9 -n <"$CLUSTER_DIR/backup" >"$to/backup-$1.gz"
 	ls -l "$to"
 	exit
 fi
