@@ -13,8 +13,8 @@
  *   N2  A leader sends one note with each heartbeat, going through the members
  *       in turn. A node that connects, asks for a (pre-)vote or answers such a
  *       request sends the receiver its note of that receiver.
- *   N3  A node has gone back if two things hold: its term at the start was at
- *       most the term of its own note, and its log has not reached the note
+ *   N3  A node has gone back if two things hold: it started with a term no
+ *       higher than the note about it has, and its log has not reached that note
  *       since. Until the log does, the node does not stand for election, and
  *       votes only for logs that reach the note. Otherwise it is a normal
  *       member.

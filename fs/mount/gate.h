@@ -14,13 +14,11 @@
  * The open came first, so whatever this node changes afterwards must be ordered
  * after the truncation. A change of an inode passes the gate when no truncation
  * of the inode is under way or owed. The exception is a write that carries the
- * truncation of its own handle. Truncations that block another change are sent
- * alone; those that block such a write are served by it
- * (deferred_truncation.h).
+ * truncation of its own handle. Such a write also does the truncations of other
+ * handles. If any other change waits for a truncation, that is proposed alone.
  *
- * A change that passes will be acknowledged. So truncations of other handles
- * that were refused, or that could be repeated, end at that moment
- * (deferred_truncation.h).
+ * Once a change has passed, other handles no longer retry or repeat their
+ * truncations, which could erase it (deferred_truncation.h).
  *
  *   G1  A truncation ends before any request that waited for it passes.
  *   G2  When any truncation of an inode ends, all requests that wait for the

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* archive.h - writes a checkpoint of the state to one file, a backup, and reads
- * it back.
+ * it back. proto/kv.proto describes the bytes, at message Backup.
  *
  *   V1  The file appears under its name complete and readable by its owner
  *       only, or not at all.

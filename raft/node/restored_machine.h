@@ -13,7 +13,7 @@
  *
  *   RS1  Each process draws a random number, its life, and sends it in each
  *        HELLO.
- *   RS2  While a link to one life works, another life of the same incarnation
+ *   RS2  While one daemon (a life) is connected, another of its incarnation
  *        is refused and told the reason. A life has ended when its connection
  *        closes or is silent for HEARD_MS.
  *   RS3  A process that is refused as a copy takes part in nothing, because the
