@@ -35,6 +35,12 @@ bool trunc_carry(struct trunc *t)
 	return true;
 }
 
+void trunc_insist(struct trunc *t)
+{
+	CHECK(t->state == TRUNC_REFUSED);
+	t->state = TRUNC_FAILED;
+}
+
 void trunc_send(struct trunc *t)
 {
 	CHECK(trunc_is_owed(t)); /* T1 */

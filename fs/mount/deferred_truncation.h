@@ -71,6 +71,8 @@ bool trunc_hides_content(const struct trunc *t);
 /* A write is about to be proposed; not while busy. Return true if it has to
  * carry the truncation. */
 bool trunc_carry(struct trunc *t);
+/* It can no longer wait for a write; only when REFUSED. It is FAILED then. */
+void trunc_insist(struct trunc *t);
 /* The truncation is sent alone; only when owed. */
 void trunc_send(struct trunc *t);
 /* The entry that was under way was applied or refused. */

@@ -215,6 +215,23 @@ void gate_keep_data(struct request *r)
 	}
 }
 
+/* The next write through r's handle may be due to carry a truncation again.
+ * That must not undo a size that r sets. The lock is held. */
+static void review_own(struct handles *h, const struct request *r)
+{
+	bool allocates =
+		r->op.kind == FS_OP_ALLOCATE || r->op.kind == FS_OP_ZERO;
+	bool resizes = allocates || (r->op.valid & FS_SET_SIZE) != 0;
+	struct handle *handle = r->handle;
+
+	if (handle->trunc.state == TRUNC_AGAIN &&
+	    (resizes || kv_now_ms() > handle->due_ms)) {
+		retire(h, handle);
+	} else if (handle->trunc.state == TRUNC_REFUSED && allocates) {
+		trunc_insist(&handle->trunc);
+	}
+}
+
 static void gate_pass(struct request *r)
 {
 	struct mount *m = r->mount; /* r may be gone once it waits */
@@ -226,9 +243,8 @@ static void gate_pass(struct request *r)
 
 	pthread_mutex_lock(&h->lock);
 	inode = r->handle != NULL ? r->handle->inode : handles_find(h, r->ino);
-	if (r->handle != NULL && r->handle->trunc.state == TRUNC_AGAIN &&
-	    kv_now_ms() > r->handle->due_ms) {
-		retire(h, r->handle);
+	if (r->handle != NULL) {
+		review_own(h, r);
 	}
 	if (inode != NULL) {
 		verdict = judge(r, inode, &list);

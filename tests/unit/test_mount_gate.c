@@ -311,6 +311,28 @@ static void a_close_after_a_refused_write_leaves_the_old_content(void **state)
 	handles_deinit(&m.handles);
 }
 
+static void a_refused_truncation_does_not_undo_an_allocation(void **state)
+{
+	struct mount m;
+	struct request r;
+	struct handle *handle;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	handle = GIVEN_TRUNCATING(&m, 7);
+	enter(&r, &m, handle, 7, GATE_WRITE);
+	gate_leave(&r, false);
+
+	r.op.kind = FS_OP_ALLOCATE;
+	gate_enter(&r, GATE_CHANGE, on_passed);
+	assert_int_equal(proposed_count, 1);
+	answer(0, 0);
+
+	enter(&r, &m, handle, 7, GATE_WRITE);
+	assert_false(r.carries);
+	handles_deinit(&m.handles);
+}
+
 /* Two `echo v > f` run concurrently. Each replaces the whole content. */
 static void a_write_with_a_truncation_serves_the_other_handles(void **state)
 {
@@ -519,6 +541,8 @@ static void an_abandoned_open_sends_nothing(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(
+			a_refused_truncation_does_not_undo_an_allocation),
 		cmocka_unit_test(without_o_trunc_everything_passes),
 		cmocka_unit_test(the_first_write_passes_with_the_truncation),
 		cmocka_unit_test(
