@@ -12,6 +12,17 @@
  * with a call of its own, and would not replace its target in one step. */
 enum { DENSE_BYTES = 65536 };
 
+/* Calling a hole data is always allowed. A hole in the state may be data in a
+ * memory map that is not written back yet. */
+static bool shows_holes(const struct request *r)
+{
+	struct mount *m = r->mount;
+
+	return r->attr.size > DENSE_BYTES &&
+	       kv_level(m->kv) >= FS_LEVEL_POSIX &&
+	       !handle_has_pages(&m->handles, r->handle);
+}
+
 static int seek(struct request *r, enum fs_seek what)
 {
 	struct kv *kv = r->mount->kv;
@@ -19,8 +30,7 @@ static int seek(struct request *r, enum fs_seek what)
 	int rc = fs_getattr(&view->reader, r->ino, &r->attr);
 
 	if (rc == 0) {
-		rc = r->attr.size > DENSE_BYTES &&
-				     kv_level(kv) >= FS_LEVEL_POSIX
+		rc = shows_holes(r)
 			     ? fs_seek(&view->reader, r->ino, what, &r->offset)
 			     : fs_seek_dense(r->attr.size, what, &r->offset);
 	}

@@ -3,6 +3,7 @@
  * describes them. */
 #include <linux/fs.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 
 #include "tests/posix/posix.h"
 
@@ -75,6 +76,22 @@ static void seeks_find_data_and_holes(void)
 	close(fd);
 }
 
+static void a_store_to_a_map_is_no_hole(void)
+{
+	int fd = GIVEN_OPEN("f", "");
+	char *map;
+
+	EXPECT(0, ftruncate(fd, MIB));
+	map = mmap(NULL, MIB, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	TRUE(map != MAP_FAILED);
+	if (map != MAP_FAILED) {
+		map[MIB / 2] = 'x';
+		TRUE(lseek(fd, MIB / 2, SEEK_DATA) == MIB / 2);
+		munmap(map, MIB);
+	}
+	close(fd);
+}
+
 static void a_long_copy_is_whole_and_truncates_once(void)
 {
 	int from = GIVEN_OPEN("from", "start");
@@ -118,6 +135,7 @@ const struct promise promises_ranges[] = {
 	{"allocation follows the truncation of the open",
 	 allocation_follows_the_truncation_of_the_open},
 	{"seeks find data and holes", seeks_find_data_and_holes},
+	{"a store to a map is no hole", a_store_to_a_map_is_no_hole},
 	{"a long copy is whole and truncates once",
 	 a_long_copy_is_whole_and_truncates_once},
 	{"what is missing is refused as on NFS",
