@@ -182,6 +182,9 @@ static void copy_piece(struct request *r)
 	gate_enter(r, GATE_WRITE, copy_passed);
 }
 
+/* The reply counts in 32 bits, and older kernels ask for more than that. */
+enum { COPY_BYTES_MAX = 1 << 30 };
+
 void on_copy_file_range(fuse_req_t req, fuse_ino_t source, off_t source_offset,
 			struct fuse_file_info *source_fi, fuse_ino_t ino,
 			off_t offset, struct fuse_file_info *fi, size_t size,
@@ -210,7 +213,8 @@ void on_copy_file_range(fuse_req_t req, fuse_ino_t source, off_t source_offset,
 	r->op = (struct fs_op){.kind = FS_OP_COPY,
 			       .ino = ino,
 			       .offset = (uint64_t)offset,
-			       .size = size,
+			       .size = size < COPY_BYTES_MAX ? size
+							     : COPY_BYTES_MAX,
 			       .source = source,
 			       .source_offset = (uint64_t)source_offset,
 			       .fence = fence != 0 ? fence : source_fence};
