@@ -79,6 +79,17 @@ void on_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 /* --- create --------------------------------------------------------------- */
 
+/* The mode is read again, because an ACL may have been removed since attr. Its
+ * mask would then be taken for the rights of the group. */
+static bool mode_decides(struct mount *m, const struct fs_attr *attr)
+{
+	struct fs_attr now;
+
+	return ops_lacks_xattr(m, attr->ino, FS_ACL_ACCESS) &&
+	       fs_getattr(kv_newest(m->kv), attr->ino, &now) == 0 &&
+	       now.mode == attr->mode;
+}
+
 /* The kernel does not check permissions for a file that CREATE opens, so this
  * function does. If the answer could depend on supplementary groups or an ACL,
  * or if a truncation might have to clear setuid or setgid, the caller is
@@ -104,7 +115,7 @@ static bool may_open(struct request *r, const struct fs_attr *attr)
 	}
 	if (caller->uid == attr->uid) {
 		bits >>= 6;
-	} else if (!ops_lacks_xattr(r->mount, attr->ino, FS_ACL_ACCESS)) {
+	} else if (!mode_decides(r->mount, attr)) {
 		return false;
 	} else if (caller->gid == attr->gid) {
 		bits >>= 3;
