@@ -60,6 +60,7 @@ struct handle {
 	struct inode *inode;
 	int users;
 	bool is_dir;
+	atomic_bool is_loss_logged; /* that of a lock */
 
 	/* The open(2) that made it may still be under way (gate.h). */
 	pid_t opener;	      /* thread id, as the kernel reports it */

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/file.h>
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/gate.h"
@@ -70,7 +71,14 @@ uint64_t ops_fence(const struct request *r)
 	if (fence == 0 &&
 	    (sqlite_files_kind(&m->sqlite_files, ino) != SQLITE_OTHER ||
 	     locker_fences_processes(m->locker, ino))) {
-		return ops_fence_of_process(r->req);
+		fence = ops_fence_of_process(r->req);
+	}
+	if (fence != 0 && fence != kv_session(m->kv) &&
+	    !atomic_exchange(&r->handle->is_loss_logged, true)) {
+		log_warn("a program has lost its lock with the session, and "
+			 "gets EIO until it closes the file: pid=%d inode=%llu",
+			 (int)fuse_req_ctx(r->req)->pid,
+			 (unsigned long long)ino);
 	}
 	return fence;
 }

@@ -51,6 +51,7 @@ suspended_holder_is_fenced_until_it_closes() {
 		does "new-$kind" close
 		gets "old-$kind" 'old new other again' wait "$kind" ex, write again, read
 	done
+	must wait_for 5 grep -q 'has lost its lock' "${LOG[f]}"
 	does unlocked write fine, try flock ex
 }
 
