@@ -146,6 +146,10 @@ int served_by(const char *mountpoint, unsigned patience_s,
 		buffer_printf(problem,
 			      "%s: its daemon does not answer within %u s",
 			      mountpoint, patience_s);
+	} else if (rc == -ENOTCONN) {
+		buffer_printf(problem,
+			      "%s: its daemon has ended: start raftfs again",
+			      mountpoint);
 	} else if (rc != 0 || answer->text[0] == '\0') {
 		buffer_printf(problem, "%s: not a raftfs mount: %s", mountpoint,
 			      rc != 0 ? strerror(-rc) : "it names no socket");
