@@ -469,7 +469,8 @@ static void reap(int node, enum sim_death death, const char *line)
 	report(SIM_EV_LIFE, node, "%s%s%s", death_text(death),
 	       line[0] != 0 ? ": " : "", line);
 	if (oracle()->died != NULL) {
-		oracle()->died(node, death, line);
+		/* After a failed sync, each end is a power cut. */
+		oracle()->died(node, silent ? SIM_POWER_CUT : death, line);
 	}
 	fault_died(node, death);
 }
