@@ -123,7 +123,7 @@ void propose(struct world *w, const char *operation)
 	unsigned before = w->answered;
 
 	(void)kv_propose(w->kv, bytes_of_text(operation),
-			 kv_now_ms() + 10 * LIMIT_TIMEOUT_MS, on_done, w);
+			 kv_now_ms() + 10ULL * LIMIT_TIMEOUT_MS, on_done, w);
 	await(w, before + 1);
 	assert_int_equal(w->status, 0);
 }
