@@ -53,8 +53,8 @@
  * that had its vote has given up.
  *
  * The only member that knows of a loss may start late, for example after a
- * power cut. So a node that has gone back, or whose disk was old, waits: unless
- * it hears a leader, it votes only once all voters have connected. It then
+ * power cut. So a node that has gone back, or whose disk was old, waits: it
+ * votes only once all voters have connected. Until it hears a leader, it then
  * votes only for a log that reaches all of theirs. After NOTES_WAIT_MS it no
  * longer waits for missing voters, because they may never come back.
  *
@@ -313,11 +313,6 @@ void notes_greet(struct raft *r, raft_id peer, const struct raft_greeting *g)
 	notes_hear(r, &g->noted);
 }
 
-void notes_led(struct raft *r)
-{
-	r->notes.until = 0;
-}
-
 /* --- Elections (N3), leaders (N5) ----------------------------------------- */
 
 static bool is_doubtful(const struct raft *r)
@@ -355,6 +350,15 @@ static bool has_met_all(const struct raft *r)
 		}
 	}
 	return true;
+}
+
+/* A leader's message alone proves nothing. It may have been delayed until after
+ * N5, and a missing voter may have replaced that leader with this node's vote. */
+void notes_led(struct raft *r)
+{
+	if (r->role == RAFT_LEADER || !is_doubtful(r) || has_met_all(r)) {
+		r->notes.until = 0;
+	}
 }
 
 static bool reaches(const struct raft *r, struct raft_pos pos)

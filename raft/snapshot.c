@@ -91,7 +91,8 @@ int snapshot_on_received(struct raft *r, const struct raft_event *ev)
 	}
 	if (ev->snap_received.term < r->hard.term || r->role == RAFT_LEADER ||
 	    (ev->snap_received.term == r->hard.term && r->leader != 0 &&
-	     r->leader != from)) {
+	     r->leader != from) ||
+	    !notes_may_answer(r)) {
 		return STATUS_NOT_LEADER;
 	}
 	election_hear(r, ev->snap_received.term, from);

@@ -322,15 +322,18 @@ static void an_old_disk_does_not_stand_in_a_forgotten_term(void **state)
 	solo_deinit(&s);
 }
 
-static void a_leader_ends_the_suspicion_of_a_rollback(void **state)
+/* Node 3 may have led in T4, with the vote that this node has forgotten. */
+static void a_late_heartbeat_does_not_end_the_wait_for_a_voter(void **state)
 {
 	(void)state;
 
 	given_restart(3, true);
+	connect(2, plain);
 	solo_clock(&s, 2 * (raft_ms)s.config.election_ms);
 	solo_append(&s, 3, (struct raft_pos){3, 3}, 0, (const raft_term[]){0});
 	solo_clock(&s, 2 * (raft_ms)s.config.election_ms);
-	assert_int_equal(solo_status(&s).role, RAFT_PRECANDIDATE);
+	assert_int_equal(solo_status(&s).role, RAFT_FOLLOWER);
+	assert_false(is_granted(RAFT_VOTE, 4, (struct raft_pos){3, 3}));
 	solo_deinit(&s);
 }
 
@@ -354,6 +357,21 @@ static void row_64_an_old_disk_does_not_answer_a_replaced_leader(void **state)
 	assert_false(is_answered(3));
 	connect(3, plain);
 	assert_false(is_answered(3));
+	solo_deinit(&s);
+}
+
+static void an_old_disk_takes_no_snapshot_of_a_replaced_leader(void **state)
+{
+	struct raft_change change = {
+		.index = 1, .members = {.voter_count = 3, .voters = {1, 2, 3}}};
+	struct raft_event ev = {
+		.kind = RAFT_EV_SNAP_RECEIVED,
+		.snap_received = {.from = 2, .term = 3, .pos = {3, 3}}};
+	(void)state;
+
+	given_restart(3, true);
+	ev.snap_received.change = &change;
+	assert_int_equal(solo_step(&s, ev), STATUS_NOT_LEADER);
 	solo_deinit(&s);
 }
 
@@ -450,7 +468,10 @@ int main(void)
 			an_old_disk_votes_for_the_longest_log_it_has_met),
 		cmocka_unit_test(
 			an_old_disk_does_not_stand_in_a_forgotten_term),
-		cmocka_unit_test(a_leader_ends_the_suspicion_of_a_rollback),
+		cmocka_unit_test(
+			a_late_heartbeat_does_not_end_the_wait_for_a_voter),
+		cmocka_unit_test(
+			an_old_disk_takes_no_snapshot_of_a_replaced_leader),
 		cmocka_unit_test(
 			row_64_an_old_disk_does_not_answer_a_replaced_leader),
 		cmocka_unit_test(
