@@ -3,7 +3,7 @@
  * kernel then drops its pages and corrects the size that it caches (refresh.h).
  *
  * Dropping pages waits for those that a READ or WRITE under way has locked. A
- * thread that has to answer such requests would never return from it. So there
+ * thread that must answer those requests would deadlock in a drop. So there
  * are threads for this alone, and they hold no lock meanwhile. Applying entries
  * never waits for them. A request waits only if the kernel may have older
  * content than the request has found.

@@ -13,8 +13,8 @@
  *   Q3  A signal changes nothing, as on a local disk: the kernel goes on
  *       waiting, and the caller handles the signal after the answer. There are
  *       two exceptions: no answer has come after SIGNAL_MS, or the signal will
- *       end the caller, so that nobody will see the answer. Then kv is
- *       told to end the current stage soon, and each later one.
+ *       end the caller, so that nobody will see the answer. In both cases
+ *       kv cuts this stage and all later ones short.
  *   Q4  A stage is registered with libfuse once its number in kv is known. That
  *       is done under `lock`, and only if the stage has not ended. It is
  *       unregistered without `lock`, before its callback. libfuse calls back

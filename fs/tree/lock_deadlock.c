@@ -3,8 +3,8 @@
  *
  * The search begins at the new request. From a request it goes to the holders
  * of all conflicting locks, and from a holder to each request of that process,
- * on any file. A request that only yields (lock_rules.h, LK3) leads nowhere,
- * because that ends by itself. Each request is followed once. */
+ * on any file. Yielding (lock_rules.h, LK3) is not followed: it ends after a
+ * while, so it cannot deadlock. Each request is followed once. */
 #include <errno.h>
 #include <stdlib.h>
 
