@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* corruption.c - flips a bit of synced data, in a log segment or in the marker
- * file of the state. It also finds out whether the repair has ended. */
+/* corruption.c - flips a bit of synced data, in a log segment or in the state
+ * file. It also finds out whether the repair has ended. */
 #include <string.h>
 
 #include "tests/sim/files.h"
@@ -56,9 +56,9 @@ bool disk_is_repaired(int node)
 	       !has(&data->durable, "repair");
 }
 
-/* Return the marker file of the state if it is synced. Corrupting it stands in
+/* Return the state file if it is synced. Corrupting it stands in
  * for a bad sector in the database. */
-static struct vnode *marker_of(int node)
+static struct vnode *state_file_of(int node)
 {
 	struct vnode *file = look(node, "state");
 
@@ -78,7 +78,7 @@ bool disk_corrupt(int node)
 
 	if (sim_below(&sim.disk, 4) == 0) {
 		what = "state";
-		target.file = marker_of(node);
+		target.file = state_file_of(node);
 	} else {
 		files_each(sim.hosts[node].files->root, fit, &target);
 	}

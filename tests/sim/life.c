@@ -342,6 +342,8 @@ static void not_started(int node, const char *line)
 	if (h->is_damaged &&
 	    (h->id == 0 || strstr(line, "must be replaced") != NULL)) {
 		h->is_refused = true;
+		sim.healed[node] =
+			false; /* the healed quorum does not need it */
 	} else if (!h->may_end && h->foreign == 0) {
 		sim_fail("%s does not start: %s", h->name, line);
 	}
