@@ -46,8 +46,9 @@ struct database {
 };
 
 struct image {
-	raft_id id;    /* the node's incarnation; 0: no image */
-	bool is_dated; /* the node can tell that the image is old */
+	raft_id id;	 /* the node's incarnation; 0: no image */
+	bool is_dated;	 /* the node can tell that the image is old */
+	bool is_damaged; /* the node needs a repair after it is restored */
 	struct raft_members members;
 	struct files *files;
 	struct database disks[DISKS_MAX];
@@ -119,6 +120,7 @@ static void take_image(int node)
 		.id = sim_id(node),
 		.is_dated =
 			sim.hosts[node].kv->node->restored.file.written_s != 0,
+		.is_damaged = sim.hosts[node].is_damaged,
 		.members = *raft_members(sim_core(node)),
 		.files = copy_files(sim.hosts[node].files),
 	};
@@ -301,7 +303,7 @@ static void restore_old_disk(int node)
 	meet_all();
 	await_caught_up(node, id, end);
 	if (is_still(node, id)) {
-		h->is_damaged = false;
+		h->is_damaged = h->is_damaged && rewind_state.image.is_damaged;
 		report(SIM_EV_DISK, node, "has caught up");
 	}
 	h->damaged_life = h->life;
