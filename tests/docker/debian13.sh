@@ -18,7 +18,8 @@ trap 'rm -rf --one-file-system "$root"' EXIT
 trap 'exit 1' INT TERM HUP
 
 site=$(debian_sites | sed -n 's/ bookworm$//p' | head -n 1)
-debootstrap --variant=minbase trixie "$root" ${site:+"$site"} >"$root.log" 2>&1 || {
+debootstrap --variant=minbase --include=make trixie "$root" \
+	${site:+"$site"} >"$root.log" 2>&1 || {
 	tail -n 5 "$root.log"
 	rm -f "$root.log"
 	skip "the package mirror of this machine does not give Debian 13"
