@@ -117,7 +117,8 @@ static int store(struct writer *w, const char *file, int flags,
 	}
 	*write_ns = now_ns();
 	rc = put(fd, token);
-	if (close(fd) != 0 && rc == 0) {
+	/* The write stays acknowledged if the daemon ends before the close. */
+	if (close(fd) != 0 && rc == 0 && errno != ENOTCONN) {
 		rc = errno;
 	}
 	return rc;
