@@ -22,14 +22,30 @@ enum {
 
 /* --- On the disk ---------------------------------------------------------- */
 
+/* Return the error that has stopped the database, or NULL. The C interface
+ * tells it only as the answer to a write. */
+static char *stopping_error(struct rocks *r)
+{
+	rocksdb_writebatch_t *nothing = rocksdb_writebatch_create();
+	char *error = NULL;
+
+	rocksdb_write(r->db, r->write, nothing, &error);
+	rocksdb_writebatch_destroy(nothing);
+	return error;
+}
+
 static int rocks_flush(struct store *s)
 {
 	struct rocks *r = rocks_of(s);
 	rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
-	char *error = NULL;
+	char *error = stopping_error(r);
 
-	rocksdb_flushoptions_set_wait(options, 1);
-	rocksdb_flush(r->db, options, &error);
+	/* After a full disk, RocksDB 9 recovers only while no flush is queued,
+	 * and each one that it refuses stays queued for a second. */
+	if (error == NULL) {
+		rocksdb_flushoptions_set_wait(options, 1);
+		rocksdb_flush(r->db, options, &error);
+	}
 	rocksdb_flushoptions_destroy(options);
 	return error == NULL ? 0 : rocks_failure("flush", error);
 }
