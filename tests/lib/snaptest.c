@@ -50,5 +50,7 @@ struct kit_node *GIVEN_ONE_AWAY(struct kit *kit, struct kit_node **leader)
 						     away->applied));
 		}
 	}
+	/* A stall during these writes may have caused an election. */
+	*leader = kit_leader(kit);
 	return away;
 }
