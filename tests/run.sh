@@ -232,6 +232,9 @@ group_asan() {
 	export UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
 	sanitized asan '-fsanitize=address,undefined -fno-sanitize-recover=all' \
 		repair members backup quorum badinput
+	# To find uses after return, the sanitizer keeps memory for each killed task of
+	# the simulator: about 60 MiB a seed. So only the short run looks for them.
+	[ -z "$LONG" ] || ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=0
 	queue "$slots" asan/sim 3600 "$MAKE" --no-print-directory -j"$JOBS" \
 		BUILD="$BUILD-asan" CFLAGS='-O1 -g' "${seeds[@]}" \
 		SANITIZE='-fsanitize=address,undefined -fno-sanitize-recover=all' sim
