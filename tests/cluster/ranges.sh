@@ -11,16 +11,18 @@ cluster_begin 3
 cluster_start
 l=$(the_leader) && f=$(follower "$l") || exit 1
 
-coherent() { # HERE THERE: two paths of one new file
+coherent() { # HERE THERE THIRD: three paths of one new file
 	within $((30 * SLOW)) python3 - "$@" <<'EOF' || fail "changes of $1"
 import mmap, os, subprocess, sys
 
 BLOCK = 32768
-path, far_path = sys.argv[1:]
+path, far_path, third_path = sys.argv[1:]
 want = bytearray(b"a" * 4 * BLOCK)
 here = os.open(path, os.O_RDWR | os.O_CREAT)
 os.write(here, want)
 there = os.open(far_path, os.O_RDWR)
+# A node shows no holes in a file that is mapped there (fs/mount/op_seek.c).
+unmapped = os.open(third_path, os.O_RDONLY)
 near_map, far_map = (mmap.mmap(fd, 0, mmap.MAP_PRIVATE) for fd in (here, there))
 
 def check(what):
@@ -36,8 +38,8 @@ def fallocate(offset, size, *how):
 
 check("write")
 fallocate(BLOCK - 5, BLOCK + 10, "--punch-hole")
-assert os.lseek(there, 0, os.SEEK_HOLE) == BLOCK
-assert os.lseek(there, BLOCK, os.SEEK_DATA) == 2 * BLOCK
+assert os.lseek(unmapped, 0, os.SEEK_HOLE) == BLOCK
+assert os.lseek(unmapped, BLOCK, os.SEEK_DATA) == 2 * BLOCK
 fallocate(len(want) - 7, 100, "--zero-range")
 fallocate(len(want), 100)
 
@@ -55,8 +57,8 @@ for text in b"new content", b"short", b"longer than it has ever been":
     check(f"copy of {text}")
 EOF
 }
-coherent "${MNT[l]}/one" "${MNT[f]}/one"
-coherent "${MNT[f]}/two" "${MNT[l]}/two"
+coherent "${MNT[l]}/one" "${MNT[f]}/one" "${MNT[6 - l - f]}/one"
+coherent "${MNT[f]}/two" "${MNT[l]}/two" "${MNT[6 - l - f]}/two"
 
 # The cluster may add entries of its own, and a slow cp may lose the race with
 # the truncation timer. So one of several attempts must take a single entry.
