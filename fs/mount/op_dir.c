@@ -188,7 +188,7 @@ void on_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	r->size = size;
 	r->offset = (uint64_t)offset;
 	r->handle = (void *)(uintptr_t)fi->fh;
-	if (offset == 0 && !r->handle->end_is_fresh && ops_is_born(m)) {
+	if (offset == 0 && !r->handle->end_is_fresh) {
 		request_barrier(r, m->config.reads, rewound_ready);
 		return;
 	}

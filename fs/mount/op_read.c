@@ -83,10 +83,14 @@ static bool passes_name(const char *path, const void *context)
  * nothing. */
 static void lookup_ready(struct request *r, int error, bool fell_back)
 {
+	bool is_born = ops_is_born(r->mount);
 	int found = -fs_lookup(kv_newest(r->mount->kv), r->ino,
 			       buffer_bytes(&r->text), &r->attr);
 
 	(void)fell_back;
+	if (found != 0 && !is_born) {
+		found = ENOENT;
+	}
 	if (error != 0 && error != EINTR && found == 0 &&
 	    table_has_below(r->mount->config.mountpoint, passes_name, r)) {
 		error = 0;
@@ -111,9 +115,8 @@ void on_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 		status_files_lookup(req, dir, name);
 		return;
 	}
-	if (size > LIMIT_NAME_BYTES || !ops_is_born(m)) {
-		fuse_reply_err(req,
-			       size > LIMIT_NAME_BYTES ? ENAMETOOLONG : ENOENT);
+	if (size > LIMIT_NAME_BYTES) {
+		fuse_reply_err(req, ENAMETOOLONG);
 		return;
 	}
 	r = request_new(req);
@@ -139,7 +142,9 @@ static void getattr_reply(struct request *r)
 static void getattr_ready(struct request *r, int error, bool fell_back)
 {
 	(void)fell_back;
-	if (error == 0) {
+	if (error == 0 && !ops_is_born(r->mount)) {
+		r->attr = ops_unborn_root(r->mount);
+	} else if (error == 0) {
 		error = -fs_getattr(kv_newest(r->mount->kv), r->ino, &r->attr);
 	}
 	if (error != 0) {
@@ -154,6 +159,17 @@ enum kv_reads ops_reads_of(const struct mount *m, uint64_t ino)
 	return ino == FS_ROOT && m->config.reads != KV_READS_LOCAL
 		       ? KV_READS_TRIED
 		       : m->config.reads;
+}
+
+static bool knows_leader(struct mount *m)
+{
+	struct kv_status *s = mem_alloc(sizeof *s);
+	bool knows;
+
+	kv_status(m->kv, s);
+	knows = s->leader[0] != '\0';
+	mem_free(s);
+	return knows;
 }
 
 void on_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
@@ -171,9 +187,9 @@ void on_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		r->handle = (void *)(uintptr_t)fi->fh;
 		handle_touch(r->handle);
 	}
-	if (!ops_is_born(m) && ino == FS_ROOT) {
-		r->attr = ops_unborn_root(m);
-		request_reply_attr(r, &r->attr);
+	if (!ops_is_born(m) && !knows_leader(m)) {
+		/* The path to the status files leads through the root. */
+		getattr_ready(r, 0, true);
 		return;
 	}
 	request_barrier(r, ops_reads_of(m, ino), getattr_ready);
