@@ -66,10 +66,13 @@ uint64_t kv_barrier(struct kv *kv, enum kv_reads reads, kv_ready ready,
 	bool fell_back = false;
 	int status = 0;
 
+	if (reads == KV_READS_FRESH) {
+		lease_use(kv);
+	}
 	/* The lease must be read after the request has arrived and before the
 	 * state is read (docs/known-bugs.md, 57). */
 	leased = (reads == KV_READS_FRESH || reads == KV_READS_TRIED) &&
-		 node_lease(kv->node, &index);
+		 (node_lease(kv->node, &index) || lease_covers_all(kv));
 	if (!leased) {
 		index = 0; /* an expired lease gives no index */
 	}

@@ -64,6 +64,7 @@ static struct kv *kv_new(const struct kv_config *config)
 	proposals_init(&kv->proposals);
 	barriers_init(&kv->barriers, kv->timeout_ms);
 	feed_init(&kv->feed);
+	lease_init(&kv->lease);
 	kv->opening = 1;
 	kv->route_lost_ms = kv_now_ms();
 	return kv;
@@ -78,6 +79,7 @@ static void kv_free(struct kv *kv)
 	}
 	applier_deinit(&kv->applier);
 	feed_deinit(&kv->feed);
+	lease_deinit(&kv->lease);
 	holds_deinit(&kv->holds);
 	roster_reset(&kv->roster);
 	if (kv->store != NULL) {
@@ -123,6 +125,7 @@ static int start_node(struct kv *kv)
 
 	if (rc == 0) {
 		state.members = buffer_bytes(&members);
+		lease_start(kv);
 		rc = node_start(kv->node, &state);
 	}
 	buffer_deinit(&members);

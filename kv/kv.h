@@ -148,6 +148,31 @@ bool kv_session_has_ended(struct kv *kv, uint64_t session);
  * or given up. */
 bool kv_session_is_confirmed(struct kv *kv, uint64_t session);
 
+/* --- Read leases (lease.h) ------------------------------------------------ */
+
+uint64_t kv_applied(struct kv *kv);
+/* Is a read of these subjects linearizable without a barrier? `since` is what
+ * kv_applied() returned before the state was read. */
+bool kv_is_fresh(struct kv *kv, const struct kv_subjects *subjects,
+		 uint64_t since);
+/* Return until when the cache may repeat such a read, unless it is told to
+ * revoke one of the subjects; 0: not at all. This takes no lock, so the cache
+ * can hold its own until it has recorded what it will have to revoke. */
+uint64_t kv_lease(struct kv *kv, const struct kv_subjects *subjects,
+		  uint64_t since);
+
+/* Both callbacks run on the event loop and must not block. */
+struct kv_cache {
+	void *context;
+	/* Stop answering reads of these subjects. */
+	void (*revoke)(void *context, const struct kv_subjects *subjects);
+	/* Has everything that revoke() began taken effect? All writes of the
+	 * cluster wait until then, or until the lease ends. */
+	bool (*has_revoked)(void *context);
+};
+/* cache is lent until the next call; NULL: there is none any more. */
+void kv_set_cache(struct kv *kv, const struct kv_cache *cache);
+
 /* --- Watching and holding ------------------------------------------------- */
 
 /* Called on the apply thread for each note that the machine made (kv_note) when

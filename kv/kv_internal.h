@@ -26,6 +26,7 @@
 #include "kv/clock_skew.h"
 #include "kv/hold.h"
 #include "kv/kv.h"
+#include "kv/lease.h"
 #include "kv/propose.h"
 #include "kv/state_file.h"
 #include "raft/node/node.h"
@@ -148,6 +149,7 @@ struct kv {
 	uint64_t unlooked;
 	/* (apply), except for adding and removing watchers. */
 	struct feed feed;
+	struct lease lease;
 	/* The threads run, so damage to the state ends the process. */
 	atomic_bool running;
 	atomic_bool ending; /* long operations must give up */

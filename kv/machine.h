@@ -37,6 +37,14 @@ struct kv_tidy {
 	void (*propose)(const struct kv_tidy *t, struct bytes operation);
 };
 
+/* A subject is a number that the machine chooses for something that can be
+ * read, such as an inode. */
+enum { KV_SUBJECTS_MAX = 5 };
+struct kv_subjects {
+	size_t count;
+	uint64_t at[KV_SUBJECTS_MAX];
+};
+
 struct kv_machine {
 	void *context;
 	/* Apply one operation within b and write its result, at most
@@ -62,6 +70,11 @@ struct kv_machine {
 	 * contain, as a copy does. With its own size these are at most
 	 * LIMIT_ENTRY_BYTES. NULL: always 0. */
 	size_t (*extra_bytes)(void *context, struct bytes operation);
+	/* Name all subjects that the operation may change, whatever state it is
+	 * applied to. Called on the event loop. end_session() must change none.
+	 * NULL: the machine has no subjects. */
+	void (*subjects)(void *context, struct bytes operation,
+			 struct kv_subjects *subjects);
 	/* Write the operation that creates the first state (the root). It must
 	 * not be empty. The first leader proposes it, with its own uid and gid.
 	 * Applying it again must change nothing. */

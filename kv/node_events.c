@@ -487,6 +487,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	if (wake) {
 		node_wake(kv->node);
 	}
+	lease_tick(kv, now);
 	kv_ask(kv, false);
 	return due;
 }
@@ -501,6 +502,8 @@ static void on_failed(void *context, const char *line)
 const struct node_client kv_client = {
 	.take = on_take,
 	.commit = on_commit,
+	.appended = lease_on_appended,
+	.has_revoked = lease_has_revoked,
 	.route = on_route,
 	.read_done = on_read_done,
 	.message = on_message,

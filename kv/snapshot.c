@@ -238,6 +238,7 @@ int kv_on_load(void *context, const char *folder, struct raft_pos pos)
 	if (rc != 0) {
 		return STATUS_CORRUPT;
 	}
+	lease_on_load(kv, pos.index);
 	pthread_mutex_lock(&kv->state_file_lock);
 	rc = load(kv, folder, pos);
 	pthread_mutex_unlock(&kv->state_file_lock);

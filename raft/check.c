@@ -29,8 +29,8 @@
  *       after the end of the log. The configuration before it is older.
  *   R14 The peers are exactly the members of the configuration in force.
  *   R15 The target of a leadership transfer is another voter, and the transfer
- *       lasts at most election_ms. A leader without a vote in a committed
- *       configuration is transferring the leadership.
+ *       ends at most election_ms after the read leases. A leader without a vote
+ *       in a committed configuration is transferring the leadership.
  *   R16 A snapshot that is being loaded ends after the commit index. The node
  *       follows the leader that sent it.
  *   R17 A node under repair is a follower. Only such a node has a proof.
@@ -234,4 +234,5 @@ void raft_check(const struct raft *r)
 	check_saves(r);
 	check_role(r);
 	check_reads(r);
+	lease_grant_check(r);
 }

@@ -5,7 +5,8 @@
  * replicas only for entries of its own term (Raft paper, section 5.4.2; known
  * bug 15). It computes the result from all match indexes each time (known bug
  * 17). An entry may be committed before the leader's own disk has it, but it is
- * applied only after that. */
+ * applied only after that. It is not committed before the holders of read leases
+ * have revoked it (lease.h, RL1). */
 #include "raft/raft_internal.h"
 
 void commit_advance(struct raft *r, raft_index index)
@@ -55,6 +56,7 @@ void commit_count(struct raft *r)
 		}
 	}
 	index = members_agree(r, match_of);
+	index = lease_grant_visible(r, index);
 	if (runs_term(&r->runs, index) == r->hard.term) {
 		commit_advance(r, index);
 	}

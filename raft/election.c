@@ -45,11 +45,20 @@ static bool has_led_alone(const struct raft *r)
 	       r->members_index <= before;
 }
 
+/* May another node hold a read lease from before the restart (lease.h, RL3)? A
+ * removal is not committed before the lease of that member has ended. */
+static bool may_have_granted(const struct raft *r, const struct raft_boot *boot)
+{
+	return boot->leases && !boot->fresh &&
+	       (r->peer_count > 1 ||
+		(r->members_index > 1 && r->members_index > r->commit));
+}
+
 void election_init(struct raft *r, const struct raft_boot *boot)
 {
 	bool founder = boot->fresh || r->members_index <= 1;
 	bool lone = members_is_lone_voter(r) && !repair_is_on(r) &&
-		    (founder || has_led_alone(r));
+		    (founder || has_led_alone(r)) && !may_have_granted(r, boot);
 
 	r->role = RAFT_FOLLOWER;
 	r->reason = RAFT_BECAUSE_STARTED;
@@ -71,6 +80,7 @@ static void leave_role(struct raft *r, enum raft_reason reason)
 	uint32_t i;
 
 	if (r->role == RAFT_LEADER) {
+		lease_grant_on_step_down(r);
 		notes_keep(r);
 		r->counters.step_downs++;
 		read_abandon(r, STATUS_NO_QUORUM);
@@ -83,6 +93,7 @@ static void leave_role(struct raft *r, enum raft_reason reason)
 	r->lease_over = false;
 	r->round_heard = 0;
 	r->reason = reason;
+	lease_hold_end(r);
 }
 
 static void set_term(struct raft *r, raft_term term, raft_id vote)

@@ -42,6 +42,10 @@ enum raft_msg_kind {
 	RAFT_READ,	   /* a follower asks for a read index */
 	RAFT_READ_REPLY,   /* pos.index: the read index, unless rejected */
 	RAFT_TIMEOUT_NOW,  /* leadership transfer: stand for election at once */
+	/* Read leases (lease.h). pos: the last entry that the sender has
+	 * revoked. round: the number of the holder's start, in both. */
+	RAFT_LEASE_REPORT,
+	RAFT_LEASE_GRANT,
 };
 
 /* One flat struct for all kinds. Fields that a kind does not use are 0.
@@ -79,8 +83,13 @@ struct raft_msg {
 	/* APPEND without entries: the sender's note of any one member.
 	 * (Pre-)votes and their replies: its note of the receiver. */
 	struct raft_note note;
+	/* By the holder's clock. LEASE_REPORT: when it asked for a lease.
+	 * LEASE_GRANT: when the lease ends. */
+	raft_ms time;
 	bool reject;
-	bool lease; /* READ: the leader may answer from its lease */
+	/* READ: the leader may answer from its lease. LEASE_REPORT: the sender
+	 * asks for a read lease. */
+	bool lease;
 	/* VOTE: the leader has told the candidate to stand. Voters then grant
 	 * the vote although they have just heard that leader (known bug 59). */
 	bool transfer;

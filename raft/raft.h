@@ -87,6 +87,7 @@ enum raft_event_kind {
 	RAFT_EV_SNAP_SENT,
 	RAFT_EV_SNAP_RECEIVED,
 	RAFT_EV_SNAP_LOADED,
+	RAFT_EV_LEASE,
 };
 
 /* What a peer says when it connects: its term, the end of its log, and its note
@@ -173,6 +174,12 @@ struct raft_event {
 			 * are durably those of the snapshot. */
 			struct raft_pos pos;
 		} snap_loaded;
+		struct {
+			/* From now on the node wants a read lease, or not
+			 * (lease.h). All members must know leases. */
+			bool wanted;
+			bool revoked; /* is every entry of the log revoked? */
+		} lease;
 	};
 };
 
@@ -318,7 +325,8 @@ struct raft_boot {
 	size_t size_count;
 	raft_index commit;  /* saved commit index, at most the log's last */
 	raft_index applied; /* of the state, at most commit */
-	bool fresh; /* the node has never voted or acknowledged an entry */
+	bool fresh;  /* the node has never voted or acknowledged an entry */
+	bool leases; /* the node may have granted read leases */
 	/* What raft_notes() returned before the restart. Missing or outdated
 	 * notes do no harm to a node that has lost nothing. */
 	const struct raft_note *notes;
@@ -353,7 +361,7 @@ size_t raft_acts_max(void);
  * A restarted voter grants no (pre-)vote for election_ms, because it may have
  * promised a lease before it stopped. There are two exceptions: a fresh node,
  * and a node that has been the only voter since the founding, or since before
- * it last won an election.
+ * it last won an election, unless a learner may hold a read lease.
  *
  * A contradiction in `boot`, such as commit > last, is a bug: the driver has
  * verified the log. */

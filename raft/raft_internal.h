@@ -11,6 +11,7 @@
 #ifndef RAFT_RAFT_INTERNAL_H
 #define RAFT_RAFT_INTERNAL_H
 
+#include "raft/lease.h"
 #include "raft/progress.h"
 #include "raft/quorum.h"
 #include "raft/raft.h"
@@ -143,7 +144,8 @@ struct raft {
 	raft_index proof; /* as the leader last named it; 0: not yet */
 
 	raft_ms election_due;
-	raft_ms quiet_until; /* a restarted voter grants no vote before */
+	/* A restarted voter or a former leader grants no vote before. */
+	raft_ms quiet_until;
 	/* The leader that this node last heard, in any term, and when. For
 	 * election_ms after that, the node has promised it to vote for no other
 	 * (Raft thesis, section 6.4.1). */
@@ -168,6 +170,8 @@ struct raft {
 	struct saves saves;
 	struct save_stage stage;
 	struct reads reads;
+	struct lease_grants grants;
+	struct lease_held held;
 	struct raft_counters counters;
 };
 
@@ -274,6 +278,7 @@ bool change_is_leave_due(const struct raft *r);
 /* Leadership transfer. */
 int transfer_propose(struct raft *r, raft_id target);
 bool transfer_is_on(const struct raft *r);
+bool transfer_refuses_proposals(const struct raft *r);
 void transfer_on_lost(struct raft *r, raft_id peer); /* the link to peer */
 void transfer_on_clock(struct raft *r);
 void transfer_flush(struct raft *r); /* after replicate_flush() */

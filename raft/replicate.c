@@ -394,7 +394,7 @@ int replicate_propose(struct raft *r, const uint32_t *sizes, size_t count)
 		bytes += sizes[i];
 	}
 	if (r->role == RAFT_LEADER) {
-		rc = transfer_is_on(r)
+		rc = transfer_refuses_proposals(r)
 			     ? STATUS_PENDING
 			     : take(r, sizes, count, bytes, RAFT_FROM_PROPOSAL);
 	}

@@ -13,6 +13,8 @@ raft_ms raft_deadline(const struct raft *r)
 {
 	raft_ms due = earlier(election_deadline(r), read_deadline(r));
 
+	due = earlier(due, lease_grant_deadline(r));
+	due = earlier(due, lease_hold_deadline(r));
 	return save_stalled(r) ? due : earlier(due, save_overdue_at(r));
 }
 
@@ -64,6 +66,11 @@ void raft_status(const struct raft *r, struct raft_status *status)
 	status->applied = r->applied;
 	status->settled = r->settled;
 	status->lease_until = read_lease_until(r);
+	status->read_lease_until = r->held.until;
+	status->read_lease_binds_until = r->held.binds_until;
+	status->unrevoked =
+		r->held.revoked.index != status->last ||
+		r->held.revoked.term != runs_last_pos(&r->runs).term;
 	status->leader_heard = r->heard;
 	status->voters = voters(r);
 	status->voters_heard = voters_heard(r);
@@ -197,6 +204,10 @@ const char *raft_msg_text(enum raft_msg_kind kind)
 		return "read-reply";
 	case RAFT_TIMEOUT_NOW:
 		return "timeout-now";
+	case RAFT_LEASE_REPORT:
+		return "lease-report";
+	case RAFT_LEASE_GRANT:
+		return "lease-grant";
 	}
 	return "?";
 }

@@ -60,6 +60,12 @@ struct raft_status {
 	/* Before this time the leader may answer reads at `commit` without a
 	 * message to others. 0: there is no lease. */
 	raft_ms lease_until;
+	/* This node's read lease (lease.h): when it ends, until when the leader
+	 * may wait for this node's reports, and whether the log has entries that
+	 * RAFT_EV_LEASE has not called revoked. */
+	raft_ms read_lease_until;
+	raft_ms read_lease_binds_until;
+	bool unrevoked;
 	raft_ms leader_heard; /* follower: when it last heard its leader */
 	uint32_t voters;
 	/* Leader: how many voters, itself included, have answered within the

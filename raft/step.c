@@ -15,7 +15,7 @@ enum {
 	/* For each peer: BURST_MAX appends with entries, two without, and two
 	 * more for a snapshot, a vote request or a reply. */
 	ACTS_PER_PEER = BURST_MAX + 4,
-	ACTS_MAX = LIMIT_PEERS * ACTS_PER_PEER + LIMIT_READS + 8,
+	ACTS_MAX = LIMIT_PEERS * ACTS_PER_PEER + LIMIT_READS + 9,
 };
 /* No correct peer sends a term or an index above these. Below them no sum
  * overflows. */
@@ -89,6 +89,7 @@ struct raft *raft_init(void *memory, const struct raft_config *config,
 	r->repair = boot->repair;
 	members_init(r, boot);
 	read_init(r);
+	r->held.start = r->reads.number; /* which differs at each start */
 	notes_init(r, boot);
 	election_init(r, boot);
 	raft_check(r);
@@ -133,7 +134,8 @@ static bool is_asking(const struct raft_msg *m)
 static bool is_leading(const struct raft *r, const struct raft_msg *m)
 {
 	return m->from == r->leader &&
-	       (m->kind == RAFT_READ_REPLY || m->kind == RAFT_TIMEOUT_NOW);
+	       (m->kind == RAFT_READ_REPLY || m->kind == RAFT_TIMEOUT_NOW ||
+		m->kind == RAFT_LEASE_GRANT);
 }
 
 static bool is_plausible(struct raft *r, const struct raft_msg *m)
@@ -198,6 +200,12 @@ static void on_current(struct raft *r, const struct raft_event *ev)
 		break;
 	case RAFT_TIMEOUT_NOW:
 		election_on_timeout_now(r, m);
+		break;
+	case RAFT_LEASE_REPORT:
+		lease_grant_on_report(r, m);
+		break;
+	case RAFT_LEASE_GRANT:
+		lease_hold_on_grant(r, m);
 		break;
 	default:
 		r->counters.messages_ignored++;
@@ -316,6 +324,9 @@ static int on_event(struct raft *r, const struct raft_event *ev)
 	case RAFT_EV_SNAP_LOADED:
 		snapshot_on_loaded(r, ev->snap_loaded.pos);
 		break;
+	case RAFT_EV_LEASE:
+		lease_hold_on_event(r, ev);
+		break;
 	case RAFT_EV_CHANGE:
 		return change_propose(r, ev->change.members, ev->change.size);
 	case RAFT_EV_TRANSFER:
@@ -367,6 +378,8 @@ int raft_step(struct raft *r, const struct raft_event *ev, struct raft_out *out)
 	rc = on_event(r, ev);
 	members_tell(r);
 	election_on_clock(r);
+	lease_hold_flush(r);
+	lease_grant_on_clock(r);
 	read_flush(r);
 	replicate_flush(r);
 	transfer_flush(r);

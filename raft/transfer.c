@@ -7,7 +7,11 @@
  *      '----------------------------'------------------------------------'
  *        election_ms passed, the link or the target's vote lost
  *
- * During a transfer the leader accepts no proposals. TIMEOUT_NOW tells the
+ * First the read leases that the leader has granted run out (lease.h, RL3). It
+ * renews none, and works as usual meanwhile. The time for the transfer begins
+ * when the last one has ended.
+ *
+ * From then on the leader accepts no proposals. TIMEOUT_NOW tells the
  * target to stand at once. The target needs no pre-votes, and voters grant
  * their votes even if they have just heard the leader (docs/known-bugs.md, 59).
  * The lease assumes that voters refuse then. So the leader gives it up with
@@ -29,6 +33,11 @@
 bool transfer_is_on(const struct raft *r)
 {
 	return r->transfer.target != 0;
+}
+
+bool transfer_refuses_proposals(const struct raft *r)
+{
+	return transfer_is_on(r) && !lease_grant_is_out(r);
 }
 
 /* Is this leader no voter in a committed configuration? */
@@ -75,8 +84,10 @@ static const struct progress *best(const struct raft *r)
 
 static void begin(struct raft *r, raft_id target)
 {
+	raft_ms start = lease_grant_is_out(r) ? r->grants.until : r->now;
+
 	r->transfer.target = target;
-	r->transfer.until = r->now + r->config.election_ms;
+	r->transfer.until = start + r->config.election_ms;
 	r->transfer.told = false;
 }
 
@@ -137,7 +148,7 @@ void transfer_flush(struct raft *r)
 	if (is_removed(r) && !transfer_is_on(r)) {
 		begin(r, best(r)->id);
 	}
-	if (!transfer_is_on(r) || r->transfer.told) {
+	if (!transfer_refuses_proposals(r) || r->transfer.told) {
 		return;
 	}
 	p = members_find(r, r->transfer.target);
@@ -155,6 +166,9 @@ void transfer_flush(struct raft *r)
 
 raft_ms transfer_deadline(const struct raft *r)
 {
+	if (transfer_is_on(r) && lease_grant_is_out(r)) {
+		return r->grants.until;
+	}
 	if (transfer_is_on(r) || (r->lease_over && election_may_renew(r))) {
 		return r->transfer.until;
 	}

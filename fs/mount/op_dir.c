@@ -72,7 +72,7 @@ void on_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		opendir_ready(r, 0, true);
 		return;
 	}
-	request_barrier(r, ops_reads_of(m, ino), opendir_ready);
+	ops_await_inode(r, opendir_ready);
 }
 
 /* --- readdir -------------------------------------------------------------- */

@@ -64,7 +64,6 @@ static void open_ready(struct request *r, int error, bool fell_back)
 
 void on_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-	struct mount *m = mount_of(req);
 	struct request *r;
 
 	if (status_files_owns(ino)) {
@@ -74,7 +73,7 @@ void on_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	r = request_new(req);
 	r->ino = ino;
 	r->fi = *fi;
-	request_barrier(r, m->config.reads, open_ready);
+	ops_await_inode(r, open_ready);
 }
 
 /* --- create --------------------------------------------------------------- */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests that read. Each waits for a barrier, then uses the newest applied
- * state. */
+/* Requests that read. Each waits for a barrier unless the read lease covers it,
+ * and then uses the newest applied state. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -9,6 +9,7 @@
 #include "fs/mount/caller.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
+#include "fs/tree/subject.h"
 
 bool ops_is_born(struct mount *m)
 {
@@ -40,7 +41,43 @@ struct fs_attr ops_unborn_root(const struct mount *m)
 	return attr;
 }
 
+/* The root does not make the node want a lease, because whoever only polls the
+ * status passes through it. */
+static bool is_covered(struct mount *m, uint64_t ino)
+{
+	struct kv_subjects subjects = fs_subjects_of_inode(ino);
+	uint64_t since = kv_applied(m->kv);
+
+	return m->config.reads == KV_READS_FRESH &&
+	       (ino == FS_ROOT ? kv_lease(m->kv, &subjects, since) != 0
+			       : kv_is_fresh(m->kv, &subjects, since));
+}
+
+void ops_await_inode(struct request *r,
+		     void (*ready)(struct request *r, int error,
+				   bool fell_back))
+{
+	if (is_covered(r->mount, r->ino)) {
+		ready(r, 0, false);
+	} else {
+		request_barrier(r, ops_reads_of(r->mount, r->ino), ready);
+	}
+}
+
 /* --- lookup --------------------------------------------------------------- */
+
+/* Return 0 or a positive errno. */
+static int look_up(struct request *r)
+{
+	struct mount *m = r->mount;
+
+	r->since = kv_applied(m->kv);
+	if (!ops_is_born(m)) {
+		return ENOENT;
+	}
+	return -fs_lookup(kv_newest(m->kv), r->ino, buffer_bytes(&r->text),
+			  &r->attr);
+}
 
 static void lookup_reply(struct request *r)
 {
@@ -49,6 +86,15 @@ static void lookup_reply(struct request *r)
 	sqlite_files_learn(&r->mount->sqlite_files, r->attr.ino,
 			   buffer_bytes(&r->text));
 	request_reply_entry(r, &r->attr);
+}
+
+static void lookup_end(struct request *r, int error)
+{
+	if (error != 0) {
+		request_reply_error(r, error);
+	} else {
+		request_cohere(r, lookup_reply);
+	}
 }
 
 /* Does this path, which begins at the root, contain the name of a LOOKUP?
@@ -83,26 +129,34 @@ static bool passes_name(const char *path, const void *context)
  * nothing. */
 static void lookup_ready(struct request *r, int error, bool fell_back)
 {
-	bool is_born = ops_is_born(r->mount);
-	int found = -fs_lookup(kv_newest(r->mount->kv), r->ino,
-			       buffer_bytes(&r->text), &r->attr);
+	int found = look_up(r);
 
 	(void)fell_back;
-	if (found != 0 && !is_born) {
-		found = ENOENT;
-	}
 	if (error != 0 && error != EINTR && found == 0 &&
 	    table_has_below(r->mount->config.mountpoint, passes_name, r)) {
 		error = 0;
 	}
+	lookup_end(r, error != 0 ? error : found);
+}
+
+/* Answer if the lease covers the look-up. That depends on what it finds. */
+static bool lookup_by_lease(struct request *r)
+{
+	int error = look_up(r);
+	struct kv_subjects subjects = {0};
+
 	if (error == 0) {
-		error = found;
+		subjects = fs_subjects_of_inode(r->attr.ino);
+	} else if (error != ENOENT) {
+		return false;
 	}
-	if (error != 0) {
-		request_reply_error(r, error);
-		return;
+	subjects.at[subjects.count++] =
+		fs_subject_of_name(r->ino, buffer_bytes(&r->text));
+	if (!kv_is_fresh(r->mount->kv, &subjects, r->since)) {
+		return false;
 	}
-	request_cohere(r, lookup_reply);
+	lookup_end(r, error);
+	return true;
 }
 
 void on_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
@@ -122,7 +176,9 @@ void on_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 	r = request_new(req);
 	r->ino = dir;
 	buffer_append(&r->text, name, size);
-	request_barrier(r, m->config.reads, lookup_ready);
+	if (m->config.reads != KV_READS_FRESH || !lookup_by_lease(r)) {
+		request_barrier(r, m->config.reads, lookup_ready);
+	}
 }
 
 /* --- getattr -------------------------------------------------------------- */
@@ -192,7 +248,7 @@ void on_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		getattr_ready(r, 0, true);
 		return;
 	}
-	request_barrier(r, ops_reads_of(m, ino), getattr_ready);
+	ops_await_inode(r, getattr_ready);
 }
 
 /* --- readlink ------------------------------------------------------------- */
@@ -317,7 +373,7 @@ void on_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	if (r->fills_pages) {
 		r->dropped_ms = handles_filling(&m->handles, ino, kv_now_ms());
 	}
-	request_barrier(r, m->config.reads, read_ready);
+	ops_await_inode(r, read_ready);
 }
 
 /* --- statfs --------------------------------------------------------------- */

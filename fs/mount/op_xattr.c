@@ -106,7 +106,7 @@ void on_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 	r->ino = ino;
 	r->size = size;
 	buffer_append_bytes(&r->text, bytes_of_text(name));
-	request_barrier(r, ops_reads_of(m, ino), get_ready);
+	ops_await_inode(r, get_ready);
 }
 
 /* Copy the names in r->text that the caller may see. */

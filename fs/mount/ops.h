@@ -19,6 +19,11 @@ struct fs_attr ops_unborn_root(const struct mount *m);
  * answer without a quorum and while this node catches up, because `.raftfs` and
  * statfs are reached through it. */
 enum kv_reads ops_reads_of(const struct mount *m, uint64_t ino);
+/* As request_barrier() in that mode, for a request that reads only r->ino. It
+ * does not wait for changes of other inodes. */
+void ops_await_inode(struct request *r,
+		     void (*ready)(struct request *r, int error,
+				   bool fell_back));
 
 /* Is the attribute certainly absent in the newest applied state? */
 bool ops_lacks_xattr(struct mount *m, uint64_t ino, const char *name);

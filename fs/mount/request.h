@@ -71,6 +71,7 @@ struct request {
 	struct fs_op op;
 	struct buffer text; /* owns what op points to, if r has to wait */
 	struct fs_attr attr;
+	uint64_t since; /* kv_applied() before attr was read */
 	struct locker_call call;
 };
 

@@ -2,6 +2,7 @@
 /* machine.c - the callbacks that kv/machine.h asks for. */
 #include "fs/tree/change.h"
 #include "fs/tree/orphan.h"
+#include "fs/tree/subject.h"
 
 static int (*const operations[])(struct change *c) = {
 	[FS_OP_BIRTH] = op_birth,	[FS_OP_CREATE] = op_create,
@@ -139,6 +140,18 @@ static size_t extra_bytes(void *context, struct bytes operation)
 	return op.kind == FS_OP_COPY ? op_copy_bytes_max(&op) : 0;
 }
 
+/* An operation that does not decode changes nothing. */
+static void subjects(void *context, struct bytes operation,
+		     struct kv_subjects *changed)
+{
+	struct fs_op op;
+
+	(void)context;
+	if (fs_op_decode(operation, &op) == 0) {
+		*changed = fs_subjects_of_op(&op);
+	}
+}
+
 /* Encode the operation that makes the root. The context contains the uid and
  * gid that fs_machine() was given. */
 static void birth(void *context, struct buffer *operation)
@@ -171,6 +184,7 @@ void fs_machine(uint32_t uid, uint32_t gid, struct kv_machine *machine)
 		.end_session = end_session,
 		.adds = adds,
 		.extra_bytes = extra_bytes,
+		.subjects = subjects,
 		.birth = birth,
 		.tidy = tidy,
 	};

@@ -147,6 +147,9 @@ static void carry_save(struct node *n, const struct raft_act *act)
 	for (size_t i = 0; i < count; i++) {
 		tail_append(&n->tail, entries[i]);
 	}
+	if (count > 0 && n->client->appended != NULL) {
+		n->client->appended(n->context, entries, count);
+	}
 	saver_save(n->saver, act->save.seq, &record);
 }
 
@@ -472,6 +475,9 @@ static void arm(struct node *n)
 	if (n->ending.hand_over_until != 0 && n->ending.hand_over_until < due) {
 		due = n->ending.hand_over_until;
 	}
+	if (n->lease.retry_due != 0 && n->lease.retry_due < due) {
+		due = n->lease.retry_due;
+	}
 	if (member_request_due(n) < due) {
 		due = member_request_due(n);
 	}
@@ -537,6 +543,7 @@ void drive_turn(struct node *n)
 		deliver_turn(n);
 		propose_turn(n);
 		member_request_turn(n);
+		read_lease_turn(n);
 		deliver_turn(n);
 		apply_retention(n);
 		tail_trim(&n->tail, n->raft.saved);

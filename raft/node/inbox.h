@@ -34,6 +34,7 @@ struct inbox {
 	atomic_bool poked; /* it was used since the loop last looked */
 	atomic_bool stop;
 	atomic_bool proposals;
+	atomic_bool wants_lease;
 	atomic_bool stalled; /* the delivery waits for node_applied() */
 	_Atomic raft_index applied;
 	_Atomic raft_index flushed;

@@ -115,6 +115,7 @@ void log_configurations_boot(const struct node *n, struct raft_boot *boot)
 	boot->before.index = c->before_index;
 	if (c->index > 0) {
 		config_members(&c->now, &boot->members);
+		boot->leases = c->now.level >= LEVEL_LEASES;
 	}
 	if (c->before_index > 0) {
 		config_members(&c->before, &boot->before.members);

@@ -291,8 +291,17 @@ static bool leave(struct node *n)
 	}
 	log_info("handing over to %s",
 		 peers_name_of(n, n->raft.transfer_target));
-	n->ending.hand_over_until = clock_ms() + HAND_OVER_MS;
+	n->ending.hand_over_until =
+		clock_ms() + n->options.core.lease_ms + HAND_OVER_MS;
 	return true;
+}
+
+/* A follower that left with a read lease would stop all writes until the lease
+ * ends. So it stays for that time. */
+static bool is_stop_due(const struct node *n)
+{
+	return atomic_load(&n->inbox.stop) && n->ending.hand_over_until == 0 &&
+	       (node_leads(n) || n->ending.failed || !read_lease_binds(n));
 }
 
 static void on_wake(uv_async_t *wake)
@@ -303,8 +312,7 @@ static void on_wake(uv_async_t *wake)
 		return;
 	}
 	atomic_store(&n->inbox.poked, false); /* before anything is read */
-	if (atomic_load(&n->inbox.stop) && n->ending.hand_over_until == 0 &&
-	    !leave(n)) {
+	if (is_stop_due(n) && !leave(n)) {
 		stop(n);
 		return;
 	}
@@ -315,6 +323,9 @@ static void on_wake(uv_async_t *wake)
  * the other one leads. */
 void node_leave_turn(struct node *n)
 {
+	if (is_stop_due(n)) {
+		inbox_poke(n);
+	}
 	if (n->ending.hand_over_until == 0 || n->ending.stopped) {
 		return;
 	}

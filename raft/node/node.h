@@ -13,6 +13,7 @@
 #define RAFT_NODE_NODE_H
 
 #include "raft/log/entry.h"
+#include "raft/membership/level.h"
 #include "raft/membership/member_change.h"
 #include "raft/raft.h"
 
@@ -46,6 +47,14 @@ struct node_client {
 	 * each exactly once. The references are given, the array is
 	 * borrowed. */
 	void (*commit)(void *context, struct entry **entries, size_t count);
+	/* These entries now end the log, and the client begins to revoke them
+	 * (raft/lease.h). They are borrowed, and may be truncated later. Both
+	 * callbacks may be NULL if the client never wants a read lease. */
+	void (*appended)(void *context, struct entry *const *entries,
+			 size_t count);
+	/* Are all entries of the log revoked? If not, the node asks again in a
+	 * millisecond. */
+	bool (*has_revoked)(void *context);
 	/* The route for proposals has changed; `open` says whether a leader can
 	 * be reached. Entries taken before this call and not committed yet may
 	 * be lost, so take() should offer them again. */
@@ -238,8 +247,8 @@ bool node_is_alone(const struct node *node, const struct node_state *state);
  * commit index, which is sometimes saved later than the state. state is
  * borrowed. STATUS_CORRUPT: the state does not fit the log. */
 MUST_USE int node_start(struct node *node, const struct node_state *state);
-/* Stop the threads. A leader first tries for up to a second to hand over. On
- * return no callback runs or will run. Blocks. */
+/* Stop the threads. Read leases run out first, and a leader then tries for up to
+ * a second to hand over. On return no callback runs or will run. Blocks. */
 void node_stop(struct node *node);
 /* Free the node, after node_stop() or instead of node_start(). If a cluster has
  * refused the node before it became a member, a data folder that was new is
@@ -265,6 +274,12 @@ void node_read_index(struct node *node, uint64_t ticket, bool lease);
  * is set: a read is linearizable once that entry is applied. Otherwise *index
  * is not changed. This needs no message and no lock. */
 bool node_lease(const struct node *node, raft_index *index);
+/* (any) Begin or cease to ask for a read lease. The client may want one only
+ * when it has applied LEVEL_LEASES. */
+void node_want_read_lease(struct node *node, bool wanted);
+/* (any) Return when this node's read lease ends; 0: it has none now. Until then
+ * no entry is committed that has_revoked() has not covered. */
+raft_ms node_read_lease(const struct node *node);
 /* (any) Send at most 64 KiB to the member with the id `to`. The message may be
  * lost. */
 void node_send(struct node *node, raft_id to, struct bytes message);

@@ -48,7 +48,8 @@
 #include "raft/transport/wire.h"
 
 enum {
-	/* How long a leader that stops tries to hand over. */
+	/* How long a leader that stops tries to hand over, once the read leases
+	 * have ended. */
 	HAND_OVER_MS = 1000,
 	/* A leader with a full disk hands over only to a voter that lacks at
 	 * most this many committed entries. */
@@ -132,6 +133,12 @@ struct node_contact {
 	raft_ms unled;
 };
 
+/* The read lease (read_lease.c). */
+struct node_read_lease {
+	bool wanted;	   /* as the core was last told */
+	raft_ms retry_due; /* ask has_revoked() again then; 0: no need */
+};
+
 /* Working space for one event. */
 struct node_scratch {
 	struct wire_message message;
@@ -150,6 +157,7 @@ struct node_published {
 	/* For node_lease(). lease_commit is stored before lease_until. */
 	_Atomic raft_index lease_commit;
 	_Atomic raft_ms lease_until;
+	_Atomic raft_ms read_lease_until;
 	pthread_mutex_t mutex; /* protects `status` */
 	struct node_status status;
 };
@@ -186,6 +194,7 @@ struct node {
 	struct raft_out out;
 	struct raft_status raft; /* after the last step */
 	struct raft_status role_logged;
+	struct node_read_lease lease;
 
 	/* The way of an entry, from its proposal until it is dropped. */
 	struct route route;
@@ -240,6 +249,11 @@ void start_fail(struct node *n, const char *line);
 bool node_leads(const struct node *n);
 /* Stop the node once another one leads. */
 void node_leave_turn(struct node *n);
+
+/* read_lease.c */
+void read_lease_turn(struct node *n);
+/* May the leader still wait for this node to revoke entries? */
+bool read_lease_binds(const struct node *n);
 
 /* node_status.c */
 void node_status_publish_lease(struct node *n);

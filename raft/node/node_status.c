@@ -17,6 +17,7 @@ void node_status_publish_lease(struct node *n)
 			      memory_order_relaxed);
 	atomic_store_explicit(&n->published.lease_until, n->raft.lease_until,
 			      memory_order_release);
+	atomic_store(&n->published.read_lease_until, n->raft.read_lease_until);
 }
 
 bool node_lease(const struct node *n, raft_index *index)

@@ -81,6 +81,10 @@ void trace_event(struct buffer *out, const struct raft_event *ev)
 			      (big)ev->snap_received.pos.index,
 			      (big)ev->snap_received.pos.term);
 		return;
+	case RAFT_EV_LEASE:
+		buffer_printf(out, "lease wanted=%d revoked=%d",
+			      ev->lease.wanted, ev->lease.revoked);
+		return;
 	case RAFT_EV_SNAP_LOADED:
 		buffer_printf(out, "snapshot loaded pos=%llu/%llu",
 			      (big)ev->snap_loaded.pos.index,

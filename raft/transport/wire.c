@@ -141,6 +141,7 @@ void wire_encode_core(struct buffer *out, const struct raft_msg *msg,
 	message.round = msg->round;
 	message.repair = msg->repair;
 	message.proof = msg->proof;
+	message.time = msg->time;
 	message.reject = msg->reject;
 	message.lease = msg->lease;
 	message.transfer = msg->transfer;

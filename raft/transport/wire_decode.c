@@ -256,13 +256,14 @@ static bool decode_core(pb_istream_t *stream, struct wire_message *out)
 	message.entries.funcs.decode = decode_entry;
 	message.entries.arg = out;
 	if (!pb_decode(stream, raft_Core_fields, &message) ||
-	    message.kind <= RAFT_MSG_NONE || message.kind > RAFT_TIMEOUT_NOW ||
+	    message.kind <= RAFT_MSG_NONE || message.kind > RAFT_LEASE_GRANT ||
 	    message.from == 0 || message.to == 0 ||
 	    !number_valid(message.term) || message.term == 0 ||
 	    !number_valid(message.pos_term) ||
 	    !number_valid(message.pos_index) || !number_valid(message.last) ||
 	    !number_valid(message.commit) || !number_valid(message.settled) ||
-	    !number_valid(message.proof) || !note_valid(&message.note)) {
+	    !number_valid(message.proof) || !number_valid(message.time) ||
+	    !note_valid(&message.note)) {
 		return false;
 	}
 	out->core = (struct raft_msg){
@@ -277,6 +278,7 @@ static bool decode_core(pb_istream_t *stream, struct wire_message *out)
 		.round = message.round,
 		.repair = message.repair,
 		.proof = message.proof,
+		.time = message.time,
 		.reject = message.reject,
 		.lease = message.lease,
 		.transfer = message.transfer,

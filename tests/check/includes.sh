@@ -48,12 +48,12 @@ kv ^kv/
 	system ^errno\.h$
 tree ^fs/tree/
 	project ^(fs/tree|proto|base)/ ^kv/(batch|machine)\.h$
-	library pb uthash
+	library pb uthash xxhash
 	system ^(time|pthread|threads|unistd|fcntl|signal|poll)\.h$
 	system ^sys/(time|random|socket)\.h$
 mount ^fs/mount/
 	project ^(fs/mount|proto|base)/ ^fs/control/control\.h$
-	project ^fs/tree/(tree|lock)\.h$ ^kv/(kv|batch|machine)\.h$
+	project ^fs/tree/(tree|lock|subject)\.h$ ^kv/(kv|batch|machine)\.h$
 	library fuse uthash
 control ^fs/control/
 	project ^(fs/control|proto|base)/ ^fs/tree/(tree|capacity|lock|paths)\.h$

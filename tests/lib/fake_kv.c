@@ -452,6 +452,32 @@ void kv_view_close(struct kv *kv, struct kv_view *view)
 	add(kv, &kv->views, -1);
 }
 
+/* --- kv.h: there is never a read lease ------------------------------------ */
+
+uint64_t kv_applied(struct kv *kv)
+{
+	(void)kv;
+	return 0;
+}
+
+uint64_t kv_lease(struct kv *kv, const struct kv_subjects *subjects,
+		  uint64_t since)
+{
+	(void)kv, (void)subjects, (void)since;
+	return 0;
+}
+
+bool kv_is_fresh(struct kv *kv, const struct kv_subjects *subjects,
+		 uint64_t since)
+{
+	return kv_lease(kv, subjects, since) != 0;
+}
+
+void kv_set_cache(struct kv *kv, const struct kv_cache *cache)
+{
+	(void)kv, (void)cache;
+}
+
 /* --- kv.h: everything else ------------------------------------------------ */
 
 /* No other node changes anything. */

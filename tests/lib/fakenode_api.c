@@ -165,6 +165,18 @@ void node_read_index(struct node *n, uint64_t ticket, bool lease)
 	pthread_mutex_unlock(&n->lock);
 }
 
+void node_want_read_lease(struct node *node, bool wanted)
+{
+	(void)node;
+	(void)wanted;
+}
+
+raft_ms node_read_lease(const struct node *node)
+{
+	(void)node;
+	return 0;
+}
+
 bool node_lease(const struct node *node, raft_index *index)
 {
 	/* Cast away const: the fake node is mutable. */

@@ -67,6 +67,13 @@ void print_message(FILE *out, const struct raft_msg *m)
 			fprintf(out, " index %llu", (ull)m->pos.index);
 		}
 		break;
+	case RAFT_LEASE_REPORT:
+		fprintf(out, " revoked %llu%s", (ull)m->pos.index,
+			m->lease ? " asks" : "");
+		break;
+	case RAFT_LEASE_GRANT:
+		fprintf(out, " until %llu", (ull)m->time);
+		break;
 	case RAFT_TIMEOUT_NOW:
 	case RAFT_MSG_NONE:
 		break;

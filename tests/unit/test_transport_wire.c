@@ -268,7 +268,7 @@ static void message_of_an_unknown_kind_is_refused(void **state)
 	struct raft_msg msg = append_message(10, 10);
 	(void)state;
 
-	msg.kind = (enum raft_msg_kind)(RAFT_TIMEOUT_NOW + 1);
+	msg.kind = (enum raft_msg_kind)(RAFT_LEASE_GRANT + 1);
 	assert_int_equal(through(&msg, NULL, 0), STATUS_MALFORMED);
 	msg.kind = RAFT_MSG_NONE;
 	assert_int_equal(through(&msg, NULL, 0), STATUS_MALFORMED);

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/tree/subject.h"
+
+#include <xxhash.h>
+
+uint64_t fs_subject_of_name(uint64_t dir, struct bytes name)
+{
+	return XXH3_64bits_withSeed(name.data, name.size, dir) | 1ULL << 63;
+}
+
+struct kv_subjects fs_subjects_of_inode(uint64_t ino)
+{
+	return (struct kv_subjects){2, {ino, FS_SUBJECT_ANY_NAMED}};
+}
+
+static void add(struct kv_subjects *s, uint64_t subject)
+{
+	CHECK(s->count < KV_SUBJECTS_MAX);
+	s->at[s->count++] = subject;
+}
+
+static void add_name(struct kv_subjects *s, uint64_t dir, struct bytes name)
+{
+	add(s, dir);
+	add(s, fs_subject_of_name(dir, name));
+}
+
+struct kv_subjects fs_subjects_of_op(const struct fs_op *op)
+{
+	struct kv_subjects s = {0};
+
+	switch (op->kind) {
+	case FS_OP_BIRTH:
+		add(&s, FS_ROOT);
+		break;
+	case FS_OP_CREATE:
+	case FS_OP_MKDIR:
+	case FS_OP_SYMLINK:
+	case FS_OP_MKNOD:
+		add_name(&s, op->dir, op->name);
+		if (op->flags & FS_TRUNCATE) {
+			add(&s, FS_SUBJECT_ANY_NAMED);
+		}
+		break;
+	case FS_OP_LINK:
+		add_name(&s, op->dir, op->name);
+		add(&s, op->ino);
+		break;
+	case FS_OP_RENAME:
+		add_name(&s, op->dir, op->name);
+		add_name(&s, op->new_dir, op->new_name);
+		add(&s, FS_SUBJECT_ANY_NAMED);
+		break;
+	case FS_OP_UNLINK:
+	case FS_OP_RMDIR:
+	case FS_OP_SET:
+		add_name(&s, op->dir, op->name);
+		add(&s, FS_SUBJECT_ANY_NAMED);
+		break;
+	case FS_OP_WRITE:
+	case FS_OP_SETATTR:
+	case FS_OP_ALLOCATE:
+	case FS_OP_PUNCH:
+	case FS_OP_ZERO:
+	case FS_OP_COPY:
+	case FS_OP_SETXATTR:
+	case FS_OP_REMOVEXATTR:
+		add(&s, op->ino);
+		break;
+	case FS_OP_PURGE:
+	case FS_OP_LOCK:
+	case FS_OP_WITHDRAW:
+	case FS_OP_RELEASE:
+	case FS_OP_GRANT:
+	case FS_OP_LIMITS:
+		break;
+	}
+	return s;
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* read_lease.c - connects the core's read lease (raft/lease.h) with the client,
+ * which wants it and revokes entries. */
+#include "base/clock.h"
+#include "raft/node/node_internal.h"
+
+raft_ms node_read_lease(const struct node *n)
+{
+	raft_ms until = atomic_load(&n->published.read_lease_until);
+
+	return until != 0 && clock_ms() < until ? until : 0;
+}
+
+void node_want_read_lease(struct node *n, bool wanted)
+{
+	if (atomic_exchange(&n->inbox.wants_lease, wanted) != wanted) {
+		inbox_poke(n);
+	}
+}
+
+bool read_lease_binds(const struct node *n)
+{
+	return clock_ms() < n->raft.read_lease_binds_until;
+}
+
+void read_lease_turn(struct node *n)
+{
+	bool wanted = atomic_load(&n->inbox.wants_lease) &&
+		      !atomic_load(&n->inbox.stop);
+	struct raft_event ev = {.kind = RAFT_EV_LEASE, .lease.wanted = wanted};
+
+	n->lease.retry_due = 0;
+	if (n->raft.unrevoked && (wanted || read_lease_binds(n))) {
+		ev.lease.revoked = n->client->has_revoked(n->context);
+		n->lease.retry_due = ev.lease.revoked ? 0 : n->now + 1;
+	}
+	if (ev.lease.revoked || wanted != n->lease.wanted) {
+		n->lease.wanted = wanted;
+		(void)drive_step(n, &ev);
+	}
+}
