@@ -122,6 +122,38 @@ bool caller_waits_for_ofd_lock(pid_t pid)
 	return call.number == SYS_fcntl && call.arguments[1] == F_OFD_SETLKW;
 }
 
+bool caller_opens(pid_t pid)
+{
+	struct call call = call_of(pid, LOOKS);
+
+#ifdef SYS_open
+	if (call.number == SYS_open || call.number == SYS_creat) {
+		return true;
+	}
+#endif
+	return call.number == SYS_openat || call.number == SYS_openat2;
+}
+
+/* /proc/PID/stat has both answers, but waits while the thread is in execve(2).
+ * State D may be a wait for memory while the thread takes a reply. */
+uint64_t caller_progress(pid_t pid)
+{
+	static const char key[] = "\nState:\t";
+	char text[256];
+	const char *line;
+
+	if (!read_proc(pid, "status", text, sizeof text)) {
+		return kill(pid, 0) != 0 && errno == ESRCH ? UINT64_MAX : 0;
+	}
+	line = strstr(text, key);
+	if (line != NULL && strchr("RD", line[strlen(key)]) == NULL) {
+		return UINT64_MAX;
+	}
+	return read_proc(pid, "schedstat", text, sizeof text)
+		       ? strtoull(text, NULL, 10) / 1000000
+		       : 0;
+}
+
 pid_t caller_process(pid_t pid)
 {
 	static const char key[] = "\nTgid:";

@@ -10,6 +10,7 @@
 #define FS_MOUNT_CALLER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 /* Is it in sendfile(2), splice(2) or copy_file_range(2)? If hidden: yes. */
@@ -33,5 +34,10 @@ bool caller_waits_for_ofd_lock(pid_t pid);
 pid_t caller_process(pid_t pid);
 /* Get the name of its program. If hidden: "". */
 void caller_name(pid_t pid, char *name, size_t size);
+/* Is the thread known to be in open(2)? */
+bool caller_opens(pid_t pid);
+/* Return UINT64_MAX if the thread sleeps or has ended. Otherwise return the
+ * milliseconds of processor time that it has used, or 0 if they are hidden. */
+uint64_t caller_progress(pid_t pid);
 
 #endif

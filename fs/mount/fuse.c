@@ -26,6 +26,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/status.h"
+#include "fs/mount/caching.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/init.h"
 #include "fs/mount/mount_point.h"
@@ -37,10 +38,15 @@ enum { DRAIN_SECONDS = 3, NUDGE_NS = 10000000 };
 
 /* --- What needs no file of its own ---------------------------------------- */
 
-/* Inode numbers are never reused, so most lookups need not be counted. */
+static void forget(struct mount *m, uint64_t ino, uint64_t count)
+{
+	attr_cache_forget(m->attrs, ino, count);
+	sqlite_files_forget(&m->sqlite_files, ino, count);
+}
+
 static void on_forget(fuse_req_t req, fuse_ino_t ino, uint64_t count)
 {
-	sqlite_files_forget(&mount_of(req)->sqlite_files, ino, count);
+	forget(mount_of(req), ino, count);
 	fuse_reply_none(req);
 }
 
@@ -48,8 +54,7 @@ static void on_forget_multi(fuse_req_t req, size_t count,
 			    struct fuse_forget_data *forgets)
 {
 	for (size_t i = 0; i < count; i++) {
-		sqlite_files_forget(&mount_of(req)->sqlite_files,
-				    forgets[i].ino, forgets[i].nlookup);
+		forget(mount_of(req), forgets[i].ino, forgets[i].nlookup);
 	}
 	fuse_reply_none(req);
 }
@@ -91,6 +96,7 @@ static const struct fuse_lowlevel_ops operations = {
 	.fsync = on_fsync,
 	.opendir = on_opendir,
 	.readdir = on_readdir,
+	.readdirplus = on_readdirplus,
 	.releasedir = on_releasedir,
 	.fsyncdir = on_fsyncdir,
 	.statfs = on_statfs,
@@ -428,6 +434,7 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	workers_start(&m->workers);
 	notify_start(&m->notify, m);
 	kv_watch(m->kv, notify_noted, m);
+	caching_start(m);
 	ops_start_locker(m);
 	thread_start(&m->timer, "raftfs-timer", gate_timer, m);
 	start_serving(m);
@@ -511,6 +518,7 @@ void mount_close(struct mount *m)
 	stop_serving(m);
 	drain(m, false); /* what arrived meanwhile; it has deadlines */
 	workers_stop(&m->workers);
+	caching_stop(m);
 	locker_free(m->locker);
 	notify_deinit(&m->notify);
 	if (table_is_gone(&m->watch)) {

@@ -6,7 +6,9 @@
  * node would see that. So the kernel sends OPEN and then, within the same
  * system call and thus from the same thread, SETATTR with size 0 and without a
  * handle. truncate(2) sends the same SETATTR, but looks up the name first
- * (LOOKUP). Where thread ids do not distinguish threads, one can be mistaken
+ * (LOOKUP). If the name is cached, it still checks the permissions (GETATTR),
+ * because OPEN has revoked the attributes.
+ * Where thread ids do not distinguish threads, one can be mistaken
  * for the other; the file is then truncated at once, which is less atomic but
  * still correct. The reply to that SETATTR contains the old size, so the kernel
  * changes nothing. CREATE has O_TRUNC in its flags.

@@ -141,6 +141,35 @@ void handles_walked(struct handles *h, uint64_t ino, pid_t pid)
 	pthread_mutex_unlock(&h->lock);
 }
 
+bool handles_is_opening(struct handles *h, uint64_t ino, pid_t pid)
+{
+	bool is;
+
+	pthread_mutex_lock(&h->lock);
+	is = find_fresh(h, ino, pid) != NULL;
+	pthread_mutex_unlock(&h->lock);
+	return is;
+}
+
+bool handles_may_truncate(struct handles *h, uint64_t ino)
+{
+	const struct inode *inode;
+	const struct handle *handle;
+	bool may = false;
+
+	pthread_mutex_lock(&h->lock);
+	inode = handles_find(h, ino);
+	if (inode != NULL) {
+		may = !LIST_EMPTY(&inode->truncs);
+		LIST_FOREACH (handle, &inode->handles, inode_link) {
+			may = may || (!handle->is_dir &&
+				      atomic_load(&handle->is_fresh));
+		}
+	}
+	pthread_mutex_unlock(&h->lock);
+	return may;
+}
+
 struct handle *handles_opening(struct handles *h, uint64_t ino, pid_t pid)
 {
 	struct handle *handle;

@@ -173,6 +173,10 @@ void handle_touch(struct handle *handle);
 /* This thread looked ino up by name, so it is not in an open(2) of it any
  * more. */
 void handles_walked(struct handles *h, uint64_t ino, pid_t pid);
+/* May this thread still be in an open(2) of ino? */
+bool handles_is_opening(struct handles *h, uint64_t ino, pid_t pid);
+/* Is a truncation of ino deferred, or may an open(2) still bring one? */
+bool handles_may_truncate(struct handles *h, uint64_t ino);
 /* Return the handle of ino whose open(2) this thread is still in, or NULL. The
  * handle is in use until gate_open_late() or handle_unuse(). */
 struct handle *handles_opening(struct handles *h, uint64_t ino, pid_t pid);

@@ -46,7 +46,8 @@ void init_agree(void *context, struct fuse_conn_info *conn)
 	 *   open on, for every reader on this node (gate.h).
 	 * - WRITEBACK_CACHE: the kernel's own sizes and dirty pages are useless
 	 *   when other nodes write.
-	 * - READDIRPLUS: a listing would have to look up each name.
+	 * - READDIRPLUS_AUTO: the daemon decides which listings bring
+	 *   attributes (caching.c).
 	 * - HANDLE_KILLPRIV: the kernel has to clear setuid and setgid bits.
 	 * - POSIX_ACL and DONT_MASK are on: the kernel enforces ACLs, and leaves
 	 *   the umask to the tree, which knows the default ACL.
@@ -55,7 +56,7 @@ void init_agree(void *context, struct fuse_conn_info *conn)
 	 *   full. */
 	conn->want &=
 		~(unsigned)(FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_WRITEBACK_CACHE |
-			    FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO |
+			    FUSE_CAP_READDIRPLUS_AUTO |
 			    FUSE_CAP_HANDLE_KILLPRIV | FUSE_CAP_SPLICE_READ |
 			    FUSE_CAP_SPLICE_WRITE | FUSE_CAP_SPLICE_MOVE);
 	conn->want |=

@@ -8,7 +8,8 @@
  *
  * Lock order: the lock of a request, libfuse's own, the locker's, that of the
  * handles. No lock is held while calling the kernel, or a function of kv that
- * calls back. */
+ * calls back. The exception is the revocation of attributes, which does not
+ * block (attr_cache.h). */
 #ifndef FS_MOUNT_MOUNT_INTERNAL_H
 #define FS_MOUNT_MOUNT_INTERNAL_H
 
@@ -16,10 +17,12 @@
 #include <fuse_lowlevel.h>
 #include <stdatomic.h>
 
+#include "fs/mount/attr_cache.h"
 #include "fs/mount/handle.h"
 #include "fs/mount/locker.h"
 #include "fs/mount/mount.h"
 #include "fs/mount/mount_table.h"
+#include "fs/mount/name_cache.h"
 #include "fs/mount/notify.h"
 #include "fs/mount/sqlite_files.h"
 #include "fs/mount/worker.h"
@@ -34,6 +37,8 @@ struct mount {
 	struct workers workers;
 	struct notify notify;
 	struct handles handles;
+	struct attr_cache *attrs;
+	struct name_cache *names;
 	struct locker *locker;
 	struct job locker_job; /* its next tick */
 	struct sqlite_files sqlite_files;

@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "base/mem.h"
+#include "fs/mount/caching.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
@@ -78,24 +79,37 @@ void on_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 /* --- readdir -------------------------------------------------------------- */
 
 struct page {
-	fuse_req_t req;
+	struct request *r;
+	struct caching_listing listing;
 	char *data;
 	size_t used;
-	size_t size;
 };
+
+size_t ops_add_dirent(fuse_req_t req, bool is_plus, char *into, size_t room,
+		      const char *name, const struct fuse_entry_param *e,
+		      uint64_t offset)
+{
+	return is_plus ? fuse_add_direntry_plus(req, into, room, name, e,
+						(off_t)offset)
+		       : fuse_add_direntry(req, into, room, name, &e->attr,
+					   (off_t)offset);
+}
 
 static bool page_add(struct page *p, const char *name, uint64_t ino,
 		     uint32_t type, uint64_t offset)
 {
-	struct stat st = {.st_ino = ino, .st_mode = type};
-	size_t more;
+	struct request *r = p->r;
+	struct fuse_entry_param e = {.attr = {.st_ino = ino, .st_mode = type}};
+	size_t room = r->size - p->used;
 
-	more = fuse_add_direntry(p->req, p->data + p->used, p->size - p->used,
-				 name, &st, (off_t)offset);
-	if (more > p->size - p->used) {
+	if (ops_add_dirent(r->req, r->is_plus, NULL, 0, name, &e, 0) > room) {
 		return false;
 	}
-	p->used += more;
+	if (r->is_plus && offset > AFTER_DOTS) {
+		caching_add(r, &p->listing, bytes_of_text(name), &e);
+	}
+	p->used += ops_add_dirent(r->req, r->is_plus, p->data + p->used, room,
+				  name, &e, offset);
 	return true;
 }
 
@@ -142,11 +156,13 @@ static int page_fill(struct request *r, struct kv_reader *reader,
 static void readdir_now(struct request *r)
 {
 	struct mount *m = r->mount;
-	struct page page = {.req = r->req, .size = r->size};
+	struct page page = {.r = r};
+	uint64_t dir = r->ino;
 	struct kv_view *view;
 	int error;
 
 	page.data = (char *)buffer_reserve(&r->text, r->size);
+	r->since = kv_applied(m->kv);
 	view = kv_view_open(m->kv);
 	error = -page_fill(r, &view->reader, &page);
 	kv_view_close(m->kv, view);
@@ -155,9 +171,10 @@ static void readdir_now(struct request *r)
 	}
 	if (error != 0) {
 		request_reply_error(r, error);
-		return;
+	} else {
+		request_reply_data(r, page.data, page.used);
 	}
-	request_reply_data(r, page.data, page.used);
+	caching_end_listing(m, dir, &page.listing);
 }
 
 static void rewound_ready(struct request *r, int error, bool fell_back)
@@ -173,19 +190,20 @@ static void rewound_ready(struct request *r, int error, bool fell_back)
 	readdir_now(r);
 }
 
-void on_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
-		struct fuse_file_info *fi)
+static void list(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
+		 const struct fuse_file_info *fi, bool is_plus)
 {
 	struct mount *m = mount_of(req);
 	struct request *r;
 
 	if (status_files_owns(ino)) {
-		status_files_readdir(req, size, offset);
+		status_files_readdir(req, size, offset, is_plus);
 		return;
 	}
 	r = request_new(req);
 	r->ino = ino;
 	r->size = size;
+	r->is_plus = is_plus;
 	r->offset = (uint64_t)offset;
 	r->handle = (void *)(uintptr_t)fi->fh;
 	if (offset == 0 && !r->handle->end_is_fresh) {
@@ -194,6 +212,18 @@ void on_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	}
 	r->handle->end_is_fresh = false;
 	readdir_now(r);
+}
+
+void on_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
+		struct fuse_file_info *fi)
+{
+	list(req, ino, size, offset, fi, false);
+}
+
+void on_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
+		    struct fuse_file_info *fi)
+{
+	list(req, ino, size, offset, fi, true);
 }
 
 void on_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)

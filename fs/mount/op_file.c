@@ -51,6 +51,8 @@ static void open_ready(struct request *r, int error, bool fell_back)
 			       fuse_req_ctx(r->req)->pid);
 	if ((r->fi.flags & O_ACCMODE) == O_RDONLY) {
 		handle_touch(r->handle); /* no truncation follows */
+	} else {
+		attr_cache_revoke(m->attrs, r->ino); /* see gate.h */
 	}
 	r->handle->has_quorum = !fell_back && m->config.reads != KV_READS_LOCAL;
 	error = -fs_getattr(kv_newest(m->kv), r->ino, &r->attr);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "fs/mount/caching.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
@@ -83,14 +84,14 @@ static void lookup_reply(struct request *r)
 {
 	handles_walked(&r->mount->handles, r->attr.ino,
 		       fuse_req_ctx(r->req)->pid);
-	sqlite_files_learn(&r->mount->sqlite_files, r->attr.ino,
-			   buffer_bytes(&r->text));
-	request_reply_entry(r, &r->attr);
+	caching_reply_found(r);
 }
 
 static void lookup_end(struct request *r, int error)
 {
-	if (error != 0) {
+	if (error == ENOENT) {
+		caching_reply_absent(r);
+	} else if (error != 0) {
 		request_reply_error(r, error);
 	} else {
 		request_cohere(r, lookup_reply);
@@ -185,29 +186,55 @@ void on_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 
 static void getattr_reply(struct request *r)
 {
-	struct fs_attr attr = r->attr;
-
 	if (r->handle != NULL &&
 	    handle_hides_content(&r->mount->handles, r->handle)) {
-		attr.size = 0;
-		attr.blocks = 0;
+		r->attr.size = 0;
+		r->attr.blocks = 0;
+		request_reply_attr(r, &r->attr);
+		return;
 	}
-	request_reply_attr(r, &attr);
+	caching_reply_attr(r);
+}
+
+static void getattr_run(struct job *job)
+{
+	struct request *r = CONTAINER_OF(job, struct request, job);
+	struct mount *m = r->mount;
+	int error;
+
+	r->since = kv_applied(m->kv);
+	error = -fs_getattr(kv_newest(m->kv), r->ino, &r->attr);
+	if (error != 0) {
+		request_reply_error(r, error);
+	} else if (name_cache_is_closed(m->names, &r->attr)) {
+		job->run = getattr_run;
+		workers_submit_later(&m->workers, job);
+	} else {
+		request_cohere(r, getattr_reply);
+	}
 }
 
 static void getattr_ready(struct request *r, int error, bool fell_back)
 {
 	(void)fell_back;
-	if (error == 0 && !ops_is_born(r->mount)) {
-		r->attr = ops_unborn_root(r->mount);
-	} else if (error == 0) {
-		error = -fs_getattr(kv_newest(r->mount->kv), r->ino, &r->attr);
-	}
 	if (error != 0) {
 		request_reply_error(r, error);
-		return;
+	} else if (!ops_is_born(r->mount)) {
+		r->attr = ops_unborn_root(r->mount);
+		request_reply_attr(r, &r->attr);
+	} else {
+		getattr_run(&r->job);
 	}
-	request_cohere(r, getattr_reply);
+}
+
+/* With a cached name, this GETATTR is all that tells truncate(2) from the end of
+ * an open(2) (gate.h). Security modules may cause one within the open, too. */
+static void notice_walk(struct mount *m, uint64_t ino, pid_t caller)
+{
+	if (handles_is_opening(&m->handles, ino, caller) &&
+	    !caller_opens(caller)) {
+		handles_walked(&m->handles, ino, caller);
+	}
 }
 
 enum kv_reads ops_reads_of(const struct mount *m, uint64_t ino)
@@ -243,6 +270,7 @@ void on_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		r->handle = (void *)(uintptr_t)fi->fh;
 		handle_touch(r->handle);
 	}
+	notice_walk(m, ino, fuse_req_ctx(req)->pid);
 	if (!ops_is_born(m) && !knows_leader(m)) {
 		/* The path to the status files leads through the root. */
 		getattr_ready(r, 0, true);

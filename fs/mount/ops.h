@@ -15,6 +15,11 @@ int ops_refuse_name(uint64_t dir, const char *name);
 bool ops_is_born(struct mount *m);
 /* The attributes of the root before that. */
 struct fs_attr ops_unborn_root(const struct mount *m);
+/* Write one entry of a listing if it fits, and return its size. If e->ino is 0,
+ * the kernel takes only the inode number and the type from e->attr. */
+size_t ops_add_dirent(fuse_req_t req, bool is_plus, char *into, size_t room,
+		      const char *name, const struct fuse_entry_param *e,
+		      uint64_t offset);
 /* The read mode for the attributes of ino and for opening it. The root must
  * answer without a quorum and while this node catches up, because `.raftfs` and
  * statfs are reached through it. */
@@ -52,6 +57,8 @@ void on_statfs(fuse_req_t req, fuse_ino_t ino);
 void on_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void on_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 		struct fuse_file_info *fi);
+void on_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
+		    struct fuse_file_info *fi);
 void on_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void on_fsyncdir(fuse_req_t req, fuse_ino_t ino, int datasync,
 		 struct fuse_file_info *fi);

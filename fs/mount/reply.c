@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The replies to the kernel (request.h, Q1). They forbid it to cache names and
- * attributes, because other nodes change them. */
+/* The replies to the kernel (request.h, Q1). It may keep none of these; those
+ * that it may keep are in caching.h. */
 #include <errno.h>
 
 #include "fs/mount/request.h"
@@ -42,18 +42,22 @@ void attr_to_stat(const struct fs_attr *attr, struct stat *st)
 	};
 }
 
-/* The kernel learns the size from the reply. */
-static void tell_size(struct request *r, const struct fs_attr *attr)
+void request_fill_stat(struct request *r, const struct fs_attr *attr,
+		       struct stat *st)
 {
+	attr_to_stat(attr, st);
 	if (S_ISREG(attr->mode)) {
 		handles_sized(&r->mount->handles, attr->ino, attr->size);
 	}
 }
 
-static void entry_of(const struct fs_attr *attr, struct fuse_entry_param *e)
+void request_fill_entry(struct request *r, const struct fs_attr *attr,
+			uint64_t dir, struct bytes name,
+			struct fuse_entry_param *e)
 {
 	*e = (struct fuse_entry_param){.ino = attr->ino};
-	attr_to_stat(attr, &e->attr);
+	request_fill_stat(r, attr, &e->attr);
+	attr_cache_learn(r->mount->attrs, attr, dir, name);
 }
 
 void request_reply_error(struct request *r, int error)
@@ -69,8 +73,7 @@ void request_reply_attr(struct request *r, const struct fs_attr *attr)
 {
 	struct stat st;
 
-	attr_to_stat(attr, &st);
-	tell_size(r, attr);
+	request_fill_stat(r, attr, &st);
 	fuse_reply_attr(r->req, &st, 0);
 	request_unuse(r);
 }
@@ -79,8 +82,7 @@ void request_reply_entry(struct request *r, const struct fs_attr *attr)
 {
 	struct fuse_entry_param e;
 
-	entry_of(attr, &e);
-	tell_size(r, attr);
+	request_fill_entry(r, attr, 0, bytes_of(NULL, 0), &e);
 	fuse_reply_entry(r->req, &e);
 	request_unuse(r);
 }
@@ -128,8 +130,7 @@ bool request_reply_create(struct request *r, const struct fs_attr *attr)
 	struct fuse_entry_param e;
 	int rc;
 
-	entry_of(attr, &e);
-	tell_size(r, attr);
+	request_fill_entry(r, attr, 0, bytes_of(NULL, 0), &e);
 	rc = fuse_reply_create(r->req, &e, &r->fi);
 	request_unuse(r);
 	return rc != -ENOENT;

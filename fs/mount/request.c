@@ -22,6 +22,7 @@ struct request *request_new(fuse_req_t req)
 
 	r->mount = mount_of(req);
 	r->req = req;
+	r->came_ms = kv_now_ms();
 	r->stage_ended = true;
 	atomic_init(&r->users, 1);
 	pthread_mutex_init(&r->lock, NULL);

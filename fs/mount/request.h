@@ -29,6 +29,7 @@ enum { SIGNAL_MS = 1000 };
 struct request {
 	struct mount *mount;
 	fuse_req_t req;
+	uint64_t came_ms;
 
 	/* The current stage; protected by lock. */
 	pthread_mutex_t lock;
@@ -64,6 +65,7 @@ struct request {
 	size_t size;
 	bool fills_pages;    /* a READ that fills pages of the kernel ... */
 	uint64_t dropped_ms; /* ... which were dropped that long ago */
+	bool is_plus;	     /* a READDIRPLUS */
 	struct handle *handle;
 	unsigned refusals;   /* refused WRITEs of the file when r was put off */
 	uint64_t put_off_ms; /* when r was put off */
@@ -112,6 +114,13 @@ MUST_USE bool request_reply_open(struct request *r);
 MUST_USE bool request_reply_create(struct request *r,
 				   const struct fs_attr *attr);
 
+/* Fill in a part of a reply, and record what the kernel learns from it. The
+ * name is empty if it is not known. */
+void request_fill_stat(struct request *r, const struct fs_attr *attr,
+		       struct stat *st);
+void request_fill_entry(struct request *r, const struct fs_attr *attr,
+			uint64_t dir, struct bytes name,
+			struct fuse_entry_param *e);
 void attr_to_stat(const struct fs_attr *attr, struct stat *st);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "fs/control/control.h"
+#include "fs/mount/ops.h"
 #include "fs/mount/request.h"
 
 static const char folder_name[] = ".raftfs";
@@ -213,7 +214,8 @@ void status_files_opendir(fuse_req_t req, fuse_ino_t ino,
 }
 
 /* Offset 0 is ".", offset 1 is "..", and the files follow. */
-void status_files_readdir(fuse_req_t req, size_t size, off_t offset)
+void status_files_readdir(fuse_req_t req, size_t size, off_t offset,
+			  bool is_plus)
 {
 	const struct control_file *files;
 	char *page = mem_alloc(size);
@@ -234,8 +236,10 @@ void status_files_readdir(fuse_req_t req, size_t size, off_t offset)
 			st.st_ino = VIRT_DIR + i - 1;
 			st.st_mode = S_IFREG;
 		}
-		more = fuse_add_direntry(req, page + used, size - used, name,
-					 &st, (off_t)i + 1);
+		more = ops_add_dirent(req, is_plus, page + used, size - used,
+				      name,
+				      &(struct fuse_entry_param){.attr = st},
+				      i + 1);
 		if (more > size - used) {
 			break;
 		}

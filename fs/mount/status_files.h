@@ -31,6 +31,7 @@ void status_files_seek(fuse_req_t req, enum fs_seek what, uint64_t offset,
 void status_files_release(fuse_req_t req, struct fuse_file_info *fi);
 void status_files_opendir(fuse_req_t req, fuse_ino_t ino,
 			  struct fuse_file_info *fi);
-void status_files_readdir(fuse_req_t req, size_t size, off_t offset);
+void status_files_readdir(fuse_req_t req, size_t size, off_t offset,
+			  bool is_plus);
 
 #endif
