@@ -180,10 +180,6 @@ bounded: all programs ## disk use and restarts stay bounded over 2,000,000 overw
 	@BUILD=$(BUILD) LONG=1 tests/cluster/bounded.sh
 fuzz: ## feed random input to every decoder; SECONDS_EACH=
 	@BUILD=$(BUILD) tests/fuzz/run.sh
-bench: all programs ## compare raftfs with the bare cost of a commit on this disk
-	@BUILD=$(BUILD) tests/bench/run.sh
-bench-install: all programs ## install a state of 1 GiB on a node while clients write
-	@BUILD=$(BUILD) tests/bench/install.sh
 headers: ## check that every header compiles by itself
 	@BUILD=$(BUILD) tests/check/headers.sh
 tidy: ## run clang-tidy over the sources
@@ -209,5 +205,5 @@ fmt: ## format the sources in place
 clean: ## remove everything built
 	rm -rf build build-*
 .PHONY: all help fmt clean programs units unit-list check test long asan tsan \
-	cluster posix released powercut bounded fuzz bench bench-install headers tidy deps demo docker install pure
+	cluster posix released powercut bounded fuzz headers tidy deps demo docker install pure
 -include $(shell find $(BUILD) -name '*.d' 2>/dev/null)

@@ -71,9 +71,9 @@ void samples_print(const char *name, struct samples *all, size_t count,
 		kept += all[i].kept;
 	}
 	qsort(ns, kept, sizeof *ns, ascending);
-	printf("%s.p50 %.1f us\n", name, ns[kept / 2] / 1e3);
-	printf("%s.p99 %.1f us\n", name, ns[kept * 99 / 100] / 1e3);
-	printf("%s.rate %.0f /s\n", name,
+	printf("%s.p50 %.3f us\n", name, ns[kept / 2] / 1e3);
+	printf("%s.p99 %.3f us\n", name, ns[kept * 99 / 100] / 1e3);
+	printf("%s.rate %.1f /s\n", name,
 	       (double)total * 1e9 / (double)elapsed_ns);
 	free(ns);
 }

@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* small.c - measures small files on a mount, with one or many threads.
+/* small.c - measures files of 100 bytes in an empty folder.
  *
- *   small load FOLDER THREADS SECONDS   create, overwrite, read, stat, write
- *                                       and flock, each for SECONDS
- *   small seen FOLDER OTHER SECONDS     the time from the return of a write in
- *                                       FOLDER until the same folder on another
- *                                       node, OTHER, shows it; also the total time
- *   small overwrite FOLDER THREADS STOP until there is a file STOP
+ *   small load FOLDER THREADS SECONDS NAME...  each named workload for SECONDS
+ *   small overwrite FOLDER THREADS STOP        until there is a file STOP, which
+ *                                              is an absolute path
+ *   small seen FOLDER OTHER SECONDS            writes in FOLDER and reads in OTHER,
+ *                                              the same folder on another node
  *
- * A file holds 100 bytes. Each thread has a folder and files of its own. */
+ * Each thread has a folder and files of its own. Its paths are relative to
+ * FOLDER, so that they are equally long on every filesystem. */
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
-#include <stdatomic.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,38 +20,21 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "tests/bench/clients.h"
 #include "tests/bench/measure.h"
 
 enum {
 	CONTENT_BYTES = 100,
-	THREADS_MAX = 64,
-	HOT_FILES = 32, /* per thread, to overwrite and read */
+	NAME_BYTES = 64,
+	HOT_FILES = 4, /* per thread, to overwrite and read */
 	SAMPLES_MAX = 1 << 18,
-	SEEN_LIMIT_NS = 2000000000,
-};
-
-struct thread {
-	pthread_t id;
-	char folder[4096];
-	int fd;		 /* of a file that stays open, to write and to lock */
-	uint64_t number; /* of the operation */
-	void (*operate)(struct thread *t);
-	void (*undo)(struct thread *t); /* counts only for the rate; or NULL */
-	struct samples samples;
-	int64_t seconds_ns;
+	SEEN_LIMIT_SECONDS = 30,
 };
 
 static char content[CONTENT_BYTES];
-static pthread_barrier_t all_ready;
-static const char *stop_file; /* NULL: run for `seconds` */
-static atomic_bool stopped;
-
-static void path_of(const struct thread *t, char *path, size_t size,
-		    const char *kind, uint64_t number)
-{
-	snprintf(path, size, "%s/%s%llu", t->folder, kind,
-		 (unsigned long long)number);
-}
+/* Made beforehand, because formatting is a visible part of a cached stat. */
+static char hot[CLIENTS_MAX][HOT_FILES][NAME_BYTES];
+static char absent[CLIENTS_MAX][HOT_FILES][NAME_BYTES];
 
 static void store(const char *path, int flags, const char *data)
 {
@@ -62,183 +44,6 @@ static void store(const char *path, int flags, const char *data)
 	    close(fd) != 0) {
 		die(path);
 	}
-}
-
-static void create_one(struct thread *t)
-{
-	char path[4200];
-
-	path_of(t, path, sizeof path, "new", t->number);
-	store(path, O_CREAT | O_EXCL, content);
-}
-
-static void overwrite_one(struct thread *t)
-{
-	char path[4200];
-
-	path_of(t, path, sizeof path, "hot", t->number % HOT_FILES);
-	store(path, O_TRUNC, content);
-}
-
-static void read_one(struct thread *t)
-{
-	char path[4200], data[CONTENT_BYTES + 1];
-	int fd;
-
-	path_of(t, path, sizeof path, "hot", t->number % HOT_FILES);
-	fd = open(path, O_RDONLY);
-	if (fd < 0 || read(fd, data, sizeof data) != CONTENT_BYTES) {
-		die(path);
-	}
-	close(fd);
-}
-
-static void stat_one(struct thread *t)
-{
-	char path[4200];
-	struct stat st;
-
-	path_of(t, path, sizeof path, "hot", t->number % HOT_FILES);
-	if (stat(path, &st) != 0 || st.st_size != CONTENT_BYTES) {
-		die(path);
-	}
-}
-
-static void write_one(struct thread *t)
-{
-	if (pwrite(t->fd, content, CONTENT_BYTES, 0) != CONTENT_BYTES) {
-		die("write");
-	}
-}
-
-static void flock_one(struct thread *t)
-{
-	if (flock(t->fd, LOCK_EX) != 0) {
-		die("flock");
-	}
-}
-
-static void unlock_one(struct thread *t)
-{
-	if (flock(t->fd, LOCK_UN) != 0) {
-		die("unlock");
-	}
-}
-
-static void *work(void *argument)
-{
-	struct thread *t = argument;
-	int64_t start, now, before;
-
-	pthread_barrier_wait(&all_ready);
-	start = now = clock_ns();
-	while (stop_file != NULL ? !atomic_load(&stopped)
-				 : now - start < t->seconds_ns) {
-		before = now;
-		t->operate(t);
-		t->number++;
-		now = clock_ns();
-		samples_add(&t->samples, now - before);
-		if (t->undo != NULL) {
-			t->undo(t);
-			now = clock_ns();
-		}
-	}
-	return NULL;
-}
-
-static void measure(const char *name, void (*operate)(struct thread *t),
-		    struct thread *threads, size_t count, double seconds)
-{
-	struct samples all[THREADS_MAX];
-	int64_t start;
-
-	pthread_barrier_init(&all_ready, NULL, (unsigned)count + 1);
-	for (size_t i = 0; i < count; i++) {
-		threads[i].operate = operate;
-		threads[i].number = 0;
-		threads[i].seconds_ns = (int64_t)(seconds * 1e9);
-		samples_init(&threads[i].samples, SAMPLES_MAX);
-		if (pthread_create(&threads[i].id, NULL, work, &threads[i]) !=
-		    0) {
-			die("thread");
-		}
-	}
-	start = clock_ns();
-	pthread_barrier_wait(&all_ready);
-	while (stop_file != NULL && access(stop_file, F_OK) != 0) {
-		usleep(10000);
-	}
-	atomic_store(&stopped, true);
-	for (size_t i = 0; i < count; i++) {
-		pthread_join(threads[i].id, NULL);
-		all[i] = threads[i].samples;
-	}
-	samples_print(name, all, count, clock_ns() - start);
-	for (size_t i = 0; i < count; i++) {
-		samples_deinit(&all[i]);
-	}
-	pthread_barrier_destroy(&all_ready);
-}
-
-static void make_files(struct thread *threads, const char *folder, size_t count)
-{
-	char path[4200];
-
-	for (size_t i = 0; i < count; i++) {
-		snprintf(threads[i].folder, sizeof threads[i].folder, "%s/t%zu",
-			 folder, i);
-		if (mkdir(threads[i].folder, 0755) != 0) {
-			die(threads[i].folder);
-		}
-		for (uint64_t k = 0; k < HOT_FILES; k++) {
-			path_of(&threads[i], path, sizeof path, "hot", k);
-			store(path, O_CREAT, content);
-		}
-	}
-}
-
-static void load_open_files(struct thread *threads, size_t count,
-			    double seconds)
-{
-	char path[4200];
-
-	for (size_t i = 0; i < count; i++) {
-		path_of(&threads[i], path, sizeof path, "hot", 0);
-		threads[i].fd = open(path, O_WRONLY);
-		if (threads[i].fd < 0) {
-			die(path);
-		}
-	}
-	measure("write", write_one, threads, count, seconds);
-	for (size_t i = 0; i < count; i++) {
-		threads[i].undo = unlock_one;
-	}
-	measure("flock", flock_one, threads, count, seconds);
-	for (size_t i = 0; i < count; i++) {
-		close(threads[i].fd);
-	}
-}
-
-static void load(const char *folder, size_t count, double seconds)
-{
-	static struct thread threads[THREADS_MAX];
-
-	make_files(threads, folder, count);
-	measure("create", create_one, threads, count, seconds);
-	measure("overwrite", overwrite_one, threads, count, seconds);
-	measure("read", read_one, threads, count, seconds);
-	measure("stat", stat_one, threads, count, seconds);
-	load_open_files(threads, count, seconds);
-}
-
-static void overwrite(const char *folder, size_t count, const char *stop)
-{
-	static struct thread threads[THREADS_MAX];
-
-	make_files(threads, folder, count);
-	stop_file = stop;
-	measure("overwrite", overwrite_one, threads, count, 0);
 }
 
 static bool shows(const char *path, const char *want)
@@ -255,59 +60,228 @@ static bool shows(const char *path, const char *want)
 	return n == CONTENT_BYTES && memcmp(data, want, CONTENT_BYTES) == 0;
 }
 
-/* If `fresh`, each write makes a new file. Otherwise all go to the same
+static void make_folder(struct client *c)
+{
+	char path[NAME_BYTES];
+
+	snprintf(path, sizeof path, "t%zu", c->id);
+	if (mkdir(path, 0755) != 0 && errno != EEXIST) {
+		die(path);
+	}
+}
+
+static void make_files(struct client *c)
+{
+	make_folder(c);
+	for (size_t i = 0; i < HOT_FILES; i++) {
+		snprintf(hot[c->id][i], NAME_BYTES, "t%zu/hot%zu", c->id, i);
+		snprintf(absent[c->id][i], NAME_BYTES, "t%zu/not%zu", c->id, i);
+		if (!shows(hot[c->id][i], content)) {
+			store(hot[c->id][i], O_CREAT, content);
+		}
+	}
+}
+
+static void open_file(struct client *c, const char *name, int flags)
+{
+	char path[NAME_BYTES];
+
+	make_folder(c);
+	snprintf(path, sizeof path, "t%zu/%s", c->id, name);
+	c->fd = open(path, O_WRONLY | O_CREAT | flags, 0644);
+	if (c->fd < 0) {
+		die(path);
+	}
+}
+
+static void open_to_append(struct client *c)
+{
+	open_file(c, "log", O_APPEND);
+}
+
+static void open_to_lock(struct client *c)
+{
+	open_file(c, "lock", 0);
+}
+
+static void create_one(struct client *c)
+{
+	char path[NAME_BYTES];
+
+	snprintf(path, sizeof path, "t%zu/new%zu", c->id, c->pass);
+	store(path, O_CREAT | O_EXCL, content);
+}
+
+static void create_in_shared_folder(struct client *c)
+{
+	char path[NAME_BYTES];
+
+	snprintf(path, sizeof path, "t%zu-new%zu", c->id, c->pass);
+	store(path, O_CREAT | O_EXCL, content);
+}
+
+static void overwrite_one(struct client *c)
+{
+	store(hot[c->id][c->pass % HOT_FILES], O_TRUNC, content);
+}
+
+static void append_one(struct client *c)
+{
+	if (write(c->fd, content, CONTENT_BYTES) != CONTENT_BYTES) {
+		die("append");
+	}
+}
+
+static void read_one(struct client *c)
+{
+	if (!shows(hot[c->id][c->pass % HOT_FILES], content)) {
+		die("a file does not show its content");
+	}
+}
+
+static void stat_one(struct client *c)
+{
+	const char *path = hot[c->id][c->pass % HOT_FILES];
+	struct stat st;
+
+	if (stat(path, &st) != 0 || st.st_size != CONTENT_BYTES) {
+		die(path);
+	}
+}
+
+static void stat_absent(struct client *c)
+{
+	const char *path = absent[c->id][c->pass % HOT_FILES];
+	struct stat st;
+
+	if (stat(path, &st) == 0 || errno != ENOENT) {
+		die(path);
+	}
+}
+
+static void write_one(struct client *c)
+{
+	if (pwrite(c->fd, content, CONTENT_BYTES, 0) != CONTENT_BYTES) {
+		die("write");
+	}
+}
+
+static void flock_one(struct client *c)
+{
+	if (flock(c->fd, LOCK_EX) != 0) {
+		die("flock");
+	}
+}
+
+static void unlock_one(struct client *c)
+{
+	if (flock(c->fd, LOCK_UN) != 0) {
+		die("unlock");
+	}
+}
+
+/* A workload is named after its first step. */
+static const struct workload workloads[] = {
+	{make_folder, {{"create", create_one}}},
+	{NULL, {{"create-shared", create_in_shared_folder}}},
+	{make_files, {{"overwrite", overwrite_one}}},
+	{open_to_append, {{"append", append_one}}},
+	{make_files, {{"read", read_one}}},
+	{make_files, {{"stat", stat_one}}},
+	{make_files, {{"absent", stat_absent}}},
+	{open_to_lock,
+	 {{"flock", flock_one}, {"unlock", unlock_one}, {"write", write_one}}},
+};
+
+static const struct workload *workload_named(const char *name)
+{
+	for (size_t i = 0; i < sizeof workloads / sizeof *workloads; i++) {
+		if (strcmp(workloads[i].steps[0].name, name) == 0) {
+			return &workloads[i];
+		}
+	}
+	errno = EINVAL;
+	die(name);
+}
+
+/* Read until the file shows `want`. True if the first read did not. */
+static bool was_stale(const char *path, const char *want)
+{
+	int64_t start = clock_ns();
+	bool is_stale = false;
+
+	while (!shows(path, want)) {
+		is_stale = true;
+		if ((clock_ns() - start) / 1000000000 >= SEEN_LIMIT_SECONDS) {
+			die("never seen elsewhere");
+		}
+	}
+	return is_stale;
+}
+
+/* If `is_new`, each write makes a new file. Otherwise all go to the same
  * file. */
 static void seen(const char *folder, const char *other, double seconds,
-		 bool fresh)
+		 bool is_new)
 {
-	int64_t start = clock_ns(), now = start, before, written;
-	char here[4200], there[4200], want[CONTENT_BYTES + 1];
+	char here[PATH_MAX], there[PATH_MAX], want[CONTENT_BYTES + 1];
+	int64_t start = clock_ns(), now, before, written;
 	struct samples after, whole;
 	unsigned number = 0, stale = 0;
 
 	samples_init(&after, SAMPLES_MAX);
 	samples_init(&whole, SAMPLES_MAX);
-	while (now - start < (int64_t)(seconds * 1e9)) {
-		const char *kind = fresh ? "seen" : "again";
-		unsigned file = fresh ? ++number : (number++, 0U);
-
-		snprintf(here, sizeof here, "%s/%s%u", folder, kind, file);
-		snprintf(there, sizeof there, "%s/%s%u", other, kind, file);
+	do {
+		number++;
+		snprintf(here, sizeof here, "%s/seen%u", folder,
+			 is_new ? number : 0);
+		snprintf(there, sizeof there, "%s/seen%u", other,
+			 is_new ? number : 0);
 		snprintf(want, sizeof want, "%0*u", CONTENT_BYTES, number);
+		if (!is_new && number == 1) {
+			store(here, O_CREAT, content);
+			was_stale(there, content);
+		}
+		/* The reader caches the old content, or the name's absence. */
+		shows(there, want);
 		before = clock_ns();
 		store(here, O_CREAT | O_TRUNC, want);
 		written = clock_ns();
-		if (!shows(there, want)) {
-			stale++;
-			while (!shows(there, want)) {
-				if (clock_ns() - written > SEEN_LIMIT_NS) {
-					die("never seen elsewhere");
-				}
-			}
-		}
+		stale += was_stale(there, want);
 		now = clock_ns();
 		samples_add(&after, now - written);
 		samples_add(&whole, now - before);
-	}
-	samples_print(fresh ? "seen-new-after" : "seen-again-after", &after, 1,
+	} while (now - start < (int64_t)(seconds * 1e9));
+	samples_print(is_new ? "seen-new-after" : "seen-again-after", &after, 1,
 		      now - start);
-	samples_print(fresh ? "seen-new-total" : "seen-again-total", &whole, 1,
+	samples_print(is_new ? "seen-new-total" : "seen-again-total", &whole, 1,
 		      now - start);
-	printf("%s %.2f %%\n", fresh ? "seen-new-stale" : "seen-again-stale",
-	       100.0 * stale / (double)whole.count);
+	printf("%s %g %%\n", is_new ? "seen-new-stale" : "seen-again-stale",
+	       100.0 * stale / number);
 	samples_deinit(&after);
 	samples_deinit(&whole);
+}
+
+static void enter(const char *folder)
+{
+	if (chdir(folder) != 0) {
+		die(folder);
+	}
 }
 
 int main(int argc, char **argv)
 {
 	memset(content, 'x', sizeof content);
-	if (argc == 5 && strcmp(argv[1], "load") == 0 &&
-	    atoi(argv[3]) <= THREADS_MAX) {
-		load(argv[2], (size_t)atoi(argv[3]), atof(argv[4]));
-	} else if (argc == 5 && strcmp(argv[1], "overwrite") == 0 &&
-		   atoi(argv[3]) <= THREADS_MAX) {
-		overwrite(argv[2], (size_t)atoi(argv[3]), argv[4]);
+	if (argc > 5 && strcmp(argv[1], "load") == 0) {
+		enter(argv[2]);
+		for (int i = 5; i < argc; i++) {
+			clients_run(workload_named(argv[i]),
+				    (size_t)atoi(argv[3]), atof(argv[4]), NULL);
+		}
+	} else if (argc == 5 && strcmp(argv[1], "overwrite") == 0) {
+		enter(argv[2]);
+		clients_run(workload_named("overwrite"), (size_t)atoi(argv[3]),
+			    0, argv[4]);
 	} else if (argc == 5 && strcmp(argv[1], "seen") == 0) {
 		seen(argv[2], argv[3], atof(argv[4]) / 2, true);
 		seen(argv[2], argv[3], atof(argv[4]) / 2, false);

@@ -2,14 +2,13 @@
 # programs.mk - programs that the scripts of the tests run; included by the
 # Makefile.
 PROGRAMS = $(patsubst %,$(BUILD)/tests/%,cluster/history cluster/judge lib/forget lib/puppet \
-	posix/semantics posix/ways posix/appends bench/floor bench/overwrite bench/small cluster/garbage)
+	posix/semantics posix/ways posix/appends cluster/garbage)
 $(BUILD)/tests/lib/forget.o: ALL_CPPFLAGS += $(FUSE_CFLAGS)
 $(BUILD)/tests/lib/forget: TEST_LIBS = $(FUSE_LIBS)
 $(BUILD)/tests/lib/forget: $(BUILD)/tests/lib/forget_store.o
 $(BUILD)/tests/cluster/history $(BUILD)/tests/cluster/judge: $(BUILD)/tests/cluster/token.o
 $(BUILD)/tests/posix/semantics: $(call objects,$(patsubst %,tests/posix/semantics_%.c,names folders data attributes xattrs signals ranges))
 $(BUILD)/tests/posix/ways $(BUILD)/tests/posix/appends $(BUILD)/tests/posix/semantics: $(BUILD)/tests/posix/async.o
-$(BUILD)/tests/bench/floor $(BUILD)/tests/bench/overwrite $(BUILD)/tests/bench/small: $(BUILD)/tests/bench/measure.o
 $(BUILD)/tests/cluster/garbage: $(A_BASE)
 $(BUILD)/tests/cluster/garbage: TEST_LIBS = -lxxhash
 $(BUILD)/tests/cluster/judge: $(call objects,$(patsubst %,tests/cluster/judge_%.c,register log names))

@@ -1,0 +1,20 @@
+# SPDX-License-Identifier: Apache-2.0
+# bench.mk - the benchmarks (docs/performance.md); included by the Makefile.
+bench_bins = $(patsubst %,$(BUILD)/tests/bench/%,$(1))
+BENCH = $(call bench_bins,bare_fuse etcd_load floor large overwrite small)
+$(call bench_bins,bare_fuse.o): ALL_CPPFLAGS += $(FUSE_CFLAGS)
+$(call bench_bins,bare_fuse): TEST_LIBS = $(FUSE_LIBS)
+$(call bench_bins,etcd_load small): $(call bench_bins,clients.o)
+$(BENCH): %: %.o $(call bench_bins,measure.o)
+	$(call link,$(TEST_LIBS))
+programs: $(BENCH)
+
+bench: all $(BENCH) ## measure raftfs and others against the targets; ROUNDS= SYSTEMS= ROWS=
+	@BUILD=$(BUILD) tests/bench/run.sh
+bench-docs: all $(BENCH) ## measure for longer, and update docs/performance.md and its chart
+	@BUILD=$(BUILD) tests/bench/run.sh docs/performance.md
+bench-compare: all $(BENCH) ## name what is slower than in another commit; AGAINST= (HEAD)
+	@BUILD=$(BUILD) CFLAGS='$(CFLAGS)' tests/bench/compare.sh
+bench-install: all $(BENCH) ## install a state of 1 GiB on a node while clients write
+	@BUILD=$(BUILD) tests/bench/install.sh
+.PHONY: bench bench-docs bench-compare bench-install

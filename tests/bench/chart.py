@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Draws the main figures as an SVG chart, one panel for each.
+
+The systems differ by orders of magnitude, so the axes are logarithmic. Such an
+axis has no zero for a bar to begin at, so values are dots.
+"""
+from html import escape
+from math import ceil, floor, log10
+
+from results import RAFTFS, SYSTEMS, is_speed, number
+from targets import TARGETS
+
+SHOWN = """overwrite.p50 create.p50 append.p50 read.p50 stat.p50 absent.p50
+    create-shared-many.rate create-many.rate overwrite-many.rate list-first list-second sqlite
+    tar git rm large-write large-hot flock.p50""".split()
+COLUMNS, PANEL_WIDTH, LINE_HEIGHT, MARGIN = 3, 320, 16, 14
+AXIS_LEFT, AXIS_WIDTH, VALUE_RIGHT = 90, 150, 296
+INK, GREY, GRID, BLUE, ORANGE = "#1f2328", "#6e7781", "#d8dee4", "#0969da", "#d1570d"
+
+
+def text(x, y, words, colour=INK, anchor="start", weight="normal"):
+    return (f'<text x="{x:.0f}" y="{y + 4}" fill="{colour}" text-anchor="{anchor}" '
+            f'font-weight="{weight}">{escape(words)}</text>')
+
+
+def line(x1, y1, x2, y2, colour, width=1):
+    return f'<path d="M{x1:.1f} {y1}L{x2:.1f} {y2}" stroke="{colour}" stroke-width="{width}"/>'
+
+
+def target_values(results, figure):
+    """For each role, the value at which it would just hold its target."""
+    values = {}
+    for role in RAFTFS:
+        target, _ = TARGETS.get((role, figure), (None, None))
+        if target and target.verdict(results, role, figure) != "not judged":
+            reached = target.reached(results, role, figure)
+            values[role] = results.value(role, figure) * target.factor / reached
+    return values
+
+
+def power_of_ten(exponent):
+    thousands = min(max(exponent // 3, 0), 2)
+    return f"{10 ** (exponent - 3 * thousands):g}" + ("", "k", "M")[thousands]
+
+
+def panel(results, figure):
+    systems = results.systems(figure)
+    targets = target_values(results, figure)
+    drawn = [v for s in systems for v in results.values(s, figure)] + list(targets.values())
+    low = floor(log10(min(drawn)))
+    high = max(ceil(log10(max(drawn))), low + 1)
+    bottom = (len(systems) + 1) * LINE_HEIGHT + 4
+
+    def x(value):
+        return AXIS_LEFT + AXIS_WIDTH * (log10(value) - low) / (high - low)
+
+    yield text(0, 0, results.label(figure), weight="bold")
+    yield text(0, bottom, "faster →" if is_speed(figure) else "← faster", GREY)
+    for exponent in range(low, high + 1):
+        yield line(x(10**exponent), 11, x(10**exponent), bottom - 8, GRID)
+        yield text(x(10**exponent), bottom, power_of_ten(exponent), GREY, "middle")
+    for i, system in enumerate(systems, 1):
+        y, colour = i * LINE_HEIGHT + 3, BLUE if system in RAFTFS else INK
+        values, value = results.values(system, figure), results.value(system, figure)
+        yield text(0, y, SYSTEMS[system], colour)
+        yield line(x(min(values)), y, x(max(values)), y, colour)
+        yield f'<circle cx="{x(value):.1f}" cy="{y}" r="3.5" fill="{colour}"/>'
+        yield text(VALUE_RIGHT, y, number(value), colour, "end")
+        if system in targets:
+            yield line(x(targets[system]), y - 6, x(targets[system]), y + 6, ORANGE, 2)
+
+
+def chart(results):
+    figures = [f for f in SHOWN if results.systems(f)]
+    parts = [text(MARGIN, 18, "Dot: median. Line: range of the rounds. Orange mark: target. "
+                  "The axes are logarithmic. Only raftfs and etcd sync every write.", GREY)]
+    y = 48
+    for first in range(0, len(figures), COLUMNS):
+        row = figures[first:first + COLUMNS]
+        for i, figure in enumerate(row):
+            parts.append(f'<g transform="translate({MARGIN + i * PANEL_WIDTH} {y})">'
+                         f'{"".join(panel(results, figure))}</g>')
+        y += (max(len(results.systems(f)) for f in row) + 3) * LINE_HEIGHT
+    width = MARGIN + COLUMNS * PANEL_WIDTH
+    return "\n".join([
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{y}" '
+        f'viewBox="0 0 {width} {y}" font-family="sans-serif" font-size="11">',
+        "<title>raftfs and other systems on one machine</title>",
+        '<rect width="100%" height="100%" fill="white"/>', *parts, "</svg>\n"])
