@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "raft/node/node_internal.h"
 #include "raft/node/snap.h"
-#include "raft/node/trace.h"
+#include "raft/node/step_log.h"
 
 /* --- Entries -------------------------------------------------------------- */
 
@@ -352,8 +352,8 @@ int drive_step(struct node *n, struct raft_event *ev)
 	restored_look(n, led);
 	node_status_publish_lease(n); /* node_internal.h, N2 */
 	node_status_update_contact(n);
-	if (n->options.traced) {
-		trace_step(ev, rc, &n->out);
+	if (n->options.logs_steps) {
+		step_log_write(ev, rc, &n->out);
 	}
 	for (size_t i = 0; i < n->out.count; i++) {
 		const struct raft_act *act = &n->out.acts[i];

@@ -75,7 +75,7 @@ int node_open(const struct node_config *config, struct node **node,
 	int rc;
 
 	n->files.lock_fd = n->listener.fd = -1;
-	n->options.traced = getenv("RAFTFS_TRACE") != NULL;
+	n->options.logs_steps = getenv("RAFTFS_TRACE") != NULL;
 	inbox_init(&n->inbox);
 	CHECK(pthread_mutex_init(&n->published.mutex, NULL) == 0);
 	CHECK(pthread_mutex_init(&n->repair.mutex, NULL) == 0);

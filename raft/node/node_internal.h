@@ -71,7 +71,7 @@ struct node_options {
 	uint64_t snapshot_rate;
 	struct levels levels; /* that this node knows */
 	raft_ms level_rest_ms;
-	bool traced; /* RAFTFS_TRACE is set (trace.h) */
+	bool logs_steps; /* RAFTFS_TRACE is set (step_log.h) */
 };
 
 /* The data folder and the small files in it (open_data.c). */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: the trace prints each event and each act as one line. */
+/* Promise: the step log prints each event and each act as one line. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,13 +7,13 @@
 
 #include <cmocka.h>
 
-#include "raft/node/trace.h"
+#include "raft/node/step_log.h"
 
 static void assert_event(const struct raft_event *ev, const char *text)
 {
 	struct buffer out = {0};
 
-	trace_event(&out, ev);
+	step_log_event(&out, ev);
 	assert_string_equal(buffer_text(&out), text);
 	buffer_deinit(&out);
 }
@@ -22,7 +22,7 @@ static void assert_act(const struct raft_act *act, const char *text)
 {
 	struct buffer out = {0};
 
-	trace_act(&out, act);
+	step_log_act(&out, act);
 	assert_string_equal(buffer_text(&out), text);
 	buffer_deinit(&out);
 }
@@ -104,6 +104,6 @@ int main(void)
 		cmocka_unit_test(acts_read_as_lines),
 	};
 
-	return cmocka_run_group_tests_name("raft/node/trace", tests, NULL,
+	return cmocka_run_group_tests_name("raft/node/step_log", tests, NULL,
 					   NULL);
 }

@@ -1,21 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* trace.h - writes events and acts as text, one line each, for tests and
+/* step_log.h - writes events and acts as text, one line each, for tests and
  * debugging.
  *
  * An example is "recv append n1->n2 t=3 prev=7/2 last=9 ...". Ids are shown as
  * their low 16 bits in hexadecimal, which is enough to tell members apart. */
-#ifndef RAFT_NODE_TRACE_H
-#define RAFT_NODE_TRACE_H
+#ifndef RAFT_NODE_STEP_LOG_H
+#define RAFT_NODE_STEP_LOG_H
 
 #include "base/bytes.h"
 #include "raft/raft.h"
 
-void trace_event(struct buffer *out, const struct raft_event *ev);
-void trace_act(struct buffer *out, const struct raft_act *act);
+void step_log_event(struct buffer *out, const struct raft_event *ev);
+void step_log_act(struct buffer *out, const struct raft_act *act);
 
 /* Log a step at debug level. A node does that if RAFTFS_TRACE was set in the
  * environment at node_open(). */
-void trace_step(const struct raft_event *ev, int rc,
-		const struct raft_out *acts);
+void step_log_write(const struct raft_event *ev, int rc,
+		    const struct raft_out *acts);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "raft/node/trace.h"
+#include "raft/node/step_log.h"
 
 #include "base/log.h"
 
@@ -22,7 +22,7 @@ static void trace_msg(struct buffer *out, const struct raft_msg *m)
 		      m->transfer ? " transfer" : "");
 }
 
-void trace_event(struct buffer *out, const struct raft_event *ev)
+void step_log_event(struct buffer *out, const struct raft_event *ev)
 {
 	buffer_printf(out, "%llu ", (big)ev->now);
 	switch (ev->kind) {
@@ -93,7 +93,7 @@ void trace_event(struct buffer *out, const struct raft_event *ev)
 	}
 }
 
-void trace_act(struct buffer *out, const struct raft_act *act)
+void step_log_act(struct buffer *out, const struct raft_act *act)
 {
 	if (act->after > 0) {
 		buffer_printf(out, "after %llu: ", (big)act->after);
@@ -142,19 +142,19 @@ void trace_act(struct buffer *out, const struct raft_act *act)
 	}
 }
 
-void trace_step(const struct raft_event *ev, int rc,
-		const struct raft_out *acts)
+void step_log_write(const struct raft_event *ev, int rc,
+		    const struct raft_out *acts)
 {
 	struct buffer text = {0};
 
-	trace_event(&text, ev);
+	step_log_event(&text, ev);
 	if (rc != 0) {
 		buffer_printf(&text, " -> %s", status_text(rc));
 	}
 	log_debug("%s", buffer_text(&text));
 	for (size_t i = 0; i < acts->count; i++) {
 		buffer_reset(&text);
-		trace_act(&text, &acts->acts[i]);
+		step_log_act(&text, &acts->acts[i]);
 		log_debug("  %s", buffer_text(&text));
 	}
 	buffer_deinit(&text);
