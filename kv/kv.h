@@ -334,6 +334,7 @@ struct kv_status {
 	 * "". */
 	char elsewhere[LIMIT_ADDRESS_BYTES + 1];
 	bool cut_off; /* fresh reads fall back, strict ones fail */
+	uint64_t read_lease_ms; /* left of this node's read lease; 0: none */
 	uint64_t commit;
 	uint64_t applied;
 	uint64_t last; /* of the log */

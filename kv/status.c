@@ -181,6 +181,7 @@ void kv_log_clocks(struct kv *kv)
 void kv_status(struct kv *kv, struct kv_status *status)
 {
 	struct node_status *node = mem_zalloc(sizeof *node);
+	uint64_t lease_until = node_read_lease(kv->node);
 	uint64_t now = kv_now_ms();
 	bool cut_off;
 
@@ -190,6 +191,7 @@ void kv_status(struct kv *kv, struct kv_status *status)
 	set_node(status, node, now);
 	status->state_bytes = kv->store->ops->bytes(kv->store);
 	set_disk(status, kv);
+	status->read_lease_ms = kv_elapsed(now, lease_until);
 	status->applied = atomic_load(&kv->applied);
 	pthread_mutex_lock(&kv->lock);
 	cut_off = kv->barriers.cut_off;

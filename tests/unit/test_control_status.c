@@ -23,6 +23,7 @@ static const struct kv_status healthy = {
 	.level_newest = 2,
 	.commit = 20,
 	.applied = 18,
+	.read_lease_ms = 340,
 	.last = 21,
 	.disk_free = 700,
 	.disk_bytes = 900,
@@ -92,6 +93,7 @@ static void a_healthy_leader_reads_line_by_line(void **state)
 		"applied: 18\n"
 		"lag: 2\n"
 		"behind-ms: 0\n"
+		"read-lease-ms: 340\n"
 		"last: 21\n"
 		"disk-free: 700\n"
 		"disk-bytes: 900\n"
