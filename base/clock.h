@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 uint64_t clock_ms(void);
+uint64_t clock_ns(void); /* the same clock */
 uint64_t clock_wall_ns(void);
 
 #endif

@@ -99,6 +99,13 @@ enum {
 	LIMIT_STAMP_SKEW_MS = 10000,
 };
 
+/* `raftfsctl trace`. */
+enum {
+	LIMIT_TRACE_S = 600,	      /* --seconds */
+	LIMIT_TRACE_ANSWER_MS = 2000, /* then a member counts as silent */
+	LIMIT_TRACE_SLOTS = 4096,     /* changes, and entries, timed at once */
+};
+
 static_assert((int)LIMIT_ENTRY_BYTES > (int)LIMIT_WRITE_BYTES,
 	      "a full write and its header fit in one entry");
 static_assert((int)LIMIT_MESSAGE_BYTES >= (int)LIMIT_ENTRY_BYTES,

@@ -149,6 +149,9 @@ static int check_words(const struct arguments *a, struct buffer *problem)
 		}
 		strcpy(request.words[i], a->words[i]);
 	}
+	if (command_id(a->command) == COMMAND_TRACE) {
+		return 0; /* arguments_parse() has read them */
+	}
 	if (command_id(a->command) == COMMAND_LIMITS) {
 		return check_limits(&request, problem);
 	}

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* api.c - the functions of kv.h that run on their callers' threads. */
+#include "base/trace.h"
 #include "kv/kv_internal.h"
 
 /* The number of a refused proposal. It is never given to another one. */
@@ -17,6 +18,7 @@ uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 	uint64_t limit;
 	bool wake;
 
+	trace_change(TRACE_PROPOSED, context);
 	pthread_mutex_lock(&kv->lock);
 	limit = kv_patience(kv);
 	wake = kv->route_open;

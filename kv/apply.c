@@ -109,6 +109,7 @@ static void add_event(struct applier *a, struct apply_event e)
 		a->events = mem_realloc(a->events, a->event_capacity *
 							   sizeof a->events[0]);
 	}
+	e.index = a->index;
 	a->events[a->event_count++] = e;
 }
 

@@ -28,6 +28,7 @@ enum apply_event_kind {
 
 struct apply_event {
 	enum apply_event_kind kind;
+	uint64_t index; /* of the entry that caused it */
 	uint64_t session;
 	uint64_t number;
 	struct session_owner owner;

@@ -73,6 +73,7 @@ static struct kv *kv_new(const struct kv_config *config)
 static void kv_free(struct kv *kv)
 {
 	kv_changes_deinit(kv);
+	cluster_trace_deinit(&kv->tracing);
 	kv_queue_deinit(&kv->queue);
 	for (size_t i = 0; i < kv->own_count; i++) {
 		entry_unref(kv->own[i]);

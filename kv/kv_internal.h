@@ -10,7 +10,8 @@
  * thread; no other running thread takes it. While `lock` is held, nothing is
  * called that could take another lock or wait: no callback, no node_*()
  * function, not the store and not the machine. What has to be done is decided
- * under the lock and carried out after it.
+ * under the lock and carried out after it. Trace points are the exception
+ * (base/trace.h, T2).
  *
  * Fields marked (lock) are used only while it is held, and those marked
  * (apply) or (keeper) only by that thread. Unmarked ones never change after
@@ -24,6 +25,7 @@
 #include "kv/apply.h"
 #include "kv/barrier.h"
 #include "kv/clock_skew.h"
+#include "kv/cluster_trace.h"
 #include "kv/hold.h"
 #include "kv/kv.h"
 #include "kv/lease.h"
@@ -176,6 +178,7 @@ struct kv {
 	struct barriers barriers;
 	struct holds holds;
 	struct roster roster;
+	struct cluster_trace tracing;
 	/* Entries of kv's own, to be handed over. */
 	struct entry *own[KV_OWN_ENTRIES];
 	size_t own_count;

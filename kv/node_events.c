@@ -296,6 +296,9 @@ static void on_message(void *context, raft_id from, struct bytes message)
 	struct alive a;
 	struct heard h;
 
+	if (cluster_trace_receive(kv, from, message)) {
+		return;
+	}
 	if (peer_decode(message, &kind, &a, &h) != 0) {
 		log_warn("keep-alive does not decode from=%016" PRIx64
 			 " bytes=%zu",
@@ -488,6 +491,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 		node_wake(kv->node);
 	}
 	lease_tick(kv, now);
+	cluster_trace_tick(kv, now);
 	kv_ask(kv, false);
 	return due;
 }

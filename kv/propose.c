@@ -2,6 +2,7 @@
 #include "kv/propose.h"
 
 #include "base/mem.h"
+#include "base/trace.h"
 #include "kv/command.h"
 
 enum {
@@ -117,6 +118,7 @@ struct entry *proposals_take(struct proposals *p, size_t bytes_max)
 	CHECK(*slot(p, first->number) == NULL); /* P4 */
 	*slot(p, first->number) = first;
 	command_stamp(first->entry, p->session, first->number, p->low);
+	trace_change(TRACE_TAKEN, first->context);
 	return entry_ref(first->entry);
 }
 
@@ -216,13 +218,18 @@ static void answer(struct proposals *p, struct proposal *a, int status,
 	TAILQ_INSERT_TAIL(answers, a, link);
 }
 
-void proposals_applied(struct proposals *p, uint64_t session, uint64_t number,
-		       struct bytes result, struct proposal_list *answers)
+struct proposal *proposals_applied(struct proposals *p, uint64_t session,
+				   uint64_t number, struct bytes result,
+				   struct proposal_list *answers)
 {
-	if (session == p->session && number >= p->low && number < p->next &&
-	    *slot(p, number) != NULL) {
-		answer(p, *slot(p, number), 0, result, answers);
+	struct proposal *found = *slot(p, number);
+
+	if (session != p->session || number < p->low || number >= p->next ||
+	    found == NULL) {
+		return NULL;
 	}
+	answer(p, found, 0, result, answers);
+	return found;
 }
 
 static int status_when_due(const struct proposal *a)

@@ -26,7 +26,7 @@
  * proposal comes after an entry with a higher low, every replica ignores it. So
  * a proposal that was given up takes effect at most once.
  *
- * These functions take no lock and read no clock. The owner's lock is held
+ * These functions take no lock and read no clock, except in a trace point. The owner's lock is held
  * around every call. Answers are collected in a list, which proposals_tell()
  * delivers without the lock. */
 #ifndef KV_PROPOSE_H
@@ -99,9 +99,10 @@ void proposals_lost(struct proposals *p, struct proposal_list *answers);
 void proposals_offer_again(struct proposals *p);
 
 /* The proposal with this number was applied. result is borrowed until
- * proposals_tell(). */
-void proposals_applied(struct proposals *p, uint64_t session, uint64_t number,
-		       struct bytes result, struct proposal_list *answers);
+ * proposals_tell(). Return the proposal, or NULL if none waited here. */
+struct proposal *proposals_applied(struct proposals *p, uint64_t session,
+				   uint64_t number, struct bytes result,
+				   struct proposal_list *answers);
 /* No present proposal waits longer than until due_ms. */
 void proposals_shorten(struct proposals *p, uint64_t due_ms);
 /* Answer the proposals whose deadline has passed. p->due_ms is the next

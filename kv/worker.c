@@ -10,6 +10,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/trace.h"
 #include "base/wait.h"
 #include "kv/kv_internal.h"
 
@@ -88,6 +89,19 @@ void kv_session_over(struct kv *kv)
 }
 
 /* Lock held. */
+static void on_done(struct kv *kv, const struct apply_event *e,
+		    struct proposal_list *answers)
+{
+	const struct proposal *own =
+		proposals_applied(&kv->proposals, e->session, e->number,
+				  applier_result(&kv->applier, e), answers);
+
+	if (own != NULL) {
+		trace_answered(own->context, e->index);
+	}
+}
+
+/* Lock held. */
 static void on_ended(struct kv *kv, const struct apply_event *e)
 {
 	if (e->session != kv->proposals.session) {
@@ -120,8 +134,7 @@ static void handle_events(struct kv *kv, struct proposal_list *answers)
 
 		switch (e->kind) {
 		case APPLY_DONE:
-			proposals_applied(&kv->proposals, e->session, e->number,
-					  applier_result(a, e), answers);
+			on_done(kv, e, answers);
 			break;
 		case APPLY_ENDED:
 			on_ended(kv, e);
@@ -162,6 +175,7 @@ static void finish_batch(struct kv *kv, uint64_t bytes, size_t count)
 	uint64_t index = kv->applier.applied.index;
 	bool wake;
 
+	trace_entries(TRACE_APPLIED, index);
 	feed_tell(&kv->feed);
 	pthread_mutex_lock(&kv->lock);
 	handle_events(kv, &answers);
@@ -211,6 +225,7 @@ static bool apply_batch(struct kv *kv, struct entry **entries, size_t count)
 	bool waited = false;
 	int rc;
 
+	trace_entries(TRACE_APPLY_BEGUN, entries[count - 1]->index);
 	while ((rc = kv_try_apply(kv, entries, count)) == STATUS_NO_SPACE) {
 		if (!waited) {
 			log_warn("the state waits for room on the disk");

@@ -12,4 +12,4 @@ to=${DESTDIR:-}${PREFIX:-/usr/local}
 install -d "$to/bin" "$to/share/man/man7" "$to/share/man/man8"
 install -m 755 "$1/raftfs" "$1/raftfsctl" "$to/bin/"
 install -m 644 man/raftfs.7 "$to/share/man/man7/"
-install -m 644 man/raftfs.8 man/raftfsctl.8 "$to/share/man/man8/"
+install -m 644 man/raftfs.8 man/raftfsctl.8 man/raftfsctl-trace.8 "$to/share/man/man8/"

@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "fs/control/nearest.h"
 #include "fs/control/served.h"
+#include "fs/control/trace_text.h"
 
 #define SEE_HELP "; see raftfsctl --help"
 
@@ -192,7 +193,7 @@ static int take_option(struct arguments *a, const char *word, bool *taken,
 	} else if (command_id(c) == COMMAND_LS && strcmp(word, "-0") == 0) {
 		a->nul = true;
 	} else if (c->words) {
-		*taken = false; /* for member.h or limit_text.h */
+		*taken = false; /* for the command's own parser */
 	} else {
 		return wrong_behind(word, problem);
 	}
@@ -276,6 +277,11 @@ static int place_words(struct arguments *a, struct buffer *problem)
 
 	if (command_id(a->command) == COMMAND_SNAPSHOT) {
 		return take_file(a, problem);
+	}
+	if (command_id(a->command) == COMMAND_TRACE &&
+	    trace_text_parse(a->words, a->word_count, &a->seconds, problem) !=
+		    0) {
+		return wrong(problem, "", "");
 	}
 	if (a->command->words) {
 		return 0;

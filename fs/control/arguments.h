@@ -30,7 +30,8 @@ struct arguments {
 	const char *value;	       /* for `set`; NULL or "-": read stdin */
 	bool json;
 	bool nul;
-	char **words; /* owned: the other arguments of the command */
+	uint32_t seconds; /* for which `trace` observes; else 0 */
+	char **words;	  /* owned: the other arguments of the command */
 	size_t word_count;
 	char *file; /* owned: absolute, for `snapshot save`; or NULL */
 };

@@ -110,10 +110,12 @@ static int load_content(const struct arguments *a, struct buffer *content)
 	return EXIT_SUCCESS;
 }
 
+/* The text is flushed, because scripts wait for the first line of a trace. */
 static int print(const struct arguments *a, struct bytes text)
 {
 	if (text.size > 0 &&
-	    fwrite(text.data, 1, text.size, stdout) != text.size) {
+	    (fwrite(text.data, 1, text.size, stdout) != text.size ||
+	     fflush(stdout) != 0)) {
 		return complain(a, errno, "writing stdout");
 	}
 	return EXIT_SUCCESS;
@@ -187,9 +189,6 @@ static int ask(const struct arguments *a, struct client *client,
 	}
 	rc = take_answer(a, client, &names);
 	buffer_deinit(&names);
-	if (rc == EXIT_SUCCESS && fflush(stdout) != 0) {
-		rc = complain(a, errno, "writing stdout");
-	}
 	return rc;
 }
 
@@ -221,7 +220,8 @@ int ask_daemon(const struct arguments *a, const char *socket)
 		exit_code = load_content(a, &content);
 	}
 	if (exit_code == EXIT_SUCCESS) {
-		rc = client_open(socket, a->command->patience_s, &client);
+		rc = client_open(socket, a->command->patience_s + a->seconds,
+				 &client);
 		if (rc != 0) {
 			exit_code = complain_absent(a, socket, -rc);
 		} else {

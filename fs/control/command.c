@@ -78,6 +78,13 @@ const struct command command_table[COMMAND_COUNT] = {
 				      "a file on its machine",
 			      .words = true,
 			      .patience_s = BACKUP_S},
+	[COMMAND_TRACE] =
+		{.name = "trace",
+		 .usage = "[--seconds N] [--json]",
+		 .help = "show where the time of changes goes, on all nodes",
+		 .words = true,
+		 .json = true,
+		 .patience_s = QUICK_S},
 };
 
 const struct command *command_find(const char *name)

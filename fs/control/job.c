@@ -39,6 +39,7 @@ void job_free(struct job *job)
 	buffer_deinit(&job->data);
 	buffer_deinit(&job->rows);
 	mem_free(job->words);
+	mem_free(job->trace);
 	mem_free(job);
 }
 
@@ -52,6 +53,8 @@ void job_interrupt(struct job *job)
 		kv_change_interrupt(job->env->kv, job->number);
 	} else if (job->phase == JOB_BACKUP) {
 		kv_backup_interrupt(job->env->kv);
+	} else if (job->trace != NULL) {
+		kv_trace_interrupt(job->env->kv, job->trace);
 	}
 }
 
@@ -129,6 +132,7 @@ static const struct {
 	[COMMAND_TRANSFER] = {job_members, false},
 	[COMMAND_LEVEL] = {job_members, false},
 	[COMMAND_SNAPSHOT] = {job_backup, true},
+	[COMMAND_TRACE] = {job_trace, false},
 };
 static_assert(COUNT_OF(work) == COMMAND_COUNT, "each command has its work");
 
@@ -201,6 +205,12 @@ enum job_turn job_step(struct job *job, struct message_response *response)
 		return job_on_members(job, response);
 	case JOB_BACKUP:
 		return job_on_backup(job, response);
+	case JOB_TRACE_START:
+		return job_announce_trace(job, response);
+	case JOB_TRACE_NOTICE:
+		return job_collect_trace(job);
+	case JOB_TRACE_COLLECT:
+		return job_show_trace(job, response);
 	}
 	CHECK(false);
 	return JOB_WAITS;

@@ -8,7 +8,8 @@
  *     +--change--> MEMBERS --answered--> ended
  *
  * A backup goes from BARRIER to BACKUP, and ends when it is answered. A list of
- * locks goes from BARRIER to LOCKS, and ends with its last chunk.
+ * locks goes from BARRIER to LOCKS, and ends with its last chunk. A trace goes
+ * from BEGIN through TRACE_START and TRACE_NOTICE to TRACE_COLLECT.
  *
  * job.c performs the transitions, with the functions of job_internal.h. One
  * thread, that of the control loop, steps a job. While a job waits, it belongs

@@ -23,6 +23,9 @@ enum job_phase {
 	JOB_LOCKS,
 	JOB_MEMBERS,
 	JOB_BACKUP,
+	JOB_TRACE_START,
+	JOB_TRACE_NOTICE,
+	JOB_TRACE_COLLECT,
 };
 
 struct job {
@@ -53,6 +56,8 @@ struct job {
 	/* LOCKS also uses view. `at` and `end` count the rows. */
 	struct buffer rows; /* an array of struct lock_row */
 	struct fs_paths *paths;
+
+	struct kv_trace *trace; /* owned; NULL for other commands */
 };
 
 /* --- job.c: answers ------------------------------------------------------- */
@@ -105,5 +110,14 @@ enum job_turn job_on_members(struct job *job,
 /* Call it after a barrier. */
 enum job_turn job_backup(struct job *job, struct message_response *response);
 enum job_turn job_on_backup(struct job *job, struct message_response *response);
+
+/* --- job_trace.c: the steps of a trace, in order -------------------------- */
+
+enum job_turn job_trace(struct job *job, struct message_response *response);
+enum job_turn job_announce_trace(struct job *job,
+				 struct message_response *response);
+enum job_turn job_collect_trace(struct job *job);
+enum job_turn job_show_trace(struct job *job,
+			     struct message_response *response);
 
 #endif

@@ -101,7 +101,7 @@ void caching_reply_attr(struct request *r)
 	if (timeout_ms != 0) {
 		attr_cache_sent(r->mount->attrs, r->attr.ino, began_ms);
 	}
-	request_unuse(r);
+	request_replied(r);
 }
 
 /* An entry without an inode tells the kernel that the name is absent. */
@@ -131,13 +131,13 @@ void caching_reply_found(struct request *r)
 	if (is_promised) {
 		attr_cache_sent(r->mount->attrs, r->attr.ino, began_ms);
 	}
-	request_unuse(r);
+	request_replied(r);
 }
 
 void caching_reply_absent(struct request *r)
 {
 	send_entry(r, &(struct fuse_entry_param){0});
-	request_unuse(r);
+	request_replied(r);
 }
 
 /* --- Listings ------------------------------------------------------------- */

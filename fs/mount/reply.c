@@ -66,7 +66,7 @@ void request_reply_error(struct request *r, int error)
 		error = ENOTCONN;
 	}
 	fuse_reply_err(r->req, error);
-	request_unuse(r);
+	request_replied(r);
 }
 
 void request_reply_attr(struct request *r, const struct fs_attr *attr)
@@ -75,7 +75,7 @@ void request_reply_attr(struct request *r, const struct fs_attr *attr)
 
 	request_fill_stat(r, attr, &st);
 	fuse_reply_attr(r->req, &st, 0);
-	request_unuse(r);
+	request_replied(r);
 }
 
 void request_reply_entry(struct request *r, const struct fs_attr *attr)
@@ -84,44 +84,44 @@ void request_reply_entry(struct request *r, const struct fs_attr *attr)
 
 	request_fill_entry(r, attr, 0, bytes_of(NULL, 0), &e);
 	fuse_reply_entry(r->req, &e);
-	request_unuse(r);
+	request_replied(r);
 }
 
 void request_reply_data(struct request *r, const void *data, size_t size)
 {
 	fuse_reply_buf(r->req, data, size);
-	request_unuse(r);
+	request_replied(r);
 }
 
 void request_reply_lock(struct request *r, const struct flock *range)
 {
 	fuse_reply_lock(r->req, range);
-	request_unuse(r);
+	request_replied(r);
 }
 
 void request_reply_offset(struct request *r)
 {
 	fuse_reply_lseek(r->req, (off_t)r->offset);
-	request_unuse(r);
+	request_replied(r);
 }
 
 void request_reply_xattr_size(struct request *r, size_t size)
 {
 	fuse_reply_xattr(r->req, size);
-	request_unuse(r);
+	request_replied(r);
 }
 
 void request_reply_written(struct request *r, size_t size)
 {
 	fuse_reply_write(r->req, size);
-	request_unuse(r);
+	request_replied(r);
 }
 
 bool request_reply_open(struct request *r)
 {
 	int rc = fuse_reply_open(r->req, &r->fi);
 
-	request_unuse(r);
+	request_replied(r);
 	return rc != -ENOENT;
 }
 
@@ -132,6 +132,6 @@ bool request_reply_create(struct request *r, const struct fs_attr *attr)
 
 	request_fill_entry(r, attr, 0, bytes_of(NULL, 0), &e);
 	rc = fuse_reply_create(r->req, &e, &r->fi);
-	request_unuse(r);
+	request_replied(r);
 	return rc != -ENOENT;
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/mem.h"
+#include "base/trace.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/errmap.h"
 
@@ -20,6 +21,7 @@ struct request *request_new(fuse_req_t req)
 {
 	struct request *r = mem_zalloc(sizeof *r);
 
+	trace_change(TRACE_REQUESTED, r);
 	r->mount = mount_of(req);
 	r->req = req;
 	r->came_ms = kv_now_ms();
@@ -46,6 +48,12 @@ void request_unuse(struct request *r)
 	pthread_mutex_destroy(&r->lock);
 	mem_free(r);
 	mount_done(m);
+}
+
+void request_replied(struct request *r)
+{
+	trace_change(TRACE_REPLIED, r);
+	request_unuse(r);
 }
 
 /* --- Stages and interrupts ------------------------------------------------ */

@@ -99,6 +99,8 @@ void request_dropped(struct request *r); /* called by notify.c */
 void request_hurry(struct request *r);
 void request_use(struct request *r);
 void request_unuse(struct request *r);
+/* End the request, after its reply was sent to the kernel. */
+void request_replied(struct request *r);
 
 /* Replies. */
 void request_reply_error(struct request *r, int error); /* 0: done */

@@ -16,6 +16,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/trace.h"
 #include "base/wait.h"
 #include "raft/log/preparer.h"
 #include "raft/log/save_batch.h"
@@ -228,11 +229,13 @@ static void flush(struct saver *s)
 	if (b->seq == 0) {
 		return;
 	}
+	trace_entries(TRACE_SAVE_BEGUN, b->record.keep + b->record.count);
 	is_logged = insist(s, "save", save_batch, (struct raft_pos){0});
 	atomic_fetch_sub(&s->queued_bytes, b->payload_bytes);
 	if (!is_logged) {
 		log_disown(s->log, b->record.keep);
 	} else if (follow(s, b->record.hard)) {
+		trace_entries(TRACE_DURABLE, b->record.keep + b->record.count);
 		s->done(s->context, b->seq);
 	}
 	save_batch_reset(b);

@@ -32,6 +32,7 @@ enum {
 	LEVEL_NEWEST = 3, /* that this build knows */
 	LEVEL_LANES = 2,  /* a build that knows this level also has lane.h */
 	LEVEL_LEASES = 3, /* nodes ask for read leases (raft/lease.h) */
+	LEVEL_TRACES = 3, /* a build that knows this level can be traced */
 	LEVEL_RELEASE_BYTES = 31, /* of a release's name */
 	/* A flag in the field `level` of an encoded configuration: the level
 	 * must not rise. It has no field of its own because a leader of release

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/trace.h"
 #include "raft/node/node_internal.h"
 #include "raft/node/snap.h"
 #include "raft/node/step_log.h"
@@ -142,6 +143,7 @@ static void carry_save(struct node *n, const struct raft_act *act)
 		.count = count,
 	};
 
+	trace_appended(act->save.keep, count);
 	log_configurations_saved(n, act->save.keep, entries, count);
 	tail_truncate(&n->tail, act->save.keep);
 	for (size_t i = 0; i < count; i++) {
@@ -156,6 +158,11 @@ static void carry_save(struct node *n, const struct raft_act *act)
 static bool has_entries(const struct raft_msg *msg)
 {
 	return msg->kind == RAFT_APPEND && msg->last > msg->pos.index;
+}
+
+static bool is_ack(const struct raft_msg *msg)
+{
+	return msg->kind == RAFT_APPEND_REPLY && !msg->reject;
 }
 
 static void transmit(struct node *n, const struct raft_msg *msg,
@@ -175,6 +182,11 @@ static void transmit(struct node *n, const struct raft_msg *msg,
 		conn_send_data(way, start, WIRE_CORE);
 	} else {
 		conn_send(way, start, WIRE_CORE);
+	}
+	if (count > 0) {
+		trace_entries(TRACE_SENT, msg->last);
+	} else if (is_ack(msg)) {
+		trace_entries(TRACE_ACK_SENT, msg->pos.index);
 	}
 }
 
@@ -346,6 +358,9 @@ int drive_step(struct node *n, struct raft_event *ev)
 	n->now = now > n->now ? now : n->now;
 	ev->now = n->now;
 
+	if (ev->kind == RAFT_EV_LEASE && ev->lease.revoked) {
+		trace_entries(TRACE_REVOKED, n->raft.last);
+	}
 	rc = raft_step(n->core, ev, &n->out);
 	raft_check(n->core);
 	raft_status(n->core, &n->raft);
@@ -365,6 +380,7 @@ int drive_step(struct node *n, struct raft_event *ev)
 			carry(n, act);
 		}
 	}
+	trace_entries(TRACE_COMMITTED, n->raft.commit);
 	n->stepping = false;
 	return rc;
 }
@@ -411,6 +427,9 @@ void drive_receive(struct node *n, struct conn *c, struct peer *p)
 
 	if (restored_is_mute(n)) {
 		return;
+	}
+	if (is_ack(&m->core)) {
+		trace_entries(TRACE_ACK_RECEIVED, m->core.pos.index);
 	}
 	note_repair(p, &m->core);
 	if (!log_configurations_receive(n, &ev)) {

@@ -226,6 +226,7 @@ static void fill_self(const struct node *n, struct node_member *to)
 	to->heard = n->now;
 	to->match = n->raft.role == RAFT_LEADER ? n->raft.saved : 0;
 	to->repairing = n->raft.repairing;
+	to->can_trace = true;
 }
 
 static void fill_peer(const struct node *n, const struct peer *p,
@@ -238,6 +239,7 @@ static void fill_peer(const struct node *n, const struct peer *p,
 	to->heard = p->heard;
 	to->repairing = p->repairing;
 	to->foreign = p->foreign;
+	to->can_trace = p->levels.newest >= LEVEL_TRACES;
 	if (n->core != NULL &&
 	    raft_peer(n->core, p->member.id, &progress) == 0) {
 		to->match = progress.match;

@@ -48,7 +48,8 @@ must make --no-print-directory BUILD="$BUILD" DESTDIR="$CLUSTER_DIR/root" \
 	fail "raftfs does not say its version"
 [[ "$("$CLUSTER_DIR/root/usr/bin/raftfsctl" --version)" =~ ^raftfsctl\ [0-9.]+$ ]] ||
 	fail "raftfsctl does not say its version"
-[ "$(cd "$CLUSTER_DIR/root" && find . -type f | sort | tr '\n' ' ')" = \
+[ "$(cd "$CLUSTER_DIR/root" && find . -type f | LC_ALL=C sort | tr '\n' ' ')" = \
 "./usr/bin/raftfs ./usr/bin/raftfsctl ./usr/share/man/man7/raftfs.7 \
-./usr/share/man/man8/raftfs.8 ./usr/share/man/man8/raftfsctl.8 " ] ||
+./usr/share/man/man8/raftfs.8 ./usr/share/man/man8/raftfsctl-trace.8 \
+./usr/share/man/man8/raftfsctl.8 " ] ||
 	fail "$(find "$CLUSTER_DIR/root")"

@@ -6,6 +6,7 @@
  * its bytes. */
 #include "kv/apply.h"
 #include "kv/command.h"
+#include "kv/trace_message.h"
 #include "tests/lib/memstore.h"
 #include "tests/lib/toy.h"
 
@@ -18,7 +19,11 @@ static void read_message(struct bytes message)
 	enum peer_kind kind;
 	struct alive a;
 	struct heard h;
+	struct trace_message trace;
 
+	if (trace_message_decode(message, &trace) == 0) {
+		CHECK(trace.seconds <= LIMIT_TRACE_S);
+	}
 	if (peer_decode(message, &kind, &a, &h) == 0 && kind == PEER_ALIVE &&
 	    a.held.size > 0) {
 		CHECK(a.held.data >= message.data &&

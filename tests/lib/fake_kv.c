@@ -538,6 +538,27 @@ void kv_change_interrupt(struct kv *kv, uint64_t number)
 	(void)number;
 }
 
+/* There are no members to trace. */
+void kv_trace_start(struct kv *kv, struct kv_trace *trace, kv_traced done,
+		    void *context)
+{
+	(void)kv;
+	(void)trace;
+	done(context);
+}
+
+void kv_trace_collect(struct kv *kv, struct kv_trace *trace, kv_traced done,
+		      void *context)
+{
+	kv_trace_start(kv, trace, done, context);
+}
+
+void kv_trace_interrupt(struct kv *kv, const struct kv_trace *trace)
+{
+	(void)kv;
+	(void)trace;
+}
+
 void kv_status(struct kv *kv, struct kv_status *status)
 {
 	*status = (struct kv_status){.role = "leader"};
