@@ -70,7 +70,11 @@ follower_full() {
 		must writes "$l" "kept.$n" 1
 	done
 	wait_for 10 caught_up "$f" || fail "n$f does not catch up"
+	# If the node saw the disk filling up, it would flush. A flush that loses
+	# the race for the last room stops RocksDB for 5 s (raftfs(8)).
+	node_freeze "$f"
 	fill_disk "$f"
+	node_thaw "$f"
 	removes "$f" kept.1 # the node has not noticed the full disk yet
 	wait_for 5 is_low "$f" || fail "n$f does not say that its disk is low"
 	removes "$f" kept.2

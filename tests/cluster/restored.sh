@@ -73,6 +73,7 @@ is_back "$leader" fourth
 
 note "a copy is started beside the original"
 image_of 3
+wait_for 10 cluster_is_one || fail "no cluster after a pause"
 NODES=4 MNT[4]=$CLUSTER_DIR/n4 DATA[4]=$CLUSTER_DIR/image LOG[4]=$CLUSTER_DIR/n4.log
 mkdir "${MNT[4]}"
 cluster_state "mount ${MNT[4]}"
