@@ -3,14 +3,14 @@
  * earlier run.
  *
  * A daemon that was killed leaves its mount behind. Every use of it then fails
- * with ENOTCONN, even stat of the folder. Only such a mount is removed, and
- * only if its type is fuse.raftfs. */
+ * with ENOTCONN. Only such a mount is removed, and only if its type is fuse.raftfs. */
 #include <dirent.h>
 #include <errno.h>
 #include <spawn.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -26,6 +26,16 @@ static bool is_own_mount(const char *mountpoint)
 	struct table_mount mount;
 
 	return table_at(mountpoint, &mount) && mount.is_own;
+}
+
+/* stat(2) would not do, because the kernel may answer it from its cache. */
+static bool is_dead(const char *mountpoint)
+{
+	struct statvfs unused;
+
+	return statvfs(mountpoint, &unused) != 0 &&
+	       (errno == ENOTCONN || errno == ECONNABORTED) &&
+	       is_own_mount(mountpoint);
 }
 
 static int clear_dead(const char *mountpoint)
@@ -113,9 +123,7 @@ int mount_point_prepare(const char *mountpoint, struct buffer *problem)
 	if (rc != 0) {
 		return rc;
 	}
-	rc = stat(mountpoint, &st);
-	if (rc != 0 && (errno == ENOTCONN || errno == ECONNABORTED) &&
-	    is_own_mount(mountpoint)) {
+	if (is_dead(mountpoint)) {
 		if (clear_dead(mountpoint) != 0) {
 			buffer_printf(problem,
 				      "a dead mount is at %s and cannot be "
@@ -125,9 +133,8 @@ int mount_point_prepare(const char *mountpoint, struct buffer *problem)
 		}
 		log_info("cleared the dead mount of an earlier run at %s",
 			 mountpoint);
-		rc = stat(mountpoint, &st);
 	}
-	if (rc != 0) {
+	if (stat(mountpoint, &st) != 0) {
 		return refuse_stat(mountpoint, errno, problem);
 	}
 	if (!S_ISDIR(st.st_mode)) {
