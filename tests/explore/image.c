@@ -7,7 +7,7 @@
 #include "base/mem.h"
 
 enum {
-	PARTS_MAX = NODES_MAX + 9,
+	PARTS_MAX = NODES_MAX + 10,
 	WORD = 8,
 	RUNS_KEPT = LOG_MAX + 1,
 	SIZES_KEPT = LOG_MAX + 1,
@@ -78,6 +78,7 @@ struct image *image_new(const struct raft *model)
 	TAIL(image, saves.ring, SAVES_KEPT);
 	TAIL(image, reads.ticket, TICKETS_KEPT);
 	TAIL(image, reads.sent, 0);
+	TAIL(image, grants.holder, 0);
 	skip(image, sizeof(struct raft), sizeof(struct raft));
 	CHECK(image->words * WORD <= sizeof(image->model));
 	gather(image, model, image->model);
@@ -155,7 +156,8 @@ static void settle_time(struct raft *r, const struct bounds *bounds)
 	r->random = 0;
 	r->reads.number = 0; /* none is sent */
 	r->reads.asked = 0;
-	r->reads.round = r->role == RAFT_LEADER;	 /* packet.c */
+	r->held.start = 0;			 /* no read lease is wanted */
+	r->reads.round = r->role == RAFT_LEADER; /* packet.c */
 	memset(r->reads.sent, 0, sizeof(r->reads.sent)); /* no lease is read */
 }
 
