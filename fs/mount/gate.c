@@ -422,7 +422,9 @@ void *gate_timer(void *context)
 		uint64_t now = kv_now_ms();
 
 		if (handle == NULL) {
+			h->timer_is_idle = true;
 			pthread_cond_wait(&h->timer_wake, &h->lock);
+			h->timer_is_idle = false;
 		} else if (handle->due_ms > now) {
 			wait_at_most(&h->timer_wake, &h->lock,
 				     handle->due_ms - now);

@@ -218,7 +218,9 @@ void handles_timer_add(struct handles *h, struct handle *handle)
 {
 	handle->in_timer = true;
 	TAILQ_INSERT_TAIL(&h->timers, handle, timer_link);
-	pthread_cond_signal(&h->timer_wake);
+	if (h->timer_is_idle) {
+		pthread_cond_signal(&h->timer_wake);
+	}
 }
 
 void handles_timer_remove(struct handles *h, struct handle *handle)
