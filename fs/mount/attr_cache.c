@@ -43,7 +43,8 @@ struct attr_cache {
 	struct kv_cache callbacks;
 	attr_revoke revoke;
 	void *context;
-	pthread_mutex_t lock; /* protects all below; held during revoke() */
+	pthread_mutex_t lock;	  /* protects all below; held during revoke() */
+	struct name_cache *names; /* or NULL */
 	struct known *known;
 	struct known *promised;
 	LIST_HEAD(, known) missed;
@@ -97,6 +98,16 @@ static void revoke_known(struct attr_cache *c, struct known *k)
 	}
 }
 
+/* name_cache.h, NC4 */
+static void doubt_name(struct attr_cache *c, const struct known *k)
+{
+	if (k != NULL && k->name != NULL && c->names != NULL &&
+	    name_cache_doubt(c->names, k->dir,
+			     bytes_of(k->name, k->name_size))) {
+		revoke_known(c, find(c, k->dir));
+	}
+}
+
 static void on_revoke(void *context, const struct kv_subjects *subjects)
 {
 	struct attr_cache *c = context;
@@ -105,6 +116,7 @@ static void on_revoke(void *context, const struct kv_subjects *subjects)
 	for (size_t i = 0; i < subjects->count; i++) {
 		revoke_known(c, find(c, subjects->at[i]));
 		revoke_known(c, find_promised(c, subjects->at[i]));
+		doubt_name(c, find(c, fs_inode_of_rights(subjects->at[i])));
 	}
 	pthread_mutex_unlock(&c->lock);
 }
@@ -325,6 +337,13 @@ struct attr_cache *attr_cache_new(struct kv *kv, attr_revoke revoke,
 			 bytes_of(NULL, 0));
 	kv_set_cache(kv, &c->callbacks);
 	return c;
+}
+
+void attr_cache_guard(struct attr_cache *c, struct name_cache *names)
+{
+	pthread_mutex_lock(&c->lock);
+	c->names = names;
+	pthread_mutex_unlock(&c->lock);
 }
 
 /* Only this thread changes c->known by now. The cache stays registered until

@@ -22,6 +22,7 @@
 #ifndef FS_MOUNT_ATTR_CACHE_H
 #define FS_MOUNT_ATTR_CACHE_H
 
+#include "fs/mount/name_cache.h"
 #include "fs/tree/tree.h"
 #include "kv/kv.h"
 
@@ -41,6 +42,9 @@ typedef bool (*attr_revoke)(void *context, uint64_t ino);
 struct attr_cache *attr_cache_new(struct kv *kv, attr_revoke revoke,
 				  void *context);
 void attr_cache_free(struct attr_cache *c);
+/* Tell `names` of changes of rights from now on (name_cache.h, NC4). It is lent
+ * until attr_cache_free(). */
+void attr_cache_guard(struct attr_cache *c, struct name_cache *names);
 
 /* A reply is about to give the kernel one more reference to the inode. name is
  * copied; it is empty if it is not known. */

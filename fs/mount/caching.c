@@ -29,14 +29,15 @@ void caching_start(struct mount *m)
 {
 	m->attrs = attr_cache_new(m->kv, revoke_attr, m);
 	m->names = name_cache_new(m->kv, caller_progress);
+	attr_cache_guard(m->attrs, m->names);
 	kv_watch(m->kv, on_note, m);
 }
 
 void caching_stop(struct mount *m)
 {
 	kv_unwatch(m->kv, on_note, m);
-	name_cache_free(m->names);
 	attr_cache_free(m->attrs);
+	name_cache_free(m->names);
 }
 
 /* --- Timeouts ------------------------------------------------------------- */
@@ -53,13 +54,14 @@ static uint32_t promise_attr(const struct request *r,
 	struct attr_reply reply = {attr, r->since, r->came_ms, name};
 	uint32_t timeout_ms;
 
-	if (m->config.reads != KV_READS_FRESH ||
-	    name_cache_is_closed(m->names, attr)) {
+	if (m->config.reads != KV_READS_FRESH) {
 		return 0;
 	}
 	timeout_ms = attr_cache_promise(m->attrs, &reply);
-	/* Asked last, because a later OPEN finds the promise and revokes it. */
-	if (timeout_ms != 0 && handles_may_truncate(&m->handles, attr->ino)) {
+	/* Asked last, because whatever makes one of them true later finds the
+	 * promise and revokes it. */
+	if (timeout_ms != 0 && (name_cache_is_closed(m->names, attr) ||
+				handles_may_truncate(&m->handles, attr->ino))) {
 		return 0;
 	}
 	return timeout_ms;
@@ -73,6 +75,17 @@ static uint32_t promise_name(const struct request *r, uint64_t subject)
 	return r->mount->config.reads == KV_READS_FRESH
 		       ? name_cache_promise(r->mount->names, &reply)
 		       : 0;
+}
+
+/* Would a change of the inode's rights make this name stale (name_cache.h, NC4)?
+ * Ask after fill_entry() and promise_name(), so that a later change finds what
+ * they have recorded. */
+static bool is_guarded(const struct request *r, const struct fs_attr *attr)
+{
+	struct kv_subjects rights = {1, {fs_subject_of_rights(attr->ino)}};
+
+	return (S_ISDIR(attr->mode) || attr->nlink == 1) &&
+	       kv_lease(r->mount->kv, &rights, r->since) != 0;
 }
 
 /* Return whether the attributes are promised. */
@@ -110,7 +123,9 @@ static void send_entry(struct request *r, struct fuse_entry_param *e)
 	uint64_t subject = fs_subject_of_name(r->ino, buffer_bytes(&r->text));
 	uint32_t timeout_ms = promise_name(r, subject);
 
-	e->entry_timeout = seconds_of(timeout_ms);
+	if (timeout_ms != 0 && (e->ino == 0 || is_guarded(r, &r->attr))) {
+		e->entry_timeout = seconds_of(timeout_ms);
+	}
 	if (e->ino == 0 && timeout_ms == 0) {
 		fuse_reply_err(r->req, ENOENT);
 	} else {
@@ -172,7 +187,9 @@ void caching_add(struct request *r, struct caching_listing *l,
 	if (fill_entry(r, name, &attr, e)) {
 		buffer_append(&l->promised, &attr.ino, sizeof attr.ino);
 	}
-	e->entry_timeout = seconds_of(l->timeout_ms);
+	if (is_guarded(r, &attr)) {
+		e->entry_timeout = seconds_of(l->timeout_ms);
+	}
 }
 
 void caching_end_listing(struct mount *m, uint64_t dir,

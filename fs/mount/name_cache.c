@@ -20,17 +20,18 @@ enum phase {
 
 struct name {
 	uint64_t subject;
+	uint64_t dir;
 	uint32_t uses;
 	uint64_t used_ms;
 	enum phase phase;
 	uint32_t timeout_ms;
 	pid_t caller;
 	uint64_t sent_ms;
-	uint64_t
-		progress; /* of the caller at the first look; UINT64_MAX: none */
+	/* Of the caller at the first look; UINT64_MAX: there was none yet. */
+	uint64_t progress;
 	uint64_t until_ms;
 	bool is_stale;
-	uint64_t stale_index; /* of the first change */
+	uint64_t stale_index; /* of the first change; UINT64_MAX: only NC4 */
 	LIST_ENTRY(name) stale_link;
 };
 
@@ -152,6 +153,7 @@ uint32_t name_cache_promise(struct name_cache *c, const struct name_reply *r)
 		n->phase = PHASE_SENDING;
 		n->timeout_ms = timeout_ms;
 		n->caller = r->caller;
+		n->dir = r->dir;
 	}
 	pthread_mutex_unlock(&c->lock);
 	return timeout_ms;
@@ -171,13 +173,13 @@ void name_cache_sent(struct name_cache *c, uint64_t subject)
 
 /* --- The gate (NC1) ------------------------------------------------------- */
 
-/* The lock is held. */
-static void change(struct name_cache *c, uint64_t subject, uint64_t index)
+/* Return whether the subject is stale now. The lock is held. */
+static bool change(struct name_cache *c, uint64_t subject, uint64_t index)
 {
 	struct name *n = &c->names[subject % PLACES];
 
 	if (n->subject != subject) {
-		return;
+		return false;
 	}
 	n->uses = 0;
 	if (!n->is_stale && may_be_cached(c, n)) {
@@ -185,7 +187,21 @@ static void change(struct name_cache *c, uint64_t subject, uint64_t index)
 		n->stale_index = index;
 		LIST_INSERT_HEAD(&c->stale, n, stale_link);
 		c->paused_until_ms = kv_now_ms() + NAME_PAUSE_MS;
+	} else if (index < n->stale_index) {
+		n->stale_index = index;
 	}
+	return n->is_stale;
+}
+
+bool name_cache_doubt(struct name_cache *c, uint64_t dir, struct bytes name)
+{
+	bool closes;
+
+	pthread_mutex_lock(&c->lock);
+	closes = change(c, fs_subject_of_name(dir, name), UINT64_MAX);
+	closes = change(c, dir, UINT64_MAX) || closes;
+	pthread_mutex_unlock(&c->lock);
+	return closes;
 }
 
 void name_cache_note(struct name_cache *c, uint64_t index,
@@ -220,7 +236,8 @@ bool name_cache_is_closed(struct name_cache *c, const struct fs_attr *attr)
 		if (!may_be_cached(c, n)) {
 			n->is_stale = false;
 			LIST_REMOVE(n, stale_link);
-		} else if (attr->version >= n->stale_index) {
+		} else if (attr->version >= n->stale_index ||
+			   attr->ino == n->dir) {
 			is_closed = true;
 		}
 	}

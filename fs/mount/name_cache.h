@@ -19,6 +19,12 @@
  *        after the reply. A caller that cannot be seen gets no promise.
  *   NC3  Because of that wait, timeouts are short, and only names in constant
  *        use get one. After a wait no new name does for NAME_PAUSE_MS.
+ *   NC4  The kernel checks ownership, as for chmod(2), and returns a cached ACL
+ *        without asking for revoked attributes. It relies on the LOOKUP. So a
+ *        name also becomes stale when an entry that changes the rights of its
+ *        inode is appended. That closes only its own directory. Just one name
+ *        of an inode is known, so a link counts as such a change, and a file
+ *        with several names must get no promise.
  *
  * A listing promises all names of its directory. Each look-up in the directory
  * counts as a use of the listing.
@@ -63,6 +69,9 @@ uint32_t name_cache_promise(struct name_cache *c, const struct name_reply *r);
 void name_cache_sent(struct name_cache *c, uint64_t subject);
 /* Is this a directory whose gate is closed (NC1)? If so, ask again later. */
 bool name_cache_is_closed(struct name_cache *c, const struct fs_attr *attr);
+/* The rights of the inode with this name are about to change (NC4). If that
+ * closes dir, return true; its attributes must then be revoked. */
+bool name_cache_doubt(struct name_cache *c, uint64_t dir, struct bytes name);
 /* The entry at index was applied (kv_watch()). note NULL: anything may have
  * changed. */
 void name_cache_note(struct name_cache *c, uint64_t index,

@@ -3,9 +3,24 @@
 
 #include <xxhash.h>
 
+#define NAME_BIT (1ULL << 63)
+#define RIGHTS_BIT (1ULL << 62)
+
 uint64_t fs_subject_of_name(uint64_t dir, struct bytes name)
 {
-	return XXH3_64bits_withSeed(name.data, name.size, dir) | 1ULL << 63;
+	return XXH3_64bits_withSeed(name.data, name.size, dir) | NAME_BIT;
+}
+
+uint64_t fs_subject_of_rights(uint64_t ino)
+{
+	return ino | RIGHTS_BIT;
+}
+
+uint64_t fs_inode_of_rights(uint64_t subject)
+{
+	return (subject & (NAME_BIT | RIGHTS_BIT)) == RIGHTS_BIT
+		       ? subject & ~RIGHTS_BIT
+		       : 0;
 }
 
 struct kv_subjects fs_subjects_of_inode(uint64_t ino)
@@ -23,6 +38,16 @@ static void add_name(struct kv_subjects *s, uint64_t dir, struct bytes name)
 {
 	add(s, dir);
 	add(s, fs_subject_of_name(dir, name));
+}
+
+static bool changes_rights(const struct fs_op *op)
+{
+	if (op->kind == FS_OP_SETXATTR || op->kind == FS_OP_REMOVEXATTR) {
+		return bytes_equal(op->name, bytes_of_text(FS_ACL_ACCESS)) ||
+		       bytes_equal(op->name, bytes_of_text(FS_ACL_DEFAULT));
+	}
+	return op->kind == FS_OP_SETATTR &&
+	       (op->valid & (FS_SET_MODE | FS_SET_UID | FS_SET_GID));
 }
 
 struct kv_subjects fs_subjects_of_op(const struct fs_op *op)
@@ -74,6 +99,9 @@ struct kv_subjects fs_subjects_of_op(const struct fs_op *op)
 	case FS_OP_GRANT:
 	case FS_OP_LIMITS:
 		break;
+	}
+	if (changes_rights(op) || op->kind == FS_OP_LINK) {
+		add(&s, fs_subject_of_rights(op->ino));
 	}
 	return s;
 }

@@ -21,6 +21,11 @@ enum { FS_SUBJECT_ANY_NAMED = 0 };
 
 /* Different names may have the same subject, but no inode has it. */
 uint64_t fs_subject_of_name(uint64_t dir, struct bytes name);
+/* An operation has this subject, beside the inode's, if it sets the owner, the
+ * mode or an ACL, or adds a name (fs/mount/name_cache.h, NC4). */
+uint64_t fs_subject_of_rights(uint64_t ino);
+/* Return the inode of such a subject, or 0 for any other subject. */
+uint64_t fs_inode_of_rights(uint64_t subject);
 /* What a reader of the inode depends on if it knows no name. */
 struct kv_subjects fs_subjects_of_inode(uint64_t ino);
 struct kv_subjects fs_subjects_of_op(const struct fs_op *op);
