@@ -17,6 +17,8 @@ static struct solo s;
 static uint64_t random_state;
 static raft_seq durable;
 static struct raft_act loading; /* the last LOAD_SNAP */
+static uint64_t start;		/* as the node has last reported it */
+static unsigned leases_granted, leases_held;
 
 static uint64_t below(uint64_t range)
 {
@@ -142,7 +144,7 @@ static struct raft_event some_message(void)
 	raft_term term;
 	size_t i;
 
-	m->kind = (enum raft_msg_kind)below(RAFT_TIMEOUT_NOW + 2);
+	m->kind = (enum raft_msg_kind)below(RAFT_LEASE_GRANT + 2);
 	m->from = below(5);
 	m->to = below(20) ? 1 : 2;
 	m->term = some_number(st.term);
@@ -153,6 +155,7 @@ static struct raft_event some_message(void)
 	m->commit = some_number(st.commit);
 	m->settled = some_number(st.commit);
 	m->round = some_number(st.term);
+	m->time = some_number(s.now + below(600));
 	m->reject = below(3) == 0;
 	m->lease = below(2) == 0;
 	m->transfer = below(3) == 0;
@@ -179,13 +182,42 @@ static struct raft_event some_message(void)
 	return ev;
 }
 
+/* Return a report or a grant that is likely to be accepted. */
+static struct raft_event some_lease_message(void)
+{
+	struct raft_status st = solo_status(&s);
+	struct raft_event ev = {.kind = RAFT_EV_RECV};
+	bool leads = st.role == RAFT_LEADER;
+
+	ev.recv.msg = (struct raft_msg){
+		.kind = leads ? RAFT_LEASE_REPORT : RAFT_LEASE_GRANT,
+		.from = leads ? 2 + below(4) : st.leader,
+		.to = 1,
+		.term = st.term,
+	};
+	ev.recv.msg.pos = POS(st.term, st.last - below(2));
+	ev.recv.msg.round = start + (below(8) == 0);
+	ev.recv.msg.lease = below(4) != 0;
+	ev.recv.msg.time = some_number(s.now + below(600));
+	return ev;
+}
+
+static struct raft_event some_lease_event(void)
+{
+	struct raft_event ev = {.kind = RAFT_EV_LEASE};
+
+	ev.lease.wanted = below(4) != 0;
+	ev.lease.revoked = below(4) != 0;
+	return ev;
+}
+
 static struct raft_event some_event(raft_seq *newest)
 {
 	static const uint32_t sizes[4] = {1, 50, 1000, 5};
 	struct raft_status st = solo_status(&s);
 	struct raft_event ev = {.kind = RAFT_EV_CLOCK};
 
-	switch (below(13)) {
+	switch (below(15)) {
 	case 0:
 		s.now = below(2) ? s.now + below(100) : s.now;
 		if (below(3) == 0 && raft_deadline(s.core) != UINT64_MAX &&
@@ -238,6 +270,10 @@ static struct raft_event some_event(raft_seq *newest)
 		break;
 	case 9:
 		return some_snapshot();
+	case 10:
+		return some_lease_event();
+	case 11:
+		return some_lease_message();
 	default:
 		return some_message();
 	}
@@ -252,6 +288,19 @@ static void begin(uint64_t seed, uint32_t voters)
 	solo_init(&s, voters, 1, 0, EMPTY);
 }
 
+static void record_leases(void)
+{
+	struct raft_status st = solo_status(&s);
+	const struct raft_act *act =
+		solo_sent(&s, RAFT_LEASE_REPORT, st.leader, 0);
+
+	if (act != NULL) {
+		start = act->send.round;
+	}
+	leases_granted += solo_sent(&s, RAFT_LEASE_GRANT, 2, 0) != NULL;
+	leases_held += st.role == RAFT_FOLLOWER && st.read_lease_until > s.now;
+}
+
 /* Run one step and record the acts that later events refer to. */
 static int step(raft_seq *newest, struct raft_event ev)
 {
@@ -262,6 +311,7 @@ static int step(raft_seq *newest, struct raft_event ev)
 		durable = ev.saved.seq;
 	}
 	rc = solo_step(&s, ev);
+	record_leases();
 	act = solo_act(&s, RAFT_DO_LOAD_SNAP, 0);
 	if (act != NULL) {
 		loading = *act;
@@ -292,6 +342,26 @@ static void no_message_breaks_an_invariant(void **state)
 		}
 		solo_deinit(&s);
 	}
+}
+
+/* Random events seldom make a leader that has a lease, so these runs begin with
+ * one. */
+static void no_message_breaks_a_read_lease(void **state)
+{
+	(void)state;
+
+	for (uint64_t seed = 1; seed <= 500; seed++) {
+		raft_seq newest = 2; /* the vote and the no-op */
+
+		begin(seed, 3);
+		solo_lead(&s);
+		solo_acknowledge(&s, 2, 1);
+		for (int i = 0; i < 200; i++) {
+			step(&newest, some_event(&newest));
+		}
+		solo_deinit(&s);
+	}
+	assert_true(leases_granted > 10 && leases_held > 10);
 }
 
 static void equal_state_and_event_give_equal_acts(void **state)
@@ -404,6 +474,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(no_message_breaks_an_invariant),
+		cmocka_unit_test(no_message_breaks_a_read_lease),
 		cmocka_unit_test(equal_state_and_event_give_equal_acts),
 		cmocka_unit_test(the_largest_cluster_fits_the_acts),
 		cmocka_unit_test(only_a_leader_reports_a_peers_progress),
