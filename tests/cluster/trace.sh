@@ -42,8 +42,8 @@ times = [follower["own"][p]["total_p50_us"] for p in change if p != "committed"]
 assert times == sorted(times) and times[0] == 0 < times[-1]
 END
 }
-has_lease() { # N
-	within 20 ls "${MNT[$1]}" >/dev/null && [ "$(status_of "$1" read-lease-ms)" -gt 0 ]
+has_lease() { # N: a lookup makes the node ask for one
+	within 20 test ! -e "${MNT[$1]}/absent" && [ "$(status_of "$1" read-lease-ms)" -gt 0 ]
 }
 
 cluster_begin 3
@@ -67,7 +67,9 @@ must node_stop 3
 node_start 3
 must wait_for 20 cluster_is_one
 must wait_for 20 ctl 1 level now
-must wait_for 20 has_lease 1
+for n in 1 2 3; do
+	must wait_for 20 has_lease "$n"
+done
 
 # On a slow machine the changes may outlast a trace, so a longer one follows.
 for seconds in 2 8 32 none; do
