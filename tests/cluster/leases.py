@@ -84,11 +84,6 @@ def may_read(path):
     return as_user(os.access, path, os.R_OK)
 
 
-def walk(path):
-    """Uses the name, but not the attributes."""
-    os.close(os.open(path, os.O_PATH))
-
-
 def switches():
     usage = resource.getrusage(resource.RUSAGE_THREAD)
     return usage.ru_nvcsw + usage.ru_nivcsw
@@ -165,8 +160,9 @@ def chmod(here, there):
 
 def chown(here, there):
     """The kernel checks ownership without asking for revoked attributes."""
-    os.chown(there / "f", USER, 0)
-    with hot_reader(walk, here / "f", None):
+    for _ in range(3):  # the name may expire during the change
+        os.chown(there / "f", USER, 0)
+        heat(here / "f")
         os.chown(there / "f", 0, 0)
         found = outcome(as_user, os.chmod, here / "f", 0o666)
         expect("chmod by the former owner", found, "EPERM")

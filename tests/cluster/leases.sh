@@ -14,16 +14,19 @@ cases() { # GROUP N: N is the node that reads first
 }
 
 command -v setfacl >/dev/null || skip "setfacl is not installed"
+# A stale name would only be noticed if the commit takes less than its timeout.
+[ "$(df --output=avail /dev/shm | tail -n 1)" -lt 1000000 ] ||
+	CLUSTER_BASE=${CLUSTER_BASE:-/dev/shm}
 cluster_begin 3
 chmod 711 "$CLUSTER_DIR" # a user without rights must reach the mount
 NODE_OPTIONS+=" --timeout 30"
-cluster_start
+cluster_start --reads fresh
 cases changes 1
-f=$(follower) || exit 1
+l=$(the_leader) && f=$(follower "$l") || exit 1
 cases others "$f"
 [ -z "${ONLY:-}" ] || exit 0
 
-f=$((f % 3 + 1)) # the node that was frozen gets no lease for a while
+f=$((6 - l - f)) # the follower that was frozen gets no lease for a while
 cases killed "$f"
 wait "${PID[f]}" 2>/dev/null
 for mode in strict local; do
