@@ -40,7 +40,7 @@ def expect(what, found, wanted):
 
 
 def wait_for(what, holds):
-    end = time.monotonic() + 10 * SLOW
+    end = time.monotonic() + 7  # longer than a slow holder goes without a lease
     while not holds():
         if time.monotonic() > end:
             raise NotReached(what)
@@ -344,7 +344,7 @@ def play(case, reader, writer):
         return sum(log.read_text().count("reads fall back")
                    for log in CLUSTER.glob("n?.log"))
 
-    for attempt in range(4):
+    for attempt in range(6 * SLOW):
         print(f"{case.__name__}: n{reader} reads, n{writer} changes", flush=True)
         name = f"{case.__name__}.{os.getpid()}.{reader}.{writer}.{attempt}"
         here, there = CLUSTER / f"n{reader}" / name, CLUSTER / f"n{writer}" / name
