@@ -45,30 +45,24 @@ static bool has_led_alone(const struct raft *r)
 	       r->members_index <= before;
 }
 
-/* May another node hold a read lease from before the restart (lease.h, RL3)? A
- * removal is not committed before the lease of that member has ended. */
-static bool may_have_granted(const struct raft *r, const struct raft_boot *boot)
-{
-	return boot->leases && !boot->fresh &&
-	       (r->peer_count > 1 ||
-		(r->members_index > 1 && r->members_index > r->commit));
-}
-
 void election_init(struct raft *r, const struct raft_boot *boot)
 {
 	bool founder = boot->fresh || r->members_index <= 1;
 	bool lone = members_is_lone_voter(r) && !repair_is_on(r) &&
-		    (founder || has_led_alone(r)) && !may_have_granted(r, boot);
+		    (founder || has_led_alone(r));
 
 	r->role = RAFT_FOLLOWER;
 	r->reason = RAFT_BECAUSE_STARTED;
 	election_delay(r);
-	if (lone) {
-		r->election_due = boot->now;
-	}
-	/* A promise from before the restart is kept (known bug 63). */
-	if (!lone && !boot->fresh) {
+	/* A promise from before the restart is kept (known bug 63). Even the
+	 * only member may have granted a read lease: to its own last start,
+	 * whose kernel still answers (lease.h, RL3 and RL4). */
+	if (!boot->fresh && (!lone || boot->leases)) {
 		r->quiet_until = boot->now + r->config.election_ms;
+	}
+	if (lone) {
+		r->election_due =
+			r->quiet_until != 0 ? r->quiet_until : boot->now;
 	}
 }
 

@@ -361,7 +361,7 @@ size_t raft_acts_max(void);
  * A restarted voter grants no (pre-)vote for election_ms, because it may have
  * promised a lease before it stopped. There are two exceptions: a fresh node,
  * and a node that has been the only voter since the founding, or since before
- * it last won an election, unless a learner may hold a read lease.
+ * it last won an election, unless it may have granted read leases.
  *
  * A contradiction in `boot`, such as commit > last, is a bug: the driver has
  * verified the log. */

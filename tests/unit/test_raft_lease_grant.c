@@ -288,8 +288,17 @@ static void it_also_waits_if_the_removal_is_not_committed(void **state)
 	(void)state;
 
 	assert_in_range(restart(boot), 600, 1200);
-	boot.commit = 2;
-	assert_int_equal(restart(boot), 0);
+}
+
+static void the_only_member_waits_for_its_last_start(void **state)
+{
+	struct raft_boot boot = {.members = {VOTERS(1)},
+				 .members_index = 2,
+				 .commit = 3,
+				 .leases = true};
+	(void)state;
+
+	assert_int_equal(restart(boot), 600);
 }
 
 /* --- RL4 ------------------------------------------------------------------ */
@@ -357,6 +366,7 @@ int main(void)
 		TEST(a_former_leader_votes_only_after_the_leases),
 		TEST(a_restarted_only_voter_waits_for_its_learner),
 		TEST(it_also_waits_if_the_removal_is_not_committed),
+		TEST(the_only_member_waits_for_its_last_start),
 		TEST(the_next_start_cannot_revoke_for_the_last),
 		TEST(a_slow_holder_gets_no_lease_for_a_while),
 		TEST(a_holder_that_only_asks_delays_writes_once),
