@@ -20,7 +20,9 @@ void node_want_read_lease(struct node *n, bool wanted)
 
 bool read_lease_binds(const struct node *n)
 {
-	return clock_ms() < n->raft.read_lease_binds_until;
+	raft_ms until = n->raft.read_lease_binds_until;
+
+	return until != 0 && clock_ms() < until;
 }
 
 void read_lease_turn(struct node *n)
