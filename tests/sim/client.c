@@ -6,9 +6,11 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "fs/tree/subject.h"
 #include "fs/tree/tree.h"
 #include "kv/record.h"
 #include "tests/sim/leader_contact.h"
+#include "tests/sim/oracle.h"
 
 enum {
 	GRACE_MS = 2500,   /* allowed beyond a deadline (C1) */
@@ -248,6 +250,84 @@ bool client_read(struct client *c, struct operation what)
 	finish_read(c, d, rc, applied.index, buffer_bytes(&text));
 	buffer_deinit(&text);
 	return (rc == 0 || rc == -ENOENT) && !c->fell_back;
+}
+
+/* --- Reading by the lease ------------------------------------------------- */
+
+struct kv_subjects client_subjects(struct bytes name, uint64_t ino)
+{
+	struct kv_subjects subjects = {0};
+
+	if (ino != 0) {
+		subjects = fs_subjects_of_inode(ino);
+	}
+	subjects.at[subjects.count++] = fs_subject_of_name(FS_ROOT, name);
+	return subjects;
+}
+
+/* Return whether the lease covers what was read into seen and text. */
+static bool look_by_lease(struct kv *kv, struct bytes name,
+			  struct name_state *seen, struct buffer *text)
+{
+	uint64_t since = kv_applied(kv);
+	struct kv_view *view = kv_view_open(kv);
+	struct kv_subjects subjects;
+	struct applied applied;
+	struct fs_attr attr;
+	int rc = fs_lookup(&view->reader, FS_ROOT, name, &attr);
+
+	CHECK(applied_load(&view->reader, &applied) == 0);
+	seen->first = applied.index;
+	seen->exists = rc == 0;
+	if (seen->exists) {
+		rc = fs_read(&view->reader, attr.ino, 0, attr.size, text, NULL);
+	}
+	kv_view_close(kv, view);
+	subjects = client_subjects(name, seen->exists ? attr.ino : 0);
+	return (rc == 0 || rc == -ENOENT) && kv_is_fresh(kv, &subjects, since);
+}
+
+static void finish_leased(struct operation *d, struct name_state *seen,
+			  struct bytes text)
+{
+	int was = sim_enter(SIM_WORLD);
+	struct buffer kept = {0};
+
+	buffer_append_bytes(&kept, text);
+	seen->text = buffer_bytes(&kept);
+	history_read_name(d, seen);
+	sim_count(SIM_READS);
+	count(CLIENT_FRESH);
+	oracle_count(ORACLE_LEASED_READS);
+	if (seen->first < d->floor) {
+		oracle_count(ORACLE_LEASED_READS_BEHIND);
+	}
+	note(d);
+	sim_leave(was);
+}
+
+bool client_read_by_lease(struct client *c, struct operation what)
+{
+	const char *name = history_object_of(what.object)->name[what.cell];
+	struct name_state seen = {.last = UINT64_MAX};
+	struct buffer text = {0};
+	struct operation *d;
+	bool is_covered;
+
+	if (!client_enter(c)) {
+		return false;
+	}
+	d = call(c, what);
+	is_covered = look_by_lease(sim_kv(c->node), bytes_of_text(name), &seen,
+				   &text);
+	client_leave(c);
+	if (is_covered) {
+		finish_leased(d, &seen, buffer_bytes(&text));
+	} else {
+		history_abandoned(d);
+	}
+	buffer_deinit(&text);
+	return is_covered;
 }
 
 /* --- Changing ------------------------------------------------------------- */

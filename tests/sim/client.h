@@ -2,7 +2,7 @@
 /* client.h - one client of a node, which calls kv as the mount would.
  *
  * A client is a task of its node's process and has one operation at a time. A
- * read passes a barrier and then reads the state. A change is a proposal. Some
+ * read passes a barrier or relies on the lease. A change is a proposal. Some
  * calls get a short deadline or are interrupted by a signal. The operations and
  * their outcomes are recorded in history.h. The world owns the memory. The
  * functions run as the node, in the client's task.
@@ -69,7 +69,12 @@ void client_gone(struct client *c); /* its node died */
  * effect. */
 bool client_read(struct client *c, struct operation what);
 bool client_change(struct client *c, struct operation what);
+/* Make a fresh read without a barrier. Return false if the lease does not cover
+ * it. */
+bool client_read_by_lease(struct client *c, struct operation what);
 
+/* What a read of a name in the root depends on. ino 0: the name is absent. */
+struct kv_subjects client_subjects(struct bytes name, uint64_t ino);
 /* Read the file of this name from r into text. Return 0 or a negative errno. */
 int client_look(struct kv_reader *r, const char *name, struct buffer *text);
 

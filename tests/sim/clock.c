@@ -54,6 +54,16 @@ uint64_t sim_clock_ms(int node)
 	return clock_boot_ns(node) / SIM_MS;
 }
 
+uint64_t sim_time_of(int node, uint64_t clock_ms)
+{
+	uint64_t now_ns = clock_boot_ns(node);
+	uint64_t then_ns = clock_ms * SIM_MS;
+
+	return then_ns > now_ns
+		       ? sim.now + clock_world_ns(node, then_ns - now_ns)
+		       : 0;
+}
+
 int __wrap_clock_gettime(clockid_t clock, struct timespec *time)
 {
 	struct sim_task *t = task_current();

@@ -166,6 +166,33 @@ void history_read(struct operation *d, enum operation_end how, bool fell_back,
 	}
 }
 
+void history_read_name(struct operation *d, const struct name_state *seen)
+{
+	raft_index known = d->floor > d->shown ? d->floor : d->shown;
+
+	end(d, seen->exists ? OPERATION_DONE : OPERATION_MISSING);
+	d->text = seen->text;
+	d->index = seen->first > d->floor ? seen->first : d->floor;
+	if (seen->last < known) {
+		sim_fail("%s %s: read %lu sees %s as it was until %lu, called "
+			 "when clients knew of %lu",
+			 seen->last < d->floor ? "H2" : "H3", sim_name(d->node),
+			 (unsigned long)d->number,
+			 history.object[d->object].name[d->cell],
+			 (unsigned long)seen->last, (unsigned long)known);
+	}
+	if (d->index > history.acknowledged) {
+		history.acknowledged = d->index;
+	}
+}
+
+const struct operation *history_operation(uint64_t number)
+{
+	return number == 0 || number > history.count
+		       ? NULL
+		       : history.operations[number - 1];
+}
+
 void history_applied(uint64_t number, raft_index index, bool ok,
 		     struct bytes result)
 {
@@ -221,7 +248,7 @@ static bool evidence(const struct operation *d, struct linear_op *op)
 	if (d->how == OPERATION_VOID || d->how == OPERATION_REFUSED ||
 	    (is_read &&
 	     (d->how == OPERATION_OPEN || d->how == OPERATION_UNKNOWN ||
-	      d->fell_back || d->reads == KV_READS_LOCAL))) {
+	      d->is_implied || d->fell_back || d->reads == KV_READS_LOCAL))) {
 		return false;
 	}
 	*op = (struct linear_op){.kind = d->kind,

@@ -10,7 +10,8 @@
  *   H1  The operations on an object are linearizable (linear.h). This covers
  *       changes, strict reads, and fresh reads that did not fall back.
  *   H2  Such a read sees at least the highest index that was acknowledged to
- *       any client before the read was called.
+ *       any client before the read was called. A lease covers single names,
+ *       so a read under it must see its name as it was at such an index.
  *   H3  No read sees a lower index than a read or change that the same node has
  *       answered before. The only exceptions are a power cut and the loss of a
  *       disk.
@@ -64,12 +65,22 @@ struct operation {
 	uint64_t call, end; /* positions among all calls and ends */
 	enum operation_end how;
 	bool fell_back;
+	/* The reads before and after this one saw the same state, so the search
+	 * for H1 leaves it out. */
+	bool is_implied;
 
 	raft_index floor; /* highest index acknowledged before the call */
 	raft_index shown; /* highest index the node had shown by then */
 	raft_index index; /* where it read or was applied; 0: nowhere */
 	bool result_ok;	  /* change: applied without an error */
 	uint64_t result;  /* change: the hash of its result */
+};
+
+/* What a name held from one index to another. */
+struct name_state {
+	bool exists;
+	struct bytes text;
+	raft_index first, last; /* last is UINT64_MAX if no end is known */
 };
 
 void history_begin(void);
@@ -80,6 +91,8 @@ const struct object *history_object_of(unsigned object);
 
 /* Record a call and give it a number. `what` and its text are copied. */
 struct operation *history_call(const struct operation *what);
+/* NULL: no operation has this number. */
+const struct operation *history_operation(uint64_t number);
 /* Record the answer to a change. If the change was applied, result is what the
  * state machine returned. */
 void history_changed(struct operation *d, enum operation_end how,
@@ -87,6 +100,9 @@ void history_changed(struct operation *d, enum operation_end how,
 /* Record that a read saw the state at index, or was refused. text is copied. */
 void history_read(struct operation *d, enum operation_end how, bool fell_back,
 		  raft_index index, struct bytes text);
+/* Record the answer to a fresh read that tells nothing about other names. The
+ * text is lent for ever. */
+void history_read_name(struct operation *d, const struct name_state *seen);
 
 /* Record that the operation with this number was applied; ok means without an
  * error. Number 0 is ignored. */
@@ -94,7 +110,7 @@ void history_applied(uint64_t number, raft_index index, bool ok,
 		     struct bytes result);
 /* The node may have lost what it had shown beyond the index kept (H3). */
 void history_node_lost(int node, raft_index kept);
-/* The operation will never be answered, because its node has died. */
+/* The operation will never be answered, as when its node has died. */
 void history_abandoned(struct operation *d);
 
 /* Compute the content of a name from the applied changes, for H5. Return false

@@ -7,10 +7,13 @@
 #include "tests/sim/final_checks.h"
 #include "tests/sim/history.h"
 #include "tests/sim/leader_contact.h"
+#include "tests/sim/lease_safety.h"
 #include "tests/sim/lock_client.h"
 #include "tests/sim/lock_history.h"
+#include "tests/sim/name_record.h"
 #include "tests/sim/raft_invariants.h"
 #include "tests/sim/replica_agreement.h"
+#include "tests/sim/stat_client.h"
 #include "tests/sim/vote_record.h"
 #include "tests/sim/workload.h"
 
@@ -49,6 +52,20 @@ const char *oracle_count_name(enum oracle_count count)
 		[ORACLE_RELEASES] = "handles released",
 		[ORACLE_LOCKED_WRITES] = "writes under a lock",
 		[ORACLE_FENCED_WRITES] = "writes fenced",
+		[ORACLE_LEASES] = "leases granted or renewed",
+		[ORACLE_LEASES_OF_DEAD] = "leases that outlived their node",
+		[ORACLE_LEASED_COMMITS] = "commits under a lease",
+		[ORACLE_LEASED_READS] = "reads by a lease alone",
+		[ORACLE_LEASED_READS_BEHIND] = "such reads on a node that lags",
+		[ORACLE_STATS] = "stats",
+		[ORACLE_STATS_CACHED] = "stats by the kernel alone",
+		[ORACLE_STATS_PAUSED] = "stats with a paused daemon",
+		[ORACLE_STATS_DEAD] = "stats with a dead daemon",
+		[ORACLE_REVOCATIONS] = "inodes revoked",
+		[ORACLE_REVOCATIONS_MISSED] = "revocations of unknown inodes",
+		[ORACLE_DISCARDS] = "promises discarded",
+		[ORACLE_FORGETS] = "inodes forgotten",
+		[ORACLE_GATE_WAITS] = "waits at a closed directory",
 	};
 
 	return names[count];
@@ -84,6 +101,9 @@ static void on_begin(void)
 	workload_begin();
 	lock_history_begin();
 	lock_client_begin();
+	lease_safety_begin();
+	name_record_begin();
+	stat_client_begin();
 }
 
 static void on_event(const struct sim_event *event)
@@ -106,12 +126,20 @@ static void on_event(const struct sim_event *event)
 	}
 }
 
+static void on_booted(int node, const struct raft *core,
+		      const struct raft_boot *boot)
+{
+	invariants_booted(node, core, boot);
+	lease_safety_booted(node, core);
+}
+
 static void on_stepped(int node, const struct raft *core,
 		       const struct raft_event *event, int rc,
 		       const struct raft_out *out)
 {
 	invariants_stepped(node, core, event, rc, out);
 	leader_contact_stepped(node);
+	lease_safety_stepped(node, core, event);
 	if (event->kind == RAFT_EV_SNAP_LOADED) {
 		lock_history_installed(node);
 	}
@@ -127,17 +155,20 @@ static void on_applied(int node, const struct kv_at *at, struct bytes operation,
 {
 	agreement_applied(node, at, operation, result);
 	lock_history_applied(at, operation, result);
+	name_record_applied(node, at->index, operation);
 }
 
 static void on_up(int node)
 {
 	workload_up(node);
 	lock_client_up(node);
+	stat_client_up(node);
 }
 
 static bool on_busy(int node)
 {
-	return client_busy(node) || lock_client_busy(node);
+	return stat_client_busy(node) || client_busy(node) ||
+	       lock_client_busy(node);
 }
 
 static void on_died(int node, enum sim_death why, const char *line)
@@ -147,6 +178,8 @@ static void on_died(int node, enum sim_death why, const char *line)
 	final_checks_died(node);
 	agreement_died(node);
 	leader_contact_died(node);
+	lease_safety_died(node);
+	stat_client_died(node, why);
 	invariants_died(node);
 	if (why != SIM_KILLED && why != SIM_STOPPED) {
 		history_node_lost(node, invariants_durable_commit(node));
@@ -186,7 +219,7 @@ static void on_end(void)
 const struct sim_oracle oracle = {
 	.begin = on_begin,
 	.event = on_event,
-	.booted = invariants_booted,
+	.booted = on_booted,
 	.stepped = on_stepped,
 	.sent = votes_sent,
 	.applied = on_applied,

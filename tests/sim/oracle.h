@@ -7,6 +7,8 @@
  *   history.h            the results that clients get, checked with linear.h
  *   leader_contact.h     when a read may fall back
  *   client.h             each call of the clients that workload.h drives
+ *   lease_safety.h       that no commit overtakes a read lease
+ *   stat_client.h        what a model of the kernel's cache answers
  *   lock_history.h       what the holders of locks were promised
  *   lock_client.h        that waiters are served and no lock is left
  *   final_checks.h       the recovery phase */
@@ -44,6 +46,20 @@ enum oracle_count {
 	ORACLE_RELEASES,
 	ORACLE_LOCKED_WRITES,
 	ORACLE_FENCED_WRITES,
+	ORACLE_LEASES,
+	ORACLE_LEASES_OF_DEAD,
+	ORACLE_LEASED_COMMITS,
+	ORACLE_LEASED_READS,
+	ORACLE_LEASED_READS_BEHIND,
+	ORACLE_STATS,
+	ORACLE_STATS_CACHED,
+	ORACLE_STATS_PAUSED,
+	ORACLE_STATS_DEAD,
+	ORACLE_REVOCATIONS,
+	ORACLE_REVOCATIONS_MISSED,
+	ORACLE_DISCARDS,
+	ORACLE_FORGETS,
+	ORACLE_GATE_WAITS,
 	ORACLE_COUNTS,
 };
 const char *oracle_count_name(enum oracle_count count);

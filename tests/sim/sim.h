@@ -129,9 +129,11 @@ struct sim_plan {
 	uint32_t segment_bytes, message_bytes, cut_tail_entries, log_bytes;
 	uint32_t flush_entries, flush_ms;
 	unsigned faults_ms;
-	bool rocksdb;	/* the state is in RocksDB, not in memory */
-	bool lossless;	/* only frames of the Raft core can be lost */
-	bool has_locks; /* clients take locks (lock_client.h) */
+	bool rocksdb;	 /* the state is in RocksDB, not in memory */
+	bool lossless;	 /* only frames of the Raft core can be lost */
+	bool has_locks;	 /* clients take locks (lock_client.h) */
+	bool has_leases; /* nodes that read ask for read leases */
+	bool has_kernel; /* clients use its cache (stat_client.h) */
 };
 const struct sim_plan *sim_plan(void);
 enum sim_phase sim_phase(void);
@@ -236,6 +238,8 @@ static inline bool sim_has(const raft_id *ids, uint32_t count, raft_id id)
 }
 raft_id sim_id(int node);	 /* incarnation; 0: not known yet */
 uint64_t sim_clock_ms(int node); /* the node's CLOCK_BOOTTIME */
+/* Return what sim_now() is when that clock reaches clock_ms; 0: it has. */
+uint64_t sim_time_of(int node, uint64_t clock_ms);
 /* The node's disk is stalled until sim_now() reaches this time. */
 uint64_t sim_stalled_until(int node);
 /* Return the open batch, which the hook applied() may read. Return NULL if

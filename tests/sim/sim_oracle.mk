@@ -11,8 +11,10 @@ $(call unit_bins,$(UNIT_SIM)): UNIT_LIBS = -lxxhash
 SIM = $(BUILD)/tests/sim/sim
 ORACLE = $(call objects,$(call room,tests/sim,replica_agreement client leader_contact seed_runner history raft_invariants linear linear_model linear_order workload \
 	main oracle html_report final_checks text_report read_tickets durable_log \
-	entry_record vote_record lock_client lock_history) tests/lib/raft_properties.c)
-SIM_LOCKER = $(call objects,$(wildcard fs/mount/locker*.c) fs/mount/errmap.c)
+	entry_record vote_record lock_client lock_history lease_safety name_record \
+	kernel_model mount_model stat_client) tests/lib/raft_properties.c)
+SIM_MOUNT = $(call objects,$(wildcard fs/mount/locker*.c) fs/mount/errmap.c \
+	fs/mount/attr_cache.c fs/mount/name_cache.c)
 $(ORACLE): | $(PROTO_H)
 # Each line "@INCLUDE FILE" of the page is replaced by that file. The linker names its
 # symbols after the path of its input, so it runs in the build folder.
@@ -20,7 +22,7 @@ $(BUILD)/tests/sim/html_report_html.o: tests/sim/html_report.html $(wildcard tes
 	@mkdir -p $(@D)
 	$(Q)awk '$$1 != "@INCLUDE" { print; next } system("cat " $$2) { exit 1 }' $< >$(BUILD)/$<
 	$(Q)cd $(BUILD) && $(LD) -z noexecstack --relocatable --format=binary --output=$(abspath $@) $<
-$(SIM): $(ORACLE) $(BUILD)/tests/sim/html_report_html.o $(SIM_LOCKER) $(SIM_OBJECTS) $(SIM_ROOMS)
+$(SIM): $(ORACLE) $(BUILD)/tests/sim/html_report_html.o $(SIM_MOUNT) $(SIM_OBJECTS) $(SIM_ROOMS)
 	$(call link,$(SIM_LINK))
 
 # SEED=n runs one seed and prints its events. HTML=file writes them as a chart

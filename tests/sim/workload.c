@@ -99,6 +99,18 @@ static enum linear_kind draw_change(struct sim_random *r, enum object_kind kind)
 	}
 }
 
+/* Half of the fresh reads try the lease first. */
+static void do_read(struct client *c, struct operation what)
+{
+	bool tries_lease = sim_plan()->has_leases &&
+			   what.reads == KV_READS_FRESH &&
+			   sim_chance(&c->random, 500000);
+
+	if (!tries_lease || !client_read_by_lease(c, what)) {
+		client_read(c, what);
+	}
+}
+
 static void do_anything(struct client *c)
 {
 	struct sim_random *r = &c->random;
@@ -112,7 +124,7 @@ static void do_anything(struct client *c)
 		what.reads = sim_chance(r, load.strict)	 ? KV_READS_STRICT
 			     : sim_chance(r, load.local) ? KV_READS_LOCAL
 							 : KV_READS_FRESH;
-		client_read(c, what);
+		do_read(c, what);
 		return;
 	}
 	what.kind = draw_change(r, o->kind);
