@@ -104,7 +104,7 @@ untold() { # WHAT SED: in the document
 }
 planted "a bug is gone" '/^26 /d'
 planted "a bug with letters is gone" '/^31/d'
-planted "the last bug is gone" '/^68/d'
+planted "the last bug is gone" '/^77/d'
 planted "a bug that is not in the document" '$a99 none : x'
 planted "no reason" 's/^6 *none .*/6 none/'
 planted "an empty reason" 's/^6 *none .*/6 none : /'
