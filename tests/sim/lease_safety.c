@@ -109,6 +109,16 @@ void lease_safety_stepped(int node, const struct raft *core,
 	}
 }
 
+void lease_safety_promised(int node, uint64_t until_ms)
+{
+	raft_ms lease_ms = leases.living[node].until_ms;
+
+	if (until_ms > lease_ms) {
+		sim_fail("LS2 %s promises attributes %lu ms beyond its lease",
+			 sim_name(node), (unsigned long)(until_ms - lease_ms));
+	}
+}
+
 void lease_safety_died(int node)
 {
 	struct holder *h = &leases.living[node];

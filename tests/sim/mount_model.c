@@ -7,6 +7,7 @@
 #include "fs/mount/name_cache.h"
 #include "fs/tree/subject.h"
 #include "tests/sim/client.h"
+#include "tests/sim/lease_safety.h"
 #include "tests/sim/oracle.h"
 
 enum { GATE_POLL_MS = 5 };
@@ -43,6 +44,9 @@ static void promise_attr(struct server *s, uint64_t name)
 	if (s->reply.attr_ms != 0 &&
 	    name_cache_is_closed(s->daemon->names, r.attr)) {
 		s->reply.attr_ms = 0;
+	}
+	if (s->reply.attr_ms != 0) {
+		lease_safety_promised(sim_who(), s->came_ms + s->reply.attr_ms);
 	}
 }
 
