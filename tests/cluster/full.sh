@@ -56,10 +56,11 @@ is_low() { [[ $(disk_of "$1") == *"nearly full"* ]]; }
 has_room() { [ "$(disk_of "$1")" = ok ]; }
 
 # A node first frees space by dropping a part of its log. Refill
-# the disk until that ends.
-refuses_when_filled() { # N BY
+# the disks until that ends.
+refuses_when_filled() { # N OTHER BY
 	fill_disk "$1"
-	is_refused "$2"
+	fill_disk "$2"
+	is_refused "$3"
 }
 
 follower_full() {
@@ -137,8 +138,7 @@ majority_full() {
 	l=$(the_leader) && f=$(follower "$l") || exit 1
 	note "two disks are full: n$l, n$f"
 	must writes "$l" kept 4
-	fill_disk "$f"
-	wait_for 20 refuses_when_filled "$l" "$((6 - l - f))" ||
+	wait_for 20 refuses_when_filled "$f" "$l" "$((6 - l - f))" ||
 		fail "not refused: $(cat "$CLUSTER_DIR/dd")"
 	[ "$(within 5 df --output=avail "${MNT[6 - l - f]}" | tail -n 1)" -eq 0 ] ||
 		fail "df promises room where nothing is taken"
