@@ -200,6 +200,9 @@ for ((i = 1; i <= NODES; i++)); do
 		skip "needs to mount a tmpfs"
 done
 cluster_start
+for ((i = 1; i <= NODES; i++)); do # made within a second of the founding
+	wait_for 10 test -s "${DATA[i]}/reserve-start" || fail "n$i has no reserve"
+done
 follower_full
 leader_full
 majority_full
