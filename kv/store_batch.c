@@ -106,7 +106,9 @@ int rocks_commit(struct store *s, struct kv_batch *batch)
 	struct rocks_batch *b = CONTAINER_OF(batch, struct rocks_batch, batch);
 	char *error = NULL;
 
+	pthread_mutex_lock(&r->committing);
 	rocksdb_write_writebatch_wi(r->db, r->write, b->changes, &error);
+	pthread_mutex_unlock(&r->committing);
 	rocks_abort(s, batch);
 	return error == NULL ? 0 : rocks_failure("write", error);
 }

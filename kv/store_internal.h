@@ -15,6 +15,7 @@
 #ifndef KV_STORE_INTERNAL_H
 #define KV_STORE_INTERNAL_H
 
+#include <pthread.h>
 #include <rocksdb/c.h>
 
 #include "kv/store.h"
@@ -25,8 +26,9 @@ struct rocks {
 	rocksdb_options_t *options;
 	rocksdb_readoptions_t *read;
 	rocksdb_writeoptions_t *write;
-	int folder;	 /* the database's folder, locked */
-	bool batch_open; /* there is a batch under way */
+	int folder;		    /* the database's folder, locked */
+	pthread_mutex_t committing; /* lets a flush hold back commits */
+	bool batch_open;	    /* there is a batch under way */
 };
 
 static inline struct rocks *rocks_of(struct store *s)

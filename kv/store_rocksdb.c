@@ -18,9 +18,26 @@
 enum {
 	NEED_BYTES = 4 << 20,
 	FULL_MS = 200, /* between two attempts on a full disk */
+	DRAIN_LOOK_MS = 2,
+	DRAIN_LOOKS = 500,
 };
 
 /* --- On the disk ---------------------------------------------------------- */
+
+static uint64_t property(struct rocks *r, const char *name)
+{
+	uint64_t value = 0;
+
+	if (rocksdb_property_int(r->db, name, &value) != 0) {
+		return 0;
+	}
+	return value;
+}
+
+static uint64_t rocks_failures(struct store *s)
+{
+	return property(rocks_of(s), "rocksdb.background-errors");
+}
 
 /* Return the error that has stopped the database, or NULL. The C interface
  * tells it only as the answer to a write. */
@@ -32,6 +49,40 @@ static char *stopping_error(struct rocks *r)
 	rocksdb_write(r->db, r->write, nothing, &error);
 	rocksdb_writebatch_destroy(nothing);
 	return error;
+}
+
+/* Wait until no full buffer is left in memory. STATUS_TIMED_OUT: there still is
+ * one after so many looks. */
+static int drain(struct rocks *r, uint64_t looks)
+{
+	while (property(r, "rocksdb.num-immutable-mem-table") > 0) {
+		char *error = stopping_error(r);
+
+		if (error != NULL) {
+			return rocks_failure("flush", error);
+		}
+		if (looks-- == 0) {
+			return STATUS_TIMED_OUT;
+		}
+		(void)poll(NULL, 0, DRAIN_LOOK_MS);
+	}
+	return 0;
+}
+
+/* Once RocksDB 7.8 has recovered from a failed flush, it reports each later one
+ * as done when it has only begun (its is_db_stopped_ stays set). So after
+ * any failure the waiting is done here. If commits keep filling new buffers,
+ * they have to wait, too. */
+static int await_flush(struct rocks *r)
+{
+	int rc = rocks_failures(&r->store) > 0 ? drain(r, DRAIN_LOOKS) : 0;
+
+	if (rc == STATUS_TIMED_OUT) {
+		pthread_mutex_lock(&r->committing);
+		rc = drain(r, UINT64_MAX);
+		pthread_mutex_unlock(&r->committing);
+	}
+	return rc;
 }
 
 static int rocks_flush(struct store *s)
@@ -47,7 +98,7 @@ static int rocks_flush(struct store *s)
 		rocksdb_flush(r->db, options, &error);
 	}
 	rocksdb_flushoptions_destroy(options);
-	return error == NULL ? 0 : rocks_failure("flush", error);
+	return error == NULL ? await_flush(r) : rocks_failure("flush", error);
 }
 
 /* Tables are hard-linked, not copied. RocksDB writes the checkpoint under
@@ -64,6 +115,9 @@ static int rocks_checkpoint(struct store *s, const char *folder)
 
 	if (error != NULL) {
 		return rocks_failure("checkpoint", error);
+	}
+	if (rc == 0 && rocks_failures(s) > 0) {
+		rc = rocks_flush(s); /* see await_flush() */
 	}
 	if (rc == 0) {
 		/* 0: flush first, because there is no write-ahead log to
@@ -84,21 +138,6 @@ static int rocks_checkpoint(struct store *s, const char *folder)
 		mem_free(half);
 	}
 	return rc;
-}
-
-static uint64_t property(struct rocks *r, const char *name)
-{
-	uint64_t value = 0;
-
-	if (rocksdb_property_int(r->db, name, &value) != 0) {
-		return 0;
-	}
-	return value;
-}
-
-static uint64_t rocks_failures(struct store *s)
-{
-	return property(rocks_of(s), "rocksdb.background-errors");
 }
 
 /* A file that records removals is merged with the tables below it that have the
@@ -162,6 +201,7 @@ static void rocks_free(struct rocks *r)
 	if (r->folder >= 0) {
 		(void)close(r->folder);
 	}
+	pthread_mutex_destroy(&r->committing);
 	mem_free(r);
 }
 
@@ -233,6 +273,7 @@ static struct rocks *rocks_new(const char *path)
 	struct rocks *r = mem_zalloc(sizeof *r);
 
 	r->folder = -1;
+	pthread_mutex_init(&r->committing, NULL);
 	r->store.reader.ops = &rocks_newest;
 	r->store.ops = &rocks_ops;
 	r->options = rocks_options_new(path);

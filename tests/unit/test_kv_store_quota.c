@@ -75,7 +75,7 @@ static void assert_value(struct store *s, const char *expected)
 }
 
 /* Assert that the store writes again later. Otherwise the daemon would end. */
-static void assert_waits_for(struct disk *d, void (*use_up)(bool used_up))
+static void recover_from(struct disk *d, void (*use_up)(bool used_up))
 {
 	int tries = 0;
 
@@ -92,9 +92,36 @@ static void assert_waits_for(struct disk *d, void (*use_up)(bool used_up))
 		assert_true(++tries < TRIES);
 		(void)poll(NULL, 0, PAUSE_MS);
 	}
+}
+
+static void assert_waits_for(struct disk *d, void (*use_up)(bool used_up))
+{
+	recover_from(d, use_up);
 	d->store->ops->close(d->store);
 	assert_int_equal(open_store(d), 0);
 	assert_value(d->store, "new");
+}
+
+/* RocksDB 7.8 by itself waits for no flush after it has recovered. */
+static void a_flush_after_a_recovery_is_complete(void **state)
+{
+	struct disk *d = *state;
+	struct buffer problem = {0};
+	struct store *s = d->store, *copy;
+	char folder[80];
+
+	recover_from(d, quota_use_up);
+	put_all(s, "copied");
+	snprintf(folder, sizeof folder, "%s/copy", d->folder);
+	assert_int_equal(s->ops->checkpoint(s, folder), 0);
+	put_all(s, "last");
+	assert_int_equal(s->ops->reopen(s), 0);
+	assert_value(s, "last");
+
+	assert_int_equal(store_peek_rocksdb(folder, &copy, &problem), 0);
+	assert_value(copy, "copied");
+	copy->ops->close(copy);
+	buffer_deinit(&problem);
 }
 
 static void a_flush_waits_for_a_quota_and_loses_nothing(void **state)
@@ -133,6 +160,8 @@ int main(void)
 			teardown),
 		cmocka_unit_test_setup_teardown(
 			opening_over_quota_fails_and_says_why, setup, teardown),
+		cmocka_unit_test_setup_teardown(
+			a_flush_after_a_recovery_is_complete, setup, teardown),
 	};
 
 	return cmocka_run_group_tests_name("kv/store_quota", tests, NULL, NULL);
