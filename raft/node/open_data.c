@@ -142,6 +142,19 @@ static int try_log(struct node *n, struct buffer *problem)
 	return rc;
 }
 
+/* Close the log, whose damage problem describes. */
+static int want_repair(struct node *n, struct buffer *problem)
+{
+	int rc;
+
+	open_data_close(n);
+	rc = damage_want(n, buffer_text(problem), problem);
+	if (rc == 0) {
+		buffer_reset(problem);
+	}
+	return rc;
+}
+
 static int open_log(struct node *n, struct buffer *problem)
 {
 	int rc = 0;
@@ -150,11 +163,7 @@ static int open_log(struct node *n, struct buffer *problem)
 		rc = try_log(n, problem);
 	}
 	if (rc == STATUS_CORRUPT) {
-		open_data_close(n);
-		rc = damage_want(n, buffer_text(problem), problem);
-		if (rc == 0) {
-			buffer_reset(problem);
-		}
+		rc = want_repair(n, problem);
 	}
 	if (rc == 0 && n->repair.damage.phase == REPAIR_WANTED) {
 		rc = damage_set_aside(n, problem);
@@ -244,6 +253,42 @@ static int open_repair(struct node *n, struct buffer *problem)
 	return rc;
 }
 
+static int begin_log(struct node *n, bool is_new, struct buffer *problem)
+{
+	int rc = open_log(n, problem);
+
+	if (rc == 0 && !is_new) {
+		rc = identity_save(n->files.disk, &n->identity, problem);
+	}
+	if (rc == 0) {
+		rc = committed_file_open(&n->files.committed_file,
+					 n->files.disk);
+		if (rc != 0) {
+			buffer_printf(problem, "cannot open %s/committed: %s",
+				      n->files.path, disk_status_text(rc));
+		}
+	}
+	if (rc == 0) {
+		rc = start_log(n, problem);
+	}
+	return rc;
+}
+
+/* The configurations are read a second time after the log has been verified. A
+ * failing disk may show its damage only then. */
+static int begin_sound_log(struct node *n, bool is_new, struct buffer *problem)
+{
+	int rc = begin_log(n, is_new, problem);
+
+	if (rc != STATUS_CORRUPT || !n->identity.founded ||
+	    n->files.committed_file.file == NULL) { /* it failed earlier */
+		return rc;
+	}
+	committed_file_close(&n->files.committed_file);
+	rc = want_repair(n, problem);
+	return rc == 0 ? begin_log(n, is_new, problem) : rc;
+}
+
 int open_data(struct node *n, const char *name, struct buffer *problem)
 {
 	bool is_new;
@@ -275,21 +320,7 @@ int open_data(struct node *n, const char *name, struct buffer *problem)
 		rc = identity_save(n->files.disk, &n->identity, problem);
 	}
 	if (rc == 0) {
-		rc = open_log(n, problem);
-	}
-	if (rc == 0 && !is_new) {
-		rc = identity_save(n->files.disk, &n->identity, problem);
-	}
-	if (rc == 0) {
-		rc = committed_file_open(&n->files.committed_file,
-					 n->files.disk);
-		if (rc != 0) {
-			buffer_printf(problem, "cannot open %s/committed: %s",
-				      n->files.path, disk_status_text(rc));
-		}
-	}
-	if (rc == 0) {
-		rc = start_log(n, problem);
+		rc = begin_sound_log(n, is_new, problem);
 	}
 	if (rc == 0 && n->identity.founded) { /* else it may be unused */
 		reserve_want(&n->files.reserve);
