@@ -4,8 +4,11 @@
  * A flush makes the database durable (flush_due() says when). What a power cut
  * takes before that is applied again from the Raft log.
  *
- * Applying never waits for a flush. The applied index is read before the flush
- * begins, so the state file never claims more than is durable.
+ * Applying waits for a flush only after the database has failed
+ * (store_rocksdb.c, await_flush()).
+ *
+ * The applied index is read before the flush begins, so the state file never
+ * claims more than is durable.
  *
  * Duties are carried out only while a majority follows this node and its state
  * is the newest. The leader creates the first state and ends the sessions of

@@ -26,9 +26,9 @@
  * proposal comes after an entry with a higher low, every replica ignores it. So
  * a proposal that was given up takes effect at most once.
  *
- * These functions take no lock and read no clock, except in a trace point. The owner's lock is held
- * around every call. Answers are collected in a list, which proposals_tell()
- * delivers without the lock. */
+ * These functions take no lock and read no clock, except in a trace point. The
+ * owner's lock is held around every call. Answers are collected in a list,
+ * which proposals_tell() delivers without the lock. */
 #ifndef KV_PROPOSE_H
 #define KV_PROPOSE_H
 

@@ -102,7 +102,7 @@ struct handles {
 	struct texts texts;	     /* of `.raftfs`; these have no inodes */
 	TAILQ_HEAD(, handle) timers; /* by ascending due_ms */
 	pthread_cond_t timer_wake;
-	/* Otherwise it wakes up by itself, before any new handle is due. */
+	/* Only an idle timer must be woken. Any other is due in time. */
 	bool timer_is_idle;  /* protected by lock */
 	bool timer_stopping; /* protected by lock */
 };

@@ -2,8 +2,9 @@
 /* Checks the mount point before the mount, and removes a dead mount of an
  * earlier run.
  *
- * A daemon that was killed leaves its mount behind. Every use of it then fails
- * with ENOTCONN. Only such a mount is removed, and only if its type is fuse.raftfs. */
+ * A daemon that was killed leaves its mount behind. Every request to it then
+ * fails with ENOTCONN. Only such a mount is removed, and only if
+ * its type is fuse.raftfs. */
 #include <dirent.h>
 #include <errno.h>
 #include <spawn.h>

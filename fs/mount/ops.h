@@ -24,8 +24,8 @@ size_t ops_add_dirent(fuse_req_t req, bool is_plus, char *into, size_t room,
  * answer without a quorum and while this node catches up, because `.raftfs` and
  * statfs are reached through it. */
 enum kv_reads ops_reads_of(const struct mount *m, uint64_t ino);
-/* As request_barrier() in that mode, for a request that reads only r->ino. It
- * does not wait for changes of other inodes. */
+/* As request_barrier() in that mode, for a request that reads only r->ino. If
+ * the read lease covers that inode, there is no barrier. */
 void ops_await_inode(struct request *r,
 		     void (*ready)(struct request *r, int error,
 				   bool fell_back));

@@ -142,7 +142,7 @@ static int try_log(struct node *n, struct buffer *problem)
 	return rc;
 }
 
-/* Close the log, whose damage problem describes. */
+/* Close the log and request a repair. `problem` describes the damage. */
 static int want_repair(struct node *n, struct buffer *problem)
 {
 	int rc;
