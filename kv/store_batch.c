@@ -20,10 +20,15 @@ static int batch_get(struct kv_reader *r, struct bytes key,
 		CONTAINER_OF(r, struct rocks_batch, batch.reader);
 	char *error = NULL;
 	size_t size = 0;
-	char *found = rocksdb_writebatch_wi_get_from_batch_and_db(
+	char *found;
+	int rc;
+
+	if (hot_keys_get(&b->rocks->hot, key, value, &rc)) {
+		return rc;
+	}
+	found = rocksdb_writebatch_wi_get_from_batch_and_db(
 		b->changes, b->rocks->db, b->rocks->read,
 		(const char *)key.data, key.size, &size, &error);
-
 	return rocks_take_value(found, size, error, value);
 }
 
@@ -35,6 +40,7 @@ static int batch_scan(struct kv_reader *r, struct bytes from,
 	rocksdb_iterator_t *base =
 		rocksdb_create_iterator(b->rocks->db, b->rocks->read);
 
+	hot_keys_pass_on(&b->rocks->hot, b->changes);
 	return rocks_scan(rocksdb_writebatch_wi_create_iterator_with_base(
 				  b->changes, base),
 			  from, prefix, visit, context);
@@ -44,17 +50,16 @@ static const struct kv_reader_ops batch_reader = {batch_get, batch_scan};
 
 static void batch_put(struct kv_batch *b, struct bytes key, struct bytes value)
 {
-	rocksdb_writebatch_wi_put(
-		CONTAINER_OF(b, struct rocks_batch, batch)->changes,
-		(const char *)key.data, key.size, (const char *)value.data,
-		value.size);
+	struct rocks_batch *r = CONTAINER_OF(b, struct rocks_batch, batch);
+
+	hot_keys_change(&r->rocks->hot, r->changes, key, &value);
 }
 
 static void batch_remove(struct kv_batch *b, struct bytes key)
 {
-	rocksdb_writebatch_wi_delete(
-		CONTAINER_OF(b, struct rocks_batch, batch)->changes,
-		(const char *)key.data, key.size);
+	struct rocks_batch *r = CONTAINER_OF(b, struct rocks_batch, batch);
+
+	hot_keys_change(&r->rocks->hot, r->changes, key, NULL);
 }
 
 static void batch_note(struct kv_batch *b, struct bytes note)
@@ -89,7 +94,7 @@ struct kv_batch *rocks_begin(struct store *s,
 	return &b->batch;
 }
 
-void rocks_abort(struct store *s, struct kv_batch *batch)
+static void end_batch(struct store *s, struct kv_batch *batch)
 {
 	struct rocks *r = rocks_of(s);
 	struct rocks_batch *b = CONTAINER_OF(batch, struct rocks_batch, batch);
@@ -100,15 +105,26 @@ void rocks_abort(struct store *s, struct kv_batch *batch)
 	mem_free(b);
 }
 
+void rocks_abort(struct store *s, struct kv_batch *batch)
+{
+	hot_keys_clear(&rocks_of(s)->hot);
+	end_batch(s, batch);
+}
+
 int rocks_commit(struct store *s, struct kv_batch *batch)
 {
 	struct rocks *r = rocks_of(s);
 	struct rocks_batch *b = CONTAINER_OF(batch, struct rocks_batch, batch);
 	char *error = NULL;
 
+	hot_keys_pass_on(&r->hot, b->changes);
 	pthread_mutex_lock(&r->committing);
 	rocksdb_write_writebatch_wi(r->db, r->write, b->changes, &error);
 	pthread_mutex_unlock(&r->committing);
-	rocks_abort(s, batch);
-	return error == NULL ? 0 : rocks_failure("write", error);
+	if (error != NULL) {
+		rocks_abort(s, batch);
+		return rocks_failure("write", error);
+	}
+	end_batch(s, batch);
+	return 0;
 }

@@ -19,6 +19,7 @@
 #include <rocksdb/c.h>
 
 #include "kv/store.h"
+#include "kv/store_hot_keys.h"
 
 struct rocks {
 	struct store store;
@@ -29,6 +30,7 @@ struct rocks {
 	int folder;		    /* the database's folder, locked */
 	pthread_mutex_t committing; /* lets a flush hold back commits */
 	bool batch_open;	    /* there is a batch under way */
+	struct hot_keys hot;
 };
 
 static inline struct rocks *rocks_of(struct store *s)

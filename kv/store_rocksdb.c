@@ -222,6 +222,7 @@ static char *open_database(struct rocks *r)
 	char name[32]; /* S5 */
 
 	snprintf(name, sizeof name, "%s%d", rocks_folder, r->folder);
+	hot_keys_clear(&r->hot);
 	r->db = rocksdb_open(r->options, name, &error);
 	return error;
 }

@@ -25,11 +25,12 @@ static void random_key(char key[16])
 	snprintf(key, 16, "%c%03d", "abx"[rand() % 3], rand() % (KEYS / 3));
 }
 
-static void assert_same(struct kv_reader *a, struct kv_reader *b)
+/* key receives the one that was drawn. */
+static void assert_same_get(struct kv_reader *a, struct kv_reader *b,
+			    char key[16])
 {
 	struct buffer left = {0};
 	struct buffer right = {0};
-	char key[16];
 	int rc;
 
 	random_key(key);
@@ -39,11 +40,18 @@ static void assert_same(struct kv_reader *a, struct kv_reader *b)
 		assert_true(
 			bytes_equal(buffer_bytes(&left), buffer_bytes(&right)));
 	}
+	buffer_deinit(&left);
+	buffer_deinit(&right);
+}
+
+static void assert_same(struct kv_reader *a, struct kv_reader *b)
+{
+	char key[16];
+
+	assert_same_get(a, b, key);
 	assert_same_scan(a, b, key, "");
 	assert_same_scan(a, b, key, "b");
 	assert_same_scan(a, b, "", "x0");
-	buffer_deinit(&left);
-	buffer_deinit(&right);
 }
 
 static void change_both(struct pair *p, bool commit)
@@ -51,11 +59,12 @@ static void change_both(struct pair *p, bool commit)
 	struct kv_batch *a = p->rocks->ops->begin(p->rocks, NULL, NULL);
 	struct kv_batch *b = p->memory->ops->begin(p->memory, NULL, NULL);
 	char key[16];
-	char value[64];
+	char value[600];
 
 	for (int i = 0; i < OPERATIONS; i++) {
 		random_key(key);
-		snprintf(value, sizeof value, "v%d", rand());
+		/* Some are too long for store_hot_keys.h. */
+		snprintf(value, sizeof value, "v%*d", rand() % 580, rand());
 		if (rand() % 3 == 0) {
 			kv_remove(a, bytes_of_text(key));
 			kv_remove(b, bytes_of_text(key));
@@ -64,7 +73,12 @@ static void change_both(struct pair *p, bool commit)
 			kv_put(b, bytes_of_text(key), bytes_of_text(value));
 		}
 	}
-	assert_same(&a->reader, &b->reader);
+	for (int i = 0; i < OPERATIONS; i++) {
+		assert_same_get(&a->reader, &b->reader, key);
+	}
+	if (rand() % 2 == 0) {
+		assert_same(&a->reader, &b->reader);
+	}
 	if (commit) {
 		assert_int_equal(p->rocks->ops->commit(p->rocks, a), 0);
 		assert_int_equal(p->memory->ops->commit(p->memory, b), 0);
