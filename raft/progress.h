@@ -59,6 +59,9 @@ struct progress {
 	raft_ms send_due;   /* SNAPSHOT: none is sent before this time */
 	raft_index told;    /* the last commit index sent */
 	raft_index applied; /* as the member reports it */
+	/* For commit_notice.c. notice_due 0: no notice is held back. */
+	raft_ms notice_due;
+	raft_ms active_until;
 	/* When the member last replied. Before its first reply, `heard` is the
 	 * time of progress_init(), for check-quorum, and `replied` is 0. */
 	raft_ms heard;

@@ -120,6 +120,9 @@ struct raft_event {
 			 * either all or none. */
 			const uint32_t *sizes;
 			size_t count;
+			/* The members that have forwarded some of them. */
+			const raft_id *origins;
+			size_t origin_count;
 		} propose;
 		struct {
 			uint64_t ticket; /* of the caller; the act echoes it */
@@ -290,6 +293,8 @@ struct raft_config {
 	uint32_t election_ms; /* timeouts are drawn from [this, twice this) */
 	uint32_t lease_ms;    /* below election_ms by the clock drift allowed */
 	uint32_t disk_stall_ms;
+	/* An idle member learns of a commit at most so much later. */
+	uint32_t notice_ms;
 	uint32_t message_entries; /* at most so many in one APPEND */
 	/* The payload of one APPEND. A single entry may be larger. */
 	uint32_t message_bytes;

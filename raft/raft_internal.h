@@ -270,6 +270,14 @@ int replicate_propose(struct raft *r, const uint32_t *sizes, size_t count);
 int replicate_change(struct raft *r, uint32_t size);
 void replicate_noop(struct raft *r);
 
+/* commit_notice.c */
+/* The member has proposed or read. */
+void commit_notice_hurry(struct raft *r, raft_id id);
+/* Must p be told of this commit index in this step? */
+bool commit_notice_is_due(struct raft *r, struct progress *p,
+			  raft_index commit);
+raft_ms commit_notice_deadline(const struct raft *r);
+
 /* Membership changes. */
 int change_propose(struct raft *r, const struct raft_members *members,
 		   uint32_t size);

@@ -5,8 +5,9 @@
  * replicate_flush() sends all appends at the end of a step. Each peer gets as
  * many entries as its window has room for. A peer that gets none gets an empty
  * append if it must hear something: a heartbeat, a read round, a new commit
- * index, or the first message over a new connection. The leader sends entries
- * without waiting for its own disk, which counts like that of any other voter.
+ * index (commit_notice.c), or the first message over a new connection. The
+ * leader sends entries without waiting for its own disk, which counts like that
+ * of any other voter.
  *
  * On a slow link entries can take longer than an election timeout. An empty
  * append behind them would come too late, so the leader sends it ahead of them
@@ -39,6 +40,7 @@ static void send_append(struct raft *r, struct progress *p, raft_index before,
 	act_send(r, m, 0);
 	r->counters.appends_sent++;
 	p->wanted = false;
+	p->notice_due = 0;
 }
 
 /* --- What may be in flight ------------------------------------------------ */
@@ -224,7 +226,7 @@ static void flush_peer(struct raft *r, struct progress *p)
 	raft_index commit = is_long(r, p) ? commit_ahead(r, p) : r->commit;
 	bool wanted;
 
-	if (p->state == PROGRESS_REPLICATE && p->told < commit) {
+	if (commit_notice_is_due(r, p, commit)) {
 		p->wanted = true;
 	}
 	if (p->next <= base && p->state != PROGRESS_SNAPSHOT) {

@@ -13,6 +13,7 @@ raft_ms raft_deadline(const struct raft *r)
 {
 	raft_ms due = earlier(election_deadline(r), read_deadline(r));
 
+	due = earlier(due, commit_notice_deadline(r));
 	due = earlier(due, lease_grant_deadline(r));
 	due = earlier(due, lease_hold_deadline(r));
 	return save_stalled(r) ? due : earlier(due, save_overdue_at(r));

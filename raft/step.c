@@ -193,6 +193,7 @@ static void on_current(struct raft *r, const struct raft_event *ev)
 		replicate_on_reply(r, m);
 		break;
 	case RAFT_READ:
+		commit_notice_hurry(r, m->from);
 		read_on_read(r, m);
 		break;
 	case RAFT_READ_REPLY:
@@ -202,6 +203,7 @@ static void on_current(struct raft *r, const struct raft_event *ev)
 		election_on_timeout_now(r, m);
 		break;
 	case RAFT_LEASE_REPORT:
+		commit_notice_hurry(r, m->from);
 		lease_grant_on_report(r, m);
 		break;
 	case RAFT_LEASE_GRANT:
@@ -251,6 +253,14 @@ static void on_recv(struct raft *r, const struct raft_event *ev)
 
 /* --- The other events ----------------------------------------------------- */
 
+static int on_propose(struct raft *r, const struct raft_event *ev)
+{
+	for (size_t i = 0; i < ev->propose.origin_count; i++) {
+		commit_notice_hurry(r, ev->propose.origins[i]);
+	}
+	return replicate_propose(r, ev->propose.sizes, ev->propose.count);
+}
+
 static void on_saved(struct raft *r, raft_seq seq)
 {
 	save_done(r, seq);
@@ -299,8 +309,7 @@ static int on_event(struct raft *r, const struct raft_event *ev)
 		on_recv(r, ev);
 		break;
 	case RAFT_EV_PROPOSE:
-		return replicate_propose(r, ev->propose.sizes,
-					 ev->propose.count);
+		return on_propose(r, ev);
 	case RAFT_EV_READ:
 		return read_local(r, ev->read.ticket, ev->read.lease);
 	case RAFT_EV_SAVED:
