@@ -8,7 +8,7 @@
 
 /* --- Changing ------------------------------------------------------------- */
 
-uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
+uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 		    kv_done done, void *context)
 {
 	uint64_t now = kv_now_ms();
@@ -16,12 +16,10 @@ uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 	uint64_t id = 0;
 	int status = 0;
 	uint64_t limit;
-	bool wake;
 
 	trace_change(TRACE_PROPOSED, context);
 	pthread_mutex_lock(&kv->lock);
 	limit = kv_patience(kv);
-	wake = kv->route_open;
 	if (kv->closing) {
 		status = STATUS_ENDED;
 	} else if (full) {
@@ -38,7 +36,20 @@ uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 		done(context, status, bytes_of("", 0));
 		return NO_PROPOSAL;
 	}
-	if (wake) {
+	return id;
+}
+
+void kv_drive(struct kv *kv)
+{
+	node_drive(kv->node);
+}
+
+uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
+		    kv_done done, void *context)
+{
+	uint64_t id = kv_enqueue(kv, operation, deadline_ms, done, context);
+
+	if (id != NO_PROPOSAL) {
 		node_wake(kv->node);
 	}
 	return id;

@@ -33,7 +33,7 @@ struct kv_reader_ops {
 /* Replace the contents of value by the value of key.
  * STATUS_NOT_FOUND: there is no such key.
  * STATUS_CORRUPT, STATUS_IO: the store failed. A read request is answered with
- * an error then; the apply thread ends the process. */
+ * an error then; the applier ends the process. */
 MUST_USE int kv_get(struct kv_reader *r, struct bytes key,
 		    struct buffer *value);
 /* Visit the keys that begin with prefix and are not less than from, in rising

@@ -2,7 +2,7 @@
 /* feed.h - the change feed: keeps the notes of a batch until it is applied.
  *
  * Notes are collected while a batch is built. They are delivered in order on
- * the apply thread once the batch is committed. Other threads may add and
+ * the applier once the batch is committed. Other threads may add and
  * remove watchers at any time. A new watcher gets the notes of later batches.
  * Once feed_unwatch() has returned, the watcher is not called any more. */
 #ifndef KV_FEED_H

@@ -103,6 +103,13 @@ typedef void (*kv_done)(void *context, int status, struct bytes result);
  * number for kv_interrupt(), never 0. */
 uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 		    kv_done done, void *context);
+/* kv_propose() in two steps, which is faster because the caller's own thread
+ * sends the proposal. kv_drive() must follow soon. It may run the callbacks of
+ * other calls, so its caller is not in a callback and holds no lock. The caller
+ * also blocks SIGPIPE. */
+uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
+		    kv_done done, void *context);
+void kv_drive(struct kv *kv);
 /* Interrupt a proposal, because a signal has arrived. If it has not been handed
  * over, it is answered with STATUS_INTERRUPTED at once. Otherwise it gets its
  * result, or STATUS_INTERRUPTED after a second; the outcome is unknown then.
@@ -176,7 +183,7 @@ void kv_set_cache(struct kv *kv, const struct kv_cache *cache);
 
 /* --- Watching and holding ------------------------------------------------- */
 
-/* Called on the apply thread for each note that the machine made (kv_note) when
+/* Called by the applier for each note that the machine made (kv_note) when
  * it applied `index`. Notes arrive in order, after the state shows the change
  * and before the proposal is answered. An empty note means that notes were lost
  * or the state was replaced, so anything may have changed. The callback must

@@ -2,7 +2,7 @@
 /* kv_internal.h - struct kv, its threads and its locks. For files in kv/ only.
  *
  * Any number of the callers' threads, the node's event loop, the apply thread
- * and the keeper work on it. Only the apply thread writes to the store.
+ * and the keeper work on it. Only the applier (worker.c) writes to the store.
  *
  * Locks are taken in this order: state_file_lock before lock, and the feed's
  * lock before lock, because watchers call into kv. state_file_lock is held
@@ -172,6 +172,7 @@ struct kv {
 	pthread_cond_t installed;
 
 	/* (lock): all below. */
+	bool is_applying; /* a thread is the applier */
 	struct kv_queue queue;
 	struct kv_install *install; /* work for the apply thread; NULL: none */
 	struct proposals proposals;
@@ -285,8 +286,8 @@ MUST_USE struct kv_space_due kv_space_tick(struct kv *kv,
 					   const struct node_status *status);
 void kv_space_do(struct kv *kv, const struct kv_space_due *due);
 /* Apply the entries as one batch if the disk has enough room for it; a part of
- * the reserve is released if necessary. Called by the apply thread, or before
- * it runs. STATUS_NO_SPACE: nothing has happened. Other errors as for
+ * the reserve is released if necessary. Called by the applier, or before the
+ * start. STATUS_NO_SPACE: nothing has happened. Other errors as for
  * applier_apply(). */
 MUST_USE int kv_try_apply(struct kv *kv, struct entry **entries, size_t count);
 
@@ -357,7 +358,8 @@ void kv_changes_deinit(struct kv *kv);
  * replace the entries that wait. */
 MUST_USE bool kv_pause_full(struct kv *kv, pthread_cond_t *wake);
 void *kv_apply_main(void *kv);
-void kv_queue_push(struct kv_queue *q, struct entry *e); /* e is given */
+void kv_on_commit(void *context, struct entry **entries,
+		  size_t count); /* e is given */
 void kv_queue_clear(struct kv_queue *q);
 void kv_queue_deinit(struct kv_queue *q);
 /* The session in use has ended. Lock held. */

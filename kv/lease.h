@@ -42,7 +42,7 @@ void lease_on_load(struct kv *kv, uint64_t index);
 /* Does the lease cover every read of the applied state? */
 bool lease_covers_all(struct kv *kv);
 
-/* On the loop thread; context: kv. */
+/* On the loop; context: kv. */
 void lease_tick(struct kv *kv, uint64_t now_ms);
 void lease_on_appended(void *context, struct entry *const *entries,
 		       size_t count);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* node_events.c - the callbacks of the node, which run on its loop thread. */
+/* node_events.c - the callbacks of the node, which run on its loop. */
 #include <inttypes.h>
 
 #include "base/log.h"
@@ -75,18 +75,6 @@ static size_t on_take(void *context, struct entry **entries, size_t count_max,
 	}
 	pthread_mutex_unlock(&kv->lock);
 	return count;
-}
-
-static void on_commit(void *context, struct entry **entries, size_t count)
-{
-	struct kv *kv = context;
-
-	pthread_mutex_lock(&kv->lock);
-	for (size_t i = 0; i < count; i++) {
-		kv_queue_push(&kv->queue, entries[i]);
-	}
-	pthread_cond_signal(&kv->apply_wake);
-	pthread_mutex_unlock(&kv->lock);
 }
 
 uint64_t kv_patience(const struct kv *kv)
@@ -505,7 +493,7 @@ static void on_failed(void *context, const char *line)
 
 const struct node_client kv_client = {
 	.take = on_take,
-	.commit = on_commit,
+	.commit = kv_on_commit,
 	.appended = lease_on_appended,
 	.has_revoked = lease_has_revoked,
 	.route = on_route,

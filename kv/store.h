@@ -6,7 +6,7 @@
  * store has a prefix of the committed batches, which includes at least
  * everything up to the last flush.
  *
- * Only the apply thread writes. Any thread may read: store->reader is the
+ * Only the applier writes. Any thread may read: store->reader is the
  * newest state, a view is a frozen one, and both are thread-safe. */
 #ifndef KV_STORE_H
 #define KV_STORE_H

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* worker.c - the apply thread: applies committed entries to the store, and
- * reports the results.
+/* worker.c - applies committed entries to the store, and reports the results.
+ *
+ * One thread at a time is the applier. Normally that is the node's thread that
+ * delivers the entries. The apply thread takes over what may wait for long:
+ * entries for which the disk has no room, those behind them, and snapshots.
  *
  * After a batch is committed, the order is: watchers get its notes, the applied
  * index is published, proposals and barriers are answered, and the node is
@@ -14,7 +17,7 @@
 #include "base/wait.h"
 #include "kv/kv_internal.h"
 
-void kv_queue_push(struct kv_queue *q, struct entry *e)
+static void queue_push(struct kv_queue *q, struct entry *e)
 {
 	if (q->count == q->capacity) {
 		size_t capacity = q->capacity == 0 ? 256 : q->capacity * 2;
@@ -217,24 +220,15 @@ static void want_flush(struct kv *kv)
 	pthread_mutex_unlock(&kv->lock);
 }
 
-/* Apply a batch. Without room on the disk, try until there is some. Return
- * false if the node stops, which will apply the batch at the next start, or if
- * a snapshot will replace it. */
-static bool apply_batch(struct kv *kv, struct entry **entries, size_t count)
+/* Return false if the disk has no room for the batch. */
+static bool try_batch(struct kv *kv, struct entry **entries, size_t count)
 {
-	bool waited = false;
 	int rc;
 
 	trace_entries(TRACE_APPLY_BEGUN, entries[count - 1]->index);
-	while ((rc = kv_try_apply(kv, entries, count)) == STATUS_NO_SPACE) {
-		if (!waited) {
-			log_warn("the state waits for room on the disk");
-		}
-		waited = true;
-		want_flush(kv);
-		if (!kv_pause_full(kv, &kv->apply_wake)) {
-			return false;
-		}
+	rc = kv_try_apply(kv, entries, count);
+	if (rc == STATUS_NO_SPACE) {
+		return false;
 	}
 	kv_damaged(kv, rc,
 		   "the state database is damaged: an entry does not "
@@ -251,34 +245,85 @@ static bool apply_batch(struct kv *kv, struct entry **entries, size_t count)
 			  entries[0]->index, entries[count - 1]->index,
 			  status_text(rc));
 	}
-	if (waited) {
-		log_info("the disk has room again: applying entries resumes");
-	}
 	return true;
 }
 
-static void apply_all(struct kv *kv, struct entry **entries, size_t count)
+/* Without room on the disk, try until there is some. Return false if the node
+ * stops, which will apply the batch at the next start, or if a snapshot will
+ * replace it. */
+static bool insist_on_batch(struct kv *kv, struct entry **entries, size_t count)
 {
-	/* False if the batch before these entries was given up. */
-	bool applies =
-		count > 0 && entries[0]->index == kv->applier.applied.index + 1;
+	if (try_batch(kv, entries, count)) {
+		return true;
+	}
+	log_warn("the state waits for room on the disk");
+	do {
+		want_flush(kv);
+		if (!kv_pause_full(kv, &kv->apply_wake)) {
+			return false;
+		}
+	} while (!try_batch(kv, entries, count));
+	log_info("the disk has room again: applying entries resumes");
+	return true;
+}
 
-	while (count > 0) {
-		size_t part = applier_batch(&kv->applier, entries, count);
+typedef bool (*batch_action)(struct kv *kv, struct entry **entries,
+			     size_t count);
+
+/* Return how many of the entries are applied. Their references are taken. */
+static size_t apply_all(struct kv *kv, struct entry **entries, size_t count,
+			batch_action apply)
+{
+	size_t done = 0;
+
+	/* The index differs if the batch before these entries was given up. */
+	while (done < count &&
+	       entries[done]->index == kv->applier.applied.index + 1) {
+		size_t part = applier_batch(&kv->applier, entries + done,
+					    count - done);
 		uint64_t bytes = 0;
 
-		applies = applies && apply_batch(kv, entries, part);
-		for (size_t i = 0; i < part; i++) {
-			bytes += applier_bytes(&kv->applier, entries[i]);
-			entry_unref(entries[i]);
+		if (!apply(kv, entries + done, part)) {
+			break;
+		}
+		for (size_t end = done + part; done < end; done++) {
+			bytes += applier_bytes(&kv->applier, entries[done]);
+			entry_unref(entries[done]);
 		}
 		kv->unlooked += bytes;
-		if (applies) {
-			finish_batch(kv, bytes, part);
-		}
-		entries += part;
-		count -= part;
+		finish_batch(kv, bytes, part);
 	}
+	return done;
+}
+
+/* --- Who applies ---------------------------------------------------------- */
+
+/* Lock held. */
+static bool needs_apply_thread(const struct kv *kv)
+{
+	return kv->queue.count > 0 || kv->install != NULL || kv->stopping;
+}
+
+void kv_on_commit(void *context, struct entry **entries, size_t count)
+{
+	struct kv *kv = context;
+	size_t done = 0;
+
+	pthread_mutex_lock(&kv->lock);
+	if (!kv->is_applying && !needs_apply_thread(kv)) {
+		kv->is_applying = true;
+		pthread_mutex_unlock(&kv->lock);
+		done = apply_all(kv, entries, count, try_batch);
+		pthread_mutex_lock(&kv->lock);
+		kv->is_applying = false;
+	}
+	while (done < count) {
+		queue_push(&kv->queue, entries[done++]);
+	}
+	if (needs_apply_thread(kv)) {
+		pthread_cond_signal(&kv->apply_wake);
+	}
+	pthread_mutex_unlock(&kv->lock);
 }
 
 void *kv_apply_main(void *context)
@@ -286,12 +331,11 @@ void *kv_apply_main(void *context)
 	struct kv *kv = context;
 	struct entry *entries[LIMIT_APPLY_ENTRIES];
 	struct kv_install *install;
-	size_t count;
+	size_t count, done;
 
+	pthread_mutex_lock(&kv->lock);
 	do {
-		pthread_mutex_lock(&kv->lock);
-		while (kv->queue.count == 0 && kv->install == NULL &&
-		       !kv->stopping) {
+		while (kv->is_applying || !needs_apply_thread(kv)) {
 			pthread_cond_wait(&kv->apply_wake, &kv->lock);
 		}
 		install = kv->install;
@@ -299,11 +343,18 @@ void *kv_apply_main(void *context)
 			kv_queue_clear(&kv->queue);
 		}
 		count = queue_pop(&kv->queue, entries, LIMIT_APPLY_ENTRIES);
+		kv->is_applying = true;
 		pthread_mutex_unlock(&kv->lock);
 		if (install != NULL) {
 			kv_install(kv, install);
 		}
-		apply_all(kv, entries, count);
+		done = apply_all(kv, entries, count, insist_on_batch);
+		while (done < count) {
+			entry_unref(entries[done++]);
+		}
+		pthread_mutex_lock(&kv->lock);
+		kv->is_applying = false;
 	} while (install != NULL || count > 0);
+	pthread_mutex_unlock(&kv->lock);
 	return NULL;
 }

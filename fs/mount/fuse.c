@@ -200,7 +200,7 @@ static void *serve(void *context)
 	do {
 		rc = fuse_session_receive_buf(m->session, &buf);
 		if (rc > 0) {
-			fuse_session_process_buf(m->session, &buf);
+			request_serve(m, &buf);
 		}
 	} while ((rc > 0 || rc == -EINTR) && !atomic_load(&m->unserved));
 	free(buf.mem); /* libfuse allocated it */

@@ -15,6 +15,20 @@ struct beginning {
 };
 static _Thread_local struct beginning *beginning;
 
+/* Set while this thread is in request_serve(). */
+static _Thread_local bool is_serving, has_enqueued;
+
+void request_serve(struct mount *m, const struct fuse_buf *buf)
+{
+	is_serving = true;
+	fuse_session_process_buf(m->session, buf);
+	is_serving = false;
+	if (has_enqueued) {
+		has_enqueued = false;
+		kv_drive(m->kv);
+	}
+}
+
 /* --- Life ----------------------------------------------------------------- */
 
 struct request *request_new(fuse_req_t req)
@@ -238,8 +252,10 @@ void request_propose(struct request *r, const struct fs_op *op,
 	fs_op_encode(op, &encoded);
 	r->applied = applied;
 	stage = stage_begin(r, false);
-	number = kv_propose(m->kv, buffer_bytes(&encoded),
-			    kv_now_ms() + m->config.timeout_ms, on_done, r);
+	has_enqueued = is_serving;
+	number = (is_serving ? kv_enqueue : kv_propose)(
+		m->kv, buffer_bytes(&encoded),
+		kv_now_ms() + m->config.timeout_ms, on_done, r);
 	stage_announce(r, stage, number);
 	buffer_deinit(&encoded);
 }

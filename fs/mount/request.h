@@ -125,4 +125,8 @@ void request_fill_entry(struct request *r, const struct fs_attr *attr,
 			struct fuse_entry_param *e);
 void attr_to_stat(const struct fs_attr *attr, struct stat *st);
 
+/* Run the handler for what was read from the kernel. What the handler proposes
+ * is sent afterwards, by the same thread. */
+void request_serve(struct mount *m, const struct fuse_buf *buf);
+
 #endif

@@ -9,8 +9,8 @@
  * index in the log applies. The file only ever names entries that are committed
  * and durable in this log.
  *
- * Used by one thread at a time: the one that opens the log, then the event
- * loop. */
+ * Used by one thread at a time: the one that opens the log, then the one that
+ * delivers entries. */
 #ifndef RAFT_LOG_COMMITTED_FILE_H
 #define RAFT_LOG_COMMITTED_FILE_H
 

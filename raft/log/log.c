@@ -274,7 +274,7 @@ static struct record_place next_place(struct log *log)
 	return place;
 }
 
-/* Only the log thread adds segments, so it may read the last one without the
+/* Only the saver adds segments, so it may read the last one without the
  * mutex. */
 static struct segment *last_segment(struct log *log)
 {

@@ -24,7 +24,7 @@
  *       again only after all of them have been written and synced anew, by this
  *       process (log_save) or by the next one (log_open).
  *
- * log_save, log_compact and log_reset are called by the log thread alone
+ * log_save, log_compact and log_reset are called by the saver alone
  * (saver.h), log_read and log_state by any thread. Source: Raft paper, section
  * 5.1. */
 #ifndef RAFT_LOG_LOG_H
@@ -101,7 +101,7 @@ void log_disown(struct log *log, raft_index keep);
 /* LOG_RECORD_BYTES_MAX, or less if the segments are small. */
 size_t log_record_bytes_max(const struct log *log);
 /* After log_save, log_compact or log_reset failed: one line that says what
- * failed, and where. Lent until the next call; the log thread only. */
+ * failed, and where. Lent until the next call; the saver only. */
 const char *log_problem(struct log *log);
 
 /* The term of the entry at index, which may be the base; 0: the log does not
@@ -131,7 +131,7 @@ MUST_USE int log_compact(struct log *log, raft_index index);
 
 /* Drop all entries, so that the log is empty after pos, which is committed.
  * Term and vote remain. Durable on return. A crash midway leaves the log as it
- * was before the reset or as it is after it. The log thread only.
+ * was before the reset or as it is after it. The saver only.
  *
  * STATUS_INVALID: pos is below the commit index, or its term is above the
  * log's. STATUS_NO_SPACE: the disk has no room for a segment; nothing has

@@ -39,7 +39,7 @@ struct log {
 	uint32_t segment_bytes; /* of new ones */
 	uint64_t seed;
 
-	/* The log thread only. */
+	/* The saver only. */
 	uint64_t record; /* number of the next one */
 	uint64_t chain;	 /* checksum of the last one */
 	uint64_t begun;	 /* segment of the last reset; 0: none */
@@ -96,10 +96,10 @@ void log_segment_close(struct log *log, struct segment *s); /* NULL is fine */
 
 /* Begin the next segment, from the spare or from a new file. STATUS_NO_SPACE:
  * the disk has no room for it, nothing has changed, and the caller may try
- * again. The log thread only. */
+ * again. The saver only. */
 MUST_USE int log_advance(struct log *log);
 /* Begin the next segment as the first one of a log that is empty after base.
- * Once it is durable, the segments before it no longer count. The log thread
+ * Once it is durable, the segments before it no longer count. The saver
  * only. */
 MUST_USE int log_begin_empty(struct log *log, struct raft_pos base);
 /* Durably remove the file of a segment that is no longer needed, or keep it as

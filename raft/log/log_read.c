@@ -78,7 +78,7 @@ int log_read(struct log *log, raft_index index, struct entry **entry)
 	struct segment *segment;
 	struct place place;
 
-	/* Each further iteration means that the log thread has replaced the
+	/* Each further iteration means that the saver has replaced the
 	 * entry meanwhile. */
 	while (place_hold(log, index, &place, &segment)) {
 		struct entry *e = NULL;

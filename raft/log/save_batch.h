@@ -3,7 +3,7 @@
  *
  * The result is the same as if each save had been written after the one before
  * it. A later save may discard entries of an earlier one; these never reach the
- * disk. The log thread only. */
+ * disk. The saver only. */
 #ifndef RAFT_LOG_SAVE_BATCH_H
 #define RAFT_LOG_SAVE_BATCH_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The log thread takes the whole queue at once. Consecutive saves become one
+/* saver_work() takes the whole queue at once. Consecutive saves become one
  * batch (save_batch.h). A batch ends at a compaction or a reset, or before the
  * save that would make its record too large. While a save waits for room, the
  * compactions queued behind it are carried out first, because they free some.
@@ -7,8 +7,7 @@
  * When term or vote change, their copy in the file `promise` (vote_file.h)
  * needs a second sync. Elections are rare, so this costs little.
  *
- * The log thread and the preparer share only the log, which has its
- * own lock. */
+ * The saver and the preparer share only the log, which has its own lock. */
 #include "raft/log/saver.h"
 
 #include <pthread.h>
@@ -39,27 +38,33 @@ STAILQ_HEAD(work_list, work);
 struct saver {
 	struct log *log;
 	struct vote_file *vote_file;
-	struct raft_hard hard; /* to be in that file; log thread only */
+	struct raft_hard hard; /* to be in that file */
 	bool others;	       /* likewise */
 	saver_done done;
 	saver_compacted compacted;
 	saver_full full;
 	void *context;
-	pthread_t saver;
 	struct preparer *preparer;
-	struct save_batch batch; /* log thread only */
+	struct save_batch batch;
 	struct work_list taken;	 /* taken off the queue, not carried out yet */
 	bool is_dropping;	 /* stopping, without room for what is queued */
 	bool is_compaction_late; /* the last one had no room to remove files */
 	atomic_uint_fast64_t queued_bytes;
 
 	pthread_mutex_t mutex; /* for all below */
-	pthread_cond_t work_came;
+	pthread_cond_t stop_came;
 	struct work_list queue;
 	bool is_stopping;
 };
 
-/* --- The log thread ------------------------------------------------------- */
+/* --- Working -------------------------------------------------------------- */
+
+static void take_queue(struct saver *s)
+{
+	pthread_mutex_lock(&s->mutex);
+	STAILQ_CONCAT(&s->taken, &s->queue);
+	pthread_mutex_unlock(&s->mutex);
+}
 
 /* Wait before the next attempt. False: the saver must stop. */
 static bool pause_full(struct saver *s)
@@ -69,7 +74,7 @@ static bool pause_full(struct saver *s)
 
 	pthread_mutex_lock(&s->mutex);
 	while (!s->is_stopping &&
-	       pthread_cond_timedwait(&s->work_came, &s->mutex, &when) == 0) {
+	       pthread_cond_timedwait(&s->stop_came, &s->mutex, &when) == 0) {
 	}
 	stopping = s->is_stopping;
 	pthread_mutex_unlock(&s->mutex);
@@ -121,9 +126,7 @@ static bool compact_ahead(struct saver *s)
 	struct work *w;
 	bool has_compacted = false;
 
-	pthread_mutex_lock(&s->mutex);
-	STAILQ_CONCAT(&s->taken, &s->queue);
-	pthread_mutex_unlock(&s->mutex);
+	take_queue(s);
 	while ((w = take_compaction(&s->taken)) != NULL) {
 		compact(s, w->pos.index);
 		mem_free(w);
@@ -226,9 +229,6 @@ static void flush(struct saver *s)
 	struct save_batch *b = &s->batch;
 	bool is_logged;
 
-	if (b->seq == 0) {
-		return;
-	}
 	trace_entries(TRACE_SAVE_BEGUN, b->record.keep + b->record.count);
 	is_logged = insist(s, "save", save_batch, (struct raft_pos){0});
 	atomic_fetch_sub(&s->queued_bytes, b->payload_bytes);
@@ -251,13 +251,24 @@ static void reset(struct saver *s, const struct work *w)
 	}
 }
 
-static void process_save(struct saver *s, const struct work *w)
+static bool fits(const struct saver *s, const struct work *w)
 {
-	if (s->batch.bytes + save_batch_cost(&w->record, w->payload_bytes) >
-	    log_record_bytes_max(s->log)) {
-		flush(s);
+	return s->batch.seq == 0 ||
+	       s->batch.bytes + save_batch_cost(&w->record, w->payload_bytes) <=
+		       log_record_bytes_max(s->log);
+}
+
+static void process_saves(struct saver *s)
+{
+	struct work *w;
+
+	while ((w = STAILQ_FIRST(&s->taken)) != NULL && w->kind == WORK_SAVE &&
+	       fits(s, w)) {
+		STAILQ_REMOVE_HEAD(&s->taken, link);
+		save_batch_add(&s->batch, w->seq, &w->record, w->payload_bytes);
+		mem_free(w);
 	}
-	save_batch_add(&s->batch, w->seq, &w->record, w->payload_bytes);
+	flush(s);
 }
 
 static void process_other(struct saver *s, const struct work *w)
@@ -275,48 +286,25 @@ static void process_other(struct saver *s, const struct work *w)
 	}
 }
 
-/* Carry out all work that was taken, including what a flush takes from the
- * queue meanwhile. */
-static void process(struct saver *s)
+bool saver_has_work(struct saver *s)
+{
+	take_queue(s);
+	return !STAILQ_EMPTY(&s->taken);
+}
+
+void saver_work(struct saver *s)
 {
 	struct work *w;
 
-	while ((w = STAILQ_FIRST(&s->taken)) != NULL || s->batch.seq != 0) {
-		if (w == NULL || (w->kind != WORK_SAVE && s->batch.seq != 0)) {
-			/* This may take compactions off the list, so look at
-			 * it again. */
-			flush(s);
-			continue;
-		}
-		STAILQ_REMOVE_HEAD(&s->taken, link);
-		if (w->kind == WORK_SAVE) {
-			process_save(s, w);
-		} else {
-			process_other(s, w);
-		}
-		mem_free(w);
+	take_queue(s);
+	w = STAILQ_FIRST(&s->taken);
+	if (w->kind == WORK_SAVE) {
+		process_saves(s);
+		return;
 	}
-}
-
-static void *run_saver(void *context)
-{
-	struct saver *s = context;
-
-	pthread_mutex_lock(&s->mutex);
-	for (;;) {
-		while (STAILQ_EMPTY(&s->queue) && !s->is_stopping) {
-			pthread_cond_wait(&s->work_came, &s->mutex);
-		}
-		if (STAILQ_EMPTY(&s->queue)) {
-			break;
-		}
-		STAILQ_CONCAT(&s->taken, &s->queue);
-		pthread_mutex_unlock(&s->mutex);
-		process(s);
-		pthread_mutex_lock(&s->mutex);
-	}
-	pthread_mutex_unlock(&s->mutex);
-	return NULL;
+	STAILQ_REMOVE_HEAD(&s->taken, link);
+	process_other(s, w);
+	mem_free(w);
 }
 
 /* --- Starting and stopping ------------------------------------------------ */
@@ -338,27 +326,29 @@ struct saver *saver_start(struct log *log, struct vote_file *vote_file,
 	STAILQ_INIT(&s->queue);
 	STAILQ_INIT(&s->taken);
 	CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
-	wait_init(&s->work_came);
+	wait_init(&s->stop_came);
 	s->preparer = preparer_start(log);
-	if (pthread_create(&s->saver, NULL, run_saver, s) != 0) {
-		log_fatal("cannot start the thread that saves the log");
-	}
 	return s;
+}
+
+void saver_stop_waiting(struct saver *s)
+{
+	pthread_mutex_lock(&s->mutex);
+	s->is_stopping = true;
+	pthread_cond_signal(&s->stop_came);
+	pthread_mutex_unlock(&s->mutex);
 }
 
 void saver_stop(struct saver *s)
 {
-	pthread_mutex_lock(&s->mutex);
-	s->is_stopping = true;
-	pthread_cond_signal(&s->work_came);
-	pthread_mutex_unlock(&s->mutex);
-	pthread_join(s->saver, NULL);
+	saver_stop_waiting(s);
+	while (saver_has_work(s)) {
+		saver_work(s);
+	}
 	preparer_stop(s->preparer);
-
-	CHECK(STAILQ_EMPTY(&s->queue));
 	save_batch_deinit(&s->batch);
 	pthread_mutex_destroy(&s->mutex);
-	pthread_cond_destroy(&s->work_came);
+	pthread_cond_destroy(&s->stop_came);
 	mem_free(s);
 }
 
@@ -367,7 +357,6 @@ static void enqueue(struct saver *s, struct work *w)
 	pthread_mutex_lock(&s->mutex);
 	CHECK(!s->is_stopping);
 	STAILQ_INSERT_TAIL(&s->queue, w, link);
-	pthread_cond_signal(&s->work_came);
 	pthread_mutex_unlock(&s->mutex);
 }
 

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* saver.h - the log thread, which does all writes of the log: group commit.
+/* saver.h - does all writes of the log: group commit.
  *
  * All saves queued at one moment become one record with one sync. No timer
  * delays a save to collect more of them. If a sync fails for any reason but a
  * lack of room, the process ends with one line (log_fatal), because it cannot
  * know what is on the disk.
  *
- * The log thread has a second thread prepare the log's segments (preparer.h).
- */
+ * The work is queued first, and then done on whichever thread calls
+ * saver_work(). A thread of the saver's prepares the log's segments
+ * (preparer.h). */
 #ifndef RAFT_LOG_SAVER_H
 #define RAFT_LOG_SAVER_H
 
@@ -16,13 +17,13 @@
 
 struct saver;
 
-/* Called on the log thread after each sync: all saves up to seq are durable.
- * Must not block; it may set a number and wake the event loop. */
+/* Called in saver_work() after each sync: all saves up to seq are durable.
+ * saver_work() then returns without another access to the disk. */
 typedef void (*saver_done)(void *context, raft_seq seq);
-/* Called on the log thread after a compaction: the log now begins after
+/* Called in saver_work() after a compaction: the log now begins after
  * base. */
 typedef void (*saver_compacted)(void *context, struct raft_pos base);
-/* Called on the log thread when a write of a save or a reset was refused for
+/* Called in saver_work() when a write of a save or a reset was refused for
  * lack of room. May block. True: it has freed some room, and the write is tried
  * again at once, before another program takes that room. If that fails too, or
  * no room could be freed, the next attempt follows after SAVER_RETRY_MS.
@@ -35,6 +36,13 @@ enum { SAVER_RETRY_MS = 100 };
 struct saver *saver_start(struct log *log, struct vote_file *vote_file,
 			  saver_done done, saver_compacted compacted,
 			  saver_full full, void *context);
+/* These two are called on one thread at a time. saver_work() needs work. It
+ * writes one record, or does one other piece of work, and blocks on the disk. */
+bool saver_has_work(struct saver *s);
+void saver_work(struct saver *s);
+/* From now on, drop the work for which there is no room, as saver_stop() does.
+ * No more may be queued. Any thread. */
+void saver_stop_waiting(struct saver *s);
 /* Finish the queued work, then stop and free the saver. Blocks until then. Work
  * for which there is no room is dropped: such a save or reset was never
  * reported as done. The log then ends before the entries that a dropped save
@@ -48,8 +56,8 @@ void saver_save(struct saver *s, raft_seq seq, const struct log_record *record);
  * that it drops must already be durable on this node, because the compaction
  * may overtake a save that waits for room. */
 void saver_compact(struct saver *s, raft_index index);
-/* Queue a reset (log_reset) after the work queued so far. done is called on the
- * log thread once the reset is durable. The caller must not pass a position
+/* Queue a reset (log_reset) after the work queued so far. done is called in
+ * saver_work() once the reset is durable. The caller must not pass a position
  * that the log refuses; that is a bug. */
 typedef void (*saver_reset_done)(void *context, struct raft_pos base);
 void saver_reset(struct saver *s, struct raft_pos pos, saver_reset_done done);

@@ -59,7 +59,7 @@ MUST_USE int damage_set_aside(struct node *n, struct buffer *problem);
 /* At open, during a repair: give the log the term and the vote of the file
  * `promise`. */
 MUST_USE int damage_restore_vote(struct node *n, struct buffer *problem);
-/* On the loop thread: end the repair if the core finds the node whole. */
+/* On the loop: end the repair if the core finds the node whole. */
 void damage_turn(struct node *n);
 
 #endif

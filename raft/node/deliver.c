@@ -3,8 +3,6 @@
  * many it has not applied yet. */
 #include "raft/node/snap.h"
 
-enum { DISK_ENTRIES_MAX = 2048 }; /* limit for one turn, so that it ends */
-
 void deliver_init(struct delivery *d, raft_index applied)
 {
 	*d = (struct delivery){
@@ -57,21 +55,28 @@ static void note_applied(struct node *n)
 	(void)drive_step(n, &ev);
 }
 
-/* May more be delivered? If not, node_applied() wakes the loop. */
-static bool has_room(struct node *n)
+void deliver_turn(struct node *n)
 {
-	struct delivery *d = &n->delivery;
-
-	if (d->bytes < LIMIT_UNAPPLIED_BYTES) {
-		return true;
+	if (snap_is_loading(n)) {
+		return;
 	}
-	atomic_store(&n->inbox.stalled, true);
-	note_applied(n); /* that may have changed just before */
-	return d->bytes < LIMIT_UNAPPLIED_BYTES;
+	/* node_applied() then wakes the loop, unless it has just been called. */
+	if (n->delivery.bytes >= LIMIT_UNAPPLIED_BYTES) {
+		atomic_store(&n->inbox.stalled, true);
+	}
+	note_applied(n);
+}
+
+bool deliver_is_due(const struct node *n)
+{
+	const struct delivery *d = &n->delivery;
+
+	return d->delivered < d->committed &&
+	       d->bytes < LIMIT_UNAPPLIED_BYTES && !snap_is_loading(n);
 }
 
 /* Collect the next entries, at most as many as are applied in one batch. */
-static size_t chunk(struct node *n, struct entry **entries, uint64_t *bytes)
+static size_t collect(struct node *n, struct entry **entries, uint64_t *bytes)
 {
 	struct delivery *d = &n->delivery;
 	size_t count = 0;
@@ -93,30 +98,20 @@ static size_t chunk(struct node *n, struct entry **entries, uint64_t *bytes)
 	return count;
 }
 
-void deliver_turn(struct node *n)
+void deliver_take(struct node *n, struct delivery_chunk *chunk)
 {
-	static_assert((int)LIMIT_APPLY_ENTRIES <= (int)LIMIT_MESSAGE_ENTRIES,
-		      "a chunk fits in the scratch array");
 	struct delivery *d = &n->delivery;
-	size_t total = 0, count;
 	uint64_t bytes;
 
-	if (snap_is_loading(n)) {
-		return;
-	}
-	note_applied(n);
-	while (d->delivered < d->committed && has_room(n)) {
-		if (total >= DISK_ENTRIES_MAX) {
-			/* Continue after the connections were served. */
-			inbox_poke(n);
-			return;
-		}
-		count = chunk(n, n->scratch.gathered, &bytes);
-		d->delivered += count;
-		total += count;
-		add_piece(d, d->delivered, bytes);
-		committed_file_set(&n->files.committed_file, d->delivered);
-		propose_delivered(n, bytes);
-		n->client->commit(n->context, n->scratch.gathered, count);
-	}
+	chunk->count = collect(n, chunk->entries, &bytes);
+	d->delivered += chunk->count;
+	add_piece(d, d->delivered, bytes);
+	propose_delivered(n, bytes);
+}
+
+void deliver_give(struct node *n, struct delivery_chunk *chunk)
+{
+	committed_file_set(&n->files.committed_file,
+			   chunk->entries[chunk->count - 1]->index);
+	n->client->commit(n->context, chunk->entries, chunk->count);
 }

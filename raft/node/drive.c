@@ -452,13 +452,14 @@ void drive_receive(struct node *n, struct conn *c, struct peer *p)
 
 /* --- The end of a turn ---------------------------------------------------- */
 
-static void on_timer(uv_timer_t *timer)
+void drive_clock(struct node *n)
 {
-	struct node *n = timer->data;
 	struct raft_event ev = {.kind = RAFT_EV_CLOCK};
 
+	if (n->ending.stopped || clock_ms() < n->loop.due) {
+		return;
+	}
 	n->loop.dirty = true;
-	n->loop.due = 0;
 	if (n->core != NULL && clock_ms() >= raft_deadline(n->core)) {
 		(void)drive_step(n, &ev);
 	}
@@ -481,12 +482,15 @@ static void tick(struct node *n)
 	}
 }
 
-static void arm(struct node *n)
+static raft_ms next_due(struct node *n)
 {
 	raft_ms due = n->loop.tick_due;
 
 	if (n->core != NULL && raft_deadline(n->core) < due) {
 		due = raft_deadline(n->core);
+	}
+	if (n->route.is_gathering && n->route.gather_until < due) {
+		due = n->route.gather_until;
 	}
 	if (n->route.reopen != 0 && n->route.reopen < due) {
 		due = n->route.reopen;
@@ -500,14 +504,7 @@ static void arm(struct node *n)
 	if (member_request_due(n) < due) {
 		due = member_request_due(n);
 	}
-	if (due == n->loop.due) {
-		return;
-	}
-	n->loop.due = due;
-	n->now = clock_ms();
-	uv_update_time(&n->loop.uv);
-	CHECK(uv_timer_start(&n->loop.timer, on_timer,
-			     due > n->now ? due - n->now : 0, 0) == 0);
+	return due;
 }
 
 /* Ask the saver to cut the log if at least the oldest segment can go. */
@@ -544,11 +541,8 @@ static void apply_retention(struct node *n)
 	}
 }
 
-void drive_turn(struct node *n)
+static void settle(struct node *n)
 {
-	if (n->ending.stopped || !n->loop.dirty) {
-		return;
-	}
 	n->loop.dirty = false;
 	tick(n);
 	if (n->core != NULL) {
@@ -563,16 +557,25 @@ void drive_turn(struct node *n)
 		propose_turn(n);
 		member_request_turn(n);
 		read_lease_turn(n);
-		deliver_turn(n);
 		apply_retention(n);
 		tail_trim(&n->tail, n->raft.saved);
 	} else {
-		member_request_turn(
-			n); /* requests expire without a core, too */
+		member_request_turn(n); /* they expire without a core, too */
 	}
 	peers_flush(n);
 	accept_flush(n);
+}
+
+void drive_turn(struct node *n)
+{
+	if (n->ending.stopped || !n->loop.dirty) {
+		return;
+	}
+	settle(n);
+	if (n->loop.dirty) {
+		settle(n); /* what its own steps have caused */
+	}
 	node_status_publish(n);
-	arm(n);
+	n->loop.due = next_due(n);
 	node_leave_turn(n);
 }

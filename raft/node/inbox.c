@@ -2,7 +2,7 @@
 /* inbox.c - requests of other threads to the event loop.
  *
  * Numbers that can only rise are atomics, and lists are protected by the mutex.
- * One async handle wakes the loop for all of them. `poked` saves the system
+ * inbox_poke() wakes the loop for all of them. `poked` saves the system
  * call if the loop has been woken and has not looked yet. The loop clears it
  * before it reads anything, so whatever is stored later wakes it again. */
 #include <string.h>
@@ -43,16 +43,9 @@ void inbox_deinit(struct inbox *inbox)
 
 void inbox_poke(struct node *n)
 {
-	struct inbox *inbox = &n->inbox;
-
-	if (atomic_exchange(&inbox->poked, true)) {
-		return;
+	if (!atomic_exchange(&n->inbox.poked, true) && n->loop.poller != NULL) {
+		poller_wake(n->loop.poller);
 	}
-	pthread_mutex_lock(&inbox->mutex);
-	if (inbox->alive) {
-		CHECK(uv_async_send(&n->loop.wake) == 0);
-	}
-	pthread_mutex_unlock(&inbox->mutex);
 }
 
 /* --- From any thread ------------------------------------------------------ */
@@ -158,14 +151,14 @@ int node_change(struct node *n, uint64_t ticket,
 	return 0;
 }
 
-/* --- From the saver's thread ---------------------------------------------- */
+/* --- From the saver ------------------------------------------------------- */
 
 void inbox_saved(void *context, raft_seq seq)
 {
 	struct node *n = context;
 
 	atomic_store(&n->inbox.saved, seq);
-	inbox_poke(n);
+	atomic_store(&n->inbox.poked, true); /* this thread runs a turn next */
 }
 
 void inbox_cut(void *context, struct raft_pos base)

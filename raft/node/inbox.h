@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* inbox.h - what other threads leave for the loop thread. For raft/node/
+/* inbox.h - what other threads leave for the loop. For raft/node/
  * only. */
 #ifndef RAFT_NODE_INBOX_H
 #define RAFT_NODE_INBOX_H
@@ -28,10 +28,9 @@ struct inbox_change {
 };
 
 struct inbox {
-	/* Protects alive, reads, sends, changes and base. */
+	/* Protects reads, sends, changes and base. */
 	pthread_mutex_t mutex;
-	bool alive;	   /* the async handle may be used */
-	atomic_bool poked; /* it was used since the loop last looked */
+	atomic_bool poked; /* something has come since the loop last looked */
 	atomic_bool stop;
 	atomic_bool proposals;
 	atomic_bool wants_lease;

@@ -2,7 +2,7 @@
 /* links.h - the connections of a node with the other nodes.
  *
  * peers.c keeps the list of peers, peer.c dials one of them, and accept.c takes
- * their calls. For raft/node/ only; the loop thread owns all of it. */
+ * their calls. For raft/node/ only; the loop owns all of it. */
 #ifndef RAFT_NODE_LINKS_H
 #define RAFT_NODE_LINKS_H
 

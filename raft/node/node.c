@@ -23,6 +23,7 @@
 
 static void free_node(struct node *n)
 {
+	event_loop_close(n);
 	open_data_close(n);
 	committed_file_close(&n->files.committed_file);
 	vote_file_close(&n->files.vote_file);
@@ -263,21 +264,12 @@ static void stop(struct node *n)
 	n->ending.stopped = true;
 	member_request_stop(n);
 	if (n->saver != NULL) {
-		saver_stop(n->saver);
-		n->saver = NULL;
-		save_commit(n);
+		saver_stop_waiting(n->saver);
 	}
-	pthread_mutex_lock(&n->inbox.mutex);
-	n->inbox.alive = false;
-	pthread_mutex_unlock(&n->inbox.mutex);
 	snap_stop(n);
 	peers_stop(n);
 	accept_stop(n);
-	uv_close((uv_handle_t *)&n->loop.wake, NULL);
-	uv_close((uv_handle_t *)&n->loop.timer, NULL);
 	uv_close((uv_handle_t *)&n->loop.sweep, NULL);
-	uv_close((uv_handle_t *)&n->loop.check, NULL);
-	uv_close((uv_handle_t *)&n->loop.prepare, NULL);
 }
 
 /* Begin to hand over if this node leads. False: there is no need to wait. */
@@ -304,14 +296,11 @@ static bool is_stop_due(const struct node *n)
 	       (node_leads(n) || n->ending.failed || !read_lease_binds(n));
 }
 
-static void on_wake(uv_async_t *wake)
+void node_look_at_inbox(struct node *n)
 {
-	struct node *n = wake->data;
-
-	if (n->ending.stopped) {
+	if (n->ending.stopped || !atomic_exchange(&n->inbox.poked, false)) {
 		return;
 	}
-	atomic_store(&n->inbox.poked, false); /* before anything is read */
 	if (is_stop_due(n) && !leave(n)) {
 		stop(n);
 		return;
@@ -348,40 +337,12 @@ static void on_sweep(uv_timer_t *sweep)
 	snap_sweep(n);
 }
 
-/* A turn ends after the events that arrived together, and again before the loop
- * waits, because of timers. */
-static void on_check(uv_check_t *check)
+static void start_sweeping(struct node *n)
 {
-	drive_turn(check->data);
-}
-
-static void on_prepare(uv_prepare_t *prepare)
-{
-	drive_turn(prepare->data);
-}
-
-static void *run(void *context)
-{
-	struct node *n = context;
-
-	CHECK(uv_run(&n->loop.uv, UV_RUN_DEFAULT) == 0);
-	return NULL;
-}
-
-static void init_handles(struct node *n)
-{
-	CHECK(uv_loop_init(&n->loop.uv) == 0);
-	CHECK(uv_async_init(&n->loop.uv, &n->loop.wake, on_wake) == 0);
-	CHECK(uv_timer_init(&n->loop.uv, &n->loop.timer) == 0);
 	CHECK(uv_timer_init(&n->loop.uv, &n->loop.sweep) == 0);
-	CHECK(uv_check_init(&n->loop.uv, &n->loop.check) == 0);
-	CHECK(uv_prepare_init(&n->loop.uv, &n->loop.prepare) == 0);
-	n->loop.wake.data = n->loop.timer.data = n->loop.sweep.data = n;
-	n->loop.check.data = n->loop.prepare.data = n;
+	n->loop.sweep.data = n;
 	CHECK(uv_timer_start(&n->loop.sweep, on_sweep, SWEEP_MS, SWEEP_MS) ==
 	      0);
-	CHECK(uv_check_start(&n->loop.check, on_check) == 0);
-	CHECK(uv_prepare_start(&n->loop.prepare, on_prepare) == 0);
 }
 
 int node_start(struct node *n, const struct node_state *state)
@@ -413,17 +374,14 @@ int node_start(struct node *n, const struct node_state *state)
 	CHECK(pthread_sigmask(SIG_BLOCK, &all, &before) == 0);
 	n->start_applied = applied;
 	atomic_store(&n->inbox.applied, applied);
-	init_handles(n);
-	n->inbox.alive = true; /* before any thread can call inbox_poke() */
+	event_loop_open(n);
+	start_sweeping(n);
 	accept_init(n);
 	peers_init(n);
 	if (n->identity.founded) {
 		start_core(n);
 	}
-	n->loop.dirty = true;
-	if (pthread_create(&n->loop.thread, NULL, run, n) != 0) {
-		log_fatal("cannot start the node's thread");
-	}
+	event_loop_start(n);
 	CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
 	return 0;
 }
@@ -432,8 +390,12 @@ void node_stop(struct node *n)
 {
 	atomic_store(&n->inbox.stop, true);
 	inbox_poke(n);
-	CHECK(pthread_join(n->loop.thread, NULL) == 0);
-	CHECK(uv_loop_close(&n->loop.uv) == 0);
+	event_loop_join(n);
+	if (n->saver != NULL) {
+		saver_stop(n->saver);
+		n->saver = NULL;
+		save_commit(n);
+	}
 	propose_deinit(n);
 	snap_deinit(n);
 	if (n->core != NULL) {

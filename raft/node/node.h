@@ -4,10 +4,10 @@
  *
  * The node owns Raft's part of the data folder: `lock`, `identity` (name,
  * incarnation, number of starts, cluster id, founding members), `reserve` and
- * `log/`. Its loop thread (libuv) alone steps the core, and other threads write
- * to the disk. The node does not know what the payload of an entry means.
+ * `log/`. Its event loop steps the core, on one thread at a time
+ * (event_loop.h). The node does not know what a payload means.
  *
- * The client (kv) is called back on the loop thread and must return at once.
+ * The client (kv) is called back on the loop and must return at once.
  * Functions marked (any) may be called on any thread. */
 #ifndef RAFT_NODE_NODE_H
 #define RAFT_NODE_NODE_H
@@ -33,7 +33,7 @@ struct node_snapshot_info {
 	raft_index members_index; /* of that entry; 0: none */
 };
 
-/* The callbacks. They run on the loop thread, except for snapshot() and
+/* The callbacks. They run on the loop, except for commit(), snapshot() and
  * load(). */
 struct node_client {
 	/* Return proposals, because the leader has room for them. The client
@@ -44,8 +44,9 @@ struct node_client {
 	size_t (*take)(void *context, struct entry **entries, size_t count_max,
 		       size_t bytes_max);
 	/* Entries that are committed and durable on this node, in log order,
-	 * each exactly once. The references are given, the array is
-	 * borrowed. */
+	 * each exactly once. The references are given, the array is borrowed.
+	 * This runs beside the loop, one call at a time, and may block on the
+	 * disk. */
 	void (*commit)(void *context, struct entry **entries, size_t count);
 	/* These entries now end the log, and the client begins to revoke them
 	 * (raft/lease.h). They are borrowed, and may be truncated later. Both
@@ -261,6 +262,10 @@ void node_forget(struct node *node);
 /* (any) Proposals are waiting: take() will be called as soon as there is a
  * route to a leader. */
 void node_wake(struct node *node);
+/* The same, but the caller's thread takes and sends the proposals itself if the
+ * loop is idle. Callbacks of the loop may run on it, so it must hold no lock
+ * and must block SIGPIPE. Only between node_start() and node_stop(). */
+void node_drive(struct node *node);
 /* (any) The state has applied everything up to index. This is cheap and may be
  * called often. */
 void node_applied(struct node *node, raft_index index);

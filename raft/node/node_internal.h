@@ -4,7 +4,7 @@
  *   any thread --inbox--> loop --saver--> disk
  *   sockets    --frame--> loop --client-> kv
  *
- *   N1  Only the loop thread steps the core, and never while it is being
+ *   N1  The core is stepped only on the loop, and never while it is being
  *       stepped. Changes of links during a step are reported to the core at the
  *       end of the turn.
  *   N2  The commit index and the lease are published before the acts of a step
@@ -15,9 +15,9 @@
  *   N4  Every entry is delivered to the client once, in order, and never more
  *       than LIMIT_UNAPPLIED_BYTES ahead of what the client has applied.
  *
- * A turn is what happens between two waits of the loop. Events step the core at
- * once. Proposals, deliveries and writes are collected until the end of the
- * turn. */
+ * A turn is what happens between two waits of the loop (event_loop.h). Events
+ * step the core at once. Proposals and writes are collected until the end of
+ * the turn. */
 #ifndef RAFT_NODE_NODE_INTERNAL_H
 #define RAFT_NODE_NODE_INTERNAL_H
 
@@ -36,6 +36,7 @@
 #include "raft/membership/identity.h"
 #include "raft/node/damage.h"
 #include "raft/node/data_folder.h"
+#include "raft/node/event_loop.h"
 #include "raft/node/inbox.h"
 #include "raft/node/links.h"
 #include "raft/node/listener.h"
@@ -101,19 +102,6 @@ struct node_repair {
 	} end;
 };
 
-/* The event loop, its thread and its timers (node.c). */
-struct node_loop {
-	uv_loop_t uv;
-	pthread_t thread;
-	uv_async_t wake;
-	uv_timer_t timer, sweep;
-	uv_check_t check;
-	uv_prepare_t prepare;
-	bool dirty;	  /* something has happened since the last turn ended */
-	raft_ms due;	  /* the time for which `timer` is set */
-	raft_ms tick_due; /* when the core is next told the time */
-};
-
 /* Whether the node stops or has failed, and why. */
 struct node_ending {
 	/* Until when a stopping node tries to hand over; 0: it is not
@@ -152,7 +140,7 @@ struct node_scratch {
 	struct entry *change;
 };
 
-/* What the loop thread writes and any thread reads (node_status.c). */
+/* What the loop writes and any thread reads (node_status.c). */
 struct node_published {
 	/* For node_lease(). lease_commit is stored before lease_until. */
 	_Atomic raft_index lease_commit;
@@ -180,8 +168,8 @@ struct node {
 	struct inbox inbox;
 	struct node_published published;
 
-	/* Everything from here on is for the loop thread only. */
-	struct node_loop loop;
+	/* Everything from here on is for the loop only. */
+	struct event_loop loop;
 	raft_ms now;
 	struct node_ending ending;
 	struct links links;
@@ -247,6 +235,7 @@ void start_fail(struct node *n, const char *line);
 
 /* node.c */
 bool node_leads(const struct node *n);
+void node_look_at_inbox(struct node *n);
 /* Stop the node once another one leads. */
 void node_leave_turn(struct node *n);
 

@@ -188,6 +188,7 @@ int options_take(struct node *n, const struct node_config *config,
 		.heartbeat_ms = config->heartbeat_ms,
 		.election_ms = config->election_ms,
 		.disk_stall_ms = config->disk_stall_ms,
+		.notice_ms = NOTICE_MS,
 	};
 	n->options.only_loopback = config->only_loopback;
 	n->options.snapshot_rate = config->snapshot_rate != 0

@@ -3,7 +3,7 @@
  *
  * propose.c brings proposals to the leader, drive.c steps the core and carries
  * out its acts, and deliver.c passes committed entries to the client. For
- * raft/node/ only; the loop thread owns all of it. */
+ * raft/node/ only; the loop owns all of it. */
 #ifndef RAFT_NODE_PIPELINE_H
 #define RAFT_NODE_PIPELINE_H
 
@@ -15,6 +15,9 @@ enum {
 	TAIL_ENTRIES = 1 << 16,
 	/* Bytes forwarded to the leader and not delivered here yet. */
 	FORWARD_BYTES_MAX = 8 << 20,
+	GATHER_MS = 5, /* propose.c, P6 */
+	GATHER_BYTES = 64 << 10,
+	NOTICE_MS = 3, /* raft/commit_notice.c */
 	REOPEN_FULL_MS = 20,
 	REOPEN_REFUSED_MS = 500,
 };
@@ -29,6 +32,8 @@ struct route {
 	raft_ms reopen; /* closed by a refusal until then; 0: it is not */
 	/* Bytes that were forwarded on it and not delivered here yet. */
 	uint64_t ahead;
+	raft_ms gather_until;
+	bool is_gathering; /* proposals wait for that time or for a save */
 };
 
 struct save_batch {
@@ -68,11 +73,18 @@ struct delivery {
 	size_t head, count;
 };
 
+/* As many entries as the client applies in one batch. */
+struct delivery_chunk {
+	size_t count;
+	struct entry *entries[LIMIT_APPLY_ENTRIES];
+};
+
 /* drive.c: step the core with *ev, set ev->now, and carry out the resulting
  * acts. Return the result of raft_step(). */
 int drive_step(struct node *n, struct raft_event *ev);
 void drive_saved(struct node *n, raft_seq seq);
 void drive_receive(struct node *n, struct conn *c, struct peer *p);
+void drive_clock(struct node *n); /* if a deadline has passed */
 void drive_turn(struct node *n);
 void drive_deinit(struct node *n);
 /* Fetch the entries (after, last] into n->scratch.gathered, with one reference
@@ -85,6 +97,10 @@ struct entry *drive_entry(struct node *n, raft_index index);
 /* deliver.c */
 void deliver_init(struct delivery *d, raft_index applied);
 void deliver_turn(struct node *n);
+bool deliver_is_due(const struct node *n);
+void deliver_take(struct node *n, struct delivery_chunk *chunk);
+/* Give the chunk to the client. This blocks, so it is not done on the loop. */
+void deliver_give(struct node *n, struct delivery_chunk *chunk);
 
 /* propose.c */
 void propose_receive(struct node *n, struct peer *p);

@@ -14,7 +14,10 @@
  *       become one event.
  *   P5  A follower limits the bytes that it has forwarded and not seen
  *       committed. A leader that gets more than it can commit refuses them, and
- *       if all of them were offered again, the load would only grow. */
+ *       if all of them were offered again, the load would only grow.
+ *   P6  While the leader saves a small group of entries, the next group gathers.
+ *       It could not be saved sooner, and now it also shares its messages. If
+ *       the save lasts over GATHER_MS, the followers get the group anyway. */
 #include "base/clock.h"
 #include "raft/node/node_internal.h"
 
@@ -125,16 +128,27 @@ static void refuse(struct node *n, struct peer *p, int reason)
 static void propose_batch(struct node *n)
 {
 	struct save_batch *batch = &n->batch;
+	raft_id origins[COUNT_OF(n->links.peers)];
 	struct raft_event ev = {
 		.kind = RAFT_EV_PROPOSE,
-		.propose = {.sizes = batch->sizes, .count = batch->count},
+		.propose = {.sizes = batch->sizes,
+			    .count = batch->count,
+			    .origins = origins},
 	};
 	int rc;
 
 	if (batch->count == 0) {
 		return;
 	}
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		if (n->links.peers[i]->batched) {
+			origins[ev.propose.origin_count++] =
+				n->links.peers[i]->member.id;
+		}
+	}
 	rc = drive_step(n, &ev);
+	n->route.gather_until =
+		batch->bytes < GATHER_BYTES ? n->now + GATHER_MS : 0;
 	for (size_t i = 0; rc != 0 && i < n->links.peer_count; i++) {
 		if (n->links.peers[i]->batched) {
 			refuse(n, n->links.peers[i], rc);
@@ -222,8 +236,22 @@ static size_t batch_room(const struct node *n)
 	return free < most ? (size_t)free : most;
 }
 
+/* P6 */
+static bool is_gathering(struct node *n)
+{
+	bool is =
+		n->raft.saved < n->raft.last && n->now < n->route.gather_until;
+
+	n->route.is_gathering =
+		is && (n->batch.count > 0 || atomic_load(&n->inbox.proposals));
+	return is;
+}
+
 static void lead(struct node *n)
 {
+	if (is_gathering(n)) {
+		return;
+	}
 	for (size_t i = 0; i < EVENTS_MAX; i++) {
 		size_t bytes = n->route.open ? batch_room(n) : 0;
 
@@ -300,6 +328,7 @@ void propose_turn(struct node *n)
 	for (size_t i = 0; i < n->links.peer_count; i++) {
 		send_refusal(n->links.peers[i]);
 	}
+	n->route.is_gathering = false;
 	update_route(n);
 	if (node_leads(n)) {
 		lead(n);

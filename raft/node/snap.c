@@ -241,7 +241,7 @@ static void run_load(struct snap_job *job)
 	}
 }
 
-/* Called on the saver's thread. */
+/* Called by the saver. */
 static void on_reset(void *context, struct raft_pos base)
 {
 	struct node *n = context;
@@ -269,6 +269,17 @@ static void load_done(struct snap_job *job, bool ran)
 	saver_reset(n->saver, snap->staged.pos, on_reset);
 }
 
+/* The client never gets entries and a snapshot at the same time (node.h). */
+static void begin_load(struct snap *snap)
+{
+	if (snap->load_waits && !snap->node->loop.is_delivering) {
+		snap->load_waits = false;
+		snap->load =
+			(struct snap_job){.run = run_load, .done = load_done};
+		snap_work_add(snap->work, &snap->load);
+	}
+}
+
 void snap_load(struct node *n, struct raft_pos pos)
 {
 	struct snap *snap = n->snap;
@@ -277,8 +288,8 @@ void snap_load(struct node *n, struct raft_pos pos)
 	      snap->staged.pos.index == pos.index &&
 	      snap->staged.pos.term == pos.term);
 	snap->loading = true;
-	snap->load = (struct snap_job){.run = run_load, .done = load_done};
-	snap_work_add(snap->work, &snap->load);
+	snap->load_waits = true;
+	begin_load(snap);
 }
 
 /* State and log are now those of the snapshot. */
@@ -332,6 +343,7 @@ void snap_turn(struct node *n)
 	if (n->snap == NULL) {
 		return;
 	}
+	begin_load(n->snap);
 	snap_send_turn(n->snap);
 	snap_receive_turn(n->snap);
 	let_go(n->snap);

@@ -16,7 +16,7 @@
  *       between, the next start knows that the state is a snapshot, and resets
  *       the log.
  *
- * All functions are for the loop thread. None steps the core while it is being
+ * All functions are for the loop. None steps the core while it is being
  * stepped (node_internal.h, N1). */
 #ifndef RAFT_NODE_SNAP_H
 #define RAFT_NODE_SNAP_H
@@ -87,9 +87,10 @@ struct snap {
 	struct snap_staged staged;
 	struct snap_job load, clean;
 	bool loading, cleaning;
-	bool clean_all; /* also remove copies left by an earlier run */
+	bool load_waits; /* for the end of a delivery */
+	bool clean_all;	 /* also remove copies left by an earlier run */
 	int load_rc;
-	/* Set by the saver's thread when the log begins after this index. */
+	/* Set by the saver when the log begins after this index. */
 	_Atomic raft_index reset;
 };
 

@@ -84,7 +84,8 @@ void fakenode_settle(struct node *n);
 /* Commit an entry of another node and wait until it is applied. This takes
  * ownership of e. */
 void fakenode_commit_entry(struct node *n, struct entry *e);
-void fakenode_commit_soon(struct node *n, struct entry *e); /* does not wait */
+/* The same, but this does not wait if kv only queues the entry. */
+void fakenode_commit_soon(struct node *n, struct entry *e);
 /* Deliver the committed entries that the state lacked at the start, and wait
  * until they are applied. */
 void fakenode_deliver(struct node *n);

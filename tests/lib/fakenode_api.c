@@ -141,6 +141,11 @@ void node_wake(struct node *n)
 	pthread_mutex_unlock(&n->lock);
 }
 
+void node_drive(struct node *n)
+{
+	node_wake(n);
+}
+
 void node_applied(struct node *n, raft_index index)
 {
 	pthread_mutex_lock(&n->lock);

@@ -4,6 +4,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -57,10 +58,26 @@ static bool on_full(void *context)
 	return has_room;
 }
 
+static void *work(void *context)
+{
+	struct saverkit *f = context;
+
+	while (!f->is_stopping) {
+		if (saver_has_work(f->saver)) {
+			saver_work(f->saver);
+		} else {
+			(void)usleep(100);
+		}
+	}
+	return NULL;
+}
+
 void saverkit_start(struct saverkit *f)
 {
 	f->saver = saver_start(f->kit.log, f->promise, on_done, on_cut, on_full,
 			       f);
+	f->is_stopping = false;
+	assert_int_equal(pthread_create(&f->worker, NULL, work, f), 0);
 }
 
 /* The spare segment is made first. The preparer is then idle and does not
@@ -83,6 +100,9 @@ int saverkit_setup(void **state)
 void saverkit_stop(struct saverkit *f)
 {
 	if (f->saver != NULL) {
+		f->is_stopping = true;
+		saver_stop_waiting(f->saver);
+		assert_int_equal(pthread_join(f->worker, NULL), 0);
 		saver_stop(f->saver);
 		f->saver = NULL;
 	}

@@ -19,6 +19,8 @@ struct saverkit {
 	struct saver *saver;
 	struct vote_file *promise; /* NULL: none */
 	raft_seq seq;
+	pthread_t worker;
+	atomic_bool is_stopping;
 
 	pthread_mutex_t mutex; /* guards everything below */
 	pthread_cond_t reported;

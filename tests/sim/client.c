@@ -437,8 +437,9 @@ static bool propose(struct client *c, struct operation what, struct fs_op *op)
 	c->answered = false;
 	c->operation = d;
 	due_ms = kv_now_ms() + patience_ms;
-	id = kv_propose(sim_kv(c->node), buffer_bytes(&encoded), due_ms,
+	id = kv_enqueue(sim_kv(c->node), buffer_bytes(&encoded), due_ms,
 			on_done, c);
+	kv_drive(sim_kv(c->node));
 	buffer_deinit(&encoded);
 	client_leave(c);
 	if (!c->answered && sim_chance(&c->random, c->habits->signal)) {

@@ -152,12 +152,10 @@ struct raft *__wrap_raft_init(void *memory, const struct raft_config *config,
 			      const struct raft_boot *boot)
 {
 	int node = task_current()->node;
-	struct raft_boot planned = *boot;
 	struct raft *r;
 	int was;
 
-	planned.leases = boot->leases && sim.plan.has_leases;
-	r = __real_raft_init(memory, config, &planned);
+	r = __real_raft_init(memory, config, boot);
 	was = sim_enter(SIM_WORLD);
 	lives[node].core = r;
 	lives[node].settled = 0;
@@ -327,10 +325,7 @@ static int open_kv(int node, struct buffer *problem)
 		peers[i].address = sim.hosts[i].address;
 	}
 	fs_machine(0, 0, &lives[node].tree);
-	if (p->has_leases) {
-		machine.subjects =
-			lives[node].tree.subjects; /* uses no context */
-	}
+	machine.subjects = lives[node].tree.subjects; /* uses no context */
 	upgrade_start(node, &tuning);
 	rc = kv_open_on(&config, &below, &kv, problem);
 	if (rc == STATUS_VERSION && upgrade_needed(node, &tuning)) {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* loop.c - replaces libuv's event loop. The phases have the order of libuv
- * 1.44: timers, prepare, poll, check, closing. In the poll phase, the task
- * waits for the next timer or for loop_poke(). */
+/* loop.c - replaces libuv's event loop and the poller that waits for it. The
+ * phases have the order of libuv 1.44: timers, poll, closing. */
 #include <string.h>
 
 #include "base/mem.h"
+#include "raft/node/poller.h"
 #include "tests/sim/stream.h"
 
 enum {
@@ -13,10 +13,17 @@ enum {
 	FLAG_CLOSING = 2,
 };
 
+struct poller {
+	struct sim_wait waiters;
+	int node;
+	bool is_watching;
+	bool is_woken;
+	uint64_t alarm_ns; /* by the node's clock; 0: none */
+};
+
 struct loop {
 	uv_loop_t *uv;
-	struct sim_wait wake;
-	bool poked;
+	struct poller poller;
 	uv_handle_t *handles[HANDLES_MAX];
 	size_t count;
 	uv_handle_t *closing[HANDLES_MAX];
@@ -37,8 +44,7 @@ static struct loop *handle_loop(const void *handle)
 
 void loop_poke(struct loop *loop)
 {
-	loop->poked = true;
-	sim_wake(&loop->wake);
+	task_wake_one(&loop->poller.waiters);
 }
 
 void loop_request(struct loop *loop, bool begins)
@@ -196,74 +202,10 @@ static void run_timers(struct loop *loop)
 	}
 }
 
-/* --- Async, prepare, check ------------------------------------------------ */
-
-int uv_async_init(uv_loop_t *uv, uv_async_t *a, uv_async_cb cb)
-{
-	loop_add(uv, a, UV_ASYNC);
-	a->async_cb = cb;
-	a->pending = 0;
-	loop_active(a, true);
-	return 0;
-}
-
-int uv_async_send(uv_async_t *a)
-{
-	a->pending = 1;
-	loop_poke(handle_loop(a));
-	task_point();
-	return 0;
-}
-
-int uv_prepare_init(uv_loop_t *uv, uv_prepare_t *p)
-{
-	loop_add(uv, p, UV_PREPARE);
-	return 0;
-}
-
-int uv_prepare_start(uv_prepare_t *p, uv_prepare_cb cb)
-{
-	p->prepare_cb = cb;
-	loop_active(p, true);
-	return 0;
-}
-
-int uv_check_init(uv_loop_t *uv, uv_check_t *c)
-{
-	loop_add(uv, c, UV_CHECK);
-	return 0;
-}
-
-int uv_check_start(uv_check_t *c, uv_check_cb cb)
-{
-	c->check_cb = cb;
-	loop_active(c, true);
-	return 0;
-}
-
-static void run_type(struct loop *loop, uv_handle_type type)
-{
-	for (size_t i = 0; i < loop->count; i++) {
-		uv_handle_t *h = loop->handles[i];
-
-		if (h->type != type || (h->flags & FLAG_ACTIVE) == 0) {
-			continue;
-		}
-		if (type == UV_CHECK) {
-			((uv_check_t *)h)->check_cb((uv_check_t *)h);
-		} else {
-			((uv_prepare_t *)h)->prepare_cb((uv_prepare_t *)h);
-		}
-	}
-}
-
 /* --- The poll ------------------------------------------------------------- */
 
 static bool has_work(const uv_handle_t *h)
 {
-	if (h->type == UV_ASYNC) {
-		return ((const uv_async_t *)h)->pending != 0;
-	}
 	return h->type == UV_TCP && stream_has_work((const uv_tcp_t *)h);
 }
 
@@ -275,17 +217,6 @@ static bool any_work(const struct loop *loop)
 		}
 	}
 	return false;
-}
-
-static void do_work(uv_handle_t *h)
-{
-	task_point();
-	if (h->type == UV_ASYNC) {
-		((uv_async_t *)h)->pending = 0;
-		((uv_async_t *)h)->async_cb((uv_async_t *)h);
-	} else {
-		stream_work((uv_tcp_t *)h);
-	}
 }
 
 /* Serve each ready handle once, starting at a drawn one. */
@@ -307,46 +238,29 @@ static void run_poll(struct loop *loop)
 		/* A closing handle stays valid until the end of the
 		 * iteration. */
 		if (!uv_is_closing(h) && has_work(h)) {
-			do_work(h);
+			task_point();
+			stream_work((uv_tcp_t *)h);
 		}
 	}
 }
 
-static uint64_t poll_ns(const struct loop *loop)
+int uv_backend_timeout(const uv_loop_t *uv)
 {
-	const uv_timer_t *t = next_timer(loop);
-	int node = task_current()->node;
-	uint64_t now = clock_boot_ns(node);
-	uint64_t then;
+	const uv_timer_t *t = next_timer(loop_of(uv));
 
-	if (loop->closing_count > 0) {
+	if (loop_of(uv)->closing_count > 0 || !uv_loop_alive(uv)) {
 		return 0;
 	}
 	if (t == NULL) {
-		return UINT64_MAX;
+		return -1;
 	}
-	/* Like libuv, count from the time that was read at the start of the
-	 * iteration. */
-	then = t->timeout > loop->uv->time ? t->timeout - loop->uv->time : 0;
-	then = now + then * SIM_MS;
-	return then > now ? clock_world_ns(node, then - now) : 0;
+	return t->timeout > uv->time ? (int)(t->timeout - uv->time) : 0;
 }
 
-static void poll(struct loop *loop)
+int uv_loop_alive(const uv_loop_t *uv)
 {
-	uint64_t ns = poll_ns(loop);
+	const struct loop *loop = loop_of(uv);
 
-	if (!any_work(loop) && ns > 0) {
-		loop->poked = false;
-		(void)task_wait(&loop->wake, ns);
-	}
-	task_point();
-	uv_update_time(loop->uv);
-	run_poll(loop);
-}
-
-static bool is_alive(const struct loop *loop)
-{
 	if (loop->closing_count > 0 || loop->requests > 0) {
 		return true;
 	}
@@ -362,16 +276,12 @@ int uv_run(uv_loop_t *uv, uv_run_mode mode)
 {
 	struct loop *loop = loop_of(uv);
 
-	CHECK(mode == UV_RUN_DEFAULT);
-	while (is_alive(loop)) {
-		uv_update_time(uv);
-		run_timers(loop);
-		run_type(loop, UV_PREPARE);
-		poll(loop);
-		run_type(loop, UV_CHECK);
-		run_closing(loop);
-	}
-	return 0;
+	CHECK(mode == UV_RUN_NOWAIT);
+	uv_update_time(uv);
+	run_timers(loop);
+	run_poll(loop);
+	run_closing(loop);
+	return uv_loop_alive(uv);
 }
 
 int uv_loop_init(uv_loop_t *uv)
@@ -393,4 +303,76 @@ int uv_loop_close(uv_loop_t *uv)
 	}
 	mem_free(loop);
 	return 0;
+}
+
+/* --- The poller ----------------------------------------------------------- */
+
+struct poller *poller_open(uv_loop_t *uv)
+{
+	struct poller *p = &loop_of(uv)->poller;
+
+	p->node = task_current()->node;
+	p->is_watching = true;
+	return p;
+}
+
+void poller_close(struct poller *p)
+{
+	CHECK(p->waiters.first == NULL);
+}
+
+static unsigned take_reasons(struct poller *p)
+{
+	unsigned reasons = p->is_woken ? POLLER_WOKEN : 0;
+
+	p->is_woken = false;
+	if (p->is_watching && any_work(CONTAINER_OF(p, struct loop, poller))) {
+		p->is_watching = false;
+		reasons |= POLLER_INPUT;
+	}
+	if (p->alarm_ns != 0 && clock_boot_ns(p->node) >= p->alarm_ns) {
+		p->alarm_ns = 0;
+		reasons |= POLLER_ALARM;
+	}
+	return reasons;
+}
+
+static uint64_t until_alarm_ns(const struct poller *p)
+{
+	return p->alarm_ns == 0
+		       ? UINT64_MAX
+		       : 1 + clock_world_ns(p->node,
+					    p->alarm_ns -
+						    clock_boot_ns(p->node));
+}
+
+unsigned poller_wait(struct poller *p)
+{
+	unsigned reasons;
+
+	while ((reasons = take_reasons(p)) == 0) {
+		(void)task_wait(&p->waiters, until_alarm_ns(p));
+	}
+	return reasons;
+}
+
+void poller_watch(struct poller *p)
+{
+	p->is_watching = true;
+	if (any_work(CONTAINER_OF(p, struct loop, poller))) {
+		task_wake_one(&p->waiters);
+	}
+}
+
+void poller_alarm(struct poller *p, uint64_t delay_ms)
+{
+	p->alarm_ns = clock_boot_ns(p->node) + delay_ms * SIM_MS;
+	sim_wake(&p->waiters);
+}
+
+void poller_wake(struct poller *p)
+{
+	p->is_woken = true;
+	task_wake_one(&p->waiters);
+	task_point();
 }

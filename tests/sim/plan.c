@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "tests/sim/sim_internal.h"
-#include "tests/sim/system_call.h"
 
 static struct sim_random *r(void)
 {
@@ -210,43 +209,12 @@ static bool has_locks(uint64_t seed)
 	return (rest >= 720 && rest < 790) || (rest >= 920 && rest < 990);
 }
 
-/* These seeds of tests/sim/SEEDS found their bugs in runs without read leases,
- * which would change the order of all events. */
-static bool has_leases(uint64_t seed)
-{
-	static const uint64_t without[] = {
-		80,	1062,	1667,	1916,	2425,	4617,	5909,	8380,
-		14215,	17074,	20054,	25716,	26485,	30990,	34792,	36277,
-		36281,	38590,	46477,	49709,	51308,	54171,	59632,	60810,
-		63027,	94213,	330089, 410479, 412534, 501344, 600435, 602844,
-		702324, 804087, 804826, 806266, 813747, 817304,
-	};
-
-	return !sim_has(without, COUNT_OF(without), seed);
-}
-
-/* A node whose reads are not noted never asks for a lease. */
-WRAP(void, lease_use, struct kv *kv)
-{
-	if (sim.plan.has_leases) {
-		__real_lease_use(kv);
-	}
-}
-
-WRAP(void, lease_start, struct kv *kv)
-{
-	if (sim.plan.has_leases) {
-		__real_lease_start(kv);
-	}
-}
-
 /* The range is for tests/sim/mutants/TABLE. name_record.h needs sim_batch(). */
 static bool has_kernel(const struct sim_plan *p)
 {
 	uint64_t rest = p->seed % 1000;
 
-	return p->has_leases && !p->rocksdb &&
-	       ((rest > 400 && rest <= 700) || rest % 10 == 5);
+	return !p->rocksdb && ((rest > 400 && rest <= 700) || rest % 10 == 5);
 }
 
 void plan_draw(void)
@@ -257,7 +225,6 @@ void plan_draw(void)
 	p->rocksdb = p->seed % 50 == 49;
 	p->lossless = maybe(70);
 	p->has_locks = has_locks(p->seed);
-	p->has_leases = has_leases(p->seed);
 	p->has_kernel = has_kernel(p);
 	draw_times(p);
 	if (p->has_locks && p->seed % 3 != 0) {

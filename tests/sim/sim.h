@@ -132,7 +132,6 @@ struct sim_plan {
 	bool rocksdb;	 /* the state is in RocksDB, not in memory */
 	bool lossless;	 /* only frames of the Raft core can be lost */
 	bool has_locks;	 /* clients take locks (lock_client.h) */
-	bool has_leases; /* nodes that read ask for read leases */
 	bool has_kernel; /* clients use its cache (stat_client.h) */
 };
 const struct sim_plan *sim_plan(void);

@@ -70,6 +70,18 @@ WRAP(int, pthread_mutex_lock, pthread_mutex_t *m)
 	return 0;
 }
 
+WRAP(int, pthread_mutex_trylock, pthread_mutex_t *m)
+{
+	struct mutex *mutex = (void *)m;
+
+	task_point();
+	if (mutex->owner != NULL) {
+		return EBUSY;
+	}
+	lock(mutex);
+	return 0;
+}
+
 WRAP(int, pthread_mutex_unlock, pthread_mutex_t *m)
 {
 	unlock((void *)m);

@@ -102,9 +102,8 @@ static enum linear_kind draw_change(struct sim_random *r, enum object_kind kind)
 /* Half of the fresh reads try the lease first. */
 static void do_read(struct client *c, struct operation what)
 {
-	bool tries_lease = sim_plan()->has_leases &&
-			   what.reads == KV_READS_FRESH &&
-			   sim_chance(&c->random, 500000);
+	bool tries_lease =
+		what.reads == KV_READS_FRESH && sim_chance(&c->random, 500000);
 
 	if (!tries_lease || !client_read_by_lease(c, what)) {
 		client_read(c, what);

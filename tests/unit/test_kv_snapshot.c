@@ -183,6 +183,14 @@ static void stop_at_a_note(void *context, uint64_t index, struct bytes note)
 	}
 }
 
+static void *commit_it(void *context)
+{
+	struct kvkit *kit = context;
+
+	fakenode_commit_soon(kit->node, fakenode_under_way(kit->node, 0));
+	return NULL;
+}
+
 static void *load_it(void *context)
 {
 	struct other *o = context;
@@ -203,7 +211,7 @@ static void await_install(struct kv *kv)
 	}
 }
 
-/* The apply thread is in the middle of an entry, and more are queued. It
+/* The applier is in the middle of an entry, and more are queued. It
  * finishes that entry, but does not apply the others to the new state. */
 static void entries_before_its_end_are_dropped(void **state)
 {
@@ -211,7 +219,7 @@ static void entries_before_its_end_are_dropped(void **state)
 	struct stop stop;
 	struct other o;
 	struct waiter a;
-	pthread_t thread;
+	pthread_t thread, applier;
 
 	sem_init(&stop.reached, 0, 0);
 	sem_init(&stop.go_on, 0, 0);
@@ -220,7 +228,7 @@ static void entries_before_its_end_are_dropped(void **state)
 	kv_watch(kit->kv, kvkit_noted, kit);
 	kvkit_propose(kit, &a, "stop");
 	assert_int_equal(fakenode_take(kit->node), 1);
-	fakenode_commit_soon(kit->node, fakenode_under_way(kit->node, 0));
+	assert_int_equal(pthread_create(&applier, NULL, commit_it, kit), 0);
 	sem_wait(&stop.reached);
 	GIVEN_OTHER(&o, kit);
 	other_operation(&o, "x");
@@ -231,6 +239,7 @@ static void entries_before_its_end_are_dropped(void **state)
 	assert_int_equal(pthread_create(&thread, NULL, load_it, &o), 0);
 	await_install(kit->kv);
 	sem_post(&stop.go_on);
+	pthread_join(applier, NULL);
 	pthread_join(thread, NULL);
 
 	assert_told(kit, "(stop) stop=ok:stop; () ");
