@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "raft/node/node_internal.h"
+#include "raft/node/snap.h"
 
 /* --- The file ------------------------------------------------------------- */
 
@@ -33,6 +34,7 @@ void restored_open(struct node *n, struct raft_boot *boot)
 		log_warn("cannot open the file 'notes': %s",
 			 disk_status_text(rc));
 	}
+	CHECK(pthread_mutex_init(&n->restored.file_mutex, NULL) == 0);
 	boot->notes = f->notes;
 	boot->note_count = f->count;
 	boot->old = is_old(f);
@@ -41,25 +43,29 @@ void restored_open(struct node *n, struct raft_boot *boot)
 void restored_close(struct node *n)
 {
 	notes_file_close(&n->restored.file);
+	CHECK(pthread_mutex_destroy(&n->restored.file_mutex) == 0);
 }
 
-static bool is_written(const struct notes_file *f,
-		       const struct raft_note *notes, size_t count)
-{
-	return f->count == count &&
-	       memcmp(f->notes, notes, count * sizeof *notes) == 0;
-}
-
-/* Write the notes with the time when there last was a leader. Without a leader,
+/* Take the notes with the time when there last was a leader. Without a leader,
  * nothing could have told this node that its disk is old. */
-static void write_notes(struct node *n, const struct raft_note *notes,
-			size_t count)
+static void take_notes(struct node *n)
 {
-	struct notes_file *f = &n->restored.file;
+	struct restored *r = &n->restored;
 
-	n->restored.saved = n->now;
-	notes_file_write(f, notes, count,
-			 n->raft.leader != 0 ? wall_s() : f->written_s);
+	r->next.count = raft_notes(n->core, r->next.notes);
+	r->next.led_s = n->raft.leader != 0 ? wall_s() : r->file.written_s;
+}
+
+static bool is_written(const struct restored *r)
+{
+	return r->file.count == r->next.count &&
+	       memcmp(r->file.notes, r->next.notes,
+		      r->next.count * sizeof *r->next.notes) == 0;
+}
+
+static void write_notes(struct restored *r)
+{
+	notes_file_write(&r->file, r->next.notes, r->next.count, r->next.led_s);
 }
 
 /* This node lacks entries that it had acknowledged, and its term rises. In the
@@ -68,32 +74,54 @@ static void write_notes(struct node *n, const struct raft_note *notes,
 static void keep_loss(struct node *n)
 {
 	struct restored *r = &n->restored;
-	struct raft_note notes[LIMIT_PEERS];
 
 	if (r->file.file != NULL && r->kept != n->raft.term) {
 		r->kept = n->raft.term;
-		write_notes(n, notes, raft_notes(n->core, notes));
+		pthread_mutex_lock(&r->file_mutex);
+		take_notes(n);
+		write_notes(r);
 		notes_file_sync(&r->file);
+		pthread_mutex_unlock(&r->file_mutex);
 	}
 }
 
+static void run_write(struct snap_job *job)
+{
+	struct restored *r = CONTAINER_OF(job, struct restored, write);
+
+	pthread_mutex_lock(&r->file_mutex);
+	write_notes(r);
+	pthread_mutex_unlock(&r->file_mutex);
+}
+
+static void write_done(struct snap_job *job, bool ran)
+{
+	if (!ran) {
+		run_write(job);
+	}
+	CONTAINER_OF(job, struct restored, write)->is_writing = false;
+}
+
+/* Even a write without a sync may wait for a stalled disk. So the snapshot
+ * thread does it. */
 static void save(struct node *n)
 {
 	struct restored *r = &n->restored;
-	struct raft_note notes[LIMIT_PEERS];
 	bool is_led = n->raft.leader != 0;
-	size_t count;
 
-	if (r->file.file == NULL || n->now - r->looked < NOTES_SAVE_MS) {
+	if (r->file.file == NULL || r->is_writing ||
+	    n->now - r->looked < NOTES_SAVE_MS) {
 		return;
 	}
 	r->looked = n->now;
-	count = raft_notes(n->core, notes);
-	if (is_written(&r->file, notes, count) &&
-	    (!is_led || n->now - r->saved < NOTES_STAMP_MS)) {
+	take_notes(n);
+	if (is_written(r) && (!is_led || n->now - r->saved < NOTES_STAMP_MS)) {
 		return;
 	}
-	write_notes(n, notes, count);
+	r->saved = n->now;
+	r->is_writing = true;
+	r->write = (struct snap_job){.run = run_write, .done = write_done};
+	snap_work_add(n->snap->work, &r->write);
 }
 
 /* --- Links ---------------------------------------------------------------- */

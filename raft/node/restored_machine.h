@@ -41,11 +41,14 @@
  * A node of the first release sends no life (RS1). Its newest connection
  * counts.
  *
- * All functions except restored_open() are for the loop thread. */
+ * All functions except restored_open() are for the loop. */
 #ifndef RAFT_NODE_RESTORED_MACHINE_H
 #define RAFT_NODE_RESTORED_MACHINE_H
 
+#include <pthread.h>
+
 #include "raft/log/notes_file.h"
+#include "raft/snapshot/snap_work.h"
 #include "raft/transport/wire.h"
 
 enum {
@@ -60,7 +63,16 @@ enum {
 };
 
 struct restored {
+	/* Protects `file` and `next` while is_writing is set. */
+	pthread_mutex_t file_mutex;
 	struct notes_file file;
+	struct {
+		struct raft_note notes[LIMIT_PEERS];
+		size_t count;
+		uint64_t led_s;
+	} next; /* content of the file */
+	struct snap_job write;
+	bool is_writing;
 	uint64_t life;
 	raft_ms looked; /* when the notes were last compared with the file */
 	raft_ms saved;	/* when they were last written */
