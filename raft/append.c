@@ -9,11 +9,6 @@
  * entries. */
 #include "raft/raft_internal.h"
 
-static raft_index smaller(raft_index a, raft_index b)
-{
-	return a < b ? a : b;
-}
-
 static bool are_plausible(const struct raft_msg *m,
 			  const struct raft_change *changes, size_t count)
 {

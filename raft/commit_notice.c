@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* commit_notice.c - when the leader sends a message only to tell a member of a
- * new commit index.
+/* commit_notice.c - when the leader tells a member of a new commit index.
  *
- * Such a notice and its reply double the messages of a write. A member that has
- * lately proposed or read probably waits for the commit, so it is told at once.
- * The others learn it from the next append, or after notice_ms. No read
- * becomes stale by that: it waits for a read index, and the request for one
- * brings the notice. */
+ * A message only for that, and its reply, double the messages of a write. A
+ * member that has lately proposed or read probably waits for the commit, so it
+ * is told at once. The others learn it from the first append in the last
+ * millisecond of notice_ms, or else at the end of that time. So they also apply
+ * a stream of writes in batches.
+ *
+ * No read becomes stale by this. It waits for a read index, and the request for
+ * one brings the notice. */
 #include "raft/raft_internal.h"
 
 void commit_notice_hurry(struct raft *r, raft_id id)
@@ -30,6 +32,15 @@ bool commit_notice_is_due(struct raft *r, struct progress *p, raft_index commit)
 	/* A leader that has removed itself cannot send the notice later. */
 	return r->now >= p->notice_due || r->now < p->active_until ||
 	       p->told < r->members_index;
+}
+
+raft_index commit_notice_take(const struct raft *r, struct progress *p)
+{
+	if (!p->wanted && r->now + 1 < p->notice_due) {
+		return p->told;
+	}
+	p->notice_due = 0;
+	return r->commit;
 }
 
 raft_ms commit_notice_deadline(const struct raft *r)

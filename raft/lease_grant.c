@@ -2,11 +2,6 @@
 /* lease_grant.c - the leader's side of read leases (lease.h). */
 #include "raft/raft_internal.h"
 
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 static uint64_t larger(uint64_t a, uint64_t b)
 {
 	return a > b ? a : b;

@@ -270,12 +270,19 @@ int replicate_propose(struct raft *r, const uint32_t *sizes, size_t count);
 int replicate_change(struct raft *r, uint32_t size);
 void replicate_noop(struct raft *r);
 
+static inline uint64_t smaller(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
 /* commit_notice.c */
 /* The member has proposed or read. */
 void commit_notice_hurry(struct raft *r, raft_id id);
 /* Must p be told of this commit index in this step? */
 bool commit_notice_is_due(struct raft *r, struct progress *p,
 			  raft_index commit);
+/* Return the commit index for an append to p that is sent now. */
+raft_index commit_notice_take(const struct raft *r, struct progress *p);
 raft_ms commit_notice_deadline(const struct raft *r);
 
 /* Membership changes. */

@@ -21,14 +21,15 @@
 static void send_append(struct raft *r, struct progress *p, raft_index before,
 			raft_index last, bool ahead)
 {
+	raft_index commit = commit_notice_take(r, p);
 	struct raft_msg m = {
 		.kind = RAFT_APPEND,
 		.to = p->id,
 		.pos.index = before,
 		.pos.term = before == 0 ? 0 : runs_term(&r->runs, before),
 		.last = last,
-		.commit = r->commit,
-		.settled = r->settled,
+		.commit = commit,
+		.settled = smaller(r->settled, commit),
 		.round = r->reads.round,
 		.repair = p->repair,
 		.proof = p->proof,
@@ -40,15 +41,10 @@ static void send_append(struct raft *r, struct progress *p, raft_index before,
 	act_send(r, m, 0);
 	r->counters.appends_sent++;
 	p->wanted = false;
-	p->notice_due = 0;
+	p->told = commit;
 }
 
 /* --- What may be in flight ------------------------------------------------ */
-
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
 
 /* Is the amount in flight to p limited by what its link carries? That needs the
  * sizes of the entries. Entries so old that their sizes are unknown are small,
@@ -174,7 +170,6 @@ static void send_entries(struct raft *r, struct progress *p)
 		flight += bytes;
 		progress_sent(p, last, bytes);
 		send_append(r, p, before, last, false);
-		p->told = r->commit;
 	}
 }
 
@@ -186,7 +181,6 @@ static void send_behind(struct raft *r, struct progress *p)
 	raft_index at = p->next <= base ? base : p->next - 1;
 
 	send_append(r, p, at, at, false);
-	p->told = r->commit;
 }
 
 /* The highest commit index that p can use before more entries arrive. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a member that waits for a commit is told of it at once. Any other
- * learns of it from the next append, or after notice_ms. */
+ * learns of it from a later append, or after notice_ms. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -59,10 +59,13 @@ static void an_idle_member_is_told_after_the_delay(void **state)
 	assert_int_equal(told(), 3);
 }
 
-static void the_next_append_replaces_the_notice(void **state)
+static void a_late_append_replaces_the_notice(void **state)
 {
 	(void)state;
 	GIVEN_A_NOTICE_HELD_BACK();
+	assert_int_equal(solo_propose(&s), 0);
+	assert_int_equal(told(), 2);
+	solo_clock(&s, 2);
 	assert_int_equal(solo_propose(&s), 0);
 	assert_int_equal(told(), 3);
 	solo_clock(&s, 3);
@@ -107,7 +110,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 	const struct CMUnitTest tests[] = {
 		TEST(an_idle_member_is_told_after_the_delay),
-		TEST(the_next_append_replaces_the_notice),
+		TEST(a_late_append_replaces_the_notice),
 		TEST(a_read_brings_the_notice),
 		TEST(the_proposer_is_told_at_once),
 		TEST(a_configuration_is_told_at_once),
