@@ -25,15 +25,27 @@ int rocks_take_value(char *found, size_t size, char *error,
 	return 0;
 }
 
+/* rocksdb_get() would copy the value up to two more times. */
 static int get(struct rocks *r, rocksdb_readoptions_t *read, struct bytes key,
 	       struct buffer *value)
 {
 	char *error = NULL;
 	size_t size = 0;
-	char *found = rocksdb_get(r->db, read, (const char *)key.data, key.size,
-				  &size, &error);
+	rocksdb_pinnableslice_t *found = rocksdb_get_pinned(
+		r->db, read, (const char *)key.data, key.size, &error);
+	const char *data;
 
-	return rocks_take_value(found, size, error, value);
+	if (error != NULL) {
+		return rocks_unreadable("read", error);
+	}
+	if (found == NULL) {
+		return STATUS_NOT_FOUND;
+	}
+	data = rocksdb_pinnableslice_value(found, &size);
+	buffer_reset(value);
+	buffer_append(value, data, size);
+	rocksdb_pinnableslice_destroy(found);
+	return 0;
 }
 
 int rocks_scan(rocksdb_iterator_t *i, struct bytes from, struct bytes prefix,

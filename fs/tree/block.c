@@ -338,6 +338,7 @@ int content_read(struct kv_reader *r, const struct inode *inode,
 			    size);
 		return 0;
 	}
+	(void)buffer_reserve(out, size); /* growing in steps would copy */
 	while (size > 0 && rc == 0) {
 		uint64_t n = offset / LIMIT_BLOCK_BYTES;
 		size_t at = offset % LIMIT_BLOCK_BYTES;
