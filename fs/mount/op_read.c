@@ -143,17 +143,23 @@ static void lookup_ready(struct request *r, int error, bool fell_back)
 /* Answer if the lease covers the look-up. That depends on what it finds. */
 static bool lookup_by_lease(struct request *r)
 {
-	int error = look_up(r);
+	struct kv *kv = r->mount->kv;
+	uint64_t name = fs_subject_of_name(r->ino, buffer_bytes(&r->text));
 	struct kv_subjects subjects = {0};
+	int error;
 
+	if (!kv_is_fresh(kv, &(struct kv_subjects){1, {name}},
+			 kv_applied(kv))) {
+		return false; /* the state would be read in vain */
+	}
+	error = look_up(r);
 	if (error == 0) {
 		subjects = fs_subjects_of_inode(r->attr.ino);
 	} else if (error != ENOENT) {
 		return false;
 	}
-	subjects.at[subjects.count++] =
-		fs_subject_of_name(r->ino, buffer_bytes(&r->text));
-	if (!kv_is_fresh(r->mount->kv, &subjects, r->since)) {
+	subjects.at[subjects.count++] = name;
+	if (!kv_is_fresh(kv, &subjects, r->since)) {
 		return false;
 	}
 	lookup_end(r, error);

@@ -152,7 +152,11 @@ static bool is_name_covered(struct server *s, struct bytes name)
 
 static void serve_lookup(struct server *s, struct bytes name)
 {
-	if ((look_up(s, name) && is_name_covered(s, name)) ||
+	struct kv_subjects subjects = client_subjects(name, 0);
+	struct kv *kv = s->daemon->kv;
+
+	if ((kv_is_fresh(kv, &subjects, kv_applied(kv)) && look_up(s, name) &&
+	     is_name_covered(s, name)) ||
 	    (pass_barrier(s, KV_READS_FRESH) && look_up(s, name))) {
 		reply_entry(s, name);
 	} else {
