@@ -19,10 +19,24 @@ static bool supports_xattrs(struct mount *m, uint64_t ino)
 	       ops_is_born(m);
 }
 
+/* A node without its first state does not know the level of the cluster. A
+ * request then waits for a barrier, and is judged by late_refusal(). */
+static bool may_support_xattrs(struct mount *m, uint64_t ino)
+{
+	return ops_is_born(m) ? supports_xattrs(m, ino) : ino == FS_ROOT;
+}
+
+/* error: that of the barrier. Return 0 or a positive errno. */
+static int late_refusal(const struct request *r, int error)
+{
+	return error != 0 || supports_xattrs(r->mount, r->ino) ? error
+							       : EOPNOTSUPP;
+}
+
 /* Return 0 or a positive errno. */
 static int refusal(struct mount *m, uint64_t ino, const char *name)
 {
-	return supports_xattrs(m, ino)
+	return may_support_xattrs(m, ino)
 		       ? -fs_xattr_check_name(bytes_of_text(name))
 		       : EOPNOTSUPP;
 }
@@ -68,6 +82,7 @@ static void get_ready(struct request *r, int error, bool fell_back)
 	struct buffer value = {0};
 
 	(void)fell_back;
+	error = late_refusal(r, error);
 	if (error == 0) {
 		struct kv_view *view = kv_view_open(r->mount->kv);
 
@@ -106,7 +121,11 @@ void on_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 	r->ino = ino;
 	r->size = size;
 	buffer_append_bytes(&r->text, bytes_of_text(name));
-	ops_await_inode(r, get_ready);
+	if (ops_is_born(m)) {
+		ops_await_inode(r, get_ready);
+	} else {
+		request_barrier(r, m->config.reads, get_ready);
+	}
 }
 
 /* Copy the names in r->text that the caller may see. */
@@ -131,6 +150,7 @@ static void list_ready(struct request *r, int error, bool fell_back)
 	struct buffer visible = {0};
 
 	(void)fell_back;
+	error = late_refusal(r, error);
 	if (error == 0) {
 		struct kv_view *view = kv_view_open(r->mount->kv);
 
@@ -147,14 +167,16 @@ void on_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 	struct mount *m = mount_of(req);
 	struct request *r;
 
-	if (!supports_xattrs(m, ino)) {
+	if (!may_support_xattrs(m, ino)) {
 		fuse_reply_err(req, EOPNOTSUPP);
 		return;
 	}
 	r = request_new(req);
 	r->ino = ino;
 	r->size = size;
-	request_barrier(r, ops_reads_of(m, ino), list_ready);
+	request_barrier(r,
+			ops_is_born(m) ? ops_reads_of(m, ino) : m->config.reads,
+			list_ready);
 }
 
 /* --- Changing ------------------------------------------------------------- */
@@ -177,6 +199,17 @@ static void change_passed(struct request *r, int error)
 
 /* The change passes the gate, or a deferred truncation could remove the
  * capabilities that were set after it. */
+static void change_ready(struct request *r, int error, bool fell_back)
+{
+	(void)fell_back;
+	error = late_refusal(r, error);
+	if (error != 0) {
+		request_reply_error(r, error);
+		return;
+	}
+	gate_enter(r, GATE_CHANGE, change_passed);
+}
+
 static void change(fuse_req_t req, const struct fs_op *op, const char *name)
 {
 	int error = refusal(mount_of(req), op->ino, name);
@@ -194,7 +227,11 @@ static void change(fuse_req_t req, const struct fs_op *op, const char *name)
 	buffer_append_bytes(&r->text, op->data);
 	r->op.name = bytes_of(r->text.data, name_size);
 	r->op.data = bytes_of(r->text.data + name_size, op->data.size);
-	gate_enter(r, GATE_CHANGE, change_passed);
+	if (ops_is_born(r->mount)) {
+		change_ready(r, 0, false);
+	} else {
+		request_barrier(r, KV_READS_FRESH, change_ready);
+	}
 }
 
 /* libfuse reads the groups from /proc. If they are hidden: no. */
