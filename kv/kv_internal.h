@@ -358,8 +358,7 @@ void kv_changes_deinit(struct kv *kv);
  * replace the entries that wait. */
 MUST_USE bool kv_pause_full(struct kv *kv, pthread_cond_t *wake);
 void *kv_apply_main(void *kv);
-void kv_on_commit(void *context, struct entry **entries,
-		  size_t count); /* e is given */
+void kv_on_commit(void *context, struct entry **entries, size_t count);
 void kv_queue_clear(struct kv_queue *q);
 void kv_queue_deinit(struct kv_queue *q);
 /* The session in use has ended. Lock held. */

@@ -10,7 +10,7 @@
  * and durable in this log.
  *
  * Used by one thread at a time: the one that opens the log, then the one that
- * delivers entries. */
+ * delivers entries or ends the loading of a snapshot. */
 #ifndef RAFT_LOG_COMMITTED_FILE_H
 #define RAFT_LOG_COMMITTED_FILE_H
 

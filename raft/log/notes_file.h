@@ -7,7 +7,8 @@
  *   NF1  The file is written in place and seldom synced. A power cut can lose
  *        the newest notes. That is safe, because a lost note forbids nothing to
  *        any node (raft/notes.c). The file is synced when a note shows that
- *        this node itself has lost entries.
+ *        this node itself has lost entries. Other writes wait while a snapshot
+ *        is made or loaded, so a crash in that time loses notes, too.
  *   NF2  Writes alternate between two slots, so an incomplete write leaves the
  *        previous one intact.
  *   NF3  If the file is missing or its checksum fails, it counts as empty:

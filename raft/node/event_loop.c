@@ -5,6 +5,10 @@
 #include "base/log.h"
 #include "raft/node/node_internal.h"
 
+/* Before that, uv_backend_timeout() ignores descriptors that are yet to be
+ * watched. */
+static_assert(UV_VERSION_HEX >= 0x012c00, "libuv 1.44 or later is needed");
+
 /* --- Turns ---------------------------------------------------------------- */
 
 /* Return false if the next turn is due already. An alarm that is too early
@@ -122,7 +126,8 @@ static void *run(void *context)
 }
 
 /* The holder of the mutex may be reading old entries from the disk, so the
- * caller does not wait for it. */
+ * caller does not wait for it. If a deadline has passed, the sockets must be
+ * read first, so leave() wakes another thread. */
 void node_drive(struct node *n)
 {
 	if (pthread_mutex_trylock(&n->loop.mutex) != 0) {
@@ -130,7 +135,7 @@ void node_drive(struct node *n)
 		return;
 	}
 	atomic_store(&n->inbox.proposals, true);
-	if (!n->route.is_gathering) {
+	if (!n->route.is_gathering && clock_ms() < n->loop.due) {
 		n->loop.dirty = true;
 		uv_update_time(&n->loop.uv);
 		drive_turn(n);

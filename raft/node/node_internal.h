@@ -16,8 +16,8 @@
  *       than LIMIT_UNAPPLIED_BYTES ahead of what the client has applied.
  *
  * A turn is what happens between two waits of the loop (event_loop.h). Events
- * step the core at once. Proposals and writes are collected until the end of
- * the turn. */
+ * step the core at once. Proposals and writes are collected at least until the
+ * end of the turn. */
 #ifndef RAFT_NODE_NODE_INTERNAL_H
 #define RAFT_NODE_NODE_INTERNAL_H
 

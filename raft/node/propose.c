@@ -11,7 +11,7 @@
  *   P3  A refusal that cannot be sent waits for a connection. If the link that
  *       it answers ends first, its proposals are offered again because of P2.
  *   P4  All proposals that wait at the end of a turn, own and forwarded ones,
- *       become one event.
+ *       become one event, unless P6 holds them back.
  *   P5  A follower limits the bytes that it has forwarded and not seen
  *       committed. A leader that gets more than it can commit refuses them, and
  *       if all of them were offered again, the load would only grow.
