@@ -37,13 +37,10 @@ static int batch_scan(struct kv_reader *r, struct bytes from,
 {
 	struct rocks_batch *b =
 		CONTAINER_OF(r, struct rocks_batch, batch.reader);
-	rocksdb_iterator_t *base =
-		rocksdb_create_iterator(b->rocks->db, b->rocks->read);
+	struct rocks_source source = {b->rocks->db, NULL, b->changes};
 
 	hot_keys_pass_on(&b->rocks->hot, b->changes);
-	return rocks_scan(rocksdb_writebatch_wi_create_iterator_with_base(
-				  b->changes, base),
-			  from, prefix, visit, context);
+	return rocks_scan(source, from, prefix, visit, context);
 }
 
 static const struct kv_reader_ops batch_reader = {batch_get, batch_scan};

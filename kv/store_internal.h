@@ -60,9 +60,14 @@ void rocks_view_close(struct store *s, struct kv_view *view);
 /* Move the value that a get returned into `value`. */
 int rocks_take_value(char *found, size_t size, char *error,
 		     struct buffer *value);
-/* Visit the keys from the iterator's position on. The iterator is given. */
-int rocks_scan(rocksdb_iterator_t *i, struct bytes from, struct bytes prefix,
-	       kv_visit visit, void *context);
+struct rocks_source {
+	rocksdb_t *db;
+	const rocksdb_snapshot_t *snapshot; /* NULL: the newest state */
+	rocksdb_writebatch_wi_t *changes;   /* on top of it, or NULL */
+};
+/* As kv_scan(). */
+int rocks_scan(struct rocks_source source, struct bytes from,
+	       struct bytes prefix, kv_visit visit, void *context);
 
 /* store_batch.c: operations of store_ops. */
 struct kv_batch *rocks_begin(struct store *s,

@@ -48,8 +48,9 @@ static int get(struct rocks *r, rocksdb_readoptions_t *read, struct bytes key,
 	return 0;
 }
 
-int rocks_scan(rocksdb_iterator_t *i, struct bytes from, struct bytes prefix,
-	       kv_visit visit, void *context)
+/* The iterator is given. */
+static int visit_all(rocksdb_iterator_t *i, struct bytes from,
+		     struct bytes prefix, kv_visit visit, void *context)
 {
 	char *error = NULL;
 
@@ -76,6 +77,45 @@ int rocks_scan(rocksdb_iterator_t *i, struct bytes from, struct bytes prefix,
 	return error == NULL ? 0 : rocks_unreadable("scan", error);
 }
 
+/* Append the lowest key above all that have the prefix, if there is one. */
+static void find_end(struct bytes prefix, struct buffer *end)
+{
+	while (prefix.size > 0 && prefix.data[prefix.size - 1] == UINT8_MAX) {
+		prefix.size--;
+	}
+	if (prefix.size > 0) {
+		buffer_append_bytes(end, prefix);
+		end->data[end->size - 1]++;
+	}
+}
+
+/* Without an upper bound, the iterator would step over all removed keys that
+ * follow the prefix, in search of one that exists. */
+int rocks_scan(struct rocks_source source, struct bytes from,
+	       struct bytes prefix, kv_visit visit, void *context)
+{
+	rocksdb_readoptions_t *read = rocksdb_readoptions_create();
+	struct buffer end = {0};
+	rocksdb_iterator_t *i;
+	int rc;
+
+	find_end(prefix, &end);
+	if (end.size > 0) {
+		rocksdb_readoptions_set_iterate_upper_bound(
+			read, (const char *)end.data, end.size);
+	}
+	rocksdb_readoptions_set_snapshot(read, source.snapshot);
+	i = rocksdb_create_iterator(source.db, read);
+	if (source.changes != NULL) {
+		i = rocksdb_writebatch_wi_create_iterator_with_base(
+			source.changes, i);
+	}
+	rc = visit_all(i, from, prefix, visit, context);
+	rocksdb_readoptions_destroy(read);
+	buffer_deinit(&end);
+	return rc;
+}
+
 static struct rocks *newest_rocks(struct kv_reader *r)
 {
 	return CONTAINER_OF(r, struct rocks, store.reader);
@@ -92,10 +132,9 @@ static int newest_get(struct kv_reader *r, struct bytes key,
 static int newest_scan(struct kv_reader *r, struct bytes from,
 		       struct bytes prefix, kv_visit visit, void *context)
 {
-	struct rocks *rocks = newest_rocks(r);
+	struct rocks_source source = {.db = newest_rocks(r)->db};
 
-	return rocks_scan(rocksdb_create_iterator(rocks->db, rocks->read), from,
-			  prefix, visit, context);
+	return rocks_scan(source, from, prefix, visit, context);
 }
 
 const struct kv_reader_ops rocks_newest = {newest_get, newest_scan};
@@ -111,9 +150,9 @@ static int view_scan(struct kv_reader *r, struct bytes from,
 		     struct bytes prefix, kv_visit visit, void *context)
 {
 	struct rocks_view *v = CONTAINER_OF(r, struct rocks_view, view.reader);
+	struct rocks_source source = {v->rocks->db, v->snapshot, NULL};
 
-	return rocks_scan(rocksdb_create_iterator(v->rocks->db, v->read), from,
-			  prefix, visit, context);
+	return rocks_scan(source, from, prefix, visit, context);
 }
 
 static const struct kv_reader_ops view_reader = {view_get, view_scan};

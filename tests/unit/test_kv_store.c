@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+#include <rocksdb/c.h>
 
 #include "kv/store.h"
 #include "tests/lib/memstore.h"
@@ -106,6 +107,55 @@ static void both_stores_answer_alike_through_any_history(void **state)
 		}
 	}
 	assert_same_scan(&p->rocks->reader, &p->memory->reader, "", "");
+}
+
+/* RocksDB keeps a marker for each removed key until a compaction. */
+static void a_scan_passes_no_removed_key_beyond_its_prefix(void **state)
+{
+	struct pair *p = *state;
+	struct store *s = p->rocks;
+	rocksdb_perfcontext_t *counters = rocksdb_perfcontext_create();
+	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+	struct kv_view *view;
+
+	kv_remove(b, bytes_of_text("b"));
+	assert_int_equal(s->ops->commit(s, b), 0);
+	b = s->ops->begin(s, NULL, NULL);
+	view = s->ops->view(s);
+	rocksdb_set_perf_level(rocksdb_enable_count);
+	rocksdb_perfcontext_reset(counters);
+
+	assert_same_scan(&s->reader, &view->reader, "", "a");
+	assert_same_scan(&s->reader, &b->reader, "", "a\xff");
+	s->ops->view_close(s, view);
+	s->ops->abort(s, b);
+
+	assert_int_equal(rocksdb_perfcontext_metric(
+				 counters,
+				 rocksdb_internal_delete_skipped_count),
+			 0);
+	rocksdb_perfcontext_destroy(counters);
+}
+
+static void a_prefix_may_end_with_the_highest_byte(void **state)
+{
+	static const char *const keys[] = {"a\xff", "a\xff\xff", "b", "\xff"};
+	struct pair *p = *state;
+	struct store *stores[] = {p->rocks, p->memory};
+
+	for (size_t i = 0; i < COUNT_OF(stores); i++) {
+		struct kv_batch *b =
+			stores[i]->ops->begin(stores[i], NULL, NULL);
+
+		for (size_t k = 0; k < COUNT_OF(keys); k++) {
+			kv_put(b, bytes_of_text(keys[k]), bytes_of_text("v"));
+		}
+		assert_int_equal(stores[i]->ops->commit(stores[i], b), 0);
+	}
+	for (size_t k = 0; k < COUNT_OF(keys); k++) {
+		assert_same_scan(&p->rocks->reader, &p->memory->reader, "",
+				 keys[k]);
+	}
 }
 
 static void a_view_stays_as_it_was(void **state)
@@ -367,6 +417,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		STORE_TEST(both_stores_answer_alike_through_any_history),
+		STORE_TEST(a_scan_passes_no_removed_key_beyond_its_prefix),
+		STORE_TEST(a_prefix_may_end_with_the_highest_byte),
 		STORE_TEST(a_view_stays_as_it_was),
 		STORE_TEST(a_batch_sees_its_own_changes_and_no_one_else_does),
 		STORE_TEST(memory_forgets_what_was_not_flushed),
