@@ -17,4 +17,6 @@ bench-compare: all $(BENCH) ## name what is slower than in another commit; AGAIN
 	@BUILD=$(BUILD) CFLAGS='$(CFLAGS)' tests/bench/compare.sh
 bench-install: all $(BENCH) ## install a state of 1 GiB on a node while clients write
 	@BUILD=$(BUILD) tests/bench/install.sh
-.PHONY: bench bench-docs bench-compare bench-install
+bench-scale: all ## costs against the size of the state, a folder and the cluster; PAGE=
+	@BUILD=$(BUILD) tests/bench/scale.sh
+.PHONY: bench bench-scale bench-docs bench-compare bench-install

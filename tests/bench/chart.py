@@ -81,9 +81,12 @@ def chart(results):
             parts.append(f'<g transform="translate({MARGIN + i * PANEL_WIDTH} {y})">'
                          f'{"".join(panel(results, figure))}</g>')
         y += (max(len(results.systems(f)) for f in row) + 3) * LINE_HEIGHT
-    width = MARGIN + COLUMNS * PANEL_WIDTH
+    return svg("raftfs and other systems on one machine", MARGIN + COLUMNS * PANEL_WIDTH, y, parts)
+
+
+def svg(title, width, height, parts):
     return "\n".join([
-        f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{y}" '
-        f'viewBox="0 0 {width} {y}" font-family="sans-serif" font-size="11">',
-        "<title>raftfs and other systems on one machine</title>",
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
+        f'viewBox="0 0 {width} {height}" font-family="sans-serif" font-size="11">',
+        f"<title>{title}</title>",
         '<rect width="100%" height="100%" fill="white"/>', *parts, "</svg>\n"])

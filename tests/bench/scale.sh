@@ -1,0 +1,53 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# scale.sh - measures costs against the size of the state, of a folder and of the
+# cluster. docs/performance.md has the variables.
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+out=${BENCH_OUT:-${BUILD:-build}/bench}
+CLUSTER_BASE=${BENCH_DIR:-${BUILD:-build}}
+mkdir -p "$CLUSTER_BASE" "$out"
+CLUSTER_BASE=$(cd "$CLUSTER_BASE" && pwd) || exit 1
+. tests/lib/cluster.sh
+
+measure() { # N SERIES SIZE: on the mount of node N
+	must within 3600 python3 -B tests/bench/scale_load.py "$2" "$3" \
+		"${MNT[$1]}" "${PID[$1]}" >>"$out/scale-$2"
+}
+
+series_alone() { # SERIES SIZE
+	cluster_begin 1
+	cluster_start
+	must ctl 1 limits --bytes 64G --inodes 16000000 >/dev/null
+	measure 1 "$@"
+}
+
+series_learners() { # COUNT
+	local n l
+	cluster_begin $((3 + $1))
+	PEERS=$(cut -d , -f 1-3 <<<"$PEERS")
+	NODES=3
+	cluster_start
+	for ((n = 4; n <= 3 + $1; n++)); do
+		NODES=$n JOIN[n]=${ADDR[1]}
+		must ctl 1 member add "n$n" "${ADDR[n]}" --learner >/dev/null
+		node_start "$n" --listen "${ADDR[n]}"
+		wait_for 20 touch "${MNT[n]}/joined" || fail "n$n does not join"
+		if ((n - 3 == $1 || ((n - 3) & (n - 4)) == 0)); then # 1, 2, 4, ...
+			l=$(the_leader) || exit 1
+			measure "$l" learners $((n - 3))
+		fi
+	done
+}
+
+for series in ${SERIES:-state names learners}; do
+	note "measuring $series"
+	rm -f "$out/scale-$series"
+	case $series in
+	state) (series_alone state "${STATE_MIB:-10240}") ;;
+	names) (series_alone names "${NAMES:-1000000}") ;;
+	learners) (series_learners "${LEARNERS:-20}") ;;
+	*) fail "no series $series" ;;
+	esac || exit 1
+done
+python3 -B tests/bench/scale_report.py "$out" ${PAGE:+"$PAGE"}
