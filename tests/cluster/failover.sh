@@ -29,7 +29,7 @@ one_run() { # WAY RUN: prints a line "N MS" for each remaining node
 	start=$(milliseconds)
 	case $way in
 	kill) kill -KILL "${PID[l]}" ;;
-	stop) kill -STOP "${PID[l]}" ;;
+	stop) node_freeze "$l" ;;
 	esac
 	for ((i = 1; i <= NODES; i++)); do
 		[ "$i" != "$l" ] || continue

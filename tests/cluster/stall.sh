@@ -35,7 +35,7 @@ must write "$l" 0
 wait_for 10 has_lease || fail "the leader gets no read lease"
 
 note "a stall that is longer than any election timeout"
-must kill -STOP "${DISK[l]}"
+freeze "${DISK[l]}"
 end=$(($(milliseconds) + 1300))
 while [ "$(milliseconds)" -lt "$end" ]; do
 	must write "$f" 1
@@ -46,7 +46,7 @@ must kill -CONT "${DISK[l]}"
 ! has_lost_office || fail "the stall has caused an election"
 
 note "a stall that lasts"
-must kill -STOP "${DISK[l]}"
+freeze "${DISK[l]}"
 must write "$f" 2
 wait_for 15 has_lost_office || fail "the leader keeps its office"
 must write "$f" 3

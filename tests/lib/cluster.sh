@@ -216,7 +216,13 @@ node_kill9() {
 	wait "${PID[$1]}" 2>/dev/null
 	PID[$1]=''
 }
-node_freeze() { must kill -STOP "${PID[$1]}"; }
+is_frozen() { grep -q '^State:.T' "/proc/$1/status"; } # PID
+# The other threads run on until one has taken the signal, so wait for that.
+freeze() { # PID
+	must kill -STOP "$1"
+	wait_for 10 is_frozen "$1" || fail "process $1 does not stop"
+}
+node_freeze() { freeze "${PID[$1]}"; }
 node_thaw() { must kill -CONT "${PID[$1]}"; }
 
 # Runs raftfsctl for node N.
