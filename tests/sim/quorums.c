@@ -21,6 +21,7 @@ static struct {
 	raft_id stays[SIM_NODES_MAX]; /* its removal was refused; 0: not */
 	raft_id goes[SIM_NODES_MAX];  /* its removal was acknowledged */
 	raft_id been[SIM_NODES_MAX];  /* it was seen as a member; 0: not */
+	raft_term committed_term;     /* the highest at the last answer */
 } configs;
 
 void quorums_reset(void)
@@ -115,11 +116,16 @@ void quorums_saw(const struct raft *core)
 	if (c.index != 0) {
 		CHECK(configs.count < CONFIGS_MAX);
 		configs.at[configs.count++] = c;
-		check_stays(&c.members);
+		/* A deposed leader may still append a change, but it is
+		 * never committed. That is checked below. */
+		if (s.term >= configs.committed_term) {
+			check_stays(&c.members);
+		}
 		note_members(&c.members);
 	}
 	if (s.members_committed) {
 		c.index = s.members_index;
+		check_stays(&c.members);
 		settle(&c);
 	}
 }
@@ -182,10 +188,25 @@ bool quorums_leaves(int node)
 	return is_open;
 }
 
+static void note_committed_term(const struct raft *core)
+{
+	struct raft_status s;
+
+	raft_status(core, &s);
+	if (raft_term_at(core, s.commit) > configs.committed_term) {
+		configs.committed_term = raft_term_at(core, s.commit);
+	}
+}
+
 void quorums_answered(int node, bool refused)
 {
 	raft_id id = sim.hosts[node].id;
 
+	for (int i = 0; i < (int)sim_nodes(); i++) {
+		if (sim_core(i) != NULL) {
+			note_committed_term(sim_core(i));
+		}
+	}
 	configs.leaves_until[node] = 0;
 	if (!refused) {
 		configs.goes[node] = id;
