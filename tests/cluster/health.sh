@@ -39,6 +39,8 @@ must_be 1 1 '^WARNING: n3 \(voter, .*\) does not answer \(last heard [0-9]+ s ag
 health_is 1 '"exit_code": 1' "${MNT[1]}" health --json ||
 	fail "as JSON: $(cat "$CLUSTER_DIR/health")"
 
+# When bash searches for a program, it looks at its working folder.
+hash date grep sleep timeout
 cd "${MNT[2]}" || exit 1
 node_freeze 2
 FROZEN=2
