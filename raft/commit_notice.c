@@ -7,8 +7,9 @@
  * millisecond of notice_ms, or else at the end of that time. So they also apply
  * a stream of writes in batches.
  *
- * No read becomes stale by this. It waits for a read index, and the request for
- * one brings the notice. */
+ * A linearizable read waits for a read index, and the request for one brings
+ * the notice. Whatever only follows the applied state, such as a local read or
+ * a memory map, sees a change up to notice_ms later. */
 #include "raft/raft_internal.h"
 
 void commit_notice_hurry(struct raft *r, raft_id id)

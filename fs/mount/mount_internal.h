@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* mount_internal.h - what the files of the mount share.
  *
- * Threads: SERVERS threads take requests from /dev/fuse and never wait. The
+ * Threads: SERVERS threads take requests from /dev/fuse and never wait for
+ * another node. They also send their own proposals (kv_drive()). The
  * threads of kv answer proposals. Two workers continue reads after their
  * barrier. Two notifiers tell the kernel to drop pages. One timer sends
  * truncations that no write has carried in time.

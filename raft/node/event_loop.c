@@ -5,8 +5,8 @@
 #include "base/log.h"
 #include "raft/node/node_internal.h"
 
-/* Before that, uv_backend_timeout() ignores descriptors that are yet to be
- * watched. */
+/* In older versions, uv_backend_timeout() ignores descriptors that are yet to
+ * be watched. */
 static_assert(UV_VERSION_HEX >= 0x012c00, "libuv 1.44 or later is needed");
 
 /* --- Turns ---------------------------------------------------------------- */
