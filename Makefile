@@ -15,7 +15,7 @@ ALL_CPPFLAGS = -I. -I$(BUILD) -isystem /usr/include/nanopb -D_GNU_SOURCE -DPB_EN
 ALL_CFLAGS = -std=c11 $(WARNINGS) -fno-strict-aliasing -pthread -MMD -MP $(CFLAGS) $(SANITIZE)
 FUSE_CFLAGS = $(patsubst -I%,-isystem %,$(shell pkg-config --cflags fuse3 2>/dev/null))
 FUSE_LIBS = -lfuse3
-LIBS = -lrocksdb -luv -lprotobuf-nanopb -lxxhash -ljansson -pthread
+LIBS = -lrocksdb -luv -lprotobuf-nanopb -lxxhash -ljansson -linih -pthread
 
 # The folders of sources, lowest layer first. The sources of each become one archive.
 room = $(patsubst %,$(1)/%.c,$(2))
@@ -74,7 +74,7 @@ $(BUILD)/%.o: %.c | $(BUILD)/deps
 	$(Q)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 # Before the first build, print all missing programs and headers at once.
 NEEDED = $(firstword $(CC)) protoc protoc-gen-nanopb
-NEEDED_H = fuse_lowlevel.h jansson.h pb.h rocksdb/c.h uthash.h uv.h xxhash.h
+NEEDED_H = fuse_lowlevel.h ini.h jansson.h pb.h rocksdb/c.h uthash.h uv.h xxhash.h
 $(BUILD)/deps:
 	@mkdir -p $(@D)
 	@missing=$$(for p in $(NEEDED); do command -v $$p >/dev/null || echo $$p; done; \
@@ -104,7 +104,7 @@ DAEMON_LIBS = $(A_MOUNT) $(A_CONTROL) $(A_TREE) $(A_KV) $(A_NODE) $(A_RAFT) $(A_
 $(BUILD)/raftfs: $(call objects,$(DAEMON)) $(DAEMON_LIBS)
 	$(call link,$(FUSE_LIBS) $(LIBS))
 $(BUILD)/raftfsctl: $(call objects,$(CLI)) $(A_CONTROL) $(A_PROTO) $(A_BASE)
-	$(call link,-lprotobuf-nanopb -lxxhash -pthread)
+	$(call link,-lprotobuf-nanopb -lxxhash -linih -pthread)
 
 # --- Unit tests: no network or FUSE device; without root one is skipped -------
 UNITS = $(UNIT_BASE) $(UNIT_PROTO) $(UNIT_RAFT) $(UNIT_NODE) $(UNIT_KV) $(UNIT_TREE) $(UNIT_MOUNT) $(UNIT_CONTROL)
@@ -140,7 +140,7 @@ $(call unit_bins,$(UNIT_KV)): $(A_TESTLIB) $(A_KV) $(A_NODE) $(A_RAFT) $(A_PROTO
 $(call unit_bins,$(UNIT_TREE)): $(A_TESTLIB) $(A_TREE) $(A_KV) $(A_NODE) $(A_RAFT) $(A_PROTO) $(A_BASE)
 $(call unit_bins,$(UNIT_KV) $(UNIT_TREE)): UNIT_LIBS = $(LIBS)
 $(call unit_bins,control_control control_job): $(call objects,tests/lib/controlkit.c tests/lib/fake_kv.c)
-$(call unit_bins,fs_options): $(filter-out %/raftfs.o,$(call objects,$(DAEMON)))
+$(call unit_bins,fs_options fs_options_file): $(filter-out %/raftfs.o,$(call objects,$(DAEMON)))
 $(patsubst %,%.o,$(call unit_bins,$(UNIT_MOUNT))): ALL_CPPFLAGS += $(FUSE_CFLAGS)
 $(call unit_bins,$(UNIT_MOUNT) $(UNIT_CONTROL)): $(A_TESTLIB) $(DAEMON_LIBS)
 $(call unit_bins,$(UNIT_MOUNT) $(UNIT_CONTROL)): UNIT_LIBS = $(FUSE_LIBS) $(LIBS)

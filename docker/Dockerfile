@@ -16,7 +16,7 @@ RUN make --jobs="$(nproc)" && make install DESTDIR=/out PREFIX=/usr
 FROM debian:12-slim
 RUN apt-get update && \
     apt-get install --yes --no-install-recommends \
-        fuse3 libjansson4 librocksdb7.8 libuv1 libxxhash0 && \
+        fuse3 libinih1 libjansson4 librocksdb7.8 libuv1 libxxhash0 && \
     rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin && \
     mkdir -p /mnt/raftfs
 COPY --from=build /out/ /

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/status.h"
+#include "fs/options_file.h"
 #include "fs/options_fit.h"
 #include "fs/options_list.h"
 #include "fs/options_set.h"
@@ -16,6 +17,7 @@
 static const char help[] =
 	"usage: raftfs [options] [SOURCE] MOUNTPOINT\n"
 	"       raftfs [options] --no-mount\n"
+	"       raftfs [options] --config FILE\n"
 	"Run one node of a raftfs cluster and mount its tree.\n"
 	"Defaults are in parentheses.\n\n"
 	"  --id NAME              this node's name (the one in its data "
@@ -43,13 +45,16 @@ static const char help[] =
 	"  --snapshot-rate MIB    how fast snapshots are sent, MiB a second "
 	"(64)\n"
 	"  --no-mount             serve without a mount\n"
+	"  --config FILE          take further options from FILE: "
+	"raftfs.conf(5)\n"
+	"  --check-config [FILE]  only check it (" CONFIG_FILE_DEFAULT ")\n"
 	"  -f                     stay in the foreground, log to stderr\n"
 	"  -d                     like -f, and log each request\n"
 	"  -o OPTION[,OPTION...]  mount options; also id=, data=, listen=, "
 	"join=,\n"
 	"                         peer=ID=HOST:PORT (one for each), reads=,\n"
 	"                         timeout=, session_timeout=, insecure,\n"
-	"                         snapshot_rate=\n"
+	"                         snapshot_rate=, config=\n"
 	"  -h, --help             this text\n"
 	"  -V, --version          the version\n";
 
@@ -138,6 +143,9 @@ static int read_places(struct options *o, int argc, char **argv,
 				      argv[optind]);
 			return STATUS_INVALID;
 		}
+		return 0;
+	}
+	if (count == 0 && o->config != NULL) {
 		return 0;
 	}
 	if (count == 0) {
@@ -270,6 +278,18 @@ static bool is_question(const struct options *o)
 	return o->action == OPTIONS_HELP || o->action == OPTIONS_VERSION;
 }
 
+static int read_file(struct options *o, struct buffer *problem)
+{
+	struct config_file file;
+	int rc = config_file_read(&file, o->config, problem);
+
+	if (rc == 0) {
+		rc = options_file_apply(o, &file, problem);
+	}
+	config_file_deinit(&file);
+	return rc;
+}
+
 static int parse(struct options *o, int argc, char **argv,
 		 struct buffer *problem)
 {
@@ -289,8 +309,16 @@ static int parse(struct options *o, int argc, char **argv,
 		return rc;
 	}
 	o->foreground = o->foreground || o->debug;
+	if (o->action == OPTIONS_CHECK && o->config == NULL) {
+		o->config = mem_strdup(optind < argc ? argv[optind++]
+						     : CONFIG_FILE_DEFAULT);
+	}
 	rc = read_places(o, argc, argv, problem);
-	return rc != 0 ? rc : options_fit(o, problem);
+	if (rc != 0) {
+		return rc;
+	}
+	return o->config != NULL ? read_file(o, problem)
+				 : options_fit(o, problem);
 }
 
 /* Escape control characters: the message repeats arguments, which may contain
@@ -343,5 +371,6 @@ void options_deinit(struct options *o)
 	mem_free(o->source);
 	mem_free(o->mountpoint);
 	mem_free(o->fuse_options);
+	mem_free(o->config);
 	*o = (struct options){0};
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* options.h - the command line of raftfs.
  *
- * The same settings can be given as long options or, from fstab, through -o.
+ * The same settings can be given as long options, through -o, or in the file of
+ * --config. No file is read without that option.
  * Nothing outside the process is changed here. Paths are made absolute. */
 #ifndef FS_OPTIONS_H
 #define FS_OPTIONS_H
@@ -15,6 +16,7 @@ enum options_action {
 	OPTIONS_RUN,
 	OPTIONS_HELP,
 	OPTIONS_VERSION,
+	OPTIONS_CHECK,	 /* report that the configuration file is good */
 	OPTIONS_LOOK,	 /* show what a recovery would start from */
 	OPTIONS_RECOVER, /* recover, then end */
 };
@@ -40,6 +42,10 @@ struct options {
 	bool no_mount;
 	bool insecure;
 	char *fuse_options; /* for libfuse, comma-separated; NULL: none */
+	char *config;	    /* the configuration file, as given; NULL: none */
+	bool makes_mountpoint; /* it is made if it is missing */
+	uint32_t topics;       /* of the settings so far: options_set.h */
+	const char *fitting;   /* the setting that options_fit() checked last */
 };
 
 /* Read the command line into the zeroed o. Return 0, or STATUS_INVALID with one
@@ -48,6 +54,8 @@ MUST_USE int options_parse(struct options *o, int argc, char **argv,
 			   struct buffer *problem);
 void options_deinit(struct options *o);
 
+/* Append the line that --check-config prints about a good file. */
+void options_summarize(const struct options *o, struct buffer *line);
 /* The text of --help. */
 const char *options_help(void);
 

@@ -98,6 +98,7 @@ static int default_id(struct options *o, struct buffer *problem)
 {
 	enum source source = GIVEN;
 
+	o->fitting = "id";
 	if (o->id == NULL) {
 		source = OF_FOLDER;
 		o->id = options_name_in(o->data);
@@ -121,6 +122,7 @@ static int default_data(struct options *o, struct buffer *problem)
 	const char *home = getenv("HOME");
 	char *given = o->data;
 
+	o->fitting = "data";
 	if (given != NULL) {
 		o->data = *given != '\0' ? options_absolute(given) : NULL;
 		mem_free(given);
@@ -214,9 +216,11 @@ static int check_listen(struct options *o, struct buffer *problem)
 			 : own != NULL	   ? own->address
 					   : NULL;
 
+	o->fitting = "join";
 	if (check_join(o, problem) != 0 || check_restore(o, problem) != 0) {
 		return STATUS_INVALID;
 	}
+	o->fitting = "listen";
 	if (at == NULL) {
 		return 0;
 	}
@@ -279,6 +283,7 @@ int options_fit(struct options *o, struct buffer *problem)
 	if (rc != 0 || o->no_mount) {
 		return rc;
 	}
+	o->fitting = "mountpoint";
 	if (options_is_within(o->mountpoint, o->data)) {
 		buffer_printf(problem,
 			      "mount point %s is inside the data folder %s",

@@ -150,6 +150,8 @@ enum kind {
 	SET_INSECURE,
 	SET_NO_MOUNT,
 	SET_SOURCE,
+	SET_CONFIG,
+	SET_CHECK,
 };
 
 static const struct {
@@ -173,7 +175,20 @@ static const struct {
 	{"insecure", "insecure", false, SET_INSECURE},
 	{"no-mount", NULL, false, SET_NO_MOUNT},
 	{NULL, "fsname", true, SET_SOURCE},
+	{"config", "config", true, SET_CONFIG},
+	{"check-config", NULL, false, SET_CHECK},
 };
+
+static bool takes_path(enum kind kind)
+{
+	return kind == SET_DATA || kind == SET_RESTORE || kind == SET_SOURCE ||
+	       kind == SET_CONFIG;
+}
+
+static uint32_t topic_of(enum kind kind)
+{
+	return 1U << (kind == SET_PEER || kind == SET_JOIN ? SET_PEERS : kind);
+}
 
 static int set_word(struct options *o, enum kind kind, const char *value,
 		    struct buffer *problem)
@@ -215,6 +230,12 @@ static int set_word(struct options *o, enum kind kind, const char *value,
 	case SET_NO_MOUNT:
 		o->no_mount = true;
 		return 0;
+	case SET_CONFIG:
+		replace(&o->config, value);
+		return 0;
+	case SET_CHECK:
+		o->action = OPTIONS_CHECK;
+		return 0;
 	case SET_SOURCE:
 		if (*value == '\0') {
 			buffer_printf(problem,
@@ -232,11 +253,11 @@ static int set_word(struct options *o, enum kind kind, const char *value,
 static int set(struct options *o, enum kind kind, const char *value,
 	       struct buffer *problem)
 {
-	bool is_path =
-		kind == SET_DATA || kind == SET_RESTORE || kind == SET_SOURCE;
+	bool is_path = takes_path(kind);
 	char *word = mem_strdup(value);
 	int rc;
 
+	o->topics |= topic_of(kind);
 	if (is_path && strpbrk(word, "\r\n") != NULL) {
 		buffer_printf(problem, "bad path '%s': it contains a newline",
 			      word);
@@ -257,6 +278,12 @@ bool settings_long(size_t i, struct settings_name *name)
 	name->text = settings[i].long_name;
 	name->has_value = settings[i].has_value;
 	name->is_list = settings[i].kind == SET_PEERS;
+	name->is_path = takes_path(settings[i].kind);
+	name->is_for_one_run = settings[i].kind == SET_RESTORE ||
+			       settings[i].kind == SET_RECOVER ||
+			       settings[i].kind == SET_CONFIG ||
+			       settings[i].kind == SET_CHECK;
+	name->topic = topic_of(settings[i].kind);
 	return true;
 }
 

@@ -11,6 +11,9 @@ struct settings_name {
 	const char *text; /* the long option; NULL: only with -o */
 	bool has_value;
 	bool is_list;
+	bool is_path;
+	bool is_for_one_run; /* so it has no place in a file */
+	uint32_t topic; /* a bit, shared by settings that replace each other */
 };
 /* Get setting i, counted from 0. False: there are no more. */
 bool settings_long(size_t i, struct settings_name *name);

@@ -105,6 +105,15 @@ static int make_parents(const char *path, struct buffer *problem)
 	return rc;
 }
 
+static int make_mountpoint(const struct options *o, struct buffer *problem)
+{
+	char *inside = mem_printf("%s/", o->mountpoint);
+	int rc = make_parents(inside, problem);
+
+	mem_free(inside);
+	return rc;
+}
+
 /* kv calls this when the folder is locked, so that two daemons never log to the
  * same folder. The node does not run yet, so its last message cannot appear
  * twice. */
@@ -484,6 +493,9 @@ static int launch_and_run(struct daemon *d)
 		log_start();
 	}
 	rc = raise_files(&problem);
+	if (rc == 0 && o->makes_mountpoint) {
+		rc = make_mountpoint(o, &problem);
+	}
 	if (rc == 0) {
 		rc = find_place(d, &problem);
 	}
@@ -526,6 +538,9 @@ int main(int argc, char **argv)
 		rc = print(options_help());
 	} else if (d.options.action == OPTIONS_VERSION) {
 		rc = print("raftfs " RAFTFS_VERSION "\n");
+	} else if (d.options.action == OPTIONS_CHECK) {
+		options_summarize(&d.options, &problem);
+		rc = print(buffer_text(&problem));
 	} else if (d.options.action != OPTIONS_RUN) {
 		struct kv_config config = config_of(&d);
 

@@ -76,6 +76,7 @@ static void print_help(const struct command *command)
 	     "  --data DIR      data folder of the daemon (/var/lib/raftfs;\n"
 	     "                  ~/.local/state/raftfs for users other than "
 	     "root)\n"
+	     "  --config FILE   the configuration file that names this folder\n"
 	     "  --socket PATH   its socket (DIR/control)\n"
 	     "  MOUNTPOINT      ask the daemon that serves this mount\n"
 	     "  -h, --help      this text\n"

@@ -18,7 +18,7 @@ runtime=libclang-rt-dev
 declare -A sets=(
 	[build]='gcc libc6-dev make pkg-config protobuf-compiler nanopb
 		libnanopb-dev python3-protobuf libfuse3-dev librocksdb-dev
-		libuv1-dev libxxhash-dev uthash-dev libjansson-dev'
+		libuv1-dev libxxhash-dev uthash-dev libjansson-dev libinih-dev'
 	[run]='fuse3 procps'
 	[check]='libcmocka-dev git patch'
 	[test]="libcmocka-dev clang clang-format clang-tidy $runtime

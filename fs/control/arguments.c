@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "base/status.h"
+#include "fs/control/config_file.h"
 #include "fs/control/nearest.h"
 #include "fs/control/served.h"
 #include "fs/control/trace_text.h"
@@ -56,6 +57,20 @@ static int take_place(struct arguments *a, int letter, const char *value,
 	return 0;
 }
 
+static int take_config(struct arguments *a, const char *path,
+		       struct buffer *problem)
+{
+	struct config_file file;
+	int rc = config_file_read(&file, path, problem);
+
+	mem_free(a->configured_data);
+	a->configured_data = config_file_data(&file);
+	a->data = a->configured_data;
+	a->socket = NULL;
+	config_file_deinit(&file);
+	return rc;
+}
+
 /* Read all options before the first other word, and return the index of that
  * word. Reading goes on after a wrong option, so that the command is found. */
 static int parse_options(struct arguments *a, int argc, char **argv, int *rc,
@@ -64,6 +79,7 @@ static int parse_options(struct arguments *a, int argc, char **argv, int *rc,
 	static const struct option options[] = {
 		{"data", required_argument, NULL, 'd'},
 		{"socket", required_argument, NULL, 's'},
+		{"config", required_argument, NULL, 'c'},
 		{"help", no_argument, NULL, 'h'},
 		{"version", no_argument, NULL, 'V'},
 		{NULL, 0, NULL, 0},
@@ -81,6 +97,9 @@ static int parse_options(struct arguments *a, int argc, char **argv, int *rc,
 		case 'd':
 		case 's':
 			*rc = take_place(a, letter, optarg, problem);
+			break;
+		case 'c':
+			*rc = take_config(a, optarg, problem);
 			break;
 		case 'h':
 			a->action = ARGUMENTS_HELP;
@@ -160,6 +179,7 @@ static bool is_help(const char *word)
 static bool is_place(const char *word)
 {
 	return strncmp(word, "--data", 6) == 0 ||
+	       strncmp(word, "--config", 8) == 0 ||
 	       strncmp(word, "--socket", 8) == 0;
 }
 
@@ -366,5 +386,6 @@ void arguments_deinit(struct arguments *a)
 {
 	mem_free(a->words);
 	mem_free(a->file);
+	mem_free(a->configured_data);
 	*a = (struct arguments){0};
 }

@@ -18,7 +18,7 @@ enum arguments_action {
 	ARGUMENTS_VERSION,
 };
 
-/* All texts point into argv, except for `file`. At most one of data, socket and
+/* All texts point into argv, except for the owned ones. At most one of data, socket and
  * mountpoint is given. */
 struct arguments {
 	enum arguments_action action;
@@ -34,6 +34,7 @@ struct arguments {
 	char **words;	  /* owned: the other arguments of the command */
 	size_t word_count;
 	char *file; /* owned: absolute, for `snapshot save`; or NULL */
+	char *configured_data; /* owned: what data points to after --config */
 };
 
 /* Read the arguments into the zeroed a. Return 0, or STATUS_INVALID with one

@@ -22,10 +22,13 @@ for source in tests/fuzz/seeds_*.c; do
 	seeds+=("$(basename "$source" .c)")
 done
 archives=()
+for source in fs/options*.c; do
+	archives+=("$BUILD/${source%.c}.o")
+done
 for room in control testlib tree kv node raft proto base; do
 	archives+=("$BUILD/lib/$room.a")
 done
-libraries=(-lrocksdb -luv -lprotobuf-nanopb -lxxhash -ljansson -lcmocka -pthread)
+libraries=(-lrocksdb -luv -lprotobuf-nanopb -lxxhash -ljansson -linih -lcmocka -pthread)
 
 mkdir -p "$BUILD"
 objects=()

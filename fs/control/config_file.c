@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* inih parses the lines. It gets them from next_line(), which evens out what
+ * editors do, because inih would take an indented line for a continuation and
+ * silently split a long one. */
+#include "fs/control/config_file.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <ini.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/status.h"
+
+enum { LINE_BYTES = 8192 };
+
+/* Only Debian's inih has this variable. Elsewhere lines are shorter. */
+extern int ini_max_line __attribute__((weak));
+
+struct parser {
+	struct config_file *file;
+	struct bytes rest;
+	int line;
+	const char *cause; /* why this line is refused; NULL: it is not */
+};
+
+/* --- Lines ---------------------------------------------------------------- */
+
+static bool skip(struct bytes *text, const char *head)
+{
+	size_t size = strlen(head);
+
+	if (!bytes_starts_with(*text, bytes_of(head, size))) {
+		return false;
+	}
+	*text = bytes_of(text->data + size, text->size - size);
+	return true;
+}
+
+/* Take the next byte of the line; -1 at its end. A non-breaking blank, which
+ * pasted text may contain, becomes an ordinary one. */
+static int next_byte(struct bytes *text)
+{
+	if (text->size == 0 || skip(text, "\r\n") || skip(text, "\n") ||
+	    skip(text, "\r")) {
+		return -1;
+	}
+	if (skip(text, "\xc2\xa0")) {
+		return ' ';
+	}
+	text->size--;
+	return *text->data++;
+}
+
+static char *next_line(char *line, int room, void *context)
+{
+	struct parser *p = context;
+	int size = 0;
+	int byte;
+
+	if (p->cause != NULL || p->rest.size == 0) {
+		return NULL;
+	}
+	p->line++;
+	(void)skip(&p->rest, "\xef\xbb\xbf"); /* also of concatenated files */
+	while ((byte = next_byte(&p->rest)) >= 0) {
+		if (byte == '\0') {
+			p->cause = "not plain text; save the file as UTF-8";
+			return NULL;
+		}
+		if (size + 3 >= room) {
+			p->cause = "the line is too long";
+			return NULL;
+		}
+		if (size > 0 || !isspace(byte)) {
+			line[size++] = (char)byte;
+		}
+	}
+	line[size] = '\0';
+	if (line[0] == '[') {
+		p->cause = "this file has no sections; remove the line";
+		return NULL;
+	}
+	return line;
+}
+
+/* --- Keys and values ------------------------------------------------------ */
+
+static char *copy_key(const char *name)
+{
+	char *key = mem_strdup(name + strspn(name, "-"));
+
+	for (char *at = key; *at != '\0'; at++) {
+		*at = (char)(*at == '_' ? '-' : tolower((unsigned char)*at));
+	}
+	return key;
+}
+
+static void cut_comment(char *text)
+{
+	char *end = text;
+
+	for (char *at = text; *at != '\0'; at++) {
+		if (*at == '#' && (at == text || at > end)) {
+			break;
+		}
+		if (!isspace((unsigned char)*at)) {
+			end = at + 1;
+		}
+	}
+	*end = '\0';
+}
+
+/* Remove the comment, and quotes around the whole value. A list whose items are
+ * quoted one by one is left to its reader. False: a quote is not closed. */
+static bool unwrap(char *value)
+{
+	char *close;
+
+	if (*value != '"' && *value != '\'') {
+		cut_comment(value);
+		return true;
+	}
+	close = strchr(value + 1, *value);
+	if (close == NULL) {
+		return false;
+	}
+	cut_comment(close + 1);
+	if (close[1] == '\0') {
+		*close = '\0';
+		memmove(value, value + 1, (size_t)(close - value));
+	}
+	return true;
+}
+
+static int on_setting(void *context, const char *section, const char *name,
+		      const char *value)
+{
+	struct parser *p = context;
+	struct config_setting *s;
+
+	(void)section;
+	if (p->file->count == CONFIG_FILE_SETTINGS) {
+		p->cause = "too many settings";
+		return 1;
+	}
+	s = &p->file->settings[p->file->count++];
+	*s = (struct config_setting){copy_key(name), mem_strdup(value),
+				     p->line};
+	if (strpbrk(name, " \t") != NULL) { /* inih also splits at a colon */
+		p->cause = "expected KEY = VALUE";
+	} else if (!unwrap(s->value)) {
+		p->cause = "the closing quote is missing";
+	} else if (s->value[0] == '\0') {
+		p->cause = "the value is missing; give one or remove the line";
+	}
+	return 1; /* next_line() ends the parse if there is a cause */
+}
+
+/* --- The file ------------------------------------------------------------- */
+
+int config_file_parse(struct config_file *f, const char *path,
+		      struct bytes text, struct buffer *problem)
+{
+	struct parser p = {.file = f, .rest = text};
+	int bad_line;
+
+	*f = (struct config_file){.path = path};
+	if (&ini_max_line != NULL) {
+		ini_max_line = LINE_BYTES;
+	}
+	bad_line = ini_parse_stream(next_line, &p, on_setting, &p);
+	if (bad_line != 0) {
+		p.line = bad_line;
+		p.cause = "expected KEY = VALUE";
+	}
+	if (p.cause != NULL) {
+		buffer_printf(problem, "%s:%d: %s", path, p.line, p.cause);
+		return STATUS_INVALID;
+	}
+	return 0;
+}
+
+/* Return 0 or an errno. */
+static int read_whole(const char *path, struct buffer *text)
+{
+	FILE *file = fopen(path, "re");
+	int error;
+
+	if (file == NULL) {
+		return errno;
+	}
+	buffer_grow(text, fread(buffer_reserve(text, CONFIG_FILE_BYTES + 1), 1,
+				CONFIG_FILE_BYTES + 1, file));
+	error = ferror(file) ? errno : 0;
+	fclose(file);
+	return text->size > CONFIG_FILE_BYTES ? EFBIG : error;
+}
+
+int config_file_read(struct config_file *f, const char *path,
+		     struct buffer *problem)
+{
+	struct buffer text = {0};
+	int error = read_whole(path, &text);
+	int rc = STATUS_INVALID;
+
+	*f = (struct config_file){.path = path};
+	if (error != 0) {
+		buffer_printf(problem, "%s: cannot read the configuration: %s",
+			      path, strerror(error));
+	} else {
+		rc = config_file_parse(f, path, buffer_bytes(&text), problem);
+	}
+	buffer_deinit(&text);
+	return rc;
+}
+
+void config_file_deinit(struct config_file *f)
+{
+	for (size_t i = 0; i < f->count; i++) {
+		mem_free(f->settings[i].key);
+		mem_free(f->settings[i].value);
+	}
+	f->count = 0;
+}
+
+const struct config_setting *config_file_find(const struct config_file *f,
+					      const char *key)
+{
+	for (size_t i = 0; i < f->count; i++) {
+		if (strcmp(f->settings[i].key, key) == 0) {
+			return &f->settings[i];
+		}
+	}
+	return NULL;
+}
+
+/* Is the file, whose name begins at `name` in path, in CONFIG_FILE_FOLDER? */
+static bool is_of_service(const char *path, const char *name)
+{
+	char *folder = mem_printf("%.*s.", (int)(name - path), path);
+	char real[PATH_MAX], wanted[PATH_MAX];
+	bool is = realpath(folder, real) != NULL &&
+		  realpath(CONFIG_FILE_FOLDER, wanted) != NULL &&
+		  strcmp(real, wanted) == 0;
+
+	mem_free(folder);
+	return is;
+}
+
+char *config_file_data(const struct config_file *f)
+{
+	const struct config_setting *data = config_file_find(f, "data");
+	const char *name = basename(f->path);
+	const char *dot = strrchr(name, '.');
+
+	if (data != NULL) {
+		return mem_strdup(data->value);
+	}
+	if (dot == NULL || strcmp(dot, ".conf") != 0 ||
+	    strcmp(name, "raftfs.conf") == 0 || !is_of_service(f->path, name)) {
+		return NULL;
+	}
+	return mem_printf("/var/lib/raftfs-%.*s", (int)(dot - name), name);
+}

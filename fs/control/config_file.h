@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* config_file.h - splits a configuration file into keys and values
+ * (raftfs.conf(5)). options_file.h gives them their meaning; raftfsctl only
+ * looks for the data folder. Not thread-safe.
+ *
+ * Functions that return int return 0, or STATUS_INVALID with "FILE:LINE: cause"
+ * or "FILE: cause" in problem. Call config_file_deinit() in either case. */
+#ifndef FS_CONTROL_CONFIG_FILE_H
+#define FS_CONTROL_CONFIG_FILE_H
+
+#include "base/bytes.h"
+#include "base/check.h"
+
+#define CONFIG_FILE_FOLDER "/etc/raftfs/"
+#define CONFIG_FILE_DEFAULT CONFIG_FILE_FOLDER "raftfs.conf"
+
+enum { CONFIG_FILE_BYTES = 1 << 20, CONFIG_FILE_SETTINGS = 64 };
+
+struct config_setting {
+	char *key;   /* in lower case, with '-' for '_' */
+	char *value; /* not empty; without quotes and comment */
+	int line;
+};
+
+struct config_file {
+	const char *path; /* lent until config_file_deinit() */
+	struct config_setting settings[CONFIG_FILE_SETTINGS];
+	size_t count;
+};
+
+MUST_USE int config_file_read(struct config_file *f, const char *path,
+			      struct buffer *problem);
+/* The same for the content of the file. */
+MUST_USE int config_file_parse(struct config_file *f, const char *path,
+			       struct bytes text, struct buffer *problem);
+void config_file_deinit(struct config_file *f);
+
+/* Return the first setting with this key, or NULL. */
+const struct config_setting *config_file_find(const struct config_file *f,
+					      const char *key);
+/* Return the data folder that the file names or implies; mem_free() it. NULL:
+ * the usual default. /etc/raftfs/NAME.conf implies /var/lib/raftfs-NAME, so
+ * that several services do not meet in one folder. */
+char *config_file_data(const struct config_file *f);
+
+#endif
