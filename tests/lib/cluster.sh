@@ -282,15 +282,28 @@ leader() {
 # Waits for a leader and prints its number: l=$(the_leader) || exit 1
 the_leader() { wait_for 10 leader || fail "no leader"; }
 leader_is_known() { leader >/dev/null; }
-cluster_is_one() { # all running nodes know the same leader, and it takes writes
-	local i l
+node_has_applied() { # N INDEX
+	local applied
+	applied=$(status_of "$1" applied)
+	[ "${applied:-0}" -ge "$2" ]
+}
+# All running nodes know the same leader, it takes writes, and all have applied
+# them. To know the leader is not enough: a node gets heartbeats before its own
+# connection to the leader is up, and cannot ask for missing entries until then.
+cluster_is_one() {
+	local i l commit
 	l=$(leader)
 	[ -n "$l" ] || return 1
 	for ((i = 1; i <= NODES; i++)); do
 		[ -z "${PID[i]:-}" ] || [ "$(leader_by "$i")" = "$l" ] || return 1
 	done
 	within 5 touch "${MNT[l]}/.is-one" 2>/dev/null &&
-		within 5 rm -f "${MNT[l]}/.is-one"
+		within 5 rm -f "${MNT[l]}/.is-one" || return 1
+	commit=$(status_of "$l" commit)
+	[ -n "$commit" ] || return 1
+	for ((i = 1; i <= NODES; i++)); do
+		[ -z "${PID[i]:-}" ] || wait_for 2 node_has_applied "$i" "$commit" || return 1
+	done
 }
 # The number of a running node other than LEADER, or other than the present
 # leader.
