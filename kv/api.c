@@ -6,10 +6,20 @@
 /* The number of a refused proposal. It is never given to another one. */
 #define NO_PROPOSAL UINT64_MAX
 
+bool kv_has_run(struct kv *kv, uint64_t within_ms)
+{
+	bool has;
+
+	pthread_mutex_lock(&kv->lock);
+	has = kv_elapsed(kv->tick_due_ms, kv_now_ms()) < within_ms;
+	pthread_mutex_unlock(&kv->lock);
+	return has;
+}
+
 /* --- Changing ------------------------------------------------------------- */
 
 uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
-		    kv_done done, void *context)
+		    kv_done done, void *context, struct kv_receipt *receipt)
 {
 	uint64_t now = kv_now_ms();
 	bool full = kv_is_full(kv, operation);
@@ -31,6 +41,9 @@ uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 		id = proposals_add(&kv->proposals, operation, deadline_ms, done,
 				   context, &status);
 	}
+	if (id != 0 && receipt != NULL) {
+		proposals_want_receipt(&kv->proposals, receipt);
+	}
 	pthread_mutex_unlock(&kv->lock);
 	if (id == 0) {
 		done(context, status, bytes_of("", 0));
@@ -44,10 +57,16 @@ void kv_drive(struct kv *kv)
 	node_drive(kv->node);
 }
 
+void kv_wake(struct kv *kv)
+{
+	node_wake(kv->node);
+}
+
 uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 		    kv_done done, void *context)
 {
-	uint64_t id = kv_enqueue(kv, operation, deadline_ms, done, context);
+	uint64_t id =
+		kv_enqueue(kv, operation, deadline_ms, done, context, NULL);
 
 	if (id != NO_PROPOSAL) {
 		node_wake(kv->node);

@@ -321,7 +321,8 @@ static bool on_held(const struct kv_tidy *t, uint64_t id)
 	bool held;
 
 	pthread_mutex_lock(&kv->lock);
-	held = holds_has(&kv->holds, id) || roster_holds(&kv->roster, id);
+	held = kv->is_resuming || holds_has(&kv->holds, id) ||
+	       roster_holds(&kv->roster, id);
 	pthread_mutex_unlock(&kv->lock);
 	return held;
 }

@@ -272,6 +272,7 @@ int kv_open_on(const struct kv_config *config, const struct kv_below *below,
 	if (config->locked != NULL) {
 		config->locked(config->context);
 	}
+	kv_succeed(kv, &config->succession);
 	rc = start(kv, problem);
 	if (rc != 0) {
 		node_forget(kv->node);

@@ -15,6 +15,7 @@
 #include "base/trace.h"
 #include "kv/machine.h"
 #include "kv/store.h"
+#include "kv/succession.h"
 #include "raft/membership/member_change.h"
 
 struct kv;
@@ -54,6 +55,7 @@ struct kv_config {
 	/* Bytes a second that are sent of snapshots; 0: as in limits.h. */
 	uint64_t snapshot_rate;
 	const struct kv_machine *machine; /* lent until kv_close() */
+	struct kv_succession succession;
 	/* Called once, from any thread, when the node cannot continue or its
 	 * cluster has refused it. line is for the user. The owner must then
 	 * unmount, call kv_close() and exit with a failure. */
@@ -83,6 +85,21 @@ MUST_USE int kv_open(const struct kv_config *config, struct kv **kv,
 void kv_close(struct kv *kv);
 
 uint64_t kv_now_ms(void);
+/* Has the event loop run within this time? It does so without a quorum, too. */
+bool kv_has_run(struct kv *kv, uint64_t within_ms);
+
+/* --- From one daemon to the next (succession.h) --------------------------- */
+
+/* Wait until the receipts of the last daemon no longer change. Blocks. */
+void kv_await_receipts(struct kv *kv);
+/* Its calls of kv_hold() have been repeated. Until now the node has held every
+ * object. */
+void kv_resume(struct kv *kv);
+/* Prepare for an end without kv_close(), so that no other node waits for this
+ * one: hand over the leadership, give up the read lease and flush the state. kv
+ * goes on working. Blocks for a few seconds at most. */
+void kv_leave(struct kv *kv);
+void kv_stay(struct kv *kv); /* the process does not end after all */
 
 /* --- Changing ------------------------------------------------------------- */
 
@@ -106,10 +123,13 @@ uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 /* kv_propose() in two steps, which is faster because the caller's own thread
  * sends the proposal. kv_drive() must follow soon. It may run the callbacks of
  * other calls, so its caller is not in a callback and holds no lock. The caller
- * also blocks SIGPIPE. */
+ * also blocks SIGPIPE. Any other caller uses kv_wake() in its place.
+ *
+ * receipt is NULL, or says KV_NOT_APPLIED and is lent until done() is called. */
 uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
-		    kv_done done, void *context);
+		    kv_done done, void *context, struct kv_receipt *receipt);
 void kv_drive(struct kv *kv);
+void kv_wake(struct kv *kv);
 /* Interrupt a proposal, because a signal has arrived. If it has not been handed
  * over, it is answered with STATUS_INTERRUPTED at once. Otherwise it gets its
  * result, or STATUS_INTERRUPTED after a second; the outcome is unknown then.

@@ -168,7 +168,7 @@ struct kv {
 	pthread_mutex_t lock;
 	pthread_cond_t apply_wake;
 	pthread_cond_t keeper_wake;
-	pthread_cond_t ended; /* signalled when the session has ended */
+	pthread_cond_t ended; /* the session has ended, or a void proposal */
 	pthread_cond_t installed;
 
 	/* (lock): all below. */
@@ -221,6 +221,8 @@ struct kv {
 	uint64_t due_ms;
 	uint64_t alive_ms; /* when the last keep-alive was sent */
 	bool alive_soon;
+	bool is_resuming; /* the holds of the last daemon are still missing */
+	size_t unsettled; /* void proposals under way (succession.h) */
 
 	bool flush_wanted; /* the apply thread waits for room */
 	bool duty;	   /* the keeper must carry out the leader's duties */
@@ -339,6 +341,12 @@ bool kv_is_renewed(const struct kv *kv, uint64_t now);
 void kv_ask(struct kv *kv, bool hurry);
 /* Is this node the leader, and has a majority answered it lately? */
 bool kv_leads_quorum(struct kv *kv);
+
+/* succession.c */
+/* Continue the session of the trail if it is alive. No thread may run. */
+void kv_succeed(struct kv *kv, const struct kv_succession *s);
+/* The session's time counts from renewed_ms. Lock held. */
+void kv_renew(struct kv *kv, uint64_t renewed_ms);
 
 /* status.c */
 /* Log which wall clocks are off, or that none is any more. */

@@ -37,7 +37,9 @@ void lease_tick(struct kv *kv, uint64_t now_ms)
 	bool reads =
 		read_ms != 0 && kv_elapsed(read_ms, now_ms) < LEASE_IDLE_MS;
 
-	node_want_read_lease(kv->node, reads && kv_level(kv) >= LEVEL_LEASES);
+	node_want_read_lease(kv->node,
+			     reads && !atomic_load(&kv->lease.is_declined) &&
+				     kv_level(kv) >= LEVEL_LEASES);
 }
 
 /* --- Reading -------------------------------------------------------------- */

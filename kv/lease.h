@@ -28,6 +28,7 @@ struct lease {
 	_Atomic uint64_t unknown; /* entries up to here may change anything */
 	_Atomic uint64_t changed[LEASE_SUBJECTS];
 	_Atomic uint64_t read_ms; /* of the last fresh read; 0: none */
+	atomic_bool is_declined;  /* kv_leave() */
 	/* Protects `cache`; held while it is called. */
 	pthread_mutex_t lock;
 	const struct kv_cache *cache;

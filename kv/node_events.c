@@ -260,7 +260,7 @@ static void on_heard(struct kv *kv, const struct heard *h)
 	 * arrival, which is later, so this node gives up its session first. */
 	if (h->session == kv->proposals.session &&
 	    h->sent_ms > kv->renewed_ms && h->sent_ms <= kv->alive_ms) {
-		kv->renewed_ms = h->sent_ms;
+		kv_renew(kv, h->sent_ms);
 	}
 	if (h->session == kv->proposals.session && !kv->leading) {
 		(void)kv_space_set(kv, h->full);
@@ -352,7 +352,10 @@ static raft_id alive_due(struct kv *kv, uint64_t now, struct buffer *message)
 	    now - kv->alive_ms < gap) {
 		return 0;
 	}
-	a.held = holds_encode(&kv->holds, &a.many);
+	a.many = kv->is_resuming;
+	if (!a.many) {
+		a.held = holds_encode(&kv->holds, &a.many);
+	}
 	alive_encode(&a, message);
 	kv->alive_ms = now;
 	kv->alive_soon = false;
@@ -370,7 +373,7 @@ bool kv_is_renewed(const struct kv *kv, uint64_t now)
 static bool silence(struct kv *kv, uint64_t now, bool quorum)
 {
 	if (quorum) {
-		kv->renewed_ms = now;
+		kv_renew(kv, now);
 	}
 	if (!kv->proposals.usable || kv_is_renewed(kv, now)) {
 		return false;

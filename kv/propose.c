@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "kv/propose.h"
 
+#include <string.h>
+
 #include "base/mem.h"
 #include "base/trace.h"
 #include "kv/command.h"
@@ -52,6 +54,57 @@ static struct proposal **slot(struct proposals *p, uint64_t number)
 	return &p->window[number % LIMIT_WINDOW_PROPOSALS];
 }
 
+/* --- Trail and receipts (succession.h) ------------------------------------ */
+
+void proposals_want_receipt(struct proposals *p, struct kv_receipt *receipt)
+{
+	TAILQ_LAST(&p->waiting, proposal_list)->receipt = receipt;
+}
+
+/* Between two sessions the trail names none, so its numbers always belong to the
+ * session that it names. */
+static void leave_trail(const struct proposals *p)
+{
+	if (p->trail != NULL && p->usable) {
+		p->trail->next = p->next;
+		p->trail->low = p->low;
+		p->trail->session = p->session;
+	} else if (p->trail != NULL) {
+		p->trail->session = 0;
+	}
+}
+
+static void note_number(const struct proposals *p, const struct proposal *a)
+{
+	leave_trail(p);
+	if (a->receipt != NULL) {
+		a->receipt->session = p->session;
+		a->receipt->number = a->number;
+		a->receipt->outcome = KV_UNKNOWN;
+	}
+}
+
+static void note_result(const struct proposal *a, struct bytes result)
+{
+	if (a->receipt != NULL) {
+		CHECK(result.size <= sizeof a->receipt->result);
+		memcpy(a->receipt->result, result.data, result.size);
+		a->receipt->result_size = (uint32_t)result.size;
+		a->receipt->outcome = KV_APPLIED;
+	}
+}
+
+/* P3 does not hold for what the last daemon proposed: that may have been applied
+ * before this daemon began to listen. */
+static void note_session_end(struct proposal *a)
+{
+	if (a->is_void) {
+		a->receipt = NULL;
+	} else if (a->receipt != NULL) {
+		a->receipt->outcome = KV_NOT_APPLIED;
+	}
+}
+
 /* --- Handing over --------------------------------------------------------- */
 
 static bool has_room(const struct proposals *p)
@@ -98,6 +151,16 @@ static struct entry *take_again(struct proposals *p, size_t bytes_max)
 	return copy;
 }
 
+static void enter_window(struct proposals *p, struct proposal *a)
+{
+	TAILQ_REMOVE(&p->waiting, a, link);
+	p->waiting_bytes -= a->entry->size;
+	p->handed_bytes += a->entry->size;
+	a->number = p->next++;
+	CHECK(*slot(p, a->number) == NULL); /* P4 */
+	*slot(p, a->number) = a;
+}
+
 struct entry *proposals_take(struct proposals *p, size_t bytes_max)
 {
 	struct proposal *first = TAILQ_FIRST(&p->waiting);
@@ -111,12 +174,8 @@ struct entry *proposals_take(struct proposals *p, size_t bytes_max)
 	if (first->entry->size > bytes_max) {
 		return NULL;
 	}
-	TAILQ_REMOVE(&p->waiting, first, link);
-	p->waiting_bytes -= first->entry->size;
-	p->handed_bytes += first->entry->size;
-	first->number = p->next++;
-	CHECK(*slot(p, first->number) == NULL); /* P4 */
-	*slot(p, first->number) = first;
+	enter_window(p, first);
+	note_number(p, first); /* succession.h, SU1 */
 	command_stamp(first->entry, p->session, first->number, p->low);
 	trace_change(TRACE_TAKEN, first->context);
 	return entry_ref(first->entry);
@@ -133,6 +192,7 @@ static void leave_window(struct proposals *p, struct proposal *gone)
 	while (p->low < p->next && *slot(p, p->low) == NULL) {
 		p->low++;
 	}
+	leave_trail(p);
 }
 
 void proposals_offer_again(struct proposals *p)
@@ -157,11 +217,39 @@ void proposals_open(struct proposals *p, uint64_t session)
 	p->usable = true;
 	p->low = 1;
 	p->next = 1;
+	leave_trail(p);
+}
+
+void proposals_inherit(struct proposals *p, const struct kv_succession *s,
+		       kv_done done, void *context)
+{
+	int status = 0;
+
+	p->session = p->trail->session;
+	p->usable = true;
+	p->low = p->trail->low;
+	for (p->next = p->low; p->next < p->trail->next;) {
+		(void)proposals_add(p, s->void_operation, s->deadline_ms, done,
+				    context, &status);
+		CHECK(status == 0);
+		TAILQ_FIRST(&p->waiting)->is_void = true;
+		enter_window(p, TAILQ_FIRST(&p->waiting));
+	}
+	for (size_t i = 0; i < s->receipt_count; i++) {
+		struct kv_receipt *r = s->receipts[i];
+
+		if (r->outcome == KV_UNKNOWN && r->session == p->session &&
+		    r->number >= p->low && r->number < p->next) {
+			(*slot(p, r->number))->receipt = r;
+		}
+	}
+	proposals_offer_again(p);
 }
 
 void proposals_suspend(struct proposals *p)
 {
 	p->usable = false;
+	leave_trail(p);
 }
 
 void proposals_ended(struct proposals *p, uint64_t session)
@@ -180,6 +268,7 @@ void proposals_ended(struct proposals *p, uint64_t session)
 			continue;
 		}
 		*slot(p, n) = NULL;
+		note_session_end(at);
 		at->number = 0;
 		at->offer = false;
 		/* Others may still use the entry, so it must not be stamped
@@ -195,7 +284,7 @@ void proposals_ended(struct proposals *p, uint64_t session)
 	p->handed_bytes = 0;
 	p->offer_count = 0;
 	p->session = 0;
-	p->usable = false;
+	proposals_suspend(p);
 }
 
 /* --- Answers -------------------------------------------------------------- */
@@ -228,6 +317,7 @@ struct proposal *proposals_applied(struct proposals *p, uint64_t session,
 	    found == NULL) {
 		return NULL;
 	}
+	note_result(found, result); /* succession.h, SU2 */
 	answer(p, found, 0, result, answers);
 	return found;
 }
@@ -253,7 +343,7 @@ void proposals_lost(struct proposals *p, struct proposal_list *answers)
 	}
 	CHECK(p->low == p->next && p->handed_bytes == 0);
 	p->session = 0;
-	p->usable = false;
+	proposals_suspend(p);
 }
 
 void proposals_shorten(struct proposals *p, uint64_t due_ms)

@@ -47,8 +47,10 @@ struct proposal {
 	struct entry *entry; /* as first handed over, or not stamped yet */
 	kv_done done;
 	void *context;
-	int status;		    /* the answer */
-	struct bytes result;	    /* borrowed, see proposals_applied() */
+	struct kv_receipt *receipt; /* or NULL */
+	bool is_void;	     /* it stands for a proposal of the last daemon */
+	int status;	     /* the answer */
+	struct bytes result; /* borrowed, see proposals_applied() */
 	TAILQ_ENTRY(proposal) link; /* in `waiting` or in a list of answers */
 	UT_hash_handle by_id;
 };
@@ -68,6 +70,7 @@ struct proposals {
 	uint64_t low;
 	uint64_t next;
 	struct proposal *window[LIMIT_WINDOW_PROPOSALS]; /* number % size */
+	struct kv_trail *trail; /* a copy of the above, or NULL */
 	uint64_t handed_bytes;
 	size_t offer_count;  /* proposals with `offer` set */
 	uint64_t offer_from; /* none of these has a lower number */
@@ -80,6 +83,13 @@ void proposals_init(struct proposals *p);
 uint64_t proposals_add(struct proposals *p, struct bytes operation,
 		       uint64_t due_ms, kv_done done, void *context,
 		       int *status);
+
+/* Keep a receipt of the proposal that was just added (succession.h). */
+void proposals_want_receipt(struct proposals *p, struct kv_receipt *receipt);
+/* Continue the session of p->trail. Each of its unanswered numbers becomes a
+ * void proposal that is answered through `done`. p must be empty. */
+void proposals_inherit(struct proposals *p, const struct kv_succession *s,
+		       kv_done done, void *context);
 
 /* Return the next entry to hand over, with one reference for the caller. NULL:
  * there is none, or it is larger than bytes_max. */

@@ -75,8 +75,8 @@ void kv_session_opened(struct kv *kv, uint64_t session,
 	    session == kv->proposals.session) {
 		return;
 	}
+	kv_renew(kv, kv_now_ms());
 	proposals_open(&kv->proposals, session);
-	kv->renewed_ms = kv_now_ms();
 	kv->alive_soon = true;
 	log_info("session opened session=%" PRIu64, session);
 }

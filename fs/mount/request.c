@@ -253,9 +253,12 @@ void request_propose(struct request *r, const struct fs_op *op,
 	r->applied = applied;
 	stage = stage_begin(r, false);
 	has_enqueued = is_serving;
-	number = (is_serving ? kv_enqueue : kv_propose)(
-		m->kv, buffer_bytes(&encoded),
-		kv_now_ms() + m->config.timeout_ms, on_done, r);
+	number = kv_enqueue(m->kv, buffer_bytes(&encoded),
+			    kv_now_ms() + m->config.timeout_ms, on_done, r,
+			    NULL);
+	if (!is_serving) {
+		kv_wake(m->kv);
+	}
 	stage_announce(r, stage, number);
 	buffer_deinit(&encoded);
 }

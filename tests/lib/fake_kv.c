@@ -375,17 +375,6 @@ uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 	return number;
 }
 
-uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
-		    kv_done done, void *context)
-{
-	return kv_propose(kv, operation, deadline_ms, done, context);
-}
-
-void kv_drive(struct kv *kv)
-{
-	(void)kv;
-}
-
 void kv_interrupt(struct kv *kv, uint64_t number)
 {
 	struct waiting *w;

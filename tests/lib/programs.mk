@@ -25,5 +25,5 @@ $(NODBSYNC): $(call objects,$(DAEMON)) $(BUILD)/tests/lib/nodbsync.o $(DAEMON_LI
 # The daemon over a map without Raft, whose quorum is a file.
 SOLO = $(BUILD)/tests/lib/raftfs-solo
 $(BUILD)/tests/lib/fake_kv.o: | $(PROTO_H)
-$(SOLO): $(call objects,$(DAEMON)) $(BUILD)/tests/lib/fake_kv.o $(A_MOUNT) $(A_CONTROL) $(A_TREE) $(A_TESTLIB) $(A_KV) $(A_NODE) $(A_PROTO) $(A_BASE)
+$(SOLO): $(call objects,$(DAEMON)) $(call objects,$(wildcard tests/lib/fake_kv*.c)) $(A_MOUNT) $(A_CONTROL) $(A_TREE) $(A_TESTLIB) $(A_KV) $(A_NODE) $(A_PROTO) $(A_BASE)
 	$(call link,$(FUSE_LIBS) $(LIBS))

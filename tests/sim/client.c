@@ -438,7 +438,7 @@ static bool propose(struct client *c, struct operation what, struct fs_op *op)
 	c->operation = d;
 	due_ms = kv_now_ms() + patience_ms;
 	id = kv_enqueue(sim_kv(c->node), buffer_bytes(&encoded), due_ms,
-			on_done, c);
+			on_done, c, NULL);
 	kv_drive(sim_kv(c->node));
 	buffer_deinit(&encoded);
 	client_leave(c);
