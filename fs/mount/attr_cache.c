@@ -45,6 +45,7 @@ struct attr_cache {
 	void *context;
 	pthread_mutex_t lock;	  /* protects all below; held during revoke() */
 	struct name_cache *names; /* or NULL */
+	bool is_inherited;	  /* A6 */
 	struct known *known;
 	struct known *promised;
 	LIST_HEAD(, known) missed;
@@ -159,6 +160,14 @@ static struct told told_of(const struct fs_attr *attr)
 			     S_ISDIR(attr->mode) ? 0 : attr->version};
 }
 
+static void doubt(struct known *k)
+{
+	if (k != NULL) {
+		k->told = (struct told){0};
+		k->doubts_acl = true;
+	}
+}
+
 void attr_cache_learn(struct attr_cache *c, const struct fs_attr *attr,
 		      uint64_t dir, struct bytes name)
 {
@@ -170,6 +179,9 @@ void attr_cache_learn(struct attr_cache *c, const struct fs_attr *attr,
 		k = mem_zalloc(sizeof *k);
 		k->ino = attr->ino;
 		k->told = told_of(attr);
+		if (c->is_inherited) {
+			doubt(k);
+		}
 		HASH_ADD(by_ino, c->known, ino, sizeof k->ino, k);
 	}
 	k->lookups++;
@@ -191,20 +203,15 @@ void attr_cache_forget(struct attr_cache *c, uint64_t ino, uint64_t count)
 	if (k != NULL && k->lookups > count) {
 		k->lookups -= count;
 	} else if (k != NULL) {
+		if (c->is_inherited) {
+			revoke_known(c, k);
+		}
 		end_promise(c, k);
 		HASH_DELETE(by_ino, c->known, k);
 		mem_free(k->name);
 		mem_free(k);
 	}
 	pthread_mutex_unlock(&c->lock);
-}
-
-static void doubt(struct known *k)
-{
-	if (k != NULL) {
-		k->told = (struct told){0};
-		k->doubts_acl = true;
-	}
 }
 
 void attr_cache_note(struct attr_cache *c, const struct fs_note *note)
@@ -343,6 +350,14 @@ void attr_cache_guard(struct attr_cache *c, struct name_cache *names)
 {
 	pthread_mutex_lock(&c->lock);
 	c->names = names;
+	pthread_mutex_unlock(&c->lock);
+}
+
+void attr_cache_inherit(struct attr_cache *c)
+{
+	pthread_mutex_lock(&c->lock);
+	c->is_inherited = true;
+	doubt(find(c, FS_ROOT));
 	pthread_mutex_unlock(&c->lock);
 }
 

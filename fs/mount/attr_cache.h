@@ -17,6 +17,9 @@
  *       only once the kernel has had them for ATTR_SETTLE_MS.
  *   A5  The kernel keeps an ACL until it next sends GETATTR. So after a change
  *       that may concern the ACL, the first promise answers a GETATTR.
+ *   A6  After a takeover the kernel may know any inode from an earlier daemon.
+ *       So each counts as changed when it is first seen (A4, A5). And the
+ *       count of its references may be too low, so forgetting it revokes.
  *
  * Any thread. Nothing here depends on FUSE, so the simulator runs it, too. */
 #ifndef FS_MOUNT_ATTR_CACHE_H
@@ -45,6 +48,9 @@ void attr_cache_free(struct attr_cache *c);
 /* Tell `names` of changes of rights from now on (name_cache.h, NC4). It is lent
  * until attr_cache_free(). */
 void attr_cache_guard(struct attr_cache *c, struct name_cache *names);
+
+/* The mount was taken over (A6). */
+void attr_cache_inherit(struct attr_cache *c);
 
 /* A reply is about to give the kernel one more reference to the inode. name is
  * copied; it is empty if it is not known. */

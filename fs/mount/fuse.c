@@ -1,10 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The session with the kernel: its table of operations, its threads, its end.
  *
- * libfuse's own loop with several threads sleeps on a semaphore, which only a
- * signal to one particular thread ends. This loop is ended by an eventfd, from
- * any thread.
- *
  * The session ends in this order, so that nothing waits for what no longer
  * exists:
  * 1. New changes are refused.
@@ -15,7 +11,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,10 +26,12 @@
 #include "fs/mount/init.h"
 #include "fs/mount/mount_point.h"
 #include "fs/mount/ops.h"
+#include "fs/mount/servers.h"
+#include "fs/mount/takeover.h"
 #include "fs/mount/thread.h"
 #include "fs/mount/user.h"
 
-enum { DRAIN_SECONDS = 3, NUDGE_NS = 10000000 };
+enum { DRAIN_SECONDS = 3 };
 
 /* --- What needs no file of its own ---------------------------------------- */
 
@@ -173,78 +170,12 @@ void mount_done(struct mount *m)
 	pthread_mutex_unlock(&m->lock);
 }
 
-static void wake(struct mount *m)
+void mount_stop(struct mount *m)
 {
 	uint64_t one = 1;
 
 	if (write(m->wake_fd, &one, sizeof one) < 0) {
 		return; /* EAGAIN: it will wake up anyway */
-	}
-}
-
-static void on_nudge(int number)
-{
-	(void)number; /* the signal only has to end a read(2) */
-}
-
-static void *serve(void *context)
-{
-	struct mount *m = context;
-	struct fuse_buf buf = {0};
-	sigset_t nudge;
-	int rc;
-
-	sigemptyset(&nudge);
-	sigaddset(&nudge, SIGUSR1);
-	pthread_sigmask(SIG_UNBLOCK, &nudge, NULL);
-	do {
-		rc = fuse_session_receive_buf(m->session, &buf);
-		if (rc > 0) {
-			request_serve(m, &buf);
-		}
-	} while ((rc > 0 || rc == -EINTR) && !atomic_load(&m->unserved));
-	free(buf.mem); /* libfuse allocated it */
-	if (rc < 0 && rc != -EINTR) {
-		atomic_store(&m->failed, true);
-		log_error("reading from /dev/fuse failed: %s", strerror(-rc));
-	}
-	wake(m);
-	return NULL;
-}
-
-static void start_serving(struct mount *m)
-{
-	struct sigaction action = {.sa_handler = on_nudge};
-	size_t i;
-
-	sigemptyset(&action.sa_mask);
-	sigaction(SIGUSR1, &action, NULL); /* no SA_RESTART */
-	for (i = 0; i < SERVERS; i++) {
-		thread_start(&m->servers[i], "raftfs-fuse", serve, m);
-	}
-}
-
-/* A signal may arrive just before the read(2) that it has to end, so it is
- * repeated. (The threads are not cancelled, because the thread sanitizer cannot
- * follow that inside libfuse.) */
-static void stop_serving(struct mount *m)
-{
-	size_t i;
-
-	atomic_store(&m->unserved, true);
-	for (i = 0; i < SERVERS; i++) {
-		struct timespec until;
-
-		do {
-			pthread_kill(m->servers[i], SIGUSR1);
-			clock_gettime(CLOCK_REALTIME, &until);
-			until.tv_nsec += NUDGE_NS;
-			if (until.tv_nsec >= 1000000000) {
-				until.tv_nsec -= 1000000000;
-				until.tv_sec++;
-			}
-		} while (pthread_timedjoin_np(m->servers[i], NULL, &until) !=
-			 0);
 	}
 }
 
@@ -265,9 +196,9 @@ int mount_serve(struct mount *m)
 	return atomic_load(&m->failed) ? STATUS_IO : 0;
 }
 
-void mount_stop(struct mount *m)
+int mount_device(const struct mount *m)
 {
-	wake(m);
+	return fuse_session_fd(m->session);
 }
 
 /* --- Opening -------------------------------------------------------------- */
@@ -331,7 +262,7 @@ static struct mount *mount_new(const struct mount_config *config)
 	pthread_mutex_init(&m->lock, NULL);
 	pthread_cond_init(&m->idle, NULL);
 	LIST_INIT(&m->flying);
-	handles_init(&m->handles, m->kv);
+	handles_init(&m->handles, m->kv, config->ledger);
 	sqlite_files_init(&m->sqlite_files);
 	return m;
 }
@@ -389,7 +320,8 @@ static int mount_now(struct mount *m, struct buffer *problem)
 	fuse_set_log_func(on_fuse_log);
 	m->session = session_new(m);
 	if (m->session == NULL ||
-	    fuse_session_mount(m->session, m->config.mountpoint) != 0) {
+	    (m->config.inherited_device == 0 &&
+	     fuse_session_mount(m->session, m->config.mountpoint) != 0)) {
 		int error = errno;
 
 		rc = error == EPERM || error == EACCES ? STATUS_DENIED
@@ -407,18 +339,34 @@ static int mount_now(struct mount *m, struct buffer *problem)
 	return rc;
 }
 
+static void watch_place(struct mount *m)
+{
+	struct ledger *l = m->config.ledger;
+
+	if (m->config.inherited_device != 0) {
+		table_watch_again(&m->watch, &ledger_head(l)->mount);
+		return;
+	}
+	table_watch(&m->watch, m->config.mountpoint);
+	if (l != NULL) {
+		ledger_head(l)->mount = m->watch.mount;
+	}
+}
+
 int mount_open(const struct mount_config *config, struct mount **mount,
 	       struct buffer *problem)
 {
+	int inherited = config->inherited_device;
+	int rc = inherited != 0 ? 0 : mount_prepare(config, problem);
 	struct mount *m;
-	int rc = mount_prepare(config, problem);
 
 	if (rc != 0) {
 		return rc;
 	}
 	m = mount_new(config);
 	rc = mount_now(m, problem);
-	if (rc == 0 && init_hook(m) != 0) {
+	if (rc == 0 &&
+	    init_hook(m, inherited != 0 ? inherited : mount_device(m)) != 0) {
 		rc = STATUS_IO;
 		buffer_printf(problem, "libfuse refused the device");
 		fuse_session_unmount(m->session);
@@ -430,14 +378,17 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 		mount_free(m);
 		return rc;
 	}
-	table_watch(&m->watch, m->config.mountpoint);
+	watch_place(m);
 	workers_start(&m->workers);
 	notify_start(&m->notify, m);
 	kv_watch(m->kv, notify_noted, m);
 	caching_start(m);
 	ops_start_locker(m);
+	if (inherited != 0) {
+		takeover_resume(m);
+	}
 	thread_start(&m->timer, "raftfs-timer", gate_timer, m);
-	start_serving(m);
+	servers_start(m);
 	*mount = m;
 	return 0;
 }
@@ -515,7 +466,7 @@ void mount_close(struct mount *m)
 	gate_timer_stop(m);
 	drain(m, true);
 	notify_stop(&m->notify);
-	stop_serving(m);
+	servers_stop(m);
 	drain(m, false); /* what arrived meanwhile; it has deadlines */
 	workers_stop(&m->workers);
 	caching_stop(m);
@@ -523,6 +474,9 @@ void mount_close(struct mount *m)
 	notify_deinit(&m->notify);
 	if (table_is_gone(&m->watch)) {
 		part_from_place(m);
+	} else if (m->config.inherited_device != 0) {
+		part_from_place(m); /* libfuse does not know this mount */
+		(void)mount_point_detach(m->config.mountpoint);
 	}
 	fuse_session_unmount(m->session);
 	fuse_session_destroy(m->session);

@@ -14,16 +14,18 @@
 struct sending {
 	struct mount *mount;
 	struct handle *handle; /* in use */
+	struct pending pending;
 };
 
 static void pass_again(struct request_queue *waiters);
 
 /* The truncation has ended. Move the requests that wait for it to `woken`. The
  * lock is held. */
-static void settle(struct handle *handle, bool applied,
+static void settle(struct handles *h, struct handle *handle, bool applied,
 		   struct request_queue *woken)
 {
 	trunc_settle(&handle->trunc, applied);
+	handles_save_locked(h, handle);
 	if (handle->trunc.state == TRUNC_NONE) {
 		LIST_REMOVE(handle, trunc_link);
 	}
@@ -46,9 +48,10 @@ static void sent(void *context, int status, struct bytes encoded)
 	}
 	pthread_mutex_lock(&m->handles.lock);
 	s->handle->trunc_error = error;
-	settle(s->handle, error == 0, &woken);
+	settle(&m->handles, s->handle, error == 0, &woken);
 	handles_unuse_locked(&m->handles, s->handle);
 	pthread_mutex_unlock(&m->handles.lock);
+	pending_end(m->config.ledger, &s->pending);
 	mem_free(s);
 	pass_again(&woken);
 	mount_done(m);
@@ -59,6 +62,7 @@ static void collect(struct handles *h, struct handle *handle,
 		    struct handle_queue *list)
 {
 	trunc_send(&handle->trunc);
+	handles_save_locked(h, handle);
 	handles_timer_remove(h, handle);
 	atomic_fetch_add(&h->unproposed, 1);
 	handle->users++;
@@ -79,11 +83,15 @@ static void send_all(struct mount *m, struct handle_queue *list)
 
 		STAILQ_REMOVE_HEAD(list, send_link);
 		*s = (struct sending){.mount = m, .handle = handle};
+		s->pending =
+			pending_begin_truncation(m->config.ledger, handle->id);
 		mount_busy(m); /* until sent() */
 		mount_busy(m); /* until it is counted below */
 		fs_op_encode(&op, &encoded);
-		kv_propose(m->kv, buffer_bytes(&encoded),
-			   kv_now_ms() + m->config.timeout_ms, sent, s);
+		kv_enqueue(m->kv, buffer_bytes(&encoded),
+			   kv_now_ms() + m->config.timeout_ms, sent, s,
+			   pending_new_receipt(&s->pending, 0));
+		kv_wake(m->kv);
 		atomic_fetch_sub(&m->handles.unproposed, 1);
 		mount_done(m);
 		buffer_deinit(&encoded);
@@ -141,6 +149,7 @@ static enum verdict judge(struct request *r, struct inode *inode,
 static void retire(struct handles *h, struct handle *handle)
 {
 	trunc_abandon(&handle->trunc);
+	handles_save_locked(h, handle);
 	LIST_REMOVE(handle, trunc_link);
 	handles_timer_remove(h, handle);
 }
@@ -171,15 +180,21 @@ static void retire_others(struct handles *h, const struct request *r,
 
 /* The write carries a truncation. That also does the work of all truncations
  * that other handles still owe. The lock is held. */
-static void carry(struct handles *h, struct handle *handle)
+static void carry(struct handles *h, const struct request *r)
 {
+	struct handle *handle = r->handle;
 	struct handle *t;
 
+	if (r->pending.record != NULL) {
+		r->pending.record->truncates = handle->id;
+	}
+	handles_save_locked(h, handle);
 	handles_timer_remove(h, handle);
 	LIST_FOREACH (t, &handle->inode->truncs, trunc_link) {
 		if (t->trunc.state == TRUNC_PENDING) {
 			trunc_serve(&t->trunc);
 			t->server = handle;
+			handles_save_locked(h, t);
 			t->users++;
 			handles_timer_remove(h, t);
 		}
@@ -200,6 +215,7 @@ static void carried(struct handles *h, struct handle *handle, bool applied,
 			continue;
 		}
 		trunc_served(&t->trunc, applied);
+		handles_save_locked(h, t);
 		if (!applied) {
 			collect(h, t, list);
 		}
@@ -229,6 +245,7 @@ static void review_own(struct handles *h, const struct request *r)
 		retire(h, handle);
 	} else if (handle->trunc.state == TRUNC_REFUSED && allocates) {
 		trunc_insist(&handle->trunc);
+		handles_save_locked(h, handle);
 	}
 }
 
@@ -260,7 +277,7 @@ static void gate_pass(struct request *r)
 	} else if (r->gate_way == GATE_WRITE && r->handle != NULL) {
 		r->carries = trunc_carry(&r->handle->trunc);
 		if (r->carries) {
-			carry(h, r->handle);
+			carry(h, r);
 		}
 	}
 	pthread_mutex_unlock(&h->lock);
@@ -288,7 +305,11 @@ void gate_enter(struct request *r, enum gate_way way,
 	r->gate_tried = false;
 	r->carries = false;
 	r->passed = passed;
-	gate_pass(r);
+	if (pending_outcome(r->pending.record, r->size) != KV_NOT_APPLIED) {
+		passed(r, 0); /* it has passed the gate of an earlier daemon */
+	} else {
+		gate_pass(r);
+	}
 }
 
 void gate_leave(struct request *r, bool applied)
@@ -304,7 +325,7 @@ void gate_leave(struct request *r, bool applied)
 	r->carries = false;
 	pthread_mutex_lock(&h->lock);
 	carried(h, r->handle, applied, &list);
-	settle(r->handle, applied, &woken);
+	settle(h, r->handle, applied, &woken);
 	pthread_mutex_unlock(&h->lock);
 	send_all(m, &list);
 	pass_again(&woken);
@@ -312,14 +333,22 @@ void gate_leave(struct request *r, bool applied)
 
 /* --- Opening, closing, time ----------------------------------------------- */
 
+static void defer(struct handles *h, struct handle *handle)
+{
+	handle->opened_ms = kv_now_ms();
+	handle->due_ms = handle->opened_ms + LIMIT_TRUNCATE_MS;
+	LIST_INSERT_HEAD(&handle->inode->truncs, handle, trunc_link);
+	if (handle->trunc.state == TRUNC_PENDING) {
+		handles_timer_add(h, handle);
+	}
+}
+
 static void owe(struct handles *h, struct handle *handle)
 {
 	trunc_open(&handle->trunc);
 	handle->was_emptied = true;
-	handle->opened_ms = kv_now_ms();
-	handle->due_ms = handle->opened_ms + LIMIT_TRUNCATE_MS;
-	LIST_INSERT_HEAD(&handle->inode->truncs, handle, trunc_link);
-	handles_timer_add(h, handle);
+	handles_save_locked(h, handle);
+	defer(h, handle);
 }
 
 void gate_open(struct mount *m, struct handle *handle)
@@ -366,6 +395,8 @@ void gate_close(struct mount *m, struct handle *handle)
 	struct handle_queue list = STAILQ_HEAD_INITIALIZER(list);
 
 	pthread_mutex_lock(&h->lock);
+	handle->is_closed = true;
+	handles_save_locked(h, handle);
 	/* Nobody was told that a failed truncation took effect, and by now it
 	 * could remove what others have written since. So it is not sent again;
 	 * handles_unuse_locked() drops it. */
@@ -375,6 +406,45 @@ void gate_close(struct mount *m, struct handle *handle)
 	handles_unuse_locked(h, handle);
 	pthread_mutex_unlock(&h->lock);
 	send_all(m, &list);
+}
+
+bool gate_count_flush(struct request *r)
+{
+	struct handles *h = &r->mount->handles;
+	struct handle *handle = r->handle;
+	bool waits;
+
+	pthread_mutex_lock(&h->lock);
+	if (handle->flushed_by == r->pending.unique) {
+		handle->trunc.flushes--; /* an earlier daemon has counted it */
+	}
+	handle->flushed_by = r->pending.unique;
+	waits = trunc_flush(&handle->trunc);
+	handles_save_locked(h, handle);
+	pthread_mutex_unlock(&h->lock);
+	return waits;
+}
+
+void gate_resume(struct mount *m)
+{
+	struct handles *h = &m->handles;
+	struct handle_queue closed = STAILQ_HEAD_INITIALIZER(closed);
+	struct handle *handle;
+
+	pthread_mutex_lock(&h->lock);
+	LIST_FOREACH (handle, &h->all, all_link) {
+		if (handle->trunc.state != TRUNC_NONE) {
+			defer(h, handle);
+		}
+		if (handle->is_closed) {
+			STAILQ_INSERT_TAIL(&closed, handle, send_link);
+		}
+	}
+	pthread_mutex_unlock(&h->lock);
+	while ((handle = STAILQ_FIRST(&closed)) != NULL) {
+		STAILQ_REMOVE_HEAD(&closed, send_link);
+		gate_close(m, handle);
+	}
 }
 
 void gate_flush(struct mount *m)

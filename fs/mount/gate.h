@@ -59,6 +59,10 @@ void gate_abandon(struct mount *m, struct handle *handle);
  * One that was sent alone and failed is dropped, because it could now come
  * after changes by others. */
 void gate_close(struct mount *m, struct handle *handle);
+/* r is a FLUSH. Return true if it has to wait for the truncation. */
+bool gate_count_flush(struct request *r);
+/* Continue the truncations of the handles that handles_restore() has made. */
+void gate_resume(struct mount *m);
 /* Send every truncation that is still owed, because the mount ends. */
 void gate_flush(struct mount *m);
 /* Is a truncation that was deferred by since_ms not proposed yet? context: the

@@ -6,12 +6,12 @@
 #include "base/wait.h"
 #include "fs/mount/thread.h"
 
-void handles_init(struct handles *h, struct kv *kv)
+void handles_init(struct handles *h, struct kv *kv, struct ledger *ledger)
 {
-	*h = (struct handles){.kv = kv};
+	*h = (struct handles){.kv = kv, .ledger = ledger};
 	TAILQ_INIT(&h->timers);
 	LIST_INIT(&h->all);
-	texts_init(&h->texts);
+	texts_init(&h->texts, ledger);
 	pthread_mutex_init(&h->lock, NULL);
 	wait_init(&h->timer_wake);
 }
@@ -44,7 +44,6 @@ struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
 		HASH_ADD(hh, h->inodes, ino, sizeof inode->ino, inode);
 	}
 	inode->opens++;
-	handle->id = ++h->last_id;
 	handle->inode = inode;
 	handle->users = 1;
 	handle->is_dir = is_dir;
@@ -57,6 +56,39 @@ struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
 		kv_hold(h->kv, ino);
 	}
 	return handle;
+}
+
+void handle_publish(struct handles *h, struct handle *handle, uint64_t id,
+		    enum sqlite_file sqlite_kind)
+{
+	pthread_mutex_lock(&h->lock);
+	handle->id = id;
+	handle->sqlite_kind = sqlite_kind;
+	HASH_ADD(hh, h->published, id, sizeof handle->id, handle);
+	handles_save_locked(h, handle);
+	pthread_mutex_unlock(&h->lock);
+}
+
+struct handle *handles_get(struct handles *h, uint64_t id)
+{
+	struct handle *handle;
+
+	pthread_mutex_lock(&h->lock);
+	HASH_FIND(hh, h->published, &id, sizeof id, handle);
+	if (handle == NULL || handle->is_closed) {
+		handle = NULL;
+	} else if (atomic_exchange(&handle->is_fresh, false)) {
+		handles_save_locked(h, handle);
+	}
+	pthread_mutex_unlock(&h->lock);
+	return handle;
+}
+
+void handle_save(struct handles *h, struct handle *handle)
+{
+	pthread_mutex_lock(&h->lock);
+	handles_save_locked(h, handle);
+	pthread_mutex_unlock(&h->lock);
 }
 
 /* kv counts holds, so the order of this release and of the hold of a concurrent
@@ -77,6 +109,10 @@ void handles_unuse_locked(struct handles *h, struct handle *handle)
 	}
 	LIST_REMOVE(handle, inode_link);
 	LIST_REMOVE(handle, all_link);
+	if (handle->id != 0) {
+		HASH_DEL(h->published, handle);
+	}
+	ledger_remove(h->ledger, LEDGER_HANDLES, handle->slot);
 	mem_free(handle);
 	inode->opens--;
 	if (inode->opens > 0) {
@@ -137,6 +173,7 @@ void handles_walked(struct handles *h, uint64_t ino, pid_t pid)
 	pthread_mutex_lock(&h->lock);
 	while ((handle = find_fresh(h, ino, pid)) != NULL) {
 		handle_touch(handle);
+		handles_save_locked(h, handle);
 	}
 	pthread_mutex_unlock(&h->lock);
 }

@@ -26,6 +26,8 @@
 #include <sys/types.h>
 
 #include "fs/mount/deferred_truncation.h"
+#include "fs/mount/ledger.h"
+#include "fs/mount/sqlite_files.h"
 #include "fs/mount/text.h"
 #include "kv/kv.h"
 
@@ -56,7 +58,12 @@ struct inode {
 };
 
 struct handle {
-	uint64_t id; /* never 0, and never reused */
+	/* The kernel's number of the request that opened it, which is never
+	 * reused. 0: it is not published yet. */
+	uint64_t id;
+	uint32_t slot;	/* in the ledger */
+	bool is_closed; /* only its truncation is left */
+	enum sqlite_file sqlite_kind;
 	struct inode *inode;
 	int users;
 	bool is_dir;
@@ -78,6 +85,7 @@ struct handle {
 
 	/* Files that were opened with O_TRUNC. */
 	struct trunc trunc;
+	uint64_t flushed_by;   /* the last FLUSH that it has counted */
 	struct handle *server; /* SERVED: the handle whose write carries it */
 	int trunc_error;       /* positive errno of the last one sent alone */
 	uint64_t opened_ms;    /* when it was deferred */
@@ -88,6 +96,7 @@ struct handle {
 	STAILQ_ENTRY(handle) send_link; /* while being collected, gate.c */
 	LIST_ENTRY(handle) all_link;
 	LIST_ENTRY(handle) inode_link;
+	UT_hash_handle hh;
 };
 STAILQ_HEAD(handle_queue, handle);
 
@@ -96,8 +105,9 @@ struct handles {
 	pthread_mutex_t lock;
 	struct inode *inodes; /* uthash by ino */
 	uint64_t fills;	      /* counts READs that fill pages, of all files */
-	uint64_t last_id;
-	atomic_uint unproposed; /* truncations about to be sent alone */
+	struct handle *published; /* uthash by id */
+	struct ledger *ledger;	  /* or NULL */
+	atomic_uint unproposed;	  /* truncations about to be sent alone */
 	LIST_HEAD(, handle) all;
 	struct texts texts;	     /* of `.raftfs`; these have no inodes */
 	TAILQ_HEAD(, handle) timers; /* by ascending due_ms */
@@ -107,12 +117,20 @@ struct handles {
 	bool timer_stopping; /* protected by lock */
 };
 
-void handles_init(struct handles *h, struct kv *kv);
+void handles_init(struct handles *h, struct kv *kv, struct ledger *ledger);
 void handles_deinit(struct handles *h); /* also closes what is still open */
 
 /* Add a handle. kv keeps the inode until its last handle is gone. */
 struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
 			  pid_t opener);
+/* The kernel is about to learn of the handle. It is recorded from now on. */
+void handle_publish(struct handles *h, struct handle *handle, uint64_t id,
+		    enum sqlite_file sqlite_kind);
+/* A request came through the handle with this id, so its open has returned.
+ * NULL: the request is a release that an earlier daemon has carried out. */
+struct handle *handles_get(struct handles *h, uint64_t id);
+/* Record a change of the handle in the ledger. */
+void handle_save(struct handles *h, struct handle *handle);
 /* Drop one use, because the file was closed or a truncation ended. May free the
  * handle. */
 void handle_unuse(struct handles *h, struct handle *handle);
@@ -170,7 +188,7 @@ uint64_t *handles_files(struct handles *h, size_t *count);
  * content. */
 void handles_doubt(struct handles *h, uint64_t ino);
 
-/* A request came through the handle: its open has returned. */
+/* No truncation follows the open of a handle that is not published yet. */
 void handle_touch(struct handle *handle);
 /* This thread looked ino up by name, so it is not in an open(2) of it any
  * more. */
@@ -187,6 +205,7 @@ bool handle_hides_content(struct handles *h, const struct handle *handle);
 
 /* The functions below need the lock. */
 struct inode *handles_find(struct handles *h, uint64_t ino);
+void handles_save_locked(struct handles *h, struct handle *handle);
 void handles_unuse_locked(struct handles *h, struct handle *handle);
 /* The truncation of handle begins to wait for due_ms, or stops waiting. */
 void handles_timer_add(struct handles *h, struct handle *handle);

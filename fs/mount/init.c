@@ -73,7 +73,9 @@ void init_agree(void *context, struct fuse_conn_info *conn)
 static ssize_t device_read(int fd, void *block, size_t size, void *context)
 {
 	struct mount *m = context;
-	ssize_t count = read(fd, block, size);
+	ssize_t count =
+		read(fd, block,
+		     size < LEDGER_INBOX_BYTES ? size : LEDGER_INBOX_BYTES);
 
 	atomic_load_explicit(&m->answers, memory_order_acquire);
 	return count;
@@ -122,11 +124,10 @@ static ssize_t device_writev(int fd, struct iovec *parts, int count,
 	return syscall(SYS_writev, fd, parts, count);
 }
 
-int init_hook(struct mount *m)
+int init_hook(struct mount *m, int device)
 {
 	static const struct fuse_custom_io io = {.read = device_read,
 						 .writev = device_writev};
 
-	return fuse_session_custom_io(m->session, &io,
-				      fuse_session_fd(m->session));
+	return fuse_session_custom_io(m->session, &io, device);
 }

@@ -9,6 +9,6 @@
 void init_agree(void *context, struct fuse_conn_info *conn);
 /* Route libfuse's use of the device, which is open, through this module. 0 or a
  * negative errno. */
-MUST_USE int init_hook(struct mount *m);
+MUST_USE int init_hook(struct mount *m, int device);
 
 #endif

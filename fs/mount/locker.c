@@ -14,7 +14,7 @@ static struct lock_file *file_find(struct locker *l, uint64_t ino)
 	return f;
 }
 
-static struct lock_file *file_of(struct locker *l, uint64_t ino)
+struct lock_file *locker_file(struct locker *l, uint64_t ino)
 {
 	struct lock_file *f = file_find(l, ino);
 
@@ -165,6 +165,15 @@ struct locker *locker_new(const struct locker_config *config)
 	return l;
 }
 
+void locker_resume(struct locker *l,
+		   bool (*is_open)(void *context, uint64_t handle))
+{
+	pthread_mutex_lock(&l->mutex);
+	locker_restore(l, is_open);
+	advance_all(l);
+	unlock_and_act(l);
+}
+
 void locker_stop(struct locker *l)
 {
 	kv_unwatch(l->config.kv, on_note, l);
@@ -205,7 +214,7 @@ void locker_set(struct locker *l, struct locker_call *call)
 	struct holder *holder;
 
 	pthread_mutex_lock(&l->mutex);
-	f = file_of(l, call->ino);
+	f = locker_file(l, call->ino);
 	holder = is_unlock ? holder_to_unlock(f, &call->lock)
 			   : holder_of(f, &call->lock);
 	if (holder != NULL) {
@@ -223,7 +232,7 @@ void locker_test(struct locker *l, struct locker_call *call)
 	struct lock_file *f;
 
 	pthread_mutex_lock(&l->mutex);
-	f = file_of(l, call->ino);
+	f = locker_file(l, call->ino);
 	command_add(f, COMMAND_TEST, NULL, call);
 	advance(f);
 	unlock_and_act(l);

@@ -23,12 +23,14 @@
 
 #include <sys/queue.h>
 
+#include "fs/mount/ledger.h"
 #include "fs/tree/lock.h"
 #include "kv/kv.h"
 
 struct locker_config {
 	struct kv *kv;
 	uint32_t timeout_ms;
+	struct ledger *ledger; /* or NULL */
 	/* The two callbacks run under the locker's mutex and must not call it.
 	 * This one asks for one call of locker_tick() in about 20 ms. */
 	void (*wake)(void *context);
@@ -38,11 +40,13 @@ struct locker_config {
 	void *context;
 };
 
-/* The caller zeroes it and sets the first five fields. It is lent until done()
+/* The caller zeroes it and sets the first six fields. It is lent until done()
  * is called: exactly once, on any thread, possibly before the call returns. */
 struct locker_call {
 	uint64_t ino;
-	struct fs_lock lock; /* without session, ticket and time */
+	/* Without session and time. If it has no ticket, it gets one. */
+	struct fs_lock lock;
+	bool is_repeated; /* an earlier daemon may have proposed that ticket */
 	bool may_wait;
 	bool fences_process; /* see locker_fence_of_process() */
 	void (*done)(struct locker_call *call);
@@ -52,6 +56,10 @@ struct locker_call {
 };
 
 struct locker *locker_new(const struct locker_config *config);
+/* Continue with the locks that the ledger lists; before any other call. Those of
+ * handles that are no longer open are freed. is_open() gets config.context. */
+void locker_resume(struct locker *l,
+		   bool (*is_open)(void *context, uint64_t handle));
 /* Answer all calls, and later ones, with ENOTCONN. No callback of the config is
  * called after this. What is still held ends with the session. */
 void locker_stop(struct locker *l);

@@ -37,11 +37,13 @@ static void finish(struct lock_file *f, struct lock_command *c, int error)
 		c->holder->commands--;
 	}
 	TAILQ_REMOVE(c->list, c, link);
+	ledger_remove(f->locker->config.ledger, LEDGER_UNLOCKS, c->slot);
 	mem_free(c);
 }
 
-void command_add(struct lock_file *f, enum command_kind kind,
-		 struct holder *holder, struct locker_call *call)
+struct lock_command *command_add(struct lock_file *f, enum command_kind kind,
+				 struct holder *holder,
+				 struct locker_call *call)
 {
 	struct lock_command *c = mem_zalloc(sizeof *c);
 
@@ -55,11 +57,16 @@ void command_add(struct lock_file *f, enum command_kind kind,
 	if (call != NULL) {
 		c->lock = call->lock;
 		c->may_wait = call->may_wait;
+		c->may_be_stored = call->is_repeated;
+		c->has_waited = call->is_repeated && call->may_wait;
 	}
-	c->lock.ticket = ++f->locker->last_ticket;
+	if (c->lock.ticket == 0) {
+		c->lock.ticket = ++f->locker->last_ticket;
+	}
 	c->began_ms = kv_now_ms();
 	c->list = kind == COMMAND_TEST ? &f->lingering : &f->queue;
 	TAILQ_INSERT_TAIL(c->list, c, link);
+	return c;
 }
 
 static void grant(struct lock_file *f, struct lock_command *c)
@@ -80,6 +87,9 @@ static void grant(struct lock_file *f, struct lock_command *c)
 /* Answer a command of the queue before its result is known. */
 static void give_up(struct lock_file *f, struct lock_command *c, int error)
 {
+	if (c->call != NULL) {
+		command_save(f, c);
+	}
 	if (c->kind == COMMAND_ACQUIRE) {
 		answer(f, c, error);
 	} else {

@@ -111,7 +111,11 @@ void holders_sweep(struct lock_file *f)
 		next = LIST_NEXT(h, link);
 		if (h->commands == 0 && (!is_needed || f->locker->is_stopped)) {
 			LIST_REMOVE(h, link);
+			ledger_remove(f->locker->config.ledger, LEDGER_HOLDERS,
+				      h->slot);
 			mem_free(h);
+		} else {
+			holder_save(f, h);
 		}
 	}
 }

@@ -32,6 +32,7 @@ struct holder {
 	unsigned commands;
 	/* Until when the release of the handle is expected; 0: it is not. */
 	uint64_t closing_ms;
+	uint32_t slot; /* in the ledger */
 	LIST_ENTRY(holder) link;
 };
 
@@ -53,6 +54,7 @@ struct lock_command {
 	bool may_be_stored; /* so it has to be withdrawn (locker.h, LC3) */
 	uint64_t began_ms;
 	uint64_t refused_ms; /* when it first began to linger; 0: never */
+	uint32_t slot;	     /* in the ledger, if it has outlived its call */
 	struct command_list *list;
 	TAILQ_ENTRY(lock_command) link;
 };
@@ -88,6 +90,18 @@ struct locker {
 	STAILQ_HEAD(file_queue, lock_file) proposing;
 };
 
+/* locker.c */
+
+struct lock_file *locker_file(struct locker *l, uint64_t ino); /* or adds it */
+
+/* locker_record.c */
+
+void holder_save(struct lock_file *f, struct holder *h);
+/* The caller of c is about to be answered, but c must still take effect. */
+void command_save(struct lock_file *f, struct lock_command *c);
+void locker_restore(struct locker *l,
+		    bool (*is_open)(void *context, uint64_t handle));
+
 /* locker_holder.c */
 
 /* Return the holder of lock's owner and handle; it is added if necessary. */
@@ -104,12 +118,14 @@ uint64_t holders_fence(const struct lock_file *f, uint64_t handle);
 /* Learn from the result of a command what its owner or handle still holds. */
 void holders_update(struct lock_file *f, const struct lock_command *c,
 		    const struct fs_result *result);
-void holders_sweep(struct lock_file *f); /* free those that are not needed */
+/* Free those that are not needed, and record the others. */
+void holders_sweep(struct lock_file *f);
 
 /* locker_command.c */
 
-void command_add(struct lock_file *f, enum command_kind kind,
-		 struct holder *holder, struct locker_call *call);
+struct lock_command *command_add(struct lock_file *f, enum command_kind kind,
+				 struct holder *holder,
+				 struct locker_call *call);
 /* kv has answered the proposal of f->proposed, with the arguments of kv_done. */
 void command_done(struct lock_file *f, int status, struct bytes encoded);
 /* Move all commands of the file as far as they can go. */

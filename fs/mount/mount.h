@@ -19,6 +19,11 @@ struct mount_config {
 	enum kv_reads reads;
 	uint32_t timeout_ms;
 	bool debug; /* libfuse's own request log */
+	/* For the next daemon; lent until mount_close(). NULL: none follows. */
+	struct ledger *ledger;
+	/* Continue the mount of this descriptor of /dev/fuse, which is given
+	 * (takeover.h). 0: make a new mount. */
+	int inherited_device;
 };
 
 struct mount;
@@ -37,6 +42,7 @@ void mount_covers(const char *mountpoint, struct buffer *names);
 /* Mount. The tree is visible on return. Errors as for mount_prepare(). */
 MUST_USE int mount_open(const struct mount_config *config, struct mount **mount,
 			struct buffer *problem);
+int mount_device(const struct mount *mount); /* its /dev/fuse */
 /* Serve until mount_stop(), an unmount from outside, or a failure of the device
  * (STATUS_IO). Blocks. An unmount from outside counts once the last mount of
  * the tree in this mount namespace is gone, bind mounts included. Programs that

@@ -29,7 +29,7 @@
 #include "fs/mount/worker.h"
 #include "fs/tree/tree.h"
 
-enum { SERVERS = 8 };
+enum { SERVERS = LEDGER_INBOXES };
 
 struct mount {
 	struct mount_config config; /* the mount owns the strings */
@@ -45,6 +45,7 @@ struct mount {
 	struct sqlite_files sqlite_files;
 	char node_name[LIMIT_NODE_NAME_BYTES + 1];
 	pthread_t servers[SERVERS];
+	atomic_size_t inboxes_taken;
 	pthread_t timer;
 	int wake_fd; /* eventfd: mount_stop(), or a server that ended */
 	struct table_watch watch; /* reports an unmount from outside */

@@ -39,7 +39,7 @@ static bool is_dead(const char *mountpoint)
 	       is_own_mount(mountpoint);
 }
 
-static int clear_dead(const char *mountpoint)
+int mount_point_detach(const char *mountpoint)
 {
 	char *argv[] = {(char[]){"fusermount3"}, (char[]){"-u"}, (char[]){"-z"},
 			mem_strdup(mountpoint), NULL};
@@ -125,7 +125,7 @@ int mount_point_prepare(const char *mountpoint, struct buffer *problem)
 		return rc;
 	}
 	if (is_dead(mountpoint)) {
-		if (clear_dead(mountpoint) != 0) {
+		if (mount_point_detach(mountpoint) != 0) {
 			buffer_printf(problem,
 				      "a dead mount is at %s and cannot be "
 				      "cleared: umount -l %s",

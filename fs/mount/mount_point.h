@@ -9,5 +9,7 @@
 /* Check the device and the mount point for mount_prepare(), with its errors. */
 MUST_USE int mount_point_prepare(const char *mountpoint,
 				 struct buffer *problem);
+/* Unmount lazily, also as a user. 0, or -1 if that fails. */
+int mount_point_detach(const char *mountpoint);
 
 #endif

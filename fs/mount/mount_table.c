@@ -149,6 +149,13 @@ void table_watch(struct table_watch *watch, const char *place)
 	}
 }
 
+void table_watch_again(struct table_watch *watch,
+		       const struct table_mount *mount)
+{
+	watch->mount = *mount;
+	watch->fd = mount->is_own ? open(table, O_RDONLY | O_CLOEXEC) : -1;
+}
+
 bool table_is_gone(const struct table_watch *watch)
 {
 	struct table_mount m;

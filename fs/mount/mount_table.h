@@ -38,6 +38,9 @@ struct table_watch {
 };
 /* Watch what is mounted at place, if it is a mount of raftfs. */
 void table_watch(struct table_watch *watch, const char *place);
+/* Watch the mount that another process has watched. */
+void table_watch_again(struct table_watch *watch,
+		       const struct table_mount *mount);
 /* Was the watched mount unmounted? Also true if it was only detached (umount
  * -l), or if copies of it remain elsewhere. */
 MUST_USE bool table_is_gone(const struct table_watch *watch);

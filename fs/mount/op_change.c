@@ -296,6 +296,9 @@ static void truncate_on_open(fuse_req_t req, struct handle *handle)
 
 	r->handle = handle;
 	r->ino = handle->inode->ino;
+	if (r->pending.record != NULL) {
+		r->pending.record->opens = handle->id;
+	}
 	if (handle->has_quorum) {
 		truncate_later(r); /* the OPEN has just proved it */
 		return;
@@ -346,8 +349,7 @@ void on_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
 	r = request_new(req);
 	r->ino = ino;
 	if (fi != NULL) {
-		r->handle = (void *)(uintptr_t)fi->fh;
-		handle_touch(r->handle);
+		request_use_handle(r, fi);
 	}
 	r->op.ino = ino;
 	r->op.fence = ops_fence(r);

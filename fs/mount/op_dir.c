@@ -49,7 +49,7 @@ static void opendir_ready(struct request *r, int error, bool fell_back)
 	handle->end_is_fresh =
 		ops_reads_of(m, r->ino) == m->config.reads ||
 		(m->config.reads == KV_READS_FRESH && !fell_back);
-	r->fi.fh = (uintptr_t)handle;
+	request_publish_handle(r);
 	if (!request_reply_open(r)) {
 		handle_unuse(&m->handles, handle);
 	}
@@ -182,6 +182,7 @@ static void rewound_ready(struct request *r, int error, bool fell_back)
 	(void)fell_back;
 	if (error == 0) {
 		error = begin_listing(r);
+		handle_save(&r->mount->handles, r->handle);
 	}
 	if (error != 0 && error != ESTALE) {
 		request_reply_error(r, error);
@@ -205,7 +206,7 @@ static void list(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	r->size = size;
 	r->is_plus = is_plus;
 	r->offset = (uint64_t)offset;
-	r->handle = (void *)(uintptr_t)fi->fh;
+	request_use_handle(r, fi);
 	if (offset == 0 && !r->handle->end_is_fresh) {
 		request_barrier(r, m->config.reads, rewound_ready);
 		return;
@@ -229,9 +230,11 @@ void on_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 void on_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct mount *m = mount_of(req);
+	struct handle *handle = handles_get(&m->handles, fi->fh);
 
-	if (!status_files_owns(ino)) {
-		handle_unuse(&m->handles, (void *)(uintptr_t)fi->fh);
+	(void)ino;
+	if (handle != NULL) {
+		handle_unuse(&m->handles, handle);
 	}
 	fuse_reply_err(req, 0);
 }

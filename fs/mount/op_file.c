@@ -26,7 +26,7 @@ static void open_end(struct request *r, bool created)
 
 	r->fi.direct_io = 1;
 	r->fi.keep_cache = 0; /* an earlier open may have left pages */
-	r->fi.fh = (uintptr_t)handle;
+	request_publish_handle(r);
 	reached = created ? request_reply_create(r, &r->attr)
 			  : request_reply_open(r);
 	if (!reached) {
@@ -192,26 +192,20 @@ static struct request *sync_request(fuse_req_t req, uint64_t ino,
 
 	r->ino = ino;
 	r->fi = *fi;
-	r->handle = (void *)(uintptr_t)fi->fh;
-	handle_touch(r->handle);
+	request_use_handle(r, fi);
 	return r;
 }
 
 void on_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-	struct handles *h = &mount_of(req)->handles;
 	struct request *r;
-	bool waits;
 
 	if (status_files_owns(ino)) {
 		fuse_reply_err(req, 0);
 		return;
 	}
 	r = sync_request(req, ino, fi);
-	pthread_mutex_lock(&h->lock);
-	waits = trunc_flush(&r->handle->trunc);
-	pthread_mutex_unlock(&h->lock);
-	if (waits) {
+	if (gate_count_flush(r)) {
 		gate_enter(r, GATE_SYNC, ops_unlock_at_close);
 	} else {
 		ops_unlock_at_close(r, 0);
@@ -238,14 +232,16 @@ void on_fsync(fuse_req_t req, fuse_ino_t ino, int datasync,
 
 void on_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-	struct handle *handle = (void *)(uintptr_t)fi->fh;
 	struct mount *m = mount_of(req);
+	struct handle *handle = handles_get(&m->handles, fi->fh);
 
 	if (status_files_owns(ino)) {
 		status_files_release(req, fi);
 		return;
 	}
-	locker_release(m->locker, ino, handle->id);
-	gate_close(m, handle);
+	if (handle != NULL) {
+		locker_release(m->locker, ino, handle->id);
+		gate_close(m, handle);
+	}
 	fuse_reply_err(req, 0);
 }

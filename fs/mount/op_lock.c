@@ -37,6 +37,7 @@ void ops_start_locker(struct mount *m)
 {
 	struct locker_config config = {.kv = m->kv,
 				       .timeout_ms = m->config.timeout_ms,
+				       .ledger = m->config.ledger,
 				       .wake = on_wake,
 				       .holds_back = gate_holds_back,
 				       .context = m};
@@ -102,6 +103,8 @@ static void call_begin(struct request *r,
 {
 	r->call.ino = r->ino;
 	r->call.done = done;
+	r->call.lock.ticket = r->pending.unique;
+	r->call.is_repeated = pending_is_replayed(&r->pending);
 	fuse_req_interrupt_func(r->req, on_interrupt, &r->call);
 }
 
@@ -128,8 +131,7 @@ static struct request *lock_request(fuse_req_t req, uint64_t ino,
 	}
 	r = request_new(req);
 	r->ino = ino;
-	r->handle = (void *)(uintptr_t)fi->fh;
-	handle_touch(r->handle);
+	request_use_handle(r, fi);
 	r->call.lock = (struct fs_lock){.type = type,
 					.last = FS_LOCK_END,
 					.owner = fi->lock_owner,

@@ -23,8 +23,7 @@ static uint64_t use_file(struct request *r, uint64_t ino,
 {
 	r->ino = ino;
 	r->fi = *fi;
-	r->handle = (void *)(uintptr_t)fi->fh;
-	handle_touch(r->handle);
+	request_use_handle(r, fi);
 	return ops_fence(r);
 }
 
@@ -153,16 +152,23 @@ static void copy_piece_end(struct request *r, int error,
 	copy_continue(r);
 }
 
+static void copy_advance(struct request *r, uint64_t size)
+{
+	r->size += size;
+	r->op.offset += size;
+	r->op.source_offset += size;
+	r->op.size -= size;
+}
+
 static void copy_applied(struct request *r, int error,
 			 const struct fs_result *result)
 {
-	struct fs_op *op = &r->op;
 	uint64_t written = error == 0 ? result->written : 0;
 
-	r->size += written;
-	op->offset += written;
-	op->source_offset += written;
-	op->size = written < LIMIT_WRITE_BYTES ? 0 : op->size - written;
+	copy_advance(r, written);
+	if (written < LIMIT_WRITE_BYTES) {
+		r->op.size = 0;
+	}
 	copy_piece_end(r, error, result);
 }
 
@@ -218,5 +224,6 @@ void on_copy_file_range(fuse_req_t req, fuse_ino_t source, off_t source_offset,
 			       .source = source,
 			       .source_offset = (uint64_t)source_offset,
 			       .fence = fence != 0 ? fence : source_fence};
+	copy_advance(r, pending_done_bytes(&r->pending));
 	copy_piece(r);
 }

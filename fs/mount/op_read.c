@@ -273,8 +273,7 @@ void on_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	r = request_new(req);
 	r->ino = ino;
 	if (fi != NULL) {
-		r->handle = (void *)(uintptr_t)fi->fh;
-		handle_touch(r->handle);
+		request_use_handle(r, fi);
 	}
 	notice_walk(m, ino, fuse_req_ctx(req)->pid);
 	if (!ops_is_born(m) && !knows_leader(m)) {
@@ -401,8 +400,7 @@ void on_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	r->ino = ino;
 	r->size = size;
 	r->offset = (uint64_t)offset;
-	r->handle = (void *)(uintptr_t)fi->fh;
-	handle_touch(r->handle);
+	request_use_handle(r, fi);
 	r->fills_pages = fills_pages(fi);
 	if (r->fills_pages) {
 		r->dropped_ms = handles_filling(&m->handles, ino, kv_now_ms());

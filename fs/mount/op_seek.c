@@ -88,8 +88,7 @@ void on_lseek(fuse_req_t req, fuse_ino_t ino, off_t offset, int whence,
 	r = request_new(req);
 	r->ino = ino;
 	r->offset = (uint64_t)offset; /* if negative, it lies beyond the end */
-	r->handle = (void *)(uintptr_t)fi->fh;
-	handle_touch(r->handle);
+	request_use_handle(r, fi);
 	request_barrier(r, r->mount->config.reads,
 			wants_data ? data_ready : hole_ready);
 }

@@ -37,6 +37,7 @@ static void write_refused(struct request *r, int error)
 	gate_leave(r, false);
 	if (will_be_undone(r)) {
 		atomic_store(&r->handle->awaits_undo, true);
+		handle_save(&m->handles, r->handle);
 	}
 	request_reply_error(r, error);
 }
@@ -119,6 +120,7 @@ static bool is_later_piece(const struct request *r)
 	struct fs_attr attr;
 
 	return (r->op.flags & FS_APPEND) != 0 &&
+	       pending_outcome(r->pending.record, 0) == KV_NOT_APPLIED &&
 	       fs_getattr(kv_newest(r->mount->kv), r->ino, &attr) == 0 &&
 	       r->offset > attr.size &&
 	       caller_may_be_async(fuse_req_ctx(r->req)->pid);
@@ -165,8 +167,7 @@ void on_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 	r->ino = ino;
 	r->fi = *fi;
 	r->offset = (uint64_t)offset;
-	r->handle = (void *)(uintptr_t)fi->fh;
-	handle_touch(r->handle);
+	request_use_handle(r, fi);
 	r->op = (struct fs_op){.kind = FS_OP_WRITE,
 			       .ino = ino,
 			       .offset = (uint64_t)offset,

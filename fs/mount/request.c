@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/mem.h"
+#include "base/status.h"
 #include "base/trace.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/errmap.h"
@@ -17,16 +18,25 @@ static _Thread_local struct beginning *beginning;
 
 /* Set while this thread is in request_serve(). */
 static _Thread_local bool is_serving, has_enqueued;
+static _Thread_local struct pending served; /* until request_new() takes it */
 
-void request_serve(struct mount *m, const struct fuse_buf *buf)
+void request_serve(struct mount *m, const struct fuse_buf *buf,
+		   struct pending pending)
 {
+	served = pending;
 	is_serving = true;
 	fuse_session_process_buf(m->session, buf);
 	is_serving = false;
+	pending_end(m->config.ledger, &served);
 	if (has_enqueued) {
 		has_enqueued = false;
 		kv_drive(m->kv);
 	}
+}
+
+uint64_t request_unique(void)
+{
+	return served.unique;
 }
 
 /* --- Life ----------------------------------------------------------------- */
@@ -38,12 +48,29 @@ struct request *request_new(fuse_req_t req)
 	trace_change(TRACE_REQUESTED, r);
 	r->mount = mount_of(req);
 	r->req = req;
+	r->pending = served;
+	served = (struct pending){0};
 	r->came_ms = kv_now_ms();
 	r->stage_ended = true;
 	atomic_init(&r->users, 1);
 	pthread_mutex_init(&r->lock, NULL);
 	mount_busy(r->mount);
 	return r;
+}
+
+void request_use_handle(struct request *r, const struct fuse_file_info *fi)
+{
+	r->handle = handles_get(&r->mount->handles, fi->fh);
+	CHECK(r->handle != NULL);
+}
+
+void request_publish_handle(struct request *r)
+{
+	struct mount *m = r->mount;
+
+	r->fi.fh = r->pending.unique;
+	handle_publish(&m->handles, r->handle, r->fi.fh,
+		       sqlite_files_kind(&m->sqlite_files, r->ino));
 }
 
 void request_use(struct request *r)
@@ -67,6 +94,7 @@ void request_unuse(struct request *r)
 void request_replied(struct request *r)
 {
 	trace_change(TRACE_REPLIED, r);
+	pending_end(r->mount->config.ledger, &r->pending);
 	request_unuse(r);
 }
 
@@ -220,13 +248,11 @@ void request_barrier(struct request *r, enum kv_reads reads,
 
 /* --- Proposal ------------------------------------------------------------- */
 
-static void on_done(void *context, int status, struct bytes encoded)
+static void conclude(struct request *r, int status, struct bytes encoded)
 {
-	struct request *r = context;
 	struct fs_result result = {0};
 	int error = errmap_status(status);
 
-	stage_end(r);
 	if (error == 0 && fs_result_decode(encoded, &result) != 0) {
 		error = EIO;
 	}
@@ -234,6 +260,29 @@ static void on_done(void *context, int status, struct bytes encoded)
 		error = result.error;
 	}
 	r->applied(r, error, &result);
+}
+
+static void on_done(void *context, int status, struct bytes encoded)
+{
+	stage_end(context);
+	conclude(context, status, encoded);
+}
+
+static void conclude_from_receipt(struct request *r)
+{
+	const struct kv_receipt *receipt = &r->pending.record->receipt;
+
+	conclude(r, receipt->outcome == KV_APPLIED ? 0 : STATUS_UNKNOWN,
+		 bytes_of(receipt->result, receipt->result_size));
+}
+
+/* An operation that changes nothing may be repeated, and a change may follow it
+ * in the same request. */
+static struct kv_receipt *receipt_for(struct request *r, const struct fs_op *op)
+{
+	return op->kind == FS_OP_SETATTR && op->valid == 0
+		       ? NULL
+		       : pending_new_receipt(&r->pending, r->size);
 }
 
 void request_propose(struct request *r, const struct fs_op *op,
@@ -249,13 +298,17 @@ void request_propose(struct request *r, const struct fs_op *op,
 		applied(r, ENOTCONN, NULL);
 		return;
 	}
-	fs_op_encode(op, &encoded);
 	r->applied = applied;
+	if (pending_outcome(r->pending.record, r->size) != KV_NOT_APPLIED) {
+		conclude_from_receipt(r);
+		return;
+	}
+	fs_op_encode(op, &encoded);
 	stage = stage_begin(r, false);
 	has_enqueued = is_serving;
 	number = kv_enqueue(m->kv, buffer_bytes(&encoded),
 			    kv_now_ms() + m->config.timeout_ms, on_done, r,
-			    NULL);
+			    receipt_for(r, op));
 	if (!is_serving) {
 		kv_wake(m->kv);
 	}

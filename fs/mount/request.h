@@ -23,12 +23,14 @@
 #define FS_MOUNT_REQUEST_H
 
 #include "fs/mount/mount_internal.h"
+#include "fs/mount/pending.h"
 
 enum { SIGNAL_MS = 1000 };
 
 struct request {
 	struct mount *mount;
 	fuse_req_t req;
+	struct pending pending;
 	uint64_t came_ms;
 
 	/* The current stage; protected by lock. */
@@ -79,6 +81,10 @@ struct request {
 
 /* Create a request. Its reply frees it. */
 struct request *request_new(fuse_req_t req);
+/* Make the open file of fi the handle of r. */
+void request_use_handle(struct request *r, const struct fuse_file_info *fi);
+/* Give r->handle its number, which the reply tells the kernel. */
+void request_publish_handle(struct request *r);
 
 /* Call ready(r, ...) once reads may be answered as `reads` promises: before
  * this returns, or later on a worker. error: a positive errno. */
@@ -86,7 +92,9 @@ void request_barrier(struct request *r, enum kv_reads reads,
 		     void (*ready)(struct request *r, int error,
 				   bool fell_back));
 /* Propose op and call applied(r, ...) with its outcome. op is encoded before
- * this returns. error: a positive errno, of the proposal or of the result. */
+ * this returns. error: a positive errno, of the proposal or of the result.
+ * r->size tells the proposals of one request apart (pending.h). What an earlier
+ * daemon has proposed is not proposed again. */
 void request_propose(struct request *r, const struct fs_op *op,
 		     void (*applied)(struct request *r, int error,
 				     const struct fs_result *result));
@@ -127,6 +135,9 @@ void attr_to_stat(const struct fs_attr *attr, struct stat *st);
 
 /* Run the handler for what was read from the kernel. What the handler proposes
  * is sent afterwards, by the same thread. */
-void request_serve(struct mount *m, const struct fuse_buf *buf);
+void request_serve(struct mount *m, const struct fuse_buf *buf,
+		   struct pending pending);
+/* Return the kernel's number of the request whose handler this thread runs. */
+uint64_t request_unique(void);
 
 #endif

@@ -52,7 +52,12 @@ void sqlite_files_deinit(struct sqlite_files *s)
 
 void sqlite_files_learn(struct sqlite_files *s, uint64_t ino, struct bytes name)
 {
-	enum sqlite_file kind = sqlite_files_kind_of(name);
+	sqlite_files_add(s, ino, sqlite_files_kind_of(name));
+}
+
+void sqlite_files_add(struct sqlite_files *s, uint64_t ino,
+		      enum sqlite_file kind)
+{
 	struct sqlite_inode *inode;
 
 	if (kind == SQLITE_OTHER) {

@@ -42,6 +42,9 @@ void sqlite_files_deinit(struct sqlite_files *s);
 /* The kernel is about to learn that name refers to ino. */
 void sqlite_files_learn(struct sqlite_files *s, uint64_t ino,
 			struct bytes name);
+/* The same for an open file whose name only an earlier daemon has seen. */
+void sqlite_files_add(struct sqlite_files *s, uint64_t ino,
+		      enum sqlite_file kind);
 /* The kernel has forgotten so many of these lookups. */
 void sqlite_files_forget(struct sqlite_files *s, uint64_t ino, uint64_t count);
 enum sqlite_file sqlite_files_kind(struct sqlite_files *s, uint64_t ino);

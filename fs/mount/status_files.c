@@ -45,9 +45,11 @@ static struct text *make_text(fuse_req_t req, uint64_t node)
 	struct mount *m = mount_of(req);
 	struct buffer content = {0};
 	size_t count;
+	const struct control_file *files = control_files(&count);
 
-	control_files(&count)[file_of(node)].text(m->kv, m->config.reads,
-						  &content);
+	if (file_of(node) < count) { /* the last daemon may have had more */
+		files[file_of(node)].text(m->kv, m->config.reads, &content);
+	}
 	return texts_add(texts_of(req), node, &content);
 }
 
@@ -88,10 +90,8 @@ static struct fs_attr text_attr(const struct text *text)
 
 static void lookup_file(fuse_req_t req, size_t file)
 {
-	static atomic_uint_fast64_t serial = 1;
 	struct fuse_entry_param e = {.ino = VIRT_DIR + 1 + file +
-					    atomic_fetch_add(&serial, 1) *
-						    NODE_STEP};
+					    request_unique() * NODE_STEP};
 	struct text *text = make_text(req, e.ino);
 	struct fs_attr attr = text_attr(text);
 
@@ -147,6 +147,7 @@ void status_files_open(fuse_req_t req, fuse_ino_t ino,
 		       struct fuse_file_info *fi)
 {
 	enum { FRESH_NS = 1000000000 };
+	struct texts *texts = texts_of(req);
 	struct timespec now;
 	struct text *text;
 
@@ -161,17 +162,18 @@ void status_files_open(fuse_req_t req, fuse_ino_t ino,
 	if (text == NULL) {
 		text = make_text(req, ino);
 	}
-	fi->fh = (uintptr_t)text;
+	fi->fh = request_unique();
+	texts_open(texts, text, fi->fh);
 	fi->direct_io = 1; /* the kernel's size may be that of an older text */
 	if (fuse_reply_open(req, fi) == -ENOENT) {
-		texts_unuse(texts_of(req), text);
+		texts_close(texts, fi->fh);
 	}
 }
 
 void status_files_read(fuse_req_t req, size_t size, off_t offset,
 		       struct fuse_file_info *fi)
 {
-	const struct text *text = (void *)(uintptr_t)fi->fh;
+	const struct text *text = texts_get(texts_of(req), fi->fh);
 	const struct buffer *content = &text->content;
 	size_t at = (uint64_t)offset < content->size ? (size_t)offset
 						     : content->size;
@@ -186,7 +188,7 @@ void status_files_read(fuse_req_t req, size_t size, off_t offset,
 void status_files_seek(fuse_req_t req, enum fs_seek what, uint64_t offset,
 		       struct fuse_file_info *fi)
 {
-	const struct text *text = (void *)(uintptr_t)fi->fh;
+	const struct text *text = texts_get(texts_of(req), fi->fh);
 	int error = -fs_seek_dense(text->content.size, what, &offset);
 
 	if (error != 0) {
@@ -198,7 +200,7 @@ void status_files_seek(fuse_req_t req, enum fs_seek what, uint64_t offset,
 
 void status_files_release(fuse_req_t req, struct fuse_file_info *fi)
 {
-	texts_unuse(texts_of(req), (void *)(uintptr_t)fi->fh);
+	texts_close(texts_of(req), fi->fh);
 	fuse_reply_err(req, 0);
 }
 

@@ -18,6 +18,7 @@
 #include <sys/queue.h>
 
 #include "base/bytes.h"
+#include "fs/mount/ledger.h"
 
 enum { TEXTS_IDLE = 64 };
 
@@ -33,9 +34,12 @@ struct texts {
 	pthread_mutex_t lock;
 	TAILQ_HEAD(text_queue, text) all; /* latest first */
 	size_t idle;			  /* how many have no users */
+	struct open_text *open;		  /* uthash by id */
+	struct ledger *ledger;		  /* or NULL */
 };
 
-void texts_init(struct texts *t);
+/* The texts that are open according to the ledger are open again. */
+void texts_init(struct texts *t, struct ledger *ledger);
 void texts_deinit(struct texts *t); /* also frees what is still in use */
 
 /* Add the text of node and take over its content. texts_unuse() the result. */
@@ -44,5 +48,10 @@ struct text *texts_add(struct texts *t, uint64_t node, struct buffer *content);
  * more, or it was made before oldest_ns. */
 struct text *texts_use(struct texts *t, uint64_t node, int64_t oldest_ns);
 void texts_unuse(struct texts *t, struct text *text);
+
+/* A use of text becomes the open file `id`, until texts_close(). */
+void texts_open(struct texts *t, struct text *text, uint64_t id);
+const struct text *texts_get(struct texts *t, uint64_t id);
+void texts_close(struct texts *t, uint64_t id); /* ignores an unknown id */
 
 #endif

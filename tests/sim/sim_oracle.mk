@@ -14,7 +14,7 @@ ORACLE = $(call objects,$(call room,tests/sim,replica_agreement client leader_co
 	entry_record vote_record lock_client lock_history lease_safety name_record \
 	kernel_model mount_model stat_client) tests/lib/raft_properties.c)
 SIM_MOUNT = $(call objects,$(wildcard fs/mount/locker*.c) fs/mount/errmap.c \
-	fs/mount/attr_cache.c fs/mount/name_cache.c)
+	fs/mount/attr_cache.c fs/mount/name_cache.c fs/mount/ledger.c)
 $(ORACLE): | $(PROTO_H)
 # Each line "@INCLUDE FILE" of the page is replaced by that file. The linker names its
 # symbols after the path of its input, so it runs in the build folder.

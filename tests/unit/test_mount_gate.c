@@ -19,6 +19,7 @@
 enum { PROPOSALS_MAX = 8 };
 
 static struct {
+	struct kv_receipt *receipt;
 	kv_done done;
 	void *context;
 	struct fs_op op;
@@ -43,14 +44,20 @@ void kv_release(struct kv *kv, uint64_t id)
 	(void)id;
 }
 
-uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
-		    kv_done done, void *context)
+void kv_wake(struct kv *kv)
+{
+	(void)kv;
+}
+
+uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
+		    kv_done done, void *context, struct kv_receipt *receipt)
 {
 	(void)kv;
 	(void)deadline_ms;
 	assert_true(proposed_count < PROPOSALS_MAX);
 	assert_int_equal(fs_op_decode(operation, &proposed[proposed_count].op),
 			 0);
+	proposed[proposed_count].receipt = receipt;
 	proposed[proposed_count].done = done;
 	proposed[proposed_count].context = context;
 	return ++proposed_count;
@@ -96,7 +103,7 @@ static void GIVEN_MOUNT(struct mount *m)
 	memset(proposed, 0, sizeof proposed);
 	proposed_count = 0;
 	outstanding = 0;
-	handles_init(&m->handles, NULL);
+	handles_init(&m->handles, NULL, NULL);
 }
 
 static struct handle *GIVEN_TRUNCATING(struct mount *m, uint64_t ino)

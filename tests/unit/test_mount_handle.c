@@ -30,7 +30,7 @@ void kv_release(struct kv *kv, uint64_t id)
 static void GIVEN_HANDLES(struct handles *h)
 {
 	holds = 0;
-	handles_init(h, NULL);
+	handles_init(h, NULL, NULL);
 }
 
 static void an_inode_is_held_from_first_open_to_last_close(void **state)

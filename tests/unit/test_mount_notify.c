@@ -75,7 +75,7 @@ static int setup(void **state)
 	kernel.count = 0;
 	kernel.went_on = 0;
 	atomic_store(&now_ms, 0);
-	handles_init(&m->handles, NULL);
+	handles_init(&m->handles, NULL, NULL);
 	notify_start(&m->notify, m);
 	*state = m;
 	return 0;

@@ -27,7 +27,7 @@ static void a_node_keeps_its_text(void **state)
 	struct text *old;
 	(void)state;
 
-	texts_init(&t);
+	texts_init(&t, NULL);
 	old = GIVEN_TEXT(&t, 7, "old");
 	texts_unuse(&t, GIVEN_TEXT(&t, 8, "new"));
 
@@ -43,7 +43,7 @@ static void one_that_is_too_old_is_not_used(void **state)
 	struct text *text;
 	(void)state;
 
-	texts_init(&t);
+	texts_init(&t, NULL);
 	text = GIVEN_TEXT(&t, 7, "old");
 
 	assert_non_null(texts_use(&t, 7, text->made_ns));
@@ -57,7 +57,7 @@ static void the_unused_are_bounded_and_the_used_stay(void **state)
 	struct text *used;
 	(void)state;
 
-	texts_init(&t);
+	texts_init(&t, NULL);
 	used = GIVEN_TEXT(&t, 1, "used");
 	for (uint64_t node = 2; node < 2 + TEXTS_IDLE + 1; node++) {
 		texts_unuse(&t, GIVEN_TEXT(&t, node, "idle"));

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/pages.h"
+
+#include <errno.h>
+#include <linux/fuse.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/descriptors.h"
+
+struct order {
+	uint64_t ino;
+	uint64_t size; /* 0: drop all pages */
+};
+
+static struct process {
+	pid_t pid;
+	int socket;
+} processes[PAGES_PROCESSES];
+static size_t process_count;
+
+/* --- The notifications ---------------------------------------------------- */
+
+static int drop(int device, uint64_t ino, uint64_t offset, int64_t size)
+{
+	struct {
+		struct fuse_out_header header;
+		struct fuse_notify_inval_inode_out body;
+	} message = {{.len = sizeof message, .error = FUSE_NOTIFY_INVAL_INODE},
+		     {.ino = ino, .off = (int64_t)offset, .len = size}};
+
+	return write(device, &message, sizeof message) < 0 ? -errno : 0;
+}
+
+/* Raise the size that the kernel caches, by a STORE of the last byte.
+ *
+ * The byte itself must not arrive: it would overwrite what a program has just
+ * put there through a shared memory map. So its address is NULL. The kernel
+ * raises the size first, and then fails with EFAULT (fuse_notify_store() in
+ * Linux; tests/cluster/ways.sh fails otherwise). The empty page that the kernel
+ * has made is dropped at once (handle.h, H4). */
+static int grow(int device, uint64_t ino, uint64_t size)
+{
+	struct fuse_notify_store_out store = {
+		.nodeid = ino, .offset = size - 1, .size = 1};
+	struct fuse_out_header header = {.len = sizeof header + sizeof store +
+						1,
+					 .error = FUSE_NOTIFY_STORE};
+	struct iovec parts[] = {
+		{&header, sizeof header}, {&store, sizeof store}, {NULL, 1}};
+
+	if (syscall(SYS_writev, device, parts, COUNT_OF(parts)) < 0 &&
+	    errno != EFAULT) {
+		return -errno;
+	}
+	return drop(device, ino, store.offset, 1);
+}
+
+static int carry_out(int device, struct order order)
+{
+	return order.size == 0 ? drop(device, order.ino, 0, 0)
+			       : grow(device, order.ino, order.size);
+}
+
+/* --- The processes -------------------------------------------------------- */
+
+static bool is_socket(int fd, const void *socket)
+{
+	return fd == *(const int *)socket;
+}
+
+/* The device comes with each order, so an idle process keeps no mount alive. */
+static NORETURN void run(int socket)
+{
+	struct descriptors device;
+	struct order order;
+	sigset_t all;
+
+	sigfillset(&all);
+	(void)sigprocmask(SIG_SETMASK, &all, NULL);
+	(void)prctl(PR_SET_NAME, "raftfs-pages");
+	descriptors_close_others(0, is_socket, &socket);
+	while (descriptors_receive(socket, &order, sizeof order, &device) > 0 &&
+	       device.count == 1) {
+		int rc = carry_out(device.at[0], order);
+
+		descriptors_close(&device);
+		(void)send(socket, &rc, sizeof rc, MSG_NOSIGNAL);
+	}
+	_exit(0);
+}
+
+void pages_start(void)
+{
+	int ends[2];
+
+	while (process_count < PAGES_PROCESSES &&
+	       socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) ==
+		       0) {
+		pid_t pid = fork();
+
+		if (pid == 0) {
+			run(ends[1]);
+		}
+		close(ends[1]);
+		processes[process_count++] = (struct process){pid, ends[0]};
+	}
+}
+
+void pages_stop(void)
+{
+	while (process_count > 0) {
+		const struct process *p = &processes[--process_count];
+
+		close(p->socket);
+		if (p->pid > 0) {
+			(void)waitpid(p->pid, NULL, 0);
+		}
+	}
+}
+
+/* A thread without a living process does the work itself. */
+static int send_order(int device, struct order order)
+{
+	static atomic_size_t thread_count;
+	static _Thread_local size_t own = SIZE_MAX;
+	int rc;
+
+	if (own == SIZE_MAX) {
+		own = thread_count++;
+	}
+	if (own < process_count &&
+	    descriptors_send(processes[own].socket,
+			     bytes_of(&order, sizeof order),
+			     &(struct descriptors){1, {device}}) &&
+	    recv(processes[own].socket, &rc, sizeof rc, 0) > 0) {
+		return rc;
+	}
+	return carry_out(device, order);
+}
+
+int pages_drop(int device, uint64_t ino)
+{
+	return send_order(device, (struct order){.ino = ino});
+}
+
+int pages_grow(int device, uint64_t ino, uint64_t size)
+{
+	return send_order(device, (struct order){ino, size});
+}

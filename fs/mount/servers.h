@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* servers.h - the threads that take requests from /dev/fuse.
+ *
+ * libfuse's own loop with several threads sleeps on a semaphore, which only a
+ * signal to one particular thread ends. These can be stopped from any thread.
+ * One that ends by itself calls mount_stop(). */
+#ifndef FS_MOUNT_SERVERS_H
+#define FS_MOUNT_SERVERS_H
+
+#include "fs/mount/mount_internal.h"
+
+void servers_start(struct mount *m);
+void servers_stop(struct mount *m); /* blocks */
+
+#endif
