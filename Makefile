@@ -162,7 +162,7 @@ test: ## the main tests of each kind: check, sim, sanitizers, cluster, posix, do
 	@packaging/deps.sh build run test
 	@LONG= $(RUN) check sim asan tsan docker posix fuzz cluster timed
 long: ## the long tests: clusters under sanitizers, many seeds and rounds, known bugs; hours
-	@packaging/deps.sh build run test long
+	@packaging/deps.sh build run deb test long
 	@LONG=1 $(RUN) check sim posix cluster timed tsan asan fuzz docker mutants
 asan: ## tests under the address and undefined-behaviour sanitizers
 tsan: ## tests under the thread sanitizer
@@ -187,13 +187,17 @@ tidy: ## run clang-tidy over the sources
 
 # --- Install and try -------------------------------------------------------------
 deps: ## install the packages for building and running (Debian, Ubuntu)
-	@packaging/deps.sh build run
+	@packaging/deps.sh build run deb
 demo: ## three nodes on this machine write, read and lose the leader; KEEP=1 leaves them up
 	@packaging/deps.sh build run
 	@$(MAKE) --no-print-directory --jobs=$$(nproc) all
 	@BUILD=$(BUILD) docs/demo.sh
 install: all ## install into DESTDIR and PREFIX (/usr/local)
-	@DESTDIR=$(DESTDIR) PREFIX=$(PREFIX) packaging/install.sh $(BUILD)
+uninstall: ## remove what was installed, but not the data or a changed configuration
+install uninstall:
+	@DESTDIR="$(DESTDIR)" PREFIX="$(patsubst ~/%,$(HOME)/%,$(PREFIX))" packaging/install.sh $@ $(BUILD)
+deb: ## build the Debian package into the build folder
+	@packaging/deb.sh $(BUILD) $(VERSION)
 
 # --- Sources ----------------------------------------------------------------------
 pure: ## check that the Raft core calls nothing outside but check_failed() and mem*
@@ -205,5 +209,5 @@ fmt: ## format the sources in place
 clean: ## remove everything built
 	rm -rf build build-*
 .PHONY: all help fmt clean programs units unit-list check test long asan tsan \
-	cluster posix released powercut bounded fuzz headers tidy deps demo docker install pure
+	cluster posix released powercut bounded fuzz headers tidy deps demo docker install uninstall deb pure
 -include $(shell find $(BUILD) -name '*.d' 2>/dev/null)

@@ -9,17 +9,16 @@
 FROM debian:12-slim AS build
 WORKDIR /src
 COPY packaging/deps.sh packaging/
-RUN packaging/deps.sh build
+RUN packaging/deps.sh build deb
 COPY . .
-RUN make --jobs="$(nproc)" && make install DESTDIR=/out PREFIX=/usr
+RUN DEB_BUILD_OPTIONS=noautodbgsym make deb
 
 FROM debian:12-slim
+COPY --from=build /src/build/raftfs_*.deb /tmp/
 RUN apt-get update && \
-    apt-get install --yes --no-install-recommends \
-        fuse3 libinih1 libjansson4 librocksdb7.8 libuv1 libxxhash0 && \
-    rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin && \
+    apt-get install --yes --no-install-recommends /tmp/raftfs_*.deb && \
+    rm -rf /tmp/raftfs_*.deb /var/lib/apt/lists/* /var/cache/apt/*.bin && \
     mkdir -p /mnt/raftfs
-COPY --from=build /out/ /
 EXPOSE 7000
 VOLUME /var/lib/raftfs
 # The container is healthy when its daemon answers and has a quorum.

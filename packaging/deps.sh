@@ -4,7 +4,7 @@
 # 24.04. On other systems it prints their names and leaves it to the build
 # to find what is missing.
 #
-# usage: packaging/deps.sh SET...     (build run check test long)
+# usage: packaging/deps.sh SET...     (build run deb check test long)
 #
 # If no package is missing, it does nothing and uses no network. Otherwise it
 # runs apt-get as root or through sudo. If neither is possible, it prints the
@@ -20,11 +20,12 @@ declare -A sets=(
 		libnanopb-dev python3-protobuf libfuse3-dev librocksdb-dev
 		libuv1-dev libxxhash-dev uthash-dev libjansson-dev libinih-dev'
 	[run]='fuse3 procps'
+	[deb]='build-essential debhelper'
 	[check]='libcmocka-dev git patch'
 	[test]="libcmocka-dev clang clang-format clang-tidy $runtime
 		shellcheck git patch vim ed rsync sqlite3 xxd file acl attr man-db
 		python3 iproute2 util-linux debootstrap iptables"
-	[long]='certbot logrotate php-cli rrdtool sudo'
+	[long]='certbot logrotate php-cli rrdtool sudo lintian systemd-container'
 )
 # Docker may be installed from another source, and Debian's packages
 # would conflict with it.

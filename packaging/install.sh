@@ -1,15 +1,62 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# install.sh - installs programs and manual pages below $DESTDIR$PREFIX.
+# install.sh - installs what the package contains below $DESTDIR$PREFIX, or
+# removes it. Data folders and a changed configuration file are never touched.
 #
-# usage: DESTDIR= PREFIX=/usr/local packaging/install.sh BUILD
+# usage: DESTDIR= UNITDIR= PREFIX=/usr/local packaging/install.sh install|uninstall BUILD
 #
-# raftfs must be on root's PATH for `mount -t fuse.raftfs` and for lines in
-# fstab.
+# With the prefixes /usr and /usr/local, the configuration goes to /etc, and
+# mount.raftfs to /usr/sbin, because mount(8) looks nowhere else. With any other
+# prefix, nothing is written outside it.
 set -eu
 
-to=${DESTDIR:-}${PREFIX:-/usr/local}
-install -d "$to/bin" "$to/share/man/man7" "$to/share/man/man8"
-install -m 755 "$1/raftfs" "$1/raftfsctl" "$to/bin/"
-install -m 644 man/raftfs.7 "$to/share/man/man7/"
-install -m 644 man/raftfs.8 man/raftfsctl.8 man/raftfsctl-trace.8 "$to/share/man/man8/"
+action=$1 build=$2
+root=${DESTDIR:-} prefix=${PREFIX:-/usr/local}
+prefix=${prefix%/}
+case $prefix in
+/usr | /usr/local) etc=/etc sbin=/usr/sbin ;;
+*) etc=$prefix/etc sbin=$prefix/sbin ;;
+esac
+units=${UNITDIR:-$prefix/lib/systemd/system}
+config=$root$etc/raftfs/raftfs.conf
+
+each_file() { # FUNCTION: calls it with TARGET MODE SOURCE, and NAME for a template
+	for program in raftfs raftfsctl; do
+		"$1" "$prefix/bin/$program" 755 "$build/$program"
+		"$1" "$prefix/share/bash-completion/completions/$program" 644 \
+			packaging/completion.sh
+	done
+	for page in man/*.[1-8]; do
+		"$1" "$prefix/share/man/man${page##*.}/${page#man/}" 644 "$page"
+	done
+	"$1" "$sbin/mount.raftfs" 755 packaging/mount.raftfs.sh raftfs
+	"$1" "$units/raftfs.service" 644 packaging/raftfs.service.in raftfs
+	"$1" "$units/raftfs@.service" 644 packaging/raftfs.service.in %i
+	"$1" "$units/plocate-updatedb.service.d/raftfs.conf" 644 packaging/updatedb.conf
+}
+
+# The rename keeps a daemon that restarts now from finding half a program.
+put() {
+	install -D -m "$2" "$3" "$root$1.new"
+	[ $# = 3 ] || sed -i "s|@BIN@|$prefix/bin|; s|@ETC@|$etc|; s|@NAME@|$4|" "$root$1.new"
+	mv -f "$root$1.new" "$root$1"
+}
+remove() { rm -f "$root$1"; }
+is_under_systemd() { [ "$root$etc" = /etc ] && [ -d /run/systemd/system ]; }
+
+case $action in
+install)
+	each_file put
+	[ -e "$config" ] || install -D -m 644 packaging/raftfs.conf "$config"
+	;;
+uninstall)
+	if is_under_systemd && [ -e "$units/raftfs.service" ]; then
+		systemctl stop raftfs.service 'raftfs@*.service'
+		systemctl disable raftfs.service raftfs@.service
+	fi
+	each_file remove
+	! cmp -s packaging/raftfs.conf "$config" || rm "$config"
+	rmdir "$root$etc/raftfs" "$root$units/plocate-updatedb.service.d" 2>/dev/null || true
+	;;
+esac
+! is_under_systemd || systemctl daemon-reload

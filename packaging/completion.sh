@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# sourced - completion of raftfs and raftfsctl for bash. Options and commands
+# come from --help, so they are those of the installed programs. If nothing is
+# offered, bash completes file names.
+
+_raftfs_offer() { # WORD: offers the lines of stdin that begin with it
+	local line
+	while IFS= read -r line; do
+		[[ $line != "$1"* ]] || COMPREPLY+=("$line")
+	done
+}
+
+_raftfs_options() { grep -oE -- '--[a-z][a-z-]+' | sort -u; }
+
+_raftfs() { # PROGRAM WORD PREVIOUS
+	COMPREPLY=()
+	if [ "$3" = --reads ]; then
+		_raftfs_offer "$2" < <(printf '%s\n' fresh strict local)
+	elif [[ $2 == -* ]]; then
+		_raftfs_offer "$2" < <("$1" --help 2>/dev/null | _raftfs_options)
+	fi
+}
+
+_raftfsctl_words() { # PROGRAM WORD PREVIOUS: prints what may come next
+	local help commands i
+	help=$("$1" --help 2>/dev/null)
+	commands=$(sed -n 's/^  \([a-z][a-z]*\).*/\1/p' <<<"$help")
+	for ((i = 1; i < COMP_CWORD; i++)); do
+		! grep -qxF -- "${COMP_WORDS[i]}" <<<"$commands" || break
+	done
+	if [ "$i" = "$COMP_CWORD" ]; then
+		case $3:$2 in
+		--*) ;;
+		*:-*) grep '^  -' <<<"$help" | _raftfs_options ;;
+		*) echo "$commands" ;;
+		esac
+	elif [[ $2 == -* ]]; then
+		"$1" "${COMP_WORDS[i]}" --help 2>/dev/null | sed 's/\[--data[^]]*\]//' |
+			_raftfs_options
+	else
+		case ${COMP_WORDS[*]:i:COMP_CWORD-i} in
+		member) printf '%s\n' list add promote remove replace address ;;
+		level) printf '%s\n' now hold auto ;;
+		snapshot) echo save ;;
+		transfer | 'member promote' | 'member remove' | 'member replace' | 'member address')
+			timeout 2 "${COMP_WORDS[@]:0:i}" member list 2>/dev/null | cut -d ' ' -f 1
+			;;
+		esac
+	fi
+}
+
+_raftfsctl() { # PROGRAM WORD PREVIOUS
+	COMPREPLY=()
+	_raftfs_offer "$2" < <(_raftfsctl_words "$@")
+}
+
+complete -o default -F _raftfs raftfs
+complete -o default -F _raftfsctl raftfsctl

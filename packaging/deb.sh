@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# deb.sh - builds the Debian package into BUILD, without root or a network.
+#
+# usage: packaging/deb.sh BUILD VERSION
+#
+# Debian's tools want debian/ at the top of the sources and write beside them,
+# so they work on a copy in BUILD/deb. The package with the debug symbols stays
+# there.
+set -euo pipefail
+umask 022
+
+build=$1 version=$2
+source=$build/deb/raftfs
+
+if ! dpkg-checkbuilddeps packaging/debian/control; then
+	echo "To install what building needs, type: make deps" >&2
+	exit 1
+fi
+rm -rf "$build/deb" "$build"/raftfs_*.deb
+mkdir -p "$source"
+cp -r --parents Makefile ./*.md base docs fs kv man packaging proto raft \
+	tests/lib/daemon.mk "$source"
+cp -r packaging/debian "$source"
+
+time=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
+cat >"$source/debian/changelog" <<END
+raftfs ($version) unstable; urgency=medium
+
+  * Release $version. NEWS.gz lists the changes.
+
+ -- $(sed -n 's/^Maintainer: //p' packaging/debian/control)  $(date -uRd "@$time")
+END
+
+# What was given to the calling make is not meant for this build.
+unset MAKEFLAGS MAKELEVEL MFLAGS BUILD CFLAGS DESTDIR PREFIX
+(cd "$source" && dpkg-buildpackage --build=binary --no-sign --no-pre-clean)
+cp "$build"/deb/raftfs_*.deb "$build"
+rm -rf "$source"
+ls "$build"/raftfs_*.deb
