@@ -94,6 +94,7 @@ int kvkit_open(struct kvkit *kit, struct buffer *problem)
 		.timeout_ms = KVKIT_TIMEOUT,
 		.session_ms = KVKIT_SESSION,
 		.machine = &kit->machine,
+		.succession = kit->succession,
 		.failed = on_failed,
 	};
 	struct kv_below below = {

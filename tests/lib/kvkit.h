@@ -36,6 +36,7 @@ struct kvkit {
 	struct fakelog log;
 	atomic_int tidied;
 	struct kv_machine machine;
+	struct kv_succession succession; /* for the next open */
 	struct kv *kv;
 	struct node *node;
 	/* The answers so far. Any thread may add one while it holds lock. */

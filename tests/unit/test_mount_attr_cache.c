@@ -144,6 +144,21 @@ static void a_reply_that_was_written_late_is_revoked(void **state)
 	assert_int_equal(revoked, file.ino);
 }
 
+/* A6 */
+static void after_a_takeover_the_kernel_may_know_any_inode(void **state)
+{
+	(void)state;
+	attr_cache_forget(cache, file.ino, 1);
+	attr_cache_inherit(cache);
+	learn();
+
+	assert_int_equal(lookup(), 0);
+	now_ms += ATTR_SETTLE_MS;
+	assert_true(getattr(&file));
+	attr_cache_forget(cache, file.ino, 1);
+	assert_int_equal(revoked, file.ino);
+}
+
 /* A2 */
 static void the_inode_and_its_name_each_revoke_once(void **state)
 {
@@ -344,6 +359,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_promise_ends_before_the_lease),
+		TEST(after_a_takeover_the_kernel_may_know_any_inode),
 		TEST(a_reply_that_was_written_late_is_revoked),
 		TEST(the_inode_and_its_name_each_revoke_once),
 		TEST(a_promise_is_revoked_shortly_after_its_end_too),

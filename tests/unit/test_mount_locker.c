@@ -19,6 +19,8 @@ enum { INO = 7, TIMEOUT_MS = 5000, UNANSWERED = -1, OTHER_SESSION = 1 };
 static struct {
 	struct treekit kit;
 	struct locker *locker;
+	struct ledger *ledger;
+	uint64_t closed; /* a handle */
 	uint64_t now_ms;
 	uint64_t session;
 	bool is_tick_due;
@@ -211,19 +213,27 @@ static void THEN_NO_LOCK_IS_LEFT(void)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 0);
 }
 
-static int set_up(void **state)
+static void start_locker(void)
 {
 	struct locker_config config = {.timeout_ms = TIMEOUT_MS,
 				       .wake = on_wake,
-				       .holds_back = on_holds_back};
+				       .holds_back = on_holds_back,
+				       .ledger = node.ledger};
 
+	node.is_tick_due = false;
+	node.locker = locker_new(&config);
+}
+
+static int set_up(void **state)
+{
 	(void)state;
 	treekit_open(&node.kit);
 	node.kit.level = FS_LEVEL_POSIX;
 	node.now_ms = 1;
 	node.session = 10;
-	node.is_tick_due = false;
-	node.locker = locker_new(&config);
+	node.closed = 0;
+	node.ledger = ledger_create();
+	start_locker();
 	return 0;
 }
 
@@ -236,6 +246,7 @@ static int tear_down(void **state)
 		answer_proposal(STATUS_ENDED);
 	}
 	buffer_deinit(&node.operation);
+	ledger_close(node.ledger);
 	treekit_close(&node.kit);
 	return 0;
 }
@@ -400,6 +411,72 @@ static void without_a_quorum_calls_fail_soon_and_do_not_pile_up(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
+/* --- Takeovers ------------------------------------------------------------ */
+
+static bool is_open(void *context, uint64_t handle)
+{
+	(void)context;
+	return handle != node.closed;
+}
+
+/* The proposal under way is lost. The old locker is never freed. */
+static void take_over(void)
+{
+	static struct locker *volatile crashed[8];
+	static size_t count;
+
+	CHECK(count < COUNT_OF(crashed));
+	crashed[count++] = node.locker;
+	node.done = NULL;
+	start_locker();
+	locker_resume(node.locker, is_open);
+}
+
+static void the_next_daemon_keeps_a_lock_and_its_fence(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS();
+	take_over();
+	assert_int_equal(locker_fence_of_process(node.locker, 1), 10);
+	assert_int_equal(other_node(FS_EXCLUSIVE), EAGAIN);
+	set(&a, FS_UNLOCKED, false);
+	commit();
+	THEN_NO_LOCK_IS_LEFT();
+}
+
+static void the_next_daemon_repeats_an_answered_unlock(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS();
+	set(&a, FS_UNLOCKED, false);
+	answer_proposal(STATUS_TIMED_OUT);
+	take_over();
+	commit();
+	THEN_NO_LOCK_IS_LEFT();
+}
+
+static void the_next_daemon_withdraws_a_failed_request(void **state)
+{
+	(void)state;
+	set(&a, FS_EXCLUSIVE, false);
+	apply_proposal();
+	answer_proposal(STATUS_UNKNOWN);
+	take_over();
+	commit();
+	THEN_NO_LOCK_IS_LEFT();
+}
+
+static void the_next_daemon_frees_the_locks_of_a_closed_file(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS();
+	locker_release(node.locker, INO, 1);
+	node.closed = 1;
+	take_over();
+	commit();
+	THEN_NO_LOCK_IS_LEFT();
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -417,6 +494,10 @@ int main(void)
 		TEST(a_request_that_overtakes_a_release_is_granted),
 		TEST(a_request_is_refused_if_no_release_follows_the_close),
 		TEST(an_unlock_waits_for_a_change_that_is_held_back),
+		TEST(the_next_daemon_keeps_a_lock_and_its_fence),
+		TEST(the_next_daemon_repeats_an_answered_unlock),
+		TEST(the_next_daemon_withdraws_a_failed_request),
+		TEST(the_next_daemon_frees_the_locks_of_a_closed_file),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
