@@ -15,7 +15,7 @@ ALL_CPPFLAGS = -I. -I$(BUILD) -isystem /usr/include/nanopb -D_GNU_SOURCE -DPB_EN
 ALL_CFLAGS = -std=c11 $(WARNINGS) -fno-strict-aliasing -pthread -MMD -MP $(CFLAGS) $(SANITIZE)
 FUSE_CFLAGS = $(patsubst -I%,-isystem %,$(shell pkg-config --cflags fuse3 2>/dev/null))
 FUSE_LIBS = -lfuse3
-LIBS = -lrocksdb -luv -lprotobuf-nanopb -lxxhash -ljansson -linih -pthread
+LIBS = -lrocksdb -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash -ljansson -linih -pthread
 
 # The folders of sources, lowest layer first. The sources of each become one archive.
 room = $(patsubst %,$(1)/%.c,$(2))
@@ -28,10 +28,10 @@ TREE = $(wildcard fs/tree/*.c)
 MOUNT = $(wildcard fs/mount/*.c)
 CONTROL = $(wildcard fs/control/*.c)
 DAEMON = $(call room,fs,raftfs launch options options_path options_words)
-CLI = fs/raftfsctl.c fs/recover.c
+CLI = fs/raftfsctl.c fs/recover.c fs/new_secret.c
 TESTLIB = $(call room,tests/lib,caller faultdisk faultdisk_file faultdisk_ops logkit logtest \
 	memstore saverkit memstore_copy memversion nodekit nodekit_snap nodekit_wait nodetest snaptest toy treegen treekit \
-	treemodel treemodel_ops)
+	tlskit treemodel treemodel_ops)
 
 # Unit tests: tests/unit/test_<folder>_<file>.c, linked with what that folder may include.
 unit_tests = $(patsubst tests/unit/test_%.c,%,$(foreach r,$(1),$(wildcard tests/unit/test_$(r)_*.c)))
@@ -74,7 +74,7 @@ $(BUILD)/%.o: %.c | $(BUILD)/deps
 	$(Q)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 # Before the first build, print all missing programs and headers at once.
 NEEDED = $(firstword $(CC)) protoc protoc-gen-nanopb
-NEEDED_H = fuse_lowlevel.h ini.h jansson.h pb.h rocksdb/c.h uthash.h uv.h xxhash.h
+NEEDED_H = fuse_lowlevel.h ini.h jansson.h openssl/ssl.h pb.h rocksdb/c.h uthash.h uv.h xxhash.h
 $(BUILD)/deps:
 	@mkdir -p $(@D)
 	@missing=$$(for p in $(NEEDED); do command -v $$p >/dev/null || echo $$p; done; \
@@ -125,7 +125,7 @@ $(call unit_bins,raft_random): $(WORLD)
 $(call unit_bins,$(filter-out raft_random,$(UNIT_RAFT))): $(BUILD)/tests/lib/solo.o
 $(call unit_bins,$(UNIT_RAFT)): $(A_RAFT) $(A_BASE)
 $(call unit_bins,$(UNIT_NODE)): $(A_TESTLIB) $(A_NODE) $(A_RAFT) $(A_PROTO) $(A_BASE)
-$(call unit_bins,$(UNIT_NODE)): UNIT_LIBS = -luv -lprotobuf-nanopb -lxxhash
+$(call unit_bins,$(UNIT_NODE)): UNIT_LIBS = -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash
 # These tests have a fake node and clock, which are linked before the real ones.
 FAKENODE = $(call objects,$(call room,tests/lib,fakenode fakenode_api kvkit otherkit))
 $(call unit_bins,kv_cluster_trace kv_member_change kv_node_events kv_snapshot kv_snapshot_crash kv_keeper kv_kv kv_space): $(FAKENODE)
@@ -140,7 +140,7 @@ $(call unit_bins,$(UNIT_KV)): $(A_TESTLIB) $(A_KV) $(A_NODE) $(A_RAFT) $(A_PROTO
 $(call unit_bins,$(UNIT_TREE)): $(A_TESTLIB) $(A_TREE) $(A_KV) $(A_NODE) $(A_RAFT) $(A_PROTO) $(A_BASE)
 $(call unit_bins,$(UNIT_KV) $(UNIT_TREE)): UNIT_LIBS = $(LIBS)
 $(call unit_bins,control_control control_job): $(call objects,tests/lib/controlkit.c tests/lib/fake_kv.c)
-$(call unit_bins,fs_options fs_options_file): $(filter-out %/raftfs.o,$(call objects,$(DAEMON)))
+$(call unit_bins,fs_options fs_options_file fs_options_secret): $(filter-out %/raftfs.o,$(call objects,$(DAEMON)))
 $(patsubst %,%.o,$(call unit_bins,$(UNIT_MOUNT))): ALL_CPPFLAGS += $(FUSE_CFLAGS)
 $(call unit_bins,$(UNIT_MOUNT) $(UNIT_CONTROL)): $(A_TESTLIB) $(DAEMON_LIBS)
 $(call unit_bins,$(UNIT_MOUNT) $(UNIT_CONTROL)): UNIT_LIBS = $(FUSE_LIBS) $(LIBS)

@@ -197,6 +197,13 @@ void buffer_printf(struct buffer *b, const char *format, ...)
 	b->size += (size_t)size;
 }
 
+void buffer_append_hex(struct buffer *b, const uint8_t *data, size_t size)
+{
+	for (size_t i = 0; i < size; i++) {
+		buffer_printf(b, "%02x", data[i]);
+	}
+}
+
 struct bytes buffer_bytes(const struct buffer *b)
 {
 	return bytes_of(b->data, b->size);

@@ -53,6 +53,8 @@ uint8_t *buffer_reserve(struct buffer *b, size_t more);
 void buffer_grow(struct buffer *b, size_t more);
 void buffer_append(struct buffer *b, const void *data, size_t size);
 void buffer_append_bytes(struct buffer *b, struct bytes bytes);
+/* Append two lower-case hex digits for each byte. */
+void buffer_append_hex(struct buffer *b, const uint8_t *data, size_t size);
 void buffer_printf(struct buffer *b, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 /* The bytes in use; lent until the next call on b. */

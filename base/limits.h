@@ -69,6 +69,20 @@ enum {
 	LIMIT_SNAPSHOT_RATE = 64 << 20, /* of a snapshot, bytes per second */
 };
 
+/* Encryption (docs/security.md). */
+enum {
+	LIMIT_INVITATION_S = 3600,
+	LIMIT_SECRET_BYTES_MIN = 32, /* the text in the file of --secret */
+	LIMIT_SECRET_BYTES = 1024,
+	/* So many nodes may join while a member is away. */
+	LIMIT_ENDORSEMENTS = 32,
+	/* Received on a TLS connection before its first frame is complete. */
+	LIMIT_HANDSHAKE_BYTES = 16384,
+	/* Handshakes that callers may begin in half a second. */
+	LIMIT_HANDSHAKES = 64,
+	LIMIT_HOST_HANDSHAKES = 16, /* of these, from one address */
+};
+
 /* Proposals and their replies. */
 enum {
 	LIMIT_PROPOSALS = 65536,       /* of one node, not yet answered */

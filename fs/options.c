@@ -6,6 +6,7 @@
 #include <getopt.h>
 #include <string.h>
 
+#include "base/invitation.h"
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/options_file.h"
@@ -31,6 +32,10 @@ static const char help[] =
 	"  --join HOST:PORT       join the cluster of the member at this "
 	"address;\n"
 	"                         run raftfsctl member add there first\n"
+	"  --join NAME-SECRET@HOST:PORT\n"
+	"                         join with the line from raftfsctl invite\n"
+	"  --secret FILE          encrypt; all founders have the same file,\n"
+	"                         made by raftfsctl secret\n"
 	"  --restore FILE         make a new single-node cluster from a "
 	"backup;\n"
 	"                         the data folder must be empty\n"
@@ -54,7 +59,7 @@ static const char help[] =
 	"join=,\n"
 	"                         peer=ID=HOST:PORT (one for each), reads=,\n"
 	"                         timeout=, session_timeout=, insecure,\n"
-	"                         snapshot_rate=, config=\n"
+	"                         snapshot_rate=, secret=, config=\n"
 	"  -h, --help             this text\n"
 	"  -V, --version          the version\n";
 
@@ -350,6 +355,7 @@ int options_parse(struct options *o, int argc, char **argv,
 	o->reads = KV_READS_FRESH;
 	rc = parse(o, argc, argv, problem);
 	if (rc != 0) {
+		invitation_hide(problem);
 		make_one_line(problem);
 	}
 	return rc;
@@ -367,6 +373,9 @@ void options_deinit(struct options *o)
 	mem_free(o->data);
 	mem_free(o->listen);
 	mem_free(o->join);
+	mem_free(o->secret_file);
+	buffer_deinit(&o->secret);
+	buffer_deinit(&o->invitation);
 	mem_free(o->restore);
 	mem_free(o->source);
 	mem_free(o->mountpoint);

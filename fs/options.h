@@ -41,8 +41,12 @@ struct options {
 	bool debug;
 	bool no_mount;
 	bool insecure;
-	char *fuse_options; /* for libfuse, comma-separated; NULL: none */
-	char *config;	    /* the configuration file, as given; NULL: none */
+	bool is_encrypted;    /* the node will require TLS of every caller */
+	char *secret_file;    /* as given, or NULL */
+	struct buffer secret; /* from that file or a credential; may be empty */
+	struct buffer invitation; /* the secret in --join; may be empty */
+	char *fuse_options;	  /* for libfuse, comma-separated; NULL: none */
+	char *config; /* the configuration file, as given; NULL: none */
 	bool makes_mountpoint; /* it is made if it is missing */
 	uint32_t topics;       /* of the settings so far: options_set.h */
 	const char *fitting;   /* the setting that options_fit() checked last */

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/options_list.h"
+#include "fs/options_secret.h"
 #include "raft/node/node.h"
 
 /* Where the id comes from. */
@@ -171,15 +172,7 @@ static int check_join(const struct options *o, struct buffer *problem)
 			      o->join);
 		return STATUS_INVALID;
 	}
-	if (!o->insecure && !address_is_loopback(o->join)) {
-		buffer_printf(problem,
-			      "joining at %s opens this node to the network "
-			      "and is not encrypted; use --insecure if that "
-			      "network is trusted",
-			      o->join);
-		return STATUS_INVALID;
-	}
-	return 0;
+	return options_secret_check_address(o, "joining at", o->join, problem);
 }
 
 /* A cluster that is restored from a backup begins with one node. */
@@ -227,15 +220,7 @@ static int check_listen(struct options *o, struct buffer *problem)
 	if (check_address(at, problem) != 0) {
 		return STATUS_INVALID;
 	}
-	if (!o->insecure && !address_is_loopback(at)) {
-		buffer_printf(
-			problem,
-			"listening on %s is open to the network and not "
-			"encrypted; use --insecure if that network is trusted",
-			at);
-		return STATUS_INVALID;
-	}
-	return 0;
+	return options_secret_check_address(o, "listening on", at, problem);
 }
 
 /* A recovery needs no id, because the data folder has it, and no --insecure,
@@ -274,6 +259,9 @@ int options_fit(struct options *o, struct buffer *problem)
 		return fit_recovery(o, problem);
 	}
 	rc = default_data(o, problem);
+	if (rc == 0) {
+		rc = options_secret_fit(o, problem);
+	}
 	if (rc == 0) {
 		rc = default_id(o, problem);
 	}

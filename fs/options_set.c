@@ -147,6 +147,7 @@ enum kind {
 	SET_TIMEOUT,
 	SET_SESSION,
 	SET_RATE,
+	SET_SECRET,
 	SET_INSECURE,
 	SET_NO_MOUNT,
 	SET_SOURCE,
@@ -172,6 +173,7 @@ static const struct {
 	{"timeout", "timeout", true, SET_TIMEOUT},
 	{"session-timeout", "session_timeout", true, SET_SESSION},
 	{"snapshot-rate", "snapshot_rate", true, SET_RATE},
+	{"secret", "secret", true, SET_SECRET},
 	{"insecure", "insecure", false, SET_INSECURE},
 	{"no-mount", NULL, false, SET_NO_MOUNT},
 	{NULL, "fsname", true, SET_SOURCE},
@@ -182,7 +184,7 @@ static const struct {
 static bool takes_path(enum kind kind)
 {
 	return kind == SET_DATA || kind == SET_RESTORE || kind == SET_SOURCE ||
-	       kind == SET_CONFIG;
+	       kind == SET_CONFIG || kind == SET_SECRET;
 }
 
 static uint32_t topic_of(enum kind kind)
@@ -224,6 +226,9 @@ static int set_word(struct options *o, enum kind kind, const char *value,
 		return set_session(&o->session_ms, value, problem);
 	case SET_RATE:
 		return set_rate(&o->snapshot_rate, value, problem);
+	case SET_SECRET:
+		replace(&o->secret_file, value);
+		return 0;
 	case SET_INSECURE:
 		o->insecure = true;
 		return 0;

@@ -21,6 +21,7 @@
 #include "fs/control/limit_text.h"
 #include "fs/control/member.h"
 #include "fs/control/served.h"
+#include "fs/new_secret.h"
 #include "fs/recover.h"
 
 enum {
@@ -71,6 +72,7 @@ static void print_help(const struct command *command)
 
 		print_usage(c->name, c->usage, c->help);
 	}
+	print_usage("secret", new_secret_usage, new_secret_help);
 	print_usage("recover", recover_usage, recover_help);
 	puts("\n"
 	     "  --data DIR      data folder of the daemon (/var/lib/raftfs;\n"
@@ -286,6 +288,11 @@ static int do_it(const struct arguments *a)
 		break;
 	case ARGUMENTS_HELP_RECOVER:
 		print_command_help("recover", recover_usage, recover_help);
+		break;
+	case ARGUMENTS_SECRET:
+		return new_secret(a->path);
+	case ARGUMENTS_HELP_SECRET:
+		print_command_help("secret", new_secret_usage, new_secret_help);
 		break;
 	case ARGUMENTS_VERSION:
 		puts("raftfsctl " RAFTFS_VERSION);

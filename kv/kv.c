@@ -198,6 +198,8 @@ static int prepare(const struct kv_config *config, const struct kv_below *below,
 	node.only_loopback = config->only_loopback;
 	node.repair = repair;
 	node.join = config->join;
+	node.secret = config->secret;
+	node.invitation = config->invitation;
 	node.client = &kv_client;
 	node.context = kv;
 	kv->flush_entries = below->flush_entries != 0 ? below->flush_entries

@@ -50,6 +50,8 @@ struct kv_config {
 	/* HOST:PORT of a member of the cluster to join. The node founds nothing
 	 * then. NULL: do not join. */
 	const char *join;
+	/* The secret of --secret, and that of an invitation; may be empty. */
+	struct bytes secret, invitation;
 	uint32_t timeout_ms;
 	uint32_t session_ms;
 	/* Bytes a second that are sent of snapshots; 0: as in limits.h. */
@@ -410,6 +412,11 @@ struct kv_status {
 	uint64_t session;    /* 0: none yet */
 	uint64_t proposals;  /* waiting or under way */
 	uint64_t bad_frames; /* connections closed for invalid data */
+	bool is_encrypted;
+	/* The members for which encryption waits, or "". */
+	char encryption_missing[256];
+	char pin[65]; /* of this node's key, in hex; "": it has none */
+	uint64_t untrusted_callers; /* refused for their key or secret */
 	/* Snapshots between nodes since the start. */
 	uint64_t snapshots_sent, snapshots_failed;
 	uint64_t snapshots_installed;

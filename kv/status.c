@@ -99,6 +99,11 @@ static void set_node(struct kv_status *s, const struct node_status *n,
 	s->last = n->raft.last;
 	s->log_bytes = n->log_bytes;
 	s->bad_frames = n->bad_frames;
+	s->is_encrypted = n->is_encrypted;
+	set_text(s->encryption_missing, sizeof s->encryption_missing,
+		 n->encryption_missing);
+	set_text(s->pin, sizeof s->pin, n->pin);
+	s->untrusted_callers = n->untrusted_callers;
 	s->snapshots_sent = n->snapshots.sent;
 	s->snapshots_failed = n->snapshots.failed;
 	s->snapshots_installed = n->snapshots.installed;

@@ -119,9 +119,15 @@ static bool is_recover(const char *word)
 	return strcmp(word, "recover") == 0;
 }
 
+static bool is_secret(const char *word)
+{
+	return strcmp(word, "secret") == 0;
+}
+
 static bool is_command(const char *word)
 {
-	return command_find(word) != NULL || is_recover(word);
+	return command_find(word) != NULL || is_recover(word) ||
+	       is_secret(word);
 }
 
 static int no_such_command(const char *word, struct buffer *problem)
@@ -348,6 +354,21 @@ static int parse_recover(struct arguments *a, char **words, int count,
 	return 0;
 }
 
+static int parse_secret(struct arguments *a, char **words, int count,
+			struct buffer *problem)
+{
+	a->action = ARGUMENTS_SECRET;
+	if (count > 0 && is_help(words[0])) {
+		a->action = ARGUMENTS_HELP_SECRET;
+	} else if (count > 0 && words[0][0] == '-') {
+		return wrong_behind(words[0], problem);
+	} else if (count > 1) {
+		return wrong(problem, "too many arguments: ", words[1]);
+	}
+	a->path = count > 0 ? words[0] : NULL;
+	return 0;
+}
+
 int arguments_parse(struct arguments *a, int argc, char **argv,
 		    struct buffer *problem)
 {
@@ -370,6 +391,9 @@ int arguments_parse(struct arguments *a, int argc, char **argv,
 	}
 	if (at >= argc) {
 		return wrong(problem, "no command given", "");
+	}
+	if (is_secret(argv[at])) {
+		return parse_secret(a, argv + at + 1, argc - at - 1, problem);
 	}
 	if (is_recover(argv[at])) {
 		return parse_recover(a, argv + at + 1, argc - at - 1, problem);

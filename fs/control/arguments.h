@@ -15,6 +15,8 @@ enum arguments_action {
 	ARGUMENTS_RECOVER, /* recover without a daemon, with `words` */
 	ARGUMENTS_HELP,	   /* show the help of `command`, or of all */
 	ARGUMENTS_HELP_RECOVER,
+	ARGUMENTS_SECRET, /* write a new secret to `path`, or to stdout */
+	ARGUMENTS_HELP_SECRET,
 	ARGUMENTS_VERSION,
 };
 

@@ -60,6 +60,12 @@ const struct command command_table[COMMAND_COUNT] = {
 			    .help = "show or change the members of the cluster",
 			    .words = true,
 			    .patience_s = SLOW_S},
+	[COMMAND_INVITE] = {.name = "invite",
+			    .usage = "ID [HOST:PORT] [--learner]",
+			    .help = "print the line with which a new node "
+				    "joins an encrypted cluster",
+			    .words = true,
+			    .patience_s = SLOW_S},
 	[COMMAND_TRANSFER] =
 		{.name = "transfer",
 		 .usage = "[ID]",

@@ -198,8 +198,11 @@ static void judge_listener(const struct kv_status *s, struct health *h)
 		if (m->self && m->address[0] != '\0' && s->listens[0] == '\0' &&
 		    s->elsewhere[0] == '\0') {
 			health_add(h, HEALTH_WARNING, "address",
-				   "start it again, with --insecure unless "
-				   "that is a loopback address",
+				   s->is_encrypted
+					   ? "start it again"
+					   : "start it again, with --insecure "
+					     "unless "
+					     "that is a loopback address",
 				   mem_printf("this node listens nowhere, but "
 					      "the cluster calls it at %s",
 					      m->address));

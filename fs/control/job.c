@@ -129,6 +129,7 @@ static const struct {
 	[COMMAND_LOCKS] = {job_locks, true},
 	[COMMAND_LIMITS] = {job_limits, true},
 	[COMMAND_MEMBER] = {job_members, false},
+	[COMMAND_INVITE] = {job_members, false},
 	[COMMAND_TRANSFER] = {job_members, false},
 	[COMMAND_LEVEL] = {job_members, false},
 	[COMMAND_SNAPSHOT] = {job_backup, true},

@@ -69,6 +69,25 @@ static int parse_level(const struct message_request *request, bool *list,
 	return *list ? 0 : -EINVAL;
 }
 
+static int parse_invite(const struct message_request *request,
+			struct member_change *change, struct buffer *problem)
+{
+	size_t count = request->word_count;
+
+	change->kind = MEMBER_INVITE;
+	change->stay = count > 0 &&
+		       strcmp(request->words[count - 1], "--learner") == 0;
+	count -= change->stay ? 1 : 0;
+	if (count < 1 || count > 2) {
+		buffer_printf(problem, "invite %s",
+			      command_table[COMMAND_INVITE].usage);
+		return -EINVAL;
+	}
+	change->name = request->words[0];
+	change->address = count > 1 ? request->words[1] : NULL;
+	return 0;
+}
+
 int member_parse(enum command_id command, const struct message_request *request,
 		 bool *list, struct member_change *change,
 		 struct buffer *problem)
@@ -79,6 +98,9 @@ int member_parse(enum command_id command, const struct message_request *request,
 	*change = (struct member_change){.kind = MEMBER_TRANSFER};
 	if (command == COMMAND_LEVEL) {
 		return parse_level(request, list, change, problem);
+	}
+	if (command == COMMAND_INVITE) {
+		return parse_invite(request, change, problem);
 	}
 	if (command == COMMAND_TRANSFER) {
 		if (request->word_count > 1) {

@@ -19,6 +19,7 @@ static const struct {
 	const char *command;
 } others[] = {
 	{"recover", "recover"},
+	{"secret", "secret"},
 	{"read", "get"},
 	{"cat", "get"},
 	{"put", "set"},

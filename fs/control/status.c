@@ -233,6 +233,21 @@ static void transfer_line(const struct kv_status *status, struct buffer *out)
 		      status->transfer[0] != 0 ? status->transfer : "none");
 }
 
+static void encrypted_line(const struct kv_status *status, struct buffer *out)
+{
+	buffer_printf(
+		out, "encrypted: %s%s%s\n", status->is_encrypted ? "yes" : "no",
+		status->encryption_missing[0] != 0 ? ", waiting for " : "",
+		status->encryption_missing);
+}
+
+static void pin_line(const struct kv_status *status, struct buffer *out)
+{
+	if (status->pin[0] != 0) {
+		buffer_printf(out, "pin: %s\n", status->pin);
+	}
+}
+
 /* For a field that the text shows together with another one. */
 static void no_line(const struct kv_status *status, struct buffer *out)
 {
@@ -325,6 +340,11 @@ static void print_fields(const struct kv_status *s, enum kv_reads reads,
 		{"session", NUMBER(s->session)},
 		{"proposals", NUMBER(s->proposals)},
 		{"bad_frames", NUMBER(s->bad_frames)},
+		{"encrypted", FLAG(s->is_encrypted), .text = encrypted_line},
+		{"encryption_missing", STRING(s->encryption_missing),
+		 .text = no_line},
+		{"pin", STRING(s->pin), .text = pin_line},
+		{"untrusted_callers", NUMBER(s->untrusted_callers)},
 		{"snapshots_sent", NUMBER(s->snapshots_sent)},
 		{"snapshots_failed", NUMBER(s->snapshots_failed)},
 		{"snapshots_installed", NUMBER(s->snapshots_installed)},

@@ -104,6 +104,26 @@ void admission_line(const struct wire_denied *denied, bool founded,
 			      name, cluster, own,
 			      founded ? " again" : " with --join", own, at);
 		return;
+	case WIRE_DENIED_UNINVITED:
+		buffer_printf(out,
+			      "%s has no valid invitation to cluster %s: it is "
+			      "missing, mistyped, withdrawn or of another "
+			      "cluster; run on a member: raftfsctl invite %s",
+			      own, cluster, own);
+		return;
+	case WIRE_DENIED_EXPIRED:
+		buffer_printf(out,
+			      "the invitation of %s has expired; run on a "
+			      "member: raftfsctl invite %s",
+			      own, own);
+		return;
+	case WIRE_DENIED_USED:
+		buffer_printf(out,
+			      "the invitation was used already: %s is a "
+			      "member; if it has lost its data, run on a "
+			      "member: raftfsctl member replace %s %s %s",
+			      own, own, own, at);
+		return;
 	case WIRE_DENIED_COPY:
 		buffer_printf(out, "node %s runs already, as %s says", own,
 			      name);

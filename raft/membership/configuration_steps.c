@@ -74,7 +74,9 @@ static int check_addresses(const struct wire_config *c,
 			   const struct wire_change *change,
 			   struct buffer *problem)
 {
-	if (!address_is_callable(change->address)) {
+	bool is_given = change->address[0] != 0; /* INVITE needs none */
+
+	if (is_given && !address_is_callable(change->address)) {
 		buffer_printf(problem,
 			      "%s is not an address where others can reach %s: "
 			      "give its machine's address",
@@ -85,10 +87,11 @@ static int check_addresses(const struct wire_config *c,
 		const struct wire_member *m = &c->members[i];
 
 		if (strcmp(m->name, change->name) == 0 ||
-		    strcmp(m->name, change->old) == 0) {
+		    strcmp(m->name, change->old) == 0 ||
+		    (m->standing == WIRE_INVITED && m->address[0] == 0)) {
 			continue;
 		}
-		if (strcmp(m->address, change->address) == 0) {
+		if (is_given && strcmp(m->address, change->address) == 0) {
 			buffer_printf(problem, "%s is the address of %s",
 				      change->address, m->name);
 			return STATUS_EXISTS;
@@ -99,8 +102,9 @@ static int check_addresses(const struct wire_config *c,
 				      "%s has no address where others can "
 				      "reach it: run raftfsctl member address "
 				      "%s HOST:PORT; if it is not listening "
-				      "yet, also restart it with --insecure",
-				      m->name, m->name);
+				      "yet, also restart it%s",
+				      m->name, m->name,
+				      c->serial > 0 ? "" : " with --insecure");
 			return STATUS_INVALID;
 		}
 	}
@@ -116,6 +120,7 @@ static int invite(struct wire_config *c, const struct wire_change *change,
 		.stay = old != NULL && old->standing == WIRE_LEARNER
 				? old->stay
 				: change->stay,
+		.invitation = change->invitation,
 	};
 	int rc = check_addresses(c, change, problem);
 
@@ -151,7 +156,7 @@ static void describe_existing(const struct wire_config *c,
 		      : m->standing == WIRE_LEARNER  ? "a learner"
 		      : m->standing == WIRE_OUTGOING ? "a member"
 						     : "a voter");
-	if (m->standing == WIRE_INVITED) {
+	if (m->standing == WIRE_INVITED && m->address[0] != 0) {
 		buffer_printf(problem, " at %s", m->address);
 	}
 	if (m->standing == WIRE_INVITED || old != NULL) {
@@ -173,6 +178,32 @@ static int add(struct wire_config *c, const struct wire_change *change,
 	}
 	describe_existing(c, m, problem);
 	return STATUS_EXISTS;
+}
+
+/* A renewal changes the secret and, if one is given, the address. */
+static int add_or_renew(struct wire_config *c, const struct wire_change *change,
+			struct buffer *problem)
+{
+	struct wire_member *m = at(c, config_invited(c, change->name));
+	int rc;
+
+	if (m == NULL) {
+		return add(c, change, problem);
+	}
+	if (change->stay && !m->stay) {
+		describe_existing(c, m, problem);
+		return STATUS_EXISTS;
+	}
+	if (change->address[0] != 0 &&
+	    strcmp(change->address, m->address) != 0) {
+		rc = check_addresses(c, change, problem);
+		if (rc != 0) {
+			return rc;
+		}
+		name_copy(m->address, sizeof m->address, change->address);
+	}
+	m->invitation = change->invitation;
+	return 0;
 }
 
 static struct wire_member *find(struct wire_config *c, const char *name,
@@ -332,6 +363,8 @@ int config_change(struct wire_config *c, const struct wire_change *change,
 	switch (change->kind) {
 	case MEMBER_ADD:
 		return add(c, change, problem);
+	case MEMBER_INVITE:
+		return add_or_renew(c, change, problem);
 	case MEMBER_PROMOTE:
 		return promote(c, change, problem);
 	case MEMBER_REMOVE:
@@ -356,6 +389,11 @@ bool config_shows(const struct wire_config *c, const struct wire_change *change)
 {
 	const struct wire_member *m = config_named(c, change->name);
 
+	if (change->invitation.expires_s != 0 && m != NULL &&
+	    m->standing == WIRE_INVITED) {
+		return memcmp(m->invitation.secret, change->invitation.secret,
+			      INVITATION_SECRET_BYTES) == 0;
+	}
 	switch (change->kind) {
 	case MEMBER_ADD:
 	case MEMBER_ADDRESS:
@@ -375,6 +413,7 @@ bool config_shows(const struct wire_config *c, const struct wire_change *change)
 		return c->held;
 	case MEMBER_LEVEL_AUTO:
 		return !c->held;
+	case MEMBER_INVITE:
 	case MEMBER_LEVEL_NOW: /* only the leader knows */
 	case MEMBER_TRANSFER:
 		break;
@@ -396,6 +435,7 @@ int config_bind(struct wire_config *c, const char *name, raft_id id)
 		return STATUS_EXISTS;
 	}
 	m->id = id;
+	m->invitation = (struct wire_invitation){0};
 	m->standing = WIRE_LEARNER;
 	old = config_of(c, m->replaces);
 	if (old != NULL && old->standing == WIRE_LEARNER) {

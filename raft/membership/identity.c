@@ -22,7 +22,7 @@
 enum {
 	FILE_KIND = 1,
 	LINE_BYTES_MAX = 128,
-	FILE_BYTES_MAX = FRAME_HEADER_BYTES + WIRE_CONFIG_BYTES_MAX + 512
+	FILE_BYTES_MAX = FRAME_HEADER_BYTES + 2 * WIRE_CONFIG_BYTES_MAX + 512
 };
 
 void random_bytes(void *data, size_t size)
@@ -83,6 +83,9 @@ void identity_found(struct identity *id, struct bytes record,
 	CHECK(!id->founded && record.size <= sizeof id->record);
 	id->founded = true;
 	id->founding = *founding;
+	if (founding->serial > 0) {
+		id->pinned = *founding;
+	}
 	memcpy(id->record, record.data, record.size);
 	id->record_size = record.size;
 	id->level = founding->level > id->level ? founding->level : id->level;
@@ -115,12 +118,15 @@ static int decode(struct bytes body, struct identity *id)
 	pb_istream_t stream = pb_istream_from_buffer(body.data, body.size);
 	struct wire_config founding;
 	struct bytes record;
+	struct codec_slice pinned;
 	const struct wire_member *self;
 
+	codec_take(&message.pinned, &pinned, body);
 	if (!pb_decode(&stream, raft_Identity_fields, &message) ||
 	    !name_valid(message.name) || message.id == 0 || message.boot == 0) {
 		return STATUS_CORRUPT;
 	}
+	message.level &= ~(uint32_t)LEVEL_ENCRYPTED;
 	*id = (struct identity){
 		.self = message.id,
 		.boot = message.boot,
@@ -142,6 +148,10 @@ static int decode(struct bytes body, struct identity *id)
 	identity_found(id, record, &founding);
 	id->log_begun = message.log_begun;
 	id->joined = message.joined;
+	if (pinned.found.size > 0 &&
+	    wire_decode_config(pinned.found, &id->pinned) != 0) {
+		return STATUS_CORRUPT;
+	}
 	return 0;
 }
 
@@ -219,9 +229,19 @@ int identity_load(struct disk *disk, uint32_t newest, struct identity *id,
 static void encode(struct buffer *out, const struct identity *id)
 {
 	raft_Identity message = raft_Identity_init_zero;
+	struct buffer pinned = {0};
+	struct bytes pinned_bytes;
 	size_t start;
 
-	if (id->level > LEVEL_FIRST) { /* I4 */
+	if (id->pinned.serial > 0) { /* I5 */
+		buffer_printf(out, NEEDS);
+		level_needs(id->level > LEVEL_TLS ? id->level : LEVEL_TLS, out);
+		buffer_printf(out, " with TLS\n");
+		message.level = id->level | LEVEL_ENCRYPTED;
+		wire_encode_config(&pinned, &id->pinned);
+		pinned_bytes = buffer_bytes(&pinned);
+		codec_give(&message.pinned, &pinned_bytes);
+	} else if (id->level > LEVEL_FIRST) { /* I4 */
 		buffer_printf(out, NEEDS);
 		level_needs(id->level, out);
 		buffer_printf(out, "\n");
@@ -236,7 +256,8 @@ static void encode(struct buffer *out, const struct identity *id)
 	message.founding.size = (pb_size_t)id->record_size;
 	memcpy(message.founding.bytes, id->record, id->record_size);
 
-	codec_encode(out, raft_Identity_fields, &message, raft_Identity_size);
+	codec_encode(out, raft_Identity_fields, &message, FILE_BYTES_MAX);
+	buffer_deinit(&pinned);
 	frame_seal(out, start, FILE_KIND, 0);
 	CHECK(out->size <= FILE_BYTES_MAX);
 }

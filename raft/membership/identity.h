@@ -17,6 +17,9 @@
  *   I4  From level 2 on, a line of text before the frame names the release that
  *       is needed. Releases that do not know the level refuse the file before
  *       they change anything. Release 0.1.0 reports an unknown version.
+ *   I5  Once the file has pins, it always has, and builds without TLS refuse it
+ *       as in I4. The pins are kept here because the log is no safe source: a
+ *       repair empties it, and a new member replays it from before the pins.
  *
  * Plain memory. One thread at a time. */
 #ifndef RAFT_MEMBERSHIP_IDENTITY_H
@@ -42,6 +45,9 @@ struct identity {
 	struct wire_config founding;	       /* once founded */
 	uint8_t record[WIRE_CONFIG_BYTES_MAX]; /* `founding`, encoded */
 	size_t record_size;
+	/* The newest configuration with pins that is known to be committed. Its
+	 * serial is 0 if the cluster is not encrypted. */
+	struct wire_config pinned;
 };
 
 /* Lock the folder until *fd is closed. Creates the lock file if necessary.

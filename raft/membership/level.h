@@ -33,11 +33,16 @@ enum {
 	LEVEL_LANES = 2,  /* a build that knows this level also has lane.h */
 	LEVEL_LEASES = 3, /* nodes ask for read leases (raft/lease.h) */
 	LEVEL_TRACES = 3, /* a build that knows this level can be traced */
+	LEVEL_TLS = 3,	  /* the release of this level is the first with TLS */
 	LEVEL_RELEASE_BYTES = 31, /* of a release's name */
 	/* A flag in the field `level` of an encoded configuration: the level
 	 * must not rise. It has no field of its own because a leader of release
 	 * 0.1.0 passes on only the fields that it knows. */
 	LEVEL_HELD = 1 << 16,
+	/* Another such flag, also in the file `identity`: the cluster is
+	 * encrypted. A build without TLS takes it for an unknown level, and so
+	 * cannot drop the pins. */
+	LEVEL_ENCRYPTED = 1 << 17,
 };
 
 /* The range of levels that a build knows. */

@@ -32,6 +32,10 @@ enum member_change_kind {
 	MEMBER_LEVEL_NOW = 8,
 	MEMBER_LEVEL_HOLD = 9,	/* the level must not rise */
 	MEMBER_LEVEL_AUTO = 10, /* the level may rise again */
+
+	/* Like MEMBER_ADD, only in an encrypted cluster. The address may be
+	 * NULL, and an earlier invitation of that name is renewed. */
+	MEMBER_INVITE = 11,
 };
 
 /* The texts are borrowed for the call. "" means the same as NULL. */
@@ -39,8 +43,8 @@ struct member_change {
 	enum member_change_kind kind;
 	const char *name;
 	const char *old;     /* REPLACE; else NULL */
-	const char *address; /* ADD, REPLACE, ADDRESS; else NULL */
-	bool stay;	     /* ADD: it remains a learner */
+	const char *address; /* ADD, INVITE, REPLACE, ADDRESS; else NULL */
+	bool stay;	     /* ADD, INVITE: it remains a learner */
 };
 
 #endif

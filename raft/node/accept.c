@@ -32,7 +32,7 @@ void accept_bad(struct node *n, const char *who, const char *why)
 	n->links.bad_frames_logged_at = now;
 }
 
-static void caller_text(const struct conn *c, char *text, size_t size)
+void accept_caller_text(const struct conn *c, char *text, size_t size)
 {
 	const struct peer *p = c->peer;
 	struct sockaddr_storage from;
@@ -77,7 +77,7 @@ static void on_closed(struct conn *c, int status, const char *why)
 	n->loop.dirty = true;
 	if (status == STATUS_MALFORMED || status == STATUS_CORRUPT ||
 	    status == STATUS_VERSION || status == STATUS_INVALID) {
-		caller_text(c, who, sizeof who);
+		accept_caller_text(c, who, sizeof who);
 		accept_bad(n, who, why);
 	}
 }
@@ -177,11 +177,25 @@ void accept_deny(struct node *n, struct conn *c, const struct wire_hello *hello,
 	}
 }
 
-static void hand_config(struct node *n, struct conn *c)
+/* The caller takes its first pins from this configuration, so these must be
+ * committed. It is not told the invitations of others. */
+static void hand_config(struct node *n, struct conn *c, const char *name)
 {
+	struct wire_config *config = &n->scratch.draft;
 	size_t start;
 
-	wire_encode_config(conn_frame(c, &start), &n->configs.now);
+	if (n->configs.now.serial != n->identity.pinned.serial) {
+		conn_close(c, STATUS_ENDED, "it is to call again");
+		return;
+	}
+	*config = n->configs.now;
+	for (size_t i = 0; i < config->count; i++) {
+		if (strcmp(config->members[i].name, name) != 0) {
+			config->members[i].invitation =
+				(struct wire_invitation){0};
+		}
+	}
+	wire_encode_config(conn_frame(c, &start), config);
 	conn_send(c, start, WIRE_JOIN);
 	conn_flush(c);
 }
@@ -222,7 +236,7 @@ static void admit(struct node *n, struct conn *c,
 		return;
 	case ADMIT_JOIN:
 		/* The caller closes the connection, or it expires. */
-		hand_config(n, c);
+		hand_config(n, c, hello->name);
 		return;
 	case ADMIT_DENIED:
 		accept_deny(n, c, hello, denial);
@@ -259,6 +273,9 @@ static void on_hello(struct node *n, struct conn *c, const struct frame *frame)
 		conn_close(c, STATUS_MALFORMED, "not a HELLO");
 		return;
 	}
+	if (!authenticate_caller(n, c, hello)) {
+		return;
+	}
 	rc = founding_judge(&self, hello, NULL, &problem);
 	copy = rc == 0 && is_copy(n, hello);
 	if (rc == 0 && !copy && outlived(n, hello)) {
@@ -266,7 +283,7 @@ static void on_hello(struct node *n, struct conn *c, const struct frame *frame)
 		buffer_printf(&problem, "an earlier start of %s", hello->name);
 	}
 	if (rc != STATUS_INVALID) {
-		peer_hello(n, c, hello->name, hello->id);
+		hello_send(n, c, hello->name, hello->id);
 		conn_flush(c);
 	}
 	if (rc != 0) {
@@ -359,6 +376,26 @@ static void on_frame(struct conn *c, const struct frame *frame)
 
 /* --- The listener --------------------------------------------------------- */
 
+static struct tls_context *on_handshake(struct conn *c)
+{
+	struct node *n = c->owner;
+
+	return strangers_take_handshake(&n->links.strangers, c)
+		       ? n->encryption.tls
+		       : NULL;
+}
+
+/* If new callers were refused instead, idle ones could keep members out. */
+static void make_room(struct links *links)
+{
+	struct conn *victim =
+		strangers_victim(links->accepted, links->accepted_count);
+
+	if (victim != NULL) {
+		conn_close(victim, STATUS_FULL, "too many connections");
+	}
+}
+
 static void on_connection(uv_stream_t *listener, int status)
 {
 	static const struct conn_ops ops = {on_frame, on_closed};
@@ -374,11 +411,16 @@ static void on_connection(uv_stream_t *listener, int status)
 		conn_close(c, STATUS_IO, "cannot accept");
 		return;
 	}
+	if (n->links.accepted_count == ACCEPTED_MAX) {
+		make_room(&n->links);
+	}
 	if (n->links.accepted_count == ACCEPTED_MAX || n->ending.failed) {
 		conn_close(c, STATUS_FULL, "too many connections");
 		return;
 	}
 	n->links.accepted[n->links.accepted_count++] = c;
+	strangers_arrive(&n->links.strangers, c);
+	c->handshake = on_handshake;
 	conn_begin(c);
 }
 
@@ -397,8 +439,8 @@ void accept_listen(struct node *n)
 	CHECK(uv_tcp_open(&n->listener.tcp, n->listener.fd) == 0);
 	n->listener.fd = -1; /* it belongs to the handle now */
 	n->listener.listening = true;
-	CHECK(uv_listen((uv_stream_t *)&n->listener.tcp, 128, on_connection) ==
-	      0);
+	CHECK(uv_listen((uv_stream_t *)&n->listener.tcp, SOMAXCONN,
+			on_connection) == 0);
 }
 
 /* Silence is counted in sweeps, not in time. A process that was stopped for a
@@ -407,6 +449,7 @@ void accept_sweep(struct node *n)
 {
 	size_t i = 0;
 
+	strangers_sweep(&n->links.strangers);
 	while (i < n->links.accepted_count) {
 		struct conn *c = n->links.accepted[i];
 		unsigned most =

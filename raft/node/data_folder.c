@@ -17,7 +17,7 @@
  * those left by a start that was interrupted or refused. */
 static const char *const before[] = {
 	"lost+found",	  "lock",    "identity.new",  "raftfs.log",
-	"raftfs.log.old", "control", "reserve-trial",
+	"raftfs.log.old", "control", "reserve-trial", "key.new",
 };
 /* Names that exist later. One that ends in '-' or '.' is a prefix. */
 static const char *const ours[] = {
@@ -25,7 +25,7 @@ static const char *const ours[] = {
 	"reserve",    "reserve-", "state",     "state-",   "state.",
 	"snapshot-",  "incoming", "incoming.", "saving",   "saving.",
 	"unfinished", "notes",	  "repair",    "repair.",  "damaged",
-	"damaged.",   "log.",
+	"damaged.",   "log.",	  "key",
 };
 /* Names that do not belong to a node, or that are removed last. */
 static const char *const kept[] = {

@@ -546,6 +546,7 @@ static void settle(struct node *n)
 	n->loop.dirty = false;
 	tick(n);
 	if (n->core != NULL) {
+		encryption_turn(n);
 		if (n->links.outdated) {
 			peers_follow(n);
 		}

@@ -37,7 +37,7 @@ static void log_members(const struct wire_config *c)
 	buffer_deinit(&text);
 }
 
-static int propose(struct node *n, const struct wire_config *draft)
+static int propose(struct node *n, struct wire_config *draft)
 {
 	struct raft_members members;
 	struct buffer record = {0};
@@ -48,6 +48,7 @@ static int propose(struct node *n, const struct wire_config *draft)
 	if (!level_raise_admits(n, draft->level)) {
 		return STATUS_NOT_READY;
 	}
+	encryption_complete(n, draft);
 	config_members(draft, &members);
 	wire_encode_config(&record, draft);
 	n->scratch.change = entry_new(ENTRY_MEMBERS, record.data, record.size);
@@ -128,6 +129,21 @@ static struct wire_config *draft_of(struct node *n, bool *begun)
 	return &n->scratch.draft;
 }
 
+/* Is p connected under an invited name, and is an address known for it? Its
+ * invitation must have been checked against the configuration in force. */
+static bool is_invited(const struct node *n, const struct peer *p)
+{
+	const struct wire_member *m;
+
+	if (!p->guest || p->in == NULL ||
+	    p->in->trust.serial != n->configs.now.serial) {
+		return false;
+	}
+	m = config_invited(&n->configs.now, p->member.name);
+	return m != NULL &&
+	       (m->address[0] != 0 || address_is_callable(p->member.address));
+}
+
 /* Bind invited nodes that have connected to their invitation. The connection of
  * a guest that was a member before may still look open after its machine is
  * gone. So the guest must connect again first. */
@@ -139,8 +155,7 @@ static bool bind_callers(struct node *n, bool *begun)
 		const struct peer *p = n->links.peers[i];
 		const char *name = p->member.name;
 
-		if (!p->guest || p->in == NULL ||
-		    config_invited(&n->configs.now, name) == NULL) {
+		if (!is_invited(n, p)) {
 			continue;
 		}
 		if (p->stale) {
@@ -514,6 +529,7 @@ static void do_due(struct node *n)
 	dismiss(n);
 	if (!n->configs.now.joint &&
 	    (bind_callers(n, &begun) || promote_learners(n, &begun) ||
+	     encryption_due(n, &n->scratch.draft) ||
 	     level_raise_due(n, &n->scratch.draft))) {
 		(void)propose(n, &n->scratch.draft);
 	}

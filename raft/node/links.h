@@ -11,6 +11,7 @@
 #include "raft/membership/founding.h"
 #include "raft/node/node.h"
 #include "raft/node/restored_machine.h"
+#include "raft/node/strangers.h"
 #include "raft/transport/connection.h"
 #include "raft/transport/wire.h"
 
@@ -94,8 +95,9 @@ struct peer {
 	bool up_logged; /* that this connection is up has been logged */
 	/* When a problem was last logged since the link was proven; 0: none. */
 	raft_ms problem_logged_at;
-	bool batched;	/* the current batch has entries of this peer */
-	bool repairing; /* as it last reported */
+	bool batched;	 /* the current batch has entries of this peer */
+	bool repairing;	 /* as it last reported */
+	bool offers_tls; /* as it has just answered without TLS */
 	struct greeted greeted;
 	struct levels levels; /* that its release knows; 0: not reported yet */
 	char release[LEVEL_RELEASE_BYTES + 1];
@@ -112,6 +114,7 @@ struct links {
 	size_t peer_count;
 	struct conn *accepted[ACCEPTED_MAX];
 	size_t accepted_count;
+	struct strangers strangers;
 	bool outdated; /* the links must follow a new configuration */
 	bool seeded;   /* it is known who answers at --join */
 	raft_ms denied_logged_at;   /* when a refused caller was last logged */
@@ -176,8 +179,6 @@ void peer_sweep(struct peer *p); /* has the link been up for long enough? */
 /* Keep bulk data from delaying other messages on c, if the other side supports
  * that (conn_share). */
 void peer_share(struct node *n, struct conn *c, const struct wire_hello *hello);
-void peer_hello(struct node *n, struct conn *c, const char *target,
-		raft_id target_id);
 /* Store what the HELLO says about the peer's release and log. */
 void peer_greets(struct peer *p, const struct wire_hello *hello);
 void peer_note(struct peer *p, const char *problem);
@@ -186,6 +187,14 @@ void peer_note(struct peer *p, const char *problem);
  * then fails, unless it has ever had a leader. */
 void peer_is_foreign(struct peer *p, const char *problem);
 void peer_hand_on(struct peer *p); /* send the founding record if it needs it */
+
+/* hello.c */
+
+/* Return the address that others use for this node: the one that the cluster
+ * has, or the one on which it listens. "": there is none. */
+const char *hello_address(const struct node *n);
+void hello_send(struct node *n, struct conn *c, const char *target,
+		raft_id target_id);
 
 /* accept.c */
 void accept_init(struct node *n);
@@ -196,6 +205,8 @@ bool accept_decides(const struct node *n);
  * connection. */
 void accept_deny(struct node *n, struct conn *c, const struct wire_hello *hello,
 		 enum wire_denial reason);
+/* Write the name of the peer that has called, or else its address. */
+void accept_caller_text(const struct conn *c, char *text, size_t size);
 void accept_sweep(struct node *n);
 void accept_flush(struct node *n);
 void accept_stop(struct node *n);

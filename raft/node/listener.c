@@ -147,11 +147,13 @@ static int bind_to(struct node *n, const char *address, struct buffer *problem)
 	int rc = STATUS_NOT_FOUND;
 
 	if (reach == LOCAL_NETWORK) {
-		buffer_printf(problem,
-			      "the cluster has this node at %s, which is open "
-			      "to the network and not encrypted; use "
-			      "--insecure if that network is trusted",
-			      address);
+		buffer_printf(
+			problem,
+			"the cluster has this node at %s, which is open "
+			"to the network and not encrypted; use "
+			"--insecure if that network is trusted, and add "
+			"--secret FILE on each node to encrypt the cluster",
+			address);
 		return STATUS_DENIED;
 	}
 	if (reach == LOCAL_UNKNOWN) {

@@ -63,6 +63,10 @@ void node_alone(struct node *n, uint32_t level, const char *address,
 	}
 	m->id = id.self;
 	m->standing = WIRE_VOTER;
+	if (n->identity.pinned.serial > 0) {
+		config.serial = 1;
+		m->pin = n->encryption.key.pin;
+	}
 	buffer_reset(record);
 	wire_encode_config(record, &config);
 	identity_join(&id, buffer_bytes(record), &config);
@@ -94,6 +98,9 @@ int node_begin_alone(struct node *n, struct raft_pos pos,
 {
 	int rc = node_reset(n, pos, problem);
 
+	if (rc == 0 && n->identity.pinned.serial > 0) {
+		rc = encryption_save_key(n, problem);
+	}
 	if (rc != 0) {
 		return rc;
 	}

@@ -27,6 +27,21 @@
 
 /* --- Requests of this node ------------------------------------------------ */
 
+/* The secret is drawn here and not by the leader, so that a request which is
+ * sent again stays the same (X2). */
+static void add_invitation(struct wire_change *change)
+{
+	struct wire_invitation *invitation = &change->invitation;
+
+	invitation->takes_shared_secret =
+		change->kind == MEMBER_ADD || change->kind == MEMBER_REPLACE;
+	if (invitation->takes_shared_secret || change->kind == MEMBER_INVITE) {
+		random_bytes(invitation->secret, sizeof invitation->secret);
+		invitation->expires_s =
+			clock_wall_ns() / 1000000000 + LIMIT_INVITATION_S;
+	}
+}
+
 void member_request_add(struct node *n, const struct wire_change *change)
 {
 	struct request *r = &n->requests.at[n->requests.count];
@@ -36,6 +51,13 @@ void member_request_add(struct node *n, const struct wire_change *change)
 				   "too many changes are under way");
 		return;
 	}
+	if (change->kind == MEMBER_INVITE && n->identity.pinned.serial == 0) {
+		n->client->changed(n->context, change->ticket, STATUS_INVALID,
+				   "this node is in no encrypted cluster: "
+				   "start each member with --secret FILE, or "
+				   "use raftfsctl member add");
+		return;
+	}
 	*r = (struct request){
 		.change = *change,
 		.until = clock_ms() + CHANGE_MS,
@@ -43,6 +65,9 @@ void member_request_add(struct node *n, const struct wire_change *change)
 	if (change->kind == MEMBER_REMOVE &&
 	    config_successor(&n->configs.now, change->name) != NULL) {
 		r->change.kind = MEMBER_UNINVITE;
+	}
+	if (n->identity.pinned.serial > 0) {
+		add_invitation(&r->change);
 	}
 	n->requests.count++;
 	n->loop.dirty = true;
@@ -112,6 +137,25 @@ static void describe_promoted_later(const struct wire_member *m,
 						  : "caught up");
 }
 
+static void describe_invitation(const struct wire_change *change,
+				const char *from, struct buffer *out)
+{
+	struct invitation invitation;
+
+	name_copy(invitation.name, sizeof invitation.name, change->name);
+	name_copy(invitation.address, sizeof invitation.address,
+		  from != NULL ? from : "HOST:PORT");
+	memcpy(invitation.secret, change->invitation.secret,
+	       sizeof invitation.secret);
+	if (change->kind != MEMBER_INVITE) {
+		buffer_printf(out, "%s is invited; start it within an hour: ",
+			      change->name);
+	}
+	buffer_printf(out, "raftfs --join ");
+	invitation_print(&invitation, out);
+	buffer_printf(out, " /mnt/raftfs");
+}
+
 /* If a node with this name has lost its data, it can be started with the same
  * options as before. from is the address of this node, or NULL. */
 static void describe_invited(const struct wire_change *change, const char *from,
@@ -122,6 +166,10 @@ static void describe_invited(const struct wire_change *change, const char *from,
 	bool open = (from != NULL && !address_is_loopback(from)) ||
 		    !address_is_loopback(change->address);
 
+	if (change->invitation.expires_s != 0) {
+		describe_invitation(change, from, out);
+		return;
+	}
 	buffer_printf(out,
 		      "%s is invited; start it%s: raftfs --id %s%s --join %s "
 		      "...",
@@ -140,7 +188,8 @@ static void describe_unheard(const struct node *n,
 			out,
 			"; but first start %s again%s: it is not listening yet",
 			own->name,
-			address_is_loopback(own->address)
+			address_is_loopback(own->address) ||
+					n->identity.pinned.serial > 0
 				? ""
 				: ", with --insecure");
 	}
@@ -182,6 +231,7 @@ static bool shows(struct node *n, const struct request *r, struct buffer *out)
 	}
 	switch (change->kind) {
 	case MEMBER_ADD:
+	case MEMBER_INVITE:
 	case MEMBER_REPLACE:
 		describe_invited(
 			change,

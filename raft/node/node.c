@@ -41,6 +41,7 @@ static void free_node(struct node *n)
 		/* Only now may another process begin. */
 		close(n->files.lock_fd);
 	}
+	encryption_deinit(&n->encryption);
 	inbox_deinit(&n->inbox);
 	CHECK(pthread_mutex_destroy(&n->repair.mutex) == 0);
 	CHECK(pthread_mutex_destroy(&n->published.mutex) == 0);
@@ -78,6 +79,7 @@ int node_open(const struct node_config *config, struct node **node,
 	n->files.lock_fd = n->listener.fd = -1;
 	n->options.logs_steps = getenv("RAFTFS_TRACE") != NULL;
 	inbox_init(&n->inbox);
+	encryption_init(&n->encryption, config);
 	CHECK(pthread_mutex_init(&n->published.mutex, NULL) == 0);
 	CHECK(pthread_mutex_init(&n->repair.mutex, NULL) == 0);
 	n->repair.enabled = config->repair;

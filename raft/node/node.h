@@ -114,6 +114,9 @@ struct node_config {
 	/* HOST:PORT of a member of the cluster to join, instead of peers. It
 	 * has no effect once the node has joined. NULL: do not join. */
 	const char *join;
+	/* The secret of --secret, and that of an invitation. They are copied and
+	 * may be empty (encryption.h). */
+	struct bytes secret, invitation;
 	/* 0: as in limits.h. */
 	uint32_t heartbeat_ms, election_ms, disk_stall_ms;
 	/* For simulations, which use small values: size of a segment file,
@@ -167,6 +170,9 @@ bool node_knows_level(const struct node *node, uint32_t level,
 MUST_USE int node_name_in(const char *data,
 			  char name[LIMIT_NODE_NAME_BYTES + 1],
 			  struct buffer *problem);
+/* Would a node that opens this data folder require TLS of every caller?
+ * has_secret: it would be given a secret or an invitation. */
+bool node_will_encrypt(const char *data, bool has_secret);
 /* Check the options, lock the data folder, read or create it, recover the log
  * and bind the listener. No thread runs yet. On failure nothing has changed,
  * and problem receives one line for the user.
@@ -378,6 +384,11 @@ struct node_status {
 	char damage[512]; /* why this node is being repaired; "": it is not */
 	uint64_t log_bytes;
 	uint64_t bad_frames;
+	bool is_encrypted;
+	/* The members for which encryption waits, or "". */
+	char encryption_missing[256];
+	char pin[65]; /* of this node's key, in hex; "": it has none */
+	uint64_t untrusted_callers;
 	/* The node to which the leader hands over, or "". */
 	char transfer[LIMIT_NODE_NAME_BYTES + 1];
 	struct node_snapshots snapshots;

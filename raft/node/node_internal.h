@@ -36,6 +36,7 @@
 #include "raft/membership/identity.h"
 #include "raft/node/damage.h"
 #include "raft/node/data_folder.h"
+#include "raft/node/encryption.h"
 #include "raft/node/event_loop.h"
 #include "raft/node/inbox.h"
 #include "raft/node/links.h"
@@ -173,6 +174,7 @@ struct node {
 	raft_ms now;
 	struct node_ending ending;
 	struct links links;
+	struct encryption encryption;
 	struct node_contact contact;
 	struct node_scratch scratch;
 
@@ -219,8 +221,7 @@ void start_try_founding(struct node *n);
 void start_on_found(struct node *n, struct conn *c, struct peer *p,
 		    struct bytes record);
 /* The peer p has sent a JOIN over c. */
-void start_on_join(struct node *n, struct conn *c, struct peer *p,
-		   struct bytes record);
+void start_on_join(struct node *n, struct conn *c, struct peer *p);
 /* A DENIED has arrived over c. p is the peer that was dialled, or NULL if the
  * other side had dialled. */
 void start_on_denied(struct node *n, struct conn *c, struct peer *p);

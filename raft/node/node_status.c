@@ -348,6 +348,7 @@ void node_status_publish(struct node *n)
 			  ? peers_name_of(n, n->raft.transfer_target)
 			  : "");
 	level_raise_publish(n, s);
+	encryption_publish(n, s);
 	snap_status(n, &s->snapshots);
 	s->member_count = count;
 	for (size_t i = 0; i < count; i++) {

@@ -189,6 +189,7 @@ static void found_alone(struct node *n)
 	}
 	random_bytes(cluster, sizeof cluster);
 	founding_make(&n->founding, cluster, &founding);
+	encryption_found(n, &founding);
 	wire_encode_config(&record, &founding);
 	identity_found(&n->identity, buffer_bytes(&record), &founding);
 	buffer_deinit(&record);
@@ -302,6 +303,9 @@ int open_data(struct node *n, const char *name, struct buffer *problem)
 	}
 	if (rc == 0) {
 		rc = check_new(n, problem);
+	}
+	if (rc == 0) {
+		rc = encryption_open(n, problem);
 	}
 	if (rc != 0) {
 		return rc;

@@ -50,23 +50,10 @@ void peer_note(struct peer *p, const char *problem)
 	}
 }
 
-/* Return the address that others use for this node: the one that the cluster
- * has, or the one on which it listens. */
-static const char *own_address(const struct node *n)
-{
-	const struct wire_member *own = peers_own(n);
-
-	if (own != NULL && address_is_callable(own->address)) {
-		return own->address;
-	}
-	return address_is_callable(n->listener.wanted) ? n->listener.wanted
-						       : "";
-}
-
 void peer_is_foreign(struct peer *p, const char *problem)
 {
 	struct node *n = p->node;
-	const char *address = own_address(n);
+	const char *address = hello_address(n);
 	size_t others = 0, foreign = 0;
 	char own[33], line[512];
 
@@ -121,6 +108,14 @@ static void peer_retry(struct peer *p, const char *why)
 
 /* --- Dialling ------------------------------------------------------------- */
 
+static void on_ready(struct conn *c)
+{
+	struct peer *p = c->peer;
+
+	hello_send(p->node, c, p->seed ? "" : p->member.name,
+		   p->node->identity.founded ? p->member.id : 0);
+}
+
 static void on_connected(uv_connect_t *connect, int status)
 {
 	struct conn *c = connect->data;
@@ -135,12 +130,7 @@ static void on_connected(uv_connect_t *connect, int status)
 	}
 	p->state = PEER_GREETING;
 	arm(p, LINK_LIMIT_MS);
-	conn_begin(c);
-	if (!c->closing) {
-		peer_hello(p->node, c, p->seed ? "" : p->member.name,
-			   p->node->identity.founded ? p->member.id : 0);
-		conn_flush(c);
-	}
+	conn_call(c, authenticate_dial(p), on_ready);
 }
 
 static void connect_to(struct peer *p)
@@ -285,43 +275,6 @@ void peer_soon(struct peer *p)
 
 /* --- Greeting ------------------------------------------------------------- */
 
-void peer_hello(struct node *n, struct conn *c, const char *target,
-		raft_id target_id)
-{
-	const struct identity *id = &n->identity;
-	bool joining = target[0] == 0;
-	struct wire_hello hello = {
-		.level = peers_self(n).level,
-		.levels = n->options.levels,
-		.release = RAFTFS_VERSION,
-		.founded = id->founded && !joining,
-		.id = id->self,
-		.boot = id->boot,
-		.target_id = target_id,
-		.purpose = (enum wire_purpose)c->purpose,
-		.joining = joining,
-		.config = n->configs.index,
-		.config_committed = log_configurations_committed(n),
-		.repairing = n->raft.repairing,
-	};
-	size_t start;
-
-	restored_greet(n, target_id, &hello);
-	name_copy(hello.name, sizeof hello.name, id->name);
-	name_copy(hello.target, sizeof hello.target, target);
-	name_copy(hello.address, sizeof hello.address, own_address(n));
-	if (hello.founded) {
-		memcpy(hello.cluster, id->founding.cluster,
-		       sizeof hello.cluster);
-	} else if (!joining) {
-		hello.count = n->options.founder_count;
-		memcpy(hello.members, n->options.founders,
-		       hello.count * sizeof hello.members[0]);
-	}
-	wire_encode_hello(conn_frame(c, &start), &hello);
-	conn_send(c, start, WIRE_HELLO);
-}
-
 void peer_hand_on(struct peer *p)
 {
 	const struct identity *id = &p->node->identity;
@@ -463,6 +416,9 @@ static void on_answer(struct peer *p, struct conn *c)
 	struct buffer problem = {0};
 	int rc = 0;
 
+	if (!authenticate_answer(p, hello)) {
+		return;
+	}
 	if (p->seed && n->identity.founded) {
 		is_seed(p, hello);
 		conn_close(c, STATUS_ENDED, "heard");
@@ -491,6 +447,21 @@ static void on_answer(struct peer *p, struct conn *c)
 	buffer_deinit(&problem);
 }
 
+/* An encrypted cluster has answered with a denial instead of a HELLO. Anybody
+ * could have sent it, so only an empty node, which has nothing to lose, believes
+ * it. */
+static void on_early_denial(struct peer *p, const struct frame *frame)
+{
+	struct node *n = p->node;
+
+	if (n->identity.founded ||
+	    wire_decode(frame->body, frame->kind, &n->scratch.message) != 0) {
+		conn_close(p->out, STATUS_DENIED, "it does not know this node");
+	} else {
+		start_on_denied(n, p->out, p);
+	}
+}
+
 /* Handle the answer to this node's HELLO, and what a node without a cluster or
  * one that is refused is told after it. Nothing else arrives on this
  * connection. */
@@ -503,6 +474,8 @@ static void on_frame(struct conn *c, const struct frame *frame)
 	if (frame->kind != WIRE_HELLO && frame->kind != WIRE_JOIN &&
 	    frame->kind != WIRE_DENIED) {
 		conn_close(c, STATUS_MALFORMED, "not said to a caller");
+	} else if (greeting && frame->kind == WIRE_DENIED && c->tls != NULL) {
+		on_early_denial(p, frame);
 	} else if (greeting != (frame->kind == WIRE_HELLO) ||
 		   wire_decode(frame->body, frame->kind, &n->scratch.message) !=
 			   0) {
@@ -510,7 +483,7 @@ static void on_frame(struct conn *c, const struct frame *frame)
 	} else if (frame->kind == WIRE_HELLO) {
 		on_answer(p, c);
 	} else if (frame->kind == WIRE_JOIN) {
-		start_on_join(n, c, p, frame->body);
+		start_on_join(n, c, p);
 	} else {
 		start_on_denied(n, c, p);
 	}

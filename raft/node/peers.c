@@ -76,8 +76,10 @@ const struct wire_member *peers_own(const struct node *n)
 	const struct wire_config *now = configs_now(&n->configs);
 	const struct wire_member *own = now != NULL ? own_in(n, now) : NULL;
 
-	/* The log of a node that has joined begins before it was a member. */
-	if (own == NULL && n->identity.founded) {
+	/* The log of a node that has joined begins before it was a member,
+	 * and its invitation may have no address. */
+	if ((own == NULL || (own->id == 0 && own->address[0] == 0)) &&
+	    n->identity.founded) {
 		own = own_in(n, &n->identity.founding);
 	}
 	return own;

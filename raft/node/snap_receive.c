@@ -344,7 +344,7 @@ static void on_frame(struct conn *c, const struct frame *frame)
 	struct snap_message *m;
 	int rc;
 
-	if (r == NULL) {
+	if (r == NULL || !authenticate_again(c->owner, c)) {
 		return;
 	}
 	if (r->state == RECEIVE_OVER) {

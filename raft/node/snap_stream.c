@@ -156,7 +156,8 @@ static void on_hello(struct snap_send *s, const struct frame *frame)
 	if (frame->kind != WIRE_HELLO ||
 	    wire_decode(frame->body, frame->kind, &n->scratch.message) != 0) {
 		snap_send_lose(s, SNAP_AGAIN_MS, "it does not answer a HELLO");
-	} else if (hello->id != s->to || !hello->founded ||
+	} else if (!authenticate_hello(n, s->conn, hello) ||
+		   hello->id != s->to || !hello->founded ||
 		   memcmp(hello->cluster, n->identity.founding.cluster,
 			  sizeof hello->cluster) != 0) {
 		snap_send_lose(s, SNAP_AGAIN_MS, "another node answers");
@@ -248,7 +249,7 @@ static void on_frame(struct conn *c, const struct frame *frame)
 {
 	struct snap_send *s = c->peer;
 
-	if (s == NULL) {
+	if (s == NULL || !authenticate_again(c->owner, c)) {
 		return;
 	}
 	c->silent = 0;
@@ -277,9 +278,18 @@ static void on_closed(struct conn *c, int status, const char *why)
 
 /* --- Dialling ------------------------------------------------------------- */
 
+static void on_ready(struct conn *c)
+{
+	struct node *n = c->owner;
+	const struct snap_send *s = c->peer;
+
+	hello_send(n, c, peers_name_of(n, s->to), s->to);
+}
+
 static void on_connected(uv_connect_t *connect, int status)
 {
 	struct conn *c = connect->data;
+	struct node *n = c->owner;
 	struct snap_send *s = c->peer;
 
 	if (c->closing || s == NULL) {
@@ -290,12 +300,10 @@ static void on_connected(uv_connect_t *connect, int status)
 		return;
 	}
 	snap_send_move(s, SEND_GREETING);
-	conn_begin(c);
-	if (!c->closing) {
-		peer_hello(s->snap->node, c,
-			   peers_name_of(s->snap->node, s->to), s->to);
-		conn_flush(c);
-	}
+	conn_call(c,
+		  encryption_mode(n) == WIRE_TLS_REQUIRED ? n->encryption.tls
+							  : NULL,
+		  on_ready);
 }
 
 void snap_stream_dial(struct snap_send *s, struct peer *p)

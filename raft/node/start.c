@@ -21,6 +21,7 @@
 #include "raft/node/node_internal.h"
 #include "raft/node/options.h"
 #include "raft/node/snap.h"
+#include "raft/transport/local_address.h"
 
 void start_fail(struct node *n, const char *line)
 {
@@ -210,6 +211,7 @@ static void adopt(struct node *n, struct bytes record,
 	reserve_want(&n->files.reserve);
 	founding_cluster_text(founding->cluster, cluster);
 	log_info("founded cluster=%s members=%zu", cluster, founding->count);
+	authenticate_links(n);
 	start_core(n);
 	peers_follow(n);
 	for (size_t i = 0; i < n->links.peer_count; i++) {
@@ -240,14 +242,16 @@ static bool listen_for(struct node *n, const char *address)
 	return listens;
 }
 
-static void join(struct node *n, struct bytes record,
-		 const struct wire_config *config)
+static void join(struct node *n, const struct wire_config *config)
 {
+	struct buffer record = {0};
 	struct buffer problem = {0};
 	char cluster[33];
 	int rc;
 
-	identity_join(&n->identity, record, config);
+	wire_encode_config(&record, config);
+	identity_join(&n->identity, buffer_bytes(&record), config);
+	buffer_deinit(&record);
 	rc = identity_save(n->files.disk, &n->identity, &problem);
 	if (rc == 0) {
 		committed_file_reset(&n->files.committed_file);
@@ -260,16 +264,44 @@ static void join(struct node *n, struct bytes record,
 	founding_cluster_text(config->cluster, cluster);
 	log_info("joined cluster=%s members=%zu", cluster, config->count);
 	n->links.seeded = true;
+	authenticate_links(n);
 	start_core(n);
 	peers_follow(n);
 }
 
-void start_on_join(struct node *n, struct conn *c, struct peer *p,
-		   struct bytes record)
+/* A node that requires TLS may listen on the network, so it must not end up in
+ * a cluster that lets everybody in. */
+static bool has_same_encryption(const struct node *n,
+				const struct wire_config *config)
+{
+	return (config->serial > 0) ==
+	       (encryption_mode(n) == WIRE_TLS_REQUIRED);
+}
+
+/* The invitation names no address. Take that of --listen, or else the one from
+ * which this node has called, with the port of --listen or of the member. */
+static void choose_address(const struct peer *p, struct wire_member *own)
+{
+	const char *listen = p->node->listener.wanted;
+	struct address with_port;
+	uv_os_fd_t fd;
+
+	if (address_is_callable(listen)) {
+		name_copy(own->address, sizeof own->address, listen);
+	} else if (address_parse(listen[0] != 0 ? listen : p->dialled,
+				 &with_port) == 0 &&
+		   uv_fileno((uv_handle_t *)&p->out->tcp, &fd) == 0) {
+		local_address_of_socket(fd, with_port.port, own->address,
+					sizeof own->address);
+	}
+}
+
+void start_on_join(struct node *n, struct conn *c, struct peer *p)
 {
 	const struct wire_config *config = &n->scratch.message.config;
 	const struct wire_member *own = config_of(config, n->identity.self);
 	struct wire_config kept;
+	struct wire_member *own_kept;
 	bool by_address;
 
 	own = own != NULL ? own : config_invited(config, n->identity.name);
@@ -281,10 +313,19 @@ void start_on_join(struct node *n, struct conn *c, struct peer *p,
 		conn_close(c, STATUS_INVALID, "not for this node");
 		return;
 	}
+	if (!has_same_encryption(n, config)) {
+		conn_close(c, STATUS_DENIED,
+			   "its cluster is not encrypted yet");
+		return;
+	}
 	kept = *config;
+	own_kept = &kept.members[own - config->members];
+	if (own->address[0] == 0) {
+		choose_address(p, own_kept);
+	}
 	by_address = p->seed; /* else p may be gone after join() */
-	if (listen_for(n, own->address)) {
-		join(n, record, &kept);
+	if (listen_for(n, own_kept->address)) {
+		join(n, &kept);
 		if (by_address) {
 			peers_found_at(n, p->answered, p->dialled);
 		}
@@ -354,6 +395,7 @@ void start_try_founding(struct node *n)
 	}
 	random_bytes(cluster, sizeof cluster);
 	founding_make(&n->founding, cluster, &founding);
+	encryption_found(n, &founding);
 	wire_encode_config(&record, &founding);
 	adopt(n, buffer_bytes(&record), &founding);
 	buffer_deinit(&record);
@@ -372,7 +414,8 @@ void start_on_found(struct node *n, struct conn *c, struct peer *p,
 		}
 		return;
 	}
-	if (n->ending.failed || founding_accept(&n->founding, &founding) != 0) {
+	if (n->ending.failed || !has_same_encryption(n, &founding) ||
+	    founding_accept(&n->founding, &founding) != 0) {
 		peer_note(p, "its founding record is not for this node");
 		conn_close(c, STATUS_INVALID,
 			   "a founding record for another node");

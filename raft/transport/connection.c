@@ -47,6 +47,7 @@ static void on_freed(uv_handle_t *handle)
 	buffer_deinit(&c->writing);
 	buffer_deinit(&c->whole);
 	lane_deinit(&c->lane);
+	tls_free(c->tls);
 	mem_free(c);
 }
 
@@ -171,19 +172,78 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 			   READ_BYTES);
 }
 
+/* The bytes that have arrived lie behind the end of c->in. */
+static void receive_encrypted(struct conn *c, size_t size)
+{
+	bool was_established = tls_is_established(c->tls);
+	const char *why;
+	int rc = tls_receive(c->tls, bytes_of(c->in.data + c->in.size, size),
+			     &c->in, &why);
+
+	if (rc != 0) {
+		conn_close(c, rc, why);
+		return;
+	}
+	if (!was_established && tls_is_established(c->tls) &&
+	    c->ready != NULL) {
+		c->ready(c);
+	}
+	parse(c);
+	if (c->in_number > 0) {
+		note_life(c, size, false);
+		return;
+	}
+	c->handshake_bytes += size;
+	if (c->handshake_bytes > LIMIT_HANDSHAKE_BYTES) {
+		conn_close(c, STATUS_MALFORMED, "its handshake is too long");
+	}
+}
+
+static void answer_handshake(struct conn *c)
+{
+	struct tls_context *context = c->handshake(c);
+	size_t size = c->in.size;
+
+	if (context == NULL) {
+		conn_close(c, STATUS_DENIED, "no handshake is possible now");
+		return;
+	}
+	c->tls = tls_new(context, false);
+	buffer_reset(&c->in);
+	receive_encrypted(c, size);
+}
+
+static void receive(struct conn *c, size_t size)
+{
+	if (c->tls != NULL) {
+		receive_encrypted(c, size);
+		return;
+	}
+	buffer_grow(&c->in, size);
+	if (c->in_number == 0 && c->handshake != NULL &&
+	    c->in.size >= TLS_RECOGNIZE_BYTES && tls_recognize(c->in.data)) {
+		answer_handshake(c);
+		return;
+	}
+	note_life(c, size, false);
+	parse(c);
+}
+
 static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf)
 {
 	struct conn *c = stream->data;
 
 	(void)buf;
-	if (size == UV_EOF) {
+	if (size == UV_EOF && c->tls != NULL && !tls_is_established(c->tls)) {
+		conn_close(c, STATUS_IO,
+			   "it refuses TLS; it may have been started without "
+			   "--secret");
+	} else if (size == UV_EOF) {
 		conn_close(c, STATUS_IO, "closed by the other side");
 	} else if (size < 0) {
 		conn_close(c, STATUS_IO, uv_strerror((int)size));
 	} else if (size > 0 && !c->closing) {
-		buffer_grow(&c->in, (size_t)size);
-		note_life(c, (size_t)size, false);
-		parse(c);
+		receive(c, (size_t)size);
 		conn_flush(c); /* send the echoes at once */
 	}
 }
@@ -209,6 +269,22 @@ void conn_begin(struct conn *c)
 	if (rc != 0) {
 		conn_close(c, STATUS_IO, uv_strerror(rc));
 	}
+}
+
+void conn_call(struct conn *c, struct tls_context *tls,
+	       void (*ready)(struct conn *c))
+{
+	conn_begin(c);
+	if (c->closing) {
+		return;
+	}
+	if (tls != NULL) {
+		c->tls = tls_new(tls, true);
+		c->ready = ready;
+	} else {
+		ready(c);
+	}
+	conn_flush(c);
 }
 
 /* --- Sending -------------------------------------------------------------- */
@@ -297,10 +373,28 @@ static bool write_at_once(struct conn *c)
 	return true;
 }
 
+/* Move the frames to c->writing. Return whether there is anything to write. */
+static bool fill_writing(struct conn *c)
+{
+	struct buffer empty = c->writing;
+
+	if (c->tls != NULL) {
+		if (tls_send(c->tls, buffer_bytes(&c->filling), &c->writing) !=
+		    0) {
+			conn_close(c, STATUS_IO, "the TLS session has ended");
+			return false;
+		}
+		shrink(&c->filling);
+	} else if (c->filling.size > 0) {
+		c->writing = c->filling;
+		c->filling = empty;
+	}
+	return c->writing.size > 0;
+}
+
 void conn_flush(struct conn *c)
 {
 	struct lane_stream stream = {&c->filling, &c->out_number};
-	struct buffer swap;
 	uv_buf_t buf;
 
 	if (c->closing) {
@@ -316,13 +410,7 @@ void conn_flush(struct conn *c)
 	if (c->lane.slack_ms > 0) {
 		lane_fill(&c->lane, stream, clock_ms());
 	}
-	if (c->filling.size == 0) {
-		return;
-	}
-	swap = c->writing;
-	c->writing = c->filling;
-	c->filling = swap;
-	if (write_at_once(c)) {
+	if (!fill_writing(c) || write_at_once(c)) {
 		return;
 	}
 	buf = uv_buf_init((char *)c->writing.data + c->written,

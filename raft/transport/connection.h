@@ -9,6 +9,8 @@
  *   C4  Frames of conn_send() arrive in the order of the calls, and so do those
  *       of conn_send_data(). On a shared connection (lane.h), frames of
  *       conn_send() may overtake those of conn_send_data().
+ *   C5  A connection is encrypted from its first byte, or never. With TLS, the
+ *       first frame must arrive within LIMIT_HANDSHAKE_BYTES.
  *
  * Frames are sent at conn_flush(), many in one write. The owner learns of
  * events through struct conn_ops. After closed(), struct conn frees itself.
@@ -21,6 +23,7 @@
 #include "base/frame.h"
 #include "raft/raft.h"
 #include "raft/transport/lane.h"
+#include "raft/transport/tls.h"
 
 enum {
 	CONN_OUT_BYTES_MAX = 32 << 20,
@@ -43,6 +46,13 @@ struct conn_ops {
 	void (*closed)(struct conn *c, int status, const char *why);
 };
 
+/* What the owner has found out about the other side. */
+struct conn_trust {
+	raft_id id;	   /* of its accepted HELLO; 0: there was none */
+	uint64_t serial;   /* of the pins that this HELLO was judged by */
+	bool knows_secret; /* it has proved that it has the same --secret */
+};
+
 struct conn {
 	uv_tcp_t tcp;
 	uv_connect_t connect; /* used by the owner if it dials */
@@ -51,10 +61,19 @@ struct conn {
 	/* May be NULL. Called when waiting data may have been sent: see
 	 * conn_is_full(). */
 	void (*room)(struct conn *c);
-	/* For the owner alone, like the next two fields. */
+	/* May be NULL. Called when a caller begins a handshake. It returns the
+	 * context for that, or NULL to close the connection. */
+	struct tls_context *(*handshake)(struct conn *c);
+	void (*ready)(struct conn *c); /* see conn_call() */
+	struct tls *tls;	       /* NULL: not encrypted */
+	size_t handshake_bytes;	       /* C5 */
+	/* For the owner alone, like the next five fields. */
 	void *owner;
 	void *peer;
 	unsigned purpose; /* of the HELLO that it sends */
+	struct conn_trust trust;
+	unsigned host_group; /* of the caller's address */
+	uint64_t arrival;    /* its number among the accepted connections */
 	/* The owner counts its sweeps here. The count returns to 0 when a whole
 	 * frame, or CONN_LIFE_BYTES of one, have arrived. */
 	unsigned silent;
@@ -80,6 +99,10 @@ struct conn *conn_new(uv_loop_t *loop, const struct conn_ops *ops, void *owner,
 /* The TCP connection is established: set its options and begin to read. Closes
  * the connection on failure. */
 void conn_begin(struct conn *c);
+/* The same for the side that has dialled. ready() is called once frames may be
+ * sent: after the handshake, or at once if tls is NULL. */
+void conn_call(struct conn *c, struct tls_context *tls,
+	       void (*ready)(struct conn *c));
 
 /* Begin a frame and return the buffer to which the caller appends the body.
  * Pass *start to conn_send() or conn_send_data(). On a closing connection the

@@ -5,6 +5,7 @@
 #include <ifaddrs.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -101,4 +102,24 @@ bool local_address_has_network(void)
 	}
 	freeifaddrs(list);
 	return has;
+}
+
+void local_address_of_socket(int fd, const char *port, char *text, size_t size)
+{
+	struct sockaddr_storage own = {0};
+	socklen_t own_size = sizeof own;
+	char host[INET6_ADDRSTRLEN];
+
+	text[0] = 0;
+	if (getsockname(fd, (struct sockaddr *)&own, &own_size) != 0 ||
+	    getnameinfo((struct sockaddr *)&own, own_size, host, sizeof host,
+			NULL, 0, NI_NUMERICHOST) != 0) {
+		return;
+	}
+	(void)snprintf(text, size,
+		       own.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host,
+		       port);
+	if (!address_valid(text)) {
+		text[0] = 0;
+	}
 }

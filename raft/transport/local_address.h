@@ -5,6 +5,7 @@
 #define RAFT_TRANSPORT_LOCAL_ADDRESS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 /* From where a valid HOST:PORT can be called. */
 enum local_address_reach {
@@ -20,5 +21,8 @@ bool local_address_is_here(const char *address);
 /* Does this machine have an address that other machines could call? While it
  * boots, it may not have one yet. */
 bool local_address_has_network(void);
+/* Write HOST:PORT with the socket's own IP address and the given port. The text
+ * is "" if there is no such address. */
+void local_address_of_socket(int fd, const char *port, char *text, size_t size);
 
 #endif

@@ -9,6 +9,9 @@
 #include "proto/codec.h"
 #include "proto/raft.pb.h"
 
+static_assert(raft_Config_size <= WIRE_CONFIG_BYTES_MAX,
+	      "the largest configuration can be sent and stored");
+
 struct entries {
 	struct entry *const *at;
 	size_t count;
@@ -44,6 +47,38 @@ static bool encode_entries(pb_ostream_t *stream, const pb_field_t *field,
 	return true;
 }
 
+/* Return whether there is one. */
+static bool copy_invitation(raft_Invitation *to,
+			    const struct wire_invitation *from)
+{
+	memcpy(to->secret, from->secret, sizeof to->secret);
+	to->expires_s = from->expires_s;
+	to->takes_shared_secret = from->takes_shared_secret;
+	return from->expires_s != 0;
+}
+
+/* Return whether there is one. */
+static bool copy_proof(uint8_t *to, const struct tls_proof *from)
+{
+	memcpy(to, from->bytes, sizeof from->bytes);
+	return from->is_given;
+}
+
+/* Return their number. */
+static pb_size_t copy_endorsements(raft_Endorsement *to,
+				   const struct wire_endorsements *from)
+{
+	for (size_t i = 0; i < from->count; i++) {
+		const struct wire_endorsement *e = &from->at[i];
+
+		to[i].serial = e->serial;
+		memcpy(to[i].pin, e->pin.bytes, sizeof to[i].pin);
+		memcpy(to[i].signer, e->signer, sizeof to[i].signer);
+		memcpy(to[i].signature, e->signature, sizeof to[i].signature);
+	}
+	return (pb_size_t)from->count;
+}
+
 static void copy_members(raft_Member *to, const struct wire_member *from,
 			 size_t count)
 {
@@ -54,6 +89,10 @@ static void copy_members(raft_Member *to, const struct wire_member *from,
 		to[i].standing = (uint32_t)from[i].standing;
 		to[i].replaces = from[i].replaces;
 		to[i].stay = from[i].stay;
+		to[i].has_pin = !pin_equal(from[i].pin, (struct pin){0});
+		memcpy(to[i].pin, from[i].pin.bytes, sizeof to[i].pin);
+		to[i].has_invitation =
+			copy_invitation(&to[i].invitation, &from[i].invitation);
 	}
 }
 
@@ -74,6 +113,20 @@ static void fill_greeting(raft_Hello *message, const struct raft_greeting *g)
 	message->last_index = g->last.index;
 	message->has_noted = g->noted.id != 0;
 	message->noted = note_of(&g->noted);
+}
+
+static void fill_credentials(raft_Hello *message,
+			     const struct wire_hello *hello)
+{
+	message->encryption = (uint32_t)hello->encryption;
+	message->has_secret_proof =
+		copy_proof(message->secret_proof, &hello->secret_proof);
+	message->has_invited_proof =
+		copy_proof(message->invited_proof, &hello->invited_proof);
+	message->has_inviter_proof =
+		copy_proof(message->inviter_proof, &hello->inviter_proof);
+	message->endorsements_count =
+		copy_endorsements(message->endorsements, &hello->endorsements);
 }
 
 void wire_encode_hello(struct buffer *out, const struct wire_hello *hello)
@@ -101,6 +154,7 @@ void wire_encode_hello(struct buffer *out, const struct wire_hello *hello)
 	message.config_committed = hello->config_committed;
 	message.repairing = hello->repairing;
 	fill_greeting(&message, &hello->greeting);
+	fill_credentials(&message, hello);
 	message.life = hello->life;
 	message.purpose = (uint32_t)hello->purpose;
 	CHECK(hello->count <= LIMIT_VOTERS);
@@ -115,7 +169,11 @@ void wire_encode_config(struct buffer *out, const struct wire_config *config)
 
 	CHECK(config->count <= LIMIT_PEERS);
 	memcpy(message.cluster, config->cluster, WIRE_CLUSTER_BYTES);
-	message.level = config->level | (config->held ? LEVEL_HELD : 0);
+	message.level = config->level | (config->held ? LEVEL_HELD : 0) |
+			(config->serial > 0 ? LEVEL_ENCRYPTED : 0);
+	message.serial = config->serial;
+	message.endorsements_count =
+		copy_endorsements(message.endorsements, &config->endorsements);
 	message.joint = config->joint;
 	message.members_count = (pb_size_t)config->count;
 	copy_members(message.members, config->members, config->count);
@@ -203,6 +261,8 @@ void wire_encode_change(struct buffer *out, const struct wire_change *change)
 	name_copy(message.name, sizeof message.name, change->name);
 	name_copy(message.old, sizeof message.old, change->old);
 	name_copy(message.address, sizeof message.address, change->address);
+	message.has_invitation =
+		copy_invitation(&message.invitation, &change->invitation);
 	encode(out, raft_Change_fields, &message);
 }
 

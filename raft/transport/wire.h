@@ -20,10 +20,12 @@
 #ifndef RAFT_TRANSPORT_WIRE_H
 #define RAFT_TRANSPORT_WIRE_H
 
+#include "base/invitation.h"
 #include "raft/log/entry.h"
 #include "raft/membership/level.h"
 #include "raft/membership/member_change.h"
 #include "raft/raft.h"
+#include "raft/transport/tls.h"
 
 enum wire_kind {
 	WIRE_HELLO = 1,
@@ -67,6 +69,31 @@ enum wire_standing {
 	WIRE_INVITED,
 };
 
+enum wire_encryption {
+	WIRE_PLAIN,	  /* the node has no key */
+	WIRE_TLS_OFFERED, /* its cluster is on the way to encryption */
+	WIRE_TLS_REQUIRED,
+};
+
+struct wire_invitation {
+	uint8_t secret[INVITATION_SECRET_BYTES];
+	uint64_t expires_s;	  /* wall clock; 0: there is no invitation */
+	bool takes_shared_secret; /* that of --secret will do as well */
+};
+
+/* A leader's signature on the key of a node that it has let in. */
+struct wire_endorsement {
+	uint64_t serial; /* of the configuration that pinned the key */
+	struct pin pin;
+	uint8_t signer[KEY_BYTES];
+	uint8_t signature[KEY_SIGNATURE_BYTES];
+};
+
+struct wire_endorsements {
+	size_t count;
+	struct wire_endorsement at[LIMIT_ENDORSEMENTS]; /* oldest first */
+};
+
 struct wire_member {
 	char name[LIMIT_NODE_NAME_BYTES + 1];
 	raft_id id; /* 0: not known */
@@ -74,6 +101,9 @@ struct wire_member {
 	enum wire_standing standing;
 	raft_id replaces; /* the member that it replaces; 0: none */
 	bool stay;	  /* it stays a learner */
+	/* In an encrypted cluster, a member has one of these two. */
+	struct pin pin;
+	struct wire_invitation invitation;
 };
 
 /* The members are sorted by name. Two may have the same name only if the second
@@ -86,6 +116,9 @@ struct wire_config {
 	bool joint;
 	size_t count;
 	struct wire_member members[LIMIT_PEERS];
+	/* Counts the configurations that have pins; 0: not encrypted. */
+	uint64_t serial;
+	struct wire_endorsements endorsements;
 };
 
 struct wire_hello {
@@ -116,6 +149,11 @@ struct wire_hello {
 	enum wire_purpose purpose;
 	size_t count; /* of --peers, sorted by name; 0 once founded */
 	struct wire_member members[LIMIT_VOTERS];
+	enum wire_encryption encryption;
+	struct tls_proof secret_proof;	/* of --secret */
+	struct tls_proof invited_proof; /* of the sender's invitation */
+	struct tls_proof inviter_proof; /* of the target's invitation */
+	struct wire_endorsements endorsements;
 };
 
 struct wire_refused {
@@ -135,6 +173,10 @@ enum wire_denial {
 	/* Another process with the same identity is connected, so the caller is
 	 * a copy. Sent only to nodes that have told their `life`. */
 	WIRE_DENIED_COPY,
+	/* The following are about invitations, and are sent only over TLS. */
+	WIRE_DENIED_UNINVITED,
+	WIRE_DENIED_EXPIRED,
+	WIRE_DENIED_USED,
 };
 
 struct wire_denied {
@@ -156,7 +198,8 @@ struct wire_change {
 	char name[LIMIT_NODE_NAME_BYTES + 1];  /* TRANSFER: may be "" */
 	char old[LIMIT_NODE_NAME_BYTES + 1];   /* REPLACE */
 	char address[LIMIT_ADDRESS_BYTES + 1]; /* ADD, REPLACE, ADDRESS */
-	bool stay;			       /* ADD */
+	bool stay;			       /* ADD, INVITE */
+	struct wire_invitation invitation;     /* ADD, INVITE, REPLACE */
 };
 
 struct wire_changed {

@@ -60,6 +60,54 @@ static bool decode_entry(pb_istream_t *stream, const pb_field_t *field,
 	return out->count == 1 || out->payload_bytes <= LIMIT_MESSAGE_BYTES;
 }
 
+/* --- Credentials ---------------------------------------------------------- */
+
+static void read_invitation(const raft_Invitation *from,
+			    struct wire_invitation *to)
+{
+	if (from->expires_s != 0) {
+		memcpy(to->secret, from->secret, sizeof to->secret);
+		to->expires_s = from->expires_s;
+		to->takes_shared_secret = from->takes_shared_secret;
+	}
+}
+
+static void read_endorsements(const raft_Endorsement *from, size_t count,
+			      struct wire_endorsements *to)
+{
+	CHECK(count <= LIMIT_ENDORSEMENTS); /* as in proto/raft.options */
+	to->count = count;
+	for (size_t i = 0; i < count; i++) {
+		struct wire_endorsement *e = &to->at[i];
+
+		e->serial = from[i].serial;
+		memcpy(e->pin.bytes, from[i].pin, sizeof e->pin.bytes);
+		memcpy(e->signer, from[i].signer, sizeof e->signer);
+		memcpy(e->signature, from[i].signature, sizeof e->signature);
+	}
+}
+
+static struct tls_proof read_proof(bool is_given, const uint8_t *bytes)
+{
+	struct tls_proof proof = {.is_given = is_given};
+
+	memcpy(proof.bytes, bytes, sizeof proof.bytes);
+	return proof;
+}
+
+static void read_credentials(const raft_Hello *message, struct wire_hello *out)
+{
+	out->encryption = (enum wire_encryption)message->encryption;
+	out->secret_proof =
+		read_proof(message->has_secret_proof, message->secret_proof);
+	out->invited_proof =
+		read_proof(message->has_invited_proof, message->invited_proof);
+	out->inviter_proof =
+		read_proof(message->has_inviter_proof, message->inviter_proof);
+	read_endorsements(message->endorsements, message->endorsements_count,
+			  &out->endorsements);
+}
+
 /* --- Members -------------------------------------------------------------- */
 
 static bool optional_address_valid(const char *text)
@@ -82,6 +130,8 @@ static bool read_members(const raft_Member *from, size_t count,
 		to[i].standing = (enum wire_standing)from[i].standing;
 		to[i].replaces = from[i].replaces;
 		to[i].stay = from[i].stay;
+		memcpy(to[i].pin.bytes, from[i].pin, sizeof from[i].pin);
+		read_invitation(&from[i].invitation, &to[i].invitation);
 	}
 	return true;
 }
@@ -111,13 +161,16 @@ int wire_decode_config(struct bytes body, struct wire_config *out)
 	*out = (struct wire_config){0};
 	if (body.size > WIRE_CONFIG_BYTES_MAX ||
 	    !pb_decode(&stream, raft_Config_fields, &message) ||
-	    !cluster_valid(message.cluster) ||
+	    !cluster_valid(message.cluster) || !number_valid(message.serial) ||
 	    !read_members(message.members, message.members_count,
 			  out->members)) {
 		return STATUS_MALFORMED;
 	}
 	out->count = message.members_count;
-	out->level = message.level & ~(uint32_t)LEVEL_HELD;
+	out->level = message.level & ~(uint32_t)(LEVEL_HELD | LEVEL_ENCRYPTED);
+	out->serial = message.serial;
+	read_endorsements(message.endorsements, message.endorsements_count,
+			  &out->endorsements);
 	out->held = (message.level & LEVEL_HELD) != 0;
 	out->joint = message.joint;
 	memcpy(out->cluster, message.cluster, WIRE_CLUSTER_BYTES);
@@ -168,6 +221,7 @@ static bool hello_valid(const raft_Hello *message)
 	       message->boot != 0 && number_valid(message->config) &&
 	       message->config_committed <= message->config &&
 	       message->purpose <= WIRE_FOR_SNAPSHOT &&
+	       message->encryption <= WIRE_TLS_REQUIRED &&
 	       message->level_first <= message->level_newest &&
 	       is_printable(message->release) && greeting_valid(message) &&
 	       message->cluster.size ==
@@ -215,6 +269,7 @@ static bool decode_hello(pb_istream_t *stream, struct wire_hello *out)
 	};
 	out->life = message.life;
 	read_levels(&message, out);
+	read_credentials(&message, out);
 	name_copy(out->name, sizeof out->name, message.name);
 	out->id = message.id;
 	out->boot = message.boot;
@@ -328,7 +383,7 @@ static bool decode_denied(pb_istream_t *stream, struct wire_denied *out)
 
 	if (!pb_decode(stream, raft_Denied_fields, &message) ||
 	    message.reason < WIRE_DENIED_LATER ||
-	    message.reason > WIRE_DENIED_COPY ||
+	    message.reason > WIRE_DENIED_USED ||
 	    !cluster_valid(message.cluster) || !name_valid(message.name) ||
 	    !optional_address_valid(message.address)) {
 		return false;
@@ -364,11 +419,12 @@ bool wire_change_valid(const struct wire_change *change)
 		    !wire_change_is_of_level(change);
 
 	return change->ticket != 0 && kind >= MEMBER_ADD &&
-	       kind <= MEMBER_LEVEL_AUTO && word_valid(change->name, name) &&
+	       kind <= MEMBER_INVITE && word_valid(change->name, name) &&
 	       word_valid(change->old, replace) &&
-	       (change->address[0] != 0) == address &&
+	       (kind == MEMBER_INVITE ||
+		(change->address[0] != 0) == address) &&
 	       optional_address_valid(change->address) &&
-	       (!change->stay || kind == MEMBER_ADD);
+	       (!change->stay || kind == MEMBER_ADD || kind == MEMBER_INVITE);
 }
 
 static bool decode_change(pb_istream_t *stream, struct wire_change *out)
@@ -376,7 +432,7 @@ static bool decode_change(pb_istream_t *stream, struct wire_change *out)
 	raft_Change message = raft_Change_init_zero;
 
 	if (!pb_decode(stream, raft_Change_fields, &message) ||
-	    message.kind > MEMBER_LEVEL_AUTO) {
+	    message.kind > MEMBER_INVITE) {
 		return false;
 	}
 	*out = (struct wire_change){
@@ -388,6 +444,7 @@ static bool decode_change(pb_istream_t *stream, struct wire_change *out)
 	name_copy(out->name, sizeof out->name, message.name);
 	name_copy(out->old, sizeof out->old, message.old);
 	name_copy(out->address, sizeof out->address, message.address);
+	read_invitation(&message.invitation, &out->invitation);
 	return wire_change_valid(out);
 }
 

@@ -22,7 +22,7 @@ log ^raft/log/
 transport ^raft/transport/
 	project ^raft/transport/ ^raft/membership/(configuration|level|member_change)\.h$
 	project ^raft/log/entry\.h$ ^raft/(raft|flight)\.h$ ^(proto|base)/
-	library uv pb xxhash
+	library uv pb openssl xxhash
 membership ^raft/membership/
 	project ^raft/(membership|transport)/ ^raft/log/disk\.h$ ^raft/raft\.h$ ^raft/node/node\.h$
 	project ^(proto|base)/
@@ -33,7 +33,7 @@ snapshot ^raft/snapshot/
 	library uv pb xxhash
 node ^raft/node/
 	project ^(raft|proto|base)/
-	library uv pb openssl uthash xxhash
+	library uv pb uthash xxhash
 core ^raft/
 	project ^raft/[^/]*$ ^base/(bytes|check|limits|status)\.h$
 	system ^(time|stdio|stdlib|pthread|unistd|errno|fcntl|threads)\.h$

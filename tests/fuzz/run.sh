@@ -28,7 +28,8 @@ done
 for room in control testlib tree kv node raft proto base; do
 	archives+=("$BUILD/lib/$room.a")
 done
-libraries=(-lrocksdb -luv -lprotobuf-nanopb -lxxhash -ljansson -linih -lcmocka -pthread)
+libraries=(-lrocksdb -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash -ljansson -linih
+	-lcmocka -pthread)
 
 mkdir -p "$BUILD"
 objects=()

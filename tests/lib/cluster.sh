@@ -32,6 +32,7 @@ RAFTFS=${RAFTFS:-$RAFTFS_BUILD/raftfs}
 RAFTFSCTL=${RAFTFSCTL:-$RAFTFS_BUILD/raftfsctl}
 SLOW=${SLOW:-1} # factor for all deadlines, for sanitizers and busy machines
 NODE_OPTIONS=${NODE_OPTIONS:-}
+NET_OPTIONS=--insecure # further options of nodes in network namespaces
 COMPLAINTS='(ERROR|WARNING): [A-Za-z]*Sanitizer|runtime error:|raftfs: bug:'
 
 declare -a MNT DATA LOG PID ADDR JOIN
@@ -189,7 +190,7 @@ node_launch() { # N [OPTION...]
 	cluster_state "mount ${MNT[n]}"
 	# shellcheck disable=SC2086 # options are words
 	${run[@]+"${run[@]}"} "$RAFTFS" -f --id "n$n" --data "${DATA[n]}" \
-		"${how[@]}" ${CLUSTER_NET:+--insecure} $NODE_OPTIONS "$@" \
+		"${how[@]}" ${CLUSTER_NET:+$NET_OPTIONS} $NODE_OPTIONS "$@" \
 		"${MNT[n]}" >>"${LOG[n]}" 2>&1 </dev/null &
 	PID[n]=$!
 	cluster_state "pid ${PID[n]} ${MNT[n]}"

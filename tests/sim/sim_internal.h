@@ -52,7 +52,7 @@ enum sim_stream_name {
 
 enum {
 	SIM_STEPS_MAX = 40000000, /* a run with more steps counts as endless */
-	SIM_STACK_BYTES = 256 << 10,
+	SIM_STACK_BYTES = 512 << 10,
 };
 
 /* --- Drawn rates (plan.c) ------------------------------------------------- */

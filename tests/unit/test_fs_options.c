@@ -22,6 +22,11 @@
 
 enum { WORDS_MAX = 16 };
 
+#define THREE_WAYS                                                             \
+	"give the founders --secret FILE (raftfsctl secret), join with an "    \
+	"invitation (raftfsctl invite), or use --insecure if that network is " \
+	"trusted"
+
 /* Words are separated by blanks; the program's name is put before them. */
 static int parse(struct options *o, const char *line, struct buffer *problem)
 {
@@ -159,10 +164,9 @@ static void join_takes_the_address_of_a_member(void **state)
 	assert_refused("--id a --insecure --join [::]:1 /m",
 		       "no node can be reached at [::]:1: give --join the "
 		       "address of a member's machine");
-	assert_refused(
-		"--id a --join h:1 /m",
-		"joining at h:1 opens this node to the network and is not "
-		"encrypted; use --insecure if that network is trusted");
+	assert_refused("--id a --join h:1 /m",
+		       "joining at h:1 is open to the network and not "
+		       "encrypted; " THREE_WAYS);
 }
 
 static void peers_give_only_a_default_listen_address(void **state)
@@ -461,7 +465,7 @@ static void listening_to_a_network_wants_insecure(void **state)
 
 	assert_refused("--id a --listen 10.0.0.1:7 /m",
 		       "listening on 10.0.0.1:7 is open to the network and not "
-		       "encrypted; use --insecure if that network is trusted");
+		       "encrypted; " THREE_WAYS);
 	GIVEN_PARSED(&o, "--id a --listen 10.0.0.1:7 --insecure /m");
 	assert_string_equal(o.listen, "10.0.0.1:7");
 	options_deinit(&o);

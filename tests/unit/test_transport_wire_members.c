@@ -97,7 +97,7 @@ static void denial_comes_through(void **state)
 
 	assert_int_equal(denied_through(&denied), 0);
 	assert_memory_equal(&message.denied, &denied, sizeof denied);
-	denied.reason = WIRE_DENIED_COPY + 1;
+	denied.reason = WIRE_DENIED_USED + 1;
 	assert_int_equal(denied_through(&denied), STATUS_MALFORMED);
 	denied.reason = WIRE_DENIED_LATER;
 	strcpy(denied.address, "nowhere");

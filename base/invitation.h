@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* invitation.h - an invitation as text: NAME-SECRET@HOST:PORT. Pure.
+ *
+ * NAME is the invited node, SECRET has 32 hex digits, and HOST:PORT is the
+ * address of any member. */
+#ifndef BASE_INVITATION_H
+#define BASE_INVITATION_H
+
+#include "base/address.h"
+#include "base/bytes.h"
+
+enum { INVITATION_SECRET_BYTES = 16 };
+
+struct invitation {
+	char name[LIMIT_NODE_NAME_BYTES + 1];
+	uint8_t secret[INVITATION_SECRET_BYTES];
+	char address[LIMIT_ADDRESS_BYTES + 1];
+};
+
+/* STATUS_INVALID: the text is not an invitation. */
+MUST_USE int invitation_parse(const char *text, struct invitation *out);
+void invitation_print(const struct invitation *invitation, struct buffer *out);
+/* Overwrite with '*' whatever looks like a secret, or like most of one. This is
+ * for messages that quote a wrong argument. */
+void invitation_hide(struct buffer *message);
+
+#endif

@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* authenticate.c - lets a HELLO pass only if its sender is trusted
+ * (raft/membership/trust.h), and tells the others why not. */
+#include "base/clock.h"
+#include "base/log.h"
+#include "raft/membership/trust.h"
+#include "raft/node/node_internal.h"
+
+/* A node that has joined finds its invitation in the configuration that it was
+ * sent, so it may be restarted without --join before its key is pinned. */
+static struct bytes own_invitation(const struct node *n)
+{
+	const struct wire_member *m =
+		config_invited(&n->identity.pinned, n->identity.name);
+
+	if (n->encryption.invitation.size == 0 && m != NULL) {
+		return bytes_of(m->invitation.secret, INVITATION_SECRET_BYTES);
+	}
+	return buffer_bytes(&n->encryption.invitation);
+}
+
+static struct trust_self self_of(const struct node *n)
+{
+	const struct wire_config *pinned = &n->identity.pinned;
+	const struct wire_config *now = &n->configs.now;
+	struct trust_self self = {
+		.secret = buffer_bytes(&n->encryption.secret),
+		.invitation = own_invitation(n),
+		.now_s = clock_wall_ns() / 1000000000,
+	};
+
+	if (pinned->serial > 0) {
+		self.pinned = pinned;
+		self.newest = now->serial >= pinned->serial ? now : pinned;
+	}
+	return self;
+}
+
+void authenticate_self(struct node *n, const struct conn *c,
+		       struct wire_hello *hello)
+{
+	struct trust_self self;
+
+	hello->encryption = encryption_mode(n);
+	if (c->tls == NULL) {
+		return;
+	}
+	self = self_of(n);
+	/* Strangers who call get no proof against which to test guesses. */
+	if (c->in_number > 0 && !c->trust.knows_secret) {
+		self.secret.size = 0;
+	}
+	trust_prove(&self, c->tls, hello);
+}
+
+bool authenticate_hello(struct node *n, struct conn *c,
+			const struct wire_hello *hello)
+{
+	bool is_trusted = encryption_mode(n) != WIRE_TLS_REQUIRED;
+
+	if (c->tls != NULL) {
+		struct trust_self self = self_of(n);
+
+		c->trust.knows_secret =
+			trust_shares_secret(&self, c->tls, hello);
+		is_trusted = is_trusted || trust_judge(&self, c->tls, hello);
+	}
+	if (is_trusted) {
+		c->trust.id = hello->id;
+		c->trust.serial = n->identity.pinned.serial;
+	}
+	return is_trusted;
+}
+
+/* A node that is invited or endorsed is closed out as well. It calls again and
+ * is judged by the new pins. */
+bool authenticate_again(struct node *n, struct conn *c)
+{
+	struct trust_self self;
+
+	if (c->trust.id == 0 || c->trust.serial == n->identity.pinned.serial) {
+		return true;
+	}
+	self = self_of(n);
+	if (c->tls != NULL &&
+	    trust_is_pinned(&self, c->trust.id, tls_peer(c->tls))) {
+		c->trust.serial = n->identity.pinned.serial;
+		return true;
+	}
+	conn_close(c, STATUS_DENIED, "the members have changed");
+	return false;
+}
+
+void authenticate_links(struct node *n)
+{
+	for (size_t i = n->links.accepted_count; i > 0; i--) {
+		(void)authenticate_again(n, n->links.accepted[i - 1]);
+	}
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		if (n->links.peers[i]->out != NULL) {
+			(void)authenticate_again(n, n->links.peers[i]->out);
+		}
+	}
+}
+
+static const char *distrust_text(const struct node *n, const struct conn *c)
+{
+	if (c->tls == NULL) {
+		return "it does not encrypt";
+	}
+	return n->identity.founded ? "its key is not that of a member"
+				   : "it has another secret";
+}
+
+/* --- Callers -------------------------------------------------------------- */
+
+static void count_refusal(struct node *n, const struct conn *c,
+			  const struct wire_hello *hello)
+{
+	struct encryption *e = &n->encryption;
+	raft_ms now = clock_ms();
+	char who[128];
+
+	e->refused++;
+	if (e->refused_logged_at == 0 ||
+	    now - e->refused_logged_at >= LOG_AGAIN_MS) {
+		e->refused_logged_at = now;
+		accept_caller_text(c, who, sizeof who);
+		log_info("refused %s, which calls itself %s: %s; "
+			 "untrusted_callers=%llu",
+			 who, hello->name, distrust_text(n, c),
+			 (unsigned long long)e->refused);
+	}
+}
+
+/* A former member still trusts this node, so it gets a HELLO and then the
+ * denial. An empty node could not verify the HELLO and gets only the denial. */
+static void explain_refusal(struct node *n, struct conn *c,
+			    const struct wire_hello *hello)
+{
+	struct trust_self self = self_of(n);
+	bool denies = c->tls != NULL && n->identity.founded &&
+		      !founding_is_foreign(&n->identity, hello);
+
+	if (!denies || hello->founded) {
+		hello_send(n, c, hello->name, hello->id);
+		conn_flush(c);
+	}
+	if (denies) {
+		accept_deny(n, c, hello,
+			    accept_decides(n)
+				    ? trust_denial(&self, c->tls, hello)
+				    : WIRE_DENIED_LATER);
+	}
+}
+
+bool authenticate_caller(struct node *n, struct conn *c,
+			 const struct wire_hello *hello)
+{
+	if (authenticate_hello(n, c, hello)) {
+		return true;
+	}
+	count_refusal(n, c, hello);
+	explain_refusal(n, c, hello);
+	conn_close(c, STATUS_DENIED, distrust_text(n, c));
+	return false;
+}
+
+/* --- Dialling ------------------------------------------------------------- */
+
+/* An offer counts for one call, because the peer may go back to a build without
+ * TLS. */
+struct tls_context *authenticate_dial(struct peer *p)
+{
+	bool uses_tls =
+		p->offers_tls || encryption_mode(p->node) == WIRE_TLS_REQUIRED;
+
+	p->offers_tls = false;
+	return uses_tls ? p->node->encryption.tls : NULL;
+}
+
+/* The peer requires TLS, and this node has no key. */
+static void lack_credentials(struct peer *p)
+{
+	struct node *n = p->node;
+	struct buffer line = {0};
+
+	if (p->seed && !n->identity.founded) {
+		buffer_printf(
+			&line,
+			"the cluster at %s is encrypted, so this node needs an "
+			"invitation; run on a member: raftfsctl invite %s",
+			p->dialled, n->identity.name);
+		n->ending.denied = true;
+		start_fail(n, buffer_text(&line));
+		buffer_deinit(&line);
+	}
+	conn_close(p->out, STATUS_DENIED,
+		   "it requires encryption; start this node with --secret");
+}
+
+bool authenticate_answer(struct peer *p, const struct wire_hello *hello)
+{
+	struct node *n = p->node;
+	struct conn *c = p->out;
+
+	if (c->tls == NULL && n->encryption.tls != NULL &&
+	    hello->encryption != WIRE_PLAIN) {
+		p->offers_tls = true;
+		p->backoff_ms = BACKOFF_MIN_MS;
+		conn_close(c, STATUS_ENDED, "changing to TLS");
+	} else if (c->tls == NULL && hello->encryption == WIRE_TLS_REQUIRED) {
+		lack_credentials(p);
+	} else if (!authenticate_hello(n, c, hello)) {
+		conn_close(c, STATUS_DENIED, distrust_text(n, c));
+	}
+	return !c->closing;
+}

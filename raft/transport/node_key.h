@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* node_key.h - the Ed25519 key of a node, its pin and its signatures.
+ *
+ * A pin is the SHA-256 of a public key. Nothing here does I/O or keeps state. */
+#ifndef RAFT_TRANSPORT_NODE_KEY_H
+#define RAFT_TRANSPORT_NODE_KEY_H
+
+#include "base/bytes.h"
+#include "base/check.h"
+
+enum { KEY_BYTES = 32, KEY_SIGNATURE_BYTES = 64 };
+
+struct pin {
+	uint8_t bytes[32]; /* all zero: none */
+};
+
+struct node_key {
+	uint8_t private_key[KEY_BYTES];
+	uint8_t public_key[KEY_BYTES];
+	struct pin pin;
+};
+
+/* Any KEY_BYTES random bytes are a private key. */
+void node_key_init(struct node_key *key, const uint8_t *private_key);
+void node_key_sign(const struct node_key *key, struct bytes message,
+		   uint8_t signature[KEY_SIGNATURE_BYTES]);
+MUST_USE bool node_key_verify(const uint8_t *public_key, struct bytes message,
+			      const uint8_t *signature);
+
+struct pin pin_of(const uint8_t *public_key);
+bool pin_equal(struct pin a, struct pin b);
+
+#endif
