@@ -14,7 +14,7 @@ ALL_CPPFLAGS = -I. -I$(BUILD) -isystem /usr/include/nanopb -D_GNU_SOURCE -DPB_EN
 	$(CPPFLAGS)
 ALL_CFLAGS = -std=c11 $(WARNINGS) -fno-strict-aliasing -pthread -MMD -MP $(CFLAGS) $(SANITIZE)
 FUSE_CFLAGS = $(patsubst -I%,-isystem %,$(shell pkg-config --cflags fuse3 2>/dev/null))
-FUSE_LIBS = -lfuse3
+FUSE_LIBS = -lfuse3 -lsystemd
 LIBS = -lrocksdb -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash -ljansson -linih -pthread
 
 # The folders of sources, lowest layer first. The sources of each become one archive.
@@ -74,7 +74,8 @@ $(BUILD)/%.o: %.c | $(BUILD)/deps
 	$(Q)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 # Before the first build, print all missing programs and headers at once.
 NEEDED = $(firstword $(CC)) protoc protoc-gen-nanopb
-NEEDED_H = fuse_lowlevel.h ini.h jansson.h openssl/ssl.h pb.h rocksdb/c.h uthash.h uv.h xxhash.h
+NEEDED_H = fuse_lowlevel.h ini.h jansson.h openssl/ssl.h pb.h rocksdb/c.h systemd/sd-daemon.h \
+	uthash.h uv.h xxhash.h
 $(BUILD)/deps:
 	@mkdir -p $(@D)
 	@missing=$$(for p in $(NEEDED); do command -v $$p >/dev/null || echo $$p; done; \
@@ -128,7 +129,7 @@ $(call unit_bins,$(UNIT_NODE)): $(A_TESTLIB) $(A_NODE) $(A_RAFT) $(A_PROTO) $(A_
 $(call unit_bins,$(UNIT_NODE)): UNIT_LIBS = -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash
 # These tests have a fake node and clock, which are linked before the real ones.
 FAKENODE = $(call objects,$(call room,tests/lib,fakenode fakenode_api kvkit otherkit))
-$(call unit_bins,kv_cluster_trace kv_member_change kv_node_events kv_snapshot kv_snapshot_crash kv_keeper kv_kv kv_space): $(FAKENODE)
+$(call unit_bins,kv_cluster_trace kv_member_change kv_node_events kv_snapshot kv_snapshot_crash kv_keeper kv_kv kv_space kv_succession): $(FAKENODE)
 $(FAKENODE): | $(PROTO_H)
 $(call unit_bins,kv_apply kv_apply_batch kv_apply_level): $(call objects,tests/lib/applykit.c)
 $(BUILD)/tests/lib/applykit.o: | $(PROTO_H)

@@ -65,8 +65,7 @@ static void on_signal(int number)
 {
 	int kept = errno;
 
-	(void)number;
-	signals++;
+	signals += number != ENDING_SIGNAL;
 	if (signals > 1) {
 		if (mountpoint_of_signal[0] != '\0') {
 			umount2(mountpoint_of_signal, MNT_DETACH);
@@ -79,8 +78,9 @@ static void on_signal(int number)
 
 void ending_begin(void)
 {
-	static const int ends[] = {SIGTERM, SIGINT, SIGHUP};
+	static const int ends[] = {SIGTERM, SIGINT, SIGHUP, ENDING_SIGNAL};
 	struct sigaction action = {.sa_handler = on_signal};
+	sigset_t none;
 	size_t i;
 
 	end_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -93,6 +93,8 @@ void ending_begin(void)
 	}
 	action.sa_handler = SIG_IGN;
 	sigaction(SIGPIPE, &action, NULL);
+	sigemptyset(&none);
+	pthread_sigmask(SIG_SETMASK, &none, NULL);
 }
 
 void ending_take_mount(struct mount *mount, const char *mountpoint)

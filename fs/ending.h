@@ -7,12 +7,16 @@
 #ifndef FS_ENDING_H
 #define FS_ENDING_H
 
+#include <signal.h>
 #include <stdbool.h>
 
 #include "base/check.h"
 #include "fs/mount/mount.h"
 
-/* Catch the signals. Call it once, before any thread is started. */
+/* It also ends the daemon, but never counts as a second signal. */
+enum { ENDING_SIGNAL = SIGUSR2 };
+
+/* Catch and unblock the signals. Call it once, before any thread is started. */
 void ending_begin(void);
 /* Begin the end: all waits return, and the mount stops serving. Any thread;
  * async-signal-safe. */

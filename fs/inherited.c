@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/inherited.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -46,37 +45,30 @@ static void fill_gaps(void)
 	}
 }
 
-static void close_others(const char *file)
+struct wanted {
+	const struct lineage *lineage;
+	int last;
+	int file;
+};
+
+static bool is_wanted(int fd, const void *context)
 {
-	DIR *all = opendir("/proc/self/fd");
-	int last = last_handed_over();
-	int wanted = number_in(file);
-	const struct dirent *entry;
+	const struct wanted *w = context;
 
-	while (all != NULL && (entry = readdir(all)) != NULL) {
-		int fd = atoi(entry->d_name); /* 0: "." and ".." */
-
-		if (fd < FIRST || fd == dirfd(all)) {
-			continue;
-		}
-		if (fd <= last || fd == wanted) {
-			(void)fcntl(fd, F_SETFD, FD_CLOEXEC);
-		} else {
-			(void)close(fd);
-		}
-	}
-	if (all != NULL) {
-		(void)closedir(all);
-	}
+	return fd <= w->last || fd == w->file ||
+	       lineage_has_descriptor(w->lineage, fd);
 }
 
-void inherited_leave(const char *file)
+void inherited_leave(const struct lineage *l, const char *file)
 {
+	struct wanted wanted = {l, last_handed_over(), number_in(file)};
 	sigset_t none;
 
 	fill_gaps();
-	close_others(file);
-	sigemptyset(&none);
-	(void)sigprocmask(SIG_SETMASK, &none, NULL);
+	descriptors_close_others(FIRST, is_wanted, &wanted);
+	if (l->cause == LINEAGE_FIRST) {
+		sigemptyset(&none);
+		(void)sigprocmask(SIG_SETMASK, &none, NULL);
+	}
 	(void)signal(SIGCHLD, SIG_DFL); /* ignored, waitpid() finds no child */
 }

@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
@@ -84,7 +85,8 @@ static void leave_terminal(void)
 			close(null);
 		}
 	}
-	log_to_syslog();
+	(void)unsetenv(
+		"NOTIFY_SOCKET"); /* it is that of the caller's service */
 }
 
 bool launch_begin(struct launch *l, int *exit_code)
@@ -108,6 +110,29 @@ bool launch_begin(struct launch *l, int *exit_code)
 	*l = (struct launch){.pipe = ends[1], .in_background = true};
 	leave_terminal();
 	return false;
+}
+
+void launch_leave(struct launch *l)
+{
+	if (l->in_background) {
+		close(l->pipe);
+		leave_stderr(l);
+	}
+}
+
+void launch_start_log(const struct launch *l)
+{
+	if (l->in_background) {
+		log_to_syslog();
+	} else {
+		log_start();
+	}
+}
+
+void launch_continue(struct launch *l, bool in_background)
+{
+	*l = (struct launch){.in_background = in_background, .told = true};
+	launch_start_log(l);
 }
 
 /* A library that cannot write may abort without mentioning the disk, as a

@@ -23,10 +23,16 @@ struct launch {
 
 /* Fork; call it before any thread is started. In the parent, return true after
  * the child's message, with the exit code to end with. In the child, return
- * false: it has a session of its own, its working folder is "/", and it logs to
+ * false: it has a session of its own and its working folder is "/". */
+MUST_USE bool launch_begin(struct launch *l, int *exit_code);
+/* Leave the message to a child of this process. */
+void launch_leave(struct launch *l);
+/* Start the threads of the log, after the last fork. In the background it goes to
  * the system log. Until launch_log() or the message, errors also appear on the
  * terminal. */
-MUST_USE bool launch_begin(struct launch *l, int *exit_code);
+void launch_start_log(const struct launch *l);
+/* In place of all of the above, for the successor of a daemon. */
+void launch_continue(struct launch *l, bool in_background);
 /* The data folder is locked by this daemon. In the background, log to a file in
  * it. If the process aborts, a line says whether the disk was full. folder is a
  * descriptor, lent for ever. */

@@ -53,6 +53,8 @@ static const char help[] =
 	"  --config FILE          take further options from FILE: "
 	"raftfs.conf(5)\n"
 	"  --check-config [FILE]  only check it (" CONFIG_FILE_DEFAULT ")\n"
+	"  --supervise            keep the mount and restart a crashed daemon\n"
+	"  --no-supervise         do not (the default with -f)\n"
 	"  -f                     stay in the foreground, log to stderr\n"
 	"  -d                     like -f, and log each request\n"
 	"  -o OPTION[,OPTION...]  mount options; also id=, data=, listen=, "

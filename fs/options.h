@@ -37,9 +37,12 @@ struct options {
 	uint32_t timeout_ms;
 	uint32_t session_ms;
 	uint64_t snapshot_rate; /* bytes per second; 0: as in limits.h */
+	/* The caller may set this before options_parse(): --restore is done. */
+	bool is_of_successor;
 	bool foreground;
 	bool debug;
 	bool no_mount;
+	bool supervise, no_supervise; /* neither: only in the background */
 	bool insecure;
 	bool is_encrypted;    /* the node will require TLS of every caller */
 	char *secret_file;    /* as given, or NULL */
@@ -69,6 +72,10 @@ char *options_name_in(const char *data);
 /* Return the absolute path, with symbolic links resolved as far as the path
  * exists; mem_free() it. */
 char *options_absolute(const char *path);
+/* Relative paths refer to this folder from now on. It is lent for ever. */
+void options_set_folder(const char *folder);
+/* Return a copy of path that can be opened from the working folder. */
+char *options_reachable(const char *path);
 /* Is path the folder itself or something below it? Both must be absolute. */
 bool options_is_within(const char *path, const char *folder);
 

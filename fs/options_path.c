@@ -3,6 +3,7 @@
  * working folder, and comparable. The mount point must not be inside the data
  * folder, nor the reverse, because the daemon would then wait for itself. */
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,15 +11,50 @@
 #include "base/mem.h"
 #include "fs/options.h"
 
-/* As given, but absolute. */
+static const char *first_folder; /* NULL: the working folder */
+
+void options_set_folder(const char *folder)
+{
+	first_folder = folder;
+}
+
+/* Skip the first name of the path if it is this one. */
+static bool skip_name(const char **path, const char *name)
+{
+	size_t size = strlen(name);
+
+	if (strcspn(*path, "/") != size || strncmp(*path, name, size) != 0) {
+		return false;
+	}
+	*path += size + strspn(*path + size, "/");
+	return true;
+}
+
+/* As given, but absolute. Dots at the start are resolved here. The folder may be
+ * the mount point, and a successor would wait for itself if it looked there. */
 static char *from_root(const char *path)
 {
 	char here[PATH_MAX];
 
-	if (path[0] == '/' || getcwd(here, sizeof here) == NULL) {
+	if (path[0] == '/') {
 		return mem_strdup(path);
 	}
+	if (first_folder != NULL) {
+		snprintf(here, sizeof here, "%s", first_folder);
+	} else if (getcwd(here, sizeof here) == NULL) {
+		return mem_strdup(path);
+	}
+	while (skip_name(&path, ".")) {
+	}
+	while (here[0] == '/' && skip_name(&path, "..")) {
+		*strrchr(here, '/') = '\0';
+	}
 	return mem_printf("%s/%s", strcmp(here, "/") == 0 ? "" : here, path);
+}
+
+char *options_reachable(const char *path)
+{
+	return first_folder != NULL ? from_root(path) : mem_strdup(path);
 }
 
 /* A missing folder or a dead mount has no real path. Then the longest part that
@@ -30,7 +66,8 @@ char *options_absolute(const char *path)
 	size_t size = strlen(whole);
 	char *result = NULL;
 
-	while (size > 1 && whole[size - 1] == '/') {
+	while (size > 1 && (whole[size - 1] == '/' ||
+			    strcmp(whole + size - 2, "/.") == 0)) {
 		whole[--size] = '\0';
 	}
 	if (realpath(whole, real) != NULL) {

@@ -150,6 +150,8 @@ enum kind {
 	SET_SECRET,
 	SET_INSECURE,
 	SET_NO_MOUNT,
+	SET_SUPERVISE,
+	SET_NO_SUPERVISE,
 	SET_SOURCE,
 	SET_CONFIG,
 	SET_CHECK,
@@ -176,6 +178,8 @@ static const struct {
 	{"secret", "secret", true, SET_SECRET},
 	{"insecure", "insecure", false, SET_INSECURE},
 	{"no-mount", NULL, false, SET_NO_MOUNT},
+	{"supervise", "supervise", false, SET_SUPERVISE},
+	{"no-supervise", "nosupervise", false, SET_NO_SUPERVISE},
 	{NULL, "fsname", true, SET_SOURCE},
 	{"config", "config", true, SET_CONFIG},
 	{"check-config", NULL, false, SET_CHECK},
@@ -214,7 +218,8 @@ static int set_word(struct options *o, enum kind kind, const char *value,
 		return 0;
 	case SET_RESTORE:
 		mem_free(o->restore);
-		o->restore = options_absolute(value);
+		o->restore =
+			o->is_of_successor ? NULL : options_absolute(value);
 		return 0;
 	case SET_RECOVER:
 		return set_recover(o, value, problem);
@@ -227,16 +232,23 @@ static int set_word(struct options *o, enum kind kind, const char *value,
 	case SET_RATE:
 		return set_rate(&o->snapshot_rate, value, problem);
 	case SET_SECRET:
-		replace(&o->secret_file, value);
+		mem_free(o->secret_file);
+		o->secret_file = options_reachable(value);
 		return 0;
 	case SET_INSECURE:
 		o->insecure = true;
+		return 0;
+	case SET_SUPERVISE:
+	case SET_NO_SUPERVISE:
+		o->supervise = kind == SET_SUPERVISE;
+		o->no_supervise = !o->supervise;
 		return 0;
 	case SET_NO_MOUNT:
 		o->no_mount = true;
 		return 0;
 	case SET_CONFIG:
-		replace(&o->config, value);
+		mem_free(o->config);
+		o->config = options_reachable(value);
 		return 0;
 	case SET_CHECK:
 		o->action = OPTIONS_CHECK;
@@ -286,6 +298,8 @@ bool settings_long(size_t i, struct settings_name *name)
 	name->is_path = takes_path(settings[i].kind);
 	name->is_for_one_run = settings[i].kind == SET_RESTORE ||
 			       settings[i].kind == SET_RECOVER ||
+			       settings[i].kind == SET_SUPERVISE ||
+			       settings[i].kind == SET_NO_SUPERVISE ||
 			       settings[i].kind == SET_CONFIG ||
 			       settings[i].kind == SET_CHECK;
 	name->topic = topic_of(settings[i].kind);

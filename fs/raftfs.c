@@ -2,14 +2,12 @@
 /* raftfs - runs one node of a cluster, with its mount.
  *
  * The start has these steps: options, mount point, fork (for the background),
- * node, control socket, mount. The end is the reverse. The parent of a
- * background daemon prints what the child reports (launch.h). A thread of its
- * own, the announcer, makes that report when the node has met its cluster, or
- * when that took too long. The mount is served in the meantime. */
+ * fork (for the guard), node, control socket, mount. The end is the reverse. The
+ * parent of a background daemon prints what the child reports (launch.h). The
+ * successor of a daemon does not fork, and continues its mount (custody.h). */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -22,6 +20,7 @@
 #include "fs/control/advice.h"
 #include "fs/control/control.h"
 #include "fs/ending.h"
+#include "fs/guard.h"
 #include "fs/inherited.h"
 #include "fs/launch.h"
 #include "fs/mount/mount.h"
@@ -29,13 +28,14 @@
 #include "fs/predecessor.h"
 #include "fs/recovery.h"
 #include "fs/tree/tree.h"
+#include "fs/upgrade.h"
+#include "fs/upgrade_check.h"
 #include "kv/kv.h"
 
 enum {
 	EXIT_OK = 0,
 	EXIT_FAILED = 1,
 	EXIT_USAGE = 2,
-	LAUNCH_POLL_MS = 20,
 	PORT_MS = 3000,
 	PORT_POLL_MS = 100,
 	FILES_MIN = 128,
@@ -45,17 +45,18 @@ enum {
 struct daemon {
 	struct options options;
 	struct launch launch;
+	struct lineage lineage;
+	struct custody custody;
+	struct announcer announcer;
+	struct upgrade upgrade;
 	struct kv_machine machine;
 	struct kv *kv;
 	struct control *control;
 	struct mount *mount;
 	char *socket;
-	struct buffer covered; /* names of what the mount covers */
-	int folder;	       /* the data folder; -1: not open */
-	bool was_there;	       /* the folder existed before this run */
+	int folder;	/* the data folder; -1: not open */
+	bool was_there; /* the folder existed before this run */
 	bool had_log;
-	uint64_t announce_by_ms;
-	pthread_t announcer;
 	pthread_mutex_t lock;
 	char failure[512]; /* why the node has failed; protected by lock */
 };
@@ -209,6 +210,7 @@ static int open_node(struct daemon *d, struct buffer *problem)
 	struct kv_config config = config_of(d);
 	int rc = make_parents(d->options.data, problem);
 
+	config.succession = custody_begin(&d->custody);
 	d->was_there = access(d->options.data, F_OK) == 0;
 	d->had_log = has_log(d->options.data);
 	if (rc == 0 && d->options.restore != NULL) {
@@ -217,6 +219,7 @@ static int open_node(struct daemon *d, struct buffer *problem)
 	if (rc == 0) {
 		rc = open_kv(d, &config, problem);
 	}
+	custody_node_opened(&d->custody);
 	if (rc == STATUS_FOREIGN) {
 		say_way_out(&d->options, problem);
 	}
@@ -229,8 +232,11 @@ static int open_control(struct daemon *d, struct buffer *problem)
 		.kv = d->kv,
 		.reads = d->options.reads,
 		.timeout_ms = d->options.timeout_ms,
+		.upgrade = upgrade_start,
+		.context = &d->upgrade,
 	};
 
+	d->upgrade.kv = d->kv;
 	d->socket = mem_printf("%s/control", d->options.data);
 	config.socket = d->socket;
 	return control_start(&config, &d->control, problem);
@@ -248,6 +254,8 @@ static struct mount_config mount_of(const struct daemon *d)
 		.reads = o->reads,
 		.timeout_ms = o->timeout_ms,
 		.debug = o->debug,
+		.ledger = d->custody.ledger,
+		.inherited_device = d->custody.device,
 	};
 }
 
@@ -257,31 +265,15 @@ static int open_mount(struct daemon *d, struct buffer *problem)
 	struct mount_config config = mount_of(d);
 	int rc;
 
-	mount_covers(o->mountpoint, &d->covered);
+	if (!d->custody.takes_over) {
+		mount_covers(o->mountpoint, &d->announcer.covered);
+	}
 	rc = mount_open(&config, &d->mount, problem);
 	if (rc != 0) {
 		return rc;
 	}
 	ending_take_mount(d->mount, o->mountpoint);
 	return 0;
-}
-
-static bool has_root(struct daemon *d)
-{
-	struct fs_attr root;
-
-	return fs_getattr(kv_newest(d->kv), FS_ROOT, &root) == 0;
-}
-
-/* Wait until the cluster has a first state, because the mount is empty before. A
- * single node founds its cluster at once; others have to find each
- * other first. The wait is limited by the timeout of a change, and ends with
- * the daemon. */
-static void wait_founded(struct daemon *d)
-{
-	while (!has_root(d) && kv_now_ms() < d->announce_by_ms &&
-	       !ending_wait(LAUNCH_POLL_MS)) {
-	}
 }
 
 static int start(struct daemon *d, struct buffer *problem)
@@ -299,6 +291,7 @@ static int start(struct daemon *d, struct buffer *problem)
 
 static void stop(struct daemon *d)
 {
+	ending_end_waits();
 	ending_drop_mount();
 	if (d->mount != NULL) {
 		mount_close(d->mount);
@@ -323,84 +316,24 @@ static void stop(struct daemon *d)
 
 /* --- Run ------------------------------------------------------------------ */
 
-/* Does the node serve? A state is not enough: the cluster may have removed or
- * replaced this node, and says so only when the node connects. A leader is not
- * enough either: writes wait for this node's session. */
-static bool has_met(struct daemon *d, struct kv_status *status)
+static int serve(struct daemon *d)
 {
-	kv_status(d->kv, status);
-	return status->quorum && status->session != 0 && !status->asking &&
-	       has_root(d);
-}
+	int rc = 0;
 
-/* Append what the user who started the daemon should know. */
-static void note_launch(const struct daemon *d, const struct kv_status *status,
-			struct buffer *note)
-{
-	if (!status->quorum) {
-		buffer_printf(note, "%s",
-			      status->why[0] != '\0'
-				      ? status->why
-				      : "no quorum yet: waiting for peers");
-	} else if (status->session == 0) {
-		buffer_printf(note, "writes wait: the cluster has not opened a "
-				    "session for this node yet");
+	custody_deposit(&d->custody,
+			d->mount != NULL ? mount_device(d->mount) : 0);
+	d->announcer.kv = d->kv;
+	announcer_start(&d->announcer);
+	if (d->mount == NULL) {
+		while (!ending_wait(-1)) {
+		}
+	} else {
+		rc = mount_serve(d->mount);
 	}
-	if (status->member_count == 1) {
-		advice_give(status, note);
-	}
-	if (d->covered.size > 0) {
-		buffer_printf(note,
-			      "%s%s was not empty: the mount covers %.*s; "
-			      "umount %s to get the old content back",
-			      note->size > 0 ? "; " : "", d->options.mountpoint,
-			      (int)d->covered.size,
-			      (const char *)d->covered.data,
-			      d->options.mountpoint);
-	}
-}
-
-/* Report that the daemon runs, or why it does not serve yet. There is no report
- * if the daemon ends in the meantime: run() reports a failure, and a daemon
- * that was told to end has not served. */
-static void *announce(void *context)
-{
-	struct daemon *d = context;
-	struct kv_status *status = mem_zalloc(sizeof *status);
-	struct buffer note = {0};
-	bool ends = false;
-
-	while (!has_met(d, status) && kv_now_ms() < d->announce_by_ms &&
-	       !ends) {
-		ends = ending_wait(LAUNCH_POLL_MS);
-	}
-	if (!ends && !ending_wait(0)) {
-		note_launch(d, status, &note);
-		launch_ready(&d->launch,
-			     note.size > 0 ? buffer_text(&note) : NULL);
-	}
-	buffer_deinit(&note);
-	mem_free(status);
-	return NULL;
-}
-
-/* Signals stay with the thread that serves. */
-static void start_announcer(struct daemon *d)
-{
-	sigset_t all, before;
-
-	sigfillset(&all);
-	pthread_sigmask(SIG_BLOCK, &all, &before);
-	if (pthread_create(&d->announcer, NULL, announce, d) != 0) {
-		log_fatal("cannot start a thread");
-	}
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-}
-
-static void stop_announcer(struct daemon *d)
-{
-	ending_end_waits();
-	pthread_join(d->announcer, NULL);
+	announcer_stop(&d->announcer);
+	upgrade_stop(&d->upgrade);
+	custody_withdraw(&d->custody);
+	return rc;
 }
 
 static int run(struct daemon *d)
@@ -409,16 +342,7 @@ static int run(struct daemon *d)
 	int rc = start(d, &problem);
 
 	if (rc == 0) {
-		d->announce_by_ms = kv_now_ms() + d->options.timeout_ms;
-		wait_founded(d);
-		start_announcer(d);
-		if (d->mount == NULL) {
-			while (!ending_wait(-1)) {
-			}
-		} else {
-			rc = mount_serve(d->mount);
-		}
-		stop_announcer(d);
+		rc = serve(d);
 		if (rc != 0) {
 			buffer_printf(&problem, "the mount at %s failed",
 				      d->options.mountpoint);
@@ -481,33 +405,56 @@ static int find_place(struct daemon *d, struct buffer *problem)
 	return rc;
 }
 
+static int prepare(struct daemon *d, struct buffer *problem)
+{
+	int rc = raise_files(problem);
+
+	if (d->custody.takes_over) {
+		return rc; /* a look at the mount point would wait for this daemon */
+	}
+	if (rc == 0 && d->options.makes_mountpoint) {
+		rc = make_mountpoint(&d->options, problem);
+	}
+	return rc == 0 ? find_place(d, problem) : rc;
+}
+
+/* Return true in the processes that do not become the daemon. */
+static bool fork_parents(struct daemon *d, int *exit_code)
+{
+	const struct options *o = &d->options;
+	bool wants_guard = o->supervise || (!o->foreground && !o->no_supervise);
+
+	if ((!o->foreground && launch_begin(&d->launch, exit_code)) ||
+	    (wants_guard && guard_begin(&d->lineage, &d->launch, exit_code))) {
+		return true;
+	}
+	launch_start_log(&d->launch);
+	return false;
+}
+
 static int launch_and_run(struct daemon *d)
 {
 	const struct options *o = &d->options;
+	bool is_first = d->lineage.cause == LINEAGE_FIRST;
 	struct buffer problem = {0};
-	int rc = 0;
+	int rc;
 
-	inherited_leave(o->restore);
+	inherited_leave(&d->lineage, o->restore);
 	advice_set_peers(o->peers, o->peer_count);
-
 	log_setup(o->id, o->debug ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);
-	if (o->foreground) {
-		log_start();
+	if (!is_first) {
+		launch_continue(&d->launch, !o->foreground);
 	}
-	rc = raise_files(&problem);
-	if (rc == 0 && o->makes_mountpoint) {
-		rc = make_mountpoint(o, &problem);
+	if (!custody_inherit(&d->custody, &d->lineage, o)) {
+		return EXIT_OK;
 	}
-	if (rc == 0) {
-		rc = find_place(d, &problem);
-	}
-	if (rc != 0) {
-		fprintf(stderr, "raftfs: %s\n", buffer_text(&problem));
+	if (prepare(d, &problem) != 0) {
+		launch_failed(&d->launch, buffer_text(&problem));
 		buffer_deinit(&problem);
 		return EXIT_FAILED;
 	}
-	if (!o->foreground && launch_begin(&d->launch, &rc)) {
-		return rc; /* the parent */
+	if (is_first && fork_parents(d, &rc)) {
+		return rc;
 	}
 	ending_begin();
 	return run(d);
@@ -522,36 +469,63 @@ static int print(const char *text)
 	return EXIT_FAILED;
 }
 
-int main(int argc, char **argv)
+static int parse_and_act(struct daemon *d, int argc, char **argv)
 {
-	struct daemon d = {.lock = PTHREAD_MUTEX_INITIALIZER, .folder = -1};
 	struct buffer problem = {0};
-	int rc = options_parse(&d.options, argc, argv, &problem);
+	int rc = options_parse(&d->options, argc, argv, &problem);
 
 	if (rc != 0) {
 		fprintf(stderr, "%s: %s\n",
-			d.options.action == OPTIONS_LOOK ||
-					d.options.action == OPTIONS_RECOVER
+			d->options.action == OPTIONS_LOOK ||
+					d->options.action == OPTIONS_RECOVER
 				? "raftfsctl: recover"
 				: "raftfs",
 			buffer_text(&problem));
 		rc = EXIT_USAGE;
-	} else if (d.options.action == OPTIONS_HELP) {
+	} else if (d->options.action == OPTIONS_HELP) {
 		rc = print(options_help());
-	} else if (d.options.action == OPTIONS_VERSION) {
+	} else if (d->options.action == OPTIONS_VERSION) {
 		rc = print("raftfs " RAFTFS_VERSION "\n");
-	} else if (d.options.action == OPTIONS_CHECK) {
-		options_summarize(&d.options, &problem);
+	} else if (d->options.action == OPTIONS_CHECK) {
+		options_summarize(&d->options, &problem);
 		rc = print(buffer_text(&problem));
-	} else if (d.options.action != OPTIONS_RUN) {
-		struct kv_config config = config_of(&d);
+	} else if (d->options.action != OPTIONS_RUN) {
+		struct kv_config config = config_of(d);
 
-		rc = recovery_run(&d.options, &config);
+		rc = recovery_run(&d->options, &config);
 	} else {
-		rc = launch_and_run(&d);
+		rc = launch_and_run(d);
 	}
 	buffer_deinit(&problem);
-	buffer_deinit(&d.covered);
+	return rc;
+}
+
+int main(int argc, char **argv)
+{
+	struct daemon d = {
+		.announcer = {.launch = &d.launch, .options = &d.options},
+		.upgrade = {.custody = &d.custody,
+			    .announcer = &d.announcer,
+			    .lock = PTHREAD_MUTEX_INITIALIZER},
+		.folder = -1,
+		.lock = PTHREAD_MUTEX_INITIALIZER,
+	};
+	int rc;
+
+	lineage_init(&d.lineage, argv);
+	if (d.lineage.cause != LINEAGE_FIRST) {
+		options_set_folder(d.lineage.folder);
+	}
+	d.options.is_of_successor =
+		d.lineage.cause != LINEAGE_FIRST || d.lineage.kept.count > 0;
+	if (argc > 1 && strcmp(argv[1], UPGRADE_CHECK_OPTION) == 0) {
+		rc = upgrade_check_answer(argc, argv);
+	} else {
+		rc = parse_and_act(&d, argc, argv);
+	}
+	custody_end(&d.custody);
+	buffer_deinit(&d.announcer.covered);
 	options_deinit(&d.options);
+	lineage_deinit(&d.lineage);
 	return rc;
 }

@@ -152,7 +152,8 @@ static int check_words(const struct arguments *a, struct buffer *problem)
 		}
 		strcpy(request.words[i], a->words[i]);
 	}
-	if (command_id(a->command) == COMMAND_TRACE) {
+	if (command_id(a->command) == COMMAND_TRACE ||
+	    command_id(a->command) == COMMAND_UPGRADE) {
 		return 0; /* arguments_parse() has read them */
 	}
 	if (command_id(a->command) == COMMAND_LIMITS) {

@@ -18,7 +18,7 @@ runtime=libclang-rt-dev
 declare -A sets=(
 	[build]='gcc libc6-dev make pkg-config protobuf-compiler nanopb
 		libnanopb-dev python3-protobuf libfuse3-dev librocksdb-dev libssl-dev
-		libuv1-dev libxxhash-dev uthash-dev libjansson-dev libinih-dev'
+		libuv1-dev libxxhash-dev uthash-dev libjansson-dev libinih-dev libsystemd-dev'
 	[run]='fuse3 procps'
 	[deb]='build-essential debhelper'
 	[check]='libcmocka-dev git patch'

@@ -252,17 +252,13 @@ static int take_words(struct arguments *a, char **words, int count,
 	return 0;
 }
 
-/* Make FILE absolute: the daemon writes it, and has another working folder. */
+/* Make the file absolute, because the daemon has another working folder. It is
+ * the last word, and is sent as the path. */
 static int take_file(struct arguments *a, struct buffer *problem)
 {
-	const char *file = a->word_count == 2 ? a->words[1] : "";
-	char *here;
+	const char *file = a->words[--a->word_count];
+	char *here = getcwd(NULL, 0);
 
-	if (file[0] == '\0' || strcmp(a->words[0], "save") != 0) {
-		return wrong(problem, "usage: raftfsctl snapshot save FILE",
-			     "");
-	}
-	here = getcwd(NULL, 0);
 	if (file[0] != '/' && here == NULL) {
 		return wrong(problem,
 			     "no current folder: give an absolute path", "");
@@ -270,9 +266,30 @@ static int take_file(struct arguments *a, struct buffer *problem)
 	a->file = file[0] == '/' ? mem_strdup(file)
 				 : mem_printf("%s/%s", here, file);
 	a->path = a->file;
-	a->word_count = 1;
 	free(here);
 	return 0;
+}
+
+static int take_backup(struct arguments *a, struct buffer *problem)
+{
+	if (a->word_count != 2 || a->words[1][0] == '\0' ||
+	    strcmp(a->words[0], "save") != 0) {
+		return wrong(problem, "usage: raftfsctl snapshot save FILE",
+			     "");
+	}
+	return take_file(a, problem);
+}
+
+static int take_program(struct arguments *a, struct buffer *problem)
+{
+	if (a->word_count == 0) {
+		return 0;
+	}
+	if (a->word_count > 1 || a->words[0][0] == '\0' ||
+	    a->words[0][0] == '-') {
+		return wrong(problem, "usage: raftfsctl upgrade [PROGRAM]", "");
+	}
+	return take_file(a, problem);
 }
 
 static int take_path(struct arguments *a, struct buffer *problem)
@@ -302,7 +319,10 @@ static int place_words(struct arguments *a, struct buffer *problem)
 	int rc = 0;
 
 	if (command_id(a->command) == COMMAND_SNAPSHOT) {
-		return take_file(a, problem);
+		return take_backup(a, problem);
+	}
+	if (command_id(a->command) == COMMAND_UPGRADE) {
+		return take_program(a, problem);
 	}
 	if (command_id(a->command) == COMMAND_TRACE &&
 	    trace_text_parse(a->words, a->word_count, &a->seconds, problem) !=

@@ -35,7 +35,7 @@ struct arguments {
 	uint32_t seconds; /* for which `trace` observes; else 0 */
 	char **words;	  /* owned: the other arguments of the command */
 	size_t word_count;
-	char *file; /* owned: absolute, for `snapshot save`; or NULL */
+	char *file; /* owned: a backup or a program, absolute; or NULL */
 	char *configured_data; /* owned: what data points to after --config */
 };
 

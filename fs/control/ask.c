@@ -2,6 +2,7 @@
 #include "fs/control/ask.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +13,9 @@
 #include "fs/control/complaint.h"
 #include "fs/control/elsewhere.h"
 #include "fs/control/names.h"
+
+/* In place of an exit code: the daemon has begun the upgrade (control.h). */
+enum { UPGRADING = -1, RECONNECT_MS = 20 };
 
 static void add_words(const struct arguments *a, struct buffer *line)
 {
@@ -145,6 +149,10 @@ static int take_answer(const struct arguments *a, struct client *client,
 
 	do {
 		rc = client_receive(client, &response);
+		if (rc == -ECONNRESET &&
+		    command_id(a->command) == COMMAND_UPGRADE) {
+			return UPGRADING;
+		}
 		if (rc != 0) {
 			return complain_silent(a, -rc);
 		}
@@ -209,6 +217,33 @@ static int complain_absent(const struct arguments *a, const char *socket,
 	return EXIT_FAILURE;
 }
 
+/* The socket of the old program may still accept a connection, and then close it. */
+static int confirm_upgrade(const struct arguments *a, const char *socket)
+{
+	struct message_request request = {
+		.command = "upgrade", .words = {"confirm"}, .word_count = 1};
+	unsigned patience_s = a->command->patience_s;
+	struct buffer names = {0};
+	int exit_code = UPGRADING;
+	struct client *client;
+
+	for (unsigned ms = 0; exit_code == UPGRADING; ms += RECONNECT_MS) {
+		if (ms > patience_s * 1000) {
+			return complain(
+				a, ETIMEDOUT,
+				"the new program does not serve; see its log");
+		}
+		(void)poll(NULL, 0, RECONNECT_MS);
+		if (client_open(socket, patience_s, &client) == 0) {
+			if (client_send(client, &request) == 0) {
+				exit_code = take_answer(a, client, &names);
+			}
+			client_close(client);
+		}
+	}
+	return exit_code;
+}
+
 int ask_daemon(const struct arguments *a, const char *socket)
 {
 	struct buffer content = {0};
@@ -230,5 +265,5 @@ int ask_daemon(const struct arguments *a, const char *socket)
 		}
 	}
 	buffer_deinit(&content);
-	return exit_code;
+	return exit_code == UPGRADING ? confirm_upgrade(a, socket) : exit_code;
 }

@@ -91,6 +91,12 @@ const struct command command_table[COMMAND_COUNT] = {
 		 .words = true,
 		 .json = true,
 		 .patience_s = QUICK_S},
+	[COMMAND_UPGRADE] =
+		{.name = "upgrade",
+		 .usage = "[PROGRAM]",
+		 .help = "replace the daemon's program under the live mount",
+		 .words = true,
+		 .patience_s = SLOW_S},
 };
 
 const struct command *command_find(const char *name)

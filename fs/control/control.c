@@ -439,6 +439,8 @@ static struct control *control_new(const struct control_config *config)
 	k->env = (struct job_env){.kv = config->kv,
 				  .reads = config->reads,
 				  .timeout_ms = config->timeout_ms,
+				  .upgrade = config->upgrade,
+				  .upgrade_context = config->context,
 				  .wake = wake_job,
 				  .context = k};
 	k->socket = mem_strdup(config->socket);

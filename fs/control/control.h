@@ -22,11 +22,24 @@ struct control_file {
  * and a newline, or is empty. */
 const struct control_file *control_files(size_t *count);
 
+/* A successful upgrade is not answered: it closes the connection. raftfsctl then
+ * asks the new program to confirm it, by the same command with one word. */
+struct control_upgrade {
+	const char *program; /* "": the present one; lent until done() */
+	bool only_confirms;
+	/* Called once, on any thread. text: a line for the user. */
+	void (*done)(void *context, int status, const char *text);
+	void *context;
+};
+
 struct control_config {
 	struct kv *kv;	    /* lent until control_stop() */
 	const char *socket; /* path; gets mode 0600 and replaces a stale one */
 	enum kv_reads reads;
 	uint32_t timeout_ms;
+	/* Must not block. NULL: upgrades are refused. */
+	void (*upgrade)(void *context, const struct control_upgrade *request);
+	void *context;
 };
 
 struct control;

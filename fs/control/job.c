@@ -134,6 +134,7 @@ static const struct {
 	[COMMAND_LEVEL] = {job_members, false},
 	[COMMAND_SNAPSHOT] = {job_backup, true},
 	[COMMAND_TRACE] = {job_trace, false},
+	[COMMAND_UPGRADE] = {job_upgrade, false},
 };
 static_assert(COUNT_OF(work) == COMMAND_COUNT, "each command has its work");
 
@@ -203,6 +204,7 @@ enum job_turn job_step(struct job *job, struct message_response *response)
 	case JOB_LOCKS:
 		return job_next_locks(job, response);
 	case JOB_MEMBERS:
+	case JOB_UPGRADE:
 		return job_on_members(job, response);
 	case JOB_BACKUP:
 		return job_on_backup(job, response);

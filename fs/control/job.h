@@ -9,7 +9,8 @@
  *
  * A backup goes from BARRIER to BACKUP, and ends when it is answered. A list of
  * locks goes from BARRIER to LOCKS, and ends with its last chunk. A trace goes
- * from BEGIN through TRACE_START and TRACE_NOTICE to TRACE_COLLECT.
+ * from BEGIN through TRACE_START and TRACE_NOTICE to TRACE_COLLECT. An upgrade
+ * goes from BEGIN to UPGRADE.
  *
  * job.c performs the transitions, with the functions of job_internal.h. One
  * thread, that of the control loop, steps a job. While a job waits, it belongs
@@ -19,6 +20,7 @@
 #define FS_CONTROL_JOB_H
 
 #include "fs/control/command.h"
+#include "fs/control/control.h"
 #include "fs/control/message.h"
 #include "kv/kv.h"
 
@@ -33,6 +35,9 @@ struct job_env {
 	 * thread. */
 	void (*wake)(void *context, struct job *job);
 	void *context;
+	/* As in control_config. */
+	void (*upgrade)(void *context, const struct control_upgrade *request);
+	void *upgrade_context;
 };
 
 enum job_turn {

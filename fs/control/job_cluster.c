@@ -54,7 +54,7 @@ enum job_turn job_health(struct job *job, struct message_response *response)
 
 /* --- Members -------------------------------------------------------------- */
 
-/* The callback for a change of the members and for a backup. */
+/* The callback for a change of the members, a backup and an upgrade. */
 static void on_said(void *context, int status, const char *text)
 {
 	struct job *job = context;
@@ -148,6 +148,22 @@ enum job_turn job_members(struct job *job, struct message_response *response)
 	}
 	job->phase = JOB_MEMBERS;
 	job->number = kv_change(job->env->kv, &change, on_said, job);
+	return JOB_WAITS;
+}
+
+/* --- Upgrades ------------------------------------------------------------- */
+
+enum job_turn job_upgrade(struct job *job, struct message_response *response)
+{
+	struct control_upgrade request = {job->path, job->words != NULL,
+					  on_said, job};
+
+	if (job->env->upgrade == NULL ||
+	    (job->path[0] != '\0' && job->path[0] != '/')) {
+		return job_answer(response, EINVAL);
+	}
+	job->phase = JOB_UPGRADE;
+	job->env->upgrade(job->env->upgrade_context, &request);
 	return JOB_WAITS;
 }
 

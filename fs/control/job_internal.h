@@ -23,6 +23,7 @@ enum job_phase {
 	JOB_LOCKS,
 	JOB_MEMBERS,
 	JOB_BACKUP,
+	JOB_UPGRADE,
 	JOB_TRACE_START,
 	JOB_TRACE_NOTICE,
 	JOB_TRACE_COLLECT,
@@ -108,6 +109,7 @@ enum job_turn job_members(struct job *job, struct message_response *response);
 enum job_turn job_on_members(struct job *job,
 			     struct message_response *response);
 /* Call it after a barrier. */
+enum job_turn job_upgrade(struct job *job, struct message_response *response);
 enum job_turn job_backup(struct job *job, struct message_response *response);
 enum job_turn job_on_backup(struct job *job, struct message_response *response);
 

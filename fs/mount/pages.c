@@ -5,7 +5,6 @@
 #include <linux/fuse.h>
 #include <signal.h>
 #include <stdatomic.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -14,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/descriptors.h"
+#include "base/process_title.h"
 
 struct order {
 	uint64_t ino;
@@ -85,7 +85,7 @@ static NORETURN void run(int socket)
 
 	sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, NULL);
-	(void)prctl(PR_SET_NAME, "raftfs-pages");
+	process_title_set("raftfs-pages");
 	descriptors_close_others(0, is_socket, &socket);
 	while (descriptors_receive(socket, &order, sizeof order, &device) > 0 &&
 	       device.count == 1) {

@@ -4,10 +4,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fuse.h>
+#include <linux/mount.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -72,46 +73,45 @@ bool takeover_is_unmounted(const struct ledger *l)
 	return is;
 }
 
-static bool abort_by_control_file(const struct table_mount *mount)
+/* Return the folder with the controls of FUSE. A container may have none
+ * mounted, so root makes a mount that is attached nowhere. */
+static int open_controls(void)
 {
-	char *path = mem_printf("/sys/fs/fuse/connections/%s/abort",
-				mount->device + strlen("0:"));
-	int fd = open(path, O_WRONLY | O_CLOEXEC);
-	bool is_done = fd >= 0 && write(fd, "1", 1) == 1;
+	int context = (int)syscall(SYS_fsopen, "fusectl", FSOPEN_CLOEXEC);
+	int folder = -1;
 
+	if (context >= 0) {
+		(void)syscall(SYS_fsconfig, context, FSCONFIG_CMD_CREATE, NULL,
+			      NULL, 0);
+		folder = (int)syscall(SYS_fsmount, context, FSMOUNT_CLOEXEC, 0);
+		close(context);
+	}
+	return folder >= 0
+		       ? folder
+		       : open("/sys/fs/fuse/connections", O_PATH | O_CLOEXEC);
+}
+
+/* The dead mount stays, or programs would write into the folder below it. While
+ * the device is connected, no other mount has its number. */
+void takeover_abort(const struct ledger *l, int device)
+{
+	char *name = mem_printf("./%s/abort",
+				ledger_head(l)->mount.device + strlen("0:"));
+	int folder = open_controls();
+	int fd = openat(folder, name, O_WRONLY | O_CLOEXEC);
+
+	if (is_connected(device) && (fd < 0 || write(fd, "1", 1) != 1)) {
+		log_warn("cannot abort the mount; if calls hang, run: umount "
+			 "-f %s",
+			 ledger_head(l)->mountpoint);
+	}
 	if (fd >= 0) {
 		close(fd);
 	}
-	mem_free(path);
-	return is_done;
-}
-
-/* The mount is kept busy, so that it stays. Otherwise programs would write into
- * the folder below it. */
-static void abort_by_force(const struct ledger_head *head)
-{
-	struct table_mount top;
-	int busy;
-
-	if (!table_at(head->mountpoint, &top) ||
-	    strcmp(top.device, head->mount.device) != 0) {
-		return;
+	if (folder >= 0) {
+		close(folder);
 	}
-	busy = open(head->mountpoint, O_PATH | O_CLOEXEC);
-	if (busy >= 0) {
-		(void)umount2(head->mountpoint, MNT_FORCE | UMOUNT_NOFOLLOW);
-		close(busy);
-	}
-}
-
-/* While the device is connected, no other mount has its number. */
-void takeover_abort(const struct ledger *l, int device)
-{
-	const struct ledger_head *head = ledger_head(l);
-
-	if (is_connected(device) && !abort_by_control_file(&head->mount)) {
-		abort_by_force(head);
-	}
+	mem_free(name);
 }
 
 void takeover_list_receipts(const struct ledger *l, struct kv_succession *s,

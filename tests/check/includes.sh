@@ -61,7 +61,7 @@ control ^fs/control/
 	library uv pb jansson
 program ^fs/[^/]*$
 	project ^(fs|proto|base)/ ^kv/(kv|machine)\.h$ ^raft/node/node\.h$
-	library fuse jansson uv pb
+	library fuse jansson uv pb systemd
 tests ^tests/
 	project ^
 	library rocksdb uv pb openssl fuse jansson xxhash uthash cmocka
@@ -90,6 +90,7 @@ name_library() {
 	rocksdb/*) name=rocksdb ;;
 	uv.h) name=uv ;;
 	pb.h | pb_*.h) name=pb ;;
+	systemd/*) name=systemd ;;
 	openssl/*) name=openssl ;;
 	fuse*.h) name=fuse ;;
 	jansson.h) name=jansson ;;

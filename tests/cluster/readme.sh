@@ -125,7 +125,8 @@ mount_by_fstab() { # LINE: adds it to the fstab of n1
 lose_data() { # NAME: its daemon must refuse to start, and name the way out
 	local said
 	echo "$1 loses its data"
-	on "$1" "pkill -KILL -x raftfs; umount -l /mnt/raftfs; rm -r /var/lib/raftfs"
+	on "$1" "pkill -KILL -x raftfs-guard; pkill -KILL -x raftfs"
+	on "$1" "umount -l /mnt/raftfs; rm -r /var/lib/raftfs"
 	said=$(on "$1" "${started[$1]}") && fail "$1 starts without its data"
 	grep -q "member replace $1 $1" <<<"$said" || fail "$1 says: $said"
 	sed 's/^/    /' <<<"$said"
@@ -207,6 +208,6 @@ play_section "Run a cluster" 1
 play_section "Starting and stopping" 1
 play_section "Monitoring" 5
 play_section "Members" 7
-play_section "Upgrades" 7
+play_section "Upgrades" 6
 play_section "Backups" 2
 play_section "Recovery" 3
