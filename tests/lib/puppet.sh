@@ -15,16 +15,24 @@
 
 declare -A PUPPET=() PUPPET_NODE=() PUPPET_IN=() PUPPET_OUT=() PUPPET_CALL=()
 
-puppet() { # NAME N [FILE]
+puppet_start() { # NAME N COMMAND...: an argument must contain $CLUSTER_DIR, for reap.sh
 	local pipe=$CLUSTER_DIR/puppet.$1 to from
 	[ -p "$pipe.in" ] || must mkfifo "$pipe.in" "$pipe.out"
-	"$BUILD/tests/lib/puppet" "$CLUSTER_DIR" <"$pipe.in" >"$pipe.out" &
+	"${@:3}" <"$pipe.in" >"$pipe.out" &
 	PUPPET[$1]=$! PUPPET_NODE[$1]=$2
-	cluster_state "pid $! $CLUSTER_DIR" # the argument only serves reap.sh
+	cluster_state "pid $! $CLUSTER_DIR"
 	disown $! # or the shell would report its death
 	exec {to}>"$pipe.in" {from}<"$pipe.out"
 	PUPPET_IN[$1]=$to PUPPET_OUT[$1]=$from
+}
+puppet() { # NAME N [FILE]
+	puppet_start "$1" "$2" "$BUILD/tests/lib/puppet" "$CLUSTER_DIR"
 	[ -z "${3:-}" ] || does "$1" open "${MNT[$2]}/$3"
+}
+# A puppet with commands of its own. It may fork.
+puppet_python() { # NAME N PROGRAM PATH-IN-A-MOUNT [ARGUMENT...]
+	cluster_state "processes $3 $4"
+	puppet_start "$1" "$2" python3 -B "${@:3}"
 }
 
 puppet_fail() { # NAME TEXT

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # reap.sh STATE - removes what a test left behind. The file STATE lists it:
-#   mount PATH | pid NUMBER TEXT | netns NAME | dir PATH
+#   mount PATH | pid NUMBER TEXT | processes TEXT | netns NAME | dir PATH
 # Mounts are removed first, because a process that waits in a mount can end only
 # when the FUSE connection is gone. A process is killed only if its command line
-# contains TEXT, in case another process has its number by now.
+# contains TEXT, in case another process has its number by now. "processes"
+# are all whose command line contains TEXT, which must name the test's own folder.
 set -u
 [ -s "${1:-}" ] || exit 0
 
@@ -28,6 +29,15 @@ listed pid | while read -r pid text; do
 	kill -CONT "$pid" 2>/dev/null
 	kill -KILL "$pid" 2>/dev/null
 	echo "reaped: process $pid ($text)"
+done
+listed processes | while read -r text; do
+	[[ $text == */raftfs-test.*/* ]] || continue
+	for signal in STOP KILL; do # a stopped guard starts no other daemon
+		for pid in $(pgrep --full -- "$text"); do
+			kill "-$signal" "$pid" 2>/dev/null
+			[ "$signal" = STOP ] || echo "reaped: process $pid ($text)"
+		done
+	done
 done
 listed netns | while read -r name; do
 	[ ! -e "/run/netns/$name" ] || ip netns delete "$name"

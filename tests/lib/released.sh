@@ -7,16 +7,18 @@
 #
 #   released=$(tests/lib/released.sh) || { rc=$?; echo "$released"; exit "$rc"; }
 #
+# With a commit as its argument, it builds that one instead.
+#
 # Exit code 77 means that the history is missing, as in an archive or
 # a shallow clone. Any other code means that the release does not
 # build. The output says why.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
-RELEASE=f5475c79f420a38bde82ad0e1de0198c249bcf31
+RELEASE=${1:-f5475c79f420a38bde82ad0e1de0198c249bcf31}
 BUILD=${BUILD:-build}
 case $BUILD in /*) ;; *) BUILD=$PWD/$BUILD ;; esac
-folder=$BUILD/released
+folder=$BUILD/released${1:+-$1}
 
 history() { git -c safe.directory='*' "$@"; }
 
@@ -44,7 +46,7 @@ if [ ! -x "$folder/raftfsctl" ]; then
 	# Without this test, git would search the folders above
 	# this one for a repository.
 	[ -e .git ] && history cat-file -e "$RELEASE^{commit}" 2>/dev/null || {
-		echo "needs the commit $RELEASE, the first release: run it in a full" \
+		echo "needs the commit $RELEASE, an earlier release: run it in a full" \
 			"clone (git fetch --unshallow)"
 		exit 77
 	}
