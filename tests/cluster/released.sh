@@ -66,6 +66,14 @@ must within 20 flock -n "${MNT[1]}/hard" true
 must node_stop 1
 rm -r "${DATA[1]}"
 
+mkdir "${DATA[1]}" && tar -C "${DATA[1]}" -xzf "$released/data-tls.tar.gz" ||
+	fail "no encrypted data folder"
+opens "the data folder of an encrypted cluster"
+must test "$(status_of 1 encrypted)" = yes
+must members_are 1 "n1=voter n2=invited"
+must node_stop 1
+rm -r "${DATA[1]}"
+
 mkdir "${DATA[1]}" && tar -C "${DATA[1]}" -xzf "$released/data.tar.gz" ||
 	fail "no data folder"
 opens "the data folder"

@@ -8,8 +8,11 @@
 # and by programs whose newest level is 2 or 3:
 #   backup-2.gz    the same tree, saved by a cluster of level 2
 #   backup-3.gz    the same with an attribute, an ACL, a held lock and a limit
+# and by programs with TLS:
+#   data-tls.tar.gz  the data folder of an encrypted cluster with the same tree
+#                  and an expired invitation; its key is used nowhere else
 #
-# usage: tests/released/make.sh [2|3]    as root; replaces the first three, or one
+# usage: tests/released/make.sh [2|3|tls]  as root; replaces the first three, or one
 #
 # tests/cluster/released.sh opens them with the programs of today.
 set -u
@@ -48,6 +51,14 @@ write_second() { # it is in the log alone when the node is killed
 	for ((i = 0; i < 50; i++)); do echo "$i" >over; done
 }
 
+pack_data() { # NAME
+	# Most of the log is zeros.
+	cp -a --sparse=always "${DATA[1]}" "$CLUSTER_DIR/sparse"
+	rm -f "$CLUSTER_DIR/sparse/control" "$CLUSTER_DIR"/sparse/state-*/LOG.old.*
+	tar -C "$CLUSTER_DIR/sparse" --sparse --sort=name --owner=0 --group=0 \
+		--numeric-owner --mtime='2025-01-01 UTC' -c . | gzip -9 -n >"$to/$1"
+}
+
 to=$PWD/tests/released
 cluster_begin 1
 # The daemon's clock is behind that of any machine where this will be opened.
@@ -62,6 +73,15 @@ RAFTFS=$CLUSTER_DIR/raftfs
 
 if [ -n "${1:-}" ]; then
 	gunzip <"$to/backup.gz" >"$CLUSTER_DIR/backup" || fail "no backup.gz"
+	if [ "$1" = tls ]; then
+		must "$RAFTFSCTL" secret "$CLUSTER_DIR/secret"
+		node_start 1 --restore "$CLUSTER_DIR/backup" --secret "$CLUSTER_DIR/secret"
+		must ctl 1 level now
+		must ctl 1 invite n2 >/dev/null
+		must node_stop 1
+		pack_data data-tls.tar.gz
+		exit
+	fi
 	node_start 1 --restore "$CLUSTER_DIR/backup"
 	must ctl 1 level now
 	[ "$(ctl 1 level)" = "$1" ] || fail "these programs are not of level $1"
@@ -89,11 +109,7 @@ rm "${MNT[1]}/unlinked"
 tree_of "${MNT[1]}" >"$CLUSTER_DIR/tree" || fail "reading"
 node_kill9 1
 exec 7>&-
-# Most of the log is zeros.
-cp -a --sparse=always "${DATA[1]}" "$CLUSTER_DIR/sparse"
-rm -f "$CLUSTER_DIR/sparse/control" "$CLUSTER_DIR"/sparse/state-*/LOG.old.*
-tar -C "$CLUSTER_DIR/sparse" --sparse --sort=name --owner=0 --group=0 \
-	--numeric-owner --mtime='2025-01-01 UTC' -c . | gzip -9 -n >"$to/data.tar.gz"
+pack_data data.tar.gz
 gzip -9 -n <"$CLUSTER_DIR/tree" >"$to/tree.gz"
 
 node_start 1
