@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* authenticate.c - lets a HELLO pass only if its sender is trusted
  * (raft/membership/trust.h), and tells the others why not. */
+#include <string.h>
+
 #include "base/clock.h"
 #include "base/log.h"
 #include "raft/membership/trust.h"
@@ -199,11 +201,51 @@ static void lack_credentials(struct peer *p)
 		   "it requires encryption; start this node with --secret");
 }
 
+/* A node that was once started without --join has founded a cluster of its own.
+ * It must not go on as if it had joined. The answer is not authenticated, so it
+ * never ends an encrypted node that has other voters. Return whether the
+ * connection is closed. */
+static bool refuse_foreign_seed(struct peer *p, const uint8_t *cluster)
+{
+	const struct identity *id = &p->node->identity;
+
+	if (!p->seed || !id->founded ||
+	    memcmp(cluster, id->founding.cluster, WIRE_CLUSTER_BYTES) == 0) {
+		return false;
+	}
+	if (id->pinned.serial == 0 ||
+	    (id->founding.count == 1 && config_voter_count(&id->pinned) == 1)) {
+		start_fail_foreign(p->node, p->member.address, cluster);
+	}
+	conn_close(p->out, STATUS_FOREIGN,
+		   "it says that it belongs to another cluster");
+	return true;
+}
+
+/* Anybody could have sent it, so only an empty node believes the reason. */
+void authenticate_denial(struct peer *p, struct bytes body)
+{
+	struct node *n = p->node;
+
+	if (wire_decode(body, WIRE_DENIED, &n->scratch.message) != 0) {
+		conn_close(p->out, STATUS_MALFORMED,
+			   "not an answer to a HELLO");
+	} else if (!n->identity.founded) {
+		start_on_denied(n, p->out, p);
+	} else if (!refuse_foreign_seed(p, n->scratch.message.denied.cluster)) {
+		conn_close(p->out, STATUS_DENIED, "it does not know this node");
+	}
+}
+
 bool authenticate_answer(struct peer *p, const struct wire_hello *hello)
 {
 	struct node *n = p->node;
 	struct conn *c = p->out;
 
+	if (hello->founded && hello->encryption == WIRE_TLS_REQUIRED &&
+	    refuse_foreign_seed(p, hello->cluster)) {
+		return false;
+	}
 	if (c->tls == NULL && n->encryption.tls != NULL &&
 	    hello->encryption != WIRE_PLAIN) {
 		p->offers_tls = true;

@@ -245,6 +245,7 @@ static void take_pins(struct node *n, const struct wire_config *committed)
 		log_info("the cluster is encrypted from now on");
 	}
 	n->identity.pinned = *committed;
+	n->encryption.hand_over_until = 0;
 	authenticate_links(n);
 	save_pins(n);
 	if (n->encryption.tls == NULL) {
@@ -253,13 +254,32 @@ static void take_pins(struct node *n, const struct wire_config *committed)
 	}
 }
 
+/* A leader that has committed its own removal still needs its links to hand
+ * over. Without them, writes would wait for an election timeout. */
+static bool awaits_hand_over(struct node *n,
+			     const struct wire_config *committed)
+{
+	struct encryption *e = &n->encryption;
+
+	if (config_of(&n->identity.pinned, n->raft.leader) == NULL ||
+	    config_of(committed, n->raft.leader) != NULL) {
+		return false;
+	}
+	if (e->hand_over_until == 0) {
+		e->hand_over_until =
+			clock_ms() + n->options.core.lease_ms + HAND_OVER_MS;
+	}
+	return clock_ms() < e->hand_over_until;
+}
+
 void encryption_turn(struct node *n)
 {
 	const struct wire_config *committed = n->raft.members_committed
 						      ? &n->configs.now
 						      : &n->configs.before;
 
-	if (committed->serial > n->identity.pinned.serial) {
+	if (committed->serial > n->identity.pinned.serial &&
+	    !awaits_hand_over(n, committed)) {
 		take_pins(n, committed);
 	} else if (n->encryption.save_due != 0 &&
 		   clock_ms() >= n->encryption.save_due) {

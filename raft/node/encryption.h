@@ -23,6 +23,7 @@ struct encryption {
 	struct node_key key;
 	struct tls_context *tls; /* NULL: the node has no key */
 	raft_ms save_due;	 /* of pins that are not saved yet; 0: none */
+	raft_ms hand_over_until; /* for a removed leader; 0: none is awaited */
 	uint64_t refused;	 /* callers that were not trusted */
 	raft_ms refused_logged_at;
 };
@@ -60,6 +61,9 @@ MUST_USE bool authenticate_caller(struct node *n, struct conn *c,
 				  const struct wire_hello *hello);
 MUST_USE bool authenticate_answer(struct peer *p,
 				  const struct wire_hello *hello);
+/* The peer has answered over TLS with a DENIED instead of a HELLO. This closes
+ * the connection. */
+void authenticate_denial(struct peer *p, struct bytes body);
 /* If the pins have changed since the HELLO on c and do not have its key, close c
  * and return false. */
 bool authenticate_again(struct node *n, struct conn *c);

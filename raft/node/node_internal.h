@@ -233,6 +233,9 @@ void start_core(struct node *n);
 raft_index start_commit_index(const struct node *n,
 			      const struct log_state *log);
 void start_fail(struct node *n, const char *line);
+/* Fail because the address of --join belongs to that other cluster. */
+void start_fail_foreign(struct node *n, const char *address,
+			const uint8_t *cluster);
 
 /* node.c */
 bool node_leads(const struct node *n);

@@ -389,7 +389,6 @@ static void is_another(struct peer *p, const struct wire_hello *hello)
 static void is_seed(struct peer *p, const struct wire_hello *hello)
 {
 	struct node *n = p->node;
-	char own[33], other[33], line[512];
 
 	n->links.seeded = true; /* peers_sweep() removes the peer */
 	if (!hello->founded) {
@@ -399,13 +398,7 @@ static void is_seed(struct peer *p, const struct wire_hello *hello)
 		peers_found_at(n, hello->id, p->dialled);
 		return;
 	}
-	founding_cluster_text(n->identity.founding.cluster, own);
-	founding_cluster_text(hello->cluster, other);
-	(void)snprintf(line, sizeof line,
-		       "the data folder %s belongs to cluster %s, but %s to "
-		       "cluster %s: give another --data to join that cluster",
-		       n->files.path, own, p->member.address, other);
-	start_fail(n, line);
+	start_fail_foreign(n, p->member.address, hello->cluster);
 }
 
 static void on_answer(struct peer *p, struct conn *c)
@@ -447,21 +440,6 @@ static void on_answer(struct peer *p, struct conn *c)
 	buffer_deinit(&problem);
 }
 
-/* An encrypted cluster has answered with a denial instead of a HELLO. Anybody
- * could have sent it, so only an empty node, which has nothing to lose, believes
- * it. */
-static void on_early_denial(struct peer *p, const struct frame *frame)
-{
-	struct node *n = p->node;
-
-	if (n->identity.founded ||
-	    wire_decode(frame->body, frame->kind, &n->scratch.message) != 0) {
-		conn_close(p->out, STATUS_DENIED, "it does not know this node");
-	} else {
-		start_on_denied(n, p->out, p);
-	}
-}
-
 /* Handle the answer to this node's HELLO, and what a node without a cluster or
  * one that is refused is told after it. Nothing else arrives on this
  * connection. */
@@ -475,7 +453,7 @@ static void on_frame(struct conn *c, const struct frame *frame)
 	    frame->kind != WIRE_DENIED) {
 		conn_close(c, STATUS_MALFORMED, "not said to a caller");
 	} else if (greeting && frame->kind == WIRE_DENIED && c->tls != NULL) {
-		on_early_denial(p, frame);
+		authenticate_denial(p, frame->body);
 	} else if (greeting != (frame->kind == WIRE_HELLO) ||
 		   wire_decode(frame->body, frame->kind, &n->scratch.message) !=
 			   0) {

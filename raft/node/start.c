@@ -34,6 +34,20 @@ void start_fail(struct node *n, const char *line)
 	n->client->failed(n->context, n->ending.failure);
 }
 
+void start_fail_foreign(struct node *n, const char *address,
+			const uint8_t *cluster)
+{
+	char own[33], other[33], line[512];
+
+	founding_cluster_text(n->identity.founding.cluster, own);
+	founding_cluster_text(cluster, other);
+	(void)snprintf(line, sizeof line,
+		       "the data folder %s belongs to cluster %s, but %s to "
+		       "cluster %s: give another --data to join that cluster",
+		       n->files.path, own, address, other);
+	start_fail(n, line);
+}
+
 /* --- The log's first entry ------------------------------------------------ */
 
 /* Every founder writes the same bytes, including the time. */

@@ -28,6 +28,12 @@ invite 5 2
 JOIN[2]=${JOIN[2]%@*}@${ADDR[1]}
 is_refused 2 "n2 has no valid invitation"
 must node_stop 5
+
+note "with the data folder of another cluster"
+invite 1 5
+is_refused 5 "give another --data to join"
+must ctl 1 member remove n5
+is_refused 5 "give another --data to join"
 rm -r "${DATA[5]}"
 
 note "an hour later; the founder needs its secret no more"
@@ -84,6 +90,21 @@ invite 4 2 --learner
 is_refused 2 "n2 has no valid invitation" --join "$used"
 node_start 2
 await_members 2 "n2=learner n3=voter n4=voter n5=voter"
+
+note "a follower drops the links of a removed member that does not end by itself"
+n=$(follower 2)
+[ "$(leader_by "$n")" != "$n" ] || n=4
+connections() { # of that follower with n2; false if there are none
+	in_net "$n" ss -Htn state established dst 10.77.0.2 | awk '{ print $3, $4 }' | grep .
+}
+is_linked() { ctl "$n" member list | grep -q '^n2 .* connected'; }
+replicates 2 "$n"
+must wait_for 20 is_linked
+node_freeze 2
+must connections >"$CLUSTER_DIR/connections"
+must ctl "$n" member remove n2
+replicates "$n" 5
+! connections | grep -xFf "$CLUSTER_DIR/connections" || fail "n$n keeps these connections"
 
 ! grep -F -f "$SECRET" -f "$CLUSTER_DIR/invitations" "$CLUSTER_DIR"/*.log ||
 	fail "a secret is in a log or in the status"
