@@ -17,6 +17,8 @@ bench-compare: all $(BENCH) ## name what is slower than in another commit; AGAIN
 	@BUILD=$(BUILD) CFLAGS='$(CFLAGS)' tests/bench/compare.sh
 bench-install: all $(BENCH) ## install a state of 1 GiB on a node while clients write
 	@BUILD=$(BUILD) tests/bench/install.sh
+bench-tls: all $(BENCH) ## processor time with encryption against without; ROUNDS=
+	@BUILD=$(BUILD) tests/bench/encryption.sh
 bench-scale: all ## costs against the size of the state, a folder and the cluster; PAGE=
 	@BUILD=$(BUILD) tests/bench/scale.sh
-.PHONY: bench bench-scale bench-docs bench-compare bench-install
+.PHONY: bench bench-scale bench-docs bench-compare bench-install bench-tls

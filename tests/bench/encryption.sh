@@ -1,0 +1,74 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# encryption.sh - measures what encryption costs in processor time.
+#
+# Each of ROUNDS (10) rounds founds one cluster with and one without encryption,
+# in alternating order. THREADS (1) threads overwrite files of 100 bytes COUNT
+# (20000) times on the leader's mount of each.
+#
+# The two take turns in 20 slices, so that other load on the machine hits both
+# alike. The figure is the time of all three daemons. The script fails if the
+# median ratio is above 1.03. All data is on the disk of BENCH_DIR (the build
+# folder).
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+ROUNDS=${ROUNDS:-10}
+COUNT=${COUNT:-20000}
+THREADS=${THREADS:-1}
+SLICES=20
+CLUSTER_BASE=$(realpath "${BENCH_DIR:-${BUILD:-build}}") || exit 1
+. tests/lib/cluster.sh
+
+# A cluster is named by its first node: 1 is plain, and 4 is encrypted.
+found() { # FIRST
+	local n options=() encrypted=no
+	[ "$1" = 1 ] || options=(--secret "$CLUSTER_DIR/secret") encrypted=yes
+	PEERS=$(cut -d , -f "$1-$(($1 + 2))" <<<"$all_peers")
+	for n in "$1" $(($1 + 1)) $(($1 + 2)); do
+		node_launch "$n" "${options[@]}"
+	done
+	must wait_for 20 node_is_up "$1"
+	must wait_for 20 ctl "$1" transfer "n$1" >/dev/null
+	must test "$(status_of "$1" encrypted)" = "$encrypted"
+	overwrite "$1" 1000
+}
+overwrite() { # FIRST COUNT
+	must "$BUILD/tests/bench/overwrite" "${MNT[$1]}" 64 "$THREADS" "$2" 100 >/dev/null
+}
+processor_ms() { # FIRST
+	local pid
+	for pid in "${PID[@]:$1:3}"; do
+		cat "/proc/$pid/task/"*/schedstat
+	done | awk '{ ns += $1 } END { printf "%d", ns / 1e6 }'
+}
+round() { # FIRST FIRST: prints the times without and with encryption
+	local i plain encrypted
+	found "$1"
+	found "$2"
+	plain=$(processor_ms 1) encrypted=$(processor_ms 4)
+	for ((i = 0; i < SLICES; i++)); do
+		overwrite "$1" $((COUNT / SLICES))
+		overwrite "$2" $((COUNT / SLICES))
+	done
+	echo $(($(processor_ms 1) - plain)) $(($(processor_ms 4) - encrypted))
+	for i in 6 5 4 3 2 1; do
+		must node_stop "$i"
+		rm -r "${DATA[i]}"
+	done
+}
+
+cluster_begin 6
+all_peers=$PEERS
+must "$RAFTFSCTL" secret "$CLUSTER_DIR/secret"
+for ((r = 0; r < ROUNDS; r++)); do
+	round $((r % 2 ? 4 : 1)) $((r % 2 ? 1 : 4)) >>"$CLUSTER_DIR/times"
+done
+NODES=0 # their logs do not explain a missed target
+awk '{ printf "%.3f = %d ms encrypted / %d ms plain\n", $2 / $1, $2, $1 }' \
+	"$CLUSTER_DIR/times" | sort -n | awk '
+	{ print; ratio[NR] = $1 }
+	END {
+		median = (ratio[int((NR + 1) / 2)] + ratio[int(NR / 2) + 1]) / 2
+		printf "median: %.3f; target: at most 1.030\n", median
+		exit median > 1.03
+	}'
