@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* fuzz_handshake.c - whatever the network does to a handshake, no side believes
+ * in a wrong key or gets data that was not sent. No HELLO makes a node trust a
+ * stranger.
+ *
+ * Byte 0 of the input chooses one of four flights, or the HELLO. For a flight,
+ * byte 1 says whether the rest replaces its end or is XORed into it, and bytes 2
+ * and 3 say where. */
+#include "raft/membership/trust.h"
+#include "tests/lib/tlskit.h"
+
+#define TEXT bytes_of_text("a message")
+
+enum { FLIGHTS = 4, HEAD_BYTES = 4 };
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void disturb(struct buffer *flight, const uint8_t *head,
+		    struct bytes rest)
+{
+	size_t at = get_le16(head + 2) % (flight->size + 1);
+
+	if (head[1] % 2 == 0) {
+		flight->size = at;
+		buffer_append_bytes(flight, rest);
+		return;
+	}
+	for (size_t i = 0; i < rest.size && at + i < flight->size; i++) {
+		flight->data[at + i] ^= rest.data[i];
+	}
+}
+
+static void shake_hands(const uint8_t *head, struct bytes rest)
+{
+	struct tlskit kit = {0};
+	int rc = 0;
+
+	tlskit_begin(&kit, 0, 1);
+	for (uint8_t i = 0; i < FLIGHTS && rc == 0; i++) {
+		struct tls *from = i % 2 == 0 ? kit.caller : kit.called;
+		struct tls *to = i % 2 == 0 ? kit.called : kit.caller;
+		struct bytes sent =
+			tls_is_established(from) ? TEXT : bytes_of_text("");
+		struct buffer flight = {0}, arrived = {0};
+		const char *why;
+
+		CHECK(tls_send(from, sent, &flight) == 0);
+		if (i == head[0] % (FLIGHTS + 1)) {
+			disturb(&flight, head, rest);
+		}
+		if (flight.size > 0) {
+			rc = tls_receive(to, buffer_bytes(&flight), &arrived,
+					 &why);
+		}
+		CHECK(arrived.size == 0 ||
+		      bytes_equal(buffer_bytes(&arrived), sent));
+		CHECK(!tls_is_established(to) ||
+		      pin_equal(tls_peer(to), tlskit_key(i % 2).pin));
+		buffer_deinit(&flight);
+		buffer_deinit(&arrived);
+	}
+	tlskit_end(&kit);
+}
+
+static void judge_stranger(struct bytes body)
+{
+	static struct wire_config pinned = {
+		.cluster = {1},
+		.serial = 1,
+		.count = 2,
+		.members = {{.name = "a", .id = 1},
+			    {.name = "b",
+			     .standing = WIRE_INVITED,
+			     .invitation = {{1}, 1, true}}},
+	};
+	static struct wire_message message;
+	static struct tlskit kit;
+	const struct trust_self member = {&pinned, &pinned, TEXT, TEXT, 0};
+	const struct trust_self empty = {NULL, NULL, TEXT, TEXT, 0};
+
+	if (kit.called == NULL) {
+		tlskit_connect(&kit, 0, 1);
+		pinned.members[0].pin = tlskit_key(1).pin;
+	}
+	if (wire_decode(body, WIRE_HELLO, &message) == 0) {
+		CHECK(!trust_judge(&member, kit.called, &message.hello));
+		CHECK(!trust_judge(&empty, kit.called, &message.hello));
+		CHECK(trust_denial(&member, kit.called, &message.hello) !=
+		      WIRE_DENIED_EXPIRED);
+	}
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct bytes rest;
+
+	if (size < HEAD_BYTES) {
+		return 0;
+	}
+	rest = bytes_of(data + HEAD_BYTES, size - HEAD_BYTES);
+	if (data[0] % (FLIGHTS + 1) == FLIGHTS) {
+		judge_stranger(rest);
+	} else {
+		shake_hands(data, rest);
+	}
+	return 0;
+}

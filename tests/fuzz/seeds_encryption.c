@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* seeds_encryption.c - write inputs for fuzz_invitation and fuzz_handshake. */
+#include <stdio.h>
+
+#include "raft/membership/endorsement.h"
+#include "tests/lib/tlskit.h"
+
+/* This empties `input`. */
+static void save(const char *folder, const char *name, struct buffer *input)
+{
+	char path[4096];
+	FILE *file;
+
+	snprintf(path, sizeof path, "%s/%s", folder, name);
+	file = fopen(path, "w");
+	CHECK(file != NULL && fwrite(input->data, input->size, 1, file) == 1);
+	CHECK(fclose(file) == 0);
+	buffer_deinit(input);
+}
+
+int main(int argc, char **argv)
+{
+	static struct wire_config config = {.cluster = {1}, .serial = 2};
+	struct wire_hello hello = {
+		.name = "b",
+		.target = "a",
+		.id = 2,
+		.boot = 1,
+		.secret_proof.is_given = true,
+		.invited_proof.is_given = true,
+		.inviter_proof.is_given = true,
+	};
+	const struct node_key member = tlskit_key(1);
+	struct buffer input = {0};
+	struct tlskit kit = {0};
+
+	CHECK(argc == 2);
+	buffer_printf(&input, "n-2-000102030405060708090a0b0c0d0e0f@[::1]:7");
+	save(argv[1], "invitation-0", &input);
+
+	tlskit_begin(&kit, 0, 1);
+	buffer_append(&input, "\0\0\0\0", 4);
+	CHECK(tls_send(kit.caller, (struct bytes){0}, &input) == 0);
+	save(argv[1], "handshake-flight", &input);
+	tlskit_end(&kit);
+
+	endorsement_add(&config, &member, tlskit_key(2).pin);
+	hello.endorsements = config.endorsements;
+	buffer_append(&input, "\4\0\0\0", 4);
+	wire_encode_hello(&input, &hello);
+	save(argv[1], "handshake-hello", &input);
+	return 0;
+}
