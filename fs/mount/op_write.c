@@ -87,6 +87,14 @@ static void write_passed(struct request *r, int error)
 	request_propose(r, &r->op, write_applied);
 }
 
+static bool is_below_end(const struct request *r)
+{
+	struct fs_attr attr;
+
+	return fs_getattr(kv_newest(r->mount->kv), r->ino, &attr) == 0 &&
+	       r->offset < attr.size;
+}
+
 /* Does the write append? The kernel sends an append with the offset where it
  * believes the end to be; when it is applied, it goes to the true end. The
  * request contains O_APPEND, but not RWF_APPEND and RWF_NOAPPEND of
@@ -103,7 +111,8 @@ static bool appends(const struct request *r)
 		return false;
 	}
 	if (by_flag) {
-		return !is_inside || !caller_writes_in_place(caller);
+		return !(is_inside || is_below_end(r)) ||
+		       !caller_writes_in_place(caller);
 	}
 	if (is_inside || (r->offset == 0 && r->handle->was_emptied)) {
 		return false;

@@ -8,6 +8,7 @@ and after it. The second part must not use HERE. Each line of input runs the
 next part of all cases.
 """
 import ctypes
+import errno
 import mmap
 import os
 import struct
@@ -24,6 +25,7 @@ from takeover_client import (LOCK_KINDS, answer, create, expect, lock, opened,
 HERE, THERE = Path(sys.argv[1]), Path(sys.argv[2])
 LIBC = ctypes.CDLL(None, use_errno=True)
 IN_CREATE = 0x100
+RWF_NOAPPEND = 0x20
 
 
 def checked(result):
@@ -61,6 +63,18 @@ def open_file_still_appends(here, there):
         yield
         os.write(fd, b" here")
     expect("content", (there / "f").read_bytes(), b"old there here")
+
+
+def write_in_place_does_not_append(here, there):
+    with opened(here / "f", os.O_APPEND) as fd:
+        yield
+        yield
+        try:
+            os.pwritev(fd, [b"O"], 0, RWF_NOAPPEND)
+        except OSError as error:
+            expect("the error before Linux 6.9", error.errno, errno.EOPNOTSUPP)
+            return
+    expect("content", (there / "f").read_bytes(), b"Old")
 
 
 def unlinked_files_stay(here, there):
@@ -271,6 +285,7 @@ CASES = (
     inotify_watch_stays,
     # These come last, because what they prepare lasts only for a moment.
     cached_names_and_sizes_follow,
+    write_in_place_does_not_append,
     deferred_truncations_happen,
 )
 
