@@ -117,6 +117,19 @@ void notify_start(struct notify *n, struct mount *mount)
 	}
 }
 
+/* The lock is held. */
+static struct drop *drop_add(struct notify *n, struct drop_queue *queue,
+			     uint64_t ino)
+{
+	struct drop *d = mem_zalloc(sizeof *d);
+
+	d->ino = ino;
+	STAILQ_INIT(&d->waiters);
+	STAILQ_INSERT_TAIL(queue, d, link);
+	pthread_cond_signal(&n->wake);
+	return d;
+}
+
 /* Return the drop of ino in the queue, which has not begun, or add a new one.
  * The lock is held. */
 static struct drop *drop_in(struct notify *n, struct drop_queue *queue,
@@ -124,15 +137,7 @@ static struct drop *drop_in(struct notify *n, struct drop_queue *queue,
 {
 	struct drop *d = drop_find(queue, ino);
 
-	if (d != NULL) {
-		return d;
-	}
-	d = mem_zalloc(sizeof *d);
-	d->ino = ino;
-	STAILQ_INIT(&d->waiters);
-	STAILQ_INSERT_TAIL(queue, d, link);
-	pthread_cond_signal(&n->wake);
-	return d;
+	return d != NULL ? d : drop_add(n, queue, ino);
 }
 
 void notify_drop(struct notify *n, uint64_t ino, uint64_t version,
@@ -173,14 +178,17 @@ void notify_expire(struct notify *n, uint64_t ino, uint32_t life_ms)
 	pthread_mutex_unlock(&n->lock);
 }
 
+/* The queue is not searched, because that would take quadratic time. */
 void notify_drop_all(struct notify *n)
 {
 	size_t count;
 	uint64_t *inos = handles_files(&n->mount->handles, &count);
 
-	for (size_t i = 0; i < count; i++) {
-		notify_change(n, inos[i]);
+	pthread_mutex_lock(&n->lock);
+	for (size_t i = 0; i < count && !n->stopping; i++) {
+		(void)drop_add(n, &n->drops, inos[i]);
 	}
+	pthread_mutex_unlock(&n->lock);
 	mem_free(inos);
 }
 

@@ -210,14 +210,30 @@ static struct pending *list_pending(struct mount *m, size_t *count)
 	return all;
 }
 
+/* Could the request fail without leaving a handle, a lock or a change behind? */
+static bool may_fail(const struct pending_record *record)
+{
+	switch (record->opcode) {
+	case FUSE_INIT:
+	case FUSE_SETLK:
+	case FUSE_SETLKW:
+	case FUSE_FLUSH:
+	case FUSE_RELEASE:
+	case FUSE_RELEASEDIR:
+		return false;
+	default:
+		return record->done_bytes == 0 &&
+		       pending_outcome(record, 0) == KV_NOT_APPLIED;
+	}
+}
+
 /* libfuse needs INIT before any other request. The kernel ignores the reply. */
 static void replay(struct mount *m, struct pending p)
 {
 	uint32_t opcode = p.record->opcode;
 	struct buffer request = {0};
 
-	if (++p.record->replays > REPLAYS_MAX && opcode != FUSE_INIT &&
-	    opcode != FUSE_SETLKW) {
+	if (++p.record->replays > REPLAYS_MAX && may_fail(p.record)) {
 		log_error("a request fails because it has outlived too many "
 			  "daemons opcode=%u",
 			  opcode);

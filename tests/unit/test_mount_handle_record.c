@@ -148,6 +148,8 @@ static void an_applied_write_has_done_all_truncations(void **state)
 	WHEN_TAKEN_OVER();
 	THEN_TRUNCATIONS_FOLLOW(0);
 	assert_int_equal(handles_get(&m->handles, ID)->trunc.state, TRUNC_NONE);
+	assert_int_equal(handles_get(&m->handles, OTHER_ID)->trunc.state,
+			 TRUNC_NONE);
 }
 
 static void a_write_that_was_not_applied_leaves_them_owed(void **state)
