@@ -43,12 +43,12 @@ static void take_back(const struct custody *c, char message)
 	}
 }
 
-static void leave_with_guard(const struct custody *c)
+static void leave_with_guard(const struct custody *c, char message)
 {
 	struct descriptors kept = custody_descriptors(c);
 	struct buffer text = {0};
 
-	buffer_printf(&text, "%c%u %s", GUARD_SERVING, c->options->timeout_ms,
+	buffer_printf(&text, "%c%u %s", message, c->options->timeout_ms,
 		      c->lineage->program);
 	if (!descriptors_send(c->lineage->guard, buffer_bytes(&text), &kept)) {
 		log_warn("the guard has ended: nothing restarts this daemon");
@@ -189,6 +189,7 @@ struct kv_succession custody_begin(struct custody *c)
 	if (c->ledger != NULL) {
 		s.trail = &ledger_head(c->ledger)->trail;
 		pages_start();
+		ending_note_in(&ledger_head(c->ledger)->is_told_to_end);
 	}
 	if (c->takes_over) {
 		/* The mount must be served in time even without a quorum. */
@@ -215,14 +216,24 @@ void custody_deposit(struct custody *c, int device)
 	c->device = device;
 	if (c->ledger != NULL) {
 		ledger_head(c->ledger)->unserved_ms = 0;
+		if (ledger_head(c->ledger)->is_told_to_end) {
+			ending_now();
+		}
 	}
 	if (c->lineage->guard >= 0) {
-		leave_with_guard(c);
+		leave_with_guard(c, GUARD_SERVING);
 	} else if (c->ledger != NULL && !c->takes_over) {
 		leave_with_systemd(c);
 	}
 	while (c->is_wanted && waitpid(-1, NULL, WNOHANG) > 0) {
 		/* These were children of the program before an upgrade. */
+	}
+}
+
+void custody_expect_successor(const struct custody *c, bool expects)
+{
+	if (c->lineage->guard >= 0) {
+		leave_with_guard(c, expects ? GUARD_UPGRADING : GUARD_SERVING);
 	}
 }
 
@@ -235,6 +246,7 @@ void custody_withdraw(const struct custody *c)
 void custody_end(struct custody *c)
 {
 	pages_stop();
+	ending_note_in(NULL);
 	if (c->ledger != NULL) {
 		ledger_close(c->ledger);
 	}

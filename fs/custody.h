@@ -42,7 +42,11 @@ void custody_deposit(struct custody *c, int device);
 void custody_withdraw(const struct custody *c);
 void custody_end(struct custody *c);
 
-/* Return the descriptors that keep the mount. Any thread, while it is served. */
+/* These two are for any thread, while the daemon serves. */
+
+/* Make the guard watch that another program takes over in time. */
+void custody_expect_successor(const struct custody *c, bool expects);
+/* Return the descriptors that keep the mount. */
 struct descriptors custody_descriptors(const struct custody *c);
 
 #endif

@@ -23,6 +23,7 @@ static int end_fd = -1;
 static volatile sig_atomic_t signals;
 static char mountpoint_of_signal[PATH_MAX];
 static _Atomic(struct mount *) mount_of_signal;
+static _Atomic(atomic_bool *) flag_of_signal;
 static atomic_int enders; /* threads that may be using it */
 
 static bool end_waits(void)
@@ -61,10 +62,19 @@ bool ending_wait(int timeout_ms)
 	return poll(&wait, 1, timeout_ms) > 0;
 }
 
+void ending_note_in(atomic_bool *flag)
+{
+	flag_of_signal = flag;
+}
+
 static void on_signal(int number)
 {
+	atomic_bool *flag = flag_of_signal;
 	int kept = errno;
 
+	if (flag != NULL) {
+		*flag = true;
+	}
 	signals += number != ENDING_SIGNAL;
 	if (signals > 1) {
 		if (mountpoint_of_signal[0] != '\0') {

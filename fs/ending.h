@@ -8,6 +8,7 @@
 #define FS_ENDING_H
 
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 
 #include "base/check.h"
@@ -18,6 +19,8 @@ enum { ENDING_SIGNAL = SIGUSR2 };
 
 /* Catch and unblock the signals. Call it once, before any thread is started. */
 void ending_begin(void);
+/* A signal also sets *flag, which is lent until the next call. NULL: none. */
+void ending_note_in(atomic_bool *flag);
 /* Begin the end: all waits return, and the mount stops serving. Any thread;
  * async-signal-safe. */
 void ending_now(void);

@@ -33,6 +33,7 @@ struct guard {
 	int socket, signals;
 	pid_t daemon;
 	bool restarts;
+	bool is_upgrading;
 	bool is_told_to_end;
 	uint32_t timeout_ms;
 	uint64_t started_ms;
@@ -55,6 +56,13 @@ static void give_up_mount(struct guard *g)
 	}
 	descriptors_close(kept);
 	g->give_up_ms = 0;
+}
+
+static void expect_successor(struct guard *g)
+{
+	if (g->give_up_ms == 0 && g->next->kept.count > 0) {
+		g->give_up_ms = kv_now_ms() + g->timeout_ms + GRACE_MS;
+	}
 }
 
 static void on_serving(struct guard *g, const char *text)
@@ -82,8 +90,11 @@ static void read_messages(struct guard *g)
 		descriptors_close(&g->next->kept);
 		g->next->kept = kept;
 		g->give_up_ms = 0;
+		g->is_upgrading = text[0] == GUARD_UPGRADING;
 		if (text[0] == GUARD_SERVING) {
 			on_serving(g, text + 1);
+		} else if (text[0] == GUARD_UPGRADING) {
+			expect_successor(g);
 		} else if (text[0] == GUARD_ENDING) {
 			g->restarts = false;
 		}
@@ -93,11 +104,10 @@ static void read_messages(struct guard *g)
 static void restart(struct guard *g)
 {
 	g->started_ms = kv_now_ms();
-	if (g->give_up_ms == 0 && g->next->kept.count > 0) {
-		g->give_up_ms = g->started_ms + g->timeout_ms + GRACE_MS;
-	}
+	expect_successor(g);
+	g->is_upgrading = false;
 	g->next->cause = LINEAGE_RESTART;
-	g->daemon = access(g->next->program, X_OK) == 0 ? fork() : -1;
+	g->daemon = fork();
 	if (g->daemon == 0) {
 		(void)lineage_exec(g->next);
 		_exit(EXIT_FAILURE);
@@ -127,6 +137,20 @@ static void on_death(struct guard *g, int number)
 	}
 }
 
+static void on_exit_code(struct guard *g, int exit_code)
+{
+	if (g->give_up_ms != 0 && g->is_upgrading && !g->is_told_to_end) {
+		log_error("the new program does not start: going back to %s",
+			  g->next->program);
+		restart(g);
+		return;
+	}
+	if (g->give_up_ms != 0) {
+		log_error("%s does not start again", g->next->program);
+	}
+	g->exit_code = exit_code;
+}
+
 static void reap(struct guard *g)
 {
 	pid_t pid;
@@ -137,7 +161,7 @@ static void reap(struct guard *g)
 		if (pid == g->daemon && WIFSIGNALED(status)) {
 			on_death(g, WTERMSIG(status));
 		} else if (pid == g->daemon) {
-			g->exit_code = WEXITSTATUS(status);
+			on_exit_code(g, WEXITSTATUS(status));
 		}
 	}
 }

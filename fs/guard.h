@@ -18,8 +18,9 @@
 enum guard_message {
 	/* "TIMEOUT_MS PROGRAM" follows. The descriptors come with it. */
 	GUARD_SERVING = 'S',
-	GUARD_GIVEN_UP = 'G', /* close the descriptors */
-	GUARD_ENDING = 'E',   /* the same, and start no successor */
+	GUARD_UPGRADING = 'U', /* the same, but a successor must follow */
+	GUARD_GIVEN_UP = 'G',  /* close the descriptors */
+	GUARD_ENDING = 'E',    /* the same, and start no successor */
 };
 
 /* Fork; call it before any thread is started. In the guard, return true when all

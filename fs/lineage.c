@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "fs/options.h"
 
 #define SUCCESSOR "RAFTFS_SUCCESSOR"
 #define FOLDER "RAFTFS_FOLDER"
@@ -75,9 +76,7 @@ void lineage_init(struct lineage *l, char **argv)
 		l->kept.count = LINEAGE_KEPT;
 	}
 	l->folder = mem_strdup(folder != NULL ? folder : ".");
-	l->program = program[0] == '/'
-			     ? mem_strdup(program)
-			     : mem_printf("%s/%s", l->folder, program);
+	l->program = options_from_root(program);
 	(void)unsetenv(SUCCESSOR);
 	(void)unsetenv(FOLDER);
 }

@@ -72,6 +72,8 @@ char *options_name_in(const char *data);
 /* Return the absolute path, with symbolic links resolved as far as the path
  * exists; mem_free() it. */
 char *options_absolute(const char *path);
+/* The same, but symbolic links stay. */
+char *options_from_root(const char *path);
 /* Relative paths refer to this folder from now on. It is lent for ever. */
 void options_set_folder(const char *folder);
 /* Return a copy of path that can be opened from the working folder. */

@@ -2,6 +2,7 @@
 /* Makes the paths of the command line absolute, because the daemon leaves its
  * working folder, and comparable. The mount point must not be inside the data
  * folder, nor the reverse, because the daemon would then wait for itself. */
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,9 +31,9 @@ static bool skip_name(const char **path, const char *name)
 	return true;
 }
 
-/* As given, but absolute. Dots at the start are resolved here. The folder may be
+/* Dots at the start are resolved here. The folder may be
  * the mount point, and a successor would wait for itself if it looked there. */
-static char *from_root(const char *path)
+char *options_from_root(const char *path)
 {
 	char here[PATH_MAX];
 
@@ -54,14 +55,35 @@ static char *from_root(const char *path)
 
 char *options_reachable(const char *path)
 {
-	return first_folder != NULL ? from_root(path) : mem_strdup(path);
+	return first_folder != NULL ? options_from_root(path)
+				    : mem_strdup(path);
+}
+
+/* realpath(3) may send a request to the mount at the end of the path, so the
+ * kernel is asked for the path of a folder. */
+static bool resolve(const char *path, char real[PATH_MAX])
+{
+	int fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	ssize_t size = -1;
+	char link[32];
+
+	if (fd >= 0) {
+		snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+		size = readlink(link, real, PATH_MAX - 1);
+		close(fd);
+	}
+	if (size <= 0) {
+		return realpath(path, real) != NULL;
+	}
+	real[size] = '\0';
+	return true;
 }
 
 /* A missing folder or a dead mount has no real path. Then the longest part that
  * has one is resolved, and the rest is appended. */
 char *options_absolute(const char *path)
 {
-	char *whole = from_root(path);
+	char *whole = options_from_root(path);
 	char real[PATH_MAX];
 	size_t size = strlen(whole);
 	char *result = NULL;
@@ -70,7 +92,7 @@ char *options_absolute(const char *path)
 			    strcmp(whole + size - 2, "/.") == 0)) {
 		whole[--size] = '\0';
 	}
-	if (realpath(whole, real) != NULL) {
+	if (resolve(whole, real)) {
 		result = mem_strdup(real);
 	}
 	for (; result == NULL && size > 0; size--) {
@@ -78,7 +100,7 @@ char *options_absolute(const char *path)
 			continue;
 		}
 		whole[size] = '\0';
-		if (realpath(whole, real) != NULL) {
+		if (resolve(whole, real)) {
 			result = mem_printf("%s/%s",
 					    strcmp(real, "/") == 0 ? "" : real,
 					    whole + size + 1);

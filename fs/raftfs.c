@@ -418,14 +418,23 @@ static int prepare(struct daemon *d, struct buffer *problem)
 	return rc == 0 ? find_place(d, problem) : rc;
 }
 
+/* auto_unmount asks for the opposite: a mount that ends with its daemon. */
+static bool wants_guard(const struct options *o)
+{
+	bool unmounts = o->fuse_options != NULL &&
+			strstr(o->fuse_options, "auto_unmount") != NULL;
+
+	return o->supervise || !(o->foreground || o->no_supervise || unmounts);
+}
+
 /* Return true in the processes that do not become the daemon. */
 static bool fork_parents(struct daemon *d, int *exit_code)
 {
 	const struct options *o = &d->options;
-	bool wants_guard = o->supervise || (!o->foreground && !o->no_supervise);
 
 	if ((!o->foreground && launch_begin(&d->launch, exit_code)) ||
-	    (wants_guard && guard_begin(&d->lineage, &d->launch, exit_code))) {
+	    (wants_guard(o) &&
+	     guard_begin(&d->lineage, &d->launch, exit_code))) {
 		return true;
 	}
 	launch_start_log(&d->launch);

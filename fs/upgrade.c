@@ -55,7 +55,9 @@ static const char *replace(const struct upgrade *u, const struct lineage *next,
 	log_flush();
 	why = find_obstacle(u->custody, next->program);
 	if (why == NULL) {
+		custody_expect_successor(u->custody, true);
 		why = strerror(lineage_exec(next));
+		custody_expect_successor(u->custody, false);
 	}
 	kv_stay(u->kv);
 	return why;

@@ -39,6 +39,8 @@ enum ledger_table {
 
 struct ledger_head {
 	uint32_t format;
+	atomic_bool
+		is_told_to_end; /* an upgrade must not swallow that signal */
 	/* When a daemon found the mount unserved; 0: it has been served since. */
 	_Atomic uint64_t unserved_ms;
 	struct kv_trail trail;

@@ -159,10 +159,13 @@ signal_ends_an_inherited_wait() {
 }
 
 # The successor has another working folder, and must not look into the mount.
+# The source is $RAFTFS, so that the daemon can be found.
 relative_paths_stay() {
 	program_install "$RAFTFS"
 	echo "id = n1" >"$CLUSTER_DIR/conf"
-	must env -C "${MNT[1]}" "$RAFTFS" --config ../conf --data ../d1 . </dev/null
+	must ln -s n1/ "$CLUSTER_DIR/link"
+	must env -C "${MNT[1]}" ../programs/raftfs --config ../conf --data ../d1 \
+		"$RAFTFS" ../link </dev/null
 	puppet holder 1 file
 	must kill -KILL "$(pgrep --full -- "$RAFTFS")"
 	does holder write more
@@ -175,10 +178,32 @@ relative_paths_stay() {
 	must wait_for 10 none_runs "$PROGRAMS/"
 }
 
+upgrade_to_liar() { # COMMAND: what the program does after it has passed the check
+	script_install "$PROGRAMS/liar" "[ \$1 = --check-takeover ] || $1; echo can take over"
+	ctl 1 upgrade "$PROGRAMS/liar" 2>&1 | grep "restarted instead" || fail "no complaint"
+}
+old_program_returns() {
+	start --timeout $((1 + SLOW))
+	upgrade_to_liar 'exit 1'
+	does holder write more
+	upgrade_to_liar 'exec -a "$0" sleep 600'
+	puppet_kill holder
+	KILLED=none mounts_anew
+}
+
+is_unmounted() { ! node_is_mounted 1; }
+auto_unmount_has_no_guard() {
+	program_install "$RAFTFS"
+	must "$RAFTFS" --id n1 --data "${DATA[1]}" -o auto_unmount "${MNT[1]}" </dev/null
+	must kill -KILL "$(pgrep --full -- "$RAFTFS")"
+	must wait_for 10 is_unmounted
+}
+
 guard_begin 1
 for part in ${PARTS:-bad_programs_are_refused plain_daemon_is_not_upgraded both_end \
 	calls_fail_without_a_daemon slow_start_gives_the_mount_up \
-	signal_ends_an_inherited_wait relative_paths_stay}; do
+	signal_ends_an_inherited_wait relative_paths_stay old_program_returns \
+	auto_unmount_has_no_guard}; do
 	note "$part"
 	"$part"
 done
