@@ -24,7 +24,7 @@ VOLUME /var/lib/raftfs
 # The container is healthy when its daemon answers and has a quorum.
 HEALTHCHECK --interval=5s --timeout=5s --start-period=30s --retries=3 \
     CMD raftfsctl status | grep -q '^quorum: yes$'
-# raftfs stays in the foreground as process 1, and unmounts when it gets
-# SIGTERM.
-ENTRYPOINT ["raftfs", "-f"]
+# Process 1 is the guard, which keeps the mount and restarts a daemon that has
+# crashed. SIGTERM unmounts.
+ENTRYPOINT ["raftfs", "-f", "--supervise"]
 CMD ["/mnt/raftfs"]

@@ -288,6 +288,12 @@ cut_one_returns() {
 		gives "$LOST" 'echo after >/mnt/raftfs/cut' '' && all_read cut after
 }
 
+mount_outlives_daemon() {
+	gives n1 'exec 3>/mnt/raftfs/open &&
+		daemon=$(grep -lsx raftfs /proc/[0-9]*/comm | cut -d / -f 3) &&
+		kill -KILL "$daemon" && echo on >&3' '' && all_read open on
+}
+
 stops_cleanly() {
 	docker stop --time 15 "$(container n3)" >/dev/null &&
 		[ "$(docker inspect --format '{{.State.ExitCode}}' "$(container n3)")" = 0 ] &&
@@ -351,6 +357,8 @@ WORK=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-docker.XXXXXX") || exit 1
 trap 'finish; rm -rf "$WORK"' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
+export RAFTFS_SECRET=$WORK/secret
+(umask 077 && head -c 32 /dev/urandom | base64 >"$RAFTFS_SECRET")
 [ -c /dev/fuse ] || skip "no /dev/fuse here"
 engine_begin
 check 'the base image is there' engine_base
@@ -359,11 +367,13 @@ check 'the base image is there' engine_base
 [ "$FAILED" = 1 ] || check 'three containers become a healthy cluster' start_all
 [ "$FAILED" = 0 ] || exit 1
 check 'containers ask for /dev/fuse and two capabilities, nothing more' asks_for_little
+check 'the cluster is encrypted' gives n1 'raftfsctl status | grep ^encrypted:' 'encrypted: yes'
 check 'what one container writes the others read' writes_are_replicated
 check 'a leader is known' wait_for 10 leader_is_found
 check "under load, the leader's container ($LOST) is killed: no write fails" survivors_go_on
 check 'the killed container returns with everything' killed_one_returns
 check 'what was acknowledged is on every node, once' load_is_everywhere
+check 'an open file outlives a crash of the daemon' mount_outlives_daemon
 check 'SIGTERM ends a container cleanly' stops_cleanly
 check 'data outlives the containers' data_outlives_containers
 check 'all trees are equal' trees_are_equal
