@@ -160,17 +160,20 @@ check: ## unit tests, scenarios and checks of the sources: about two minutes, wi
 	@packaging/deps.sh build check
 	@$(RUN) check
 test: ## the main tests of each kind: check, sim, sanitizers, cluster, posix, docker, fuzz
-	@packaging/deps.sh build run test
+	@packaging/deps.sh build run deb test
 	@LONG= $(RUN) check sim asan tsan docker posix fuzz cluster timed
 long: ## the long tests: clusters under sanitizers, many seeds and rounds, known bugs; hours
 	@packaging/deps.sh build run deb test long
-	@LONG=1 $(RUN) check sim posix cluster timed tsan asan fuzz docker mutants
+	@LONG=1 $(RUN) check sim posix cluster timed tsan asan fuzz docker systemd mutants
 asan: ## tests under the address and undefined-behaviour sanitizers
 tsan: ## tests under the thread sanitizer
 cluster: all programs ## real daemons that are killed, stopped, cut off or lose power
 	@$(RUN) timed $@
 posix: all programs ## everyday tools and POSIX semantics on the mount
 docker: ## the image, the compose file, three containers
+systemd: all ## the package and its service, on machines that boot
+	@packaging/deps.sh build run deb test long
+	@LONG=1 $(RUN) $@
 asan tsan posix docker:
 	@$(RUN) $@
 released: ## build the first release, for tests with old and new nodes
@@ -210,5 +213,5 @@ fmt: ## format the sources in place
 clean: ## remove everything built
 	rm -rf build build-*
 .PHONY: all help fmt clean programs units unit-list check test long asan tsan \
-	cluster posix released powercut bounded fuzz headers tidy deps demo docker install uninstall deb pure
+	cluster posix released powercut bounded fuzz headers tidy deps demo docker systemd install uninstall deb pure
 -include $(shell find $(BUILD) -name '*.d' 2>/dev/null)

@@ -3,7 +3,7 @@
 # run.sh - runs groups of tests and counts what passed and what failed.
 #
 # usage: [LONG=1] tests/run.sh GROUP...
-#        (check sim timed asan tsan cluster posix docker fuzz mutants)
+#        (check sim timed asan tsan cluster posix docker systemd fuzz mutants)
 #
 # `make test` runs its groups without LONG, `make long` with it. These lines of
 # a script choose when it runs:
@@ -291,6 +291,10 @@ group_posix() {
 }
 group_docker() {
 	queue_scripts docker tests/docker
+}
+group_systemd() {
+	build systemd/build all || return
+	queue_scripts systemd tests/systemd
 }
 group_fuzz() {
 	local each=${SECONDS_EACH:-6}

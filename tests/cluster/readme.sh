@@ -7,12 +7,12 @@
 # The script takes each command of the sections named at its end and runs it, in
 # order, on machines with the names and addresses of the text. play() adds what
 # the text says around a command, for example that a node has lost its data.
-# The demo and the containers have their own tests: tests/cluster/demo.sh and
-# tests/docker/run.sh.
+# The demo, the containers and the service have their own tests:
+# tests/cluster/demo.sh, tests/docker/run.sh and tests/systemd/cluster.sh.
 #
 # A machine is a set of namespaces with its own host name, mounts, processes,
-# /mnt and /var/lib. All machines share the folder of backups and one network,
-# in which the addresses of the text are local.
+# /mnt and /var/lib. All machines share the secret, the folder of backups and one
+# network, in which the addresses of the text are local.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/cluster.sh
@@ -38,6 +38,9 @@ machine_boot() { # NAME
 	# shellcheck disable=SC2016 # expanded there
 	unshare --mount --uts --pid --fork --kill-child --propagation private \
 		bash -c 'hostname "$1" && mount -t proc proc /proc &&
+			mount -t overlay -o "lowerdir=$2/../root/etc:/etc" overlay /etc &&
+			mount -t overlay -o "lowerdir=$2/../root/usr/sbin:/usr/sbin" \
+				overlay /usr/sbin &&
 			mount --bind "$2/mnt" /mnt && mount --bind "$2/lib" /var/lib &&
 			mount --bind "$2/tmp" /var/tmp && mount --bind "$2/fstab" /etc/fstab &&
 			mount --bind "$2/../backups" /var/backups &&
@@ -203,9 +206,10 @@ ip link set lo up
 for address in $(grep -ohE '\b10(\.[0-9]+){3}\b' "${PAGES[@]}" | sort -u); do
 	must ip address add "$address/32" dev lo
 done
+mkdir -p "$README_DIR/root/etc/raftfs"
+must "$RAFTFSCTL" secret "$README_DIR/root/etc/raftfs/secret"
 play_section "Quick start" 7
-play_section "Run a cluster" 1
-play_section "Starting and stopping" 1
+play_section "Starting and stopping" 2
 play_section "Monitoring" 5
 play_section "Members" 7
 play_section "Upgrades" 6
