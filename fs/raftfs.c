@@ -142,6 +142,7 @@ static struct kv_config config_of(struct daemon *d)
 		.session_ms = o->session_ms,
 		.snapshot_rate = o->snapshot_rate,
 		.only_loopback = !o->insecure && !o->is_encrypted,
+		.joins_unencrypted = o->insecure,
 		.secret = buffer_bytes(&o->secret),
 		.invitation = buffer_bytes(&o->invitation),
 		.machine = &d->machine,

@@ -196,6 +196,7 @@ static int prepare(const struct kv_config *config, const struct kv_below *below,
 	node.peer_count = config->peer_count;
 	node.snapshot_rate = config->snapshot_rate;
 	node.only_loopback = config->only_loopback;
+	node.joins_unencrypted = config->joins_unencrypted;
 	node.repair = repair;
 	node.join = config->join;
 	node.secret = config->secret;

@@ -44,6 +44,8 @@ struct kv_config {
 	const char *listen;
 	/* Never listen beyond loopback, whatever address the cluster has. */
 	bool only_loopback;
+	/* Despite a secret, join a cluster that is not encrypted yet. */
+	bool joins_unencrypted;
 	const struct kv_peer *peers; /* founding nodes, including this one */
 	/* 0 or 1: this node founds alone, at once. */
 	size_t peer_count;

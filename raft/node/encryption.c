@@ -14,6 +14,8 @@ void encryption_init(struct encryption *e, const struct node_config *config)
 	buffer_append_bytes(&e->secret, config->secret);
 	buffer_append_bytes(&e->invitation, config->invitation);
 	e->replaces_lost_key = config->idle;
+	e->joins_unencrypted =
+		config->joins_unencrypted && config->invitation.size == 0;
 }
 
 void encryption_deinit(struct encryption *e)

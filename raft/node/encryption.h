@@ -3,8 +3,9 @@
  *
  *   PLAIN --a start with --secret--> OFFERED --pins are committed--> REQUIRED
  *
- * An empty node with a secret or an invitation begins at REQUIRED, and nothing
- * leads back from there (identity.h, I5). At OFFERED a node refuses nobody, and
+ * An empty node with a secret or an invitation begins at REQUIRED. With
+ * --insecure it may still join a cluster at OFFERED. Once a node has pins,
+ * nothing leads back (identity.h, I5). At OFFERED a node refuses nobody, and
  * dials again with TLS if a HELLO offers that. The leader pins all keys once
  * each member has proved the secret.
  *
@@ -20,6 +21,7 @@ struct encryption {
 	struct buffer secret;	  /* of --secret; may be empty */
 	struct buffer invitation; /* the secret in --join; may be empty */
 	bool replaces_lost_key;	  /* the node is opened for a recovery */
+	bool joins_unencrypted;	  /* as in struct node_config */
 	struct node_key key;
 	struct tls_context *tls; /* NULL: the node has no key */
 	raft_ms save_due;	 /* of pins that are not saved yet; 0: none */

@@ -109,6 +109,8 @@ struct node_config {
 	const char *listen; /* NULL: the address is determined by listener.c */
 	/* Never listen beyond loopback, whatever address is configured. */
 	bool only_loopback;
+	/* Despite a secret, join a cluster that is not encrypted yet. */
+	bool joins_unencrypted;
 	const struct node_peer *peers; /* founding nodes, including this one */
 	size_t peer_count;
 	/* HOST:PORT of a member of the cluster to join, instead of peers. It

@@ -292,6 +292,14 @@ static bool has_same_encryption(const struct node *n,
 	       (encryption_mode(n) == WIRE_TLS_REQUIRED);
 }
 
+/* A cluster that is changing to encryption waits for invited nodes, so these
+ * must not wait for the encryption. */
+static bool may_join(const struct node *n, const struct wire_config *config)
+{
+	return has_same_encryption(n, config) ||
+	       (config->serial == 0 && n->encryption.joins_unencrypted);
+}
+
 /* The invitation names no address. Take that of --listen, or else the one from
  * which this node has called, with the port of --listen or of the member. */
 static void choose_address(const struct peer *p, struct wire_member *own)
@@ -327,9 +335,10 @@ void start_on_join(struct node *n, struct conn *c, struct peer *p)
 		conn_close(c, STATUS_INVALID, "not for this node");
 		return;
 	}
-	if (!has_same_encryption(n, config)) {
+	if (!may_join(n, config)) {
 		conn_close(c, STATUS_DENIED,
-			   "its cluster is not encrypted yet");
+			   "its cluster is not encrypted yet; give this node "
+			   "--insecure beside --secret");
 		return;
 	}
 	kept = *config;

@@ -52,6 +52,17 @@ restart 2 --insecure --secret "$SECRET"
 restart 3 --insecure --secret "$CLUSTER_DIR/other"
 await_status 1 encrypted "no, waiting for n3 (another secret)"
 
+note "a node that loses its data meanwhile is replaced, if it has --insecure"
+must node_stop 2
+rm -r "${DATA[2]}"
+must wait_for 20 ctl 1 member replace n2 n2 "${ADDR[2]}" >/dev/null
+node_start 2 --secret "$SECRET" --timeout=0.2
+await_status 2 quorum "its cluster is not encrypted yet"
+must node_stop 2
+node_launch 2 --insecure --secret "$SECRET"
+await_members 1 "n1=voter n2=voter n3=voter"
+await_status 2 encrypted "no, waiting for n3 (another secret)"
+
 note "the last node gets it as a credential of systemd"
 must chmod 440 "$SECRET"
 CREDENTIALS_DIRECTORY=$CLUSTER_DIR restart 3 --insecure
