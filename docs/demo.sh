@@ -101,7 +101,7 @@ choose_ports() {
 }
 
 command_of() { # NODE: the command that starts it from any folder
-	printf 'raftfs --id %s --data %s --peers %s %s' \
+	printf 'raftfs --id %s --no-supervise --data %s --peers %s %s' \
 		"$1" "$DIR/$1/data" "$PEERS" "$DIR/$1/mnt"
 }
 

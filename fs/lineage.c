@@ -122,6 +122,14 @@ void lineage_environment_free(char **environment)
 	mem_free(environment);
 }
 
+bool lineage_is_restart(const char *first_variable)
+{
+	int cause;
+
+	return sscanf(first_variable, SUCCESSOR "=%d", &cause) == 1 &&
+	       cause == LINEAGE_RESTART;
+}
+
 static void set_flags(const struct lineage *l, int flags)
 {
 	if (l->guard >= 0) {

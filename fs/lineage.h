@@ -46,6 +46,8 @@ bool lineage_has_descriptor(const struct lineage *l, int fd);
 /* Return the environment from which lineage_init() reads l. */
 char **lineage_environment_new(const struct lineage *l);
 void lineage_environment_free(char **environment);
+/* Does an environment that begins with this variable say LINEAGE_RESTART? */
+bool lineage_is_restart(const char *first_variable);
 /* Replace this process by the daemon that l describes. It begins with the
  * signals blocked that this thread blocks. Return only an errno. */
 int lineage_exec(const struct lineage *l);

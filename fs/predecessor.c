@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "base/status.h"
+#include "fs/lineage.h"
 #include "kv/kv.h"
 
 enum {
@@ -124,4 +125,37 @@ int predecessor_wait(const char *data, struct buffer *problem)
 	mem_free(p.lock);
 	mem_free(p.control);
 	return rc;
+}
+
+static void read_of_process(int pid, const char *name, struct buffer *out)
+{
+	enum { BYTES_MAX = 1 << 16 };
+	char *path = mem_printf("/proc/%d/%s", pid, name);
+	FILE *file = fopen(path, "re");
+
+	if (file != NULL) {
+		buffer_grow(out, fread(buffer_reserve(out, BYTES_MAX), 1,
+				       BYTES_MAX, file));
+		(void)fclose(file);
+	}
+	mem_free(path);
+}
+
+bool predecessor_is_restarted(const char *data)
+{
+	struct predecessor p = {.control = mem_printf("%s/control", data)};
+	struct buffer own = {0}, theirs = {0}, environment = {0};
+	int pid = pid_of(&p);
+	bool is;
+
+	read_of_process(getpid(), "cmdline", &own);
+	read_of_process(pid, "cmdline", &theirs);
+	read_of_process(pid, "environ", &environment);
+	is = lineage_is_restart(buffer_text(&environment)) &&
+	     bytes_equal(buffer_bytes(&own), buffer_bytes(&theirs));
+	buffer_deinit(&own);
+	buffer_deinit(&theirs);
+	buffer_deinit(&environment);
+	mem_free(p.control);
+	return is;
 }

@@ -15,5 +15,8 @@
  * to end just now. STATUS_BUSY: it is still there; problem has one line.
  * Blocks; locks nothing. */
 MUST_USE int predecessor_wait(const char *data, struct buffer *problem);
+/* Has a guard restarted the daemon of this folder, with the arguments of this
+ * process? A script that has killed a daemon may go on to start it again. */
+bool predecessor_is_restarted(const char *data);
 
 #endif

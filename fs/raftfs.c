@@ -419,6 +419,20 @@ static int prepare(struct daemon *d, struct buffer *problem)
 	return rc == 0 ? find_place(d, problem) : rc;
 }
 
+/* Say why this process does not become a daemon, and return its exit code. */
+static int decline(struct daemon *d, int status, const char *problem)
+{
+	if (status == STATUS_BUSY && !d->options.foreground &&
+	    predecessor_is_restarted(d->options.data)) {
+		fputs("raftfs: this node runs; its guard has started it "
+		      "again\n",
+		      stderr);
+		return EXIT_OK;
+	}
+	launch_failed(&d->launch, problem);
+	return EXIT_FAILED;
+}
+
 /* auto_unmount asks for the opposite: a mount that ends with its daemon. */
 static bool wants_guard(const struct options *o)
 {
@@ -458,10 +472,11 @@ static int launch_and_run(struct daemon *d)
 	if (!custody_inherit(&d->custody, &d->lineage, o)) {
 		return EXIT_OK;
 	}
-	if (prepare(d, &problem) != 0) {
-		launch_failed(&d->launch, buffer_text(&problem));
+	rc = prepare(d, &problem);
+	if (rc != 0) {
+		rc = decline(d, rc, buffer_text(&problem));
 		buffer_deinit(&problem);
-		return EXIT_FAILED;
+		return rc;
 	}
 	if (is_first && fork_parents(d, &rc)) {
 		return rc;

@@ -191,6 +191,17 @@ old_program_returns() {
 	KILLED=none mounts_anew
 }
 
+# Scripts for release 0.1.0 start a killed daemon themselves.
+start_after_a_kill_succeeds() {
+	local line=("$RAFTFS" --id n1 --data "${DATA[1]}" --timeout 30 "${MNT[1]}")
+	program_install "$RAFTFS"
+	must "${line[@]}" </dev/null
+	must kill -KILL "$(pgrep --full -- "$RAFTFS")"
+	must "${line[@]}" </dev/null
+	must within 10 umount "${MNT[1]}"
+	must wait_for 10 none_runs "$PROGRAMS/"
+}
+
 is_unmounted() { ! node_is_mounted 1; }
 auto_unmount_has_no_guard() {
 	program_install "$RAFTFS"
@@ -203,7 +214,7 @@ guard_begin 1
 for part in ${PARTS:-bad_programs_are_refused plain_daemon_is_not_upgraded both_end \
 	calls_fail_without_a_daemon slow_start_gives_the_mount_up \
 	signal_ends_an_inherited_wait relative_paths_stay old_program_returns \
-	auto_unmount_has_no_guard}; do
+	start_after_a_kill_succeeds auto_unmount_has_no_guard}; do
 	note "$part"
 	"$part"
 done

@@ -274,6 +274,7 @@ CASES = (
     working_directory_stays,
     open_file_is_not_truncated_again,
     open_file_still_appends,
+    write_in_place_does_not_append,
     unlinked_files_stay,
     listing_goes_on,
     status_goes_on,
@@ -285,7 +286,6 @@ CASES = (
     inotify_watch_stays,
     # These come last, because what they prepare lasts only for a moment.
     cached_names_and_sizes_follow,
-    write_in_place_does_not_append,
     deferred_truncations_happen,
 )
 
