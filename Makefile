@@ -164,7 +164,7 @@ test: ## the main tests of each kind: check, sim, sanitizers, cluster, posix, do
 	@LONG= $(RUN) check sim asan tsan docker posix fuzz cluster timed
 long: ## the long tests: clusters under sanitizers, many seeds and rounds, known bugs; hours
 	@packaging/deps.sh build run deb test long
-	@LONG=1 $(RUN) check sim posix cluster timed tsan asan fuzz docker systemd mutants
+	@LONG=1 $(RUN) check timed sim posix cluster tsan asan fuzz docker systemd mutants
 asan: ## tests under the address and undefined-behaviour sanitizers
 tsan: ## tests under the thread sanitizer
 cluster: all programs ## real daemons that are killed, stopped, cut off or lose power

@@ -231,7 +231,7 @@ group_asan() {
 	export ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=1
 	export UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
 	sanitized asan '-fsanitize=address,undefined -fno-sanitize-recover=all' \
-		repair members backup quorum badinput
+		repair members takeover takeover_once invitations backup quorum badinput
 	# To find uses after return, the sanitizer keeps memory for each killed task of
 	# the simulator: about 60 MiB a seed. So only the short run looks for them.
 	[ -z "$LONG" ] || ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=0
@@ -246,19 +246,20 @@ group_asan() {
 group_tsan() {
 	export TSAN_OPTIONS=ignore_noninstrumented_modules=1:halt_on_error=0
 	export RANDOM_COUNT=100 # the core has a single thread, so few random runs do
-	sanitized tsan '-fsanitize=thread' snapshot members
+	sanitized tsan '-fsanitize=thread' snapshot members takeover_once
 	queue "$SCRIPT" tsan/planted-race 60 tests/lib/race.sh "$BUILD-tsan"
 	unset TSAN_OPTIONS RANDOM_COUNT
 }
 
 # Whole clusters in one process, each decided by a seed: the seeds in
 # tests/sim/SEEDS and 1,000 others. With LONG, 3,000 others, whose counts must
-# reach given minimums, and then 20,000 more that begin at SEEDS_FROM.
+# reach given minimums, and then 20,000 more that begin at SEEDS_FROM. These
+# take no slot: they use the time in which the later groups wait.
 group_sim() {
 	build sim/build build-sim || return
 	if [ -n "$LONG" ]; then
 		queue "$WHOLE" sim/floors 3600 "$MAKE" --no-print-directory sim
-		queue "$WHOLE" sim/many 7200 "$MAKE" --no-print-directory \
+		queue 0 sim/many 14400 chrt --idle 0 "$MAKE" --no-print-directory \
 			FROM="${SEEDS_FROM:-100001}" COUNT=20000 sim
 	else
 		queue "$CORE" sim/seeds 1200 "$MAKE" --no-print-directory \
