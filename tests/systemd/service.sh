@@ -165,6 +165,7 @@ no_call_hangs_if_the_service_cannot_come_back() {
 	eventually n1 'systemctl is-failed raftfs'
 	gives n1 'systemctl show --value --property NRestarts raftfs' 1
 	gives n1 'touch /mnt/raftfs/key' '*not connected'
+	eventually n1 '! pgrep raftfs'
 	run "sed -i /nonsense/d $CONF && systemctl start raftfs && touch /mnt/raftfs/key"
 }
 
@@ -176,6 +177,14 @@ users_of_the_tree_start_after_it_and_stop_before() {
 	gives n1 'cat /mnt/raftfs/stops' stop
 	eventually n1 'raftfsctl locks | grep numbers'
 	run '! journalctl | grep -i "ordering cycle"'
+}
+
+an_address_may_come_after_the_others() {
+	run "printf '%s\n' 'data = /srv/late' 'insecure = on' 'listen = 10.0.0.9:7000' >>$CONF"
+	run '! systemctl restart raftfs'
+	sleep 6 # in which the service must not use up its starts
+	must nsenter --target "${INIT[n1]}" --net ip address add 10.0.0.9/24 dev host0
+	eventually n1 'systemctl is-active raftfs && mountpoint /mnt/raftfs'
 }
 
 the_secret_may_be_a_credential() {
@@ -234,6 +243,7 @@ PROMISES='lintian_and_systemd_find_nothing the_sandbox_leaves_what_users_need
 	an_upgrade_of_the_package_interrupts_nobody a_stop_unmounts_a_busy_tree_and_loses_nothing
 	no_call_hangs_if_the_service_cannot_come_back the_secret_may_be_a_credential
 	users_of_the_tree_start_after_it_and_stop_before updatedb_stays_out
+	an_address_may_come_after_the_others
 	mount_and_fstab_start_a_node purge_and_uninstall_leave_only_the_data'
 
 machine_boot n1
