@@ -18,6 +18,7 @@
 #include "fs/mount/pages.h"
 #include "fs/mount/takeover.h"
 #include "fs/mount/thread.h"
+#include "fs/sentry.h"
 
 /* --- The guard and systemd ------------------------------------------------ */
 
@@ -191,6 +192,9 @@ struct kv_succession custody_begin(struct custody *c)
 		pages_start();
 		ending_note_in(&ledger_head(c->ledger)->is_told_to_end);
 	}
+	if (c->ledger != NULL && !has_guard) {
+		c->sentry = sentry_start(c->ledger, c->options->timeout_ms);
+	}
 	if (c->takes_over) {
 		/* The mount must be served in time even without a quorum. */
 		s.deadline_ms = c->deadline_ms - c->options->timeout_ms / 10;
@@ -215,6 +219,7 @@ void custody_deposit(struct custody *c, int device)
 {
 	c->device = device;
 	if (c->ledger != NULL) {
+		sentry_post(c->sentry, c->ledger, device);
 		ledger_head(c->ledger)->unserved_ms = 0;
 		if (ledger_head(c->ledger)->is_told_to_end) {
 			ending_now();
@@ -240,6 +245,7 @@ void custody_expect_successor(const struct custody *c, bool expects)
 void custody_withdraw(const struct custody *c)
 {
 	take_back(c, GUARD_ENDING);
+	sentry_dismiss(c->sentry);
 	(void)sd_notify(0, "STOPPING=1");
 }
 

@@ -19,6 +19,7 @@ struct custody {
 	bool is_wanted;	       /* there is a guard, or systemd */
 	struct ledger *ledger; /* NULL: no mount is kept */
 	int device;	       /* of the mount; 0: there is none yet */
+	int sentry;	       /* its socket; 0: there is none */
 	bool takes_over;
 	uint64_t deadline_ms; /* of the takeover */
 	struct buffer receipts;

@@ -49,6 +49,7 @@ struct ledger_head {
 	char data[PATH_MAX];
 	_Atomic uint32_t unrecorded;	      /* LE2 */
 	_Atomic uint32_t used[LEDGER_TABLES]; /* the highest slot so far */
+	_Atomic uint32_t sentry_posts; /* daemons that have served: sentry.h */
 };
 
 struct ledger;

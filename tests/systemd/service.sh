@@ -94,6 +94,8 @@ a_crash_keeps_mount_open_file_and_lock() {
 		is_succeeded "$pid"
 		writer_goes_on
 	done
+	eventually n1 'pgrep --count raftfs-sentry | grep -x 1'
+	writer_goes_on
 }
 
 a_reload_reads_the_file_again() {
@@ -164,7 +166,7 @@ no_call_hangs_if_the_service_cannot_come_back() {
 	run "echo nonsense >>$CONF && kill -KILL $(daemon)"
 	eventually n1 'systemctl is-failed raftfs'
 	gives n1 'systemctl show --value --property NRestarts raftfs' 1
-	gives n1 'touch /mnt/raftfs/key' '*not connected'
+	gives n1 'touch /mnt/raftfs/key' 'touch: *connect*'
 	eventually n1 '! pgrep raftfs'
 	run "sed -i /nonsense/d $CONF && systemctl start raftfs && touch /mnt/raftfs/key"
 }
@@ -177,6 +179,20 @@ users_of_the_tree_start_after_it_and_stop_before() {
 	gives n1 'cat /mnt/raftfs/stops' stop
 	eventually n1 'raftfsctl locks | grep numbers'
 	run '! journalctl | grep -i "ordering cycle"'
+}
+
+# systemd stops the writer before it restarts raftfs, and would wait for ever.
+a_service_that_requires_it_cannot_block_the_restart() {
+	local pid more=$ROOT/etc/systemd/system/writer.service.d
+	mkdir "$more"
+	printf '%s\n' '[Unit]' Requires=raftfs.service '[Service]' TimeoutStopSec=infinity \
+		>"$more/test.conf"
+	run 'systemctl daemon-reload'
+	start_writer
+	pid=$(daemon)
+	run "kill -KILL $pid"
+	is_succeeded "$pid"
+	run 'touch /mnt/raftfs/key && mountpoint /mnt/raftfs && systemctl revert writer'
 }
 
 an_address_may_come_after_the_others() {
@@ -243,7 +259,7 @@ PROMISES='lintian_and_systemd_find_nothing the_sandbox_leaves_what_users_need
 	an_upgrade_of_the_package_interrupts_nobody a_stop_unmounts_a_busy_tree_and_loses_nothing
 	no_call_hangs_if_the_service_cannot_come_back the_secret_may_be_a_credential
 	users_of_the_tree_start_after_it_and_stop_before updatedb_stays_out
-	an_address_may_come_after_the_others
+	an_address_may_come_after_the_others a_service_that_requires_it_cannot_block_the_restart
 	mount_and_fstab_start_a_node purge_and_uninstall_leave_only_the_data'
 
 machine_boot n1

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/sentry.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/descriptors.h"
+#include "base/process_title.h"
+#include "fs/mount/takeover.h"
+
+enum {
+	/* A successor that runs at all gives the mount up itself, in time. */
+	GRACE_MS = 500,
+	LOOK_MS = 20,
+};
+
+/* A successor counts its time from its own start, so it moves the deadline. */
+static void await_successor(const struct ledger *l, int device, uint32_t posts,
+			    uint32_t timeout_ms)
+{
+	const struct ledger_head *head = ledger_head(l);
+	struct pollfd ended = {.fd = device};
+	uint64_t since_ms = kv_now_ms();
+
+	while (poll(&ended, 1, LOOK_MS) <= 0 && head->sentry_posts == posts) {
+		uint64_t found_ms = head->unserved_ms;
+
+		if (found_ms > since_ms) {
+			since_ms = found_ms;
+		}
+		if (kv_now_ms() >= since_ms + timeout_ms + GRACE_MS) {
+			takeover_abort(l, device);
+			return;
+		}
+	}
+}
+
+static bool is_socket(int fd, const void *socket)
+{
+	return fd == *(const int *)socket;
+}
+
+static void run(int socket, const struct ledger *l, uint32_t timeout_ms)
+{
+	struct descriptors device;
+	uint32_t posts;
+	char dismissal;
+	sigset_t all;
+
+	sigfillset(&all);
+	(void)sigprocmask(SIG_SETMASK, &all, NULL);
+	process_title_set("raftfs-sentry");
+	descriptors_close_others(0, is_socket, &socket);
+	if (descriptors_receive(socket, &posts, sizeof posts, &device) <= 0 ||
+	    device.count != 1) {
+		return;
+	}
+	if (recv(socket, &dismissal, 1, 0) <= 0) {
+		await_successor(l, device.at[0], posts, timeout_ms);
+	}
+	descriptors_close(&device);
+}
+
+/* The sentry is a grandchild, because after an upgrade nobody would reap it. */
+int sentry_start(struct ledger *l, uint32_t timeout_ms)
+{
+	int ends[2];
+	pid_t child;
+
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
+		return 0;
+	}
+	child = fork();
+	if (child == 0) {
+		if (fork() == 0) {
+			run(ends[1], l, timeout_ms);
+		}
+		_exit(0);
+	}
+	close(ends[1]);
+	if (child > 0) {
+		(void)TEMP_FAILURE_RETRY(waitpid(child, NULL, 0));
+	}
+	return ends[0];
+}
+
+void sentry_post(int sentry, struct ledger *l, int device)
+{
+	uint32_t posts = ++ledger_head(l)->sentry_posts;
+
+	if (sentry != 0) {
+		(void)descriptors_send(sentry, bytes_of(&posts, sizeof posts),
+				       &(struct descriptors){1, {device}});
+	}
+}
+
+void sentry_dismiss(int sentry)
+{
+	char byte = 0;
+
+	if (sentry != 0 && send(sentry, &byte, 1, MSG_NOSIGNAL) == 1) {
+		(void)TEMP_FAILURE_RETRY(recv(sentry, &byte, 1, 0));
+	}
+}
