@@ -113,7 +113,7 @@ only_in() { comm -23 "$CLUSTER_DIR/$1" "$CLUSTER_DIR/$2"; } # NAME OTHER
 
 cluster_begin 1
 old=${1:-$(tests/lib/released.sh)} || { rc=$?; echo "$old"; exit "$rc"; }
-commit=${2:-$(sed -n 's/^RELEASE=//p' tests/lib/released.sh)}
+commit=${2:-$(sed -n 's/^FIRST=//p' tests/lib/released.sh)}
 git -c safe.directory='*' archive "$commit" man | tar -x -C "$CLUSTER_DIR" ||
 	skip "needs the manuals of the commit $commit"
 

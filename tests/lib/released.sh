@@ -15,7 +15,8 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
-RELEASE=${1:-f5475c79f420a38bde82ad0e1de0198c249bcf31}
+FIRST=f5475c79f420a38bde82ad0e1de0198c249bcf31
+RELEASE=${1:-$FIRST}
 BUILD=${BUILD:-build}
 case $BUILD in /*) ;; *) BUILD=$PWD/$BUILD ;; esac
 folder=$BUILD/released${1:+-$1}
