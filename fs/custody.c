@@ -72,6 +72,42 @@ static void leave_with_systemd(const struct custody *c)
 		&kept.at[LINEAGE_DEVICE], 1);
 }
 
+/* --- The configuration in force ------------------------------------------- */
+
+static void record_config(const struct custody *c)
+{
+	uint32_t own = 0;
+	uint32_t slot = 0;
+
+	(void)ledger_add(c->ledger, LEDGER_CONFIG, &own, bytes_of("", 0),
+			 buffer_bytes(&c->options->config_text));
+	while (ledger_next(c->ledger, LEDGER_CONFIG, &slot) != NULL) {
+		if (slot != own) {
+			ledger_remove(c->ledger, LEDGER_CONFIG, slot);
+		}
+	}
+}
+
+void custody_recall_config(const struct lineage *l, struct options *o)
+{
+	bool has_crashed = l->kept.count > 0 && l->cause != LINEAGE_UPGRADE;
+	int fd = has_crashed ? dup(l->kept.at[LINEAGE_LEDGER]) : -1;
+	struct ledger *ledger = fd >= 0 ? ledger_open(fd) : NULL;
+	uint32_t slot = 0;
+
+	if (ledger != NULL) {
+		o->has_config_text =
+			ledger_next(ledger, LEDGER_CONFIG, &slot) != NULL;
+		if (o->has_config_text) {
+			ledger_attachment(ledger, LEDGER_CONFIG, slot,
+					  &o->config_text);
+		}
+		ledger_close(ledger);
+	} else if (fd >= 0) {
+		close(fd);
+	}
+}
+
 /* --- The mount of the last daemon ----------------------------------------- */
 
 static const char *find_obstacle(struct custody *c)
@@ -220,6 +256,7 @@ void custody_deposit(struct custody *c, int device)
 	c->device = device;
 	if (c->ledger != NULL) {
 		sentry_post(c->sentry, c->ledger, device);
+		record_config(c);
 		ledger_head(c->ledger)->unserved_ms = 0;
 		if (ledger_head(c->ledger)->is_told_to_end) {
 			ending_now();

@@ -27,6 +27,9 @@ struct custody {
 	sem_t is_in_time;
 };
 
+/* Before options_parse(): after a crash, use the configuration that was in force.
+ * The file may have been edited since, and only an upgrade checks such a change. */
+void custody_recall_config(const struct lineage *l, struct options *o);
 /* Examine the mount of the last daemon. One that cannot be taken over is given
  * up. False: a user has unmounted it meanwhile, so this daemon must end. Both
  * arguments are lent for ever. */

@@ -287,9 +287,16 @@ static bool is_question(const struct options *o)
 
 static int read_file(struct options *o, struct buffer *problem)
 {
-	struct config_file file;
-	int rc = config_file_read(&file, o->config, problem);
+	struct config_file file = {0};
+	int rc =
+		o->has_config_text
+			? 0
+			: config_file_load(o->config, &o->config_text, problem);
 
+	if (rc == 0) {
+		rc = config_file_parse(&file, o->config,
+				       buffer_bytes(&o->config_text), problem);
+	}
 	if (rc == 0) {
 		rc = options_file_apply(o, &file, problem);
 	}
@@ -383,5 +390,6 @@ void options_deinit(struct options *o)
 	mem_free(o->mountpoint);
 	mem_free(o->fuse_options);
 	mem_free(o->config);
+	buffer_deinit(&o->config_text);
 	*o = (struct options){0};
 }

@@ -37,8 +37,11 @@ struct options {
 	uint32_t timeout_ms;
 	uint32_t session_ms;
 	uint64_t snapshot_rate; /* bytes per second; 0: as in limits.h */
-	/* The caller may set this before options_parse(): --restore is done. */
-	bool is_of_successor;
+	/* The caller may set these three before options_parse(). */
+	bool is_of_successor; /* --restore is done */
+	bool has_config_text; /* the file is not read */
+	struct buffer config_text;
+
 	bool foreground;
 	bool debug;
 	bool no_mount;

@@ -261,5 +261,12 @@ void options_summarize(const struct options *o, struct buffer *line)
 		buffer_printf(line, "%s%s=%s", i == 0 ? ", peers " : ",",
 			      o->peers[i].name, o->peers[i].address);
 	}
+	if (o->join != NULL) {
+		buffer_printf(line, ", joins at %s", o->join);
+	} else if (o->peer_count == 0) {
+		buffer_printf(line, ", neither peers nor join");
+	}
+	buffer_printf(line,
+		      o->is_encrypted ? ", encrypted" : ", not encrypted");
 	buffer_printf(line, "\n");
 }

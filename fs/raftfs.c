@@ -543,6 +543,7 @@ int main(int argc, char **argv)
 	}
 	d.options.is_of_successor =
 		d.lineage.cause != LINEAGE_FIRST || d.lineage.kept.count > 0;
+	custody_recall_config(&d.lineage, &d.options);
 	if (argc > 1 && strcmp(argv[1], UPGRADE_CHECK_OPTION) == 0) {
 		rc = upgrade_check_answer(argc, argv);
 	} else {

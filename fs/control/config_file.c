@@ -199,18 +199,27 @@ static int read_whole(const char *path, struct buffer *text)
 	return text->size > CONFIG_FILE_BYTES ? EFBIG : error;
 }
 
+int config_file_load(const char *path, struct buffer *text,
+		     struct buffer *problem)
+{
+	int error = read_whole(path, text);
+
+	if (error != 0) {
+		buffer_printf(problem, "%s: cannot read the configuration: %s",
+			      path, strerror(error));
+		return STATUS_INVALID;
+	}
+	return 0;
+}
+
 int config_file_read(struct config_file *f, const char *path,
 		     struct buffer *problem)
 {
 	struct buffer text = {0};
-	int error = read_whole(path, &text);
-	int rc = STATUS_INVALID;
+	int rc = config_file_load(path, &text, problem);
 
 	*f = (struct config_file){.path = path};
-	if (error != 0) {
-		buffer_printf(problem, "%s: cannot read the configuration: %s",
-			      path, strerror(error));
-	} else {
+	if (rc == 0) {
 		rc = config_file_parse(f, path, buffer_bytes(&text), problem);
 	}
 	buffer_deinit(&text);

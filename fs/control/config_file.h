@@ -30,7 +30,9 @@ struct config_file {
 
 MUST_USE int config_file_read(struct config_file *f, const char *path,
 			      struct buffer *problem);
-/* The same for the content of the file. */
+/* The same in two steps. */
+MUST_USE int config_file_load(const char *path, struct buffer *text,
+			      struct buffer *problem);
 MUST_USE int config_file_parse(struct config_file *f, const char *path,
 			       struct bytes text, struct buffer *problem);
 void config_file_deinit(struct config_file *f);

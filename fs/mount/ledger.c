@@ -38,6 +38,7 @@ static const struct shape {
 	[LEDGER_TEXTS] = {1 << 16, 56, 128},
 	[LEDGER_HOLDERS] = {1 << 18, 56, 128},
 	[LEDGER_UNLOCKS] = {1 << 18, 56, 128},
+	[LEDGER_CONFIG] = {32, 56, 128},
 };
 
 struct cell {

@@ -34,6 +34,7 @@ enum ledger_table {
 	LEDGER_TEXTS,	 /* text.c */
 	LEDGER_HOLDERS,	 /* locker_record.c */
 	LEDGER_UNLOCKS,	 /* locker_record.c */
+	LEDGER_CONFIG,	 /* fs/custody.c */
 	LEDGER_TABLES,
 };
 

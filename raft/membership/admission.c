@@ -120,9 +120,10 @@ void admission_line(const struct wire_denied *denied, bool founded,
 	case WIRE_DENIED_USED:
 		buffer_printf(out,
 			      "the invitation was used already: %s is a "
-			      "member; if it has lost its data, run on a "
+			      "member; invite a further node under another "
+			      "name; if %s has lost its data, run on a "
 			      "member: raftfsctl member replace %s %s %s",
-			      own, own, own, at);
+			      own, own, own, own, at);
 		return;
 	case WIRE_DENIED_COPY:
 		buffer_printf(out, "node %s runs already, as %s says", own,

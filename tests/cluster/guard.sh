@@ -172,6 +172,8 @@ relative_paths_stay() {
 	must ctl 1 upgrade
 	echo "options = noexec" >>"$CLUSTER_DIR/conf"
 	ctl 1 upgrade 2>&1 | grep "'options' needs a restart" || fail "the change is not refused"
+	echo "a typo" >>"$CLUSTER_DIR/conf"
+	must kill -KILL "$(pgrep --full -- "$RAFTFS")"
 	does holder write more
 	puppet_kill holder
 	must within 10 umount "${MNT[1]}"

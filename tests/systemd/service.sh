@@ -109,10 +109,10 @@ a_reload_reads_the_file_again() {
 	gives n1 'raftfsctl status | grep ^reads:' 'reads: strict'
 	writer_goes_on
 	run "sed -i s,/mnt/raftfs,/mnt/moved, $CONF && ! systemctl reload raftfs"
-	run "sed -i s,/mnt/moved,/mnt/raftfs, $CONF"
 	must test "$(daemon)" = "$pid"
-	run "kill -KILL $pid" # systemd must still hold the mount
+	run "kill -KILL $pid" # systemd must still hold the mount, and the edit must not count
 	is_succeeded "$pid"
+	run "sed -i s,/mnt/moved,/mnt/raftfs, $CONF"
 	writer_goes_on
 }
 
@@ -163,12 +163,14 @@ a_stop_unmounts_a_busy_tree_and_loses_nothing() {
 }
 
 no_call_hangs_if_the_service_cannot_come_back() {
-	run "echo nonsense >>$CONF && kill -KILL $(daemon)"
+	printf '#!/bin/sh\nexit 2\n' >"$ROOT/root/spoilt"
+	run "install -b -S .good /root/spoilt /usr/bin/raftfs && kill -KILL $(daemon)"
 	eventually n1 'systemctl is-failed raftfs'
 	gives n1 'systemctl show --value --property NRestarts raftfs' 1
 	gives n1 'touch /mnt/raftfs/key' 'touch: *connect*'
 	eventually n1 '! pgrep raftfs'
-	run "sed -i /nonsense/d $CONF && systemctl start raftfs && touch /mnt/raftfs/key"
+	run "mv /usr/bin/raftfs.good /usr/bin/raftfs"
+	run "systemctl start raftfs && touch /mnt/raftfs/key"
 }
 
 users_of_the_tree_start_after_it_and_stop_before() {
