@@ -48,8 +48,9 @@ must make --no-print-directory BUILD="$BUILD" DESTDIR="$CLUSTER_DIR/root" \
 	fail "raftfs does not say its version"
 [[ "$("$CLUSTER_DIR/root/usr/bin/raftfsctl" --version)" =~ ^raftfsctl\ [0-9.]+$ ]] ||
 	fail "raftfsctl does not say its version"
-[ "$(cd "$CLUSTER_DIR/root" && find . -type f | LC_ALL=C sort | tr '\n' ' ')" = \
-"./usr/bin/raftfs ./usr/bin/raftfsctl ./usr/share/man/man7/raftfs.7 \
-./usr/share/man/man8/raftfs.8 ./usr/share/man/man8/raftfsctl-trace.8 \
-./usr/share/man/man8/raftfsctl.8 " ] ||
-	fail "$(find "$CLUSTER_DIR/root")"
+must diff <(find "$CLUSTER_DIR/root" -type f -printf '%P\n' | sort) <(
+	printf '%s\n' etc/raftfs/raftfs.conf usr/sbin/mount.raftfs \
+		usr/{bin,share/bash-completion/completions}/raftfs{,ctl} \
+		usr/lib/systemd/system/{raftfs{,@}.service,plocate-updatedb.service.d/raftfs.conf} \
+		man/* | sed -E 's|^man/(.*(.))$|usr/share/man/man\2/\1|' | sort
+)
