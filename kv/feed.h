@@ -13,7 +13,7 @@
 
 #include "kv/kv.h"
 
-enum { FEED_WATCHERS = 4 };
+enum { FEED_WATCHERS = 8 };
 
 struct feed_note {
 	uint64_t index;

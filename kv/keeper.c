@@ -367,6 +367,7 @@ void kv_duties(struct kv *kv)
 	uint64_t now = kv_now_ms();
 	struct duty duty = {
 		.tidy = {.reader = &kv->store->reader,
+			 .level = kv_level(kv),
 			 .now_ns = kv_realtime_ns(),
 			 .held = on_held,
 			 .propose = on_propose},

@@ -211,7 +211,7 @@ void kv_set_cache(struct kv *kv, const struct kv_cache *cache);
  * it applied `index`. Notes arrive in order, after the state shows the change
  * and before the proposal is answered. An empty note means that notes were lost
  * or the state was replaced, so anything may have changed. The callback must
- * not block. There are at most 4 watchers. */
+ * not block. There are at most 8 watchers. */
 typedef void (*kv_noted)(void *context, uint64_t index, struct bytes note);
 void kv_watch(struct kv *kv, kv_noted noted, void *context);
 /* On return no call of `noted` is under way or will follow. Must not be called

@@ -28,6 +28,7 @@ struct kv_at {
 struct kv_tidy {
 	struct kv_reader *reader; /* newest applied state */
 	uint64_t now_ns;	  /* CLOCK_REALTIME of this node */
+	uint32_t level;		  /* in force */
 	/* Every node with a live session has applied the log up to here. */
 	uint64_t applied_everywhere;
 	/* Does any node hold this id (kv_hold)? */

@@ -89,7 +89,8 @@ MUST_USE int job_open_root(struct job *job);
  * means that nothing is known yet (J2). */
 enum job_turn job_answer_path(struct job *job,
 			      struct message_response *response, int rc);
-/* Propose op. The job continues in job_on_changed(). */
+struct fs_origin job_origin(const struct job *job);
+/* Propose op with that origin. The job continues in job_on_changed(). */
 enum job_turn job_propose(struct job *job, const struct fs_op *op);
 
 /* --- job_locks.c and job_limits.c: after a barrier ------------------------ */

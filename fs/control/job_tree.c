@@ -105,11 +105,24 @@ static void on_done(void *context, int status, struct bytes result)
 	job->env->wake(job->env->context, job);
 }
 
+struct fs_origin job_origin(const struct job *job)
+{
+	struct fs_origin origin = {.uid = job->uid, .process = "raftfsctl"};
+	struct kv_status *status = mem_zalloc(sizeof *status);
+
+	kv_status(job->env->kv, status);
+	memcpy(origin.node, status->name, sizeof origin.node);
+	mem_free(status);
+	return origin;
+}
+
 enum job_turn job_propose(struct job *job, const struct fs_op *op)
 {
 	struct buffer encoded = {0};
+	struct fs_op attributed = *op;
 
-	fs_op_encode(op, &encoded);
+	attributed.origin = job_origin(job);
+	fs_op_encode(&attributed, &encoded);
 	job->phase = JOB_CHANGE;
 	job->number = kv_propose(job->env->kv, buffer_bytes(&encoded),
 				 job->deadline_ms, on_done, job);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -16,10 +17,17 @@
 
 #include "base/log.h"
 
+static int open_proc(pid_t pid, const char *file)
+{
+	char path[64];
+
+	snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, file);
+	return open(path, O_RDONLY | O_CLOEXEC);
+}
+
 /* Read /proc/PID/file; false: hidden, or the thread is gone (errno). */
 static bool read_proc(pid_t pid, const char *file, char *text, size_t size)
 {
-	char path[64];
 	ssize_t count;
 	int error;
 	int fd;
@@ -28,8 +36,7 @@ static bool read_proc(pid_t pid, const char *file, char *text, size_t size)
 		errno = EPERM;
 		return false;
 	}
-	snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, file);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
+	fd = open_proc(pid, file);
 	if (fd < 0) {
 		return false;
 	}
@@ -166,12 +173,52 @@ pid_t caller_process(pid_t pid)
 	return line != NULL ? (pid_t)strtol(line + strlen(key), NULL, 10) : pid;
 }
 
+/* Every change asks for a name, and opening the file costs most of that. So the
+ * files of recent callers stay open. The names themselves cannot be kept,
+ * because execve(2) changes them. The file of a thread that has ended cannot be
+ * read, even if its id is in use again. */
+static struct name_file {
+	pid_t pid; /* 0: none is open */
+	int fd;
+} name_files[8];
+static pthread_mutex_t name_files_lock = PTHREAD_MUTEX_INITIALIZER;
+
+static ssize_t read_name(pid_t pid, char *name, size_t size)
+{
+	struct name_file *f = &name_files[(size_t)pid % COUNT_OF(name_files)];
+	ssize_t count = f->pid == pid ? pread(f->fd, name, size, 0) : -1;
+
+	if (count >= 0) {
+		return count;
+	}
+	if (f->pid != 0) {
+		close(f->fd);
+	}
+	f->fd = open_proc(pid, "comm");
+	f->pid = f->fd >= 0 ? pid : 0;
+	return f->fd >= 0 ? pread(f->fd, name, size, 0) : -1;
+}
+
 void caller_name(pid_t pid, char *name, size_t size)
 {
-	if (!read_proc(pid, "comm", name, size)) {
-		name[0] = '\0';
+	ssize_t count = 0;
+
+	if (pid > 0) {
+		pthread_mutex_lock(&name_files_lock);
+		count = read_name(pid, name, size - 1);
+		pthread_mutex_unlock(&name_files_lock);
 	}
+	name[count > 0 ? count : 0] = '\0';
 	name[strcspn(name, "\n")] = '\0';
+}
+
+struct fs_origin caller_origin(const char *node, uint32_t uid, pid_t pid)
+{
+	struct fs_origin origin = {.uid = uid, .is_mount = true};
+
+	memcpy(origin.node, node, strnlen(node, LIMIT_NODE_NAME_BYTES));
+	caller_name(pid, origin.process, sizeof origin.process);
+	return origin;
 }
 
 /* A hidden caller is not assumed to append. Writes at a chosen offset are much

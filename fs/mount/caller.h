@@ -13,6 +13,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "fs/tree/origin.h"
+
 /* Is it in sendfile(2), splice(2) or copy_file_range(2)? If hidden: yes. */
 bool caller_splices(pid_t pid);
 /* Is it in pwritev2(2) with RWF_APPEND, or with RWF_NOAPPEND? If hidden: no,
@@ -34,6 +36,8 @@ bool caller_waits_for_ofd_lock(pid_t pid);
 pid_t caller_process(pid_t pid);
 /* Get the name of its program. If hidden: "". */
 void caller_name(pid_t pid, char *name, size_t size);
+/* Return the origin of what it does through the mount of this node. */
+struct fs_origin caller_origin(const char *node, uint32_t uid, pid_t pid);
 /* Is the thread known to be in open(2)? */
 bool caller_opens(pid_t pid);
 /* Return UINT64_MAX if the thread sleeps or has ended. Otherwise return the

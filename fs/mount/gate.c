@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/wait.h"
+#include "fs/mount/caller.h"
 #include "fs/mount/errmap.h"
 #include "fs/mount/thread.h"
 
@@ -79,7 +80,8 @@ static void send_all(struct mount *m, struct handle_queue *list)
 		struct buffer encoded = {0};
 		struct fs_op op = {.kind = FS_OP_SETATTR,
 				   .ino = handle->inode->ino,
-				   .valid = FS_SET_SIZE};
+				   .valid = FS_SET_SIZE,
+				   .origin = handle->origin};
 
 		STAILQ_REMOVE_HEAD(list, send_link);
 		*s = (struct sending){.mount = m, .handle = handle};
@@ -434,6 +436,9 @@ void gate_resume(struct mount *m)
 	pthread_mutex_lock(&h->lock);
 	LIST_FOREACH (handle, &h->all, all_link) {
 		if (handle->trunc.state != TRUNC_NONE) {
+			/* The ledger does not record the user. */
+			handle->origin = caller_origin(
+				m->node_name, FS_UID_UNKNOWN, handle->opener);
 			defer(h, handle);
 		}
 		if (handle->is_closed) {

@@ -29,6 +29,7 @@
 #include "fs/mount/ledger.h"
 #include "fs/mount/sqlite_files.h"
 #include "fs/mount/text.h"
+#include "fs/tree/origin.h"
 #include "kv/kv.h"
 
 #include <uthash.h>
@@ -85,11 +86,12 @@ struct handle {
 
 	/* Files that were opened with O_TRUNC. */
 	struct trunc trunc;
-	uint64_t flushed_by;   /* the last FLUSH that it has counted */
-	struct handle *server; /* SERVED: the handle whose write carries it */
-	int trunc_error;       /* positive errno of the last one sent alone */
-	uint64_t opened_ms;    /* when it was deferred */
-	uint64_t due_ms;       /* when it is sent without a write */
+	struct fs_origin origin; /* of the truncation */
+	uint64_t flushed_by;	 /* the last FLUSH that it has counted */
+	struct handle *server;	 /* SERVED: the handle whose write carries it */
+	int trunc_error;	 /* positive errno of the last one sent alone */
+	uint64_t opened_ms;	 /* when it was deferred */
+	uint64_t due_ms;	 /* when it is sent without a write */
 	bool in_timer;
 	LIST_ENTRY(handle) trunc_link;
 	TAILQ_ENTRY(handle) timer_link;

@@ -253,6 +253,7 @@ static void truncate_later(struct request *r)
 		return;
 	}
 	r->handle = NULL;
+	handle->origin = request_origin(r);
 	if (gate_open_late(m, handle)) {
 		request_reply_attr(r, &r->attr);
 		return;

@@ -154,6 +154,7 @@ static void create_applied(struct request *r, int error,
 	handle_touch(r->handle); /* no SETATTR follows a CREATE */
 	r->handle->was_emptied = (r->fi.flags & O_TRUNC) != 0;
 	if (!result->created && r->handle->was_emptied) {
+		r->handle->origin = request_origin(r);
 		gate_open(m, r->handle);
 	}
 	request_cohere(r, create_reply);

@@ -285,12 +285,20 @@ static struct kv_receipt *receipt_for(struct request *r, const struct fs_op *op)
 		       : pending_new_receipt(&r->pending, r->size);
 }
 
+struct fs_origin request_origin(const struct request *r)
+{
+	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
+
+	return caller_origin(r->mount->node_name, caller->uid, caller->pid);
+}
+
 void request_propose(struct request *r, const struct fs_op *op,
 		     void (*applied)(struct request *r, int error,
 				     const struct fs_result *result))
 {
 	struct mount *m = r->mount;
 	struct buffer encoded = {0};
+	struct fs_op attributed = *op;
 	unsigned stage;
 	uint64_t number;
 
@@ -303,7 +311,8 @@ void request_propose(struct request *r, const struct fs_op *op,
 		conclude_from_receipt(r);
 		return;
 	}
-	fs_op_encode(op, &encoded);
+	attributed.origin = request_origin(r);
+	fs_op_encode(&attributed, &encoded);
 	stage = stage_begin(r, false);
 	has_enqueued = is_serving;
 	number = kv_enqueue(m->kv, buffer_bytes(&encoded),

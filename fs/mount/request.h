@@ -91,6 +91,7 @@ void request_publish_handle(struct request *r);
 void request_barrier(struct request *r, enum kv_reads reads,
 		     void (*ready)(struct request *r, int error,
 				   bool fell_back));
+struct fs_origin request_origin(const struct request *r);
 /* Propose op and call applied(r, ...) with its outcome. op is encoded before
  * this returns. error: a positive errno, of the proposal or of the result.
  * r->size tells the proposals of one request apart (pending.h). What an earlier

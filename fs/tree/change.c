@@ -3,6 +3,7 @@
 
 #include <sys/stat.h>
 
+#include "fs/tree/backlink.h"
 #include "fs/tree/orphan.h"
 
 static const char reserved_name[] = ".raftfs";
@@ -10,6 +11,13 @@ static const char reserved_name[] = ".raftfs";
 int64_t change_now(const struct change *c)
 {
 	return (int64_t)c->at->time_ns;
+}
+
+void change_keep_failure(struct change *c, int rc)
+{
+	if (c->failure == 0 && record_failed(rc)) {
+		c->failure = rc;
+	}
 }
 
 int change_counters(struct change *c)
@@ -153,6 +161,7 @@ void change_link(struct change *c, struct inode *dir, struct bytes name,
 	};
 
 	dentry_put(c->b, dir->attr.ino, name, &entry);
+	backlink_add(c, entry.ino, dir->attr.ino, name);
 	dir->attr.size++;
 	if (inode_is_dir(inode)) {
 		dir->attr.nlink++;

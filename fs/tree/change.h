@@ -28,9 +28,13 @@ struct change {
 	struct counters counters; /* valid after change_counters() */
 	bool counters_read;
 	bool counters_changed;
+	int failure; /* change_keep_failure() */
 };
 
 int64_t change_now(const struct change *c);
+/* If rc is a failure of the store, the entry ends with it, whatever the operation
+ * returns. This is for reads in the middle of staging. */
+void change_keep_failure(struct change *c, int rc);
 
 MUST_USE int change_counters(struct change *c);
 /* Return a number that was never used before. Call change_counters() first. */

@@ -4,6 +4,7 @@
  *   T1 T2 T3  inode.h: link counts, bytes stored, bytes charged
  *   T5 T6     block.h: blocks lie within the file, sizes add up
  *   X1 X2 X3  xattr.h: extended attributes
+ *   B1 B2 B3  backlink.h: the names of an inode
  *   T7   An entry and its cookie record agree. The inode that they name exists
  *        and has that type. The size of a directory is the number of its
  *        entries.
@@ -24,6 +25,7 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "fs/tree/backlink.h"
 #include "fs/tree/block.h"
 #include "fs/tree/chunk.h"
 #include "fs/tree/counters.h"
@@ -467,10 +469,12 @@ static void check_inodes(struct check *k)
 
 static bool on_key(void *context, struct bytes key, struct bytes value)
 {
+	static const char prefixes[] = "idcebgoflkxmsn";
 	struct check *k = context;
 
 	(void)value;
-	if (key.size == 0 || memchr("idcebgoflkxms", key.data[0], 13) == NULL ||
+	if (key.size == 0 ||
+	    memchr(prefixes, key.data[0], sizeof prefixes - 1) == NULL ||
 	    (key.data[0] == KEY_COUNTERS && key.size != 1)) {
 		return breach(k, "T12: a key that nobody knows");
 	}
@@ -522,5 +526,8 @@ int fs_check(struct kv_reader *r, struct buffer *problem)
 	check_all(&k);
 	buffer_deinit(&k.inodes);
 	buffer_deinit(&k.chunks);
+	if (k.rc == 0) {
+		k.rc = backlink_check(r, problem);
+	}
 	return k.rc == 0 ? lock_check(r, problem) : k.rc;
 }

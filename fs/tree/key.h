@@ -13,6 +13,7 @@
  *   f               counters and limits
  *   l ino           the locks of a file, held and waiting
  *   k               the summary of all locks
+ *   n ino ...       the names of an inode (backlink.c)
  *
  *   d 1 "etc" --> i 7 (directory) <-- parent -- i 9 (file, 20 MiB)
  *                  d 7 "big" ------------------^ |-- chunk 0 --> b 10 0 ...
@@ -48,6 +49,7 @@ enum key_prefix {
 	KEY_COUNTERS = 'f',
 	KEY_LOCKS = 'l',
 	KEY_LOCK_SUMMARY = 'k',
+	KEY_BACKLINK = 'n',
 };
 
 /* Build a key in *key. The returned slice points into it. */

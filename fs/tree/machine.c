@@ -1,22 +1,36 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* machine.c - the callbacks that kv/machine.h asks for. */
+#include "fs/tree/backlink.h"
 #include "fs/tree/change.h"
 #include "fs/tree/orphan.h"
 #include "fs/tree/subject.h"
 
 static int (*const operations[])(struct change *c) = {
-	[FS_OP_BIRTH] = op_birth,	[FS_OP_CREATE] = op_create,
-	[FS_OP_MKDIR] = op_mkdir,	[FS_OP_SYMLINK] = op_symlink,
-	[FS_OP_MKNOD] = op_mknod,	[FS_OP_LINK] = op_link,
-	[FS_OP_UNLINK] = op_unlink,	[FS_OP_RMDIR] = op_rmdir,
-	[FS_OP_RENAME] = op_rename,	[FS_OP_WRITE] = op_write,
-	[FS_OP_SET] = op_set,		[FS_OP_SETATTR] = op_setattr,
-	[FS_OP_PURGE] = op_purge,	[FS_OP_LOCK] = op_lock,
-	[FS_OP_WITHDRAW] = op_lock,	[FS_OP_RELEASE] = op_lock,
-	[FS_OP_GRANT] = op_lock,	[FS_OP_ALLOCATE] = op_range,
-	[FS_OP_PUNCH] = op_range,	[FS_OP_ZERO] = op_range,
-	[FS_OP_COPY] = op_copy,		[FS_OP_SETXATTR] = op_xattr,
-	[FS_OP_REMOVEXATTR] = op_xattr, [FS_OP_LIMITS] = op_limits,
+	[FS_OP_BIRTH] = op_birth,
+	[FS_OP_CREATE] = op_create,
+	[FS_OP_MKDIR] = op_mkdir,
+	[FS_OP_SYMLINK] = op_symlink,
+	[FS_OP_MKNOD] = op_mknod,
+	[FS_OP_LINK] = op_link,
+	[FS_OP_UNLINK] = op_unlink,
+	[FS_OP_RMDIR] = op_rmdir,
+	[FS_OP_RENAME] = op_rename,
+	[FS_OP_WRITE] = op_write,
+	[FS_OP_SET] = op_set,
+	[FS_OP_SETATTR] = op_setattr,
+	[FS_OP_PURGE] = op_purge,
+	[FS_OP_LOCK] = op_lock,
+	[FS_OP_WITHDRAW] = op_lock,
+	[FS_OP_RELEASE] = op_lock,
+	[FS_OP_GRANT] = op_lock,
+	[FS_OP_ALLOCATE] = op_range,
+	[FS_OP_PUNCH] = op_range,
+	[FS_OP_ZERO] = op_range,
+	[FS_OP_COPY] = op_copy,
+	[FS_OP_SETXATTR] = op_xattr,
+	[FS_OP_REMOVEXATTR] = op_xattr,
+	[FS_OP_LIMITS] = op_limits,
+	[FS_OP_BACKFILL] = backlink_backfill,
 };
 
 /* From this level on, an unknown operation ends the node. At level 1 it is
@@ -59,8 +73,9 @@ static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 		return 0;
 	}
 	rc = rc == 0 ? operations[op.kind](&c) : -EINVAL;
-	if (record_failed(rc)) {
-		return record_status(rc);
+	change_keep_failure(&c, rc);
+	if (c.failure != 0) {
+		return record_status(c.failure);
 	}
 	if (rc == 0 && c.counters_changed) {
 		counters_put(b, &c.counters);
@@ -105,6 +120,7 @@ static bool adds(void *context, struct bytes operation)
 	case FS_OP_ALLOCATE:
 	case FS_OP_ZERO:
 	case FS_OP_COPY:
+	case FS_OP_BACKFILL:
 		return true;
 	case FS_OP_WRITE:
 		return op.data.size > 0;
@@ -172,6 +188,7 @@ static void tidy(void *context, const struct kv_tidy *t)
 	(void)context;
 	orphan_tidy(t);
 	op_lock_tidy(t);
+	backlink_tidy(t);
 }
 
 static_assert(sizeof(void *) == sizeof(uint64_t), "birth() packs two ids");

@@ -51,6 +51,7 @@ static const struct {
 			    FS_LEVEL_POSIX},
 	[FS_OP_REMOVEXATTR] = {HAS_NAME | ALLOWS_SLASH, 0, FS_LEVEL_POSIX},
 	[FS_OP_LIMITS] = {HAS_DATA, 0, FS_LEVEL_POSIX},
+	[FS_OP_BACKFILL] = {0, 0, FS_LEVEL_HISTORY},
 };
 
 static_assert(sizeof(((FsOp *)0)->inos) / sizeof(uint64_t) == FS_PURGE_MAX,
@@ -61,6 +62,8 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out)
 	struct bytes name = op->name;
 	struct bytes new_name = op->new_name;
 	struct bytes data = op->data;
+	uint8_t memory[FS_ORIGIN_BYTES_MAX];
+	struct bytes origin = fs_origin_encode(&op->origin, memory);
 	FsOp message = {
 		.kind = op->kind,
 		.flags = op->flags,
@@ -88,6 +91,7 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out)
 	codec_give(&message.name, &name);
 	codec_give(&message.new_name, &new_name);
 	codec_give(&message.data, &data);
+	codec_give(&message.origin, &origin);
 	codec_encode(out, FsOp_fields, &message, LIMIT_ENTRY_BYTES);
 }
 
@@ -137,12 +141,14 @@ int fs_op_decode(struct bytes encoded, struct fs_op *op)
 	struct codec_slice name;
 	struct codec_slice new_name;
 	struct codec_slice data;
+	struct codec_slice origin;
 	FsOp message = FsOp_init_zero;
 	pb_istream_t in = pb_istream_from_buffer(encoded.data, encoded.size);
 
 	codec_take(&message.name, &name, encoded);
 	codec_take(&message.new_name, &new_name, encoded);
 	codec_take(&message.data, &data, encoded);
+	codec_take(&message.origin, &origin, encoded);
 	if (!pb_decode_ex(&in, FsOp_fields, &message, PB_DECODE_NOINIT)) {
 		return STATUS_MALFORMED;
 	}
@@ -171,6 +177,7 @@ int fs_op_decode(struct bytes encoded, struct fs_op *op)
 		.source_offset = message.source_offset,
 	};
 	memcpy(op->inos, message.inos, op->ino_count * sizeof(op->inos[0]));
+	fs_origin_decode(origin.found, &op->origin);
 	if (!op_is_known(op)) {
 		return STATUS_VERSION;
 	}

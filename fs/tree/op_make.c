@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "fs/tree/backlink.h"
 #include "fs/tree/block.h"
 #include "fs/tree/change.h"
 
@@ -33,7 +34,8 @@ int op_birth(struct change *c)
 	note_attr(c, FS_ROOT);
 	change_result(c, &root);
 	inode_deinit(&root);
-	return 0;
+	/* There are no entries yet, so this completes the backfill. */
+	return c->at->level >= FS_LEVEL_HISTORY ? backlink_backfill(c) : 0;
 }
 
 /* Get the directory of the operation. -EEXIST: the name exists already. */

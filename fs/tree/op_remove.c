@@ -2,6 +2,7 @@
 /* op_remove.c - operations that remove a name: unlink, rmdir. */
 #include <sys/stat.h>
 
+#include "fs/tree/backlink.h"
 #include "fs/tree/change.h"
 
 /* Stage the removal of the operation's name from dir and from its inode. */
@@ -9,6 +10,7 @@ static void remove_name(struct change *c, struct inode *dir,
 			const struct dentry *entry, struct inode *inode)
 {
 	dentry_remove(c->b, dir->attr.ino, c->op->name, entry);
+	backlink_remove(c, entry->ino, dir->attr.ino, c->op->name);
 	dir->attr.size--;
 	if (inode_is_dir(inode)) {
 		dir->attr.nlink--;

@@ -12,6 +12,7 @@
  * memory twice. If both names are in one directory, `to` is `from`. */
 #include <sys/stat.h>
 
+#include "fs/tree/backlink.h"
 #include "fs/tree/change.h"
 
 /* The largest number of steps from a directory up to the root. No path that
@@ -201,8 +202,23 @@ static void move(struct change *c, struct rename *m)
 	note_entry(c, op->new_dir, op->new_name, m->old.ino);
 }
 
+static void move_backlinks(struct change *c, const struct rename *m)
+{
+	const struct fs_op *op = c->op;
+
+	backlink_remove(c, m->old.ino, op->dir, op->name);
+	backlink_add(c, m->old.ino, op->new_dir, op->new_name);
+	if (m->replaces) {
+		backlink_remove(c, m->new.ino, op->new_dir, op->new_name);
+	}
+	if (op->flags & FS_EXCHANGE) {
+		backlink_add(c, m->new.ino, op->dir, op->name);
+	}
+}
+
 static void stage(struct change *c, struct rename *m)
 {
+	move_backlinks(c, m);
 	if (c->op->flags & FS_EXCHANGE) {
 		exchange(c, m);
 	} else {

@@ -98,6 +98,7 @@ struct kv_subjects fs_subjects_of_op(const struct fs_op *op)
 	case FS_OP_RELEASE:
 	case FS_OP_GRANT:
 	case FS_OP_LIMITS:
+	case FS_OP_BACKFILL:
 		break;
 	}
 	if (changes_rights(op) || op->kind == FS_OP_LINK) {

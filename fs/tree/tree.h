@@ -18,6 +18,7 @@
 #include <sys/types.h>
 
 #include "base/limits.h"
+#include "fs/tree/origin.h"
 #include "kv/batch.h"
 #include "kv/machine.h"
 
@@ -26,6 +27,8 @@ enum { FS_ROOT = 1 };
 /* The level that brings locks, extended attributes, operations on ranges of a
  * file, and limits that can be changed (docs/formats.md). */
 enum { FS_LEVEL_POSIX = 3 };
+/* The level from which the tree remembers who changed what. */
+enum { FS_LEVEL_HISTORY = 4 };
 
 struct fs_attr {
 	uint64_t ino;
@@ -76,6 +79,7 @@ enum fs_op_kind {
 	FS_OP_SETXATTR, /* the attribute `name` of ino becomes data */
 	FS_OP_REMOVEXATTR, /* the attribute `name` of ino */
 	FS_OP_LIMITS,	   /* capacity.h */
+	FS_OP_BACKFILL,	   /* backlink.h */
 };
 
 enum fs_op_flags {
@@ -133,6 +137,7 @@ struct fs_op {
 	/* Any kind: the session in which the caller's descriptor holds a lock.
 	 * In another session the operation fails with EIO. 0: it holds none. */
 	uint64_t fence;
+	struct fs_origin origin; /* any kind; ignored below FS_LEVEL_HISTORY */
 };
 
 /* Append the encoding. The caller has checked the limits of limits.h. */

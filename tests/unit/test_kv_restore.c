@@ -96,7 +96,7 @@ static void a_restored_cluster_has_the_level_of_its_backup(void **state)
 	assert_int_equal(kv_restore(&config, at(w, "backup"), &info, &problem),
 			 0);
 	open_node(w, "n9", "d2");
-	assert_int_equal(w->kv->applier.level, 3);
+	assert_int_equal(w->kv->applier.level, 4);
 	buffer_deinit(&problem);
 }
 

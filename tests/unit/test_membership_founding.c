@@ -317,9 +317,9 @@ static void a_cluster_at_an_unknown_level_is_not_spoken_to(void **state)
 	hello.level = LEVEL_NEWEST + 1;
 
 	assert_int_equal(judge(&id, &hello, NULL,
-			       "n2 is at level 4, which this raftfs does not "
+			       "n2 is at level 5, which this raftfs does not "
 			       "know: install a newer raftfs, which knows "
-			       "level 4 on this node"),
+			       "level 5 on this node"),
 			 STATUS_VERSION);
 }
 
