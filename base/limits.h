@@ -28,6 +28,12 @@ enum {
 	LIMIT_PURGE_BLOCKS = 1024,   /* blocks that one PURGE entry deletes */
 	LIMIT_LINKS = 65000,	     /* LINK_MAX */
 };
+/* `raftfsctl apply` (fs/tree/hidden.h). */
+enum {
+	LIMIT_REPLACE_NAMES = 4096, /* directly in the old or the new folder */
+	LIMIT_REPLACE_DEPTH = 256,  /* names in a path below the new one */
+	LIMIT_OLD_LISTING_MS = 60000, /* a listing of the old one may go on */
+};
 /* Locks. A request that waits counts like a lock. */
 enum {
 	LIMIT_LOCKS = 65536,	      /* in the whole tree */

@@ -136,7 +136,8 @@ static bool has_last_caller_run(const struct name_cache *c, struct name *n,
 
 uint32_t name_cache_promise(struct name_cache *c, const struct name_reply *r)
 {
-	struct kv_subjects subjects = {1, {r->subject}};
+	struct kv_subjects subjects = {
+		2, {r->subject, fs_subject_of_names(r->dir)}};
 	struct name *n = &c->names[r->subject % PLACES];
 	bool is_listing = r->subject == r->dir;
 	uint32_t timeout_ms = 0;

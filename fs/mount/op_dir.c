@@ -3,7 +3,8 @@
  * the listing will end, and so does a later READDIR at offset 0 (rewinddir).
  * Each of the other READDIRs reads from a view of its own. An offset names the
  * last entry returned: 1 is ".", 2 is "..", and a higher one is the cookie of a
- * name (fs/tree/dentry.h). */
+ * name (fs/tree/dentry.h). If the content of the directory is replaced, a listing
+ * under way continues with the old one (fs/tree/hidden.h, HF3). */
 #include <errno.h>
 
 #include "base/mem.h"
@@ -81,6 +82,7 @@ void on_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 struct page {
 	struct request *r;
 	struct caching_listing listing;
+	uint64_t source; /* the directory that has the entries */
 	char *data;
 	size_t used;
 };
@@ -105,7 +107,7 @@ static bool page_add(struct page *p, const char *name, uint64_t ino,
 	if (ops_add_dirent(r->req, r->is_plus, NULL, 0, name, &e, 0) > room) {
 		return false;
 	}
-	if (r->is_plus && offset > AFTER_DOTS) {
+	if (r->is_plus && offset > AFTER_DOTS && p->source == r->ino) {
 		caching_add(r, &p->listing, bytes_of_text(name), &e);
 	}
 	p->used += ops_add_dirent(r->req, r->is_plus, p->data + p->used, room,
@@ -126,12 +128,27 @@ static bool page_add_entry(void *context, const struct fs_dirent *entry)
 	return page_add(context, name, entry->ino, entry->type, entry->cookie);
 }
 
+/* A listing that has returned nothing yet begins with the present content. */
+static int find_source(struct request *r, struct kv_reader *reader,
+		       struct page *p)
+{
+	int rc = fs_listing_source(reader, r->ino, r->handle->end, &p->source);
+
+	if (rc == 0 && p->source != r->ino && r->offset == 0) {
+		p->source = r->ino;
+		rc = fs_dir_end(reader, r->ino, &r->handle->end);
+		handle_save(&r->mount->handles, r->handle);
+	}
+	return rc;
+}
+
 static int page_fill(struct request *r, struct kv_reader *reader,
 		     struct page *p)
 {
 	uint64_t parent = FS_ROOT;
 	uint64_t after = r->offset;
 	bool is_born = ops_is_born(r->mount);
+	int rc;
 
 	if (after < AFTER_DOT &&
 	    !page_add(p, ".", r->ino, S_IFDIR, AFTER_DOT)) {
@@ -149,8 +166,15 @@ static int page_fill(struct request *r, struct kv_reader *reader,
 	if (!is_born) {
 		return 0;
 	}
-	return fs_readdir(reader, r->ino, after, r->handle->end, page_add_entry,
-			  p);
+	rc = find_source(r, reader, p);
+	if (rc != 0 || after >= r->handle->end) {
+		return rc;
+	}
+	if (p->source == 0) {
+		return -ESTALE;
+	}
+	return fs_readdir(reader, p->source, after, r->handle->end,
+			  page_add_entry, p);
 }
 
 static void readdir_now(struct request *r)
@@ -166,7 +190,7 @@ static void readdir_now(struct request *r)
 	view = kv_view_open(m->kv);
 	error = -page_fill(r, &view->reader, &page);
 	kv_view_close(m->kv, view);
-	if (error == ESTALE) {
+	if (error == ESTALE && page.source != 0) {
 		error = 0; /* a removed folder is empty */
 	}
 	if (error != 0) {

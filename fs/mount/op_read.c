@@ -159,6 +159,7 @@ static bool lookup_by_lease(struct request *r)
 		return false;
 	}
 	subjects.at[subjects.count++] = name;
+	subjects.at[subjects.count++] = fs_subject_of_names(r->ino);
 	if (!kv_is_fresh(kv, &subjects, r->since)) {
 		return false;
 	}

@@ -5,11 +5,12 @@
  *   T5 T6     block.h: blocks lie within the file, sizes add up
  *   X1 X2 X3  xattr.h: extended attributes
  *   B1 B2 B3  backlink.h: the names of an inode
+ *   HF1 HF3   hidden.h: hidden folders
  *   T7   An entry and its cookie record agree. The inode that they name exists
  *        and has that type. The size of a directory is the number of its
  *        entries.
  *   T8   The parent of a directory is the one that has its entry. The parents
- *        of every directory with a name lead to the root.
+ *        of every directory with a name lead to the root or to a hidden folder.
  *   T9   An inode has an orphan record exactly when it has no name.
  *   T10  All numbers are below the next one, and none is both an inode and a
  *        chunk.
@@ -30,6 +31,7 @@
 #include "fs/tree/chunk.h"
 #include "fs/tree/counters.h"
 #include "fs/tree/dentry.h"
+#include "fs/tree/hidden.h"
 #include "fs/tree/key.h"
 #include "fs/tree/lock_rules.h"
 #include "fs/tree/record.h"
@@ -54,6 +56,7 @@ struct seen {
 	uint64_t in_chunks; /* bytes according to the chunks */
 	uint64_t held_by;   /* directory of the last name seen */
 	bool orphan;
+	bool is_hidden;
 	bool reached;
 };
 
@@ -189,6 +192,9 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 	seen.stored = inode.stored;
 	seen.charged = inode.charged;
 	seen.parent = inode.parent;
+	seen.is_hidden = inode_is_dir(&inode) && inode.parent == 0 &&
+			 hidden_get(k->r, seen.ino, &(struct hidden){0}) == 0;
+	seen.reached = seen.is_hidden;
 	seen.cookie = inode.cookie;
 	seen.in_blocks = inode.in_blocks;
 	seen.inlined = inode_content(&inode).size;
@@ -381,8 +387,8 @@ static void check_links(struct check *k, const struct seen *s)
 		breach(k, "T1: inode %lu has %u links, says %lu", s->ino,
 		       (unsigned)s->nlink, wanted);
 	}
-	if (is_dir && (s->names > 1 ||
-		       (s->names == 0 && s->nlink > 0 && s->ino != FS_ROOT))) {
+	if (is_dir && (s->names > 1 || (s->names == 0 && s->nlink > 0 &&
+					!s->is_hidden && s->ino != FS_ROOT))) {
 		breach(k, "T8: directory %lu has %lu names", s->ino, s->names);
 	}
 	if (is_dir && s->nlink > 0 && s->ino != FS_ROOT &&
@@ -469,7 +475,7 @@ static void check_inodes(struct check *k)
 
 static bool on_key(void *context, struct bytes key, struct bytes value)
 {
-	static const char prefixes[] = "idcebgoflkxmsn";
+	static const char prefixes[] = "tuidcebgoflkxmsn";
 	struct check *k = context;
 
 	(void)value;
@@ -528,6 +534,9 @@ int fs_check(struct kv_reader *r, struct buffer *problem)
 	buffer_deinit(&k.chunks);
 	if (k.rc == 0) {
 		k.rc = backlink_check(r, problem);
+	}
+	if (k.rc == 0) {
+		k.rc = hidden_check(r, problem);
 	}
 	return k.rc == 0 ? lock_check(r, problem) : k.rc;
 }

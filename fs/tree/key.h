@@ -14,6 +14,8 @@
  *   l ino           the locks of a file, held and waiting
  *   k               the summary of all locks
  *   n ino ...       the names of an inode (backlink.c)
+ *   t ino           a hidden folder (hidden.h)
+ *   u dir           the last cookie before the content of dir was replaced
  *
  *   d 1 "etc" --> i 7 (directory) <-- parent -- i 9 (file, 20 MiB)
  *                  d 7 "big" ------------------^ |-- chunk 0 --> b 10 0 ...
@@ -47,6 +49,8 @@ enum key_prefix {
 	KEY_DETACHED = 'g',
 	KEY_ORPHAN = 'o',
 	KEY_COUNTERS = 'f',
+	KEY_HIDDEN = 't',
+	KEY_BOUNDARY = 'u',
 	KEY_LOCKS = 'l',
 	KEY_LOCK_SUMMARY = 'k',
 	KEY_BACKLINK = 'n',

@@ -2,6 +2,7 @@
 /* machine.c - the callbacks that kv/machine.h asks for. */
 #include "fs/tree/backlink.h"
 #include "fs/tree/change.h"
+#include "fs/tree/hidden.h"
 #include "fs/tree/orphan.h"
 #include "fs/tree/subject.h"
 
@@ -31,6 +32,9 @@ static int (*const operations[])(struct change *c) = {
 	[FS_OP_REMOVEXATTR] = op_xattr,
 	[FS_OP_LIMITS] = op_limits,
 	[FS_OP_BACKFILL] = backlink_backfill,
+	[FS_OP_STAGE] = op_stage,
+	[FS_OP_REPLACE] = op_replace,
+	[FS_OP_DISCARD] = op_discard,
 };
 
 /* From this level on, an unknown operation ends the node. At level 1 it is
@@ -120,6 +124,7 @@ static bool adds(void *context, struct bytes operation)
 	case FS_OP_ALLOCATE:
 	case FS_OP_ZERO:
 	case FS_OP_COPY:
+	case FS_OP_STAGE:
 	case FS_OP_BACKFILL:
 		return true;
 	case FS_OP_WRITE:
@@ -137,6 +142,8 @@ static bool adds(void *context, struct bytes operation)
 	case FS_OP_GRANT:
 	case FS_OP_LIMITS:
 	case FS_OP_PUNCH:
+	case FS_OP_REPLACE:
+	case FS_OP_DISCARD:
 		break;
 	}
 	return false;
@@ -152,6 +159,9 @@ static size_t extra_bytes(void *context, struct bytes operation)
 	}
 	if (op.kind == FS_OP_PUNCH || op.kind == FS_OP_ZERO) {
 		return 2 * (size_t)LIMIT_BLOCK_BYTES; /* one at each end */
+	}
+	if (op.kind == FS_OP_REPLACE) {
+		return LIMIT_WRITE_BYTES; /* an estimate for many names */
 	}
 	return op.kind == FS_OP_COPY ? op_copy_bytes_max(&op) : 0;
 }
@@ -187,6 +197,7 @@ static void tidy(void *context, const struct kv_tidy *t)
 {
 	(void)context;
 	orphan_tidy(t);
+	hidden_tidy(t);
 	op_lock_tidy(t);
 	backlink_tidy(t);
 }

@@ -30,8 +30,8 @@ static const struct {
 	[FS_OP_SYMLINK] = {HAS_NAME | HAS_DATA, 0, 0},
 	[FS_OP_MKNOD] = {HAS_NAME, 0, 0},
 	[FS_OP_LINK] = {HAS_NAME, 0, 0},
-	[FS_OP_UNLINK] = {HAS_NAME, 0, 0},
-	[FS_OP_RMDIR] = {HAS_NAME, 0, 0},
+	[FS_OP_UNLINK] = {HAS_NAME, FS_DISCARDED, 0},
+	[FS_OP_RMDIR] = {HAS_NAME, FS_DISCARDED, 0},
 	[FS_OP_RENAME] = {HAS_NAME | HAS_NEW_NAME, FS_NOREPLACE | FS_EXCHANGE,
 			  0},
 	[FS_OP_WRITE] = {HAS_DATA, FS_APPEND | FS_TRUNCATE | FS_KILLPRIV, 0},
@@ -52,6 +52,9 @@ static const struct {
 	[FS_OP_REMOVEXATTR] = {HAS_NAME | ALLOWS_SLASH, 0, FS_LEVEL_POSIX},
 	[FS_OP_LIMITS] = {HAS_DATA, 0, FS_LEVEL_POSIX},
 	[FS_OP_BACKFILL] = {0, 0, FS_LEVEL_HISTORY},
+	[FS_OP_STAGE] = {0, 0, FS_LEVEL_HISTORY},
+	[FS_OP_REPLACE] = {0, FS_MERGE | FS_RIGHTS, FS_LEVEL_HISTORY},
+	[FS_OP_DISCARD] = {0, 0, FS_LEVEL_HISTORY},
 };
 
 static_assert(sizeof(((FsOp *)0)->inos) / sizeof(uint64_t) == FS_PURGE_MAX,
@@ -117,6 +120,9 @@ uint32_t fs_op_level(const struct fs_op *op)
 {
 	if (op->kind == FS_OP_SETATTR && op->flags != 0) {
 		return FS_LEVEL_POSIX;
+	}
+	if (op->flags & FS_DISCARDED) {
+		return FS_LEVEL_HISTORY;
 	}
 	return kinds[op->kind].level;
 }

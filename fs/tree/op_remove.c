@@ -4,6 +4,7 @@
 
 #include "fs/tree/backlink.h"
 #include "fs/tree/change.h"
+#include "fs/tree/hidden.h"
 
 /* Stage the removal of the operation's name from dir and from its inode. */
 static void remove_name(struct change *c, struct inode *dir,
@@ -28,6 +29,9 @@ static int get_name(struct change *c, struct inode *dir, struct dentry *entry,
 {
 	int rc = change_counters(c);
 
+	if (rc == 0 && (c->op->flags & FS_DISCARDED)) {
+		rc = hidden_require_discarded(c->r, dir->attr.ino);
+	}
 	if (rc == 0) {
 		rc = dentry_get(c->r, dir->attr.ino, c->op->name, entry);
 	}

@@ -73,13 +73,14 @@ static int get_names(struct change *c, struct rename *m)
 	return rc;
 }
 
-/* -EINVAL: dir is `above`, or below it. -ELOOP: dir is too deep to tell. */
+/* -EINVAL: dir is `above`, or below it. -ELOOP: dir is too deep to tell. The
+ * way up may also end in a hidden folder (hidden.h). */
 static int check_loop(struct change *c, uint64_t dir, uint64_t above)
 {
 	struct inode step = {0};
 	int rc = 0;
 
-	for (unsigned i = 0; dir != FS_ROOT && rc == 0; i++) {
+	for (unsigned i = 0; dir != FS_ROOT && dir != 0 && rc == 0; i++) {
 		if (dir == above) {
 			rc = -EINVAL;
 		} else if (i == DEPTH_MAX) {

@@ -49,6 +49,11 @@ static int purge_inode(struct change *c, uint64_t ino, uint64_t *keys)
 		kv_remove(c->b, key_number(&key, KEY_ORPHAN, ino));
 		*keys += 2;
 	}
+	if (rc == 0 && inode_is_dir(&inode) &&
+	    c->at->level >= FS_LEVEL_HISTORY) {
+		kv_remove(c->b, key_number(&key, KEY_BOUNDARY, ino));
+		*keys += 1;
+	}
 	if (rc == 0 && inode.xattr_bytes > 0) {
 		kv_remove(c->b, key_number(&key, KEY_XATTRS, ino));
 		*keys += 1;

@@ -11,6 +11,11 @@ uint64_t fs_subject_of_name(uint64_t dir, struct bytes name)
 	return XXH3_64bits_withSeed(name.data, name.size, dir) | NAME_BIT;
 }
 
+uint64_t fs_subject_of_names(uint64_t dir)
+{
+	return fs_subject_of_name(dir, bytes_of("", 0));
+}
+
 uint64_t fs_subject_of_rights(uint64_t ino)
 {
 	return ino | RIGHTS_BIT;
@@ -38,6 +43,16 @@ static void add_name(struct kv_subjects *s, uint64_t dir, struct bytes name)
 {
 	add(s, dir);
 	add(s, fs_subject_of_name(dir, name));
+}
+
+static void add_replaced(struct kv_subjects *s, const struct fs_op *op)
+{
+	add(s, op->dir);
+	add(s, fs_subject_of_names(op->dir));
+	add(s, FS_SUBJECT_ANY_NAMED);
+	if (op->flags & FS_RIGHTS) {
+		add(s, fs_subject_of_rights(op->dir));
+	}
 }
 
 static bool changes_rights(const struct fs_op *op)
@@ -92,6 +107,11 @@ struct kv_subjects fs_subjects_of_op(const struct fs_op *op)
 	case FS_OP_REMOVEXATTR:
 		add(&s, op->ino);
 		break;
+	case FS_OP_REPLACE:
+		add_replaced(&s, op);
+		break;
+	case FS_OP_STAGE:
+	case FS_OP_DISCARD:
 	case FS_OP_PURGE:
 	case FS_OP_LOCK:
 	case FS_OP_WITHDRAW:

@@ -10,7 +10,8 @@
  * reader of an inode therefore also depends on its only name or, if that is not
  * known, on FS_SUBJECT_ANY_NAMED.
  *
- * Locks, the usage and the removal of orphans are not covered. */
+ * Locks, the usage, the top of a hidden folder and the removal of orphans are
+ * not covered. */
 #ifndef FS_TREE_SUBJECT_H
 #define FS_TREE_SUBJECT_H
 
@@ -21,6 +22,9 @@ enum { FS_SUBJECT_ANY_NAMED = 0 };
 
 /* Different names may have the same subject, but no inode has it. */
 uint64_t fs_subject_of_name(uint64_t dir, struct bytes name);
+/* An operation has this subject if it may change any name in dir. So a reader of
+ * a name depends on it, too. */
+uint64_t fs_subject_of_names(uint64_t dir);
 /* An operation has this subject, beside the inode's, if it sets the owner, the
  * mode or an ACL, or adds a name (fs/mount/name_cache.h, NC4). */
 uint64_t fs_subject_of_rights(uint64_t ino);

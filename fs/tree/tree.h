@@ -80,6 +80,10 @@ enum fs_op_kind {
 	FS_OP_REMOVEXATTR, /* the attribute `name` of ino */
 	FS_OP_LIMITS,	   /* capacity.h */
 	FS_OP_BACKFILL,	   /* backlink.h */
+	/* hidden.h explains these three. */
+	FS_OP_STAGE,   /* make a hidden folder with mode, uid and gid */
+	FS_OP_REPLACE, /* exchange the entries of dir and of the hidden source */
+	FS_OP_DISCARD, /* the hidden source, whose target is dir */
 };
 
 enum fs_op_flags {
@@ -94,6 +98,12 @@ enum fs_op_flags {
 	FS_WAIT = 1 << 6,	/* LOCK: wait instead of failing with EAGAIN */
 	FS_KEEP_SIZE = 1 << 7,	/* ALLOCATE, ZERO: do not extend the file */
 	FS_MUST_EXIST = 1 << 8, /* SETXATTR: ENODATA if the name is new */
+	/* REPLACE: dir keeps its other names. EEXIST if a directory would replace
+	 * something or be replaced. */
+	FS_MERGE = 1 << 9,
+	FS_RIGHTS = 1 << 10, /* REPLACE: also mode, owner and attributes */
+	/* UNLINK, RMDIR: ECANCELED unless dir is in a discarded hidden folder. */
+	FS_DISCARDED = 1 << 11,
 };
 
 enum fs_op_valid { /* SETATTR */
@@ -246,6 +256,10 @@ MUST_USE int fs_dir_end(struct kv_reader *r, uint64_t dir, uint64_t *cookie);
  * and "..". */
 MUST_USE int fs_readdir(struct kv_reader *r, uint64_t dir, uint64_t after,
 			uint64_t end, fs_visit visit, void *context);
+/* Find the directory that has the entries of a listing of dir with this end. That
+ * is dir, unless its content has been replaced since. 0: they are gone. */
+MUST_USE int fs_listing_source(struct kv_reader *r, uint64_t dir, uint64_t end,
+			       uint64_t *source);
 /* The parent directory of dir. The parent of FS_ROOT is FS_ROOT. */
 MUST_USE int fs_parent(struct kv_reader *r, uint64_t dir, uint64_t *parent);
 
