@@ -19,6 +19,7 @@
 #include "base/status.h"
 #include "fs/control/advice.h"
 #include "fs/control/control.h"
+#include "fs/control/health_daemon.h"
 #include "fs/ending.h"
 #include "fs/guard.h"
 #include "fs/inherited.h"
@@ -481,6 +482,7 @@ static int launch_and_run(struct daemon *d)
 	if (is_first && fork_parents(d, &rc)) {
 		return rc;
 	}
+	health_set_guard(d->lineage.guard);
 	ending_begin();
 	return run(d);
 }

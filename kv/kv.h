@@ -372,7 +372,8 @@ struct kv_member {
 	bool connected; /* a connection is open; self: true */
 	/* It reports that it is under repair, so it does not vote. */
 	bool repairing;
-	bool foreign; /* it reports that it is in another cluster */
+	bool foreign;	/* it reports that it is in another cluster */
+	bool is_denied; /* it runs, but one side does not trust the other */
 	/* How far its wall clock is off; 0: it is right, or that is not
 	 * known. */
 	int64_t clock_ahead_ms;

@@ -51,6 +51,7 @@ static void set_member(struct kv_member *m, const struct node_member *n,
 	m->match = n->match;
 	m->repairing = n->repairing;
 	m->foreign = n->foreign;
+	m->is_denied = n->is_denied;
 	m->heard_ms_ago = m->self	   ? 0
 			  : n->heard == 0  ? UINT64_MAX
 			  : n->heard < now ? now - n->heard

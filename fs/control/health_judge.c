@@ -27,11 +27,26 @@ static bool is_split(const struct kv_status *s)
 	return false;
 }
 
+static const char share_secret[] = "give all founders the same --secret, and "
+				   "restart those that had another or none";
+
+/* Before the founding, trust rests on the secret alone. */
+static bool has_other_secret(const struct kv_status *s,
+			     const struct kv_member *m)
+{
+	return strcmp(s->role, "founding") == 0 && m->is_denied;
+}
+
 static const char *way_to_quorum(const struct kv_status *s)
 {
 	if (strcmp(s->role, "joining") == 0) {
 		return "see that a member runs there, and that it was told: "
 		       "raftfsctl member add";
+	}
+	for (size_t i = 0; i < s->member_count; i++) {
+		if (has_other_secret(s, &s->members[i])) {
+			return share_secret;
+		}
 	}
 	if (s->cluster[0] == '\0') {
 		return "start the other nodes, and look at their addresses";
@@ -104,7 +119,12 @@ static void judge_member(const struct kv_status *s, const struct kv_member *m,
 	if (is_down(m) && !s->quorum && is_split(s)) {
 		return; /* with it, the old cluster could get a quorum */
 	}
-	if (is_down(m)) {
+	if (has_other_secret(s, m)) {
+		health_add(h, HEALTH_WARNING, "member", share_secret,
+			   mem_printf("%s (%s, %s) runs, but shares no secret "
+				      "with this node",
+				      m->name, m->standing, m->address));
+	} else if (is_down(m)) {
 		health_add(h, HEALTH_WARNING, "member", way_back(s, m),
 			   mem_printf("%s (%s, %s) does not answer (%s)",
 				      m->name, m->standing,

@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "base/mem.h"
-#include "fs/control/health.h"
+#include "fs/control/health_daemon.h"
 #include "fs/control/job_internal.h"
 #include "fs/control/level.h"
 #include "fs/control/member.h"
@@ -36,7 +36,7 @@ enum job_turn job_health(struct job *job, struct message_response *response)
 	struct health *health = mem_zalloc(sizeof *health);
 
 	kv_status(job->env->kv, status);
-	health_judge(status, health);
+	health_of_daemon(status, health);
 	buffer_reset(&job->data);
 	if (job->json) {
 		health_json(health, &job->data);

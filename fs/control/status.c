@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "fs/control/advice.h"
 #include "fs/control/control.h"
-#include "fs/control/health.h"
+#include "fs/control/health_daemon.h"
 #include "fs/control/level.h"
 #include "fs/control/status_field.h"
 
@@ -410,7 +410,7 @@ static void file_health(struct kv *kv, enum kv_reads reads, struct buffer *out)
 	(void)reads;
 
 	kv_status(kv, status);
-	health_judge(status, health);
+	health_of_daemon(status, health);
 	health_text(health, out);
 	health_deinit(health);
 	mem_free(health);

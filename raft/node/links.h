@@ -79,6 +79,7 @@ struct peer {
 	uint64_t links; /* number of connections so far, in both directions */
 	uint64_t told;	/* the link that the core considers up; 0: none */
 	bool foreign;	/* it belongs to another cluster, as it last said */
+	bool is_denied; /* it answered the last call, but trust was lacking */
 	uint64_t boot;	/* newest start of member.id that has connected */
 	raft_ms heard;
 	uint32_t backoff_ms;

@@ -353,6 +353,7 @@ struct node_member {
 	raft_index match; /* on the leader; elsewhere 0 */
 	bool repairing;	  /* it reports a repair, so it does not vote */
 	bool foreign;	  /* it reports that it is in another cluster */
+	bool is_denied;	  /* it runs, but one side does not trust the other */
 	bool can_trace;	  /* it reports that it knows LEVEL_TRACES */
 };
 

@@ -239,6 +239,7 @@ static void fill_peer(const struct node *n, const struct peer *p,
 	to->heard = p->heard;
 	to->repairing = p->repairing;
 	to->foreign = p->foreign;
+	to->is_denied = p->is_denied;
 	to->can_trace = p->levels.newest >= LEVEL_TRACES;
 	if (n->core != NULL &&
 	    raft_peer(n->core, p->member.id, &progress) == 0) {

@@ -87,6 +87,7 @@ static void peer_retry(struct peer *p, const char *why)
 
 	p->out = NULL;
 	p->state = PEER_WAITING;
+	p->is_denied = false;
 	n->loop.dirty = true;
 	if (p->seed && n->links.seeded) {
 		return; /* it has answered what it was asked */
@@ -350,6 +351,7 @@ static void greeted(struct peer *p, const struct wire_hello *hello)
 	p->up_logged = false;
 	p->empty = !hello->founded;
 	p->foreign = false;
+	p->is_denied = false;
 	peer_greets(p, hello);
 	p->member.id = p->seed ? 0 : hello->id;
 	p->answered = hello->id;
@@ -467,10 +469,19 @@ static void on_frame(struct conn *c, const struct frame *frame)
 	}
 }
 
+/* A node without a secret hangs up in the handshake. */
+static bool lacks_trust(const struct conn *c, int status)
+{
+	return status == STATUS_DENIED ||
+	       (status == STATUS_IO && c->tls != NULL &&
+		!tls_is_established(c->tls));
+}
+
 static void on_closed(struct conn *c, int status, const char *why)
 {
 	struct node *n = c->owner;
 	struct peer *p = c->peer;
+	bool is_denied = p->state == PEER_GREETING && lacks_trust(c, status);
 
 	if (n->ending.stopped || p->closing) {
 		p->out = NULL;
@@ -481,6 +492,7 @@ static void on_closed(struct conn *c, int status, const char *why)
 		accept_bad(n, p->member.name, why);
 	}
 	peer_retry(p, why);
+	p->is_denied = is_denied;
 }
 
 struct conn *peer_way(const struct peer *p)

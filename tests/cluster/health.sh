@@ -67,3 +67,14 @@ grep -q "raftfsctl MOUNTPOINT health" "$CLUSTER_DIR/err" ||
 [ $? = 3 ] || fail "a wrong option is no failure of raftfs"
 node_start 3
 must_be 1 0 '^OK'
+
+note "a daemon in the background outlives its guard"
+must node_stop 3
+cluster_state "processes ${DATA[3]}"
+must "$RAFTFS" --id n3 --data "${DATA[3]}" "${MNT[3]}"
+must_be 3 0 '^OK'
+PID[3]=$(pgrep --oldest --full -- "--data ${DATA[3]} ")
+guard=$(($(ps -o ppid= "${PID[3]}")))
+must grep -qx raftfs-guard "/proc/$guard/comm"
+must kill -KILL "$guard"
+must_be 3 1 '^WARNING: the guard has ended'

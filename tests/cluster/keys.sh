@@ -23,6 +23,13 @@ node_launch 2 --secret "$CLUSTER_DIR/other"
 node_launch 3 --insecure
 await_status 1 quorum "n2: it has another secret"
 await_status 3 quorum "it requires encryption; start this node with --secret"
+advises_secret() { # N
+	ctl "$1" health >"$CLUSTER_DIR/health"
+	[ "$(grep -c 'give all founders the same --secret' "$CLUSTER_DIR/health")" = 3 ]
+}
+for n in 1 2 3; do
+	wait_for 20 advises_secret "$n" || fail "n$n advises: $(cat "$CLUSTER_DIR/health")"
+done
 for n in 2 3; do
 	must node_stop "$n"
 	node_launch "$n" --secret "$SECRET"
