@@ -16,6 +16,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/meter.h"
 #include "base/status.h"
 #include "fs/control/advice.h"
 #include "fs/control/control.h"
@@ -483,6 +484,7 @@ static int launch_and_run(struct daemon *d)
 		return rc;
 	}
 	health_set_guard(d->lineage.guard);
+	meters_start();
 	ending_begin();
 	return run(d);
 }

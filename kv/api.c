@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* api.c - the functions of kv.h that run on their callers' threads. */
+#include "base/meter.h"
 #include "base/trace.h"
 #include "kv/kv_internal.h"
 
@@ -46,6 +47,7 @@ uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 	}
 	pthread_mutex_unlock(&kv->lock);
 	if (id == 0) {
+		meter_end_change(status, meter_begin());
 		done(context, status, bytes_of("", 0));
 		return NO_PROPOSAL;
 	}

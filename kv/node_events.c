@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/meter.h"
 #include "kv/command.h"
 #include "kv/kv_internal.h"
 
@@ -317,6 +318,7 @@ static void on_role(void *context, const struct raft_status *status)
 	found = status->leader != 0 && status->leader != kv->leader;
 	kv->alive_soon = kv->alive_soon || found;
 	if (found) { /* fresh reads wait for the new leader */
+		meters.leader_changes++;
 		kv->clocks.compared = false;
 		kv->due_index = 0;
 		kv->barriers.cut_off = false;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/meter.h"
 #include "base/trace.h"
 #include "kv/command.h"
 
@@ -36,6 +37,7 @@ uint64_t proposals_add(struct proposals *p, struct bytes operation,
 	new = mem_zalloc(sizeof *new);
 	new->id = ++p->last_id;
 	new->due_ms = due_ms;
+	new->began_ns = meter_begin();
 	new->entry = command_operation(operation);
 	new->done = done;
 	new->context = context;
@@ -420,6 +422,7 @@ void proposals_tell(struct proposal_list *answers)
 		struct proposal *a = TAILQ_FIRST(answers);
 
 		TAILQ_REMOVE(answers, a, link);
+		meter_end_change(a->status, a->began_ns);
 		a->done(a->context, a->status, a->result);
 		entry_unref(a->entry);
 		mem_free(a);

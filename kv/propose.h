@@ -26,7 +26,7 @@
  * proposal comes after an entry with a higher low, every replica ignores it. So
  * a proposal that was given up takes effect at most once.
  *
- * These functions take no lock and read no clock, except in a trace point. The
+ * These functions take no lock and read no clock, except to measure. The
  * owner's lock is held around every call. Answers are collected in a list,
  * which proposals_tell() delivers without the lock. */
 #ifndef KV_PROPOSE_H
@@ -44,6 +44,7 @@ struct proposal {
 	bool offer;	  /* it was handed over and must be offered again */
 	bool interrupted; /* its answer at the deadline is INTERRUPTED */
 	uint64_t due_ms;
+	uint64_t began_ns;   /* for the meters */
 	struct entry *entry; /* as first handed over, or not stamped yet */
 	kv_done done;
 	void *context;

@@ -18,6 +18,11 @@ const struct command command_table[COMMAND_COUNT] = {
 				    "exit code 0 if there are none",
 			    .json = true,
 			    .patience_s = AT_ONCE_S},
+	[COMMAND_METRICS] =
+		{.name = "metrics",
+		 .usage = "",
+		 .help = "print metrics in the format of Prometheus",
+		 .patience_s = AT_ONCE_S},
 	[COMMAND_GET] = {.name = "get",
 			 .usage = "PATH",
 			 .help = "write the content of a file to stdout",

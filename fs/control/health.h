@@ -20,8 +20,19 @@ enum health_severity {
 
 enum {
 	HEALTH_PROBLEMS = LIMIT_PEERS + 32,
-	HEALTH_SLOW_MS = 5000, /* a lag this long is a problem */
+	HEALTH_SLOW_MS = 5000,	 /* a lag this long is a problem */
+	HEALTH_SILENT_MS = 2000, /* members contact each other twice a second */
 };
+
+/* One kind of problem that a daemon can find. */
+struct health_check {
+	const char *about;
+	const char
+		*passed;   /* what holds without the problem; NULL: not shown */
+	bool needs_quorum; /* without one, that is not known */
+};
+/* All of them; the last has no `about`. Each becomes a metric. */
+extern const struct health_check health_checks[];
 
 struct health_problem {
 	enum health_severity severity;
@@ -44,6 +55,9 @@ void health_add(struct health *h, enum health_severity severity,
 		const char *about, const char *action, char *what);
 void health_deinit(struct health *h);
 
+bool health_has(const struct health *h, const char *about);
+/* Has the member joined, and does it not answer? */
+bool health_is_down(const struct kv_member *m);
 /* Return the worst severity of all problems. */
 enum health_severity health_severity(const struct health *h);
 

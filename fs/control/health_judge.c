@@ -11,7 +11,6 @@
 #include "fs/control/level.h"
 
 enum {
-	SILENT_MS = 2000,     /* members contact each other twice a second */
 	DISK_BYTES = 1 << 30, /* more free space is always enough */
 };
 
@@ -83,10 +82,10 @@ static void judge_quorum(const struct kv_status *s, struct health *h)
 	}
 }
 
-static bool is_down(const struct kv_member *m)
+bool health_is_down(const struct kv_member *m)
 {
 	return !m->self && strcmp(m->standing, "invited") != 0 &&
-	       (!m->connected || m->heard_ms_ago >= SILENT_MS);
+	       (!m->connected || m->heard_ms_ago >= HEALTH_SILENT_MS);
 }
 
 static const char *way_back(const struct kv_status *s,
@@ -116,7 +115,7 @@ static void judge_member(const struct kv_status *s, const struct kv_member *m,
 			       "last heard %" PRIu64 " s ago",
 			       m->heard_ms_ago / 1000);
 	}
-	if (is_down(m) && !s->quorum && is_split(s)) {
+	if (health_is_down(m) && !s->quorum && is_split(s)) {
 		return; /* with it, the old cluster could get a quorum */
 	}
 	if (has_other_secret(s, m)) {
@@ -124,7 +123,7 @@ static void judge_member(const struct kv_status *s, const struct kv_member *m,
 			   mem_printf("%s (%s, %s) runs, but shares no secret "
 				      "with this node",
 				      m->name, m->standing, m->address));
-	} else if (is_down(m)) {
+	} else if (health_is_down(m)) {
 		health_add(h, HEALTH_WARNING, "member", way_back(s, m),
 			   mem_printf("%s (%s, %s) does not answer (%s)",
 				      m->name, m->standing,

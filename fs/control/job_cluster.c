@@ -9,6 +9,7 @@
 #include "fs/control/job_internal.h"
 #include "fs/control/level.h"
 #include "fs/control/member.h"
+#include "fs/control/metrics.h"
 #include "fs/control/status.h"
 
 /* --- Status --------------------------------------------------------------- */
@@ -49,6 +50,15 @@ enum job_turn job_health(struct job *job, struct message_response *response)
 	health_deinit(health);
 	mem_free(health);
 	mem_free(status);
+	return JOB_ANSWERS;
+}
+
+enum job_turn job_metrics(struct job *job, struct message_response *response)
+{
+	buffer_reset(&job->data);
+	metrics_file(job->env->kv, job->env->reads, &job->data);
+	job_answer(response, 0);
+	response->data = buffer_bytes(&job->data);
 	return JOB_ANSWERS;
 }
 

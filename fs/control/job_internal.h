@@ -106,6 +106,7 @@ enum job_turn job_show_limits(struct job *job,
 
 enum job_turn job_status(struct job *job, struct message_response *response);
 enum job_turn job_health(struct job *job, struct message_response *response);
+enum job_turn job_metrics(struct job *job, struct message_response *response);
 enum job_turn job_members(struct job *job, struct message_response *response);
 enum job_turn job_on_members(struct job *job,
 			     struct message_response *response);

@@ -16,6 +16,7 @@
 #include "fs/control/control.h"
 #include "fs/control/health_daemon.h"
 #include "fs/control/level.h"
+#include "fs/control/metrics.h"
 #include "fs/control/status_field.h"
 
 /* Global, because the callback for a text gets only the kv, which knows no
@@ -446,7 +447,7 @@ const struct control_file *control_files(size_t *count)
 	static const struct control_file files[] = {
 		{"status", file_status}, {"status.json", file_status_json},
 		{"health", file_health}, {"leader", file_leader},
-		{"socket", file_socket},
+		{"socket", file_socket}, {"metrics", metrics_file},
 	};
 
 	*count = COUNT_OF(files);

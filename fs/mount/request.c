@@ -8,6 +8,7 @@
 #include "base/trace.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/errmap.h"
+#include "fs/mount/request_kind.h"
 
 /* The barrier that is being begun on this thread. */
 struct beginning {
@@ -19,11 +20,13 @@ static _Thread_local struct beginning *beginning;
 /* Set while this thread is in request_serve(). */
 static _Thread_local bool is_serving, has_enqueued;
 static _Thread_local struct pending served; /* until request_new() takes it */
+static _Thread_local enum meter_op served_kind;
 
 void request_serve(struct mount *m, const struct fuse_buf *buf,
 		   struct pending pending)
 {
 	served = pending;
+	served_kind = request_kind(buf->mem);
 	is_serving = true;
 	fuse_session_process_buf(m->session, buf);
 	is_serving = false;
@@ -51,6 +54,8 @@ struct request *request_new(fuse_req_t req)
 	r->pending = served;
 	served = (struct pending){0};
 	r->came_ms = kv_now_ms();
+	r->kind = served_kind;
+	r->began_ns = meter_begin();
 	r->stage_ended = true;
 	atomic_init(&r->users, 1);
 	pthread_mutex_init(&r->lock, NULL);
@@ -94,6 +99,7 @@ void request_unuse(struct request *r)
 void request_replied(struct request *r)
 {
 	trace_change(TRACE_REPLIED, r);
+	meter_end(&meters.requests[r->kind], r->began_ns);
 	pending_end(r->mount->config.ledger, &r->pending);
 	request_unuse(r);
 }

@@ -22,6 +22,7 @@
 #ifndef FS_MOUNT_REQUEST_H
 #define FS_MOUNT_REQUEST_H
 
+#include "base/meter.h"
 #include "fs/mount/mount_internal.h"
 #include "fs/mount/pending.h"
 
@@ -32,6 +33,8 @@ struct request {
 	fuse_req_t req;
 	struct pending pending;
 	uint64_t came_ms;
+	enum meter_op kind;
+	uint64_t began_ns; /* for the meter of its kind */
 
 	/* The current stage; protected by lock. */
 	pthread_mutex_t lock;

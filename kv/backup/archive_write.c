@@ -9,6 +9,7 @@
 
 #include "base/folder.h"
 #include "base/mem.h"
+#include "base/meter.h"
 #include "base/status.h"
 #include "kv/backup/archive_format.h"
 #include "proto/codec.h"
@@ -27,6 +28,7 @@ struct writer {
 	struct archive *archive;
 	struct buffer frame;
 	struct buffer names; /* each with its NUL */
+	uint64_t size_bytes; /* of these files */
 	uint64_t number;
 	struct buffer *problem;
 };
@@ -126,6 +128,7 @@ static int write_content(struct writer *w, int fd, const char *path,
 		}
 		buffer_grow(&w->frame, (size_t)got);
 		size -= (size_t)got;
+		meters.backup.done_bytes += (size_t)got;
 		rc = write_frame(w, start, ARCHIVE_DATA);
 	}
 	return rc;
@@ -163,18 +166,27 @@ static int write_file(struct writer *w, const char *name)
 
 static int add_name(void *context, const char *name)
 {
-	buffer_append(context, name, strlen(name) + 1);
+	struct writer *w = context;
+	char *path = mem_printf("%s/%s", w->folder, name);
+	struct stat at;
+
+	if (stat(path, &at) == 0) { /* write_file() reports a failure */
+		w->size_bytes += (uint64_t)at.st_size;
+	}
+	buffer_append(&w->names, name, strlen(name) + 1);
+	mem_free(path);
 	return 0;
 }
 
 static int write_parts(struct writer *w)
 {
 	kv_BackupEnd end;
-	int rc = folder_list(w->folder, add_name, &w->names);
+	int rc = folder_list(w->folder, add_name, w);
 
 	if (rc != 0) {
 		return status_failed(w->problem, "read", w->folder);
 	}
+	meter_begin_transfer(&meters.backup, 0, w->size_bytes);
 	rc = write_head(w);
 	if (rc == 0) {
 		rc = write_begin(w);
@@ -271,6 +283,7 @@ int archive_save(const char *path, const char *folder, struct archive *a,
 	}
 	if (rc == 0) {
 		rc = write_parts(&w);
+		meters.backup.is_running = false;
 		close(w.fd);
 		if (rc != 0) {
 			(void)unlink(partial);

@@ -15,6 +15,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/meter.h"
 #include "base/trace.h"
 #include "base/wait.h"
 #include "raft/log/preparer.h"
@@ -139,8 +140,14 @@ typedef int (*action)(struct saver *s, struct raft_pos pos);
 
 static int save_batch(struct saver *s, struct raft_pos unused)
 {
+	uint64_t began_ns = meter_begin();
+	int rc = log_save(s->log, &s->batch.record);
+
 	(void)unused;
-	return log_save(s->log, &s->batch.record);
+	if (rc == 0) {
+		meter_end(&meters.log_sync, began_ns);
+	}
+	return rc;
 }
 
 static int reset_to(struct saver *s, struct raft_pos pos)

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/meter.h"
 #include "base/trace.h"
 #include "raft/node/node_internal.h"
 #include "raft/node/snap.h"
@@ -430,6 +431,10 @@ void drive_receive(struct node *n, struct conn *c, struct peer *p)
 	}
 	if (is_ack(&m->core)) {
 		trace_entries(TRACE_ACK_RECEIVED, m->core.pos.index);
+	}
+	if (m->core.kind == RAFT_APPEND &&
+	    m->core.commit > meters.leader_commit) {
+		meters.leader_commit = m->core.commit;
 	}
 	note_repair(p, &m->core);
 	if (!log_configurations_receive(n, &ev)) {

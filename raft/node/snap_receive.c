@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/meter.h"
 #include "raft/membership/configuration.h"
 #include "raft/node/snap.h"
 #include "raft/snapshot/snap_intake.h"
@@ -85,6 +86,7 @@ static void over(struct snap_receive *r)
 {
 	if (r->snap->receiving == r) {
 		r->snap->receiving = NULL;
+		meters.snapshot.is_running = false;
 	}
 	move(r, RECEIVE_OVER);
 }
@@ -138,6 +140,9 @@ static void on_scanned(void *context, int rc)
 	}
 	pieces = snap_intake_pieces(r->intake, &count);
 	move(r, RECEIVE_TAKING);
+	meter_begin_transfer(&meters.snapshot,
+			     r->bytes - snap_intake_missing(r->intake),
+			     r->bytes);
 	log_info("receiving a snapshot of %s index=%" PRIu64 " bytes=%" PRIu64
 		 " missing=%" PRIu64,
 		 peers_name_of(r->snap->node, r->from), r->pos.index, r->bytes,
@@ -245,6 +250,7 @@ static void on_written(void *context, int rc, size_t bytes)
 	}
 	r->written += bytes;
 	r->snap->counts.bytes_taken += bytes;
+	meters.snapshot.done_bytes += bytes;
 	r->snap->staging_used = clock_ms();
 	if (r->written > 0) {
 		snap_encode_ack(conn_frame(c, &start), r->written);

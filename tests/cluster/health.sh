@@ -78,3 +78,4 @@ guard=$(($(ps -o ppid= "${PID[3]}")))
 must grep -qx raftfs-guard "/proc/$guard/comm"
 must kill -KILL "$guard"
 must_be 3 1 '^WARNING: the guard has ended'
+must grep -qxF 'raftfs_health{check="guard"} 1' <(ctl 3 metrics)

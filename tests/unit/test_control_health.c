@@ -68,6 +68,15 @@ static void THEN_IT_SAYS(enum health_severity severity, const char *line)
 		fail_msg("not \"%s\" but: %s", line, buffer_text(&text));
 	}
 	assert_int_equal(health_severity(&health), severity);
+	for (size_t i = 0; i < health.count; i++) { /* each has a metric */
+		const struct health_check *c = health_checks;
+
+		while (c->about &&
+		       strcmp(c->about, health.problems[i].about) != 0) {
+			c++;
+		}
+		assert_non_null(c->about);
+	}
 }
 
 static void all_is_well_in_one_line(void **state)
