@@ -5,6 +5,7 @@
 #include <systemd/sd-daemon.h>
 
 #include "base/mem.h"
+#include "base/meter.h"
 #include "fs/control/advice.h"
 #include "fs/ending.h"
 #include "fs/mount/thread.h"
@@ -19,6 +20,29 @@ static bool has_root(struct announcer *a)
 	return fs_getattr(kv_newest(a->kv), FS_ROOT, &root) == 0;
 }
 
+/* Return whether the node is catching up. In the foreground no bar is shown,
+ * because the log uses the terminal. */
+static bool show_catching_up(struct announcer *a)
+{
+	const struct meter_transfer *t = &meters.snapshot;
+	struct progress p = {PROGRESS_SNAPSHOT, t->done_bytes, t->size_bytes};
+	uint64_t commit = meters.leader_commit, applied = kv_applied(a->kv);
+	uint64_t lag = commit > applied ? commit - applied : 0;
+
+	if (!t->is_running) {
+		if (lag < PROGRESS_LAG_ENTRIES) {
+			return false;
+		}
+		a->lag_max = lag > a->lag_max ? lag : a->lag_max;
+		p = (struct progress){PROGRESS_ENTRIES, a->lag_max - lag,
+				      a->lag_max};
+	}
+	if (a->launch->in_background) {
+		launch_progress(a->launch, p);
+	}
+	return true;
+}
+
 /* Wait until the cluster has a first state, because the mount is empty before. A
  * single node founds its cluster at once; others have to find each
  * other first. The wait is limited by the timeout of a change, and ends with
@@ -27,6 +51,7 @@ static void wait_founded(struct announcer *a)
 {
 	while (!has_root(a) && kv_now_ms() < a->due_ms &&
 	       !ending_wait(POLL_MS)) {
+		(void)show_catching_up(a);
 	}
 }
 
@@ -112,10 +137,15 @@ static void *announce(void *context)
 	bool ends = false;
 
 	while (!has_met(a, status) && kv_now_ms() < a->due_ms && !ends) {
+		(void)show_catching_up(a);
 		ends = ending_wait(POLL_MS);
 	}
 	if (!ends && !ending_wait(0)) {
 		note_launch(a, status, &note);
+		if (note.size > 0 && show_catching_up(a)) {
+			buffer_printf(&note,
+				      "; it is catching up: see raftfsctl top");
+		}
 		launch_ready(a->launch,
 			     note.size > 0 ? buffer_text(&note) : NULL);
 		atomic_store(&a->has_reported, true);

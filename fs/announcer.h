@@ -20,6 +20,7 @@ struct announcer {
 	const struct options *options;
 	struct buffer covered; /* names of what the mount covers */
 	uint64_t due_ms;
+	uint64_t lag_max; /* in entries, for the progress bar */
 	atomic_bool has_reported;
 	pthread_t thread;
 };

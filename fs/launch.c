@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -15,8 +16,9 @@
 #include "base/limits.h"
 #include "base/log.h"
 
-/* A message is a letter and a line without its end. */
-enum { READY = 'R', FAILED = 'F', LINE_BYTES = 4096 };
+/* A message is a letter and a line without its end. Before it, PROGRESS and a
+ * struct progress may come any number of times. */
+enum { READY = 'R', FAILED = 'F', PROGRESS = 'P', LINE_BYTES = 4096 };
 
 static int data_folder = -1; /* for on_abort() */
 
@@ -33,11 +35,46 @@ static void tell(struct launch *l, char letter, const char *line)
 	close(l->pipe);
 }
 
+void launch_progress(struct launch *l, struct progress p)
+{
+	struct pollfd room = {.fd = l->pipe, .events = POLLOUT};
+	char report[1 + sizeof p] = {PROGRESS};
+
+	memcpy(report + 1, &p, sizeof p);
+	if (l->told) {
+		return;
+	}
+	if (!l->in_background) {
+		progress_bar_draw(&l->bar, p);
+		if (l->bar.is_complete) { /* the log goes on below it */
+			progress_bar_end(&l->bar);
+		}
+	} else if (poll(&room, 1, 0) > 0 && room.revents == POLLOUT &&
+		   write(l->pipe, report, sizeof report) < 0) {
+		log_debug("nobody waits for the launch: %s", strerror(errno));
+	}
+}
+
+/* In the parent: draw until the letter of the message comes. False: none came. */
+static bool show_progress(int from, char *letter)
+{
+	struct progress_bar bar = {0};
+	struct progress p;
+	ssize_t count;
+
+	while ((count = TEMP_FAILURE_RETRY(read(from, letter, 1))) == 1 &&
+	       *letter == PROGRESS && read(from, &p, sizeof p) == sizeof p) {
+		progress_bar_draw(&bar, p);
+	}
+	progress_bar_end(&bar);
+	return count == 1;
+}
+
 /* In the parent: wait for the message, print it and return the exit code. */
 static int listen_to_child(int from)
 {
 	char message[LINE_BYTES];
-	size_t used = 0;
+	size_t used = show_progress(from, message) ? 1 : 0;
 	ssize_t count;
 
 	do {

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 
 #include "base/check.h"
+#include "base/progress_bar.h"
 
 #define LAUNCH_LOG "raftfs.log"
 
@@ -18,7 +19,8 @@ struct launch {
 	int pipe; /* to the parent; valid while in_background */
 	bool in_background;
 	bool told;
-	bool has_log; /* stderr is that file */
+	bool has_log;		 /* stderr is that file */
+	struct progress_bar bar; /* in the foreground */
 };
 
 /* Fork; call it before any thread is started. In the parent, return true after
@@ -41,6 +43,9 @@ void launch_log(struct launch *l, int folder);
  * report why the daemon ends. False: the file may still be needed, or it cannot
  * be removed. */
 bool launch_unlog(const struct launch *l, int folder);
+/* Before the message: show the caller how far a long task has come. In the
+ * background the parent draws the bar, and this does not wait for it. */
+void launch_progress(struct launch *l, struct progress p);
 /* The daemon serves. note: a line for the user, or NULL. Call it once, and not
  * while another thread calls launch_failed(). */
 void launch_ready(struct launch *l, const char *note);

@@ -128,6 +128,14 @@ static void open_log(void *context)
 	launch_log(&d->launch, d->folder);
 }
 
+static void on_restoring(void *context, uint64_t done, uint64_t size)
+{
+	struct daemon *d = context;
+
+	launch_progress(&d->launch,
+			(struct progress){PROGRESS_RESTORE, done, size});
+}
+
 static struct kv_config config_of(struct daemon *d)
 {
 	const struct options *o = &d->options;
@@ -150,6 +158,7 @@ static struct kv_config config_of(struct daemon *d)
 		.machine = &d->machine,
 		.failed = on_failed,
 		.locked = open_log,
+		.restoring = on_restoring,
 		.context = d,
 	};
 }
@@ -218,6 +227,7 @@ static int open_node(struct daemon *d, struct buffer *problem)
 	d->had_log = has_log(d->options.data);
 	if (rc == 0 && d->options.restore != NULL) {
 		rc = restore(&config, d->options.restore, problem);
+		progress_bar_end(&d->launch.bar);
 	}
 	if (rc == 0) {
 		rc = open_kv(d, &config, problem);

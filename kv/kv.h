@@ -68,6 +68,10 @@ struct kv_config {
 	 * loaded, but before the threads start, which may still fail. NULL: not
 	 * wanted. */
 	void (*locked)(void *context);
+	/* Called while kv_restore() reads its file, whose size is 0 if it is a
+	 * pipe. NULL: not wanted. */
+	void (*restoring)(void *context, uint64_t done_bytes,
+			  uint64_t size_bytes);
 	void *context;
 };
 

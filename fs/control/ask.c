@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/mounts.h"
+#include "fs/control/backup_bar.h"
 #include "fs/control/client.h"
 #include "fs/control/complaint.h"
 #include "fs/control/elsewhere.h"
@@ -148,7 +149,9 @@ static int take_answer(const struct arguments *a, struct client *client,
 	int rc;
 
 	do {
-		rc = client_receive(client, &response);
+		rc = command_id(a->command) == COMMAND_SNAPSHOT
+			     ? backup_bar_receive(client, &response)
+			     : client_receive(client, &response);
 		if (rc == -ECONNRESET &&
 		    command_id(a->command) == COMMAND_UPGRADE) {
 			return UPGRADING;

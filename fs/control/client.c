@@ -2,6 +2,8 @@
 #include "fs/control/client.h"
 
 #include <errno.h>
+#include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -16,6 +18,7 @@ enum { READ_BYTES = 65536 };
 
 struct client {
 	int fd;
+	struct sockaddr_un address;
 	struct buffer in; /* the previous frame ends at `used` */
 	size_t used;
 	uint64_t sent; /* frames */
@@ -51,6 +54,7 @@ int client_open(const char *socket_path, unsigned silence_s,
 	}
 	*client = mem_zalloc(sizeof **client);
 	(*client)->fd = fd;
+	(*client)->address = address;
 	return 0;
 }
 
@@ -139,4 +143,40 @@ int client_receive(struct client *client, struct message_response *response)
 	client->received++;
 	client->used = used;
 	return 0;
+}
+
+bool client_wait(const struct client *client, int timeout_ms)
+{
+	struct pollfd in = {.fd = client->fd, .events = POLLIN};
+
+	return client->in.size > client->used || poll(&in, 1, timeout_ms) > 0;
+}
+
+const char *client_socket(const struct client *client)
+{
+	return client->address.sun_path;
+}
+
+int client_fetch(const char *socket, unsigned silence_s, const char *command,
+		 struct buffer *out)
+{
+	struct message_request request = {.json = true};
+	struct message_response response = {.more = true};
+	struct client *client = NULL;
+	int rc = client_open(socket, silence_s, &client);
+
+	if (client == NULL) {
+		return rc;
+	}
+	(void)snprintf(request.command, sizeof request.command, "%s", command);
+	rc = client_send(client, &request);
+	while (rc == 0 && response.more) {
+		rc = client_receive(client, &response);
+		if (rc == 0) {
+			buffer_append_bytes(out, response.data);
+			rc = -response.error;
+		}
+	}
+	client_close(client);
+	return rc;
 }

@@ -21,5 +21,14 @@ MUST_USE int client_send(struct client *client,
  * or another negative errno. */
 MUST_USE int client_receive(struct client *client,
 			    struct message_response *response);
+/* Wait until the daemon sends something or closes. False: not within this time. */
+bool client_wait(const struct client *client, int timeout_ms);
+const char *client_socket(const struct client *client); /* its path */
+
+/* Run a command without arguments over a connection of its own, and append the
+ * whole answer, as JSON if the command has that. 0, or a negative errno of the
+ * connection or of the daemon. */
+int client_fetch(const char *socket, unsigned silence_s, const char *command,
+		 struct buffer *out);
 
 #endif

@@ -56,5 +56,12 @@ MUST_USE int archive_save(const char *path, const char *folder,
  * STATUS_NO_SPACE, STATUS_DENIED, STATUS_IO: the folder cannot be written. */
 MUST_USE int archive_load(const char *path, const char *into, struct archive *a,
 			  struct buffer *problem);
+/* The same, and call `report` (unless NULL) after each part. size_bytes is 0 for a
+ * pipe. */
+typedef void (*archive_report)(void *context, uint64_t done_bytes,
+			       uint64_t size_bytes);
+MUST_USE int archive_load_reporting(const char *path, const char *into,
+				    struct archive *a, archive_report report,
+				    void *context, struct buffer *problem);
 
 #endif

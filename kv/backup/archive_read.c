@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/folder.h"
@@ -31,6 +32,8 @@ struct reader {
 	int out; /* the file being written; -1: none */
 	char out_name[64];
 	uint64_t left; /* to read of it */
+	archive_report report;
+	void *context;
 	struct buffer *problem;
 };
 
@@ -72,6 +75,15 @@ static int read_all(struct reader *r, uint8_t *data, size_t size)
 	return 0;
 }
 
+static void report_progress(const struct reader *r)
+{
+	struct stat file;
+
+	if (r->report != NULL && fstat(r->fd, &file) == 0) {
+		r->report(r->context, r->at, (uint64_t)file.st_size);
+	}
+}
+
 static int read_frame(struct reader *r)
 {
 	size_t size = 0;
@@ -104,6 +116,7 @@ static int read_frame(struct reader *r)
 	}
 	r->number++;
 	r->at += size;
+	report_progress(r);
 	return 0;
 }
 
@@ -321,11 +334,20 @@ static int read_parts(struct reader *r)
 int archive_load(const char *path, const char *into, struct archive *a,
 		 struct buffer *problem)
 {
+	return archive_load_reporting(path, into, a, NULL, NULL, problem);
+}
+
+int archive_load_reporting(const char *path, const char *into,
+			   struct archive *a, archive_report report,
+			   void *context, struct buffer *problem)
+{
 	struct reader r = {
 		.path = path,
 		.into = into,
 		.archive = a,
 		.out = -1,
+		.report = report,
+		.context = context,
 		.problem = problem,
 	};
 	int rc = 0;

@@ -100,12 +100,14 @@ static int make_folder(const char *data, bool *made, struct buffer *problem)
 
 /* Write the content of the backup to state-1. The state file describes it as an
  * installed snapshot, so that the log begins after it (open_state.c). */
-static int place_state(const char *data, const char *file, struct archive *a,
-		       struct buffer *problem)
+static int place_state(const struct kv_config *config, const char *file,
+		       struct archive *a, struct buffer *problem)
 {
+	const char *data = config->data;
 	struct state_file state_file = {.folder = 1, .installed = true};
 	char *path = state_file_folder(data, &state_file);
-	int rc = archive_load(file, path, a, problem);
+	int rc = archive_load_reporting(file, path, a, config->restoring,
+					config->context, problem);
 	int folder = -1;
 
 	if (rc == 0) {
@@ -184,7 +186,7 @@ int kv_restore_on(const struct kv_config *config, const struct kv_below *below,
 	}
 	rc = unfinished_create(config->data, problem);
 	if (rc == 0) {
-		rc = place_state(config->data, file, &a, problem);
+		rc = place_state(config, file, &a, problem);
 	}
 	if (rc == 0) {
 		rc = restore(config, below, &a, problem);
