@@ -26,7 +26,7 @@ NODE = $(foreach r,log transport membership snapshot node,$(wildcard raft/$(r)/*
 KV = $(wildcard kv/*.c kv/backup/*.c)
 TREE = $(wildcard fs/tree/*.c)
 MOUNT = $(wildcard fs/mount/*.c)
-CONTROL = $(wildcard fs/control/*.c)
+CONTROL = $(wildcard fs/control/*.c fs/display/*.c)
 DAEMON = $(call room,fs,raftfs launch options options_path options_words)
 CLI = fs/raftfsctl.c fs/recover.c fs/new_secret.c
 TESTLIB = $(call room,tests/lib,caller faultdisk faultdisk_file faultdisk_ops logkit logtest \
@@ -42,7 +42,7 @@ UNIT_NODE = $(call unit_tests,log transport membership snapshot node)
 UNIT_KV = $(call unit_tests,kv)
 UNIT_TREE = $(call unit_tests,tree)
 UNIT_MOUNT = $(call unit_tests,fs mount)
-UNIT_CONTROL = $(call unit_tests,control)
+UNIT_CONTROL = $(call unit_tests,control display)
 
 # $(call link,LIBRARIES) is the recipe that links a program.
 define link
@@ -74,7 +74,7 @@ $(BUILD)/%.o: %.c | $(BUILD)/deps
 	$(Q)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 # Before the first build, print all missing programs and headers at once.
 NEEDED = $(firstword $(CC)) protoc protoc-gen-nanopb
-NEEDED_H = fuse_lowlevel.h ini.h jansson.h openssl/ssl.h pb.h rocksdb/c.h systemd/sd-daemon.h \
+NEEDED_H = curses.h fuse_lowlevel.h ini.h jansson.h openssl/ssl.h pb.h rocksdb/c.h systemd/sd-daemon.h \
 	uthash.h uv.h xxhash.h
 $(BUILD)/deps:
 	@mkdir -p $(@D)
@@ -105,7 +105,7 @@ DAEMON_LIBS = $(A_MOUNT) $(A_CONTROL) $(A_TREE) $(A_KV) $(A_NODE) $(A_RAFT) $(A_
 $(BUILD)/raftfs: $(call objects,$(DAEMON)) $(DAEMON_LIBS)
 	$(call link,$(FUSE_LIBS) $(LIBS))
 $(BUILD)/raftfsctl: $(call objects,$(CLI)) $(A_CONTROL) $(A_PROTO) $(A_BASE)
-	$(call link,-lprotobuf-nanopb -lxxhash -linih -pthread)
+	$(call link,-lprotobuf-nanopb -lxxhash -ljansson -lncurses -ltinfo -linih -pthread)
 
 # --- Unit tests: no network or FUSE device; without root one is skipped -------
 UNITS = $(UNIT_BASE) $(UNIT_PROTO) $(UNIT_RAFT) $(UNIT_NODE) $(UNIT_KV) $(UNIT_TREE) $(UNIT_MOUNT) $(UNIT_CONTROL)

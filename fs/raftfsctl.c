@@ -21,6 +21,7 @@
 #include "fs/control/limit_text.h"
 #include "fs/control/member.h"
 #include "fs/control/served.h"
+#include "fs/display/display.h"
 #include "fs/new_secret.h"
 #include "fs/recover.h"
 
@@ -234,7 +235,9 @@ static int health(const struct arguments *a)
 	enum health_severity severity = HEALTH_UNKNOWN;
 	int rc = find_socket(a, &socket, &problem);
 
-	if (rc == 0) {
+	if (rc == 0 && !a->json && isatty(STDOUT_FILENO)) {
+		severity = display_health(a, buffer_text(&socket), &text);
+	} else if (rc == 0) {
 		severity = health_ask(a, buffer_text(&socket), &text);
 	} else if (rc == -EINVAL) { /* the command line is wrong */
 		complaint_print("%s", buffer_text(&problem));
@@ -262,7 +265,11 @@ static int find_and_run(const struct arguments *a)
 		rc = find_socket(a, &socket, &problem);
 		exit_code = rc == -EINVAL ? EXIT_USAGE : EXIT_FAILURE;
 	}
-	if (rc == 0) {
+	if (rc == 0 && command_id(a->command) == COMMAND_TOP) {
+		exit_code = display_top(a, buffer_text(&socket))
+				    ? finish_stdout()
+				    : EXIT_FAILURE;
+	} else if (rc == 0) {
 		exit_code = ask_daemon(a, buffer_text(&socket));
 	} else {
 		complaint_print("%s", buffer_text(&problem));

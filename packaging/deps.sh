@@ -16,7 +16,7 @@ runtime=libclang-rt-dev
 ! grep -qs '^VERSION_CODENAME=bookworm$' /etc/os-release || runtime=libclang-rt-14-dev
 
 declare -A sets=(
-	[build]='gcc libc6-dev make pkg-config protobuf-compiler nanopb
+	[build]='gcc libc6-dev make pkg-config protobuf-compiler nanopb libncurses-dev
 		libnanopb-dev python3-protobuf libfuse3-dev librocksdb-dev libssl-dev
 		libuv1-dev libxxhash-dev uthash-dev libjansson-dev libinih-dev libsystemd-dev'
 	[run]='fuse3 procps'
@@ -24,7 +24,7 @@ declare -A sets=(
 	[check]='libcmocka-dev git patch'
 	[test]="libcmocka-dev clang clang-format clang-tidy $runtime
 		shellcheck git patch vim ed rsync sqlite3 xxd file acl attr man-db
-		python3 iproute2 util-linux debootstrap iptables"
+		python3 iproute2 util-linux debootstrap iptables tmux"
 	[long]='certbot logrotate php-cli rrdtool sudo lintian systemd-container'
 )
 # Docker may be installed from another source, and Debian's packages

@@ -123,6 +123,7 @@ static const struct {
 	[COMMAND_STATUS] = {job_status, false},
 	[COMMAND_HEALTH] = {job_health, false},
 	[COMMAND_METRICS] = {job_metrics, false},
+	[COMMAND_TOP] = {job_metrics, false}, /* raftfsctl draws it */
 	[COMMAND_GET] = {job_get, true},
 	[COMMAND_SET] = {job_set, true},
 	[COMMAND_LS] = {job_ls, true},

@@ -59,6 +59,9 @@ control ^fs/control/
 	project ^(fs/control|proto|base)/ ^fs/tree/(tree|backlink|capacity|journal|lock|paths)\.h$
 	project ^kv/(kv|batch|machine)\.h$
 	library uv pb jansson
+display ^fs/display/
+	project ^(fs/display|fs/control|base)/
+	library jansson
 program ^fs/[^/]*$
 	project ^(fs|proto|base)/ ^kv/(kv|machine)\.h$ ^raft/node/node\.h$
 	library fuse jansson uv pb systemd
