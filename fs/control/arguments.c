@@ -312,6 +312,16 @@ static int take_path(struct arguments *a, struct buffer *problem)
 	return 0;
 }
 
+static int take_folder(struct arguments *a, struct buffer *problem)
+{
+	if (a->word_count != 2 || a->words[0][0] == '\0') {
+		return wrong(problem, "usage: raftfsctl apply FOLDER PATH", "");
+	}
+	a->folder = a->words[0];
+	a->words[0] = a->words[--a->word_count];
+	return take_path(a, problem);
+}
+
 /* Assign the words to the arguments of the command. */
 static int place_words(struct arguments *a, struct buffer *problem)
 {
@@ -320,6 +330,9 @@ static int place_words(struct arguments *a, struct buffer *problem)
 
 	if (command_id(a->command) == COMMAND_SNAPSHOT) {
 		return take_backup(a, problem);
+	}
+	if (command_id(a->command) == COMMAND_APPLY) {
+		return take_folder(a, problem);
 	}
 	if (command_id(a->command) == COMMAND_UPGRADE) {
 		return take_program(a, problem);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/mounts.h"
+#include "fs/control/apply_ask.h"
 #include "fs/control/backup_bar.h"
 #include "fs/control/client.h"
 #include "fs/control/complaint.h"
@@ -182,6 +183,9 @@ static int ask(const struct arguments *a, struct client *client,
 	struct buffer names = {0};
 	int rc;
 
+	if (command_id(a->command) == COMMAND_APPLY) {
+		return apply_ask(client, a->folder, a->path);
+	}
 	snprintf(request.command, sizeof request.command, "%s",
 		 a->command->name);
 	if (a->path && strlen(a->path) >= sizeof request.path) {

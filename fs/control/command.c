@@ -49,6 +49,12 @@ const struct command command_table[COMMAND_COUNT] = {
 			.help = "remove a file or an empty directory",
 			.path = true,
 			.patience_s = SLOW_S},
+	[COMMAND_APPLY] = {.name = "apply",
+			   .usage = "FOLDER PATH",
+			   .help = "replace the content of PATH by that of a "
+				   "local folder, in one step",
+			   .path = true,
+			   .patience_s = SLOW_S},
 	[COMMAND_LOCKS] = {.name = "locks",
 			   .usage = "[--json]",
 			   .help = "show who holds file locks and who waits",

@@ -4,7 +4,8 @@
  *
  *   C1  Only the thread of the loop uses connections and steps jobs. The
  *       threads of kv only put a job into the queue `woken`, under the lock.
- *   C2  A connection has at most one job. While it has one, nothing is read.
+ *   C2  A connection has at most one job. While it has one, nothing is read,
+ *       unless the job wants the next request.
  *   C3  A job that waits outlives its connection. Its answer is dropped then.
  *   C4  The thread ends when the listener is closed, no job waits, and every
  *       connection is closed.
@@ -206,8 +207,10 @@ static void on_written(uv_write_t *request, int status)
 		turn(c->errand);
 		return;
 	}
-	errand_free(c->errand);
-	c->errand = NULL;
+	if (!job_wants_request(c->errand->job)) {
+		errand_free(c->errand);
+		c->errand = NULL;
+	}
 	receive(c);
 }
 
@@ -295,6 +298,11 @@ static void on_request(struct connection *c, struct bytes body)
 
 	if (message_decode_request(body, request) != 0) {
 		refuse(c, "not a request");
+		goto out;
+	}
+	if (c->errand != NULL) {
+		job_take_request(c->errand->job, request);
+		turn(c->errand);
 		goto out;
 	}
 	e = mem_zalloc(sizeof *e);

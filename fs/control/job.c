@@ -30,6 +30,9 @@ struct job *job_new(const struct job_env *env,
 
 void job_free(struct job *job)
 {
+	if (job->copy) {
+		job_free_copy(job);
+	}
 	if (job->paths) {
 		fs_paths_free(job->paths);
 	}
@@ -47,7 +50,7 @@ void job_interrupt(struct job *job)
 {
 	if (job->phase == JOB_BARRIER) {
 		kv_barrier_interrupt(job->env->kv, job->number);
-	} else if (job->phase == JOB_CHANGE) {
+	} else if (job->phase == JOB_CHANGE || job->phase == JOB_COPY) {
 		kv_interrupt(job->env->kv, job->number);
 	} else if (job->phase == JOB_MEMBERS) {
 		kv_change_interrupt(job->env->kv, job->number);
@@ -128,6 +131,7 @@ static const struct {
 	[COMMAND_SET] = {job_set, true},
 	[COMMAND_LS] = {job_ls, true},
 	[COMMAND_RM] = {job_rm, true},
+	[COMMAND_APPLY] = {job_apply, true},
 	[COMMAND_LOCKS] = {job_locks, true},
 	[COMMAND_LIMITS] = {job_limits, true},
 	[COMMAND_MEMBER] = {job_members, false},
@@ -203,6 +207,10 @@ enum job_turn job_step(struct job *job, struct message_response *response)
 		return job_on_changed(job, response);
 	case JOB_STREAM:
 		return job_next_chunk(job, response);
+	case JOB_COPY:
+		return job_on_copied(job, response);
+	case JOB_COPY_PAUSE:
+		return job_apply(job, response);
 	case JOB_LOCKS:
 		return job_next_locks(job, response);
 	case JOB_MEMBERS:

@@ -10,7 +10,8 @@
  * A backup goes from BARRIER to BACKUP, and ends when it is answered. A list of
  * locks goes from BARRIER to LOCKS, and ends with its last chunk. A trace goes
  * from BEGIN through TRACE_START and TRACE_NOTICE to TRACE_COLLECT. An upgrade
- * goes from BEGIN to UPGRADE.
+ * goes from BEGIN to UPGRADE. After its barrier, an apply alternates between COPY
+ * and COPY_PAUSE, in which it wants the next request.
  *
  * job.c performs the transitions, with the functions of job_internal.h. One
  * thread, that of the control loop, steps a job. While a job waits, it belongs
@@ -55,6 +56,10 @@ void job_free(struct job *job); /* not while it waits */
 /* Continue the job. The data in response is lent until the next call for this
  * job. */
 enum job_turn job_step(struct job *job, struct message_response *response);
+/* After its last response: does the next request of the connection belong to this
+ * job? If so, pass that request and step the job again. */
+bool job_wants_request(const struct job *job);
+void job_take_request(struct job *job, const struct message_request *request);
 /* Only while the job waits: make its wake() come soon. That takes up to about a
  * second for a change that was already sent to the leader. */
 void job_interrupt(struct job *job);

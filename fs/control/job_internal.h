@@ -21,6 +21,8 @@ enum job_phase {
 	JOB_CHANGE,
 	JOB_STREAM,
 	JOB_LOCKS,
+	JOB_COPY,
+	JOB_COPY_PAUSE,
 	JOB_MEMBERS,
 	JOB_BACKUP,
 	JOB_UPGRADE,
@@ -58,6 +60,7 @@ struct job {
 	struct buffer rows; /* an array of struct lock_row */
 	struct fs_paths *paths;
 
+	struct job_copy *copy;	/* owned; NULL for other commands */
 	struct kv_trace *trace; /* owned; NULL for other commands */
 };
 
@@ -101,6 +104,12 @@ enum job_turn job_next_locks(struct job *job,
 enum job_turn job_limits(struct job *job, struct message_response *response);
 enum job_turn job_show_limits(struct job *job,
 			      struct message_response *response);
+
+/* --- job_copy.c: after a barrier ------------------------------------------ */
+
+enum job_turn job_apply(struct job *job, struct message_response *response);
+enum job_turn job_on_copied(struct job *job, struct message_response *response);
+void job_free_copy(struct job *job);
 
 /* --- job_cluster.c: the node and its cluster ------------------------------ */
 

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* copy_step.h - the steps in which new content is described to the daemon. Pure.
+ *
+ * `raftfsctl apply` sends each step as one request, all over one connection:
+ * BEGIN, then the files depth first, then COMMIT. A step names its file by its
+ * depth: it is the last one that was made there. The folder itself has depth 0. */
+#ifndef FS_CONTROL_COPY_STEP_H
+#define FS_CONTROL_COPY_STEP_H
+
+#include "fs/control/message.h"
+
+enum copy_kind {
+	COPY_BEGIN = 1, /* name: the path; mode, uid, gid: if it is missing */
+	COPY_MAKE,   /* name, mode, uid, gid; data: first content, or target */
+	COPY_WRITE,  /* data at offset */
+	COPY_EXTEND, /* the file ends at offset */
+	COPY_XATTR,  /* the attribute `name` is data */
+	COPY_COMMIT,
+};
+
+struct copy_step {
+	enum copy_kind kind;
+	uint32_t depth; /* at most LIMIT_REPLACE_DEPTH */
+	uint32_t mode;	/* with the type */
+	uint32_t uid;
+	uint32_t gid;
+	uint64_t offset;
+	const char *name; /* NULL: none; shorter than LIMIT_PATH_BYTES */
+	struct bytes data;
+	/* These are not sent. */
+	uint32_t rdev;
+	uint64_t linked; /* the name is for this inode; 0: for a new one */
+};
+
+/* The request borrows the data. */
+void copy_step_encode(const struct copy_step *step,
+		      struct message_request *request);
+/* The step points into the request. STATUS_MALFORMED. */
+MUST_USE int copy_step_decode(const struct message_request *request,
+			      struct copy_step *step);
+
+#endif

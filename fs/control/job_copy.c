@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command apply: proposes the operations of copy.h, one at a time.
+ *
+ * The job holds the hidden folder, and discards it if it ends before the commit.
+ * If the daemon ends instead, so does the hold, and the leader discards it. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "fs/control/copy.h"
+#include "fs/control/job_internal.h"
+
+struct job_copy {
+	struct copy copy;
+	uint64_t held; /* the hidden folder, or 0 */
+};
+
+static const char *reason_of(int error)
+{
+	switch (error) {
+	case ECANCELED:
+		return "this node was cut off for too long";
+	case EEXIST:
+		return "the path was created meanwhile";
+	case ENOSPC:
+		return "the old and the new content must both fit; see "
+		       "raftfsctl limits";
+	case EFBIG:
+		return "see raftfsctl limits";
+	case EPERM:
+		return "the name .raftfs is reserved in the root";
+	default:
+		return "";
+	}
+}
+
+static enum job_turn fail(struct message_response *response, int error)
+{
+	job_answer(response, error == ESTALE ? ENOENT : error);
+	job_explain(response, reason_of(error));
+	if (error == E2BIG) {
+		response->error = EFBIG;
+		snprintf(response->reason, sizeof response->reason,
+			 "the old and the new folder may each have %d names; "
+			 "use subfolders for more",
+			 LIMIT_REPLACE_NAMES);
+	}
+	return JOB_ANSWERS;
+}
+
+/* --timeout applies to each operation, not to all of them together. */
+static enum job_turn propose(struct job *job, const struct fs_op *op)
+{
+	job->deadline_ms = kv_now_ms() + job->env->timeout_ms;
+	(void)job_propose(job, op);
+	job->phase = JOB_COPY;
+	return JOB_WAITS;
+}
+
+static enum job_turn take(struct job *job, const struct copy_step *step,
+			  struct message_response *response)
+{
+	struct fs_op op;
+	int rc = copy_take(&job->copy->copy, kv_newest(job->env->kv), step);
+
+	if (rc == -ENOENT || rc == -ESTALE) {
+		job_answer(response, ENOENT);
+		job_explain(response, "the folder above it must exist");
+		return JOB_ANSWERS;
+	}
+	if (rc != 0) {
+		return fail(response, -rc);
+	}
+	CHECK(copy_next(&job->copy->copy, &op));
+	return propose(job, &op);
+}
+
+/* Return false after filling in the refusal. */
+static bool begin(struct job *job, struct message_response *response)
+{
+	struct fs_attr root;
+
+	if (fs_getattr(kv_newest(job->env->kv), FS_ROOT, &root) != 0) {
+		job_answer_path(job, response, -ENOENT);
+	} else if (kv_level(job->env->kv) < FS_LEVEL_HISTORY) {
+		job_answer(response, EOPNOTSUPP);
+		job_explain(response, "the cluster must be at level 4; see "
+				      "raftfsctl level");
+	} else {
+		job->copy = mem_zalloc(sizeof *job->copy);
+	}
+	return job->copy != NULL;
+}
+
+enum job_turn job_apply(struct job *job, struct message_response *response)
+{
+	struct copy_step step;
+
+	job->phase = JOB_COPY;
+	if (job->words == NULL || copy_step_decode(job->words, &step) != 0) {
+		return fail(response, EINVAL);
+	}
+	if (job->copy == NULL && !begin(job, response)) {
+		return JOB_ANSWERS;
+	}
+	step.data = buffer_bytes(&job->data);
+	return take(job, &step, response);
+}
+
+/* Before the commit, an operation with an unknown outcome is invisible, and an
+ * inode can only be missing because the hidden folder was discarded. */
+static enum job_turn refuse(struct job *job, struct message_response *response)
+{
+	const struct copy_step *step = &job->copy->copy.step;
+	int error = job->result.error;
+
+	if (step->kind != COPY_COMMIT) {
+		if (job->status == STATUS_UNKNOWN) {
+			job->status = STATUS_TIMED_OUT;
+		}
+		if ((error == ENOENT || error == ESTALE) && step->linked == 0) {
+			error = ECANCELED;
+		}
+	}
+	return job->status != 0 ? job_refuse(job, response)
+				: fail(response, error);
+}
+
+enum job_turn job_on_copied(struct job *job, struct message_response *response)
+{
+	struct job_copy *j = job->copy;
+	struct fs_op op;
+
+	if (job->status != 0 || job->result.error != 0) {
+		return refuse(job, response);
+	}
+	copy_applied(&j->copy, &job->result.attr);
+	if (j->held == 0) {
+		j->held = j->copy.hidden;
+		kv_hold(job->env->kv, j->held);
+	}
+	if (copy_next(&j->copy, &op)) {
+		return propose(job, &op);
+	}
+	if (!j->copy.is_committed) {
+		job->phase = JOB_COPY_PAUSE;
+	}
+	return job_answer(response, 0);
+}
+
+bool job_wants_request(const struct job *job)
+{
+	return job->phase == JOB_COPY_PAUSE;
+}
+
+void job_take_request(struct job *job, const struct message_request *request)
+{
+	*job->words = *request;
+	job->words->data = bytes_of("", 0);
+	buffer_reset(&job->data);
+	buffer_append_bytes(&job->data, request->data);
+}
+
+static void nobody_waits(void *context, int status, struct bytes result)
+{
+	(void)context;
+	(void)status;
+	(void)result;
+}
+
+static void discard(const struct job_env *env, uint64_t hidden)
+{
+	struct fs_op op = {.kind = FS_OP_DISCARD, .source = hidden};
+	struct buffer encoded = {0};
+
+	fs_op_encode(&op, &encoded);
+	(void)kv_propose(env->kv, buffer_bytes(&encoded),
+			 kv_now_ms() + env->timeout_ms, nobody_waits, NULL);
+	buffer_deinit(&encoded);
+}
+
+void job_free_copy(struct job *job)
+{
+	struct job_copy *j = job->copy;
+
+	if (j->held != 0) {
+		if (!j->copy.is_committed) {
+			discard(job->env, j->held);
+		}
+		kv_release(job->env->kv, j->held);
+	}
+	mem_free(j);
+}

@@ -1,0 +1,116 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# limit: 120
+# long half
+# apply.sh - `raftfsctl apply` makes an exact copy in one step, or changes nothing
+# and leaves nothing. What readers see meanwhile is tested in apply_readers.py.
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+. tests/lib/cluster.sh
+
+describe() { # FOLDER
+	(cd "$1" && find . -printf '%p %y %m %U %G %l\n' | sort &&
+		find . -type f -exec cksum {} + | sort &&
+		find . ! -type l -print0 | sort -z | xargs -0 getfacl -ns)
+}
+is_copy() { diff <(describe "$1") <(describe "$2"); }
+inodes() { echo $(($(stat -f -c '%c - %d' "${MNT[other]}"))); }
+inodes_are() { test "$(inodes)" "$1" "$2"; } # OPERATOR COUNT
+
+is_refused() { # TEXT COMMAND...
+	local said
+	said=$(ctl "$f" "${@:2}" 2>&1) && fail "accepted: ${*:2}"
+	[[ $said == *"$1"* ]] || fail "${*:2} says: $said"
+}
+
+# Starts an apply of $many that pauses after some files, until $relay is removed.
+begin_apply() {
+	local before
+	before=$(inodes)
+	python3 tests/cluster/apply_relay.py "$relay" "${DATA[f]}/control" &
+	cluster_state "pid $! $relay"
+	must wait_for 10 test -S "$relay"
+	"$RAFTFSCTL" --socket "$relay" apply "$many" /app &
+	client=$!
+	must wait_for 10 inodes_are -eq $((before + 10))
+}
+
+command -v setfacl >/dev/null || skip "setfacl is not installed"
+# A stale name would only be noticed if the commit takes less than its timeout.
+[ "$(df --output=avail /dev/shm | tail -n 1)" -lt 1000000 ] ||
+	CLUSTER_BASE=${CLUSTER_BASE:-/dev/shm}
+cluster_begin 3
+NODE_OPTIONS+=" --timeout 30"
+cluster_start
+l=$(the_leader) && f=$(follower "$l") || exit 1
+other=$((6 - l - f)) relay=$CLUSTER_DIR/relay
+app=${MNT[other]}/app varied=$CLUSTER_DIR/varied many=$CLUSTER_DIR/many
+
+must mkdir -p "$varied"/{empty,shared/plain} "$many" "$app"
+must touch "$many"/{1..30} "$varied/shared/two words"
+head -c 2500000 /dev/urandom >"$varied/large"
+echo middle | dd of="$varied/sparse" bs=1M seek=3 status=none
+must truncate -s 6M "$varied/sparse"
+must install -o 12 -g 34 -m 4750 README.md "$varied/program"
+must ln -s /nowhere "$varied/shared/link"
+must chown -h 56:78 "$varied/shared/link"
+must install -d -g 90 -m 2770 "$varied/shared"
+must setfacl -m u:12:r-x,d:u:13:rwx "$varied/shared"
+echo old >"$app/old"
+
+note "what is refused or killed changes nothing and leaves nothing"
+is_refused 'usage: raftfsctl apply' apply "$many"
+is_refused 'No such file' apply "$many/missing" /app
+is_refused 'the folder above it must exist' apply "$many" /no/app
+is_refused 'without the mount point' apply "$many" "$app"
+is_refused 'Not a directory' apply "$many" /app/old
+must mkfifo "$many/fifo"
+is_refused 'fifo: Operation not supported' apply "$many" /app
+must rm "$many/fifo"
+must ctl "$f" limits --bytes 1M
+is_refused 'must both fit' apply "$varied" /app
+must ctl "$f" limits --bytes 1G
+must wait_for 30 inodes_are -eq 3
+begin_apply
+must kill -KILL "$client"
+wait "$client" 2>/dev/null
+must rm "$relay"
+must wait_for 30 inodes_are -eq 3
+if [ -n "${LONG:-}" ]; then
+	begin_apply
+	node_kill9 "$f"
+	must rm "$relay"
+	wait "$client" && fail "apply succeeds without its daemon"
+	must wait_for 40 inodes_are -eq 3
+	node_start "$f"
+fi
+must test "$(ls -A "$app")" = old
+
+note "an apply continues over the death of the leader"
+inode=$(stat -c %i "$app")
+must wait_for 10 ctl "$f" transfer "n$l"
+begin_apply
+node_kill9 "$l"
+must rm "$relay"
+must wait "$client"
+must is_copy "$many" "$app"
+node_start "$l"
+
+note "the copy is exact, and the folder keeps its inode or is made"
+must ctl "$f" apply "$varied" /app
+must is_copy "$varied" "$app"
+must test "$(stat -c %i "$app")" = "$inode"
+must test "$(stat -c %b "$app/sparse")" -le "$(stat -c %b "$varied/sparse")"
+must ctl "$f" apply "${MNT[f]}/app/shared" /made/
+must is_copy "$varied/shared" "${MNT[other]}/made"
+
+note "readers on other nodes"
+must wait_for 10 cluster_is_one
+must within $((60 * SLOW)) python3 tests/cluster/apply_readers.py "$RAFTFSCTL" \
+	"${DATA[f]}" "$CLUSTER_DIR" "${MNT[l]}" "${MNT[other]}"
+
+if [ -n "${LONG:-}" ]; then
+	note "all old content is freed"
+	must wait_for 40 inodes_are -eq "$(find "${MNT[f]}" | wc -l)"
+	must trees_are_equal
+fi

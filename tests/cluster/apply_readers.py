@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Readers never see a part of a `raftfsctl apply`, nor old content after it.
+
+Part of apply.sh. Arguments: RAFTFSCTL DATA SCRATCH MOUNT...
+Each file of version n has n bytes, so stat(2) alone tells the version. The kernel
+answers that from its caches.
+"""
+import multiprocessing
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+RAFTFSCTL, DATA, SCRATCH = sys.argv[1:4]
+FOLDERS = [f"{mount}/live" for mount in sys.argv[4:]]
+VERSIONS = 80 if os.environ.get("LONG") else 15
+
+
+def apply(version, names):
+    with tempfile.TemporaryDirectory(dir=SCRATCH) as folder:
+        Path(folder, "sub").mkdir()
+        for name in ["a", "b", "sub/a", "sub/b", *names]:
+            Path(folder, name).write_text("x" * version)
+        subprocess.run([RAFTFSCTL, "--data", DATA, "apply", folder, "/live"], check=True)
+
+
+def what_is_open_stays_whole(folder):
+    names = [f"{n:0200}" for n in range(200)]  # more than one getdents(2) returns
+    apply(1, names)
+    begun, unread = os.scandir(folder), os.scandir(folder)
+    first = next(begun).name
+    sub = os.open(f"{folder}/sub", os.O_RDONLY)
+    file = os.open(f"{folder}/a", os.O_RDONLY)
+    apply(2, ["new"])
+    assert sorted([first, *(e.name for e in begun)]) == [*names, "a", "b", "sub"]
+    assert sorted(e.name for e in unread) == ["a", "b", "new", "sub"]
+    assert not any(os.path.exists(f"{folder}/{name}") for name in names)
+    assert os.stat(f"{folder}/sub/b").st_size == 2
+    assert os.stat("b", dir_fd=sub).st_size == 1
+    assert os.read(file, 9) == b"x"
+
+
+def read(folder, seen, start):
+    """seen: the newest version that was applied or that any reader has found."""
+    start.wait()
+    while seen.value < VERSIONS:
+        for name in ["a", "b", "sub/a"] * 30:
+            least = seen.value
+            found = os.stat(f"{folder}/{name}").st_size
+            assert found >= least, f"{folder}/{name}: version {found} after {least}"
+            with seen.get_lock():
+                seen.value = max(seen.value, found)
+            os.path.exists(f"{folder}/since{found + 1}")  # is cached as absent
+            os.stat(f"{folder}/since{found}")
+        names = os.listdir(folder)
+        assert f"last{len(names) - 4}" in names, f"{folder}: a mixed listing: {names}"
+
+
+def versions_never_go_back():
+    def publish(version):
+        apply(version, [f"last{version}", *(f"since{n + 1}" for n in range(version))])
+        seen.value = version
+
+    processes = multiprocessing.get_context("fork")
+    seen, start = processes.Value("i"), processes.Barrier(len(FOLDERS) + 1)
+    readers = [processes.Process(target=read, args=(f, seen, start), daemon=True)
+               for f in FOLDERS]
+    publish(1)
+    for reader in readers:
+        reader.start()
+    start.wait()
+    for version in range(2, VERSIONS + 1):
+        publish(version)
+    for reader in readers:
+        reader.join()
+        assert reader.exitcode == 0
+
+
+what_is_open_stays_whole(FOLDERS[0])
+versions_never_go_back()
