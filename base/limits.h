@@ -52,6 +52,21 @@ enum {
 #define LIMIT_INODES_MIN 16
 #define LIMIT_INODES_MAX (16ULL << 20)
 
+/* The history (fs/tree/history.h). These are part of level 4. The first three
+ * are defaults, which `raftfsctl limits` changes up to the next three. */
+enum {
+	LIMIT_HISTORY_DAYS = 30,
+	LIMIT_HISTORY_VERSIONS = 100, /* of one file */
+	LIMIT_HISTORY_INTERVAL_S = 60,
+	LIMIT_HISTORY_DAYS_MAX = 3650,
+	LIMIT_HISTORY_VERSIONS_MAX = 100000,
+	LIMIT_HISTORY_INTERVAL_S_MAX = 86400,
+	LIMIT_HISTORY_FILE_BYTES = 1 << 20, /* length of a file that is kept */
+	LIMIT_HISTORY_MOMENTS = 1 << 23,
+	LIMIT_HISTORY_SQUEEZED_BYTES = 4 << 20, /* while a disk is low */
+	LIMIT_HISTORY_COPY_BYTES = 128 << 20,	/* in LIMIT_APPLY_ENTRIES */
+};
+
 /* The log and the connections between nodes. */
 enum {
 	LIMIT_ENTRY_BYTES = LIMIT_WRITE_BYTES + 16384, /* payload of an entry */

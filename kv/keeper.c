@@ -361,6 +361,40 @@ static bool leads_newest(struct kv *kv)
 	return newest;
 }
 
+/* Tell the machine what the members have last reported of their clocks and
+ * disks. Reports confirm this node's clock only if it has not jumped since
+ * they were made, and none is older than a session. */
+static void survey(struct kv *kv, struct kv_tidy *t)
+{
+	struct node_status *status = mem_alloc(sizeof *status);
+	size_t voters = 0;
+	size_t agreeing = 0;
+
+	node_status(kv->node, status);
+	pthread_mutex_lock(&kv->lock);
+	t->is_disk_low = kv->low;
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct node_member *m = &status->members[i];
+		const struct roster_entry *report =
+			roster_last_report(&kv->roster, m->id);
+		bool agrees = m->id == status->raft.self;
+
+		if (!agrees && report != NULL) {
+			t->is_disk_low = t->is_disk_low || report->low;
+			agrees = report->compared &&
+				 !clocks_far(report->ahead_ms, 0);
+		}
+		voters += m->voter ? 1 : 0;
+		agreeing += m->voter && agrees ? 1 : 0;
+	}
+	t->is_clock_right =
+		clocks_steady_ms(&kv->clocks, kv_now_ms(),
+				 t->now_ns / 1000000) > kv->session_ms &&
+		2 * agreeing > voters;
+	pthread_mutex_unlock(&kv->lock);
+	mem_free(status);
+}
+
 void kv_duties(struct kv *kv)
 {
 	struct live live = {.count = 0};
@@ -397,6 +431,7 @@ void kv_duties(struct kv *kv)
 		node_wake(kv->node);
 	}
 	if (all) {
+		survey(kv, &duty.tidy);
 		kv->machine.tidy(kv->machine.context, &duty.tidy);
 	}
 }

@@ -29,6 +29,8 @@ struct kv_tidy {
 	struct kv_reader *reader; /* newest applied state */
 	uint64_t now_ns;	  /* CLOCK_REALTIME of this node */
 	uint32_t level;		  /* in force */
+	bool is_clock_right; /* a majority of the voters agrees with now_ns */
+	bool is_disk_low;    /* that of some member is nearly full */
 	/* Every node with a live session has applied the log up to here. */
 	uint64_t applied_everywhere;
 	/* Does any node hold this id (kv_hold)? */

@@ -24,9 +24,11 @@ enum job_turn job_show_limits(struct job *job,
 	}
 	buffer_reset(&job->data);
 	if (job->json) {
-		limit_json(&capacity, &usage, &job->data);
+		limit_json(&capacity, &usage, kv_level(job->env->kv),
+			   &job->data);
 	} else {
-		limit_text(&capacity, &usage, &job->data);
+		limit_text(&capacity, &usage, kv_level(job->env->kv),
+			   &job->data);
 	}
 	job_answer(response, 0);
 	response->data = buffer_bytes(&job->data);
@@ -53,11 +55,16 @@ enum job_turn job_limits(struct job *job, struct message_response *response)
 		job_explain(response, buffer_text(&job->data));
 		return JOB_ANSWERS;
 	}
-	if (kv_level(job->env->kv) < fs_op_level(&op)) {
+	if (kv_level(job->env->kv) < fs_capacity_level(&wanted)) {
 		job_answer(response, EOPNOTSUPP);
-		job_explain(response,
-			    "limits cannot be changed before the cluster is at "
-			    "level 3; see raftfsctl level");
+		buffer_printf(&job->data,
+			      "%slimits cannot be changed before the cluster "
+			      "is at level %u; see raftfsctl level",
+			      fs_capacity_level(&wanted) == FS_LEVEL_HISTORY
+				      ? "history "
+				      : "",
+			      fs_capacity_level(&wanted));
+		job_explain(response, buffer_text(&job->data));
 		return JOB_ANSWERS;
 	}
 	fs_capacity_encode(&wanted, &job->data);

@@ -16,6 +16,7 @@ struct limit_option {
 	uint64_t min;
 	uint64_t max;
 	uint64_t *value;
+	bool *is_given;
 };
 
 /* --- Sizes ---------------------------------------------------------------- */
@@ -62,7 +63,7 @@ static uint64_t factor_of(const char *unit, bool is_size)
 	return factor;
 }
 
-/* Read "4096", "500M" or "1.5 GiB". 0: the text is none of these. A double
+/* Read "4096", "500M" or "1.5 GiB". -1: the text is none of these. A double
  * holds every valid limit exactly, and does not wrap around. */
 static double number_of(const char *text, bool is_size)
 {
@@ -70,9 +71,9 @@ static double number_of(const char *text, bool is_size)
 	double number = strtod(text, &end);
 	uint64_t factor = factor_of(end + strspn(end, " "), is_size);
 
-	if (end != text + strspn(text, "0123456789.") ||
-	    (factor == 1 && strchr(text, '.') != NULL)) {
-		return 0;
+	if (end == text || end != text + strspn(text, "0123456789.") ||
+	    factor == 0 || (factor == 1 && strchr(text, '.') != NULL)) {
+		return -1;
 	}
 	return number * (double)factor;
 }
@@ -102,11 +103,17 @@ static int take_value(const struct limit_option *o, const char *text,
 {
 	double number;
 
-	if (text == NULL || *o->value != 0) {
+	if (text == NULL || *o->is_given) {
 		buffer_printf(problem, "option %s %s", o->name,
 			      text == NULL ? "needs a value"
 					   : "was given twice");
 		return -EINVAL;
+	}
+	*o->is_given = true;
+	if (strcmp(o->name, "--history-bytes") == 0 &&
+	    strcmp(text, "auto") == 0) {
+		*o->value = FS_HISTORY_TENTH;
+		return 0;
 	}
 	number = number_of(text, o->is_size);
 	if (number < (double)o->min || number > (double)o->max) {
@@ -119,13 +126,24 @@ static int take_value(const struct limit_option *o, const char *text,
 int limit_parse(const struct message_request *request,
 		struct fs_capacity *wanted, struct buffer *problem)
 {
+	uint64_t *history = wanted->history;
+	bool *sets = wanted->sets_history;
+	bool given[3] = {false};
 	const struct limit_option options[] = {
 		{"--max-file", true, LIMIT_FILE_BYTES_MIN, LIMIT_FILE_BYTES_MAX,
-		 &wanted->file_bytes},
+		 &wanted->file_bytes, &given[0]},
 		{"--bytes", true, LIMIT_TOTAL_BYTES_MIN, LIMIT_TOTAL_BYTES_MAX,
-		 &wanted->bytes},
+		 &wanted->bytes, &given[1]},
 		{"--inodes", false, LIMIT_INODES_MIN, LIMIT_INODES_MAX,
-		 &wanted->inodes},
+		 &wanted->inodes, &given[2]},
+		{"--history-days", false, 0, LIMIT_HISTORY_DAYS_MAX,
+		 &history[FS_HISTORY_DAYS], &sets[FS_HISTORY_DAYS]},
+		{"--history-versions", false, 0, LIMIT_HISTORY_VERSIONS_MAX,
+		 &history[FS_HISTORY_VERSIONS], &sets[FS_HISTORY_VERSIONS]},
+		{"--history-bytes", true, 0, LIMIT_TOTAL_BYTES_MAX,
+		 &history[FS_HISTORY_BYTES], &sets[FS_HISTORY_BYTES]},
+		{"--history-interval", false, 1, LIMIT_HISTORY_INTERVAL_S_MAX,
+		 &history[FS_HISTORY_INTERVAL], &sets[FS_HISTORY_INTERVAL]},
 		{0},
 	};
 	int rc = 0;
@@ -157,8 +175,40 @@ int limit_parse(const struct message_request *request,
 
 /* --- The answer ----------------------------------------------------------- */
 
+static void history_text(const struct fs_capacity *capacity, struct buffer *out)
+{
+	const uint64_t *history = capacity->history;
+
+	buffer_printf(out,
+		      "history-days: %" PRIu64 "\nhistory-versions: %" PRIu64
+		      "\nhistory-bytes: ",
+		      history[FS_HISTORY_DAYS], history[FS_HISTORY_VERSIONS]);
+	print_size(history[FS_HISTORY_BYTES], out);
+	buffer_printf(out, " (");
+	print_size(capacity->history_bytes_used, out);
+	buffer_printf(out, " used)\nhistory-interval: %" PRIu64 " s\n",
+		      history[FS_HISTORY_INTERVAL]);
+}
+
+static void history_json(const struct fs_capacity *capacity, struct buffer *out)
+{
+	const uint64_t *history = capacity->history;
+
+	buffer_printf(out,
+		      ",\n"
+		      "  \"history_days\": %" PRIu64 ",\n"
+		      "  \"history_versions\": %" PRIu64 ",\n"
+		      "  \"history_bytes\": %" PRIu64 ",\n"
+		      "  \"history_bytes_used\": %" PRIu64 ",\n"
+		      "  \"history_interval\": %" PRIu64,
+		      history[FS_HISTORY_DAYS], history[FS_HISTORY_VERSIONS],
+		      history[FS_HISTORY_BYTES], capacity->history_bytes_used,
+		      history[FS_HISTORY_INTERVAL]);
+}
+
 void limit_text(const struct fs_capacity *capacity,
-		const struct fs_usage *usage, struct buffer *out)
+		const struct fs_usage *usage, uint32_t level,
+		struct buffer *out)
 {
 	buffer_printf(out, "max-file: ");
 	print_size(capacity->file_bytes, out);
@@ -168,10 +218,14 @@ void limit_text(const struct fs_capacity *capacity,
 	print_size(usage->bytes_used, out);
 	buffer_printf(out, " used)\ninodes: %" PRIu64 " (%" PRIu64 " used)\n",
 		      capacity->inodes, usage->inodes_used);
+	if (level >= FS_LEVEL_HISTORY) {
+		history_text(capacity, out);
+	}
 }
 
 void limit_json(const struct fs_capacity *capacity,
-		const struct fs_usage *usage, struct buffer *out)
+		const struct fs_usage *usage, uint32_t level,
+		struct buffer *out)
 {
 	buffer_printf(out,
 		      "{\n"
@@ -179,8 +233,11 @@ void limit_json(const struct fs_capacity *capacity,
 		      "  \"bytes\": %" PRIu64 ",\n"
 		      "  \"bytes_used\": %" PRIu64 ",\n"
 		      "  \"inodes\": %" PRIu64 ",\n"
-		      "  \"inodes_used\": %" PRIu64 "\n"
-		      "}\n",
+		      "  \"inodes_used\": %" PRIu64,
 		      capacity->file_bytes, capacity->bytes, usage->bytes_used,
 		      capacity->inodes, usage->inodes_used);
+	if (level >= FS_LEVEL_HISTORY) {
+		history_json(capacity, out);
+	}
+	buffer_printf(out, "\n}\n");
 }

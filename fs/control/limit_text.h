@@ -13,10 +13,12 @@
 MUST_USE int limit_parse(const struct message_request *request,
 			 struct fs_capacity *wanted, struct buffer *problem);
 
-/* Append the limits and how much of them is used. */
+/* Append the limits of this level and how much of them is used. */
 void limit_text(const struct fs_capacity *capacity,
-		const struct fs_usage *usage, struct buffer *out);
+		const struct fs_usage *usage, uint32_t level,
+		struct buffer *out);
 void limit_json(const struct fs_capacity *capacity,
-		const struct fs_usage *usage, struct buffer *out);
+		const struct fs_usage *usage, uint32_t level,
+		struct buffer *out);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "fs/tree/chunk.h"
+#include "fs/tree/history.h"
 #include "fs/tree/key.h"
 
 enum { BLOCKS_A_WRITE = LIMIT_WRITE_BYTES / LIMIT_BLOCK_BYTES + 1 };
@@ -267,8 +268,9 @@ static int write_blocks(struct change *c, struct inode *inode, bool cut,
 	if (rc == 0) {
 		rc = change_charge(c, inode, stored + span_adds(&span));
 	}
-	if (rc == 0 && cut) {
-		rc = content_detach(c, inode, &keys);
+	if (rc == 0) {
+		rc = cut ? content_detach(c, inode, &keys)
+			 : history_share_before_change(c, inode);
 	}
 	if (rc != 0) {
 		return rc;

@@ -10,12 +10,29 @@
 
 #include "kv/batch.h"
 
+/* If one of the first three is 0, no history is kept. */
+enum fs_history_limit {
+	FS_HISTORY_DAYS,
+	FS_HISTORY_VERSIONS, /* of one file */
+	FS_HISTORY_BYTES,
+	FS_HISTORY_INTERVAL, /* in seconds (past.h) */
+	FS_HISTORY_LIMITS,
+};
+/* As FS_HISTORY_BYTES: a tenth of the limit of the tree, whatever that is. */
+#define FS_HISTORY_TENTH UINT64_MAX
+
 struct fs_capacity {
 	uint64_t file_bytes; /* stored in one file */
 	uint64_t bytes;	     /* stored in the whole tree */
 	uint64_t inodes;
+	/* From FS_LEVEL_HISTORY on. Here 0 is a value like any other. */
+	uint64_t history[FS_HISTORY_LIMITS];
+	bool sets_history[FS_HISTORY_LIMITS]; /* in an operation */
+	uint64_t history_bytes_used;	      /* from fs_capacity() */
 };
 
+/* Return the level that a change of these limits needs. */
+uint32_t fs_capacity_level(const struct fs_capacity *capacity);
 void fs_capacity_encode(const struct fs_capacity *capacity, struct buffer *out);
 /* Read the limits in force. Errors as for fs_getattr() of the root. */
 MUST_USE int fs_capacity(struct kv_reader *r, struct fs_capacity *capacity);

@@ -28,7 +28,8 @@ struct change {
 	struct counters counters; /* valid after change_counters() */
 	bool counters_read;
 	bool counters_changed;
-	int failure; /* change_keep_failure() */
+	struct history *history; /* NULL below FS_LEVEL_HISTORY */
+	int failure;		 /* change_keep_failure() */
 };
 
 int64_t change_now(const struct change *c);

@@ -6,6 +6,7 @@
  *   X1 X2 X3  xattr.h: extended attributes
  *   B1 B2 B3  backlink.h: the names of an inode
  *   HF1 HF3   hidden.h: hidden folders
+ *   H1 H2 H3  history_record.h: old versions
  *   T7   An entry and its cookie record agree. The inode that they name exists
  *        and has that type. The size of a directory is the number of its
  *        entries.
@@ -14,7 +15,7 @@
  *   T9   An inode has an orphan record exactly when it has no name.
  *   T10  All numbers are below the next one, and none is both an inode and a
  *        chunk.
- *   T11  A chunk belongs to one file, or is detached.
+ *   T11  A chunk belongs to one file or to the history, or is detached.
  *   T12  The counters are the sums, and the map contains nothing else.
  *
  * (T4, nothing is staged before the last possible refusal, is shown by tests.)
@@ -32,6 +33,7 @@
 #include "fs/tree/counters.h"
 #include "fs/tree/dentry.h"
 #include "fs/tree/hidden.h"
+#include "fs/tree/history.h"
 #include "fs/tree/key.h"
 #include "fs/tree/lock_rules.h"
 #include "fs/tree/record.h"
@@ -255,6 +257,20 @@ static bool on_detached(void *context, struct bytes key, struct bytes value)
 	return true;
 }
 
+static void check_history(struct check *k)
+{
+	struct buffer ids = {0};
+
+	if (k->rc == 0) {
+		k->rc = history_check(k->r, &ids, k->problem);
+	}
+	for (size_t pos = 0; pos < ids.size; pos += sizeof(uint64_t)) {
+		add_chunk(k, 0, 0,
+			  &(struct chunk){.id = get_be64(ids.data + pos)});
+	}
+	buffer_deinit(&ids);
+}
+
 /* --- Names ---------------------------------------------------------------- */
 
 static bool on_entry(void *context, struct bytes key, struct bytes value)
@@ -475,7 +491,7 @@ static void check_inodes(struct check *k)
 
 static bool on_key(void *context, struct bytes key, struct bytes value)
 {
-	static const char prefixes[] = "tuidcebgoflkxmsn";
+	static const char prefixes[] = "tuidcebgoflkxmsnh";
 	struct check *k = context;
 
 	(void)value;
@@ -499,6 +515,7 @@ static void check_all(struct check *k)
 	scan(k, KEY_XATTRS, on_xattrs);
 	scan(k, KEY_CHUNK, on_chunk);
 	scan(k, KEY_DETACHED, on_detached);
+	check_history(k);
 	if (k->chunks.size > 0) {
 		qsort(k->chunks.data, chunk_count(k), sizeof(struct owned),
 		      by_number);

@@ -31,22 +31,33 @@ int dentry_get(struct kv_reader *r, uint64_t dir, struct bytes name,
 	return rc;
 }
 
+static void put_head(uint8_t *value, const struct dentry *entry)
+{
+	put_le32(value, RECORD_VERSION);
+	put_le32(value + 4, entry->type);
+	put_le64(value + 8, entry->ino);
+}
+
+struct bytes dentry_cookie_record(uint8_t value[DENTRY_COOKIE_BYTES_MAX],
+				  struct bytes name, const struct dentry *entry)
+{
+	put_head(value, entry);
+	memcpy(value + COOKIE_HEAD_BYTES, name.data, name.size);
+	return bytes_of(value, COOKIE_HEAD_BYTES + name.size);
+}
+
 void dentry_put(struct kv_batch *b, uint64_t dir, struct bytes name,
 		const struct dentry *entry)
 {
-	uint8_t value[COOKIE_HEAD_BYTES + LIMIT_NAME_BYTES] = {
-		RECORD_VERSION,
-	};
+	uint8_t value[DENTRY_COOKIE_BYTES_MAX];
 	struct key key;
 
-	put_le32(value + 4, entry->type);
-	put_le64(value + 8, entry->ino);
+	put_head(value, entry);
 	put_le64(value + 16, entry->cookie);
 	kv_put(b, key_entry(&key, dir, name),
 	       bytes_of(value, NAME_RECORD_BYTES));
-	memcpy(value + COOKIE_HEAD_BYTES, name.data, name.size);
 	kv_put(b, key_pair(&key, KEY_COOKIE, dir, entry->cookie),
-	       bytes_of(value, COOKIE_HEAD_BYTES + name.size));
+	       dentry_cookie_record(value, name, entry));
 }
 
 void dentry_remove(struct kv_batch *b, uint64_t dir, struct bytes name,

@@ -29,6 +29,12 @@ void dentry_put(struct kv_batch *b, uint64_t dir, struct bytes name,
 void dentry_remove(struct kv_batch *b, uint64_t dir, struct bytes name,
 		   const struct dentry *entry);
 
+enum { DENTRY_COOKIE_BYTES_MAX = 16 + LIMIT_NAME_BYTES };
+/* Encode the record that is found by cookie. The result points into value. */
+struct bytes dentry_cookie_record(uint8_t value[DENTRY_COOKIE_BYTES_MAX],
+				  struct bytes name,
+				  const struct dentry *entry);
+
 /* Decode a record of either kind that a scan found. -EUCLEAN: damaged. */
 MUST_USE int dentry_of_name(struct bytes value, struct dentry *entry);
 MUST_USE int dentry_of_cookie(struct bytes key, struct bytes value,

@@ -5,6 +5,7 @@
 
 #include "fs/tree/block.h"
 #include "fs/tree/chunk.h"
+#include "fs/tree/history.h"
 #include "fs/tree/key.h"
 
 struct range {
@@ -121,6 +122,10 @@ int hole_punch(struct change *c, struct inode *inode, uint64_t from,
 
 	if (!inode->in_blocks) {
 		return punch_inline(c, inode, range);
+	}
+	rc = history_share_before_change(c, inode);
+	if (rc != 0) {
+		return rc;
 	}
 	rc = chunk_find(c->r, inode, from / CHUNK_BYTES, &list);
 	for (size_t i = 0; i < list.count && rc == 0; i++) {

@@ -63,6 +63,16 @@ static void head_read(struct inode *inode, const uint8_t *head)
 	}
 }
 
+int inode_of_head(struct bytes record, struct inode *inode)
+{
+	int rc = record_check(record, HEAD_BYTES);
+
+	if (rc == 0) {
+		head_read(inode, record.data);
+	}
+	return rc;
+}
+
 int inode_get(struct kv_reader *r, uint64_t ino, struct inode *inode)
 {
 	struct key key;

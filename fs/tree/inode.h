@@ -45,6 +45,8 @@ MUST_USE int inode_get(struct kv_reader *r, uint64_t ino, struct inode *inode);
 /* The same for a regular file. -EISDIR, -EINVAL: it is something else. */
 MUST_USE int inode_get_file(struct kv_reader *r, uint64_t ino,
 			    struct inode *inode);
+/* Decode only the header of a record. Nothing needs to be freed. -EUCLEAN. */
+MUST_USE int inode_of_head(struct bytes record, struct inode *inode);
 void inode_put(struct kv_batch *b, struct inode *inode);
 
 /* Return the inline content, lent until its next change. */

@@ -13,6 +13,7 @@
  *   f               counters and limits
  *   l ino           the locks of a file, held and waiting
  *   k               the summary of all locks
+ *   h ...           old versions (history_record.h)
  *   n ino ...       the names of an inode (backlink.c)
  *   t ino           a hidden folder (hidden.h)
  *   u dir           the last cookie before the content of dir was replaced
@@ -53,6 +54,7 @@ enum key_prefix {
 	KEY_BOUNDARY = 'u',
 	KEY_LOCKS = 'l',
 	KEY_LOCK_SUMMARY = 'k',
+	KEY_HISTORY = 'h',
 	KEY_BACKLINK = 'n',
 };
 

@@ -3,6 +3,7 @@
 #include "fs/tree/backlink.h"
 #include "fs/tree/change.h"
 #include "fs/tree/hidden.h"
+#include "fs/tree/history.h"
 #include "fs/tree/orphan.h"
 #include "fs/tree/subject.h"
 
@@ -35,6 +36,8 @@ static int (*const operations[])(struct change *c) = {
 	[FS_OP_STAGE] = op_stage,
 	[FS_OP_REPLACE] = op_replace,
 	[FS_OP_DISCARD] = op_discard,
+	[FS_OP_EXPIRE] = op_expire,
+	[FS_OP_FORGET] = op_forget,
 };
 
 /* From this level on, an unknown operation ends the node. At level 1 it is
@@ -76,7 +79,7 @@ static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 		fs_result_encode(&(struct fs_result){.error = EIO}, result);
 		return 0;
 	}
-	rc = rc == 0 ? operations[op.kind](&c) : -EINVAL;
+	rc = rc == 0 ? history_apply(&c, operations[op.kind]) : -EINVAL;
 	change_keep_failure(&c, rc);
 	if (c.failure != 0) {
 		return record_status(c.failure);
@@ -141,6 +144,8 @@ static bool adds(void *context, struct bytes operation)
 	case FS_OP_RELEASE:
 	case FS_OP_GRANT:
 	case FS_OP_LIMITS:
+	case FS_OP_EXPIRE:
+	case FS_OP_FORGET:
 	case FS_OP_PUNCH:
 	case FS_OP_REPLACE:
 	case FS_OP_DISCARD:
@@ -200,6 +205,7 @@ static void tidy(void *context, const struct kv_tidy *t)
 	hidden_tidy(t);
 	op_lock_tidy(t);
 	backlink_tidy(t);
+	history_expiry_tidy(t);
 }
 
 static_assert(sizeof(void *) == sizeof(uint64_t), "birth() packs two ids");

@@ -55,6 +55,8 @@ static const struct {
 	[FS_OP_STAGE] = {0, 0, FS_LEVEL_HISTORY},
 	[FS_OP_REPLACE] = {0, FS_MERGE | FS_RIGHTS, FS_LEVEL_HISTORY},
 	[FS_OP_DISCARD] = {0, 0, FS_LEVEL_HISTORY},
+	[FS_OP_EXPIRE] = {0, 0, FS_LEVEL_HISTORY},
+	[FS_OP_FORGET] = {HAS_INOS, 0, FS_LEVEL_HISTORY},
 };
 
 static_assert(sizeof(((FsOp *)0)->inos) / sizeof(uint64_t) == FS_PURGE_MAX,

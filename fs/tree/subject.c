@@ -118,6 +118,8 @@ struct kv_subjects fs_subjects_of_op(const struct fs_op *op)
 	case FS_OP_RELEASE:
 	case FS_OP_GRANT:
 	case FS_OP_LIMITS:
+	case FS_OP_EXPIRE:
+	case FS_OP_FORGET:
 	case FS_OP_BACKFILL:
 		break;
 	}

@@ -84,6 +84,13 @@ enum fs_op_kind {
 	FS_OP_STAGE,   /* make a hidden folder with mode, uid and gid */
 	FS_OP_REPLACE, /* exchange the entries of dir and of the hidden source */
 	FS_OP_DISCARD, /* the hidden source, whose target is dir */
+	/* Drop a bounded part of what the history has beyond its limits, or
+	 * before moment `offset` (past.h). mode is 1 if a disk is nearly full. */
+	FS_OP_EXPIRE,
+	/* Drop the versions of the files in inos, a bounded number at a time.
+	 * The result has that number as `written`, and that of the inos that
+	 * are done as `offset`. */
+	FS_OP_FORGET,
 };
 
 enum fs_op_flags {

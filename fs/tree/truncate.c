@@ -7,6 +7,7 @@
 
 #include "fs/tree/block.h"
 #include "fs/tree/chunk.h"
+#include "fs/tree/history.h"
 #include "fs/tree/key.h"
 
 /* Return how many blocks the file can have in chunk n, according to its
@@ -48,8 +49,11 @@ int content_detach(struct change *c, struct inode *inode, uint64_t *keys)
 	uint64_t freed = 0;
 
 	if (inode->in_blocks) {
-		int rc = detach_from(c, inode, 0, &freed, keys);
+		int rc = history_share_before_detach(c, inode);
 
+		if (rc == 0) {
+			rc = detach_from(c, inode, 0, &freed, keys);
+		}
 		if (rc != 0) {
 			return rc;
 		}
@@ -155,8 +159,11 @@ static int cut_blocks(struct change *c, struct inode *inode, uint64_t size)
 	uint64_t n = (size - 1) / CHUNK_BYTES;
 	uint64_t freed = 0;
 	uint64_t keys = 0;
-	int rc = cut_chunk(c, inode, n, size, &freed);
+	int rc = history_share_before_change(c, inode);
 
+	if (rc == 0) {
+		rc = cut_chunk(c, inode, n, size, &freed);
+	}
 	if (rc == 0) {
 		rc = detach_from(c, inode, n + 1, &freed, &keys);
 	}

@@ -27,7 +27,10 @@ static int set(struct treekit *k, uint64_t file, uint64_t bytes,
 	struct buffer data = {0};
 	int error;
 
-	fs_capacity_encode(&(struct fs_capacity){file, bytes, inodes}, &data);
+	fs_capacity_encode(&(struct fs_capacity){.file_bytes = file,
+						 .bytes = bytes,
+						 .inodes = inodes},
+			   &data);
 	op.data = buffer_bytes(&data);
 	error = treekit_apply(k, &op);
 	buffer_deinit(&data);

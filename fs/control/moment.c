@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/control/moment.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/mem.h"
+
+static const char digits[] = "0123456789";
+
+void moment_format(int64_t time_s, char text[MOMENT_TEXT_BYTES])
+{
+	time_t seconds = time_s;
+	struct tm tm = {0};
+
+	gmtime_r(&seconds, &tm);
+	(void)strftime(text, MOMENT_TEXT_BYTES, "%Y-%m-%dT%H:%M:%SZ", &tm);
+}
+
+static bool parse_age(const char *text, int64_t now_s, int64_t *time_s)
+{
+	enum { DIGITS_MAX = 9 };
+	static const char units[] = "smhdw";
+	static const int64_t seconds[] = {1, 60, 3600, 86400, 604800};
+	size_t count = strspn(text, digits);
+	const char *unit = strchr(units, text[count]);
+
+	if (count == 0 || count > DIGITS_MAX || unit == NULL ||
+	    strlen(text) != count + 1) {
+		return false;
+	}
+	*time_s = now_s - strtoll(text, NULL, 10) * seconds[unit - units];
+	return true;
+}
+
+static bool parse_date(const char *text, const char *format, int64_t *time_s)
+{
+	struct tm tm = {.tm_isdst = -1};
+	const char *zone = strptime(text, format, &tm);
+	const char *end = zone && *zone ? strptime(zone, "%z", &tm) : zone;
+	long offset_s = tm.tm_gmtoff;
+	int day = tm.tm_mday;
+
+	if (end == NULL || *end != '\0') {
+		return false;
+	}
+	*time_s = *zone != '\0' ? timegm(&tm) - offset_s : mktime(&tm);
+	return tm.tm_mday == day; /* not the 30th of February */
+}
+
+bool moment_parse_time(const char *text, int64_t now_s, int64_t *time_s)
+{
+	static const char *const formats[] = {"%FT%T", "%F %T", "%FT%R",
+					      "%F %R", "%F"};
+
+	for (size_t i = 0; i < COUNT_OF(formats); i++) {
+		if (parse_date(text, formats[i], time_s)) {
+			return true;
+		}
+	}
+	return parse_age(strcmp(text, "yesterday") == 0 ? "1d" : text, now_s,
+			 time_s);
+}
+
+/* A time in the future is mostly one in the wrong zone. A few seconds are
+ * allowed, because the leader's clock stamps the changes. */
+int moment_open(struct kv_reader *r, const char *text, struct fs_past *past)
+{
+	int64_t now_s = time(NULL);
+	uint64_t moment;
+	int64_t time_s;
+	int rc;
+
+	if (text[0] != '\0' && text[strspn(text, digits)] == '\0') {
+		return fs_past_init(past, r, strtoull(text, NULL, 10));
+	}
+	if (!moment_parse_time(text, now_s, &time_s)) {
+		return -EINVAL;
+	}
+	if (time_s > now_s + LIMIT_STAMP_SKEW_MS / 1000) {
+		return -ERANGE;
+	}
+	rc = fs_moment_at(r, time_s, &moment);
+	return rc != 0 ? rc : fs_past_init(past, r, moment);
+}
+
+static void explain_range(struct kv_reader *r, struct buffer *problem)
+{
+	char since[MOMENT_TEXT_BYTES];
+	struct fs_moments moments;
+	int64_t since_s;
+
+	if (fs_moments(r, &moments) != 0 ||
+	    fs_moment_time(r, moments.oldest, &since_s) != 0) {
+		buffer_printf(problem, "the history is empty or turned off; "
+				       "see raftfsctl limits");
+		return;
+	}
+	moment_format(since_s, since);
+	buffer_printf(problem,
+		      "the history reaches from %s (version %" PRIu64
+		      ") to now (version %" PRIu64 ")",
+		      since, moments.oldest, moments.present);
+}
+
+int moment_open_path(struct kv_reader *r, char *path, struct fs_past *past,
+		     struct buffer *problem)
+{
+	char *at = strrchr(path, '@');
+	int rc = at != NULL ? moment_open(r, at + 1, past) : -EINVAL;
+
+	if (rc == 0) {
+		*at = '\0';
+	} else if (rc == -ERANGE) {
+		explain_range(r, problem);
+	} else if (rc == -EINVAL) {
+		buffer_printf(problem,
+			      "expected PATH@VERSION or PATH@TIME, such as "
+			      "/f@17, /f@2h or /f@2026-03-01T14:05");
+	}
+	return rc;
+}

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/tree/past_files.h"
+
+#include <search.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "fs/tree/change.h"
+#include "fs/tree/history_record.h"
+
+/* A set of inodes, in the order in which they were found. */
+struct found {
+	struct buffer entries; /* struct dentry */
+	void *seen;	       /* tsearch(3); the keys are the numbers */
+	int rc;
+};
+
+static int by_number(const void *a, const void *b)
+{
+	return ((uintptr_t)a > (uintptr_t)b) - ((uintptr_t)a < (uintptr_t)b);
+}
+
+static void leave(void *number)
+{
+	(void)number;
+}
+
+static void found_deinit(struct found *f)
+{
+	tdestroy(f->seen, leave);
+	buffer_deinit(&f->entries);
+}
+
+static void add(struct found *f, const struct dentry *entry)
+{
+	const void *number = (const void *)(uintptr_t)entry->ino;
+
+	if (tfind(number, &f->seen, by_number) == NULL) {
+		const void *node = tsearch(number, &f->seen, by_number);
+
+		CHECK(node != NULL);
+		buffer_append(&f->entries, entry, sizeof *entry);
+	}
+}
+
+static bool get(const struct found *f, size_t i, struct dentry *entry)
+{
+	if (f->rc != 0 || i >= f->entries.size / sizeof *entry) {
+		return false;
+	}
+	memcpy(entry, f->entries.data + i * sizeof *entry, sizeof *entry);
+	return true;
+}
+
+/* The record is that of a name or of its version. */
+static bool on_name(void *context, struct bytes key, struct bytes value)
+{
+	struct found *f = context;
+	struct buffer body = {0};
+	struct version version;
+	struct dentry entry;
+
+	if (key.data[0] == KEY_HISTORY) {
+		f->rc = history_record_decode(value, &version, sizeof version,
+					      &body);
+		value = buffer_bytes(&body);
+	}
+	if (f->rc == 0 && value.size > 0) {
+		f->rc = dentry_of_name(value, &entry);
+		if (f->rc == 0) {
+			add(f, &entry);
+		}
+	}
+	buffer_deinit(&body);
+	return f->rc == 0;
+}
+
+static void scan(struct kv_reader *r, struct bytes prefix, struct found *f)
+{
+	int rc = f->rc == 0 ? kv_scan(r, prefix, prefix, on_name, f) : 0;
+
+	f->rc = rc != 0 ? record_error(rc) : f->rc;
+}
+
+static void add_named(struct kv_reader *r, uint64_t dir, struct bytes name,
+		      struct found *f)
+{
+	struct history_key versions;
+	struct dentry entry;
+	struct key key;
+	int rc = dentry_get(r, dir, name, &entry);
+
+	if (rc == 0) {
+		add(f, &entry);
+	}
+	f->rc = rc == -ENOENT ? 0 : rc;
+	history_key_version(&versions, key_entry(&key, dir, name), 0);
+	scan(r, bytes_of(versions.data, versions.size - sizeof(uint64_t)), f);
+}
+
+static void add_children(struct kv_reader *r, uint64_t dir, struct found *f)
+{
+	struct history_key versions;
+	struct key key;
+	struct bytes names = key_number(&key, KEY_ENTRY, dir);
+
+	scan(r, names, f);
+	history_key_version(&versions, names, 0);
+	scan(r, bytes_of(versions.data, HISTORY_TABLE_BYTES + names.size), f);
+}
+
+/* Replace the set by what the name has meant in its directories. */
+static void descend(struct kv_reader *r, struct bytes name, struct found *f)
+{
+	struct found next = {0};
+	struct dentry dir;
+
+	if (name_is_dots(name) || name.size > LIMIT_NAME_BYTES) {
+		next.rc = name_is_dots(name) ? -EINVAL : -ENAMETOOLONG;
+	}
+	for (size_t i = 0; next.rc == 0 && get(f, i, &dir); i++) {
+		add_named(r, dir.ino, name, &next);
+	}
+	if (next.rc == 0 && next.entries.size == 0) {
+		next.rc = -ENOENT;
+	}
+	found_deinit(f);
+	*f = next;
+}
+
+int fs_past_files(struct kv_reader *r, const char *path, struct buffer *inos)
+{
+	struct dentry entry = {.ino = FS_ROOT, .type = S_IFDIR};
+	struct found f = {0};
+
+	add(&f, &entry);
+	for (path += strspn(path, "/"); f.rc == 0 && *path != '\0';
+	     path += strspn(path, "/")) {
+		struct bytes name = bytes_of(path, strcspn(path, "/"));
+
+		descend(r, name, &f);
+		path += name.size;
+	}
+	for (size_t i = 0; get(&f, i, &entry); i++) {
+		struct chain chain = {0};
+		struct key key;
+
+		if (S_ISDIR(entry.type)) {
+			add_children(r, entry.ino, &f);
+		} else {
+			f.rc = history_chain_get(
+				r, key_number(&key, KEY_INODE, entry.ino),
+				&chain);
+		}
+		if (chain.count > 0) {
+			buffer_append(inos, &entry.ino, sizeof entry.ino);
+		}
+	}
+	found_deinit(&f);
+	return f.rc;
+}
