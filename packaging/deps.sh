@@ -25,7 +25,8 @@ declare -A sets=(
 	[test]="libcmocka-dev clang clang-format clang-tidy $runtime
 		shellcheck git patch vim ed rsync sqlite3 xxd file acl attr man-db
 		python3 iproute2 util-linux debootstrap iptables tmux"
-	[long]='certbot logrotate php-cli rrdtool sudo lintian systemd-container'
+	[long]='prometheus prometheus-node-exporter
+		certbot logrotate php-cli rrdtool sudo lintian systemd-container'
 )
 # Docker may be installed from another source, and Debian's packages
 # would conflict with it.
@@ -78,6 +79,15 @@ apt() {
 	"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get --quiet \
 		-o DPkg::Lock::Timeout=120 -o Dpkg::Use-Pty=0 "$@"
 }
+
+# The tests need only the programs of these packages. Their services would listen
+# on all addresses, so they are masked before they are installed.
+for package in prometheus prometheus-node-exporter; do
+	if [[ " ${missing[*]} " == *" $package "* ]] && command -v systemctl >/dev/null; then
+		echo "deps.sh: masking $package.service; systemctl unmask undoes that"
+		"${as_root[@]}" systemctl mask "$package.service" || exit 1
+	fi
+done
 
 echo "deps.sh: installing ${missing[*]}"
 apt update || echo "deps.sh: no fresh package lists; trying the old ones" >&2

@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: Apache-2.0
+# Alert rules for Prometheus. docs/monitoring.md says how to use them.
+groups:
+  - name: raftfs
+    rules:
+      - alert: RaftfsNoLeader
+        expr: raftfs_has_leader == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            raftfs on {{ $labels.instance }}
+            has no quorum, so its writes fail.
+          description: Run raftfsctl health there.
+      - alert: RaftfsQuorumAtRisk
+        expr: |
+          raftfs_voters_available == floor(raftfs_voters / 2) + 1
+          and raftfs_voters_available < raftfs_voters
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            raftfs on {{ $labels.instance }}
+            loses its quorum if one more voter fails.
+          description: Bring the missing voters back, and stop no other.
+      - alert: RaftfsMemberDown
+        expr: raftfs_member_connected == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            raftfs on {{ $labels.instance }}
+            gets no answer from {{ $labels.member }}.
+          description: Start that member, or replace it with raftfsctl member replace.
+      - alert: RaftfsLeaderUnstable
+        expr: increase(raftfs_leader_changes_total[15m]) >= 4
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            raftfs on {{ $labels.instance }}
+            has seen four new leaders in 15 minutes.
+          description: Look at the network, and at the load and the disks of the voters.
+      - alert: RaftfsDiskSlow
+        expr: histogram_quantile(0.99, rate(raftfs_log_sync_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            raftfs on {{ $labels.instance }}
+            needs over 0.5 s for more than 1 % of its syncs.
+          description: Look at its data disk, and at what else uses it.
+      - alert: RaftfsNearlyFull
+        expr: |
+          raftfs_tree_bytes / raftfs_tree_limit_bytes > 0.95
+          or raftfs_tree_inodes / raftfs_tree_limit_inodes > 0.95
+          or 1 - raftfs_disk_free_bytes / raftfs_disk_size_bytes > 0.95
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            raftfs on {{ $labels.instance }}
+            has used over 95 % of its tree or its data disk.
+          description: Remove files, raise raftfsctl limits, or make room on the disk.
+      - alert: RaftfsBehind
+        expr: |
+          (raftfs_member_lag_entries > 1000
+            and delta(raftfs_member_lag_entries[5m]) > 0
+            and raftfs_member_connected == 1)
+          or raftfs_health{check=~"lag|repair"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            raftfs on {{ $labels.instance }}
+            reports a lag or a repair that does not end.
+          description: Run raftfsctl top on the leader to see which member is behind.
+      - alert: RaftfsUnhealthy
+        expr: |
+          raftfs_health == 1
+          or (last_over_time(raftfs_has_leader[1d]) unless raftfs_has_leader)
+          or absent(raftfs_has_leader)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            raftfs on {{ $labels.instance }}
+            {{ with $labels.check }}fails the check {{ . }}{{ else }}has no metrics{{ end }}.
+          description: Run raftfsctl health there, and see that node_exporter can read the file.

@@ -1,0 +1,20 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# sourced, after cluster.sh - reads metrics, and what programs show on a terminal.
+
+metric() { # N SERIES: its value; the name is without "raftfs_"
+	ctl "$1" metrics | awk -v series="raftfs_$2" '$1 == series { print $2 }'
+}
+metric_is() { test "$(metric "$1" "$2")" "$3" "$4"; } # N SERIES OPERATOR VALUE
+await_metric() {
+	wait_for 20 metric_is "$@" || fail "n$1: $2 is $(metric "$1" "$2"), not $3 $4"
+}
+
+# Runs the command and returns its exit code. shows() then searches its output.
+on_terminal() { # COMMAND...
+	TERM=xterm NO_COLOR='' SHELL=$BASH within $((60 * SLOW)) \
+		script -qec "${*@Q}" /dev/null </dev/null >"$CLUSTER_DIR/shown"
+}
+has_shown() { grep -qE -- "$1" "$CLUSTER_DIR/shown"; } # PATTERN
+shows() { has_shown "$1" || fail "no $1 in: $(cat -v "$CLUSTER_DIR/shown")"; }
+lacks() { ! has_shown "$1" || fail "$1 in: $(cat -v "$CLUSTER_DIR/shown")"; }
