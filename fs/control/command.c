@@ -55,18 +55,40 @@ const struct command command_table[COMMAND_COUNT] = {
 				   "local folder, in one step",
 			   .path = true,
 			   .patience_s = SLOW_S},
+	[COMMAND_HISTORY] =
+		{.name = "history",
+		 .usage = "[--json] PATH",
+		 .help = "list the versions of a file, also of a deleted one",
+		 .path = true,
+		 .json = true,
+		 .patience_s = SLOW_S},
+	[COMMAND_SHOW] = {.name = "show",
+			  .usage = "PATH@VERSION | PATH@TIME",
+			  .help = "write an old version of a file to stdout",
+			  .path = true,
+			  .patience_s = SLOW_S},
+	[COMMAND_FORGET] = {.name = "forget",
+			    .usage = "PATH",
+			    .help = "drop the old versions of a file, or of "
+				    "all files below a folder",
+			    .path = true,
+			    .patience_s = SLOW_S},
 	[COMMAND_LOCKS] = {.name = "locks",
 			   .usage = "[--json]",
 			   .help = "show who holds file locks and who waits",
 			   .json = true,
 			   .patience_s = SLOW_S},
-	[COMMAND_LIMITS] = {.name = "limits",
-			    .usage = "[--max-file SIZE] [--bytes SIZE] "
-				     "[--inodes N] [--json]",
-			    .help = "show or change how much the tree may hold",
-			    .words = true,
-			    .json = true,
-			    .patience_s = SLOW_S},
+	[COMMAND_LIMITS] =
+		{.name = "limits",
+		 .usage = "[--max-file SIZE] [--bytes SIZE] "
+			  "[--inodes N] [--json]\n"
+			  "         [--history-days N] [--history-versions N]\n"
+			  "         [--history-bytes SIZE] [--history-interval "
+			  "SECONDS]",
+		 .help = "show or change how much the tree may hold",
+		 .words = true,
+		 .json = true,
+		 .patience_s = SLOW_S},
 	[COMMAND_MEMBER] = {.name = "member",
 			    .usage = "[list] | add ID HOST:PORT [--learner] | "
 				     "promote ID | remove ID |\n"

@@ -132,6 +132,9 @@ static const struct {
 	[COMMAND_LS] = {job_ls, true},
 	[COMMAND_RM] = {job_rm, true},
 	[COMMAND_APPLY] = {job_apply, true},
+	[COMMAND_HISTORY] = {job_history, true},
+	[COMMAND_SHOW] = {job_show, true},
+	[COMMAND_FORGET] = {job_forget, true},
 	[COMMAND_LOCKS] = {job_locks, true},
 	[COMMAND_LIMITS] = {job_limits, true},
 	[COMMAND_MEMBER] = {job_members, false},
@@ -178,9 +181,12 @@ static enum job_turn begin(struct job *job, struct message_response *response)
 	}
 	job->deadline_ms = kv_now_ms() + job->env->timeout_ms;
 	job->phase = JOB_BARRIER;
-	/* A backup should be fresh, but without a quorum it is made anyway. */
+	/* A backup should be fresh, but without a quorum it is made anyway.
+	 * forget must find all versions, also with --reads local. */
 	job->number = kv_barrier(job->env->kv,
-				 command_id(job->command) == COMMAND_SNAPSHOT
+				 command_id(job->command) == COMMAND_SNAPSHOT ||
+						 command_id(job->command) ==
+							 COMMAND_FORGET
 					 ? KV_READS_FRESH
 					 : job->env->reads,
 				 on_ready, job);
@@ -211,6 +217,8 @@ enum job_turn job_step(struct job *job, struct message_response *response)
 		return job_on_copied(job, response);
 	case JOB_COPY_PAUSE:
 		return job_apply(job, response);
+	case JOB_VERSIONS:
+		return job_next_versions(job, response);
 	case JOB_LOCKS:
 		return job_next_locks(job, response);
 	case JOB_MEMBERS:

@@ -12,6 +12,7 @@
 #define FS_CONTROL_JOB_INTERNAL_H
 
 #include "fs/control/job.h"
+#include "fs/tree/past.h"
 #include "fs/tree/paths.h"
 #include "fs/tree/tree.h"
 
@@ -20,6 +21,7 @@ enum job_phase {
 	JOB_BARRIER,
 	JOB_CHANGE,
 	JOB_STREAM,
+	JOB_VERSIONS,
 	JOB_LOCKS,
 	JOB_COPY,
 	JOB_COPY_PAUSE,
@@ -52,6 +54,7 @@ struct job {
 
 	/* STREAM: the content of a file, or the names in a directory. */
 	struct kv_view *view;
+	struct fs_past past; /* read instead of view, if it is initialized */
 	struct fs_attr attr;
 	uint64_t at;  /* offset, or the cookie of the last name */
 	uint64_t end; /* highest cookie of the listing */
@@ -110,6 +113,16 @@ enum job_turn job_show_limits(struct job *job,
 enum job_turn job_apply(struct job *job, struct message_response *response);
 enum job_turn job_on_copied(struct job *job, struct message_response *response);
 void job_free_copy(struct job *job);
+
+/* --- job_history.c: after a barrier --------------------------------------- */
+
+enum job_turn job_history(struct job *job, struct message_response *response);
+enum job_turn job_next_versions(struct job *job,
+				struct message_response *response);
+enum job_turn job_show(struct job *job, struct message_response *response);
+enum job_turn job_forget(struct job *job, struct message_response *response);
+enum job_turn job_forget_more(struct job *job,
+			      struct message_response *response);
 
 /* --- job_cluster.c: the node and its cluster ------------------------------ */
 

@@ -139,6 +139,10 @@ enum job_turn job_on_changed(struct job *job, struct message_response *response)
 	    command_id(job->command) == COMMAND_LIMITS) {
 		return job_show_limits(job, response);
 	}
+	if (job->result.error == 0 &&
+	    command_id(job->command) == COMMAND_FORGET) {
+		return job_forget_more(job, response);
+	}
 	/* ESTALE: the directory was removed in the meantime. To the user, the
 	 * path does not exist. */
 	return job_answer(response, job->result.error == ESTALE
@@ -199,7 +203,8 @@ static bool add_name(void *context, const struct fs_dirent *entry)
 /* Fill job->data with the next part. *more: another one follows. */
 static int fill_chunk(struct job *job, bool *more)
 {
-	struct kv_reader *r = &job->view->reader;
+	struct kv_reader *r = job->past.present != NULL ? &job->past.reader
+							: &job->view->reader;
 	int rc;
 
 	buffer_reset(&job->data);

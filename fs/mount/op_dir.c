@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "fs/mount/caching.h"
 #include "fs/mount/gate.h"
+#include "fs/mount/history_folder.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
 
@@ -61,6 +62,10 @@ void on_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	struct mount *m = mount_of(req);
 	struct request *r;
 
+	if (history_folder_owns(ino)) {
+		history_folder_open(req, ino, fi);
+		return;
+	}
 	if (status_files_owns(ino)) {
 		status_files_opendir(req, ino, fi);
 		return;
@@ -221,6 +226,10 @@ static void list(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	struct mount *m = mount_of(req);
 	struct request *r;
 
+	if (history_folder_owns(ino)) {
+		history_folder_readdir(req, ino, size, offset, is_plus);
+		return;
+	}
 	if (status_files_owns(ino)) {
 		status_files_readdir(req, size, offset, is_plus);
 		return;

@@ -11,6 +11,7 @@
 #include <fcntl.h>
 
 #include "fs/mount/gate.h"
+#include "fs/mount/history_folder.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
 
@@ -68,6 +69,10 @@ void on_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct request *r;
 
+	if (history_folder_owns(ino)) {
+		history_folder_open(req, ino, fi);
+		return;
+	}
 	if (status_files_owns(ino)) {
 		status_files_open(req, ino, fi);
 		return;
@@ -236,6 +241,10 @@ void on_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	struct mount *m = mount_of(req);
 	struct handle *handle = handles_get(&m->handles, fi->fh);
 
+	if (history_folder_owns(ino)) {
+		fuse_reply_err(req, 0);
+		return;
+	}
 	if (status_files_owns(ino)) {
 		status_files_release(req, fi);
 		return;

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "fs/mount/caching.h"
 #include "fs/mount/caller.h"
+#include "fs/mount/history_folder.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
 #include "fs/tree/subject.h"
@@ -173,6 +174,10 @@ void on_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 	size_t size = strlen(name);
 	struct request *r;
 
+	if (history_folder_claims(dir, name)) {
+		history_folder_lookup(req, dir, name);
+		return;
+	}
 	if (status_files_claims(dir, name)) {
 		status_files_lookup(req, dir, name);
 		return;
@@ -267,6 +272,10 @@ void on_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	struct mount *m = mount_of(req);
 	struct request *r;
 
+	if (history_folder_owns(ino)) {
+		history_folder_getattr(req, ino);
+		return;
+	}
 	if (status_files_owns(ino)) {
 		status_files_getattr(req, ino);
 		return;
@@ -295,6 +304,10 @@ void on_readlink(fuse_req_t req, fuse_ino_t ino)
 	struct request *r;
 	int error;
 
+	if (history_folder_owns(ino)) {
+		history_folder_readlink(req, ino);
+		return;
+	}
 	if (status_files_owns(ino)) {
 		fuse_reply_err(req, EINVAL);
 		return;
@@ -393,6 +406,10 @@ void on_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	struct mount *m = mount_of(req);
 	struct request *r;
 
+	if (history_folder_owns(ino)) {
+		history_folder_read(req, ino, size, offset);
+		return;
+	}
 	if (status_files_owns(ino)) {
 		status_files_read(req, size, offset, fi);
 		return;

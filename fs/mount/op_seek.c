@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "fs/mount/history_folder.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
 
@@ -78,6 +79,12 @@ void on_lseek(fuse_req_t req, fuse_ino_t ino, off_t offset, int whence,
 
 	if (!wants_data && whence != SEEK_HOLE) {
 		fuse_reply_err(req, EINVAL);
+		return;
+	}
+	if (history_folder_owns(ino)) {
+		history_folder_seek(req, ino,
+				    wants_data ? FS_SEEK_DATA : FS_SEEK_HOLE,
+				    (uint64_t)offset);
 		return;
 	}
 	if (status_files_owns(ino)) {

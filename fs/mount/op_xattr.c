@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "fs/mount/gate.h"
+#include "fs/mount/history_folder.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
 
@@ -77,6 +78,40 @@ static void reply(struct request *r, int error, const struct buffer *answer)
 	}
 }
 
+/* Copy the names in r->text that the caller may see. */
+static void keep_visible(const struct request *r, struct buffer *visible)
+{
+	static const char hidden[] = "trusted.";
+	bool is_root = fuse_req_ctx(r->req)->uid == 0;
+
+	for (size_t pos = 0; pos < r->text.size;) {
+		const char *name = (const char *)r->text.data + pos;
+		size_t size = strlen(name) + 1;
+
+		if (is_root || strncmp(name, hidden, strlen(hidden)) != 0) {
+			buffer_append(visible, name, size);
+		}
+		pos += size;
+	}
+}
+
+/* name is NULL for the list. */
+static void reply_from_history(fuse_req_t req, uint64_t node, const char *name,
+			       size_t size)
+{
+	struct request *r = request_new(req);
+	struct buffer answer = {0};
+	int error = -history_folder_xattr(req, node, name,
+					  name != NULL ? &answer : &r->text);
+
+	r->size = size;
+	if (name == NULL) {
+		keep_visible(r, &answer);
+	}
+	reply(r, error, &answer);
+	buffer_deinit(&answer);
+}
+
 static void get_ready(struct request *r, int error, bool fell_back)
 {
 	struct buffer value = {0};
@@ -113,6 +148,10 @@ void on_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 			    : refusal(m, ino, name);
 	struct request *r;
 
+	if (history_folder_owns(ino)) {
+		reply_from_history(req, ino, name, size);
+		return;
+	}
 	if (error != 0) {
 		fuse_reply_err(req, error);
 		return;
@@ -125,23 +164,6 @@ void on_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 		ops_await_inode(r, get_ready);
 	} else {
 		request_barrier(r, m->config.reads, get_ready);
-	}
-}
-
-/* Copy the names in r->text that the caller may see. */
-static void keep_visible(const struct request *r, struct buffer *visible)
-{
-	static const char hidden[] = "trusted.";
-	bool is_root = fuse_req_ctx(r->req)->uid == 0;
-
-	for (size_t pos = 0; pos < r->text.size;) {
-		const char *name = (const char *)r->text.data + pos;
-		size_t size = strlen(name) + 1;
-
-		if (is_root || strncmp(name, hidden, strlen(hidden)) != 0) {
-			buffer_append(visible, name, size);
-		}
-		pos += size;
 	}
 }
 
@@ -167,6 +189,10 @@ void on_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 	struct mount *m = mount_of(req);
 	struct request *r;
 
+	if (history_folder_owns(ino)) {
+		reply_from_history(req, ino, NULL, size);
+		return;
+	}
 	if (!may_support_xattrs(m, ino)) {
 		fuse_reply_err(req, EOPNOTSUPP);
 		return;

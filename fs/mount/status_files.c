@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "fs/control/control.h"
+#include "fs/mount/history_folder.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/request.h"
 
@@ -53,14 +54,14 @@ static struct text *make_text(fuse_req_t req, uint64_t node)
 	return texts_add(texts_of(req), node, &content);
 }
 
-static struct fs_attr folder_attr(const struct mount *m)
+struct fs_attr status_files_folder_attr(const struct mount *m)
 {
 	struct fs_attr attr = {
 		.ino = VIRT_DIR,
 		.mode = S_IFDIR | 0555,
 		.uid = geteuid(),
 		.gid = getegid(),
-		.nlink = 2,
+		.nlink = 3,
 		.atime_ns = m->start_ns,
 		.mtime_ns = m->start_ns,
 		.ctime_ns = m->start_ns,
@@ -103,7 +104,7 @@ static void lookup_file(fuse_req_t req, size_t file)
 void status_files_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 {
 	struct fuse_entry_param e = {.ino = VIRT_DIR};
-	struct fs_attr attr = folder_attr(mount_of(req));
+	struct fs_attr attr = status_files_folder_attr(mount_of(req));
 	const struct control_file *files;
 	size_t count;
 	size_t i;
@@ -125,7 +126,7 @@ void status_files_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 
 void status_files_getattr(fuse_req_t req, fuse_ino_t ino)
 {
-	struct fs_attr attr = folder_attr(mount_of(req));
+	struct fs_attr attr = status_files_folder_attr(mount_of(req));
 	struct stat st;
 
 	if (ino != VIRT_DIR) {
@@ -215,7 +216,7 @@ void status_files_opendir(fuse_req_t req, fuse_ino_t ino,
 	fuse_reply_open(req, fi);
 }
 
-/* Offset 0 is ".", offset 1 is "..", and the files follow. */
+/* Offset 0 is ".", offset 1 is "..", and the files and the history follow. */
 void status_files_readdir(fuse_req_t req, size_t size, off_t offset,
 			  bool is_plus)
 {
@@ -226,13 +227,16 @@ void status_files_readdir(fuse_req_t req, size_t size, off_t offset,
 	uint64_t i;
 
 	files = control_files(&count);
-	for (i = (uint64_t)offset; i < count + 2; i++) {
+	for (i = (uint64_t)offset; i < count + 3; i++) {
 		struct stat st = {.st_ino = VIRT_DIR, .st_mode = S_IFDIR};
 		const char *name = i == 0 ? "." : "..";
 		size_t more;
 
 		if (i == 1) {
 			st.st_ino = FS_ROOT;
+		} else if (i == count + 2) {
+			name = HISTORY_FOLDER_NAME;
+			st.st_ino = HISTORY_FOLDER;
 		} else if (i > 1) {
 			name = files[i - 2].name;
 			st.st_ino = VIRT_DIR + i - 1;

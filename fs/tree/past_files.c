@@ -5,7 +5,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "fs/tree/backlink.h"
 #include "fs/tree/change.h"
+#include "fs/tree/hidden.h"
 #include "fs/tree/history_record.h"
 
 /* A set of inodes, in the order in which they were found. */
@@ -128,11 +130,49 @@ static void descend(struct kv_reader *r, struct bytes name, struct found *f)
 	*f = next;
 }
 
-int fs_past_files(struct kv_reader *r, const char *path, struct buffer *inos)
+struct search {
+	struct kv_reader *r;
+	bool is_hidden;
+	int rc;
+};
+
+static bool on_link(void *context, uint64_t dir, struct bytes name)
+{
+	struct search *s = context;
+	uint64_t top = FS_ROOT;
+
+	(void)name;
+	s->rc = hidden_find_top(s->r, dir, &top);
+	s->is_hidden = s->rc == 0 && top != FS_ROOT;
+	return s->is_hidden;
+}
+
+static int add_file(struct kv_reader *r, uint64_t ino, struct buffer *inos,
+		    bool *has_retired)
+{
+	struct search s = {.r = r};
+	struct chain chain;
+	struct key key;
+	int rc = fs_names(r, ino, on_link, &s);
+
+	if (record_failed(rc) || record_failed(s.rc)) {
+		return rc != 0 ? rc : s.rc;
+	}
+	*has_retired = *has_retired || s.is_hidden;
+	rc = history_chain_get(r, key_number(&key, KEY_INODE, ino), &chain);
+	if (chain.count > 0) {
+		buffer_append(inos, &ino, sizeof ino);
+	}
+	return rc;
+}
+
+int fs_past_files(struct kv_reader *r, const char *path, struct buffer *inos,
+		  bool *has_retired)
 {
 	struct dentry entry = {.ino = FS_ROOT, .type = S_IFDIR};
 	struct found f = {0};
 
+	*has_retired = false;
 	add(&f, &entry);
 	for (path += strspn(path, "/"); f.rc == 0 && *path != '\0';
 	     path += strspn(path, "/")) {
@@ -142,18 +182,10 @@ int fs_past_files(struct kv_reader *r, const char *path, struct buffer *inos)
 		path += name.size;
 	}
 	for (size_t i = 0; get(&f, i, &entry); i++) {
-		struct chain chain = {0};
-		struct key key;
-
 		if (S_ISDIR(entry.type)) {
 			add_children(r, entry.ino, &f);
 		} else {
-			f.rc = history_chain_get(
-				r, key_number(&key, KEY_INODE, entry.ino),
-				&chain);
-		}
-		if (chain.count > 0) {
-			buffer_append(inos, &entry.ino, sizeof entry.ino);
+			f.rc = add_file(r, entry.ino, inos, has_retired);
 		}
 	}
 	found_deinit(&f);

@@ -53,10 +53,12 @@ tree ^fs/tree/
 	system ^sys/(time|random|socket)\.h$
 mount ^fs/mount/
 	project ^(fs/mount|proto|base)/ ^fs/control/(control|moment|event_text)\.h$
-	project ^fs/tree/(tree|backlink|journal|lock|origin|past|subject)\.h$ ^kv/(kv|batch|machine)\.h$
+	project ^fs/tree/(tree|backlink|journal|lock|origin|past|subject)\.h$
+	project ^kv/(kv|batch|machine)\.h$
 	library fuse uthash
 control ^fs/control/
-	project ^(fs/control|proto|base)/ ^fs/tree/(tree|backlink|capacity|journal|lock|past|past_files|paths)\.h$
+	project ^(fs/control|proto|base)/
+	project ^fs/tree/(tree|backlink|capacity|journal|lock|past|past_files|paths)\.h$
 	project ^kv/(kv|batch|machine)\.h$
 	library uv pb jansson
 display ^fs/display/

@@ -478,7 +478,9 @@ static void what_is_forgotten_leaves_the_state(void **state)
 	replace("key", 'S');
 	next_minute();
 	given_filled("key", 100, 'n');
-	assert_int_equal(fs_past_files(treekit_reader(k), "/key", &inos), 0);
+	assert_int_equal(fs_past_files(treekit_reader(k), "/key", &inos,
+				       &(bool){false}),
+			 0);
 	op.ino_count = inos.size / sizeof op.inos[0];
 	memcpy(op.inos, inos.data, inos.size);
 	assert_int_equal(treekit_apply(k, &op), 0);

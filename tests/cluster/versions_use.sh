@@ -1,0 +1,96 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# versions_use.sh - history, show, forget and .raftfs/history do what
+# raftfsctl-history(8) says, and show nobody what the modes of that time hid.
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+. tests/lib/cluster.sh
+. tests/lib/guard.sh
+. tests/lib/versions.sh
+export LC_ALL=C
+
+run() { within $((20 * SLOW)) "$@"; }
+answers() { # EXIT_CODE PATTERN COMMAND...
+	local output
+	output=$("${@:3}" 2>&1)
+	[[ $? = "$1" && $output = *$2* ]] || fail "${*:3}: $output"
+}
+nobody() { run setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
+is_after() { [ "$EPOCHSECONDS" -gt "$1" ]; }
+
+guard_begin 1
+cluster_start
+M=${MNT[1]}
+must chmod 755 "$CLUSTER_DIR"
+must run mkdir -m 755 "$M/many" "$M/private"
+must run touch "$M"/many/a-name-that-fills-pages-{1..400}
+for name in a@b secret denied private/f; do
+	must ctl 1 set "/$name" "old $name"
+done
+must run chmod 700 "$M/secret" "$M/private"
+must run setfacl -m u:65534:- "$M/denied"
+must run install -m 755 /bin/true "$M/plain"
+must run install -m 4755 /bin/true "$M/setuid"
+names=$(run ls "$M/many")
+old=$(end_version) || exit 1
+OLD=$M/.raftfs/history/$old
+must wait_for 5 is_after "$EPOCHSECONDS"
+time=$(TZ=UTC-2 date -Iseconds)
+must run chmod 755 "$M/secret" "$M/private"
+must run rm "$M/denied" "$M"/many/*[1-5]
+must run touch "$M/many/new"
+must ctl 1 set /a@b newer
+end_version >/dev/null
+must run rm "$M/a@b"
+
+note "the commands"
+answers 0 "$old  20*Z  0644 * 8  file* 6  file*deleted (current)" ctl 1 history /a@b
+ctl 1 history --json /a@b | python3 -m json.tool | grep -q '"size": 8' || fail "bad JSON"
+answers 0 'old a@b' ctl 1 show "/a@b@$old"
+answers 0 'old a@b' ctl 1 show "/a@b@$time"
+answers 1 'expected PATH@VERSION' ctl 1 show /a@b
+answers 1 'the history reaches from' ctl 1 show /a@b@yesterday
+answers 1 'the history reaches from' ctl 1 show /a@b@2999-01-01
+answers 1 'did not exist then' ctl 1 show "/many/new@$old"
+answers 1 'Is a directory' ctl 1 show "/many@$old"
+answers 1 'No such file' ctl 1 history /never
+answers 1 'No such file' ctl 1 forget /never
+answers 2 "bad --history-days 'x'" ctl 1 limits --history-days x
+
+note "the folder"
+must test "$(run ls "$OLD/many")" = "$names"
+answers 0 'old a@b' run cat "$M/.raftfs/history/$time/a@b"
+answers 0 'old a@b' run cat "$M"/.raftfs/history/*/a@b
+answers 0 'old a@b' nobody cat "$OLD/a@b"
+for name in secret denied private/f; do
+	answers 1 'Permission denied' nobody cat "$OLD/$name"
+done
+must run "$OLD/plain"
+answers 126 'Permission denied' run "$OLD/setuid"
+for change in rm touch 'chmod 0' 'truncate -s 0' 'setfacl -m u:1:r'; do
+	# shellcheck disable=SC2086 # a command with its options
+	answers 1 '' run $change "$OLD/secret"
+done
+answers 1 'not permitted' run ln "$OLD/secret" "$M/link"
+
+note "an open version survives its daemon"
+exec 5<"$OLD/a@b" 6<"$OLD/denied"
+daemon_kill9 1
+daemon_returns 1
+answers 0 'old a@b' run cat <&5
+
+note "forgetting"
+answers 0 'Forgot * old version*backups' ctl 1 forget /denied
+answers 1 'Stale file handle' run cat <&6
+exec 5<&- 6<&-
+answers 1 'forgotten' ctl 1 show "/denied@$old"
+answers 0 'not kept' ctl 1 history /denied
+answers 0 'still exists' ctl 1 forget /many
+must test "$(run ls "$OLD/many")" = "$(grep -v '[1-5]$' <<<"$names")"
+answers 0 'old a@b' ctl 1 show "/a@b@$old"
+
+note "turning it off"
+answers 0 'history-bytes: 819.2 MiB' ctl 1 limits --history-days 0 --history-versions 5 \
+	--history-bytes auto --history-interval 60
+answers 1 'turned off' ctl 1 show "/a@b@$old"
+must wait_for 30 history_is_empty

@@ -1,0 +1,12 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# sourced, after cluster.sh - the history of a cluster, as n1 has it.
+
+# Prints the version that has the tree as it is now. Setting a limit of the
+# history ends its interval, so no test waits for the clock.
+end_version() {
+	must ctl 1 limits --history-interval 86400 >/dev/null
+	ctl 1 history / | awk '/current/ { print $1 }' | grep . || fail "no version"
+}
+history_bytes() { ctl 1 limits --json | sed -n 's/.*"history_bytes_used": \([0-9]*\).*/\1/p'; }
+history_is_empty() { [ "$(history_bytes)" = 0 ]; }
