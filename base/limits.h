@@ -34,6 +34,12 @@ enum {
 	LIMIT_REPLACE_DEPTH = 256,  /* names in a path below the new one */
 	LIMIT_OLD_LISTING_MS = 60000, /* a listing of the old one may go on */
 };
+/* The journal. Other values need a new level. */
+enum {
+	LIMIT_JOURNAL_EVENTS = 65536,
+	LIMIT_JOURNAL_BYTES = 16 << 20,
+	LIMIT_JOURNAL_NAMES = 16, /* of a changed file that get an event */
+};
 /* Locks. A request that waits counts like a lock. */
 enum {
 	LIMIT_LOCKS = 65536,	      /* in the whole tree */

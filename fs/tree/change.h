@@ -29,6 +29,8 @@ struct change {
 	bool counters_read;
 	bool counters_changed;
 	struct history *history; /* NULL below FS_LEVEL_HISTORY */
+	bool has_noted;		 /* so something has changed */
+	bool has_backfilled;	 /* journal_events.c */
 	int failure;		 /* change_keep_failure() */
 };
 

@@ -5,6 +5,7 @@
  *   T5 T6     block.h: blocks lie within the file, sizes add up
  *   X1 X2 X3  xattr.h: extended attributes
  *   B1 B2 B3  backlink.h: the names of an inode
+ *   JO1 JO2   journal.h: the events that are kept
  *   HF1 HF3   hidden.h: hidden folders
  *   H1 H2 H3  history_record.h: old versions
  *   T7   An entry and its cookie record agree. The inode that they name exists
@@ -34,6 +35,7 @@
 #include "fs/tree/dentry.h"
 #include "fs/tree/hidden.h"
 #include "fs/tree/history.h"
+#include "fs/tree/journal.h"
 #include "fs/tree/key.h"
 #include "fs/tree/lock_rules.h"
 #include "fs/tree/record.h"
@@ -491,7 +493,7 @@ static void check_inodes(struct check *k)
 
 static bool on_key(void *context, struct bytes key, struct bytes value)
 {
-	static const char prefixes[] = "tuidcebgoflkxmsnh";
+	static const char prefixes[] = "tuidcebgoflkxmsnjh";
 	struct check *k = context;
 
 	(void)value;
@@ -554,6 +556,9 @@ int fs_check(struct kv_reader *r, struct buffer *problem)
 	}
 	if (k.rc == 0) {
 		k.rc = hidden_check(r, problem);
+	}
+	if (k.rc == 0) {
+		k.rc = journal_check(r, problem);
 	}
 	return k.rc == 0 ? lock_check(r, problem) : k.rc;
 }

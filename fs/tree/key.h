@@ -15,6 +15,7 @@
  *   k               the summary of all locks
  *   h ...           old versions (history_record.h)
  *   n ino ...       the names of an inode (backlink.c)
+ *   j slot          an event of the journal (journal.c)
  *   t ino           a hidden folder (hidden.h)
  *   u dir           the last cookie before the content of dir was replaced
  *
@@ -56,6 +57,7 @@ enum key_prefix {
 	KEY_LOCK_SUMMARY = 'k',
 	KEY_HISTORY = 'h',
 	KEY_BACKLINK = 'n',
+	KEY_JOURNAL = 'j',
 };
 
 /* Build a key in *key. The returned slice points into it. */

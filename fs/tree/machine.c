@@ -4,6 +4,7 @@
 #include "fs/tree/change.h"
 #include "fs/tree/hidden.h"
 #include "fs/tree/history.h"
+#include "fs/tree/journal.h"
 #include "fs/tree/orphan.h"
 #include "fs/tree/subject.h"
 
@@ -80,6 +81,9 @@ static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 		return 0;
 	}
 	rc = rc == 0 ? history_apply(&c, operations[op.kind]) : -EINVAL;
+	if (rc == 0) {
+		journal_operation(&c);
+	}
 	change_keep_failure(&c, rc);
 	if (c.failure != 0) {
 		return record_status(c.failure);

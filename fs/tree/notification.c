@@ -22,6 +22,7 @@ static void note(struct change *c, enum fs_note_kind kind, uint64_t ino,
 	if (name.size > 0) {
 		memcpy(text + NOTE_HEAD_BYTES, name.data, name.size);
 	}
+	c->has_noted = true;
 	kv_note(c->b, bytes_of(text, NOTE_HEAD_BYTES + name.size));
 }
 

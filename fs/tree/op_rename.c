@@ -14,6 +14,7 @@
 
 #include "fs/tree/backlink.h"
 #include "fs/tree/change.h"
+#include "fs/tree/journal.h"
 
 /* The largest number of steps from a directory up to the root. No path that
  * fits in PATH_MAX has more names. */
@@ -217,6 +218,22 @@ static void move_backlinks(struct change *c, const struct rename *m)
 	}
 }
 
+static void journal(struct change *c, const struct rename *m)
+{
+	const struct fs_op *op = c->op;
+	struct fs_event event = {
+		.kind = op->flags & FS_EXCHANGE ? FS_EVENT_EXCHANGE
+						: FS_EVENT_RENAME,
+		.type = m->old.type,
+		.ino = m->old.ino,
+		.dir = op->new_dir,
+		.old_dir = op->dir,
+		.replaced = m->replaces ? m->new.ino : 0,
+	};
+
+	journal_event(c, event, op->new_name, op->name);
+}
+
 static void stage(struct change *c, struct rename *m)
 {
 	move_backlinks(c, m);
@@ -252,6 +269,7 @@ int op_rename(struct change *c)
 		rc = check_kinds(c, &m);
 		if (rc == 0) {
 			stage(c, &m);
+			journal(c, &m);
 		}
 	}
 	if (rc == 0) {
