@@ -13,6 +13,8 @@
 #include "fs/tree/backlink.h"
 #include "fs/tree/change.h"
 #include "fs/tree/hidden.h"
+#include "fs/tree/history.h"
+#include "fs/tree/journal.h"
 #include "fs/tree/xattr.h"
 
 struct moved {
@@ -226,8 +228,50 @@ static int exchange_rights(struct change *c, struct replace *p)
 	return rc;
 }
 
+static void record_event(struct change *c, enum fs_event_kind kind,
+			 const struct moved *m)
+{
+	struct fs_event event = {.kind = kind,
+				 .type = m->entry.type,
+				 .ino = m->entry.ino,
+				 .dir = c->op->dir};
+
+	if (m->rival.type == m->entry.type) {
+		event.replaced = m->rival.ino;
+	}
+	journal_event(c, event, name_of(m), bytes_of("", 0));
+}
+
+/* Each name has an event, and one REPLACE stands for all that is below them. A
+ * name that changes its type is deleted first. */
+static void record_events(struct change *c, const struct replace *p)
+{
+	for (size_t i = 0; i < count_of(&p->target); i++) {
+		const struct moved *m = moved_at(&p->target, i);
+
+		if (m->rival.type != m->entry.type) {
+			record_event(c, FS_EVENT_DELETE, m);
+		}
+	}
+	for (size_t i = 0; i < count_of(&p->hidden); i++) {
+		const struct moved *m = moved_at(&p->hidden, i);
+
+		if (m->rival.ino != m->entry.ino) {
+			record_event(c, FS_EVENT_CREATE, m);
+		}
+		if (p->merges && S_ISDIR(m->entry.type)) {
+			record_event(c, FS_EVENT_REPLACE, m);
+		}
+	}
+	if (!p->merges) {
+		journal_name(c, FS_EVENT_REPLACE, 0, bytes_of("", 0),
+			     c->op->dir, S_IFDIR);
+	}
+}
+
 static void exchange(struct change *c, struct replace *p)
 {
+	history_cut(c);
 	take_out(c, &p->target);
 	take_out(c, &p->hidden);
 	give_cookies(c, p);
@@ -238,6 +282,7 @@ static void exchange(struct change *c, struct replace *p)
 	p->record.index = c->at->index;
 	p->record.time_ns = c->at->time_ns;
 	hidden_put(c->b, &p->record);
+	record_events(c, p);
 	change_result(c, &p->target.dir);
 }
 

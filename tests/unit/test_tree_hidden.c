@@ -11,7 +11,9 @@
 #include <cmocka.h>
 
 #include "fs/tree/hidden.h"
+#include "fs/tree/journal.h"
 #include "fs/tree/key.h"
+#include "fs/tree/past.h"
 #include "fs/tree/subject.h"
 #include "tests/lib/treekit.h"
 
@@ -229,6 +231,62 @@ static void a_merge_leaves_other_names_and_directories_alone(void **state)
 	assert_int_equal(replace(app, other, FS_MERGE), EEXIST);
 }
 
+static void assert_event(uint64_t number, enum fs_event_kind kind,
+			 const char *path, uint64_t replaced)
+{
+	struct buffer memory = {0};
+	struct fs_event event;
+
+	assert_int_equal(
+		fs_journal_get(treekit_reader(&k), number, &memory, &event), 0);
+	assert_int_equal(event.kind, kind);
+	assert_true(bytes_equal(event.path, bytes_of_text(path)));
+	assert_int_equal(event.replaced, replaced);
+	buffer_deinit(&memory);
+}
+
+static void replace_and_sweep(void)
+{
+	assert_int_equal(replace(app, hidden, 0), 0);
+	assert_int_equal(discard(app), 0);
+	assert_int_equal(tidy_after(0), 5);
+	assert_int_equal(kit_purge(&k, old_both), 0);
+}
+
+static void the_journal_has_only_the_exchange(void **state)
+{
+	struct fs_journal_span span;
+
+	(void)state;
+	replace_and_sweep();
+	assert_event(4, FS_EVENT_CREATE, "/app/sub/deep", 0);
+	assert_event(5, FS_EVENT_DELETE, "/app/gone", 0);
+	assert_event(6, FS_EVENT_DELETE, "/app/sub", 0);
+	assert_event(7, FS_EVENT_CREATE, "/app/both", old_both);
+	assert_event(8, FS_EVENT_CREATE, "/app/added", 0);
+	assert_event(9, FS_EVENT_REPLACE, "/app", 0);
+	assert_int_equal(fs_journal_span(treekit_reader(&k), &span), 0);
+	assert_int_equal(span.next, 10);
+}
+
+static void the_history_has_the_tree_just_before_it(void **state)
+{
+	struct fs_moments before;
+	struct fs_past past;
+	struct fs_attr attr;
+
+	(void)state;
+	assert_int_equal(fs_moments(treekit_reader(&k), &before), 0);
+	replace_and_sweep();
+	assert_int_equal(
+		fs_past_init(&past, treekit_reader(&k), before.present), 0);
+	assert_int_equal(fs_resolve(&past.reader, "/app/both", &attr), 0);
+	assert_int_equal(attr.ino, old_both);
+	assert_int_equal(fs_resolve(&past.reader, "/app/sub/deep", &attr), 0);
+	assert_int_equal(fs_resolve(&past.reader, "/app/added", &attr),
+			 -ENOENT);
+}
+
 static void an_unfit_pair_is_refused(void **state)
 {
 	(void)state;
@@ -334,6 +392,8 @@ int main(void)
 		TEST(rights_are_exchanged_on_request),
 		TEST(a_listing_ends_with_the_content_that_it_began_with),
 		TEST(a_merge_leaves_other_names_and_directories_alone),
+		TEST(the_journal_has_only_the_exchange),
+		TEST(the_history_has_the_tree_just_before_it),
 		TEST(an_unfit_pair_is_refused),
 		TEST(entries_and_tidies_are_bounded),
 		TEST(an_abandoned_folder_replaces_nothing_and_is_removed),
