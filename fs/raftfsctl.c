@@ -21,6 +21,7 @@
 #include "fs/control/limit_text.h"
 #include "fs/control/member.h"
 #include "fs/control/served.h"
+#include "fs/control/watch_ask.h"
 #include "fs/display/display.h"
 #include "fs/new_secret.h"
 #include "fs/recover.h"
@@ -130,6 +131,13 @@ static int check_limits(const struct message_request *request,
 	return rc;
 }
 
+/* These commands read their words themselves. */
+static bool reads_journal(const struct arguments *a)
+{
+	return command_id(a->command) == COMMAND_WATCH ||
+	       command_id(a->command) == COMMAND_LOG;
+}
+
 /* Check the words here, so that a wrong command is not sent. */
 static int check_words(const struct arguments *a, struct buffer *problem)
 {
@@ -139,7 +147,7 @@ static int check_words(const struct arguments *a, struct buffer *problem)
 	bool list;
 	int rc;
 
-	if (!a->command->words || a->file) {
+	if (!a->command->words || a->file || reads_journal(a)) {
 		return 0;
 	}
 	for (size_t i = 0; i < a->word_count; i++) {
@@ -265,7 +273,9 @@ static int find_and_run(const struct arguments *a)
 		rc = find_socket(a, &socket, &problem);
 		exit_code = rc == -EINVAL ? EXIT_USAGE : EXIT_FAILURE;
 	}
-	if (rc == 0 && command_id(a->command) == COMMAND_TOP) {
+	if (rc == 0 && reads_journal(a)) {
+		exit_code = watch_ask(a, buffer_text(&socket));
+	} else if (rc == 0 && command_id(a->command) == COMMAND_TOP) {
 		exit_code = display_top(a, buffer_text(&socket))
 				    ? finish_stdout()
 				    : EXIT_FAILURE;

@@ -207,9 +207,8 @@ static int ask(const struct arguments *a, struct client *client,
 	return rc;
 }
 
-/* No daemon answers at this socket. */
-static int complain_absent(const struct arguments *a, const char *socket,
-			   int error)
+int ask_complain_absent(const struct arguments *a, const char *socket,
+			int error)
 {
 	struct buffer advice = {0};
 
@@ -265,7 +264,7 @@ int ask_daemon(const struct arguments *a, const char *socket)
 		rc = client_open(socket, a->command->patience_s + a->seconds,
 				 &client);
 		if (rc != 0) {
-			exit_code = complain_absent(a, socket, -rc);
+			exit_code = ask_complain_absent(a, socket, -rc);
 		} else {
 			exit_code = ask(a, client, buffer_bytes(&content));
 			client_close(client);

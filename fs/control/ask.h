@@ -9,5 +9,8 @@
 /* Ask the daemon at socket to carry out a->command. Return EXIT_SUCCESS, or
  * EXIT_FAILURE after one line on stderr that names the command and its path. */
 MUST_USE int ask_daemon(const struct arguments *a, const char *socket);
+/* Say that no daemon answers at this socket, and return EXIT_FAILURE. */
+int ask_complain_absent(const struct arguments *a, const char *socket,
+			int error);
 
 #endif

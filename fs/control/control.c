@@ -18,6 +18,7 @@
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
@@ -36,6 +37,9 @@
 
 enum {
 	CONNECTIONS_MAX = 64,
+	/* With more connections no job sleeps, so watchers leave room. */
+	SLEEPERS_MAX = CONNECTIONS_MAX / 2,
+	SLEEP_MS = 1000,
 	BACKLOG = 64,
 	IDLE_MS = 60000,
 	READ_BYTES = 65536,
@@ -48,6 +52,7 @@ struct errand {
 	struct job *job;
 	struct connection *connection; /* NULL: closed (C3) */
 	bool waits;
+	bool sleeps;
 	LIST_ENTRY(errand) all;
 };
 
@@ -86,7 +91,8 @@ struct control {
 	LIST_HEAD(, connection) connections;
 	size_t connection_count;
 	LIST_HEAD(, errand) errands;
-	bool stopping; /* the loop has seen it */
+	bool stopping;		  /* the loop has seen it */
+	atomic_bool wants_change; /* the next change must wake the loop */
 
 	pthread_mutex_t lock; /* protects what follows */
 	STAILQ_HEAD(, woken) woken;
@@ -231,11 +237,52 @@ static void respond(struct connection *c,
 	}
 }
 
+static void on_slept(uv_timer_t *timer)
+{
+	turn(((struct connection *)timer->data)->errand);
+}
+
+static void sleep_for(struct errand *e, uint64_t ms)
+{
+	CHECK(uv_timer_start(&e->connection->idle, on_slept, ms, 0) == 0);
+}
+
+static void wake_sleepers(struct control *k)
+{
+	struct errand *e;
+
+	LIST_FOREACH (e, &k->errands, all) {
+		if (e->sleeps) {
+			sleep_for(e, 0);
+		}
+	}
+}
+
+static void on_note(void *context, uint64_t index, struct bytes note)
+{
+	struct control *k = context;
+
+	(void)index, (void)note;
+	if (atomic_exchange(&k->wants_change, false)) {
+		CHECK(uv_async_send(&k->wake) == 0);
+	}
+}
+
 static void turn(struct errand *e)
 {
+	struct control *k = e->connection->control;
 	struct message_response response;
+	enum job_turn next;
 
-	if (job_step(e->job, &response) == JOB_WAITS) {
+	k->wants_change = true; /* before the job reads, so none is missed */
+	next = job_step(e->job, &response);
+	e->sleeps = next == JOB_SLEEPS;
+	if (e->sleeps) {
+		sleep_for(e,
+			  k->connection_count <= SLEEPERS_MAX ? SLEEP_MS : 0);
+		return;
+	}
+	if (next == JOB_WAITS) {
 		e->waits = true;
 		watch_idle(e->connection, false);
 		return;
@@ -270,6 +317,7 @@ static void on_wake(uv_async_t *async)
 	}
 	pthread_mutex_unlock(&k->lock);
 
+	wake_sleepers(k);
 	while ((w = STAILQ_FIRST(&woken))) {
 		struct errand *e = errand_of(k, w->job);
 
@@ -502,6 +550,7 @@ int control_start(const struct control_config *config, struct control **control,
 		control_free(k);
 		return rc;
 	}
+	kv_watch(config->kv, on_note, k);
 	publish(k->socket);
 	*control = k;
 	return 0;
@@ -509,6 +558,7 @@ int control_start(const struct control_config *config, struct control **control,
 
 void control_stop(struct control *control)
 {
+	kv_unwatch(control->env.kv, on_note, control);
 	pthread_mutex_lock(&control->lock);
 	control->stop_asked = true;
 	CHECK(uv_async_send(&control->wake) == 0);

@@ -135,6 +135,8 @@ static const struct {
 	[COMMAND_HISTORY] = {job_history, true},
 	[COMMAND_SHOW] = {job_show, true},
 	[COMMAND_FORGET] = {job_forget, true},
+	[COMMAND_WATCH] = {job_watch, true},
+	[COMMAND_LOG] = {job_log, true},
 	[COMMAND_LOCKS] = {job_locks, true},
 	[COMMAND_LIMITS] = {job_limits, true},
 	[COMMAND_MEMBER] = {job_members, false},
@@ -171,7 +173,7 @@ static enum job_turn begin(struct job *job, struct message_response *response)
 		job_explain(response, "unknown command");
 		return JOB_ANSWERS;
 	}
-	if (!work[command_id(job->command)].waits) {
+	if (!work[command_id(job->command)].waits || job_continues_watch(job)) {
 		return work[command_id(job->command)].start(job, response);
 	}
 	if (has_path(job->command) && job->path[0] != '/') {
@@ -219,6 +221,10 @@ enum job_turn job_step(struct job *job, struct message_response *response)
 		return job_apply(job, response);
 	case JOB_VERSIONS:
 		return job_next_versions(job, response);
+	case JOB_LOG:
+		return job_next_log(job, response);
+	case JOB_WATCH:
+		return job_watch(job, response);
 	case JOB_LOCKS:
 		return job_next_locks(job, response);
 	case JOB_MEMBERS:

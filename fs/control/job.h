@@ -10,7 +10,8 @@
  * A backup goes from BARRIER to BACKUP, and ends when it is answered. A list of
  * locks goes from BARRIER to LOCKS, and ends with its last chunk. A trace goes
  * from BEGIN through TRACE_START and TRACE_NOTICE to TRACE_COLLECT. An upgrade
- * goes from BEGIN to UPGRADE. After its barrier, an apply alternates between COPY
+ * goes from BEGIN to UPGRADE. A log goes from BARRIER to LOG, and a watch sleeps
+ * once in WATCH. After its barrier, an apply alternates between COPY
  * and COPY_PAUSE, in which it wants the next request.
  *
  * job.c performs the transitions, with the functions of job_internal.h. One
@@ -42,7 +43,8 @@ struct job_env {
 };
 
 enum job_turn {
-	JOB_WAITS,   /* step again after wake() */
+	JOB_WAITS,  /* step again after wake() */
+	JOB_SLEEPS, /* step again when the tree changes, or sooner; or free it */
 	JOB_ANSWERS, /* send `response`; if `more`, step again after that */
 };
 

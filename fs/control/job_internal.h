@@ -23,6 +23,8 @@ enum job_phase {
 	JOB_STREAM,
 	JOB_VERSIONS,
 	JOB_LOCKS,
+	JOB_LOG,
+	JOB_WATCH,
 	JOB_COPY,
 	JOB_COPY_PAUSE,
 	JOB_MEMBERS,
@@ -63,7 +65,11 @@ struct job {
 	struct buffer rows; /* an array of struct lock_row */
 	struct fs_paths *paths;
 
-	struct job_copy *copy;	/* owned; NULL for other commands */
+	struct job_copy *copy; /* owned; NULL for other commands */
+	/* For LOG and WATCH, `at` and `end` are numbers of events. */
+	uint64_t wanted_count; /* that LOG has yet to find */
+	bool has_found;
+
 	struct kv_trace *trace; /* owned; NULL for other commands */
 };
 
@@ -123,6 +129,14 @@ enum job_turn job_show(struct job *job, struct message_response *response);
 enum job_turn job_forget(struct job *job, struct message_response *response);
 enum job_turn job_forget_more(struct job *job,
 			      struct message_response *response);
+
+/* --- job_journal.c -------------------------------------------------------- */
+
+enum job_turn job_log(struct job *job, struct message_response *response);
+enum job_turn job_next_log(struct job *job, struct message_response *response);
+enum job_turn job_watch(struct job *job, struct message_response *response);
+/* Only the first request of a watch has a barrier. */
+bool job_continues_watch(const struct job *job);
 
 /* --- job_cluster.c: the node and its cluster ------------------------------ */
 

@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/mount/caching.h"
+#include "fs/mount/event_file.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/init.h"
 #include "fs/mount/mount_point.h"
@@ -67,7 +68,7 @@ static void on_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned command,
 	fuse_reply_err(req, ENOTTY);
 }
 
-/* Missing on purpose: access (default_permissions), poll. libfuse 3.14 has
+/* Missing on purpose: access (default_permissions). libfuse 3.14 has
  * neither tmpfile nor statx. */
 static const struct fuse_lowlevel_ops operations = {
 	.init = init_agree,
@@ -108,6 +109,7 @@ static const struct fuse_lowlevel_ops operations = {
 	.copy_file_range = on_copy_file_range,
 	.lseek = on_lseek,
 	.ioctl = on_ioctl,
+	.poll = event_file_poll,
 };
 
 /* --- libfuse's messages --------------------------------------------------- */
@@ -384,6 +386,7 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	kv_watch(m->kv, notify_noted, m);
 	caching_start(m);
 	ops_start_locker(m);
+	event_file_start(m);
 	if (inherited != 0) {
 		takeover_resume(m);
 	}
@@ -462,6 +465,7 @@ void mount_close(struct mount *m)
 {
 	atomic_store(&m->stopping, true);
 	kv_unwatch(m->kv, notify_noted, m);
+	event_file_stop(m);
 	locker_stop(m->locker);
 	gate_timer_stop(m);
 	drain(m, true);
@@ -470,6 +474,7 @@ void mount_close(struct mount *m)
 	drain(m, false); /* what arrived meanwhile; it has deadlines */
 	workers_stop(&m->workers);
 	caching_stop(m);
+	event_file_free(m);
 	locker_free(m->locker);
 	notify_deinit(&m->notify);
 	if (table_is_gone(&m->watch)) {

@@ -39,6 +39,7 @@ static const struct shape {
 	[LEDGER_HOLDERS] = {1 << 18, 56, 128},
 	[LEDGER_UNLOCKS] = {1 << 18, 56, 128},
 	[LEDGER_CONFIG] = {32, 56, 128},
+	[LEDGER_EVENT_READERS] = {1 << 12, 56, 128},
 };
 
 struct cell {

@@ -23,18 +23,19 @@
 #include "kv/kv.h"
 
 enum {
-	LEDGER_FORMAT = 1,
+	LEDGER_FORMAT = 2,
 	LEDGER_INBOXES = 8,
 	LEDGER_INBOX_BYTES = LIMIT_WRITE_BYTES + 4096, /* the largest request */
 };
 
 enum ledger_table {
-	LEDGER_REQUESTS, /* pending.h */
-	LEDGER_HANDLES,	 /* handle_record.c */
-	LEDGER_TEXTS,	 /* text.c */
-	LEDGER_HOLDERS,	 /* locker_record.c */
-	LEDGER_UNLOCKS,	 /* locker_record.c */
-	LEDGER_CONFIG,	 /* fs/custody.c */
+	LEDGER_REQUESTS,      /* pending.h */
+	LEDGER_HANDLES,	      /* handle_record.c */
+	LEDGER_TEXTS,	      /* text.c */
+	LEDGER_HOLDERS,	      /* locker_record.c */
+	LEDGER_UNLOCKS,	      /* locker_record.c */
+	LEDGER_CONFIG,	      /* fs/custody.c */
+	LEDGER_EVENT_READERS, /* event_file.c */
 	LEDGER_TABLES,
 };
 

@@ -10,7 +10,7 @@
  * Lock order: the lock of a request, libfuse's own, the locker's, that of the
  * handles. No lock is held while calling the kernel, or a function of kv that
  * calls back. The exception is the revocation of attributes, which does not
- * block (attr_cache.h). */
+ * block (attr_cache.h). See also event_file.h, EF2. */
 #ifndef FS_MOUNT_MOUNT_INTERNAL_H
 #define FS_MOUNT_MOUNT_INTERNAL_H
 
@@ -40,6 +40,7 @@ struct mount {
 	struct handles handles;
 	struct attr_cache *attrs;
 	struct name_cache *names;
+	struct event_file *events;
 	struct locker *locker;
 	struct job locker_job; /* its next tick */
 	struct sqlite_files sqlite_files;

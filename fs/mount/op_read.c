@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "fs/mount/caching.h"
 #include "fs/mount/caller.h"
+#include "fs/mount/event_file.h"
 #include "fs/mount/history_folder.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
@@ -406,6 +407,10 @@ void on_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	struct mount *m = mount_of(req);
 	struct request *r;
 
+	if (ino == EVENT_FILE_NODE) {
+		event_file_read(req, size, fi);
+		return;
+	}
 	if (history_folder_owns(ino)) {
 		history_folder_read(req, ino, size, offset);
 		return;

@@ -2,6 +2,7 @@
 #include "fs/mount/request.h"
 
 #include <errno.h>
+#include <linux/fuse.h>
 
 #include "base/mem.h"
 #include "base/status.h"
@@ -19,6 +20,7 @@ static _Thread_local struct beginning *beginning;
 
 /* Set while this thread is in request_serve(). */
 static _Thread_local bool is_serving, has_enqueued;
+static _Thread_local const struct fuse_in_header *served_header;
 static _Thread_local struct pending served; /* until request_new() takes it */
 static _Thread_local enum meter_op served_kind;
 
@@ -26,6 +28,7 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 		   struct pending pending)
 {
 	served = pending;
+	served_header = buf->mem;
 	served_kind = request_kind(buf->mem);
 	is_serving = true;
 	fuse_session_process_buf(m->session, buf);
@@ -40,6 +43,11 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 uint64_t request_unique(void)
 {
 	return served.unique;
+}
+
+const void *request_arguments(void)
+{
+	return served_header + 1;
 }
 
 /* --- Life ----------------------------------------------------------------- */

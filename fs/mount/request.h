@@ -143,5 +143,7 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 		   struct pending pending);
 /* Return the kernel's number of the request whose handler this thread runs. */
 uint64_t request_unique(void);
+/* Return what follows the header of that request (linux/fuse.h). */
+const void *request_arguments(void);
 
 #endif

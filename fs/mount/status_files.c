@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "fs/control/control.h"
+#include "fs/mount/event_file.h"
 #include "fs/mount/history_folder.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/request.h"
@@ -70,6 +71,16 @@ struct fs_attr status_files_folder_attr(const struct mount *m)
 	return attr;
 }
 
+static struct fs_attr events_attr(const struct mount *m)
+{
+	struct fs_attr attr = status_files_folder_attr(m);
+
+	attr.ino = EVENT_FILE_NODE;
+	attr.mode = S_IFREG | 0400;
+	attr.nlink = 1;
+	return attr;
+}
+
 /* Programs see the inode number that readdir(3) gives for the name, not the
  * number of the node. */
 static struct fs_attr text_attr(const struct text *text)
@@ -109,7 +120,11 @@ void status_files_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 	size_t count;
 	size_t i;
 
-	if (dir == FS_ROOT) {
+	if (dir == VIRT_DIR && strcmp(name, EVENT_FILE_NAME) == 0) {
+		attr = events_attr(mount_of(req));
+		e.ino = attr.ino;
+	}
+	if (dir == FS_ROOT || e.ino == EVENT_FILE_NODE) {
 		attr_to_stat(&attr, &e.attr);
 		fuse_reply_entry(req, &e);
 		return;
@@ -129,7 +144,9 @@ void status_files_getattr(fuse_req_t req, fuse_ino_t ino)
 	struct fs_attr attr = status_files_folder_attr(mount_of(req));
 	struct stat st;
 
-	if (ino != VIRT_DIR) {
+	if (ino == EVENT_FILE_NODE) {
+		attr = events_attr(mount_of(req));
+	} else if (ino != VIRT_DIR) {
 		struct text *text = texts_use(texts_of(req), ino, 0);
 
 		if (text == NULL) {
@@ -154,6 +171,10 @@ void status_files_open(fuse_req_t req, fuse_ino_t ino,
 
 	if ((fi->flags & O_ACCMODE) != O_RDONLY || (fi->flags & O_TRUNC)) {
 		fuse_reply_err(req, EACCES); /* also for root */
+		return;
+	}
+	if (ino == EVENT_FILE_NODE) {
+		event_file_open(req, fi);
 		return;
 	}
 	clock_gettime(CLOCK_REALTIME, &now);
@@ -201,6 +222,7 @@ void status_files_seek(fuse_req_t req, enum fs_seek what, uint64_t offset,
 
 void status_files_release(fuse_req_t req, struct fuse_file_info *fi)
 {
+	event_file_close(mount_of(req), fi->fh);
 	texts_close(texts_of(req), fi->fh);
 	fuse_reply_err(req, 0);
 }
