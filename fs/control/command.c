@@ -87,6 +87,12 @@ const struct command command_table[COMMAND_COUNT] = {
 			 .words = true,
 			 .json = true,
 			 .patience_s = SLOW_S},
+	[COMMAND_RESTORE] =
+		{.name = "restore",
+		 .usage = "PATH@VERSION | PATH@TIME",
+		 .help = "bring back an old file or folder, in one step",
+		 .path = true,
+		 .patience_s = BACKUP_S},
 	[COMMAND_LOCKS] = {.name = "locks",
 			   .usage = "[--json]",
 			   .help = "show who holds file locks and who waits",

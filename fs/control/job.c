@@ -132,6 +132,7 @@ static const struct {
 	[COMMAND_LS] = {job_ls, true},
 	[COMMAND_RM] = {job_rm, true},
 	[COMMAND_APPLY] = {job_apply, true},
+	[COMMAND_RESTORE] = {job_restore, true},
 	[COMMAND_HISTORY] = {job_history, true},
 	[COMMAND_SHOW] = {job_show, true},
 	[COMMAND_FORGET] = {job_forget, true},

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The command apply: proposes the operations of copy.h, one at a time.
+/* The commands apply and restore propose the operations of copy.h, one at a time.
+ * The steps of apply are requests, and those of restore come from the history.
  *
  * The job holds the hidden folder, and discards it if it ends before the commit.
  * If the daemon ends instead, so does the hold, and the leader discards it. */
@@ -9,10 +10,13 @@
 #include "base/mem.h"
 #include "fs/control/copy.h"
 #include "fs/control/job_internal.h"
+#include "fs/control/moment.h"
+#include "fs/control/past_walk.h"
 
 struct job_copy {
 	struct copy copy;
-	uint64_t held; /* the hidden folder, or 0 */
+	uint64_t held;		/* the hidden folder, or 0 */
+	struct past_walk *walk; /* NULL: the command is apply */
 };
 
 static const char *reason_of(int error)
@@ -107,6 +111,57 @@ enum job_turn job_apply(struct job *job, struct message_response *response)
 	return take(job, &step, response);
 }
 
+static enum job_turn take_from_past(struct job *job,
+				    struct message_response *response)
+{
+	struct copy_step step;
+	int rc = past_walk_next(job->copy->walk, &step);
+
+	if (rc == -ENOENT) {
+		job_answer(response, ENOENT);
+		job_explain(response, "it did not exist then, or was not kept; "
+				      "see raftfsctl history");
+		return JOB_ANSWERS;
+	}
+	return rc != 0 ? fail(response, -rc) : take(job, &step, response);
+}
+
+enum job_turn job_restore(struct job *job, struct message_response *response)
+{
+	struct fs_past past;
+	int rc;
+
+	if (!begin(job, response)) {
+		return JOB_ANSWERS;
+	}
+	job->view = kv_view_open(job->env->kv);
+	buffer_reset(&job->data);
+	rc = moment_open_path(&job->view->reader, job->path, &past, &job->data);
+	if (rc != 0) {
+		job_answer(response, rc == -ERANGE ? ENOENT : -rc);
+		job_explain(response, buffer_text(&job->data));
+		return JOB_ANSWERS;
+	}
+	job->copy->copy.sets_rights = true;
+	job->copy->walk = past_walk_new(&past, job->path);
+	return take_from_past(job, response);
+}
+
+static enum job_turn end_restore(const struct job *job,
+				 struct message_response *response)
+{
+	size_t count = past_walk_kept_count(job->copy->walk);
+
+	job_answer(response, 0);
+	if (count > 0) {
+		snprintf(response->reason, sizeof response->reason,
+			 "warning: the history lacks that version of %zu %s; "
+			 "the present content was kept",
+			 count, count == 1 ? "file" : "files");
+	}
+	return JOB_ANSWERS;
+}
+
 /* Before the commit, an operation with an unknown outcome is invisible, and an
  * inode can only be missing because the hidden folder was discarded. */
 static enum job_turn refuse(struct job *job, struct message_response *response)
@@ -141,6 +196,10 @@ enum job_turn job_on_copied(struct job *job, struct message_response *response)
 	}
 	if (copy_next(&j->copy, &op)) {
 		return propose(job, &op);
+	}
+	if (j->walk != NULL) {
+		return j->copy.is_committed ? end_restore(job, response)
+					    : take_from_past(job, response);
 	}
 	if (!j->copy.is_committed) {
 		job->phase = JOB_COPY_PAUSE;
@@ -188,6 +247,9 @@ void job_free_copy(struct job *job)
 			discard(job->env, j->held);
 		}
 		kv_release(job->env->kv, j->held);
+	}
+	if (j->walk != NULL) {
+		past_walk_free(j->walk);
 	}
 	mem_free(j);
 }

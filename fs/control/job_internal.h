@@ -117,6 +117,7 @@ enum job_turn job_show_limits(struct job *job,
 /* --- job_copy.c: after a barrier ------------------------------------------ */
 
 enum job_turn job_apply(struct job *job, struct message_response *response);
+enum job_turn job_restore(struct job *job, struct message_response *response);
 enum job_turn job_on_copied(struct job *job, struct message_response *response);
 void job_free_copy(struct job *job);
 

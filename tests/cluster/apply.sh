@@ -2,11 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # limit: 120
 # long half
-# apply.sh - `raftfsctl apply` makes an exact copy in one step, or changes nothing
-# and leaves nothing. What readers see meanwhile is tested in apply_readers.py.
+# apply.sh - `raftfsctl apply` and `restore` make an exact copy in one step, or
+# change nothing and leave nothing. apply_readers.py tests what readers see.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/cluster.sh
+. tests/lib/versions.sh
 
 describe() { # FOLDER
 	(cd "$1" && find . -printf '%p %y %m %U %G %l\n' | sort &&
@@ -103,6 +104,35 @@ must test "$(stat -c %i "$app")" = "$inode"
 must test "$(stat -c %b "$app/sparse")" -le "$(stat -c %b "$varied/sparse")"
 must ctl "$f" apply "${MNT[f]}/app/shared" /made/
 must is_copy "$varied/shared" "${MNT[other]}/made"
+
+note "restore brings back a folder, and keeps what the history lacks"
+must ctl "$f" apply "$varied" /app
+version=$(end_version) || exit 1
+must rm -r "$app/shared"
+must chmod 700 "$app"
+echo changed | tee "$app/program" >"$app/added"
+echo changed | tee -a "$app/large" >>"$varied/large"
+must cp -a "$app" "$CLUSTER_DIR/changed"
+changed=$(end_version) || exit 1
+said=$(ctl "$f" restore "/app@$version" 2>&1) || fail "$said"
+[[ $said == *'lacks that version of 1 file;'* ]] || fail "no warning: $said"
+must is_copy "$varied" "$app"
+must test "$(stat -c %i "$app")" = "$inode"
+must ctl "$f" restore "/app@$changed"
+must is_copy "$CLUSTER_DIR/changed" "$app"
+
+note "restore brings back single files and deleted folders"
+is_refused 'expected PATH@VERSION' restore /app
+is_refused 'did not exist then' restore "/app/added@$version"
+is_refused 'was not kept' restore "/app/large@$version"
+is_refused 'the folder above it must exist' restore "/app/shared/link@$version"
+must ctl "$f" restore "/app/shared@$version"
+must rm "$app/shared/"{link,'two words'} "$app/added"
+for name in program sparse shared/link 'shared/two words'; do
+	must ctl "$f" restore "/app/$name@$version"
+done
+must chmod --reference "$varied" "$app"
+must is_copy "$varied" "$app"
 
 note "readers on other nodes"
 must wait_for 10 cluster_is_one

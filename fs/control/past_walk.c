@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/control/past_walk.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+
+/* The parts of an inode, in the order of their steps. */
+enum part { PART_CONTENT, PART_LOST, PART_XATTRS };
+
+/* An inode on the way from the path to the present step. */
+struct level {
+	struct fs_attr attr;
+	uint64_t present_dir; /* the directory that has its path now, or 0 */
+	enum part part;
+	uint64_t offset;     /* in a file */
+	struct buffer names; /* of this part, each with a NUL */
+	size_t pos;	     /* in names */
+};
+
+struct past_walk {
+	struct fs_past past;
+	const char *path; /* NULL: BEGIN has been returned */
+	struct buffer data;
+	size_t kept_count;
+	uint32_t depth; /* levels in use */
+	struct level levels[LIMIT_REPLACE_DEPTH + 1];
+};
+
+struct past_walk *past_walk_new(const struct fs_past *past, const char *path)
+{
+	struct past_walk *w = mem_zalloc(sizeof *w);
+
+	w->past = *past;
+	w->path = path;
+	return w;
+}
+
+void past_walk_free(struct past_walk *w)
+{
+	while (w->depth > 0) {
+		buffer_deinit(&w->levels[--w->depth].names);
+	}
+	buffer_deinit(&w->data);
+	mem_free(w);
+}
+
+size_t past_walk_kept_count(const struct past_walk *w)
+{
+	return w->kept_count;
+}
+
+static bool add_name(void *context, const struct fs_dirent *entry)
+{
+	buffer_append_bytes(context, entry->name);
+	buffer_append(context, "", 1);
+	return true;
+}
+
+static int list(struct kv_reader *r, uint64_t dir, struct buffer *names)
+{
+	uint64_t end;
+	int rc = fs_dir_end(r, dir, &end);
+
+	return rc != 0 ? rc : fs_readdir(r, dir, 0, end, add_name, names);
+}
+
+static int read_content(struct past_walk *w, struct level *l)
+{
+	int rc = fs_read(&w->past.reader, l->attr.ino, l->offset,
+			 LIMIT_WRITE_BYTES, &w->data, NULL);
+
+	l->offset += LIMIT_WRITE_BYTES;
+	return rc;
+}
+
+static bool is_same(const struct fs_attr *a, const struct fs_attr *b)
+{
+	return a->ino == b->ino && a->version == b->version &&
+	       a->ctime_ns == b->ctime_ns && a->mode == b->mode &&
+	       a->uid == b->uid && a->gid == b->gid;
+}
+
+/* Describe the inode `old`. now: what has its path at present, or all zeros. */
+static int enter(struct past_walk *w, const struct fs_attr *old,
+		 const struct fs_attr *now, struct copy_step *step)
+{
+	struct level *l;
+
+	if (w->depth > LIMIT_REPLACE_DEPTH) {
+		return -ENAMETOOLONG;
+	}
+	step->kind = w->depth == 0 ? COPY_BEGIN : COPY_MAKE;
+	step->depth = w->depth;
+	step->mode = old->mode;
+	step->uid = old->uid;
+	step->gid = old->gid;
+	step->rdev = old->rdev;
+	if (S_ISREG(old->mode) && old->size > LIMIT_WRITE_BYTES &&
+	    is_same(old, now)) {
+		step->linked = now->ino;
+		return 0;
+	}
+	l = &w->levels[w->depth++];
+	*l = (struct level){.attr = *old};
+	if (S_ISDIR(old->mode)) {
+		l->present_dir = S_ISDIR(now->mode) ? now->ino : 0;
+		return list(&w->past.reader, old->ino, &l->names);
+	}
+	if (S_ISLNK(old->mode)) {
+		return fs_readlink(&w->past.reader, old->ino, &w->data);
+	}
+	return S_ISREG(old->mode) ? read_content(w, l) : 0;
+}
+
+static int begin(struct past_walk *w, struct copy_step *step)
+{
+	struct fs_attr old, now;
+	int rc = fs_resolve(w->past.present, w->path, &now);
+
+	step->name = w->path;
+	w->path = NULL;
+	if (rc == -ENOENT) {
+		now = (struct fs_attr){0};
+	} else if (rc != 0) {
+		return rc;
+	}
+	rc = fs_resolve(&w->past.reader, step->name, &old);
+	return rc != 0 ? rc : enter(w, &old, &now, step);
+}
+
+/* Describe step->name in the directory l, if it needs a step. */
+static int visit_name(struct past_walk *w, const struct level *l,
+		      struct copy_step *step)
+{
+	struct bytes name = bytes_of_text(step->name);
+	struct fs_attr old, now = {0};
+	bool is_lost = false;
+	int rc = 0;
+
+	if (l->present_dir != 0) {
+		rc = fs_lookup(w->past.present, l->present_dir, name, &now);
+	}
+	if (rc != 0 && rc != -ENOENT) {
+		return rc;
+	}
+	if (l->part == PART_CONTENT) {
+		rc = fs_lookup(&w->past.reader, l->attr.ino, name, &old);
+		return rc != 0 ? rc : enter(w, &old, &now, step);
+	}
+	rc = fs_past_is_lost(&w->past, l->attr.ino, name, &is_lost);
+	if (rc == 0 && is_lost && !S_ISDIR(now.mode)) {
+		step->kind = COPY_MAKE;
+		step->depth = w->depth;
+		step->linked = now.ino;
+		w->kept_count++;
+	}
+	return rc;
+}
+
+static int end_part(struct past_walk *w, struct level *l)
+{
+	buffer_deinit(&l->names);
+	l->pos = 0;
+	if (l->part == PART_XATTRS) {
+		w->depth--;
+		return 0;
+	}
+	if (l->part == PART_CONTENT && l->present_dir != 0) {
+		l->part = PART_LOST;
+		return list(w->past.present, l->present_dir, &l->names);
+	}
+	l->part = PART_XATTRS;
+	return fs_listxattr(&w->past.reader, l->attr.ino, &l->names);
+}
+
+/* Go on in the deepest level. The kind of the step stays 0 if there is none yet. */
+static int advance(struct past_walk *w, struct copy_step *step)
+{
+	struct level *l = &w->levels[w->depth - 1];
+
+	*step = (struct copy_step){.depth = w->depth - 1};
+	if (S_ISREG(l->attr.mode) && l->offset < l->attr.size) {
+		step->kind = COPY_WRITE;
+		step->offset = l->offset;
+		return read_content(w, l);
+	}
+	if (l->pos == l->names.size) {
+		return end_part(w, l);
+	}
+	step->name = (const char *)l->names.data + l->pos;
+	l->pos += strlen(step->name) + 1;
+	if (l->part != PART_XATTRS) {
+		return visit_name(w, l, step);
+	}
+	step->kind = COPY_XATTR;
+	return fs_getxattr(&w->past.reader, l->attr.ino,
+			   bytes_of_text(step->name), &w->data);
+}
+
+int past_walk_next(struct past_walk *w, struct copy_step *step)
+{
+	int rc = 0;
+
+	*step = (struct copy_step){0};
+	buffer_reset(&w->data);
+	if (w->path != NULL) {
+		rc = begin(w, step);
+	}
+	while (rc == 0 && step->kind == 0 && w->depth > 0) {
+		rc = advance(w, step);
+	}
+	if (step->kind == 0) {
+		step->kind = COPY_COMMIT;
+	}
+	step->data = buffer_bytes(&w->data);
+	return rc;
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* past_walk.h - describes an old version of a file or folder as the steps of
+ * copy_step.h, for `raftfsctl restore`.
+ *
+ * If the history has lost a file (fs/tree/past.h) and its path names a file now,
+ * that one is linked into the copy. So a restore does not delete what it cannot
+ * bring back. A large file that has not changed is linked, too. */
+#ifndef FS_CONTROL_PAST_WALK_H
+#define FS_CONTROL_PAST_WALK_H
+
+#include "fs/control/copy_step.h"
+#include "fs/tree/past.h"
+
+struct past_walk;
+
+/* past is copied. Its view and the path are lent until past_walk_free(). */
+struct past_walk *past_walk_new(const struct fs_past *past, const char *path);
+void past_walk_free(struct past_walk *w);
+/* Get the next step, which is lent until the next call; the last is COMMIT. 0, or
+ * a negative errno. */
+MUST_USE int past_walk_next(struct past_walk *w, struct copy_step *step);
+/* The number of lost files whose present content was kept. */
+size_t past_walk_kept_count(const struct past_walk *w);
+
+#endif
