@@ -30,7 +30,7 @@ enum {
 };
 /* `raftfsctl apply` (fs/tree/hidden.h). */
 enum {
-	LIMIT_REPLACE_NAMES = 4096, /* directly in the old or the new folder */
+	LIMIT_REPLACE_NAMES = 1024, /* directly in the old or the new folder */
 	LIMIT_REPLACE_DEPTH = 256,  /* names in a path below the new one */
 	LIMIT_OLD_LISTING_MS = 60000, /* a listing of the old one may go on */
 };

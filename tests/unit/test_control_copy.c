@@ -86,7 +86,7 @@ static void one_name_too_many_is_refused_at_once(void **state)
 
 	assert_int_equal(copy_take(&copy, r, &begin), 0);
 	copy_applied(&copy, &(struct fs_attr){.ino = 2});
-	for (int i = 0; i < 4096; i++) {
+	for (int i = 0; i < 1024; i++) {
 		assert_int_equal(copy_take(&copy, r, &make), 0);
 	}
 	assert_int_equal(copy_take(&copy, r, &make), -E2BIG);

@@ -302,7 +302,7 @@ static void an_unfit_pair_is_refused(void **state)
 static void entries_and_tidies_are_bounded(void **state)
 {
 	(void)state;
-	given_files(app, 4094);
+	given_files(app, 1022);
 	assert_int_equal(replace(app, hidden, 0), E2BIG);
 	assert_int_equal(kit_unlink(&k, app, "gone"), 0);
 	assert_int_equal(replace(app, hidden, 0), 0);
