@@ -32,6 +32,7 @@ each_file() { # FUNCTION: calls it with TARGET MODE SOURCE, and NAME for a templ
 	"$1" "$sbin/mount.raftfs" 755 packaging/mount.raftfs.sh raftfs
 	"$1" "$units/raftfs.service" 644 packaging/raftfs.service.in raftfs
 	"$1" "$units/raftfs@.service" 644 packaging/raftfs.service.in %i
+	"$1" "$units/raftfs-watch@.service" 644 packaging/raftfs-watch.service.in %i
 	"$1" "$units/plocate-updatedb.service.d/raftfs.conf" 644 packaging/updatedb.conf
 }
 
@@ -51,8 +52,8 @@ install)
 	;;
 uninstall)
 	if is_under_systemd && [ -e "$units/raftfs.service" ]; then
-		systemctl stop raftfs.service 'raftfs@*.service'
-		systemctl disable raftfs.service raftfs@.service
+		systemctl stop raftfs.service 'raftfs@*.service' 'raftfs-watch@*.service'
+		systemctl disable raftfs.service raftfs@.service raftfs-watch@.service
 	fi
 	each_file remove
 	! cmp -s packaging/raftfs.conf "$config" || rm "$config"

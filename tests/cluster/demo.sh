@@ -51,6 +51,7 @@ must make --no-print-directory BUILD="$BUILD" DESTDIR="$CLUSTER_DIR/root" \
 must diff <(find "$CLUSTER_DIR/root" -type f -printf '%P\n' | sort) <(
 	printf '%s\n' etc/raftfs/raftfs.conf usr/sbin/mount.raftfs \
 		usr/{bin,share/bash-completion/completions}/raftfs{,ctl} \
-		usr/lib/systemd/system/{raftfs{,@}.service,plocate-updatedb.service.d/raftfs.conf} \
+		usr/lib/systemd/system/raftfs{,@,-watch@}.service \
+		usr/lib/systemd/system/plocate-updatedb.service.d/raftfs.conf \
 		man/* | sed -E 's|^man/(.*(.))$|usr/share/man/man\2/\1|' | sort
 )

@@ -11,7 +11,7 @@
 # Machine nN is a container of systemd-nspawn that configures the address
 # 10.0.0.N while it boots, in a network without a way out. Its files are in
 # $MACHINES/nN/root. A new machine has the package in /root and the package's
-# dependencies in apt's cache, none of them installed.
+# dependencies, nginx and openssl in apt's cache, none of them installed.
 . tests/docker/engine.sh
 . tests/lib/cluster.sh
 
@@ -30,7 +30,7 @@ build_package() {
 
 build_base() {
 	local site needs
-	needs=$(dpkg-deb --field "$BUILD"/raftfs_*.deb Depends)
+	needs="$(dpkg-deb --field "$BUILD"/raftfs_*.deb Depends), nginx, openssl"
 	if [ ! -e "$BASE/needs" ]; then
 		rm -rf --one-file-system "$BASE"
 		site=$(debian_sites | sed -n 's/ bookworm$//p' | head -n 1)
