@@ -33,6 +33,7 @@ def what_is_open_stays_whole(folder):
     sub = os.open(f"{folder}/sub", os.O_RDONLY)
     file = os.open(f"{folder}/a", os.O_RDONLY)
     apply(2, ["new"])
+    os.stat(f"{folder}/new")  # unlike an open listing, this waits for the change
     assert sorted([first, *(e.name for e in begun)]) == [*names, "a", "b", "sub"]
     assert sorted(e.name for e in unread) == ["a", "b", "new", "sub"]
     assert not any(os.path.exists(f"{folder}/{name}") for name in names)

@@ -154,6 +154,16 @@ def set_by_raftfsctl(here, there):
     is_seen(lambda: run(*command), size, here / "f", 3, len("newer\n"))
 
 
+def apply_by_raftfsctl(here, there):
+    data, folder = CLUSTER / node_of(there).replace("n", "d"), CLUSTER / "applied"
+    command = os.environ["RAFTFSCTL"], "--data", data, "apply", folder, f"/{there.name}"
+    folder.mkdir(exist_ok=True)
+    (folder / "g").write_text("newer")
+    is_seen(lambda: run(*command), size, here / "g", "ENOENT", 5)
+    (folder / "g").write_text("newest")
+    is_seen(lambda: run(*command), size, here / "g", 5, 6)
+
+
 def chmod(here, there):
     is_seen(lambda: os.chmod(there / "f", 0o600), may_read, here / "f", True, False)
 
@@ -327,7 +337,7 @@ def nothing_is_cached(here, there):
 
 GROUPS = {
     "changes": [write, write_and_read, set_by_raftfsctl, chmod, chown, acl_enforced, acl_read,
-                create, unlink, unlink_of_open_file, link, rename_over, rename_across,
+                create, unlink, unlink_of_open_file, link, rename_over, rename_across, apply_by_raftfsctl,
                 change_during_listing],
     "others": [truncate_by_path_is_not_deferred, overwriting_is_atomic, inner_mount_survives,
                frozen_holder_serves_nothing_old],
