@@ -49,6 +49,8 @@ static const char help[] =
 	"(10)\n"
 	"  --snapshot-rate MIB    how fast snapshots are sent, MiB a second "
 	"(64)\n"
+	"  --inotify MODE         events for changes of other nodes: watched, "
+	"all, off\n"
 	"  --no-mount             serve without a mount\n"
 	"  --config FILE          take further options from FILE: "
 	"raftfs.conf(5)\n"

@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "fs/mount/mount.h"
 #include "kv/kv.h"
 
 enum options_action {
@@ -34,6 +35,7 @@ struct options {
 	char *join;    /* address of a member, or NULL */
 	char *restore; /* absolute path of the backup to start from, or NULL */
 	enum kv_reads reads;
+	enum mount_inotify inotify;
 	uint32_t timeout_ms;
 	uint32_t session_ms;
 	uint64_t snapshot_rate; /* bytes per second; 0: as in limits.h */

@@ -96,6 +96,24 @@ static int set_rate(uint64_t *rate, const char *value, struct buffer *problem)
 	return 0;
 }
 
+static int set_inotify(struct options *o, const char *value,
+		       struct buffer *problem)
+{
+	static const char *const words[] = {[MOUNT_INOTIFY_WATCHED] = "watched",
+					    [MOUNT_INOTIFY_ALL] = "all",
+					    [MOUNT_INOTIFY_OFF] = "off"};
+
+	for (size_t i = 0; i < COUNT_OF(words); i++) {
+		if (strcasecmp(value, words[i]) == 0) {
+			o->inotify = (enum mount_inotify)i;
+			return 0;
+		}
+	}
+	buffer_printf(problem, "bad inotify '%s': expected watched, all or off",
+		      value);
+	return STATUS_INVALID;
+}
+
 static int set_reads(struct options *o, const char *value,
 		     struct buffer *problem)
 {
@@ -144,6 +162,7 @@ enum kind {
 	SET_RESTORE,
 	SET_RECOVER,
 	SET_READS,
+	SET_INOTIFY,
 	SET_TIMEOUT,
 	SET_SESSION,
 	SET_RATE,
@@ -172,6 +191,7 @@ static const struct {
 	{"restore", NULL, true, SET_RESTORE},
 	{"recover", NULL, true, SET_RECOVER}, /* for raftfsctl recover */
 	{"reads", "reads", true, SET_READS},
+	{"inotify", "inotify", true, SET_INOTIFY},
 	{"timeout", "timeout", true, SET_TIMEOUT},
 	{"session-timeout", "session_timeout", true, SET_SESSION},
 	{"snapshot-rate", "snapshot_rate", true, SET_RATE},
@@ -223,6 +243,8 @@ static int set_word(struct options *o, enum kind kind, const char *value,
 		return 0;
 	case SET_RECOVER:
 		return set_recover(o, value, problem);
+	case SET_INOTIFY:
+		return set_inotify(o, value, problem);
 	case SET_READS:
 		return set_reads(o, value, problem);
 	case SET_TIMEOUT:

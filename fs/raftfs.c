@@ -25,6 +25,7 @@
 #include "fs/guard.h"
 #include "fs/inherited.h"
 #include "fs/launch.h"
+#include "fs/mount/mimic_process.h"
 #include "fs/mount/mount.h"
 #include "fs/options.h"
 #include "fs/predecessor.h"
@@ -265,6 +266,7 @@ static struct mount_config mount_of(const struct daemon *d)
 		.source = o->source,
 		.options = o->fuse_options,
 		.reads = o->reads,
+		.inotify = o->inotify,
 		.timeout_ms = o->timeout_ms,
 		.debug = o->debug,
 		.ledger = d->custody.ledger,
@@ -495,6 +497,9 @@ static int launch_and_run(struct daemon *d)
 	}
 	health_set_guard(d->lineage.guard);
 	meters_start();
+	if (!o->no_mount && o->inotify != MOUNT_INOTIFY_OFF) {
+		mimic_process_start(o->mountpoint);
+	}
 	ending_begin();
 	return run(d);
 }
@@ -563,6 +568,7 @@ int main(int argc, char **argv)
 	} else {
 		rc = parse_and_act(&d, argc, argv);
 	}
+	mimic_process_stop();
 	custody_end(&d.custody);
 	buffer_deinit(&d.announcer.covered);
 	options_deinit(&d.options);

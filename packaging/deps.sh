@@ -25,7 +25,7 @@ declare -A sets=(
 	[test]="libcmocka-dev clang clang-format clang-tidy $runtime
 		shellcheck git patch vim ed rsync sqlite3 xxd file acl attr man-db
 		python3 iproute2 util-linux debootstrap iptables tmux"
-	[long]='prometheus prometheus-node-exporter
+	[long]='inotify-tools prometheus prometheus-node-exporter
 		certbot logrotate php-cli rrdtool sudo lintian systemd-container'
 )
 # Docker may be installed from another source, and Debian's packages

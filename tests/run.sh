@@ -246,7 +246,7 @@ group_asan() {
 group_tsan() {
 	export TSAN_OPTIONS=ignore_noninstrumented_modules=1:halt_on_error=0
 	export RANDOM_COUNT=100 # the core has a single thread, so few random runs do
-	sanitized tsan '-fsanitize=thread' snapshot members takeover_once
+	sanitized tsan '-fsanitize=thread' snapshot members takeover_once inotify
 	queue "$SCRIPT" tsan/planted-race 60 tests/lib/race.sh "$BUILD-tsan"
 	unset TSAN_OPTIONS RANDOM_COUNT
 }

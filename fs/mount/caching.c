@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "fs/mount/caller.h"
+#include "fs/mount/mimic.h"
 #include "fs/tree/subject.h"
 
 /* A negative offset leaves the pages alone, so this does not block. */
@@ -72,7 +73,8 @@ static uint32_t promise_name(const struct request *r, uint64_t subject)
 	struct name_reply reply = {r->ino, subject, r->since,
 				   fuse_req_ctx(r->req)->pid};
 
-	return r->mount->config.reads == KV_READS_FRESH
+	return r->mount->config.reads == KV_READS_FRESH &&
+			       !mimic_is_renaming(r->mount->mimic)
 		       ? name_cache_promise(r->mount->names, &reply)
 		       : 0;
 }

@@ -25,6 +25,7 @@
 #include "fs/mount/event_file.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/init.h"
+#include "fs/mount/mimic.h"
 #include "fs/mount/mount_point.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/servers.h"
@@ -387,11 +388,13 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	caching_start(m);
 	ops_start_locker(m);
 	event_file_start(m);
+	m->mimic = mimic_new(m);
 	if (inherited != 0) {
 		takeover_resume(m);
 	}
 	thread_start(&m->timer, "raftfs-timer", gate_timer, m);
 	servers_start(m);
+	mimic_start(m->mimic);
 	*mount = m;
 	return 0;
 }
@@ -466,6 +469,7 @@ void mount_close(struct mount *m)
 	atomic_store(&m->stopping, true);
 	kv_unwatch(m->kv, notify_noted, m);
 	event_file_stop(m);
+	mimic_stop(m->mimic);
 	locker_stop(m->locker);
 	gate_timer_stop(m);
 	drain(m, true);
@@ -473,6 +477,7 @@ void mount_close(struct mount *m)
 	servers_stop(m);
 	drain(m, false); /* what arrived meanwhile; it has deadlines */
 	workers_stop(&m->workers);
+	mimic_free(m->mimic);
 	caching_stop(m);
 	event_file_free(m);
 	locker_free(m->locker);

@@ -46,6 +46,10 @@ struct ledger_head {
 	/* When a daemon found the mount unserved; 0: it has been served since. */
 	_Atomic uint64_t unserved_ms;
 	struct kv_trail trail;
+	/* mimic.h: its position in the journal, and its latest processes. */
+	_Atomic uint64_t mimicked;
+	_Atomic int32_t mimics[16];
+	uint32_t mimic_count;
 	struct table_mount mount;
 	char mountpoint[PATH_MAX];
 	char data[PATH_MAX];

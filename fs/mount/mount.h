@@ -11,12 +11,20 @@
 #include "base/check.h"
 #include "kv/kv.h"
 
+/* Which changes of other nodes raise events (mimic.h)? */
+enum mount_inotify {
+	MOUNT_INOTIFY_WATCHED,
+	MOUNT_INOTIFY_ALL,
+	MOUNT_INOTIFY_OFF
+};
+
 struct mount_config {
 	struct kv *kv;		/* lent until mount_close() */
 	const char *mountpoint; /* absolute */
 	const char *source;	/* first field of mtab; "raftfs" */
 	const char *options;	/* for FUSE, comma-separated; may be NULL */
 	enum kv_reads reads;
+	enum mount_inotify inotify;
 	uint32_t timeout_ms;
 	bool debug; /* libfuse's own request log */
 	/* For the next daemon; lent until mount_close(). NULL: none follows. */

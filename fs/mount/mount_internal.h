@@ -5,7 +5,8 @@
  * another node. They also send their own proposals (kv_drive()). The
  * threads of kv answer proposals. Two workers continue reads after their
  * barrier. Two notifiers tell the kernel to drop pages. One timer sends
- * truncations that no write has carried in time.
+ * truncations that no write has carried in time. One thread follows the journal
+ * for inotify(7).
  *
  * Lock order: the lock of a request, libfuse's own, the locker's, that of the
  * handles. No lock is held while calling the kernel, or a function of kv that
@@ -41,6 +42,7 @@ struct mount {
 	struct attr_cache *attrs;
 	struct name_cache *names;
 	struct event_file *events;
+	struct mimic *mimic;
 	struct locker *locker;
 	struct job locker_job; /* its next tick */
 	struct sqlite_files sqlite_files;

@@ -9,6 +9,7 @@
 #include "base/trace.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/errmap.h"
+#include "fs/mount/mimic.h"
 #include "fs/mount/request_kind.h"
 
 /* The barrier that is being begun on this thread. */
@@ -31,7 +32,9 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 	served_header = buf->mem;
 	served_kind = request_kind(buf->mem);
 	is_serving = true;
-	fuse_session_process_buf(m->session, buf);
+	if (!mimic_serve(m->mimic, bytes_of(buf->mem, buf->size))) {
+		fuse_session_process_buf(m->session, buf);
+	}
 	is_serving = false;
 	pending_end(m->config.ledger, &served);
 	if (has_enqueued) {

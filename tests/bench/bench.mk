@@ -18,7 +18,10 @@ bench-compare: all $(BENCH) ## name what is slower than in another commit; AGAIN
 bench-install: all $(BENCH) ## install a state of 1 GiB on a node while clients write
 	@BUILD=$(BUILD) tests/bench/install.sh
 bench-tls: all $(BENCH) ## processor time with encryption against without; ROUNDS=
-	@BUILD=$(BUILD) tests/bench/encryption.sh
+	@BUILD=$(BUILD) tests/bench/overhead.sh encryption
+.PHONY: bench-inotify
+bench-inotify: all $(BENCH) ## the same for inotify while nobody watches
+	@BUILD=$(BUILD) tests/bench/overhead.sh inotify
 bench-scale: all ## costs against the size of the state, a folder and the cluster; PAGE=
 	@BUILD=$(BUILD) tests/bench/scale.sh
 .PHONY: bench bench-scale bench-docs bench-compare bench-install bench-tls

@@ -212,6 +212,15 @@ the_secret_may_be_a_credential() {
 	run 'systemctl restart raftfs && systemctl reload raftfs && mountpoint /mnt/raftfs'
 }
 
+# To the kernel, a change by raftfsctl is like one by another node.
+a_path_unit_sees_a_remote_change() {
+	run 'echo old >/mnt/raftfs/watched && chown nobody /mnt/raftfs/watched'
+	run 'systemd-run -u seen --path-property=PathChanged=/mnt/raftfs/watched touch /root/seen'
+	run 'test ! -e seen && raftfsctl set /watched new'
+	eventually n1 'test -e /root/seen'
+	run 'systemctl stop seen.path'
+}
+
 updatedb_stays_out() {
 	run 'touch /mnt/raftfs/needle /mnt/needle'
 	# The disk of this machine is of a kind that updatedb leaves out, too.
@@ -261,6 +270,7 @@ PROMISES='lintian_and_systemd_find_nothing the_sandbox_leaves_what_users_need
 	an_upgrade_of_the_package_interrupts_nobody a_stop_unmounts_a_busy_tree_and_loses_nothing
 	no_call_hangs_if_the_service_cannot_come_back the_secret_may_be_a_credential
 	users_of_the_tree_start_after_it_and_stop_before updatedb_stays_out
+	a_path_unit_sees_a_remote_change
 	an_address_may_come_after_the_others a_service_that_requires_it_cannot_block_the_restart
 	mount_and_fstab_start_a_node purge_and_uninstall_leave_only_the_data'
 

@@ -1,28 +1,33 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# encryption.sh - measures what encryption costs in processor time.
+# overhead.sh encryption|inotify - measures what that feature costs in processor
+# time. Nobody watches the files.
 #
-# Each of ROUNDS (10) rounds founds one cluster with and one without encryption,
+# Each of ROUNDS (10) rounds founds one cluster with and one without the feature,
 # in alternating order. THREADS (1) threads overwrite files of 100 bytes COUNT
 # (20000) times on the leader's mount of each.
 #
 # The two take turns in 20 slices, so that other load on the machine hits both
 # alike. The figure is the time of all three daemons. The script fails if the
-# median ratio is above 1.03. All data is on the disk of BENCH_DIR (the build
-# folder).
+# median ratio is above the target. All data is on the disk of BENCH_DIR (the
+# build folder).
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 ROUNDS=${ROUNDS:-10}
 COUNT=${COUNT:-20000}
 THREADS=${THREADS:-1}
 SLICES=20
+FEATURE=${1:?encryption or inotify}
 CLUSTER_BASE=$(realpath "${BENCH_DIR:-${BUILD:-build}}") || exit 1
 . tests/lib/cluster.sh
 
-# A cluster is named by its first node: 1 is plain, and 4 is encrypted.
+# A cluster is named by its first node: 1 is plain, and 4 has the feature.
 found() { # FIRST
 	local n options=() encrypted=no
-	[ "$1" = 1 ] || options=(--secret "$CLUSTER_DIR/secret") encrypted=yes
+	case $FEATURE.$1 in
+	encryption.4) options=(--secret "$CLUSTER_DIR/secret") encrypted=yes TARGET=1.03 ;;
+	inotify.1) options=(--inotify off) TARGET=1.02 ;;
+	esac
 	PEERS=$(cut -d , -f "$1-$(($1 + 2))" <<<"$all_peers")
 	for n in "$1" $(($1 + 1)) $(($1 + 2)); do
 		node_launch "$n" "${options[@]}"
@@ -41,16 +46,16 @@ processor_ms() { # FIRST
 		cat "/proc/$pid/task/"*/schedstat
 	done | awk '{ ns += $1 } END { printf "%d", ns / 1e6 }'
 }
-round() { # FIRST FIRST: prints the times without and with encryption
-	local i plain encrypted
+round() { # FIRST FIRST: prints the times without and with the feature
+	local i plain with
 	found "$1"
 	found "$2"
-	plain=$(processor_ms 1) encrypted=$(processor_ms 4)
+	plain=$(processor_ms 1) with=$(processor_ms 4)
 	for ((i = 0; i < SLICES; i++)); do
 		overwrite "$1" $((COUNT / SLICES))
 		overwrite "$2" $((COUNT / SLICES))
 	done
-	echo $(($(processor_ms 1) - plain)) $(($(processor_ms 4) - encrypted))
+	echo $(($(processor_ms 1) - plain)) $(($(processor_ms 4) - with))
 	for i in 6 5 4 3 2 1; do
 		must node_stop "$i"
 		rm -r "${DATA[i]}"
@@ -64,11 +69,11 @@ for ((r = 0; r < ROUNDS; r++)); do
 	round $((r % 2 ? 4 : 1)) $((r % 2 ? 1 : 4)) >>"$CLUSTER_DIR/times"
 done
 NODES=0 # their logs do not explain a missed target
-awk '{ printf "%.3f = %d ms encrypted / %d ms plain\n", $2 / $1, $2, $1 }' \
-	"$CLUSTER_DIR/times" | sort -n | awk '
+awk '{ printf "%.3f = %d ms with / %d ms without\n", $2 / $1, $2, $1 }' \
+	"$CLUSTER_DIR/times" | sort -n | awk -v target="$TARGET" '
 	{ print; ratio[NR] = $1 }
 	END {
 		median = (ratio[int((NR + 1) / 2)] + ratio[int(NR / 2) + 1]) / 2
-		printf "median: %.3f; target: at most 1.030\n", median
-		exit median > 1.03
+		printf "median: %.3f; target: at most %s\n", median, target
+		exit median > target
 	}'
