@@ -26,7 +26,7 @@ declare -A sets=(
 		shellcheck git patch vim ed rsync sqlite3 xxd file acl attr man-db
 		python3 iproute2 util-linux debootstrap iptables tmux"
 	[long]='inotify-tools prometheus prometheus-node-exporter
-		certbot logrotate php-cli rrdtool sudo lintian systemd-container'
+		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container'
 )
 # Docker may be installed from another source, and Debian's packages
 # would conflict with it.
