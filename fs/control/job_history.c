@@ -248,7 +248,8 @@ enum job_turn job_forget_more(struct job *job,
 	job->end += job->result.written;
 	left = job->rows.size / sizeof op.inos[0] - job->at;
 	if (left == 0) {
-		return report_forgotten(job, response);
+		return job->has_found ? report_forgotten(job, response)
+				      : refuse_path(response, -ENOENT);
 	}
 	op.ino_count = left < FS_PURGE_MAX ? left : FS_PURGE_MAX;
 	memcpy(op.inos, job->rows.data + job->at * sizeof op.inos[0],
@@ -276,6 +277,10 @@ enum job_turn job_forget(struct job *job, struct message_response *response)
 			response, EBUSY,
 			"content that apply or restore has replaced is not yet "
 			"removed; close it and try again in 15 s");
+	}
+	job->has_found = rc == 0;
+	if (rc == 0 || rc == -ENOENT) { /* any of these may have had the path */
+		rc = fs_past_pathless_files(&job->view->reader, &job->rows);
 	}
 	return rc != 0 ? refuse_path(response, rc)
 		       : job_forget_more(job, response);

@@ -191,3 +191,47 @@ int fs_past_files(struct kv_reader *r, const char *path, struct buffer *inos,
 	found_deinit(&f);
 	return f.rc;
 }
+
+static bool on_inode(void *context, struct bytes key, struct bytes value)
+{
+	struct bytes object = bytes_of(key.data + HISTORY_TABLE_BYTES,
+				       key.size - HISTORY_TABLE_BYTES);
+	struct found *f = context;
+	struct buffer body = {0};
+	struct inode old = {0};
+	struct version version;
+
+	f->rc = history_record_decode(value, &version, sizeof version, &body);
+	if (f->rc == 0 && body.size > 0) {
+		f->rc = inode_of_head(buffer_bytes(&body), &old);
+		if (f->rc == 0 && !inode_is_dir(&old)) {
+			add(f, &(struct dentry){.ino = key_first(object)});
+		}
+	}
+	buffer_deinit(&body);
+	return f->rc == 0;
+}
+
+int fs_past_pathless_files(struct kv_reader *r, struct buffer *inos)
+{
+	static const uint8_t prefix[] = {KEY_HISTORY, HISTORY_VERSION,
+					 KEY_INODE};
+	struct bytes versions = bytes_of(prefix, sizeof prefix);
+	struct dentry entry = {.ino = FS_ROOT, .type = S_IFDIR};
+	struct found f = {0};
+	size_t i;
+	int rc;
+
+	add(&f, &entry);
+	for (i = 0; get(&f, i, &entry); i++) {
+		if (S_ISDIR(entry.type)) {
+			add_children(r, entry.ino, &f);
+		}
+	}
+	rc = f.rc == 0 ? kv_scan(r, versions, versions, on_inode, &f) : 0;
+	for (; get(&f, i, &entry); i++) {
+		buffer_append(inos, &entry.ino, sizeof entry.ino);
+	}
+	found_deinit(&f);
+	return rc != 0 ? record_error(rc) : f.rc;
+}

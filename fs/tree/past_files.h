@@ -15,5 +15,9 @@
  * It gets another version when that is emptied. */
 MUST_USE int fs_past_files(struct kv_reader *r, const char *path,
 			   struct buffer *inos, bool *has_retired);
+/* Append the files that have versions although no path of any moment leads to
+ * them: their names were dropped by number, or were only in a hidden folder at
+ * the start of an interval. This reads all names of the tree. */
+MUST_USE int fs_past_pathless_files(struct kv_reader *r, struct buffer *inos);
 
 #endif

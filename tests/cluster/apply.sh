@@ -134,6 +134,16 @@ done
 must chmod --reference "$varied" "$app"
 must is_copy "$varied" "$app"
 
+note "forget finds a file that was removed in the minute of its apply"
+small=$CLUSTER_DIR/small
+must mkdir -p "$small/sub"
+head -c 500000 /dev/urandom >"$small/key"
+must ctl "$f" apply "$small" /made
+must rm "${MNT[other]}/made/key" "$small/key"
+bytes=$(history_bytes)
+ctl "$f" forget /made/key # the path is known only if a day has just ended
+must test "$(history_bytes)" -lt $((bytes - 250000))
+
 note "readers on other nodes"
 must wait_for 10 cluster_is_one
 must within $((60 * SLOW)) python3 tests/cluster/apply_readers.py "$RAFTFSCTL" \

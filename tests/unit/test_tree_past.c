@@ -495,6 +495,26 @@ static void what_is_forgotten_leaves_the_state(void **state)
 	buffer_deinit(&inos);
 }
 
+static void a_file_is_found_after_its_name_was_dropped(void **state)
+{
+	uint64_t ino = given_filled("key", 100, 'S');
+	struct buffer inos = {0};
+
+	(void)state;
+	assert_int_equal(limit(FS_HISTORY_VERSIONS, 2), 0);
+	given_filled("key", 200, 'S');
+	for (const char *fill = "abc"; *fill != '\0'; fill++) {
+		assert_int_equal(inos.size, 0);
+		next_minute();
+		replace("key", *fill);
+		assert_int_equal(
+			fs_past_pathless_files(treekit_reader(k), &inos), 0);
+	}
+	assert_int_equal(inos.size, sizeof ino);
+	assert_memory_equal(inos.data, &ino, sizeof ino);
+	buffer_deinit(&inos);
+}
+
 static void no_moment_spans_a_time_without_history(void **state)
 {
 	(void)state;
@@ -539,6 +559,7 @@ int main(void)
 		TEST(a_removal_beyond_the_limit_keeps_what_fits),
 		TEST(copies_for_one_batch_are_bounded),
 		TEST(what_is_forgotten_leaves_the_state),
+		TEST(a_file_is_found_after_its_name_was_dropped),
 		TEST(no_moment_spans_a_time_without_history),
 		TEST(level_3_has_no_history),
 	};
