@@ -31,6 +31,9 @@ static const char *reason_of(int error)
 		       "raftfsctl limits";
 	case EFBIG:
 		return "see raftfsctl limits";
+	case ENODATA:
+		return "the history lacks that version of a subfolder; move "
+		       "that away, or restore single files";
 	case EPERM:
 		return "the name .raftfs is reserved in the root";
 	default:

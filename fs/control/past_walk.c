@@ -151,7 +151,10 @@ static int visit_name(struct past_walk *w, const struct level *l,
 		return rc != 0 ? rc : enter(w, &old, &now, step);
 	}
 	rc = fs_past_is_lost(&w->past, l->attr.ino, name, &is_lost);
-	if (rc == 0 && is_lost && !S_ISDIR(now.mode)) {
+	if (rc == 0 && is_lost && S_ISDIR(now.mode)) {
+		return -ENODATA;
+	}
+	if (rc == 0 && is_lost) {
 		step->kind = COPY_MAKE;
 		step->depth = w->depth;
 		step->linked = now.ino;

@@ -17,7 +17,8 @@ struct past_walk;
 struct past_walk *past_walk_new(const struct fs_past *past, const char *path);
 void past_walk_free(struct past_walk *w);
 /* Get the next step, which is lent until the next call; the last is COMMIT. 0, or
- * a negative errno. */
+ * a negative errno. -ENODATA: a lost name is that of a directory now, which
+ * cannot be linked. */
 MUST_USE int past_walk_next(struct past_walk *w, struct copy_step *step);
 /* The number of lost files whose present content was kept. */
 size_t past_walk_kept_count(const struct past_walk *w);

@@ -144,6 +144,14 @@ bytes=$(history_bytes)
 ctl "$f" forget /made/key # the path is known only if a day has just ended
 must test "$(history_bytes)" -lt $((bytes - 250000))
 
+note "restore does not remove a subfolder that the history lacks"
+must ctl "$f" limits --history-versions 1
+version=$(end_version) || exit 1
+must ctl "$f" apply "$small" /made
+must ctl "$f" apply "$small" /made
+is_refused 'lacks that version of a subfolder' restore "/made@$version"
+must test -d "${MNT[other]}/made/sub"
+
 note "readers on other nodes"
 must wait_for 10 cluster_is_one
 must within $((60 * SLOW)) python3 tests/cluster/apply_readers.py "$RAFTFSCTL" \
