@@ -66,6 +66,18 @@ must within 20 flock -n "${MNT[1]}/hard" true
 must node_stop 1
 rm -r "${DATA[1]}"
 
+note "the backup of level 4"
+gunzip <"$released/backup-4.gz" >"$CLUSTER_DIR/backup" || fail "no backup-4"
+node_start 1 --restore "$CLUSTER_DIR/backup"
+must chmod 600 "${MNT[1]}/few/20"
+must diff <(ctl 1 log | cut -d ' ' -f 3-) - <<END
+n1 root raftfsctl write /over
+n1 root mv rename /few /many
+n1 root chmod attrib /few/20
+END
+must node_stop 1
+rm -r "${DATA[1]}"
+
 mkdir "${DATA[1]}" && tar -C "${DATA[1]}" -xzf "$released/data-tls.tar.gz" ||
 	fail "no encrypted data folder"
 opens "the data folder of an encrypted cluster"

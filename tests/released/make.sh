@@ -5,14 +5,15 @@
 #                  killed while a file was open that had no name any more
 #   backup.gz      what raftfsctl snapshot save wrote after its next start
 #   tree.gz        all that users saw of the tree: tree_of in tests/lib/cluster.sh
-# and by programs whose newest level is 2 or 3:
+# and by programs whose newest level is 2, 3 or 4:
 #   backup-2.gz    the same tree, saved by a cluster of level 2
 #   backup-3.gz    the same with an attribute, an ACL, a held lock and a limit
+#   backup-4.gz    the first with backlinks, a journal and old versions
 # and by programs with TLS:
 #   data-tls.tar.gz  the data folder of an encrypted cluster with the same tree
 #                  and an expired invitation; its key is used nowhere else
 #
-# usage: tests/released/make.sh [2|3|tls]  as root; replaces the first three, or one
+# usage: tests/released/make.sh [2|3|4|tls]  as root; replaces the first three, or one
 #
 # tests/cluster/released.sh opens them with the programs of today.
 set -u
@@ -91,6 +92,9 @@ if [ -n "${1:-}" ]; then
 		must ctl 1 limits --inodes 5000
 		exec 7<"${MNT[1]}/hard"
 		must flock 7
+	elif [ "$1" = 4 ]; then
+		must ctl 1 set /over new
+		must mv "${MNT[1]}/many" "${MNT[1]}/few"
 	fi
 	must ctl 1 snapshot save "$CLUSTER_DIR/backup"
 	gzip -9 -n <"$CLUSTER_DIR/backup" >"$to/backup-$1.gz"
