@@ -89,6 +89,15 @@ answers 0 'still exists' ctl 1 forget /many
 must test "$(run ls "$OLD/many")" = "$(grep -v '[1-5]$' <<<"$names")"
 answers 0 'old a@b' ctl 1 show "/a@b@$old"
 
+note "apply makes a version, which cannot be forgotten while it is in use"
+must mkdir "$CLUSTER_DIR/empty"
+must ctl 1 set /private/f 'just before'
+exec 5<"$M/private"
+must ctl 1 apply "$CLUSTER_DIR/empty" /private
+answers 0 'just before' ctl 1 show "/private/f@$(($(end_version) - 1))"
+answers 1 'not yet removed' ctl 1 forget /private
+exec 5<&-
+
 note "turning it off"
 answers 0 'history-bytes: 819.2 MiB' ctl 1 limits --history-days 0 --history-versions 5 \
 	--history-bytes auto --history-interval 60
