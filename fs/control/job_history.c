@@ -224,8 +224,9 @@ static enum job_turn report_forgotten(struct job *job,
 	buffer_reset(&job->data);
 	buffer_printf(&job->data,
 		      "Forgot %" PRIu64 " old version%s.\n"
-		      "Their bytes remain in earlier backups, and for a time "
-		      "in the Raft log and\nthe database files of each node. "
+		      "Their bytes remain in earlier backups. They also "
+		      "stay in the Raft logs until\nthose are cut, and in the "
+		      "database files and new backups until a compaction.\n"
 		      "Replace a key or password that got out.\n",
 		      job->end, job->end == 1 ? "" : "s");
 	job_answer(response, 0);
