@@ -249,6 +249,22 @@ static void assert_moment(uint64_t moment, struct buffer *then, bool is_whole)
 	buffer_deinit(&now);
 }
 
+static bool add_size(void *context, struct bytes key, struct bytes value)
+{
+	*(uint64_t *)context += key.size + value.size;
+	return true;
+}
+
+static uint64_t state_bytes(void)
+{
+	struct bytes all = bytes_of("", 0);
+	uint64_t sum = 0;
+
+	assert_int_equal(kv_scan(treekit_reader(k), all, all, add_size, &sum),
+			 0);
+	return sum;
+}
+
 static void run_at_random(uint64_t seed, uint64_t bytes_max, bool is_whole)
 {
 	enum { MINUTES = 80 };
@@ -286,9 +302,15 @@ static void every_moment_of_a_random_run_comes_back(void **state)
 
 static void the_oldest_moments_make_room(void **state)
 {
+	uint64_t with_history;
+
 	(void)state;
 	run_at_random(2, MIB, true);
 	assert_true(moments().oldest > 1);
+	with_history = state_bytes();
+	assert_int_equal(limit(FS_HISTORY_BYTES, 0), 0);
+	tidy(true, false);
+	assert_in_range(with_history - state_bytes(), MIB / 2, MIB);
 }
 
 static void a_dropped_version_is_never_mistaken_for_another(void **state)
