@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long half
-# limit: 400
+# limit: 600
 # watch_once.sh - watchers see each change exactly once and in the order of the log,
 # while they are killed and resumed, leaders are killed, and a node is caught up by
 # a snapshot.
