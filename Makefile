@@ -214,4 +214,4 @@ clean: ## remove everything built
 	rm -rf build build-*
 .PHONY: all help fmt clean programs units unit-list check test long asan tsan \
 	cluster posix released powercut bounded fuzz headers tidy deps demo docker systemd install uninstall deb pure
--include $(shell find $(BUILD) -name '*.d' 2>/dev/null)
+-include $(shell find $(BUILD) -type f -name '*.d' 2>/dev/null)
