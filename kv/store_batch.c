@@ -29,6 +29,11 @@ static int batch_get(struct kv_reader *r, struct bytes key,
 	found = rocksdb_writebatch_wi_get_from_batch_and_db(
 		b->changes, b->rocks->db, b->rocks->read,
 		(const char *)key.data, key.size, &size, &error);
+	if (error == NULL) {
+		struct bytes known = bytes_of(found, size);
+
+		hot_keys_learn(&b->rocks->hot, key, found ? &known : NULL);
+	}
 	return rocks_take_value(found, size, error, value);
 }
 

@@ -55,22 +55,17 @@ bool hot_keys_get(struct hot_keys *h, struct bytes key, struct buffer *value,
 	return true;
 }
 
-void hot_keys_change(struct hot_keys *h, rocksdb_writebatch_wi_t *batch,
-		     struct bytes key, const struct bytes *value)
+static bool fits(struct bytes key, const struct bytes *value)
 {
-	struct hot_slot *s = slot_of(h, key);
+	return key.size > 0 && key.size <= HOT_KEY_BYTES &&
+	       (value == NULL || value->size <= HOT_VALUE_BYTES);
+}
+
+static void fill(struct hot_slot *s, struct bytes key,
+		 const struct bytes *value)
+{
 	size_t size = value != NULL ? value->size : 0;
 
-	if (holds(s, key)) {
-		s->key_size = 0;
-		s->is_changed = false;
-	}
-	if (key.size == 0 || key.size > HOT_KEY_BYTES ||
-	    size > HOT_VALUE_BYTES) {
-		stage(batch, key, value);
-		return;
-	}
-	pass_on(s, batch);
 	memcpy(s->key, key.data, key.size);
 	if (size > 0) {
 		memcpy(s->value, value->data, size);
@@ -78,6 +73,33 @@ void hot_keys_change(struct hot_keys *h, rocksdb_writebatch_wi_t *batch,
 	s->key_size = (uint8_t)key.size;
 	s->value_size = (uint16_t)size;
 	s->exists = value != NULL;
+}
+
+void hot_keys_learn(struct hot_keys *h, struct bytes key,
+		    const struct bytes *value)
+{
+	struct hot_slot *s = slot_of(h, key);
+
+	if (!s->is_changed && fits(key, value)) {
+		fill(s, key, value);
+	}
+}
+
+void hot_keys_change(struct hot_keys *h, rocksdb_writebatch_wi_t *batch,
+		     struct bytes key, const struct bytes *value)
+{
+	struct hot_slot *s = slot_of(h, key);
+
+	if (holds(s, key)) {
+		s->key_size = 0;
+		s->is_changed = false;
+	}
+	if (!fits(key, value)) {
+		stage(batch, key, value);
+		return;
+	}
+	pass_on(s, batch);
+	fill(s, key, value);
 	s->is_changed = true;
 	if (!s->is_listed) {
 		s->is_listed = true;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* store_hot_keys.h - the small values that the store's writer wrote lately.
+/* store_hot_keys.h - the small values that the store's writer used lately.
  *
  * Nearly every entry reads and rewrites the same few keys: its session, the
  * counters, a directory. This cache answers those reads, and passes only the
@@ -35,6 +35,10 @@ struct hot_keys {
  * kv_get(). */
 bool hot_keys_get(struct hot_keys *h, struct bytes key, struct buffer *value,
 		  int *rc);
+/* Remember what a read has found, unless the slot holds a change. value NULL: the
+ * key does not exist. */
+void hot_keys_learn(struct hot_keys *h, struct bytes key,
+		    const struct bytes *value);
 /* Change a key, here or in the write batch. value NULL: remove it. */
 void hot_keys_change(struct hot_keys *h, rocksdb_writebatch_wi_t *batch,
 		     struct bytes key, const struct bytes *value);
