@@ -195,6 +195,8 @@ struct kv {
 	bool route_open;
 	uint64_t route_lost_ms;
 	bool leading;
+	/* When it became the leader of a full cluster; 0: that had room. */
+	uint64_t elected_full_ms;
 	raft_id leader; /* 0: unknown */
 	bool low;	/* this node's data disk is nearly full */
 	/* Since when this node has led while `low` is set; 0: it does not. */

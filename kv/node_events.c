@@ -310,6 +310,7 @@ static void on_role(void *context, const struct raft_status *status)
 	pthread_mutex_lock(&kv->lock);
 	if (leads && !kv->leading) {
 		roster_reset(&kv->roster);
+		kv->elected_full_ms = kv->full ? kv_now_ms() : 0;
 		kv->low_leads_ms = 0;
 		kv->duty_ms = 0;
 		kv->expiry_ms = 0;

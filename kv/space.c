@@ -74,14 +74,20 @@ static bool is_self(const struct node_status *s, const struct node_member *m)
 	return m->id == s->raft.self;
 }
 
-/* Is the member's disk nearly full, as far as this node knows? Lock held. */
+/* Is the member's disk nearly full, as far as this node knows? A new leader has
+ * no reports yet, and must not take that for room in a full cluster. Lock held. */
 static bool is_low(const struct kv *kv, const struct node_status *s,
 		   const struct node_member *m, bool low)
 {
 	const struct roster_entry *report =
 		roster_last_report(&kv->roster, m->id);
 
-	return is_self(s, m) ? low : report != NULL && report->low;
+	if (is_self(s, m)) {
+		return low;
+	}
+	return report != NULL ? report->low
+			      : kv->full && kv_elapsed(kv->elected_full_ms,
+						       kv_now_ms()) < HEAR_MS;
 }
 
 /* A joint configuration has two halves and needs a majority in each. */

@@ -124,6 +124,21 @@ static bool is_full(struct kvkit *kit)
 	return full;
 }
 
+static void a_new_leader_of_a_full_cluster_waits_for_reports(void **state)
+{
+	struct kvkit *kit = *state;
+
+	GIVEN_LEADER_OF_THREE(kit);
+	fakenode_role(kit->node, FAKENODE_OTHER);
+	WHEN_LEADER_SAYS_FULL(kit, true);
+	fakenode_role(kit->node, FAKENODE_SELF);
+	fakenode_sleep(kit->node, 100);
+	assert_true(is_full(kit));
+
+	WHEN_VOTER_SAYS(kit, THIRD_SESSION, 4, false);
+	assert_false(is_full(kit));
+}
+
 static void a_leader_low_on_space_hands_over_to_a_voter_with_space(void **state)
 {
 	struct kvkit *kit = *state;
@@ -461,6 +476,7 @@ int main(void)
 		KVKIT_TEST(growth_is_refused_while_the_leader_reports_full),
 		KVKIT_TEST(a_follower_tells_at_once_that_its_disk_is_low),
 		KVKIT_TEST(a_leader_low_on_space_refuses_growth),
+		KVKIT_TEST(a_new_leader_of_a_full_cluster_waits_for_reports),
 		KVKIT_TEST(
 			a_leader_low_on_space_hands_over_to_a_voter_with_space),
 		KVKIT_TEST(growth_is_refused_if_no_voter_takes_over_in_time),
