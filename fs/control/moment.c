@@ -36,10 +36,18 @@ static bool parse_age(const char *text, int64_t now_s, int64_t *time_s)
 	return true;
 }
 
+/* `raftfsctl log` prints times with milliseconds. */
+static const char *skip_fraction(const char *rest, const char *format)
+{
+	return rest != NULL && rest[0] == '.' && strstr(format, "%T") != NULL
+		       ? rest + 1 + strspn(rest + 1, digits)
+		       : rest;
+}
+
 static bool parse_date(const char *text, const char *format, int64_t *time_s)
 {
 	struct tm tm = {.tm_isdst = -1};
-	const char *zone = strptime(text, format, &tm);
+	const char *zone = skip_fraction(strptime(text, format, &tm), format);
 	const char *end = zone && *zone ? strptime(zone, "%z", &tm) : zone;
 	long offset_s = tm.tm_gmtoff;
 	int day = tm.tm_mday;

@@ -30,6 +30,8 @@ static void a_date_is_local_unless_it_names_a_zone(void **state)
 	assert_string_equal(in_utc("2026-07-01 14:05"), "2026-07-01T12:05:00Z");
 	assert_string_equal(in_utc("2026-07-01T14:05:30Z"),
 			    "2026-07-01T14:05:30Z");
+	assert_string_equal(in_utc("2026-07-01T14:05:30.987Z"),
+			    "2026-07-01T14:05:30Z");
 	assert_string_equal(in_utc("2026-07-01T23:05-02:30"),
 			    "2026-07-02T01:35:00Z");
 }
