@@ -143,7 +143,8 @@ static bool is_asked_by_kernel(const char *name)
 void on_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {
 	struct mount *m = mount_of(req);
-	int error = is_asked_by_kernel(name) && ops_lacks_xattr(m, ino, name)
+	int error = status_files_owns(ino) || (is_asked_by_kernel(name) &&
+					       ops_lacks_xattr(m, ino, name))
 			    ? ENODATA
 			    : refusal(m, ino, name);
 	struct request *r;

@@ -20,6 +20,7 @@ is_after() { [ "$EPOCHSECONDS" -gt "$1" ]; }
 
 guard_begin 1
 cluster_start
+must run cp -a "${MNT[1]}/.raftfs" "$CLUSTER_DIR/copy"
 M=${MNT[1]}
 must chmod 755 "$CLUSTER_DIR"
 must run mkdir -m 755 "$M/many" "$M/private"
