@@ -42,6 +42,8 @@ times = [follower["own"][p]["total_p50_us"] for p in change if p != "committed"]
 assert times == sorted(times) and times[0] == 0 < times[-1]
 END
 }
+# Unlike cluster_is_one, this removes no file, whose purge a trace would count.
+all_write() { within 10 touch "${MNT[1]}" "${MNT[2]}" "${MNT[3]}"; }
 has_lease() { # N: a lookup makes the node ask for one
 	within 20 test ! -e "${MNT[$1]}/absent" && [ "$(status_of "$1" read-lease-ms)" -gt 0 ]
 }
@@ -58,20 +60,21 @@ ctl 1 trace 2>&1 | grep 'in no cluster yet' || fail "a trace before the founding
 
 node_launch 2
 RAFTFS=$old/raftfs node_start 3
-must wait_for 20 cluster_is_one
+must wait_for 20 all_write
 must wait_for 20 shows 1 '^n3.*: runs a release that cannot trace'
 grep 'does not decode' "${LOG[3]}" && fail "the old node was sent a message"
 must test "$(status_of 1 read-lease-ms)" = 0
 
 must node_stop 3
 node_start 3
-must wait_for 20 cluster_is_one
+must wait_for 20 all_write
 must wait_for 20 ctl 1 level now
 for n in 1 2 3; do
 	must wait_for 20 has_lease "$n"
 done
 
-# On a slow machine the changes may outlast a trace, so a longer one follows.
+# On a slow machine the changes may outlast a trace, so a longer one follows. The
+# first may also count the one entry in which the leader fills in backlinks.
 for seconds in 2 8 32 none; do
 	[ "$seconds" = none ] && fail "the trace does not show the changes"
 	l=$(the_leader) || exit 1
