@@ -94,10 +94,17 @@ try_kill() { # N
 	sleep "0.$((RANDOM % 10))" # how long it is away
 	launch "$1"
 }
+# A daemon that has just been launched may still be loading its libraries.
+catches_sigterm() { # N
+	local status=/proc/${PID[$1]}/status
+	node_is_gone "$1" && return
+	grep -qs '^Name:.raftfs$' "$status" && grep -qs '^SigCgt:.*[4-7c-f]...$' "$status"
+}
 try_stop() { # N
 	local rc=0
 	[ -n "${PID[$1]:-}" ] || return 0
 	note "stop n$1"
+	must wait_for 10 catches_sigterm "$1"
 	kill -TERM "${PID[$1]}"
 	wait_for 10 node_is_gone "$1" || fail "n$1 does not end"
 	wait "${PID[$1]}" || rc=$?
