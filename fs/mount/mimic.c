@@ -19,7 +19,7 @@
 enum {
 	/* Scans use one part in so many of a processor, but time in which there
 	 * were none is credited, up to a limit. */
-	SCAN_SHARE = 100,
+	SCAN_SHARE = 250,
 	SCAN_CREDIT_MS = 2000,
 	/* A new watch needs a permission check. So it follows a request, at the
 	 * latest when the promised attributes run out. */
@@ -27,7 +27,7 @@ enum {
 	FORGET_MS = 5000, /* watches that have ended are noticed after this */
 	/* Between two rounds, with and without watches. */
 	BUSY_MS = 2,
-	QUIET_MS = 50,
+	QUIET_MS = 100,
 	LOG_MS = 60000,
 };
 
