@@ -6,6 +6,9 @@
  * itself, the guard ends with the same exit code. It passes TERM, INT and HUP
  * on, and it can be process 1 of a container.
  *
+ * If the new program of an upgrade does not take over in time, the guard starts
+ * the daemon again from the path that it had before.
+ *
  * An upgrade does not replace the guard. So its messages are an interface
  * between releases. Each is a text that begins with one of the letters below. */
 #ifndef FS_GUARD_H

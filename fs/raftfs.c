@@ -4,7 +4,7 @@
  * The start has these steps: options, mount point, fork (for the background),
  * fork (for the guard), node, control socket, mount. The end is the reverse. The
  * parent of a background daemon prints what the child reports (launch.h). The
- * successor of a daemon does not fork, and continues its mount (custody.h). */
+ * successor of a daemon skips both forks and continues its mount (custody.h). */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
