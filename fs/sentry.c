@@ -3,13 +3,11 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <signal.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/companion.h"
 #include "base/descriptors.h"
-#include "base/process_title.h"
 #include "fs/mount/takeover.h"
 
 enum {
@@ -39,53 +37,36 @@ static void await_successor(const struct ledger *l, int device, uint32_t posts,
 	}
 }
 
-static bool is_socket(int fd, const void *socket)
-{
-	return fd == *(const int *)socket;
-}
+struct duty {
+	const struct ledger *ledger;
+	uint32_t timeout_ms;
+};
 
-static void run(int socket, const struct ledger *l, uint32_t timeout_ms)
+static void run(int socket, const void *context)
 {
+	const struct duty *duty = context;
 	struct descriptors device;
 	uint32_t posts;
 	char dismissal;
-	sigset_t all;
 
-	sigfillset(&all);
-	(void)sigprocmask(SIG_SETMASK, &all, NULL);
-	process_title_set("raftfs-sentry");
-	descriptors_close_others(0, is_socket, &socket);
 	if (descriptors_receive(socket, &posts, sizeof posts, &device) <= 0 ||
 	    device.count != 1) {
 		return;
 	}
 	if (recv(socket, &dismissal, 1, 0) <= 0) {
-		await_successor(l, device.at[0], posts, timeout_ms);
+		await_successor(duty->ledger, device.at[0], posts,
+				duty->timeout_ms);
 	}
 	descriptors_close(&device);
 }
 
-/* The sentry is a grandchild, because after an upgrade nobody would reap it. */
 int sentry_start(struct ledger *l, uint32_t timeout_ms)
 {
-	int ends[2];
-	pid_t child;
+	const struct duty duty = {l, timeout_ms};
+	int socket = companion_start_detached(
+		&(struct companion_job){"raftfs-sentry", run, &duty});
 
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
-		return 0;
-	}
-	child = fork();
-	if (child == 0) {
-		if (fork() == 0) {
-			run(ends[1], l, timeout_ms);
-		}
-		_exit(0);
-	}
-	close(ends[1]);
-	if (child > 0) {
-		(void)TEMP_FAILURE_RETRY(waitpid(child, NULL, 0));
-	}
-	return ends[0];
+	return socket < 0 ? 0 : socket;
 }
 
 void sentry_post(int sentry, struct ledger *l, int device)

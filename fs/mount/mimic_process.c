@@ -3,22 +3,18 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/check.h"
-#include "base/descriptors.h"
-#include "base/process_title.h"
+#include "base/companion.h"
 
 static const char *top;
-static pid_t process;
-static int channel = -1;
+static struct companion process = {.socket = -1};
 
 /* --- In the process: each function returns -1 and sets errno -------------- */
 
@@ -147,71 +143,47 @@ static int carry_out(const struct mimic_order *o)
 	return close_after(dir, 0);
 }
 
-static bool is_channel(int fd, const void *unused)
-{
-	(void)unused;
-	return fd == channel;
-}
-
-static NORETURN void serve(void)
+static void serve(int socket, const void *mountpoint)
 {
 	struct mimic_order order;
-	sigset_t all;
 
-	sigfillset(&all);
-	(void)sigprocmask(SIG_SETMASK, &all, NULL);
-	process_title_set(MIMIC_PROCESS_NAME);
-	descriptors_close_others(0, is_channel, NULL);
-	while (recv(channel, &order, sizeof order, 0) > 0) {
+	top = mountpoint;
+	while (recv(socket, &order, sizeof order, 0) > 0) {
 		int error = carry_out(&order) == 0 ? 0 : errno;
 
-		(void)send(channel, &error, sizeof error, MSG_NOSIGNAL);
+		(void)send(socket, &error, sizeof error, MSG_NOSIGNAL);
 	}
-	_exit(0);
 }
 
 /* --- In the daemon -------------------------------------------------------- */
 
 void mimic_process_start(const char *mountpoint)
 {
-	int ends[2];
-
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
-		return;
-	}
-	top = mountpoint;
-	process = fork();
-	channel = ends[process == 0 ? 1 : 0];
-	if (process == 0) {
-		serve();
-	}
-	close(ends[1]);
+	process = companion_start(
+		&(struct companion_job){MIMIC_PROCESS_NAME, serve, mountpoint});
 }
 
 pid_t mimic_process_id(void)
 {
-	return process > 0 ? process : 0;
+	return process.pid;
 }
 
 int mimic_process_run(const struct mimic_order *order)
 {
 	int error;
 
-	return send(channel, order, sizeof *order, MSG_NOSIGNAL) > 0 &&
-			       recv(channel, &error, sizeof error, 0) > 0
+	return send(process.socket, order, sizeof *order, MSG_NOSIGNAL) > 0 &&
+			       recv(process.socket, &error, sizeof error, 0) > 0
 		       ? error
 		       : EPIPE;
 }
 
 void mimic_process_dismiss(void)
 {
-	(void)shutdown(channel, SHUT_RDWR);
+	(void)shutdown(process.socket, SHUT_RDWR);
 }
 
 void mimic_process_stop(void)
 {
-	if (process > 0) {
-		close(channel);
-		(void)waitpid(process, NULL, 0);
-	}
+	companion_stop(&process);
 }

@@ -3,27 +3,22 @@
 
 #include <errno.h>
 #include <linux/fuse.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/companion.h"
 #include "base/descriptors.h"
-#include "base/process_title.h"
 
 struct order {
 	uint64_t ino;
 	uint64_t size; /* 0: drop all pages */
 };
 
-static struct process {
-	pid_t pid;
-	int socket;
-} processes[PAGES_PROCESSES];
+static struct companion processes[PAGES_PROCESSES];
 static size_t process_count;
 
 /* --- The notifications ---------------------------------------------------- */
@@ -71,22 +66,13 @@ static int carry_out(int device, struct order order)
 
 /* --- The processes -------------------------------------------------------- */
 
-static bool is_socket(int fd, const void *socket)
-{
-	return fd == *(const int *)socket;
-}
-
 /* The device comes with each order, so an idle process keeps no mount alive. */
-static NORETURN void run(int socket)
+static void run(int socket, const void *unused)
 {
 	struct descriptors device;
 	struct order order;
-	sigset_t all;
 
-	sigfillset(&all);
-	(void)sigprocmask(SIG_SETMASK, &all, NULL);
-	process_title_set("raftfs-pages");
-	descriptors_close_others(0, is_socket, &socket);
+	(void)unused;
 	while (descriptors_receive(socket, &order, sizeof order, &device) > 0 &&
 	       device.count == 1) {
 		int rc = carry_out(device.at[0], order);
@@ -94,35 +80,20 @@ static NORETURN void run(int socket)
 		descriptors_close(&device);
 		(void)send(socket, &rc, sizeof rc, MSG_NOSIGNAL);
 	}
-	_exit(0);
 }
 
 void pages_start(void)
 {
-	int ends[2];
-
-	while (process_count < PAGES_PROCESSES &&
-	       socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) ==
-		       0) {
-		pid_t pid = fork();
-
-		if (pid == 0) {
-			run(ends[1]);
-		}
-		close(ends[1]);
-		processes[process_count++] = (struct process){pid, ends[0]};
+	while (process_count < PAGES_PROCESSES) {
+		processes[process_count++] = companion_start(
+			&(struct companion_job){"raftfs-pages", run, NULL});
 	}
 }
 
 void pages_stop(void)
 {
 	while (process_count > 0) {
-		const struct process *p = &processes[--process_count];
-
-		close(p->socket);
-		if (p->pid > 0) {
-			(void)waitpid(p->pid, NULL, 0);
-		}
+		companion_stop(&processes[--process_count]);
 	}
 }
 
