@@ -47,6 +47,7 @@ struct options {
 	bool foreground;
 	bool debug;
 	bool no_mount;
+	bool auto_unmount;
 	bool supervise, no_supervise; /* neither: only in the background */
 	bool insecure;
 	bool is_encrypted;    /* the node will require TLS of every caller */

@@ -102,6 +102,7 @@ static int set_mount_options(struct options *o, const char *list,
 				: mem_printf("%s,%s", read.fuse_options, later);
 		mem_free(later);
 	}
+	o->auto_unmount = o->auto_unmount || read.auto_unmount;
 	options_deinit(&read);
 	return rc;
 }

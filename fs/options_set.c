@@ -394,6 +394,8 @@ static int read_word(struct options *o, const char *word,
 	}
 	if (strcmp(word, "debug") == 0) {
 		o->debug = true;
+	} else if (strcmp(word, "auto_unmount") == 0) {
+		o->auto_unmount = true;
 	} else if (words_is_for_fuse(word)) {
 		pass_on(o, word);
 	} else if (o->peer_count > 0 && list_is_peer(word)) {

@@ -42,14 +42,11 @@ bool words_is_for_others(const char *word)
 bool words_is_for_fuse(const char *word)
 {
 	static const char *const words[] = {
-		"rw",		"ro",
-		"suid",		"nosuid",
-		"dev",		"nodev",
-		"exec",		"noexec",
-		"async",	"sync",
-		"dirsync",	"noatime",
-		"allow_other",	"allow_root",
-		"auto_unmount", "default_permissions",
+		"rw",	       "ro",	     "suid",
+		"nosuid",      "dev",	     "nodev",
+		"exec",	       "noexec",     "async",
+		"sync",	       "dirsync",    "noatime",
+		"allow_other", "allow_root", "default_permissions",
 	};
 	size_t i;
 

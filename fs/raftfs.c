@@ -25,6 +25,7 @@
 #include "fs/guard.h"
 #include "fs/inherited.h"
 #include "fs/launch.h"
+#include "fs/mount/auto_unmount.h"
 #include "fs/mount/mimic_process.h"
 #include "fs/mount/mount.h"
 #include "fs/options.h"
@@ -450,10 +451,8 @@ static int decline(struct daemon *d, int status, const char *problem)
 /* auto_unmount asks for the opposite: a mount that ends with its daemon. */
 static bool wants_guard(const struct options *o)
 {
-	bool unmounts = o->fuse_options != NULL &&
-			strstr(o->fuse_options, "auto_unmount") != NULL;
-
-	return o->supervise || !(o->foreground || o->no_supervise || unmounts);
+	return o->supervise ||
+	       !(o->foreground || o->no_supervise || o->auto_unmount);
 }
 
 /* Return true in the processes that do not become the daemon. */
@@ -499,6 +498,9 @@ static int launch_and_run(struct daemon *d)
 	meters_start();
 	if (!o->no_mount && o->inotify != MOUNT_INOTIFY_OFF) {
 		mimic_process_start(o->mountpoint);
+	}
+	if (!o->no_mount && o->auto_unmount) {
+		auto_unmount_start(o->mountpoint);
 	}
 	ending_begin();
 	return run(d);

@@ -30,13 +30,12 @@ static bool is_own_mount(const char *mountpoint)
 }
 
 /* stat(2) would not do, because the kernel may answer it from its cache. */
-static bool is_dead(const char *mountpoint)
+bool mount_point_is_dead(const char *mountpoint)
 {
 	struct statvfs unused;
 
-	return statvfs(mountpoint, &unused) != 0 &&
-	       (errno == ENOTCONN || errno == ECONNABORTED) &&
-	       is_own_mount(mountpoint);
+	return is_own_mount(mountpoint) && statvfs(mountpoint, &unused) != 0 &&
+	       (errno == ENOTCONN || errno == ECONNABORTED);
 }
 
 int mount_point_detach(const char *mountpoint)
@@ -124,8 +123,10 @@ int mount_point_prepare(const char *mountpoint, struct buffer *problem)
 	if (rc != 0) {
 		return rc;
 	}
-	if (is_dead(mountpoint)) {
-		if (mount_point_detach(mountpoint) != 0) {
+	if (mount_point_is_dead(mountpoint)) {
+		/* With auto_unmount, another process may be faster. */
+		if (mount_point_detach(mountpoint) != 0 &&
+		    is_own_mount(mountpoint)) {
 			buffer_printf(problem,
 				      "a dead mount is at %s and cannot be "
 				      "cleared: umount -l %s",

@@ -212,11 +212,30 @@ auto_unmount_has_no_guard() {
 	must wait_for 10 is_unmounted
 }
 
+# A daemon may close /dev/fuse a while after its other descriptors. Here the
+# frozen guard keeps it open until something probes the mount.
+is_probed() {
+	ps -C raftfs-unmount,fusermount3 -o wchan:40= | grep -qE 'request_wait|fuse'
+}
+auto_unmount_waits_for_the_device() { # also after an upgrade
+	start -o auto_unmount
+	daemon_upgrade 1
+	does holder write more
+	puppet_kill holder
+	node_freeze 1
+	daemon_kill9 1
+	must wait_for 10 is_probed
+	must kill -KILL "${PID[1]}"
+	must wait_for 10 is_unmounted
+	! all_end || fail "the guard ended with exit code 0"
+}
+
 guard_begin 1
 for part in ${PARTS:-bad_programs_are_refused plain_daemon_is_not_upgraded both_end \
 	calls_fail_without_a_daemon slow_start_gives_the_mount_up \
 	signal_ends_an_inherited_wait relative_paths_stay old_program_returns \
-	start_after_a_kill_succeeds auto_unmount_has_no_guard}; do
+	start_after_a_kill_succeeds auto_unmount_has_no_guard \
+	auto_unmount_waits_for_the_device}; do
 	note "$part"
 	"$part"
 done
