@@ -63,15 +63,21 @@ git_keeps_every_push() {
 }
 
 # Without certificates these commands contact no server. They get no network.
-certbot_on() { # N COMMAND
+certbot_on() { # N COMMAND [MODE]
 	local dir=${MNT[$1]}/certbot
-	run unshare --net certbot "$2" --non-interactive --config-dir "$dir/config" \
-		--work-dir "$dir/work" --logs-dir "$dir/logs"
+	run unshare --net certbot "$2" "${3:---non-interactive}" \
+		--config-dir "$dir/config" --work-dir "$dir/work" --logs-dir "$dir/logs"
 }
+# The first instance waits for an e-mail address, and is then cancelled.
 certbot_runs_on_one_node_at_a_time() {
-	must certbot_on 1 certificates
-	while_locked certbot/config/.certbot.lock \
-		is_refused 'Another instance of Certbot' certbot_on 2 certificates
+	local first
+	exec 7> >(certbot_on 1 register --force-interactive >"$T/certbot" 2>&1)
+	first=$!
+	must wait_for 30 grep -qs 'Enter email address' "$T/certbot"
+	is_refused 'Another instance of Certbot' certbot_on 2 certificates
+	echo c >&7
+	exec 7>&-
+	! wait "$first" || fail "the registration was not cancelled"
 	must certbot_on 2 certificates
 }
 
@@ -113,14 +119,22 @@ php_sessions_lose_no_request() {
 }
 
 rrd_update() { run rrdtool update "${MNT[$1]}/load.rrd" "$((1000000000 + $2)):$2"; }
+# Both nodes offer each value. rrdtool does not wait for its lock, and refuses a
+# time that the file has already.
+rrd_offer() {
+	local said
+	until said=$(rrd_update "$1" "$2" 2>&1); do
+		[[ $said != *'illegal attempt to update'* ]] || return 0
+		[[ $said == *'could not lock RRD'* ]] || fail "rrdtool: $said"
+	done
+	echo "$2" >>"$T/accepted"
+}
 rrdtool_keeps_the_updates_of_both_nodes() {
-	local i
 	must run rrdtool create "$A/load.rrd" --start 1000000000 --step 1 \
 		DS:load:GAUGE:5:U:U RRA:LAST:0.5:1:100
 	while_locked load.rrd is_refused 'could not lock RRD' rrd_update 2 1
-	for ((i = 1; i <= ROUNDS; i++)); do
-		must rrd_update $((i % 2 + 1)) "$i"
-	done
+	on_both rrd_offer
+	equal "accepted updates" "$(sort -n "$T/accepted" | xargs)" "$(seq "$ROUNDS" | xargs)"
 	equal values "$(run rrdtool fetch "${MNT[3]}/load.rrd" LAST -s 1000000000 \
 		-e $((999999999 + ROUNDS)) | awk '/:/ { print $2 + 0 }' | xargs)" \
 		"$(seq "$ROUNDS" | xargs)"
