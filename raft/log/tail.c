@@ -81,13 +81,18 @@ void tail_truncate(struct tail *t, raft_index keep)
 	}
 }
 
-void tail_trim(struct tail *t, raft_index pinned)
+void tail_shrink(struct tail *t, raft_index pinned, uint64_t bytes_max)
 {
 	while (t->count > 0 && t->first <= pinned &&
-	       (t->bytes > t->bytes_max || t->count > t->count_max)) {
+	       (t->bytes > bytes_max || t->count > t->count_max)) {
 		let_go(t, t->first);
 		t->first++;
 	}
+}
+
+void tail_trim(struct tail *t, raft_index pinned)
+{
+	tail_shrink(t, pinned, t->bytes_max);
 }
 
 struct entry *tail_get(const struct tail *t, raft_index index)

@@ -37,6 +37,8 @@ void tail_append(struct tail *t, struct entry *e);
 void tail_truncate(struct tail *t, raft_index keep);
 /* Drop the oldest entries while a bound is exceeded, but none above pinned. */
 void tail_trim(struct tail *t, raft_index pinned);
+/* The same for a lower bound on the bytes. */
+void tail_shrink(struct tail *t, raft_index pinned, uint64_t bytes_max);
 
 raft_index tail_last(const struct tail *t);
 /* The entry at index, borrowed until the next change; NULL: not held. */

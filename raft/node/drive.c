@@ -3,6 +3,7 @@
  * that the core requires. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -546,6 +547,16 @@ static void apply_retention(struct node *n)
 	}
 }
 
+/* An entry that is delivered here and saved everywhere is seldom read again. If
+ * it goes early, the next one reuses its memory instead of faulting pages in. */
+static void trim_tail(struct node *n)
+{
+	raft_index spent = MIN(n->delivery.delivered, n->raft.settled);
+
+	tail_shrink(&n->tail, MIN(spent, n->raft.saved), TAIL_SPENT_BYTES);
+	tail_trim(&n->tail, n->raft.saved);
+}
+
 static void settle(struct node *n)
 {
 	n->loop.dirty = false;
@@ -564,7 +575,7 @@ static void settle(struct node *n)
 		member_request_turn(n);
 		read_lease_turn(n);
 		apply_retention(n);
-		tail_trim(&n->tail, n->raft.saved);
+		trim_tail(n);
 	} else {
 		member_request_turn(n); /* they expire without a core, too */
 	}

@@ -12,6 +12,7 @@
 
 enum {
 	TAIL_BYTES = LIMIT_UNAPPLIED_BYTES,
+	TAIL_SPENT_BYTES = 4 << 20, /* drive.c, trim_tail() */
 	TAIL_ENTRIES = 1 << 16,
 	/* Bytes forwarded to the leader and not delivered here yet. */
 	FORWARD_BYTES_MAX = 8 << 20,

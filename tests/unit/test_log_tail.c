@@ -88,6 +88,21 @@ static void the_oldest_go_first_and_only_while_over_the_bound(void **state)
 	tail_deinit(&t);
 }
 
+static void shrinking_keeps_what_is_pinned_or_fits(void **state)
+{
+	struct tail t;
+	(void)state;
+
+	tail_init(&t, 0, 1 << 20, 100);
+	GIVEN_APPENDED(&t, 1, 10, 1);
+
+	tail_shrink(&t, 10, t.bytes / 2);
+	assert_int_equal(t.first, 6);
+	tail_shrink(&t, 7, 0);
+	assert_int_equal(t.first, 8);
+	tail_deinit(&t);
+}
+
 static void what_is_not_durable_is_never_let_go(void **state)
 {
 	struct tail t;
@@ -147,6 +162,7 @@ int main(void)
 			truncation_below_what_is_held_starts_again_there),
 		cmocka_unit_test(
 			the_oldest_go_first_and_only_while_over_the_bound),
+		cmocka_unit_test(shrinking_keeps_what_is_pinned_or_fits),
 		cmocka_unit_test(what_is_not_durable_is_never_let_go),
 		cmocka_unit_test(bytes_are_counted_back_to_zero),
 		cmocka_unit_test(
