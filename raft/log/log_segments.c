@@ -14,31 +14,32 @@
  * sets log->spare to SPARE_BUSY owns the files log-new and log-spare until it
  * calls spare_settle(). */
 #include <errno.h>
+#include <sys/param.h>
 
 #include "base/mem.h"
 #include "raft/log/log_internal.h"
 
-enum { ZERO_CHUNK_BYTES = 1 << 20 };
+enum {
+	/* The kernel may cache a write as one large folio. ext4 then walks all
+	 * its blocks for each record that is written into it and synced. */
+	ZERO_WRITE_BYTES = 256 << 10,
+	/* A save in the meantime does not wait for the whole segment. */
+	ZERO_SYNC_BYTES = 1 << 20,
+};
 
-/* Each chunk has a sync of its own, so that a save in the meantime does not
- * wait for the whole segment. */
 static int write_zeros(struct disk *disk, struct disk_file *file,
 		       uint32_t bytes)
 {
-	uint32_t chunk = bytes < ZERO_CHUNK_BYTES ? bytes : ZERO_CHUNK_BYTES;
-	uint8_t *zeros = mem_zalloc(chunk);
+	uint8_t *zeros = mem_zalloc(ZERO_WRITE_BYTES);
 	int rc = 0;
 
-	for (uint32_t at = 0; rc == 0 && at < bytes; at += chunk) {
-		uint32_t rest = bytes - at;
+	for (uint32_t at = 0; rc == 0 && at < bytes;) {
+		uint32_t size = MIN(bytes - at, ZERO_WRITE_BYTES);
 
-		rc = disk->ops->write(file, at, zeros,
-				      rest < chunk ? rest : chunk);
-		if (rc == 0) {
+		rc = disk->ops->write(file, at, zeros, size);
+		at += size;
+		if (rc == 0 && (at % ZERO_SYNC_BYTES == 0 || at == bytes)) {
 			rc = disk->ops->sync(file);
-		}
-		if (rest < chunk) {
-			break;
 		}
 	}
 	mem_free(zeros);

@@ -41,7 +41,7 @@ struct log {
 
 static void log_make(struct log *l, const char *folder, int number)
 {
-	static char zero[1 << 20];
+	static char zero[256 << 10]; /* as in raft/log/log_segments.c */
 
 	snprintf(l->path, sizeof l->path, "%s/floor.%d", folder, number);
 	l->fd = open(l->path, O_RDWR | O_CREAT | O_TRUNC, 0600);
