@@ -11,10 +11,10 @@ static bool merges(const struct copy *c)
 	return c->name[0] != '\0';
 }
 
-/* path is absolute and not the root. It is cut. */
-static int aim_at_parent(struct copy *c, struct kv_reader *r, char *path)
+/* c->path is absolute and not the root. Its last name is cut off. */
+static int aim_at_parent(struct copy *c, struct kv_reader *r)
 {
-	char *name = strrchr(path, '/') + 1;
+	char *name = strrchr(c->path, '/') + 1;
 	struct fs_attr parent = {0};
 	int rc;
 
@@ -23,7 +23,7 @@ static int aim_at_parent(struct copy *c, struct kv_reader *r, char *path)
 	}
 	strcpy(c->name, name);
 	name[0] = '\0';
-	rc = fs_resolve(r, path, &parent);
+	rc = fs_resolve(r, c->path, &parent);
 	c->target = parent.ino;
 	return rc;
 }
@@ -31,14 +31,14 @@ static int aim_at_parent(struct copy *c, struct kv_reader *r, char *path)
 static int aim(struct copy *c, struct kv_reader *r)
 {
 	bool is_dir = S_ISDIR(c->step.mode);
-	char path[LIMIT_PATH_BYTES];
+	char *path = c->path;
 	struct fs_attr attr;
 	int rc;
 
 	if (c->target != 0 || c->step.depth != 0 || c->step.name[0] != '/') {
 		return -EINVAL;
 	}
-	snprintf(path, sizeof path, "%s", c->step.name);
+	snprintf(path, sizeof c->path, "%s", c->step.name);
 	for (size_t i = strlen(path) - 1; i > 0 && path[i] == '/'; i--) {
 		path[i] = '\0';
 	}
@@ -50,7 +50,19 @@ static int aim(struct copy *c, struct kv_reader *r)
 		c->target = attr.ino;
 		return attr.size > LIMIT_REPLACE_NAMES ? -E2BIG : 0;
 	}
-	return rc == 0 || rc == -ENOENT ? aim_at_parent(c, r, path) : rc;
+	return rc == 0 || rc == -ENOENT ? aim_at_parent(c, r) : rc;
+}
+
+/* REPLACE names an inode. After `mv app app.old` it would empty app.old. */
+static int check_aim(const struct copy *c, struct kv_reader *r)
+{
+	struct fs_attr attr;
+	int rc = fs_resolve(r, c->path, &attr);
+
+	if (rc == -EIO || rc == -EUCLEAN) {
+		return rc;
+	}
+	return rc == 0 && attr.ino == c->target ? 0 : -EBUSY;
 }
 
 int copy_take(struct copy *c, struct kv_reader *r, const struct copy_step *step)
@@ -66,7 +78,10 @@ int copy_take(struct copy *c, struct kv_reader *r, const struct copy_step *step)
 		return -ENAMETOOLONG;
 	}
 	if (step->kind != COPY_MAKE) {
-		return step->depth < c->made_count ? 0 : -EINVAL;
+		if (step->depth >= c->made_count) {
+			return -EINVAL;
+		}
+		return step->kind == COPY_COMMIT ? check_aim(c, r) : 0;
 	}
 	if (step->depth == 1 && ++c->top_count > LIMIT_REPLACE_NAMES) {
 		return -E2BIG;

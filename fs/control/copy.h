@@ -20,6 +20,7 @@ struct copy {
 	bool is_committed;
 
 	uint64_t target;
+	char path[LIMIT_PATH_BYTES];	 /* of target */
 	char name[LIMIT_NAME_BYTES + 1]; /* to merge into target; or "" */
 	size_t top_count;		 /* names at depth 1 */
 	struct copy_step step;
@@ -30,7 +31,8 @@ struct copy {
 
 /* The step is lent until there is nothing next. BEGIN looks its path up in r, with
  * the errors of fs_resolve(). -EINVAL: the step is out of order; -E2BIG: too many
- * names; -EISDIR, -ENOTDIR: the path has the other type. */
+ * names; -EISDIR, -ENOTDIR: the path has the other type; -EBUSY: at the COMMIT,
+ * the directory no longer has its path. */
 MUST_USE int copy_take(struct copy *c, struct kv_reader *r,
 		       const struct copy_step *step);
 bool copy_next(const struct copy *c, struct fs_op *op);

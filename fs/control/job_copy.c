@@ -26,6 +26,8 @@ static const char *reason_of(int error)
 		return "this node was cut off for too long";
 	case EEXIST:
 		return "the path was created meanwhile";
+	case EBUSY:
+		return "the folder was moved or removed meanwhile";
 	case ENOSPC:
 		return "the old and the new content must both fit; see "
 		       "raftfsctl limits";

@@ -49,6 +49,34 @@ static void nothing_changes_before_the_commit(void **state)
 	client_close(client);
 }
 
+static void change(const struct world *w, struct fs_op op)
+{
+	assert_int_equal(controlkit_apply(w, &op), 0);
+}
+
+static void a_folder_that_was_moved_away_keeps_its_content(void **state)
+{
+	const struct fs_op make_app = {.kind = FS_OP_MKDIR,
+				       .dir = FS_ROOT,
+				       .name = bytes_of_text("app")};
+	struct client *client = connect_at(*state, "4");
+	struct copy_step begin_app = begin;
+
+	begin_app.name = "/app";
+	change(*state, make_app);
+	assert_int_equal(controlkit_set(*state, "/app/old", "text"), 0);
+	assert_int_equal(ask(client, &begin_app), 0);
+	change(*state, (struct fs_op){.kind = FS_OP_RENAME,
+				      .dir = FS_ROOT,
+				      .name = bytes_of_text("app"),
+				      .new_dir = FS_ROOT,
+				      .new_name = bytes_of_text("saved")});
+	change(*state, make_app);
+	assert_int_equal(ask(client, &commit), EBUSY);
+	controlkit_assert_content(*state, "/saved/old", "text");
+	client_close(client);
+}
+
 static void a_lower_level_refuses(void **state)
 {
 	struct client *client = connect_at(*state, "3");
@@ -100,6 +128,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(nothing_changes_before_the_commit),
+		TEST(a_folder_that_was_moved_away_keeps_its_content),
 		TEST(a_lower_level_refuses),
 		TEST(nothing_is_committed_after_a_wrong_step),
 		TEST(one_name_too_many_is_refused_at_once),
