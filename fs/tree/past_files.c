@@ -9,6 +9,7 @@
 #include "fs/tree/change.h"
 #include "fs/tree/hidden.h"
 #include "fs/tree/history_record.h"
+#include "fs/tree/journal.h"
 
 /* A set of inodes, in the order in which they were found. */
 struct found {
@@ -130,6 +131,64 @@ static void descend(struct kv_reader *r, struct bytes name, struct found *f)
 	*f = next;
 }
 
+/* Is the path of an event at top or below it? top may have spare slashes. */
+static bool is_within(struct bytes path, const char *top)
+{
+	size_t pos = 0;
+
+	for (top += strspn(top, "/"); *top != '\0'; top += strspn(top, "/")) {
+		size_t size = strcspn(top, "/");
+
+		if (size >= path.size - pos || path.data[pos] != '/' ||
+		    memcmp(path.data + pos + 1, top, size) != 0) {
+			return false;
+		}
+		pos += 1 + size;
+		top += size;
+	}
+	return path.size > 0 && (pos == path.size || path.data[pos] == '/');
+}
+
+/* A file that had the path only within one interval has it at no moment, but may
+ * have versions under an earlier name. */
+static void add_from_journal(struct kv_reader *r, const char *path,
+			     struct found *f)
+{
+	struct buffer memory = {0};
+	struct fs_journal_span span;
+	struct fs_event e;
+
+	f->rc = fs_journal_span(r, &span);
+	for (uint64_t n = span.first; f->rc == 0 && n < span.next; n++) {
+		f->rc = fs_journal_get(r, n, &memory, &e);
+		if (f->rc == 0 && !S_ISDIR(e.type) &&
+		    (is_within(e.path, path) || is_within(e.old_path, path))) {
+			add(f, &(struct dentry){.ino = e.ino, .type = e.type});
+		}
+	}
+	buffer_deinit(&memory);
+}
+
+/* Find all that an absolute path has named. -ENOENT in f->rc: nothing. */
+static void find_named(struct kv_reader *r, const char *path, struct found *f)
+{
+	const char *rest = path + strspn(path, "/");
+
+	add(f, &(struct dentry){.ino = FS_ROOT, .type = S_IFDIR});
+	for (; f->rc == 0 && *rest != '\0'; rest += strspn(rest, "/")) {
+		struct bytes name = bytes_of(rest, strcspn(rest, "/"));
+
+		descend(r, name, f);
+		rest += name.size;
+	}
+	if (f->rc == 0 || f->rc == -ENOENT) {
+		add_from_journal(r, path, f);
+	}
+	if (f->rc == 0 && f->entries.size == 0) {
+		f->rc = -ENOENT;
+	}
+}
+
 struct search {
 	struct kv_reader *r;
 	bool is_hidden;
@@ -169,18 +228,11 @@ static int add_file(struct kv_reader *r, uint64_t ino, struct buffer *inos,
 int fs_past_files(struct kv_reader *r, const char *path, struct buffer *inos,
 		  bool *has_retired)
 {
-	struct dentry entry = {.ino = FS_ROOT, .type = S_IFDIR};
 	struct found f = {0};
+	struct dentry entry;
 
 	*has_retired = false;
-	add(&f, &entry);
-	for (path += strspn(path, "/"); f.rc == 0 && *path != '\0';
-	     path += strspn(path, "/")) {
-		struct bytes name = bytes_of(path, strcspn(path, "/"));
-
-		descend(r, name, &f);
-		path += name.size;
-	}
+	find_named(r, path, &f);
 	for (size_t i = 0; get(&f, i, &entry); i++) {
 		if (S_ISDIR(entry.type)) {
 			add_children(r, entry.ino, &f);

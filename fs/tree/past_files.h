@@ -7,9 +7,9 @@
 
 /* Append to inos, as uint64_t and once each, the inodes other than directories
  * that have versions and are or were at an absolute path or below it. Each name
- * stands for all that it has named, at whatever moment. r must be a view or a
- * batch. -ENOENT: the path has named nothing; -ENAMETOOLONG; -EINVAL: it has
- * "." or "..".
+ * stands for all that it has named, at whatever moment or in an event of the
+ * journal. r must be a view or a batch. -ENOENT: the path has named nothing;
+ * -ENAMETOOLONG; -EINVAL: it has "." or "..".
  *
  * *has_retired: one of the files is old content in a hidden folder (hidden.h).
  * It gets another version when that is emptied. */

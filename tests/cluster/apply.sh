@@ -141,7 +141,7 @@ head -c 500000 /dev/urandom >"$small/key"
 must ctl "$f" apply "$small" /made
 must rm "${MNT[other]}/made/key" "$small/key"
 bytes=$(history_bytes)
-ctl "$f" forget /made/key # the path is known only if a day has just ended
+must ctl "$f" forget /made/key
 must test "$(history_bytes)" -lt $((bytes - 250000))
 
 note "restore does not remove a subfolder that the history lacks"
