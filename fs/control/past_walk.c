@@ -76,11 +76,41 @@ static int read_content(struct past_walk *w, struct level *l)
 	return rc;
 }
 
-static bool is_same(const struct fs_attr *a, const struct fs_attr *b)
+/* Append all extended attributes in a form that can be compared. */
+static int dump_xattrs(struct kv_reader *r, uint64_t ino, struct buffer *out)
 {
-	return a->ino == b->ino && a->version == b->version &&
-	       a->ctime_ns == b->ctime_ns && a->mode == b->mode &&
-	       a->uid == b->uid && a->gid == b->gid;
+	struct buffer names = {0}, value = {0};
+	int rc = fs_listxattr(r, ino, &names);
+
+	for (size_t pos = 0; rc == 0 && pos < names.size;) {
+		const char *name = (const char *)names.data + pos;
+
+		rc = fs_getxattr(r, ino, bytes_of_text(name), &value);
+		buffer_printf(out, "%zu %zu %s", strlen(name), value.size,
+			      name);
+		buffer_append_bytes(out, buffer_bytes(&value));
+		pos += strlen(name) + 1;
+	}
+	buffer_deinit(&names);
+	buffer_deinit(&value);
+	return rc;
+}
+
+/* The ctime cannot tell this, because linking the file changes it. */
+static bool is_same(struct past_walk *w, const struct fs_attr *old,
+		    const struct fs_attr *now)
+{
+	struct buffer a = {0}, b = {0};
+	bool are_equal = old->ino == now->ino && old->version == now->version &&
+			 old->mode == now->mode && old->uid == now->uid &&
+			 old->gid == now->gid &&
+			 dump_xattrs(&w->past.reader, old->ino, &a) == 0 &&
+			 dump_xattrs(w->past.present, now->ino, &b) == 0 &&
+			 bytes_equal(buffer_bytes(&a), buffer_bytes(&b));
+
+	buffer_deinit(&a);
+	buffer_deinit(&b);
+	return are_equal;
 }
 
 /* Describe the inode `old`. now: what has its path at present, or all zeros. */
@@ -99,7 +129,7 @@ static int enter(struct past_walk *w, const struct fs_attr *old,
 	step->gid = old->gid;
 	step->rdev = old->rdev;
 	if (S_ISREG(old->mode) && old->size > LIMIT_WRITE_BYTES &&
-	    is_same(old, now)) {
+	    is_same(w, old, now)) {
 		step->linked = now->ino;
 		return 0;
 	}
