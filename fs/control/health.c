@@ -12,6 +12,7 @@ const struct health_check health_checks[] = {
 	{"session", "this node has a session for its writes", true},
 	{"lag", "no lag of 5 s or more is known", true},
 	{"disk", "the data disk has room", false},
+	{"tree", "the tree is well within its limits", false},
 	{"repair", "no member reports a repair", false},
 	{"clock", "no wall clock is known to be wrong", true},
 	{"level", "no upgrade is held up", true},

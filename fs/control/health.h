@@ -8,6 +8,7 @@
 #define FS_CONTROL_HEALTH_H
 
 #include "base/bytes.h"
+#include "fs/tree/tree.h"
 #include "kv/kv.h"
 
 /* The exit codes of monitoring plugins (Nagios, Icinga, ...). */
@@ -49,6 +50,8 @@ struct health {
 
 /* Fill the zeroed h. Call health_deinit() afterwards. */
 void health_judge(const struct kv_status *status, struct health *h);
+/* Add the problems of a tree that is near its limits. */
+void health_judge_tree(const struct fs_usage *usage, struct health *h);
 /* Add a problem. h takes over `what`; the other texts are static. Problems
  * beyond HEALTH_PROBLEMS are dropped. */
 void health_add(struct health *h, enum health_severity severity,

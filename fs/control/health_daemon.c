@@ -12,11 +12,16 @@ void health_set_guard(int socket)
 	guard_socket = socket;
 }
 
-void health_of_daemon(const struct kv_status *status, struct health *h)
+void health_of_daemon(struct kv *kv, const struct kv_status *status,
+		      struct health *h)
 {
 	struct pollfd guard = {.fd = guard_socket};
+	struct fs_usage usage;
 
 	health_judge(status, h);
+	if (fs_usage(kv_newest(kv), &usage) == 0) {
+		health_judge_tree(&usage, h);
+	}
 	if (poll(&guard, 1, 0) > 0 && (guard.revents & POLLHUP) != 0) {
 		health_add(h, HEALTH_WARNING, "guard",
 			   "stop raftfs and start it again when convenient",

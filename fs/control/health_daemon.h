@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* health_daemon.h - the health of this daemon: that of its node (health.h), and
- * what only the process knows. */
+/* health_daemon.h - the health of this daemon: that of its node and its tree
+ * (health.h), and what only the process knows. */
 #ifndef FS_CONTROL_HEALTH_DAEMON_H
 #define FS_CONTROL_HEALTH_DAEMON_H
 
@@ -9,7 +9,8 @@
 /* socket leads to the guard (fs/guard.h) and is lent for ever; -1: the daemon was
  * started without one. Call it before the daemon serves. */
 void health_set_guard(int socket);
-/* As health_judge(). Any thread; does not block. */
-void health_of_daemon(const struct kv_status *status, struct health *h);
+/* As health_judge(). Any thread; waits for no other node. */
+void health_of_daemon(struct kv *kv, const struct kv_status *status,
+		      struct health *h);
 
 #endif

@@ -12,6 +12,8 @@
 
 enum {
 	DISK_BYTES = 1 << 30, /* more free space is always enough */
+	TREE_WARNING_PERCENT = 90,
+	TREE_CRITICAL_PERCENT = 95, /* as in docs/alerts.yml */
 };
 
 /* --- The cluster ---------------------------------------------------------- */
@@ -298,4 +300,28 @@ void health_judge(const struct kv_status *status, struct health *h)
 		judge_member(status, &status->members[i], h);
 	}
 	summarise(status, h);
+}
+
+/* --- The tree ------------------------------------------------------------- */
+
+static void judge_use(const char *unit, uint64_t used, uint64_t max,
+		      struct health *h)
+{
+	if (100 * used > TREE_WARNING_PERCENT * max) {
+		health_add(h,
+			   100 * used > TREE_CRITICAL_PERCENT * max
+				   ? HEALTH_CRITICAL
+				   : HEALTH_WARNING,
+			   "tree",
+			   "remove files, or raise the limit: raftfsctl limits",
+			   mem_printf("the tree uses %" PRIu64 " of %" PRIu64
+				      " %s, and cannot grow beyond them",
+				      used, max, unit));
+	}
+}
+
+void health_judge_tree(const struct fs_usage *usage, struct health *h)
+{
+	judge_use("bytes", usage->bytes_used, usage->bytes_max, h);
+	judge_use("inodes", usage->inodes_used, usage->inodes_max, h);
 }

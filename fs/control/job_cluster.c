@@ -37,7 +37,7 @@ enum job_turn job_health(struct job *job, struct message_response *response)
 	struct health *health = mem_zalloc(sizeof *health);
 
 	kv_status(job->env->kv, status);
-	health_of_daemon(status, health);
+	health_of_daemon(job->env->kv, status, health);
 	buffer_reset(&job->data);
 	if (job->json) {
 		health_json(health, &job->data);

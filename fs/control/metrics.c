@@ -239,7 +239,7 @@ void metrics_file(struct kv *kv, enum kv_reads reads, struct buffer *out)
 
 	(void)reads;
 	kv_status(kv, status);
-	health_of_daemon(status, health);
+	health_of_daemon(kv, status, health);
 	metrics_text(status, health, has_tree ? &usage : NULL, &meters, out);
 	health_deinit(health);
 	mem_free(health);

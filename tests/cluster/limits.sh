@@ -32,12 +32,17 @@ must run cp "$CLUSTER_DIR/big" "$A/big"
 must run touch "$A"/empty{1..16}
 answers 0 'above a limit' ctl 3 limits --max-file 64k --bytes 1.5MiB --inodes 16
 must wait_for 10 df_shows 2 '1572864 16 0'
+answers 2 'CRITICAL: the tree uses 18 of 16 inodes' ctl 2 health
+answers 2 'of 1572864 bytes' ctl 2 health
 answers 1 'File too large' write_mib "$B/big" 2
 answers 1 'No space left' ctl 2 set /empty1 x
 answers 1 'No space left' run mkdir "$B/dir"
 must write_mib "$B/big" 1
 must write_mib "$CLUSTER_DIR/big" 1
 must run cmp "$CLUSTER_DIR/big" "$A/big"
+must ctl 2 limits --bytes 2200k --inodes 100
+answers 1 'WARNING: the tree uses' ctl 2 health
+must ctl 2 limits --inodes 16
 must run rm "$B/big" "$B"/empty{1..16}
 must ctl 1 set /small x
 
