@@ -2,6 +2,7 @@
 /* mimic_call.c - turns a change into the order for the mimicking process, and into
  * the script by which its requests are answered. */
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,50 +20,39 @@ struct plan {
 	struct mimic_script script;
 };
 
-/* Remove the last name from the path, and add it to the script. */
-static struct mimic_name *take_name(struct plan *p, struct bytes *path,
-				    struct mimic_name name)
-{
-	struct mimic_name *added = &p->script.names[p->script.name_count++];
-	size_t pos = path->size;
-
-	while (pos > 0 && path->data[pos - 1] != '/') {
-		pos--;
-	}
-	*added = name;
-	snprintf(added->text, sizeof added->text, "%.*s",
-		 (int)(path->size - pos), (const char *)path->data + pos);
-	path->size = pos > 0 ? pos - 1 : 0;
-	return added;
-}
-
-/* The folder is reached by today's path. As far as it has been removed since, the
- * script has the names of that time. Return false if it cannot be reached. */
+/* Add the name to the script, and plan the way to its folder: today's path. A
+ * folder that has none any more appears in the root under a made-up name. Its old
+ * path may lead to another folder today, and its ancestors may be purged. Return
+ * false if the folder cannot be reached. */
 static bool plan_place(struct plan *p, struct bytes path,
 		       struct mimic_name name, struct mimic_place *place)
 {
-	struct buffer today = {0};
-	uint64_t dir = name.dir;
-	size_t folder_size;
+	struct mimic_script *s = &p->script;
+	struct buffer folder = {0};
+	int rc = fs_path(p->state, name.dir, bytes_of("", 0), &folder);
+	size_t pos = path.size;
 
-	place->dir = dir;
-	memcpy(place->name, take_name(p, &path, name)->text,
-	       sizeof place->name);
-	folder_size = path.size;
-	while (fs_path(p->state, dir, bytes_of("", 0), &today) != 0) {
-		name = (struct mimic_name){.ino = dir, .type = S_IFDIR};
-		if (path.size == 0 || p->script.name_count >= MIMIC_NAMES - 1 ||
-		    fs_parent(p->state, dir, &name.dir) != 0) {
-			buffer_deinit(&today);
-			return false;
-		}
-		dir = take_name(p, &path, name)->dir;
+	while (pos > 0 && path.data[pos - 1] != '/') {
+		pos--;
 	}
-	snprintf(place->folder, sizeof place->folder, "%s%.*s",
-		 buffer_text(&today), (int)(folder_size - path.size),
-		 (const char *)path.data + path.size);
-	buffer_deinit(&today);
-	return true;
+	snprintf(name.text, sizeof name.text, "%.*s", (int)(path.size - pos),
+		 (const char *)path.data + pos);
+	s->names[s->name_count++] = name;
+	if (rc != 0) {
+		struct mimic_name *made_up = &s->names[s->name_count++];
+
+		*made_up = (struct mimic_name){
+			.dir = FS_ROOT, .ino = name.dir, .type = S_IFDIR};
+		snprintf(made_up->text, sizeof made_up->text,
+			 ".raftfs-removed-%" PRIu64, name.dir);
+		buffer_printf(&folder, "/%s", made_up->text);
+	}
+	place->dir = name.dir;
+	memcpy(place->name, name.text, sizeof place->name);
+	snprintf(place->folder, sizeof place->folder, "%s",
+		 buffer_text(&folder));
+	buffer_deinit(&folder);
+	return rc != -ENAMETOOLONG;
 }
 
 static enum mimic_call call_of(const struct fs_event *e)

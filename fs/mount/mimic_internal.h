@@ -12,7 +12,7 @@
 #define MIMIC_SOME_FILE (VIRT_DIR - 1)
 #define MIMIC_SOME_FOLDER (VIRT_DIR - 2)
 
-enum { MIMIC_NAMES = 32 };
+enum { MIMIC_NAMES = 4 }; /* those of a rename, and their removed folders */
 
 /* A name as it was before the change. */
 struct mimic_name {

@@ -134,8 +134,45 @@ def changes_in_a_removed_folder_are_seen(here, there):
     watch = Watch(here / "a/b")
     with lagging(here):
         make_round(there / "a/b")
+        (there / "a/d").mkdir()
+        (there / "a/d").rename(there / "a/b/d")
         shutil.rmtree(there / "a")
+    watch.sees(*ROUND, "MOVED_TO d/", "DELETE d/", "DELETE_SELF")
+
+
+def changes_in_a_purged_folder_are_seen(here, there):
+    (here / "a/b").mkdir(parents=True)
+    top = os.open(here / "a", os.O_PATH)  # this does not keep the inode
+    watch = Watch(here / "a/b")
+    with lagging(here):
+        make_round(there / "a/b")
+        shutil.rmtree(there / "a")
+        wait_for("the inodes are purged", lambda: not os.path.exists(top), 3 * PATIENCE_SECONDS)
     watch.sees(*ROUND, "DELETE_SELF")
+
+
+def changes_in_a_replaced_folder_are_seen(here, there):
+    (here / "sub").mkdir()
+    watch = Watch(here / "sub")
+    with lagging(here), tempfile.TemporaryDirectory() as source:
+        make_round(there / "sub")
+        Path(source, "sub").mkdir()
+        run(os.environ["RAFTFSCTL"], THERE, "apply", source, f"/{there.name}")
+    watch.sees(*ROUND)
+
+
+def a_new_folder_is_not_disturbed_by_events_of_the_old_one(here, there):
+    (here / "a").mkdir()
+    (here / "a/f").touch()
+    watch = Watch(here / "a/f")
+    with lagging(here):
+        (there / "a/f").chmod(0o600)
+        shutil.rmtree(there / "a")
+        (there / "a").mkdir()
+        os.chdir(here / "a")
+    watch.sees("ATTRIB")
+    expect("getcwd", Path.cwd(), here.resolve() / "a")
+    os.chdir("/")
 
 
 def an_applied_folder_is_seen_and_the_old_one_stays_readable(here, there):
@@ -236,11 +273,14 @@ def tail_follows_a_thousand_files(here, there):
 
 CASES = [each_kind_is_seen, each_change_is_seen_once, a_watched_file_ends_with_its_last_name,
          a_program_is_not_opened_for_writing, changes_in_a_removed_folder_are_seen,
+         changes_in_a_replaced_folder_are_seen,
+         a_new_folder_is_not_disturbed_by_events_of_the_old_one,
          an_applied_folder_is_seen_and_the_old_one_stays_readable,
          others_never_see_the_past, a_mount_inside_the_tree_stays_untouched,
          a_takeover_misses_and_changes_nothing]
 if os.environ.get("LONG"):
-    CASES += [inotifywait_sees_a_thousand_rounds, tail_follows_a_thousand_files]
+    CASES += [changes_in_a_purged_folder_are_seen,
+              inotifywait_sees_a_thousand_rounds, tail_follows_a_thousand_files]
 for case in CASES:
     if os.environ.get("ONLY", case.__name__) == case.__name__:
         print(case.__name__, flush=True)

@@ -23,8 +23,8 @@ def expect(what, found, wanted):
         raise Wrong(f"{what}: {found!r:.300} instead of {wanted!r:.300}")
 
 
-def wait_for(what, holds):
-    end = time.monotonic() + PATIENCE_SECONDS
+def wait_for(what, holds, seconds=PATIENCE_SECONDS):
+    end = time.monotonic() + seconds
     while not holds():
         if time.monotonic() > end:
             raise Wrong(f"waited in vain until {what}")
