@@ -7,6 +7,7 @@
 #include <linux/fuse.h>
 #include <string.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include "fs/mount/caller.h"
 #include "fs/mount/mimic_internal.h"
@@ -38,7 +39,8 @@ static const struct mimic_name *name_of(const struct mimic_script *s,
 
 /* These are today's attributes, because the kernel shares them with all callers.
  * A link count of 0 would end the watches of the inode too early. type is for an
- * inode that is gone; 0: as the script says. */
+ * inode that is gone; 0: as the script says. Such an inode belongs to the daemon's
+ * user, so that the kernel permits the call. */
 static int get_attr(struct mimic *c, uint64_t ino, uint32_t type,
 		    struct fs_attr *attr)
 {
@@ -49,7 +51,11 @@ static int get_attr(struct mimic *c, uint64_t ino, uint32_t type,
 		if (type == 0) {
 			return ESTALE;
 		}
-		*attr = (struct fs_attr){.ino = ino, .mode = type | 0600};
+		*attr = (struct fs_attr){.ino = ino,
+					 .mode = type |
+						 (S_ISDIR(type) ? 0700 : 0600),
+					 .uid = geteuid(),
+					 .gid = getegid()};
 	}
 	if (attr->nlink == 0 ||
 	    (name != NULL && name->is_removed && !c->script.is_done)) {
