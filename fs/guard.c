@@ -90,7 +90,9 @@ static void read_messages(struct guard *g)
 		descriptors_close(&g->next->kept);
 		g->next->kept = kept;
 		g->give_up_ms = 0;
-		g->is_upgrading = text[0] == GUARD_UPGRADING;
+		if (text[0] != GUARD_GIVEN_UP) { /* that start may still fail */
+			g->is_upgrading = text[0] == GUARD_UPGRADING;
+		}
 		if (text[0] == GUARD_SERVING) {
 			on_serving(g, text + 1);
 		} else if (text[0] == GUARD_UPGRADING) {
@@ -139,7 +141,7 @@ static void on_death(struct guard *g, int number)
 
 static void on_exit_code(struct guard *g, int exit_code)
 {
-	if (g->give_up_ms != 0 && g->is_upgrading && !g->is_told_to_end) {
+	if (g->is_upgrading && !g->is_told_to_end) {
 		log_error("the new program does not start: going back to %s",
 			  g->next->program);
 		restart(g);

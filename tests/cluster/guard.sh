@@ -193,6 +193,19 @@ old_program_returns() {
 	KILLED=none mounts_anew
 }
 
+has_status() { ctl 1 status >/dev/null 2>&1; }
+old_program_returns_without_a_mount() {
+	program_install "$RAFTFS"
+	"$RAFTFS" -f --supervise --no-mount --id n1 --data "${DATA[1]}" >>"${LOG[1]}" 2>&1 &
+	PID[1]=$!
+	must wait_for 20 has_status
+	upgrade_to_liar 'exit 1'
+	# This one first tells the guard that it has given the mount up (guard.h).
+	upgrade_to_liar '{ set -- $RAFTFS_SUCCESSOR; printf G >&$2; exit 1; }'
+	must kill -TERM "${PID[1]}"
+	all_end || fail "exit code $? after SIGTERM"
+}
+
 # Scripts for release 0.1.0 start a killed daemon themselves.
 start_after_a_kill_succeeds() {
 	local line=("$RAFTFS" --id n1 --data "${DATA[1]}" --timeout 30 "${MNT[1]}")
@@ -234,8 +247,8 @@ guard_begin 1
 for part in ${PARTS:-bad_programs_are_refused plain_daemon_is_not_upgraded both_end \
 	calls_fail_without_a_daemon slow_start_gives_the_mount_up \
 	signal_ends_an_inherited_wait relative_paths_stay old_program_returns \
-	start_after_a_kill_succeeds auto_unmount_has_no_guard \
-	auto_unmount_waits_for_the_device}; do
+	old_program_returns_without_a_mount start_after_a_kill_succeeds \
+	auto_unmount_has_no_guard auto_unmount_waits_for_the_device}; do
 	note "$part"
 	"$part"
 done
