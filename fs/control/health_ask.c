@@ -27,6 +27,9 @@ static enum health_severity judge(int error, const char **action)
 	case ECONNRESET:
 		*action = "start raftfs; its log says why it ended";
 		return HEALTH_CRITICAL;
+	case EXDEV:
+		*action = "give the mount point";
+		return HEALTH_UNKNOWN;
 	case EINVAL: /* it does not know the command */
 		*action = "it runs an older raftfs: start it again with the "
 			  "one that is installed";

@@ -15,6 +15,7 @@
 
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/mounts.h"
 
 enum { FOLDER_S = 1 }; /* to find a name */
 
@@ -134,6 +135,16 @@ static int look_by_child(looker look, const char *path, unsigned patience_s,
 	return rc;
 }
 
+static bool is_in_mount(const char *path)
+{
+	char *absolute = mem_printf(
+		"%s/%s", path[0] == '/' ? "" : "/proc/self/cwd", path);
+	bool is_in = mounts_lead_into(absolute, "fuse.raftfs");
+
+	mem_free(absolute);
+	return is_in;
+}
+
 int served_by(const char *mountpoint, unsigned patience_s,
 	      struct buffer *socket, struct buffer *problem)
 {
@@ -150,6 +161,13 @@ int served_by(const char *mountpoint, unsigned patience_s,
 		buffer_printf(problem,
 			      "%s: its daemon has ended: start raftfs again",
 			      mountpoint);
+	} else if ((rc == -ENOENT || rc == -ENOTDIR) &&
+		   is_in_mount(mountpoint)) {
+		buffer_printf(
+			problem,
+			"%s: inside a raftfs mount, but not its mount point",
+			mountpoint);
+		rc = -EXDEV;
 	} else if (rc != 0 || answer->text[0] == '\0') {
 		buffer_printf(problem, "%s: not a raftfs mount: %s", mountpoint,
 			      rc != 0 ? strerror(-rc) : "it names no socket");

@@ -11,8 +11,8 @@
 
 /* Append the path of the socket, without a newline. 0, or a negative errno with
  * one line for the user in problem: -ENOENT, -ENOTDIR, -ENOTCONN, ... (no
- * raftfs is mounted there), -ETIMEDOUT (its daemon does not answer within
- * patience_s). */
+ * raftfs is mounted there), -EXDEV (the path is inside a mount), -ETIMEDOUT (its
+ * daemon does not answer within patience_s). */
 MUST_USE int served_by(const char *mountpoint, unsigned patience_s,
 		       struct buffer *socket, struct buffer *problem);
 /* Is there a folder with this name? If there is no answer within a second, it

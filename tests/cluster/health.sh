@@ -67,6 +67,9 @@ grep -q "raftfsctl MOUNTPOINT health" "$CLUSTER_DIR/err" ||
 [ $? = 3 ] || fail "a wrong option is no failure of raftfs"
 node_start 3
 must_be 1 0 '^OK'
+must mkdir "${MNT[1]}/folder"
+(cd "${MNT[1]}" && health_is 3 '^UNKNOWN: folder: inside a raftfs mount' folder health) ||
+	fail "of a folder in the mount: $(cat "$CLUSTER_DIR/health")"
 
 note "a daemon in the background outlives its guard"
 must node_stop 3
