@@ -167,13 +167,13 @@ relative_paths_stay() {
 	must env -C "${MNT[1]}" ../programs/raftfs --config ../conf --data ../d1 \
 		"$RAFTFS" ../link </dev/null
 	puppet holder 1 file
-	must kill -KILL "$(pgrep --full -- "$RAFTFS")"
+	must kill -KILL "$(pgrep --oldest --full -- "$RAFTFS")"
 	does holder write more
 	must ctl 1 upgrade
 	echo "options = noexec" >>"$CLUSTER_DIR/conf"
 	ctl 1 upgrade 2>&1 | grep "'options' needs a restart" || fail "the change is not refused"
 	echo "a typo" >>"$CLUSTER_DIR/conf"
-	must kill -KILL "$(pgrep --full -- "$RAFTFS")"
+	must kill -KILL "$(pgrep --oldest --full -- "$RAFTFS")"
 	does holder write more
 	puppet_kill holder
 	must within 10 umount "${MNT[1]}"
@@ -211,7 +211,7 @@ start_after_a_kill_succeeds() {
 	local line=("$RAFTFS" --id n1 --data "${DATA[1]}" --timeout 30 "${MNT[1]}")
 	program_install "$RAFTFS"
 	must "${line[@]}" </dev/null
-	must kill -KILL "$(pgrep --full -- "$RAFTFS")"
+	must kill -KILL "$(pgrep --oldest --full -- "$RAFTFS")"
 	must "${line[@]}" </dev/null
 	must within 10 umount "${MNT[1]}"
 	must wait_for 10 none_runs "$PROGRAMS/"
@@ -221,7 +221,7 @@ is_unmounted() { ! node_is_mounted 1; }
 auto_unmount_has_no_guard() {
 	program_install "$RAFTFS"
 	must "$RAFTFS" --id n1 --data "${DATA[1]}" -o auto_unmount "${MNT[1]}" </dev/null
-	must kill -KILL "$(pgrep --full -- "$RAFTFS")"
+	must kill -KILL "$(pgrep --oldest --full -- "$RAFTFS")"
 	must wait_for 10 is_unmounted
 }
 
