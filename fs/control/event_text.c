@@ -35,7 +35,15 @@ static bool concerns(const struct fs_event *e, struct bytes path,
 	       (moves_subtree && is_within(wanted, path));
 }
 
-static void print_time(uint64_t time_ns, struct buffer *out)
+bool event_text_concerns(const struct fs_event *e, const char *path)
+{
+	struct bytes wanted = bytes_of_text(path);
+
+	return concerns(e, e->path, wanted) ||
+	       (e->old_dir != 0 && concerns(e, e->old_path, wanted));
+}
+
+void event_text_time(uint64_t time_ns, struct buffer *out)
 {
 	time_t when = (time_t)(time_ns / 1000000000);
 	char text[32];
@@ -71,7 +79,7 @@ static void print_line(const struct fs_event *e, struct fs_position position,
 {
 	watch_position_print(position, out);
 	buffer_printf(out, " ");
-	print_time(e->time_ns, out);
+	event_text_time(e->time_ns, out);
 	print_word(bytes_of_text(e->origin.node), out);
 	if (e->origin.uid != FS_UID_UNKNOWN) {
 		buffer_printf(out, " %" PRIu32, e->origin.uid);
@@ -125,7 +133,7 @@ static void print_json(const struct fs_event *e, struct fs_position position,
 	char *text;
 
 	watch_position_print(position, &place);
-	print_time(e->time_ns, &when);
+	event_text_time(e->time_ns, &when);
 	put(object, "index", json_integer((json_int_t)e->index));
 	put(object, "position", json_string(buffer_text(&place)));
 	put(object, "time", json_string(buffer_text(&when)));
@@ -150,14 +158,12 @@ static void print_json(const struct fs_event *e, struct fs_position position,
 int event_text(struct kv_reader *r, uint64_t number, const char *path,
 	       bool is_json, struct buffer *out)
 {
-	struct bytes wanted = bytes_of_text(path);
 	struct buffer memory = {0};
 	struct fs_position position;
 	struct fs_event e;
 	int rc = fs_journal_get(r, number, &memory, &e);
 
-	if (rc == 0 && (concerns(&e, e.path, wanted) ||
-			(e.old_dir != 0 && concerns(&e, e.old_path, wanted)))) {
+	if (rc == 0 && event_text_concerns(&e, path)) {
 		rc = fs_journal_position(r, number, &position);
 		if (rc == 0) {
 			(is_json ? print_json : print_line)(&e, position, out);

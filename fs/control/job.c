@@ -41,6 +41,7 @@ void job_free(struct job *job)
 	}
 	buffer_deinit(&job->data);
 	buffer_deinit(&job->rows);
+	buffer_deinit(&job->warning);
 	mem_free(job->words);
 	mem_free(job->trace);
 	mem_free(job);

@@ -5,12 +5,14 @@
  * The job holds the hidden folder, and discards it if it ends before the commit.
  * If the daemon ends instead, so does the hold, and the leader discards it. */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/mem.h"
 #include "fs/control/copy.h"
 #include "fs/control/job_internal.h"
 #include "fs/control/moment.h"
+#include "fs/control/names.h"
 #include "fs/control/past_walk.h"
 
 struct job_copy {
@@ -123,47 +125,60 @@ static enum job_turn take_from_past(struct job *job,
 	int rc = past_walk_next(job->copy->walk, &step);
 
 	if (rc == -ENOENT) {
-		job_answer(response, ENOENT);
-		job_explain(response, "it did not exist then, or was not kept; "
-				      "see raftfsctl history");
-		return JOB_ANSWERS;
+		return job_refuse_absent(
+			job, response,
+			"it did not exist then, or was not kept");
 	}
 	return rc != 0 ? fail(response, -rc) : take(job, &step, response);
 }
 
 enum job_turn job_restore(struct job *job, struct message_response *response)
 {
-	struct fs_past past;
-	int rc;
-
 	if (!begin(job, response)) {
 		return JOB_ANSWERS;
 	}
 	job->view = kv_view_open(job->env->kv);
-	buffer_reset(&job->data);
-	rc = moment_open_path(&job->view->reader, job->path, &past, &job->data);
-	if (rc != 0) {
-		job_answer(response, rc == -ERANGE ? ENOENT : -rc);
-		job_explain(response, buffer_text(&job->data));
+	if (!job_open_past(job, response)) {
 		return JOB_ANSWERS;
 	}
 	job->copy->copy.sets_rights = true;
-	job->copy->walk = past_walk_new(&past, job->path);
+	job->copy->walk = past_walk_new(&job->past, job->path);
 	return take_from_past(job, response);
 }
 
-static enum job_turn end_restore(const struct job *job,
+static void report_restored(struct job *job)
+{
+	char since[MOMENT_TEXT_BYTES];
+	int64_t since_s;
+
+	buffer_printf(&job->data, "Restored ");
+	names_escape(job->path, &job->data);
+	buffer_printf(&job->data, " from version %" PRIu64, job->past.moment);
+	if (fs_moment_time(job->past.present, job->past.moment, &since_s) ==
+	    0) {
+		moment_format(since_s, since);
+		buffer_printf(&job->data, " of %s", since);
+	}
+	buffer_printf(&job->data, ".\n");
+}
+
+static enum job_turn end_restore(struct job *job,
 				 struct message_response *response)
 {
 	size_t count = past_walk_kept_count(job->copy->walk);
 
-	job_answer(response, 0);
 	if (count > 0) {
-		snprintf(response->reason, sizeof response->reason,
-			 "warning: the history lacks that version of %zu %s; "
-			 "the present content was kept",
-			 count, count == 1 ? "file" : "files");
+		buffer_printf(&job->warning,
+			      "%sthe history lacks that version of %zu %s; "
+			      "the present content was kept",
+			      job->warning.size > 0 ? "; " : "", count,
+			      count == 1 ? "file" : "files");
 	}
+	buffer_reset(&job->data);
+	report_restored(job);
+	job_answer(response, 0);
+	job_warn(job, response);
+	response->data = buffer_bytes(&job->data);
 	return JOB_ANSWERS;
 }
 

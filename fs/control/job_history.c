@@ -2,6 +2,7 @@
 /* The commands history, show and forget (raftfsctl-history(8)). */
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -174,12 +175,43 @@ enum job_turn job_history(struct job *job, struct message_response *response)
 
 /* --- show ----------------------------------------------------------------- */
 
+bool job_open_past(struct job *job, struct message_response *response)
+{
+	int rc = moment_open_path(&job->view->reader, job->path, &job->past,
+				  &job->warning);
+
+	if (rc != 0) {
+		refuse(response, rc == -ERANGE ? ENODATA : -rc,
+		       buffer_text(&job->warning));
+	}
+	return rc == 0;
+}
+
+enum job_turn job_refuse_absent(struct job *job,
+				struct message_response *response,
+				const char *reason)
+{
+	job_answer(response, ENOENT);
+	snprintf(response->reason, sizeof response->reason,
+		 "%s; see raftfsctl history",
+		 job->warning.size > 0 ? buffer_text(&job->warning) : reason);
+	return JOB_ANSWERS;
+}
+
+void job_warn(struct job *job, struct message_response *response)
+{
+	if (response->error == 0 && job->warning.size > 0) {
+		snprintf(response->reason, sizeof response->reason,
+			 "warning: %s", buffer_text(&job->warning));
+	}
+}
+
 static enum job_turn show_version(struct job *job, const struct fs_version *v,
 				  struct message_response *response)
 {
 	if (v->state == FS_VERSION_ABSENT) {
-		return refuse(response, ENOENT,
-			      "it did not exist then; see raftfsctl history");
+		return job_refuse_absent(job, response,
+					 "it did not exist then");
 	}
 	if (v->state == FS_VERSION_LOST) {
 		return refuse(response, ENODATA,
@@ -193,7 +225,9 @@ static enum job_turn show_version(struct job *job, const struct fs_version *v,
 	}
 	job->attr = v->attr;
 	job->phase = JOB_STREAM;
-	return job_next_chunk(job, response);
+	(void)job_next_chunk(job, response);
+	job_warn(job, response);
+	return JOB_ANSWERS;
 }
 
 enum job_turn job_show(struct job *job, struct message_response *response)
@@ -201,15 +235,8 @@ enum job_turn job_show(struct job *job, struct message_response *response)
 	struct fs_version v;
 	int rc;
 
-	if (!open_history(job, response)) {
+	if (!open_history(job, response) || !job_open_past(job, response)) {
 		return JOB_ANSWERS;
-	}
-	buffer_reset(&job->data);
-	rc = moment_open_path(&job->view->reader, job->path, &job->past,
-			      &job->data);
-	if (rc != 0) {
-		return refuse(response, rc == -ERANGE ? ENODATA : -rc,
-			      buffer_text(&job->data));
 	}
 	rc = fs_version_at(&job->view->reader, job->path, job->past.moment, &v);
 	return rc != 0 ? refuse_path(response, rc)

@@ -61,6 +61,8 @@ struct job {
 	uint64_t at;  /* offset, or the cookie of the last name */
 	uint64_t end; /* highest cookie of the listing */
 
+	struct buffer warning; /* of show and restore, for the user */
+
 	/* LOCKS also uses view. `at` and `end` count the rows. */
 	struct buffer rows; /* an array of struct lock_row */
 	struct fs_paths *paths;
@@ -127,6 +129,15 @@ enum job_turn job_history(struct job *job, struct message_response *response);
 enum job_turn job_next_versions(struct job *job,
 				struct message_response *response);
 enum job_turn job_show(struct job *job, struct message_response *response);
+/* Open job->past for PATH@VERSION-or-TIME in job->view, and cut job->path down to
+ * PATH. This may set job->warning. False: the response has the refusal. */
+bool job_open_past(struct job *job, struct message_response *response);
+/* Answer that job->past lacks the path, by default for this reason. */
+enum job_turn job_refuse_absent(struct job *job,
+				struct message_response *response,
+				const char *reason);
+/* Add job->warning, if there is one, to a response without an error. */
+void job_warn(struct job *job, struct message_response *response);
 enum job_turn job_forget(struct job *job, struct message_response *response);
 enum job_turn job_forget_more(struct job *job,
 			      struct message_response *response);

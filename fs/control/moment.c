@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "base/mem.h"
+#include "fs/control/past_gap.h"
 
 static const char digits[] = "0123456789";
 
@@ -74,25 +75,33 @@ bool moment_parse_time(const char *text, int64_t now_s, int64_t *time_s)
 }
 
 /* A time in the future is mostly one in the wrong zone. A few seconds are
- * allowed, because the leader's clock stamps the changes. */
-int moment_open(struct kv_reader *r, const char *text, struct fs_past *past)
+ * allowed, because the leader's clock stamps the changes. *time_s is not set for a
+ * version. */
+static int open_text(struct kv_reader *r, const char *text,
+		     struct fs_past *past, int64_t *time_s)
 {
 	int64_t now_s = time(NULL);
 	uint64_t moment;
-	int64_t time_s;
 	int rc;
 
 	if (text[0] != '\0' && text[strspn(text, digits)] == '\0') {
 		return fs_past_init(past, r, strtoull(text, NULL, 10));
 	}
-	if (!moment_parse_time(text, now_s, &time_s)) {
+	if (!moment_parse_time(text, now_s, time_s)) {
 		return -EINVAL;
 	}
-	if (time_s > now_s + LIMIT_STAMP_SKEW_MS / 1000) {
+	if (*time_s > now_s + LIMIT_STAMP_SKEW_MS / 1000) {
 		return -ERANGE;
 	}
-	rc = fs_moment_at(r, time_s, &moment);
+	rc = fs_moment_at(r, *time_s, &moment);
 	return rc != 0 ? rc : fs_past_init(past, r, moment);
+}
+
+int moment_open(struct kv_reader *r, const char *text, struct fs_past *past)
+{
+	int64_t time_s;
+
+	return open_text(r, text, past, &time_s);
 }
 
 static void explain_range(struct kv_reader *r, struct buffer *problem)
@@ -118,10 +127,14 @@ int moment_open_path(struct kv_reader *r, char *path, struct fs_past *past,
 		     struct buffer *problem)
 {
 	char *at = strrchr(path, '@');
-	int rc = at != NULL ? moment_open(r, at + 1, past) : -EINVAL;
+	int64_t time_s = INT64_MIN;
+	int rc = at != NULL ? open_text(r, at + 1, past, &time_s) : -EINVAL;
 
 	if (rc == 0) {
 		*at = '\0';
+		if (time_s != INT64_MIN) {
+			rc = past_gap_describe(past, path, time_s, problem);
+		}
 	} else if (rc == -ERANGE) {
 		explain_range(r, problem);
 	} else if (rc == -EINVAL) {

@@ -17,7 +17,8 @@ bool moment_parse_time(const char *text, int64_t now_s, int64_t *time_s);
 MUST_USE int moment_open(struct kv_reader *r, const char *text,
 			 struct fs_past *past);
 /* The same for PATH@VERSION-or-TIME, which is cut down to PATH. After -EINVAL
- * and -ERANGE, problem has one line for the user. */
+ * and -ERANGE, problem has one line for the user. After 0 it may have the
+ * warning of past_gap.h. */
 MUST_USE int moment_open_path(struct kv_reader *r, char *path,
 			      struct fs_past *past, struct buffer *problem);
 

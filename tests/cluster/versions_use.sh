@@ -41,6 +41,9 @@ must run chmod 755 "$M/secret" "$M/private"
 must run rm "$M/denied" "$M"/many/*[1-5]
 must run touch "$M/many/new"
 must ctl 1 set /a@b newer
+must wait_for 5 is_after "$EPOCHSECONDS"
+within=$(date -Iseconds)
+must run touch "$M/many/new"
 end_version >/dev/null
 must run rm "$M/a@b"
 
@@ -53,6 +56,9 @@ answers 1 'expected PATH@VERSION' ctl 1 show /a@b
 answers 1 'the history reaches from' ctl 1 show /a@b@yesterday
 answers 1 'the history reaches from' ctl 1 show /a@b@2999-01-01
 answers 1 'did not exist then' ctl 1 show "/many/new@$old"
+gap="the last version before that time is $old of 20*Z, which lacks a change made at 20"
+answers 0 "warning: $gap*old a@b" ctl 1 show "/a@b@$within"
+answers 1 "$gap" ctl 1 show "/many/new@$within"
 answers 1 'Is a directory' ctl 1 show "/many@$old"
 answers 1 'No such file' ctl 1 history /never
 answers 1 'No such file' ctl 1 forget /never
@@ -98,6 +104,9 @@ must ctl 1 apply "$CLUSTER_DIR/empty" /private
 answers 0 'just before' ctl 1 show "/private/f@$(($(end_version) - 1))"
 answers 1 'not yet removed' ctl 1 forget /private
 exec 5<&-
+
+note "restore says what it has used"
+answers 0 "warning: $gap*Restored /secret from version $old of 20" ctl 1 restore "/secret@$within"
 
 note "turning it off"
 answers 0 'history-bytes: 819.2 MiB' ctl 1 limits --history-days 0 --history-versions 5 \
