@@ -165,15 +165,7 @@ static void report_restored(struct job *job)
 static enum job_turn end_restore(struct job *job,
 				 struct message_response *response)
 {
-	size_t count = past_walk_kept_count(job->copy->walk);
-
-	if (count > 0) {
-		buffer_printf(&job->warning,
-			      "%sthe history lacks that version of %zu %s; "
-			      "the present content was kept",
-			      job->warning.size > 0 ? "; " : "", count,
-			      count == 1 ? "file" : "files");
-	}
+	past_walk_describe_lost(job->copy->walk, &job->warning);
 	buffer_reset(&job->data);
 	report_restored(job);
 	job_answer(response, 0);

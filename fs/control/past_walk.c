@@ -7,11 +7,22 @@
 
 #include "base/mem.h"
 
-/* The parts of an inode, in the order of their steps. */
-enum part { PART_CONTENT, PART_LOST, PART_XATTRS };
+/* The parts of an inode, in the order of their steps. KEPT and MISSING are the
+ * lost names that exist now, and those that do not. */
+enum part { PART_CONTENT, PART_KEPT, PART_MISSING, PART_XATTRS };
+
+/* Two lists and the warning of past_gap.h fit into the reason of a response. */
+enum { LIST_BYTES = 100 };
+
+struct lost_files {
+	size_t count;
+	size_t listed_count;
+	struct buffer list; /* paths below that of the walk */
+};
 
 /* An inode on the way from the path to the present step. */
 struct level {
+	const char *name;
 	struct fs_attr attr;
 	uint64_t present_dir; /* the directory that has its path now, or 0 */
 	enum part part;
@@ -24,7 +35,7 @@ struct past_walk {
 	struct fs_past past;
 	const char *path; /* NULL: BEGIN has been returned */
 	struct buffer data;
-	size_t kept_count;
+	struct lost_files kept, missing;
 	uint32_t depth; /* levels in use */
 	struct level levels[LIMIT_REPLACE_DEPTH + 1];
 };
@@ -44,12 +55,53 @@ void past_walk_free(struct past_walk *w)
 		buffer_deinit(&w->levels[--w->depth].names);
 	}
 	buffer_deinit(&w->data);
+	buffer_deinit(&w->kept.list);
+	buffer_deinit(&w->missing.list);
 	mem_free(w);
 }
 
-size_t past_walk_kept_count(const struct past_walk *w)
+/* Count a name of the deepest level, and list its path if there is room. The first
+ * path is always listed, if need be without its beginning. */
+static void add_lost(struct past_walk *w, struct lost_files *f,
+		     const char *name)
 {
-	return w->kept_count;
+	struct buffer path = {0};
+
+	for (uint32_t i = 1; i < w->depth; i++) {
+		buffer_printf(&path, "%s/", w->levels[i].name);
+	}
+	buffer_printf(&path, "%s", name);
+	if (f->list.size + path.size <= LIST_BYTES) {
+		buffer_printf(&f->list, "%s%s", f->count > 0 ? ", " : "",
+			      buffer_text(&path));
+		f->listed_count++;
+	} else if (f->count == 0) {
+		buffer_printf(&f->list, "...%s",
+			      buffer_text(&path) + path.size - LIST_BYTES);
+		f->listed_count++;
+	}
+	f->count++;
+	buffer_deinit(&path);
+}
+
+static void describe_lost(struct lost_files *f, const char *outcome,
+			  struct buffer *out)
+{
+	if (f->count > 0) {
+		buffer_printf(
+			out,
+			"%sthe history lacks that version of %zu %s, %s: %s%s",
+			out->size > 0 ? "; " : "", f->count,
+			f->count == 1 ? "file" : "files", outcome,
+			buffer_text(&f->list),
+			f->listed_count < f->count ? ", ..." : "");
+	}
+}
+
+void past_walk_describe_lost(struct past_walk *w, struct buffer *out)
+{
+	describe_lost(&w->missing, "left out", out);
+	describe_lost(&w->kept, "left unchanged", out);
 }
 
 static bool add_name(void *context, const struct fs_dirent *entry)
@@ -134,7 +186,7 @@ static int enter(struct past_walk *w, const struct fs_attr *old,
 		return 0;
 	}
 	l = &w->levels[w->depth++];
-	*l = (struct level){.attr = *old};
+	*l = (struct level){.name = step->name, .attr = *old};
 	if (S_ISDIR(old->mode)) {
 		l->present_dir = S_ISDIR(now->mode) ? now->ino : 0;
 		return list(&w->past.reader, old->ino, &l->names);
@@ -180,6 +232,12 @@ static int visit_name(struct past_walk *w, const struct level *l,
 		rc = fs_lookup(&w->past.reader, l->attr.ino, name, &old);
 		return rc != 0 ? rc : enter(w, &old, &now, step);
 	}
+	if (l->part == PART_MISSING) {
+		if (l->present_dir == 0 || rc == -ENOENT) {
+			add_lost(w, &w->missing, step->name);
+		}
+		return 0;
+	}
 	rc = fs_past_is_lost(&w->past, l->attr.ino, name, &is_lost);
 	if (rc == 0 && is_lost && S_ISDIR(now.mode)) {
 		return -ENODATA;
@@ -188,7 +246,7 @@ static int visit_name(struct past_walk *w, const struct level *l,
 		step->kind = COPY_MAKE;
 		step->depth = w->depth;
 		step->linked = now.ino;
-		w->kept_count++;
+		add_lost(w, &w->kept, step->name);
 	}
 	return rc;
 }
@@ -202,8 +260,12 @@ static int end_part(struct past_walk *w, struct level *l)
 		return 0;
 	}
 	if (l->part == PART_CONTENT && l->present_dir != 0) {
-		l->part = PART_LOST;
+		l->part = PART_KEPT;
 		return list(w->past.present, l->present_dir, &l->names);
+	}
+	if (l->part != PART_MISSING && S_ISDIR(l->attr.mode)) {
+		l->part = PART_MISSING;
+		return fs_past_lost_names(&w->past, l->attr.ino, &l->names);
 	}
 	l->part = PART_XATTRS;
 	return fs_listxattr(&w->past.reader, l->attr.ino, &l->names);

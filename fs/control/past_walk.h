@@ -20,7 +20,8 @@ void past_walk_free(struct past_walk *w);
  * a negative errno. -ENODATA: a lost name is that of a directory now, which
  * cannot be linked. */
 MUST_USE int past_walk_next(struct past_walk *w, struct copy_step *step);
-/* The number of lost files whose present content was kept. */
-size_t past_walk_kept_count(const struct past_walk *w);
+/* Continue a warning with the lost files that were left out or left unchanged, if
+ * there are any. It counts all and names the first few. */
+void past_walk_describe_lost(struct past_walk *w, struct buffer *out);
 
 #endif

@@ -173,6 +173,7 @@ struct merge {
 	struct buffer former_name;
 	kv_visit visit;
 	void *context;
+	struct buffer *lost; /* if set, it gets the lost names instead */
 	bool has_ended;
 	int rc;
 };
@@ -182,15 +183,42 @@ static bool goes_on(const struct merge *m)
 	return m->rc == 0 && !m->has_ended;
 }
 
+static bool has_name(const struct buffer *names, struct bytes name)
+{
+	for (size_t pos = 0; pos < names->size;) {
+		struct bytes other =
+			bytes_of_text((const char *)names->data + pos);
+
+		if (bytes_equal(other, name)) {
+			return true;
+		}
+		pos += other.size + 1;
+	}
+	return false;
+}
+
+/* If the name itself is lost, so is its entry, and each cookie may be the one. */
+static void add_lost(struct merge *m, uint64_t cookie, struct bytes name,
+		     const struct dentry *entry)
+{
+	if (entry->ino != 0 ? entry->cookie == cookie
+			    : !has_name(m->lost, name)) {
+		buffer_append_bytes(m->lost, name);
+		buffer_append(m->lost, "", 1);
+	}
+}
+
 /* Visit the name if it had this cookie at the moment. */
 static void offer(struct merge *m, uint64_t cookie, struct bytes name)
 {
 	uint8_t value[DENTRY_COOKIE_BYTES_MAX];
-	struct dentry entry;
+	struct dentry entry = {0};
 	struct key key;
 	int rc = get_name(m->past, m->dir, name, &entry);
 
-	if (rc == 0 && entry.cookie == cookie) {
+	if (m->lost != NULL && rc == -ENODATA) {
+		add_lost(m, cookie, name, &entry);
+	} else if (m->lost == NULL && rc == 0 && entry.cookie == cookie) {
 		m->has_ended =
 			!m->visit(m->context,
 				  key_pair(&key, KEY_COOKIE, m->dir, cookie),
@@ -244,23 +272,32 @@ static bool on_present(void *context, struct bytes key, struct bytes value)
 	return goes_on(m);
 }
 
+/* Return the status of the scan. Other errors are in m->rc. */
+static int offer_all(struct merge *m, struct bytes from, struct bytes prefix)
+{
+	int rc = 0;
+
+	m->dir = key_first(from);
+	seek_former(m, key_second(from));
+	if (m->rc == 0) {
+		rc = kv_scan(m->past->present, from, prefix, on_present, m);
+	}
+	if (rc == 0) {
+		offer_former(m, UINT64_MAX - 1);
+	}
+	buffer_deinit(&m->former_name);
+	return rc;
+}
+
 static int on_scan(struct kv_reader *r, struct bytes from, struct bytes prefix,
 		   kv_visit visit, void *context)
 {
 	struct fs_past *p = CONTAINER_OF(r, struct fs_past, reader);
 	struct merge m = {.past = p, .visit = visit, .context = context};
-	int rc = 0;
+	int rc;
 
 	CHECK(prefix.data[0] == KEY_COOKIE); /* only fs_readdir() scans */
-	m.dir = key_first(from);
-	seek_former(&m, key_second(from));
-	if (m.rc == 0) {
-		rc = kv_scan(p->present, from, prefix, on_present, &m);
-	}
-	if (rc == 0) {
-		offer_former(&m, UINT64_MAX - 1);
-	}
-	buffer_deinit(&m.former_name);
+	rc = offer_all(&m, from, prefix);
 	return m.rc != 0 ? record_status(m.rc) : rc;
 }
 
@@ -288,6 +325,16 @@ int fs_past_is_lost(struct fs_past *past, uint64_t dir, struct bytes name,
 
 	*is_lost = rc == -ENODATA;
 	return is_missing(rc) ? 0 : rc;
+}
+
+int fs_past_lost_names(struct fs_past *past, uint64_t dir, struct buffer *names)
+{
+	struct merge m = {.past = past, .lost = names};
+	struct key from, prefix;
+	int rc = offer_all(&m, key_pair(&from, KEY_COOKIE, dir, 0),
+			   key_number(&prefix, KEY_COOKIE, dir));
+
+	return rc != 0 ? record_error(rc) : m.rc;
 }
 
 int fs_version_at(struct kv_reader *r, const char *path, uint64_t moment,

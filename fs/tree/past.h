@@ -33,6 +33,10 @@ MUST_USE int fs_past_init(struct fs_past *past, struct kv_reader *r,
 /* Is the name missing from dir only because its file is lost? */
 MUST_USE int fs_past_is_lost(struct fs_past *past, uint64_t dir,
 			     struct bytes name, bool *is_lost);
+/* Put the names of dir whose files are lost into the empty buffer, each with a
+ * NUL. A name of which no version is left is not found. */
+MUST_USE int fs_past_lost_names(struct fs_past *past, uint64_t dir,
+				struct buffer *names);
 
 /* The moments from oldest to present can be read. */
 struct fs_moments {

@@ -115,7 +115,7 @@ echo changed | tee -a "$app/large" >>"$varied/large"
 must cp -a "$app" "$CLUSTER_DIR/changed"
 changed=$(end_version) || exit 1
 said=$(ctl "$f" restore "/app@$version" 2>&1) || fail "$said"
-[[ $said == *'lacks that version of 1 file;'* ]] || fail "no warning: $said"
+[[ $said == *'lacks that version of 1 file, left unchanged: large'* ]] || fail "no warning: $said"
 must is_copy "$varied" "$app"
 must test "$(stat -c %i "$app")" = "$inode"
 must ctl "$f" restore "/app@$changed"

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A restore links a large file unless its content or its rights have changed. */
+/* A restore links a large file unless its content or its rights have changed, and
+ * names the files that it cannot bring back. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -58,10 +60,94 @@ static void a_new_ctime_alone_causes_no_copy(void **state)
 	treekit_close(k);
 }
 
+static void assert_warning(const char *path, uint64_t moment,
+			   const char *expected)
+{
+	struct buffer warning = {0};
+	struct copy_step step;
+	struct past_walk *w;
+	struct fs_past past;
+
+	assert_int_equal(fs_past_init(&past, treekit_reader(k), moment), 0);
+	w = past_walk_new(&past, path);
+	do {
+		assert_int_equal(past_walk_next(w, &step), 0);
+	} while (step.kind != COPY_COMMIT);
+	past_walk_describe_lost(w, &warning);
+	assert_string_equal(buffer_text(&warning), expected);
+	past_walk_free(w);
+	buffer_deinit(&warning);
+}
+
+static uint64_t given_large(uint64_t dir, const char *name)
+{
+	uint64_t ino = GIVEN_FILE(k, dir, name);
+
+	assert_int_equal(kit_fill(k, ino, 2 << 20, 1, 'x', 0), 0);
+	return ino;
+}
+
+static void lost_files_are_named(void **state)
+{
+	struct fs_moments moments;
+	uint64_t app, sub, changed;
+
+	(void)state;
+	treekit_open(k);
+	k->level = FS_LEVEL_HISTORY;
+	app = GIVEN_DIR(k, FS_ROOT, "app");
+	sub = GIVEN_DIR(k, app, "sub");
+	changed = given_large(app, "changed");
+	given_large(app, "deleted");
+	given_large(sub, "deep");
+	GIVEN_FILE(k, app, "small");
+	assert_int_equal(fs_moments(treekit_reader(k), &moments), 0);
+	k->time_ns += 60 * 1000000000ULL;
+	assert_int_equal(kit_write(k, changed, 0, "new", 0), 0);
+	assert_int_equal(kit_unlink(k, app, "deleted"), 0);
+	assert_int_equal(kit_unlink(k, app, "small"), 0);
+	assert_int_equal(kit_unlink(k, sub, "deep"), 0);
+	assert_int_equal(kit_rmdir(k, app, "sub"), 0);
+
+	assert_warning("/app", moments.present,
+		       "the history lacks that version of 2 files, left out: "
+		       "sub/deep, deleted; the history lacks that version of "
+		       "1 file, left unchanged: changed");
+	treekit_close(k);
+}
+
+static void the_list_of_lost_files_is_bounded(void **state)
+{
+	struct fs_moments moments;
+	char names[9][32];
+
+	(void)state;
+	treekit_open(k);
+	k->level = FS_LEVEL_HISTORY;
+	for (int i = 0; i < 9; i++) {
+		snprintf(names[i], sizeof names[i], "%030d", i);
+		given_large(FS_ROOT, names[i]);
+	}
+	assert_int_equal(fs_moments(treekit_reader(k), &moments), 0);
+	k->time_ns += 60 * 1000000000ULL;
+	for (int i = 0; i < 9; i++) {
+		assert_int_equal(kit_unlink(k, FS_ROOT, names[i]), 0);
+	}
+
+	assert_warning("/", moments.present,
+		       "the history lacks that version of 9 files, left out: "
+		       "000000000000000000000000000000, "
+		       "000000000000000000000000000001, "
+		       "000000000000000000000000000002, ...");
+	treekit_close(k);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_new_ctime_alone_causes_no_copy),
+		cmocka_unit_test(lost_files_are_named),
+		cmocka_unit_test(the_list_of_lost_files_is_bounded),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
