@@ -38,6 +38,8 @@ static const char *reason_of(int error)
 	case ENODATA:
 		return "the history lacks that version of a subfolder; move "
 		       "that away, or restore single files";
+	case ELOOP:
+		return JOB_LINK_HINT;
 	case EPERM:
 		return "the name .raftfs is reserved in the root";
 	default:

@@ -40,8 +40,12 @@ static bool open_history(struct job *job, struct message_response *response)
 	return true;
 }
 
-static enum job_turn refuse_path(struct message_response *response, int rc)
+static enum job_turn refuse_path(struct job *job,
+				 struct message_response *response, int rc)
 {
+	if (rc == -ENOENT && job_crosses_link(job, &job->view->reader)) {
+		return refuse(response, ENOENT, JOB_LINK_HINT);
+	}
 	return refuse(response, -rc,
 		      rc == -EINVAL ? "give the path without . and .." : "");
 }
@@ -158,7 +162,7 @@ enum job_turn job_next_versions(struct job *job,
 		rc = add_row(job, moments.present);
 	}
 	if (rc != 0 || job->end == 0) {
-		return refuse_path(response, rc != 0 ? rc : -ENOENT);
+		return refuse_path(job, response, rc != 0 ? rc : -ENOENT);
 	}
 	job_answer(response, 0);
 	response->data = buffer_bytes(&job->data);
@@ -191,6 +195,10 @@ enum job_turn job_refuse_absent(struct job *job,
 				struct message_response *response,
 				const char *reason)
 {
+	if (job_crosses_link(job, &job->past.reader) ||
+	    job_crosses_link(job, job->past.present)) {
+		return refuse(response, ENOENT, JOB_LINK_HINT);
+	}
 	job_answer(response, ENOENT);
 	snprintf(response->reason, sizeof response->reason,
 		 "%s; see raftfsctl history",
@@ -239,7 +247,7 @@ enum job_turn job_show(struct job *job, struct message_response *response)
 		return JOB_ANSWERS;
 	}
 	rc = fs_version_at(&job->view->reader, job->path, job->past.moment, &v);
-	return rc != 0 ? refuse_path(response, rc)
+	return rc != 0 ? refuse_path(job, response, rc)
 		       : show_version(job, &v, response);
 }
 
@@ -262,6 +270,8 @@ static enum job_turn report_forgotten(struct job *job,
 		job_explain(response,
 			    "warning: the path still exists; what it holds now "
 			    "enters the history when it is changed or removed");
+	} else if (job_crosses_link(job, &job->view->reader)) {
+		job_explain(response, "warning: " JOB_LINK_HINT);
 	}
 	return JOB_ANSWERS;
 }
@@ -277,7 +287,7 @@ enum job_turn job_forget_more(struct job *job,
 	left = job->rows.size / sizeof op.inos[0] - job->at;
 	if (left == 0) {
 		return job->has_found ? report_forgotten(job, response)
-				      : refuse_path(response, -ENOENT);
+				      : refuse_path(job, response, -ENOENT);
 	}
 	op.ino_count = left < FS_PURGE_MAX ? left : FS_PURGE_MAX;
 	memcpy(op.inos, job->rows.data + job->at * sizeof op.inos[0],
@@ -310,6 +320,6 @@ enum job_turn job_forget(struct job *job, struct message_response *response)
 	if (rc == 0 || rc == -ENOENT) { /* any of these may have had the path */
 		rc = fs_past_pathless_files(&job->view->reader, &job->rows);
 	}
-	return rc != 0 ? refuse_path(response, rc)
+	return rc != 0 ? refuse_path(job, response, rc)
 		       : job_forget_more(job, response);
 }

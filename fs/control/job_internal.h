@@ -16,6 +16,8 @@
 #include "fs/tree/paths.h"
 #include "fs/tree/tree.h"
 
+#define JOB_LINK_HINT "symbolic links in the path are not followed"
+
 enum job_phase {
 	JOB_BEGIN,
 	JOB_BARRIER,
@@ -103,6 +105,8 @@ MUST_USE int job_open_root(struct job *job);
  * means that nothing is known yet (J2). */
 enum job_turn job_answer_path(struct job *job,
 			      struct message_response *response, int rc);
+/* Does job->path lead through a symbolic link in the tree r? */
+bool job_crosses_link(const struct job *job, struct kv_reader *r);
 struct fs_origin job_origin(const struct job *job);
 /* Propose op with that origin. The job continues in job_on_changed(). */
 enum job_turn job_propose(struct job *job, const struct fs_op *op);

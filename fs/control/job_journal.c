@@ -71,7 +71,7 @@ static const char *doubt_about_path(const struct job *job)
 	int rc = fs_resolve(&job->view->reader, job->path, &attr);
 
 	if (rc == -ELOOP || (rc == 0 && S_ISLNK(attr.mode))) {
-		return "symbolic links in the path are not followed";
+		return JOB_LINK_HINT;
 	}
 	return rc == 0 ? ""
 		       : "the tree has no such path now; paths are given "
@@ -136,6 +136,10 @@ enum job_turn job_next_log(struct job *job, struct message_response *response)
 	} else if (rc == 0) {
 		response->data = buffer_bytes(&job->data);
 		response->more = job->at < job->end;
+		/* Changes of the folders above may have been found. */
+		if (job_crosses_link(job, &job->view->reader)) {
+			job_explain(response, JOB_LINK_HINT);
+		}
 	}
 	return JOB_ANSWERS;
 }

@@ -250,6 +250,13 @@ int job_open_root(struct job *job)
 	return open_view(job);
 }
 
+bool job_crosses_link(const struct job *job, struct kv_reader *r)
+{
+	struct fs_attr attr;
+
+	return fs_resolve(r, job->path, &attr) == -ELOOP;
+}
+
 enum job_turn job_get(struct job *job, struct message_response *response)
 {
 	int rc = open_view(job);

@@ -62,6 +62,13 @@ answers 1 "$gap" ctl 1 show "/many/new@$within"
 answers 1 'Is a directory' ctl 1 show "/many@$old"
 answers 1 'No such file' ctl 1 history /never
 answers 1 'No such file' ctl 1 forget /never
+must run ln -s private "$M/next"
+must run mv "$M/next" "$M/cur"
+for command in history forget show restore; do
+	[[ $command = show || $command = restore ]] && path=/cur/f@$old || path=/cur/f
+	answers 1 'links in the path are not followed' ctl 1 "$command" "$path"
+done
+answers 0 'links in the path are not followed' ctl 1 log /cur/f
 answers 2 "bad --history-days 'x'" ctl 1 limits --history-days x
 
 note "the folder"
