@@ -4,17 +4,16 @@
 #include <errno.h>
 #include <poll.h>
 #include <pwd.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "fs/control/ask.h"
 #include "fs/control/client.h"
 #include "fs/control/complaint.h"
+#include "fs/control/watch_command.h"
 #include "fs/control/watch_words.h"
 
 enum {
@@ -175,27 +174,6 @@ static bool is_due(const struct watch *w, uint64_t asked_ms)
 		asked_ms >= w->first_change_ms + SETTLE_MS_MAX);
 }
 
-/* system(3) would keep Ctrl-C from ending the watch. */
-static void run_command(const char *command)
-{
-	char *words[] = {"sh", "-c", (char *)command, NULL};
-	int status = 0;
-	pid_t pid;
-	int error = posix_spawn(&pid, "/bin/sh", NULL, NULL, words, environ);
-
-	if (error != 0) {
-		complaint_print("watch: cannot run /bin/sh: %s",
-				strerror(error));
-	} else if (waitpid(pid, &status, 0) == pid && status != 0) {
-		complaint_print("watch: '%s' ended with %s %d; it runs again "
-				"after the next change",
-				command,
-				WIFEXITED(status) ? "exit code" : "signal",
-				WIFEXITED(status) ? WEXITSTATUS(status)
-						  : WTERMSIG(status));
-	}
-}
-
 /* --- Watching ------------------------------------------------------------- */
 
 static int on_lost(struct watch *w)
@@ -270,7 +248,7 @@ static int step(struct watch *w)
 	}
 	if (is_due(w, asked_ms)) {
 		w->first_change_ms = 0;
-		run_command(w->options.exec);
+		watch_command_run(w->options.exec);
 	}
 	return pause_for(w, w->is_behind ? 0 : PAUSE_MS);
 }

@@ -81,6 +81,15 @@ shows exec second
 expect "$(grep -v write "$D/exec" | xargs)" '1 first 4 second'
 shows exec.err 'exit code 1'
 
+note "SIGTERM ends the command first, with the children of its shell"
+start_watch term /b --at-start --exec "sh -c 'trap \"sleep 0.1; echo ended; exit\" TERM
+	sleep 60 & echo begun; wait'; echo continued" </dev/null
+watcher=$!
+shows term begun
+must kill "$watcher"
+wait "$watcher"
+expect "$? $(xargs <"$D/term")" '143 begun ended'
+
 note ".raftfs/events"
 must within $((60 * SLOW)) python3 tests/cluster/watch_file.py "$M" "${PID[1]}" \
 	"$RAFTFSCTL" --data "${DATA[1]}" upgrade
