@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/control/config_file.h"
+#include "fs/control/moment.h"
 #include "fs/control/nearest.h"
 #include "fs/control/served.h"
 #include "fs/control/trace_text.h"
@@ -308,6 +309,11 @@ static int take_path(struct arguments *a, struct buffer *problem)
 	a->path = a->words[0];
 	if (a->path[0] != '/') {
 		return wrong(problem, "a path must begin with /: ", a->path);
+	}
+	if ((command_id(a->command) == COMMAND_SHOW ||
+	     command_id(a->command) == COMMAND_RESTORE) &&
+	    !moment_ends_path(a->path)) {
+		return wrong(problem, MOMENT_EXPECTED ", not ", a->path);
 	}
 	return 0;
 }

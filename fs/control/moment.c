@@ -7,10 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
 #include "fs/control/past_gap.h"
-
-static const char digits[] = "0123456789";
 
 void moment_format(int64_t time_s, char text[MOMENT_TEXT_BYTES])
 {
@@ -19,59 +16,6 @@ void moment_format(int64_t time_s, char text[MOMENT_TEXT_BYTES])
 
 	gmtime_r(&seconds, &tm);
 	(void)strftime(text, MOMENT_TEXT_BYTES, "%Y-%m-%dT%H:%M:%SZ", &tm);
-}
-
-static bool parse_age(const char *text, int64_t now_s, int64_t *time_s)
-{
-	enum { DIGITS_MAX = 9 };
-	static const char units[] = "smhdw";
-	static const int64_t seconds[] = {1, 60, 3600, 86400, 604800};
-	size_t count = strspn(text, digits);
-	const char *unit = strchr(units, text[count]);
-
-	if (count == 0 || count > DIGITS_MAX || unit == NULL ||
-	    strlen(text) != count + 1) {
-		return false;
-	}
-	*time_s = now_s - strtoll(text, NULL, 10) * seconds[unit - units];
-	return true;
-}
-
-/* `raftfsctl log` prints times with milliseconds. */
-static const char *skip_fraction(const char *rest, const char *format)
-{
-	return rest != NULL && rest[0] == '.' && strstr(format, "%T") != NULL
-		       ? rest + 1 + strspn(rest + 1, digits)
-		       : rest;
-}
-
-static bool parse_date(const char *text, const char *format, int64_t *time_s)
-{
-	struct tm tm = {.tm_isdst = -1};
-	const char *zone = skip_fraction(strptime(text, format, &tm), format);
-	const char *end = zone && *zone ? strptime(zone, "%z", &tm) : zone;
-	long offset_s = tm.tm_gmtoff;
-	int day = tm.tm_mday;
-
-	if (end == NULL || *end != '\0') {
-		return false;
-	}
-	*time_s = *zone != '\0' ? timegm(&tm) - offset_s : mktime(&tm);
-	return tm.tm_mday == day; /* not the 30th of February */
-}
-
-bool moment_parse_time(const char *text, int64_t now_s, int64_t *time_s)
-{
-	static const char *const formats[] = {"%FT%T", "%F %T", "%FT%R",
-					      "%F %R", "%F"};
-
-	for (size_t i = 0; i < COUNT_OF(formats); i++) {
-		if (parse_date(text, formats[i], time_s)) {
-			return true;
-		}
-	}
-	return parse_age(strcmp(text, "yesterday") == 0 ? "1d" : text, now_s,
-			 time_s);
 }
 
 /* A time in the future is mostly one in the wrong zone. A few seconds are
@@ -84,7 +28,7 @@ static int open_text(struct kv_reader *r, const char *text,
 	uint64_t moment;
 	int rc;
 
-	if (text[0] != '\0' && text[strspn(text, digits)] == '\0') {
+	if (moment_is_version(text)) {
 		return fs_past_init(past, r, strtoull(text, NULL, 10));
 	}
 	if (!moment_parse_time(text, now_s, time_s)) {
@@ -138,9 +82,7 @@ int moment_open_path(struct kv_reader *r, char *path, struct fs_past *past,
 	} else if (rc == -ERANGE) {
 		explain_range(r, problem);
 	} else if (rc == -EINVAL) {
-		buffer_printf(problem,
-			      "expected PATH@VERSION or PATH@TIME, such as "
-			      "/f@17, /f@2h or /f@2026-03-01T14:05");
+		buffer_printf(problem, MOMENT_EXPECTED);
 	}
 	return rc;
 }

@@ -7,11 +7,18 @@
 
 enum { MOMENT_TEXT_BYTES = 32 };
 
+#define MOMENT_EXPECTED                                                        \
+	"expected PATH@VERSION or PATH@TIME, such as /f@17, /f@2h or "         \
+	"/f@2026-03-01T14:05"
+
 /* Write a time as "2026-03-01T14:05:00Z". */
 void moment_format(int64_t time_s, char text[MOMENT_TEXT_BYTES]);
 /* Read a date, a date with a time, or an age such as "2h". False: it is none
  * of these. */
 bool moment_parse_time(const char *text, int64_t now_s, int64_t *time_s);
+bool moment_is_version(const char *text);
+/* Does the path end with @ and a version or time? */
+bool moment_ends_path(const char *path);
 /* Open the tree of a version or time in the view r. -EINVAL: the text is
  * neither; -ERANGE: the history does not have it. */
 MUST_USE int moment_open(struct kv_reader *r, const char *text,

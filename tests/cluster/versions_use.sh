@@ -52,8 +52,11 @@ answers 0 "$old  20*Z  0644 * 8  file* 6  file*deleted (current)" ctl 1 history 
 ctl 1 history --json /a@b | python3 -m json.tool | grep -q '"size": 8' || fail "bad JSON"
 answers 0 'old a@b' ctl 1 show "/a@b@$old"
 answers 0 'old a@b' ctl 1 show "/a@b@$time"
-answers 1 'expected PATH@VERSION' ctl 1 show /a@b
-answers 1 'the history reaches from' ctl 1 show /a@b@yesterday
+answers 2 'expected PATH@VERSION' ctl 1 show /a@b
+answers 2 'expected PATH@VERSION' ctl 1 restore /many
+for command in show restore; do
+	answers 1 'No data available (the history reaches from 20' ctl 1 "$command" /a@b@yesterday
+done
 answers 1 'the history reaches from' ctl 1 show /a@b@2999-01-01
 answers 1 'did not exist then' ctl 1 show "/many/new@$old"
 gap="the last version before that time is $old of 20*Z, which lacks a change made at 20"
