@@ -9,6 +9,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -67,6 +68,11 @@ static bool send_step(struct upload *u, struct copy_step step)
 				!commits);
 	}
 	if (response.error == 0) {
+		/* The step is done, even if its report cannot be written. */
+		if (response.data.size > 0) {
+			(void)fwrite(response.data.data, 1, response.data.size,
+				     stdout);
+		}
 		return true;
 	}
 	if (response.error == ENOENT &&

@@ -54,7 +54,7 @@ static int aim(struct copy *c, struct kv_reader *r)
 }
 
 /* REPLACE names an inode. After `mv app app.old` it would empty app.old. */
-static int check_aim(const struct copy *c, struct kv_reader *r)
+static int check_aim(struct copy *c, struct kv_reader *r)
 {
 	struct fs_attr attr;
 	int rc = fs_resolve(r, c->path, &attr);
@@ -62,7 +62,11 @@ static int check_aim(const struct copy *c, struct kv_reader *r)
 	if (rc == -EIO || rc == -EUCLEAN) {
 		return rc;
 	}
-	return rc == 0 && attr.ino == c->target ? 0 : -EBUSY;
+	if (rc != 0 || attr.ino != c->target) {
+		return -EBUSY;
+	}
+	c->old_count = attr.size;
+	return 0;
 }
 
 int copy_take(struct copy *c, struct kv_reader *r, const struct copy_step *step)

@@ -22,6 +22,7 @@ struct copy {
 	uint64_t target;
 	char path[LIMIT_PATH_BYTES];	 /* of target */
 	char name[LIMIT_NAME_BYTES + 1]; /* to merge into target; or "" */
+	uint64_t old_count;		 /* names in target at the COMMIT */
 	size_t top_count;		 /* names at depth 1 */
 	struct copy_step step;
 	enum { COPY_IDLE, COPY_STAGING, COPY_STEPPING, COPY_OWNING } phase;

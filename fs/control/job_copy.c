@@ -17,8 +17,9 @@
 
 struct job_copy {
 	struct copy copy;
-	uint64_t held;		/* the hidden folder, or 0 */
-	struct past_walk *walk; /* NULL: the command is apply */
+	uint64_t held;		  /* the hidden folder, or 0 */
+	struct past_walk *walk;	  /* NULL: the command is apply */
+	struct fs_moments before; /* the commit; zeros: not known */
 };
 
 static const char *reason_of(int error)
@@ -83,6 +84,10 @@ static enum job_turn take(struct job *job, const struct copy_step *step,
 	}
 	if (rc != 0) {
 		return fail(response, -rc);
+	}
+	if (step->kind == COPY_COMMIT &&
+	    fs_moments(kv_newest(job->env->kv), &job->copy->before) != 0) {
+		job->copy->before = (struct fs_moments){0};
 	}
 	CHECK(copy_next(&job->copy->copy, &op));
 	return propose(job, &op);
@@ -176,6 +181,51 @@ static enum job_turn end_restore(struct job *job,
 	return JOB_ANSWERS;
 }
 
+/* The commit has begun an interval, so the moment that was the present just before
+ * it has the old content, unless the history is off or too small. */
+static void report_undo(struct job *job)
+{
+	uint64_t moment = job->copy->before.present;
+	struct fs_moments now;
+
+	if (fs_moments(kv_newest(job->env->kv), &now) != 0 ||
+	    moment < now.oldest || moment >= now.present) {
+		buffer_printf(&job->data,
+			      "The history does not have the old content.\n");
+		return;
+	}
+	buffer_printf(
+		&job->data,
+		"To undo, except for files above 1 MiB: raftfsctl restore ");
+	names_quote(job->copy->copy.path, &job->data);
+	buffer_printf(&job->data, "@%" PRIu64 "\n", moment);
+}
+
+static enum job_turn end_apply(struct job *job,
+			       struct message_response *response)
+{
+	const struct copy *c = &job->copy->copy;
+	bool is_new = c->name[0] != '\0';
+
+	buffer_reset(&job->data);
+	buffer_printf(&job->data, is_new ? "Created " : "Replaced ");
+	names_escape(c->path, &job->data);
+	if (is_new) {
+		names_escape(c->name, &job->data);
+		buffer_printf(&job->data, ".\n");
+	} else {
+		buffer_printf(&job->data,
+			      ", which had %" PRIu64
+			      " name%s and now has %zu. ",
+			      c->old_count, c->old_count == 1 ? "" : "s",
+			      c->top_count);
+		report_undo(job);
+	}
+	job_answer(response, 0);
+	response->data = buffer_bytes(&job->data);
+	return JOB_ANSWERS;
+}
+
 /* Before the commit, an operation with an unknown outcome is invisible, and an
  * inode can only be missing because the hidden folder was discarded. */
 static enum job_turn refuse(struct job *job, struct message_response *response)
@@ -215,9 +265,10 @@ enum job_turn job_on_copied(struct job *job, struct message_response *response)
 		return j->copy.is_committed ? end_restore(job, response)
 					    : take_from_past(job, response);
 	}
-	if (!j->copy.is_committed) {
-		job->phase = JOB_COPY_PAUSE;
+	if (j->copy.is_committed) {
+		return end_apply(job, response);
 	}
+	job->phase = JOB_COPY_PAUSE;
 	return job_answer(response, 0);
 }
 

@@ -9,6 +9,9 @@
  * three octal digits for every other control character. */
 void names_escape(const char *text, struct buffer *out);
 
+/* Append the text as one word of bash, in quotes if it needs them. */
+void names_quote(const char *text, struct buffer *out);
+
 enum names_style {
 	NAMES_LINES,	/* as they are, each with a newline */
 	NAMES_TERMINAL, /* the same, but with names_escape() */

@@ -118,8 +118,18 @@ exec 5<&-
 note "restore says what it has used"
 answers 0 "warning: $gap*Restored /secret from version $old of 20" ctl 1 restore "/secret@$within"
 
+note "apply tells how to undo it"
+names=$(run ls "$M")
+said=$(ctl 1 apply "$CLUSTER_DIR/empty" /)
+answers 0 'Replaced /, which had 6 names and now has 0. To undo*: raftfsctl restore /@' echo "$said"
+must ctl 1 restore "${said##* }"
+must test "$(run ls "$M")" = "$names"
+answers 0 "Created /it's." ctl 1 apply "$CLUSTER_DIR/empty" "/it's"
+answers 0 "restore \$'/it?'s'@" ctl 1 apply "$CLUSTER_DIR/empty" "/it's"
+
 note "turning it off"
 answers 0 'history-bytes: 819.2 MiB' ctl 1 limits --history-days 0 --history-versions 5 \
 	--history-bytes auto --history-interval 60
 answers 1 'turned off' ctl 1 show "/a@b@$old"
+answers 0 'does not have the old content' ctl 1 apply "$CLUSTER_DIR/empty" /private
 must wait_for 30 history_is_empty
