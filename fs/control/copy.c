@@ -87,7 +87,9 @@ int copy_take(struct copy *c, struct kv_reader *r, const struct copy_step *step)
 		}
 		return step->kind == COPY_COMMIT ? check_aim(c, r) : 0;
 	}
-	if (step->depth == 1 && ++c->top_count > LIMIT_REPLACE_NAMES) {
+	/* In a merge the commit moves one name, however many are below it. */
+	if (step->depth == 1 && !merges(c) &&
+	    ++c->top_count > LIMIT_REPLACE_NAMES) {
 		return -E2BIG;
 	}
 	return step->depth > 0 && step->depth <= c->made_count ? 0 : -EINVAL;

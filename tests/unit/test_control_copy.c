@@ -120,6 +120,21 @@ static void one_name_too_many_is_refused_at_once(void **state)
 	assert_int_equal(copy_take(&copy, r, &make), -E2BIG);
 }
 
+static void a_missing_folder_may_have_more_names(void **state)
+{
+	struct kv_reader *r = kv_newest(((struct world *)*state)->kv);
+	struct copy_step begin_missing = begin;
+	struct copy copy = {0};
+
+	begin_missing.name = "/missing";
+	assert_int_equal(copy_take(&copy, r, &begin_missing), 0);
+	copy_applied(&copy, &(struct fs_attr){.ino = 2});
+	copy_applied(&copy, &(struct fs_attr){.ino = 3, .mode = S_IFDIR});
+	for (int i = 0; i < 1025; i++) {
+		assert_int_equal(copy_take(&copy, r, &make), 0);
+	}
+}
+
 #define TEST(name)                                                             \
 	cmocka_unit_test_setup_teardown(name, controlkit_setup,                \
 					controlkit_teardown)
@@ -132,6 +147,7 @@ int main(void)
 		TEST(a_lower_level_refuses),
 		TEST(nothing_is_committed_after_a_wrong_step),
 		TEST(one_name_too_many_is_refused_at_once),
+		TEST(a_missing_folder_may_have_more_names),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
