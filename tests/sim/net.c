@@ -17,6 +17,7 @@ struct packet {
 	bool is_counted; /* as having arrived */
 	uint8_t kind;
 	uint64_t sealed; /* the sequence number it is sealed with */
+	uint64_t rank; /* among the frames that keep their order; 0: not one */
 	size_t size;
 	uint8_t data[];
 };
@@ -195,6 +196,27 @@ static void arrive(struct packet *p)
 	poke(to);
 }
 
+/* Frames that a cut has held are sent again behind those still under way. So a
+ * frame may be due before its predecessor, and must wait for it (N1). */
+static void arrive_in_order(struct packet *p)
+{
+	struct end *to = p->to;
+	struct packet **at = &to->early;
+
+	while (*at != NULL && (*at)->rank < p->rank) {
+		at = &(*at)->next;
+	}
+	p->next = *at;
+	*at = p;
+	while (to->early != NULL && to->early->rank == to->ranks_arrived + 1) {
+		p = to->early;
+		to->early = p->next;
+		to->ranks_arrived++;
+		arrive(p);
+		mem_free(p);
+	}
+}
+
 static void on_due(void *context, uint64_t number)
 {
 	struct packet *p = context;
@@ -204,10 +226,12 @@ static void on_due(void *context, uint64_t number)
 		p->next = NULL;
 		*p->to->held.last = p;
 		p->to->held.last = &p->next;
-		return;
+	} else if (p->rank != 0) {
+		arrive_in_order(p);
+	} else {
+		arrive(p);
+		mem_free(p);
 	}
-	arrive(p);
-	mem_free(p);
 }
 
 /* --- The middlebox -------------------------------------------------------- */
@@ -293,6 +317,7 @@ static void send_frame(struct end *from, struct bytes bytes)
 	from->sent += p->size;
 	watch(from);
 	if (!may_be_lost(p->kind)) {
+		p->rank = ++from->ranks_sent;
 		send_in_order(from, p);
 		from->floor_due = from->fifo_due;
 		return;

@@ -54,6 +54,8 @@ struct end {
 	bool is_watched;       /* a timer checks silent_since */
 	uint64_t fifo_due, floor_due;
 	struct packets held; /* incoming packets that wait behind a cut */
+	uint64_t ranks_sent, ranks_arrived; /* frames that keep their order */
+	struct packet *early;		    /* these wait for an earlier one */
 };
 
 struct listener {
