@@ -297,6 +297,9 @@ static int read_end(struct reader *r)
 	    end.files != r->archive->files || end.bytes != r->archive->bytes) {
 		return damage(r, "the end record does not match the content");
 	}
+	if (end.files == 0) {
+		return damage(r, "it has no files");
+	}
 	return read(r->fd, &more, 1) == 0
 		       ? 0
 		       : damage(r, "there is data after the end record");

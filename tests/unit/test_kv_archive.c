@@ -410,6 +410,27 @@ static void a_file_that_is_in_it_twice_is_named(void **state)
 	buffer_deinit(&problem);
 }
 
+/* No part is empty, so the end record has a field that it does not know. */
+static void a_backup_without_files_is_refused(void **state)
+{
+	kv_Backup begin = {.index = 9, .term = 2, .name = "n1"};
+	kv_Backup end = {.name = "n1"};
+	struct buffer problem = {0};
+	FILE *f = fopen(at("backup"), "w");
+	(void)state;
+
+	assert_non_null(f);
+	assert_int_equal(fwrite("raftfsbk", 8, 1, f), 1);
+	add_part(f, 0, 1, kv_Backup_fields, &begin);
+	add_part(f, 1, 4, kv_Backup_fields, &end);
+	assert_int_equal(fclose(f), 0);
+
+	assert_int_equal(load("back", &problem), STATUS_CORRUPT);
+	assert_non_null(strstr(buffer_text(&problem), "no files"));
+	assert_false(there("back"));
+	buffer_deinit(&problem);
+}
+
 /* One backup has a part of kind 9. The other has parts of version 2. */
 static void a_newer_backup_is_reported_as_newer(void **state)
 {
@@ -469,6 +490,7 @@ int main(void)
 		ARCHIVE_TEST(a_failed_backup_keeps_the_earlier_one),
 		ARCHIVE_TEST(only_a_regular_file_is_replaced),
 		ARCHIVE_TEST(a_file_that_is_in_it_twice_is_named),
+		ARCHIVE_TEST(a_backup_without_files_is_refused),
 		ARCHIVE_TEST(a_newer_backup_is_reported_as_newer),
 		ARCHIVE_TEST(unpacking_refuses_an_existing_folder),
 	};
