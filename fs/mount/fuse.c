@@ -383,6 +383,7 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	}
 	watch_place(m);
 	workers_start(&m->workers);
+	m->read_ahead = read_ahead_new(ops_load_piece, m);
 	notify_start(&m->notify, m);
 	kv_watch(m->kv, notify_noted, m);
 	caching_start(m);
@@ -477,6 +478,7 @@ void mount_close(struct mount *m)
 	servers_stop(m);
 	drain(m, false); /* what arrived meanwhile; it has deadlines */
 	workers_stop(&m->workers);
+	read_ahead_free(m->read_ahead);
 	mimic_free(m->mimic);
 	caching_stop(m);
 	event_file_free(m);

@@ -27,6 +27,7 @@
 
 #include "fs/mount/deferred_truncation.h"
 #include "fs/mount/ledger.h"
+#include "fs/mount/read_ahead.h"
 #include "fs/mount/sqlite_files.h"
 #include "fs/mount/text.h"
 #include "fs/tree/origin.h"
@@ -79,6 +80,7 @@ struct handle {
 	 * about to undo a refused WRITE. */
 	bool was_emptied;
 	atomic_bool awaits_undo;
+	struct read_run run; /* only for read_ahead.h */
 
 	/* Directories: the last cookie of a listing, fixed at its start. */
 	uint64_t end;

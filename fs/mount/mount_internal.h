@@ -6,7 +6,7 @@
  * threads of kv answer proposals. Two workers continue reads after their
  * barrier. Two notifiers tell the kernel to drop pages. One timer sends
  * truncations that no write has carried in time. One thread follows the journal
- * for inotify(7).
+ * for inotify(7). Two loaders read ahead.
  *
  * Lock order: the lock of a request, libfuse's own, the locker's, that of the
  * handles. No lock is held while calling the kernel, or a function of kv that
@@ -41,6 +41,7 @@ struct mount {
 	struct handles handles;
 	struct attr_cache *attrs;
 	struct name_cache *names;
+	struct read_ahead *read_ahead;
 	struct event_file *events;
 	struct mimic *mimic;
 	struct locker *locker;

@@ -29,6 +29,9 @@ enum kv_reads ops_reads_of(const struct mount *m, uint64_t ino);
 void ops_await_inode(struct request *r,
 		     void (*ready)(struct request *r, int error,
 				   bool fell_back));
+/* The read_ahead_load of the mount, which is the context. */
+int ops_load_piece(void *context, uint64_t ino, uint64_t offset,
+		   struct buffer *out, struct fs_attr *attr);
 
 /* Is the attribute certainly absent in the newest applied state? */
 bool ops_lacks_xattr(struct mount *m, uint64_t ino, const char *name);
