@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "base/mem.h"
@@ -27,6 +28,7 @@ struct level {
 	uint64_t present_dir; /* the directory that has its path now, or 0 */
 	enum part part;
 	uint64_t offset;     /* in a file */
+	uint64_t hole;	     /* where the data at offset ends, once known */
 	struct buffer names; /* of this part, each with a NUL */
 	size_t pos;	     /* in names */
 };
@@ -119,13 +121,41 @@ static int list(struct kv_reader *r, uint64_t dir, struct buffer *names)
 	return rc != 0 ? rc : fs_readdir(r, dir, 0, end, add_name, names);
 }
 
+/* Read one piece from l->offset, but not beyond the next hole. */
 static int read_content(struct past_walk *w, struct level *l)
 {
-	int rc = fs_read(&w->past.reader, l->attr.ino, l->offset,
-			 LIMIT_WRITE_BYTES, &w->data, NULL);
+	struct kv_reader *r = &w->past.reader;
+	int rc = 0;
 
-	l->offset += LIMIT_WRITE_BYTES;
+	if (l->hole <= l->offset && l->offset < l->attr.size) {
+		l->hole = l->offset;
+		rc = fs_seek(r, l->attr.ino, FS_SEEK_HOLE, &l->hole);
+	}
+	if (rc == 0) {
+		rc = fs_read(r, l->attr.ino, l->offset,
+			     MIN(l->hole - l->offset, LIMIT_WRITE_BYTES),
+			     &w->data, NULL);
+	}
+	l->offset += w->data.size;
 	return rc;
+}
+
+/* Describe the next data of a file, or the hole at its end. */
+static int continue_content(struct past_walk *w, struct level *l,
+			    struct copy_step *step)
+{
+	int rc = l->offset < l->hole ? 0
+				     : fs_seek(&w->past.reader, l->attr.ino,
+					       FS_SEEK_DATA, &l->offset);
+
+	if (rc == -ENXIO || (rc == 0 && l->offset == l->attr.size)) {
+		step->kind = COPY_EXTEND;
+		step->offset = l->offset = l->attr.size;
+		return 0;
+	}
+	step->kind = COPY_WRITE;
+	step->offset = l->offset;
+	return rc != 0 ? rc : read_content(w, l);
 }
 
 /* Append all extended attributes in a form that can be compared. */
@@ -278,9 +308,7 @@ static int advance(struct past_walk *w, struct copy_step *step)
 
 	*step = (struct copy_step){.depth = w->depth - 1};
 	if (S_ISREG(l->attr.mode) && l->offset < l->attr.size) {
-		step->kind = COPY_WRITE;
-		step->offset = l->offset;
-		return read_content(w, l);
+		return continue_content(w, l, step);
 	}
 	if (l->pos == l->names.size) {
 		return end_part(w, l);

@@ -296,7 +296,11 @@ static int on_scan(struct kv_reader *r, struct bytes from, struct bytes prefix,
 	struct merge m = {.past = p, .visit = visit, .context = context};
 	int rc;
 
-	CHECK(prefix.data[0] == KEY_COOKIE); /* only fs_readdir() scans */
+	if (prefix.data[0] != KEY_COOKIE) { /* content, as in on_get() */
+		CHECK(prefix.data[0] == KEY_CHUNK ||
+		      prefix.data[0] == KEY_BLOCK);
+		return kv_scan(p->present, from, prefix, visit, context);
+	}
 	rc = offer_all(&m, from, prefix);
 	return m.rc != 0 ? record_status(m.rc) : rc;
 }

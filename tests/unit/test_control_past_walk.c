@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A restore links a large file unless its content or its rights have changed, and
- * names the files that it cannot bring back. */
+/* A restore links a large file unless its content or its rights have changed,
+ * keeps holes, and names the files that it cannot bring back. */
+#include <inttypes.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -57,6 +58,61 @@ static void a_new_ctime_alone_causes_no_copy(void **state)
 	assert_true(is_linked("/sparse", moments.present));
 	set_attribute(ino, "user.a", "new");
 	assert_false(is_linked("/sparse", moments.present));
+	treekit_close(k);
+}
+
+/* Assert the steps for the content of a file, each as "OFFSET+SIZE " or "end
+ * OFFSET ". */
+static void assert_content_steps(const char *path, uint64_t moment,
+				 const char *expected)
+{
+	struct buffer text = {0};
+	struct copy_step step;
+	struct past_walk *w;
+	struct fs_past past;
+
+	assert_int_equal(fs_past_init(&past, treekit_reader(k), moment), 0);
+	w = past_walk_new(&past, path);
+	for (int i = 0; i < 10; i++) {
+		assert_int_equal(past_walk_next(w, &step), 0);
+		if (step.kind == COPY_EXTEND) {
+			buffer_printf(&text, "end %" PRIu64 " ", step.offset);
+		} else if (step.data.size > 0) {
+			buffer_printf(&text, "%" PRIu64 "+%zu ", step.offset,
+				      step.data.size);
+		}
+	}
+	assert_string_equal(buffer_text(&text), expected);
+	past_walk_free(w);
+	buffer_deinit(&text);
+}
+
+static void holes_stay_holes(void **state)
+{
+	struct fs_moments moments;
+	uint64_t large, small;
+
+	(void)state;
+	treekit_open(k);
+	k->level = FS_LEVEL_HISTORY;
+	large = GIVEN_FILE(k, FS_ROOT, "large");
+	assert_int_equal(kit_fill(k, large, 1 << 30, 1 << 20, 'x', 0), 0);
+	assert_int_equal(kit_fill(k, large, 1025 << 20, 5, 'x', 0), 0);
+	assert_int_equal(kit_truncate(k, large, 1ULL << 40), 0);
+	small = GIVEN_TEXT(k, FS_ROOT, "small", "text");
+	assert_int_equal(kit_fill(k, small, 65536, 5, 'x', 0), 0);
+	assert_int_equal(kit_truncate(k, small, 500000), 0);
+	assert_int_equal(fs_moments(treekit_reader(k), &moments), 0);
+	k->time_ns += 60 * 1000000000ULL;
+	set_attribute(large, "user.a", "new");
+	assert_int_equal(kit_fill(k, small, 200000, 5, 'y', 0), 0);
+	assert_int_equal(kit_fill(k, small, 1 << 30, 5, 'y', 0), 0);
+
+	assert_content_steps(
+		"/large", moments.present,
+		"1073741824+1048576 1074790400+32768 end 1099511627776 ");
+	assert_content_steps("/small", moments.present,
+			     "0+32768 65536+32768 end 500000 ");
 	treekit_close(k);
 }
 
@@ -146,6 +202,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_new_ctime_alone_causes_no_copy),
+		cmocka_unit_test(holes_stay_holes),
 		cmocka_unit_test(lost_files_are_named),
 		cmocka_unit_test(the_list_of_lost_files_is_bounded),
 	};
