@@ -144,6 +144,10 @@ bool custody_inherit(struct custody *c, struct lineage *l,
 
 	*c = (struct custody){.lineage = l, .options = o};
 	if (l->kept.count == 0) {
+		/* No caller waits, so the guard may let this start take its time. */
+		if (l->cause == LINEAGE_UPGRADE && l->guard >= 0) {
+			take_back(c, GUARD_GIVEN_UP);
+		}
 		return true;
 	}
 	c->ledger = ledger_open(l->kept.at[LINEAGE_LEDGER]);

@@ -38,7 +38,7 @@ struct guard {
 	uint32_t timeout_ms;
 	uint64_t started_ms;
 	unsigned short_lives;
-	uint64_t give_up_ms; /* 0: no caller waits for a successor */
+	uint64_t give_up_ms; /* 0: a successor may take its time */
 	int exit_code;
 };
 
@@ -60,7 +60,8 @@ static void give_up_mount(struct guard *g)
 
 static void expect_successor(struct guard *g)
 {
-	if (g->give_up_ms == 0 && g->next->kept.count > 0) {
+	if (g->give_up_ms == 0 &&
+	    (g->next->kept.count > 0 || g->is_upgrading)) {
 		g->give_up_ms = kv_now_ms() + g->timeout_ms + GRACE_MS;
 	}
 }
@@ -106,8 +107,12 @@ static void read_messages(struct guard *g)
 static void restart(struct guard *g)
 {
 	g->started_ms = kv_now_ms();
-	expect_successor(g);
 	g->is_upgrading = false;
+	/* No caller waits, and there is no older program to go back to. */
+	if (g->next->kept.count == 0) {
+		g->give_up_ms = 0;
+	}
+	expect_successor(g);
 	g->next->cause = LINEAGE_RESTART;
 	g->daemon = fork();
 	if (g->daemon == 0) {
@@ -197,7 +202,7 @@ static int watch(struct guard *g)
 		uint64_t now_ms = kv_now_ms();
 
 		if (g->give_up_ms != 0 && now_ms >= g->give_up_ms) {
-			log_error("no daemon has taken over the mount in time");
+			log_error("no daemon has taken over in time");
 			give_up_mount(g);
 			(void)kill(g->daemon,
 				   SIGKILL); /* the next one mounts anew */

@@ -22,7 +22,7 @@ enum guard_message {
 	/* "TIMEOUT_MS PROGRAM" follows. The descriptors come with it. */
 	GUARD_SERVING = 'S',
 	GUARD_UPGRADING = 'U', /* the same, but a successor must follow */
-	GUARD_GIVEN_UP = 'G',  /* close the descriptors */
+	GUARD_GIVEN_UP = 'G',  /* close the descriptors, and set no deadline */
 	GUARD_ENDING = 'E',    /* the same, and start no successor */
 };
 

@@ -194,14 +194,26 @@ old_program_returns() {
 }
 
 has_status() { ctl 1 status >/dev/null 2>&1; }
+# The new program finds the data folder locked for longer than --timeout.
+slow_start_is_left_alone() {
+	local hold="flock ${DATA[1]}/lock -c 'touch $PROGRAMS/held; sleep $((2 + SLOW))'"
+	script_install "$PROGRAMS/slow" "[ \$1 = --check-takeover ] ||
+		{ $hold & until [ -e $PROGRAMS/held ]; do sleep 0.05; done; }
+		exec $RAFTFS \"\$@\""
+	must ctl 1 upgrade "$PROGRAMS/slow"
+}
 old_program_returns_without_a_mount() {
 	program_install "$RAFTFS"
-	"$RAFTFS" -f --supervise --no-mount --id n1 --data "${DATA[1]}" >>"${LOG[1]}" 2>&1 &
+	"$RAFTFS" -f --supervise --no-mount --timeout $((1 + SLOW)) --id n1 \
+		--data "${DATA[1]}" >>"${LOG[1]}" 2>&1 &
 	PID[1]=$!
 	must wait_for 20 has_status
 	upgrade_to_liar 'exit 1'
 	# This one first tells the guard that it has given the mount up (guard.h).
 	upgrade_to_liar '{ set -- $RAFTFS_SUCCESSOR; printf G >&$2; exit 1; }'
+	upgrade_to_liar 'exec -a "$0" sleep 600'
+	must wait_for 20 has_status
+	slow_start_is_left_alone
 	must kill -TERM "${PID[1]}"
 	all_end || fail "exit code $? after SIGTERM"
 }
