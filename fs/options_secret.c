@@ -80,6 +80,19 @@ static struct bytes trimmed(struct bytes text)
 	return bytes_of(text.data + start, text.size - start);
 }
 
+/* Some editors of Windows save text like this. It would be another secret. */
+static bool is_utf16(struct bytes text)
+{
+	size_t zeros = 0;
+
+	for (size_t i = 0; i < text.size; i++) {
+		zeros += text.data[i] == 0 ? 1 : 0;
+	}
+	return zeros + 1 >= text.size / 2 &&
+	       (bytes_starts_with(text, bytes_of_text("\xff\xfe")) ||
+		bytes_starts_with(text, bytes_of_text("\xfe\xff")));
+}
+
 /* Return what is wrong with the open file, or NULL. */
 static const char *read_open(int fd, const char *path, struct buffer *secret)
 {
@@ -99,6 +112,9 @@ static const char *read_open(int fd, const char *path, struct buffer *secret)
 	}
 	if (size > LIMIT_SECRET_BYTES) {
 		return "it is too long; make one with raftfsctl secret";
+	}
+	if (is_utf16(bytes_of(data, (size_t)size))) {
+		return "it is in UTF-16; save it as UTF-8";
 	}
 	buffer_append_bytes(secret, trimmed(bytes_of(data, (size_t)size)));
 	return secret->size < LIMIT_SECRET_BYTES_MIN

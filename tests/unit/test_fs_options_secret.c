@@ -48,17 +48,22 @@ static const char *parse(const char *option, const char *value)
 	return buffer_text(&problem);
 }
 
-static const char *parse_file(const char *text, mode_t mode)
+static const char *parse_bytes(struct bytes text, mode_t mode)
 {
 	int fd = memfd_create("secret", 0);
 	char *path = mem_printf("/proc/self/fd/%d", fd);
 
-	assert_int_equal(write(fd, text, strlen(text)), strlen(text));
+	assert_int_equal(write(fd, text.data, text.size), text.size);
 	assert_int_equal(fchmod(fd, mode), 0);
 	parse("--id a --secret", path);
 	mem_free(path);
 	close(fd);
 	return buffer_text(&problem);
+}
+
+static const char *parse_file(const char *text, mode_t mode)
+{
+	return parse_bytes(bytes_of_text(text), mode);
 }
 
 #define assert_says(text, part) assert_non_null(strstr(text, part))
@@ -74,12 +79,15 @@ static void editors_do_not_change_a_secret(void **state)
 
 static void unfit_secret_file_is_refused(void **state)
 {
+	static const uint16_t wide[] = u"\ufeff" DIGITS "\r\n";
 	char *padded = mem_printf("%1025s", DIGITS);
 
 	(void)state;
 	assert_says(parse_file(DIGITS, 0640), "chmod 600");
 	assert_says(parse_file(DIGITS, 0604), "chmod 600");
 	assert_says(parse_file("password\n", 0600), "too short");
+	assert_says(parse_bytes(bytes_of(wide, sizeof wide - 2), 0600),
+		    "UTF-16");
 	assert_says(parse_file(padded, 0600), "too long");
 	assert_says(parse("--secret", "/dev/null"), "not a regular file");
 	assert_says(parse("--insecure --secret", "/nowhere"), "No such file");
