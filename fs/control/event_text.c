@@ -68,10 +68,24 @@ static void escape(struct bytes text, bool is_ascii, struct buffer *out)
 	}
 }
 
+/* Is it UTF-8 without the control characters from U+0080 to U+009F? A terminal
+ * may take those, and single bytes in that range, for commands. */
+static bool is_printable(struct bytes text)
+{
+	json_t *valid = json_stringn((const char *)text.data, text.size);
+	bool is_safe = valid != NULL;
+
+	for (size_t i = 0; is_safe && i + 1 < text.size; i++) {
+		is_safe = text.data[i] != 0xc2 || text.data[i + 1] > 0x9f;
+	}
+	json_decref(valid);
+	return is_safe;
+}
+
 static void print_word(struct bytes text, struct buffer *out)
 {
 	buffer_printf(out, text.size > 0 ? " " : " ?");
-	escape(text, false, out);
+	escape(text, !is_printable(text), out);
 }
 
 static void print_line(const struct fs_event *e, struct fs_position position,
@@ -146,7 +160,7 @@ static void print_json(const struct fs_event *e, struct fs_position position,
 	put(object, "inode", json_integer((json_int_t)e->ino));
 	put(object, "path", string_of(e->path));
 	put(object, "old_path", string_of(e->old_path));
-	text = json_dumps(object, 0);
+	text = json_dumps(object, JSON_ENSURE_ASCII);
 	CHECK(text);
 	buffer_printf(out, "%s\n", text);
 	free(text);

@@ -135,7 +135,7 @@ void lock_text_json(const struct lock_row *row, const char *path,
 	put(object, "since", json_string(since_of(lock, since)));
 	put(object, "inode", json_integer((json_int_t)row->ino));
 	put(object, "path", path != NULL ? string_of(path) : json_null());
-	text = json_dumps(object, 0);
+	text = json_dumps(object, JSON_ENSURE_ASCII);
 	CHECK(text);
 	buffer_printf(out, "%s", text);
 	free(text);

@@ -51,6 +51,9 @@ n1 root mv rename /b /a'
 expect "$(log /a | wc -l)" 8
 expect "$(ctl 1 log --json --count=3 | python3 -m json.tool --json-lines --compact)" \
 	'*"uid":0,*"path":"/a/??377??012",*"/a/x y"*"directory",*"old_path":"/a"}'
+must touch "$M"$'/b/\xc3\xa4' "$M"$'/b/\xc2\x9b' "$M"$'/b/\x9b'
+expect "$(log /b | grep create)" $'*/b/\xc3\xa4\n*/b/\\\\302\\\\233\n*/b/\\\\233'
+expect "$(ctl 1 log --json /b)" '*"/b/?u009B"*'
 expect "$(answer log "$M/b")" '*without the mount point'
 expect "$(as_nobody timeout 20 cat "$M/.raftfs/events" 2>&1)" '*Permission denied'
 for words in 'log a' 'log /a/..' 'log --count 0' 'log --exec x' 'watch /a /b' \
