@@ -160,9 +160,17 @@ queue_scripts() { # GROUP FOLDER: all scripts of the folder that need no argumen
 		queue "$SCRIPT" "$1/$(basename "$script" .sh)" "$limit" "$script"
 	done <"$LOGS/$1.list"
 }
+# The thread sanitizer can find nothing in a test with one thread. The tests of
+# fs/tree have one, although they are linked with code that can start more.
+has_threads() { # PROGRAM: in doubt, it has
+	local symbols
+	[[ $1 != */test_tree_* ]] || return 1
+	! symbols=$(nm "$1") || [[ $symbols == *pthread_create* ]]
+}
 queue_units() { # GROUP BUILD
 	local bin
 	for bin in $("$MAKE" --no-print-directory -s BUILD="$2" unit-list); do
+		[ "$1" != tsan ] || has_threads "$bin" || continue
 		queue "$UNIT" "$1/${bin##*/test_}" 600 "$bin"
 	done
 }
@@ -198,16 +206,20 @@ group_check() {
 	queue_scripts check tests/check
 }
 
+# Reports need only lines and names, and full debug information takes long.
+SANITIZED_CFLAGS='-O1 -g1'
+
 # Runs unit tests, scenarios and a round of the cluster under a sanitizer. With
 # LONG, it runs more rounds, and the cluster scripts that reach much code in a
 # short time. Code under a sanitizer is slow, so each test takes more slots, a
 # round asks for fewer changes, and a script has more time.
 sanitized() { # GROUP FLAGS SCRIPT...
-	local dir=$BUILD-$1 group=$1 flags=$2 script rounds=1
+	local dir=$BUILD-$1 group=$1 flags=$2 script rounds=1 goals=(all)
 	shift 2
+	[ -n "$LONG" ] || goals+=(units)
 	build "$group/tools" "${DAEMONS[@]}" || return # the judge of rounds.sh
-	build "$group/build" BUILD="$dir" CFLAGS='-O1 -g' SANITIZE="$flags" \
-		all programs units || return
+	build "$group/build" BUILD="$dir" CFLAGS="$SANITIZED_CFLAGS" SANITIZE="$flags" \
+		"${goals[@]}" || return
 	if [ -n "$LONG" ]; then
 		rounds=6
 		for script in "$@"; do # the longest ones first
@@ -217,8 +229,9 @@ sanitized() { # GROUP FLAGS SCRIPT...
 		done
 	else
 		UNIT=4 queue_units "$group" "$dir"
-		queue "$SCRIPT" "$group/golden" 300 "$MAKE" --no-print-directory \
-			BUILD="$dir" CFLAGS='-O1 -g' SANITIZE="$flags" golden
+		[ "$group" = tsan ] || # the scenarios have one thread
+			queue "$SCRIPT" "$group/golden" 300 "$MAKE" --no-print-directory \
+				BUILD="$dir" CFLAGS="$SANITIZED_CFLAGS" SANITIZE="$flags" golden
 	fi
 	queue 8 "$group/rounds" $((200 + 60 * rounds)) env LONG= RAFTFS_BUILD="$dir" \
 		ROUNDS="$rounds" SLOW=$((4 * SLOW)) MINIMUM=150 tests/cluster/rounds.sh
@@ -236,7 +249,7 @@ group_asan() {
 	# the simulator: about 60 MiB a seed. So only the short run looks for them.
 	[ -z "$LONG" ] || ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=0
 	queue "$slots" asan/sim 3600 "$MAKE" --no-print-directory -j"$JOBS" \
-		BUILD="$BUILD-asan" CFLAGS='-O1 -g' "${seeds[@]}" \
+		BUILD="$BUILD-asan" CFLAGS="$SANITIZED_CFLAGS" "${seeds[@]}" \
 		SANITIZE='-fsanitize=address,undefined -fno-sanitize-recover=all' sim
 	unset ASAN_OPTIONS UBSAN_OPTIONS RANDOM_COUNT
 }
@@ -245,10 +258,9 @@ group_asan() {
 # ignored. race.sh shows that a race in code of this project is still reported.
 group_tsan() {
 	export TSAN_OPTIONS=ignore_noninstrumented_modules=1:halt_on_error=0
-	export RANDOM_COUNT=100 # the core has a single thread, so few random runs do
 	sanitized tsan '-fsanitize=thread' snapshot members takeover_once inotify
 	queue "$SCRIPT" tsan/planted-race 60 tests/lib/race.sh "$BUILD-tsan"
-	unset TSAN_OPTIONS RANDOM_COUNT
+	unset TSAN_OPTIONS
 }
 
 # Whole clusters in one process, each decided by a seed: the seeds in

@@ -40,7 +40,7 @@ done
 for goals in "${archives[*]}" "${objects[*]}"; do
 	# shellcheck disable=SC2086 # goals are words
 	"${MAKE:-make}" --no-print-directory -j"$(nproc)" BUILD="$BUILD" \
-		CC=clang CFLAGS='-O1 -g' SANITIZE="$SAN" $goals \
+		CC=clang CFLAGS='-O1 -g1' SANITIZE="$SAN" $goals \
 		>"$BUILD/build.log" 2>&1 || { tail -n 30 "$BUILD/build.log"; exit 1; }
 done
 

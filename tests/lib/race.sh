@@ -5,7 +5,7 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
-make --no-print-directory BUILD="$1" CFLAGS='-O1 -g' \
+make --no-print-directory BUILD="$1" CFLAGS='-O1 -g1' \
 	SANITIZE='-fsanitize=thread' "$1/tests/lib/race" || exit 1
 if out=$("$1/tests/lib/race" 2>&1); then
 	echo "the planted race was not reported:"
