@@ -339,7 +339,10 @@ void *kv_apply_main(void *context)
 			pthread_cond_wait(&kv->apply_wake, &kv->lock);
 		}
 		install = kv->install;
-		if (install != NULL) { /* it replaces all entries that wait */
+		/* A snapshot replaces all entries that wait. A node that stops
+		 * leaves them to its next start, because more keep coming for as
+		 * long as it lags. */
+		if (install != NULL || kv->stopping) {
 			kv_queue_clear(&kv->queue);
 		}
 		count = queue_pop(&kv->queue, entries, LIMIT_APPLY_ENTRIES);
