@@ -67,10 +67,13 @@ catch_unit() { # FILE:TEST: this very test fails, or is the one that never ended
 target_sim() { echo tests/sim/sim; }
 short_sim() { echo "$*"; }
 catch_sim() { # FIRST-LAST: one of these seeds
-	local out code
-	out=$(timeout "$limit" build/tests/sim/sim --workers "$JOBS" \
-		--from "${1%-*}" --count $((${1#*-} - ${1%-*} + 1)) 2>&1)
-	code=$?
+	local out code=0 from count=$((10 * JOBS)) end=$((${1#*-} + 1))
+	# A few at a time, because the rest is not needed after a failure.
+	for ((from = ${1%-*}; from < end && code == 0; from += count)); do
+		out=$(timeout "$limit" build/tests/sim/sim --workers "$JOBS" --from "$from" \
+			--count $((end - from < count ? end - from : count)) 2>&1)
+		code=$?
+	done
 	evidence=$(grep -m 1 '^seed [0-9]* failed' <<<"$out")
 	evidence=${evidence:-exit code $code}
 	return "$code"
