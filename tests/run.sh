@@ -276,6 +276,7 @@ group_sim() {
 	else
 		queue "$CORE" sim/seeds 1200 "$MAKE" --no-print-directory \
 			COUNT=1000 WORKERS=1 sim
+		queue "$UNIT" sim/starved 240 tests/sim/starved.sh
 	fi
 }
 # Each bug of docs/known-bugs.md is put back, and its tests must fail.

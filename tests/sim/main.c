@@ -4,8 +4,9 @@
  *
  *   sim --seed N [--tell] [--html FILE [--window FROM-TO]]
  *   sim --from N --count N [--workers N] [--seconds N] [--kept FILE]
- *       [--floors] [--ledger FILE --commit TEXT]
+ *       [--each SECONDS] [--floors] [--ledger FILE --commit TEXT]
  *
+ * --each limits the processor time of one seed.
  * The exit code is 0 only if no seed failed. With --floors, the counters must
  * also reach their minimums. */
 #include <getopt.h>
@@ -35,6 +36,7 @@ static void usage(void)
 {
 	fputs("usage: sim --seed N [--tell] [--html FILE [--window MS-MS]]\n"
 	      "       sim --from N --count N [--workers N] [--seconds N]\n"
+	      "           [--each SECONDS]\n"
 	      "           [--kept FILE] [--floors] [--ledger FILE --commit "
 	      "TEXT]\n",
 	      stderr);
@@ -157,6 +159,7 @@ enum {
 	COUNT,
 	WORKERS,
 	SECONDS,
+	EACH,
 	KEPT,
 	FLOORS,
 	LEDGER,
@@ -172,6 +175,7 @@ static const struct option names[] = {
 	[COUNT] = {"count", required_argument, NULL, COUNT},
 	[WORKERS] = {"workers", required_argument, NULL, WORKERS},
 	[SECONDS] = {"seconds", required_argument, NULL, SECONDS},
+	[EACH] = {"each", required_argument, NULL, EACH},
 	[KEPT] = {"kept", required_argument, NULL, KEPT},
 	[FLOORS] = {"floors", no_argument, NULL, FLOORS},
 	[LEDGER] = {"ledger", required_argument, NULL, LEDGER},
@@ -208,6 +212,9 @@ static void take(struct arguments *a, int name, const char *value)
 		break;
 	case SECONDS:
 		a->runner.seconds = (unsigned)number(value);
+		break;
+	case EACH:
+		a->runner.seed_seconds = (unsigned)number(value);
 		break;
 	case KEPT:
 		a->runner.kept = kept;

@@ -34,7 +34,7 @@ struct worker {
 	int orders, reports;
 	bool busy;
 	struct order order;
-	double since;
+	double since; /* its processor time when it got the order */
 };
 
 struct runner {
@@ -49,12 +49,26 @@ struct runner {
 	struct worker worker[RUNNER_WORKERS_MAX];
 };
 
+static double seconds_of(clockid_t clock)
+{
+	struct timespec t = {0};
+
+	clock_gettime(clock, &t);
+	return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
+}
+
 static double now(void)
 {
-	struct timespec t;
+	return seconds_of(CLOCK_MONOTONIC);
+}
 
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
+/* A seed is not limited in real time, because a worker of low priority may get
+ * no processor for minutes. Return 0 for a worker that is gone. */
+static double processor_seconds(const struct worker *w)
+{
+	clockid_t clock;
+
+	return clock_getcpuclockid(w->pid, &clock) == 0 ? seconds_of(clock) : 0;
 }
 
 static void die(const char *what)
@@ -244,7 +258,7 @@ static bool feed(struct runner *f, struct worker *w)
 	}
 	w->order = o;
 	w->busy = true;
-	w->since = now();
+	w->since = processor_seconds(w);
 	if (write(w->orders, &o.seed, sizeof o.seed) !=
 	    (ssize_t)sizeof o.seed) {
 		lost(f, w, NULL);
@@ -262,7 +276,7 @@ static void listen_to(struct runner *f, struct worker *w, short events)
 		} else {
 			lost(f, w, NULL);
 		}
-	} else if (now() - w->since > f->options->seed_seconds) {
+	} else if (processor_seconds(w) - w->since > f->options->seed_seconds) {
 		kill(w->pid, SIGKILL);
 		lost(f, w, "it takes too long");
 	}

@@ -19,7 +19,7 @@ struct seeds_options {
 	uint64_t count;
 	unsigned workers;
 	unsigned seconds;      /* begin no new seed after this; 0: no limit */
-	unsigned seed_seconds; /* the limit for one seed, in real time */
+	unsigned seed_seconds; /* the limit for one seed, in processor time */
 	unsigned again;	       /* one seed in this many runs twice; 0: none */
 };
 
