@@ -194,11 +194,16 @@ old_program_returns() {
 }
 
 has_status() { ctl 1 status >/dev/null 2>&1; }
-# The new program finds the data folder locked for longer than --timeout.
+# The new program is stopped for longer than --timeout when it opens the lock of
+# the data folder.
 slow_start_is_left_alone() {
-	local hold="flock ${DATA[1]}/lock -c 'touch $PROGRAMS/held; sleep $((2 + SLOW))'"
 	script_install "$PROGRAMS/slow" "[ \$1 = --check-takeover ] ||
-		{ $hold & until [ -e $PROGRAMS/held ]; do sleep 0.05; done; }
+		while kill -0 \$\$; do
+			for fd in /proc/\$\$/fd/*; do
+				[ \$fd -ef ${DATA[1]}/lock ] || continue
+				kill -STOP \$\$; sleep $((2 + SLOW)); kill -CONT \$\$; exit
+			done
+		done &
 		exec $RAFTFS \"\$@\""
 	must ctl 1 upgrade "$PROGRAMS/slow"
 }
