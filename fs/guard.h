@@ -23,7 +23,7 @@ enum guard_message {
 	GUARD_SERVING = 'S',
 	GUARD_UPGRADING = 'U', /* the same, but a successor must follow */
 	GUARD_GIVEN_UP = 'G',  /* close the descriptors, and set no deadline */
-	GUARD_ENDING = 'E',    /* the same, and start no successor */
+	GUARD_ENDING = 'E',    /* close them, and start no successor */
 };
 
 /* Fork; call it before any thread is started. In the guard, return true when all

@@ -29,7 +29,7 @@ enum kv_reads ops_reads_of(const struct mount *m, uint64_t ino);
 void ops_await_inode(struct request *r,
 		     void (*ready)(struct request *r, int error,
 				   bool fell_back));
-/* The read_ahead_load of the mount, which is the context. */
+/* Load a piece for read_ahead.h. context: the mount. */
 int ops_load_piece(void *context, uint64_t ino, uint64_t offset,
 		   struct buffer *out, struct fs_attr *attr);
 

@@ -11,7 +11,7 @@
  *   RA2  No more is loaded ahead than the reader has read in sequence from one
  *        version. Random reads and reads of a changing file load nothing.
  *   RA3  All readers share READ_AHEAD_PIECES pieces. A reader that finds none
- *        free goes without, and so does not take away what another will need.
+ *        free reads from the database, and leaves the others their pieces.
  *
  * Any thread. */
 #ifndef FS_MOUNT_READ_AHEAD_H
