@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "fs/control/names.h"
 #include "fs/control/watch_words.h"
 
 static const char *const kinds[] = {
@@ -56,36 +57,26 @@ void event_text_time(uint64_t time_ns, struct buffer *out)
 
 static void escape(struct bytes text, bool is_ascii, struct buffer *out)
 {
-	for (size_t i = 0; i < text.size; i++) {
-		uint8_t byte = text.data[i];
+	for (size_t pos = 0; pos < text.size;) {
+		const uint8_t *at = text.data + pos;
+		size_t size =
+			names_printable_bytes(bytes_of(at, text.size - pos));
 
-		if (byte <= ' ' || byte == '\\' || byte == 0x7f ||
-		    (is_ascii && byte > 0x7f)) {
-			buffer_printf(out, "\\%03o", byte);
+		if (size == 0 || *at == ' ' || *at == '\\' ||
+		    (is_ascii && size > 1)) {
+			buffer_printf(out, "\\%03o", *at);
+			pos++;
 		} else {
-			buffer_append(out, &byte, 1);
+			buffer_append(out, at, size);
+			pos += size;
 		}
 	}
-}
-
-/* Is it UTF-8 without the control characters from U+0080 to U+009F? A terminal
- * may take those, and single bytes in that range, for commands. */
-static bool is_printable(struct bytes text)
-{
-	json_t *valid = json_stringn((const char *)text.data, text.size);
-	bool is_safe = valid != NULL;
-
-	for (size_t i = 0; is_safe && i + 1 < text.size; i++) {
-		is_safe = text.data[i] != 0xc2 || text.data[i + 1] > 0x9f;
-	}
-	json_decref(valid);
-	return is_safe;
 }
 
 static void print_word(struct bytes text, struct buffer *out)
 {
 	buffer_printf(out, text.size > 0 ? " " : " ?");
-	escape(text, !is_printable(text), out);
+	escape(text, false, out);
 }
 
 static void print_line(const struct fs_event *e, struct fs_position position,

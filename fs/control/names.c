@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/control/names.h"
 
-#include <stdbool.h>
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,36 +12,44 @@ static int by_bytes(const void *a, const void *b)
 	return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Return the size of the control character at `at`, or 0 if it is none. Those
- * from U+0080 to U+009F are recognised in UTF-8. */
-static size_t control_bytes(const unsigned char *at)
+size_t names_printable_bytes(struct bytes text)
 {
-	if (at[0] < 0x20 || at[0] == 0x7f) {
-		return 1;
+	uint8_t first = text.data[0];
+	size_t size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+	json_t *valid;
+
+	if (first < 0x80) {
+		return first >= ' ' && first != 0x7f ? 1 : 0;
 	}
-	return at[0] == 0xc2 && at[1] >= 0x80 && at[1] <= 0x9f ? 2 : 0;
+	if (size > text.size || (first == 0xc2 && text.data[1] <= 0x9f)) {
+		return 0;
+	}
+	valid = json_stringn((const char *)text.data, size);
+	size = valid != NULL ? size : 0;
+	json_decref(valid);
+	return size;
 }
 
 void names_escape(const char *text, struct buffer *out)
 {
 	static const char letters[] = "abtnvfr"; /* from 7 on */
-	const unsigned char *at = (const unsigned char *)text;
+	const uint8_t *at = (const uint8_t *)text;
+	const uint8_t *end = at + strlen(text);
 
-	while (*at != 0) {
-		size_t count = control_bytes(at);
+	while (at < end) {
+		size_t size =
+			names_printable_bytes(bytes_of(at, (size_t)(end - at)));
 
 		if (*at == '\\') {
 			buffer_printf(out, "\\\\");
-		} else if (count == 0) {
-			buffer_append(out, at, 1);
+		} else if (size > 0) {
+			buffer_append(out, at, size);
 		} else if (*at >= '\a' && *at <= '\r') {
 			buffer_printf(out, "\\%c", letters[*at - '\a']);
 		} else {
-			for (size_t i = 0; i < count; i++) {
-				buffer_printf(out, "\\%03o", at[i]);
-			}
+			buffer_printf(out, "\\%03o", *at);
 		}
-		at += count > 0 ? count : 1;
+		at += size > 0 ? size : 1;
 	}
 }
 

@@ -54,10 +54,18 @@ static void a_terminal_is_not_steered(void **state)
 	PRINTED("\33[2Jx\177", NAMES_TERMINAL, "\\033[2Jx\\177\n");
 	PRINTED("c:\\d", NAMES_TERMINAL, "c:\\\\d\n");
 	PRINTED("x\302\2332J", NAMES_TERMINAL, "x\\302\\2332J\n");
-	/* Only control characters are changed. An incomplete UTF-8 sequence is
-	 * left alone. */
-	PRINTED("gr\303\274n a\302\240b\302", NAMES_TERMINAL,
-		"gr\303\274n a\302\240b\302\n");
+}
+
+static void only_valid_utf8_reaches_a_terminal(void **state)
+{
+	(void)state;
+
+	PRINTED("\302\240\303\274\342\202\254\360\237\224\221", NAMES_TERMINAL,
+		"\302\240\303\274\342\202\254\360\237\224\221\n");
+	PRINTED("\303\274\2332J", NAMES_TERMINAL, "\303\274\\2332J\n");
+	PRINTED("\342\233x", NAMES_TERMINAL, "\\342\\233x\n");
+	PRINTED("overlong \300\233", NAMES_TERMINAL, "overlong \\300\\233\n");
+	PRINTED("cut \302", NAMES_TERMINAL, "cut \\302\n");
 }
 
 int main(void)
@@ -66,6 +74,7 @@ int main(void)
 		cmocka_unit_test(names_are_sorted_a_line_each),
 		cmocka_unit_test(a_program_gets_them_as_they_are),
 		cmocka_unit_test(a_terminal_is_not_steered),
+		cmocka_unit_test(only_valid_utf8_reaches_a_terminal),
 	};
 
 	return cmocka_run_group_tests_name("control/names", tests, NULL, NULL);
