@@ -232,7 +232,10 @@ void history_folder_seek(fuse_req_t req, uint64_t node, enum fs_seek what,
 	int rc = place_open(&p, req, node);
 
 	if (rc == 0) {
-		rc = fs_seek_dense(p.attr.size, what, &offset);
+		rc = p.attr.size > OPS_DENSE_BYTES
+			     ? fs_seek(&p.past.reader, p.attr.ino, what,
+				       &offset)
+			     : fs_seek_dense(p.attr.size, what, &offset);
 	}
 	if (place_finish(&p, rc)) {
 		fuse_reply_lseek(req, (off_t)offset);

@@ -9,17 +9,13 @@
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
 
-/* A file of up to this size shows no holes. cp(1) copies each piece of data
- * with a call of its own, and would not replace its target in one step. */
-enum { DENSE_BYTES = 65536 };
-
 /* Calling a hole data is always allowed. A hole in the state may be data in a
  * memory map that is not written back yet. */
 static bool shows_holes(const struct request *r)
 {
 	struct mount *m = r->mount;
 
-	return r->attr.size > DENSE_BYTES &&
+	return r->attr.size > OPS_DENSE_BYTES &&
 	       kv_level(m->kv) >= FS_LEVEL_POSIX &&
 	       !handle_has_pages(&m->handles, r->handle);
 }

@@ -33,6 +33,10 @@ void ops_await_inode(struct request *r,
 int ops_load_piece(void *context, uint64_t ino, uint64_t offset,
 		   struct buffer *out, struct fs_attr *attr);
 
+/* A file of up to this size shows no holes. cp(1) copies each piece of data
+ * with a call of its own, and would not replace its target in one step. */
+enum { OPS_DENSE_BYTES = 65536 };
+
 /* Is the attribute certainly absent in the newest applied state? */
 bool ops_lacks_xattr(struct mount *m, uint64_t ino, const char *name);
 /* Give an operation that makes an inode the caller's ids and umask. */

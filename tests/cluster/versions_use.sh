@@ -30,6 +30,7 @@ for name in a@b secret denied private/f; do
 done
 must run chmod 700 "$M/secret" "$M/private"
 must run setfacl -m u:65534:- "$M/denied"
+must run dd if=/dev/urandom of="$M/sparse" bs=32K seek=8 count=1 status=none
 must run install -m 755 /bin/true "$M/plain"
 must run install -m 4755 /bin/true "$M/setuid"
 names=$(run ls "$M/many")
@@ -40,6 +41,7 @@ time=$(TZ=UTC-2 date -Iseconds)
 must run chmod 755 "$M/secret" "$M/private"
 must run rm "$M/denied" "$M"/many/*[1-5]
 must run touch "$M/many/new"
+must run dd if=/dev/urandom of="$M/sparse" bs=32K count=1 conv=notrunc status=none
 must ctl 1 set /a@b newer
 must wait_for 5 is_after "$EPOCHSECONDS"
 within=$(date -Iseconds)
@@ -82,6 +84,7 @@ answers 0 'old a@b' nobody cat "$OLD/a@b"
 for name in secret denied private/f; do
 	answers 1 'Permission denied' nobody cat "$OLD/$name"
 done
+answers 0 262144 run python3 -c 'import os; print(os.lseek(0, 0, os.SEEK_DATA))' <"$OLD/sparse"
 must run "$OLD/plain"
 answers 126 'Permission denied' run "$OLD/setuid"
 for change in rm touch 'chmod 0' 'truncate -s 0' 'setfacl -m u:1:r'; do
@@ -121,7 +124,7 @@ answers 0 "warning: $gap*Restored /secret from version $old of 20" ctl 1 restore
 note "apply tells how to undo it"
 names=$(run ls "$M")
 said=$(ctl 1 apply "$CLUSTER_DIR/empty" /)
-answers 0 'Replaced /, which had 6 names and now has 0. To undo*: raftfsctl restore /@' echo "$said"
+answers 0 'Replaced /, which had 7 names and now has 0. To undo*: raftfsctl restore /@' echo "$said"
 must ctl 1 restore "${said##* }"
 must test "$(run ls "$M")" = "$names"
 answers 0 "Created /it's." ctl 1 apply "$CLUSTER_DIR/empty" "/it's"
