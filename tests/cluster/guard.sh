@@ -194,17 +194,17 @@ old_program_returns() {
 }
 
 has_status() { ctl 1 status >/dev/null 2>&1; }
-# The new program is stopped for longer than --timeout when it opens the lock of
-# the data folder.
+# The new program needs longer than --timeout to open the lock of the data folder,
+# because another process has a lease on that file (fcntl(2)).
 slow_start_is_left_alone() {
-	script_install "$PROGRAMS/slow" "[ \$1 = --check-takeover ] ||
-		while kill -0 \$\$; do
-			for fd in /proc/\$\$/fd/*; do
-				[ \$fd -ef ${DATA[1]}/lock ] || continue
-				kill -STOP \$\$; sleep $((2 + SLOW)); kill -CONT \$\$; exit
-			done
-		done &
-		exec $RAFTFS \"\$@\""
+	local delay='import fcntl, os, signal, sys, time
+signal.signal(signal.SIGIO, signal.SIG_IGN)
+fcntl.fcntl(os.open(sys.argv[1], os.O_RDONLY), fcntl.F_SETLEASE, fcntl.F_RDLCK)
+if os.fork():
+    os.execv(sys.argv[3], sys.argv[3:])
+time.sleep(int(sys.argv[2]))'
+	script_install "$PROGRAMS/slow" "[ \$1 != --check-takeover ] || exec $RAFTFS \"\$@\"
+		exec python3 -c '$delay' ${DATA[1]}/lock $((2 + SLOW)) $RAFTFS \"\$@\""
 	must ctl 1 upgrade "$PROGRAMS/slow"
 }
 old_program_returns_without_a_mount() {
