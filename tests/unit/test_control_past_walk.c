@@ -26,14 +26,20 @@ static void set_attribute(uint64_t ino, const char *name, const char *value)
 	assert_int_equal(treekit_apply(k, &op), 0);
 }
 
-static bool is_linked(const char *path, uint64_t moment)
+/* One walk at a time. */
+static struct past_walk *walk_of(const char *path, uint64_t moment)
 {
-	struct copy_step step;
-	struct past_walk *w;
-	struct fs_past past;
+	static struct fs_past past;
 
 	assert_int_equal(fs_past_init(&past, treekit_reader(k), moment), 0);
-	w = past_walk_new(&past, path);
+	return past_walk_new(&past, path);
+}
+
+static bool is_linked(const char *path, uint64_t moment)
+{
+	struct past_walk *w = walk_of(path, moment);
+	struct copy_step step;
+
 	assert_int_equal(past_walk_next(w, &step), 0);
 	past_walk_free(w);
 	return step.linked != 0;
@@ -66,13 +72,10 @@ static void a_new_ctime_alone_causes_no_copy(void **state)
 static void assert_content_steps(const char *path, uint64_t moment,
 				 const char *expected)
 {
+	struct past_walk *w = walk_of(path, moment);
 	struct buffer text = {0};
 	struct copy_step step;
-	struct past_walk *w;
-	struct fs_past past;
 
-	assert_int_equal(fs_past_init(&past, treekit_reader(k), moment), 0);
-	w = past_walk_new(&past, path);
 	for (int i = 0; i < 10; i++) {
 		assert_int_equal(past_walk_next(w, &step), 0);
 		if (step.kind == COPY_EXTEND) {
@@ -119,13 +122,10 @@ static void holes_stay_holes(void **state)
 static void assert_warning(const char *path, uint64_t moment,
 			   const char *expected)
 {
+	struct past_walk *w = walk_of(path, moment);
 	struct buffer warning = {0};
 	struct copy_step step;
-	struct past_walk *w;
-	struct fs_past past;
 
-	assert_int_equal(fs_past_init(&past, treekit_reader(k), moment), 0);
-	w = past_walk_new(&past, path);
 	do {
 		assert_int_equal(past_walk_next(w, &step), 0);
 	} while (step.kind != COPY_COMMIT);
