@@ -32,7 +32,8 @@ static int batch_get(struct kv_reader *r, struct bytes key,
 	if (error == NULL) {
 		struct bytes known = bytes_of(found, size);
 
-		hot_keys_learn(&b->rocks->hot, key, found ? &known : NULL);
+		hot_keys_learn(&b->rocks->hot, b->changes, key,
+			       found ? &known : NULL);
 	}
 	return rocks_take_value(found, size, error, value);
 }

@@ -75,12 +75,13 @@ static void fill(struct hot_slot *s, struct bytes key,
 	s->exists = value != NULL;
 }
 
-void hot_keys_learn(struct hot_keys *h, struct bytes key,
-		    const struct bytes *value)
+void hot_keys_learn(struct hot_keys *h, rocksdb_writebatch_wi_t *batch,
+		    struct bytes key, const struct bytes *value)
 {
 	struct hot_slot *s = slot_of(h, key);
 
-	if (!s->is_changed && fits(key, value)) {
+	if (fits(key, value)) {
+		pass_on(s, batch);
 		fill(s, key, value);
 	}
 }

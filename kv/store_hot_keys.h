@@ -35,10 +35,10 @@ struct hot_keys {
  * kv_get(). */
 bool hot_keys_get(struct hot_keys *h, struct bytes key, struct buffer *value,
 		  int *rc);
-/* Remember what a read has found, unless the slot holds a change. value NULL: the
- * key does not exist. */
-void hot_keys_learn(struct hot_keys *h, struct bytes key,
-		    const struct bytes *value);
+/* Remember what a read has found. A change in that slot is passed on to the write
+ * batch. value NULL: the key does not exist. */
+void hot_keys_learn(struct hot_keys *h, rocksdb_writebatch_wi_t *batch,
+		    struct bytes key, const struct bytes *value);
 /* Change a key, here or in the write batch. value NULL: remove it. */
 void hot_keys_change(struct hot_keys *h, rocksdb_writebatch_wi_t *batch,
 		     struct bytes key, const struct bytes *value);
