@@ -86,6 +86,9 @@ struct kv_batch *rocks_begin(struct store *s,
 
 	CHECK(!r->batch_open);
 	r->batch_open = true;
+	/* By default RocksDB counts every comparison of keys. The setting belongs
+	 * to the thread, and any thread may be the writer. */
+	rocksdb_set_perf_level(rocksdb_disable);
 	b->batch.reader.ops = &batch_reader;
 	b->batch.ops = &batch_ops;
 	b->rocks = r;

@@ -20,6 +20,7 @@ enum {
 	WRITE_BUFFER_BYTES = 16 << 20, /* less on a small disk */
 	WRITE_BUFFER_BYTES_MIN = 1 << 20,
 	WRITE_BUFFER_SHARE = 128,
+	WRITE_BUFFER_FILTER_SHARE = 64, /* of a write buffer */
 	WRITE_BUFFERS = 3,
 	CACHE_BYTES = 32 << 20,
 	TABLE_BYTES = 16 << 20,
@@ -133,16 +134,26 @@ static void set_compaction(rocksdb_options_t *o)
 	rocksdb_options_set_level0_stop_writes_trigger(o, FIRST_FILES);
 }
 
+/* Most keys that an operation looks for are absent or old. The filter spares it
+ * the search in the write buffers. */
+static void set_write_buffers(rocksdb_options_t *o, const char *path)
+{
+	rocksdb_options_set_write_buffer_size(o, write_buffer(path));
+	rocksdb_options_set_max_write_buffer_number(o, WRITE_BUFFERS);
+	rocksdb_options_set_memtable_whole_key_filtering(o, 1);
+	rocksdb_options_set_memtable_prefix_bloom_size_ratio(
+		o, 1.0 / WRITE_BUFFER_FILTER_SHARE);
+}
+
 rocksdb_options_t *rocks_options_new(const char *path)
 {
 	rocksdb_options_t *o = named_options();
 
 	set_tables(o);
 	set_compaction(o);
+	set_write_buffers(o, path);
 	rocksdb_options_set_create_if_missing(o, 1);
 	rocksdb_options_set_paranoid_checks(o, 1);
-	rocksdb_options_set_write_buffer_size(o, write_buffer(path));
-	rocksdb_options_set_max_write_buffer_number(o, WRITE_BUFFERS);
 	rocksdb_options_set_max_open_files(o, OPEN_FILES);
 	rocksdb_options_set_max_background_jobs(o, BACKGROUND_JOBS);
 	rocksdb_options_set_manifest_preallocation_size(o, MANIFEST_BYTES);
