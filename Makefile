@@ -129,7 +129,7 @@ $(call unit_bins,$(UNIT_NODE)): $(A_TESTLIB) $(A_NODE) $(A_RAFT) $(A_PROTO) $(A_
 $(call unit_bins,$(UNIT_NODE)): UNIT_LIBS = -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash
 # These tests have a fake node and clock, which are linked before the real ones.
 FAKENODE = $(call objects,$(call room,tests/lib,fakenode fakenode_api kvkit otherkit))
-$(call unit_bins,kv_cluster_trace kv_member_change kv_node_events kv_snapshot kv_snapshot_crash kv_keeper kv_kv kv_space kv_succession kv_worker): $(FAKENODE)
+$(call unit_bins,kv_cluster_trace kv_member_change kv_node_events kv_snapshot kv_snapshot_crash kv_keeper kv_kv kv_open_state kv_space kv_succession kv_worker): $(FAKENODE)
 $(FAKENODE): | $(PROTO_H)
 $(call unit_bins,kv_apply kv_apply_batch kv_apply_level): $(call objects,tests/lib/applykit.c)
 $(BUILD)/tests/lib/applykit.o: | $(PROTO_H)

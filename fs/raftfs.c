@@ -219,6 +219,12 @@ static void say_way_out(const struct options *o, struct buffer *problem)
 	mem_free(name);
 }
 
+static bool is_ending(void *context)
+{
+	(void)context;
+	return ending_wait(0);
+}
+
 static int open_node(struct daemon *d, struct buffer *problem)
 {
 	struct kv_config config = config_of(d);
@@ -232,6 +238,9 @@ static int open_node(struct daemon *d, struct buffer *problem)
 		progress_bar_end(&d->launch.bar);
 	}
 	if (rc == 0) {
+		/* The restoration above needs its whole log. So does a takeover,
+		 * because it continues requests that have passed their barrier. */
+		config.is_ending = d->custody.takes_over ? NULL : is_ending;
 		rc = open_kv(d, &config, problem);
 	}
 	custody_node_opened(&d->custody);

@@ -20,9 +20,9 @@
  *   B2  A strict barrier is never served by a lease.
  *   B3  A barrier that falls back reads what this node has applied, which never
  *       goes back.
- *   B4  A node that was repaired, or that started on a full disk, may lack
- *       entries that it has already shown to its users. Until it has them
- *       again, no barrier falls back: it fails, as a strict one does.
+ *   B4  A node that was repaired, or that started without applying its whole
+ *       log, may lack entries that it has already shown to its users. Until it
+ *       has them again, no barrier falls back: it fails, as a strict one does.
  *   B5  While the node hears a leader, no barrier falls back, however long the
  *       answer or the catching up takes. It waits and fails at its timeout,
  *       with STATUS_NO_SPACE if the state waits for room on the disk.

@@ -72,6 +72,9 @@ struct kv_config {
 	 * pipe. NULL: not wanted. */
 	void (*restoring)(void *context, uint64_t done_bytes,
 			  uint64_t size_bytes);
+	/* Asked while kv_open() applies the log. If the owner is about to call
+	 * kv_close(), the rest is left to the next start. NULL: not wanted. */
+	bool (*is_ending)(void *context);
 	void *context;
 };
 

@@ -131,6 +131,7 @@ struct kv {
 	uint32_t timeout_ms;
 	uint32_t session_ms;
 	void (*failed)(void *context, const char *line);
+	bool (*is_ending)(void *context);
 	void *context;
 
 	struct node *node;
@@ -259,8 +260,9 @@ void kv_drop(struct kv *kv);
  * STATUS_CORRUPT: the state is damaged or does not fit the log. Other errors as
  * for kv_open(). */
 MUST_USE int kv_load(struct kv *kv, struct buffer *problem);
-/* Apply the log up to `last`. No thread may run. STATUS_NO_SPACE: only a part
- * is applied, and the store is consistent. */
+/* Apply the log up to `last`. No thread may run. STATUS_NO_SPACE, or
+ * STATUS_ENDED (kv_config.is_ending): only a part is applied, and the store is
+ * consistent. */
 MUST_USE int kv_replay(struct kv *kv, raft_index last, struct buffer *problem);
 /* As kv_restore(), kv_recover() and kv_open(), with `below` given. */
 MUST_USE int kv_restore_on(const struct kv_config *config,

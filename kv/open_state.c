@@ -4,7 +4,7 @@
  * The state database is opened and compared with the state file and the log.
  * Then the log is applied up to the saved commit index, so that the state is
  * never older than what this node has acknowledged. If the disk has no room for
- * that, the apply thread does the rest later. */
+ * that, or if the daemon is told to end meanwhile, the rest is applied later. */
 #include <inttypes.h>
 
 #include "base/log.h"
@@ -142,6 +142,11 @@ static int read_batch(struct kv *kv, raft_index commit, struct entry **entries,
 	return rc;
 }
 
+static bool is_ending(const struct kv *kv)
+{
+	return kv->is_ending != NULL && kv->is_ending(kv->context);
+}
+
 int kv_replay(struct kv *kv, raft_index commit, struct buffer *problem)
 {
 	struct entry **entries =
@@ -150,9 +155,10 @@ int kv_replay(struct kv *kv, raft_index commit, struct buffer *problem)
 	int rc = 0;
 
 	while (rc == 0 && kv->applier.applied.index < commit) {
-		size_t count;
+		size_t count = 0;
 
-		rc = read_batch(kv, commit, entries, &count);
+		rc = is_ending(kv) ? STATUS_ENDED
+				   : read_batch(kv, commit, entries, &count);
 		if (rc == 0) {
 			rc = kv_try_apply(kv, entries, count);
 		}
@@ -174,16 +180,22 @@ int kv_replay(struct kv *kv, raft_index commit, struct buffer *problem)
 }
 
 /* The node starts on a full disk as well, so that it takes part and its status
- * can be read. It applies the rest when there is room. */
+ * can be read. It applies the rest when there is room. A node that is ending
+ * starts, too, so that it ends in the usual way. */
 static int replay(struct kv *kv, raft_index commit, struct buffer *problem)
 {
 	size_t start = problem->size;
 	int rc = kv_replay(kv, commit, problem);
 
-	if (rc != STATUS_NO_SPACE) {
+	if (rc == STATUS_NO_SPACE) {
+		log_warn("starting nevertheless: %s",
+			 buffer_text(problem) + start);
+	} else if (rc == STATUS_ENDED) {
+		log_info("the next start recovers the state from=%" PRIu64,
+			 kv->applier.applied.index);
+	} else {
 		return rc;
 	}
-	log_warn("starting nevertheless: %s", buffer_text(problem) + start);
 	problem->size = start;
 	barriers_owe(&kv->barriers, commit);
 	return 0;

@@ -204,7 +204,7 @@ if os.fork():
     os.execv(sys.argv[3], sys.argv[3:])
 time.sleep(int(sys.argv[2]))'
 	script_install "$PROGRAMS/slow" "[ \$1 != --check-takeover ] || exec $RAFTFS \"\$@\"
-		exec python3 -c '$delay' ${DATA[1]}/lock $((2 + SLOW)) $RAFTFS \"\$@\""
+		exec python3 -S -c '$delay' ${DATA[1]}/lock $((2 + SLOW)) $RAFTFS \"\$@\""
 	must ctl 1 upgrade "$PROGRAMS/slow"
 }
 old_program_returns_without_a_mount() {

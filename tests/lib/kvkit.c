@@ -96,6 +96,7 @@ int kvkit_open(struct kvkit *kit, struct buffer *problem)
 		.machine = &kit->machine,
 		.succession = kit->succession,
 		.failed = on_failed,
+		.is_ending = kit->is_ending,
 	};
 	struct kv_below below = {
 		.store_open = open_memory,
