@@ -80,8 +80,9 @@ struct kv_config {
 
 /* Open the data folder, lock it against a second daemon, recover the state up
  * to the saved commit index and start the node's threads. On return the state
- * may be read. On failure nothing has changed, and problem receives one line
- * for the user. Blocks.
+ * may be read. A full disk or is_ending can leave it older (barrier.h, B4). On
+ * failure nothing has changed, and problem receives one line for the user.
+ * Blocks.
  * STATUS_BUSY: the folder is locked, or the port is taken.
  * STATUS_FOREIGN: the folder belongs to another node.
  * STATUS_INVALID: the list of peers makes no sense.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* names.h - prints names so that they are safe on a terminal. Pure. */
+/* names.h - prints names, for terminals and for programs. Pure. */
 #ifndef FS_CONTROL_NAMES_H
 #define FS_CONTROL_NAMES_H
 
