@@ -29,6 +29,8 @@ enum { FS_ROOT = 1 };
 enum { FS_LEVEL_POSIX = 3 };
 /* The level from which the tree remembers who changed what. */
 enum { FS_LEVEL_HISTORY = 4 };
+/* The level that brings operations with conditions, and records closes. */
+enum { FS_LEVEL_CONDITIONS = 5 };
 
 struct fs_attr {
 	uint64_t ino;

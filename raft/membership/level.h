@@ -29,7 +29,7 @@
 
 enum {
 	LEVEL_FIRST = 1,
-	LEVEL_NEWEST = 4, /* that this build knows */
+	LEVEL_NEWEST = 5, /* that this build knows */
 	LEVEL_LANES = 2,  /* a build that knows this level also has lane.h */
 	LEVEL_LEASES = 3, /* nodes ask for read leases (raft/lease.h) */
 	LEVEL_TRACES = 3, /* a build that knows this level can be traced */
