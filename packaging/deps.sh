@@ -24,9 +24,10 @@ declare -A sets=(
 	[check]='libcmocka-dev git patch'
 	[test]="libcmocka-dev clang clang-format clang-tidy $runtime
 		shellcheck git patch vim ed rsync sqlite3 xxd file acl attr man-db
-		python3 iproute2 util-linux debootstrap iptables tmux"
+		python3 iproute2 util-linux debootstrap iptables tmux btrfs-progs"
 	[long]='inotify-tools prometheus prometheus-node-exporter
-		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container'
+		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
+		python3-lmdb db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind'
 )
 # Docker may be installed from another source, and Debian's packages
 # would conflict with it.
@@ -82,10 +83,17 @@ apt() {
 
 # The tests need only the programs of these packages. Their services would listen
 # on all addresses, so they are masked before they are installed.
-for package in prometheus prometheus-node-exporter; do
-	if [[ " ${missing[*]} " == *" $package "* ]] && command -v systemctl >/dev/null; then
-		echo "deps.sh: masking $package.service; systemctl unmask undoes that"
-		"${as_root[@]}" systemctl mask "$package.service" || exit 1
+declare -A services=(
+	[prometheus]='prometheus.service'
+	[prometheus-node-exporter]='prometheus-node-exporter.service'
+	[nfs-ganesha]='nfs-ganesha.service nfs-ganesha-lock.service'
+	[rpcbind]='rpcbind.service rpcbind.socket'
+)
+for package in "${missing[@]}"; do
+	read -r -a units <<<"${services[$package]:-}"
+	if [ "${#units[@]}" -gt 0 ] && command -v systemctl >/dev/null; then
+		echo "deps.sh: masking ${units[*]}; systemctl unmask undoes that"
+		"${as_root[@]}" systemctl mask "${units[@]}" || exit 1
 	fi
 done
 
