@@ -119,6 +119,7 @@ static const struct fuse_lowlevel_ops operations = {
  * pieces. */
 static _Thread_local struct buffer *hint;
 
+PRINTF_LIKE(2, 0)
 static void on_fuse_log(enum fuse_log_level level, const char *format,
 			va_list args)
 {
