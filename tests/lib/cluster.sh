@@ -49,6 +49,20 @@ skip() {
 	exit 77
 }
 
+# tests/lib/kernel.h has the next two functions for programs in C.
+kernel_is_at_least() { # MAJOR MINOR
+	local major minor
+	IFS=. read -r major minor _ </proc/sys/kernel/osrelease
+	minor=${minor%%[!0-9]*}
+	((major > $1 || (major == $1 && minor >= $2)))
+}
+# If the kernel is older, prints that the promise is skipped and returns false.
+kernel_allows() { # MAJOR MINOR PROMISE
+	kernel_is_at_least "$1" "$2" && return
+	echo "skipped: $3: needs Linux $1.$2"
+	return 1
+}
+
 # wait_for SECONDS COMMAND...: repeats the command until it succeeds. Returns
 # false at the deadline.
 wait_for() {
