@@ -314,12 +314,12 @@ static void a_cluster_at_an_unknown_level_is_not_spoken_to(void **state)
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
 	(void)state;
 
-	hello.level = LEVEL_NEWEST + 1;
+	hello.level = 99;
 
 	assert_int_equal(judge(&id, &hello, NULL,
-			       "n2 is at level 5, which this raftfs does not "
+			       "n2 is at level 99, which this raftfs does not "
 			       "know: install a newer raftfs, which knows "
-			       "level 5 on this node"),
+			       "level 99 on this node"),
 			 STATUS_VERSION);
 }
 

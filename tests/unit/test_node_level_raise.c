@@ -184,7 +184,7 @@ static void an_old_program_refuses_the_folder_of_a_higher_level(void **state)
 	assert_int_equal(kit_open(&kit->nodes[0], &problem), STATUS_VERSION);
 
 	assert_non_null(strstr(buffer_text(&problem),
-			       "is too old: raftfs 0.2.0 or later is needed "
+			       "is too old: raftfs 0.3.0 or later is needed "
 			       "for the data in "));
 	buffer_deinit(&problem);
 }
