@@ -222,20 +222,3 @@ void kv_unwatch(struct kv *kv, kv_noted noted, void *context)
 {
 	feed_unwatch(&kv->feed, noted, context);
 }
-
-void kv_hold(struct kv *kv, uint64_t id)
-{
-	pthread_mutex_lock(&kv->lock);
-	if (holds_add(&kv->holds, id)) {
-		kv->alive_soon = true;
-	}
-	pthread_mutex_unlock(&kv->lock);
-}
-
-void kv_release(struct kv *kv, uint64_t id)
-{
-	pthread_mutex_lock(&kv->lock);
-	/* The leader need not be told at once: that only delays the removal. */
-	(void)holds_remove(&kv->holds, id);
-	pthread_mutex_unlock(&kv->lock);
-}

@@ -168,6 +168,11 @@ static void peer_encode(const kv_Peer *m, struct buffer *out)
 	codec_encode(out, kv_Peer_fields, m, PEER_BYTES_MAX);
 }
 
+static kv_ListPosition encode_position(const struct list_position *p)
+{
+	return (kv_ListPosition){p->digest, p->count, p->position};
+}
+
 void alive_encode(const struct alive *a, struct buffer *out)
 {
 	struct bytes held = a->held;
@@ -182,6 +187,9 @@ void alive_encode(const struct alive *a, struct buffer *out)
 	m.alive.low = a->low;
 	m.alive.compared = a->compared;
 	m.alive.ahead_ms = a->ahead_ms;
+	m.alive.newest = a->newest;
+	m.alive.has_part = a->part.count > 0;
+	m.alive.part = encode_position(&a->part);
 	codec_give(&m.alive.held, &held);
 	peer_encode(&m, out);
 }
@@ -198,6 +206,8 @@ void heard_encode(const struct heard *h, struct buffer *out)
 	m.heard.wall_ms = h->wall_ms;
 	m.heard.applied = h->applied;
 	m.heard.verdict = h->off.verdict;
+	m.heard.has_received = h->received.count > 0;
+	m.heard.received = encode_position(&h->received);
 	for (size_t i = 0; i < h->off.count; i++) {
 		m.heard.off[m.heard.off_count++] =
 			(kv_Clock){h->off.nodes[i], h->off.ahead_ms[i]};
@@ -213,6 +223,18 @@ static int64_t bounded(int64_t ms)
 	return ms > most ? most : ms < -most ? -most : ms;
 }
 
+/* Do so many ids fit between the position and the end of its list? */
+static bool has_room(const kv_ListPosition *m, size_t id_count)
+{
+	return m->count <= COMMAND_LIST_IDS && m->position <= m->count &&
+	       id_count <= m->count - m->position;
+}
+
+static struct list_position decode_position(const kv_ListPosition *m)
+{
+	return (struct list_position){m->digest, m->count, m->position};
+}
+
 static void decode_heard(const kv_Heard *m, struct heard *h)
 {
 	*h = (struct heard){
@@ -224,6 +246,7 @@ static void decode_heard(const kv_Heard *m, struct heard *h)
 						       : (uint64_t)most,
 		.applied = m->applied,
 		.off = {.count = m->off_count},
+		.received = decode_position(&m->received),
 	};
 	if (m->verdict <= CLOCKS_UNDECIDED) {
 		h->off.verdict = (enum clocks_verdict)m->verdict;
@@ -248,6 +271,11 @@ int peer_decode(struct bytes message, enum peer_kind *kind, struct alive *a,
 	    held.found.size > COMMAND_HELD * sizeof(uint64_t)) {
 		return STATUS_MALFORMED;
 	}
+	if (!has_room(&m.heard.received, 0) ||
+	    (m.alive.has_part &&
+	     !has_room(&m.alive.part, held.found.size / sizeof(uint64_t)))) {
+		return STATUS_MALFORMED;
+	}
 	if (m.has_heard) {
 		*kind = PEER_HEARD;
 		decode_heard(&m.heard, h);
@@ -263,6 +291,8 @@ int peer_decode(struct bytes message, enum peer_kind *kind, struct alive *a,
 		.compared = m.alive.compared,
 		.ahead_ms = bounded(m.alive.ahead_ms),
 		.held = held.found,
+		.newest = m.alive.newest,
+		.part = decode_position(&m.alive.part),
 	};
 	return 0;
 }

@@ -15,8 +15,9 @@ enum {
 	COMMAND_ENVELOPE_BYTES = COMMAND_HEADER_BYTES + 1 + 5,
 	/* The largest operation. */
 	COMMAND_OPERATION_BYTES = LIMIT_ENTRY_BYTES - COMMAND_ENVELOPE_BYTES,
-	COMMAND_HELD = 4096, /* ids in one keep-alive at most */
-	COMMAND_CLOCKS = 8,  /* clocks in one answer at most */
+	COMMAND_HELD = 4096,	    /* ids in one keep-alive at most */
+	COMMAND_LIST_IDS = 1 << 22, /* ids in all parts of a list at most */
+	COMMAND_CLOCKS = 8,	    /* clocks in one answer at most */
 };
 
 enum command_kind {
@@ -54,6 +55,14 @@ struct entry *command_birth(struct bytes operation);
 
 /* --- Between nodes -------------------------------------------------------- */
 
+/* position <= count <= COMMAND_LIST_IDS. A count of 0 means "not included". */
+struct list_position {
+	uint64_t digest;
+	uint32_t count;
+	uint32_t position;
+};
+
+/* kv.proto explains the fields. */
 struct alive {
 	uint64_t session;
 	uint64_t sent_ms;
@@ -63,6 +72,8 @@ struct alive {
 	bool compared;	   /* ahead_ms is known */
 	int64_t ahead_ms;  /* the node's wall clock less the leader's */
 	struct bytes held; /* ids, each 8 bytes in big-endian order */
+	uint64_t newest;
+	struct list_position part; /* `held` fits into the rest of the list */
 };
 
 enum clocks_verdict {
@@ -89,6 +100,7 @@ struct heard {
 	uint64_t wall_ms;
 	uint64_t applied;
 	struct clocks_off off;
+	struct list_position received;
 };
 
 void alive_encode(const struct alive *a, struct buffer *out);

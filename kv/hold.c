@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "kv/hold.h"
 
-#include <stdlib.h>
-
 #include "base/mem.h"
 
 void holds_deinit(struct holds *h)
@@ -14,7 +12,6 @@ void holds_deinit(struct holds *h)
 		HASH_DEL(h->set, at);
 		mem_free(at);
 	}
-	buffer_deinit(&h->encoded);
 	*h = (struct holds){0};
 }
 
@@ -26,32 +23,30 @@ static struct hold *hold_find(const struct holds *h, uint64_t id)
 	return found;
 }
 
-bool holds_add(struct holds *h, uint64_t id)
+void holds_add(struct holds *h, uint64_t id)
 {
 	struct hold *found = hold_find(h, id);
 
 	if (found != NULL) {
 		found->count++;
-		return false;
+		return;
 	}
 	found = mem_zalloc(sizeof *found);
 	found->id = id;
 	found->count = 1;
 	HASH_ADD(hh, h->set, id, sizeof found->id, found);
-	return true;
 }
 
-bool holds_remove(struct holds *h, uint64_t id)
+void holds_remove(struct holds *h, uint64_t id)
 {
 	struct hold *found = hold_find(h, id);
 
 	CHECK(found != NULL);
 	if (--found->count > 0) {
-		return false;
+		return;
 	}
 	HASH_DEL(h->set, found);
 	mem_free(found);
-	return true;
 }
 
 bool holds_has(const struct holds *h, uint64_t id)
@@ -59,27 +54,22 @@ bool holds_has(const struct holds *h, uint64_t id)
 	return hold_find(h, id) != NULL;
 }
 
-static int compare_ids(const void *a, const void *b)
+void holds_list_hideable(const struct holds *h, struct buffer *ids)
 {
-	return bytes_compare(bytes_of(a, sizeof(uint64_t)),
-			     bytes_of(b, sizeof(uint64_t)));
+	for (const struct hold *at = h->set; at != NULL; at = at->hh.next) {
+		if (!at->is_never_hidden) {
+			buffer_append(ids, &at->id, sizeof at->id);
+		}
+	}
 }
 
-struct bytes holds_encode(struct holds *h, bool *many)
+void holds_set_never_hidden(struct holds *h, uint64_t id)
 {
-	const struct hold *at;
+	struct hold *found = hold_find(h, id);
 
-	*many = HASH_COUNT(h->set) > COMMAND_HELD;
-	buffer_reset(&h->encoded);
-	for (at = h->set; at != NULL && !*many; at = at->hh.next) {
-		put_be64(buffer_reserve(&h->encoded, sizeof(uint64_t)), at->id);
-		buffer_grow(&h->encoded, sizeof(uint64_t));
+	if (found != NULL) {
+		found->is_never_hidden = true;
 	}
-	if (h->encoded.size > 0) {
-		qsort(h->encoded.data, h->encoded.size / sizeof(uint64_t),
-		      sizeof(uint64_t), compare_ids);
-	}
-	return buffer_bytes(&h->encoded);
 }
 
 /* --- The leader's roster -------------------------------------------------- */
@@ -87,7 +77,7 @@ struct bytes holds_encode(struct holds *h, bool *many)
 static void remove_entry(struct roster *r, struct roster_entry *e)
 {
 	HASH_DEL(r->sessions, e);
-	buffer_deinit(&e->held);
+	report_receiver_deinit(&e->reports);
 	mem_free(e);
 }
 
@@ -140,15 +130,16 @@ const struct roster_entry *roster_last_report(const struct roster *r,
 	return at;
 }
 
-/* Separate the node from its sessions. After a restart it has a new one, and
- * what it reported in the old one no longer counts. */
-static void forget_report(struct roster *r, uint64_t node)
+/* Separate the node from its other sessions. After a restart it has a new one,
+ * and what it reported in the old one no longer counts (report.h, RP3). */
+static void forget_others(struct roster *r, uint64_t node, uint64_t session)
 {
 	struct roster_entry *at;
 
 	for (at = r->sessions; at != NULL; at = at->hh.next) {
-		if (at->node == node) {
+		if (at->node == node && at->session != session) {
 			at->node = 0;
+			report_receiver_deinit(&at->reports);
 		}
 	}
 }
@@ -161,33 +152,23 @@ bool roster_hear(struct roster *r, const struct alive *a, uint64_t node,
 	if (e == NULL) {
 		return false;
 	}
-	forget_report(r, node);
+	forget_others(r, node, a->session);
 	e->heard_ms = now_ms;
-	e->applied = a->applied;
-	e->many = a->many;
+	e->applied = a->newest != 0 ? a->newest : a->applied;
 	e->low = a->low;
 	e->compared = a->compared;
 	e->ahead_ms = a->ahead_ms;
 	e->node = node;
 	e->sent_ms = a->sent_ms;
-	buffer_reset(&e->held);
-	buffer_append_bytes(&e->held, a->held);
+	e->received = report_receive(&e->reports, a);
 	return true;
 }
 
-bool roster_holds(const struct roster *r, uint64_t id)
+const struct report *roster_report(const struct roster *r, uint64_t session)
 {
-	const struct roster_entry *at;
-	uint8_t key[sizeof(uint64_t)];
+	static const struct report none = {.is_known = false};
+	const struct roster_entry *found;
 
-	put_be64(key, id);
-	for (at = r->sessions; at != NULL; at = at->hh.next) {
-		if (at->many ||
-		    (at->held.size > 0 &&
-		     bsearch(key, at->held.data, at->held.size / sizeof key,
-			     sizeof key, compare_ids) != NULL)) {
-			return true;
-		}
-	}
-	return false;
+	HASH_FIND(hh, r->sessions, &session, sizeof session, found);
+	return found != NULL ? &found->reports.complete : &none;
 }

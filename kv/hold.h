@@ -3,9 +3,8 @@
  * the leader.
  *
  * The holds are a counted set of ids. The roster is kept by a leader: it has
- * the last keep-alive of each session since the node became leader. A
- * keep-alive names at most COMMAND_HELD ids, and a roster has at most
- * ROSTER_SESSIONS sessions.
+ * the last keep-alive and the last report of each session since the node became
+ * leader. It has at most ROSTER_SESSIONS sessions.
  *
  * These functions take no lock and read no clock: the caller holds the lock and
  * passes the time. */
@@ -15,27 +14,27 @@
 #include <uthash.h>
 
 #include "base/limits.h"
-#include "kv/command.h"
+#include "kv/report.h"
 
 struct hold {
 	uint64_t id;
 	uint64_t count;
+	bool is_never_hidden;
 	UT_hash_handle hh;
 };
 
 struct holds {
 	struct hold *set;
-	struct buffer encoded;
 };
 
 void holds_deinit(struct holds *h); /* zeroed memory is an empty set */
-/* Return whether the set has changed, so that the leader should be told. */
-bool holds_add(struct holds *h, uint64_t id);
-bool holds_remove(struct holds *h, uint64_t id);
+void holds_add(struct holds *h, uint64_t id);
+void holds_remove(struct holds *h, uint64_t id);
 bool holds_has(const struct holds *h, uint64_t id);
-/* Return the ids as a keep-alive sends them, or set *many if there are too
- * many. The result is lent until the next call on h. */
-struct bytes holds_encode(struct holds *h, bool *many);
+/* Append the ids that may be hidden to an array of uint64_t. */
+void holds_list_hideable(const struct holds *h, struct buffer *ids);
+/* Leave id out of that list for as long as it is held. */
+void holds_set_never_hidden(struct holds *h, uint64_t id);
 
 enum { ROSTER_SESSIONS = 4 * LIMIT_PEERS };
 
@@ -48,15 +47,15 @@ struct roster_entry {
 	uint64_t heard_ms;
 	uint64_t ended_ms; /* when its end was proposed; 0: never */
 	uint64_t applied;
-	bool many;
 	bool low; /* the node's data disk is nearly full */
 	/* ahead_ms is known: the node's clock less this leader's. */
 	bool compared;
 	int64_t ahead_ms;
 	/* Raft id. 0: no keep-alive yet, or the node has a newer session. */
 	uint64_t node;
-	uint64_t sent_ms;   /* of its last keep-alive */
-	struct buffer held; /* 8 bytes each, big-endian, rising */
+	uint64_t sent_ms; /* of its last keep-alive */
+	struct report_receiver reports;
+	struct list_position received; /* for the answer to that keep-alive */
 	UT_hash_handle hh;
 };
 
@@ -79,7 +78,8 @@ struct roster_entry *roster_find(struct roster *r, uint64_t session,
 				 uint64_t now_ms);
 /* Remove all sessions that are not in `live`. */
 void roster_keep(struct roster *r, const uint64_t *live, size_t count);
-/* Does any session hold id? */
-bool roster_holds(const struct roster *r, uint64_t id);
+/* Return the last complete report of a session. It is unknown, with the index
+ * 0, if there is none. */
+const struct report *roster_report(const struct roster *r, uint64_t session);
 
 #endif

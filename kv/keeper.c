@@ -270,14 +270,12 @@ static uint64_t silence_ms_max(const struct kv *kv)
 }
 
 /* Propose the end of each session that has been silent for too long. Return
- * whether all live sessions have sent a keep-alive. *applied is the lowest
- * index that all their nodes have applied. Lock held. */
+ * whether all live sessions have sent a keep-alive. Lock held. */
 static bool call_roll(struct kv *kv, const struct live *live, uint64_t now,
-		      uint64_t *applied, bool *wake)
+		      bool *wake)
 {
 	bool all = true;
 
-	*applied = atomic_load(&kv->applied);
 	kv->expiry_ms = UINT64_MAX;
 	roster_keep(&kv->roster, live->ids, live->count);
 	for (size_t i = 0; i < live->count; i++) {
@@ -293,7 +291,6 @@ static bool call_roll(struct kv *kv, const struct live *live, uint64_t now,
 			silence_ms_max(kv) +
 			(e->heard_ms > e->since_ms ? e->heard_ms : e->since_ms);
 		all = all && e->heard_ms > 0;
-		*applied = e->applied < *applied ? e->applied : *applied;
 		if (now < expiry_ms && expiry_ms < kv->expiry_ms) {
 			kv->expiry_ms = expiry_ms;
 		}
@@ -310,19 +307,48 @@ static bool call_roll(struct kv *kv, const struct live *live, uint64_t now,
 	return all;
 }
 
+/* Return the last complete report of a live session. Lock held. */
+static const struct report *report_of(const struct kv *kv, uint64_t session)
+{
+	return session == kv->proposals.session
+		       ? &kv->census.report
+		       : roster_report(&kv->roster, session);
+}
+
+/* Return the index that all reports have reached. Lock held. */
+static uint64_t lowest_report(const struct kv *kv, const struct live *live)
+{
+	uint64_t lowest = kv->census.report.index;
+
+	for (size_t i = 0; i < live->count; i++) {
+		uint64_t index = report_of(kv, live->ids[i])->index;
+
+		lowest = index < lowest ? index : lowest;
+	}
+	return lowest;
+}
+
 struct duty {
 	struct kv_tidy tidy;
 	struct kv *kv;
+	const struct live *live;
 };
 
+/* Reports are replaced during a tidy, and an index can fall: a message may be
+ * late, or the roster may have begun anew. Such a report says nothing about the
+ * objects that were deleted after its index. */
 static bool on_held(const struct kv_tidy *t, uint64_t id)
 {
-	struct kv *kv = CONTAINER_OF(t, const struct duty, tidy)->kv;
-	bool held;
+	const struct duty *duty = CONTAINER_OF(t, const struct duty, tidy);
+	struct kv *kv = duty->kv;
+	bool held = census_is_held(&kv->census, id);
 
 	pthread_mutex_lock(&kv->lock);
-	held = kv->is_resuming || holds_has(&kv->holds, id) ||
-	       roster_holds(&kv->roster, id);
+	held = held || report_has(&kv->census.report, id) ||
+	       lowest_report(kv, duty->live) < t->applied_everywhere;
+	for (size_t i = 0; i < duty->live->count && !held; i++) {
+		held = report_has(report_of(kv, duty->live->ids[i]), id);
+	}
 	pthread_mutex_unlock(&kv->lock);
 	return held;
 }
@@ -406,6 +432,7 @@ void kv_duties(struct kv *kv)
 			 .held = on_held,
 			 .propose = on_propose},
 		.kv = kv,
+		.live = &live,
 	};
 	bool wake = false;
 	bool all;
@@ -424,8 +451,8 @@ void kv_duties(struct kv *kv)
 	}
 	pthread_mutex_lock(&kv->lock);
 	all = kv->leading && kv->proposals.usable &&
-	      call_roll(kv, &live, now, &duty.tidy.applied_everywhere, &wake) &&
-	      !live.too_many;
+	      call_roll(kv, &live, now, &wake) && !live.too_many;
+	duty.tidy.applied_everywhere = lowest_report(kv, &live);
 	pthread_mutex_unlock(&kv->lock);
 	if (wake) {
 		node_wake(kv->node);

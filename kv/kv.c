@@ -66,6 +66,7 @@ static struct kv *kv_new(const struct kv_config *config)
 	barriers_init(&kv->barriers, kv->timeout_ms);
 	feed_init(&kv->feed);
 	lease_init(&kv->lease);
+	census_init(&kv->census);
 	kv->opening = 1;
 	kv->route_lost_ms = kv_now_ms();
 	return kv;
@@ -82,7 +83,7 @@ static void kv_free(struct kv *kv)
 	applier_deinit(&kv->applier);
 	feed_deinit(&kv->feed);
 	lease_deinit(&kv->lease);
-	holds_deinit(&kv->holds);
+	census_deinit(&kv->census);
 	roster_reset(&kv->roster);
 	if (kv->store != NULL) {
 		kv->store->ops->close(kv->store);
@@ -112,10 +113,12 @@ static void stop_threads(struct kv *kv)
 	kv->stopping = true;
 	pthread_cond_broadcast(&kv->apply_wake);
 	pthread_cond_broadcast(&kv->keeper_wake);
+	pthread_cond_broadcast(&kv->census.wake);
 	pthread_cond_broadcast(&kv->installed);
 	pthread_mutex_unlock(&kv->lock);
 	pthread_join(kv->apply_thread, NULL);
 	pthread_join(kv->keeper_thread, NULL);
+	pthread_join(kv->census.thread, NULL);
 }
 
 static int start_node(struct kv *kv)
@@ -143,7 +146,8 @@ static int start(struct kv *kv, struct buffer *problem)
 		buffer_printf(problem, "cannot start a thread");
 		return STATUS_IO;
 	}
-	if (pthread_create(&kv->keeper_thread, NULL, kv_keeper_main, kv) != 0) {
+	if (pthread_create(&kv->keeper_thread, NULL, kv_keeper_main, kv) != 0 ||
+	    pthread_create(&kv->census.thread, NULL, census_main, kv) != 0) {
 		log_fatal("cannot start a thread");
 	}
 	rc = start_node(kv);
@@ -351,7 +355,7 @@ void kv_close(struct kv *kv)
 	atomic_store(&kv->ending, true);
 	kv_backup_interrupt(kv);
 	kv_backup_join(kv);
-	/* The node stops last, because both threads may call it until then. */
+	/* The node stops last, because the threads may call it until then. */
 	stop_threads(kv);
 	/* Nothing more is applied, so the outcome of these calls cannot become
 	 * known. They must not wait for the node, which first finishes its

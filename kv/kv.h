@@ -226,11 +226,31 @@ void kv_watch(struct kv *kv, kv_noted noted, void *context);
  * from within `noted`. */
 void kv_unwatch(struct kv *kv, kv_noted noted, void *context);
 
-/* Declare that this node uses the object `id`, such as an open file without a
- * name, so that the leader's tidy spares it. Calls are counted. The keep-alives
- * tell the leader. */
+/* Declare that this node uses the object `id`, such as an open file, so that
+ * the leader's tidy spares it if it is deleted or hidden. Calls are counted.
+ * The next census (census.h) tells the leader. */
 void kv_hold(struct kv *kv, uint64_t id);
 void kv_release(struct kv *kv, uint64_t id);
+
+/* Something that uses objects without calling kv_hold(), such as the kernel.
+ * About once a second, a thread of kv's calls settled() once, and then uses()
+ * for each deleted object of a state that is at least that new, whether it is
+ * held or not. An object that was settled, unused and not held is not asked
+ * about again. The callbacks may call any function here but kv_set_user() and
+ * kv_close(). */
+struct kv_user {
+	void *context;
+	/* Return an index, at most kv_applied(), such that the user will never
+	 * begin to use an object that was deleted by then. It may lag; it never
+	 * falls. */
+	uint64_t (*settled)(void *context);
+	/* Does it use this deleted object? */
+	bool (*uses)(void *context, uint64_t id);
+};
+/* user is lent until the next call; NULL: there is none, so only kv_hold()
+ * keeps an object. A successor calls this before kv_resume(). Blocks: on return
+ * no callback is under way. */
+void kv_set_user(struct kv *kv, const struct kv_user *user);
 
 /* --- Members -------------------------------------------------------------- */
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* kv_internal.h - struct kv, its threads and its locks. For files in kv/ only.
  *
- * Any number of the callers' threads, the node's event loop, the apply thread
- * and the keeper work on it. Only the applier (worker.c) writes to the store.
+ * Any number of the callers' threads, the node's event loop, the apply thread,
+ * the keeper and the census work on it. Only the applier (worker.c) writes to
+ * the store.
  *
  * Locks are taken in this order: state_file_lock before lock, and the feed's
  * lock before lock, because watchers call into kv. state_file_lock is held
@@ -24,6 +25,7 @@
 
 #include "kv/apply.h"
 #include "kv/barrier.h"
+#include "kv/census.h"
 #include "kv/clock_skew.h"
 #include "kv/cluster_trace.h"
 #include "kv/hold.h"
@@ -98,6 +100,7 @@ struct kv_below {
 	 * defaults. */
 	const struct node_config *node;
 	uint64_t flush_entries, flush_ms; /* 0: KV_FLUSH_... */
+	uint64_t census_ms;		  /* 0: CENSUS_MS */
 };
 
 /* The state of look_at_store() in keeper.c, for a store whose threads fail. */
@@ -153,6 +156,7 @@ struct kv {
 	/* (apply), except for adding and removing watchers. */
 	struct feed feed;
 	struct lease lease;
+	struct census census;
 	/* The threads run, so damage to the state ends the process. */
 	atomic_bool running;
 	atomic_bool ending; /* long operations must give up */
@@ -178,7 +182,6 @@ struct kv {
 	struct kv_install *install; /* work for the apply thread; NULL: none */
 	struct proposals proposals;
 	struct barriers barriers;
-	struct holds holds;
 	struct roster roster;
 	struct cluster_trace tracing;
 	/* Entries of kv's own, to be handed over. */

@@ -31,13 +31,38 @@ struct kv_tidy {
 	uint32_t level;		  /* in force */
 	bool is_clock_right; /* a majority of the voters agrees with now_ns */
 	bool is_disk_low;    /* that of some member is nearly full */
-	/* Every node with a live session has applied the log up to here. */
+	/* Every node with a live session has applied the log up to here, and
+	 * has reported what it uses of the objects that were deleted or hidden
+	 * by then. */
 	uint64_t applied_everywhere;
-	/* Does any node hold this id (kv_hold)? */
+	/* Does any node use this object? The answer means nothing unless the
+	 * object was deleted or hidden by applied_everywhere. */
 	bool (*held)(const struct kv_tidy *t, uint64_t id);
 	/* Propose an operation on behalf of this node. Nothing waits for the
 	 * result. */
 	void (*propose)(const struct kv_tidy *t, struct bytes operation);
+};
+
+enum kv_visibility {
+	KV_VISIBLE,
+	KV_HIDDEN,
+	KV_NEVER_HIDDEN, /* kv need not ask about this object again */
+};
+
+/* What census() may use. It runs on every node. */
+struct kv_census {
+	struct kv_reader *reader; /* a frozen view */
+	/* Name an object that the entry `index` deleted. It is in use if
+	 * kv_hold() holds it or the kv_user uses it. If the result is false,
+	 * the census is given up and should end soon. */
+	bool (*deleted)(struct kv_census *c, uint64_t id, uint64_t index);
+	/* Name a hidden object. It is in use if kv_hold() holds it. */
+	void (*hidden)(struct kv_census *c, uint64_t id);
+	/* Name hidden objects that are too many to list: kv calls classify()
+	 * for those that it holds. This must follow a call of hidden(). */
+	void (*hidden_if)(struct kv_census *c,
+			  enum kv_visibility (*classify)(struct kv_reader *r,
+							 uint64_t id));
 };
 
 /* A subject is a number that the machine chooses for something that can be
@@ -86,6 +111,10 @@ struct kv_machine {
 	 * second on a leader that has received keep-alives for all live
 	 * sessions. */
 	void (*tidy)(void *context, const struct kv_tidy *t);
+	/* Name all objects about which tidy() may call held(). Called about
+	 * once a second. Return false if the state cannot be read. NULL: there
+	 * are no such objects. */
+	bool (*census)(void *context, struct kv_census *c);
 };
 
 #endif

@@ -193,6 +193,8 @@ static void on_alive(struct kv *kv, raft_id from, const struct alive *a)
 	heard_it =
 		kv->leading && roster_hear(&kv->roster, a, from, kv_now_ms());
 	if (heard_it) {
+		heard.received =
+			roster_last_report(&kv->roster, from)->received;
 		due = kv_space_tick(kv, status);
 		log = tell_clocks(kv, &heard);
 	}
@@ -249,6 +251,48 @@ static bool hear_clocks(struct kv *kv, const struct heard *h)
 	return clocks_take(&kv->clocks, &h->off, now);
 }
 
+/* Encode a keep-alive and return the leader, or 0 if none can be sent. Lock
+ * held. */
+static raft_id prepare_alive(struct kv *kv, uint64_t now,
+			     struct buffer *message)
+{
+	struct alive a = {
+		.session = kv->proposals.session,
+		.sent_ms = now,
+		.newest = atomic_load(&kv->applied),
+		.low = kv->low,
+		.compared = kv->clocks.compared,
+		.ahead_ms = kv->clocks.ahead_ms,
+	};
+
+	if (!kv->proposals.usable || kv->leader == 0 || kv->leading) {
+		return 0;
+	}
+	census_send(&kv->census, &a);
+	alive_encode(&a, message);
+	kv->alive_ms = now;
+	kv->alive_soon = false;
+	return kv->leader;
+}
+
+/* Send the next part of a long report, if the leader has received the last. */
+static void continue_report(struct kv *kv, const struct heard *h)
+{
+	struct buffer message = {0};
+	raft_id leader = 0;
+
+	pthread_mutex_lock(&kv->lock);
+	if (h->session == kv->proposals.session &&
+	    report_acknowledge(&kv->census.sender, &h->received)) {
+		leader = prepare_alive(kv, kv_now_ms(), &message);
+	}
+	pthread_mutex_unlock(&kv->lock);
+	if (leader != 0) {
+		node_send(kv->node, leader, buffer_bytes(&message));
+	}
+	buffer_deinit(&message);
+}
+
 static void on_heard(struct kv *kv, const struct heard *h)
 {
 	bool odd;
@@ -298,6 +342,7 @@ static void on_message(void *context, raft_id from, struct bytes message)
 		on_alive(kv, from, &a);
 	} else {
 		on_heard(kv, &h);
+		continue_report(kv, &h);
 	}
 }
 
@@ -322,6 +367,7 @@ static void on_role(void *context, const struct raft_status *status)
 		meters.leader_changes++;
 		kv->clocks.compared = false;
 		kv->due_index = 0;
+		kv->census.sender.received = 0;
 		kv->barriers.cut_off = false;
 	}
 	kv->leading = leads;
@@ -338,31 +384,11 @@ static void on_role(void *context, const struct raft_status *status)
  * held. */
 static raft_id alive_due(struct kv *kv, uint64_t now, struct buffer *message)
 {
-	struct alive a = {
-		.session = kv->proposals.session,
-		.sent_ms = now,
-		/* This must be read before the holds: they then include
-		 * everything that notes of entries up to this index have made
-		 * the node hold. */
-		.applied = atomic_load(&kv->applied),
-		.low = kv->low,
-		.compared = kv->clocks.compared,
-		.ahead_ms = kv->clocks.ahead_ms,
-	};
 	uint64_t gap = kv->alive_soon ? ALIVE_GAP_MS : kv->session_ms / 5;
 
-	if (!kv->proposals.usable || kv->leader == 0 || kv->leading ||
-	    now - kv->alive_ms < gap) {
-		return 0;
-	}
-	a.many = kv->is_resuming;
-	if (!a.many) {
-		a.held = holds_encode(&kv->holds, &a.many);
-	}
-	alive_encode(&a, message);
-	kv->alive_ms = now;
-	kv->alive_soon = false;
-	return kv->leader;
+	return kv_elapsed(kv->alive_ms, now) < gap
+		       ? 0
+		       : prepare_alive(kv, now, message);
 }
 
 bool kv_is_renewed(const struct kv *kv, uint64_t now)

@@ -20,7 +20,9 @@ struct level {
 
 struct sweep {
 	const struct kv_tidy *t;
-	unsigned budget;     /* proposals left */
+	unsigned budget; /* proposals left */
+	/* All nodes have reported what they hold of this hidden directory. */
+	bool is_reported;
 	struct buffer stack; /* an array of struct level */
 	struct buffer encoded;
 };
@@ -59,7 +61,7 @@ static bool on_entry(void *context, const struct fs_dirent *entry)
 		remove_name(s, FS_OP_UNLINK, entry->name);
 		return s->budget > 0;
 	}
-	if (s->t->held(s->t, entry->ino) ||
+	if (!s->is_reported || s->t->held(s->t, entry->ino) ||
 	    s->stack.size > HIDDEN_DEPTH_MAX * sizeof below) {
 		deepest(s)->is_kept = true;
 		return true;
@@ -127,6 +129,7 @@ static bool on_folder(void *context, const struct hidden *h)
 {
 	struct sweep *s = context;
 
+	s->is_reported = h->index <= s->t->applied_everywhere;
 	if (h->state == HIDDEN_DISCARDED ? empty_folder(s, h->ino)
 					 : !is_in_use(s->t, h)) {
 		propose(s, &(struct fs_op){.kind = FS_OP_DISCARD,

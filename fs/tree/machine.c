@@ -4,6 +4,7 @@
 #include "fs/tree/change.h"
 #include "fs/tree/hidden.h"
 #include "fs/tree/history.h"
+#include "fs/tree/in_use.h"
 #include "fs/tree/journal.h"
 #include "fs/tree/orphan.h"
 #include "fs/tree/subject.h"
@@ -225,5 +226,6 @@ void fs_machine(uint32_t uid, uint32_t gid, struct kv_machine *machine)
 		.subjects = subjects,
 		.birth = birth,
 		.tidy = tidy,
+		.census = in_use_census,
 	};
 }

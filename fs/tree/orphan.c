@@ -131,16 +131,20 @@ static bool on_orphan(void *context, struct bytes key, struct bytes value)
 	uint64_t index;
 	uint64_t time_ns;
 
-	if (++s->seen > ORPHANS_A_TIDY || value.size != ORPHAN_BYTES) {
+	if (s->seen == ORPHANS_A_TIDY || value.size != ORPHAN_BYTES) {
 		return false;
 	}
 	index = get_le64(value.data + 8);
 	time_ns = get_le64(value.data + 16);
 	if (index > s->t->applied_everywhere || s->t->now_ns < time_ns ||
-	    s->t->now_ns - time_ns < grace_ns ||
-	    s->t->held(s->t, key_first(key))) {
+	    s->t->now_ns - time_ns < grace_ns) {
+		s->seen++;
 		return true;
 	}
+	if (s->t->held(s->t, key_first(key))) {
+		return true; /* not counted, because it may stay for good */
+	}
+	s->seen++;
 	return found(s, key_first(key));
 }
 
@@ -173,4 +177,31 @@ void orphan_tidy(const struct kv_tidy *t)
 		propose(&s);
 	}
 	buffer_deinit(&s.operation);
+}
+
+/* --- The census ----------------------------------------------------------- */
+
+struct listing {
+	struct kv_census *census;
+	bool is_complete;
+};
+
+static bool on_listed(void *context, struct bytes key, struct bytes value)
+{
+	struct listing *l = context;
+
+	l->is_complete = value.size == ORPHAN_BYTES &&
+			 l->census->deleted(l->census, key_first(key),
+					    get_le64(value.data + 8));
+	return l->is_complete;
+}
+
+bool orphan_census(struct kv_census *c)
+{
+	struct listing l = {.census = c, .is_complete = true};
+	struct key key;
+	struct bytes prefix = key_all(&key, KEY_ORPHAN);
+
+	return kv_scan(c->reader, prefix, prefix, on_listed, &l) == 0 &&
+	       l.is_complete;
 }

@@ -46,3 +46,9 @@ void kv_stay(struct kv *kv)
 {
 	(void)kv;
 }
+
+void kv_set_user(struct kv *kv, const struct kv_user *user)
+{
+	(void)kv;
+	(void)user;
+}

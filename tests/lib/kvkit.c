@@ -102,6 +102,7 @@ int kvkit_open(struct kvkit *kit, struct buffer *problem)
 		.store_open = open_memory,
 		.store_peek = peek_memory,
 		.context = kit,
+		.census_ms = 3600 * 1000, /* tests call census_take() */
 	};
 
 	fakenode_use(&kit->log);

@@ -107,6 +107,14 @@ static void on_tidy(void *context, const struct kv_tidy *t)
 	lives[node].tree.tidy(lives[node].tree.context, t);
 }
 
+static bool on_census(void *context, struct kv_census *c)
+{
+	int node = (int)((struct host *)context - sim.hosts);
+	struct kv_machine *tree = &lives[node].tree;
+
+	return tree->census == NULL || tree->census(tree->context, c);
+}
+
 /* --- Oracle hooks in the core --------------------------------------------- */
 
 struct raft *__real_raft_init(void *memory, const struct raft_config *config,
@@ -286,6 +294,7 @@ static int open_kv(int node, struct buffer *problem)
 		.adds = on_adds,
 		.birth = on_birth,
 		.tidy = on_tidy,
+		.census = on_census,
 	};
 	const struct sim_plan *p = &sim.plan;
 	struct node_config tuning = {

@@ -19,33 +19,6 @@
 
 /* --- Between nodes -------------------------------------------------------- */
 
-static void a_follower_tells_its_leader_what_it_holds(void **state)
-{
-	struct kvkit *kit = *state;
-	enum peer_kind kind;
-	struct alive alive;
-	struct heard heard;
-	raft_id to;
-
-	GIVEN_FOLLOWER(kit);
-	kv_hold(kit->kv, 9);
-	kv_hold(kit->kv, 9);
-	kv_hold(kit->kv, 3);
-	kv_release(kit->kv, 9);
-	fakenode_sleep(kit->node, 100);
-
-	assert_int_equal(peer_decode(fakenode_sent(kit->node, &to), &kind,
-				     &alive, &heard),
-			 0);
-	assert_int_equal(kind, PEER_ALIVE);
-	assert_int_equal(to, FAKENODE_OTHER);
-	assert_int_equal(alive.session, KVKIT_FIRST_SESSION);
-	assert_int_equal(alive.applied, 2);
-	assert_int_equal(alive.held.size, 16);
-	assert_int_equal(get_be64(alive.held.data), 3);
-	assert_int_equal(get_be64(alive.held.data + 8), 9);
-}
-
 /* One answer of the leader carries both its wall clock and its applied
  * index. */
 static void a_follower_tells_how_far_its_clock_is_from_the_leaders(void **state)
@@ -304,6 +277,7 @@ static void tidy_waits_until_every_session_was_heard(void **state)
 	assert_int_equal(atomic_load(&kit->tidied), 0);
 
 	hear_peer(kit, kit->log.commit, 5);
+	census_take(kit->kv);
 	kv_duties(kit->kv);
 	fakenode_settle(kit->node);
 
@@ -477,7 +451,6 @@ static void a_store_that_has_failed_and_goes_on_is_left_alone(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		KVKIT_TEST(a_follower_tells_its_leader_what_it_holds),
 		KVKIT_TEST(
 			a_follower_tells_how_far_its_clock_is_from_the_leaders),
 		KVKIT_TEST(a_reply_from_the_leader_keeps_a_session_alive),

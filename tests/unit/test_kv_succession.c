@@ -157,6 +157,7 @@ static bool reports_that_it_holds_all(struct kvkit *kit)
 	struct heard heard;
 	raft_id to;
 
+	census_take(kit->kv);
 	fakenode_sleep(kit->node, 2100);
 	assert_int_equal(peer_decode(fakenode_sent(kit->node, &to), &kind,
 				     &alive, &heard),

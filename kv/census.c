@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "kv/census.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/wait.h"
+#include "kv/kv_internal.h"
+
+void census_init(struct census *c)
+{
+	wait_init(&c->wake);
+	pthread_mutex_init(&c->turn, NULL);
+	pthread_mutex_init(&c->holds_lock, NULL);
+}
+
+void census_deinit(struct census *c)
+{
+	report_deinit(&c->sender.report);
+	report_deinit(&c->report);
+	holds_deinit(&c->holds);
+	pthread_mutex_destroy(&c->holds_lock);
+	pthread_mutex_destroy(&c->turn);
+	pthread_cond_destroy(&c->wake);
+}
+
+/* --- Uses ----------------------------------------------------------------- */
+
+void kv_hold(struct kv *kv, uint64_t id)
+{
+	pthread_mutex_lock(&kv->census.holds_lock);
+	holds_add(&kv->census.holds, id);
+	pthread_mutex_unlock(&kv->census.holds_lock);
+}
+
+void kv_release(struct kv *kv, uint64_t id)
+{
+	pthread_mutex_lock(&kv->census.holds_lock);
+	holds_remove(&kv->census.holds, id);
+	pthread_mutex_unlock(&kv->census.holds_lock);
+}
+
+bool census_is_held(struct census *c, uint64_t id)
+{
+	bool is_held;
+
+	pthread_mutex_lock(&c->holds_lock);
+	is_held = holds_has(&c->holds, id);
+	pthread_mutex_unlock(&c->holds_lock);
+	return is_held;
+}
+
+void kv_set_user(struct kv *kv, const struct kv_user *user)
+{
+	pthread_mutex_lock(&kv->census.turn);
+	kv->census.user = user;
+	kv->census.has_asked_user = false;
+	pthread_mutex_unlock(&kv->census.turn);
+}
+
+/* --- One census; all with `turn` held ------------------------------------- */
+
+struct count {
+	struct kv_census calls;
+	struct kv *kv;
+	uint64_t index;
+	uint64_t state_index;
+	struct report report;
+	bool has_objects;
+	/* The last report did not cover some deleted object, and this does. */
+	bool covers_more;
+};
+
+/* An object that the user did not use when it was settled stays unused. */
+static bool is_used(const struct census *c, uint64_t id, uint64_t index)
+{
+	if (c->user == NULL || (c->has_asked_user && index <= c->report.index &&
+				!report_has(&c->report, id))) {
+		return false;
+	}
+	return c->user->uses(c->user->context, id);
+}
+
+/* The user is also asked about an object that the report cannot cover yet,
+ * because the question makes it give up what it has only cached. */
+static bool on_deleted(struct kv_census *calls, uint64_t id, uint64_t index)
+{
+	struct count *n = CONTAINER_OF(calls, struct count, calls);
+	struct census *c = &n->kv->census;
+	bool is_in_use = is_used(c, id, index);
+
+	n->has_objects = true;
+	if (index <= n->index) {
+		n->covers_more = n->covers_more || index > c->report.index;
+		if (is_in_use || census_is_held(c, id)) {
+			report_add(&n->report, id);
+		}
+	}
+	return !atomic_load(&n->kv->ending);
+}
+
+static void on_hidden(struct kv_census *calls, uint64_t id)
+{
+	struct count *n = CONTAINER_OF(calls, struct count, calls);
+
+	n->has_objects = true;
+	if (census_is_held(&n->kv->census, id)) {
+		report_add(&n->report, id);
+	}
+}
+
+static void on_hidden_if(struct kv_census *calls,
+			 enum kv_visibility (*classify)(struct kv_reader *r,
+							uint64_t id))
+{
+	struct count *n = CONTAINER_OF(calls, struct count, calls);
+	struct census *c = &n->kv->census;
+	struct buffer list = {0};
+	const uint64_t *ids;
+
+	pthread_mutex_lock(&c->holds_lock);
+	holds_list_hideable(&c->holds, &list);
+	pthread_mutex_unlock(&c->holds_lock);
+	ids = (const void *)list.data;
+	for (size_t i = 0;
+	     i < list.size / sizeof *ids && !atomic_load(&n->kv->ending); i++) {
+		enum kv_visibility found = classify(calls->reader, ids[i]);
+
+		if (found == KV_HIDDEN) {
+			report_add(&n->report, ids[i]);
+		} else if (found == KV_NEVER_HIDDEN) {
+			pthread_mutex_lock(&c->holds_lock);
+			holds_set_never_hidden(&c->holds, ids[i]);
+			pthread_mutex_unlock(&c->holds_lock);
+		}
+	}
+	buffer_deinit(&list);
+}
+
+/* Return whether all objects were counted. */
+static bool count_objects(struct count *n)
+{
+	struct kv *kv = n->kv;
+	struct kv_view *view;
+	bool is_complete;
+
+	if (kv->machine.census == NULL ||
+	    n->state_index == kv->census.clean_index) {
+		return true;
+	}
+	view = kv_view_open(kv);
+	n->calls.reader = &view->reader;
+	is_complete = kv->machine.census(kv->machine.context, &n->calls);
+	kv_view_close(kv, view);
+	return is_complete && !atomic_load(&kv->ending);
+}
+
+/* Exchange the count's report for the last one. The leader is told early only
+ * if that can change what it removes. */
+static void publish(struct count *n)
+{
+	struct kv *kv = n->kv;
+	struct census *c = &kv->census;
+	struct report last = c->report;
+
+	if (!n->report.is_known && last.is_known) {
+		log_warn("more than %d deleted files are in use on this node: "
+			 "no deleted file is freed until some are closed",
+			 COMMAND_LIST_IDS);
+	}
+	c->has_asked_user = true;
+	c->clean_index = n->has_objects ? 0 : n->state_index;
+	pthread_mutex_lock(&kv->lock);
+	if (n->covers_more || !report_is_same_list(&last, &n->report) ||
+	    c->state_index < kv->proposals.session) {
+		kv->alive_soon = true;
+	}
+	c->report = n->report;
+	c->state_index = n->state_index;
+	pthread_mutex_unlock(&kv->lock);
+	n->report = last;
+}
+
+void census_take(struct kv *kv)
+{
+	struct census *c = &kv->census;
+	struct count n = {
+		.calls = {.deleted = on_deleted,
+			  .hidden = on_hidden,
+			  .hidden_if = on_hidden_if},
+		.kv = kv,
+	};
+	bool is_resuming;
+
+	pthread_mutex_lock(&c->turn);
+	pthread_mutex_lock(&kv->lock);
+	is_resuming = kv->is_resuming;
+	pthread_mutex_unlock(&kv->lock);
+	if (!is_resuming) { /* CE2 */
+		n.index = c->user != NULL ? c->user->settled(c->user->context)
+					  : kv_applied(kv);
+		n.state_index = kv_applied(kv);
+		CHECK(n.index <= n.state_index); /* CE1 */
+		if (count_objects(&n)) {
+			report_finish(&n.report, n.index);
+			publish(&n);
+		}
+	}
+	pthread_mutex_unlock(&c->turn);
+	report_deinit(&n.report);
+}
+
+void *census_main(void *context)
+{
+	struct kv *kv = context;
+	uint64_t pause_ms =
+		kv->below.census_ms != 0 ? kv->below.census_ms : CENSUS_MS;
+
+	pthread_mutex_lock(&kv->lock);
+	while (!kv->stopping) {
+		wait_at_most(&kv->census.wake, &kv->lock, pause_ms);
+		if (!kv->stopping) {
+			pthread_mutex_unlock(&kv->lock);
+			census_take(kv);
+			pthread_mutex_lock(&kv->lock);
+		}
+	}
+	pthread_mutex_unlock(&kv->lock);
+	return NULL;
+}
+
+/* --- Reporting ------------------------------------------------------------ */
+
+/* While this node had no session, the leader may have hidden objects without
+ * waiting for it. A leader before release 0.3.0 then removes them whatever the
+ * index of a report is. So a report must be newer than its session, whose id is
+ * a log index. */
+void census_send(struct census *c, struct alive *a)
+{
+	static const struct report unknown = {.is_known = false};
+
+	report_send(&c->sender,
+		    c->state_index >= a->session ? &c->report : &unknown, a);
+}
