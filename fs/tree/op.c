@@ -53,7 +53,7 @@ static const struct {
 	[FS_OP_LIMITS] = {HAS_DATA, 0, FS_LEVEL_POSIX},
 	[FS_OP_BACKFILL] = {0, 0, FS_LEVEL_HISTORY},
 	[FS_OP_STAGE] = {0, 0, FS_LEVEL_HISTORY},
-	[FS_OP_REPLACE] = {0, FS_MERGE | FS_RIGHTS, FS_LEVEL_HISTORY},
+	[FS_OP_REPLACE] = {HAS_DATA, FS_MERGE | FS_RIGHTS, FS_LEVEL_HISTORY},
 	[FS_OP_DISCARD] = {0, 0, FS_LEVEL_HISTORY},
 	[FS_OP_EXPIRE] = {0, 0, FS_LEVEL_HISTORY},
 	[FS_OP_FORGET] = {HAS_INOS, 0, FS_LEVEL_HISTORY},
@@ -120,6 +120,9 @@ static bool op_is_known(const struct fs_op *op)
 
 uint32_t fs_op_level(const struct fs_op *op)
 {
+	if (op->kind == FS_OP_REPLACE && op->data.size > 0) {
+		return FS_LEVEL_CONDITIONS;
+	}
 	if (op->kind == FS_OP_SETATTR && op->flags != 0) {
 		return FS_LEVEL_POSIX;
 	}
