@@ -108,6 +108,8 @@ static void on_hidden(struct kv_census *calls, uint64_t id)
 	}
 }
 
+/* The state is read after the holds. Otherwise a program could move an open
+ * directory into a hidden one and close that, and neither would be reported. */
 static void on_hidden_if(struct kv_census *calls,
 			 enum kv_visibility (*classify)(struct kv_reader *r,
 							uint64_t id))
@@ -115,15 +117,17 @@ static void on_hidden_if(struct kv_census *calls,
 	struct count *n = CONTAINER_OF(calls, struct count, calls);
 	struct census *c = &n->kv->census;
 	struct buffer list = {0};
+	struct kv_view *view;
 	const uint64_t *ids;
 
 	pthread_mutex_lock(&c->holds_lock);
 	holds_list_hideable(&c->holds, &list);
 	pthread_mutex_unlock(&c->holds_lock);
+	view = kv_view_open(n->kv);
 	ids = (const void *)list.data;
 	for (size_t i = 0;
 	     i < list.size / sizeof *ids && !atomic_load(&n->kv->ending); i++) {
-		enum kv_visibility found = classify(calls->reader, ids[i]);
+		enum kv_visibility found = classify(&view->reader, ids[i]);
 
 		if (found == KV_HIDDEN) {
 			report_add(&n->report, ids[i]);
@@ -133,6 +137,7 @@ static void on_hidden_if(struct kv_census *calls,
 			pthread_mutex_unlock(&c->holds_lock);
 		}
 	}
+	kv_view_close(n->kv, view);
 	buffer_deinit(&list);
 }
 
