@@ -6,6 +6,7 @@
  * its bytes. */
 #include "kv/apply.h"
 #include "kv/command.h"
+#include "kv/report.h"
 #include "kv/trace_message.h"
 #include "tests/lib/memstore.h"
 #include "tests/lib/toy.h"
@@ -29,6 +30,25 @@ static void read_message(struct bytes message)
 		CHECK(a.held.data >= message.data &&
 		      a.held.data + a.held.size <= message.data + message.size);
 	}
+}
+
+/* Take the payloads as the keep-alives of one node. */
+static void receive_reports(struct entry **entries, size_t count)
+{
+	struct report_receiver receiver = {0};
+	enum peer_kind kind;
+	struct alive a;
+	struct heard h;
+
+	for (size_t i = 0; i < count; i++) {
+		if (peer_decode(entry_bytes(entries[i]), &kind, &a, &h) == 0 &&
+		    kind == PEER_ALIVE) {
+			CHECK(report_receive(&receiver, &a).position <=
+			      COMMAND_LIST_IDS);
+			(void)report_has(&receiver.complete, a.session);
+		}
+	}
+	report_receiver_deinit(&receiver);
 }
 
 static size_t read_entries(struct bytes left, struct entry **entries)
@@ -92,6 +112,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct buffer other = {0};
 
 	read_message(bytes_of(data, size));
+	receive_reports(entries, count);
 	run(entries, count, 1, &one);
 	run(entries, count, 7, &other);
 	CHECK(bytes_equal(buffer_bytes(&one), buffer_bytes(&other)));

@@ -285,6 +285,90 @@ static void tidy_waits_until_every_session_was_heard(void **state)
 	assert_log(kit, "born;tidy1held;");
 }
 
+static void hear_alive(struct kvkit *kit, struct alive a)
+{
+	struct buffer message = {0};
+
+	a.session = 3;
+	alive_encode(&a, &message);
+	fakenode_message(kit->node, FAKENODE_OTHER, buffer_bytes(&message));
+	buffer_deinit(&message);
+}
+
+static char told[32];
+static bool is_overtaken; /* an older report arrives during the tidy */
+static struct kvkit *tidied_kit;
+
+static void ask_about_5(void *context, const struct kv_tidy *t)
+{
+	(void)context;
+	if (is_overtaken) {
+		hear_alive(tidied_kit, (struct alive){.applied = 2});
+	}
+	snprintf(told, sizeof told, "%s at %u", t->held(t, 5) ? "held" : "free",
+		 (unsigned)t->applied_everywhere);
+}
+
+static const char *tidy(struct kvkit *kit)
+{
+	tidied_kit = kit;
+	told[0] = '\0';
+	kv_duties(kit->kv);
+	is_overtaken = false;
+	return told;
+}
+
+/* The peer has the session 3, which is also the last index. */
+static void GIVEN_TWO_SESSIONS(struct kvkit *kit)
+{
+	kit->machine.tidy = ask_about_5;
+	GIVEN_LEADER(kit);
+	GIVEN_INITIAL_STATE(kit);
+	GIVEN_PEER_SESSION(kit);
+}
+
+static void the_leaders_own_census_counts_as_a_report(void **state)
+{
+	struct kvkit *kit = *state;
+
+	GIVEN_TWO_SESSIONS(kit);
+	hear_alive(kit, (struct alive){.applied = 3});
+	assert_string_equal(tidy(kit), "held at 0");
+	census_take(kit->kv);
+	assert_string_equal(tidy(kit), "free at 3");
+	kv_hold(kit->kv, 5);
+	assert_string_equal(tidy(kit), "held at 3");
+}
+
+static void only_a_complete_report_counts(void **state)
+{
+	struct kvkit *kit = *state;
+	struct alive a = {.applied = 2,
+			  .newest = 3,
+			  .many = true,
+			  .held = bytes_of("\0\0\0\0\0\0\0\6", 8),
+			  .part = {.digest = 1, .count = 2}};
+
+	GIVEN_TWO_SESSIONS(kit);
+	census_take(kit->kv);
+	hear_alive(kit, a);
+	assert_string_equal(tidy(kit), "held at 0");
+	a.part.position = 1;
+	hear_alive(kit, a);
+	assert_string_equal(tidy(kit), "free at 2");
+}
+
+static void a_report_that_arrives_late_frees_nothing(void **state)
+{
+	struct kvkit *kit = *state;
+
+	GIVEN_TWO_SESSIONS(kit);
+	census_take(kit->kv);
+	hear_alive(kit, (struct alive){.applied = 3});
+	is_overtaken = true;
+	assert_string_equal(tidy(kit), "held at 3");
+}
+
 static void without_a_majority_a_leader_has_no_duties(void **state)
 {
 	struct kvkit *kit = *state;
@@ -467,6 +551,9 @@ int main(void)
 		KVKIT_TEST(a_flush_refused_by_a_disk_with_room_is_told),
 		KVKIT_TEST(a_store_that_keeps_failing_is_opened_anew),
 		KVKIT_TEST(a_store_that_has_failed_and_goes_on_is_left_alone),
+		KVKIT_TEST(the_leaders_own_census_counts_as_a_report),
+		KVKIT_TEST(only_a_complete_report_counts),
+		KVKIT_TEST(a_report_that_arrives_late_frees_nothing),
 	};
 
 	return cmocka_run_group_tests_name("kv/keeper", tests, NULL, NULL);

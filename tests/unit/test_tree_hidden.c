@@ -22,6 +22,7 @@ static struct treekit k;
 static uint64_t app, sub, hidden, old_both, new_both;
 
 static uint64_t held_ino;
+static uint64_t reported;	/* the index of all reports; 0: the newest */
 static struct buffer proposals; /* each is an 8-byte size and the data */
 
 static uint64_t given_hidden(void)
@@ -51,6 +52,7 @@ static int setup(void **state)
 	assert_int_equal(
 		treekit_apply(&k, &(struct fs_op){.kind = FS_OP_BACKFILL}), 0);
 	held_ino = 0;
+	reported = 0;
 	app = GIVEN_DIR(&k, FS_ROOT, "app");
 	old_both = GIVEN_TEXT(&k, app, "both", "old");
 	GIVEN_TEXT(&k, app, "gone", "old");
@@ -105,7 +107,8 @@ static void collect(const struct kv_tidy *t, struct bytes operation)
 static void propose_after(uint64_t seconds)
 {
 	struct kv_tidy t = {.now_ns = k.time_ns + seconds * 1000000000,
-			    .applied_everywhere = k.index,
+			    .applied_everywhere =
+				    reported != 0 ? reported : k.index,
 			    .held = is_held,
 			    .propose = collect};
 
@@ -340,6 +343,18 @@ static void an_open_subdirectory_stays_whole(void **state)
 	assert_int_equal(kit_usage(&k).inodes_used, 4);
 }
 
+static void a_subdirectory_waits_for_the_reports_of_all_nodes(void **state)
+{
+	(void)state;
+	assert_int_equal(replace(app, hidden, 0), 0);
+	reported = k.index - 1;
+	assert_int_equal(discard(app), 0);
+	assert_int_equal(tidy_after(3600), 2);
+	assert_true(kit_lookup(&k, sub, "deep") > 0);
+	reported++;
+	assert_int_equal(tidy_after(0), 3);
+}
+
 static void what_was_moved_back_into_the_tree_is_spared(void **state)
 {
 	uint64_t inner = GIVEN_DIR(&k, sub, "inner");
@@ -401,6 +416,7 @@ int main(void)
 		TEST(what_was_moved_back_into_the_tree_is_spared),
 		TEST(a_replacement_revokes_all_names_of_the_target),
 		TEST(the_check_finds_a_folder_without_its_record),
+		TEST(a_subdirectory_waits_for_the_reports_of_all_nodes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -22,7 +22,7 @@
 /* A fake leader that answers the queries of tidy and records its proposals. */
 struct leader {
 	struct kv_tidy tidy;
-	uint64_t held_ino;
+	uint64_t held_ino; /* this and all lower ones are held */
 	size_t proposals;
 	size_t numbers;
 	size_t most;		  /* the most numbers in one proposal */
@@ -35,7 +35,7 @@ static bool held(const struct kv_tidy *t, uint64_t id)
 		(const struct leader *)((const char *)t -
 					offsetof(struct leader, tidy));
 
-	return id == l->held_ino;
+	return id <= l->held_ino;
 }
 
 static void propose(const struct kv_tidy *t, struct bytes operation)
@@ -302,6 +302,23 @@ static void tidy_is_bounded(void **state)
 	treekit_close(&k);
 }
 
+static void orphans_in_use_do_not_hide_later_ones(void **state)
+{
+	struct leader l = {0};
+	struct treekit k;
+	(void)state;
+	treekit_open(&k);
+	k.batch_size = 4096;
+	for (int i = 0; i < ORPHANS_A_TIDY + 10; i++) {
+		l.held_ino = GIVEN_FILE(&k, FS_ROOT, "f") - 1;
+		assert_int_equal(kit_unlink(&k, FS_ROOT, "f"), 0);
+	}
+
+	assert_int_equal(tidy(&k, &l, k.time_ns + 10 * SECOND, k.index), 1);
+	buffer_deinit(&l.operations);
+	treekit_close(&k);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -314,6 +331,7 @@ int main(void)
 		cmocka_unit_test(tidy_spares_the_young_the_unseen_and_the_held),
 		cmocka_unit_test(tidy_proposes_in_groups),
 		cmocka_unit_test(tidy_is_bounded),
+		cmocka_unit_test(orphans_in_use_do_not_hide_later_ones),
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/orphan", tests, NULL, NULL);
