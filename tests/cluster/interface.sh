@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # limit: 240
-# interface.sh [PROGRAMS COMMIT] - what scripts could rely on in the first
-# release is still there: the options and commands in --help and in the manuals,
-# the exit codes, the files in .raftfs, and the keys of the status with the types
-# of their values. Additions are allowed, and are printed. The test then takes
-# away one thing of each kind, and checks that this is noticed.
+# interface.sh [COMMIT] - what scripts could rely on in each release is still
+# there: the options and commands in --help and in the manuals, the exit codes,
+# the files in .raftfs, the metrics, the lines of the journal, and the keys of the
+# status and of all JSON with the types of their values. Additions are allowed,
+# and are printed. The test then takes away one thing of each kind, and checks
+# that this is noticed.
 #
-# With arguments, it compares with COMMIT instead of the release. PROGRAMS is the
-# folder with the programs of that commit.
+# With an argument, it compares with that commit, from 0.2.0 on, instead.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/cluster.sh
@@ -32,7 +32,7 @@ manual_facts() { # FILE
 	awk '
 	/^\.Sh / { section = substr($0, 5) }
 	section == "EXIT STATUS" && /^\.It [0-9]/ { print "exit code", $2 }
-	/^\.[A-Z]/ && section ~ /^(SYNOPSIS|DESCRIPTION|OPTIONS|COMMANDS|STATUS KEYS)$/ {
+	/^\.[A-Z]/ && section ~ /^(SYNOPSIS|DESCRIPTION|OPTIONS|COMMANDS|STATUS KEYS|OUTPUT)$/ {
 		sub(/^\./, "")
 		for (i = 1; i <= NF; i++)
 			if ($i ~ /^[A-Z][a-z]$/)
@@ -89,14 +89,48 @@ running_facts() {
 		label .raftfs/status.json
 }
 
+metric_facts() { sed -E -e '/^# HELP/d' -e '/^#/!s/ [^ ]+$//' -e 's/="[^"]*"//g'; }
+in_mount() { within $((5 * SLOW)) env -C "${MNT[1]}" "$@"; } # COMMAND...
+
+# What came with release 0.2.0.
+# shellcheck disable=SC2086 # each string is a list of arguments
+later_facts() {
+	local words version
+	mkdir -p "$CLUSTER_DIR/local" && echo 1 >"$CLUSTER_DIR/local/f"
+	for words in health 'health --nonsense' metrics locks level 'level hold' 'level auto' \
+		'level nonsense' 'set /f 1' 'limits --history-interval 3600' 'limits --bytes 1' \
+		'set /f 2' 'history /f' 'history /none' 'show /f@nonsense' \
+		'restore /f@999' "apply $CLUSTER_DIR/local /dir" \
+		"apply $CLUSTER_DIR/none /dir" 'forget /dir/f' log 'log --count x' \
+		'watch --since x' 'trace --seconds x' 'invite n2' upgrade secret recover; do
+		exit_code "$RAFTFSCTL" $words
+	done
+	version=$(ctl 1 history /f | awk '$1 ~ /^[0-9]+$/ { print $1; exit }')
+	for words in show restore; do
+		exit_code "$RAFTFSCTL" $words "/f@$version" | sed 's/@[0-9]*$/@VERSION/'
+	done
+	in_mount mv f g
+	ctl 1 log --count 1 | cut -d ' ' -f 3- | label log
+	ctl 1 log --count 1 --json | json_facts | label 'log --json'
+	for words in health limits 'history /f'; do
+		ctl 1 $words --json | json_facts | label "$words --json"
+	done
+	in_mount flock g "$RAFTFSCTL" --data "${DATA[1]}" locks --json | json_facts |
+		label 'locks --json'
+	ctl 1 metrics | metric_facts | label metrics
+	in_mount cat .raftfs/metrics | metric_facts | label .raftfs/metrics
+}
+
 describe() { # NAME PROGRAMS MANUALS: writes the facts to $CLUSTER_DIR/NAME
 	local RAFTFS=$2/raftfs RAFTFSCTL=$2/raftfsctl facts=$CLUSTER_DIR/$1 program
 	for program in raftfs raftfsctl; do
 		help_facts "$2/$program" | label "$program --help"
 		manual_facts "$3/$program.8" | label "$program.8"
 	done >"$facts"
+	manual_facts <(cat "$3"/*.[0-9]) | label manuals >>"$facts"
 	cluster_start --listen "${ADDR[1]}" --reads strict --timeout 20 --session-timeout 20 \
 		--snapshot-rate 8 -o noatime
+	[ "$1" = 0.1.0 ] || later_facts >>"$facts"
 	running_facts >>"$facts"
 	must node_stop 1
 	{
@@ -112,16 +146,15 @@ only_in() { comm -23 "$CLUSTER_DIR/$1" "$CLUSTER_DIR/$2"; } # NAME OTHER
 # --- Nothing is missing ----------------------------------------------------------
 
 cluster_begin 1
-old=${1:-$(tests/lib/released.sh)} || { rc=$?; echo "$old"; exit "$rc"; }
-commit=${2:-$(sed -n 's/^FIRST=//p' tests/lib/released.sh)}
-git -c safe.directory='*' archive "$commit" man | tar -x -C "$CLUSTER_DIR" ||
-	skip "needs the manuals of the commit $commit"
-
-describe old "$old" "$CLUSTER_DIR/man"
 describe new "$RAFTFS_BUILD" man
-only_in new old | label added
-only_in old new | label missing | grep . && fail "a part of the old interface is gone"
-note "all $(wc -l <"$CLUSTER_DIR/old") facts still hold"
+for release in ${1:-0.1.0 0.2.0}; do
+	old=$(tests/lib/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
+	describe "$release" "$old" "$old/man"
+	only_in "$release" new | label missing | grep . &&
+		fail "a part of the interface of $release is gone"
+	note "all $(wc -l <"$CLUSTER_DIR/$release") facts of $release still hold"
+done
+only_in new "$release" | label added
 
 # --- A loss would be noticed -----------------------------------------------------
 
@@ -131,10 +164,13 @@ ln -s "$RAFTFS" "$lossy/raftfs"
 cat >"$lossy/raftfsctl" <<END
 #!/usr/bin/env bash
 "$RAFTFSCTL" "\$@" | sed -E -e '/--socket|^  transfer|^lag:|"voter":/d' \\
+	-e '/^raftfs_term |"max_file":/d' -e 's/"old_path"/"from"/; s/ mv rename / mv move /' \\
 	-e 's/"term": ([0-9]+)/"term": "\\1"/'
 exit \$((PIPESTATUS[0] != 0))
 END
 chmod +x "$lossy/raftfsctl"
+cp man/*.[0-9] "$lossy/"
+sed -i '/at-start/d' "$lossy"/*.[0-9]
 grep -v 'Fl -snapshot-rate' man/raftfs.8 >"$lossy/raftfs.8"
 grep -v promote man/raftfsctl.8 >"$lossy/raftfsctl.8"
 list_folder() { within $((5 * SLOW)) ls --ignore=leader "$1"; }
@@ -143,6 +179,8 @@ describe reduced "$lossy" "$lossy"
 for fact in 'raftfsctl --help: --socket' 'raftfsctl --help: transfer' \
 	'raftfs.8: --snapshot-rate' 'raftfsctl.8: promote' 'exit code 2: raftfsctl nonsense' \
 	'.raftfs: leader' 'status: lag: number' 'status --json: .members[].voter bool' \
-	'status --json: .term int'; do
-	only_in old reduced | grep -qxF "$fact" || fail "this loss was not noticed: $fact"
+	'status --json: .term int' 'manuals: --at-start' 'metrics: raftfs_term' \
+	'limits --json: .max_file int' 'log --json: .old_path str' \
+	'log: n1 root mv rename /g /f' 'exit code 2: raftfsctl log --count x'; do
+	only_in "$release" reduced | grep -qxF "$fact" || fail "this loss was not noticed: $fact"
 done

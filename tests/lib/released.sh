@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# released.sh - builds the programs of the first release from the history of
+# released.sh - builds the programs of an earlier release from the history of
 # this repository, for tests in which old and new nodes work together. Prints
-# the folder with its raftfs, its raftfsctl, and a build of tests/lib/replay.c
-# with its sources. Only the first call builds, which `make released` does.
+# the directory with its raftfs, its raftfsctl, its manuals in man/, and a build
+# of tests/lib/replay.c with its sources. Each release is built only once.
 #
-#   released=$(tests/lib/released.sh) || { rc=$?; echo "$released"; exit "$rc"; }
+#   old=$(tests/lib/released.sh 0.2.0) || { rc=$?; echo "$old"; exit "$rc"; }
 #
-# With a commit as its argument, it builds that one instead.
+# The argument is a release or a commit. Without one, the script builds all
+# releases, as `make released` does, and prints the directory of the first.
 #
 # Exit code 77 means that the history is missing, as in an archive or
 # a shallow clone. Any other code means that the release does not
@@ -15,60 +16,84 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
-FIRST=f5475c79f420a38bde82ad0e1de0198c249bcf31
-RELEASE=${1:-$FIRST}
+declare -A COMMIT_OF=(
+	[0.1.0]=f5475c79f420a38bde82ad0e1de0198c249bcf31
+	[0.2.0]=d8591caeab7bc7a7d4aafda83250e52fff4b0788
+)
 BUILD=${BUILD:-build}
 case $BUILD in /*) ;; *) BUILD=$PWD/$BUILD ;; esac
-folder=$BUILD/released${1:+-$1}
+
+if [ $# = 0 ]; then
+	for release in $(printf '%s\n' "${!COMMIT_OF[@]}" | sort -rV); do
+		said=$(tests/lib/released.sh "$release") || { rc=$?; echo "$said"; exit "$rc"; }
+	done
+	echo "$said"
+	exit
+fi
+commit=${COMMIT_OF[$1]:-$1}
+directory=$BUILD/released-$1
+REPLAY_SOURCES=(tests/lib/replay.c tests/lib/replay_ops.c tests/lib/replay_ops.h)
 
 history() { git -c safe.directory='*' "$@"; }
 
-build_replay() {
-	local room archives=()
-	for room in testlib tree kv node raft proto base; do
-		archives+=("build/lib/$room.a")
-	done
-	cp tests/lib/replay.c "$work/tests/lib/" && (
-		cd "$work" &&
-			"${MAKE:-make}" --no-print-directory BUILD=build WARNINGS= \
-				CFLAGS=-O1 CPPFLAGS='-isystem /usr/include/nanopb' \
-				build/lib/testlib.a 9>&- &&
-			"${CC:-gcc}" -std=c11 -O1 -pthread -D_GNU_SOURCE -DPB_ENABLE_MALLOC \
-				-I. -Ibuild -isystem /usr/include/nanopb -o build/replay \
-				tests/lib/replay.c "${archives[@]}" -lrocksdb -luv \
-				-lprotobuf-nanopb -lxxhash -ljansson
-	)
+# Warnings are off, because newer compilers warn about old sources.
+# The files of dependencies go, because our Makefile reads all that are in $BUILD.
+old_make() (
+	trap 'find "$directory/source" -name "*.d" -delete' EXIT
+	"${MAKE:-make}" --no-print-directory -C "$directory/source" -j"$(nproc)" \
+		BUILD=build WARNINGS= CFLAGS=-O1 SANITIZE= \
+		CPPFLAGS='-isystem /usr/include/nanopb' all
+)
+
+build_programs() {
+	rm -rf "$directory/source" "$directory/man" && mkdir "$directory/source" &&
+		history archive "$commit" | tar -x -C "$directory/source" &&
+		old_make &&
+		cp -r "$directory/source/man" "$directory/" &&
+		mv "$directory/source/build/raftfs" "$directory/" &&
+		mv "$directory/source/build/raftfsctl" "$directory/"
 }
 
-mkdir -p "$folder" || exit 1
-exec 9>"$folder/lock"
+# Of the old tests, it needs only the store in memory and the generator.
+build_replay() {
+	cp "${REPLAY_SOURCES[@]}" "$directory/source/tests/lib/" && (
+		cd "$directory/source" &&
+			"${CC:-gcc}" -std=c11 -O1 -pthread -D_GNU_SOURCE -DPB_ENABLE_MALLOC \
+				-I. -Ibuild -isystem /usr/include/nanopb -o build/replay \
+				tests/lib/{replay,mem,treegen}*.c \
+				-Wl,--start-group build/lib/*.a -Wl,--end-group -Wl,--as-needed \
+				-lrocksdb -luv -lcrypto -lprotobuf-nanopb -lxxhash -ljansson &&
+			mv build/replay "$directory/"
+	)
+}
+replay_is_current() {
+	local file
+	for file in "${REPLAY_SOURCES[@]}"; do
+		[ "$directory/replay" -nt "$file" ] || return 1
+	done
+}
+
+must_build() { # WHAT FUNCTION
+	"$2" >"$directory/log" 2>&1 9>&- && return
+	echo "$1 does not build:"
+	tail -n 20 "$directory/log"
+	exit 1
+}
+
+mkdir -p "$directory" || exit 1
+exec 9>"$directory/lock"
 flock 9 || exit 1
-if [ ! -x "$folder/raftfsctl" ]; then
-	# Without this test, git would search the folders above
+if [ ! -x "$directory/raftfsctl" ] || [ ! -d "$directory/source" ]; then
+	# Without this test, git would search the directories above
 	# this one for a repository.
-	[ -e .git ] && history cat-file -e "$RELEASE^{commit}" 2>/dev/null || {
-		echo "needs the commit $RELEASE, an earlier release: run it in a full" \
+	[ -e .git ] && history cat-file -e "$commit^{commit}" 2>/dev/null || {
+		echo "needs the commit $commit, an earlier release: run it in a full" \
 			"clone (git fetch --unshallow)"
 		exit 77
 	}
-	work=$(mktemp -d "$folder/source.XXXXXX") || exit 1
-	trap 'rm -rf "$work"' EXIT
-	trap 'exit 1' INT TERM HUP
-	# Warnings are off, because newer compilers warn about old sources.
-	history archive "$RELEASE" | tar -x -C "$work" &&
-		"${MAKE:-make}" --no-print-directory -C "$work" -j"$(nproc)" \
-			BUILD=build WARNINGS= CFLAGS=-O1 CPPFLAGS='-isystem /usr/include/nanopb' \
-			all >"$folder/log" 2>&1 9>&- || {
-		echo "the release $RELEASE does not build:"
-		tail -n 20 "$folder/log"
-		exit 1
-	}
-	build_replay >>"$folder/log" 2>&1 || {
-		echo "tests/lib/replay.c does not build with the release $RELEASE:"
-		tail -n 20 "$folder/log"
-		exit 1
-	}
-	mv "$work/build/raftfs" "$work/build/replay" "$folder/" &&
-		mv "$work/build/raftfsctl" "$folder/" || exit 1
+	must_build "the release $1" build_programs
 fi
-echo "$folder"
+# A commit between two releases may lack what replay.c expects of either.
+[ -z "${COMMIT_OF[$1]:-}" ] || replay_is_current ||
+	must_build "with the release $1, tests/lib/replay.c" build_replay
+echo "$directory"

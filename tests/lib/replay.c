@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* replay - applies one log with this build of kv and the tree.
  *
- *   replay make SEED COUNT >LOG   write random entries, as nodes propose them
- *   replay play <LOG              apply them; print the state's hash regularly
+ *   replay make SEED COUNT LEVEL >LOG   write random entries, as nodes propose
+ *                                       them, while the level rises to LEVEL
+ *   replay play <LOG                    apply them; print hashes regularly
  *
  * The program is built with the current sources and with those of an earlier
  * release, so it uses only interfaces that both have. While both know the level
@@ -15,7 +16,7 @@
 #include "kv/apply.h"
 #include "kv/command.h"
 #include "tests/lib/memstore.h"
-#include "tests/lib/treegen.h"
+#include "tests/lib/replay_ops.h"
 
 #if __has_include("raft/transport/wire.h")
 #include "raft/transport/wire.h"
@@ -26,8 +27,7 @@
 enum {
 	SESSIONS = 3,
 	HEAD_BYTES = 20, /* kind, time, size */
-	SIZE_MAX_BYTES = 12 << 20,
-	PRINT_EVERY = 500,
+	PRINT_EVERY = 100,
 };
 
 struct replica {
@@ -93,10 +93,10 @@ static void write_entry(const struct entry *e)
 	CHECK(e->size == 0 || fwrite(e->data, e->size, 1, stdout) == 1);
 }
 
-static struct entry *founding(void)
+static struct entry *configuration(uint32_t level)
 {
 	struct wire_config config = {
-		.level = 1,
+		.level = level,
 		.count = 1,
 		.members = {{.name = "n1", .id = 7, .address = "a:1"}},
 	};
@@ -112,16 +112,22 @@ static struct entry *founding(void)
 
 struct maker {
 	struct replica replica;
-	struct treegen generate;
+	struct replay_ops generate;
+	uint32_t level;
 	uint64_t time_ns;
 	uint64_t sessions[SESSIONS]; /* the log indexes that opened them */
 	uint64_t numbers[SESSIONS];
 	uint64_t openings[SESSIONS];
 };
 
+static uint64_t below(struct maker *m, uint64_t bound)
+{
+	return treegen_random(&m->generate.tree, bound);
+}
+
 static void add(struct maker *m, struct entry *e)
 {
-	m->time_ns += treegen_random(&m->generate, 3) * 400000000;
+	m->time_ns += below(m, 3) * 400000000;
 	e->time_ns = m->time_ns;
 	write_entry(e);
 	apply(&m->replica, e);
@@ -137,15 +143,13 @@ static void open_session(struct maker *m, size_t i)
 }
 
 /* Sometimes corrupt the operation, or give it an unknown kind. Such operations
- * have a result too. */
+ * have a result too, unless they end the node. */
 static void spoil(struct maker *m, struct buffer *operation)
 {
-	uint64_t chance = treegen_random(&m->generate, 40);
+	uint64_t chance = below(m, 40);
 
 	if (chance == 0 && operation->size > 0) {
-		operation
-			->data[treegen_random(&m->generate, operation->size)] ^=
-			0x11;
+		operation->data[below(m, operation->size)] ^= 0x11;
 	} else if (chance == 1) {
 		struct fs_op op = {.kind = (enum fs_op_kind)99};
 
@@ -156,14 +160,19 @@ static void spoil(struct maker *m, struct buffer *operation)
 
 static void add_operation(struct maker *m)
 {
-	size_t i = treegen_random(&m->generate, SESSIONS);
-	struct fs_op op = treegen_next(&m->generate);
+	size_t i = below(m, SESSIONS);
+	struct fs_op op =
+		replay_ops_next(&m->generate, m->level, m->sessions[i]);
 	struct buffer operation = {0};
 	struct fs_result result;
 	struct entry *e;
 
 	fs_op_encode(&op, &operation);
 	spoil(m, &operation);
+	if (replay_ops_is_fatal(buffer_bytes(&operation), m->level)) {
+		buffer_deinit(&operation);
+		return;
+	}
 	e = command_operation(buffer_bytes(&operation));
 	m->numbers[i]++;
 	command_stamp(e, m->sessions[i], m->numbers[i], m->numbers[i]);
@@ -172,40 +181,61 @@ static void add_operation(struct maker *m)
 	    fs_result_decode(applier_result(&m->replica.applier,
 					    &m->replica.applier.events[0]),
 			     &result) == 0) {
-		treegen_learn(&m->generate, &op, &result);
+		replay_ops_learn(&m->generate, &op, &result);
 	}
 	buffer_deinit(&operation);
 }
 
-static void make(uint64_t seed, uint64_t count)
+static void add_any(struct maker *m)
 {
-	struct maker m = {.time_ns = 1700000000ULL * 1000000000};
-	struct buffer birth = {0};
+	uint64_t chance = below(m, 200);
 
-	treegen_init(&m.generate, seed, SIZE_MAX_BYTES);
+	if (chance == 0) {
+		open_session(m, below(m, SESSIONS));
+	} else if (chance == 1) {
+		add(m, entry_new(ENTRY_NOOP, NULL, 0));
+	} else if (chance == 2 && m->level == 1) { /* of no known kind */
+		add(m, entry_new(ENTRY_COMMAND, "\x42\x01x", 3));
+	} else if (chance == 3) {
+		size_t i = below(m, SESSIONS);
+
+		add(m, command_end(m->sessions[i]));
+		open_session(m, i);
+	} else {
+		add_operation(m);
+	}
+}
+
+/* Each level below the last gets a tenth of the entries. Return false if the log
+ * lacks a kind of operation. */
+static bool make(uint64_t seed, uint64_t count, uint64_t last_level)
+{
+	struct maker m = {.level = 1, .time_ns = 1700000000ULL * 1000000000};
+	struct buffer birth = {0};
+	int missed;
+
+	replay_ops_init(&m.generate, seed);
 	open_replica(&m.replica);
-	add(&m, founding());
+	add(&m, configuration(m.level));
 	m.replica.machine.birth(m.replica.machine.context, &birth);
 	add(&m, command_birth(buffer_bytes(&birth)));
 	for (size_t i = 0; i < SESSIONS; i++) {
 		open_session(&m, i);
 	}
 	for (uint64_t i = 0; i < count; i++) {
-		uint64_t chance = treegen_random(&m.generate, 200);
-
-		if (chance == 0) {
-			open_session(&m, treegen_random(&m.generate, SESSIONS));
-		} else if (chance == 1) {
-			add(&m, entry_new(ENTRY_NOOP, NULL, 0));
-		} else if (chance == 2) { /* a command of no known kind */
-			add(&m, entry_new(ENTRY_COMMAND, "\x42\x01x", 3));
-		} else {
-			add_operation(&m);
+		if (m.level < last_level && i >= m.level * count / 10) {
+			add(&m, configuration(++m.level));
 		}
+		add_any(&m);
+	}
+	missed = replay_ops_missed(&m.generate, m.level);
+	if (missed != 0) {
+		fprintf(stderr, "no operation of kind %d succeeded\n", missed);
 	}
 	buffer_deinit(&birth);
-	treegen_deinit(&m.generate);
+	replay_ops_deinit(&m.generate);
 	close_replica(&m.replica);
+	return missed == 0;
 }
 
 /* --- Playing -------------------------------------------------------------- */
@@ -241,14 +271,15 @@ static void play(void)
 
 int main(int argc, char **argv)
 {
-	if (argc == 4 && strcmp(argv[1], "make") == 0) {
-		make(strtoull(argv[2], NULL, 10), strtoull(argv[3], NULL, 10));
-	} else if (argc == 2 && strcmp(argv[1], "play") == 0) {
-		play();
-	} else {
-		fprintf(stderr,
-			"usage: replay make SEED COUNT | replay play\n");
-		return 2;
+	if (argc == 5 && strcmp(argv[1], "make") == 0) {
+		return !make(strtoull(argv[2], NULL, 10),
+			     strtoull(argv[3], NULL, 10),
+			     strtoull(argv[4], NULL, 10));
 	}
-	return 0;
+	if (argc == 2 && strcmp(argv[1], "play") == 0) {
+		play();
+		return 0;
+	}
+	fprintf(stderr, "usage: replay make SEED COUNT LEVEL | replay play\n");
+	return 2;
 }
