@@ -1,30 +1,46 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# make.sh - how the files of this folder were made, by the first release:
-#   data.tar.gz    the data folder of a node, a cluster of its own, that was
+# make.sh - writes the fixtures of this directory. Run it as root.
+#
+# usage: tests/released/make.sh RELEASE|LEVEL|tls
+#
+# 0.1.0 builds that release, which writes:
+#   data.tar.gz    the data directory of a node, a cluster of its own, that was
 #                  killed while a file was open that had no name any more
 #   backup.gz      what raftfsctl snapshot save wrote after its next start
 #   tree.gz        all that users saw of the tree: tree_of in tests/lib/cluster.sh
-# and by programs whose newest level is 2, 3 or 4:
-#   backup-2.gz    the same tree, saved by a cluster of level 2
+# A later release restores that backup, adds attributes, ACLs, limits, old
+# versions and held locks, and writes:
+#   data-RELEASE.tar.gz  the data directory of the only voter of an encrypted
+#                  cluster, which was killed; its key is used nowhere else
+#   backup-RELEASE.gz, facts-RELEASE.gz   its backup, and what facts.sh saw
+#
+# A level or tls takes the programs in $BUILD. The level must be their newest.
+#   backup-2.gz    the tree of 0.1.0, saved by a cluster of level 2
 #   backup-3.gz    the same with an attribute, an ACL, a held lock and a limit
 #   backup-4.gz    the first with backlinks, a journal and old versions
-# and by programs with TLS:
-#   data-tls.tar.gz  the data folder of an encrypted cluster with the same tree
-#                  and an expired invitation; its key is used nowhere else
+#   backup-LEVEL.gz, facts-LEVEL.gz   from level 5 on: as for a later release
+#   data-tls.tar.gz  the data directory of an encrypted cluster with the tree of
+#                  0.1.0 and an expired invitation; its key is used nowhere else
 #
-# usage: tests/released/make.sh [2|3|4|tls]  as root; replaces the first three, or one
-#
-# tests/cluster/released.sh opens them with the programs of today.
+# tests/cluster/released_facts.sh opens every fixture that has a file of facts,
+# and tests/cluster/released.sh the others.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 # The database notes the name of the machine.
 [ "${NAMED:-}" = yes ] || NAMED=yes exec unshare --uts \
 	sh -c 'hostname raftfs && exec "$0" "$@"' "$0" "$@"
-[ -n "${1:-}" ] || RAFTFS_BUILD=$(tests/lib/released.sh) ||
-	{ echo "$RAFTFS_BUILD"; exit 1; }
+case ${1:-} in
+*.*.*) RAFTFS_BUILD=$(tests/lib/released.sh "$1") || { echo "$RAFTFS_BUILD"; exit 1; } ;;
+[2-9] | tls) ;;
+*) echo "usage: $0 RELEASE|LEVEL|tls" >&2; exit 2 ;;
+esac
 CLUSTER_NET=netns # where the node has the address 10.77.0.1
 . tests/lib/cluster.sh
+. tests/lib/encrypted.sh
+. tests/lib/puppet.sh
+. tests/lib/versions.sh
+. tests/released/facts.sh
 
 write_first() {
 	mkdir dir dir/deeper empty || return
@@ -60,32 +76,50 @@ pack_data() { # NAME
 		--numeric-owner --mtime='2025-01-01 UTC' -c . | gzip -9 -n >"$to/$1"
 }
 
-to=$PWD/tests/released
-cluster_begin 1
-# The daemon's clock is behind that of any machine where this will be opened.
-shim=$(ls /usr/lib/*/faketime/libfaketimeMT.so.1) || fail "needs the package faketime"
-printf '#!/bin/sh\nLD_PRELOAD=%s exec "%s" "$@"\n' "$shim" "$RAFTFS" \
-	>"$CLUSTER_DIR/raftfs"
-chmod +x "$CLUSTER_DIR/raftfs"
-export FAKETIME_DONT_FAKE_MONOTONIC=1
-FAKETIME=$(($(date -d '2025-01-01 UTC' +%s) - $(date +%s)))s
-export FAKETIME
-RAFTFS=$CLUSTER_DIR/raftfs
+pack() { gzip -9 -n <"$CLUSTER_DIR/$1" >"$to/$2"; } # FILE NAME
+save() { # NAME
+	must ctl 1 snapshot save "$CLUSTER_DIR/backup"
+	pack backup "$1"
+}
 
-if [ -n "${1:-}" ]; then
+# The daemon's clock is behind that of any machine where this will be opened.
+start() { node_start_on "2025-01-01 00:0$((starts++))" "$@"; } # N [OPTION...]
+start_restored() { # OPTION...: with the tree of 0.1.0, at the newest level
 	gunzip <"$to/backup.gz" >"$CLUSTER_DIR/backup" || fail "no backup.gz"
-	if [ "$1" = tls ]; then
-		must "$RAFTFSCTL" secret "$CLUSTER_DIR/secret"
-		node_start 1 --restore "$CLUSTER_DIR/backup" --secret "$CLUSTER_DIR/secret"
-		must ctl 1 level now
-		must ctl 1 invite n2 >/dev/null
-		must node_stop 1
-		pack_data data-tls.tar.gz
-		exit
-	fi
-	node_start 1 --restore "$CLUSTER_DIR/backup"
+	start 1 --restore "$CLUSTER_DIR/backup" "$@"
 	must ctl 1 level now
-	[ "$(ctl 1 level)" = "$1" ] || fail "these programs are not of level $1"
+}
+must_have_level() { [ "$(ctl 1 level)" = "$1" ] || fail "these programs are not of level $1"; }
+
+make_first() {
+	start 1 --insecure
+	must wait_for 20 cluster_is_one
+	(cd "${MNT[1]}" && write_first) || fail "writing"
+	must node_stop 1
+	start 1 --insecure
+	(cd "${MNT[1]}" && write_second) || fail "writing more"
+	exec 7>"${MNT[1]}/unlinked"
+	yes | head -c 100000 >&7
+	rm "${MNT[1]}/unlinked"
+	tree_of "${MNT[1]}" >"$CLUSTER_DIR/tree" || fail "reading"
+	node_kill9 1
+	exec 7>&-
+	pack_data data.tar.gz
+	pack tree tree.gz
+	start 1 --insecure
+	save backup.gz
+}
+
+make_tls() {
+	start_restored --secret "$SECRET"
+	invite 1 2
+	must node_stop 1
+	pack_data data-tls.tar.gz
+}
+
+make_early_level() { # LEVEL
+	start_restored --insecure
+	must_have_level "$1"
 	if [ "$1" = 3 ]; then
 		must setfattr -n user.colour -v blue "${MNT[1]}/hard"
 		must setfacl -d -m u:1234:rw "${MNT[1]}/dir"
@@ -96,27 +130,68 @@ if [ -n "${1:-}" ]; then
 		must ctl 1 set /over new
 		must mv "${MNT[1]}/many" "${MNT[1]}/few"
 	fi
-	must ctl 1 snapshot save "$CLUSTER_DIR/backup"
-	gzip -9 -n <"$CLUSTER_DIR/backup" >"$to/backup-$1.gz"
-	ls -l "$to"
-	exit
+	save "backup-$1.gz"
+}
+
+write_attributes() {
+	must setfattr -n user.colour -v blue "${MNT[1]}/hard"
+	must setfattr -n trusted.long -v "$(seq -s , 500)" "${MNT[1]}/over"
+	must setfacl -m g:5678:r "${MNT[1]}/over"
+	must setfacl -d -m u:1234:rw "${MNT[1]}/dir"
+	must touch "${MNT[1]}/dir/heir"
+	must ctl 1 limits --inodes 5000 --max-file 100M --history-versions 50 >/dev/null
+}
+write_history() {
+	seq 3000 >"${MNT[1]}/gone"
+	must mv "${MNT[1]}/many" "${MNT[1]}/few"
+	end_version >/dev/null
+	must ctl 1 set /over second
+	must fallocate --punch-hole --offset 4096 --length 4096 "${MNT[1]}/gone"
+	end_version >/dev/null
+	must rm "${MNT[1]}/gone"
+	mkdir "$CLUSTER_DIR/few" && echo applied >"$CLUSTER_DIR/few/20"
+	must ctl 1 apply "$CLUSTER_DIR/few" /few
+}
+
+# The locks are those of a learner, so that they outlast a start of n1.
+make_with_facts() { # NAME
+	NODE_OPTIONS=--session-timeout=600
+	start_restored --secret "$SECRET"
+	[[ $1 == *.* ]] || must_have_level "$1"
+	invite 1 2 --learner
+	start 2
+	await_members 1 "n1=voter n2=learner"
+	write_attributes
+	write_history
+	must node_stop 1 # what follows is in the log alone
+	start 1
+	must wait_for 20 ctl 2 set /over third
+	puppet holder 2 hard
+	does holder try flock ex, try posix ex 10 5, try ofd sh 100 1
+	facts >"$CLUSTER_DIR/facts" || fail "reading"
+	pack facts "facts-$1.gz"
+	node_freeze 2
+	if [[ $1 == *.* ]]; then
+		node_kill9 1
+		pack_data "data-$1.tar.gz"
+		start 1
+	fi
+	save "backup-$1.gz"
+	node_thaw 2
+	puppets_end
+}
+
+to=$PWD/tests/released
+starts=0
+if [ "$1" = 0.1.0 ]; then
+	cluster_begin 1
+else
+	encrypted_begin 2 1
 fi
-
-cluster_start
-(cd "${MNT[1]}" && write_first) || fail "writing"
-must node_stop 1
-node_start 1
-(cd "${MNT[1]}" && write_second) || fail "writing more"
-exec 7>"${MNT[1]}/unlinked"
-yes | head -c 100000 >&7
-rm "${MNT[1]}/unlinked"
-tree_of "${MNT[1]}" >"$CLUSTER_DIR/tree" || fail "reading"
-node_kill9 1
-exec 7>&-
-pack_data data.tar.gz
-gzip -9 -n <"$CLUSTER_DIR/tree" >"$to/tree.gz"
-
-node_start 1
-must ctl 1 snapshot save "$CLUSTER_DIR/backup"
-gzip -9 -n <"$CLUSTER_DIR/backup" >"$to/backup.gz"
+case $1 in
+0.1.0) make_first ;;
+tls) make_tls ;;
+2 | 3 | 4) make_early_level "$1" ;;
+*) make_with_facts "$1" ;;
+esac
 ls -l "$to"

@@ -1,0 +1,49 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# sourced, after cluster.sh - what make.sh and the tests of its fixtures share.
+
+# Starts node N with a wall clock that shows this date. Fixtures are written on
+# 2025-01-01, and their old versions are kept for only 30 days.
+node_start_on() { # DATE N [OPTION...]
+	local clock=$CLUSTER_DIR/clock.so
+	[ -e "$clock" ] || must "${CC:-gcc}" -shared -fPIC -o "$clock" tests/lib/wrongclock.c
+	WRONGCLOCK=$(($(date -d "$1 UTC" +%s) - $(date +%s))) LD_PRELOAD=$clock \
+		node_launch "${@:2}"
+	wait_for 15 node_is_up "$2" || fail "n$2 did not start"
+}
+
+# Prints these keys of each JSON object, because later releases may add others.
+json_values() { # KEY...
+	python3 -c '
+import json, sys
+text = sys.stdin.read()
+for item in json.loads(text) if text[0] == "[" else map(json.loads, text.splitlines()):
+    print(*(ascii(item.get(key)) for key in sys.argv[1:]))' "$@"
+}
+
+versions_of() { # PATH: its old versions, with a checksum of each content
+	local rows version current kind rest
+	rows=$(ctl 1 history --json "$1" | json_values version current kind time mode uid size) ||
+		return
+	while read -r version current kind rest; do
+		[ "$current" = False ] || continue # its number is still rising
+		echo "$1@$version $kind $rest"
+		[ "$kind" != "'file'" ] || ctl 1 show "$1@$version" | cksum || return
+	done <<<"$rows"
+}
+
+# Prints what n1 shows of a fixture from level 4 on: the tree, its attributes and
+# ACLs, its limits, its journal and its history.
+facts() {
+	(
+		set -o pipefail
+		export LC_ALL=C
+		tree_of "${MNT[1]}" &&
+			(cd "${MNT[1]}" && getfattr -h -d -m - -e hex hard over dir dir/heir) &&
+			ctl 1 limits --json | tr -d '\n' |
+			json_values max_file bytes inodes history_versions &&
+			ctl 1 log --count 1000 --json |
+			json_values index time node uid process kind path &&
+			versions_of /over && versions_of /gone && versions_of /few/20
+	)
+}
