@@ -142,6 +142,13 @@ int encryption_open(struct node *n, struct buffer *problem)
 	if (n->identity.pinned.serial == 0 && !has_credentials(e)) {
 		return 0;
 	}
+	if (!node_key_is_supported()) {
+		buffer_printf(problem,
+			      "cannot encrypt: the OpenSSL of this system "
+			      "offers no Ed25519; use one that does, outside "
+			      "FIPS mode");
+		return STATUS_DENIED;
+	}
 	rc = load_key(n);
 	if (rc != 0) {
 		rc = make_key(n, rc, problem);

@@ -34,7 +34,8 @@ struct encryption {
 void encryption_init(struct encryption *e, const struct node_config *config);
 void encryption_deinit(struct encryption *e);
 /* Load the key after the identity, or make one if it is needed for the first
- * time. STATUS_DENIED: the pinned key is lost. Others come from the disk. */
+ * time. STATUS_DENIED: the pinned key is lost, or OpenSSL offers no Ed25519.
+ * Others come from the disk. */
 MUST_USE int encryption_open(struct node *n, struct buffer *problem);
 MUST_USE int encryption_save_key(struct node *n, struct buffer *problem);
 enum wire_encryption encryption_mode(const struct node *n);

@@ -6,15 +6,36 @@
 #include <openssl/sha.h>
 #include <string.h>
 
-static EVP_PKEY *pair_of(const uint8_t *private_key)
+static void init_library(void)
 {
-	EVP_PKEY *pair;
-
 	/* The algorithms are fixed, so openssl.cnf has nothing to decide. Other
 	 * threads may still use the library while one calls exit(). */
 	CHECK(OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG |
 					  OPENSSL_INIT_NO_ATEXIT,
 				  NULL) == 1);
+}
+
+bool node_key_is_supported(void)
+{
+	EVP_KEYMGMT *keys;
+	EVP_SIGNATURE *signatures;
+	bool is_supported;
+
+	init_library();
+	keys = EVP_KEYMGMT_fetch(NULL, "ED25519", NULL);
+	signatures = EVP_SIGNATURE_fetch(NULL, "ED25519", NULL);
+	is_supported = keys != NULL && signatures != NULL;
+	ERR_clear_error();
+	EVP_SIGNATURE_free(signatures);
+	EVP_KEYMGMT_free(keys);
+	return is_supported;
+}
+
+static EVP_PKEY *pair_of(const uint8_t *private_key)
+{
+	EVP_PKEY *pair;
+
+	init_library();
 	pair = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, private_key,
 					    KEY_BYTES);
 	CHECK(pair != NULL);

@@ -20,6 +20,9 @@ struct node_key {
 	struct pin pin;
 };
 
+/* False if OpenSSL offers no Ed25519, as in some builds and in the FIPS mode of
+ * some systems. No key can be made or used then. */
+MUST_USE bool node_key_is_supported(void);
 /* Any KEY_BYTES random bytes are a private key. */
 void node_key_init(struct node_key *key, const uint8_t *private_key);
 void node_key_sign(const struct node_key *key, struct bytes message,
