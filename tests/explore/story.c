@@ -73,7 +73,7 @@ static void take(struct search *s, uint32_t *actual, const uint32_t *next,
 			return;
 		}
 	}
-	CHECK(!"the way is lost");
+	check_failed("the way is lost", __FILE__, __LINE__);
 }
 
 void search_story(struct search *s, FILE *out)

@@ -113,11 +113,11 @@ static bool save_during_power_cut(struct fixture *f,
 static void row_3_term_and_vote_are_saved_as_one(void **state)
 {
 	struct fixture *f = *state;
-	raft_term term = 0;
 
 	for (unsigned seed = 0; seed < CRASH_SEEDS; seed++) {
+		raft_term term = seed + 1;
 		struct logkit_save s = {
-			.hard = {.term = ++term, .vote = 100 + term}};
+			.hard = {.term = term, .vote = 100 + term}};
 
 		(void)save_during_power_cut(f, &s, 1 + seed % 2, seed);
 	}

@@ -38,8 +38,9 @@ static void events_read_as_lines(void **state)
 		.kind = RAFT_EV_SAVED, .now = 7, .saved.seq = 4};
 	struct raft_event applied = {
 		.kind = RAFT_EV_APPLIED, .now = 7, .applied.index = 4};
-	struct raft_event link = {
-		.kind = RAFT_EV_LINK, .now = 7, .link = {0x12345, true}};
+	struct raft_event link = {.kind = RAFT_EV_LINK,
+				  .now = 7,
+				  .link = {.peer = 0x12345, .up = true}};
 	struct raft_event compacted = {
 		.kind = RAFT_EV_COMPACTED, .now = 7, .compacted = {5, 2}};
 	(void)state;
