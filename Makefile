@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The build of raftfs. `make help` lists the targets. BUILD= and CFLAGS= can be set,
+# The build of raftfs. `make help` lists the targets. BUILD=, CC= and CFLAGS= can be set,
 # and V=1 shows every command.
 BUILD ?= build
 Q = $(if $(V),,@)
@@ -72,17 +72,36 @@ $(BUILD)/%.o: %.c | $(BUILD)/deps
 	@mkdir -p $(@D)
 	@echo CC $<
 	$(Q)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
-# Before the first build, print all missing programs and headers at once.
+# Before the first build, say in one line what this system lacks: 64 bits, programs and
+# headers, or newer libraries.
 NEEDED = $(firstword $(CC)) protoc protoc-gen-nanopb
 NEEDED_H = curses.h fuse_lowlevel.h ini.h jansson.h openssl/ssl.h pb.h rocksdb/c.h systemd/sd-daemon.h \
 	uthash.h uv.h xxhash.h
+# The oldest releases that work, each with a header and a word that is new in it. RocksDB and
+# nanopb have no version that C can compare. libfuse 3.13 installs faulty headers, and the
+# hashes of xxHash 0.7 differ from those in the files of raftfs.
+OLDEST = 'glibc 2.34 unistd.h closefrom' \
+	'libfuse 3.14 fuse_lowlevel.h FUSE_SET_ATTR_OPEN' \
+	'libuv 1.44 uv.h uv_available_parallelism' \
+	'nanopb 0.4 pb_decode.h pb_decode_ex' \
+	'OpenSSL 3.0 openssl/evp.h EVP_PKEY_get_id' \
+	'RocksDB 7.7 rocksdb/c.h rocksdb_block_based_options_set_checksum' \
+	'xxHash 0.8 xxhash.h XXH3_64bits'
+PREPROCESS = $(CC) $(ALL_CPPFLAGS) $(FUSE_CFLAGS) $(CFLAGS) -DFUSE_USE_VERSION=31 -E -P 2>/dev/null
 $(BUILD)/deps:
 	@mkdir -p $(@D)
+	@! echo __SIZEOF_POINTER__ | $(PREPROCESS) - | grep -qx 4 || \
+		{ echo "raftfs needs a 64-bit system, but $(CC) builds for 32 bits" >&2; exit 1; }
 	@missing=$$(for p in $(NEEDED); do command -v $$p >/dev/null || echo $$p; done; \
 		printf '#if !__has_include(<%s>)\n%s\n#endif\n' $(foreach h,$(NEEDED_H),$(h) $(h)) | \
-		$(CC) $(ALL_CPPFLAGS) $(FUSE_CFLAGS) -E -P - 2>/dev/null); \
+		$(PREPROCESS) - | grep -v '^#'); \
 	[ -z "$$missing" ] || { echo "missing:" $$missing; \
 		echo "To install what building needs, type: make deps"; exit 1; } >&2
+	@old=$$(printf '%s\n' $(OLDEST) | while read -r name version header word; do \
+		echo "#include <$$header>" | $(PREPROCESS) -dD - | grep -qw "$$word" || \
+			printf '%s %s, ' "$$name" "$$version"; done); \
+	[ -z "$$old" ] || { echo "libraries are too old: raftfs needs at least $${old}as in" \
+		"Debian 12 and Ubuntu 24.04" >&2; exit 1; }
 	@touch $@
 # Sources that contain the version are compiled again when VERSION changes: the file
 # version/$(VERSION) is missing then.
