@@ -13,7 +13,8 @@ SYSTEMS='as in Debian 12 and Ubuntu 24.04'
 stops_with() { # LINE VARIABLE=VALUE...
 	local said
 	said=$(MAKEFLAGS='' "${MAKE:-make}" --no-print-directory --jobs=2 \
-		BUILD="$scratch/build" "${@:2}" all 2>&1) && { echo "it builds with ${*:2}"; exit 1; }
+		BUILD="$scratch/build" "${@:2}" all 2>&1) &&
+		{ echo "it builds with ${*:2}"; exit 1; }
 	[ "$(grep -vE '^make(\[[0-9]+\])?: \*\*\*' <<<"$said")" = "$1" ] || {
 		printf 'expected: %s\ngot: %s\n' "$1" "$said"
 		exit 1
