@@ -12,6 +12,7 @@
  *
  * REPLACE exchanges its entries with those of a target (op_replace.c). It then
  * holds the old content, for listings under way and for open subdirectories.
+ * Single files can keep their inodes (hidden_keep.h).
  *
  *   HF1  A directory with links has the parent 0 exactly if it has a record.
  *   HF2  Only a FILLING folder replaces anything, and only a DISCARDED one is

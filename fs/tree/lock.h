@@ -76,4 +76,31 @@ MUST_USE int fs_lock_waits(struct kv_reader *r, uint64_t ino,
  * file come before its waiting requests. */
 MUST_USE int fs_locks(struct kv_reader *r, fs_lock_visit visit, void *context);
 
+/* --- Keeping locked files over a REPLACE (hidden_keep.h) ------------------ */
+
+enum {
+	FS_CLAIM_BYTES = 24,
+	/* Of one REPLACE. A claim costs about as much as a name that moves. */
+	FS_CLAIMS_MAX = LIMIT_REPLACE_NAMES,
+	FS_PIN_BYTES = 21, /* a decimal number and a NUL */
+};
+
+/* Return the name of the pin for this copy. It points into memory. */
+struct bytes fs_keep_pin(char memory[FS_PIN_BYTES], uint64_t copy);
+/* Append the claim that the file, as r has it, equals the copy. */
+MUST_USE int fs_keep_claim(struct kv_reader *r, uint64_t file, uint64_t copy,
+			   struct buffer *claims);
+
+/* Two directories whose contents are compared path by path. */
+struct fs_dir_pair {
+	uint64_t from;
+	uint64_t to;
+};
+/* Append the path of name in dir, relative to pair.from, to the empty buffer.
+ * *twin is the inode with that path below pair.to, or 0. -EXDEV: dir is not
+ * pair.from or below it; -EAGAIN: a name on the way is not known (backlink.h). */
+MUST_USE int fs_find_twin(struct kv_reader *r, struct fs_dir_pair pair,
+			  uint64_t dir, struct bytes name, struct buffer *path,
+			  uint64_t *twin);
+
 #endif

@@ -13,6 +13,7 @@
 #include "fs/tree/backlink.h"
 #include "fs/tree/change.h"
 #include "fs/tree/hidden.h"
+#include "fs/tree/hidden_keep.h"
 #include "fs/tree/history.h"
 #include "fs/tree/journal.h"
 #include "fs/tree/xattr.h"
@@ -132,6 +133,20 @@ static int collect_rivals(struct replace *p)
 		buffer_append(&p->target.leaving, &rival, sizeof rival);
 	}
 	return 0;
+}
+
+static int collect(struct change *c, struct replace *p)
+{
+	int rc;
+
+	buffer_reset(&p->hidden.leaving);
+	buffer_reset(&p->target.leaving);
+	rc = collect_all(c, &p->hidden, c->op->dir);
+	if (rc != 0) {
+		return rc;
+	}
+	return p->merges ? collect_rivals(p)
+			 : collect_all(c, &p->target, c->op->source);
 }
 
 /* --- Staging -------------------------------------------------------------- */
@@ -271,7 +286,6 @@ static void record_events(struct change *c, const struct replace *p)
 
 static void exchange(struct change *c, struct replace *p)
 {
-	history_cut(c);
 	take_out(c, &p->target);
 	take_out(c, &p->hidden);
 	give_cookies(c, p);
@@ -286,20 +300,32 @@ static void exchange(struct change *c, struct replace *p)
 	change_result(c, &p->target.dir);
 }
 
+/* The names and their types stay, so the second collect() refuses nothing. */
+static int keep_files(struct change *c, struct replace *p)
+{
+	int rc = hidden_keep_apply(c);
+
+	return rc != 0 ? rc : collect(c, p);
+}
+
 int op_replace(struct change *c)
 {
 	struct replace p = {.merges = (c->op->flags & FS_MERGE) != 0};
+	bool has_claims = c->op->data.size > 0;
 	int rc = get_dirs(c, &p);
 
-	if (rc == 0) {
-		rc = collect_all(c, &p.hidden, c->op->dir);
+	if (rc == 0 && has_claims) {
+		rc = hidden_keep_check(c);
 	}
 	if (rc == 0) {
-		rc = p.merges ? collect_rivals(&p)
-			      : collect_all(c, &p.target, c->op->source);
+		rc = collect(c, &p);
 	}
 	if (rc == 0 && (c->op->flags & FS_RIGHTS)) {
 		rc = exchange_rights(c, &p);
+	}
+	if (rc == 0) {
+		history_cut(c);
+		rc = has_claims ? keep_files(c, &p) : 0;
 	}
 	if (rc == 0) {
 		exchange(c, &p);
