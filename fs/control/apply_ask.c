@@ -68,6 +68,9 @@ static bool send_step(struct upload *u, struct copy_step step)
 				!commits);
 	}
 	if (response.error == 0) {
+		if (response.reason[0] != '\0') {
+			complaint_print("apply: %s", response.reason);
+		}
 		/* The step is done, even if its report cannot be written. */
 		if (response.data.size > 0) {
 			(void)fwrite(response.data.data, 1, response.data.size,

@@ -49,7 +49,7 @@ void job_free(struct job *job)
 
 void job_interrupt(struct job *job)
 {
-	if (job->phase == JOB_BARRIER) {
+	if (job->phase == JOB_BARRIER || job->phase == JOB_COPY_BARRIER) {
 		kv_barrier_interrupt(job->env->kv, job->number);
 	} else if (job->phase == JOB_CHANGE || job->phase == JOB_COPY) {
 		kv_interrupt(job->env->kv, job->number);
@@ -163,6 +163,12 @@ static void on_ready(void *context, int status, bool fell_back)
 	job->env->wake(job->env->context, job);
 }
 
+enum job_turn job_await_barrier(struct job *job, enum kv_reads reads)
+{
+	job->number = kv_barrier(job->env->kv, reads, on_ready, job);
+	return JOB_WAITS;
+}
+
 static bool has_path(const struct command *command)
 {
 	return command->path || command_id(command) == COMMAND_SNAPSHOT;
@@ -187,14 +193,11 @@ static enum job_turn begin(struct job *job, struct message_response *response)
 	job->phase = JOB_BARRIER;
 	/* A backup should be fresh, but without a quorum it is made anyway.
 	 * forget must find all versions, also with --reads local. */
-	job->number = kv_barrier(job->env->kv,
-				 command_id(job->command) == COMMAND_SNAPSHOT ||
-						 command_id(job->command) ==
-							 COMMAND_FORGET
-					 ? KV_READS_FRESH
-					 : job->env->reads,
-				 on_ready, job);
-	return JOB_WAITS;
+	return job_await_barrier(
+		job, command_id(job->command) == COMMAND_SNAPSHOT ||
+				     command_id(job->command) == COMMAND_FORGET
+			     ? KV_READS_FRESH
+			     : job->env->reads);
 }
 
 static enum job_turn on_passed(struct job *job,
@@ -221,6 +224,8 @@ enum job_turn job_step(struct job *job, struct message_response *response)
 		return job_on_copied(job, response);
 	case JOB_COPY_PAUSE:
 		return job_apply(job, response);
+	case JOB_COPY_BARRIER:
+		return job_search_locks(job, response);
 	case JOB_VERSIONS:
 		return job_next_versions(job, response);
 	case JOB_LOG:

@@ -13,6 +13,7 @@
  * goes from BEGIN to UPGRADE. A log goes from BARRIER to LOG, and a watch sleeps
  * once in WATCH. After its barrier, an apply alternates between COPY
  * and COPY_PAUSE, in which it wants the next request. A restore stays in COPY.
+ * Before their commit, both pass through COPY_BARRIER.
  *
  * job.c performs the transitions, with the functions of job_internal.h. One
  * thread, that of the control loop, steps a job. While a job waits, it belongs

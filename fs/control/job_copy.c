@@ -2,6 +2,9 @@
 /* The commands apply and restore propose the operations of copy.h, one at a time.
  * The steps of apply are requests, and those of restore come from the history.
  *
+ * Before the commit the job pins the locked files that are unchanged (copy_keep.h).
+ * After it, the job looks for the other locked files (lost_locks.h).
+ *
  * The job holds the hidden folder, and discards it if it ends before the commit.
  * If the daemon ends instead, so does the hold, and the leader discards it. */
 #include <errno.h>
@@ -10,16 +13,38 @@
 
 #include "base/mem.h"
 #include "fs/control/copy.h"
+#include "fs/control/copy_keep.h"
 #include "fs/control/job_internal.h"
+#include "fs/control/lost_locks.h"
 #include "fs/control/moment.h"
 #include "fs/control/names.h"
 #include "fs/control/past_walk.h"
 
+/* Files may be locked while a search for locked files waits, so it is repeated. */
+enum { SEARCHES_MAX = 3 };
+
+/* What the job does when it continues in JOB_COPY. */
+enum stage {
+	STAGE_COPYING,	 /* an operation of copy.h has ended */
+	STAGE_SEARCHING, /* copy_keep.h has paused */
+	STAGE_PINNING,	 /* an operation of copy_keep.h has ended */
+	STAGE_REVIEWING, /* lost_locks.h has paused */
+	STAGE_WARNING,	 /* only the warning about locks is left to send */
+};
+
 struct job_copy {
+	enum stage stage;
 	struct copy copy;
 	uint64_t held;		  /* the hidden folder, or 0 */
 	struct past_walk *walk;	  /* NULL: the command is apply */
 	struct fs_moments before; /* the commit; zeros: not known */
+	uint32_t level;		  /* when the copy was complete */
+
+	struct kv_view *view; /* of `keep` or `lost`; or NULL */
+	struct copy_keep keep;
+	unsigned search_count;
+	bool has_waited; /* since the view was opened */
+	struct lost_locks lost;
 };
 
 static const char *reason_of(int error)
@@ -71,25 +96,143 @@ static enum job_turn propose(struct job *job, const struct fs_op *op)
 	return JOB_WAITS;
 }
 
-static enum job_turn take(struct job *job, const struct copy_step *step,
-			  struct message_response *response)
+/* Let other jobs run first. */
+static enum job_turn yield(struct job *job, enum stage stage)
 {
-	struct fs_op op;
+	job->phase = JOB_COPY;
+	job->copy->stage = stage;
+	job->env->wake(job->env->context, job);
+	return JOB_WAITS;
+}
+
+static void close_view(struct job *job)
+{
+	if (job->copy->view != NULL) {
+		kv_view_close(job->env->kv, job->copy->view);
+		job->copy->view = NULL;
+	}
+}
+
+static struct kv_reader *open_view(struct job *job)
+{
+	close_view(job);
+	job->copy->view = kv_view_open(job->env->kv);
+	return &job->copy->view->reader;
+}
+
+/* Return false after filling in the refusal. */
+static bool accept_step(struct job *job, const struct copy_step *step,
+			struct message_response *response)
+{
 	int rc = copy_take(&job->copy->copy, kv_newest(job->env->kv), step);
 
 	if (rc == -ENOENT || rc == -ESTALE) {
 		job_answer(response, ENOENT);
 		job_explain(response, "the folder above it must exist");
+	} else if (rc != 0) {
+		fail(response, -rc);
+	}
+	return rc == 0;
+}
+
+/* The step is taken again, because the directory may have moved meanwhile. */
+static enum job_turn commit(struct job *job, struct message_response *response)
+{
+	struct job_copy *j = job->copy;
+	struct fs_op op;
+
+	close_view(job);
+	if (!accept_step(job, &(struct copy_step){.kind = COPY_COMMIT},
+			 response)) {
 		return JOB_ANSWERS;
 	}
-	if (rc != 0) {
-		return fail(response, -rc);
+	if (fs_moments(kv_newest(job->env->kv), &j->before) != 0) {
+		j->before = (struct fs_moments){0};
 	}
-	if (step->kind == COPY_COMMIT &&
-	    fs_moments(kv_newest(job->env->kv), &job->copy->before) != 0) {
-		job->copy->before = (struct fs_moments){0};
+	CHECK(copy_next(&j->copy, &op));
+	copy_keep_claim(&j->keep, &op);
+	j->stage = STAGE_COPYING;
+	return propose(job, &op);
+}
+
+/* --- Pinning locked files ------------------------------------------------- */
+
+/* The barrier brings the locks that other nodes have granted. */
+static enum job_turn prepare_search(struct job *job)
+{
+	job->phase = JOB_COPY_BARRIER;
+	return job_await_barrier(job, KV_READS_FRESH);
+}
+
+static enum job_turn search(struct job *job, struct message_response *response)
+{
+	struct job_copy *j = job->copy;
+	struct fs_op op;
+	enum copy_keep_turn turn = copy_keep_next(&j->keep, &op);
+
+	if (turn == COPY_KEEP_ENDS) {
+		return j->has_waited && j->search_count < SEARCHES_MAX
+			       ? prepare_search(job)
+			       : commit(job, response);
 	}
-	CHECK(copy_next(&job->copy->copy, &op));
+	j->has_waited = true;
+	if (turn == COPY_KEEP_PAUSES) {
+		return yield(job, STAGE_SEARCHING);
+	}
+	j->stage = STAGE_PINNING;
+	return propose(job, &op);
+}
+
+/* If the barrier has failed, the commit fails too, or else warns of any lock that
+ * the search has missed. */
+enum job_turn job_search_locks(struct job *job,
+			       struct message_response *response)
+{
+	struct job_copy *j = job->copy;
+
+	j->search_count++;
+	j->has_waited = false;
+	copy_keep_begin(&j->keep, open_view(job), j->copy.target,
+			j->copy.hidden);
+	return search(job, response);
+}
+
+static enum job_turn on_pinned(struct job *job,
+			       struct message_response *response)
+{
+	struct copy_keep *keep = &job->copy->keep;
+	uint64_t held = keep->pins;
+
+	if (job->status != 0) {
+		if (job->status == STATUS_UNKNOWN) { /* a pin is invisible */
+			job->status = STATUS_TIMED_OUT;
+		}
+		return job_refuse(job, response);
+	}
+	copy_keep_applied(keep, &job->result);
+	if (keep->pins != held) {
+		kv_hold(job->env->kv, keep->pins);
+	}
+	return search(job, response);
+}
+
+/* --- Steps ---------------------------------------------------------------- */
+
+static enum job_turn take(struct job *job, const struct copy_step *step,
+			  struct message_response *response)
+{
+	struct job_copy *j = job->copy;
+	struct fs_op op;
+
+	if (!accept_step(job, step, response)) {
+		return JOB_ANSWERS;
+	}
+	if (step->kind == COPY_COMMIT) {
+		j->level = kv_level(job->env->kv);
+		return j->level >= FS_LEVEL_CONDITIONS ? prepare_search(job)
+						       : commit(job, response);
+	}
+	CHECK(copy_next(&j->copy, &op));
 	return propose(job, &op);
 }
 
@@ -153,6 +296,8 @@ enum job_turn job_restore(struct job *job, struct message_response *response)
 	return take_from_past(job, response);
 }
 
+/* --- Answers -------------------------------------------------------------- */
+
 static void report_restored(struct job *job)
 {
 	char since[MOMENT_TEXT_BYTES];
@@ -172,6 +317,8 @@ static void report_restored(struct job *job)
 static enum job_turn end_restore(struct job *job,
 				 struct message_response *response)
 {
+	past_walk_review(job->copy->walk, &job->copy->view->reader,
+			 job->copy->copy.hidden);
 	past_walk_describe_lost(job->copy->walk, &job->warning);
 	buffer_reset(&job->data);
 	report_restored(job);
@@ -226,6 +373,35 @@ static enum job_turn end_apply(struct job *job,
 	return JOB_ANSWERS;
 }
 
+static enum job_turn warn_of_locks(struct job *job,
+				   struct message_response *response)
+{
+	job_answer(response, 0);
+	job_warn(job, response);
+	return JOB_ANSWERS;
+}
+
+/* A response has room for one warning. If that of a restore takes it, another
+ * response follows. */
+static enum job_turn review(struct job *job, struct message_response *response)
+{
+	struct job_copy *j = job->copy;
+
+	if (!lost_locks_search(&j->lost)) {
+		return yield(job, STAGE_REVIEWING);
+	}
+	(j->walk != NULL ? end_restore : end_apply)(job, response);
+	buffer_reset(&job->warning);
+	lost_locks_describe(&j->lost, j->level, &job->warning);
+	if (response->reason[0] == '\0') {
+		job_warn(job, response);
+	} else if (job->warning.size > 0) {
+		response->more = true;
+		j->stage = STAGE_WARNING;
+	}
+	return JOB_ANSWERS;
+}
+
 /* Before the commit, an operation with an unknown outcome is invisible, and an
  * inode can only be missing because the hidden folder was discarded. */
 static enum job_turn refuse(struct job *job, struct message_response *response)
@@ -245,7 +421,8 @@ static enum job_turn refuse(struct job *job, struct message_response *response)
 				: fail(response, error);
 }
 
-enum job_turn job_on_copied(struct job *job, struct message_response *response)
+static enum job_turn on_applied(struct job *job,
+				struct message_response *response)
 {
 	struct job_copy *j = job->copy;
 	struct fs_op op;
@@ -261,15 +438,27 @@ enum job_turn job_on_copied(struct job *job, struct message_response *response)
 	if (copy_next(&j->copy, &op)) {
 		return propose(job, &op);
 	}
-	if (j->walk != NULL) {
-		return j->copy.is_committed ? end_restore(job, response)
-					    : take_from_past(job, response);
-	}
 	if (j->copy.is_committed) {
-		return end_apply(job, response);
+		lost_locks_begin(&j->lost, open_view(job), &j->copy);
+		return review(job, response);
+	}
+	if (j->walk != NULL) {
+		return take_from_past(job, response);
 	}
 	job->phase = JOB_COPY_PAUSE;
 	return job_answer(response, 0);
+}
+
+enum job_turn job_on_copied(struct job *job, struct message_response *response)
+{
+	static enum job_turn (*const next[])(struct job *,
+					     struct message_response *) = {
+		[STAGE_COPYING] = on_applied,	 [STAGE_SEARCHING] = search,
+		[STAGE_PINNING] = on_pinned,	 [STAGE_REVIEWING] = review,
+		[STAGE_WARNING] = warn_of_locks,
+	};
+
+	return next[job->copy->stage](job, response);
 }
 
 bool job_wants_request(const struct job *job)
@@ -313,6 +502,13 @@ void job_free_copy(struct job *job)
 		}
 		kv_release(job->env->kv, j->held);
 	}
+	if (j->keep.pins != 0) {
+		discard(job->env, j->keep.pins);
+		kv_release(job->env->kv, j->keep.pins);
+	}
+	close_view(job);
+	copy_keep_deinit(&j->keep);
+	lost_locks_deinit(&j->lost);
 	if (j->walk != NULL) {
 		past_walk_free(j->walk);
 	}

@@ -29,6 +29,7 @@ enum job_phase {
 	JOB_WATCH,
 	JOB_COPY,
 	JOB_COPY_PAUSE,
+	JOB_COPY_BARRIER,
 	JOB_MEMBERS,
 	JOB_BACKUP,
 	JOB_UPGRADE,
@@ -88,6 +89,9 @@ int job_errno(int status);
  * one. */
 enum job_turn job_refuse(struct job *job, struct message_response *response);
 
+/* Begin a read barrier. The caller sets the phase in which the job continues. */
+enum job_turn job_await_barrier(struct job *job, enum kv_reads reads);
+
 /* --- job_tree.c: the tree, after a barrier -------------------------------- */
 
 enum job_turn job_get(struct job *job, struct message_response *response);
@@ -125,6 +129,8 @@ enum job_turn job_show_limits(struct job *job,
 enum job_turn job_apply(struct job *job, struct message_response *response);
 enum job_turn job_restore(struct job *job, struct message_response *response);
 enum job_turn job_on_copied(struct job *job, struct message_response *response);
+enum job_turn job_search_locks(struct job *job,
+			       struct message_response *response);
 void job_free_copy(struct job *job);
 
 /* --- job_history.c: after a barrier --------------------------------------- */

@@ -5,6 +5,7 @@
 
 #include "fs/control/job_internal.h"
 #include "fs/control/lock_text.h"
+#include "fs/tree/backlink.h"
 
 /* The search in a large tree takes seconds. After so many records the control
  * thread serves its other connections, so `raftfsctl health` still answers. */
@@ -34,6 +35,28 @@ enum job_turn job_locks(struct job *job, struct message_response *response)
 		       : job_next_locks(job, response);
 }
 
+struct search {
+	struct kv_reader *r;
+	struct buffer *path;
+};
+
+static bool try_name(void *context, uint64_t dir, struct bytes name)
+{
+	const struct search *s = context;
+
+	return fs_path(s->r, dir, name, s->path) != 0;
+}
+
+/* A file that has kept its inode in an apply or restore also has a name in the old
+ * content for a while, and the search may have found that one. */
+static bool find_path(struct job *job, uint64_t ino, struct buffer *path)
+{
+	struct search s = {&job->view->reader, path};
+
+	return fs_paths_get(job->paths, ino, path) ||
+	       (fs_names(s.r, ino, try_name, &s) == 0 && path->size > 0);
+}
+
 static void print_row(struct job *job)
 {
 	const struct lock_row *rows = (const void *)job->rows.data;
@@ -41,7 +64,7 @@ static void print_row(struct job *job)
 	struct buffer found = {0};
 	const char *path = NULL;
 
-	if (fs_paths_get(job->paths, row->ino, &found)) {
+	if (find_path(job, row->ino, &found)) {
 		path = buffer_text(&found);
 	}
 	if (job->json) {

@@ -7,19 +7,18 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "fs/control/file_compare.h"
+#include "fs/control/path_list.h"
+#include "fs/tree/backlink.h"
+#include "fs/tree/lock.h"
 
 /* The parts of an inode, in the order of their steps. KEPT and MISSING are the
  * lost names that exist now, and those that do not. */
 enum part { PART_CONTENT, PART_KEPT, PART_MISSING, PART_XATTRS };
 
-/* Two lists and the warning of past_gap.h fit into the reason of a response. */
+/* Two lists and the warning of past_gap.h fit into the reason of a response. With
+ * all three lists, the last one may be cut. */
 enum { LIST_BYTES = 100 };
-
-struct lost_files {
-	size_t count;
-	size_t listed_count;
-	struct buffer list; /* paths below that of the walk */
-};
 
 /* An inode on the way from the path to the present step. */
 struct level {
@@ -37,7 +36,10 @@ struct past_walk {
 	struct fs_past past;
 	const char *path; /* NULL: BEGIN has been returned */
 	struct buffer data;
-	struct lost_files kept, missing;
+	/* Paths below that of the walk. */
+	struct path_list kept, missing, changed;
+	/* The unchanged large files: a struct fs_attr, a path and a NUL each. */
+	struct buffer linked;
 	uint32_t depth; /* levels in use */
 	struct level levels[LIMIT_REPLACE_DEPTH + 1];
 };
@@ -57,53 +59,41 @@ void past_walk_free(struct past_walk *w)
 		buffer_deinit(&w->levels[--w->depth].names);
 	}
 	buffer_deinit(&w->data);
-	buffer_deinit(&w->kept.list);
-	buffer_deinit(&w->missing.list);
+	buffer_deinit(&w->kept.text);
+	buffer_deinit(&w->missing.text);
+	buffer_deinit(&w->changed.text);
+	buffer_deinit(&w->linked);
 	mem_free(w);
 }
 
-/* Count a name of the deepest level, and list its path if there is room. The first
- * path is always listed, if need be without its beginning. */
-static void add_lost(struct past_walk *w, struct lost_files *f,
+/* Append the path of a name in the deepest level. */
+static void print_path(const struct past_walk *w, const char *name,
+		       struct buffer *out)
+{
+	for (uint32_t i = 1; i < w->depth; i++) {
+		buffer_printf(out, "%s/", w->levels[i].name);
+	}
+	buffer_printf(out, "%s", name);
+}
+
+static void add_lost(struct past_walk *w, struct path_list *list,
 		     const char *name)
 {
 	struct buffer path = {0};
 
-	for (uint32_t i = 1; i < w->depth; i++) {
-		buffer_printf(&path, "%s/", w->levels[i].name);
-	}
-	buffer_printf(&path, "%s", name);
-	if (f->list.size + path.size <= LIST_BYTES) {
-		buffer_printf(&f->list, "%s%s", f->count > 0 ? ", " : "",
-			      buffer_text(&path));
-		f->listed_count++;
-	} else if (f->count == 0) {
-		buffer_printf(&f->list, "...%s",
-			      buffer_text(&path) + path.size - LIST_BYTES);
-		f->listed_count++;
-	}
-	f->count++;
+	print_path(w, name, &path);
+	path_list_add(list, buffer_text(&path), LIST_BYTES);
 	buffer_deinit(&path);
-}
-
-static void describe_lost(struct lost_files *f, const char *outcome,
-			  struct buffer *out)
-{
-	if (f->count > 0) {
-		buffer_printf(
-			out,
-			"%sthe history lacks that version of %zu %s, %s: %s%s",
-			out->size > 0 ? "; " : "", f->count,
-			f->count == 1 ? "file" : "files", outcome,
-			buffer_text(&f->list),
-			f->listed_count < f->count ? ", ..." : "");
-	}
 }
 
 void past_walk_describe_lost(struct past_walk *w, struct buffer *out)
 {
-	describe_lost(&w->missing, "left out", out);
-	describe_lost(&w->kept, "left unchanged", out);
+	static const char lacks[] = "the history lacks that version of";
+
+	path_list_describe(&w->changed, "kept",
+			   " that changed or moved during the restore", out);
+	path_list_describe(&w->missing, lacks, ", left out", out);
+	path_list_describe(&w->kept, lacks, ", left unchanged", out);
 }
 
 static bool add_name(void *context, const struct fs_dirent *entry)
@@ -158,41 +148,50 @@ static int continue_content(struct past_walk *w, struct level *l,
 	return rc != 0 ? rc : read_content(w, l);
 }
 
-/* Append all extended attributes in a form that can be compared. */
-static int dump_xattrs(struct kv_reader *r, uint64_t ino, struct buffer *out)
-{
-	struct buffer names = {0}, value = {0};
-	int rc = fs_listxattr(r, ino, &names);
-
-	for (size_t pos = 0; rc == 0 && pos < names.size;) {
-		const char *name = (const char *)names.data + pos;
-
-		rc = fs_getxattr(r, ino, bytes_of_text(name), &value);
-		buffer_printf(out, "%zu %zu %s", strlen(name), value.size,
-			      name);
-		buffer_append_bytes(out, buffer_bytes(&value));
-		pos += strlen(name) + 1;
-	}
-	buffer_deinit(&names);
-	buffer_deinit(&value);
-	return rc;
-}
-
 /* The ctime cannot tell this, because linking the file changes it. */
 static bool is_same(struct past_walk *w, const struct fs_attr *old,
-		    const struct fs_attr *now)
+		    struct kv_reader *r, const struct fs_attr *now)
 {
-	struct buffer a = {0}, b = {0};
-	bool are_equal = old->ino == now->ino && old->version == now->version &&
-			 old->mode == now->mode && old->uid == now->uid &&
-			 old->gid == now->gid &&
-			 dump_xattrs(&w->past.reader, old->ino, &a) == 0 &&
-			 dump_xattrs(w->past.present, now->ino, &b) == 0 &&
-			 bytes_equal(buffer_bytes(&a), buffer_bytes(&b));
+	return old->ino == now->ino && old->version == now->version &&
+	       file_compare_attrs(&w->past.reader, old, r, now);
+}
 
-	buffer_deinit(&a);
-	buffer_deinit(&b);
-	return are_equal;
+struct search {
+	struct kv_reader *r;
+	uint64_t retired;
+	bool is_found;
+};
+
+static bool find_retired(void *context, uint64_t dir, struct bytes name)
+{
+	struct search *s = context;
+	struct fs_dir_pair pair = {s->retired, s->retired};
+	struct buffer path = {0};
+	uint64_t twin;
+
+	s->is_found = fs_find_twin(s->r, pair, dir, name, &path, &twin) == 0;
+	buffer_deinit(&path);
+	return !s->is_found;
+}
+
+void past_walk_review(struct past_walk *w, struct kv_reader *r,
+		      uint64_t retired)
+{
+	for (size_t pos = 0; pos < w->linked.size;) {
+		struct search s = {.r = r, .retired = retired};
+		struct fs_attr old, now;
+		const char *path =
+			(const char *)w->linked.data + pos + sizeof old;
+
+		memcpy(&old, w->linked.data + pos, sizeof old);
+		pos += sizeof old + strlen(path) + 1;
+		if (fs_getattr(r, old.ino, &now) != 0 ||
+		    !is_same(w, &old, r, &now) ||
+		    fs_names(r, old.ino, find_retired, &s) != 0 ||
+		    !s.is_found) {
+			path_list_add(&w->changed, path, LIST_BYTES);
+		}
+	}
 }
 
 /* Describe the inode `old`. now: what has its path at present, or all zeros. */
@@ -211,8 +210,11 @@ static int enter(struct past_walk *w, const struct fs_attr *old,
 	step->gid = old->gid;
 	step->rdev = old->rdev;
 	if (S_ISREG(old->mode) && old->size > LIMIT_WRITE_BYTES &&
-	    is_same(w, old, now)) {
+	    is_same(w, old, w->past.present, now)) {
 		step->linked = now->ino;
+		buffer_append(&w->linked, old, sizeof *old);
+		print_path(w, step->name, &w->linked);
+		buffer_append(&w->linked, "", 1);
 		return 0;
 	}
 	l = &w->levels[w->depth++];

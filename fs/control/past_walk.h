@@ -20,8 +20,12 @@ void past_walk_free(struct past_walk *w);
  * a negative errno. -ENODATA: a lost name is that of a directory now, which
  * cannot be linked. */
 MUST_USE int past_walk_next(struct past_walk *w, struct copy_step *step);
-/* Continue a warning with the lost files that were left out or left unchanged, if
- * there are any. It counts all and names the first few. */
+/* The commit has moved the old content into `retired`, and r has the state after
+ * it. Find the large files that have changed or left since they were linked. */
+void past_walk_review(struct past_walk *w, struct kv_reader *r,
+		      uint64_t retired);
+/* Continue a warning with those, and with the lost files that were left out or
+ * left unchanged, if there are any. It counts all and names the first few. */
 void past_walk_describe_lost(struct past_walk *w, struct buffer *out);
 
 #endif
