@@ -135,9 +135,6 @@ raise_level() {
 }
 by_raising_the_level() { meanwhile raise_level "$1"; } # N
 
-# On a mount of 0.2.0 they need Linux 6.6.
-has_shared_maps() { printf '6.6\n%s\n' "$(uname -r)" | sort -CV; }
-
 survives() { # WAY N
 	local n=$2 session round=round$((++rounds))
 	local here=${MNT[n]}/$round there=${MNT[n % 3 + 1]}/$round
@@ -147,14 +144,14 @@ survives() { # WAY N
 	watches_start "$n"
 	puppet mapper "$n" "$round/map"
 	does mapper write ......
-	! has_shared_maps || does mapper store before
+	[ -z "$has_maps" ] || does mapper store before
 	puppet_python client "$n" "$old/source/tests/cluster/takeover.py" "$here" "$there" \
 		"$RAFTFSCTL" --data "${DATA[n]}" locks
 	"by_$1" "$n"
 	does client after
 	announce late
 	watches_end
-	if has_shared_maps; then
+	if [ -n "$has_maps" ]; then
 		does mapper store BE, fsync
 		must test "$(within 20 cat "$there/map")" = BEfore
 	fi
@@ -173,7 +170,8 @@ lead() { must wait_for 20 ctl "$1" transfer "n$1"; } # N
 
 guard_begin 3
 NODE_OPTIONS+=" --session-timeout=60"
-rounds=0
+rounds=0 has_maps=yes
+kernel_allows 6 6 "shared maps on a mount of 0.2.0" || has_maps=''
 for i in 1 2 3; do launch "$i" "$old/raftfs"; done
 for i in 1 2 3; do must wait_for 20 node_is_up "$i"; done
 must wait_for 20 cluster_is_one
