@@ -2,6 +2,7 @@
 /* random_calls.c - makes the system calls of a step. Like them, the static
  * functions return -1 and set errno if they fail. */
 #include <dirent.h>
+#include <err.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -13,8 +14,13 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#include "tests/posix/random.h"
+#include "tests/posix/random_container.h"
+#include "tests/posix/random_maps.h"
+#include "tests/posix/random_watches.h"
 
+static unsigned features;
+static int roots[MOUNTS];
+static struct container containers[MOUNTS];
 static int slots[SLOTS] = {-1, -1, -1, -1, -1, -1};
 static uint8_t data[SIZE_BYTES_MAX];
 
@@ -26,24 +32,50 @@ static int close_slot(int slot)
 	int fd = slots[slot];
 
 	slots[slot] = -1;
-	if (flock(fd, LOCK_UN) != 0 || fcntl(fd, F_OFD_SETLK, &all) != 0) {
+	if (maps_close(slot) != 0 || flock(fd, LOCK_UN) != 0 ||
+	    fcntl(fd, F_OFD_SETLK, &all) != 0) {
 		return -1;
 	}
 	return close(fd);
 }
 
-void calls_reset(void)
+uint64_t calls_start(char paths[MOUNTS][PATH_MAX], unsigned wanted)
+{
+	struct stat st;
+
+	features = wanted;
+	for (int i = 0; i < MOUNTS; i++) {
+		roots[i] = open(paths[i], O_DIRECTORY);
+		if (roots[i] < 0 || fstat(roots[i], &st) != 0) {
+			err(2, "%s", paths[i]);
+		}
+		container_start(&containers[i], paths[i]);
+	}
+	if (features & FEATURE_WATCHES) {
+		watches_start(roots);
+	}
+	return st.st_ino;
+}
+
+void calls_stop(void)
 {
 	for (int i = 0; i < SLOTS; i++) {
 		(void)close_slot(i);
+	}
+	if (features & FEATURE_WATCHES) {
+		watches_stop();
+	}
+	for (int i = 0; i < MOUNTS; i++) {
+		container_stop(&containers[i]);
+		close(roots[i]);
 	}
 }
 
 /* The new file replaces that of the slot. The fsync makes the truncation of
  * O_TRUNC visible, which would wait for the first write (fs/mount/gate.h). */
-static int open_slot(int root, const struct step *s)
+static int open_slot(int root, const char *path, const struct step *s)
 {
-	int fd = openat(root, s->path, O_RDWR | O_NOFOLLOW | s->flags, 0644);
+	int fd = openat(root, path, O_RDWR | O_NOFOLLOW | s->flags, 0644);
 
 	if (fd < 0 || (slots[s->slot] >= 0 && close_slot(s->slot) != 0)) {
 		return -1;
@@ -62,7 +94,16 @@ static int get_status(int fd, const char *path, struct outcome *o)
 	o->mode = st.st_mode;
 	o->links = (long)st.st_nlink;
 	o->size = S_ISREG(st.st_mode) ? st.st_size : 0;
+	o->inode = S_ISDIR(st.st_mode) ? st.st_ino : 0;
 	return 0;
+}
+
+static int make_directory(int root, const char *path, struct outcome *o)
+{
+	if (mkdirat(root, path, 0755) != 0 || get_status(root, path, o) != 0) {
+		return -1;
+	}
+	return features & FEATURE_WATCHES ? watches_add(roots, path) : 0;
 }
 
 static long bit_of(const char *name)
@@ -77,15 +118,19 @@ static long list_folder(int root, const char *path)
 	int fd = openat(root, path, O_DIRECTORY | O_NOFOLLOW);
 	DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
 	long bits = 0;
+	int error;
 
 	if (folder == NULL) {
 		return -1;
 	}
+	errno = 0;
 	for (const struct dirent *e; (e = readdir(folder)) != NULL;) {
 		bits += e->d_name[0] != '.' ? bit_of(e->d_name) : 0;
 	}
+	error = errno;
 	closedir(folder);
-	return bits;
+	errno = error;
+	return error == 0 ? bits : -1;
 }
 
 static long list_attributes(int fd)
@@ -161,27 +206,44 @@ static int lock(int fd, const struct step *s, struct outcome *o)
 	return 0;
 }
 
-static long call_with_path(int root, const struct step *s, struct outcome *o)
+static void path_of(const struct step *s, char path[PATH_MAX])
 {
+	if (s->origin == ORIGIN_ROOT) {
+		strcpy(path, s->path);
+	} else {
+		container_path(&containers[s->slot % MOUNTS], s, path);
+	}
+	if (s->call == CALL_PARENT) {
+		strcat(path, "/..");
+	}
+}
+
+static long call_with_path(const struct step *s, struct outcome *o)
+{
+	int root = roots[s->slot % MOUNTS];
+	char path[PATH_MAX];
+
+	path_of(s, path);
 	switch (s->call) {
 	case CALL_OPEN:
-		return open_slot(root, s);
+		return open_slot(root, path, s);
 	case CALL_MKDIR:
-		return mkdirat(root, s->path, 0755);
+		return make_directory(root, path, o);
 	case CALL_SYMLINK:
-		return symlinkat("nowhere", root, s->path);
+		return symlinkat("nowhere", root, path);
 	case CALL_LINK:
-		return linkat(root, s->path, root, s->to_path, 0);
+		return linkat(root, path, root, s->to_path, 0);
 	case CALL_UNLINK:
-		return unlinkat(root, s->path, 0);
+		return unlinkat(root, path, 0);
 	case CALL_RMDIR:
-		return unlinkat(root, s->path, AT_REMOVEDIR);
+		return unlinkat(root, path, AT_REMOVEDIR);
 	case CALL_RENAME:
 		return move(root, s);
 	case CALL_LSTAT:
-		return get_status(root, s->path, o);
+	case CALL_PARENT:
+		return get_status(root, path, o);
 	default:
-		return list_folder(root, s->path);
+		return list_folder(root, path);
 	}
 }
 
@@ -228,13 +290,31 @@ static long call_with_descriptor(int fd, const struct step *s,
 	}
 }
 
-struct outcome calls_apply(const int roots[MOUNTS], const struct step *s)
+static long call(const struct step *s, struct outcome *o)
+{
+	if (maps_make_way(slots, s) != 0) {
+		return -1;
+	}
+	if (s->call < CALL_CHDIR) {
+		return call_with_path(s, o);
+	}
+	if (s->call < CALL_CLOSE) {
+		return container_call(&containers[s->slot % MOUNTS], s, o);
+	}
+	if (s->call < CALL_STORE) {
+		return call_with_descriptor(slots[s->slot], s, o);
+	}
+	return s->call == CALL_PAUSE ? 0 : maps_call(slots[s->slot], s, o);
+}
+
+struct outcome calls_apply(const struct step *s)
 {
 	struct outcome o = {0};
-	long rc = s->call < CALL_CLOSE
-			  ? call_with_path(roots[s->slot % MOUNTS], s, &o)
-			  : call_with_descriptor(slots[s->slot], s, &o);
+	long rc = call(s, &o);
 
 	o.result = rc < 0 ? -errno : rc;
+	if (features & FEATURE_WATCHES) {
+		watches_drain();
+	}
 	return o;
 }

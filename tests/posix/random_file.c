@@ -185,6 +185,41 @@ static long lock(struct file *f, const struct step *s,
 	return 0;
 }
 
+/* --- Shared maps ---------------------------------------------------------- */
+
+/* A map has locks of its own, so those of its slot conflict, too. */
+static bool is_locked_against_map(const struct file *f, const struct step *s)
+{
+	enum lock_type type =
+		s->call == CALL_LOAD ? TYPE_SHARED : TYPE_EXCLUSIVE;
+
+	for (long at = s->offset; at < s->offset + s->size; at++) {
+		long byte = MIN(at, LOCK_BYTES - 1);
+
+		for (int owner = 0; owner < SLOTS; owner++) {
+			if (conflict(f->locks[KIND_POSIX][owner][byte], type) ||
+			    conflict(f->locks[KIND_OFD][owner][byte], type)) {
+				return true;
+			}
+		}
+	}
+	return false;
+}
+
+/* No step can see a stored byte before it is unlocked (random_maps.h). So a
+ * store counts as a write, and the locks of maps need no model. */
+static long use_map(struct file *f, const struct step *s, struct outcome *o)
+{
+	if (s->call != CALL_LOCKED_WRITE && size_within(f, s) < s->size) {
+		return -ENXIO;
+	}
+	if (is_locked_against_map(f, s)) {
+		return -EAGAIN;
+	}
+	return s->call == CALL_LOAD ? read_range(f, s, o)
+				    : write_at(f, s, s->offset);
+}
+
 /* --- Steps ---------------------------------------------------------------- */
 
 long file_apply(struct file *f, const struct step *s,
@@ -215,8 +250,14 @@ long file_apply(struct file *f, const struct step *s,
 		return remove_attribute(attribute);
 	case CALL_LOCK:
 		return lock(f, s, seen);
-	default:
+	case CALL_GETLK:
 		*o = blocker(f, s, seen);
 		return 0;
+	case CALL_STORE:
+	case CALL_LOAD:
+	case CALL_LOCKED_WRITE:
+		return use_map(f, s, o);
+	default:
+		return 0; /* the other calls of maps change nothing */
 	}
 }
