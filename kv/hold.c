@@ -131,7 +131,7 @@ const struct roster_entry *roster_last_report(const struct roster *r,
 }
 
 /* Separate the node from its other sessions. After a restart it has a new one,
- * and what it reported in the old one no longer counts (report.h, RP3). */
+ * and what it reported in the old one no longer counts (report.h, UR3). */
 static void forget_others(struct roster *r, uint64_t node, uint64_t session)
 {
 	struct roster_entry *at;

@@ -8,11 +8,11 @@
  * keep-alive continues there. A digest identifies the list, so a list that has
  * not changed is not sent again when only the index rises.
  *
- *   RP1  The leader keeps a node's last complete report until it has all parts
+ *   UR1  The leader keeps a node's last complete report until it has all parts
  *        of the next. It never combines an index with another report's list.
- *   RP2  A keep-alive that lacks ids of its report says `many`. So a leader
+ *   UR2  A keep-alive that lacks ids of its report says `many`. So a leader
  *        that knows no parts takes every object as in use.
- *   RP3  The leader stores at most two lists of COMMAND_LIST_IDS for a node.
+ *   UR3  The leader stores at most two lists of COMMAND_LIST_IDS for a node.
  *
  * These functions take no lock. Zeroed memory is a valid struct. */
 #ifndef KV_REPORT_H
