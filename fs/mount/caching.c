@@ -6,6 +6,7 @@
 
 #include "fs/mount/caller.h"
 #include "fs/mount/mimic.h"
+#include "fs/mount/refresh.h"
 #include "fs/tree/subject.h"
 
 /* A negative offset leaves the pages alone, so this does not block. */
@@ -97,7 +98,6 @@ static bool fill_entry(struct request *r, struct bytes name,
 	uint32_t timeout_ms;
 
 	request_fill_entry(r, attr, r->ino, name, e);
-	sqlite_files_learn(&r->mount->sqlite_files, attr->ino, name);
 	timeout_ms = promise_attr(r, attr, fs_subject_of_name(r->ino, name));
 	e->attr_timeout = seconds_of(timeout_ms);
 	return timeout_ms != 0;
@@ -153,6 +153,7 @@ void caching_reply_found(struct request *r)
 
 void caching_reply_absent(struct request *r)
 {
+	kernel_inodes_remove(&r->mount->inodes, r->ino, buffer_bytes(&r->text));
 	send_entry(r, &(struct fuse_entry_param){0});
 	request_replied(r);
 }
@@ -181,9 +182,9 @@ void caching_add(struct request *r, struct caching_listing *l,
 	    fs_getattr(kv_newest(m->kv), e->attr.st_ino, &attr) != 0) {
 		return;
 	}
-	/* A look-up would have to wait for a barrier or for a drop of pages. */
+	/* A look-up would have to wait for a barrier or for a refresh. */
 	if (!kv_is_fresh(m->kv, &subjects, r->since) ||
-	    handles_must_drop(&m->handles, attr.ino, attr.version)) {
+	    refresh_is_needed(m, &attr)) {
 		return;
 	}
 	if (fill_entry(r, name, &attr, e)) {

@@ -40,7 +40,7 @@ enum { DRAIN_SECONDS = 3 };
 static void forget(struct mount *m, uint64_t ino, uint64_t count)
 {
 	attr_cache_forget(m->attrs, ino, count);
-	sqlite_files_forget(&m->sqlite_files, ino, count);
+	kernel_inodes_forget(&m->inodes, ino, count);
 }
 
 static void on_forget(fuse_req_t req, fuse_ino_t ino, uint64_t count)
@@ -267,13 +267,13 @@ static struct mount *mount_new(const struct mount_config *config)
 	pthread_cond_init(&m->idle, NULL);
 	LIST_INIT(&m->flying);
 	handles_init(&m->handles, m->kv, config->ledger);
-	sqlite_files_init(&m->sqlite_files);
+	kernel_inodes_init(&m->inodes, config->inherited_device != 0);
 	return m;
 }
 
 static void mount_free(struct mount *m)
 {
-	sqlite_files_deinit(&m->sqlite_files);
+	kernel_inodes_deinit(&m->inodes);
 	handles_deinit(&m->handles);
 	pthread_cond_destroy(&m->idle);
 	pthread_mutex_destroy(&m->lock);

@@ -59,11 +59,11 @@ struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
 }
 
 void handle_publish(struct handles *h, struct handle *handle, uint64_t id,
-		    enum sqlite_file sqlite_kind)
+		    enum database_file kind)
 {
 	pthread_mutex_lock(&h->lock);
 	handle->id = id;
-	handle->sqlite_kind = sqlite_kind;
+	handle->kind = kind;
 	HASH_ADD(hh, h->published, id, sizeof handle->id, handle);
 	handles_save_locked(h, handle);
 	pthread_mutex_unlock(&h->lock);

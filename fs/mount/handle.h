@@ -25,10 +25,10 @@
 #include <sys/queue.h>
 #include <sys/types.h>
 
+#include "fs/mount/database_files.h"
 #include "fs/mount/deferred_truncation.h"
 #include "fs/mount/ledger.h"
 #include "fs/mount/read_ahead.h"
-#include "fs/mount/sqlite_files.h"
 #include "fs/mount/text.h"
 #include "fs/tree/origin.h"
 #include "kv/kv.h"
@@ -46,9 +46,8 @@ struct inode {
 	uint64_t filled;	      /* handles.fills at the last READ */
 	uint64_t dropped;	      /* handles.fills at the last drop */
 	uint64_t dropped_ms;	      /* when the last drop ended */
-	uint64_t size_least;	      /* lower bound of the kernel's size ... */
-	uint64_t written_least;	      /* ... and of its size at the last
-					 WRITE */
+	uint64_t written_least;	      /* lower bound of the kernel's size at
+					 the last WRITE */
 	unsigned writes;	      /* under way through this mount */
 	unsigned writes_noted;	      /* changes applied in the meantime */
 	unsigned writes_applied;      /* of these, by WRITEs that have ended */
@@ -65,7 +64,7 @@ struct handle {
 	uint64_t id;
 	uint32_t slot;	/* in the ledger */
 	bool is_closed; /* only its truncation is left */
-	enum sqlite_file sqlite_kind;
+	enum database_file kind;
 	struct inode *inode;
 	int users;
 	bool is_dir;
@@ -129,7 +128,7 @@ struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
 			  pid_t opener);
 /* The kernel is about to learn of the handle. It is recorded from now on. */
 void handle_publish(struct handles *h, struct handle *handle, uint64_t id,
-		    enum sqlite_file sqlite_kind);
+		    enum database_file kind);
 /* A request came through the handle with this id, so its open has returned.
  * NULL: the request is a release that an earlier daemon has carried out. */
 struct handle *handles_get(struct handles *h, uint64_t id);
@@ -156,9 +155,7 @@ void handles_dropped(struct handles *h, uint64_t ino, uint64_t version,
 
 /* The kernel learns this size, from a reply or from a short READ. */
 void handles_sized(struct handles *h, uint64_t ino, uint64_t size);
-/* The file has this size. Return true, only once, if the kernel may have a
- * smaller one and must be told. */
-bool handles_must_grow(struct handles *h, uint64_t ino, uint64_t size);
+bool handles_is_open(struct handles *h, uint64_t ino);
 
 /* A change of the content of ino was applied. Return true if the kernel must be
  * told. It knows the effect of WRITEs through this mount already. */

@@ -119,25 +119,19 @@ void handles_sized(struct handles *h, uint64_t ino, uint64_t size)
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
 	if (inode != NULL) {
-		inode->size_least = least(inode->size_least, size);
 		inode->written_least = least(inode->written_least, size);
 	}
 	pthread_mutex_unlock(&h->lock);
 }
 
-bool handles_must_grow(struct handles *h, uint64_t ino, uint64_t size)
+bool handles_is_open(struct handles *h, uint64_t ino)
 {
-	struct inode *inode;
-	bool must = false;
+	bool is_open;
 
 	pthread_mutex_lock(&h->lock);
-	inode = handles_find(h, ino);
-	if (inode != NULL && size > inode->size_least) {
-		inode->size_least = size;
-		must = true;
-	}
+	is_open = handles_find(h, ino) != NULL;
 	pthread_mutex_unlock(&h->lock);
-	return must;
+	return is_open;
 }
 
 /* --- Changes -------------------------------------------------------------- */
@@ -176,7 +170,6 @@ bool handle_write_end(struct handles *h, struct handle *handle, bool applied,
 	inode->refusals += applied ? 0 : 1;
 	if (applied) {
 		inode->writes_applied++;
-		inode->size_least = most(inode->size_least, end);
 		inode->written_least = most(inode->written_least, end);
 	}
 	must = !from_pages && may_have_pages(inode);

@@ -10,7 +10,7 @@ struct handle_record {
 	uint64_t truncator; /* the handle whose entry does its truncation */
 	uint64_t flushed_by;
 	int32_t opener;
-	uint8_t trunc_state, flushes, sqlite_kind;
+	uint8_t trunc_state, flushes, kind;
 	bool is_dir, is_fresh, is_closed, was_emptied, awaits_undo;
 };
 static_assert(sizeof(struct handle_record) == 56, "ledger.h, LE3");
@@ -28,7 +28,7 @@ void handles_save_locked(struct handles *h, struct handle *handle)
 		.opener = handle->opener,
 		.trunc_state = (uint8_t)t->state,
 		.flushes = (uint8_t)(t->flushes < 2 ? t->flushes : 2),
-		.sqlite_kind = (uint8_t)handle->sqlite_kind,
+		.kind = (uint8_t)handle->kind,
 		.is_dir = handle->is_dir,
 		.is_fresh = handle->is_fresh,
 		.is_closed = handle->is_closed,
@@ -99,7 +99,7 @@ static void restore(struct handles *h, const struct handle_record *record,
 	}
 	handle->trunc_error = ETIMEDOUT;
 	(void)handles_filling(h, record->ino, 0); /* handle.h, H4 */
-	handle_publish(h, handle, record->id, record->sqlite_kind);
+	handle_publish(h, handle, record->id, record->kind);
 }
 
 /* Undo what the request has done for an open(2), because it is served again. */
@@ -119,7 +119,7 @@ static void undo_open(struct handles *h, const struct pending_record *p)
 	}
 }
 
-void handles_restore(struct handles *h, struct sqlite_files *sqlite_files)
+void handles_restore(struct handles *h, struct kernel_inodes *inodes)
 {
 	const struct handle_record *record;
 	const struct pending_record *p;
@@ -127,11 +127,7 @@ void handles_restore(struct handles *h, struct sqlite_files *sqlite_files)
 
 	while ((record = ledger_next(h->ledger, LEDGER_HANDLES, &slot)) !=
 	       NULL) {
-		if (sqlite_files_kind(sqlite_files, record->ino) ==
-		    SQLITE_OTHER) {
-			sqlite_files_add(sqlite_files, record->ino,
-					 record->sqlite_kind);
-		}
+		kernel_inodes_open(inodes, record->ino, record->kind);
 		restore(h, record, slot);
 	}
 	slot = 0;

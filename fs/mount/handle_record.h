@@ -4,10 +4,11 @@
 #define FS_MOUNT_HANDLE_RECORD_H
 
 #include "fs/mount/handle.h"
+#include "fs/mount/kernel_inodes.h"
 
 /* Make a handle of each record in the ledger. The kernel must still wait for
  * each recorded request, and their receipts must be final. No request is served
  * yet. gate_resume() then continues the truncations. */
-void handles_restore(struct handles *h, struct sqlite_files *sqlite_files);
+void handles_restore(struct handles *h, struct kernel_inodes *inodes);
 
 #endif

@@ -11,6 +11,7 @@
 
 #include "fs/mount/caller.h"
 #include "fs/mount/mimic_internal.h"
+#include "fs/mount/refresh.h"
 #include "fs/mount/request.h"
 
 struct reply {
@@ -62,7 +63,7 @@ static int get_attr(struct mimic *c, uint64_t ino, uint32_t type,
 		attr->nlink++;
 	}
 	if (S_ISREG(attr->mode)) {
-		handles_sized(&c->mount->handles, ino, attr->size);
+		refresh_note_size(c->mount, ino, attr->size);
 	}
 	return 0;
 }

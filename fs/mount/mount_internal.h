@@ -21,12 +21,12 @@
 
 #include "fs/mount/attr_cache.h"
 #include "fs/mount/handle.h"
+#include "fs/mount/kernel_inodes.h"
 #include "fs/mount/locker.h"
 #include "fs/mount/mount.h"
 #include "fs/mount/mount_table.h"
 #include "fs/mount/name_cache.h"
 #include "fs/mount/notify.h"
-#include "fs/mount/sqlite_files.h"
 #include "fs/mount/worker.h"
 #include "fs/tree/tree.h"
 
@@ -39,6 +39,7 @@ struct mount {
 	struct workers workers;
 	struct notify notify;
 	struct handles handles;
+	struct kernel_inodes inodes;
 	struct attr_cache *attrs;
 	struct name_cache *names;
 	struct read_ahead *read_ahead;
@@ -46,7 +47,6 @@ struct mount {
 	struct mimic *mimic;
 	struct locker *locker;
 	struct job locker_job; /* its next tick */
-	struct sqlite_files sqlite_files;
 	char node_name[LIMIT_NODE_NAME_BYTES + 1];
 	pthread_t servers[SERVERS];
 	atomic_size_t inboxes_taken;

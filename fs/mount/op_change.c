@@ -30,11 +30,38 @@ static void entry_applied(struct request *r, int error,
 	request_reply_entry(r, &result->attr);
 }
 
-static void plain_applied(struct request *r, int error,
-			  const struct fs_result *result)
+static void remove_applied(struct request *r, int error,
+			   const struct fs_result *result)
 {
 	(void)result;
+	if (error == 0) {
+		kernel_inodes_remove(&r->mount->inodes, r->op.dir, r->op.name);
+	}
 	request_reply_error(r, error);
+}
+
+static void rename_applied(struct request *r, int error,
+			   const struct fs_result *result)
+{
+	(void)result;
+	if (error == 0) {
+		kernel_inodes_rename(&r->mount->inodes, &r->op);
+	}
+	request_reply_error(r, error);
+}
+
+/* Return a request whose r->op is op, with copies of its names. */
+static struct request *request_for(fuse_req_t req, const struct fs_op *op)
+{
+	struct request *r = request_new(req);
+
+	r->dir = op->dir;
+	r->op = *op;
+	buffer_append_bytes(&r->text, op->name);
+	buffer_append_bytes(&r->text, op->new_name);
+	r->op.name.data = r->text.data;
+	r->op.new_name.data = r->text.data + op->name.size;
+	return r;
 }
 
 /* Propose an operation that makes an entry. The caller of the request owns what
@@ -49,7 +76,7 @@ static void make(fuse_req_t req, struct fs_op *op, const char *name)
 	}
 	op->name = bytes_of_text(name);
 	ops_set_creator(req, op);
-	request_propose(request_new(req), op, entry_applied);
+	request_propose(request_for(req, op), op, entry_applied);
 }
 
 void on_mknod(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
@@ -107,10 +134,10 @@ static void remove_name(fuse_req_t req, enum fs_op_kind kind, uint64_t dir,
 		fuse_reply_err(req, error);
 		return;
 	}
-	if (sqlite_files_kind_of(op.name) != SQLITE_OTHER) {
+	if (database_file_of(op.name) != DATABASE_NONE) {
 		op.fence = ops_fence_of_process(req);
 	}
-	request_propose(request_new(req), &op, plain_applied);
+	request_propose(request_for(req, &op), &op, remove_applied);
 }
 
 void on_unlink(fuse_req_t req, fuse_ino_t dir, const char *name)
@@ -150,7 +177,7 @@ void on_rename(fuse_req_t req, fuse_ino_t dir, const char *name,
 	if (flags & RENAME_EXCHANGE) {
 		op.flags |= FS_EXCHANGE;
 	}
-	request_propose(request_new(req), &op, plain_applied);
+	request_propose(request_for(req, &op), &op, rename_applied);
 }
 
 /* --- setattr -------------------------------------------------------------- */
@@ -219,6 +246,8 @@ static void setattr_applied(struct request *r, int error,
 		request_reply_error(r, error);
 		return;
 	}
+	/* The kernel never discards this reply. */
+	kernel_inodes_raise_size(&r->mount->inodes, r->ino, result->attr.size);
 	request_reply_attr(r, &result->attr);
 }
 

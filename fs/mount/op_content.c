@@ -8,6 +8,7 @@
 #include "fs/mount/event_file.h"
 #include "fs/mount/history_folder.h"
 #include "fs/mount/ops.h"
+#include "fs/mount/refresh.h"
 #include "fs/mount/status_files.h"
 
 /* sendfile(2) and splice(2) should ask each time, so the pages that were filled
@@ -36,7 +37,7 @@ static void pages_reply(struct request *r)
 		       caller_splices(fuse_req_ctx(r->req)->pid);
 
 	if (is_short) {
-		handles_sized(&m->handles, ino, end);
+		refresh_note_size(m, ino, end);
 	}
 	request_reply_data(r, r->text.data, r->text.size);
 	if (expires) {

@@ -48,6 +48,7 @@ static void open_ready(struct request *r, int error, bool fell_back)
 		request_reply_error(r, error);
 		return;
 	}
+	kernel_inodes_open(&m->inodes, r->ino, DATABASE_NONE);
 	r->handle = handle_new(&m->handles, r->ino, false,
 			       fuse_req_ctx(r->req)->pid);
 	if ((r->fi.flags & O_ACCMODE) == O_RDONLY) {
@@ -154,7 +155,6 @@ static void create_applied(struct request *r, int error,
 	}
 	r->attr = result->attr;
 	r->ino = result->attr.ino;
-	sqlite_files_learn(&m->sqlite_files, r->ino, buffer_bytes(&r->text));
 	r->handle = handle_new(&m->handles, r->ino, false, 0);
 	handle_touch(r->handle); /* no SETATTR follows a CREATE */
 	r->handle->was_emptied = (r->fi.flags & O_TRUNC) != 0;
@@ -184,6 +184,7 @@ void on_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 		op.flags |= FS_EXCL;
 	}
 	r = request_new(req);
+	r->dir = dir;
 	r->fi = *fi;
 	buffer_append_bytes(&r->text, op.name);
 	request_propose(r, &op, create_applied);

@@ -70,7 +70,7 @@ uint64_t ops_fence(const struct request *r)
 	ino = r->handle->inode->ino;
 	fence = locker_fence(m->locker, ino, r->handle->id);
 	if (fence == 0 &&
-	    (sqlite_files_kind(&m->sqlite_files, ino) != SQLITE_OTHER ||
+	    (kernel_inodes_kind(&m->inodes, ino) != DATABASE_NONE ||
 	     locker_fences_processes(m->locker, ino))) {
 		fence = ops_fence_of_process(r->req);
 	}
@@ -158,8 +158,8 @@ static void set_range(struct request *r, const struct flock *range)
 	r->call.fences_process = lock->first >= SQLITE_FIRST_LOCK_BYTE &&
 				 lock->last <= SQLITE_LAST_LOCK_BYTE;
 	if (lock->first == SQLITE_IN_USE_BYTE && lock->last == lock->first &&
-	    sqlite_files_kind(&r->mount->sqlite_files, r->ino) ==
-		    SQLITE_SHARED_MEMORY) {
+	    kernel_inodes_kind(&r->mount->inodes, r->ino) ==
+		    DATABASE_SQLITE_MEMORY) {
 		lock->flags |= FS_LOCK_ONE_NODE;
 	}
 }
@@ -198,8 +198,7 @@ static bool must_write_back(struct request *r)
 
 	return r->call.lock.type != FS_EXCLUSIVE &&
 	       handle_has_pages(&m->handles, r->handle) &&
-	       sqlite_files_kind(&m->sqlite_files, r->ino) !=
-		       SQLITE_SHARED_MEMORY;
+	       kernel_inodes_kind(&m->inodes, r->ino) != DATABASE_SQLITE_MEMORY;
 }
 
 static void set_passed(struct request *r, int error)

@@ -60,6 +60,7 @@ static void write_applied(struct request *r, int error,
 	r->size = (size_t)result->written;
 	must_tell = handle_write_end(&m->handles, r->handle, true, from_pages,
 				     r->offset + r->size);
+	kernel_inodes_raise_size(&m->inodes, r->ino, r->offset + r->size);
 	gate_leave(r, true);
 	if (result->offset != r->offset) {
 		must_tell = true; /* the kernel's size is too small */

@@ -29,8 +29,23 @@ void refresh_inode(struct mount *m, uint64_t ino, uint64_t version)
 	}
 	if (fs_getattr(kv_newest(m->kv), ino, &attr) == 0 &&
 	    S_ISREG(attr.mode) &&
-	    handles_must_grow(&m->handles, ino, attr.size)) {
+	    kernel_inodes_begin_growth(&m->inodes, ino, attr.size)) {
 		check(m, ino, pages_grow(mount_device(m), ino, attr.size));
+		kernel_inodes_end_growth(&m->inodes, ino);
 	}
 	handles_dropped(&m->handles, ino, version, fills, kv_now_ms());
+}
+
+bool refresh_is_needed(struct mount *m, const struct fs_attr *attr)
+{
+	return S_ISREG(attr->mode) &&
+	       (handles_must_drop(&m->handles, attr->ino, attr->version) ||
+		(kernel_inodes_lags(&m->inodes, attr->ino, attr->size) &&
+		 handles_is_open(&m->handles, attr->ino)));
+}
+
+void refresh_note_size(struct mount *m, uint64_t ino, uint64_t size)
+{
+	handles_sized(&m->handles, ino, size);
+	kernel_inodes_lower_size(&m->inodes, ino, size);
 }

@@ -3,6 +3,7 @@
  * that it may keep are in caching.h. */
 #include <errno.h>
 
+#include "fs/mount/refresh.h"
 #include "fs/mount/request.h"
 
 enum {
@@ -47,7 +48,7 @@ void request_fill_stat(struct request *r, const struct fs_attr *attr,
 {
 	attr_to_stat(attr, st);
 	if (S_ISREG(attr->mode)) {
-		handles_sized(&r->mount->handles, attr->ino, attr->size);
+		refresh_note_size(r->mount, attr->ino, attr->size);
 	}
 }
 
@@ -56,8 +57,13 @@ void request_fill_entry(struct request *r, const struct fs_attr *attr,
 			struct fuse_entry_param *e)
 {
 	*e = (struct fuse_entry_param){.ino = attr->ino};
+	kernel_inodes_learn(&r->mount->inodes, attr, dir, name,
+			    fuse_req_ctx(r->req)->pid == 0);
 	request_fill_stat(r, attr, &e->attr);
-	attr_cache_learn(r->mount->attrs, attr, dir, name);
+	/* A file that was just made will be written, so a promise for its
+	 * attributes would only have to be revoked. */
+	attr_cache_learn(r->mount->attrs, attr, dir,
+			 r->dir != 0 ? bytes_of(NULL, 0) : name);
 }
 
 void request_reply_error(struct request *r, int error)
@@ -82,7 +88,7 @@ void request_reply_entry(struct request *r, const struct fs_attr *attr)
 {
 	struct fuse_entry_param e;
 
-	request_fill_entry(r, attr, 0, bytes_of(NULL, 0), &e);
+	request_fill_entry(r, attr, r->dir, buffer_bytes(&r->text), &e);
 	fuse_reply_entry(r->req, &e);
 	request_replied(r);
 }
@@ -130,7 +136,7 @@ bool request_reply_create(struct request *r, const struct fs_attr *attr)
 	struct fuse_entry_param e;
 	int rc;
 
-	request_fill_entry(r, attr, 0, bytes_of(NULL, 0), &e);
+	request_fill_entry(r, attr, r->dir, buffer_bytes(&r->text), &e);
 	rc = fuse_reply_create(r->req, &e, &r->fi);
 	request_replied(r);
 	return rc != -ENOENT;

@@ -10,6 +10,7 @@
 #include "fs/mount/caller.h"
 #include "fs/mount/errmap.h"
 #include "fs/mount/mimic.h"
+#include "fs/mount/refresh.h"
 #include "fs/mount/request_kind.h"
 
 /* The barrier that is being begun on this thread. */
@@ -80,13 +81,17 @@ void request_use_handle(struct request *r, const struct fuse_file_info *fi)
 	CHECK(r->handle != NULL);
 }
 
+enum database_file request_database_file(struct request *r)
+{
+	return r->dir != 0 ? database_file_of(buffer_bytes(&r->text))
+			   : kernel_inodes_kind(&r->mount->inodes, r->ino);
+}
+
 void request_publish_handle(struct request *r)
 {
-	struct mount *m = r->mount;
-
 	r->fi.fh = r->pending.unique;
-	handle_publish(&m->handles, r->handle, r->fi.fh,
-		       sqlite_files_kind(&m->sqlite_files, r->ino));
+	handle_publish(&r->mount->handles, r->handle, r->fi.fh,
+		       request_database_file(r));
 }
 
 void request_use(struct request *r)
@@ -354,8 +359,7 @@ void request_cohere(struct request *r, void (*dropped)(struct request *r))
 	struct mount *m = r->mount;
 
 	r->dropped = dropped;
-	if (S_ISREG(r->attr.mode) &&
-	    handles_must_drop(&m->handles, r->attr.ino, r->attr.version)) {
+	if (refresh_is_needed(m, &r->attr)) {
 		notify_drop(&m->notify, r->attr.ino, r->attr.version, r);
 		return;
 	}

@@ -66,6 +66,7 @@ struct request {
 
 	/* Arguments and results, for the handler only. */
 	uint64_t ino;
+	uint64_t dir; /* in which a name is made */
 	uint64_t offset;
 	size_t size;
 	bool fills_pages;    /* a READ that fills pages of the kernel ... */
@@ -86,6 +87,8 @@ struct request {
 struct request *request_new(fuse_req_t req);
 /* Make the open file of fi the handle of r. */
 void request_use_handle(struct request *r, const struct fuse_file_info *fi);
+/* Return the kind of the file that r uses or creates. */
+enum database_file request_database_file(struct request *r);
 /* Give r->handle its number, which the reply tells the kernel. */
 void request_publish_handle(struct request *r);
 
@@ -102,8 +105,8 @@ struct fs_origin request_origin(const struct request *r);
 void request_propose(struct request *r, const struct fs_op *op,
 		     void (*applied)(struct request *r, int error,
 				     const struct fs_result *result));
-/* Call dropped(r) when the kernel has no pages of the file that are older than
- * r->attr: at once or later. */
+/* Call dropped(r) when the kernel has neither pages of the file that are older than
+ * r->attr nor a smaller size: at once or later. */
 void request_cohere(struct request *r, void (*dropped)(struct request *r));
 void request_dropped(struct request *r); /* called by notify.c */
 
@@ -117,6 +120,7 @@ void request_replied(struct request *r);
 /* Replies. */
 void request_reply_error(struct request *r, int error); /* 0: done */
 void request_reply_attr(struct request *r, const struct fs_attr *attr);
+/* This and request_reply_create() answer for the name r->text in r->dir. */
 void request_reply_entry(struct request *r, const struct fs_attr *attr);
 void request_reply_data(struct request *r, const void *data, size_t size);
 void request_reply_lock(struct request *r, const struct flock *range);

@@ -264,7 +264,7 @@ void takeover_resume(struct mount *m)
 	record_inboxes(m);
 	all = list_pending(m, &count);
 	attr_cache_inherit(m->attrs);
-	handles_restore(&m->handles, &m->sqlite_files);
+	handles_restore(&m->handles, &m->inodes);
 	for (; i < count && all[i].unique == 0; i++) {
 		pending_end(m->config.ledger, &all[i]); /* its handle knows */
 	}

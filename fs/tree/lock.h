@@ -35,7 +35,7 @@ enum fs_lock_flags {
 	/* The owner is a process, which does nothing else while it waits. Only
 	 * such requests can be part of a deadlock. */
 	FS_LOCK_PROCESS = 1 << 1,
-	/* Only owners on one node can share it (fs/mount/sqlite_files.h). */
+	/* Only owners on one node can share it (fs/mount/database_files.h). */
 	FS_LOCK_ONE_NODE = 1 << 2,
 };
 

@@ -180,24 +180,6 @@ static void an_inode_that_is_not_open_needs_no_drop(void **state)
 	handles_deinit(&h);
 }
 
-static void a_longer_file_is_told_once_for_each_shorter_size(void **state)
-{
-	struct handles h;
-	(void)state;
-
-	GIVEN_HANDLES(&h);
-	assert_non_null(handle_new(&h, 7, false, 1));
-
-	assert_true(handles_must_grow(&h, 7, 10));
-	assert_false(handles_must_grow(&h, 7, 10));
-	assert_false(handles_must_grow(&h, 7, 3));
-	handles_sized(&h, 7, 20); /* the kernel may have ignored this size */
-	assert_true(handles_must_grow(&h, 7, 11));
-	handles_sized(&h, 7, 4);
-	assert_true(handles_must_grow(&h, 7, 5));
-	handles_deinit(&h);
-}
-
 static void what_is_written_here_alone_is_not_told(void **state)
 {
 	struct handles h;
@@ -224,7 +206,6 @@ static void an_offset_below_the_last_write_is_no_append(void **state)
 
 	GIVEN_HANDLES(&h);
 	writer = handle_new(&h, 7, false, 1);
-	assert_true(handles_must_grow(&h, 7, 50));
 	assert_false(handle_is_inside(&h, writer, 10));
 
 	handle_write_begin(&h, writer);
@@ -399,8 +380,6 @@ int main(void)
 		cmocka_unit_test(a_read_beside_a_drop_needs_another),
 		cmocka_unit_test(
 			a_drop_of_an_earlier_open_counts_for_no_later_page),
-		cmocka_unit_test(
-			a_longer_file_is_told_once_for_each_shorter_size),
 		cmocka_unit_test(what_is_written_here_alone_is_not_told),
 		cmocka_unit_test(an_offset_below_the_last_write_is_no_append),
 		cmocka_unit_test(

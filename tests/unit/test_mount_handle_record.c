@@ -72,14 +72,14 @@ static void start(struct ledger *ledger)
 	m++;
 	m->config.ledger = ledger;
 	handles_init(&m->handles, NULL, ledger);
-	sqlite_files_init(&m->sqlite_files);
+	kernel_inodes_init(&m->inodes, true);
 }
 
 static void WHEN_TAKEN_OVER(void)
 {
 	start(ledger_open(dup(ledger_fd(m->config.ledger))));
 	sent_before = sent_count;
-	handles_restore(&m->handles, &m->sqlite_files);
+	handles_restore(&m->handles, &m->inodes);
 	gate_resume(m);
 }
 
@@ -93,7 +93,7 @@ static void open_truncating(uint64_t id)
 {
 	struct handle *handle = handle_new(&m->handles, INO, false, OPENER);
 
-	handle_publish(&m->handles, handle, id, SQLITE_JOURNAL);
+	handle_publish(&m->handles, handle, id, DATABASE_SQLITE_JOURNAL);
 	gate_open(m, handles_get(&m->handles, id));
 }
 
@@ -136,8 +136,8 @@ static void a_deferred_truncation_goes_on_waiting_for_its_write(void **state)
 	WHEN_TAKEN_OVER();
 	write_until(KV_APPLIED);
 	THEN_TRUNCATIONS_FOLLOW(0);
-	assert_int_equal(sqlite_files_kind(&m->sqlite_files, INO),
-			 SQLITE_JOURNAL);
+	assert_int_equal(kernel_inodes_kind(&m->inodes, INO),
+			 DATABASE_SQLITE_JOURNAL);
 }
 
 static void an_applied_write_has_done_all_truncations(void **state)
