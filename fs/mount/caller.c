@@ -55,12 +55,15 @@ enum {
 	ARGUMENTS = 6,
 	NO_CALL = -1, /* reported by the kernel for a page fault */
 	RUNNING = -2,
-	HIDDEN = -3,  /* or gone */
+	HIDDEN = -3, /* or gone */
+	/* Such as a worker of io_uring. It has no instruction pointer, and shows
+	 * a call that it is not in. */
+	KERNEL_THREAD = -4,
 	LOOKS = 1000, /* how often, if the thread must wait soon */
 };
 
 struct call {
-	long number; /* or NO_CALL, RUNNING, HIDDEN */
+	long number; /* or NO_CALL, RUNNING, HIDDEN, KERNEL_THREAD */
 	unsigned long arguments[ARGUMENTS];
 };
 
@@ -87,28 +90,27 @@ static struct call call_of(pid_t pid, int looks)
 		for (int i = 0; i < ARGUMENTS; i++) {
 			call.arguments[i] = strtoul(at, &at, 16);
 		}
+		(void)strtoul(at, &at, 16); /* the stack pointer */
+		if (call.number >= 0 && strtoul(at, &at, 16) == 0) {
+			call.number = KERNEL_THREAD;
+		}
 	}
 	return call;
 }
 
-static bool is_async(const struct call *call)
+bool caller_writes_synchronously(pid_t pid)
 {
-	return call->number == SYS_io_submit ||
-	       call->number == SYS_io_uring_enter;
+	long number = call_of(pid, LOOKS).number;
+
+	return number == SYS_write || number == SYS_writev ||
+	       number == SYS_pwrite64 || number == SYS_pwritev ||
+	       number == SYS_pwritev2 || number == SYS_sendfile ||
+	       number == SYS_splice || number == SYS_copy_file_range;
 }
 
-bool caller_is_async(pid_t pid)
+bool caller_truncates(pid_t pid)
 {
-	struct call call = call_of(pid, LOOKS);
-
-	return is_async(&call);
-}
-
-bool caller_may_be_async(pid_t pid)
-{
-	struct call call = call_of(pid, LOOKS);
-
-	return call.number == HIDDEN || is_async(&call);
+	return call_of(pid, LOOKS).number == SYS_ftruncate;
 }
 
 /* A thread that is running may be in such a call: if the READ is only a
@@ -119,7 +121,10 @@ bool caller_splices(pid_t pid)
 
 	return call.number == HIDDEN || call.number == RUNNING ||
 	       call.number == SYS_sendfile || call.number == SYS_splice ||
-	       call.number == SYS_copy_file_range || is_async(&call);
+	       call.number == SYS_copy_file_range ||
+	       call.number == SYS_io_submit ||
+	       call.number == SYS_io_uring_enter ||
+	       call.number == KERNEL_THREAD;
 }
 
 bool caller_waits_for_ofd_lock(pid_t pid)

@@ -21,10 +21,11 @@ bool caller_splices(pid_t pid);
  * and a warning about the consequences is logged once. */
 bool caller_appends(pid_t pid);
 bool caller_writes_in_place(pid_t pid);
-/* Is it in io_submit(2) or io_uring_enter(2), or does it work for a thread that
- * was? If hidden: no for the first function, yes for the second. */
-bool caller_is_async(pid_t pid);
-bool caller_may_be_async(pid_t pid);
+/* Is it in write(2) or another call that sends one WRITE at a time, and not in
+ * one of io_uring(7) or Linux AIO? If hidden: no. */
+bool caller_writes_synchronously(pid_t pid);
+/* Is it in ftruncate(2)? If hidden: no. */
+bool caller_truncates(pid_t pid);
 
 /* Is a signal pending that will end the caller once it stops waiting for this
  * daemon? If hidden: no. */

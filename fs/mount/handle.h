@@ -75,11 +75,12 @@ struct handle {
 	atomic_bool is_fresh; /* no request came through the handle yet */
 	bool has_quorum;      /* the barrier of the open reached a quorum */
 
-	/* Files: whether it was opened with O_TRUNC, and whether the kernel is
-	 * about to undo a refused WRITE. */
+	/* Files: whether it was opened with O_TRUNC, and whether the kernel may
+	 * be about to undo a refused WRITE. */
 	bool was_emptied;
 	atomic_bool awaits_undo;
-	struct read_run run; /* only for read_ahead.h */
+	_Atomic uint64_t refused_end; /* of that WRITE */
+	struct read_run run;	      /* only for read_ahead.h */
 
 	/* Directories: the last cookie of a listing, fixed at its start. */
 	uint64_t end;
@@ -170,15 +171,14 @@ bool handle_write_end(struct handles *h, struct handle *handle, bool applied,
 		      bool from_pages, uint64_t end);
 /* r appends a later piece of a long write. It waits until the piece before it
  * was applied, and then begins as by handle_write_begin(). It is refused if any
- * WRITE of the file is refused before that. */
+ * WRITE of the file is refused before that, or if the piece before it was. */
 enum piece {
-	PIECE_WAITS, /* ask again */
+	PIECE_WAITS, /* ask again after WORKERS_LATER_MS */
 	PIECE_BEGINS,
 	PIECE_REFUSED,
 };
-void handle_put_off(struct handles *h, struct request *r, uint64_t now_ms);
-MUST_USE enum piece handle_next_piece(struct handles *h, struct request *r,
-				      uint64_t now_ms);
+void handle_put_off(struct handles *h, struct request *r);
+MUST_USE enum piece handle_next_piece(struct handles *h, struct request *r);
 /* Does a WRITE begin below the size that the kernel had when it sent it? Then
  * the kernel did not place it at the end of the file. */
 bool handle_is_inside(struct handles *h, const struct handle *handle,

@@ -197,24 +197,23 @@ bool handle_is_inside(struct handles *h, const struct handle *handle,
 
 /* --- Pieces of a long write ----------------------------------------------- */
 
-void handle_put_off(struct handles *h, struct request *r, uint64_t now_ms)
+void handle_put_off(struct handles *h, struct request *r)
 {
 	struct inode *inode = r->handle->inode;
 
 	pthread_mutex_lock(&h->lock);
 	r->refusals = inode->refusals;
-	r->put_off_ms = now_ms;
 	STAILQ_INSERT_TAIL(&inode->pieces, r, queue);
 	pthread_mutex_unlock(&h->lock);
 }
 
 /* Can r begin now? The piece before it may not have arrived yet. There may also
  * be none, if another node made the file shorter than the kernel believes. So r
- * does not wait for ever. The lock is held. */
-static bool is_next(const struct inode *inode, const struct request *r,
-		    uint64_t now_ms)
+ * does not wait for ever. It counts its turns instead of the time, which also
+ * passes while the daemon does not run. The lock is held. */
+static bool is_next(const struct inode *inode, struct request *r)
 {
-	enum { ARRIVAL_MS = 1000 };
+	enum { ARRIVAL_TURNS = 1000 / WORKERS_LATER_MS };
 	const struct request *other;
 
 	STAILQ_FOREACH (other, &inode->pieces, queue) {
@@ -222,20 +221,19 @@ static bool is_next(const struct inode *inode, const struct request *r,
 			return false;
 		}
 	}
-	return inode->written_least >= r->offset ||
-	       now_ms - r->put_off_ms >= ARRIVAL_MS;
+	return inode->written_least >= r->offset || ++r->turns >= ARRIVAL_TURNS;
 }
 
-enum piece handle_next_piece(struct handles *h, struct request *r,
-			     uint64_t now_ms)
+enum piece handle_next_piece(struct handles *h, struct request *r)
 {
 	struct inode *inode = r->handle->inode;
 	enum piece piece = PIECE_WAITS;
 
 	pthread_mutex_lock(&h->lock);
-	if (inode->refusals != r->refusals) {
+	if (inode->refusals != r->refusals ||
+	    (r->handle->awaits_undo && r->handle->refused_end == r->offset)) {
 		piece = PIECE_REFUSED;
-	} else if (inode->writes == 0 && is_next(inode, r, now_ms)) {
+	} else if (inode->writes == 0 && is_next(inode, r)) {
 		piece = PIECE_BEGINS;
 		inode->writes++;
 	}

@@ -336,17 +336,59 @@ static void truncate_on_open(fuse_req_t req, struct handle *handle)
 	request_barrier(r, KV_READS_FRESH, quorum_ready);
 }
 
-/* Is this SETATTR only meant to undo a refused write? When an asynchronous
- * write that would have extended the file fails, the kernel at once truncates
- * the file to the size that it knows, but only once. That must be ignored:
- * nothing was written, and others may have extended the file in the
- * meantime. */
-static bool undoes_write(fuse_req_t req, struct handle *handle, int to_set)
+/* --- ftruncate(2) after a refused write ----------------------------------- */
+
+/* When an asynchronous write that would have extended the file fails, the kernel
+ * at once truncates the file to the size that it knows, but only once. That must
+ * not remove what others have appended. It looks like ftruncate(2). */
+static bool may_undo_write(const struct request *r)
 {
-	return atomic_exchange(&handle->awaits_undo, false) &&
-	       (to_set & NAMED_BITS) == FUSE_SET_ATTR_SIZE &&
-	       caller_is_async(fuse_req_ctx(req)->pid);
+	if (r->handle == NULL || r->op.valid != FS_SET_SIZE ||
+	    !r->handle->awaits_undo) {
+		return false;
+	}
+	if (!caller_truncates(fuse_req_ctx(r->req)->pid)) {
+		return true;
+	}
+	r->handle->awaits_undo = false;
+	return false;
 }
+
+/* The kernel ignores the result of its own truncation. */
+static void undo_end(struct request *r, int error,
+		     const struct fs_result *result)
+{
+	r->handle->awaits_undo = false;
+	setattr_applied(r, error == ECANCELED ? EIO : error, result);
+}
+
+/* The request is carried out only if it cuts nothing off. */
+static void undo_measured(struct request *r, int error,
+			  const struct fs_result *result)
+{
+	if (error != 0 || r->op.size == result->attr.size) {
+		undo_end(r, error, result);
+	} else if (r->op.size < result->attr.size ||
+		   kv_level(r->mount->kv) < FS_LEVEL_CONDITIONS) {
+		undo_end(r, EIO, NULL);
+	} else {
+		r->op.version = result->attr.version;
+		request_propose(r, &r->op, undo_end);
+	}
+}
+
+static void undo_passed(struct request *r, int error)
+{
+	struct fs_op nothing = {.kind = FS_OP_SETATTR, .ino = r->ino};
+
+	if (error != 0) {
+		undo_end(r, error, NULL);
+	} else {
+		request_propose(r, &nothing, undo_measured);
+	}
+}
+
+/* --- The request ---------------------------------------------------------- */
 
 /* The kernel clears setuid and setgid only if it knows of them, but another
  * node may have set them since it last asked. */
@@ -383,12 +425,10 @@ void on_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
 	}
 	r->op.ino = ino;
 	r->op.fence = ops_fence(r);
-	if (r->handle != NULL && undoes_write(req, r->handle, to_set)) {
-		to_set = 0;
-	}
 	setattr_op(&r->op, st, to_set);
 	if (kills_privileges(req, &r->op)) {
 		r->op.flags |= FS_KILLPRIV;
 	}
-	gate_enter(r, GATE_CHANGE, setattr_passed);
+	gate_enter(r, GATE_CHANGE,
+		   may_undo_write(r) ? undo_passed : setattr_passed);
 }

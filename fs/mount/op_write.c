@@ -14,14 +14,13 @@ static void write_reply(struct request *r)
 	request_reply_written(r, r->size);
 }
 
-/* Will the kernel truncate the file to the size that it knows (op_change.c)?
- * Call this before the answer, while the caller still waits. */
-static bool will_be_undone(const struct request *r)
+/* May the kernel go on to truncate the file (op_change.c, may_undo_write())? Even
+ * a WRITE inside the file may be a piece of a write that extends it. Call this
+ * before the answer, while the caller still waits. */
+static bool may_be_undone(const struct request *r)
 {
-	uint64_t last = r->offset + r->op.data.size - 1;
-
-	return !handle_is_inside(&r->mount->handles, r->handle, last) &&
-	       caller_is_async(fuse_req_ctx(r->req)->pid);
+	return !r->fi.writepage &&
+	       !caller_writes_synchronously(fuse_req_ctx(r->req)->pid);
 }
 
 /* The write was counted but changed nothing. Others may have changed the file
@@ -35,7 +34,8 @@ static void write_refused(struct request *r, int error)
 		notify_change(&m->notify, r->ino);
 	}
 	gate_leave(r, false);
-	if (will_be_undone(r)) {
+	if (may_be_undone(r)) {
+		r->handle->refused_end = r->offset + r->op.data.size;
 		atomic_store(&r->handle->awaits_undo, true);
 		handle_save(&m->handles, r->handle);
 	}
@@ -121,19 +121,27 @@ static bool appends(const struct request *r)
 	return caller_appends(caller);
 }
 
-/* The kernel sends all pieces of a long asynchronous write at the same time,
- * each at the offset where the one before it will end. So an asynchronous
- * append beyond the end of the file is a later piece. (A synchronous one is
- * not: the kernel takes the file for longer than it is.) */
-static bool is_later_piece(const struct request *r)
+/* May r begin beyond the end of the file, as this node or its kernel knows it? */
+static bool is_beyond_end(const struct request *r)
 {
+	struct mount *m = r->mount;
 	struct fs_attr attr;
 
+	return fs_getattr(kv_newest(m->kv), r->ino, &attr) == 0 &&
+	       (r->offset > attr.size ||
+		kernel_inodes_lags(&m->inodes, r->ino, r->offset));
+}
+
+/* The kernel sends all pieces of a long asynchronous write at the same time,
+ * each at the offset where the one before it will end. So an append beyond the
+ * end of the file may be a later piece. (A synchronous one is not: the kernel
+ * takes the file for longer than it is.) */
+static bool is_later_piece(const struct request *r)
+{
 	return (r->op.flags & FS_APPEND) != 0 &&
 	       pending_outcome(r->pending.record, 0) == KV_NOT_APPLIED &&
-	       fs_getattr(kv_newest(r->mount->kv), r->ino, &attr) == 0 &&
-	       r->offset > attr.size &&
-	       caller_may_be_async(fuse_req_ctx(r->req)->pid);
+	       is_beyond_end(r) &&
+	       !caller_writes_synchronously(fuse_req_ctx(r->req)->pid);
 }
 
 /* If an earlier piece was refused, the whole write fails, so this one must not
@@ -143,7 +151,7 @@ static void piece_run(struct job *job)
 	struct request *r = CONTAINER_OF(job, struct request, job);
 	struct mount *m = r->mount;
 
-	switch (handle_next_piece(&m->handles, r, kv_now_ms())) {
+	switch (handle_next_piece(&m->handles, r)) {
 	case PIECE_WAITS:
 		workers_submit_later(&m->workers, job);
 		break;
@@ -151,6 +159,7 @@ static void piece_run(struct job *job)
 		gate_enter(r, GATE_WRITE, write_passed);
 		break;
 	case PIECE_REFUSED:
+		r->handle->refused_end = r->offset + r->op.data.size;
 		request_reply_error(r, EIO);
 		break;
 	}
@@ -159,7 +168,7 @@ static void piece_run(struct job *job)
 static void put_off(struct request *r)
 {
 	gate_keep_data(r);
-	handle_put_off(&r->mount->handles, r, kv_now_ms());
+	handle_put_off(&r->mount->handles, r);
 	r->job.run = piece_run;
 	workers_submit_later(&r->mount->workers, &r->job);
 }

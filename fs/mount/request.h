@@ -73,8 +73,8 @@ struct request {
 	uint64_t dropped_ms; /* ... which were dropped that long ago */
 	bool is_plus;	     /* a READDIRPLUS */
 	struct handle *handle;
-	unsigned refusals;   /* refused WRITEs of the file when r was put off */
-	uint64_t put_off_ms; /* when r was put off */
+	unsigned refusals; /* refused WRITEs of the file when r was put off */
+	unsigned turns;	   /* for which it has waited since */
 	struct fuse_file_info fi;
 	struct fs_op op;
 	struct buffer text; /* owns what op points to, if r has to wait */

@@ -199,3 +199,10 @@ void change_result(struct change *c, const struct inode *inode)
 {
 	c->result->attr = inode->attr;
 }
+
+int change_require_version(const struct change *c, const struct inode *inode)
+{
+	return c->op->version != 0 && inode->attr.version > c->op->version
+		       ? -ECANCELED
+		       : 0;
+}

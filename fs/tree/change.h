@@ -74,6 +74,9 @@ void change_touch_dir(struct change *c, struct inode *dir);
 /* Remove one name from inode and stage it. A directory has only one name. An
  * inode without names becomes an orphan. Call change_counters() first. */
 void change_unlink(struct change *c, struct inode *inode);
+/* Judge the condition of fs_op.version. -ECANCELED: it does not hold. */
+MUST_USE int change_require_version(const struct change *c,
+				    const struct inode *inode);
 /* Return the attributes of inode as the result of the operation. */
 void change_result(struct change *c, const struct inode *inode);
 

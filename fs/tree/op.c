@@ -89,6 +89,7 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out)
 		.fence = op->fence,
 		.source = op->source,
 		.source_offset = op->source_offset,
+		.version = op->version,
 	};
 
 	CHECK(op->ino_count <= FS_PURGE_MAX);
@@ -120,7 +121,8 @@ static bool op_is_known(const struct fs_op *op)
 
 uint32_t fs_op_level(const struct fs_op *op)
 {
-	if (op->kind == FS_OP_REPLACE && op->data.size > 0) {
+	if (op->version != 0 ||
+	    (op->kind == FS_OP_REPLACE && op->data.size > 0)) {
 		return FS_LEVEL_CONDITIONS;
 	}
 	if (op->kind == FS_OP_SETATTR && op->flags != 0) {
@@ -186,6 +188,7 @@ int fs_op_decode(struct bytes encoded, struct fs_op *op)
 		.fence = message.fence,
 		.source = message.source,
 		.source_offset = message.source_offset,
+		.version = message.version,
 	};
 	memcpy(op->inos, message.inos, op->ino_count * sizeof(op->inos[0]));
 	fs_origin_decode(origin.found, &op->origin);

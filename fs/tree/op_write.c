@@ -91,6 +91,9 @@ int op_setattr(struct change *c)
 	int rc = sizes ? inode_get_file(c->r, op->ino, &inode)
 		       : inode_get(c->r, op->ino, &inode);
 
+	if (rc == 0) {
+		rc = change_require_version(c, &inode);
+	}
 	if (rc == 0 && sizes) {
 		rc = content_cut(c, &inode, op->size);
 	}

@@ -156,6 +156,9 @@ struct fs_op {
 	/* Any kind: the session in which the caller's descriptor holds a lock.
 	 * In another session the operation fails with EIO. 0: it holds none. */
 	uint64_t fence;
+	/* SETATTR: ECANCELED if the version of ino is above this one. 0: there is
+	 * no such condition. */
+	uint64_t version;
 	struct fs_origin origin; /* any kind; ignored below FS_LEVEL_HISTORY */
 };
 

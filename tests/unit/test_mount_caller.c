@@ -106,6 +106,8 @@ static void an_append_is_seen(void **state)
 	while (!caller_appends(pid)) {
 	}
 	assert_false(caller_writes_in_place(pid));
+	assert_true(caller_writes_synchronously(pid));
+	assert_false(caller_truncates(pid));
 	assert_false(caller_splices(pid));
 	end(pid);
 }
@@ -116,8 +118,8 @@ static void a_hidden_caller_is_taken_for_what_does_least_harm(void **state)
 	(void)state;
 
 	assert_true(caller_splices(0));
-	assert_true(caller_may_be_async(0));
-	assert_false(caller_is_async(0));
+	assert_false(caller_writes_synchronously(0));
+	assert_false(caller_truncates(0));
 	assert_false(caller_appends(0));
 	assert_false(caller_writes_in_place(0));
 	assert_false(caller_is_killed(0));

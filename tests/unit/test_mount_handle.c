@@ -229,16 +229,16 @@ static void pieces_begin_one_by_one_in_the_order_of_the_file(void **state)
 	writer = handle_new(&h, 7, false, 1);
 	second.handle = third.handle = writer;
 	handle_write_begin(&h, writer);
-	handle_put_off(&h, &third, 0);
-	handle_put_off(&h, &second, 0);
+	handle_put_off(&h, &third);
+	handle_put_off(&h, &second);
 
-	assert_int_equal(handle_next_piece(&h, &second, 0), PIECE_WAITS);
+	assert_int_equal(handle_next_piece(&h, &second), PIECE_WAITS);
 	(void)handle_write_end(&h, writer, true, false, 10);
-	assert_int_equal(handle_next_piece(&h, &third, 0), PIECE_WAITS);
-	assert_int_equal(handle_next_piece(&h, &second, 0), PIECE_BEGINS);
-	assert_int_equal(handle_next_piece(&h, &third, 0), PIECE_WAITS);
+	assert_int_equal(handle_next_piece(&h, &third), PIECE_WAITS);
+	assert_int_equal(handle_next_piece(&h, &second), PIECE_BEGINS);
+	assert_int_equal(handle_next_piece(&h, &third), PIECE_WAITS);
 	(void)handle_write_end(&h, writer, false, false, 0);
-	assert_int_equal(handle_next_piece(&h, &third, 0), PIECE_REFUSED);
+	assert_int_equal(handle_next_piece(&h, &third), PIECE_REFUSED);
 	handles_deinit(&h);
 }
 
@@ -255,12 +255,12 @@ static void a_piece_waits_for_one_that_has_not_arrived(void **state)
 	third.handle = writer;
 	handle_write_begin(&h, writer);
 	(void)handle_write_end(&h, writer, true, false, 10);
-	handle_put_off(&h, &third, 5);
+	handle_put_off(&h, &third);
 
-	assert_int_equal(handle_next_piece(&h, &third, 5), PIECE_WAITS);
+	assert_int_equal(handle_next_piece(&h, &third), PIECE_WAITS);
 	handle_write_begin(&h, writer);
 	(void)handle_write_end(&h, writer, true, false, 20);
-	assert_int_equal(handle_next_piece(&h, &third, 5), PIECE_BEGINS);
+	assert_int_equal(handle_next_piece(&h, &third), PIECE_BEGINS);
 	(void)handle_write_end(&h, writer, true, false, 30);
 	handles_deinit(&h);
 }
@@ -275,10 +275,12 @@ static void a_piece_does_not_wait_for_ever(void **state)
 
 	GIVEN_HANDLES(&h);
 	first.handle = handle_new(&h, 7, false, 1);
-	handle_put_off(&h, &first, 5);
+	handle_put_off(&h, &first);
 
-	assert_int_equal(handle_next_piece(&h, &first, 6), PIECE_WAITS);
-	assert_int_equal(handle_next_piece(&h, &first, 5005), PIECE_BEGINS);
+	for (int turn = 1; turn < 50; turn++) {
+		assert_int_equal(handle_next_piece(&h, &first), PIECE_WAITS);
+	}
+	assert_int_equal(handle_next_piece(&h, &first), PIECE_BEGINS);
 	(void)handle_write_end(&h, first.handle, true, false, 30);
 	handles_deinit(&h);
 }
