@@ -244,6 +244,22 @@ void backlink_add(struct change *c, uint64_t ino, uint64_t dir,
 	change_keep_failure(c, rc);
 }
 
+void backlink_add_primary(struct change *c, uint64_t ino, uint64_t dir,
+			  struct bytes name)
+{
+	struct backlink old, primary = {.ino = ino};
+	int rc = get_primary(c->r, ino, &old);
+
+	if (rc == -ENOENT) {
+		backlink_add(c, ino, dir, name);
+	} else if (rc == 0) {
+		take_name(&primary, dir, name);
+		primary.other_count = old.other_count;
+		rc = set_other(c, &primary, old.dir, name_of(&old), true);
+	}
+	change_keep_failure(c, rc);
+}
+
 static int remove_primary(struct change *c, struct backlink *link)
 {
 	struct key key;

@@ -36,6 +36,9 @@ MUST_USE int fs_path(struct kv_reader *r, uint64_t dir, struct bytes name,
  * nothing at lower levels. A failure of the store is left in c->failure. */
 void backlink_add(struct change *c, uint64_t ino, uint64_t dir,
 		  struct bytes name);
+/* The same for a name that has no backlink, which becomes the primary one. */
+void backlink_add_primary(struct change *c, uint64_t ino, uint64_t dir,
+			  struct bytes name);
 void backlink_remove(struct change *c, uint64_t ino, uint64_t dir,
 		     struct bytes name);
 /* Add the backlinks of the next entries. This is never refused. */

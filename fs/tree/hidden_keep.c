@@ -209,14 +209,16 @@ static int verify(struct change *c, const uint8_t *claim,
 	return rc;
 }
 
-/* Nobody can reach either name yet, so no watcher is told. */
+/* Nobody can reach either name yet, so no watcher is told. The new name is the
+ * primary one, or else the names in old content could crowd it out of the
+ * LIMIT_JOURNAL_NAMES that get events. */
 static void point_to(struct change *c, const struct place *p, uint64_t ino)
 {
 	struct dentry entry = {ino, p->entry.type, p->entry.cookie};
 
 	dentry_put(c->b, p->name.dir, text_of(&p->name), &entry);
 	backlink_remove(c, p->entry.ino, p->name.dir, text_of(&p->name));
-	backlink_add(c, ino, p->name.dir, text_of(&p->name));
+	backlink_add_primary(c, ino, p->name.dir, text_of(&p->name));
 }
 
 int hidden_keep_apply(struct change *c)

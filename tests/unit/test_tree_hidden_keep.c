@@ -136,6 +136,25 @@ static void a_kept_file_has_no_event_and_stays_in_the_history(void **state)
 	assert_int_equal(version.attr.ino, deep);
 }
 
+static void a_write_has_its_event_after_many_replacements(void **state)
+{
+	struct fs_journal_span before, after;
+
+	(void)state;
+	for (int i = 0; i < LIMIT_JOURNAL_NAMES; i++) {
+		assert_int_equal(replace(), 0);
+		buffer_reset(&claims);
+		hidden = given((struct fs_op){.kind = FS_OP_STAGE});
+		pins = given((struct fs_op){.kind = FS_OP_STAGE});
+		new_sub = GIVEN_DIR(&k, hidden, "sub");
+		given_claim(deep, GIVEN_TEXT(&k, new_sub, "deep", "same"));
+	}
+	assert_int_equal(fs_journal_span(treekit_reader(&k), &before), 0);
+	assert_int_equal(kit_write(&k, deep, 0, "else", 0), 0);
+	assert_int_equal(fs_journal_span(treekit_reader(&k), &after), 0);
+	assert_int_equal(after.next - before.next, 1);
+}
+
 static void a_file_that_was_written_is_replaced(void **state)
 {
 	(void)state;
@@ -243,6 +262,7 @@ int main(void)
 		TEST(unchanged_files_stay_at_any_depth),
 		TEST(a_merge_keeps_the_file_too),
 		TEST(a_kept_file_has_no_event_and_stays_in_the_history),
+		TEST(a_write_has_its_event_after_many_replacements),
 		TEST(a_file_that_was_written_is_replaced),
 		TEST(a_file_with_another_mode_is_replaced),
 		TEST(a_file_with_another_owner_is_replaced),
