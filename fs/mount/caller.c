@@ -17,6 +17,11 @@
 
 #include "base/log.h"
 
+pid_t caller_id(pid_t pid, uid_t uid)
+{
+	return pid != 0 ? pid : -1 - (pid_t)(uid % INT32_MAX);
+}
+
 static int open_proc(pid_t pid, const char *file)
 {
 	char path[64];

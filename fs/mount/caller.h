@@ -15,6 +15,10 @@
 
 #include "fs/tree/origin.h"
 
+/* Return a number for the caller: its thread id, or a negative number for its
+ * user if it is outside this PID namespace. */
+pid_t caller_id(pid_t pid, uid_t uid);
+
 /* Is it in sendfile(2), splice(2) or copy_file_range(2)? If hidden: yes. */
 bool caller_splices(pid_t pid);
 /* Is it in pwritev2(2) with RWF_APPEND, or with RWF_NOAPPEND? If hidden: no,

@@ -30,7 +30,7 @@
 #include "fs/mount/ops.h"
 #include "fs/mount/servers.h"
 #include "fs/mount/takeover.h"
-#include "fs/mount/thread.h"
+#include "fs/mount/truncation_timer.h"
 #include "fs/mount/user.h"
 
 enum { DRAIN_SECONDS = 3 };
@@ -394,7 +394,7 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	if (inherited != 0) {
 		takeover_resume(m);
 	}
-	thread_start(&m->timer, "raftfs-timer", gate_timer, m);
+	truncation_timer_start(m);
 	servers_start(m);
 	mimic_start(m->mimic);
 	*mount = m;
@@ -435,7 +435,7 @@ static void drain(struct mount *m, bool is_served)
 {
 	struct timespec until;
 
-	gate_flush(m);
+	gate_expire(m, UINT64_MAX);
 	hurry_all(m);
 	clock_gettime(CLOCK_REALTIME, &until);
 	until.tv_sec += DRAIN_SECONDS;
@@ -473,7 +473,7 @@ void mount_close(struct mount *m)
 	event_file_stop(m);
 	mimic_stop(m->mimic);
 	locker_stop(m->locker);
-	gate_timer_stop(m);
+	truncation_timer_stop(m);
 	drain(m, true);
 	notify_stop(&m->notify);
 	servers_stop(m);

@@ -5,10 +5,8 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/wait.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/errmap.h"
-#include "fs/mount/thread.h"
 
 /* --- Sending a truncation alone ------------------------------------------- */
 
@@ -213,12 +211,18 @@ static void carried(struct handles *h, struct handle *handle, bool applied,
 
 	for (t = LIST_FIRST(&handle->inode->truncs); t != NULL; t = next) {
 		next = LIST_NEXT(t, trunc_link);
+		if (t->trunc.state == TRUNC_AGAIN) {
+			/* Its write may have waited in the kernel for this one. */
+			handles_timer_add(h, t, kv_now_ms());
+		}
 		if (t->trunc.state != TRUNC_SERVED || t->server != handle) {
 			continue;
 		}
 		trunc_served(&t->trunc, applied);
 		handles_save_locked(h, t);
-		if (!applied) {
+		if (applied) {
+			handles_timer_add(h, t, kv_now_ms());
+		} else {
 			collect(h, t, list);
 		}
 		handles_unuse_locked(h, t);
@@ -242,12 +246,52 @@ static void review_own(struct handles *h, const struct request *r)
 	bool resizes = allocates || (r->op.valid & FS_SET_SIZE) != 0;
 	struct handle *handle = r->handle;
 
-	if (handle->trunc.state == TRUNC_AGAIN &&
-	    (resizes || kv_now_ms() > handle->due_ms)) {
+	if (handle->trunc.state == TRUNC_AGAIN && resizes) {
 		retire(h, handle);
 	} else if (handle->trunc.state == TRUNC_REFUSED && allocates) {
 		trunc_insist(&handle->trunc);
 		handles_save_locked(h, handle);
+	}
+}
+
+static void defer(struct handles *h, struct handle *handle)
+{
+	handle->opened_ms = kv_now_ms();
+	LIST_INSERT_HEAD(&handle->inode->truncs, handle, trunc_link);
+	if (handle->trunc.state == TRUNC_PENDING ||
+	    handle->trunc.state == TRUNC_AGAIN) {
+		handles_timer_add(h, handle, handle->opened_ms);
+	}
+}
+
+static void owe(struct handles *h, struct handle *handle)
+{
+	trunc_open(&handle->trunc);
+	handle->was_emptied = true;
+	handles_save_locked(h, handle);
+	defer(h, handle);
+}
+
+/* r is the first write of a hidden caller who has just opened the file. If the
+ * same user has another new handle with a truncation, that may be r's (gate.h).
+ * The lock is held. */
+static void adopt(struct handles *h, struct request *r)
+{
+	struct handle *own = r->handle;
+	struct handle *t;
+
+	LIST_FOREACH (t, &own->inode->truncs, trunc_link) {
+		if (t->opener == own->opener &&
+		    t->trunc.state == TRUNC_PENDING) {
+			retire(h, t);
+			t->is_fresh = true;
+			handles_save_locked(h, t);
+			handles_timer_add(h, t, kv_now_ms());
+			own->origin = t->origin;
+			owe(h, own);
+			r->has_adopted = true;
+			return;
+		}
 	}
 }
 
@@ -264,6 +308,11 @@ static void gate_pass(struct request *r)
 	inode = r->handle != NULL ? r->handle->inode : handles_find(h, r->ino);
 	if (r->handle != NULL) {
 		review_own(h, r);
+	}
+	if (r->gate_way == GATE_WRITE && r->handle != NULL &&
+	    r->handle->in_timer && r->handle->trunc.state == TRUNC_NONE) {
+		handles_timer_remove(h, r->handle);
+		adopt(h, r);
 	}
 	if (inode != NULL) {
 		verdict = judge(r, inode, &list);
@@ -328,6 +377,10 @@ void gate_leave(struct request *r, bool applied)
 	pthread_mutex_lock(&h->lock);
 	carried(h, r->handle, applied, &list);
 	settle(h, r->handle, applied, &woken);
+	if (!applied && r->has_adopted) { /* its true owner relies on it */
+		trunc_insist(&r->handle->trunc);
+		collect(h, r->handle, &list);
+	}
 	pthread_mutex_unlock(&h->lock);
 	send_all(m, &list);
 	pass_again(&woken);
@@ -335,22 +388,13 @@ void gate_leave(struct request *r, bool applied)
 
 /* --- Opening, closing, time ----------------------------------------------- */
 
-static void defer(struct handles *h, struct handle *handle)
+void gate_expect(struct mount *m, struct handle *handle)
 {
-	handle->opened_ms = kv_now_ms();
-	handle->due_ms = handle->opened_ms + LIMIT_TRUNCATE_MS;
-	LIST_INSERT_HEAD(&handle->inode->truncs, handle, trunc_link);
-	if (handle->trunc.state == TRUNC_PENDING) {
-		handles_timer_add(h, handle);
+	if (handle->opener < 0) {
+		pthread_mutex_lock(&m->handles.lock);
+		handles_timer_add(&m->handles, handle, kv_now_ms());
+		pthread_mutex_unlock(&m->handles.lock);
 	}
-}
-
-static void owe(struct handles *h, struct handle *handle)
-{
-	trunc_open(&handle->trunc);
-	handle->was_emptied = true;
-	handles_save_locked(h, handle);
-	defer(h, handle);
 }
 
 void gate_open(struct mount *m, struct handle *handle)
@@ -440,6 +484,8 @@ void gate_resume(struct mount *m)
 			handle->origin = caller_origin(
 				m->node_name, FS_UID_UNKNOWN, handle->opener);
 			defer(h, handle);
+		} else if (handle->is_fresh && handle->opener < 0) {
+			handles_timer_add(h, handle, kv_now_ms());
 		}
 		if (handle->is_closed) {
 			STAILQ_INSERT_TAIL(&closed, handle, send_link);
@@ -452,15 +498,31 @@ void gate_resume(struct mount *m)
 	}
 }
 
-void gate_flush(struct mount *m)
+/* The lock is held. */
+static void expire(struct handles *h, struct handle *handle,
+		   struct handle_queue *list)
+{
+	if (handle->trunc.state == TRUNC_PENDING) {
+		collect(h, handle, list);
+	} else if (handle->trunc.state == TRUNC_AGAIN) {
+		retire(h, handle);
+	} else {
+		handle_touch(handle);
+		handles_save_locked(h, handle);
+		handles_timer_remove(h, handle);
+	}
+}
+
+void gate_expire(struct mount *m, uint64_t due_ms)
 {
 	struct handles *h = &m->handles;
 	struct handle_queue list = STAILQ_HEAD_INITIALIZER(list);
 	struct handle *handle;
 
 	pthread_mutex_lock(&h->lock);
-	while ((handle = TAILQ_FIRST(&h->timers)) != NULL) {
-		collect(h, handle, &list);
+	while ((handle = TAILQ_FIRST(&h->timers)) != NULL &&
+	       handle->due_ms <= due_ms) {
+		expire(h, handle, &list);
 	}
 	pthread_mutex_unlock(&h->lock);
 	send_all(m, &list);
@@ -475,56 +537,10 @@ bool gate_holds_back(void *context, uint64_t since_ms)
 	pthread_mutex_lock(&h->lock);
 	holds_back = atomic_load(&h->unproposed) > 0;
 	TAILQ_FOREACH (handle, &h->timers, timer_link) {
-		holds_back = holds_back || handle->opened_ms <= since_ms;
+		holds_back =
+			holds_back || (handle->trunc.state == TRUNC_PENDING &&
+				       handle->opened_ms <= since_ms);
 	}
 	pthread_mutex_unlock(&h->lock);
 	return holds_back;
-}
-
-/* If the timer is this late, the process did not run in the meantime (SIGSTOP,
- * a paused machine). */
-enum { OVERSLEPT_MS = LIMIT_TRUNCATE_MS / 2 };
-
-void *gate_timer(void *context)
-{
-	struct mount *m = context;
-	struct handles *h = &m->handles;
-
-	pthread_mutex_lock(&h->lock);
-	while (!h->timer_stopping) {
-		struct handle_queue list = STAILQ_HEAD_INITIALIZER(list);
-		struct handle *handle = TAILQ_FIRST(&h->timers);
-		uint64_t now = kv_now_ms();
-
-		if (handle == NULL) {
-			h->timer_is_idle = true;
-			pthread_cond_wait(&h->timer_wake, &h->lock);
-			h->timer_is_idle = false;
-		} else if (handle->due_ms > now) {
-			wait_at_most(&h->timer_wake, &h->lock,
-				     handle->due_ms - now);
-		} else if (now - handle->due_ms > OVERSLEPT_MS) {
-			/* The write may be waiting in the device by now, and
-			 * must carry the truncation. So give it time again. */
-			handles_timer_remove(h, handle);
-			handle->due_ms = now + LIMIT_TRUNCATE_MS;
-			handles_timer_add(h, handle);
-		} else {
-			collect(h, handle, &list);
-			pthread_mutex_unlock(&h->lock);
-			send_all(m, &list);
-			pthread_mutex_lock(&h->lock);
-		}
-	}
-	pthread_mutex_unlock(&h->lock);
-	return NULL;
-}
-
-void gate_timer_stop(struct mount *m)
-{
-	pthread_mutex_lock(&m->handles.lock);
-	m->handles.timer_stopping = true;
-	pthread_cond_signal(&m->handles.timer_wake);
-	pthread_mutex_unlock(&m->handles.lock);
-	pthread_join(m->timer, NULL);
 }

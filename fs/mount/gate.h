@@ -8,10 +8,13 @@
  * handle. truncate(2) sends the same SETATTR, but looks up the name first
  * (LOOKUP). If the name is cached, it still checks the permissions (GETATTR),
  * because OPEN has revoked the attributes.
- * Where thread ids do not distinguish threads, one can be mistaken
- * for the other; the file is then truncated at once, which is less atomic but
- * still correct. The reply to that SETATTR contains the old size, so the kernel
- * changes nothing. CREATE has O_TRUNC in its flags.
+ * The reply to that SETATTR contains the old size, so the kernel changes nothing.
+ * CREATE has O_TRUNC in its flags.
+ *
+ * Callers outside the daemon's PID namespace are hidden: they have no thread id.
+ * Their SETATTR counts as part of an open if the same user has just opened the
+ * file for writing and has not used it. If there are several such handles, the
+ * first that writes adopts the truncation. That is the right order in any case.
  *
  * The open came first, so whatever this node changes afterwards must be ordered
  * after the truncation. A change of an inode passes the gate when no truncation
@@ -48,6 +51,8 @@ void gate_keep_data(struct request *r);
  * the reply. */
 void gate_leave(struct request *r, bool applied);
 
+/* The handle was opened for writing, so a truncation may follow. */
+void gate_expect(struct mount *m, struct handle *handle);
 /* The handle was opened with O_TRUNC, and the file existed. */
 void gate_open(struct mount *m, struct handle *handle);
 /* The same for a handle from handles_opening(), whose use ends here. Return
@@ -63,14 +68,11 @@ void gate_close(struct mount *m, struct handle *handle);
 bool gate_count_flush(struct request *r);
 /* Continue the truncations of the handles that handles_restore() has made. */
 void gate_resume(struct mount *m);
-/* Send every truncation that is still owed, because the mount ends. */
-void gate_flush(struct mount *m);
+/* The time of the handles that are due by then is over: a pending truncation is
+ * sent alone, and none is repeated or expected any more. */
+void gate_expire(struct mount *m, uint64_t due_ms);
 /* Is a truncation that was deferred by since_ms not proposed yet? context: the
  * mount. */
 bool gate_holds_back(void *context, uint64_t since_ms);
-/* The thread that sends truncations which no write has carried in time;
- * context: the mount. */
-void *gate_timer(void *context);
-void gate_timer_stop(struct mount *m);
 
 #endif

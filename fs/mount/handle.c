@@ -69,7 +69,7 @@ void handle_publish(struct handles *h, struct handle *handle, uint64_t id,
 	pthread_mutex_unlock(&h->lock);
 }
 
-struct handle *handles_get(struct handles *h, uint64_t id)
+static struct handle *get(struct handles *h, uint64_t id, bool is_flush)
 {
 	struct handle *handle;
 
@@ -77,11 +77,22 @@ struct handle *handles_get(struct handles *h, uint64_t id)
 	HASH_FIND(hh, h->published, &id, sizeof id, handle);
 	if (handle == NULL || handle->is_closed) {
 		handle = NULL;
-	} else if (atomic_exchange(&handle->is_fresh, false)) {
+	} else if (!(is_flush && handle->opener < 0) &&
+		   atomic_exchange(&handle->is_fresh, false)) {
 		handles_save_locked(h, handle);
 	}
 	pthread_mutex_unlock(&h->lock);
 	return handle;
+}
+
+struct handle *handles_get(struct handles *h, uint64_t id)
+{
+	return get(h, id, false);
+}
+
+struct handle *handles_get_flushed(struct handles *h, uint64_t id)
+{
+	return get(h, id, true);
 }
 
 void handle_save(struct handles *h, struct handle *handle)
@@ -251,8 +262,11 @@ uint64_t *handles_files(struct handles *h, size_t *count)
 	return inos;
 }
 
-void handles_timer_add(struct handles *h, struct handle *handle)
+void handles_timer_add(struct handles *h, struct handle *handle,
+		       uint64_t now_ms)
 {
+	handles_timer_remove(h, handle);
+	handle->due_ms = now_ms + LIMIT_TRUNCATE_MS;
 	handle->in_timer = true;
 	TAILQ_INSERT_TAIL(&h->timers, handle, timer_link);
 	if (h->timer_is_idle) {

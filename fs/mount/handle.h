@@ -71,7 +71,7 @@ struct handle {
 	atomic_bool is_loss_logged; /* that of a lock */
 
 	/* The open(2) that made it may still be under way (gate.h). */
-	pid_t opener;	      /* thread id, as the kernel reports it */
+	pid_t opener;	      /* caller_id() */
 	atomic_bool is_fresh; /* no request came through the handle yet */
 	bool has_quorum;      /* the barrier of the open reached a quorum */
 
@@ -93,8 +93,10 @@ struct handle {
 	struct handle *server;	 /* SERVED: the handle whose write carries it */
 	int trunc_error;	 /* positive errno of the last one sent alone */
 	uint64_t opened_ms;	 /* when it was deferred */
-	uint64_t due_ms;	 /* when it is sent without a write */
+	uint64_t due_ms;	 /* when gate_expire() is due */
 	bool in_timer;
+	bool has_waited; /* for the cluster, when it was last due */
+	unsigned delays; /* how often due_ms was put off */
 	LIST_ENTRY(handle) trunc_link;
 	TAILQ_ENTRY(handle) timer_link;
 	STAILQ_ENTRY(handle) send_link; /* while being collected, gate.c */
@@ -133,6 +135,9 @@ void handle_publish(struct handles *h, struct handle *handle, uint64_t id,
 /* A request came through the handle with this id, so its open has returned.
  * NULL: the request is a release that an earlier daemon has carried out. */
 struct handle *handles_get(struct handles *h, uint64_t id);
+/* The same for a FLUSH, which does not count as a use of a hidden caller's
+ * handle (gate.h). */
+struct handle *handles_get_flushed(struct handles *h, uint64_t id);
 /* Record a change of the handle in the ledger. */
 void handle_save(struct handles *h, struct handle *handle);
 /* Drop one use, because the file was closed or a truncation ended. May free the
@@ -198,8 +203,8 @@ void handles_walked(struct handles *h, uint64_t ino, pid_t pid);
 bool handles_is_opening(struct handles *h, uint64_t ino, pid_t pid);
 /* Is a truncation of ino deferred, or may an open(2) still bring one? */
 bool handles_may_truncate(struct handles *h, uint64_t ino);
-/* Return the handle of ino whose open(2) this thread is still in, or NULL. The
- * handle is in use until gate_open_late() or handle_unuse(). */
+/* Return the handle of ino whose open(2) this caller_id() is still in, or NULL.
+ * The handle is in use until gate_open_late() or handle_unuse(). */
 struct handle *handles_opening(struct handles *h, uint64_t ino, pid_t pid);
 /* This handle sees an empty file (deferred_truncation.h). */
 bool handle_hides_content(struct handles *h, const struct handle *handle);
@@ -208,8 +213,9 @@ bool handle_hides_content(struct handles *h, const struct handle *handle);
 struct inode *handles_find(struct handles *h, uint64_t ino);
 void handles_save_locked(struct handles *h, struct handle *handle);
 void handles_unuse_locked(struct handles *h, struct handle *handle);
-/* The truncation of handle begins to wait for due_ms, or stops waiting. */
-void handles_timer_add(struct handles *h, struct handle *handle);
+/* The handle is due in LIMIT_TRUNCATE_MS from now_ms, or no longer at all. */
+void handles_timer_add(struct handles *h, struct handle *handle,
+		       uint64_t now_ms);
 void handles_timer_remove(struct handles *h, struct handle *handle);
 
 #endif

@@ -94,9 +94,6 @@ static void restore(struct handles *h, const struct handle_record *record,
 	handle->was_emptied = record->was_emptied;
 	handle->awaits_undo = record->awaits_undo;
 	handle->trunc = trunc_of(h->ledger, record);
-	if (handle->trunc.state == TRUNC_AGAIN) {
-		trunc_abandon(&handle->trunc); /* its short time is over */
-	}
 	handle->trunc_error = ETIMEDOUT;
 	(void)handles_filling(h, record->ino, 0); /* handle.h, H4 */
 	handle_publish(h, handle, record->id, record->kind);

@@ -50,6 +50,8 @@ struct mount {
 	char node_name[LIMIT_NODE_NAME_BYTES + 1];
 	pthread_t servers[SERVERS];
 	atomic_size_t inboxes_taken;
+	/* When each server took the request whose handler it runs; 0: none. */
+	_Atomic uint64_t serving_ms[SERVERS];
 	pthread_t timer;
 	int wake_fd; /* eventfd: mount_stop(), or a server that ended */
 	struct table_watch watch; /* reports an unmount from outside */

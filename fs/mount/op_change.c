@@ -412,7 +412,7 @@ void on_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
 	if (fi == NULL && (to_set & NAMED_BITS) == FUSE_SET_ATTR_SIZE &&
 	    st->st_size == 0) {
 		opening = handles_opening(&mount_of(req)->handles, ino,
-					  fuse_req_ctx(req)->pid);
+					  request_caller(req));
 	}
 	if (opening != NULL) {
 		truncate_on_open(req, opening);

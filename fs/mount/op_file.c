@@ -49,12 +49,13 @@ static void open_ready(struct request *r, int error, bool fell_back)
 		return;
 	}
 	kernel_inodes_open(&m->inodes, r->ino, DATABASE_NONE);
-	r->handle = handle_new(&m->handles, r->ino, false,
-			       fuse_req_ctx(r->req)->pid);
+	r->handle =
+		handle_new(&m->handles, r->ino, false, request_caller(r->req));
 	if ((r->fi.flags & O_ACCMODE) == O_RDONLY) {
 		handle_touch(r->handle); /* no truncation follows */
 	} else {
 		attr_cache_revoke(m->attrs, r->ino); /* see gate.h */
+		gate_expect(m, r->handle);
 	}
 	r->handle->has_quorum = !fell_back && m->config.reads != KV_READS_LOCAL;
 	error = -fs_getattr(kv_newest(m->kv), r->ino, &r->attr);
@@ -199,7 +200,6 @@ static struct request *sync_request(fuse_req_t req, uint64_t ino,
 
 	r->ino = ino;
 	r->fi = *fi;
-	request_use_handle(r, fi);
 	return r;
 }
 
@@ -212,6 +212,8 @@ void on_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		return;
 	}
 	r = sync_request(req, ino, fi);
+	r->handle = handles_get_flushed(&r->mount->handles, fi->fh);
+	CHECK(r->handle != NULL);
 	if (gate_count_flush(r)) {
 		gate_enter(r, GATE_SYNC, ops_unlock_at_close);
 	} else {
@@ -229,12 +231,16 @@ static void sync_passed(struct request *r, int error)
 void on_fsync(fuse_req_t req, fuse_ino_t ino, int datasync,
 	      struct fuse_file_info *fi)
 {
+	struct request *r;
+
 	(void)datasync;
 	if (status_files_owns(ino)) {
 		fuse_reply_err(req, 0);
 		return;
 	}
-	gate_enter(sync_request(req, ino, fi), GATE_SYNC, sync_passed);
+	r = sync_request(req, ino, fi);
+	request_use_handle(r, fi);
+	gate_enter(r, GATE_SYNC, sync_passed);
 }
 
 void on_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)

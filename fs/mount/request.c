@@ -307,6 +307,11 @@ static struct kv_receipt *receipt_for(struct request *r, const struct fs_op *op)
 		       : pending_new_receipt(&r->pending, r->size);
 }
 
+pid_t request_caller(fuse_req_t req)
+{
+	return caller_id(fuse_req_ctx(req)->pid, fuse_req_ctx(req)->uid);
+}
+
 struct fs_origin request_origin(const struct request *r)
 {
 	const struct fuse_ctx *caller = fuse_req_ctx(r->req);

@@ -63,6 +63,7 @@ struct request {
 	unsigned gate_way;
 	bool gate_tried; /* the truncation of its handle was sent once for it */
 	bool carries;	 /* the write includes the truncation of its handle */
+	bool has_adopted; /* that truncation was another handle's (gate.h) */
 
 	/* Arguments and results, for the handler only. */
 	uint64_t ino;
@@ -97,6 +98,7 @@ void request_publish_handle(struct request *r);
 void request_barrier(struct request *r, enum kv_reads reads,
 		     void (*ready)(struct request *r, int error,
 				   bool fell_back));
+pid_t request_caller(fuse_req_t req); /* its caller_id() */
 struct fs_origin request_origin(const struct request *r);
 /* Propose op and call applied(r, ...) with its outcome. op is encoded before
  * this returns. error: a positive errno, of the proposal or of the result.

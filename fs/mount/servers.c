@@ -2,6 +2,7 @@
 #include "fs/mount/servers.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <time.h>
@@ -20,12 +21,12 @@ static void on_nudge(int number)
 
 /* All pages of the ledger's inbox are touched first. A page fault fails in a
  * process that is being killed, and the kernel would then fail the request. */
-static void *take_inbox(struct mount *m)
+static void *take_inbox(struct mount *m, size_t own)
 {
 	if (m->config.ledger == NULL) {
 		return mem_alloc(LEDGER_INBOX_BYTES);
 	}
-	return memset(ledger_inbox(m->config.ledger, m->inboxes_taken++), 0,
+	return memset(ledger_inbox(m->config.ledger, own), 0,
 		      LEDGER_INBOX_BYTES);
 }
 
@@ -33,7 +34,8 @@ static void *serve(void *context)
 {
 	struct mount *m = context;
 	struct ledger *ledger = m->config.ledger;
-	struct fuse_buf buf = {.mem = take_inbox(m)};
+	size_t own = m->inboxes_taken++;
+	struct fuse_buf buf = {.mem = take_inbox(m, own)};
 	sigset_t nudge;
 	int rc;
 
@@ -43,10 +45,12 @@ static void *serve(void *context)
 	do {
 		rc = fuse_session_receive_buf(m->session, &buf);
 		if (rc > 0) {
+			m->serving_ms[own] = kv_now_ms();
 			request_serve(
 				m, &buf,
 				pending_begin(ledger,
 					      bytes_of(buf.mem, buf.size)));
+			m->serving_ms[own] = 0;
 		}
 	} while ((rc > 0 || rc == -EINTR) && !atomic_load(&m->unserved));
 	if (ledger == NULL) {
@@ -94,4 +98,17 @@ void servers_stop(struct mount *m)
 		} while (pthread_timedjoin_np(m->servers[i], NULL, &until) !=
 			 0);
 	}
+}
+
+bool servers_are_behind(struct mount *m, uint64_t by_ms)
+{
+	struct pollfd device = {.fd = mount_device(m), .events = POLLIN};
+	bool is_behind = poll(&device, 1, 0) > 0 && (device.revents & POLLIN);
+
+	for (size_t i = 0; i < SERVERS; i++) {
+		uint64_t taken_ms = m->serving_ms[i];
+
+		is_behind = is_behind || (taken_ms != 0 && taken_ms <= by_ms);
+	}
+	return is_behind;
 }

@@ -85,7 +85,7 @@ static void WHEN_TAKEN_OVER(void)
 
 static void THEN_TRUNCATIONS_FOLLOW(size_t count)
 {
-	gate_flush(m);
+	gate_expire(m, UINT64_MAX);
 	assert_int_equal(sent_count - sent_before, count);
 }
 
