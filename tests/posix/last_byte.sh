@@ -7,18 +7,16 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/cluster.sh
 
+kernel_allows 6 6 "a store to the last byte of a shared map stays" || exit 0
 cluster_begin 1
 cluster_start
-within $((60 * SLOW)) python3 - "${MNT[1]}/f" <<'EOF'
-import errno, mmap, os, sys
+within $((60 * SLOW)) python3 - "${MNT[1]}/f" <<'EOF' || fail "writes through a map"
+import mmap, os, sys
 
 ROUNDS = 400
 file = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
 os.ftruncate(file, ROUNDS)
-try:
-    shared = mmap.mmap(file, ROUNDS)
-except OSError as error:
-    sys.exit(77 if error.errno == errno.ENODEV else error)
+shared = mmap.mmap(file, ROUNDS)
 for at in range(ROUNDS):
     os.ftruncate(file, at + 1)
     shared[at] = 1
@@ -26,8 +24,3 @@ for at in range(ROUNDS):
 lost = ROUNDS - os.pread(file, ROUNDS, 0).count(1)
 assert lost == 0, f"{lost} of {ROUNDS} bytes are lost"
 EOF
-case $? in
-0) ;;
-77) skip "shared memory maps need Linux 6.6" ;;
-*) fail "writes through a map" ;;
-esac

@@ -399,7 +399,9 @@ run_all() { # HERE THERE
 	run killed_holder_and_killed_waiter_leave_nothing flock posix ofd
 	run lock_and_unlock_cost_one_commit_each flock posix ofd
 	run truncation_at_open_comes_before_the_unlock flock posix ofd
-	run stores_to_a_shared_map_come_before_the_unlock flock posix
+	if kernel_allows 6 6 stores_to_a_shared_map_come_before_the_unlock; then
+		run stores_to_a_shared_map_come_before_the_unlock flock posix
+	fi
 }
 
 cluster_begin 3

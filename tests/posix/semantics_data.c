@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "tests/lib/kernel.h"
 #include "tests/posix/async.h"
 #include "tests/posix/posix.h"
 
@@ -251,6 +252,11 @@ static void memory_maps_show_the_file(void)
 	map = mmap(NULL, 7, PROT_READ, MAP_PRIVATE, fd, 0);
 	TRUE(map != MAP_FAILED && memcmp(map, "content", 7) == 0);
 	munmap(map, 7);
+	if (!kernel_allows(6, 6, "a store to a shared map reaches the file")) {
+		EXPECT(ENODEV, mmap(NULL, 7, PROT_READ, MAP_SHARED, fd, 0));
+		close(fd);
+		return;
+	}
 	map = mmap(NULL, 7, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	TRUE(map != MAP_FAILED);
 	if (map != MAP_FAILED) {

@@ -5,6 +5,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 
+#include "tests/lib/kernel.h"
 #include "tests/posix/posix.h"
 
 #define MIB ((off_t)1 << 20)
@@ -78,9 +79,13 @@ static void seeks_find_data_and_holes(void)
 
 static void a_store_to_a_map_is_no_hole(void)
 {
-	int fd = GIVEN_OPEN("f", "");
 	char *map;
+	int fd;
 
+	if (!kernel_allows(6, 6, "a store to a map is no hole")) {
+		return;
+	}
+	fd = GIVEN_OPEN("f", "");
 	EXPECT(0, ftruncate(fd, MIB));
 	map = mmap(NULL, MIB, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	TRUE(map != MAP_FAILED);

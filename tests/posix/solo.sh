@@ -164,15 +164,17 @@ unset READS
 
 note "texts made on demand"
 solo_start
-python3 - <<'EOF' || fail "size and content do not agree, or a copy is empty"
-import mmap, os, shutil
+flags=MAP_SHARED
+kernel_allows 6 6 "a shared map shows the status" || flags=MAP_PRIVATE
+python3 - "$flags" <<'EOF' || fail "size and content do not agree, or a copy is empty"
+import mmap, os, shutil, sys
 for name in "status", "status.json":
     with open(".raftfs/" + name, "rb") as text:
         content = text.read()
         assert len(content) == os.fstat(text.fileno()).st_size > 0
         shutil.copy2(".raftfs/" + name, "copy")  # by sendfile(2)
         assert os.path.getsize("copy") > 0
-        map = mmap.mmap(text.fileno(), 0, prot=mmap.PROT_READ)
+        map = mmap.mmap(text.fileno(), 0, getattr(mmap, sys.argv[1]), mmap.PROT_READ)
         assert map[:] == content
 EOF
 cp .raftfs/status copy

@@ -19,12 +19,14 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "tests/lib/kernel.h"
 #include "tests/posix/async.h"
 
 enum { ROUNDS = 50, BUFFER_BYTES = 8192, LATE_SECONDS = 5 };
 
 static int pipe_ends[2];
 static int copy; /* a file beside it */
+static int map_flags = MAP_SHARED;
 
 static ssize_t by_read(int fd, char *buf, size_t size)
 {
@@ -102,7 +104,7 @@ static ssize_t by_map(int fd, char *buf, size_t size)
 	ssize_t count = pread(fd, buf, size, 0);
 
 	if (map == NULL) {
-		map = mmap(NULL, size, PROT_READ, MAP_SHARED, fd, 0);
+		map = mmap(NULL, size, PROT_READ, map_flags, fd, 0);
 	}
 	if (map == MAP_FAILED) {
 		return -1;
@@ -202,6 +204,9 @@ int main(int argc, char **argv)
 	if (copy < 0 || fd < 0 || pipe(pipe_ends) != 0) {
 		perror(argv[1]);
 		return 1;
+	}
+	if (!kernel_allows(6, 6, "a shared map shows what was written")) {
+		map_flags = MAP_PRIVATE;
 	}
 	for (unsigned round = 0; round < ROUNDS; round++) {
 		size = change(argv[argc - 1], round, content, size);
