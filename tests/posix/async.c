@@ -45,7 +45,7 @@ ssize_t async_submit(const struct transfer *t)
 }
 
 /* Run one transfer in a ring with one slot. A wait may return before the
- * transfer is done. */
+ * transfer is done. Only a ring with SQPOLL has a thread to wake. */
 static ssize_t enter(int ring, const struct io_uring_params *p, uint8_t *queues)
 {
 	const struct io_uring_cqe *result =
@@ -59,7 +59,8 @@ static ssize_t enter(int ring, const struct io_uring_params *p, uint8_t *queues)
 	__atomic_store_n(tail, 1, __ATOMIC_RELEASE);
 	while (__atomic_load_n(done, __ATOMIC_ACQUIRE) == 0) {
 		if (syscall(SYS_io_uring_enter, ring, count, 1,
-			    IORING_ENTER_GETEVENTS, NULL, 0) < 0 &&
+			    IORING_ENTER_GETEVENTS | IORING_ENTER_SQ_WAKEUP,
+			    NULL, 0) < 0 &&
 		    errno != EINTR) {
 			return -1;
 		}
@@ -68,10 +69,10 @@ static ssize_t enter(int ring, const struct io_uring_params *p, uint8_t *queues)
 	return result_of(result->res);
 }
 
-static ssize_t ring_run(const struct io_uring_sqe *wanted)
+static ssize_t ring_run(const struct io_uring_sqe *wanted, uint32_t setup_flags)
 {
 	enum { QUEUES_BYTES = 4096 };
-	struct io_uring_params p = {0};
+	struct io_uring_params p = {.flags = setup_flags, .sq_thread_idle = 1};
 	int ring = (int)syscall(SYS_io_uring_setup, 1, &p);
 	struct io_uring_sqe *entry;
 	uint8_t *queues;
@@ -94,20 +95,40 @@ static ssize_t ring_run(const struct io_uring_sqe *wanted)
 	return count;
 }
 
+static ssize_t ring_transfer(const struct transfer *t, uint32_t setup_flags,
+			     uint8_t entry_flags)
+{
+	struct io_uring_sqe entry = {.opcode = t->writes ? IORING_OP_WRITE
+							 : IORING_OP_READ,
+				     .flags = entry_flags,
+				     .fd = t->fd,
+				     .addr = (uintptr_t)t->data,
+				     .len = (uint32_t)t->size,
+				     .off = (uint64_t)t->offset};
+
+	return ring_run(&entry, setup_flags);
+}
+
 ssize_t async_ring(const struct transfer *t)
 {
-	return ring_run(&(struct io_uring_sqe){
-		.opcode = t->writes ? IORING_OP_WRITE : IORING_OP_READ,
-		.fd = t->fd,
-		.addr = (uintptr_t)t->data,
-		.len = (uint32_t)t->size,
-		.off = (uint64_t)t->offset});
+	return ring_transfer(t, 0, 0);
+}
+
+ssize_t async_ring_by_worker(const struct transfer *t)
+{
+	return ring_transfer(t, 0, IOSQE_ASYNC);
+}
+
+ssize_t async_ring_polled(const struct transfer *t)
+{
+	return ring_transfer(t, IORING_SETUP_SQPOLL, 0);
 }
 
 int async_ring_truncate(int fd, off_t size)
 {
 	enum { FTRUNCATE = 55 }; /* IORING_OP_FTRUNCATE; headers may lack it */
+	struct io_uring_sqe entry = {
+		.opcode = FTRUNCATE, .fd = fd, .off = (uint64_t)size};
 
-	return (int)ring_run(&(struct io_uring_sqe){
-		.opcode = FTRUNCATE, .fd = fd, .off = (uint64_t)size});
+	return (int)ring_run(&entry, 0);
 }

@@ -18,6 +18,10 @@ struct transfer {
 
 ssize_t async_submit(const struct transfer *t);
 ssize_t async_ring(const struct transfer *t);
+/* A worker thread of the kernel makes the transfer (IOSQE_ASYNC). */
+ssize_t async_ring_by_worker(const struct transfer *t);
+/* The kernel's thread that polls the ring makes it (IORING_SETUP_SQPOLL). */
+ssize_t async_ring_polled(const struct transfer *t);
 /* Like ftruncate(2), with io_uring(7). Fails with EINVAL before Linux 6.9. */
 int async_ring_truncate(int fd, off_t size);
 

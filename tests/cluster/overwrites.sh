@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# limit: 300
+# long half
+# overwrites.sh - the kernel writes and truncates files on behalf of programs: for
+# shared maps, for O_TRUNC, and after an asynchronous write. None of that undoes a
+# write or shows a content that nobody wrote, whatever the daemon knows of its
+# callers. PART=NAME runs one of the files below, and ONLY=NAME one case.
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+. tests/lib/cluster.sh
+. tests/lib/guard.sh
+. tests/lib/cases.sh
+
+wanted() { [ "${PART:-$1}" = "$1" ]; }
+
+guard_begin 3
+chmod 711 "$CLUSTER_DIR" # other users must reach the mounts
+unequal_cluster_start --timeout 60 --session-timeout 60
+! wanted async || run_cases tests/cluster/overwrites_async.py
+! wanted echo || run_cases tests/cluster/overwrites_echo.py
+! wanted growth || run_cases tests/cluster/overwrites_growth.py
+trees_are_equal || fail "the trees differ"
