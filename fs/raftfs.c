@@ -297,6 +297,7 @@ static int open_mount(struct daemon *d, struct buffer *problem)
 	if (rc != 0) {
 		return rc;
 	}
+	d->upgrade.mount = d->mount;
 	ending_take_mount(d->mount, o->mountpoint);
 	return 0;
 }

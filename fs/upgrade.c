@@ -8,6 +8,7 @@
 #include "base/mounts.h"
 #include "base/status.h"
 #include "fs/ending.h"
+#include "fs/mount/mount.h"
 #include "fs/mount/takeover.h"
 #include "fs/mount/thread.h"
 #include "fs/upgrade_check.h"
@@ -52,6 +53,9 @@ static const char *replace(const struct upgrade *u, const struct lineage *next,
 	}
 	log_info("upgrading to %s", next->program);
 	kv_leave(u->kv);
+	if (u->mount != NULL) {
+		mount_write_back(u->mount);
+	}
 	log_flush();
 	why = find_obstacle(u->custody, next->program);
 	if (why == NULL) {

@@ -2,9 +2,10 @@
 /* upgrade.h - replaces the program of the daemon under its live mount.
  *
  * The daemon asks the new program whether it can take over, makes the cluster
- * independent of this node (kv_leave()), and calls execve(2) while it still
- * serves. Nothing is closed before, so nothing is lost if that fails. The new
- * program then takes over as after a crash (fs/mount/takeover.h). */
+ * independent of this node (kv_leave()), has dirty pages written back, and calls
+ * execve(2) while it still serves. Nothing is closed before, so nothing is lost
+ * if that fails. The new program then takes over as after a crash
+ * (fs/mount/takeover.h). */
 #ifndef FS_UPGRADE_H
 #define FS_UPGRADE_H
 
@@ -17,6 +18,7 @@ struct upgrade {
 	const struct custody *custody;
 	const struct announcer *announcer;
 	struct kv *kv;
+	struct mount *mount;  /* or NULL */
 	pthread_mutex_t lock; /* held during an upgrade */
 };
 

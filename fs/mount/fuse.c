@@ -32,6 +32,7 @@
 #include "fs/mount/takeover.h"
 #include "fs/mount/truncation_timer.h"
 #include "fs/mount/user.h"
+#include "fs/mount/write_back.h"
 
 enum { DRAIN_SECONDS = 3 };
 
@@ -200,6 +201,12 @@ int mount_serve(struct mount *m)
 	return atomic_load(&m->failed) ? STATUS_IO : 0;
 }
 
+void mount_write_back(struct mount *m)
+{
+	notify_drop_all(&m->notify);
+	notify_await(&m->notify, m->config.timeout_ms);
+}
+
 int mount_device(const struct mount *m)
 {
 	return fuse_session_fd(m->session);
@@ -267,12 +274,14 @@ static struct mount *mount_new(const struct mount_config *config)
 	pthread_cond_init(&m->idle, NULL);
 	LIST_INIT(&m->flying);
 	handles_init(&m->handles, m->kv, config->ledger);
+	m->copies = page_copies_new();
 	kernel_inodes_init(&m->inodes, config->inherited_device != 0);
 	return m;
 }
 
 static void mount_free(struct mount *m)
 {
+	page_copies_free(m->copies);
 	kernel_inodes_deinit(&m->inodes);
 	handles_deinit(&m->handles);
 	pthread_cond_destroy(&m->idle);
@@ -389,6 +398,7 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	kv_watch(m->kv, notify_noted, m);
 	caching_start(m);
 	ops_start_locker(m);
+	kv_watch(m->kv, write_back_noted, m);
 	event_file_start(m);
 	m->mimic = mimic_new(m);
 	if (inherited != 0) {
@@ -481,6 +491,7 @@ void mount_close(struct mount *m)
 	workers_stop(&m->workers);
 	read_ahead_free(m->read_ahead);
 	mimic_free(m->mimic);
+	kv_unwatch(m->kv, write_back_noted, m);
 	caching_stop(m);
 	event_file_free(m);
 	locker_free(m->locker);

@@ -41,6 +41,7 @@ struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
 		LIST_INIT(&inode->truncs);
 		STAILQ_INIT(&inode->waiters);
 		STAILQ_INIT(&inode->pieces);
+		STAILQ_INIT(&inode->turns);
 		HASH_ADD(hh, h->inodes, ino, sizeof inode->ino, inode);
 	}
 	inode->opens++;
@@ -127,6 +128,7 @@ void handles_unuse_locked(struct handles *h, struct handle *handle)
 	mem_free(handle);
 	inode->opens--;
 	if (inode->opens > 0) {
+		handles_save_latest_locked(h, inode);
 		return;
 	}
 	CHECK(STAILQ_EMPTY(&inode->waiters));

@@ -41,17 +41,20 @@ STAILQ_HEAD(request_queue, request);
 struct inode {
 	uint64_t ino;
 	unsigned opens;
-	LIST_HEAD(, handle) handles;  /* latest first */
-	uint64_t told;		      /* version of the content (H3) */
-	uint64_t filled;	      /* handles.fills at the last READ */
-	uint64_t dropped;	      /* handles.fills at the last drop */
-	uint64_t dropped_ms;	      /* when the last drop ended */
-	uint64_t written_least;	      /* lower bound of the kernel's size at
+	LIST_HEAD(, handle) handles; /* latest first */
+	uint64_t told;		     /* version of the content (H3) */
+	uint64_t filled;	     /* handles.fills at the last READ */
+	uint64_t dropped;	     /* handles.fills at the last drop */
+	uint64_t dropped_ms;	     /* when the last drop ended */
+	uint64_t written_least;	     /* lower bound of the kernel's size at
 					 the last WRITE */
-	unsigned writes;	      /* under way through this mount */
-	unsigned writes_noted;	      /* changes applied in the meantime */
-	unsigned writes_applied;      /* of these, by WRITEs that have ended */
-	unsigned refusals;	      /* number of refused WRITEs */
+	unsigned writes;	     /* under way through this mount */
+	unsigned writes_noted;	     /* changes applied in the meantime */
+	unsigned writes_applied;     /* of these, by WRITEs that have ended */
+	unsigned refusals;	     /* number of refused WRITEs */
+	uint64_t valid_index; /* page_copies_valid_index(), for the ledger */
+	bool is_turn_taken;
+	struct request_queue turns;   /* waiting: handle_take_turn() */
 	struct request_queue pieces;  /* put off: handle_put_off() */
 	LIST_HEAD(, handle) truncs;   /* handles whose truncation is not NONE */
 	struct request_queue waiters; /* for a truncation under way */
@@ -68,7 +71,8 @@ struct handle {
 	struct inode *inode;
 	int users;
 	bool is_dir;
-	atomic_bool is_loss_logged; /* that of a lock */
+	bool may_map;		    /* it is open for reading and writing */
+	atomic_bool is_loss_logged; /* that of a lock, or of stores */
 
 	/* The open(2) that made it may still be under way (gate.h). */
 	pid_t opener;	      /* caller_id() */
@@ -184,6 +188,12 @@ enum piece {
 };
 void handle_put_off(struct handles *h, struct request *r);
 MUST_USE enum piece handle_next_piece(struct handles *h, struct request *r);
+/* One request at a time has the turn of a file (write_back.c). Return false if r
+ * has to wait for it. It is then returned by a later handle_pass_turn(). */
+MUST_USE bool handle_take_turn(struct handles *h, struct request *r);
+/* r gives up its turn. Return the request that has it now, or NULL. */
+MUST_USE struct request *handle_pass_turn(struct handles *h, struct request *r);
+void handles_save_valid_index(struct handles *h, uint64_t ino, uint64_t index);
 /* Does a WRITE begin below the size that the kernel had when it sent it? Then
  * the kernel did not place it at the end of the file. */
 bool handle_is_inside(struct handles *h, const struct handle *handle,
@@ -212,6 +222,8 @@ bool handle_hides_content(struct handles *h, const struct handle *handle);
 /* The functions below need the lock. */
 struct inode *handles_find(struct handles *h, uint64_t ino);
 void handles_save_locked(struct handles *h, struct handle *handle);
+/* Record inode->valid_index, with the latest handle that has a record. */
+void handles_save_latest_locked(struct handles *h, struct inode *inode);
 void handles_unuse_locked(struct handles *h, struct handle *handle);
 /* The handle is due in LIMIT_TRUNCATE_MS from now_ms, or no longer at all. */
 void handles_timer_add(struct handles *h, struct handle *handle,

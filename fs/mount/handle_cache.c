@@ -195,6 +195,52 @@ bool handle_is_inside(struct handles *h, const struct handle *handle,
 	return is_inside;
 }
 
+/* --- Write-backs ---------------------------------------------------------- */
+
+bool handle_take_turn(struct handles *h, struct request *r)
+{
+	struct inode *inode = r->handle->inode;
+	bool has_turn;
+
+	pthread_mutex_lock(&h->lock);
+	has_turn = r->has_turn = !inode->is_turn_taken;
+	inode->is_turn_taken = true;
+	if (!has_turn) {
+		STAILQ_INSERT_TAIL(&inode->turns, r, queue);
+	}
+	pthread_mutex_unlock(&h->lock);
+	return has_turn;
+}
+
+struct request *handle_pass_turn(struct handles *h, struct request *r)
+{
+	struct inode *inode = r->handle->inode;
+	struct request *next;
+
+	pthread_mutex_lock(&h->lock);
+	next = STAILQ_FIRST(&inode->turns);
+	inode->is_turn_taken = next != NULL;
+	if (next != NULL) {
+		STAILQ_REMOVE_HEAD(&inode->turns, queue);
+		next->has_turn = true;
+	}
+	pthread_mutex_unlock(&h->lock);
+	return next;
+}
+
+void handles_save_valid_index(struct handles *h, uint64_t ino, uint64_t index)
+{
+	struct inode *inode;
+
+	pthread_mutex_lock(&h->lock);
+	inode = handles_find(h, ino);
+	if (inode != NULL && index > inode->valid_index) {
+		inode->valid_index = index;
+		handles_save_latest_locked(h, inode);
+	}
+	pthread_mutex_unlock(&h->lock);
+}
+
 /* --- Pieces of a long write ----------------------------------------------- */
 
 void handle_put_off(struct handles *h, struct request *r)

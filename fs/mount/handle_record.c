@@ -5,8 +5,16 @@
 
 #include "fs/mount/pending.h"
 
+/* The record has no room for more fields, and release 0.2.0 must be able to read
+ * it. So these bits share a byte with the number of FLUSH requests. */
+enum {
+	FLUSHES_MASK = 3,
+	CANNOT_MAP = 1 << 2,
+};
+
 struct handle_record {
-	uint64_t id, ino, end;
+	uint64_t id, ino;
+	uint64_t end; /* of a directory's listing, or a file's valid_index */
 	uint64_t truncator; /* the handle whose entry does its truncation */
 	uint64_t flushed_by;
 	int32_t opener;
@@ -21,13 +29,15 @@ void handles_save_locked(struct handles *h, struct handle *handle)
 	struct handle_record record = {
 		.id = handle->id,
 		.ino = handle->inode->ino,
-		.end = handle->end,
+		.end = handle->is_dir ? handle->end
+				      : handle->inode->valid_index,
 		.truncator = t->state == TRUNC_SERVED ? handle->server->id
 						      : handle->id,
 		.flushed_by = handle->flushed_by,
 		.opener = handle->opener,
 		.trunc_state = (uint8_t)t->state,
-		.flushes = (uint8_t)(t->flushes < 2 ? t->flushes : 2),
+		.flushes = (uint8_t)((t->flushes < 2 ? t->flushes : 2) |
+				     (handle->may_map ? 0 : CANNOT_MAP)),
 		.kind = (uint8_t)handle->kind,
 		.is_dir = handle->is_dir,
 		.is_fresh = handle->is_fresh,
@@ -39,6 +49,18 @@ void handles_save_locked(struct handles *h, struct handle *handle)
 	if (handle->id != 0) {
 		ledger_put(h->ledger, LEDGER_HANDLES, &handle->slot,
 			   bytes_of(&record, sizeof record));
+	}
+}
+
+void handles_save_latest_locked(struct handles *h, struct inode *inode)
+{
+	struct handle *handle = LIST_FIRST(&inode->handles);
+
+	while (handle != NULL && handle->id == 0) {
+		handle = LIST_NEXT(handle, inode_link);
+	}
+	if (handle != NULL && inode->valid_index != 0) {
+		handles_save_locked(h, handle);
 	}
 }
 
@@ -63,7 +85,7 @@ static enum kv_outcome outcome_of_truncation(const struct ledger *l,
 static struct trunc trunc_of(const struct ledger *l,
 			     const struct handle_record *record)
 {
-	struct trunc t = {record->trunc_state, record->flushes};
+	struct trunc t = {record->trunc_state, record->flushes & FLUSHES_MASK};
 	enum kv_outcome outcome;
 
 	if (!trunc_is_busy(&t)) {
@@ -87,7 +109,12 @@ static void restore(struct handles *h, const struct handle_record *record,
 		handle_new(h, record->ino, record->is_dir, record->opener);
 
 	handle->slot = slot;
-	handle->end = record->end;
+	if (record->is_dir) {
+		handle->end = record->end;
+	} else if (record->end > handle->inode->valid_index) {
+		handle->inode->valid_index = record->end;
+	}
+	handle->may_map = !record->is_dir && !(record->flushes & CANNOT_MAP);
 	handle->flushed_by = record->flushed_by;
 	handle->is_fresh = record->is_fresh;
 	handle->is_closed = record->is_closed;

@@ -57,6 +57,10 @@ int mount_device(const struct mount *mount); /* its /dev/fuse */
  * still use the tree through a copy of the mount in a container, or after
  * umount -l, lose it then (ENOTCONN). */
 MUST_USE int mount_serve(struct mount *mount);
+/* Have the kernel write back the dirty pages of memory maps, because the next
+ * daemon could not tell what has changed in them. Any thread; blocks for at most
+ * timeout_ms. */
+void mount_write_back(struct mount *mount);
 /* Make mount_serve() return. Any thread; async-signal-safe. */
 void mount_stop(struct mount *mount);
 void mount_close(struct mount *mount); /* unmounts; answers all requests */

@@ -18,6 +18,7 @@
 #define FUSE_USE_VERSION 312
 #include <fuse_lowlevel.h>
 #include <stdatomic.h>
+#include <string.h>
 
 #include "fs/mount/attr_cache.h"
 #include "fs/mount/handle.h"
@@ -27,6 +28,7 @@
 #include "fs/mount/mount_table.h"
 #include "fs/mount/name_cache.h"
 #include "fs/mount/notify.h"
+#include "fs/mount/page_copies.h"
 #include "fs/mount/worker.h"
 #include "fs/tree/tree.h"
 
@@ -40,6 +42,7 @@ struct mount {
 	struct notify notify;
 	struct handles handles;
 	struct kernel_inodes inodes;
+	struct page_copies *copies;
 	struct attr_cache *attrs;
 	struct name_cache *names;
 	struct read_ahead *read_ahead;
@@ -80,6 +83,19 @@ struct mount {
 /* Count one more, or one less, thing that mount_close() waits for. */
 void mount_busy(struct mount *m);
 void mount_done(struct mount *m);
+
+/* Was the change made through this mount, under any daemon? */
+static inline bool mount_has_made(const struct mount *m,
+				  const struct fs_note *note)
+{
+	return bytes_equal(note->mount, bytes_of_text(m->node_name));
+}
+
+static inline bool mount_is_origin(const struct mount *m,
+				   const struct fs_origin *origin)
+{
+	return origin->is_mount && strcmp(origin->node, m->node_name) == 0;
+}
 
 static inline struct mount *mount_of(fuse_req_t req)
 {

@@ -13,6 +13,7 @@
 struct drop {
 	uint64_t ino;
 	uint64_t version; /* the newest that a waiter found */
+	uint64_t number;  /* rises from drop to drop */
 	uint64_t due_ms;  /* of an expiry; else 0 */
 	struct request_queue waiters;
 	STAILQ_ENTRY(drop) link;
@@ -89,6 +90,7 @@ static void *notify_run(void *context)
 			pthread_mutex_lock(&n->lock);
 			STAILQ_REMOVE(&n->running, d, drop, link);
 			mem_free(d);
+			pthread_cond_signal(&n->ended);
 		} else if (n->stopping) {
 			break;
 		} else if (wait_ms != 0) {
@@ -109,6 +111,7 @@ void notify_start(struct notify *n, struct mount *mount)
 	n->stopping = false;
 	pthread_mutex_init(&n->lock, NULL);
 	wait_init(&n->wake);
+	wait_init(&n->ended);
 	STAILQ_INIT(&n->drops);
 	STAILQ_INIT(&n->expiries);
 	STAILQ_INIT(&n->running);
@@ -124,6 +127,7 @@ static struct drop *drop_add(struct notify *n, struct drop_queue *queue,
 	struct drop *d = mem_zalloc(sizeof *d);
 
 	d->ino = ino;
+	d->number = ++n->last_number;
 	STAILQ_INIT(&d->waiters);
 	STAILQ_INSERT_TAIL(queue, d, link);
 	pthread_cond_signal(&n->wake);
@@ -192,6 +196,30 @@ void notify_drop_all(struct notify *n)
 	mem_free(inos);
 }
 
+static bool has_up_to(const struct drop_queue *queue, uint64_t number)
+{
+	const struct drop *d = STAILQ_FIRST(queue);
+
+	while (d != NULL && d->number > number) {
+		d = STAILQ_NEXT(d, link);
+	}
+	return d != NULL;
+}
+
+void notify_await(struct notify *n, uint32_t timeout_ms)
+{
+	uint64_t until_ms = kv_now_ms() + timeout_ms;
+	uint64_t last;
+
+	pthread_mutex_lock(&n->lock);
+	last = n->last_number;
+	while ((has_up_to(&n->drops, last) || has_up_to(&n->running, last)) &&
+	       kv_now_ms() < until_ms) {
+		wait_at_most(&n->ended, &n->lock, timeout_ms / 10 + 1);
+	}
+	pthread_mutex_unlock(&n->lock);
+}
+
 void notify_noted(void *context, uint64_t index, struct bytes note)
 {
 	struct mount *m = context;
@@ -231,5 +259,6 @@ void notify_stop(struct notify *n)
 void notify_deinit(struct notify *n)
 {
 	pthread_cond_destroy(&n->wake);
+	pthread_cond_destroy(&n->ended);
 	pthread_mutex_destroy(&n->lock);
 }

@@ -38,9 +38,11 @@ struct notify {
 	struct mount *mount;
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
+	pthread_cond_t ended;	    /* a drop has */
 	struct drop_queue drops;    /* not begun; protected by lock */
 	struct drop_queue expiries; /* not due; protected by lock */
 	struct drop_queue running;  /* protected by lock */
+	uint64_t last_number;	    /* protected by lock */
 	bool stopping;		    /* protected by lock */
 	pthread_t threads[NOTIFIERS];
 };
@@ -57,6 +59,8 @@ void notify_change(struct notify *n, uint64_t ino);
 void notify_expire(struct notify *n, uint64_t ino, uint32_t life_ms);
 /* Drop the pages of every open file. Any thread; does not block. */
 void notify_drop_all(struct notify *n);
+/* Wait until the drops that are queued now have ended, or for so long. */
+void notify_await(struct notify *n, uint32_t timeout_ms);
 /* The callback for kv_watch(); context: the mount. */
 void notify_noted(void *context, uint64_t index, struct bytes note);
 /* Carry out what is queued, then end the threads. Blocks, and requests must

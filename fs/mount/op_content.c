@@ -25,6 +25,17 @@ static void expire_pages(struct mount *m, uint64_t ino, bool is_last,
 	notify_expire(&m->notify, ino, is_last ? life_ms : TRANSFER_MS);
 }
 
+static void copy_pages(const struct request *r)
+{
+	page_copies_fill(r->mount->copies,
+			 &(struct page_fill){.ino = r->ino,
+					     .offset = r->offset,
+					     .size = r->size,
+					     .content = buffer_bytes(&r->text),
+					     .version = r->attr.version,
+					     .keeps_copy = true});
+}
+
 static void pages_reply(struct request *r)
 {
 	struct mount *m = r->mount;
@@ -36,6 +47,7 @@ static void pages_reply(struct request *r)
 	bool expires = m->config.reads != KV_READS_LOCAL &&
 		       caller_splices(fuse_req_ctx(r->req)->pid);
 
+	copy_pages(r);
 	if (is_short) {
 		refresh_note_size(m, ino, end);
 	}
@@ -100,6 +112,10 @@ static void read_ready(struct request *r, int error, bool fell_back)
 		 * the end of the file and fills the page with zeros, for all
 		 * its users. */
 		handles_doubt(&m->handles, r->ino);
+		if (r->fills_pages) {
+			r->attr.version = 1;
+			copy_pages(r);
+		}
 		request_reply_data(r, NULL, 0);
 		return;
 	}

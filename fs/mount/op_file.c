@@ -14,6 +14,7 @@
 #include "fs/mount/history_folder.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
+#include "fs/mount/write_back.h"
 
 /* --- open ----------------------------------------------------------------- */
 
@@ -27,10 +28,12 @@ static void open_end(struct request *r, bool created)
 
 	r->fi.direct_io = 1;
 	r->fi.keep_cache = 0; /* an earlier open may have left pages */
+	write_back_open(r);
 	request_publish_handle(r);
 	reached = created ? request_reply_create(r, &r->attr)
 			  : request_reply_open(r);
 	if (!reached) {
+		write_back_close(m, handle);
 		gate_abandon(m, handle);
 	}
 }
@@ -258,6 +261,7 @@ void on_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	}
 	if (handle != NULL) {
 		locker_release(m->locker, ino, handle->id);
+		write_back_close(m, handle);
 		gate_close(m, handle);
 	}
 	fuse_reply_err(req, 0);

@@ -8,6 +8,7 @@
 #include "fs/mount/gate.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
+#include "fs/mount/write_back.h"
 
 static void write_reply(struct request *r)
 {
@@ -61,6 +62,10 @@ static void write_applied(struct request *r, int error,
 	must_tell = handle_write_end(&m->handles, r->handle, true, from_pages,
 				     r->offset + r->size);
 	kernel_inodes_raise_size(&m->inodes, r->ino, r->offset + r->size);
+	if (r->fi.writepage) {
+		page_copies_written(m->copies, r->ino, r->offset, r->op.data,
+				    true);
+	}
 	gate_leave(r, true);
 	if (result->offset != r->offset) {
 		must_tell = true; /* the kernel's size is too small */
@@ -192,6 +197,13 @@ void on_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 			       .offset = (uint64_t)offset,
 			       .data = bytes_of(data, size)};
 	r->op.fence = ops_fence(r);
+	if (fi->writepage && kv_level(r->mount->kv) >= FS_LEVEL_CONDITIONS) {
+		write_back_serve(r);
+		return;
+	}
+	if (fi->writepage) {
+		gate_keep_data(r); /* for the copies, in case the level rises */
+	}
 	if (appends(r)) {
 		r->op.flags |= FS_APPEND;
 		r->op.offset = 0;

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "fs/mount/pages.h"
+#include "fs/mount/write_back.h"
 
 static_assert((int)NOTIFIERS == (int)PAGES_PROCESSES, "each has its own");
 
@@ -22,6 +23,7 @@ static void check(struct mount *m, uint64_t ino, int rc)
 void refresh_inode(struct mount *m, uint64_t ino, uint64_t version)
 {
 	struct fs_attr attr;
+	uint64_t index = kv_applied(m->kv);
 	uint64_t fills;
 
 	if (handles_dropping(&m->handles, ino, &fills)) {
@@ -33,6 +35,7 @@ void refresh_inode(struct mount *m, uint64_t ino, uint64_t version)
 		check(m, ino, pages_grow(mount_device(m), ino, attr.size));
 		kernel_inodes_end_growth(&m->inodes, ino);
 	}
+	write_back_dropped(m, ino, index > version ? index : version);
 	handles_dropped(&m->handles, ino, version, fills, kv_now_ms());
 }
 

@@ -76,6 +76,8 @@ struct request {
 	struct handle *handle;
 	unsigned refusals; /* refused WRITEs of the file when r was put off */
 	unsigned turns;	   /* for which it has waited since */
+	bool has_turn;	   /* a write-back: handle_take_turn() ... */
+	uint64_t refused_version; /* ... and its condition that has failed */
 	struct fuse_file_info fi;
 	struct fs_op op;
 	struct buffer text; /* owns what op points to, if r has to wait */

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/handle_record.h"
+#include "fs/mount/write_back.h"
 
 enum {
 	PROTOCOL_MINOR_MIN = 29, /* Linux 5.1, for is_awaited() */
@@ -268,6 +269,7 @@ void takeover_resume(struct mount *m)
 	for (; i < count && all[i].unique == 0; i++) {
 		pending_end(m->config.ledger, &all[i]); /* its handle knows */
 	}
+	write_back_resume(m);
 	gate_resume(m);
 	locker_resume(m->locker, is_open);
 	for (; i < count; i++) {

@@ -86,7 +86,8 @@ void note_locks(struct change *c, uint64_t ino);
 void note_entry(struct change *c, uint64_t dir, struct bytes name,
 		uint64_t ino);
 
-/* The operations, in the files op_*.c, capacity.c, hidden.c and orphan.c. */
+/* The operations, in the files op_*.c, capacity.c, hidden.c, orphan.c and
+ * patch.c. */
 MUST_USE int op_birth(struct change *c);
 MUST_USE int op_create(struct change *c);
 MUST_USE int op_mkdir(struct change *c);
@@ -105,6 +106,7 @@ MUST_USE int op_limits(struct change *c);
 MUST_USE int op_lock(struct change *c);	 /* all four kinds of lock.h */
 MUST_USE int op_range(struct change *c); /* ALLOCATE, PUNCH and ZERO */
 MUST_USE int op_copy(struct change *c);
+MUST_USE int op_patch(struct change *c);
 MUST_USE int op_stage(struct change *c);
 MUST_USE int op_replace(struct change *c);
 MUST_USE int op_discard(struct change *c);

@@ -134,6 +134,7 @@ static enum fs_event_kind kind_of(const struct change *c)
 	case FS_OP_PUNCH:
 	case FS_OP_ZERO:
 	case FS_OP_COPY:
+	case FS_OP_PATCH:
 		return FS_EVENT_WRITE;
 	case FS_OP_SETATTR:
 		return c->op->valid & FS_SET_SIZE ? FS_EVENT_WRITE

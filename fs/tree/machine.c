@@ -7,7 +7,9 @@
 #include "fs/tree/in_use.h"
 #include "fs/tree/journal.h"
 #include "fs/tree/orphan.h"
+#include "fs/tree/patch.h"
 #include "fs/tree/subject.h"
+#include <sys/param.h>
 
 static int (*const operations[])(struct change *c) = {
 	[FS_OP_BIRTH] = op_birth,
@@ -40,6 +42,7 @@ static int (*const operations[])(struct change *c) = {
 	[FS_OP_DISCARD] = op_discard,
 	[FS_OP_EXPIRE] = op_expire,
 	[FS_OP_FORGET] = op_forget,
+	[FS_OP_PATCH] = op_patch,
 };
 
 /* From this level on, an unknown operation ends the node. At level 1 it is
@@ -132,6 +135,7 @@ static bool adds(void *context, struct bytes operation)
 	case FS_OP_ALLOCATE:
 	case FS_OP_ZERO:
 	case FS_OP_COPY:
+	case FS_OP_PATCH:
 	case FS_OP_STAGE:
 	case FS_OP_BACKFILL:
 		return true;
@@ -169,6 +173,11 @@ static size_t extra_bytes(void *context, struct bytes operation)
 	}
 	if (op.kind == FS_OP_PUNCH || op.kind == FS_OP_ZERO) {
 		return 2 * (size_t)LIMIT_BLOCK_BYTES; /* one at each end */
+	}
+	if (op.kind == FS_OP_PATCH) {
+		return op.size <= FS_PATCH_BYTES_MAX
+			       ? op.size - MIN(op.size, op.data.size)
+			       : 0;
 	}
 	if (op.kind == FS_OP_REPLACE) {
 		return LIMIT_WRITE_BYTES; /* an estimate for many names */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* notification.c - encodes notes to watchers: kind (1 byte), inode (8),
- * directory (8), name.
+ * directory (8), size of the node's name (1), that name, name.
  *
  * There is one note for each inode whose content or attributes changed, and one
  * for each name. A note about a name implies that its directory has changed. */
@@ -8,22 +8,31 @@
 
 #include "fs/tree/change.h"
 
-enum { NOTE_HEAD_BYTES = 17 };
+enum { NOTE_HEAD_BYTES = 18 };
 
 static void note(struct change *c, enum fs_note_kind kind, uint64_t ino,
 		 uint64_t dir, struct bytes name)
 {
-	uint8_t text[NOTE_HEAD_BYTES + LIMIT_NAME_BYTES];
+	uint8_t text[NOTE_HEAD_BYTES + LIMIT_NODE_NAME_BYTES +
+		     LIMIT_NAME_BYTES];
+	size_t size = NOTE_HEAD_BYTES;
 
 	CHECK(name.size <= LIMIT_NAME_BYTES);
 	text[0] = (uint8_t)kind;
 	put_le64(text + 1, ino);
 	put_le64(text + 9, dir);
+	if (c->op != NULL && c->op->origin.is_mount) {
+		struct bytes node = bytes_of_text(c->op->origin.node);
+
+		memcpy(text + size, node.data, node.size);
+		size += node.size;
+	}
+	text[17] = (uint8_t)(size - NOTE_HEAD_BYTES);
 	if (name.size > 0) {
-		memcpy(text + NOTE_HEAD_BYTES, name.data, name.size);
+		memcpy(text + size, name.data, name.size);
 	}
 	c->has_noted = true;
-	kv_note(c->b, bytes_of(text, NOTE_HEAD_BYTES + name.size));
+	kv_note(c->b, bytes_of(text, size + name.size));
 }
 
 void note_content(struct change *c, uint64_t ino)
@@ -48,22 +57,27 @@ void note_entry(struct change *c, uint64_t dir, struct bytes name, uint64_t ino)
 
 int fs_note_decode(struct bytes encoded, struct fs_note *decoded)
 {
-	bool has_name;
+	size_t name_pos;
 
-	if (encoded.size < NOTE_HEAD_BYTES ||
-	    encoded.size > NOTE_HEAD_BYTES + LIMIT_NAME_BYTES) {
+	if (encoded.size < NOTE_HEAD_BYTES) {
 		return STATUS_MALFORMED;
 	}
-	has_name = encoded.size > NOTE_HEAD_BYTES;
+	name_pos = NOTE_HEAD_BYTES + (size_t)encoded.data[17];
+	if (encoded.size < name_pos ||
+	    encoded.size > name_pos + LIMIT_NAME_BYTES) {
+		return STATUS_MALFORMED;
+	}
 	*decoded = (struct fs_note){
 		.kind = (enum fs_note_kind)encoded.data[0],
 		.ino = get_le64(encoded.data + 1),
 		.dir = get_le64(encoded.data + 9),
-		.name = bytes_of(encoded.data + NOTE_HEAD_BYTES,
-				 encoded.size - NOTE_HEAD_BYTES),
+		.mount = bytes_of(encoded.data + NOTE_HEAD_BYTES,
+				  encoded.data[17]),
+		.name = bytes_of(encoded.data + name_pos,
+				 encoded.size - name_pos),
 	};
 	if (decoded->kind < FS_NOTE_CONTENT || decoded->kind > FS_NOTE_LOCKS ||
-	    has_name != (decoded->kind == FS_NOTE_ENTRY)) {
+	    (decoded->name.size > 0) != (decoded->kind == FS_NOTE_ENTRY)) {
 		return STATUS_MALFORMED;
 	}
 	return 0;

@@ -57,6 +57,7 @@ static const struct {
 	[FS_OP_DISCARD] = {0, 0, FS_LEVEL_HISTORY},
 	[FS_OP_EXPIRE] = {0, 0, FS_LEVEL_HISTORY},
 	[FS_OP_FORGET] = {HAS_INOS, 0, FS_LEVEL_HISTORY},
+	[FS_OP_PATCH] = {HAS_DATA, 0, FS_LEVEL_CONDITIONS},
 };
 
 static_assert(sizeof(((FsOp *)0)->inos) / sizeof(uint64_t) == FS_PURGE_MAX,

@@ -103,6 +103,7 @@ struct kv_subjects fs_subjects_of_op(const struct fs_op *op)
 	case FS_OP_PUNCH:
 	case FS_OP_ZERO:
 	case FS_OP_COPY:
+	case FS_OP_PATCH:
 	case FS_OP_SETXATTR:
 	case FS_OP_REMOVEXATTR:
 		add(&s, op->ino);

@@ -93,6 +93,7 @@ enum fs_op_kind {
 	 * The result has that number as `written`, and that of the inos that
 	 * are done as `offset`. */
 	FS_OP_FORGET,
+	FS_OP_PATCH, /* patch.h */
 };
 
 enum fs_op_flags {
@@ -156,7 +157,7 @@ struct fs_op {
 	/* Any kind: the session in which the caller's descriptor holds a lock.
 	 * In another session the operation fails with EIO. 0: it holds none. */
 	uint64_t fence;
-	/* SETATTR: ECANCELED if the version of ino is above this one. 0: there is
+	/* SETATTR, PATCH: ECANCELED if the version of ino is above this one. 0: there is
 	 * no such condition. */
 	uint64_t version;
 	struct fs_origin origin; /* any kind; ignored below FS_LEVEL_HISTORY */
@@ -205,6 +206,9 @@ struct fs_note {
 	uint64_t ino;
 	uint64_t dir;
 	struct bytes name;
+	/* The node through whose mount the change was made. Empty: it was made in
+	 * another way, or that is not known. */
+	struct bytes mount;
 };
 MUST_USE int fs_note_decode(struct bytes encoded, struct fs_note *note);
 

@@ -89,7 +89,10 @@ static uint32_t use(uint64_t subject, unsigned count)
 
 static void change(const char *text)
 {
-	struct fs_note note = {FS_NOTE_ENTRY, 9, DIR_INO, bytes_of_text(text)};
+	struct fs_note note = {.kind = FS_NOTE_ENTRY,
+			       .ino = 9,
+			       .dir = DIR_INO,
+			       .name = bytes_of_text(text)};
 
 	name_cache_note(cache, CHANGE, &note);
 }

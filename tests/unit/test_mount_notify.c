@@ -181,7 +181,7 @@ static void a_replaced_state_drops_every_open_file(void **state)
 static void a_change_is_told_for_open_files_alone(void **state)
 {
 	struct mount *m = *state;
-	uint8_t note[17] = {FS_NOTE_CONTENT, 7};
+	uint8_t note[18] = {FS_NOTE_CONTENT, 7};
 
 	assert_non_null(handle_new(&m->handles, 7, false, 1));
 	notify_noted(m, 5, bytes_of(note, sizeof note));
