@@ -180,14 +180,16 @@ bool handle_write_end(struct handles *h, struct handle *handle, bool applied,
 		      bool from_pages, uint64_t end);
 /* r appends a later piece of a long write. It waits until the piece before it
  * was applied, and then begins as by handle_write_begin(). It is refused if any
- * WRITE of the file is refused before that, or if the piece before it was. */
+ * WRITE of the file is refused before that, or if the piece before it was.
+ * may_be_first: no earlier piece can still arrive. */
 enum piece {
-	PIECE_WAITS, /* ask again after WORKERS_LATER_MS */
+	PIECE_WAITS, /* ask again after WORKERS_SOON_MS */
 	PIECE_BEGINS,
 	PIECE_REFUSED,
 };
 void handle_put_off(struct handles *h, struct request *r);
-MUST_USE enum piece handle_next_piece(struct handles *h, struct request *r);
+MUST_USE enum piece handle_next_piece(struct handles *h, struct request *r,
+				      bool may_be_first);
 /* One request at a time has the turn of a file (write_back.c). Return false if r
  * has to wait for it. It is then returned by a later handle_pass_turn(). */
 MUST_USE bool handle_take_turn(struct handles *h, struct request *r);

@@ -257,9 +257,10 @@ void handle_put_off(struct handles *h, struct request *r)
  * be none, if another node made the file shorter than the kernel believes. So r
  * does not wait for ever. It counts its turns instead of the time, which also
  * passes while the daemon does not run. The lock is held. */
-static bool is_next(const struct inode *inode, struct request *r)
+static bool is_next(const struct inode *inode, struct request *r,
+		    bool may_be_first)
 {
-	enum { ARRIVAL_TURNS = 1000 / WORKERS_LATER_MS };
+	enum { ARRIVAL_TURNS = 1000 / WORKERS_SOON_MS };
 	const struct request *other;
 
 	STAILQ_FOREACH (other, &inode->pieces, queue) {
@@ -267,10 +268,12 @@ static bool is_next(const struct inode *inode, struct request *r)
 			return false;
 		}
 	}
-	return inode->written_least >= r->offset || ++r->turns >= ARRIVAL_TURNS;
+	return may_be_first || inode->written_least >= r->offset ||
+	       ++r->turns >= ARRIVAL_TURNS;
 }
 
-enum piece handle_next_piece(struct handles *h, struct request *r)
+enum piece handle_next_piece(struct handles *h, struct request *r,
+			     bool may_be_first)
 {
 	struct inode *inode = r->handle->inode;
 	enum piece piece = PIECE_WAITS;
@@ -279,7 +282,7 @@ enum piece handle_next_piece(struct handles *h, struct request *r)
 	if (inode->refusals != r->refusals ||
 	    (r->handle->awaits_undo && r->handle->refused_end == r->offset)) {
 		piece = PIECE_REFUSED;
-	} else if (inode->writes == 0 && is_next(inode, r)) {
+	} else if (inode->writes == 0 && is_next(inode, r, may_be_first)) {
 		piece = PIECE_BEGINS;
 		inode->writes++;
 	}

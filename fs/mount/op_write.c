@@ -7,6 +7,7 @@
 #include "fs/mount/caller.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/ops.h"
+#include "fs/mount/servers.h"
 #include "fs/mount/status_files.h"
 #include "fs/mount/write_back.h"
 
@@ -126,26 +127,24 @@ static bool appends(const struct request *r)
 	return caller_appends(caller);
 }
 
-/* May r begin beyond the end of the file, as this node or its kernel knows it? */
 static bool is_beyond_end(const struct request *r)
 {
-	struct mount *m = r->mount;
 	struct fs_attr attr;
 
-	return fs_getattr(kv_newest(m->kv), r->ino, &attr) == 0 &&
-	       (r->offset > attr.size ||
-		kernel_inodes_lags(&m->inodes, r->ino, r->offset));
+	return fs_getattr(kv_newest(r->mount->kv), r->ino, &attr) == 0 &&
+	       r->offset > attr.size;
 }
 
 /* The kernel sends all pieces of a long asynchronous write at the same time,
  * each at the offset where the one before it will end. So an append beyond the
- * end of the file may be a later piece. (A synchronous one is not: the kernel
- * takes the file for longer than it is.) */
+ * end, as this node or its kernel knows it, may be a later piece. (A synchronous
+ * one is not: the kernel takes the file for longer than it is.) */
 static bool is_later_piece(const struct request *r)
 {
 	return (r->op.flags & FS_APPEND) != 0 &&
 	       pending_outcome(r->pending.record, 0) == KV_NOT_APPLIED &&
-	       is_beyond_end(r) &&
+	       (is_beyond_end(r) ||
+		kernel_inodes_lags(&r->mount->inodes, r->ino, r->offset)) &&
 	       !caller_writes_synchronously(fuse_req_ctx(r->req)->pid);
 }
 
@@ -155,10 +154,13 @@ static void piece_run(struct job *job)
 {
 	struct request *r = CONTAINER_OF(job, struct request, job);
 	struct mount *m = r->mount;
+	/* An earlier piece has left the device before this one. */
+	bool may_be_first =
+		!is_beyond_end(r) && !servers_are_behind(m, r->came_ms);
 
-	switch (handle_next_piece(&m->handles, r)) {
+	switch (handle_next_piece(&m->handles, r, may_be_first)) {
 	case PIECE_WAITS:
-		workers_submit_later(&m->workers, job);
+		workers_submit_soon(&m->workers, job);
 		break;
 	case PIECE_BEGINS:
 		gate_enter(r, GATE_WRITE, write_passed);
@@ -175,7 +177,7 @@ static void put_off(struct request *r)
 	gate_keep_data(r);
 	handle_put_off(&r->mount->handles, r);
 	r->job.run = piece_run;
-	workers_submit_later(&r->mount->workers, &r->job);
+	workers_submit_soon(&r->mount->workers, &r->job);
 }
 
 void on_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,

@@ -11,17 +11,17 @@
 
 /* Queue the jobs that are due. Return the ms until the next one, or 0 if there
  * is none. The lock is held. */
-static uint64_t take_due(struct workers *w)
+static uint64_t take_due(struct workers *w, struct job_queue *queue)
 {
 	struct job *job;
 
-	while ((job = STAILQ_FIRST(&w->later)) != NULL) {
+	while ((job = STAILQ_FIRST(queue)) != NULL) {
 		uint64_t now_ms = kv_now_ms();
 
 		if (job->due_ms > now_ms) {
 			return job->due_ms - now_ms;
 		}
-		STAILQ_REMOVE_HEAD(&w->later, link);
+		STAILQ_REMOVE_HEAD(queue, link);
 		STAILQ_INSERT_TAIL(&w->jobs, job, link);
 	}
 	return 0;
@@ -33,7 +33,9 @@ static void *work(void *context)
 
 	pthread_mutex_lock(&w->lock);
 	for (;;) {
-		uint64_t wait_ms = take_due(w);
+		uint64_t later_ms = take_due(w, &w->later);
+		uint64_t wait_ms =
+			take_due(w, &w->soon) != 0 ? WORKERS_SOON_MS : later_ms;
 		struct job *job = STAILQ_FIRST(&w->jobs);
 
 		if (job != NULL) {
@@ -61,6 +63,7 @@ void workers_start(struct workers *w)
 	wait_init(&w->wake);
 	STAILQ_INIT(&w->jobs);
 	STAILQ_INIT(&w->later);
+	STAILQ_INIT(&w->soon);
 	w->stopping = false;
 	for (i = 0; i < WORKERS; i++) {
 		thread_start(&w->threads[i], "raftfs-work", work, w);
@@ -75,13 +78,24 @@ void workers_submit(struct workers *w, struct job *job)
 	pthread_mutex_unlock(&w->lock);
 }
 
-void workers_submit_later(struct workers *w, struct job *job)
+static void submit_to(struct workers *w, struct job_queue *queue,
+		      struct job *job, uint64_t delay_ms)
 {
 	pthread_mutex_lock(&w->lock);
-	job->due_ms = kv_now_ms() + WORKERS_LATER_MS;
-	STAILQ_INSERT_TAIL(&w->later, job, link);
+	job->due_ms = kv_now_ms() + delay_ms;
+	STAILQ_INSERT_TAIL(queue, job, link);
 	pthread_cond_signal(&w->wake);
 	pthread_mutex_unlock(&w->lock);
+}
+
+void workers_submit_later(struct workers *w, struct job *job)
+{
+	submit_to(w, &w->later, job, WORKERS_LATER_MS);
+}
+
+void workers_submit_soon(struct workers *w, struct job *job)
+{
+	submit_to(w, &w->soon, job, WORKERS_SOON_MS);
 }
 
 void workers_stop(struct workers *w)
@@ -95,7 +109,8 @@ void workers_stop(struct workers *w)
 	for (i = 0; i < WORKERS; i++) {
 		pthread_join(w->threads[i], NULL);
 	}
-	CHECK(STAILQ_EMPTY(&w->jobs) && STAILQ_EMPTY(&w->later));
+	CHECK(STAILQ_EMPTY(&w->jobs) && STAILQ_EMPTY(&w->later) &&
+	      STAILQ_EMPTY(&w->soon));
 	pthread_cond_destroy(&w->wake);
 	pthread_mutex_destroy(&w->lock);
 }

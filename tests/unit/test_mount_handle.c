@@ -232,13 +232,13 @@ static void pieces_begin_one_by_one_in_the_order_of_the_file(void **state)
 	handle_put_off(&h, &third);
 	handle_put_off(&h, &second);
 
-	assert_int_equal(handle_next_piece(&h, &second), PIECE_WAITS);
+	assert_int_equal(handle_next_piece(&h, &second, false), PIECE_WAITS);
 	(void)handle_write_end(&h, writer, true, false, 10);
-	assert_int_equal(handle_next_piece(&h, &third), PIECE_WAITS);
-	assert_int_equal(handle_next_piece(&h, &second), PIECE_BEGINS);
-	assert_int_equal(handle_next_piece(&h, &third), PIECE_WAITS);
+	assert_int_equal(handle_next_piece(&h, &third, false), PIECE_WAITS);
+	assert_int_equal(handle_next_piece(&h, &second, false), PIECE_BEGINS);
+	assert_int_equal(handle_next_piece(&h, &third, false), PIECE_WAITS);
 	(void)handle_write_end(&h, writer, false, false, 0);
-	assert_int_equal(handle_next_piece(&h, &third), PIECE_REFUSED);
+	assert_int_equal(handle_next_piece(&h, &third, false), PIECE_REFUSED);
 	handles_deinit(&h);
 }
 
@@ -257,10 +257,10 @@ static void a_piece_waits_for_one_that_has_not_arrived(void **state)
 	(void)handle_write_end(&h, writer, true, false, 10);
 	handle_put_off(&h, &third);
 
-	assert_int_equal(handle_next_piece(&h, &third), PIECE_WAITS);
+	assert_int_equal(handle_next_piece(&h, &third, false), PIECE_WAITS);
 	handle_write_begin(&h, writer);
 	(void)handle_write_end(&h, writer, true, false, 20);
-	assert_int_equal(handle_next_piece(&h, &third), PIECE_BEGINS);
+	assert_int_equal(handle_next_piece(&h, &third, false), PIECE_BEGINS);
 	(void)handle_write_end(&h, writer, true, false, 30);
 	handles_deinit(&h);
 }
@@ -277,10 +277,11 @@ static void a_piece_does_not_wait_for_ever(void **state)
 	first.handle = handle_new(&h, 7, false, 1);
 	handle_put_off(&h, &first);
 
-	for (int turn = 1; turn < 50; turn++) {
-		assert_int_equal(handle_next_piece(&h, &first), PIECE_WAITS);
+	for (int turn = 1; turn < 1000; turn++) {
+		assert_int_equal(handle_next_piece(&h, &first, false),
+				 PIECE_WAITS);
 	}
-	assert_int_equal(handle_next_piece(&h, &first), PIECE_BEGINS);
+	assert_int_equal(handle_next_piece(&h, &first, false), PIECE_BEGINS);
 	(void)handle_write_end(&h, first.handle, true, false, 30);
 	handles_deinit(&h);
 }
