@@ -1,20 +1,85 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/database_files.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
-static bool ends_with(struct bytes name, const char *suffix)
-{
-	size_t size = strlen(suffix);
+#include "fs/tree/lock.h"
 
-	return name.size > size &&
-	       memcmp(name.data + name.size - size, suffix, size) == 0;
-}
+static const struct {
+	const char *pattern;
+	enum database_file kind;
+} names[] = {
+	{"?*-shm", DATABASE_SQLITE_MEMORY},
+	{"?*-wal", DATABASE_SQLITE_JOURNAL},
+	{"?*-journal", DATABASE_SQLITE_JOURNAL},
+	{"lock.mdb", DATABASE_LMDB_MEMORY},
+	{"?*-lock", DATABASE_LMDB_MEMORY},
+	{"data.mdb", DATABASE_LMDB_DATA},
+	{"__db.[0-9][0-9][0-9]", DATABASE_BERKELEY_MEMORY},
+};
 
 enum database_file database_file_of(struct bytes name)
 {
-	if (ends_with(name, "-wal") || ends_with(name, "-journal")) {
-		return DATABASE_SQLITE_JOURNAL;
+	char text[LIMIT_NAME_BYTES + 1];
+
+	CHECK(name.size > 0 && name.size < sizeof text);
+	memcpy(text, name.data, name.size);
+	text[name.size] = '\0';
+	for (size_t i = 0; i < COUNT_OF(names); i++) {
+		if (fnmatch(names[i].pattern, text, 0) == 0) {
+			return names[i].kind;
+		}
 	}
-	return ends_with(name, "-shm") ? DATABASE_SQLITE_MEMORY : DATABASE_NONE;
+	return DATABASE_NONE;
+}
+
+bool database_file_is_sqlite(enum database_file kind)
+{
+	return kind == DATABASE_SQLITE_MEMORY ||
+	       kind == DATABASE_SQLITE_JOURNAL;
+}
+
+bool database_file_is_mapped(enum database_file kind)
+{
+	return kind == DATABASE_LMDB_DATA ||
+	       database_file_lock_byte(kind) != UINT64_MAX;
+}
+
+uint64_t database_file_lock_byte(enum database_file kind)
+{
+	switch (kind) {
+	case DATABASE_SQLITE_MEMORY:
+		return 128;
+	case DATABASE_LMDB_MEMORY:
+		return 0;
+	case DATABASE_BERKELEY_MEMORY:
+		return FS_LOCK_END;
+	default:
+		return UINT64_MAX;
+	}
+}
+
+struct bytes database_file_sqlite_name(struct bytes name)
+{
+	if (database_file_is_sqlite(database_file_of(name))) {
+		name.size = (size_t)((const uint8_t *)memrchr(name.data, '-',
+							      name.size) -
+				     name.data);
+	}
+	return name;
+}
+
+bool database_file_guard(struct bytes name, size_t i, struct buffer *guard)
+{
+	buffer_reset(guard);
+	if (i == 0) {
+		buffer_printf(guard, "__db.001");
+	} else if (i == 1) {
+		buffer_append_bytes(guard, name);
+		buffer_printf(guard, "-lock");
+	} else if (i == 2 && database_file_of(name) == DATABASE_LMDB_DATA) {
+		buffer_printf(guard, "lock.mdb");
+	}
+	return guard->size > 0;
 }

@@ -124,6 +124,7 @@ void handles_unuse_locked(struct handles *h, struct handle *handle)
 	if (handle->id != 0) {
 		HASH_DEL(h->published, handle);
 	}
+	h->guard_count -= handle->is_guard ? 1 : 0;
 	ledger_remove(h->ledger, LEDGER_HANDLES, handle->slot);
 	mem_free(handle);
 	inode->opens--;
@@ -242,6 +243,34 @@ bool handle_hides_content(struct handles *h, const struct handle *handle)
 	hides = trunc_hides_content(&handle->trunc);
 	pthread_mutex_unlock(&h->lock);
 	return hides;
+}
+
+void handle_make_guard(struct handles *h, struct handle *handle)
+{
+	pthread_mutex_lock(&h->lock);
+	if (!atomic_exchange(&handle->is_guard, true)) {
+		h->guard_count++;
+		handles_save_locked(h, handle);
+	}
+	pthread_mutex_unlock(&h->lock);
+}
+
+void handles_list_guards(struct handles *h, uint64_t ino, struct buffer *ids)
+{
+	const struct inode *inode;
+	const struct handle *handle;
+
+	pthread_mutex_lock(&h->lock);
+	inode = handles_find(h, ino);
+	if (inode != NULL) {
+		LIST_FOREACH (handle, &inode->handles, inode_link) {
+			if (handle->is_guard) {
+				buffer_append(ids, &handle->id,
+					      sizeof handle->id);
+			}
+		}
+	}
+	pthread_mutex_unlock(&h->lock);
 }
 
 uint64_t *handles_files(struct handles *h, size_t *count)

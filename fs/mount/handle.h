@@ -71,6 +71,8 @@ struct handle {
 	struct inode *inode;
 	int users;
 	bool is_dir;
+	/* See databases.h. is_shut_out: another node has refused its last try. */
+	atomic_bool is_guard, is_shut_out;
 	bool may_map;		    /* it is open for reading and writing */
 	atomic_bool is_loss_logged; /* that of a lock, or of stores */
 
@@ -117,6 +119,7 @@ struct handles {
 	uint64_t fills;	      /* counts READs that fill pages, of all files */
 	struct handle *published; /* uthash by id */
 	struct ledger *ledger;	  /* or NULL */
+	atomic_uint guard_count;  /* of handles with is_guard */
 	atomic_uint unproposed;	  /* truncations about to be sent alone */
 	LIST_HEAD(, handle) all;
 	struct texts texts;	     /* of `.raftfs`; these have no inodes */
@@ -218,6 +221,9 @@ bool handles_may_truncate(struct handles *h, uint64_t ino);
 /* Return the handle of ino whose open(2) this caller_id() is still in, or NULL.
  * The handle is in use until gate_open_late() or handle_unuse(). */
 struct handle *handles_opening(struct handles *h, uint64_t ino, pid_t pid);
+void handle_make_guard(struct handles *h, struct handle *handle);
+/* Append the ids of the guards of ino, 8 bytes each. */
+void handles_list_guards(struct handles *h, uint64_t ino, struct buffer *ids);
 /* This handle sees an empty file (deferred_truncation.h). */
 bool handle_hides_content(struct handles *h, const struct handle *handle);
 

@@ -10,6 +10,7 @@
 enum {
 	FLUSHES_MASK = 3,
 	CANNOT_MAP = 1 << 2,
+	IS_GUARD = 1 << 3,
 };
 
 struct handle_record {
@@ -22,6 +23,14 @@ struct handle_record {
 	bool is_dir, is_fresh, is_closed, was_emptied, awaits_undo;
 };
 static_assert(sizeof(struct handle_record) == 56, "ledger.h, LE3");
+
+static uint8_t flushes_of(const struct handle *handle)
+{
+	return (uint8_t)((handle->trunc.flushes < 2 ? handle->trunc.flushes
+						    : 2) |
+			 (handle->may_map ? 0 : CANNOT_MAP) |
+			 (handle->is_guard ? IS_GUARD : 0));
+}
 
 void handles_save_locked(struct handles *h, struct handle *handle)
 {
@@ -36,8 +45,7 @@ void handles_save_locked(struct handles *h, struct handle *handle)
 		.flushed_by = handle->flushed_by,
 		.opener = handle->opener,
 		.trunc_state = (uint8_t)t->state,
-		.flushes = (uint8_t)((t->flushes < 2 ? t->flushes : 2) |
-				     (handle->may_map ? 0 : CANNOT_MAP)),
+		.flushes = flushes_of(handle),
 		.kind = (uint8_t)handle->kind,
 		.is_dir = handle->is_dir,
 		.is_fresh = handle->is_fresh,
@@ -115,6 +123,9 @@ static void restore(struct handles *h, const struct handle_record *record,
 		handle->inode->valid_index = record->end;
 	}
 	handle->may_map = !record->is_dir && !(record->flushes & CANNOT_MAP);
+	if (record->flushes & IS_GUARD) {
+		handle_make_guard(h, handle);
+	}
 	handle->flushed_by = record->flushed_by;
 	handle->is_fresh = record->is_fresh;
 	handle->is_closed = record->is_closed;

@@ -18,6 +18,7 @@
  * and a body, `struct fuse_init_out` of linux/fuse.h, where the flags are
  * added. */
 #include "fs/mount/init.h"
+#include "fs/mount/request.h"
 
 #include <limits.h>
 #include <string.h>
@@ -36,6 +37,16 @@ enum {
 	INIT_DIRECT_IO_ALLOW_MMAP = 1 << 4, /* bit 36 of all */
 	BACKGROUND_MAX = 64,
 };
+
+/* libfuse does not pass flags2 on. It is valid if INIT_EXT is set. */
+static bool offers_direct_io_maps(void)
+{
+	const uint32_t *request = request_arguments();
+
+	return (request[INIT_FLAGS_OFFSET / sizeof *request] & INIT_EXT) &&
+	       (request[INIT_FLAGS_OFFSET / sizeof *request + 1] &
+		INIT_DIRECT_IO_ALLOW_MMAP);
+}
 
 void init_agree(void *context, struct fuse_conn_info *conn)
 {
@@ -66,6 +77,7 @@ void init_agree(void *context, struct fuse_conn_info *conn)
 				 FUSE_CAP_FLOCK_LOCKS);
 	conn->max_write = LIMIT_WRITE_BYTES;
 	conn->max_background = BACKGROUND_MAX;
+	m->maps_direct_io = offers_direct_io_maps();
 	m->wants_parallel_dirops =
 		(conn->capable & FUSE_CAP_PARALLEL_DIROPS) != 0;
 }

@@ -299,6 +299,20 @@ uint64_t locker_fence(struct locker *l, uint64_t ino, uint64_t handle)
 	return fence;
 }
 
+/* No lock has this owner, so no unlock takes the fence away. */
+void locker_set_fence(struct locker *l, uint64_t ino, uint64_t handle,
+		      uint64_t fence)
+{
+	struct lock_file *f;
+
+	pthread_mutex_lock(&l->mutex);
+	f = locker_file(l, ino);
+	holder_of(f, &(struct fs_lock){.handle = handle, .owner = ~handle})
+		->fence = fence;
+	advance(f);
+	unlock_and_act(l);
+}
+
 bool locker_fences_processes(struct locker *l, uint64_t ino)
 {
 	const struct lock_file *f;
@@ -314,7 +328,7 @@ bool locker_fences_processes(struct locker *l, uint64_t ino)
 	return h != NULL;
 }
 
-uint64_t locker_fence_of_process(struct locker *l, uint32_t pid)
+uint64_t locker_fence_of_process(struct locker *l, uint32_t pid, uint64_t ino)
 {
 	const struct holder *h;
 	uint64_t fence = 0;
@@ -323,7 +337,8 @@ uint64_t locker_fence_of_process(struct locker *l, uint32_t pid)
 	for (const struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
 		LIST_FOREACH (h, &f->holders, link) {
 			if (h->fences_process && h->pid == pid &&
-			    h->fence != 0 && h->closing_ms != UINT64_MAX &&
+			    (ino == 0 || f->ino == ino) && h->fence != 0 &&
+			    h->closing_ms != UINT64_MAX &&
 			    (fence == 0 || h->fence < fence)) {
 				fence = h->fence;
 			}

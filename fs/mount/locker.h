@@ -40,7 +40,7 @@ struct locker_config {
 	void *context;
 };
 
-/* The caller zeroes it and sets the first six fields. It is lent until done()
+/* The caller zeroes it and sets the fields up to done. It is lent until done()
  * is called: exactly once, on any thread, possibly before the call returns. */
 struct locker_call {
 	uint64_t ino;
@@ -49,9 +49,13 @@ struct locker_call {
 	bool is_repeated; /* an earlier daemon may have proposed that ticket */
 	bool may_wait;
 	bool fences_process; /* see locker_fence_of_process() */
+	/* A lock of another node that is in the way may belong to a file that
+	 * was just closed, so wait a moment for its release. */
+	bool expects_release;
 	void (*done)(struct locker_call *call);
 	int error; /* 0 or a positive errno, of lock.h or errmap.h */
-	uint64_t interrupted_ms; /* 0: it is not */
+	bool is_refused_remotely; /* EAGAIN, because of another node */
+	uint64_t interrupted_ms;  /* 0: it is not */
 	STAILQ_ENTRY(locker_call) link;
 };
 
@@ -84,9 +88,12 @@ void locker_release(struct locker *l, uint64_t ino, uint64_t handle);
 
 /* Return the fence of a handle, for fs_op.fence; 0: it has none. */
 uint64_t locker_fence(struct locker *l, uint64_t ino, uint64_t handle);
+/* Give a handle this fence until it is released, although it has no lock. */
+void locker_set_fence(struct locker *l, uint64_t ino, uint64_t handle,
+		      uint64_t fence);
 /* Return the oldest fence of the locks that a process has taken with
- * fences_process, on any file; 0: there is none. */
-uint64_t locker_fence_of_process(struct locker *l, uint32_t pid);
+ * fences_process, on ino or, if that is 0, on any file; 0: there is none. */
+uint64_t locker_fence_of_process(struct locker *l, uint32_t pid, uint64_t ino);
 /* Has any process taken such a lock on this file? */
 bool locker_fences_processes(struct locker *l, uint64_t ino);
 

@@ -12,6 +12,7 @@ enum {
 	INTERRUPT_MS = 1000,
 	/* How long a refused flock(2) expects a release from another node. */
 	REMOTE_RELEASE_MS = 20,
+	REFUSALS_MAX = 2, /* so a request is repeated once */
 };
 
 static void move(struct lock_command *c, struct command_list *list)
@@ -217,8 +218,8 @@ void command_done(struct lock_file *f, int status, struct bytes encoded)
 	}
 	if (status != 0) {
 		fail_queue(f, c, status);
-	} else if (result.error == EAGAIN && c->call != NULL &&
-		   c->refused_ms == 0) {
+	} else if (result.error == EAGAIN && c->call != NULL) {
+		c->refusals++;
 		c->refused_ms = kv_now_ms();
 		move(c, &f->lingering);
 	} else if (result.error != 0) {
@@ -239,6 +240,9 @@ static bool may_be_released(const struct lock_file *f,
 	if (blocker->session == c->lock.session) {
 		return holders_is_closing(f, blocker->handle, now_ms);
 	}
+	if (c->call->expects_release) {
+		return true;
+	}
 	return (blocker->flags & FS_LOCK_FLOCK) &&
 	       now_ms < c->refused_ms + REMOTE_RELEASE_MS;
 }
@@ -252,7 +256,7 @@ static void linger(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 	c->lock.session = kv_session(config->kv);
 	error = -fs_lock_test(kv_newest(config->kv), f->ino, &c->lock,
 			      &blocker);
-	if (blocker.type != FS_UNLOCKED &&
+	if (blocker.type != FS_UNLOCKED && c->refusals < REFUSALS_MAX &&
 	    now_ms < c->began_ms + INTERRUPT_MS &&
 	    may_be_released(f, c, &blocker, now_ms)) {
 		return;
@@ -264,9 +268,12 @@ static void linger(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 		}
 		c->call->lock = blocker;
 		finish(f, c, error);
-	} else if (blocker.type == FS_UNLOCKED) {
+	} else if (blocker.type == FS_UNLOCKED && c->refusals < REFUSALS_MAX) {
 		move(c, &f->queue);
 	} else {
+		c->call->is_refused_remotely =
+			blocker.type != FS_UNLOCKED &&
+			blocker.session != c->lock.session;
 		finish(f, c, EAGAIN);
 	}
 }

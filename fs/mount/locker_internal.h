@@ -53,8 +53,9 @@ struct lock_command {
 	bool has_waited;    /* so it has no deadline (locker.h, LC4) */
 	bool may_be_stored; /* so it has to be withdrawn (locker.h, LC3) */
 	uint64_t began_ms;
-	uint64_t refused_ms; /* when it first began to linger; 0: never */
-	uint32_t slot;	     /* in the ledger, if it has outlived its call */
+	uint64_t refused_ms; /* when it last began to linger */
+	unsigned refusals;
+	uint32_t slot; /* in the ledger, if it has outlived its call */
 	struct command_list *list;
 	TAILQ_ENTRY(lock_command) link;
 };

@@ -66,6 +66,7 @@ struct mount {
 
 	/* From INIT; written before the first other request. */
 	bool wants_parallel_dirops;
+	bool maps_direct_io; /* the kernel can: init.c */
 	atomic_bool init_answered;
 
 	/* A thread that takes a request sees everything that another thread did

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "fs/mount/caller.h"
+#include "fs/mount/databases.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
@@ -123,6 +124,15 @@ void on_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t dir, const char *name)
 	make(req, &op, name);
 }
 
+static void remove_allowed(struct request *r, int error)
+{
+	if (error != 0) {
+		request_reply_error(r, error);
+	} else {
+		request_propose(r, &r->op, remove_applied);
+	}
+}
+
 static void remove_name(fuse_req_t req, enum fs_op_kind kind, uint64_t dir,
 			const char *name)
 {
@@ -134,10 +144,7 @@ static void remove_name(fuse_req_t req, enum fs_op_kind kind, uint64_t dir,
 		fuse_reply_err(req, error);
 		return;
 	}
-	if (database_file_of(op.name) != DATABASE_NONE) {
-		op.fence = ops_fence_of_process(req);
-	}
-	request_propose(request_for(req, &op), &op, remove_applied);
+	databases_unlink(request_for(req, &op), remove_allowed);
 }
 
 void on_unlink(fuse_req_t req, fuse_ino_t dir, const char *name)

@@ -33,7 +33,8 @@ static void copy_pages(const struct request *r)
 					     .size = r->size,
 					     .content = buffer_bytes(&r->text),
 					     .version = r->attr.version,
-					     .keeps_copy = true});
+					     .keeps_copy =
+						     r->mount->maps_direct_io});
 }
 
 static void pages_reply(struct request *r)

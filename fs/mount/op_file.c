@@ -6,10 +6,12 @@
  * the program would get the bytes of one content with the size of another: a
  * torn line, even if the writer is on the same node. Without the cache, a
  * read(2) is one READ, of one moment. The kernel has pages only for memory
- * maps, sendfile(2) and splice(2) (refresh.h). */
+ * maps, sendfile(2) and splice(2) (refresh.h). databases.h has an exception for
+ * old kernels. */
 #include <errno.h>
 #include <fcntl.h>
 
+#include "fs/mount/databases.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/history_folder.h"
 #include "fs/mount/ops.h"
@@ -18,21 +20,28 @@
 
 /* --- open ----------------------------------------------------------------- */
 
-/* Answer the open. r->handle and r->attr are set, and the kernel has no
+/* Answer the OPEN or CREATE. r->handle and r->attr are set, and the kernel has no
  * outdated pages. */
-static void open_end(struct request *r, bool created)
+static void open_end(struct request *r, int error)
 {
 	struct mount *m = r->mount;
 	struct handle *handle = r->handle;
 	bool reached;
 
-	r->fi.direct_io = 1;
+	if (error != 0) {
+		gate_abandon(m, handle);
+		request_reply_error(r, error);
+		return;
+	}
+	r->fi.direct_io =
+		!databases_use_cache(m, request_database_file(r), r->fi.flags);
 	r->fi.keep_cache = 0; /* an earlier open may have left pages */
 	write_back_open(r);
 	request_publish_handle(r);
-	reached = created ? request_reply_create(r, &r->attr)
-			  : request_reply_open(r);
+	reached = r->dir != 0 ? request_reply_create(r, &r->attr)
+			      : request_reply_open(r);
 	if (!reached) {
+		locker_release(m->locker, handle->inode->ino, handle->id);
 		write_back_close(m, handle);
 		gate_abandon(m, handle);
 	}
@@ -40,7 +49,7 @@ static void open_end(struct request *r, bool created)
 
 static void open_reply(struct request *r)
 {
-	open_end(r, false);
+	databases_open(r, open_end);
 }
 
 static void open_ready(struct request *r, int error, bool fell_back)
@@ -136,11 +145,6 @@ static bool may_open(struct request *r, const struct fs_attr *attr)
 	return (bits & want) == want;
 }
 
-static void create_reply(struct request *r)
-{
-	open_end(r, true);
-}
-
 static void create_applied(struct request *r, int error,
 			   const struct fs_result *result)
 {
@@ -166,7 +170,7 @@ static void create_applied(struct request *r, int error,
 		r->handle->origin = request_origin(r);
 		gate_open(m, r->handle);
 	}
-	request_cohere(r, create_reply);
+	request_cohere(r, open_reply);
 }
 
 void on_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,

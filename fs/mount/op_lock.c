@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "fs/mount/caller.h"
+#include "fs/mount/databases.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
@@ -50,14 +51,6 @@ void ops_start_locker(struct mount *m)
 	m->locker = locker_new(&config);
 }
 
-uint64_t ops_fence_of_process(fuse_req_t req)
-{
-	pid_t process = caller_process(fuse_req_ctx(req)->pid);
-
-	return locker_fence_of_process(mount_of(req)->locker,
-				       (uint32_t)process);
-}
-
 uint64_t ops_fence(const struct request *r)
 {
 	struct mount *m = r->mount;
@@ -69,10 +62,8 @@ uint64_t ops_fence(const struct request *r)
 	}
 	ino = r->handle->inode->ino;
 	fence = locker_fence(m->locker, ino, r->handle->id);
-	if (fence == 0 &&
-	    (kernel_inodes_kind(&m->inodes, ino) != DATABASE_NONE ||
-	     locker_fences_processes(m->locker, ino))) {
-		fence = ops_fence_of_process(r->req);
+	if (fence == 0) {
+		fence = databases_fence(r);
 	}
 	if (fence != 0 && fence != kv_session(m->kv) &&
 	    !atomic_exchange(&r->handle->is_loss_logged, true)) {
@@ -155,13 +146,6 @@ static void set_range(struct request *r, const struct flock *range)
 	if (range->l_len > 0) {
 		lock->last = lock->first + (uint64_t)range->l_len - 1;
 	}
-	r->call.fences_process = lock->first >= SQLITE_FIRST_LOCK_BYTE &&
-				 lock->last <= SQLITE_LAST_LOCK_BYTE;
-	if (lock->first == SQLITE_IN_USE_BYTE && lock->last == lock->first &&
-	    kernel_inodes_kind(&r->mount->inodes, r->ino) ==
-		    DATABASE_SQLITE_MEMORY) {
-		lock->flags |= FS_LOCK_ONE_NODE;
-	}
 }
 
 /* --- setlk, flock --------------------------------------------------------- */
@@ -176,6 +160,7 @@ static void set_done(struct locker_call *call)
 {
 	struct request *r = call_end(call);
 
+	databases_locked(r);
 	if (call->error == 0 && call->lock.type != FS_UNLOCKED &&
 	    fs_getattr(kv_newest(r->mount->kv), r->ino, &r->attr) == 0) {
 		request_cohere(r, granted_reply);
@@ -243,7 +228,11 @@ void on_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 	    !caller_waits_for_ofd_lock(fuse_req_ctx(req)->pid)) {
 		r->call.lock.flags |= FS_LOCK_PROCESS;
 	}
-	set(r);
+	if (databases_lock(r, false)) {
+		set(r);
+	} else {
+		request_reply_error(r, EAGAIN);
+	}
 }
 
 void on_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int op)
@@ -311,6 +300,7 @@ void on_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 	r = lock_request(req, ino, fi, type_of(range));
 	if (r != NULL) {
 		set_range(r, range);
+		(void)databases_lock(r, true);
 		request_barrier(r, is_strict ? KV_READS_STRICT : KV_READS_FRESH,
 				test_ready);
 	}

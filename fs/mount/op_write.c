@@ -5,6 +5,7 @@
 #include <fcntl.h>
 
 #include "fs/mount/caller.h"
+#include "fs/mount/databases.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/servers.h"
@@ -14,6 +15,12 @@
 static void write_reply(struct request *r)
 {
 	request_reply_written(r, r->size);
+}
+
+static bool is_from_pages(const struct request *r)
+{
+	return r->fi.writepage ||
+	       databases_use_cache(r->mount, r->handle->kind, r->fi.flags);
 }
 
 /* May the kernel go on to truncate the file (op_change.c, may_undo_write())? Even
@@ -31,7 +38,7 @@ static void write_refused(struct request *r, int error)
 {
 	struct mount *m = r->mount;
 
-	if (handle_write_end(&m->handles, r->handle, false, r->fi.writepage,
+	if (handle_write_end(&m->handles, r->handle, false, is_from_pages(r),
 			     0)) {
 		notify_change(&m->notify, r->ino);
 	}
@@ -52,7 +59,7 @@ static void write_applied(struct request *r, int error,
 			  const struct fs_result *result)
 {
 	struct mount *m = r->mount;
-	bool from_pages = r->fi.writepage;
+	bool from_pages = is_from_pages(r);
 	bool must_tell;
 
 	if (error != 0) {

@@ -46,8 +46,6 @@ void ops_set_creator(fuse_req_t req, struct fs_op *op);
 void ops_start_locker(struct mount *m);
 /* Return fs_op.fence for a change through r->handle, which may be NULL. */
 uint64_t ops_fence(const struct request *r);
-/* The same for a change of a file that belongs to SQLite (database_files.h). */
-uint64_t ops_fence_of_process(fuse_req_t req);
 /* Has r->handle lost a lock? A request that changes nothing asks this after its
  * barrier, and then fails with EIO. */
 bool ops_is_fenced(const struct request *r);

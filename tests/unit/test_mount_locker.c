@@ -335,7 +335,7 @@ static void a_lost_lock_fences_its_handle_until_the_release(void **state)
 	commit();
 	assert_int_equal(a.answer, EIO);
 	assert_int_equal(locker_fence(node.locker, INO, 1), 10);
-	assert_int_equal(locker_fence_of_process(node.locker, 1), 10);
+	assert_int_equal(locker_fence_of_process(node.locker, 1, 0), 10);
 	assert_int_equal(locker_fence(node.locker, INO, 2), 0);
 	locker_release(node.locker, INO, 1);
 	commit();
@@ -437,7 +437,7 @@ static void the_next_daemon_keeps_a_lock_and_its_fence(void **state)
 	(void)state;
 	GIVEN_A_HOLDS();
 	take_over();
-	assert_int_equal(locker_fence_of_process(node.locker, 1), 10);
+	assert_int_equal(locker_fence_of_process(node.locker, 1, 0), 10);
 	assert_int_equal(other_node(FS_EXCLUSIVE), EAGAIN);
 	set(&a, FS_UNLOCKED, false);
 	commit();

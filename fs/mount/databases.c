@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/databases.h"
+
+#include <errno.h>
+#include <fcntl.h>
+
+#include "fs/mount/caller.h"
+#include "fs/tree/backlink.h"
+
+bool databases_use_cache(const struct mount *m, enum database_file kind,
+			 int flags)
+{
+	return !m->maps_direct_io && (flags & O_ACCMODE) == O_RDWR &&
+	       database_file_is_mapped(kind);
+}
+
+/* --- Names ---------------------------------------------------------------- */
+
+static bool take_name(void *context, uint64_t dir, struct bytes text)
+{
+	struct kernel_name *name = context;
+
+	name->dir = dir;
+	memcpy(name->text, text.data, text.size);
+	name->text[text.size] = '\0';
+	return false;
+}
+
+/* Find a name of the file that r uses, creates or removes. */
+static bool find_name(const struct request *r, struct kernel_name *name)
+{
+	struct mount *m = r->mount;
+
+	if (r->dir != 0) {
+		return !take_name(name, r->dir, buffer_bytes(&r->text));
+	}
+	return kernel_inodes_name(&m->inodes, r->ino, 0, name) ||
+	       fs_names(kv_newest(m->kv), r->ino, take_name, name) == 0;
+}
+
+/* 0: there is no such file. */
+static uint64_t find_file(struct mount *m, uint64_t dir, struct bytes name)
+{
+	struct fs_attr attr;
+
+	return fs_lookup(kv_newest(m->kv), dir, name, &attr) == 0 ? attr.ino
+								  : 0;
+}
+
+/* --- Fences (DB2) --------------------------------------------------------- */
+
+/* Hidden callers all have the process id 0, so their fence goes by database. If
+ * that cannot be found, the locks on all databases count. */
+static uint64_t fence_of_process(const struct request *r)
+{
+	pid_t process = caller_process(fuse_req_ctx(r->req)->pid);
+	struct kernel_name name;
+	uint64_t database = 0;
+
+	if (process == 0 && find_name(r, &name)) {
+		database = find_file(
+			r->mount, name.dir,
+			database_file_sqlite_name(bytes_of_text(name.text)));
+	}
+	return locker_fence_of_process(r->mount->locker, (uint32_t)process,
+				       database);
+}
+
+uint64_t databases_fence(const struct request *r)
+{
+	struct mount *m = r->mount;
+
+	return database_file_is_sqlite(
+		       kernel_inodes_kind(&m->inodes, r->ino)) ||
+			       locker_fences_processes(m->locker, r->ino)
+		       ? fence_of_process(r)
+		       : 0;
+}
+
+/* A process that has lost its lock may still have a guard open, so the newest
+ * fence counts. */
+static uint64_t fence_of_guards(struct mount *m, uint64_t ino)
+{
+	struct buffer ids = {0};
+	uint64_t newest = 0;
+	uint64_t id;
+
+	handles_list_guards(&m->handles, ino, &ids);
+	for (size_t pos = 0; pos < ids.size; pos += sizeof id) {
+		uint64_t fence;
+
+		memcpy(&id, ids.data + pos, sizeof id);
+		fence = locker_fence(m->locker, ino, id);
+		newest = fence > newest ? fence : newest;
+	}
+	buffer_deinit(&ids);
+	return newest;
+}
+
+static void inherit_fence(struct request *r)
+{
+	struct mount *m = r->mount;
+	struct buffer guard = {0};
+	struct kernel_name name;
+	uint64_t fence = 0;
+
+	if (m->handles.guard_count == 0 || !find_name(r, &name)) {
+		return;
+	}
+	for (size_t i = 0;
+	     fence == 0 &&
+	     database_file_guard(bytes_of_text(name.text), i, &guard);
+	     i++) {
+		fence = fence_of_guards(m, find_file(m, name.dir,
+						     buffer_bytes(&guard)));
+	}
+	buffer_deinit(&guard);
+	if (fence != 0) {
+		locker_set_fence(m->locker, r->ino, r->pending.unique, fence);
+	}
+}
+
+/* --- The mount's own lock ------------------------------------------------- */
+
+static void describe_lock(struct request *r, uint64_t ino,
+			  void (*done)(struct locker_call *call))
+{
+	r->call = (struct locker_call){.ino = ino,
+				       .lock = {.type = FS_SHARED,
+						.flags = FS_LOCK_ONE_NODE,
+						.first = FS_LOCK_END,
+						.last = FS_LOCK_END,
+						.owner = r->pending.unique,
+						.handle = r->pending.unique,
+						.ticket = r->pending.unique},
+				       .is_repeated =
+					       pending_is_replayed(&r->pending),
+				       .expects_release = true,
+				       .done = done};
+}
+
+static void open_locked(struct locker_call *call)
+{
+	struct request *r = CONTAINER_OF(call, struct request, call);
+
+	if (call->error == 0) {
+		handle_make_guard(&r->mount->handles, r->handle);
+	}
+	r->passed(r, call->error == EAGAIN ? ETXTBSY : call->error);
+}
+
+static bool needs_own_lock(const struct request *r, enum database_file kind)
+{
+	return database_file_lock_byte(kind) == FS_LOCK_END &&
+	       kv_level(r->mount->kv) >= FS_LEVEL_POSIX;
+}
+
+void databases_open(struct request *r,
+		    void (*opened)(struct request *r, int error))
+{
+	struct fs_lock *lock = &r->call.lock;
+
+	if ((r->fi.flags & O_ACCMODE) == O_RDONLY) {
+		opened(r, 0);
+	} else if (needs_own_lock(r, request_database_file(r))) {
+		r->passed = opened;
+		describe_lock(r, r->ino, open_locked);
+		lock->pid = (uint32_t)fuse_req_ctx(r->req)->pid;
+		memcpy(lock->node, r->mount->node_name, sizeof lock->node);
+		caller_name((pid_t)lock->pid, lock->process,
+			    sizeof lock->process);
+		locker_set(r->mount->locker, &r->call);
+	} else {
+		inherit_fence(r);
+		opened(r, 0);
+	}
+}
+
+static void unlink_tested(struct locker_call *call)
+{
+	struct request *r = CONTAINER_OF(call, struct request, call);
+	bool is_used = call->lock.type != FS_UNLOCKED &&
+		       (call->lock.flags & FS_LOCK_ONE_NODE);
+
+	r->passed(r, call->error != 0 ? call->error : is_used ? ETXTBSY : 0);
+}
+
+/* If the barrier has failed, so will the unlink. */
+static void unlink_ready(struct request *r, int error, bool fell_back)
+{
+	(void)fell_back;
+	if (error == EINTR) {
+		r->passed(r, error);
+		return;
+	}
+	describe_lock(r, find_file(r->mount, r->op.dir, r->op.name),
+		      unlink_tested);
+	locker_test(r->mount->locker, &r->call);
+}
+
+void databases_unlink(struct request *r,
+		      void (*allowed)(struct request *r, int error))
+{
+	enum database_file kind = database_file_of(r->op.name);
+
+	if (database_file_is_sqlite(kind)) {
+		r->op.fence = fence_of_process(r);
+	}
+	if (needs_own_lock(r, kind)) {
+		r->passed = allowed;
+		request_barrier(r, KV_READS_FRESH, unlink_ready);
+	} else {
+		allowed(r, 0);
+	}
+}
+
+/* --- The programs' locks (DB1) -------------------------------------------- */
+
+static bool is_lock_of(const struct request *r, enum database_file kind)
+{
+	const struct fs_lock *lock = &r->call.lock;
+
+	return lock->first == database_file_lock_byte(kind) &&
+	       lock->last == lock->first &&
+	       kernel_inodes_kind(&r->mount->inodes, r->ino) == kind;
+}
+
+/* LMDB first tries the exclusive lock, and then takes or waits for the shared one.
+ * Other programs use such names too, and their locks stay ordinary. If another
+ * node has refused the try, the wait would end with memory that nobody has set
+ * up on this node. */
+static bool is_lmdb_try(const struct request *r)
+{
+	return r->call.lock.type == FS_EXCLUSIVE && !r->call.may_wait &&
+	       is_lock_of(r, DATABASE_LMDB_MEMORY);
+}
+
+bool databases_lock(struct request *r, bool is_test)
+{
+	struct fs_lock *lock = &r->call.lock;
+
+	r->call.fences_process = lock->first >= SQLITE_FIRST_LOCK_BYTE &&
+				 lock->last <= SQLITE_LAST_LOCK_BYTE;
+	if (is_lock_of(r, DATABASE_SQLITE_MEMORY)) {
+		lock->flags |= FS_LOCK_ONE_NODE;
+	} else if (!is_test && is_lmdb_try(r)) {
+		handle_make_guard(&r->mount->handles, r->handle);
+	} else if (!is_test && lock->type == FS_SHARED && r->handle->is_guard &&
+		   is_lock_of(r, DATABASE_LMDB_MEMORY)) {
+		lock->flags |= FS_LOCK_ONE_NODE;
+		return !atomic_exchange(&r->handle->is_shut_out, false);
+	}
+	return true;
+}
+
+void databases_locked(struct request *r)
+{
+	if (r->handle->is_guard && is_lmdb_try(r)) {
+		r->handle->is_shut_out = r->call.is_refused_remotely;
+	}
+}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* databases.h - keeps embedded databases whole, by the rules of
+ * database_files.h.
+ *
+ * A guard is an open memory file of LMDB or Berkeley DB through which the lock of
+ * DB1 is taken. A file that is opened for writing beside it gets its fence.
+ * SQLite opens its files before it locks them, so its fence goes by process. */
+#ifndef FS_MOUNT_DATABASES_H
+#define FS_MOUNT_DATABASES_H
+
+#include "fs/mount/request.h"
+
+/* Is this open file served through the page cache? Before Linux 6.6, only such a
+ * file can be mapped. flags: of open(2). */
+bool databases_use_cache(const struct mount *m, enum database_file kind,
+			 int flags);
+
+/* r->handle is new and not published. Call opened(r, error), at once or later.
+ * ETXTBSY: the database is in use on another node. */
+void databases_open(struct request *r,
+		    void (*opened)(struct request *r, int error));
+/* r->op is an unlink. Call allowed(r, error), at once or later. Berkeley DB would
+ * replace memory files that it cannot open, so that fails with ETXTBSY, too. */
+void databases_unlink(struct request *r,
+		      void (*allowed)(struct request *r, int error));
+
+/* r->call is a record lock or a test for one. Add what DB1 and DB2 need. Return
+ * false if the lock must fail with EAGAIN. */
+bool databases_lock(struct request *r, bool is_test);
+void databases_locked(struct request *r); /* the locker has answered */
+
+/* Return the fence of DB2 for a change through r->handle; 0: there is none. */
+uint64_t databases_fence(const struct request *r);
+
+#endif
