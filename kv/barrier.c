@@ -53,6 +53,14 @@ void barriers_owe(struct barriers *b, uint64_t index)
 	}
 }
 
+void barriers_session_opened(struct barriers *b)
+{
+	if (b->owed == BARRIERS_OWE_SESSION) {
+		atomic_store(&b->unproven, false);
+		b->owed = 0;
+	}
+}
+
 /* The low bit of a ticket records whether a lease may have answered it. It has
  * no meaning for the node and the core. */
 static uint64_t ticket_of(uint64_t number, bool lease)

@@ -23,6 +23,8 @@
  *   B4  A node that was repaired, or that started without applying its whole
  *       log, may lack entries that it has already shown to its users. Until it
  *       has them again, no barrier falls back: it fails, as a strict one does.
+ *       The same holds for a node that has never had the state, until it has
+ *       applied the opening of its own session.
  *   B5  While the node hears a leader, no barrier falls back, however long the
  *       answer or the catching up takes. It waits and fails at its timeout,
  *       with STATUS_NO_SPACE if the state waits for room on the disk.
@@ -93,6 +95,9 @@ void barriers_init(struct barriers *b, uint32_t timeout_ms);
 /* B4: this node has already shown the state up to `index`, and has to apply it
  * again. If B4 applies already for another reason, that reason stays. */
 void barriers_owe(struct barriers *b, uint64_t index);
+/* As that index: everything before this node's next session. */
+#define BARRIERS_OWE_SESSION UINT64_MAX
+void barriers_session_opened(struct barriers *b);
 
 /* Add a barrier that has to wait. index is that of a valid lease, or 0 if a
  * read index must be asked for. Return NULL if too many barriers wait

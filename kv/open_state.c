@@ -217,6 +217,19 @@ static int load_born(struct kv *kv, struct buffer *problem)
 	return 0;
 }
 
+/* A state from before this node joined may lack anything (barrier.h, B4). */
+static bool has_had_state(struct kv *kv)
+{
+	struct buffer members = {0};
+	uint64_t index;
+	bool has = kv->born &&
+		   membership_load(&kv->store->reader, &index, &members) == 0 &&
+		   node_is_among(buffer_bytes(&members), kv->identity.self);
+
+	buffer_deinit(&members);
+	return has;
+}
+
 int kv_load(struct kv *kv, struct buffer *problem)
 {
 	raft_index base;
@@ -250,6 +263,9 @@ int kv_load(struct kv *kv, struct buffer *problem)
 	}
 	if (rc != 0) {
 		return rc;
+	}
+	if (!has_had_state(kv)) {
+		barriers_owe(&kv->barriers, BARRIERS_OWE_SESSION);
 	}
 	kv->dirty = kv->applier.applied;
 	if (kv->dirty.index > kv->state_file.index) {

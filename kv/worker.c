@@ -77,6 +77,7 @@ void kv_session_opened(struct kv *kv, uint64_t session,
 	}
 	kv_renew(kv, kv_now_ms());
 	proposals_open(&kv->proposals, session);
+	barriers_session_opened(&kv->barriers);
 	kv->alive_soon = true;
 	log_info("session opened session=%" PRIu64, session);
 }

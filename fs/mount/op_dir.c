@@ -49,8 +49,8 @@ static void opendir_ready(struct request *r, int error, bool fell_back)
 	/* Otherwise the first READDIR waits for a barrier, because the root can
 	 * be opened without a quorum. */
 	handle->end_is_fresh =
-		ops_reads_of(m, r->ino) == m->config.reads ||
-		(m->config.reads == KV_READS_FRESH && !fell_back);
+		!fell_back && (ops_reads_of(m, r->ino) == m->config.reads ||
+			       m->config.reads == KV_READS_FRESH);
 	request_publish_handle(r);
 	if (!request_reply_open(r)) {
 		handle_unuse(&m->handles, handle);

@@ -11,7 +11,8 @@
  * changed. */
 int ops_refuse_name(uint64_t dir, const char *name);
 /* Does this node have the first state of the cluster? Before that, the root is
- * empty. The cluster may have files all the same, so a barrier comes first. */
+ * empty. The cluster may have files all the same, so a barrier comes first, which
+ * does not fall back (kv/barrier.h, B4). */
 bool ops_is_born(struct mount *m);
 /* The attributes of the root before that. */
 struct fs_attr ops_unborn_root(const struct mount *m);

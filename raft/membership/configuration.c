@@ -174,6 +174,14 @@ uint32_t node_level_of(struct bytes members)
 	return wire_decode_config(members, &config) == 0 ? config.level : 0;
 }
 
+bool node_is_among(struct bytes members, raft_id id)
+{
+	struct wire_config config;
+
+	return wire_decode_config(members, &config) == 0 &&
+	       config_of(&config, id) != NULL;
+}
+
 void node_level_needs(uint32_t level, struct buffer *out)
 {
 	if (level > LEVEL_FIRST) {

@@ -156,6 +156,8 @@ struct node_identity {
 /* Return the level in force according to a payload of ENTRY_MEMBERS; 0: it is
  * not one. */
 uint32_t node_level_of(struct bytes members);
+/* Does such a payload name this node? */
+bool node_is_among(struct bytes members, raft_id id);
 /* Append the releases that know a level, such as "raftfs 0.2.0 or later".
  * Nothing is appended if every release does. */
 void node_level_needs(uint32_t level, struct buffer *out);

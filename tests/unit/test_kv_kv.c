@@ -36,7 +36,7 @@ static void a_local_read_asks_nobody(void **state)
 	struct waiter a;
 	bool lease;
 
-	GIVEN_OPEN(kit);
+	GIVEN_FOLLOWER(kit);
 
 	kvkit_barrier(kit, &a, "a", KV_READS_LOCAL);
 
