@@ -20,4 +20,8 @@ unequal_cluster_start --timeout 60 --session-timeout 60
 ! wanted async || run_cases tests/cluster/overwrites_async.py
 ! wanted echo || run_cases tests/cluster/overwrites_echo.py
 ! wanted growth || run_cases tests/cluster/overwrites_growth.py
+! wanted memory || run_cases tests/cluster/overwrites_memory.py
+if wanted maps && kernel_allows 6 6 "shared maps of ordinary files"; then
+	run_cases tests/cluster/overwrites_maps.py
+fi
 trees_are_equal || fail "the trees differ"

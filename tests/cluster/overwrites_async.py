@@ -12,11 +12,12 @@ import os
 import re
 import subprocess
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 from cases import BUILD, CLUSTER, LONG, NODES, append, play_all
-from takeover_client import expect, opened, wait_for
+from takeover_client import Wrong, expect, opened, wait_for
 
 MIB = 1 << 20
 LINE = re.compile(rb"line \d+\n")
@@ -151,6 +152,23 @@ def ftruncate_follows_a_refused_write(directory, node, way, mode):
                 expect("the content", there.read_bytes(), before[:size])
 
 
+def short_append_waits_for_no_piece(directory, node):
+    """A write that is taken for a later piece waits a second for the one before it."""
+    path, count, slow = directory / "log", 40, 0
+    (node / path).touch()
+    with writer(node / path, "io_submit", "direct") as ask, \
+            lines_appended(other_than(node) / path) as lines:
+        for _ in range(count):
+            began = time.monotonic()
+            for _ in range(9):
+                append(node / path, words(8))
+            expect("the append", ask("append", 8), "8")
+            slow += time.monotonic() - began > 0.95
+            if slow > 1:  # one may be the machine's fault
+                raise Wrong("appends of 8 bytes take a second")
+    expect_words(without_lines(node / path, lines), words(8) * 10 * count)
+
+
 def is_offered(way):
     """A kernel can be built or configured without io_uring."""
     (CLUSTER / "probe").touch()
@@ -171,6 +189,8 @@ def all_cases():
         if LONG or node is SEES_CALLERS or way == ways[-1]:
             yield long_append_keeps_its_order, node, way, mode
             yield refused_piece_ends_a_long_append, node, way, mode
+    for node in NODES * LONG:
+        yield short_append_waits_for_no_piece, node
 
 
 play_all(all_cases())

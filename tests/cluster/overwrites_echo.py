@@ -203,7 +203,7 @@ def all_cases():
     for node in PLAIN, CONTAINED:
         yield pausing_writer_shows_an_empty_file, node
         yield writers_do_not_mix_over_a_slow_commit, node
-        for seconds in (0.11, 0.125, 0.14, 0.3) * (5 if LONG else 1):
+        for seconds in (0.11, 0.125, 0.14, 0.3) * 5 if LONG else (0.11, 0.125, 0.14):
             yield stalled_daemon_shows_no_empty_file, node, 1 if node is PLAIN else 2, seconds
         if LONG or node is PLAIN:
             yield writers_do_not_mix_over_an_election, node
