@@ -1,0 +1,274 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The cases of databases.sh."""
+import fcntl
+import multiprocessing
+import resource
+import sqlite3
+import subprocess
+import time
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
+
+import lmdb
+
+from cases import CLUSTER, NODES, SLOW, attempt, frozen, play_all, run
+from takeover_client import Wrong, expect, opened, wait_for
+
+FIRST, SECOND, CONTAINED = NODES
+ROWS = 40  # of each writer
+REFUSAL_SECONDS = 3 * SLOW  # "after up to a second"
+database = unfinished = None  # what a program has open
+
+
+def program():
+    """Return a process of its own, which calls the functions that it is given."""
+    return ProcessPoolExecutor(1, multiprocessing.get_context("fork"))
+
+
+def does(process, function, *arguments):
+    return process.submit(function, *arguments).result(60 * SLOW)
+
+
+def close():
+    database.close()
+
+
+@contextmanager
+def promptly(what):
+    began = time.monotonic()
+    yield
+    if time.monotonic() - began > REFUSAL_SECONDS:
+        raise Wrong(f"{what} took {time.monotonic() - began:.1f} s")
+
+
+def is_unlocked(path):
+    with opened(path) as fd:
+        try:
+            fcntl.lockf(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return False
+    return True
+
+
+@contextmanager
+def lock_lost(path):
+    """The block runs while CONTAINED is suspended, and after its session has ended."""
+    session = CONTAINED.status("session")
+    with frozen(CONTAINED.daemon()):
+        wait_for("the lock is lost", lambda: is_unlocked(SECOND / path), 20 * SLOW)
+        yield
+    wait_for("the node has a new session",
+             lambda: CONTAINED.status("session") not in (session, "0", "none"))
+
+
+def readers_are_let_in(directory, shared_file):
+    run("cp", "--recursive", SECOND / directory, CLUSTER / directory)
+    run("flock", "--nonblock", SECOND / directory / shared_file, "true")
+
+
+# --- LMDB ----------------------------------------------------------------------
+
+
+def lmdb_open(path):
+    """Return the error, or None."""
+    global database
+    try:
+        database = lmdb.open(str(path), subdir=path.is_dir(), map_size=8 << 20)
+    except lmdb.Error as error:
+        return str(error)
+    return None
+
+
+def lmdb_add(writer, rows=ROWS):
+    """Each transaction adds a row, and counts it in another."""
+    for i in range(rows):
+        with database.begin(write=True) as transaction:
+            transaction.put(b"%s %d" % (writer, i), b"x" * 200)
+            transaction.put(b"total", b"%d" % (int(transaction.get(b"total", b"0")) + 1))
+
+
+def lmdb_counts():
+    with database.begin() as transaction:
+        return sum(1 for _ in transaction.cursor()) - 1, int(transaction.get(b"total"))
+
+
+def lmdb_works_on_one_node_at_a_time(directory, layout):
+    path, lock_file = {"directory": (directory, "lock.mdb"),
+                       "file": (directory / "store", "store-lock")}[layout]
+    with ExitStack() as stack:
+        *writers, stranger = [stack.enter_context(program()) for _ in range(4)]
+        for writer in writers:
+            expect("an open on the first node", does(writer, lmdb_open, FIRST / path), None)
+        work = [writer.submit(lmdb_add, b"%d" % i) for i, writer in enumerate(writers)]
+        with promptly("the refusal"):
+            if does(stranger, lmdb_open, SECOND / path) is None:
+                raise Wrong("a second node has opened the database")
+        readers_are_let_in(directory, lock_file)
+        for job in work:
+            job.result()
+        for writer in writers[1:]:
+            does(writer, close)
+        if does(stranger, lmdb_open, SECOND / path) is None:
+            raise Wrong("a second node was let in before the last close")
+        expect("rows and total", does(writers[0], lmdb_counts), (3 * ROWS, 3 * ROWS))
+        does(writers[0], close)
+
+        expect("an open after the last close", does(stranger, lmdb_open, SECOND / path), None)
+        does(stranger, lmdb_add, b"second node")
+        if does(writers[0], lmdb_open, FIRST / path) is None:
+            raise Wrong("the first node was let in again too early")
+        does(stranger, close)
+        expect("the way back", does(writers[0], lmdb_open, FIRST / path), None)
+        expect("rows and total", does(writers[0], lmdb_counts), (4 * ROWS, 4 * ROWS))
+
+
+def lmdb_keeps_its_node_over_a_takeover(directory):
+    with program() as owner, program() as stranger:
+        expect("the open", does(owner, lmdb_open, FIRST / directory), None)
+        does(owner, lmdb_add, b"before")
+        with FIRST.killed():
+            pass
+        does(owner, lmdb_add, b"killed")
+        FIRST.upgrade()
+        if does(stranger, lmdb_open, SECOND / directory) is None:
+            raise Wrong("a second node has opened the database")
+        does(owner, lmdb_add, b"upgraded")
+        does(owner, close)
+        expect("the next open", does(stranger, lmdb_open, SECOND / directory), None)
+        expect("rows and total", does(stranger, lmdb_counts), (3 * ROWS, 3 * ROWS))
+
+
+def lmdb_begin():
+    global unfinished
+    unfinished = database.begin(write=True)
+    unfinished.put(b"total", b"-1")
+
+
+def lmdb_commit():
+    unfinished.commit()
+
+
+def suspended_node_cannot_damage_lmdb(directory):
+    with program() as loser, program() as successor:
+        expect("the open", does(loser, lmdb_open, CONTAINED / directory), None)
+        does(loser, lmdb_add, b"before", 1)
+        does(loser, lmdb_begin)
+        with lock_lost(directory / "lock.mdb"):
+            expect("the next open", does(successor, lmdb_open, SECOND / directory), None)
+            does(successor, lmdb_add, b"successor", 1)
+        content = (SECOND / directory / "data.mdb").read_bytes()
+        # A failed read of its maps ends the program with SIGBUS.
+        if loser.submit(lmdb_commit).exception(60 * SLOW) is None:
+            raise Wrong("the node that has lost its lock still commits")
+        if (SECOND / directory / "data.mdb").read_bytes() != content:
+            raise Wrong("the node that has lost its lock has changed the database")
+        does(successor, lmdb_add, b"later", 1)
+        expect("rows and total", does(successor, lmdb_counts), (3, 3))
+
+
+# --- Berkeley DB ---------------------------------------------------------------
+
+
+def berkeley_load(home, writer, name):
+    """Return the exit code."""
+    rows = "".join(f"{writer} {i}\n{'x' * 200}\n" for i in range(ROWS))
+    return subprocess.run(["db5.3_load", "-h", home, "-T", "-t", "btree", name], input=rows,
+                          text=True, check=False, timeout=20 * SLOW).returncode
+
+
+def berkeley_add(home, writer, name="rows.db"):
+    expect(f"the exit code of db5.3_load for {writer}", berkeley_load(home, writer, name), 0)
+
+
+def berkeley_rows(home, name="rows.db"):
+    return run("db5.3_dump", "-h", home, "-p", name).count("x" * 200)
+
+
+@contextmanager
+def berkeley_environment(home):
+    """The deadlock detector keeps the environment open, as a server would."""
+    with subprocess.Popen(["db5.3_deadlock", "-h", home, "-t", "0.100000"]) as detector:
+        try:
+            wait_for("it has mapped the regions", lambda: detector.poll() is not None or
+                     "__db.002" in open(f"/proc/{detector.pid}/maps").read())
+            yield
+            expect("the exit code of the deadlock detector", detector.poll(), None)
+        finally:
+            detector.terminate()
+
+
+def expect_berkeley_refusal(home):
+    if attempt("db5.3_stat", "-h", home, "-e").returncode == 0:
+        raise Wrong("a second node has joined the environment")
+
+
+def berkeley_db_works_on_one_node_at_a_time(directory, takeover):
+    first, second = FIRST / directory, SECOND / directory
+    names = "rows.db", "b.db", "c.db"
+    run("db5.3_recover", "-h", first, "-e")  # creates the regions
+    with berkeley_environment(first), ThreadPoolExecutor(3) as pool:
+        berkeley_add(first, "alone")
+        if takeover == "kill":
+            with FIRST.killed():
+                pass
+        elif takeover == "upgrade":
+            FIRST.upgrade()
+        # Writers of one file could deadlock, which db5.3_load does not always survive.
+        work = [pool.submit(berkeley_add, first, "beside others", name) for name in names]
+        expect_berkeley_refusal(second)
+        for job in work:
+            job.result()
+        readers_are_let_in(directory, "__db.001")
+    with berkeley_environment(second):
+        berkeley_add(second, "second node")
+        expect_berkeley_refusal(first)
+    expect("the rows", [berkeley_rows(first, name) for name in names], [3 * ROWS, ROWS, ROWS])
+    run("db5.3_verify", "-h", first, *names)
+
+
+# --- SQLite, for callers that the daemon cannot tell apart ---------------------
+
+
+def sql(statements, path=None):
+    """Return the rows of the last statement, or the error."""
+    global database
+    try:
+        if path is not None:
+            database = sqlite3.connect(path, isolation_level=None, timeout=30 * SLOW)
+        return [database.execute(one).fetchall() for one in statements.split(";")][-1]
+    except sqlite3.Error as error:
+        return str(error)
+
+
+def lost_sqlite_lock_stops_only_its_database(directory):
+    lost, other = directory / "lost.db", directory / "other.db"
+    schema = "CREATE TABLE t(v); INSERT INTO t VALUES('first')"
+    with program() as loser, program() as bystander, program() as successor:
+        expect("the schema", does(bystander, sql, schema, CONTAINED / other), [])
+        expect("a transaction", does(loser, sql, f"{schema}; BEGIN; UPDATE t SET v = 'lost'",
+                                     CONTAINED / lost), [])
+        with lock_lost(lost):
+            expect("the successor", does(successor, sql, "BEGIN; INSERT INTO t VALUES('next')",
+                                         SECOND / lost), [])
+
+        expect("a transaction on another database",
+               does(bystander, sql, "INSERT INTO t VALUES('more'); SELECT v FROM t"),
+               [("first",), ("more",)])
+        journal = (SECOND / directory / "lost.db-journal").read_bytes()
+        expect("the late commit", does(loser, sql, "COMMIT"), "disk I/O error")
+        does(loser, close)
+        expect("the journal of the successor",
+               (SECOND / directory / "lost.db-journal").read_bytes(), journal)
+        expect("its commit", does(successor, sql, "COMMIT; PRAGMA integrity_check"), [("ok",)])
+        expect("the rows after a new open", does(loser, sql, "SELECT v FROM t", CONTAINED / lost),
+               [("first",), ("next",)])
+
+
+resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+SECOND.lead()
+play_all([
+    (lmdb_works_on_one_node_at_a_time, "directory"), (lmdb_works_on_one_node_at_a_time, "file"),
+    lmdb_keeps_its_node_over_a_takeover, suspended_node_cannot_damage_lmdb,
+    *((berkeley_db_works_on_one_node_at_a_time, way) for way in ("steady", "kill", "upgrade")),
+    lost_sqlite_lock_stops_only_its_database,
+])
