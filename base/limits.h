@@ -38,6 +38,8 @@ enum {
 enum {
 	LIMIT_JOURNAL_EVENTS = 65536,
 	LIMIT_JOURNAL_BYTES = 16 << 20,
+	LIMIT_UNCLOSED_FILES =
+		65536,		  /* that one node marks (fs/tree/closes.h) */
 	LIMIT_JOURNAL_NAMES = 16, /* of a changed file that get an event */
 };
 /* Locks. A request that waits counts like a lock. */

@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/mount/caching.h"
+#include "fs/mount/close_queue.h"
 #include "fs/mount/event_file.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/init.h"
@@ -274,6 +275,7 @@ static struct mount *mount_new(const struct mount_config *config)
 	pthread_cond_init(&m->idle, NULL);
 	LIST_INIT(&m->flying);
 	handles_init(&m->handles, m->kv, config->ledger);
+	m->closes = close_queue_new(m);
 	m->copies = page_copies_new();
 	kernel_inodes_init(&m->inodes, config->inherited_device != 0);
 	return m;
@@ -281,6 +283,7 @@ static struct mount *mount_new(const struct mount_config *config)
 
 static void mount_free(struct mount *m)
 {
+	close_queue_free(m->closes);
 	page_copies_free(m->copies);
 	kernel_inodes_deinit(&m->inodes);
 	handles_deinit(&m->handles);

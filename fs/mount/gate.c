@@ -82,6 +82,10 @@ static void send_all(struct mount *m, struct handle_queue *list)
 				   .origin = handle->origin};
 
 		STAILQ_REMOVE_HEAD(list, send_link);
+		if (kv_level(m->kv) >= FS_LEVEL_CONDITIONS &&
+		    handles_may_mark(&m->handles)) {
+			op.flags = FS_UNCLOSED;
+		}
 		*s = (struct sending){.mount = m, .handle = handle};
 		s->pending =
 			pending_begin_truncation(m->config.ledger, handle->id);
@@ -268,6 +272,7 @@ static void owe(struct handles *h, struct handle *handle)
 {
 	trunc_open(&handle->trunc);
 	handle->was_emptied = true;
+	handle->has_written = true;
 	handles_save_locked(h, handle);
 	defer(h, handle);
 }
@@ -283,6 +288,7 @@ static void adopt(struct handles *h, struct request *r)
 	LIST_FOREACH (t, &own->inode->truncs, trunc_link) {
 		if (t->opener == own->opener &&
 		    t->trunc.state == TRUNC_PENDING) {
+			t->has_written = false;
 			retire(h, t);
 			t->is_fresh = true;
 			handles_save_locked(h, t);

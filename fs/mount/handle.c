@@ -245,6 +245,75 @@ bool handle_hides_content(struct handles *h, const struct handle *handle)
 	return hides;
 }
 
+bool handle_note_write(struct handles *h, struct handle *handle,
+		       uint64_t session)
+{
+	bool lacks_mark;
+
+	pthread_mutex_lock(&h->lock);
+	if (!handle->has_written) {
+		handle->has_written = true;
+		handles_save_locked(h, handle);
+	}
+	lacks_mark = session == 0 || handle->inode->marked_session != session;
+	pthread_mutex_unlock(&h->lock);
+	return lacks_mark;
+}
+
+void handle_note_mark(struct handles *h, struct handle *handle,
+		      uint64_t session)
+{
+	pthread_mutex_lock(&h->lock);
+	handle->inode->marked_session = session;
+	pthread_mutex_unlock(&h->lock);
+}
+
+bool handles_may_mark(struct handles *h)
+{
+	bool may;
+
+	pthread_mutex_lock(&h->lock);
+	may = HASH_COUNT(h->inodes) < LIMIT_UNCLOSED_FILES;
+	pthread_mutex_unlock(&h->lock);
+	return may;
+}
+
+static bool has_handle(struct handles *h, uint64_t ino,
+		       bool (*is_wanted)(const struct handle *handle))
+{
+	const struct inode *inode;
+	const struct handle *handle;
+
+	pthread_mutex_lock(&h->lock);
+	inode = handles_find(h, ino);
+	handle = inode != NULL ? LIST_FIRST(&inode->handles) : NULL;
+	while (handle != NULL && !is_wanted(handle)) {
+		handle = LIST_NEXT(handle, inode_link);
+	}
+	pthread_mutex_unlock(&h->lock);
+	return handle != NULL;
+}
+
+static bool is_writer(const struct handle *handle)
+{
+	return handle->has_written && !handle->is_closed;
+}
+
+static bool is_program(const struct handle *handle)
+{
+	return handle->is_for_exec;
+}
+
+bool handles_has_writer(struct handles *h, uint64_t ino)
+{
+	return has_handle(h, ino, is_writer);
+}
+
+bool handles_is_executed(struct handles *h, uint64_t ino)
+{
+	return has_handle(h, ino, is_program);
+}
+
 void handle_make_guard(struct handles *h, struct handle *handle)
 {
 	pthread_mutex_lock(&h->lock);

@@ -53,6 +53,8 @@ struct inode {
 	unsigned writes_applied;     /* of these, by WRITEs that have ended */
 	unsigned refusals;	     /* number of refused WRITEs */
 	uint64_t valid_index; /* page_copies_valid_index(), for the ledger */
+	uint64_t
+		marked_session; /* in which the tree has marked it as unclosed */
 	bool is_turn_taken;
 	struct request_queue turns;   /* waiting: handle_take_turn() */
 	struct request_queue pieces;  /* put off: handle_put_off() */
@@ -73,7 +75,9 @@ struct handle {
 	bool is_dir;
 	/* See databases.h. is_shut_out: another node has refused its last try. */
 	atomic_bool is_guard, is_shut_out;
-	bool may_map;		    /* it is open for reading and writing */
+	atomic_bool has_written; /* or has tried to, or has created the file */
+	atomic_bool is_for_exec; /* execve(2) has opened it */
+	bool may_map;		 /* it is open for reading and writing */
 	atomic_bool is_loss_logged; /* that of a lock, or of stores */
 
 	/* The open(2) that made it may still be under way (gate.h). */
@@ -221,6 +225,17 @@ bool handles_may_truncate(struct handles *h, uint64_t ino);
 /* Return the handle of ino whose open(2) this caller_id() is still in, or NULL.
  * The handle is in use until gate_open_late() or handle_unuse(). */
 struct handle *handles_opening(struct handles *h, uint64_t ino, pid_t pid);
+/* The handle is about to write. Return whether its file lacks the mark of this
+ * session (fs/tree/closes.h). */
+MUST_USE bool handle_note_write(struct handles *h, struct handle *handle,
+				uint64_t session);
+/* The file has that mark now; 0: no longer. */
+void handle_note_mark(struct handles *h, struct handle *handle,
+		      uint64_t session);
+/* Are so few files open that one more may be marked? */
+bool handles_may_mark(struct handles *h);
+bool handles_has_writer(struct handles *h, uint64_t ino);
+bool handles_is_executed(struct handles *h, uint64_t ino);
 void handle_make_guard(struct handles *h, struct handle *handle);
 /* Append the ids of the guards of ino, 8 bytes each. */
 void handles_list_guards(struct handles *h, uint64_t ino, struct buffer *ids);

@@ -46,6 +46,7 @@ struct mount {
 	struct attr_cache *attrs;
 	struct name_cache *names;
 	struct read_ahead *read_ahead;
+	struct close_queue *closes;
 	struct event_file *events;
 	struct mimic *mimic;
 	struct locker *locker;

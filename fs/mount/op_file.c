@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "fs/mount/close_queue.h"
 #include "fs/mount/databases.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/history_folder.h"
@@ -165,6 +166,7 @@ static void create_applied(struct request *r, int error,
 	r->ino = result->attr.ino;
 	r->handle = handle_new(&m->handles, r->ino, false, 0);
 	handle_touch(r->handle); /* no SETATTR follows a CREATE */
+	r->handle->has_written = result->created;
 	r->handle->was_emptied = (r->fi.flags & O_TRUNC) != 0;
 	if (!result->created && r->handle->was_emptied) {
 		r->handle->origin = request_origin(r);
@@ -250,6 +252,23 @@ void on_fsync(fuse_req_t req, fuse_ino_t ino, int datasync,
 	gate_enter(r, GATE_SYNC, sync_passed);
 }
 
+/* The close follows a truncation that the handle still owes. */
+static void release(struct mount *m, struct handle *handle)
+{
+	uint64_t ino = handle->inode->ino;
+	bool has_written = handle->has_written;
+
+	if (has_written) {
+		handle_note_mark(&m->handles, handle, 0);
+	}
+	locker_release(m->locker, ino, handle->id);
+	write_back_close(m, handle);
+	gate_close(m, handle);
+	if (has_written) {
+		close_queue_add(m->closes, ino);
+	}
+}
+
 void on_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct mount *m = mount_of(req);
@@ -264,9 +283,7 @@ void on_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		return;
 	}
 	if (handle != NULL) {
-		locker_release(m->locker, ino, handle->id);
-		write_back_close(m, handle);
-		gate_close(m, handle);
+		release(m, handle);
 	}
 	fuse_reply_err(req, 0);
 }

@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "base/trace.h"
 #include "fs/mount/caller.h"
+#include "fs/mount/close_queue.h"
 #include "fs/mount/errmap.h"
 #include "fs/mount/mimic.h"
 #include "fs/mount/refresh.h"
@@ -281,6 +282,7 @@ static void conclude(struct request *r, int status, struct bytes encoded)
 	if (error == 0) {
 		error = result.error;
 	}
+	close_queue_unload(r->mount->closes, r, status, error);
 	r->applied(r, error, &result);
 }
 
@@ -339,6 +341,7 @@ void request_propose(struct request *r, const struct fs_op *op,
 		return;
 	}
 	attributed.origin = request_origin(r);
+	close_queue_load(m->closes, r, &attributed);
 	fs_op_encode(&attributed, &encoded);
 	stage = stage_begin(r, false);
 	has_enqueued = is_serving;

@@ -78,6 +78,8 @@ struct request {
 	unsigned turns;	   /* for which it has waited since */
 	bool has_turn;	   /* a write-back: handle_take_turn() ... */
 	uint64_t refused_version; /* ... and its condition that has failed */
+	struct buffer closes; /* that the proposal carries: close_queue.h ... */
+	bool marks;	      /* ... which also marks the file of `handle` */
 	struct fuse_file_info fi;
 	struct fs_op op;
 	struct buffer text; /* owns what op points to, if r has to wait */

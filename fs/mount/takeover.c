@@ -13,6 +13,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "fs/mount/close_queue.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/handle_record.h"
 #include "fs/mount/write_back.h"
@@ -276,6 +277,7 @@ void takeover_resume(struct mount *m)
 		replay(m, all[i]);
 	}
 	mem_free(all);
+	close_queue_resume(m->closes);
 	kv_resume(m->kv);
 	notify_drop_all(&m->notify);
 	log_info("took over the mount at %s", m->config.mountpoint);

@@ -82,6 +82,7 @@ void change_result(struct change *c, const struct inode *inode);
 
 void note_content(struct change *c, uint64_t ino);
 void note_attr(struct change *c, uint64_t ino);
+void note_close(struct change *c, uint64_t ino);
 void note_locks(struct change *c, uint64_t ino);
 void note_entry(struct change *c, uint64_t dir, struct bytes name,
 		uint64_t ino);

@@ -493,7 +493,7 @@ static void check_inodes(struct check *k)
 
 static bool on_key(void *context, struct bytes key, struct bytes value)
 {
-	static const char prefixes[] = "tuidcebgoflkxmsnjh";
+	static const char prefixes[] = "tuidcebgoflkxmsnjhqw";
 	struct check *k = context;
 
 	(void)value;
@@ -558,7 +558,10 @@ int fs_check(struct kv_reader *r, struct buffer *problem)
 		k.rc = hidden_check(r, problem);
 	}
 	if (k.rc == 0) {
-		k.rc = journal_check(r, problem);
+		k.rc = journal_check(r, KEY_JOURNAL, problem);
+	}
+	if (k.rc == 0) {
+		k.rc = journal_check(r, KEY_CLOSES, problem);
 	}
 	return k.rc == 0 ? lock_check(r, problem) : k.rc;
 }

@@ -12,7 +12,8 @@
  *                                  76  -  path, old path, origin
  *
  * The slots are a ring, so an event normally drops the oldest one without
- * reading or removing a key. The pos of an event is the size of all before it. */
+ * reading or removing a key. The pos of an event is the size of all before it.
+ * The closes (closes.h) are a second such ring, under the prefix q. */
 #include "fs/tree/journal.h"
 
 #include "fs/tree/change.h"
@@ -27,12 +28,13 @@ struct head {
 	uint64_t next_pos;
 };
 
-static int head_get(struct kv_reader *r, struct head *head)
+static int head_get(struct kv_reader *r, enum key_prefix ring,
+		    struct head *head)
 {
 	struct buffer value = {0};
 	struct key key;
-	int rc = record_get(r, key_all(&key, KEY_JOURNAL), HEAD_BYTES, &value,
-			    -ENOENT);
+	int rc =
+		record_get(r, key_all(&key, ring), HEAD_BYTES, &value, -ENOENT);
 
 	*head = (struct head){0};
 	if (rc == 0) {
@@ -47,7 +49,8 @@ static int head_get(struct kv_reader *r, struct head *head)
 	return rc == -ENOENT ? 0 : rc;
 }
 
-static void head_put(struct kv_batch *b, const struct head *head)
+static void head_put(struct kv_batch *b, enum key_prefix ring,
+		     const struct head *head)
 {
 	uint8_t value[HEAD_BYTES] = {RECORD_VERSION};
 	struct key key;
@@ -58,12 +61,13 @@ static void head_put(struct kv_batch *b, const struct head *head)
 	put_le64(value + 24, head->span.next);
 	put_le64(value + 32, head->first_pos);
 	put_le64(value + 40, head->next_pos);
-	kv_put(b, key_all(&key, KEY_JOURNAL), bytes_of(value, sizeof value));
+	kv_put(b, key_all(&key, ring), bytes_of(value, sizeof value));
 }
 
-static struct bytes slot_key(struct key *key, uint64_t number)
+static struct bytes slot_key(struct key *key, enum key_prefix ring,
+			     uint64_t number)
 {
-	return key_number(key, KEY_JOURNAL, number % LIMIT_JOURNAL_EVENTS);
+	return key_number(key, ring, number % LIMIT_JOURNAL_EVENTS);
 }
 
 /* --- Reading -------------------------------------------------------------- */
@@ -98,26 +102,38 @@ static int decode(struct bytes value, struct fs_event *event)
 	return 0;
 }
 
-int fs_journal_span(struct kv_reader *r, struct fs_journal_span *span)
+int journal_ring_span(struct kv_reader *r, enum key_prefix ring,
+		      struct fs_journal_span *span)
 {
 	struct head head;
-	int rc = head_get(r, &head);
+	int rc = head_get(r, ring, &head);
 
 	*span = head.span;
 	return rc;
 }
 
-int fs_journal_get(struct kv_reader *r, uint64_t number, struct buffer *memory,
-		   struct fs_event *event)
+int journal_ring_get(struct kv_reader *r, enum key_prefix ring, uint64_t number,
+		     struct buffer *memory, struct fs_event *event)
 {
 	struct key key;
-	int rc = record_get(r, slot_key(&key, number), EVENT_BYTES, memory,
-			    -ENOENT);
+	int rc = record_get(r, slot_key(&key, ring, number), EVENT_BYTES,
+			    memory, -ENOENT);
 
 	if (rc == 0) {
 		rc = decode(buffer_bytes(memory), event);
 	}
 	return rc == 0 && event->number != number ? -ENOENT : rc;
+}
+
+int fs_journal_span(struct kv_reader *r, struct fs_journal_span *span)
+{
+	return journal_ring_span(r, KEY_JOURNAL, span);
+}
+
+int fs_journal_get(struct kv_reader *r, uint64_t number, struct buffer *memory,
+		   struct fs_event *event)
+{
+	return journal_ring_get(r, KEY_JOURNAL, number, memory, event);
 }
 
 int fs_journal_position(struct kv_reader *r, uint64_t number,
@@ -201,14 +217,15 @@ static bool may_be_too_large(const struct head *head)
 }
 
 /* JO2. The largest event displaces about a hundred of the smallest. */
-static int trim(struct change *c, struct head *head, struct buffer *memory)
+static int trim(struct change *c, enum key_prefix ring, struct head *head,
+		struct buffer *memory)
 {
 	if (head->span.next - head->span.first > LIMIT_JOURNAL_EVENTS) {
 		head->span.first++;
 	}
 	while (may_be_too_large(head)) {
 		struct key key;
-		struct bytes first = slot_key(&key, head->span.first);
+		struct bytes first = slot_key(&key, ring, head->span.first);
 		int rc = record_get(c->r, first, EVENT_BYTES, memory, -EUCLEAN);
 
 		if (rc != 0) {
@@ -224,12 +241,13 @@ static int trim(struct change *c, struct head *head, struct buffer *memory)
 	return 0;
 }
 
-int journal_append(struct change *c, const struct fs_event *event)
+int journal_append(struct change *c, enum key_prefix ring,
+		   const struct fs_event *event)
 {
 	struct buffer value = {0};
 	struct head head;
 	struct key key;
-	int rc = head_get(c->r, &head);
+	int rc = head_get(c->r, ring, &head);
 
 	if (rc != 0) {
 		return rc;
@@ -239,10 +257,11 @@ int journal_append(struct change *c, const struct fs_event *event)
 	}
 	head.last.part++;
 	encode(c, &head, event, &value);
-	kv_put(c->b, slot_key(&key, head.span.next++), buffer_bytes(&value));
+	kv_put(c->b, slot_key(&key, ring, head.span.next++),
+	       buffer_bytes(&value));
 	head.next_pos += value.size;
-	rc = trim(c, &head, &value);
-	head_put(c->b, &head);
+	rc = trim(c, ring, &head, &value);
+	head_put(c->b, ring, &head);
 	buffer_deinit(&value);
 	return rc;
 }
@@ -250,6 +269,7 @@ int journal_append(struct change *c, const struct fs_event *event)
 /* --- Checking ------------------------------------------------------------- */
 
 struct census {
+	enum key_prefix ring;
 	struct head head;
 	uint64_t count;
 	uint64_t bytes;
@@ -267,22 +287,24 @@ static bool count(void *context, struct bytes key, struct bytes value)
 	}
 	s->count++;
 	s->bytes += value.size;
-	s->is_wrong = record_check(value, EVENT_BYTES) != 0 ||
-		      decode(value, &event) != 0 ||
-		      !bytes_equal(key, slot_key(&slot, event.number)) ||
-		      event.number < s->head.span.first ||
-		      event.number >= s->head.span.next ||
-		      is_after(&event, s->head.last);
+	s->is_wrong =
+		record_check(value, EVENT_BYTES) != 0 ||
+		decode(value, &event) != 0 ||
+		!bytes_equal(key, slot_key(&slot, s->ring, event.number)) ||
+		event.number < s->head.span.first ||
+		event.number >= s->head.span.next ||
+		is_after(&event, s->head.last);
 	return !s->is_wrong;
 }
 
-int journal_check(struct kv_reader *r, struct buffer *problem)
+int journal_check(struct kv_reader *r, enum key_prefix ring,
+		  struct buffer *problem)
 {
-	struct census s = {0};
+	struct census s = {.ring = ring};
 	const struct fs_journal_span *span = &s.head.span;
 	struct key key;
-	struct bytes all = key_all(&key, KEY_JOURNAL);
-	int rc = head_get(r, &s.head);
+	struct bytes all = key_all(&key, ring);
+	int rc = head_get(r, ring, &s.head);
 
 	if (rc == 0) {
 		rc = record_error(kv_scan(r, all, all, count, &s));

@@ -13,6 +13,7 @@
 #ifndef FS_TREE_JOURNAL_H
 #define FS_TREE_JOURNAL_H
 
+#include "fs/tree/key.h"
 #include "fs/tree/tree.h"
 
 enum fs_event_kind {
@@ -67,6 +68,13 @@ MUST_USE int fs_journal_position(struct kv_reader *r, uint64_t number,
 MUST_USE int fs_journal_find(struct kv_reader *r, struct fs_position position,
 			     uint64_t *number);
 
+/* As fs_journal_span() and fs_journal_get(), for KEY_JOURNAL or KEY_CLOSES. */
+MUST_USE int journal_ring_span(struct kv_reader *r, enum key_prefix ring,
+			       struct fs_journal_span *span);
+MUST_USE int journal_ring_get(struct kv_reader *r, enum key_prefix ring,
+			      uint64_t number, struct buffer *memory,
+			      struct fs_event *event);
+
 /* --- For operations ------------------------------------------------------- */
 
 struct change;
@@ -85,9 +93,13 @@ void journal_name(struct change *c, enum fs_event_kind kind, uint64_t dir,
  * records its event itself. */
 void journal_operation(struct change *c);
 
+/* Record a close for the names of ino (closes.h). */
+void journal_close(struct change *c, uint64_t ino);
 /* Store an event with its paths, and with the index, time and origin of c. */
-MUST_USE int journal_append(struct change *c, const struct fs_event *event);
+MUST_USE int journal_append(struct change *c, enum key_prefix ring,
+			    const struct fs_event *event);
 /* Verify JO1 and JO2, as fs_check() does. */
-MUST_USE int journal_check(struct kv_reader *r, struct buffer *problem);
+MUST_USE int journal_check(struct kv_reader *r, enum key_prefix ring,
+			   struct buffer *problem);
 
 #endif

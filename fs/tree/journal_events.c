@@ -61,7 +61,7 @@ void journal_event(struct change *c, struct fs_event event, struct bytes name,
 	event.path = buffer_bytes(&path);
 	event.old_path = buffer_bytes(&old_path);
 	if (has_path) {
-		change_keep_failure(c, journal_append(c, &event));
+		change_keep_failure(c, journal_append(c, KEY_JOURNAL, &event));
 	}
 	buffer_deinit(&path);
 	buffer_deinit(&old_path);
@@ -111,6 +111,21 @@ void journal_name(struct change *c, enum fs_event_kind kind, uint64_t dir,
 		journal_event(c, event, name, no_name);
 	} else if (c->at->level >= FS_LEVEL_HISTORY) {
 		journal_inode(c, event);
+	}
+}
+
+void journal_close(struct change *c, uint64_t ino)
+{
+	struct fs_event event = {
+		.kind = FS_EVENT_WRITE, .type = S_IFREG, .ino = ino};
+	struct names names;
+
+	names.count = 0;
+	change_keep_failure(c, fs_names(c->r, ino, collect, &names));
+	for (size_t i = 0; i < names.count; i++) {
+		event.dir = names.at[i].dir;
+		event.path = bytes_of(names.at[i].data, names.at[i].size);
+		change_keep_failure(c, journal_append(c, KEY_CLOSES, &event));
 	}
 }
 

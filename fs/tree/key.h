@@ -16,6 +16,8 @@
  *   h ...           old versions (history_record.h)
  *   n ino ...       the names of an inode (backlink.c)
  *   j slot          an event of the journal (journal.c)
+ *   q slot          a close (closes.h)
+ *   w session ino   a file that the session has written and not closed
  *   t ino           a hidden folder (hidden.h)
  *   u dir           the last cookie before the content of dir was replaced
  *
@@ -58,6 +60,8 @@ enum key_prefix {
 	KEY_HISTORY = 'h',
 	KEY_BACKLINK = 'n',
 	KEY_JOURNAL = 'j',
+	KEY_CLOSES = 'q',
+	KEY_UNCLOSED = 'w',
 };
 
 /* Build a key in *key. The returned slice points into it. */

@@ -2,6 +2,7 @@
 /* machine.c - the callbacks that kv/machine.h asks for. */
 #include "fs/tree/backlink.h"
 #include "fs/tree/change.h"
+#include "fs/tree/closes.h"
 #include "fs/tree/hidden.h"
 #include "fs/tree/history.h"
 #include "fs/tree/in_use.h"
@@ -43,6 +44,7 @@ static int (*const operations[])(struct change *c) = {
 	[FS_OP_EXPIRE] = op_expire,
 	[FS_OP_FORGET] = op_forget,
 	[FS_OP_PATCH] = op_patch,
+	[FS_OP_CLOSE] = op_close,
 };
 
 /* From this level on, an unknown operation ends the node. At level 1 it is
@@ -57,6 +59,24 @@ static bool is_fenced(const struct fs_op *op, const struct kv_at *at)
 {
 	return at->level >= FS_LEVEL_POSIX && op->fence != 0 &&
 	       op->fence != at->session;
+}
+
+/* A fence is an outcome, although EIO otherwise means that the store has failed. */
+static int run(struct change *c)
+{
+	int rc;
+
+	closes_before(c);
+	if (is_fenced(c->op, c->at)) {
+		c->result->error = EIO;
+		return 0;
+	}
+	rc = history_apply(c, operations[c->op->kind]);
+	if (rc == 0) {
+		journal_operation(c);
+		closes_after(c);
+	}
+	return rc;
 }
 
 static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
@@ -80,14 +100,7 @@ static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 	if (rc == STATUS_VERSION && at->level >= LEVEL_STRICT) {
 		return rc;
 	}
-	if (rc == 0 && is_fenced(&op, at)) {
-		fs_result_encode(&(struct fs_result){.error = EIO}, result);
-		return 0;
-	}
-	rc = rc == 0 ? history_apply(&c, operations[op.kind]) : -EINVAL;
-	if (rc == 0) {
-		journal_operation(&c);
-	}
+	rc = rc == 0 ? run(&c) : -EINVAL;
 	change_keep_failure(&c, rc);
 	if (c.failure != 0) {
 		return record_status(c.failure);
@@ -110,6 +123,9 @@ static int end_session(void *context, struct kv_batch *b,
 	int rc = op_lock_end_session(&c);
 
 	(void)context;
+	if (rc == 0) {
+		rc = closes_end_session(&c);
+	}
 	return rc == 0 ? 0 : record_status(rc);
 }
 
@@ -158,6 +174,7 @@ static bool adds(void *context, struct bytes operation)
 	case FS_OP_PUNCH:
 	case FS_OP_REPLACE:
 	case FS_OP_DISCARD:
+	case FS_OP_CLOSE:
 		break;
 	}
 	return false;

@@ -31,7 +31,7 @@ static void note(struct change *c, enum fs_note_kind kind, uint64_t ino,
 	if (name.size > 0) {
 		memcpy(text + size, name.data, name.size);
 	}
-	c->has_noted = true;
+	c->has_noted = c->has_noted || kind != FS_NOTE_CLOSE;
 	kv_note(c->b, bytes_of(text, size + name.size));
 }
 
@@ -43,6 +43,11 @@ void note_content(struct change *c, uint64_t ino)
 void note_attr(struct change *c, uint64_t ino)
 {
 	note(c, FS_NOTE_ATTR, ino, 0, bytes_of(NULL, 0));
+}
+
+void note_close(struct change *c, uint64_t ino)
+{
+	note(c, FS_NOTE_CLOSE, ino, 0, bytes_of(NULL, 0));
 }
 
 void note_locks(struct change *c, uint64_t ino)
@@ -76,7 +81,7 @@ int fs_note_decode(struct bytes encoded, struct fs_note *decoded)
 		.name = bytes_of(encoded.data + name_pos,
 				 encoded.size - name_pos),
 	};
-	if (decoded->kind < FS_NOTE_CONTENT || decoded->kind > FS_NOTE_LOCKS ||
+	if (decoded->kind < FS_NOTE_CONTENT || decoded->kind > FS_NOTE_CLOSE ||
 	    (decoded->name.size > 0) != (decoded->kind == FS_NOTE_ENTRY)) {
 		return STATUS_MALFORMED;
 	}

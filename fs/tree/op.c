@@ -25,7 +25,7 @@ static const struct {
 	uint32_t level; /* from which it exists; 0: from the first */
 } kinds[] = {
 	[FS_OP_BIRTH] = {0, 0, 0},
-	[FS_OP_CREATE] = {HAS_NAME, FS_EXCL | FS_TRUNCATE, 0},
+	[FS_OP_CREATE] = {HAS_NAME, FS_EXCL | FS_TRUNCATE | FS_UNCLOSED, 0},
 	[FS_OP_MKDIR] = {HAS_NAME, 0, 0},
 	[FS_OP_SYMLINK] = {HAS_NAME | HAS_DATA, 0, 0},
 	[FS_OP_MKNOD] = {HAS_NAME, 0, 0},
@@ -34,18 +34,23 @@ static const struct {
 	[FS_OP_RMDIR] = {HAS_NAME, FS_DISCARDED, 0},
 	[FS_OP_RENAME] = {HAS_NAME | HAS_NEW_NAME, FS_NOREPLACE | FS_EXCHANGE,
 			  0},
-	[FS_OP_WRITE] = {HAS_DATA, FS_APPEND | FS_TRUNCATE | FS_KILLPRIV, 0},
+	[FS_OP_WRITE] = {HAS_DATA,
+			 FS_APPEND | FS_TRUNCATE | FS_KILLPRIV | FS_UNCLOSED,
+			 0},
 	[FS_OP_SET] = {HAS_NAME | HAS_DATA, 0, 0},
-	[FS_OP_SETATTR] = {0, FS_KILLPRIV, 0},
+	[FS_OP_SETATTR] = {0, FS_KILLPRIV | FS_UNCLOSED, 0},
 	[FS_OP_PURGE] = {HAS_INOS, 0, 0},
 	[FS_OP_LOCK] = {HAS_DATA, FS_WAIT, FS_LEVEL_POSIX},
 	[FS_OP_WITHDRAW] = {HAS_DATA, 0, FS_LEVEL_POSIX},
 	[FS_OP_RELEASE] = {HAS_DATA, 0, FS_LEVEL_POSIX},
 	[FS_OP_GRANT] = {0, 0, FS_LEVEL_POSIX},
-	[FS_OP_ALLOCATE] = {0, FS_KEEP_SIZE | FS_KILLPRIV, FS_LEVEL_POSIX},
-	[FS_OP_PUNCH] = {0, FS_KILLPRIV, FS_LEVEL_POSIX},
-	[FS_OP_ZERO] = {0, FS_KEEP_SIZE | FS_KILLPRIV, FS_LEVEL_POSIX},
-	[FS_OP_COPY] = {0, FS_TRUNCATE | FS_KILLPRIV, FS_LEVEL_POSIX},
+	[FS_OP_ALLOCATE] = {0, FS_KEEP_SIZE | FS_KILLPRIV | FS_UNCLOSED,
+			    FS_LEVEL_POSIX},
+	[FS_OP_PUNCH] = {0, FS_KILLPRIV | FS_UNCLOSED, FS_LEVEL_POSIX},
+	[FS_OP_ZERO] = {0, FS_KEEP_SIZE | FS_KILLPRIV | FS_UNCLOSED,
+			FS_LEVEL_POSIX},
+	[FS_OP_COPY] = {0, FS_TRUNCATE | FS_KILLPRIV | FS_UNCLOSED,
+			FS_LEVEL_POSIX},
 	[FS_OP_SETXATTR] = {HAS_NAME | ALLOWS_SLASH | HAS_DATA,
 			    FS_EXCL | FS_MUST_EXIST | FS_KILLPRIV,
 			    FS_LEVEL_POSIX},
@@ -57,7 +62,8 @@ static const struct {
 	[FS_OP_DISCARD] = {0, 0, FS_LEVEL_HISTORY},
 	[FS_OP_EXPIRE] = {0, 0, FS_LEVEL_HISTORY},
 	[FS_OP_FORGET] = {HAS_INOS, 0, FS_LEVEL_HISTORY},
-	[FS_OP_PATCH] = {HAS_DATA, 0, FS_LEVEL_CONDITIONS},
+	[FS_OP_PATCH] = {HAS_DATA, FS_UNCLOSED, FS_LEVEL_CONDITIONS},
+	[FS_OP_CLOSE] = {0, 0, FS_LEVEL_CONDITIONS},
 };
 
 static_assert(sizeof(((FsOp *)0)->inos) / sizeof(uint64_t) == FS_PURGE_MAX,
@@ -120,9 +126,14 @@ static bool op_is_known(const struct fs_op *op)
 	       op->valid < FS_SET_MTIME_NOW << 1;
 }
 
+bool fs_op_closes(const struct fs_op *op)
+{
+	return op->ino_count > 0 && !(kinds[op->kind].shape & HAS_INOS);
+}
+
 uint32_t fs_op_level(const struct fs_op *op)
 {
-	if (op->version != 0 ||
+	if (op->version != 0 || fs_op_closes(op) || (op->flags & FS_UNCLOSED) ||
 	    (op->kind == FS_OP_REPLACE && op->data.size > 0)) {
 		return FS_LEVEL_CONDITIONS;
 	}
@@ -145,7 +156,6 @@ static bool op_fits(const struct fs_op *op)
 	       name_fits(op->new_name, shape & HAS_NEW_NAME, false) &&
 	       (op->data.size == 0 || (shape & HAS_DATA)) &&
 	       op->data.size <= LIMIT_WRITE_BYTES &&
-	       (op->ino_count == 0 || (shape & HAS_INOS)) &&
 	       op->offset <= (uint64_t)INT64_MAX - LIMIT_WRITE_BYTES &&
 	       op->size <= (uint64_t)INT64_MAX;
 }

@@ -122,6 +122,7 @@ struct kv_subjects fs_subjects_of_op(const struct fs_op *op)
 	case FS_OP_EXPIRE:
 	case FS_OP_FORGET:
 	case FS_OP_BACKFILL:
+	case FS_OP_CLOSE:
 		break;
 	}
 	if (changes_rights(op) || op->kind == FS_OP_LINK) {

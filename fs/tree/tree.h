@@ -94,6 +94,7 @@ enum fs_op_kind {
 	 * are done as `offset`. */
 	FS_OP_FORGET,
 	FS_OP_PATCH, /* patch.h */
+	FS_OP_CLOSE, /* closes.h */
 };
 
 enum fs_op_flags {
@@ -114,6 +115,7 @@ enum fs_op_flags {
 	FS_RIGHTS = 1 << 10, /* REPLACE: also mode, owner and attributes */
 	/* UNLINK, RMDIR: ECANCELED unless dir is in a discarded hidden folder. */
 	FS_DISCARDED = 1 << 11,
+	FS_UNCLOSED = 1 << 12, /* whatever writes or creates a file: closes.h */
 };
 
 enum fs_op_valid { /* SETATTR */
@@ -171,6 +173,8 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out);
 MUST_USE int fs_op_decode(struct bytes encoded, struct fs_op *op);
 /* Return the level that must be in force before op is proposed; 0: any. */
 uint32_t fs_op_level(const struct fs_op *op);
+/* Does op->inos name files that were closed (closes.h)? */
+bool fs_op_closes(const struct fs_op *op);
 
 struct fs_result {
 	int error;	     /* 0, or a positive errno: nothing has changed */
@@ -200,6 +204,7 @@ enum fs_note_kind {
 	FS_NOTE_ENTRY, /* name in dir was added, removed or changed; ino: its
 			  inode */
 	FS_NOTE_LOCKS, /* the locks of ino changed */
+	FS_NOTE_CLOSE, /* a writer has closed ino */
 };
 struct fs_note {
 	enum fs_note_kind kind;

@@ -201,13 +201,20 @@ static int apply(struct treekit *k, struct bytes operation)
 				operation, &k->encoded_result);
 }
 
+static bool closes_files(struct bytes operation)
+{
+	struct fs_op op;
+
+	return fs_op_decode(operation, &op) == 0 && fs_op_closes(&op);
+}
+
 int treekit_apply_bytes(struct treekit *k, struct bytes operation)
 {
 	assert_int_equal(apply(k, operation), 0);
 	assert_int_equal(fs_result_decode(buffer_bytes(&k->encoded_result),
 					  &k->result),
 			 0);
-	if (k->result.error != 0) {
+	if (k->result.error != 0 && !closes_files(operation)) {
 		assert_int_equal(k->puts + k->notes, 0);
 	}
 	if (++k->in_batch >= k->batch_size) {

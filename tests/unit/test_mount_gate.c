@@ -44,6 +44,12 @@ void kv_release(struct kv *kv, uint64_t id)
 	(void)id;
 }
 
+uint32_t kv_level(struct kv *kv)
+{
+	(void)kv;
+	return FS_LEVEL_CONDITIONS;
+}
+
 void kv_wake(struct kv *kv)
 {
 	(void)kv;

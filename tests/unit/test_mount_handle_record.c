@@ -42,6 +42,12 @@ void kv_release(struct kv *kv, uint64_t id)
 	(void)kv, (void)id;
 }
 
+uint32_t kv_level(struct kv *kv)
+{
+	(void)kv;
+	return FS_LEVEL_CONDITIONS;
+}
+
 void kv_wake(struct kv *kv)
 {
 	(void)kv;

@@ -150,9 +150,6 @@ static void what_a_kind_does_not_have_is_refused(void **state)
 	op = mkdir_named("x");
 	op.new_name = bytes_of_text("y");
 	assert_int_equal(refused(&op), STATUS_MALFORMED);
-	op = mkdir_named("x");
-	op.ino_count = 1;
-	assert_int_equal(refused(&op), STATUS_MALFORMED);
 	op = (struct fs_op){.kind = FS_OP_RENAME,
 			    .name = bytes_of_text("a"),
 			    .new_name = bytes_of_text("b"),
