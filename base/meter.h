@@ -53,6 +53,7 @@ struct meters {
 	struct meter_latency log_sync, commit, requests[METER_OPS];
 	_Atomic uint64_t failures[METER_FAILURES];
 	_Atomic uint64_t leader_changes;
+	_Atomic uint64_t inotify_approximations; /* fs/mount/mimic.h, MI3 */
 	_Atomic uint64_t leader_commit; /* the highest that a leader has sent */
 	struct meter_transfer backup, snapshot;
 };

@@ -506,7 +506,7 @@ static int launch_and_run(struct daemon *d)
 	}
 	health_set_guard(d->lineage.guard);
 	meters_start();
-	if (!o->no_mount && o->inotify != MOUNT_INOTIFY_OFF) {
+	if (!o->no_mount) {
 		mimic_process_start(o->mountpoint);
 	}
 	if (!o->no_mount && o->auto_unmount) {

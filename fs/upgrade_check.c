@@ -54,7 +54,7 @@ static void judge(char **argv, const struct options *o, struct buffer *line)
 			      argv[LEVEL]);
 		return;
 	}
-	if (atoi(argv[FORMAT]) != LEDGER_FORMAT) {
+	if (!ledger_knows_format((uint32_t)atoi(argv[FORMAT]))) {
 		buffer_printf(line, "this change of release needs a restart");
 		return;
 	}

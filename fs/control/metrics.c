@@ -127,6 +127,9 @@ static void add_work(struct writer *w, const struct meters *m)
 	for (size_t i = 0; i < METER_FAILURES; i++) {
 		labelled(w, "reason", meter_failure_names[i], m->failures[i]);
 	}
+	counter(w, "inotify_approximations_total", m->inotify_approximations,
+		"Changes for which inotify got IN_ATTRIB instead of their own "
+		"event.");
 	family(w, "request_seconds", "histogram",
 	       "Time to answer a request of the kernel.");
 	for (size_t i = 0; i < METER_OPS; i++) {

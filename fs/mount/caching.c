@@ -63,6 +63,7 @@ static uint32_t promise_attr(const struct request *r,
 	/* Asked last, because whatever makes one of them true later finds the
 	 * promise and revokes it. */
 	if (timeout_ms != 0 && (name_cache_is_closed(m->names, attr) ||
+				mimic_is_pending(m->mimic, attr->ino) ||
 				handles_may_truncate(&m->handles, attr->ino))) {
 		return 0;
 	}
@@ -75,7 +76,7 @@ static uint32_t promise_name(const struct request *r, uint64_t subject)
 				   fuse_req_ctx(r->req)->pid};
 
 	return r->mount->config.reads == KV_READS_FRESH &&
-			       !mimic_is_renaming(r->mount->mimic)
+			       !mimic_needs_lookups(r->mount->mimic)
 		       ? name_cache_promise(r->mount->names, &reply)
 		       : 0;
 }
@@ -178,7 +179,7 @@ void caching_add(struct request *r, struct caching_listing *l,
 	struct mount *m = r->mount;
 	struct fs_attr attr;
 
-	if (!promises_names(r, l) ||
+	if (!promises_names(r, l) || mimic_is_pending(m->mimic, r->ino) ||
 	    fs_getattr(kv_newest(m->kv), e->attr.st_ino, &attr) != 0) {
 		return;
 	}

@@ -151,19 +151,36 @@ bool caller_opens(pid_t pid)
 	return call.number == SYS_openat || call.number == SYS_openat2;
 }
 
-/* /proc/PID/stat has both answers, but waits while the thread is in execve(2).
- * State D may be a wait for memory while the thread takes a reply. */
-uint64_t caller_progress(pid_t pid)
+/* Return the letter of its state, or 0 if that is hidden. /proc/PID/stat has it too,
+ * but waits while the thread is in execve(2). */
+static char state_of(pid_t pid)
 {
 	static const char key[] = "\nState:\t";
 	char text[256];
-	const char *line;
+	const char *line = read_proc(pid, "status", text, sizeof text)
+				   ? strstr(text, key)
+				   : NULL;
 
-	if (!read_proc(pid, "status", text, sizeof text)) {
+	return line != NULL ? line[strlen(key)] : '\0';
+}
+
+bool caller_is_blocked(pid_t pid)
+{
+	char state = state_of(pid);
+
+	return state != 'R' && state != 'S';
+}
+
+/* State D may be a wait for memory while the thread takes a reply. */
+uint64_t caller_progress(pid_t pid)
+{
+	char state = state_of(pid);
+	char text[256];
+
+	if (state == '\0') {
 		return kill(pid, 0) != 0 && errno == ESRCH ? UINT64_MAX : 0;
 	}
-	line = strstr(text, key);
-	if (line != NULL && strchr("RD", line[strlen(key)]) == NULL) {
+	if (state != 'R' && state != 'D') {
 		return UINT64_MAX;
 	}
 	return read_proc(pid, "schedstat", text, sizeof text)

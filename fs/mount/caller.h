@@ -45,6 +45,8 @@ void caller_name(pid_t pid, char *name, size_t size);
 struct fs_origin caller_origin(const char *node, uint32_t uid, pid_t pid);
 /* Is the thread known to be in open(2)? */
 bool caller_opens(pid_t pid);
+/* Does it wait for a lock in the kernel, or is it stopped? If hidden: yes. */
+bool caller_is_blocked(pid_t pid);
 /* Return UINT64_MAX if the thread sleeps or has ended. Otherwise return the
  * milliseconds of processor time that it has used, or 0 if they are hidden. */
 uint64_t caller_progress(pid_t pid);

@@ -404,6 +404,7 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	kv_watch(m->kv, write_back_noted, m);
 	event_file_start(m);
 	m->mimic = mimic_new(m);
+	kernel_user_start(m);
 	if (inherited != 0) {
 		takeover_resume(m);
 	}
@@ -493,6 +494,7 @@ void mount_close(struct mount *m)
 	drain(m, false); /* what arrived meanwhile; it has deadlines */
 	workers_stop(&m->workers);
 	read_ahead_free(m->read_ahead);
+	kernel_user_stop(m);
 	mimic_free(m->mimic);
 	kv_unwatch(m->kv, write_back_noted, m);
 	caching_stop(m);

@@ -15,8 +15,6 @@ enum { INO_BITS = 38, MOMENT_BITS = 24 };
 #define MOMENT_MASK ((1ULL << MOMENT_BITS) - 1)
 static_assert(LIMIT_HISTORY_MOMENTS < MOMENT_MASK, "moments can be told apart");
 
-enum { OPEN_FOR_EXEC = 0x20 }; /* the kernel's __FMODE_EXEC */
-
 /* A node in a view, for the time of one request. */
 struct place {
 	fuse_req_t req;
@@ -196,7 +194,7 @@ void history_folder_open(fuse_req_t req, uint64_t node,
 	if ((fi->flags & O_ACCMODE) != O_RDONLY || (fi->flags & O_TRUNC)) {
 		rc = -EACCES; /* as for the status files */
 	}
-	if (rc == 0 && (fi->flags & OPEN_FOR_EXEC) &&
+	if (rc == 0 && (fi->flags & OPS_OPEN_FOR_EXEC) &&
 	    ((p.attr.mode & (S_ISUID | S_ISGID)) ||
 	     fs_getxattr(&p.past.reader, p.attr.ino,
 			 bytes_of_text(FS_CAPABILITY), NULL) != -ENODATA)) {

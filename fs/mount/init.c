@@ -62,6 +62,7 @@ void init_agree(void *context, struct fuse_conn_info *conn)
 	 * - HANDLE_KILLPRIV: the kernel has to clear setuid and setgid bits.
 	 * - POSIX_ACL and DONT_MASK are on: the kernel enforces ACLs, and leaves
 	 *   the umask to the tree, which knows the default ACL.
+	 * - EXPORT_SUPPORT is on: file handles outlive the kernel's inodes.
 	 * - ASYNC_DIO is on, because without it, an io_uring read of a short
 	 *   file returns the content again and again until the buffer is
 	 *   full. */
@@ -70,11 +71,11 @@ void init_agree(void *context, struct fuse_conn_info *conn)
 			    FUSE_CAP_READDIRPLUS_AUTO |
 			    FUSE_CAP_HANDLE_KILLPRIV | FUSE_CAP_SPLICE_READ |
 			    FUSE_CAP_SPLICE_WRITE | FUSE_CAP_SPLICE_MOVE);
-	conn->want |=
-		conn->capable & (FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_ASYNC_DIO |
-				 FUSE_CAP_PARALLEL_DIROPS | FUSE_CAP_POSIX_ACL |
-				 FUSE_CAP_DONT_MASK | FUSE_CAP_POSIX_LOCKS |
-				 FUSE_CAP_FLOCK_LOCKS);
+	conn->want |= conn->capable &
+		      (FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_ASYNC_DIO |
+		       FUSE_CAP_PARALLEL_DIROPS | FUSE_CAP_POSIX_ACL |
+		       FUSE_CAP_DONT_MASK | FUSE_CAP_POSIX_LOCKS |
+		       FUSE_CAP_FLOCK_LOCKS | FUSE_CAP_EXPORT_SUPPORT);
 	conn->max_write = LIMIT_WRITE_BYTES;
 	conn->max_background = BACKGROUND_MAX;
 	m->maps_direct_io = offers_direct_io_maps();

@@ -187,7 +187,7 @@ static bool is_ledger(int fd)
 	bool is = fstat(fd, &st) == 0 &&
 		  st.st_size >= (off_t)start_of(LEDGER_TABLES) &&
 		  pread(fd, &head, sizeof head, 0) == (ssize_t)sizeof head &&
-		  head.format == LEDGER_FORMAT;
+		  ledger_knows_format(head.format);
 
 	for (size_t i = 0; is && i < LEDGER_TABLES; i++) {
 		is = head.used[i] <= shapes[i].count;

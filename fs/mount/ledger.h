@@ -23,7 +23,10 @@
 #include "kv/kv.h"
 
 enum {
-	LEDGER_FORMAT = 2,
+	LEDGER_FORMAT = 3,
+	/* That of release 0.2.0. Such a ledger keeps its number, which the guard of
+	 * that release checks. */
+	LEDGER_FORMAT_OLDEST = 2,
 	LEDGER_INBOXES = 8,
 	LEDGER_INBOX_BYTES = LIMIT_WRITE_BYTES + 4096, /* the largest request */
 };
@@ -56,14 +59,21 @@ struct ledger_head {
 	_Atomic uint32_t unrecorded;	      /* LE2 */
 	_Atomic uint32_t used[LEDGER_TABLES]; /* the highest slot so far */
 	_Atomic uint32_t sentry_posts; /* daemons that have served: sentry.h */
+	/* Fields are added at the end, where an older ledger has zeros. */
+	_Atomic uint64_t mimicked_closes;
 };
 
 struct ledger;
 
+static inline bool ledger_knows_format(uint32_t format)
+{
+	return format >= LEDGER_FORMAT_OLDEST && format <= LEDGER_FORMAT;
+}
+
 /* NULL: the system refuses the memory; errno is set. */
 struct ledger *ledger_create(void);
 /* Use the ledger of another process. fd is given, unless the result is NULL: it
- * is no ledger of this format. */
+ * is no ledger of a known format. */
 struct ledger *ledger_open(int fd);
 void ledger_close(struct ledger *l);
 

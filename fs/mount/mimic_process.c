@@ -52,61 +52,49 @@ static int open_folder(const struct mimic_order *o, const struct mimic_place *p)
 						  o->token, p->dir));
 }
 
-static void look_up(int dir, const char *name)
+/* The name is expected to be absent. */
+static int look_up(int dir, const char *name)
 {
 	int fd = openat(dir, name, O_PATH | O_NOFOLLOW);
 
-	if (fd >= 0) {
-		close(fd);
+	if (fd < 0) {
+		return errno == ENOENT ? 0 : -1;
 	}
+	errno = EEXIST;
+	return close_after(fd, -1);
 }
 
-/* A change of both times raises IN_ATTRIB, and one of the second IN_MODIFY. A
- * program is not opened for writing, because it could not be run meanwhile. */
+/* A change of both times raises IN_ATTRIB, and one of the second IN_MODIFY. */
 static int touch(const struct mimic_order *o, int dir)
 {
-	bool writes = o->call == MIMIC_WRITE;
-	const struct timespec times[] = {{0, writes ? UTIME_OMIT : UTIME_NOW},
-					 {0, UTIME_NOW}};
+	const struct timespec times[] = {
+		{0, o->call == MIMIC_WRITE ? UTIME_OMIT : UTIME_NOW},
+		{0, UTIME_NOW}};
 	int file = open_proven(dir, o->place.name, o->token, o->ino);
 	char link[32];
-	int rc;
+	int fd;
 
 	if (file < 0) {
 		return -1;
 	}
 	snprintf(link, sizeof link, "/proc/self/fd/%d", file);
-	rc = utimensat(AT_FDCWD, link, times, 0);
-	if (rc == 0 && writes) {
-		struct stat st;
-		bool is_program =
-			fstat(file, &st) != 0 || (st.st_mode & 0111) != 0;
-		int fd = is_program ? -1 : open(link, O_WRONLY | O_NONBLOCK);
-
-		if (fd >= 0) {
-			close(fd);
-		}
+	if (o->call != MIMIC_CLOSE) {
+		return close_after(file, utimensat(AT_FDCWD, link, times, 0));
 	}
-	return close_after(file, rc);
+	fd = open(link, O_WRONLY | O_NONBLOCK);
+	return close_after(file, fd < 0 ? -1 : close_after(fd, 0));
 }
 
-/* The kernel may know a folder by its new name already. It can move that entry
- * back only outside rename(2), so both names are looked up first. */
 static int move(const struct mimic_order *o, int dir)
 {
 	int from = open_folder(o, &o->from);
 
-	if (from < 0) {
-		return -1;
-	}
-	look_up(from, o->from.name);
-	look_up(dir, o->place.name);
-	if (renameat2(from, o->from.name, dir, o->place.name,
-		      o->call == MIMIC_EXCHANGE ? RENAME_EXCHANGE : 0) != 0) {
-		return close_after(from, -1);
-	}
-	look_up(from, o->from.name);
-	return close_after(from, 0);
+	return from < 0 ? -1
+			: close_after(from, renameat2(from, o->from.name, dir,
+						      o->place.name,
+						      o->call == MIMIC_EXCHANGE
+							      ? RENAME_EXCHANGE
+							      : 0));
 }
 
 static int call(const struct mimic_order *o, int dir)
@@ -123,24 +111,18 @@ static int call(const struct mimic_order *o, int dir)
 	case MIMIC_RENAME:
 	case MIMIC_EXCHANGE:
 		return move(o, dir);
+	case MIMIC_LOOK_UP:
+		return look_up(dir, o->place.name);
 	default:
 		return touch(o, dir);
 	}
 }
 
-/* The last look-up is answered truthfully, and so restores the kernel's entry. */
 static int carry_out(const struct mimic_order *o)
 {
 	int dir = open_folder(o, &o->place);
 
-	if (dir < 0) {
-		return -1;
-	}
-	if (call(o, dir) != 0) {
-		return close_after(dir, -1);
-	}
-	look_up(dir, o->place.name);
-	return close_after(dir, 0);
+	return dir < 0 ? -1 : close_after(dir, call(o, dir));
 }
 
 static void serve(int socket, const void *mountpoint)

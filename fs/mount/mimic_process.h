@@ -26,14 +26,16 @@ enum mimic_call {
 	MIMIC_RMDIR,
 	MIMIC_RENAME,
 	MIMIC_EXCHANGE,
-	MIMIC_WRITE,
-	MIMIC_TOUCH,
+	MIMIC_WRITE, /* IN_MODIFY */
+	MIMIC_TOUCH, /* IN_ATTRIB */
+	MIMIC_CLOSE, /* IN_OPEN and IN_CLOSE_WRITE */
+	MIMIC_LOOK_UP,
 };
 
 struct mimic_place {
 	uint64_t dir;
-	char folder[LIMIT_PATH_BYTES + 1]; /* the path of dir in the tree */
-	char name[LIMIT_NAME_BYTES + 1];   /* "." for the root itself */
+	char folder[LIMIT_PATH_BYTES + 1]; /* the way to dir */
+	char name[LIMIT_NAME_BYTES + 1];   /* "." for dir itself */
 };
 
 struct mimic_order {

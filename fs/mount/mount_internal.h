@@ -23,6 +23,7 @@
 #include "fs/mount/attr_cache.h"
 #include "fs/mount/handle.h"
 #include "fs/mount/kernel_inodes.h"
+#include "fs/mount/kernel_user.h"
 #include "fs/mount/locker.h"
 #include "fs/mount/mount.h"
 #include "fs/mount/mount_table.h"
@@ -42,6 +43,7 @@ struct mount {
 	struct notify notify;
 	struct handles handles;
 	struct kernel_inodes inodes;
+	struct kernel_user user;
 	struct page_copies *copies;
 	struct attr_cache *attrs;
 	struct name_cache *names;

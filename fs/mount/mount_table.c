@@ -31,31 +31,35 @@ static void unescape(char *text)
 }
 
 /* A line has: id, parent, device, root, place, options, ... "-", type, source,
- * ... Return the place, unescaped, which points into the line. NULL: the line
- * has another format. */
-static char *read_line(char *line, struct table_mount *m)
+ * ... */
+bool table_parse(char *text, struct table_line *line)
 {
 	enum { ID, PARENT, DEVICE, ROOT, PLACE, FIELDS };
-	const char *dash = strstr(line, " - ");
+	const char *dash = strstr(text, " - ");
+	struct table_mount *m = &line->mount;
 	char *field[FIELDS];
-	char *rest = line;
+	char *rest = text;
 	size_t type = sizeof own_type - 1;
 
 	for (size_t i = 0; i < FIELDS; i++) {
 		field[i] = strsep(&rest, " ");
 		if (field[i] == NULL) {
-			return NULL;
+			return false;
 		}
 	}
 	if (dash == NULL || rest == NULL) {
-		return NULL;
+		return false;
 	}
 	m->id = atoi(field[ID]);
 	(void)snprintf(m->device, sizeof m->device, "%s", field[DEVICE]);
 	m->is_own =
 		strncmp(dash + 3, own_type, type) == 0 && dash[3 + type] == ' ';
+	unescape(field[ROOT]);
 	unescape(field[PLACE]);
-	return field[PLACE];
+	line->parent = atoi(field[PARENT]);
+	line->root = field[ROOT];
+	line->place = field[PLACE];
+	return true;
 }
 
 /* Find the last line that is_wanted() accepts: of several mounts at one place,
@@ -74,11 +78,11 @@ static int find(bool (*is_wanted)(const struct table_mount *m,
 		return STATUS_IO;
 	}
 	while (getline(&line, &size, f) > 0) {
-		struct table_mount m;
-		const char *place = read_line(line, &m);
+		struct table_line parsed;
 
-		if (place != NULL && is_wanted(&m, place, context)) {
-			*found = m;
+		if (table_parse(line, &parsed) &&
+		    is_wanted(&parsed.mount, parsed.place, context)) {
+			*found = parsed.mount;
 			rc = 0;
 		}
 	}
@@ -97,33 +101,6 @@ static bool is_at(const struct table_mount *m, const char *place,
 bool table_at(const char *place, struct table_mount *mount)
 {
 	return find(is_at, place, mount) == 0;
-}
-
-struct below {
-	const char *place;
-	bool (*is_wanted)(const char *path, const void *context);
-	const void *context;
-};
-
-static bool is_below(const struct table_mount *m, const char *place,
-		     const void *context)
-{
-	const struct below *below = context;
-	size_t size = strlen(below->place);
-
-	(void)m;
-	return strncmp(place, below->place, size) == 0 && place[size] == '/' &&
-	       below->is_wanted(place + size + 1, below->context);
-}
-
-bool table_has_below(const char *place,
-		     bool (*is_wanted)(const char *path, const void *context),
-		     const void *context)
-{
-	const struct below below = {place, is_wanted, context};
-	struct table_mount m;
-
-	return find(is_below, &below, &m) == 0;
 }
 
 /* --- One mount ------------------------------------------------------------ */

@@ -20,16 +20,20 @@ struct table_mount {
 	bool is_own;			 /* its type is fuse.raftfs */
 };
 
+struct table_line {
+	struct table_mount mount;
+	int parent;	   /* the id of the mount in which its place lies */
+	const char *root;  /* its directory in its filesystem */
+	const char *place; /* as the reader of the table sees it */
+};
+
+/* Parse a line of any process's table. The text is changed, and the paths point into
+ * it. False: it has another format. */
+MUST_USE bool table_parse(char *text, struct table_line *line);
+
 /* Find the topmost mount at this absolute path. False: nothing is mounted
  * there, or the table cannot be read. */
 MUST_USE bool table_at(const char *place, struct table_mount *mount);
-
-/* Is there a mount below this absolute path that is_wanted() accepts? Its path
- * is passed relative to place. Any thread. */
-MUST_USE bool table_has_below(const char *place,
-			      bool (*is_wanted)(const char *path,
-						const void *context),
-			      const void *context);
 
 /* Watches one mount; for one thread. */
 struct table_watch {

@@ -15,6 +15,7 @@
 #include "fs/mount/databases.h"
 #include "fs/mount/gate.h"
 #include "fs/mount/history_folder.h"
+#include "fs/mount/mimic.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
 #include "fs/mount/write_back.h"
@@ -48,9 +49,22 @@ static void open_end(struct request *r, int error)
 	}
 }
 
+static void open_run(struct job *job)
+{
+	struct request *r = CONTAINER_OF(job, struct request, job);
+
+	if (r->handle->is_for_exec && mimic_delays_exec(r->mount->mimic, r)) {
+		job->run = open_run;
+		workers_submit_soon(&r->mount->workers, job);
+	} else {
+		databases_open(r, open_end);
+	}
+}
+
 static void open_reply(struct request *r)
 {
-	databases_open(r, open_end);
+	r->handle->is_for_exec = (r->fi.flags & OPS_OPEN_FOR_EXEC) != 0;
+	open_run(&r->job);
 }
 
 static void open_ready(struct request *r, int error, bool fell_back)

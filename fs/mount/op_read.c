@@ -9,6 +9,9 @@
 #include "fs/mount/caching.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/history_folder.h"
+#include "fs/mount/kernel_user.h"
+#include "fs/mount/mimic.h"
+#include "fs/mount/mount_search.h"
 #include "fs/mount/ops.h"
 #include "fs/mount/status_files.h"
 #include "fs/tree/subject.h"
@@ -45,7 +48,7 @@ struct fs_attr ops_unborn_root(const struct mount *m)
 
 /* The root does not make the node want a lease, because whoever only polls the
  * status passes through it. */
-static bool is_covered(struct mount *m, uint64_t ino)
+bool ops_is_covered(struct mount *m, uint64_t ino)
 {
 	struct kv_subjects subjects = fs_subjects_of_inode(ino);
 	uint64_t since = kv_applied(m->kv);
@@ -59,7 +62,7 @@ void ops_await_inode(struct request *r,
 		     void (*ready)(struct request *r, int error,
 				   bool fell_back))
 {
-	if (is_covered(r->mount, r->ino)) {
+	if (ops_is_covered(r->mount, r->ino)) {
 		ready(r, 0, false);
 	} else {
 		request_barrier(r, ops_reads_of(r->mount, r->ino), ready);
@@ -99,32 +102,19 @@ static void lookup_end(struct request *r, int error)
 	}
 }
 
-/* Does this path, which begins at the root, contain the name of a LOOKUP?
- * context: the LOOKUP. */
-static bool passes_name(const char *path, const void *context)
+static bool may_have_mounts(struct request *r)
 {
-	const struct request *r = context;
-	struct fs_attr attr = {.ino = FS_ROOT};
+	struct mount *m = r->mount;
 
-	while (*path != '\0') {
-		size_t size = strcspn(path, "/");
-		struct bytes name = bytes_of(path, size);
-
-		if (attr.ino == r->ino &&
-		    bytes_equal(name, buffer_bytes(&r->text))) {
-			return true;
-		}
-		if (fs_lookup(kv_newest(r->mount->kv), attr.ino, name, &attr) !=
-		    0) {
-			return false;
-		}
-		path += size + (path[size] == '/' ? 1 : 0);
-	}
-	return false;
+	return kernel_user_has(m, r->attr.ino) &&
+	       (kernel_inodes_at(&m->inodes, r->ino, buffer_bytes(&r->text))
+			.has_hidden_user ||
+		mount_search_name(m->watch.mount.device,
+				  buffer_text(&r->text)));
 }
 
 /* When a LOOKUP fails, the kernel drops the name and detaches whatever is
- * mounted on it or below it. So if something is mounted there, a name that
+ * mounted on it or below it. So if something may be mounted there, a name that
  * cannot be confirmed for lack of a quorum is answered from the state of this
  * node. That is safe, because anything that is done with the name waits for a
  * barrier of its own, and fails. If a signal ends the LOOKUP, the kernel drops
@@ -134,8 +124,7 @@ static void lookup_ready(struct request *r, int error, bool fell_back)
 	int found = look_up(r);
 
 	(void)fell_back;
-	if (error != 0 && error != EINTR && found == 0 &&
-	    table_has_below(r->mount->config.mountpoint, passes_name, r)) {
+	if (error != 0 && error != EINTR && found == 0 && may_have_mounts(r)) {
 		error = 0;
 	}
 	lookup_end(r, error != 0 ? error : found);
@@ -168,12 +157,52 @@ static bool lookup_by_lease(struct request *r)
 	return true;
 }
 
+/* The kernel looks up "." and ".." only for a file handle (open_by_handle_at(2)). A
+ * deleted inode may have been reported as unused (kernel_user.h, KU2). */
+static void handle_ready(struct request *r, int error, bool fell_back)
+{
+	struct kv_reader *state = kv_newest(r->mount->kv);
+	uint64_t ino = r->ino;
+
+	(void)fell_back;
+	if (error == 0 && r->text.size > 1) {
+		error = -fs_parent(state, r->ino, &ino);
+	}
+	if (error == 0) {
+		error = -fs_getattr(state, ino, &r->attr);
+	}
+	if (error != 0 || r->attr.nlink == 0) {
+		request_reply_error(r, error != 0 ? error : ESTALE);
+		return;
+	}
+	buffer_reset(&r->text);
+	request_reply_entry(r, &r->attr);
+}
+
+static void lookup_handle(fuse_req_t req, uint64_t ino, const char *name)
+{
+	struct request *r;
+
+	if (status_files_owns(ino)) {
+		fuse_reply_err(req, ESTALE);
+		return;
+	}
+	r = request_new(req);
+	r->ino = ino;
+	buffer_append_bytes(&r->text, bytes_of_text(name));
+	request_barrier(r, r->mount->config.reads, handle_ready);
+}
+
 void on_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 {
 	struct mount *m = mount_of(req);
 	size_t size = strlen(name);
 	struct request *r;
 
+	if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) {
+		lookup_handle(req, dir, name);
+		return;
+	}
 	if (history_folder_claims(dir, name)) {
 		history_folder_lookup(req, dir, name);
 		return;
@@ -221,6 +250,9 @@ static void getattr_run(struct job *job)
 	} else if (name_cache_is_closed(m->names, &r->attr)) {
 		job->run = getattr_run;
 		workers_submit_later(&m->workers, job);
+	} else if (mimic_delays_getattr(m->mimic, r)) {
+		job->run = getattr_run;
+		workers_submit_soon(&m->workers, job);
 	} else {
 		request_cohere(r, getattr_reply);
 	}

@@ -25,6 +25,8 @@ size_t ops_add_dirent(fuse_req_t req, bool is_plus, char *into, size_t room,
  * answer without a quorum and while this node catches up, because `.raftfs` and
  * statfs are reached through it. */
 enum kv_reads ops_reads_of(const struct mount *m, uint64_t ino);
+/* Does the read lease cover ino? */
+bool ops_is_covered(struct mount *m, uint64_t ino);
 /* As request_barrier() in that mode, for a request that reads only r->ino. If
  * the read lease covers that inode, there is no barrier. */
 void ops_await_inode(struct request *r,
@@ -33,6 +35,8 @@ void ops_await_inode(struct request *r,
 /* Load a piece for read_ahead.h. context: the mount. */
 int ops_load_piece(void *context, uint64_t ino, uint64_t offset,
 		   struct buffer *out, struct fs_attr *attr);
+
+enum { OPS_OPEN_FOR_EXEC = 0x20 }; /* the kernel's __FMODE_EXEC */
 
 /* A file of up to this size shows no holes. cp(1) copies each piece of data
  * with a call of its own, and would not replace its target in one step. */

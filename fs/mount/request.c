@@ -68,6 +68,7 @@ struct request *request_new(fuse_req_t req)
 	served = (struct pending){0};
 	r->came_ms = kv_now_ms();
 	r->kind = served_kind;
+	r->epoch = kernel_user_begin(&r->mount->user, r->kind);
 	r->began_ns = meter_begin();
 	r->stage_ended = true;
 	atomic_init(&r->users, 1);
@@ -118,6 +119,7 @@ void request_replied(struct request *r)
 	trace_change(TRACE_REPLIED, r);
 	meter_end(&meters.requests[r->kind], r->began_ns);
 	pending_end(r->mount->config.ledger, &r->pending);
+	kernel_user_end(r->epoch);
 	request_unuse(r);
 }
 
@@ -282,6 +284,9 @@ static void conclude(struct request *r, int status, struct bytes encoded)
 	if (error == 0) {
 		error = result.error;
 	}
+	if (status == STATUS_UNKNOWN || status == STATUS_INTERRUPTED) {
+		mimic_doubt(r->mount->mimic, r->subject, r->proposed_index);
+	}
 	close_queue_unload(r->mount->closes, r, status, error);
 	r->applied(r, error, &result);
 }
@@ -336,6 +341,8 @@ void request_propose(struct request *r, const struct fs_op *op,
 		return;
 	}
 	r->applied = applied;
+	r->subject = mimic_subject(op);
+	r->proposed_index = kv_applied(m->kv);
 	if (pending_outcome(r->pending.record, r->size) != KV_NOT_APPLIED) {
 		conclude_from_receipt(r);
 		return;
@@ -362,14 +369,23 @@ void request_dropped(struct request *r)
 	r->dropped(r);
 }
 
-void request_cohere(struct request *r, void (*dropped)(struct request *r))
+static void cohere_run(struct job *job)
 {
+	struct request *r = CONTAINER_OF(job, struct request, job);
 	struct mount *m = r->mount;
 
-	r->dropped = dropped;
-	if (refresh_is_needed(m, &r->attr)) {
+	if (S_ISREG(r->attr.mode) && mimic_delays_size(m->mimic, r)) {
+		job->run = cohere_run;
+		workers_submit_soon(&m->workers, job);
+	} else if (refresh_is_needed(m, &r->attr)) {
 		notify_drop(&m->notify, r->attr.ino, r->attr.version, r);
-		return;
+	} else {
+		r->dropped(r);
 	}
-	dropped(r);
+}
+
+void request_cohere(struct request *r, void (*dropped)(struct request *r))
+{
+	r->dropped = dropped;
+	cohere_run(&r->job);
 }

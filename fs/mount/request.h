@@ -34,7 +34,8 @@ struct request {
 	struct pending pending;
 	uint64_t came_ms;
 	enum meter_op kind;
-	uint64_t began_ns; /* for the meter of its kind */
+	atomic_uint *epoch; /* kernel_user_begin() */
+	uint64_t began_ns;  /* for the meter of its kind */
 
 	/* The current stage; protected by lock. */
 	pthread_mutex_t lock;
@@ -78,6 +79,9 @@ struct request {
 	unsigned turns;	   /* for which it has waited since */
 	bool has_turn;	   /* a write-back: handle_take_turn() ... */
 	uint64_t refused_version; /* ... and its condition that has failed */
+	uint64_t subject;	  /* of the proposal: mimic_subject() ... */
+	uint64_t proposed_index;  /* ... and kv_applied() before it */
+	uint64_t awaited_index;	  /* mimic_delays_getattr() */
 	struct buffer closes; /* that the proposal carries: close_queue.h ... */
 	bool marks;	      /* ... which also marks the file of `handle` */
 	struct fuse_file_info fi;

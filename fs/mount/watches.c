@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/watches.h"
+#include "base/check.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -7,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 static int by_number(const void *a, const void *b)
@@ -51,53 +53,93 @@ static bool is_notifier(DIR *fds, const char *name)
 		strcmp(target, "anon_inode:[fanotify]") == 0);
 }
 
-/* Return the next name that is a number, or close the folder and return NULL. */
-static const char *next_number(DIR *folder)
+/* Return the next name that is a number, or close the directory and return NULL. */
+static const char *next_number(DIR **directory)
 {
 	const struct dirent *entry;
 
-	if (folder == NULL) {
+	if (*directory == NULL) {
 		return NULL;
 	}
-	while ((entry = readdir(folder)) != NULL) {
+	while ((entry = readdir(*directory)) != NULL) {
 		if (isdigit((unsigned char)entry->d_name[0])) {
 			return entry->d_name;
 		}
 	}
-	(void)closedir(folder);
+	(void)closedir(*directory);
+	*directory = NULL;
 	return NULL;
 }
 
-static void scan_process(int pid, uint32_t minor, struct buffer *watched)
+/* Examine one descriptor, or go to the next process. False: there is none. */
+static bool scan_next(struct watch_scan *s)
 {
-	const char *fd;
+	const char *name = next_number(&s->descriptors);
 	char path[32];
-	DIR *fds;
 
-	snprintf(path, sizeof path, "/proc/%d/fd", pid);
-	fds = opendir(path);
-	while ((fd = next_number(fds)) != NULL) {
-		if (is_notifier(fds, fd)) {
-			read_marks(pid, atoi(fd), minor, watched);
+	if (name != NULL) {
+		if (is_notifier(s->descriptors, name)) {
+			read_marks(s->pid, atoi(name), s->minor, &s->found);
 		}
+		return true;
 	}
+	name = next_number(&s->processes);
+	if (name != NULL && atoi(name) != getpid()) {
+		s->pid = atoi(name);
+		snprintf(path, sizeof path, "/proc/%d/fd", s->pid);
+		s->descriptors = opendir(path);
+	}
+	return name != NULL;
 }
 
-void watches_scan(uint32_t minor, struct buffer *watched)
+static uint64_t processor_us(void)
 {
-	DIR *processes = opendir("/proc");
-	const char *pid;
+	struct timespec t;
 
-	buffer_reset(watched);
-	while ((pid = next_number(processes)) != NULL) {
-		if (atoi(pid) != getpid()) {
-			scan_process(atoi(pid), minor, watched);
-		}
+	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+	return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
+}
+
+void watches_begin_scan(struct watch_scan *s, uint32_t minor, uint64_t now_ms)
+{
+	CHECK(!s->is_running);
+	s->is_running = true;
+	s->began_ms = now_ms;
+	s->spent_us = 0;
+	s->minor = minor;
+	s->processes = opendir("/proc");
+	buffer_reset(&s->found);
+}
+
+bool watches_continue_scan(struct watch_scan *s)
+{
+	enum { STEPS = 512 };
+	uint64_t began_us = processor_us();
+
+	for (int i = 0; i < STEPS && s->is_running; i++) {
+		s->is_running = scan_next(s);
 	}
-	if (watched->size > 0) {
-		qsort(watched->data, watched->size / sizeof(uint64_t),
+	if (!s->is_running && s->found.size > 0) {
+		qsort(s->found.data, s->found.size / sizeof(uint64_t),
 		      sizeof(uint64_t), by_number);
 	}
+	s->spent_us += processor_us() - began_us;
+	if (!s->is_running || s->spent_us > s->cost_us) {
+		s->cost_us = s->spent_us;
+	}
+	return s->is_running;
+}
+
+void watches_end_scan(struct watch_scan *s)
+{
+	if (s->descriptors != NULL) {
+		(void)closedir(s->descriptors);
+	}
+	if (s->processes != NULL) {
+		(void)closedir(s->processes);
+	}
+	buffer_deinit(&s->found);
+	*s = (struct watch_scan){0};
 }
 
 bool watches_has(const struct buffer *watched, uint64_t ino)
