@@ -74,7 +74,7 @@ bool database_file_guard(struct bytes name, size_t i, struct buffer *guard)
 {
 	buffer_reset(guard);
 	if (i == 0) {
-		buffer_printf(guard, "__db.001");
+		buffer_printf(guard, BERKELEY_FIRST_MEMORY);
 	} else if (i == 1) {
 		buffer_append_bytes(guard, name);
 		buffer_printf(guard, "-lock");

@@ -26,6 +26,8 @@ enum {
 	SQLITE_LAST_LOCK_BYTE = SQLITE_FIRST_LOCK_BYTE + 511,
 };
 
+#define BERKELEY_FIRST_MEMORY "__db.001"
+
 /* The ledger stores these numbers. */
 enum database_file {
 	DATABASE_NONE,

@@ -97,7 +97,8 @@ static uint64_t fence_of_guards(struct mount *m, uint64_t ino)
 	return newest;
 }
 
-static void inherit_fence(struct request *r)
+/* Return whether there was one. */
+static bool inherit_fence(struct request *r)
 {
 	struct mount *m = r->mount;
 	struct buffer guard = {0};
@@ -105,7 +106,7 @@ static void inherit_fence(struct request *r)
 	uint64_t fence = 0;
 
 	if (m->handles.guard_count == 0 || !find_name(r, &name)) {
-		return;
+		return false;
 	}
 	for (size_t i = 0;
 	     fence == 0 &&
@@ -118,6 +119,7 @@ static void inherit_fence(struct request *r)
 	if (fence != 0) {
 		locker_set_fence(m->locker, r->ino, r->pending.unique, fence);
 	}
+	return fence != 0;
 }
 
 /* --- The mount's own lock ------------------------------------------------- */
@@ -155,6 +157,48 @@ static bool needs_own_lock(const struct request *r, enum database_file kind)
 	       kv_level(r->mount->kv) >= FS_LEVEL_POSIX;
 }
 
+static void admit_tested(struct locker_call *call)
+{
+	struct request *r = CONTAINER_OF(call, struct request, call);
+	bool is_used = call->lock.type != FS_UNLOCKED &&
+		       (call->lock.flags & FS_LOCK_ONE_NODE);
+
+	r->passed(r, call->error != 0 ? call->error : is_used ? ETXTBSY : 0);
+}
+
+/* If the barrier has failed, so will the changes that follow. */
+static void admit_ready(struct request *r, int error, bool fell_back)
+{
+	(void)fell_back;
+	if (error == EINTR) {
+		r->passed(r, error);
+	} else {
+		locker_test(r->mount->locker, &r->call);
+	}
+}
+
+void databases_admit(struct request *r,
+		     void (*admitted)(struct request *r, int error))
+{
+	struct mount *m = r->mount;
+	struct kernel_name name;
+	uint64_t memory = 0;
+
+	if (kv_level(m->kv) >= FS_LEVEL_POSIX &&
+	    pending_outcome(r->pending.record, 0) == KV_NOT_APPLIED &&
+	    find_name(r, &name)) {
+		memory = find_file(m, name.dir,
+				   bytes_of_text(BERKELEY_FIRST_MEMORY));
+	}
+	if (memory == 0 || fence_of_guards(m, memory) != 0) {
+		admitted(r, 0);
+		return;
+	}
+	r->passed = admitted;
+	describe_lock(r, memory, admit_tested);
+	request_barrier(r, KV_READS_FRESH, admit_ready);
+}
+
 void databases_open(struct request *r,
 		    void (*opened)(struct request *r, int error))
 {
@@ -170,32 +214,11 @@ void databases_open(struct request *r,
 		caller_name((pid_t)lock->pid, lock->process,
 			    sizeof lock->process);
 		locker_set(r->mount->locker, &r->call);
-	} else {
-		inherit_fence(r);
+	} else if (inherit_fence(r) || r->dir != 0) {
 		opened(r, 0);
+	} else {
+		databases_admit(r, opened);
 	}
-}
-
-static void unlink_tested(struct locker_call *call)
-{
-	struct request *r = CONTAINER_OF(call, struct request, call);
-	bool is_used = call->lock.type != FS_UNLOCKED &&
-		       (call->lock.flags & FS_LOCK_ONE_NODE);
-
-	r->passed(r, call->error != 0 ? call->error : is_used ? ETXTBSY : 0);
-}
-
-/* If the barrier has failed, so will the unlink. */
-static void unlink_ready(struct request *r, int error, bool fell_back)
-{
-	(void)fell_back;
-	if (error == EINTR) {
-		r->passed(r, error);
-		return;
-	}
-	describe_lock(r, find_file(r->mount, r->op.dir, r->op.name),
-		      unlink_tested);
-	locker_test(r->mount->locker, &r->call);
 }
 
 void databases_unlink(struct request *r,
@@ -207,8 +230,7 @@ void databases_unlink(struct request *r,
 		r->op.fence = fence_of_process(r);
 	}
 	if (needs_own_lock(r, kind)) {
-		r->passed = allowed;
-		request_barrier(r, KV_READS_FRESH, unlink_ready);
+		databases_admit(r, allowed);
 	} else {
 		allowed(r, 0);
 	}

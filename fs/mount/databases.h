@@ -19,8 +19,13 @@ bool databases_use_cache(const struct mount *m, enum database_file kind,
  * ETXTBSY: the database is in use on another node. */
 void databases_open(struct request *r,
 		    void (*opened)(struct request *r, int error));
-/* r->op is an unlink. Call allowed(r, error), at once or later. Berkeley DB would
- * replace memory files that it cannot open, so that fails with ETXTBSY, too. */
+/* r is about to create a file. Call admitted(r, error), at once or later. If
+ * Berkeley DB cannot open its memory files, it replaces them or does without. So
+ * while another node uses those in a directory, no file there can be opened for
+ * writing, and they cannot be removed: ETXTBSY. */
+void databases_admit(struct request *r,
+		     void (*admitted)(struct request *r, int error));
+/* The same for an unlink, which is r->op. This also sets its fence. */
 void databases_unlink(struct request *r,
 		      void (*allowed)(struct request *r, int error));
 

@@ -189,6 +189,15 @@ static void create_applied(struct request *r, int error,
 	request_cohere(r, open_reply);
 }
 
+static void create_admitted(struct request *r, int error)
+{
+	if (error != 0) {
+		request_reply_error(r, error);
+	} else {
+		request_propose(r, &r->op, create_applied);
+	}
+}
+
 void on_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 	       struct fuse_file_info *fi)
 {
@@ -211,7 +220,9 @@ void on_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 	r->dir = dir;
 	r->fi = *fi;
 	buffer_append_bytes(&r->text, op.name);
-	request_propose(r, &op, create_applied);
+	r->op = op;
+	r->op.name = buffer_bytes(&r->text);
+	databases_admit(r, create_admitted);
 }
 
 /* --- flush, fsync, release ------------------------------------------------ */
