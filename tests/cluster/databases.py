@@ -12,6 +12,7 @@ from contextlib import ExitStack, contextmanager
 import lmdb
 
 from cases import CLUSTER, NODES, SLOW, attempt, frozen, play_all, run
+from kernel import kernel_allows
 from takeover_client import Wrong, expect, opened, wait_for
 
 FIRST, SECOND, CONTAINED = NODES
@@ -266,8 +267,11 @@ def lost_sqlite_lock_stops_only_its_database(directory):
 
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 SECOND.lead()
+layouts = ["directory"]
+if kernel_allows(6, 6, "LMDB with MDB_NOSUBDIR, whose data file has any name"):
+    layouts.append("file")
 play_all([
-    (lmdb_works_on_one_node_at_a_time, "directory"), (lmdb_works_on_one_node_at_a_time, "file"),
+    *((lmdb_works_on_one_node_at_a_time, layout) for layout in layouts),
     lmdb_keeps_its_node_over_a_takeover, suspended_node_cannot_damage_lmdb,
     *((berkeley_db_works_on_one_node_at_a_time, way) for way in ("steady", "kill", "upgrade")),
     lost_sqlite_lock_stops_only_its_database,

@@ -13,7 +13,7 @@ cd "$(dirname "$0")/../.." || exit 1
 
 SCRIPTS=(
 	posix/semantics posix/sqlite posix/solo posix/atomic posix/locks
-	cluster/ways cluster/ranges cluster/overwrites cluster/inotify cluster/takeover
+	cluster/ways cluster/databases cluster/overwrites cluster/inotify cluster/takeover
 )
 [ -z "${ONLY:-}" ] || read -ra SCRIPTS <<<"$ONLY"
 
