@@ -227,6 +227,17 @@ def berkeley_db_works_on_one_node_at_a_time(directory, takeover):
     run("db5.3_verify", "-h", first, *names)
 
 
+def berkeley_tools_do_not_write_from_a_second_node(directory):
+    """If db5.3_load cannot join the environment, it goes on with a private one."""
+    first, second = FIRST / directory, SECOND / directory
+    run("db5.3_recover", "-h", first, "-e")
+    with berkeley_environment(first):
+        berkeley_add(first, "before")
+        is_acknowledged = berkeley_load(second, "second node", "rows.db") == 0
+        berkeley_add(first, "after")
+    expect("the rows that were acknowledged", berkeley_rows(first), (2 + is_acknowledged) * ROWS)
+
+
 # --- SQLite, for callers that the daemon cannot tell apart ---------------------
 
 
@@ -274,5 +285,6 @@ play_all([
     *((lmdb_works_on_one_node_at_a_time, layout) for layout in layouts),
     lmdb_keeps_its_node_over_a_takeover, suspended_node_cannot_damage_lmdb,
     *((berkeley_db_works_on_one_node_at_a_time, way) for way in ("steady", "kill", "upgrade")),
+    berkeley_tools_do_not_write_from_a_second_node,
     lost_sqlite_lock_stops_only_its_database,
 ])
