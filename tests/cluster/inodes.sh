@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# limit: 240
+# inodes.sh - a deleted inode lives while a kernel uses it, and no longer. A file
+# handle opens its file for as long as that exists. The cases are in inodes.py and
+# inodes_handles.py; ONLY=NAME runs one of them.
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+. tests/lib/cluster.sh
+. tests/lib/guard.sh
+. tests/lib/cases.sh
+
+guard_begin 3
+NODE_OPTIONS+=" --timeout 60 --session-timeout 60"
+cluster_start
+run_cases tests/cluster/inodes.py
+run_cases tests/cluster/inodes_handles.py
+must node_stop 2
+node_start 2
+must wait_for 20 cluster_is_one
+run_cases tests/cluster/inodes_handles.py restarted
