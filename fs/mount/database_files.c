@@ -70,16 +70,17 @@ struct bytes database_file_sqlite_name(struct bytes name)
 	return name;
 }
 
-bool database_file_guard(struct bytes name, size_t i, struct buffer *guard)
+bool database_file_fence_source(struct bytes name, size_t i,
+				struct buffer *source)
 {
-	buffer_reset(guard);
+	buffer_reset(source);
 	if (i == 0) {
-		buffer_printf(guard, BERKELEY_FIRST_MEMORY);
+		buffer_printf(source, BERKELEY_FIRST_MEMORY);
 	} else if (i == 1) {
-		buffer_append_bytes(guard, name);
-		buffer_printf(guard, "-lock");
+		buffer_append_bytes(source, name);
+		buffer_printf(source, "-lock");
 	} else if (i == 2 && database_file_of(name) == DATABASE_LMDB_DATA) {
-		buffer_printf(guard, "lock.mdb");
+		buffer_printf(source, "lock.mdb");
 	}
-	return guard->size > 0;
+	return source->size > 0;
 }

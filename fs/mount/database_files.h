@@ -49,8 +49,9 @@ uint64_t database_file_lock_byte(enum database_file kind);
 /* Return the name of the SQLite database to which a file belongs. It is a part of
  * the file's name. */
 struct bytes database_file_sqlite_name(struct bytes name);
-/* Replace `guard` by the name of memory file number i whose lock would fence the
+/* Replace `source` by the name of memory file number i whose lock would fence the
  * file `name` beside it. False: there are fewer. SQLite's are not among them. */
-bool database_file_guard(struct bytes name, size_t i, struct buffer *guard);
+bool database_file_fence_source(struct bytes name, size_t i,
+				struct buffer *source);
 
 #endif

@@ -77,15 +77,15 @@ uint64_t databases_fence(const struct request *r)
 		       : 0;
 }
 
-/* A process that has lost its lock may still have a guard open, so the newest
- * fence counts. */
-static uint64_t fence_of_guards(struct mount *m, uint64_t ino)
+/* A process that has lost its lock may still have a fence source open, so the
+ * newest fence counts. */
+static uint64_t newest_fence(struct mount *m, uint64_t ino)
 {
 	struct buffer ids = {0};
 	uint64_t newest = 0;
 	uint64_t id;
 
-	handles_list_guards(&m->handles, ino, &ids);
+	handles_list_fence_sources(&m->handles, ino, &ids);
 	for (size_t pos = 0; pos < ids.size; pos += sizeof id) {
 		uint64_t fence;
 
@@ -101,21 +101,21 @@ static uint64_t fence_of_guards(struct mount *m, uint64_t ino)
 static bool inherit_fence(struct request *r)
 {
 	struct mount *m = r->mount;
-	struct buffer guard = {0};
+	struct buffer source = {0};
 	struct kernel_name name;
 	uint64_t fence = 0;
 
-	if (m->handles.guard_count == 0 || !find_name(r, &name)) {
+	if (m->handles.fence_source_count == 0 || !find_name(r, &name)) {
 		return false;
 	}
 	for (size_t i = 0;
 	     fence == 0 &&
-	     database_file_guard(bytes_of_text(name.text), i, &guard);
+	     database_file_fence_source(bytes_of_text(name.text), i, &source);
 	     i++) {
-		fence = fence_of_guards(m, find_file(m, name.dir,
-						     buffer_bytes(&guard)));
+		fence = newest_fence(m, find_file(m, name.dir,
+						  buffer_bytes(&source)));
 	}
-	buffer_deinit(&guard);
+	buffer_deinit(&source);
 	if (fence != 0) {
 		locker_set_fence(m->locker, r->ino, r->pending.unique, fence);
 	}
@@ -146,7 +146,7 @@ static void open_locked(struct locker_call *call)
 	struct request *r = CONTAINER_OF(call, struct request, call);
 
 	if (call->error == 0) {
-		handle_make_guard(&r->mount->handles, r->handle);
+		handle_make_fence_source(&r->mount->handles, r->handle);
 	}
 	r->passed(r, call->error == EAGAIN ? ETXTBSY : call->error);
 }
@@ -190,7 +190,7 @@ void databases_admit(struct request *r,
 		memory = find_file(m, name.dir,
 				   bytes_of_text(BERKELEY_FIRST_MEMORY));
 	}
-	if (memory == 0 || fence_of_guards(m, memory) != 0) {
+	if (memory == 0 || newest_fence(m, memory) != 0) {
 		admitted(r, 0);
 		return;
 	}
@@ -266,8 +266,9 @@ bool databases_lock(struct request *r, bool is_test)
 	if (is_lock_of(r, DATABASE_SQLITE_MEMORY)) {
 		lock->flags |= FS_LOCK_ONE_NODE;
 	} else if (!is_test && is_lmdb_try(r)) {
-		handle_make_guard(&r->mount->handles, r->handle);
-	} else if (!is_test && lock->type == FS_SHARED && r->handle->is_guard &&
+		handle_make_fence_source(&r->mount->handles, r->handle);
+	} else if (!is_test && lock->type == FS_SHARED &&
+		   r->handle->is_fence_source &&
 		   is_lock_of(r, DATABASE_LMDB_MEMORY)) {
 		lock->flags |= FS_LOCK_ONE_NODE;
 		return !atomic_exchange(&r->handle->is_shut_out, false);
@@ -277,7 +278,7 @@ bool databases_lock(struct request *r, bool is_test)
 
 void databases_locked(struct request *r)
 {
-	if (r->handle->is_guard && is_lmdb_try(r)) {
+	if (r->handle->is_fence_source && is_lmdb_try(r)) {
 		r->handle->is_shut_out = r->call.is_refused_remotely;
 	}
 }

@@ -2,8 +2,8 @@
 /* databases.h - keeps embedded databases whole, by the rules of
  * database_files.h.
  *
- * A guard is an open memory file of LMDB or Berkeley DB through which the lock of
- * DB1 is taken. A file that is opened for writing beside it gets its fence.
+ * A fence source is an open memory file of LMDB or Berkeley DB through which the
+ * lock of DB1 is taken. A file that is opened for writing beside it gets its fence.
  * SQLite opens its files before it locks them, so its fence goes by process. */
 #ifndef FS_MOUNT_DATABASES_H
 #define FS_MOUNT_DATABASES_H

@@ -124,7 +124,7 @@ void handles_unuse_locked(struct handles *h, struct handle *handle)
 	if (handle->id != 0) {
 		HASH_DEL(h->published, handle);
 	}
-	h->guard_count -= handle->is_guard ? 1 : 0;
+	h->fence_source_count -= handle->is_fence_source ? 1 : 0;
 	ledger_remove(h->ledger, LEDGER_HANDLES, handle->slot);
 	mem_free(handle);
 	inode->opens--;
@@ -314,17 +314,18 @@ bool handles_is_executed(struct handles *h, uint64_t ino)
 	return has_handle(h, ino, is_program);
 }
 
-void handle_make_guard(struct handles *h, struct handle *handle)
+void handle_make_fence_source(struct handles *h, struct handle *handle)
 {
 	pthread_mutex_lock(&h->lock);
-	if (!atomic_exchange(&handle->is_guard, true)) {
-		h->guard_count++;
+	if (!atomic_exchange(&handle->is_fence_source, true)) {
+		h->fence_source_count++;
 		handles_save_locked(h, handle);
 	}
 	pthread_mutex_unlock(&h->lock);
 }
 
-void handles_list_guards(struct handles *h, uint64_t ino, struct buffer *ids)
+void handles_list_fence_sources(struct handles *h, uint64_t ino,
+				struct buffer *ids)
 {
 	const struct inode *inode;
 	const struct handle *handle;
@@ -333,7 +334,7 @@ void handles_list_guards(struct handles *h, uint64_t ino, struct buffer *ids)
 	inode = handles_find(h, ino);
 	if (inode != NULL) {
 		LIST_FOREACH (handle, &inode->handles, inode_link) {
-			if (handle->is_guard) {
+			if (handle->is_fence_source) {
 				buffer_append(ids, &handle->id,
 					      sizeof handle->id);
 			}

@@ -74,7 +74,7 @@ struct handle {
 	int users;
 	bool is_dir;
 	/* See databases.h. is_shut_out: another node has refused its last try. */
-	atomic_bool is_guard, is_shut_out;
+	atomic_bool is_fence_source, is_shut_out;
 	atomic_bool has_written; /* or has tried to, or has created the file */
 	atomic_bool is_for_exec; /* execve(2) has opened it */
 	bool may_map;		 /* it is open for reading and writing */
@@ -121,10 +121,10 @@ struct handles {
 	pthread_mutex_t lock;
 	struct inode *inodes; /* uthash by ino */
 	uint64_t fills;	      /* counts READs that fill pages, of all files */
-	struct handle *published; /* uthash by id */
-	struct ledger *ledger;	  /* or NULL */
-	atomic_uint guard_count;  /* of handles with is_guard */
-	atomic_uint unproposed;	  /* truncations about to be sent alone */
+	struct handle *published;	/* uthash by id */
+	struct ledger *ledger;		/* or NULL */
+	atomic_uint fence_source_count; /* of handles with is_fence_source */
+	atomic_uint unproposed;		/* truncations about to be sent alone */
 	LIST_HEAD(, handle) all;
 	struct texts texts;	     /* of `.raftfs`; these have no inodes */
 	TAILQ_HEAD(, handle) timers; /* by ascending due_ms */
@@ -236,9 +236,10 @@ void handle_note_mark(struct handles *h, struct handle *handle,
 bool handles_may_mark(struct handles *h);
 bool handles_has_writer(struct handles *h, uint64_t ino);
 bool handles_is_executed(struct handles *h, uint64_t ino);
-void handle_make_guard(struct handles *h, struct handle *handle);
-/* Append the ids of the guards of ino, 8 bytes each. */
-void handles_list_guards(struct handles *h, uint64_t ino, struct buffer *ids);
+void handle_make_fence_source(struct handles *h, struct handle *handle);
+/* Append the ids of the fence sources of ino, 8 bytes each. */
+void handles_list_fence_sources(struct handles *h, uint64_t ino,
+				struct buffer *ids);
 /* This handle sees an empty file (deferred_truncation.h). */
 bool handle_hides_content(struct handles *h, const struct handle *handle);
 

@@ -10,7 +10,7 @@
 enum {
 	FLUSHES_MASK = 3,
 	CANNOT_MAP = 1 << 2,
-	IS_GUARD = 1 << 3,
+	IS_FENCE_SOURCE = 1 << 3,
 	HAS_WRITTEN = 1 << 4,
 	IS_FOR_EXEC = 1 << 5,
 };
@@ -31,7 +31,7 @@ static uint8_t flushes_of(const struct handle *handle)
 	return (uint8_t)((handle->trunc.flushes < 2 ? handle->trunc.flushes
 						    : 2) |
 			 (handle->may_map ? 0 : CANNOT_MAP) |
-			 (handle->is_guard ? IS_GUARD : 0) |
+			 (handle->is_fence_source ? IS_FENCE_SOURCE : 0) |
 			 (handle->has_written ? HAS_WRITTEN : 0) |
 			 (handle->is_for_exec ? IS_FOR_EXEC : 0));
 }
@@ -129,8 +129,8 @@ static void restore(struct handles *h, const struct handle_record *record,
 	handle->may_map = !record->is_dir && !(record->flushes & CANNOT_MAP);
 	handle->has_written = (record->flushes & HAS_WRITTEN) != 0;
 	handle->is_for_exec = (record->flushes & IS_FOR_EXEC) != 0;
-	if (record->flushes & IS_GUARD) {
-		handle_make_guard(h, handle);
+	if (record->flushes & IS_FENCE_SOURCE) {
+		handle_make_fence_source(h, handle);
 	}
 	handle->flushed_by = record->flushed_by;
 	handle->is_fresh = record->is_fresh;

@@ -46,17 +46,19 @@ static void a_journal_names_its_database(void **state)
 				bytes_of_text("a-b")));
 }
 
-static void lock_mdb_guards_only_data_mdb(void **state)
+static void lock_mdb_fences_only_data_mdb(void **state)
 {
-	struct buffer guard = {0};
+	struct buffer source = {0};
 	(void)state;
 
-	assert_true(database_file_guard(bytes_of_text("data.mdb"), 2, &guard));
-	assert_string_equal(buffer_text(&guard), "lock.mdb");
-	assert_true(database_file_guard(bytes_of_text("a"), 1, &guard));
-	assert_string_equal(buffer_text(&guard), "a-lock");
-	assert_false(database_file_guard(bytes_of_text("a"), 2, &guard));
-	buffer_deinit(&guard);
+	assert_true(database_file_fence_source(bytes_of_text("data.mdb"), 2,
+					       &source));
+	assert_string_equal(buffer_text(&source), "lock.mdb");
+	assert_true(database_file_fence_source(bytes_of_text("a"), 1, &source));
+	assert_string_equal(buffer_text(&source), "a-lock");
+	assert_false(
+		database_file_fence_source(bytes_of_text("a"), 2, &source));
+	buffer_deinit(&source);
 }
 
 int main(void)
@@ -64,7 +66,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(names_tell_the_kind),
 		cmocka_unit_test(a_journal_names_its_database),
-		cmocka_unit_test(lock_mdb_guards_only_data_mdb),
+		cmocka_unit_test(lock_mdb_fences_only_data_mdb),
 	};
 
 	return cmocka_run_group_tests_name("mount/database_files", tests, NULL,
