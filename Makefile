@@ -162,6 +162,9 @@ $(call unit_bins,$(UNIT_KV) $(UNIT_TREE)): UNIT_LIBS = $(LIBS)
 $(call unit_bins,control_control control_copy control_job): $(call objects,tests/lib/controlkit.c tests/lib/fake_kv.c)
 $(call unit_bins,fs_options fs_options_file fs_options_secret): $(filter-out %/raftfs.o,$(call objects,$(DAEMON)))
 $(patsubst %,%.o,$(call unit_bins,$(UNIT_MOUNT))): ALL_CPPFLAGS += $(FUSE_CFLAGS)
+$(call unit_bins,mount_gate mount_gate_hidden): $(BUILD)/tests/lib/gatekit.o
+$(BUILD)/tests/lib/gatekit.o: ALL_CPPFLAGS += $(FUSE_CFLAGS)
+$(BUILD)/tests/lib/gatekit.o: | $(PROTO_H)
 $(call unit_bins,$(UNIT_MOUNT) $(UNIT_CONTROL)): $(A_TESTLIB) $(DAEMON_LIBS)
 $(call unit_bins,$(UNIT_MOUNT) $(UNIT_CONTROL)): UNIT_LIBS = $(FUSE_LIBS) $(LIBS)
 
