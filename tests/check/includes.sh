@@ -53,9 +53,9 @@ tree ^fs/tree/
 	system ^sys/(time|random|socket)\.h$
 mount ^fs/mount/
 	project ^(fs/mount|proto|base)/ ^fs/control/(control|moment|event_text)\.h$
-	project ^fs/tree/(tree|backlink|journal|lock|origin|past|subject)\.h$
+	project ^fs/tree/(tree|backlink|closes|journal|lock|origin|past|patch|subject)\.h$
 	project ^kv/(kv|batch|machine)\.h$
-	library fuse uthash
+	library fuse uthash xxhash
 control ^fs/control/
 	project ^(fs/control|proto|base)/
 	project ^fs/tree/(tree|backlink|capacity|journal|lock|past|past_files|paths)\.h$

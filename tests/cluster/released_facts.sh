@@ -106,7 +106,8 @@ release_refuses_the_next_level() {
 	must ctl 1 snapshot save "$CLUSTER_DIR/backup"
 	must node_stop 1
 	local needed
-	needed=$(head -n 1 "$CLUSTER_DIR/backup" | grep -aoP '^requires \Kraftfs [0-9.]+ or later') ||
+	needed=$(head -n 1 "$CLUSTER_DIR/backup" |
+		grep -aoP '^requires \Kraftfs [0-9.]+ or later') ||
 		fail "the backup does not say what it requires"
 	files >"$CLUSTER_DIR/files"
 	RAFTFS=$old/raftfs is_refused 1 "is too old: $needed"

@@ -69,12 +69,13 @@ announce() { # NAME: another node makes this file
 	announced+=("$1")
 }
 watches_end() {
-	local name watch pid
+	local name watch pid count
 	for name in "${announced[@]}"; do
 		wait_for 20 have_heard "$name" || fail "$name is missed by: $(cd "$CLUSTER_DIR" &&
 			grep -L "$name" "${WATCHES[@]}" && cat watch.errors)"
 		for watch in watch-old watch-new; do # inotify may repeat an event
-			[ "$(grep -c " create /$round/watched/$name$" "$CLUSTER_DIR/$watch")" = 1 ] ||
+			count=$(grep -c " create /$round/watched/$name$" "$CLUSTER_DIR/$watch")
+			[ "$count" = 1 ] ||
 				fail "$watch does not have $name once"
 		done
 	done
