@@ -27,7 +27,7 @@ declare -A sets=(
 		python3 iproute2 util-linux debootstrap iptables tmux btrfs-progs"
 	[long]='inotify-tools prometheus prometheus-node-exporter
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
-		python3-lmdb db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind
+		python3-lmdb db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
 		qemu-system-x86 kmod'
 )
 # Docker may be installed from another source, and Debian's packages
