@@ -63,6 +63,7 @@ report() { # RC NAME SECONDS LOG
 	0)
 		passed=$((passed + 1))
 		echo "ok $2 ($3 s, busy for ${busy:-0} s)"
+		grep -a '^skipped: ' "$4" | sort -u | sed 's/^/  /' # needs a newer kernel
 		;;
 	77)
 		skipped=$((skipped + 1))
