@@ -123,7 +123,8 @@ static bool is_before(struct mimic_position a, struct mimic_position b)
 	return a.event < b.event || a.close < b.close;
 }
 
-/* Raise the wanted changes from `at` to `end`, except those of what is in `done`. */
+/* Raise the wanted changes from `at` to `end`, except those of what is in `done`.
+ * These have been raised up to `seen`, and the next daemon must not repeat them. */
 static void raise_range(struct mimic *c, struct mimic_position at,
 			struct mimic_position end, const struct buffer *done)
 {
@@ -141,7 +142,7 @@ static void raise_range(struct mimic *c, struct mimic_position at,
 			mimic_note_raised(c, e.index - 1);
 			error = is_close ? mimic_raise_close(c, &e)
 					 : mimic_raise(c, &e);
-			save_position(c, is_before(at, c->seen) ? c->seen : at);
+			save_position(c, done->size > 0 ? c->seen : at);
 		}
 		if (error != 0) {
 			drop(c, 1, error);
