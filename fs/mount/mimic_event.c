@@ -98,12 +98,15 @@ static int approximate(struct mimic *c, const struct fs_event *e, int error)
 	    (error != EPERM && error != EBUSY && error != EAGAIN)) {
 		return error;
 	}
-	meters.inotify_approximations++;
 	if (e->old_dir != 0 && e->old_dir != e->dir &&
 	    mimic_kernel_has(c, e->old_dir)) {
 		(void)touch_dir(c, e->index, e->old_dir);
 	}
-	return touch_today(c, e);
+	error = touch_today(c, e);
+	if (error == 0) {
+		meters.inotify_approximations++;
+	}
+	return error;
 }
 
 /* --- Changes -------------------------------------------------------------- */
