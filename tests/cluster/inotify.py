@@ -1,75 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The cases of inotify.sh. Arguments: HERE THERE GUARD.
-
-Each case gets a new directory: HERE it is watched, and THERE it is changed.
-GUARD is the process id of the guard of HERE. ONLY=NAME runs one case.
-"""
-import ctypes
+"""The cases of inotify.sh. inotify_client.py explains the arguments."""
 import os
-import select
 import shutil
 import signal
-import struct
 import subprocess
-import sys
 import tempfile
-from contextlib import contextmanager
 from pathlib import Path
 
-from takeover_client import PATIENCE_SECONDS, expect, wait_for
+from inotify_client import (HERE, THERE, Watch, approximations, daemon, exchange, lagging, run,
+                            run_cases, running)
+from takeover_client import expect, wait_for
 
-HERE, THERE, GUARD = Path(sys.argv[1]), Path(sys.argv[2]), sys.argv[3]
-LIBC = ctypes.CDLL(None)
-KINDS = {0x2: "MODIFY", 0x4: "ATTRIB", 0x8: "CLOSE_WRITE", 0x40: "MOVED_FROM", 0x80: "MOVED_TO",
-         0x100: "CREATE", 0x200: "DELETE", 0x400: "DELETE_SELF", 0x800: "MOVE_SELF"}
-IN_ISDIR, AT_FDCWD, RENAME_EXCHANGE = 0x40000000, -100, 2
 ROUND = ("CREATE f", "MODIFY f", "CLOSE_WRITE f", "MODIFY f", "CLOSE_WRITE f",
          "CREATE new", "MODIFY new", "CLOSE_WRITE new", "MOVED_FROM new", "MOVED_TO f", "DELETE f")
-
-
-class Watch:
-    def __init__(self, *paths):
-        self.fd, self.unread = LIBC.inotify_init1(os.O_CLOEXEC), b""
-        for path in paths:
-            expect("watch", LIBC.inotify_add_watch(self.fd, bytes(path), sum(KINDS)) > 0, True)
-
-    def next(self):
-        if not self.unread:
-            if not select.select([self.fd], [], [], 3 * PATIENCE_SECONDS)[0]:
-                return "nothing"
-            self.unread = os.read(self.fd, 65536)
-        _, mask, _, size = struct.unpack_from("iIII", self.unread)
-        name, self.unread = self.unread[16:16 + size].rstrip(b"\0"), self.unread[16 + size:]
-        slash = "/" if name and mask & IN_ISDIR else ""
-        return f"{KINDS.get(mask & ~IN_ISDIR)} {name.decode()}{slash}".strip()
-
-    def sees(self, *events):
-        for number, event in enumerate(events):
-            expect(f"event {number}", self.next(), event)
-
-
-def run(*command):
-    return subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout
-
-
-def child_of(parent, name):
-    return int(run("pgrep", "--newest", "--parent", str(parent), "--exact", name))
-
-
-def mimic():
-    return child_of(child_of(GUARD, "raftfs"), "raftfs-inotify")
-
-
-@contextmanager
-def lagging(here):
-    """The events are raised only when all changes of the block are applied."""
-    pid = mimic()
-    os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-        here.exists()
-    finally:
-        os.kill(pid, signal.SIGCONT)
 
 
 def make_round(there):
@@ -88,7 +31,7 @@ def each_kind_is_seen(here, there):
     (there / "s").symlink_to("/nowhere")
     os.lchown(there / "s", 1, 1)
     watch.sees("CREATE s", "ATTRIB s")
-    LIBC.renameat2(AT_FDCWD, bytes(there / "s"), AT_FDCWD, bytes(there / "d"), RENAME_EXCHANGE)
+    exchange(there / "s", there / "d")
     watch.sees("MOVED_FROM s", "MOVED_TO d", "MOVED_FROM d/", "MOVED_TO s/")
     (there / "d").rename(there / "s/gone")
     watch.sees("MOVED_FROM d")
@@ -120,13 +63,13 @@ def a_watched_file_ends_with_its_last_name(here, there):
     watch.sees("MODIFY", "CLOSE_WRITE", "MOVE_SELF", "ATTRIB", "DELETE_SELF")
 
 
-def a_program_is_not_opened_for_writing(here, there):
+def a_program_is_closed_like_any_file(here, there):
     (here / "f").touch(0o755)
     watch = Watch(here)
     with open(there / "f", "a") as file:
         file.write("x")
     (there / "f").unlink()
-    watch.sees("MODIFY f", "DELETE f")
+    watch.sees("MODIFY f", "CLOSE_WRITE f", "DELETE f")
 
 
 def changes_in_a_removed_folder_are_seen(here, there):
@@ -140,15 +83,26 @@ def changes_in_a_removed_folder_are_seen(here, there):
     watch.sees(*ROUND, "MOVED_TO d/", "DELETE d/", "DELETE_SELF")
 
 
-def changes_in_a_purged_folder_are_seen(here, there):
+def changes_below_a_forgotten_directory_are_seen(here, there):
     (here / "a/b").mkdir(parents=True)
-    top = os.open(here / "a", os.O_PATH)  # this does not keep the inode
     watch = Watch(here / "a/b")
     with lagging(here):
         make_round(there / "a/b")
         shutil.rmtree(there / "a")
-        wait_for("the inodes are purged", lambda: not os.path.exists(top), 3 * PATIENCE_SECONDS)
+        expect("it exists", (here / "a").exists(), False)  # the kernel drops its names
     watch.sees(*ROUND, "DELETE_SELF")
+
+
+def changes_below_a_held_directory_are_seen(here, there):
+    (here / "a/b").mkdir(parents=True)
+    top = os.open(here / "a", os.O_PATH)
+    watch = Watch(here / "a/b")
+    with lagging(here):
+        make_round(there / "a/b")
+        shutil.rmtree(there / "a")
+    watch.sees(*ROUND, "DELETE_SELF")
+    expect("links", os.fstat(top).st_nlink, 0)
+    os.close(top)
 
 
 def changes_in_a_replaced_folder_are_seen(here, there):
@@ -205,7 +159,7 @@ def a_mount_inside_the_tree_stays_untouched(here, there):
     (here / "old").mkdir()
     (here / "old/f").touch()
     watch = Watch(here, here / "old")
-    mounts = []
+    mounts, before = [], approximations()
     try:
         with lagging(here):
             (there / "first").mkdir()
@@ -216,7 +170,9 @@ def a_mount_inside_the_tree_stays_untouched(here, there):
                 run("mount", "-t", "tmpfs", "none", place)
                 mounts.append(place)
                 (place / "f").touch()
-        watch.sees("CREATE first/", "CREATE last/")
+        # Nothing can be raised in "old", which is covered.
+        watch.sees("CREATE first/", "ATTRIB", "CREATE last/")
+        expect("approximations", approximations() - before, 1)
         expect("files", [(place / "f").exists() for place in mounts], [True, True])
     finally:
         subprocess.run(["umount", *mounts])
@@ -237,20 +193,10 @@ def a_takeover_misses_and_changes_nothing(here, there):
             seen.append(event)
             if len(seen) % 100 == 1:
                 here.exists()  # this waits for the last takeover
-                os.kill(child_of(GUARD, "raftfs"), signal.SIGKILL)
+                os.kill(daemon(), signal.SIGKILL)
     expect("events", seen, [f"{kind} {name}/" for name in names
                             for kind in ("CREATE", "DELETE", "CREATE")])
     expect("names", sorted(os.listdir(there)), sorted(names + ["last"]))
-
-
-@contextmanager
-def running(*command):
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True) as process:
-        try:
-            yield (line.strip() for line in process.stdout)
-        finally:
-            process.kill()
 
 
 def inotifywait_sees_a_thousand_rounds(here, there):
@@ -271,18 +217,12 @@ def tail_follows_a_thousand_files(here, there):
             expect("line", next(line for line in lines if line.isdigit()), str(number))
 
 
-CASES = [each_kind_is_seen, each_change_is_seen_once, a_watched_file_ends_with_its_last_name,
-         a_program_is_not_opened_for_writing, changes_in_a_removed_folder_are_seen,
-         changes_in_a_replaced_folder_are_seen,
-         a_new_folder_is_not_disturbed_by_events_of_the_old_one,
-         an_applied_folder_is_seen_and_the_old_one_stays_readable,
-         others_never_see_the_past, a_mount_inside_the_tree_stays_untouched,
-         a_takeover_misses_and_changes_nothing]
-if os.environ.get("LONG"):
-    CASES += [changes_in_a_purged_folder_are_seen,
-              inotifywait_sees_a_thousand_rounds, tail_follows_a_thousand_files]
-for case in CASES:
-    if os.environ.get("ONLY", case.__name__) == case.__name__:
-        print(case.__name__, flush=True)
-        (HERE / case.__name__).mkdir()
-        case(HERE / case.__name__, THERE / case.__name__)
+run_cases([each_kind_is_seen, each_change_is_seen_once, a_watched_file_ends_with_its_last_name,
+           a_program_is_closed_like_any_file, changes_in_a_removed_folder_are_seen,
+           changes_below_a_forgotten_directory_are_seen, changes_below_a_held_directory_are_seen,
+           changes_in_a_replaced_folder_are_seen,
+           a_new_folder_is_not_disturbed_by_events_of_the_old_one,
+           an_applied_folder_is_seen_and_the_old_one_stays_readable,
+           others_never_see_the_past, a_mount_inside_the_tree_stays_untouched,
+           a_takeover_misses_and_changes_nothing],
+          long=[inotifywait_sees_a_thousand_rounds, tail_follows_a_thousand_files])

@@ -15,5 +15,6 @@ cluster_start --timeout 60 --session-timeout 60
 RAFTFSCTL=$RAFTFSCTL must within 280 python3 -B tests/cluster/inotify.py \
 	"${MNT[1]}" "${MNT[2]}" "${PID[1]}"
 ! grep 'inotify has missed' "${LOG[2]}" "${LOG[3]}" || fail "nobody has watched there"
-grep 'inotify has missed.*busy' "${LOG[1]}" || fail "n1 does not say what it has left out"
+[ -n "${ONLY:-}" ] || grep 'inotify has missed.*cannot be reached; changes=1$' "${LOG[1]}" ||
+	fail "n1 does not say that it has left out the change below a mount"
 trees_are_equal || fail "the trees differ"
