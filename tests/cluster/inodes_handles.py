@@ -4,40 +4,27 @@
 These are cases of inodes.sh. An NFS server uses such handles. The kernel asks the
 daemon only for an inode that it has forgotten, so each case makes it forget.
 """
-import ctypes
 import os
 import stat
 import struct
 import sys
-from contextlib import contextmanager
+from contextlib import chdir
+from pathlib import Path
 
-from cases import CLUSTER, LIBC, NODES, checked, error_of, play_all
+from cases import CLUSTER, NODES, error_of, play_all
+from file_handles import handle_at, opened_by_handle
 from takeover_client import expect, opened
 
-THERE, HERE, _ = NODES
-HANDLE_BYTES_MAX = 128
+THERE, HERE = NODES[:2]
 
 
 def handle_of(path):
-    at_fdcwd, mount_id = -100, ctypes.c_int()
-    handle = ctypes.create_string_buffer(struct.pack("I", HANDLE_BYTES_MAX), 8 + HANDLE_BYTES_MAX)
-    checked(LIBC.name_to_handle_at(at_fdcwd, bytes(HERE / path), handle,
-                                   ctypes.byref(mount_id), 0))
-    return handle.raw
+    return handle_at(HERE / path)
 
 
-@contextmanager
 def reopened(handle, flags=os.O_RDONLY):
     HERE.evict()
-    mount = os.open(HERE.mount, os.O_DIRECTORY)
-    try:
-        fd = checked(LIBC.open_by_handle_at(mount, handle, flags))
-    finally:
-        os.close(mount)
-    try:
-        yield fd
-    finally:
-        os.close(fd)
+    return opened_by_handle(HERE, handle, flags)
 
 
 def content_of(handle):
@@ -49,6 +36,14 @@ def new_file(path):
     (THERE / path).parent.mkdir(parents=True, exist_ok=True)
     (THERE / path).write_bytes(b"one")
     return handle_of(path)
+
+
+def expect_place(when, handle, path):
+    """The handle is that of the directory at the path, which contains only f."""
+    with reopened(handle, os.O_DIRECTORY) as fd, chdir(fd):
+        expect(f"getcwd {when}", os.getcwd(), f"{HERE.mount.resolve()}/{path}")
+        expect(f"the listing {when}", os.listdir(fd), ["f"])
+        expect(f"the parent {when}", os.stat("..").st_ino, (THERE / path.parent).stat().st_ino)
 
 
 def forgotten_file_is_read_and_written(directory):
@@ -78,14 +73,13 @@ def directory_finds_its_place(directory):
     new_file(directory / "a/b/c/f")
     (THERE / directory / "x").mkdir()
     handle = handle_of(directory / "a/b/c")
-    for place in "a/b", "x/moved":
-        (THERE / directory / "a/b").rename(THERE / directory / place)
-        with reopened(handle, os.O_DIRECTORY) as fd:
-            expect("the listing", os.listdir(fd), ["f"])
-            expect("the path", os.readlink(f"/proc/self/fd/{fd}"),
-                   str((HERE / directory / place / "c").resolve()))
-            expect("the parent", os.stat("..", dir_fd=fd).st_ino,
-                   (THERE / directory / place).stat().st_ino)
+    expect_place("at first", handle, directory / "a/b/c")
+    (THERE / directory / "a/b").rename(THERE / directory / "x/moved")
+    expect_place("after its parent has moved", handle, directory / "x/moved/c")
+    (THERE / directory / "x/moved/c").rename(THERE / directory / "a/d")
+    expect_place("after another node has moved it", handle, directory / "a/d")
+    (HERE / directory / "a/d").rename(HERE / directory / "x/e")
+    expect_place("after this node has moved it", handle, directory / "x/e")
 
 
 def other_kinds_have_handles(directory):
@@ -138,8 +132,7 @@ def handle_outlives_the_daemon(directory):
 
     def check(when):
         expect(f"the content after {when}", content_of(handles[0]), b"one")
-        with reopened(handles[1], os.O_DIRECTORY) as fd:
-            expect(f"the listing after {when}", os.listdir(fd), ["f"])
+        expect_place(f"after {when}", handles[1], directory / "d")
 
     with HERE.killed():
         pass
@@ -148,12 +141,15 @@ def handle_outlives_the_daemon(directory):
     check("an upgrade")
 
 
-def handle_outlives_the_mount(directory, when):
+def handle_outlives_the_mount(_, when):
     """The script stops and starts the node between the two calls."""
-    saved = CLUSTER / "handle"
+    of_file, of_directory = CLUSTER / "file-handle", CLUSTER / "directory-handle"
+    path = Path("lasting/d")
     if when == "before":
-        saved.write_bytes(new_file(directory / "f"))
-    expect("the content", content_of(saved.read_bytes()), b"one")
+        of_file.write_bytes(new_file(path / "f"))
+        of_directory.write_bytes(handle_of(path))
+    expect("the content", content_of(of_file.read_bytes()), b"one")
+    expect_place(f"{when} the restart", of_directory.read_bytes(), path)
 
 
 if sys.argv[1:] == ["restarted"]:
