@@ -51,7 +51,6 @@ struct inode {
 	unsigned writes;	     /* under way through this mount */
 	unsigned writes_noted;	     /* changes applied in the meantime */
 	unsigned writes_applied;     /* of these, by WRITEs that have ended */
-	unsigned refusals;	     /* number of refused WRITEs */
 	uint64_t valid_index; /* page_copies_valid_index(), for the ledger */
 	uint64_t
 		marked_session; /* in which the tree has marked it as unclosed */
@@ -90,7 +89,8 @@ struct handle {
 	bool was_emptied;
 	atomic_bool awaits_undo;
 	_Atomic uint64_t refused_end; /* of that WRITE */
-	struct read_run run;	      /* only for read_ahead.h */
+	unsigned refusals;   /* of WRITEs not from pages; under the lock */
+	struct read_run run; /* only for read_ahead.h */
 
 	/* Directories: the last cookie of a listing, fixed at its start. */
 	uint64_t end;
@@ -197,6 +197,10 @@ enum piece {
 void handle_put_off(struct handles *h, struct request *r);
 MUST_USE enum piece handle_next_piece(struct handles *h, struct request *r,
 				      bool may_be_first);
+/* A WRITE that ends at `end` is about to fail, and may be asynchronous. The kernel
+ * then truncates the file (op_change.c, may_undo_write()). PIECE_REFUSED implies
+ * this call. */
+void handle_expect_undo(struct handles *h, struct handle *handle, uint64_t end);
 /* One request at a time has the turn of a file (write_back.c). Return false if r
  * has to wait for it. It is then returned by a later handle_pass_turn(). */
 MUST_USE bool handle_take_turn(struct handles *h, struct request *r);

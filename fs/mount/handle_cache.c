@@ -167,7 +167,7 @@ bool handle_write_end(struct handles *h, struct handle *handle, bool applied,
 
 	pthread_mutex_lock(&h->lock);
 	inode->writes--;
-	inode->refusals += applied ? 0 : 1;
+	handle->refusals += applied || from_pages ? 0 : 1;
 	if (applied) {
 		inode->writes_applied++;
 		inode->written_least = most(inode->written_least, end);
@@ -248,7 +248,7 @@ void handle_put_off(struct handles *h, struct request *r)
 	struct inode *inode = r->handle->inode;
 
 	pthread_mutex_lock(&h->lock);
-	r->refusals = inode->refusals;
+	r->refusals = r->handle->refusals;
 	STAILQ_INSERT_TAIL(&inode->pieces, r, queue);
 	pthread_mutex_unlock(&h->lock);
 }
@@ -279,7 +279,7 @@ enum piece handle_next_piece(struct handles *h, struct request *r,
 	enum piece piece = PIECE_WAITS;
 
 	pthread_mutex_lock(&h->lock);
-	if (inode->refusals != r->refusals ||
+	if (r->handle->refusals != r->refusals ||
 	    (r->handle->awaits_undo && r->handle->refused_end == r->offset)) {
 		piece = PIECE_REFUSED;
 	} else if (inode->writes == 0 && is_next(inode, r, may_be_first)) {
@@ -290,5 +290,15 @@ enum piece handle_next_piece(struct handles *h, struct request *r,
 		STAILQ_REMOVE(&inode->pieces, r, request, queue);
 	}
 	pthread_mutex_unlock(&h->lock);
+	if (piece == PIECE_REFUSED) {
+		handle_expect_undo(h, r->handle, r->offset + r->op.data.size);
+	}
 	return piece;
+}
+
+void handle_expect_undo(struct handles *h, struct handle *handle, uint64_t end)
+{
+	handle->refused_end = end;
+	handle->awaits_undo = true;
+	handle_save(h, handle);
 }

@@ -44,9 +44,8 @@ static void write_refused(struct request *r, int error)
 	}
 	gate_leave(r, false);
 	if (may_be_undone(r)) {
-		r->handle->refused_end = r->offset + r->op.data.size;
-		atomic_store(&r->handle->awaits_undo, true);
-		handle_save(&m->handles, r->handle);
+		handle_expect_undo(&m->handles, r->handle,
+				   r->offset + r->op.data.size);
 	}
 	request_reply_error(r, error);
 }
@@ -173,7 +172,6 @@ static void piece_run(struct job *job)
 		gate_enter(r, GATE_WRITE, write_passed);
 		break;
 	case PIECE_REFUSED:
-		r->handle->refused_end = r->offset + r->op.data.size;
 		request_reply_error(r, EIO);
 		break;
 	}

@@ -75,7 +75,7 @@ struct request {
 	uint64_t dropped_ms; /* ... which were dropped that long ago */
 	bool is_plus;	     /* a READDIRPLUS */
 	struct handle *handle;
-	unsigned refusals; /* refused WRITEs of the file when r was put off */
+	unsigned refusals; /* refused WRITEs of the handle when r was put off */
 	unsigned turns;	   /* for which it has waited since */
 	bool has_turn;	   /* a write-back: handle_take_turn() ... */
 	uint64_t refused_version; /* ... and its condition that has failed */

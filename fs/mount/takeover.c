@@ -229,25 +229,42 @@ static bool may_fail(const struct pending_record *record)
 	}
 }
 
+static void give_up(struct mount *m, struct pending p, struct bytes request)
+{
+	struct fuse_write_in in;
+	struct handle *handle;
+
+	log_error("a request fails because it has outlived too many daemons "
+		  "opcode=%u",
+		  p.record->opcode);
+	if (p.record->opcode == FUSE_WRITE &&
+	    request.size >= sizeof(struct fuse_in_header) + sizeof in) {
+		memcpy(&in, request.data + sizeof(struct fuse_in_header),
+		       sizeof in);
+		handle = handles_get(&m->handles, in.fh);
+		if (handle != NULL) {
+			handle_expect_undo(&m->handles, handle,
+					   in.offset + in.size);
+		}
+	}
+	(void)reply(m, p.unique, EIO);
+	pending_end(m->config.ledger, &p);
+}
+
 /* libfuse needs INIT before any other request. The kernel ignores the reply. */
 static void replay(struct mount *m, struct pending p)
 {
-	uint32_t opcode = p.record->opcode;
 	struct buffer request = {0};
 
-	if (++p.record->replays > REPLAYS_MAX && may_fail(p.record)) {
-		log_error("a request fails because it has outlived too many "
-			  "daemons opcode=%u",
-			  opcode);
-		(void)reply(m, p.unique, EIO);
-		pending_end(m->config.ledger, &p);
-		return;
-	}
 	ledger_attachment(m->config.ledger, LEDGER_REQUESTS, p.slot, &request);
-	request_serve(m,
-		      &(struct fuse_buf){.mem = request.data,
-					 .size = request.size},
-		      p);
+	if (++p.record->replays > REPLAYS_MAX && may_fail(p.record)) {
+		give_up(m, p, buffer_bytes(&request));
+	} else {
+		request_serve(m,
+			      &(struct fuse_buf){.mem = request.data,
+						 .size = request.size},
+			      p);
+	}
 	buffer_deinit(&request);
 }
 

@@ -239,6 +239,7 @@ static void pieces_begin_one_by_one_in_the_order_of_the_file(void **state)
 	assert_int_equal(handle_next_piece(&h, &third, false), PIECE_WAITS);
 	(void)handle_write_end(&h, writer, false, false, 0);
 	assert_int_equal(handle_next_piece(&h, &third, false), PIECE_REFUSED);
+	assert_true(writer->awaits_undo);
 	handles_deinit(&h);
 }
 
@@ -371,6 +372,23 @@ static void a_walk_by_another_thread_does_not(void **state)
 	handles_deinit(&h);
 }
 
+static void a_refused_write_back_does_not_refuse_a_piece(void **state)
+{
+	struct handles h;
+	struct request piece = {.offset = 10};
+	(void)state;
+
+	GIVEN_HANDLES(&h);
+	piece.handle = handle_new(&h, 7, false, 1);
+	handle_write_begin(&h, piece.handle);
+	handle_put_off(&h, &piece);
+	(void)handle_write_end(&h, piece.handle, false, true, 0);
+
+	assert_int_equal(handle_next_piece(&h, &piece, true), PIECE_BEGINS);
+	(void)handle_write_end(&h, piece.handle, true, false, 20);
+	handles_deinit(&h);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -397,6 +415,7 @@ int main(void)
 		cmocka_unit_test(an_open_under_way_is_known_by_its_thread),
 		cmocka_unit_test(a_walk_by_the_same_thread_ends_the_open),
 		cmocka_unit_test(a_walk_by_another_thread_does_not),
+		cmocka_unit_test(a_refused_write_back_does_not_refuse_a_piece),
 	};
 
 	return cmocka_run_group_tests_name("mount/handle", tests, NULL, NULL);
