@@ -13,6 +13,8 @@ struct page {
 	uint64_t offset;
 	uint64_t version;  /* of the file when the page was read */
 	struct copy *copy; /* or NULL */
+	struct file *file;
+	TAILQ_ENTRY(page) link;
 	UT_hash_handle hh;
 };
 
@@ -38,7 +40,9 @@ struct page_copies {
 	struct file *files;
 	size_t page_count;
 	size_t copy_count;
-	TAILQ_HEAD(, copy) copies; /* least recently used first */
+	/* The least recently used ones are first. */
+	TAILQ_HEAD(, page) pages;
+	TAILQ_HEAD(, copy) copies;
 };
 
 /* --- With the lock held --------------------------------------------------- */
@@ -89,16 +93,46 @@ static uint8_t *use_copy(struct page_copies *c, struct page *p)
 	return p->copy->data;
 }
 
+static void remove_page(struct page_copies *c, struct file *f, struct page *p)
+{
+	CHECK(f->pages != NULL);
+	drop_copy(c, p);
+	HASH_DEL(f->pages, p);
+	TAILQ_REMOVE(&c->pages, p, link);
+	c->page_count--;
+	mem_free(p);
+}
+
+/* Return the record of the page, which is now the most recently used one. */
+static struct page *use_page(struct page_copies *c, struct file *f,
+			     uint64_t offset)
+{
+	struct page *p = find_page(f, offset);
+
+	if (p != NULL) {
+		TAILQ_REMOVE(&c->pages, p, link);
+	} else {
+		if (c->page_count == PAGE_RECORDS_MAX) {
+			p = TAILQ_FIRST(&c->pages);
+			remove_page(c, p->file, p);
+		}
+		p = mem_zalloc(sizeof *p);
+		p->offset = offset;
+		p->file = f;
+		HASH_ADD(hh, f->pages, offset, sizeof p->offset, p);
+		c->page_count++;
+	}
+	TAILQ_INSERT_TAIL(&c->pages, p, link);
+	return p;
+}
+
 static void remove_file(struct page_copies *c, struct file *f)
 {
-	struct page *p = f->pages;
+	struct page *p;
+	struct page *next;
 
-	c->page_count -= HASH_COUNT(f->pages);
-	HASH_CLEAR(hh, f->pages);
-	for (struct page *next; p != NULL; p = next) {
-		next = p->hh.next;
-		drop_copy(c, p);
-		mem_free(p);
+	HASH_ITER (hh, f->pages, p, next) {
+		remove_page(c, f, p);
 	}
 	HASH_DEL(c->files, f);
 	mem_free(f);
@@ -127,6 +161,7 @@ struct page_copies *page_copies_new(void)
 	struct page_copies *c = mem_zalloc(sizeof *c);
 
 	pthread_mutex_init(&c->lock, NULL);
+	TAILQ_INIT(&c->pages);
 	TAILQ_INIT(&c->copies);
 	return c;
 }
@@ -216,19 +251,10 @@ uint64_t page_copies_valid_index(struct page_copies *c, uint64_t ino)
 static void fill_page(struct page_copies *c, struct file *f,
 		      const struct page_fill *fill, size_t pos)
 {
-	struct page *p = find_page(f, fill->offset + pos);
+	struct page *p = use_page(c, f, fill->offset + pos);
 	struct bytes content = page_of(fill->content, pos);
 	uint8_t *copy;
 
-	if (p == NULL) {
-		if (c->page_count == PAGE_RECORDS_MAX) {
-			return;
-		}
-		p = mem_zalloc(sizeof *p);
-		p->offset = fill->offset + pos;
-		HASH_ADD(hh, f->pages, offset, sizeof p->offset, p);
-		c->page_count++;
-	}
 	p->version = fill->version;
 	if (!fill->keeps_copy) {
 		drop_copy(c, p);

@@ -10,8 +10,9 @@
  *   PC2  Otherwise the page is written whole, on the condition that the file has
  *        changed only through this mount since the page was read.
  *   PC3  Copies take at most PAGE_COPIES_BYTES, and the least recently used one
- *        makes room. The version of a page is remembered for PAGE_RECORDS_MAX
- *        pages. Any other page counts as read when the file was opened.
+ *        makes room. The version of a page is remembered for the last
+ *        PAGE_RECORDS_MAX pages that were read. Any other page counts as read
+ *        when the file was opened.
  *   PC4  A copy outlives a drop of its page. Before Linux 6.16, a drop does not
  *        wait for a write-back that has begun.
  *

@@ -142,6 +142,21 @@ static void the_next_daemon_learns_of_pages_that_are_outdated(void **state)
 	assert_int_equal(page_copies_valid_index(c, INO), 13);
 }
 
+static void a_large_file_leaves_room_for_the_pages_of_others(void **state)
+{
+	(void)state;
+	page_copies_open(c, INO + 1, OPENED);
+	page_copies_fill(c,
+			 &(struct page_fill){.ino = INO + 1,
+					     .size = (size_t)PAGE_RECORDS_MAX *
+						     PAGE_BYTES,
+					     .version = 11});
+
+	fill(0, 11, true);
+
+	assert_int_equal(compare(1).version, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -154,6 +169,7 @@ int main(void)
 		TEST(pages_with_and_without_a_copy_are_separate_patches),
 		TEST(the_oldest_copy_makes_room),
 		TEST(the_next_daemon_learns_of_pages_that_are_outdated),
+		TEST(a_large_file_leaves_room_for_the_pages_of_others),
 	};
 
 	return cmocka_run_group_tests_name("mount/page_copies", tests, NULL,
