@@ -35,7 +35,6 @@ enum {
 	INIT_MAX_PAGES = LIMIT_WRITE_BYTES / 4096 + 2 * IOV_MAX,
 	INIT_FLAGS2_OFFSET = 32,
 	INIT_DIRECT_IO_ALLOW_MMAP = 1 << 4, /* bit 36 of all */
-	BACKGROUND_MAX = 64,
 };
 
 /* libfuse does not pass flags2 on. It is valid if INIT_EXT is set. */

@@ -33,7 +33,11 @@
 #include "fs/mount/worker.h"
 #include "fs/tree/tree.h"
 
-enum { SERVERS = LEDGER_INBOXES };
+enum {
+	SERVERS = LEDGER_INBOXES,
+	/* The kernel sends at most so many asynchronous requests at a time. */
+	BACKGROUND_MAX = 64,
+};
 
 struct mount {
 	struct mount_config config; /* the mount owns the strings */
@@ -41,6 +45,7 @@ struct mount {
 	struct fuse_session *session;
 	struct workers workers;
 	struct notify notify;
+	atomic_uint writes_in_drops; /* WRITEs that wait for the notifiers */
 	struct handles handles;
 	struct kernel_inodes inodes;
 	struct kernel_user user;

@@ -50,6 +50,25 @@ static void write_refused(struct request *r, int error)
 	request_reply_error(r, error);
 }
 
+static void write_dropped(struct request *r)
+{
+	r->mount->writes_in_drops--;
+	write_reply(r);
+}
+
+/* A drop waits for locked pages, and the READ that fills them may wait for one of
+ * the kernel's BACKGROUND_MAX slots. So asynchronous WRITEs that wait for a drop
+ * must never hold all of them. */
+static bool may_await_drop(const struct request *r)
+{
+	if (r->mount->writes_in_drops++ < BACKGROUND_MAX / 2 ||
+	    caller_writes_synchronously(fuse_req_ctx(r->req)->pid)) {
+		return true;
+	}
+	r->mount->writes_in_drops--;
+	return false;
+}
+
 /* Programs that are served from the kernel's pages and size must see the write
  * once write(2) has returned. So the reply waits until the kernel was told. The
  * exception is a WRITE that comes from pages: these are locked until it is
@@ -77,8 +96,8 @@ static void write_applied(struct request *r, int error,
 	if (result->offset != r->offset) {
 		must_tell = true; /* the kernel's size is too small */
 	}
-	if (must_tell && !from_pages) {
-		r->dropped = write_reply;
+	if (must_tell && !from_pages && may_await_drop(r)) {
+		r->dropped = write_dropped;
 		notify_drop(&m->notify, r->ino, result->attr.version, r);
 		return;
 	}

@@ -16,7 +16,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
-from cases import BUILD, CLUSTER, LONG, NODES, append, play_all
+from cases import BUILD, CLUSTER, LONG, NODES, Map, append, fork, join, play_all
+from kernel import kernel_allows
 from takeover_client import Wrong, expect, opened, wait_for
 
 MIB = 1 << 20
@@ -169,6 +170,27 @@ def short_append_waits_for_no_piece(directory, node):
     expect_words(without_lines(node / path, lines), words(8) * 10 * count)
 
 
+def read_map_until(path, size, stop):
+    with opened(path) as fd, Map(fd, size) as memory:
+        while not stop.exists():
+            for offset in range(0, size, 37 * 4096):
+                memory.load(offset)
+
+
+def many_writes_leave_room_for_a_page_fault(directory, node):
+    """Writes wait for a drop of pages, and that waits for the READ of a fault."""
+    path, size = node / directory / "f", 4 * MIB
+    stop = CLUSTER / f"{directory}.stop"
+    path.touch()
+    os.truncate(path, size)
+    reader = fork(read_map_until, path, size, stop)
+    with writer(path, "many", "direct") as ask:
+        for _ in range(200 if LONG else 30):
+            expect("the writes", ask("append", 4096), "4096")
+    stop.touch()
+    join("the reader", reader)
+
+
 def is_offered(way):
     """A kernel can be built or configured without io_uring."""
     (CLUSTER / "probe").touch()
@@ -189,6 +211,8 @@ def all_cases():
         if LONG or node is SEES_CALLERS or way == ways[-1]:
             yield long_append_keeps_its_order, node, way, mode
             yield refused_piece_ends_a_long_append, node, way, mode
+    if "io_submit" in ways and kernel_allows(6, 6, "many asynchronous writes beside a map"):
+        yield many_writes_leave_room_for_a_page_fault, SEES_CALLERS
     for node in NODES * LONG:
         yield short_append_waits_for_no_piece, node
 

@@ -5,7 +5,6 @@ These are cases of overwrites.sh. They make the calls of LMDB and Berkeley DB on
 files with their names; databases.sh runs the libraries themselves.
 """
 import fcntl
-import os
 from contextlib import ExitStack, contextmanager
 
 from cases import LONG, NODES, PAGE, Map, error_of, fork, join, play_all

@@ -19,7 +19,7 @@ static ssize_t result_of(int64_t result)
 	return -1;
 }
 
-ssize_t async_submit(const struct transfer *t)
+static ssize_t submit(const struct transfer *t, long count)
 {
 	struct iocb one = {.aio_lio_opcode =
 				   t->writes ? IOCB_CMD_PWRITE : IOCB_CMD_PREAD,
@@ -27,21 +27,41 @@ ssize_t async_submit(const struct transfer *t)
 			   .aio_buf = (uintptr_t)t->data,
 			   .aio_nbytes = t->size,
 			   .aio_offset = t->offset};
-	struct iocb *all[] = {&one};
-	struct io_event event = {.res = -EIO};
+	struct iocb *all[ASYNC_MANY];
+	struct io_event event;
 	aio_context_t context = 0;
+	int64_t least = INT64_MAX;
 
-	if (syscall(SYS_io_setup, 1, &context) != 0) {
+	for (long i = 0; i < count; i++) {
+		all[i] = &one;
+	}
+	if (syscall(SYS_io_setup, count, &context) != 0) {
 		return -1;
 	}
-	if (syscall(SYS_io_submit, context, 1, all) == 1) {
-		while (syscall(SYS_io_getevents, context, 1, 1, &event, NULL) !=
-			       1 &&
-		       errno == EINTR) {
+	if (syscall(SYS_io_submit, context, count, all) != count) {
+		least = -EIO;
+	}
+	while (least >= 0 && count > 0) {
+		if (syscall(SYS_io_getevents, context, 1, 1, &event, NULL) ==
+		    1) {
+			least = event.res < least ? event.res : least;
+			count--;
+		} else if (errno != EINTR) {
+			least = -EIO;
 		}
 	}
 	syscall(SYS_io_destroy, context);
-	return result_of(event.res);
+	return result_of(least);
+}
+
+ssize_t async_submit(const struct transfer *t)
+{
+	return submit(t, 1);
+}
+
+ssize_t async_submit_many(const struct transfer *t)
+{
+	return submit(t, ASYNC_MANY);
 }
 
 /* Run one transfer in a ring with one slot. A wait may return before the

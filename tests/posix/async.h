@@ -8,6 +8,8 @@
 #include <stddef.h>
 #include <sys/types.h>
 
+enum { ASYNC_MANY = 128 };
+
 struct transfer {
 	bool writes;
 	int fd;
@@ -17,6 +19,8 @@ struct transfer {
 };
 
 ssize_t async_submit(const struct transfer *t);
+/* Submit the transfer ASYNC_MANY times at once. Return the least result. */
+ssize_t async_submit_many(const struct transfer *t);
 ssize_t async_ring(const struct transfer *t);
 /* A worker thread of the kernel makes the transfer (IOSQE_ASYNC). */
 ssize_t async_ring_by_worker(const struct transfer *t);

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* async_writer.c - appends to a file asynchronously, as a test tells it to.
  *
- *   async_writer FILE io_submit|ring|worker|polled direct|buffered
+ *   async_writer FILE io_submit|many|ring|worker|polled direct|buffered
  *
  * It opens FILE and prints "open". Then it reads one command a line, and prints
  * the result of each, which is a number or the name of an error:
  *
  *   append SIZE      each 8 bytes are "[", their position / 8 in hex, and "]"
- *   truncate SIZE    with ftruncate(2) */
+ *   truncate SIZE    with ftruncate(2)
+ *
+ * The kernel sends appends one by one, so `many` writes at offset 0 instead. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -23,9 +25,8 @@ static const struct way {
 	const char *name;
 	ssize_t (*run)(const struct transfer *t);
 } ways[] = {
-	{"io_submit", async_submit},
-	{"ring", async_ring},
-	{"worker", async_ring_by_worker},
+	{"io_submit", async_submit},   {"many", async_submit_many},
+	{"ring", async_ring},	       {"worker", async_ring_by_worker},
 	{"polled", async_ring_polled},
 };
 
@@ -48,7 +49,8 @@ static ssize_t append(const struct way *way, int fd, size_t size)
 
 static int serve(const struct way *way, const char *path, int flags)
 {
-	int fd = open(path, O_WRONLY | O_APPEND | flags);
+	bool appends = way->run != async_submit_many;
+	int fd = open(path, O_WRONLY | (appends ? O_APPEND : 0) | flags);
 	char line[64];
 
 	if (fd < 0) {
