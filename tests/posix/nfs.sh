@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# limit: 240
+# long
+# nfs.sh - a client of NFS-Ganesha lists, reads and changes existing files that the
+# kernel has forgotten, and keeps them open while they are moved or deleted and
+# while the daemon is replaced. The cases are in nfs.py; ONLY=NAME runs one of them.
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+. tests/lib/cluster.sh
+. tests/lib/guard.sh
+. tests/lib/cases.sh
+. tests/lib/ganesha.sh
+
+command -v ganesha.nfsd >/dev/null || skip "needs nfs-ganesha and nfs-ganesha-vfs"
+command -v nfs-ls >/dev/null || skip "needs libnfs-utils"
+guard_begin 3
+cluster_start --timeout 30
+ganesha_start
+GANESHA=$GANESHA PYTHONPATH=tests/cluster run_cases tests/posix/nfs.py
+ganesha_stop
