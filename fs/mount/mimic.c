@@ -34,9 +34,11 @@ enum {
 
 /* --- Changes -------------------------------------------------------------- */
 
+/* A watch does not hear of the creation of its own inode. */
 static bool is_in(const struct buffer *watched, const struct fs_event *e)
 {
-	return watches_has(watched, e->ino) || watches_has(watched, e->dir) ||
+	return (e->kind != FS_EVENT_CREATE && watches_has(watched, e->ino)) ||
+	       watches_has(watched, e->dir) ||
 	       watches_has(watched, e->old_dir) ||
 	       watches_has(watched, e->replaced);
 }

@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The cases of inotify_busy.sh. inotify_client.py explains the arguments."""
+import os
+import resource
+import subprocess
+import time
+from contextlib import ExitStack, contextmanager
+
+from inotify_client import Watch, run_cases
+from takeover_client import expect
+
+
+@contextmanager
+def descriptors(count):
+    """Processes hold them until their input ends."""
+    limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
+    fds = [os.open(os.devnull, os.O_RDONLY) for _ in range(min(limit // 2, 10000))]
+    with ExitStack() as holders:
+        for _ in range(0, count, len(fds)):
+            holders.enter_context(subprocess.Popen("cat", stdin=subprocess.PIPE, pass_fds=fds))
+        for fd in fds:
+            os.close(fd)
+        yield
+
+
+def expect_new_watches_to_hear(here, there):
+    """The pauses let the watch begin in different phases of the daemon's search. Return the other
+    events."""
+    others = []
+    for number, pause_seconds in enumerate((0, 0, 0.1, 0.3, 0.5, 1, 3, 0, 6, 0)):
+        name = str(number)
+        (there / name).mkdir()
+        time.sleep(pause_seconds)
+        watch = Watch(here / name)
+        (there / name / "result").mkdir()
+        began = time.monotonic()
+        others += watch.until("CREATE result/")
+        seconds = time.monotonic() - began
+        print(f"watch {number} has heard after {seconds:.3f} s", flush=True)
+        expect("it is in time", seconds < 1, True)
+        os.close(watch.fd)
+    return others
+
+
+def a_new_watch_hears_on_a_quiet_machine(here, there):
+    expect("other events", expect_new_watches_to_hear(here, there), [])
+
+
+def a_new_watch_hears_on_a_busy_machine(here, there):
+    """The parent counts as watched, too, so a directory's own creation may raise ATTRIB."""
+    with descriptors(100000):
+        expect_new_watches_to_hear(here, there)
+
+
+run_cases([a_new_watch_hears_on_a_quiet_machine, a_new_watch_hears_on_a_busy_machine])
