@@ -58,7 +58,8 @@ bool mimic_is_pending(struct mimic *mimic, uint64_t dir);
 
 /* If one of these is true, ask again after WORKERS_SOON_MS. */
 
-/* Must the GETATTR r wait for that? It does for 50 ms at most. */
+/* Must the GETATTR r wait for that? It does for 50 ms at most, and not while the
+ * process is further behind than that. */
 bool mimic_delays_getattr(struct mimic *mimic, struct request *r);
 /* May the process have the file open for writing? execve(2) would fail then. The
  * caller's handle must have is_for_exec already. */

@@ -76,6 +76,7 @@ struct mimic {
 		uint64_t dir, index; /* of its last change */
 	} pending[MIMIC_PENDING_DIRS];
 	uint64_t raised_index;	  /* no event up to here is pending */
+	uint64_t late_index;	  /* a GETATTR has waited for it in vain */
 	uint64_t opened_ino;	  /* mimic_delays_exec() */
 	uint64_t sized_ino, size; /* mimic_delays_size() */
 	struct buffer doubts;	  /* that the thread has not taken yet */

@@ -52,6 +52,22 @@ bool mimic_is_pending(struct mimic *mimic, uint64_t dir)
 	return is_pending(mimic, dir, &index);
 }
 
+/* Once r has waited in vain, nobody waits until its change is raised. Otherwise a
+ * backlog would cost each path through the directory the whole time. */
+static bool is_worth_waiting(struct mimic *c, const struct request *r)
+{
+	bool is_worth;
+
+	pthread_mutex_lock(&c->lock);
+	if (c->late_index <= c->raised_index &&
+	    kv_now_ms() >= r->came_ms + GETATTR_MS) {
+		c->late_index = r->awaited_index;
+	}
+	is_worth = c->late_index <= c->raised_index;
+	pthread_mutex_unlock(&c->lock);
+	return is_worth;
+}
+
 /* The caller may hold the lock of the directory, for which the process waits. */
 bool mimic_delays_getattr(struct mimic *mimic, struct request *r)
 {
@@ -59,7 +75,7 @@ bool mimic_delays_getattr(struct mimic *mimic, struct request *r)
 
 	if (!S_ISDIR(r->attr.mode) ||
 	    !is_pending(mimic, r->ino, &r->awaited_index) ||
-	    kv_now_ms() >= r->came_ms + GETATTR_MS) {
+	    !is_worth_waiting(mimic, r)) {
 		return false;
 	}
 	r->turns = caller_is_blocked(mimic_process_id()) ? r->turns + 1 : 0;

@@ -2,11 +2,13 @@
 """The cases of inotify_busy.sh. inotify_client.py explains the arguments."""
 import os
 import resource
+import select
+import statistics
 import subprocess
 import time
 from contextlib import ExitStack, contextmanager
 
-from inotify_client import Watch, run_cases
+from inotify_client import Watch, lagging, run_cases
 from takeover_client import expect
 
 
@@ -53,4 +55,23 @@ def a_new_watch_hears_on_a_busy_machine(here, there):
         expect_new_watches_to_hear(here, there)
 
 
-run_cases([a_new_watch_hears_on_a_quiet_machine, a_new_watch_hears_on_a_busy_machine])
+def a_backlog_of_events_does_not_slow_down_readers(here, there):
+    (here / "end").mkdir()
+    (here / "a").touch()
+    watch, end, times = Watch(here), Watch(here / "end"), []
+    watch.rest(there)
+    with lagging(here):
+        for _ in range(500):
+            (there / "a").rename(there / "b")
+            (there / "b").rename(there / "a")
+        (there / "end").rmdir()
+    while not select.select([end.fd], [], [], 0)[0]:
+        began = time.monotonic()
+        (here / "a").stat()
+        times.append(time.monotonic() - began)
+    print(f"{len(times)} calls have taken {sum(times):.3f} s", flush=True)
+    expect("most are quick", statistics.median(times) < 0.025, True)
+
+
+run_cases([a_new_watch_hears_on_a_quiet_machine, a_new_watch_hears_on_a_busy_machine,
+           a_backlog_of_events_does_not_slow_down_readers])

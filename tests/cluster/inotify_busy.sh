@@ -4,11 +4,13 @@
 # alone
 # long
 # inotify_busy.sh - a new watch hears of a change on another node within a second, also
-# on a machine with 100,000 open descriptors. The cases are in inotify_busy.py.
+# on a machine with 100,000 open descriptors. A backlog of events does not slow down
+# other programs. The cases are in inotify_busy.py.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/cluster.sh
+. tests/lib/guard.sh
 
-cluster_begin 3
+guard_begin 3
 cluster_start --timeout 60
 must within 180 python3 -B tests/cluster/inotify_busy.py "${MNT[1]}" "${MNT[2]}" "${PID[1]}"
