@@ -122,6 +122,9 @@ static void on_ready(void *context, int status, bool fell_back)
 	c->answered = true;
 	c->status = status;
 	c->fell_back = fell_back;
+	if (status == 0) {
+		leader_contact_served(c->node);
+	}
 	if (fell_back) {
 		leader_contact_fell_back(c->node);
 	} else if (c->reads == KV_READS_FRESH &&
@@ -142,7 +145,7 @@ static void barrier(struct client *c, enum kv_reads reads)
 	c->answered = false;
 	c->reads = reads;
 	c->began_ms = sim_clock_ms(c->node);
-	c->unproven = sim_is_unproven(c->node);
+	c->unproven = leader_contact_is_unproven(c->node);
 	id = kv_barrier(kv, reads, on_ready, c);
 	client_leave(c);
 	if (id != 0 && sim_chance(&c->random, c->habits->signal)) {
@@ -400,6 +403,9 @@ static void on_done(void *context, int status, struct bytes result)
 	c->operation = NULL;
 	if (status == 0 && fs_result_decode(result, &decoded) != 0) {
 		sim_fail("C1 %s: a result is malformed", sim_name(c->node));
+	}
+	if (status == 0) {
+		leader_contact_changed(c->node);
 	}
 	how = end_of(c, &decoded, d->kind);
 	history_changed(d, how, result);

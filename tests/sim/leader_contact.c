@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tests/sim/raft_invariants.h"
+#include "tests/sim/sim_internal.h"
 
 enum {
 	SLACK_MS = 100, /* the interval at which kv checks */
@@ -52,6 +53,49 @@ void leader_contact_stepped(int node)
 		}
 		c->heard_ms = heard;
 	}
+}
+
+void leader_contact_booted(int node, raft_id id, const struct raft_boot *boot)
+{
+	struct host *h = &sim.hosts[node];
+	const struct raft_members *m = &boot->members;
+	bool is_member = sim_has(m->voters, m->voter_count, id) ||
+			 sim_has(m->outgoing, m->outgoing_count, id) ||
+			 sim_has(m->learners, m->learner_count, id);
+
+	if (id != h->id) {
+		h->first_change_index = 0;
+	}
+	h->is_new = h->first_change_index == 0 ||
+		    boot->applied < h->first_change_index || !is_member;
+}
+
+void leader_contact_served(int node)
+{
+	sim.hosts[node].is_new = false;
+}
+
+void leader_contact_changed(int node)
+{
+	struct host *h = &sim.hosts[node];
+	struct raft_status status;
+
+	if (h->first_change_index == 0 && sim_core(node) != NULL) {
+		raft_status(sim_core(node), &status);
+		h->first_change_index = status.commit;
+	}
+}
+
+bool leader_contact_is_unproven(int node)
+{
+	const struct host *h = &sim.hosts[node];
+	struct raft_status status;
+
+	if (h->repairs || h->is_new || sim_core(node) == NULL) {
+		return true;
+	}
+	raft_status(sim_core(node), &status);
+	return status.applied < h->shown_applied;
 }
 
 void leader_contact_fell_back(int node)

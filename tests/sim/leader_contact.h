@@ -18,8 +18,17 @@ void leader_contact_begin(void);
 void leader_contact_stepped(int node);
 void leader_contact_died(int node);
 
+/* A life begins; the host still has the id of the last one. */
+void leader_contact_booted(int node, raft_id id, const struct raft_boot *boot);
+void leader_contact_served(int node);  /* a read */
+void leader_contact_changed(int node); /* one of its proposals was applied */
+/* May the node be unable to fall back to local reads at once? That is so if this
+ * life began with a repair, or may never have had the state. It is also so until
+ * the node has reapplied everything that an earlier life may have shown. */
+bool leader_contact_is_unproven(int node);
+
 /* Check H6 for a fresh read that is answered now. unproven is what
- * sim_is_unproven() returned when the read began. */
+ * leader_contact_is_unproven() returned when the read began. */
 void leader_contact_fell_back(int node);
 void leader_contact_failed(int node, uint64_t began_ms, bool unproven);
 

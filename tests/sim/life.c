@@ -14,6 +14,7 @@
 
 #include "fs/tree/tree.h"
 #include "raft/transport/wire.h"
+#include "tests/sim/leader_contact.h"
 #include "tests/sim/quorums.h"
 
 static struct {
@@ -167,6 +168,7 @@ struct raft *__wrap_raft_init(void *memory, const struct raft_config *config,
 	was = sim_enter(SIM_WORLD);
 	lives[node].core = r;
 	lives[node].settled = 0;
+	leader_contact_booted(node, config->self, boot);
 	sim.hosts[node].id = config->self;
 	sim.hosts[node].is_founded = true;
 	look_at_damage(&sim.hosts[node], boot);
@@ -571,18 +573,6 @@ const struct raft *sim_core(int node)
 {
 	/* During a stop, the core may already be freed. */
 	return sim.hosts[node].state != SIM_STOPPING ? lives[node].core : NULL;
-}
-
-bool sim_is_unproven(int node)
-{
-	const struct host *h = &sim.hosts[node];
-	struct raft_status status;
-
-	if (h->repairs || h->shown_applied == 0 || lives[node].core == NULL) {
-		return h->repairs;
-	}
-	raft_status(lives[node].core, &status);
-	return status.applied < h->shown_applied;
 }
 
 raft_id sim_id(int node)

@@ -221,10 +221,6 @@ const char *sim_name(int node);
 struct kv *sim_kv(int node);
 /* The node's Raft core, for inspection. NULL: it has none. */
 const struct raft *sim_core(int node);
-/* Is the node unable to fall back to local reads at once? That is so if this
- * life began with a repair. It is also so until the node has reapplied
- * everything that an earlier life may have shown. */
-bool sim_is_unproven(int node);
 /* Is id among the ids? */
 static inline bool sim_has(const raft_id *ids, uint32_t count, raft_id id)
 {

@@ -183,6 +183,10 @@ struct host {
 	/* If this life began on a full disk, it may have applied less than an
 	 * earlier life has shown. This is then the index to reach, else 0. */
 	raft_index shown_applied;
+	raft_index
+		first_change_index; /* committed at its first change; 0: none */
+	/* This life began before that index or as no member, and has read nothing. */
+	bool is_new;
 	bool is_repairing;     /* the repair is not known to have ended */
 	bool is_refused;       /* cannot be repaired and must be replaced */
 	unsigned damaged_life; /* the life in which it was damaged */
