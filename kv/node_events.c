@@ -426,9 +426,12 @@ static void duties(struct kv *kv, uint64_t now)
 	}
 }
 
-static void log_cut_off(bool is_cut_off)
+static void log_cut_off(bool is_cut_off, bool is_unproven)
 {
-	if (is_cut_off) {
+	if (is_cut_off && is_unproven) {
+		log_warn("no leader with a quorum answers: reads fail, because "
+			 "this node has not caught up yet");
+	} else if (is_cut_off) {
 		log_warn("no leader with a quorum answers: reads fall back to "
 			 "the applied state, strict ones fail");
 	} else {
@@ -498,7 +501,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 			 "session counts as ended");
 	}
 	if (is_cut_off != was_cut_off) {
-		log_cut_off(is_cut_off);
+		log_cut_off(is_cut_off, kv->barriers.unproven);
 	}
 	proposals_tell(&answers);
 	barriers_tell(&barriers);
