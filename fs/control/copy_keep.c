@@ -27,6 +27,22 @@ static bool is_pinned(struct copy_keep *k)
 			 &attr) == 0;
 }
 
+/* A database with shared memory has further files that are not locked, such as
+ * SQLite's NAME-wal. If only a part of it were kept, the programs with the old
+ * files and those with the new ones would write to that part together. */
+static bool is_part_of_database(const struct locked_walk *w)
+{
+	struct buffer memory = {0};
+	struct fs_attr attr;
+	bool has_memory;
+
+	buffer_append_bytes(&memory, w->name);
+	buffer_printf(&memory, "-shm");
+	has_memory = fs_lookup(w->r, w->dir, buffer_bytes(&memory), &attr) == 0;
+	buffer_deinit(&memory);
+	return has_memory || w->is_shared_memory;
+}
+
 /* A restore may have linked the file into the copy already (past_walk.h). */
 static void consider(struct copy_keep *k)
 {
@@ -34,8 +50,8 @@ static void consider(struct copy_keep *k)
 	struct fs_attr file, copy;
 
 	if (w->twin != 0 && w->twin != w->file && !is_pinned(k) &&
-	    fs_getattr(w->r, w->file, &file) == 0 && S_ISREG(file.mode) &&
-	    fs_getattr(w->r, w->twin, &copy) == 0 &&
+	    !is_part_of_database(w) && fs_getattr(w->r, w->file, &file) == 0 &&
+	    S_ISREG(file.mode) && fs_getattr(w->r, w->twin, &copy) == 0 &&
 	    file_compare_attrs(w->r, &file, w->r, &copy)) {
 		k->phase = file.size > 0 ? KEEP_COMPARING : KEEP_PINNING;
 		k->size = file.size;

@@ -11,11 +11,14 @@ static void add_file(void *context, uint64_t ino, const struct fs_lock *lock,
 {
 	struct locked_walk *w = context;
 
-	(void)lock;
 	(void)is_waiting;
 	if (ino != w->file) {
 		w->file = ino;
 		buffer_append(&w->inos, &ino, sizeof ino);
+		buffer_append(&w->marks, "", 1);
+	}
+	if (lock->flags & FS_LOCK_ONE_NODE) {
+		w->marks.data[w->marks.size - 1] = true;
 	}
 }
 
@@ -31,6 +34,7 @@ void locked_walk_deinit(struct locked_walk *w)
 {
 	buffer_deinit(&w->path);
 	buffer_deinit(&w->inos);
+	buffer_deinit(&w->marks);
 	buffer_deinit(&w->names);
 }
 
@@ -56,6 +60,7 @@ static void take_file(struct locked_walk *w)
 	struct fs_attr attr = {0};
 	int rc;
 
+	w->is_shared_memory = w->marks.data[w->next] != 0;
 	memcpy(&w->file, w->inos.data + w->next++ * sizeof w->file,
 	       sizeof w->file);
 	buffer_reset(&w->names);
@@ -69,8 +74,6 @@ static void take_file(struct locked_walk *w)
 
 bool locked_walk_step(struct locked_walk *w)
 {
-	struct bytes name;
-	uint64_t dir;
 	int rc;
 
 	if (w->pos == w->names.size) {
@@ -79,11 +82,12 @@ bool locked_walk_step(struct locked_walk *w)
 	if (w->names.size == 0) {
 		return false;
 	}
-	memcpy(&dir, w->names.data + w->pos, sizeof dir);
-	name = bytes_of_text((const char *)w->names.data + w->pos + sizeof dir);
-	w->pos += sizeof dir + name.size + 1;
+	memcpy(&w->dir, w->names.data + w->pos, sizeof w->dir);
+	w->name = bytes_of_text((const char *)w->names.data + w->pos +
+				sizeof w->dir);
+	w->pos += sizeof w->dir + w->name.size + 1;
 	buffer_reset(&w->path);
-	rc = fs_find_twin(w->r, w->pair, dir, name, &w->path, &w->twin);
+	rc = fs_find_twin(w->r, w->pair, w->dir, w->name, &w->path, &w->twin);
 	w->has_gaps |= rc != 0 && rc != -EXDEV;
 	return rc == 0;
 }

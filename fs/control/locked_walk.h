@@ -17,6 +17,9 @@ struct locked_walk {
 	uint64_t file;
 	uint64_t twin;	    /* 0: the other directory lacks the path */
 	struct buffer path; /* relative to both directories */
+	uint64_t dir;	    /* that has the name */
+	struct bytes name;
+	bool is_shared_memory; /* a lock of the file has FS_LOCK_ONE_NODE */
 	/* A name may have been missed: the store has failed, or the backlinks are
 	 * incomplete. */
 	bool has_gaps;
@@ -24,6 +27,7 @@ struct locked_walk {
 	struct kv_reader *r;
 	struct fs_dir_pair pair;
 	struct buffer inos;  /* of the locked files, as uint64_t */
+	struct buffer marks; /* is_shared_memory of each, one byte */
 	size_t next;	     /* index in inos */
 	struct buffer names; /* of `file`: a directory, a name and a NUL each */
 	size_t name_count;

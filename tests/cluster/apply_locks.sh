@@ -84,5 +84,17 @@ must flock "$added"
 warns '*left unchanged: large*removed 1 file *: /app/two\\nlines' restore "/app@$version"
 exec {added}>&-
 is_held "$app/lock"
+
+note "an open database in WAL mode is replaced as a whole"
+must mkdir "$new/db"
+must sqlite3 "$new/db/d" 'pragma journal_mode=wal; create table t(k)' >/dev/null
+warns '' apply "$new/db" /db
+exec {sql}> >(exec sqlite3 "${MNT[2]}/db/d")
+echo "insert into t values('old');" >&"$sql"
+must wait_for 20 test -s "${MNT[3]}/db/d-wal"
+warns '*replaced or removed 2 files *' apply "$new/db" /db
+exec {sql}>&-
+wait $!
+must test "$(sqlite3 "${MNT[3]}/db/d" 'select count(*) from t')" = 0
 puppet_kill top
 puppet_kill deep
