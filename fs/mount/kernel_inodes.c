@@ -21,6 +21,7 @@ struct kernel_inode {
 	uint64_t ino;
 	uint64_t lookups;
 	uint64_t size_least;
+	uint64_t last_dir; /* of its newest name, even if that is gone */
 	TAILQ_HEAD(dentry_list, kernel_dentry) names; /* newest first */
 	uint32_t name_count;
 	enum database_file kind;
@@ -99,6 +100,7 @@ static void add_name(struct kernel_inodes *k, struct kernel_inode *inode,
 	HASH_ADD(hh, k->by_name, subject, sizeof d->subject, d);
 	TAILQ_INSERT_HEAD(&inode->names, d, link);
 	inode->name_count++;
+	inode->last_dir = dir;
 	kind = database_file_of(name);
 	inode->kind = kind != DATABASE_NONE ? kind : inode->kind;
 }
@@ -257,6 +259,18 @@ bool kernel_inodes_name(struct kernel_inodes *k, uint64_t ino, size_t i,
 	}
 	pthread_mutex_unlock(&k->lock);
 	return d != NULL;
+}
+
+uint64_t kernel_inodes_last_dir(struct kernel_inodes *k, uint64_t ino)
+{
+	const struct kernel_inode *inode;
+	uint64_t dir;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	dir = inode != NULL ? inode->last_dir : 0;
+	pthread_mutex_unlock(&k->lock);
+	return dir;
 }
 
 /* --- Sizes ---------------------------------------------------------------- */

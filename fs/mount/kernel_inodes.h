@@ -71,6 +71,8 @@ struct kernel_entry kernel_inodes_at(struct kernel_inodes *k, uint64_t dir,
 /* Get name number i of the inode, counted from the newest. False: it has fewer. */
 bool kernel_inodes_name(struct kernel_inodes *k, uint64_t ino, size_t i,
 			struct kernel_name *name);
+/* Return the directory of its newest name, even if that is gone; 0: unknown. */
+uint64_t kernel_inodes_last_dir(struct kernel_inodes *k, uint64_t ino);
 
 /* --- Sizes (KI3) ---------------------------------------------------------- */
 

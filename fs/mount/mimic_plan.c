@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "fs/mount/kernel_user.h"
 #include "fs/mount/mimic_internal.h"
 #include "fs/tree/backlink.h"
 
@@ -25,9 +26,22 @@ static bool take_name(void *context, uint64_t dir, struct bytes text)
 	return false;
 }
 
+/* A look-up moves the kernel's entry of a directory, which may be somebody's working
+ * directory. Its ".." must stay what it is. */
+static uint64_t last_parent(struct mount *m, uint64_t dir)
+{
+	uint64_t parent = kernel_inodes_last_dir(&m->inodes, dir);
+
+	if (parent == 0 && (fs_parent(kv_newest(m->kv), dir, &parent) != 0 ||
+			    parent == dir || !kernel_user_has(m, parent))) {
+		parent = FS_ROOT;
+	}
+	return parent;
+}
+
 /* A directory is reached by the name that the kernel has for it, so the kernel
  * learns of no later change on the way. Without one, it is reached by today's name.
- * One that is no longer in the tree appears in the root under a made-up name. */
+ * One that is no longer in the tree appears in its last parent under a made-up name. */
 static struct mimic_name name_of_dir(struct plan *p, uint64_t dir)
 {
 	struct mount *m = p->mimic->mount;
@@ -36,7 +50,7 @@ static struct mimic_name name_of_dir(struct plan *p, uint64_t dir)
 	if (!kernel_inodes_name(&m->inodes, dir, 0, &name.at) &&
 	    (!mimic_is_in_tree(p->mimic, dir) ||
 	     fs_names(kv_newest(m->kv), dir, take_name, &name.at) != 0)) {
-		name.at.dir = FS_ROOT;
+		name.at.dir = last_parent(m, dir);
 		snprintf(name.at.text, sizeof name.at.text,
 			 ".raftfs-removed-%" PRIu64, dir);
 		buffer_append(&p->made_up, &dir, sizeof dir);
