@@ -433,6 +433,11 @@ void gate_abandon(struct mount *m, struct handle *handle)
 {
 	struct handles *h = &m->handles;
 
+	if (handle->opener < 0) {
+		gate_close(m,
+			   handle); /* a truncation is that of another open */
+		return;
+	}
 	pthread_mutex_lock(&h->lock);
 	if (trunc_is_owed(&handle->trunc)) {
 		retire(h, handle);

@@ -22,6 +22,15 @@
 
 /* --- open ----------------------------------------------------------------- */
 
+/* No RELEASE follows, so the close of a file that was created is reported here. */
+static void open_abandon(struct mount *m, struct handle *handle)
+{
+	if (handle->has_written) {
+		close_queue_add(m->closes, handle->inode->ino);
+	}
+	gate_abandon(m, handle);
+}
+
 /* Answer the OPEN or CREATE. r->handle and r->attr are set, and the kernel has no
  * outdated pages. */
 static void open_end(struct request *r, int error)
@@ -31,7 +40,7 @@ static void open_end(struct request *r, int error)
 	bool reached;
 
 	if (error != 0) {
-		gate_abandon(m, handle);
+		open_abandon(m, handle);
 		request_reply_error(r, error);
 		return;
 	}
@@ -45,7 +54,7 @@ static void open_end(struct request *r, int error)
 	if (!reached) {
 		locker_release(m->locker, handle->inode->ino, handle->id);
 		write_back_close(m, handle);
-		gate_abandon(m, handle);
+		open_abandon(m, handle);
 	}
 }
 

@@ -75,6 +75,23 @@ static void a_hidden_open_expects_its_truncation_only_briefly(void **state)
 	handles_deinit(&m.handles);
 }
 
+static void
+an_open_that_fails_does_not_lose_the_truncation_of_another(void **state)
+{
+	struct mount m;
+	struct handle *other;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	(void)GIVEN_MISTAKEN(&m, &other);
+	gate_abandon(&m, other);
+
+	assert_int_equal(proposed_count, 1);
+	assert_int_equal(proposed[0].op.valid, FS_SET_SIZE);
+	answer(0, 0);
+	handles_deinit(&m.handles);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -84,6 +101,8 @@ int main(void)
 			an_adopted_truncation_outlives_a_refused_write),
 		cmocka_unit_test(
 			a_hidden_open_expects_its_truncation_only_briefly),
+		cmocka_unit_test(
+			an_open_that_fails_does_not_lose_the_truncation_of_another),
 	};
 
 	return cmocka_run_group_tests_name("mount/gate_hidden", tests, NULL,
