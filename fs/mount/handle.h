@@ -76,7 +76,7 @@ struct handle {
 	atomic_bool is_fence_source, is_shut_out;
 	atomic_bool has_written; /* or has tried to, or has created the file */
 	atomic_bool is_for_exec; /* execve(2) has opened it */
-	bool may_map;		 /* it is open for reading and writing */
+	bool may_map;		 /* it may be open for reading and writing */
 	atomic_bool is_loss_logged; /* that of a lock, or of stores */
 
 	/* The open(2) that made it may still be under way (gate.h). */

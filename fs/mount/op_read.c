@@ -159,7 +159,7 @@ static bool lookup_by_lease(struct request *r)
 
 /* The kernel looks up "." and ".." only for a file handle (open_by_handle_at(2)). A
  * deleted inode may have been reported as unused (kernel_user.h, KU2). */
-static void handle_ready(struct request *r, int error, bool fell_back)
+static void by_number_ready(struct request *r, int error, bool fell_back)
 {
 	struct kv_reader *state = kv_newest(r->mount->kv);
 	uint64_t ino = r->ino;
@@ -179,7 +179,7 @@ static void handle_ready(struct request *r, int error, bool fell_back)
 	request_reply_entry(r, &r->attr);
 }
 
-static void lookup_handle(fuse_req_t req, uint64_t ino, const char *name)
+static void lookup_by_number(fuse_req_t req, uint64_t ino, const char *name)
 {
 	struct request *r;
 
@@ -190,7 +190,7 @@ static void lookup_handle(fuse_req_t req, uint64_t ino, const char *name)
 	r = request_new(req);
 	r->ino = ino;
 	buffer_append_bytes(&r->text, bytes_of_text(name));
-	request_barrier(r, r->mount->config.reads, handle_ready);
+	request_barrier(r, r->mount->config.reads, by_number_ready);
 }
 
 void on_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
@@ -200,7 +200,7 @@ void on_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 	struct request *r;
 
 	if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) {
-		lookup_handle(req, dir, name);
+		lookup_by_number(req, dir, name);
 		return;
 	}
 	if (history_folder_claims(dir, name)) {

@@ -59,7 +59,7 @@ static bool is_waiting(struct mount *m, const struct handle *handle,
 }
 
 /* Give more time to the handles due by then whose writers had too little. */
-static void put_off(struct mount *m, uint64_t due_ms, bool has_stalled)
+static void postpone(struct mount *m, uint64_t due_ms, bool has_stalled)
 {
 	struct handles *h = &m->handles;
 	unsigned delays_max = m->config.timeout_ms / LIMIT_TRUNCATE_MS;
@@ -119,7 +119,7 @@ static void *run(void *context)
 		uint64_t now_ms = kv_now_ms();
 		bool has_run = now_ms <= due_ms + LATE_MS && settle(m, now_ms);
 
-		put_off(m, now_ms, !has_run);
+		postpone(m, now_ms, !has_run);
 		gate_expire(m, now_ms);
 	}
 	return NULL;

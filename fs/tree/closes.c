@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* closes.c - a mark has only the version of its record. */
+/* closes.c - the value of a mark is one byte, the version of its record. */
 #include "fs/tree/closes.h"
 
 #include <string.h>
