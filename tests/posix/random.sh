@@ -15,7 +15,7 @@ cd "$(dirname "$0")/../.." || exit 1
 random=$BUILD/tests/posix/random
 
 compare() { # SEED COUNT OMIT
-	local omit="$3 ${FAILING-no-watches}" # known to fail
+	local omit=$3
 	kernel_allows 6 6 "random steps with shared maps" || omit+=' no-maps'
 	echo "$2 seeds from $1, leaving out: ${omit:-nothing}"
 	# shellcheck disable=SC2086 # omissions are words
