@@ -16,26 +16,16 @@ bool databases_use_cache(const struct mount *m, enum database_file kind,
 
 /* --- Names ---------------------------------------------------------------- */
 
-static bool take_name(void *context, uint64_t dir, struct bytes text)
-{
-	struct kernel_name *name = context;
-
-	name->dir = dir;
-	memcpy(name->text, text.data, text.size);
-	name->text[text.size] = '\0';
-	return false;
-}
-
 /* Find a name of the file that r uses, creates or removes. */
 static bool find_name(const struct request *r, struct kernel_name *name)
 {
 	struct mount *m = r->mount;
 
 	if (r->dir != 0) {
-		return !take_name(name, r->dir, buffer_bytes(&r->text));
+		return !kernel_name_take(name, r->dir, buffer_bytes(&r->text));
 	}
 	return kernel_inodes_name(&m->inodes, r->ino, 0, name) ||
-	       fs_names(kv_newest(m->kv), r->ino, take_name, name) == 0;
+	       fs_names(kv_newest(m->kv), r->ino, kernel_name_take, name) == 0;
 }
 
 /* 0: there is no such file. */
@@ -203,10 +193,9 @@ void databases_open(struct request *r,
 		    void (*opened)(struct request *r, int error))
 {
 	struct fs_lock *lock = &r->call.lock;
+	bool writes = (r->fi.flags & O_ACCMODE) != O_RDONLY;
 
-	if ((r->fi.flags & O_ACCMODE) == O_RDONLY) {
-		opened(r, 0);
-	} else if (needs_own_lock(r, request_database_file(r))) {
+	if (writes && needs_own_lock(r, request_database_file(r))) {
 		r->passed = opened;
 		describe_lock(r, r->ino, open_locked);
 		lock->pid = (uint32_t)fuse_req_ctx(r->req)->pid;
@@ -214,7 +203,7 @@ void databases_open(struct request *r,
 		caller_name((pid_t)lock->pid, lock->process,
 			    sizeof lock->process);
 		locker_set(r->mount->locker, &r->call);
-	} else if (inherit_fence(r) || r->dir != 0) {
+	} else if (!writes || inherit_fence(r) || r->dir != 0) {
 		opened(r, 0);
 	} else {
 		databases_admit(r, opened);

@@ -200,6 +200,16 @@ enum database_file kernel_inodes_kind(struct kernel_inodes *k, uint64_t ino)
 
 /* --- Names ---------------------------------------------------------------- */
 
+bool kernel_name_take(void *context, uint64_t dir, struct bytes text)
+{
+	struct kernel_name *name = context;
+
+	name->dir = dir;
+	memcpy(name->text, text.data, text.size);
+	name->text[text.size] = '\0';
+	return false;
+}
+
 void kernel_inodes_remove(struct kernel_inodes *k, uint64_t dir,
 			  struct bytes name)
 {

@@ -61,6 +61,10 @@ enum database_file kernel_inodes_kind(struct kernel_inodes *k, uint64_t ino);
 
 /* --- Names ---------------------------------------------------------------- */
 
+/* Set the struct kernel_name at context, and return false. As the callback of
+ * fs_names(), it takes the first name. */
+bool kernel_name_take(void *context, uint64_t dir, struct bytes text);
+
 /* A reply is about to tell the kernel that the name is gone. */
 void kernel_inodes_remove(struct kernel_inodes *k, uint64_t dir,
 			  struct bytes name);

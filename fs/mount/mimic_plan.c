@@ -16,16 +16,6 @@ struct plan {
 	struct buffer made_up; /* uint64_t: directories with made-up names */
 };
 
-static bool take_name(void *context, uint64_t dir, struct bytes text)
-{
-	struct kernel_name *name = context;
-
-	name->dir = dir;
-	memcpy(name->text, text.data, text.size);
-	name->text[text.size] = '\0';
-	return false;
-}
-
 /* A look-up moves the kernel's entry of a directory, which may be somebody's working
  * directory. Its ".." must stay what it is. */
 static uint64_t last_parent(struct mount *m, uint64_t dir)
@@ -49,7 +39,8 @@ static struct mimic_name name_of_dir(struct plan *p, uint64_t dir)
 
 	if (!kernel_inodes_name(&m->inodes, dir, 0, &name.at) &&
 	    (!mimic_is_in_tree(p->mimic, dir) ||
-	     fs_names(kv_newest(m->kv), dir, take_name, &name.at) != 0)) {
+	     fs_names(kv_newest(m->kv), dir, kernel_name_take, &name.at) !=
+		     0)) {
 		name.at.dir = last_parent(m, dir);
 		snprintf(name.at.text, sizeof name.at.text,
 			 ".raftfs-removed-%" PRIu64, dir);
