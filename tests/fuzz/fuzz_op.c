@@ -3,7 +3,7 @@
  * tree.
  *
  * The input is a list of entries. Each is a size (2 bytes, little-endian) and
- * its bytes. The list is applied at the first level and at the newest. */
+ * its bytes. The list is applied at the levels 1 and 3, and at the newest. */
 #include "fs/tree/tree.h"
 #include "tests/lib/memstore.h"
 
@@ -75,5 +75,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	apply_all(1, bytes_of(data, size));
 	apply_all(FS_LEVEL_POSIX, bytes_of(data, size));
+	apply_all(FS_LEVEL_CONDITIONS, bytes_of(data, size));
 	return 0;
 }

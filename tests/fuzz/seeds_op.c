@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* seeds_xattr.c - write an input for fuzz_op that sets, inherits and removes
- * extended attributes. The fuzzer would hardly find a valid ACL by itself. */
+/* seeds_op.c - write an input for fuzz_op that sets, inherits and removes
+ * extended attributes, and patches and closes a file. The fuzzer would hardly find
+ * a valid ACL or patch by itself. */
 #include <stdio.h>
 
 #include "fs/tree/tree.h"
@@ -35,6 +36,10 @@ static void write_entries(FILE *file)
 		 .name = bytes_of_text(FS_CAPABILITY)},
 		{FS_OP_SETXATTR, FS_EXCL, .ino = 2, .name = name, .data = name},
 		{FS_OP_WRITE, .ino = 2, .data = name},
+		{FS_OP_WRITE, FS_UNCLOSED, .ino = 2, .data = name},
+		{FS_OP_PATCH, .ino = 2, .size = 4,
+		 .data = bytes_of_text("\x05xy"), .version = 100},
+		{FS_OP_CLOSE, .inos = {2}, .ino_count = 1},
 		{FS_OP_UNLINK, .dir = FS_ROOT, .name = name},
 		{FS_OP_REMOVEXATTR, .ino = 2, .name = name},
 		{FS_OP_PURGE, .inos = {2}, .ino_count = 1},
@@ -51,10 +56,10 @@ int main(int argc, char **argv)
 	FILE *file;
 
 	if (argc != 2) {
-		(void)fprintf(stderr, "usage: seeds_xattr FOLDER\n");
+		(void)fprintf(stderr, "usage: seeds_op FOLDER\n");
 		return 2;
 	}
-	(void)snprintf(path, sizeof path, "%s/op-xattr", argv[1]);
+	(void)snprintf(path, sizeof path, "%s/op-file", argv[1]);
 	file = fopen(path, "wb");
 	if (file == NULL) {
 		perror(path);
