@@ -43,7 +43,7 @@ static struct mimic_name name_of_dir(struct plan *p, uint64_t dir)
 		     0)) {
 		name.at.dir = last_parent(m, dir);
 		snprintf(name.at.text, sizeof name.at.text,
-			 ".raftfs-removed-%" PRIu64, dir);
+			 MIMIC_MADE_UP "%" PRIu64, dir);
 		buffer_append(&p->made_up, &dir, sizeof dir);
 	}
 	return name;

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -40,16 +41,61 @@ static int open_proven(int at, const char *path, uint64_t token, uint64_t ino)
 	return close_after(fd, -1);
 }
 
+/* This succeeds only if some program still uses the directory. It needs
+ * CAP_DAC_READ_SEARCH. */
+static int open_by_number(int root, uint64_t ino)
+{
+	enum { FILEID_INO64_GEN = 0x81 };
+	const uint32_t words[] = {(uint32_t)(ino >> 32), (uint32_t)ino, 0};
+	union {
+		struct file_handle handle;
+		uint8_t memory[sizeof(struct file_handle) + sizeof words];
+	} file = {.handle = {sizeof words, FILEID_INO64_GEN}};
+	int fd;
+
+	memcpy(file.handle.f_handle, words, sizeof words);
+	if (fchdir(root) != 0) { /* the call takes no descriptor with O_PATH */
+		return -1;
+	}
+	fd = open_by_handle_at(AT_FDCWD, &file.handle, O_PATH);
+	return chdir("/") == 0 ? fd : close_after(fd, -1);
+}
+
+/* Consumes `start`. */
+static int open_rest(const struct mimic_order *o, const struct mimic_place *p,
+		     int start, const char *path)
+{
+	path += strspn(path, "/");
+	return start < 0 ? -1
+			 : close_after(start,
+				       open_proven(start,
+						   path[0] != '\0' ? path : ".",
+						   o->token, p->dir));
+}
+
+/* getcwd(3) would show a made-up name once that was looked up. So the way begins at
+ * the last such directory that is in use. */
 static int open_folder(const struct mimic_order *o, const struct mimic_place *p)
 {
-	const char *path = p->folder + strspn(p->folder, "/");
+	static const char made_up[] = "/" MIMIC_MADE_UP;
 	int root = open(top, O_PATH);
 
-	return root < 0 ? -1
-			: close_after(root,
-				      open_proven(root,
-						  path[0] != '\0' ? path : ".",
-						  o->token, p->dir));
+	for (size_t pos = strlen(p->folder); root >= 0 && pos-- > 0;) {
+		if (strncmp(p->folder + pos, made_up, sizeof made_up - 1) ==
+		    0) {
+			char *rest;
+			uint64_t ino =
+				strtoull(p->folder + pos + sizeof made_up - 1,
+					 &rest, 10);
+			int dir = open_rest(o, p, open_by_number(root, ino),
+					    rest);
+
+			if (dir >= 0) {
+				return close_after(root, dir);
+			}
+		}
+	}
+	return open_rest(o, p, root, p->folder);
 }
 
 /* The name is expected to be absent. */

@@ -18,6 +18,8 @@
 #include "base/limits.h"
 
 #define MIMIC_PROCESS_NAME "raftfs-inotify"
+/* Followed by its inode number, this names a directory that has no name any more. */
+#define MIMIC_MADE_UP ".raftfs-removed-"
 
 enum mimic_call {
 	MIMIC_MKNOD,

@@ -197,6 +197,11 @@ static void look_up(struct mimic *c, uint64_t dir, const char *text,
 	struct mimic_script *s = &c->script;
 	struct mimic_name *name = NULL;
 
+	if (strcmp(text, ".") == 0 || strcmp(text, "..") == 0) {
+		r->error =
+			EINTR; /* nobody uses what it has tried to open by handle */
+		return;
+	}
 	for (size_t i = 0; i < name_count(s) && name == NULL && !s->is_done;
 	     i++) {
 		if (name_at(s, i)->at.dir == dir &&

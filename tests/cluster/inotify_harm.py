@@ -176,14 +176,15 @@ def a_working_directory_outlives_late_events(here, there):
     os.chdir("/")
 
 
-def a_removed_working_directory_keeps_its_parent(here, there):
+def a_removed_working_directory_keeps_its_parent_and_gets_no_name(here, there):
     shell("mkdir -p p/d/x", there)
     os.chdir(here / "p/d")
     watch = Watch(here, here / "p", here / "p/d")
     with lagging(here):
         shell("mkdir p/other; mv p/d/x p/x; rmdir p/d; mkdir p/d", there)
         os.listdir(here / "p/d")
-    watch.rest(there)
+    expect("its events are raised", "MOVED_FROM x/" in watch.rest(there), True)
+    expect("its last name", os.readlink("/proc/self/cwd"), f"{here.resolve()}/p/d (deleted)")
     expect("the parent", os.stat("..").st_ino, (there / "p").stat().st_ino)
     os.chdir("/")
 
@@ -277,7 +278,8 @@ def the_size_is_right_after_a_write_here(here, there):
 
 run_cases([a_volume_outlives_the_events_of_earlier_changes, a_volume_follows_later_changes,
            a_harmful_event_becomes_attrib_and_is_counted, a_working_directory_outlives_late_events,
-           a_removed_working_directory_keeps_its_parent, paths_are_right_while_events_are_raised,
+           a_removed_working_directory_keeps_its_parent_and_gets_no_name,
+           paths_are_right_while_events_are_raised,
            a_watcher_that_lists_and_reads_hears_of_each_file,
            the_size_is_right_after_a_write_elsewhere, the_size_is_right_after_a_write_here,
            a_volume_outlives_a_takeover],
