@@ -17,7 +17,7 @@
  *   n ino ...       the names of an inode (backlink.c)
  *   j slot          an event of the journal (journal.c)
  *   q slot          a close (closes.h)
- *   w session ino   a file that the session has written and not closed
+ *   w session [ino] the files that the session has written and not closed
  *   t ino           a hidden folder (hidden.h)
  *   u dir           the last cookie before the content of dir was replaced
  *

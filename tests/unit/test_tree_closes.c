@@ -6,6 +6,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -139,6 +140,33 @@ static void closes_need_their_level(void **state)
 			 0);
 }
 
+static void each_of_many_open_files_is_closed_once(void **state)
+{
+	struct buffer expected = {0};
+	uint64_t files[60];
+	char name[8];
+	(void)state;
+
+	for (size_t i = 0; i < COUNT_OF(files); i++) {
+		snprintf(name, sizeof name, "%zu", i);
+		files[i] = GIVEN_FILE(&k, FS_ROOT, name);
+		assert_int_equal(kit_write(&k, files[i], 0, "x", FS_UNCLOSED),
+				 0);
+	}
+	file = files[0]; /* which makes room for a second mark of file 56 */
+	assert_int_equal(closing((struct fs_op){.kind = FS_OP_CLOSE}), 0);
+	assert_int_equal(kit_write(&k, files[56], 0, "x", FS_UNCLOSED), 0);
+
+	treekit_end_session(&k, SESSION);
+
+	for (size_t i = 0; i < COUNT_OF(files); i++) {
+		buffer_printf(&expected, "%zu ", i);
+	}
+	assert_closes(buffer_text(&expected));
+	assert_int_equal(kit_keys(&k, KEY_UNCLOSED), 0);
+	buffer_deinit(&expected);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -149,6 +177,7 @@ int main(void)
 		TEST(a_refused_change_still_closes),
 		TEST(the_end_of_a_session_closes_what_it_has_left_open),
 		TEST(closes_need_their_level),
+		TEST(each_of_many_open_files_is_closed_once),
 	};
 
 	return cmocka_run_group_tests_name("tree/closes", tests, NULL, NULL);
