@@ -12,7 +12,7 @@
 
 #include "kv/batch.h"
 
-enum { HOT_SLOTS = 512, HOT_KEY_BYTES = 40, HOT_VALUE_BYTES = 464 };
+enum { HOT_SLOTS = 2048, HOT_KEY_BYTES = 40, HOT_VALUE_BYTES = 464 };
 
 struct hot_slot {
 	uint8_t key_size; /* 0: the slot is empty */
