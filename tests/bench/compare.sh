@@ -7,7 +7,8 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 : "${AGAINST:=HEAD}" "${CFLAGS:=-O2 -g}" "${ROUNDS:=5}" "${SLOW_ROUNDS:=$ROUNDS}"
 : "${ROWS:=overwrite create append read stat absent flock parallel seen large list tree sqlite}"
-: "${SECONDS_EACH:=0.12}" "${LARGE_MIB:=8}" "${LIST_FILES:=200}"
+# The large file fills a write buffer of RocksDB, so each measurement has one flush.
+: "${SECONDS_EACH:=0.12}" "${LARGE_MIB:=16}" "${LIST_FILES:=200}"
 : "${TREE_FILES:=30}" "${TRANSACTIONS:=15}"
 export SYSTEMS=${SYSTEMS:-leader follower}
 . tests/bench/rounds.sh
