@@ -245,7 +245,8 @@ group_asan() {
 	export ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=1
 	export UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
 	sanitized asan '-fsanitize=address,undefined -fno-sanitize-recover=all' \
-		repair members takeover takeover_once invitations backup quorum badinput
+		repair members takeover takeover_once invitations backup quorum badinput \
+		overwrites inodes inotify_harm databases
 	# To find uses after return, the sanitizer keeps memory for each killed task of
 	# the simulator: about 60 MiB a seed. So only the short run looks for them.
 	[ -z "$LONG" ] || ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=0
@@ -259,7 +260,8 @@ group_asan() {
 # ignored. race.sh shows that a race in code of this project is still reported.
 group_tsan() {
 	export TSAN_OPTIONS=ignore_noninstrumented_modules=1:halt_on_error=0
-	sanitized tsan '-fsanitize=thread' snapshot members takeover_once inotify
+	sanitized tsan '-fsanitize=thread' snapshot members takeover_once inotify \
+		overwrites inodes inotify_harm
 	queue "$SCRIPT" tsan/planted-race 60 tests/lib/race.sh "$BUILD-tsan"
 	unset TSAN_OPTIONS
 }
