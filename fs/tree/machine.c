@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* machine.c - the callbacks that kv/machine.h asks for. */
+#include <sys/param.h>
+
 #include "fs/tree/backlink.h"
 #include "fs/tree/change.h"
 #include "fs/tree/closes.h"
@@ -10,7 +12,6 @@
 #include "fs/tree/orphan.h"
 #include "fs/tree/patch.h"
 #include "fs/tree/subject.h"
-#include <sys/param.h>
 
 static int (*const operations[])(struct change *c) = {
 	[FS_OP_BIRTH] = op_birth,
@@ -79,6 +80,24 @@ static int run(struct change *c)
 	return rc;
 }
 
+/* Return what a build of this level makes of an operation. One below
+ * FS_LEVEL_CONDITIONS does not know the field of the condition, and allows neither
+ * closes nor claims in the fields that it knows. */
+static int decode(struct bytes operation, uint32_t level, struct fs_op *op)
+{
+	int rc = fs_op_decode(operation, op);
+
+	if (rc == 0 && level < FS_LEVEL_CONDITIONS) {
+		op->version = 0;
+		if (op->kind < FS_OP_PATCH &&
+		    (fs_op_closes(op) ||
+		     (op->kind == FS_OP_REPLACE && op->data.size > 0))) {
+			return STATUS_MALFORMED;
+		}
+	}
+	return rc == 0 && level < fs_op_level(op) ? STATUS_VERSION : rc;
+}
+
 static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 		 struct bytes operation, struct buffer *result)
 {
@@ -91,12 +110,9 @@ static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 		.op = &op,
 		.result = &outcome,
 	};
-	int rc = fs_op_decode(operation, &op);
+	int rc = decode(operation, at->level, &op);
 
 	(void)context;
-	if (rc == 0 && at->level < fs_op_level(&op)) {
-		rc = STATUS_VERSION; /* as for a build of that level */
-	}
 	if (rc == STATUS_VERSION && at->level >= LEVEL_STRICT) {
 		return rc;
 	}

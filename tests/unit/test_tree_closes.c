@@ -167,6 +167,23 @@ static void each_of_many_open_files_is_closed_once(void **state)
 	buffer_deinit(&expected);
 }
 
+static void below_their_level_the_results_are_those_of_0_2_0(void **state)
+{
+	(void)state;
+	k.level = FS_LEVEL_HISTORY;
+
+	assert_int_equal(
+		closing((struct fs_op){.kind = FS_OP_SETATTR, .ino = file}),
+		EINVAL);
+	assert_int_equal(treekit_apply(&k,
+				       &(struct fs_op){.kind = FS_OP_SETATTR,
+						       .ino = file,
+						       .version = 1}),
+			 0);
+
+	assert_closes("");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -178,6 +195,7 @@ int main(void)
 		TEST(the_end_of_a_session_closes_what_it_has_left_open),
 		TEST(closes_need_their_level),
 		TEST(each_of_many_open_files_is_closed_once),
+		TEST(below_their_level_the_results_are_those_of_0_2_0),
 	};
 
 	return cmocka_run_group_tests_name("tree/closes", tests, NULL, NULL);
