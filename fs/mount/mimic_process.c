@@ -50,7 +50,8 @@ static int open_by_number(int root, uint64_t ino)
 	union {
 		struct file_handle handle;
 		uint8_t memory[sizeof(struct file_handle) + sizeof words];
-	} file = {.handle = {sizeof words, FILEID_INO64_GEN}};
+	} file = {.handle = {.handle_bytes = sizeof words,
+			     .handle_type = FILEID_INO64_GEN}};
 	int fd;
 
 	memcpy(file.handle.f_handle, words, sizeof words);
