@@ -68,6 +68,9 @@ static rocksdb_options_t *named_options(void)
 		"fail_if_options_file_error=false",
 		/* F3 */
 		"write_dbid_to_manifest=false",
+		/* Otherwise COMPACTION_BYTES does not bound what a compaction
+		 * reads, and so the room that it needs. */
+		"ignore_max_compaction_bytes_for_input=false",
 	};
 	rocksdb_options_t *options = rocksdb_options_create();
 

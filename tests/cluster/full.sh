@@ -203,6 +203,9 @@ cluster_start
 for ((i = 1; i <= NODES; i++)); do # made within a second of the founding
 	wait_for 10 test -s "${DATA[i]}/reserve-start" || fail "n$i has no reserve"
 done
+# Only some shapes of the database show an unbounded compaction, so ask for the option.
+! grep 'ignore_max_compaction_bytes_for_input=true' "${DATA[1]}"/state-*/OPTIONS-* ||
+	fail "a compaction may need any amount of room"
 follower_full
 leader_full
 majority_full
