@@ -14,6 +14,9 @@ enum { REDRAW_MS = 100, CELLS = 24, DEFAULT_COLUMNS = 80 };
 static const char *const labels[] = {
 	[PROGRESS_BACKUP] = "saving",
 	[PROGRESS_RESTORE] = "restoring",
+	[PROGRESS_READ] = "reading",
+	[PROGRESS_CHECK] = "checking",
+	[PROGRESS_EXTRACT] = "extracting",
 	[PROGRESS_SNAPSHOT] = "receiving snapshot",
 	[PROGRESS_ENTRIES] = "catching up",
 };

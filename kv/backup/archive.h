@@ -48,6 +48,13 @@ struct archive {
 MUST_USE int archive_save(const char *path, const char *directory,
 			  struct archive *a, const atomic_bool *cancelled,
 			  struct buffer *problem);
+/* The same, but give the bytes to `take`, which may block. If that returns false,
+ * the result is STATUS_INTERRUPTED. */
+typedef bool (*archive_take)(void *context, struct bytes part);
+MUST_USE int archive_stream(archive_take take, void *context,
+			    const char *directory, struct archive *a,
+			    const atomic_bool *cancelled,
+			    struct buffer *problem);
 /* Verify the whole file. If `into` is not NULL, also create that directory from
  * it, durably.
  * STATUS_CORRUPT: the file is damaged. STATUS_VERSION: a newer raftfs made it.
@@ -64,5 +71,20 @@ typedef void (*archive_report)(void *context, uint64_t done_bytes,
 MUST_USE int archive_load_reporting(const char *path, const char *into,
 				    struct archive *a, archive_report report,
 				    void *context, struct buffer *problem);
+
+/* An open file or pipe with a backup. */
+struct archive_source {
+	int fd;
+	const char *name;      /* for messages */
+	archive_report report; /* may be NULL */
+	void *context;
+};
+
+/* Verify the rest of the source, and write its files into the empty directory
+ * `into`, which is temporary: nothing is made durable, and the caller removes it
+ * after an error, too. Errors as for archive_load(). */
+MUST_USE int archive_unpack(const struct archive_source *source,
+			    const char *into, struct archive *a,
+			    struct buffer *problem);
 
 #endif

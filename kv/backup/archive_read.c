@@ -24,6 +24,8 @@ struct reader {
 	int fd;
 	const char *path;
 	const char *into; /* NULL: only verify */
+	bool is_durable;
+	bool has_read; /* at least one byte */
 	struct archive *archive;
 	uint8_t *bytes; /* FRAME_BYTES_MAX of them */
 	struct frame frame;
@@ -69,6 +71,7 @@ static int read_all(struct reader *r, uint8_t *data, size_t size)
 		if (got == 0) {
 			return damage(r, "it ends too early");
 		}
+		r->has_read = true;
 		data += got;
 		size -= (size_t)got;
 	}
@@ -163,7 +166,8 @@ static int read_head(struct reader *r, char requires[ARCHIVE_REQUIRES_BYTES])
 	    (rc == 0 &&
 	     memcmp(head, ARCHIVE_MAGIC, ARCHIVE_MAGIC_BYTES) != 0)) {
 		buffer_reset(r->problem);
-		buffer_printf(r->problem, "%s is not a raftfs backup", r->path);
+		buffer_printf(r->problem, "%s is not a raftfs backup%s",
+			      r->path, r->has_read ? "" : ": it is empty");
 		return STATUS_CORRUPT;
 	}
 	r->at += sizeof head;
@@ -219,7 +223,7 @@ static int close_file(struct reader *r)
 		return damage(r, "a file ends too early");
 	}
 	if (r->out >= 0) {
-		if (fsync(r->out) != 0) {
+		if (r->is_durable && fsync(r->out) != 0) {
 			rc = status_failed(r->problem, "write", r->out_name);
 		}
 		close(r->out);
@@ -334,6 +338,36 @@ static int read_parts(struct reader *r)
 	return rc;
 }
 
+static int unpack(const struct archive_source *source, const char *into,
+		  bool is_durable, struct archive *a, struct buffer *problem)
+{
+	struct reader r = {
+		.fd = source->fd,
+		.path = source->name,
+		.into = into,
+		.is_durable = is_durable,
+		.archive = a,
+		.bytes = mem_alloc(FRAME_BYTES_MAX),
+		.out = -1,
+		.report = source->report,
+		.context = source->context,
+		.problem = problem,
+	};
+	int rc = read_parts(&r);
+
+	if (r.out >= 0) {
+		close(r.out);
+	}
+	mem_free(r.bytes);
+	return rc;
+}
+
+int archive_unpack(const struct archive_source *source, const char *into,
+		   struct archive *a, struct buffer *problem)
+{
+	return unpack(source, into, false, a, problem);
+}
+
 int archive_load(const char *path, const char *into, struct archive *a,
 		 struct buffer *problem)
 {
@@ -344,33 +378,20 @@ int archive_load_reporting(const char *path, const char *into,
 			   struct archive *a, archive_report report,
 			   void *context, struct buffer *problem)
 {
-	struct reader r = {
-		.path = path,
-		.into = into,
-		.archive = a,
-		.out = -1,
-		.report = report,
-		.context = context,
-		.problem = problem,
-	};
+	struct archive_source source = {open(path, O_RDONLY | O_CLOEXEC), path,
+					report, context};
 	int rc = 0;
 
-	r.fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (r.fd < 0) {
+	if (source.fd < 0) {
 		return status_failed(problem, "read", path);
 	}
 	if (into != NULL && directory_make(into) != 0) {
 		rc = status_failed(problem, "make", into);
-		close(r.fd);
+		close(source.fd);
 		return rc;
 	}
-	r.bytes = mem_alloc(FRAME_BYTES_MAX);
-	rc = read_parts(&r);
-	if (r.out >= 0) {
-		close(r.out);
-	}
-	close(r.fd);
-	mem_free(r.bytes);
+	rc = unpack(&source, into, true, a, problem);
+	close(source.fd);
 	if (rc == 0 && into != NULL && directory_sync(into) != 0) {
 		rc = status_failed(problem, "write", into);
 	}

@@ -22,7 +22,9 @@ static_assert((int)kv_BackupFile_size <= (int)RECORD_BYTES_MAX, "it fits");
 
 struct writer {
 	int fd;
-	const char *path;      /* of the file being made */
+	const char *path;  /* of the file being made */
+	archive_take take; /* if not NULL, it replaces these two */
+	void *context;
 	const char *directory; /* where it comes from */
 	const atomic_bool *cancelled;
 	struct archive *archive;
@@ -35,6 +37,11 @@ struct writer {
 
 static int write_all(struct writer *w, const uint8_t *data, size_t size)
 {
+	if (w->take != NULL) {
+		return w->take(w->context, bytes_of(data, size))
+			       ? 0
+			       : STATUS_INTERRUPTED;
+	}
 	while (size > 0) {
 		ssize_t written = write(w->fd, data, size);
 
@@ -201,10 +208,42 @@ static int write_parts(struct writer *w)
 		end = (kv_BackupEnd){w->archive->files, w->archive->bytes};
 		rc = write_record(w, ARCHIVE_END, kv_BackupEnd_fields, &end);
 	}
-	if (rc == 0 && fsync(w->fd) != 0) {
+	return rc;
+}
+
+static int write_archive(struct writer *w)
+{
+	int rc;
+
+	w->archive->files = 0;
+	w->archive->bytes = 0;
+	rc = write_parts(w);
+	if (rc == 0 && w->take == NULL && fsync(w->fd) != 0) {
 		rc = status_failed(w->problem, "write", w->path);
 	}
+	if (rc == STATUS_INTERRUPTED) {
+		buffer_printf(w->problem, "given up");
+	}
+	process_metrics.backup.is_running = false;
+	buffer_deinit(&w->frame);
+	buffer_deinit(&w->names);
 	return rc;
+}
+
+int archive_stream(archive_take take, void *context, const char *directory,
+		   struct archive *a, const atomic_bool *cancelled,
+		   struct buffer *problem)
+{
+	struct writer w = {
+		.take = take,
+		.context = context,
+		.directory = directory,
+		.cancelled = cancelled,
+		.archive = a,
+		.problem = problem,
+	};
+
+	return write_archive(&w);
 }
 
 static const char *kind_text(mode_t mode)
@@ -273,17 +312,13 @@ int archive_save(const char *path, const char *directory, struct archive *a,
 		.archive = a,
 		.problem = problem,
 	};
-	int rc;
+	int rc = check_place(path, problem);
 
-	a->files = 0;
-	a->bytes = 0;
-	rc = check_place(path, problem);
 	if (rc == 0) {
 		rc = open_partial(partial, problem, &w.fd);
 	}
 	if (rc == 0) {
-		rc = write_parts(&w);
-		process_metrics.backup.is_running = false;
+		rc = write_archive(&w);
 		close(w.fd);
 		if (rc != 0) {
 			(void)unlink(partial);
@@ -292,11 +327,6 @@ int archive_save(const char *path, const char *directory, struct archive *a,
 	if (rc == 0) {
 		rc = put_in_place(partial, path, problem);
 	}
-	if (rc == STATUS_INTERRUPTED) {
-		buffer_printf(problem, "given up");
-	}
-	buffer_deinit(&w.frame);
-	buffer_deinit(&w.names);
 	mem_free(partial);
 	return rc;
 }

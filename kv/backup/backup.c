@@ -87,28 +87,49 @@ static int check_place(const struct kv *kv, struct buffer *text)
 	return 0;
 }
 
+static void explain(int rc, struct buffer *text)
+{
+	if (rc == STATUS_CORRUPT) {
+		buffer_printf(text,
+			      "the state database of this node is damaged, so "
+			      "nothing was saved: save the backup on another "
+			      "node, from which this one is repaired; without "
+			      "another node, restore an earlier backup");
+	} else {
+		buffer_printf(text, "cannot make a snapshot: %s",
+			      rc == STATUS_NOT_READY ? "there is no state yet"
+						     : status_text(rc));
+	}
+}
+
+static int write_out(struct backup_thread *b, const char *directory,
+		     struct archive *a, struct buffer *text)
+{
+	return b->path != NULL ? archive_save(b->path, directory, a,
+					      &b->cancelled, text)
+			       : archive_stream(b->take, b->context, directory,
+						a, &b->cancelled, text);
+}
+
 static int save(struct kv *kv, const char *directory, struct buffer *text)
 {
 	struct snap_info info = {.pos = {0}};
 	struct archive a;
-	int rc = check_place(kv, text);
+	int rc = kv->backup.path != NULL ? check_place(kv, text) : 0;
 
 	if (rc != 0) {
 		return rc;
 	}
 	directory_remove(directory); /* left by an interrupted backup */
-	rc = kv_on_snapshot(kv, directory, &info);
+	rc = kv_snapshot_make(kv, directory, &info);
 	if (rc != 0) {
-		buffer_printf(text, "cannot make a snapshot: %s",
-			      rc == STATUS_NOT_READY ? "there is no state yet"
-						     : status_text(rc));
+		explain(rc, text);
 		buffer_deinit(&info.members);
 		return rc;
 	}
 	describe(kv, &info, &a);
 	buffer_deinit(&info.members);
-	rc = archive_save(kv->backup.path, directory, &a, &kv->backup.cancelled,
-			  text);
+	rc = write_out(&kv->backup, directory, &a, text);
 	if (rc == 0) {
 		buffer_printf(text,
 			      "saved up to index %" PRIu64 ": %" PRIu64
@@ -151,7 +172,8 @@ static int claim(struct kv *kv)
 	return 0;
 }
 
-void kv_backup(struct kv *kv, const char *path, kv_saved saved, void *context)
+static void start(struct kv *kv, const char *path, kv_backup_take take,
+		  kv_saved saved, void *context)
 {
 	int rc;
 
@@ -166,7 +188,8 @@ void kv_backup(struct kv *kv, const char *path, kv_saved saved, void *context)
 	}
 	kv_backup_join(kv); /* the previous one has ended */
 	atomic_store(&kv->backup.cancelled, false);
-	kv->backup.path = mem_strdup(path);
+	kv->backup.path = path != NULL ? mem_strdup(path) : NULL;
+	kv->backup.take = take;
 	kv->backup.saved = saved;
 	kv->backup.context = context;
 	kv->backup.needs_join = true;
@@ -178,6 +201,22 @@ void kv_backup(struct kv *kv, const char *path, kv_saved saved, void *context)
 		pthread_mutex_unlock(&kv->lock);
 		saved(context, STATUS_IO, "cannot start a thread");
 	}
+}
+
+void kv_backup(struct kv *kv, const char *path, kv_saved saved, void *context)
+{
+	start(kv, path, NULL, saved, context);
+}
+
+void kv_backup_stream(struct kv *kv, kv_backup_take take, kv_saved saved,
+		      void *context)
+{
+	start(kv, NULL, take, saved, context);
+}
+
+void kv_backup_damaged(struct kv *kv)
+{
+	kv_snapshot_damaged(kv);
 }
 
 void kv_backup_interrupt(struct kv *kv)

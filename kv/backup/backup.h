@@ -23,6 +23,7 @@ struct kv_backup_info {
  * STATUS_NOT_READY: there is no state yet.
  * STATUS_EXISTS: the path names something that is not a regular file.
  * STATUS_INVALID: the path is in the data directory.
+ * STATUS_CORRUPT: the state is damaged; see kv_backup_damaged().
  * STATUS_INTERRUPTED, STATUS_ENDED, STATUS_NO_SPACE, STATUS_IO, ...: it
  * failed. */
 typedef void (*kv_saved)(void *context, int status, const char *text);
@@ -33,7 +34,17 @@ typedef void (*kv_saved)(void *context, int status, const char *text);
  * The tables of the state are hard-linked meanwhile, so little more space is
  * needed than for the file itself. */
 void kv_backup(struct kv *kv, const char *path, kv_saved saved, void *context);
+/* The same, but give the bytes of the file to `take`, in parts of little more than
+ * 256 KiB at most. It is called on the thread of the backup and may block, but not
+ * beyond the call of kv_close(). If it returns false, the backup ends with
+ * STATUS_INTERRUPTED. */
+typedef bool (*kv_backup_take)(void *context, struct bytes part);
+void kv_backup_stream(struct kv *kv, kv_backup_take take, kv_saved saved,
+		      void *context);
 void kv_backup_interrupt(struct kv *kv);
+/* After STATUS_CORRUPT, call this once the user has been told. If the node can be
+ * repaired, the process exits for that. */
+void kv_backup_damaged(struct kv *kv);
 /* Verify a backup. STATUS_CORRUPT: it is damaged. STATUS_NOT_FOUND, ...: it
  * cannot be read. */
 MUST_USE int kv_backup_check(const char *path, struct kv_backup_info *info,

@@ -14,7 +14,9 @@ struct backup_thread {
 	bool needs_join;
 	pthread_t thread;
 	atomic_bool cancelled;
-	char *path; /* This and all below belong to the thread. */
+	/* All below belong to the thread. Either path or take is NULL. */
+	char *path;
+	kv_backup_take take;
 	kv_saved saved;
 	void *context;
 };

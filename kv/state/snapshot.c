@@ -47,9 +47,9 @@ static int read_info(struct kv *kv, const char *directory, bool verify,
 	return rc;
 }
 
-int kv_on_snapshot(void *context, const char *directory, struct snap_info *info)
+int kv_snapshot_make(struct kv *kv, const char *directory,
+		     struct snap_info *info)
 {
-	struct kv *kv = context;
 	uint64_t began = clock_ms();
 	int rc;
 
@@ -68,14 +68,28 @@ int kv_on_snapshot(void *context, const char *directory, struct snap_info *info)
 		}
 	}
 	if (rc != 0) {
-		kv_damaged(kv, rc,
-			   "the state database is damaged: a snapshot "
-			   "of it does not read");
 		return rc;
 	}
 	log_info("snapshot made index=%" PRIu64 " term=%" PRIu64 " ms=%" PRIu64,
 		 info->pos.index, info->pos.term, clock_ms() - began);
 	return 0;
+}
+
+void kv_snapshot_damaged(struct kv *kv)
+{
+	kv_damaged(kv, STATUS_CORRUPT,
+		   "the state database is damaged: a snapshot of it does not "
+		   "read");
+}
+
+int kv_on_snapshot(void *context, const char *directory, struct snap_info *info)
+{
+	int rc = kv_snapshot_make(context, directory, info);
+
+	if (rc == STATUS_CORRUPT) {
+		kv_snapshot_damaged(context);
+	}
+	return rc;
 }
 
 /* --- Installing a snapshot: on the disk ----------------------------------- */

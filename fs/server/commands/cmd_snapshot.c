@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The command `snapshot save`, which writes a backup to the path of the request.
+ * With --stdout it is called snapshot-stream, and the backup is its answer.
  *
  * The backup has everything that was acknowledged before, unless the barrier fell
  * back. Without a quorum it is made anyway, with a warning. */
@@ -8,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text/format.h"
 #include "fs/server/answer.h"
+#include "fs/server/commands/backup_relay.h"
 #include "fs/server/commands/table.h"
 #include "kv/backup/backup.h"
 #include "kv/status/status.h"
@@ -41,17 +43,28 @@ static void warn_of_age(struct command_call *call)
 	mem_free(status);
 }
 
+static void interrupt_backup(struct command_call *call)
+{
+	kv_backup_interrupt(call->kv);
+}
+
+/* The node may exit for a repair. That waits for the end of the call, so that the
+ * user learns why. */
+static void report_damage(struct command_call *call)
+{
+	if (call->status == STATUS_CORRUPT) {
+		kv_backup_damaged(call->kv);
+	}
+}
+
+/* --- To a file ------------------------------------------------------------ */
+
 static enum call_progress on_saved(struct command_call *call)
 {
 	if (call->status == 0 && call->fell_back) {
 		warn_of_age(call);
 	}
 	return answer_text(call);
-}
-
-static void interrupt_backup(struct command_call *call)
-{
-	kv_backup_interrupt(call->kv);
 }
 
 static enum call_progress start_snapshot(struct command_call *call)
@@ -65,4 +78,57 @@ const struct server_command server_snapshot = {
 	.barrier = CALL_FRESH_BARRIER,
 	.needs_path = true,
 	.start = start_snapshot,
+	.deinit = report_damage,
+};
+
+/* --- To the client -------------------------------------------------------- */
+
+struct stream {
+	struct backup_relay *relay; /* NULL: the backup has not begun */
+};
+
+static enum call_progress send_part(struct command_call *call)
+{
+	struct stream *stream = call->state;
+	enum backup_relay_state state = backup_relay_take(stream->relay);
+
+	if (state == BACKUP_RELAY_EMPTY) {
+		return call_wait(call, send_part, interrupt_backup);
+	}
+	if (state == BACKUP_RELAY_PART) {
+		return answer_part(call, send_part);
+	}
+	if (call->status != 0) {
+		return answer_text(call);
+	}
+	if (call->fell_back) {
+		warn_of_age(call);
+	}
+	return answer_done(call);
+}
+
+static enum call_progress start_stream(struct command_call *call)
+{
+	struct stream *stream = call->state;
+
+	stream->relay = backup_relay_start(call);
+	return send_part(call);
+}
+
+static void deinit_stream(struct command_call *call)
+{
+	struct stream *stream = call->state;
+
+	if (stream->relay != NULL) {
+		backup_relay_stop(stream->relay);
+	}
+	report_damage(call);
+}
+
+const struct server_command server_snapshot_stream = {
+	.name = "snapshot-stream",
+	.barrier = CALL_FRESH_BARRIER,
+	.start = start_stream,
+	.state_bytes = sizeof(struct stream),
+	.deinit = deinit_stream,
 };

@@ -519,6 +519,20 @@ void kv_backup(struct kv *kv, const char *path, kv_saved saved, void *context)
 	saved(context, path[1] == 'x' ? STATUS_NO_SPACE : 0, path);
 }
 
+void kv_backup_stream(struct kv *kv, kv_backup_take take, kv_saved saved,
+		      void *context)
+{
+	(void)kv;
+	saved(context,
+	      take(context, bytes_of_text("backup")) ? 0 : STATUS_INTERRUPTED,
+	      "saved");
+}
+
+void kv_backup_damaged(struct kv *kv)
+{
+	(void)kv;
+}
+
 void kv_backup_interrupt(struct kv *kv)
 {
 	(void)kv;
