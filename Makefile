@@ -14,7 +14,8 @@ ALL_CPPFLAGS = -I. -I$(BUILD) -isystem /usr/include/nanopb -D_GNU_SOURCE -DPB_EN
 	$(FUSE_CFLAGS) $(CPPFLAGS)
 ALL_CFLAGS = -std=c11 $(WARNINGS) -fno-strict-aliasing -pthread -MMD -MP $(CFLAGS) $(SANITIZE)
 FUSE_CFLAGS := $(patsubst -I%,-isystem %,$(shell pkg-config --cflags fuse3 2>/dev/null))
-LIBS = -lfuse3 -lsystemd -lrocksdb -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash -ljansson -linih
+LIBS = -lfuse3 -lsystemd -lrocksdb -llz4 -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash \
+	-ljansson -linih
 CLI_LIBS = -lprotobuf-nanopb -lxxhash -ljansson -lncurses -ltinfo -linih
 
 # Each component is one archive, made of all sources in its directories. The order of
@@ -62,8 +63,8 @@ $(BUILD)/%.o: %.c | $(PROTO_H)
 # Before the first build, say in one line what this system lacks: 64 bits, programs and
 # headers, or newer libraries.
 NEEDED = $(firstword $(CC)) protoc protoc-gen-nanopb
-NEEDED_H = curses.h fuse_lowlevel.h ini.h jansson.h openssl/ssl.h pb.h rocksdb/c.h systemd/sd-daemon.h \
-	uthash.h uv.h xxhash.h
+NEEDED_H = curses.h fuse_lowlevel.h ini.h jansson.h lz4.h openssl/ssl.h pb.h rocksdb/c.h \
+	systemd/sd-daemon.h uthash.h uv.h xxhash.h
 # The oldest releases that work, each with a header and a word that is new in it. RocksDB and
 # nanopb have no version that C can compare. libfuse 3.13 installs faulty headers, and the
 # hashes of xxHash 0.7 differ from those in the files of raftfs.

@@ -22,8 +22,14 @@ struct store {
 	const struct store_ops *ops;
 };
 
+/* Called after so many bytes were read. It may sleep. Return false to stop. */
+typedef bool (*store_pace)(void *context, size_t bytes);
+
 struct store_ops {
 	struct kv_view *(*view)(struct store *s);
+	/* Return a view for reading everything once. What it reads does not
+	 * displace what the store has cached. */
+	struct kv_view *(*view_for_scan)(struct store *s);
 	void (*view_close)(struct store *s, struct kv_view *v);
 	/* Begin a batch; there is at most one at a time. kv_notify() calls
 	 * `notify`. */
@@ -46,6 +52,13 @@ struct store_ops {
 	 * pieces, so that it needs little space itself, and is for a disk that
 	 * is nearly full. Blocks for seconds; any thread. */
 	void (*shrink)(struct store *s);
+	/* Verify the checksums of all files that the store needs, as they are
+	 * on the disk, whatever is cached. Any thread may call this at any
+	 * time. pace may be NULL.
+	 * STATUS_CORRUPT: a file is damaged or missing; the log names it.
+	 * STATUS_ENDED: pace() has returned false.
+	 * STATUS_IO: a file cannot be read now, which is no sign of damage. */
+	int (*scrub)(struct store *s, store_pace pace, void *context);
 	/* Return how often the store's own threads have failed since it was
 	 * opened, for example for lack of space. They try again about once a
 	 * second. */
@@ -80,7 +93,7 @@ struct store_ops {
 MUST_USE int store_open_rocksdb(const char *path, struct store **store,
 				struct buffer *problem);
 /* Open a checkpoint for reading only. Nothing in the directory is changed. Only
- * views and close may be used. STATUS_CORRUPT: it does not open.
+ * views, scrub and close may be used. STATUS_CORRUPT: it does not open.
  * STATUS_VERSION: a newer RocksDB wrote it. */
 MUST_USE int store_peek_rocksdb(const char *path, struct store **store,
 				struct buffer *problem);

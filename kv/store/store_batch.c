@@ -43,7 +43,8 @@ static int batch_scan(struct kv_reader *r, struct bytes from,
 {
 	struct rocks_batch *b =
 		CONTAINER_OF(r, struct rocks_batch, batch.reader);
-	struct rocks_source source = {b->rocks->db, NULL, b->changes};
+	struct rocks_source source = {.db = b->rocks->db,
+				      .changes = b->changes};
 
 	hot_keys_pass_on(&b->rocks->hot, b->changes);
 	return rocks_scan(source, from, prefix, visit, context);

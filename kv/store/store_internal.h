@@ -27,7 +27,7 @@ struct rocks {
 	rocksdb_options_t *options;
 	rocksdb_readoptions_t *read;
 	rocksdb_writeoptions_t *write;
-	int directory;		    /* the database's directory, locked */
+	int directory;		    /* locked, unless it is only read */
 	pthread_mutex_t committing; /* lets a flush hold back commits */
 	bool batch_open;	    /* there is a batch in progress */
 	struct hot_keys hot;
@@ -56,6 +56,7 @@ rocksdb_options_t *rocks_options_new(const char *path);
 /* The operations of rocks.store.reader. */
 extern const struct kv_reader_ops rocks_newest;
 struct kv_view *rocks_view_open(struct store *s);
+struct kv_view *rocks_view_for_scan(struct store *s);
 void rocks_view_close(struct store *s, struct kv_view *view);
 /* Move the value that a get returned into `value`. */
 int rocks_take_value(char *found, size_t size, char *error,
@@ -64,6 +65,7 @@ struct rocks_source {
 	rocksdb_t *db;
 	const rocksdb_snapshot_t *snapshot; /* NULL: the newest state */
 	rocksdb_writebatch_wi_t *changes;   /* on top of it, or NULL */
+	bool spares_cache; /* blocks that are read are not cached */
 };
 /* As kv_scan(). */
 int rocks_scan(struct rocks_source source, struct bytes from,
@@ -76,6 +78,9 @@ struct kv_batch *rocks_begin(struct store *s,
 			     void *context);
 int rocks_commit(struct store *s, struct kv_batch *batch);
 void rocks_abort(struct store *s, struct kv_batch *batch);
+
+/* store_scrub.c: an operation of store_ops. */
+int rocks_scrub(struct store *s, store_pace pace, void *context);
 
 /* store_system.c: the prefix of the path under which RocksDB knows its
  * directory. The descriptor follows it. */

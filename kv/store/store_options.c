@@ -11,7 +11,9 @@
  *        would write format 7.
  *   SF2  The compression is LZ4. RocksDB 11 has changed the default.
  *   SF3  The manifest has no database id, because a copy on another node is a
- *        database of its own. RocksDB 9.8 would write one. */
+ *        database of its own. RocksDB 9.8 would write one.
+ *
+ * store_scrub_table.c reads tables of this format. */
 #include "base/directory.h"
 #include "base/log.h"
 #include "kv/store/store_internal.h"

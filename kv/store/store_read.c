@@ -8,6 +8,7 @@ struct rocks_view {
 	struct rocks *rocks;
 	const rocksdb_snapshot_t *snapshot;
 	rocksdb_readoptions_t *read;
+	bool spares_cache;
 };
 
 int rocks_take_value(char *found, size_t size, char *error,
@@ -105,6 +106,7 @@ int rocks_scan(struct rocks_source source, struct bytes from,
 			read, (const char *)end.data, end.size);
 	}
 	rocksdb_readoptions_set_snapshot(read, source.snapshot);
+	rocksdb_readoptions_set_fill_cache(read, !source.spares_cache);
 	i = rocksdb_create_iterator(source.db, read);
 	if (source.changes != NULL) {
 		i = rocksdb_writebatch_wi_create_iterator_with_base(
@@ -150,14 +152,16 @@ static int view_scan(struct kv_reader *r, struct bytes from,
 		     struct bytes prefix, kv_visit visit, void *context)
 {
 	struct rocks_view *v = CONTAINER_OF(r, struct rocks_view, view.reader);
-	struct rocks_source source = {v->rocks->db, v->snapshot, NULL};
+	struct rocks_source source = {.db = v->rocks->db,
+				      .snapshot = v->snapshot,
+				      .spares_cache = v->spares_cache};
 
 	return rocks_scan(source, from, prefix, visit, context);
 }
 
 static const struct kv_reader_ops view_reader = {view_get, view_scan};
 
-struct kv_view *rocks_view_open(struct store *s)
+static struct kv_view *view_open(struct store *s, bool spares_cache)
 {
 	struct rocks *r = rocks_of(s);
 	struct rocks_view *v = mem_zalloc(sizeof *v);
@@ -167,7 +171,19 @@ struct kv_view *rocks_view_open(struct store *s)
 	v->snapshot = rocksdb_create_snapshot(r->db);
 	v->read = rocksdb_readoptions_create();
 	rocksdb_readoptions_set_snapshot(v->read, v->snapshot);
+	v->spares_cache = spares_cache;
+	rocksdb_readoptions_set_fill_cache(v->read, !spares_cache);
 	return &v->view;
+}
+
+struct kv_view *rocks_view_open(struct store *s)
+{
+	return view_open(s, false);
+}
+
+struct kv_view *rocks_view_for_scan(struct store *s)
+{
+	return view_open(s, true);
 }
 
 void rocks_view_close(struct store *s, struct kv_view *view)

@@ -254,6 +254,7 @@ static int rocks_reopen(struct store *s)
 
 static const struct store_ops rocks_ops = {
 	.view = rocks_view_open,
+	.view_for_scan = rocks_view_for_scan,
 	.view_close = rocks_view_close,
 	.begin = rocks_begin,
 	.commit = rocks_commit,
@@ -261,6 +262,7 @@ static const struct store_ops rocks_ops = {
 	.flush = rocks_flush,
 	.checkpoint = rocks_checkpoint,
 	.shrink = rocks_shrink,
+	.scrub = rocks_scrub,
 	.failures = rocks_failures,
 	.reopen = rocks_reopen,
 	.bytes = rocks_bytes,
@@ -373,6 +375,12 @@ int store_peek_rocksdb(const char *path, struct store **store,
 	char *error = NULL;
 	int rc;
 
+	r->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (r->directory < 0) {
+		rc = status_failed(problem, "open the directory", path);
+		rocks_free(r);
+		return rc == STATUS_DENIED ? rc : STATUS_CORRUPT;
+	}
 	rocksdb_options_set_create_if_missing(r->options, 0);
 	r->db = rocksdb_open_for_read_only(r->options, path, 0, &error);
 	rc = opened(r, path, error, store, problem);

@@ -141,15 +141,28 @@ static int view_scan(struct kv_reader *r, struct bytes from,
 
 static const struct kv_reader_ops view_reader = {view_get, view_scan};
 
-static struct kv_view *front_view(struct store *s)
+static struct kv_view *view_open(struct store *s, bool is_for_scan)
 {
 	struct front_view *v = mem_zalloc(sizeof *v);
+	struct store *target;
 
 	v->view.reader.ops = &view_reader;
 	v->front = front_of(s);
 	v->target = acquire(v->front);
-	v->inner = v->target->store->ops->view(v->target->store);
+	target = v->target->store;
+	v->inner = is_for_scan ? target->ops->view_for_scan(target)
+			       : target->ops->view(target);
 	return &v->view;
+}
+
+static struct kv_view *front_view(struct store *s)
+{
+	return view_open(s, false);
+}
+
+static struct kv_view *front_view_for_scan(struct store *s)
+{
+	return view_open(s, true);
 }
 
 static void front_view_close(struct store *s, struct kv_view *view)
@@ -246,6 +259,17 @@ static void front_shrink(struct store *s)
 
 	b->store->ops->shrink(b->store);
 	release(b);
+}
+
+static int front_scrub(struct store *s, store_pace pace, void *context)
+{
+	struct front *f = front_of(s);
+	struct target *b = acquire(f);
+	int rc = check_damage(f, b,
+			      b->store->ops->scrub(b->store, pace, context));
+
+	release(b);
+	return rc;
 }
 
 static uint64_t front_failures(struct store *s)
@@ -386,6 +410,7 @@ static void front_close(struct store *s)
 
 static const struct store_ops front_ops = {
 	.view = front_view,
+	.view_for_scan = front_view_for_scan,
 	.view_close = front_view_close,
 	.begin = front_begin,
 	.commit = front_commit,
@@ -393,6 +418,7 @@ static const struct store_ops front_ops = {
 	.flush = front_flush,
 	.checkpoint = front_checkpoint,
 	.shrink = front_shrink,
+	.scrub = front_scrub,
 	.failures = front_failures,
 	.reopen = front_reopen,
 	.bytes = front_bytes,

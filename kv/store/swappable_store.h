@@ -2,8 +2,8 @@
 /* swappable_store.h - a store that passes all calls to another one, which can
  * be replaced while it is being read.
  *
- *   SS1  A call of the reader, a view or a checkpoint continues on the store on
- *        which it began.
+ *   SS1  A call of the reader, a view, a checkpoint or a scrub continues on the
+ *        store on which it began.
  *   SS2  What begins after swappable_replace() has returned uses the new store.
  *   SS3  A replaced store is closed, and its directory removed, when nothing
  *        uses it any more. swappable_sweep() does that, never a reader's
@@ -19,7 +19,7 @@
 
 #include "kv/store/store.h"
 
-/* Called when a read of the store in the directory path returned
+/* Called when a read or a scrub of the store in the directory path returned
  * STATUS_CORRUPT, unless the store has been replaced. It runs on the reader's
  * thread and may exit the process. */
 typedef void (*swappable_damaged)(void *context, const char *path);

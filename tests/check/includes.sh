@@ -47,7 +47,7 @@ core ^raft/
 	system ^(signal|poll|sys/.*|arpa/.*|netinet/.*|uv|rocksdb.*)
 store ^kv/store/
 	project ^(kv/store|base)/
-	library rocksdb uthash xxhash
+	library rocksdb lz4 uthash xxhash
 apply ^kv/apply/
 	project ^(kv/store|kv/apply|proto|base)/ ^raft/node/node\.h$ ^raft/log/entry\.h$
 	library pb uthash xxhash
@@ -110,6 +110,7 @@ done <<<"$table"
 name_library() {
 	case $1 in
 	rocksdb/*) name=rocksdb ;;
+	lz4.h) name=lz4 ;;
 	uv.h) name=uv ;;
 	pb.h | pb_*.h) name=pb ;;
 	systemd/*) name=systemd ;;

@@ -25,7 +25,7 @@ archives=()
 for component in daemon status control tree kv node raft proto base; do
 	archives+=("$BUILD/lib/$component.a")
 done
-libraries=(-lrocksdb -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash -ljansson -linih
+libraries=(-lrocksdb -llz4 -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash -ljansson -linih
 	-lcmocka -pthread)
 
 mkdir -p "$BUILD"

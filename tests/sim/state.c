@@ -372,6 +372,22 @@ static void front_shrink(struct store *s)
 	sim_leave(was);
 }
 
+/* The files of RocksDB are not deterministic, so they do not set the pace. */
+static int front_scrub(struct store *s, store_pace pace, void *context)
+{
+	struct front *f = front_of(s);
+	int was, rc;
+
+	task_point();
+	if (pace != NULL && !pace(context, s->ops->bytes(s))) {
+		return STATUS_ENDED;
+	}
+	was = sim_enter(SIM_WORLD);
+	rc = f->inner->ops->scrub(f->inner, NULL, NULL);
+	sim_leave(was);
+	return rc;
+}
+
 /* These failures come from RocksDB's own threads and are not simulated. */
 static uint64_t front_failures(struct store *s)
 {
@@ -416,6 +432,7 @@ static void front_close(struct store *s)
 
 static const struct store_ops front_ops = {
 	.view = front_view,
+	.view_for_scan = front_view,
 	.view_close = front_view_close,
 	.begin = front_begin,
 	.commit = front_commit,
@@ -423,6 +440,7 @@ static const struct store_ops front_ops = {
 	.flush = front_flush,
 	.checkpoint = front_checkpoint,
 	.shrink = front_shrink,
+	.scrub = front_scrub,
 	.failures = front_failures,
 	.reopen = front_flush,
 	.bytes = front_bytes,

@@ -355,6 +355,12 @@ static void memstore_shrink(struct store *s)
 	(void)s; /* removed items take no space */
 }
 
+static int memstore_scrub(struct store *s, store_pace pace, void *context)
+{
+	return pace == NULL || pace(context, s->ops->bytes(s)) ? 0
+							       : STATUS_ENDED;
+}
+
 static uint64_t memstore_bytes(struct store *s)
 {
 	struct version *v = newest_ref(memstore_of(s));
@@ -379,6 +385,7 @@ static void memstore_close(struct store *s)
 
 static const struct store_ops memstore_ops = {
 	.view = memstore_view,
+	.view_for_scan = memstore_view,
 	.view_close = memstore_view_close,
 	.begin = memstore_begin,
 	.commit = memstore_commit,
@@ -386,6 +393,7 @@ static const struct store_ops memstore_ops = {
 	.flush = memstore_flush,
 	.checkpoint = memstore_checkpoint,
 	.shrink = memstore_shrink,
+	.scrub = memstore_scrub,
 	.failures = memstore_failures,
 	.reopen = memstore_reopen,
 	.bytes = memstore_bytes,
