@@ -64,6 +64,7 @@ static struct kv *kv_new(const struct kv_config *config)
 	kv->timeout_ms = config->timeout_ms;
 	kv->session_ms = config->session_ms;
 	kv->failed = config->failed;
+	kv->repair_wanted = config->repair_wanted;
 	kv->is_shutting_down = config->is_shutting_down;
 	kv->context = config->context;
 	pthread_mutex_init(&kv->lock, NULL);

@@ -65,6 +65,10 @@ struct kv_config {
 	 * cluster has refused it. line is for the user. The owner must then
 	 * unmount, call kv_close() and exit with a failure. */
 	void (*failed)(void *context, const char *line);
+	/* Called on any thread just before the process exits because the node
+	 * has requested its repair. It may execute the next daemon instead.
+	 * `what` describes the damage. NULL: not wanted. */
+	void (*repair_wanted)(void *context, const char *what);
 	/* Called by kv_open() once the data directory is locked and the state
 	 * is loaded, but before the threads start, which may still fail. NULL:
 	 * not wanted. */
@@ -108,6 +112,10 @@ void kv_await_saved_results(struct kv *kv);
 /* Declare that the previous daemon's calls of kv_ref() have been repeated.
  * Until then the node counts as using every object. */
 void kv_resume(struct kv *kv);
+/* Was a repair in progress at kv_open()? The state may then be older than the
+ * previous daemon's until kv_session() is not 0, and that may have been
+ * wrong. */
+bool kv_began_under_repair(const struct kv *kv);
 /* Prepare to exit without kv_close(), so that no other node waits for this
  * one: hand over the leadership, give up the read lease and flush the state. kv
  * goes on working. Blocks for a few seconds at most. */

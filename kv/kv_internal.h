@@ -71,12 +71,14 @@ struct kv {
 	uint32_t timeout_ms;
 	uint32_t session_ms;
 	void (*failed)(void *context, const char *line);
+	void (*repair_wanted)(void *context, const char *what);
 	bool (*is_shutting_down)(void *context);
 	void *context;
 
 	struct kv_backend backend;
 	struct node *node;
 	struct node_identity identity; /* its field boot: (lock) */
+	bool began_under_repair;
 
 	/* The state. */
 	struct store *store; /* a swappable_store */

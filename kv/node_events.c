@@ -349,6 +349,15 @@ static void on_failed(void *context, const char *line)
 	kv->failed(kv->context, line);
 }
 
+static void on_repair_wanted(void *context, const char *what)
+{
+	struct kv *kv = context;
+
+	if (kv->repair_wanted != NULL) {
+		kv->repair_wanted(kv->context, what);
+	}
+}
+
 const struct node_client kv_client = {
 	.take = kv_route_on_take,
 	.commit = kv_on_commit,
@@ -360,6 +369,7 @@ const struct node_client kv_client = {
 	.role = on_role,
 	.tick = on_tick,
 	.failed = on_failed,
+	.repair_wanted = on_repair_wanted,
 	.changed = kv_on_changed,
 	.snapshot = kv_on_snapshot,
 	.load = kv_on_load,

@@ -86,6 +86,11 @@ void kv_resume(struct kv *kv)
 	pthread_mutex_unlock(&kv->lock);
 }
 
+bool kv_began_under_repair(const struct kv *kv)
+{
+	return kv->began_under_repair;
+}
+
 /* --- Exiting -------------------------------------------------------------- */
 
 static void ignore_answer(void *context, int status, const char *text)

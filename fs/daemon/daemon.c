@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/status.h"
+#include "fs/daemon/guard/repair_restart.h"
 #include "fs/daemon/previous_daemon.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/mount.h"
@@ -36,6 +37,13 @@ static void on_failed(void *context, const char *line)
 	}
 	pthread_mutex_unlock(&d->lock);
 	shutdown_begin();
+}
+
+static void on_repair_wanted(void *context, const char *what)
+{
+	struct daemon *d = context;
+
+	repair_restart(&d->fd_store, &d->daemonize, what);
 }
 
 static bool has_failed(struct daemon *d)
@@ -123,6 +131,7 @@ struct kv_config daemon_kv_config(struct daemon *d)
 		.invitation = buffer_bytes(&o->invitation),
 		.machine = &d->machine,
 		.failed = on_failed,
+		.repair_wanted = on_repair_wanted,
 		.locked = open_log,
 		.restoring = on_restoring,
 		.context = d,

@@ -288,11 +288,10 @@ bool daemonize_remove_log(const struct daemonize *d, int directory)
 
 void daemonize_ready(struct daemonize *d, const char *remark)
 {
-	if (d->in_background && !d->has_reported) {
+	if (!atomic_exchange(&d->has_reported, true) && d->in_background) {
 		report_to_parent(d, READY, remark != NULL ? remark : "");
 		leave_stderr(d);
 	}
-	d->has_reported = true;
 	if (remark != NULL) {
 		log_info("serving, but %s", remark);
 	}

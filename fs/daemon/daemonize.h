@@ -8,6 +8,7 @@
 #ifndef FS_DAEMON_DAEMONIZE_H
 #define FS_DAEMON_DAEMONIZE_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 
 #include "base/check.h"
@@ -19,7 +20,7 @@
 struct daemonize {
 	int pipe; /* to the parent; valid while in_background */
 	bool in_background;
-	bool has_reported;
+	atomic_bool has_reported;
 	bool has_log;		 /* stderr is that file */
 	struct progress_bar bar; /* in the foreground */
 };

@@ -27,6 +27,7 @@
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
 #include "fs/mount/ops/truncate_timer.h"
+#include "fs/mount/takeover/repair_wait.h"
 #include "fs/mount/takeover/takeover.h"
 #include "fs/mount/virtual/event_file.h"
 
@@ -87,6 +88,7 @@ static struct mount *mount_new(const struct mount_config *config)
 
 static void mount_free(struct mount *m)
 {
+	repair_wait_free(m->repair_wait);
 	close_queue_free(m->closes);
 	page_copies_free(m->copies);
 	kernel_inodes_deinit(&m->inodes);
@@ -131,7 +133,7 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	}
 	truncate_timer_start(m);
 	fuse_threads_start(m);
-	inotify_start(m->inotify);
+	repair_wait_start(m);
 	*mount = m;
 	return 0;
 }
@@ -189,6 +191,7 @@ static void drain(struct mount *m, bool is_served)
 void mount_close(struct mount *m)
 {
 	atomic_store(&m->stopping, true);
+	repair_wait_stop(m->repair_wait);
 	kv_unwatch(m->kv, invalidate_queue_on_notification, m);
 	event_file_stop(m);
 	inotify_stop(m->inotify);

@@ -58,6 +58,7 @@ struct mount {
 	struct close_queue *closes;
 	struct event_file *events;
 	struct inotify *inotify;
+	struct repair_wait *repair_wait; /* or NULL */
 	struct locker *locker;
 	struct work locker_work; /* its next tick */
 	char node_name[LIMIT_NODE_NAME_BYTES + 1];

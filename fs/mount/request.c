@@ -13,6 +13,7 @@
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/read_mode.h"
+#include "fs/mount/takeover/repair_wait.h"
 
 static const enum metric_op kinds[] = {
 	[FUSE_LOOKUP] = METRIC_LOOKUP,
@@ -71,11 +72,14 @@ static _Thread_local enum metric_op served_kind;
 void request_serve(struct mount *m, const struct fuse_buf *buf,
 		   struct pending pending)
 {
+	struct bytes request = bytes_of(buf->mem, buf->size);
+
 	served = pending;
 	served_header = buf->mem;
 	served_kind = kind_of(buf->mem);
 	is_serving = true;
-	if (!inotify_serve(m->inotify, bytes_of(buf->mem, buf->size))) {
+	if (!inotify_serve(m->inotify, request) &&
+	    !repair_wait_takes(m->repair_wait, request, &served)) {
 		fuse_session_process_buf(m->session, buf);
 	}
 	is_serving = false;

@@ -76,9 +76,7 @@ void kv_damaged(struct kv *kv, int rc, const char *what)
 
 	if (rc == STATUS_CORRUPT && atomic_load(&kv->running) &&
 	    node_want_repair(kv->node, what, &ignored) == 0) {
-		log_fatal("%s: this node stops; at its next start it will be "
-			  "repaired from its peers",
-			  what);
+		node_exit_for_repair(kv->node, what);
 	}
 	buffer_deinit(&ignored);
 }

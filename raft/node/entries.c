@@ -14,9 +14,7 @@ static void end_damaged(struct node *n, raft_index index)
 	struct buffer unsaid = {0};
 
 	if (damage_want(n, what, &unsaid) == 0) {
-		log_fatal("%s: this node stops; at its next start it will be "
-			  "repaired from its peers",
-			  what);
+		node_exit_for_repair(n, what);
 	}
 	buffer_deinit(&unsaid);
 	mem_free(what);

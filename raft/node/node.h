@@ -71,6 +71,9 @@ struct node_client {
 	/* The node cannot continue, for example because its cluster has refused
 	 * it. line is for the user. Called once. */
 	void (*failed)(void *context, const char *line);
+	/* node_exit_for_repair() is about to end the process. Any thread. NULL:
+	 * not wanted. */
+	void (*repair_wanted)(void *context, const char *what);
 
 	/* snapshot() and load() run on a thread of the node's, one call at a
 	 * time, and may block on the disk. commit() is not called while load()
@@ -193,6 +196,8 @@ bool node_repairs(const struct node *node);
  * Other errors come from the disk. */
 MUST_USE int node_want_repair(struct node *node, const char *what,
 			      struct buffer *problem);
+/* (any) End the process after that request has succeeded. */
+NORETURN void node_exit_for_repair(struct node *node, const char *what);
 
 /* Between open and start: return the bounds of the log. It has the entries
  * (*base, *last], of which those up to *commit are committed. */

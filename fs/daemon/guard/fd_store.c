@@ -290,6 +290,7 @@ void fd_store_put(struct fd_store *s, int device)
 	} else if (s->takeover_state != NULL && !s->takes_over) {
 		send_to_systemd(s);
 	}
+	s->is_stored = true;
 	while (s->is_wanted && waitpid(-1, NULL, WNOHANG) > 0) {
 		/* Reap the children that the program had before an upgrade. */
 	}

@@ -22,7 +22,8 @@ struct fd_store {
 	int device;	    /* of the mount; 0: there is none yet */
 	int takeover_timer; /* its socket; 0: there is none */
 	bool takes_over;
-	uint64_t deadline_ms; /* of the takeover */
+	atomic_bool is_stored; /* fd_store_put() has been called */
+	uint64_t deadline_ms;  /* of the takeover */
 	struct buffer saved_results;
 	pthread_t alarm;
 	sem_t is_in_time;

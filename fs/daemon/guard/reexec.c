@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,9 @@
 
 #define SUCCESSOR "RAFTFS_SUCCESSOR"
 #define DIRECTORY "RAFTFS_FOLDER"
+#define REPAIRS "RAFTFS_REPAIRS"
+
+enum { VARIABLES = 3 };
 
 static void read_systemd(struct reexec *r)
 {
@@ -54,6 +58,17 @@ static char **copy_of(char **texts)
 	return copy;
 }
 
+static void read_repairs(struct reexec *r)
+{
+	const char *text = getenv(REPAIRS);
+
+	if (text == NULL || sscanf(text, "%u %" SCNu64, &r->repair_count,
+				   &r->repaired_ms) != 2) {
+		r->repair_count = 0;
+	}
+	(void)unsetenv(REPAIRS);
+}
+
 void reexec_init(struct reexec *r, char **argv)
 {
 	const char *program = (const char *)getauxval(AT_EXECFN);
@@ -78,6 +93,7 @@ void reexec_init(struct reexec *r, char **argv)
 	}
 	r->directory = mem_strdup(directory != NULL ? directory : ".");
 	r->program = path_absolute(program);
+	read_repairs(r);
 	(void)unsetenv(SUCCESSOR);
 	(void)unsetenv(DIRECTORY);
 }
@@ -106,20 +122,23 @@ bool reexec_has_descriptor(const struct reexec *r, int fd)
 char **reexec_environment_new(const struct reexec *r)
 {
 	size_t count = count_of(environ);
-	char **all = mem_zalloc((count + 3) * sizeof(char *));
+	char **all = mem_zalloc((VARIABLES + count + 1) * sizeof(char *));
 
 	all[0] = mem_printf(SUCCESSOR "=%d %d %d %d", (int)r->cause, r->guard,
 			    stored_at(r, REEXEC_DEVICE),
 			    stored_at(r, REEXEC_TAKEOVER_STATE));
 	all[1] = mem_printf(DIRECTORY "=%s", r->directory);
-	memcpy(all + 2, environ, count * sizeof(char *));
+	all[2] = mem_printf(REPAIRS "=%u %" PRIu64, r->repair_count,
+			    r->repaired_ms);
+	memcpy(all + VARIABLES, environ, count * sizeof(char *));
 	return all;
 }
 
 void reexec_environment_free(char **environment)
 {
-	mem_free(environment[0]);
-	mem_free(environment[1]);
+	for (size_t i = 0; i < VARIABLES; i++) {
+		mem_free(environment[i]);
+	}
 	mem_free(environment);
 }
 

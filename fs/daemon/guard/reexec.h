@@ -1,19 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reexec.h - how this daemon was started, and how it starts its successor.
  *
- * A successor gets the same arguments. Two variables of its environment add the
+ * A successor gets the same arguments. Variables of its environment add the
  * rest. They are an interface between releases, because a guard or a daemon of
  * an older one may set them:
  *
  *   RAFTFS_SUCCESSOR  "CAUSE GUARD DEVICE STATE": enum reexec_cause, and
  *                     three descriptors, each -1 if there is none
  *   RAFTFS_FOLDER     the working directory of the first daemon
+ *   RAFTFS_REPAIRS    "COUNT MS": see struct reexec; it may be missing
  *
- * systemd passes the last two descriptors in its own way (sd_listen_fds(3)). */
+ * systemd passes DEVICE and STATE in its own way (sd_listen_fds(3)). */
 #ifndef FS_DAEMON_GUARD_REEXEC_H
 #define FS_DAEMON_GUARD_REEXEC_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/os/descriptors.h"
 
@@ -36,6 +38,9 @@ struct reexec {
 	char *directory; /* what relative paths in argv refer to */
 	int guard;	 /* the socket to the guard; -1: there is none */
 	struct descriptors stored; /* none, or REEXEC_STORED_COUNT */
+	/* The repairs in a row (repair_restart.h), and when the last began. */
+	unsigned repair_count;
+	uint64_t repaired_ms;
 };
 
 /* Call it before any thread is started. */

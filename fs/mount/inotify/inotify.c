@@ -392,6 +392,20 @@ struct inotify *inotify_new(struct mount *m)
 	return inotify;
 }
 
+/* A position that came from a wrong state may lie beyond the journal. */
+void inotify_on_repaired(struct inotify *inotify)
+{
+	struct journal_position *seen = &inotify->seen;
+	struct journal_position first, end;
+
+	inotify->inherited_index = kv_applied(inotify->mount->kv);
+	if (get_journal_range(inotify, &first, &end)) {
+		seen->event = seen->event < end.event ? seen->event : end.event;
+		seen->close = seen->close < end.close ? seen->close : end.close;
+		inotify->decided = *seen;
+	}
+}
+
 void inotify_start(struct inotify *inotify)
 {
 	struct takeover_state *state = inotify->mount->config.takeover_state;

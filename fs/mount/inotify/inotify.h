@@ -36,6 +36,8 @@ struct inotify *inotify_new(struct mount *m);
 void inotify_start(struct inotify *inotify);
 void inotify_stop(struct inotify *inotify);
 void inotify_free(struct inotify *inotify);
+/* Before inotify_start(): the state has caught up after a repair. */
+void inotify_on_repaired(struct inotify *inotify);
 
 /* If the request belongs to a call of an injector, answer it and return true.
  * This may block for a barrier. */

@@ -16,10 +16,12 @@
 #include "fs/mount/cache/mapped_files.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/ops/truncate_order.h"
+#include "fs/mount/takeover/kernel_request.h"
+#include "fs/mount/takeover/repair_wait.h"
 
 enum {
-	PROTOCOL_MINOR_MIN = 29, /* Linux 5.1, for is_awaited() */
-	INTERRUPT_BIT = 1,
+	PROTOCOL_MINOR_MIN =
+		29, /* Linux 5.1, for kernel_request_is_awaited() */
 	/* A request that has outlived this many daemons may be the cause of
 	 * their crashes. */
 	REPLAYS_MAX = 10,
@@ -145,23 +147,6 @@ void takeover_list_saved_results(const struct takeover_state *state,
 
 /* --- Unanswered requests -------------------------------------------------- */
 
-/* Return 0 or an errno. */
-static int reply(struct mount *m, uint64_t unique, int error)
-{
-	struct fuse_out_header header = {sizeof header, -error, unique};
-
-	return write(mount_device(m), &header, sizeof header) < 0 ? errno : 0;
-}
-
-/* Does the kernel still wait for the reply? The last daemon may have sent it
- * just before it exited. This answers an interrupt of the request with EAGAIN.
- * The kernel refuses that with ENOENT if it does not know the request. If there
- * was an interrupt, the kernel sends it again, which is needed as well. */
-static bool is_awaited(struct mount *m, uint64_t unique)
-{
-	return reply(m, unique | INTERRUPT_BIT, EAGAIN) != ENOENT;
-}
-
 static bool is_recorded(const struct takeover_state *state, uint64_t unique)
 {
 	const struct pending_record *record;
@@ -183,7 +168,7 @@ static void record_inboxes(struct mount *m)
 			takeover_state_inbox(state, i);
 
 		if (request->len > 0 && !is_recorded(state, request->unique) &&
-		    is_awaited(m, request->unique)) {
+		    kernel_request_is_awaited(m, request->unique)) {
 			(void)pending_begin(state,
 					    bytes_of(request, request->len));
 		}
@@ -197,8 +182,8 @@ static int by_arrival(const void *a, const void *b)
 	return (p->unique > q->unique) - (p->unique < q->unique);
 }
 
-/* Remove the records of answered requests, and return the others, oldest first.
- * mem_free() the result. */
+/* Remove the records of requests that the last daemon has answered just before
+ * it exited. Return the others, oldest first; mem_free() the result. */
 static struct pending *list_pending(struct mount *m, size_t *count)
 {
 	struct takeover_state *state = m->config.takeover_state;
@@ -214,7 +199,7 @@ static struct pending *list_pending(struct mount *m, size_t *count)
 					       &p.slot)) != NULL) {
 		p.unique = p.record->unique;
 		if (p.unique == 0 || p.record->opcode == FUSE_INIT ||
-		    is_awaited(m, p.unique)) {
+		    kernel_request_is_awaited(m, p.unique)) {
 			all[(*count)++] = p;
 		} else {
 			pending_end(state, &p);
@@ -242,28 +227,6 @@ static bool may_fail(const struct pending_record *record)
 	}
 }
 
-static void give_up(struct mount *m, struct pending p, struct bytes request)
-{
-	struct fuse_write_in in;
-	struct handle *handle;
-
-	log_error("a request fails because it has outlived too many daemons "
-		  "opcode=%u",
-		  p.record->opcode);
-	if (p.record->opcode == FUSE_WRITE &&
-	    request.size >= sizeof(struct fuse_in_header) + sizeof in) {
-		memcpy(&in, request.data + sizeof(struct fuse_in_header),
-		       sizeof in);
-		handle = handles_get(&m->handles, in.fh);
-		if (handle != NULL) {
-			handle_expect_undo(&m->handles, handle,
-					   in.offset + in.size);
-		}
-	}
-	(void)reply(m, p.unique, EIO);
-	pending_end(m->config.takeover_state, &p);
-}
-
 /* libfuse needs INIT before any other request. The kernel ignores the reply. */
 static void replay(struct mount *m, struct pending p)
 {
@@ -272,7 +235,10 @@ static void replay(struct mount *m, struct pending p)
 	takeover_state_attachment(m->config.takeover_state,
 				  TAKEOVER_STATE_REQUESTS, p.slot, &request);
 	if (++p.record->replays > REPLAYS_MAX && may_fail(p.record)) {
-		give_up(m, p, buffer_bytes(&request));
+		log_error("a request fails because it has outlived too many "
+			  "daemons opcode=%u",
+			  p.record->opcode);
+		kernel_request_fail(m, p, buffer_bytes(&request), EIO);
 	} else {
 		request_serve(m,
 			      &(struct fuse_buf){.mem = request.data,
@@ -294,6 +260,7 @@ void takeover_resume(struct mount *m)
 	size_t i = 0;
 
 	kv_await_saved_results(m->kv);
+	m->repair_wait = repair_wait_new(m);
 	record_inboxes(m);
 	all = list_pending(m, &count);
 	attr_cache_inherit(m->attrs);

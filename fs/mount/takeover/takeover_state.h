@@ -68,6 +68,7 @@ struct takeover_state_head {
 	/* Fields are added at the end, where an older takeover state has
 	 * zeros. */
 	_Atomic uint64_t inotify_next_close;
+	atomic_bool awaits_repair; /* repair_wait.h */
 };
 
 struct takeover_state;

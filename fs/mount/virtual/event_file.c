@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "fs/mount/request.h"
+#include "fs/mount/takeover/repair_wait.h"
 #include "fs/status/event_text.h"
 
 enum { READ_BYTES_MAX = 65536 };
@@ -73,16 +74,26 @@ static void save(const struct event_file *f, struct reader *reader)
 			   bytes_of(&reader->record, sizeof reader->record));
 }
 
+/* A place beyond the journal has come from a wrong state, unless the node is
+ * still catching up after its repair. */
+static bool is_lost(const struct event_file *f, const struct place *place,
+		    const struct fs_journal_span *span)
+{
+	return place->number < span->first ||
+	       (place->number > span->next &&
+		!repair_wait_is_on(f->mount->repair_wait));
+}
+
 /* Append up to size bytes, and move the place. A line is only split if it is
  * the first. -EAGAIN: there is none. -EPIPE: events were lost. */
-static int fill(struct kv_reader *r, struct place *place, size_t size,
-		struct buffer *out)
+static int fill(const struct event_file *f, struct kv_reader *r,
+		struct place *place, size_t size, struct buffer *out)
 {
 	struct buffer line = {0};
 	struct fs_journal_span span;
 	int rc = fs_journal_span(r, &span);
 
-	if (rc == 0 && place->number < span.first) {
+	if (rc == 0 && is_lost(f, place, &span)) {
 		*place = (struct place){span.next, 0};
 		return -EPIPE;
 	}
@@ -114,7 +125,7 @@ static int take(struct event_file *f, struct reader *reader, struct request *r)
 
 	record->last_read = r->pending.unique;
 	record->before = record->after;
-	rc = fill(&view->reader, &record->after, r->size, &r->text);
+	rc = fill(f, &view->reader, &record->after, r->size, &r->text);
 	kv_view_close(f->mount->kv, view);
 	save(f, reader);
 	return -rc;
@@ -150,7 +161,8 @@ static bool is_ready(const struct event_file *f, const struct reader *reader)
 
 	return f->mount->stopping ||
 	       fs_journal_span(kv_newest(f->mount->kv), &span) != 0 ||
-	       reader->record.after.number < span.next;
+	       reader->record.after.number < span.next ||
+	       is_lost(f, &reader->record.after, &span);
 }
 
 /* libfuse cannot do this with a handle that an earlier daemon has got. */

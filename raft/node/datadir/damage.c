@@ -232,6 +232,16 @@ int node_want_repair(struct node *n, const char *what, struct buffer *problem)
 	return damage_want(n, what, problem);
 }
 
+void node_exit_for_repair(struct node *n, const char *what)
+{
+	if (n->client->repair_wanted != NULL) {
+		n->client->repair_wanted(n->context, what);
+	}
+	log_fatal("%s: this node stops; at its next start it will be repaired "
+		  "from its peers",
+		  what);
+}
+
 int damage_restore_vote(struct node *n, struct buffer *problem)
 {
 	const struct raft_hard *hard = &n->files.vote_file.hard;

@@ -219,9 +219,7 @@ static void end_leader(struct node *n)
 	struct buffer line = {0};
 
 	if (damage_want(n, what, &line) == 0) {
-		log_fatal("%s: it stops; at its next start it will be repaired "
-			  "from its peers",
-			  what);
+		node_exit_for_repair(n, what);
 	}
 	buffer_reset(&line);
 	buffer_printf(

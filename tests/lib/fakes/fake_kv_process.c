@@ -38,6 +38,12 @@ void kv_resume(struct kv *kv)
 	(void)kv;
 }
 
+bool kv_began_under_repair(const struct kv *kv)
+{
+	(void)kv;
+	return false;
+}
+
 void kv_prepare_exit(struct kv *kv)
 {
 	(void)kv;

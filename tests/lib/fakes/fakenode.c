@@ -467,6 +467,12 @@ bool node_repairs(const struct node *n)
 }
 
 /* The fake has no peers that could repair it. */
+void node_exit_for_repair(struct node *node, const char *what)
+{
+	(void)node;
+	check_failed(what, __FILE__, __LINE__); /* no request succeeds */
+}
+
 int node_want_repair(struct node *n, const char *what, struct buffer *problem)
 {
 	(void)n;
