@@ -5,7 +5,8 @@
  *
  * Each name is opened relative to its open directory and without following
  * links, and its mode and owner are those of the descriptor. So a user who can
- * write to the directory cannot make root copy a file from outside it.
+ * write to the directory cannot make root copy a file from outside it. Nor
+ * can one who can write to a directory above it (base/os/trusted_links.h).
  *
  * A function that returns false has printed the error. */
 #include <dirent.h>
@@ -21,6 +22,7 @@
 #include "base/mem.h"
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
+#include "base/os/trusted_links.h"
 #include "fs/cli/commands/table.h"
 #include "fs/cli/tree_path.h"
 #include "fs/control/copy_step.h"
@@ -292,17 +294,27 @@ static bool advance(struct upload *u)
 	return is_sent;
 }
 
+static bool send_top(struct upload *u, const char *directory)
+{
+	struct buffer refusal = {0};
+	int fd = trusted_links_open(directory, &refusal);
+	bool is_sent = fd >= 0 ? send_opened(u, fd, u->path)
+			       : fail_local(u, -fd, buffer_text(&refusal));
+
+	buffer_deinit(&refusal);
+	return is_sent;
+}
+
 static int send_directory(struct client *client, const char *directory,
 			  const char *path)
 {
-	const int flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
 	struct upload *u = mem_zalloc(sizeof *u);
 	bool is_sent;
 
 	u->client = client;
 	u->path = path;
 	buffer_printf(&u->local, "%s", directory);
-	is_sent = send_opened(u, open(directory, flags), path);
+	is_sent = send_top(u, directory);
 	while (is_sent && u->depth > 0) {
 		is_sent = advance(u);
 	}
