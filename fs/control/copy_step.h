@@ -17,6 +17,7 @@ enum copy_kind {
 	COPY_EXTEND, /* the file ends at offset */
 	COPY_XATTR,  /* the attribute `name` is data */
 	COPY_COMMIT,
+	COPY_RIGHTS, /* a directory gets mode, uid and gid; this is not sent */
 };
 
 struct copy_step {

@@ -37,7 +37,7 @@ struct copy_state {
 	unsigned search_count;
 	bool has_waited; /* since the view was opened */
 	struct lost_locks lost;
-	struct buffer lock_warning;
+	struct buffer last_warning;
 };
 
 static enum call_progress on_applied(struct command_call *call);
@@ -53,6 +53,9 @@ static const char *reason_of(int error)
 		return "the path was created meanwhile";
 	case EBUSY:
 		return "the directory was moved or removed meanwhile";
+	case EAGAIN:
+		return "a file that is kept, or the rights above it, changed "
+		       "meanwhile; run the command again";
 	case ENOSPC:
 		return "the old and the new content must both fit; see "
 		       "raftfsctl limits";
@@ -138,9 +141,15 @@ static bool accept_step(struct command_call *call, const struct copy_step *step)
 static enum call_progress commit(struct command_call *call)
 {
 	struct copy_state *s = call->state;
+	int rc = s->walk != NULL
+			 ? revision_walk_check(s->walk, kv_newest(call->kv))
+			 : 0;
 	struct fs_op op;
 
 	close_view(call);
+	if (rc != 0) {
+		return fail(call, -rc);
+	}
 	if (!accept_step(call, &(struct copy_step){.kind = COPY_COMMIT})) {
 		return CALL_ANSWERS;
 	}
@@ -223,6 +232,7 @@ static void report_restored(struct command_call *call)
 	buffer_printf(&call->out, ".\n");
 	revision_walk_review(s->walk, &s->view->reader, s->copy.staging);
 	revision_walk_describe_lost(s->walk, &s->old.warning);
+	revision_walk_describe_closed(s->walk, &s->last_warning);
 	old_tree_warn(call, &s->old);
 }
 
@@ -266,16 +276,16 @@ static void report_applied(struct command_call *call)
 	report_undo(call);
 }
 
-static enum call_progress warn_of_locks(struct command_call *call)
+static enum call_progress warn_last(struct command_call *call)
 {
 	struct copy_state *s = call->state;
 
-	answer_warn(call, "warning: %s", buffer_text(&s->lock_warning));
+	answer_warn(call, "warning: %s", buffer_text(&s->last_warning));
 	return answer_done(call);
 }
 
-/* A response holds one warning. If a restore has one of its own, that about locks
- * follows in a second response. */
+/* A response holds one warning. If a restore has one of its own, that about rights
+ * and locks follows in a second response. */
 static enum call_progress report(struct command_call *call)
 {
 	struct copy_state *s = call->state;
@@ -288,12 +298,12 @@ static enum call_progress report(struct command_call *call)
 	} else {
 		report_applied(call);
 	}
-	lost_locks_describe(&s->lost, s->level, &s->lock_warning);
-	if (s->lock_warning.size == 0) {
+	lost_locks_describe(&s->lost, s->level, &s->last_warning);
+	if (s->last_warning.size == 0) {
 		return answer_done(call);
 	}
-	return s->old.warning.size > 0 ? answer_part(call, warn_of_locks)
-				       : warn_of_locks(call);
+	return s->old.warning.size > 0 ? answer_part(call, warn_last)
+				       : warn_last(call);
 }
 
 /* --- Steps ---------------------------------------------------------------- */
@@ -447,7 +457,7 @@ static void deinit_copy(struct command_call *call)
 		revision_walk_free(s->walk);
 	}
 	buffer_deinit(&s->old.warning);
-	buffer_deinit(&s->lock_warning);
+	buffer_deinit(&s->last_warning);
 }
 
 const struct server_command server_apply = {

@@ -130,6 +130,10 @@ static void describe_step(const struct copy *c, struct fs_op *op)
 		op->valid = FS_SET_SIZE;
 		op->size = s->offset;
 		break;
+	case COPY_RIGHTS:
+		op->kind = FS_OP_SETATTR;
+		op->valid = FS_SET_MODE | FS_SET_UID | FS_SET_GID;
+		break;
 	case COPY_XATTR:
 		op->kind = FS_OP_SETXATTR;
 		op->name = bytes_of_text(s->name);

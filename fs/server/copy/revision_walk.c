@@ -8,13 +8,21 @@
 
 #include "base/mem.h"
 #include "fs/server/copy/file_compare.h"
+#include "fs/server/copy/kept_rights.h"
 #include "fs/server/copy/path_list.h"
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/records/backlink.h"
 
 /* The parts of an inode, in the order of their steps. KEPT and MISSING are the
- * lost names that exist now, and those that do not. */
-enum part { PART_CONTENT, PART_KEPT, PART_MISSING, PART_XATTRS };
+ * lost names that exist now, and those that do not. PRESENT_ACLS are those of a
+ * directory that keeps its rights. */
+enum part {
+	PART_CONTENT,
+	PART_KEPT,
+	PART_MISSING,
+	PART_XATTRS,
+	PART_PRESENT_ACLS
+};
 
 /* Two lists and the warning of revision_gap.h fit into the reason of a response. With
  * all three lists, the last one may be cut. */
@@ -38,6 +46,9 @@ struct revision_walk {
 	struct buffer data;
 	/* Paths below that of the walk. */
 	struct path_list kept, missing, changed;
+	struct kept_rights rights;
+	struct path_list
+		closed; /* whole paths of directories that keep theirs */
 	/* The unchanged large files: a struct fs_attr, a path and a NUL each. */
 	struct buffer linked;
 	uint32_t depth; /* levels in use */
@@ -51,6 +62,8 @@ struct revision_walk *revision_walk_new(const struct fs_revision_reader *old,
 
 	w->old = *old;
 	w->path = path;
+	w->rights.old = &w->old.reader;
+	w->rights.present = old->present;
 	return w;
 }
 
@@ -63,7 +76,9 @@ void revision_walk_free(struct revision_walk *w)
 	buffer_deinit(&w->kept.text);
 	buffer_deinit(&w->missing.text);
 	buffer_deinit(&w->changed.text);
+	buffer_deinit(&w->closed.text);
 	buffer_deinit(&w->linked);
+	kept_rights_deinit(&w->rights);
 	mem_free(w);
 }
 
@@ -95,6 +110,22 @@ void revision_walk_describe_lost(struct revision_walk *w, struct buffer *out)
 			   " that changed or moved during the restore", out);
 	path_list_describe(&w->missing, lacks, ", left out", out);
 	path_list_describe(&w->kept, lacks, ", left unchanged", out);
+}
+
+void revision_walk_describe_closed(struct revision_walk *w, struct buffer *out)
+{
+	struct path_list *l = &w->closed;
+
+	if (l->count > 0) {
+		buffer_printf(
+			out,
+			"%sthe old rights of %zu director%s would let more "
+			"users read files that are left unchanged, so the "
+			"present mode, owner and ACLs stay: %s%s",
+			out->size > 0 ? "; " : "", l->count,
+			l->count == 1 ? "y" : "ies", buffer_text(&l->text),
+			l->listed_count < l->count ? ", ..." : "");
+	}
 }
 
 static bool add_name(void *context, const struct fs_dirent *entry)
@@ -175,6 +206,11 @@ static bool find_retired(void *context, uint64_t dir, struct bytes name)
 	return !s->is_found;
 }
 
+int revision_walk_check(const struct revision_walk *w, struct kv_reader *newest)
+{
+	return kept_rights_check(&w->rights, newest);
+}
+
 void revision_walk_review(struct revision_walk *w, struct kv_reader *r,
 			  uint64_t retired)
 {
@@ -216,12 +252,14 @@ static int enter(struct revision_walk *w, const struct fs_attr *old,
 		buffer_append(&w->linked, old, sizeof *old);
 		print_path(w, step->name, &w->linked);
 		buffer_append(&w->linked, "", 1);
-		return 0;
+		return kept_rights_keep(&w->rights, w->depth, now->ino, false);
 	}
 	l = &w->levels[w->depth++];
 	*l = (struct level){.name = step->name, .attr = *old};
 	if (S_ISDIR(old->mode)) {
 		l->present_dir = S_ISDIR(now->mode) ? now->ino : 0;
+		kept_rights_enter(&w->rights, step->depth, old->ino,
+				  l->present_dir);
 		return list(&w->old.reader, old->ino, &l->names);
 	}
 	if (S_ISLNK(old->mode)) {
@@ -280,15 +318,76 @@ static int visit_name(struct revision_walk *w, const struct level *l,
 		step->depth = w->depth;
 		step->linked = now.ino;
 		add_lost(w, &w->kept, step->name);
+		rc = kept_rights_keep(&w->rights, w->depth, now.ino, true);
 	}
 	return rc;
 }
 
-static int end_part(struct revision_walk *w, struct level *l)
+/* Does the deepest level keep its present rights? */
+static bool keeps_rights(const struct revision_walk *w)
+{
+	return S_ISDIR(w->levels[w->depth - 1].attr.mode) &&
+	       w->rights.directories[w->depth - 1].stays;
+}
+
+static void add_closed(struct revision_walk *w)
+{
+	struct buffer path = {0};
+
+	for (uint32_t i = 0; i < w->depth; i++) {
+		bool has_slash = i == 0 || path.data[path.size - 1] == '/';
+
+		buffer_printf(&path, "%s%s", has_slash ? "" : "/",
+			      w->levels[i].name);
+	}
+	path_list_add(&w->closed, buffer_text(&path), LIST_BYTES);
+	buffer_deinit(&path);
+}
+
+static int begin_present_rights(struct revision_walk *w, struct level *l,
+				struct copy_step *step)
+{
+	struct fs_attr now;
+	int rc = fs_getattr(w->old.present, l->present_dir, &now);
+
+	if (rc != 0) {
+		return rc;
+	}
+	step->kind = COPY_RIGHTS;
+	step->mode = now.mode;
+	step->uid = now.uid;
+	step->gid = now.gid;
+	add_closed(w);
+	l->part = PART_PRESENT_ACLS;
+	return fs_listxattr(w->old.present, l->present_dir, &l->names);
+}
+
+/* Describe the attribute step->name, if it is taken in this part. */
+static int visit_xattr(struct revision_walk *w, const struct level *l,
+		       struct copy_step *step)
+{
+	bool is_acl = strcmp(step->name, FS_ACL_ACCESS) == 0 ||
+		      strcmp(step->name, FS_ACL_DEFAULT) == 0;
+	bool is_present = l->part == PART_PRESENT_ACLS;
+
+	if (is_present != (is_acl && keeps_rights(w))) {
+		return 0;
+	}
+	step->kind = COPY_XATTR;
+	return fs_getxattr(is_present ? w->old.present : &w->old.reader,
+			   is_present ? l->present_dir : l->attr.ino,
+			   bytes_of_text(step->name), &w->data);
+}
+
+static int end_part(struct revision_walk *w, struct level *l,
+		    struct copy_step *step)
 {
 	buffer_deinit(&l->names);
 	l->pos = 0;
-	if (l->part == PART_XATTRS) {
+	if (l->part == PART_XATTRS && keeps_rights(w)) {
+		return begin_present_rights(w, l, step);
+	}
+	if (l->part >= PART_XATTRS) {
 		w->depth--;
 		return 0;
 	}
@@ -314,16 +413,12 @@ static int advance(struct revision_walk *w, struct copy_step *step)
 		return continue_content(w, l, step);
 	}
 	if (l->pos == l->names.size) {
-		return end_part(w, l);
+		return end_part(w, l, step);
 	}
 	step->name = (const char *)l->names.data + l->pos;
 	l->pos += strlen(step->name) + 1;
-	if (l->part != PART_XATTRS) {
-		return visit_name(w, l, step);
-	}
-	step->kind = COPY_XATTR;
-	return fs_getxattr(&w->old.reader, l->attr.ino,
-			   bytes_of_text(step->name), &w->data);
+	return l->part < PART_XATTRS ? visit_name(w, l, step)
+				     : visit_xattr(w, l, step);
 }
 
 int revision_walk_next(struct revision_walk *w, struct copy_step *step)

@@ -4,7 +4,8 @@
  *
  * If the history has lost a file (fs/tree/history/revision_reader.h) and its path names a file now,
  * that one is linked into the copy. So a restore does not delete what it cannot
- * bring back. A large file that has not changed is linked, too. */
+ * bring back. A large file that has not changed is linked, too. The directories
+ * above a lost file may keep their present rights (kept_rights.h). */
 #ifndef FS_SERVER_COPY_REVISION_WALK_H
 #define FS_SERVER_COPY_REVISION_WALK_H
 
@@ -22,6 +23,10 @@ void revision_walk_free(struct revision_walk *w);
  * cannot be linked. */
 MUST_USE int revision_walk_next(struct revision_walk *w,
 				struct copy_step *step);
+/* Call this just before the commit. -EAGAIN: a linked file or a directory above it
+ * has changed in such a way that the commit would let more users read the file. */
+MUST_USE int revision_walk_check(const struct revision_walk *w,
+				 struct kv_reader *newest);
 /* The commit has moved the old content into `retired`, and r has the state after
  * it. Find the large files that have changed or left since they were linked. */
 void revision_walk_review(struct revision_walk *w, struct kv_reader *r,
@@ -29,5 +34,7 @@ void revision_walk_review(struct revision_walk *w, struct kv_reader *r,
 /* Continue a warning with those, and with the lost files that were left out or
  * left unchanged, if there are any. It counts all and names the first few. */
 void revision_walk_describe_lost(struct revision_walk *w, struct buffer *out);
+/* The same for the directories that keep their present rights. */
+void revision_walk_describe_closed(struct revision_walk *w, struct buffer *out);
 
 #endif

@@ -84,3 +84,107 @@ void acl_set_mode(struct buffer *acl, uint32_t mode)
 			(mode >> (3 * i)) & PERMISSIONS;
 	}
 }
+
+/* --- Comparing rights ----------------------------------------------------- */
+
+/* Both lists together; the work grows with the fourth power of this. */
+enum { COMPARED_ENTRIES_MAX = 32 };
+#define NO_ID UINT32_MAX
+
+/* One group decides for a, and one for b, so further groups change nothing. */
+struct user {
+	uint32_t uid;
+	uint32_t gids[2];
+};
+
+struct ids {
+	size_t count;
+	uint32_t at[COMPARED_ENTRIES_MAX + 3];
+};
+
+/* Linux ignores a list whose mask is empty. */
+static size_t entry_count(const struct acl_rights *r)
+{
+	return (r->mode & 070) != 0 ? r->acl.size / ENTRY_BYTES : 0;
+}
+
+static const uint8_t *entry_at(const struct acl_rights *r, size_t i)
+{
+	return r->acl.data + HEAD_BYTES + i * ENTRY_BYTES;
+}
+
+static bool is_member(const struct user *u, uint32_t gid)
+{
+	return u->gids[0] == gid || u->gids[1] == gid;
+}
+
+/* This is the "access check algorithm" of acl(5). */
+static bool admits(const struct acl_rights *r, const struct user *u)
+{
+	uint32_t mask = (r->mode >> 3) & r->permissions;
+	bool has_group = is_member(u, r->gid);
+
+	if (u->uid == 0 || u->uid == r->uid) {
+		return true;
+	}
+	for (size_t i = 0; i < entry_count(r); i++) {
+		const uint8_t *entry = entry_at(r, i);
+		unsigned tag = get_le16(entry);
+		uint32_t id = tag == TAG_GROUP ? r->gid : get_le32(entry + 4);
+		bool allows = (get_le16(entry + 2) & mask) != 0;
+
+		if (tag == TAG_NAMED_USER && id == u->uid) {
+			return allows;
+		}
+		if ((tag & (TAG_GROUP | TAG_NAMED_GROUP)) && is_member(u, id)) {
+			if (allows) {
+				return true;
+			}
+			has_group = true;
+		}
+	}
+	return has_group ? entry_count(r) == 0 && mask != 0
+			 : (r->mode & r->permissions) != 0;
+}
+
+static void add_ids(const struct acl_rights *r, struct ids *users,
+		    struct ids *groups)
+{
+	users->at[users->count++] = r->uid;
+	groups->at[groups->count++] = r->gid;
+	for (size_t i = 0; i < entry_count(r); i++) {
+		unsigned tag = get_le16(entry_at(r, i));
+		struct ids *ids = tag == TAG_NAMED_USER ? users : groups;
+
+		if (tag & TAGS_NAMED) {
+			ids->at[ids->count++] = get_le32(entry_at(r, i) + 4);
+		}
+	}
+}
+
+/* Try each kind of user that the two can tell apart. */
+bool acl_admits_more(const struct acl_rights *a, const struct acl_rights *b)
+{
+	struct ids users = {1, {NO_ID}};
+	struct ids a_groups = users, b_groups = users;
+
+	if (entry_count(a) + entry_count(b) > COMPARED_ENTRIES_MAX) {
+		return a->uid != b->uid || a->gid != b->gid ||
+		       a->permissions != b->permissions ||
+		       !bytes_equal(a->acl, b->acl);
+	}
+	add_ids(a, &users, &a_groups);
+	add_ids(b, &users, &b_groups);
+	for (size_t i = 0; i < users.count; i++) {
+		for (size_t k = 0; k < a_groups.count * b_groups.count; k++) {
+			struct user u = {users.at[i],
+					 {a_groups.at[k % a_groups.count],
+					  b_groups.at[k / a_groups.count]}};
+
+			if (admits(a, &u) && !admits(b, &u)) {
+				return true;
+			}
+		}
+	}
+	return false;
+}

@@ -20,4 +20,15 @@ bool acl_is_extended(struct bytes acl);
 uint32_t acl_mode(struct bytes acl);
 void acl_set_mode(struct buffer *acl, uint32_t mode);
 
+/* The rights of an inode admit a user who has one of the `permissions`. They always
+ * admit root, and the owner, who can change them. */
+struct acl_rights {
+	uint32_t mode, uid, gid;
+	struct bytes acl;     /* the access ACL as it is read; empty: none */
+	uint32_t permissions; /* read 4, write 2, execute 1 */
+};
+/* Might a admit a user whom b does not? Any user may be in any groups. The answer
+ * is exact, except that it is true for different lists with dozens of entries. */
+bool acl_admits_more(const struct acl_rights *a, const struct acl_rights *b);
+
 #endif

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A restore links a large file unless its content or its rights have changed,
- * keeps holes, and names the files that it cannot bring back. */
+ * keeps holes, names the files that it cannot bring back, and lets no more users
+ * read these. */
+#include <errno.h>
 #include <inttypes.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -200,6 +202,127 @@ static void the_list_of_lost_files_is_bounded(void **state)
 	fixture_close(k);
 }
 
+static void set_mode(uint64_t ino, uint32_t mode)
+{
+	struct fs_op op = {.kind = FS_OP_SETATTR,
+			   .ino = ino,
+			   .valid = FS_SET_MODE,
+			   .mode = mode};
+
+	assert_int_equal(fixture_apply(k, &op), 0);
+}
+
+static struct {
+	uint64_t app, sub, file, revision;
+} given;
+
+/* /app/sub/file is large, and all three are open to all users in the revision. */
+static void given_an_open_revision(void)
+{
+	struct fs_revisions revisions;
+
+	fixture_open(k);
+	k->level = FS_LEVEL_HISTORY;
+	given.app = GIVEN_DIR(k, FS_ROOT, "app");
+	given.sub = GIVEN_DIR(k, given.app, "sub");
+	given.file = given_large(given.sub, "file");
+	set_mode(given.app, 0755);
+	set_mode(given.sub, 0755);
+	set_mode(given.file, 0644);
+	assert_int_equal(fs_revisions(fixture_reader(k), &revisions), 0);
+	given.revision = revisions.present;
+	k->time_ns += 60 * 1000000000ULL;
+}
+
+/* Assert the steps that give rights to directories, each as "DEPTH:MODE ". */
+static void assert_kept_rights(const char *expected)
+{
+	struct revision_walk *w = walk_of("/app", given.revision);
+	struct buffer text = {0};
+	struct copy_step step;
+
+	do {
+		assert_int_equal(revision_walk_next(w, &step), 0);
+		if (step.kind == COPY_RIGHTS) {
+			buffer_printf(&text, "%u:%o ", step.depth,
+				      step.mode & 07777);
+		}
+	} while (step.kind != COPY_COMMIT);
+	assert_string_equal(buffer_text(&text), expected);
+	revision_walk_free(w);
+	buffer_deinit(&text);
+}
+
+static void directories_stay_closed_only_for_a_newer_file(void **state)
+{
+	(void)state;
+	given_an_open_revision();
+	set_mode(given.app, 0700);
+	assert_kept_rights("");
+	assert_int_equal(fixture_write(k, given.file, 0, "new", 0), 0);
+	assert_kept_rights("0:700 ");
+	set_mode(given.sub, 0750);
+	assert_kept_rights("1:750 0:700 ");
+	set_mode(given.file, 0640);
+	assert_kept_rights("0:700 ");
+	set_mode(given.file, 0600);
+	assert_kept_rights("");
+	fixture_close(k);
+}
+
+/* Walk through a view, make the change, and return the result of the check. */
+static int check_after(const struct fs_op *change)
+{
+	struct fs_revision_reader old_tree;
+	struct revision_walk *w;
+	struct copy_step step;
+	struct kv_view *view;
+	int rc;
+
+	fixture_commit(k);
+	view = k->store->ops->view(k->store);
+	assert_int_equal(fs_revision_reader_init(&old_tree, &view->reader,
+						 given.revision),
+			 0);
+	w = revision_walk_new(&old_tree, "/app");
+	do {
+		assert_int_equal(revision_walk_next(w, &step), 0);
+	} while (step.kind != COPY_COMMIT);
+	assert_int_equal(fixture_apply(k, change), 0);
+	rc = revision_walk_check(w, fixture_reader(k));
+	revision_walk_free(w);
+	k->store->ops->view_close(k->store, view);
+	return rc;
+}
+
+static int check_after_chmod(uint64_t ino, uint32_t mode)
+{
+	return check_after(&(struct fs_op){.kind = FS_OP_SETATTR,
+					   .ino = ino,
+					   .valid = FS_SET_MODE,
+					   .mode = mode});
+}
+
+static int check_after_write(void)
+{
+	return check_after(&(struct fs_op){.kind = FS_OP_WRITE,
+					   .ino = given.file,
+					   .data = bytes_of_text("new")});
+}
+
+static void a_change_during_the_restore_opens_nothing(void **state)
+{
+	(void)state;
+	given_an_open_revision();
+	assert_int_equal(check_after_chmod(given.sub, 0775), 0);
+	assert_int_equal(check_after_chmod(given.sub, 0700), -EAGAIN);
+	assert_int_equal(check_after_write(), -EAGAIN);
+	assert_int_equal(check_after_write(), 0); /* now sub stays closed */
+	assert_int_equal(check_after_chmod(given.file, 0600), 0);
+	assert_int_equal(check_after_chmod(given.file, 0644), -EAGAIN);
+	fixture_close(k);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -207,6 +330,8 @@ int main(void)
 		cmocka_unit_test(holes_stay_holes),
 		cmocka_unit_test(lost_files_are_named),
 		cmocka_unit_test(the_list_of_lost_files_is_bounded),
+		cmocka_unit_test(directories_stay_closed_only_for_a_newer_file),
+		cmocka_unit_test(a_change_during_the_restore_opens_nothing),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

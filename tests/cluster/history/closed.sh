@@ -1,0 +1,91 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# closed.sh - restore, apply and .raftfs/history show no user a file that was
+# closed to that user.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/guard.sh
+. tests/lib/sh/history.sh
+export LC_ALL=C
+
+run() { within $((20 * SLOW)) "$@"; }
+nobody() { run setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
+answers() { # EXIT_CODE PATTERN COMMAND...
+	local output
+	output=$("${@:3}" 2>&1)
+	[[ $? = "$1" && $output = *$2* ]] || fail "${*:3}: $output"
+}
+rights_of() { run getfacl -pn "$@"; }
+
+# In /app, OPEN gives the old rights and CLOSE the present ones. The key changes,
+# and /app is restored. The history lacks the old key, because that is too large
+# or, with FORGET set, because it is forgotten.
+stays_closed() { # PATH OPEN CLOSE
+	local old before app=$M/app
+	must run rm -rf "$app"
+	must run mkdir -p "$app"/{tls,other}
+	must ctl 1 set /app/tls/key old
+	[ -n "${FORGET:-}" ] ||
+		must run dd if=/dev/urandom of="$app/tls/key" bs=1M count=2 status=none
+	must ctl 1 set /app/conf good
+	must run setfattr -n user.note -v old "$M$1"
+	must run env -C "$app" sh -ec "$2"
+	must nobody test -r "$app/tls/key"
+	old=$(end_version) || exit 1
+	must run env -C "$app" sh -ec "$3; chmod 700 other; echo new >tls/key; echo bad >conf"
+	must run setfattr -n user.note -v new "$M$1"
+	[ -z "${FORGET:-}" ] || answers 0 Forgot ctl 1 forget /app/tls/key
+	before=$(rights_of "$M$1")
+
+	answers 0 "1 directory would let more users*stay: $1" ctl 1 restore "/app@$old"
+	answers 1 denied nobody cat "$app/tls/key"
+	answers 1 'No such file' nobody cat "$M/.raftfs/history/$old/app/tls/key"
+	must test "$(rights_of "$M$1")" = "$before"
+	must test "$(run cat "$app/conf" "$app/tls/key")" = $'good\nnew'
+	must test "$(run stat -c %a "$app/other")" = 755
+	answers 0 '"old"' run getfattr -n user.note "$M$1"
+}
+
+command -v setfacl >/dev/null || skip "setfacl is not installed"
+umask 022
+guard_begin 1
+cluster_start
+M=${MNT[1]}
+must chmod 755 "$CLUSTER_DIR"
+
+note "restore leaves closed what is above a file that it keeps"
+FORGET=1 stays_closed /app true 'chmod 700 .'
+stays_closed /app/tls 'setfacl -d -m o::rx tls' 'setfacl -k tls; chmod 2750 tls'
+stays_closed /app 'chmod 700 .; chown 65534 .' 'chown 0 .'
+stays_closed /app/tls 'chmod 750 tls; chgrp 65534 tls' 'chgrp 7 tls'
+stays_closed /app 'chmod 750 .; setfacl -m u:65534:x .' 'setfacl -b .'
+stays_closed /app/tls true 'setfacl -m u:65534:- -m d:u:65534:- tls'
+
+note "apply follows no link of a user to what is not that user's"
+home=$CLUSTER_DIR/home private=$CLUSTER_DIR/private
+must mkdir -p "$private/sub" "$home/own"
+must chmod 700 "$private"
+must touch "$private/key" "$home/own/page"
+must chown -R 65534 "$home"
+must nobody ln -s "$private" "$home/site"
+must nobody ln -s own "$home/good"
+must nobody ln -s own/.. "$home/same"
+must nobody ln -s own/../.. "$home/up"
+must ln -s home/site "$CLUSTER_DIR/to-site"
+must ln -s private "$CLUSTER_DIR/to-private"
+must nobody ln -s ../to-private "$home/chain"
+must ln -s loop "$CLUSTER_DIR/loop"
+for source in site site/ site/. site/sub site/sub/.. ../to-site chain up/private; do
+	answers 1 "belongs to uid 65534, but its target to uid 0); nothing was changed" \
+		ctl 1 apply "$home/$source" /site
+done
+answers 1 'Too many levels' ctl 1 apply "$CLUSTER_DIR/loop" /site
+answers 1 'Not a directory' ctl 1 apply "$private/key" /site
+must run test ! -e "$M/site"
+for source in "$home"/{good,same/good/.} /dev/fd/7; do
+	must ctl 1 apply "$source" /site 7<"$home/own" >/dev/null
+	must test "$(run ls "$M/site")" = page
+done
+must ctl 1 apply "$CLUSTER_DIR/to-private" /site >/dev/null
+must run test -e "$M/site/key"
