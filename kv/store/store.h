@@ -25,6 +25,22 @@ struct store {
 /* Called after so many bytes were read. It may sleep. Return false to stop. */
 typedef bool (*store_pace)(void *context, size_t bytes);
 
+enum store_erase_phase {
+	STORE_ERASE_VIEWS,  /* it waits until older views are closed */
+	STORE_ERASE_TABLES, /* it is about to rewrite a part of the tables */
+	STORE_ERASE_FILES,  /* it waits until old files are no longer read */
+};
+
+struct store_erasure {
+	enum store_erase_phase phase;
+	uint64_t done_bytes;
+	uint64_t total_bytes;
+};
+
+/* Called before each step of erase(). While that waits, it must sleep a little.
+ * Return false to stop. */
+typedef bool (*store_erase_pace)(void *context, const struct store_erasure *e);
+
 struct store_ops {
 	struct kv_view *(*view)(struct store *s);
 	/* Return a view for reading everything once. What it reads does not
@@ -52,6 +68,12 @@ struct store_ops {
 	 * pieces, so that it needs little space itself, and is for a disk that
 	 * is nearly full. Blocks for seconds; any thread. */
 	void (*shrink)(struct store *s);
+	/* Remove from the store's files all values that were removed or
+	 * replaced before this call. Keys may remain. This rewrites the whole
+	 * store in pieces, while it is read and changed. One thread at a time.
+	 * STATUS_ENDED: pace() has returned false.
+	 * STATUS_NO_SPACE, STATUS_IO, ...: it may be tried again. */
+	int (*erase)(struct store *s, store_erase_pace pace, void *context);
 	/* Verify the checksums of all files that the store needs, as they are
 	 * on the disk, whatever is cached. Any thread may call this at any
 	 * time. pace may be NULL.

@@ -38,6 +38,12 @@ static inline struct rocks *rocks_of(struct store *s)
 	return CONTAINER_OF(s, struct rocks, store);
 }
 
+/* store_rocksdb.c: return a numeric property of the database; 0: unknown. */
+uint64_t rocks_property(struct rocks *r, const char *name);
+
+/* store_erase.c: the operation of store_ops. */
+int rocks_erase(struct store *s, store_erase_pace pace, void *context);
+
 /* store_status.c: return the status that an error of RocksDB means. */
 int rocks_status(const char *error);
 /* The same for a database that was only read. A file that is missing or cannot

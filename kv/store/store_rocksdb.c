@@ -24,7 +24,7 @@ enum {
 
 /* --- On the disk ---------------------------------------------------------- */
 
-static uint64_t property(struct rocks *r, const char *name)
+uint64_t rocks_property(struct rocks *r, const char *name)
 {
 	uint64_t value = 0;
 
@@ -36,7 +36,7 @@ static uint64_t property(struct rocks *r, const char *name)
 
 static uint64_t rocks_failures(struct store *s)
 {
-	return property(rocks_of(s), "rocksdb.background-errors");
+	return rocks_property(rocks_of(s), "rocksdb.background-errors");
 }
 
 /* Return the error that has stopped the database, or NULL. The C interface
@@ -55,7 +55,7 @@ static char *stopping_error(struct rocks *r)
  * one after so many polls. */
 static int drain(struct rocks *r, uint64_t polls)
 {
-	while (property(r, "rocksdb.num-immutable-mem-table") > 0) {
+	while (rocks_property(r, "rocksdb.num-immutable-mem-table") > 0) {
 		char *error = stopping_error(r);
 
 		if (error != NULL) {
@@ -168,14 +168,14 @@ static uint64_t rocks_bytes(struct store *s)
 {
 	struct rocks *r = rocks_of(s);
 
-	return property(r, "rocksdb.total-sst-files-size") +
-	       property(r, "rocksdb.cur-size-all-mem-tables");
+	return rocks_property(r, "rocksdb.total-sst-files-size") +
+	       rocks_property(r, "rocksdb.cur-size-all-mem-tables");
 }
 
 static uint64_t rocks_need(struct store *s)
 {
 	uint64_t held =
-		property(rocks_of(s), "rocksdb.cur-size-all-mem-tables");
+		rocks_property(rocks_of(s), "rocksdb.cur-size-all-mem-tables");
 
 	return held + held / 4 + NEED_BYTES;
 }
@@ -186,7 +186,7 @@ static uint64_t rocks_slack(struct store *s)
 {
 	struct rocks *r = rocks_of(s);
 	uint64_t half = rocksdb_options_get_write_buffer_size(r->options) / 2;
-	uint64_t used = property(r, "rocksdb.cur-size-active-mem-table");
+	uint64_t used = rocks_property(r, "rocksdb.cur-size-active-mem-table");
 
 	return used < half ? half - used : 0;
 }
@@ -262,6 +262,7 @@ static const struct store_ops rocks_ops = {
 	.flush = rocks_flush,
 	.checkpoint = rocks_checkpoint,
 	.shrink = rocks_shrink,
+	.erase = rocks_erase,
 	.scrub = rocks_scrub,
 	.failures = rocks_failures,
 	.reopen = rocks_reopen,

@@ -22,9 +22,10 @@ struct target {
 struct front {
 	struct store store;
 	pthread_mutex_t lock;
-	struct target *current;	 /* (lock); the writer reads it without */
-	struct target *replaced; /* (lock) */
-	bool batch_open;	 /* the writer's; changed only under the lock */
+	struct target *current;	    /* (lock); the writer reads it without */
+	struct target *replaced;    /* (lock) */
+	atomic_uint replaced_count; /* also those that a sweep has taken */
+	bool batch_open; /* the writer's; changed only under the lock */
 	swappable_damaged damaged;
 	void *context;
 };
@@ -225,6 +226,7 @@ void swappable_replace(struct store *front, struct store *next,
 	struct target *old = f->current;
 
 	CHECK(!f->batch_open);
+	atomic_fetch_add(&f->replaced_count, 1);
 	pthread_mutex_lock(&f->lock);
 	f->current = b;
 	old->next = f->replaced;
@@ -259,6 +261,15 @@ static void front_shrink(struct store *s)
 
 	b->store->ops->shrink(b->store);
 	release(b);
+}
+
+static int front_erase(struct store *s, store_erase_pace pace, void *context)
+{
+	struct target *b = acquire(front_of(s));
+	int rc = b->store->ops->erase(b->store, pace, context);
+
+	release(b);
+	return rc;
 }
 
 static int front_scrub(struct store *s, store_pace pace, void *context)
@@ -371,6 +382,8 @@ size_t swappable_sweep(struct store *front)
 			b->next = kept;
 			kept = b;
 			count++;
+		} else {
+			atomic_fetch_sub(&f->replaced_count, 1);
 		}
 	}
 	while (kept != NULL) {
@@ -383,6 +396,11 @@ size_t swappable_sweep(struct store *front)
 		pthread_mutex_unlock(&f->lock);
 	}
 	return count;
+}
+
+bool swappable_has_replaced(struct store *front)
+{
+	return atomic_load(&front_of(front)->replaced_count) > 0;
 }
 
 static void front_close(struct store *s)
@@ -418,6 +436,7 @@ static const struct store_ops front_ops = {
 	.flush = front_flush,
 	.checkpoint = front_checkpoint,
 	.shrink = front_shrink,
+	.erase = front_erase,
 	.scrub = front_scrub,
 	.failures = front_failures,
 	.reopen = front_reopen,

@@ -36,5 +36,7 @@ void swappable_replace(struct store *front, struct store *next,
  * because they are in use or could not be removed. Those are tried again at the
  * next call and at the next start. */
 size_t swappable_sweep(struct store *front);
+/* Does the directory of a replaced store still exist? Any thread. */
+bool swappable_has_replaced(struct store *front);
 
 #endif

@@ -373,6 +373,14 @@ static void front_shrink(struct store *s)
 }
 
 /* The files of RocksDB are not deterministic, so they do not set the pace. */
+static int front_erase(struct store *s, store_erase_pace pace, void *context)
+{
+	const struct store_erasure step = {.phase = STORE_ERASE_TABLES};
+
+	front_shrink(s);
+	return pace(context, &step) ? s->ops->flush(s) : STATUS_ENDED;
+}
+
 static int front_scrub(struct store *s, store_pace pace, void *context)
 {
 	struct front *f = front_of(s);
@@ -440,6 +448,7 @@ static const struct store_ops front_ops = {
 	.flush = front_flush,
 	.checkpoint = front_checkpoint,
 	.shrink = front_shrink,
+	.erase = front_erase,
 	.scrub = front_scrub,
 	.failures = front_failures,
 	.reopen = front_flush,

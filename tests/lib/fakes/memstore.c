@@ -355,6 +355,14 @@ static void memstore_shrink(struct store *s)
 	(void)s; /* removed items take no space */
 }
 
+/* Only a flushed version can have old values. */
+static int memstore_erase(struct store *s, store_erase_pace pace, void *context)
+{
+	const struct store_erasure step = {.phase = STORE_ERASE_TABLES};
+
+	return pace(context, &step) ? s->ops->flush(s) : STATUS_ENDED;
+}
+
 static int memstore_scrub(struct store *s, store_pace pace, void *context)
 {
 	return pace == NULL || pace(context, s->ops->bytes(s)) ? 0
@@ -393,6 +401,7 @@ static const struct store_ops memstore_ops = {
 	.flush = memstore_flush,
 	.checkpoint = memstore_checkpoint,
 	.shrink = memstore_shrink,
+	.erase = memstore_erase,
 	.scrub = memstore_scrub,
 	.failures = memstore_failures,
 	.reopen = memstore_reopen,
