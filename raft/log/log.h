@@ -129,6 +129,19 @@ MUST_USE int log_read(struct log *log, raft_index index, struct entry **entry);
  * tries again. Other errors poison the log. */
 MUST_USE int log_compact(struct log *log, raft_index index);
 
+/* The last entry of the segment that holds the entry at index. 0: there is no
+ * such segment, or it is the one in use. Any thread. */
+raft_index log_segment_end(const struct log *log, raft_index index);
+
+/* Work towards a log whose files have nothing of the entries up to index. If
+ * the segment in use holds that entry, the next one is begun, so that
+ * log_compact() can drop it. If it is dropped, a file that was kept for reuse is
+ * removed. This never waits for log_prepare(). The saver only.
+ *
+ * 0: the files have nothing of these entries. STATUS_PENDING: call it again
+ * after log_compact() or log_prepare(). Other errors as for log_compact(). */
+MUST_USE int log_wipe(struct log *log, raft_index index);
+
 /* Drop all entries, so that the log is empty after pos, which is committed.
  * Term and vote remain. Durable on return. A crash midway leaves the log as it
  * was before the reset or as it is after it. The saver only.

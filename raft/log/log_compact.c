@@ -102,3 +102,50 @@ raft_index log_excess(const struct log *log, uint64_t bytes)
 	pthread_mutex_unlock(mutex);
 	return index;
 }
+
+raft_index log_segment_end(const struct log *log, raft_index index)
+{
+	pthread_mutex_t *mutex = (pthread_mutex_t *)&log->mutex;
+	raft_index end = 0;
+
+	pthread_mutex_lock(mutex);
+	if (index > log->base.index && index <= log_last(log)) {
+		size_t i = log_place(log, index)->segment -
+			   log->segments[0]->number;
+
+		if (i < log->segment_count - 1) {
+			end = log->base.index +
+			      count_up_to(log, log->segments[i]);
+		}
+	}
+	pthread_mutex_unlock(mutex);
+	return end;
+}
+
+/* Remains of a failed save must be erased first, which the next save does. */
+static int end_segment(struct log *log)
+{
+	int rc = log->remains == 0 && log_has_spare(log) ? log_advance(log) : 0;
+
+	return rc == 0 ? STATUS_PENDING : rc;
+}
+
+int log_wipe(struct log *log, raft_index index)
+{
+	struct log_state state;
+	int rc = STATUS_PENDING;
+
+	if (log->is_poisoned) {
+		return STATUS_IO;
+	}
+	log_state(log, &state);
+	if (index <= state.base.index) {
+		rc = log->retiring != 0 ? log_compact(log, 0) : 0;
+		rc = rc == 0 ? log_remove_retired(log) : rc;
+	} else if (index <= state.last && log_segment_end(log, index) == 0) {
+		rc = end_segment(log);
+	}
+	log->is_poisoned =
+		rc != 0 && rc != STATUS_PENDING && rc != STATUS_NO_SPACE;
+	return rc;
+}

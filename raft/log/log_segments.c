@@ -119,14 +119,24 @@ static bool spare_claim(struct log *log, enum spare wanted)
 	return claimed;
 }
 
-bool log_wants_spare(struct log *log)
+static enum spare spare_state(struct log *log)
 {
-	bool wanted;
+	enum spare spare;
 
 	pthread_mutex_lock(&log->mutex);
-	wanted = log->spare == SPARE_NONE;
+	spare = log->spare;
 	pthread_mutex_unlock(&log->mutex);
-	return wanted;
+	return spare;
+}
+
+bool log_wants_spare(struct log *log)
+{
+	return spare_state(log) == SPARE_NONE;
+}
+
+bool log_has_spare(struct log *log)
+{
+	return spare_state(log) == SPARE_READY;
 }
 
 int log_prepare(struct log *log)
@@ -298,4 +308,21 @@ int log_retire(struct log *log, uint64_t number)
 		spare_settle(log, SPARE_NONE);
 	}
 	return rc;
+}
+
+int log_remove_retired(struct log *log)
+{
+	int rc;
+
+	if (!spare_claim(log, SPARE_NONE)) {
+		return log_has_spare(log) ? 0 : STATUS_PENDING;
+	}
+	rc = log->disk->ops->remove(log->disk, SPARE_NEW_NAME);
+	if (rc == 0) {
+		rc = sync_names(log->disk);
+	}
+	spare_settle(log, SPARE_NONE);
+	return rc == 0 || rc == STATUS_NOT_FOUND
+		       ? 0
+		       : log_trouble(log, rc, SPARE_NEW_NAME, "remove");
 }

@@ -58,6 +58,12 @@ void retention_unpin(struct retention *r, unsigned pin)
 	}
 }
 
+void retention_release(struct retention *r, raft_index index)
+{
+	r->released = most(r->released, index);
+	r->looked_ms = 0;
+}
+
 bool retention_due(const struct retention *r, raft_index applied, raft_ms now)
 {
 	return applied >= r->looked_at + RETENTION_LOOK_ENTRIES ||
@@ -90,6 +96,7 @@ raft_index retention_look(struct retention *r, const struct retention_view *v)
 	raft_index limit = most(v->excess.limit,
 				less(v->last, LIMIT_LOG_ENTRIES)); /* RT3 */
 
+	limit = most(limit, r->released); /* RT5 */
 	r->looked_at = v->applied;
 	r->looked_ms = v->now;
 	return below_pins(r, v, least(most(settled, limit), safe));

@@ -13,6 +13,8 @@
  *        transfer would be useless. A pin is lost if it is not renewed for
  *        RETENTION_PIN_MS, or if the log grows larger than RETENTION_PIN_BYTES
  *        because of it. The transfer must then be given up.
+ *   RT5  RT2 and RT3 do not apply to entries that are released, because their
+ *        content must be erased.
  *
  * Event loop only. Only whole segments are dropped, so up to one more segment
  * is kept. */
@@ -38,6 +40,7 @@ struct retention {
 		unsigned number; /* 0: free, or lost */
 	} pins[RETENTION_PINS];
 	unsigned last_pin;
+	raft_index released;  /* RT5 */
 	raft_index looked_at; /* applied index at the last look */
 	raft_ms looked_ms;
 };
@@ -52,6 +55,9 @@ bool retention_pinned(const struct retention *r, unsigned pin);
 void retention_renew(struct retention *r, unsigned pin, raft_ms now);
 void retention_unpin(struct retention *r,
 		     unsigned pin); /* the pin may be lost already */
+
+/* Let the next look, which is due at once, drop the entries up to index. */
+void retention_release(struct retention *r, raft_index index);
 
 /* Is it time to call retention_look()? */
 bool retention_due(const struct retention *r, raft_index applied, raft_ms now);

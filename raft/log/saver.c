@@ -21,13 +21,14 @@
 #include "raft/log/preparer.h"
 #include "raft/log/save_batch.h"
 
-enum work_kind { WORK_SAVE, WORK_COMPACT, WORK_RESET, WORK_OTHERS };
+enum work_kind { WORK_SAVE, WORK_COMPACT, WORK_RESET, WORK_WIPE, WORK_OTHERS };
 
 struct work {
 	STAILQ_ENTRY(work) link;
 	enum work_kind kind;
-	struct raft_pos pos; /* of a reset; of a compaction, only the index */
+	struct raft_pos pos; /* of a reset; otherwise only the index */
 	saver_reset_done reset_done;
+	saver_wiped wiped;
 	bool others;
 	raft_seq seq;
 	struct log_record record; /* its array is `entries` below */
@@ -256,6 +257,19 @@ static void reset(struct saver *s, const struct work *w)
 	}
 }
 
+static void wipe(struct saver *s, const struct work *w)
+{
+	int rc = log_wipe(s->log, w->pos.index);
+
+	if (rc != 0 && rc != STATUS_PENDING && rc != STATUS_NO_SPACE) {
+		log_fatal("cannot compact the log: %s", log_problem(s->log));
+	}
+	if (log_wants_spare(s->log)) {
+		preparer_wake(s->preparer);
+	}
+	w->wiped(s->context, rc == 0 ? w->pos.index : 0);
+}
+
 static bool fits(const struct saver *s, const struct work *w)
 {
 	return s->batch.seq == 0 ||
@@ -285,6 +299,8 @@ static void process_other(struct saver *s, const struct work *w)
 		compact(s, w->pos.index);
 	} else if (w->kind == WORK_RESET) {
 		reset(s, w);
+	} else if (w->kind == WORK_WIPE) {
+		wipe(s, w);
 	} else {
 		s->others = w->others;
 		(void)follow(s, s->vote_file->hard);
@@ -390,6 +406,15 @@ void saver_reset(struct saver *s, struct raft_pos pos, saver_reset_done done)
 	struct work *w = mem_alloc(sizeof *w);
 
 	*w = (struct work){.kind = WORK_RESET, .pos = pos, .reset_done = done};
+	enqueue(s, w);
+}
+
+void saver_wipe(struct saver *s, raft_index index, saver_wiped wiped)
+{
+	struct work *w = mem_alloc(sizeof *w);
+
+	*w = (struct work){
+		.kind = WORK_WIPE, .pos.index = index, .wiped = wiped};
 	enqueue(s, w);
 }
 

@@ -63,6 +63,10 @@ void saver_compact(struct saver *s, raft_index index);
  * that the log refuses; that is a bug. */
 typedef void (*saver_reset_done)(void *context, struct raft_pos base);
 void saver_reset(struct saver *s, struct raft_pos pos, saver_reset_done done);
+/* Queue one call of log_wipe(). wiped is called in saver_work(): with index if
+ * that has succeeded, and with 0 if it must be repeated. */
+typedef void (*saver_wiped)(void *context, raft_index index);
+void saver_wipe(struct saver *s, raft_index index, saver_wiped wiped);
 /* Queue a change of vote_file->others after the work queued so far. */
 void saver_others(struct saver *s, bool others);
 #endif

@@ -118,6 +118,9 @@ static void transmit(struct node *n, const struct raft_msg *msg,
 	if (conn == NULL || restored_is_mute(n)) {
 		return; /* the core sends again when the link is back */
 	}
+	if (count > 0 && erasure_withholds(n, msg->pos.index)) {
+		return;
+	}
 	out = conn_frame(conn, &start);
 	wire_encode_core(out, msg, entries, count);
 	if (msg->kind == RAFT_APPEND && !msg->ahead) {

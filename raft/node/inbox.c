@@ -225,7 +225,7 @@ static void hand_over(struct node *n, raft_id to)
 	}
 }
 
-static void compacted(struct node *n, struct raft_pos base)
+void inbox_compacted(struct node *n, struct raft_pos base)
 {
 	struct raft_event ev = {
 		.kind = RAFT_EV_COMPACTED,
@@ -269,7 +269,7 @@ void inbox_process(struct node *n)
 	if (n->core != NULL) {
 		driver_saved(n, atomic_load(&inbox->saved));
 	}
-	compacted(n, base);
+	inbox_compacted(n, base);
 	hand_over(n, atomic_exchange(&inbox->hand_over, 0));
 	snap_collect(n);
 	for (size_t i = 0; i < read_count; i++) {

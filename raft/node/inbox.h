@@ -51,6 +51,8 @@ void inbox_init(struct inbox *inbox);
 void inbox_deinit(struct inbox *inbox);
 void inbox_poke(struct node *n);
 void inbox_process(struct node *n);
+/* Tell the core that the log begins after base. For the loop. */
+void inbox_compacted(struct node *n, struct raft_pos base);
 void inbox_saved(void *context, raft_seq seq);
 void inbox_cut(void *context, struct raft_pos base);
 bool inbox_full(void *context);

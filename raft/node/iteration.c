@@ -124,6 +124,7 @@ static void settle(struct node *n)
 		propose_iterate(n);
 		member_request_iterate(n);
 		read_lease_iterate(n);
+		erasure_iterate(n);
 		apply_retention(n);
 		trim_tail(n);
 	} else {

@@ -71,6 +71,15 @@ struct node_client {
 	/* The node cannot continue, for example because its cluster has refused
 	 * it. line is for the user. Called once. */
 	void (*failed)(void *context, const char *line);
+
+	/* These two are called only after node_erase() or node_withhold(). */
+	/* The log waits for node_flushed() to reach the applied index. */
+	void (*flush)(void *context);
+	/* May snapshot() be called now for a member that must not get what was
+	 * withheld up to index? If so, *erased is the index up to which that
+	 * snapshot has nothing to be erased. Otherwise the node asks again. */
+	bool (*may_snapshot)(void *context, raft_index index,
+			     raft_index *erased);
 	/* node_exit_for_repair() is about to end the process. Any thread. NULL:
 	 * not wanted. */
 	void (*repair_wanted)(void *context, const char *what);
@@ -272,6 +281,14 @@ void node_applied(struct node *node, raft_index index);
 /* (any) The state is durable up to index. The log may be cut up to there, as
  * far as no member needs it. */
 void node_flushed(struct node *node, raft_index index);
+/* (any) The entries up to index, which are applied, have content that is to be
+ * erased (erasure.h). After node_withhold(), no new node gets them, and no
+ * transfer begins with an older snapshot. After node_erase(), they are removed
+ * from the log, and older snapshots are removed too. node_erased() returns how
+ * far that is done. No index may fall, and none survives a restart. */
+void node_withhold(struct node *node, raft_index index);
+void node_erase(struct node *node, raft_index index);
+raft_index node_erased(const struct node *node);
 /* (any) Ask for a read index. read_done() answers each ticket exactly once,
  * also if it is refused. lease: the leader may answer by its leader lease. */
 void node_read_index(struct node *node, uint64_t ticket, bool lease);

@@ -37,6 +37,7 @@
 #include "raft/node/datadir/damage.h"
 #include "raft/node/datadir/data_directory.h"
 #include "raft/node/datadir/restored_machine.h"
+#include "raft/node/erasure.h"
 #include "raft/node/event_loop.h"
 #include "raft/node/inbox.h"
 #include "raft/node/members/reconfiguration.h"
@@ -197,6 +198,7 @@ struct node {
 	struct delivery delivery;
 	raft_index start_applied; /* the client's applied index at the start */
 	struct retention retention;
+	struct erasure erasure;
 	raft_index base;   /* the log begins after this index */
 	struct snap *snap; /* NULL: there is no core yet */
 

@@ -172,13 +172,15 @@ static void make(struct snap *snap, char *path)
 	snap_work_add(snap->work, &snap->make);
 }
 
-struct snap_copy *snap_copy_get(struct snap *snap, int *rc)
+struct snap_copy *snap_copy_get(struct snap *snap, raft_index withheld, int *rc)
 {
 	struct node *n = snap->node;
 	struct snap_copy *copy = snap->copy;
+	raft_index erased = 0;
 
 	*rc = 0;
-	if (copy != NULL && copy->info.pos.index >= n->base) {
+	if (copy != NULL && copy->info.pos.index >= n->base &&
+	    snap->copy_withheld >= withheld) {
 		snap->copy_users++;
 		return copy;
 	}
@@ -190,6 +192,12 @@ struct snap_copy *snap_copy_get(struct snap *snap, int *rc)
 		snap->make_rc = 0;
 		return NULL;
 	}
+	if (withheld > 0 &&
+	    !n->client->may_snapshot(n->context, withheld, &erased)) {
+		return NULL;
+	}
+	snap->copy_withheld = withheld;
+	snap->copy_erased = erased;
 	make(snap, mem_printf("%s/%s%" PRIu64, n->files.path, COPY_PREFIX,
 			      n->delivery.applied));
 	return NULL;
@@ -202,22 +210,47 @@ void snap_copy_put(struct snap *snap)
 	snap->copy_used = snap->node->now;
 }
 
+static void drop_copy(struct snap *snap)
+{
+	if (snap->copy != NULL && snap->copy_users == 0 && !snap->making) {
+		make(snap, NULL);
+	}
+}
+
+static void drop_incoming(struct snap *snap)
+{
+	if (snap->staging_used != 0 && LIST_EMPTY(&snap->receives) &&
+	    snap->staged.from == 0 && !snap->cleaning) {
+		snap->staging_used = 0;
+		snap_clean(snap);
+	}
+}
+
 /* Remove unused snapshots. Their files are hard links, which keep the space of
  * tables that the state no longer has. */
 static void let_go(struct snap *snap)
 {
 	raft_ms now = snap->node->now;
 
-	if (snap->copy != NULL && snap->copy_users == 0 && !snap->making &&
-	    now - snap->copy_used >= SNAP_KEEP_MS) {
-		make(snap, NULL);
+	if (now - snap->copy_used >= SNAP_KEEP_MS) {
+		drop_copy(snap);
 	}
-	if (snap->staging_used != 0 && LIST_EMPTY(&snap->receives) &&
-	    snap->staged.from == 0 &&
-	    now - snap->staging_used >= SNAP_STAGING_KEEP_MS) {
-		snap->staging_used = 0;
-		snap_clean(snap);
+	if (now - snap->staging_used >= SNAP_STAGING_KEEP_MS) {
+		drop_incoming(snap);
 	}
+}
+
+bool snap_erase(struct node *n, raft_index index)
+{
+	struct snap *snap = n->snap;
+	bool is_copy_old = snap->copy != NULL && snap->copy_erased < index;
+
+	if (is_copy_old) {
+		drop_copy(snap);
+	}
+	drop_incoming(snap);
+	return !is_copy_old && !snap->making && snap->staging_used == 0 &&
+	       !snap->cleaning;
 }
 
 /* --- Loading -------------------------------------------------------------- */

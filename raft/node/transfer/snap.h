@@ -15,6 +15,8 @@
  *   S4  The state is replaced before the log is reset. After a crash in
  *       between, the next start knows that the state is a snapshot, and resets
  *       the log.
+ *   S5  A transfer uses only a copy that was made with the client's consent for
+ *       all that was withheld when the transfer began (node.h, may_snapshot).
  *
  * All functions are for the loop. None steps the core while it is being
  * stepped (node_internal.h, N1). */
@@ -67,6 +69,9 @@ struct snap {
 	LIST_HEAD(, snap_send) sends;
 	struct snap_copy *copy; /* the newest copy; NULL: none */
 	unsigned copy_users;
+	/* Of the newest copy, or the one that is being made: the question to
+	 * may_snapshot(), and its answer (S5). */
+	raft_index copy_withheld, copy_erased;
 	raft_ms copy_used;    /* when it was last used */
 	struct snap_job make; /* makes the next copy and removes the last one */
 	struct snap_copy *made, *dropped;
@@ -107,6 +112,9 @@ void snap_sweep(struct node *n);
 void snap_collect(struct node *n); /* take the results of the threads */
 bool snap_is_loading(const struct node *n);
 void snap_status(const struct node *n, struct node_snapshots *out);
+/* Begin to remove the files of snapshots that may have what is erased up to
+ * index. Return whether none is left. */
+bool snap_erase(struct node *n, raft_index index);
 
 /* These carry out actions of the core. */
 void snap_send(struct node *n, raft_id to);
@@ -117,8 +125,9 @@ void snap_receive_welcome(struct node *n, struct conn *c, raft_id from);
 
 /* Return the copy for a transfer; give it back with snap_copy_put(). NULL with
  * *rc 0: it is being made, so try again next iteration. NULL otherwise: *rc is
- * the reason. */
-struct snap_copy *snap_copy_get(struct snap *snap, int *rc);
+ * the reason. withheld: see S5. */
+struct snap_copy *snap_copy_get(struct snap *snap, raft_index withheld,
+				int *rc);
 void snap_copy_put(struct snap *snap);
 /* Remove what was received of an incomplete snapshot. */
 void snap_clean(struct snap *snap);

@@ -38,9 +38,10 @@ struct snap_send {
 	raft_id to;
 	raft_term term; /* in which the core asked for it */
 	enum send_state state;
-	unsigned pin;	   /* of the log, see retention.h; 0: none */
-	raft_index pinned; /* the index pinned by it */
-	raft_index index;  /* of the copy that is sent */
+	unsigned pin;	     /* of the log, see retention.h; 0: none */
+	raft_index pinned;   /* the index pinned by it */
+	raft_index index;    /* of the copy that is sent */
+	raft_index withheld; /* when it began (snap.h, S5) */
 	struct conn *conn;
 	struct snap_copy *copy; /* the copy in use; NULL: none */
 	struct snap_reader *reader;
@@ -459,6 +460,7 @@ void snap_send(struct node *n, raft_id to)
 	s->snap = snap;
 	s->to = to;
 	s->term = n->raft.term;
+	s->withheld = atomic_load(&n->erasure.withheld);
 	s->began = clock_ms();
 	move(s, SEND_BEGUN);
 	LIST_INSERT_HEAD(&snap->sends, s, link);
@@ -496,7 +498,7 @@ static void go_on(struct snap_send *s)
 		lose(s, 0, "the link to it broke");
 		return;
 	}
-	s->copy = snap_copy_get(snap, &rc);
+	s->copy = snap_copy_get(snap, s->withheld, &rc);
 	if (s->copy != NULL) {
 		s->index = s->copy->info.pos.index;
 		pin(s, s->index);
