@@ -3,6 +3,7 @@
 #include "fs/tree/cache_key.h"
 #include "fs/tree/change.h"
 #include "fs/tree/history/closes.h"
+#include "fs/tree/history/erasure.h"
 #include "fs/tree/history/history.h"
 #include "fs/tree/history/journal.h"
 #include "fs/tree/op_table.h"
@@ -169,6 +170,16 @@ static void gc(void *context, const struct kv_gc *t)
 	op_lock_gc(t);
 	backlink_gc(t);
 	history_expiry_gc(t);
+	erasure_gc(t);
+}
+
+static int forgotten(void *context, struct kv_reader *r,
+		     struct kv_forgotten *result)
+{
+	int rc = erasure_get(r, result);
+
+	(void)context;
+	return rc == 0 ? 0 : record_status(rc);
 }
 
 static_assert(sizeof(void *) == sizeof(uint64_t),
@@ -186,5 +197,6 @@ void fs_machine(uint32_t uid, uint32_t gid, struct kv_machine *machine)
 		.init_root = init_root,
 		.gc = gc,
 		.usage_scan = in_use_scan,
+		.forgotten = forgotten,
 	};
 }

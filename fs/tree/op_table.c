@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "fs/tree/history/erasure.h"
 #include "fs/tree/history/history.h"
 #include "fs/tree/ops/patch.h"
 #include "fs/tree/records/backlink.h"
@@ -139,6 +140,7 @@ static const struct op_row rows[] = {
 			 .adds = OP_ADDS_ALWAYS,
 			 .extra_bytes = rest_of_patched_range},
 	[FS_OP_CLOSE] = {do_nothing, .level = FS_LEVEL_CONDITIONS},
+	[FS_OP_ERASE] = {op_erase, .level = FS_LEVEL_CONDITIONS},
 };
 
 const struct op_row *op_table_row(const struct fs_op *op)

@@ -98,6 +98,7 @@ enum fs_op_kind {
 	FS_OP_FORGET,
 	FS_OP_PATCH, /* patch.h */
 	FS_OP_CLOSE, /* closes.h */
+	FS_OP_ERASE, /* erasure.h */
 };
 
 enum fs_op_flags {
@@ -156,6 +157,7 @@ struct fs_op {
 	union {
 		uint64_t offset;
 		uint64_t oldest_revision; /* EXPIRE (revision_reader.h) */
+		uint64_t request_index;	  /* ERASE */
 	};
 	union {
 		struct bytes data;

@@ -80,6 +80,16 @@ struct kv_cache_keys {
 	uint64_t at[KV_CACHE_KEYS_MAX];
 };
 
+/* What the machine has forgotten, and kv must therefore erase from the disk
+ * (kv/erasure/eraser.h). Neither index ever falls. */
+struct kv_forgotten {
+	uint64_t requested; /* the last entry that forgot something; 0: none */
+	/* What was forgotten by this index has left the state, except for
+	 * objects that are in use. Their removal makes a new request. */
+	uint64_t freed;
+	uint64_t kept_count; /* of forgotten objects that are in the state */
+};
+
 struct kv_machine {
 	void *context;
 	/* Apply one operation within b and write its result, at most
@@ -122,6 +132,11 @@ struct kv_machine {
 	 * once a second. Return false if the state cannot be read. NULL: there
 	 * are no such objects. */
 	bool (*usage_scan)(void *context, struct kv_usage_scan *c);
+	/* Read what is forgotten. Called for a state that is opened, and for a
+	 * batch with changes_forgotten. Errors as for apply(). NULL: the machine
+	 * forgets nothing. */
+	int (*forgotten)(void *context, struct kv_reader *r,
+			 struct kv_forgotten *forgotten);
 };
 
 #endif

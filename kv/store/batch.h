@@ -46,6 +46,8 @@ struct kv_batch {
 	struct kv_reader reader; /* sees this batch's own changes */
 	const struct kv_batch_ops *ops;
 	uint64_t removed; /* number of kv_remove() calls so far */
+	/* Set by the machine: kv_machine.forgotten() has another result. */
+	bool changes_forgotten;
 };
 
 struct kv_batch_ops {

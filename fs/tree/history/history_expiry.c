@@ -3,6 +3,7 @@
  *
  * A revision can no longer be read once any record of it has left the queue. So
  * nobody sees half a revision, however many entries its removal takes. */
+#include "fs/tree/history/erasure.h"
 #include "fs/tree/history/history.h"
 #include "fs/tree/history/revision_reader.h"
 
@@ -344,9 +345,12 @@ int op_forget(struct change *c)
 		} else if (rc == 0) {
 			rc = chain.count == 1 ? blank(h, object, chain.newest)
 					      : 0;
+			if (rc == 0) {
+				rc = erasure_mark(c, c->op->inos[*done]);
+			}
 			++*done;
 		}
 		buffer_deinit(&body);
 	}
-	return rc;
+	return rc == 0 ? erasure_request(c) : rc;
 }

@@ -20,6 +20,7 @@
  *   w session [ino] the files that the session has written and not closed
  *   t ino           a staging directory (staging.h)
  *   u dir           the last cookie before the content of dir was replaced
+ *   z               what is forgotten and must be erased (erasure.c)
  *
  *   d 1 "etc" --> i 7 (directory) <-- parent -- i 9 (file, 20 MiB)
  *                  d 7 "big" ------------------^ |-- chunk 0 --> b 10 0 ...
@@ -62,6 +63,7 @@ enum key_prefix {
 	KEY_JOURNAL = 'j',
 	KEY_CLOSES = 'q',
 	KEY_UNCLOSED = 'w',
+	KEY_ERASURE = 'z',
 };
 
 /* Build a key in *key. The returned slice points into it. */

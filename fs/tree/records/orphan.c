@@ -2,17 +2,20 @@
 /* orphan.c - the record of an orphan:
  *
  *    0  1  version
- *    1  7  zero
+ *    1  1  1: it is forgotten (erasure.h); else 0
+ *    2  6  zero
  *    8  8  log index of the entry that removed its last name
  *   16  8  time of that entry, nanoseconds since 1970 */
 #include "fs/tree/records/orphan.h"
 
 #include "fs/tree/content/block.h"
 #include "fs/tree/content/chunk.h"
+#include "fs/tree/history/erasure.h"
 #include "fs/tree/records/key.h"
 
 enum {
 	ORPHAN_BYTES = 24,
+	FORGOTTEN_POS = 1,
 	/* Full chunks that fit in one PURGE. */
 	CHUNKS_A_PURGE = LIMIT_PURGE_BLOCKS / CHUNK_BLOCKS,
 };
@@ -77,6 +80,9 @@ int op_purge(struct change *c)
 		}
 		rc = record_get(c->r, key_number(&key, KEY_ORPHAN, number),
 				ORPHAN_BYTES, &value, -ENOENT);
+		if (rc == 0 && value.data[FORGOTTEN_POS] != 0) {
+			rc = erasure_on_purged(c, get_le64(value.data + 8));
+		}
 		if (rc == 0) {
 			rc = purge_inode(c, number, &keys);
 			continue;
@@ -125,19 +131,23 @@ static bool found(struct search *s, uint64_t number)
 	return true;
 }
 
+/* May the orphan with this record be purged unless it is held? */
+static bool is_due(const struct kv_gc *t, struct bytes value)
+{
+	uint64_t time_ns = get_le64(value.data + 16);
+
+	return get_le64(value.data + 8) <= t->applied_everywhere &&
+	       t->now_ns >= time_ns && t->now_ns - time_ns >= grace_ns;
+}
+
 static bool on_orphan(void *context, struct bytes key, struct bytes value)
 {
 	struct search *s = context;
-	uint64_t index;
-	uint64_t time_ns;
 
 	if (s->seen == ORPHANS_PER_GC || value.size != ORPHAN_BYTES) {
 		return false;
 	}
-	index = get_le64(value.data + 8);
-	time_ns = get_le64(value.data + 16);
-	if (index > s->t->applied_everywhere || s->t->now_ns < time_ns ||
-	    s->t->now_ns - time_ns < grace_ns) {
+	if (!is_due(s->t, value)) {
 		s->seen++;
 		return true;
 	}
@@ -177,6 +187,89 @@ void orphan_gc(const struct kv_gc *t)
 		propose(&s);
 	}
 	buffer_deinit(&s.operation);
+}
+
+/* --- Forgotten orphans ---------------------------------------------------- */
+
+int orphan_mark_forgotten(struct kv_batch *b, uint64_t ino)
+{
+	struct buffer value = {0};
+	struct key memory;
+	struct bytes key = key_number(&memory, KEY_ORPHAN, ino);
+	int rc = record_get(&b->reader, key, ORPHAN_BYTES, &value, -ENOENT);
+
+	if (rc == 0 && value.data[FORGOTTEN_POS] != 0) {
+		rc = -ENOENT;
+	} else if (rc == 0) {
+		value.data[FORGOTTEN_POS] = 1;
+		kv_put(b, key, buffer_bytes(&value));
+	}
+	buffer_deinit(&value);
+	return rc;
+}
+
+bool orphan_is_forgotten(struct kv_reader *r, uint64_t ino)
+{
+	struct buffer value = {0};
+	struct key key;
+	bool is_forgotten = record_get(r, key_number(&key, KEY_ORPHAN, ino),
+				       ORPHAN_BYTES, &value, -ENOENT) == 0 &&
+			    value.data[FORGOTTEN_POS] != 0;
+
+	buffer_deinit(&value);
+	return is_forgotten;
+}
+
+struct awaited {
+	const struct kv_gc *t;
+	uint64_t index;
+	bool is_found;
+};
+
+/* A wrong clock can put the purge of an orphan off for years. That must not
+ * hold up what is forgotten of other files. */
+static bool on_awaited(void *context, struct bytes key, struct bytes value)
+{
+	struct awaited *a = context;
+	const struct kv_gc *t = a->t;
+
+	if (value.size < ORPHAN_BYTES || get_le64(value.data + 8) > a->index ||
+	    (value.data[FORGOTTEN_POS] == 0 &&
+	     get_le64(value.data + 16) > t->now_ns + grace_ns)) {
+		return true;
+	}
+	a->is_found = !is_due(t, value) || !t->held(t, key_first(key));
+	return !a->is_found;
+}
+
+bool orphan_awaits_purge(const struct kv_gc *t, uint64_t index)
+{
+	struct awaited a = {.t = t, .index = index};
+	struct key key;
+	struct bytes prefix = key_all(&key, KEY_ORPHAN);
+
+	return kv_scan(t->reader, prefix, prefix, on_awaited, &a) != 0 ||
+	       a.is_found;
+}
+
+static bool take_first(void *context, struct bytes key, struct bytes value)
+{
+	(void)value;
+	*(uint64_t *)context = key_first(key);
+	return false;
+}
+
+int orphan_find_detached(struct kv_reader *r, uint64_t id_end)
+{
+	uint64_t lowest = UINT64_MAX;
+	struct key key;
+	struct bytes prefix = key_all(&key, KEY_DETACHED);
+	int rc = kv_scan(r, prefix, prefix, take_first, &lowest);
+
+	if (rc != 0) {
+		return record_error(rc);
+	}
+	return lowest < id_end ? 0 : -ENOENT;
 }
 
 /* --- Reporting the orphans in use ----------------------------------------- */

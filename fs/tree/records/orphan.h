@@ -24,6 +24,17 @@ void orphan_gc(const struct kv_gc *t);
 /* Report every orphan to the usage scan. Return false if some were left out. */
 MUST_USE bool orphan_scan(struct kv_usage_scan *c);
 
+/* These four are for erasure.h. */
+/* -ENOENT: ino is no orphan, or is marked already. */
+MUST_USE int orphan_mark_forgotten(struct kv_batch *b, uint64_t ino);
+/* Is ino a marked orphan? False also if the store fails. */
+bool orphan_is_forgotten(struct kv_reader *r, uint64_t ino);
+/* Was an orphan deleted by this index that orphan_gc() may soon purge? One that
+ * is known to be in use does not count. True also if the store fails. */
+bool orphan_awaits_purge(const struct kv_gc *t, uint64_t index);
+/* Is there a detached chunk with an id below id_end? -ENOENT: no. */
+MUST_USE int orphan_find_detached(struct kv_reader *r, uint64_t id_end);
+
 enum { ORPHANS_PER_GC = 16384 };
 
 #endif
