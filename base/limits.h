@@ -143,6 +143,18 @@ enum {
 	LIMIT_STAMP_SKEW_MS = 10000,
 };
 
+/* What local users make one daemon hold (fs/status/holdings.h). */
+enum {
+	LIMIT_WATCHES = 4096,
+	LIMIT_COMMANDS =
+		256, /* at a time, without status, health and metrics */
+	/* The texts of open status files: of all users, of one, and what a user
+	 * gets even when the first is reached. */
+	LIMIT_STATUS_BYTES = 32 << 20,
+	LIMIT_STATUS_USER_BYTES = 8 << 20,
+	LIMIT_STATUS_RESERVE_BYTES = 128 << 10,
+};
+
 /* `raftfsctl trace`. */
 enum {
 	LIMIT_TRACE_S = 600,	      /* --seconds */

@@ -152,6 +152,11 @@ bool client_wait(const struct client *client, int timeout_ms)
 	return client->in.size > client->used || poll(&in, 1, timeout_ms) > 0;
 }
 
+int client_fd(const struct client *client)
+{
+	return client->fd;
+}
+
 const char *client_socket(const struct client *client)
 {
 	return client->address.sun_path;

@@ -23,6 +23,7 @@ MUST_USE int client_receive(struct client *client,
 			    struct message_response *response);
 /* Wait until the daemon sends something or closes. False: not within this time. */
 bool client_wait(const struct client *client, int timeout_ms);
+int client_fd(const struct client *client);		/* for poll(2) */
 const char *client_socket(const struct client *client); /* its path */
 
 /* Run a command without arguments over a connection of its own, and append the

@@ -18,13 +18,17 @@ static enum health_severity classify(int error, const char **action)
 		*action = "run this as root, or as the user who runs raftfs";
 		return HEALTH_UNKNOWN;
 	case ETIMEDOUT:
-		*action = "see its log; if it hangs, start it again";
+		*action = "ask again, because a busy machine can be this slow; "
+			  "if it lasts, see its log and its data disk";
+		return HEALTH_CRITICAL;
+	case ECONNRESET:
+		*action = "ask again, because it may be stopping or upgrading; "
+			  "if it lasts, see its log";
 		return HEALTH_CRITICAL;
 	case ENOENT:
 	case ENOTDIR:
 	case ENOTCONN:
 	case ECONNREFUSED:
-	case ECONNRESET:
 		*action = "start raftfs; its log says why it ended";
 		return HEALTH_CRITICAL;
 	case EXDEV:
@@ -101,6 +105,10 @@ static void explain(const char *socket, int error, unsigned timeout_s,
 			      "the daemon at %s does not answer within "
 			      "%u s",
 			      socket, timeout_s);
+	} else if (error == -ECONNRESET) {
+		buffer_printf(text,
+			      "the daemon at %s has closed the connection",
+			      socket);
 	} else {
 		buffer_printf(text, "no daemon answers at %s: %s", socket,
 			      strerror(-error));

@@ -2,7 +2,7 @@
 /* watch_protocol.h - the messages of the commands watch and log. Pure.
  *
  * raftfsctl makes a new connection for each batch of events. So the daemon keeps
- * nothing for a watcher, however slow it is, and a watcher outlives the upgrade of
+ * nothing for a watcher that is slow, and a watcher outlives the upgrade of
  * its daemon. The arguments of a request of watch are those of enum watch_arg.
  *
  * The answer begins with the line "POSITION CLUSTER IS_BEHIND", the last being 0
@@ -17,7 +17,10 @@
 enum watch_arg {
 	WATCH_ARG_POSITION, /* or "now" */
 	WATCH_ARG_CLUSTER,  /* of the last answer; "-" in the first request */
-	WATCH_ARG_MODE, /* "wait" up to a second if there is no event; or "look" */
+	WATCH_ARG_MODE,	    /* "wait" if there is no event; or "look" */
+	/* How long to wait at most, in ms, or "forever". Release 0.2.0 neither
+	 * sends nor reads this, and waits for a second. */
+	WATCH_ARG_WAIT,
 	WATCH_ARG_COUNT,
 };
 

@@ -24,7 +24,7 @@ enum {
 	PORT_MS = 3000,
 	PORT_POLL_MS = 100,
 	FILES_MIN = 128,
-	FILES_WANTED = 4096,
+	FILES_WANTED = 16384,
 };
 
 static void on_failed(void *context, const char *line)
@@ -226,12 +226,21 @@ static int open_node(struct daemon *d, struct buffer *problem)
 	return rc;
 }
 
+/* The other half is for the database and the connections to other nodes. */
+static size_t descriptors_for_control(void)
+{
+	struct rlimit limit;
+
+	return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur / 2 : 0;
+}
+
 static int open_control(struct daemon *d, struct buffer *problem)
 {
 	struct control_config config = {
 		.kv = d->kv,
 		.reads = d->options.reads,
 		.timeout_ms = d->options.timeout_ms,
+		.descriptors_max = descriptors_for_control(),
 		.upgrade = upgrade_start,
 		.context = &d->upgrade,
 	};
@@ -367,7 +376,7 @@ int daemon_run(struct daemon *d)
 
 /* --- Before the forks ----------------------------------------------------- */
 
-/* Allow as many open files as RocksDB and a cluster with many members need.
+/* Allow as many open files as RocksDB, many members and many watches need.
  * With fewer, the node would fail at some later point. */
 static int raise_file_limit(struct buffer *problem)
 {

@@ -22,7 +22,7 @@ void call_wake(void *call)
 {
 	const struct call_env *env = ((struct command_call *)call)->env;
 
-	env->wake(env->context, call);
+	env->wake(call);
 }
 
 void call_wake_with_text(void *call, int status, const char *text)

@@ -2,10 +2,11 @@
 /* command_call.h - what a command of the daemon works with: one request, from its
  * arrival to the last part of its answer.
  *
- * A command is a chain of steps, all of which run on the thread of the control
- * loop. No step may block. A step ends in one of two ways: it answers
- * (answer.h), or it begins something that takes time and names the step that
- * continues after it.
+ * A command is a chain of steps. They run one at a time, but not on one thread,
+ * and beside the steps of other calls. A step may compute and read the state for
+ * as long as it needs, but it never waits for another node or another call. It
+ * ends in one of two ways: it answers (answer.h), or it begins something that
+ * takes time and names the step that continues after it.
  *
  *   J1  A call waits exactly while somebody owes it one call_wake().
  *   J2  The errno of an answer is the one that a mount gives in the same case.
@@ -18,6 +19,7 @@
 
 #include "fs/control/message.h"
 #include "fs/server/control.h"
+#include "fs/server/watch_set.h"
 #include "fs/tree/tree.h"
 #include "kv/kv.h"
 
@@ -26,7 +28,7 @@ struct command_call;
 /* How a step has ended, and when the next one runs. */
 enum call_progress {
 	CALL_WAITS,   /* after call_wake() */
-	CALL_SLEEPS,  /* when the tree changes, or sooner */
+	CALL_SLEEPS,  /* when an event concerns `watch`, or sooner */
 	CALL_ANSWERS, /* after `response` is sent, unless the call has ended */
 };
 
@@ -40,9 +42,19 @@ enum call_barrier {
 	CALL_FRESH_BARRIER, /* as with --reads fresh */
 };
 
+/* Where the steps run, and which places the calls take (control.c, CS5). */
+enum call_lane {
+	CALL_COMMAND,
+	CALL_WATCH,
+	/* On the thread of the socket, without a place. The cost of the command
+	 * must not depend on the tree. */
+	CALL_AT_ONCE,
+};
+
 /* One command; commands/table.h lists them all. */
 struct server_command {
 	const char *name;
+	enum call_lane lane;
 	enum call_barrier barrier;
 	bool needs_path; /* a request without an absolute path is refused */
 	call_step start;
@@ -56,12 +68,12 @@ struct server_command {
 struct call_env {
 	struct control_config config;
 	/* The function behind call_wake(). */
-	void (*wake)(void *context, struct command_call *call);
-	void *context;
+	void (*wake)(struct command_call *call);
 };
 
 struct command_call {
 	const struct call_env *env;
+	void *owner; /* for env->wake() */
 	struct kv *kv;
 	const struct server_command *command; /* NULL: it is unknown */
 	uint32_t uid;			      /* of the user who asks */
@@ -81,6 +93,10 @@ struct command_call {
 	/* While the call waits: makes its call_wake() come soon; or NULL. */
 	void (*interrupt)(struct command_call *call);
 	uint64_t number; /* by which kv knows what the call waits for */
+	/* While the call sleeps: what it waits for, and for how long at most; 0:
+	 * without a limit. */
+	struct waiting_watch watch;
+	uint64_t sleep_ms;
 
 	/* Set before call_wake(), for the next step. */
 	int status;
@@ -99,7 +115,7 @@ enum call_progress call_wait(struct command_call *call, call_step next,
 void call_wake(void *call);
 void call_wake_with_text(void *call, int status, const char *text);
 
-/* Let other calls run, and then continue with `next`. */
+/* Let other calls run, or the daemon stop, and then continue with `next`. */
 enum call_progress call_yield(struct command_call *call, call_step next);
 /* Continue with `next` after a read barrier, which sets status and fell_back. */
 enum call_progress call_barrier(struct command_call *call, enum kv_reads reads,

@@ -2,13 +2,18 @@
 /* control.c - the Unix socket: its connections, and the thread that serves
  * them.
  *
- *   CS1  Only the thread of the loop uses connections and steps calls. The
- *        threads of kv only put a call into the queue `woken`, under the lock.
- *   CS2  A connection has at most one call. While it has one, nothing is read,
- *        unless the call wants the next request.
- *   CS3  A call that waits outlives its connection. Its answer is dropped then.
- *   CS4  The thread exits when the listener is closed, no call waits, and every
- *        connection is closed.
+ *   CS1  Only the thread of the loop uses connections. It runs no step that may
+ *        take long, so it answers `health` while other commands run. Other
+ *        threads only put a notice into its queue, under the lock.
+ *   CS2  A connection has at most one call. While it has one, no request is
+ *        taken, unless the call wants the next one.
+ *   CS3  A call that runs or waits outlives its connection. Its answer is dropped
+ *        then.
+ *   CS4  The thread exits when the listener is closed, no call is left, and
+ *        every connection is closed.
+ *   CS5  Commands and watches each have a number of places, beyond which they are
+ *        refused. There are more connections than places, and the loop closes
+ *        idle ones to let a new one in. So `health` always gets through.
  *
  * A peer that sends anything other than frames with requests is disconnected,
  * and one line is logged. A connection without progress is closed after
@@ -31,28 +36,41 @@
 #include "base/status.h"
 #include "base/thread.h"
 #include "fs/control/message.h"
+#include "fs/server/answer.h"
 #include "fs/server/dispatch.h"
 #include "fs/server/socket.h"
+#include "fs/server/step_pool.h"
 #include "fs/status/files.h"
+#include "fs/status/holdings.h"
 
 enum {
-	CONNECTIONS_MAX = 64,
-	/* With more connections no call sleeps, so watchers leave places free. */
-	SLEEPERS_MAX = CONNECTIONS_MAX / 2,
-	SLEEP_MS = 1000,
-	BACKLOG = 64,
+	SPARE_CONNECTIONS = 64, /* CS5 */
+	COMMAND_THREADS = 3,
 	IDLE_MS = 60000,
+	CROWDED_IDLE_MS = 200, /* while a peer waits for a connection */
+	SCAN_PAUSE_MS = 5,     /* so that one scan covers many changes */
 	READ_BYTES = 65536,
 };
 
 struct connection;
 
-/* A call, whether it runs or waits. */
+enum call_phase {
+	PHASE_ANSWERS, /* or it awaits the next request */
+	PHASE_RUNS,    /* a step pool has it */
+	PHASE_WAITS,
+	PHASE_SLEEPS, /* it is in the set of watches */
+};
+
+/* A call, from its first request until it is freed. */
 struct pending_call {
+	struct control *control;
 	struct command_call *call;
 	struct connection *connection; /* NULL: closed (CS3) */
-	bool is_waiting;
-	bool is_sleeping;
+	enum call_phase phase;
+	bool has_place;		     /* CS5 */
+	bool is_woken;		     /* before its step had returned */
+	struct step_job job;	     /* its next step */
+	enum call_progress progress; /* the result of that */
 	LIST_ENTRY(pending_call) all;
 };
 
@@ -63,6 +81,7 @@ struct connection {
 	uv_write_t write;
 	unsigned handles; /* open ones; at 0 the connection is freed */
 	bool is_closing;
+	bool is_silent; /* since on_crowded() last ran */
 	struct buffer in;
 	struct buffer out; /* the frame being sent */
 	uint64_t received; /* frames */
@@ -74,11 +93,13 @@ struct connection {
 	LIST_ENTRY(connection) all;
 };
 
-/* Calls whose callback has arrived, in order. A call is here at most once. */
-struct woken {
-	struct command_call *call;
-	STAILQ_ENTRY(woken) next;
+/* What another thread tells the loop of a call. */
+struct notice {
+	struct pending_call *pending;
+	enum notice_kind { NOTICE_STEPPED, NOTICE_WOKEN } kind;
+	STAILQ_ENTRY(notice) next;
 };
+STAILQ_HEAD(notices, notice);
 
 struct control {
 	struct call_env env;
@@ -88,21 +109,93 @@ struct control {
 	uv_pipe_t listener;
 	uv_async_t wake;
 	pthread_t thread;
+	/* Watches have their own, so that they and the other commands do not
+	 * delay each other. */
+	struct step_pool command_pool, watch_pool;
+	bool is_stopping; /* the loop has seen it */
+
 	LIST_HEAD(, connection) connections;
-	size_t connection_count;
+	size_t connection_count, connection_count_max;
+	uv_timer_t crowded; /* runs while a peer waits to be accepted */
 	LIST_HEAD(, pending_call) pending_calls;
-	bool is_stopping;	  /* the loop has seen it */
+	char received[READ_BYTES];
+
+	struct watch_set watches;
+	uv_timer_t scan;
+	uint64_t scanned_ms;	  /* uv_now() after the last scan */
 	atomic_bool wants_change; /* the next change must wake the loop */
 
 	pthread_mutex_t lock; /* protects what follows */
-	STAILQ_HEAD(, woken) woken;
+	struct notices notices;
 	bool is_stop_requested;
 };
+
+static void accept_peer(struct control *control);
+static void receive(struct connection *c);
+static void run_step(struct pending_call *pending);
+
+/* --- Places (CS5) --------------------------------------------------------- */
+
+static enum call_lane lane_of(const struct command_call *call)
+{
+	return call->command != NULL ? call->command->lane : CALL_AT_ONCE;
+}
+
+static enum holding holding_of(const struct command_call *call)
+{
+	return lane_of(call) == CALL_WATCH ? HOLDING_WATCHES : HOLDING_COMMANDS;
+}
+
+static size_t smaller(size_t a, size_t b)
+{
+	return a < b ? a : b;
+}
+
+static void divide_places(struct control *control, size_t descriptors)
+{
+	size_t spare = smaller(SPARE_CONNECTIONS, descriptors / 8);
+	size_t commands = smaller(LIMIT_COMMANDS, descriptors / 4);
+	size_t watches = smaller(LIMIT_WATCHES, descriptors - commands - spare);
+
+	holding_set_limits(HOLDING_COMMANDS,
+			   (struct holding_limits){.max = commands});
+	holding_set_limits(HOLDING_WATCHES,
+			   (struct holding_limits){.max = watches});
+	control->connection_count_max = spare + commands + watches;
+}
+
+/* False: the refusal is filled in. */
+static bool admit(struct pending_call *pending)
+{
+	struct command_call *call = pending->call;
+	bool is_watch = lane_of(call) == CALL_WATCH;
+	unsigned long long max;
+
+	if (lane_of(call) == CALL_AT_ONCE) {
+		return true;
+	}
+	pending->has_place = holding_take(holding_of(call), call->uid, 1);
+	if (pending->has_place) {
+		return true;
+	}
+	max = holding_use(holding_of(call)).limits.max;
+	answer_refuse(call, EAGAIN,
+		      "the daemon already serves its maximum of %llu %s; %s",
+		      max, is_watch ? "watches" : "commands",
+		      max < (is_watch ? LIMIT_WATCHES : LIMIT_COMMANDS)
+			      ? "end some, or raise its limit of open files"
+			      : "end some, or try again later");
+	return false;
+}
 
 /* --- Closing -------------------------------------------------------------- */
 
 static void pending_free(struct pending_call *pending)
 {
+	if (pending->has_place) {
+		holding_release(holding_of(pending->call), pending->call->uid,
+				1);
+	}
 	LIST_REMOVE(pending, all);
 	dispatch_free(pending->call);
 	mem_free(pending);
@@ -111,15 +204,32 @@ static void pending_free(struct pending_call *pending)
 static void on_handle_closed(uv_handle_t *handle)
 {
 	struct connection *c = handle->data;
+	struct control *control = c->control;
 
 	if (--c->handles > 0) {
 		return;
 	}
 	LIST_REMOVE(c, all);
-	c->control->connection_count--;
+	control->connection_count--;
 	buffer_deinit(&c->in);
 	buffer_deinit(&c->out);
 	mem_free(c);
+	if (uv_is_active((uv_handle_t *)&control->crowded)) {
+		CHECK(uv_timer_stop(&control->crowded) == 0);
+		accept_peer(control);
+	}
+}
+
+static void abandon(struct pending_call *pending)
+{
+	pending->connection = NULL;
+	if (pending->phase == PHASE_SLEEPS) {
+		watch_set_remove(&pending->control->watches,
+				 &pending->call->watch);
+	}
+	if (pending->phase != PHASE_RUNS && pending->phase != PHASE_WAITS) {
+		pending_free(pending);
+	}
 }
 
 static void connection_close(struct connection *c)
@@ -129,10 +239,7 @@ static void connection_close(struct connection *c)
 	}
 	c->is_closing = true;
 	if (c->pending_call) {
-		c->pending_call->connection = NULL;
-		if (!c->pending_call->is_waiting) {
-			pending_free(c->pending_call);
-		}
+		abandon(c->pending_call);
 		c->pending_call = NULL;
 	}
 	uv_close((uv_handle_t *)&c->pipe, on_handle_closed);
@@ -150,7 +257,7 @@ static void refuse(struct connection *c, const char *reason)
 	connection_close(c);
 }
 
-/* Start or stop the idle timer. It does not run while a call waits for kv. */
+/* Start or stop the idle timer. It runs only while the peer is to act. */
 static void watch_idle(struct connection *c, bool on)
 {
 	int rc = on ? uv_timer_start(&c->idle, on_idle, IDLE_MS, 0)
@@ -170,7 +277,9 @@ static void end_when_done(struct control *control)
 		connection_close(c);
 	}
 	LIST_FOREACH (pending, &control->pending_calls, all) {
-		dispatch_interrupt(pending->call);
+		if (pending->phase == PHASE_WAITS) {
+			dispatch_interrupt(pending->call);
+		}
 	}
 	if (LIST_EMPTY(&control->pending_calls) &&
 	    !uv_is_closing((uv_handle_t *)&control->wake)) {
@@ -178,24 +287,7 @@ static void end_when_done(struct control *control)
 	}
 }
 
-/* --- Calls ---------------------------------------------------------------- */
-
-/* Any thread. The signal is sent under the lock, so that the loop cannot end
- * before it. */
-static void wake_call(void *context, struct command_call *call)
-{
-	struct control *control = context;
-	struct woken *w = mem_alloc(sizeof *w);
-
-	w->call = call;
-	pthread_mutex_lock(&control->lock);
-	STAILQ_INSERT_TAIL(&control->woken, w, next);
-	CHECK(uv_async_send(&control->wake) == 0);
-	pthread_mutex_unlock(&control->lock);
-}
-
-static void receive(struct connection *c);
-static void run_step(struct pending_call *pending);
+/* --- Responses ------------------------------------------------------------ */
 
 static void on_written(uv_write_t *request, int status)
 {
@@ -237,27 +329,60 @@ static void respond(struct connection *c,
 	}
 }
 
-static void on_slept(uv_timer_t *timer)
+static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *piece)
 {
-	run_step(((struct connection *)timer->data)->pending_call);
+	struct connection *c = handle->data;
+	(void)suggested;
+
+	*piece = uv_buf_init(c->control->received, READ_BYTES);
 }
 
-static void sleep_for(struct pending_call *pending, uint64_t ms)
-{
-	CHECK(uv_timer_start(&pending->connection->idle, on_slept, ms, 0) == 0);
-}
+/* --- Watches that sleep --------------------------------------------------- */
 
-static void wake_sleepers(struct control *control)
-{
-	struct pending_call *pending;
+static void on_scan(uv_timer_t *timer);
 
-	LIST_FOREACH (pending, &control->pending_calls, all) {
-		if (pending->is_sleeping) {
-			sleep_for(pending, 0);
-		}
+static void scan_soon(struct control *control)
+{
+	uint64_t due_ms = control->scanned_ms + SCAN_PAUSE_MS;
+	uint64_t now_ms = uv_now(&control->loop);
+
+	if (control->watches.count > 0 &&
+	    !uv_is_active((uv_handle_t *)&control->scan)) {
+		CHECK(uv_timer_start(&control->scan, on_scan,
+				     due_ms > now_ms ? due_ms - now_ms : 0,
+				     0) == 0);
 	}
 }
 
+static void wake_watch(struct waiting_watch *watch)
+{
+	struct pending_call *pending =
+		CONTAINER_OF(watch, struct command_call, watch)->owner;
+
+	uv_read_stop((uv_stream_t *)&pending->connection->pipe);
+	run_step(pending);
+}
+
+/* A scan is short, and the newest events are in memory. */
+static void on_scan(uv_timer_t *timer)
+{
+	struct control *control = timer->data;
+	struct kv *kv = control->env.config.kv;
+	struct kv_view *view;
+	bool has_more;
+
+	control->wants_change = true; /* before the view, so none is missed */
+	view = kv_view_open(kv);
+	has_more = watch_set_scan(&control->watches, &view->reader, wake_watch);
+	kv_view_close(kv, view);
+	uv_update_time(&control->loop);
+	control->scanned_ms = uv_now(&control->loop);
+	if (has_more) { /* with 0, libuv would not poll in between */
+		CHECK(uv_timer_start(timer, on_scan, 1, 0) == 0);
+	}
+}
+
+/* The applier calls this, so its cost must not depend on the watches. */
 static void on_notification(void *context, uint64_t index,
 			    struct bytes notification)
 {
@@ -269,121 +394,207 @@ static void on_notification(void *context, uint64_t index,
 	}
 }
 
-static void run_step(struct pending_call *pending)
+static void end_sleep(struct connection *c)
 {
-	struct control *control = pending->connection->control;
-	enum call_progress next;
+	struct waiting_watch *watch = &c->pending_call->call->watch;
 
-	control->wants_change =
-		true; /* before the call reads, so none is missed */
-	next = dispatch_step(pending->call);
-	pending->is_sleeping = next == CALL_SLEEPS;
-	if (pending->is_sleeping) {
-		sleep_for(pending, control->connection_count <= SLEEPERS_MAX
-					   ? SLEEP_MS
-					   : 0);
-		return;
-	}
-	if (next == CALL_WAITS) {
-		pending->is_waiting = true;
-		watch_idle(pending->connection, false);
-		return;
-	}
-	respond(pending->connection, &pending->call->response);
+	watch_set_remove(&c->control->watches, watch);
+	wake_watch(watch);
 }
 
-static struct pending_call *pending_of(struct control *control,
-				       const struct command_call *call)
+static void on_slept(uv_timer_t *timer)
 {
-	struct pending_call *pending;
+	end_sleep(timer->data);
+}
 
-	LIST_FOREACH (pending, &control->pending_calls, all) {
-		if (pending->call == call) {
-			return pending;
-		}
+/* A peer that has left must not keep its place. One that sends its next request
+ * gets the answer to this one first. */
+static void on_read_asleep(uv_stream_t *stream, ssize_t size,
+			   const uv_buf_t *piece)
+{
+	struct connection *c = stream->data;
+
+	if (size < 0) {
+		connection_close(c);
+	} else if (size > 0) {
+		buffer_append(&c->in, piece->base, (size_t)size);
+		end_sleep(c);
 	}
-	CHECK(false); /* CS3: a call that waits is in the list */
-	return NULL;
+}
+
+static void begin_sleep(struct pending_call *pending)
+{
+	struct connection *c = pending->connection;
+	struct command_call *call = pending->call;
+
+	if (c->in.size > 0) {
+		run_step(pending);
+		return;
+	}
+	pending->phase = PHASE_SLEEPS;
+	watch_set_add(&c->control->watches, &call->watch);
+	scan_soon(c->control);
+	if (call->sleep_ms != 0) {
+		CHECK(uv_timer_start(&c->idle, on_slept, call->sleep_ms, 0) ==
+		      0);
+	}
+	if (uv_read_start((uv_stream_t *)&c->pipe, on_alloc, on_read_asleep) !=
+	    0) {
+		connection_close(c);
+	}
+}
+
+/* --- Steps ---------------------------------------------------------------- */
+
+/* Any thread. The signal is sent under the lock, so that the loop cannot end
+ * before it. */
+static void tell_loop(struct pending_call *pending, enum notice_kind kind)
+{
+	struct control *control = pending->control;
+	struct notice *notice = mem_alloc(sizeof *notice);
+
+	*notice = (struct notice){.pending = pending, .kind = kind};
+	pthread_mutex_lock(&control->lock);
+	STAILQ_INSERT_TAIL(&control->notices, notice, next);
+	CHECK(uv_async_send(&control->wake) == 0);
+	pthread_mutex_unlock(&control->lock);
+}
+
+static void wake_call(struct command_call *call)
+{
+	tell_loop(call->owner, NOTICE_WOKEN);
+}
+
+static void step(struct step_job *job)
+{
+	struct pending_call *pending =
+		CONTAINER_OF(job, struct pending_call, job);
+
+	pending->progress = dispatch_step(pending->call);
+	tell_loop(pending, NOTICE_STEPPED);
+}
+
+static void run_step(struct pending_call *pending)
+{
+	struct control *control = pending->control;
+	enum call_lane lane = lane_of(pending->call);
+
+	pending->phase = PHASE_RUNS;
+	pending->is_woken = false;
+	pending->job.run = step;
+	watch_idle(pending->connection, false);
+	if (lane == CALL_AT_ONCE) {
+		step(&pending->job);
+	} else {
+		step_pool_submit(lane == CALL_WATCH ? &control->watch_pool
+						    : &control->command_pool,
+				 &pending->job);
+	}
+}
+
+/* The step has returned, and the call may have been woken. */
+static void continue_call(struct pending_call *pending)
+{
+	if (pending->progress == CALL_WAITS && !pending->is_woken) {
+		pending->phase = PHASE_WAITS;
+	} else if (pending->connection == NULL) {
+		pending_free(pending);
+	} else if (pending->progress == CALL_WAITS) {
+		run_step(pending);
+	} else if (pending->progress == CALL_SLEEPS) {
+		begin_sleep(pending);
+	} else {
+		pending->phase = PHASE_ANSWERS;
+		respond(pending->connection, &pending->call->response);
+	}
+}
+
+static void begin_stop(struct control *control)
+{
+	control->is_stopping = true;
+	uv_close((uv_handle_t *)&control->listener, NULL);
+	uv_close((uv_handle_t *)&control->crowded, NULL);
+	uv_close((uv_handle_t *)&control->scan, NULL);
+	end_when_done(control);
 }
 
 static void on_wake(uv_async_t *async)
 {
 	struct control *control = async->data;
-	STAILQ_HEAD(, woken) woken = STAILQ_HEAD_INITIALIZER(woken);
-	struct woken *w;
+	struct notices notices = STAILQ_HEAD_INITIALIZER(notices);
+	struct notice *notice;
+	bool is_stop_requested;
 
 	pthread_mutex_lock(&control->lock);
-	STAILQ_CONCAT(&woken, &control->woken);
-	if (control->is_stop_requested && !control->is_stopping) {
-		control->is_stopping = true;
-		uv_close((uv_handle_t *)&control->listener, NULL);
-	}
+	STAILQ_CONCAT(&notices, &control->notices);
+	is_stop_requested = control->is_stop_requested;
 	pthread_mutex_unlock(&control->lock);
 
-	wake_sleepers(control);
-	while ((w = STAILQ_FIRST(&woken))) {
-		struct pending_call *pending = pending_of(control, w->call);
+	if (is_stop_requested && !control->is_stopping) {
+		begin_stop(control);
+	}
+	while ((notice = STAILQ_FIRST(&notices)) != NULL) {
+		struct pending_call *pending = notice->pending;
 
-		STAILQ_REMOVE_HEAD(&woken, next);
-		mem_free(w);
-		pending->is_waiting = false;
-		if (pending->connection && !control->is_stopping) {
-			run_step(pending);
-		} else if (pending->connection) {
-			connection_close(pending->connection);
-		} else {
-			pending_free(pending);
+		pending->is_woken |= notice->kind == NOTICE_WOKEN;
+		if (notice->kind == NOTICE_STEPPED ||
+		    pending->phase == PHASE_WAITS) {
+			continue_call(pending);
 		}
+		STAILQ_REMOVE_HEAD(&notices, next);
+		mem_free(notice);
 	}
 	if (control->is_stopping) {
 		end_when_done(control);
+	} else if (!control->wants_change) {
+		scan_soon(control);
 	}
 }
 
 /* --- Connections ---------------------------------------------------------- */
 
+static void begin_call(struct connection *c,
+		       const struct message_request *request)
+{
+	struct pending_call *pending = mem_zalloc(sizeof *pending);
+
+	pending->control = c->control;
+	pending->connection = c;
+	pending->call = dispatch_new(&c->control->env, request, c->uid, c->gid);
+	pending->call->owner = pending;
+	LIST_INSERT_HEAD(&c->control->pending_calls, pending, all);
+	c->pending_call = pending;
+	if (admit(pending)) {
+		run_step(pending);
+	} else {
+		respond(c, &pending->call->response);
+	}
+}
+
 static void on_request(struct connection *c, struct bytes body)
 {
 	struct message_request *request = mem_alloc(sizeof *request);
-	struct pending_call *pending;
 
 	if (message_decode_request(body, request) != 0) {
 		refuse(c, "not a request");
-		goto out;
-	}
-	if (c->pending_call != NULL) {
+	} else if (c->pending_call != NULL) {
 		dispatch_take_request(c->pending_call->call, request);
 		run_step(c->pending_call);
-		goto out;
+	} else {
+		begin_call(c, request);
 	}
-	pending = mem_zalloc(sizeof *pending);
-	pending->call = dispatch_new(&c->control->env, request, c->uid, c->gid);
-	pending->connection = c;
-	LIST_INSERT_HEAD(&c->control->pending_calls, pending, all);
-	c->pending_call = pending;
-	run_step(pending);
-out:
 	mem_free(request);
-}
-
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *piece)
-{
-	struct connection *c = handle->data;
-	(void)suggested;
-
-	*piece = uv_buf_init((char *)buffer_reserve(&c->in, READ_BYTES),
-			     READ_BYTES);
 }
 
 static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *piece)
 {
 	struct connection *c = stream->data;
-	(void)piece;
 
 	if (size < 0) {
 		connection_close(c); /* end of file, or the peer was killed */
 	} else if (size > 0) {
-		buffer_grow(&c->in, (size_t)size);
+		c->is_silent = false;
+		buffer_append(&c->in, piece->base, (size_t)size);
 		receive(c);
 	}
 }
@@ -428,16 +639,11 @@ static bool is_peer_allowed(struct connection *c)
 	return peer.uid == 0 || peer.uid == geteuid();
 }
 
-static void on_connection(uv_stream_t *listener, int status)
+static void accept_peer(struct control *control)
 {
-	struct control *control = listener->data;
-	struct connection *c;
+	uv_stream_t *listener = (uv_stream_t *)&control->listener;
+	struct connection *c = mem_zalloc(sizeof *c);
 
-	if (status != 0) {
-		log_warn("control: accept: %s", uv_strerror(status));
-		return;
-	}
-	c = mem_zalloc(sizeof *c);
 	c->control = control;
 	c->handles = 2;
 	CHECK(uv_pipe_init(&control->loop, &c->pipe, 0) == 0);
@@ -448,13 +654,42 @@ static void on_connection(uv_stream_t *listener, int status)
 	control->connection_count++;
 	if (uv_accept(listener, (uv_stream_t *)&c->pipe) != 0) {
 		connection_close(c);
-	} else if (control->connection_count > CONNECTIONS_MAX) {
-		refuse(c, "too many at a time");
 	} else if (!is_peer_allowed(c)) {
 		refuse(c, "neither root nor the owner");
 	} else {
 		watch_idle(c, true);
 		receive(c);
+	}
+}
+
+/* Close the connections that have no place and have been silent since the last
+ * call. */
+static void on_crowded(uv_timer_t *timer)
+{
+	struct control *control = timer->data;
+	struct connection *c;
+
+	LIST_FOREACH (c, &control->connections, all) {
+		if (c->is_silent &&
+		    (c->pending_call == NULL || !c->pending_call->has_place)) {
+			connection_close(c);
+		}
+		c->is_silent = true;
+	}
+}
+
+/* Until the peer is accepted, libuv leaves further ones in the backlog. */
+static void on_connection(uv_stream_t *listener, int status)
+{
+	struct control *control = listener->data;
+
+	if (status != 0) {
+		log_warn("control: accept: %s", uv_strerror(status));
+	} else if (control->connection_count < control->connection_count_max) {
+		accept_peer(control);
+	} else {
+		CHECK(uv_timer_start(&control->crowded, on_crowded,
+				     CROWDED_IDLE_MS, CROWDED_IDLE_MS) == 0);
 	}
 }
 
@@ -472,6 +707,9 @@ static void *serve(void *context)
 
 static void control_free(struct control *control)
 {
+	step_pool_stop(&control->command_pool);
+	step_pool_stop(&control->watch_pool);
+	watch_set_deinit(&control->watches);
 	CHECK(uv_loop_close(&control->loop) == 0);
 	pthread_mutex_destroy(&control->lock);
 	mem_free(control->socket);
@@ -482,19 +720,28 @@ static struct control *control_new(const struct control_config *config)
 {
 	struct control *control = mem_zalloc(sizeof *control);
 
-	control->env = (struct call_env){
-		.config = *config, .wake = wake_call, .context = control};
+	control->env = (struct call_env){.config = *config, .wake = wake_call};
 	control->socket = mem_strdup(config->socket);
 	control->env.config.socket = control->socket;
 	LIST_INIT(&control->connections);
 	LIST_INIT(&control->pending_calls);
-	STAILQ_INIT(&control->woken);
+	STAILQ_INIT(&control->notices);
 	CHECK(pthread_mutex_init(&control->lock, NULL) == 0);
 	CHECK(uv_loop_init(&control->loop) == 0);
 	CHECK(uv_pipe_init(&control->loop, &control->listener, 0) == 0);
 	CHECK(uv_async_init(&control->loop, &control->wake, on_wake) == 0);
+	CHECK(uv_timer_init(&control->loop, &control->crowded) == 0);
+	CHECK(uv_timer_init(&control->loop, &control->scan) == 0);
 	control->listener.data = control;
 	control->wake.data = control;
+	control->crowded.data = control;
+	control->scan.data = control;
+	divide_places(control, config->descriptors_max != 0
+				       ? config->descriptors_max
+				       : SIZE_MAX);
+	step_pool_start(&control->command_pool, "raftfs-command",
+			COMMAND_THREADS);
+	step_pool_start(&control->watch_pool, "raftfs-watch", 1);
 	return control;
 }
 
@@ -522,7 +769,7 @@ int control_start(const struct control_config *config, struct control **result,
 	control = control_new(config);
 	control->directory = directory;
 	CHECK(uv_pipe_open(&control->listener, fd) == 0);
-	rc = uv_listen((uv_stream_t *)&control->listener, BACKLOG,
+	rc = uv_listen((uv_stream_t *)&control->listener, SOMAXCONN,
 		       on_connection);
 	if (rc == 0) {
 		rc = -thread_try_start(&control->thread, NULL, serve, control);
@@ -530,8 +777,7 @@ int control_start(const struct control_config *config, struct control **result,
 	if (rc != 0) {
 		errno = -rc;
 		rc = socket_fail(problem, config->socket, "listen");
-		uv_close((uv_handle_t *)&control->listener, NULL);
-		uv_close((uv_handle_t *)&control->wake, NULL);
+		begin_stop(control);
 		uv_run(&control->loop, UV_RUN_DEFAULT);
 		socket_remove(control->socket, directory);
 		control_free(control);

@@ -3,8 +3,8 @@
  *
  * So raftfsctl needs no mount. The socket carries the messages of control.proto
  * in frames (base/frame.h), and a connection has one request at a time. It is
- * served by a thread of its own (libuv), which never blocks. The commands are in
- * commands/. */
+ * served by a thread of its own (libuv), which never blocks and leaves the work
+ * to further threads. The commands are in commands/. */
 #ifndef FS_SERVER_CONTROL_H
 #define FS_SERVER_CONTROL_H
 
@@ -27,6 +27,8 @@ struct control_config {
 	const char *socket; /* path; gets mode 0600 and replaces a stale one */
 	enum kv_reads reads;
 	uint32_t timeout_ms;
+	/* How many connections may be open, at least 8; 0: any number. */
+	size_t descriptors_max;
 	/* Must not block. NULL: upgrades are refused. */
 	void (*upgrade)(void *context, const struct control_upgrade *request);
 	void *context;

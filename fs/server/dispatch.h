@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* dispatch.h - finds the command of a request and runs its steps
- * (command_call.h). For the thread of the control loop.
+ * (command_call.h). Any thread, but one at a time for each call.
  *
  * While a call waits it can be interrupted, but it must not be freed before it
  * has been woken. */

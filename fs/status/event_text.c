@@ -25,14 +25,17 @@ static bool is_within(struct bytes path, struct bytes top)
 		path.data[top.size] == '/');
 }
 
+bool event_text_moves_subtree(const struct fs_event *e)
+{
+	return e->old_dir != 0 || e->kind == FS_EVENT_REPLACE;
+}
+
 /* An unknown path matches every wanted one. */
 static bool concerns(const struct fs_event *e, struct bytes path,
 		     struct bytes wanted)
 {
-	bool moves_subtree = e->old_dir != 0 || e->kind == FS_EVENT_REPLACE;
-
 	return path.size == 0 || is_within(path, wanted) ||
-	       (moves_subtree && is_within(wanted, path));
+	       (event_text_moves_subtree(e) && is_within(wanted, path));
 }
 
 bool event_text_concerns(const struct fs_event *e, const char *path)

@@ -9,6 +9,8 @@
 /* Can the event have changed what is at path or below it? The path has no
  * redundant slashes, so "" is the root. */
 bool event_text_concerns(const struct fs_event *e, const char *path);
+/* Can it have changed what is below its paths? */
+bool event_text_moves_subtree(const struct fs_event *e);
 /* Return "file", "directory", "symlink" or "other" for the type in a mode. */
 const char *event_text_type(uint32_t mode);
 /* Append the line of the event with this number, unless the event does not

@@ -73,7 +73,7 @@ cli ^fs/cli/
 	library pb jansson
 status ^fs/status/
 	project ^(fs/status|fs/control|proto|base)/ '"$of_tree $of_kv"'
-	library pb jansson
+	library pb jansson uthash
 mount ^fs/mount/
 	project ^(fs/mount|fs/status|fs/control|proto|base)/ '"$of_tree $of_kv"'
 	library fuse uthash xxhash

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The commands watch and log (fs/control/watch_protocol.h). */
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -32,7 +33,8 @@ struct watch {
 	struct buffer text; /* the data of all responses to the request */
 	bool has_begun;
 	bool is_behind;
-	bool is_away; /* the daemon is, and the user has been told */
+	bool is_unread; /* nobody reads stdout any more */
+	bool is_away;	/* the daemon is, and the user has been told */
 	/* The first and the last change since the command ran; 0: none. */
 	uint64_t first_change_ms, last_change_ms;
 	unsigned long uid; /* whose name `user` caches, unless it is empty */
@@ -105,6 +107,24 @@ static void set_arg(struct watch *w, size_t i, const char *text)
 		 text);
 }
 
+static bool waits_forever(const struct watch *w)
+{
+	return strcmp(w->run.request.args[WATCH_ARG_WAIT], "forever") == 0;
+}
+
+/* Wait for the daemon, but not with a pipe that nobody reads any more. */
+static int await_answer(struct watch *w, const struct client *client)
+{
+	struct pollfd fds[] = {{.fd = client_fd(client), .events = POLLIN},
+			       {.fd = STDOUT_FILENO}};
+
+	if (TEMP_FAILURE_RETRY(poll(fds, w->exec == NULL ? 2 : 1, -1)) < 0) {
+		return -errno;
+	}
+	w->is_unread = fds[1].revents != 0;
+	return w->is_unread ? -EPIPE : 0;
+}
+
 /* Return 0 if the daemon has answered, or else a negative errno. The connection
  * is closed before anything is printed, which may take long. */
 static int exchange(struct watch *w)
@@ -118,6 +138,9 @@ static int exchange(struct watch *w)
 	buffer_reset(&w->text);
 	w->response.more = true;
 	rc = client_send(client, &w->run.request);
+	if (rc == 0 && waits_forever(w)) {
+		rc = await_answer(w, client);
+	}
 	while (rc == 0 && w->response.more) {
 		rc = client_receive(client, &w->response);
 		if (rc == 0) {
@@ -246,6 +269,15 @@ static bool is_due(const struct watch *w, uint64_t asked_ms)
 		asked_ms >= w->first_change_ms + SETTLE_MS_MAX);
 }
 
+/* Return when is_due() will hold, unless more changes. */
+static uint64_t due_ms(const struct watch *w)
+{
+	uint64_t settled_ms = w->last_change_ms + SETTLE_MS;
+	uint64_t latest_ms = w->first_change_ms + SETTLE_MS_MAX;
+
+	return settled_ms < latest_ms ? settled_ms : latest_ms;
+}
+
 /* --- watch ---------------------------------------------------------------- */
 
 static int on_lost(struct watch *w)
@@ -295,25 +327,52 @@ static int pause_for(const struct watch *w, int ms)
 	return poll(&out, w->exec == NULL, ms) > 0 ? EXIT_FAILURE : CONTINUES;
 }
 
+/* The first answer, and the first one of a daemon that was away, are wanted at
+ * once. */
+static void set_mode(struct watch *w, uint64_t now_ms)
+{
+	bool is_pending = w->first_change_ms != 0;
+	bool waits = w->has_begun && !w->is_away &&
+		     strcmp(w->run.request.args[WATCH_ARG_CLUSTER], "-") != 0 &&
+		     (!is_pending || due_ms(w) > now_ms);
+
+	set_arg(w, WATCH_ARG_MODE, waits ? "wait" : "look");
+	set_arg(w, WATCH_ARG_WAIT, waits ? "forever" : "");
+	if (waits && is_pending) {
+		snprintf(w->run.request.args[WATCH_ARG_WAIT],
+			 MESSAGE_ARG_BYTES + 1, "%" PRIu64, due_ms(w) - now_ms);
+	}
+}
+
+static int on_away(struct watch *w, int rc)
+{
+	const struct message_response *r = &w->response;
+
+	if (!w->is_away) {
+		error_print("watch: waiting for the daemon: %s",
+			    rc != 0		   ? strerror(-rc)
+			    : r->reason[0] != '\0' ? r->reason
+						   : strerror(r->error));
+	}
+	w->is_away = true;
+	return pause_for(w, RETRY_MS);
+}
+
 static int step(struct watch *w)
 {
 	uint64_t asked_ms = clock_ms();
 	int rc;
 
-	set_arg(w, WATCH_ARG_MODE,
-		w->has_begun && w->first_change_ms == 0 ? "wait" : "look");
+	set_mode(w, asked_ms);
 	rc = exchange(w);
+	if (w->is_unread) {
+		return EXIT_FAILURE;
+	}
 	if (rc == 0 && w->response.error == ERANGE) {
 		return on_lost(w);
 	}
 	if (w->has_begun && (rc != 0 || w->response.error != 0)) {
-		if (!w->is_away) {
-			error_print("watch: waiting for the daemon: %s",
-				    strerror(rc != 0 ? -rc
-						     : w->response.error));
-		}
-		w->is_away = true;
-		return pause_for(w, RETRY_MS);
+		return on_away(w, rc);
 	}
 	if (has_failed(w, rc) || !take_batch(w)) {
 		return EXIT_FAILURE;

@@ -11,7 +11,13 @@
 #include "fs/status/event_text.h"
 #include "kv/status/status.h"
 
-enum { STEP_EVENTS = 2048 };
+enum {
+	STEP_EVENTS = 2048,
+	/* After this many events in a row that do not concern a watch, the search
+	 * is left to the set of watches, which reads each event once for all. */
+	WATCH_MISSES_MAX = 32,
+	WATCH_WAIT_MS = 1000, /* unless the request says otherwise */
+};
 
 /* The numbers of the events that are left to print. */
 struct event_range {
@@ -37,19 +43,24 @@ static bool has_journal(struct command_call *call)
 		"changes are not recorded before the cluster is at level 4");
 }
 
-/* Append the lines of the next events. */
+/* Append the lines of the next events. Stop after misses_max in a row that have
+ * none. */
 static int print_step(struct command_call *call, struct event_range *range,
-		      struct buffer *out)
+		      unsigned misses_max, struct buffer *out)
 {
 	uint64_t end = range->end - range->next > STEP_EVENTS
 			       ? range->next + STEP_EVENTS
 			       : range->end;
+	unsigned misses = 0;
 	int rc = 0;
 
-	while (rc == 0 && range->next < end &&
+	while (rc == 0 && range->next < end && misses < misses_max &&
 	       out->size < MESSAGE_CHUNK_BYTES) {
+		size_t size = out->size;
+
 		rc = event_text(&call->view->reader, range->next++,
 				filter(call), call->request.json, out);
+		misses = out->size > size ? 0 : misses + 1;
 	}
 	return rc;
 }
@@ -79,7 +90,7 @@ struct log_state {
 static enum call_progress send_events(struct command_call *call)
 {
 	struct log_state *s = call->state;
-	int rc = print_step(call, &s->range, &call->out);
+	int rc = print_step(call, &s->range, STEP_EVENTS, &call->out);
 	bool has_more = s->range.next < s->range.end;
 
 	if (rc != 0) {
@@ -171,7 +182,14 @@ static bool begins_now(const struct command_call *call)
 	return strcmp(arg(call, WATCH_ARG_POSITION), "now") == 0;
 }
 
-static int read_batch(struct command_call *call, struct event_batch *b)
+static bool waits(const struct command_call *call)
+{
+	return strcmp(arg(call, WATCH_ARG_MODE), "wait") == 0;
+}
+
+/* Find the events after the position of the request. Those that have passed during
+ * a sleep are skipped. */
+static int find_range(struct command_call *call, struct event_batch *b)
 {
 	struct kv_reader *r = &call->view->reader;
 	bool is_now = begins_now(call);
@@ -192,11 +210,24 @@ static int read_batch(struct command_call *call, struct event_batch *b)
 		rc = fs_journal_find(r, b->position, &b->range.next);
 	}
 	b->has_found = b->range.next < b->range.end;
-	if (rc == 0) {
-		rc = print_step(call, &b->range, &b->lines);
+	if ((rc == 0 || rc == -ERANGE) &&
+	    call->watch.next_event > b->range.next) {
+		b->range.next = call->watch.next_event;
+		rc = 0;
 	}
-	if (rc == 0 && b->range.next > 0 && (is_now || b->has_found)) {
-		rc = fs_journal_position(r, b->range.next - 1, &b->position);
+	return rc;
+}
+
+static int read_batch(struct command_call *call, struct event_batch *b)
+{
+	int rc = print_step(call, &b->range,
+			    waits(call) ? WATCH_MISSES_MAX : STEP_EVENTS,
+			    &b->lines);
+
+	if (rc == 0 && b->range.next > 0 &&
+	    (begins_now(call) || b->has_found)) {
+		rc = fs_journal_position(&call->view->reader, b->range.next - 1,
+					 &b->position);
 	}
 	return rc;
 }
@@ -220,27 +251,46 @@ static enum call_progress send_batch(struct command_call *call,
 	return answer_done(call);
 }
 
-/* If there is no event, sleep and continue with `after_sleep`, unless that is
- * NULL. No view stays open during the sleep. */
+static enum call_progress sleep_at(struct command_call *call,
+				   uint64_t next_event, call_step next)
+{
+	const char *wait = arg(call, WATCH_ARG_WAIT);
+
+	if (strcmp(wait, "forever") == 0) {
+		call->sleep_ms = 0;
+	} else if (!watch_count_parse(wait, &call->sleep_ms)) {
+		call->sleep_ms = WATCH_WAIT_MS;
+	}
+	call->watch.path = filter(call);
+	call->watch.next_event = next_event;
+	call->next = next;
+	return CALL_SLEEPS;
+}
+
+/* If there is an `after_sleep`, first sleep until an event concerns the watch,
+ * which may be there already. No view stays open during the sleep. */
 static enum call_progress look_in(struct command_call *call,
 				  const char *cluster, call_step after_sleep)
 {
-	enum call_progress progress = CALL_SLEEPS;
 	struct event_batch batch = {0};
+	enum call_progress progress;
 	int rc;
 
 	call_open_view(call);
-	rc = read_batch(call, &batch);
+	rc = find_range(call, &batch);
+	if (rc == 0 && after_sleep == NULL) {
+		rc = read_batch(call, &batch);
+	}
 	if (rc == -ERANGE) {
 		progress = answer_refuse(
 			call, ERANGE,
 			"the journal does not reach back that far");
 	} else if (rc != 0) {
 		progress = answer_errno(call, -rc);
-	} else if (batch.has_found || after_sleep == NULL) {
+	} else if (after_sleep == NULL) {
 		progress = send_batch(call, &batch, cluster);
 	} else {
-		call->next = after_sleep;
+		progress = sleep_at(call, batch.range.next, after_sleep);
 	}
 	call_close_view(call);
 	buffer_deinit(&batch.lines);
@@ -276,7 +326,7 @@ static enum call_progress on_slept(struct command_call *call)
 
 static enum call_progress on_barrier(struct command_call *call)
 {
-	bool may_sleep = strcmp(arg(call, WATCH_ARG_MODE), "wait") == 0;
+	bool may_sleep = waits(call) && !begins_now(call);
 
 	return call->status != 0 ? answer_status(call, call->status)
 				 : look(call, may_sleep ? on_slept : NULL);
@@ -292,5 +342,6 @@ static enum call_progress start_watch(struct command_call *call)
 
 const struct server_command server_watch = {
 	.name = "watch",
+	.lane = CALL_WATCH,
 	.start = start_watch,
 };

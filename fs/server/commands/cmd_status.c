@@ -24,6 +24,7 @@ static enum call_progress start_status(struct command_call *call)
 
 const struct server_command server_status = {
 	.name = "status",
+	.lane = CALL_AT_ONCE,
 	.start = start_status,
 };
 
@@ -47,6 +48,7 @@ static enum call_progress start_health(struct command_call *call)
 
 const struct server_command server_health = {
 	.name = "health",
+	.lane = CALL_AT_ONCE,
 	.start = start_health,
 };
 
@@ -58,5 +60,6 @@ static enum call_progress start_metrics(struct command_call *call)
 
 const struct server_command server_metrics = {
 	.name = "metrics",
+	.lane = CALL_AT_ONCE,
 	.start = start_metrics,
 };

@@ -48,7 +48,7 @@ health_is 2 '^CRITICAL: inner: its daemon does not answer' inner health ||
 	fail "from within: $(cat "$CLUSTER_DIR/health")"
 cd "$TOP" || exit 1
 must_be 1 2 '^CRITICAL: writes fail: no quorum'
-must_be 2 2 '^CRITICAL: the daemon at .* does not answer within 3 s: see its log'
+must_be 2 2 '^CRITICAL: the daemon at .* does not answer within 3 s: ask again'
 health_is 2 '^CRITICAL: .*/n2: its daemon does not answer within 3 s' \
 	"${MNT[2]}" health || fail "by its mount: $(cat "$CLUSTER_DIR/health")"
 (cd "$CLUSTER_DIR" && health_is 2 '^CRITICAL: n2: its daemon does not answer' \

@@ -36,6 +36,8 @@ struct waiting {
 TAILQ_HEAD(waiting_queue, waiting);
 
 struct kv {
+	kv_notified notified; /* the latest watcher */
+	void *notified_context;
 	struct kv_machine machine;
 	struct store *store;
 	char name[LIMIT_NODE_NAME_BYTES + 1];
@@ -485,19 +487,23 @@ void kv_set_cache(struct kv *kv, const struct kv_cache *cache)
 
 /* --- kv.h: everything else ------------------------------------------------ */
 
-/* No other node changes anything. */
+/* No other node changes anything, so only fake_kv_notify() calls a watcher. */
 void kv_watch(struct kv *kv, kv_notified notified, void *context)
 {
-	(void)kv;
-	(void)notified;
-	(void)context;
+	kv->notified = notified;
+	kv->notified_context = context;
 }
 
 void kv_unwatch(struct kv *kv, kv_notified notified, void *context)
 {
-	(void)kv;
 	(void)notified;
 	(void)context;
+	kv->notified = NULL;
+}
+
+void fake_kv_notify(struct kv *kv)
+{
+	kv->notified(kv->notified_context, 0, bytes_of("", 0));
 }
 
 void kv_ref(struct kv *kv, uint64_t id)
@@ -581,6 +587,7 @@ void kv_trace_interrupt(struct kv *kv, const struct kv_trace *trace)
 void kv_status(struct kv *kv, struct kv_status *status)
 {
 	*status = (struct kv_status){.node.founded = true,
+				     .cluster = "fake",
 				     .node.led = 1,
 				     .node.raft.role = RAFT_LEADER};
 	pthread_mutex_lock(&kv->lock);

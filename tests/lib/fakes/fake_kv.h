@@ -31,6 +31,9 @@ void fake_kv_hold_proposals(struct kv *kv, bool hold);
  * 10 s. */
 bool fake_kv_wait_held(struct kv *kv, size_t count);
 
+/* Tell the latest watcher that anything may have changed. */
+void fake_kv_notify(struct kv *kv);
+
 /* Return how many views are open. */
 long fake_kv_views(struct kv *kv);
 

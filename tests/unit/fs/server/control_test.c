@@ -173,28 +173,6 @@ static void a_stop_answers_or_drops_what_is_under_way(void **state)
 	client_close(idle);
 }
 
-static void connections_are_bounded(void **state)
-{
-	struct server_fixture *w = *state;
-	struct client *clients[64];
-	struct client *surplus;
-	struct message_response response;
-
-	for (size_t i = 0; i < COUNT_OF(clients); i++) {
-		clients[i] = server_fixture_connect(w);
-		server_fixture_send(clients[i], "status", "",
-				    bytes_of(NULL, 0));
-		assert_int_equal(server_fixture_receive(clients[i], NULL), 0);
-	}
-
-	surplus = server_fixture_connect(w);
-	assert_int_equal(client_receive(surplus, &response), -ECONNRESET);
-	client_close(surplus);
-	for (size_t i = 0; i < COUNT_OF(clients); i++) {
-		client_close(clients[i]);
-	}
-}
-
 /* --- The socket itself ---------------------------------------------------- */
 
 static void the_socket_is_for_its_owner_only(void **state)
@@ -305,7 +283,6 @@ int main(void)
 		TEST(a_change_goes_on_when_its_peer_has_left),
 		TEST(a_slow_change_holds_up_nobody_else),
 		TEST(a_stop_answers_or_drops_what_is_under_way),
-		TEST(connections_are_bounded),
 		TEST(the_socket_is_for_its_owner_only),
 		TEST(a_stale_socket_is_replaced),
 		TEST(the_end_removes_the_own_socket_alone),

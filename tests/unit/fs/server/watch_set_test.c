@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: an event wakes exactly the watches that it concerns, and is read once
+ * for all of them. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "fs/server/watch_set.h"
+#include "tests/lib/fakes/counting_reader.h"
+#include "tests/unit/fs/tree/tree_fixture.h"
+
+static struct tree_fixture fixture;
+static struct tree_fixture *const k = &fixture;
+static struct watch_set set;
+static struct buffer woken;
+
+static int setup(void **state)
+{
+	(void)state;
+	fixture_open(k);
+	k->level = FS_LEVEL_HISTORY;
+	set = (struct watch_set){0};
+	return 0;
+}
+
+static int teardown(void **state)
+{
+	(void)state;
+	watch_set_deinit(&set);
+	buffer_deinit(&woken);
+	fixture_close(k);
+	return 0;
+}
+
+static uint64_t next_event(void)
+{
+	struct fs_journal_span span;
+
+	assert_int_equal(fs_journal_span(fixture_reader(k), &span), 0);
+	return span.next;
+}
+
+static void add(struct waiting_watch *watch, const char *path)
+{
+	*watch = (struct waiting_watch){.path = path,
+					.next_event = next_event()};
+	watch_set_add(&set, watch);
+}
+
+static void record_wake(struct waiting_watch *watch)
+{
+	buffer_printf(&woken, "[%s]", watch->path);
+}
+
+static const char *scan(struct kv_reader *r)
+{
+	buffer_reset(&woken);
+	while (watch_set_scan(&set, r, record_wake)) {
+	}
+	return buffer_text(&woken);
+}
+
+static void watch_some_paths(void)
+{
+	static const char *const paths[] = {"/b/x",  "/a/f/x", "/a.b",
+					    "/a/f",  "",       "/a",
+					    "/a/ff", "/a",     "/c"};
+	static struct waiting_watch watches[COUNT_OF(paths)];
+
+	for (size_t i = 0; i < COUNT_OF(paths); i++) {
+		add(&watches[i], paths[i]);
+	}
+}
+
+static void a_change_wakes_the_watches_at_and_above_it(void **state)
+{
+	uint64_t dir = GIVEN_DIR(k, FS_ROOT, "a");
+
+	(void)state;
+	watch_some_paths();
+	assert_string_equal(scan(fixture_reader(k)), "");
+	GIVEN_FILE(k, dir, "f");
+
+	assert_string_equal(scan(fixture_reader(k)), "[][/a][/a][/a/f]");
+	assert_int_equal(set.count, 5);
+}
+
+static void a_rename_also_wakes_those_below_both_paths(void **state)
+{
+	(void)state;
+	GIVEN_DIR(k, FS_ROOT, "a");
+	watch_some_paths();
+	assert_int_equal(fixture_rename(k, FS_ROOT, "a", FS_ROOT, "b", 0), 0);
+
+	assert_string_equal(scan(fixture_reader(k)),
+			    "[][/a][/a][/a/f][/a/f/x][/a/ff][/b/x]");
+}
+
+static void a_watch_that_comes_late_gets_its_first_event(void **state)
+{
+	struct waiting_watch early, late = {.path = "/f"};
+
+	(void)state;
+	GIVEN_FILE(k, FS_ROOT, "other");
+	assert_int_equal(fixture_set(k, FS_ROOT, "f", "1"), 0);
+	assert_int_equal(fixture_set(k, FS_ROOT, "f", "2"), 0);
+	add(&early, "/f");
+	assert_string_equal(scan(fixture_reader(k)), "");
+	watch_set_add(&set, &late);
+
+	assert_string_equal(scan(fixture_reader(k)), "[/f]");
+	assert_int_equal(late.next_event, 1);
+	assert_ptr_equal(set.watches[0], &early);
+}
+
+static void an_event_is_read_once_for_1000_watches(void **state)
+{
+	static struct waiting_watch watches[1000];
+	static char paths[1000][16];
+	struct counting_reader c;
+
+	(void)state;
+	for (size_t i = 0; i < COUNT_OF(watches); i++) {
+		snprintf(paths[i], sizeof paths[i], "/f%zu", i);
+		add(&watches[i], paths[i]);
+	}
+	GIVEN_FILE(k, FS_ROOT, "f12");
+
+	assert_string_equal(scan(counting_reader_init(&c, fixture_reader(k))),
+			    "[/f12]");
+	assert_int_equal(c.read_count, 2); /* the span and the event */
+}
+
+static void a_watch_is_woken_long_before_its_position_is_lost(void **state)
+{
+	struct waiting_watch watch;
+
+	(void)state;
+	k->batch_size = 512;
+	add(&watch, "/quiet");
+	for (int i = 0; i < LIMIT_JOURNAL_EVENTS / 8; i++) {
+		k->time_ns = 0;
+		assert_int_equal(fixture_set(k, FS_ROOT, "busy", ""), 0);
+	}
+
+	assert_string_equal(scan(fixture_reader(k)), "[/quiet]");
+	assert_int_equal(watch.next_event, LIMIT_JOURNAL_EVENTS / 8);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(a_change_wakes_the_watches_at_and_above_it),
+		TEST(a_rename_also_wakes_those_below_both_paths),
+		TEST(a_watch_that_comes_late_gets_its_first_event),
+		TEST(an_event_is_read_once_for_1000_watches),
+		TEST(a_watch_is_woken_long_before_its_position_is_lost),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
