@@ -262,6 +262,7 @@ static struct mount_config mount_config_of(const struct daemon *d)
 		.options = o->fuse_options,
 		.reads = o->reads,
 		.inotify = o->inotify,
+		.hides_history = o->hides_history,
 		.timeout_ms = o->timeout_ms,
 		.debug = o->debug,
 		.takeover_state = d->fd_store.takeover_state,

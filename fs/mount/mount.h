@@ -25,6 +25,7 @@ struct mount_config {
 	const char *options;	/* for FUSE, comma-separated; may be NULL */
 	enum kv_reads reads;
 	enum mount_inotify inotify;
+	bool hides_history; /* .raftfs has no directory `history` */
 	uint32_t timeout_ms;
 	bool debug; /* libfuse's own request log */
 	/* For the next daemon; lent until mount_close(). NULL: none follows. */

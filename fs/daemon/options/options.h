@@ -53,6 +53,7 @@ struct options {
 	bool foreground;
 	bool debug;
 	bool no_mount;
+	bool hides_history;
 	bool auto_unmount;
 	enum options_guard guard;
 	bool insecure;

@@ -273,6 +273,8 @@ const struct setting options_table[] = {
 	 "how fast snapshots are sent, MiB a second (64)"},
 	{0, "inotify", "inotify", "MODE", SETTING_IN_FILE, set_inotify, 0,
 	 "events for changes of other nodes: watched, all or off (watched)"},
+	{0, "hide-history", "hide_history", NULL, SETTING_IN_FILE, set_flag,
+	 FIELD(hides_history), "leave .raftfs/history out of this mount"},
 	{0, "no-mount", NULL, NULL, SETTING_IN_FILE, set_flag, FIELD(no_mount),
 	 "serve without a mount"},
 	{0, "config", "config", "FILE", SETTING_PATH, set_file, FIELD(config),

@@ -53,6 +53,9 @@ static int place_open(struct place *p, fuse_req_t req, uint64_t node)
 
 	*p = (struct place){.req = req,
 			    .view = kv_view_open(mount_of(req)->kv)};
+	if (mount_of(req)->config.hides_history) {
+		return -ESTALE; /* the kernel has the node from an earlier daemon */
+	}
 	rc = fs_revisions(&p->view->reader, &p->revisions);
 	if (rc != 0 || node == HISTORY_DIRECTORY) {
 		p->attr = status_files_directory_attr(mount_of(req));
@@ -148,7 +151,9 @@ void history_directory_lookup(fuse_req_t req, uint64_t dir, const char *name)
 {
 	struct place p;
 
-	if (dir == VIRTUAL_DIRECTORY) {
+	if (mount_of(req)->config.hides_history) {
+		fuse_reply_err(req, ENOENT);
+	} else if (dir == VIRTUAL_DIRECTORY) {
 		reply_entry(&p, place_open(&p, req, HISTORY_DIRECTORY));
 	} else if (dir == HISTORY_DIRECTORY) {
 		struct request *r = request_new(req);

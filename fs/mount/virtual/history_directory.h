@@ -4,7 +4,8 @@
  *
  * The number of a node contains its revision and its inode. So nothing is
  * remembered for lookups or open files, and a takeover needs no record of them.
- * A node whose version is dropped answers ESTALE.
+ * A node whose version is dropped answers ESTALE, and so does every node if
+ * the mount hides the history.
  *
  * The kernel checks the modes and ACLs of that revision. An old version grants
  * no privileges, though: a program may have been replaced because of a flaw.

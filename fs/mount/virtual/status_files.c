@@ -62,7 +62,7 @@ struct fs_attr status_files_directory_attr(const struct mount *m)
 		.mode = S_IFDIR | 0555,
 		.uid = geteuid(),
 		.gid = getegid(),
-		.nlink = 3,
+		.nlink = m->config.hides_history ? 2 : 3,
 		.atime_ns = m->start_ns,
 		.mtime_ns = m->start_ns,
 		.ctime_ns = m->start_ns,
@@ -249,10 +249,11 @@ void status_files_readdir(fuse_req_t req, size_t size, off_t offset,
 	char *page = mem_alloc(size);
 	size_t used = 0;
 	size_t count;
+	size_t others = mount_of(req)->config.hides_history ? 2 : 3;
 	uint64_t i;
 
 	files = control_files(&count);
-	for (i = (uint64_t)offset; i < count + 3; i++) {
+	for (i = (uint64_t)offset; i < count + others; i++) {
 		struct stat st = {.st_ino = VIRTUAL_DIRECTORY,
 				  .st_mode = S_IFDIR};
 		const char *name = i == 0 ? "." : "..";

@@ -89,3 +89,33 @@ for source in "$home"/{good,same/good/.} /dev/fd/7; do
 done
 must ctl 1 apply "$CLUSTER_DIR/to-private" /site >/dev/null
 must run test -e "$M/site/key"
+
+note "a mount can hide the history, also from those who have it open"
+old=$(end_version) || exit 1
+must node_stop 1
+: >"$CLUSTER_DIR/conf"
+start_with() { node_start 1 "$@" && must wait_for 10 ctl 1 get /app/conf >/dev/null; }
+start_with --config "$CLUSTER_DIR/conf"
+exec 7<"$M/.raftfs/history/$old/app" 8<"$M/.raftfs/history/$old/app/conf"
+answers 0 good run cat /dev/fd/7/conf
+is_hidden() {
+	answers 1 'No such file' run stat "$M/.raftfs/history"
+	must test -z "$(run find "$M/.raftfs" -name history)"
+	must test "$(run stat -c %h "$M/.raftfs")" = 2
+}
+echo 'hide-history = yes' >"$CLUSTER_DIR/conf"
+daemon_upgrade 1
+is_hidden
+answers 1 Stale run cat /dev/fd/7/conf
+answers 1 Stale run cat <&8
+exec 7<&- 8<&-
+daemon_kill9 1
+daemon_returns 1
+is_hidden
+must node_stop 1
+start_with -o hide_history
+is_hidden
+must ctl 1 set /app/conf bad
+answers 0 current ctl 1 history /app/conf
+answers 0 good ctl 1 show "/app/conf@$old"
+answers 0 Restored ctl 1 restore "/app/conf@$old"
