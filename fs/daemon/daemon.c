@@ -205,6 +205,9 @@ static int open_node(struct daemon *d, struct buffer *problem)
 
 	config.session_resume = fd_store_begin(&d->fd_store);
 	d->had_directory = access(d->options.data, F_OK) == 0;
+	if (rc == 0) {
+		data_owner_take(&d->data_owner, &d->options);
+	}
 	d->had_log = has_log(d->options.data);
 	if (rc == 0 && d->options.restore != NULL) {
 		rc = restore(&config, d->options.restore, problem);
@@ -293,6 +296,7 @@ static int start(struct daemon *d, struct buffer *problem)
 	int rc = open_node(d, problem);
 
 	if (rc == 0) {
+		data_owner_report(&d->data_owner, &d->options);
 		rc = open_control(d, problem);
 	}
 	if (rc == 0 && !d->options.no_mount) {
@@ -324,6 +328,7 @@ static void stop(struct daemon *d)
 	    !d->had_directory) {
 		(void)rmdir(d->options.data);
 	}
+	data_owner_end(&d->data_owner, &d->options);
 	mem_free(d->socket);
 }
 

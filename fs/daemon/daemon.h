@@ -4,6 +4,7 @@
 #ifndef FS_DAEMON_DAEMON_H
 #define FS_DAEMON_DAEMON_H
 
+#include "fs/daemon/data_owner.h"
 #include "fs/daemon/guard/upgrade.h"
 
 struct daemon {
@@ -13,6 +14,7 @@ struct daemon {
 	struct fd_store fd_store;
 	struct readiness readiness;
 	struct upgrade upgrade;
+	struct data_owner data_owner;
 	struct kv_machine machine;
 	struct kv *kv;
 	struct control *control;

@@ -334,6 +334,12 @@ static void check_tree(const struct fs_usage *usage, struct health *h)
 /* --- The daemon ----------------------------------------------------------- */
 
 static int guard_socket = -1;
+static const char *data_danger;
+
+void health_set_data_danger(const char *what)
+{
+	data_danger = what;
+}
 
 void health_set_guard(int socket)
 {
@@ -349,6 +355,12 @@ void health_of_daemon(struct kv *kv, const struct kv_status *status,
 	health_check_status(status, h);
 	if (fs_usage(kv_newest(kv), &usage) == 0) {
 		check_tree(&usage, h);
+	}
+	if (data_danger != NULL) {
+		health_add(h, HEALTH_WARNING, "data",
+			   "stop raftfs, and copy the data as root to a place "
+			   "that only root can write to, such as /var/lib",
+			   mem_strdup(data_danger));
 	}
 	if (poll(&guard, 1, 0) > 0 && (guard.revents & POLLHUP) != 0) {
 		health_add(h, HEALTH_WARNING, "guard",

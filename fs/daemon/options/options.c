@@ -267,6 +267,7 @@ void options_deinit(struct options *o)
 	}
 	mem_free(o->id);
 	mem_free(o->data);
+	mem_free(o->data_as_given);
 	mem_free(o->listen);
 	mem_free(o->join);
 	mem_free(o->secret_file);

@@ -30,12 +30,13 @@ enum options_guard {
 
 struct options {
 	enum options_action action;
-	bool again;   /* preview a recovery even if none is needed */
-	char *id;     /* in a recovery, NULL if the data directory decides */
-	char *data;   /* absolute */
-	char *listen; /* NULL: as in the configuration or --peers */
-	char *source; /* first field of mtab */
-	char *mountpoint; /* absolute; NULL with no_mount */
+	bool again; /* preview a recovery even if none is needed */
+	char *id;   /* in a recovery, NULL if the data directory decides */
+	char *data; /* absolute */
+	char *data_as_given; /* absolute, with its symbolic links */
+	char *listen;	     /* NULL: as in the configuration or --peers */
+	char *source;	     /* first field of mtab */
+	char *mountpoint;    /* absolute; NULL with no_mount */
 	struct kv_peer peers[LIMIT_PEERS];
 	size_t peer_count;
 	char *join;    /* address of a member, or NULL */

@@ -120,6 +120,7 @@ static int default_data(struct options *o, struct buffer *problem)
 
 	o->checked_key = "data";
 	o->data = path != NULL && *path != '\0' ? path_resolved(path) : NULL;
+	o->data_as_given = o->data != NULL ? path_absolute(path) : NULL;
 	mem_free(path);
 	if (o->data == NULL) {
 		return status_invalid(problem,

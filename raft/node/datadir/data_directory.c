@@ -10,14 +10,16 @@
 #include "base/directory.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/reclaim.h"
 #include "base/status.h"
 #include "raft/node/options.h"
 
 /* Names that may exist before a node has begun: those of the filesystem, and
  * those left by a start that was interrupted or refused. */
 static const char *const before[] = {
-	"lost+found",	  "lock",    "identity.new",  "raftfs.log",
-	"raftfs.log.old", "control", "reserve-trial", "key.new",
+	"lost+found",	 "lock",	   "identity.new",
+	"raftfs.log",	 "raftfs.log.old", "control",
+	"reserve-trial", "key.new",	   RECLAIM_COPY_NAME,
 };
 /* Names that exist later. One that ends in '-' or '.' is a prefix. */
 static const char *const ours[] = {
@@ -84,6 +86,14 @@ static int check_content(const char *path, bool *fresh, struct buffer *problem)
 	}
 	*fresh = c.fresh;
 	return 0;
+}
+
+bool data_directory_is_unused(const char *path)
+{
+	struct content c = {0};
+
+	return directory_list(path, look_at, &c) == 0 && !c.is_nodes &&
+	       c.foreign[0] == 0;
 }
 
 static int check_mode(const char *path, const struct stat *st,

@@ -6,7 +6,8 @@
  *        at least one file that a node would not create. Nothing is changed
  *        there.
  *   DD2  Only its owner has access: the mode is 0700. A directory that others
- *        may write to is refused. Ownership is not checked.
+ *        may write to is refused. Root's daemon has made itself the owner
+ *        before (fs/daemon/data_owner.h).
  *   DD3  A directory is emptied only if it was new at open and the node has not
  *        had a core since. Such a node has never voted or acknowledged
  *        anything, so nothing can depend on what it forgets, nor on its
@@ -36,6 +37,8 @@ struct data_directory {
 MUST_USE int data_directory_open(const char *path,
 				 struct data_directory *data_directory,
 				 struct buffer *problem);
+/* Does it have neither an identity nor a log, and is not refused by DD1? */
+bool data_directory_is_unused(const char *path);
 /* DD3: remove all files of the node except its text log, the file `lock` last.
  * If data_directory->made is set and the directory is empty then, remove it as
  * well. Errors are ignored. */
