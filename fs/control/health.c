@@ -93,8 +93,9 @@ static void for_each_problem(const struct health *h,
 
 static void add_line(void *context, const struct health_problem *p)
 {
-	buffer_printf(context, "%s: %s: %s\n", upper[p->severity], p->what,
-		      p->action);
+	buffer_printf(context, "%s: ", upper[p->severity]);
+	escape_append(context, bytes_of_text(p->what), ESCAPE_KEEP_BACKSLASHES);
+	buffer_printf(context, ": %s\n", p->action);
 }
 
 void health_text(const struct health *h, struct buffer *out)

@@ -15,6 +15,7 @@
 
 #include "base/limits.h"
 #include "base/log.h"
+#include "fs/daemon/print.h"
 
 /* The report is READY or FAILED, followed by a line without a newline. Before
  * it, the child may send PROGRESS and a struct progress any number of times. */
@@ -159,7 +160,7 @@ static int wait_for_child(int from)
 		return 1;
 	}
 	if (used > 1) {
-		fprintf(stderr, "raftfs: %s\n", message + 1);
+		print_line(stderr, "raftfs: %s", message + 1);
 	}
 	return message[0] == READY ? 0 : 1;
 }
@@ -300,7 +301,7 @@ void daemonize_ready(struct daemonize *d, const char *remark)
 void daemonize_failed(struct daemonize *d, const char *line)
 {
 	if (!d->in_background) {
-		fprintf(stderr, "raftfs: %s\n", line);
+		print_line(stderr, "raftfs: %s", line);
 		return;
 	}
 	if (!d->has_reported) {

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/daemon/guard/reexec.h"
+#include "fs/daemon/print.h"
 #include "kv/kv.h"
 
 enum {
@@ -30,7 +31,7 @@ struct previous_daemon {
 
 static bool holds_lock(const struct previous_daemon *p)
 {
-	int fd = open(p->lock, O_RDONLY | O_CLOEXEC);
+	int fd = open(p->lock, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	bool is;
 
 	if (fd < 0) {
@@ -103,9 +104,10 @@ static int wait_for(const struct previous_daemon *p, const char *data,
 			return refuse(p, data, problem);
 		}
 		if (waited >= MESSAGE_MS && !has_printed && !is_serving(p)) {
-			fprintf(stderr,
+			print_line(
+				stderr,
 				"raftfs: waiting for the previous daemon of %s "
-				"to exit\n",
+				"to exit",
 				data);
 			has_printed = true;
 		}

@@ -9,12 +9,14 @@
 #include "base/log.h"
 #include "base/status.h"
 #include "fs/daemon/previous_daemon.h"
+#include "fs/daemon/print.h"
 #include "kv/backup/backup.h"
 
 static void print_survivor(const struct kv_survivor *s, const char *data)
 {
-	printf("%s of the cluster %s, in %s\n"
-	       "  has a log up to index %llu; known to be committed: up to "
+	print_line(stdout, "%s of the cluster %s, in %s", s->name, s->cluster,
+		   data);
+	printf("  has a log up to index %llu; known to be committed: up to "
 	       "%llu\n"
 	       "A recovery makes a new cluster of this node alone, with all of "
 	       "its log:\n"
@@ -27,8 +29,7 @@ static void print_survivor(const struct kv_survivor *s, const char *data)
 	       "other.\n"
 	       "Recover only one node, and only when the majority is gone for "
 	       "good.\n",
-	       s->name, s->cluster, data, (unsigned long long)s->last,
-	       (unsigned long long)s->commit);
+	       (unsigned long long)s->last, (unsigned long long)s->commit);
 }
 
 /* Refuse a recovery that is not needed, unless --again was given. */
@@ -99,8 +100,8 @@ int recover_run(const struct options *o, const struct kv_config *config)
 		       s.name, (unsigned long long)s.last);
 	}
 	if (rc != 0) {
-		fprintf(stderr, "raftfsctl: recover: %s\n",
-			buffer_text(&problem));
+		print_line(stderr, "raftfsctl: recover: %s",
+			   buffer_text(&problem));
 	}
 	buffer_deinit(&problem);
 	return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
