@@ -24,7 +24,9 @@ struct parser {
 	struct config_file *file;
 	struct bytes rest;
 	int line;
-	const char *cause; /* why this line is refused; NULL: it is not */
+	char text
+		[LINE_BYTES]; /* of this line, because inih cuts its own copy */
+	const char *cause;    /* why this line is refused; NULL: it is not */
 };
 
 /* --- Lines ---------------------------------------------------------------- */
@@ -80,6 +82,7 @@ static char *next_line(char *line, int space, void *context)
 		}
 	}
 	line[size] = '\0';
+	snprintf(p->text, sizeof p->text, "%s", line);
 	if (line[0] == '[') {
 		p->cause = "this file has no sections; remove the line";
 		return NULL;
@@ -89,7 +92,7 @@ static char *next_line(char *line, int space, void *context)
 
 /* --- Keys and values ------------------------------------------------------ */
 
-static char *copy_key(const char *name)
+char *config_file_key(const char *name)
 {
 	char *key = mem_strdup(name + strspn(name, "-"));
 
@@ -136,6 +139,19 @@ static bool unwrap(char *value)
 	return true;
 }
 
+/* Return what follows the unwrapped value in its line. */
+static const char *find_comment(const char *line, const char *value)
+{
+	const char *at = line + strcspn(line, "=:");
+
+	at += *at != '\0' ? 1 : 0;
+	while (isspace((unsigned char)*at)) {
+		at++;
+	}
+	at += strnlen(at, strlen(value) + (*at != *value ? 2 : 0));
+	return at + strcspn(at, "#;");
+}
+
 static int on_setting(void *context, const char *section, const char *name,
 		      const char *value)
 {
@@ -148,8 +164,9 @@ static int on_setting(void *context, const char *section, const char *name,
 		return 1;
 	}
 	s = &p->file->settings[p->file->count++];
-	*s = (struct config_setting){copy_key(name), mem_strdup(value),
-				     p->line};
+	*s = (struct config_setting){.key = config_file_key(name),
+				     .value = mem_strdup(value),
+				     .line = p->line};
 	if (strpbrk(name, " \t") != NULL) { /* inih also splits at a colon */
 		p->cause = "expected KEY = VALUE";
 	} else if (!unwrap(s->value)) {
@@ -157,6 +174,7 @@ static int on_setting(void *context, const char *section, const char *name,
 	} else if (s->value[0] == '\0') {
 		p->cause = "the value is missing; give one or remove the line";
 	}
+	s->comment = mem_strdup(find_comment(p->text, s->value));
 	return 1; /* next_line() ends the parse if there is a cause */
 }
 
@@ -232,6 +250,7 @@ void config_file_deinit(struct config_file *f)
 	for (size_t i = 0; i < f->count; i++) {
 		mem_free(f->settings[i].key);
 		mem_free(f->settings[i].value);
+		mem_free(f->settings[i].comment);
 	}
 	f->count = 0;
 }

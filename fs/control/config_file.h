@@ -17,8 +17,9 @@
 enum { CONFIG_FILE_BYTES = 1 << 20, CONFIG_FILE_SETTINGS = 64 };
 
 struct config_setting {
-	char *key;   /* in lower case, with '-' for '_' */
-	char *value; /* not empty; without quotes and comment */
+	char *key;     /* in lower case, with '-' for '_' */
+	char *value;   /* not empty; without quotes and comment */
+	char *comment; /* after the value, from its '#' or ';' on; or "" */
 	int line;
 };
 
@@ -37,6 +38,8 @@ MUST_USE int config_file_parse(struct config_file *f, const char *path,
 			       struct bytes text, struct buffer *problem);
 void config_file_deinit(struct config_file *f);
 
+/* Return the key that this spelling stands for; mem_free() it. */
+char *config_file_key(const char *name);
 /* Return the first setting with this key, or NULL. */
 const struct config_setting *config_file_find(const struct config_file *f,
 					      const char *key);

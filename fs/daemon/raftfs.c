@@ -18,6 +18,7 @@
 #include "fs/daemon/guard/upgrade_check.h"
 #include "fs/daemon/options/path.h"
 #include "fs/daemon/previous_daemon.h"
+#include "fs/daemon/print.h"
 #include "fs/daemon/recover.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/inotify/injector.h"
@@ -39,6 +40,16 @@ static int refuse_start(struct daemon *d, int status, const char *problem)
 	}
 	daemonize_failed(&d->daemonize, problem);
 	return EXIT_FAILURE;
+}
+
+static void print_warnings(const struct options *o)
+{
+	for (size_t pos = 0; pos < o->warnings.size;) {
+		const char *line = (const char *)o->warnings.data + pos;
+
+		print_line(stderr, "raftfs: warning: %s", line);
+		pos += strlen(line) + 1;
+	}
 }
 
 /* auto_unmount asks for the opposite of a guard: the mount goes away with its
@@ -75,7 +86,9 @@ static int daemonize_and_run(struct daemon *d)
 	daemonize_drop_inherited(&d->reexec, o->restore);
 	advice_set_peers(o->peers, o->peer_count);
 	log_setup(o->id, o->debug ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);
-	if (!is_first) {
+	if (is_first) {
+		print_warnings(o);
+	} else {
 		daemonize_as_successor(&d->daemonize, !o->foreground);
 	}
 	if (!fd_store_inherit(&d->fd_store, &d->reexec, o)) {
@@ -104,7 +117,8 @@ static int daemonize_and_run(struct daemon *d)
 
 static int print(const char *text)
 {
-	if (fputs(text, stdout) >= 0 && fflush(stdout) == 0) {
+	if (fputs(text, stdout) >= 0 && fflush(stdout) == 0 &&
+	    !ferror(stdout)) {
 		return EXIT_SUCCESS;
 	}
 	fprintf(stderr, "raftfs: writing stdout: %s\n", strerror(errno));
@@ -130,8 +144,10 @@ static int parse_and_act(struct daemon *d, int argc, char **argv)
 	} else if (d->options.action == OPTIONS_VERSION) {
 		rc = print("raftfs " RAFTFS_VERSION "\n");
 	} else if (d->options.action == OPTIONS_CHECK) {
+		print_warnings(&d->options);
 		options_summarize(&d->options, &problem);
-		rc = print(buffer_text(&problem));
+		print_line(stdout, "%s", buffer_text(&problem));
+		rc = print("");
 	} else if (d->options.action != OPTIONS_RUN) {
 		struct kv_config config = daemon_kv_config(d);
 

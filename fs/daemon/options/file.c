@@ -10,6 +10,7 @@
 #include "fs/daemon/options/path.h"
 #include "fs/daemon/options/table.h"
 #include "fs/daemon/options/validate.h"
+#include "fs/daemon/options/warnings.h"
 
 /* What the command line has decided. */
 struct command_line {
@@ -228,6 +229,9 @@ int options_file_apply(struct options *o, const struct config_file *f,
 	if (options_validate(o, problem) != 0) {
 		return locate_invalid(o->checked_key, f, &line, problem);
 	}
+	for (size_t i = 0; i < f->count; i++) {
+		warnings_check_comment(o, f, &f->settings[i]);
+	}
 	return 0;
 }
 
@@ -245,6 +249,10 @@ int options_file_read(struct options *o, struct buffer *problem)
 	}
 	if (rc == 0) {
 		rc = options_file_apply(o, &file, problem);
+	}
+	if (rc == 0 &&
+	    !o->has_config_text) { /* else it may be in the own mount */
+		warnings_check_mode(o, &file);
 	}
 	config_file_deinit(&file);
 	return rc;
@@ -268,5 +276,5 @@ void options_summarize(const struct options *o, struct buffer *line)
 	} else if (o->peer_count == 0) {
 		buffer_printf(line, ", neither peers nor join");
 	}
-	buffer_printf(line, ", %sencrypted\n", o->is_encrypted ? "" : "not ");
+	buffer_printf(line, ", %sencrypted", o->is_encrypted ? "" : "not ");
 }

@@ -279,5 +279,6 @@ void options_deinit(struct options *o)
 	mem_free(o->fuse_options);
 	mem_free(o->config);
 	buffer_deinit(&o->config_text);
+	buffer_deinit(&o->warnings);
 	*o = (struct options){0};
 }

@@ -65,6 +65,7 @@ struct options {
 	char *fuse_options;	  /* for libfuse, comma-separated; NULL: none */
 	char *config; /* the configuration file, as given; NULL: none */
 	bool makes_mountpoint;	 /* create it if it is missing */
+	struct buffer warnings;	 /* lines for the user, each with a NUL */
 	uint32_t given;		 /* the settings so far: options_table_bit() */
 	const char *checked_key; /* what options_validate() checked last */
 };
@@ -75,7 +76,8 @@ MUST_USE int options_parse(struct options *o, int argc, char **argv,
 			   struct buffer *problem);
 void options_deinit(struct options *o);
 
-/* Append the line that --check-config prints about a good file. */
+/* Append the line that --check-config prints about a good file, without a
+ * newline. */
 void options_summarize(const struct options *o, struct buffer *line);
 /* Append the text of --help. */
 void options_help(struct buffer *out);

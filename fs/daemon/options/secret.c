@@ -55,9 +55,7 @@ static const char *credentials_directory(void)
 	return directory != NULL && directory[0] == '/' ? directory : NULL;
 }
 
-/* Docker and systemd choose the mode of their files, and keep others out by
- * other means. */
-static bool is_managed(const char *path)
+bool secret_is_managed(const char *path)
 {
 	const char *credentials = credentials_directory();
 
@@ -103,7 +101,8 @@ static const char *read_open(int fd, const char *path, struct buffer *secret)
 	if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode)) {
 		return "it is not a regular file";
 	}
-	if ((st.st_mode & (S_IRWXG | S_IRWXO)) != 0 && !is_managed(path)) {
+	if ((st.st_mode & (S_IRWXG | S_IRWXO)) != 0 &&
+	    !secret_is_managed(path)) {
 		return "other users have access to it; chmod 600 it";
 	}
 	size = read(fd, data, sizeof data);

@@ -14,5 +14,8 @@ MUST_USE int secret_read(struct options *o, struct buffer *problem);
  * without --insecure. `doing` is "listening on" or "joining at". */
 MUST_USE int secret_check_address(const struct options *o, const char *doing,
 				  const char *address, struct buffer *problem);
+/* Is this a file of Docker or systemd? They choose its mode, and keep others out by
+ * other means. */
+bool secret_is_managed(const char *path);
 
 #endif

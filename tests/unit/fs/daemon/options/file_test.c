@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -165,6 +166,72 @@ static void a_long_line_is_never_split(void **state)
 	assert_refused(text, ":4: the line is too long");
 }
 
+static const char *warning_of(const char *lines)
+{
+	char *text = mem_printf(BASE "insecure = yes\n%s\n", lines);
+
+	GIVEN(text, "");
+	mem_free(text);
+	return buffer_text(&o.warnings);
+}
+
+#define assert_swallows(lines, text)                                           \
+	assert_non_null(strstr(warning_of(lines), text))
+
+static void a_comment_that_swallows_something_is_reported(void **state)
+{
+	(void)state;
+	assert_string_equal(warning_of("peers = a=h:1 ; b=h:2 ; c=h:3"),
+			    PATH ":5: ';' begins a comment, so 'b' and the "
+				 "rest of the line are ignored; "
+				 "separate the items with commas, or give the "
+				 "comment a line of its own");
+	assert_swallows("peers = a=h:1, b=h:2 #c=[::1]:3",
+			"'#' begins a comment, so 'c'");
+	assert_swallows("peers = a=h:1 # first, b=h:2 # second", "'b'");
+	assert_swallows("peers = \"a=h:1\" ; \"b=h:2\"", "'b'");
+	assert_swallows("options = noexec ; ro", "'ro'");
+	assert_swallows("timeout = 3 ; Session_Timeout = 5",
+			"'session-timeout'");
+	assert_swallows("peers = a=h:1 ; listen=h:1", "one setting a line");
+}
+
+static void a_real_comment_is_not_reported(void **state)
+{
+	static const char *const lines[] = {
+		"peers = a=h:1, b=h:2 # the founders; see http://wiki:80/?a=b",
+		"peers = a=h:1 # until May we had b=h:2",
+		"peers = a=h:1 ; b=h:2\npeers = b=h:3",
+		"peers = a=h:1\n# b=h:2",
+		"options = ro # ro, because data matters",
+		"timeout = 3 # timeout = 5 is the default",
+		"reads = strict ; b=h:2, ro",
+	};
+	(void)state;
+
+	for (size_t i = 0; i < COUNT_OF(lines); i++) {
+		assert_string_equal(warning_of(lines[i]), "");
+	}
+	GIVEN("id = a\nno-mount = yes\ndata = '/nowhere #reads=local'\n", "");
+	assert_int_equal(o.warnings.size, 0);
+}
+
+static void an_invitation_that_others_can_read_is_reported(void **state)
+{
+	char *argv[] = {"raftfs", "--check-config", PATH, NULL};
+	(void)state;
+
+	assert_string_equal(warning_of("join = h:1"), "");
+	assert_string_equal(
+		warning_of("join = a-0123456789abcdef0123456789abcdef@h:1"),
+		PATH ":5: other users can read this invitation (mode 0777); "
+		     "chmod 600 the file");
+	assert_int_equal(fchmod(FD, 0600), 0);
+	forget(NULL);
+	assert_int_equal(options_parse(&o, 3, argv, &problem), 0);
+	assert_int_equal(o.warnings.size, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -174,6 +241,10 @@ int main(void)
 		cmocka_unit_test(a_bad_line_is_named),
 		cmocka_unit_test(a_line_that_does_not_fit_the_others_is_named),
 		cmocka_unit_test(a_long_line_is_never_split),
+		cmocka_unit_test(a_comment_that_swallows_something_is_reported),
+		cmocka_unit_test(a_real_comment_is_not_reported),
+		cmocka_unit_test(
+			an_invitation_that_others_can_read_is_reported),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, forget);
