@@ -168,6 +168,8 @@ static bool close_directory(struct walk *w, int fd, const char *name)
 {
 	if (fchown(fd, 0, getegid()) != 0 || fchmod(fd, S_IRWXU) != 0) {
 		fail(w, "change the owner and mode of", name);
+		(void)fchmod(fd,
+			     S_IRWXU); /* that still keeps third users out */
 		return false;
 	}
 	/* The modes of a node's files mask whatever remains. */

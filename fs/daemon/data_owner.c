@@ -48,8 +48,7 @@ static void take_locked(struct data_owner *d, int fd, const char *path)
 	}
 	reclaim(fd, &d->danger);
 	if (d->danger.size == 0) {
-		log_info("took the data directory %s over from another user",
-			 path);
+		log_info("took ownership of the data directory %s", path);
 	}
 	if (lock >= 0 && fstat(lock, &old) == 0 &&
 	    fstatat(fd, "lock", &now, AT_SYMLINK_NOFOLLOW) == 0 &&

@@ -79,6 +79,7 @@ must node_stop 1
 
 note "without the right to change owners, the node starts and says so"
 must chown -R 65534 "$D"
+must chmod 775 "$D"
 printf '#!/bin/sh\nexec setpriv --bounding-set -chown "%s" "$@"\n' "$RAFTFS" >"$CLUSTER_DIR/weak"
 must chmod +x "$CLUSTER_DIR/weak"
 RAFTFS=$CLUSTER_DIR/weak cluster_start
