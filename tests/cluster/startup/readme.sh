@@ -114,7 +114,7 @@ try_a_single_node() {
 	done 3< <(tail -n +2 <<<"$QUICK_START")
 	must test "$output" = hello
 	type_on n1 "$(commands_of 'Without systemd' | grep ^flock)"
-	gives n1 'ls /var/tmp' ''
+	gives n1 'ls /var/lib' ''
 }
 
 found_without_systemd() {

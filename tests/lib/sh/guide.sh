@@ -46,6 +46,7 @@ type_line() { # NAME COMMAND
 		type_on "$1" "echo yes | script --quiet --return --command '$2' /dev/null"
 		;;
 	*)
+		[[ $2 != *'join = '* ]] || gives "$1" 'stat -c %a /etc/raftfs/raftfs.conf' 600
 		type_on "$1" "$2"
 		[[ ! $SAID =~ --join\ ([^[:space:]]+) ]] || INVITATION=${BASH_REMATCH[1]}
 		;;
