@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/text/escape.h"
 #include "fs/control/json_writer.h"
 #include "fs/status/advice.h"
 #include "fs/status/level.h"
@@ -176,18 +177,22 @@ static void repair_line(const struct kv_status *status, struct buffer *out)
 {
 	if (status->node.damage[0] == 0) {
 		buffer_printf(out, "repair: none\n");
-	} else if (status->node.raft.repair_target == 0) {
+		return;
+	}
+	if (status->node.raft.repair_target == 0) {
 		buffer_printf(out,
-			      "repair: does not vote, waits for a leader "
-			      "(%s)\n",
-			      status->node.damage);
+			      "repair: does not vote, waits for a leader (");
 	} else {
 		buffer_printf(
 			out,
 			"repair: does not vote until it has index %" PRIu64
-			" (%s)\n",
-			status->node.raft.repair_target, status->node.damage);
+			" (",
+			status->node.raft.repair_target);
 	}
+	/* It may have the path of the data directory. */
+	escape_append(out, bytes_of_text(status->node.damage),
+		      ESCAPE_KEEP_BACKSLASHES);
+	buffer_printf(out, ")\n");
 }
 
 static void clock_line(const struct kv_status *status, struct buffer *out)

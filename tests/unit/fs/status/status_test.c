@@ -304,6 +304,11 @@ static void a_repair_shows_its_cause_and_its_goal(void **state)
 	assert_non_null(strstr(buffer_text(&text), "\"repair\": \"log-1: "));
 	assert_non_null(strstr(buffer_text(&text), "\"repairing\": true"));
 	assert_non_null(strstr(buffer_text(&text), "\"repair_until\": 77"));
+	buffer_reset(&text);
+	strcpy(status.node.damage, "/a\342\200\250\377/log");
+	status_text_lines(&status, KV_READS_FRESH, &text);
+	assert_non_null(
+		strstr(buffer_text(&text), "(/a\\342\\200\\250\\377/log)\n"));
 	buffer_deinit(&text);
 }
 
