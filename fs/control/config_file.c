@@ -170,7 +170,11 @@ static int on_setting(void *context, const char *section, const char *name,
 	if (strpbrk(name, " \t") != NULL) { /* inih also splits at a colon */
 		p->cause = "expected KEY = VALUE";
 	} else if (!unwrap(s->value)) {
-		p->cause = "the closing quote is missing";
+		p->cause = strchr(find_comment(p->text, s->value),
+				  s->value[0]) != NULL
+				   ? "';' after a blank begins a comment, even "
+				     "within quotes"
+				   : "the closing quote is missing";
 	} else if (s->value[0] == '\0') {
 		p->cause = "the value is missing; give one or remove the line";
 	}

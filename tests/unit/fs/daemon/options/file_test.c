@@ -120,6 +120,9 @@ static void a_bad_line_is_named(void **state)
 	assert_refused("listen h:1", ":1: expected KEY = VALUE");
 	assert_refused("[a]", ":1: this file has no sections; remove the line");
 	assert_refused("id = \"a", ":1: the closing quote is missing");
+	assert_refused(
+		"peers = \"a=h:1 ; b=h:2\"",
+		":1: ';' after a blank begins a comment, even within quotes");
 	assert_refused("id = # a",
 		       ":1: the value is missing; give one or remove the line");
 	assert_refused("di = a", ":1: unknown key 'di'; see raftfs.conf(5)");
