@@ -30,7 +30,13 @@ struct kv_at {
  * which of them it uses (kv/usage/usage_scan.h), and the leader's gc() removes
  * the others. */
 
-/* What gc() may use. It runs only on the leader. */
+/* Add up the ids of the live sessions. gc() relies on the reports of these
+ * sessions, so apply() can check that the leader has known them all.
+ * STATUS_CORRUPT, STATUS_IO: the store failed. */
+MUST_USE int kv_sessions_sum(struct kv_reader *r, uint64_t *sum);
+
+/* What gc() may use. It runs only on the leader, whose state may be wrong. So
+ * apply() must check whatever gc() concludes from it. */
 struct kv_gc {
 	struct kv_reader *reader; /* newest applied state */
 	uint64_t now_ns;	  /* CLOCK_REALTIME of this node */

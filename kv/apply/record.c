@@ -5,6 +5,8 @@
 #include <pb_encode.h>
 #include <string.h>
 
+#include "base/limits.h"
+#include "kv/apply/machine.h"
 #include "proto/kv.pb.h"
 
 enum { RECORD_BYTES_MAX = 64 };
@@ -195,6 +197,16 @@ void session_stage(struct kv_batch *b, const struct session *s)
 	stage(b, record_session(s->id), kv_Session_fields, &record);
 }
 
+int result_load(struct kv_reader *r, uint64_t session, uint64_t number,
+		struct buffer *result)
+{
+	struct record_key key = record_result(session, number);
+	int rc = kv_get(r, record_bytes(&key), result);
+
+	return rc == 0 && result->size > LIMIT_RESULT_BYTES ? STATUS_CORRUPT
+							    : rc;
+}
+
 struct each {
 	session_visit visit;
 	void *context;
@@ -222,4 +234,16 @@ int session_each(struct kv_reader *r, session_visit visit, void *context)
 			 each_visit, &e);
 
 	return rc != 0 ? rc : e.rc;
+}
+
+static bool add_id(void *context, const struct session *s)
+{
+	*(uint64_t *)context += s->id;
+	return true;
+}
+
+int kv_sessions_sum(struct kv_reader *r, uint64_t *sum)
+{
+	*sum = 0;
+	return session_each(r, add_id, sum);
 }

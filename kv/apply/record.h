@@ -67,6 +67,11 @@ void applied_stage(struct kv_batch *b, const struct applied *a);
 MUST_USE int session_load(struct kv_reader *r, uint64_t id, struct session *s);
 void session_stage(struct kv_batch *b, const struct session *s);
 
+/* Replace `result` by that of an operation. STATUS_NOT_FOUND: there is none.
+ * STATUS_CORRUPT, STATUS_IO: the store failed. */
+MUST_USE int result_load(struct kv_reader *r, uint64_t session, uint64_t number,
+			 struct buffer *result);
+
 /* Visit every live session in rising order of id. Return false from visit to
  * end this. */
 typedef bool (*session_visit)(void *context, const struct session *s);

@@ -220,6 +220,47 @@ int history_expiry_make_space(struct history *h)
 	return rc;
 }
 
+/* Find the revision that the tree had s->days days ago. Times in the future came
+ * from a wrong clock, and must not keep later revisions from expiring. */
+static int oldest_by_age(struct kv_reader *r, const struct history_summary *s,
+			 uint64_t now_ns, uint64_t *oldest)
+{
+	int64_t now_s = (int64_t)(now_ns / 1000000000);
+	int64_t since_s;
+	int rc = 0;
+
+	*oldest = s->oldest;
+	for (uint64_t n = s->oldest + 1;
+	     n <= s->oldest + REVISIONS_PER_GC &&
+	     (rc = fs_revision_time(r, n, &since_s)) == 0;
+	     n++) {
+		if (since_s <= now_s - (int64_t)(uint32_t)s->days * DAY_S) {
+			*oldest = n;
+		} else if (since_s <= now_s) {
+			break;
+		}
+	}
+	return record_failed(rc) ? rc : 0;
+}
+
+/* From FS_LEVEL_CONDITIONS on, each node checks the age of the revisions itself,
+ * because the leader's state may be wrong. */
+static int raise_oldest(struct change *c, struct history_summary *s)
+{
+	uint64_t wanted = c->op->oldest_revision;
+	uint64_t allowed = wanted;
+	int rc = 0;
+
+	if (wanted <= s->oldest || wanted > s->newest + 1) {
+		return 0;
+	}
+	if (c->at->level >= FS_LEVEL_CONDITIONS) {
+		rc = oldest_by_age(c->r, s, c->at->time_ns, &allowed);
+	}
+	s->oldest = wanted < allowed ? wanted : allowed;
+	return rc;
+}
+
 int op_expire(struct change *c)
 {
 	struct history *h = c->history;
@@ -234,36 +275,11 @@ int op_expire(struct change *c)
 		return rc;
 	}
 	s->is_disk_low = c->op->is_disk_low != 0;
-	if (c->op->oldest_revision > s->oldest &&
-	    c->op->oldest_revision <= s->newest + 1) {
-		s->oldest = c->op->oldest_revision;
-	}
+	rc = raise_oldest(c, s);
 	while (rc == 0 && h->b->removed < removed_max) {
 		rc = drop_due(h, limit_of(h));
 	}
 	return rc == -ENOENT ? 0 : rc;
-}
-
-/* Return the revision that the tree had s->days days ago. Times in the future
- * came from a wrong clock, and must not keep later revisions from expiring. */
-static uint64_t oldest_by_age(const struct kv_gc *t,
-			      const struct history_summary *s)
-{
-	int64_t now_s = (int64_t)(t->now_ns / 1000000000);
-	uint64_t oldest = s->oldest;
-	int64_t since_s;
-
-	for (uint64_t n = s->oldest + 1;
-	     n <= s->oldest + REVISIONS_PER_GC &&
-	     fs_revision_time(t->reader, n, &since_s) == 0;
-	     n++) {
-		if (since_s <= now_s - (int64_t)s->days * DAY_S) {
-			oldest = n;
-		} else if (since_s <= now_s) {
-			break;
-		}
-	}
-	return oldest;
 }
 
 /* Errors are ignored, as in orphan_gc(). */
@@ -282,8 +298,11 @@ void history_expiry_gc(const struct kv_gc *t)
 	    fs_usage(t->reader, &usage) != 0) {
 		return;
 	}
-	op.oldest_revision =
-		t->is_clock_right ? oldest_by_age(t, &s) : s.oldest;
+	op.oldest_revision = s.oldest;
+	if (t->is_clock_right &&
+	    oldest_by_age(t->reader, &s, t->now_ns, &op.oldest_revision) != 0) {
+		return;
+	}
 	if (find_due(t->reader, &s,
 		     history_summary_limit_now(&s, usage.bytes_max), &key,
 		     &revision, NULL) == 0) {

@@ -8,6 +8,8 @@
  *   16  8  time of that entry, nanoseconds since 1970 */
 #include "fs/tree/records/orphan.h"
 
+#include <sys/param.h>
+
 #include "fs/tree/content/block.h"
 #include "fs/tree/content/chunk.h"
 #include "fs/tree/history/erasure.h"
@@ -65,12 +67,25 @@ static int purge_inode(struct change *c, uint64_t ino, uint64_t *keys)
 	return rc == -ESTALE ? -EUCLEAN : rc;
 }
 
+/* Return whether the leader has judged an orphan by the reports of all sessions.
+ * The operation has their sum as its version, and the index that the reports
+ * cover as its offset. */
+static bool is_unused(struct change *c, struct bytes record, uint64_t sessions)
+{
+	return c->op->version == 0 ||
+	       (c->op->version == sessions &&
+		get_le64(record.data + 8) <= c->op->offset);
+}
+
 int op_purge(struct change *c)
 {
 	struct buffer value = {0};
 	uint64_t keys = 0;
+	uint64_t sessions = 0;
 	struct key key;
-	int rc = 0;
+	int rc = c->op->version != 0
+			 ? record_error(kv_sessions_sum(c->r, &sessions))
+			 : 0;
 
 	for (size_t i = 0; i < c->op->ino_count && rc == 0; i++) {
 		uint64_t number = c->op->inos[i];
@@ -84,7 +99,9 @@ int op_purge(struct change *c)
 			rc = erasure_on_purged(c, get_le64(value.data + 8));
 		}
 		if (rc == 0) {
-			rc = purge_inode(c, number, &keys);
+			rc = is_unused(c, buffer_bytes(&value), sessions)
+				     ? purge_inode(c, number, &keys)
+				     : 0;
 			continue;
 		}
 		if (rc == -ENOENT) {
@@ -174,6 +191,12 @@ void orphan_gc(const struct kv_gc *t)
 
 	/* Errors are ignored: if the store fails, so does the next apply, and
 	 * that is reported. */
+	if (t->level >= FS_LEVEL_CONDITIONS) {
+		if (kv_sessions_sum(t->reader, &s.op.version) != 0) {
+			return;
+		}
+		s.op.offset = MIN(t->applied_everywhere, INT64_MAX / 2);
+	}
 	s.most = FS_PURGE_MAX;
 	if (kv_scan(t->reader, prefix, prefix, on_orphan, &s) == 0) {
 		propose(&s);

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "fs/tree/content/block.h"
 #include "fs/tree/records/orphan.h"
+#include "kv/apply/record.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 #define MIB (1ULL << 20)
@@ -293,6 +294,35 @@ static void orphans_in_use_do_not_hide_later_ones(void **state)
 	buffer_deinit(&l.operations);
 }
 
+/* A leader whose state is wrong may propose either of the first two. */
+static void purge_needs_the_reports_of_all_sessions(void **state)
+{
+	struct tree_fixture *k = *state;
+	struct fs_op op = {.kind = FS_OP_PURGE, .ino_count = 1};
+	struct kv_batch *b;
+
+	k->level = FS_LEVEL_CONDITIONS;
+	op.inos[0] = GIVEN_FILE(k, FS_ROOT, "f");
+	assert_int_equal(fixture_unlink(k, FS_ROOT, "f"), 0);
+	fixture_commit(k);
+	b = k->store->ops->begin(k->store, NULL, NULL);
+	session_stage(b, &(struct session){.id = 10, .low = 1});
+	session_stage(b, &(struct session){.id = 7, .low = 1});
+	assert_int_equal(k->store->ops->commit(k->store, b), 0);
+
+	op.version = 17;
+	op.offset = k->index - 1;
+	assert_int_equal(fixture_apply(k, &op), 0);
+	op.version = 10;
+	op.offset++;
+	assert_int_equal(fixture_apply(k, &op), 0);
+	assert_int_equal(fixture_keys(k, 'o'), 1);
+
+	op.version = 17;
+	assert_int_equal(fixture_apply(k, &op), 0);
+	assert_int_equal(fixture_keys(k, 'o'), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -306,6 +336,7 @@ int main(void)
 		TREE_TEST(gc_proposes_in_groups),
 		TREE_TEST(gc_is_bounded),
 		TREE_TEST(orphans_in_use_do_not_hide_later_ones),
+		TREE_TEST(purge_needs_the_reports_of_all_sessions),
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/records/orphan", tests,
