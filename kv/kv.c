@@ -198,6 +198,9 @@ static int start(struct kv *kv, struct buffer *problem)
 	thread_start(&kv->maintenance_thread, NULL, maintenance_main, kv);
 	thread_start(&kv->usage.thread, NULL, usage_scan_main, kv);
 	rc = start_node(kv);
+	kv_damaged(kv, rc,
+		   "the state database is damaged: its list of members does "
+		   "not read");
 	if (rc != 0) {
 		buffer_printf(problem, "the node does not start: %s",
 			      status_text(rc));

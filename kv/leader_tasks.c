@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "kv/apply/command.h"
 #include "kv/kv_internal.h"
+#include "kv/state/damaged_state.h"
 
 enum {
 	INTERVAL_MS = 1000,
@@ -269,6 +270,9 @@ void leader_tasks_run(struct kv *kv)
 	}
 	rc = session_each(&kv->store->reader, add_live, &live);
 	if (rc != 0) {
+		kv_damaged(kv, rc,
+			   "the state database is damaged: its sessions do not "
+			   "read");
 		log_error("the sessions cannot be read: %s", status_text(rc));
 		return;
 	}

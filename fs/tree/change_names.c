@@ -64,7 +64,11 @@ void change_link(struct change *c, struct inode *dir, struct bytes name,
 
 void change_unlink(struct change *c, struct inode *inode)
 {
-	CHECK(c->counters_read && inode->attr.nlink > 0);
+	CHECK(c->counters_read);
+	if (inode->attr.nlink == 0) { /* although it had a name */
+		change_keep_failure(c, -EUCLEAN);
+		return;
+	}
 	inode->attr.nlink = inode_is_dir(inode) ? 0 : inode->attr.nlink - 1;
 	inode->attr.ctime_ns = change_now(c);
 	if (inode->attr.nlink == 0) {

@@ -21,7 +21,6 @@ static void forget_results(struct kv_batch *b, const struct session *s,
 int session_check(struct kv_batch *b, const struct kv_command *c,
 		  enum session_verdict *verdict, struct buffer *result)
 {
-	struct record_key key = record_result(c->session, c->number);
 	struct session s;
 	int rc = session_load(&b->reader, c->session, &s);
 
@@ -41,7 +40,7 @@ int session_check(struct kv_batch *b, const struct kv_command *c,
 		*verdict = SESSION_OLD;
 		return 0;
 	}
-	rc = kv_get(&b->reader, record_bytes(&key), result);
+	rc = result_load(&b->reader, c->session, c->number, result);
 	if (rc != 0 && rc != STATUS_NOT_FOUND) {
 		return rc;
 	}

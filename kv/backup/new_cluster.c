@@ -91,6 +91,7 @@ int new_cluster_found(struct kv *kv, const char *address,
 	if (rc == 0) {
 		next.index = pos.index;
 		next.term = pos.term;
+		next.members_index = 0; /* the configuration is another one */
 		rc = state_file_save(kv->directory, kv->data, &next, problem);
 	}
 	if (rc == 0) {

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "kv/kv_internal.h"
 #include "kv/state/damaged_state.h"
+#include "kv/state/members_check.h"
 
 /* --- What is not durable yet ---------------------------------------------- */
 
@@ -86,6 +87,16 @@ bool flusher_is_due(const struct kv *kv)
 
 /* --- Flushing ------------------------------------------------------------- */
 
+/* The configuration and its index are two keys, so this needs a view. */
+static int read_members(struct kv *kv, struct state_file *file)
+{
+	struct kv_view *view = kv_view_open(kv);
+	int rc = members_check_record(&view->reader, file);
+
+	kv_view_close(kv, view);
+	return rc;
+}
+
 /* state_file_lock held. */
 static int flush(struct kv *kv, struct buffer *problem)
 {
@@ -105,7 +116,10 @@ static int flush(struct kv *kv, struct buffer *problem)
 	/* Entries were applied after the snapshot, so the log has been
 	 * reset. */
 	next.installed = false;
-	rc = kv->store->ops->flush(kv->store);
+	rc = read_members(kv, &next);
+	if (rc == 0) {
+		rc = kv->store->ops->flush(kv->store);
+	}
 	if (rc != 0) {
 		buffer_printf(problem,
 			      "the state database cannot be made durable: %s",

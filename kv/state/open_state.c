@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "kv/kv_internal.h"
 #include "kv/state/damaged_state.h"
+#include "kv/state/members_check.h"
 #include "kv/state/snapshot.h"
 #include "kv/store/swappable_store.h"
 
@@ -258,6 +259,9 @@ int kv_load(struct kv *kv, struct buffer *problem)
 	}
 	if (rc == 0) {
 		rc = check_state(kv, problem);
+	}
+	if (rc == 0) {
+		rc = members_check(kv, problem);
 	}
 	if (rc == 0) {
 		node_log(kv->node, &base, &commit, &last);

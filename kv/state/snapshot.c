@@ -282,9 +282,7 @@ static int find_results(struct kv_reader *r, uint64_t session, uint64_t low,
 
 	f->results = mem_alloc((next - low + 1) * sizeof f->results[0]);
 	for (uint64_t n = low; n < next && rc == 0; n++) {
-		struct record_key key = record_result(session, n);
-
-		rc = kv_get(r, record_bytes(&key), &value);
+		rc = result_load(r, session, n, &value);
 		if (rc == 0) {
 			f->results[f->count].number = n;
 			f->results[f->count].start = f->bytes.size;

@@ -33,8 +33,14 @@ static int parse(struct bytes file, struct state_file *m)
 	    record.directory == 0) {
 		return STATUS_VERSION;
 	}
-	*m = (struct state_file){record.directory, record.index, record.term,
-				 record.installed};
+	*m = (struct state_file){
+		.directory = record.directory,
+		.index = record.index,
+		.term = record.term,
+		.installed = record.installed,
+		.members_index = record.members_index,
+		.members_hash = record.members_hash,
+	};
 	return 0;
 }
 
@@ -78,7 +84,14 @@ int state_file_load(int directory, const char *data, struct state_file *m,
 
 static void encode(const struct state_file *m, struct buffer *out)
 {
-	kv_Marker record = {m->directory, m->index, m->term, m->installed};
+	kv_Marker record = {
+		.directory = m->directory,
+		.index = m->index,
+		.term = m->term,
+		.installed = m->installed,
+		.members_index = m->members_index,
+		.members_hash = m->members_hash,
+	};
 	size_t start = frame_begin(out);
 
 	CHECK(m->directory > 0);

@@ -23,6 +23,7 @@ struct state_file {
 	/* The state is a snapshot that was installed. If the log still belongs
 	 * to the replaced state, it must be reset. */
 	bool installed;
+	uint64_t members_index, members_hash; /* members_check.h; 0: unknown */
 };
 
 /* Read the state file. On failure problem receives one line.

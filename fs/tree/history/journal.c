@@ -46,6 +46,9 @@ static int head_get(struct kv_reader *r, enum key_prefix ring,
 		head->first_pos = get_le64(value.data + 32);
 		head->next_pos = get_le64(value.data + 40);
 	}
+	if (head->span.next - head->span.first > LIMIT_JOURNAL_EVENTS) {
+		rc = -EUCLEAN;
+	}
 	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }

@@ -21,6 +21,10 @@
 
 enum { HEAD_BYTES = 96, SECTOR_BYTES = 512 };
 
+/* Appends can take a file a little beyond INT64_MAX. Below this bound, no end of
+ * a write overflows. */
+static const uint64_t size_max = 3ULL << 62;
+
 void inode_init(struct inode *inode, uint64_t ino, uint32_t mode)
 {
 	inode->attr = (struct fs_attr){.ino = ino, .mode = mode};
@@ -85,7 +89,7 @@ int inode_get(struct kv_reader *r, uint64_t ino, struct inode *inode)
 	inode->attr = (struct fs_attr){.ino = ino};
 	head_read(inode, inode->record.data);
 	inode->attr.blocks = (inode->stored + SECTOR_BYTES - 1) / SECTOR_BYTES;
-	return 0;
+	return inode->attr.size <= size_max ? 0 : -EUCLEAN;
 }
 
 int inode_get_file(struct kv_reader *r, uint64_t ino, struct inode *inode)

@@ -38,10 +38,10 @@ struct bytes key_entry(struct key *key, uint64_t dir, struct bytes name)
 
 uint64_t key_first(struct bytes key)
 {
-	return get_be64(key.data + 1);
+	return key.size >= 9 ? get_be64(key.data + 1) : 0;
 }
 
 uint64_t key_second(struct bytes key)
 {
-	return get_be64(key.data + 9);
+	return key.size >= 17 ? get_be64(key.data + 9) : 0;
 }

@@ -74,7 +74,7 @@ struct bytes key_pair(struct key *key, enum key_prefix prefix, uint64_t a,
 /* name is at most LIMIT_NAME_BYTES long. */
 struct bytes key_entry(struct key *key, uint64_t dir, struct bytes name);
 
-/* Return the first or second number of a key that has numbers. */
+/* Return the first or second number of a key; 0: the key is too short. */
 uint64_t key_first(struct bytes key);
 uint64_t key_second(struct bytes key);
 

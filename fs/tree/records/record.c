@@ -1,19 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/tree/records/record.h"
 
-#include "base/log.h"
-
-/* A newer version makes the process exit, whoever reads the record. If it
- * counted as damage, applying an entry would start a repair of the node. */
 int record_check(struct bytes value, size_t size_min)
 {
-	if (value.size > 0 && value.data[0] > RECORD_VERSION) {
-		log_fatal("the tree has a record of version %u, written by a "
-			  "newer raftfs than this, " RAFTFS_VERSION
-			  ": install the newer release on this node and start "
-			  "it again",
-			  value.data[0]);
-	}
 	return value.size >= size_min && value.size > 0 &&
 			       value.data[0] == RECORD_VERSION
 		       ? 0
@@ -39,7 +28,8 @@ int record_error(int status)
 	if (status == 0) {
 		return 0;
 	}
-	return status == STATUS_CORRUPT ? -EUCLEAN : -EIO;
+	return status == STATUS_CORRUPT || status == STATUS_NOT_FOUND ? -EUCLEAN
+								      : -EIO;
 }
 
 int record_status(int error)

@@ -88,6 +88,28 @@ static void operations_need_not_come_in_the_order_of_their_numbers(void **state)
 	drop(&r);
 }
 
+static void a_stored_result_that_is_too_long_is_damage(void **state)
+{
+	static const uint8_t result[LIMIT_RESULT_BYTES + 1];
+	struct record_key key;
+	struct kv_batch *b;
+	struct replica r;
+	struct entry *e;
+	(void)state;
+
+	GIVEN_REPLICA(&r);
+	key = record_result(GIVEN_SESSION(&r), 1);
+	b = r.store->ops->begin(r.store, NULL, NULL);
+	kv_put(b, record_bytes(&key), bytes_of(result, sizeof result));
+	assert_int_equal(r.store->ops->commit(r.store, b), 0);
+	e = operation(r.applier.applied.index, 1, 1, "a");
+	e->index = r.applier.applied.index + 1;
+
+	assert_int_equal(applier_apply(&r.applier, &e, 1), STATUS_CORRUPT);
+	entry_unref(e);
+	drop(&r);
+}
+
 static void a_number_below_low_is_ignored(void **state)
 {
 	struct replica r;
@@ -367,6 +389,7 @@ int main(void)
 			a_retried_operation_is_answered_from_its_result),
 		cmocka_unit_test(
 			operations_need_not_come_in_the_order_of_their_numbers),
+		cmocka_unit_test(a_stored_result_that_is_too_long_is_damage),
 		cmocka_unit_test(a_number_below_low_is_ignored),
 		cmocka_unit_test(results_below_low_are_forgotten),
 		cmocka_unit_test(an_ended_session_changes_nothing_any_more),
