@@ -16,6 +16,7 @@
 #include "fs/daemon/daemon.h"
 #include "fs/daemon/guard/guard.h"
 #include "fs/daemon/guard/upgrade_check.h"
+#include "fs/daemon/offline/read_backup.h"
 #include "fs/daemon/options/path.h"
 #include "fs/daemon/previous_daemon.h"
 #include "fs/daemon/print.h"
@@ -171,6 +172,9 @@ int main(int argc, char **argv)
 	};
 	int rc;
 
+	if (read_backup_is_wanted(argc, argv)) {
+		return read_backup_main(argv);
+	}
 	reexec_init(&d.reexec, argv);
 	if (d.reexec.cause != REEXEC_FIRST) {
 		path_set_directory(d.reexec.directory);

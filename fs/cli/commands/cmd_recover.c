@@ -11,27 +11,8 @@
 
 #include "base/mem.h"
 #include "fs/cli/commands/table.h"
+#include "fs/cli/daemon_program.h"
 #include "fs/cli/error.h"
-
-/* Return the path of raftfs: beside this program, or to be found in PATH.
- * mem_free() it. */
-static char *daemon_program(void)
-{
-	char *self = realpath("/proc/self/exe", NULL);
-	char *slash = self ? strrchr(self, '/') : NULL;
-	char *beside = NULL;
-
-	if (slash) {
-		*slash = '\0';
-		beside = mem_printf("%s/raftfs", self);
-	}
-	free(self);
-	if (beside && access(beside, X_OK) == 0) {
-		return beside;
-	}
-	mem_free(beside);
-	return mem_strdup("raftfs");
-}
 
 /* Return the arguments for raftfs, with a NULL after the last; mem_free() them. */
 static const char **daemon_args(const struct arguments *a, const char *program,

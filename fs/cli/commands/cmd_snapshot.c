@@ -1,73 +1,164 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The command `snapshot save`. On a terminal it shows a progress bar, for which it
- * reads the metrics over a second connection. */
+/* The command snapshot. `save` asks the daemon. The others read a backup, for which
+ * this process becomes the program raftfs (fs/control/backup_args.h).
+ *
+ * Each subcommand has its own options, because `save --json` has always named a file.
+ * So they all arrive here as arguments. */
+#include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/mem.h"
+#include "fs/cli/commands/snapshot_save.h"
 #include "fs/cli/commands/table.h"
-#include "fs/cli/run.h"
-#include "fs/cli/top/metrics_read.h"
+#include "fs/cli/daemon_program.h"
+#include "fs/cli/error.h"
+#include "fs/control/backup_args.h"
 
-enum { POLL_MS = 200 };
+enum { OPERANDS_MAX = 3 };
 
-/* False: the daemon has no metrics, so it gets no bar. */
-static bool draw(struct progress_bar *bar, const char *socket, bool is_saved)
+struct invocation {
+	const struct arguments *a;
+	const struct subcommand *sub;
+	bool has_option;
+	const char *operands[OPERANDS_MAX]; /* NULL: not given */
+	size_t operand_count;
+};
+
+struct subcommand {
+	const char *name;
+	const char *usage;
+	const char *option; /* "": it has none */
+	bool takes_dashed;  /* an unknown option is an operand */
+	size_t operands_min;
+	size_t operands_max;
+	int (*run)(const struct invocation *in);
+};
+
+static int refuse(const struct subcommand *sub)
 {
-	struct progress p = {.task = PROGRESS_BACKUP};
-	struct buffer metrics = {0};
-	int rc = client_fetch(socket, CLI_AT_ONCE_S, "metrics", &metrics);
-
-	if (rc == 0 &&
-	    (metrics_transfer(buffer_text(&metrics), &p) || is_saved)) {
-		progress_bar_draw(bar, p);
-	}
-	buffer_deinit(&metrics);
-	return rc == 0;
+	return error_usage("usage: raftfsctl snapshot %s %s", sub->name,
+			   sub->usage);
 }
 
-static int receive_with_bar(struct client *client,
-			    struct message_response *response)
+static int run_save(const struct invocation *in)
 {
-	struct progress_bar bar = {0};
-	bool is_shown = isatty(STDERR_FILENO);
-	int rc;
+	if (in->has_option == (in->operand_count > 0)) {
+		return refuse(in->sub);
+	}
+	return in->has_option ? snapshot_save_stdout(in->a)
+			      : snapshot_save_file(in->a, in->operands[0]);
+}
 
-	while (is_shown && !client_wait(client, POLL_MS)) {
-		is_shown = draw(&bar, client_socket(client), false);
+/* Otherwise a file that raftfs opens would get the number, and its output. */
+static bool occupy(int fd)
+{
+	return fcntl(fd, F_GETFD) >= 0 || open("/dev/null", O_RDONLY) == fd;
+}
+
+static int run_reader(const struct invocation *in)
+{
+	const char *path = in->operands[1] != NULL ? in->operands[1] : "/";
+	const char *args[BACKUP_ARG_COUNT + 1] = {
+		[BACKUP_ARG_MODE] = BACKUP_ARGS_MODE,
+		[BACKUP_ARG_COMMAND] = in->sub->name,
+		[BACKUP_ARG_OPTION] = in->has_option ? in->sub->option : "",
+		[BACKUP_ARG_FILE] = in->operands[0],
+		[BACKUP_ARG_PATH] = path,
+		[BACKUP_ARG_DESTINATION] =
+			in->operands[2] != NULL ? in->operands[2] : "",
+	};
+	char *program;
+
+	if (path[0] != '/') {
+		return error_usage("a path must begin with /: %s", path);
 	}
-	rc = client_receive(client, response);
-	if (is_shown && rc == 0 && response->error == 0) {
-		(void)draw(&bar, client_socket(client), true);
+	program = daemon_program();
+	args[0] = program;
+	if (occupy(STDIN_FILENO) && occupy(STDOUT_FILENO) &&
+	    occupy(STDERR_FILENO)) {
+		execvp(program, (char **)args);
 	}
-	progress_bar_end(&bar);
-	return rc;
+	error_print("snapshot %s: cannot run %s: %s", in->sub->name, program,
+		    strerror(errno));
+	mem_free(program);
+	return EXIT_FAILURE;
+}
+
+static const struct subcommand subcommands[] = {
+	{"save", "FILE | --stdout", "--stdout", true, 0, 1, run_save},
+	{"verify", "[--json] FILE", "--json", false, 1, 1, run_reader},
+	{"ls", "[-0] FILE [PATH]", "-0", false, 1, 2, run_reader},
+	{"extract", "FILE PATH DESTINATION", "", false, 3, 3, run_reader},
+};
+
+static bool looks_like_option(const struct arguments *a, size_t i)
+{
+	return i < a->arg_count - a->dashed_count && a->args[i][0] == '-' &&
+	       a->args[i][1] != '\0';
+}
+
+static const struct subcommand *find_subcommand(const char *name)
+{
+	for (size_t i = 0; name != NULL && i < COUNT_OF(subcommands); i++) {
+		if (strcmp(subcommands[i].name, name) == 0) {
+			return &subcommands[i];
+		}
+	}
+	return NULL;
+}
+
+static int take_argument(struct invocation *in, size_t i)
+{
+	const char *text = in->a->args[i];
+	bool is_option = looks_like_option(in->a, i);
+
+	if (is_option && strcmp(text, in->sub->option) == 0) {
+		in->has_option = true;
+	} else if (is_option && !in->sub->takes_dashed) {
+		return error_usage("no such option: %s", text);
+	} else if (in->operand_count == in->sub->operands_max) {
+		return error_usage("too many arguments: %s", text);
+	} else if (text[0] == '\0') {
+		return refuse(in->sub);
+	} else {
+		in->operands[in->operand_count++] = text;
+	}
+	return EXIT_SUCCESS;
 }
 
 static int run_snapshot(const struct arguments *a)
 {
-	struct run run;
-	int exit_code;
+	struct invocation in = {.a = a};
+	size_t name_at = 0;
 
-	if (a->arg_count != 2 || strcmp(a->args[0], "save") != 0 ||
-	    a->args[1][0] == '\0') {
-		return error_usage("usage: raftfsctl snapshot save FILE");
+	while (looks_like_option(a, name_at)) {
+		name_at++;
 	}
-	run_init(&run, a);
-	run.receive = receive_with_bar;
-	exit_code = run_add_arg(&run, "save");
-	if (exit_code == EXIT_SUCCESS) {
-		exit_code = run_set_file(&run, a->args[1]);
+	in.sub = find_subcommand(a->args[name_at]);
+	if (in.sub == NULL) {
+		return error_usage("usage: raftfsctl snapshot save FILE, or "
+				   "snapshot verify|ls|extract FILE ...");
 	}
-	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
+	for (size_t i = 0; i < a->arg_count; i++) {
+		if (i != name_at && take_argument(&in, i) != EXIT_SUCCESS) {
+			return EXIT_USAGE;
+		}
+	}
+	return in.operand_count < in.sub->operands_min ? refuse(in.sub)
+						       : in.sub->run(&in);
 }
 
 const struct cli_command cli_snapshot = {
 	.name = "snapshot",
 	.group = CLI_CLUSTER,
-	.usage = "save FILE",
-	.help = "write a backup of this node's state to a file on its machine",
+	.usage = "save FILE | save --stdout | verify [--json] FILE |\n"
+		 "ls [-0] FILE [PATH] | extract FILE PATH DESTINATION",
+	.help = "write a backup of this node's state; check one, list it or "
+		"copy files out of it, without a daemon",
 	.syntax = CLI_DASHED_ARGS,
-	.args_max = 2,
+	.args_max = OPERANDS_MAX + 2,
 	.timeout_s = CLI_BULK_S,
 	.run = run_snapshot,
 };

@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* On a terminal, both forms show a progress bar, for which they read the metrics over
+ * a second connection. */
+#include "fs/cli/commands/snapshot_save.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/os/mount_table.h"
+#include "base/os/path_walk.h"
+#include "fs/cli/run.h"
+#include "fs/cli/top/metrics_read.h"
+
+#define STDOUT_COMMAND "snapshot save --stdout"
+
+enum { POLL_MS = 200 };
+
+/* False: the daemon has no metrics, so it gets no bar. */
+static bool draw(struct progress_bar *bar, const char *socket, bool is_saved)
+{
+	struct progress p = {.task = PROGRESS_BACKUP};
+	struct buffer metrics = {0};
+	int rc = client_fetch(socket, CLI_AT_ONCE_S, "metrics", &metrics);
+
+	if (rc == 0 &&
+	    (metrics_transfer(buffer_text(&metrics), &p) || is_saved)) {
+		progress_bar_draw(bar, p);
+	}
+	buffer_deinit(&metrics);
+	return rc == 0;
+}
+
+/* --- To a file ------------------------------------------------------------ */
+
+static int receive_with_bar(struct client *client,
+			    struct message_response *response)
+{
+	struct progress_bar bar = {0};
+	bool is_shown = isatty(STDERR_FILENO);
+	int rc;
+
+	while (is_shown && !client_wait(client, POLL_MS)) {
+		is_shown = draw(&bar, client_socket(client), false);
+	}
+	rc = client_receive(client, response);
+	if (is_shown && rc == 0 && response->error == 0) {
+		(void)draw(&bar, client_socket(client), true);
+	}
+	progress_bar_end(&bar);
+	return rc;
+}
+
+int snapshot_save_file(const struct arguments *a, const char *file)
+{
+	struct run run;
+	int exit_code;
+
+	run_init(&run, a);
+	run.receive = receive_with_bar;
+	exit_code = run_add_arg(&run, "save");
+	if (exit_code == EXIT_SUCCESS) {
+		exit_code = run_set_file(&run, file);
+	}
+	if (exit_code == EXIT_SUCCESS) {
+		exit_code = run_send(&run);
+	}
+	if (exit_code == EXIT_SUCCESS && strcmp(file, "-") == 0) {
+		error_print(
+			"snapshot: warning: the backup is in a file named -; "
+			"for stdout, give --stdout");
+	}
+	return exit_code;
+}
+
+/* --- To stdout ------------------------------------------------------------ */
+
+/* Release 0.2.0 took --stdout for the name of a file. A script that relied on this
+ * must not go on to send the tree to its log, while its backup silently ages. A file
+ * of another user does not count, or anybody could stop the backups. */
+static bool has_file_named_stdout(void)
+{
+	struct stat file;
+
+	return lstat("--stdout", &file) == 0 && S_ISREG(file.st_mode) &&
+	       (file.st_uid == 0 || file.st_uid == geteuid());
+}
+
+static bool is_stdout_in_tree(void)
+{
+	char path[PATH_MAX] = "";
+
+	return readlink("/proc/self/fd/1", path, sizeof path - 1) > 0 &&
+	       path[0] == '/' && path_walk_enters(path, MOUNT_TABLE_OWN_TYPE);
+}
+
+/* NULL: there is none. */
+static const char *objection_to_stdout(void)
+{
+	struct stat out;
+
+	if (fstat(STDOUT_FILENO, &out) != 0) {
+		return "stdout is closed";
+	}
+	if (isatty(STDOUT_FILENO)) {
+		return "stdout is a terminal: redirect it to a file or a pipe";
+	}
+	if (has_file_named_stdout()) {
+		return "this directory has a file named --stdout: give "
+		       "./--stdout to replace that file, or remove it";
+	}
+	if (is_stdout_in_tree()) {
+		return "stdout is in a raftfs tree, and each backup there "
+		       "would "
+		       "contain the previous one: save it outside";
+	}
+	return NULL;
+}
+
+struct stream {
+	struct client *client;
+	struct progress_bar bar;
+	bool is_shown;
+	uint64_t drawn_ms;
+	struct message_response response;
+	struct buffer problem;
+};
+
+static bool fail_stdout(struct stream *s)
+{
+	buffer_printf(&s->problem,
+		      "the backup is incomplete: writing stdout: %s",
+		      strerror(errno));
+	return false;
+}
+
+static bool receive_part(struct stream *s)
+{
+	int rc = client_receive(s->client, &s->response);
+	const char *reason = s->response.reason;
+
+	if (rc != 0) {
+		buffer_printf(&s->problem, "the backup is incomplete: %s",
+			      rc == -ECONNRESET
+				      ? "the daemon is stopping, or has waited "
+					"too long for the reader of stdout"
+				      : strerror(-rc));
+	} else if (s->response.error != 0) {
+		buffer_printf(
+			&s->problem, "%s",
+			strcmp(reason, "unknown command") == 0
+				? "this needs a daemon of raftfs 0.3.0 or "
+				  "later: save to a file"
+			: reason[0] != '\0' ? reason
+					    : strerror(s->response.error));
+	}
+	return s->problem.size == 0;
+}
+
+static bool pass_part(struct stream *s)
+{
+	struct bytes data = s->response.data;
+
+	if (data.size > 0 &&
+	    fwrite(data.data, 1, data.size, stdout) != data.size) {
+		return fail_stdout(s);
+	}
+	if (s->is_shown &&
+	    (!s->response.more || clock_ms() >= s->drawn_ms + POLL_MS)) {
+		s->is_shown = draw(&s->bar, client_socket(s->client),
+				   !s->response.more);
+		s->drawn_ms = clock_ms();
+	}
+	return true;
+}
+
+/* A file is made durable, as by the other form. Pipes have no fsync(2). */
+static bool pass_all(struct stream *s)
+{
+	do {
+		if (!receive_part(s) || !pass_part(s)) {
+			return false;
+		}
+	} while (s->response.more);
+	if (fflush(stdout) != 0 ||
+	    (fsync(STDOUT_FILENO) != 0 && errno != EINVAL && errno != EROFS)) {
+		return fail_stdout(s);
+	}
+	return true;
+}
+
+static int run_stream(struct run *run, struct client *client)
+{
+	struct stream s = {.client = client, .is_shown = isatty(STDERR_FILENO)};
+	int rc = client_send(client, &run->request);
+	bool is_saved = rc == 0 && pass_all(&s);
+
+	progress_bar_end(&s.bar);
+	if (!is_saved) {
+		error_print(STDOUT_COMMAND ": %s",
+			    rc != 0 ? strerror(-rc) : buffer_text(&s.problem));
+	} else if (s.response.reason[0] != '\0') {
+		error_print("snapshot: %s", s.response.reason);
+	}
+	buffer_deinit(&s.problem);
+	return is_saved ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+int snapshot_save_stdout(const struct arguments *a)
+{
+	const char *objection = objection_to_stdout();
+	struct client *client = NULL;
+	struct run run;
+	int exit_code;
+
+	if (objection != NULL) {
+		error_print(STDOUT_COMMAND ": %s", objection);
+		return EXIT_FAILURE;
+	}
+	(void)signal(SIGPIPE, SIG_IGN); /* the write reports both */
+	(void)signal(SIGXFSZ, SIG_IGN);
+	run_init(&run, a);
+	strcpy(run.request.command, "snapshot-stream");
+	exit_code = run_connect(&run, &client);
+	if (exit_code == EXIT_SUCCESS) {
+		exit_code = run_stream(&run, client);
+		client_close(client);
+	}
+	return exit_code;
+}

@@ -1,0 +1,376 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* extract.c - makes the files of a copy, and gives the copy its name. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "fs/daemon/offline/extract_internal.h"
+
+#define LINKS "links" /* the name of x->links in the private directory */
+
+enum {
+	OPEN_DIRECTORY = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC,
+	PRIVATE_FILE = S_IRUSR | S_IWUSR,
+	PIECE_BYTES = 1 << 20,
+	NUMBER_BYTES = 24,
+};
+
+int extract_fail(struct extract *x, const struct tree_walk_entry *entry)
+{
+	int error = errno;
+
+	buffer_printf(x->problem, "cannot copy %s: %s; %s was not made",
+		      entry->path, strerror(error), x->destination);
+	return status_of_errno(error);
+}
+
+void extract_omit(struct extract *x, const struct tree_walk_entry *entry,
+		  const char *what)
+{
+	char *line = mem_printf("%s: %s is left out: %s", entry->path, what,
+				strerror(errno));
+
+	x->omitted_count++;
+	x->omitted(x->context, line);
+	mem_free(line);
+}
+
+static int fail_damaged(struct extract *x, const struct tree_walk_entry *entry)
+{
+	return tree_walk_explain(-EUCLEAN, entry->path, x->problem);
+}
+
+/* --- Content -------------------------------------------------------------- */
+
+static bool write_all(int fd, struct bytes data, uint64_t offset)
+{
+	for (size_t done = 0; done < data.size;) {
+		ssize_t written = pwrite(fd, data.data + done, data.size - done,
+					 (off_t)(offset + done));
+
+		if (written < 0 && errno != EINTR) {
+			return false;
+		}
+		done += written > 0 ? (size_t)written : 0;
+	}
+	return true;
+}
+
+static int copy_range(struct extract *x, const struct tree_walk_entry *entry,
+		      int fd, uint64_t start, uint64_t end)
+{
+	for (uint64_t at = start; at < end; at += x->data.size) {
+		size_t size = end - at < PIECE_BYTES ? end - at : PIECE_BYTES;
+
+		buffer_reset(&x->data);
+		if (fs_read(x->r, entry->attr.ino, at, size, &x->data, NULL) !=
+			    0 ||
+		    x->data.size != size) {
+			return fail_damaged(x, entry);
+		}
+		if (!write_all(fd, buffer_bytes(&x->data), at)) {
+			return extract_fail(x, entry);
+		}
+		x->progress(x->context, x->done_bytes + at + size);
+	}
+	return 0;
+}
+
+/* Only the data is written, so the holes stay. */
+static int copy_content(struct extract *x, const struct tree_walk_entry *entry,
+			int fd)
+{
+	const struct fs_attr *attr = &entry->attr;
+	uint64_t end = 0;
+	int rc = 0;
+
+	while (rc == 0 && end < attr->size) {
+		uint64_t start = end;
+		int error = fs_seek(x->r, attr->ino, FS_SEEK_DATA, &start);
+
+		if (error == -ENXIO || (error == 0 && start == attr->size)) {
+			return ftruncate(fd, (off_t)attr->size) == 0
+				       ? 0
+				       : extract_fail(x, entry);
+		}
+		end = start;
+		if (error != 0 ||
+		    fs_seek(x->r, attr->ino, FS_SEEK_HOLE, &end) != 0 ||
+		    end <= start) {
+			return fail_damaged(x, entry);
+		}
+		rc = copy_range(x, entry, fd, start, end);
+	}
+	return rc;
+}
+
+/* --- The kinds of files --------------------------------------------------- */
+
+static int make_file(struct extract *x, const struct tree_walk_entry *entry)
+{
+	int fd = openat(x->directory, extract_name(entry),
+			O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, PRIVATE_FILE);
+	int rc;
+
+	if (fd < 0) {
+		return extract_fail(x, entry);
+	}
+	rc = copy_content(x, entry, fd);
+	if (close(fd) != 0 && rc == 0) {
+		rc = extract_fail(x, entry);
+	}
+	x->done_bytes += entry->attr.size;
+	x->progress(x->context, x->done_bytes);
+	return rc;
+}
+
+static int make_symlink(struct extract *x, const struct tree_walk_entry *entry)
+{
+	buffer_reset(&x->data);
+	if (fs_readlink(x->r, entry->attr.ino, &x->data) != 0) {
+		return fail_damaged(x, entry);
+	}
+	return symlinkat(buffer_text(&x->data), x->directory,
+			 extract_name(entry)) == 0
+		       ? 0
+		       : extract_fail(x, entry);
+}
+
+static bool make_special(const struct extract *x,
+			 const struct tree_walk_entry *entry)
+{
+	return mknodat(x->directory, extract_name(entry),
+		       (entry->attr.mode & S_IFMT) | PRIVATE_FILE,
+		       entry->attr.rdev) == 0;
+}
+
+static int omit_special(struct extract *x, const struct tree_walk_entry *entry)
+{
+	if (errno != EPERM || entry->name == NULL) {
+		return extract_fail(x, entry);
+	}
+	extract_omit(x, entry, "the special file");
+	return 0;
+}
+
+static const char *link_name(char name[NUMBER_BYTES],
+			     const struct tree_walk_entry *entry)
+{
+	(void)snprintf(name, NUMBER_BYTES, "%" PRIu64, entry->attr.ino);
+	return name;
+}
+
+/* The name in x->links counts against the limit of links. If that is reached, this
+ * name takes its place. */
+static int make_link(struct extract *x, const struct tree_walk_entry *entry)
+{
+	char first[NUMBER_BYTES];
+
+	link_name(first, entry);
+	if (linkat(x->links, first, x->directory, entry->name, 0) == 0 ||
+	    (errno == EMLINK &&
+	     renameat(x->links, first, x->directory, entry->name) == 0)) {
+		return 0;
+	}
+	if (errno != ENOENT) {
+		return extract_fail(x, entry);
+	}
+	if (S_ISREG(entry->attr.mode) || S_ISLNK(entry->attr.mode)) {
+		errno = EMLINK;
+		return extract_fail(x, entry);
+	}
+	errno = EPERM; /* its first name was left out */
+	return omit_special(x, entry);
+}
+
+/* Only one directory is open at a time, so the depth is not limited. */
+static int change_directory(struct extract *x,
+			    const struct tree_walk_entry *entry,
+			    const char *name)
+{
+	int fd = openat(x->directory, name, OPEN_DIRECTORY);
+
+	if (fd < 0) {
+		return extract_fail(x, entry);
+	}
+	if (entry->name == NULL && strcmp(name, "..") == 0) {
+		x->top = x->directory;
+	} else {
+		close(x->directory);
+	}
+	x->directory = fd;
+	return 0;
+}
+
+static int finish_file(struct extract *x, const struct tree_walk_entry *entry)
+{
+	char name[NUMBER_BYTES];
+
+	if (entry->attr.nlink > 1 && entry->name != NULL &&
+	    linkat(x->directory, entry->name, x->links, link_name(name, entry),
+		   0) != 0) {
+		return extract_fail(x, entry);
+	}
+	return extract_attributes(x, entry);
+}
+
+static int enter(void *context, const struct tree_walk_entry *entry)
+{
+	struct extract *x = context;
+	uint32_t mode = entry->attr.mode;
+	int rc = 0;
+
+	if (entry->is_repeated) {
+		return make_link(x, entry);
+	}
+	if (S_ISDIR(mode)) {
+		return mkdirat(x->directory, extract_name(entry), S_IRWXU) == 0
+			       ? change_directory(x, entry, extract_name(entry))
+			       : extract_fail(x, entry);
+	}
+	if (S_ISREG(mode)) {
+		rc = make_file(x, entry);
+	} else if (S_ISLNK(mode)) {
+		rc = make_symlink(x, entry);
+	} else if (!make_special(x, entry)) {
+		return omit_special(x, entry);
+	}
+	return rc == 0 ? finish_file(x, entry) : rc;
+}
+
+/* A directory gets its attributes last: they may forbid new entries, and these
+ * would inherit its default ACL and change its time. */
+static int leave(void *context, const struct tree_walk_entry *entry)
+{
+	int rc = change_directory(context, entry, "..");
+
+	return rc == 0 ? extract_attributes(context, entry) : rc;
+}
+
+/* --- The destination ------------------------------------------------------ */
+
+static int fail_destination(const struct extract *x, struct buffer *problem)
+{
+	if (errno != EEXIST && errno != ENOTEMPTY) {
+		return status_failed(problem, "make", x->destination);
+	}
+	buffer_printf(problem,
+		      "%s exists, and nothing is overwritten: give a new name "
+		      "for the copy",
+		      x->destination);
+	return STATUS_EXISTS;
+}
+
+/* EX2. Some filesystems, such as NFS, lack RENAME_NOREPLACE. There the name is taken
+ * by link(2) or mkdir(2), which replace nothing either. */
+static bool move_out(const struct extract *x)
+{
+	const char *to = x->destination;
+	int from = x->staging.fd;
+
+	if (renameat2(from, EXTRACT_TOP, AT_FDCWD, to, RENAME_NOREPLACE) == 0) {
+		return true;
+	}
+	if (errno != EINVAL) {
+		return false;
+	}
+	if (x->top < 0) {
+		return linkat(from, EXTRACT_TOP, AT_FDCWD, to, 0) == 0;
+	}
+	if (mkdir(to, S_IRWXU) != 0) {
+		return false;
+	}
+	if (renameat(from, EXTRACT_TOP, AT_FDCWD, to) != 0) {
+		int error = errno;
+
+		(void)rmdir(to);
+		errno = error;
+		return false;
+	}
+	return true;
+}
+
+/* Only root can move a directory that its owner may not write to. */
+static bool publish(const struct extract *x)
+{
+	struct stat top;
+
+	if (move_out(x)) {
+		return true;
+	}
+	return errno == EACCES && x->top >= 0 && fstat(x->top, &top) == 0 &&
+	       fchmod(x->top, (top.st_mode & ALLPERMS) | S_IWUSR) == 0 &&
+	       move_out(x) && fchmod(x->top, top.st_mode & ALLPERMS) == 0;
+}
+
+static char *without_last_slashes(const char *path)
+{
+	size_t size = strlen(path);
+
+	while (size > 1 && path[size - 1] == '/') {
+		size--;
+	}
+	return mem_printf("%.*s", (int)size, path);
+}
+
+int extract_open(struct extract *x, const char *destination,
+		 struct buffer *problem)
+{
+	char *copy = mem_strdup(destination);
+	struct stat existing;
+	int rc;
+
+	x->destination = without_last_slashes(destination);
+	x->directory = x->links = x->top = -1;
+	if (lstat(x->destination, &existing) == 0) {
+		errno = EEXIST;
+	}
+	rc = errno != ENOENT ? fail_destination(x, problem)
+			     : scratch_open(&x->staging, dirname(copy),
+					    ".raftfs-extract.", problem);
+	if (rc != 0) {
+		mem_free(x->destination);
+	}
+	mem_free(copy);
+	return rc;
+}
+
+int extract_run(struct extract *x, struct kv_reader *r, const char *path,
+		struct buffer *problem)
+{
+	const struct tree_walk_visitor visitor = {enter, leave, x};
+	int rc;
+
+	x->r = r;
+	x->problem = problem;
+	if (mkdirat(x->staging.fd, LINKS, S_IRWXU) == 0) {
+		x->links = openat(x->staging.fd, LINKS, OPEN_DIRECTORY);
+	}
+	if (x->links >= 0) {
+		x->directory = openat(x->staging.fd, ".", OPEN_DIRECTORY);
+	}
+	if (x->directory < 0) {
+		return status_failed(problem, "write to", x->staging.path);
+	}
+	rc = tree_walk(r, path, &visitor, problem);
+	return rc != 0 || publish(x) ? rc : fail_destination(x, problem);
+}
+
+void extract_close(struct extract *x)
+{
+	const int fds[] = {x->directory, x->links, x->top};
+
+	for (size_t i = 0; i < COUNT_OF(fds); i++) {
+		if (fds[i] >= 0) {
+			close(fds[i]);
+		}
+	}
+	scratch_close(&x->staging);
+	buffer_deinit(&x->data);
+	mem_free(x->destination);
+}

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "kv/backup/contents.h"
+
+#include <inttypes.h>
+
+#include "kv/apply/record.h"
+#include "raft/node/node.h"
+
+static int open_store(struct backup_contents *c, const char *name,
+		      const char *directory, struct buffer *problem)
+{
+	struct buffer why = {0};
+	int rc = store_peek_rocksdb(directory, &c->store, &why);
+
+	if (rc != 0) {
+		buffer_printf(problem, "%s %s: %s", name,
+			      rc == STATUS_CORRUPT ? "is damaged"
+						   : "cannot be read",
+			      buffer_text(&why));
+	}
+	buffer_deinit(&why);
+	return rc;
+}
+
+static int read_level(struct backup_contents *c)
+{
+	struct buffer members = {0};
+	uint64_t index;
+	int rc = membership_load(&c->store->reader, &index, &members);
+	uint32_t level = config_entry_level(buffer_bytes(&members));
+
+	c->level = level != 0 ? level : LEVEL_FIRST;
+	c->release = level_release(c->level);
+	buffer_deinit(&members);
+	return rc;
+}
+
+/* Does this build know the state, and does that match the header? */
+static int check_state(struct backup_contents *c, const char *name,
+		       struct buffer *problem)
+{
+	const struct archive *a = &c->archive;
+	struct applied applied = {0};
+	int rc = applied_load(&c->store->reader, &applied);
+
+	rc = rc == 0 ? read_level(c) : rc;
+	if (rc != 0) {
+		buffer_printf(problem,
+			      "%s is damaged: its database does not read",
+			      name);
+	} else if (c->release == NULL) {
+		buffer_printf(problem,
+			      "%s was made by a newer raftfs than "
+			      "this, " RAFTFS_VERSION ": it needs %s",
+			      name, a->requires);
+		rc = STATUS_VERSION;
+	} else if (applied.index != a->index || applied.term != a->term) {
+		buffer_printf(problem,
+			      "%s is damaged: it says that it ends at index "
+			      "%" PRIu64 ", but its state is at %" PRIu64,
+			      name, a->index, applied.index);
+		rc = STATUS_CORRUPT;
+	}
+	return rc;
+}
+
+int backup_contents_open(struct backup_contents *c,
+			 const struct archive_source *source,
+			 const char *directory, struct buffer *problem)
+{
+	int rc = archive_unpack(source, directory, &c->archive, problem);
+
+	if (rc == 0) {
+		rc = open_store(c, source->name, directory, problem);
+	}
+	if (rc != 0) {
+		return rc;
+	}
+	rc = check_state(c, source->name, problem);
+	if (rc != 0) {
+		backup_contents_close(c);
+	}
+	return rc;
+}
+
+void backup_contents_close(struct backup_contents *c)
+{
+	c->store->ops->close(c->store);
+	c->store = NULL;
+}
