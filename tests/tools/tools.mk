@@ -5,6 +5,7 @@ $(TOOLS): %: %.o
 	$(call link,$(LIBS))
 $(BUILD)/tests/tools/garbage: $(call archives,base)
 $(BUILD)/tests/tools/replay $(BUILD)/tests/tools/stored_inodes: $(TREE)
+$(BUILD)/tests/tools/state_fault: $(TREE)
 $(BUILD)/tests/posix/semantics: $(call objects,$(wildcard tests/posix/semantics_*.c) \
 	tests/posix/async.c)
 
