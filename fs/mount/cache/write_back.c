@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "fs/mount/ops/truncate_order.h"
 
 /* A request takes one or more patches. r->text has the pages, r->size counts
@@ -70,15 +70,16 @@ static bool is_hopeless(const struct request *r)
 
 static void propose(struct request *r, const struct buffer *data)
 {
+	static struct log_limit limit;
 	struct fs_op op = r->op;
 
 	if (is_hopeless(r)) {
 		if (!atomic_exchange(&r->handle->is_loss_logged, true)) {
-			log_warn("stores into a memory map are refused with "
-				 "EIO, because "
-				 "they could undo writes of another node: "
-				 "inode=%llu",
-				 (unsigned long long)r->ino);
+			log_limit_warn(&limit, clock_ms(),
+				       "stores into a memory map are refused "
+				       "with EIO, because they could undo "
+				       "writes of another node: inode=%llu",
+				       (unsigned long long)r->ino);
 		}
 		finish(r, EIO);
 		return;
