@@ -153,6 +153,11 @@ enum {
 	LIMIT_STATUS_BYTES = 32 << 20,
 	LIMIT_STATUS_USER_BYTES = 8 << 20,
 	LIMIT_STATUS_RESERVE_BYTES = 128 << 10,
+	/* The same for lock requests that wait. So they cannot fill the takeover
+	 * state. */
+	LIMIT_LOCK_WAITS = 10240,
+	LIMIT_USER_LOCK_WAITS = 8192,
+	LIMIT_RESERVE_LOCK_WAITS = 64,
 };
 
 /* `raftfsctl trace`. */

@@ -19,7 +19,8 @@ const struct health_check health_checks[] = {
 	{"clock", "no wall clock is known to be wrong", true},
 	{"level", "no upgrade is held up", true},
 	{"address", "this node listens where it is called", true},
-	{"data", NULL, false},	/* only root's daemon checks it */
+	{"data", NULL, false}, /* only root's daemon checks it */
+	{"resources", "no resource of this daemon is nearly used up", false},
 	{"guard", NULL, false}, /* not every daemon has one */
 	{NULL, NULL, false},
 };

@@ -8,6 +8,7 @@
 #include "base/wait.h"
 #include "fs/mount/cache/handle_cache.h"
 #include "fs/mount/takeover/pending.h"
+#include "fs/status/holdings.h"
 
 void handles_init(struct handles *h, struct kv *kv,
 		  struct takeover_state *takeover_state)
@@ -15,6 +16,9 @@ void handles_init(struct handles *h, struct kv *kv,
 	*h = (struct handles){.kv = kv, .takeover_state = takeover_state};
 	TAILQ_INIT(&h->timers);
 	LIST_INIT(&h->all);
+	holding_set_limits(
+		HOLDING_OPEN_FILES,
+		(struct holding_limits){.max = TAKEOVER_STATE_HANDLES_MAX});
 	generated_files_init(&h->generated_files, takeover_state);
 	pthread_mutex_init(&h->lock, NULL);
 	wait_init(&h->timer_wake);
@@ -26,6 +30,37 @@ struct open_inode *handles_find(struct handles *h, uint64_t ino)
 
 	HASH_FIND(hh, h->inodes, &ino, sizeof ino, inode);
 	return inode;
+}
+
+void handle_make_fresh_locked(struct handle *handle)
+{
+	handle->is_fresh = true;
+	if (!handle->in_fresh) {
+		handle->in_fresh = true;
+		LIST_INSERT_HEAD(&handle->inode->fresh, handle, fresh_link);
+	}
+}
+
+/* With the lock held. */
+static void unlist_fresh(struct handle *handle)
+{
+	if (handle->in_fresh) {
+		handle->in_fresh = false;
+		LIST_REMOVE(handle, fresh_link);
+	}
+}
+
+/* Return the first handle of a list `fresh` from this one on that is still fresh,
+ * or NULL. With the lock held. */
+static struct handle *skip_used(struct handle *handle)
+{
+	while (handle != NULL && !handle->is_fresh) {
+		struct handle *used = handle;
+
+		handle = LIST_NEXT(used, fresh_link);
+		unlist_fresh(used);
+	}
+	return handle;
 }
 
 struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
@@ -42,6 +77,7 @@ struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
 		inode = mem_zalloc(sizeof *inode);
 		inode->ino = ino;
 		LIST_INIT(&inode->handles);
+		LIST_INIT(&inode->fresh);
 		LIST_INIT(&inode->truncs);
 		STAILQ_INIT(&inode->waiters);
 		STAILQ_INIT(&inode->pieces);
@@ -53,7 +89,9 @@ struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
 	handle->users = 1;
 	handle->is_dir = is_dir;
 	handle->opener = opener;
-	atomic_init(&handle->is_fresh, !is_dir);
+	if (!is_dir) {
+		handle_make_fresh_locked(handle);
+	}
 	LIST_INSERT_HEAD(&inode->handles, handle, inode_link);
 	LIST_INSERT_HEAD(&h->all, handle, all_link);
 	pthread_mutex_unlock(&h->lock);
@@ -64,10 +102,12 @@ struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
 }
 
 void handle_publish(struct handles *h, struct handle *handle, uint64_t id,
-		    enum database_file kind)
+		    enum database_file kind, uint32_t uid)
 {
+	holding_add(HOLDING_OPEN_FILES, uid, 1);
 	pthread_mutex_lock(&h->lock);
 	handle->id = id;
+	handle->uid = uid;
 	handle->kind = kind;
 	HASH_ADD(hh, h->published, id, sizeof handle->id, handle);
 	handles_save_locked(h, handle);
@@ -123,10 +163,12 @@ void handles_unuse_locked(struct handles *h, struct handle *handle)
 	if (handle->trunc.state != TRUNC_NONE) {
 		LIST_REMOVE(handle, trunc_link);
 	}
+	unlist_fresh(handle);
 	LIST_REMOVE(handle, inode_link);
 	LIST_REMOVE(handle, all_link);
 	if (handle->id != 0) {
 		HASH_DEL(h->published, handle);
+		holding_release(HOLDING_OPEN_FILES, handle->uid, 1);
 	}
 	h->fence_source_count -= handle->is_fence_source ? 1 : 0;
 	takeover_state_remove(h->takeover_state, TAKEOVER_STATE_HANDLES,
@@ -177,12 +219,11 @@ static struct handle *find_fresh(struct handles *h, uint64_t ino, pid_t pid)
 	if (inode == NULL) {
 		return NULL;
 	}
-	LIST_FOREACH (handle, &inode->handles, inode_link) {
-		if (handle->opener == pid && atomic_load(&handle->is_fresh)) {
-			return handle;
-		}
+	handle = skip_used(LIST_FIRST(&inode->fresh));
+	while (handle != NULL && handle->opener != pid) {
+		handle = skip_used(LIST_NEXT(handle, fresh_link));
 	}
-	return NULL;
+	return handle;
 }
 
 void handles_walked(struct handles *h, uint64_t ino, pid_t pid)
@@ -210,18 +251,12 @@ bool handles_is_opening(struct handles *h, uint64_t ino, pid_t pid)
 bool handles_may_truncate(struct handles *h, uint64_t ino)
 {
 	const struct open_inode *inode;
-	const struct handle *handle;
-	bool may = false;
+	bool may;
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	if (inode != NULL) {
-		may = !LIST_EMPTY(&inode->truncs);
-		LIST_FOREACH (handle, &inode->handles, inode_link) {
-			may = may || (!handle->is_dir &&
-				      atomic_load(&handle->is_fresh));
-		}
-	}
+	may = inode != NULL && (!LIST_EMPTY(&inode->truncs) ||
+				skip_used(LIST_FIRST(&inode->fresh)) != NULL);
 	pthread_mutex_unlock(&h->lock);
 	return may;
 }
@@ -528,7 +563,8 @@ static void restore(struct handles *h, const struct handle_record *record,
 	handle->trunc = trunc_of(h->takeover_state, record);
 	handle->trunc_error = ETIMEDOUT;
 	(void)handles_filling(h, record->ino, 0); /* handle.h, H4 */
-	handle_publish(h, handle, record->id, record->kind);
+	handle_publish(h, handle, record->id, record->kind,
+		       HOLDING_UID_UNKNOWN);
 }
 
 /* Undo what the request has done for an open(2), because it is served again. */
@@ -543,7 +579,7 @@ static void undo_open(struct handles *h, const struct pending_record *p)
 	}
 	if (truncated != NULL) {
 		truncate_state_abandon(&truncated->trunc);
-		truncated->is_fresh = true;
+		handle_make_fresh_locked(truncated);
 		handle_save(h, truncated);
 	}
 }

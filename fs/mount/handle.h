@@ -44,15 +44,18 @@ struct open_inode {
 	uint64_t ino;
 	unsigned opens;
 	LIST_HEAD(, handle) handles; /* latest first */
-	uint64_t pages_version;	     /* version of the content (H3) */
-	uint64_t filled;	     /* handles.fills at the last READ */
-	uint64_t dropped;	     /* handles.fills at the last drop */
-	uint64_t dropped_ms;	     /* when the last drop ended */
-	uint64_t kernel_size_min;    /* lower bound of the kernel's size at
+	/* Those with is_fresh, and some that have had it. So a look-up need not
+	 * visit all who keep the file open. */
+	LIST_HEAD(, handle) fresh;
+	uint64_t pages_version;	  /* version of the content (H3) */
+	uint64_t filled;	  /* handles.fills at the last READ */
+	uint64_t dropped;	  /* handles.fills at the last drop */
+	uint64_t dropped_ms;	  /* when the last drop ended */
+	uint64_t kernel_size_min; /* lower bound of the kernel's size at
 					 the last WRITE */
-	unsigned writes;	     /* in progress through this mount */
-	unsigned changes_seen;	     /* changes applied in the meantime */
-	unsigned writes_applied;     /* of these, by completed WRITEs */
+	unsigned writes;	  /* in progress through this mount */
+	unsigned changes_seen;	  /* changes applied in the meantime */
+	unsigned writes_applied;  /* of these, by completed WRITEs */
 	/* page_copies_valid_index(), for the takeover state. */
 	uint64_t valid_index;
 	/* The session in which the tree has marked it as unclosed. */
@@ -70,6 +73,7 @@ struct handle {
 	 * reused. 0: it is not published yet. */
 	uint64_t id;
 	uint32_t slot;	/* in the takeover state */
+	uint32_t uid;	/* for which it counts, once it is published */
 	bool is_closed; /* only its truncation is left */
 	enum database_file kind;
 	struct open_inode *inode;
@@ -87,6 +91,7 @@ struct handle {
 	 * (truncate_order.h). */
 	pid_t opener;	      /* caller_id() */
 	atomic_bool is_fresh; /* no request came through the handle yet */
+	bool in_fresh;	      /* the list of its inode */
 	bool has_quorum;      /* the barrier of the open reached a quorum */
 
 	/* Files: whether it was opened with O_TRUNC, and whether the kernel may
@@ -119,6 +124,7 @@ struct handle {
 	send_link; /* in truncate_order.c */
 	LIST_ENTRY(handle) all_link;
 	LIST_ENTRY(handle) inode_link;
+	LIST_ENTRY(handle) fresh_link;
 	UT_hash_handle hh;
 };
 STAILQ_HEAD(handle_queue, handle);
@@ -154,9 +160,10 @@ void handles_restore(struct handles *h, struct kernel_inodes *inodes);
 /* Add a handle. kv keeps the inode until its last handle is gone. */
 struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
 			  pid_t opener);
-/* The kernel is about to learn of the handle. It is recorded from now on. */
+/* The kernel is about to learn of the handle. It is recorded from now on, and
+ * counts as a holding of the user (fs/status/holdings.h). */
 void handle_publish(struct handles *h, struct handle *handle, uint64_t id,
-		    enum database_file kind);
+		    enum database_file kind, uint32_t uid);
 /* A request came through the handle with this id, so its open has returned.
  * NULL: the request is a release that an earlier daemon has carried out. */
 struct handle *handles_get(struct handles *h, uint64_t id);
@@ -204,6 +211,8 @@ bool handle_hides_content(struct handles *h, const struct handle *handle);
 
 /* The functions below need the lock. */
 struct open_inode *handles_find(struct handles *h, uint64_t ino);
+/* The only way to set is_fresh. */
+void handle_make_fresh_locked(struct handle *handle);
 void handles_save_locked(struct handles *h, struct handle *handle);
 /* Record inode->valid_index, with the latest handle that has a record. */
 void handles_save_latest_locked(struct handles *h, struct open_inode *inode);

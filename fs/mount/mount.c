@@ -30,6 +30,11 @@
 #include "fs/mount/takeover/repair_wait.h"
 #include "fs/mount/takeover/takeover.h"
 #include "fs/mount/virtual/event_file.h"
+#include "fs/status/holdings.h"
+
+static_assert(2 * LIMIT_LOCK_WAITS + LIMIT_USER_LOCK_WAITS <
+		      TAKEOVER_STATE_REQUESTS_MAX,
+	      "waiting lock requests cannot prevent a takeover");
 
 enum { DRAIN_SECONDS = 3 };
 
@@ -79,6 +84,10 @@ static struct mount *mount_new(const struct mount_config *config)
 	pthread_mutex_init(&m->lock, NULL);
 	pthread_cond_init(&m->idle, NULL);
 	LIST_INIT(&m->in_flight);
+	holding_set_limits(HOLDING_LOCK_WAITS,
+			   (struct holding_limits){LIMIT_LOCK_WAITS,
+						   LIMIT_USER_LOCK_WAITS,
+						   LIMIT_RESERVE_LOCK_WAITS});
 	handles_init(&m->handles, m->kv, config->takeover_state);
 	m->closes = close_queue_new(m);
 	m->copies = page_copies_new();

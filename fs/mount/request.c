@@ -138,7 +138,7 @@ void request_publish_handle(struct request *r)
 {
 	r->fi.fh = r->pending.unique;
 	handle_publish(&r->mount->handles, r->handle, r->fi.fh,
-		       request_database_file(r));
+		       request_database_file(r), fuse_req_ctx(r->req)->uid);
 }
 
 void request_use(struct request *r)

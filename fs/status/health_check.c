@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "fs/status/holdings_report.h"
 #include "fs/status/level.h"
 #include "fs/tree/tree.h"
 #include "kv/kv.h"
@@ -362,6 +363,7 @@ void health_of_daemon(struct kv *kv, const struct kv_status *status,
 			   "that only root can write to, such as /var/lib",
 			   mem_strdup(data_danger));
 	}
+	holdings_report_health(h);
 	if (poll(&guard, 1, 0) > 0 && (guard.revents & POLLHUP) != 0) {
 		health_add(h, HEALTH_WARNING, "guard",
 			   "stop raftfs and start it again when convenient",

@@ -21,10 +21,14 @@
 enum holding {
 	HOLDING_OPEN_FILES,   /* of the tree, with directories; never refused */
 	HOLDING_STATUS_BYTES, /* the texts of open files in `.raftfs` */
+	HOLDING_LOCK_WAITS,   /* lock requests that may wait */
 	HOLDING_WATCHES,      /* requests of `raftfsctl watch` */
 	HOLDING_COMMANDS,     /* other requests on the control socket */
 	HOLDINGS,
 };
+
+/* The user of an open file that was taken over. */
+#define HOLDING_UID_UNKNOWN UINT32_MAX
 
 struct holding_limits {
 	uint64_t max;

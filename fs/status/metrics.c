@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "fs/status/health_check.h"
+#include "fs/status/holdings_report.h"
 
 struct writer {
 	struct buffer *out;
@@ -233,6 +234,34 @@ void metrics_text(const struct kv_status *status, const struct health *health,
 	add_work(&w, m);
 }
 
+static void add_holdings(struct writer *w)
+{
+	struct holding_use uses[HOLDINGS];
+
+	family(w, "resource_used", "gauge",
+	       "What all users hold on this node.");
+	for (enum holding k = 0; k < HOLDINGS; k++) {
+		uses[k] = holding_use(k);
+		labeled(w, "resource", holdings_report_label(k), uses[k].total);
+	}
+	family(w, "resource_limit", "gauge", "What they may hold.");
+	for (enum holding k = 0; k < HOLDINGS; k++) {
+		labeled(w, "resource", holdings_report_label(k),
+			uses[k].limits.max);
+	}
+	family(w, "resource_top_used", "gauge",
+	       "What the user who holds most holds.");
+	for (enum holding k = 0; k < HOLDINGS; k++) {
+		labeled(w, "resource", holdings_report_label(k),
+			uses[k].top_amount);
+	}
+	family(w, "resource_top_uid", "gauge", "The number of that user.");
+	for (enum holding k = 0; k < HOLDINGS; k++) {
+		labeled(w, "resource", holdings_report_label(k),
+			uses[k].top_uid);
+	}
+}
+
 void metrics_file(struct kv *kv, enum kv_reads reads, struct buffer *out)
 {
 	struct kv_status *status = mem_zalloc(sizeof *status);
@@ -245,6 +274,7 @@ void metrics_file(struct kv *kv, enum kv_reads reads, struct buffer *out)
 	health_of_daemon(kv, status, health);
 	metrics_text(status, health, has_tree ? &usage : NULL, &process_metrics,
 		     out);
+	add_holdings(&(struct writer){.out = out});
 	health_deinit(health);
 	mem_free(health);
 	mem_free(status);

@@ -20,7 +20,8 @@ void mapped_files_open(struct request *r)
 {
 	r->handle->may_map = (r->fi.flags & O_ACCMODE) == O_RDWR;
 	if (r->handle->may_map) {
-		page_copies_open(r->mount->copies, r->ino, r->attr.version);
+		page_copies_open(r->mount->copies, r->ino, r->attr.version,
+				 fuse_req_ctx(r->req)->uid);
 		record(r->mount, r->ino);
 	}
 }
@@ -109,7 +110,8 @@ void mapped_files_resume(struct mount *m)
 						 ? inode->valid_index
 						 : attr.version;
 
-			page_copies_open(m->copies, inode->ino, index);
+			page_copies_open(m->copies, inode->ino, index,
+					 handle->uid);
 			oldest = attr.version > index ? MIN(oldest, index)
 						      : oldest;
 		}

@@ -24,8 +24,20 @@ struct copy {
 	uint8_t data[PAGE_BYTES];
 };
 
+/* The pages of one user's files. The least recently used ones are first. */
+struct user {
+	uint32_t uid;
+	size_t file_count;
+	size_t page_count;
+	size_t copy_count;
+	TAILQ_HEAD(, page) pages;
+	TAILQ_HEAD(, copy) copies;
+	UT_hash_handle hh;
+};
+
 struct file {
 	uint64_t ino;
+	struct user *user;
 	unsigned opens;
 	uint64_t opened_index;
 	uint64_t dropped_index;
@@ -38,11 +50,9 @@ struct file {
 struct page_copies {
 	pthread_mutex_t lock;
 	struct file *files;
+	struct user *users;
 	size_t page_count;
 	size_t copy_count;
-	/* The least recently used ones are first. */
-	TAILQ_HEAD(, page) pages;
-	TAILQ_HEAD(, copy) copies;
 };
 
 /* --- With the lock held --------------------------------------------------- */
@@ -66,12 +76,44 @@ static struct page *find_page(const struct file *f, uint64_t offset)
 	return p;
 }
 
+static struct user *use_user(struct page_copies *c, uint32_t uid)
+{
+	struct user *u;
+
+	HASH_FIND(hh, c->users, &uid, sizeof uid, u);
+	if (u == NULL) {
+		u = mem_zalloc(sizeof *u);
+		u->uid = uid;
+		TAILQ_INIT(&u->pages);
+		TAILQ_INIT(&u->copies);
+		HASH_ADD(hh, c->users, uid, sizeof uid, u);
+	}
+	u->file_count++;
+	return u;
+}
+
+/* Return the user who has most copies, or else most pages. */
+static struct user *largest_user(const struct page_copies *c, bool by_copies)
+{
+	struct user *largest = c->users;
+
+	for (struct user *u = c->users; u != NULL; u = u->hh.next) {
+		if (by_copies ? u->copy_count > largest->copy_count
+			      : u->page_count > largest->page_count) {
+			largest = u;
+		}
+	}
+	CHECK(largest != NULL);
+	return largest;
+}
+
 static void drop_copy(struct page_copies *c, struct page *p)
 {
 	if (p->copy != NULL) {
-		TAILQ_REMOVE(&c->copies, p->copy, link);
+		TAILQ_REMOVE(&p->file->user->copies, p->copy, link);
 		mem_free(p->copy);
 		p->copy = NULL;
+		p->file->user->copy_count--;
 		c->copy_count--;
 	}
 }
@@ -79,17 +121,21 @@ static void drop_copy(struct page_copies *c, struct page *p)
 /* Return the copy of the page, which is now the most recently used one. */
 static uint8_t *use_copy(struct page_copies *c, struct page *p)
 {
+	struct user *u = p->file->user;
+
 	if (p->copy != NULL) {
-		TAILQ_REMOVE(&c->copies, p->copy, link);
+		TAILQ_REMOVE(&u->copies, p->copy, link);
 	} else {
 		if (c->copy_count == PAGE_COPIES_BYTES / PAGE_BYTES) {
-			drop_copy(c, TAILQ_FIRST(&c->copies)->page);
+			drop_copy(c, TAILQ_FIRST(&largest_user(c, true)->copies)
+					     ->page);
 		}
 		p->copy = mem_alloc(sizeof *p->copy);
 		p->copy->page = p;
+		u->copy_count++;
 		c->copy_count++;
 	}
-	TAILQ_INSERT_TAIL(&c->copies, p->copy, link);
+	TAILQ_INSERT_TAIL(&u->copies, p->copy, link);
 	return p->copy->data;
 }
 
@@ -98,7 +144,8 @@ static void remove_page(struct page_copies *c, struct file *f, struct page *p)
 	CHECK(f->pages != NULL);
 	drop_copy(c, p);
 	HASH_DEL(f->pages, p);
-	TAILQ_REMOVE(&c->pages, p, link);
+	TAILQ_REMOVE(&f->user->pages, p, link);
+	f->user->page_count--;
 	c->page_count--;
 	mem_free(p);
 }
@@ -110,19 +157,20 @@ static struct page *use_page(struct page_copies *c, struct file *f,
 	struct page *p = find_page(f, offset);
 
 	if (p != NULL) {
-		TAILQ_REMOVE(&c->pages, p, link);
+		TAILQ_REMOVE(&f->user->pages, p, link);
 	} else {
 		if (c->page_count == PAGE_RECORDS_MAX) {
-			p = TAILQ_FIRST(&c->pages);
+			p = TAILQ_FIRST(&largest_user(c, false)->pages);
 			remove_page(c, p->file, p);
 		}
 		p = mem_zalloc(sizeof *p);
 		p->offset = offset;
 		p->file = f;
 		HASH_ADD(hh, f->pages, offset, sizeof p->offset, p);
+		f->user->page_count++;
 		c->page_count++;
 	}
-	TAILQ_INSERT_TAIL(&c->pages, p, link);
+	TAILQ_INSERT_TAIL(&f->user->pages, p, link);
 	return p;
 }
 
@@ -133,6 +181,10 @@ static void remove_file(struct page_copies *c, struct file *f)
 
 	HASH_ITER (hh, f->pages, p, next) {
 		remove_page(c, f, p);
+	}
+	if (--f->user->file_count == 0) {
+		HASH_DEL(c->users, f->user);
+		mem_free(f->user);
 	}
 	HASH_DEL(c->files, f);
 	mem_free(f);
@@ -161,8 +213,6 @@ struct page_copies *page_copies_new(void)
 	struct page_copies *c = mem_zalloc(sizeof *c);
 
 	pthread_mutex_init(&c->lock, NULL);
-	TAILQ_INIT(&c->pages);
-	TAILQ_INIT(&c->copies);
 	return c;
 }
 
@@ -175,7 +225,8 @@ void page_copies_free(struct page_copies *c)
 	mem_free(c);
 }
 
-void page_copies_open(struct page_copies *c, uint64_t ino, uint64_t index)
+void page_copies_open(struct page_copies *c, uint64_t ino, uint64_t index,
+		      uint32_t uid)
 {
 	struct file *f;
 
@@ -184,6 +235,7 @@ void page_copies_open(struct page_copies *c, uint64_t ino, uint64_t index)
 	if (f == NULL) {
 		f = mem_zalloc(sizeof *f);
 		f->ino = ino;
+		f->user = use_user(c, uid);
 		f->opened_index = f->dropped_index = index;
 		HASH_ADD(hh, c->files, ino, sizeof f->ino, f);
 	}

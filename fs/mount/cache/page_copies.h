@@ -9,10 +9,10 @@
  *        written.
  *   PC2  Otherwise the page is written whole, on the condition that the file
  *        has changed only through this mount since the page was read.
- *   PC3  Copies take at most PAGE_COPIES_BYTES, and the least recently used one
- *        is evicted. The version of a page is remembered for the last
- *        PAGE_RECORDS_MAX pages that were read. Any other page counts as read
- *        when the file was opened.
+ *   PC3  Copies take at most PAGE_COPIES_BYTES, and the version is remembered of
+ *        at most PAGE_RECORDS_MAX pages. Any other page counts as read when the
+ *        file was opened. The user who has most of either loses the least
+ *        recently used one. A file counts for the user who has opened it first.
  *   PC4  A copy outlives a drop of its page. Before Linux 6.16, a drop does not
  *        wait for a write-back that has begun.
  *
@@ -39,7 +39,8 @@ void page_copies_free(struct page_copies *c);
 
 /* Calls are counted. The functions below ignore files that are not open. Any
  * pages that the kernel has contain all changes by others up to `index`. */
-void page_copies_open(struct page_copies *c, uint64_t ino, uint64_t index);
+void page_copies_open(struct page_copies *c, uint64_t ino, uint64_t index,
+		      uint32_t uid);
 void page_copies_close(struct page_copies *c, uint64_t ino);
 
 /* A READ of `size` bytes at offset is about to fill pages with this content of

@@ -8,13 +8,14 @@
 #include <string.h>
 #include <sys/file.h>
 
-#include "base/log.h"
+#include "base/log_limit.h"
 #include "base/mem.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
+#include "fs/status/holdings.h"
 #include "kv/status/status.h"
 
 /* --- The locker ----------------------------------------------------------- */
@@ -55,6 +56,7 @@ void ops_start_locker(struct mount *m)
 
 uint64_t ops_fence(const struct request *r)
 {
+	static struct log_limit limit;
 	struct mount *m = r->mount;
 	uint64_t fence;
 	uint64_t ino;
@@ -69,10 +71,12 @@ uint64_t ops_fence(const struct request *r)
 	}
 	if (fence != 0 && fence != kv_session(m->kv) &&
 	    !atomic_exchange(&r->handle->is_loss_logged, true)) {
-		log_warn("a program has lost its lock with the session, and "
-			 "gets EIO until it closes the file: pid=%d inode=%llu",
-			 (int)fuse_req_ctx(r->req)->pid,
-			 (unsigned long long)ino);
+		log_limit_warn(
+			&limit, clock_ms(),
+			"a program has lost its lock with the session, and "
+			"gets EIO until it closes the file: pid=%d inode=%llu",
+			(int)fuse_req_ctx(r->req)->pid,
+			(unsigned long long)ino);
 	}
 	return fence;
 }
@@ -152,11 +156,21 @@ static void set_range(struct request *r, const struct flock *range)
 
 /* --- setlk, flock --------------------------------------------------------- */
 
+/* A request that may wait counts as a holding of its user. */
+static void end_wait(struct request *r)
+{
+	if (r->call.may_wait) {
+		holding_release(HOLDING_LOCK_WAITS, fuse_req_ctx(r->req)->uid,
+				1);
+	}
+}
+
 /* The memory maps of the new holder must show what the last one wrote. */
 static void set_done(struct locker_call *call)
 {
 	struct request *r = call_end(call);
 
+	end_wait(r);
 	databases_locked(r);
 	if (call->error == 0 && call->lock.type != FS_UNLOCKED &&
 	    fs_getattr(kv_newest(r->mount->kv), r->ino, &r->attr) == 0) {
@@ -169,6 +183,11 @@ static void set_done(struct locker_call *call)
 static void set_now(struct request *r, int error)
 {
 	(void)error;
+	if (r->call.may_wait &&
+	    !holding_take(HOLDING_LOCK_WAITS, fuse_req_ctx(r->req)->uid, 1)) {
+		request_reply_error(r, ENOLCK);
+		return;
+	}
 	call_begin(r, set_done);
 	locker_set(r->mount->locker, &r->call);
 }

@@ -292,7 +292,7 @@ static void adopt(struct handles *h, struct request *r)
 		    t->trunc.state == TRUNC_PENDING) {
 			t->has_written = false;
 			drop_truncation(h, t);
-			t->is_fresh = true;
+			handle_make_fresh_locked(t);
 			handles_save_locked(h, t);
 			handles_timer_add(h, t, clock_ms());
 			own->origin = t->origin;

@@ -6,11 +6,19 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "fs/status/holdings.h"
+
+enum { COST_BYTES_MIN = 4096 }; /* a page of the takeover state */
+static_assert(2 * (LIMIT_STATUS_BYTES + LIMIT_STATUS_USER_BYTES) /
+			      COST_BYTES_MIN <=
+		      TAKEOVER_STATE_TEXTS_MAX,
+	      "open status files cannot prevent a takeover");
 
 struct open_generated_file {
 	uint64_t id;
 	struct generated_file *file;
 	uint32_t slot;
+	uint32_t uid;
 	UT_hash_handle hh;
 };
 
@@ -18,15 +26,22 @@ struct open_generated_file {
 struct open_file_record {
 	uint64_t id, node;
 	int64_t made_ns;
+	uint64_t uid; /* release 0.2.0 leaves 0 here */
 };
 
+static uint64_t cost_of(const struct generated_file *file)
+{
+	return file->content.size > COST_BYTES_MIN ? file->content.size
+						   : COST_BYTES_MIN;
+}
+
 static void add_open(struct generated_files *g, struct generated_file *file,
-		     uint64_t id, uint32_t slot)
+		     uint64_t id, uint32_t slot, uint32_t uid)
 {
 	struct open_generated_file *opened = mem_zalloc(sizeof *opened);
 
 	*opened = (struct open_generated_file){
-		.id = id, .file = file, .slot = slot};
+		.id = id, .file = file, .slot = slot, .uid = uid};
 	pthread_mutex_lock(&g->lock);
 	HASH_ADD(hh, g->open, id, sizeof opened->id, opened);
 	pthread_mutex_unlock(&g->lock);
@@ -47,7 +62,9 @@ static void restore(struct generated_files *g)
 					  TAKEOVER_STATE_TEXTS, slot, &content);
 		file = generated_files_add(g, record->node, &content);
 		file->made_ns = record->made_ns;
-		add_open(g, file, record->id, slot);
+		holding_add(HOLDING_STATUS_BYTES, (uint32_t)record->uid,
+			    cost_of(file));
+		add_open(g, file, record->id, slot, (uint32_t)record->uid);
 	}
 }
 
@@ -57,6 +74,10 @@ void generated_files_init(struct generated_files *g,
 	*g = (struct generated_files){.takeover_state = takeover_state};
 	pthread_mutex_init(&g->lock, NULL);
 	TAILQ_INIT(&g->all);
+	holding_set_limits(HOLDING_STATUS_BYTES,
+			   (struct holding_limits){LIMIT_STATUS_BYTES,
+						   LIMIT_STATUS_USER_BYTES,
+						   LIMIT_STATUS_RESERVE_BYTES});
 	if (takeover_state != NULL) {
 		restore(g);
 	}
@@ -153,16 +174,21 @@ void generated_files_unuse(struct generated_files *g,
 	pthread_mutex_unlock(&g->lock);
 }
 
-void generated_files_open(struct generated_files *g,
-			  struct generated_file *file, uint64_t id)
+bool generated_files_open(struct generated_files *g,
+			  struct generated_file *file, uint64_t id,
+			  uint32_t uid)
 {
-	struct open_file_record record = {id, file->node, file->made_ns};
+	struct open_file_record record = {id, file->node, file->made_ns, uid};
 	uint32_t slot = 0;
 
+	if (!holding_take(HOLDING_STATUS_BYTES, uid, cost_of(file))) {
+		return false;
+	}
 	(void)takeover_state_add(g->takeover_state, TAKEOVER_STATE_TEXTS, &slot,
 				 bytes_of(&record, sizeof record),
 				 buffer_bytes(&file->content));
-	add_open(g, file, id, slot);
+	add_open(g, file, id, slot, uid);
+	return true;
 }
 
 const struct generated_file *generated_files_get(struct generated_files *g,
@@ -190,6 +216,8 @@ void generated_files_close(struct generated_files *g, uint64_t id)
 	if (opened != NULL) {
 		takeover_state_remove(g->takeover_state, TAKEOVER_STATE_TEXTS,
 				      opened->slot);
+		holding_release(HOLDING_STATUS_BYTES, opened->uid,
+				cost_of(opened->file));
 		generated_files_unuse(g, opened->file);
 		mem_free(opened);
 	}

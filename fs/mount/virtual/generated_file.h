@@ -9,6 +9,8 @@
  * A file that nobody has open is kept for a while, because its node may still
  * be opened or looked at. If it is gone by then, it is made again.
  *
+ * The texts of open files count against their users (fs/status/holdings.h).
+ *
  * Any thread; one lock, never held while content is generated. */
 #ifndef FS_MOUNT_VIRTUAL_GENERATED_FILE_H
 #define FS_MOUNT_VIRTUAL_GENERATED_FILE_H
@@ -56,9 +58,11 @@ struct generated_file *generated_files_use(struct generated_files *g,
 void generated_files_unuse(struct generated_files *g,
 			   struct generated_file *file);
 
-/* A use of `file` becomes the open file `id`, until generated_files_close(). */
-void generated_files_open(struct generated_files *g,
-			  struct generated_file *file, uint64_t id);
+/* A use of `file` becomes the open file `id`, until generated_files_close(). False:
+ * the user holds too much, and the use stays the caller's. */
+MUST_USE bool generated_files_open(struct generated_files *g,
+				   struct generated_file *file, uint64_t id,
+				   uint32_t uid);
 const struct generated_file *generated_files_get(struct generated_files *g,
 						 uint64_t id);
 void generated_files_close(struct generated_files *g,

@@ -186,7 +186,12 @@ void status_files_open(fuse_req_t req, fuse_ino_t ino,
 		file = generate(req, ino);
 	}
 	fi->fh = request_unique();
-	generated_files_open(generated_files, file, fi->fh);
+	if (!generated_files_open(generated_files, file, fi->fh,
+				  fuse_req_ctx(req)->uid)) {
+		generated_files_unuse(generated_files, file);
+		fuse_reply_err(req, EMFILE);
+		return;
+	}
 	fi->direct_io = 1; /* the kernel's size may be that of an older text */
 	if (fuse_reply_open(req, fi) == -ENOENT) {
 		generated_files_close(generated_files, fi->fh);

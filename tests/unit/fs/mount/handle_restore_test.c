@@ -50,7 +50,7 @@ static void open_truncating(uint64_t id)
 {
 	struct handle *handle = handle_new(&m->handles, INO, false, OPENER);
 
-	handle_publish(&m->handles, handle, id, DATABASE_SQLITE_JOURNAL);
+	handle_publish(&m->handles, handle, id, DATABASE_SQLITE_JOURNAL, 0);
 	truncate_order_open(m, handles_get(&m->handles, id));
 }
 

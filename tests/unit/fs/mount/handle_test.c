@@ -389,9 +389,28 @@ static void a_refused_write_back_does_not_refuse_a_piece(void **state)
 	handles_deinit(&h);
 }
 
+static void a_look_up_does_not_visit_the_handles_that_were_used(void **state)
+{
+	struct handles h;
+	struct handle *used;
+	(void)state;
+
+	handles_init(&h, NULL, NULL);
+	used = handle_new(&h, 7, false, 1);
+	handle_touch(used);
+
+	assert_false(handles_is_opening(&h, 7, 2));
+	assert_true(LIST_EMPTY(&used->inode->fresh));
+	handle_make_fresh_locked(used);
+	assert_true(handles_is_opening(&h, 7, 1));
+	handles_deinit(&h);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(
+			a_look_up_does_not_visit_the_handles_that_were_used),
 		cmocka_unit_test(
 			an_inode_is_held_from_first_open_to_last_close),
 		cmocka_unit_test(what_is_open_at_the_end_is_released),

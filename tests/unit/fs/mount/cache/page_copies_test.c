@@ -21,7 +21,7 @@ static int setup(void **state)
 {
 	(void)state;
 	c = page_copies_new();
-	page_copies_open(c, INO, OPENED);
+	page_copies_open(c, INO, OPENED, 0);
 	memset(pages, 0, sizeof pages);
 	memcpy(pages, "old", 3);
 	return 0;
@@ -145,7 +145,7 @@ static void the_next_daemon_learns_of_pages_that_are_outdated(void **state)
 static void a_large_file_leaves_space_for_the_pages_of_others(void **state)
 {
 	(void)state;
-	page_copies_open(c, INO + 1, OPENED);
+	page_copies_open(c, INO + 1, OPENED, 0);
 	page_copies_fill(c,
 			 &(struct page_fill){.ino = INO + 1,
 					     .size = (size_t)PAGE_RECORDS_MAX *
@@ -153,6 +153,23 @@ static void a_large_file_leaves_space_for_the_pages_of_others(void **state)
 					     .version = 11});
 
 	fill(0, 11, true);
+
+	assert_int_equal(compare(1).version, 0);
+}
+
+static void one_user_does_not_evict_the_copies_of_another(void **state)
+{
+	(void)state;
+	fill(0, 11, true);
+	page_copies_open(c, INO + 1, OPENED, 1000);
+
+	page_copies_fill(c, &(struct page_fill){.ino = INO + 1,
+						.size = PAGE_COPIES_BYTES,
+						.keeps_copy = true});
+	page_copies_fill(c,
+			 &(struct page_fill){.ino = INO + 1,
+					     .size = (size_t)PAGE_RECORDS_MAX *
+						     PAGE_BYTES});
 
 	assert_int_equal(compare(1).version, 0);
 }
@@ -168,6 +185,7 @@ int main(void)
 		TEST(only_changes_through_this_mount_relax_a_condition),
 		TEST(pages_with_and_without_a_copy_are_separate_patches),
 		TEST(the_oldest_copy_is_evicted),
+		TEST(one_user_does_not_evict_the_copies_of_another),
 		TEST(the_next_daemon_learns_of_pages_that_are_outdated),
 		TEST(a_large_file_leaves_space_for_the_pages_of_others),
 	};

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/status/holdings_report.h"
+
+#include <inttypes.h>
+
+#include "base/mem.h"
+
+enum { WARNING_PERCENT = 90 };
+
+static const struct wording {
+	const char *label;
+	const char *unit;
+	const char *consequence; /* of reaching the limit */
+	const char *action;
+} wordings[HOLDINGS] = {
+	[HOLDING_OPEN_FILES] = {"open_files", "open files",
+				"the mount survives no upgrade or crash",
+				"have that user's programs close files"},
+	[HOLDING_STATUS_BYTES] = {"status_bytes",
+				  "bytes for open files in .raftfs",
+				  "opening another fails",
+				  "have that user's programs close them"},
+	[HOLDING_LOCK_WAITS] = {"lock_waits", "waiting lock requests",
+				"further ones fail",
+				"see what they wait for: raftfsctl locks"},
+	[HOLDING_WATCHES] = {"watches", "watches", "further ones are refused",
+			     "end some, or watch directories instead of their "
+			     "files"},
+	[HOLDING_COMMANDS] = {"commands", "running commands",
+			      "further ones are refused",
+			      "run fewer raftfsctl commands at a time"},
+};
+
+const char *holdings_report_label(enum holding kind)
+{
+	return wordings[kind].label;
+}
+
+static bool is_near(uint64_t amount, uint64_t max)
+{
+	return max != 0 && 100 * amount >= WARNING_PERCENT * max;
+}
+
+/* NULL: there is no problem. */
+static char *describe(const struct wording *w, const struct holding_use *use)
+{
+	char *user = use->top_uid == HOLDING_UID_UNKNOWN
+			     ? mem_strdup("whoever used the previous daemon")
+			     : mem_printf("uid %" PRIu32, use->top_uid);
+	char *text = NULL;
+
+	if (is_near(use->total, use->limits.max)) {
+		text = mem_printf("this node has %" PRIu64 " of %" PRIu64
+				  " %s, and %s holds %" PRIu64
+				  " of them; beyond that, %s",
+				  use->total, use->limits.max, w->unit, user,
+				  use->top_amount, w->consequence);
+	} else if (is_near(use->top_amount, use->limits.user_max)) {
+		text = mem_printf("%s holds %" PRIu64 " of the %" PRIu64
+				  " %s that one user may have on this node; "
+				  "beyond that, %s",
+				  user, use->top_amount, use->limits.user_max,
+				  w->unit, w->consequence);
+	}
+	mem_free(user);
+	return text;
+}
+
+void holdings_report_health(struct health *h)
+{
+	for (enum holding kind = 0; kind < HOLDINGS; kind++) {
+		struct holding_use use = holding_use(kind);
+		char *text = describe(&wordings[kind], &use);
+
+		if (text != NULL) {
+			health_add(h, HEALTH_WARNING, "resources",
+				   wordings[kind].action, text);
+		}
+	}
+}
