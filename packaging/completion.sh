@@ -11,7 +11,7 @@ _raftfs_offer() { # WORD: offers the lines of stdin that begin with it
 	done
 }
 
-_raftfs_options() { grep -oE -- '--[a-z][a-z-]+' | sort -u; }
+_raftfs_options() { grep -oE -- '--[a-z][a-z-]+|\[-[0-9a-z]\]' | tr -d '[]' | sort -u; }
 
 _raftfs() { # PROGRAM WORD PREVIOUS
 	COMPREPLY=()
@@ -35,6 +35,9 @@ _raftfsctl_words() { # PROGRAM WORD PREVIOUS: prints what may come next
 		*:-*) grep '^  -' <<<"$help" | _raftfs_options ;;
 		*) echo "$commands" ;;
 		esac
+	elif [[ $2 == -* && ${COMP_WORDS[i]} == snapshot ]]; then
+		"$1" snapshot --help 2>/dev/null | tr '|' '\n' |
+			grep -F -- " ${COMP_WORDS[i + 1]} " | _raftfs_options
 	elif [[ $2 == -* ]]; then
 		"$1" "${COMP_WORDS[i]}" --help 2>/dev/null | sed 's/\[--data[^]]*\]//' |
 			_raftfs_options
@@ -42,7 +45,7 @@ _raftfsctl_words() { # PROGRAM WORD PREVIOUS: prints what may come next
 		case ${COMP_WORDS[*]:i:COMP_CWORD-i} in
 		member) printf '%s\n' list add promote remove replace address ;;
 		level) printf '%s\n' now hold auto ;;
-		snapshot) echo save ;;
+		snapshot) printf '%s\n' save verify ls extract ;;
 		help) echo "$commands" ;;
 		transfer | 'member promote' | 'member remove' | 'member replace' | 'member address')
 			timeout 2 "${COMP_WORDS[@]:0:i}" member list 2>/dev/null | cut -d ' ' -f 1

@@ -33,6 +33,11 @@ each_file() { # FUNCTION: calls it with TARGET MODE SOURCE, and NAME for a templ
 	"$1" "$units/raftfs.service" 644 packaging/raftfs.service.in raftfs
 	"$1" "$units/raftfs@.service" 644 packaging/raftfs.service.in %i
 	"$1" "$units/raftfs-watch@.service" 644 packaging/raftfs-watch.service.in %i
+	"$1" "$prefix/bin/raftfs-backup" 755 packaging/raftfs-backup.sh raftfs
+	for kind in service timer; do
+		"$1" "$units/raftfs-backup.$kind" 644 "packaging/raftfs-backup.$kind.in" raftfs
+		"$1" "$units/raftfs-backup@.$kind" 644 "packaging/raftfs-backup.$kind.in" %i
+	done
 	"$1" "$units/plocate-updatedb.service.d/raftfs.conf" 644 packaging/updatedb.conf
 }
 
@@ -65,6 +70,9 @@ install)
 	;;
 uninstall)
 	if is_under_systemd && [ -e "$units/raftfs.service" ]; then
+		systemctl stop 'raftfs-backup*.timer' 'raftfs-backup*.service'
+		[ ! -e "$units/raftfs-backup.timer" ] ||
+			systemctl disable raftfs-backup.timer raftfs-backup@.timer
 		systemctl stop raftfs.service 'raftfs@*.service' 'raftfs-watch@*.service'
 		systemctl disable raftfs.service raftfs@.service raftfs-watch@.service
 	fi

@@ -55,6 +55,12 @@ expect "$(offered raftfsctl --data /d tra)" 'trace transfer'
 expect "$(offered raftfsctl --data tra)" ''
 expect "$(offered raftfsctl /mnt member re)" 'remove replace'
 expect "$(offered raftfsctl status -)" --json
+expect "$(offered raftfsctl ls -)" -0
+expect "$(offered raftfsctl snapshot '')" 'save verify ls extract'
+expect "$(offered raftfsctl snapshot save -)" --stdout
+expect "$(offered raftfsctl snapshot verify -)" --json
+expect "$(offered raftfsctl snapshot ls file -)" -0
+expect "$(offered raftfsctl snapshot extract -)" ''
 
 echo changed >"$config"
 install -D /dev/null "$root/var/lib/raftfs/identity"

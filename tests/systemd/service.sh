@@ -237,6 +237,36 @@ updatedb_stays_out() {
 	gives n1 'systemctl start plocate-updatedb; locate needle' /mnt/needle
 }
 
+# The settings are those of the manual, but for the time.
+the_timer_keeps_verified_backups() {
+	local units=$ROOT/etc/systemd/system newest='/srv/backups/raftfs-000003-*.backup'
+	gives n1 'systemctl is-enabled raftfs-backup.timer' disabled
+	gives n1 'systemd-analyze verify --man=no raftfs-backup{,@b}.{service,timer}' ''
+	start_second
+	run 'systemctl start raftfs-backup raftfs-backup@b'
+	gives n1 'cd /var/backups/raftfs; stat -c "%a %n" . *' \
+		$'700 .\n600 b-000001-*.backup\n600 raftfs-000001-*.backup'
+
+	mkdir "$units"/raftfs-backup.{service,timer}.d
+	grep -A 1 -xF '[Service]' man/raftfs-backup.8 | sed s/KEEP=30/KEEP=2/ \
+		>"$units/raftfs-backup.service.d/test.conf"
+	grep -A 2 -xF '[Timer]' man/raftfs-backup.8 >"$units/raftfs-backup.timer.d/test.conf"
+	printf '%s\n' OnActiveSec=1 AccuracySec=1 RandomizedDelaySec=0 \
+		>>"$units/raftfs-backup.timer.d/test.conf"
+	run 'systemctl daemon-reload && systemctl start raftfs-backup && systemctl start raftfs-backup'
+	run 'echo timed >/mnt/raftfs/key && systemctl enable --now raftfs-backup.timer'
+	eventually n1 "ls $newest && ! ls /srv/backups/raftfs-000001-*"
+	gives n1 "raftfsctl snapshot extract $newest /key timed && cat timed" timed
+	eventually n1 'systemctl is-active raftfs-backup | grep -x inactive'
+
+	run 'systemctl stop raftfs && ! systemctl start raftfs-backup'
+	run 'systemctl is-failed raftfs-backup && ! systemctl is-active raftfs'
+	eventually n1 'journalctl -u raftfs-backup | grep "no backup was saved"'
+	gives n1 'ls /srv/backups | wc -l' 2
+	run 'systemctl disable --now raftfs-backup.timer'
+	run 'systemctl revert raftfs-backup.service raftfs-backup.timer'
+}
+
 mount_and_fstab_start_a_node() {
 	run 'echo fstab >/mnt/raftfs/key && systemctl disable --now raftfs'
 	run "mount --fake -t raftfs none /mnt/raftfs && $UNMOUNTED"
@@ -279,7 +309,7 @@ PROMISES='lintian_and_systemd_find_nothing the_package_has_the_documents
 	an_upgrade_of_the_package_interrupts_nobody a_stop_unmounts_a_busy_tree_and_loses_nothing
 	no_call_hangs_if_the_service_cannot_come_back the_secret_may_be_a_credential
 	users_of_the_tree_start_after_it_and_stop_before updatedb_stays_out
-	a_path_unit_sees_a_remote_change
+	a_path_unit_sees_a_remote_change the_timer_keeps_verified_backups
 	an_address_may_come_after_the_others a_service_that_requires_it_cannot_block_the_restart
 	mount_and_fstab_start_a_node purge_and_uninstall_leave_only_the_data'
 
