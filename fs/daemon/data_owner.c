@@ -57,6 +57,17 @@ static void take_locked(struct data_owner *d, int fd, const char *path)
 	}
 }
 
+static bool has_shared_parent(const char *data)
+{
+	char *parent = mem_printf("%.*s", (int)(basename(data) - data), data);
+	struct stat st;
+	bool has = stat(parent, &st) == 0 &&
+		   (st.st_uid != 0 || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0);
+
+	mem_free(parent);
+	return has;
+}
+
 void data_owner_take(struct data_owner *d, const struct options *o)
 {
 	int fd;
@@ -64,7 +75,8 @@ void data_owner_take(struct data_owner *d, const struct options *o)
 	if (geteuid() != 0) {
 		return;
 	}
-	d->has_made = mkdir(o->data, S_IRWXU) == 0;
+	d->has_made =
+		has_shared_parent(o->data) && mkdir(o->data, S_IRWXU) == 0;
 	fd = trusted_links_open(o->data_as_given, &d->danger);
 	if (fd < 0) {
 		return; /* the start fails, or data_owner_report() sees the owner */

@@ -14,8 +14,8 @@ struct data_owner {
 	struct buffer danger; /* why another user may have access; or empty */
 };
 
-/* Call this before anything is written there. A missing directory is made, so that
- * no user can make it first. One that the start will refuse is left alone. */
+/* Call this before anything is written there. A missing directory is made if
+ * another user could make it first. One that the start will refuse is left alone. */
 void data_owner_take(struct data_owner *d, const struct options *o);
 /* The node is open: report to the log and to `health` what remains open. */
 void data_owner_report(struct data_owner *d, const struct options *o);
