@@ -109,7 +109,7 @@ note "restore brings back a directory, and keeps what the history lacks"
 must ctl "$f" apply "$varied" /app
 version=$(end_version) || exit 1
 must rm -r "$app/shared"
-must chmod 700 "$app"
+must chmod 711 "$app" # with 700 it would stay closed (closed.sh)
 echo changed | tee "$app/program" >"$app/added"
 echo changed | tee -a "$app/large" >>"$varied/large"
 must cp -a "$app" "$CLUSTER_DIR/changed"
