@@ -20,7 +20,7 @@ const struct health_check health_checks[] = {
 	{"level", "no upgrade is held up", true},
 	{"address", "this node listens where it is called", true},
 	{"data", NULL, false}, /* only root's daemon checks it */
-	{"resources", "no resource of this daemon is nearly used up", false},
+	{"resource", "no resource of this daemon is nearly used up", false},
 	{"guard", NULL, false}, /* not every daemon has one */
 	{NULL, NULL, false},
 };

@@ -73,7 +73,7 @@ void holdings_report_health(struct health *h)
 		char *text = describe(&wordings[kind], &use);
 
 		if (text != NULL) {
-			health_add(h, HEALTH_WARNING, "resources",
+			health_add(h, HEALTH_WARNING, "resource",
 				   wordings[kind].action, text);
 		}
 	}
