@@ -84,13 +84,19 @@ static bool may_have_mounts(struct request *r)
  * cannot be confirmed for lack of a quorum is answered from the state of this
  * node. That is safe, because anything that is done with the name waits for a
  * barrier of its own, and fails. If a signal ends the LOOKUP, the kernel drops
- * nothing. */
+ * nothing. Nor does it after ENOMEM, which therefore stands for a damaged
+ * record: the repair will bring the name back. */
 static void lookup_ready(struct request *r, int error)
 {
 	int found = look_up(r);
 
 	if (error != 0 && error != EINTR && found == 0 && may_have_mounts(r)) {
 		error = 0;
+	}
+	if (error != EINTR && (found == EUCLEAN || found == EIO) &&
+	    mount_search_name(r->mount->watch.mount.device,
+			      buffer_text(&r->text))) {
+		error = ENOMEM;
 	}
 	lookup_end(r, error != 0 ? error : found);
 }
