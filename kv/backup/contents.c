@@ -22,16 +22,27 @@ static int open_store(struct backup_contents *c, const char *name,
 	return rc;
 }
 
+/* A configuration that does not decode is that of a newer release. */
 static int read_level(struct backup_contents *c)
 {
 	struct buffer members = {0};
 	uint64_t index;
 	int rc = membership_load(&c->store->reader, &index, &members);
-	uint32_t level = config_entry_level(buffer_bytes(&members));
 
-	c->level = level != 0 ? level : LEVEL_FIRST;
-	c->release = level_release(c->level);
+	c->level = members.size > 0 ? config_entry_level(buffer_bytes(&members))
+				    : LEVEL_FIRST;
+	c->release = c->level > 0 ? level_release(c->level) : NULL;
 	buffer_deinit(&members);
+	return rc == 0 && c->release == NULL ? STATUS_VERSION : rc;
+}
+
+static int find_root(struct kv_reader *r)
+{
+	struct record_key key = record_has_root();
+	struct buffer value = {0};
+	int rc = kv_get(r, record_bytes(&key), &value);
+
+	buffer_deinit(&value);
 	return rc;
 }
 
@@ -41,19 +52,24 @@ static int check_state(struct backup_contents *c, const char *name,
 {
 	const struct archive *a = &c->archive;
 	struct applied applied = {0};
-	int rc = applied_load(&c->store->reader, &applied);
+	int rc = read_level(c);
 
-	rc = rc == 0 ? read_level(c) : rc;
-	if (rc != 0) {
-		buffer_printf(problem,
-			      "%s is damaged: its database does not read",
-			      name);
-	} else if (c->release == NULL) {
+	rc = rc == 0 ? applied_load(&c->store->reader, &applied) : rc;
+	rc = rc == 0 ? find_root(&c->store->reader) : rc;
+	if (rc == STATUS_VERSION) {
 		buffer_printf(problem,
 			      "%s was made by a newer raftfs than "
 			      "this, " RAFTFS_VERSION ": it needs %s",
-			      name, a->requires);
-		rc = STATUS_VERSION;
+			      name,
+			      a->requires[0] != '\0' ? a->requires
+						     : "that release");
+	} else if (rc == STATUS_NOT_FOUND) {
+		buffer_printf(problem,
+			      "%s holds no tree: its node had none yet", name);
+	} else if (rc != 0) {
+		buffer_printf(problem,
+			      "%s is damaged: its database does not read",
+			      name);
 	} else if (applied.index != a->index || applied.term != a->term) {
 		buffer_printf(problem,
 			      "%s is damaged: it says that it ends at index "

@@ -21,6 +21,7 @@ struct backup_contents {
  * the file are verified, but a block of the database only when it is read.
  * STATUS_CORRUPT: the file is damaged, or is no backup.
  * STATUS_VERSION: a newer raftfs made it.
+ * STATUS_NOT_FOUND: it was saved before its node had a root.
  * STATUS_NO_SPACE: the directory cannot hold it.
  * STATUS_DENIED, STATUS_IO: it cannot be read or written. */
 MUST_USE int backup_contents_open(struct backup_contents *c,

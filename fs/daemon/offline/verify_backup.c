@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "base/text/escape.h"
 #include "base/text/format.h"
@@ -12,25 +13,61 @@ enum { NS_PER_S = 1000000000 };
 
 /* --- Checking ------------------------------------------------------------- */
 
-struct scrub {
-	struct progress_bar *bar;
+/* It is also a reader of the backup, which shows how much has been read. */
+struct check {
+	struct kv_reader reader;
+	struct kv_reader *inner;
+	struct progress_bar *bar; /* NULL: there is no terminal */
 	struct progress progress;
 };
 
-static bool on_scrubbed(void *context, size_t bytes)
-{
-	struct scrub *s = context;
+struct check_scan {
+	struct check *check;
+	kv_visit visit;
+	void *context;
+};
 
-	s->progress.done += bytes;
-	progress_bar_draw(s->bar, s->progress);
+static bool advance(void *context, size_t bytes)
+{
+	struct check *c = context;
+
+	c->progress.done += bytes;
+	if (c->bar != NULL) {
+		progress_bar_draw(c->bar, c->progress);
+	}
 	return true;
 }
 
-static int check_checksums(const struct backup_contents *c, const char *name,
-			   struct progress_bar *bar, struct buffer *problem)
+static int check_get(struct kv_reader *r, struct bytes key,
+		     struct buffer *value)
 {
-	struct scrub s = {bar, {PROGRESS_CHECK, 0, c->archive.bytes}};
-	int rc = c->store->ops->scrub(c->store, on_scrubbed, &s);
+	struct check *c = CONTAINER_OF(r, struct check, reader);
+
+	advance(c, key.size);
+	return kv_get(c->inner, key, value);
+}
+
+static bool check_visit(void *context, struct bytes key, struct bytes value)
+{
+	const struct check_scan *scan = context;
+
+	advance(scan->check, key.size + value.size);
+	return scan->visit(scan->context, key, value);
+}
+
+static int check_scan(struct kv_reader *r, struct bytes from,
+		      struct bytes prefix, kv_visit visit, void *context)
+{
+	struct check_scan scan = {CONTAINER_OF(r, struct check, reader), visit,
+				  context};
+
+	return kv_scan(scan.check->inner, from, prefix, check_visit, &scan);
+}
+
+static int check_checksums(struct check *c, struct store *store,
+			   const char *name, struct buffer *problem)
+{
+	int rc = store->ops->scrub(store, advance, c);
 
 	if (rc == STATUS_CORRUPT) {
 		buffer_printf(
@@ -63,25 +100,28 @@ static int check_tree(struct kv_reader *r, const char *name,
 	return error == 0 ? 0 : STATUS_CORRUPT;
 }
 
-int verify_backup(const struct backup_contents *c, const char *name,
+int verify_backup(const struct backup_contents *contents, const char *name,
 		  struct progress_bar *bar, struct tree_counts *counts,
 		  struct buffer *problem)
 {
-	const uint64_t size = c->archive.bytes;
-	struct kv_reader *r = &c->store->reader;
-	int rc = check_checksums(c, name, bar, problem);
+	static const struct kv_reader_ops ops = {check_get, check_scan};
+	struct check c = {
+		.reader.ops = &ops,
+		.inner = &contents->store->reader,
+		.bar = isatty(STDERR_FILENO) ? bar : NULL,
+		.progress = {PROGRESS_CHECK, 0, contents->archive.bytes},
+	};
+	int rc = check_checksums(&c, contents->store, name, problem);
 
-	if (rc == 0) {
-		rc = check_tree(r, name, problem);
+	if (rc != 0) {
+		return rc;
 	}
-	if (rc == 0) {
-		rc = tree_walk_count(r, "/", counts, problem);
-	}
-	if (rc == 0) {
-		progress_bar_draw(bar, (struct progress){PROGRESS_CHECK, size,
-							 size});
-	}
-	return rc;
+	c.progress.done = c.progress.total;
+	advance(&c, 0);
+	progress_bar_end(bar);
+	c.progress = (struct progress){.task = PROGRESS_CHECK};
+	rc = check_tree(&c.reader, name, problem);
+	return rc == 0 ? tree_walk_count(&c.reader, "/", counts, problem) : rc;
 }
 
 /* --- Describing ----------------------------------------------------------- */
