@@ -1,0 +1,116 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# backup_save.sh - `snapshot save --stdout` writes a whole backup or fails, whatever its
+# reader does. A node with a damaged table saves nothing, and says why.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+
+save() { ctl 1 snapshot save "$@"; }
+says() { grep -q -- "$1" err || fail "it says: $(cat err)"; }
+is_saving() { [ -d "${DATA[1]}/saving" ]; }
+saves_again() { save --stdout >/dev/null 2>&1; }
+has_cleaned_up() {
+	wait_for 10 eval '! is_saving' || fail "the checkpoint stays"
+	must wait_for 10 saves_again
+}
+
+stdout_gets_only_the_backup() {
+	save --stdout 2>err | cat >piped
+	must test "${PIPESTATUS[0]}" = 0 -a ! -s err
+	must "$RAFTFSCTL" snapshot extract piped /large large
+	must cmp large "${MNT[1]}/large"
+}
+
+a_place_that_cannot_take_it_is_refused() {
+	within 20 script -qec "$RAFTFSCTL --data ${DATA[1]} snapshot save --stdout" /dev/null \
+		</dev/null >err && fail "it writes to a terminal"
+	says 'stdout is a terminal'
+	"$RAFTFSCTL" --data "${DATA[1]}" snapshot save --stdout >&- 2>err && fail "it is closed"
+	says 'stdout is closed'
+	save --stdout >"${MNT[1]}/inside" 2>err && fail "it writes into the tree"
+	says 'stdout is in a raftfs tree'
+	save --stdout >/dev/full 2>err && fail "the disk is full"
+	says 'incomplete: writing stdout: No space left'
+	has_cleaned_up
+}
+
+a_dead_reader_ends_the_backup() {
+	save --stdout 2>err | head -c 1 >/dev/null
+	must test "${PIPESTATUS[0]}" = 1
+	says 'incomplete: writing stdout: Broken pipe'
+	has_cleaned_up
+}
+
+start_unread_backup() { # the test reads it from descriptor 3
+	"$RAFTFSCTL" --data "${DATA[1]}" snapshot save --stdout >fifo 2>err &
+	saver=$!
+	cluster_state "pid $saver --stdout"
+	exec 3<fifo
+	must dd bs=1 count=1 status=none of=slow <&3
+}
+
+a_slow_reader_delays_nothing_else() {
+	mkfifo fifo
+	start_unread_backup
+	must within 10 sh -c "echo later >'${MNT[1]}/later'"
+	must ctl 1 status >/dev/null
+	must is_saving
+	cat <&3 >>slow
+	must wait "$saver"
+	must test "$("$RAFTFSCTL" snapshot ls slow | xargs)" = 'inside large'
+
+	start_unread_backup
+	kill -KILL "$saver" && wait "$saver" 2>/dev/null
+	has_cleaned_up
+
+	start_unread_backup
+	must node_stop 1
+	cat <&3 >>slow
+	wait "$saver" && fail "a part counts as a backup"
+	says 'incomplete: the daemon is stopping'
+	! is_saving || fail "the checkpoint stays"
+	node_start 1
+}
+
+names_of_earlier_releases_stay_files() {
+	must save - 2>err
+	says 'a file named -; for stdout, give --stdout'
+	must save --json
+	must save -- --stdout
+	must test -s ./- -a -s ./--json -a -s ./--stdout
+	save --stdout >out 2>err && fail "a script of 0.2.0 is not told"
+	says 'has a file named --stdout'
+	must test ! -s out
+	rm ./--stdout
+}
+
+rot() { # N: changes bytes of the file "large" in the node's tables
+	local table
+	must ctl "$1" snapshot save flushed
+	table=$(find "${DATA[$1]}"/state-* -name '*.sst' -printf '%s %p\n' | sort -n | tail -n 1)
+	echo rotten | dd of="${table#* }" bs=1 seek=$((${table%% *} / 2)) conv=notrunc status=none
+}
+
+a_damaged_node_says_so() {
+	rot 2
+	ctl 2 snapshot save rotten 2>err && fail "the rot is saved"
+	says 'this node is damaged, so nothing was saved: save the backup on another node'
+	must test ! -e rotten -a ! -e rotten.partial
+	must wait_for 20 grep -q 'a snapshot of it does not read' "${LOG[2]}"
+	rot 1
+	save --stdout >out 2>err && fail "the rot is sent"
+	says 'this node is damaged, so nothing was saved'
+	must test ! -s out
+}
+
+cluster_begin 3
+cluster_start
+cd "$CLUSTER_DIR" || exit 1
+head -c 4M /dev/urandom >"${MNT[1]}/large" || fail "cannot write"
+for promise in stdout_gets_only_the_backup a_place_that_cannot_take_it_is_refused \
+	a_dead_reader_ends_the_backup a_slow_reader_delays_nothing_else \
+	names_of_earlier_releases_stay_files a_damaged_node_says_so; do
+	note "$promise"
+	"$promise"
+done

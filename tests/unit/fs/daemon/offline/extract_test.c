@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: a copy may have any depth. Whatever the tree contains, nothing is written
+ * outside the copy, and a copy that fails leaves nothing behind. */
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "base/directory.h"
+#include "fs/daemon/offline/extract.h"
+#include "fs/tree/records/dentry.h"
+#include "tests/unit/fs/tree/tree_fixture.h"
+
+enum { DEPTH = 1500 }; /* above the usual limit of open files */
+
+static struct tree_fixture tree;
+static struct scratch home; /* the working directory */
+static struct buffer problem;
+
+static int setup(void **state)
+{
+	(void)state;
+	fixture_open(&tree);
+	return scratch_open(&home, "/tmp", "extract_test.", &problem) == 0
+		       ? fchdir(home.fd)
+		       : -1;
+}
+
+static int teardown(void **state)
+{
+	(void)state;
+	scratch_close(&home);
+	fixture_close(&tree);
+	buffer_deinit(&problem);
+	return 0;
+}
+
+static void on_progress(void *context, uint64_t done_bytes)
+{
+	(void)context, (void)done_bytes;
+}
+
+static void on_omitted(void *context, const char *line)
+{
+	(void)context;
+	fail_msg("%s", line);
+}
+
+static int extract_all(void)
+{
+	struct extract x = {.progress = on_progress, .omitted = on_omitted};
+	int rc;
+
+	buffer_reset(&problem);
+	assert_int_equal(extract_open(&x, "new", &problem), 0);
+	rc = extract_run(&x, fixture_reader(&tree), "/", &problem);
+	extract_close(&x);
+	return rc;
+}
+
+static int refuse_name(void *context, const char *name)
+{
+	(void)context;
+	fail_msg("%s is left", name);
+	return 0;
+}
+
+static void assert_refused(int status, const char *text)
+{
+	assert_int_equal(extract_all(), status);
+	assert_non_null(strstr(buffer_text(&problem), text));
+	assert_int_equal(directory_list(".", refuse_name, NULL), 0);
+}
+
+/* Write the last entry of dir, as no operation would. */
+static void GIVEN_FORGED(uint64_t dir, struct bytes name, uint64_t ino)
+{
+	const struct dentry entry = {
+		ino, fixture_attr(&tree, ino).mode & S_IFMT, 1000};
+	struct kv_batch *b = tree.store->ops->begin(tree.store, NULL, NULL);
+
+	dentry_put(b, dir, name, &entry);
+	assert_int_equal(tree.store->ops->commit(tree.store, b), 0);
+}
+
+static uint64_t GIVEN_DEEP(void)
+{
+	uint64_t dir = FS_ROOT;
+
+	for (int i = 0; i < DEPTH; i++) {
+		dir = GIVEN_DIR(&tree, dir, "deep");
+	}
+	return dir;
+}
+
+static void a_deep_tree_is_copied_with_its_hard_links(void **state)
+{
+	uint64_t file = GIVEN_TEXT(&tree, GIVEN_DEEP(), "file", "text");
+	struct stat bottom;
+	struct stat top;
+	(void)state;
+
+	assert_int_equal(fixture_link(&tree, file, FS_ROOT, "link"), 0);
+
+	assert_int_equal(extract_all(), 0);
+	assert_int_equal(chdir("new"), 0);
+	assert_int_equal(stat("link", &top), 0);
+	for (int i = 0; i < DEPTH; i++) {
+		assert_int_equal(chdir("deep"), 0);
+	}
+	assert_int_equal(stat("file", &bottom), 0);
+	assert_int_equal(bottom.st_ino, top.st_ino);
+	assert_int_equal(bottom.st_nlink, 2);
+	assert_int_equal(bottom.st_size, 4);
+}
+
+static void a_name_that_is_not_plain_is_refused(void **state)
+{
+	static const char *const names[] = {"..", ".", "../../outside",
+					    "/proc/self/cwd/outside"};
+	uint64_t file = GIVEN_TEXT(&tree, FS_ROOT, "file", "text");
+	(void)state;
+
+	for (size_t i = 0; i < COUNT_OF(names); i++) {
+		GIVEN_FORGED(FS_ROOT, bytes_of_text(names[i]), file);
+		assert_refused(STATUS_CORRUPT, "the backup is damaged");
+	}
+	GIVEN_FORGED(FS_ROOT, bytes_of("a\0b", 3), file);
+	assert_refused(STATUS_CORRUPT, "the backup is damaged");
+}
+
+static void a_name_that_comes_twice_follows_no_link(void **state)
+{
+	uint64_t file = GIVEN_TEXT(&tree, FS_ROOT, "file", "text");
+	(void)state;
+
+	assert_int_equal(
+		fixture_symlink(&tree, FS_ROOT, "twice", "../../outside"), 0);
+	GIVEN_FORGED(FS_ROOT, bytes_of_text("twice"), file);
+
+	assert_refused(STATUS_EXISTS, "cannot copy /twice: File exists");
+}
+
+static void a_cycle_at_any_depth_is_refused(void **state)
+{
+	(void)state;
+	GIVEN_FORGED(GIVEN_DEEP(), bytes_of_text("up"), FS_ROOT);
+
+	assert_refused(STATUS_CORRUPT, "/deep/up cannot be read");
+}
+
+#define EXTRACT_TEST(name)                                                     \
+	cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		EXTRACT_TEST(a_deep_tree_is_copied_with_its_hard_links),
+		EXTRACT_TEST(a_name_that_is_not_plain_is_refused),
+		EXTRACT_TEST(a_name_that_comes_twice_follows_no_link),
+		EXTRACT_TEST(a_cycle_at_any_depth_is_refused),
+	};
+
+	return cmocka_run_group_tests_name("fs/extract", tests, NULL, NULL);
+}
