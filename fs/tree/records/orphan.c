@@ -95,13 +95,14 @@ int op_purge(struct change *c)
 		}
 		rc = record_get(c->r, key_number(&key, KEY_ORPHAN, number),
 				ORPHAN_BYTES, &value, -ENOENT);
+		if (rc == 0 && !is_unused(c, buffer_bytes(&value), sessions)) {
+			continue;
+		}
 		if (rc == 0 && value.data[FORGOTTEN_POS] != 0) {
 			rc = erasure_on_purged(c, get_le64(value.data + 8));
 		}
 		if (rc == 0) {
-			rc = is_unused(c, buffer_bytes(&value), sessions)
-				     ? purge_inode(c, number, &keys)
-				     : 0;
+			rc = purge_inode(c, number, &keys);
 			continue;
 		}
 		if (rc == -ENOENT) {
