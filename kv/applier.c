@@ -116,6 +116,7 @@ static void finish_batch(struct kv *kv, uint64_t bytes, size_t count)
 
 	trace_entries(TRACE_APPLIED, index);
 	feed_tell(&kv->feed);
+	eraser_on_applied(kv);
 	pthread_mutex_lock(&kv->lock);
 	handle_events(kv, &answers);
 	flusher_on_applied(kv, bytes, count);

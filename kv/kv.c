@@ -71,6 +71,7 @@ static struct kv *kv_new(const struct kv_config *config)
 	pthread_mutex_init(&kv->state_file_lock, NULL);
 	wait_init(&kv->apply_thread.wake);
 	wait_init(&kv->maintenance_wake);
+	wait_init(&kv->eraser.wake);
 	wait_init(&kv->session.ended);
 	wait_init(&kv->apply_thread.installed);
 	proposals_init(&kv->proposals);
@@ -103,6 +104,7 @@ static void kv_free(struct kv *kv)
 	pthread_cond_destroy(&kv->apply_thread.installed);
 	pthread_cond_destroy(&kv->session.ended);
 	pthread_cond_destroy(&kv->maintenance_wake);
+	pthread_cond_destroy(&kv->eraser.wake);
 	pthread_cond_destroy(&kv->apply_thread.wake);
 	pthread_mutex_destroy(&kv->state_file_lock);
 	pthread_mutex_destroy(&kv->lock);
@@ -141,6 +143,7 @@ static void *maintenance_main(void *context)
 		pthread_mutex_unlock(&kv->lock);
 		if (!stopping) {
 			flusher_watch(kv);
+			eraser_watch(kv);
 		}
 		if (must_run_tasks) {
 			leader_tasks_run(kv);
@@ -162,11 +165,13 @@ static void stop_threads(struct kv *kv)
 	pthread_cond_broadcast(&kv->apply_thread.wake);
 	pthread_cond_broadcast(&kv->maintenance_wake);
 	pthread_cond_broadcast(&kv->usage.wake);
+	pthread_cond_broadcast(&kv->eraser.wake);
 	pthread_cond_broadcast(&kv->apply_thread.installed);
 	pthread_mutex_unlock(&kv->lock);
 	pthread_join(kv->apply_thread.thread, NULL);
 	pthread_join(kv->maintenance_thread, NULL);
 	pthread_join(kv->usage.thread, NULL);
+	eraser_join(kv);
 }
 
 static int start_node(struct kv *kv)

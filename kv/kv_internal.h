@@ -3,7 +3,7 @@
  *
  * These threads work on it: any number of the callers', the node's event loop
  * and snapshot thread, the apply thread (applier.h), the maintenance thread
- * (kv.c), the usage scan's and a backup's. Only the applier writes to the
+ * (kv.c), the usage scan's, the eraser's and a backup's. Only the applier writes to the
  * store.
  *
  * Locks are taken in this order: state_file_lock before lock, and the feed's
@@ -28,6 +28,7 @@
 #include "kv/backup/backup_thread.h"
 #include "kv/barrier.h"
 #include "kv/client_session.h"
+#include "kv/erasure/eraser.h"
 #include "kv/keepalives.h"
 #include "kv/kv.h"
 #include "kv/leader_tasks.h"
@@ -105,6 +106,7 @@ struct kv {
 	struct kv_read_lease read_lease;
 	struct usage_scan usage;
 	struct backup_thread backup;
+	struct eraser eraser;
 
 	pthread_mutex_t lock;
 	/* (lock): all below. */

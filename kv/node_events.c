@@ -188,7 +188,8 @@ static void on_message(void *context, raft_id from, struct bytes message)
 	struct alive a;
 	struct heard h;
 
-	if (cluster_trace_receive(kv, from, message)) {
+	if (cluster_trace_receive(kv, from, message) ||
+	    erasure_poll_receive(kv, from, message)) {
 		return;
 	}
 	if (peer_decode(message, &kind, &a, &h) != 0) {
@@ -338,6 +339,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	}
 	kv_read_lease_tick(kv, now);
 	cluster_trace_tick(kv, now);
+	erasure_poll_tick(kv, now);
 	kv_request_read_index(kv, false);
 	return due;
 }
@@ -371,6 +373,8 @@ const struct node_client kv_client = {
 	.failed = on_failed,
 	.repair_wanted = on_repair_wanted,
 	.changed = kv_on_changed,
+	.flush = eraser_on_flush,
+	.may_snapshot = eraser_may_snapshot,
 	.snapshot = kv_on_snapshot,
 	.load = kv_on_load,
 };

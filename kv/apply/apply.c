@@ -18,6 +18,15 @@ static void take_level(struct applier *a, struct bytes members)
 	a->level = level != 0 ? level : a->level;
 }
 
+static int load_forgotten(struct applier *a, struct kv_reader *r)
+{
+	const struct kv_machine *machine = a->machine;
+
+	return machine->forgotten != NULL
+		       ? machine->forgotten(machine->context, r, &a->forgotten)
+		       : 0;
+}
+
 static int load(struct applier *a)
 {
 	struct buffer members = {0};
@@ -30,6 +39,7 @@ static int load(struct applier *a)
 	}
 	if (rc == 0) {
 		take_level(a, buffer_bytes(&members));
+		rc = load_forgotten(a, &a->store->reader);
 	}
 	buffer_deinit(&members);
 	return rc;
@@ -271,6 +281,7 @@ int applier_apply(struct applier *a, struct entry *const *entries, size_t count)
 {
 	struct kv_batch *b = a->store->ops->begin(a->store, on_notification, a);
 	struct applied before = a->applied;
+	struct kv_forgotten forgotten = a->forgotten;
 	uint32_t level = a->level;
 	int rc = 0;
 
@@ -279,6 +290,9 @@ int applier_apply(struct applier *a, struct entry *const *entries, size_t count)
 	buffer_reset(&a->results);
 	for (size_t i = 0; i < count && rc == 0; i++) {
 		rc = apply_entry(a, b, entries[i]);
+	}
+	if (rc == 0 && b->changes_forgotten) {
+		rc = load_forgotten(a, &b->reader);
 	}
 	if (rc == 0) {
 		applied_stage(b, &a->applied); /* K2 */
@@ -289,6 +303,7 @@ int applier_apply(struct applier *a, struct entry *const *entries, size_t count)
 	}
 	if (rc != 0) {
 		a->applied = before;
+		a->forgotten = forgotten;
 		a->level = level;
 		a->event_count = 0;
 		feed_forget(a->feed);

@@ -41,7 +41,8 @@ struct applier {
 	const struct kv_machine *machine; /* lent */
 	struct feed *feed;		  /* lent */
 	struct applied applied;
-	uint32_t level; /* in force for the next entry */
+	uint32_t level;		       /* in force for the next entry */
+	struct kv_forgotten forgotten; /* as the applied state says */
 	uint64_t index; /* of the entry being applied, for its notifications */
 	struct buffer result;
 	/* What the last batch did; valid until the next one. */

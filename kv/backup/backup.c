@@ -117,6 +117,9 @@ static int save(struct kv *kv, const char *directory, struct buffer *text)
 	struct archive a;
 	int rc = kv->backup.path != NULL ? check_place(kv, text) : 0;
 
+	if (rc == 0) {
+		rc = eraser_await_backup(kv, &kv->backup.cancelled, text);
+	}
 	if (rc != 0) {
 		return rc;
 	}

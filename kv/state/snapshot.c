@@ -368,6 +368,7 @@ static void tell(struct kv *kv, const struct outcomes *f,
 	bool wake;
 
 	feed_gap(&kv->feed, index);
+	eraser_on_installed(kv);
 	pthread_mutex_lock(&kv->lock);
 	settle(kv, f, &answers);
 	flusher_on_installed(kv);

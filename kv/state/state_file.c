@@ -38,6 +38,7 @@ static int parse(struct bytes file, struct state_file *m)
 		.index = record.index,
 		.term = record.term,
 		.installed = record.installed,
+		.erased = record.erased,
 		.members_index = record.members_index,
 		.members_hash = record.members_hash,
 	};
@@ -89,6 +90,7 @@ static void encode(const struct state_file *m, struct buffer *out)
 		.index = m->index,
 		.term = m->term,
 		.installed = m->installed,
+		.erased = m->erased,
 		.members_index = m->members_index,
 		.members_hash = m->members_hash,
 	};

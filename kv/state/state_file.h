@@ -23,6 +23,8 @@ struct state_file {
 	/* The state is a snapshot that was installed. If the log still belongs
 	 * to the replaced state, it must be reset. */
 	bool installed;
+	/* What was forgotten up to this index is in no file of this node. */
+	uint64_t erased;
 	uint64_t members_index, members_hash; /* members_check.h; 0: unknown */
 };
 

@@ -31,6 +31,7 @@ struct node {
 	struct node_status status;
 	raft_index applied;
 	raft_index flushed;
+	raft_index erased;
 	raft_index commit;
 	bool woken;
 	bool lease;
@@ -559,6 +560,30 @@ void node_flushed(struct node *n, raft_index index)
 	pthread_mutex_lock(&n->lock);
 	n->flushed = index;
 	pthread_mutex_unlock(&n->lock);
+}
+
+void node_withhold(struct node *n, raft_index index)
+{
+	(void)n, (void)index;
+}
+
+/* The log counts as erased at once. */
+void node_erase(struct node *n, raft_index index)
+{
+	pthread_mutex_lock(&n->lock);
+	n->erased = index;
+	pthread_mutex_unlock(&n->lock);
+}
+
+raft_index node_erased(const struct node *n)
+{
+	pthread_mutex_t *lock = (pthread_mutex_t *)&n->lock;
+	raft_index erased;
+
+	pthread_mutex_lock(lock);
+	erased = n->erased;
+	pthread_mutex_unlock(lock);
+	return erased;
 }
 
 void node_read_index(struct node *n, uint64_t ticket, bool lease)
