@@ -18,6 +18,8 @@ static const char *const labels[] = {
 	[PROGRESS_CHECK] = "checking",
 	[PROGRESS_EXTRACT] = "extracting",
 	[PROGRESS_SNAPSHOT] = "receiving snapshot",
+	[PROGRESS_FREE] = "waiting until deleted files are freed",
+	[PROGRESS_ERASE] = "erasing",
 	[PROGRESS_ENTRIES] = "catching up",
 };
 
@@ -55,7 +57,7 @@ void progress_text(struct progress p, size_t columns, struct buffer *out)
 	buffer_printf(&line, "%s ", labels[p.task]);
 	if (p.total > 0) {
 		add_percentage(p, &line);
-	} else {
+	} else if (p.task != PROGRESS_FREE) {
 		format_size(&line, p.done, FORMAT_SIZE_FIXED);
 	}
 	buffer_printf(out, "%.*s", (int)columns - 1, buffer_text(&line));

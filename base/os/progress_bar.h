@@ -18,6 +18,8 @@ enum progress_task {
 	PROGRESS_CHECK,
 	PROGRESS_EXTRACT,
 	PROGRESS_SNAPSHOT,
+	PROGRESS_FREE, /* counts nothing */
+	PROGRESS_ERASE,
 	PROGRESS_ENTRIES, /* all others count bytes */
 };
 

@@ -236,7 +236,7 @@ int run_receive(struct run *run, struct client *client)
 			exit_code = run_print(run, response.data);
 		}
 	} while (exit_code == EXIT_SUCCESS && response.more);
-	return exit_code;
+	return exit_code == EXIT_SUCCESS ? response.exit_code : exit_code;
 }
 
 int run_send(struct run *run)

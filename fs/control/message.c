@@ -47,12 +47,17 @@ void message_encode_response(const struct message_response *response,
 	struct bytes data = response->data;
 
 	CHECK(response->error >= 0 && response->error <= ERRNO_MAX);
-	CHECK(!response->more || data.size > 0); /* no frame is empty */
+	/* No frame is empty. */
+	CHECK(!response->more || data.size > 0 ||
+	      response->progress.is_present);
 	m.error = (uint32_t)response->error;
 	memcpy(m.reason, response->reason, sizeof response->reason);
 	m.last = !response->more;
 	CHECK(response->exit_code >= 0 && response->exit_code <= EXIT_CODE_MAX);
 	m.exit_code = (uint32_t)response->exit_code;
+	m.has_progress = response->progress.is_present;
+	m.progress.done = response->progress.done;
+	m.progress.total = response->progress.total;
 	codec_give(&m.data, &data);
 	encode(control_Response_fields, &m, MESSAGE_RESPONSE, number, out);
 }
@@ -98,5 +103,7 @@ int message_decode_response(struct bytes body,
 	memcpy(response->reason, m.reason, sizeof response->reason);
 	response->more = !m.last;
 	response->exit_code = (int)m.exit_code;
+	response->progress = (struct message_progress){
+		m.has_progress, m.progress.done, m.progress.total};
 	return 0;
 }

@@ -35,6 +35,12 @@ struct message_request {
 	struct bytes data; /* borrowed; decoded: points into the body */
 };
 
+struct message_progress {
+	bool is_present;
+	uint64_t done;
+	uint64_t total; /* 0: not known yet */
+};
+
 struct message_response {
 	int error; /* a positive errno, or 0 */
 	/* The reason of the error. Without an error: a warning for the user, or
@@ -42,6 +48,7 @@ struct message_response {
 	char reason[MESSAGE_REASON_BYTES + 1];
 	bool more;
 	int exit_code; /* for raftfsctl, if there is no error; up to 255 */
+	struct message_progress progress; /* may stand in place of data */
 	struct bytes data;
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands history, show, restore and forget (raftfsctl-history(8)). */
+/* The commands history, show and restore (raftfsctl-history(8)). */
 #include "fs/cli/commands/table.h"
 #include "fs/cli/tree_path.h"
 
@@ -16,11 +16,6 @@ static int run_show(const struct arguments *a)
 static int run_restore(const struct arguments *a)
 {
 	return tree_path_run(a, TREE_PATH_VERSIONED | TREE_PATH_CHANGED);
-}
-
-static int run_forget(const struct arguments *a)
-{
-	return tree_path_run(a, TREE_PATH_LITERAL);
 }
 
 const struct cli_command cli_history = {
@@ -52,15 +47,4 @@ const struct cli_command cli_restore = {
 	.args_max = 1,
 	.timeout_s = CLI_BULK_S,
 	.run = run_restore,
-};
-
-const struct cli_command cli_forget = {
-	.name = "forget",
-	.group = CLI_HISTORY,
-	.usage = "PATH",
-	.help = "drop the old versions of a file, or of all files below a "
-		"directory",
-	.args_max = 1,
-	.timeout_s = CLI_SLOW_S,
-	.run = run_forget,
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands history, show and forget (raftfsctl-history(8)). */
+/* The commands history and show (raftfsctl-history(8)). */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,28 +13,8 @@
 #include "fs/server/commands/old_tree.h"
 #include "fs/server/commands/table.h"
 #include "fs/status/event_text.h"
-#include "fs/tree/history/versioned_files.h"
 
 enum { STEP_VERSIONS = 512 };
-
-/* False: the refusal is filled in. */
-static bool has_history(struct command_call *call)
-{
-	return answer_unless_history(
-		call, "no history is kept before the cluster is at level 4");
-}
-
-static enum call_progress refuse_path(struct command_call *call, int rc)
-{
-	if (rc == -ENOENT && call_crosses_link(call, &call->view->reader)) {
-		return answer_refuse(call, ENOENT, ANSWER_LINK_HINT);
-	}
-	if (rc == -EINVAL) {
-		return answer_refuse(call, EINVAL,
-				     "give the path without . and ..");
-	}
-	return answer_errno(call, -rc);
-}
 
 /* --- history -------------------------------------------------------------- */
 
@@ -169,7 +149,7 @@ static enum call_progress send_versions(struct command_call *call)
 		rc = add_row(call);
 	}
 	if (rc != 0 || s->row_count == 0) {
-		return refuse_path(call, rc != 0 ? rc : -ENOENT);
+		return old_tree_refuse_path(call, rc != 0 ? rc : -ENOENT);
 	}
 	return answer_part(call,
 			   s->revision <= s->present ? send_versions : NULL);
@@ -181,12 +161,12 @@ static enum call_progress start_history(struct command_call *call)
 	struct fs_revisions revisions;
 	int rc;
 
-	if (!has_history(call)) {
+	if (!old_tree_is_kept(call)) {
 		return CALL_ANSWERS;
 	}
 	rc = fs_revisions(call_open_view(call), &revisions);
 	if (rc != 0) {
-		return refuse_path(call, rc);
+		return old_tree_refuse_path(call, rc);
 	}
 	s->revision = revisions.oldest;
 	s->present = revisions.present;
@@ -249,12 +229,13 @@ static enum call_progress start_show(struct command_call *call)
 	struct fs_version v;
 	int rc;
 
-	if (!has_history(call) || !old_tree_open(call, &s->old)) {
+	if (!old_tree_is_kept(call) || !old_tree_open(call, &s->old)) {
 		return CALL_ANSWERS;
 	}
 	rc = fs_version_at(&call->view->reader, call->request.path,
 			   s->old.revision.revision, &v);
-	return rc != 0 ? refuse_path(call, rc) : show_version(call, &v);
+	return rc != 0 ? old_tree_refuse_path(call, rc)
+		       : show_version(call, &v);
 }
 
 static void deinit_show(struct command_call *call)
@@ -271,104 +252,4 @@ const struct server_command server_show = {
 	.start = start_show,
 	.state_bytes = sizeof(struct show_state),
 	.deinit = deinit_show,
-};
-
-/* --- forget --------------------------------------------------------------- */
-
-struct forget_state {
-	struct buffer inos;	/* of the files with versions, as uint64_t */
-	uint64_t done_count;	/* of those */
-	uint64_t version_count; /* that were forgotten */
-	bool is_path_known;
-};
-
-static enum call_progress report_forgotten(struct command_call *call)
-{
-	const struct forget_state *s = call->state;
-	struct fs_attr attr;
-
-	buffer_printf(&call->out,
-		      "Forgot %" PRIu64 " old version%s.\n"
-		      "Their bytes remain in earlier backups. They also "
-		      "stay in the Raft logs until\nthose are cut, and in the "
-		      "database files and new backups until a compaction.\n"
-		      "Replace a key or password that got out.\n",
-		      s->version_count, s->version_count == 1 ? "" : "s");
-	if (fs_resolve(kv_newest(call->kv), call->request.path, &attr) == 0) {
-		answer_warn(call,
-			    "warning: the path still exists; what it holds now "
-			    "enters the history when it is changed or removed");
-	} else if (call_crosses_link(call, &call->view->reader)) {
-		answer_warn(call, "warning: " ANSWER_LINK_HINT);
-	}
-	return answer_done(call);
-}
-
-/* Count what the last operation has done, if there was one, and propose the next. */
-static enum call_progress forget_more(struct command_call *call)
-{
-	struct forget_state *s = call->state;
-	struct fs_op op = {.kind = FS_OP_FORGET};
-	size_t left;
-
-	if (call->status != 0 || call->result.error != 0) {
-		return answer_result(call);
-	}
-	s->done_count += call->result.done_count;
-	s->version_count += call->result.forgotten_count;
-	left = s->inos.size / sizeof op.inos[0] - s->done_count;
-	if (left == 0) {
-		return s->is_path_known ? report_forgotten(call)
-					: refuse_path(call, -ENOENT);
-	}
-	op.ino_count = left < FS_PURGE_MAX ? left : FS_PURGE_MAX;
-	memcpy(op.inos, s->inos.data + s->done_count * sizeof op.inos[0],
-	       op.ino_count * sizeof op.inos[0]);
-	call_renew_deadline(call);
-	return call_propose(call, &op, forget_more);
-}
-
-static enum call_progress start_forget(struct command_call *call)
-{
-	struct forget_state *s = call->state;
-	struct kv_reader *r;
-	bool has_retired;
-	int rc;
-
-	if (call->fell_back) { /* it would miss the newest versions */
-		return answer_status(call, STATUS_TIMED_OUT);
-	}
-	if (!has_history(call)) {
-		return CALL_ANSWERS;
-	}
-	r = call_open_view(call);
-	rc = fs_versioned_files(r, call->request.path, &s->inos, &has_retired);
-	if (rc == 0 && has_retired) {
-		return answer_refuse(
-			call, EBUSY,
-			"content that apply or restore has replaced is not yet "
-			"removed; close it and try again in 15 s");
-	}
-	s->is_path_known = rc == 0;
-	if (rc == 0 || rc == -ENOENT) { /* any of these may have had the path */
-		rc = fs_pathless_versioned_files(r, &s->inos);
-	}
-	return rc != 0 ? refuse_path(call, rc) : forget_more(call);
-}
-
-static void deinit_forget(struct command_call *call)
-{
-	struct forget_state *s = call->state;
-
-	buffer_deinit(&s->inos);
-}
-
-const struct server_command server_forget = {
-	.name = "forget",
-	/* It must find all versions, also with --reads local. */
-	.barrier = CALL_FRESH_BARRIER,
-	.needs_path = true,
-	.start = start_forget,
-	.state_bytes = sizeof(struct forget_state),
-	.deinit = deinit_forget,
 };

@@ -12,6 +12,7 @@
 #include "fs/server/commands/backup_relay.h"
 #include "fs/server/commands/table.h"
 #include "kv/backup/backup.h"
+#include "kv/erasure/erasure.h"
 #include "kv/status/status.h"
 
 static void warn_of_age(struct command_call *call)
@@ -43,6 +44,22 @@ static void warn_of_age(struct command_call *call)
 	mem_free(status);
 }
 
+static void add_warnings(struct command_call *call)
+{
+	const char *forgotten = kv_erasure_backup_warning(call->kv);
+	char *age;
+
+	if (call->fell_back) {
+		warn_of_age(call);
+	}
+	if (forgotten != NULL) {
+		age = mem_strdup(call->response.reason);
+		answer_warn(call, "warning: the backup %s%s%s", forgotten,
+			    call->fell_back ? "; " : "", age);
+		mem_free(age);
+	}
+}
+
 static void interrupt_backup(struct command_call *call)
 {
 	kv_backup_interrupt(call->kv);
@@ -61,8 +78,8 @@ static void report_damage(struct command_call *call)
 
 static enum call_progress on_saved(struct command_call *call)
 {
-	if (call->status == 0 && call->fell_back) {
-		warn_of_age(call);
+	if (call->status == 0) {
+		add_warnings(call);
 	}
 	return answer_text(call);
 }
@@ -101,9 +118,7 @@ static enum call_progress send_part(struct command_call *call)
 	if (call->status != 0) {
 		return answer_text(call);
 	}
-	if (call->fell_back) {
-		warn_of_age(call);
-	}
+	add_warnings(call);
 	return answer_done(call);
 }
 

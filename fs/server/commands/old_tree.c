@@ -37,3 +37,21 @@ void old_tree_warn(struct command_call *call, struct old_tree *old)
 		answer_warn(call, "warning: %s", buffer_text(&old->warning));
 	}
 }
+
+bool old_tree_is_kept(struct command_call *call)
+{
+	return answer_unless_history(
+		call, "no history is kept before the cluster is at level 4");
+}
+
+enum call_progress old_tree_refuse_path(struct command_call *call, int rc)
+{
+	if (rc == -ENOENT && call_crosses_link(call, &call->view->reader)) {
+		return answer_refuse(call, ENOENT, ANSWER_LINK_HINT);
+	}
+	if (rc == -EINVAL) {
+		return answer_refuse(call, EINVAL,
+				     "give the path without . and ..");
+	}
+	return answer_errno(call, -rc);
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command forget (raftfsctl-history(8)). With --wait, the daemon first says
+ * what it has forgotten, then reports its progress, and last gives the result. */
+#include <stdio.h>
+
+#include "base/os/progress_bar.h"
+#include "fs/cli/commands/table.h"
+#include "fs/cli/tree_path.h"
+
+static int receive_result(struct client *client,
+			  struct message_response *response)
+{
+	const struct message_progress *p = &response->progress;
+	struct progress_bar bar = {0};
+	int rc;
+
+	while ((rc = client_receive(client, response)) == 0 && p->is_present) {
+		progress_bar_draw(
+			&bar, (struct progress){p->total > 0 ? PROGRESS_ERASE
+							     : PROGRESS_FREE,
+						p->done, p->total});
+	}
+	progress_bar_end(&bar);
+	return rc;
+}
+
+/* A daemon of release 0.2.0 ignores the option, and ends with its first
+ * response. */
+static int receive_waiting(struct client *client,
+			   struct message_response *response)
+{
+	static bool has_begun;
+	int rc = receive_result(client, response);
+
+	if (rc == 0 && !has_begun && response->error == 0 && !response->more) {
+		snprintf(response->reason, sizeof response->reason,
+			 "the versions are dropped, but not erased: --wait "
+			 "needs "
+			 "raftfs 0.3.0 or later, and this daemon is older");
+		response->exit_code = EXIT_FAILURE;
+	}
+	has_begun = true;
+	return rc;
+}
+
+static int run_forget(const struct arguments *a)
+{
+	struct run run;
+	int exit_code;
+
+	run_init(&run, a);
+	exit_code = tree_path_take(&run, a->args[0], TREE_PATH_LITERAL);
+	if (exit_code == EXIT_SUCCESS &&
+	    arguments_option(a, "--wait") != NULL) {
+		run.receive = receive_waiting;
+		exit_code = run_add_arg(&run, "--wait");
+	}
+	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
+}
+
+const struct cli_command cli_forget = {
+	.name = "forget",
+	.group = CLI_HISTORY,
+	.usage = "[--wait] PATH",
+	.help = "drop and erase the old versions of a file, or of all files "
+		"below "
+		"a directory",
+	.options = {{"--wait", no_argument}},
+	.args_max = 1,
+	.timeout_s = CLI_SLOW_S,
+	.run = run_forget,
+};
