@@ -82,7 +82,7 @@ server ^fs/server/
 	library uv pb jansson
 daemon ^fs/daemon/
 	project ^(fs/(daemon|mount|server|status|control)|proto|base)/ '"$of_tree $of_kv"'
-	project ^raft/node/(node|datadir/data_directory)\.h$
+	project ^raft/node/(node|datadir/data_directory)\.h$ ^kv/backup/contents\.h$
 	library fuse jansson uv pb systemd
 tests ^tests/
 	project ^

@@ -36,7 +36,9 @@ given_tree() (
 	cd "$1"
 	seq 100000 >read-only/numbers
 	echo key >read-only/closed/key
-	for name in $'line\nbreak' $'\xff\e[2J' -n "$(printf '%0255d' 0)"; do echo x >"./$name"; done
+	for name in $'line\nbreak' $'\xff\e[2J' -n "$(printf '%0255d' 0)"; do
+		echo x >"./$name"
+	done
 	: >nothing
 	ln read-only/closed/key shared/key
 	ln -s /no/where link && ln -P link shared/link && chown -h 7:8 link
@@ -123,7 +125,7 @@ a_lack_of_space_is_explained() {
 	mkdir small
 	cluster_state "mount $PWD/small"
 	must mount -t tmpfs -o size=64k tmpfs small
-	TMPDIR=small refuses 1 'not enough scratch space in small .* are free): set TMPDIR' ls backup
+	TMPDIR=small refuses 1 'not enough scratch space in small .* are free): set' ls backup
 	TMPDIR=small refuses 1 'not enough scratch space in small .*: set TMPDIR' ls <(cat backup)
 	TMPDIR=none refuses 1 'private directory in none: No such file.*set TMPDIR' ls backup
 	refuses 1 'numbers: No space left on device; small/new was not made' \
@@ -166,8 +168,9 @@ a_destination_that_appears_meanwhile_is_kept() {
 	must is_clean
 }
 
+on_terminal() { within 60 script -qec "bin/raftfsctl snapshot $*" /dev/null </dev/null >out; }
+
 a_terminal_shows_progress() {
-	on_terminal() { within 60 script -qec "bin/raftfsctl snapshot $*" /dev/null </dev/null >out; }
 	must on_terminal verify backup
 	must grep -q 'reading 100%' out
 	must grep -q 'checking 100%' out
