@@ -16,8 +16,9 @@ enum {
 
 /* --- When the tasks are due ----------------------------------------------- */
 
-void leader_tasks_on_elected(struct kv *kv)
+void leader_tasks_on_elected(struct kv *kv, uint64_t last_index)
 {
+	kv->tasks.elected_index = last_index;
 	kv->tasks.last_ms = 0;
 	kv->tasks.expiry_ms = 0;
 }
@@ -39,6 +40,7 @@ void leader_tasks_tick(struct kv *kv, uint64_t now)
 
 struct live {
 	uint64_t ids[KEEPALIVES_SESSIONS];
+	raft_id nodes[KEEPALIVES_SESSIONS];
 	size_t count;
 	bool too_many;
 };
@@ -51,6 +53,7 @@ static bool add_live(void *context, const struct session *s)
 		live->too_many = true;
 		return false;
 	}
+	live->nodes[live->count] = s->owner.incarnation;
 	live->ids[live->count++] = s->id;
 	return true;
 }
@@ -88,13 +91,11 @@ static uint64_t silence_ms_max(const struct kv *kv)
 	return (uint64_t)kv->session_ms * 85 / 100;
 }
 
-/* Propose the end of each session that has been silent for too long. Return
- * whether all live sessions have sent a keep-alive. Lock held. */
-static bool expire_sessions(struct kv *kv, const struct live *live,
+/* Propose the end of each session that has been silent for too long. Lock
+ * held. */
+static void expire_sessions(struct kv *kv, const struct live *live,
 			    uint64_t now, bool *wake)
 {
-	bool all = true;
-
 	kv->tasks.expiry_ms = UINT64_MAX;
 	keepalives_keep(&kv->keepalives, live->ids, live->count);
 	for (size_t i = 0; i < live->count; i++) {
@@ -109,7 +110,6 @@ static bool expire_sessions(struct kv *kv, const struct live *live,
 		expiry_ms =
 			silence_ms_max(kv) +
 			(e->heard_ms > e->since_ms ? e->heard_ms : e->since_ms);
-		all = all && e->heard_ms > 0;
 		if (now < expiry_ms && expiry_ms < kv->tasks.expiry_ms) {
 			kv->tasks.expiry_ms = expiry_ms;
 		}
@@ -123,10 +123,52 @@ static bool expire_sessions(struct kv *kv, const struct live *live,
 				 e->session);
 		}
 	}
-	return all;
 }
 
 /* --- Garbage collection --------------------------------------------------- */
+
+/* A node that needs a snapshot opens sessions but does not learn of them, so it
+ * sends no keep-alive. To wait for one would stop gc() until the snapshot has
+ * arrived, which may itself wait for gc() (eraser.h, EZ2). This leader knows how
+ * far a node has got only with the entries of its own term. Lock held. */
+static bool is_unknown_to_node(const struct kv *kv,
+			       const struct node_status *status,
+			       uint64_t session, raft_id node)
+{
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct node_member *m = &status->members[i];
+
+		if (m->id == node) {
+			return session > kv->tasks.elected_index &&
+			       m->match < session &&
+			       m->match + 1 < status->raft.first;
+		}
+	}
+	return false;
+}
+
+/* Drop the sessions that do not count. Return whether all others have sent a
+ * keep-alive. Lock held. */
+static bool keep_heard(struct kv *kv, const struct node_status *status,
+		       struct live *live, uint64_t now)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < live->count; i++) {
+		uint64_t id = live->ids[i];
+
+		if (id == kv->proposals.session ||
+		    keepalives_find(&kv->keepalives, id, now)->heard_ms > 0) {
+			live->nodes[count] = live->nodes[i];
+			live->ids[count++] = id;
+		} else if (!is_unknown_to_node(kv, status, id,
+					       live->nodes[i])) {
+			return false;
+		}
+	}
+	live->count = count;
+	return true;
+}
 
 /* Return the last complete report of a live session. Lock held. */
 static const struct report *report_of(const struct kv *kv, uint64_t session)
@@ -258,8 +300,9 @@ void leader_tasks_run(struct kv *kv)
 		.kv = kv,
 		.live = &live,
 	};
+	struct node_status *status;
 	bool wake = false;
-	bool all;
+	bool all = false;
 	int rc;
 
 	if (!leads_newest(kv)) {
@@ -276,11 +319,16 @@ void leader_tasks_run(struct kv *kv)
 		log_error("the sessions cannot be read: %s", status_text(rc));
 		return;
 	}
+	status = mem_alloc(sizeof *status);
+	node_status(kv->node, status);
 	pthread_mutex_lock(&kv->lock);
-	all = kv->leading && kv->proposals.usable &&
-	      expire_sessions(kv, &live, now, &wake) && !live.too_many;
+	if (kv->leading && kv->proposals.usable) {
+		expire_sessions(kv, &live, now, &wake);
+		all = !live.too_many && keep_heard(kv, status, &live, now);
+	}
 	run.gc.applied_everywhere = lowest_report(kv, &live);
 	pthread_mutex_unlock(&kv->lock);
+	mem_free(status);
 	if (wake) {
 		node_wake(kv->node);
 	}

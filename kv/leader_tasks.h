@@ -4,6 +4,7 @@
  * The leader proposes the root, and ends the sessions of silent nodes. When
  * every live session has sent a keep-alive, it calls the machine's gc(). It
  * does all that only while a majority follows it and its state is the newest.
+ * A session does not count if its node waits for a snapshot to learn of it.
  *
  * The state does not record when a node was last heard, so a new leader counts
  * silence from its election. */
@@ -22,9 +23,11 @@ struct leader_tasks {
 	/* They are also due then, because a session may have to be ended. */
 	uint64_t expiry_ms;
 	uint64_t root_proposed_ms; /* 0: never */
+	uint64_t elected_index;	   /* the log ended here at the election */
 };
 
-void leader_tasks_on_elected(struct kv *kv); /* lock held */
+/* last_index is that of the log. Lock held. */
+void leader_tasks_on_elected(struct kv *kv, uint64_t last_index);
 /* Wake the maintenance thread if the tasks are due. Lock held. */
 void leader_tasks_tick(struct kv *kv, uint64_t now);
 /* Run the tasks once if this node leads. Blocks; no lock may be held. */

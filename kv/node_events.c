@@ -216,7 +216,7 @@ static void on_role(void *context, const struct raft_status *status)
 	if (leads && !kv->leading) {
 		keepalives_reset(&kv->keepalives);
 		kv_space_on_elected(kv);
-		leader_tasks_on_elected(kv);
+		leader_tasks_on_elected(kv, status->last);
 		kv->clocks.undecided_ms = 0;
 	}
 	found = status->leader != 0 && status->leader != kv->leader;
