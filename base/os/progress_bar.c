@@ -16,6 +16,7 @@ static const char *const labels[] = {
 	[PROGRESS_RESTORE] = "restoring",
 	[PROGRESS_READ] = "reading",
 	[PROGRESS_CHECK] = "checking",
+	[PROGRESS_CHECK_TREE] = "checking the tree",
 	[PROGRESS_EXTRACT] = "extracting",
 	[PROGRESS_SNAPSHOT] = "receiving snapshot",
 	[PROGRESS_FREE] = "waiting until deleted files are freed",

@@ -119,7 +119,7 @@ int verify_backup(const struct backup_contents *contents, const char *name,
 	c.progress.done = c.progress.total;
 	advance(&c, 0);
 	progress_bar_end(bar);
-	c.progress = (struct progress){.task = PROGRESS_CHECK};
+	c.progress = (struct progress){.task = PROGRESS_CHECK_TREE};
 	rc = check_tree(&c.reader, name, problem);
 	return rc == 0 ? tree_walk_count(&c.reader, "/", counts, problem) : rc;
 }
