@@ -40,6 +40,8 @@ ctl_escapes upgrade "$local/missing"
 escapes "$RAFTFSCTL" --data "$local/missing" health
 escapes "$RAFTFSCTL" --data "$local/missing" status
 escapes script --quiet --command "'$RAFTFSCTL' '${MNT[1]}' ls /" /dev/null
+must ctl 1 snapshot save "$CLUSTER_DIR/backup" >/dev/null
+escapes script --quiet --command "'$RAFTFSCTL' snapshot ls '$CLUSTER_DIR/backup'" /dev/null
 must node_stop 1
 ctl_escapes recover --again
 
