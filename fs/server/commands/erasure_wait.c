@@ -43,7 +43,8 @@ static int follow_purges(struct erasure_wait *w, struct kv *kv)
 
 int erasure_wait_init(struct erasure_wait *w, struct kv *kv, struct bytes inos)
 {
-	*w = (struct erasure_wait){.inos = inos, .kept_count = UINT64_MAX};
+	*w = (struct erasure_wait){
+		.inos = inos, .kept_count = UINT64_MAX, .began_ms = clock_ms()};
 	return follow_purges(w, kv);
 }
 
@@ -56,6 +57,12 @@ static bool is_worth_waiting(const struct kv_erasure *e)
 			   kv_erasure_is_working(&e->members[i], e->due_ms);
 	}
 	return is_worth;
+}
+
+static bool may_be_closed(const struct erasure_wait *w)
+{
+	return w->kept_count > 0 &&
+	       clock_ms() < w->began_ms + ERASURE_WAIT_CLOSE_MS;
 }
 
 /* --- Answers -------------------------------------------------------------- */
@@ -172,7 +179,7 @@ enum call_progress erasure_wait_answer(struct command_call *call,
 	if (rc != 0) {
 		return answer_errno(call, -rc);
 	}
-	return is_worth_waiting(&w->erasure)
+	return is_worth_waiting(&w->erasure) || may_be_closed(w)
 		       ? send_progress(call, &w->erasure, next)
 		       : send_result(call, w);
 }

@@ -9,11 +9,16 @@
 #include "fs/server/command_call.h"
 #include "kv/erasure/erasure.h"
 
-enum { ERASURE_WAIT_EXIT_INCOMPLETE = 3 };
+enum {
+	ERASURE_WAIT_EXIT_INCOMPLETE = 3,
+	/* The leader may need so long to learn that a file was closed. */
+	ERASURE_WAIT_CLOSE_MS = 5000,
+};
 
 struct erasure_wait {
 	struct bytes inos;   /* the forgotten files, as uint64_t; lent */
 	uint64_t kept_count; /* of those that were still in the state */
+	uint64_t began_ms;
 	struct kv_erasure erasure;
 };
 

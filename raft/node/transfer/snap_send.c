@@ -41,7 +41,7 @@ struct snap_send {
 	unsigned pin;	     /* of the log, see retention.h; 0: none */
 	raft_index pinned;   /* the index pinned by it */
 	raft_index index;    /* of the copy that is sent */
-	raft_index withheld; /* when it began (snap.h, S5) */
+	raft_index withheld; /* when it left BEGUN (snap.h, S5) */
 	struct conn *conn;
 	struct snap_copy *copy; /* the copy in use; NULL: none */
 	struct snap_reader *reader;
@@ -460,7 +460,6 @@ void snap_send(struct node *n, raft_id to)
 	s->snap = snap;
 	s->to = to;
 	s->term = n->raft.term;
-	s->withheld = atomic_load(&n->erasure.withheld);
 	s->began = clock_ms();
 	move(s, SEND_BEGUN);
 	LIST_INSERT_HEAD(&snap->sends, s, link);
@@ -492,6 +491,7 @@ static void go_on(struct snap_send *s)
 		if (s->pin == 0) {
 			return; /* the number of pins is limited as well */
 		}
+		s->withheld = atomic_load(&snap->node->erasure.withheld);
 		move(s, SEND_COPYING);
 	}
 	if (!is_linked) {
