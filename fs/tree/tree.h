@@ -342,9 +342,11 @@ MUST_USE int fs_usage(struct kv_reader *r, struct fs_usage *usage);
 
 /* Walk the whole tree and verify its invariants (fs/tree/fsck/check.c: link
  * counts, no cycle of directories, no entry without an inode, usage, cookies,
- * orphans).
- * -EUCLEAN: an invariant is violated, and problem describes the first
- * violation. For tests and repair. */
+ * orphans). r may contain anything, but must not change. The time is in
+ * proportion to the size of the state, and the memory does not depend on it.
+ * -EUCLEAN: an invariant is violated. problem describes the first violation,
+ * with a path that is not escaped.
+ * -EIO: r has failed, with whatever status. problem is left as it is. */
 MUST_USE int fs_check(struct kv_reader *r, struct buffer *problem);
 
 #endif

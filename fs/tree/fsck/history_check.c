@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* history_check.c - verifies history_record.h, HR1 to HR3. */
-#include "fs/tree/history/history.h"
+#include "fs/tree/fsck/check_internal.h"
+#include "fs/tree/history/history_record.h"
 
-struct check {
+struct tally {
+	struct check *whole;
 	struct kv_reader *r;
-	struct buffer *chunks;
 	struct buffer body;
-	const char *violation;
 	uint64_t bytes;
 	/* Each is the number of records less the number of references to
 	 * them. */
 	uint64_t versions, places, listed, shares;
 };
 
-static bool has_its_body(struct check *k, struct bytes object,
+static bool has_its_body(struct tally *k, struct bytes object,
 			 uint64_t revision)
 {
 	struct bytes body = buffer_bytes(&k->body);
@@ -37,7 +37,7 @@ static bool has_its_body(struct check *k, struct bytes object,
 	return true;
 }
 
-static bool is_sound_version(struct check *k, struct bytes key,
+static bool is_sound_version(struct tally *k, struct bytes key,
 			     struct bytes value)
 {
 	enum { AROUND_BYTES = HISTORY_TABLE_BYTES + 9, OBJECT_BYTES_MIN = 9 };
@@ -69,27 +69,26 @@ static bool is_sound_version(struct check *k, struct bytes key,
 	       (k->body.size == 0 || has_its_body(k, object, version.revision));
 }
 
-static bool is_sound_share(struct check *k, struct bytes key,
+static bool is_sound_share(struct tally *k, struct bytes key,
 			   struct bytes value)
 {
 	struct share share;
+	uint64_t id;
 
 	if (key.size != HISTORY_TABLE_BYTES + sizeof(uint64_t) ||
 	    history_record_decode(value, &share, sizeof share, NULL) != 0) {
 		return false;
 	}
-	if (!share.is_live) {
-		buffer_append(k->chunks, key.data + HISTORY_TABLE_BYTES,
-			      sizeof(uint64_t));
-	}
+	id = get_be64(key.data + HISTORY_TABLE_BYTES);
 	k->bytes += share.bytes;
 	k->shares++;
-	return true;
+	return share.is_live ||
+	       chunk_check_id(k->whole, id, subject_make(SUBJECT_CHUNK, id));
 }
 
 static bool on_record(void *context, struct bytes key, struct bytes value)
 {
-	struct check *k = context;
+	struct tally *k = context;
 	struct chain chain = {0};
 	bool is_sound = true;
 
@@ -120,16 +119,14 @@ static bool on_record(void *context, struct bytes key, struct bytes value)
 	default:
 		is_sound = false;
 	}
-	k->violation = is_sound ? NULL : "HR1: a bad record of the history";
-	return is_sound;
+	return is_sound ||
+	       check_fail_record(k->whole, key, value,
+				 "HR1: a bad record of the history");
 }
 
-static const char *first_violation(const struct check *k,
+static const char *first_violation(const struct tally *k,
 				   const struct history_summary *s)
 {
-	if (k->violation != NULL) {
-		return k->violation;
-	}
 	if (k->versions != 0 || k->places != 0 || k->listed != 0) {
 		return "HR1: versions, chains and queue disagree";
 	}
@@ -139,23 +136,17 @@ static const char *first_violation(const struct check *k,
 	return k->bytes != s->bytes ? "HR3: the history is miscounted" : NULL;
 }
 
-int history_check(struct kv_reader *r, struct buffer *chunks,
-		  struct buffer *problem)
+void history_check(struct check *whole)
 {
-	struct check k = {.r = r, .chunks = chunks};
+	struct tally k = {.whole = whole, .r = whole->r};
 	struct history_summary s;
-	struct key key;
-	struct bytes all = key_all(&key, KEY_HISTORY);
-	int rc = history_summary_get(r, &s);
 
-	if (rc == 0) {
-		rc = record_error(kv_scan(r, all, all, on_record, &k));
+	if (history_summary_get(k.r, &s) != 0) {
+		check_fail(whole, 0, "HR3: a bad summary of the history");
 	}
+	check_table(whole, KEY_HISTORY, on_record, &k);
 	buffer_deinit(&k.body);
-	if (rc == 0 && first_violation(&k, &s) != NULL) {
-		buffer_append_bytes(problem,
-				    bytes_of_text(first_violation(&k, &s)));
-		rc = -EUCLEAN;
+	if (first_violation(&k, &s) != NULL) {
+		check_fail(whole, 0, "%s", first_violation(&k, &s));
 	}
-	return rc;
 }

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lock_check.c - the part of fs_check() that verifies the locks. */
-#include <errno.h>
-#include <inttypes.h>
-
+#include "fs/tree/fsck/check_internal.h"
 #include "fs/tree/lock/lock_rules.h"
 
 struct tally {
@@ -30,27 +28,23 @@ static void count_table(void *context, struct lock_table *t)
 	}
 }
 
-int lock_check(struct kv_reader *r, struct buffer *problem)
+void lock_check(struct check *k)
 {
 	struct tally c = {0};
-	int rc = lock_summary_get(r, &c.summary);
 
-	if (rc == 0) {
-		rc = lock_table_each(r, count_table, &c);
+	if (check_has_failed(k)) {
+		return;
 	}
-	if (rc != 0) {
-		buffer_printf(problem, "a record of locks cannot be read");
+	if (lock_summary_get(k->r, &c.summary) != 0 ||
+	    lock_table_each(k->r, count_table, &c) != 0) {
+		check_fail(k, 0, "a bad record of the locks");
 	} else if (c.conflicting_ino != 0) {
-		buffer_printf(problem,
-			      "LK1: held locks of inode %" PRIu64 " conflict",
-			      c.conflicting_ino);
-		rc = -EUCLEAN;
+		check_fail(k, check_inode(c.conflicting_ino),
+			   "LK1: held locks conflict");
 	} else if (c.count != c.summary.count ||
 		   c.contended_count != c.listed_count ||
 		   c.contended_count != c.summary.contended_count) {
-		buffer_printf(problem, "the summary disagrees with the locks");
-		rc = -EUCLEAN;
+		check_fail(k, 0, "the summary disagrees with the locks");
 	}
 	lock_summary_deinit(&c.summary);
-	return rc;
 }

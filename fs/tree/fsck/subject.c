@@ -3,7 +3,6 @@
 #include "fs/tree/fsck/subject.h"
 
 #include "fs/tree/fsck/subject_number.h"
-#include "fs/tree/fsck/untrusted_reader.h"
 #include "fs/tree/history/history_record.h"
 #include "fs/tree/records/dentry.h"
 
@@ -67,7 +66,7 @@ uint64_t fs_subject_of(struct bytes key, struct bytes value)
 		return of_number(SUBJECT_INODE, key, 1);
 	case KEY_ENTRY:
 	case KEY_COOKIE:
-		return of_entry(key, untrusted_record(value));
+		return of_entry(key, value);
 	case KEY_BLOCK:
 	case KEY_DETACHED:
 		return of_number(SUBJECT_CHUNK, key, 1);

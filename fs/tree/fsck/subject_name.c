@@ -17,7 +17,7 @@
 #include "fs/tree/content/chunk.h"
 #include "fs/tree/fsck/subject.h"
 #include "fs/tree/fsck/subject_number.h"
-#include "fs/tree/fsck/untrusted_reader.h"
+#include "fs/tree/fsck/tracked_reader.h"
 #include "fs/tree/history/history_record.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/dentry.h"
@@ -40,7 +40,7 @@ struct target {
 };
 
 struct search {
-	struct untrusted_reader untrusted;
+	struct tracked_reader tracked;
 	struct target targets[FS_SUBJECTS_MAX];
 	size_t count;
 	struct buffer body; /* of a version */
@@ -221,7 +221,7 @@ static bool is_version(struct search *s, struct bytes *key, struct bytes *value)
 	}
 	*key = bytes_of(key->data + HISTORY_TABLE_BYTES,
 			key->size - AROUND_BYTES);
-	*value = untrusted_record(buffer_bytes(&s->body));
+	*value = buffer_bytes(&s->body);
 	return true;
 }
 
@@ -284,7 +284,7 @@ static void scan(struct search *s, bool (*needs)(const struct target *t),
 		is_old ? bytes_of(old, sizeof old) : key_all(&key, prefix);
 
 	if (any(s, needs)) {
-		(void)!kv_scan(&s->untrusted.reader, all, all, visit, s);
+		(void)!kv_scan(&s->tracked.reader, all, all, visit, s);
 	}
 }
 
@@ -333,7 +333,7 @@ static void append_inode(const struct search *s, const struct target *t,
 	if (t->path.size > 0) {
 		buffer_append_bytes(out, buffer_bytes(&t->path));
 		buffer_printf(out, "%s", t->is_deleted ? " (deleted)" : "");
-	} else if (s->untrusted.failure != 0) {
+	} else if (s->tracked.failure != 0) {
 		buffer_printf(out, "inode %" PRIu64, t->number);
 	} else {
 		buffer_printf(out, "inode %" PRIu64 ", which has no %s",
@@ -358,7 +358,7 @@ static void append_text(const struct search *s, const struct target *t,
 		break;
 	case SUBJECT_CHUNK:
 		buffer_printf(out, "chunk %" PRIu64 "%s", t->number,
-			      s->untrusted.failure == 0
+			      s->tracked.failure == 0
 				      ? ", which belongs to no file"
 				      : "");
 		break;
@@ -375,10 +375,10 @@ void fs_name_subjects(struct kv_reader *r, const uint64_t *subjects,
 	struct search s = {.count = count};
 
 	CHECK(count <= FS_SUBJECTS_MAX);
-	untrusted_reader_init(&s.untrusted, r);
+	tracked_reader_init(&s.tracked, r);
 	for (size_t i = 0; i < count; i++) {
 		s.targets[i] = (struct target){
-			.r = &s.untrusted.reader,
+			.r = &s.tracked.reader,
 			.kind = subject_kind(subjects[i]),
 			.number = subject_number(subjects[i]),
 		};

@@ -74,11 +74,4 @@ void history_expiry_gc(const struct kv_gc *t);
 MUST_USE int op_expire(struct change *c);
 MUST_USE int op_forget(struct change *c);
 
-/* --- history_check.c ------------------------------------------------------ */
-
-/* Verify history_record.h, HR1 to HR3, as fs_check() does. Append the id of
- * each chunk that only the history has to chunks, as 8 bytes, big-endian. */
-MUST_USE int history_check(struct kv_reader *r, struct buffer *chunks,
-			   struct buffer *problem);
-
 #endif

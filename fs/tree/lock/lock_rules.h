@@ -52,7 +52,4 @@ MUST_USE int lock_check_deadlock(struct kv_reader *r,
 				 const struct lock_table *t,
 				 const struct fs_lock *wanted);
 
-/* lock_check.c: verify LK1 and the summary, with the errors of fs_check(). */
-MUST_USE int lock_check(struct kv_reader *r, struct buffer *problem);
-
 #endif

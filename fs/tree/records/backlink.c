@@ -54,6 +54,18 @@ static bool is_at(const struct backlink *link, uint64_t dir, struct bytes name)
 	return link->dir == dir && bytes_equal(name_of(link), name);
 }
 
+static int decode_primary(uint64_t ino, struct bytes value,
+			  struct backlink *link)
+{
+	link->ino = ino;
+	if (record_check(value, HEAD_BYTES) != 0) {
+		return -EUCLEAN;
+	}
+	link->other_count = get_le32(value.data + 1);
+	link->dir = get_le64(value.data + 5);
+	return set_name(link, value, HEAD_BYTES);
+}
+
 static int get_primary(struct kv_reader *r, uint64_t ino, struct backlink *link)
 {
 	struct buffer value = {0};
@@ -62,10 +74,7 @@ static int get_primary(struct kv_reader *r, uint64_t ino, struct backlink *link)
 			    &value, -ENOENT);
 
 	if (rc == 0) {
-		link->ino = ino;
-		link->other_count = get_le32(value.data + 1);
-		link->dir = get_le64(value.data + 5);
-		rc = set_name(link, buffer_bytes(&value), HEAD_BYTES);
+		rc = decode_primary(ino, buffer_bytes(&value), link);
 	}
 	buffer_deinit(&value);
 	return rc;
@@ -404,81 +413,68 @@ void backlink_gc(const struct kv_gc *t)
 	buffer_deinit(&operation);
 }
 
+int backlink_is_complete(struct kv_reader *r, bool *is_complete)
+{
+	int rc = absence(r);
+
+	*is_complete = rc == -ENOENT;
+	return record_failed(rc) ? rc : 0;
+}
+
 /* --- Checking ------------------------------------------------------------- */
 
-struct tally {
-	struct kv_reader *r;
+struct walk {
+	backlink_visit visit;
+	void *context;
 	struct backlink primary; /* other_count: those not yet seen */
-	uint64_t link_count;
-	uint64_t entry_count;
+	uint64_t ino;		 /* of the last record that was examined */
 	bool is_wrong;
+	bool is_stopped;
 };
 
-static bool is_sound(struct tally *s, struct bytes key)
+static bool decode_next(struct walk *w, struct bytes key, struct bytes value,
+			struct backlink *link)
 {
-	struct backlink link;
-	struct dentry entry;
-
+	if (w->primary.other_count != 0 && key_first(key) != w->primary.ino) {
+		return false;
+	}
+	w->ino = key_first(key);
 	if (key.size == NUMBER_KEY_BYTES) {
-		if (s->primary.other_count != 0 ||
-		    get_primary(s->r, key_first(key), &link) != 0) {
+		if (decode_primary(w->ino, value, link) != 0) {
 			return false;
 		}
-		s->primary = link;
-	} else if (set_name(&link, key, PAIR_KEY_BYTES) != 0 ||
-		   key_first(key) != s->primary.ino ||
-		   is_at(&s->primary, key_second(key), name_of(&link))) {
-		return false;
-	} else {
-		link.dir = key_second(key);
-		s->primary.other_count--;
+		w->primary = *link;
+		return true;
 	}
-	s->link_count++;
-	return dentry_get(s->r, link.dir, name_of(&link), &entry) == 0 &&
-	       entry.ino == s->primary.ino;
+	link->dir = key_second(key);
+	return w->primary.other_count-- > 0 &&
+	       set_name(link, key, PAIR_KEY_BYTES) == 0 &&
+	       !is_at(&w->primary, link->dir, name_of(link));
 }
 
-static bool count(void *context, struct bytes key, struct bytes value)
+static bool on_backlink(void *context, struct bytes key, struct bytes value)
 {
-	struct tally *s = context;
+	struct walk *w = context;
+	struct backlink link;
 
-	(void)value;
-	if (key.data[0] == KEY_ENTRY) {
-		s->entry_count++;
-	} else if (key.size > 1) {
-		s->is_wrong = !is_sound(s, key);
+	if (key.size == 1) {
+		return true;
 	}
-	return !s->is_wrong;
+	w->is_wrong = !decode_next(w, key, value, &link);
+	w->is_stopped = w->is_wrong ||
+			!w->visit(w->context, w->ino, link.dir, name_of(&link));
+	return !w->is_stopped;
 }
 
-static int count_all(struct tally *s, enum key_prefix prefix)
+int backlink_each(struct kv_reader *r, backlink_visit visit, void *context,
+		  uint64_t *ino)
 {
+	struct walk w = {.visit = visit, .context = context};
 	struct key key;
-	struct bytes all = key_all(&key, prefix);
+	struct bytes all = key_all(&key, KEY_BACKLINK);
+	int rc = record_error(kv_scan(r, all, all, on_backlink, &w));
+	bool lacks_others = !w.is_stopped && w.primary.other_count != 0;
 
-	return record_error(kv_scan(s->r, all, all, count, s));
-}
-
-int backlink_check(struct kv_reader *r, struct buffer *problem)
-{
-	struct tally s = {.r = r};
-	int rc = count_all(&s, KEY_BACKLINK);
-
-	if (rc == 0 && (s.is_wrong || s.primary.other_count != 0)) {
-		buffer_printf(problem,
-			      "BL1, BL2: a bad backlink near inode %lu",
-			      s.primary.ino);
-		return -EUCLEAN;
-	}
-	rc = rc != 0 ? rc : absence(r);
-	if (rc != -ENOENT) {
-		return rc == -EAGAIN ? 0 : rc;
-	}
-	rc = count_all(&s, KEY_ENTRY);
-	if (rc == 0 && s.entry_count != s.link_count) {
-		buffer_printf(problem, "BL3: %lu entries have %lu backlinks",
-			      s.entry_count, s.link_count);
-		return -EUCLEAN;
-	}
-	return rc;
+	*ino = w.ino;
+	return rc == 0 && (w.is_wrong || lacks_others) ? -EUCLEAN : rc;
 }

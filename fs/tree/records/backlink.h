@@ -50,7 +50,14 @@ void backlink_remove(struct change *c, uint64_t ino, uint64_t dir,
 /* Add the backlinks of the next entries. This is never refused. */
 MUST_USE int backlink_backfill(struct change *c);
 void backlink_gc(const struct kv_gc *t);
-/* Verify BL1 to BL3, as fs_check() does. */
-MUST_USE int backlink_check(struct kv_reader *r, struct buffer *problem);
+MUST_USE int backlink_is_complete(struct kv_reader *r, bool *is_complete);
+
+/* Return false to stop. name is borrowed. */
+typedef bool (*backlink_visit)(void *context, uint64_t ino, uint64_t dir,
+			       struct bytes name);
+/* Visit all backlinks, for fs_check(). -EUCLEAN: a record of the inode *ino is
+ * bad, or violates BL2. */
+MUST_USE int backlink_each(struct kv_reader *r, backlink_visit visit,
+			   void *context, uint64_t *ino);
 
 #endif

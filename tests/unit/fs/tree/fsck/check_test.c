@@ -61,8 +61,10 @@ static void assert_breach(struct planted *p, const char *violation)
 	struct buffer problem = {0};
 
 	assert_int_equal(fs_check(&p->b->reader, &problem), -EUCLEAN);
-	assert_memory_equal(buffer_text(&problem), violation,
-			    strlen(violation));
+	if (strncmp(buffer_text(&problem), violation, strlen(violation)) != 0) {
+		fail_msg("wanted \"%s\", got \"%s\"", violation,
+			 buffer_text(&problem));
+	}
 	buffer_deinit(&problem);
 	inode_deinit(&p->inode);
 	p->k.store->ops->abort(p->k.store, p->b);
@@ -77,7 +79,8 @@ static void wrong_link_counts_are_found(void **state)
 	GIVEN_TREE(&p);
 	GIVEN_INODE(&p, p.file)->attr.nlink = 2;
 	inode_put(p.b, &p.inode);
-	assert_breach(&p, "T1: ");
+	assert_breach(&p, "T1: the link count or the type is not that of the "
+			  "entries: /d/f");
 
 	GIVEN_TREE(&p);
 	GIVEN_INODE(&p, FS_ROOT)->attr.nlink = 2;
@@ -103,7 +106,7 @@ static void wrong_sums_are_found(void **state)
 
 	GIVEN_TREE(&p);
 	GIVEN_INODE(&p, p.file)->chunk_stored = 99999;
-	p.inode.stored = 99999;
+	p.inode.stored = p.inode.charged = 99999;
 	inode_put(p.b, &p.inode);
 	assert_breach(&p, "T6: ");
 
@@ -124,7 +127,28 @@ static void blocks_out_of_place_are_found(void **state)
 	GIVEN_INODE(&p, p.file);
 	kv_put(p.b, key_pair(&key, KEY_BLOCK, p.inode.chunk, 4),
 	       bytes_of_text("behind the end"));
-	assert_breach(&p, "T5: ");
+	assert_breach(
+		&p,
+		"T6: the size of a chunk is not the sum of its blocks: /d/f");
+
+	/* The last block moves beyond the end, of a full file and of one that
+	 * ends with a hole. */
+	for (uint64_t hole = 0; hole <= 10; hole += 10) {
+		static const char last[100000 % LIMIT_BLOCK_BYTES];
+
+		GIVEN_TREE(&p);
+		GIVEN_INODE(&p, p.file)->attr.size += hole;
+		inode_put(p.b, &p.inode);
+		kv_remove(p.b, key_pair(&key, KEY_BLOCK, p.inode.chunk, 3));
+		kv_put(p.b, key_pair(&key, KEY_BLOCK, p.inode.chunk, 4),
+		       bytes_of(last, sizeof last));
+		assert_breach(&p, "T5: bytes lie beyond the end: /d/f");
+	}
+
+	GIVEN_TREE(&p);
+	GIVEN_INODE(&p, p.file)->attr.size--;
+	inode_put(p.b, &p.inode);
+	assert_breach(&p, "T5: bytes lie beyond the end: /d/f");
 
 	GIVEN_TREE(&p);
 	kv_put(p.b, key_pair(&key, KEY_BLOCK, 999, 0), bytes_of_text("lost"));
@@ -134,7 +158,7 @@ static void blocks_out_of_place_are_found(void **state)
 	GIVEN_INODE(&p, p.file);
 	kv_put(p.b, key_number(&key, KEY_DETACHED, p.inode.chunk),
 	       bytes_of("\1", 1));
-	assert_breach(&p, "T6: ");
+	assert_breach(&p, "T11: ");
 }
 
 static void names_of_nothing_are_found(void **state)
@@ -231,13 +255,16 @@ static void numbers_out_of_range_are_found(void **state)
 
 static void unknown_keys_are_found(void **state)
 {
+	static const char *const keys[] = {"",	"A", "f1",  "r",
+					   "v", "y", "\377"};
 	struct planted p;
 	(void)state;
-	GIVEN_TREE(&p);
 
-	kv_put(p.b, bytes_of_text("z"), bytes_of_text("?"));
-
-	assert_breach(&p, "T12: ");
+	for (size_t i = 0; i < COUNT_OF(keys); i++) {
+		GIVEN_TREE(&p);
+		kv_put(p.b, bytes_of_text(keys[i]), bytes_of_text("?"));
+		assert_breach(&p, "T12: an unknown key");
+	}
 }
 
 static void a_damaged_record_is_not_a_result(void **state)
@@ -263,7 +290,7 @@ static void a_damaged_record_is_not_a_result(void **state)
 			 STATUS_CORRUPT);
 	buffer_deinit(&encoded);
 	buffer_deinit(&result);
-	assert_breach(&p, "inode ");
+	assert_breach(&p, "a bad record of an inode: /g");
 }
 
 int main(void)
