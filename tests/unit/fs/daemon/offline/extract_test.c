@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a copy may have any depth. Whatever the tree contains, nothing is written
  * outside the copy, and a copy that fails leaves nothing behind. */
+/* slow */
+#include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdlib.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -20,10 +23,23 @@ enum { DEPTH = 1500 }; /* above the usual limit of open files */
 static struct tree_fixture tree;
 static struct scratch home; /* the working directory */
 static struct buffer problem;
+static bool is_like_nfs;
+
+/* It replaces the function of libc. */
+int renameat2(int from_dir, const char *from, int to_dir, const char *to,
+	      unsigned flags)
+{
+	if (is_like_nfs) {
+		errno = EINVAL;
+		return -1;
+	}
+	return (int)syscall(SYS_renameat2, from_dir, from, to_dir, to, flags);
+}
 
 static int setup(void **state)
 {
 	(void)state;
+	is_like_nfs = false;
 	fixture_open(&tree);
 	return scratch_open(&home, "/tmp", "extract_test.", &problem) == 0
 		       ? fchdir(home.fd)
@@ -118,6 +134,51 @@ static void a_deep_tree_is_copied_with_its_hard_links(void **state)
 	assert_int_equal(bottom.st_size, 4);
 }
 
+/* ext4 has the same limit as the tree, and the copy needs one link itself. */
+static void a_file_with_the_most_links_is_copied(void **state)
+{
+	uint64_t file = GIVEN_FILE(&tree, FS_ROOT, "file");
+	struct stat copy;
+	char name[16];
+	(void)state;
+
+	for (int i = 1; i < LIMIT_LINKS; i++) {
+		(void)snprintf(name, sizeof name, "%d", i);
+		assert_int_equal(fixture_link(&tree, file, FS_ROOT, name), 0);
+	}
+
+	assert_int_equal(extract_all(), 0);
+	assert_int_equal(stat("new/file", &copy), 0);
+	assert_int_equal(copy.st_nlink, LIMIT_LINKS);
+}
+
+static void nothing_is_replaced_without_the_flag_of_rename(void **state)
+{
+	static const char *const paths[] = {"/", "/file"};
+	struct extract x = {.progress = on_progress, .omitted = on_omitted};
+	struct kv_reader *r;
+	(void)state;
+
+	GIVEN_TEXT(&tree, FS_ROOT, "file", "text");
+	r = fixture_reader(&tree);
+	is_like_nfs = true;
+	for (size_t i = 0; i < COUNT_OF(paths); i++) {
+		assert_int_equal(extract_open(&x, "late", &problem), 0);
+		assert_int_equal(mkdir("late", 0700), 0);
+		assert_int_equal(extract_run(&x, r, paths[i], &problem),
+				 STATUS_EXISTS);
+		extract_close(&x);
+		assert_int_equal(rmdir("late"), 0);
+
+		assert_int_equal(
+			extract_open(&x, i == 0 ? "all" : "one", &problem), 0);
+		assert_int_equal(extract_run(&x, r, paths[i], &problem), 0);
+		extract_close(&x);
+	}
+	assert_int_equal(access("all/file", F_OK), 0);
+	assert_int_equal(access("one", F_OK), 0);
+}
+
 static void a_name_that_is_not_plain_is_refused(void **state)
 {
 	static const char *const names[] = {"..", ".", "../../outside",
@@ -160,6 +221,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		EXTRACT_TEST(a_deep_tree_is_copied_with_its_hard_links),
+		EXTRACT_TEST(a_file_with_the_most_links_is_copied),
+		EXTRACT_TEST(nothing_is_replaced_without_the_flag_of_rename),
 		EXTRACT_TEST(a_name_that_is_not_plain_is_refused),
 		EXTRACT_TEST(a_name_that_comes_twice_follows_no_link),
 		EXTRACT_TEST(a_cycle_at_any_depth_is_refused),
