@@ -18,13 +18,19 @@ static void take_level(struct applier *a, struct bytes members)
 	a->level = level != 0 ? level : a->level;
 }
 
+/* A wrong record must not make the node withhold entries that do not exist. */
 static int load_forgotten(struct applier *a, struct kv_reader *r)
 {
 	const struct kv_machine *machine = a->machine;
+	struct kv_forgotten *f = &a->forgotten;
+	int rc = machine->forgotten != NULL
+			 ? machine->forgotten(machine->context, r, f)
+			 : 0;
 
-	return machine->forgotten != NULL
-		       ? machine->forgotten(machine->context, r, &a->forgotten)
-		       : 0;
+	return rc == 0 && (f->requested > a->applied.index ||
+			   f->freed > f->requested)
+		       ? STATUS_CORRUPT
+		       : rc;
 }
 
 static int load(struct applier *a)
