@@ -176,12 +176,40 @@ static void a_read_that_a_truncation_overtakes_finds_the_new_entry(void **state)
 	assert_int_equal(pthread_join(reader, NULL), 0);
 }
 
+/* Entry 4 is in the segment in use. Its file is kept for reuse at first. */
+static void a_wipe_ends_the_segment_and_keeps_no_file_of_it(void **state)
+{
+	struct fixture *f = *state;
+	struct log *log = f->fixture.log;
+
+	GIVEN_ENTRIES(f, 5);
+	assert_int_equal(log_compact(log, 3), 0);
+	assert_int_equal(log_wipe(log, 4), STATUS_PENDING);
+	assert_int_equal(log_segment_end(log, 4), 0); /* there is no spare */
+	assert_int_equal(log_prepare(log), 0);
+	assert_int_equal(log_wipe(log, 4), STATUS_PENDING);
+	assert_int_equal(log_segment_end(log, 4), 5);
+
+	assert_int_equal(log_compact(log, 5), 0);
+	assert_true(faultdisk_has(f->fixture.disk, "log-new"));
+	assert_int_equal(log_wipe(log, 4), 0);
+	crash_and_open(f, 1);
+	assert_false(faultdisk_has(f->fixture.disk, "log-new"));
+	assert_false(faultdisk_has(f->fixture.disk, SECOND));
+	f->model.base = 5;
+	f->model.commit = 5;
+	assert_holds(f);
+	log_fixture_append(&f->fixture, &f->model, 1, 5, 1, 100);
+	assert_holds(f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		LOG_TEST(row_46_compaction_over_segments_leaves_no_hole),
 		LOG_TEST(compaction_drops_whole_segments_up_to_the_index),
 		LOG_TEST(compaction_raises_the_commit_index),
+		LOG_TEST(a_wipe_ends_the_segment_and_keeps_no_file_of_it),
 		LOG_TEST(
 			the_base_is_known_after_a_truncation_over_a_cut_segment),
 		LOG_TEST(a_spare_is_taken_when_there_is_one),

@@ -218,6 +218,22 @@ static void the_excess_of_a_log_is_in_whole_segments(void **state)
 	mem_free(m);
 }
 
+/* retention.h, RT5 */
+static void released_entries_go_unless_unflushed_or_pinned(void **state)
+{
+	struct retention c = {.last_pin = 0};
+	struct retention_view v = all_well();
+	(void)state;
+
+	v.settled = 0;
+	retention_release(&c, MANY - 1);
+	assert_int_equal(retention_look(&c, &v), MANY - 1);
+	v.flushed = MANY - 5;
+	assert_int_equal(retention_look(&c, &v), MANY - 5);
+	assert_int_not_equal(retention_pin(&c, 7, v.now), 0);
+	assert_int_equal(retention_look(&c, &v), 7);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -231,6 +247,8 @@ int main(void)
 		cmocka_unit_test(a_pin_is_lost_when_it_is_not_renewed),
 		cmocka_unit_test(
 			pins_are_bounded_and_their_numbers_never_repeat),
+		cmocka_unit_test(
+			released_entries_go_unless_unflushed_or_pinned),
 		cmocka_unit_test(retention_is_rechecked_by_entry_count_or_time),
 		cmocka_unit_test(the_excess_of_a_log_is_in_whole_segments),
 	};
