@@ -103,10 +103,22 @@ static bool go_on(void *context, struct bytes key, struct bytes value)
 	return !atomic_load(&kv->ending);
 }
 
+static bool scrub_on(void *context, size_t bytes)
+{
+	struct kv *kv = context;
+
+	(void)bytes;
+	return !atomic_load(&kv->ending);
+}
+
+/* The scrub finds rot in the parts of the files that a scan does not read. */
 int kv_verify(struct kv *kv, struct store *copy)
 {
-	int rc = kv_scan(&copy->reader, bytes_of("", 0), bytes_of("", 0), go_on,
-			 kv);
+	const struct bytes all = bytes_of("", 0);
+	int rc = copy->ops->scrub(copy, scrub_on, kv);
 
+	if (rc == 0) {
+		rc = kv_scan(&copy->reader, all, all, go_on, kv);
+	}
 	return rc == 0 && atomic_load(&kv->ending) ? STATUS_ENDED : rc;
 }

@@ -2,6 +2,8 @@
 /* A backup becomes a new cluster that has its state and knows nothing of the
  * old cluster. A restoration that fails leaves nothing behind. */
 #include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -138,6 +140,37 @@ static void only_a_backup_of_level_1_is_for_every_release(void **state)
 	buffer_deinit(&problem);
 }
 
+static void flip(int fd, off_t pos)
+{
+	uint8_t byte;
+
+	assert_int_equal(pread(fd, &byte, 1, pos), 1);
+	byte ^= 0xff;
+	assert_int_equal(pwrite(fd, &byte, 1, pos), 1);
+}
+
+/* Reading all keys would not find rot in the table's filter, for example. */
+static void no_rot_in_a_table_is_saved(void **state)
+{
+	struct core_cluster *w = *state;
+	glob_t tables;
+	int fd;
+
+	open_node(w, "n1", "d1");
+	propose(w, "a");
+	assert_int_equal(save(w, "sound"), 0);
+	assert_int_equal(glob(at(w, "d1/state-1/*.sst"), 0, NULL, &tables), 0);
+	fd = open(tables.gl_pathv[0], O_RDWR | O_CLOEXEC);
+	for (off_t pos = 0; pos < lseek(fd, 0, SEEK_END); pos += 50) {
+		flip(fd, pos);
+		assert_int_not_equal(save(w, "rotten"), 0);
+		flip(fd, pos);
+	}
+	assert_false(there(w, "rotten"));
+	close(fd);
+	globfree(&tables);
+}
+
 static void a_backup_goes_into_no_directory_that_is_in_use(void **state)
 {
 	struct core_cluster *w = *state;
@@ -259,6 +292,7 @@ int main(void)
 		BACKUP_TEST(only_a_backup_of_level_1_is_for_every_release),
 		BACKUP_TEST(a_backup_does_not_overwrite_the_nodes_own_files),
 		BACKUP_TEST(a_backup_goes_into_no_directory_that_is_in_use),
+		BACKUP_TEST(no_rot_in_a_table_is_saved),
 		BACKUP_TEST(a_damaged_backup_makes_nothing),
 		BACKUP_TEST(a_restoration_that_fails_leaves_what_was_there),
 		BACKUP_TEST(backups_are_made_one_at_a_time),
