@@ -85,6 +85,7 @@ names_of_earlier_releases_stay_files() {
 	rm ./--stdout
 }
 
+# The node must have few tables, or a compaction might replace this one.
 rot() { # N: changes bytes of the file "large" in the node's tables
 	local table
 	must ctl "$1" snapshot save flushed
@@ -98,8 +99,8 @@ a_damaged_node_says_so() {
 	says 'this node is damaged, so nothing was saved: save the backup on another node'
 	must test ! -e rotten -a ! -e rotten.partial
 	must wait_for 20 grep -q 'a snapshot of it does not read' "${LOG[2]}"
-	rot 1
-	save --stdout >out 2>err && fail "the rot is sent"
+	rot 3
+	ctl 3 snapshot save --stdout >out 2>err && fail "the rot is sent"
 	says 'this node is damaged, so nothing was saved'
 	must test ! -s out
 }
