@@ -253,7 +253,8 @@ the_timer_keeps_verified_backups() {
 	grep -A 2 -xF '[Timer]' man/raftfs-backup.8 >"$units/raftfs-backup.timer.d/test.conf"
 	printf '%s\n' OnActiveSec=1 AccuracySec=1 RandomizedDelaySec=0 \
 		>>"$units/raftfs-backup.timer.d/test.conf"
-	run 'systemctl daemon-reload && systemctl start raftfs-backup && systemctl start raftfs-backup'
+	run 'systemctl daemon-reload'
+	run 'systemctl start raftfs-backup && systemctl start raftfs-backup'
 	run 'echo timed >/mnt/raftfs/key && systemctl enable --now raftfs-backup.timer'
 	eventually n1 "ls $newest && ! ls /srv/backups/raftfs-000001-*"
 	gives n1 "raftfsctl snapshot extract $newest /key timed && cat timed" timed
