@@ -161,6 +161,48 @@ static void blocks_out_of_place_are_found(void **state)
 	assert_breach(&p, "T11: ");
 }
 
+/* Make ino a file of /d/f's size whose chunk 0 is this one. */
+static void GIVEN_CHUNK(struct planted *p, uint64_t ino, struct chunk chunk)
+{
+	struct inode *inode = GIVEN_INODE(p, ino);
+
+	inode_content_resize(inode, 0);
+	inode->in_blocks = true;
+	inode->attr.size = 100000;
+	inode->stored = inode->charged = chunk.stored;
+	chunk_put(p->b, inode, 0, &chunk);
+	inode_put(p->b, inode);
+}
+
+static void chunks_with_two_owners_are_found(void **state)
+{
+	struct counters counters;
+	struct planted p;
+	uint64_t id;
+	(void)state;
+
+	GIVEN_TREE(&p);
+	id = GIVEN_INODE(&p, p.file)->chunk;
+	GIVEN_CHUNK(&p, p.small, (struct chunk){id, 100000});
+	assert_breach(&p, "T11: ");
+
+	GIVEN_TREE(&p);
+	GIVEN_CHUNK(&p, p.small, (struct chunk){id, 0});
+	assert_breach(&p, "T6, T11: ");
+
+	GIVEN_TREE(&p);
+	assert_int_equal(counters_get(&p.b->reader, &counters), 0);
+	id = counters.next++;
+	counters_put(p.b, &counters);
+	GIVEN_CHUNK(&p, p.small, (struct chunk){id, 0});
+	GIVEN_CHUNK(&p, p.orphan, (struct chunk){id, 0});
+	assert_breach(&p, "T11: a chunk has two owners: /g");
+
+	GIVEN_TREE(&p);
+	GIVEN_CHUNK(&p, p.small, (struct chunk){p.dir, 0});
+	assert_breach(&p, "T10: a bad id of a chunk: /g");
+}
+
 static void names_of_nothing_are_found(void **state)
 {
 	struct dentry entry = {.ino = 999, .type = S_IFREG, .cookie = 3};
@@ -299,6 +341,7 @@ int main(void)
 		cmocka_unit_test(wrong_link_counts_are_found),
 		cmocka_unit_test(wrong_sums_are_found),
 		cmocka_unit_test(blocks_out_of_place_are_found),
+		cmocka_unit_test(chunks_with_two_owners_are_found),
 		cmocka_unit_test(names_of_nothing_are_found),
 		cmocka_unit_test(a_cycle_is_found),
 		cmocka_unit_test(a_wrong_parent_is_found),

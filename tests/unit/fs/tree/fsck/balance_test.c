@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: a balance is even exactly if both sides agree, and otherwise tells a
+ * number about which they do not. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "fs/tree/fsck/balance.h"
+
+static void sides_may_differ_in_order_and_in_portions(void **state)
+{
+	struct balance b = {0};
+	(void)state;
+
+	for (uint64_t n = 0; n < 1000; n++) {
+		balance_add(&b, n, 7, 3);
+		balance_add(&b, 999 - n, 7, -1);
+		balance_add(&b, 999 - n, 7, -2);
+	}
+
+	assert_true(balance_is_even(&b));
+}
+
+static void a_wrong_detail_or_amount_tells_its_number(void **state)
+{
+	(void)state;
+
+	for (uint64_t n = 1; n < 4000000000; n += n / 16 + 1) {
+		struct balance detail = {0}, amount = {0};
+		uint64_t found;
+
+		balance_add(&detail, n, 1, 1);
+		balance_add(&detail, n, 2, -1);
+		balance_add(&amount, n, 0, 8 << 20);
+
+		assert_false(balance_is_even(&detail));
+		assert_true(balance_find(&detail, &found));
+		assert_int_equal(found, n);
+		assert_true(balance_find(&amount, &found));
+		assert_int_equal(found, n);
+	}
+}
+
+static void one_of_many_wrong_numbers_is_found(void **state)
+{
+	struct balance b = {0};
+	uint64_t found;
+	(void)state;
+
+	for (uint64_t count = 1; count <= 200000; count++) {
+		balance_add(&b, 10 * count, 0, 1);
+		if (count < 100 || count % 1000 == 0) {
+			assert_true(balance_find(&b, &found));
+			assert_in_range(found, 10, 10 * count);
+			assert_int_equal(found % 10, 0);
+		}
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(sides_may_differ_in_order_and_in_portions),
+		cmocka_unit_test(a_wrong_detail_or_amount_tells_its_number),
+		cmocka_unit_test(one_of_many_wrong_numbers_is_found),
+	};
+
+	return cmocka_run_group_tests_name("fs/tree/fsck/balance", tests, NULL,
+					   NULL);
+}
