@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -28,14 +27,6 @@ static void restart(struct server_fixture *w, struct control_config config)
 	control_stop(w->control);
 	assert_int_equal(control_start(&config, &w->control, &problem), 0);
 	buffer_deinit(&problem);
-}
-
-static void await_holding(enum holding kind, uint64_t count)
-{
-	for (int i = 0; i < 20000 && holding_use(kind).total != count; i++) {
-		usleep(1000);
-	}
-	assert_int_equal(holding_use(kind).total, count);
 }
 
 static void assert_answers_health(const struct server_fixture *w)
@@ -157,8 +148,8 @@ static void health_is_answered_when_all_places_are_taken(void **state)
 			server_fixture_send(clients[i], "set", "/a", nothing);
 		}
 	}
-	await_holding(HOLDING_WATCHES, 10);
-	await_holding(HOLDING_COMMANDS, 4);
+	server_fixture_await_holding(HOLDING_WATCHES, 10);
+	server_fixture_await_holding(HOLDING_COMMANDS, 4);
 
 	assert_refused(watch(w, &r, 10), "maximum of 10 watches");
 	surplus = server_fixture_connect(w);
@@ -173,7 +164,7 @@ static void health_is_answered_when_all_places_are_taken(void **state)
 	fake_kv_hold_proposals(w->kv, false);
 	assert_int_equal(server_fixture_receive(clients[10], NULL), 0);
 	close_all(clients, COUNT_OF(clients));
-	await_holding(HOLDING_WATCHES, 0);
+	server_fixture_await_holding(HOLDING_WATCHES, 0);
 }
 
 /* --- Watches -------------------------------------------------------------- */
@@ -189,7 +180,7 @@ static void each_of_1000_watches_gets_its_event_and_no_other(void **state)
 	for (size_t i = 0; i < COUNT_OF(clients); i++) {
 		clients[i] = watch(w, &r, i);
 	}
-	await_holding(HOLDING_WATCHES, COUNT_OF(clients));
+	server_fixture_await_holding(HOLDING_WATCHES, COUNT_OF(clients));
 	assert_answers_health(w);
 
 	for (size_t i = 0; i < COUNT_OF(clients); i++) {

@@ -91,6 +91,15 @@ int server_fixture_apply(const struct server_fixture *w, const struct fs_op *op)
 	return a.result.error;
 }
 
+void server_fixture_await_holding(enum holding kind, uint64_t count)
+{
+	for (int ms = 0;
+	     ms < SILENCE_S * 1000 && holding_use(kind).total != count; ms++) {
+		usleep(1000);
+	}
+	assert_int_equal(holding_use(kind).total, count);
+}
+
 struct client *server_fixture_connect(const struct server_fixture *w)
 {
 	struct client *client = NULL;

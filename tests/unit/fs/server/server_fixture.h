@@ -5,6 +5,7 @@
 
 #include "fs/cli/client.h"
 #include "fs/server/control.h"
+#include "fs/status/holdings.h"
 #include "fs/tree/tree.h"
 #include "tests/lib/fakes/fake_kv.h"
 
@@ -25,6 +26,9 @@ int server_fixture_teardown(void **state);
 /* Apply an operation to the tree. Return its errno. */
 int server_fixture_apply(const struct server_fixture *w,
 			 const struct fs_op *op);
+
+/* Wait until all users together hold this many. */
+void server_fixture_await_holding(enum holding kind, uint64_t count);
 
 struct client *server_fixture_connect(const struct server_fixture *w);
 void server_fixture_send(struct client *client, const char *command,
