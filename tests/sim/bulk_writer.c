@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* bulk_writer.c - overwrites a few files again and again, and ignores the
  * results. This forces log compaction and makes the state large enough to
- * exercise snapshot transfers. */
+ * exercise snapshot transfers. In some runs it also forgets now and then, which
+ * makes the nodes cut their logs at any point and delays snapshots. */
 #include <stdio.h>
 
 #include "fs/tree/tree.h"
@@ -11,7 +12,8 @@ static struct {
 	unsigned files;
 	uint32_t bytes; /* the maximum size of a write */
 	uint64_t gap_ns;
-	int node; /* the node that makes the next write */
+	unsigned count; /* of operations */
+	int node;	/* the node that makes the next write */
 	struct sim_random random;
 } bulk;
 
@@ -41,6 +43,10 @@ static void write_one(void *context)
 	}
 	op.name = bytes_of_text(name);
 	op.data = buffer_bytes(&data);
+	if (bulk.files % 4 == 0 && ++bulk.count % 64 == 0 &&
+	    kv_level(kv) >= FS_LEVEL_CONDITIONS) {
+		op = (struct fs_op){.kind = FS_OP_FORGET};
+	}
 	fs_op_encode(&op, &operation);
 	(void)kv_propose(kv, buffer_bytes(&operation),
 			 clock_ms() + sim.plan.timeout_ms, nobody_waits, NULL);
@@ -61,6 +67,7 @@ static void run(void *context)
 void bulk_begin(void)
 {
 	bulk.random = sim_stream(STREAM_BULK);
+	bulk.count = 0;
 	bulk.files = 1 + (unsigned)sim_below(&bulk.random, 40);
 	bulk.bytes = sim.plan.entry_bytes_max - 1024;
 	bulk.gap_ns = sim.plan.faults_ms * SIM_MS /

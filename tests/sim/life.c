@@ -336,7 +336,9 @@ static int open_kv(int node, struct buffer *problem)
 		peers[i].address = sim.hosts[i].address;
 	}
 	fs_machine(0, 0, &lives[node].tree);
-	machine.cache_keys = lives[node].tree.cache_keys; /* uses no context */
+	/* These two use no context. */
+	machine.cache_keys = lives[node].tree.cache_keys;
+	machine.forgotten = lives[node].tree.forgotten;
 	upgrade_start(node, &tuning);
 	rc = kv_open_on(&config, &below, &kv, problem);
 	if (rc == STATUS_VERSION && upgrade_needed(node, &tuning)) {
