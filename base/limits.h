@@ -17,16 +17,19 @@
 
 /* The tree (POSIX limits.h names in brackets). */
 enum {
-	LIMIT_NAME_BYTES = 255,	     /* NAME_MAX */
-	LIMIT_PATH_BYTES = 4096,     /* PATH_MAX, with the NUL */
-	LIMIT_LINK_BYTES = 4095,     /* target of a symbolic link */
-	LIMIT_WRITE_BYTES = 1 << 20, /* data of one write(2) = one entry */
-	LIMIT_INLINE_BYTES = 4096,   /* content stored in the inode record */
-	LIMIT_XATTR_BYTES = 4096,    /* all extended attributes of an inode */
-	LIMIT_BLOCK_BYTES = 32768,   /* block of a file with more content */
-	LIMIT_FILE_CHUNKS = 1024,    /* chunks (8 MiB) of a file with data */
-	LIMIT_PURGE_BLOCKS = 1024,   /* blocks that one PURGE entry deletes */
-	LIMIT_LINKS = 65000,	     /* LINK_MAX */
+	LIMIT_NAME_BYTES = 255,	      /* NAME_MAX */
+	LIMIT_PATH_BYTES = 4096,      /* PATH_MAX, with the NUL */
+	LIMIT_LINK_BYTES = 4095,      /* target of a symbolic link */
+	LIMIT_WRITE_BYTES = 1 << 20,  /* data of one write(2) = one entry */
+	LIMIT_INLINE_BYTES = 4096,    /* content stored in the inode record */
+	LIMIT_XATTR_BYTES = 4096,     /* all extended attributes of an inode */
+	LIMIT_BLOCK_BYTES = 32768,    /* block of a file with more content */
+	LIMIT_FILE_CHUNKS = 1024,     /* chunks (8 MiB) of a file with data */
+	LIMIT_PURGE_BLOCKS = 1024,    /* blocks that one PURGE entry deletes */
+	LIMIT_LINKS = 65000,	      /* LINK_MAX */
+	LIMIT_CHUNK_BYTES_MIN = 4096, /* that a chunk with data counts as */
+	LIMIT_ACCOUNTS =
+		256, /* users that fs/tree/records/ledger.h tells apart */
 };
 /* `raftfsctl apply` (fs/tree/ops/staging.h). */
 enum {
@@ -48,7 +51,13 @@ enum {
 	LIMIT_LOCKS = 65536,	      /* in the whole tree */
 	LIMIT_FILE_LOCKS = 4096,      /* on one file */
 	LIMIT_CONTENDED_FILES = 4096, /* files for which requests wait */
-	LIMIT_YIELD_MS = 1000,	      /* fs/tree/lock/lock_rules.h, LK3 */
+	/* Each of these three has two reserves (fs/tree/lock/lock_limits.h). */
+	LIMIT_LOCKS_RESERVE = 16384,
+	LIMIT_FILE_LOCKS_RESERVE = 512,
+	LIMIT_CONTENDED_FILES_RESERVE = 1024,
+	LIMIT_LOCKS_FEW = 64,	   /* of a user who may use a reserve */
+	LIMIT_FILE_LOCKS_FEW = 16, /* the same on one file */
+	LIMIT_YIELD_MS = 1000,	   /* fs/tree/lock/lock_rules.h, LK3 */
 };
 #define LIMIT_FILE_BYTES (1ULL << 30) /* stored bytes; holes do not count */
 #define LIMIT_TOTAL_BYTES (8ULL << 30)

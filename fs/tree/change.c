@@ -49,26 +49,37 @@ static uint64_t charge_for(const struct inode *inode, uint64_t stored)
 	return inode->charged > less ? inode->charged - less : 0;
 }
 
+int change_require_room(struct change *c, struct usage_part more)
+{
+	int rc = change_counters(c);
+	struct fs_usage total = counters_total(&c->counters);
+
+	if (rc != 0) {
+		return rc;
+	}
+	if (more.bytes > 0 && total.bytes_used + more.bytes > total.bytes_max) {
+		return -ENOSPC;
+	}
+	return more.inodes > 0 && total.inodes_used + more.inodes >
+					  total.inodes_max
+		       ? -ENOSPC
+		       : 0;
+}
+
 int change_usage(struct change *c, uint64_t before, uint64_t after)
 {
-	struct fs_usage *usage = &c->counters.usage;
-	uint64_t used;
+	struct usage_part more = {.bytes = after > before ? after - before : 0};
 	int rc;
 
 	if (after == before) {
 		return 0;
 	}
-	rc = change_counters(c);
-	if (rc != 0) {
-		return rc;
+	rc = change_require_room(c, more);
+	if (rc == 0) {
+		c->counters.usage.bytes_used += after - before;
+		c->counters_changed = true;
 	}
-	used = usage->bytes_used - before + after;
-	if (after > before && used > usage->bytes_max) {
-		return -ENOSPC;
-	}
-	usage->bytes_used = used;
-	c->counters_changed = true;
-	return 0;
+	return rc;
 }
 
 int change_charge(struct change *c, struct inode *inode, uint64_t stored)

@@ -44,6 +44,8 @@ void change_keep_failure(struct change *c, int rc);
 MUST_USE int change_counters(struct change *c);
 /* Return a number that was never used before. Call change_counters() first. */
 uint64_t change_draw(struct change *c);
+/* -ENOSPC: so much more would exceed a limit of the tree. */
+MUST_USE int change_require_room(struct change *c, struct usage_part more);
 /* Something that was charged `before` bytes now takes `after`. -ENOSPC: it
  * grows, and the total would exceed its limit. */
 MUST_USE int change_usage(struct change *c, uint64_t before, uint64_t after);

@@ -7,22 +7,19 @@
 #include "fs/tree/change.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/orphan.h"
+#include "fs/tree/records/overhead.h"
 
 int change_make(struct change *c, struct inode *dir, uint32_t type,
 		struct inode *made)
 {
-	struct fs_usage *usage = &c->counters.usage;
 	uint32_t mode = type | (c->op->mode & MODE_BITS);
 	bool inherits = (dir->attr.mode & S_ISGID) != 0;
-	int rc = change_counters(c);
+	int rc = change_require_room(c, (struct usage_part){.inodes = 1});
 
 	if (rc != 0) {
 		return rc;
 	}
-	if (usage->inodes_used >= usage->inodes_max) {
-		return -ENOSPC;
-	}
-	usage->inodes_used++;
+	c->counters.usage.inodes_used++;
 	if (inherits && S_ISDIR(type)) {
 		mode |= S_ISGID;
 	}
@@ -78,6 +75,8 @@ void change_unlink(struct change *c, struct inode *inode)
 		c->counters_changed = true;
 		inode->charged = 0;
 		orphan_put(c->b, inode->attr.ino, c->at);
+	} else {
+		overhead_add(c, inode->attr.ino, -1, 0);
 	}
 	inode_put(c->b, inode);
 }

@@ -11,6 +11,8 @@
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/in_use.h"
 #include "fs/tree/records/orphan.h"
+#include "fs/tree/records/orphan_count.h"
+#include "fs/tree/records/overhead.h"
 
 /* From this level on, an unknown operation makes the node exit. At level 1 it
  * is answered with EINVAL, because older builds do that, and all nodes of a
@@ -39,6 +41,11 @@ static int run(struct change *c)
 		return 0;
 	}
 	rc = history_apply(c, row->apply);
+	if (rc == 0 && c->result->attr.nlink == 0 &&
+	    (row->changes &
+	     (OP_CHANGES_CONTENT | OP_CHANGES_ATTR | OP_CHANGES_XATTR))) {
+		rc = orphan_count_update(c, c->op->ino);
+	}
 	if (rc == 0) {
 		journal_operation(c, row->event);
 		closes_after(c);
@@ -165,7 +172,9 @@ static void init_root(void *context, struct buffer *operation)
 static void gc(void *context, const struct kv_gc *t)
 {
 	(void)context;
+	orphan_count_gc(t);
 	orphan_gc(t);
+	overhead_gc(t);
 	staging_gc(t);
 	op_lock_gc(t);
 	backlink_gc(t);

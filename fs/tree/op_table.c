@@ -12,6 +12,8 @@
 #include "fs/tree/history/history.h"
 #include "fs/tree/ops/patch.h"
 #include "fs/tree/records/backlink.h"
+#include "fs/tree/records/orphan_count.h"
+#include "fs/tree/records/overhead.h"
 
 /* Files are closed before any operation is applied (closes.h, CL1). */
 static int do_nothing(struct change *c)
@@ -70,7 +72,7 @@ static const struct op_row rows[] = {
 			 .changes = OP_CHANGES_NAME | OP_CHANGES_NAMED,
 			 .event = FS_EVENT_DELETE},
 	[FS_OP_RENAME] = {op_rename, .fields = OP_HAS_NAME | OP_HAS_NEW_NAME,
-			  .flags = FS_NOREPLACE | FS_EXCHANGE,
+			  .flags = FS_NOREPLACE | FS_EXCHANGE | FS_DISCARDED,
 			  .changes = OP_CHANGES_NAME | OP_CHANGES_NEW_NAME |
 				     OP_CHANGES_NAMED},
 	[FS_OP_WRITE] = {op_write, .fields = OP_HAS_DATA,
@@ -141,6 +143,9 @@ static const struct op_row rows[] = {
 			 .extra_bytes = rest_of_patched_range},
 	[FS_OP_CLOSE] = {do_nothing, .level = FS_LEVEL_CONDITIONS},
 	[FS_OP_ERASE] = {op_erase, .level = FS_LEVEL_CONDITIONS},
+	[FS_OP_COUNT] = {op_count, .level = FS_LEVEL_CONDITIONS},
+	[FS_OP_COUNT_ORPHANS] = {op_count_orphans, .level = FS_LEVEL_CONDITIONS,
+				 .fields = OP_HAS_INOS, .flags = FS_UNUSED},
 };
 
 const struct op_row *op_table_row(const struct fs_op *op)
@@ -177,7 +182,8 @@ uint32_t fs_op_level(const struct fs_op *op)
 		return FS_LEVEL_POSIX;
 	}
 	if (op->flags & FS_DISCARDED) {
-		return FS_LEVEL_HISTORY;
+		return op->kind == FS_OP_RENAME ? FS_LEVEL_CONDITIONS
+						: FS_LEVEL_HISTORY;
 	}
 	return op_table_row(op)->level;
 }
@@ -203,7 +209,7 @@ static bool name_fits(struct bytes name, bool wanted, bool allows_slash)
 static bool fits(const struct fs_op *op)
 {
 	return op->kind >= FS_OP_INIT_ROOT &&
-	       op->flags != (FS_NOREPLACE | FS_EXCHANGE) &&
+	       (~op->flags & (FS_NOREPLACE | FS_EXCHANGE)) != 0 &&
 	       name_fits(op->name,
 			 may_have(op, OP_HAS_NAME | OP_HAS_XATTR_NAME),
 			 may_have(op, OP_HAS_XATTR_NAME)) &&

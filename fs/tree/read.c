@@ -215,7 +215,7 @@ int fs_usage(struct kv_reader *r, struct fs_usage *usage)
 	int rc = counters_get(r, &counters);
 
 	if (rc == 0) {
-		*usage = counters.usage;
+		*usage = counters_total(&counters);
 	}
 	return rc;
 }

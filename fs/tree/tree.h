@@ -96,9 +96,11 @@ enum fs_op_kind {
 	/* Drop the versions of the files in inos, a bounded number at a
 	 * time. */
 	FS_OP_FORGET,
-	FS_OP_PATCH, /* patch.h */
-	FS_OP_CLOSE, /* closes.h */
-	FS_OP_ERASE, /* erasure.h */
+	FS_OP_PATCH,	     /* patch.h */
+	FS_OP_CLOSE,	     /* closes.h */
+	FS_OP_ERASE,	     /* erasure.h */
+	FS_OP_COUNT,	     /* overhead.h */
+	FS_OP_COUNT_ORPHANS, /* those in inos (orphan_count.h) */
 };
 
 enum fs_op_flags {
@@ -118,10 +120,11 @@ enum fs_op_flags {
 	 * replace something or be replaced. */
 	FS_MERGE = 1 << 9,
 	FS_RIGHTS = 1 << 10, /* REPLACE: also mode, owner and attributes */
-	/* UNLINK, RMDIR: ECANCELED unless dir is in a discarded staging
+	/* UNLINK, RMDIR, RENAME: ECANCELED unless dir is in a discarded staging
 	 * directory. */
 	FS_DISCARDED = 1 << 11,
 	FS_UNCLOSED = 1 << 12, /* any kind that writes a file: closes.h */
+	FS_UNUSED = 1 << 13,   /* COUNT_ORPHANS: stop counting them */
 };
 
 /* What a SETATTR sets. */
@@ -168,7 +171,8 @@ struct fs_op {
 		uint32_t is_disk_low; /* EXPIRE: 1 if a disk is nearly full */
 	};
 	uint32_t umask; /* for a new inode, unless dir has a default ACL */
-	uint32_t uid;	/* owner of a new inode, or the value to set */
+	/* The owner of a new inode, the value to set, or who requests a lock. */
+	uint32_t uid;
 	union {
 		uint32_t gid;
 		uint32_t caller_gid; /* SETXATTR with FS_KILLPRIV */
@@ -182,7 +186,7 @@ struct fs_op {
 	int64_t atime_ns;
 	int64_t mtime_ns;
 	union {
-		uint64_t inos[FS_PURGE_MAX];   /* PURGE (orphan.h), FORGET */
+		uint64_t inos[FS_PURGE_MAX];   /* see the kinds */
 		uint64_t closed[FS_PURGE_MAX]; /* any other kind (closes.h) */
 	};
 	union {
@@ -332,6 +336,7 @@ MUST_USE int fs_listing_source(struct kv_reader *r, uint64_t dir, uint64_t end,
 /* Get the parent directory of dir. The parent of FS_ROOT is FS_ROOT. */
 MUST_USE int fs_parent(struct kv_reader *r, uint64_t dir, uint64_t *parent);
 
+/* All that counts against the limits (counters.h). */
 struct fs_usage {
 	uint64_t bytes_max;
 	uint64_t bytes_used;

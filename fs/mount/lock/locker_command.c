@@ -134,7 +134,8 @@ static void expire(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 static void encode(const struct lock_file *f, const struct lock_command *c,
 		   struct buffer *out)
 {
-	struct fs_op op = {.kind = FS_OP_LOCK, .ino = f->ino};
+	struct fs_op op = {
+		.kind = FS_OP_LOCK, .ino = f->ino, .uid = c->lock.uid};
 	struct buffer lock = {0};
 
 	if (c->kind == COMMAND_WITHDRAW) {

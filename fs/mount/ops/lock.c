@@ -100,6 +100,7 @@ static void call_begin(struct request *r,
 {
 	r->call.ino = r->ino;
 	r->call.done = done;
+	r->call.lock.uid = fuse_req_ctx(r->req)->uid;
 	r->call.lock.ticket = r->pending.unique;
 	r->call.is_repeated = pending_is_replayed(&r->pending);
 	fuse_req_interrupt_func(r->req, on_interrupt, &r->call);

@@ -206,7 +206,7 @@ static int span_write(struct change *c, struct inode *inode,
 		rc = block_write(c, &chunk, s, i, &scratch);
 		chunk.stored += span_has(s, i) - s->had[i];
 		if (i + 1 == s->count || (n + 1) % CHUNK_BLOCKS == 0) {
-			chunk_put(c->b, inode, n / CHUNK_BLOCKS, &chunk);
+			chunk_put(c, inode, n / CHUNK_BLOCKS, &chunk);
 		}
 	}
 	buffer_deinit(&scratch);
@@ -224,7 +224,7 @@ static void leave_inline(struct change *c, struct inode *inode)
 	if (content.size > 0) {
 		chunk.id = change_draw(c);
 		kv_put(c->b, key_pair(&key, KEY_BLOCK, chunk.id, 0), content);
-		chunk_put(c->b, inode, 0, &chunk);
+		chunk_put(c, inode, 0, &chunk);
 		inode_content_resize(inode, 0);
 	}
 }

@@ -5,9 +5,16 @@
 
 #include "fs/tree/content/block.h"
 #include "fs/tree/records/key.h"
-#include "fs/tree/records/record.h"
+#include "fs/tree/records/overhead.h"
 
 enum { CHUNK_RECORD_BYTES = 24, DETACHED_RECORD_BYTES = 1 };
+
+uint64_t chunk_padding(const struct chunk *chunk)
+{
+	return chunk->id != 0 && chunk->stored < LIMIT_CHUNK_BYTES_MIN
+		       ? LIMIT_CHUNK_BYTES_MIN - chunk->stored
+		       : 0;
+}
 
 int chunk_get(struct kv_reader *r, const struct inode *inode, uint64_t n,
 	      struct chunk *chunk)
@@ -23,6 +30,7 @@ int chunk_get(struct kv_reader *r, const struct inode *inode, uint64_t n,
 	if (n == 0) {
 		chunk->id = inode->chunk;
 		chunk->stored = inode->chunk_stored;
+		chunk->padding = chunk_padding(chunk);
 		return 0;
 	}
 	rc = record_get(r, key_pair(&key, KEY_CHUNK, inode->attr.ino, n),
@@ -42,15 +50,18 @@ int chunk_of_record(struct bytes value, struct chunk *chunk)
 	}
 	chunk->id = get_le64(value.data + 8);
 	chunk->stored = get_le64(value.data + 16);
+	chunk->padding = chunk_padding(chunk);
 	return 0;
 }
 
-void chunk_put(struct kv_batch *b, struct inode *inode, uint64_t n,
+void chunk_put(struct change *c, struct inode *inode, uint64_t n,
 	       const struct chunk *chunk)
 {
 	uint8_t value[CHUNK_RECORD_BYTES] = {RECORD_VERSION};
 	struct key key;
 
+	overhead_add(c, inode->attr.ino, 0,
+		     (int64_t)chunk_padding(chunk) - (int64_t)chunk->padding);
 	if (n == 0) {
 		inode->chunk = chunk->id;
 		inode->chunk_stored = chunk->stored;
@@ -58,7 +69,7 @@ void chunk_put(struct kv_batch *b, struct inode *inode, uint64_t n,
 	}
 	put_le64(value + 8, chunk->id);
 	put_le64(value + 16, chunk->stored);
-	kv_put(b, key_pair(&key, KEY_CHUNK, inode->attr.ino, n),
+	kv_put(c->b, key_pair(&key, KEY_CHUNK, inode->attr.ino, n),
 	       bytes_of(value, sizeof(value)));
 }
 
@@ -98,14 +109,16 @@ int chunk_find(struct kv_reader *r, const struct inode *inode, uint64_t from,
 	return list->count > LIMIT_FILE_CHUNKS ? -EUCLEAN : 0;
 }
 
-uint64_t chunk_detach(struct kv_batch *b, struct inode *inode, uint64_t n,
+uint64_t chunk_detach(struct change *c, struct inode *inode, uint64_t n,
 		      const struct chunk *chunk, uint64_t blocks)
 {
 	static const uint8_t detached[DETACHED_RECORD_BYTES] = {
 		RECORD_VERSION,
 	};
+	struct kv_batch *b = c->b;
 	struct key key;
 
+	overhead_add(c, inode->attr.ino, 0, -(int64_t)chunk->padding);
 	if (n == 0) {
 		inode->chunk = 0;
 		inode->chunk_stored = 0;

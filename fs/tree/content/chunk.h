@@ -7,17 +7,21 @@
 #ifndef FS_TREE_CONTENT_CHUNK_H
 #define FS_TREE_CONTENT_CHUNK_H
 
-#include "fs/tree/records/inode.h"
+#include "fs/tree/change.h"
 
 struct chunk {
-	uint64_t id;	 /* 0: the chunk has no blocks */
-	uint64_t stored; /* sum of the sizes of its blocks (T6) */
+	uint64_t id;	  /* 0: the chunk has no blocks */
+	uint64_t stored;  /* sum of the sizes of its blocks (T6) */
+	uint64_t padding; /* as chunk_get() found it */
 };
 
-/* Get chunk n of inode. If there is none, both fields are 0. */
+/* Return the padding that the chunk has with its present size (overhead.h). */
+uint64_t chunk_padding(const struct chunk *chunk);
+
+/* Get chunk n of inode. If there is none, all fields are 0. */
 MUST_USE int chunk_get(struct kv_reader *r, const struct inode *inode,
 		       uint64_t n, struct chunk *chunk);
-void chunk_put(struct kv_batch *b, struct inode *inode, uint64_t n,
+void chunk_put(struct change *c, struct inode *inode, uint64_t n,
 	       const struct chunk *chunk);
 /* List the numbers of the chunks from `from` on, in ascending order. */
 struct chunk_list {
@@ -30,7 +34,7 @@ MUST_USE int chunk_find(struct kv_reader *r, const struct inode *inode,
 MUST_USE int chunk_of_record(struct bytes value, struct chunk *chunk);
 /* Detach chunk n from inode; it has at most `blocks` blocks. Return the number
  * of keys touched. */
-uint64_t chunk_detach(struct kv_batch *b, struct inode *inode, uint64_t n,
+uint64_t chunk_detach(struct change *c, struct inode *inode, uint64_t n,
 		      const struct chunk *chunk, uint64_t blocks);
 /* Delete the blocks of a detached chunk and its record. *keys grows by the
  * number of keys touched. */

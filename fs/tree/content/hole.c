@@ -95,7 +95,7 @@ static int punch_chunk(struct change *c, struct inode *inode, uint64_t n,
 	}
 	*freed += chunk.stored;
 	if (length_of(part) == CHUNK_BYTES) {
-		chunk_detach(c->b, inode, n, &chunk, CHUNK_BLOCKS);
+		chunk_detach(c, inode, n, &chunk, CHUNK_BLOCKS);
 		return 0;
 	}
 	for (uint64_t i = part.from / LIMIT_BLOCK_BYTES;
@@ -104,9 +104,9 @@ static int punch_chunk(struct change *c, struct inode *inode, uint64_t n,
 	}
 	*freed -= chunk.stored;
 	if (chunk.stored > 0) {
-		chunk_put(c->b, inode, n, &chunk);
+		chunk_put(c, inode, n, &chunk);
 	} else {
-		chunk_detach(c->b, inode, n, &chunk, 0);
+		chunk_detach(c, inode, n, &chunk, 0);
 	}
 	return rc;
 }

@@ -37,7 +37,7 @@ static int detach_from(struct change *c, struct inode *inode, uint64_t n,
 		rc = chunk_get(c->r, inode, n, &chunk);
 		if (rc == 0) {
 			*freed += chunk.stored;
-			*keys += chunk_detach(c->b, inode, n, &chunk,
+			*keys += chunk_detach(c, inode, n, &chunk,
 					      blocks_in(inode, n));
 		}
 	}
@@ -149,7 +149,7 @@ static int cut_chunk(struct change *c, struct inode *inode, uint64_t n,
 			kv_remove(c->b, at);
 		}
 	}
-	chunk_put(c->b, inode, n, &chunk);
+	chunk_put(c, inode, n, &chunk);
 	buffer_deinit(&block);
 	return rc;
 }

@@ -8,6 +8,10 @@
  *   JO1 JO2   journal.h: the events that are kept
  *   SD1 SD3   staging.h: staging directories
  *   HR1 HR2 HR3  history_record.h: old versions
+ *   OV3       overhead.h: further links and small chunks
+ *   OC1 OC2   orphan_count.h: orphans in use
+ *   OW1       history_owner.h: the owners of versions
+ *   LK1 LL3   lock_rules.h, lock_limits.h: locks and their accounts
  *   T7   An entry and its cookie record agree. The inode that they name exists
  *        and has that type. The size of a directory is the number of its
  *        entries.
@@ -107,7 +111,7 @@ bool check_has_key(struct check *k, enum key_prefix prefix, uint64_t number)
 
 static bool is_known_prefix(unsigned byte)
 {
-	static const char prefixes[] = "tuidcebgoflkxmsnjhqwz";
+	static const char prefixes[] = "tuidcebgoflkxmsnjhqwzpy";
 
 	return memchr(prefixes, (int)byte, sizeof prefixes - 1) != NULL;
 }
@@ -170,6 +174,7 @@ static void check_all(struct check *k)
 	name_check(k);
 	cycle_check(k);
 	inode_check_totals(k);
+	usage_check(k);
 	check_part(k, "a staging directory", staging_check);
 	check_part(k, "the journal", check_journal);
 	check_part(k, "the journal of closes", check_closes);

@@ -13,6 +13,7 @@
 #include "fs/tree/fsck/subject_number.h"
 #include "fs/tree/records/counters.h"
 #include "fs/tree/records/key.h"
+#include "fs/tree/records/ledger.h"
 
 enum { CHECK_NUMBER_KEY_BYTES = 9, CHECK_PAIR_KEY_BYTES = 17 };
 
@@ -22,9 +23,10 @@ struct check {
 	struct buffer violation; /* the first one; empty: there is none */
 	uint64_t subject;	 /* of that; 0: it is not known */
 
-	struct fs_usage usage;	  /* the sums over the inodes */
-	uint64_t directory_count; /* of those that have links */
-	struct buffer empty_ids;  /* of chunks without blocks, as uint64_t */
+	struct fs_usage usage;	    /* the sums over the inodes */
+	struct usage_part overhead; /* the same */
+	uint64_t directory_count;   /* of those that have links */
+	struct buffer empty_ids;    /* of chunks without blocks, as uint64_t */
 
 	/* By inode. The inodes add, and the table that is named subtracts. */
 	struct balance names;	       /* entries that name it */
@@ -74,8 +76,11 @@ void chunk_check(struct check *k);
 void name_check(struct check *k);
 void cycle_check(struct check *k);
 void inode_check_totals(struct check *k);
+void usage_check(struct check *k);
 void lock_check(struct check *k);
 
+/* usage_check.c: add the overhead of an inode whose key is sound. */
+bool usage_check_inode(struct check *k, struct bytes key, struct bytes value);
 /* chunk_check.c: the inode has this as its chunk n. */
 bool chunk_check_owned(struct check *k, const struct inode *inode, uint64_t n,
 		       const struct chunk *chunk);

@@ -115,6 +115,9 @@ static bool on_record(void *context, struct bytes key, struct bytes value)
 		k->listed++;
 		break;
 	case HISTORY_SUMMARY:
+	case HISTORY_OWNED: /* usage_check() examines these three */
+	case HISTORY_OWNERSHIP:
+	case HISTORY_GAP:
 		break;
 	default:
 		is_sound = false;

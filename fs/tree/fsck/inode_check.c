@@ -21,8 +21,9 @@ static bool check_xattrs(struct check *k, struct inode *inode)
 
 static bool check_content(struct check *k, const struct inode *inode)
 {
-	struct chunk first = {inode->chunk,
-			      inode->chunk != 0 ? inode->chunk_stored : 0};
+	struct chunk first = {.id = inode->chunk,
+			      .stored = inode->chunk != 0 ? inode->chunk_stored
+							  : 0};
 	uint64_t inlined = inode_content(inode).size;
 	uint64_t ino = inode->attr.ino;
 
@@ -108,7 +109,8 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 	}
 	buffer_append_bytes(&inode.record, value);
 	is_sound = check_xattrs(k, &inode) && check_content(k, &inode) &&
-		   check_charge(k, &inode) && check_links(k, &inode);
+		   check_charge(k, &inode) && check_links(k, &inode) &&
+		   usage_check_inode(k, key, value);
 	inode_deinit(&inode);
 	return is_sound;
 }

@@ -16,6 +16,7 @@ static void count_table(void *context, struct lock_table *t)
 	struct tally *c = context;
 
 	c->count += lock_table_count(t);
+	lock_summary_subtract(&c->summary, t);
 	if (t->waiting.count > 0) {
 		c->contended_count++;
 		c->listed_count +=
@@ -45,6 +46,8 @@ void lock_check(struct check *k)
 		   c.contended_count != c.listed_count ||
 		   c.contended_count != c.summary.contended_count) {
 		check_fail(k, 0, "the summary disagrees with the locks");
+	} else if (!ledger_is_empty(&c.summary.accounts)) {
+		check_fail(k, 0, "LL3: the accounts disagree with the locks");
 	}
 	lock_summary_deinit(&c.summary);
 }

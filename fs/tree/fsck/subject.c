@@ -44,6 +44,7 @@ static uint64_t of_history(struct bytes key)
 					 : SUBJECT_OLD_INODE,
 				 key, OBJECT_POS + 1);
 	case HISTORY_LISTING:
+	case HISTORY_GAP:
 		return of_number(SUBJECT_OLD_NAMES, key, OBJECT_POS);
 	case HISTORY_SHARE:
 		return of_number(SUBJECT_CHUNK, key, OBJECT_POS);
@@ -59,6 +60,7 @@ uint64_t fs_subject_of(struct bytes key, struct bytes value)
 	case KEY_XATTRS:
 	case KEY_CHUNK:
 	case KEY_ORPHAN:
+	case KEY_COUNTED:
 	case KEY_STAGING:
 	case KEY_BOUNDARY:
 	case KEY_LOCKS:

@@ -304,6 +304,8 @@ static const char *table_text(uint64_t first_byte)
 	switch (first_byte) {
 	case KEY_COUNTERS:
 		return "the counters of the tree";
+	case KEY_LEDGER:
+		return "the accounts of the users";
 	case KEY_LOCK_SUMMARY:
 		return "the summary of the locks";
 	case KEY_HISTORY:

@@ -6,7 +6,7 @@
  * (journal.h, KEY_CLOSES), so they push nothing out of the journal. Their path
  * is only the last name.
  *
- *   CL1  Any operation but PURGE and FORGET closes the files in `closed`,
+ *   CL1  Any operation that has no `inos` closes the files in `closed`,
  *        before anything else and whatever its result is. FS_OP_CLOSE does only
  *        that. So closes need no entry of their own while a node goes on
  *        writing, and they keep their order among its changes.

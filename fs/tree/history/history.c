@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "fs/tree/history/history_owner.h"
 #include "fs/tree/records/xattr.h"
 
 enum { NAME_POS = 9 }; /* in the key of a name */
@@ -87,10 +88,11 @@ void history_cut(struct change *c)
 
 /* --- Versions ------------------------------------------------------------- */
 
-static void add_version(struct history *h, struct bytes object,
-			struct chain *chain, struct bytes body,
-			size_t xattr_bytes)
+static int add_version(struct history *h, struct bytes object,
+		       struct chain *chain, struct bytes body,
+		       size_t xattr_bytes, uint32_t owner)
 {
+	uint64_t cost = history_version_cost(object, body.size);
 	struct history_key key;
 	struct version version = {
 		.revision = h->summary.newest,
@@ -105,25 +107,29 @@ static void add_version(struct history *h, struct bytes object,
 	*chain = (struct chain){chain->count + 1, version.revision};
 	history_record_put(h->b, history_key_chain(&key, object), chain,
 			   sizeof *chain, nothing);
-	enqueue(h, object, history_version_cost(object, body.size));
+	enqueue(h, object, cost);
+	return history_owner_add(h, owner, version.place, cost);
 }
 
 /* One interval may fill at most three quarters of the history with content.
  * Without this bound a large removal would push out its own revision, and none
- * of the removed files could be restored. */
-static bool has_space(const struct history *h, const struct inode *inode)
+ * of the removed files could be restored. An owner who has less than another is
+ * not bound, because the other one's versions go first. */
+static bool has_space(struct history *h, const struct inode *inode)
 {
 	uint64_t limit = history_summary_limit_now(
 		&h->summary, h->c->counters.usage.bytes_max);
 
 	return inode->attr.size > LIMIT_HISTORY_FILE_BYTES ||
 	       inode->stored == 0 ||
-	       h->summary.added_bytes + inode->stored <= limit - limit / 4;
+	       h->summary.added_bytes + inode->stored <= limit - limit / 4 ||
+	       history_owner_has_less(h, inode);
 }
 
 static int save_inode(struct history *h, struct bytes object,
 		      struct chain *chain, struct inode *inode)
 {
+	uint32_t owner = history_owner_of(&inode->attr);
 	int rc = xattr_load(h->c->r, inode);
 
 	if (rc == 0) {
@@ -133,13 +139,12 @@ static int save_inode(struct history *h, struct bytes object,
 		return rc;
 	}
 	if (!has_space(h, inode)) {
-		add_version(h, object, chain, nothing, 0);
-		return 0;
+		return add_version(h, object, chain, nothing, 0, owner);
 	}
 	buffer_append_bytes(&inode->record, buffer_bytes(&inode->xattrs));
-	add_version(h, object, chain, buffer_bytes(&inode->record),
-		    inode->xattrs.size);
-	return history_share_add(h, inode);
+	rc = add_version(h, object, chain, buffer_bytes(&inode->record),
+			 inode->xattrs.size, owner);
+	return rc != 0 ? rc : history_share_add(h, inode);
 }
 
 /* An orphan is not part of any revision. The versions of a directory are not
@@ -161,9 +166,10 @@ static int keep_inode(struct history *h, struct bytes object,
 }
 
 static int keep_name(struct history *h, struct bytes object,
-		     struct chain *chain)
+		     struct chain *chain, struct bytes next)
 {
 	struct buffer body = {0};
+	uint32_t owner = HISTORY_NO_OWNER;
 	struct history_key key;
 	int rc = record_get(h->c->r, object, 1, &body, -ENOENT);
 
@@ -177,7 +183,14 @@ static int keep_name(struct history *h, struct bytes object,
 					    object.size - NAME_POS));
 	}
 	if (rc == 0 || rc == -ENOENT) {
-		add_version(h, object, chain, buffer_bytes(&body), 0);
+		rc = history_owner_of_name(
+			h, rc == 0 ? buffer_bytes(&body) : next, &owner);
+	}
+	if (rc == 0) {
+		rc = add_version(h, object, chain, buffer_bytes(&body), 0,
+				 owner);
+	}
+	if (rc == 0) {
 		rc = history_expiry_trim(h, object, chain->count);
 	}
 	buffer_deinit(&body);
@@ -190,7 +203,7 @@ static bool is_needed(const struct history_summary *s, struct bytes object)
 	return s->oldest <= s->newest && key_first(object) < s->first_ino;
 }
 
-int history_keep(struct history *h, struct bytes object)
+int history_keep(struct history *h, struct bytes object, struct bytes next)
 {
 	struct chain chain;
 	int rc = history_load(h);
@@ -207,7 +220,7 @@ int history_keep(struct history *h, struct bytes object)
 		return rc;
 	}
 	return object.data[0] == KEY_INODE ? keep_inode(h, object, &chain)
-					   : keep_name(h, object, &chain);
+					   : keep_name(h, object, &chain, next);
 }
 
 /* A name that comes and goes within one interval leaves nothing, so temporary
@@ -216,7 +229,7 @@ static int keep_removed_name(struct history *h, struct bytes object)
 {
 	struct buffer body = {0};
 	struct version version;
-	int rc = history_keep(h, object);
+	int rc = history_keep(h, object, nothing);
 
 	if (rc != 0 || !is_needed(&h->summary, object)) {
 		return rc;
@@ -243,7 +256,7 @@ static void on_put(struct kv_batch *b, struct bytes key, struct bytes value)
 
 	if (h->rc == 0 &&
 	    (key.data[0] == KEY_INODE || key.data[0] == KEY_ENTRY)) {
-		h->rc = history_keep(h, key);
+		h->rc = history_keep(h, key, value);
 	}
 	kv_put(h->b, key, value);
 }
@@ -289,6 +302,7 @@ static int commit(struct history *h)
 		history_record_put(h->b, history_key(&key, HISTORY_SUMMARY),
 				   &h->summary, sizeof h->summary, nothing);
 	}
+	history_owner_commit(h);
 	return rc;
 }
 
@@ -312,5 +326,9 @@ int history_apply(struct change *c, int (*operation)(struct change *c))
 	rc = operation(c);
 	c->history = NULL;
 	c->b = h.b;
-	return rc != 0 ? rc : commit(&h);
+	if (rc == 0) {
+		rc = commit(&h);
+	}
+	ledger_deinit(&h.owners);
+	return rc;
 }

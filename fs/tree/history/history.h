@@ -13,7 +13,7 @@
  *
  * The history never refuses an operation and does not count against the limits
  * of the tree. An entry that takes it above its own limit drops as much of the
- * oldest as it has added.
+ * oldest as it has added, from the owner who has most (history_owner.h).
  *
  * Functions return 0, -EIO or -EUCLEAN (record.h). */
 #ifndef FS_TREE_HISTORY_HISTORY_H
@@ -21,6 +21,7 @@
 
 #include "fs/tree/change.h"
 #include "fs/tree/history/history_record.h"
+#include "fs/tree/records/ledger.h"
 
 /* The history during one operation. */
 struct history {
@@ -31,7 +32,10 @@ struct history {
 	struct history_summary stored;
 	bool is_loaded;
 	bool wants_cut;
-	int rc; /* the first failure while staging */
+	struct ledger owners; /* valid after history_owner_load() */
+	bool has_loaded_owners;
+	unsigned disowned_count; /* versions that could not be evicted */
+	int rc;			 /* the first failure while staging */
 };
 
 /* --- history.c ------------------------------------------------------------ */
@@ -44,8 +48,10 @@ MUST_USE int history_apply(struct change *c,
  * before anything is staged. */
 void history_cut(struct change *c);
 MUST_USE int history_load(struct history *h);
-/* Save the stored state of an object, unless this interval has done so. */
-MUST_USE int history_keep(struct history *h, struct bytes object);
+/* Save the stored state of an object, unless this interval has done so. next: the
+ * record that replaces that of a name; else it may be empty. */
+MUST_USE int history_keep(struct history *h, struct bytes object,
+			  struct bytes next);
 
 /* --- history_share.c ------------------------------------------------------ */
 
@@ -64,6 +70,10 @@ MUST_USE int history_share_drop(struct history *h, uint64_t revision,
 
 /* Drop the oldest version of an object that has one. */
 MUST_USE int history_expiry_drop(struct history *h, struct bytes object);
+/* Remove the body of this version of a file, and its owner. *count grows if it
+ * had a body. */
+MUST_USE int history_expiry_blank(struct history *h, struct bytes object,
+				  uint64_t revision, uint64_t *count);
 /* The object now has `count` versions. Enforce the limit on their number. */
 MUST_USE int history_expiry_trim(struct history *h, struct bytes object,
 				 uint64_t count);

@@ -4,11 +4,12 @@
  * A revision can no longer be read once any record of it has left the queue. So
  * nobody sees half a revision, however many entries its removal takes. */
 #include "fs/tree/history/erasure.h"
-#include "fs/tree/history/history.h"
+#include "fs/tree/history/history_owner.h"
 #include "fs/tree/history/revision_reader.h"
 
 enum {
-	KEYS_AN_ENTRY = 4096, /* that EXPIRE and FORGET remove, roughly */
+	KEYS_AN_ENTRY = 4096,	  /* that EXPIRE and FORGET remove, roughly */
+	DISOWNED_AN_ENTRY = 1024, /* they free little; EXPIRE continues */
 	REVISIONS_PER_GC = 1024,
 	ENTRIES_PER_GC = 4,
 	DAY_S = 24 * 3600,
@@ -67,13 +68,19 @@ static int take_oldest(struct history *h, struct bytes object, uint64_t from,
 		  history_key_number(&key, HISTORY_QUEUE, version->place));
 	if (--chain.count == 0) {
 		kv_remove(h->b, history_key_chain(&key, object));
+		rc = history_owner_end_chain(h, object);
 	} else {
 		history_record_put(h->b, history_key_chain(&key, object),
 				   &chain, sizeof chain, bytes_of(NULL, 0));
 	}
 	s->bytes -= cost;
 	s->added_bytes -= version->revision == s->newest ? cost : 0;
-	return drop_body(h, object, version->revision, buffer_bytes(body));
+	if (rc == 0) {
+		rc = history_owner_remove(h, version->place);
+	}
+	return rc != 0 ? rc
+		       : drop_body(h, object, version->revision,
+				   buffer_bytes(body));
 }
 
 static int drop(struct history *h, struct bytes object, uint64_t from)
@@ -89,6 +96,26 @@ static int drop(struct history *h, struct bytes object, uint64_t from)
 int history_expiry_drop(struct history *h, struct bytes object)
 {
 	return drop(h, object, 0);
+}
+
+int history_expiry_blank(struct history *h, struct bytes object,
+			 uint64_t revision, uint64_t *count)
+{
+	struct buffer body = {0};
+	struct history_key key;
+	struct version version;
+	int rc = history_version_at(h->c->r, object, revision, &version, &body);
+
+	if (rc == 0 && body.size > 0) {
+		version.xattr_bytes = 0;
+		history_record_put(h->b,
+				   history_key_version(&key, object, revision),
+				   &version, sizeof version, bytes_of(NULL, 0));
+		++*count;
+		rc = drop_body(h, object, revision, buffer_bytes(&body));
+	}
+	buffer_deinit(&body);
+	return rc != 0 ? rc : history_owner_remove(h, version.place);
 }
 
 /* --- By number ------------------------------------------------------------ */
@@ -173,7 +200,25 @@ static int find_due(struct kv_reader *r, const struct history_summary *s,
 	return *revision < s->oldest || s->bytes > bytes_max ? 0 : -ENOENT;
 }
 
-/* -ENOENT: nothing is due. */
+/* Drop the first item of the queue. Its revision expires. */
+static int drop_first(struct history *h, struct history_key *key,
+		      uint64_t revision, struct bytes object)
+{
+	struct history_summary *s = &h->summary;
+
+	s->queue_first = get_be64(key->data + HISTORY_TABLE_BYTES) + 1;
+	s->oldest = revision < s->oldest ? s->oldest : revision + 1;
+	if (object.size > 0) {
+		return object.size > KEY_BYTES_MAX ? -EUCLEAN
+						   : drop(h, object, revision);
+	}
+	kv_remove(h->b, bytes_of(key->data, key->size));
+	kv_remove(h->b, history_key_number(key, HISTORY_REVISION, revision));
+	s->bytes -= HISTORY_REVISION_COST;
+	return 0;
+}
+
+/* What has expired goes first. -ENOENT: nothing is due. */
 static int drop_due(struct history *h, uint64_t bytes_max)
 {
 	struct history_summary *s = &h->summary;
@@ -183,18 +228,11 @@ static int drop_due(struct history *h, uint64_t bytes_max)
 	int rc = find_due(h->c->r, s, bytes_max, &key, &revision, &object);
 
 	if (rc == 0) {
-		s->queue_first = get_be64(key.data + HISTORY_TABLE_BYTES) + 1;
-		s->oldest = revision < s->oldest ? s->oldest : revision + 1;
-	}
-	if (rc == 0 && object.size > 0) {
-		rc = object.size > KEY_BYTES_MAX
-			     ? -EUCLEAN
-			     : drop(h, buffer_bytes(&object), revision);
-	} else if (rc == 0) {
-		kv_remove(h->b, bytes_of(key.data, key.size));
-		kv_remove(h->b,
-			  history_key_number(&key, HISTORY_REVISION, revision));
-		s->bytes -= HISTORY_REVISION_COST;
+		rc = revision < s->oldest ? -ENOENT : history_owner_evict(h);
+		if (rc == -ENOENT) {
+			rc = drop_first(h, &key, revision,
+					buffer_bytes(&object));
+		}
 	}
 	buffer_deinit(&object);
 	return rc;
@@ -210,7 +248,8 @@ int history_expiry_make_space(struct history *h)
 {
 	int rc = 0;
 
-	while (rc == 0 && h->summary.bytes > h->stored.bytes) {
+	while (rc == 0 && h->summary.bytes > h->stored.bytes &&
+	       h->disowned_count < DISOWNED_AN_ENTRY) {
 		rc = change_counters(h->c);
 		if (rc != 0 || h->summary.bytes <= limit_of(h)) {
 			break;
@@ -322,25 +361,6 @@ void history_expiry_gc(const struct kv_gc *t)
 
 /* The newest version stays without a body. Otherwise old revisions would show
  * the file as it is now. */
-static int blank(struct history *h, struct bytes object, uint64_t revision)
-{
-	struct buffer body = {0};
-	struct history_key key;
-	struct version version;
-	int rc = history_version_at(h->c->r, object, revision, &version, &body);
-
-	if (rc == 0 && body.size > 0) {
-		version.xattr_bytes = 0;
-		history_record_put(h->b,
-				   history_key_version(&key, object, revision),
-				   &version, sizeof version, bytes_of(NULL, 0));
-		h->c->result->forgotten_count++;
-		rc = drop_body(h, object, revision, buffer_bytes(&body));
-	}
-	buffer_deinit(&body);
-	return rc;
-}
-
 int op_forget(struct change *c)
 {
 	struct history *h = c->history;
@@ -362,8 +382,11 @@ int op_forget(struct change *c)
 			rc = take_oldest(h, object, 0, &version, &body);
 			c->result->forgotten_count += body.size > 0 ? 1 : 0;
 		} else if (rc == 0) {
-			rc = chain.count == 1 ? blank(h, object, chain.newest)
-					      : 0;
+			rc = chain.count == 1
+				     ? history_expiry_blank(
+					       h, object, chain.newest,
+					       &c->result->forgotten_count)
+				     : 0;
 			if (rc == 0) {
 				rc = erasure_mark(c, c->op->inos[*done]);
 			}

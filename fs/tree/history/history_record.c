@@ -56,6 +56,13 @@ struct bytes history_key_version(struct history_key *key, struct bytes object,
 	return history_key_add(key, revision);
 }
 
+struct bytes history_key_owned(struct history_key *key, uint32_t uid,
+			       uint64_t place)
+{
+	history_key_number(key, HISTORY_OWNED, uid);
+	return history_key_add(key, place);
+}
+
 int history_key_listing(struct history_key *key, struct bytes object,
 			uint64_t revision, struct bytes body)
 {

@@ -11,6 +11,9 @@
  *   hc id                   struct share
  *   hq place                the queue of expiry: a revision, then an object, or
  *                           nothing for the record hm
+ *   ho uid place            the queue of an owner (history_owner.h)
+ *   hp place                struct ownership
+ *   hg dir                  the last revision of which dir has lost a name
  *
  * A record has 8 bytes with its version, then the fields of its struct as
  * little-endian numbers of 8 bytes, then a body.
@@ -37,6 +40,9 @@ enum history_table {
 	HISTORY_LISTING = 'l',
 	HISTORY_SHARE = 'c',
 	HISTORY_QUEUE = 'q',
+	HISTORY_OWNED = 'o',
+	HISTORY_OWNERSHIP = 'p',
+	HISTORY_GAP = 'g',
 };
 
 enum { HISTORY_TABLE_BYTES = 2, HISTORY_REVISION_COST = 64 };
@@ -88,6 +94,12 @@ struct share {
 	uint64_t is_live; /* the file itself still has it */
 };
 
+/* Whose the version at a place is, and what it costs with its share. */
+struct ownership {
+	uint64_t uid;
+	uint64_t bytes;
+};
+
 struct history_key {
 	uint8_t data[HISTORY_TABLE_BYTES + KEY_BYTES_MAX + 9];
 	size_t size;
@@ -101,6 +113,8 @@ struct bytes history_key_number(struct history_key *key,
 struct bytes history_key_chain(struct history_key *key, struct bytes object);
 struct bytes history_key_version(struct history_key *key, struct bytes object,
 				 uint64_t revision);
+struct bytes history_key_owned(struct history_key *key, uint32_t uid,
+			       uint64_t place);
 /* body: that of a version of the name `object`, not empty. */
 MUST_USE int history_key_listing(struct history_key *key, struct bytes object,
 				 uint64_t revision, struct bytes body);

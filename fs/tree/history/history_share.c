@@ -5,7 +5,7 @@
  * a shared chunk never change. */
 #include "fs/tree/content/block.h"
 #include "fs/tree/content/chunk.h"
-#include "fs/tree/history/history.h"
+#include "fs/tree/history/history_owner.h"
 
 static_assert((int)LIMIT_HISTORY_FILE_BYTES <= (int)CHUNK_BYTES,
 	      "a version has one chunk");
@@ -52,13 +52,19 @@ int history_share_add(struct history *h, const struct inode *inode)
 	rc = history_share_get(h->c->r, inode->chunk, &share);
 	if (rc == -ENOENT) {
 		h->summary.bytes += share.bytes;
-	} else if (rc != 0) {
+		rc = 0;
+	} else if (rc == 0) {
+		rc = history_owner_adjust(h, inode->attr.ino, share.last,
+					  -(int64_t)share.bytes);
+	}
+	if (rc != 0) {
 		return rc;
 	}
 	h->summary.added_bytes += share.bytes;
 	share.last = h->summary.newest;
 	put(h, inode->chunk, &share);
-	return 0;
+	return history_owner_adjust(h, inode->attr.ino, share.last,
+				    (int64_t)share.bytes);
 }
 
 int history_share_drop(struct history *h, uint64_t revision, struct bytes body)
@@ -94,30 +100,37 @@ static int find(struct history *h, const struct inode *inode,
 	}
 	rc = inode->attr.nlink == 0
 		     ? history_load(h)
-		     : history_keep(h, key_number(&key, KEY_INODE,
-						  inode->attr.ino));
+		     : history_keep(
+			       h, key_number(&key, KEY_INODE, inode->attr.ino),
+			       bytes_of(NULL, 0));
 	return rc != 0 ? rc : history_share_get(h->c->r, inode->chunk, share);
 }
 
 int history_share_before_detach(struct change *c, struct inode *inode)
 {
 	struct share share;
+	struct chunk chunk;
 	int rc = find(c->history, inode, &share);
 
 	if (rc == 0) {
+		rc = chunk_get(c->r, inode, 0, &chunk);
+	}
+	if (rc == 0) {
 		share.is_live = false;
 		put(c->history, inode->chunk, &share);
-		inode->chunk = 0;
-		inode->chunk_stored = 0;
+		chunk_put(c, inode, 0,
+			  &(struct chunk){.padding = chunk.padding});
 	}
 	return rc == -ENOENT ? 0 : rc;
 }
 
 /* An entry of a few bytes can cause a copy, and a batch of entries is held in
  * memory. The allowance goes by log indexes, because batches differ between
- * nodes. */
-static bool take_allowance(struct history *h, uint64_t bytes)
+ * nodes. The owner who has most cannot use up the reserve beyond it. */
+static bool take_allowance(struct history *h, const struct inode *inode,
+			   uint64_t bytes)
 {
+	enum { WITH_RESERVE = LIMIT_HISTORY_COPY_BYTES / 8 * 9 };
 	struct history_summary *s = &h->summary;
 	uint64_t window = h->c->at->index / LIMIT_APPLY_ENTRIES;
 
@@ -125,7 +138,9 @@ static bool take_allowance(struct history *h, uint64_t bytes)
 		s->copy_window = window;
 		s->copy_bytes = 0;
 	}
-	if (s->copy_bytes + bytes > LIMIT_HISTORY_COPY_BYTES) {
+	if (s->copy_bytes + bytes > LIMIT_HISTORY_COPY_BYTES &&
+	    (s->copy_bytes + bytes > WITH_RESERVE ||
+	     !history_owner_has_less(h, inode))) {
 		return false;
 	}
 	s->copy_bytes += bytes;
@@ -134,7 +149,7 @@ static bool take_allowance(struct history *h, uint64_t bytes)
 
 static int copy(struct change *c, struct inode *inode)
 {
-	struct chunk old = {inode->chunk, inode->chunk_stored};
+	struct chunk old = {.id = inode->chunk};
 	struct buffer block = {0};
 	struct key key;
 	int rc = change_counters(c);
@@ -162,9 +177,11 @@ int history_share_before_change(struct change *c, struct inode *inode)
 	if (rc != 0) {
 		return rc == -ENOENT ? 0 : rc;
 	}
-	if (share.last < h->summary.oldest || !take_allowance(h, share.bytes)) {
+	if (share.last < h->summary.oldest ||
+	    !take_allowance(h, inode, share.bytes)) {
 		give_up(h, inode->chunk, &share);
-		return 0;
+		return history_owner_adjust(h, inode->attr.ino, share.last,
+					    -(int64_t)share.bytes);
 	}
 	share.is_live = false;
 	put(h, inode->chunk, &share);

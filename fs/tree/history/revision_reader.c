@@ -11,7 +11,7 @@
 
 #include "base/mem.h"
 #include "fs/tree/change.h"
-#include "fs/tree/history/history_record.h"
+#include "fs/tree/history/history_owner.h"
 
 /* --- Revisions and their times -------------------------------------------- */
 
@@ -126,10 +126,27 @@ static int check_blocks(struct fs_revision_reader *t, uint64_t ino,
 	return now.nlink > 0 && now.version == old->attr.version ? 0 : -ENODATA;
 }
 
+/* -ENODATA: the revision lies before the horizon of the inode's owner. */
+static int check_horizon(struct fs_revision_reader *t,
+			 const struct fs_attr *attr)
+{
+	struct ledger owners = {0};
+	uint64_t horizon;
+	int rc = ledger_get(t->present, LEDGER_HISTORY, &owners);
+
+	horizon = ledger_find(&owners, history_owner_of(attr)).horizon;
+	ledger_deinit(&owners);
+	if (rc != 0 || horizon <= t->revision) {
+		return rc;
+	}
+	t->until = horizon <= t->until ? horizon - 1 : t->until;
+	return -ENODATA;
+}
+
 static int get_inode(struct fs_revision_reader *t, uint64_t ino,
 		     struct version *version, struct buffer *body)
 {
-	struct inode old = {0};
+	struct inode old = {.attr.ino = ino};
 	struct key key;
 	int rc = get_object(t, key_number(&key, KEY_INODE, ino), version, body);
 
@@ -138,6 +155,9 @@ static int get_inode(struct fs_revision_reader *t, uint64_t ino,
 	}
 	if (rc == -ENOENT || (rc == 0 && old.attr.nlink == 0)) {
 		return -ENODATA;
+	}
+	if (rc == 0 && t->has_gaps) {
+		rc = check_horizon(t, &old.attr);
 	}
 	if (rc == 0 && version->revision != 0 && old.in_blocks) {
 		rc = check_blocks(t, ino, version->revision, &old);
@@ -168,8 +188,8 @@ static int get_part(struct fs_revision_reader *t, struct bytes key,
 	return rc;
 }
 
-/* The inode of a directory is never lost. It is not read, so that changes of
- * its other names do not lower t->until. */
+/* The inode of a directory is lost only in a revision with gaps. Changes of its
+ * other names must not lower t->until. */
 static int get_entry(struct fs_revision_reader *t, struct bytes key,
 		     struct buffer *value, struct dentry *entry)
 {
@@ -180,8 +200,11 @@ static int get_entry(struct fs_revision_reader *t, struct bytes key,
 	if (rc == 0) {
 		rc = dentry_of_name(buffer_bytes(value), entry);
 	}
-	if (rc == 0 && !S_ISDIR(entry->type)) {
+	if (rc == 0 && (!S_ISDIR(entry->type) || t->has_gaps)) {
+		uint64_t until = t->until;
+
 		rc = get_inode(t, entry->ino, &version, &body);
+		t->until = rc == 0 && S_ISDIR(entry->type) ? until : t->until;
 	}
 	buffer_deinit(&body);
 	return rc;
@@ -238,6 +261,7 @@ struct merge {
 	kv_visit visit;
 	void *context;
 	struct buffer *lost; /* if set, it gets the lost names instead */
+	bool ends_at_lost;
 	bool has_ended;
 	int rc;
 };
@@ -283,6 +307,7 @@ static void offer(struct merge *m, uint64_t cookie, struct bytes name)
 
 	if (m->lost != NULL && rc == -ENODATA) {
 		add_lost(m, cookie, name, &entry);
+		m->has_ended = m->ends_at_lost && m->lost->size > 0;
 	} else if (m->lost == NULL && rc == 0 && entry.cookie == cookie) {
 		m->has_ended =
 			!m->visit(m->context,
@@ -373,6 +398,18 @@ static int on_scan(struct kv_reader *r, struct bytes from, struct bytes prefix,
 
 /* --- The interface -------------------------------------------------------- */
 
+static int find_gaps(struct fs_revision_reader *t)
+{
+	struct ledger owners = {0};
+	int rc = ledger_get(t->present, LEDGER_HISTORY, &owners);
+
+	for (size_t i = 0; i < owners.count; i++) {
+		t->has_gaps |= owners.at[i].horizon > t->revision;
+	}
+	ledger_deinit(&owners);
+	return rc;
+}
+
 int fs_revision_reader_init(struct fs_revision_reader *old_tree,
 			    struct kv_reader *r, uint64_t revision)
 {
@@ -384,10 +421,10 @@ int fs_revision_reader_init(struct fs_revision_reader *old_tree,
 		return rc;
 	}
 	*old_tree = (struct fs_revision_reader){
-		{&ops}, r, revision, revisions.present};
+		{&ops}, r, revision, revisions.present, false};
 	return revision < revisions.oldest || revision > revisions.present
 		       ? -ERANGE
-		       : 0;
+		       : find_gaps(old_tree);
 }
 
 int fs_revision_is_lost(struct fs_revision_reader *old_tree, uint64_t dir,
@@ -400,15 +437,73 @@ int fs_revision_is_lost(struct fs_revision_reader *old_tree, uint64_t dir,
 	return is_missing(rc) ? 0 : rc;
 }
 
+static int find_lost(struct merge *m, uint64_t dir)
+{
+	struct key from, prefix;
+	int rc = offer_all(m, key_pair(&from, KEY_COOKIE, dir, 0),
+			   key_number(&prefix, KEY_COOKIE, dir));
+
+	return rc != 0 ? record_error(rc) : m->rc;
+}
+
 int fs_revision_lost_names(struct fs_revision_reader *old_tree, uint64_t dir,
 			   struct buffer *names)
 {
-	struct merge m = {.old_tree = old_tree, .lost = names};
-	struct key from, prefix;
-	int rc = offer_all(&m, key_pair(&from, KEY_COOKIE, dir, 0),
-			   key_number(&prefix, KEY_COOKIE, dir));
+	return find_lost(&(struct merge){.old_tree = old_tree, .lost = names},
+			 dir);
+}
 
-	return rc != 0 ? record_error(rc) : m.rc;
+int fs_revision_has_unknown_names(struct fs_revision_reader *old_tree,
+				  uint64_t dir, bool *has)
+{
+	struct history_key key;
+	uint64_t last = 0;
+	int rc = old_tree->has_gaps
+			 ? history_record_get(
+				   old_tree->present,
+				   history_key_number(&key, HISTORY_GAP, dir),
+				   &last, sizeof last)
+			 : -ENOENT;
+
+	*has = rc == 0 && last >= old_tree->revision;
+	if (*has && last < old_tree->until) {
+		old_tree->until = last;
+	}
+	return rc == -ENOENT ? 0 : rc;
+}
+
+int fs_revision_is_incomplete(struct fs_revision_reader *old_tree, uint64_t dir,
+			      bool *is_incomplete)
+{
+	struct buffer names = {0};
+	struct merge m = {
+		.old_tree = old_tree, .lost = &names, .ends_at_lost = true};
+	int rc = fs_revision_has_unknown_names(old_tree, dir, is_incomplete);
+
+	if (rc == 0 && old_tree->has_gaps && !*is_incomplete) {
+		rc = find_lost(&m, dir);
+		*is_incomplete = names.size > 0;
+	}
+	buffer_deinit(&names);
+	return rc;
+}
+
+/* Like get_name(), but a name that may have left no trace counts as lost. */
+static int follow_name(struct fs_revision_reader *t, struct bytes name,
+		       struct dentry *entry)
+{
+	uint64_t dir = entry->ino;
+	bool may_be_lost = false;
+	int rc = name_is_dots(name) ? -EINVAL : get_name(t, dir, name, entry);
+
+	if (rc != -ENOENT) {
+		return rc;
+	}
+	rc = fs_revision_has_unknown_names(t, dir, &may_be_lost);
+	if (rc != 0) {
+		return rc;
+	}
+	return may_be_lost ? -ENODATA : -ENOENT;
 }
 
 int fs_version_at(struct kv_reader *r, const char *path, uint64_t revision,
@@ -423,9 +518,7 @@ int fs_version_at(struct kv_reader *r, const char *path, uint64_t revision,
 	     path += strspn(path, "/")) {
 		struct bytes name = bytes_of(path, strcspn(path, "/"));
 
-		rc = name_is_dots(name)
-			     ? -EINVAL
-			     : get_name(&old_tree, entry.ino, name, &entry);
+		rc = follow_name(&old_tree, name, &entry);
 		path += name.size;
 	}
 	if (rc == 0) {

@@ -7,7 +7,9 @@
  * is the present, which changes until its interval has ended.
  *
  * A file is lost in a revision if it was too large, was forgotten, or has too
- * many newer versions. The tree of that revision then lacks its names.
+ * many newer versions. The tree of that revision then lacks its names. In a
+ * revision with gaps, the files and directories of some owners are lost as well,
+ * because the history was full (history_owner.h).
  *
  * `r` must be a view or a batch. Functions return 0 or a negative errno, as the
  * reads of tree.h do. */
@@ -26,6 +28,7 @@ struct fs_revision_reader {
 	struct kv_reader *present;
 	uint64_t revision;
 	uint64_t until; /* all that was read is the same up to this revision */
+	bool has_gaps;
 };
 
 /* -ERANGE: the revision has expired or is yet to come. */
@@ -39,6 +42,13 @@ MUST_USE int fs_revision_is_lost(struct fs_revision_reader *old_tree,
  * NUL. A name of which no version is left is not found. */
 MUST_USE int fs_revision_lost_names(struct fs_revision_reader *old_tree,
 				    uint64_t dir, struct buffer *names);
+
+/* May dir have had further names, of which a full history has left nothing? */
+MUST_USE int fs_revision_has_unknown_names(struct fs_revision_reader *old_tree,
+					   uint64_t dir, bool *has);
+/* Does the revision have gaps, and dir lack any name? */
+MUST_USE int fs_revision_is_incomplete(struct fs_revision_reader *old_tree,
+				       uint64_t dir, bool *is_incomplete);
 
 /* The revisions from oldest to present can be read. */
 struct fs_revisions {

@@ -10,12 +10,12 @@
  * session. The former holder may not know that yet, so each change through a
  * descriptor that holds a lock names the session (fs_op.fence).
  *
- * The operations have `ino`, and an encoded struct fs_lock as `data`:
+ * The operations have `ino`, `uid`, and an encoded struct fs_lock as `data`:
  *
  *   FS_OP_LOCK      Lock or unlock a range. EAGAIN: another owner holds a
  *                   conflicting lock; with FS_WAIT the request waits instead.
  *                   EDEADLK: it would close a cycle of waiting processes.
- *                   ENOLCK: too many locks (base/limits.h). A request with a
+ *                   ENOLCK: too many locks (lock_limits.h). A request with a
  *                   ticket that is stored already changes nothing.
  *   FS_OP_WITHDRAW  Take back the request with this ticket, granted or not.
  *   FS_OP_RELEASE   Remove all that was locked through this handle.
@@ -53,6 +53,9 @@ struct fs_lock {
 	uint64_t handle;   /* the open file through which it was requested */
 	uint64_t ticket;   /* the request; 0: it can no longer be withdrawn */
 	uint64_t since_ns; /* when it was granted or began to wait */
+	/* Who requests it. A stored lock has its account here (lock_limits.h). */
+	uint32_t uid;
+	bool has_account; /* set when the request is applied */
 	/* These are only displayed. */
 	uint32_t pid;
 	char process[FS_PROCESS_NAME_BYTES + 1];
@@ -99,8 +102,8 @@ struct fs_dir_pair {
 };
 /* Append the path of name in dir, relative to pair.from, to the empty buffer.
  * *twin is the inode with that path below pair.to, or 0. -EXDEV: dir is not
- * pair.from or below it; -EAGAIN: a name on the way is not known
- * (backlink.h). */
+ * pair.from or below it; -ELOOP: it is too deep to tell; -EAGAIN: a name on the
+ * way is not known (backlink.h). */
 MUST_USE int fs_find_twin(struct kv_reader *r, struct fs_dir_pair pair,
 			  uint64_t dir, struct bytes name, struct buffer *path,
 			  uint64_t *twin);

@@ -9,7 +9,8 @@
  *                                4  4  pid             56  8  since
  *   the summary                  8  8  first byte      64  -  node, process
  *   0  1  version               16  8  last byte
- *   1  3  zero
+ *   1  1  1: it has accounts    If flags has HAS_ACCOUNT, 4 bytes with the
+ *   2  2  zero                  account follow the process.
  *   4  4  number of all locks
  *   8  -  contended inodes, 8 bytes each */
 #include "fs/tree/lock/lock_record.h"
@@ -22,6 +23,7 @@
 #include "fs/tree/records/record.h"
 
 enum { HEAD_BYTES = 8, LOCK_BYTES = 64, INO_BYTES = 8 };
+enum { HAS_ACCOUNT = 0x80, ACCOUNT_BYTES = 4 };
 
 static void append_head(struct buffer *out, uint64_t count)
 {
@@ -39,6 +41,7 @@ void fs_lock_encode(const struct fs_lock *lock, struct buffer *out)
 				  (uint8_t)strlen(lock->node),
 				  (uint8_t)strlen(lock->process)};
 
+	at[1] |= lock->has_account ? HAS_ACCOUNT : 0;
 	put_le32(at + 4, lock->pid);
 	put_le64(at + 8, lock->first);
 	put_le64(at + 16, lock->last);
@@ -50,25 +53,34 @@ void fs_lock_encode(const struct fs_lock *lock, struct buffer *out)
 	buffer_append(out, at, sizeof at);
 	buffer_append(out, lock->node, at[2]);
 	buffer_append(out, lock->process, at[3]);
+	if (lock->has_account) {
+		put_le32(at, lock->uid);
+		buffer_append(out, at, ACCOUNT_BYTES);
+	}
 }
 
 bool lock_decode(struct bytes *rest, struct fs_lock *lock)
 {
 	const uint8_t *at = rest->data;
+	bool has_account;
+	uint8_t flags;
 	size_t size;
 
 	if (rest->size < LOCK_BYTES) {
 		return false;
 	}
-	size = (size_t)LOCK_BYTES + at[2] + at[3];
+	has_account = (at[1] & HAS_ACCOUNT) != 0;
+	flags = at[1] & (uint8_t)~HAS_ACCOUNT;
+	size = (size_t)LOCK_BYTES + at[2] + at[3] +
+	       (has_account ? ACCOUNT_BYTES : 0);
 	if (rest->size < size || at[0] > FS_EXCLUSIVE ||
-	    at[1] >= FS_LOCK_ONE_NODE << 1 || at[2] > LIMIT_NODE_NAME_BYTES ||
+	    flags >= FS_LOCK_ONE_NODE << 1 || at[2] > LIMIT_NODE_NAME_BYTES ||
 	    at[3] > FS_PROCESS_NAME_BYTES) {
 		return false;
 	}
 	*lock = (struct fs_lock){
 		.type = (enum fs_lock_type)at[0],
-		.flags = at[1],
+		.flags = flags,
 		.pid = get_le32(at + 4),
 		.first = get_le64(at + 8),
 		.last = get_le64(at + 16),
@@ -77,6 +89,8 @@ bool lock_decode(struct bytes *rest, struct fs_lock *lock)
 		.handle = get_le64(at + 40),
 		.ticket = get_le64(at + 48),
 		.since_ns = get_le64(at + 56),
+		.uid = has_account ? get_le32(at + size - ACCOUNT_BYTES) : 0,
+		.has_account = has_account,
 	};
 	memcpy(lock->node, at + LOCK_BYTES, at[2]);
 	memcpy(lock->process, at + LOCK_BYTES + at[2], at[3]);
@@ -110,6 +124,7 @@ void lock_list_compact(struct lock_list *list)
 void lock_summary_deinit(struct lock_summary *s)
 {
 	mem_free(s->contended);
+	ledger_deinit(&s->accounts);
 }
 
 int lock_summary_get(struct kv_reader *r, struct lock_summary *s)
@@ -130,6 +145,10 @@ int lock_summary_get(struct kv_reader *r, struct lock_summary *s)
 						   i * INO_BYTES);
 		}
 	}
+	s->accounts.kind = LEDGER_LOCKS;
+	if (rc == 0 && value.data[1] != 0) {
+		rc = ledger_get(r, LEDGER_LOCKS, &s->accounts);
+	}
 	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }
@@ -139,11 +158,15 @@ void lock_summary_put(struct kv_batch *b, const struct lock_summary *s)
 	struct buffer value = {0};
 	struct key key;
 
+	if (s->accounts.count > 0) {
+		ledger_put(b, &s->accounts);
+	}
 	if (s->count == 0) {
 		kv_remove(b, key_all(&key, KEY_LOCK_SUMMARY));
 		return;
 	}
 	append_head(&value, s->count);
+	value.data[1] = !ledger_is_empty(&s->accounts);
 	for (size_t i = 0; i < s->contended_count; i++) {
 		put_le64(buffer_reserve(&value, INO_BYTES), s->contended[i]);
 		buffer_grow(&value, INO_BYTES);
@@ -168,10 +191,40 @@ bool lock_summary_lists(const struct lock_summary *s, uint64_t ino)
 	return find_contended(s, ino) < s->contended_count;
 }
 
+static void add_to_accounts(struct ledger *l, const struct lock_table *t)
+{
+	for (size_t i = 0; i < lock_table_count(t); i++) {
+		bool is_waiting = i >= t->held.count;
+		const struct fs_lock *lock =
+			is_waiting ? &t->waiting.at[i - t->held.count]
+				   : &t->held.at[i];
+
+		if (lock->has_account) {
+			struct account *a = ledger_open(l, lock->uid);
+
+			a->amount++;
+			a->waiting_count += is_waiting;
+		}
+	}
+}
+
+void lock_summary_subtract(struct lock_summary *s, const struct lock_table *t)
+{
+	for (size_t i = 0; i < t->stored_accounts.count; i++) {
+		const struct account *part = &t->stored_accounts.at[i];
+		struct account *a = ledger_open(&s->accounts, part->uid);
+
+		a->amount -= part->amount;
+		a->waiting_count -= part->waiting_count;
+	}
+}
+
 static void account(struct lock_summary *s, const struct lock_table *t)
 {
 	size_t i = find_contended(s, t->ino);
 
+	lock_summary_subtract(s, t);
+	add_to_accounts(&s->accounts, t);
 	s->count = s->count - t->stored_count + lock_table_count(t);
 	if (t->waiting.count > 0 && i == s->contended_count) {
 		s->contended = mem_grow(s->contended, &s->contended_capacity,
@@ -193,6 +246,7 @@ void lock_table_deinit(struct lock_table *t)
 {
 	mem_free(t->held.at);
 	mem_free(t->waiting.at);
+	ledger_deinit(&t->stored_accounts);
 }
 
 /* value has passed record_check(). */
@@ -212,6 +266,7 @@ static int decode_table(struct bytes value, struct lock_table *t)
 			      lock);
 	}
 	t->stored_count = lock_table_count(t);
+	add_to_accounts(&t->stored_accounts, t);
 	return t->held.count == held_count ? 0 : -EUCLEAN;
 }
 

@@ -12,6 +12,7 @@
 #define FS_TREE_LOCK_LOCK_RECORD_H
 
 #include "fs/tree/lock/lock.h"
+#include "fs/tree/records/ledger.h"
 
 struct lock_list {
 	struct fs_lock *at;
@@ -26,8 +27,9 @@ void lock_list_compact(struct lock_list *list);
 struct lock_table {
 	uint64_t ino;
 	struct lock_list held;
-	struct lock_list waiting; /* oldest first */
-	size_t stored_count;	  /* of both lists, when they were read */
+	struct lock_list waiting;      /* oldest first */
+	size_t stored_count;	       /* of both lists, when they were read */
+	struct ledger stored_accounts; /* their part of the summary's */
 };
 
 size_t lock_table_count(const struct lock_table *t);
@@ -46,11 +48,14 @@ struct lock_summary {
 	uint64_t *contended; /* inode numbers */
 	size_t contended_count;
 	size_t contended_capacity;
+	struct ledger accounts; /* lock_limits.h, LL3 */
 };
 
 void lock_summary_deinit(struct lock_summary *s);
 MUST_USE int lock_summary_get(struct kv_reader *r, struct lock_summary *s);
 bool lock_summary_lists(const struct lock_summary *s, uint64_t ino);
+/* Subtract the table, as it was read, from s->accounts. */
+void lock_summary_subtract(struct lock_summary *s, const struct lock_table *t);
 /* Stage the table and account for it in s, which the caller stages last. */
 void lock_table_put(struct kv_batch *b, const struct lock_table *t,
 		    struct lock_summary *s);

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "fs/tree/change.h"
+#include "fs/tree/lock/lock_limits.h"
 #include "fs/tree/lock/lock_rules.h"
 
 typedef bool (*lock_matches)(const struct fs_lock *a, const struct fs_lock *b);
@@ -66,12 +67,11 @@ static int enqueue(struct change *c, struct lock_table *t,
 {
 	int rc = lock_check_deadlock(c->r, s, t, lock);
 
+	if (rc == 0) {
+		rc = lock_limits_check_wait(t, s, lock);
+	}
 	if (rc != 0) {
 		return rc;
-	}
-	if (t->waiting.count == 0 &&
-	    s->contended_count >= LIMIT_CONTENDED_FILES) {
-		return -ENOLCK;
 	}
 	if (lock->flags & FS_LOCK_FLOCK) {
 		/* As flock(2) says, a conversion first removes the old lock. So
@@ -99,19 +99,6 @@ static int acquire(struct change *c, struct lock_table *t,
 	return 0;
 }
 
-/* A later grant is not refused, although it may split up to two locks. */
-static int check_count(const struct lock_table *t, const struct lock_summary *s)
-{
-	size_t count = lock_table_count(t);
-
-	if (count > t->stored_count &&
-	    (count > LIMIT_FILE_LOCKS ||
-	     s->count + count - t->stored_count > LIMIT_LOCKS)) {
-		return -ENOLCK;
-	}
-	return 0;
-}
-
 static int change_table(struct change *c, struct lock_table *t,
 			const struct lock_summary *s,
 			const struct fs_lock *lock)
@@ -127,18 +114,24 @@ static int change_table(struct change *c, struct lock_table *t,
 	} else if (c->op->kind == FS_OP_LOCK) {
 		rc = acquire(c, t, s, lock);
 	}
-	return rc == 0 ? check_count(t, s) : rc;
+	return rc == 0 ? lock_limits_check_count(t, s, lock) : rc;
 }
 
-static int decode_request(const struct change *c, struct fs_lock *lock)
+static int decode_request(const struct change *c, const struct lock_summary *s,
+			  struct fs_lock *lock)
 {
 	struct bytes rest = c->op->data;
 
-	if (!lock_decode(&rest, lock) || rest.size > 0 || lock->ticket == 0) {
+	if (!lock_decode(&rest, lock) || rest.size > 0 || lock->ticket == 0 ||
+	    lock->has_account) {
 		return -EINVAL;
 	}
 	lock->session = c->at->session;
 	lock->since_ns = c->at->time_ns;
+	if (c->at->level >= FS_LEVEL_CONDITIONS) {
+		lock->uid = ledger_admit(&s->accounts, c->op->uid);
+		lock->has_account = true;
+	}
 	return 0;
 }
 
@@ -147,10 +140,10 @@ int op_lock(struct change *c)
 	struct lock_summary summary = {0};
 	struct lock_table table = {0};
 	struct fs_lock lock = {0};
-	int rc = c->op->kind == FS_OP_GRANT ? 0 : decode_request(c, &lock);
+	int rc = lock_summary_get(c->r, &summary);
 
-	if (rc == 0) {
-		rc = lock_summary_get(c->r, &summary);
+	if (rc == 0 && c->op->kind != FS_OP_GRANT) {
+		rc = decode_request(c, &summary, &lock);
 	}
 	if (rc == 0) {
 		rc = lock_table_get(c->r, c->op->ino, &table);

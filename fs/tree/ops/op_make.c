@@ -7,6 +7,7 @@
 #include "fs/tree/change.h"
 #include "fs/tree/content/block.h"
 #include "fs/tree/records/backlink.h"
+#include "fs/tree/records/overhead.h"
 
 int op_init_root(struct change *c)
 {
@@ -19,6 +20,9 @@ int op_init_root(struct change *c)
 	}
 	counters_init(&c->counters);
 	c->counters.usage.inodes_used = 1;
+	if (c->at->level >= FS_LEVEL_CONDITIONS) {
+		c->counters.counted_below = COUNTERS_ALL;
+	}
 	c->counters_read = true;
 	c->counters_changed = true;
 	inode_init(&root, FS_ROOT, S_IFDIR | (c->op->mode & MODE_BITS));
@@ -197,6 +201,25 @@ int op_mknod(struct change *c)
 	return rc;
 }
 
+/* overhead.h, OV1. After an upgrade each new link advances the count, so only a
+ * few links can be made before the limit holds. */
+static int count_link(struct change *c, uint64_t ino)
+{
+	int rc;
+
+	if (c->at->level < FS_LEVEL_CONDITIONS) {
+		return 0;
+	}
+	rc = op_count(c);
+	if (rc == 0) {
+		rc = change_require_room(c, (struct usage_part){.inodes = 1});
+	}
+	if (rc == 0) {
+		overhead_add(c, ino, 1, 0);
+	}
+	return rc;
+}
+
 int op_link(struct change *c)
 {
 	struct inode dir = {0};
@@ -214,6 +237,9 @@ int op_link(struct change *c)
 	}
 	if (rc == 0 && inode.attr.nlink >= LIMIT_LINKS) {
 		rc = -EMLINK;
+	}
+	if (rc == 0) {
+		rc = count_link(c, c->op->ino);
 	}
 	if (rc == 0) {
 		inode.attr.nlink++;

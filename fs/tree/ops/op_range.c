@@ -11,7 +11,6 @@
 static int check_space(struct change *c, const struct inode *inode,
 		       uint64_t end)
 {
-	const struct fs_usage *usage = &c->counters.usage;
 	uint64_t more = 0;
 	int rc = change_counters(c);
 
@@ -24,7 +23,7 @@ static int check_space(struct change *c, const struct inode *inode,
 	if (inode->stored + more > c->counters.file_bytes_max) {
 		return -EFBIG;
 	}
-	return usage->bytes_used + more > usage->bytes_max ? -ENOSPC : 0;
+	return change_require_room(c, (struct usage_part){.bytes = more});
 }
 
 static int change_range(struct change *c, struct inode *inode)

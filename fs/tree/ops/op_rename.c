@@ -14,6 +14,7 @@
 
 #include "fs/tree/change.h"
 #include "fs/tree/history/journal.h"
+#include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
 
 /* The largest number of steps from a directory up to the root. No path that
@@ -256,6 +257,9 @@ int op_rename(struct change *c)
 	struct rename m = {0};
 	int rc = get_dirs(c, &m);
 
+	if (rc == 0 && (c->op->flags & FS_DISCARDED)) {
+		rc = staging_require_discarded(c->r, c->op->dir);
+	}
 	if (rc == 0) {
 		rc = get_names(c, &m);
 	}

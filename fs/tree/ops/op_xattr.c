@@ -18,6 +18,11 @@ static int charge(struct change *c, struct inode *inode)
 
 	if (rc == 0 && inode->attr.nlink > 0) {
 		rc = change_usage(c, inode->xattr_bytes, size);
+	} else if (rc == 0 && size > inode->xattr_bytes &&
+		   c->at->level >= FS_LEVEL_CONDITIONS) { /* orphan_count.h */
+		rc = change_require_room(
+			c, (struct usage_part){.bytes = size -
+							inode->xattr_bytes});
 	}
 	if (rc == 0) {
 		inode->xattr_bytes = (uint16_t)size;

@@ -12,6 +12,8 @@
  *   40  8  end_max */
 #include "fs/tree/ops/staging.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -241,6 +243,7 @@ struct level {
 	uint64_t dir;
 	uint64_t cookie; /* of the last name that was visited */
 	bool is_kept;	 /* a directory below it is open */
+	bool is_lifted;	 /* it is moved to the top */
 	size_t name_size;
 	uint8_t name[LIMIT_NAME_BYTES];
 };
@@ -278,6 +281,24 @@ static void remove_name(struct sweep *s, enum fs_op_kind kind,
 				   .name = name});
 }
 
+/* Each removal follows the parents of its directory to see that it is discarded.
+ * Moving deep directories to the top keeps that way short. If the name is taken,
+ * it is tried again when that has been removed. */
+static void lift(struct sweep *s, const struct fs_dirent *entry)
+{
+	struct level *top = (struct level *)(void *)s->stack.data;
+	char name[sizeof "18446744073709551615"];
+
+	snprintf(name, sizeof name, "%" PRIu64, entry->ino);
+	propose(s, &(struct fs_op){.kind = FS_OP_RENAME,
+				   .flags = FS_DISCARDED | FS_NOREPLACE,
+				   .dir = deepest(s)->dir,
+				   .name = entry->name,
+				   .new_dir = top->dir,
+				   .new_name = bytes_of_text(name)});
+	top->is_kept = true; /* the next run removes it there */
+}
+
 static bool on_entry(void *context, const struct fs_dirent *entry)
 {
 	struct sweep *s = context;
@@ -293,6 +314,11 @@ static bool on_entry(void *context, const struct fs_dirent *entry)
 		deepest(s)->is_kept = true;
 		return true;
 	}
+	if (s->t->level >= FS_LEVEL_CONDITIONS &&
+	    s->stack.size / sizeof below % STAGING_LIFT_DEPTH == 0) {
+		lift(s, entry);
+		below.is_lifted = true;
+	}
 	memcpy(below.name, entry->name.data, entry->name.size);
 	buffer_append(&s->stack, &below, sizeof below);
 	return false;
@@ -303,6 +329,9 @@ static void ascend(struct sweep *s)
 	struct level done = *deepest(s);
 
 	s->stack.size -= sizeof done;
+	if (done.is_lifted) {
+		return;
+	}
 	if (done.is_kept) {
 		deepest(s)->is_kept = true;
 	} else {

@@ -26,9 +26,15 @@
 
 #include "fs/tree/tree.h"
 
-/* This is twice the depth of any path. Anything deeper in a staging directory
- * is never removed. */
-enum { STAGING_DEPTH_MAX = LIMIT_PATH_BYTES };
+enum {
+	/* No operation follows more parents. This is twice the depth of any
+	 * path, but programs can nest directories without end. */
+	STAGING_DEPTH_MAX = LIMIT_PATH_BYTES,
+	/* From FS_LEVEL_CONDITIONS on, a directory that lies so deep in a
+	 * discarded one is moved to its top before it is emptied. Below that
+	 * level, anything deeper than STAGING_DEPTH_MAX stays. */
+	STAGING_LIFT_DEPTH = 64,
+};
 
 enum staging_state { STAGING_FILLING = 1, STAGING_RETIRED, STAGING_DISCARDED };
 

@@ -85,8 +85,11 @@ static int require_below(struct kv_reader *r, uint64_t top, uint64_t dir)
 	for (unsigned i = 0; dir != top; i++) {
 		int rc;
 
-		if (dir == 0 || dir == FS_ROOT || i == STAGING_DEPTH_MAX) {
+		if (dir == 0 || dir == FS_ROOT) {
 			return -EXDEV;
+		}
+		if (i == STAGING_DEPTH_MAX) {
+			return -ELOOP;
 		}
 		rc = fs_parent(r, dir, &dir);
 		if (rc != 0) {

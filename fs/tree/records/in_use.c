@@ -10,7 +10,16 @@
 struct search {
 	struct kv_usage_scan *usage_scan;
 	bool has_staging;
+	bool is_canceled;
 };
+
+static bool on_orphan(void *context, uint64_t ino, uint64_t index)
+{
+	struct search *s = context;
+
+	s->is_canceled = !s->usage_scan->deleted(s->usage_scan, ino, index);
+	return !s->is_canceled;
+}
 
 static bool on_staging(void *context, const struct staging *record)
 {
@@ -50,7 +59,8 @@ bool in_use_scan(void *context, struct kv_usage_scan *c)
 	struct search s = {.usage_scan = c};
 
 	(void)context;
-	if (!orphan_scan(c) || staging_each(c->reader, on_staging, &s) != 0) {
+	if (!orphan_each(c->reader, on_orphan, &s) || s.is_canceled ||
+	    staging_each(c->reader, on_staging, &s) != 0) {
 		return false;
 	}
 	if (s.has_staging) {

@@ -14,6 +14,7 @@
  *       inode has a name, both are equal. When the last name is removed, the
  *       charge drops to 0, so rm frees space at once even if a program still
  *       has the file open. What an orphan grows by after that is charged again.
+ *       The rest counts once the orphan is known to be in use (orphan_count.h).
  *
  * The caller owns a struct inode: zero it, then call inode_get() or
  * inode_init(), and finally inode_deinit(). One thread at a time. */

@@ -10,6 +10,8 @@
  *   b id block      a block of a chunk: up to 32 KiB; missing bytes are zeros
  *   g id            a detached chunk
  *   o ino           orphan: when its last name was removed
+ *   y ino           an orphan that is in use and counts (orphan_count.h)
+ *   p kind          how much each user has of a resource (ledger.h)
  *   f               counters and limits
  *   l ino           the locks of a file, held and waiting
  *   k               the summary of all locks
@@ -53,6 +55,8 @@ enum key_prefix {
 	KEY_BLOCK = 'b',
 	KEY_DETACHED = 'g',
 	KEY_ORPHAN = 'o',
+	KEY_COUNTED = 'y',
+	KEY_LEDGER = 'p',
 	KEY_COUNTERS = 'f',
 	KEY_STAGING = 't',
 	KEY_BOUNDARY = 'u',

@@ -14,6 +14,7 @@
 #include "fs/tree/content/chunk.h"
 #include "fs/tree/history/erasure.h"
 #include "fs/tree/records/key.h"
+#include "fs/tree/records/orphan_count.h"
 
 enum {
 	ORPHAN_BYTES = 24,
@@ -43,6 +44,9 @@ static int purge_inode(struct change *c, uint64_t ino, uint64_t *keys)
 	struct key key;
 	int rc = inode_get(c->r, ino, &inode);
 
+	if (rc == 0) {
+		rc = orphan_count_remove(c, ino);
+	}
 	if (rc == 0) {
 		rc = change_charge(c, &inode, 0);
 	}
@@ -296,29 +300,28 @@ int orphan_find_detached(struct kv_reader *r, uint64_t id_end)
 	return lowest < id_end ? 0 : -ENOENT;
 }
 
-/* --- Reporting the orphans in use ----------------------------------------- */
+/* --- Listing -------------------------------------------------------------- */
 
 struct listing {
-	struct kv_usage_scan *usage_scan;
-	bool is_complete;
+	orphan_visit visit;
+	void *context;
+	bool is_sound;
 };
 
 static bool on_listed(void *context, struct bytes key, struct bytes value)
 {
 	struct listing *l = context;
 
-	l->is_complete = value.size == ORPHAN_BYTES &&
-			 l->usage_scan->deleted(l->usage_scan, key_first(key),
-						get_le64(value.data + 8));
-	return l->is_complete;
+	l->is_sound = value.size == ORPHAN_BYTES;
+	return l->is_sound &&
+	       l->visit(l->context, key_first(key), get_le64(value.data + 8));
 }
 
-bool orphan_scan(struct kv_usage_scan *c)
+bool orphan_each(struct kv_reader *r, orphan_visit visit, void *context)
 {
-	struct listing l = {.usage_scan = c, .is_complete = true};
+	struct listing l = {visit, context, true};
 	struct key key;
 	struct bytes prefix = key_all(&key, KEY_ORPHAN);
 
-	return kv_scan(c->reader, prefix, prefix, on_listed, &l) == 0 &&
-	       l.is_complete;
+	return kv_scan(r, prefix, prefix, on_listed, &l) == 0 && l.is_sound;
 }

@@ -21,8 +21,11 @@ void orphan_put(struct kv_batch *b, uint64_t ino, const struct kv_at *at);
  * FS_PURGE_MAX numbers. Examines at most ORPHANS_PER_GC records of each
  * kind, besides the orphans that are in use. */
 void orphan_gc(const struct kv_gc *t);
-/* Report every orphan to the usage scan. Return false if some were left out. */
-MUST_USE bool orphan_scan(struct kv_usage_scan *c);
+/* index: of the entry that removed its last name. Return false to stop. */
+typedef bool (*orphan_visit)(void *context, uint64_t ino, uint64_t index);
+/* Visit the orphans. Return false if they cannot be read. */
+MUST_USE bool orphan_each(struct kv_reader *r, orphan_visit visit,
+			  void *context);
 
 /* These four are for erasure.h. */
 /* -ENOENT: ino is no orphan, or is marked already. */

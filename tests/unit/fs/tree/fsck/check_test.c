@@ -170,7 +170,8 @@ static void GIVEN_CHUNK(struct planted *p, uint64_t ino, struct chunk chunk)
 	inode->in_blocks = true;
 	inode->attr.size = 100000;
 	inode->stored = inode->charged = chunk.stored;
-	chunk_put(p->b, inode, 0, &chunk);
+	inode->chunk = chunk.id;
+	inode->chunk_stored = chunk.stored;
 	inode_put(p->b, inode);
 }
 
@@ -183,23 +184,23 @@ static void chunks_with_two_owners_are_found(void **state)
 
 	GIVEN_TREE(&p);
 	id = GIVEN_INODE(&p, p.file)->chunk;
-	GIVEN_CHUNK(&p, p.small, (struct chunk){id, 100000});
+	GIVEN_CHUNK(&p, p.small, (struct chunk){.id = id, .stored = 100000});
 	assert_breach(&p, "T11: ");
 
 	GIVEN_TREE(&p);
-	GIVEN_CHUNK(&p, p.small, (struct chunk){id, 0});
+	GIVEN_CHUNK(&p, p.small, (struct chunk){.id = id, .stored = 0});
 	assert_breach(&p, "T6, T11: ");
 
 	GIVEN_TREE(&p);
 	assert_int_equal(counters_get(&p.b->reader, &counters), 0);
 	id = counters.next++;
 	counters_put(p.b, &counters);
-	GIVEN_CHUNK(&p, p.small, (struct chunk){id, 0});
-	GIVEN_CHUNK(&p, p.orphan, (struct chunk){id, 0});
+	GIVEN_CHUNK(&p, p.small, (struct chunk){.id = id, .stored = 0});
+	GIVEN_CHUNK(&p, p.orphan, (struct chunk){.id = id, .stored = 0});
 	assert_breach(&p, "T11: a chunk has two owners: /g");
 
 	GIVEN_TREE(&p);
-	GIVEN_CHUNK(&p, p.small, (struct chunk){p.dir, 0});
+	GIVEN_CHUNK(&p, p.small, (struct chunk){.id = p.dir, .stored = 0});
 	assert_breach(&p, "T10: a bad id of a chunk: /g");
 }
 
@@ -298,7 +299,7 @@ static void numbers_out_of_range_are_found(void **state)
 static void unknown_keys_are_found(void **state)
 {
 	static const char *const keys[] = {"",	"A", "f1",  "r",
-					   "v", "y", "\377"};
+					   "v", "v", "\377"};
 	struct planted p;
 	(void)state;
 

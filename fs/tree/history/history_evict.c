@@ -1,0 +1,262 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* history_evict.c - takes a version from the owner who has most in a full history
+ * (history_owner.h). */
+#include "fs/tree/history/history_owner.h"
+
+/* The oldest version of an owner. */
+struct victim {
+	uint32_t owner;
+	uint64_t place;
+	uint64_t revision;
+	struct buffer object;
+	struct buffer body;
+};
+
+/* Get the account that has most. -ENOENT: whole revisions are to expire. */
+static int choose(struct history *h, struct account *top)
+{
+	uint64_t owned = 0;
+	struct fs_attr root;
+	int rc = history_owner_load(h);
+
+	if (rc != 0) {
+		return rc;
+	}
+	for (size_t i = 0; i < h->owners.count; i++) {
+		owned += h->owners.at[i].amount;
+	}
+	*top = ledger_top(&h->owners);
+	if (top->amount <= h->summary.bytes - owned) {
+		return -ENOENT;
+	}
+	if (top->amount < owned) {
+		return 0;
+	}
+	rc = fs_getattr(h->c->r, FS_ROOT, &root);
+	return rc == 0 && (top->uid == 0 || top->uid == root.uid) ? -ENOENT
+								  : rc;
+}
+
+static int find(struct history *h, const struct account *top, struct victim *v)
+{
+	struct history_key key;
+	struct version version;
+	size_t prefix_size =
+		history_key_owned(&key, top->uid, top->first_place).size -
+		sizeof v->place;
+	int rc = history_record_seek(h->c->r, &key, prefix_size, NULL, 0, NULL);
+
+	v->owner = top->uid;
+	v->place = get_be64(key.data + prefix_size);
+	if (rc == 0) {
+		history_key_number(&key, HISTORY_QUEUE, v->place);
+		rc = history_record_seek(h->c->r, &key, key.size, &v->revision,
+					 sizeof v->revision, &v->object);
+	}
+	if (rc == -ENOENT || (rc == 0 && (v->object.size <= sizeof(uint64_t) ||
+					  v->object.size > KEY_BYTES_MAX))) {
+		return -EUCLEAN;
+	}
+	return rc != 0 ? rc
+		       : history_version_at(h->c->r, buffer_bytes(&v->object),
+					    v->revision, &version, &v->body);
+}
+
+/* --- history_owner.h, OW2 ------------------------------------------------- */
+
+/* These functions return -EBUSY if the victim cannot be dropped. */
+
+static int require_owned(const struct victim *v, uint64_t ino,
+			 struct bytes record)
+{
+	struct inode inode = {.attr.ino = ino};
+	int rc = inode_of_head(record, &inode);
+
+	if (rc != 0 || inode.attr.nlink == 0) {
+		return rc;
+	}
+	return history_owner_of(&inode.attr) == v->owner ? 0 : -EBUSY;
+}
+
+/* The inode as it is now must be the victim's owner's, or deleted. */
+static int require_owned_now(struct history *h, const struct victim *v,
+			     uint64_t ino)
+{
+	struct buffer record = {0};
+	struct key key;
+	int rc = record_get(h->c->r, key_number(&key, KEY_INODE, ino), 1,
+			    &record, -ENOENT);
+
+	if (rc == 0) {
+		rc = require_owned(v, ino, buffer_bytes(&record));
+	}
+	buffer_deinit(&record);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+/* The inode must be hidden or lost in all revisions up to the victim's. That is
+ * easy to tell if it has one state in all of them. */
+static int require_hidden(struct history *h, const struct victim *v,
+			  uint64_t ino)
+{
+	struct buffer body = {0};
+	struct version oldest;
+	struct key key;
+	int rc = history_version_get(h->c->r, key_number(&key, KEY_INODE, ino),
+				     0, &oldest, &body);
+
+	if (rc == -ENOENT) {
+		rc = require_owned_now(h, v, ino);
+	} else if (rc == 0 && oldest.revision < v->revision) {
+		rc = -EBUSY;
+	} else if (rc == 0 && body.size > 0) {
+		rc = require_owned(v, ino, buffer_bytes(&body));
+	}
+	buffer_deinit(&body);
+	return rc;
+}
+
+static int require_hidden_name(struct history *h, const struct victim *v,
+			       struct bytes record)
+{
+	struct dentry entry;
+	int rc = record.size > 0 ? dentry_of_name(record, &entry) : -ENOENT;
+
+	if (rc == 0) {
+		rc = require_hidden(h, v, entry.ino);
+	}
+	return rc == -ENOENT ? 0 : rc;
+}
+
+/* Without its last version, an object looks in old revisions as it is now. */
+static int require_hidden_now(struct history *h, const struct victim *v)
+{
+	struct bytes object = buffer_bytes(&v->object);
+	struct buffer record = {0};
+	int rc;
+
+	if (object.data[0] != KEY_ENTRY) {
+		return object.data[0] == KEY_INODE
+			       ? require_owned_now(h, v, key_first(object))
+			       : 0;
+	}
+	rc = record_get(h->c->r, object, 1, &record, -ENOENT);
+	if (rc == 0) {
+		rc = require_hidden_name(h, v, buffer_bytes(&record));
+	}
+	buffer_deinit(&record);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+/* history_record.h, HR1. */
+static int require_oldest(struct history *h, const struct victim *v)
+{
+	struct buffer body = {0};
+	struct version oldest;
+	int rc = history_version_get(h->c->r, buffer_bytes(&v->object), 0,
+				     &oldest, &body);
+
+	buffer_deinit(&body);
+	return rc == 0 && oldest.revision != v->revision ? -EBUSY : rc;
+}
+
+static int require_droppable(struct history *h, const struct victim *v)
+{
+	struct chain chain;
+	int rc = history_chain_get(h->c->r, buffer_bytes(&v->object), &chain);
+
+	if (rc == 0) {
+		rc = chain.count > 1 ? require_oldest(h, v)
+				     : require_hidden_now(h, v);
+	}
+	if (rc == 0 && v->object.data[0] == KEY_ENTRY) {
+		rc = require_hidden_name(h, v, buffer_bytes(&v->body));
+	}
+	return rc;
+}
+
+/* --- Evicting ------------------------------------------------------------- */
+
+/* OW3. A change of a name is also one of its directory. So a directory without
+ * versions has lost them to its owner's horizon. */
+static int mark_gap(struct history *h, const struct victim *v)
+{
+	uint64_t dir = key_first(buffer_bytes(&v->object));
+	struct history_key memory;
+	struct bytes gap = history_key_number(&memory, HISTORY_GAP, dir);
+	uint64_t revision = 0;
+	struct chain chain;
+	struct key key;
+	int rc = history_chain_get(h->c->r, key_number(&key, KEY_INODE, dir),
+				   &chain);
+
+	if (rc != 0 || chain.count == 0) {
+		return rc;
+	}
+	rc = history_record_get(h->c->r, gap, &revision, sizeof revision);
+	if (!record_failed(rc) && revision < v->revision) {
+		history_record_put(h->b, gap, &v->revision, sizeof v->revision,
+				   bytes_of(NULL, 0));
+	}
+	return rc == -ENOENT ? 0 : rc;
+}
+
+static int drop(struct history *h, const struct victim *v)
+{
+	int rc = v->object.data[0] == KEY_ENTRY && v->body.size > 0
+			 ? mark_gap(h, v)
+			 : 0;
+
+	return rc != 0 ? rc : history_expiry_drop(h, buffer_bytes(&v->object));
+}
+
+static int disown(struct history *h, const struct victim *v)
+{
+	struct inode old = {0};
+	int rc;
+
+	h->disowned_count++;
+	if (v->object.data[0] != KEY_INODE || v->body.size == 0) {
+		return history_owner_remove(h, v->place);
+	}
+	rc = inode_of_head(buffer_bytes(&v->body), &old);
+	if (rc != 0 || inode_is_dir(&old)) {
+		return rc != 0 ? rc : history_owner_remove(h, v->place);
+	}
+	return history_expiry_blank(h, buffer_bytes(&v->object), v->revision,
+				    &(uint64_t){0});
+}
+
+static int evict(struct history *h, const struct victim *v)
+{
+	struct account *a = ledger_open(&h->owners, v->owner);
+	int rc = require_droppable(h, v);
+
+	a->first_place = v->place + 1;
+	a->horizon = v->revision + 1;
+	if (rc == -ENOENT) {
+		return -EUCLEAN;
+	}
+	if (rc == -EBUSY) {
+		return disown(h, v);
+	}
+	return rc != 0 ? rc : drop(h, v);
+}
+
+int history_owner_evict(struct history *h)
+{
+	struct victim v = {0};
+	struct account top;
+	int rc = h->c->at->level >= FS_LEVEL_CONDITIONS ? choose(h, &top)
+							: -ENOENT;
+
+	if (rc == 0) {
+		rc = find(h, &top, &v);
+	}
+	if (rc == 0) {
+		rc = evict(h, &v);
+	}
+	buffer_deinit(&v.object);
+	buffer_deinit(&v.body);
+	return rc;
+}

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/tree/resources.h"
+
+#include "fs/tree/history/history_record.h"
+#include "fs/tree/lock/lock_record.h"
+
+static void consider(struct fs_resource *resource, uint32_t uid, uint64_t used)
+{
+	if (used > resource->top_used) {
+		resource->top_uid = uid;
+		resource->top_used = used;
+	}
+}
+
+static int read_deleted(struct kv_reader *r, struct fs_resources *all)
+{
+	struct ledger l = {0};
+	int rc = ledger_get(r, LEDGER_ORPHANS, &l);
+
+	all->deleted_bytes.max = all->usage.bytes_max;
+	all->deleted_inodes.max = all->usage.inodes_max;
+	for (size_t i = 0; i < l.count; i++) {
+		const struct account *a = &l.at[i];
+
+		all->deleted_bytes.used += a->amount;
+		all->deleted_inodes.used += a->inode_count;
+		consider(&all->deleted_bytes, a->uid, a->amount);
+		consider(&all->deleted_inodes, a->uid, a->inode_count);
+	}
+	ledger_deinit(&l);
+	return rc;
+}
+
+static int read_locks(struct kv_reader *r, struct fs_resources *all)
+{
+	struct lock_summary s = {0};
+	int rc = lock_summary_get(r, &s);
+
+	all->locks = (struct fs_resource){.used = s.count, .max = LIMIT_LOCKS};
+	all->contended_files = (struct fs_resource){
+		.used = s.contended_count, .max = LIMIT_CONTENDED_FILES};
+	for (size_t i = 0; i < s.accounts.count; i++) {
+		const struct account *a = &s.accounts.at[i];
+
+		consider(&all->locks, a->uid, a->amount);
+		consider(&all->contended_files, a->uid, a->waiting_count);
+	}
+	lock_summary_deinit(&s);
+	return rc;
+}
+
+static int read_history(struct kv_reader *r, struct fs_resources *all)
+{
+	struct history_summary s;
+	struct ledger l = {0};
+	int rc = history_summary_get(r, &s);
+
+	all->history_bytes.used = s.bytes;
+	all->history_bytes.max =
+		history_summary_limit(&s, all->usage.bytes_max);
+	if (rc == 0) {
+		rc = ledger_get(r, LEDGER_HISTORY, &l);
+	}
+	for (size_t i = 0; i < l.count; i++) {
+		consider(&all->history_bytes, l.at[i].uid, l.at[i].amount);
+	}
+	ledger_deinit(&l);
+	return rc;
+}
+
+int fs_resources(struct kv_reader *r, struct fs_resources *resources)
+{
+	struct fs_attr root = {0};
+	int rc = fs_getattr(r, FS_ROOT, &root);
+
+	*resources = (struct fs_resources){.tree_uid = root.uid};
+	if (rc == 0) {
+		rc = fs_usage(r, &resources->usage);
+	}
+	if (rc == 0) {
+		rc = read_deleted(r, resources);
+	}
+	if (rc == 0) {
+		rc = read_locks(r, resources);
+	}
+	return rc != 0 ? rc : read_history(r, resources);
+}
