@@ -11,7 +11,6 @@
 #include "fs/server/commands/old_tree.h"
 #include "fs/server/commands/table.h"
 #include "fs/tree/history/versioned_files.h"
-#include "raft/configuration/level.h"
 
 struct forget_state {
 	struct buffer inos;	/* of the files, as uint64_t */
@@ -132,7 +131,6 @@ static bool take_option(struct command_call *call)
 {
 	const struct message_request *request = &call->request;
 	struct forget_state *s = call->state;
-	struct buffer release = {0};
 
 	s->is_erased = kv_level(call->kv) >= FS_LEVEL_CONDITIONS;
 	s->waits = request->arg_count == 1 &&
@@ -142,13 +140,9 @@ static bool take_option(struct command_call *call)
 		return false;
 	}
 	if (s->waits && !s->is_erased && call_has_root(call)) {
-		level_needs(FS_LEVEL_CONDITIONS, &release);
-		answer_refuse(
-			call, EOPNOTSUPP,
-			"nothing was forgotten: --wait needs level %d, and "
-			"so %s on all members; see raftfsctl level",
-			FS_LEVEL_CONDITIONS, buffer_text(&release));
-		buffer_deinit(&release);
+		answer_refuse(call, EOPNOTSUPP,
+			      "nothing was forgotten: --wait needs level 5, and so "
+			      "raftfs 0.3.0 or later on all members; see raftfsctl level");
 		return false;
 	}
 	return true;

@@ -7,7 +7,6 @@
 
 #include "fs/server/answer.h"
 #include "fs/tree/history/erasure.h"
-#include "fs/tree/records/orphan.h"
 
 /* --- What is awaited ------------------------------------------------------ */
 
@@ -18,7 +17,7 @@ static uint64_t count_kept(const struct erasure_wait *w, struct kv_reader *r)
 
 	for (size_t pos = 0; pos < w->inos.size; pos += sizeof ino) {
 		memcpy(&ino, w->inos.data + pos, sizeof ino);
-		count += orphan_is_forgotten(r, ino) ? 1 : 0;
+		count += erasure_is_kept(r, ino) ? 1 : 0;
 	}
 	return count;
 }

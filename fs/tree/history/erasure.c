@@ -59,6 +59,11 @@ int erasure_get(struct kv_reader *r, struct kv_forgotten *forgotten)
 	return rc;
 }
 
+bool erasure_is_kept(struct kv_reader *r, uint64_t ino)
+{
+	return orphan_find_forgotten(r, ino) != -ENOENT;
+}
+
 /* --- Requests ------------------------------------------------------------- */
 
 int erasure_mark(struct change *c, uint64_t ino)

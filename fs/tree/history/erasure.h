@@ -36,5 +36,7 @@ MUST_USE int op_erase(struct change *c);
 
 /* Read what kv_machine.forgotten() returns. */
 MUST_USE int erasure_get(struct kv_reader *r, struct kv_forgotten *forgotten);
+/* Is ino a marked orphan? A failure of the store counts as yes. */
+bool erasure_is_kept(struct kv_reader *r, uint64_t ino);
 
 #endif

@@ -236,16 +236,18 @@ int orphan_mark_forgotten(struct kv_batch *b, uint64_t ino)
 	return rc;
 }
 
-bool orphan_is_forgotten(struct kv_reader *r, uint64_t ino)
+int orphan_find_forgotten(struct kv_reader *r, uint64_t ino)
 {
 	struct buffer value = {0};
 	struct key key;
-	bool is_forgotten = record_get(r, key_number(&key, KEY_ORPHAN, ino),
-				       ORPHAN_BYTES, &value, -ENOENT) == 0 &&
-			    value.data[FORGOTTEN_POS] != 0;
+	int rc = record_get(r, key_number(&key, KEY_ORPHAN, ino), ORPHAN_BYTES,
+			    &value, -ENOENT);
 
+	if (rc == 0 && value.data[FORGOTTEN_POS] == 0) {
+		rc = -ENOENT;
+	}
 	buffer_deinit(&value);
-	return is_forgotten;
+	return rc;
 }
 
 struct awaited {

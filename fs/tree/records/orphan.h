@@ -30,8 +30,8 @@ MUST_USE bool orphan_each(struct kv_reader *r, orphan_visit visit,
 /* These four are for erasure.h. */
 /* -ENOENT: ino is no orphan, or is marked already. */
 MUST_USE int orphan_mark_forgotten(struct kv_batch *b, uint64_t ino);
-/* Is ino a marked orphan? False also if the store fails. */
-bool orphan_is_forgotten(struct kv_reader *r, uint64_t ino);
+/* -ENOENT: ino is not a marked orphan. */
+MUST_USE int orphan_find_forgotten(struct kv_reader *r, uint64_t ino);
 /* Was an orphan deleted by this index that orphan_gc() may soon purge? One that
  * is known to be in use does not count. True also if the store fails. */
 bool orphan_awaits_purge(const struct kv_gc *t, uint64_t index);

@@ -69,3 +69,18 @@ for release in 0.1.0 0.2.0; do
 	must diff "$CLUSTER_DIR/alone" "$CLUSTER_DIR/new-client"
 	note "$release: $(grep -c '^exit code 0' "$CLUSTER_DIR/alone") commands succeed alike"
 done
+
+note "forget --wait says which release it needs"
+refuses_wait() { # TEXT
+	local output
+	must ctl 1 set /f secret
+	output=$(ctl 1 forget --wait /f 2>&1)
+	[[ $? = 1 && $output = *"$1"*"raftfs 0.3.0"* ]] || fail "forget --wait: $output"
+}
+RAFTFS=$old/raftfs cluster_start
+must ctl 1 level hold >/dev/null
+refuses_wait 'not erased'
+must node_stop 1
+cluster_start
+refuses_wait 'nothing was forgotten'
+ctl 1 forget /f 2>&1 | grep -q 'stay in the Raft logs' || fail "forget promises an erasure"
