@@ -412,6 +412,7 @@ void staging_gc(const struct kv_gc *t)
 struct check {
 	struct kv_reader *r;
 	bool is_sound;
+	uint64_t ino; /* of the last record that was examined */
 };
 
 static bool check_directory(void *context, const struct staging *record)
@@ -419,6 +420,7 @@ static bool check_directory(void *context, const struct staging *record)
 	struct check *k = context;
 	struct inode directory = {0};
 
+	k->ino = record->ino;
 	k->is_sound = inode_get(k->r, record->ino, &directory) == 0 &&
 		      inode_is_dir(&directory) && directory.attr.nlink > 0 &&
 		      directory.parent == 0;
@@ -431,6 +433,7 @@ static bool check_boundary(void *context, struct bytes key, struct bytes value)
 	struct check *k = context;
 	uint64_t end;
 
+	k->ino = key_first(key);
 	k->is_sound = key.size == NUMBER_KEY_BYTES &&
 		      record_check(value, BOUNDARY_BYTES) == 0 &&
 		      fs_dir_end(k->r, key_first(key), &end) == 0 &&
@@ -440,20 +443,26 @@ static bool check_boundary(void *context, struct bytes key, struct bytes value)
 
 int staging_check(struct kv_reader *r, struct buffer *problem)
 {
-	struct check k = {r, true};
+	struct check k = {.r = r, .is_sound = true};
 	struct key key;
 	struct bytes all = key_all(&key, KEY_BOUNDARY);
 	int rc = staging_each(r, check_directory, &k);
 
-	if (rc == -EUCLEAN || !k.is_sound) {
-		buffer_printf(problem, "SD1: a record of no staging directory");
+	if (!k.is_sound) {
+		buffer_printf(
+			problem,
+			"SD1: a record of no staging directory: inode %" PRIu64,
+			k.ino);
 		return -EUCLEAN;
 	}
 	if (rc == 0) {
 		rc = record_error(kv_scan(r, all, all, check_boundary, &k));
 	}
 	if (!k.is_sound) {
-		buffer_printf(problem, "SD3: a boundary fits no directory");
+		buffer_printf(
+			problem,
+			"SD3: a boundary fits no directory: inode %" PRIu64,
+			k.ino);
 		return -EUCLEAN;
 	}
 	return rc;

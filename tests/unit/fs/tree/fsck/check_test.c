@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "fs/tree/content/chunk.h"
+#include "fs/tree/ops/staging.h"
 #include "fs/tree/records/counters.h"
 #include "fs/tree/records/dentry.h"
 #include "fs/tree/records/inode.h"
@@ -282,6 +283,21 @@ static void orphans_without_a_record_are_found(void **state)
 	assert_breach(&p, "T9: ");
 }
 
+static void stray_records_of_staging_are_found(void **state)
+{
+	struct planted p;
+	(void)state;
+
+	GIVEN_TREE(&p);
+	staging_put(p.b,
+		    &(struct staging){.ino = p.dir, .state = STAGING_FILLING});
+	assert_breach(&p, "SD1: a record of no staging directory: inode 2");
+
+	GIVEN_TREE(&p);
+	staging_put_boundary(p.b, p.dir, 99);
+	assert_breach(&p, "SD3: a boundary fits no directory: inode 2");
+}
+
 static void numbers_out_of_range_are_found(void **state)
 {
 	struct counters counters;
@@ -347,6 +363,7 @@ int main(void)
 		cmocka_unit_test(a_cycle_is_found),
 		cmocka_unit_test(a_wrong_parent_is_found),
 		cmocka_unit_test(orphans_without_a_record_are_found),
+		cmocka_unit_test(stray_records_of_staging_are_found),
 		cmocka_unit_test(numbers_out_of_range_are_found),
 		cmocka_unit_test(unknown_keys_are_found),
 		cmocka_unit_test(a_damaged_record_is_not_a_result),
