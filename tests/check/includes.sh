@@ -7,15 +7,9 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 
 # The headers by which the layers above use kv and the tree.
-<<<<<<< Updated upstream
-of_kv='^kv/(kv|members|store/batch|apply/machine|backup/backup|status/(status|trace))\.h$'
 of_tree='^fs/tree/(tree|cache_key|capacity|origin|resources|lock/lock|ops/patch|records/(acl|backlink))\.h$'
-of_tree+=' ^fs/tree/history/(closes|journal|revision_reader|versioned_files)\.h$'
-=======
 of_kv='^kv/(kv|members|store/batch|apply/machine|backup/backup|erasure/erasure|status/(status|trace))\.h$'
-of_tree='^fs/tree/(tree|cache_key|capacity|origin|lock/lock|ops/patch|records/(acl|backlink))\.h$'
 of_tree+=' ^fs/tree/history/(closes|erasure|journal|revision_reader|versioned_files)\.h$'
->>>>>>> Stashed changes
 
 # Each entry is a name and a pattern for its files, followed by patterns of what
 # they may include: project files and libraries. Lines with "system" forbid
