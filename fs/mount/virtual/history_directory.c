@@ -18,6 +18,8 @@ enum { INO_BITS = 38, REVISION_BITS = 24 };
 static_assert(LIMIT_HISTORY_REVISIONS < REVISION_MASK,
 	      "revisions can be told apart");
 
+static const char incomplete_name[] = "(incomplete)";
+
 /* A node in a view, for the time of one request. */
 struct place {
 	fuse_req_t req;
@@ -113,11 +115,34 @@ static int enter_revision(struct place *p, const char *name)
 	return rc == -EINVAL || rc == -ERANGE || rc == -ESTALE ? -ENOENT : rc;
 }
 
+/* The directory lacks the name. -ENODATA: it may have had it. */
+static int explain_absence(struct place *p, const char *name)
+{
+	bool is_lost = false;
+	int rc = strcmp(name, incomplete_name) == 0
+			 ? fs_revision_is_incomplete(&p->at, p->attr.ino,
+						     &is_lost)
+			 : fs_revision_is_lost(&p->at, p->attr.ino,
+					       bytes_of_text(name), &is_lost);
+
+	if (rc == 0 && !is_lost) {
+		rc = fs_revision_has_unknown_names(&p->at, p->attr.ino,
+						   &is_lost);
+	}
+	if (rc != 0) {
+		return rc;
+	}
+	return is_lost ? -ENODATA : -ENOENT;
+}
+
 static int enter_name(struct place *p, const char *name)
 {
 	int rc = fs_lookup(&p->at.reader, p->attr.ino, bytes_of_text(name),
 			   &p->attr);
 
+	if (rc == -ENOENT && p->at.has_gaps) {
+		return explain_absence(p, name);
+	}
 	return rc == 0 && p->attr.ino > INO_MASK ? -EOVERFLOW : rc;
 }
 
@@ -272,6 +297,7 @@ int history_directory_xattr(fuse_req_t req, uint64_t node, const char *name,
 /* --- Listings ------------------------------------------------------------- */
 
 enum { AFTER_DOT = 1, AFTER_DOTS = 2 }; /* offsets */
+#define AFTER_ALL ((uint64_t)INT64_MAX)
 
 struct page {
 	struct place place;
@@ -279,6 +305,7 @@ struct page {
 	char *data;
 	size_t size;
 	size_t used;
+	bool is_full;
 };
 
 /* False: the page is full. */
@@ -292,7 +319,8 @@ static bool add(struct page *page, const char *name, uint64_t node,
 					   &e, next_offset);
 
 	page->used += more <= space ? more : 0;
-	return more <= space;
+	page->is_full = more > space;
+	return !page->is_full;
 }
 
 static bool on_entry(void *context, const struct fs_dirent *entry)
@@ -308,12 +336,23 @@ static bool on_entry(void *context, const struct fs_dirent *entry)
 static int add_names(struct page *page, uint64_t after)
 {
 	struct place *p = &page->place;
+	bool is_incomplete = false;
 	uint64_t end;
 	int rc = fs_dir_end(&p->at.reader, p->attr.ino, &end);
 
-	return rc != 0 ? rc
-		       : fs_readdir(&p->at.reader, p->attr.ino, after, end,
-				    on_entry, page);
+	if (rc == 0) {
+		rc = fs_readdir(&p->at.reader, p->attr.ino, after, end,
+				on_entry, page);
+	}
+	if (rc == 0 && !page->is_full && after < AFTER_ALL) {
+		rc = fs_revision_is_incomplete(&p->at, p->attr.ino,
+					       &is_incomplete);
+	}
+	if (is_incomplete) {
+		(void)add(page, incomplete_name, node_of(p->at.revision, 0), 0,
+			  AFTER_ALL);
+	}
+	return rc;
 }
 
 /* List the old revisions by their times. If two have the same time, only the

@@ -379,6 +379,20 @@ static int visit_xattr(struct revision_walk *w, const struct level *l,
 			   bytes_of_text(step->name), &w->data);
 }
 
+static int list_missing(struct revision_walk *w, struct level *l)
+{
+	bool has_unknown = false;
+	int rc = fs_revision_has_unknown_names(&w->old, l->attr.ino,
+					       &has_unknown);
+
+	if (has_unknown) {
+		add_lost(w, &w->missing, "(further files)");
+	}
+	return rc != 0 ? rc
+		       : fs_revision_lost_names(&w->old, l->attr.ino,
+						&l->names);
+}
+
 static int end_part(struct revision_walk *w, struct level *l,
 		    struct copy_step *step)
 {
@@ -397,7 +411,7 @@ static int end_part(struct revision_walk *w, struct level *l,
 	}
 	if (l->part != PART_MISSING && S_ISDIR(l->attr.mode)) {
 		l->part = PART_MISSING;
-		return fs_revision_lost_names(&w->old, l->attr.ino, &l->names);
+		return list_missing(w, l);
 	}
 	l->part = PART_XATTRS;
 	return fs_listxattr(&w->old.reader, l->attr.ino, &l->names);

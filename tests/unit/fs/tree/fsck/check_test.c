@@ -315,7 +315,7 @@ static void numbers_out_of_range_are_found(void **state)
 static void unknown_keys_are_found(void **state)
 {
 	static const char *const keys[] = {"",	"A", "f1",  "r",
-					   "v", "v", "\377"};
+					   "v", "{", "\377"};
 	struct planted p;
 	(void)state;
 
