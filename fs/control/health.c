@@ -15,6 +15,8 @@ const struct health_check health_checks[] = {
 	{"lag", "no lag of 5 s or more is known", true},
 	{"disk", "the data disk has free space", false},
 	{"tree", "the tree is well within its limits", false},
+	{"locks", "the locks are well within their limits", false},
+	{"history", "no ordinary user fills the history", false},
 	{"repair", "no member reports a repair", false},
 	{"clock", "no wall clock is known to be wrong", true},
 	{"level", "no upgrade is held up", true},

@@ -12,13 +12,11 @@
 #include "base/mem.h"
 #include "fs/status/holdings_report.h"
 #include "fs/status/level.h"
-#include "fs/tree/tree.h"
+#include "fs/status/tree_report.h"
 #include "kv/kv.h"
 
 enum {
 	DISK_ENOUGH_BYTES = 1 << 30, /* more free space is always enough */
-	TREE_WARNING_PERCENT = 90,
-	TREE_CRITICAL_PERCENT = 95, /* as in packaging/alerts.yml */
 };
 
 /* --- The cluster ---------------------------------------------------------- */
@@ -308,30 +306,6 @@ void health_check_status(const struct kv_status *status, struct health *h)
 	summarize(status, h);
 }
 
-/* --- The tree ------------------------------------------------------------- */
-
-static void check_use(const char *unit, uint64_t used, uint64_t max,
-		      struct health *h)
-{
-	if (100 * used > TREE_WARNING_PERCENT * max) {
-		health_add(h,
-			   100 * used > TREE_CRITICAL_PERCENT * max
-				   ? HEALTH_CRITICAL
-				   : HEALTH_WARNING,
-			   "tree",
-			   "remove files, or raise the limit: raftfsctl limits",
-			   mem_printf("the tree uses %" PRIu64 " of %" PRIu64
-				      " %s, and cannot grow beyond them",
-				      used, max, unit));
-	}
-}
-
-static void check_tree(const struct fs_usage *usage, struct health *h)
-{
-	check_use("bytes", usage->bytes_used, usage->bytes_max, h);
-	check_use("inodes", usage->inodes_used, usage->inodes_max, h);
-}
-
 /* --- The daemon ----------------------------------------------------------- */
 
 static int guard_socket = -1;
@@ -351,11 +325,11 @@ void health_of_daemon(struct kv *kv, const struct kv_status *status,
 		      struct health *h)
 {
 	struct pollfd guard = {.fd = guard_socket};
-	struct fs_usage usage;
+	struct fs_resources resources;
 
 	health_check_status(status, h);
-	if (fs_usage(kv_newest(kv), &usage) == 0) {
-		check_tree(&usage, h);
+	if (fs_resources(kv_newest(kv), &resources) == 0) {
+		tree_report_health(&resources, h);
 	}
 	if (data_danger != NULL) {
 		health_add(h, HEALTH_WARNING, "data",

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "fs/status/health_check.h"
 #include "fs/status/holdings_report.h"
+#include "fs/status/tree_report.h"
 
 struct writer {
 	struct buffer *out;
@@ -234,47 +235,61 @@ void metrics_text(const struct kv_status *status, const struct health *health,
 	add_work(&w, m);
 }
 
-static void add_holdings(struct writer *w)
+static void add_resource_rows(struct writer *w,
+			      const struct tree_report_row *rows, size_t count)
 {
-	struct holding_use uses[HOLDINGS];
-
 	family(w, "resource_used", "gauge",
-	       "What all users hold on this node.");
-	for (enum holding k = 0; k < HOLDINGS; k++) {
-		uses[k] = holding_use(k);
-		labeled(w, "resource", holdings_report_label(k), uses[k].total);
+	       "What all users hold on this node or in the tree.");
+	for (size_t i = 0; i < count; i++) {
+		labeled(w, "resource", rows[i].label, rows[i].resource.used);
 	}
 	family(w, "resource_limit", "gauge", "What they may hold.");
-	for (enum holding k = 0; k < HOLDINGS; k++) {
-		labeled(w, "resource", holdings_report_label(k),
-			uses[k].limits.max);
+	for (size_t i = 0; i < count; i++) {
+		labeled(w, "resource", rows[i].label, rows[i].resource.max);
 	}
 	family(w, "resource_top_used", "gauge",
 	       "What the user who holds most holds.");
-	for (enum holding k = 0; k < HOLDINGS; k++) {
-		labeled(w, "resource", holdings_report_label(k),
-			uses[k].top_amount);
+	for (size_t i = 0; i < count; i++) {
+		labeled(w, "resource", rows[i].label,
+			rows[i].resource.top_used);
 	}
 	family(w, "resource_top_uid", "gauge", "The number of that user.");
-	for (enum holding k = 0; k < HOLDINGS; k++) {
-		labeled(w, "resource", holdings_report_label(k),
-			uses[k].top_uid);
+	for (size_t i = 0; i < count; i++) {
+		labeled(w, "resource", rows[i].label, rows[i].resource.top_uid);
 	}
+}
+
+/* of_tree is NULL if the node has no tree yet. */
+static void add_resources(struct writer *w, const struct fs_resources *of_tree)
+{
+	struct tree_report_row rows[HOLDINGS + TREE_REPORT_ROWS];
+
+	for (enum holding k = 0; k < HOLDINGS; k++) {
+		struct holding_use use = holding_use(k);
+
+		rows[k].label = holdings_report_label(k);
+		rows[k].resource = (struct fs_resource){
+			use.total, use.limits.max, use.top_uid, use.top_amount};
+	}
+	if (of_tree != NULL) {
+		tree_report_rows(of_tree, rows + HOLDINGS);
+	}
+	add_resource_rows(w, rows, of_tree != NULL ? COUNT_OF(rows) : HOLDINGS);
 }
 
 void metrics_file(struct kv *kv, enum kv_reads reads, struct buffer *out)
 {
 	struct kv_status *status = mem_zalloc(sizeof *status);
 	struct health *health = mem_zalloc(sizeof *health);
-	struct fs_usage usage;
-	bool has_tree = fs_usage(kv_newest(kv), &usage) == 0;
+	struct fs_resources all;
+	bool has_tree = fs_resources(kv_newest(kv), &all) == 0;
 
 	(void)reads;
 	kv_status(kv, status);
 	health_of_daemon(kv, status, health);
-	metrics_text(status, health, has_tree ? &usage : NULL, &process_metrics,
-		     out);
-	add_holdings(&(struct writer){.out = out});
+	metrics_text(status, health, has_tree ? &all.usage : NULL,
+		     &process_metrics, out);
+	add_resources(&(struct writer){.out = out}, has_tree ? &all : NULL);
 	health_deinit(health);
 	mem_free(health);
 	mem_free(status);

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/status/tree_report.h"
+
+#include <inttypes.h>
+
+#include "base/mem.h"
+
+enum {
+	WARNING_PERCENT = 90,
+	CRITICAL_PERCENT = 95, /* as in packaging/alerts.yml */
+};
+
+static bool is_above(uint64_t used, uint64_t max, unsigned percent)
+{
+	return 100 * used > percent * max;
+}
+
+/* Continue a text with the user who has most, if that is known. */
+static void print_top(const struct fs_resource *r, const char *what,
+		      struct buffer *text)
+{
+	if (r->top_used == 0) {
+		return;
+	}
+	buffer_printf(text, "; %" PRIu64 " %s ", r->top_used, what);
+	if (r->top_uid == FS_UID_UNKNOWN) {
+		buffer_printf(text, "users beyond the first %d",
+			      LIMIT_ACCOUNTS);
+	} else {
+		buffer_printf(text, "uid %" PRIu32, r->top_uid);
+	}
+}
+
+static void add(struct health *h, enum health_severity severity,
+		const char *about, const char *action, struct buffer *text)
+{
+	health_add(h, severity, about, action, mem_strdup(buffer_text(text)));
+	buffer_deinit(text);
+}
+
+static void check_use(const char *unit, uint64_t used,
+		      const struct fs_resource *deleted, struct health *h)
+{
+	const char *action =
+		"remove files, or raise the limit: raftfsctl limits";
+	struct buffer text = {0};
+
+	if (!is_above(used, deleted->max, WARNING_PERCENT)) {
+		return;
+	}
+	buffer_printf(&text,
+		      "the tree uses %" PRIu64 " of %" PRIu64
+		      " %s, and cannot grow beyond them",
+		      used, deleted->max, unit);
+	if (deleted->used > 0) {
+		buffer_printf(
+			&text,
+			"; deleted files that are still in use take %" PRIu64,
+			deleted->used);
+		print_top(deleted, "of these belong to", &text);
+		action = "close deleted files (lsof +L1 on each node), remove "
+			 "files, or raise the limit: raftfsctl limits";
+	}
+	add(h,
+	    is_above(used, deleted->max, CRITICAL_PERCENT) ? HEALTH_CRITICAL
+							   : HEALTH_WARNING,
+	    "tree", action, &text);
+}
+
+static void check_locks(const struct fs_resource *r, const char *unit,
+			const char *top, struct health *h)
+{
+	struct buffer text = {0};
+
+	if (is_above(r->used, r->max, WARNING_PERCENT)) {
+		buffer_printf(&text,
+			      "the tree has %" PRIu64 " of %" PRIu64
+			      " %s, and further requests may fail",
+			      r->used, r->max, unit);
+		print_top(r, top, &text);
+		add(h, HEALTH_WARNING, "locks",
+		    "end the programs that have them: raftfsctl locks", &text);
+	}
+}
+
+/* A full history is normal for a tree that changes often. It is reported only if
+ * one ordinary user is the reason. */
+static void check_history(const struct fs_resources *all, struct health *h)
+{
+	const struct fs_resource *r = &all->history_bytes;
+	struct buffer text = {0};
+
+	if (r->max > 0 && is_above(r->used, r->max, WARNING_PERCENT) &&
+	    is_above(r->top_used, r->used, 50) && r->top_uid != 0 &&
+	    r->top_uid != all->tree_uid) {
+		buffer_printf(&text,
+			      "the history uses %" PRIu64 " of %" PRIu64
+			      " bytes",
+			      r->used, r->max);
+		print_top(r, "of them are old versions of", &text);
+		buffer_printf(&text, ", which are dropped first");
+		add(h, HEALTH_WARNING, "history",
+		    "see what changes: raftfsctl log; or raise --history-bytes "
+		    "or lower --history-days: raftfsctl limits",
+		    &text);
+	}
+}
+
+void tree_report_health(const struct fs_resources *all, struct health *h)
+{
+	check_use("bytes", all->usage.bytes_used, &all->deleted_bytes, h);
+	check_use("inodes", all->usage.inodes_used, &all->deleted_inodes, h);
+	check_locks(&all->locks, "locks", "of them belong to", h);
+	check_locks(&all->contended_files, "files with waiting lock requests",
+		    "such requests belong to", h);
+	check_history(all, h);
+}
+
+void tree_report_rows(const struct fs_resources *all,
+		      struct tree_report_row rows[TREE_REPORT_ROWS])
+{
+	rows[0] = (struct tree_report_row){"deleted_bytes", all->deleted_bytes};
+	rows[1] =
+		(struct tree_report_row){"deleted_inodes", all->deleted_inodes};
+	rows[2] = (struct tree_report_row){"locks", all->locks};
+	rows[3] = (struct tree_report_row){"contended_files",
+					   all->contended_files};
+	rows[4] = (struct tree_report_row){"history_bytes", all->history_bytes};
+}
