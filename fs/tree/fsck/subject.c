@@ -39,7 +39,7 @@ static uint64_t of_history(struct bytes key)
 	switch (key.size > OBJECT_POS ? key.data[1] : 0) {
 	case HISTORY_VERSION:
 	case HISTORY_CHAIN:
-		return of_number(key.data[OBJECT_POS] == KEY_ENTRY
+		return of_number(key.data[OBJECT_POS] != KEY_INODE
 					 ? SUBJECT_OLD_NAMES
 					 : SUBJECT_OLD_INODE,
 				 key, OBJECT_POS + 1);

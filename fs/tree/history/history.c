@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "fs/tree/history/former_name.h"
 #include "fs/tree/history/history_owner.h"
 #include "fs/tree/records/xattr.h"
 
@@ -56,7 +57,7 @@ static int begin_interval(struct history *h, int64_t now_s)
 	}
 	history_record_put(
 		h->b, history_key_number(&key, HISTORY_REVISION, s->newest),
-		&since_s, sizeof since_s, nothing);
+		&since_s, sizeof since_s, former_name_revision_body(h));
 	enqueue(h, nothing, HISTORY_REVISION_COST);
 	return 0;
 }
@@ -223,6 +224,20 @@ int history_keep(struct history *h, struct bytes object, struct bytes next)
 					   : keep_name(h, object, &chain, next);
 }
 
+int history_keep_bare(struct history *h, struct bytes object, uint32_t owner)
+{
+	struct chain chain;
+	int rc = history_chain_get(h->c->r, object, &chain);
+
+	if (rc != 0 || chain.newest == h->summary.newest) {
+		return rc;
+	}
+	rc = chain.count > 0 ? history_expiry_drop(h, object) : 0;
+	return rc != 0 ? rc
+		       : add_version(h, object, &(struct chain){0}, nothing, 0,
+				     owner);
+}
+
 /* A name that comes and goes within one interval leaves nothing, so temporary
  * files do not push out the history of others. */
 static int keep_removed_name(struct history *h, struct bytes object)
@@ -231,6 +246,9 @@ static int keep_removed_name(struct history *h, struct bytes object)
 	struct version version;
 	int rc = history_keep(h, object, nothing);
 
+	if (rc == 0) {
+		rc = former_name_before_change(h, object, nothing);
+	}
 	if (rc != 0 || !is_needed(&h->summary, object)) {
 		return rc;
 	}
@@ -257,6 +275,9 @@ static void on_put(struct kv_batch *b, struct bytes key, struct bytes value)
 	if (h->rc == 0 &&
 	    (key.data[0] == KEY_INODE || key.data[0] == KEY_ENTRY)) {
 		h->rc = history_keep(h, key, value);
+	}
+	if (h->rc == 0 && key.data[0] == KEY_ENTRY) {
+		h->rc = former_name_before_change(h, key, value);
 	}
 	kv_put(h->b, key, value);
 }
@@ -296,8 +317,11 @@ static int on_scan(struct kv_reader *r, struct bytes from, struct bytes prefix,
 static int commit(struct history *h)
 {
 	struct history_key key;
-	int rc = h->rc != 0 ? h->rc : history_expiry_make_space(h);
+	int rc = h->rc != 0 ? h->rc : former_name_after_operation(h);
 
+	if (rc == 0) {
+		rc = history_expiry_make_space(h);
+	}
 	if (rc == 0 && memcmp(&h->summary, &h->stored, sizeof h->stored) != 0) {
 		history_record_put(h->b, history_key(&key, HISTORY_SUMMARY),
 				   &h->summary, sizeof h->summary, nothing);

@@ -52,6 +52,10 @@ MUST_USE int history_load(struct history *h);
  * record that replaces that of a name; else it may be empty. */
 MUST_USE int history_keep(struct history *h, struct bytes object,
 			  struct bytes next);
+/* Give an object that has no records a version of this interval, in place of an
+ * earlier one. */
+MUST_USE int history_keep_bare(struct history *h, struct bytes object,
+			       uint32_t owner);
 
 /* --- history_share.c ------------------------------------------------------ */
 

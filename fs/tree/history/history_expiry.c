@@ -4,6 +4,7 @@
  * A revision can no longer be read once any record of it has left the queue. So
  * nobody sees half a revision, however many entries its removal takes. */
 #include "fs/tree/history/erasure.h"
+#include "fs/tree/history/former_name.h"
 #include "fs/tree/history/history_owner.h"
 #include "fs/tree/history/revision_reader.h"
 
@@ -159,6 +160,9 @@ static int trim_one(struct history *h, struct bytes object)
 		rc = dentry_of_name(buffer_bytes(&body), &entry);
 		if (rc == 0) {
 			rc = drop_replaced(h, version.revision, entry.ino);
+		}
+		if (rc == 0) {
+			rc = former_name_after_trim(h, object, &entry);
 		}
 	}
 	buffer_deinit(&body);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* history_record.h - the keys and records of the history (history.h).
  *
- * An object is an inode or a name, identified by its key in the tree.
+ * An object is an inode or a name, identified by its key in the tree, or a former
+ * name (former_name.h).
  *
  *   hs                      struct history_summary
  *   hm revision             the first second of an old revision

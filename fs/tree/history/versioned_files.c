@@ -3,13 +3,19 @@
 
 #include <search.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "fs/tree/change.h"
-#include "fs/tree/history/history_record.h"
+#include "fs/tree/history/former_name.h"
 #include "fs/tree/history/journal.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
+#include "fs/tree/records/orphan.h"
+
+enum {
+	ORPHANS_MAX = 1024
+}; /* that are examined to spare a part of the journal */
 
 /* A set of inodes, in the order in which they were found. */
 struct found {
@@ -85,6 +91,20 @@ static void scan(struct kv_reader *r, struct bytes prefix, struct found *f)
 	f->rc = rc != 0 ? record_error(rc) : f->rc;
 }
 
+static void on_former_name(void *context, const struct dentry *entry)
+{
+	add(context, entry);
+}
+
+/* An empty name stands for all. */
+static void add_former(struct kv_reader *r, uint64_t dir, struct bytes name,
+		       struct found *f)
+{
+	if (f->rc == 0) {
+		f->rc = former_name_each(r, dir, name, on_former_name, f);
+	}
+}
+
 static void add_named(struct kv_reader *r, uint64_t dir, struct bytes name,
 		      struct found *f)
 {
@@ -99,6 +119,7 @@ static void add_named(struct kv_reader *r, uint64_t dir, struct bytes name,
 	f->rc = rc == -ENOENT ? 0 : rc;
 	history_key_version(&versions, key_entry(&key, dir, name), 0);
 	scan(r, bytes_of(versions.data, versions.size - sizeof(uint64_t)), f);
+	add_former(r, dir, name, f);
 }
 
 static void add_children(struct kv_reader *r, uint64_t dir, struct found *f)
@@ -110,6 +131,7 @@ static void add_children(struct kv_reader *r, uint64_t dir, struct found *f)
 	scan(r, names, f);
 	history_key_version(&versions, names, 0);
 	scan(r, bytes_of(versions.data, HISTORY_TABLE_BYTES + names.size), f);
+	add_former(r, dir, bytes_of("", 0), f);
 }
 
 /* Replace the set by all that the name has referred to in its directories. */
@@ -149,19 +171,87 @@ static bool is_within(struct bytes path, const char *top)
 	return path.size > 0 && (pos == path.size || path.data[pos] == '/');
 }
 
-/* A file that had the path only within one interval has it in no revision, but
- * may have versions under an earlier name. */
+/* How far back the journal is needed: to the entry `index`, and then for one more
+ * interval. */
+struct reach {
+	struct kv_reader *r;
+	uint64_t index;
+	uint64_t interval_ns; /* 0: the history is off */
+	unsigned orphan_count;
+	int rc;
+};
+
+/* A deleted file without a version was made in the interval in which it was removed.
+ * Only the journal knows its names. */
+static bool on_orphan(void *context, uint64_t ino, uint64_t index)
+{
+	struct reach *reach = context;
+	struct fs_attr attr = {.mode = S_IFDIR};
+	struct chain chain;
+	struct key key;
+
+	if (++reach->orphan_count > ORPHANS_MAX || reach->interval_ns == 0) {
+		reach->index = 0;
+		return false;
+	}
+	reach->rc = history_chain_get(reach->r,
+				      key_number(&key, KEY_INODE, ino), &chain);
+	if (reach->rc == 0 && chain.count == 0) {
+		reach->rc = fs_getattr(reach->r, ino, &attr);
+	}
+	if (reach->rc == 0 && !S_ISDIR(attr.mode)) {
+		reach->index = MIN(reach->index, index);
+	}
+	return reach->rc == 0;
+}
+
+/* Without former names, a file that had the path only within one interval has it in
+ * no revision, but may have versions under an earlier name. So the whole journal
+ * is needed then. */
+static int find_reach(struct kv_reader *r, struct reach *reach)
+{
+	struct history_summary s;
+	bool is_complete;
+	int rc = former_name_is_complete(r, &is_complete);
+
+	*reach = (struct reach){.r = r};
+	if (rc != 0 || !is_complete) {
+		return rc;
+	}
+	rc = history_summary_get(r, &s);
+	if (rc != 0) {
+		return rc;
+	}
+	reach->index = UINT64_MAX;
+	reach->interval_ns =
+		history_summary_is_on(&s) ? s.interval_s * 1000000000 : 0;
+	return orphan_each(r, on_orphan, reach) ? reach->rc : -EIO;
+}
+
+/* Read the journal backward as far as is needed, and beyond that until the path is
+ * known to have named something. */
 static void add_from_journal(struct kv_reader *r, const char *path,
 			     struct found *f)
 {
+	uint64_t earliest_ns = UINT64_MAX;
+	struct fs_journal_span span = {0};
 	struct buffer memory = {0};
-	struct fs_journal_span span;
+	struct reach reach;
 	struct fs_event e;
 
-	f->rc = fs_journal_span(r, &span);
-	for (uint64_t n = span.first; f->rc == 0 && n < span.next; n++) {
-		f->rc = fs_journal_get(r, n, &memory, &e);
-		if (f->rc == 0 && !S_ISDIR(e.type) &&
+	f->rc = find_reach(r, &reach);
+	f->rc = f->rc != 0 ? f->rc : fs_journal_span(r, &span);
+	for (uint64_t n = span.next; f->rc == 0 && n > span.first; n--) {
+		f->rc = fs_journal_get(r, n - 1, &memory, &e);
+		if (f->rc == 0 && e.index >= reach.index) {
+			earliest_ns =
+				e.time_ns - MIN(e.time_ns, reach.interval_ns);
+		}
+		if (f->rc != 0 ||
+		    (f->entries.size > 0 && e.time_ns < earliest_ns)) {
+			break;
+		}
+		if (!S_ISDIR(e.type) &&
 		    (is_within(e.path, path) || is_within(e.old_path, path))) {
 			add(f, &(struct dentry){.ino = e.ino, .type = e.type});
 		}
@@ -195,6 +285,15 @@ struct search {
 	int rc;
 };
 
+static bool on_staging(void *context, const struct staging *record)
+{
+	struct search *s = context;
+
+	s->is_staged = record->target != 0;
+	return !s->is_staged;
+}
+
+/* A name that is too deep to tell may be in any old content. */
 static bool on_link(void *context, uint64_t dir, struct bytes name)
 {
 	struct search *s = context;
@@ -203,6 +302,9 @@ static bool on_link(void *context, uint64_t dir, struct bytes name)
 	(void)name;
 	s->rc = staging_find_top(s->r, dir, &top);
 	s->is_staged = s->rc == 0 && top != FS_ROOT;
+	if (s->rc == -ELOOP) {
+		s->rc = staging_each(s->r, on_staging, s);
+	}
 	return s->is_staged;
 }
 
@@ -210,6 +312,7 @@ static int add_file(struct kv_reader *r, uint64_t ino, struct buffer *inos,
 		    bool *has_retired)
 {
 	struct search s = {.r = r};
+	struct fs_attr attr = {.nlink = 1};
 	struct chain chain;
 	struct key key;
 	int rc = fs_names(r, ino, on_link, &s);
@@ -219,10 +322,13 @@ static int add_file(struct kv_reader *r, uint64_t ino, struct buffer *inos,
 	}
 	*has_retired = *has_retired || s.is_staged;
 	rc = history_chain_get(r, key_number(&key, KEY_INODE, ino), &chain);
-	if (chain.count > 0) {
+	if (rc == 0 && chain.count == 0) {
+		rc = fs_getattr(r, ino, &attr);
+	}
+	if (rc == 0 && (chain.count > 0 || attr.nlink == 0)) {
 		buffer_append(inos, &ino, sizeof ino);
 	}
-	return rc;
+	return rc == -ESTALE ? 0 : rc;
 }
 
 int fs_versioned_files(struct kv_reader *r, const char *path,
@@ -264,7 +370,7 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 	return f->rc == 0;
 }
 
-int fs_pathless_versioned_files(struct kv_reader *r, struct buffer *inos)
+static int find_pathless(struct kv_reader *r, struct buffer *inos)
 {
 	static const uint8_t prefix[] = {KEY_HISTORY, HISTORY_VERSION,
 					 KEY_INODE};
@@ -286,4 +392,12 @@ int fs_pathless_versioned_files(struct kv_reader *r, struct buffer *inos)
 	}
 	found_deinit(&f);
 	return rc != 0 ? record_error(rc) : f.rc;
+}
+
+int fs_pathless_versioned_files(struct kv_reader *r, struct buffer *inos)
+{
+	bool is_complete;
+	int rc = former_name_is_complete(r, &is_complete);
+
+	return rc != 0 || is_complete ? rc : find_pathless(r, inos);
 }

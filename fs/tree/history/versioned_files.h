@@ -7,10 +7,15 @@
 #include "fs/tree/tree.h"
 
 /* Append to inos, as uint64_t and once each, the inodes other than directories
- * that have versions and are or were at an absolute path or below it. Each name
- * stands for all that it has named, in any revision or in an event of the
+ * that have versions or are orphans, and are or were at an absolute path or below
+ * it. Each name stands for all that it has named, in any revision, as a former
+ * name (former_name.h) or in an event of the
  * journal. r must be a view or a batch. -ENOENT: the path has named nothing;
  * -ENAMETOOLONG; -EINVAL: it has "." or "..".
+ *
+ * While former_name_is_complete(), the cost is that of what is found. To that come
+ * the latest events, if files were made and deleted a moment ago or if nothing
+ * else knows the path. Otherwise the whole journal is read.
  *
  * *has_retired: one of the files is old content in a staging directory
  * (staging.h). It gets another version when that is emptied. */
@@ -18,7 +23,8 @@ MUST_USE int fs_versioned_files(struct kv_reader *r, const char *path,
 				struct buffer *inos, bool *has_retired);
 /* Append the files that have versions although no path of any revision leads to
  * them: their names were dropped by number, or were only in a staging directory
- * at the start of an interval. This reads all names of the tree. */
+ * at the start of an interval. This reads all names of the tree, unless
+ * former_name_is_complete(): then there are none. */
 MUST_USE int fs_pathless_versioned_files(struct kv_reader *r,
 					 struct buffer *inos);
 

@@ -1,0 +1,332 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/tree/history/former_name.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+#include "fs/tree/history/history_owner.h"
+#include "fs/tree/history/revision_reader.h"
+#include "fs/tree/lock/lock.h"
+#include "fs/tree/ops/staging.h"
+#include "fs/tree/records/backlink.h"
+
+enum {
+	NAME_POS = 9,	/* in the key of a name and of a former name */
+	TAIL_BYTES = 9, /* the inode and its type */
+	NAME_BYTES_MAX = KEY_BYTES_MAX - NAME_POS - 1 - TAIL_BYTES,
+	TYPE_SHIFT = 12,
+	/* FN1 covers this many new directories within each other. */
+	NEW_DEPTH_MAX = 64,
+};
+
+/* A name in a directory, and what it leads to. */
+struct link {
+	uint64_t dir;
+	size_t name_size;
+	uint8_t name[LIMIT_NAME_BYTES];
+	struct dentry entry;
+};
+
+static bool is_in_force(const struct history *h)
+{
+	return h->c->at->level >= FS_LEVEL_CONDITIONS &&
+	       history_summary_is_on(&h->summary) &&
+	       h->summary.oldest <= h->summary.newest;
+}
+
+static bool is_new(const struct history *h, uint64_t ino)
+{
+	return ino >= h->summary.first_ino;
+}
+
+/* Write the key up to the inode or, if the name is empty, up to that. Return its
+ * size. */
+static size_t put_prefix(uint8_t *key, uint64_t dir, struct bytes name)
+{
+	size_t size = name.size < NAME_BYTES_MAX ? name.size : NAME_BYTES_MAX;
+
+	key[0] = FORMER_NAME_PREFIX;
+	put_be64(key + 1, dir);
+	if (size == 0) {
+		return NAME_POS;
+	}
+	memcpy(key + NAME_POS, name.data, size);
+	key[NAME_POS + size] = 0;
+	return NAME_POS + size + 1;
+}
+
+/* --- Saving --------------------------------------------------------------- */
+
+/* As the callback of fs_names(), it takes the first name. */
+static bool set_name(void *context, uint64_t dir, struct bytes name)
+{
+	struct link *link = context;
+
+	link->dir = dir;
+	link->name_size = name.size;
+	memcpy(link->name, name.data, name.size);
+	return false;
+}
+
+static struct link link_of(struct bytes name_key, const struct dentry *entry)
+{
+	struct link link = {.entry = *entry};
+
+	set_name(&link, key_first(name_key),
+		 bytes_of(name_key.data + NAME_POS, name_key.size - NAME_POS));
+	return link;
+}
+
+static int save(struct history *h, const struct link *link, uint32_t owner)
+{
+	struct key key;
+	size_t size = put_prefix(key.data, link->dir,
+				 bytes_of(link->name, link->name_size));
+
+	put_be64(key.data + size, link->entry.ino);
+	key.data[size + 8] = (uint8_t)(link->entry.type >> TYPE_SHIFT);
+	return history_keep_bare(h, bytes_of(key.data, size + TAIL_BYTES),
+				 owner);
+}
+
+/* Save the link, and the names of the new directories above it. */
+static int save_with_parents(struct history *h, struct link link)
+{
+	struct fs_attr attr = {0};
+	int rc = fs_getattr(h->c->r, link.entry.ino, &attr);
+	uint32_t owner = rc == 0 ? history_owner_of(&attr) : HISTORY_NO_OWNER;
+
+	rc = rc == 0 || rc == -ESTALE ? save(h, &link, owner) : rc;
+	for (int i = 0; rc == 0 && i < NEW_DEPTH_MAX && is_new(h, link.dir);
+	     i++) {
+		link.entry = (struct dentry){.ino = link.dir, .type = S_IFDIR};
+		rc = fs_names(h->c->r, link.entry.ino, set_name, &link);
+		if (rc == 0) {
+			rc = save(h, &link, owner);
+		}
+	}
+	return rc == -ENOENT || rc == -EAGAIN ? 0 : rc;
+}
+
+/* Does the name lead to ino at the start of this interval? -ENOENT: no. */
+static int find_in_version(struct history *h, struct bytes name_key,
+			   uint64_t ino)
+{
+	struct buffer body = {0};
+	struct dentry entry = {0};
+	struct version version;
+	int rc = is_new(h, key_first(name_key))
+			 ? -ENOENT
+			 : history_version_at(h->c->r, name_key,
+					      h->summary.newest, &version,
+					      &body);
+
+	if (rc == 0 && body.size > 0) {
+		rc = dentry_of_name(buffer_bytes(&body), &entry);
+	}
+	buffer_deinit(&body);
+	return rc == 0 && entry.ino != ino ? -ENOENT : rc;
+}
+
+static int on_losing(struct history *h, struct bytes name_key)
+{
+	struct link link = link_of(name_key, &(struct dentry){0});
+	int rc = dentry_get(h->c->r, link.dir,
+			    bytes_of(link.name, link.name_size), &link.entry);
+
+	if (rc != 0 || is_new(h, link.entry.ino)) {
+		return rc == -ENOENT ? 0 : rc;
+	}
+	rc = find_in_version(h, name_key, link.entry.ino);
+	return rc == -ENOENT ? save_with_parents(h, link) : rc;
+}
+
+static bool is_discarding(const struct history *h)
+{
+	return (h->c->op->flags & FS_DISCARDED) != 0;
+}
+
+/* FN3. A name that the staging directory has got in this interval needs nothing,
+ * because the version of the target's name is as new. */
+static int on_discarding(struct history *h, struct bytes name_key)
+{
+	struct link link = link_of(name_key, &(struct dentry){0});
+	struct staging staging;
+	int rc = staging_get(h->c->r, link.dir, &staging);
+
+	if (rc != 0 || staging.target == 0) {
+		return rc == -ECANCELED ? 0 : rc;
+	}
+	rc = dentry_get(h->c->r, link.dir, bytes_of(link.name, link.name_size),
+			&link.entry);
+	if (rc == 0) {
+		rc = find_in_version(h, name_key, link.entry.ino);
+	}
+	link.dir = staging.target;
+	return rc == 0 ? save_with_parents(h, link) : rc == -ENOENT ? 0 : rc;
+}
+
+/* A REPLACE begins an interval, so versions show all names that it changes. Of the
+ * other operations, only a rename gives an existing name a new record. */
+int former_name_before_change(struct history *h, struct bytes name_key,
+			      struct bytes record)
+{
+	enum fs_op_kind kind = h->c->op->kind;
+	struct dentry entry;
+	int rc;
+
+	if (!is_in_force(h) || kind == FS_OP_REPLACE) {
+		return 0;
+	}
+	if (is_discarding(h)) {
+		return on_discarding(h, name_key);
+	}
+	if (record.size == 0) {
+		return on_losing(h, name_key);
+	}
+	rc = dentry_of_name(record, &entry);
+	if (rc == 0 && !is_new(h, entry.ino) &&
+	    is_new(h, key_first(name_key))) {
+		rc = save_with_parents(h, link_of(name_key, &entry));
+	}
+	return rc == 0 && kind == FS_OP_RENAME ? on_losing(h, name_key) : rc;
+}
+
+int former_name_after_trim(struct history *h, struct bytes name_key,
+			   const struct dentry *entry)
+{
+	struct chain chain;
+	struct key key;
+	int rc;
+
+	if (!is_in_force(h)) {
+		return 0;
+	}
+	rc = history_chain_get(h->c->r, key_number(&key, KEY_INODE, entry->ino),
+			       &chain);
+	return rc == 0 && (chain.count > 0 || S_ISDIR(entry->type))
+		       ? save_with_parents(h, link_of(name_key, entry))
+		       : rc;
+}
+
+/* Has the file that the operation has removed never had a path? Then it was made
+ * in a staging directory that has replaced nothing, or it is the copy of a file
+ * that was kept (staging_keep.h). -ENOENT: no. */
+static int find_unused_copy(const struct change *c, uint64_t ino)
+{
+	char name[FS_KEEP_NAME_BYTES];
+	struct staging staging;
+	uint64_t top;
+	int rc = staging_find_top(c->r, c->op->dir, &top);
+
+	if (rc == 0) {
+		rc = staging_get(c->r, top, &staging);
+	}
+	if (rc == -ELOOP || rc == -ECANCELED) {
+		return -ENOENT;
+	}
+	if (rc != 0 || staging.target != 0) {
+		return rc != 0 ? rc : -ENOENT;
+	}
+	return ino > top || bytes_equal(c->op->name, fs_keep_name(name, ino))
+		       ? 0
+		       : -ENOENT;
+}
+
+int former_name_after_operation(struct history *h)
+{
+	const struct fs_attr *attr = &h->c->result->attr;
+	struct chain chain = {0};
+	struct bytes object;
+	struct key key;
+	int rc;
+
+	if (!is_discarding(h) || h->c->op->kind != FS_OP_UNLINK ||
+	    !is_in_force(h) || attr->nlink > 0) {
+		return 0;
+	}
+	object = key_number(&key, KEY_INODE, attr->ino);
+	rc = find_unused_copy(h->c, attr->ino);
+	if (rc == 0) {
+		rc = history_chain_get(h->c->r, object, &chain);
+	}
+	for (uint64_t i = 0; rc == 0 && i < chain.count; i++) {
+		rc = history_expiry_drop(h, object);
+	}
+	return rc == -ENOENT ? 0 : rc;
+}
+
+struct bytes former_name_revision_body(const struct history *h)
+{
+	return bytes_of("\1", h->c->at->level >= FS_LEVEL_CONDITIONS ? 1 : 0);
+}
+
+/* --- Reading -------------------------------------------------------------- */
+
+/* FN4. */
+static int is_marked(struct kv_reader *r, uint64_t revision, bool *is)
+{
+	struct buffer body = {0};
+	struct history_key key;
+	int64_t since_s;
+	int rc;
+
+	history_key_number(&key, HISTORY_REVISION, revision);
+	rc = history_record_seek(r, &key, key.size, &since_s, sizeof since_s,
+				 &body);
+	*is = rc == 0 && body.size > 0;
+	buffer_deinit(&body);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+int former_name_is_complete(struct kv_reader *r, bool *is_complete)
+{
+	struct fs_revision_reader oldest;
+	struct history_summary s;
+	int rc = history_summary_get(r, &s);
+
+	*is_complete = rc == 0 && s.bytes == 0;
+	if (rc != 0 || s.bytes == 0) {
+		return rc;
+	}
+	rc = fs_revision_reader_init(&oldest, r, s.oldest);
+	return rc != 0 || oldest.has_gaps ? rc
+					  : is_marked(r, s.oldest, is_complete);
+}
+
+struct visitor {
+	void (*visit)(void *context, const struct dentry *entry);
+	void *context;
+	int rc;
+};
+
+static bool on_chain(void *context, struct bytes key, struct bytes value)
+{
+	struct visitor *v = context;
+	const uint8_t *tail;
+
+	(void)value;
+	if (key.size < HISTORY_TABLE_BYTES + NAME_POS + TAIL_BYTES) {
+		v->rc = -EUCLEAN;
+		return false;
+	}
+	tail = key.data + key.size - TAIL_BYTES;
+	v->visit(v->context,
+		 &(struct dentry){.ino = get_be64(tail),
+				  .type = (uint32_t)tail[8] << TYPE_SHIFT});
+	return true;
+}
+
+int former_name_each(struct kv_reader *r, uint64_t dir, struct bytes name,
+		     void (*visit)(void *context, const struct dentry *entry),
+		     void *context)
+{
+	struct visitor v = {visit, context, 0};
+	struct history_key chains;
+	struct key key;
+	struct bytes prefix = history_key_chain(
+		&chains, bytes_of(key.data, put_prefix(key.data, dir, name)));
+	int rc = kv_scan(r, prefix, prefix, on_chain, &v);
+
+	return rc != 0 ? record_error(rc) : v.rc;
+}
