@@ -339,13 +339,19 @@ bool eraser_may_snapshot(void *context, uint64_t index, uint64_t *erased)
 {
 	struct kv *kv = context;
 	const char *warning;
+	bool is_first;
 	bool may;
 
 	pthread_mutex_lock(&kv->lock);
+	is_first =
+		kv_elapsed(kv->eraser.asked_ms, clock_ms()) >= ERASER_REST_MS;
 	may = may_copy(kv, index);
 	warning = warning_of(&kv->eraser, index);
 	*erased = kv->eraser.tables.freed;
 	pthread_mutex_unlock(&kv->lock);
+	if (!may && is_first) {
+		log_info("a snapshot waits until forgotten content is erased");
+	}
 	if (may && warning != NULL) {
 		log_warn("the next snapshot %s; its receiver erases it later",
 			 warning);
