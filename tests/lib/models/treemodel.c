@@ -90,10 +90,19 @@ static uint64_t entries(struct model *m, struct node *dir)
 	return count;
 }
 
+static bool counts_links(const struct model *m)
+{
+	return m->k->level >= FS_LEVEL_CONDITIONS;
+}
+
+/* Return what counts against the limit of inodes. */
 static uint64_t living(struct model *m)
 {
 	uint64_t count = 0;
 
+	if (counts_links(m)) {
+		return 1 + m->name_count; /* the root has no name */
+	}
 	for (size_t i = 0; i < m->node_count; i++) {
 		count += m->nodes[i]->attr.nlink > 0 ? 1 : 0;
 	}
@@ -313,6 +322,9 @@ static int do_link(struct model *m)
 	}
 	if (node->attr.nlink == 0) {
 		return ENOENT;
+	}
+	if (counts_links(m) && living(m) >= m->inodes) {
+		return ENOSPC;
 	}
 	node->attr.nlink++;
 	node->attr.ctime_ns = m->now;
@@ -614,7 +626,7 @@ static int model_expect(struct model *m)
 		return do_setattr(m);
 	case FS_OP_PURGE:
 		return do_purge(m);
-	default: /* the model is of level 1 */
+	default: /* the model has only the operations of level 1 */
 		return EINVAL;
 	}
 }
@@ -722,6 +734,7 @@ static void compare_node(struct model *m, struct node *node)
 
 void model_compare(struct model *m)
 {
+	assert_int_equal(fixture_usage(m->k).inodes_used, living(m));
 	for (size_t i = 0; i < m->node_count; i++) {
 		compare_node(m, m->nodes[i]);
 	}

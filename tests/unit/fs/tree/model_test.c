@@ -17,7 +17,7 @@
 /* Counts how often each errno has occurred. */
 static unsigned seen[256];
 
-static void run(uint64_t seed, uint64_t size_max, unsigned count)
+static void run(uint32_t level, uint64_t seed, uint64_t size_max, unsigned count)
 {
 	struct tree_fixture k;
 	struct treegen g;
@@ -25,6 +25,7 @@ static void run(uint64_t seed, uint64_t size_max, unsigned count)
 
 	fixture_open(&k);
 	k.batch_size = 100;
+	k.level = level;
 	treegen_init(&g, seed, size_max);
 	m = model_new(&k, FILE_BYTES, 70);
 	for (unsigned i = 1; i <= count; i++) {
@@ -50,15 +51,15 @@ static void small_files_and_many_names_agree_with_the_model(void **state)
 {
 	(void)state;
 
-	run(1, 6000, 12000);
-	run(2, 6000, 12000);
+	run(1, 1, 6000, 12000);
+	run(FS_LEVEL_CONDITIONS, 2, 6000, 12000);
 }
 
 static void large_files_agree_with_the_model(void **state)
 {
 	(void)state;
 
-	run(3, FILE_BYTES + 3000000, 8000);
+	run(1, 3, FILE_BYTES + 3000000, 8000);
 }
 
 /* This shows that the random histories were varied enough. */
