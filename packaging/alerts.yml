@@ -62,6 +62,19 @@ groups:
             raftfs on {{ $labels.instance }}
             has used over 95 % of its tree or its data disk.
           description: Remove files, raise raftfsctl limits, or free space on the disk.
+      - alert: RaftfsResourceLow
+        expr: |
+          (raftfs_resource_top_uid{resource!="history_bytes"}
+            and raftfs_resource_used / raftfs_resource_limit > 0.9)
+          or (raftfs_resource_top_uid{resource="history_bytes"}
+            and on (instance) raftfs_health{check="history"} == 1)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            raftfs on {{ $labels.instance }}
+            is short of {{ $labels.resource }}, and uid {{ printf "%.0f" $value }} has most.
+          description: Run raftfsctl health there.
       - alert: RaftfsBehind
         expr: |
           (raftfs_member_lag_entries > 1000

@@ -33,6 +33,19 @@ tests:
       - {series: 'raftfs_member_connected{instance="lags",member="n2"}', values: '1x30'}
       - {series: 'raftfs_member_lag_entries{instance="lags",member="n2"}', values: '0+500x30'}
       - {series: 'raftfs_health{instance="repair",check="repair"}', values: '1x30'}
+      - {series: 'raftfs_resource_used{instance="well",resource="history_bytes"}', values: '99x30'}
+      - {series: 'raftfs_resource_limit{instance="well",resource="history_bytes"}', values: '100x30'}
+      - {series: 'raftfs_resource_top_uid{instance="well",resource="history_bytes"}', values: '1000x30'}
+      - {series: 'raftfs_resource_used{instance="well",resource="locks"}', values: '89x30'}
+      - {series: 'raftfs_resource_limit{instance="well",resource="locks"}', values: '100x30'}
+      - {series: 'raftfs_resource_top_uid{instance="well",resource="locks"}', values: '1000x30'}
+      - {series: 'raftfs_resource_used{instance="locks",resource="locks"}', values: '91x30'}
+      - {series: 'raftfs_resource_limit{instance="locks",resource="locks"}', values: '100x30'}
+      - {series: 'raftfs_resource_top_uid{instance="locks",resource="locks"}', values: '1000x30'}
+      - {series: 'raftfs_resource_used{instance="history",resource="history_bytes"}', values: '99x30'}
+      - {series: 'raftfs_resource_limit{instance="history",resource="history_bytes"}', values: '100x30'}
+      - {series: 'raftfs_resource_top_uid{instance="history",resource="history_bytes"}', values: '1000x30'}
+      - {series: 'raftfs_health{instance="history",check="history"}', values: '1x30'}
       - {series: 'raftfs_has_leader{instance="gone"}', values: '1 1 stale'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
@@ -45,6 +58,9 @@ tests:
           - {labels: '{alertname="RaftfsDiskSlow",instance="slow"}', value: 1}
           - {labels: '{alertname="RaftfsNearlyFull",instance="tree"}', value: 1}
           - {labels: '{alertname="RaftfsNearlyFull",instance="disk"}', value: 1}
+          - {labels: '{alertname="RaftfsResourceLow",instance="locks"}', value: 1}
+          - {labels: '{alertname="RaftfsResourceLow",instance="history"}', value: 1}
+          - {labels: '{alertname="RaftfsUnhealthy",instance="history"}', value: 1}
           - {labels: '{alertname="RaftfsBehind",instance="lags"}', value: 1}
           - {labels: '{alertname="RaftfsBehind",instance="repair"}', value: 1}
           - {labels: '{alertname="RaftfsUnhealthy",instance="repair"}', value: 1}
