@@ -148,31 +148,20 @@ static int require_hidden_now(struct history *h, const struct victim *v)
 	return rc == -ENOENT ? 0 : rc;
 }
 
-/* history_record.h, HR1. */
-static int require_oldest(struct history *h, const struct victim *v)
+/* The victim must be the oldest version of its object. */
+static int require_droppable(struct history *h, const struct victim *v,
+			     const struct chain *chain)
 {
-	struct buffer body = {0};
-	struct version oldest;
-	int rc = history_version_get(h->c->r, buffer_bytes(&v->object), 0,
-				     &oldest, &body);
+	struct bytes object = buffer_bytes(&v->object);
+	int rc = chain->count == 1 ? require_hidden_now(h, v) : 0;
 
-	buffer_deinit(&body);
-	return rc == 0 && oldest.revision != v->revision ? -EBUSY : rc;
-}
-
-static int require_droppable(struct history *h, const struct victim *v)
-{
-	struct chain chain;
-	int rc = history_chain_get(h->c->r, buffer_bytes(&v->object), &chain);
-
-	if (rc == 0) {
-		rc = chain.count > 1 ? require_oldest(h, v)
-				     : require_hidden_now(h, v);
+	if (rc != 0 || v->body.size == 0) {
+		return rc;
 	}
-	if (rc == 0 && v->object.data[0] == KEY_ENTRY) {
-		rc = require_hidden_name(h, v, buffer_bytes(&v->body));
-	}
-	return rc;
+	return object.data[0] == KEY_ENTRY
+		       ? require_hidden_name(h, v, buffer_bytes(&v->body))
+		       : require_owned(v, key_first(object),
+				       buffer_bytes(&v->body));
 }
 
 /* --- Evicting ------------------------------------------------------------- */
@@ -227,20 +216,49 @@ static int disown(struct history *h, const struct victim *v)
 				    &(uint64_t){0});
 }
 
+/* Drop the oldest version of the victim's object (history_record.h, HR1). That
+ * may be an earlier one without an owner, and the victim is then found again. */
+static int drop_oldest(struct history *h, const struct victim *v)
+{
+	struct bytes object = buffer_bytes(&v->object);
+	struct victim oldest = {.owner = v->owner, .object = v->object};
+	struct version version;
+	struct chain chain;
+	int rc = history_chain_get(h->c->r, object, &chain);
+
+	if (rc == 0) {
+		rc = history_version_get(h->c->r, object,
+					 chain.count == 1 ? v->revision : 0,
+					 &version, &oldest.body);
+	}
+	if (rc == 0) {
+		oldest.revision = version.revision;
+		rc = require_droppable(h, &oldest, &chain);
+	}
+	if (rc == 0) {
+		rc = drop(h, &oldest);
+	}
+	buffer_deinit(&oldest.body);
+	return rc == -ENOENT ? -EUCLEAN : rc;
+}
+
 static int evict(struct history *h, const struct victim *v)
 {
 	struct account *a = ledger_open(&h->owners, v->owner);
-	int rc = require_droppable(h, v);
+	uint64_t amount = a->amount;
+	int rc;
 
-	a->first_place = v->place + 1;
+	a->first_place = v->place;
 	a->horizon = v->revision + 1;
-	if (rc == -ENOENT) {
-		return -EUCLEAN;
+	rc = drop_oldest(h, v);
+	if (rc != -EBUSY) {
+		return rc;
 	}
-	if (rc == -EBUSY) {
-		return disown(h, v);
-	}
-	return rc != 0 ? rc : drop(h, v);
+	rc = disown(h, v);
+	/* Only in a wrong state does the victim stay in its queue. */
+	return rc == 0 && ledger_find(&h->owners, v->owner).amount == amount
+		       ? -EUCLEAN
+		       : rc;
 }
 
 int history_owner_evict(struct history *h)

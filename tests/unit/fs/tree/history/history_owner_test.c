@@ -136,6 +136,19 @@ static void at_level_4_they_push_out_all(void **state)
 	assert_int_equal(shown(k, "/etc/f", revision), EXPIRED);
 }
 
+static void versions_from_level_4_go_with_the_later_ones(void **state)
+{
+	struct tree_fixture *k = *state;
+
+	k->level = FS_LEVEL_HISTORY;
+	given_version_of_root(k);
+	make(k, GREEDY, FS_ROOT, "big", 20000);
+	k->level = FS_LEVEL_CONDITIONS;
+	when_rewritten(k, GREEDY, "big");
+	assert_int_equal(shown(k, "/etc/f", 2), 11);
+	assert_int_equal(shown(k, "/big", revisions(k).present - 3), 30007);
+}
+
 static void a_tree_of_one_owner_has_no_gaps(void **state)
 {
 	struct tree_fixture *k = *state;
@@ -292,10 +305,10 @@ static void run_at_random(struct tree_fixture *k, uint64_t seed,
 	struct treegen g;
 
 	treegen_init(&g, seed, 10000);
+	k->level = FS_LEVEL_HISTORY;
 	limit(k, LIMIT);
-	assert_int_equal(fixture_apply(k, &(struct fs_op){.kind = FS_OP_COUNT}),
-			 0);
 	for (int i = 1; i <= MINUTES; i++) {
+		k->level = i < 4 ? FS_LEVEL_HISTORY : FS_LEVEL_CONDITIONS;
 		picture(fixture_reader(k), &pictures[next_minute(k)]);
 		for (int j = 0; j < 50; j++) {
 			change_at_random(k, &g);
@@ -337,6 +350,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TREE_TEST(rewrites_push_out_only_their_own_versions),
 		TREE_TEST(at_level_4_they_push_out_all),
+		TREE_TEST(versions_from_level_4_go_with_the_later_ones),
 		TREE_TEST(a_tree_of_one_owner_has_no_gaps),
 		TREE_TEST(names_and_directories_push_out_only_their_own),
 		TREE_TEST(a_full_minute_keeps_the_versions_of_others),
