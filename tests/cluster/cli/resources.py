@@ -77,6 +77,35 @@ def open_files_and_waiting_locks_are_counted():
     await_used("open_files", 0)
 
 
+def waiting_locks_are_bounded():
+    def wait_for(path):
+        fd = os.open(path, os.O_RDONLY)
+        fcntl.flock(fd, fcntl.LOCK_SH)
+        os.close(fd)
+
+    paths = [f"{MOUNT}/lock{i}" for i in range(512)]
+    holders = [os.open(path, os.O_CREAT) for path in paths]
+    for fd in holders:
+        fcntl.flock(fd, fcntl.LOCK_EX)
+    threading.stack_size(1 << 18)
+    threads = [threading.Thread(target=wait_for, args=(path,), daemon=True)
+               for path in paths * 16]
+    for thread in threads:
+        thread.start()
+    await_used("lock_waits", 8192)
+    try:
+        fcntl.flock(holders[0], fcntl.LOCK_EX)
+        assert False, "there is no bound"
+    except OSError as error:
+        assert error.errno == errno.ENOLCK, error
+    assert "uid 0 holds 8192" in ctl("health")
+    for fd in holders:
+        os.close(fd)
+    for thread in threads:
+        thread.join()
+    await_used("lock_waits", 0)
+
+
 def wake_count(processes):
     """Return how often the processes have gone to sleep."""
     count = 0
@@ -113,6 +142,8 @@ limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
 status_files_are_bounded_for_each_user()
 open_files_and_waiting_locks_are_counted()
+if os.environ.get("LONG"):
+    waiting_locks_are_bounded()
 started = []
 try:
     watches_sleep_until_their_event(started)
