@@ -258,6 +258,26 @@ int event_raise_close(struct inotify *inotify, const struct fs_event *e)
 
 /* --- Dropping names ------------------------------------------------------- */
 
+/* Climb the deleted directories under which the kernel has cached ino. Dropping
+ * the name of the highest also drops all that is unused below it. From the
+ * bottom, each name of a deep directory would cost a walk of its whole path. No
+ * path has more names than are climbed. */
+static uint64_t highest_deleted(struct mount *m, uint64_t ino)
+{
+	struct kernel_name name, above;
+	struct fs_attr dir;
+
+	for (int i = 0; i < LIMIT_PATH_BYTES / 2 &&
+			kernel_inodes_name(&m->inodes, ino, 0, &name) &&
+			kernel_inodes_name(&m->inodes, name.dir, 0, &above) &&
+			fs_getattr(kv_newest(m->kv), name.dir, &dir) == 0 &&
+			dir.nlink == 0;
+	     i++) {
+		ino = name.dir;
+	}
+	return ino;
+}
+
 /* If this fails, kv's next usage scan asks for it again (kernel_user.h,
  * KU1). */
 static void drop_names(struct inotify *inotify, uint64_t ino)
@@ -289,7 +309,7 @@ bool event_drop_names(struct inotify *inotify)
 		if (ino == 0) {
 			return false;
 		}
-		drop_names(inotify, ino);
+		drop_names(inotify, highest_deleted(inotify->mount, ino));
 	}
 	return true;
 }
