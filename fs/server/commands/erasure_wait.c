@@ -92,8 +92,7 @@ static const char *problem_of(const struct kv_erasure_member *m,
 		[KV_ERASURE_BEHIND] = "does not catch up with the cluster",
 		[KV_ERASURE_OVERDUE] =
 			"waits for a leader to free the deleted files",
-		[KV_ERASURE_VIEWS] = "still serves an earlier command that "
-				     "reads the old content",
+		[KV_ERASURE_VIEWS] = "still serves an earlier reader",
 		[KV_ERASURE_NO_SPACE] =
 			"lacks free space to rewrite its database",
 		[KV_ERASURE_FAILED] = "cannot rewrite its database",
