@@ -32,6 +32,7 @@ static const char *const texts[] = {
 	[-STATUS_SHORT] = "incomplete",
 	[-STATUS_VERSION] = "unknown version",
 	[-STATUS_IO] = "input/output error",
+	[-STATUS_DIVERGED] = "this node has diverged",
 };
 
 const char *status_text(int status)

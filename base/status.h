@@ -44,6 +44,10 @@ enum status {
 
 	/* The system has failed. */
 	STATUS_IO = -22, /* a system call failed */
+
+	/* This node serves nothing (raft/divergence.c). Never sent to another
+	 * node. */
+	STATUS_DIVERGED = -23,
 };
 
 /* A short phrase for users, in lower case: "not the leader". Never NULL. */

@@ -17,6 +17,11 @@ bool kv_has_run(struct kv *kv, uint64_t within_ms)
 	return has;
 }
 
+bool kv_has_diverged(struct kv *kv)
+{
+	return node_has_diverged(kv->node);
+}
+
 /* --- Changing ------------------------------------------------------------- */
 
 uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
@@ -34,6 +39,8 @@ uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 	limit = kv_leader_deadline(kv);
 	if (kv->closing) {
 		status = STATUS_ENDED;
+	} else if (kv_has_diverged(kv)) {
+		status = STATUS_DIVERGED;
 	} else if (full) {
 		status = STATUS_NO_SPACE;
 	} else if (now >= limit) {
@@ -101,6 +108,11 @@ uint64_t kv_barrier(struct kv *kv, enum kv_reads reads, kv_ready ready,
 	bool fell_back = false;
 	int status = 0;
 
+	if (kv_has_diverged(kv)) {
+		fell_back = reads == KV_READS_TRIED;
+		ready(context, fell_back ? 0 : STATUS_DIVERGED, fell_back);
+		return 0;
+	}
 	if (reads == KV_READS_FRESH) {
 		kv_read_lease_use(kv);
 	}

@@ -304,18 +304,18 @@ void barriers_interrupt(struct barriers *b, uint64_t id,
 	}
 }
 
-static void end_list(struct barriers *b, struct barrier_list *list,
+static void end_list(struct barriers *b, struct barrier_list *list, int status,
 		     struct barrier_list *answers)
 {
 	while (!TAILQ_EMPTY(list)) {
-		answer(b, TAILQ_FIRST(list), STATUS_ENDED, false, answers);
+		answer(b, TAILQ_FIRST(list), status, false, answers);
 	}
 }
 
-void barriers_end(struct barriers *b, struct barrier_list *answers)
+void barriers_end(struct barriers *b, int status, struct barrier_list *answers)
 {
-	end_list(b, &b->asking, answers);
-	end_list(b, &b->applying, answers);
+	end_list(b, &b->asking, status, answers);
+	end_list(b, &b->applying, status, answers);
 }
 
 void barriers_tell(struct barrier_list *answers)

@@ -138,7 +138,8 @@ void barriers_expire(struct barriers *b, uint64_t now_ms,
 void barriers_renew(struct barriers *b, uint64_t now_ms);
 void barriers_interrupt(struct barriers *b, uint64_t id,
 			struct barrier_list *answers);
-void barriers_end(struct barriers *b, struct barrier_list *answers);
+/* Fail all barriers with this status. */
+void barriers_end(struct barriers *b, int status, struct barrier_list *answers);
 
 /* Call back and free, in order. The owner's lock must not be held. */
 void barriers_tell(struct barrier_list *answers);

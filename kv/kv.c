@@ -388,7 +388,7 @@ static void end_waiting(struct kv *kv)
 
 	pthread_mutex_lock(&kv->lock);
 	proposals_end(&kv->proposals, &answers);
-	barriers_end(&kv->barriers, &barriers);
+	barriers_end(&kv->barriers, STATUS_ENDED, &barriers);
 	pthread_mutex_unlock(&kv->lock);
 	proposals_tell(&answers);
 	barriers_tell(&barriers);

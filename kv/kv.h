@@ -103,6 +103,10 @@ void kv_close(struct kv *kv);
 
 /* Has the event loop run within this time? It does so without a quorum, too. */
 bool kv_has_run(struct kv *kv, uint64_t within_ms);
+/* Do this node's committed entries contradict those of its cluster? Then every
+ * proposal and barrier fails at once with STATUS_DIVERGED, for good. Only
+ * KV_READS_TRIED falls back, and a backup can still be saved. */
+bool kv_has_diverged(struct kv *kv);
 
 /* --- From one daemon to the next (session_resume.h) ----------------------- */
 

@@ -277,6 +277,14 @@ static bool has_paused(const struct kv *kv, uint64_t now)
 		       (half < STOPPED_MS ? half : STOPPED_MS);
 }
 
+/* End the calls that were waiting when the node diverged. Lock held. */
+static void end_calls(struct kv *kv, uint64_t now,
+		      struct barrier_list *barriers)
+{
+	proposals_shorten(&kv->proposals, now);
+	barriers_end(&kv->barriers, STATUS_DIVERGED, barriers);
+}
+
 static raft_ms on_tick(void *context, raft_ms now)
 {
 	struct kv *kv = context;
@@ -295,6 +303,9 @@ static raft_ms on_tick(void *context, raft_ms now)
 
 	node_status(kv->node, status);
 	pthread_mutex_lock(&kv->lock);
+	if (status->raft.has_diverged) {
+		end_calls(kv, now, &barriers);
+	}
 	proposals_expire(&kv->proposals, now, &answers);
 	was_cut_off = kv->tick.was_cut_off;
 	if (has_paused(kv, now)) {

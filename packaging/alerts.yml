@@ -23,6 +23,15 @@ groups:
             raftfs on {{ $labels.instance }}
             loses its quorum if one more voter fails.
           description: Bring the missing voters back, and stop no other.
+      - alert: RaftfsDiverged
+        expr: raftfs_member_diverged == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            raftfs on {{ $labels.instance }}
+            reports that {{ $labels.member }} has diverged.
+          description: Keep the data directory of that member, and run raftfsctl health there.
       - alert: RaftfsMemberDown
         expr: raftfs_member_connected == 0
         for: 5m

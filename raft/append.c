@@ -27,7 +27,7 @@ static bool are_plausible(const struct raft_msg *m,
 
 /* Are the runs those of the entries (pos.index, last]? A peer may send
  * anything, so this is no CHECK. */
-static bool is_plausible(const struct raft_event *ev)
+bool append_is_plausible(const struct raft_event *ev)
 {
 	const struct raft_msg *m = &ev->recv.msg;
 	raft_term term = m->pos.term;
@@ -152,7 +152,7 @@ static void take(struct raft *r, const struct raft_event *ev, size_t i,
 
 /* Make the log agree with the entries of the message, and set *held to the last
  * index that agrees. Return false and change nothing if the message contradicts
- * a committed entry: no leader can have sent it. */
+ * a committed entry (divergence.c). */
 static bool merge(struct raft *r, const struct raft_event *ev, raft_index *held)
 {
 	const struct raft_msg *m = &ev->recv.msg;
@@ -197,7 +197,7 @@ void append_on_append(struct raft *r, const struct raft_event *ev)
 	const struct raft_msg *m = &ev->recv.msg;
 	raft_index held;
 
-	if (!is_plausible(ev) || r->role == RAFT_LEADER ||
+	if (!append_is_plausible(ev) || r->role == RAFT_LEADER ||
 	    (r->leader != 0 && r->leader != m->from) ||
 	    !acked_index_may_answer(r)) {
 		r->counters.messages_ignored++;

@@ -36,6 +36,7 @@
  *   R17 A node under repair is a follower. Only such a node has a repair
  *       target.
  *   R18 A leader has everything that it is known to have acknowledged.
+ *   R19 A node that has diverged is a follower without a leader.
  *
  * The checks run after every step in every build, so none loops over the log's
  * entries. */
@@ -224,6 +225,8 @@ static void check_repair(const struct raft *r)
 	CHECK(r->repair != 0 || r->repair_target == 0);	   /* R17 */
 	CHECK(r->role != RAFT_LEADER ||
 	      acked_index_lost(r).index == 0); /* R18 */
+	CHECK(!r->divergence.is_certain ||
+	      (r->role == RAFT_FOLLOWER && r->leader == 0)); /* R19 */
 }
 
 void raft_check(const struct raft *r)

@@ -243,7 +243,8 @@ static bool may_stand(const struct raft *r)
 
 static bool may_campaign(const struct raft *r)
 {
-	return r->role != RAFT_LEADER && may_stand(r);
+	return r->role != RAFT_LEADER && !r->divergence.is_certain &&
+	       may_stand(r);
 }
 
 bool election_may_renew(const struct raft *r)
@@ -281,7 +282,8 @@ bool election_must_refuse(const struct raft *r, const struct raft_msg *m)
 	if (r->role == RAFT_LEADER) {
 		return true; /* it has a quorum, or it would have resigned */
 	}
-	return is_bound(r, m->from);
+	/* The suspect could not lead this node (divergence.c, DV2). */
+	return is_bound(r, m->from) || m->from == r->divergence.suspect;
 }
 
 /* Is the candidate's log at least as complete as this node's (Raft paper,

@@ -81,6 +81,11 @@ struct raft_msg {
 	 * reach before it votes again (repair.c). */
 	uint64_t repair;
 	raft_index repair_target;
+	/* APPEND to a member whose log is not known to agree (divergence.c):
+	 * the first entry of the leader's term, and the time of the entry at
+	 * pos, which the driver fills in. 0: not told. */
+	raft_index term_start;
+	uint64_t pos_time_ns;
 	/* APPEND without entries: the acked index of any one member.
 	 * (Pre-)votes and their replies: that of the receiver. */
 	struct raft_acked_index acked_index;
@@ -88,6 +93,8 @@ struct raft_msg {
 	 * lease.
 	 * READ_LEASE_GRANT: when the lease ends. */
 	raft_ms time;
+	/* A reply refuses. READ: the sender objects to the leader's log
+	 * (divergence.c, DV3). */
 	bool reject;
 	/* READ: the leader may answer from its leader lease. READ_LEASE_REPORT:
 	 * the sender asks for a read lease. */

@@ -83,6 +83,7 @@ struct raft_progress {
 	 * reach before it votes again (repair.c). 0: it is not under repair. */
 	uint64_t repair;
 	raft_index repair_target;
+	bool objects; /* to the leader's log (divergence.c, DV4) */
 	struct progress_window window;
 	/* How much may be in flight. The mark is an empty append behind the
 	 * entries. It is answered once the member has mark_index. */

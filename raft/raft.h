@@ -115,6 +115,9 @@ struct raft_event {
 			 * order of the log. */
 			const struct raft_change *changes;
 			size_t change_count;
+			/* APPEND: this log has an entry with the index and
+			 * term of msg.pos, but not with msg.pos_time_ns. */
+			bool is_other_entry;
 		} recv;
 		struct {
 			/* Append `count` entries of these payload sizes,
@@ -347,6 +350,7 @@ struct raft_boot {
 	 * `hard` is as it was before the loss; the other fields describe what
 	 * there is now. Each start uses a different number. */
 	uint64_t repair;
+	bool has_diverged; /* raft_status said so before the restart */
 };
 
 struct raft;
@@ -410,8 +414,9 @@ struct raft *raft_init(void *memory, const struct raft_config *config,
  *                       its vote, or is under repair; target 0: there is no
  *                       voter that could lead
  *   SNAP_RECEIVED
- *     STATUS_NOT_LEADER `from` is not the leader of the newest term, or this
- *                       node answers no leader yet (acked_index.c, AI5)
+ *     STATUS_NOT_LEADER `from` is not the leader of the newest term, this node
+ *                       answers no leader yet (acked_index.c, AI5), or their
+ *                       logs contradict each other (divergence.c)
  *     STATUS_PENDING    another snapshot is being loaded
  *     STATUS_INVALID    no leader can have sent this snapshot
  *     0                 The snapshot will be loaded, or this node has all of it

@@ -110,6 +110,15 @@ struct acked_indexes {
 	raft_ms until; /* end of the wait for missing voters; 0: it is over */
 };
 
+/* --- Committed entries that contradict each other (divergence.c) ---------- */
+
+struct divergence {
+	bool is_certain; /* this node has diverged */
+	raft_id suspect; /* 0: none */
+	raft_term term;	 /* in which the suspect leads; 0: it has objected */
+	uint64_t read_number; /* of this node's objection; 0: none was sent */
+};
+
 /* --- The core ------------------------------------------------------------- */
 
 struct raft {
@@ -140,6 +149,7 @@ struct raft {
 	struct raft_change loading_change;
 
 	struct acked_indexes acked_indexes;
+	struct divergence divergence;
 
 	uint64_t repair;	  /* of this node: see raft_boot.repair */
 	raft_index repair_target; /* as the leader last named it; 0: not yet */
@@ -262,6 +272,8 @@ bool election_must_refuse(const struct raft *r, const struct raft_msg *m);
 
 /* The follower's side of replication. */
 void append_on_append(struct raft *r, const struct raft_event *ev);
+/* Can a leader have sent this append? */
+bool append_is_plausible(const struct raft_event *ev);
 
 /* The leader's side of replication. */
 void replicate_on_reply(struct raft *r, const struct raft_msg *m);
@@ -339,6 +351,17 @@ bool acked_index_may_grant(const struct raft *r, const struct raft_msg *m);
 bool acked_index_may_stand(const struct raft *r);
 /* When this node may stand for election. RAFT_NEVER: it does not wait. */
 raft_ms acked_index_deadline(const struct raft *r);
+
+/* Divergence. */
+/* Look for a contradiction in a message. Return true if the message must not be
+ * handled further. */
+bool divergence_takes(struct raft *r, const struct raft_event *ev);
+/* The same for a snapshot. */
+bool divergence_refuses_snapshot(struct raft *r, const struct raft_event *ev);
+/* Does m answer this node's objection? */
+bool divergence_is_answer(const struct raft *r, const struct raft_msg *m);
+void divergence_on_objection(struct raft *r, raft_id from); /* a member */
+void divergence_on_new_leader(struct raft *r);
 
 /* Commit. */
 void commit_count(struct raft *r); /* leader: a match has changed */

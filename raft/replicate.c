@@ -33,6 +33,7 @@ static void send_append(struct raft *r, struct raft_progress *p,
 		.round = r->reads.round,
 		.repair = p->repair,
 		.repair_target = p->repair_target,
+		.term_start = p->state != PROGRESS_REPLICATE ? r->noop : 0,
 		.ahead = ahead,
 	};
 

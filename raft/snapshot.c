@@ -92,7 +92,7 @@ int snapshot_on_received(struct raft *r, const struct raft_event *ev)
 	if (ev->snap_received.term < r->hard.term || r->role == RAFT_LEADER ||
 	    (ev->snap_received.term == r->hard.term && r->leader != 0 &&
 	     r->leader != from) ||
-	    !acked_index_may_answer(r)) {
+	    !acked_index_may_answer(r) || divergence_refuses_snapshot(r, ev)) {
 		return STATUS_NOT_LEADER;
 	}
 	election_hear(r, ev->snap_received.term, from);

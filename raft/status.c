@@ -86,6 +86,8 @@ void raft_status(const struct raft *r, struct raft_status *status)
 	status->repairing = repair_is_on(r);
 	status->repair_target = r->repair_target;
 	status->lost = acked_index_lost(r);
+	status->suspect = r->divergence.suspect;
+	status->has_diverged = r->divergence.is_certain;
 	status->counters = r->counters;
 }
 
@@ -178,6 +180,10 @@ const char *raft_reason_text(enum raft_reason reason)
 		return "transfer failed";
 	case RAFT_BECAUSE_WENT_BACK:
 		return "its disk has gone back in time";
+	case RAFT_BECAUSE_CONTRADICTED:
+		return "the leader contradicts committed entries";
+	case RAFT_BECAUSE_DIVERGED:
+		return "it has diverged";
 	}
 	return "?";
 }

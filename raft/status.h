@@ -36,6 +36,10 @@ enum raft_reason {
 	/* This node was a candidate or the leader, and lacks entries that it
 	 * had acknowledged (acked_index.c). */
 	RAFT_BECAUSE_WENT_BACK,
+	/* The leader's committed entries contradict this node's
+	 * (divergence.c). */
+	RAFT_BECAUSE_CONTRADICTED,
+	RAFT_BECAUSE_DIVERGED,
 };
 
 struct raft_counters {
@@ -90,6 +94,11 @@ struct raft_status {
 	/* The node's disk has gone back in time: the node had acknowledged the
 	 * log up to here and no longer has it (acked_index.c). index 0: no. */
 	struct raft_pos lost;
+	/* The node whose committed entries contradict this one's; 0: none is
+	 * known. If has_diverged, this node is in the minority and takes part
+	 * in nothing any more (divergence.c). */
+	raft_id suspect;
+	bool has_diverged;
 	struct raft_counters counters;
 };
 

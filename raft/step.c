@@ -87,6 +87,7 @@ struct raft *raft_init(void *memory, const struct raft_config *config,
 	boot_log(r, boot);
 	save_init(r);
 	r->repair = boot->repair;
+	r->divergence.is_certain = boot->has_diverged;
 	members_init(r, boot);
 	read_init(r);
 	r->read_lease.start = r->reads.number; /* which differs at each start */
@@ -146,7 +147,7 @@ static bool is_plausible(struct raft *r, const struct raft_msg *m)
 	       m->last < INDEX_MAX && m->acked_index.pos.term < TERM_MAX &&
 	       m->acked_index.pos.index < INDEX_MAX &&
 	       (is_asking(m) || is_leading(r, m) ||
-		members_find(r, m->from) != NULL);
+		divergence_is_answer(r, m) || members_find(r, m->from) != NULL);
 }
 
 /* The message is of an older term. A request gets a refusal with the present
@@ -195,6 +196,9 @@ static void on_current(struct raft *r, const struct raft_event *ev)
 	case RAFT_READ:
 		commit_notice_hurry(r, m->from);
 		read_on_read(r, m);
+		if (m->reject) {
+			divergence_on_objection(r, m->from);
+		}
 		break;
 	case RAFT_READ_REPLY:
 		read_on_reply(r, m);
@@ -219,7 +223,7 @@ static void on_recv(struct raft *r, const struct raft_event *ev)
 {
 	const struct raft_msg *m = &ev->recv.msg;
 
-	if (!is_plausible(r, m)) {
+	if (!is_plausible(r, m) || divergence_takes(r, ev)) {
 		r->counters.messages_ignored++;
 		return;
 	}
@@ -394,6 +398,9 @@ int raft_step(struct raft *r, const struct raft_event *ev, struct raft_out *out)
 	transfer_flush(r);
 	commit_apply(r);
 	save_seal(r);
+	if (r->leader != leader && r->leader != 0) {
+		divergence_on_new_leader(r);
+	}
 	role_tell(r, role, term, leader);
 
 	r->out = NULL;

@@ -18,6 +18,7 @@ const struct health_check health_checks[] = {
 	{"locks", "the locks are well within their limits", false},
 	{"history", "no ordinary user fills the history", false},
 	{"repair", "no member reports a repair", false},
+	{"diverged", "no member is known to have diverged", false},
 	{"clock", "no wall clock is known to be wrong", true},
 	{"level", "no upgrade is held up", true},
 	{"address", "this node listens where it is called", true},

@@ -31,6 +31,9 @@ static bool show_catching_up(struct readiness *r)
 		 applied = kv_applied(r->kv);
 	uint64_t lag = commit > applied ? commit - applied : 0;
 
+	if (kv_has_diverged(r->kv)) {
+		return false;
+	}
 	if (!t->is_running) {
 		if (lag < PROGRESS_LAG_ENTRIES) {
 			return false;
@@ -81,7 +84,10 @@ static void describe_state(const struct readiness *r,
 			      "writes wait: the cluster has not opened a "
 			      "session for this node yet");
 	}
-	if (status->node.member_count == 1) {
+	if (status->node.raft.has_diverged) {
+		buffer_printf(remark, "; ");
+		advice_give(status, remark);
+	} else if (status->node.member_count == 1) {
 		advice_give(status, remark);
 	}
 	if (r->covered.size > 0) {
@@ -140,8 +146,8 @@ static void *report(void *context)
 	struct buffer remark = {0};
 	bool is_shutting_down = false;
 
-	while (!is_serving(r, status) && clock_ms() < r->due_ms &&
-	       !is_shutting_down) {
+	while (!is_serving(r, status) && !status->node.raft.has_diverged &&
+	       clock_ms() < r->due_ms && !is_shutting_down) {
 		(void)show_catching_up(r);
 		is_shutting_down = shutdown_wait(POLL_MS);
 	}

@@ -5,7 +5,8 @@
 
 enum kv_reads read_mode_of(const struct mount *m, uint64_t ino)
 {
-	return ino == FS_ROOT && m->config.reads != KV_READS_LOCAL
+	return ino == FS_ROOT && (m->config.reads != KV_READS_LOCAL ||
+				  kv_has_diverged(m->kv))
 		       ? KV_READS_TRIED
 		       : m->config.reads;
 }

@@ -40,6 +40,8 @@ enum call_barrier {
 	CALL_NO_BARRIER,
 	CALL_USUAL_BARRIER, /* as --reads says */
 	CALL_FRESH_BARRIER, /* as with --reads fresh */
+	/* The same, but a node that has diverged falls back. */
+	CALL_BACKUP_BARRIER,
 };
 
 /* Where the steps run, and which places the calls take (control.c, CS5). */

@@ -13,6 +13,17 @@ static enum call_progress on_barrier(struct command_call *call)
 				 : call->command->start(call);
 }
 
+static enum kv_reads reads_of(const struct command_call *call)
+{
+	enum call_barrier barrier = call->command->barrier;
+
+	if (barrier == CALL_BACKUP_BARRIER && kv_has_diverged(call->kv)) {
+		return KV_READS_TRIED;
+	}
+	return barrier == CALL_USUAL_BARRIER ? call->env->config.reads
+					     : KV_READS_FRESH;
+}
+
 static enum call_progress begin(struct command_call *call)
 {
 	const struct server_command *command = call->command;
@@ -27,11 +38,7 @@ static enum call_progress begin(struct command_call *call)
 	if (command->barrier == CALL_NO_BARRIER) {
 		return command->start(call);
 	}
-	return call_barrier(call,
-			    command->barrier == CALL_FRESH_BARRIER
-				    ? KV_READS_FRESH
-				    : call->env->config.reads,
-			    on_barrier);
+	return call_barrier(call, reads_of(call), on_barrier);
 }
 
 struct command_call *dispatch_new(const struct call_env *env,

@@ -92,12 +92,22 @@ static void advise_address(const struct kv_status *status, struct buffer *out)
 	}
 }
 
+static void advise_diverged(const struct kv_status *status, struct buffer *out)
+{
+	const struct node_member *own = member_named(status, status->name);
+
+	node_diverged_remedy(status->name, own != NULL ? own->address : "",
+			     out);
+}
+
 void advice_give(const struct kv_status *status, struct buffer *out)
 {
 	struct buffer missing = {0};
 	size_t count = name_missing(status, &missing);
 
-	if (count > 0 && status->quorum && is_alone(status)) {
+	if (status->node.raft.has_diverged) {
+		advise_diverged(status, out);
+	} else if (count > 0 && status->quorum && is_alone(status)) {
 		buffer_printf(out,
 			      "%s of --peers %s not in this cluster%s; to "
 			      "add %s, run: ",

@@ -107,6 +107,11 @@ static const char *member_remedy(const struct kv_status *s,
 	       "replace";
 }
 
+#define DIVERGED_REMEDY                                                        \
+	"get the files out with raftfsctl snapshot save FILE on that node "    \
+	"and raftfsctl snapshot extract FILE / DIRECTORY; then stop it, move " \
+	"its data directory away, and let it rejoin: raftfsctl member replace"
+
 static void check_member(const struct kv_status *s, const struct node_member *m,
 			 struct health *h)
 {
@@ -124,7 +129,13 @@ static void check_member(const struct kv_status *s, const struct node_member *m,
 	if (health_is_down(s, m) && !s->quorum && has_foreign_member(s)) {
 		return; /* starting it could revive the old cluster */
 	}
-	if (has_other_secret(s, m)) {
+	if (m->has_diverged && !kv_status_is_self(s, m)) {
+		health_add(
+			h, HEALTH_WARNING, "diverged", DIVERGED_REMEDY,
+			mem_printf("%s has diverged and takes no part: it may "
+				   "have the only copy of acknowledged writes",
+				   m->name));
+	} else if (has_other_secret(s, m)) {
 		health_add(h, HEALTH_WARNING, "member", share_secret,
 			   mem_printf("%s (%s, %s) runs, but shares no secret "
 				      "with this node",
@@ -292,6 +303,13 @@ static void summarize(const struct kv_status *s, struct health *h)
 
 void health_check_status(const struct kv_status *status, struct health *h)
 {
+	if (status->node.raft.has_diverged) {
+		/* It has no links, so it knows nothing of the others. */
+		health_add(h, HEALTH_CRITICAL, "diverged", DIVERGED_REMEDY,
+			   mem_strdup(NODE_DIVERGED_TEXT));
+		check_disk(status, h);
+		return;
+	}
 	check_quorum(status, h);
 	check_disk(status, h);
 	check_repair(status, h);

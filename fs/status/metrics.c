@@ -162,6 +162,19 @@ static void add_members(struct writer *w, const struct kv_status *s)
 	      "Voters that answer and are not under repair.");
 }
 
+static void add_diverged(struct writer *w, const struct kv_status *s)
+{
+	family(w, "member_diverged", "gauge",
+	       "1 if the member is known to have diverged.");
+	for (size_t i = 0; i < s->node.member_count; i++) {
+		const struct node_member *m = &s->node.members[i];
+
+		if (has_joined(m)) {
+			labeled(w, "member", m->name, m->has_diverged);
+		}
+	}
+}
+
 static void add_member_lags(struct writer *w, const struct kv_status *s)
 {
 	family(w, "member_lag_entries", "gauge",
@@ -226,6 +239,7 @@ void metrics_text(const struct kv_status *status, const struct health *health,
 	add_node(&w, status, m);
 	add_health(&w, health);
 	add_members(&w, status);
+	add_diverged(&w, status);
 	if (leads(status)) {
 		add_member_lags(&w, status);
 	}

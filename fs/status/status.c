@@ -63,6 +63,15 @@ static const char *cut_off_text(const struct kv_status *status,
 	return "";
 }
 
+static const char *reads_remark(const struct kv_status *status,
+				enum kv_reads reads)
+{
+	if (status->node.raft.has_diverged) {
+		return " (diverged: they fail)";
+	}
+	return status->cut_off ? cut_off_text(status, reads) : "";
+}
+
 uint64_t status_lag(const struct kv_status *status)
 {
 	return status->node.raft.commit > status->applied
@@ -83,11 +92,12 @@ void status_member(const struct kv_status *status,
 {
 	const char *becomes = becomes_text(status, member);
 
-	buffer_printf(out, "%s %s %s%s%s", member->name,
+	buffer_printf(out, "%s %s %s%s%s%s", member->name,
 		      member->address[0] != 0 ? member->address : "-",
 		      kv_status_standing_text(status, member),
 		      kv_status_is_leader(status, member) ? " leader" : "",
-		      member->repairing ? " repairing" : "");
+		      member->repairing ? " repairing" : "",
+		      member->has_diverged ? " diverged" : "");
 	if (becomes[0] != 0) {
 		buffer_printf(out, " becomes=%s", becomes);
 	}
@@ -341,6 +351,7 @@ static void put_member(struct json_writer *w, const struct kv_status *status,
 	json_put_uint(w, "match", member->match);
 	json_put_int(w, "clock_ahead_ms", status->clock_ahead_ms[i]);
 	json_put_bool(w, "repairing", member->repairing);
+	json_put_bool(w, "diverged", member->has_diverged);
 	json_end(w);
 }
 
@@ -415,7 +426,7 @@ static void print_fields(const struct kv_status *s, enum kv_reads reads,
 		{"quorum", FLAG(s->quorum), .text = quorum_line},
 		{"why", STRING(s->quorum ? "" : s->why), .text = no_line},
 		{"reads", STRING(reads_text(reads)),
-		 .remark = s->cut_off ? cut_off_text(s, reads) : ""},
+		 .remark = reads_remark(s, reads)},
 		{"cut_off", FLAG(s->cut_off), .text = no_line},
 		{"disk_low", FLAG(s->disk_low), .text = disk_line},
 		{"full", FLAG(s->full), .text = no_line},
@@ -423,6 +434,7 @@ static void print_fields(const struct kv_status *s, enum kv_reads reads,
 		{"called_at", STRING(s->node.advertised_address),
 		 .text = no_line},
 		{"repair", STRING(s->node.damage), .text = repair_line},
+		{"diverged", FLAG(s->node.raft.has_diverged)},
 		{"clock", STRING(clock), .text = no_line},
 		{"advice", STRING(advice), .text = advice_and_clock_lines},
 		{"members", FIELD_MEMBERS, .text = member_lines},

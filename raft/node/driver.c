@@ -107,11 +107,39 @@ static bool is_ack(const struct raft_msg *msg)
 	return msg->kind == RAFT_APPEND_REPLY && !msg->reject;
 }
 
+/* Return the time of the entry at pos. It tells apart the entries of two
+ * leaders of one term (raft/divergence.c). 0: the log has no such entry. */
+static uint64_t time_at(struct node *n, struct raft_pos pos)
+{
+	struct entry *e;
+	uint64_t time_ns;
+
+	if (n->raft.loading || pos.index < n->raft.first ||
+	    raft_term_at(n->core, pos.index) != pos.term) {
+		return 0;
+	}
+	e = entries_get(n, pos.index);
+	if (e == NULL) {
+		return 0;
+	}
+	time_ns = e->time_ns;
+	entry_unref(e);
+	return time_ns;
+}
+
+static bool is_other_entry(struct node *n, const struct raft_msg *msg)
+{
+	uint64_t own_ns = msg->pos_time_ns != 0 ? time_at(n, msg->pos) : 0;
+
+	return own_ns != 0 && own_ns != msg->pos_time_ns;
+}
+
 static void transmit(struct node *n, const struct raft_msg *msg,
 		     struct entry *const *entries, size_t count)
 {
 	struct peer *p = peers_by_id(n, msg->to);
 	struct conn *conn = p != NULL ? peer_send_conn(p) : NULL;
+	struct raft_msg sent = *msg;
 	struct buffer *out;
 	size_t start;
 
@@ -121,8 +149,11 @@ static void transmit(struct node *n, const struct raft_msg *msg,
 	if (count > 0 && erasure_withholds(n, msg->pos.index)) {
 		return;
 	}
+	if (msg->term_start != 0) {
+		sent.pos_time_ns = time_at(n, msg->pos);
+	}
 	out = conn_frame(conn, &start);
-	wire_encode_core(out, msg, entries, count);
+	wire_encode_core(out, &sent, entries, count);
 	if (msg->kind == RAFT_APPEND && !msg->ahead) {
 		conn_send_data(conn, start, WIRE_CORE);
 	} else {
@@ -308,6 +339,7 @@ int driver_step(struct node *n, struct raft_event *ev)
 	raft_check(n->core);
 	raft_status(n->core, &n->raft);
 	restored_look(n, led);
+	diverged_look(n);
 	node_status_publish_leases(n); /* node_internal.h, N2 */
 	node_status_update_contact(n);
 	if (n->options.logs_steps) {
@@ -395,5 +427,6 @@ void driver_receive(struct node *n, struct conn *c, struct peer *p)
 	ev.recv.runs = n->scratch.runs;
 	ev.recv.run_count = runs;
 	ev.recv.sizes = n->scratch.sizes;
+	ev.recv.is_other_entry = is_other_entry(n, &m->core);
 	(void)driver_step(n, &ev);
 }

@@ -118,6 +118,7 @@ static void settle(struct node *n)
 		}
 		peers_settle(n);
 		damage_iterate(n);
+		diverged_iterate(n);
 		restored_iterate(n);
 		snap_iterate(n);
 		deliver_iterate(n);

@@ -208,6 +208,10 @@ MUST_USE int node_want_repair(struct node *node, const char *what,
 /* (any) End the process after that request has succeeded. */
 NORETURN void node_exit_for_repair(struct node *node, const char *what);
 
+/* (any) Has this node diverged from its cluster (diverged.h)? It then has no
+ * leader for good, and the client must not serve its state. */
+bool node_has_diverged(const struct node *node);
+
 /* Between open and start: return the bounds of the log. It has the entries
  * (*base, *last], of which those up to *commit are committed. */
 void node_log(const struct node *node, raft_index *base, raft_index *commit,

@@ -36,6 +36,7 @@
 #include "raft/membership/identity.h"
 #include "raft/node/datadir/damage.h"
 #include "raft/node/datadir/data_directory.h"
+#include "raft/node/datadir/diverged.h"
 #include "raft/node/datadir/restored_machine.h"
 #include "raft/node/erasure.h"
 #include "raft/node/event_loop.h"
@@ -166,6 +167,7 @@ struct node {
 	struct node_listener listener;
 	struct node_repair repair;
 	struct restored restored;
+	struct diverged diverged;
 
 	/* Shared with other threads. */
 	struct inbox inbox;

@@ -214,7 +214,7 @@ static void describe_waiting(struct node *n, struct buffer *out)
 		describe_joining(n, out);
 	} else if (!n->identity.founded) {
 		founding_waiting(&n->founding, out);
-	} else {
+	} else if (!diverged_explain(n, out)) {
 		describe_quorum(n, out);
 	}
 }
@@ -226,6 +226,7 @@ static void fill_self(const struct node *n, struct node_member *to)
 	to->heard = n->now;
 	to->match = n->raft.role == RAFT_LEADER ? n->raft.saved : 0;
 	to->repairing = n->raft.repairing;
+	to->has_diverged = n->raft.has_diverged;
 	to->can_trace = true;
 }
 
@@ -238,6 +239,7 @@ static void fill_peer(const struct node *n, const struct peer *p,
 	to->connected = p->state == PEER_UP && p->in != NULL;
 	to->heard = p->heard;
 	to->repairing = p->repairing;
+	to->has_diverged = p->has_diverged;
 	to->foreign = p->foreign;
 	to->is_denied = p->is_denied;
 	to->can_trace = p->levels.newest >= LEVEL_TRACES;
@@ -323,6 +325,7 @@ void node_status_publish(struct node *n)
 	pthread_mutex_lock(&n->published.mutex);
 	s->raft = n->raft;
 	s->raft.self = n->identity.self;
+	s->raft.has_diverged = node_has_diverged(n); /* also without a core */
 	s->raft.leader_heard = leader_heard(n);
 	s->founded = n->identity.founded;
 	s->joining = !s->founded && n->options.join[0] != 0;

@@ -21,12 +21,13 @@ struct node_member {
 	char replaces[LIMIT_NODE_NAME_BYTES + 1];
 	bool voter; /* in either half of the configuration */
 	bool connected;
-	raft_ms heard;	  /* when anything last came from it; 0: never */
-	raft_index match; /* on the leader; elsewhere 0 */
-	bool repairing;	  /* it reports a repair, so it does not vote */
-	bool foreign;	  /* it reports that it is in another cluster */
-	bool is_denied;	  /* it runs, but one side does not trust the other */
-	bool can_trace;	  /* it reports that it knows LEVEL_TRACES */
+	raft_ms heard;	   /* when anything last came from it; 0: never */
+	raft_index match;  /* on the leader; elsewhere 0 */
+	bool repairing;	   /* it reports a repair, so it does not vote */
+	bool has_diverged; /* as it last reported */
+	bool foreign;	   /* it reports that it is in another cluster */
+	bool is_denied;	   /* it runs, but one side does not trust the other */
+	bool can_trace;	   /* it reports that it knows LEVEL_TRACES */
 };
 
 /* Counted since the start. */
@@ -77,7 +78,17 @@ struct node_status {
 	size_t member_count;
 	struct node_member members[LIMIT_PEERS];
 };
+
 /* On any thread: copy the status as of the end of the last loop iteration. */
 void node_status(struct node *node, struct node_status *status);
+
+/* What has happened to a node that has diverged, for the user. */
+#define NODE_DIVERGED_TEXT                                                     \
+	"this node has diverged: its committed entries contradict those of "   \
+	"its cluster, so it serves nothing; it keeps its data, which may be "  \
+	"the only copy of acknowledged writes"
+/* Append what the user can do about that node. address may be "". */
+void node_diverged_remedy(const char *name, const char *address,
+			  struct buffer *out);
 
 #endif

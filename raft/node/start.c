@@ -149,6 +149,7 @@ void start_core(struct node *n)
 	boot.sizes = sizes;
 	n->repair.is_in_progress = n->repair.damage.phase != REPAIR_NONE;
 	boot.repair = n->repair.is_in_progress ? n->identity.boot : 0;
+	boot.has_diverged = node_has_diverged(n);
 	boot.fresh = state.last == 1 && state.hard.term == 1 &&
 		     state.hard.vote == 0 && !n->repair.is_in_progress;
 	log_configurations_boot(n, &boot);

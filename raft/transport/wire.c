@@ -153,6 +153,7 @@ void wire_encode_hello(struct buffer *out, const struct wire_hello *hello)
 	message.config = hello->config;
 	message.config_committed = hello->config_committed;
 	message.repairing = hello->repairing;
+	message.diverged = hello->has_diverged;
 	fill_greeting(&message, &hello->greeting);
 	fill_credentials(&message, hello);
 	message.process_nonce = hello->process_nonce;
@@ -199,6 +200,8 @@ void wire_encode_core(struct buffer *out, const struct raft_msg *msg,
 	message.round = msg->round;
 	message.repair = msg->repair;
 	message.repair_target = msg->repair_target;
+	message.term_start = msg->term_start;
+	message.pos_time_ns = msg->pos_time_ns;
 	message.time = msg->time;
 	message.reject = msg->reject;
 	message.lease = msg->lease;

@@ -84,6 +84,7 @@ struct wire_hello {
 	raft_index config_committed;
 	/* The sender is under repair and does not vote (raft/repair.c). */
 	bool repairing;
+	bool has_diverged;	       /* raft/node/datadir/diverged.h, DG3 */
 	struct raft_greeting greeting; /* acked_index is the target's */
 	/* Random number of the sender's process; 0: not told. */
 	uint64_t process_nonce;

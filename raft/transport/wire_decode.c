@@ -264,6 +264,7 @@ static bool decode_hello(pb_istream_t *stream, struct wire_hello *out)
 	out->config = message.config;
 	out->config_committed = message.config_committed;
 	out->repairing = message.repairing;
+	out->has_diverged = message.diverged;
 	out->greeting = (struct raft_greeting){
 		.term = message.term,
 		.last = {message.last_term, message.last_index},
@@ -320,7 +321,7 @@ static bool decode_core(pb_istream_t *stream, struct wire_message *out)
 	    !number_valid(message.pos_index) || !number_valid(message.last) ||
 	    !number_valid(message.commit) || !number_valid(message.settled) ||
 	    !number_valid(message.repair_target) ||
-	    !number_valid(message.time) ||
+	    !number_valid(message.term_start) || !number_valid(message.time) ||
 	    !acked_index_valid(&message.acked_index)) {
 		return false;
 	}
@@ -336,6 +337,8 @@ static bool decode_core(pb_istream_t *stream, struct wire_message *out)
 		.round = message.round,
 		.repair = message.repair,
 		.repair_target = message.repair_target,
+		.term_start = message.term_start,
+		.pos_time_ns = message.pos_time_ns,
 		.time = message.time,
 		.reject = message.reject,
 		.lease = message.lease,

@@ -17,6 +17,7 @@ void cmd_deliver(struct stage *s, const struct words *words);
 void cmd_elect(struct stage *s, const struct words *words);
 void cmd_heal(struct stage *s, const struct words *words);
 void cmd_image(struct stage *s, const struct words *words);
+void cmd_fork(struct stage *s, const struct words *words);
 void cmd_leave(struct stage *s, const struct words *words);
 void cmd_link(struct stage *s, const struct words *words);
 void cmd_load(struct stage *s, const struct words *words);

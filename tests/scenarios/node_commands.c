@@ -71,7 +71,7 @@ void cmd_boot(struct stage *s, const struct words *words)
 		e->value = e->term * 1000 + n->disk.last;
 		log = *end == ',' ? end + 1 : end;
 	}
-	while (s->w->record.committed < n->disk.commit) {
+	while (!s->w->is_forked && s->w->record.committed < n->disk.commit) {
 		raft_index next = s->w->record.committed + 1;
 
 		core_cluster_record_committed(s->w, next, &n->disk.entry[next],
@@ -108,6 +108,12 @@ void cmd_crash(struct stage *s, const struct words *words)
 void cmd_lose(struct stage *s, const struct words *words)
 {
 	core_cluster_lose(s->w, node_of(s, words->word[1]));
+}
+
+void cmd_fork(struct stage *s, const struct words *words)
+{
+	(void)words;
+	s->w->is_forked = true;
 }
 
 void cmd_image(struct stage *s, const struct words *words)

@@ -59,6 +59,7 @@ void print_message(FILE *out, const struct raft_msg *m)
 		break;
 	case RAFT_READ:
 		fprintf(out, m->lease ? " lease" : " strict");
+		fprintf(out, "%s", m->reject ? " objects" : "");
 		break;
 	case RAFT_READ_REPLY:
 		if (m->reject) {
@@ -252,6 +253,9 @@ void print_status(struct stage *s, const struct core_cluster_node *n)
 	}
 	if (st.repairing) {
 		fprintf(s->out, " repairing to %llu", (ull)st.repair_target);
+	}
+	if (st.has_diverged) {
+		fprintf(s->out, " diverged");
 	}
 	if (st.leave_due) {
 		fprintf(s->out, " leave due");

@@ -18,6 +18,7 @@
  *   crash A; start A [fresh]  A loses what is not saved
  *   lose A                 A crashes; only its term and vote are left on disk
  *   image A; putback A     copy the disk of A; A crashes and gets that copy
+ *   fork                   from now on nodes may commit different entries
  *   timeout A              the clock of A goes to its next deadline
  *   wait A 600; pass 600   the time passes on A; on all nodes, in ms
  *   manual A; auto A       A saves and loads only on command; by itself
@@ -63,17 +64,17 @@ static const struct command {
 	{"copy", cmd_deliver},	    {"crash", cmd_crash},
 	{"cut", cmd_cut},	    {"deliver", cmd_deliver},
 	{"drop", cmd_deliver},	    {"elect", cmd_elect},
-	{"heal", cmd_heal},	    {"image", cmd_image},
-	{"leave", cmd_leave},	    {"putback", cmd_putback},
-	{"link", cmd_link},	    {"load", cmd_load},
-	{"log", cmd_log},	    {"lose", cmd_lose},
-	{"manual", cmd_manual},	    {"members", cmd_members},
-	{"messages", cmd_messages}, {"pass", cmd_pass},
-	{"propose", cmd_propose},   {"read", cmd_read},
-	{"save", cmd_save},	    {"snap", cmd_snap},
-	{"start", cmd_start},	    {"status", cmd_status},
-	{"timeout", cmd_timeout},   {"transfer", cmd_transfer},
-	{"wait", cmd_wait},
+	{"fork", cmd_fork},	    {"heal", cmd_heal},
+	{"image", cmd_image},	    {"leave", cmd_leave},
+	{"putback", cmd_putback},   {"link", cmd_link},
+	{"load", cmd_load},	    {"log", cmd_log},
+	{"lose", cmd_lose},	    {"manual", cmd_manual},
+	{"members", cmd_members},   {"messages", cmd_messages},
+	{"pass", cmd_pass},	    {"propose", cmd_propose},
+	{"read", cmd_read},	    {"save", cmd_save},
+	{"snap", cmd_snap},	    {"start", cmd_start},
+	{"status", cmd_status},	    {"timeout", cmd_timeout},
+	{"transfer", cmd_transfer}, {"wait", cmd_wait},
 };
 
 static void run_words(struct stage *s, struct words *words)

@@ -482,6 +482,10 @@ void invariants_stepped(int node, const struct raft *core,
 		}
 	}
 	raft_status(core, &s);
+	if (s.suspect != 0 || s.has_diverged) { /* RI8 */
+		sim_fail("%s raises a false alarm of divergence",
+			 sim_name(node));
+	}
 	m->status = s;
 	note_caught_up(m, core, &s);
 	m->is_repairing =

@@ -38,6 +38,8 @@ static void add_state(struct page *p, const json_t *m)
 {
 	if (strcmp(sample_text(m, "standing"), "invited") == 0) {
 		page_cell(p, TONE_PLAIN, STATE_COLUMNS, "-");
+	} else if (sample_flag(m, "diverged")) {
+		page_cell(p, TONE_BAD, STATE_COLUMNS, "diverged");
 	} else if (!is_up(m)) {
 		page_cell(p, TONE_BAD, STATE_COLUMNS, "no link");
 	} else if (sample_flag(m, "repairing")) {

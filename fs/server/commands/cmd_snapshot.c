@@ -49,7 +49,10 @@ static void add_warnings(struct command_call *call)
 	const char *forgotten = kv_erasure_backup_warning(call->kv);
 	char *age;
 
-	if (call->fell_back) {
+	if (kv_has_diverged(call->kv)) {
+		answer_warn(call, "warning: this node has diverged: what is "
+				  "saved is its own tree, not the cluster's");
+	} else if (call->fell_back) {
 		warn_of_age(call);
 	}
 	if (forgotten != NULL) {
@@ -92,7 +95,7 @@ static enum call_progress start_snapshot(struct command_call *call)
 
 const struct server_command server_snapshot = {
 	.name = "snapshot",
-	.barrier = CALL_FRESH_BARRIER,
+	.barrier = CALL_BACKUP_BARRIER,
 	.needs_path = true,
 	.start = start_snapshot,
 	.deinit = report_damage,
@@ -142,7 +145,7 @@ static void deinit_stream(struct command_call *call)
 
 const struct server_command server_snapshot_stream = {
 	.name = "snapshot-stream",
-	.barrier = CALL_FRESH_BARRIER,
+	.barrier = CALL_BACKUP_BARRIER,
 	.start = start_stream,
 	.state_bytes = sizeof(struct stream),
 	.deinit = deinit_stream,

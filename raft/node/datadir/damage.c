@@ -105,7 +105,12 @@ static int refuse(struct node *n, struct buffer *problem)
 	if (!n->repair.enabled || !n->identity.founded) {
 		return STATUS_CORRUPT;
 	}
-	if (!n->files.vote_file.known && n->identity.founding.count > 1) {
+	if (node_has_diverged(n)) {
+		buffer_printf(problem, "; it is not repaired, because it has "
+				       "diverged and may have the only copy of "
+				       "acknowledged writes");
+	} else if (!n->files.vote_file.known &&
+		   n->identity.founding.count > 1) {
 		buffer_printf(problem,
 			      "; this node's term and vote are lost too: it "
 			      "cannot be repaired and must be replaced, see "
@@ -147,7 +152,7 @@ int damage_want(struct node *n, const char *what, struct buffer *problem)
 	int rc;
 
 	if (!n->repair.enabled || !atomic_load(&n->repair.has_other_voters) ||
-	    !n->files.vote_file.known) {
+	    !n->files.vote_file.known || node_has_diverged(n)) {
 		return refuse(n, problem);
 	}
 	pthread_mutex_lock(&n->repair.mutex);

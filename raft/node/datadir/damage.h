@@ -25,7 +25,8 @@
  *        voter.
  *   DM2  A node whose vote is not known cannot be repaired. It must be
  *        replaced.
- *   DM3  The node never reads again what was set aside. */
+ *   DM3  The node never reads again what was set aside.
+ *   DM4  A node that has diverged is not repaired (diverged.h). */
 #ifndef RAFT_NODE_DATADIR_DAMAGE_H
 #define RAFT_NODE_DATADIR_DAMAGE_H
 
@@ -50,8 +51,8 @@ struct node;
 
 /* Request a repair because of the damage that `what` describes. It begins now,
  * at open, or at the next start. Any thread. STATUS_CORRUPT: this node cannot
- * be repaired because of DM1 or DM2, or repairs are not enabled. problem gets
- * the reason if it is not obvious. */
+ * be repaired because of DM1, DM2 or DM4, or repairs are not enabled. problem
+ * gets the reason if it is not obvious. */
 MUST_USE int damage_want(struct node *n, const char *what,
 			 struct buffer *problem);
 /* At open, in phase WANTED: move the log aside. None of its files may be

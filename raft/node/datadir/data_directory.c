@@ -27,7 +27,7 @@ static const char *const ours[] = {
 	"reserve",    "reserve-", "state",     "state-",   "state.",
 	"snapshot-",  "incoming", "incoming.", "saving",   "saving.",
 	"unfinished", "notes",	  "repair",    "repair.",  "damaged",
-	"damaged.",   "log.",	  "key",
+	"damaged.",   "log.",	  "key",       "diverged", "diverged.",
 };
 /* Names that do not belong to a node, or that are removed last. */
 static const char *const kept[] = {

@@ -73,8 +73,8 @@ void node_alone(struct node *n, uint32_t level, const char *address,
 	n->identity = id;
 }
 
-/* No other node can repair this one any more, and a repair that was in progress
- * no longer matters. */
+/* No other node can repair this one any more, and neither a repair that was in
+ * progress nor a divergence matters. */
 static int forget_others(struct node *n, struct buffer *problem)
 {
 	const struct damage none = {.phase = REPAIR_NONE};
@@ -85,6 +85,9 @@ static int forget_others(struct node *n, struct buffer *problem)
 	rc = vote_file_save(&n->files.vote_file, log.hard, false);
 	if (rc == 0) {
 		rc = damage_save(n->files.disk, &none);
+	}
+	if (rc == 0) {
+		rc = diverged_forget(n);
 	}
 	if (rc != 0) {
 		buffer_printf(problem, "cannot write the files of %s: %s",

@@ -231,6 +231,12 @@ static int open_repair(struct node *n, struct buffer *problem)
 			     n->files.vote_file.others);
 		rc = damage_load(n->files.disk, &n->repair.damage);
 	}
+	if (rc == 0) {
+		rc = diverged_load(n);
+	}
+	if (node_has_diverged(n) && n->repair.damage.phase == REPAIR_WANTED) {
+		n->repair.damage.phase = REPAIR_NONE; /* damage.h, DM4 */
+	}
 	if (rc == STATUS_VERSION) {
 		buffer_printf(problem,
 			      "%s/repair was written by a newer raftfs than "

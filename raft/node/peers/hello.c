@@ -34,6 +34,7 @@ void hello_send(struct node *n, struct conn *c, const char *target,
 		.config = n->configs.index,
 		.config_committed = log_configurations_committed(n),
 		.repairing = n->raft.repairing,
+		.has_diverged = node_has_diverged(n),
 	};
 	size_t start;
 

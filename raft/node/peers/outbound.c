@@ -138,7 +138,9 @@ static void on_resolved(uv_getaddrinfo_t *resolve, int status,
 	if (p->node->ending.stopped || p->state != PEER_RESOLVING) {
 		return;
 	}
-	if (count == 0) {
+	if (node_has_diverged(p->node)) {
+		retry_later(p, "this node has diverged");
+	} else if (count == 0) {
 		p->attempts += ADDRESSES_MAX; /* try the next address */
 		retry_later(p,
 			    status != 0 ? uv_strerror(status) : "unknown host");
@@ -180,6 +182,9 @@ static void resolve(struct peer *p)
 
 static void dial(struct peer *p)
 {
+	if (node_has_diverged(p->node)) {
+		return; /* diverged.h, DG3 */
+	}
 	p->state = PEER_RESOLVING;
 	name_copy(p->dialed, sizeof p->dialed, peers_address(p));
 	resolve(p);
@@ -359,6 +364,9 @@ static void on_answer(struct peer *p, struct conn *c)
 	} else if (n->identity.founded && p->member.id != 0 &&
 		   p->member.id != hello->id) {
 		is_another(p, hello);
+	} else if (hello->has_diverged) {
+		p->has_diverged = true;
+		conn_close(c, STATUS_ENDED, "it has diverged");
 	} else {
 		greeted(p, hello);
 	}

@@ -81,6 +81,7 @@ void peer_set_foreign(struct peer *p, const char *problem)
 void peer_store_hello(struct peer *p, const struct wire_hello *hello)
 {
 	restored_greeted(p, hello);
+	p->has_diverged = hello->has_diverged;
 	p->levels = hello->levels;
 	name_copy(p->release, sizeof p->release, hello->release);
 }

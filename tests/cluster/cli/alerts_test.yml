@@ -22,6 +22,8 @@ tests:
       - {series: 'raftfs_voters{instance="risk"}', values: '5x30'}
       - {series: 'raftfs_voters_available{instance="risk"}', values: '3x30'}
       - {series: 'raftfs_member_connected{instance="down",member="n2"}', values: '0x30'}
+      - {series: 'raftfs_member_diverged{instance="well",member="n2"}', values: '0x30'}
+      - {series: 'raftfs_member_diverged{instance="diverged",member="n2"}', values: '1x30'}
       - {series: 'raftfs_leader_changes_total{instance="unstable"}', values: '0+1x30'}
       - {series: 'raftfs_log_sync_seconds_bucket{instance="slow",le="0.5"}', values: '0+98x30'}
       - {series: 'raftfs_log_sync_seconds_bucket{instance="slow",le="1"}', values: '0+100x30'}
@@ -53,6 +55,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="RaftfsNoLeader",instance="cut"}', value: 1}
           - {labels: '{alertname="RaftfsQuorumAtRisk",instance="risk"}', value: 1}
+          - {labels: '{alertname="RaftfsDiverged",instance="diverged"}', value: 1}
           - {labels: '{alertname="RaftfsMemberDown",instance="down"}', value: 1}
           - {labels: '{alertname="RaftfsLeaderUnstable",instance="unstable"}', value: 1}
           - {labels: '{alertname="RaftfsDiskSlow",instance="slow"}', value: 1}

@@ -416,6 +416,12 @@ void kv_barrier_interrupt(struct kv *kv, uint64_t number)
 	(void)number;
 }
 
+bool kv_has_diverged(struct kv *kv)
+{
+	(void)kv;
+	return false;
+}
+
 uint32_t kv_level(struct kv *kv)
 {
 	const char *level = getenv("FAKE_KV_LEVEL");

@@ -671,6 +671,12 @@ uint64_t node_space_pace(const struct node *node)
 	return UINT64_MAX;
 }
 
+bool node_has_diverged(const struct node *node)
+{
+	(void)node;
+	return false;
+}
+
 bool node_space_low(const struct node *node)
 {
 	return atomic_load(&node->low);

@@ -147,6 +147,9 @@ struct core_cluster {
 	uint32_t change_count;
 	struct raft_members changes[CORE_CLUSTER_CHANGES];
 	struct cluster_record record;
+	/* The test makes two histories on purpose. The checks that compare a
+	 * node with the committed entries of all are off. */
+	bool is_forked;
 	struct core_cluster_entry
 		entry[CORE_CLUSTER_LOG]; /* the committed ones */
 	uint64_t tickets;

@@ -28,8 +28,8 @@ void core_cluster_check_new_leader(struct core_cluster *w,
 	bool is_only = record_leader(&w->record, term, n->id);
 	raft_index missing = record_missing(&w->record, term, 1, has_entry, &v);
 
-	CHECK(is_only);	     /* RP1 */
-	CHECK(missing == 0); /* RP4 */
+	CHECK(is_only);			     /* RP1 */
+	CHECK(missing == 0 || w->is_forked); /* RP4 */
 }
 
 void core_cluster_check_read(struct core_cluster *w,
@@ -44,7 +44,7 @@ void core_cluster_check_read(struct core_cluster *w,
 		w->reads_failed++;
 		return;
 	}
-	CHECK(action->read.index >= t->least); /* RP8 */
+	CHECK(action->read.index >= t->least || w->is_forked); /* RP8 */
 	w->reads_done++;
 }
 
@@ -52,6 +52,9 @@ void core_cluster_record_committed(struct core_cluster *w, raft_index index,
 				   const struct core_cluster_entry *entry,
 				   raft_term committed_in)
 {
+	if (w->is_forked) {
+		return;
+	}
 	if (index > w->record.committed) {
 		w->entry[index] = *entry;
 	}
@@ -99,7 +102,7 @@ void core_cluster_check_leader(const struct core_cluster *w,
 	raft_id id;
 	raft_index i;
 
-	if (s->role != RAFT_LEADER) {
+	if (s->role != RAFT_LEADER || w->is_forked) {
 		return;
 	}
 	if (n->now < s->leader_lease_until) {
@@ -127,7 +130,7 @@ void core_cluster_check_logs(struct core_cluster *w)
 	raft_id a, b;
 	raft_index i;
 
-	for (a = 1; a <= w->node_count; a++) {
+	for (a = 1; a <= w->node_count && !w->is_forked; a++) {
 		for (b = a + 1; b <= w->node_count; b++) {
 			const struct core_cluster_log *x = &w->node[a].log;
 			const struct core_cluster_log *y = &w->node[b].log;

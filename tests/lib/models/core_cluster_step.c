@@ -28,7 +28,8 @@ static void release(struct core_cluster *w, struct core_cluster_node *n,
 		CHECK(action->apply.first ==
 		      n->applied + 1); /* core_cluster.h, W1 */
 		for (i = action->apply.first; i <= action->apply.last; i++) {
-			CHECK(i <= n->disk.last &&
+			CHECK(i <= n->disk.last); /* core_cluster.h, W1 */
+			CHECK(w->is_forked ||
 			      core_cluster_is_same(
 				      &n->disk.entry[i],
 				      &w->entry[i])); /* core_cluster.h, W1 */

@@ -40,7 +40,7 @@ static void GIVEN_READS(struct reads *r)
 
 static void drop(struct reads *r)
 {
-	barriers_end(&r->b, &r->answers);
+	barriers_end(&r->b, STATUS_ENDED, &r->answers);
 	barriers_tell(&r->answers);
 	buffer_deinit(&r->text);
 }

@@ -167,7 +167,7 @@ static void lost_leadership_answers_every_read(void **state)
 static void a_follower_asks_once_for_all_that_gathered(void **state)
 {
 	struct raft_msg reply = {
-		.kind = RAFT_READ_REPLY, .from = 2, .term = 2, .pos.index = 1};
+		.kind = RAFT_READ_REPLY, .from = 2, .term = 2, .pos.index = 2};
 	const struct raft_action *ask;
 	(void)state;
 

@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: a node finds each contradiction between its committed entries and
+ * those of a leader, and no other difference counts as one. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "tests/unit/raft/single_core.h"
+
+static struct single_core s;
+
+/* The log is (1,1) (2,2) (2,3) (2,4) (2,5), and is committed up to 4. */
+static int GIVEN_FOLLOWER(void **state)
+{
+	(void)state;
+	single_core_init(&s, 3, 2, 4, LOG(1, 2, 2, 2, 2));
+	return 0;
+}
+
+static int teardown(void **state)
+{
+	(void)state;
+	single_core_deinit(&s);
+	return 0;
+}
+
+static void cut_log(raft_index index)
+{
+	struct raft_event ev = {.kind = RAFT_EV_APPLIED, .applied.index = 4};
+
+	single_core_clock(&s, 0);
+	single_core_step(&s, ev);
+	ev = (struct raft_event){.kind = RAFT_EV_COMPACTED,
+				 .compacted = {.index = index, .term = 2}};
+	single_core_step(&s, ev);
+}
+
+static struct raft_msg heartbeat(struct raft_pos pos, raft_index commit)
+{
+	return (struct raft_msg){.kind = RAFT_APPEND,
+				 .from = 2,
+				 .to = 1,
+				 .term = 3,
+				 .pos = pos,
+				 .last = pos.index,
+				 .commit = commit};
+}
+
+static int snapshot(struct raft_pos pos)
+{
+	const struct raft_change change = {.members = {VOTERS(1, 2, 3)}};
+	struct raft_event ev = {.kind = RAFT_EV_SNAP_RECEIVED,
+				.snap_received = {2, 3, pos, &change}};
+
+	return single_core_step(&s, ev);
+}
+
+static void answer(uint64_t number, raft_index index, bool reject)
+{
+	single_core_recv(&s, (struct raft_msg){.kind = RAFT_READ_REPLY,
+					       .from = 2,
+					       .to = 1,
+					       .term = 3,
+					       .pos.index = index,
+					       .round = number,
+					       .reject = reject});
+}
+
+static uint64_t read_number(void)
+{
+	const struct raft_action *read = single_core_sent(&s, RAFT_READ, 2, 0);
+
+	assert_non_null(read);
+	return read->send.round;
+}
+
+/* The last step has objected. The leader's answer then settles it. */
+static void THEN_IT_DIVERGES(void)
+{
+	uint64_t number = read_number();
+
+	assert_null(single_core_sent(&s, RAFT_APPEND_REPLY, 2, 0));
+	assert_int_equal(single_core_status(&s).leader, 0);
+	assert_false(single_core_status(&s).has_diverged);
+	answer(number, 9, false);
+	assert_true(single_core_status(&s).has_diverged);
+	assert_int_equal(single_core_status(&s).last, 5);
+	assert_int_equal(raft_term_at(s.core, 4), 2);
+}
+
+static void another_committed_entry_contradicts(void **state)
+{
+	(void)state;
+	single_core_append(&s, 3, POS(2, 2), 3, LOG(3, 3, 3, 3));
+	THEN_IT_DIVERGES();
+}
+
+static void a_shorter_log_of_a_later_term_contradicts(void **state)
+{
+	(void)state;
+	single_core_recv(&s, heartbeat(POS(3, 3), 3));
+	THEN_IT_DIVERGES();
+}
+
+static void a_later_term_below_the_base_contradicts(void **state)
+{
+	(void)state;
+	cut_log(4);
+	single_core_recv(&s, heartbeat(POS(3, 2), 2));
+	THEN_IT_DIVERGES();
+}
+
+static void an_earlier_term_beyond_the_log_contradicts(void **state)
+{
+	(void)state;
+	single_core_recv(&s, heartbeat(POS(1, 70), 70));
+	THEN_IT_DIVERGES();
+}
+
+/* The leader has cut its log up to 70, so only a snapshot could follow. */
+static void a_term_that_began_too_early_contradicts(void **state)
+{
+	struct raft_msg m = heartbeat(POS(3, 70), 80);
+	(void)state;
+
+	m.term_start = 4;
+	single_core_recv(&s, m);
+	assert_int_equal(snapshot(POS(3, 80)), STATUS_NOT_LEADER);
+	single_core_recv(&s, m);
+	THEN_IT_DIVERGES();
+}
+
+static void another_entry_of_the_same_term_contradicts(void **state)
+{
+	struct raft_event ev = {.kind = RAFT_EV_RECV};
+	(void)state;
+
+	ev.recv.msg = heartbeat(POS(2, 4), 4);
+	ev.recv.is_other_entry = true;
+	single_core_step(&s, ev);
+	THEN_IT_DIVERGES();
+}
+
+static void a_snapshot_contradicts_by_its_last_entry(void **state)
+{
+	(void)state;
+	assert_int_equal(snapshot(POS(3, 4)), STATUS_NOT_LEADER);
+	assert_int_equal(single_core_status(&s).suspect, 2);
+	single_core_recv(&s, heartbeat(POS(1, 1), 4));
+	THEN_IT_DIVERGES();
+}
+
+static void a_read_index_that_contradicts_serves_no_read(void **state)
+{
+	const struct raft_event read = {.kind = RAFT_EV_READ};
+	(void)state;
+
+	single_core_recv(&s, heartbeat(POS(1, 1), 3));
+	single_core_step(&s, read);
+	answer(read_number(), 3, false);
+	assert_int_equal(single_core_action(&s, RAFT_DO_READ, 0)->read.status,
+			 STATUS_NOT_LEADER);
+	single_core_recv(&s, heartbeat(POS(1, 1), 3));
+	THEN_IT_DIVERGES();
+}
+
+static void a_leader_without_a_majority_settles_nothing(void **state)
+{
+	(void)state;
+	single_core_recv(&s, heartbeat(POS(3, 3), 3));
+	answer(read_number(), 0, true);
+	assert_false(single_core_status(&s).has_diverged);
+}
+
+static void a_node_with_another_leader_keeps_it(void **state)
+{
+	struct raft_msg own = heartbeat(POS(2, 5), 4);
+	(void)state;
+
+	own.from = 3;
+	own.term = 2;
+	single_core_recv(&s, own);
+	single_core_recv(&s, heartbeat(POS(3, 3), 3));
+	assert_int_equal(s.out.count, 0);
+	assert_int_equal(single_core_status(&s).leader, 3);
+}
+
+static void what_either_has_not_committed_is_no_contradiction(void **state)
+{
+	struct raft_msg behind = heartbeat(POS(3, 70), 80);
+	(void)state;
+
+	single_core_append(&s, 3, POS(2, 2), 2, LOG(3, 3));
+	behind.term_start = 5;
+	single_core_recv(&s, behind);
+	single_core_append(&s, 3, POS(2, 4), 6, LOG(3, 3));
+	assert_int_equal(single_core_status(&s).suspect, 0);
+	assert_int_equal(single_core_status(&s).commit, 6);
+}
+
+#define TEST(name)                                                             \
+	cmocka_unit_test_setup_teardown(name, GIVEN_FOLLOWER, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(another_committed_entry_contradicts),
+		TEST(a_shorter_log_of_a_later_term_contradicts),
+		TEST(a_later_term_below_the_base_contradicts),
+		TEST(an_earlier_term_beyond_the_log_contradicts),
+		TEST(a_term_that_began_too_early_contradicts),
+		TEST(another_entry_of_the_same_term_contradicts),
+		TEST(a_snapshot_contradicts_by_its_last_entry),
+		TEST(a_read_index_that_contradicts_serves_no_read),
+		TEST(a_leader_without_a_majority_settles_nothing),
+		TEST(a_node_with_another_leader_keeps_it),
+		TEST(what_either_has_not_committed_is_no_contradiction),
+	};
+
+	return cmocka_run_group_tests_name("raft/divergence", tests, NULL,
+					   NULL);
+}
