@@ -43,6 +43,7 @@ reboot_in_each_order() {
 
 guide_found
 guide_change_members
+guide_diverge
 reboot_in_each_order
 guide_operate
 guide_restore_and_recover

@@ -152,6 +152,7 @@ part_by_hand() {
 	found_without_systemd
 }
 part_members() { guide_found && guide_change_members && guide_operate; }
+part_diverged() { guide_found && guide_diverge; }
 part_recovery() { guide_found && guide_restore_and_recover; }
 
 if [ $# = 1 ]; then # one part, in its namespaces
@@ -170,7 +171,7 @@ must env DESTDIR="$INSTALLED" bash -c "$(head -n 1 <<<"$QUICK_START")" >"$CLUSTE
 add_stand_ins
 
 declare -A runner
-for part in by_hand members recovery; do
+for part in by_hand members diverged recovery; do
 	MACHINES=$CLUSTER_DIR/$part unshare --net --mount --pid --fork --kill-child \
 		--mount-proc --propagation private "$0" "$part" >"$CLUSTER_DIR/$part.out" 2>&1 &
 	cluster_state "pid $! readme.sh"

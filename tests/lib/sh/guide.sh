@@ -80,7 +80,7 @@ add_node() { # NAME MEMBER: "Add a node" with other names
 	type_lines "$(commands_of 'Add a node' | sed "s/^n1#/$2#/; s/n4/$1/")"
 }
 
-# --- The guide, in four parts. All but the last leave n1, n2 and n3 as the cluster ----
+# --- The guide, in five parts. All but the last leave n1, n2 and n3 as the cluster ----
 
 guide_found() {
 	machine_boot n1 n2 n3
@@ -111,6 +111,27 @@ guide_operate() {
 	type_section 'Change an address, or the leader'
 	gives n2 'raftfsctl status | grep -E "^(leader|listen):"' \
 		$'leader: n1\nlisten: 10.0.0.9:7000'
+}
+
+services() { # start|stop NAME...
+	local name
+	for name in "${@:2}"; do type_on "$name" "systemctl $1 raftfs"; done
+}
+# n2 forgets a file that only n3 has as well, and goes on with n1.
+guide_diverge() {
+	services stop n2 n1 n3
+	type_on n2 'cp -a /var/lib/raftfs /var/lib/image'
+	services start n2 n3
+	eventually n3 'echo only-here >/mnt/raftfs/lost'
+	services stop n2 n3
+	type_on n2 'rm -r /var/lib/raftfs && mv /var/lib/image /var/lib/raftfs'
+	services start n1 n2
+	write_on n1
+	services start n3
+	eventually n1 'raftfsctl health | grep "n3 has diverged"'
+	type_section 'A node has diverged'
+	gives n3 'cat /var/backups/diverged-files/lost' only-here
+	are_the_cluster n1 n2 n3
 }
 
 guide_restore_and_recover() {
