@@ -186,7 +186,7 @@ struct fs_op {
 	int64_t atime_ns;
 	int64_t mtime_ns;
 	union {
-		uint64_t inos[FS_PURGE_MAX];   /* see the kinds */
+		uint64_t inos[FS_PURGE_MAX]; /* PURGE, FORGET, COUNT_ORPHANS */
 		uint64_t closed[FS_PURGE_MAX]; /* any other kind (closes.h) */
 	};
 	union {
