@@ -257,6 +257,16 @@ static void little_free_space_is_a_warning(void **state)
 	THEN_IT_SAYS(HEALTH_OK, "OK: ");
 }
 
+static void a_diverged_member_is_named(void **state)
+{
+	(void)state;
+	status.node.members[2].has_diverged = true;
+	status.node.members[2].connected = false;
+	THEN_IT_SAYS(HEALTH_WARNING, "WARNING: n3 has diverged");
+	status.node.raft.has_diverged = true;
+	THEN_IT_SAYS(HEALTH_CRITICAL, "CRITICAL: this node has diverged");
+}
+
 static void repairs_are_warnings(void **state)
 {
 	(void)state;
@@ -353,6 +363,7 @@ int main(void)
 		HEALTH_TEST(a_node_that_is_called_and_listens_nowhere_is_named),
 		HEALTH_TEST(a_full_disk_is_critical),
 		HEALTH_TEST(little_free_space_is_a_warning),
+		HEALTH_TEST(a_diverged_member_is_named),
 		HEALTH_TEST(repairs_are_warnings),
 		HEALTH_TEST(lag_and_waiting_are_warnings),
 		HEALTH_TEST(a_wrong_clock_is_a_warning),
