@@ -11,7 +11,7 @@
  *
  *   AI1  An acked index only rises. A leader records what members acknowledge
  *        to it. Its own acked index is what is committed and durable on its own
- *        disk.
+ *        disk. One that came from a diverged node is dropped.
  *   AI2  A leader sends one acked index with each heartbeat, going through the
  *        members in turn. A node that connects, asks for a (pre-)vote or
  *        answers such a request tells the receiver the receiver's acked index.
@@ -322,6 +322,19 @@ void acked_index_greet(struct raft *r, raft_id peer,
 		r->acked_indexes.term = g->term;
 	}
 	acked_index_hear(r, &g->acked_index);
+}
+
+/* The cluster has gone on without these entries (divergence.c), so no log may
+ * ever reach them, and AI3 would cost this node its vote for good. */
+void acked_index_void(struct raft *r, const struct raft_acked_index *acked)
+{
+	struct raft_pos lost = acked_index_lost(r);
+
+	if (lost.index != 0 && acked->id == r->config.self &&
+	    lost.term == acked->pos.term && lost.index == acked->pos.index) {
+		*place(r, acked->id) =
+			(struct raft_acked_index){.id = acked->id};
+	}
 }
 
 /* --- Elections (AI3), leaders (AI5) --------------------------------------- */

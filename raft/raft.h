@@ -142,7 +142,10 @@ struct raft_event {
 		struct {
 			raft_id peer;
 			bool up; /* the connection was opened; else: lost */
-			struct raft_greeting greeting; /* if up */
+			/* The peer has greeted and hung up, because it has
+			 * diverged. */
+			bool has_diverged;
+			struct raft_greeting greeting; /* if up or diverged */
 		} link;
 		struct {
 			raft_index index; /* the log now begins after it */

@@ -323,6 +323,9 @@ static int on_event(struct raft *r, const struct raft_event *ev)
 		on_applied(r, ev->applied.index);
 		break;
 	case RAFT_EV_LINK:
+		if (ev->link.has_diverged) {
+			acked_index_void(r, &ev->link.greeting.acked_index);
+		}
 		on_link(r, ev->link.peer, ev->link.up, &ev->link.greeting);
 		break;
 	case RAFT_EV_COMPACTED:

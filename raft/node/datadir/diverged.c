@@ -81,6 +81,21 @@ void diverged_look(struct node *n)
 	}
 }
 
+void diverged_hear(struct peer *p, const struct wire_hello *hello)
+{
+	struct raft_event ev = {
+		.kind = RAFT_EV_LINK,
+		.link = {.peer = hello->id,
+			 .has_diverged = true,
+			 .greeting = hello->greeting},
+	};
+
+	p->has_diverged = true;
+	if (p->node->core != NULL) {
+		(void)driver_step(p->node, &ev);
+	}
+}
+
 static void announce(struct node *n)
 {
 	struct raft_event clock = {.kind = RAFT_EV_CLOCK};

@@ -35,6 +35,8 @@ struct diverged {
 };
 
 struct node;
+struct peer;
+struct wire_hello;
 
 /* At open: look for the file. Errors come from the disk. */
 MUST_USE int diverged_load(struct node *n);
@@ -43,6 +45,8 @@ MUST_USE int diverged_forget(struct node *n);
 
 /* After each step of the core, before its actions are carried out. */
 void diverged_look(struct node *n);
+/* The peer has answered with a HELLO that says that it has diverged. */
+void diverged_hear(struct peer *p, const struct wire_hello *hello);
 /* At the end of a loop iteration. */
 void diverged_iterate(struct node *n);
 /* If this node has no leader because it has diverged or may have, append an

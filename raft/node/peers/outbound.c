@@ -365,7 +365,7 @@ static void on_answer(struct peer *p, struct conn *c)
 		   p->member.id != hello->id) {
 		is_another(p, hello);
 	} else if (hello->has_diverged) {
-		p->has_diverged = true;
+		diverged_hear(p, hello);
 		conn_close(c, STATUS_ENDED, "it has diverged");
 	} else {
 		greeted(p, hello);

@@ -127,6 +127,7 @@ guide_diverge() {
 	type_on n2 'rm -r /var/lib/raftfs && mv /var/lib/image /var/lib/raftfs'
 	services start n1 n2
 	write_on n1
+	type_on n1 'raftfsctl transfer n1' # a restored leader would exit
 	services start n3
 	eventually n1 'raftfsctl health | grep "n3 has diverged"'
 	type_section 'A node has diverged'

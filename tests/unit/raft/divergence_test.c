@@ -200,6 +200,23 @@ static void what_either_has_not_committed_is_no_contradiction(void **state)
 	assert_int_equal(single_core_status(&s).commit, 6);
 }
 
+static void what_only_a_diverged_node_has_is_not_waited_for(void **state)
+{
+	struct raft_event ev = {.kind = RAFT_EV_LINK,
+				.link = {.peer = 3, .up = true}};
+	(void)state;
+
+	ev.link.greeting.acked_index =
+		(struct raft_acked_index){.id = 1, .term = 7, .pos = {7, 9}};
+	single_core_step(&s, ev);
+	assert_int_equal(single_core_status(&s).lost.index, 9);
+
+	ev.link.up = false;
+	ev.link.has_diverged = true;
+	single_core_step(&s, ev);
+	assert_int_equal(single_core_status(&s).lost.index, 0);
+}
+
 #define TEST(name)                                                             \
 	cmocka_unit_test_setup_teardown(name, GIVEN_FOLLOWER, teardown)
 
@@ -217,6 +234,7 @@ int main(void)
 		TEST(a_leader_without_a_majority_settles_nothing),
 		TEST(a_node_with_another_leader_keeps_it),
 		TEST(what_either_has_not_committed_is_no_contradiction),
+		TEST(what_only_a_diverged_node_has_is_not_waited_for),
 	};
 
 	return cmocka_run_group_tests_name("raft/divergence", tests, NULL,

@@ -48,6 +48,13 @@ static void GIVEN_TWO_HISTORIES(struct fixture *fixture, uint32_t lost,
 	copy(image, k[2].directory);
 	fixture_forget(&k[2]);
 	run_two(&k[1], &k[2], 100, kept);
+	/* As the leader, n3 would exit when n1 tells it of its loss
+	 * (restored_machine.h, RS5). */
+	if (fixture_leader(fixture) != &k[1]) {
+		assert_int_equal(fixture_change(&k[1], MEMBER_TRANSFER, "n2",
+						NULL, NULL, false),
+				 0);
+	}
 	mem_free(image);
 }
 
