@@ -7,6 +7,10 @@
  * nothing overlaps. That is done for one range of keys at a time, which needs
  * little free space and can be ended in between.
  *
+ * A compaction of a range goes down to the deepest level that has keys in it when
+ * it begins. RocksDB's own compactions may meanwhile move a table below that. So
+ * each range is chosen to have a table of the last level.
+ *
  * RocksDB's C interface reports no error of a compaction. So the result is
  * verified in the directory: no table of before may be left. */
 #include <stdio.h>
@@ -89,9 +93,10 @@ static uint64_t newest_table(struct rocks *r)
 	return newest;
 }
 
-/* Choose e->to, and measure the progress. The tables are listed by level, and
- * from level 1 on in the order of their keys. */
-static void plan_step(struct erasing *e)
+/* Choose e->to, and measure the progress. Return whether a level below 0 has
+ * tables. They are listed by level, and from level 1 on in the order of their
+ * keys. */
+static bool plan_step(struct erasing *e)
 {
 	const rocksdb_livefiles_t *files = rocksdb_livefiles(e->r->db);
 	int count = rocksdb_livefiles_count(files);
@@ -114,12 +119,13 @@ static void plan_step(struct erasing *e)
 		} else if (e->to.size == 0 && level > 0 &&
 			   rocksdb_livefiles_level(files, i) == level) {
 			step_bytes += bytes;
-			if (step_bytes >= RANGE_BYTES) {
+			if (step_bytes >= RANGE_BYTES && i < count - 1) {
 				buffer_append(&e->to, last, size);
 			}
 		}
 	}
 	rocksdb_livefiles_destroy(files);
+	return level > 0;
 }
 
 static int check_space(const struct erasing *e)
@@ -140,8 +146,6 @@ static const char *key_or_null(const struct buffer *key)
 	return key->size > 0 ? (const char *)key->data : NULL;
 }
 
-/* No other compaction runs meanwhile, because it could move a table past the
- * level at which this one is working. */
 static int compact_step(struct erasing *e)
 {
 	struct store *s = &e->r->store;
@@ -163,9 +167,13 @@ static int rewrite_tables(struct erasing *e)
 	int rc;
 
 	do {
-		plan_step(e);
+		bool has_last_level = plan_step(e);
+
 		rc = go_on(e, STORE_ERASE_TABLES) ? check_space(e)
 						  : STATUS_ENDED;
+		if (rc == 0 && !has_last_level) {
+			rc = compact_step(e); /* this fills the last level */
+		}
 		if (rc == 0) {
 			rc = compact_step(e);
 		}

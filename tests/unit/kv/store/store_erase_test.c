@@ -166,8 +166,8 @@ static void a_table_of_the_last_level_is_rewritten(void **state)
 	(void)state;
 	change(1, 11);
 	assert_int_equal(t.s->ops->erase(t.s, open_view, NULL), 0);
-	t.s->ops->view_close(t.s, t.view);
 	assert_true(is_on_disk(11) && is_on_disk(12));
+	t.s->ops->view_close(t.s, t.view);
 	assert_int_equal(erase(), 0);
 	assert_false(is_on_disk(11));
 }
