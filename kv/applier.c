@@ -103,6 +103,8 @@ static void handle_events(struct kv *kv, struct proposal_list *answers)
 		case APPLY_OUTDATED:
 			client_session_on_outdated(kv, &e->owner, e->number);
 			break;
+		case APPLY_VERIFY:
+			break; /* verifier_on_applied() */
 		}
 	}
 }
@@ -117,6 +119,7 @@ static void finish_batch(struct kv *kv, uint64_t bytes, size_t count)
 	trace_entries(TRACE_APPLIED, index);
 	feed_tell(&kv->feed);
 	eraser_on_applied(kv);
+	verifier_on_applied(kv);
 	pthread_mutex_lock(&kv->lock);
 	handle_events(kv, &answers);
 	flusher_on_applied(kv, bytes, count);

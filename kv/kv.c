@@ -79,6 +79,7 @@ static struct kv *kv_new(const struct kv_config *config)
 	feed_init(&kv->feed);
 	kv_read_lease_init(&kv->read_lease);
 	usage_scan_init(&kv->usage);
+	verifier_init(&kv->verifier);
 	kv->session.opening = 1;
 	kv->route.lost_ms = clock_ms();
 	return kv;
@@ -94,6 +95,7 @@ static void kv_free(struct kv *kv)
 	feed_deinit(&kv->feed);
 	kv_read_lease_deinit(&kv->read_lease);
 	usage_scan_deinit(&kv->usage);
+	verifier_deinit(kv);
 	keepalives_reset(&kv->keepalives);
 	if (kv->store != NULL) {
 		kv->store->ops->close(kv->store);
@@ -165,12 +167,14 @@ static void stop_threads(struct kv *kv)
 	pthread_cond_broadcast(&kv->apply_thread.wake);
 	pthread_cond_broadcast(&kv->maintenance_wake);
 	pthread_cond_broadcast(&kv->usage.wake);
+	pthread_cond_broadcast(&kv->verifier.wake);
 	pthread_cond_broadcast(&kv->eraser.wake);
 	pthread_cond_broadcast(&kv->apply_thread.installed);
 	pthread_mutex_unlock(&kv->lock);
 	pthread_join(kv->apply_thread.thread, NULL);
 	pthread_join(kv->maintenance_thread, NULL);
 	pthread_join(kv->usage.thread, NULL);
+	pthread_join(kv->verifier.thread, NULL);
 	eraser_join(kv);
 }
 
@@ -202,6 +206,7 @@ static int start(struct kv *kv, struct buffer *problem)
 	}
 	thread_start(&kv->maintenance_thread, NULL, maintenance_main, kv);
 	thread_start(&kv->usage.thread, NULL, usage_scan_main, kv);
+	thread_start(&kv->verifier.thread, NULL, verifier_main, kv);
 	rc = start_node(kv);
 	kv_damaged(kv, rc,
 		   "the state database is damaged: its list of members does "

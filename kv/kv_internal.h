@@ -3,8 +3,8 @@
  *
  * These threads work on it: any number of the callers', the node's event loop
  * and snapshot thread, the apply thread (applier.h), the maintenance thread
- * (kv.c), the usage scan's, the eraser's and a backup's. Only the applier writes to the
- * store.
+ * (kv.c), the usage scan's, the eraser's, the verifier's and a backup's. Only
+ * the applier writes to the store.
  *
  * Locks are taken in this order: state_file_lock before lock, and the feed's
  * lock before lock, because watchers call into kv. state_file_lock is held
@@ -44,6 +44,7 @@
 #include "kv/status/clock_skew.h"
 #include "kv/status/cluster_trace.h"
 #include "kv/usage/usage_scan.h"
+#include "kv/verify/verifier.h"
 #include "raft/node/node.h"
 
 enum { KV_TICK_MS = 100 }; /* precision of deadlines */
@@ -61,6 +62,7 @@ struct kv_backend {
 	const struct node_config *node;
 	uint64_t flush_entries, flush_ms; /* 0: FLUSHER_ENTRIES, FLUSHER_MS */
 	uint64_t usage_scan_ms;		  /* 0: USAGE_SCAN_MS */
+	uint64_t verify_rate;		  /* 0: LIMIT_VERIFY_RATE */
 };
 
 struct kv {
@@ -127,6 +129,7 @@ struct kv {
 	struct leader_tasks tasks;
 	struct clocks clocks;
 	struct cluster_trace tracing;
+	struct verifier verifier;
 };
 
 extern const struct kv_backend kv_backend_rocksdb;

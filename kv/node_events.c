@@ -189,7 +189,8 @@ static void on_message(void *context, raft_id from, struct bytes message)
 	struct heard h;
 
 	if (cluster_trace_receive(kv, from, message) ||
-	    erasure_poll_receive(kv, from, message)) {
+	    erasure_poll_receive(kv, from, message) ||
+	    verifier_receive(kv, from, message)) {
 		return;
 	}
 	if (peer_decode(message, &kind, &a, &h) != 0) {
@@ -329,6 +330,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	due = kv->proposals.due_ms < due ? kv->proposals.due_ms : due;
 	kv->tick.due_ms = due;
 	pthread_mutex_unlock(&kv->lock);
+	verifier_tick(kv, status, now);
 	mem_free(status);
 
 	if (silent) {
@@ -386,6 +388,7 @@ const struct node_client kv_client = {
 	.changed = kv_on_changed,
 	.flush = eraser_on_flush,
 	.may_snapshot = eraser_may_snapshot,
+	.is_suspect = verifier_is_suspect,
 	.snapshot = kv_on_snapshot,
 	.load = kv_on_load,
 };

@@ -21,6 +21,7 @@ static const char *const labels[] = {
 	[PROGRESS_SNAPSHOT] = "receiving snapshot",
 	[PROGRESS_FREE] = "waiting until deleted files are freed",
 	[PROGRESS_ERASE] = "erasing",
+	[PROGRESS_VERIFY] = "verifying",
 	[PROGRESS_ENTRIES] = "catching up",
 };
 
@@ -44,7 +45,7 @@ static void add_percentage(struct progress p, struct buffer *out)
 	buffer_printf(out, "] ");
 	if (p.task == PROGRESS_ENTRIES) {
 		buffer_printf(out, "%" PRIu64 " entries left", p.total - done);
-	} else {
+	} else if (p.task != PROGRESS_VERIFY) {
 		format_size(out, done, FORMAT_SIZE_FIXED);
 		buffer_printf(out, " of ");
 		format_size(out, p.total, FORMAT_SIZE_FIXED);

@@ -21,6 +21,7 @@ enum progress_task {
 	PROGRESS_SNAPSHOT,
 	PROGRESS_FREE, /* counts nothing */
 	PROGRESS_ERASE,
+	PROGRESS_VERIFY,  /* has no unit */
 	PROGRESS_ENTRIES, /* all others count bytes */
 };
 

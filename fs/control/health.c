@@ -18,6 +18,7 @@ const struct health_check health_checks[] = {
 	{"locks", "the locks are well within their limits", false},
 	{"history", "no ordinary user fills the history", false},
 	{"repair", "no member reports a repair", false},
+	{"replica", "no replica is known to differ", false},
 	{"diverged", "no member is known to have diverged", false},
 	{"clock", "no wall clock is known to be wrong", true},
 	{"level", "no upgrade is held up", true},
@@ -149,5 +150,9 @@ void health_json(const struct health *h, struct buffer *out)
 	json_begin_array(&w, "problems", JSON_INDENTED);
 	for_each_problem(h, put_problem, &w);
 	json_end(&w);
+	if (h->verdict != NULL && h->verdict_age_ms != UINT64_MAX) {
+		json_put_text(&w, "verified", h->verdict);
+		json_put_uint(&w, "verified_ms", h->verdict_age_ms);
+	}
 	json_end(&w);
 }

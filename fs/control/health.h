@@ -44,6 +44,10 @@ struct health_problem {
 
 struct health {
 	char *summary; /* owned: shown if there is no problem */
+	/* Of the last round of verification: a keyword, which is static. NULL:
+	 * it is not known. An age of UINT64_MAX: there was no round. */
+	const char *verdict;
+	uint64_t verdict_age_ms;
 	size_t count;
 	struct health_problem problems[HEALTH_PROBLEMS];
 };

@@ -13,6 +13,7 @@
 #include "fs/status/holdings_report.h"
 #include "fs/status/level.h"
 #include "fs/status/tree_report.h"
+#include "fs/status/verify_report.h"
 #include "kv/kv.h"
 
 enum {
@@ -284,21 +285,25 @@ static void check_level(const struct kv_status *s, struct health *h)
 static void summarize(const struct kv_status *s, struct health *h)
 {
 	bool leads = strcmp(s->leader, s->name) == 0;
-	struct buffer invited = {0};
+	struct buffer rest = {0};
 	size_t count = 0;
 
 	for (size_t i = 0; i < s->node.member_count; i++) {
 		if (s->node.members[i].standing == WIRE_INVITED) {
-			buffer_printf(&invited, "%s%s",
+			buffer_printf(&rest, "%s%s",
 				      count++ == 0 ? "; not come yet: " : ", ",
 				      s->node.members[i].name);
 		}
 	}
+	if (s->verification.verdict != KV_VERDICT_NONE) {
+		buffer_printf(&rest, "; verified: ");
+		verify_report_line(s, &rest);
+	}
 	h->summary =
 		mem_printf("%s %s%s; members: %zu, all there%s", s->name,
 			   leads ? "leads" : "follows ", leads ? "" : s->leader,
-			   s->node.member_count - count, buffer_text(&invited));
-	buffer_deinit(&invited);
+			   s->node.member_count - count, buffer_text(&rest));
+	buffer_deinit(&rest);
 }
 
 void health_check_status(const struct kv_status *status, struct health *h)
@@ -313,6 +318,7 @@ void health_check_status(const struct kv_status *status, struct health *h)
 	check_quorum(status, h);
 	check_disk(status, h);
 	check_repair(status, h);
+	verify_report_health(status, h);
 	check_lag(status, h);
 	check_address(status, h);
 	check_listener(status, h);

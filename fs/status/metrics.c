@@ -9,6 +9,7 @@
 #include "fs/status/health_check.h"
 #include "fs/status/holdings_report.h"
 #include "fs/status/tree_report.h"
+#include "fs/status/verify_report.h"
 
 struct writer {
 	struct buffer *out;
@@ -221,6 +222,24 @@ static void add_transfers(struct writer *w, const struct metrics *m)
 	labeled(w, "kind", "snapshot", m->snapshot.size_bytes);
 }
 
+static void add_verification(struct writer *w, const struct kv_status *s)
+{
+	const struct kv_verification *v = &s->verification;
+
+	family(w, "verify_result", "gauge",
+	       "1 for the result of the last round of verification.");
+	for (unsigned i = KV_VERDICT_NONE; i <= KV_VERDICT_UNDECIDED; i++) {
+		labeled(w, "result", verify_report_verdict(i), v->verdict == i);
+	}
+	gauge(w, "verify_age_seconds",
+	      kv_status_ms_since(s, v->equal_ms) / 1000,
+	      "Time since a round found all replicas equal, or since the "
+	      "start.");
+	counter(w, "verify_rounds_total", v->rounds, "Rounds that have ended.");
+	counter(w, "verify_differences_total", v->alarms,
+		"Rounds that found replicas to differ.");
+}
+
 static void add_health(struct writer *w, const struct health *h)
 {
 	family(w, "health", "gauge",
@@ -245,6 +264,7 @@ void metrics_text(const struct kv_status *status, const struct health *health,
 	}
 	add_space(&w, status, usage);
 	add_transfers(&w, m);
+	add_verification(&w, status);
 	add_log(&w, status, m);
 	add_work(&w, m);
 }

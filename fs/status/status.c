@@ -10,6 +10,7 @@
 #include "fs/control/json_writer.h"
 #include "fs/status/advice.h"
 #include "fs/status/level.h"
+#include "fs/status/verify_report.h"
 
 enum field_type { FIELD_STRING, FIELD_FLAG, FIELD_NUMBER, FIELD_MEMBERS };
 
@@ -203,6 +204,24 @@ static void repair_line(const struct kv_status *status, struct buffer *out)
 	escape_append(out, bytes_of_text(status->node.damage),
 		      ESCAPE_KEEP_BACKSLASHES);
 	buffer_printf(out, ")\n");
+}
+
+static void verified_line(const struct kv_status *status, struct buffer *out)
+{
+	buffer_printf(out, "verified: ");
+	verify_report_line(status, out);
+	buffer_printf(out, "%s\n",
+		      status->verification.is_running
+			      ? "; a round is in progress"
+			      : "");
+}
+
+/* Return the age of the last round of verification; 0: there was none. */
+static uint64_t verified_ms(const struct kv_status *s)
+{
+	return s->verification.began_ms != 0
+		       ? kv_status_ms_since(s, s->verification.began_ms)
+		       : 0;
 }
 
 static void clock_line(const struct kv_status *status, struct buffer *out)
@@ -435,6 +454,12 @@ static void print_fields(const struct kv_status *s, enum kv_reads reads,
 		 .text = no_line},
 		{"repair", STRING(s->node.damage), .text = repair_line},
 		{"diverged", FLAG(s->node.raft.has_diverged)},
+		{"verified",
+		 STRING(verify_report_verdict(s->verification.verdict)),
+		 .text = verified_line},
+		{"verified_index", NUMBER(s->verification.index),
+		 .text = no_line},
+		{"verified_ms", NUMBER(verified_ms(s)), .text = no_line},
 		{"clock", STRING(clock), .text = no_line},
 		{"advice", STRING(advice), .text = advice_and_clock_lines},
 		{"members", FIELD_MEMBERS, .text = member_lines},

@@ -2,6 +2,7 @@
 /* machine.c - the callbacks that kv/apply/machine.h asks for. */
 #include "fs/tree/cache_key.h"
 #include "fs/tree/change.h"
+#include "fs/tree/fsck/subject.h"
 #include "fs/tree/history/closes.h"
 #include "fs/tree/history/erasure.h"
 #include "fs/tree/history/history.h"
@@ -206,6 +207,9 @@ void fs_machine(uint32_t uid, uint32_t gid, struct kv_machine *machine)
 		.init_root = init_root,
 		.gc = gc,
 		.usage_scan = in_use_scan,
+		.subject_of = fs_subject_of,
+		.name_subjects = fs_name_subjects,
+		.check = fs_check,
 		.forgotten = forgotten,
 	};
 }

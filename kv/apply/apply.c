@@ -87,6 +87,15 @@ size_t applier_bytes(const struct applier *a, const struct entry *e)
 	return e->size + machine->extra_bytes(machine->context, c.operation);
 }
 
+static bool begins_round(const struct entry *e)
+{
+	struct kv_command c;
+
+	return e->kind == ENTRY_COMMAND && e->size < COMMAND_HEADER_BYTES &&
+	       command_decode(&c, entry_bytes(e)) == 0 &&
+	       c.kind == COMMAND_VERIFY;
+}
+
 size_t applier_batch(const struct applier *a, struct entry *const *entries,
 		     size_t count)
 {
@@ -98,7 +107,9 @@ size_t applier_batch(const struct applier *a, struct entry *const *entries,
 		if (taken > 0 && bytes > LIMIT_APPLY_BYTES) {
 			break;
 		}
-		taken++;
+		if (begins_round(entries[taken++])) {
+			break;
+		}
 	}
 	return taken;
 }
@@ -241,6 +252,9 @@ static int apply_command(struct applier *a, struct kv_batch *b,
 	struct kv_command c;
 	int rc = command_decode(&c, entry_bytes(e));
 
+	if (rc == 0 && c.kind == COMMAND_VERIFY && a->level < LEVEL_VERIFY) {
+		rc = STATUS_VERSION; /* as in the releases of that level */
+	}
 	if (rc == STATUS_VERSION && a->level >= LEVEL_STRICT) {
 		return rc;
 	}
@@ -256,6 +270,11 @@ static int apply_command(struct applier *a, struct kv_batch *b,
 	case COMMAND_OPEN:
 	case COMMAND_END:
 		return apply_session(a, b, &c);
+	case COMMAND_VERIFY:
+		add_event(a,
+			  (struct apply_event){.kind = APPLY_VERIFY,
+					       .is_requested = c.is_requested});
+		break;
 	}
 	return 0;
 }

@@ -24,6 +24,7 @@ enum apply_event_kind {
 	APPLY_OPENED,	/* a session was opened: session, owner */
 	APPLY_HAS_ROOT, /* the state machine has created its root */
 	APPLY_OUTDATED, /* owner has a session of a later start: number */
+	APPLY_VERIFY,	/* a round of verification begins: is_requested */
 };
 
 struct apply_event {
@@ -32,6 +33,7 @@ struct apply_event {
 	uint64_t session;
 	uint64_t number;
 	struct session_owner owner;
+	bool is_requested;
 	size_t start; /* of the result, in applier.results */
 	size_t size;
 };
@@ -65,7 +67,8 @@ MUST_USE int applier_reload(struct applier *a);
 /* Return roughly how many bytes the entry writes to the state. */
 size_t applier_bytes(const struct applier *a, const struct entry *e);
 /* Return how many of the entries go into one batch, at least 1
- * (LIMIT_APPLY_...). */
+ * (LIMIT_APPLY_...). An entry that begins a round of verification is the last
+ * of its batch. */
 size_t applier_batch(const struct applier *a, struct entry *const *entries,
 		     size_t count);
 

@@ -48,7 +48,8 @@ int command_decode(struct kv_command *c, struct bytes payload)
 	if (!pb_decode(&in, kv_Command_fields, &m)) {
 		return STATUS_MALFORMED;
 	}
-	kinds = operation.seen + init_root.seen + m.has_open + m.has_end;
+	kinds = operation.seen + init_root.seen + m.has_open + m.has_end +
+		m.has_verify;
 	if (kinds != 1) {
 		return kinds == 0 && payload.size > 0 ? STATUS_VERSION
 						      : STATUS_MALFORMED;
@@ -63,6 +64,13 @@ int command_decode(struct kv_command *c, struct bytes payload)
 		*c = (struct kv_command){
 			.kind = COMMAND_INIT_ROOT,
 			.operation = init_root.found,
+		};
+		return 0;
+	}
+	if (m.has_verify) {
+		*c = (struct kv_command){
+			.kind = COMMAND_VERIFY,
+			.is_requested = m.verify.is_requested,
 		};
 		return 0;
 	}
@@ -158,6 +166,15 @@ struct entry *command_init_root(struct bytes operation)
 
 	CHECK(operation.size > 0);
 	codec_give(&m.init_root, &operation);
+	return encoded_entry(&m);
+}
+
+struct entry *command_verify(bool is_requested)
+{
+	kv_Command m = kv_Command_init_zero;
+
+	m.has_verify = true;
+	m.verify.is_requested = is_requested;
 	return encoded_entry(&m);
 }
 

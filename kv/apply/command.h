@@ -25,6 +25,7 @@ enum command_kind {
 	COMMAND_OPEN,
 	COMMAND_END,
 	COMMAND_INIT_ROOT,
+	COMMAND_VERIFY,
 };
 
 struct kv_command {
@@ -34,6 +35,7 @@ struct kv_command {
 	uint64_t low;	  /* OPERATION; from 1 to number */
 	struct session_owner owner; /* OPEN */
 	struct bytes operation;	    /* OPERATION, INIT_ROOT */
+	bool is_requested;	    /* VERIFY: by a user */
 };
 
 /* STATUS_MALFORMED: it does not decode, or breaks a rule of kv.proto.
@@ -52,6 +54,7 @@ void command_stamp(struct entry *e, uint64_t session, uint64_t number,
 struct entry *command_open(const struct session_owner *owner);
 struct entry *command_end(uint64_t session);
 struct entry *command_init_root(struct bytes operation);
+struct entry *command_verify(bool is_requested);
 
 /* --- Between nodes -------------------------------------------------------- */
 

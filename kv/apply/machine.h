@@ -143,6 +143,17 @@ struct kv_machine {
 	 * forgets nothing. */
 	int (*forgotten)(void *context, struct kv_reader *r,
 			 struct kv_forgotten *forgotten);
+
+	/* These three serve the verification (kv/verify/verify.h), and may be
+	 * NULL. They must accept any keys and values. */
+	/* Return a number from 1 to 2^60 - 1 for what the key belongs to. */
+	uint64_t (*subject_of)(struct bytes key, struct bytes value);
+	/* Append a text for people to names[i], for at most 16 subjects. */
+	void (*name_subjects)(struct kv_reader *r, const uint64_t *subjects,
+			      size_t count, struct buffer *names);
+	/* Check the invariants of the whole state, with bounded memory. If one
+	 * is violated, problem receives a line, and otherwise nothing. */
+	int (*check)(struct kv_reader *r, struct buffer *problem);
 };
 
 #endif

@@ -117,6 +117,12 @@ static int save(struct kv *kv, const char *directory, struct buffer *text)
 	struct archive a;
 	int rc = kv->backup.path != NULL ? check_place(kv, text) : 0;
 
+	if (rc == 0 && verifier_is_outvoted(kv)) {
+		buffer_printf(text, "the tree of this node differs from that "
+				    "of other members: save the backup on "
+				    "another node, and see raftfsctl health");
+		rc = STATUS_IO;
+	}
 	if (rc == 0) {
 		rc = eraser_await_backup(kv, &kv->backup.cancelled, text);
 	}

@@ -134,6 +134,9 @@ static bool pace(void *context, const struct store_erasure *step)
 	bool is_working = step->phase == STORE_ERASE_TABLES;
 	bool goes_on;
 
+	if (step->phase == STORE_ERASE_VIEWS) {
+		kv_verify_cancel(kv); /* its view may stay for minutes */
+	}
 	pthread_mutex_lock(&kv->lock);
 	e->pass.phase = is_working ? KV_ERASURE_TABLES : KV_ERASURE_VIEWS;
 	e->pass.done_bytes = step->done_bytes;

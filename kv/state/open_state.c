@@ -277,6 +277,7 @@ int kv_load(struct kv *kv, struct buffer *problem)
 		barriers_set_shown(&kv->barriers, BARRIERS_UNTIL_SESSION);
 	}
 	flusher_on_opened(kv);
+	verifier_on_opened(kv);
 	eraser_on_opened(kv);
 	atomic_store(&kv->level, kv->applier.level);
 	atomic_store(&kv->applied, kv->applier.applied.index);

@@ -369,6 +369,7 @@ static void tell(struct kv *kv, const struct outcomes *f,
 
 	feed_gap(&kv->feed, index);
 	eraser_on_installed(kv);
+	verifier_on_installed(kv);
 	pthread_mutex_lock(&kv->lock);
 	settle(kv, f, &answers);
 	flusher_on_installed(kv);

@@ -135,6 +135,8 @@ void kv_status(struct kv *kv, struct kv_status *status)
 	status->session = kv->proposals.usable ? kv->proposals.session : 0;
 	status->proposals = kv->proposals.count;
 	set_clocks(status, kv);
+	verifier_status(&kv->verifier, &status->node, now,
+			&status->verification);
 	if (kv->lag.index > status->applied && !kv->leading) {
 		status->behind_ms = kv_elapsed(kv->lag.since_ms, now);
 	}

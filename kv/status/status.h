@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "kv/verify/verify.h"
 #include "raft/node/node_status.h"
 
 struct kv;
@@ -44,12 +45,16 @@ struct kv_status {
 	/* Some clocks are off, but no majority agrees on the time. They are
 	 * compared with the leader's, which may be the wrong one. */
 	bool clocks_undecided;
+	struct kv_verification verification;
 };
 
 void kv_status(struct kv *kv, struct kv_status *status);
 /* Append a text for the user that names the nodes whose wall clock is off.
  * Nothing is appended if none is known to be. */
 void kv_clocks_text(const struct kv_status *status, struct buffer *out);
+/* Append what the last round of verification has found. Paths are not
+ * escaped. */
+void kv_verdict_text(const struct kv_status *status, struct buffer *out);
 
 /* --- Reading a status. `m` is one of its node.members ----------------------- */
 

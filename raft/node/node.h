@@ -72,6 +72,8 @@ struct node_client {
 	 * it. line is for the user. Called once. */
 	void (*failed)(void *context, const char *line);
 
+	/* May the state be wrong? No snapshot is offered then. NULL: never. */
+	bool (*is_suspect)(void *context);
 	/* These two are called only after node_erase() or node_withhold(). */
 	/* The log waits for node_flushed() to reach the applied index. */
 	void (*flush)(void *context);

@@ -34,6 +34,7 @@
 	X(transfer) \
 	X(level) \
 	X(snapshot) \
+	X(verify) \
 	X(trace) \
 	X(upgrade) \
 	X(secret) \

@@ -47,14 +47,19 @@ static void warn_of_age(struct command_call *call)
 static void add_warnings(struct command_call *call)
 {
 	const char *forgotten = kv_erasure_backup_warning(call->kv);
+	struct kv_status *status = call_node_status(call);
 	char *age;
 
 	if (kv_has_diverged(call->kv)) {
 		answer_warn(call, "warning: this node has diverged: what is "
 				  "saved is its own tree, not the cluster's");
+	} else if (status->verification.is_suspect) {
+		answer_warn(call, "warning: the trees of the members differ: "
+				  "what is saved is the tree of this node");
 	} else if (call->fell_back) {
 		warn_of_age(call);
 	}
+	mem_free(status);
 	if (forgotten != NULL) {
 		age = mem_strdup(call->response.reason);
 		answer_warn(call, "warning: the backup %s%s%s", forgotten,

@@ -33,6 +33,7 @@
 	X(invite) \
 	X(transfer) \
 	X(level) \
+	X(verify) \
 	X(snapshot_stream) \
 	X(snapshot)
 /* clang-format on */

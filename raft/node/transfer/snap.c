@@ -179,6 +179,11 @@ struct snap_copy *snap_copy_get(struct snap *snap, raft_index withheld, int *rc)
 	raft_index erased = 0;
 
 	*rc = 0;
+	if (n->client->is_suspect != NULL &&
+	    n->client->is_suspect(n->context)) {
+		*rc = STATUS_CORRUPT;
+		return NULL;
+	}
 	if (copy != NULL && copy->info.pos.index >= n->base &&
 	    snap->copy_withheld >= withheld) {
 		snap->copy_users++;

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command verify (raftfsctl-verify(8)). The daemon reports the progress of the
+ * round, and then gives its result and the exit code. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/os/progress_bar.h"
+#include "fs/cli/commands/table.h"
+#include "fs/cli/run.h"
+
+static int receive_result(struct client *client,
+			  struct message_response *response)
+{
+	const struct message_progress *p = &response->progress;
+	struct progress_bar bar = {0};
+	int rc;
+
+	while ((rc = client_receive(client, response)) == 0 && p->is_present) {
+		progress_bar_draw(&bar, (struct progress){PROGRESS_VERIFY,
+							  p->done, p->total});
+	}
+	progress_bar_end(&bar);
+	if (rc == 0 && response->error == EINVAL &&
+	    strcmp(response->reason, "unknown command") == 0) {
+		response->error = EOPNOTSUPP;
+		snprintf(response->reason, sizeof response->reason,
+			 "this needs raftfs 0.3.0 or later, and the daemon is "
+			 "older");
+	}
+	return rc;
+}
+
+static int run_verify(const struct arguments *a)
+{
+	struct run run;
+	int exit_code;
+
+	run_init(&run, a);
+	run.receive = receive_result;
+	run.expects_close = true;
+	exit_code = run_send(&run);
+	if (exit_code == RUN_CLOSED) {
+		return run_fail(
+			&run, ECONNRESET,
+			"the daemon has exited, as it does when it finds "
+			"its database damaged; see raftfsctl health and "
+			"its log");
+	}
+	return exit_code;
+}
+
+const struct cli_command cli_verify = {
+	.name = "verify",
+	.group = CLI_CLUSTER,
+	.usage = "[--json]",
+	.help = "have all members check their trees and compare them",
+	.options = {{"--json", no_argument}},
+	.timeout_s = CLI_SLOW_S,
+	.run = run_verify,
+};

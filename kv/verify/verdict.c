@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "kv/verify/verdict.h"
+
+/* --- Who is wrong --------------------------------------------------------- */
+
+static bool has_digest(const struct round_member *m)
+{
+	return m->result.outcome == SCAN_DONE;
+}
+
+static bool agree(const struct round_member *a, const struct round_member *b)
+{
+	return has_digest(a) && has_digest(b) &&
+	       digest_equal(a->result.digest, b->result.digest);
+}
+
+/* How many voters there are, and how many have the state of one member. */
+struct tally {
+	size_t voters;
+	size_t agreeing;
+	size_t witnesses; /* those of the agreeing that are no copies */
+};
+
+static struct tally tally_for(const struct round *r,
+			      const struct round_member *m)
+{
+	struct tally t = {0};
+
+	for (size_t i = 0; i < r->count; i++) {
+		const struct round_member *other = &r->members[i];
+
+		if (other->is_voter) {
+			t.voters++;
+			t.agreeing += agree(m, other);
+			t.witnesses +=
+				agree(m, other) && !other->result.is_copy;
+		}
+	}
+	return t;
+}
+
+/* VD1 and VD2 */
+static bool prevails(const struct round *r, const struct round_member *m)
+{
+	struct tally own = tally_for(r, m);
+
+	if (2 * own.agreeing <= own.voters) {
+		return false;
+	}
+	for (size_t i = 0; i < r->count; i++) {
+		const struct round_member *other = &r->members[i];
+
+		if (other->is_voter && has_digest(other) && !agree(m, other) &&
+		    tally_for(r, other).witnesses >= own.witnesses) {
+			return false;
+		}
+	}
+	return true;
+}
+
+/* Return a member whose state prevails, or NULL. */
+static const struct round_member *find_prevailing(const struct round *r)
+{
+	for (size_t i = 0; i < r->count; i++) {
+		if (r->members[i].is_voter && prevails(r, &r->members[i])) {
+			return &r->members[i];
+		}
+	}
+	return NULL;
+}
+
+static bool is_contradicted(const struct round *r, const struct round_member *m)
+{
+	for (size_t i = 0; i < r->count; i++) {
+		if (has_digest(&r->members[i]) && !agree(m, &r->members[i])) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static enum kv_replica judge_one(const struct round *r,
+				 const struct round_member *m,
+				 const struct round_member *prevailing)
+{
+	switch (m->result.outcome) {
+	case SCAN_DONE:
+		if (prevailing != NULL) {
+			return agree(m, prevailing) ? KV_REPLICA_EQUAL
+						    : KV_REPLICA_DIFFERENT;
+		}
+		return is_contradicted(r, m) ? KV_REPLICA_DISPUTED
+					     : KV_REPLICA_EQUAL;
+	case SCAN_DAMAGED:
+		return KV_REPLICA_DAMAGED;
+	case SCAN_CANCELED:
+		return KV_REPLICA_MISSED;
+	case SCAN_NONE:
+		break;
+	}
+	return m->heard_ms >= r->began_ms && m->is_connected
+		       ? KV_REPLICA_MISSED
+		       : KV_REPLICA_ABSENT;
+}
+
+static enum kv_verdict verdict_of(const struct round_member *m,
+				  enum kv_replica found)
+{
+	switch (found) {
+	case KV_REPLICA_EQUAL:
+		return m->result.inconsistency[0] != '\0'
+			       ? KV_VERDICT_INCONSISTENT
+			       : KV_VERDICT_EQUAL;
+	case KV_REPLICA_DIFFERENT:
+		return KV_VERDICT_DIFFERENT;
+	case KV_REPLICA_DISPUTED:
+		return KV_VERDICT_UNDECIDED;
+	case KV_REPLICA_DAMAGED:
+		return KV_VERDICT_DAMAGED;
+	case KV_REPLICA_UNKNOWN:
+	case KV_REPLICA_ABSENT:
+	case KV_REPLICA_MISSED:
+		break;
+	}
+	return KV_VERDICT_INCOMPLETE;
+}
+
+void verdict_judge(const struct round *r, struct verdict *v)
+{
+	const struct round_member *prevailing = find_prevailing(r);
+	struct tally own = tally_for(r, &r->members[0]);
+
+	CHECK(r->count <= LIMIT_PEERS + 1);
+	*v = (struct verdict){
+		.prevails =
+			prevailing != NULL && agree(&r->members[0], prevailing),
+		.are_voters_equal =
+			own.voters > 0 && own.agreeing == own.voters,
+	};
+	for (size_t i = 0; i < r->count; i++) {
+		enum kv_verdict verdict;
+
+		v->replicas[i] = judge_one(r, &r->members[i], prevailing);
+		verdict = verdict_of(&r->members[i], v->replicas[i]);
+		v->verdict = verdict > v->verdict ? verdict : v->verdict;
+	}
+}
+
+/* --- Who may be repaired -------------------------------------------------- */
+
+static bool precedes(const struct round_member *a, const struct round_member *b)
+{
+	return a->is_voter != b->is_voter ? a->is_voter : a->id < b->id;
+}
+
+/* VD4. NULL: no member is different. */
+static const struct round_member *next_to_repair(const struct round *r,
+						 const struct verdict *v)
+{
+	const struct round_member *next = NULL;
+
+	for (size_t i = 0; i < r->count; i++) {
+		if (v->replicas[i] == KV_REPLICA_DIFFERENT &&
+		    (next == NULL || precedes(&r->members[i], next))) {
+			next = &r->members[i];
+		}
+	}
+	return next;
+}
+
+/* VD3, as far as any member can tell. */
+static const char *obstacle_of(const struct round *r,
+			       const struct round_member *voter)
+{
+	if (voter != &r->members[0] && !voter->is_connected) {
+		return "all other voters answer";
+	}
+	if (voter->latest.is_repairing) {
+		return "no other voter is under repair";
+	}
+	if (!has_digest(voter) || voter->latest.round != r->index) {
+		return "all other voters take part in one round";
+	}
+	return NULL;
+}
+
+const char *verdict_obstacle(const struct round *r, const struct verdict *v)
+{
+	const struct round_member *next = next_to_repair(r, v);
+	const char *obstacle = NULL;
+
+	if (next == NULL) {
+		return NULL;
+	}
+	if (r->is_joint) {
+		return "the membership change has ended";
+	}
+	for (size_t i = 0; i < r->count && obstacle == NULL; i++) {
+		if (r->members[i].is_voter && &r->members[i] != next) {
+			obstacle = obstacle_of(r, &r->members[i]);
+		}
+	}
+	return obstacle;
+}
+
+bool verdict_allows_repair(const struct round *r, const struct verdict *v,
+			   uint64_t now_ms)
+{
+	if (!r->is_member || next_to_repair(r, v) != &r->members[0] ||
+	    verdict_obstacle(r, v) != NULL) {
+		return false;
+	}
+	for (size_t i = 1; i < r->count; i++) {
+		const struct round_member *m = &r->members[i];
+
+		if (m->is_voter && (now_ms >= m->heard_ms + 2 * ROUND_ASK_MS ||
+				    !m->latest.has_receivers_result)) {
+			return false;
+		}
+	}
+	return true;
+}
