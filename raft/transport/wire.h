@@ -34,7 +34,7 @@ enum wire_kind {
 	WIRE_PROPOSE, /* proposals of a follower */
 	WIRE_REFUSED, /* the answer to proposals that were not appended */
 	WIRE_OPAQUE,  /* node_send() */
-	WIRE_PING,    /* one byte, a sign of life */
+	WIRE_PING,    /* a sign of life: one byte, enum wire_ping */
 	/* The newest configuration, sent to a node that is invited by it. */
 	WIRE_JOIN,
 	WIRE_DENIED,
@@ -159,6 +159,13 @@ struct wire_entry {
 	raft_term term; /* PROPOSE: 0 */
 	uint64_t time_ns;
 	struct bytes data; /* points into the body */
+};
+
+/* What a PING on a link says about its sender. Two followers exchange nothing
+ * else from which one could learn that the other's repair has ended. */
+enum wire_ping {
+	WIRE_PING_PLAIN = 1, /* nothing; releases before 0.3.0 send only this */
+	WIRE_PING_WHOLE,     /* it is not under repair */
 };
 
 struct wire_message {

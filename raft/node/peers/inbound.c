@@ -264,6 +264,9 @@ static void on_peer(struct node *n, struct conn *c, const struct frame *frame)
 		}
 		return;
 	case WIRE_PING:
+		if (n->scratch.message.body.data[0] == WIRE_PING_WHOLE) {
+			p->repairing = false;
+		}
 		return;
 	case WIRE_DENIED:
 		start_on_denied(n, c, NULL);

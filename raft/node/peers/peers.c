@@ -498,15 +498,15 @@ void peers_flush(struct node *n)
 
 void peers_ping(struct node *n)
 {
-	static const uint8_t here = 1;
+	uint8_t ping = n->raft.repairing ? WIRE_PING_PLAIN : WIRE_PING_WHOLE;
 	size_t start;
 
 	for (size_t i = 0; i < n->links.peer_count; i++) {
 		struct peer *p = n->links.peers[i];
 
 		if (p->state == PEER_UP) {
-			buffer_append(conn_frame(p->out, &start), &here,
-				      sizeof here);
+			buffer_append(conn_frame(p->out, &start), &ping,
+				      sizeof ping);
 			conn_send(p->out, start, WIRE_PING);
 		}
 	}
