@@ -32,6 +32,26 @@ groups:
             raftfs on {{ $labels.instance }}
             reports that {{ $labels.member }} has diverged.
           description: Keep the data directory of that member, and run raftfsctl health there.
+      - alert: RaftfsReplicaWrong
+        expr: raftfs_health{check="replica"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: raftfs on {{ $labels.instance }} reports a replica that may be wrong.
+          description: Run raftfsctl verify, which names the members and the files.
+      - alert: RaftfsReplicaDiffered
+        expr: increase(raftfs_verify_differences_total[1d]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: raftfs on {{ $labels.instance }} has found replicas to differ.
+          description: Its log names the member and the files. Test that machine's memory.
+      - alert: RaftfsNotVerified
+        expr: raftfs_verify_age_seconds > 3 * 86400 and raftfs_level >= 5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: raftfs on {{ $labels.instance }} has not been found equal for three days.
+          description: Run raftfsctl verify, which says what is missing.
       - alert: RaftfsMemberDown
         expr: raftfs_member_connected == 0
         for: 5m

@@ -24,6 +24,16 @@ tests:
       - {series: 'raftfs_member_connected{instance="down",member="n2"}', values: '0x30'}
       - {series: 'raftfs_member_diverged{instance="well",member="n2"}', values: '0x30'}
       - {series: 'raftfs_member_diverged{instance="diverged",member="n2"}', values: '1x30'}
+      - {series: 'raftfs_health{instance="well",check="replica"}', values: '0x30'}
+      - {series: 'raftfs_health{instance="wrong",check="replica"}', values: '1x30'}
+      - {series: 'raftfs_verify_differences_total{instance="well"}', values: '0x30'}
+      - {series: 'raftfs_verify_differences_total{instance="mended"}', values: '0 0 1x28'}
+      - {series: 'raftfs_verify_age_seconds{instance="well"}', values: '90000x30'}
+      - {series: 'raftfs_level{instance="well"}', values: '5x30'}
+      - {series: 'raftfs_verify_age_seconds{instance="older"}', values: '300000x30'}
+      - {series: 'raftfs_level{instance="older"}', values: '4x30'}
+      - {series: 'raftfs_verify_age_seconds{instance="overdue"}', values: '300000x30'}
+      - {series: 'raftfs_level{instance="overdue"}', values: '5x30'}
       - {series: 'raftfs_leader_changes_total{instance="unstable"}', values: '0+1x30'}
       - {series: 'raftfs_log_sync_seconds_bucket{instance="slow",le="0.5"}', values: '0+98x30'}
       - {series: 'raftfs_log_sync_seconds_bucket{instance="slow",le="1"}', values: '0+100x30'}
@@ -56,6 +66,10 @@ tests:
           - {labels: '{alertname="RaftfsNoLeader",instance="cut"}', value: 1}
           - {labels: '{alertname="RaftfsQuorumAtRisk",instance="risk"}', value: 1}
           - {labels: '{alertname="RaftfsDiverged",instance="diverged"}', value: 1}
+          - {labels: '{alertname="RaftfsReplicaWrong",instance="wrong"}', value: 1}
+          - {labels: '{alertname="RaftfsUnhealthy",instance="wrong"}', value: 1}
+          - {labels: '{alertname="RaftfsReplicaDiffered",instance="mended"}', value: 1}
+          - {labels: '{alertname="RaftfsNotVerified",instance="overdue"}', value: 1}
           - {labels: '{alertname="RaftfsMemberDown",instance="down"}', value: 1}
           - {labels: '{alertname="RaftfsLeaderUnstable",instance="unstable"}', value: 1}
           - {labels: '{alertname="RaftfsDiskSlow",instance="slow"}', value: 1}
