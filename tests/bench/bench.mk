@@ -13,6 +13,8 @@ bench-compare: all $(BENCH) ## name what is slower than in another commit; AGAIN
 	@BUILD=$(BUILD) CFLAGS='$(CFLAGS)' tests/bench/compare.sh
 bench-install: all $(BENCH) ## install a state of 1 GiB on a node while clients write
 	@BUILD=$(BUILD) tests/bench/install.sh
+bench-verify: all $(BENCH) ## time and memory of a round of verification, and its cost for writes
+	@BUILD=$(BUILD) tests/bench/verify.sh
 bench-tls: all $(BENCH) ## processor time with encryption against without; ROUNDS=
 	@BUILD=$(BUILD) tests/bench/overhead.sh encryption
 bench-inotify: all $(BENCH) ## the same for inotify while nobody watches
@@ -20,3 +22,4 @@ bench-inotify: all $(BENCH) ## the same for inotify while nobody watches
 bench-scale: all ## costs against the size of the state, a directory and the cluster; PAGE=
 	@BUILD=$(BUILD) tests/bench/scale.sh
 .PHONY: bench bench-scale bench-docs bench-compare bench-install bench-tls bench-inotify
+.PHONY: bench-verify
