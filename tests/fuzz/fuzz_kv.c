@@ -8,12 +8,32 @@
 #include "kv/apply/command.h"
 #include "kv/status/trace_message.h"
 #include "kv/usage/report.h"
+#include "kv/verify/round_report.h"
 #include "tests/lib/fakes/memstore.h"
 #include "tests/lib/fakes/test_machine.h"
 
 enum { ENTRIES_MAX = 256 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void on_subject(void *context, uint64_t subject)
+{
+	(void)context;
+	CHECK(subject < UINT64_C(1) << 61);
+}
+
+static void read_round_report(struct bytes message)
+{
+	static const struct sketch empty;
+	static struct sketch sketch;
+	struct round_report report;
+	struct bytes encoded;
+
+	if (round_report_decode(message, &report, &encoded) == 0 &&
+	    sketch_decode(encoded, &sketch) == 0) {
+		sketch_compare(&sketch, &empty, on_subject, NULL);
+	}
+}
 
 static void read_message(struct bytes message)
 {
@@ -22,6 +42,7 @@ static void read_message(struct bytes message)
 	struct heard h;
 	struct trace_message trace;
 
+	read_round_report(message);
 	if (trace_message_decode(message, &trace) == 0) {
 		CHECK(trace.seconds <= LIMIT_TRACE_S);
 	}

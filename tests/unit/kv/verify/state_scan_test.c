@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: a scan covers every key at a bounded rate, can be canceled, and never
+ * gives a digest for a state that it has not read whole. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "kv/verify/state_scan.h"
+#include "tests/lib/fakes/memstore.h"
+
+enum { KEYS = 100, VALUE_BYTES = 10000, WORK_PER_S = 1000 };
+
+struct run {
+	struct state_hash hash;
+	struct scan_result result;
+	uint64_t work_done;
+	uint64_t last_ms;
+	unsigned pauses;
+	unsigned cancel_at; /* the number of a pause; 0: never */
+};
+
+static bool on_pause(void *context, uint64_t work_done, uint64_t ms)
+{
+	struct run *r = context;
+
+	r->last_ms = ms;
+	r->work_done = work_done;
+	return ++r->pauses != r->cancel_at;
+}
+
+static void put(struct store *s, const char *key, struct bytes value)
+{
+	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+
+	kv_put(b, bytes_of_text(key), value);
+	assert_int_equal(s->ops->commit(s, b), 0);
+}
+
+static int setup(void **state)
+{
+	static const uint8_t value[VALUE_BYTES];
+	struct store *s = memstore_open(NULL);
+	char key[16];
+
+	for (int i = 0; i < KEYS; i++) {
+		(void)snprintf(key, sizeof key, "k%d", i);
+		put(s, key, bytes_of(value, sizeof value));
+	}
+	*state = s;
+	return 0;
+}
+
+static int teardown(void **state)
+{
+	struct store *s = *state;
+
+	s->ops->close(s);
+	return 0;
+}
+
+static int check(struct kv_reader *r, struct buffer *problem)
+{
+	int rc = kv_get(r, bytes_of_text("fault"), problem);
+
+	return rc == STATUS_NOT_FOUND ? 0 : rc;
+}
+
+static void scan(struct store *s, struct kv_reader *reader, struct run *r)
+{
+	static const struct kv_machine machine = {.check = check};
+	struct state_scan scan = {.store = s,
+				  .machine = &machine,
+				  .state = reader,
+				  .work_per_s = WORK_PER_S,
+				  .pause = on_pause,
+				  .context = r};
+
+	state_scan_run(&scan, &r->hash, &r->result);
+}
+
+static void the_records_of_kv_are_covered_too(void **state)
+{
+	struct store *s = *state;
+	struct run before = {0};
+	struct run after = {0};
+
+	scan(s, &s->reader, &before);
+	put(s, "mborn", bytes_of_text(""));
+	scan(s, &s->reader, &after);
+	assert_int_equal(before.result.outcome, SCAN_DONE);
+	assert_int_equal(after.result.outcome, SCAN_DONE);
+	assert_false(digest_equal(before.result.digest, after.result.digest));
+}
+
+/* The test does not wait, so the last pause has the time of the whole scan: a
+ * millisecond for each byte. */
+static void pauses_keep_the_rate(void **state)
+{
+	struct store *s = *state;
+	struct run r = {0};
+
+	scan(s, &s->reader, &r);
+	assert_in_range(r.pauses, KEYS, 3 * KEYS);
+	assert_in_range(r.last_ms, r.work_done * 9 / 10, r.work_done);
+}
+
+static void the_finding_of_the_check_is_reported(void **state)
+{
+	struct store *s = *state;
+	struct run r = {0};
+
+	put(s, "fault", bytes_of_text("a link count is wrong"));
+	scan(s, &s->reader, &r);
+	assert_int_equal(r.result.outcome, SCAN_DONE);
+	assert_string_equal(r.result.inconsistency, "a link count is wrong");
+}
+
+static void a_canceled_scan_ends_at_once_without_a_digest(void **state)
+{
+	struct store *s = *state;
+	struct run r = {.cancel_at = 10};
+
+	scan(s, &s->reader, &r);
+	assert_int_equal(r.result.outcome, SCAN_CANCELED);
+	assert_int_equal(r.pauses, 10);
+}
+
+static int get_rotten(struct kv_reader *r, struct bytes key,
+		      struct buffer *value)
+{
+	(void)r, (void)key, (void)value;
+	return STATUS_CORRUPT;
+}
+
+static int scan_nothing(struct kv_reader *r, struct bytes from,
+			struct bytes prefix, kv_visit visit, void *context)
+{
+	(void)r, (void)from, (void)prefix, (void)visit, (void)context;
+	return 0;
+}
+
+static void a_read_that_fails_in_the_check_is_damage(void **state)
+{
+	static const struct kv_reader_ops ops = {get_rotten, scan_nothing};
+	struct kv_reader rotten = {&ops};
+	struct run r = {0};
+
+	scan(*state, &rotten, &r);
+	assert_int_equal(r.result.outcome, SCAN_DAMAGED);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(the_records_of_kv_are_covered_too),
+		TEST(pauses_keep_the_rate),
+		TEST(the_finding_of_the_check_is_reported),
+		TEST(a_canceled_scan_ends_at_once_without_a_digest),
+		TEST(a_read_that_fails_in_the_check_is_damage),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
