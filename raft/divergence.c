@@ -11,7 +11,7 @@
  *   DV1  Only committed entries are compared, those of this node with those
  *        that a leader calls committed. They agree in a correct cluster,
  *        whatever the terms of the two nodes are and however late a message is.
- *        So there is no false alarm.
+ *        So the comparison raises no false alarm.
  *   DV2  A leader that contradicts this node is its suspect. The node does not
  *        follow it, adopt its term, tell it a newer term or vote for it. That
  *        lasts until the node finds a leader.
@@ -33,6 +33,9 @@
  *     entry (raft_event.recv.is_other_entry): a term has had two leaders.
  *   - A read index, which is always an entry of the leader's term.
  *   - A snapshot, by its last entry.
+ *   - Any snapshot for a restored node that has led a history of its own
+ *     (raft_event.snap_received.is_other_history). This alone is a guess, made
+ *     because the snapshot would delete acknowledged writes.
  *
  * These cases are not covered:
  *   - The leader has cut its log beyond this node's commit index, its own term
@@ -208,7 +211,8 @@ bool divergence_refuses_snapshot(struct raft *r, const struct raft_event *ev)
 	if (r->divergence.is_certain || is_suspect(r, from, term)) {
 		return true;
 	}
-	if (!contradicts(r, pos.index, pos.term, true)) {
+	if (!ev->snap_received.is_other_history &&
+	    !contradicts(r, pos.index, pos.term, true)) {
 		return false;
 	}
 	suspect(r, from, term);

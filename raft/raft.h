@@ -179,6 +179,9 @@ struct raft_event {
 			raft_term term;
 			struct raft_pos pos;
 			const struct raft_change *change;
+			/* The driver has reason to take it for the end of
+			 * another history than this node's. */
+			bool is_other_history;
 		} snap_received;
 		struct {
 			/* DO_LOAD_SNAP is carried out: the state and the log

@@ -36,6 +36,8 @@ enum {
 	LEVEL_TRACES = 3, /* a build that knows this level can be traced */
 	LEVEL_TLS = 3,	  /* the release of this level is the first with TLS */
 	LEVEL_VERIFY = 5, /* replicas are compared (kv/verify/verify.h) */
+	/* Every member finds out a divergence (raft/divergence.c). */
+	LEVEL_DIVERGENCE = 5,
 	LEVEL_RELEASE_BYTES = 31, /* of a release's name */
 	/* A flag in the field `level` of an encoded configuration: the level
 	 * must not rise. It has no field of its own because a leader of release

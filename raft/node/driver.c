@@ -323,7 +323,7 @@ void driver_deinit(struct node *n)
 int driver_step(struct node *n, struct raft_event *ev)
 {
 	raft_ms now = clock_ms();
-	bool led = n->raft.role == RAFT_LEADER;
+	enum restored_lead lead = restored_lead(n, ev);
 	int rc;
 
 	CHECK(n->core != NULL && !n->stepping); /* node_internal.h, N1 */
@@ -338,7 +338,7 @@ int driver_step(struct node *n, struct raft_event *ev)
 	rc = raft_step(n->core, ev, &n->out);
 	raft_check(n->core);
 	raft_status(n->core, &n->raft);
-	restored_look(n, led);
+	restored_look(n, lead);
 	diverged_look(n);
 	node_status_publish_leases(n); /* node_internal.h, N2 */
 	node_status_update_contact(n);

@@ -302,7 +302,33 @@ bool restored_doubts(const struct node *n, const struct peer *p)
 
 /* --- Detecting and reporting a loss --------------------------------------- */
 
-void restored_look(struct node *n, bool led)
+/* Only these events carry an acked index. */
+static raft_id sender_of(const struct raft_event *ev)
+{
+	if (ev->kind == RAFT_EV_LINK) {
+		return ev->link.peer;
+	}
+	return ev->kind == RAFT_EV_RECV ? ev->recv.msg.from : 0;
+}
+
+enum restored_lead restored_lead(const struct node *n,
+				 const struct raft_event *ev)
+{
+	struct raft_peer_status sender;
+
+	if (n->raft.role != RAFT_LEADER) {
+		return RESTORED_FOLLOWS;
+	}
+	if (raft_peer(n->core, sender_of(ev), &sender) == 0 &&
+	    sender.match == 0 && n->configs.now.level >= LEVEL_DIVERGENCE &&
+	    atomic_load(&n->repair.has_other_voters) &&
+	    raft_term_at(n->core, n->raft.commit) == n->raft.term) {
+		return RESTORED_LEADS_OTHERS;
+	}
+	return RESTORED_LEADS;
+}
+
+void restored_look(struct node *n, enum restored_lead lead)
 {
 	const struct raft_status *raft = &n->raft;
 	bool lacks = raft->lost.index != 0 && !raft->repairing;
@@ -314,6 +340,7 @@ void restored_look(struct node *n, bool led)
 		return;
 	}
 	n->restored.lacks = lacks;
+	n->restored.has_own_history = lacks && lead == RESTORED_LEADS_OTHERS;
 	if (lacks) {
 		log_warn("the disk of this node has gone back in time, as from "
 			 "an older image: its log ends at entry %llu, and it "
@@ -322,7 +349,7 @@ void restored_look(struct node *n, bool led)
 			 (unsigned long long)raft->last,
 			 (unsigned long long)raft->lost.index,
 			 (unsigned long long)raft->lost.term);
-		if (led) {
+		if (lead == RESTORED_LEADS) {
 			end_leader(n);
 		}
 	} else if (raft->lost.index == 0) {

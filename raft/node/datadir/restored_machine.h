@@ -37,6 +37,12 @@
  *        leader belongs to its cluster. So a member ignores a denial if the
  *        sender lacks such a configuration, or if the member knows a leader
  *        other than the sender.
+ *   RS7  RS5 spares a leader that has committed in its term, and learns of the
+ *        loss from a member that has never followed it. A majority has gone on
+ *        without that member, so both sides have acknowledged writes. The
+ *        leader only resigns, and raft/divergence.c finds out which side has
+ *        diverged. Until then it takes any snapshot for a contradiction. This
+ *        needs LEVEL_DIVERGENCE.
  *
  * A node of release 0.1.0 sends no process nonce (RS1). Its newest connection
  * counts.
@@ -81,6 +87,7 @@ struct restored {
 	raft_ms saved; /* when they were last written */
 	/* The log has gone back in time, and that was logged. */
 	bool lacks;
+	bool has_own_history; /* RS7 has spared it, and it still lacks */
 	raft_term kept; /* the term for which that is durable in the file */
 	/* Since when this node is refused as a copy; 0: it is not. */
 	raft_ms copy;
@@ -103,6 +110,7 @@ struct greeted {
 struct node;
 struct peer;
 struct conn;
+struct raft_event;
 
 /* Before the core starts: read the acked indexes of earlier runs into boot. */
 void restored_open(struct node *n, struct raft_boot *boot);
@@ -122,9 +130,16 @@ void restored_refused(struct node *n, uint64_t boot, const char *line);
 /* Does this node count as a copy? Then the core neither receives nor sends. */
 bool restored_is_mute(const struct node *n);
 
-/* Check for a loss after each step of the core. led: this node was the leader
- * before the step. */
-void restored_look(struct node *n, bool led);
+/* What this node is before a step of the core, in case the event shows a loss. */
+enum restored_lead {
+	RESTORED_FOLLOWS,
+	RESTORED_LEADS,	       /* RS5 */
+	RESTORED_LEADS_OTHERS, /* RS7 */
+};
+enum restored_lead restored_lead(const struct node *n,
+				 const struct raft_event *ev);
+/* Check for a loss after each step of the core. */
+void restored_look(struct node *n, enum restored_lead lead);
 /* Check what the HELLO of a node of this cluster says about this node (RS5). */
 void restored_hear(struct node *n, const struct wire_hello *hello);
 /* Is a denial by this peer not to be believed (RS6)? */

@@ -280,7 +280,9 @@ static void stage(struct snap_receive *r)
 		.snap_received = {.from = r->from,
 				  .term = r->term,
 				  .pos = r->pos,
-				  .change = &staged->change},
+				  .change = &staged->change,
+				  .is_other_history =
+					  n->restored.has_own_history},
 	};
 	int rc;
 

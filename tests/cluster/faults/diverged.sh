@@ -49,8 +49,9 @@ for n in 3 1; do must node_stop "$n"; done
 rm -rf "${DATA[3]}"
 must mv "$CLUSTER_DIR/image" "${DATA[3]}"
 start_two 2 3 after
-# As the leader, n3 would exit when n1 tells it of its loss (restored_machine.h, RS5).
-must ctl 2 transfer n2 >/dev/null
+# As the leader, n3 learns of its loss from n1 (restored_machine.h, RS7).
+must ctl 2 transfer n3 >/dev/null
+wait_for 10 write 3 after || fail "n3 takes no writes"
 
 note "n1 returns"
 node_launch 1

@@ -18,21 +18,43 @@ static void copy(const char *from, const char *to)
 	mem_free(command);
 }
 
+struct history {
+	uint32_t count; /* of numbers */
+	size_t bytes;	/* of each entry */
+	bool has_high_term;
+};
+
+static void make_leader(struct fixture_node *k)
+{
+	while (fixture_leader(k->fixture) != k) {
+		assert_int_equal(fixture_change(k, MEMBER_TRANSFER, k->name,
+						NULL, NULL, false),
+				 0);
+	}
+}
+
 static void run_two(struct fixture_node *a, struct fixture_node *b,
-		    uint32_t first, uint32_t count)
+		    uint32_t first, struct history h)
 {
 	fixture_start(a);
 	fixture_start(b);
-	fixture_propose(fixture_leader(a->fixture), first, count, 8);
-	assert_true(fixture_await(a, count));
-	assert_true(fixture_await(b, count));
+	for (unsigned i = 0; h.has_high_term && i < 8; i++) {
+		make_leader(i % 2 == 0 ? b : a);
+	}
+	fixture_propose(fixture_leader(a->fixture), first, h.count, h.bytes);
+	assert_true(fixture_await(a, h.count));
+	assert_true(fixture_await(b, h.count));
+	if (h.count * h.bytes > FIXTURE_SHORT_LOG_BYTES) {
+		node_flushed(a->node, fixture_index(a));
+		assert_true(fixture_await_status(a, begins_after, 20));
+	}
 }
 
-/* n1 and n3 commit `lost` numbers. n3 is put back, and commits `kept` others
- * with n2. Both pairs start from one term, so they usually commit in the same
- * one. n1 is stopped. */
-static void GIVEN_TWO_HISTORIES(struct fixture *fixture, uint32_t lost,
-				uint32_t kept)
+/* n1 and n3 commit `lost`. n3 is put back, and commits `kept` with n2. Both
+ * pairs start from one term, so they usually commit in the same one. n1 is
+ * stopped. */
+static void GIVEN_HISTORIES(struct fixture *fixture, struct history lost,
+			    struct history kept)
 {
 	struct fixture_node *k = fixture->nodes;
 	char *image = mem_printf("%s/image", fixture->root);
@@ -48,14 +70,27 @@ static void GIVEN_TWO_HISTORIES(struct fixture *fixture, uint32_t lost,
 	copy(image, k[2].directory);
 	fixture_forget(&k[2]);
 	run_two(&k[1], &k[2], 100, kept);
-	/* As the leader, n3 would exit when n1 tells it of its loss
-	 * (restored_machine.h, RS5). */
-	if (fixture_leader(fixture) != &k[1]) {
-		assert_int_equal(fixture_change(&k[1], MEMBER_TRANSFER, "n2",
-						NULL, NULL, false),
-				 0);
-	}
 	mem_free(image);
+}
+
+static void GIVEN_TWO_HISTORIES(struct fixture *fixture, uint32_t lost,
+				uint32_t kept)
+{
+	GIVEN_HISTORIES(fixture, (struct history){lost, 8, false},
+			(struct history){kept, 8, false});
+	make_leader(&fixture->nodes[1]);
+}
+
+/* n3 leads, and has committed the fourth number of the second history. */
+static void GIVEN_A_RESTORED_LEADER(struct fixture *fixture,
+				    struct history lost)
+{
+	struct fixture_node *k = fixture->nodes;
+
+	GIVEN_HISTORIES(fixture, lost, (struct history){3, 8, false});
+	make_leader(&k[2]);
+	fixture_propose(&k[2], 150, 1, 8);
+	assert_true(fixture_await(&k[2], 4));
 }
 
 static bool knows_of_n1(const struct node_status *status, uint64_t unused)
@@ -106,6 +141,36 @@ static void a_diverged_node_stays_so_and_is_not_repaired(void **state)
 	buffer_deinit(&problem);
 }
 
+static void a_restored_leader_keeps_the_history_of_the_majority(void **state)
+{
+	GIVEN_A_RESTORED_LEADER(*state, (struct history){20, 8, true});
+	THEN_ONLY_N1_DIVERGES(*state, 20, 4);
+}
+
+static bool has_diverged(const struct node_status *status, uint64_t unused)
+{
+	(void)unused;
+	return status->raft.has_diverged;
+}
+
+/* n2 cannot tell, and loads the snapshot. */
+static void a_restored_leader_keeps_its_writes_from_a_snapshot(void **state)
+{
+	struct fixture *fixture = *state;
+	struct fixture_node *k = fixture->nodes;
+
+	fixture->log_bytes = FIXTURE_SHORT_LOG_BYTES;
+	GIVEN_A_RESTORED_LEADER(fixture,
+				(struct history){FIXTURE_BEYOND_SHORT_LOG,
+						 1 << 20, true});
+
+	fixture_start(&k[0]);
+
+	assert_true(fixture_await_status(&k[2], has_diverged, 0));
+	assert_true(fixture_await(&k[1], FIXTURE_BEYOND_SHORT_LOG));
+	assert_int_equal(fixture_applied(&k[2]), 4);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -113,6 +178,12 @@ int main(void)
 			     a_node_with_the_shorter_history_diverges),
 		FIXTURE_TEST(GIVEN_THREE,
 			     a_diverged_node_stays_so_and_is_not_repaired),
+		FIXTURE_TEST(
+			GIVEN_THREE,
+			a_restored_leader_keeps_the_history_of_the_majority),
+		FIXTURE_TEST(
+			GIVEN_THREE,
+			a_restored_leader_keeps_its_writes_from_a_snapshot),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/datadir/diverged", tests,
