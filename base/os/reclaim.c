@@ -19,6 +19,7 @@ enum { OPEN_FLAGS = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC };
 
 struct walk {
 	struct buffer *failure; /* NULL: the walk changes nothing */
+	bool (*is_vital)(const char *name);
 	bool is_needed;
 };
 
@@ -97,6 +98,14 @@ static void remove_special(struct walk *w, int dir, const char *name)
 	}
 }
 
+static void spare_link(struct walk *w, const char *name)
+{
+	if (w->failure->size == 0) {
+		buffer_printf(w->failure,
+			      "'%s' is another user's symbolic link", name);
+	}
+}
+
 /* --- Directories ---------------------------------------------------------- */
 
 static void enter(struct walk *w, const struct directory *d, const char *name)
@@ -130,6 +139,9 @@ static void visit(struct walk *w, const struct directory *d, const char *name)
 		return;
 	} else if (w->failure == NULL) {
 		w->is_needed = true;
+	} else if (S_ISLNK(st.st_mode) && d->depth == 1 &&
+		   w->is_vital != NULL && w->is_vital(name)) {
+		spare_link(w, name);
 	} else if (!S_ISREG(st.st_mode)) {
 		remove_special(w, d->fd, name);
 	} else if (d->is_closed) {
@@ -209,9 +221,9 @@ bool reclaim_is_needed(int fd)
 	return w.is_needed;
 }
 
-void reclaim(int fd, struct buffer *failure)
+void reclaim(int fd, bool (*is_vital)(const char *name), struct buffer *failure)
 {
-	struct walk w = {.failure = failure};
+	struct walk w = {.failure = failure, .is_vital = is_vital};
 
 	walk_directory(&w, &(struct directory){.is_closed = true}, fd, ".");
 }

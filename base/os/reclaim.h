@@ -7,6 +7,7 @@
  *   RC2  A file is replaced by a copy. chown(2) would leave the user's descriptors
  *        working, and would reach whatever the file is a hard link of.
  *   RC3  The user's symbolic links and special files are removed, never followed.
+ *        A link that the caller cannot do without stays, which is a failure.
  *   RC4  After a crash, each file has its content, and what is left to do is found
  *        again.
  *
@@ -21,7 +22,9 @@
 /* Is there anything to do? This changes nothing. */
 bool reclaim_is_needed(int fd);
 /* Do all that is possible. If anything fails, append the first cause to `failure`,
- * which is empty. */
-void reclaim(int fd, struct buffer *failure);
+ * which is empty. is_vital() is asked about the links in `fd` itself (RC3); it may be
+ * NULL. */
+void reclaim(int fd, bool (*is_vital)(const char *name),
+	     struct buffer *failure);
 
 #endif

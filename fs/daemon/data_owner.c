@@ -33,12 +33,19 @@ static bool will_be_used(int fd, const struct options *o)
 	return will;
 }
 
+/* Without its log or its database, a node would not start, or be repaired. */
+static bool is_vital(const char *name)
+{
+	return strcmp(name, "log") == 0 || strncmp(name, "state-", 6) == 0;
+}
+
 /* If the file `lock` is replaced, the old one stays locked until this process exits.
  * Another daemon may have opened it already, and must not get it. */
 static void take_locked(struct data_owner *d, int fd, const char *path)
 {
 	int lock = openat(fd, "lock",
 			  O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	bool is_used = faccessat(fd, "identity", F_OK, 0) == 0;
 	struct stat old, now;
 
 	if (lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) != 0) {
@@ -46,7 +53,7 @@ static void take_locked(struct data_owner *d, int fd, const char *path)
 		close(lock);
 		return;
 	}
-	reclaim(fd, &d->danger);
+	reclaim(fd, is_used ? is_vital : NULL, &d->danger);
 	if (d->danger.size == 0) {
 		log_info("took ownership of the data directory %s", path);
 	}

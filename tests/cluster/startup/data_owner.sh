@@ -38,6 +38,7 @@ note "a new directory is taken, and its links lead nowhere"
 echo unchanged >"$outside"
 must nobody ln -s "$outside" "$D/identity.new"
 must nobody ln -s "$outside.missing" "$D/lock"
+must nobody ln -s "$outside.missing" "$D/state-1"
 must nobody mkfifo "$D/raftfs.log"
 cluster_start
 is_closed
@@ -76,6 +77,17 @@ cluster_start
 is_closed
 must test ! -e "$D/owner.new"
 must node_stop 1
+
+note "a node keeps the user's link to its log on another disk, and says so"
+must mv "$D/log" "$CLUSTER_DIR/disk"
+must ln -s "$CLUSTER_DIR/disk" "$D/log"
+must chown -R 65534 "$D"
+cluster_start
+answers 1 "'log' is another user's symbolic link" ctl 1 health
+must test "$(ctl 1 get /key)" = written-by-root
+must node_stop 1
+must rm "$D/log"
+must mv "$CLUSTER_DIR/disk" "$D/log"
 
 note "without the right to change owners, the node starts and says so"
 must chown -R 65534 "$D"
