@@ -117,30 +117,21 @@ static bool is_writable(const char *path)
 }
 
 /* The node opens its files by their paths, so it would write into a directory that
- * a user has put in the place of its own. Whole machines are worked on below one
- * user's directory, as in CI, so only the parent is a problem of `health`. */
-static void check_above(struct data_owner *d, const char *data)
+ * a user has put in the place of its own. That user is often trusted, as is the
+ * group of /var/local or whoever runs sudo, so this is no problem of `health`. */
+static void check_above(const char *data)
 {
 	char *path = mem_strdup(data);
-	bool is_parent = true;
 	char *slash;
 
 	while ((slash = strrchr(path, '/')) != NULL && slash != path) {
 		*slash = '\0';
 		if (is_writable(path)) {
-			if (is_parent) {
-				buffer_printf(&d->danger,
-					      "they can write to %s, and so "
-					      "replace it",
-					      path);
-			} else {
-				log_warn("another user can write to %s, and so "
-					 "replace the data directory",
-					 path);
-			}
+			log_warn("another user can write to %s, and so replace "
+				 "the data directory",
+				 path);
 			break;
 		}
-		is_parent = false;
 	}
 	mem_free(path);
 }
@@ -157,9 +148,7 @@ void data_owner_report(struct data_owner *d, const struct options *o)
 		buffer_printf(&d->danger, "it belongs to uid %u", st.st_uid);
 	}
 	if (d->danger.size == 0) {
-		check_above(d, o->data);
-	}
-	if (d->danger.size == 0) {
+		check_above(o->data);
 		return;
 	}
 	what = mem_printf(

@@ -100,12 +100,13 @@ answers 1 '"about": "data"' ctl 1 health --json
 must test "$(ctl 1 get /key)" = written-by-root
 must node_stop 1
 
-note "so it does if a user can replace the directory, or a link to it"
+note "a parent that others can write to is logged, and an untrusted link is a problem"
 must nobody mkdir "$CLUSTER_DIR/home"
 DATA[1]=$CLUSTER_DIR/home/data
 must mv "$D" "${DATA[1]}"
 cluster_start
-answers 1 "can write to $CLUSTER_DIR/home," ctl 1 health
+is_closed
+must grep -qF "can write to $CLUSTER_DIR/home," "${LOG[1]}"
 must node_stop 1
 must mv "${DATA[1]}" "$D"
 must nobody ln -s "$D" "${DATA[1]}"
