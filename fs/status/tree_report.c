@@ -84,7 +84,7 @@ static void check_locks(const struct fs_resource *r, const char *unit,
 }
 
 /* A full history is normal for a tree that changes often. It is reported only if
- * one ordinary user is the reason. */
+ * one ordinary user is the reason, and shares it with others. */
 static void check_history(const struct fs_resources *all, struct health *h)
 {
 	const struct fs_resource *r = &all->history_bytes;
@@ -92,7 +92,7 @@ static void check_history(const struct fs_resources *all, struct health *h)
 
 	if (r->max > 0 && is_above(r->used, r->max, WARNING_PERCENT) &&
 	    is_above(r->top_used, r->used, 50) && r->top_uid != 0 &&
-	    r->top_uid != all->tree_uid) {
+	    r->top_uid != all->tree_uid && all->history_owner_count > 1) {
 		buffer_printf(&text,
 			      "the history uses %" PRIu64 " of %" PRIu64
 			      " bytes",

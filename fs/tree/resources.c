@@ -63,6 +63,7 @@ static int read_history(struct kv_reader *r, struct fs_resources *all)
 	}
 	for (size_t i = 0; i < l.count; i++) {
 		consider(&all->history_bytes, l.at[i].uid, l.at[i].amount);
+		all->history_owner_count += l.at[i].amount > 0 ? 1 : 0;
 	}
 	ledger_deinit(&l);
 	return rc;

@@ -28,7 +28,8 @@ struct fs_resources {
 	/* The files for which requests wait. top_used counts requests. */
 	struct fs_resource contended_files;
 	struct fs_resource history_bytes;
-	uint32_t tree_uid; /* the owner of the root directory */
+	size_t history_owner_count; /* of users who have versions */
+	uint32_t tree_uid;	    /* the owner of the root directory */
 };
 
 /* Errors as for fs_getattr() of the root. */

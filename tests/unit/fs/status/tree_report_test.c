@@ -44,7 +44,8 @@ static void deleted_files_are_named_in_a_full_tree(void **state)
 
 static void a_full_history_is_reported_only_for_a_user(void **state)
 {
-	struct fs_resources all = {.history_bytes = {99, 100, 7, 60}};
+	struct fs_resources all = {.history_bytes = {99, 100, 7, 60},
+				   .history_owner_count = 2};
 
 	(void)state;
 	assert_report(&all, "the history uses 99 of 100 bytes; 60 of them are "
@@ -53,7 +54,16 @@ static void a_full_history_is_reported_only_for_a_user(void **state)
 	assert_report(&all, "");
 	all.history_bytes.top_uid = 0;
 	assert_report(&all, "");
-	assert_report(&(struct fs_resources){.history_bytes = {99, 100, 7, 40}},
+	all.tree_uid = 0;
+	all.history_bytes = (struct fs_resource){99, 100, 7, 40};
+	assert_report(&all, "");
+}
+
+static void the_only_owner_of_versions_may_fill_the_history(void **state)
+{
+	(void)state;
+	assert_report(&(struct fs_resources){.history_bytes = {99, 100, 7, 98},
+					     .history_owner_count = 1},
 		      "");
 }
 
@@ -63,6 +73,8 @@ int main(void)
 		cmocka_unit_test(locks_are_reported_above_90_percent),
 		cmocka_unit_test(deleted_files_are_named_in_a_full_tree),
 		cmocka_unit_test(a_full_history_is_reported_only_for_a_user),
+		cmocka_unit_test(
+			the_only_owner_of_versions_may_fill_the_history),
 	};
 
 	return cmocka_run_group_tests_name("fs/status/tree_report", tests, NULL,
