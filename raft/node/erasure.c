@@ -36,7 +36,8 @@ bool erasure_withholds(struct node *n, raft_index after)
 }
 
 /* The files keep these entries until the state has them durably. That does no
- * harm: the core only asks for fewer than there are. */
+ * harm: the core only asks for fewer than there are. The term comes from the core,
+ * because the saver may have dropped the entry and not have said so yet. */
 static void hide_withheld(struct node *n)
 {
 	raft_index index = atomic_load(&n->erasure.withheld);
@@ -44,7 +45,7 @@ static void hide_withheld(struct node *n)
 	if (index <= n->raft.applied && index <= n->raft.saved) {
 		inbox_compacted(n, (struct raft_pos){
 					   .index = index,
-					   .term = log_term(n->log, index),
+					   .term = raft_term_at(n->core, index),
 				   });
 		n->erasure.has_newcomer = false;
 	}
