@@ -90,13 +90,11 @@ static int save(struct history *h, const struct link *link, uint32_t owner)
 }
 
 /* Save the link, and the names of the new directories above it. */
-static int save_with_parents(struct history *h, struct link link)
+static int save_with_parents(struct history *h, struct link link,
+			     uint32_t owner)
 {
-	struct fs_attr attr = {0};
-	int rc = fs_getattr(h->c->r, link.entry.ino, &attr);
-	uint32_t owner = rc == 0 ? history_owner_of(&attr) : HISTORY_NO_OWNER;
+	int rc = save(h, &link, owner);
 
-	rc = rc == 0 || rc == -ESTALE ? save(h, &link, owner) : rc;
 	for (int i = 0; rc == 0 && i < NEW_DEPTH_MAX && is_new(h, link.dir);
 	     i++) {
 		link.entry = (struct dentry){.ino = link.dir, .type = S_IFDIR};
@@ -106,6 +104,17 @@ static int save_with_parents(struct history *h, struct link link)
 		}
 	}
 	return rc == -ENOENT || rc == -EAGAIN ? 0 : rc;
+}
+
+/* Save the link for the present owner of its inode. */
+static int save_for_inode(struct history *h, struct link link)
+{
+	struct fs_attr attr = {0};
+	int rc = fs_getattr(h->c->r, link.entry.ino, &attr);
+	uint32_t owner = rc == 0 ? history_owner_of(&attr) : HISTORY_NO_OWNER;
+
+	return rc == 0 || rc == -ESTALE ? save_with_parents(h, link, owner)
+					: rc;
 }
 
 /* Does the name lead to ino at the start of this interval? -ENOENT: no. */
@@ -138,7 +147,7 @@ static int on_losing(struct history *h, struct bytes name_key)
 		return rc == -ENOENT ? 0 : rc;
 	}
 	rc = find_in_version(h, name_key, link.entry.ino);
-	return rc == -ENOENT ? save_with_parents(h, link) : rc;
+	return rc == -ENOENT ? save_for_inode(h, link) : rc;
 }
 
 static bool is_discarding(const struct history *h)
@@ -163,7 +172,7 @@ static int on_discarding(struct history *h, struct bytes name_key)
 		rc = find_in_version(h, name_key, link.entry.ino);
 	}
 	link.dir = staging.target;
-	return rc == 0 ? save_with_parents(h, link) : rc == -ENOENT ? 0 : rc;
+	return rc == 0 ? save_for_inode(h, link) : rc == -ENOENT ? 0 : rc;
 }
 
 /* A REPLACE begins an interval, so versions show all names that it changes. Of the
@@ -187,13 +196,13 @@ int former_name_before_change(struct history *h, struct bytes name_key,
 	rc = dentry_of_name(record, &entry);
 	if (rc == 0 && !is_new(h, entry.ino) &&
 	    is_new(h, key_first(name_key))) {
-		rc = save_with_parents(h, link_of(name_key, &entry));
+		rc = save_for_inode(h, link_of(name_key, &entry));
 	}
 	return rc == 0 && kind == FS_OP_RENAME ? on_losing(h, name_key) : rc;
 }
 
 int former_name_after_trim(struct history *h, struct bytes name_key,
-			   const struct dentry *entry)
+			   const struct dentry *entry, uint32_t owner)
 {
 	struct chain chain;
 	struct key key;
@@ -205,7 +214,7 @@ int former_name_after_trim(struct history *h, struct bytes name_key,
 	rc = history_chain_get(h->c->r, key_number(&key, KEY_INODE, entry->ino),
 			       &chain);
 	return rc == 0 && (chain.count > 0 || S_ISDIR(entry->type))
-		       ? save_with_parents(h, link_of(name_key, entry))
+		       ? save_with_parents(h, link_of(name_key, entry), owner)
 		       : rc;
 }
 

@@ -11,7 +11,7 @@
  *        a new directory, then a version of that name or a former name leads to
  *        it. For a new directory, former names also lead there from an older one.
  *   FN2  If a version of a name is dropped by number, a former name takes its
- *        place, unless it led to a file without versions.
+ *        place and its owner, unless it led to a file without versions.
  *   FN3  What is discarded with a staging directory (staging.h) gets a version at
  *        that time. Old content then gets a former name in its target, because
  *        the version of its name may expire much sooner. A file that never had a
@@ -32,9 +32,9 @@ enum { FORMER_NAME_PREFIX = 'a' };
  * removed. history_keep() has been called for it (FN1). */
 MUST_USE int former_name_before_change(struct history *h, struct bytes name_key,
 				       struct bytes record);
-/* A version of the name, which led to entry, was dropped (FN2). */
+/* A version of the name, which led to entry and had this owner, was dropped (FN2). */
 MUST_USE int former_name_after_trim(struct history *h, struct bytes name_key,
-				    const struct dentry *entry);
+				    const struct dentry *entry, uint32_t owner);
 /* The operation has succeeded (FN3). */
 MUST_USE int former_name_after_operation(struct history *h);
 /* Return the body for the record of a revision that begins now (FN4). */

@@ -206,11 +206,11 @@ static int disown(struct history *h, const struct victim *v)
 
 	h->disowned_count++;
 	if (v->object.data[0] != KEY_INODE || v->body.size == 0) {
-		return history_owner_remove(h, v->place);
+		return history_owner_remove(h, v->place, NULL);
 	}
 	rc = inode_of_head(buffer_bytes(&v->body), &old);
 	if (rc != 0 || inode_is_dir(&old)) {
-		return rc != 0 ? rc : history_owner_remove(h, v->place);
+		return rc != 0 ? rc : history_owner_remove(h, v->place, NULL);
 	}
 	return history_expiry_blank(h, buffer_bytes(&v->object), v->revision,
 				    &(uint64_t){0});

@@ -45,9 +45,10 @@ static int drop_body(struct history *h, struct bytes object, uint64_t revision,
 }
 
 /* Drop the oldest version, and return it. It is not older than revision `from`,
- * which spares the store a walk over removed keys. */
+ * which spares the store a walk over removed keys. owner may be NULL. */
 static int take_oldest(struct history *h, struct bytes object, uint64_t from,
-		       struct version *version, struct buffer *body)
+		       struct version *version, struct buffer *body,
+		       uint32_t *owner)
 {
 	struct history_summary *s = &h->summary;
 	uint64_t cost = history_version_cost(object, 0);
@@ -77,7 +78,7 @@ static int take_oldest(struct history *h, struct bytes object, uint64_t from,
 	s->bytes -= cost;
 	s->added_bytes -= version->revision == s->newest ? cost : 0;
 	if (rc == 0) {
-		rc = history_owner_remove(h, version->place);
+		rc = history_owner_remove(h, version->place, owner);
 	}
 	return rc != 0 ? rc
 		       : drop_body(h, object, version->revision,
@@ -88,7 +89,7 @@ static int drop(struct history *h, struct bytes object, uint64_t from)
 {
 	struct buffer body = {0};
 	struct version version;
-	int rc = take_oldest(h, object, from, &version, &body);
+	int rc = take_oldest(h, object, from, &version, &body, NULL);
 
 	buffer_deinit(&body);
 	return rc;
@@ -116,7 +117,7 @@ int history_expiry_blank(struct history *h, struct bytes object,
 		rc = drop_body(h, object, revision, buffer_bytes(&body));
 	}
 	buffer_deinit(&body);
-	return rc != 0 ? rc : history_owner_remove(h, version.place);
+	return rc != 0 ? rc : history_owner_remove(h, version.place, NULL);
 }
 
 /* --- By number ------------------------------------------------------------ */
@@ -154,7 +155,8 @@ static int trim_one(struct history *h, struct bytes object)
 	struct buffer body = {0};
 	struct version version = {0};
 	struct dentry entry;
-	int rc = take_oldest(h, object, 0, &version, &body);
+	uint32_t owner = HISTORY_NO_OWNER;
+	int rc = take_oldest(h, object, 0, &version, &body, &owner);
 
 	if (rc == 0 && object.data[0] == KEY_ENTRY && body.size > 0) {
 		rc = dentry_of_name(buffer_bytes(&body), &entry);
@@ -162,7 +164,7 @@ static int trim_one(struct history *h, struct bytes object)
 			rc = drop_replaced(h, version.revision, entry.ino);
 		}
 		if (rc == 0) {
-			rc = former_name_after_trim(h, object, &entry);
+			rc = former_name_after_trim(h, object, &entry, owner);
 		}
 	}
 	buffer_deinit(&body);
@@ -383,7 +385,7 @@ int op_forget(struct change *c)
 
 		rc = history_chain_get(c->r, object, &chain);
 		if (rc == 0 && chain.count > 1) {
-			rc = take_oldest(h, object, 0, &version, &body);
+			rc = take_oldest(h, object, 0, &version, &body, NULL);
 			c->result->forgotten_count += body.size > 0 ? 1 : 0;
 		} else if (rc == 0) {
 			rc = chain.count == 1

@@ -118,13 +118,16 @@ int history_owner_add(struct history *h, uint32_t owner, uint64_t place,
 	return 0;
 }
 
-int history_owner_remove(struct history *h, uint64_t place)
+int history_owner_remove(struct history *h, uint64_t place, uint32_t *owner)
 {
 	struct history_key key;
 	struct ownership o;
 	struct account *a;
 	int rc = get_ownership(h, place, &o);
 
+	if (owner != NULL) {
+		*owner = rc == 0 ? (uint32_t)o.uid : HISTORY_NO_OWNER;
+	}
 	if (rc != 0) {
 		return rc == -ENOENT ? 0 : rc;
 	}

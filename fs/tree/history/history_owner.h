@@ -51,8 +51,10 @@ MUST_USE int history_owner_load(struct history *h);
 /* The version at this place of the queue is new, and costs so much. */
 MUST_USE int history_owner_add(struct history *h, uint32_t owner,
 			       uint64_t place, uint64_t bytes);
-/* The version at this place is dropped, or has no owner from now on. */
-MUST_USE int history_owner_remove(struct history *h, uint64_t place);
+/* The version at this place is dropped, or has no owner from now on. *owner gets
+ * the one that it had; it may be NULL. */
+MUST_USE int history_owner_remove(struct history *h, uint64_t place,
+				  uint32_t *owner);
 /* The version of ino in this revision gains a share, or loses it. */
 MUST_USE int history_owner_adjust(struct history *h, uint64_t ino,
 				  uint64_t revision, int64_t bytes);

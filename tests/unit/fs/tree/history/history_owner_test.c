@@ -22,19 +22,25 @@
 #define MINUTE_NS 60000000000ULL
 enum { ROOT = 0, GREEDY = 1000, LIMIT = 100000 };
 
-static void limit(struct tree_fixture *k, uint64_t bytes)
+static void set_capacity(struct tree_fixture *k,
+			 const struct fs_capacity *wanted)
 {
-	struct fs_capacity wanted = {.history[FS_HISTORY_BYTES] = bytes,
-				     .sets_history[FS_HISTORY_BYTES] = true};
 	struct buffer data = {0};
 
 	k->level = k->level != 0 ? k->level : FS_LEVEL_CONDITIONS;
-	fs_capacity_encode(&wanted, &data);
+	fs_capacity_encode(wanted, &data);
 	assert_int_equal(
 		fixture_apply(k, &(struct fs_op){.kind = FS_OP_LIMITS,
 						 .data = buffer_bytes(&data)}),
 		0);
 	buffer_deinit(&data);
+}
+
+static void limit(struct tree_fixture *k, uint64_t bytes)
+{
+	set_capacity(k, &(struct fs_capacity){
+				.history[FS_HISTORY_BYTES] = bytes,
+				.sets_history[FS_HISTORY_BYTES] = true});
 }
 
 static struct fs_revisions revisions(struct tree_fixture *k)
@@ -183,6 +189,39 @@ static void names_and_directories_push_out_only_their_own(void **state)
 	assert_int_equal(shown(k, "/etc/f", revision), 11);
 	assert_int_equal(shown(k, "/0/f", full), LOST);
 	assert_int_equal(shown(k, "/etc/never", full), ABSENT);
+}
+
+/* A name has too many versions, and the directories that the oldest ones named have
+ * been purged. */
+static void former_names_push_out_only_their_own(void **state)
+{
+	struct tree_fixture *k = *state;
+	uint64_t revision = given_version_of_root(k);
+	uint64_t home = make(k, GREEDY, FS_ROOT, "home", 0);
+	struct fs_capacity wanted = {.history[FS_HISTORY_VERSIONS] = 2,
+				     .sets_history[FS_HISTORY_VERSIONS] = true};
+	char name[16];
+
+	set_capacity(k, &wanted);
+	for (unsigned minute = 0; minute < 60; minute++) {
+		next_minute(k);
+		for (unsigned i = 0; i < 20; i++) {
+			uint64_t time_ns = k->time_ns;
+			int64_t old;
+
+			snprintf(name, sizeof name, "%u", i);
+			old = fixture_lookup(k, home, name);
+			if (old > 0) {
+				assert_int_equal(fixture_rmdir(k, home, name),
+						 0);
+				assert_int_equal(
+					fixture_purge(k, (uint64_t)old), 0);
+			}
+			k->time_ns = time_ns;
+			make(k, GREEDY, home, name, 0);
+		}
+	}
+	assert_int_equal(shown(k, "/etc/f", revision), 11);
 }
 
 static void a_full_minute_keeps_the_versions_of_others(void **state)
@@ -353,6 +392,7 @@ int main(void)
 		TREE_TEST(versions_from_level_4_go_with_the_later_ones),
 		TREE_TEST(a_tree_of_one_owner_has_no_gaps),
 		TREE_TEST(names_and_directories_push_out_only_their_own),
+		TREE_TEST(former_names_push_out_only_their_own),
 		TREE_TEST(a_full_minute_keeps_the_versions_of_others),
 		TREE_TEST(no_revision_of_a_random_run_is_wrong_in_silence),
 	};
