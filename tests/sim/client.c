@@ -173,12 +173,23 @@ int client_look(struct kv_reader *r, const char *name, struct buffer *text)
 	return rc == -ESTALE ? -ENOENT : rc;
 }
 
+/* Rot may fail a read, but must not change what it returns. */
+static bool is_read_excused(const struct operation *d, int rc)
+{
+	return sim_was_wrong(d->node, d->call_ns) ||
+	       (sim_has_rot(d->node) && rc == -EIO);
+}
+
 static void finish_read(struct client *c, struct operation *d, int rc,
 			raft_index index, struct bytes text)
 {
 	int was = sim_enter(SIM_WORLD);
 	enum operation_end how = OPERATION_DONE;
 
+	if (is_read_excused(d, rc)) {
+		oracle_count(ORACLE_EXCUSED);
+		rc = -EAGAIN;
+	}
 	if (rc == -ENOENT) {
 		how = OPERATION_MISSING;
 	} else if (rc != 0) {
@@ -325,7 +336,7 @@ bool client_read_by_lease(struct client *c, struct operation what)
 	is_covered = look_by_lease(sim_kv(c->node), bytes_of_text(name), &seen,
 				   &text);
 	client_leave(c);
-	if (is_covered) {
+	if (is_covered && !is_read_excused(d, 0)) {
 		finish_leased(d, &seen, buffer_bytes(&text));
 	} else {
 		history_abandoned(d);
@@ -391,6 +402,13 @@ end_of(struct client *c, const struct fs_result *result, enum linear_kind kind)
 	}
 }
 
+/* Has a wrong replica given another result than the right one? */
+static bool is_result_excused(const struct operation *d, struct bytes result)
+{
+	return sim_was_wrong(d->node, d->call_ns) &&
+	       !history_is_result(d, result);
+}
+
 static void on_done(void *context, int status, struct bytes result)
 {
 	struct client *c = context;
@@ -399,6 +417,10 @@ static void on_done(void *context, int status, struct bytes result)
 	struct fs_result decoded = {0};
 	enum operation_end how;
 
+	if (status == 0 && is_result_excused(d, result)) {
+		oracle_count(ORACLE_EXCUSED);
+		status = STATUS_UNKNOWN;
+	}
 	c->answered = true;
 	c->status = status;
 	c->operation = NULL;
@@ -481,13 +503,15 @@ static struct bytes draw_text(struct client *c, struct buffer *text)
 	return buffer_bytes(text);
 }
 
-/* Look the file up as this node sees it, then append. */
+/* Look the file up as this node sees it, then append. A wrong replica may name
+ * another file, which the history could not follow. */
 static bool append(struct client *c, struct operation what)
 {
 	const struct object *o = history_object_of(what.object);
 	struct fs_op op = {.kind = FS_OP_WRITE, .flags = FS_APPEND};
 	char path[HISTORY_NAME_BYTES + 2];
 	struct buffer text = {0};
+	uint64_t began_ns = sim_now();
 	struct fs_attr attr;
 	bool done;
 
@@ -495,7 +519,8 @@ static bool append(struct client *c, struct operation what)
 		return false;
 	}
 	snprintf(path, sizeof path, "/%s", o->name[what.cell]);
-	if (fs_resolve(kv_newest(sim_kv(c->node)), path, &attr) != 0) {
+	if (fs_resolve(kv_newest(sim_kv(c->node)), path, &attr) != 0 ||
+	    sim_was_wrong(c->node, began_ns)) {
 		client_leave(c);
 		return false;
 	}

@@ -10,7 +10,10 @@
  *   C1  While a node runs and its disk responds, it answers every call by the
  *       deadline plus a grace period, on its own clock. The status is one that
  *       kv.h names. "No space" occurs only after a disk was full, and a change
- *       gets it only if it adds to the tree. */
+ *       gets it only if it adds to the tree.
+ *
+ * A node with a state fault (state_faults.h) is excused for what it answers from
+ * that state. Such a read counts as refused, and such a change as unknown. */
 #ifndef TESTS_SIM_CLIENT_H
 #define TESTS_SIM_CLIENT_H
 

@@ -123,6 +123,9 @@ void log_error(const char *format, ...)
 
 void log_warn(const char *format, ...)
 {
+	if (task_current() != NULL && task_current()->node != SIM_WORLD) {
+		sim.hosts[task_current()->node].warnings++;
+	}
 	LOG_LINE();
 }
 

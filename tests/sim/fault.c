@@ -13,6 +13,7 @@
 
 #include "tests/sim/old_disks.h"
 #include "tests/sim/quorums.h"
+#include "tests/sim/state_faults.h"
 
 enum {
 	FOUND_LIMIT_MS = 120000,
@@ -270,6 +271,16 @@ static void do_corrupt(void)
 	}
 }
 
+static void do_change(void)
+{
+	state_faults_change(any_node());
+}
+
+static void do_rot(void)
+{
+	state_faults_rot(any_node());
+}
+
 static void do_jump(void)
 {
 	int node = any_node();
@@ -431,6 +442,8 @@ static void inject_faults(void)
 		{s->sync_fail_ms, do_sync_fail, 0},
 		{s->corrupt_ms, do_corrupt, 0},
 		{s->jump_ms, do_jump, 0},
+		{s->change_ms, do_change, 0},
+		{s->rot_ms, do_rot, 0},
 	};
 	uint64_t end = sim.now + sim.plan.faults_ms * SIM_MS;
 
@@ -484,6 +497,24 @@ static void found(void)
 	}
 }
 
+/* --- The run -------------------------------------------------------------- */
+
+static void finish(void)
+{
+	if (life_oracle()->end != NULL) {
+		life_oracle()->end();
+	}
+	sim.over = true;
+}
+
+void fault_give_up(void)
+{
+	report(SIM_EV_PHASE, SIM_WORLD, "given up");
+	sim_count(SIM_GIVEN_UP);
+	finish();
+	task_abandon();
+}
+
 void fault_main(void *context)
 {
 	(void)context;
@@ -494,8 +525,5 @@ void fault_main(void *context)
 	inject_faults();
 	recovery_begin();
 	recovery_await();
-	if (sim.options.oracle != NULL && sim.options.oracle->end != NULL) {
-		sim.options.oracle->end();
-	}
-	sim.over = true;
+	finish();
 }

@@ -7,6 +7,7 @@
 #include "kv/apply/record.h"
 #include "tests/sim/raft_invariants.h"
 #include "tests/sim/replica_agreement.h"
+#include "tests/sim/verdict_safety.h"
 #include "tests/sim/workload.h"
 
 enum { PROOFS = 2 }; /* successful calls needed, per kind and node */
@@ -39,6 +40,11 @@ uint64_t final_checks_audits(void)
 
 /* --- P1 ------------------------------------------------------------------- */
 
+static bool is_checked(int node)
+{
+	return sim_healed(node) && !verdict_safety_excuses(node);
+}
+
 static bool is_served(int node)
 {
 	const struct proof *p = &proofs.of[node];
@@ -50,7 +56,7 @@ static bool is_served(int node)
 bool final_checks_is_given(void)
 {
 	for (int n = 0; n < (int)sim_nodes(); n++) {
-		if (sim_healed(n) && !is_served(n)) {
+		if (is_checked(n) && !is_served(n)) {
 			return false;
 		}
 	}
@@ -115,6 +121,7 @@ static void audit_view(int node, struct kv_reader *r)
  * no other node has applied more than this one. */
 static void audit(struct client *c)
 {
+	uint64_t began_ns = sim_now();
 	struct applied applied;
 	struct kv_view *view;
 	int was;
@@ -124,7 +131,8 @@ static void audit(struct client *c)
 	}
 	view = kv_view_open(sim_kv(c->node));
 	was = sim_enter(SIM_WORLD);
-	if (applied_load(&view->reader, &applied) == 0 &&
+	if (!sim_was_wrong(c->node, began_ns) &&
+	    applied_load(&view->reader, &applied) == 0 &&
 	    applied.index > proofs.of[c->node].audited &&
 	    applied.index >= agreement_last()) {
 		audit_view(c->node, &view->reader);
@@ -136,6 +144,9 @@ static void audit(struct client *c)
 
 void final_checks_step(struct client *c)
 {
+	if (!is_checked(c->node)) {
+		return;
+	}
 	if (!is_served(c->node)) {
 		be_served(c);
 	} else if (final_checks_is_given() && workload_rests()) {
@@ -178,7 +189,7 @@ static bool is_settled(int node, struct buffer *problem)
 bool final_checks_is_done(struct buffer *problem)
 {
 	for (int n = 0; n < (int)sim_nodes(); n++) {
-		if (sim_healed(n) && !is_settled(n, problem)) {
+		if (is_checked(n) && !is_settled(n, problem)) {
 			return false;
 		}
 	}

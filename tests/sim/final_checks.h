@@ -8,7 +8,9 @@
  *       committed entries, up to the same index.
  *   P3  At that index each of them holds the same consistent tree
  *       (replica_agreement.h, A1). Every file is the result of the applied
- *       changes (history.h, H5). */
+ *       changes (history.h, H5).
+ *
+ * verdict_safety.h excuses some nodes, and has its own check for them. */
 #ifndef TESTS_SIM_FINAL_CHECKS_H
 #define TESTS_SIM_FINAL_CHECKS_H
 

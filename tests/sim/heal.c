@@ -14,10 +14,11 @@ static struct sim_random *r(void)
 
 /* Start with all fit members (quorums.h) and drop some. The rest must remain a
  * quorum of every configuration that may be in force. Then add the damaged
- * members, so that the quorum repairs them. */
+ * members, so that the quorum repairs them. A verdict leads to a repair only if
+ * all voters answer, so runs with state faults drop none. */
 static void choose_healed(void)
 {
-	bool is_all = sim_below(r(), 3) == 0;
+	bool is_all = sim_below(r(), 3) == 0 || sim.plan.has_state_faults;
 
 	quorums_fit(sim.healed);
 	for (int i = 0; i < (int)sim_nodes(); i++) {

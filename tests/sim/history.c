@@ -106,6 +106,12 @@ static void acknowledge(struct operation *d, raft_index index)
 	}
 }
 
+bool history_is_result(const struct operation *d, struct bytes result)
+{
+	return d->index != 0 &&
+	       XXH3_64bits(result.data, result.size) == d->result;
+}
+
 void history_changed(struct operation *d, enum operation_end how,
 		     struct bytes result)
 {
@@ -126,7 +132,7 @@ void history_changed(struct operation *d, enum operation_end how,
 		sim_fail("H4 %s: operation %lu was answered, but is applied "
 			 "nowhere",
 			 sim_name(d->node), (unsigned long)d->number);
-	} else if (XXH3_64bits(result.data, result.size) != d->result) {
+	} else if (!history_is_result(d, result)) {
 		sim_fail("H4 %s: operation %lu, applied at %lu, was answered "
 			 "otherwise than it was applied",
 			 sim_name(d->node), (unsigned long)d->number,

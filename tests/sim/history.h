@@ -93,6 +93,8 @@ const struct object *history_object_of(unsigned object);
 struct operation *history_call(const struct operation *what);
 /* NULL: no operation has this number. */
 const struct operation *history_operation(uint64_t number);
+/* Was the change applied, with this result? */
+bool history_is_result(const struct operation *d, struct bytes result);
 /* Record the answer to a change. If the change was applied, result is what the
  * state machine returned. */
 void history_changed(struct operation *d, enum operation_end how,

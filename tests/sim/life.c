@@ -29,7 +29,7 @@ static struct {
 	raft_index settled; /* index of the last committed configuration */
 } lives[SIM_NODES_MAX];
 
-static const struct sim_oracle *oracle(void)
+const struct sim_oracle *life_oracle(void)
 {
 	static const struct sim_oracle none;
 
@@ -64,8 +64,9 @@ static int on_apply(void *context, struct kv_batch *b, const struct kv_at *at,
 		sim.commits = at->index;
 		sim_count(SIM_COMMITS);
 	}
-	if (rc == 0 && oracle()->applied != NULL) {
-		oracle()->applied(node, at, operation, buffer_bytes(result));
+	if (rc == 0 && !sim_is_wrong(node) && life_oracle()->applied != NULL) {
+		life_oracle()->applied(node, at, operation,
+				       buffer_bytes(result));
 	}
 	sim_leave(was);
 	task_point();
@@ -79,8 +80,8 @@ static int on_end_session(void *context, struct kv_batch *b,
 	struct kv_machine *tree = &lives[node].tree;
 	int was = sim_enter(SIM_WORLD);
 
-	if (oracle()->session_ended != NULL) {
-		oracle()->session_ended(at);
+	if (life_oracle()->session_ended != NULL) {
+		life_oracle()->session_ended(at);
 	}
 	sim_leave(was);
 	return tree->end_session(tree->context, b, at);
@@ -173,8 +174,8 @@ struct raft *__wrap_raft_init(void *memory, const struct raft_config *config,
 	sim.hosts[node].is_founded = true;
 	look_at_damage(&sim.hosts[node], boot);
 	quorums_saw(r);
-	if (oracle()->booted != NULL) {
-		oracle()->booted(node, r, boot);
+	if (life_oracle()->booted != NULL) {
+		life_oracle()->booted(node, r, boot);
 	}
 	sim_leave(was);
 	return r;
@@ -228,8 +229,8 @@ int __wrap_raft_step(struct raft *r, const struct raft_event *ev,
 	look_at_actions(node, out);
 	look_at_repair(node, r);
 	look_at_members(node);
-	if (oracle()->stepped != NULL) {
-		oracle()->stepped(node, r, ev, rc, out);
+	if (life_oracle()->stepped != NULL) {
+		life_oracle()->stepped(node, r, ev, rc, out);
 	}
 	sim_leave(was);
 	return rc;
@@ -247,8 +248,8 @@ void __wrap_wire_encode_core(struct buffer *out, const struct raft_msg *msg,
 
 	__real_wire_encode_core(out, msg, entries, count);
 	was = sim_enter(SIM_WORLD);
-	if (oracle()->sent != NULL) {
-		oracle()->sent(task_current()->node, msg);
+	if (life_oracle()->sent != NULL) {
+		life_oracle()->sent(task_current()->node, msg);
 	}
 	sim_leave(was);
 }
@@ -315,6 +316,7 @@ static int open_kv(int node, struct buffer *problem)
 		.node = &tuning,
 		.flush_entries = p->flush_entries,
 		.flush_ms = p->flush_ms,
+		.verify_rate = p->verify_rate,
 	};
 	struct kv_config config = {
 		.name = h->name,
@@ -336,9 +338,14 @@ static int open_kv(int node, struct buffer *problem)
 		peers[i].address = sim.hosts[i].address;
 	}
 	fs_machine(0, 0, &lives[node].tree);
-	/* These two use no context. */
+	/* These use no context. */
 	machine.cache_keys = lives[node].tree.cache_keys;
 	machine.forgotten = lives[node].tree.forgotten;
+	if (p->has_rounds) {
+		machine.subject_of = lives[node].tree.subject_of;
+		machine.name_subjects = lives[node].tree.name_subjects;
+		machine.check = lives[node].tree.check;
+	}
 	upgrade_start(node, &tuning);
 	rc = kv_open_on(&config, &below, &kv, problem);
 	if (rc == STATUS_VERSION && upgrade_needed(node, &tuning)) {
@@ -375,7 +382,8 @@ static void await_idle(int node)
 		int was = sim_enter(SIM_WORLD);
 
 		busy = sim.hosts[node].calls > 0 ||
-		       (oracle()->busy != NULL && oracle()->busy(node));
+		       (life_oracle()->busy != NULL &&
+			life_oracle()->busy(node));
 		sim_leave(was);
 		if (busy) {
 			sim_sleep(SIM_MS);
@@ -396,8 +404,8 @@ static void main_task(void *context)
 	h->state = SIM_UP;
 	(void)sim_enter(SIM_WORLD);
 	report(SIM_EV_LIFE, node, "is up, start %u", h->life);
-	if (oracle()->up != NULL) {
-		oracle()->up(node);
+	if (life_oracle()->up != NULL) {
+		life_oracle()->up(node);
 	}
 	sim_leave(node);
 	while (!lives[node].stops && !lives[node].is_denied) {
@@ -408,6 +416,7 @@ static void main_task(void *context)
 	kv = h->kv;
 	h->kv = NULL;
 	kv_close(kv);
+	h->verifier = NULL;
 	if (lives[node].is_denied) {
 		life_end(node, SIM_DENIED, lives[node].line);
 	}
@@ -470,6 +479,7 @@ static void reap(int node, enum sim_death death, const char *line)
 	task_kill_all(node);
 	h->state = SIM_DOWN;
 	h->kv = NULL;
+	h->verifier = NULL;
 	h->is_held = false;
 	h->death_point = 0;
 	lives[node].core = NULL;
@@ -486,9 +496,9 @@ static void reap(int node, enum sim_death death, const char *line)
 	}
 	report(SIM_EV_LIFE, node, "%s%s%s", death_text(death),
 	       line[0] != 0 ? ": " : "", line);
-	if (oracle()->died != NULL) {
+	if (life_oracle()->died != NULL) {
 		/* After a failed sync, each end is a power cut. */
-		oracle()->died(node, silent ? SIM_POWER_CUT : death, line);
+		life_oracle()->died(node, silent ? SIM_POWER_CUT : death, line);
 	}
 	fault_died(node, death);
 }

@@ -14,6 +14,7 @@
 #include "tests/sim/raft_invariants.h"
 #include "tests/sim/replica_agreement.h"
 #include "tests/sim/stat_client.h"
+#include "tests/sim/verdict_safety.h"
 #include "tests/sim/vote_record.h"
 #include "tests/sim/workload.h"
 
@@ -66,6 +67,11 @@ const char *oracle_count_name(enum oracle_count count)
 		[ORACLE_DISCARDS] = "promises discarded",
 		[ORACLE_FORGETS] = "inodes forgotten",
 		[ORACLE_CLOSED_DIRECTORY_WAITS] = "waits at a closed directory",
+		[ORACLE_ROUNDS] = "rounds of verification",
+		[ORACLE_ROUNDS_INCOMPLETE] = "incomplete rounds",
+		[ORACLE_ROUNDS_DIFFERENT] = "rounds that outvoted a member",
+		[ORACLE_ROUNDS_UNDECIDED] = "undecided rounds",
+		[ORACLE_EXCUSED] = "answers excused by a state fault",
 	};
 
 	return names[count];
@@ -104,6 +110,7 @@ static void on_begin(void)
 	lease_safety_begin();
 	name_record_begin();
 	stat_client_begin();
+	verdict_safety_begin();
 }
 
 static void on_event(const struct sim_event *event)
@@ -131,6 +138,7 @@ static void on_booted(int node, const struct raft *core,
 {
 	invariants_booted(node, core, boot);
 	lease_safety_booted(node, core);
+	verdict_safety_booted(node, boot);
 }
 
 static void on_stepped(int node, const struct raft *core,
@@ -139,6 +147,7 @@ static void on_stepped(int node, const struct raft *core,
 {
 	invariants_stepped(node, core, event, rc, out);
 	leader_contact_stepped(node);
+	verdict_safety_stepped(node);
 	lease_safety_stepped(node, core, event);
 	if (event->kind == RAFT_EV_SNAP_LOADED) {
 		lock_history_installed(node);
@@ -156,6 +165,12 @@ static void on_applied(int node, const struct kv_at *at, struct bytes operation,
 	agreement_applied(node, at, operation, result);
 	lock_history_applied(at, operation, result);
 	name_record_applied(node, at->index, operation);
+}
+
+static void on_discards(int node, bool by_verdict)
+{
+	verdict_safety_discards(node, by_verdict);
+	invariants_damaged(node);
 }
 
 static void on_up(int node)
@@ -180,6 +195,7 @@ static void on_died(int node, enum sim_death why, const char *line)
 	leader_contact_died(node);
 	lease_safety_died(node);
 	stat_client_died(node, why);
+	verdict_safety_died(node);
 	invariants_died(node);
 	if (why != SIM_KILLED && why != SIM_STOPPED) {
 		history_node_lost(node, invariants_durable_commit(node));
@@ -188,7 +204,8 @@ static void on_died(int node, enum sim_death why, const char *line)
 
 static bool on_satisfied(struct buffer *problem)
 {
-	return final_checks_is_done(problem) && lock_client_is_done(problem);
+	return final_checks_is_done(problem) && lock_client_is_done(problem) &&
+	       verdict_safety_is_done(problem);
 }
 
 static void take_counts(void)
@@ -225,9 +242,14 @@ const struct sim_oracle oracle = {
 	.applied = on_applied,
 	.session_ended = lock_history_session_ended,
 	.dropped = agreement_dropped,
+	.judged = verdict_safety_judged,
+	.marked = verdict_safety_marked,
+	.discards = on_discards,
+	.offers = verdict_safety_offers,
 	.up = on_up,
 	.busy = on_busy,
 	.died = on_died,
+	.recovery = verdict_safety_recovery,
 	.satisfied = on_satisfied,
 	.end = on_end,
 };

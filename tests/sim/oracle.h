@@ -11,6 +11,7 @@
  *   stat_client.h        what a model of the kernel's cache answers
  *   lock_history.h       what the holders of locks were promised
  *   lock_client.h        that waiters are served and no lock is left
+ *   verdict_safety.h     that a healthy majority is never overwritten
  *   final_checks.h       the recovery phase */
 #ifndef TESTS_SIM_ORACLE_H
 #define TESTS_SIM_ORACLE_H
@@ -60,6 +61,11 @@ enum oracle_count {
 	ORACLE_DISCARDS,
 	ORACLE_FORGETS,
 	ORACLE_CLOSED_DIRECTORY_WAITS,
+	ORACLE_ROUNDS, /* of verification */
+	ORACLE_ROUNDS_INCOMPLETE,
+	ORACLE_ROUNDS_DIFFERENT,
+	ORACLE_ROUNDS_UNDECIDED,
+	ORACLE_EXCUSED, /* answers of a node with a state fault */
 	ORACLE_COUNTS,
 };
 const char *oracle_count_name(enum oracle_count count);

@@ -215,7 +215,37 @@ static bool has_kernel(const struct sim_plan *p)
 {
 	uint64_t rest = p->seed % 1000;
 
-	return !p->rocksdb && ((rest > 400 && rest <= 700) || rest % 10 == 5);
+	return !p->rocksdb && !p->has_state_faults &&
+	       ((rest > 400 && rest <= 700) || rest % 10 == 5);
+}
+
+/* The range avoids tests/sim/SEEDS and the older ones in tests/sim/mutants/TABLE.
+ * reference_replica.h needs a state in memory. */
+static bool has_state_faults(const struct sim_plan *p)
+{
+	return !p->rocksdb && p->seed % 1000 >= 845 && p->seed % 1000 < 909;
+}
+
+static bool has_rounds(uint64_t seed)
+{
+	uint64_t rest = seed % 1000;
+
+	return (rest >= 845 && rest < 909) || (rest >= 920 && rest < 990);
+}
+
+/* A quarter of these runs have no other faults. */
+static void draw_state_faults(struct sim_rates *s, struct sim_plan *p)
+{
+	if (maybe(25)) {
+		s->kill_ms = s->power_ms = s->all_ms = s->stop_ms = 0;
+		s->pause_ms = s->cut_ms = s->break_ms = s->stall_ms = 0;
+		s->full_ms = s->sync_fail_ms = s->corrupt_ms = s->jump_ms = 0;
+	}
+	s->change_ms = every(85, 300);
+	s->rot_ms = every(s->change_ms == 0 ? 100 : 25, 1000);
+	if (p->nodes < 3 && sim.options.nodes == 0) {
+		p->nodes = 3;
+	}
 }
 
 void plan_draw(void)
@@ -226,6 +256,8 @@ void plan_draw(void)
 	p->rocksdb = p->seed % 50 == 49;
 	p->lossless = maybe(70);
 	p->has_locks = has_locks(p->seed);
+	p->has_rounds = has_rounds(p->seed);
+	p->has_state_faults = has_state_faults(p);
 	p->has_kernel = has_kernel(p);
 	draw_times(p);
 	if (p->has_locks && p->seed % 3 != 0) {
@@ -256,6 +288,12 @@ void plan_draw(void)
 	}
 	if (maybe(30) && sim.rates.corrupt_ms == 0) {
 		sim.rates.corrupt_ms = (uint32_t)scaled(500, 8000);
+	}
+	if (p->has_rounds && maybe(60)) {
+		p->verify_rate = scaled(128 << 10, 4 << 20);
+	}
+	if (p->has_state_faults) {
+		draw_state_faults(&sim.rates, p);
 	}
 	for (unsigned i = 0; i < sim_nodes(); i++) {
 		struct host *h = &sim.hosts[i];

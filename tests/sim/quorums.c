@@ -365,11 +365,18 @@ static struct raft_members promoted(const struct raft_members *m, int node)
 	return all;
 }
 
-bool quorums_can_lose(int node)
+/* A host with a state fault may discard its data at any time. */
+static void find_reliable(bool *hosts)
 {
-	bool fit[SIM_NODES_MAX];
+	quorums_fit(hosts);
+	for (int i = 0; i < (int)sim_nodes(); i++) {
+		hosts[i] = hosts[i] && !sim_is_faulty(i) &&
+			   !sim.hosts[i].is_change_due;
+	}
+}
 
-	quorums_fit(fit);
+static bool is_enough_without(int node, bool *fit)
+{
 	fit[node] = false;
 	look_at_all();
 	for (size_t i = 0; i < configs.count; i++) {
@@ -385,13 +392,29 @@ bool quorums_can_lose(int node)
 	return true;
 }
 
+bool quorums_can_lose(int node)
+{
+	bool fit[SIM_NODES_MAX];
+
+	find_reliable(fit);
+	return is_enough_without(node, fit);
+}
+
+bool quorums_can_lose_now(int node)
+{
+	bool fit[SIM_NODES_MAX];
+
+	quorums_fit(fit);
+	return is_enough_without(node, fit);
+}
+
 /* A removal goes through a joint configuration. So the fit hosts must be a
  * quorum both with and without the node. */
 bool quorums_can_remove(int node)
 {
 	bool fit[SIM_NODES_MAX];
 
-	quorums_fit(fit);
+	find_reliable(fit);
 	if (!quorums_is_quorum(fit)) {
 		return false;
 	}

@@ -35,6 +35,9 @@ bool quorums_is_voter(int node);
 /* Does the cluster survive if the node loses its data, or if it is removed? */
 bool quorums_can_lose(int node);
 bool quorums_can_remove(int node);
+/* The same as quorums_can_lose(), if the other nodes with state faults keep
+ * their data. */
+bool quorums_can_lose_now(int node);
 bool quorums_are_same(const struct raft_members *a,
 		      const struct raft_members *b);
 

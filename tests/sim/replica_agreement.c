@@ -96,6 +96,11 @@ static bool took_effect(struct bytes result)
 	       (r.written == 0 || r.attr.nlink > 0);
 }
 
+static const char *name_of(int node)
+{
+	return node == SIM_WORLD ? "the reference" : sim_name(node);
+}
+
 static void check_same(int node, raft_index index, const struct applied_at *was,
 		       const struct applied_at *now)
 {
@@ -113,10 +118,19 @@ static void check_same(int node, raft_index index, const struct applied_at *was,
 	}
 	if (differs != NULL) {
 		sim_fail("A1 %s and %s differ at %lu: another %s",
-			 sim_name(node), sim_name(was->node),
+			 sim_name(node), name_of(was->node),
 			 (unsigned long)index, differs);
 	}
 	agree.compared += was->state != 0 && now->state != 0;
+}
+
+static void check_rises(int node, raft_index index)
+{
+	if (index <= agree.last[node]) {
+		sim_fail("A2 %s applies %lu after %lu", sim_name(node),
+			 (unsigned long)index, (unsigned long)agree.last[node]);
+	}
+	agree.last[node] = index;
 }
 
 void agreement_applied(int node, const struct kv_at *at, struct bytes operation,
@@ -135,14 +149,11 @@ void agreement_applied(int node, const struct kv_at *at, struct bytes operation,
 	}
 	if (invariants_term(at->index) == 0) {
 		sim_fail("A2 %s applies entry %lu, which is not committed",
-			 sim_name(node), (unsigned long)at->index);
+			 name_of(node), (unsigned long)at->index);
 	}
-	if (at->index <= agree.last[node]) {
-		sim_fail("A2 %s applies %lu after %lu", sim_name(node),
-			 (unsigned long)at->index,
-			 (unsigned long)agree.last[node]);
+	if (node != SIM_WORLD) {
+		check_rises(node, at->index);
 	}
-	agree.last[node] = at->index;
 	if (was->operation != 0) {
 		check_same(node, at->index, was, &now);
 		return;

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "tests/sim/quorums.h"
+#include "tests/sim/reference_replica.h"
+#include "tests/sim/state_faults.h"
 
 struct sim_run sim = {.who = SIM_WORLD};
 
@@ -54,6 +56,15 @@ const char *sim_count_name(enum sim_count count)
 		[SIM_SYNC_FAILS] = "failed syncs",
 		[SIM_FULLS] = "full disks",
 		[SIM_CORRUPTIONS] = "corrupted bytes",
+		[SIM_SILENT_CHANGES] = "silent changes",
+		[SIM_SILENT_CHANGES_OF_LEADERS] = "silent changes on a leader",
+		[SIM_ROTS] = "rotten blocks",
+		[SIM_ROTS_OF_LEADERS] = "rotten blocks on a leader",
+		[SIM_WRONG_SNAPSHOTS] = "wrong snapshots received",
+		[SIM_DISCARDS_BY_VERDICT] = "states discarded by a verdict",
+		[SIM_DISCARDS_OF_ROT] = "states discarded for rot",
+		[SIM_DISCARDS_OF_WRONG] = "states discarded as unreadable",
+		[SIM_GIVEN_UP] = "runs that lost their quorum to state faults",
 		[SIM_REPAIRS] = "repairs",
 		[SIM_TORN] = "torn writes",
 		[SIM_CLOCK_JUMPS] = "clock jumps",
@@ -93,6 +104,8 @@ static void begin(const struct sim_options *options, struct sim_result *result)
 	plan_draw();
 	upgrade_begin();
 	quorums_reset();
+	state_faults_begin();
+	reference_begin();
 	for (int i = 0; i < (int)sim_nodes(); i++) {
 		disk_begin(i);
 		state_begin(i);
@@ -125,6 +138,7 @@ void sim_run(const struct sim_options *options, struct sim_result *result)
 	}
 	bulk_begin();
 	churn_begin();
+	round_requests_begin();
 	sim_spawn(SIM_WORLD, "director", fault_main, NULL);
 	task_run();
 	end(result);

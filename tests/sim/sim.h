@@ -49,7 +49,9 @@ enum { SIM_NODES_MAX = 9, SIM_WORLD = -1 };
 
 /* --- A run ---------------------------------------------------------------- */
 
+struct round;
 struct sim_oracle;
+struct verdict;
 
 struct sim_options {
 	uint64_t seed;
@@ -83,9 +85,19 @@ enum sim_count {
 	SIM_SYNC_FAILS,	 /* a failed sync ended a node */
 	SIM_FULLS,	 /* a disk was full for a while */
 	SIM_CORRUPTIONS, /* corrupted bytes in a log or a state */
-	SIM_REPAIRS,	 /* completed repairs */
-	SIM_TORN,	 /* power cuts that left a partial write */
-	SIM_CLOCK_JUMPS, /* jumps of a wall clock */
+	/* See state_faults.h. */
+	SIM_SILENT_CHANGES,
+	SIM_SILENT_CHANGES_OF_LEADERS,
+	SIM_ROTS,
+	SIM_ROTS_OF_LEADERS,
+	SIM_WRONG_SNAPSHOTS, /* that were opened by their receiver */
+	SIM_DISCARDS_BY_VERDICT,
+	SIM_DISCARDS_OF_ROT,
+	SIM_DISCARDS_OF_WRONG, /* the node has noticed the fault itself */
+	SIM_GIVEN_UP,	       /* runs in which too many nodes discarded */
+	SIM_REPAIRS,	       /* completed repairs */
+	SIM_TORN,	       /* power cuts that left a partial write */
+	SIM_CLOCK_JUMPS,       /* jumps of a wall clock */
 	SIM_SNAPSHOTS,
 	SIM_INSTALLS,
 	SIM_CHANGES, /* membership changes */
@@ -129,10 +141,13 @@ struct sim_plan {
 	uint32_t segment_bytes, message_bytes, cut_tail_entries, log_bytes;
 	uint32_t flush_entries, flush_ms;
 	unsigned faults_ms;
-	bool rocksdb;	 /* the state is in RocksDB, not in memory */
-	bool lossless;	 /* only frames of the Raft core can be lost */
-	bool has_locks;	 /* clients take locks (lock_client.h) */
-	bool has_kernel; /* clients use its cache (stat_client.h) */
+	bool rocksdb;	       /* the state is in RocksDB, not in memory */
+	bool lossless;	       /* only frames of the Raft core can be lost */
+	bool has_locks;	       /* clients take locks (lock_client.h) */
+	bool has_kernel;       /* clients use its cache (stat_client.h) */
+	bool has_rounds;       /* users request rounds of verification */
+	bool has_state_faults; /* state_faults.h */
+	uint64_t verify_rate;  /* as in struct kv_backend */
 };
 const struct sim_plan *sim_plan(void);
 enum sim_phase sim_phase(void);
@@ -246,6 +261,24 @@ bool sim_reaches(int from, int to);
 /* In SIM_RECOVERY: does the node belong to the healed quorum? */
 bool sim_healed(int node);
 
+/* --- State faults (state_faults.h) ---------------------------------------- */
+
+/* Does the node's state differ from the right one at its index? While a node
+ * installs a snapshot, both of its states count. */
+bool sim_is_wrong(int node);
+bool sim_has_rot(int node);
+bool sim_is_faulty(int node); /* either of these */
+/* Has the node been wrong at any time since sim_now() was since_ns? */
+bool sim_was_wrong(int node, uint64_t since_ns);
+/* Return what identifies the database that the node has opened last. */
+const void *sim_database(int node);
+/* The database with which the node has begun its round, and whether that was
+ * wrong then. */
+const void *sim_scanned_database(int node);
+bool sim_scanned_wrong(int node);
+/* Has a verdict made the node decide on its repair? */
+bool sim_is_leaving(int node);
+
 /* --- Events and oracles --------------------------------------------------- */
 
 enum sim_event_kind {
@@ -295,7 +328,8 @@ struct sim_oracle {
 	 * (docs/known-bugs.md, 2). */
 	void (*sent)(int node, const struct raft_msg *msg);
 	/* The state machine has applied an operation in the open batch. After a
-	 * crash, the next life may apply it again. */
+	 * crash, the next life may apply it again. It is not called for a
+	 * wrong replica. SIM_WORLD is reference_replica.h. */
 	void (*applied)(int node, const struct kv_at *at,
 			struct bytes operation, struct bytes result);
 	/* A node applies the end of at->session. */
@@ -303,6 +337,16 @@ struct sim_oracle {
 	/* The batch was not committed because the disk is full. The state is
 	 * still at this index, and the later entries will be applied again. */
 	void (*dropped)(int node, raft_index applied);
+	/* The node has drawn a verdict. It does so again at each tick. */
+	void (*judged)(int node, const struct round *r,
+		       const struct verdict *v);
+	/* The node has saved its marks. Is it sure to start as suspect? */
+	void (*marked)(int node, bool is_suspect);
+	/* The node is about to request its repair, because of a verdict or a
+	 * state fault. */
+	void (*discards)(int node, bool by_verdict);
+	/* The node offers a snapshot to another. */
+	void (*offers)(int node, bool has_rot);
 	/* kv_open() has returned. The node can be watched and read now. */
 	void (*up)(int node);
 	/* Called in SIM_STOPPING: is a task of the node still inside a call of

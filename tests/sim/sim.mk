@@ -11,7 +11,8 @@ SIM_WRAPS = malloc calloc realloc free vasprintf abort exit _exit check_failed \
 	pthread_cond_timedwait pthread_cond_signal pthread_cond_broadcast setpriority \
 	clock_gettime getrandom open openat close read write pread pwrite fsync fdatasync flock \
 	fstat stat access mkdir rename renameat unlink unlinkat rmdir fdopendir readdir closedir opendir posix_fallocate fstatvfs statvfs syncfs \
-	setsockopt options_listen raft_init raft_step wire_encode_core
+	setsockopt options_listen raft_init raft_step wire_encode_core \
+	applier_apply round_begin node_want_repair snap_copy_get state_marks_save verdict_judge
 
 # Each line "@INCLUDE FILE" of the page is replaced by that file. The linker names its
 # symbols after the path of its input, so it runs in the build directory.
@@ -22,7 +23,7 @@ $(BUILD)/tests/sim/html_report_html.o: tests/sim/html_report.html $(wildcard tes
 
 SIM = $(BUILD)/tests/sim/sim
 SIM_SOURCES = $(filter-out %_test.c,$(wildcard tests/sim/*.c)) tests/lib/models/raft_properties.c \
-	tests/lib/fakes/faultdisk_file.c $(wildcard tests/lib/fakes/mem*.c)
+	tests/tools/mutation.c tests/lib/fakes/faultdisk_file.c $(wildcard tests/lib/fakes/mem*.c)
 $(SIM): $(call objects,$(SIM_SOURCES)) $(BUILD)/tests/sim/html_report_html.o \
 		$(call archives,mount control) $(TREE)
 	$(call link,$(patsubst %,-Xlinker --wrap=%,$(SIM_WRAPS)) $(filter-out -luv,$(LIBS)))

@@ -20,9 +20,12 @@
  *   loop.c          libuv's event loop
  *   state.c         the store below kv
  *   life.c          a node from its start to its end
+ *   verifier_hooks.c  what its verifier decides
  *
  *   fault.c         which faults are injected, and when
  *   quorums.c       which faults the cluster can survive
+ *   state_faults.c  silent changes and rot
+ *   round_requests.c  rounds of verification
  *   bulk_writer.c   background writes
  *   member_churn.c  membership changes
  *   upgrade.c       old and new releases
@@ -48,6 +51,8 @@ enum sim_stream_name {
 	STREAM_CHURN,
 	STREAM_UPGRADE,
 	STREAM_RATE,
+	STREAM_STATE_FAULT,
+	STREAM_ROUNDS,
 };
 
 enum {
@@ -82,7 +87,7 @@ struct sim_rates {
 	 * the kind. */
 	uint32_t kill_ms, power_ms, stop_ms, pause_ms, cut_ms, break_ms;
 	uint32_t stall_ms, full_ms, sync_fail_ms, corrupt_ms, jump_ms, all_ms;
-	uint32_t wipe_ms;
+	uint32_t wipe_ms, change_ms, rot_ms;
 	unsigned aim;	   /* chance to target a leader or candidate */
 	uint32_t churn_ms; /* mean time between changes of members; 0: none */
 	uint32_t down_ms, outage_ms; /* how long a node stays down */
@@ -191,6 +196,13 @@ struct host {
 	bool is_refused;       /* cannot be repaired and must be replaced */
 	unsigned damaged_life; /* the life in which it was damaged */
 	char last_line[256];
+	uint64_t warnings;		 /* log lines of that level */
+	const struct verifier *verifier; /* of this life; NULL: not known yet */
+	/* See state_faults.h. */
+	bool is_change_due;
+	bool is_wrong;
+	bool is_rotten;
+	uint64_t wrong_until; /* when it last stopped being wrong; 0: never */
 	/* Clocks: see clock.c. */
 	int64_t rate_ppm;
 	uint64_t boot_ns;
@@ -214,6 +226,8 @@ struct host {
 	uint64_t back_at; /* the time of its next start; 0: none */
 };
 
+/* The run's oracle, or one without hooks. */
+const struct sim_oracle *life_oracle(void);
 void life_reset(void);
 void life_start(int node);
 /* End the life of a node now. If one of the node's own tasks calls this
@@ -288,6 +302,15 @@ int state_peek(void *context, const char *path, struct store **store,
 void state_life_over(int node);
 void state_wipe(int node);
 void state_end(int node);
+/* The newest state of a node that is up, for the world. */
+struct kv_reader *state_newest(int node);
+/* Let that database rot. Reads of the key fail, unless it is empty. The key is
+ * lent for ever. */
+void state_rot(int node, struct bytes key);
+/* The node begins a round with the state of its last commit. */
+void state_round_begins(int node);
+/* Was the node's last snapshot made of a database with rot? */
+bool state_has_rotten_copy(int node);
 
 /* --- Events (events.c) ---------------------------------------------------- */
 
@@ -325,10 +348,13 @@ extern struct sim_run sim;
 void plan_draw(void);
 void bulk_begin(void);
 void churn_begin(void);
+void round_requests_begin(void);
 void recovery_begin(void);
 void recovery_await(void);	/* waits until the oracle is satisfied */
 void fault_main(void *context); /* the task that directs the run */
 void fault_died(int node, enum sim_death death);
 void fault_start_due(void);
+/* No quorum has its data any more. End the run without a recovery phase. */
+void fault_give_up(void);
 
 #endif

@@ -12,7 +12,9 @@
 
 #include "base/mem.h"
 #include "kv/apply/record.h"
+#include "tests/sim/reference_replica.h"
 #include "tests/sim/state.h"
+#include "tests/sim/state_faults.h"
 
 /* The disk space that an in-memory database pretends to need. */
 enum { NEED_BYTES = 32 << 10, FLUSH_BYTES = 4 << 10 };
@@ -20,18 +22,23 @@ enum { NEED_BYTES = 32 << 10, FLUSH_BYTES = 4 << 10 };
 struct front_view {
 	struct kv_view view;
 	struct kv_view *inner;
+	struct front *front;
 	LIST_ENTRY(front_view) link;
 };
 
 struct front_batch {
 	struct kv_batch batch;
 	struct kv_batch *inner;
+	struct front *front;
 };
 
 struct front {
 	struct store store;
 	struct store *inner;
 	int node;
+	struct state_disk *disk; /* NULL: this is a snapshot */
+	const struct rot *rot;
+	bool is_wrong;
 	struct front_batch *batch; /* open; NULL: none */
 	LIST_HEAD(, front_view) views;
 	LIST_ENTRY(front) link;
@@ -45,13 +52,145 @@ static struct front *front_of(struct store *s)
 	return CONTAINER_OF(s, struct front, store);
 }
 
+/* --- State faults --------------------------------------------------------- */
+
+static struct state *state_of(int node)
+{
+	return sim.hosts[node].store;
+}
+
+/* A node without an open database stays as it was. */
+static void sum_up_faults(int node)
+{
+	struct host *h = &sim.hosts[node];
+	bool is_open = false, is_wrong = false, is_rotten = false;
+	struct front *f;
+
+	LIST_FOREACH (f, &fronts, link) {
+		if (f->node == node && f->disk != NULL) {
+			is_open = true;
+			is_wrong = is_wrong || f->is_wrong;
+			is_rotten = is_rotten || f->rot->is_present;
+		}
+	}
+	if (is_open) {
+		h->wrong_until = h->is_wrong ? sim.now : h->wrong_until;
+		h->is_wrong = is_wrong;
+		h->is_rotten = is_rotten;
+	}
+}
+
+static void compare_with_reference(struct front *f)
+{
+	if (sim.plan.has_state_faults) {
+		f->is_wrong = !reference_agrees(&f->inner->reader);
+		sum_up_faults(f->node);
+	}
+}
+
+/* Commit, perhaps with a silent change. Nothing else may make a state wrong. */
+static int commit_inner(struct front *f, struct kv_batch *b)
+{
+	bool may_be_wrong = state_faults_strike(f->node, b) || f->is_wrong;
+	int rc = f->inner->ops->commit(f->inner, b);
+
+	compare_with_reference(f);
+	state_of(f->node)->committed = f->disk;
+	state_of(f->node)->is_committed_wrong = f->is_wrong;
+	if (f->is_wrong && !may_be_wrong) {
+		sim_fail("A1 %s gets a wrong state without a fault",
+			 sim_name(f->node));
+	}
+	return rc;
+}
+
+/* The world reads past the rot. */
+static bool is_rotten(const struct front *f, struct bytes key)
+{
+	return f->rot->key.size > 0 && sim_who() != SIM_WORLD &&
+	       bytes_equal(key, f->rot->key);
+}
+
+struct kv_reader *state_newest(int node)
+{
+	struct front *f;
+
+	LIST_FOREACH (f, &fronts, link) {
+		if (f->node == node && f->disk != NULL) {
+			return &f->inner->reader;
+		}
+	}
+	CHECK(false);
+}
+
+void state_rot(int node, struct bytes key)
+{
+	state_of(node)->opened->rot = (struct rot){true, key};
+	sum_up_faults(node);
+}
+
+bool state_has_rotten_copy(int node)
+{
+	return state_of(node)->copy_rot.is_present;
+}
+
+bool sim_is_wrong(int node)
+{
+	return sim.hosts[node].is_wrong;
+}
+
+bool sim_has_rot(int node)
+{
+	return sim.hosts[node].is_rotten;
+}
+
+bool sim_is_faulty(int node)
+{
+	return sim_is_wrong(node) || sim_has_rot(node);
+}
+
+bool sim_was_wrong(int node, uint64_t since_ns)
+{
+	uint64_t until_ns = sim.hosts[node].wrong_until;
+
+	return sim_is_wrong(node) || (until_ns != 0 && until_ns >= since_ns);
+}
+
+const void *sim_database(int node)
+{
+	return state_of(node)->opened;
+}
+
+void state_round_begins(int node)
+{
+	struct state *state = state_of(node);
+
+	state->scanned = state->committed;
+	state->was_scanned_wrong = state->is_committed_wrong;
+}
+
+const void *sim_scanned_database(int node)
+{
+	return state_of(node)->scanned;
+}
+
+bool sim_scanned_wrong(int node)
+{
+	return state_of(node)->was_scanned_wrong;
+}
+
 /* --- Reading -------------------------------------------------------------- */
 
-static int get(struct kv_reader *inner, struct bytes key, struct buffer *value)
+static int get(const struct front *f, struct kv_reader *inner, struct bytes key,
+	       struct buffer *value)
 {
-	int was = sim_enter(SIM_WORLD);
-	int rc = inner->ops->get(inner, key, value);
+	int was, rc;
 
+	if (is_rotten(f, key)) {
+		return STATUS_CORRUPT;
+	}
+	was = sim_enter(SIM_WORLD);
+	rc = inner->ops->get(inner, key, value);
 	sim_leave(was);
 	return rc;
 }
@@ -59,6 +198,8 @@ static int get(struct kv_reader *inner, struct bytes key, struct buffer *value)
 /* A visitor runs as the node, so it may lock, wait or die. An in-memory scan
  * tolerates that. A scan of RocksDB is completed before the first visit. */
 struct scanning {
+	const struct front *front;
+	bool met_rot;
 	kv_visit visit;
 	void *context;
 	int was;
@@ -71,7 +212,8 @@ static bool visit_now(void *context, struct bytes key, struct bytes value)
 	bool goes_on;
 
 	sim_leave(s->was);
-	goes_on = s->visit(s->context, key, value);
+	s->met_rot = is_rotten(s->front, key);
+	goes_on = !s->met_rot && s->visit(s->context, key, value);
 	s->was = sim_enter(SIM_WORLD);
 	return goes_on;
 }
@@ -104,10 +246,11 @@ static void visit_kept(struct scanning *s)
 	buffer_deinit(&s->items);
 }
 
-static int scan(struct kv_reader *inner, struct bytes from, struct bytes prefix,
-		kv_visit visit, void *context)
+static int scan(const struct front *f, struct kv_reader *inner,
+		struct bytes from, struct bytes prefix, kv_visit visit,
+		void *context)
 {
-	struct scanning s = {.visit = visit, .context = context};
+	struct scanning s = {.front = f, .visit = visit, .context = context};
 	int rc;
 
 	s.was = sim_enter(SIM_WORLD);
@@ -118,40 +261,38 @@ static int scan(struct kv_reader *inner, struct bytes from, struct bytes prefix,
 		rc = inner->ops->scan(inner, from, prefix, visit_now, &s);
 	}
 	sim_leave(s.was);
-	return rc;
-}
-
-static struct kv_reader *newest(struct kv_reader *r)
-{
-	return &CONTAINER_OF(r, struct front, store.reader)->inner->reader;
+	return s.met_rot ? STATUS_CORRUPT : rc;
 }
 
 static int newest_get(struct kv_reader *r, struct bytes key,
 		      struct buffer *value)
 {
-	return get(newest(r), key, value);
+	struct front *f = CONTAINER_OF(r, struct front, store.reader);
+
+	return get(f, &f->inner->reader, key, value);
 }
 
 static int newest_scan(struct kv_reader *r, struct bytes from,
 		       struct bytes prefix, kv_visit visit, void *context)
 {
-	return scan(newest(r), from, prefix, visit, context);
-}
+	struct front *f = CONTAINER_OF(r, struct front, store.reader);
 
-static struct kv_reader *viewed(struct kv_reader *r)
-{
-	return &CONTAINER_OF(r, struct front_view, view.reader)->inner->reader;
+	return scan(f, &f->inner->reader, from, prefix, visit, context);
 }
 
 static int view_get(struct kv_reader *r, struct bytes key, struct buffer *value)
 {
-	return get(viewed(r), key, value);
+	struct front_view *v = CONTAINER_OF(r, struct front_view, view.reader);
+
+	return get(v->front, &v->inner->reader, key, value);
 }
 
 static int view_scan(struct kv_reader *r, struct bytes from,
 		     struct bytes prefix, kv_visit visit, void *context)
 {
-	return scan(viewed(r), from, prefix, visit, context);
+	struct front_view *v = CONTAINER_OF(r, struct front_view, view.reader);
+
+	return scan(v->front, &v->inner->reader, from, prefix, visit, context);
 }
 
 static struct kv_batch *batched(struct kv_batch *b)
@@ -159,23 +300,22 @@ static struct kv_batch *batched(struct kv_batch *b)
 	return CONTAINER_OF(b, struct front_batch, batch)->inner;
 }
 
-static struct kv_reader *batch_reader(struct kv_reader *r)
-{
-	struct kv_batch *b = CONTAINER_OF(r, struct kv_batch, reader);
-
-	return &batched(b)->reader;
-}
-
 static int batch_get(struct kv_reader *r, struct bytes key,
 		     struct buffer *value)
 {
-	return get(batch_reader(r), key, value);
+	struct front_batch *b =
+		CONTAINER_OF(r, struct front_batch, batch.reader);
+
+	return get(b->front, &b->inner->reader, key, value);
 }
 
 static int batch_scan(struct kv_reader *r, struct bytes from,
 		      struct bytes prefix, kv_visit visit, void *context)
 {
-	return scan(batch_reader(r), from, prefix, visit, context);
+	struct front_batch *b =
+		CONTAINER_OF(r, struct front_batch, batch.reader);
+
+	return scan(b->front, &b->inner->reader, from, prefix, visit, context);
 }
 
 static const struct kv_reader_ops newest_ops = {newest_get, newest_scan};
@@ -223,20 +363,21 @@ front_begin(struct store *s, void (*note)(void *context, struct bytes note),
 	b->batch.ops = &batch_ops;
 	b->batch.reader.ops = &batch_reader_ops;
 	b->inner = f->inner->ops->begin(f->inner, note, context);
+	b->front = f;
 	f->batch = b;
 	sim_leave(was);
 	return &b->batch;
 }
 
 static int front_end(struct store *s, struct kv_batch *batch,
-		     int (*end)(struct store *s, struct kv_batch *b))
+		     int (*end)(struct front *f, struct kv_batch *b))
 {
 	struct front *f = front_of(s);
 	int was, rc;
 
 	task_point();
 	was = sim_enter(SIM_WORLD);
-	rc = end(f->inner, batched(batch));
+	rc = end(f, batched(batch));
 	mem_free(f->batch);
 	f->batch = NULL;
 	sim_leave(was);
@@ -244,9 +385,9 @@ static int front_end(struct store *s, struct kv_batch *batch,
 	return rc;
 }
 
-static int abort_inner(struct store *s, struct kv_batch *batch)
+static int abort_inner(struct front *f, struct kv_batch *batch)
 {
-	s->ops->abort(s, batch);
+	f->inner->ops->abort(f->inner, batch);
 	return 0;
 }
 
@@ -279,7 +420,7 @@ static int front_commit(struct store *s, struct kv_batch *batch)
 
 	return is_full(f) && sim_below(&sim.stores, 4) == 0
 		       ? drop(f, batch)
-		       : front_end(s, batch, f->inner->ops->commit);
+		       : front_end(s, batch, commit_inner);
 }
 
 static void front_abort(struct store *s, struct kv_batch *batch)
@@ -291,6 +432,9 @@ struct kv_reader *sim_batch(int node)
 {
 	struct front *f;
 
+	if (node == SIM_WORLD) {
+		return reference_batch();
+	}
 	LIST_FOREACH (f, &fronts, link) {
 		if (f->node == node && f->batch != NULL && !sim.plan.rocksdb) {
 			return &f->batch->inner->reader;
@@ -309,6 +453,7 @@ static struct kv_view *front_view(struct store *s)
 
 	v->view.reader.ops = &view_ops;
 	v->inner = f->inner->ops->view(f->inner);
+	v->front = f;
 	LIST_INSERT_HEAD(&f->views, v, link);
 	sim_leave(was);
 	return &v->view;
@@ -349,11 +494,16 @@ static int front_flush(struct store *s)
 static int front_checkpoint(struct store *s, const char *directory)
 {
 	struct front *f = front_of(s);
+	struct state *state = state_of(f->node);
+	struct rot rot = *f->rot;
 	int was = sim_enter(SIM_WORLD);
 	int rc = state_disk_copy(f->inner, directory);
 
 	if (rc == 0) {
 		sim_count(SIM_SNAPSHOTS);
+		(void)snprintf(state->copy_path, sizeof state->copy_path, "%s",
+			       directory);
+		state->copy_rot = rot;
 	}
 	sim_leave(was);
 	return rc;
@@ -391,7 +541,8 @@ static int front_scrub(struct store *s, store_pace pace, void *context)
 		return STATUS_ENDED;
 	}
 	was = sim_enter(SIM_WORLD);
-	rc = f->inner->ops->scrub(f->inner, NULL, NULL);
+	rc = f->rot->is_present ? STATUS_CORRUPT
+				: f->inner->ops->scrub(f->inner, NULL, NULL);
 	sim_leave(was);
 	return rc;
 }
@@ -434,6 +585,7 @@ static void front_close(struct store *s)
 	CHECK(f->batch == NULL && LIST_EMPTY(&f->views));
 	f->inner->ops->close(f->inner);
 	LIST_REMOVE(f, link);
+	sum_up_faults(f->node);
 	mem_free(f);
 	sim_leave(was);
 }
@@ -460,7 +612,8 @@ static const struct store_ops front_ops = {
 
 /* --- Lifecycle ------------------------------------------------------------ */
 
-static struct store *front_new(int node, struct store *inner)
+static struct front *front_new(int node, struct store *inner,
+			       const struct rot *rot)
 {
 	struct front *f = mem_zalloc(sizeof *f);
 
@@ -468,8 +621,32 @@ static struct store *front_new(int node, struct store *inner)
 	f->store.ops = &front_ops;
 	f->node = node;
 	f->inner = inner;
+	f->rot = rot;
 	LIST_INSERT_HEAD(&fronts, f, link);
+	return f;
+}
+
+static struct store *front_open(int node, struct store *inner)
+{
+	struct state_disk *d = state_of(node)->opened;
+	struct front *f = front_new(node, inner, &d->rot);
+
+	f->disk = d;
+	compare_with_reference(f);
+	if (f->is_wrong && sim.hosts[node].kv != NULL) {
+		sim_count(SIM_WRONG_SNAPSHOTS);
+	}
 	return &f->store;
+}
+
+static struct store *front_peek(int node, struct store *inner, const char *path)
+{
+	static const struct rot none;
+	const struct state *state = state_of(node);
+	bool is_own = strcmp(path, state->copy_path) == 0;
+
+	return &front_new(node, inner, is_own ? &state->copy_rot : &none)
+			->store;
 }
 
 int state_open(void *context, const char *path, struct store **store,
@@ -483,7 +660,7 @@ int state_open(void *context, const char *path, struct store **store,
 	was = sim_enter(SIM_WORLD);
 	rc = state_disk_open(h->store, path, &inner, problem);
 	if (rc == 0) {
-		*store = front_new((int)(h - sim.hosts), inner);
+		*store = front_open((int)(h - sim.hosts), inner);
 	}
 	sim_leave(was);
 	task_point();
@@ -502,7 +679,7 @@ int state_peek(void *context, const char *path, struct store **store,
 	was = sim_enter(SIM_WORLD);
 	rc = state_disk_peek(path, &inner);
 	if (rc == 0) {
-		*store = front_new((int)(h - sim.hosts), inner);
+		*store = front_peek((int)(h - sim.hosts), inner, path);
 	}
 	sim_leave(was);
 	task_point();
@@ -584,4 +761,5 @@ void state_wipe(int node)
 {
 	state_end(node);
 	state_begin(node);
+	sim.hosts[node].is_wrong = sim.hosts[node].is_rotten = false;
 }

@@ -9,18 +9,33 @@
 #include "tests/lib/fakes/memstore.h"
 #include "tests/sim/sim_internal.h"
 
+/* See state_faults.h. */
+struct rot {
+	bool is_present;
+	struct bytes key; /* whose reads fail; empty: none */
+};
+
 struct state_disk {
 	LIST_ENTRY(state_disk) link;
 	uint64_t id;
 	struct memdisk *memory; /* NULL: in RocksDB */
 	bool is_held;		/* its id is durable in the file `held` */
+	struct rot rot;
 };
 
 /* All databases that a node's directories hold or have held. */
 struct state {
 	LIST_HEAD(, state_disk) disks;
-	uint64_t ids;	    /* given so far */
-	char directory[64]; /* the real directory for RocksDB, or "" */
+	uint64_t ids;		   /* given so far */
+	char directory[64];	   /* the real directory for RocksDB, or "" */
+	struct state_disk *opened; /* last; NULL: none yet */
+	/* The last snapshot that was made. */
+	char copy_path[128];
+	struct rot copy_rot;
+	/* The database that was committed to last, and what it was when the
+	 * node's last round began. */
+	const struct state_disk *committed, *scanned;
+	bool is_committed_wrong, was_scanned_wrong;
 };
 
 /* Open the database in the directory. If the directory is new or holds a

@@ -228,5 +228,6 @@ int state_disk_open(struct state *state, const char *path, struct store **store,
 		d->is_held = rc == 0;
 	}
 	disk->ops->free(disk);
+	state->opened = rc == 0 ? d : state->opened;
 	return rc == 0 ? open_held(state, d, store, problem) : rc;
 }

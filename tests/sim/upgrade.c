@@ -31,6 +31,9 @@ void upgrade_begin(void)
 	upgrade.random = sim_stream(STREAM_UPGRADE);
 	chance = sim_below(r, 100);
 	upgrade.kind = chance < 60 ? TODAY : chance < 70 ? ALL_OLD : MIXED;
+	if (sim.plan.has_state_faults) {
+		upgrade.kind = TODAY; /* only that verifies */
+	}
 	upgrade.rest_ms = 50 + (uint32_t)sim_below(r, 1500);
 	upgrade.level = 0;
 }

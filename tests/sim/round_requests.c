@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* round_requests.c - asks drawn nodes for rounds of verification, as users do.
+ *
+ * In the recovery phase it goes on only if there are state faults to find. It
+ * then leaves the cluster enough rest for the final checks. */
+#include "kv/verify/verify.h"
+#include "tests/sim/sim_internal.h"
+
+enum { RECOVERY_GAP_MS = 2000 };
+
+static struct {
+	struct sim_random random;
+	int node; /* the one that is asked */
+} requests;
+
+static void request(void *context)
+{
+	(void)context;
+	(void)kv_verify_request(sim_kv(requests.node));
+}
+
+static void request_after(uint64_t ms)
+{
+	sim_sleep(ms * SIM_MS);
+	requests.node = (int)sim_below(&requests.random, sim_nodes());
+	(void)sim_call(requests.node, request, NULL);
+}
+
+static void run(void *context)
+{
+	uint64_t most_ms = 400ULL << sim_below(&requests.random, 6);
+
+	(void)context;
+	while (sim.phase != SIM_RECOVERY) {
+		request_after(1 + sim_below(&requests.random, most_ms));
+	}
+	while (sim.plan.has_state_faults) {
+		request_after(RECOVERY_GAP_MS);
+	}
+}
+
+void round_requests_begin(void)
+{
+	requests.random = sim_stream(STREAM_ROUNDS);
+	if (sim.plan.has_rounds) {
+		sim_spawn(SIM_WORLD, "rounds", run, NULL);
+	}
+}

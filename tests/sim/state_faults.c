@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/state_faults.h"
+
+#include <string.h>
+
+#include "tests/sim/quorums.h"
+#include "tests/sim/state.h"
+#include "tests/tools/mutation.h"
+
+static struct {
+	struct sim_random random;
+	/* The change that each node's next commit gets; NULL: none. */
+	const struct mutation *due[SIM_NODES_MAX];
+} faults;
+
+static uint64_t below(uint64_t bound)
+{
+	return sim_below(&faults.random, bound);
+}
+
+void state_faults_begin(void)
+{
+	memset(&faults, 0, sizeof faults);
+	faults.random = sim_stream(STREAM_STATE_FAULT);
+}
+
+/* Only a cluster that verifies can find these faults. */
+static bool may_strike(int node)
+{
+	return sim_state(node) == SIM_UP && !sim.hosts[node].is_damaged &&
+	       kv_level(sim_kv(node)) >= LEVEL_VERIFY && sim_kv(node)->has_root;
+}
+
+static void count(int node, enum sim_count kind, enum sim_count on_leader)
+{
+	sim_count(kind);
+	if (sim.hosts[node].kv != NULL && sim.hosts[node].kv->leading) {
+		sim_count(on_leader);
+	}
+}
+
+/* Return NULL if the drawn key is to be spared. */
+static const struct mutation *draw(int node, enum mutation_kind kind)
+{
+	struct mutation *m = arena_alloc(SIM_WORLD, sizeof *m);
+
+	mutation_draw(m, state_newest(node), kind, sim_draw(&faults.random));
+	return m->key.data[0] != 'm' ? m : NULL;
+}
+
+/* --- Silent changes ------------------------------------------------------- */
+
+static void make_due(int node, const struct mutation *m)
+{
+	faults.due[node] = m;
+	sim.hosts[node].is_change_due = m != NULL;
+}
+
+/* A third of the changes have a second one, and most of those are the same. */
+void state_faults_change(int node)
+{
+	int second = (int)below(sim_nodes());
+
+	if (!may_strike(node) || !quorums_can_lose(node)) {
+		return;
+	}
+	make_due(node, draw(node, (enum mutation_kind)below(MUTATION_KINDS)));
+	if (below(3) != 0 || second == node || !may_strike(second)) {
+		return;
+	}
+	make_due(second, below(3) != 0 ? faults.due[node]
+				       : draw(second, MUTATION_CHANGE));
+}
+
+bool state_faults_strike(int node, struct kv_batch *b)
+{
+	const struct mutation *m = faults.due[node];
+	struct buffer text = {0};
+
+	make_due(node, NULL);
+	if (m == NULL || sim.phase != SIM_FAULTS) {
+		return false;
+	}
+	mutation_stage(m, b);
+	mutation_describe(m, &text);
+	report(SIM_EV_DISK, node, "a silent change: %.200s",
+	       buffer_text(&text));
+	count(node, SIM_SILENT_CHANGES, SIM_SILENT_CHANGES_OF_LEADERS);
+	buffer_deinit(&text);
+	return true;
+}
+
+/* --- Rot ------------------------------------------------------------------ */
+
+void state_faults_rot(int node)
+{
+	const struct mutation *m;
+
+	if (!may_strike(node) || !quorums_can_lose(node)) {
+		return;
+	}
+	m = below(2) == 0 ? draw(node, MUTATION_REMOVE) : NULL;
+	state_rot(node, m != NULL ? buffer_bytes(&m->key) : bytes_of("", 0));
+	report(SIM_EV_DISK, node, "a block rots%s",
+	       m != NULL ? " that holds a key" : "");
+	count(node, SIM_ROTS, SIM_ROTS_OF_LEADERS);
+}
+
+/* --- Discarding a state --------------------------------------------------- */
+
+int __real_node_want_repair(struct node *n, const char *what,
+			    struct buffer *problem);
+int __wrap_node_want_repair(struct node *n, const char *what,
+			    struct buffer *problem);
+
+static void note_discard(int node, bool by_verdict)
+{
+	const struct sim_oracle *oracle = sim.options.oracle;
+	struct host *h = &sim.hosts[node];
+
+	if (oracle != NULL && oracle->discards != NULL) {
+		oracle->discards(node, by_verdict);
+	}
+	if (!quorums_can_lose_now(node)) {
+		fault_give_up();
+	}
+	h->is_damaged = true;
+	h->damaged_life = h->life;
+	sim_count(by_verdict	 ? SIM_DISCARDS_BY_VERDICT
+		  : h->is_rotten ? SIM_DISCARDS_OF_ROT
+				 : SIM_DISCARDS_OF_WRONG);
+}
+
+/* The node counts as damaged before the call, because it may die in it. */
+int __wrap_node_want_repair(struct node *n, const char *what,
+			    struct buffer *problem)
+{
+	int node = task_current()->node;
+	bool by_verdict = strstr(what, "that of the majority") != NULL;
+	int was = sim_enter(SIM_WORLD);
+
+	if (by_verdict || sim_is_faulty(node)) {
+		note_discard(node, by_verdict);
+	}
+	sim_leave(was);
+	return __real_node_want_repair(n, what, problem);
+}
