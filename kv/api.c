@@ -96,6 +96,19 @@ void kv_interrupt(struct kv *kv, uint64_t number)
 
 /* --- Reading -------------------------------------------------------------- */
 
+/* Has the state reached the index of a lease? It then has everything that this
+ * node may have shown before (barrier.h, B4). */
+static bool is_served_by_lease(struct kv *kv, raft_index index)
+{
+	if (index > atomic_load(&kv->applied)) {
+		return false;
+	}
+	if (atomic_load(&kv->barriers.may_go_back)) {
+		atomic_store(&kv->barriers.may_go_back, false);
+	}
+	return true;
+}
+
 uint64_t kv_barrier(struct kv *kv, enum kv_reads reads, kv_ready ready,
 		    void *context)
 {
@@ -128,14 +141,14 @@ uint64_t kv_barrier(struct kv *kv, enum kv_reads reads, kv_ready ready,
 		reads != KV_READS_TRIED &&
 		atomic_load(&kv->barriers.may_go_back); /* barrier.h, B4 */
 	if ((reads == KV_READS_LOCAL && !may_go_back) ||
-	    (leased && index <= atomic_load(&kv->applied))) {
+	    (leased && is_served_by_lease(kv, index))) {
 		ready(context, 0, false);
 		return 0;
 	}
 	pthread_mutex_lock(&kv->lock);
 	if (kv->closing) {
 		status = STATUS_ENDED;
-	} else if (leased && index <= atomic_load(&kv->applied)) {
+	} else if (leased && is_served_by_lease(kv, index)) {
 		status = 0; /* it has just been applied */
 	} else if (!leased && kv->barriers.cut_off) {
 		fell_back = !strict && !may_go_back;
