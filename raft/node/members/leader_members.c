@@ -91,12 +91,23 @@ static bool is_there(const struct node *n, raft_id id)
 		n->now - status.heard < n->options.core.election_ms);
 }
 
-/* Would a majority of the new voters answer? If not, nothing could be committed
- * any more, not even a change back. problem then says how many are missing. */
+/* Does the member need a snapshot that this leader will not send? */
+static bool is_stranded(const struct node *n, raft_id id)
+{
+	struct raft_peer_status status;
+
+	return id != n->identity.self && raft_peer(n->core, id, &status) == 0 &&
+	       status.match < n->base && n->client->is_suspect != NULL &&
+	       n->client->is_suspect(n->context);
+}
+
+/* Would a majority of the new voters accept entries? If not, nothing could be
+ * committed any more, not even a change back. problem then says why. */
 static bool is_served(const struct node *n, const struct wire_config *draft,
 		      struct buffer *problem)
 {
-	size_t voters = 0, there = 0;
+	const struct wire_member *stranded = NULL;
+	size_t voters = 0, there = 0, able = 0;
 
 	for (size_t i = 0; i < draft->count; i++) {
 		const struct wire_member *m = &draft->members[i];
@@ -104,10 +115,23 @@ static bool is_served(const struct node *n, const struct wire_config *draft,
 		if (m->standing == WIRE_VOTER || m->standing == WIRE_INCOMING) {
 			voters++;
 			there += is_there(n, m->id);
+			if (is_stranded(n, m->id)) {
+				stranded = m;
+			} else {
+				able += is_there(n, m->id);
+			}
 		}
 	}
-	if (2 * there > voters) {
+	if (2 * able > voters) {
 		return true;
+	}
+	if (2 * there > voters && stranded != NULL) {
+		buffer_printf(problem,
+			      "%s needs a snapshot and gets none while the "
+			      "replicas differ, so the cluster would lose its "
+			      "quorum: remove %s first",
+			      stranded->name, stranded->name);
+		return false;
 	}
 	buffer_printf(problem,
 		      "only %zu of the %zu voters of the new configuration "

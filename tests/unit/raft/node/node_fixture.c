@@ -172,6 +172,13 @@ static void on_failed(void *context, const char *line)
 	pthread_mutex_unlock(&k->mutex);
 }
 
+static bool is_suspect(void *context)
+{
+	const struct fixture_node *k = context;
+
+	return k->is_suspect;
+}
+
 static const struct node_client client = {
 	.take = on_take,
 	.commit = on_commit,
@@ -182,6 +189,7 @@ static const struct node_client client = {
 	.changed = on_changed,
 	.tick = on_tick,
 	.failed = on_failed,
+	.is_suspect = is_suspect,
 	.snapshot = fixture_on_snapshot,
 	.load = fixture_on_load,
 };

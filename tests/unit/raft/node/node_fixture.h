@@ -8,6 +8,7 @@
 #define TESTS_UNIT_RAFT_NODE_NODE_FIXTURE_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "raft/node/node.h"
 
@@ -74,6 +75,7 @@ struct fixture_node {
 	struct raft_pos installed; /* the end of the last loaded snapshot */
 	size_t ballast;		   /* extra files of 1 MiB in each snapshot */
 	unsigned made, loaded;
+	atomic_bool is_suspect;
 	bool holding_load, in_load; /* a load waits while it is held */
 	bool holding_copy, in_copy; /* the same for creating a snapshot */
 	/* Where to copy the data directory before and after the next load. */

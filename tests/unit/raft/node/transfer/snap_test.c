@@ -157,6 +157,31 @@ static void the_rate_is_kept(void **state)
 	assert_true(seconds() - began > 0.9 * BALLAST / 4);
 }
 
+static void a_suspect_leader_sends_none_and_keeps_its_quorum(void **state)
+{
+	struct fixture *fixture = *state;
+	struct fixture_node *leader;
+	struct fixture_node *away = GIVEN_ONE_AWAY(fixture, &leader);
+	struct fixture_node *other = fixture->nodes;
+	uint64_t failed = snapshots_of(leader).failed;
+
+	while (other == leader || other == away) {
+		other++;
+	}
+	leader->is_suspect = true;
+	fixture_start(away);
+	assert_true(fixture_await_status(leader, has_failed, failed + 1));
+
+	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, other->name,
+					NULL, NULL, false),
+			 STATUS_INVALID);
+	assert_non_null(strstr(leader->change_text, "needs a snapshot"));
+	assert_int_equal(away->loaded, 0);
+	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, away->name, NULL,
+					NULL, false),
+			 0);
+}
+
 #define TEST(name) FIXTURE_TEST(GIVEN_THREE_WITH_BALLAST, name)
 
 int main(void)
@@ -167,6 +192,7 @@ int main(void)
 		TEST(a_newcomer_gets_compacted_entries_by_snapshot),
 		TEST(a_returning_node_takes_the_snapshots_configuration),
 		TEST(the_rate_is_kept),
+		TEST(a_suspect_leader_sends_none_and_keeps_its_quorum),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/transfer/snap", tests,
