@@ -58,6 +58,28 @@ static bool prevails(const struct round *r, const struct round_member *m)
 	return true;
 }
 
+/* Would VD2 still hold if the voters without a digest were all witnesses for one
+ * other state? Else copies could acquit each other while their opponent is
+ * down. */
+static bool outweighs_missing(const struct round *r,
+			      const struct round_member *m)
+{
+	size_t missing = 0;
+	size_t rivals = 0;
+
+	for (size_t i = 0; i < r->count; i++) {
+		const struct round_member *other = &r->members[i];
+
+		if (other->is_voter && !agree(m, other)) {
+			size_t witnesses = tally_for(r, other).witnesses;
+
+			missing += !has_digest(other);
+			rivals = witnesses > rivals ? witnesses : rivals;
+		}
+	}
+	return missing == 0 || tally_for(r, m).witnesses > rivals + missing;
+}
+
 /* Return a member whose state prevails, or NULL. */
 static const struct round_member *find_prevailing(const struct round *r)
 {
@@ -132,8 +154,9 @@ void verdict_judge(const struct round *r, struct verdict *v)
 
 	CHECK(r->count <= LIMIT_PEERS + 1);
 	*v = (struct verdict){
-		.prevails =
-			prevailing != NULL && agree(&r->members[0], prevailing),
+		.prevails = prevailing != NULL &&
+			    agree(&r->members[0], prevailing) &&
+			    outweighs_missing(r, prevailing),
 		.are_voters_equal =
 			own.voters > 0 && own.agreeing == own.voters,
 	};

@@ -27,7 +27,9 @@ struct verdict {
 	enum kv_verdict verdict;
 	/* In the order of round.members. */
 	enum kv_replica replicas[LIMIT_PEERS + 1];
-	bool prevails;	       /* this node's state does (VD1) */
+	/* This node's state prevails, and would whatever the voters without a
+	 * digest have. */
+	bool prevails;
 	bool are_voters_equal; /* all of them have this node's state */
 };
 

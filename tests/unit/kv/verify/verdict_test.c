@@ -293,6 +293,25 @@ static void a_member_that_has_passed_the_entry_is_not_awaited(void **state)
 	assert_string_equal(findings_of(0), "==m");
 }
 
+static bool first_prevails(const char *states)
+{
+	struct verdict v;
+
+	given(states);
+	verdict_judge(&nodes[0], &v);
+	return v.prevails;
+}
+
+static void copies_do_not_prevail_because_a_voter_is_down(void **state)
+{
+	(void)state;
+	assert_false(first_prevails("aA-"));
+	assert_false(first_prevails("aaAb-"));
+	assert_true(first_prevails("aa-"));
+	assert_true(first_prevails("aaab-"));
+	assert_true(first_prevails("AAA+-"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -304,6 +323,7 @@ int main(void)
 		cmocka_unit_test(removing_one_side_ends_a_dispute),
 		cmocka_unit_test(a_scan_is_awaited_while_it_makes_progress),
 		cmocka_unit_test(a_late_result_still_counts),
+		cmocka_unit_test(copies_do_not_prevail_because_a_voter_is_down),
 		cmocka_unit_test(
 			a_member_that_has_passed_the_entry_is_not_awaited),
 	};
