@@ -80,7 +80,16 @@ bool verifier_publish(struct verifier *v, const struct verdict *verdict,
 	return has_changed;
 }
 
-/* A member that was found wrong is suspect until it has another state. */
+/* A member that was found wrong is suspect until it has another state. If it is
+ * repaired from the log, it takes part in the same round again. */
+static bool has_other_state(const struct round_report *latest, uint64_t index,
+			    uint32_t digest)
+{
+	return !latest->is_suspect &&
+	       (latest->round != index ||
+		(uint32_t)latest->result.digest.low != digest);
+}
+
 void verifier_see_replaced(struct verifier *v)
 {
 	struct round_result *result = &v->result;
@@ -92,8 +101,9 @@ void verifier_see_replaced(struct verifier *v)
 
 		result->replicas[i].is_replaced =
 			result->replicas[i].found == KV_REPLICA_DIFFERENT &&
-			m != NULL && m->latest.round != result->index &&
-			!m->latest.is_suspect;
+			m != NULL &&
+			has_other_state(&m->latest, result->index,
+					result->replicas[i].digest);
 	}
 }
 

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "kv/verify/verdict.h"
+#include "kv/verify/verifier.h"
 
 enum { NODES_MAX = 8, INDEX = 40, BEGAN_MS = 100000 };
 
@@ -312,6 +312,30 @@ static void copies_do_not_prevail_because_a_voter_is_down(void **state)
 	assert_true(first_prevails("AAA+-"));
 }
 
+static bool first_sees_third_replaced(void)
+{
+	static struct verifier verifier;
+	struct verdict v;
+
+	verifier.round = nodes[0];
+	verdict_judge(&nodes[0], &v);
+	(void)verifier_publish(&verifier, &v, now_ms);
+	verifier_see_replaced(&verifier);
+	return verifier.result.replicas[2].is_replaced;
+}
+
+static void a_member_that_replays_the_round_is_seen_as_repaired(void **state)
+{
+	(void)state;
+	given("aab");
+	assert_false(first_sees_third_replaced());
+
+	round_begin(&nodes[2], INDEX, now_ms);
+	finish_scan(2, 'a');
+	exchange_after(0);
+	assert_true(first_sees_third_replaced());
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -323,6 +347,8 @@ int main(void)
 		cmocka_unit_test(removing_one_side_ends_a_dispute),
 		cmocka_unit_test(a_scan_is_awaited_while_it_makes_progress),
 		cmocka_unit_test(a_late_result_still_counts),
+		cmocka_unit_test(
+			a_member_that_replays_the_round_is_seen_as_repaired),
 		cmocka_unit_test(copies_do_not_prevail_because_a_voter_is_down),
 		cmocka_unit_test(
 			a_member_that_has_passed_the_entry_is_not_awaited),
