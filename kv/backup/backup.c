@@ -117,7 +117,8 @@ static int save(struct kv *kv, const char *directory, struct buffer *text)
 	struct archive a;
 	int rc = kv->backup.path != NULL ? check_place(kv, text) : 0;
 
-	if (rc == 0 && verifier_is_outvoted(kv)) {
+	/* A diverged node has no other way to give out its files. */
+	if (rc == 0 && verifier_is_outvoted(kv) && !kv_has_diverged(kv)) {
 		buffer_printf(text, "the tree of this node differs from that "
 				    "of other members: save the backup on "
 				    "another node, and see raftfsctl health");

@@ -29,6 +29,7 @@ struct state_marks state_marks_load(const char *data,
 	char *directory = state_file_directory(data, state);
 	struct state_marks marks = {
 		.is_suspect = has_mark(directory, "suspect"),
+		.is_outvoted = has_mark(directory, "outvoted"),
 		.is_copy = is_from_snapshot(state) &&
 			   !has_mark(directory, "compared"),
 	};
@@ -66,6 +67,7 @@ void state_marks_save(const char *data, const struct state_file *state,
 	char *directory = state_file_directory(data, state);
 
 	set_mark(directory, "suspect", marks.is_suspect);
+	set_mark(directory, "outvoted", marks.is_outvoted);
 	set_mark(directory, "compared",
 		 is_from_snapshot(state) && !marks.is_copy);
 	mem_free(directory);

@@ -6,6 +6,7 @@
  * that database, and is in no snapshot or backup.
  *
  *   suspect    A round has found this state different or disputed.
+ *   outvoted   The last such round found it different.
  *   compared   This state was loaded from a snapshot, and a round has found all
  *              voters equal since.
  *
@@ -18,6 +19,7 @@
 
 struct state_marks {
 	bool is_suspect;
+	bool is_outvoted;
 	bool is_copy; /* verdict.h, VD2 */
 };
 

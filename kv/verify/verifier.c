@@ -210,7 +210,7 @@ bool verifier_is_outvoted(struct kv *kv)
 	bool is;
 
 	pthread_mutex_lock(&kv->lock);
-	is = v->marks.is_suspect && v->result.verdict != KV_VERDICT_UNDECIDED;
+	is = v->marks.is_suspect && v->marks.is_outvoted;
 	pthread_mutex_unlock(&kv->lock);
 	return is;
 }
@@ -256,11 +256,14 @@ static void update_marks(struct verifier *v, const struct verdict *verdict)
 	if (verdict->replicas[0] == KV_REPLICA_DIFFERENT ||
 	    verdict->replicas[0] == KV_REPLICA_DISPUTED) {
 		next.is_suspect = true;
+		next.is_outvoted = verdict->replicas[0] == KV_REPLICA_DIFFERENT;
 	} else if (verdict->prevails) {
 		next.is_suspect = false;
+		next.is_outvoted = false;
 	}
 	next.is_copy = next.is_copy && !verdict->are_voters_equal;
 	if (next.is_suspect != v->marks.is_suspect ||
+	    next.is_outvoted != v->marks.is_outvoted ||
 	    next.is_copy != v->marks.is_copy) {
 		v->marks = next;
 		v->must_save_marks = true;

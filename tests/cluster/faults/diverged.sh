@@ -67,6 +67,8 @@ note "it is replaced and starts again, and still keeps its files"
 must node_stop 1
 ctl 2 member replace n1 n1 "${ADDR[1]}" >/dev/null || fail "n1 is not replaced"
 : >"${LOG[1]}"
+# Even if a round has found its tree different (kv/verify/state_marks.h).
+for state in "${DATA[1]}"/state-*; do must touch "$state/suspect" "$state/outvoted"; done
 NODE_OPTIONS="$NODE_OPTIONS --reads local" node_launch 1
 wait_for 10 node_is_up 1 || fail "n1 does not start"
 serves_nothing
