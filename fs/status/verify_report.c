@@ -4,7 +4,6 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "base/text/escape.h"
 
 const char *verify_report_verdict(enum kv_verdict verdict)
 {
@@ -43,14 +42,14 @@ const char *verify_report_remedy(const struct kv_status *s)
 			"see raftfsctl health, and verify again when all "
 			"members have caught up",
 		[KV_VERDICT_INCONSISTENT] =
-			"save a backup, check the files that are named, and "
+			"save a backup, check what raftfsctl verify names, and "
 			"report this as a bug of raftfs",
 		[KV_VERDICT_DAMAGED] =
 			"it cannot be repaired from other voters: copy out "
 			"what can be read, and restore a backup",
 		[KV_VERDICT_DIFFERENT] =
 			"a different member repairs itself; examine its memory "
-			"and its disk, and the files that were read there",
+			"and its disk; the log names the files",
 		[KV_VERDICT_UNDECIDED] =
 			"start the voters that are down; otherwise compare the "
 			"files that raftfsctl verify names, and take the wrong "
@@ -75,11 +74,7 @@ static void add_age(uint64_t ms, struct buffer *out)
 
 void verify_report_line(const struct kv_status *s, struct buffer *out)
 {
-	struct buffer text = {0};
-
-	kv_verdict_text(s, &text);
-	escape_append(out, buffer_bytes(&text), 0);
-	buffer_deinit(&text);
+	kv_verdict_text(s, out);
 	if (s->verification.verdict != KV_VERDICT_NONE) {
 		buffer_printf(out, " (");
 		add_age(kv_status_ms_since(s, s->verification.began_ms), out);

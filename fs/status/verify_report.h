@@ -13,7 +13,7 @@ const char *verify_report_replica(enum kv_replica found);
 
 /* Return what helps after this verdict; NULL: nothing is to be done. */
 const char *verify_report_remedy(const struct kv_status *s);
-/* Append the verdict and its age, escaped: "all replicas are equal (3 h ago)". */
+/* Append the verdict and its age: "all replicas are equal (3 h ago)". */
 void verify_report_line(const struct kv_status *s, struct buffer *out);
 /* Add the problems about "replica", and the verdict with its age. */
 void verify_report_health(const struct kv_status *s, struct health *h);

@@ -52,8 +52,8 @@ void kv_status(struct kv *kv, struct kv_status *status);
 /* Append a text for the user that names the nodes whose wall clock is off.
  * Nothing is appended if none is known to be. */
 void kv_clocks_text(const struct kv_status *status, struct buffer *out);
-/* Append what the last round of verification has found. Paths are not
- * escaped. */
+/* Append what the last round of verification has found. The text has no paths,
+ * because every user can read the status. */
 void kv_verdict_text(const struct kv_status *status, struct buffer *out);
 
 /* --- Reading a status. `m` is one of its node.members ----------------------- */

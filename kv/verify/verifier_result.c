@@ -128,12 +128,6 @@ void verifier_status(const struct verifier *v, const struct node_status *node,
 	};
 	memcpy(status->inconsistency, result->inconsistency,
 	       sizeof status->inconsistency);
-	if (result->name_count > 0) {
-		(void)snprintf(status->first_difference,
-			       sizeof status->first_difference, "%.*s",
-			       (int)result->names[0].size,
-			       (const char *)result->names[0].data);
-	}
 	for (size_t i = 0; i < result->count; i++) {
 		for (size_t m = 0; m < node->member_count; m++) {
 			if (node->members[m].id == result->ids[i]) {
@@ -203,8 +197,7 @@ void kv_verdict_text(const struct kv_status *s, struct buffer *out)
 		buffer_printf(out, " could not be compared");
 		break;
 	case KV_VERDICT_INCONSISTENT:
-		buffer_printf(out, "the tree is inconsistent in itself: %s",
-			      v->inconsistency);
+		buffer_printf(out, "the tree is inconsistent in itself");
 		break;
 	case KV_VERDICT_DAMAGED:
 		buffer_printf(out, "the database of ");
@@ -219,9 +212,6 @@ void kv_verdict_text(const struct kv_status *s, struct buffer *out)
 		buffer_printf(out, "no majority decides between ");
 		add_members(s, KV_REPLICA_DISPUTED, out);
 		break;
-	}
-	if (v->first_difference[0] != '\0') {
-		buffer_printf(out, " about %s", v->first_difference);
 	}
 }
 
@@ -239,9 +229,11 @@ void verifier_log(struct kv *kv)
 	struct buffer text = {0};
 
 	kv_status(kv, s);
-	s->verification.first_difference[0] = '\0';
 	kv_verdict_text(s, &text);
 	kv_verify_differences(kv, add_name, &text);
+	if (v->inconsistency[0] != '\0') {
+		add_name(&text, bytes_of_text(v->inconsistency));
+	}
 	if (v->verdict <= KV_VERDICT_INCOMPLETE) {
 		log_info("verified: %s index=%" PRIu64 " ms=%" PRIu64,
 			 buffer_text(&text), v->index,

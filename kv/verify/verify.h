@@ -64,8 +64,8 @@ struct kv_verification {
 	uint64_t began_ms; /* clock_ms() */
 	/* In the order of kv_status.node.members. */
 	struct kv_replica_status replicas[LIMIT_PEERS];
-	/* These texts are raw bytes, may be cut, and may be empty. */
-	char first_difference[KV_VERIFY_TEXT_BYTES];
+	/* What a check has found, or "". It may be cut, and may have a path in
+	 * raw bytes, which not every user may see. */
 	char inconsistency[KV_VERIFY_TEXT_BYTES];
 
 	/* began_ms of the last KV_VERDICT_EQUAL, or when this node started. */

@@ -58,7 +58,6 @@ static void print_text(struct command_call *call, const struct kv_status *s)
 {
 	const struct kv_verification *v = &s->verification;
 	const char *remedy = verify_report_remedy(s);
-	struct buffer verdict = {0};
 
 	for (size_t i = 0; i < s->node.member_count; i++) {
 		if (v->replicas[i].found != KV_REPLICA_UNKNOWN) {
@@ -66,9 +65,13 @@ static void print_text(struct command_call *call, const struct kv_status *s)
 		}
 	}
 	kv_verify_differences(call->kv, print_difference, &call->out);
-	kv_verdict_text(s, &verdict);
+	if (v->inconsistency[0] != '\0') {
+		buffer_printf(&call->out, "inconsistent: ");
+		escape_append(&call->out, bytes_of_text(v->inconsistency), 0);
+		buffer_printf(&call->out, "\n");
+	}
 	buffer_printf(&call->out, "at index %" PRIu64 ", ", v->index);
-	escape_append(&call->out, buffer_bytes(&verdict), 0);
+	kv_verdict_text(s, &call->out);
 	buffer_printf(&call->out, "\n");
 	if (v->obstacle != NULL) {
 		buffer_printf(&call->out, "the repair waits until %s\n",
@@ -77,7 +80,6 @@ static void print_text(struct command_call *call, const struct kv_status *s)
 	if (remedy != NULL) {
 		buffer_printf(&call->out, "advice: %s\n", remedy);
 	}
-	buffer_deinit(&verdict);
 }
 
 static void put_member(struct json_writer *w, const struct kv_status *s,

@@ -95,7 +95,9 @@ must node_stop 3
 node_start 2
 must wait_for 20 within 10 touch "${MNT[2]}/quorum"
 verify 1 1
-has "no majority decides between n1, n2 about $SHOWN"
+has 'no majority decides between n1, n2'
+has "differs: $SHOWN"
+! grep -a licy "${MNT[1]}"/.raftfs/{health,status,status.json} || fail "any user sees the path"
 wait_for 5 says_how_to_decide 2 || fail "n2: $said"
 said=$(ctl 2 snapshot save "$CLUSTER_DIR/backup" 2>&1) || fail "no backup: $said"
 has 'the trees of the members differ'
