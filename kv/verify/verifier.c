@@ -93,6 +93,13 @@ static void begin_round(struct kv *kv, const struct apply_event *e,
 	}
 }
 
+/* A repair may replay the very round that has caused it. Lock held. */
+static bool takes_part(const struct kv *kv)
+{
+	return !kv->verifier.is_leaving &&
+	       (!kv->began_under_repair || kv->proposals.session != 0);
+}
+
 /* The entry of a round ends its batch, so the store is at that index. */
 void verifier_on_applied(struct kv *kv)
 {
@@ -105,7 +112,7 @@ void verifier_on_applied(struct kv *kv)
 	}
 	view = kv->store->ops->view_for_scan(kv->store);
 	pthread_mutex_lock(&kv->lock);
-	if (!kv->verifier.is_leaving) {
+	if (takes_part(kv)) {
 		struct kv_view *unused = cancel(&kv->verifier);
 
 		begin_round(kv, &a->events[a->event_count - 1], view);

@@ -85,8 +85,10 @@ has 'n1: different'
 has "differs: $SHOWN"
 wait_for 30 was_repaired 1 || fail "n1 is not repaired"
 must grep -q 'handing over' "${LOG[1]}"
+failed=$(sed -n 's/.*verification failed at index \([0-9]*\).*/\1/p' "${LOG[2]}" | tail -n 1)
 must wait_for 20 cluster_is_one
 verify 1 0
+! grep "are equal index=$failed " "${LOG[1]}" || fail "the repair has replayed its round"
 must rm -r "${DATA[1]}/damaged"
 
 note "no majority: nothing is deleted"
