@@ -138,7 +138,10 @@ void verify_report_health(const struct kv_status *s, struct health *h)
 	}
 	if (v->is_suspect && severity != HEALTH_CRITICAL) {
 		health_add(h, HEALTH_CRITICAL, "replica",
-			   "start all voters, and then: raftfsctl verify",
+			   v->is_running
+				   ? "wait for the result of the present round"
+				   : "start all voters, and then: raftfsctl "
+				     "verify",
 			   mem_strdup("an earlier round found that the tree of "
 				      "this node differs from another's"));
 	}

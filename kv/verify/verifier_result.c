@@ -181,16 +181,32 @@ static void add_missing(const struct kv_status *s, struct buffer *out)
 	}
 }
 
+static size_t count_equal(const struct kv_status *s)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < s->node.member_count; i++) {
+		count += s->verification.replicas[i].found == KV_REPLICA_EQUAL;
+	}
+	return count;
+}
+
 void kv_verdict_text(const struct kv_status *s, struct buffer *out)
 {
 	const struct kv_verification *v = &s->verification;
 
 	switch (v->verdict) {
 	case KV_VERDICT_NONE:
-		buffer_printf(out, "no round has ended yet");
+		buffer_printf(out, "%s",
+			      s->node.founded && s->node.level < LEVEL_VERIFY
+				      ? "not at this level"
+				      : "no round has ended yet");
 		break;
 	case KV_VERDICT_EQUAL:
-		buffer_printf(out, "all replicas are equal");
+		buffer_printf(out, "%s",
+			      count_equal(s) == 1
+				      ? "the only replica passes its checks"
+				      : "all replicas are equal");
 		break;
 	case KV_VERDICT_INCOMPLETE:
 		add_missing(s, out);

@@ -102,6 +102,11 @@ static void put_difference(void *context, struct bytes name)
 	json_put_name(context, NULL, name, 0);
 }
 
+static void put_difference_hex(void *context, struct bytes name)
+{
+	json_put_name_hex(context, NULL, name);
+}
+
 static void print_json(struct command_call *call, const struct kv_status *s)
 {
 	const struct kv_verification *v = &s->verification;
@@ -119,6 +124,9 @@ static void print_json(struct command_call *call, const struct kv_status *s)
 	json_end(&w);
 	json_begin_array(&w, "differences", JSON_INDENTED);
 	kv_verify_differences(call->kv, put_difference, &w);
+	json_end(&w);
+	json_begin_array(&w, "differences_hex", JSON_INDENTED);
+	kv_verify_differences(call->kv, put_difference_hex, &w);
 	json_end(&w);
 	json_put_name(&w, "inconsistency",
 		      v->inconsistency[0] != '\0'
@@ -208,9 +216,10 @@ static enum call_progress request_round(struct command_call *call)
 	if (kv_level(call->kv) < LEVEL_VERIFY) {
 		return answer_refuse(
 			call, EOPNOTSUPP,
-			"this needs level %d, and so raftfs %s or "
-			"later on every member; see raftfsctl level",
-			LEVEL_VERIFY, level_release(LEVEL_VERIFY));
+			"the cluster is at level %u, and this needs level %d "
+			"(raftfs %s); see raftfsctl level",
+			kv_level(call->kv), LEVEL_VERIFY,
+			level_release(LEVEL_VERIFY));
 	}
 	state->after = kv_verify_request(call->kv);
 	state->active_ms = clock_ms();

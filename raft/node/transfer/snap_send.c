@@ -504,7 +504,10 @@ static void go_on(struct snap_send *s)
 		pin(s, s->index);
 		dial(s, p);
 	} else if (rc != 0) {
-		lose(s, SNAP_AGAIN_MS, status_text(rc));
+		lose(s, SNAP_AGAIN_MS,
+		     rc == STATUS_CORRUPT ? "the state of this node may be "
+					    "wrong; see raftfsctl health"
+					  : status_text(rc));
 	}
 }
 

@@ -31,7 +31,7 @@ health() { # N CODE: sets $said
 has() { grep -qF -- "$1" <<<"$said" || fail "\"$1\" is missing in: $said"; }
 says_how_to_decide() { health "$1" 2 && [[ $said == *'raftfsctl member remove'* ]]; }
 policy_is() { [ "$(within 10 cat "${MNT[$1]}/$FILE" 2>&1)" = "allow=$2" ]; } # N WORD
-is_found_equal() { [[ $(status_of "$1" verified) == 'all replicas are equal'* ]]; }
+is_found_equal() { [[ $(status_of "$1" verified) == 'the only replica passes'* ]]; }
 was_repaired() { [ -d "${DATA[$1]}/damaged" ] && policy_is "$1" no_; }
 
 guard_begin 3
