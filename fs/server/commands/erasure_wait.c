@@ -124,6 +124,7 @@ static void print_members(const struct kv_erasure *e, struct buffer *out,
 			buffer_printf(out, "%s: not erased: it %s\n", m->name,
 				      problem_of(m, e->due_ms));
 		} else if (m->report.has_damaged) {
+			add_name(missing, m);
 			buffer_printf(
 				out,
 				"%s: erased, but not in \"damaged\" in its "
@@ -158,11 +159,10 @@ static enum call_progress send_result(struct command_call *call,
 	}
 	print_members(&w->erasure, &call->out, &missing);
 	if (missing.size > 0) {
-		answer_warn(
-			call,
-			"not yet erased on %s; a member does that by itself "
-			"as soon as it can",
-			buffer_text(&missing));
+		answer_warn(call,
+			    "not yet erased on %s; a member erases its log and "
+			    "its database by itself as soon as it can",
+			    buffer_text(&missing));
 		call->response.exit_code = ERASURE_WAIT_EXIT_INCOMPLETE;
 	}
 	buffer_deinit(&missing);

@@ -123,7 +123,7 @@ given_on_disk 4 silent
 node_kill9 4
 echo harmless >"$M/silent"
 must mkdir "${DATA[l]}/damaged"
-answers 3 "not yet erased on n4*n$l: erased, but*damaged*n4: not erased: it does not answer" \
+answers 3 "not yet erased on n$l, n4*n$l: erased, but*damaged*n4: not erased: it does not answer" \
 	slow_ctl "$f" forget --wait /silent
 must_lack silent "${DATA[1]}" "${DATA[2]}" "${DATA[3]}"
 must rmdir "${DATA[l]}/damaged"
