@@ -58,7 +58,8 @@ static void check_use(const char *unit, uint64_t used,
 			"; deleted files that are still in use take %" PRIu64,
 			deleted->used);
 		print_top(deleted, "of these belong to", &text);
-		action = "close deleted files (lsof +L1 on each node), remove "
+		action = "close deleted files (lsof -a +L1 MOUNTPOINT on each "
+			 "node), remove "
 			 "files, or raise the limit: raftfsctl limits";
 	}
 	add(h,

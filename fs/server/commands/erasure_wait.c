@@ -153,7 +153,8 @@ static enum call_progress send_result(struct command_call *call,
 			call, EBUSY,
 			"%" PRIu64 " deleted file%s still open or mounted on "
 			"some node, and will be erased after the last close; "
-			"`lsof +L1` finds who has %s; then run this again",
+			"`lsof -a +L1 MOUNTPOINT` finds who has %s; then run "
+			"this again",
 			w->kept_count, is_one ? " is" : "s are",
 			is_one ? "it" : "them");
 	}
