@@ -43,9 +43,8 @@ static int run_verify(const struct arguments *a)
 	if (exit_code == RUN_CLOSED) {
 		return run_fail(
 			&run, ECONNRESET,
-			"the daemon has exited, as it does when it finds "
-			"its database damaged; see raftfsctl health and "
-			"its log");
+			"the daemon has exited or restarts; its log says why, "
+			"for example that the round has found damage");
 	}
 	return exit_code;
 }
