@@ -63,7 +63,7 @@ static void add_warnings(struct command_call *call)
 	if (forgotten != NULL) {
 		age = mem_strdup(call->response.reason);
 		answer_warn(call, "warning: the backup %s%s%s", forgotten,
-			    call->fell_back ? "; " : "", age);
+			    age[0] != '\0' ? "; " : "", age);
 		mem_free(age);
 	}
 }
