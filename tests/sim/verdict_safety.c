@@ -23,6 +23,7 @@ struct judgment {
 	bool is_voter;
 	bool has_digest;
 	bool is_healthy;
+	bool prevails;
 	bool lacks_voter; /* one is not healed, so it will never answer */
 	raft_id voters[SIM_NODES_MAX];
 	uint32_t voter_count;
@@ -36,6 +37,7 @@ struct replica {
 	/* The incarnation whose repair a verdict has caused; 0: it has ended. */
 	raft_id discarded;
 	unsigned discarded_life;
+	bool was_outvoted; /* a wrong majority made it discard a healthy state */
 };
 
 static struct {
@@ -100,6 +102,7 @@ static struct judgment judgment_of(const struct round *r,
 	struct judgment j = {
 		.round = r->index,
 		.verdict = v->verdict,
+		.prevails = v->prevails,
 		.is_voter = own->is_voter,
 		.has_digest = has_digest(own),
 		.is_healthy = has_digest(own) && !is_wrong(r, own),
@@ -239,6 +242,7 @@ void verdict_safety_discards(int node, bool by_verdict)
 	if (by_verdict) {
 		check_outvoted(node, &own->last);
 		check_alone(node, &own->last);
+		own->was_outvoted = own->last.is_healthy;
 		own->discarded = sim_id(node);
 		own->discarded_life = sim_life(node);
 	}
@@ -321,9 +325,22 @@ static bool is_denied_snapshot(int node)
 		       invariants_status(leader)->first;
 }
 
+/* If its repair replays the log, such a node gets the healthy state back, and
+ * the majority contradicts it again. */
+static bool is_outvoted(int node)
+{
+	for (int n = 0; n < (int)sim_nodes(); n++) {
+		if (sim_healed(n) && sim_is_wrong(n)) {
+			return safety.of[node].was_outvoted;
+		}
+	}
+	return false;
+}
+
 bool verdict_safety_excuses(int node)
 {
-	return sim_is_faulty(node) || is_denied_snapshot(node);
+	return sim_is_faulty(node) || is_denied_snapshot(node) ||
+	       is_outvoted(node);
 }
 
 /* Does this verdict show that waiting longer would not help? */
@@ -332,12 +349,9 @@ static bool is_final(const struct judgment *j)
 	if (j->round <= safety.recovery_index || !j->has_digest) {
 		return false;
 	}
-	if (j->verdict == KV_VERDICT_DIFFERENT) {
-		return j->lacks_voter;
-	}
 	return j->verdict == KV_VERDICT_UNDECIDED ||
-	       (!j->is_healthy && j->census.healthy == 0 &&
-		2 * j->census.wrong > j->census.voters);
+	       (j->verdict == KV_VERDICT_DIFFERENT && j->lacks_voter) ||
+	       (j->prevails && !j->is_healthy);
 }
 
 /* VS6 */
@@ -346,7 +360,8 @@ bool verdict_safety_is_done(struct buffer *problem)
 	for (int n = 0; n < (int)sim_nodes(); n++) {
 		int judge = n;
 
-		if (!sim_healed(n) || !verdict_safety_excuses(n)) {
+		if (!sim_healed(n) ||
+		    (!sim_is_faulty(n) && !is_denied_snapshot(n))) {
 			continue;
 		}
 		if (is_denied_snapshot(n)) {

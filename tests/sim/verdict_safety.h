@@ -21,7 +21,8 @@
  *        voters, each wrong member is found different.
  *   VS6  In the recovery phase each healed node gets rid of its rot, and each
  *        wrong replica is repaired. Otherwise a round of that phase shows why
- *        not: it is undecided, a voter is gone, or all have the wrong state. */
+ *        not: it is undecided, a voter is gone, or the wrong state
+ *        prevails. */
 #ifndef TESTS_SIM_VERDICT_SAFETY_H
 #define TESTS_SIM_VERDICT_SAFETY_H
 
@@ -42,7 +43,8 @@ void verdict_safety_discards(int node, bool by_verdict);
 void verdict_safety_offers(int node, bool has_rot);
 
 /* Is the node excused from final_checks.h? It is while it has a state fault, or
- * needs a snapshot that its suspect leader withholds. */
+ * needs a snapshot that its suspect leader withholds, or is outvoted by a wrong
+ * majority. */
 bool verdict_safety_excuses(int node);
 /* Does VS6 hold? If not, problem says what is missing. */
 bool verdict_safety_is_done(struct buffer *problem);
