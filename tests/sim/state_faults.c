@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/mem.h"
 #include "tests/sim/quorums.h"
 #include "tests/sim/state.h"
 #include "tests/tools/mutation.h"
@@ -11,6 +12,8 @@ static struct {
 	struct sim_random random;
 	/* The change that each node's next commit gets; NULL: none. */
 	const struct mutation *due[SIM_NODES_MAX];
+	raft_id *struck;
+	size_t struck_count, struck_capacity;
 } faults;
 
 static uint64_t below(uint64_t bound)
@@ -82,12 +85,21 @@ bool state_faults_strike(int node, struct kv_batch *b)
 		return false;
 	}
 	mutation_stage(m, b);
+	faults.struck =
+		mem_grow(faults.struck, &faults.struck_capacity,
+			 faults.struck_count + 1, sizeof faults.struck[0]);
+	faults.struck[faults.struck_count++] = sim_id(node);
 	mutation_describe(m, &text);
 	report(SIM_EV_DISK, node, "a silent change: %.200s",
 	       buffer_text(&text));
 	count(node, SIM_SILENT_CHANGES, SIM_SILENT_CHANGES_OF_LEADERS);
 	buffer_deinit(&text);
 	return true;
+}
+
+bool state_faults_has_struck(raft_id id)
+{
+	return sim_has(faults.struck, (uint32_t)faults.struck_count, id);
 }
 
 /* --- Rot ------------------------------------------------------------------ */

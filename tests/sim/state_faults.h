@@ -27,5 +27,7 @@ void state_faults_rot(int node);
 /* For state.c: the batch is about to be committed. Return whether a silent
  * change was added to it. */
 bool state_faults_strike(int node, struct kv_batch *b);
+/* Has this incarnation ever had a silent change? */
+bool state_faults_has_struck(raft_id id);
 
 #endif

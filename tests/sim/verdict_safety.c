@@ -5,14 +5,17 @@
 
 #include "kv/verify/verdict.h"
 #include "tests/sim/oracle.h"
+#include "tests/sim/quorums.h"
 #include "tests/sim/raft_invariants.h"
 #include "tests/sim/reference_replica.h"
+#include "tests/sim/state_faults.h"
 
 /* The truth about the voters of a round, as far as one node has heard. */
 struct census {
 	unsigned voters;
 	unsigned healthy, wrong; /* the rest has no digest */
-	unsigned witnesses;	 /* healthy, and no copies */
+	unsigned struck; /* wrong, and have had a silent change of their own */
+	unsigned witnesses; /* healthy, and no copies */
 };
 
 /* The last verdict of a node in its present life. */
@@ -88,6 +91,7 @@ static void add_voter(struct judgment *j, const struct round *r,
 	j->census.voters++;
 	j->census.healthy += is_healthy;
 	j->census.wrong += is_wrong(r, m);
+	j->census.struck += is_wrong(r, m) && state_faults_has_struck(m->id);
 	j->census.witnesses += is_healthy && !m->result.is_copy;
 	j->lacks_voter = j->lacks_voter || !is_healed(m->id);
 	if (j->voter_count < COUNT_OF(j->voters)) {
@@ -138,6 +142,28 @@ static void check_alarm(int node, const struct round *r,
 	}
 }
 
+static bool may_outvote(const struct census *c)
+{
+	return 2 * c->wrong > c->voters &&
+	       (c->struck > c->healthy || safety.were_all_wrong);
+}
+
+/* VS2, before any node acts on it. */
+static void check_blame(int node, const struct round *r,
+			const struct verdict *v, const struct census *c)
+{
+	for (size_t i = 0; i < r->count; i++) {
+		if (v->replicas[i] == KV_REPLICA_DIFFERENT &&
+		    !is_wrong(r, &r->members[i]) && !may_outvote(c)) {
+			sim_fail(
+				"VS2 %s: round %lu outvotes a healthy state, "
+				"with %u of %u voters wrong, %u of them struck",
+				sim_name(node), (unsigned long)r->index,
+				c->wrong, c->voters, c->struck);
+		}
+	}
+}
+
 /* VS5 */
 static void check_found(int node, const struct round *r,
 			const struct verdict *v, const struct census *c)
@@ -180,11 +206,12 @@ void verdict_safety_judged(int node, const struct round *r,
 	struct judgment j = judgment_of(r, v);
 
 	check_alarm(node, r, v);
-	check_found(node, r, v, &j.census);
-	count_round(&j);
 	if (j.census.voters > 0 && j.census.wrong == j.census.voters) {
 		safety.were_all_wrong = true;
 	}
+	check_blame(node, r, v, &j.census);
+	check_found(node, r, v, &j.census);
+	count_round(&j);
 	if (!sim_is_leaving(node)) {
 		own->last = j;
 	}
@@ -201,16 +228,9 @@ void verdict_safety_judged(int node, const struct round *r,
 /* VS2 */
 static void check_outvoted(int node, const struct judgment *j)
 {
-	const struct census *c = &j->census;
-	uint64_t faults = sim_counted(SIM_SILENT_CHANGES);
-
-	if (j->is_healthy &&
-	    (2 * c->wrong <= c->voters ||
-	     (faults <= c->healthy && !safety.were_all_wrong))) {
-		sim_fail("VS2 %s discards a healthy state after round %lu: %u "
-			 "of %u voters are wrong, from %lu faults",
-			 sim_name(node), (unsigned long)j->round, c->wrong,
-			 c->voters, (unsigned long)faults);
+	if (j->is_healthy && !may_outvote(&j->census)) {
+		sim_fail("VS2 %s discards a healthy state after round %lu",
+			 sim_name(node), (unsigned long)j->round);
 	}
 }
 
@@ -325,6 +345,23 @@ static bool is_denied_snapshot(int node)
 		       invariants_status(leader)->first;
 }
 
+/* Does a disputed leader withhold snapshots without which nothing commits? No
+ * further round can begin then. */
+static bool is_blocked(int node)
+{
+	int leader = leader_of(node);
+	bool follows[SIM_NODES_MAX] = {false};
+
+	if (leader < 0 || !is_suspect(leader) ||
+	    safety.of[leader].last.verdict == KV_VERDICT_DIFFERENT) {
+		return false;
+	}
+	for (int n = 0; n < (int)sim_nodes(); n++) {
+		follows[n] = sim_healed(n) && !is_denied_snapshot(n);
+	}
+	return !quorums_is_quorum(follows);
+}
+
 /* If its repair replays the log, such a node gets the healthy state back, and
  * the majority contradicts it again. */
 static bool is_outvoted(int node)
@@ -340,7 +377,7 @@ static bool is_outvoted(int node)
 bool verdict_safety_excuses(int node)
 {
 	return sim_is_faulty(node) || is_denied_snapshot(node) ||
-	       is_outvoted(node);
+	       is_outvoted(node) || is_blocked(node);
 }
 
 /* Does this verdict show that waiting longer would not help? */
@@ -360,7 +397,7 @@ bool verdict_safety_is_done(struct buffer *problem)
 	for (int n = 0; n < (int)sim_nodes(); n++) {
 		int judge = n;
 
-		if (!sim_healed(n) ||
+		if (!sim_healed(n) || is_blocked(n) ||
 		    (!sim_is_faulty(n) && !is_denied_snapshot(n))) {
 			continue;
 		}

@@ -8,10 +8,10 @@
  *   VS1  A digest is that of the healthy state exactly if its state is healthy.
  *        No round finds a difference or an inconsistency without a wrong
  *        state, or damage without rot.
- *   VS2  A verdict makes a node discard a healthy state only if most voters are
- *        wrong, and the faults alone outnumber the healthy voters. So copies of
- *        a fault do not count. The only exception is a cluster in which all
- *        voters were wrong once.
+ *   VS2  A healthy state is found different, or discarded by a verdict, only if
+ *        most voters are wrong, and more of them have had a silent change of
+ *        their own than there are healthy voters. So copies of a fault do not
+ *        count, unless all voters were wrong once.
  *   VS3  A verdict makes a node discard its state only if each other voter had
  *        a digest in that round. No two voters are under such a repair at once.
  *   VS4  A node that was found different or disputed offers no snapshot of that
@@ -22,7 +22,7 @@
  *   VS6  In the recovery phase each healed node gets rid of its rot, and each
  *        wrong replica is repaired. Otherwise a round of that phase shows why
  *        not: it is undecided, a voter is gone, or the wrong state
- *        prevails. */
+ *        prevails. No round is required if a dispute keeps all from committing. */
 #ifndef TESTS_SIM_VERDICT_SAFETY_H
 #define TESTS_SIM_VERDICT_SAFETY_H
 
@@ -43,8 +43,8 @@ void verdict_safety_discards(int node, bool by_verdict);
 void verdict_safety_offers(int node, bool has_rot);
 
 /* Is the node excused from final_checks.h? It is while it has a state fault, or
- * needs a snapshot that its suspect leader withholds, or is outvoted by a wrong
- * majority. */
+ * is outvoted by a wrong majority, or a suspect leader withholds a snapshot that
+ * the node or the quorum needs. */
 bool verdict_safety_excuses(int node);
 /* Does VS6 hold? If not, problem says what is missing. */
 bool verdict_safety_is_done(struct buffer *problem);
