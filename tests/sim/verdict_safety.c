@@ -26,7 +26,7 @@ struct judgment {
 	bool is_voter;
 	bool has_digest;
 	bool is_healthy;
-	bool prevails;
+	bool is_equal; /* to the state that prevails, or to all that took part */
 	bool lacks_voter; /* one is not healed, so it will never answer */
 	raft_id voters[SIM_NODES_MAX];
 	uint32_t voter_count;
@@ -106,7 +106,7 @@ static struct judgment judgment_of(const struct round *r,
 	struct judgment j = {
 		.round = r->index,
 		.verdict = v->verdict,
-		.prevails = v->prevails,
+		.is_equal = v->replicas[0] == KV_REPLICA_EQUAL,
 		.is_voter = own->is_voter,
 		.has_digest = has_digest(own),
 		.is_healthy = has_digest(own) && !is_wrong(r, own),
@@ -380,15 +380,17 @@ bool verdict_safety_excuses(int node)
 	       is_outvoted(node) || is_blocked(node);
 }
 
-/* Does this verdict show that waiting longer would not help? */
-static bool is_final(const struct judgment *j)
+/* Does this verdict show that waiting longer would not help? A leader that
+ * withholds a snapshot stays suspect if a round cannot acquit it. */
+static bool is_final(const struct judgment *j, bool is_withholding)
 {
 	if (j->round <= safety.recovery_index || !j->has_digest) {
 		return false;
 	}
 	return j->verdict == KV_VERDICT_UNDECIDED ||
 	       (j->verdict == KV_VERDICT_DIFFERENT && j->lacks_voter) ||
-	       (j->prevails && !j->is_healthy);
+	       (j->is_equal &&
+		(is_withholding || 2 * j->census.wrong > j->census.voters));
 }
 
 /* VS6 */
@@ -408,7 +410,7 @@ bool verdict_safety_is_done(struct buffer *problem)
 				      sim_name(n));
 			return false;
 		}
-		if (!is_final(&safety.of[judge].last)) {
+		if (!is_final(&safety.of[judge].last, judge != n)) {
 			buffer_printf(
 				problem,
 				"VS6 %s is %s; verdict %d in round %lu",
