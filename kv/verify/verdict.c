@@ -51,14 +51,14 @@ static bool prevails(const struct round *r, const struct round_member *m)
 		const struct round_member *other = &r->members[i];
 
 		if (other->is_voter && has_digest(other) && !agree(m, other) &&
-		    tally_for(r, other).witnesses >= own.witnesses) {
+		    tally_for(r, other).agreeing >= own.witnesses) {
 			return false;
 		}
 	}
 	return true;
 }
 
-/* Would VD2 still hold if the voters without a digest were all witnesses for one
+/* Would VD2 still hold if the voters without a digest all had one and the same
  * other state? Else copies could acquit each other while their opponent is
  * down. */
 static bool outweighs_missing(const struct round *r,
@@ -71,10 +71,10 @@ static bool outweighs_missing(const struct round *r,
 		const struct round_member *other = &r->members[i];
 
 		if (other->is_voter && !agree(m, other)) {
-			size_t witnesses = tally_for(r, other).witnesses;
+			size_t agreeing = tally_for(r, other).agreeing;
 
 			missing += !has_digest(other);
-			rivals = witnesses > rivals ? witnesses : rivals;
+			rivals = agreeing > rivals ? agreeing : rivals;
 		}
 	}
 	return missing == 0 || tally_for(r, m).witnesses > rivals + missing;

@@ -175,7 +175,8 @@ static void every_node_draws_the_same_verdict(void **state)
 		{"a+bb", "=xx", "2", KV_VERDICT_DIFFERENT},
 		/* VD2 */
 		{"aAb", "!!!", "", KV_VERDICT_UNDECIDED},
-		{"aAB", "==x", "3", KV_VERDICT_DIFFERENT},
+		{"aAB", "!!!", "", KV_VERDICT_UNDECIDED},
+		{"aaB", "==x", "3", KV_VERDICT_DIFFERENT},
 		{"aaAb", "===x", "4", KV_VERDICT_DIFFERENT},
 		{"AAA", "===", "", KV_VERDICT_EQUAL},
 		/* VD3 */
