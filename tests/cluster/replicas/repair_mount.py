@@ -131,12 +131,12 @@ def programs_go_on(directory):
             (there / "trap").symlink_to("nowhere")
 
         appender.check(there / "lines")
+        expect("the watch has the event", read_until(watch, b"trap"), True)
         expect("the daemon", VICTIM.daemon(), daemon)
         expect("the open file", os.pread(file, 100, 0), b"file")
         expect("the deleted file", os.pread(deleted, 100, 0), b"deleted")
         expect("the working directory", (os.getcwd(), os.readlink("trap")), (str(here), "nowhere"))
         expect("the bind mount", (bound / "file").read_text(), "file")
-        expect("the watch has the event", read_until(watch, b"trap"), True)
         expect("the events have it", read_until(events, b"trap"), True)
         expect("the waiter", waiter.poll(), None)
         fcntl.flock(taken, fcntl.LOCK_UN)
@@ -162,7 +162,10 @@ def wrong_pages_are_neither_served_nor_written_back(directory):
         with awaiting_repair(), VICTIM.killed():
             no_majority.close()
             spoil_state_file()
+            was_dirty = (there / "file").read_text() == "right content"
 
+        if not was_dirty:
+            raise NotReached("somebody has called sync(2)")
         expect("the map", memory.load(0, 13), b"right content")
         expect("msync", error_of(memory.sync), "EIO")
         expect("the file", (there / "file").read_text(), "right content")
@@ -171,10 +174,13 @@ def wrong_pages_are_neither_served_nor_written_back(directory):
         expect("the file after a new store", (there / "file").read_text(), "Right content")
 
 
-def kill_daemon():
+def kill_daemon(meanwhile=lambda: None):
+    """Unlike Node.killed(), this does not wait for a quorum."""
     daemon = VICTIM.daemon()
-    os.kill(daemon, signal.SIGKILL)
-    wait_for("the daemon is dead", lambda: states_of(daemon) <= {"Z"})
+    with frozen(VICTIM.parent):
+        os.kill(daemon, signal.SIGKILL)
+        wait_for("the daemon is dead", lambda: states_of(daemon) <= {"Z"})
+        meanwhile()
 
 
 def mount_inside(stack, directory):
@@ -193,8 +199,7 @@ def a_damaged_name_keeps_its_mount(directory):
         with awaiting_repair(), frozen(OTHER.daemon()):
             plant(f"64{here.stat().st_ino:016x}{b'point'.hex()}", lambda _: "09")
             wait_for("a look-up fails", lambda: error_of(os.stat, here / "point") == "ENOMEM")
-            spoil_state_file()
-            kill_daemon()
+            kill_daemon(spoil_state_file)
         expect("the mount inside the tree", os.listdir(here / "point"), ["inside"])
 
 
@@ -207,8 +212,7 @@ def calls_fail_without_a_leader_and_detach_nothing(directory):
         fcntl.flock(stack.enter_context(opened(here / "lock")), fcntl.LOCK_EX)
         waiter = waiter_for(stack, here / "lock")
         with awaiting_repair(), frozen(LEADER.daemon(), OTHER.daemon()):
-            spoil_state_file()
-            kill_daemon()
+            kill_daemon(spoil_state_file)
             expect("the status", VICTIM.status("repair") != "none", True)
             os.close(closed)
             reader = fork(lambda: expect("a read", error_of(os.pread, fd, 4, 0), "ETIMEDOUT"))
