@@ -25,6 +25,8 @@ static const char *node_name = "raftfs";
 static enum log_level level_max = LOG_LEVEL_INFO;
 static enum log_level stderr_level_max = LOG_LEVEL_DEBUG;
 static bool use_syslog;
+static log_last_words on_fatal;
+static void *on_fatal_context;
 
 /* The file that replaces stderr. */
 static struct {
@@ -84,8 +86,37 @@ static void rotate_if_full(size_t size)
 	}
 }
 
+static bool is_stderr(int directory, const char *name)
+{
+	struct stat named;
+	struct stat own;
+
+	return fstatat(directory, name, &named, 0) == 0 &&
+	       fstat(STDERR_FILENO, &own) == 0 && named.st_dev == own.st_dev &&
+	       named.st_ino == own.st_ino;
+}
+
+/* A program that has inherited the file as its stderr has written the errors to
+ * it already. */
+static void write_early(bool has_errors)
+{
+	static const char error[] = " error ";
+	const char *end = file.early + file.early_size;
+	const char *next;
+
+	for (const char *at = file.early; at < end; at = next) {
+		const char *level = memchr(at, ' ', (size_t)(end - at));
+
+		next = (const char *)memchr(at, '\n', (size_t)(end - at)) + 1;
+		if (!has_errors || memcmp(level, error, strlen(error)) != 0) {
+			write_all(at, (size_t)(next - at));
+		}
+	}
+}
+
 int log_to_file(int directory, const char *name)
 {
+	bool is_inherited = is_stderr(directory, name);
 	int rc;
 
 	pthread_mutex_lock(&file.mutex);
@@ -95,7 +126,7 @@ int log_to_file(int directory, const char *name)
 	file.is_open = rc == 0;
 	if (rc == 0) {
 		stderr_level_max = LOG_LEVEL_DEBUG;
-		write_all(file.early, file.early_size);
+		write_early(is_inherited);
 	}
 	pthread_mutex_unlock(&file.mutex);
 	if (rc == 0) {
@@ -253,13 +284,28 @@ void log_debug(const char *format, ...)
 	EMIT(LOG_LEVEL_DEBUG);
 }
 
+void log_on_fatal(log_last_words call, void *context)
+{
+	on_fatal = call;
+	on_fatal_context = context;
+}
+
 /* Earlier lines are written first. Otherwise the queue could be full, and this
  * line would be lost. */
 void log_fatal(const char *format, ...)
 {
+	char text[LOG_LINE_BYTES_MAX] = "";
+	va_list args;
+
+	va_start(args, format);
+	(void)vsnprintf(text, sizeof text, format, args);
+	va_end(args);
 	log_flush();
-	EMIT(LOG_LEVEL_ERROR);
+	log_error("%s", text);
 	log_flush();
+	if (on_fatal != NULL) {
+		on_fatal(on_fatal_context, text);
+	}
 	_exit(1);
 }
 

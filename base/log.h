@@ -63,5 +63,9 @@ void log_debug(const char *format, ...) PRINTF_LIKE(1, 2);
  * without cleaning up. It is for a node that cannot go on, for example after a
  * failed sync. */
 NORETURN void log_fatal(const char *format, ...) PRINTF_LIKE(1, 2);
+/* Have log_fatal() call this between its line and the exit, on its own thread.
+ * Set it before other threads can fail. */
+typedef void (*log_last_words)(void *context, const char *line);
+void log_on_fatal(log_last_words call, void *context);
 
 #endif

@@ -145,6 +145,34 @@ static void log_before_and_after(struct fixture *h)
 	log_info("became leader");
 }
 
+/* As after the daemon has executed itself again. */
+static void an_inherited_file_gets_each_early_line_once(void **state)
+{
+	struct fixture *h = *state;
+	struct buffer text = {0};
+	const char *first;
+	pid_t child = fork();
+
+	if (child == 0) {
+		dup2(openat(h->directory, "raftfs.log",
+			    O_WRONLY | O_CREAT | O_APPEND, 0600),
+		     STDERR_FILENO);
+		log_setup("n1", LOG_LEVEL_INFO);
+		log_to_syslog();
+		log_error("damaged");
+		log_info("state recovered");
+		_exit(log_to_file(h->directory, "raftfs.log") != 0);
+	}
+	assert_int_equal(waitpid(child, NULL, 0), child);
+
+	read_whole(h, "raftfs.log", &text);
+	first = strstr(buffer_text(&text), "damaged");
+	assert_non_null(first);
+	assert_null(strstr(first + 1, "damaged"));
+	assert_non_null(strstr(first, "state recovered"));
+	buffer_deinit(&text);
+}
+
 static void lines_logged_before_the_open_come_first(void **state)
 {
 	struct fixture *h = *state;
@@ -252,6 +280,7 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
+		TEST(an_inherited_file_gets_each_early_line_once),
 		TEST(lines_are_appended_for_the_owner_alone),
 		TEST(lines_logged_before_the_open_come_first),
 		TEST(a_fatal_message_reaches_the_file),
