@@ -146,9 +146,9 @@ static bool try_batch(struct kv *kv, struct entry **entries, size_t count)
 	if (rc == STATUS_NO_SPACE) {
 		return false;
 	}
-	kv_damaged(kv, rc,
-		   "the state database is damaged: an entry does not "
-		   "apply to it");
+	kv_exit_if_damaged(kv, rc,
+			   "the state database is damaged: entries cannot be "
+			   "applied to it");
 	if (rc == STATUS_VERSION) {
 		log_fatal("an entry from %" PRIu64 " to %" PRIu64
 			  " is of a kind that this raftfs does not know: "

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/status.h"
+#include "base/wait.h"
 #include "fs/daemon/guard/repair_restart.h"
 #include "fs/daemon/previous_daemon.h"
 #include "fs/daemon/shutdown.h"
@@ -21,11 +22,16 @@
 #include "kv/backup/backup.h"
 
 enum {
+	MOUNTING_MS = 2000,
 	PORT_MS = 3000,
 	PORT_POLL_MS = 100,
 	FILES_MIN = 128,
 	FILES_WANTED = 16384,
 };
+
+/* Held while the mount is made, so that on_fatal() does not miss it. The thread that
+ * holds it may fail, too. */
+static pthread_mutex_t mounting = PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
 
 static void on_failed(void *context, const char *line)
 {
@@ -44,6 +50,22 @@ static void on_repair_wanted(void *context, const char *what)
 	struct daemon *d = context;
 
 	repair_restart(&d->fd_store, &d->daemonize, what);
+}
+
+/* A start that fails leaves no dead mount. Later the mount stays, so that programs
+ * get errors instead of writing to the directory below it. */
+static void on_fatal(void *context, const char *line)
+{
+	struct daemon *d = context;
+
+	if (!d->daemonize.has_reported && !d->fd_store.takes_over) {
+		struct timespec until = wait_until(MOUNTING_MS);
+
+		(void)pthread_mutex_clocklock(&mounting, CLOCK_MONOTONIC,
+					      &until);
+		shutdown_unmount();
+	}
+	daemonize_dying(&d->daemonize, line);
 }
 
 static bool has_failed(struct daemon *d)
@@ -300,7 +322,9 @@ static int start(struct daemon *d, struct buffer *problem)
 		rc = open_control(d, problem);
 	}
 	if (rc == 0 && !d->options.no_mount) {
+		pthread_mutex_lock(&mounting);
 		rc = open_mount(d, problem);
+		pthread_mutex_unlock(&mounting);
 	}
 	return rc;
 }
@@ -357,8 +381,10 @@ static int serve(struct daemon *d)
 int daemon_run(struct daemon *d)
 {
 	struct buffer problem = {0};
-	int rc = start(d, &problem);
+	int rc;
 
+	log_on_fatal(on_fatal, d);
+	rc = start(d, &problem);
 	if (rc == 0) {
 		rc = serve(d);
 		if (rc != 0) {

@@ -311,3 +311,11 @@ void daemonize_failed(struct daemonize *d, const char *line)
 	d->has_reported = true;
 	log_error("%s", line);
 }
+
+/* Without a log file, the line is on the caller's stderr already. */
+void daemonize_dying(struct daemonize *d, const char *line)
+{
+	if (!atomic_exchange(&d->has_reported, true) && d->in_background) {
+		report_to_parent(d, FAILED, d->has_log ? line : "");
+	}
+}

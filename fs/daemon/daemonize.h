@@ -69,5 +69,8 @@ void daemonize_ready(struct daemonize *d, const char *remark);
 /* The daemon does not serve, or no longer. The line is logged, and reported to
  * the parent if that still waits. */
 void daemonize_failed(struct daemonize *d, const char *line);
+/* The process is about to exit with this line, which is logged already. Report
+ * it to the parent if that still waits. Any thread. */
+void daemonize_dying(struct daemonize *d, const char *line);
 
 #endif

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "fs/mount/mountpoint/mount_point.h"
 
 enum { EXIT_AT_ONCE = 1 };
 
@@ -121,6 +122,13 @@ void shutdown_detach_mount(void)
 	atomic_store(&mount_of_signal, NULL);
 	while (atomic_load(&mount_users) > 0) {
 		sched_yield(); /* a signal or a failure still uses it */
+	}
+}
+
+void shutdown_unmount(void)
+{
+	if (atomic_load(&mount_of_signal) != NULL) {
+		(void)mount_point_detach(mountpoint_of_signal);
 	}
 }
 

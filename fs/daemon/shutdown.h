@@ -34,6 +34,8 @@ bool shutdown_wait(int timeout_ms);
  * mount is lent until shutdown_detach_mount() returns. */
 void shutdown_attach_mount(struct mount *mount, const char *mountpoint);
 void shutdown_detach_mount(void);
+/* Unmount what was attached, for a process that exits at once. Any thread. */
+void shutdown_unmount(void);
 /* The mount is gone, so a second signal must not unmount anything. */
 void shutdown_forget_mountpoint(void);
 

@@ -81,6 +81,20 @@ void kv_damaged(struct kv *kv, int rc, const char *what)
 	buffer_deinit(&ignored);
 }
 
+void kv_exit_if_damaged(struct kv *kv, int rc, const char *what)
+{
+	struct buffer why_not = {0};
+
+	if (rc != STATUS_CORRUPT) {
+		return;
+	}
+	if (node_want_repair(kv->node, what, &why_not) == 0) {
+		node_exit_for_repair(kv->node, what);
+	}
+	log_fatal("%s%s; another start may still let you copy files out", what,
+		  buffer_text(&why_not));
+}
+
 void kv_on_damage(void *context, const char *path)
 {
 	struct kv *kv = context;

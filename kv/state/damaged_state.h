@@ -24,6 +24,9 @@ MUST_USE int kv_set_aside(struct kv *kv, struct buffer *problem);
  * return: the process exits, and the next start begins the repair. Any thread;
  * no lock may be held. */
 void kv_damaged(struct kv *kv, int rc, const char *what);
+/* The same for damage with which a running node cannot go on. If it cannot be
+ * repaired, the process exits with a line that says why, and what to do. */
+void kv_exit_if_damaged(struct kv *kv, int rc, const char *what);
 void kv_on_damage(void *kv, const char *path); /* swappable_damaged */
 /* Read all of a copy of the state. STATUS_CORRUPT: it is damaged. STATUS_ENDED:
  * kv is closing. */

@@ -187,7 +187,7 @@ void flusher_run(struct kv *kv)
 			log_warn("%s", buffer_text(&problem));
 		}
 	} else if (rc != 0) {
-		kv_damaged(kv, rc, buffer_text(&problem));
+		kv_exit_if_damaged(kv, rc, buffer_text(&problem));
 		log_fatal("%s", buffer_text(&problem));
 	}
 	kv->flusher.has_failed = rc != 0;
@@ -246,6 +246,8 @@ static void watch_store(struct kv *kv)
 	if (rc == STATUS_BUSY || rc == STATUS_NO_SPACE) {
 		return; /* tried again soon */
 	}
+	kv_exit_if_damaged(
+		kv, rc, "the state database is damaged: it cannot be reopened");
 	if (rc != 0) {
 		log_fatal("the state database cannot be reopened: %s",
 			  status_text(rc));

@@ -402,7 +402,7 @@ void kv_install(struct kv *kv, struct kv_install *install)
 		CHECK(kv->applier.applied.index == install->pos.index);
 		rc = find_outcomes(kv, &f);
 	}
-	kv_damaged(kv, rc, "the installed state is damaged");
+	kv_exit_if_damaged(kv, rc, "the installed state is damaged");
 	if (rc != 0) {
 		log_fatal("the installed state in %s does not read: %s",
 			  install->path, status_text(rc));

@@ -131,7 +131,7 @@ int rocks_commit(struct store *s, struct kv_batch *batch)
 	pthread_mutex_unlock(&r->committing);
 	if (error != NULL) {
 		rocks_abort(s, batch);
-		return rocks_failure("write", error);
+		return rocks_stopped(r, "write", error);
 	}
 	end_batch(s, batch);
 	return 0;

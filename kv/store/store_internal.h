@@ -41,6 +41,12 @@ static inline struct rocks *rocks_of(struct store *s)
 /* store_rocksdb.c: return a numeric property of the database; 0: unknown. */
 uint64_t rocks_property(struct rocks *r, const char *name);
 
+/* As rocks_failure(), for a write or a flush. Damage that a compaction has met
+ * stops all of these, and would do so again after each open. So it is recorded
+ * in the directory, and a database with that record is opened without
+ * compactions. All but the damaged blocks can then be read. */
+int rocks_stopped(struct rocks *r, const char *what, char *error);
+
 /* store_erase.c: the operation of store_ops. */
 int rocks_erase(struct store *s, store_erase_pace pace, void *context);
 
@@ -49,6 +55,8 @@ int rocks_status(const char *error);
 /* The same for a database that was only read. A file that is missing or cannot
  * be read counts as damage there. */
 int rocks_status_of_read(const char *error);
+/* Leave only the names of the files in the text. */
+void rocks_shorten_paths(char *error);
 /* Log the error after "state database: WHAT failed", free it and return its
  * status. rocks_unreadable() is for a database that was only read. */
 int rocks_failure(const char *what, char *error);

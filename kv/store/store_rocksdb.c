@@ -15,6 +15,8 @@
 #include "base/mem.h"
 #include "kv/store/store_internal.h"
 
+#define DAMAGED_FILE "damaged"
+
 enum {
 	NEED_BYTES = 4 << 20,
 	FULL_MS = 200, /* between two attempts on a full disk */
@@ -39,6 +41,17 @@ static uint64_t rocks_failures(struct store *s)
 	return rocks_property(rocks_of(s), "rocksdb.background-errors");
 }
 
+/* If the file is lost in a crash, the next compaction meets the damage again. */
+int rocks_stopped(struct rocks *r, const char *what, char *error)
+{
+	int rc = rocks_failure(what, error);
+
+	if (rc == STATUS_CORRUPT) {
+		(void)mknodat(r->directory, DAMAGED_FILE, S_IFREG | 0600, 0);
+	}
+	return rc;
+}
+
 /* Return the error that has stopped the database, or NULL. The C interface
  * tells it only as the answer to a write. */
 static char *stopping_error(struct rocks *r)
@@ -59,7 +72,7 @@ static int drain(struct rocks *r, uint64_t polls)
 		char *error = stopping_error(r);
 
 		if (error != NULL) {
-			return rocks_failure("flush", error);
+			return rocks_stopped(r, "flush", error);
 		}
 		if (polls-- == 0) {
 			return STATUS_TIMED_OUT;
@@ -98,7 +111,8 @@ static int rocks_flush(struct store *s)
 		rocksdb_flush(r->db, options, &error);
 	}
 	rocksdb_flushoptions_destroy(options);
-	return error == NULL ? await_flush(r) : rocks_failure("flush", error);
+	return error == NULL ? await_flush(r)
+			     : rocks_stopped(r, "flush", error);
 }
 
 /* Tables are hard-linked, not copied. RocksDB writes the checkpoint under
@@ -295,6 +309,7 @@ static int opened(struct rocks *r, const char *path, char *error,
 
 	if (r->db == NULL) { /* the caller reports it */
 		rc = rocks_status_of_read(error);
+		rocks_shorten_paths(error);
 		buffer_printf(problem, "the state database in %s %s: %s", path,
 			      rc == STATUS_VERSION
 				      ? "was written by a newer version of "
@@ -358,6 +373,13 @@ int store_open_rocksdb(const char *path, struct store **store,
 	r = rocks_new(path);
 	r->directory = directory;
 	(void)!directory_list(path, remove_log, r);
+	if (faccessat(directory, DAMAGED_FILE, F_OK, 0) == 0) {
+		log_error("the state database in %s is damaged, and is no "
+			  "longer compacted: copy out what can be read, and "
+			  "restore a backup",
+			  path);
+		rocksdb_options_set_disable_auto_compactions(r->options, 1);
+	}
 	error = open_database(r);
 	if (r->db == NULL && strstr(error, "ompression") != NULL) {
 		/* This build of the library has no LZ4. */

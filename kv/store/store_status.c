@@ -50,10 +50,28 @@ int rocks_status_of_read(const char *error)
 	return status == STATUS_IO && is_gone ? STATUS_CORRUPT : status;
 }
 
+/* RocksDB knows its directory as /proc/self/fd/N, which tells the user nothing. */
+void rocks_shorten_paths(char *error)
+{
+	char *at = error;
+
+	while ((at = strstr(at, rocks_directory)) != NULL) {
+		char *rest = at + strlen(rocks_directory);
+
+		rest += strspn(rest, "0123456789");
+		if (*rest == '/') {
+			memmove(at, rest + 1, strlen(rest));
+		} else {
+			at = rest;
+		}
+	}
+}
+
 int rocks_failure(const char *what, char *error)
 {
 	int status = rocks_status(error);
 
+	rocks_shorten_paths(error);
 	/* It is tried again, and the caller reports it. */
 	if (status == STATUS_NO_SPACE) {
 		log_debug("state database: %s failed: %s", what, error);

@@ -7,17 +7,16 @@
 
 /* Request a repair before the process exits, because the next start would
  * otherwise run into the same damage. */
-static void end_damaged(struct node *n, raft_index index)
+static NORETURN void end_damaged(struct node *n, raft_index index)
 {
 	char *what = mem_printf("the log is damaged: entry %llu does not read",
 				(unsigned long long)index);
-	struct buffer unsaid = {0};
+	struct buffer why_not = {0};
 
-	if (damage_want(n, what, &unsaid) == 0) {
+	if (damage_want(n, what, &why_not) == 0) {
 		node_exit_for_repair(n, what);
 	}
-	buffer_deinit(&unsaid);
-	mem_free(what);
+	log_fatal("%s%s", what, buffer_text(&why_not));
 }
 
 struct entry *entries_get(struct node *n, raft_index index)
