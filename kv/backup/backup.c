@@ -6,6 +6,7 @@
  * There is one backup at a time, so that the disk has at most one such
  * checkpoint. */
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +19,8 @@
 #include "kv/backup/backup.h"
 #include "kv/kv_internal.h"
 #include "kv/state/snapshot.h"
+
+enum { TURN_MS = 2000, TURN_POLL_MS = 10 };
 
 static void describe(struct kv *kv, const struct snap_info *info,
 		     struct archive *a)
@@ -70,7 +73,7 @@ static bool is_own(const struct kv *kv, const char *path)
  * itself. */
 static int check_place(const struct kv *kv, struct buffer *text)
 {
-	const char *path = kv->backup.path;
+	const char *path = kv->backup.request.path;
 
 	if (path_walk_enters(path, "fuse.raftfs")) {
 		buffer_printf(text,
@@ -87,14 +90,28 @@ static int check_place(const struct kv *kv, struct buffer *text)
 	return 0;
 }
 
-static void explain(int rc, struct buffer *text)
+static bool is_only_member(struct kv *kv)
+{
+	struct node_status *status = mem_alloc(sizeof *status);
+	bool is_only;
+
+	node_status(kv->node, status);
+	is_only = status->member_count == 1;
+	mem_free(status);
+	return is_only;
+}
+
+static void explain(struct kv *kv, int rc, struct buffer *text)
 {
 	if (rc == STATUS_CORRUPT) {
 		buffer_printf(text,
 			      "the state database of this node is damaged, so "
-			      "nothing was saved: save the backup on another "
-			      "node, from which this one is repaired; without "
-			      "another node, restore an earlier backup");
+			      "nothing was saved: %s",
+			      is_only_member(kv)
+				      ? "copy out what can be read, and "
+					"restore an earlier backup"
+				      : "save the backup on another node, from "
+					"which this one is repaired");
 	} else {
 		buffer_printf(text, "cannot make a snapshot: %s",
 			      rc == STATUS_NOT_READY ? "there is no state yet"
@@ -105,17 +122,18 @@ static void explain(int rc, struct buffer *text)
 static int write_out(struct backup_thread *b, const char *directory,
 		     struct archive *a, struct buffer *text)
 {
-	return b->path != NULL ? archive_save(b->path, directory, a,
-					      &b->cancelled, text)
-			       : archive_stream(b->take, b->context, directory,
-						a, &b->cancelled, text);
+	return b->request.path != NULL
+		       ? archive_save(b->request.path, directory, a,
+				      &b->cancelled, text)
+		       : archive_stream(b->request.take, b->request.context,
+					directory, a, &b->cancelled, text);
 }
 
 static int save(struct kv *kv, const char *directory, struct buffer *text)
 {
 	struct snap_info info = {.pos = {0}};
 	struct archive a;
-	int rc = kv->backup.path != NULL ? check_place(kv, text) : 0;
+	int rc = kv->backup.request.path != NULL ? check_place(kv, text) : 0;
 
 	/* A diverged node has no other way to give out its files. */
 	if (rc == 0 && verifier_is_outvoted(kv) && !kv_has_diverged(kv)) {
@@ -133,7 +151,7 @@ static int save(struct kv *kv, const char *directory, struct buffer *text)
 	directory_remove(directory); /* left by an interrupted backup */
 	rc = kv_snapshot_make(kv, directory, &info);
 	if (rc != 0) {
-		explain(rc, text);
+		explain(kv, rc, text);
 		buffer_deinit(&info.members);
 		return rc;
 	}
@@ -154,13 +172,13 @@ static void *run(void *context)
 {
 	struct kv *kv = context;
 	char *directory = mem_printf("%s/saving", kv->data);
-	kv_saved saved = kv->backup.saved;
-	void *asked_by = kv->backup.context;
+	kv_saved saved = kv->backup.request.saved;
+	void *asked_by = kv->backup.request.context;
 	struct buffer text = {0};
 	int rc = save(kv, directory, &text);
 
 	mem_free(directory);
-	mem_free(kv->backup.path);
+	mem_free(kv->backup.request.path);
 	pthread_mutex_lock(&kv->lock);
 	kv->backup.is_running = false;
 	pthread_mutex_unlock(&kv->lock);
@@ -182,46 +200,109 @@ static int claim(struct kv *kv)
 	return 0;
 }
 
-static void start(struct kv *kv, const char *path, kv_backup_take take,
-		  kv_saved saved, void *context)
+static void refuse(struct backup_request r, int rc)
 {
+	mem_free(r.path);
+	r.saved(r.context, rc,
+		rc == STATUS_PENDING ? "another backup is in progress"
+		: rc == STATUS_IO    ? "cannot start a thread"
+				     : status_text(rc));
+}
+
+static void join(pthread_t thread, bool *needs_join)
+{
+	if (*needs_join) {
+		pthread_join(thread, NULL);
+		*needs_join = false;
+	}
+}
+
+/* After claim(). The lock keeps the backup from ending, and so the next one from
+ * beginning, before its thread is recorded. */
+static void begin(struct kv *kv, struct backup_request r)
+{
+	struct backup_thread *b = &kv->backup;
+	bool runs;
+
+	join(b->thread, &b->needs_join); /* the previous one has ended */
+	b->request = r;
+	pthread_mutex_lock(&kv->lock);
+	runs = thread_try_start(&b->thread, NULL, run, kv) == 0;
+	b->needs_join = b->is_running = runs;
+	pthread_mutex_unlock(&kv->lock);
+	if (!runs) {
+		refuse(r, STATUS_IO);
+	}
+}
+
+/* A backup whose reader has failed ends a moment after that reader, which may have
+ * asked for the next one by then. */
+static void *wait_for_turn(void *context)
+{
+	struct kv *kv = context;
+	struct backup_request r = kv->backup.waiter.request;
+	uint64_t until = clock_ms() + TURN_MS;
+	int rc = STATUS_PENDING;
+
+	while (rc == STATUS_PENDING && clock_ms() < until) {
+		(void)poll(NULL, 0, TURN_POLL_MS);
+		pthread_mutex_lock(&kv->lock);
+		rc = atomic_load(&kv->backup.cancelled) ? STATUS_INTERRUPTED
+							: claim(kv);
+		pthread_mutex_unlock(&kv->lock);
+	}
+	if (rc == 0) {
+		begin(kv, r);
+	} else {
+		refuse(r, rc);
+	}
+	atomic_store(&kv->backup.waiter.is_waiting, false);
+	return NULL;
+}
+
+/* Return whether r waits for its turn; only one request does. Lock held. */
+static bool start_waiter(struct kv *kv, struct backup_request r)
+{
+	struct backup_waiter *w = &kv->backup.waiter;
+
+	if (atomic_exchange(&w->is_waiting, true)) {
+		return false;
+	}
+	join(w->thread, &w->needs_join);
+	w->request = r;
+	w->needs_join =
+		thread_try_start(&w->thread, NULL, wait_for_turn, kv) == 0;
+	atomic_store(&w->is_waiting, w->needs_join);
+	return w->needs_join;
+}
+
+static void start(struct kv *kv, struct backup_request r)
+{
+	bool waits;
 	int rc;
 
 	pthread_mutex_lock(&kv->lock);
 	rc = claim(kv);
+	waits = rc == STATUS_PENDING && start_waiter(kv, r);
 	pthread_mutex_unlock(&kv->lock);
-	if (rc != 0) {
-		saved(context, rc,
-		      rc == STATUS_PENDING ? "another backup is in progress"
-					   : status_text(rc));
-		return;
-	}
-	kv_backup_join(kv); /* the previous one has ended */
-	atomic_store(&kv->backup.cancelled, false);
-	kv->backup.path = path != NULL ? mem_strdup(path) : NULL;
-	kv->backup.take = take;
-	kv->backup.saved = saved;
-	kv->backup.context = context;
-	kv->backup.needs_join = true;
-	if (thread_try_start(&kv->backup.thread, NULL, run, kv) != 0) {
-		kv->backup.needs_join = false;
-		mem_free(kv->backup.path);
-		pthread_mutex_lock(&kv->lock);
-		kv->backup.is_running = false;
-		pthread_mutex_unlock(&kv->lock);
-		saved(context, STATUS_IO, "cannot start a thread");
+	if (rc == 0) {
+		atomic_store(&kv->backup.cancelled, false);
+		begin(kv, r);
+	} else if (!waits) {
+		refuse(r, rc);
 	}
 }
 
 void kv_backup(struct kv *kv, const char *path, kv_saved saved, void *context)
 {
-	start(kv, path, NULL, saved, context);
+	start(kv,
+	      (struct backup_request){mem_strdup(path), NULL, saved, context});
 }
 
 void kv_backup_stream(struct kv *kv, kv_backup_take take, kv_saved saved,
 		      void *context)
 {
-	start(kv, NULL, take, saved, context);
+	start(kv, (struct backup_request){NULL, take, saved, context});
 }
 
 void kv_backup_damaged(struct kv *kv)
@@ -236,8 +317,6 @@ void kv_backup_interrupt(struct kv *kv)
 
 void kv_backup_join(struct kv *kv)
 {
-	if (kv->backup.needs_join) {
-		pthread_join(kv->backup.thread, NULL);
-		kv->backup.needs_join = false;
-	}
+	join(kv->backup.waiter.thread, &kv->backup.waiter.needs_join);
+	join(kv->backup.thread, &kv->backup.needs_join);
 }

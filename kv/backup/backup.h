@@ -19,7 +19,7 @@ struct kv_backup_info {
 /* Called exactly once for each kv_backup(), on a thread of its own. text is a
  * line for the user, borrowed.
  * 0: the file is complete and durable.
- * STATUS_PENDING: another backup is in progress.
+ * STATUS_PENDING: another backup is in progress, and has not ended within 2 s.
  * STATUS_NOT_READY: there is no state yet.
  * STATUS_EXISTS: the path names something that is not a regular file.
  * STATUS_INVALID: the path is in the data directory.

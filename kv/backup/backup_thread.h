@@ -8,20 +8,33 @@
 
 #include "kv/backup/backup.h"
 
-struct backup_thread {
-	bool is_running; /* (lock) */
-	/* Used only by the caller that begins a backup, and at close. */
-	bool needs_join;
-	pthread_t thread;
-	atomic_bool cancelled;
-	/* All below belong to the thread. Either path or take is NULL. */
+/* Either path, which is owned, or take is NULL. */
+struct backup_request {
 	char *path;
 	kv_backup_take take;
 	kv_saved saved;
 	void *context;
 };
 
-/* Wait for the thread of the last backup. */
+/* The thread of a request that waits for the backup in progress. */
+struct backup_waiter {
+	atomic_bool is_waiting;
+	bool needs_join; /* (lock), and at close */
+	pthread_t thread;
+	struct backup_request request;
+};
+
+struct backup_thread {
+	bool is_running; /* (lock) */
+	/* Used only by the caller that begins a backup, and at close. */
+	bool needs_join;
+	pthread_t thread;
+	atomic_bool cancelled;
+	struct backup_request request; /* belongs to the thread */
+	struct backup_waiter waiter;
+};
+
+/* Wait for the threads of the last backup. */
 void kv_backup_join(struct kv *kv);
 
 #endif

@@ -38,6 +38,7 @@ a_place_that_cannot_take_it_is_refused() {
 a_dead_reader_ends_the_backup() {
 	save --stdout 2>err | head -c 1 >/dev/null
 	must test "${PIPESTATUS[0]}" = 1
+	must saves_again
 	says 'incomplete: writing stdout: Broken pipe'
 	has_cleaned_up
 }

@@ -282,6 +282,31 @@ static void backups_are_made_one_at_a_time(void **state)
 	assert_int_equal(save(w, "backup"), 0);
 }
 
+static void on_saved(void *context, int status, const char *text)
+{
+	answer(context, status, bytes_of_text(text));
+}
+
+static void a_backup_waits_for_one_that_is_about_to_end(void **state)
+{
+	struct core_cluster *w = *state;
+	unsigned before;
+
+	open_node(w, "n1", "d1");
+	propose(w, "a");
+	before = w->answered;
+	pthread_mutex_lock(&w->kv->lock);
+	w->kv->backup.is_running = true;
+	pthread_mutex_unlock(&w->kv->lock);
+	kv_backup(w->kv, at(w, "backup"), on_saved, w);
+	pthread_mutex_lock(&w->kv->lock);
+	w->kv->backup.is_running = false;
+	pthread_mutex_unlock(&w->kv->lock);
+	await(w, before + 1);
+	assert_int_equal(w->status, 0);
+	assert_true(there(w, "backup"));
+}
+
 #define BACKUP_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -296,6 +321,7 @@ int main(void)
 		BACKUP_TEST(a_damaged_backup_makes_nothing),
 		BACKUP_TEST(a_restoration_that_fails_leaves_what_was_there),
 		BACKUP_TEST(backups_are_made_one_at_a_time),
+		BACKUP_TEST(a_backup_waits_for_one_that_is_about_to_end),
 	};
 
 	return cmocka_run_group_tests_name("kv/restore", tests, NULL, NULL);
