@@ -225,6 +225,13 @@ static int enter(void *context, const struct tree_walk_entry *entry)
 	uint32_t mode = entry->attr.mode;
 	int rc = 0;
 
+	if (entry->name == NULL && x->needs_directory && !S_ISDIR(mode)) {
+		buffer_printf(x->problem,
+			      "%s is no directory: give the name of the copy, "
+			      "without a slash at its end",
+			      entry->path);
+		return STATUS_INVALID;
+	}
 	if (entry->is_repeated) {
 		return make_link(x, entry);
 	}
@@ -326,6 +333,7 @@ int extract_open(struct extract *x, const char *destination,
 	int rc;
 
 	x->destination = without_last_slashes(destination);
+	x->needs_directory = strcmp(x->destination, destination) != 0;
 	x->directory = x->links = x->top = -1;
 	if (lstat(x->destination, &existing) == 0) {
 		errno = EEXIST;

@@ -27,6 +27,7 @@ struct extract {
 
 	/* The other fields are private. */
 	char *destination;
+	bool needs_directory; /* it was given with a slash at its end */
 	struct scratch staging;
 	struct kv_reader *r;
 	struct buffer *problem;

@@ -245,6 +245,12 @@ static int extract(struct reading *r, const char *destination)
 
 	r->extract = (struct extract){
 		.progress = on_extracted, .omitted = print_line, .context = r};
+	if (strcmp(destination, "-") == 0) {
+		buffer_printf(&r->problem,
+			      "a copy cannot go to stdout: give a new name, or "
+			      "./- for a file named -");
+		return STATUS_INVALID;
+	}
 	rc = extract_open(&r->extract, destination, &r->problem);
 	if (rc != 0) {
 		return rc;

@@ -98,6 +98,8 @@ nothing_is_overwritten_or_followed() {
 		refuses 1 'exists, and nothing is overwritten' extract backup /tree "$name"
 	done
 	must test ! -e absent -a "$(cat file)" = old -a -z "$(ls -A directory)"
+	refuses 1 'key is no directory' extract backup /tree/shared/key new/
+	refuses 1 'cannot go to stdout' extract backup /tree/shared/key -
 	refuses 1 'No such file' extract backup /tree no/parent
 	refuses 1 '/none: No such file or directory (in the backup)' extract backup /none new
 	refuses 1 'symbolic links in the path are not followed' ls backup /tree/link/x
