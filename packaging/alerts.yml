@@ -45,6 +45,12 @@ groups:
         annotations:
           summary: raftfs on {{ $labels.instance }} has found replicas to differ.
           description: Its log names the member and the files. Test that machine's memory.
+      - alert: RaftfsRepaired
+        expr: raftfs_repair_time_seconds > 0 and time() - raftfs_repair_time_seconds < 86400
+        labels: {severity: warning}
+        annotations:
+          summary: raftfs on {{ $labels.instance }} was repaired within the last day.
+          description: Its log says what was damaged. Check that machine's disk and memory.
       - alert: RaftfsNotVerified
         expr: raftfs_verify_age_seconds > 3 * 86400 and raftfs_level >= 5
         for: 15m

@@ -25,6 +25,10 @@ enum {
 	HEALTH_SILENT_MS = 2000, /* members contact each other twice a second */
 };
 
+#define HEALTH_REPAIRED_TEXT                                                   \
+	"this node was repaired, and \"damaged\" in its data directory has "   \
+	"its old data"
+
 /* One kind of problem that a daemon can find. */
 struct health_check {
 	const char *about;

@@ -295,6 +295,9 @@ static void summarize(const struct kv_status *s, struct health *h)
 				      s->node.members[i].name);
 		}
 	}
+	if (s->repaired_s != 0) {
+		buffer_printf(&rest, "; " HEALTH_REPAIRED_TEXT);
+	}
 	if (s->verification.verdict != KV_VERDICT_NONE) {
 		buffer_printf(&rest, "; verified: ");
 		verify_report_line(s, &rest);

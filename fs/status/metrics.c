@@ -95,6 +95,8 @@ static void add_node(struct writer *w, const struct kv_status *s,
 	family(w, "start_time_seconds", "gauge", "When the daemon started.");
 	buffer_printf(w->out, "raftfs_%s %.3f\n", w->name,
 		      (double)m->started_ns / 1e9);
+	gauge(w, "repair_time_seconds", s->repaired_s,
+	      "When the last repair of this node began, or 0.");
 	gauge(w, "level", s->node.level, "The level of the cluster.");
 	gauge(w, "has_leader", s->quorum,
 	      "1 if a leader with a majority answers.");

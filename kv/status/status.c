@@ -2,6 +2,7 @@
 /* status.c - fills in the status of the node for users. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "base/log.h"
@@ -91,7 +92,11 @@ static void set_clocks(struct kv_status *s, const struct kv *kv)
 static void set_disk(struct kv_status *s, const struct kv *kv)
 {
 	struct statvfs disk;
+	struct stat damaged;
 
+	if (fstatat(kv->directory, "damaged", &damaged, 0) == 0) {
+		s->repaired_s = (uint64_t)damaged.st_mtime;
+	}
 	if (fstatvfs(kv->directory, &disk) == 0) {
 		s->disk_free = (uint64_t)disk.f_bavail * disk.f_frsize;
 		s->disk_bytes = (uint64_t)disk.f_blocks * disk.f_frsize;

@@ -31,6 +31,9 @@ struct kv_status {
 	uint64_t disk_free;  /* bytes that the node may still write to it */
 	uint64_t disk_bytes; /* size of that disk; 0: not known */
 	uint64_t state_bytes;
+	/* When the repair began whose data is in the directory `damaged`, in
+	 * seconds since 1970; 0: there is no such directory. */
+	uint64_t repaired_s;
 	bool cut_off;		/* fresh reads fall back, strict ones fail */
 	uint64_t read_lease_ms; /* left of this node's read lease; 0: none */
 	uint64_t applied;

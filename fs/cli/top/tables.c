@@ -87,6 +87,33 @@ static void add_problems(struct page *p, const struct sample *s)
 	}
 }
 
+/* The daemon of an earlier release has no rounds of verification. */
+static void add_last_round(const struct sample *s, struct buffer *text)
+{
+	const char *result = sample_text(s->health, "verified");
+
+	if (result[0] != '\0') {
+		buffer_printf(text, "; last round: %s (%lld min ago)", result,
+			      sample_number(s->health, "verified_ms") / 60000);
+	}
+}
+
+static void add_ok(struct page *p, const struct sample *s,
+		   const struct health_check *c)
+{
+	struct buffer text = {0};
+
+	buffer_printf(&text, "%s", c->passed);
+	if (strcmp(c->about, "replica") == 0) {
+		add_last_round(s, &text);
+	} else if (strcmp(c->about, "repair") == 0 &&
+		   metrics_value(s->metrics, "repair_time_seconds") > 0) {
+		buffer_printf(&text, "; " HEALTH_REPAIRED_TEXT);
+	}
+	add_check(p, c->about, "ok", buffer_text(&text));
+	buffer_deinit(&text);
+}
+
 static void add_passed(struct page *p, const struct sample *s)
 {
 	bool has_quorum = !sample_has_problem(s, "quorum");
@@ -94,7 +121,7 @@ static void add_passed(struct page *p, const struct sample *s)
 	for (const struct health_check *c = health_checks; c->about; c++) {
 		if (c->passed != NULL && (has_quorum || !c->needs_quorum) &&
 		    !sample_has_problem(s, c->about)) {
-			add_check(p, c->about, "ok", c->passed);
+			add_ok(p, s, c);
 		}
 	}
 }

@@ -28,6 +28,8 @@ tests:
       - {series: 'raftfs_health{instance="wrong",check="replica"}', values: '1x30'}
       - {series: 'raftfs_verify_differences_total{instance="well"}', values: '0x30'}
       - {series: 'raftfs_verify_differences_total{instance="mended"}', values: '0 0 1x28'}
+      - {series: 'raftfs_repair_time_seconds{instance="well"}', values: '0x30'}
+      - {series: 'raftfs_repair_time_seconds{instance="mended"}', values: '0 0 100x28'}
       - {series: 'raftfs_verify_age_seconds{instance="well"}', values: '90000x30'}
       - {series: 'raftfs_level{instance="well"}', values: '5x30'}
       - {series: 'raftfs_verify_age_seconds{instance="older"}', values: '300000x30'}
@@ -69,6 +71,7 @@ tests:
           - {labels: '{alertname="RaftfsReplicaWrong",instance="wrong"}', value: 1}
           - {labels: '{alertname="RaftfsUnhealthy",instance="wrong"}', value: 1}
           - {labels: '{alertname="RaftfsReplicaDiffered",instance="mended"}', value: 1}
+          - {labels: '{alertname="RaftfsRepaired",instance="mended"}', value: 1}
           - {labels: '{alertname="RaftfsNotVerified",instance="overdue"}', value: 1}
           - {labels: '{alertname="RaftfsMemberDown",instance="down"}', value: 1}
           - {labels: '{alertname="RaftfsLeaderUnstable",instance="unstable"}', value: 1}

@@ -44,6 +44,8 @@ await_repair() { # NODE TEXT: it must have logged TEXT
 	grep -q 'repaired: this node has all entries' "${LOG[$1]}" ||
 		fail "n$1 does not say that it is repaired"
 	[ -d "${DATA[$1]}/damaged/log" ] || fail "n$1 keeps nothing"
+	ctl "$1" metrics | grep -q '^raftfs_repair_time_seconds [1-9]' ||
+		fail "the metrics of n$1 lack the repair"
 	: >"${LOG[$1]}"
 	must wait_for 20 cluster_is_one
 }

@@ -96,6 +96,11 @@ static void all_is_well_in_one_line(void **state)
 			    "OK: n1 follows n2; members: 3, all there\n");
 	strcpy(status.leader, "n1");
 	THEN_IT_SAYS(HEALTH_OK, "OK: n1 leads; members: 3, all there\n");
+	status.repaired_s = 1800000000;
+	THEN_IT_SAYS(
+		HEALTH_OK,
+		"OK: n1 leads; members: 3, all there; this node was repaired, "
+		"and \"damaged\" in its data directory has its old data\n");
 }
 
 static void an_unfinished_upgrade_is_named(void **state)
