@@ -35,6 +35,17 @@ const char *verify_report_replica(enum kv_replica found)
 	return words[found];
 }
 
+static bool has_sound_voter(const struct kv_status *s)
+{
+	for (size_t i = 0; i < s->node.member_count; i++) {
+		if (s->node.members[i].voter &&
+		    s->verification.replicas[i].found != KV_REPLICA_DAMAGED) {
+			return true;
+		}
+	}
+	return false;
+}
+
 const char *verify_report_remedy(const struct kv_status *s)
 {
 	static const char *const remedies[] = {
@@ -56,6 +67,10 @@ const char *verify_report_remedy(const struct kv_status *s)
 			"members out: raftfsctl member remove",
 	};
 
+	if (s->verification.verdict == KV_VERDICT_DAMAGED &&
+	    has_sound_voter(s)) {
+		return "a damaged member repairs itself; examine its disk";
+	}
 	return remedies[s->verification.verdict];
 }
 
@@ -90,8 +105,21 @@ static bool has_unrepaired(const struct kv_status *s)
 		const struct kv_replica_status *r =
 			&s->verification.replicas[i];
 
-		if (r->found == KV_REPLICA_DIFFERENT && !r->is_replaced) {
+		if ((r->found == KV_REPLICA_DIFFERENT ||
+		     r->found == KV_REPLICA_DAMAGED) &&
+		    !r->is_replaced) {
 			return true;
+		}
+	}
+	return false;
+}
+
+static bool is_self_damaged(const struct kv_status *s)
+{
+	for (size_t i = 0; i < s->node.member_count; i++) {
+		if (kv_status_is_self(s, &s->node.members[i])) {
+			return s->verification.replicas[i].found ==
+			       KV_REPLICA_DAMAGED;
 		}
 	}
 	return false;
@@ -107,12 +135,12 @@ static enum health_severity severity_of(const struct kv_status *s)
 		break;
 	case KV_VERDICT_INCONSISTENT:
 		return HEALTH_WARNING;
+	case KV_VERDICT_DAMAGED:
 	case KV_VERDICT_DIFFERENT:
-		if (s->verification.is_suspect) {
+		if (s->verification.is_suspect || is_self_damaged(s)) {
 			return HEALTH_CRITICAL;
 		}
 		return has_unrepaired(s) ? HEALTH_WARNING : HEALTH_OK;
-	case KV_VERDICT_DAMAGED:
 	case KV_VERDICT_UNDECIDED:
 		return HEALTH_CRITICAL;
 	}

@@ -274,10 +274,8 @@ static int front_erase(struct store *s, store_erase_pace pace, void *context)
 
 static int front_scrub(struct store *s, store_pace pace, void *context)
 {
-	struct front *f = front_of(s);
-	struct target *b = acquire(f);
-	int rc = check_damage(f, b,
-			      b->store->ops->scrub(b->store, pace, context));
+	struct target *b = acquire(front_of(s));
+	int rc = b->store->ops->scrub(b->store, pace, context);
 
 	release(b);
 	return rc;

@@ -19,9 +19,9 @@
 
 #include "kv/store/store.h"
 
-/* Called when a read or a scrub of the store in the directory path returned
+/* Called when a read of the store in the directory path returned
  * STATUS_CORRUPT, unless the store has been replaced. It runs on the reader's
- * thread and may exit the process. */
+ * thread and may exit the process. What a scrub finds is left to its caller. */
 typedef void (*swappable_damaged)(void *context, const char *path);
 
 /* Return a store that passes its calls to `first`, which is given and lies in

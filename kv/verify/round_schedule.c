@@ -47,7 +47,7 @@ void schedule_on_ended(struct round_schedule *s, enum kv_verdict verdict,
 			(s->paid_ms > s->last_ms ? s->paid_ms : s->last_ms) +
 			s->cost_ms;
 	}
-	if (verdict == KV_VERDICT_DIFFERENT) {
+	if (verdict == KV_VERDICT_DIFFERENT || verdict == KV_VERDICT_DAMAGED) {
 		s->not_before_ms = now_ms + SCHEDULE_SETTLE_MS;
 	}
 }

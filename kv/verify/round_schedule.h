@@ -3,7 +3,7 @@
  *
  * A round is due when a user requests one, SCHEDULE_SETTLE_MS after a member
  * has started or loaded a snapshot, and a day after the last. It waits until
- * the present round has ended. After a round that found a different member, it
+ * the present round has ended. After a round that found a wrong member, it
  * also waits for SCHEDULE_SETTLE_MS, because a new round would take the verdict
  * away before that member can act on it.
  *

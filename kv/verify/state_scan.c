@@ -150,10 +150,16 @@ void state_scan_run(struct state_scan *s, struct state_hash *hash,
 		    &h) == 0) {
 		check(s, result);
 	}
+	if (s->failure != 0 && s->failure != STATUS_ENDED &&
+	    s->failure != STATUS_CORRUPT) {
+		log_warn("cannot read the state to verify it: %s",
+			 status_text(s->failure));
+	}
 	if (s->failure != 0) {
 		*result = (struct scan_result){
-			.outcome = s->failure == STATUS_ENDED ? SCAN_CANCELED
-							      : SCAN_DAMAGED};
+			.outcome = s->failure == STATUS_CORRUPT
+					   ? SCAN_DAMAGED
+					   : SCAN_CANCELED};
 		return;
 	}
 	result->outcome = SCAN_DONE;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "kv/verify/verdict.h"
 
+enum { FRESH_MS = 2 * ROUND_ASK_MS }; /* the age of an answer that counts */
+
 /* --- Who is wrong --------------------------------------------------------- */
 
 static bool has_digest(const struct round_member *m)
@@ -229,6 +231,7 @@ const char *verdict_obstacle(const struct round *r, const struct verdict *v)
 bool verdict_allows_repair(const struct round *r, const struct verdict *v,
 			   uint64_t now_ms)
 {
+	CHECK(r->members != NULL);
 	if (!r->is_member || next_to_repair(r, v) != &r->members[0] ||
 	    verdict_obstacle(r, v) != NULL) {
 		return false;
@@ -236,10 +239,27 @@ bool verdict_allows_repair(const struct round *r, const struct verdict *v,
 	for (size_t i = 1; i < r->count; i++) {
 		const struct round_member *m = &r->members[i];
 
-		if (m->is_voter && (now_ms >= m->heard_ms + 2 * ROUND_ASK_MS ||
+		if (m->is_voter && (now_ms >= m->heard_ms + FRESH_MS ||
 				    !m->latest.has_receivers_result)) {
 			return false;
 		}
 	}
 	return true;
+}
+
+bool verdict_allows_damage_repair(const struct round *r,
+				  const struct verdict *v, raft_id leader)
+{
+	for (size_t i = 1; i < r->count; i++) {
+		const struct round_member *m = &r->members[i];
+		bool goes_first =
+			v->replicas[i] == KV_REPLICA_DAMAGED &&
+			(m->id == leader || precedes(m, &r->members[0]));
+
+		if (m->is_voter && (goes_first || (m->is_connected &&
+						   m->latest.is_repairing))) {
+			return false;
+		}
+	}
+	return r->is_member && v->replicas[0] == KV_REPLICA_DAMAGED;
 }

@@ -13,8 +13,12 @@
  *        a digest in the same round, and is not under repair.
  *   VD4  Of the different voters, only the one with the lowest id is repaired.
  *        Learners follow after them, in the same way.
+ *   VD5  A round finds the rot of all members at the same moment. So damaged
+ *        members are repaired in that order too, and under a sound leader. They
+ *        do not wait for voters that are down, as they would not if a read had
+ *        found the damage.
  *
- * No two voters lose their data at the same time, although each decides alone.
+ * No two different voters lose their data at once, although each decides alone.
  * Say that A decides in the round r. It has B's result of r, so B has left all
  * earlier rounds. In r, B has the same digests as A, so VD4 stops it. In a
  * later round, B needs a digest of A. But A takes part in no further round
@@ -44,5 +48,8 @@ const char *verdict_obstacle(const struct round *r, const struct verdict *v);
  * result, so that they can name what differs. */
 bool verdict_allows_repair(const struct round *r, const struct verdict *v,
 			   uint64_t now_ms);
+/* VD5: is this node damaged, and may it be repaired now? */
+bool verdict_allows_damage_repair(const struct round *r,
+				  const struct verdict *v, raft_id leader);
 
 #endif

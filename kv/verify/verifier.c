@@ -7,7 +7,7 @@
 #include "kv/kv_internal.h"
 
 enum {
-	/* A different node stays so long after the verdict, so that the others
+	/* A wrong node stays so long after the verdict, so that the others
 	 * can show it. A leader repeats its hand-over as often. */
 	LEAVE_MS = 1000,
 };
@@ -228,7 +228,7 @@ bool verifier_is_outvoted(struct kv *kv)
 struct tick {
 	const struct node_status *status;
 	uint64_t now_ms;
-	bool is_different; /* this node is */
+	bool is_wrong; /* this node is different or damaged */
 	bool must_log;
 	bool must_wake_node;
 	raft_id hand_over_to;
@@ -278,8 +278,13 @@ static void update_marks(struct verifier *v, const struct verdict *verdict)
 	}
 }
 
-/* Return a voter whose state prevails. The choice changes with the time, in
- * case one cannot take over. */
+static bool is_wrong(enum kv_replica found)
+{
+	return found == KV_REPLICA_DIFFERENT || found == KV_REPLICA_DAMAGED;
+}
+
+/* Return a voter that can take over. The choice changes with the time, in case
+ * one fails to. */
 static raft_id choose_successor(const struct round *r,
 				const struct verdict *verdict, uint64_t now_ms)
 {
@@ -287,16 +292,16 @@ static raft_id choose_successor(const struct round *r,
 		size_t i = (n + now_ms / LEAVE_MS) % r->count;
 
 		if (r->members[i].is_voter && r->members[i].is_connected &&
-		    verdict->replicas[i] == KV_REPLICA_EQUAL) {
+		    !is_wrong(verdict->replicas[i])) {
 			return r->members[i].id;
 		}
 	}
 	return 0;
 }
 
-/* This node is different. A leader hands over even if its repair must wait,
- * because it can send no snapshot. A node without a leader stays, because the
- * election may need its vote. */
+/* This node is wrong. A leader hands over even if its repair must wait, because
+ * it can send no snapshot. A node without a leader stays, because the election
+ * may need its vote. */
 static void give_way(struct kv *kv, const struct verdict *verdict,
 		     struct tick *t)
 {
@@ -309,9 +314,10 @@ static void give_way(struct kv *kv, const struct verdict *verdict,
 		t->hand_over_to =
 			choose_successor(&v->round, verdict, t->now_ms);
 		v->leave_ms = t->now_ms + LEAVE_MS;
-	} else if (kv->leader != 0 &&
-		   t->now_ms >= v->round.ended_ms + LEAVE_MS &&
-		   verdict_allows_repair(&v->round, verdict, t->now_ms)) {
+	} else if (kv->leader != 0 && t->now_ms >= v->verdict_ms + LEAVE_MS &&
+		   (verdict_allows_repair(&v->round, verdict, t->now_ms) ||
+		    verdict_allows_damage_repair(&v->round, verdict,
+						 kv->leader))) {
 		v->is_leaving = true;
 		pthread_cond_signal(&v->wake);
 	}
@@ -329,13 +335,14 @@ static void judge(struct kv *kv, struct tick *t)
 	}
 	verdict_judge(&v->round, &verdict);
 	update_marks(v, &verdict);
-	t->is_different = verdict.replicas[0] == KV_REPLICA_DIFFERENT;
+	t->is_wrong = is_wrong(verdict.replicas[0]);
 	if (v->named_count < v->round.subject_count) {
 		pthread_cond_signal(&v->wake);
 		return;
 	}
 	t->must_log = verifier_publish(v, &verdict, t->now_ms);
-	if (t->is_different) {
+	v->verdict_ms = t->must_log ? t->now_ms : v->verdict_ms;
+	if (t->is_wrong) {
 		give_way(kv, &verdict, t);
 	}
 }
@@ -390,11 +397,13 @@ static uint64_t ask_gap_ms(const struct kv *kv, const struct round_member *m,
 	const struct round *r = &kv->verifier.round;
 	bool lacks = round_lacks(r, m);
 
-	if ((lacks && r->ended_ms == 0) || t->is_different ||
+	if ((lacks && r->ended_ms == 0) || t->is_wrong ||
 	    (m->id == kv->leader && r->members[0].latest.wish != WISH_NONE)) {
 		return ROUND_ASK_MS;
 	}
-	if (lacks || m->latest.is_suspect || round_is_scanning(m, t->now_ms)) {
+	if (lacks || m->latest.is_suspect ||
+	    m->latest.result.outcome == SCAN_DAMAGED ||
+	    round_is_scanning(m, t->now_ms)) {
 		return ROUND_ASK_LATE_MS;
 	}
 	return 0;

@@ -56,6 +56,7 @@ struct verifier {
 	struct buffer names[ROUND_SUBJECTS_MAX];
 	size_t name_count;
 	struct round_result result;
+	uint64_t verdict_ms; /* when its verdict last changed */
 	uint64_t equal_ms;
 	uint64_t rounds;
 	uint64_t alarms;

@@ -94,13 +94,14 @@ void verifier_see_replaced(struct verifier *v)
 {
 	struct round_result *result = &v->result;
 
-	for (size_t i = 0; i < result->count && is_alarm(result->verdict);
-	     i++) {
+	for (size_t i = 0; i < result->count; i++) {
+		enum kv_replica found = result->replicas[i].found;
 		const struct round_member *m =
 			round_find(&v->round, result->ids[i]);
 
 		result->replicas[i].is_replaced =
-			result->replicas[i].found == KV_REPLICA_DIFFERENT &&
+			(found == KV_REPLICA_DIFFERENT ||
+			 found == KV_REPLICA_DAMAGED) &&
 			m != NULL &&
 			has_other_state(&m->latest, result->index,
 					result->replicas[i].digest);

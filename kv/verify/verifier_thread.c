@@ -180,8 +180,10 @@ static void repair(struct kv *kv)
 {
 	struct verifier *v = &kv->verifier;
 	char *what = mem_printf(
-		"the state database differs from that of the majority at index "
-		"%" PRIu64,
+		"the state database %s at index %" PRIu64,
+		v->round.members[0].result.outcome == SCAN_DAMAGED
+			? "is damaged: its checksums failed in the round"
+			: "differs from that of the majority",
 		v->round.index);
 
 	pthread_mutex_unlock(&kv->lock);

@@ -38,9 +38,8 @@ enum kv_replica {
 	KV_REPLICA_EQUAL,
 	KV_REPLICA_DIFFERENT, /* a majority contradicts it */
 	KV_REPLICA_DISPUTED,  /* it is one side of KV_VERDICT_UNDECIDED */
-	/* Its store cannot be read, and it cannot be repaired. */
-	KV_REPLICA_DAMAGED,
-	KV_REPLICA_ABSENT, /* it did not answer */
+	KV_REPLICA_DAMAGED,   /* its checksums fail */
+	KV_REPLICA_ABSENT,    /* it did not answer */
 	/* It answered but has no digest: it lags, has restarted or loaded a
 	 * snapshot, or had to give its view up. */
 	KV_REPLICA_MISSED,

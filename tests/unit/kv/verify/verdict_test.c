@@ -253,6 +253,43 @@ static void removing_one_side_ends_a_dispute(void **state)
 	assert_string_equal(repaired(), "");
 }
 
+/* Return the numbers of the damaged nodes that may be repaired. */
+static const char *repaired_under(raft_id leader)
+{
+	static char text[NODES_MAX + 1];
+	size_t size = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		struct verdict v;
+
+		verdict_judge(&nodes[i], &v);
+		if (i + 1 != leader &&
+		    verdict_allows_damage_repair(&nodes[i], &v, leader)) {
+			text[size++] = (char)('1' + i);
+		}
+	}
+	text[size] = '\0';
+	return text;
+}
+
+static void damaged_voters_are_repaired_one_after_the_other(void **state)
+{
+	static const struct scan_result damaged = {.outcome = SCAN_DAMAGED};
+
+	(void)state;
+	given("??a");
+	round_set_own(&nodes[0], &damaged, NULL);
+	round_set_own(&nodes[1], &damaged, NULL);
+	exchange_after(0);
+	assert_string_equal(findings_of(2), "dd=");
+	assert_string_equal(repaired_under(3), "1");
+	assert_string_equal(repaired_under(2), "");
+
+	nodes[2].members[0].latest.is_repairing = true;
+	exchange_after(0);
+	assert_string_equal(repaired_under(3), "");
+}
+
 static void a_scan_is_awaited_while_it_makes_progress(void **state)
 {
 	(void)state;
@@ -346,6 +383,8 @@ int main(void)
 		cmocka_unit_test(
 			a_repair_waits_for_the_end_of_a_membership_change),
 		cmocka_unit_test(removing_one_side_ends_a_dispute),
+		cmocka_unit_test(
+			damaged_voters_are_repaired_one_after_the_other),
 		cmocka_unit_test(a_scan_is_awaited_while_it_makes_progress),
 		cmocka_unit_test(a_late_result_still_counts),
 		cmocka_unit_test(
