@@ -40,17 +40,22 @@ static void tell(size_t from, size_t to)
 	buffer_deinit(&message);
 }
 
+static void exchange(void)
+{
+	for (size_t to = 0; to < count; to++) {
+		for (size_t from = 0; from < count; from++) {
+			if (from != to && !is_down[from] && !is_down[to]) {
+				tell(from, to);
+			}
+		}
+	}
+}
+
 static void exchange_after(uint64_t ms)
 {
 	now_ms += ms;
-	for (size_t i = 0; i < 2 * count * count; i++) {
-		size_t from = i % count;
-		size_t to = i / count % count;
-
-		if (from != to && !is_down[from] && !is_down[to]) {
-			tell(from, to);
-		}
-	}
+	exchange();
+	exchange(); /* so that each knows what the others have */
 	for (size_t i = 0; i < count; i++) {
 		round_look(&nodes[i], now_ms);
 	}

@@ -387,7 +387,7 @@ static void old_content_is_found_after_its_name_has_expired(void **state)
 	GIVEN_TEXT(k, staging, "key", "new");
 	given((struct fs_op){
 		.kind = FS_OP_REPLACE, .dir = app, .staging_dir = staging});
-	k->time_ns += 31 * 86400 * 1000000000ULL;
+	k->time_ns += 31ULL * 86400 * 1000000000;
 	given_discarded(staging, app, bytes_of_text("key"));
 	given((struct fs_op){.kind = FS_OP_EXPIRE, .oldest_revision = 3});
 
