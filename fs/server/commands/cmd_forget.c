@@ -140,9 +140,11 @@ static bool take_option(struct command_call *call)
 		return false;
 	}
 	if (s->waits && !s->is_erased && call_has_root(call)) {
-		answer_refuse(call, EOPNOTSUPP,
-			      "nothing was forgotten: --wait needs level 5, and so "
-			      "raftfs 0.3.0 or later on all members; see raftfsctl level");
+		answer_refuse(
+			call, EOPNOTSUPP,
+			"nothing was forgotten: --wait needs level 5, and so "
+			"raftfs 0.3.0 or later on all members; see raftfsctl "
+			"level");
 		return false;
 	}
 	return true;

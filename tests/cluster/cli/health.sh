@@ -28,7 +28,7 @@ must_be() { # N CODE PATTERN: the same for node N, after a while
 cluster_begin 3
 cluster_start
 for i in 1 2 3; do
-	must_be "$i" 0 "^OK: n$i (leads|follows n[123]); members: 3, all there$"
+	must_be "$i" 0 "^OK: n$i (leads|follows n[123]); members: 3, all there(; verified: .*)?$"
 	[ "$(wc -l <"$CLUSTER_DIR/health")" = 1 ] || fail "more than one line"
 done
 [ "$(within 5 cat "${MNT[1]}/.raftfs/health")" = \

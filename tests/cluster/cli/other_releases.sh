@@ -70,12 +70,14 @@ for release in 0.1.0 0.2.0; do
 	note "$release: $(grep -c '^exit code 0' "$CLUSTER_DIR/alone") commands succeed alike"
 done
 
-note "forget --wait says which release it needs"
+note "forget --wait and verify say which release they need"
 refuses_wait() { # TEXT
 	local output
 	must ctl 1 set /f secret
 	output=$(ctl 1 forget --wait /f 2>&1)
 	[[ $? = 1 && $output = *"$1"*"raftfs 0.3.0"* ]] || fail "forget --wait: $output"
+	output=$(ctl 1 verify 2>&1)
+	[[ $? = 1 && $output = *"raftfs 0.3.0"* ]] || fail "verify: $output"
 }
 RAFTFS=$old/raftfs cluster_start
 must ctl 1 level hold >/dev/null

@@ -17,7 +17,8 @@
 /* Counts how often each errno has occurred. */
 static unsigned seen[256];
 
-static void run(uint32_t level, uint64_t seed, uint64_t size_max, unsigned count)
+static void run(uint32_t level, uint64_t seed, uint64_t size_max,
+		unsigned count)
 {
 	struct tree_fixture k;
 	struct treegen g;
