@@ -66,6 +66,7 @@ void round_set_members(struct round *r, const struct node_status *status)
 			m = m != NULL ? m : add_member(r, from->id);
 			m->is_voter = from->voter;
 			m->is_connected = from->connected;
+			m->is_repairing = from->repairing;
 		}
 	}
 }

@@ -29,6 +29,8 @@ struct round_member {
 	raft_id id;
 	bool is_voter;
 	bool is_connected;
+	/* As its link says. A node without a state sends no report. */
+	bool is_repairing;
 	struct round_report latest; /* of any round */
 	uint64_t heard_ms;	    /* when that arrived; 0: never */
 	uint64_t progress_ms;	    /* when its work_done last changed */

@@ -60,6 +60,13 @@ static bool prevails(const struct round *r, const struct round_member *m)
 	return true;
 }
 
+/* A voter under repair has no state of its own to defend. It may need a
+ * snapshot, which no suspect node sends. */
+static bool has_discarded(const struct round_member *m)
+{
+	return m->is_connected && m->is_repairing;
+}
+
 /* Would VD2 still hold if the voters without a digest all had one and the same
  * other state? Else copies could acquit each other while their opponent is
  * down. */
@@ -75,7 +82,7 @@ static bool outweighs_missing(const struct round *r,
 		if (other->is_voter && !agree(m, other)) {
 			size_t agreeing = tally_for(r, other).agreeing;
 
-			missing += !has_digest(other);
+			missing += !has_digest(other) && !has_discarded(other);
 			rivals = agreeing > rivals ? agreeing : rivals;
 		}
 	}

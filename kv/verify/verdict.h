@@ -33,7 +33,7 @@ struct verdict {
 	/* In the order of round.members. */
 	enum kv_replica replicas[LIMIT_PEERS + 1];
 	/* This node's state prevails, and would whatever the voters without a
-	 * digest have. */
+	 * digest have. Those under repair do not count. */
 	bool prevails;
 	bool are_voters_equal; /* all of them have this node's state */
 };

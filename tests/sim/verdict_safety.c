@@ -380,6 +380,19 @@ bool verdict_safety_excuses(int node)
 	       is_outvoted(node) || is_blocked(node);
 }
 
+/* Is a node that still has its state denied a snapshot? It takes part in no
+ * round then, so VD3 allows no repair. */
+static bool is_state_kept_out(void)
+{
+	for (int n = 0; n < (int)sim_nodes(); n++) {
+		if (sim_healed(n) && is_denied_snapshot(n) &&
+		    !invariants_status(n)->repairing) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Does this verdict show that waiting longer would not help? A leader that
  * withholds a snapshot stays suspect if a round cannot acquit it. */
 static bool is_final(const struct judgment *j, bool is_withholding)
@@ -388,7 +401,8 @@ static bool is_final(const struct judgment *j, bool is_withholding)
 		return false;
 	}
 	return j->verdict == KV_VERDICT_UNDECIDED ||
-	       (j->verdict == KV_VERDICT_DIFFERENT && j->lacks_voter) ||
+	       (j->verdict == KV_VERDICT_DIFFERENT &&
+		(j->lacks_voter || is_state_kept_out())) ||
 	       (j->is_equal &&
 		(is_withholding || 2 * j->census.wrong > j->census.voters));
 }

@@ -21,8 +21,9 @@
  *        voters, each wrong member is found different.
  *   VS6  In the recovery phase each healed node gets rid of its rot, and each
  *        wrong replica is repaired. Otherwise a round of that phase shows why
- *        not: it is undecided, a voter is gone, or the wrong state
- *        prevails. No round is required if a dispute keeps all from committing. */
+ *        not: it is undecided, the wrong state prevails, or a voter is gone
+ *        or is denied a snapshot because of a dispute. No round is required if
+ *        that keeps all from committing. */
 #ifndef TESTS_SIM_VERDICT_SAFETY_H
 #define TESTS_SIM_VERDICT_SAFETY_H
 

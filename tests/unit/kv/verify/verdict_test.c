@@ -355,6 +355,18 @@ static void copies_do_not_prevail_because_a_voter_is_down(void **state)
 	assert_true(first_prevails("AAA+-"));
 }
 
+static void a_voter_under_repair_keeps_nobody_suspect(void **state)
+{
+	struct verdict v;
+
+	(void)state;
+	assert_false(first_prevails("aA-"));
+	status.members[2].connected = status.members[2].repairing = true;
+	set_members();
+	verdict_judge(&nodes[0], &v);
+	assert_true(v.prevails);
+}
+
 static bool first_sees_third_replaced(void)
 {
 	static struct verifier verifier;
@@ -395,6 +407,7 @@ int main(void)
 		cmocka_unit_test(
 			a_member_that_replays_the_round_is_seen_as_repaired),
 		cmocka_unit_test(copies_do_not_prevail_because_a_voter_is_down),
+		cmocka_unit_test(a_voter_under_repair_keeps_nobody_suspect),
 		cmocka_unit_test(
 			a_member_that_has_passed_the_entry_is_not_awaited),
 	};
