@@ -2,11 +2,12 @@
 /* round_requests.c - asks drawn nodes for rounds of verification, as users do.
  *
  * In the recovery phase it goes on only if there are state faults to find. It
- * then leaves the cluster enough rest for the final checks. */
+ * then waits for the end of each round on all nodes, because a new round takes
+ * an unfinished one away, and leaves some rest for the final checks. */
 #include "kv/verify/verify.h"
 #include "tests/sim/sim_internal.h"
 
-enum { RECOVERY_GAP_MS = 2000 };
+enum { RECOVERY_GAP_MS = 1000 };
 
 static struct {
 	struct sim_random random;
@@ -26,6 +27,19 @@ static void request_after(uint64_t ms)
 	(void)sim_call(requests.node, request, NULL);
 }
 
+static bool is_round_running(void)
+{
+	for (int n = 0; n < (int)sim_nodes(); n++) {
+		const struct verifier *v = sim.hosts[n].verifier;
+
+		if (sim.healed[n] && v != NULL &&
+		    v->round.index > v->result.index) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static void run(void *context)
 {
 	uint64_t most_ms = 400ULL << sim_below(&requests.random, 6);
@@ -36,6 +50,10 @@ static void run(void *context)
 	}
 	while (sim.plan.has_state_faults) {
 		request_after(RECOVERY_GAP_MS);
+		sim_sleep(RECOVERY_GAP_MS * SIM_MS);
+		while (is_round_running()) {
+			sim_sleep(100 * SIM_MS);
+		}
 	}
 }
 
