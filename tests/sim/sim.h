@@ -10,7 +10,7 @@
  *
  *   life    one process of a node, from its start to its end
  *   world   everything outside the nodes: the simulator and the oracles
- *   wrong   of a replica: it differs from what the log makes (state_faults.h)
+ *   wrong   said of a replica that a silent change has altered (state_faults.h)
  *   oracle  code that observes a run and checks it
  *   draw    to take a pseudorandom value that depends only on the seed
  *

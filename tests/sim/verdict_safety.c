@@ -276,7 +276,7 @@ void verdict_safety_booted(int node, const struct raft_boot *boot)
 	}
 }
 
-/* A node that still runs long after its request was refused the repair. */
+/* The repair has ended, or the node has given it up because its request failed. */
 void verdict_safety_stepped(int node)
 {
 	struct replica *own = &safety.of[node];
