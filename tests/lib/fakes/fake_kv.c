@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/wait.h"
 #include "kv/backup/backup.h"
+#include "kv/erasure/erasure.h"
 #include "kv/members.h"
 #include "kv/status/status.h"
 #include "kv/status/trace.h"
@@ -538,6 +539,43 @@ void kv_backup_stream(struct kv *kv, kv_backup_take take, kv_saved saved,
 	saved(context,
 	      take(context, bytes_of_text("backup")) ? 0 : STATUS_INTERRUPTED,
 	      "saved");
+}
+
+/* Nothing is ever forgotten, and no member answers a poll. */
+const char *kv_erasure_backup_warning(struct kv *kv)
+{
+	(void)kv;
+	return NULL;
+}
+
+struct kv_forgotten kv_forgotten(struct kv *kv)
+{
+	(void)kv;
+	return (struct kv_forgotten){0};
+}
+
+void kv_erasure_poll(struct kv *kv, struct kv_erasure *e,
+		     void (*done)(void *context), void *context)
+{
+	(void)kv, (void)e;
+	done(context);
+}
+
+void kv_erasure_interrupt(struct kv *kv, struct kv_erasure *e)
+{
+	(void)kv, (void)e;
+}
+
+bool kv_erasure_is_silent(const struct kv_erasure_member *m, uint64_t now_ms)
+{
+	(void)m, (void)now_ms;
+	return true;
+}
+
+bool kv_erasure_is_working(const struct kv_erasure_member *m, uint64_t now_ms)
+{
+	(void)m, (void)now_ms;
+	return false;
 }
 
 void kv_backup_damaged(struct kv *kv)
