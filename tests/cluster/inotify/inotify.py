@@ -181,6 +181,9 @@ def a_mount_inside_the_tree_stays_untouched(here, there):
 def a_takeover_misses_and_changes_nothing(here, there):
     watch = Watch(here)
     names = [str(number) for number in range(150)]
+    (there / "first").mkdir()  # so that the daemon has found the watch
+    (there / "first").rmdir()
+    watch.sees("CREATE first/", "DELETE first/")
     with lagging(here):
         for name in names:
             (there / name).mkdir()
