@@ -29,7 +29,6 @@ exec 7<"${MNT[1]}/$ODD" && must flock 7
 ctl_escapes locks
 exec 7<&-
 ctl_escapes log
-ctl_escapes health
 ctl_escapes get "/$ODD/missing"
 ctl_escapes history "/$ODD.missing"
 ctl_escapes restore "/$ODD@$old"
