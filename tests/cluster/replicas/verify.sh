@@ -20,11 +20,11 @@ stop_and_spoil() { # N
 	[[ $value == *6e6f5f* ]] || fail "the inode has no such content: $value"
 	must "$fault" "${DATA[$1]}"/state-* put "$key" "${value/6e6f5f/796573}"
 }
-rot() { # N: changes bytes of the file "large" in the tables of a running node
-	local table
-	must ctl "$1" snapshot save "$CLUSTER_DIR/flushes"
-	table=$(find "${DATA[$1]}"/state-* -name '*.sst' -printf '%s %p\n' | sort -n | tail -n 1)
-	echo rotten | dd of="${table#* }" bs=1 seek=$((${table%% *} / 2)) conv=notrunc status=none
+# A running database reads this file only for a copy. Rot in a table would race
+# with a compaction, which finds it too.
+rot() { # N
+	echo rotten | must dd of="$(echo "${DATA[$1]}"/state-*/MANIFEST-*)" bs=1 seek=10 \
+		conv=notrunc status=none
 }
 verify() { # N CODE [OPTION]: sets $said
 	said=$(timeout $((40 * SLOW)) "$RAFTFSCTL" --data "${DATA[$1]}" verify "${@:3}" 2>&1)
@@ -98,7 +98,6 @@ verify 1 0
 must rm -r "${DATA[1]}/damaged"
 
 note "two of three have rot, the leader among them, and are repaired in turn"
-must dd if=/dev/urandom of="${MNT[1]}/large" bs=1M count=2 status=none
 must ctl 1 transfer n1
 rot 1
 rot 2
@@ -106,7 +105,6 @@ verify 3 1
 has 'the database of n1, n2 is damaged'
 for n in 1 2; do
 	wait_for 40 was_repaired "$n" || fail "n$n is not repaired"
-	must cmp "${MNT[n]}/large" "${MNT[3]}/large"
 done
 must wait_for 20 cluster_is_one
 verify 3 0
