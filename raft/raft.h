@@ -414,7 +414,8 @@ struct raft *raft_init(void *memory, const struct raft_config *config,
  *                       old `voters` as its `outgoing`.
  *   TRANSFER
  *     STATUS_NOT_LEADER
- *     STATUS_NOT_READY  no entry of this term is committed yet
+ *     STATUS_NOT_READY  no entry of this term is committed yet, and the event
+ *                       names no target that has one
  *     STATUS_PENDING    another leadership transfer is in progress
  *     STATUS_NOT_FOUND  the target is this node, is no voter, is about to lose
  *                       its vote, or is under repair; target 0: there is no

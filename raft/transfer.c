@@ -103,13 +103,16 @@ int transfer_propose(struct raft *r, raft_id target)
 	if (r->role != RAFT_LEADER) {
 		return STATUS_NOT_LEADER;
 	}
-	if (r->commit < r->noop) {
+	p = target != 0 ? members_find(r, target) : best(r);
+	/* A leader that withholds a snapshot may never commit. It can still hand
+	 * over to a voter that has answered it. */
+	if (r->commit < r->noop &&
+	    (target == 0 || p == NULL || p->match < r->noop)) {
 		return STATUS_NOT_READY;
 	}
 	if (transfer_is_on(r)) {
 		return STATUS_PENDING;
 	}
-	p = target != 0 ? members_find(r, target) : best(r);
 	if (!can_lead(r, p) || p->repair != 0) {
 		return STATUS_NOT_FOUND;
 	}

@@ -283,41 +283,51 @@ static bool is_wrong(enum kv_replica found)
 	return found == KV_REPLICA_DIFFERENT || found == KV_REPLICA_DAMAGED;
 }
 
-/* Return a voter that can take over. The choice changes with the time, in case
- * one fails to. */
-static raft_id choose_successor(const struct round *r,
-				const struct verdict *verdict, uint64_t now_ms)
+static bool is_found_wrong(const struct verifier *v, raft_id id)
 {
-	for (size_t n = 0; n < r->count; n++) {
-		size_t i = (n + now_ms / LEAVE_MS) % r->count;
-
-		if (r->members[i].is_voter && r->members[i].is_connected &&
-		    !is_wrong(verdict->replicas[i])) {
-			return r->members[i].id;
+	for (size_t i = 0; i < v->result.count; i++) {
+		if (v->result.ids[i] == id) {
+			return is_wrong(v->result.replicas[i].found) &&
+			       !v->result.replicas[i].is_replaced;
 		}
 	}
-	return 0;
+	return false;
 }
 
-/* This node is wrong. A leader hands over even if its repair must wait, because
- * it can send no snapshot. A node without a leader stays, because the election
- * may need its vote. */
-static void give_way(struct kv *kv, const struct verdict *verdict,
-		     struct tick *t)
+/* A wrong leader hands over even if its repair must wait, because it can send no
+ * snapshot. It needs no verdict for that, since a round may need a snapshot to
+ * commit. The successor changes with the time, in case one fails to take over. */
+static void hand_over(struct verifier *v, struct tick *t)
+{
+	const struct round *r = &v->round;
+
+	if (t->now_ms < v->leave_ms) {
+		return;
+	}
+	v->leave_ms = t->now_ms + LEAVE_MS;
+	for (size_t n = 0; n + 1 < r->count && t->hand_over_to == 0; n++) {
+		const struct round_member *m =
+			&r->members[1 + (n + t->now_ms / LEAVE_MS) %
+						(r->count - 1)];
+
+		if (m->is_voter && m->is_connected &&
+		    !is_found_wrong(v, m->id)) {
+			t->hand_over_to = m->id;
+		}
+	}
+}
+
+/* This node is wrong. Without a leader it stays, because the election may need
+ * its vote. */
+static void leave(struct kv *kv, const struct verdict *verdict,
+		  const struct tick *t)
 {
 	struct verifier *v = &kv->verifier;
 
-	if (t->now_ms < v->leave_ms || v->is_leaving) {
-		return;
-	}
-	if (kv->leading) {
-		t->hand_over_to =
-			choose_successor(&v->round, verdict, t->now_ms);
-		v->leave_ms = t->now_ms + LEAVE_MS;
-	} else if (kv->leader != 0 && t->now_ms >= v->verdict_ms + LEAVE_MS &&
-		   (verdict_allows_repair(&v->round, verdict, t->now_ms) ||
-		    verdict_allows_damage_repair(&v->round, verdict,
-						 kv->leader))) {
+	if (!kv->leading && kv->leader != 0 && t->now_ms >= v->leave_ms &&
+	    t->now_ms >= v->verdict_ms + LEAVE_MS &&
+	    (verdict_allows_repair(&v->round, verdict, t->now_ms) ||
+	     verdict_allows_damage_repair(&v->round, verdict, kv->leader))) {
 		v->is_leaving = true;
 		pthread_cond_signal(&v->wake);
 	}
@@ -343,7 +353,7 @@ static void judge(struct kv *kv, struct tick *t)
 	t->must_log = verifier_publish(v, &verdict, t->now_ms);
 	v->verdict_ms = t->must_log ? t->now_ms : v->verdict_ms;
 	if (t->is_wrong) {
-		give_way(kv, &verdict, t);
+		leave(kv, &verdict, t);
 	}
 }
 
@@ -467,6 +477,9 @@ void verifier_tick(struct kv *kv, const struct node_status *status,
 	update_own_report(kv, &t);
 	judge(kv, &t);
 	verifier_see_replaced(v);
+	if (kv->leading && (t.is_wrong || v->marks.is_outvoted)) {
+		hand_over(v, &t);
+	}
 	if (kv->leading) {
 		lead(kv, &t);
 	}
