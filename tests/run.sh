@@ -251,7 +251,7 @@ group_asan() {
 	export UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
 	sanitized asan '-fsanitize=address,undefined -fno-sanitize-recover=all' \
 		repair members takeover takeover_once invitations backup quorum badinput \
-		overwrites inodes inotify_harm databases
+		overwrites inodes inotify_harm databases verify repair_mount forget
 	# To find uses after return, the sanitizer keeps memory for each killed task of
 	# the simulator: about 60 MiB a seed. So only the short run looks for them.
 	[ -z "$LONG" ] || ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=0
@@ -266,7 +266,7 @@ group_asan() {
 group_tsan() {
 	export TSAN_OPTIONS=ignore_noninstrumented_modules=1:halt_on_error=0
 	sanitized tsan '-fsanitize=thread' snapshot members takeover_once inotify \
-		overwrites inodes inotify_harm
+		overwrites inodes inotify_harm verify forget
 	queue "$SCRIPT" tsan/planted-race 60 tests/tools/race.sh "$BUILD-tsan"
 	unset TSAN_OPTIONS
 }
