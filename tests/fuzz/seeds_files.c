@@ -146,7 +146,8 @@ static void seed_log(const char *directory)
 
 int main(int argc, char **argv)
 {
-	kv_Marker marker = {1, 900, 4, true};
+	kv_Marker marker = {
+		.directory = 1, .index = 900, .term = 4, .installed = true};
 	raft_Repair repair = {.begun = true, .what = "log-1: damaged"};
 
 	if (argc != 2) {

@@ -44,8 +44,8 @@ static void remove_or_queue(struct removal *r, int fd, const char *name)
 {
 	char queued[QUEUE_NAME_BYTES];
 
-	if (unlinkat(fd, name, 0) != 0 && errno == EISDIR) {
-		(void)fchmodat(fd, name, S_IRWXU, 0);
+	if (unlinkat(fd, name, 0) != 0 && errno == EISDIR &&
+	    fchmodat(fd, name, S_IRWXU, 0) == 0) {
 		(void)renameat(fd, name, r->top,
 			       queue_name(queued, r->queued_count++));
 	}

@@ -70,7 +70,10 @@ static int open_with(struct kv_fixture *fixture, raft_index index,
 	assert_int_equal(store->ops->flush(store), 0);
 	store->ops->close(store);
 	rc = kv_fixture_open(fixture, &problem);
-	kv_fixture_close(fixture);
+	if (rc == 0) {
+		kv_close(fixture->kv);
+		fixture->kv = NULL;
+	}
 	buffer_deinit(&problem);
 	return rc;
 }

@@ -22,7 +22,7 @@ static enum kv_outcome outcome_after_repair(enum kv_outcome before, int error)
 	enum kv_outcome after;
 
 	fs_result_encode(&(struct fs_result){.error = error}, &result);
-	memcpy(saved->result, result.data, result.size);
+	memcpy(saved->result, buffer_text(&result), result.size);
 	saved->result_size = (uint32_t)result.size;
 	saved->outcome = before;
 	takeover_state_head(state)->awaits_repair = true;
