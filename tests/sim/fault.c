@@ -224,6 +224,7 @@ static void on_free_space(void *context, uint64_t number)
 	struct host *h = context;
 
 	(void)number;
+	h->freed_life = h->life;
 	h->foreign = 0;
 	h->free_bytes_max = 0;
 	report(SIM_EV_DISK, (int)(h - sim.hosts), "the disk has room");

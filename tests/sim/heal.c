@@ -92,6 +92,7 @@ static void heal_node(int node)
 	struct host *h = &sim.hosts[node];
 
 	upgrade_recover(node);
+	h->freed_life = h->foreign > 0 ? h->life : h->freed_life;
 	h->foreign = 0;
 	h->free_bytes_max = 0;
 	h->stalled_until = 0;

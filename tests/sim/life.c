@@ -356,6 +356,12 @@ static int open_kv(int node, struct buffer *problem)
 	return rc;
 }
 
+/* The space may have come back after a write had failed. */
+static bool has_met_full_disk(const struct host *h)
+{
+	return h->foreign > 0 || h->freed_life == h->life;
+}
+
 static void not_started(int node, const char *line)
 {
 	struct host *h = &sim.hosts[node];
@@ -367,7 +373,7 @@ static void not_started(int node, const char *line)
 		h->is_refused = true;
 		sim.healed[node] =
 			false; /* the healed quorum does not need it */
-	} else if (!h->may_end && h->foreign == 0) {
+	} else if (!h->may_end && !has_met_full_disk(h)) {
 		sim_fail("%s does not start: %s", h->name, line);
 	}
 	life_end(node, SIM_NOT_STARTED, line);
@@ -535,7 +541,7 @@ void life_reap(void)
  * with an error, and is started again. */
 static bool may_lack_space(const struct host *h)
 {
-	return h->id == 0 && h->foreign > 0;
+	return h->id == 0 && has_met_full_disk(h);
 }
 
 NORETURN void life_fatal(const char *line)

@@ -192,6 +192,7 @@ struct host {
 		first_change_index; /* committed at its first change; 0: none */
 	/* This life began before that index or as no member, and has read nothing. */
 	bool is_new;
+	unsigned freed_life;   /* the life in which a full disk last got room */
 	bool is_repairing;     /* the repair is not known to have ended */
 	bool is_refused;       /* cannot be repaired and must be replaced */
 	unsigned damaged_life; /* the life in which it was damaged */
