@@ -171,6 +171,7 @@ static int make_link(struct extract *x, const struct tree_walk_entry *entry)
 {
 	char first[NUMBER_BYTES];
 
+	CHECK(entry->name != NULL); /* the top is no further link */
 	link_name(first, entry);
 	if (linkat(x->links, first, x->directory, entry->name, 0) == 0 ||
 	    (errno == EMLINK &&

@@ -153,10 +153,16 @@ static void flip(int fd, off_t pos)
 static void no_rot_in_a_table_is_saved(void **state)
 {
 	struct core_cluster *w = *state;
+	struct kv_config config = core_cluster_config(w, "n1", "d1");
+	/* The entry of a round would let a compaction replace the table. */
+	struct node_config without_rounds = {.level_newest = LEVEL_VERIFY - 1};
+	struct kv_backend backend = kv_backend_rocksdb;
+	struct buffer problem = {0};
 	glob_t tables;
 	int fd;
 
-	open_node(w, "n1", "d1");
+	backend.node = &without_rounds;
+	assert_int_equal(kv_open_on(&config, &backend, &w->kv, &problem), 0);
 	propose(w, "a");
 	assert_int_equal(save(w, "sound"), 0);
 	assert_int_equal(glob(at(w, "d1/state-1/*.sst"), 0, NULL, &tables), 0);
@@ -169,6 +175,7 @@ static void no_rot_in_a_table_is_saved(void **state)
 	assert_false(there(w, "rotten"));
 	close(fd);
 	globfree(&tables);
+	buffer_deinit(&problem);
 }
 
 static void a_backup_goes_into_no_directory_that_is_in_use(void **state)
