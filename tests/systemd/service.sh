@@ -69,7 +69,7 @@ is_succeeded() { # PID
 lintian_and_systemd_find_nothing() {
 	local explained='Protect|Private|ProcSubset|RootDirectory|User=|UMask|IPAddressDeny'
 	explained+='|RestrictAddressF|DeviceAllow|@(mount|privileged|resources)'
-	explained+='|CAP_(SYS_ADMIN|SYS_PTRACE|.DAC_|NET_.BIND)'
+	explained+='|CAP_(SYS_ADMIN|SYS_PTRACE|.DAC_|.CHOWN|NET_.BIND)'
 	must lintian --allow-root --fail-on error,warning "$BUILD"/deb/*.changes
 	gives n1 'systemd-analyze verify --man=no raftfs.service raftfs@x.service' ''
 	run 'LC_ALL=C systemd-analyze security --threshold=55 raftfs'
