@@ -14,9 +14,8 @@
  *   VD4  Of the different voters, only the one with the lowest id is repaired.
  *        Learners follow after them, in the same way.
  *   VD5  A round finds the rot of all members at the same moment. So damaged
- *        members are repaired in that order too, and under a sound leader. They
- *        do not wait for voters that are down, as they would not if a read had
- *        found the damage.
+ *        members are repaired in that order too, and under a sound leader. Like
+ *        a node whose read finds damage, they do not wait for absent voters.
  *
  * No two different voters lose their data at once, although each decides alone.
  * Say that A decides in the round r. It has B's result of r, so B has left all
