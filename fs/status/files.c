@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <pthread.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/mem.h"
 #include "fs/status/health_check.h"
@@ -82,12 +83,44 @@ static void file_socket(struct kv *kv, enum kv_reads reads, struct buffer *out)
 	pthread_mutex_unlock(&socket_lock);
 }
 
+static void append_name(struct kv *kv, struct buffer *out)
+{
+	struct kv_status *status = mem_zalloc(sizeof *status);
+
+	kv_status(kv, status);
+	buffer_printf(out, "%s", status->name);
+	mem_free(status);
+}
+
+static void file_name(struct kv *kv, enum kv_reads reads, struct buffer *out)
+{
+	(void)reads;
+
+	append_name(kv, out);
+	buffer_printf(out, "\n");
+}
+
+/* The target is relative, so that it holds at any mount point. */
+static void link_local(struct kv *kv, enum kv_reads reads, struct buffer *out)
+{
+	(void)reads;
+
+	buffer_printf(out, "../nodes/");
+	append_name(kv, out);
+}
+
 const struct control_file *control_files(size_t *count)
 {
+	enum { TEXT = S_IFREG | 0444, LINK = S_IFLNK | 0777 };
 	static const struct control_file files[] = {
-		{"status", file_status}, {"status.json", file_status_json},
-		{"health", file_health}, {"leader", file_leader},
-		{"socket", file_socket}, {"metrics", metrics_file},
+		{"status", TEXT, file_status},
+		{"status.json", TEXT, file_status_json},
+		{"health", TEXT, file_health},
+		{"leader", TEXT, file_leader},
+		{"socket", TEXT, file_socket},
+		{"metrics", TEXT, metrics_file},
+		{"name", TEXT, file_name},
+		{"local", LINK, link_local},
 	};
 
 	*count = COUNT_OF(files);

@@ -306,7 +306,7 @@ void ops_readlink(fuse_req_t req, fuse_ino_t ino)
 		return;
 	}
 	if (status_files_owns(ino)) {
-		fuse_reply_err(req, EINVAL);
+		status_files_readlink(req, ino);
 		return;
 	}
 	r = request_new(req);

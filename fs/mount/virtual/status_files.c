@@ -36,6 +36,22 @@ static size_t index_of(uint64_t node)
 	return (size_t)((node - VIRTUAL_DIRECTORY) % NODE_STEP) - 1;
 }
 
+/* Return NULL for a node that only an earlier daemon had. */
+static const struct control_file *control_file_of(uint64_t node)
+{
+	size_t count;
+	const struct control_file *files = control_files(&count);
+
+	return index_of(node) < count ? &files[index_of(node)] : NULL;
+}
+
+static mode_t mode_of(uint64_t node)
+{
+	const struct control_file *file = control_file_of(node);
+
+	return file != NULL ? file->mode : S_IFREG | 0444;
+}
+
 static struct generated_files *generated_files_of(fuse_req_t req)
 {
 	return &mount_of(req)->handles.generated_files;
@@ -46,13 +62,21 @@ static struct generated_file *generate(fuse_req_t req, uint64_t node)
 {
 	struct mount *m = mount_of(req);
 	struct buffer content = {0};
-	size_t count;
-	const struct control_file *files = control_files(&count);
+	const struct control_file *file = control_file_of(node);
 
-	if (index_of(node) < count) { /* the last daemon may have had more */
-		files[index_of(node)].text(m->kv, m->config.reads, &content);
+	if (file != NULL) {
+		file->text(m->kv, m->config.reads, &content);
 	}
 	return generated_files_add(generated_files_of(req), node, &content);
+}
+
+/* Return the file of node, however old; generated_files_unuse() it. */
+static struct generated_file *find_or_generate(fuse_req_t req, uint64_t node)
+{
+	struct generated_file *file =
+		generated_files_use(generated_files_of(req), node, 0);
+
+	return file != NULL ? file : generate(req, node);
 }
 
 struct fs_attr status_files_directory_attr(const struct mount *m)
@@ -87,7 +111,7 @@ static struct fs_attr file_attr(const struct generated_file *file)
 {
 	struct fs_attr attr = {
 		.ino = VIRTUAL_DIRECTORY + 1 + index_of(file->node),
-		.mode = S_IFREG | 0444,
+		.mode = mode_of(file->node),
 		.uid = geteuid(),
 		.gid = getegid(),
 		.nlink = 1,
@@ -147,17 +171,28 @@ void status_files_getattr(fuse_req_t req, fuse_ino_t ino)
 	if (ino == EVENT_FILE_NODE) {
 		attr = events_attr(mount_of(req));
 	} else if (ino != VIRTUAL_DIRECTORY) {
-		struct generated_file *file =
-			generated_files_use(generated_files_of(req), ino, 0);
+		struct generated_file *file = find_or_generate(req, ino);
 
-		if (file == NULL) {
-			file = generate(req, ino);
-		}
 		attr = file_attr(file);
 		generated_files_unuse(generated_files_of(req), file);
 	}
 	kernel_format_stat(&attr, &st);
 	fuse_reply_attr(req, &st, 0);
+}
+
+void status_files_readlink(fuse_req_t req, fuse_ino_t ino)
+{
+	struct generated_files *generated_files = generated_files_of(req);
+	struct generated_file *file;
+
+	if (!S_ISLNK(mode_of(ino))) {
+		fuse_reply_err(req, EINVAL);
+		return;
+	}
+	file = find_or_generate(req, ino);
+	fuse_reply_buf(req, (const char *)file->content.data,
+		       file->content.size);
+	generated_files_unuse(generated_files, file);
 }
 
 /* A node may be opened long after its lookup, as the root of a bind mount or
@@ -272,7 +307,7 @@ void status_files_readdir(fuse_req_t req, size_t size, off_t offset,
 		} else if (i > 1) {
 			name = files[i - 2].name;
 			st.st_ino = VIRTUAL_DIRECTORY + i - 1;
-			st.st_mode = S_IFREG;
+			st.st_mode = files[i - 2].mode & S_IFMT;
 		}
 		more = kernel_format_dirent(
 			req, is_plus, page + used, size - used, name,

@@ -23,6 +23,7 @@ struct fs_attr status_files_directory_attr(const struct mount *m);
  * above). */
 void status_files_lookup(fuse_req_t req, fuse_ino_t dir, const char *name);
 void status_files_getattr(fuse_req_t req, fuse_ino_t ino);
+void status_files_readlink(fuse_req_t req, fuse_ino_t ino);
 void status_files_open(fuse_req_t req, fuse_ino_t ino,
 		       struct fuse_file_info *fi);
 void status_files_read(fuse_req_t req, size_t size, off_t offset,

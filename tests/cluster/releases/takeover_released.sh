@@ -167,6 +167,10 @@ go_back() { # N
 	restart "$1" "$old/raftfs"
 	trees_are_equal || fail "the trees differ"
 }
+status_inodes() { # N
+	within 20 stat -c '%n %i %F' "${MNT[$1]}"/.raftfs/{status,status.json,health,leader} \
+		"${MNT[$1]}"/.raftfs/{socket,metrics,events,history}
+}
 lead() { must wait_for 20 ctl "$1" transfer "n$1"; } # N
 
 guard_begin 3
@@ -178,7 +182,10 @@ for i in 1 2 3; do must wait_for 20 node_is_up "$i"; done
 must wait_for 20 cluster_is_one
 lead 2
 
+inodes=$(status_inodes 1) || fail "n1 lacks a status file"
 survives upgrade 1
+must test "$(status_inodes 1)" = "$inodes"
+must test "$(within 20 readlink "${MNT[1]}/.raftfs/local")" = ../nodes/n1
 survives kill 1
 must runs 1 "$BUILT"
 must guard_is_old 1
