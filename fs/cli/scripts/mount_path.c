@@ -1,0 +1,293 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/cli/scripts/mount_path.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include "base/os/mount_table.h"
+#include "fs/cli/error.h"
+#include "fs/cli/scripts/exit_codes.h"
+
+enum { LINKS_MAX = 40 }; /* as in path_resolution(7) */
+
+/* --- Following links ------------------------------------------------------ */
+
+/* Remove the last name of an absolute path. False: it is the root. */
+static bool cut_name(char *path)
+{
+	char *slash = strrchr(path, '/');
+
+	if (path[1] == '\0') {
+		return false;
+	}
+	slash[slash == path ? 1 : 0] = '\0';
+	return true;
+}
+
+static int append_name(char path[PATH_MAX], const char *name, size_t size)
+{
+	size_t used = path[1] == '\0' ? 0 : strlen(path);
+
+	if (size >= RAFTFS_NAME_BYTES || used + 1 + size >= PATH_MAX) {
+		return ENAMETOOLONG;
+	}
+	path[used] = '/';
+	memcpy(path + used + 1, name, size);
+	path[used + 1 + size] = '\0';
+	return 0;
+}
+
+struct walk {
+	char *done;	     /* has no links */
+	char rest[PATH_MAX]; /* what is left to follow */
+	unsigned link_count;
+};
+
+/* If w->done ends in a symbolic link, put its target in front of the rest. */
+static int follow_link(struct walk *w)
+{
+	char target[PATH_MAX];
+	ssize_t size = readlink(w->done, target, sizeof target);
+	size_t rest_size = strlen(w->rest) + 1;
+
+	if (size <= 0) {
+		return size == 0 || errno == EINVAL || errno == ENOENT ? 0
+								       : errno;
+	}
+	if (++w->link_count > LINKS_MAX) {
+		return ELOOP;
+	}
+	if ((size_t)size + rest_size > sizeof w->rest) {
+		return ENAMETOOLONG;
+	}
+	memmove(w->rest + size, w->rest, rest_size);
+	memcpy(w->rest, target, (size_t)size);
+	(void)cut_name(w->done);
+	if (target[0] == '/') {
+		w->done[1] = '\0';
+	}
+	return 0;
+}
+
+/* Move the first name of the rest to w->done. */
+static int walk_name(struct walk *w)
+{
+	const char *name = w->rest + strspn(w->rest, "/");
+	size_t size = strcspn(name, "/");
+	int error = 0;
+
+	if (size == 2 && strncmp(name, "..", size) == 0) {
+		(void)cut_name(w->done);
+	} else if (strncmp(name, ".", size) != 0) {
+		error = append_name(w->done, name, size);
+	}
+	memmove(w->rest, name + size, strlen(name + size) + 1);
+	return error != 0 ? error : follow_link(w);
+}
+
+/* The kernel goes first, because it refuses more than readlink(2) does: links of
+ * other users in /tmp, for example. */
+static int resolve(const char *typed, char file[PATH_MAX])
+{
+	struct walk w = {.done = file};
+	size_t size = strlen(typed);
+	struct stat st;
+	int error = 0;
+
+	if (stat(typed, &st) != 0 && (errno != ENOENT || size == 0)) {
+		return errno;
+	}
+	CHECK(size < sizeof w.rest); /* else stat() has failed */
+	memcpy(w.rest, typed, size + 1);
+	memcpy(file, "/", 2);
+	if (typed[0] != '/' && getcwd(file, PATH_MAX) == NULL) {
+		return errno;
+	}
+	while (error == 0 && w.rest[0] != '\0') {
+		error = walk_name(&w);
+	}
+	return error == 0 && typed[size - 1] == '/' ? EISDIR : error;
+}
+
+/* --- Asking the mount ----------------------------------------------------- */
+
+static bool is_mount_of_raftfs(int fd)
+{
+	char device[MOUNT_TABLE_DEVICE_BYTES];
+	struct mount_table_line line;
+	struct mount_table table;
+	bool is_own = false;
+	struct stat st;
+
+	if (fstat(fd, &st) != 0 || mount_table_open(&table, "self") != 0) {
+		return false;
+	}
+	snprintf(device, sizeof device, "%u:%u", major(st.st_dev),
+		 minor(st.st_dev));
+	while (!is_own && mount_table_next(&table, &line)) {
+		is_own = line.mount.is_own &&
+			 strcmp(line.mount.device, device) == 0;
+	}
+	mount_table_close(&table);
+	return is_own;
+}
+
+static int ask(int fd, struct raftfs_info *info)
+{
+	int error = ioctl(fd, RAFTFS_INFO, info) == 0 ? 0 : errno;
+
+	if (error == 0 && info->session_ms != 0) {
+		return info->level < RAFTFS_IOCTL_LEVEL ? MOUNT_PATH_LOW_LEVEL
+							: 0;
+	}
+	if (!is_mount_of_raftfs(fd)) {
+		return MOUNT_PATH_FOREIGN;
+	}
+	return error == ENOTTY ? MOUNT_PATH_OLD_DAEMON : error;
+}
+
+/* A container may have the file as a mount of its own, so an existing file is
+ * asked itself. Devices and FIFOs are never opened. */
+static int open_nearest(const struct mount_path *p, int *fd)
+{
+	struct stat st;
+
+	if (stat(p->file, &st) == 0 &&
+	    (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode))) {
+		*fd = open(p->file, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+		if (*fd >= 0) {
+			return 0;
+		}
+	}
+	return mount_path_open_directory(p, fd);
+}
+
+int mount_path_find(struct mount_path *p, const char *typed)
+{
+	int fd = -1;
+	int error;
+
+	*p = (struct mount_path){.typed = typed};
+	error = resolve(typed, p->file);
+	if (error != 0) {
+		return error;
+	}
+	memcpy(p->directory, p->file, sizeof p->directory);
+	(void)cut_name(p->directory);
+	snprintf(p->name, sizeof p->name, "%.*s", (int)sizeof p->name - 1,
+		 strrchr(p->file, '/') + 1);
+	error = open_nearest(p, &fd);
+	if (error == 0) {
+		error = ask(fd, &p->info);
+		close(fd);
+	}
+	return error;
+}
+
+/* --- Directories ---------------------------------------------------------- */
+
+int mount_path_open_directory(const struct mount_path *p, int *fd)
+{
+	char path[PATH_MAX];
+	struct stat deepest;
+	struct stat st;
+
+	memcpy(path, p->directory, sizeof path);
+	while (stat(path, &deepest) != 0) {
+		if (errno != ENOENT || !cut_name(path)) {
+			return errno;
+		}
+	}
+	while ((*fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0) {
+		int error = errno;
+
+		if (error != EACCES || !cut_name(path) ||
+		    stat(path, &st) != 0 || st.st_dev != deepest.st_dev) {
+			return error;
+		}
+	}
+	return 0;
+}
+
+/* mkdir(2) of an existing directory is a round trip to the leader, so look
+ * first. */
+static int make_directory(const char *path)
+{
+	struct stat st;
+
+	if (stat(path, &st) == 0) {
+		return S_ISDIR(st.st_mode) ? 0 : ENOTDIR;
+	}
+	if (errno == ENOENT && mkdir(path, 0777) == 0) {
+		return 0;
+	}
+	return errno == EEXIST ? 0 : errno;
+}
+
+int mount_path_make_directories(const struct mount_path *p)
+{
+	char path[PATH_MAX];
+	int error = 0;
+
+	memcpy(path, p->file, sizeof path);
+	for (char *slash = strchr(path + 1, '/'); slash != NULL && error == 0;
+	     slash = strchr(slash + 1, '/')) {
+		*slash = '\0';
+		error = make_directory(path);
+		*slash = '/';
+	}
+	return error;
+}
+
+/* --- Errors --------------------------------------------------------------- */
+
+static bool is_read_only(const struct mount_path *p)
+{
+	char path[PATH_MAX];
+	struct statvfs st;
+
+	memcpy(path, p->file, sizeof path);
+	while (statvfs(path, &st) != 0) {
+		if (errno != ENOENT || !cut_name(path)) {
+			return false;
+		}
+	}
+	return (st.f_flag & ST_RDONLY) != 0;
+}
+
+bool mount_path_lacks_quorum(const struct mount_path *p, int error)
+{
+	return error == ETIMEDOUT || (error == EROFS && !is_read_only(p));
+}
+
+int mount_path_fail(const struct mount_path *p, const char *command, int error)
+{
+	if (error == MOUNT_PATH_FOREIGN) {
+		error_print(
+			"%s %s: not on a mount of raftfs; give a path below "
+			"the mount point, and check that raftfs is mounted",
+			command, p->typed);
+	} else if (error == MOUNT_PATH_OLD_DAEMON) {
+		error_print("%s %s: the daemon of this mount is too old; this "
+			    "needs raftfs 0.3.0 on all nodes",
+			    command, p->typed);
+	} else if (error == MOUNT_PATH_LOW_LEVEL) {
+		error_print("%s %s: the cluster is at level %u, and this needs "
+			    "level %d (raftfs 0.3.0); see raftfsctl level",
+			    command, p->typed, p->info.level,
+			    RAFTFS_IOCTL_LEVEL);
+	} else if (mount_path_lacks_quorum(p, error)) {
+		error_print("%s %s: no quorum; see raftfsctl health", command,
+			    p->typed);
+		return EXIT_NO_QUORUM;
+	} else {
+		error_print("%s %s: %s", command, p->typed, strerror(error));
+	}
+	return EXIT_FAILURE;
+}
