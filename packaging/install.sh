@@ -29,6 +29,7 @@ each_file() { # FUNCTION: calls it with TARGET MODE SOURCE, and NAME for a templ
 	for page in man/*.[1-8]; do
 		"$1" "$prefix/share/man/man${page##*.}/${page#man/}" 644 "$page"
 	done
+	"$1" "$prefix/include/raftfs/ioctl.h" 644 fs/control/ioctl.h
 	"$1" "$sbin/mount.raftfs" 755 packaging/mount.raftfs.sh raftfs
 	"$1" "$units/raftfs.service" 644 packaging/raftfs.service.in raftfs
 	"$1" "$units/raftfs@.service" 644 packaging/raftfs.service.in %i
@@ -79,7 +80,8 @@ uninstall)
 	each_file remove
 	each_link remove
 	! cmp -s packaging/raftfs.conf "$config" || rm "$config"
-	rmdir "$root$etc/raftfs" "$root$units/plocate-updatedb.service.d" 2>/dev/null || true
+	rmdir "$root$etc/raftfs" "$root$units/plocate-updatedb.service.d" \
+		"$root$prefix/include/raftfs" 2>/dev/null || true
 	;;
 esac
 ! is_under_systemd || systemctl daemon-reload

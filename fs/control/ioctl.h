@@ -47,7 +47,8 @@ struct raftfs_run {
 	uint64_t fence;	      /* set by RUN_BEGIN */
 	uint32_t delay_ms;
 	uint32_t flags;
-	char command[RAFTFS_COMMAND_BYTES]; /* only displayed; ends with a NUL */
+	char command
+		[RAFTFS_COMMAND_BYTES]; /* only displayed; ends with a NUL */
 };
 
 /* EALREADY: a run began less than cooldown_ms ago, by the leader's clock. */

@@ -289,6 +289,7 @@ static struct mount_config mount_config_of(const struct daemon *d)
 		.inotify = o->inotify,
 		.hides_history = o->hides_history,
 		.timeout_ms = o->timeout_ms,
+		.session_ms = o->session_ms,
 		.debug = o->debug,
 		.takeover_state = d->fd_store.takeover_state,
 		.inherited_device = d->fd_store.device,

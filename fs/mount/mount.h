@@ -27,7 +27,8 @@ struct mount_config {
 	enum mount_inotify inotify;
 	bool hides_history; /* .raftfs has no directory `history` */
 	uint32_t timeout_ms;
-	bool debug; /* libfuse's own request log */
+	uint32_t session_ms; /* only to tell programs */
+	bool debug;	     /* libfuse's own request log */
 	/* For the next daemon; lent until mount_close(). NULL: none follows. */
 	struct takeover_state *takeover_state;
 	/* Continue the mount of this descriptor of /dev/fuse, which is given

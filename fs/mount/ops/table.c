@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* table.c - the table of handlers for libfuse, and the handlers that need no
  * struct request. */
-#include <errno.h>
-
 #include "fs/mount/init.h"
+#include "fs/mount/ioctl/dispatch.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/virtual/event_file.h"
 
@@ -26,17 +25,6 @@ static void on_forget_multi(fuse_req_t req, size_t count,
 		forget(mount_of(req), forgets[i].ino, forgets[i].nlookup);
 	}
 	fuse_reply_none(req);
-}
-
-/* As on NFS, there are no ioctls, and so no flags for chattr(1). Without this
- * handler older kernels pass ENOSYS to the caller. */
-static void on_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned command,
-		     void *argument, struct fuse_file_info *fi, unsigned flags,
-		     const void *in, size_t in_size, size_t out_size)
-{
-	(void)ino, (void)command, (void)argument, (void)fi, (void)flags;
-	(void)in, (void)in_size, (void)out_size;
-	fuse_reply_err(req, ENOTTY);
 }
 
 /* Missing on purpose: access (default_permissions). libfuse 3.14 has
@@ -79,6 +67,6 @@ const struct fuse_lowlevel_ops ops_table = {
 	.fallocate = ops_fallocate,
 	.copy_file_range = ops_copy_file_range,
 	.lseek = ops_lseek,
-	.ioctl = on_ioctl,
+	.ioctl = ioctl_dispatch,
 	.poll = event_file_poll,
 };

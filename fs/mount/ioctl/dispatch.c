@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/ioctl/dispatch.h"
+
+#include <errno.h>
+
+#include "fs/mount/virtual/status_files.h"
+
+static_assert((int)RAFTFS_IOCTL_LEVEL == (int)FS_LEVEL_CONDITIONS,
+	      "the ioctls propose operations of that level");
+
+struct ioctl_row {
+	unsigned command;
+	ioctl_handler handler;
+};
+
+static const struct ioctl_row rows[] = {
+	{0, NULL},
+};
+
+static ioctl_handler find_handler(unsigned command)
+{
+	for (size_t i = 0; i < COUNT_OF(rows); i++) {
+		if (rows[i].command == command) {
+			return rows[i].handler;
+		}
+	}
+	return NULL;
+}
+
+static void reply_info(fuse_req_t req)
+{
+	struct mount *m = mount_of(req);
+	struct raftfs_info info = {.level = kv_level(m->kv),
+				   .session_ms = m->config.session_ms,
+				   .timeout_ms = m->config.timeout_ms};
+
+	fuse_reply_ioctl(req, 0, &info, sizeof info);
+}
+
+void ioctl_reply(struct request *r, const void *result, size_t size)
+{
+	fuse_reply_ioctl(r->req, 0, result, size);
+	request_replied(r);
+}
+
+/* As on NFS, there are no other ioctls, and so no flags for chattr(1). */
+void ioctl_dispatch(fuse_req_t req, fuse_ino_t ino, unsigned command,
+		    void *address, struct fuse_file_info *fi, unsigned flags,
+		    const void *in, size_t in_size, size_t out_size)
+{
+	ioctl_handler handler = find_handler(command);
+	struct request *r;
+
+	(void)address, (void)flags, (void)out_size;
+	if (command == RAFTFS_INFO) {
+		reply_info(req);
+	} else if (handler == NULL) {
+		fuse_reply_err(req, ENOTTY);
+	} else if (kv_level(mount_of(req)->kv) < RAFTFS_IOCTL_LEVEL) {
+		fuse_reply_err(req, EOPNOTSUPP);
+	} else if (status_files_owns(ino)) {
+		fuse_reply_err(req, EPERM);
+	} else if ((_IOC_DIR(command) & _IOC_WRITE) != 0 &&
+		   in_size != _IOC_SIZE(command)) {
+		fuse_reply_err(req, EINVAL);
+	} else {
+		r = request_new(req);
+		r->ino = ino;
+		r->fi = *fi;
+		request_use_handle(r, fi);
+		handler(r, in);
+	}
+}
