@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: a path leads where the kernel would take it once its directories
+ * exist, and one outside raftfs is refused before anything is made. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "base/directory.h"
+#include "fs/cli/scripts/mount_path.h"
+
+static char home[] = "/tmp/test_mount_path.XXXXXX";
+static char real_home[PATH_MAX];
+static struct mount_path p;
+
+static int setup(void **state)
+{
+	(void)state;
+	if (mkdtemp(home) == NULL || realpath(home, real_home) == NULL ||
+	    chdir(home) != 0) {
+		return -1;
+	}
+	return mkdir("status", 0755) | mkfifo("fifo", 0644) |
+	       symlink("../nodes/n1", "status/local") |
+	       symlink("status/local/port", "port") | symlink("loop", "loop") |
+	       symlink(home, "status/home");
+}
+
+static int teardown(void **state)
+{
+	(void)state;
+	return directory_remove(home);
+}
+
+/* Return where the path leads, from the working directory on. */
+static const char *found(const char *typed)
+{
+	assert_int_equal(mount_path_find(&p, typed), MOUNT_PATH_FOREIGN);
+	assert_memory_equal(p.file, real_home, strlen(real_home));
+	return p.file + strlen(real_home);
+}
+
+static void missing_directories_are_kept_and_not_made(void **state)
+{
+	(void)state;
+	assert_string_equal(found("./a//b/../c/job"), "/a/c/job");
+	assert_string_equal(p.directory + strlen(real_home), "/a/c");
+	assert_string_equal(p.name, "job");
+	assert_int_equal(access("a", F_OK), -1);
+}
+
+static void links_are_followed_although_their_target_is_missing(void **state)
+{
+	(void)state;
+	assert_string_equal(found("port"), "/nodes/n1/port");
+	assert_string_equal(found("status/local/../n2"), "/nodes/n2");
+	assert_string_equal(found("status/home/x"), "/x");
+}
+
+static void a_fifo_does_not_block(void **state)
+{
+	(void)state;
+	assert_string_equal(found("fifo"), "/fifo");
+}
+
+static void a_path_that_cannot_name_a_file_gets_its_errno(void **state)
+{
+	char name[300] = "a/";
+
+	(void)state;
+	memset(name + 2, 'x', 256);
+	assert_int_equal(mount_path_find(&p, name), ENAMETOOLONG);
+	assert_int_equal(mount_path_find(&p, ""), ENOENT);
+	assert_int_equal(mount_path_find(&p, "loop"), ELOOP);
+	assert_int_equal(mount_path_find(&p, "a/../loop"), ELOOP);
+	assert_int_equal(mount_path_find(&p, "fifo/x"), ENOTDIR);
+	assert_int_equal(mount_path_find(&p, "a/"), EISDIR);
+}
+
+static void the_directories_behind_a_link_are_made(void **state)
+{
+	(void)state;
+	assert_string_equal(found("port"), "/nodes/n1/port");
+	assert_int_equal(mount_path_make_directories(&p), 0);
+	assert_int_equal(access("status/local/.", F_OK), 0);
+	assert_int_equal(access("port", F_OK), -1);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(missing_directories_are_kept_and_not_made),
+		cmocka_unit_test(
+			links_are_followed_although_their_target_is_missing),
+		cmocka_unit_test(a_fifo_does_not_block),
+		cmocka_unit_test(a_path_that_cannot_name_a_file_gets_its_errno),
+		cmocka_unit_test(the_directories_behind_a_link_are_made),
+	};
+
+	return cmocka_run_group_tests_name("fs/cli/scripts/mount_path", tests,
+					   setup, teardown);
+}
