@@ -124,10 +124,18 @@ bool name_is_dots(struct bytes name)
 	       bytes_equal(name, bytes_of_text(".."));
 }
 
+void change_touch(struct change *c, struct inode *inode)
+{
+	inode->attr.ctime_ns = change_now(c);
+	if (c->at->level >= FS_LEVEL_CONDITIONS) {
+		inode->change_index = c->at->index;
+	}
+}
+
 void change_touch_dir(struct change *c, struct inode *dir)
 {
 	dir->attr.mtime_ns = change_now(c);
-	dir->attr.ctime_ns = change_now(c);
+	change_touch(c, dir);
 	dir->attr.version = c->at->index;
 }
 

@@ -63,6 +63,9 @@ MUST_USE int change_dir(struct change *c, uint64_t ino, struct bytes name,
 bool name_is_dots(struct bytes name);			/* "." or ".." */
 bool name_is_reserved(uint64_t dir, struct bytes name); /* .raftfs */
 
+/* Something of inode was changed: update its ctime, and so the version that
+ * scripts see (condition.h). */
+void change_touch(struct change *c, struct inode *inode);
 /* An entry of dir was added, removed or changed: update its times and
  * version. */
 void change_touch_dir(struct change *c, struct inode *dir);

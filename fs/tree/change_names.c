@@ -29,7 +29,7 @@ int change_make(struct change *c, struct inode *dir, uint32_t type,
 	made->attr.nlink = S_ISDIR(type) ? 2 : 1;
 	made->attr.atime_ns = change_now(c);
 	made->attr.mtime_ns = change_now(c);
-	made->attr.ctime_ns = change_now(c);
+	change_touch(c, made);
 	made->attr.version = c->at->index;
 	if (S_ISDIR(type)) {
 		made->parent = dir->attr.ino;
@@ -67,7 +67,7 @@ void change_unlink(struct change *c, struct inode *inode)
 		return;
 	}
 	inode->attr.nlink = inode_is_dir(inode) ? 0 : inode->attr.nlink - 1;
-	inode->attr.ctime_ns = change_now(c);
+	change_touch(c, inode);
 	if (inode->attr.nlink == 0) {
 		c->counters.usage.inodes_used--;
 		c->counters.usage.bytes_used -=

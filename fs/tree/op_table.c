@@ -65,7 +65,7 @@ static const struct op_row rows[] = {
 			.changes = OP_CHANGES_NAME | OP_CHANGES_LINKS,
 			.event = FS_EVENT_CREATE, .adds = OP_ADDS_ALWAYS},
 	[FS_OP_UNLINK] = {op_unlink, .fields = OP_HAS_NAME,
-			  .flags = FS_DISCARDED,
+			  .flags = FS_DISCARDED | FS_IF_VERSION,
 			  .changes = OP_CHANGES_NAME | OP_CHANGES_NAMED,
 			  .event = FS_EVENT_DELETE},
 	[FS_OP_RMDIR] = {op_rmdir, .fields = OP_HAS_NAME, .flags = FS_DISCARDED,
@@ -77,10 +77,11 @@ static const struct op_row rows[] = {
 				     OP_CHANGES_NAMED},
 	[FS_OP_WRITE] = {op_write, .fields = OP_HAS_DATA,
 			 .flags = FS_APPEND | FS_TRUNCATE | FS_KILLPRIV |
-				  FS_UNCLOSED,
+				  FS_UNCLOSED | FS_IF_VERSION,
 			 .changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
 			 .adds = OP_ADDS_ITS_DATA},
 	[FS_OP_SET] = {op_set, .fields = OP_HAS_NAME | OP_HAS_DATA,
+		       .flags = FS_EXCL | FS_IF_VERSION,
 		       .changes = OP_CHANGES_NAME | OP_CHANGES_NAMED,
 		       .event = FS_EVENT_WRITE, .adds = OP_ADDS_ALWAYS},
 	[FS_OP_SETATTR] = {op_setattr, .flags = FS_KILLPRIV | FS_UNCLOSED,
@@ -176,6 +177,10 @@ uint32_t fs_op_level(const struct fs_op *op)
 {
 	if (op->version != 0 || fs_op_closes(op) || (op->flags & FS_UNCLOSED) ||
 	    op_table_has_claims(op)) {
+		return FS_LEVEL_CONDITIONS;
+	}
+	if ((op->flags & FS_IF_VERSION) ||
+	    (op->kind == FS_OP_SET && op->flags != 0)) {
 		return FS_LEVEL_CONDITIONS;
 	}
 	if (op->kind == FS_OP_SETATTR && op->flags != 0) {

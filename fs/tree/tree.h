@@ -66,7 +66,7 @@ enum fs_op_kind {
 	FS_OP_RENAME,  /* name in dir -> new_name in new_dir */
 	FS_OP_WRITE,   /* data into ino at offset; FS_APPEND, FS_TRUNCATE */
 	/* Replace the whole content of name in dir by data. Create the file if
-	 * it is missing. */
+	 * it is missing. An existing name is refused with FS_EXCL. */
 	FS_OP_SET,
 	FS_OP_SETATTR, /* set the attributes of ino that `valid` names */
 	FS_OP_PURGE,   /* free inos, a limited number of blocks at a time */
@@ -104,7 +104,7 @@ enum fs_op_kind {
 };
 
 enum fs_op_flags {
-	FS_EXCL = 1 << 0,      /* CREATE, SETXATTR: the name must be new */
+	FS_EXCL = 1 << 0,      /* CREATE, SET, SETXATTR: name must be new */
 	FS_TRUNCATE = 1 << 1,  /* CREATE, WRITE, COPY: first empty it */
 	FS_APPEND = 1 << 2,    /* WRITE: at the end, as of when it is applied */
 	FS_NOREPLACE = 1 << 3, /* RENAME: EEXIST if new_name exists */
@@ -125,6 +125,9 @@ enum fs_op_flags {
 	FS_DISCARDED = 1 << 11,
 	FS_UNCLOSED = 1 << 12, /* any kind that writes a file: closes.h */
 	FS_UNUSED = 1 << 13,   /* COUNT_ORPHANS: stop counting them */
+	/* SET, UNLINK, WRITE: ECANCELED unless the file is in the tree, and
+	 * fs_file_version() gives if_version (condition.h). */
+	FS_IF_VERSION = 1 << 14,
 };
 
 /* What a SETATTR sets. */
@@ -204,6 +207,7 @@ struct fs_op {
 	/* SETATTR, PATCH: fail with ECANCELED if the version of ino is above
 	 * this one. 0: there is no such condition. */
 	uint64_t version;
+	uint64_t if_version;	 /* with FS_IF_VERSION */
 	struct fs_origin origin; /* any kind; ignored below FS_LEVEL_HISTORY */
 };
 
@@ -289,6 +293,11 @@ MUST_USE int fs_resolve(struct kv_reader *r, const char *path,
 MUST_USE int fs_read(struct kv_reader *r, uint64_t ino, uint64_t offset,
 		     size_t size, struct buffer *out, struct fs_attr *attr);
 MUST_USE int fs_readlink(struct kv_reader *r, uint64_t ino, struct buffer *out);
+/* Get the number below 2^53 that changes with every change of a regular file,
+ * from FS_LEVEL_CONDITIONS on (condition.h). -ESTALE; -EISDIR, -ELOOP, -EINVAL:
+ * ino is a directory, a symbolic link or a special file. */
+MUST_USE int fs_file_version(struct kv_reader *r, uint64_t ino,
+			     uint64_t *version);
 
 enum fs_seek { FS_SEEK_DATA, FS_SEEK_HOLE };
 /* Move *offset forward to data or to a hole, unless it is there already. The

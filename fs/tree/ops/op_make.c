@@ -6,6 +6,7 @@
 
 #include "fs/tree/change.h"
 #include "fs/tree/content/block.h"
+#include "fs/tree/ops/condition.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/overhead.h"
 
@@ -30,7 +31,6 @@ int op_init_root(struct change *c)
 	root.attr.gid = c->op->gid;
 	root.attr.nlink = 2;
 	root.attr.atime_ns = change_now(c);
-	root.attr.ctime_ns = change_now(c);
 	root.parent = FS_ROOT;
 	root.cookie = DENTRY_COOKIE_NONE;
 	change_touch_dir(c, &root);
@@ -99,7 +99,7 @@ static int open_existing(struct change *c, uint64_t ino)
 		}
 		if (rc == 0) {
 			file.attr.mtime_ns = change_now(c);
-			file.attr.ctime_ns = change_now(c);
+			change_touch(c, &file);
 			file.attr.version = c->at->index;
 			inode_put(c->b, &file);
 			notification_add_content(c, ino);
@@ -243,7 +243,7 @@ int op_link(struct change *c)
 	}
 	if (rc == 0) {
 		inode.attr.nlink++;
-		inode.attr.ctime_ns = change_now(c);
+		change_touch(c, &inode);
 		change_link(c, &dir, c->op->name, &inode);
 		change_result(c, &inode);
 	}
@@ -272,7 +272,7 @@ static int set_existing(struct change *c, const struct dentry *entry)
 	}
 	if (rc == 0) {
 		file.attr.mtime_ns = change_now(c);
-		file.attr.ctime_ns = change_now(c);
+		change_touch(c, &file);
 		file.attr.version = c->at->index;
 		inode_put(c->b, &file);
 		notification_add_content(c, entry->ino);
@@ -303,8 +303,11 @@ int op_set(struct change *c)
 {
 	struct inode dir = {0};
 	struct dentry entry;
-	int rc = change_dir(c, c->op->dir, c->op->name, &dir);
+	int rc = condition_check_name(c);
 
+	if (rc == 0) {
+		rc = change_dir(c, c->op->dir, c->op->name, &dir);
+	}
 	if (rc == 0 && name_is_dots(c->op->name)) {
 		rc = -EISDIR;
 	}

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "fs/tree/change.h"
+#include "fs/tree/ops/condition.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
 
@@ -47,8 +48,11 @@ int op_unlink(struct change *c)
 	struct inode dir = {0};
 	struct inode inode = {0};
 	struct dentry entry;
-	int rc = change_dir(c, c->op->dir, c->op->name, &dir);
+	int rc = condition_check_name(c);
 
+	if (rc == 0) {
+		rc = change_dir(c, c->op->dir, c->op->name, &dir);
+	}
 	if (rc == 0 && name_is_dots(c->op->name)) {
 		rc = -EISDIR;
 	}

@@ -162,7 +162,7 @@ static void move_inode(struct change *c, struct inode *inode, struct inode *dir,
 		to_dir->attr.nlink++;
 		inode->parent = to_dir->attr.ino;
 	}
-	inode->attr.ctime_ns = change_now(c);
+	change_touch(c, inode);
 }
 
 static void exchange(struct change *c, struct rename *m)

@@ -4,11 +4,12 @@
 
 #include "fs/tree/change.h"
 #include "fs/tree/content/block.h"
+#include "fs/tree/ops/condition.h"
 
 static void touch_content(struct change *c, struct inode *inode)
 {
 	inode->attr.mtime_ns = change_now(c);
-	inode->attr.ctime_ns = change_now(c);
+	change_touch(c, inode);
 	inode->attr.version = c->at->index;
 }
 
@@ -53,7 +54,9 @@ int op_write_data(struct change *c, struct bytes data)
 
 int op_write(struct change *c)
 {
-	return op_write_data(c, c->op->data);
+	int rc = condition_check_inode(c);
+
+	return rc != 0 ? rc : op_write_data(c, c->op->data);
 }
 
 static void set_plain(struct change *c, struct inode *inode)
@@ -80,7 +83,7 @@ static void set_plain(struct change *c, struct inode *inode)
 	} else if (op->valid & FS_SET_MTIME) {
 		attr->mtime_ns = op->mtime_ns;
 	}
-	attr->ctime_ns = change_now(c);
+	change_touch(c, inode);
 }
 
 int op_setattr(struct change *c)

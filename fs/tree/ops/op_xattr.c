@@ -93,7 +93,7 @@ int op_xattr(struct change *c)
 		rc = charge(c, &inode);
 	}
 	if (rc == 0) {
-		inode.attr.ctime_ns = change_now(c);
+		change_touch(c, &inode);
 		inode_put(c->b, &inode);
 		notification_add_attr(c, op->ino);
 		change_result(c, &inode);

@@ -10,7 +10,11 @@
  *   16  4  nlink              88  8  highest cookie, or bytes of chunk 0
  *   20  4  rdev               96  -  inline content
  *   24  8  size
- *   32  8  atime */
+ *   32  8  atime
+ *
+ * A regular file needs neither rdev nor the upper half of its mode. From level 5
+ * on, these 48 bits hold by how much change_index exceeds the version of the
+ * content: the lower 32 bits at 20, and the upper 16 at 6. */
 #include "fs/tree/records/inode.h"
 
 #include <string.h>
@@ -36,6 +40,26 @@ void inode_deinit(struct inode *inode)
 {
 	buffer_deinit(&inode->record);
 	buffer_deinit(&inode->xattrs);
+}
+
+static void read_change_index(struct inode *file, const uint8_t *head)
+{
+	uint64_t lead =
+		(uint64_t)get_le16(head + 6) << 32 | get_le32(head + 20);
+
+	file->attr.mode = get_le16(head + 4);
+	file->attr.rdev = 0;
+	file->change_index = file->attr.version + lead;
+}
+
+static void write_change_index(const struct inode *file, uint8_t *head)
+{
+	uint64_t lead = file->change_index > file->attr.version
+				? file->change_index - file->attr.version
+				: 0;
+
+	put_le16(head + 6, (uint16_t)(lead >> 32));
+	put_le32(head + 20, (uint32_t)lead);
 }
 
 static void head_read(struct inode *inode, const uint8_t *head)
@@ -64,6 +88,9 @@ static void head_read(struct inode *inode, const uint8_t *head)
 	} else {
 		inode->chunk = a;
 		inode->chunk_stored = b;
+	}
+	if (inode_is_file(inode)) {
+		read_change_index(inode, head);
 	}
 }
 
@@ -140,6 +167,9 @@ void inode_put(struct kv_batch *b, struct inode *inode)
 	put_le64(head + 72, inode->charged);
 	put_le64(head + 80, is_dir ? inode->parent : inode->chunk);
 	put_le64(head + 88, is_dir ? inode->cookie : inode->chunk_stored);
+	if (inode_is_file(inode)) {
+		write_change_index(inode, head);
+	}
 	kv_put(b, key_number(&key, KEY_INODE, attr->ino),
 	       buffer_bytes(&inode->record));
 	if (inode->xattrs_changed) {

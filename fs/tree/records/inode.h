@@ -27,6 +27,9 @@ struct inode {
 	struct fs_attr attr;
 	uint64_t stored;
 	uint64_t charged;
+	/* Files: the log index of the last change_touch(). It is stored only if
+	 * it is above attr.version, and is read as at least that. */
+	uint64_t change_index;
 	uint64_t parent;       /* directories */
 	uint64_t cookie;       /* directories: the highest one ever given out */
 	uint64_t chunk;	       /* files: id of chunk 0, or 0 if there is none */
