@@ -169,6 +169,12 @@ enum {
 	LIMIT_LOCK_WAITS = 10240,
 	LIMIT_USER_LOCK_WAITS = 8192,
 	LIMIT_RESERVE_LOCK_WAITS = 64,
+	/* The same for drafts, and how long the permit of one is valid
+	 * (fs/mount/ioctl/drafts.h). */
+	LIMIT_DRAFT_BYTES = 64 << 20,
+	LIMIT_DRAFT_USER_BYTES = 32 << 20,
+	LIMIT_DRAFT_RESERVE_BYTES = 2 << 20,
+	LIMIT_PERMIT_MS = 2000,
 };
 
 /* `raftfsctl trace`. */

@@ -81,7 +81,7 @@ enum {
 struct raftfs_draft {
 	uint32_t offset; /* 0 begins a new draft */
 	uint32_t size;
-	/* Set: the name that mkdir(2) must be given, to permit RAFTFS_CREATE in a
+	/* Set: the name that mknod(2) must be given, to permit RAFTFS_CREATE in a
 	 * directory. It ends with a NUL. */
 	char token[RAFTFS_TOKEN_BYTES];
 	uint8_t data[RAFTFS_DRAFT_PART_BYTES];
@@ -105,8 +105,9 @@ struct raftfs_create {
 	char name[RAFTFS_NAME_BYTES]; /* ends with a NUL */
 };
 
-/* Get the version of a regular file, as a quorum confirms it. */
-#define RAFTFS_VERSION _IOR(RAFTFS_IOCTL_TYPE, 32, uint64_t)
+/* Get the version of a regular file, as a quorum confirms it. A directory
+ * gives 0; look-ups that follow are current in both cases. */
+#define RAFTFS_FILE_VERSION _IOR(RAFTFS_IOCTL_TYPE, 32, uint64_t)
 /* ENODATA, from this and the next two: the daemon does not have the earlier parts
  * of the draft. Nothing has changed; send it again. */
 #define RAFTFS_DRAFT _IOWR(RAFTFS_IOCTL_TYPE, 33, struct raftfs_draft)

@@ -344,6 +344,17 @@ static bool is_program(const struct handle *handle)
 	return handle->is_for_exec;
 }
 
+static bool is_truncating(const struct handle *handle)
+{
+	return handle->trunc.state == TRUNC_PENDING ||
+	       truncate_state_is_busy(&handle->trunc);
+}
+
+bool handles_is_truncating(struct handles *h, uint64_t ino)
+{
+	return has_handle(h, ino, is_truncating);
+}
+
 bool handles_has_writer(struct handles *h, uint64_t ino)
 {
 	return has_handle(h, ino, is_writer);
@@ -433,6 +444,7 @@ enum {
 	IS_FENCE_SOURCE = 1 << 3,
 	HAS_WRITTEN = 1 << 4,
 	IS_FOR_EXEC = 1 << 5,
+	IS_WRITABLE = 1 << 6,
 };
 
 struct handle_record {
@@ -452,6 +464,7 @@ static uint8_t flushes_of(const struct handle *handle)
 						    : 2) |
 			 (handle->may_map ? 0 : CANNOT_MAP) |
 			 (handle->is_fence_source ? IS_FENCE_SOURCE : 0) |
+			 (handle->is_writable ? IS_WRITABLE : 0) |
 			 (handle->has_written ? HAS_WRITTEN : 0) |
 			 (handle->is_for_exec ? IS_FOR_EXEC : 0));
 }
@@ -551,6 +564,7 @@ static void restore(struct handles *h, const struct handle_record *record,
 	}
 	handle->may_map = !record->is_dir && !(record->flushes & CANNOT_MAP);
 	handle->has_written = (record->flushes & HAS_WRITTEN) != 0;
+	handle->is_writable = (record->flushes & IS_WRITABLE) != 0;
 	handle->is_for_exec = (record->flushes & IS_FOR_EXEC) != 0;
 	if (record->flushes & IS_FENCE_SOURCE) {
 		handle_make_fence_source(h, handle);

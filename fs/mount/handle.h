@@ -84,6 +84,7 @@ struct handle {
 	atomic_bool is_fence_source, is_shut_out;
 	atomic_bool has_written; /* or has tried to, or has created the file */
 	atomic_bool is_for_exec; /* execve(2) has opened it */
+	bool is_writable;	 /* opened with O_WRONLY or O_RDWR */
 	bool may_map;		 /* it may be open for reading and writing */
 	atomic_bool is_loss_logged; /* of a lock, or of mapped stores */
 
@@ -188,6 +189,8 @@ void handles_walked(struct handles *h, uint64_t ino, pid_t pid);
 bool handles_is_opening(struct handles *h, uint64_t ino, pid_t pid);
 /* Is a truncation of ino deferred, or may an open(2) still bring one? */
 bool handles_may_truncate(struct handles *h, uint64_t ino);
+/* Is a truncation of ino deferred or in flight? */
+bool handles_is_truncating(struct handles *h, uint64_t ino);
 /* Return the handle of ino whose open(2) this caller_id() is still in, or NULL.
  * The handle is in use until truncate_order_open_late() or handle_unuse(). */
 struct handle *handles_opening(struct handles *h, uint64_t ino, pid_t pid);

@@ -23,6 +23,7 @@
 #include "fs/mount/fuse_threads.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
+#include "fs/mount/ioctl/drafts.h"
 #include "fs/mount/kernel_session.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
@@ -90,6 +91,7 @@ static struct mount *mount_new(const struct mount_config *config)
 						   LIMIT_RESERVE_LOCK_WAITS});
 	handles_init(&m->handles, m->kv, config->takeover_state);
 	m->closes = close_queue_new(m);
+	m->drafts = drafts_new();
 	m->copies = page_copies_new();
 	kernel_inodes_init(&m->inodes, config->inherited_device != 0);
 	return m;
@@ -99,6 +101,7 @@ static void mount_free(struct mount *m)
 {
 	repair_wait_free(m->repair_wait);
 	close_queue_free(m->closes);
+	drafts_free(m->drafts);
 	page_copies_free(m->copies);
 	kernel_inodes_deinit(&m->inodes);
 	handles_deinit(&m->handles);

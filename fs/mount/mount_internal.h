@@ -56,6 +56,7 @@ struct mount {
 	struct dentry_cache *names;
 	struct read_ahead *read_ahead;
 	struct close_queue *closes;
+	struct drafts *drafts;
 	struct event_file *events;
 	struct inotify *inotify;
 	struct repair_wait *repair_wait; /* or NULL */

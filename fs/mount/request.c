@@ -397,14 +397,19 @@ void request_propose(struct request *r, const struct fs_op *op,
 		return;
 	}
 	r->next = applied;
-	r->proposal.event_key = inotify_event_key(op);
+	r->proposal.event_key =
+		r->proposal.bypasses_kernel ? 0 : inotify_event_key(op);
 	r->proposal.index = kv_applied(m->kv);
 	if (pending_outcome(r->pending.record, r->size) != KV_NOT_APPLIED) {
 		conclude_from_saved_result(r);
 		return;
 	}
 	attributed.origin = request_origin(r);
-	close_queue_load(m->closes, r, &attributed);
+	if (r->proposal.bypasses_kernel) {
+		attributed.origin.is_mount = false;
+	} else {
+		close_queue_load(m->closes, r, &attributed);
+	}
 	fs_op_encode(&attributed, &encoded);
 	stage = stage_begin(r, false);
 	has_enqueued = is_serving;

@@ -61,6 +61,10 @@ struct request_proposal {
 	uint64_t index;	      /* kv_applied() before it was proposed */
 	struct buffer closes; /* those that it carries (close_queue.h) */
 	bool marks;	      /* it marks the file of the handle as unclosed */
+	/* The kernel does not know that the request changes a file. So the
+	 * change counts as one of raftfsctl: this node drops its caches and
+	 * raises the events, as all others do. */
+	bool bypasses_kernel;
 };
 
 /* What truncate_order.h knows of a request. */

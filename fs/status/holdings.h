@@ -24,6 +24,7 @@ enum holding {
 	HOLDING_LOCK_WAITS,   /* lock requests that may wait */
 	HOLDING_WATCHES,      /* requests of `raftfsctl watch` */
 	HOLDING_COMMANDS,     /* other requests on the control socket */
+	HOLDING_DRAFT_BYTES,  /* fs/mount/ioctl/drafts.h */
 	HOLDINGS,
 };
 

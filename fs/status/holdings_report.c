@@ -29,6 +29,9 @@ static const struct wording {
 	[HOLDING_COMMANDS] = {"commands", "running commands",
 			      "further ones are refused",
 			      "run fewer raftfsctl commands at a time"},
+	[HOLDING_DRAFT_BYTES] = {"draft_bytes", "bytes for drafts of files",
+				 "raftfsctl update and register may fail",
+				 "have that user's programs close their files"},
 };
 
 const char *holdings_report_label(enum holding kind)

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "fs/mount/ioctl/whole_file.h"
 #include "fs/mount/virtual/status_files.h"
 
 static_assert((int)RAFTFS_IOCTL_LEVEL == (int)FS_LEVEL_CONDITIONS,
@@ -14,7 +15,10 @@ struct ioctl_row {
 };
 
 static const struct ioctl_row rows[] = {
-	{0, NULL},
+	{RAFTFS_FILE_VERSION, whole_file_version},
+	{RAFTFS_DRAFT, whole_file_draft},
+	{RAFTFS_REPLACE, whole_file_replace},
+	{RAFTFS_CREATE, whole_file_create},
 };
 
 static ioctl_handler find_handler(unsigned command)

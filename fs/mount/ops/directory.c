@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "fs/mount/cache/reply_cache.h"
+#include "fs/mount/ioctl/drafts.h"
 #include "fs/mount/kernel_format.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
@@ -262,6 +263,7 @@ void ops_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 	(void)ino;
 	if (handle != NULL) {
+		drafts_discard(m->drafts, handle->id);
 		handle_unuse(&m->handles, handle);
 	}
 	fuse_reply_err(req, 0);

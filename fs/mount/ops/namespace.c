@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "fs/mount/ioctl/whole_file.h"
 #include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/virtual/status_files.h"
@@ -94,7 +95,9 @@ void ops_mknod(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 			   .mode = mode,
 			   .rdev = (uint32_t)rdev};
 
-	make(req, &op, name);
+	if (!whole_file_permit(req, dir, name, mode)) {
+		make(req, &op, name);
+	}
 }
 
 void ops_mkdir(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode)

@@ -14,6 +14,7 @@
 #include "fs/mount/cache/mapped_files.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
+#include "fs/mount/ioctl/drafts.h"
 #include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
@@ -32,6 +33,12 @@ static void open_abandon(struct mount *m, struct handle *handle)
 	truncate_order_abandon(m, handle);
 }
 
+/* With the access mode 3, Linux opens a file even on a read-only bind mount. */
+static bool is_for_writing(int flags)
+{
+	return (flags & O_ACCMODE) == O_WRONLY || (flags & O_ACCMODE) == O_RDWR;
+}
+
 /* Answer the OPEN or CREATE. r->handle and r->attr are set, and the kernel has
  * no outdated pages. */
 static void open_end(struct request *r, int error)
@@ -48,6 +55,7 @@ static void open_end(struct request *r, int error)
 	r->fi.direct_io =
 		!databases_use_cache(m, request_database_file(r), r->fi.flags);
 	r->fi.keep_cache = 0; /* an earlier open may have left pages */
+	handle->is_writable = is_for_writing(r->fi.flags);
 	mapped_files_open(r);
 	request_publish_handle(r);
 	reached = r->dir != 0 ? request_reply_create(r, &r->attr)
@@ -300,6 +308,7 @@ static void release(struct mount *m, struct handle *handle)
 	if (has_written) {
 		handle_record_mark(&m->handles, handle, 0);
 	}
+	drafts_discard(m->drafts, handle->id);
 	locker_release(m->locker, ino, handle->id);
 	mapped_files_close(m, handle);
 	truncate_order_close(m, handle);
