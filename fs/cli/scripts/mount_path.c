@@ -15,6 +15,7 @@
 #include "fs/cli/scripts/exit_codes.h"
 
 enum { LINKS_MAX = 40 }; /* as in path_resolution(7) */
+enum { WALK_FLAGS = O_PATH | O_DIRECTORY | O_CLOEXEC };
 
 /* --- Following links ------------------------------------------------------ */
 
@@ -184,7 +185,10 @@ int mount_path_find(struct mount_path *p, const char *typed)
 		 strrchr(p->file, '/') + 1);
 	error = open_nearest(p, &fd);
 	if (error == 0) {
-		error = ask(fd, &p->info);
+		struct stat st = {0};
+
+		error = fstat(fd, &st) == 0 ? ask(fd, &p->info) : errno;
+		p->device = st.st_dev;
 		close(fd);
 	}
 	return error;
@@ -215,33 +219,56 @@ int mount_path_open_directory(const struct mount_path *p, int *fd)
 	return 0;
 }
 
-/* mkdir(2) of an existing directory is a round trip to the leader, so look
- * first. */
-static int make_directory(const char *path)
+/* The parent is given as a descriptor, because a path would lead to the disk below
+ * the mount point as soon as the mount is gone. */
+static int make_directory(const struct mount_path *p, int parent,
+			  const char *name)
 {
 	struct stat st;
 
-	if (stat(path, &st) == 0) {
-		return S_ISDIR(st.st_mode) ? 0 : ENOTDIR;
+	if (fstat(parent, &st) != 0) {
+		return errno;
 	}
-	if (errno == ENOENT && mkdir(path, 0777) == 0) {
-		return 0;
+	if (st.st_dev != p->device) {
+		return MOUNT_PATH_FOREIGN;
 	}
-	return errno == EEXIST ? 0 : errno;
+	return mkdirat(parent, name, 0777) == 0 || errno == EEXIST ? 0 : errno;
+}
+
+/* Replace *fd with its subdirectory. mkdir(2) of an existing directory is a round
+ * trip to the leader, so look first. */
+static int descend(const struct mount_path *p, int *fd, const char *name)
+{
+	int next = openat(*fd, name, WALK_FLAGS);
+	int error = next < 0 ? errno : 0;
+
+	if (error == ENOENT && (error = make_directory(p, *fd, name)) == 0) {
+		next = openat(*fd, name, WALK_FLAGS);
+		error = next < 0 ? errno : 0;
+	}
+	if (error == 0) {
+		close(*fd);
+		*fd = next;
+	}
+	return error;
 }
 
 int mount_path_make_directories(const struct mount_path *p)
 {
 	char path[PATH_MAX];
+	char *rest = NULL;
+	int fd = open("/", WALK_FLAGS);
 	int error = 0;
 
-	memcpy(path, p->file, sizeof path);
-	for (char *slash = strchr(path + 1, '/'); slash != NULL && error == 0;
-	     slash = strchr(slash + 1, '/')) {
-		*slash = '\0';
-		error = make_directory(path);
-		*slash = '/';
+	if (fd < 0) {
+		return errno;
 	}
+	memcpy(path, p->directory, sizeof path);
+	for (const char *name = strtok_r(path, "/", &rest);
+	     name != NULL && error == 0; name = strtok_r(NULL, "/", &rest)) {
+		error = descend(p, &fd, name);
+	}
+	close(fd);
 	return error;
 }
 

@@ -10,6 +10,7 @@
 
 #include <limits.h>
 #include <stdbool.h>
+#include <sys/types.h>
 
 #include "base/check.h"
 #include "fs/control/ioctl.h"
@@ -21,6 +22,7 @@ struct mount_path {
 	char directory[PATH_MAX]; /* the part of `file` before its name */
 	char name[RAFTFS_NAME_BYTES];
 	struct raftfs_info info;
+	dev_t device; /* of the mount */
 };
 
 /* Errors beside those of system calls. */
@@ -36,7 +38,8 @@ enum {
 /* Follow all symbolic links of `typed`, also those whose target is missing, and
  * check the mount. Nothing is changed. `typed` is lent as long as p. */
 MUST_USE int mount_path_find(struct mount_path *p, const char *typed);
-/* Make the missing directories, as `mkdir -p` does. */
+/* Make the missing directories, as `mkdir -p` does. MOUNT_PATH_FOREIGN: the mount has
+ * gone since it was found. */
 MUST_USE int mount_path_make_directories(const struct mount_path *p);
 /* Open the deepest directory of the path that exists and that the user may read,
  * with O_CLOEXEC. It is on the same filesystem as the deepest that exists. */

@@ -91,6 +91,15 @@ static void the_directories_behind_a_link_are_made(void **state)
 	assert_int_equal(access("port", F_OK), -1);
 }
 
+static void nothing_is_made_once_the_mount_is_gone(void **state)
+{
+	(void)state;
+	assert_string_equal(found("services/web/n1"), "/services/web/n1");
+	p.device++; /* the path led to another filesystem then */
+	assert_int_equal(mount_path_make_directories(&p), MOUNT_PATH_FOREIGN);
+	assert_int_equal(access("services", F_OK), -1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -100,6 +109,7 @@ int main(void)
 		cmocka_unit_test(a_fifo_does_not_block),
 		cmocka_unit_test(a_path_that_cannot_name_a_file_gets_its_errno),
 		cmocka_unit_test(the_directories_behind_a_link_are_made),
+		cmocka_unit_test(nothing_is_made_once_the_mount_is_gone),
 	};
 
 	return cmocka_run_group_tests_name("fs/cli/scripts/mount_path", tests,
