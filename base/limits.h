@@ -59,6 +59,14 @@ enum {
 	LIMIT_FILE_LOCKS_FEW = 16, /* the same on one file */
 	LIMIT_YIELD_MS = 1000,	   /* fs/tree/lock/lock_rules.h, LK3 */
 };
+/* Runs (fs/tree/lock/run.h). */
+enum {
+	LIMIT_RUN_DELAY_MS = 2 * 3600 * 1000,
+	/* The leader waits longer than a delay, by the delay divided by this. */
+	LIMIT_RUN_DRIFT_DIVISOR = 5,
+	LIMIT_RUN_GRANT_MS = 5000, /* a run is expected so long after a grant */
+	LIMIT_RUN_COMMAND_BYTES = 255,
+};
 #define LIMIT_FILE_BYTES (1ULL << 30) /* stored bytes; holes do not count */
 #define LIMIT_TOTAL_BYTES (8ULL << 30)
 #define LIMIT_INODES (1ULL << 20)

@@ -23,12 +23,15 @@ void leader_tasks_on_elected(struct kv *kv, uint64_t last_index)
 	kv->tasks.expiry_ms = 0;
 }
 
-/* Until the root exists, the tasks are due at each tick. */
+/* Until the root exists, the tasks are due at each tick. `now` is no time for the
+ * sample, because entries may have been applied since. */
 void leader_tasks_tick(struct kv *kv, uint64_t now)
 {
 	struct leader_tasks *t = &kv->tasks;
 	uint64_t gap = kv->has_root ? INTERVAL_MS : 0;
+	uint64_t applied = atomic_load(&kv->applied);
 
+	applied_times_add(&t->applied_times, applied, clock_ms());
 	if (kv->leading && (now - t->last_ms >= gap || now >= t->expiry_ms)) {
 		t->are_due = true;
 		t->last_ms = now;
@@ -223,12 +226,15 @@ static void ignore_answer(void *context, int status, struct bytes result)
 	(void)result;
 }
 
-static void on_propose(const struct kv_gc *t, struct bytes operation)
+static void propose(struct kv *kv, struct bytes operation)
 {
-	struct kv *kv = CONTAINER_OF(t, const struct gc_run, gc)->kv;
-
 	(void)kv_propose(kv, operation, clock_ms() + kv->timeout_ms,
 			 ignore_answer, NULL);
+}
+
+static void on_propose(const struct kv_gc *t, struct bytes operation)
+{
+	propose(CONTAINER_OF(t, const struct gc_run, gc)->kv, operation);
 }
 
 /* Tell the machine what the members have last reported of their clocks and
@@ -263,6 +269,56 @@ static void set_clock_and_disks(struct kv *kv, struct kv_gc *t)
 		2 * agreeing > voters;
 	pthread_mutex_unlock(&kv->lock);
 	mem_free(status);
+}
+
+/* --- The machine's timers ------------------------------------------------- */
+
+static_assert((int)KV_TIMERS_WAIT_MS_MAX <= (int)APPLIED_TIMES_SPAN_MS,
+	      "the samples reach back far enough");
+
+struct timers_run {
+	struct kv_timers timers;
+	struct kv *kv;
+};
+
+static bool on_has_passed(struct kv_timers *t, uint64_t index, uint64_t wait_ms)
+{
+	struct kv *kv = CONTAINER_OF(t, struct timers_run, timers)->kv;
+	struct leader_tasks *tasks = &kv->tasks;
+	uint64_t due_ms;
+	bool has_passed;
+
+	pthread_mutex_lock(&kv->lock);
+	due_ms = applied_times_find(&tasks->applied_times, index);
+	if (due_ms == UINT64_MAX) {
+		due_ms = clock_ms(); /* the next tick takes the sample */
+	}
+	due_ms += wait_ms;
+	has_passed = clock_ms() >= due_ms;
+	if (!has_passed && due_ms < tasks->expiry_ms) {
+		tasks->expiry_ms = due_ms;
+	}
+	pthread_mutex_unlock(&kv->lock);
+	return has_passed;
+}
+
+static void on_timer_propose(struct kv_timers *t, struct bytes operation)
+{
+	propose(CONTAINER_OF(t, struct timers_run, timers)->kv, operation);
+}
+
+static void run_timers(struct kv *kv)
+{
+	struct timers_run run = {
+		.timers = {.reader = &kv->store->reader,
+			   .has_passed = on_has_passed,
+			   .propose = on_timer_propose},
+		.kv = kv,
+	};
+
+	if (kv->machine.timers != NULL) {
+		kv->machine.timers(kv->machine.context, &run.timers);
+	}
 }
 
 /* --- One round ------------------------------------------------------------ */
@@ -332,6 +388,7 @@ void leader_tasks_run(struct kv *kv)
 	if (wake) {
 		node_wake(kv->node);
 	}
+	run_timers(kv);
 	if (all) {
 		set_clock_and_disks(kv, &run.gc);
 		kv->machine.gc(kv->machine.context, &run.gc);

@@ -34,11 +34,11 @@ struct raftfs_info {
 
 /* --- Runs: an open lock file ---------------------------------------------- */
 
-enum { RAFTFS_COMMAND_BYTES = 256 };
+enum { RAFTFS_COMMAND_BYTES = 256, RAFTFS_DELAY_MS_MAX = 2 * 3600 * 1000 };
 
 enum raftfs_run_flags {
-	/* RUN_CHECK: a lock that was granted within cooldown_ms counts as a run,
-	 * because its holder is about to begin one. */
+	/* RUN_CHECK: a lock that was granted to somebody else in the last few
+	 * seconds counts as a run, because its holder is about to begin one. */
 	RAFTFS_RUN_OR_GRANT = 1 << 0,
 };
 
@@ -55,10 +55,12 @@ struct raftfs_run {
 #define RAFTFS_RUN_CHECK _IOW(RAFTFS_IOCTL_TYPE, 16, struct raftfs_run)
 /* Begin a run under the exclusive flock(2) lock of this open file. Unless RUN_END
  * frees the lock, nobody gets it within delay_ms of the call. EALREADY: as above;
- * ENOLCK: the lock is not held; EIO: it was lost. */
+ * ENOLCK: the lock is not held; EIO: it was lost; ESTALE: the file is deleted. A
+ * second call continues the run, with the same fence. */
 #define RAFTFS_RUN_BEGIN _IOWR(RAFTFS_IOCTL_TYPE, 17, struct raftfs_run)
 /* The same promise once more, from the time of this call. ETIMEDOUT: no leader has
- * confirmed it; EIO: the lock was lost; ESTALE: the file has no name any more. */
+ * confirmed it; EIO: the lock is not held any more; ENOLCK: it is, but no run has
+ * begun; ESTALE: the file has no name any more. */
 #define RAFTFS_RUN_CONFIRM _IO(RAFTFS_IOCTL_TYPE, 18)
 /* Free the lock without a delay, even if it was lost. */
 #define RAFTFS_RUN_END _IO(RAFTFS_IOCTL_TYPE, 19)

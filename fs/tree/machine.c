@@ -7,6 +7,7 @@
 #include "fs/tree/history/erasure.h"
 #include "fs/tree/history/history.h"
 #include "fs/tree/history/journal.h"
+#include "fs/tree/lock/op_run.h"
 #include "fs/tree/op_table.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
@@ -183,6 +184,12 @@ static void gc(void *context, const struct kv_gc *t)
 	erasure_gc(t);
 }
 
+static void timers(void *context, struct kv_timers *t)
+{
+	(void)context;
+	op_run_timers(t);
+}
+
 static int forgotten(void *context, struct kv_reader *r,
 		     struct kv_forgotten *result)
 {
@@ -206,6 +213,7 @@ void fs_machine(uint32_t uid, uint32_t gid, struct kv_machine *machine)
 		.cache_keys = cache_keys,
 		.init_root = init_root,
 		.gc = gc,
+		.timers = timers,
 		.usage_scan = in_use_scan,
 		.subject_of = fs_subject_of,
 		.name_subjects = fs_name_subjects,

@@ -10,6 +10,7 @@
 
 #include "fs/tree/history/erasure.h"
 #include "fs/tree/history/history.h"
+#include "fs/tree/lock/op_run.h"
 #include "fs/tree/ops/patch.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/orphan_count.h"
@@ -147,6 +148,12 @@ static const struct op_row rows[] = {
 	[FS_OP_COUNT] = {op_count, .level = FS_LEVEL_CONDITIONS},
 	[FS_OP_COUNT_ORPHANS] = {op_count_orphans, .level = FS_LEVEL_CONDITIONS,
 				 .fields = OP_HAS_INOS, .flags = FS_UNUSED},
+	[FS_OP_RUN_CHECK] = {op_run, .level = FS_LEVEL_CONDITIONS,
+			     .flags = FS_OR_GRANT},
+	[FS_OP_RUN_BEGIN] = {op_run, .level = FS_LEVEL_CONDITIONS,
+			     .fields = OP_HAS_DATA},
+	[FS_OP_RUN_END] = {op_run, .level = FS_LEVEL_CONDITIONS},
+	[FS_OP_RUN_EXPIRE] = {op_run, .level = FS_LEVEL_CONDITIONS},
 };
 
 const struct op_row *op_table_row(const struct fs_op *op)

@@ -101,6 +101,11 @@ enum fs_op_kind {
 	FS_OP_ERASE,	     /* erasure.h */
 	FS_OP_COUNT,	     /* overhead.h */
 	FS_OP_COUNT_ORPHANS, /* those in inos (orphan_count.h) */
+	/* run.h explains these four. */
+	FS_OP_RUN_CHECK,
+	FS_OP_RUN_BEGIN,
+	FS_OP_RUN_END,
+	FS_OP_RUN_EXPIRE,
 };
 
 enum fs_op_flags {
@@ -128,6 +133,7 @@ enum fs_op_flags {
 	/* SET, UNLINK, WRITE: ECANCELED unless the file is in the tree, and
 	 * fs_file_version() gives if_version (condition.h). */
 	FS_IF_VERSION = 1 << 14,
+	FS_OR_GRANT = 1 << 15, /* RUN_CHECK: run.h */
 };
 
 /* What a SETATTR sets. */
@@ -164,6 +170,7 @@ struct fs_op {
 		uint64_t offset;
 		uint64_t oldest_revision; /* EXPIRE (revision_reader.h) */
 		uint64_t request_index;	  /* ERASE */
+		uint64_t lost_index;	  /* RUN_EXPIRE */
 	};
 	union {
 		struct bytes data;
@@ -180,11 +187,15 @@ struct fs_op {
 		uint32_t gid;
 		uint32_t caller_gid; /* SETXATTR with FS_KILLPRIV */
 	};
-	uint32_t rdev;
+	union {
+		uint32_t rdev;
+		uint32_t delay_ms; /* RUN_BEGIN, RUN_EXPIRE */
+	};
 	uint32_t valid;
 	union {
-		uint64_t size;	 /* of the file, for SETATTR */
-		uint64_t length; /* of the range that begins at offset */
+		uint64_t size;	      /* of the file, for SETATTR */
+		uint64_t length;      /* of the range that begins at offset */
+		uint64_t cooldown_ms; /* RUN_CHECK, RUN_BEGIN */
 	};
 	int64_t atime_ns;
 	int64_t mtime_ns;
@@ -199,8 +210,12 @@ struct fs_op {
 	union {
 		uint64_t source;      /* COPY: the file that is read */
 		uint64_t staging_dir; /* REPLACE, DISCARD */
+		uint64_t handle;      /* RUN_CHECK, RUN_BEGIN, RUN_END */
 	};
-	uint64_t source_offset;
+	union {
+		uint64_t source_offset;
+		uint64_t run_session; /* RUN_END */
+	};
 	/* Any kind: the session in which the caller's descriptor holds a lock.
 	 * In another session the operation fails with EIO. 0: it holds none. */
 	uint64_t fence;
@@ -233,6 +248,7 @@ struct fs_result {
 	union {
 		uint64_t offset; /* WRITE, COPY: where the bytes were written */
 		uint64_t done_count; /* FORGET: how many of inos are done */
+		uint64_t run_fence;  /* RUN_BEGIN */
 	};
 	struct fs_attr attr; /* the inode after the operation */
 	/* Operations on locks. */

@@ -55,6 +55,19 @@ struct kv_gc {
 	void (*propose)(const struct kv_gc *t, struct bytes operation);
 };
 
+/* What timers() may use. Like gc(), it runs only on the leader. */
+struct kv_timers {
+	struct kv_reader *reader; /* newest applied state */
+	/* Has this node applied the entry `index` at least wait_ms ago, by its
+	 * monotonic clock? If not, timers() is called again by then. wait_ms is
+	 * at most KV_TIMERS_WAIT_MS_MAX. */
+	bool (*has_passed)(struct kv_timers *t, uint64_t index,
+			   uint64_t wait_ms);
+	/* As in struct kv_gc. */
+	void (*propose)(struct kv_timers *t, struct bytes operation);
+};
+enum { KV_TIMERS_WAIT_MS_MAX = 150 * 60 * 1000 };
+
 /* Is an object staged? */
 enum kv_staging {
 	KV_NOT_STAGED, /* not now, but it may be later */
@@ -134,6 +147,10 @@ struct kv_machine {
 	 * second on a leader that has received keep-alives for all live
 	 * sessions. */
 	void (*gc)(void *context, const struct kv_gc *t);
+	/* Propose what is due some time after an entry. Called about once a
+	 * second on a leader, whichever sessions it has heard. NULL: nothing
+	 * ever is. */
+	void (*timers)(void *context, struct kv_timers *t);
 	/* Name all objects about which gc() may call held(). Called about
 	 * once a second. Return false if the state cannot be read. NULL: there
 	 * are no such objects. */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "fs/mount/ioctl/run.h"
 #include "fs/mount/ioctl/whole_file.h"
 #include "fs/mount/virtual/status_files.h"
 
@@ -15,6 +16,10 @@ struct ioctl_row {
 };
 
 static const struct ioctl_row rows[] = {
+	{RAFTFS_RUN_CHECK, ioctl_run_check},
+	{RAFTFS_RUN_BEGIN, ioctl_run_begin},
+	{RAFTFS_RUN_CONFIRM, ioctl_run_confirm},
+	{RAFTFS_RUN_END, ioctl_run_end},
 	{RAFTFS_FILE_VERSION, whole_file_version},
 	{RAFTFS_DRAFT, whole_file_draft},
 	{RAFTFS_REPLACE, whole_file_replace},

@@ -9,7 +9,8 @@ enum { RELEASE_MS = 100 }; /* from the last close to the RELEASE, at most */
 /* A call that is not answered yet needs no record: the next daemon repeats it
  * with the same ticket, which changes nothing if it was applied. So there are
  * records only of holders, and of commands that outlive their calls (locker.h,
- * LC2 and LC3). All of those remove locks, so their order does not matter. */
+ * LC2 and LC3). All of those remove locks, so their order does not matter.
+ * But the end of a run needs the fence, so it must precede the release. */
 
 struct holder_record {
 	uint64_t ino, handle, owner, fence;
@@ -380,8 +381,7 @@ static void restore_unlock(struct lock_file *f,
 	c->slot = slot;
 }
 
-static void restore(struct locker *l,
-		    bool (*is_open)(void *context, uint64_t handle))
+static void restore(struct locker *l)
 {
 	struct takeover_state *takeover_state = l->config.takeover_state;
 	const struct holder_record *holder;
@@ -391,14 +391,7 @@ static void restore(struct locker *l,
 	while ((holder = takeover_state_next(takeover_state,
 					     TAKEOVER_STATE_HOLDERS, &slot)) !=
 	       NULL) {
-		struct lock_file *f = file_get(l, holder->ino);
-		struct holder *h = restore_holder(f, holder);
-
-		h->slot = slot;
-		if (!is_open(l->config.context, h->handle)) {
-			h->closing_ms = UINT64_MAX;
-			(void)command_add(f, COMMAND_RELEASE, h, NULL);
-		}
+		restore_holder(file_get(l, holder->ino), holder)->slot = slot;
 	}
 	slot = 0;
 	while ((unlock = takeover_state_next(takeover_state,
@@ -408,11 +401,28 @@ static void restore(struct locker *l,
 	}
 }
 
+static void release_closed(struct locker *l,
+			   bool (*is_open)(void *context, uint64_t handle))
+{
+	struct holder *h;
+
+	for (struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
+		LIST_FOREACH (h, &f->holders, link) {
+			if (h->slot != 0 &&
+			    !is_open(l->config.context, h->handle)) {
+				h->closing_ms = UINT64_MAX;
+				(void)command_add(f, COMMAND_RELEASE, h, NULL);
+			}
+		}
+	}
+}
+
 void locker_resume(struct locker *l,
 		   bool (*is_open)(void *context, uint64_t handle))
 {
 	pthread_mutex_lock(&l->mutex);
-	restore(l, is_open);
+	restore(l);
+	release_closed(l, is_open);
 	advance_all(l);
 	unlock_and_act(l);
 }
@@ -458,8 +468,10 @@ void locker_set(struct locker *l, struct locker_call *call)
 
 	pthread_mutex_lock(&l->mutex);
 	f = file_get(l, call->ino);
-	holder = is_unlock ? holder_to_unlock(f, &call->lock)
-			   : holder_of(f, &call->lock);
+	/* A run may have a lock that is lost, and so no longer held. */
+	holder = is_unlock && !(call->lock.flags & FS_LOCK_RUN)
+			 ? holder_to_unlock(f, &call->lock)
+			 : holder_of(f, &call->lock);
 	if (holder != NULL) {
 		command_add(f, is_unlock ? COMMAND_UNLOCK : COMMAND_ACQUIRE,
 			    holder, call);

@@ -73,7 +73,8 @@ void locker_stop(struct locker *l);
 void locker_free(struct locker *l); /* after locker_stop() and the last tick */
 void locker_tick(struct locker *l);
 
-/* Lock or unlock. An unlock without a quorum succeeds, because of LC2. */
+/* Lock or unlock. An unlock without a quorum succeeds, because of LC2. One with
+ * FS_LOCK_RUN ends the run of its handle (fs/tree/lock/run.h). */
 void locker_set(struct locker *l, struct locker_call *call);
 /* Replace call->lock as fs_lock_test() does. Pass a read barrier first. */
 void locker_test(struct locker *l, struct locker_call *call);

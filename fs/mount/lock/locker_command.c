@@ -108,6 +108,7 @@ static bool repeats_unlock(struct lock_command *c)
 	return before != NULL && before->kind == COMMAND_UNLOCK &&
 	       c->kind == COMMAND_UNLOCK && before->holder == c->holder &&
 	       before->lock.handle == c->lock.handle &&
+	       before->lock.flags == c->lock.flags &&
 	       before->lock.first == c->lock.first &&
 	       before->lock.last == c->lock.last;
 }
@@ -152,6 +153,17 @@ static void encode(const struct lock_file *f, const struct lock_command *c,
 	buffer_deinit(&lock);
 }
 
+static void encode_end_of_run(const struct lock_file *f,
+			      const struct lock_command *c, struct buffer *out)
+{
+	struct fs_op op = {.kind = FS_OP_RUN_END,
+			   .ino = f->ino,
+			   .handle = c->lock.handle,
+			   .run_session = c->holder->fence};
+
+	fs_op_encode(&op, out);
+}
+
 static void propose_next(struct lock_file *f)
 {
 	struct lock_command *c = TAILQ_FIRST(&f->queue);
@@ -166,7 +178,11 @@ static void propose_next(struct lock_file *f)
 		return;
 	}
 	f->proposed = c;
-	encode(f, c, &f->operation);
+	if (c->lock.flags & FS_LOCK_RUN) {
+		encode_end_of_run(f, c, &f->operation);
+	} else {
+		encode(f, c, &f->operation);
+	}
 	l->users++;
 	STAILQ_INSERT_TAIL(&l->proposing, f, proposing_link);
 }

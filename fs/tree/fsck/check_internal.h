@@ -78,6 +78,7 @@ void cycle_check(struct check *k);
 void inode_check_totals(struct check *k);
 void usage_check(struct check *k);
 void lock_check(struct check *k);
+void run_check(struct check *k);
 
 /* usage_check.c: add the overhead of an inode whose key is sound. */
 bool usage_check_inode(struct check *k, struct bytes key, struct bytes value);

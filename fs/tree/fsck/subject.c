@@ -64,6 +64,8 @@ uint64_t fs_subject_of(struct bytes key, struct bytes value)
 	case KEY_STAGING:
 	case KEY_BOUNDARY:
 	case KEY_LOCKS:
+	case KEY_RUN:
+	case KEY_LAST_RUN:
 	case KEY_BACKLINK:
 		return of_number(SUBJECT_INODE, key, 1);
 	case KEY_ENTRY:

@@ -308,6 +308,8 @@ static const char *table_text(uint64_t first_byte)
 		return "the accounts of the users";
 	case KEY_LOCK_SUMMARY:
 		return "the summary of the locks";
+	case KEY_LAST_RUN:
+		return "the fence of the last run";
 	case KEY_HISTORY:
 		return "the index of the history";
 	case KEY_BACKLINK:

@@ -8,7 +8,8 @@
  *
  * A lock belongs to the session of the node that took it, and ends with that
  * session. The former holder may not know that yet, so each change through a
- * descriptor that holds a lock names the session (fs_op.fence).
+ * descriptor that holds a lock names the session (fs_op.fence). The lock of a run
+ * outlasts its session by a delay (run.h).
  *
  * The operations have `ino`, `uid`, and an encoded struct fs_lock as `data`:
  *
@@ -38,6 +39,7 @@ enum fs_lock_flags {
 	/* Only owners on one node can share it
 	 * (fs/mount/ops/database_files.h). */
 	FS_LOCK_ONE_NODE = 1 << 2,
+	FS_LOCK_RUN = 1 << 3, /* it is armed or lost (run.h); never requested */
 };
 
 enum { FS_PROCESS_NAME_BYTES = 15 }; /* as in /proc/PID/comm */

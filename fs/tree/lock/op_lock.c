@@ -8,6 +8,7 @@
 #include "fs/tree/change.h"
 #include "fs/tree/lock/lock_limits.h"
 #include "fs/tree/lock/lock_rules.h"
+#include "fs/tree/lock/op_run.h"
 
 typedef bool (*lock_matches)(const struct fs_lock *a, const struct fs_lock *b);
 
@@ -105,6 +106,9 @@ static int change_table(struct change *c, struct lock_table *t,
 {
 	int rc = 0;
 
+	if (op_run_on_request(c, t, lock)) {
+		return 0;
+	}
 	if (c->op->kind == FS_OP_WITHDRAW) {
 		remove_all(t, same_ticket, lock);
 	} else if (c->op->kind == FS_OP_RELEASE) {
@@ -123,7 +127,7 @@ static int decode_request(const struct change *c, const struct lock_summary *s,
 	struct bytes rest = c->op->data;
 
 	if (!lock_decode(&rest, lock) || rest.size > 0 || lock->ticket == 0 ||
-	    lock->has_account) {
+	    lock->has_account || (lock->flags & FS_LOCK_RUN)) {
 		return -EINVAL;
 	}
 	lock->session = c->at->session;
@@ -150,6 +154,9 @@ int op_lock(struct change *c)
 	}
 	if (rc == 0) {
 		rc = change_table(c, &table, &summary, &lock);
+	}
+	if (rc == 0) {
+		rc = op_run_put_loss(c, &table);
 	}
 	if (rc == 0) {
 		grant_and_put(c, &table, &summary);
@@ -195,6 +202,10 @@ int op_lock_end_session(struct change *c)
 		struct lock_table table = {0};
 
 		rc = lock_table_get(c->r, get_le64(e.inos.data + at), &table);
+		if (rc == 0) {
+			op_run_on_session_end(c, &table);
+			rc = op_run_put_loss(c, &table);
+		}
 		if (rc == 0) {
 			remove_all(&table, same_session, &e.like);
 			grant_and_put(c, &table, &summary);

@@ -15,6 +15,8 @@
  *   f               counters and limits
  *   l ino           the locks of a file, held and waiting
  *   k               the summary of all locks
+ *   a ino           the run whose lock is armed or lost (run.h)
+ *   r [ino]         the last fence of a run; when the last run of ino began
  *   h ...           old versions (history_record.h)
  *   n ino ...       the names of an inode (backlink.c)
  *   j slot          an event of the journal (journal.c)
@@ -62,6 +64,8 @@ enum key_prefix {
 	KEY_BOUNDARY = 'u',
 	KEY_LOCKS = 'l',
 	KEY_LOCK_SUMMARY = 'k',
+	KEY_RUN = 'a',
+	KEY_LAST_RUN = 'r',
 	KEY_HISTORY = 'h',
 	KEY_BACKLINK = 'n',
 	KEY_JOURNAL = 'j',

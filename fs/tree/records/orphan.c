@@ -13,6 +13,7 @@
 #include "fs/tree/content/block.h"
 #include "fs/tree/content/chunk.h"
 #include "fs/tree/history/erasure.h"
+#include "fs/tree/lock/run_record.h"
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/orphan_count.h"
 
@@ -66,6 +67,9 @@ static int purge_inode(struct change *c, uint64_t ino, uint64_t *keys)
 	if (rc == 0 && inode.xattr_bytes > 0) {
 		kv_remove(c->b, key_number(&key, KEY_XATTRS, ino));
 		*keys += 1;
+	}
+	if (rc == 0 && c->at->level >= FS_LEVEL_CONDITIONS) {
+		rc = run_purge_begin(c->b, ino, keys);
 	}
 	inode_deinit(&inode);
 	return rc == -ESTALE ? -EUCLEAN : rc;

@@ -1,0 +1,347 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/tree/lock/op_run.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "fs/tree/lock/lock_rules.h"
+#include "fs/tree/lock/run_record.h"
+#include "fs/tree/records/key.h"
+
+enum { EXPIRIES_MAX = 1024 }; /* that one round proposes */
+
+static_assert(LIMIT_RUN_DELAY_MS +
+			      LIMIT_RUN_DELAY_MS / LIMIT_RUN_DRIFT_DIVISOR <
+		      KV_TIMERS_WAIT_MS_MAX,
+	      "kv can time every delay");
+
+/* No clock takes a fence beyond this, so it stays below 2^53. */
+static const uint64_t fence_by_time_max = 3ULL << 51;
+
+/* The lock of a run shows that its record exists (RU1). */
+static int get_run(struct change *c, uint64_t ino, struct fs_run *run)
+{
+	int rc = fs_run_get(c->r, ino, run);
+
+	return rc == -ENOENT ? -EUCLEAN : rc;
+}
+
+/* --- The cooldown --------------------------------------------------------- */
+
+/* A time in the future counts only if it is near, too. Otherwise a clock that was
+ * wrong once would prevent runs for years. */
+static bool is_within(const struct change *c, uint64_t time_ns,
+		      uint64_t span_ms)
+{
+	uint64_t now_ns = c->at->time_ns;
+
+	return (MAX(now_ns, time_ns) - MIN(now_ns, time_ns)) / 1000000 <
+	       span_ms;
+}
+
+static int require_cooled(struct change *c)
+{
+	uint64_t began_ns;
+	int rc = run_get_begin(c->r, c->op->ino, &began_ns);
+
+	if (rc == 0 && is_within(c, began_ns, c->op->cooldown_ms)) {
+		return -EALREADY;
+	}
+	return rc == -ENOENT ? 0 : rc;
+}
+
+static bool is_about_to_begin(const struct change *c,
+			      const struct lock_table *t)
+{
+	const struct fs_lock *own =
+		run_find_own(t, c->at->session, c->op->handle);
+
+	for (size_t i = 0; i < t->held.count && own == NULL; i++) {
+		const struct fs_lock *lock = &t->held.at[i];
+
+		if (lock->type == FS_EXCLUSIVE &&
+		    (lock->flags & (FS_LOCK_FLOCK | FS_LOCK_RUN)) ==
+			    FS_LOCK_FLOCK &&
+		    is_within(c, lock->since_ns,
+			      MIN(c->op->cooldown_ms, LIMIT_RUN_GRANT_MS))) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static int check(struct change *c, const struct lock_table *t)
+{
+	if ((c->op->flags & FS_OR_GRANT) && is_about_to_begin(c, t)) {
+		return -EALREADY;
+	}
+	return require_cooled(c);
+}
+
+/* --- The begin ------------------------------------------------------------ */
+
+/* A waiting request of the owner would replace the armed lock when it is
+ * granted. */
+static bool has_waiting(const struct lock_table *t, const struct fs_lock *owner)
+{
+	for (size_t i = 0; i < t->waiting.count; i++) {
+		if (lock_same_owner(&t->waiting.at[i], owner)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static int require_name(struct change *c)
+{
+	struct fs_attr attr;
+	int rc = fs_getattr(c->r, c->op->ino, &attr);
+
+	return rc == 0 && attr.nlink == 0 ? -ESTALE : rc;
+}
+
+/* The holder may rely on the longer delay already. */
+static int begin_again(struct change *c)
+{
+	struct fs_run run;
+	int rc = get_run(c, c->op->ino, &run);
+
+	if (rc == 0) {
+		run.delay_ms = MAX(run.delay_ms, c->op->delay_ms);
+		run_put(c->b, c->op->ino, &run);
+		c->result->run_fence = run.fence;
+	}
+	return rc;
+}
+
+/* The log index would do within one cluster. The time lets the fence rise also in
+ * a cluster that is made from an older backup. */
+static int begin_anew(struct change *c)
+{
+	const struct fs_op *op = c->op;
+	struct fs_run run = {.session = c->at->session,
+			     .delay_ms = op->delay_ms};
+	int rc = require_cooled(c);
+
+	if (rc == 0) {
+		rc = run_get_last_fence(c->r, &run.fence);
+	}
+	if (rc != 0) {
+		return rc;
+	}
+	run.fence = MAX(run.fence + 1,
+			MIN(c->at->time_ns / 1000, fence_by_time_max));
+	if (op->data.size > 0) {
+		memcpy(run.command, op->data.data, op->data.size);
+	}
+	run_put(c->b, op->ino, &run);
+	run_put_begin(c->b, op->ino, c->at->time_ns, run.fence);
+	c->result->run_fence = run.fence;
+	return 0;
+}
+
+/* The grant is merged first, so that its ticket can no longer withdraw it. */
+static void arm(struct lock_table *t, struct fs_lock own)
+{
+	lock_unlock(t, &own);
+	own.flags |= FS_LOCK_RUN;
+	own.ticket = 0;
+	lock_list_add(&t->held, own);
+}
+
+static int begin(struct change *c, struct lock_table *t)
+{
+	const struct fs_op *op = c->op;
+	const struct fs_lock *own = run_find_own(t, c->at->session, op->handle);
+	int rc;
+
+	if (op->delay_ms > LIMIT_RUN_DELAY_MS ||
+	    op->data.size > LIMIT_RUN_COMMAND_BYTES) {
+		return -EINVAL;
+	}
+	if (own == NULL || own->type != FS_EXCLUSIVE || own->first != 0 ||
+	    own->last != FS_LOCK_END || has_waiting(t, own)) {
+		return -ENOLCK;
+	}
+	rc = require_name(c);
+	if (rc == 0) {
+		rc = own->flags & FS_LOCK_RUN ? begin_again(c) : begin_anew(c);
+	}
+	if (rc == 0) {
+		arm(t, *own);
+	}
+	return rc;
+}
+
+/* --- The end -------------------------------------------------------------- */
+
+/* Handles are unique only within a session, and a lost lock has none. */
+static bool is_ended(const struct change *c, const struct fs_lock *lock,
+		     const struct fs_run *run)
+{
+	const struct fs_op *op = c->op;
+
+	if (op->kind == FS_OP_RUN_EXPIRE) {
+		return run->lost_index != 0 &&
+		       run->lost_index == op->lost_index &&
+		       run->delay_ms == op->delay_ms;
+	}
+	return lock->handle == op->handle && (run->session == c->at->session ||
+					      run->session == op->run_session);
+}
+
+static int end(struct change *c, struct lock_table *t)
+{
+	struct fs_lock *lock = run_find_lock(t);
+	struct fs_run run;
+	int rc = lock != NULL ? get_run(c, t->ino, &run) : 0;
+
+	if (rc == 0 && lock != NULL && is_ended(c, lock, &run)) {
+		run_remove(c->b, t->ino);
+		lock->type = FS_UNLOCKED;
+		lock_list_compact(&t->held);
+	}
+	while (rc == 0 && c->op->kind == FS_OP_RUN_END &&
+	       (lock = run_find_own(t, c->at->session, c->op->handle)) !=
+		       NULL) {
+		lock->type = FS_UNLOCKED;
+		lock_list_compact(&t->held);
+	}
+	return rc;
+}
+
+/* --- The operations ------------------------------------------------------- */
+
+static int change_table(struct change *c, struct lock_table *t)
+{
+	struct lock_summary summary = {0};
+	int rc = lock_summary_get(c->r, &summary);
+
+	if (rc == 0) {
+		rc = c->op->kind == FS_OP_RUN_BEGIN ? begin(c, t) : end(c, t);
+	}
+	if (rc == 0) {
+		(void)lock_grant_waiting(t, c->at->time_ns);
+		lock_table_put(c->b, t, &summary);
+		lock_summary_put(c->b, &summary);
+		notification_add_locks(c, t->ino);
+		c->result->session = c->at->session;
+		c->result->holds =
+			run_find_own(t, c->at->session, c->op->handle) != NULL;
+	}
+	lock_summary_deinit(&summary);
+	return rc;
+}
+
+int op_run(struct change *c)
+{
+	struct lock_table table = {0};
+	int rc = lock_table_get(c->r, c->op->ino, &table);
+
+	if (rc == 0) {
+		rc = c->op->kind == FS_OP_RUN_CHECK ? check(c, &table)
+						    : change_table(c, &table);
+	}
+	lock_table_deinit(&table);
+	return rc;
+}
+
+/* --- The loss ------------------------------------------------------------- */
+
+static void lose(const struct change *c, struct fs_lock *lock)
+{
+	lock->session = 0;
+	lock->since_ns = c->at->time_ns;
+}
+
+bool op_run_on_request(const struct change *c, struct lock_table *t,
+		       const struct fs_lock *request)
+{
+	struct fs_lock *lock = run_find_lock(t);
+	enum fs_op_kind kind = c->op->kind;
+
+	if (lock == NULL || lock->session != c->at->session) {
+		return false;
+	}
+	if (kind == FS_OP_LOCK && lock_same_owner(lock, request)) {
+		if (request->type == FS_EXCLUSIVE) {
+			return true;
+		}
+		lose(c, lock);
+	} else if (kind == FS_OP_RELEASE && lock->handle == request->handle) {
+		lose(c, lock);
+	}
+	return false;
+}
+
+void op_run_on_session_end(const struct change *c, struct lock_table *t)
+{
+	struct fs_lock *lock = run_find_lock(t);
+
+	if (lock != NULL && lock->session == c->at->session) {
+		lose(c, lock);
+	}
+}
+
+/* The sessions of a restored backup end without an entry, at the index 0. */
+int op_run_put_loss(struct change *c, const struct lock_table *t)
+{
+	const struct fs_lock *lock = run_find_lock(t);
+	struct fs_run run;
+	int rc;
+
+	if (lock == NULL || !fs_lock_is_lost(lock)) {
+		return 0;
+	}
+	rc = get_run(c, t->ino, &run);
+	if (rc == 0 && run.lost_index == 0) {
+		run.lost_index = MAX(c->at->index, 1);
+		run_put(c->b, t->ino, &run);
+	}
+	return rc;
+}
+
+/* --- The end of a delay (RU2) --------------------------------------------- */
+
+struct search {
+	struct kv_timers *timers;
+	size_t proposed_count;
+};
+
+static void propose_expiry(struct search *s, uint64_t ino,
+			   const struct fs_run *run)
+{
+	struct fs_op op = {.kind = FS_OP_RUN_EXPIRE,
+			   .ino = ino,
+			   .lost_index = run->lost_index,
+			   .delay_ms = run->delay_ms};
+	struct buffer operation = {0};
+
+	fs_op_encode(&op, &operation);
+	s->timers->propose(s->timers, buffer_bytes(&operation));
+	s->proposed_count++;
+	buffer_deinit(&operation);
+}
+
+static bool on_run(void *context, struct bytes key, struct bytes value)
+{
+	struct search *s = context;
+	struct fs_run run;
+
+	if (run_decode(value, &run) == 0 && run.lost_index != 0 &&
+	    s->timers->has_passed(s->timers, run.lost_index,
+				  fs_run_wait_ms(run.delay_ms))) {
+		propose_expiry(s, key_first(key), &run);
+	}
+	return s->proposed_count < EXPIRIES_MAX;
+}
+
+/* Errors are ignored, as in orphan_gc(). */
+void op_run_timers(struct kv_timers *t)
+{
+	struct search s = {.timers = t};
+	struct key key;
+	struct bytes prefix = key_all(&key, KEY_RUN);
+
+	(void)!kv_scan(t->reader, prefix, prefix, on_run, &s);
+}

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* run_record.c - the records of runs, little-endian:
+ *
+ *   a run                 the last begin of a file, and the last fence
+ *    0  1  version        0  1  version
+ *    1  3  zero           1  7  zero
+ *    4  4  delay          8  8  nanoseconds since 1970, or the fence
+ *    8  8  session
+ *   16  8  fence
+ *   24  8  lost index
+ *   32  -  command */
+#include "fs/tree/lock/run_record.h"
+
+#include <string.h>
+
+#include "fs/tree/records/backlink.h"
+#include "fs/tree/records/key.h"
+#include "fs/tree/records/record.h"
+
+enum { RUN_BYTES = 32, NUMBER_BYTES = 16 };
+
+/* --- The lock ------------------------------------------------------------- */
+
+struct fs_lock *run_find_lock(const struct lock_table *t)
+{
+	for (size_t i = 0; i < t->held.count; i++) {
+		if (t->held.at[i].flags & FS_LOCK_RUN) {
+			return &t->held.at[i];
+		}
+	}
+	return NULL;
+}
+
+struct fs_lock *run_find_own(const struct lock_table *t, uint64_t session,
+			     uint64_t handle)
+{
+	struct fs_lock *found = NULL;
+
+	for (size_t i = 0; i < t->held.count; i++) {
+		struct fs_lock *lock = &t->held.at[i];
+
+		if ((lock->flags & FS_LOCK_FLOCK) && !fs_lock_is_lost(lock) &&
+		    lock->session == session && lock->handle == handle &&
+		    (found == NULL || lock->type > found->type)) {
+			found = lock;
+		}
+	}
+	return found;
+}
+
+/* A file in a staging directory has a name, but no path. */
+static int require_path(struct kv_reader *r, uint64_t ino)
+{
+	struct buffer path = {0};
+	int rc = fs_display_path(r, ino, &path);
+
+	buffer_deinit(&path);
+	if (rc == -ENOENT || rc == -ESTALE) {
+		return -ESTALE;
+	}
+	return record_failed(rc) ? rc : 0;
+}
+
+int fs_run_confirm(struct kv_reader *r, uint64_t ino, uint64_t session,
+		   uint64_t handle)
+{
+	struct lock_table table = {0};
+	int rc = lock_table_get(r, ino, &table);
+	const struct fs_lock *own = run_find_own(&table, session, handle);
+
+	if (rc == 0 && own == NULL) {
+		rc = -ECANCELED;
+	} else if (rc == 0) {
+		rc = own->flags & FS_LOCK_RUN ? require_path(r, ino) : -ENOLCK;
+	}
+	lock_table_deinit(&table);
+	return rc;
+}
+
+/* --- A run ---------------------------------------------------------------- */
+
+int run_decode(struct bytes value, struct fs_run *run)
+{
+	if (record_check(value, RUN_BYTES) != 0 ||
+	    value.size > RUN_BYTES + LIMIT_RUN_COMMAND_BYTES) {
+		return -EUCLEAN;
+	}
+	*run = (struct fs_run){
+		.delay_ms = get_le32(value.data + 4),
+		.session = get_le64(value.data + 8),
+		.fence = get_le64(value.data + 16),
+		.lost_index = get_le64(value.data + 24),
+	};
+	memcpy(run->command, value.data + RUN_BYTES, value.size - RUN_BYTES);
+	return run->delay_ms <= LIMIT_RUN_DELAY_MS ? 0 : -EUCLEAN;
+}
+
+int fs_run_get(struct kv_reader *r, uint64_t ino, struct fs_run *run)
+{
+	struct buffer value = {0};
+	struct key key;
+	int rc = record_get(r, key_number(&key, KEY_RUN, ino), RUN_BYTES,
+			    &value, -ENOENT);
+
+	if (rc == 0) {
+		rc = run_decode(buffer_bytes(&value), run);
+	}
+	buffer_deinit(&value);
+	return rc;
+}
+
+void run_put(struct kv_batch *b, uint64_t ino, const struct fs_run *run)
+{
+	uint8_t value[RUN_BYTES + LIMIT_RUN_COMMAND_BYTES] = {RECORD_VERSION};
+	size_t size = strlen(run->command);
+	struct key key;
+
+	put_le32(value + 4, run->delay_ms);
+	put_le64(value + 8, run->session);
+	put_le64(value + 16, run->fence);
+	put_le64(value + 24, run->lost_index);
+	memcpy(value + RUN_BYTES, run->command, size);
+	kv_put(b, key_number(&key, KEY_RUN, ino),
+	       bytes_of(value, RUN_BYTES + size));
+}
+
+void run_remove(struct kv_batch *b, uint64_t ino)
+{
+	struct key key;
+
+	kv_remove(b, key_number(&key, KEY_RUN, ino));
+}
+
+/* --- The last begin, and the last fence ----------------------------------- */
+
+int run_decode_number(struct bytes value, uint64_t *number)
+{
+	if (record_check(value, NUMBER_BYTES) != 0 ||
+	    value.size > NUMBER_BYTES) {
+		return -EUCLEAN;
+	}
+	*number = get_le64(value.data + 8);
+	return 0;
+}
+
+static int get_number(struct kv_reader *r, struct bytes key, uint64_t *number)
+{
+	struct buffer value = {0};
+	int rc = record_get(r, key, NUMBER_BYTES, &value, -ENOENT);
+
+	*number = 0;
+	if (rc == 0) {
+		rc = run_decode_number(buffer_bytes(&value), number);
+	}
+	buffer_deinit(&value);
+	return rc;
+}
+
+static void put_number(struct kv_batch *b, struct bytes key, uint64_t number)
+{
+	uint8_t value[NUMBER_BYTES] = {RECORD_VERSION};
+
+	put_le64(value + 8, number);
+	kv_put(b, key, bytes_of(value, sizeof value));
+}
+
+int run_get_last_fence(struct kv_reader *r, uint64_t *fence)
+{
+	struct key key;
+	int rc = get_number(r, key_all(&key, KEY_LAST_RUN), fence);
+
+	return rc == -ENOENT ? 0 : rc;
+}
+
+int run_get_begin(struct kv_reader *r, uint64_t ino, uint64_t *time_ns)
+{
+	struct key key;
+
+	return get_number(r, key_number(&key, KEY_LAST_RUN, ino), time_ns);
+}
+
+void run_put_begin(struct kv_batch *b, uint64_t ino, uint64_t time_ns,
+		   uint64_t fence)
+{
+	struct key key;
+
+	put_number(b, key_number(&key, KEY_LAST_RUN, ino), time_ns);
+	put_number(b, key_all(&key, KEY_LAST_RUN), fence);
+}
+
+/* Most files have no such record, and removing it blindly would store a deleted
+ * key for each of them. */
+int run_purge_begin(struct kv_batch *b, uint64_t ino, uint64_t *keys)
+{
+	struct key key;
+	uint64_t time_ns;
+	int rc = run_get_begin(&b->reader, ino, &time_ns);
+
+	if (rc == 0) {
+		kv_remove(b, key_number(&key, KEY_LAST_RUN, ino));
+		*keys += 1;
+	}
+	return rc == -ENOENT ? 0 : rc;
+}

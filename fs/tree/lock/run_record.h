@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* run_record.h - the records of runs (run.h), and the lock of a run in its table.
+ *
+ * Functions return 0 or a negative errno (record.h). */
+#ifndef FS_TREE_LOCK_RUN_RECORD_H
+#define FS_TREE_LOCK_RUN_RECORD_H
+
+#include "fs/tree/lock/lock_record.h"
+#include "fs/tree/lock/run.h"
+
+/* Return the lock of t that is armed or lost, or NULL. */
+struct fs_lock *run_find_lock(const struct lock_table *t);
+/* Return a flock(2) lock of t that this handle holds, the strongest, or NULL. */
+struct fs_lock *run_find_own(const struct lock_table *t, uint64_t session,
+			     uint64_t handle);
+
+MUST_USE int run_decode(struct bytes value, struct fs_run *run);
+void run_put(struct kv_batch *b, uint64_t ino, const struct fs_run *run);
+void run_remove(struct kv_batch *b, uint64_t ino);
+
+MUST_USE int run_decode_number(struct bytes value, uint64_t *number);
+/* Get the fence of the last run of the tree; 0: there was none. */
+MUST_USE int run_get_last_fence(struct kv_reader *r, uint64_t *fence);
+/* Get when the last run of the file began. -ENOENT: there was none. */
+MUST_USE int run_get_begin(struct kv_reader *r, uint64_t ino,
+			   uint64_t *time_ns);
+/* Stage both for a run that begins. */
+void run_put_begin(struct kv_batch *b, uint64_t ino, uint64_t time_ns,
+		   uint64_t fence);
+/* The file is purged. Add the number of removed keys to *keys. */
+MUST_USE int run_purge_begin(struct kv_batch *b, uint64_t ino, uint64_t *keys);
+
+#endif
