@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/cli/scripts/supervise/descendants.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+
+/* --- Sets of process IDs -------------------------------------------------- */
+
+/* Return the position of the first ID that is not below pid. */
+static size_t position_of(const struct pid_set *set, pid_t pid)
+{
+	size_t low = 0;
+	size_t high = set->count;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (set->at[middle] < pid) {
+			low = middle + 1;
+		} else {
+			high = middle;
+		}
+	}
+	return low;
+}
+
+static bool contains(const struct pid_set *set, pid_t pid)
+{
+	size_t pos = position_of(set, pid);
+
+	return pos < set->count && set->at[pos] == pid;
+}
+
+void pid_set_add(struct pid_set *set, pid_t pid)
+{
+	size_t pos = position_of(set, pid);
+
+	if (contains(set, pid)) {
+		return;
+	}
+	set->at = mem_grow(set->at, &set->capacity, set->count + 1, sizeof pid);
+	memmove(&set->at[pos + 1], &set->at[pos],
+		(set->count++ - pos) * sizeof pid);
+	set->at[pos] = pid;
+}
+
+void pid_set_remove(struct pid_set *set, pid_t pid)
+{
+	size_t pos = position_of(set, pid);
+
+	if (contains(set, pid)) {
+		memmove(&set->at[pos], &set->at[pos + 1],
+			(--set->count - pos) * sizeof pid);
+	}
+}
+
+void pid_set_deinit(struct pid_set *set)
+{
+	mem_free(set->at);
+	*set = (struct pid_set){0};
+}
+
+/* --- One process ---------------------------------------------------------- */
+
+pid_t descendants_self(void)
+{
+	char text[16] = "";
+
+	return readlink("/proc/self", text, sizeof text - 1) > 0 ? atoi(text)
+								 : 0;
+}
+
+/* The descriptor keeps naming this process when its ID is used again. */
+static int open_process(pid_t pid)
+{
+	char path[32];
+
+	snprintf(path, sizeof path, "/proc/%d", (int)pid);
+	return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+/* Return 0 if the process is gone. The file `stat` is shorter, but reading it waits
+ * for an execve(2), which may hang in a mount. */
+static pid_t parent_of(int process)
+{
+	static const char key[] = "\nPPid:";
+	int fd = openat(process, "status", O_RDONLY | O_CLOEXEC);
+	char text[512] = "";
+	const char *line = NULL;
+
+	if (fd < 0) {
+		return 0;
+	}
+	if (read(fd, text, sizeof text - 1) > 0) {
+		line = strstr(text, key);
+	}
+	close(fd);
+	return line != NULL ? atoi(line + strlen(key)) : 0;
+}
+
+/* Return 0 or an errno. Some container engines forbid pidfd_send_signal(2). */
+static int send_signal(int process, pid_t pid, int number)
+{
+	if (syscall(SYS_pidfd_send_signal, process, number, NULL, 0) == 0) {
+		return 0;
+	}
+	if (errno != ESRCH && descendants_self() == getpid() &&
+	    kill(pid, number) == 0) {
+		return 0;
+	}
+	return errno;
+}
+
+/* --- One pass over all processes ------------------------------------------ */
+
+struct pass {
+	const struct descendants *d;
+	int number;		/* the signal; 0: none */
+	pid_t seen;		/* the highest ID that the pass has looked at */
+	struct pid_set members; /* the descendants up to that ID */
+	pid_t immune;
+};
+
+/* A parent that the pass has not seen yet exists once the IDs have wrapped. */
+static bool is_member(const struct pass *p, int process, pid_t pid)
+{
+	pid_t parent = parent_of(process);
+
+	while (!contains(&p->d->spared, pid)) {
+		if (parent == p->d->root) {
+			return true;
+		}
+		if (parent <= p->seen) {
+			return contains(&p->members, parent);
+		}
+		pid = parent;
+		process = open_process(pid);
+		if (process < 0) {
+			break;
+		}
+		parent = parent_of(process);
+		close(process);
+	}
+	return false;
+}
+
+static void visit(struct pass *p, pid_t pid)
+{
+	int process = open_process(pid);
+
+	if (process < 0) {
+		return;
+	}
+	if (is_member(p, process, pid)) {
+		pid_set_add(&p->members, pid);
+		if (p->number != 0 &&
+		    send_signal(process, pid, p->number) == EPERM) {
+			p->immune = pid;
+		}
+	}
+	close(process);
+}
+
+/* /proc lists the processes in ascending order. The buffer holds only two of them,
+ * so the pass catches up with a process that forks and exits again and again. */
+static void visit_all(struct pass *p)
+{
+	int all = open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	_Alignas(struct dirent64) char entries[64];
+	ssize_t size;
+
+	if (all < 0) {
+		return;
+	}
+	while ((size = getdents64(all, entries, sizeof entries)) > 0) {
+		unsigned short step;
+
+		for (const char *at = entries; at < entries + size;
+		     at += step) {
+			pid_t pid =
+				atoi(at + offsetof(struct dirent64, d_name));
+
+			memcpy(&step, at + offsetof(struct dirent64, d_reclen),
+			       sizeof step);
+			if (pid > 0) {
+				visit(p, pid);
+				p->seen = pid;
+			}
+		}
+	}
+	close(all);
+}
+
+static struct descendants_found end_pass(struct pass *p)
+{
+	struct descendants_found found = {p->members.count, p->immune};
+
+	pid_set_deinit(&p->members);
+	return found;
+}
+
+void descendants_list(const struct descendants *d, struct pid_set *set)
+{
+	struct pass p = {.d = d};
+
+	visit_all(&p);
+	*set = p.members;
+}
+
+struct descendants_found descendants_signal(const struct descendants *d,
+					    int number)
+{
+	struct pass p = {.d = d};
+
+	visit_all(&p);
+	p.number = number;
+	for (size_t i = 0; i < p.members.count; i++) {
+		visit(&p, p.members.at[i]);
+	}
+	return end_pass(&p);
+}
+
+struct descendants_found descendants_kill(const struct descendants *d)
+{
+	struct pass p = {.d = d, .number = SIGKILL};
+
+	visit_all(&p);
+	return end_pass(&p);
+}
