@@ -11,12 +11,13 @@
 #include "base/os/path_walk.h"
 #include "fs/cli/find_socket.h"
 #include "fs/cli/other_daemons.h"
+#include "fs/cli/scripts/exit_codes.h"
 
 /* --- Errors --------------------------------------------------------------- */
 
 static void describe_request(const struct run *run, struct buffer *line)
 {
-	buffer_printf(line, "%s", run->request.command);
+	buffer_printf(line, "%s", run->a->command->name);
 	for (size_t i = 0; i < run->request.arg_count; i++) {
 		buffer_printf(line, " %s", run->request.args[i]);
 	}
@@ -72,6 +73,39 @@ static int fail_refused(const struct run *run,
 	error_print("%s: %s", buffer_text(&line), response->reason);
 	buffer_deinit(&line);
 	return EXIT_FAILURE;
+}
+
+static void explain_old_daemon(const struct run *run,
+			       struct message_response *response)
+{
+	if (run->needs_release != NULL && response->error == EINVAL &&
+	    strcmp(response->reason, "unknown command") == 0) {
+		response->error = EOPNOTSUPP;
+		snprintf(response->reason, sizeof response->reason,
+			 "this needs raftfs %s or later, and the daemon is "
+			 "older",
+			 run->needs_release);
+	}
+}
+
+static int take_refusal(struct run *run, struct message_response *response)
+{
+	explain_old_daemon(run, response);
+	run->error = response->error;
+	if (run->error == ENOENT && run->expects_absent) {
+		return RUN_ABSENT;
+	}
+	fail_refused(run, response);
+	return run->reports_doubt && response->is_in_doubt ? EXIT_IN_DOUBT
+							   : EXIT_FAILURE;
+}
+
+/* The request was sent, but no answer has come. */
+static int fail_in_doubt(const struct run *run, int error)
+{
+	run_fail(run, error,
+		 "the daemon has not answered; it may still take effect");
+	return EXIT_IN_DOUBT;
 }
 
 /* The connection has failed, or the daemon uses another protocol. */
@@ -221,13 +255,14 @@ int run_receive(struct run *run, struct client *client)
 			return RUN_CLOSED;
 		}
 		if (rc != 0) {
-			return fail_connection(run, -rc);
+			return run->reports_doubt ? fail_in_doubt(run, -rc)
+						  : fail_connection(run, -rc);
 		}
 		if (response.error != 0) {
-			return fail_refused(run, &response);
+			return take_refusal(run, &response);
 		}
 		if (response.reason[0] != '\0') {
-			error_print("%s: %s", run->request.command,
+			error_print("%s: %s", run->a->command->name,
 				    response.reason);
 		}
 		if (run->collected != NULL) {

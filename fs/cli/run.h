@@ -12,8 +12,8 @@
 
 #define RUN_MOUNT_HINT "give the path within the tree, without the mount point"
 
-/* In place of an exit code; see expects_close. Nothing has been printed. */
-enum { RUN_CLOSED = -1 };
+/* In place of an exit code; see struct run. Nothing has been printed. */
+enum { RUN_CLOSED = -1, RUN_ABSENT = -2 };
 
 /* It owns nothing. A command may change the fields after run_init(). */
 struct run {
@@ -29,6 +29,13 @@ struct run {
 		       struct message_response *response);
 	struct buffer *collected; /* gets the data instead of stdout; or NULL */
 	bool expects_close; /* a closed connection gives RUN_CLOSED, not an error */
+	bool expects_absent; /* ENOENT gives RUN_ABSENT, not an error */
+	/* A change that may still take effect gives EXIT_IN_DOUBT. The commands of
+	 * 0.2.0 keep EXIT_FAILURE. */
+	bool reports_doubt;
+	const char *needs_release; /* named if the daemon lacks the command */
+
+	int error; /* with which the daemon has answered, or 0 */
 };
 
 /* --- Making the request --------------------------------------------------- */

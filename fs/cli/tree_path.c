@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/os/mount_table.h"
+#include "base/os/path_walk.h"
 #include "fs/cli/find_socket.h"
 #include "fs/control/revision_parse.h"
 
@@ -133,6 +134,17 @@ int tree_path_take(struct run *run, const char *path, unsigned use)
 		remove_mountpoint(run, use);
 	}
 	return exit_code;
+}
+
+bool tree_path_may_mean_mount(const struct run *run)
+{
+	const char *path = run->request.path;
+
+	while (path[1] == '/') {
+		path++;
+	}
+	return path_walk_enters(path, MOUNT_TABLE_OWN_TYPE) &&
+	       probe(run, "ls", path) != 0;
 }
 
 int tree_path_run(const struct arguments *a, unsigned use)

@@ -38,6 +38,10 @@ enum tree_path_use {
 /* Check the path, find the socket, and put the path into the request. It is lent as
  * long as the run. NULL: the user has given none. */
 MUST_USE int tree_path_take(struct run *run, const char *path, unsigned use);
+/* Does the path of the request lead into a mount of raftfs, although the tree is not
+ * known to have its first name? Then the user has probably not meant it as a path in
+ * the tree, and its absence proves nothing. */
+bool tree_path_may_mean_mount(const struct run *run);
 /* All of a command whose only argument is a path. */
 MUST_USE int tree_path_run(const struct arguments *a, unsigned use);
 

@@ -33,6 +33,9 @@ void message_encode_request(const struct message_request *request,
 	memcpy(m.path.bytes, request->path, path);
 	m.path.size = (pb_size_t)path;
 	m.json = request->json;
+	m.if_version = request->if_version;
+	m.if_absent = request->if_absent;
+	m.makes_parents = request->makes_parents;
 	CHECK(request->arg_count <= MESSAGE_ARGS);
 	m.args_count = (pb_size_t)request->arg_count;
 	memcpy(m.args, request->args, sizeof m.args);
@@ -52,6 +55,7 @@ void message_encode_response(const struct message_response *response,
 	      response->progress.is_present);
 	m.error = (uint32_t)response->error;
 	memcpy(m.reason, response->reason, sizeof response->reason);
+	m.is_in_doubt = response->is_in_doubt;
 	m.last = !response->more;
 	CHECK(response->exit_code >= 0 && response->exit_code <= EXIT_CODE_MAX);
 	m.exit_code = (uint32_t)response->exit_code;
@@ -80,6 +84,9 @@ int message_decode_request(struct bytes body, struct message_request *request)
 	memcpy(request->command, m.command, sizeof request->command);
 	memcpy(request->path, m.path.bytes, m.path.size);
 	request->json = m.json;
+	request->if_version = m.if_version;
+	request->if_absent = m.if_absent;
+	request->makes_parents = m.makes_parents;
 	request->arg_count = m.args_count;
 	memcpy(request->args, m.args, sizeof request->args);
 	return 0;
@@ -101,6 +108,7 @@ int message_decode_response(struct bytes body,
 	response->data = data.found;
 	response->error = (int)m.error;
 	memcpy(response->reason, m.reason, sizeof response->reason);
+	response->is_in_doubt = m.is_in_doubt;
 	response->more = !m.last;
 	response->exit_code = (int)m.exit_code;
 	response->progress = (struct message_progress){

@@ -33,6 +33,10 @@ struct message_request {
 	size_t arg_count;
 	char args[MESSAGE_ARGS][MESSAGE_ARG_BYTES + 1];
 	struct bytes data; /* borrowed; decoded: points into the body */
+	/* The condition of set-if and rm-if: if_absent, or else if_version. */
+	uint64_t if_version;
+	bool if_absent;
+	bool makes_parents; /* mkdir */
 };
 
 struct message_progress {
@@ -46,6 +50,7 @@ struct message_response {
 	/* The reason of the error. Without an error: a warning for the user, or
 	 * "". */
 	char reason[MESSAGE_REASON_BYTES + 1];
+	bool is_in_doubt; /* despite the error, the change may take effect */
 	bool more;
 	int exit_code; /* for raftfsctl, if there is no error; up to 255 */
 	struct message_progress progress; /* may stand in place of data */

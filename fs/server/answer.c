@@ -9,6 +9,9 @@
 #include "fs/control/errmap.h"
 #include "kv/status/status.h"
 
+static const char no_state[] =
+	"this node has not received the cluster's state yet";
+
 /* --- Success -------------------------------------------------------------- */
 
 enum call_progress answer_done(struct command_call *call)
@@ -40,6 +43,33 @@ void answer_warn(struct command_call *call, const char *format, ...)
 	(void)vsnprintf(call->response.reason, sizeof call->response.reason,
 			format, arguments);
 	va_end(arguments);
+}
+
+/* With --reads local, there was no barrier that could have fallen back. */
+static bool is_stale(const struct command_call *call)
+{
+	struct kv_status *status;
+	bool has_quorum;
+
+	if (call->fell_back || call->env->config.reads != KV_READS_LOCAL) {
+		return call->fell_back;
+	}
+	status = call_node_status(call);
+	has_quorum = status->quorum;
+	mem_free(status);
+	return !has_quorum;
+}
+
+enum call_progress answer_mark_stale(struct command_call *call,
+				     enum call_progress progress)
+{
+	if (call->response.reason[0] == '\0' && is_stale(call)) {
+		answer_warn(call,
+			    "%sthis node has no quorum, so the answer may be "
+			    "out of date",
+			    call->response.error == 0 ? "warning: " : "");
+	}
+	return progress;
 }
 
 /* --- Failure -------------------------------------------------------------- */
@@ -93,9 +123,7 @@ enum call_progress answer_lookup(struct command_call *call, int rc)
 	if (error != ENOENT || call_has_root(call)) {
 		return answer_errno(call, error);
 	}
-	return blame_quorum(
-		call, EAGAIN,
-		"this node has not received the cluster's state yet");
+	return blame_quorum(call, EAGAIN, no_state);
 }
 
 bool answer_unless_history(struct command_call *call, const char *reason)
@@ -115,6 +143,23 @@ bool answer_unless_history(struct command_call *call, const char *reason)
 	return true;
 }
 
+bool answer_unless_level(struct command_call *call, uint32_t level)
+{
+	if (kv_level(call->kv) >= level) {
+		return true;
+	}
+	if (!call_has_root(call)) {
+		blame_quorum(call, EAGAIN, no_state);
+	} else {
+		answer_refuse(
+			call, EOPNOTSUPP,
+			"the cluster is at level %u, and this needs level "
+			"%u (raftfs %s); see raftfsctl level",
+			kv_level(call->kv), level, level_release(level));
+	}
+	return false;
+}
+
 /* --- Steps that answer with the outcome of a wait ------------------------- */
 
 enum call_progress answer_result(struct command_call *call)
@@ -122,7 +167,10 @@ enum call_progress answer_result(struct command_call *call)
 	int error = call->result.error;
 
 	if (call->status != 0) {
-		return answer_status(call, call->status);
+		answer_status(call, call->status);
+		call->response.is_in_doubt = call->status == STATUS_UNKNOWN ||
+					     call->status == STATUS_INTERRUPTED;
+		return CALL_ANSWERS;
 	}
 	return answer_errno(call, error == ESTALE ? ENOENT : error);
 }

@@ -22,6 +22,10 @@ enum call_progress answer_and_listen(struct command_call *call, call_step next);
 /* Add a line for the user's stderr to the response that follows. */
 void answer_warn(struct command_call *call, const char *format, ...)
 	PRINTF_LIKE(2, 3);
+/* Call this after the first response of a read has been filled in, also with an
+ * error. If the node has no quorum, add a warning. Return `progress`. */
+enum call_progress answer_mark_stale(struct command_call *call,
+				     enum call_progress progress);
 
 /* --- Failure -------------------------------------------------------------- */
 
@@ -39,6 +43,8 @@ enum call_progress answer_lookup(struct command_call *call, int rc);
 /* Return whether the node has a root and the cluster keeps a history. If not,
  * the refusal is filled in; `reason` is the one for a level that is too low. */
 bool answer_unless_history(struct command_call *call, const char *reason);
+/* The same for a level. The refusal names the release that has it. */
+bool answer_unless_level(struct command_call *call, uint32_t level);
 
 /* --- Steps that answer with the outcome of a wait ------------------------- */
 

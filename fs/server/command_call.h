@@ -42,6 +42,9 @@ enum call_barrier {
 	CALL_FRESH_BARRIER, /* as with --reads fresh */
 	/* The same, but a node that has diverged falls back. */
 	CALL_BACKUP_BARRIER,
+	/* It never yields old data, not even with --reads local. Without a leader
+	 * it waits and fails as a change does. */
+	CALL_CHANGE_BARRIER,
 };
 
 /* Where the steps run, and which places the calls take (control.c, CS5). */

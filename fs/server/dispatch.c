@@ -7,10 +7,31 @@
 #include "fs/server/answer.h"
 #include "fs/server/commands/table.h"
 
-static enum call_progress on_barrier(struct command_call *call)
+/* The empty change is harmless if it takes effect later. */
+static enum call_progress on_empty_change(struct command_call *call)
 {
+	if (call->status == STATUS_UNKNOWN) {
+		return answer_status(call, STATUS_TIMED_OUT);
+	}
 	return call->status != 0 ? answer_status(call, call->status)
 				 : call->command->start(call);
+}
+
+/* A barrier gives up on the leader sooner than a change does. An empty change
+ * outlasts an election, and the state is current when it has been applied. */
+static enum call_progress on_barrier(struct command_call *call)
+{
+	static const struct fs_op empty = {.kind = FS_OP_SETATTR,
+					   .ino = FS_ROOT};
+
+	if (call->status != 0) {
+		return answer_status(call, call->status);
+	}
+	if (call->command->barrier == CALL_CHANGE_BARRIER &&
+	    (call->fell_back || !call_has_root(call))) {
+		return call_propose(call, &empty, on_empty_change);
+	}
+	return call->command->start(call);
 }
 
 static enum kv_reads reads_of(const struct command_call *call)
@@ -19,6 +40,10 @@ static enum kv_reads reads_of(const struct command_call *call)
 
 	if (barrier == CALL_BACKUP_BARRIER && kv_has_diverged(call->kv)) {
 		return KV_READS_TRIED;
+	}
+	if (barrier == CALL_CHANGE_BARRIER &&
+	    call->env->config.reads == KV_READS_STRICT) {
+		return KV_READS_STRICT;
 	}
 	return barrier == CALL_USUAL_BARRIER ? call->env->config.reads
 					     : KV_READS_FRESH;

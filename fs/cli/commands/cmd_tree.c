@@ -1,40 +1,145 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands get, set, ls and rm. */
+/* The commands get, stat, mkdir, rm, set and ls (raftfsctl-files(8)). */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "fs/cli/commands/table.h"
+#include "fs/cli/condition.h"
 #include "fs/cli/tree_path.h"
 #include "fs/control/names.h"
 
-/* --- get and rm ----------------------------------------------------------- */
+/* --- get and stat --------------------------------------------------------- */
+
+static int get_or_default(struct run *run, const char *value)
+{
+	int exit_code;
+
+	strcpy(run->request.command, "get-default");
+	run->needs_release = "0.3.0";
+	run->expects_absent = true;
+	exit_code = run_send(run);
+	if (exit_code != RUN_ABSENT) {
+		return exit_code;
+	}
+	if (tree_path_may_mean_mount(run)) {
+		return run_fail(run, ENOENT, RUN_MOUNT_HINT);
+	}
+	puts(value);
+	return error_check_stdout();
+}
 
 static int run_get(const struct arguments *a)
 {
-	return tree_path_run(a, TREE_PATH_PRESENT);
-}
+	const char *value = arguments_option(a, "--default");
+	struct run run;
+	int exit_code;
 
-static int run_rm(const struct arguments *a)
-{
-	return tree_path_run(a, TREE_PATH_CHANGED);
+	run_init(&run, a);
+	exit_code = tree_path_take(&run, a->args[0], TREE_PATH_PRESENT);
+	if (exit_code != EXIT_SUCCESS) {
+		return exit_code;
+	}
+	return value != NULL ? get_or_default(&run, value) : run_send(&run);
 }
 
 const struct cli_command cli_get = {
 	.name = "get",
 	.group = CLI_FILES,
-	.usage = "PATH",
-	.help = "write the content of a file to stdout",
+	.usage = "[--default VALUE] PATH",
+	.help = "write the content of a file to stdout, or VALUE if the file "
+		"is known to be absent",
+	.options = {{"--default", required_argument}},
 	.args_max = 1,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_get,
 };
 
+static int run_stat(const struct arguments *a)
+{
+	struct run run;
+	int exit_code;
+
+	run_init(&run, a);
+	run.needs_release = "0.3.0";
+	exit_code = tree_path_take(&run, a->args[0], TREE_PATH_PRESENT);
+	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
+}
+
+const struct cli_command cli_stat = {
+	.name = "stat",
+	.group = CLI_FILES,
+	.usage = "[--json] PATH",
+	.help = "show the version and the attributes of a file",
+	.options = {{"--json", no_argument}},
+	.args_max = 1,
+	.yields_to_mount = true,
+	.timeout_s = CLI_SLOW_S,
+	.run = run_stat,
+};
+
+/* --- mkdir and rm --------------------------------------------------------- */
+
+/* -p must not copy the path of a mount point into the tree. */
+static int run_mkdir(const struct arguments *a)
+{
+	struct run run;
+	int exit_code;
+
+	run_init(&run, a);
+	run.needs_release = "0.3.0";
+	run.reports_doubt = true;
+	run.request.makes_parents = arguments_option(a, "-p") != NULL ||
+				    arguments_option(a, "--parents") != NULL;
+	exit_code = tree_path_take(&run, a->args[0], TREE_PATH_CHANGED);
+	if (exit_code != EXIT_SUCCESS) {
+		return exit_code;
+	}
+	if (run.request.makes_parents && tree_path_may_mean_mount(&run)) {
+		return run_fail(&run, ENOENT, RUN_MOUNT_HINT);
+	}
+	return run_send(&run);
+}
+
+const struct cli_command cli_mkdir = {
+	.name = "mkdir",
+	.group = CLI_FILES,
+	.usage = "[-p] PATH",
+	.help = "make a directory; with -p, all that are missing",
+	.options = {{"-p", no_argument}, {"--parents", no_argument}},
+	.args_max = 1,
+	.yields_to_mount = true,
+	.timeout_s = CLI_SLOW_S,
+	.run = run_mkdir,
+};
+
+/* Begin the request of set or rm. */
+static int begin_change(struct run *run, const struct arguments *a)
+{
+	int exit_code;
+
+	run_init(run, a);
+	exit_code = condition_take(run);
+	return exit_code == EXIT_SUCCESS
+		       ? tree_path_take(run, a->args[0], TREE_PATH_CHANGED)
+		       : exit_code;
+}
+
+static int run_rm(const struct arguments *a)
+{
+	struct run run;
+	int exit_code = begin_change(&run, a);
+
+	return exit_code == EXIT_SUCCESS ? condition_send(&run) : exit_code;
+}
+
 const struct cli_command cli_rm = {
 	.name = "rm",
 	.group = CLI_FILES,
-	.usage = "PATH",
+	.usage = "[--if-version N] PATH",
 	.help = "remove a file or an empty directory",
+	.options = {{"--if-version", required_argument}},
 	.args_max = 1,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_rm,
@@ -80,18 +185,28 @@ static int send_value(struct run *run, const char *value,
 			"set takes up to 1 MiB; write more through a mount");
 	}
 	run->request.data = buffer_bytes(content);
-	return run_send(run);
+	return condition_send(run);
+}
+
+/* What follows the path is the value, as it was before set had options. */
+static void warn_of_late_option(const struct arguments *a)
+{
+	if (a->arg_count == 2 && a->dashed_count == 0 &&
+	    arguments_find_option(a->command, a->args[1]) != NULL) {
+		error_print("set: warning: %s follows the path, so it is the "
+			    "value and not a condition",
+			    a->args[1]);
+	}
 }
 
 static int run_set(const struct arguments *a)
 {
 	struct buffer content = {0};
 	struct run run;
-	int exit_code;
+	int exit_code = begin_change(&run, a);
 
-	run_init(&run, a);
-	exit_code = tree_path_take(&run, a->args[0], TREE_PATH_CHANGED);
 	if (exit_code == EXIT_SUCCESS) {
+		warn_of_late_option(a);
 		exit_code = send_value(&run, a->args[1], &content);
 	}
 	buffer_deinit(&content);
@@ -101,8 +216,10 @@ static int run_set(const struct arguments *a)
 const struct cli_command cli_set = {
 	.name = "set",
 	.group = CLI_FILES,
-	.usage = "PATH [VALUE|-]",
+	.usage = "[--if-version N | --if-absent] PATH [VALUE|-]",
 	.help = "write VALUE and a newline, or stdin, to a file",
+	.options = {{"--if-version", required_argument},
+		    {"--if-absent", no_argument}},
 	.syntax = CLI_OPTIONS_FIRST,
 	.args_max = 2,
 	.timeout_s = CLI_SLOW_S,

@@ -2,8 +2,6 @@
 /* The command verify (raftfsctl-verify(8)). The daemon reports the progress of the
  * round, and then gives its result and the exit code. */
 #include <errno.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "base/os/progress_bar.h"
 #include "fs/cli/commands/table.h"
@@ -21,13 +19,6 @@ static int receive_result(struct client *client,
 							  p->done, p->total});
 	}
 	progress_bar_end(&bar);
-	if (rc == 0 && response->error == EINVAL &&
-	    strcmp(response->reason, "unknown command") == 0) {
-		response->error = EOPNOTSUPP;
-		snprintf(response->reason, sizeof response->reason,
-			 "this needs raftfs 0.3.0 or later, and the daemon is "
-			 "older");
-	}
 	return rc;
 }
 
@@ -38,6 +29,7 @@ static int run_verify(const struct arguments *a)
 
 	run_init(&run, a);
 	run.receive = receive_result;
+	run.needs_release = "0.3.0";
 	run.expects_close = true;
 	exit_code = run_send(&run);
 	if (exit_code == RUN_CLOSED) {

@@ -19,6 +19,8 @@
 	X(get) \
 	X(set) \
 	X(ls) \
+	X(stat) \
+	X(mkdir) \
 	X(rm) \
 	X(apply) \
 	X(locks) \

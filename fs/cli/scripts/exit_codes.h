@@ -7,6 +7,7 @@
 
 enum {
 	EXIT_NO_QUORUM = 69,
+	EXIT_IN_DOUBT = 74, /* the change may still take effect */
 	EXIT_BUSY = 75,
 	EXIT_LOCK_LOST = 76,
 };

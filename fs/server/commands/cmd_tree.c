@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands get, set, ls and rm. Symbolic links are not followed: a path
- * through one gives ELOOP. */
+/* The commands get, set, ls and rm, and their forms with a default or a condition.
+ * Symbolic links are not followed: a path through one gives ELOOP. */
 #include <errno.h>
+#include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -18,7 +19,7 @@ static enum call_progress send_content(struct command_call *call)
 	return file_stream_send(call, call->state, send_content);
 }
 
-static enum call_progress start_get(struct command_call *call)
+static int open_file(struct command_call *call)
 {
 	struct file_stream *stream = call->state;
 	int rc;
@@ -32,7 +33,18 @@ static enum call_progress start_get(struct command_call *call)
 	} else if (rc == 0 && !S_ISREG(stream->attr.mode)) {
 		rc = -EINVAL;
 	}
-	return rc != 0 ? answer_lookup(call, rc) : send_content(call);
+	return rc;
+}
+
+static enum call_progress answer_get(struct command_call *call, int rc)
+{
+	return answer_mark_stale(call, rc != 0 ? answer_lookup(call, rc)
+					       : send_content(call));
+}
+
+static enum call_progress start_get(struct command_call *call)
+{
+	return answer_get(call, open_file(call));
 }
 
 const struct server_command server_get = {
@@ -40,6 +52,45 @@ const struct server_command server_get = {
 	.barrier = CALL_USUAL_BARRIER,
 	.needs_path = true,
 	.start = start_get,
+	.state_bytes = sizeof(struct file_stream),
+};
+
+/* --- get-default: ENOENT only if a quorum confirms it --------------------- */
+
+static enum call_progress get_after_barrier(struct command_call *call)
+{
+	int rc;
+
+	if (call->status != 0) {
+		return answer_status(call, call->status);
+	}
+	rc = open_file(call);
+	if (call->fell_back && (rc == -ENOENT || rc == -ESTALE)) {
+		return answer_status(call, STATUS_NO_QUORUM);
+	}
+	return answer_get(call, rc);
+}
+
+static enum call_progress start_get_default(struct command_call *call)
+{
+	int rc;
+
+	if (call->env->config.reads != KV_READS_LOCAL) {
+		return get_after_barrier(call);
+	}
+	rc = open_file(call);
+	if (rc != -ENOENT && rc != -ESTALE) {
+		return answer_get(call, rc);
+	}
+	call_close_view(call);
+	return call_barrier(call, KV_READS_FRESH, get_after_barrier);
+}
+
+const struct server_command server_get_default = {
+	.name = "get-default",
+	.barrier = CALL_USUAL_BARRIER,
+	.needs_path = true,
+	.start = start_get_default,
 	.state_bytes = sizeof(struct file_stream),
 };
 
@@ -74,7 +125,7 @@ static enum call_progress send_names(struct command_call *call)
 		       : answer_part(call, has_more ? send_names : NULL);
 }
 
-static enum call_progress start_ls(struct command_call *call)
+static enum call_progress answer_ls(struct command_call *call)
 {
 	struct listing *listing = call->state;
 	struct kv_reader *r = call_open_view(call);
@@ -91,6 +142,11 @@ static enum call_progress start_ls(struct command_call *call)
 		rc = fs_dir_end(r, attr.ino, &listing->end);
 	}
 	return rc != 0 ? answer_lookup(call, rc) : send_names(call);
+}
+
+static enum call_progress start_ls(struct command_call *call)
+{
+	return answer_mark_stale(call, answer_ls(call));
 }
 
 const struct server_command server_ls = {
@@ -135,13 +191,18 @@ static int split(struct kv_reader *r, const char *path, struct fs_op *op)
 	return rc;
 }
 
+static struct fs_op op_of_set(const struct command_call *call)
+{
+	return (struct fs_op){.kind = FS_OP_SET,
+			      .mode = SET_MODE,
+			      .uid = call->uid,
+			      .gid = call->gid,
+			      .data = call->request.data};
+}
+
 static enum call_progress start_set(struct command_call *call)
 {
-	struct fs_op op = {.kind = FS_OP_SET,
-			   .mode = SET_MODE,
-			   .uid = call->uid,
-			   .gid = call->gid,
-			   .data = call->request.data};
+	struct fs_op op = op_of_set(call);
 	int rc = split(kv_newest(call->kv), call->request.path, &op);
 
 	return rc != 0 ? answer_lookup(call, rc)
@@ -195,4 +256,61 @@ const struct server_command server_rm = {
 	.barrier = CALL_USUAL_BARRIER,
 	.needs_path = true,
 	.start = start_rm,
+};
+
+/* --- set-if and rm-if ----------------------------------------------------- */
+
+static enum call_progress answer_condition(struct command_call *call)
+{
+	if (call->status == 0 && call->result.error == ECANCELED) {
+		return answer_refuse(call, ECANCELED,
+				     "the file is missing, or its version is "
+				     "not %" PRIu64,
+				     call->request.if_version);
+	}
+	return answer_result(call);
+}
+
+/* Only the directory is looked up here. The condition is judged at apply. */
+static enum call_progress propose_if(struct command_call *call, struct fs_op op)
+{
+	int rc;
+
+	if (!answer_unless_level(call, FS_LEVEL_CONDITIONS)) {
+		return CALL_ANSWERS;
+	}
+	if (op.kind == FS_OP_SET && call->request.if_absent) {
+		op.flags = FS_EXCL;
+	} else {
+		op.flags = FS_IF_VERSION;
+		op.if_version = call->request.if_version;
+	}
+	rc = split(call_open_view(call), call->request.path, &op);
+	call_close_view(call);
+	return rc != 0 ? answer_lookup(call, rc)
+		       : call_propose(call, &op, answer_condition);
+}
+
+static enum call_progress start_set_if(struct command_call *call)
+{
+	return propose_if(call, op_of_set(call));
+}
+
+static enum call_progress start_rm_if(struct command_call *call)
+{
+	return propose_if(call, (struct fs_op){.kind = FS_OP_UNLINK});
+}
+
+const struct server_command server_set_if = {
+	.name = "set-if",
+	.barrier = CALL_CHANGE_BARRIER,
+	.needs_path = true,
+	.start = start_set_if,
+};
+
+const struct server_command server_rm_if = {
+	.name = "rm-if",
+	.barrier = CALL_CHANGE_BARRIER,
+	.needs_path = true,
+	.start = start_rm_if,
 };

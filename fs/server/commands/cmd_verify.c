@@ -213,13 +213,8 @@ static enum call_progress request_round(struct command_call *call)
 	if (call->status != 0) {
 		return answer_status(call, call->status);
 	}
-	if (kv_level(call->kv) < LEVEL_VERIFY) {
-		return answer_refuse(
-			call, EOPNOTSUPP,
-			"the cluster is at level %u, and this needs level %d "
-			"(raftfs %s); see raftfsctl level",
-			kv_level(call->kv), LEVEL_VERIFY,
-			level_release(LEVEL_VERIFY));
+	if (!answer_unless_level(call, LEVEL_VERIFY)) {
+		return CALL_ANSWERS;
 	}
 	state->after = kv_verify_request(call->kv);
 	state->active_ms = clock_ms();

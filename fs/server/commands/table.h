@@ -17,9 +17,14 @@
 	X(trace) \
 	X(upgrade) \
 	X(get) \
+	X(get_default) \
 	X(set) \
+	X(set_if) \
 	X(ls) \
 	X(rm) \
+	X(rm_if) \
+	X(stat) \
+	X(mkdir) \
 	X(apply) \
 	X(locks) \
 	X(limits) \

@@ -182,8 +182,8 @@ static void an_unknown_command_gets_suggestions(void **state)
 		     "no such command: stauts (did you mean status?)");
 	assert_wrong("--data /d lst /x",
 		     "no such command: lst (did you mean ls?)");
-	assert_wrong("/tmp stat",
-		     "no such command: stat (did you mean status?)");
+	assert_wrong("/tmp statu",
+		     "no such command: statu (did you mean status?)");
 	assert_wrong("remove /x", "no such command: remove (did you mean rm or "
 				  "member remove?)");
 	assert_wrong("put /x y", "no such command: put (did you mean set?)");

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command mkdir. It follows the path from the root, and proposes one
+ * operation for each directory that it makes. */
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "fs/server/answer.h"
+#include "fs/server/commands/table.h"
+
+enum { MKDIR_MODE = 0755 };
+
+struct walk {
+	uint64_t dir;	  /* that the path has led to */
+	const char *rest; /* of the path; it does not begin with a slash */
+};
+
+static struct bytes next_name(const struct walk *walk)
+{
+	return bytes_of(walk->rest, strcspn(walk->rest, "/"));
+}
+
+static void enter(struct walk *walk, uint64_t dir)
+{
+	walk->dir = dir;
+	walk->rest += next_name(walk).size;
+	walk->rest += strspn(walk->rest, "/");
+}
+
+static bool is_done(const struct walk *walk)
+{
+	return walk->rest[0] == '\0';
+}
+
+static bool is_at_last_name(struct walk walk)
+{
+	enter(&walk, 0);
+	return is_done(&walk);
+}
+
+/* Enter the directories that exist. -ENOENT: the next name is missing. */
+static int follow(struct kv_reader *r, struct walk *walk)
+{
+	while (!is_done(walk)) {
+		struct fs_attr attr;
+		int rc = fs_lookup(r, walk->dir, next_name(walk), &attr);
+
+		if (rc != 0) {
+			return rc;
+		}
+		if (!S_ISDIR(attr.mode)) {
+			return is_at_last_name(*walk) ? -EEXIST
+			       : S_ISLNK(attr.mode)   ? -ELOOP
+						      : -ENOTDIR;
+		}
+		enter(walk, attr.ino);
+	}
+	return 0;
+}
+
+static enum call_progress on_made(struct command_call *call);
+
+static enum call_progress make_next(struct command_call *call)
+{
+	bool makes_parents = call->request.makes_parents;
+	struct walk *walk = call->state;
+	struct fs_op op = {.kind = FS_OP_MKDIR,
+			   .mode = MKDIR_MODE,
+			   .uid = call->uid,
+			   .gid = call->gid};
+	int rc = follow(kv_newest(call->kv), walk);
+
+	if (rc == 0) {
+		return answer_errno(call, makes_parents ? 0 : EEXIST);
+	}
+	if (rc != -ENOENT || !(makes_parents || is_at_last_name(*walk))) {
+		return answer_lookup(call, rc);
+	}
+	op.dir = walk->dir;
+	op.name = next_name(walk);
+	return call_propose(call, &op, on_made);
+}
+
+/* With -p, a name that somebody else has made meanwhile is looked up again. */
+static enum call_progress on_made(struct command_call *call)
+{
+	int error = call->result.error;
+
+	if (call->status != 0 || !call->request.makes_parents ||
+	    (error != 0 && error != EEXIST)) {
+		return answer_result(call);
+	}
+	if (error == 0) {
+		enter(call->state, call->result.attr.ino);
+		call_renew_deadline(call);
+	}
+	return make_next(call);
+}
+
+static bool has_long_name(struct walk walk)
+{
+	while (!is_done(&walk) && next_name(&walk).size <= LIMIT_NAME_BYTES) {
+		enter(&walk, 0);
+	}
+	return !is_done(&walk);
+}
+
+static enum call_progress start_mkdir(struct command_call *call)
+{
+	const char *path = call->request.path;
+	struct walk *walk = call->state;
+
+	*walk = (struct walk){FS_ROOT, path + strspn(path, "/")};
+	return has_long_name(*walk) ? answer_errno(call, ENAMETOOLONG)
+				    : make_next(call);
+}
+
+const struct server_command server_mkdir = {
+	.name = "mkdir",
+	.barrier = CALL_CHANGE_BARRIER,
+	.needs_path = true,
+	.start = start_mkdir,
+	.state_bytes = sizeof(struct walk),
+};
