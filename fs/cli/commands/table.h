@@ -23,6 +23,7 @@
 	X(mkdir) \
 	X(rm) \
 	X(apply) \
+	X(run) \
 	X(locks) \
 	X(limits) \
 	X(history) \

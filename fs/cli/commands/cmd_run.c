@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command run. */
+#include "fs/cli/commands/table.h"
+#include "fs/cli/error.h"
+#include "fs/cli/scripts/duration.h"
+#include "fs/cli/scripts/runner.h"
+#include "fs/cli/scripts/supervise/supervisor.h"
+
+/* *duration_ms stays if the option was not given. False: a line was printed. */
+static bool read_duration(const struct arguments *a, const char *name,
+			  uint64_t *duration_ms)
+{
+	const char *text = arguments_option(a, name);
+
+	if (text != NULL && !duration_parse(text, duration_ms)) {
+		error_usage("%s needs a time such as 10, 0.5, 90s, 5m or 23h, "
+			    "and not '%s'",
+			    name, text);
+		return false;
+	}
+	return true;
+}
+
+static int run_run(const struct arguments *a)
+{
+	struct runner_options options = {.lock_file = a->args[0],
+					 .argv = a->args + 1,
+					 .wait_ms = RUNNER_FOR_EVER};
+	uint64_t grace_ms = SUPERVISOR_GRACE_MS;
+
+	if (a->dashed_count == 0 || a->arg_count != a->dashed_count + 1) {
+		return error_usage("run needs LOCKFILE -- COMMAND");
+	}
+	if (a->mountpoint != NULL) {
+		return error_usage("run takes the whole path of the lock file, "
+				   "and no mount point: %s",
+				   a->mountpoint);
+	}
+	if (!read_duration(a, "--wait", &options.wait_ms) ||
+	    !read_duration(a, "--grace", &grace_ms) ||
+	    !read_duration(a, "--cooldown", &options.cooldown_ms)) {
+		return EXIT_USAGE;
+	}
+	if (grace_ms > RUNNER_GRACE_MS_MAX) {
+		return error_usage("--grace can be at most one hour");
+	}
+	options.grace_ms = (uint32_t)grace_ms;
+	return runner_run(&options);
+}
+
+const struct cli_command cli_run = {
+	.name = "run",
+	.group = CLI_FILES,
+	.usage = "[--wait SECONDS] [--grace SECONDS] [--cooldown DURATION]\n"
+		 "LOCKFILE -- COMMAND...",
+	.help = "run a command on one node at a time",
+	.options = {{"--wait", required_argument},
+		    {"--grace", required_argument},
+		    {"--cooldown", required_argument}},
+	.args_max = SIZE_MAX,
+	.yields_to_mount = true,
+	.run = run_run,
+};

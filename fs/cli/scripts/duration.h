@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* duration.h - lengths of time as users write them. Pure. */
+#ifndef FS_CLI_SCRIPTS_DURATION_H
+#define FS_CLI_SCRIPTS_DURATION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/check.h"
+
+/* Read a decimal number of at most nine digits before its point, and one of the units
+ * ms, s, m, h, d and w. Without a unit it means seconds. The result is rounded up.
+ * False: the text is something else. */
+MUST_USE bool duration_parse(const char *text, uint64_t *duration_ms);
+
+#endif
