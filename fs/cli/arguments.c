@@ -171,14 +171,12 @@ static int take_options(struct arguments *a, int argc, char **argv, int *pos,
 
 static void take_rest(struct arguments *a, char **rest)
 {
-	bool is_dashed = false;
-
 	for (; *rest != NULL; rest++) {
-		if (!is_dashed && strcmp(*rest, "--") == 0) {
-			is_dashed = true;
+		if (!a->has_dashes && strcmp(*rest, "--") == 0) {
+			a->has_dashes = true;
 		} else {
 			a->args[a->arg_count++] = *rest;
-			a->dashed_count += is_dashed;
+			a->dashed_count += a->has_dashes;
 		}
 	}
 }

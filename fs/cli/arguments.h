@@ -91,6 +91,7 @@ struct arguments {
 	size_t option_count;
 	const char **args; /* owned; a NULL follows the last */
 	size_t arg_count;
+	bool has_dashes;     /* "--" was given */
 	size_t dashed_count; /* so many of the last args follow "--" */
 };
 

@@ -8,6 +8,7 @@
 #include "fs/cli/commands/table.h"
 #include "fs/cli/condition.h"
 #include "fs/cli/tree_path.h"
+#include "fs/cli/value.h"
 #include "fs/control/names.h"
 
 /* --- get and stat --------------------------------------------------------- */
@@ -147,35 +148,11 @@ const struct cli_command cli_rm = {
 
 /* --- set ------------------------------------------------------------------ */
 
-/* Read all of stdin, or one byte more than fits. Return 0 or an errno. */
-static int read_stdin(struct buffer *content)
-{
-	while (content->size <= LIMIT_WRITE_BYTES) {
-		size_t wanted = LIMIT_WRITE_BYTES + 1 - content->size;
-		uint8_t *place = buffer_reserve(content, wanted);
-		ssize_t got = read(STDIN_FILENO, place, wanted);
-
-		if (got < 0 && errno != EINTR) {
-			return errno;
-		}
-		if (got == 0) {
-			break;
-		}
-		buffer_grow(content, got > 0 ? (size_t)got : 0);
-	}
-	return 0;
-}
-
 static int send_value(struct run *run, const char *value,
 		      struct buffer *content)
 {
-	int error = 0;
+	int error = value_read(value, content);
 
-	if (value == NULL || strcmp(value, "-") == 0) {
-		error = read_stdin(content);
-	} else {
-		buffer_printf(content, "%s\n", value); /* as echo does */
-	}
 	if (error != 0) {
 		return run_fail(run, error, "reading stdin");
 	}

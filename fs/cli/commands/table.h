@@ -24,6 +24,7 @@
 	X(rm) \
 	X(apply) \
 	X(run) \
+	X(register) \
 	X(locks) \
 	X(limits) \
 	X(history) \
