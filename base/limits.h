@@ -67,6 +67,12 @@ enum {
 	LIMIT_RUN_GRANT_MS = 5000, /* a run is expected so long after a grant */
 	LIMIT_RUN_COMMAND_BYTES = 255,
 };
+/* Registered files (fs/tree/ops/registration.h, RG4). */
+enum {
+	LIMIT_REGISTRATIONS = 16384,	    /* in the whole tree */
+	LIMIT_REGISTRATIONS_RESERVE = 2048, /* each of two */
+	LIMIT_REGISTRATIONS_FEW = 64,
+};
 #define LIMIT_FILE_BYTES (1ULL << 30) /* stored bytes; holes do not count */
 #define LIMIT_TOTAL_BYTES (8ULL << 30)
 #define LIMIT_INODES (1ULL << 20)

@@ -106,11 +106,16 @@ static void revoke_entry(struct kv *kv, struct entry *e)
 	struct kv_command c;
 
 	if (e->kind != ENTRY_COMMAND ||
-	    command_decode(&c, entry_bytes(e)) != 0 ||
-	    (c.kind != COMMAND_OPERATION && c.kind != COMMAND_INIT_ROOT)) {
+	    command_decode(&c, entry_bytes(e)) != 0) {
 		return;
 	}
-	kv->machine.cache_keys(kv->machine.context, c.operation, &cache_keys);
+	if (c.kind == COMMAND_OPEN || c.kind == COMMAND_END) {
+		atomic_store(&l->unknown, e->index);
+		cache_keys.at[cache_keys.count++] = KV_CACHE_KEY_SESSION_END;
+	} else if (c.kind == COMMAND_OPERATION || c.kind == COMMAND_INIT_ROOT) {
+		kv->machine.cache_keys(kv->machine.context, c.operation,
+				       &cache_keys);
+	}
 	for (size_t i = 0; i < cache_keys.count; i++) {
 		atomic_store(&l->changed[cache_keys.at[i] %
 					 KV_READ_LEASE_CACHE_KEYS],

@@ -117,14 +117,15 @@ struct raftfs_create {
  * it has another version. */
 #define RAFTFS_REPLACE _IOW(RAFTFS_IOCTL_TYPE, 34, struct raftfs_replace)
 /* Make a file of the draft, in the directory that was permitted. EEXIST: the name
- * exists; EBUSY: it is a registered file. */
+ * exists. With RAFTFS_CREATE_REGISTER also EBUSY: it is a registered file;
+ * EALREADY: this open directory has a registration; EDQUOT: there are too many. */
 #define RAFTFS_CREATE _IOW(RAFTFS_IOCTL_TYPE, 35, struct raftfs_create)
 
 /* --- Registered files: the open directory of RAFTFS_CREATE ---------------- */
 
-/* Wait until the registered file is gone. A signal ends the wait. */
+/* Wait until the registered file no longer has its path. EINTR: a signal. */
 #define RAFTFS_REGISTER_WAIT _IO(RAFTFS_IOCTL_TYPE, 48)
-/* Remove the registered file, and return when that is committed. */
+/* End the registration and remove its file, and return when that is committed. */
 #define RAFTFS_REGISTER_END _IO(RAFTFS_IOCTL_TYPE, 49)
 
 #endif

@@ -24,6 +24,7 @@
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/ioctl/drafts.h"
+#include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/kernel_session.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
@@ -142,6 +143,8 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	kernel_user_start(m);
 	if (inherited != 0) {
 		takeover_resume(m);
+	} else {
+		registered_file_start(m);
 	}
 	truncate_timer_start(m);
 	fuse_threads_start(m);
@@ -208,6 +211,7 @@ void mount_close(struct mount *m)
 	event_file_stop(m);
 	inotify_stop(m->inotify);
 	locker_stop(m->locker);
+	registrar_stop(m->registrar);
 	truncate_timer_stop(m);
 	drain(m, true);
 	invalidate_queue_stop(&m->invalidations);
@@ -221,6 +225,7 @@ void mount_close(struct mount *m)
 	reply_cache_stop(m);
 	event_file_free(m);
 	locker_free(m->locker);
+	registrar_free(m->registrar);
 	invalidate_queue_deinit(&m->invalidations);
 	kernel_session_close(m);
 	mount_free(m);

@@ -8,7 +8,7 @@
  * that no write has carried in time. One thread follows the journal for
  * inotify(7). Two loaders read ahead.
  *
- * Lock order: the lock of a request, libfuse's own, the locker's, that of the
+ * Lock order: the lock of a request, libfuse's own, the locker's or the registrar's, that of the
  * handles. No lock is held while calling the kernel, or a function of kv that
  * calls back. The exception is the revocation of attributes, which does not
  * block (attr_cache.h). See also event_file.h, EF2. */
@@ -31,6 +31,7 @@
 #include "fs/mount/handle.h"
 #include "fs/mount/lock/locker.h"
 #include "fs/mount/mount.h"
+#include "fs/mount/registrar/registrar.h"
 #include "fs/mount/worker.h"
 #include "fs/tree/tree.h"
 
@@ -62,6 +63,8 @@ struct mount {
 	struct repair_wait *repair_wait; /* or NULL */
 	struct locker *locker;
 	struct work locker_work; /* its next tick */
+	struct registrar *registrar;
+	struct work registrar_work; /* its next tick */
 	char node_name[LIMIT_NODE_NAME_BYTES + 1];
 	pthread_t fuse_threads[FUSE_THREADS];
 	atomic_size_t inboxes_taken;

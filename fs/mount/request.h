@@ -136,6 +136,8 @@ struct request {
 			/* The condition that failed. */
 			uint64_t refused_version;
 		} write_back;
+		uint64_t refused_ms; /* a registration that has got EBUSY */
+		struct registrar_wait wait; /* RAFTFS_REGISTER_WAIT */
 		/* The requests that may call the locker: those for locks,
 		 * FLUSH, and those that databases.h has to admit. */
 		struct {

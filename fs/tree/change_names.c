@@ -31,6 +31,7 @@ int change_make(struct change *c, struct inode *dir, uint32_t type,
 	made->attr.mtime_ns = change_now(c);
 	change_touch(c, made);
 	made->attr.version = c->at->index;
+	made->attr.is_registered = c->op->kind == FS_OP_REGISTER;
 	if (S_ISDIR(type)) {
 		made->parent = dir->attr.ino;
 		made->cookie = DENTRY_COOKIE_NONE;
@@ -45,6 +46,7 @@ void change_link(struct change *c, struct inode *dir, struct bytes name,
 		.ino = inode->attr.ino,
 		.type = inode->attr.mode & S_IFMT,
 		.cookie = ++dir->cookie,
+		.is_registered = inode->attr.is_registered,
 	};
 
 	dentry_put(c->b, dir->attr.ino, name, &entry);

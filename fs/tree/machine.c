@@ -9,6 +9,7 @@
 #include "fs/tree/history/journal.h"
 #include "fs/tree/lock/op_run.h"
 #include "fs/tree/op_table.h"
+#include "fs/tree/ops/registration.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/in_use.h"
@@ -115,6 +116,9 @@ static int end_session(void *context, struct kv_batch *b,
 	(void)context;
 	if (rc == 0) {
 		rc = closes_end_session(&c);
+	}
+	if (rc == 0 && at->level >= FS_LEVEL_CONDITIONS) {
+		rc = registration_end_session(&c);
 	}
 	return rc == 0 ? 0 : record_status(rc);
 }

@@ -55,6 +55,12 @@ void notification_add_locks(struct change *c, uint64_t ino)
 	add(c, FS_NOTIFICATION_LOCKS, ino, 0, bytes_of(NULL, 0));
 }
 
+void notification_add_registration(struct change *c)
+{
+	add(c, FS_NOTIFICATION_REGISTRATION, c->op->holder, c->at->session,
+	    bytes_of(NULL, 0));
+}
+
 void notification_add_entry(struct change *c, uint64_t dir, struct bytes name,
 			    uint64_t ino)
 {
@@ -83,7 +89,7 @@ int fs_notification_decode(struct bytes encoded,
 				 encoded.size - name_pos),
 	};
 	if (decoded->kind < FS_NOTIFICATION_CONTENT ||
-	    decoded->kind > FS_NOTIFICATION_CLOSE ||
+	    decoded->kind > FS_NOTIFICATION_REGISTRATION ||
 	    (decoded->name.size > 0) !=
 		    (decoded->kind == FS_NOTIFICATION_ENTRY)) {
 		return STATUS_MALFORMED;

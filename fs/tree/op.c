@@ -40,6 +40,7 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out)
 		.source = op->source,
 		.source_offset = op->source_offset,
 		.version = op->version,
+		.holder = op->holder,
 		.if_version = op->if_version,
 	};
 
@@ -92,6 +93,7 @@ int op_decode_unchecked(struct bytes encoded, struct fs_op *op)
 		.source = message.source,
 		.source_offset = message.source_offset,
 		.version = message.version,
+		.holder = message.holder,
 		.if_version = message.if_version,
 	};
 	memcpy(op->inos, message.inos, op->ino_count * sizeof(op->inos[0]));

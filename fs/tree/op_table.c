@@ -12,6 +12,7 @@
 #include "fs/tree/history/history.h"
 #include "fs/tree/lock/op_run.h"
 #include "fs/tree/ops/patch.h"
+#include "fs/tree/ops/registration.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/orphan_count.h"
 #include "fs/tree/records/overhead.h"
@@ -154,6 +155,14 @@ static const struct op_row rows[] = {
 			     .fields = OP_HAS_DATA},
 	[FS_OP_RUN_END] = {op_run, .level = FS_LEVEL_CONDITIONS},
 	[FS_OP_RUN_EXPIRE] = {op_run, .level = FS_LEVEL_CONDITIONS},
+	[FS_OP_REGISTER] = {op_register, .level = FS_LEVEL_CONDITIONS,
+			    .fields = OP_HAS_NAME | OP_HAS_DATA,
+			    .changes = OP_CHANGES_NAME,
+			    .event = FS_EVENT_CREATE, .adds = OP_ADDS_ALWAYS},
+	[FS_OP_UNREGISTER] = {op_unregister, .level = FS_LEVEL_CONDITIONS,
+			      .fields = OP_HAS_NAME,
+			      .changes = OP_CHANGES_NAME | OP_CHANGES_NAMED,
+			      .event = FS_EVENT_DELETE},
 };
 
 const struct op_row *op_table_row(const struct fs_op *op)

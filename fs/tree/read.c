@@ -178,6 +178,7 @@ static bool on_cookie(void *context, struct bytes key, struct bytes value)
 	out.ino = entry.ino;
 	out.type = entry.type;
 	out.cookie = entry.cookie;
+	out.is_registered = entry.is_registered;
 	return l->visit(l->context, &out);
 }
 

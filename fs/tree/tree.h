@@ -46,6 +46,7 @@ struct fs_attr {
 	int64_t ctime_ns;
 	uint64_t version; /* log index of the last change of the content (files)
 			     or the entries (directories) */
+	bool is_registered; /* registration.h; never set in a decoded result */
 };
 
 /* --- Operations ----------------------------------------------------------- */
@@ -106,6 +107,9 @@ enum fs_op_kind {
 	FS_OP_RUN_BEGIN,
 	FS_OP_RUN_END,
 	FS_OP_RUN_EXPIRE,
+	/* registration.h explains these two. */
+	FS_OP_REGISTER,
+	FS_OP_UNREGISTER,
 };
 
 enum fs_op_flags {
@@ -223,6 +227,7 @@ struct fs_op {
 	 * this one. 0: there is no such condition. */
 	uint64_t version;
 	uint64_t if_version;	 /* with FS_IF_VERSION */
+	uint64_t holder;	 /* REGISTER, UNREGISTER */
 	struct fs_origin origin; /* any kind; ignored below FS_LEVEL_HISTORY */
 };
 
@@ -273,13 +278,20 @@ enum fs_notification_kind {
 	FS_NOTIFICATION_ATTR, /* only the attributes of ino have changed */
 	/* name in dir was added, removed or changed. ino is its inode. */
 	FS_NOTIFICATION_ENTRY,
-	FS_NOTIFICATION_LOCKS, /* the locks of ino have changed */
-	FS_NOTIFICATION_CLOSE, /* a writer has closed ino */
+	FS_NOTIFICATION_LOCKS,	      /* the locks of ino have changed */
+	FS_NOTIFICATION_CLOSE,	      /* a writer has closed ino */
+	FS_NOTIFICATION_REGISTRATION, /* `holder` has got one in `session` */
 };
 struct fs_notification {
 	enum fs_notification_kind kind;
-	uint64_t ino;
-	uint64_t dir;
+	union {
+		uint64_t ino;
+		uint64_t holder;
+	};
+	union {
+		uint64_t dir;
+		uint64_t session;
+	};
 	struct bytes name;
 	/* The node through whose mount the change was made. Empty: it was made
 	 * in another way, or that is not known. */
@@ -345,6 +357,7 @@ struct fs_dirent {
 	uint64_t ino;
 	uint32_t type;	 /* S_IFMT bits */
 	uint64_t cookie; /* of this entry; above 2 */
+	bool is_registered;
 };
 typedef bool (*fs_visit)(void *context, const struct fs_dirent *entry);
 /* Get the highest cookie in use. A listing that begins now ends there. */

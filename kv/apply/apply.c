@@ -39,6 +39,7 @@ static int load(struct applier *a)
 	uint64_t index;
 	int rc = applied_load(&a->store->reader, &a->applied);
 
+	a->index = a->applied.index; /* for applier_end_session() */
 	a->level = 1;
 	if (rc == 0) {
 		rc = membership_load(&a->store->reader, &index, &members);

@@ -45,7 +45,7 @@ struct applier {
 	struct applied applied;
 	uint32_t level;		       /* in force for the next entry */
 	struct kv_forgotten forgotten; /* as the applied state says */
-	uint64_t index; /* of the entry being applied, for its notifications */
+	uint64_t index; /* of the entry being applied, or else the last one */
 	struct buffer result;
 	/* What the last batch did; valid until the next one. */
 	struct apply_event *events;

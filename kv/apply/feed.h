@@ -19,11 +19,12 @@
  * when it applied `index`. Notifications arrive in order, after the state shows
  * the change and before the proposal is answered. An empty notification means
  * that notifications were lost or the state was replaced, so anything may have
- * changed. The callback must not block. There are at most 8 watchers. */
+ * changed. The callback must not block. There are at most FEED_WATCHERS
+ * watchers. */
 typedef void (*kv_notified)(void *context, uint64_t index,
 			    struct bytes notification);
 
-enum { FEED_WATCHERS = 8 };
+enum { FEED_WATCHERS = 12 };
 
 struct feed_notification {
 	uint64_t index;

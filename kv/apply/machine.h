@@ -99,6 +99,11 @@ struct kv_cache_keys {
 	uint64_t at[KV_CACHE_KEYS_MAX];
 };
 
+/* The cache key of an entry that may end a session. What end_session() changes
+ * follows only from the state, so no read is covered by a lease until such an entry
+ * is applied, and a cache drops whatever the end of a session can change. */
+#define KV_CACHE_KEY_SESSION_END UINT64_MAX
+
 /* What the machine has forgotten, and kv must therefore erase from the disk
  * (kv/erasure/eraser.h). Neither index ever falls. */
 struct kv_forgotten {
@@ -135,8 +140,8 @@ struct kv_machine {
 	 * LIMIT_ENTRY_BYTES. NULL: always 0. */
 	size_t (*extra_bytes)(void *context, struct bytes operation);
 	/* Name all cache keys that the operation may change, whatever state it
-	 * is applied to. Called on the event loop. end_session() must change
-	 * none. NULL: the machine has no cache keys. */
+	 * is applied to. Called on the event loop. NULL: the machine has no
+	 * cache keys. */
 	void (*cache_keys)(void *context, struct bytes operation,
 			   struct kv_cache_keys *cache_keys);
 	/* Write the operation that creates the first state (the root). It must

@@ -117,6 +117,9 @@ static bool take_entry(void *context, const struct fs_dirent *entry)
 {
 	struct walk *w = context;
 
+	if (entry->is_registered) {
+		return true;
+	}
 	w->levels[w->depth - 1].cookie = entry->cookie;
 	w->ino = entry->ino;
 	w->is_plain = entry->ino != 0 && is_plain(entry->name);
@@ -156,6 +159,9 @@ int tree_walk(struct kv_reader *r, const char *path,
 	size_t size = strlen(path);
 	int rc = fs_resolve(r, path, &attr);
 
+	if (rc == 0 && attr.is_registered) {
+		rc = -ENOENT;
+	}
 	if (rc != 0) {
 		return tree_walk_explain(rc, path, problem);
 	}

@@ -3,7 +3,9 @@
  *
  * The state may be anything that a backup contains. So each name is checked to be a
  * plain one, and no directory is entered twice. The depth is not limited. Memory
- * grows with the number of directories and of files that have several names. */
+ * grows with the number of directories and of files that have several names.
+ *
+ * Registered files are left out, because no restored cluster has them. */
 #ifndef FS_DAEMON_OFFLINE_TREE_WALK_H
 #define FS_DAEMON_OFFLINE_TREE_WALK_H
 

@@ -32,8 +32,9 @@ struct known {
 	size_t name_size;
 	/* The end of the cache timeout; 0: there is none. */
 	uint64_t until_ms;
-	uint64_t cache_key; /* of the name on which it depends */
-	bool is_missed;	    /* AC3 */
+	uint64_t cache_key;	  /* of the name on which it depends */
+	bool is_missed;		  /* AC3 */
+	bool depends_on_sessions; /* AC7 */
 	LIST_ENTRY(known) missed_link;
 	UT_hash_handle by_ino, by_cache_key;
 };
@@ -109,12 +110,28 @@ static void mark_name_stale(struct attr_cache *c, const struct known *k)
 	}
 }
 
+/* AC7 */
+static void revoke_for_session_end(struct attr_cache *c)
+{
+	struct known *next;
+
+	for (struct known *k = c->cached; k != NULL; k = next) {
+		next = k->by_cache_key.next;
+		if (k->depends_on_sessions) {
+			revoke_known(c, k);
+		}
+	}
+}
+
 static void on_revoke(void *context, const struct kv_cache_keys *cache_keys)
 {
 	struct attr_cache *c = context;
 
 	pthread_mutex_lock(&c->lock);
 	for (size_t i = 0; i < cache_keys->count; i++) {
+		if (cache_keys->at[i] == KV_CACHE_KEY_SESSION_END) {
+			revoke_for_session_end(c);
+		}
 		revoke_known(c, find(c, cache_keys->at[i]));
 		revoke_known(c, find_by_name(c, cache_keys->at[i]));
 		mark_name_stale(c,
@@ -325,6 +342,8 @@ uint32_t attr_cache_timeout(struct attr_cache *c, const struct attr_reply *r)
 	pthread_mutex_lock(&c->lock);
 	k = find(c, r->attr->ino);
 	if (k != NULL && is_settled(k, r) && name != 0) {
+		k->depends_on_sessions =
+			S_ISDIR(r->attr->mode) || r->attr->is_registered;
 		timeout_ms = grant_timeout(c, k, name, r->since);
 	}
 	pthread_mutex_unlock(&c->lock);

@@ -23,6 +23,9 @@
  *        So each inode counts as changed when it is first seen (AC4, AC5). The
  *        count of its references may also be too low, so forgetting it revokes
  *        its attributes.
+ *   AC7  An entry that may end a session revokes all directories and all registered
+ *        files (fs/tree/ops/registration.h). Which of them it changes is not known
+ *        until it is applied. Such entries are rare, and other files stay cached.
  *
  * Any thread. Nothing here depends on FUSE, so the simulator runs it, too. */
 #ifndef FS_MOUNT_CACHE_ATTR_CACHE_H

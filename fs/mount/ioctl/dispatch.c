@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/ioctl/run.h"
 #include "fs/mount/ioctl/whole_file.h"
 #include "fs/mount/virtual/status_files.h"
@@ -24,6 +25,8 @@ static const struct ioctl_row rows[] = {
 	{RAFTFS_DRAFT, whole_file_draft},
 	{RAFTFS_REPLACE, whole_file_replace},
 	{RAFTFS_CREATE, whole_file_create},
+	{RAFTFS_REGISTER_WAIT, registered_file_wait},
+	{RAFTFS_REGISTER_END, registered_file_end},
 };
 
 static ioctl_handler find_handler(unsigned command)

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "fs/mount/ioctl/drafts.h"
+#include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
 #include "fs/tree/ops/condition.h"
@@ -208,11 +209,6 @@ static int describe_create(struct request *r,
 	return ops_refuse_name(permit.dir, create->name);
 }
 
-static void create_registered(struct request *r)
-{
-	reply(r, EOPNOTSUPP);
-}
-
 void whole_file_create(struct request *r, const void *argument)
 {
 	struct raftfs_create create;
@@ -226,7 +222,7 @@ void whole_file_create(struct request *r, const void *argument)
 	if (error != 0) {
 		reply(r, error);
 	} else if (create.flags & RAFTFS_CREATE_REGISTER) {
-		create_registered(r);
+		registered_file_create(r);
 	} else {
 		request_propose(r, &r->op, reply);
 	}

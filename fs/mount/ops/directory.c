@@ -265,6 +265,7 @@ void ops_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (handle != NULL) {
 		drafts_discard(m->drafts, handle->id);
 		handle_unuse(&m->handles, handle);
+		registrar_release(m->registrar, fi->fh);
 	}
 	fuse_reply_err(req, 0);
 }

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "fs/mount/cache/mapped_files.h"
 #include "fs/mount/inotify/close_queue.h"
+#include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/ops/truncate_order.h"
 #include "fs/mount/takeover/kernel_request.h"
 #include "fs/mount/takeover/repair_wait.h"
@@ -272,6 +273,7 @@ void takeover_resume(struct mount *m)
 	mapped_files_resume(m);
 	truncate_order_resume(m);
 	locker_resume(m->locker, is_open);
+	registered_file_start(m);
 	for (; i < count; i++) {
 		replay(m, all[i]);
 	}

@@ -13,6 +13,7 @@
  *   OW1       history_owner.h: the owners of versions
  *   LK1 LL3   lock_rules.h, lock_limits.h: locks and their accounts
  *   RU1 RU3 RU4  run.h: runs, their locks and their fences
+ *   RG1 RG2 RG3 RG4  registration.h: registered files
  *   T7   An entry and its cookie record agree. The inode that they name exists
  *        and has that type. The size of a directory is the number of its
  *        entries.
@@ -112,7 +113,7 @@ bool check_has_key(struct check *k, enum key_prefix prefix, uint64_t number)
 
 static bool is_known_prefix(unsigned byte)
 {
-	static const char prefixes[] = "tuidcebgoflkxmsnjhqwzpyar";
+	static const char prefixes[] = "vtuidcebgoflkxmsnjhqwzpyar";
 
 	return memchr(prefixes, (int)byte, sizeof prefixes - 1) != NULL;
 }
@@ -180,6 +181,7 @@ static void check_all(struct check *k)
 	check_part(k, "the journal", check_journal);
 	check_part(k, "the journal of closes", check_closes);
 	lock_check(k);
+	registration_check(k);
 	run_check(k);
 }
 

@@ -35,6 +35,7 @@ struct check {
 	struct balance reached;	       /* the walk from the root */
 	struct balance xattrs;
 	struct balance orphans;
+	struct balance registered;
 	struct balance stored; /* chunks */
 	/* By inode. The entries add. */
 	struct balance cookies;
@@ -78,6 +79,7 @@ void cycle_check(struct check *k);
 void inode_check_totals(struct check *k);
 void usage_check(struct check *k);
 void lock_check(struct check *k);
+void registration_check(struct check *k);
 void run_check(struct check *k);
 
 /* usage_check.c: add the overhead of an inode whose key is sound. */
@@ -89,6 +91,6 @@ bool chunk_check_owned(struct check *k, const struct inode *inode, uint64_t n,
 bool chunk_check_id(struct check *k, uint64_t id, uint64_t subject);
 /* name_check.c: return the detail of k->names for an inode of this mode, with a
  * name in dir. */
-uint64_t name_check_detail(uint32_t mode, uint64_t dir);
+uint64_t name_check_detail(uint32_t mode, bool is_registered, uint64_t dir);
 
 #endif

@@ -67,6 +67,8 @@ static bool check_links(struct check *k, const struct inode *inode)
 	int64_t names = inode->attr.nlink;
 
 	balance_add(&k->orphans, ino, 0, names == 0);
+	balance_add(&k->registered, ino, 0,
+		    inode->attr.is_registered ? names : 0);
 	if (inode_is_dir(inode)) {
 		balance_add(&k->entries, ino, 0, (int64_t)inode->attr.size);
 	}
@@ -82,7 +84,9 @@ static bool check_links(struct check *k, const struct inode *inode)
 		}
 	}
 	balance_add(&k->names, ino,
-		    name_check_detail(inode->attr.mode, inode->parent), names);
+		    name_check_detail(inode->attr.mode,
+				      inode->attr.is_registered, inode->parent),
+		    names);
 	return true;
 }
 

@@ -17,10 +17,10 @@ struct listing {
 };
 
 /* Only a directory says where its name is. */
-uint64_t name_check_detail(uint32_t mode, uint64_t dir)
+uint64_t name_check_detail(uint32_t mode, bool is_registered, uint64_t dir)
 {
 	return XXH3_64bits_withSeed(&dir, S_ISDIR(mode) ? sizeof dir : 0,
-				    mode & S_IFMT);
+				    (mode & S_IFMT) | is_registered);
 }
 
 static uint64_t place_detail(uint64_t dir, struct bytes name)
@@ -31,7 +31,8 @@ static uint64_t place_detail(uint64_t dir, struct bytes name)
 static uint64_t entry_detail(uint64_t dir, struct bytes name,
 			     const struct dentry *entry)
 {
-	const uint64_t fields[] = {dir, entry->type, entry->cookie};
+	const uint64_t fields[] = {dir, entry->type, entry->cookie,
+				   entry->is_registered};
 
 	return place_detail(XXH3_64bits(fields, sizeof fields), name);
 }
@@ -54,7 +55,8 @@ static bool enter(struct listing *l, uint64_t dir)
 static void count_entry(struct check *k, uint64_t dir, struct bytes name,
 			const struct dentry *entry)
 {
-	balance_add(&k->names, entry->ino, name_check_detail(entry->type, dir),
+	balance_add(&k->names, entry->ino,
+		    name_check_detail(entry->type, entry->is_registered, dir),
 		    -1);
 	balance_add(&k->entries, dir, 0, -1);
 	balance_add(&k->subdirectories, dir, 0, -S_ISDIR(entry->type));

@@ -320,6 +320,8 @@ static const char *table_text(uint64_t first_byte)
 		return "the journal of closes";
 	case KEY_UNCLOSED:
 		return "the list of files that are not closed yet";
+	case KEY_REGISTRATION:
+		return "the list of registered files";
 	case KEY_ERASURE:
 		return "the record of what is forgotten";
 	case 'm':

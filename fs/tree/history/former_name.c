@@ -143,7 +143,7 @@ static int on_losing(struct history *h, struct bytes name_key)
 	int rc = dentry_get(h->c->r, link.dir,
 			    bytes_of(link.name, link.name_size), &link.entry);
 
-	if (rc != 0 || is_new(h, link.entry.ino)) {
+	if (rc != 0 || is_new(h, link.entry.ino) || link.entry.is_registered) {
 		return rc == -ENOENT ? 0 : rc;
 	}
 	rc = find_in_version(h, name_key, link.entry.ino);

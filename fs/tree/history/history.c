@@ -148,15 +148,16 @@ static int save_inode(struct history *h, struct bytes object,
 	return rc != 0 ? rc : history_share_add(h, inode);
 }
 
-/* An orphan is not part of any revision. The versions of a directory are not
- * limited in number, because all that is below it would be lost with them. */
+/* Orphans and registered files are not part of any revision. The versions of a
+ * directory are not limited in number, because all that is below it would be lost
+ * with them. */
 static int keep_inode(struct history *h, struct bytes object,
 		      struct chain *chain)
 {
 	struct inode inode = {0};
 	int rc = inode_get(h->c->r, key_first(object), &inode);
 
-	if (rc == 0 && inode.attr.nlink > 0) {
+	if (rc == 0 && inode.attr.nlink > 0 && !inode.attr.is_registered) {
 		rc = save_inode(h, object, chain, &inode);
 		if (rc == 0 && !inode_is_dir(&inode)) {
 			rc = history_expiry_trim(h, object, chain->count);
@@ -166,13 +167,33 @@ static int keep_inode(struct history *h, struct bytes object,
 	return rc == -ESTALE ? -EUCLEAN : rc;
 }
 
+static bool is_registered(struct bytes name_record)
+{
+	struct dentry entry;
+
+	return dentry_of_name(name_record, &entry) == 0 && entry.is_registered;
+}
+
+/* Get the stored record of a name. That of a registered file counts as absent
+ * (registration.h, RG3). */
+static int get_name(struct history *h, struct bytes object, struct buffer *body)
+{
+	int rc = record_get(h->c->r, object, 1, body, -ENOENT);
+
+	if (rc == 0 && is_registered(buffer_bytes(body))) {
+		buffer_reset(body);
+		return -ENOENT;
+	}
+	return rc;
+}
+
 static int keep_name(struct history *h, struct bytes object,
 		     struct chain *chain, struct bytes next)
 {
 	struct buffer body = {0};
 	uint32_t owner = HISTORY_NO_OWNER;
 	struct history_key key;
-	int rc = record_get(h->c->r, object, 1, &body, -ENOENT);
+	int rc = get_name(h, object, &body);
 
 	if (rc == 0) {
 		rc = history_key_listing(&key, object, h->summary.newest,
@@ -261,6 +282,31 @@ static int keep_removed_name(struct history *h, struct bytes object)
 	return rc;
 }
 
+/* The name is about to be removed, or to lead to a registered file. */
+static int keep_lost_name(struct history *h, struct bytes object)
+{
+	struct buffer body = {0};
+	int rc = get_name(h, object, &body);
+
+	buffer_deinit(&body);
+	if (rc == 0) {
+		return keep_removed_name(h, object);
+	}
+	return rc == -ENOENT ? 0 : rc;
+}
+
+static int keep_changed_name(struct history *h, struct bytes object,
+			     struct bytes next)
+{
+	int rc;
+
+	if (is_registered(next)) {
+		return keep_lost_name(h, object);
+	}
+	rc = history_keep(h, object, next);
+	return rc != 0 ? rc : former_name_before_change(h, object, next);
+}
+
 /* --- The watched batch ---------------------------------------------------- */
 
 static struct history *history_of(struct kv_batch *b)
@@ -272,12 +318,11 @@ static void on_put(struct kv_batch *b, struct bytes key, struct bytes value)
 {
 	struct history *h = history_of(b);
 
-	if (h->rc == 0 &&
-	    (key.data[0] == KEY_INODE || key.data[0] == KEY_ENTRY)) {
+	if (h->rc == 0 && key.data[0] == KEY_INODE) {
 		h->rc = history_keep(h, key, value);
 	}
 	if (h->rc == 0 && key.data[0] == KEY_ENTRY) {
-		h->rc = former_name_before_change(h, key, value);
+		h->rc = keep_changed_name(h, key, value);
 	}
 	kv_put(h->b, key, value);
 }
@@ -288,7 +333,7 @@ static void on_remove(struct kv_batch *b, struct bytes key)
 	struct history *h = history_of(b);
 
 	if (h->rc == 0 && key.data[0] == KEY_ENTRY) {
-		h->rc = keep_removed_name(h, key);
+		h->rc = keep_lost_name(h, key);
 	}
 	kv_remove(h->b, key);
 }
@@ -330,6 +375,12 @@ static int commit(struct history *h)
 	return rc;
 }
 
+static bool has_history(enum fs_op_kind kind)
+{
+	return kind != FS_OP_INIT_ROOT && kind != FS_OP_REGISTER &&
+	       kind != FS_OP_UNREGISTER;
+}
+
 int history_apply(struct change *c, int (*operation)(struct change *c))
 {
 	static const struct kv_reader_ops reads = {on_get, on_scan};
@@ -342,7 +393,7 @@ int history_apply(struct change *c, int (*operation)(struct change *c))
 	};
 	int rc;
 
-	if (c->at->level < FS_LEVEL_HISTORY || c->op->kind == FS_OP_INIT_ROOT) {
+	if (c->at->level < FS_LEVEL_HISTORY || !has_history(c->op->kind)) {
 		return operation(c);
 	}
 	c->history = &h;

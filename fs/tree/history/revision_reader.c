@@ -200,6 +200,9 @@ static int get_entry(struct fs_revision_reader *t, struct bytes key,
 	if (rc == 0) {
 		rc = dentry_of_name(buffer_bytes(value), entry);
 	}
+	if (rc == 0 && entry->is_registered) {
+		rc = -ENOENT; /* registration.h, RG3 */
+	}
 	if (rc == 0 && (!S_ISDIR(entry->type) || t->has_gaps)) {
 		uint64_t until = t->until;
 

@@ -3,32 +3,20 @@
 
 #include <errno.h>
 
-struct limit {
-	uint64_t max;
-	uint64_t reserve; /* the size of each of the two */
-	uint64_t few;
-};
-
-static const struct limit of_tree = {LIMIT_LOCKS, LIMIT_LOCKS_RESERVE,
-				     LIMIT_LOCKS_FEW};
-static const struct limit of_file = {LIMIT_FILE_LOCKS, LIMIT_FILE_LOCKS_RESERVE,
-				     LIMIT_FILE_LOCKS_FEW};
-static const struct limit of_contended = {
+static const struct ledger_limit of_tree = {LIMIT_LOCKS, LIMIT_LOCKS_RESERVE,
+					    LIMIT_LOCKS_FEW};
+static const struct ledger_limit of_file = {
+	LIMIT_FILE_LOCKS, LIMIT_FILE_LOCKS_RESERVE, LIMIT_FILE_LOCKS_FEW};
+static const struct ledger_limit of_contended = {
 	LIMIT_CONTENDED_FILES, LIMIT_CONTENDED_FILES_RESERVE, LIMIT_LOCKS_FEW};
 
 /* count and own_count include the request. user is NULL if it may use no
  * reserve. */
-static bool fits(const struct limit *limit, uint64_t count,
+static bool fits(const struct ledger_limit *limit, uint64_t count,
 		 const struct fs_lock *user, uint64_t own_count)
 {
-	if (count <= limit->max || user == NULL) {
-		return count <= limit->max;
-	}
-	if (user->uid == 0) {
-		return own_count <= limit->max &&
-		       count <= limit->max + 2 * limit->reserve;
-	}
-	return own_count <= limit->few && count <= limit->max + limit->reserve;
+	return user != NULL ? ledger_fits(limit, count, user->uid, own_count)
+			    : count <= limit->max;
 }
 
 static uint64_t count_own(const struct lock_list *list, uint32_t uid)

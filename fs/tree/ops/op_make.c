@@ -229,7 +229,7 @@ int op_link(struct change *c)
 	if (rc == 0) {
 		rc = get_free_name(c, &dir);
 	}
-	if (rc == 0 && inode_is_dir(&inode)) {
+	if (rc == 0 && (inode_is_dir(&inode) || inode.attr.is_registered)) {
 		rc = -EPERM;
 	}
 	if (rc == 0 && inode.attr.nlink == 0) {

@@ -82,7 +82,8 @@ static int get_dirs(struct change *c, struct replace *p)
 
 static bool on_entry(void *context, const struct fs_dirent *entry)
 {
-	struct moved m = {.entry = {entry->ino, entry->type, entry->cookie},
+	struct moved m = {.entry = {entry->ino, entry->type, entry->cookie,
+				    entry->is_registered},
 			  .name_size = entry->name.size};
 
 	memcpy(m.name, entry->name.data, m.name_size);

@@ -218,7 +218,8 @@ static int verify(struct change *c, const uint8_t *claim,
  * otherwise these could all be names in old content. */
 static void point_to(struct change *c, const struct place *p, uint64_t ino)
 {
-	struct dentry entry = {ino, p->entry.type, p->entry.cookie};
+	struct dentry entry = {
+		.ino = ino, .type = p->entry.type, .cookie = p->entry.cookie};
 
 	dentry_put(c->b, p->name.dir, text_of(&p->name), &entry);
 	backlink_remove(c, p->entry.ino, p->name.dir, text_of(&p->name));

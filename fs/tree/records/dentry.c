@@ -3,7 +3,8 @@
  *
  *   by name                  by cookie
  *   0  1  version            0  1  version
- *   1  3  zero               1  3  zero
+ *   1  1  1: registered      1  1  1: registered
+ *   2  2  zero               2  2  zero
  *   4  4  type               4  4  type
  *   8  8  inode              8  8  inode
  *  16  8  cookie            16  -  name */
@@ -34,6 +35,7 @@ int dentry_get(struct kv_reader *r, uint64_t dir, struct bytes name,
 static void put_head(uint8_t *value, const struct dentry *entry)
 {
 	put_le32(value, RECORD_VERSION);
+	value[1] = entry->is_registered;
 	put_le32(value + 4, entry->type);
 	put_le64(value + 8, entry->ino);
 }
@@ -75,6 +77,7 @@ int dentry_of_name(struct bytes value, struct dentry *entry)
 	    value.size > NAME_RECORD_BYTES) {
 		return -EUCLEAN;
 	}
+	entry->is_registered = value.data[1] != 0;
 	entry->type = get_le32(value.data + 4);
 	entry->ino = get_le64(value.data + 8);
 	entry->cookie = get_le64(value.data + 16);
@@ -89,6 +92,7 @@ int dentry_of_cookie(struct bytes key, struct bytes value, struct dentry *entry,
 	    key.size != 17) {
 		return -EUCLEAN;
 	}
+	entry->is_registered = value.data[1] != 0;
 	entry->type = get_le32(value.data + 4);
 	entry->ino = get_le64(value.data + 8);
 	entry->cookie = key_second(key);

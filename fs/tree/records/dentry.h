@@ -17,6 +17,7 @@ struct dentry {
 	uint64_t ino;
 	uint32_t type; /* S_IFMT bits */
 	uint64_t cookie;
+	bool is_registered; /* as its inode is (registration.h, RG3) */
 };
 
 enum { DENTRY_COOKIE_NONE = 2 }; /* "." and ".." come first in a listing */

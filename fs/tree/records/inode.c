@@ -2,7 +2,7 @@
 /* inode.c - the record of an inode:
  *
  *    0  1  version            40  8  mtime, nanoseconds
- *    1  1  1: in blocks       48  8  ctime
+ *    1  1  enum flags         48  8  ctime
  *    2  2  bytes of xattrs    56  8  version of content or entries
  *    4  4  mode               64  8  bytes stored
  *    8  4  uid                72  8  bytes charged
@@ -24,6 +24,8 @@
 #include "fs/tree/records/record.h"
 
 enum { HEAD_BYTES = 96, SECTOR_BYTES = 512 };
+
+enum flags { IN_BLOCKS = 1 << 0, REGISTERED = 1 << 1 };
 
 /* Appends can take a file a little beyond INT64_MAX. Below this bound, no end of
  * a write overflows. */
@@ -78,7 +80,8 @@ static void head_read(struct inode *inode, const uint8_t *head)
 	attr->mtime_ns = (int64_t)get_le64(head + 40);
 	attr->ctime_ns = (int64_t)get_le64(head + 48);
 	attr->version = get_le64(head + 56);
-	inode->in_blocks = head[1] != 0;
+	attr->is_registered = (head[1] & REGISTERED) != 0;
+	inode->in_blocks = (head[1] & IN_BLOCKS) != 0;
 	inode->xattr_bytes = get_le16(head + 2);
 	inode->stored = get_le64(head + 64);
 	inode->charged = get_le64(head + 72);
@@ -151,7 +154,8 @@ void inode_put(struct kv_batch *b, struct inode *inode)
 
 	attr->blocks = (inode->stored + SECTOR_BYTES - 1) / SECTOR_BYTES;
 	head[0] = RECORD_VERSION;
-	head[1] = inode->in_blocks;
+	head[1] = (inode->in_blocks ? IN_BLOCKS : 0) |
+		  (attr->is_registered ? REGISTERED : 0);
 	put_le16(head + 2, inode->xattr_bytes);
 	put_le32(head + 4, attr->mode);
 	put_le32(head + 8, attr->uid);

@@ -24,6 +24,7 @@
  *   w session [ino] the files that the session has written and not closed
  *   t ino           a staging directory (staging.h)
  *   u dir           the last cookie before the content of dir was replaced
+ *   v session holder  a registration (registration.h)
  *   z               what is forgotten and must be erased (erasure.c)
  *
  *   d 1 "etc" --> i 7 (directory) <-- parent -- i 9 (file, 20 MiB)
@@ -71,6 +72,7 @@ enum key_prefix {
 	KEY_JOURNAL = 'j',
 	KEY_CLOSES = 'q',
 	KEY_UNCLOSED = 'w',
+	KEY_REGISTRATION = 'v',
 	KEY_ERASURE = 'z',
 };
 

@@ -148,3 +148,16 @@ struct account ledger_top(const struct ledger *l)
 	}
 	return top;
 }
+
+bool ledger_fits(const struct ledger_limit *limit, uint64_t count, uint32_t uid,
+		 uint64_t own_count)
+{
+	if (count <= limit->max) {
+		return true;
+	}
+	if (uid == 0) {
+		return own_count <= limit->max &&
+		       count <= limit->max + 2 * limit->reserve;
+	}
+	return own_count <= limit->few && count <= limit->max + limit->reserve;
+}

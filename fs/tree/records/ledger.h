@@ -16,15 +16,17 @@
 #define LEDGER_OTHERS FS_UID_UNKNOWN
 
 enum ledger_kind {
-	LEDGER_LOCKS = 'l',   /* lock_limits.h */
-	LEDGER_ORPHANS = 'o', /* orphan_count.h */
-	LEDGER_HISTORY = 'h', /* history_owner.h */
+	LEDGER_LOCKS = 'l',	    /* lock_limits.h */
+	LEDGER_ORPHANS = 'o',	    /* orphan_count.h */
+	LEDGER_HISTORY = 'h',	    /* history_owner.h */
+	LEDGER_REGISTRATIONS = 'v', /* registration.h */
 };
 
 /* An account whose numbers are all 0 is not stored. */
 struct account {
 	uint32_t uid;
-	uint64_t amount; /* locks with waiting requests, or bytes */
+	uint64_t
+		amount; /* locks with waiting requests, bytes, or registrations */
 	union {
 		uint64_t waiting_count; /* LEDGER_LOCKS */
 		uint64_t inode_count;	/* LEDGER_ORPHANS */
@@ -59,5 +61,18 @@ struct account *ledger_open(struct ledger *l, uint32_t uid);
 /* Return a copy of the account with the largest amount; of equal ones, the
  * last. Its numbers are 0 if the ledger is empty. */
 struct account ledger_top(const struct ledger *l);
+
+/* A limit for all users together, with two reserves beyond it. A user who has few
+ * may use the first. Root may use both, as long as its own part is within the
+ * limit. */
+struct ledger_limit {
+	uint64_t max;
+	uint64_t reserve; /* the size of each of the two */
+	uint64_t few;
+};
+
+/* May all users have `count`, of which this one has own_count? */
+bool ledger_fits(const struct ledger_limit *limit, uint64_t count, uint32_t uid,
+		 uint64_t own_count);
 
 #endif

@@ -96,7 +96,7 @@ static void assert_refused(int status, const char *text)
 static void GIVEN_FORGED(uint64_t dir, struct bytes name, uint64_t ino)
 {
 	const struct dentry entry = {
-		ino, fixture_attr(&tree, ino).mode & S_IFMT, 1000};
+		ino, fixture_attr(&tree, ino).mode & S_IFMT, 1000, false};
 	struct kv_batch *b = tree.store->ops->begin(tree.store, NULL, NULL);
 
 	dentry_put(b, dir, name, &entry);

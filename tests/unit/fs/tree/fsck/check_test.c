@@ -314,8 +314,8 @@ static void numbers_out_of_range_are_found(void **state)
 
 static void unknown_keys_are_found(void **state)
 {
-	static const char *const keys[] = {"",	"A", "f1",  "r",
-					   "v", "{", "\377"};
+	static const char *const keys[] = {"",	"A", "f1",  "|",
+					   "`", "{", "\377"};
 	struct planted p;
 	(void)state;
 

@@ -1,0 +1,348 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* registration.c - the record of a registration:
+ *
+ *   v session holder
+ *    0  1  version
+ *    1  3  zero
+ *    4  4  account
+ *    8  8  inode
+ *   16  8  place */
+#include "fs/tree/ops/registration.h"
+
+#include <string.h>
+#include <xxhash.h>
+
+#include "fs/tree/change.h"
+#include "fs/tree/history/journal.h"
+#include "fs/tree/ops/staging.h"
+#include "fs/tree/records/backlink.h"
+#include "fs/tree/records/key.h"
+#include "fs/tree/records/ledger.h"
+
+enum { KEY_BYTES = 17, RECORD_BYTES = 24 };
+
+static const struct ledger_limit limit = {LIMIT_REGISTRATIONS,
+					  LIMIT_REGISTRATIONS_RESERVE,
+					  LIMIT_REGISTRATIONS_FEW};
+
+/* --- Records -------------------------------------------------------------- */
+
+int registration_decode(struct bytes key, struct bytes value,
+			struct registration_record *record)
+{
+	if (key.size != KEY_BYTES || value.size != RECORD_BYTES ||
+	    record_check(value, RECORD_BYTES) != 0) {
+		return -EUCLEAN;
+	}
+	record->account = get_le32(value.data + 4);
+	record->ino = get_le64(value.data + 8);
+	record->place = get_le64(value.data + 16);
+	return 0;
+}
+
+static int get(struct kv_reader *r, uint64_t session, uint64_t holder,
+	       struct registration_record *record)
+{
+	struct buffer value = {0};
+	struct key memory;
+	struct bytes key = key_pair(&memory, KEY_REGISTRATION, session, holder);
+	int rc = record_get(r, key, RECORD_BYTES, &value, -ENOENT);
+
+	if (rc == 0) {
+		rc = registration_decode(key, buffer_bytes(&value), record);
+	}
+	buffer_deinit(&value);
+	return rc;
+}
+
+static void put(struct change *c, const struct registration_record *record)
+{
+	uint8_t value[RECORD_BYTES] = {RECORD_VERSION};
+	struct key key;
+
+	put_le32(value + 4, record->account);
+	put_le64(value + 8, record->ino);
+	put_le64(value + 16, record->place);
+	kv_put(c->b,
+	       key_pair(&key, KEY_REGISTRATION, c->at->session, c->op->holder),
+	       bytes_of(value, sizeof value));
+}
+
+/* --- Reading -------------------------------------------------------------- */
+
+/* If the path is too long or not known yet (backlink.h), the directory and the name
+ * stand for it. -ENOENT: dir is not in the tree. */
+static int find_place(struct kv_reader *r, uint64_t dir, struct bytes name,
+		      uint64_t *place)
+{
+	struct buffer path = {0};
+	uint64_t top = FS_ROOT;
+	int rc = fs_path(r, dir, name, &path);
+
+	*place = rc == 0 ? XXH3_64bits(path.data, path.size)
+			 : XXH3_64bits_withSeed(name.data, name.size, dir);
+	buffer_deinit(&path);
+	if (rc == -ENAMETOOLONG || rc == -EAGAIN) {
+		rc = staging_find_top(r, dir, &top);
+	}
+	if (top != FS_ROOT && rc == 0) {
+		return -ENOENT;
+	}
+	return rc == -ELOOP ? 0 : rc;
+}
+
+static struct bytes name_of(const struct fs_registration *registration)
+{
+	return bytes_of(registration->name, registration->name_size);
+}
+
+static bool take_name(void *context, uint64_t dir, struct bytes name)
+{
+	struct fs_registration *found = context;
+
+	found->dir = dir;
+	found->name_size = name.size;
+	memcpy(found->name, name.data, name.size);
+	return false;
+}
+
+/* The file got its backlink when it was made, so it needs no backfill. */
+static int find(struct kv_reader *r, uint64_t session, uint64_t holder,
+		struct registration_record *record,
+		struct fs_registration *found)
+{
+	int rc = get(r, session, holder, record);
+
+	*found = (struct fs_registration){.holder = holder};
+	if (rc != 0) {
+		return rc;
+	}
+	found->ino = record->ino;
+	rc = fs_names(r, record->ino, take_name, found);
+	return rc == -ENOENT || rc == -EAGAIN ? 0 : rc;
+}
+
+int fs_registration_get(struct kv_reader *r, uint64_t session, uint64_t holder,
+			struct fs_registration *found)
+{
+	struct registration_record record;
+	uint64_t place;
+	int rc = find(r, session, holder, &record, found);
+
+	if (rc != 0 || found->dir == 0) {
+		return rc;
+	}
+	rc = find_place(r, found->dir, name_of(found), &place);
+	found->is_in_place = rc == 0 && place == record.place;
+	return rc == -ENOENT ? 0 : rc;
+}
+
+static bool add_holder(void *context, struct bytes key, struct bytes value)
+{
+	uint64_t holder = key_second(key);
+
+	(void)value;
+	buffer_append(context, &holder, sizeof holder);
+	return true;
+}
+
+int fs_registration_holders(struct kv_reader *r, uint64_t session,
+			    struct buffer *holders)
+{
+	struct key key;
+	struct bytes prefix = key_number(&key, KEY_REGISTRATION, session);
+
+	return record_error(kv_scan(r, prefix, prefix, add_holder, holders));
+}
+
+/* An operation with OP_HAS_NAME needs a name, even if the file has none. */
+struct fs_op fs_registration_end(const struct fs_registration *registration)
+{
+	return (struct fs_op){.kind = FS_OP_UNREGISTER,
+			      .holder = registration->holder,
+			      .ino = registration->ino,
+			      .dir = registration->dir,
+			      .name = registration->dir != 0
+					      ? name_of(registration)
+					      : bytes_of_text(".")};
+}
+
+/* --- Registering ---------------------------------------------------------- */
+
+static int require_free_name(struct change *c)
+{
+	struct inode dir = {0};
+	struct dentry entry;
+	int rc = change_dir(c, c->op->dir, c->op->name, &dir);
+
+	inode_deinit(&dir);
+	if (rc != 0 || name_is_dots(c->op->name)) {
+		return rc != 0 ? rc : -EEXIST;
+	}
+	rc = dentry_get(c->r, c->op->dir, c->op->name, &entry);
+	if (rc == 0) {
+		return entry.is_registered ? -EBUSY : -EEXIST;
+	}
+	return rc == -ENOENT ? 0 : rc;
+}
+
+static int require_new_holder(struct change *c)
+{
+	struct registration_record record;
+	int rc = get(c->r, c->at->session, c->op->holder, &record);
+
+	if (rc == 0) {
+		return -EALREADY;
+	}
+	return rc == -ENOENT ? 0 : rc;
+}
+
+/* Count one more registration in memory, and find its account. */
+static int admit(struct change *c, struct ledger *accounts, uint32_t *account)
+{
+	uint64_t count = 1;
+	int rc = ledger_get(c->r, LEDGER_REGISTRATIONS, accounts);
+
+	if (rc != 0) {
+		return rc;
+	}
+	for (size_t i = 0; i < accounts->count; i++) {
+		count += accounts->at[i].amount;
+	}
+	*account = ledger_admit(accounts, c->op->uid);
+	return ledger_fits(&limit, count, *account,
+			   ++ledger_open(accounts, *account)->amount)
+		       ? 0
+		       : -EDQUOT;
+}
+
+int op_register(struct change *c)
+{
+	struct registration_record record = {0};
+	struct ledger accounts = {0};
+	int rc = require_new_holder(c);
+
+	if (rc == 0) {
+		rc = require_free_name(c);
+	}
+	if (rc == 0) {
+		rc = find_place(c->r, c->op->dir, c->op->name, &record.place);
+	}
+	if (rc == 0) {
+		rc = admit(c, &accounts, &record.account);
+	}
+	if (rc == 0) {
+		rc = op_set(c); /* change_make() marks the inode */
+	}
+	if (rc == 0) {
+		record.ino = c->result->attr.ino;
+		put(c, &record);
+		ledger_put(c->b, &accounts);
+		notification_add_registration(c);
+	}
+	ledger_deinit(&accounts);
+	return rc;
+}
+
+/* --- Ending --------------------------------------------------------------- */
+
+/* Remove the file that c->op names, if it has a name, and the registration. */
+static int end(struct change *c, const struct registration_record *record,
+	       struct ledger *accounts)
+{
+	struct account *account = ledger_open(accounts, record->account);
+	struct key key;
+	int rc = c->op->dir != 0 ? op_unlink(c) : 0;
+
+	if (rc != 0 || account->amount == 0) {
+		return record_failed(rc) ? rc : -EUCLEAN;
+	}
+	account->amount--;
+	kv_remove(c->b, key_pair(&key, KEY_REGISTRATION, c->at->session,
+				 c->op->holder));
+	return 0;
+}
+
+static bool describes(const struct fs_op *op,
+		      const struct fs_registration *found)
+{
+	struct fs_op right = fs_registration_end(found);
+
+	return op->ino == right.ino && op->dir == right.dir &&
+	       bytes_equal(op->name, right.name);
+}
+
+int op_unregister(struct change *c)
+{
+	struct registration_record record;
+	struct fs_registration found;
+	struct ledger accounts = {0};
+	int rc = find(c->r, c->at->session, c->op->holder, &record, &found);
+
+	if (rc != 0) {
+		return rc == -ENOENT ? 0 : rc;
+	}
+	if (!describes(c->op, &found)) {
+		return -EAGAIN;
+	}
+	rc = ledger_get(c->r, LEDGER_REGISTRATIONS, &accounts);
+	if (rc == 0) {
+		rc = end(c, &record, &accounts);
+	}
+	if (rc == 0) {
+		ledger_put(c->b, &accounts);
+	}
+	ledger_deinit(&accounts);
+	return rc;
+}
+
+/* Do what the holder's own operation would do, but without an origin. */
+static int end_for_session(struct change *c, uint64_t holder,
+			   struct ledger *accounts)
+{
+	struct registration_record record;
+	struct fs_registration found;
+	struct fs_result result = {0};
+	int rc = find(c->r, c->at->session, holder, &record, &found);
+	struct fs_op op = fs_registration_end(&found);
+
+	if (rc != 0) {
+		return rc == -ENOENT ? -EUCLEAN : rc;
+	}
+	c->op = &op;
+	c->result = &result;
+	c->has_changed = false;
+	rc = end(c, &record, accounts);
+	if (rc == 0) {
+		journal_operation(c, FS_EVENT_DELETE);
+	}
+	c->op = NULL;
+	c->result = NULL;
+	return rc != 0 ? rc : c->failure;
+}
+
+int registration_end_session(struct change *c)
+{
+	struct buffer holders = {0};
+	struct ledger accounts = {0};
+	uint64_t holder;
+	int rc = fs_registration_holders(c->r, c->at->session, &holders);
+
+	if (rc == 0 && holders.size > 0) {
+		rc = ledger_get(c->r, LEDGER_REGISTRATIONS, &accounts);
+	}
+	for (size_t pos = 0; rc == 0 && pos < holders.size;
+	     pos += sizeof holder) {
+		memcpy(&holder, holders.data + pos, sizeof holder);
+		rc = end_for_session(c, holder, &accounts);
+	}
+	if (rc == 0 && holders.size > 0) {
+		ledger_put(c->b, &accounts);
+	}
+	if (rc == 0 && c->counters_changed) {
+		counters_put(c->b, &c->counters);
+	}
+	ledger_deinit(&accounts);
+	buffer_deinit(&holders);
+	return rc;
+}

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* registration.h - files that are removed with their holder, from
+ * FS_LEVEL_CONDITIONS on.
+ *
+ * A registration ties a new regular file to a session and to a holder. The holder
+ * is a number that the node chooses, and that is unique within the session.
+ *
+ *   FS_OP_REGISTER    Make the file `name` in dir, with the content `data`, for
+ *                     `holder`. EBUSY: a registered file has the name; EEXIST:
+ *                     something else has it; EALREADY: the holder has a
+ *                     registration; EDQUOT: there are too many (RG4); ENOENT: dir
+ *                     is not in the tree.
+ *   FS_OP_UNREGISTER  End the registration of `holder`, if there is one, and
+ *                     remove its file. The operation must name the inode and its
+ *                     present name, because its cache keys follow from them
+ *                     (cache_key.h). EAGAIN: it does not.
+ *
+ *   RG1  A registered file has at most one name, because it cannot be linked. It
+ *        can be written, renamed and removed like any file. Its registration
+ *        outlasts its name, so those operations need not know of it.
+ *   RG2  A registered file that has a name has exactly one registration. The entry
+ *        that ends the session removes both, and nothing can refuse that.
+ *   RG3  The inode and its entry are marked, and the history takes a marked entry
+ *        for absent. Making and removing the file saves no version, not even of
+ *        the directory.
+ *   RG4  LEDGER_REGISTRATIONS counts the registrations. Their limit bounds the
+ *        work of the entry that ends a session. It has the reserves of
+ *        ledger_fits().
+ *
+ * Functions return 0 or a negative errno (record.h). */
+#ifndef FS_TREE_OPS_REGISTRATION_H
+#define FS_TREE_OPS_REGISTRATION_H
+
+#include "fs/tree/tree.h"
+
+struct fs_registration {
+	uint64_t holder;
+	uint64_t ino;
+	uint64_t dir; /* that has the name of the file; 0: it has no name */
+	size_t name_size;
+	uint8_t name[LIMIT_NAME_BYTES];
+	bool is_in_place; /* it still has the path that it was made with */
+};
+
+/* -ENOENT: the holder has no registration. */
+MUST_USE int fs_registration_get(struct kv_reader *r, uint64_t session,
+				 uint64_t holder,
+				 struct fs_registration *found);
+/* Append the holders of the session's registrations, as uint64_t. */
+MUST_USE int fs_registration_holders(struct kv_reader *r, uint64_t session,
+				     struct buffer *holders);
+/* Return the operation that ends a registration. It points into that. For one that
+ * was not found, only `holder` is set. */
+struct fs_op fs_registration_end(const struct fs_registration *registration);
+
+struct change;
+
+MUST_USE int op_register(struct change *c);
+MUST_USE int op_unregister(struct change *c);
+/* End the registrations of c->at->session. There is no c->op. */
+MUST_USE int registration_end_session(struct change *c);
+
+/* What fs_check() needs of a record. */
+struct registration_record {
+	uint64_t ino;
+	uint64_t place; /* a hash of the path that the file was made with */
+	uint32_t account;
+};
+/* -EUCLEAN: the key or the value is damaged. */
+MUST_USE int registration_decode(struct bytes key, struct bytes value,
+				 struct registration_record *record);
+
+#endif
