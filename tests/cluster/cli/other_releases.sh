@@ -86,3 +86,23 @@ must node_stop 1
 cluster_start
 refuses_wait 'nothing was forgotten'
 ctl 1 forget /f 2>&1 | grep -q 'stay in the Raft logs' || fail "forget promises an erasure"
+
+note "an old daemon and an old level make no conditional change without its condition"
+needs_release() { # ARGUMENT...
+	local output
+	output=$(ctl 1 "$@" 2>&1)
+	[[ $? = 1 && $output = *"raftfs 0.3.0"* && $output != *$'\n'* ]] || fail "$*: $output"
+	must test "$(ctl 1 get /f)" = secret
+}
+refuses_conditions() {
+	needs_release set --if-absent /f other
+	needs_release set --if-version 1 /f other
+	needs_release rm --if-version 1 /f
+	needs_release stat /f
+}
+refuses_conditions
+must node_stop 1
+RAFTFS=$old/raftfs cluster_start
+refuses_conditions
+needs_release get --default x /g
+needs_release mkdir /d
