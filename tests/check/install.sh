@@ -56,6 +56,9 @@ expect "$(offered raftfsctl --data tra)" ''
 expect "$(offered raftfsctl /mnt member re)" 'remove replace'
 expect "$(offered raftfsctl status -)" --json
 expect "$(offered raftfsctl ls -)" -0
+expect "$(offered raftfsctl set --if)" '--if-absent --if-version'
+expect "$(offered raftfsctl get -)" --default
+expect "$(offered raftfsctl mkdir -)" -p
 expect "$(offered raftfsctl snapshot '')" 'save verify ls extract'
 expect "$(offered raftfsctl snapshot save -)" --stdout
 expect "$(offered raftfsctl snapshot verify -)" --json
