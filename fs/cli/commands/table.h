@@ -25,6 +25,7 @@
 	X(apply) \
 	X(run) \
 	X(register) \
+	X(update) \
 	X(locks) \
 	X(limits) \
 	X(history) \

@@ -125,7 +125,7 @@ static int take_replacement(struct request *r, size_t size)
 	int error = drafts_take(m->drafts, r->handle->id, size, &r->text);
 
 	if (error == 0 && handles_is_truncating(&m->handles, r->ino)) {
-		return ECANCELED;
+		return EAGAIN;
 	}
 	return error;
 }
