@@ -183,6 +183,11 @@ enum {
 	LIMIT_LOCK_WAITS = 10240,
 	LIMIT_USER_LOCK_WAITS = 8192,
 	LIMIT_RESERVE_LOCK_WAITS = 64,
+	/* The same for processes that are enrolled with the lock of a run. Each
+	 * takes a descriptor of the daemon. */
+	LIMIT_ENROLLMENTS = 1536,
+	LIMIT_USER_ENROLLMENTS = 1024,
+	LIMIT_RESERVE_ENROLLMENTS = 16,
 	/* The same for drafts, and how long the permit of one is valid
 	 * (fs/mount/ioctl/drafts.h). */
 	LIMIT_DRAFT_BYTES = 64 << 20,

@@ -67,8 +67,10 @@ struct raftfs_run {
 
 /* --- The fence of a run: an open lock file -------------------------------- */
 
-/* The changes of the caller's descendants fail with EIO once the lock is lost.
- * ESRCH: the daemon cannot recognize these processes. */
+/* The changes of the caller's descendants fail with EIO once the exclusive flock(2)
+ * lock of this open file is lost, until RUN_END or the last close. ENOLCK, EIO,
+ * ESTALE: as above; ESRCH: the daemon cannot recognize these processes; ELOOP: runs
+ * are nested too deeply; EDQUOT: the user has too many enrollments. */
 #define RAFTFS_RUN_ENROLL _IO(RAFTFS_IOCTL_TYPE, 20)
 
 /* --- Whole files in one step ---------------------------------------------- */

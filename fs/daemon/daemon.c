@@ -17,6 +17,7 @@
 #include "fs/daemon/guard/repair_restart.h"
 #include "fs/daemon/previous_daemon.h"
 #include "fs/daemon/shutdown.h"
+#include "fs/mount/fence/enrollments.h"
 #include "fs/mount/mount.h"
 #include "fs/tree/tree.h"
 #include "kv/backup/backup.h"
@@ -259,6 +260,12 @@ static size_t descriptors_for_control(void)
 	return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur / 2 : 0;
 }
 
+static void find_fence(void *callers, pid_t process, uint32_t uid,
+		       struct fs_caller_fence *fence)
+{
+	enrollments_fence(callers, process, uid, fence);
+}
+
 static int open_control(struct daemon *d, struct buffer *problem)
 {
 	struct control_config config = {
@@ -268,6 +275,8 @@ static int open_control(struct daemon *d, struct buffer *problem)
 		.descriptors_max = descriptors_for_control(),
 		.upgrade = upgrade_start,
 		.context = &d->upgrade,
+		.find_fence = find_fence,
+		.callers = d->enrollments,
 	};
 
 	d->upgrade.kv = d->kv;
@@ -282,6 +291,7 @@ static struct mount_config mount_config_of(const struct daemon *d)
 
 	return (struct mount_config){
 		.kv = d->kv,
+		.enrollments = d->enrollments,
 		.mountpoint = o->mountpoint,
 		.source = o->source,
 		.options = o->fuse_options,
@@ -320,6 +330,7 @@ static int start(struct daemon *d, struct buffer *problem)
 
 	if (rc == 0) {
 		data_owner_report(&d->data_owner, &d->options);
+		d->enrollments = enrollments_new(d->fd_store.takeover_state);
 		rc = open_control(d, problem);
 	}
 	if (rc == 0 && !d->options.no_mount) {
@@ -341,6 +352,7 @@ static void stop(struct daemon *d)
 	if (d->control != NULL) {
 		control_stop(d->control);
 	}
+	enrollments_free(d->enrollments);
 	if (d->kv != NULL) {
 		kv_close(d->kv);
 	}

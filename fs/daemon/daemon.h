@@ -17,6 +17,7 @@ struct daemon {
 	struct data_owner data_owner;
 	struct kv_machine machine;
 	struct kv *kv;
+	struct enrollments *enrollments;
 	struct control *control;
 	struct mount *mount;
 	char *socket;

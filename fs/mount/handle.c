@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/wait.h"
 #include "fs/mount/cache/handle_cache.h"
+#include "fs/mount/fence/handle_fence.h"
 #include "fs/mount/takeover/pending.h"
 #include "fs/status/holdings.h"
 
@@ -164,6 +165,7 @@ void handles_unuse_locked(struct handles *h, struct handle *handle)
 		LIST_REMOVE(handle, trunc_link);
 	}
 	unlist_fresh(handle);
+	handle_fence_free_locked(h, handle);
 	LIST_REMOVE(handle, inode_link);
 	LIST_REMOVE(handle, all_link);
 	if (handle->id != 0) {

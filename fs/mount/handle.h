@@ -103,6 +103,8 @@ struct handle {
 	unsigned refusals;   /* of WRITEs not from pages; under the lock */
 	struct read_run run; /* only for read_ahead.h */
 
+	LIST_HEAD(, handle_fence) fences; /* handle_fence.h */
+
 	/* Directories: the last cookie of a listing, fixed at its start. */
 	uint64_t end;
 	bool end_is_fresh; /* from OPENDIR; the first READDIR may use it */
@@ -140,6 +142,7 @@ struct handles {
 	atomic_uint fence_source_count; /* of handles with is_fence_source */
 	atomic_uint unproposed;		/* truncations about to be sent alone */
 	LIST_HEAD(, handle) all;
+	LIST_HEAD(, handle_fence) fences;	/* of all handles */
 	struct generated_files generated_files; /* of `.raftfs`; no inodes */
 	TAILQ_HEAD(, handle) timers;		/* by ascending due_ms */
 	pthread_cond_t timer_wake;

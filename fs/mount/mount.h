@@ -19,10 +19,11 @@ enum mount_inotify {
 };
 
 struct mount_config {
-	struct kv *kv;		/* lent until mount_close() */
-	const char *mountpoint; /* absolute */
-	const char *source;	/* first field of mtab; "raftfs" */
-	const char *options;	/* for FUSE, comma-separated; may be NULL */
+	struct kv *kv;			 /* lent until mount_close() */
+	struct enrollments *enrollments; /* lent in the same way */
+	const char *mountpoint;		 /* absolute */
+	const char *source;		 /* first field of mtab; "raftfs" */
+	const char *options; /* for FUSE, comma-separated; may be NULL */
 	enum kv_reads reads;
 	enum mount_inotify inotify;
 	bool hides_history; /* .raftfs has no directory `history` */

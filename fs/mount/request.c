@@ -10,6 +10,7 @@
 #include "fs/control/errmap.h"
 #include "fs/mount/cache/invalidate.h"
 #include "fs/mount/caller.h"
+#include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/read_mode.h"
@@ -337,6 +338,9 @@ static void conclude(struct request *r, int status, struct bytes encoded)
 	if (error == 0) {
 		error = r->result.error;
 	}
+	if (error == EIO) {
+		caller_fence_explain(r);
+	}
 	if (status == STATUS_UNKNOWN || status == STATUS_INTERRUPTED) {
 		inotify_add_unknown_outcome(r->mount->inotify,
 					    r->proposal.event_key,
@@ -405,6 +409,7 @@ void request_propose(struct request *r, const struct fs_op *op,
 		return;
 	}
 	attributed.origin = request_origin(r);
+	attributed.caller_fence = *caller_fence_of(r);
 	if (r->proposal.bypasses_kernel) {
 		attributed.origin.is_mount = false;
 	} else {

@@ -93,6 +93,8 @@ struct request {
 	struct request_interrupt interrupt;
 	struct request_proposal proposal;
 	struct request_order order;
+	bool has_caller_fence; /* caller_fence_of() has found it */
+	struct fs_caller_fence caller_fence;
 
 	/* The outcomes of stages. */
 	int error;		 /* a positive errno, kept across a wait */
@@ -167,7 +169,8 @@ struct fs_origin request_origin(const struct request *r);
 /* Propose op and call applied(). Its error is that of the proposal or of the
  * result. If there is none, r->result is set. op is encoded before this
  * returns. r->size tells the proposals of one request apart (pending.h). What
- * an earlier daemon has proposed is not proposed again. */
+ * an earlier daemon has proposed is not proposed again. The operation gets the
+ * fence of the caller (caller_fence.h). */
 void request_propose(struct request *r, const struct fs_op *op,
 		     request_next applied);
 /* Call dropped(r, 0) when the kernel has neither pages of the file that are

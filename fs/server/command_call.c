@@ -97,6 +97,7 @@ enum call_progress call_propose(struct command_call *call,
 	struct fs_op attributed = *op;
 
 	attributed.origin = origin_of(call);
+	attributed.caller_fence = call->fence;
 	fs_op_encode(&attributed, &encoded);
 	call->number = kv_propose(call->kv, buffer_bytes(&encoded),
 				  call->deadline_ms, on_applied, call);

@@ -83,6 +83,7 @@ struct command_call {
 	const struct server_command *command; /* NULL: it is unknown */
 	uint32_t uid;			      /* of the user who asks */
 	uint32_t gid;
+	struct fs_caller_fence fence;	/* of the process that asks */
 	struct message_request request; /* its data is in `content` */
 	struct buffer content;
 	void *state;	      /* private to the command */

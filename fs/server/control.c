@@ -88,6 +88,7 @@ struct connection {
 	uint64_t sent;
 	struct pending_call *pending_call; /* CS2 */
 	bool more;			   /* another response follows `out` */
+	pid_t pid;
 	uint32_t uid;
 	uint32_t gid;
 	LIST_ENTRY(connection) all;
@@ -553,6 +554,19 @@ static void on_wake(uv_async_t *async)
 
 /* --- Connections ---------------------------------------------------------- */
 
+/* This is done when the request arrives, because the process may be killed and its
+ * run may end before the command proposes anything. */
+static void find_fence(const struct connection *c, struct command_call *call)
+{
+	const struct control_config *config = &call->env->config;
+
+	if (config->find_fence != NULL && call->command != NULL &&
+	    call->command->lane == CALL_COMMAND) {
+		config->find_fence(config->callers, c->pid, c->uid,
+				   &call->fence);
+	}
+}
+
 static void begin_call(struct connection *c,
 		       const struct message_request *request)
 {
@@ -562,6 +576,7 @@ static void begin_call(struct connection *c,
 	pending->connection = c;
 	pending->call = dispatch_new(&c->control->env, request, c->uid, c->gid);
 	pending->call->owner = pending;
+	find_fence(c, pending->call);
 	LIST_INSERT_HEAD(&c->control->pending_calls, pending, all);
 	c->pending_call = pending;
 	if (admit(pending)) {
@@ -634,6 +649,7 @@ static bool is_peer_allowed(struct connection *c)
 	    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) {
 		return false;
 	}
+	c->pid = peer.pid;
 	c->uid = peer.uid;
 	c->gid = peer.gid;
 	return peer.uid == 0 || peer.uid == geteuid();

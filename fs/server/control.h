@@ -8,8 +8,11 @@
 #ifndef FS_SERVER_CONTROL_H
 #define FS_SERVER_CONTROL_H
 
+#include <sys/types.h>
+
 #include "base/bytes.h"
 #include "base/check.h"
+#include "fs/tree/tree.h"
 #include "kv/kv.h"
 
 /* A successful upgrade is not answered: it closes the connection. raftfsctl then
@@ -32,6 +35,11 @@ struct control_config {
 	/* Must not block. NULL: upgrades are refused. */
 	void (*upgrade)(void *context, const struct control_upgrade *request);
 	void *context;
+	/* Get the fence of the process that sends a command. It gets `callers`.
+	 * NULL: no process has one. */
+	void (*find_fence)(void *callers, pid_t process, uint32_t uid,
+			   struct fs_caller_fence *fence);
+	void *callers;
 };
 
 struct control;

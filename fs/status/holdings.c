@@ -26,6 +26,7 @@ static struct tally {
 	[HOLDING_WATCHES] = {.lock = PTHREAD_MUTEX_INITIALIZER},
 	[HOLDING_COMMANDS] = {.lock = PTHREAD_MUTEX_INITIALIZER},
 	[HOLDING_DRAFT_BYTES] = {.lock = PTHREAD_MUTEX_INITIALIZER},
+	[HOLDING_ENROLLMENTS] = {.lock = PTHREAD_MUTEX_INITIALIZER},
 };
 
 /* --- With the lock held --------------------------------------------------- */

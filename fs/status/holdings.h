@@ -25,6 +25,7 @@ enum holding {
 	HOLDING_WATCHES,      /* requests of `raftfsctl watch` */
 	HOLDING_COMMANDS,     /* other requests on the control socket */
 	HOLDING_DRAFT_BYTES,  /* fs/mount/ioctl/drafts.h */
+	HOLDING_ENROLLMENTS,  /* fs/mount/fence/enrollments.h */
 	HOLDINGS,
 };
 

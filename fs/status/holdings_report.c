@@ -32,6 +32,9 @@ static const struct wording {
 	[HOLDING_DRAFT_BYTES] = {"draft_bytes", "bytes for drafts of files",
 				 "raftfsctl update and register may fail",
 				 "have that user's programs close their files"},
+	[HOLDING_ENROLLMENTS] = {"enrollments", "enrolled processes of runs",
+				 "further runs have no fence",
+				 "see which commands run: raftfsctl locks"},
 };
 
 const char *holdings_report_label(enum holding kind)

@@ -36,12 +36,15 @@ static bool is_fenced(const struct fs_op *op, const struct kv_at *at)
 static int run(struct change *c)
 {
 	const struct op_row *row = op_table_row(c->op);
+	bool is_held;
 	int rc;
 
 	closes_before(c);
-	if (is_fenced(c->op, c->at)) {
+	rc = fs_caller_fence_check(c->r, c->at->session, &c->op->caller_fence,
+				   &is_held);
+	if (!is_held || is_fenced(c->op, c->at)) {
 		c->result->error = EIO;
-		return 0;
+		return rc;
 	}
 	rc = history_apply(c, row->apply);
 	if (rc == 0 && c->result->attr.nlink == 0 &&
@@ -57,14 +60,15 @@ static int run(struct change *c)
 }
 
 /* Decode an operation as a build whose highest level is `level` does. Below
- * FS_LEVEL_CONDITIONS, such a build ignores the field `version`, and takes
- * closes and claims for malformed. */
+ * FS_LEVEL_CONDITIONS, such a build ignores the fields `version` and
+ * `caller_fence`, and takes closes and claims for malformed. */
 static int decode(struct bytes operation, uint32_t level, struct fs_op *op)
 {
 	int rc = fs_op_decode(operation, op);
 
 	if (rc == 0 && level < FS_LEVEL_CONDITIONS) {
 		op->version = 0;
+		op->caller_fence.count = 0;
 		if (op_table_row(op)->level < FS_LEVEL_CONDITIONS &&
 		    (fs_op_closes(op) || op_table_has_claims(op))) {
 			return STATUS_MALFORMED;

@@ -11,6 +11,9 @@
 
 static_assert(sizeof(((FsOp *)0)->inos) / sizeof(uint64_t) == FS_PURGE_MAX,
 	      "proto/fs.options and tree.h agree");
+static_assert(sizeof(((FsOp *)0)->caller_fence) ==
+		      FS_CALLER_FENCE_MAX * sizeof(struct fs_run_lock),
+	      "proto/fs.options and tree.h agree");
 
 void fs_op_encode(const struct fs_op *op, struct buffer *out)
 {
@@ -37,6 +40,7 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out)
 		.mtime_ns = op->mtime_ns,
 		.inos_count = (pb_size_t)op->ino_count,
 		.fence = op->fence,
+		.caller_fence_count = (pb_size_t)(2 * op->caller_fence.count),
 		.source = op->source,
 		.source_offset = op->source_offset,
 		.version = op->version,
@@ -46,6 +50,8 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out)
 
 	CHECK(op->ino_count <= FS_PURGE_MAX);
 	memcpy(message.inos, op->inos, op->ino_count * sizeof(op->inos[0]));
+	memcpy(message.caller_fence, op->caller_fence.locks,
+	       sizeof message.caller_fence);
 	codec_give(&message.name, &name);
 	codec_give(&message.new_name, &new_name);
 	codec_give(&message.data, &data);
@@ -90,6 +96,7 @@ int op_decode_unchecked(struct bytes encoded, struct fs_op *op)
 		.mtime_ns = message.mtime_ns,
 		.ino_count = message.inos_count,
 		.fence = message.fence,
+		.caller_fence.count = message.caller_fence_count / 2,
 		.source = message.source,
 		.source_offset = message.source_offset,
 		.version = message.version,
@@ -97,6 +104,8 @@ int op_decode_unchecked(struct bytes encoded, struct fs_op *op)
 		.if_version = message.if_version,
 	};
 	memcpy(op->inos, message.inos, op->ino_count * sizeof(op->inos[0]));
+	memcpy(op->caller_fence.locks, message.caller_fence,
+	       sizeof message.caller_fence);
 	fs_origin_decode(origin.found, &op->origin);
 	return 0;
 }

@@ -191,7 +191,8 @@ bool op_table_has_claims(const struct fs_op *op)
 /* Some fields and flags are newer than the operations that have them. */
 uint32_t fs_op_level(const struct fs_op *op)
 {
-	if (op->version != 0 || fs_op_closes(op) || (op->flags & FS_UNCLOSED) ||
+	if (op->version != 0 || op->caller_fence.count > 0 ||
+	    fs_op_closes(op) || (op->flags & FS_UNCLOSED) ||
 	    op_table_has_claims(op)) {
 		return FS_LEVEL_CONDITIONS;
 	}

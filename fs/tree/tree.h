@@ -154,6 +154,32 @@ enum fs_op_valid {
 
 enum { FS_PURGE_MAX = 64 };
 
+/* An exclusive flock(2) lock that a handle of the proposer's session holds. */
+struct fs_run_lock {
+	uint64_t ino;
+	uint64_t handle;
+};
+#define FS_RUN_LOCK_NEVER_HELD ((struct fs_run_lock){0, 0})
+
+enum { FS_CALLER_FENCE_MAX = 8 };
+
+/* The locks of the runs to which the caller of an operation belongs. */
+struct fs_caller_fence {
+	size_t count;
+	struct fs_run_lock locks[FS_CALLER_FENCE_MAX];
+};
+
+bool fs_caller_fence_has(const struct fs_caller_fence *fence,
+			 struct fs_run_lock lock);
+/* A fence without room for another lock gets FS_RUN_LOCK_NEVER_HELD. */
+void fs_caller_fence_add(struct fs_caller_fence *fence,
+			 struct fs_run_lock lock);
+/* Find out whether the session holds all these locks, and their files have a
+ * name. Return 0 or an error of the store. */
+MUST_USE int fs_caller_fence_check(struct kv_reader *r, uint64_t session,
+				   const struct fs_caller_fence *fence,
+				   bool *is_held);
+
 /* Slices are borrowed while encoding. After decoding they point into the
  * encoded bytes. Fields that an operation does not use are 0.
  *
@@ -223,6 +249,8 @@ struct fs_op {
 	/* Any kind: the session in which the caller's descriptor holds a lock.
 	 * In another session the operation fails with EIO. 0: it holds none. */
 	uint64_t fence;
+	/* Any kind: it fails with EIO unless fs_caller_fence_check() passes. */
+	struct fs_caller_fence caller_fence;
 	/* SETATTR, PATCH: fail with ECANCELED if the version of ino is above
 	 * this one. 0: there is no such condition. */
 	uint64_t version;

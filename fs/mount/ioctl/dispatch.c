@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/ioctl/run.h"
 #include "fs/mount/ioctl/whole_file.h"
@@ -27,6 +28,7 @@ static const struct ioctl_row rows[] = {
 	{RAFTFS_CREATE, whole_file_create},
 	{RAFTFS_REGISTER_WAIT, registered_file_wait},
 	{RAFTFS_REGISTER_END, registered_file_end},
+	{RAFTFS_RUN_ENROLL, caller_fence_enroll},
 };
 
 static ioctl_handler find_handler(unsigned command)

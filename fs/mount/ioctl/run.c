@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/ioctl/dispatch.h"
 #include "fs/tree/lock/run.h"
 
@@ -130,6 +131,7 @@ static void end_done(struct locker_call *call)
 	struct request *r = CONTAINER_OF(call, struct request, call);
 
 	fuse_req_interrupt_func(r->req, NULL, NULL);
+	caller_fence_end(r->mount, r->handle->id);
 	reply(r, call->error);
 }
 

@@ -12,6 +12,7 @@
 #include <fcntl.h>
 
 #include "fs/mount/cache/mapped_files.h"
+#include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/ioctl/drafts.h"
@@ -57,6 +58,7 @@ static void open_end(struct request *r, int error)
 	r->fi.keep_cache = 0; /* an earlier open may have left pages */
 	handle->is_writable = is_for_writing(r->fi.flags);
 	mapped_files_open(r);
+	caller_fence_expect_stores(r);
 	request_publish_handle(r);
 	reached = r->dir != 0 ? request_reply_create(r, &r->attr)
 			      : request_reply_open(r);
@@ -204,6 +206,7 @@ static void create_applied(struct request *r, int error)
 	r->handle->was_emptied = (r->fi.flags & O_TRUNC) != 0;
 	if (!r->result.created && r->handle->was_emptied) {
 		r->handle->origin = request_origin(r);
+		caller_fence_defer_truncation(r, r->handle);
 		truncate_order_open(m, r->handle);
 	}
 	request_invalidate_pages(r, open_reply);
@@ -309,6 +312,7 @@ static void release(struct mount *m, struct handle *handle)
 		handle_record_mark(&m->handles, handle, 0);
 	}
 	drafts_discard(m->drafts, handle->id);
+	caller_fence_end(m, handle->id);
 	locker_release(m->locker, ino, handle->id);
 	mapped_files_close(m, handle);
 	truncate_order_close(m, handle);

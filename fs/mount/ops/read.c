@@ -6,6 +6,7 @@
 
 #include "fs/mount/cache/invalidate.h"
 #include "fs/mount/caller.h"
+#include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/virtual/event_file.h"
 #include "fs/mount/virtual/history_directory.h"
@@ -170,6 +171,7 @@ void ops_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	request_use_handle(r, fi);
 	r->read.fills_pages = fills_pages(fi);
 	if (r->read.fills_pages) {
+		caller_fence_expect_stores(r);
 		r->read.dropped_ms =
 			handles_filling(&m->handles, ino, clock_ms());
 	}

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "fs/mount/caller.h"
+#include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
@@ -104,12 +105,16 @@ static void truncate_later(struct request *r)
 	int error = -fs_getattr(kv_newest(m->kv), r->ino, &r->attr);
 	struct handle *handle = r->handle;
 
+	if (error == 0 && caller_fence_is_lost(r)) {
+		error = EIO;
+	}
 	if (error != 0) {
 		opening_failed(r, error);
 		return;
 	}
 	r->handle = NULL;
 	handle->origin = request_origin(r);
+	caller_fence_defer_truncation(r, handle);
 	if (truncate_order_open_late(m, handle)) {
 		request_reply_attr(r, &r->attr);
 		return;

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "fs/control/errmap.h"
 #include "fs/mount/caller.h"
+#include "fs/mount/fence/handle_fence.h"
 
 /* --- Sending a truncation alone ------------------------------------------- */
 
@@ -82,6 +83,8 @@ static void send_all(struct mount *m, struct handle_queue *list)
 				   .origin = handle->origin};
 
 		STAILQ_REMOVE_HEAD(list, send_link);
+		handle_fence_of_truncation(&m->handles, handle,
+					   &op.caller_fence);
 		if (kv_level(m->kv) >= FS_LEVEL_CONDITIONS &&
 		    handles_may_mark(&m->handles)) {
 			op.flags = FS_UNCLOSED;

@@ -6,6 +6,7 @@
 
 #include "fs/mount/cache/write_back.h"
 #include "fs/mount/caller.h"
+#include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/fuse_threads.h"
 #include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
@@ -224,6 +225,7 @@ void ops_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 			       .offset = (uint64_t)offset,
 			       .data = bytes_of(data, size)};
 	r->op.fence = ops_fence(r);
+	(void)caller_fence_of(r); /* an asynchronous writer may exit */
 	if (fi->writepage && kv_level(r->mount->kv) >= FS_LEVEL_CONDITIONS) {
 		write_back_serve(r);
 		return;

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "fs/mount/cache/mapped_files.h"
+#include "fs/mount/fence/handle_fence.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/ops/truncate_order.h"
@@ -266,6 +267,7 @@ void takeover_resume(struct mount *m)
 	all = list_pending(m, &count);
 	attr_cache_inherit(m->attrs);
 	handles_restore(&m->handles, &m->inodes);
+	handle_fence_restore(&m->handles);
 	for (; i < count && all[i].unique == 0; i++) {
 		/* The restored handle has the outcome of this truncation. */
 		pending_end(m->config.takeover_state, &all[i]);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The file has the head, the inboxes and the tables, which are mapped, and then
  * a place for each attachment that does not fit into its cell. It is sparse, so
- * only what is used takes memory.
+ * only what is used takes memory. Slots begin at 1, so the places of slot 0 are
+ * free. The tables that release 0.2.0 does not have lie there.
  *
  * A cell has two copies of its record. A new value is written into the copy
  * that is not in force, and one store then switches over (LE1). */
@@ -29,6 +30,9 @@ enum {
 };
 static_assert(sizeof(struct takeover_state_head) <= HEAD_BYTES,
 	      "the head fits");
+static_assert(TAKEOVER_STATE_TABLES <= TAKEOVER_STATE_FIRST_TABLES +
+					       TAKEOVER_STATE_LATER_TABLES_MAX,
+	      "the head counts the slots of each table");
 
 static const struct shape {
 	uint32_t count;
@@ -42,6 +46,9 @@ static const struct shape {
 	[TAKEOVER_STATE_UNLOCKS] = {1 << 18, 56, 128},
 	[TAKEOVER_STATE_CONFIG] = {32, 56, 128},
 	[TAKEOVER_STATE_EVENT_READERS] = {1 << 12, 56, 128},
+	[TAKEOVER_STATE_ENROLLMENTS] = {TAKEOVER_STATE_ENROLLMENTS_MAX, 56,
+					128},
+	[TAKEOVER_STATE_HANDLE_FENCES] = {1 << 16, 56, 128},
 };
 
 struct cell {
@@ -60,7 +67,7 @@ struct takeover_state {
 
 /* --- Layout --------------------------------------------------------------- */
 
-static size_t start_of(enum takeover_state_table table)
+static size_t start_of(size_t table)
 {
 	size_t pos = (size_t)HEAD_BYTES + INBOXES_BYTES;
 
@@ -96,8 +103,17 @@ static void *attachment_in(struct cell *c, enum takeover_state_table table)
 
 static off_t outside_pos(enum takeover_state_table table, uint32_t slot)
 {
-	return (off_t)start_of(TAKEOVER_STATE_TABLES) +
-	       ((off_t)slot * TAKEOVER_STATE_TABLES + table) * ATTACHMENT_BYTES;
+	return (off_t)start_of(TAKEOVER_STATE_FIRST_TABLES) +
+	       ((off_t)slot * TAKEOVER_STATE_FIRST_TABLES + table) *
+		       ATTACHMENT_BYTES;
+}
+
+/* Return the highest slot of the table so far. */
+static _Atomic uint32_t *used_of(struct takeover_state_head *head, size_t table)
+{
+	return table < TAKEOVER_STATE_FIRST_TABLES
+		       ? &head->used[table]
+		       : &head->later_used[table - TAKEOVER_STATE_FIRST_TABLES];
 }
 
 int takeover_state_fd(const struct takeover_state *state)
@@ -129,9 +145,9 @@ static uint32_t take_slot(struct takeover_state *state,
 	if (stack->size > 0) {
 		stack->size -= sizeof slot;
 		memcpy(&slot, stack->data + stack->size, sizeof slot);
-	} else if (takeover_state_head(state)->used[table] <
+	} else if (*used_of(takeover_state_head(state), table) <
 		   shapes[table].count) {
-		slot = ++takeover_state_head(state)->used[table];
+		slot = ++*used_of(takeover_state_head(state), table);
 	}
 	pthread_mutex_unlock(&state->lock);
 	return slot;
@@ -147,13 +163,26 @@ static void free_slot(struct takeover_state *state,
 
 /* --- Life cycle ----------------------------------------------------------- */
 
+/* Make the file at least this long. Attachments may lie beyond. */
+static bool extend(int fd, off_t size)
+{
+	struct stat st;
+
+	return fstat(fd, &st) == 0 &&
+	       (st.st_size >= size || ftruncate(fd, size) == 0);
+}
+
 static struct takeover_state *map(int fd)
 {
 	size_t size = start_of(TAKEOVER_STATE_TABLES);
-	void *memory =
-		mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	struct takeover_state *state;
+	void *memory;
 
+	CHECK((off_t)size <= outside_pos(0, 1));
+	if (!extend(fd, (off_t)size)) {
+		return NULL;
+	}
+	memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	if (memory == MAP_FAILED) {
 		return NULL;
 	}
@@ -177,8 +206,7 @@ struct takeover_state *takeover_state_create(void)
 		return NULL;
 	}
 	fd = memfd_create("raftfs-ledger", MFD_CLOEXEC);
-	if (fd >= 0 &&
-	    ftruncate(fd, (off_t)start_of(TAKEOVER_STATE_TABLES)) == 0) {
+	if (fd >= 0) {
 		state = map(fd);
 	}
 	if (state != NULL) {
@@ -194,12 +222,12 @@ static bool is_takeover_state(int fd)
 	struct takeover_state_head head;
 	struct stat st;
 	bool is = fstat(fd, &st) == 0 &&
-		  st.st_size >= (off_t)start_of(TAKEOVER_STATE_TABLES) &&
+		  st.st_size >= (off_t)start_of(TAKEOVER_STATE_FIRST_TABLES) &&
 		  pread(fd, &head, sizeof head, 0) == (ssize_t)sizeof head &&
 		  takeover_state_knows_format(head.format);
 
 	for (size_t i = 0; is && i < TAKEOVER_STATE_TABLES; i++) {
-		is = head.used[i] <= shapes[i].count;
+		is = *used_of(&head, i) <= shapes[i].count;
 	}
 	return is;
 }
@@ -210,7 +238,7 @@ struct takeover_state *takeover_state_open(int fd)
 
 	for (enum takeover_state_table t = 0;
 	     state != NULL && t < TAKEOVER_STATE_TABLES; t++) {
-		for (uint32_t slot = takeover_state_head(state)->used[t];
+		for (uint32_t slot = *used_of(takeover_state_head(state), t);
 		     slot > 0; slot--) {
 			if (cell_at(state, t, slot)->copy == 0) {
 				free_slot(state, t, slot);
@@ -321,7 +349,7 @@ void takeover_state_remove(struct takeover_state *state,
 void *takeover_state_next(const struct takeover_state *state,
 			  enum takeover_state_table table, uint32_t *slot)
 {
-	while (++*slot <= takeover_state_head(state)->used[table]) {
+	while (++*slot <= *used_of(takeover_state_head(state), table)) {
 		struct cell *c = cell_at(state, table, *slot);
 
 		if (c->copy != 0) {

@@ -33,6 +33,7 @@ enum {
 	TAKEOVER_STATE_REQUESTS_MAX = 1 << 15,
 	TAKEOVER_STATE_HANDLES_MAX = 1 << 20,
 	TAKEOVER_STATE_TEXTS_MAX = 1 << 16,
+	TAKEOVER_STATE_ENROLLMENTS_MAX = 1 << 13,
 	/* The largest request. */
 	TAKEOVER_STATE_INBOX_BYTES = LIMIT_WRITE_BYTES + 4096,
 };
@@ -45,7 +46,16 @@ enum takeover_state_table {
 	TAKEOVER_STATE_UNLOCKS,	      /* locker.c */
 	TAKEOVER_STATE_CONFIG,	      /* fs/daemon/guard/fd_store.c */
 	TAKEOVER_STATE_EVENT_READERS, /* event_file.c */
+	/* Release 0.2.0 does not have the tables from here on. Their records have
+	 * no attachments. */
+	TAKEOVER_STATE_ENROLLMENTS,   /* enrollments.c */
+	TAKEOVER_STATE_HANDLE_FENCES, /* handle_fence.c */
 	TAKEOVER_STATE_TABLES,
+};
+
+enum {
+	TAKEOVER_STATE_FIRST_TABLES = TAKEOVER_STATE_ENROLLMENTS,
+	TAKEOVER_STATE_LATER_TABLES_MAX = 8,
 };
 
 struct takeover_state_head {
@@ -65,13 +75,14 @@ struct takeover_state_head {
 	char data[PATH_MAX];
 	_Atomic uint32_t unrecorded; /* LE2 */
 	/* The highest slot so far. */
-	_Atomic uint32_t used[TAKEOVER_STATE_TABLES];
+	_Atomic uint32_t used[TAKEOVER_STATE_FIRST_TABLES];
 	/* How many daemons have served the mount (takeover_timer.h). */
 	_Atomic uint32_t takeover_timer_posts;
 	/* Fields are added at the end, where an older takeover state has
 	 * zeros. */
 	_Atomic uint64_t inotify_next_close;
 	atomic_bool awaits_repair; /* repair_wait.h */
+	_Atomic uint32_t later_used[TAKEOVER_STATE_LATER_TABLES_MAX];
 };
 
 struct takeover_state;

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/fence/ancestry.h"
+
+#include <fcntl.h>
+#include <linux/capability.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+/* A walk begins again when an ancestor exits, which shortens the lineage. */
+enum { WALKS_MAX = ANCESTRY_DEPTH_MAX };
+
+/* --- One process ---------------------------------------------------------- */
+
+int process_open(pid_t thread)
+{
+	char path[32];
+
+	snprintf(path, sizeof path, "/proc/%d/status", (int)thread);
+	return open(path, O_RDONLY | O_CLOEXEC);
+}
+
+/* Return 0 if the line is missing, as the later ones are after a long list of
+ * groups. The kernel escapes line breaks in the name of the program. */
+static uint64_t number_after(const char *text, const char *key, int base)
+{
+	const char *line = strstr(text, key);
+
+	return line != NULL ? strtoull(line + strlen(key), NULL, base) : 0;
+}
+
+static bool read_once(int fd, struct process_status *status)
+{
+	char text[4096];
+	ssize_t count = pread(fd, text, sizeof text - 1, 0);
+
+	if (count <= 0) {
+		return false;
+	}
+	text[count] = '\0';
+	*status = (struct process_status){
+		.process = (pid_t)number_after(text, "\nTgid:", 10),
+		.parent = (pid_t)number_after(text, "\nPPid:", 10),
+		.uid = (uint32_t)number_after(text, "\nUid:", 10),
+		.may_kill_all = (number_after(text, "\nCapEff:", 16) &
+				 CAP_TO_MASK(CAP_KILL)) != 0,
+	};
+	return status->process != 0;
+}
+
+/* A process that is reaped during the read shows no parent. */
+bool process_read(int fd, struct process_status *status)
+{
+	struct process_status again;
+
+	return read_once(fd, status) &&
+	       (status->parent != 0 || read_once(fd, &again));
+}
+
+uint64_t process_identity(pid_t process)
+{
+	int fd = (int)syscall(SYS_pidfd_open, process, 0);
+	struct stat st;
+	uint64_t identity = fd >= 0 && fstat(fd, &st) == 0 ? st.st_ino : 0;
+
+	if (fd >= 0) {
+		close(fd);
+	}
+	return identity;
+}
+
+/* With hidepid, the first process is hidden like those of all other users. */
+bool process_all_are_visible(void)
+{
+	char self[16] = "";
+	struct process_status status;
+	int fd = process_open(1);
+	bool are = fd >= 0 && process_read(fd, &status) &&
+		   readlink("/proc/self", self, sizeof self - 1) > 0 &&
+		   strtol(self, NULL, 10) == getpid();
+
+	if (fd >= 0) {
+		close(fd);
+	}
+	return are;
+}
+
+/* --- The cache ------------------------------------------------------------ */
+
+static struct ancestry_entry *entry_for(struct ancestry *a, pid_t thread)
+{
+	return &a->cache[(size_t)thread % ANCESTRY_CACHED];
+}
+
+static void clear(struct ancestry_entry *e)
+{
+	if (e->thread != 0) {
+		close(e->fd);
+		e->thread = 0;
+	}
+}
+
+void ancestry_forget(struct ancestry *a)
+{
+	for (size_t i = 0; i < ANCESTRY_CACHED; i++) {
+		clear(&a->cache[i]);
+	}
+}
+
+/* NULL: it is not cached, or the entry was of an earlier thread. */
+static const struct lineage *cached(struct ancestry *a, pid_t thread)
+{
+	struct ancestry_entry *e = entry_for(a, thread);
+	struct process_status status;
+
+	if (e->thread != thread) {
+		return NULL;
+	}
+	if (!process_read(e->fd, &status)) {
+		clear(e);
+		return NULL;
+	}
+	e->lineage.uid = status.uid;
+	return &e->lineage;
+}
+
+/* --- The walk ------------------------------------------------------------- */
+
+struct walk {
+	pid_t thread;
+	struct lineage *lineage;
+	int fds[ANCESTRY_DEPTH_MAX]; /* of the thread and its first ancestors */
+	size_t fd_count;
+};
+
+enum walk_end { WALK_GOES_ON, WALK_DONE, WALK_DISTURBED, WALK_FAILED };
+
+static enum walk_end append(struct lineage *lineage, const struct lineage *rest)
+{
+	if (lineage->count + rest->count > ANCESTRY_DEPTH_MAX) {
+		return WALK_FAILED;
+	}
+	memcpy(lineage->processes + lineage->count, rest->processes,
+	       rest->count * sizeof rest->processes[0]);
+	lineage->count += rest->count;
+	return WALK_DONE;
+}
+
+/* The parent may have exited since its number was read, and another process may
+ * have that number now. That is ruled out if the child still has this parent after
+ * the open. A cached file was open before the number was read. */
+static enum walk_end open_parent(struct walk *w, pid_t parent)
+{
+	int child_fd = w->fds[w->fd_count - 1];
+	int fd = process_open(parent);
+	struct process_status child;
+
+	if (fd >= 0) {
+		w->fds[w->fd_count++] = fd;
+	}
+	if (!process_read(child_fd, &child) || child.parent != parent) {
+		return WALK_DISTURBED;
+	}
+	return fd >= 0 ? WALK_GOES_ON : WALK_FAILED;
+}
+
+/* Add the process of the last descriptor to the lineage. */
+static enum walk_end climb(struct ancestry *a, struct walk *w)
+{
+	struct lineage *lineage = w->lineage;
+	struct process_status status;
+	const struct lineage *rest;
+
+	if (!process_read(w->fds[w->fd_count - 1], &status)) {
+		return WALK_DISTURBED;
+	}
+	if (lineage->count == 0) {
+		lineage->uid = status.uid;
+	}
+	lineage->processes[lineage->count++] = status.process;
+	if (status.parent == 0) {
+		return WALK_DONE;
+	}
+	rest = cached(a, status.parent);
+	if (rest != NULL) {
+		return append(lineage, rest);
+	}
+	return lineage->count < ANCESTRY_DEPTH_MAX
+		       ? open_parent(w, status.parent)
+		       : WALK_FAILED;
+}
+
+/* Give descriptor number i to the cache. */
+static void remember(struct ancestry *a, const struct walk *w, size_t i)
+{
+	pid_t thread = i == 0 ? w->thread : w->lineage->processes[i];
+	struct ancestry_entry *e = entry_for(a, thread);
+
+	clear(e);
+	e->thread = thread;
+	e->fd = w->fds[i];
+	e->lineage.count = w->lineage->count - i;
+	memcpy(e->lineage.processes, w->lineage->processes + i,
+	       e->lineage.count * sizeof e->lineage.processes[0]);
+}
+
+static enum walk_end walk(struct ancestry *a, pid_t thread,
+			  struct lineage *lineage)
+{
+	struct walk w = {thread, lineage, {process_open(thread)}, 1};
+	enum walk_end end = WALK_GOES_ON;
+
+	if (w.fds[0] < 0) {
+		return WALK_FAILED;
+	}
+	lineage->count = 0;
+	while (end == WALK_GOES_ON) {
+		end = climb(a, &w);
+	}
+	for (size_t i = w.fd_count; i-- > 0;) {
+		if (end == WALK_DONE) {
+			remember(a, &w, i);
+		} else {
+			close(w.fds[i]);
+		}
+	}
+	return end;
+}
+
+bool ancestry_find(struct ancestry *a, pid_t thread, struct lineage *lineage)
+{
+	const struct lineage *known = cached(a, thread);
+	enum walk_end end = WALK_DISTURBED;
+
+	CHECK(thread > 0);
+	if (known != NULL) {
+		*lineage = *known;
+		return true;
+	}
+	for (int i = 0; i < WALKS_MAX && end == WALK_DISTURBED; i++) {
+		end = walk(a, thread, lineage);
+	}
+	return end == WALK_DONE;
+}

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* ancestry.h - finds the ancestors of a thread in /proc.
+ *
+ * Only /proc/PID/status is read, because /proc/PID/stat waits while the process is
+ * in execve(2), which may wait for this daemon. An open status file also stands
+ * for its process: once that is gone, it cannot be read, even if the number is in
+ * use again.
+ *
+ *   AN1  Each process of a lineage has been an ancestor of the thread since the
+ *        last ancestry_forget(), and no present ancestor is missing.
+ *   AN2  A thread that was asked about recently costs one read. A new child of
+ *        such a process costs two, however deep it is.
+ *
+ * One thread at a time for each struct. */
+#ifndef FS_MOUNT_FENCE_ANCESTRY_H
+#define FS_MOUNT_FENCE_ANCESTRY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "base/check.h"
+
+enum { ANCESTRY_DEPTH_MAX = 96, ANCESTRY_CACHED = 64 };
+
+struct process_status {
+	pid_t process;	   /* to which the thread belongs */
+	pid_t parent;	   /* 0: it has none in this PID namespace */
+	uint32_t uid;	   /* the real one */
+	bool may_kill_all; /* it has CAP_KILL in its user namespace */
+};
+
+/* Return a descriptor of the thread's status file, or -1. */
+int process_open(pid_t thread);
+/* False: the thread is gone. */
+MUST_USE bool process_read(int fd, struct process_status *status);
+/* Return a number that no other process gets until the next boot. Before Linux
+ * 6.9, it is the same for all. */
+uint64_t process_identity(pid_t process);
+/* Does /proc show all processes, and by the numbers that this one uses? */
+bool process_all_are_visible(void);
+
+struct lineage {
+	uint32_t uid; /* the thread's real one */
+	size_t count;
+	pid_t processes
+		[ANCESTRY_DEPTH_MAX]; /* its own, its parent, and so on */
+};
+
+/* It begins as all zeros. */
+struct ancestry {
+	struct ancestry_entry {
+		pid_t thread; /* 0: the entry is free */
+		int fd;
+		struct lineage lineage;
+	} cache[ANCESTRY_CACHED];
+};
+
+/* False: the thread is gone, an ancestor is hidden, or there are too many. */
+MUST_USE bool ancestry_find(struct ancestry *a, pid_t thread,
+			    struct lineage *lineage);
+/* Empty the cache, and close its descriptors. */
+void ancestry_forget(struct ancestry *a);
+
+#endif

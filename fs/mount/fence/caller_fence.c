@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/fence/caller_fence.h"
+
+#include <errno.h>
+
+#include "base/log_limit.h"
+#include "fs/mount/fence/enrollments.h"
+#include "fs/mount/fence/handle_fence.h"
+#include "fs/mount/ioctl/dispatch.h"
+
+/* --- Runs ----------------------------------------------------------------- */
+
+static bool is_passable(struct mount *m, const struct fs_caller_fence *fence)
+{
+	bool is_held;
+
+	return fs_caller_fence_check(kv_newest(m->kv), kv_session(m->kv), fence,
+				     &is_held) == 0 &&
+	       is_held;
+}
+
+/* Return 0 if r->handle holds the lock. */
+static int check_lock(const struct request *r, struct fs_run_lock lock)
+{
+	struct mount *m = r->mount;
+	uint64_t session = locker_fence(m->locker, lock.ino, lock.handle);
+	struct fs_attr attr;
+
+	if (is_passable(m, &(struct fs_caller_fence){1, {lock}})) {
+		return 0;
+	}
+	if (session != 0 && kv_session_has_ended(m->kv, session)) {
+		return EIO;
+	}
+	return fs_getattr(kv_newest(m->kv), lock.ino, &attr) != 0 ||
+			       attr.nlink == 0
+		       ? ESTALE
+		       : ENOLCK;
+}
+
+void caller_fence_enroll(struct request *r, const void *argument)
+{
+	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
+	struct fs_run_lock lock = {r->ino, r->handle->id};
+	int error = check_lock(r, lock);
+
+	(void)argument;
+	if (error == 0) {
+		error = enrollments_add(r->mount->config.enrollments, lock,
+					caller->pid, caller->uid);
+	}
+	if (error != 0) {
+		request_reply_error(r, error);
+	} else {
+		ioctl_reply(r, NULL, 0);
+	}
+}
+
+void caller_fence_end(struct mount *m, uint64_t handle)
+{
+	if (enrollments_end(m->config.enrollments, handle)) {
+		handle_fence_end_run(&m->handles, handle);
+	}
+}
+
+/* --- Requests ------------------------------------------------------------- */
+
+const struct fs_caller_fence *caller_fence_of(struct request *r)
+{
+	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
+	struct mount *m = r->mount;
+
+	if (r->has_caller_fence) {
+		return &r->caller_fence;
+	}
+	if (r->fi.writepage) {
+		handle_fence_of_write_back(&m->handles, r->handle,
+					   &r->caller_fence);
+	} else {
+		enrollments_fence(m->config.enrollments, caller->pid,
+				  caller->uid, &r->caller_fence);
+	}
+	r->has_caller_fence = true;
+	return &r->caller_fence;
+}
+
+bool caller_fence_is_lost(struct request *r)
+{
+	const struct fs_caller_fence *fence = caller_fence_of(r);
+
+	return fence->count > 0 && !is_passable(r->mount, fence);
+}
+
+void caller_fence_explain(struct request *r)
+{
+	static struct log_limit limit;
+
+	if (caller_fence_is_lost(r)) {
+		log_limit_warn(&limit, clock_ms(),
+			       "a run has lost its lock, so the changes of its "
+			       "processes fail with EIO: pid=%d",
+			       (int)fuse_req_ctx(r->req)->pid);
+	}
+}
+
+/* A handle gets the number of the request that opens it. */
+static void keep(struct request *r, struct handle *handle,
+		 enum handle_fence_use use)
+{
+	handle_fence_add(&r->mount->handles, handle,
+			 handle->id != 0 ? handle->id : r->pending.unique, use,
+			 caller_fence_of(r));
+}
+
+void caller_fence_defer_truncation(struct request *r, struct handle *handle)
+{
+	keep(r, handle, HANDLE_FENCE_TRUNCATION);
+}
+
+/* The run may have ended since the fence of r was found. Nothing would take it
+ * from the handle then. */
+void caller_fence_expect_stores(struct request *r)
+{
+	const struct fs_caller_fence *fence = &r->caller_fence;
+	struct mount *m = r->mount;
+
+	if (!r->handle->may_map) {
+		return;
+	}
+	keep(r, r->handle, HANDLE_FENCE_MAPS);
+	for (size_t i = 0; i < fence->count; i++) {
+		uint64_t handle = fence->locks[i].handle;
+
+		if (handle != 0 &&
+		    !enrollments_has(m->config.enrollments, handle)) {
+			handle_fence_end_run(&m->handles, handle);
+		}
+	}
+}

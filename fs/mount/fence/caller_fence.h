@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* caller_fence.h - gives each request its caller fence.
+ *
+ * A caller fence names the locks of the runs to which a process belongs
+ * (enrollments.h). request_propose() adds it to each change, and it is judged when
+ * the entry is applied (fs/tree/tree.h). So the result is right however late a
+ * proposal arrives, and whatever this node knows of its session. */
+#ifndef FS_MOUNT_FENCE_CALLER_FENCE_H
+#define FS_MOUNT_FENCE_CALLER_FENCE_H
+
+#include "fs/mount/request.h"
+
+/* The handler of RAFTFS_RUN_ENROLL (fs/mount/ioctl/dispatch.h). */
+void caller_fence_enroll(struct request *r, const void *argument);
+/* The lock of this handle was freed by RAFTFS_RUN_END, or the handle is being
+ * released. */
+void caller_fence_end(struct mount *m, uint64_t handle);
+
+/* Return the fence of r. The first call finds it, so a request whose caller may
+ * exit before the reply calls this when it arrives. */
+const struct fs_caller_fence *caller_fence_of(struct request *r);
+/* Does the newest applied state show that a change of r would be refused? */
+bool caller_fence_is_lost(struct request *r);
+/* A change of r has failed with EIO. Log it, if the fence is the cause. */
+void caller_fence_explain(struct request *r);
+
+/* The truncation that r is about to defer in the handle gets the fence of r. */
+void caller_fence_defer_truncation(struct request *r, struct handle *handle);
+/* r opens r->handle or fills pages through it, so its caller may store into a
+ * shared memory map of the file. */
+void caller_fence_expect_stores(struct request *r);
+
+#endif

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* handle_fence.h - the caller fence of changes that reach the daemon without their
+ * caller. The open file keeps it for them.
+ *
+ *   HF1  A deferred truncation has the fence that its open(2) had, even after the
+ *        run has ended. Otherwise RAFTFS_RUN_END would let the truncation of a
+ *        former holder empty the file of the next one.
+ *   HF2  The kernel writes dirty pages back through any handle that has the file
+ *        mapped. So a write-back has the fences of all handles of its file that
+ *        may be mapped, until their runs end.
+ *
+ * Any thread. The lock of the handles protects everything here. */
+#ifndef FS_MOUNT_FENCE_HANDLE_FENCE_H
+#define FS_MOUNT_FENCE_HANDLE_FENCE_H
+
+#include "fs/mount/handle.h"
+#include "fs/tree/tree.h"
+
+enum handle_fence_use { HANDLE_FENCE_TRUNCATION, HANDLE_FENCE_MAPS };
+
+/* Add to the fence of a handle, which has this id or is about to get it. */
+void handle_fence_add(struct handles *h, struct handle *handle, uint64_t id,
+		      enum handle_fence_use use,
+		      const struct fs_caller_fence *fence);
+void handle_fence_of_truncation(struct handles *h, const struct handle *handle,
+				struct fs_caller_fence *fence);
+void handle_fence_of_write_back(struct handles *h, const struct handle *handle,
+				struct fs_caller_fence *fence);
+/* The run under the lock of this handle has ended (HF2). */
+void handle_fence_end_run(struct handles *h, uint64_t lock_handle);
+/* The handle is about to be freed. The lock is held. */
+void handle_fence_free_locked(struct handles *h, struct handle *handle);
+/* Continue with the records of the takeover state, after handles_restore(). */
+void handle_fence_restore(struct handles *h);
+
+#endif

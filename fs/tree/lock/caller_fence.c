@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* caller_fence.c - the functions of tree.h for caller fences. */
+#include <errno.h>
+
+#include "fs/tree/lock/lock_record.h"
+#include "fs/tree/tree.h"
+
+bool fs_caller_fence_has(const struct fs_caller_fence *fence,
+			 struct fs_run_lock lock)
+{
+	for (size_t i = 0; i < fence->count; i++) {
+		if (fence->locks[i].ino == lock.ino &&
+		    fence->locks[i].handle == lock.handle) {
+			return true;
+		}
+	}
+	return false;
+}
+
+void fs_caller_fence_add(struct fs_caller_fence *fence, struct fs_run_lock lock)
+{
+	if (fs_caller_fence_has(fence, lock)) {
+		return;
+	}
+	if (fence->count < FS_CALLER_FENCE_MAX) {
+		fence->locks[fence->count++] = lock;
+	} else {
+		fence->locks[0] = FS_RUN_LOCK_NEVER_HELD;
+	}
+}
+
+static bool is_held_in(const struct lock_table *t, uint64_t session,
+		       uint64_t handle)
+{
+	for (size_t i = 0; i < t->held.count; i++) {
+		const struct fs_lock *lock = &t->held.at[i];
+
+		if (lock->session == session && lock->handle == handle &&
+		    lock->type == FS_EXCLUSIVE &&
+		    (lock->flags & FS_LOCK_FLOCK) != 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Whoever opens the path of a deleted lock file gets another lock. */
+static int check(struct kv_reader *r, uint64_t session, struct fs_run_lock lock,
+		 bool *is_held)
+{
+	struct lock_table table = {0};
+	struct fs_attr attr = {0};
+	int rc = lock_table_get(r, lock.ino, &table);
+
+	if (rc == 0 && is_held_in(&table, session, lock.handle)) {
+		rc = fs_getattr(r, lock.ino, &attr);
+	}
+	lock_table_deinit(&table);
+	*is_held = rc == 0 && attr.nlink > 0;
+	return rc == -ENOENT || rc == -ESTALE ? 0 : rc;
+}
+
+int fs_caller_fence_check(struct kv_reader *r, uint64_t session,
+			  const struct fs_caller_fence *fence, bool *is_held)
+{
+	int rc = 0;
+
+	*is_held = true;
+	for (size_t i = 0; i < fence->count && *is_held; i++) {
+		rc = check(r, session, fence->locks[i], is_held);
+	}
+	return rc;
+}
