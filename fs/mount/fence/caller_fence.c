@@ -84,6 +84,12 @@ const struct fs_caller_fence *caller_fence_of(struct request *r)
 	return &r->caller_fence;
 }
 
+void caller_fence_waive(struct request *r)
+{
+	r->caller_fence.count = 0;
+	r->has_caller_fence = true;
+}
+
 bool caller_fence_is_lost(struct request *r)
 {
 	const struct fs_caller_fence *fence = caller_fence_of(r);

@@ -19,6 +19,8 @@ void caller_fence_end(struct mount *m, uint64_t handle);
 /* Return the fence of r. The first call finds it, so a request whose caller may
  * exit before the reply calls this when it arrives. */
 const struct fs_caller_fence *caller_fence_of(struct request *r);
+/* r only gives up what its caller holds, as an unlock does. So it has no fence. */
+void caller_fence_waive(struct request *r);
 /* Does the newest applied state show that a change of r would be refused? */
 bool caller_fence_is_lost(struct request *r);
 /* A change of r has failed with EIO. Log it, if the fence is the cause. */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/ioctl/dispatch.h"
 #include "fs/status/holdings.h"
 #include "fs/tree/ops/registration.h"
@@ -172,5 +173,6 @@ void registered_file_end(struct request *r, const void *argument)
 		return;
 	}
 	r->proposal.bypasses_kernel = true;
+	caller_fence_waive(r);
 	request_propose(r, &op, end_applied);
 }

@@ -2,7 +2,7 @@
 /* caller_fence.c - the functions of tree.h for caller fences. */
 #include <errno.h>
 
-#include "fs/tree/lock/lock_record.h"
+#include "fs/tree/lock/run_record.h"
 #include "fs/tree/tree.h"
 
 bool fs_caller_fence_has(const struct fs_caller_fence *fence,
@@ -29,35 +29,21 @@ void fs_caller_fence_add(struct fs_caller_fence *fence, struct fs_run_lock lock)
 	}
 }
 
-static bool is_held_in(const struct lock_table *t, uint64_t session,
-		       uint64_t handle)
-{
-	for (size_t i = 0; i < t->held.count; i++) {
-		const struct fs_lock *lock = &t->held.at[i];
-
-		if (lock->session == session && lock->handle == handle &&
-		    lock->type == FS_EXCLUSIVE &&
-		    (lock->flags & FS_LOCK_FLOCK) != 0) {
-			return true;
-		}
-	}
-	return false;
-}
-
 /* Whoever opens the path of a deleted lock file gets another lock. */
 static int check(struct kv_reader *r, uint64_t session, struct fs_run_lock lock,
 		 bool *is_held)
 {
 	struct lock_table table = {0};
-	struct fs_attr attr = {0};
 	int rc = lock_table_get(r, lock.ino, &table);
+	const struct fs_lock *own = run_find_own(&table, session, lock.handle);
 
-	if (rc == 0 && is_held_in(&table, session, lock.handle)) {
-		rc = fs_getattr(r, lock.ino, &attr);
-	}
+	*is_held = rc == 0 && own != NULL && own->type == FS_EXCLUSIVE;
 	lock_table_deinit(&table);
-	*is_held = rc == 0 && attr.nlink > 0;
-	return rc == -ENOENT || rc == -ESTALE ? 0 : rc;
+	if (*is_held) {
+		rc = run_require_path(r, lock.ino);
+		*is_held = rc == 0;
+	}
+	return rc == -ESTALE ? 0 : rc;
 }
 
 int fs_caller_fence_check(struct kv_reader *r, uint64_t session,

@@ -49,7 +49,7 @@ struct fs_lock *run_find_own(const struct lock_table *t, uint64_t session,
 }
 
 /* A file in a staging directory has a name, but no path. */
-static int require_path(struct kv_reader *r, uint64_t ino)
+int run_require_path(struct kv_reader *r, uint64_t ino)
 {
 	struct buffer path = {0};
 	int rc = fs_display_path(r, ino, &path);
@@ -71,7 +71,8 @@ int fs_run_confirm(struct kv_reader *r, uint64_t ino, uint64_t session,
 	if (rc == 0 && own == NULL) {
 		rc = -ECANCELED;
 	} else if (rc == 0) {
-		rc = own->flags & FS_LOCK_RUN ? require_path(r, ino) : -ENOLCK;
+		rc = own->flags & FS_LOCK_RUN ? run_require_path(r, ino)
+					      : -ENOLCK;
 	}
 	lock_table_deinit(&table);
 	return rc;
