@@ -412,6 +412,7 @@ void request_propose(struct request *r, const struct fs_op *op,
 	attributed.caller_fence = *caller_fence_of(r);
 	if (r->proposal.bypasses_kernel) {
 		attributed.origin.is_mount = false;
+		close_queue_flush(m->closes);
 	} else {
 		close_queue_load(m->closes, r, &attributed);
 	}

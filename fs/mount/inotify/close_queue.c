@@ -135,6 +135,12 @@ static void run(struct work *work)
 	}
 }
 
+/* As many as an operation would have carried. */
+void close_queue_flush(struct close_queue *q)
+{
+	(void)send_some(q);
+}
+
 /* --- Other entries -------------------------------------------------------- */
 
 static bool writes(const struct fs_op *op)

@@ -21,6 +21,9 @@ void close_queue_free(struct close_queue *q);
 void close_queue_resume(struct close_queue *q);
 
 void close_queue_add(struct close_queue *q, uint64_t ino);
+/* Propose the waiting closes now, ahead of an operation that cannot carry them
+ * because its origin is not this mount. */
+void close_queue_flush(struct close_queue *q);
 /* r is about to propose op. Let it carry closes, and mark its file if
  * necessary. */
 void close_queue_load(struct close_queue *q, struct request *r,
