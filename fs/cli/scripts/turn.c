@@ -42,6 +42,16 @@ static struct flock next_lock(struct turn *t, uint64_t need_ms)
 	return lock_until(t->until_ms);
 }
 
+/* A time far ahead comes from a wrong clock, or from another program. */
+static bool is_turn_on_time(const struct flock *lock)
+{
+	uint64_t until_ms = (uint64_t)lock->l_len;
+	uint64_t now_ms = wall_ms();
+
+	return lock->l_type == F_WRLCK && lock->l_start == TURN_BYTE &&
+	       until_ms > now_ms && until_ms - now_ms < 2ULL * WAIT_MS_MAX;
+}
+
 static enum holder find_holder(int fd)
 {
 	struct flock lock = lock_until(1);
@@ -52,9 +62,7 @@ static enum holder find_holder(int fd)
 	if (lock.l_type == F_UNLCK) {
 		return HOLDER_NONE;
 	}
-	return lock.l_start == TURN_BYTE && (uint64_t)lock.l_len > wall_ms()
-		       ? HOLDER_ON_TIME
-		       : HOLDER_IGNORED;
+	return is_turn_on_time(&lock) ? HOLDER_ON_TIME : HOLDER_IGNORED;
 }
 
 static void on_timer(int number)

@@ -200,9 +200,7 @@ static int create_in(struct update_file *f, struct draft_target *target,
 	}
 	rc = draft_create(target, content);
 	f->is_in_doubt = draft_is_in_doubt(rc);
-	return rc == -EEXIST || rc == -EBUSY || rc == -ENOENT || rc == -ESTALE
-		       ? EAGAIN
-		       : -rc;
+	return rc == -EEXIST || rc == -ENOENT || rc == -ESTALE ? EAGAIN : -rc;
 }
 
 static int create(struct update_file *f, struct bytes content)

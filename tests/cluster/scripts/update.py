@@ -2,6 +2,7 @@
 """The cases of update.sh. n3 has `--reads local`."""
 import fcntl
 import os
+import pty
 import signal
 import subprocess
 import time
@@ -153,20 +154,33 @@ def closed_descriptors_do_no_harm(d):
     expect("the content", (N1 / d / "f").read_text(), "2\n")
 
 
-def a_signal_ends_all_of_the_filter(d, number):
+def a_signal_ends_all_of_the_filter(d):
     pid_file = local(d, "pid")
     process = start(N1 / d / "f", f"echo new; sh -c 'echo $$ >{pid_file}; exec sleep 60'; true")
     wait_for("the filter runs", lambda: pid_file.exists() and pid_file.read_text())
-    process.send_signal(number)
-    expect("the result", finish(process)[0], -number)
+    process.terminate()
+    expect("the result", finish(process)[0], -signal.SIGTERM)
     wait_for("its child ends", lambda: states_of(int(pid_file.read_text())) <= {"Z"})
+    expect("the names", os.listdir(N1 / d), [])
+
+
+def ctrl_c_ends_it(d):
+    pid, terminal = pty.fork()
+    if pid == 0:
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        os.execv(CTL, command(N1 / d / "f", "echo new; echo ready >/dev/tty; read x </dev/tty"))
+    expect("the filter's word", os.read(terminal, 5), b"ready")
+    os.write(terminal, b"\3")
+    expect("the result", os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), -signal.SIGINT)
+    os.close(terminal)
     expect("the names", os.listdir(N1 / d), [])
 
 
 # --- Concurrent changes --------------------------------------------------------
 
 
-def a_change_during_the_filter_is_kept(d, script, wanted):
+def a_change_during_the_filter_is_kept(d, script, lines):
+    wanted = "".join(f"{line}\n" for line in lines)
     (N1 / d / "sub").mkdir()
     (N1 / d / "sub/f").write_text("old\n")
     with paused_update(d, N1 / d / "sub/f") as process:
@@ -241,14 +255,38 @@ def a_slow_filter_gets_its_turn(d):
         update(N2 / d / "counter", "sleep 0.3; sed 's/$/ /'")
 
 
+def waits_for_turn(path):
+    process, has_waited = start(path, ADD_ONE), False
+    while process.poll() is None:
+        has_waited = has_waited or "waits" in N1.ctl("locks")
+        time.sleep(0.1)
+    expect("the exit code", finish(process)[0], 0)
+    return has_waited
+
+
 def a_stopped_holder_of_the_turn_delays_once(d):
-    (N1 / d / "f").write_text("0\n")
-    with open(N2 / d / "f", "r+b") as file:
-        fcntl.lockf(file, fcntl.LOCK_EX, int(time.time() * 1000) + 1000, 1 << 62)
-        expect("the first update", update(N1 / d / "f", ADD_ONE), "1\n")
-        with paused_update(d, N1 / d / "f", ADD_ONE) as process:
-            pass
-        expect("the second update", finish(process)[1], "2\n")
+    with open(N2 / d / "f", "wb") as file:
+        fcntl.lockf(file, fcntl.LOCK_EX, int(time.time() * 1000) + 3000, 1 << 62)
+        if not waits_for_turn(N1 / d / "f"):
+            raise NotReached("the turn was over at once")
+        expect("the second update waits", waits_for_turn(N1 / d / "f"), False)
+
+
+def the_filter_gets_no_mixture(d):
+    def alternate():
+        while not stop.is_set():
+            for content in b"a" * 8192, b"b" * 16384:
+                (N1 / d / "f").write_bytes(content)
+
+    stop = Event()
+    (N1 / d / "f").write_bytes(b"a" * 8192)
+    with ThreadPoolExecutor() as threads:
+        threads.submit(alternate)
+        try:
+            found = {update(N2 / d / "f", "cat") for _ in range(200)}
+        finally:
+            stop.set()
+    expect("mixtures", [len(text) for text in found if len(set(text)) > 1], [])
 
 
 def a_record_lock_of_the_caller_is_no_obstacle(d):
@@ -299,18 +337,20 @@ play_all([inode_owner_and_mode_stay,
           a_user_needs_only_the_rights_of_a_write,
           bind_mounts_get_clear_errors,
           closed_descriptors_do_no_harm,
-          (a_signal_ends_all_of_the_filter, signal.SIGTERM),
-          *[(a_change_during_the_filter_is_kept, script, wanted) for script, wanted in (
-              ("echo other >>sub/f", "old\nother\nmine\n"),
-              ("echo other >new; mv new sub/f", "other\nmine\n"),
-              ("mv sub/f old", "mine\n"),
-              ("rm sub/f", "mine\n"),
-              ("mv sub old; mkdir sub", "mine\n"))],
+          a_signal_ends_all_of_the_filter,
+          ctrl_c_ends_it,
+          *[(a_change_during_the_filter_is_kept, script, lines.split()) for script, lines in (
+              ("echo other >>sub/f", "old other mine"),
+              ("echo other >new; mv new sub/f", "other mine"),
+              ("mv sub/f old", "mine"),
+              ("rm sub/f", "mine"),
+              ("mv sub old; mkdir sub", "mine"))],
           a_file_that_appears_is_kept,
           a_lagging_node_gives_no_old_content,
           a_record_lock_of_the_caller_is_no_obstacle,
           a_slow_filter_gets_its_turn,
           twelve_loops_lose_nothing,
           *([a_stopped_holder_of_the_turn_delays_once,
+             the_filter_gets_no_mixture,
              a_filter_that_changes_its_file_is_given_up,
              the_exit_code_tells_whether_it_may_be_stored] if LONG else [])])

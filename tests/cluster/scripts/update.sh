@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long half
+# limit: 240
 # update.sh - `raftfsctl update` loses no change, lets nobody starve, and changes
 # nothing unless its exit code says so.
 set -u
