@@ -116,7 +116,7 @@ struct raftfs_create {
  * of the draft. Nothing has changed; send it again. */
 #define RAFTFS_DRAFT _IOWR(RAFTFS_IOCTL_TYPE, 33, struct raftfs_draft)
 /* Make the draft the content of this file, which is open for writing. ECANCELED:
- * it has another version. */
+ * it has another version, or no name; EAGAIN: it is about to be truncated. */
 #define RAFTFS_REPLACE _IOW(RAFTFS_IOCTL_TYPE, 34, struct raftfs_replace)
 /* Make a file of the draft, in the directory that was permitted. EEXIST: the name
  * exists. With RAFTFS_CREATE_REGISTER also EBUSY: it is a registered file;
