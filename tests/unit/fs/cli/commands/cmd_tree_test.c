@@ -11,8 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -28,23 +26,22 @@ static char out[TEXT_BYTES], err[TEXT_BYTES]; /* of the last command */
 
 /* --- Running a command ---------------------------------------------------- */
 
-/* Return the descriptor that end_capture() puts back. */
-static int begin_capture(int fd)
+/* Only the stream is replaced, so that the reports of sanitizers still appear.
+ * Return the one that end_capture() puts back. */
+static FILE *begin_capture(FILE **stream, char text[TEXT_BYTES])
 {
-	int saved = dup(fd);
-	int memory = memfd_create("output", 0);
+	FILE *saved = *stream;
 
-	CHECK(fflush(NULL) == 0 && dup2(memory, fd) == fd);
-	close(memory);
+	memset(text, 0, TEXT_BYTES);
+	*stream = fmemopen(text, TEXT_BYTES - 1, "w");
+	CHECK(*stream != NULL);
 	return saved;
 }
 
-static void end_capture(int fd, int saved, char text[TEXT_BYTES])
+static void end_capture(FILE **stream, FILE *saved)
 {
-	memset(text, 0, TEXT_BYTES);
-	CHECK(fflush(NULL) == 0 && pread(fd, text, TEXT_BYTES - 1, 0) >= 0);
-	CHECK(dup2(saved, fd) == fd);
-	close(saved);
+	CHECK(fclose(*stream) == 0);
+	*stream = saved;
 }
 
 static int run_line(char *line)
@@ -69,8 +66,8 @@ static int run_line(char *line)
 /* Run the words of the line, and return the exit code. */
 PRINTF_LIKE(1, 2) static int ctl(const char *format, ...)
 {
-	int saved_out = begin_capture(STDOUT_FILENO);
-	int saved_err = begin_capture(STDERR_FILENO);
+	FILE *saved_out = begin_capture(&stdout, out);
+	FILE *saved_err = begin_capture(&stderr, err);
 	va_list arguments;
 	int exit_code;
 	char *line;
@@ -80,8 +77,8 @@ PRINTF_LIKE(1, 2) static int ctl(const char *format, ...)
 	va_end(arguments);
 	exit_code = run_line(line);
 	mem_free(line);
-	end_capture(STDOUT_FILENO, saved_out, out);
-	end_capture(STDERR_FILENO, saved_err, err);
+	end_capture(&stdout, saved_out);
+	end_capture(&stderr, saved_err);
 	return exit_code;
 }
 
@@ -269,12 +266,14 @@ static void *stop_daemon(void *unused)
 static void daemon_that_stops_leaves_the_outcome_unknown(void **state)
 {
 	pthread_t thread;
+	int exit_code;
 
 	(void)state;
 	fake_kv_hold_proposals(w->kv, true);
 	assert_int_equal(pthread_create(&thread, NULL, stop_daemon, NULL), 0);
-	assert_int_equal(ctl("set --if-absent /g x"), 74);
+	exit_code = ctl("set --if-absent /g x");
 	pthread_join(thread, NULL);
+	assert_int_equal(exit_code, 74);
 	assert_int_equal(ctl("set --if-absent /g x"), 1);
 }
 
