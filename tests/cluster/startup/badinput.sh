@@ -113,7 +113,7 @@ arguments() { # values that look like options, "--", and names with newlines
 	usage_of "bad ID 'a/b': 1 to" member promote a/b
 	usage_of "bad ID 'n:2': 1 to" member replace n:2 n4 h:1
 	usage_of "bad ID 'n 2': 1 to" transfer 'n 2'
-	ctl 1 get --help | grep -q '^  get  *PATH' || fail "get --help"
+	ctl 1 get --help | grep -q '^  get .* PATH' || fail "get --help"
 	ctl 1 member add -h | grep -q '^  member' || fail "member add -h"
 	ctl 1 recover --help | grep -q '^  recover' || fail "recover --help"
 	mkdir "${MNT[1]}/names" && touch "${MNT[1]}/names/"$'two\nlines' ||
