@@ -12,7 +12,11 @@
 
 enum {
 	ALIVE_GAP_MS = 100, /* between two keep-alives at least */
-	TICK_BUSY_MS = 20,  /* while barriers ask for a read index */
+	/* A session must survive an outage of half its time. That may begin just
+	 * before a keep-alive and end just after one, and the node gives up after
+	 * four fifths (client_session.h). */
+	ALIVES_PER_SESSION = 10,
+	TICK_BUSY_MS = 20, /* while barriers ask for a read index */
 	/* A tick that is so late shows that the process did not run. */
 	STOPPED_MS = LIMIT_BARRIER_MS / 2,
 };
@@ -243,8 +247,9 @@ static void on_role(void *context, const struct raft_status *status)
  * held. */
 static raft_id alive_due(struct kv *kv, uint64_t now, struct buffer *message)
 {
-	uint64_t gap =
-		kv->session.is_alive_urgent ? ALIVE_GAP_MS : kv->session_ms / 5;
+	uint64_t gap = kv->session.is_alive_urgent
+			       ? ALIVE_GAP_MS
+			       : kv->session_ms / ALIVES_PER_SESSION;
 
 	return kv_elapsed(kv->session.alive_ms, now) < gap
 		       ? 0

@@ -67,6 +67,36 @@ static void a_reply_from_the_leader_keeps_a_session_alive(void **state)
 	buffer_deinit(&reply);
 }
 
+/* Let time pass. If the leader is reachable, it answers each new keep-alive. */
+static void pass(struct kv_fixture *fixture, uint64_t ms, bool is_reachable)
+{
+	for (uint64_t passed_ms = 0; passed_ms < ms; passed_ms += KV_TICK_MS) {
+		struct heard heard = {.session = KV_FIXTURE_FIRST_SESSION};
+		struct buffer reply = {0};
+
+		fakenode_sleep(fixture->node, KV_TICK_MS);
+		heard.sent_ms = fixture->kv->session.alive_ms;
+		if (is_reachable && heard.sent_ms == clock_ms()) {
+			heard_encode(&heard, &reply);
+			fakenode_message(fixture->node, FAKENODE_OTHER,
+					 buffer_bytes(&reply));
+		}
+		buffer_deinit(&reply);
+		assert_true(kv_fixture_session_usable(fixture));
+	}
+}
+
+static void a_session_survives_an_outage_of_half_its_time(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	GIVEN_FOLLOWER(fixture);
+	for (uint64_t phase_ms = 0; phase_ms < 4000; phase_ms += KV_TICK_MS) {
+		pass(fixture, KV_FIXTURE_SESSION / 2 + phase_ms, true);
+		pass(fixture, KV_FIXTURE_SESSION / 2, false);
+	}
+}
+
 /* Deliver an answer of the leader, and capture stderr meanwhile. */
 static void hear_leader(struct kv_fixture *fixture, uint32_t session_ms,
 			char said[512])
@@ -122,6 +152,7 @@ int main(void)
 		KV_FIXTURE_TEST(
 			a_follower_tells_how_far_its_clock_is_from_the_leaders),
 		KV_FIXTURE_TEST(a_reply_from_the_leader_keeps_a_session_alive),
+		KV_FIXTURE_TEST(a_session_survives_an_outage_of_half_its_time),
 		KV_FIXTURE_TEST(a_differing_session_timeout_is_logged_once),
 	};
 
