@@ -36,6 +36,18 @@ static int print_row(struct command_call *call, struct lock_row *row)
 	return rc == -ENOENT || rc == -EAGAIN ? 0 : rc;
 }
 
+static int print_with_run(struct command_call *call, struct lock_row row)
+{
+	struct fs_run run;
+	int rc = 0;
+
+	if (row.lock.flags & FS_LOCK_RUN) {
+		rc = fs_run_get(&call->view->reader, row.ino, &run);
+		row.run = &run;
+	}
+	return rc == 0 ? print_row(call, &row) : rc;
+}
+
 static enum call_progress send_chunk(struct command_call *call)
 {
 	struct locks_state *s = call->state;
@@ -46,7 +58,7 @@ static enum call_progress send_chunk(struct command_call *call)
 		if (call->out.size >= MESSAGE_CHUNK_BYTES) {
 			return answer_part(call, send_chunk);
 		}
-		rc = print_row(call, &s->rows[s->sent_count++]);
+		rc = print_with_run(call, s->rows[s->sent_count++]);
 		if (rc != 0) {
 			return answer_errno(call, -rc);
 		}

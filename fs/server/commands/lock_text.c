@@ -17,6 +17,9 @@ enum {
 
 static const char *state_of(const struct lock_row *row)
 {
+	if (fs_lock_is_lost(&row->lock)) {
+		return "lost";
+	}
 	return row->is_waiting ? "waits" : "holds";
 }
 
@@ -55,6 +58,31 @@ static const char *column_of(const char *text, struct buffer *out)
 	return buffer_text(out);
 }
 
+static void append_run(const struct lock_row *row, struct buffer *out)
+{
+	if (fs_lock_is_lost(&row->lock)) {
+		buffer_printf(out, " (delay %.1f s)",
+			      (double)fs_run_wait_ms(row->run->delay_ms) /
+				      1000);
+	}
+	buffer_printf(out, " -- ");
+	escape_append(out, bytes_of_text(row->run->command), ESCAPE_LETTERS);
+}
+
+static void put_run(const struct fs_run *run, struct json_writer *w)
+{
+	if (run == NULL) {
+		json_put_null(w, "command");
+		json_put_null(w, "fence");
+		json_put_null(w, "delay_ms");
+		return;
+	}
+	json_put_name(w, "command", bytes_of_text(run->command),
+		      ESCAPE_LETTERS);
+	json_put_uint(w, "fence", run->fence);
+	json_put_uint(w, "delay_ms", fs_run_wait_ms(run->delay_ms));
+}
+
 void lock_text_heading(struct buffer *out)
 {
 	buffer_printf(out, COLUMNS "PATH\n", "STATE", "NODE", "PROCESS", "PID",
@@ -81,6 +109,9 @@ void lock_text_line(const struct lock_row *row, const char *path,
 	} else {
 		buffer_printf(out, "(%sinode %" PRIu64 ")",
 			      row->is_deleted ? "deleted, " : "", row->ino);
+	}
+	if (row->run != NULL) {
+		append_run(row, out);
 	}
 	buffer_printf(out, "\n");
 	buffer_deinit(&node);
@@ -113,5 +144,6 @@ void lock_text_json(const struct lock_row *row, const char *path,
 	json_put_uint(w, "inode", row->ino);
 	json_put_name(w, "path", name, COLUMN_ESCAPES);
 	json_put_name_hex(w, "path_hex", name);
+	put_run(row->run, w);
 	json_end(w);
 }

@@ -47,7 +47,8 @@ static void json_escapes_only_what_is_not_utf8(void **state)
 		"\"a\\\\040b\\\\303\", \"pid\": 42, \"kind\": \"fcntl\", "
 		"\"mode\": \"shared\", \"first\": 5, \"last\": null, "
 		"\"since\": \"1970-01-01T00:01:01Z\", \"inode\": 7, \"path\": "
-		"\"/x y\\n\", \"path_hex\": null}\n");
+		"\"/x y\\n\", \"path_hex\": null, \"command\": null, "
+		"\"fence\": null, \"delay_ms\": null}\n");
 	buffer_deinit(&out);
 }
 
@@ -65,10 +66,35 @@ static void a_file_without_a_known_path_need_not_be_deleted(void **state)
 	buffer_deinit(&out);
 }
 
+static void a_run_shows_its_command_and_its_delay(void **state)
+{
+	struct fs_run run = {.fence = 9, .delay_ms = 8000, .command = "a b\n"};
+	struct lock_row armed = {.lock = {.flags = FS_LOCK_RUN, .session = 1},
+				 .run = &run};
+	struct buffer out = {0};
+
+	(void)state;
+	lock_text_line(&armed, "/f", &out);
+	assert_memory_equal(out.data, "holds ", 6);
+	assert_non_null(strstr(buffer_text(&out), "Z /f -- a b\\n\n"));
+	armed.lock.session = 0;
+	lock_text_line(&armed, "/f", &out);
+	assert_non_null(strstr(buffer_text(&out), "\nlost  "));
+	assert_non_null(
+		strstr(buffer_text(&out), "Z /f (delay 9.6 s) -- a b\\n\n"));
+	lock_text_json(&armed, "/f", &(struct json_writer){.out = &out});
+	assert_non_null(strstr(buffer_text(&out), "{\"state\": \"lost\""));
+	assert_non_null(strstr(buffer_text(&out),
+			       "\"command\": \"a b\\n\", \"fence\": 9, "
+			       "\"delay_ms\": 9601}"));
+	buffer_deinit(&out);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_line_escapes_odd_names),
+		cmocka_unit_test(a_run_shows_its_command_and_its_delay),
 		cmocka_unit_test(json_escapes_only_what_is_not_utf8),
 		cmocka_unit_test(
 			a_file_without_a_known_path_need_not_be_deleted),
