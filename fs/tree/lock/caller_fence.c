@@ -40,7 +40,7 @@ static int check(struct kv_reader *r, uint64_t session, struct fs_run_lock lock,
 	*is_held = rc == 0 && own != NULL && own->type == FS_EXCLUSIVE;
 	lock_table_deinit(&table);
 	if (*is_held) {
-		rc = run_require_path(r, lock.ino);
+		rc = run_require_name(r, lock.ino);
 		*is_held = rc == 0;
 	}
 	return rc == -ESTALE ? 0 : rc;

@@ -92,14 +92,6 @@ static bool has_waiting(const struct lock_table *t, const struct fs_lock *owner)
 	return false;
 }
 
-static int require_name(struct change *c)
-{
-	struct fs_attr attr;
-	int rc = fs_getattr(c->r, c->op->ino, &attr);
-
-	return rc == 0 && attr.nlink == 0 ? -ESTALE : rc;
-}
-
 /* The holder may rely on the longer delay already. */
 static int begin_again(struct change *c)
 {
@@ -163,7 +155,7 @@ static int begin(struct change *c, struct lock_table *t)
 	    own->last != FS_LOCK_END || has_waiting(t, own)) {
 		return -ENOLCK;
 	}
-	rc = require_name(c);
+	rc = run_require_name(c->r, op->ino);
 	if (rc == 0) {
 		rc = own->flags & FS_LOCK_RUN ? begin_again(c) : begin_anew(c);
 	}

@@ -13,7 +13,7 @@
 
 #include <string.h>
 
-#include "fs/tree/records/backlink.h"
+#include "fs/tree/ops/condition.h"
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/record.h"
 
@@ -48,17 +48,11 @@ struct fs_lock *run_find_own(const struct lock_table *t, uint64_t session,
 	return found;
 }
 
-/* A file in a staging directory has a name, but no path. */
-int run_require_path(struct kv_reader *r, uint64_t ino)
+int run_require_name(struct kv_reader *r, uint64_t ino)
 {
-	struct buffer path = {0};
-	int rc = fs_display_path(r, ino, &path);
+	int rc = condition_require_name(r, ino);
 
-	buffer_deinit(&path);
-	if (rc == -ENOENT || rc == -ESTALE) {
-		return -ESTALE;
-	}
-	return record_failed(rc) ? rc : 0;
+	return rc == -ENOENT ? -ESTALE : rc;
 }
 
 int fs_run_confirm(struct kv_reader *r, uint64_t ino, uint64_t session,
@@ -71,7 +65,7 @@ int fs_run_confirm(struct kv_reader *r, uint64_t ino, uint64_t session,
 	if (rc == 0 && own == NULL) {
 		rc = -ECANCELED;
 	} else if (rc == 0) {
-		rc = own->flags & FS_LOCK_RUN ? run_require_path(r, ino)
+		rc = own->flags & FS_LOCK_RUN ? run_require_name(r, ino)
 					      : -ENOLCK;
 	}
 	lock_table_deinit(&table);

@@ -13,9 +13,8 @@ struct fs_lock *run_find_lock(const struct lock_table *t);
 /* Return a flock(2) lock of t that this handle holds, the strongest, or NULL. */
 struct fs_lock *run_find_own(const struct lock_table *t, uint64_t session,
 			     uint64_t handle);
-
-/* -ESTALE: no path leads to the lock file any more. */
-MUST_USE int run_require_path(struct kv_reader *r, uint64_t ino);
+/* -ESTALE: the file has no name in the tree, so its lock keeps nobody out. */
+MUST_USE int run_require_name(struct kv_reader *r, uint64_t ino);
 
 MUST_USE int run_decode(struct bytes value, struct fs_run *run);
 void run_put(struct kv_batch *b, uint64_t ino, const struct fs_run *run);

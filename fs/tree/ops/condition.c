@@ -76,8 +76,7 @@ static bool on_name(void *context, uint64_t dir, struct bytes name)
 	return s->rc == -ENOENT;
 }
 
-/* -ENOENT: the file has no name in the tree. */
-static int require_name_in_tree(struct kv_reader *r, uint64_t ino)
+int condition_require_name(struct kv_reader *r, uint64_t ino)
 {
 	struct name_search search = {.r = r};
 	bool knows_all_names = false;
@@ -149,7 +148,7 @@ int condition_check_inode(struct change *c)
 	}
 	rc = require_version(c, c->op->ino);
 	if (rc == 0) {
-		rc = require_name_in_tree(c->r, c->op->ino);
+		rc = condition_require_name(c->r, c->op->ino);
 	}
 	return cancel_if_missing(rc);
 }
