@@ -293,9 +293,45 @@ static void without_a_lease_the_tasks_go_on(void **state)
 	assert_log(fixture, "root;");
 }
 
+static atomic_uint_fast64_t timer_index;
+static atomic_bool has_timer_passed;
+
+static void timers(void *context, struct kv_timers *t)
+{
+	(void)context;
+	if (timer_index != 0 && t->has_passed(t, timer_index, 3000)) {
+		has_timer_passed = true;
+	}
+}
+
+/* The peer is never heard, so gc() does not run. */
+static void a_timer_counts_from_before_the_election(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	fixture->machine.timers = timers;
+	GIVEN_FOLLOWER(fixture);
+	fakenode_sleep(fixture->node, 1000);
+	GIVEN_PEER_SESSION(fixture);
+	fakenode_settle(fixture->node);
+	timer_index = fixture->log.commit;
+	fakenode_sleep(fixture->node, 100);
+	fakenode_sleep(fixture->node, 2000);
+	fakenode_role(fixture->node, FAKENODE_SELF);
+	fakenode_lease(fixture->node, true);
+	fakenode_sleep(fixture->node, 999);
+	leader_tasks_run(fixture->kv);
+	assert_false(has_timer_passed);
+	fakenode_sleep(fixture->node, 1);
+	leader_tasks_run(fixture->kv);
+	assert_true(has_timer_passed);
+	assert_int_equal(fixture->gc_calls, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		KV_FIXTURE_TEST(a_timer_counts_from_before_the_election),
 		KV_FIXTURE_TEST(
 			the_first_leader_proposes_the_initial_state_once),
 		KV_FIXTURE_TEST(a_leader_ends_a_session_it_does_not_hear),

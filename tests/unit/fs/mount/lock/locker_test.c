@@ -27,6 +27,7 @@ static struct {
 	bool is_tick_due;
 	bool holds_back;
 	bool is_unconfirmed;
+	uint32_t lock_flags; /* of the calls */
 	kv_notified on_notification;
 	/* The proposal in progress. */
 	struct buffer operation;
@@ -190,6 +191,8 @@ static void set(struct call *c, enum fs_lock_type type, bool may_wait)
 		.fences_process = true,
 		.may_wait = may_wait,
 		.done = on_answer};
+	c->call.lock.flags = node.lock_flags;
+	c->call.lock.last = node.lock_flags != 0 ? FS_LOCK_END : 0;
 	locker_set(node.locker, &c->call);
 }
 
@@ -234,6 +237,7 @@ static int set_up(void **state)
 	node.now_ms = 1;
 	node.session = 10;
 	node.closed = 0;
+	node.lock_flags = 0;
 	node.takeover_state = takeover_state_create();
 	start_locker();
 	return 0;
@@ -479,6 +483,58 @@ static void the_next_daemon_frees_the_locks_of_a_closed_file(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
+static void GIVEN_A_RUNS(void)
+{
+	struct fs_op op = {.kind = FS_OP_RUN_BEGIN, .ino = INO, .handle = 1};
+
+	node.fixture.level = FS_LEVEL_CONDITIONS;
+	for (char name[] = "a";
+	     GIVEN_FILE(&node.fixture, FS_ROOT, name) < INO;) {
+		name[0]++;
+	}
+	node.lock_flags = FS_LOCK_FLOCK;
+	GIVEN_A_HOLDS();
+	assert_int_equal(fixture_apply(&node.fixture, &op), 0);
+}
+
+static void end_run(void)
+{
+	b = a;
+	b.answer = UNANSWERED;
+	b.call.lock.type = FS_UNLOCKED;
+	b.call.lock.flags |= FS_LOCK_RUN;
+	locker_set(node.locker, &b.call);
+}
+
+static void the_end_of_a_run_frees_what_an_unlock_has_left(void **state)
+{
+	(void)state;
+	GIVEN_A_RUNS();
+	set(&a, FS_UNLOCKED, false);
+	end_run();
+	answer_proposal(STATUS_TIMED_OUT);
+	pass(20);
+	commit();
+	commit();
+	THEN_NO_LOCK_IS_LEFT();
+}
+
+static void the_next_daemon_ends_a_run_of_a_lost_session(void **state)
+{
+	(void)state;
+	GIVEN_A_RUNS();
+	end_run();
+	answer_proposal(STATUS_TIMED_OUT);
+	assert_int_equal(b.answer, 0);
+	locker_release(node.locker, INO, 1);
+	lose_session();
+	node.closed = 1;
+	take_over();
+	commit();
+	commit();
+	THEN_NO_LOCK_IS_LEFT();
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -496,6 +552,8 @@ int main(void)
 		TEST(a_request_that_overtakes_a_release_is_granted),
 		TEST(a_request_is_refused_if_no_release_follows_the_close),
 		TEST(an_unlock_waits_for_a_change_that_is_held_back),
+		TEST(the_end_of_a_run_frees_what_an_unlock_has_left),
+		TEST(the_next_daemon_ends_a_run_of_a_lost_session),
 		TEST(the_next_daemon_keeps_a_lock_and_its_fence),
 		TEST(the_next_daemon_repeats_an_answered_unlock),
 		TEST(the_next_daemon_withdraws_a_failed_request),
