@@ -340,6 +340,7 @@ static int open_kv(int node, struct buffer *problem)
 	fs_machine(0, 0, &lives[node].tree);
 	/* These use no context. */
 	machine.cache_keys = lives[node].tree.cache_keys;
+	machine.timers = lives[node].tree.timers;
 	machine.forgotten = lives[node].tree.forgotten;
 	if (p->has_rounds) {
 		machine.subject_of = lives[node].tree.subject_of;

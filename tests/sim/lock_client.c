@@ -5,6 +5,7 @@
 
 #include "fs/tree/tree.h"
 #include "tests/sim/lock_history.h"
+#include "tests/sim/run_client.h"
 
 enum {
 	STREAM_LOCKS = 2001,
@@ -66,6 +67,7 @@ void lock_client_begin(void)
 	locks.shared = 10 + below(60);
 	locks.wait = 50 + below(50);
 	locks.signal = below(40);
+	run_client_begin();
 }
 
 /* --- Calls ---------------------------------------------------------------- */
@@ -285,6 +287,9 @@ static void locker_main(void *context)
 			.node = node, .locker = locker, .is_running = true};
 		sim_spawn(node, "lock client", client_main, &n->clients[i]);
 	}
+	if (!is_stopping(node)) {
+		run_client_up(node, locker);
+	}
 	while (!is_stopping(node)) {
 		sim_sleep(TICK_MS * SIM_MS);
 		if (n->is_tick_due) {
@@ -293,7 +298,7 @@ static void locker_main(void *context)
 		}
 	}
 	locker_stop(locker);
-	while (running_client(n) != NULL) {
+	while (running_client(n) != NULL || run_client_busy(node)) {
 		sim_sleep(TICK_MS * SIM_MS);
 	}
 	locker_free(locker);
@@ -304,6 +309,7 @@ void lock_client_up(int node)
 {
 	if (sim_plan()->has_locks) {
 		locks.nodes[node] = (struct lock_node){.is_running = true};
+		run_client_reset(node);
 		sim_spawn(node, "locker", locker_main, &locks.nodes[node]);
 	}
 }
@@ -339,5 +345,5 @@ bool lock_client_is_done(struct buffer *problem)
 		CHECK(fs_locks(kv_newest(sim_kv(n)), describe_leftover,
 			       problem) == 0);
 	}
-	return problem->size == 0;
+	return run_client_is_done(problem);
 }

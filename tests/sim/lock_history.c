@@ -213,7 +213,7 @@ void lock_history_applied(const struct kv_at *at, struct bytes operation,
 		CHECK(lock_decode(&op.data, &lock));
 		if (lock.type == FS_UNLOCKED) {
 			oracle_count(ORACLE_UNLOCKS);
-		} else {
+		} else if (lock.pid != 0) { /* run_client.h has no numbers */
 			request_applied(request_of(lock.pid), at->session,
 					outcome.waits);
 		}

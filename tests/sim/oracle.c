@@ -53,6 +53,8 @@ const char *oracle_count_name(enum oracle_count count)
 		[ORACLE_RELEASES] = "handles released",
 		[ORACLE_LOCKED_WRITES] = "writes under a lock",
 		[ORACLE_FENCED_WRITES] = "writes fenced",
+		[ORACLE_RUNS] = "runs",
+		[ORACLE_RUNS_AFTER_LOSS] = "runs after a lost lock",
 		[ORACLE_LEASES] = "leases granted or renewed",
 		[ORACLE_LEASES_OF_DEAD] = "leases that outlived their node",
 		[ORACLE_LEASED_COMMITS] = "commits under a lease",

@@ -11,6 +11,7 @@
  *   stat_client.h        what a model of the kernel's cache answers
  *   lock_history.h       what the holders of locks were promised
  *   lock_client.h        that waiters are served and no lock is left
+ *   run_client.h         that two commands never run at the same time
  *   verdict_safety.h     that a healthy majority is never overwritten
  *   final_checks.h       the recovery phase */
 #ifndef TESTS_SIM_ORACLE_H
@@ -47,6 +48,8 @@ enum oracle_count {
 	ORACLE_RELEASES,
 	ORACLE_LOCKED_WRITES,
 	ORACLE_FENCED_WRITES,
+	ORACLE_RUNS,
+	ORACLE_RUNS_AFTER_LOSS,
 	ORACLE_LEASES,
 	ORACLE_LEASES_OF_DEAD,
 	ORACLE_LEASED_COMMITS,
