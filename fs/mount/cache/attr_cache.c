@@ -129,13 +129,13 @@ static void on_revoke(void *context, const struct kv_cache_keys *cache_keys)
 
 	pthread_mutex_lock(&c->lock);
 	for (size_t i = 0; i < cache_keys->count; i++) {
-		if (cache_keys->at[i] == KV_CACHE_KEY_SESSION_END) {
-			revoke_for_session_end(c);
-		}
 		revoke_known(c, find(c, cache_keys->at[i]));
 		revoke_known(c, find_by_name(c, cache_keys->at[i]));
 		mark_name_stale(c,
 				find(c, fs_inode_of_rights(cache_keys->at[i])));
+		if (cache_keys->at[i] == KV_CACHE_KEY_SESSION_END) {
+			revoke_for_session_end(c);
+		}
 	}
 	pthread_mutex_unlock(&c->lock);
 }

@@ -43,7 +43,8 @@ static bool on_ledger(void *context, struct bytes key, struct bytes value)
 {
 	return (key.size == 2 &&
 		(key.data[1] == LEDGER_LOCKS || key.data[1] == LEDGER_ORPHANS ||
-		 key.data[1] == LEDGER_HISTORY)) ||
+		 key.data[1] == LEDGER_HISTORY ||
+		 key.data[1] == LEDGER_REGISTRATIONS)) ||
 	       check_fail_record(context, key, value, "T12: an unknown key");
 }
 

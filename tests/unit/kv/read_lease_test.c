@@ -136,7 +136,7 @@ static void other_entries_uncover_no_cache_key(void **state)
 	(void)state;
 
 	append_entry(11, entry_new(ENTRY_NOOP, "", 0));
-	append_entry(12, command_end(1));
+	append_entry(12, command_verify(false));
 	append_entry(13, entry_new(ENTRY_COMMAND, "a", 1)); /* malformed */
 	assert_true(covers('a', 10));
 }
@@ -202,6 +202,25 @@ static void the_cache_revokes_when_it_can_promise_no_more(void **state)
 	assert_true(kv_read_lease_has_revoked(kv));
 }
 
+static void the_end_of_a_session_may_change_anything(void **state)
+{
+	const struct kv_cache cache = {NULL, on_revoke, has_revoked};
+	const struct session_owner owner = {1, 1, 1};
+	(void)state;
+
+	kv_set_cache(kv, &cache);
+	append_entry(11, command_end(1));
+	assert_int_equal(revoked, KV_CACHE_KEY_SESSION_END);
+	assert_false(covers('a', 10));
+	assert_true(covers('a', 11));
+
+	revoked = 0;
+	append_entry(12,
+		     command_open(&owner)); /* it ends the node's last one */
+	assert_int_equal(revoked, KV_CACHE_KEY_SESSION_END);
+	assert_false(covers('a', 11));
+}
+
 static bool wants_at(uint64_t ms)
 {
 	kv_read_lease_tick(kv, ms);
@@ -242,6 +261,7 @@ int main(void)
 		TEST(a_snapshot_may_change_anything),
 		TEST(a_truncation_keeps_earlier_entries_in_force),
 		TEST(the_cache_revokes_when_it_can_promise_no_more),
+		TEST(the_end_of_a_session_may_change_anything),
 		TEST(a_lease_is_wanted_for_a_while_after_a_read),
 		TEST(no_lease_is_wanted_below_its_level),
 	};

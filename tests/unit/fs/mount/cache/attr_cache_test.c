@@ -354,12 +354,32 @@ static void no_timeout_outlives_the_cache(void **state)
 	assert_null(callbacks);
 }
 
+/* AC7 */
+static void the_end_of_a_session_revokes_what_it_can_change(void **state)
+{
+	struct fs_attr root = fixture_attr(&tree, FS_ROOT);
+	(void)state;
+
+	assert_true(lookup());
+	assert_int_equal(append(KV_CACHE_KEY_SESSION_END), 0);
+
+	file.is_registered = true;
+	assert_true(lookup());
+	assert_int_equal(append(KV_CACHE_KEY_SESSION_END), file.ino);
+
+	(void)getattr(&root);
+	now_ms += ATTR_SETTLE_MS;
+	assert_true(getattr(&root));
+	assert_int_equal(append(KV_CACHE_KEY_SESSION_END), FS_ROOT);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_timeout_ends_before_the_lease),
+		TEST(the_end_of_a_session_revokes_what_it_can_change),
 		TEST(after_a_takeover_the_kernel_may_know_any_inode),
 		TEST(a_reply_that_was_written_late_is_revoked),
 		TEST(the_inode_and_its_name_each_revoke_once),
