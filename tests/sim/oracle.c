@@ -12,6 +12,8 @@
 #include "tests/sim/lock_history.h"
 #include "tests/sim/name_record.h"
 #include "tests/sim/raft_invariants.h"
+#include "tests/sim/registration_client.h"
+#include "tests/sim/registration_history.h"
 #include "tests/sim/replica_agreement.h"
 #include "tests/sim/stat_client.h"
 #include "tests/sim/verdict_safety.h"
@@ -55,6 +57,17 @@ const char *oracle_count_name(enum oracle_count count)
 		[ORACLE_FENCED_WRITES] = "writes fenced",
 		[ORACLE_RUNS] = "runs",
 		[ORACLE_RUNS_AFTER_LOSS] = "runs after a lost lock",
+		[ORACLE_REGISTRATIONS] = "files registered",
+		[ORACLE_REGISTRATIONS_REFUSED] = "registrations refused",
+		[ORACLE_REGISTRATIONS_LATE] = "registrations after the close",
+		[ORACLE_REGISTRATIONS_LOST] =
+			"registrations lost with a session",
+		[ORACLE_REGISTRATIONS_ELECTION] =
+			"registrations over an election",
+		[ORACLE_REGISTRATIONS_SNAPSHOT] =
+			"registrations over a snapshot",
+		[ORACLE_REGISTRATION_WAITS] = "holders told of their loss",
+		[ORACLE_REGISTRY_READS] = "reads of registered names",
 		[ORACLE_LEASES] = "leases granted or renewed",
 		[ORACLE_LEASES_OF_DEAD] = "leases that outlived their node",
 		[ORACLE_LEASED_COMMITS] = "commits under a lease",
@@ -109,6 +122,8 @@ static void on_begin(void)
 	workload_begin();
 	lock_history_begin();
 	lock_client_begin();
+	registration_history_begin();
+	registration_client_begin();
 	lease_safety_begin();
 	name_record_begin();
 	stat_client_begin();
@@ -153,6 +168,7 @@ static void on_stepped(int node, const struct raft *core,
 	lease_safety_stepped(node, core, event);
 	if (event->kind == RAFT_EV_SNAP_LOADED) {
 		lock_history_installed(node);
+		registration_history_installed(node);
 	}
 	for (size_t i = 0; watch_role != NULL && i < out->count; i++) {
 		if (out->actions[i].kind == RAFT_DO_ROLE) {
@@ -166,7 +182,14 @@ static void on_applied(int node, const struct kv_at *at, struct bytes operation,
 {
 	agreement_applied(node, at, operation, result);
 	lock_history_applied(at, operation, result);
+	registration_history_applied(node, at, operation, result);
 	name_record_applied(node, at->index, operation);
+}
+
+static void on_session_ended(const struct kv_at *at)
+{
+	lock_history_session_ended(at);
+	registration_history_session_ended(at);
 }
 
 static void on_discards(int node, bool by_verdict)
@@ -179,13 +202,14 @@ static void on_up(int node)
 {
 	workload_up(node);
 	lock_client_up(node);
+	registration_client_up(node);
 	stat_client_up(node);
 }
 
 static bool on_busy(int node)
 {
-	return stat_client_busy(node) || client_busy(node) ||
-	       lock_client_busy(node);
+	return stat_client_busy(node) || registration_client_busy(node) ||
+	       client_busy(node) || lock_client_busy(node);
 }
 
 static void on_died(int node, enum sim_death why, const char *line)
@@ -197,6 +221,7 @@ static void on_died(int node, enum sim_death why, const char *line)
 	leader_contact_died(node);
 	lease_safety_died(node);
 	stat_client_died(node, why);
+	registration_client_died(node, why);
 	verdict_safety_died(node);
 	invariants_died(node);
 	if (why != SIM_KILLED && why != SIM_STOPPED) {
@@ -207,6 +232,7 @@ static void on_died(int node, enum sim_death why, const char *line)
 static bool on_satisfied(struct buffer *problem)
 {
 	return final_checks_is_done(problem) && lock_client_is_done(problem) &&
+	       registration_client_is_done(problem) &&
 	       verdict_safety_is_done(problem);
 }
 
@@ -242,7 +268,7 @@ const struct sim_oracle oracle = {
 	.stepped = on_stepped,
 	.sent = votes_sent,
 	.applied = on_applied,
-	.session_ended = lock_history_session_ended,
+	.session_ended = on_session_ended,
 	.dropped = agreement_dropped,
 	.judged = verdict_safety_judged,
 	.marked = verdict_safety_marked,

@@ -12,6 +12,8 @@
  *   lock_history.h       what the holders of locks were promised
  *   lock_client.h        that waiters are served and no lock is left
  *   run_client.h         that two commands never run at the same time
+ *   registration_history.h  which registered files exist, and who sees them
+ *   registration_client.h   that holders are told, and no such file is left
  *   verdict_safety.h     that a healthy majority is never overwritten
  *   final_checks.h       the recovery phase */
 #ifndef TESTS_SIM_ORACLE_H
@@ -50,6 +52,14 @@ enum oracle_count {
 	ORACLE_FENCED_WRITES,
 	ORACLE_RUNS,
 	ORACLE_RUNS_AFTER_LOSS,
+	ORACLE_REGISTRATIONS,
+	ORACLE_REGISTRATIONS_REFUSED,
+	ORACLE_REGISTRATIONS_LATE,
+	ORACLE_REGISTRATIONS_LOST,
+	ORACLE_REGISTRATIONS_ELECTION,
+	ORACLE_REGISTRATIONS_SNAPSHOT,
+	ORACLE_REGISTRATION_WAITS,
+	ORACLE_REGISTRY_READS,
 	ORACLE_LEASES,
 	ORACLE_LEASES_OF_DEAD,
 	ORACLE_LEASED_COMMITS,

@@ -210,12 +210,18 @@ static bool has_locks(uint64_t seed)
 	return (rest >= 720 && rest < 790) || (rest >= 920 && rest < 990);
 }
 
+/* The range avoids the older seeds in tests/sim/SEEDS. */
+static bool has_registrations(uint64_t seed)
+{
+	return seed % 1000 >= 793 && seed % 1000 <= 825;
+}
+
 /* The range is for tests/sim/mutants/TABLE. name_record.h needs sim_batch(). */
 static bool has_kernel(const struct sim_plan *p)
 {
 	uint64_t rest = p->seed % 1000;
 
-	return !p->rocksdb && !p->has_state_faults &&
+	return !p->rocksdb && !p->has_state_faults && !p->has_registrations &&
 	       ((rest > 400 && rest <= 700) || rest % 10 == 5);
 }
 
@@ -256,11 +262,12 @@ void plan_draw(void)
 	p->rocksdb = p->seed % 50 == 49;
 	p->lossless = maybe(70);
 	p->has_locks = has_locks(p->seed);
+	p->has_registrations = has_registrations(p->seed);
 	p->has_rounds = has_rounds(p->seed);
 	p->has_state_faults = has_state_faults(p);
 	p->has_kernel = has_kernel(p);
 	draw_times(p);
-	if (p->has_locks && p->seed % 3 != 0) {
+	if ((p->has_locks || p->has_registrations) && p->seed % 3 != 0) {
 		p->session_ms = LIMIT_SESSION_MS_MIN; /* so that many expire */
 	}
 	draw_sizes(p);

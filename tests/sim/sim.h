@@ -142,13 +142,14 @@ struct sim_plan {
 	uint32_t segment_bytes, message_bytes, cut_tail_entries, log_bytes;
 	uint32_t flush_entries, flush_ms;
 	unsigned faults_ms;
-	bool rocksdb;	       /* the state is in RocksDB, not in memory */
-	bool lossless;	       /* only frames of the Raft core can be lost */
-	bool has_locks;	       /* clients take locks (lock_client.h) */
-	bool has_kernel;       /* clients use its cache (stat_client.h) */
-	bool has_rounds;       /* users request rounds of verification */
-	bool has_state_faults; /* state_faults.h */
-	uint64_t verify_rate;  /* as in struct kv_backend */
+	bool rocksdb;		/* the state is in RocksDB, not in memory */
+	bool lossless;		/* only frames of the Raft core can be lost */
+	bool has_locks;		/* clients take locks (lock_client.h) */
+	bool has_kernel;	/* clients use its cache (stat_client.h) */
+	bool has_registrations; /* registration_client.h */
+	bool has_rounds;	/* users request rounds of verification */
+	bool has_state_faults;	/* state_faults.h */
+	uint64_t verify_rate;	/* as in struct kv_backend */
 };
 const struct sim_plan *sim_plan(void);
 enum sim_phase sim_phase(void);
