@@ -36,15 +36,13 @@ static bool is_fenced(const struct fs_op *op, const struct kv_at *at)
 static int run(struct change *c)
 {
 	const struct op_row *row = op_table_row(c->op);
-	bool is_held;
 	int rc;
 
 	closes_before(c);
-	rc = fs_caller_fence_check(c->r, c->at->session, &c->op->caller_fence,
-				   &is_held);
-	if (!is_held || is_fenced(c->op, c->at)) {
+	rc = fs_caller_fence_check(c->r, c->at->session, &c->op->caller_fence);
+	if (rc != 0 || is_fenced(c->op, c->at)) {
 		c->result->error = EIO;
-		return rc;
+		return record_failed(rc) ? rc : 0;
 	}
 	rc = history_apply(c, row->apply);
 	if (rc == 0 && c->result->attr.nlink == 0 &&

@@ -174,11 +174,10 @@ bool fs_caller_fence_has(const struct fs_caller_fence *fence,
 /* A fence without room for another lock gets FS_RUN_LOCK_NEVER_HELD. */
 void fs_caller_fence_add(struct fs_caller_fence *fence,
 			 struct fs_run_lock lock);
-/* Find out whether the session holds all these locks, and their files have a
- * name. Return 0 or an error of the store. */
+/* Does the session hold all these locks? -ECANCELED: one is not held; -ESTALE: its
+ * file has no name in the tree. Any other error is one of the store. */
 MUST_USE int fs_caller_fence_check(struct kv_reader *r, uint64_t session,
-				   const struct fs_caller_fence *fence,
-				   bool *is_held);
+				   const struct fs_caller_fence *fence);
 
 /* Slices are borrowed while encoding. After decoding they point into the
  * encoded bytes. Fields that an operation does not use are 0.

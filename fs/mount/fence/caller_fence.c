@@ -10,39 +10,30 @@
 
 /* --- Runs ----------------------------------------------------------------- */
 
-static bool is_passable(struct mount *m, const struct fs_caller_fence *fence)
+static int check(struct mount *m, const struct fs_caller_fence *fence)
 {
-	bool is_held;
-
-	return fs_caller_fence_check(kv_newest(m->kv), kv_session(m->kv), fence,
-				     &is_held) == 0 &&
-	       is_held;
+	return -fs_caller_fence_check(kv_newest(m->kv), kv_session(m->kv),
+				      fence);
 }
 
-/* Return 0 if r->handle holds the lock. */
-static int check_lock(const struct request *r, struct fs_run_lock lock)
+/* Return 0 if the handle holds the lock, or the error of RAFTFS_RUN_ENROLL. */
+static int check_lock(struct mount *m, struct fs_run_lock lock)
 {
-	struct mount *m = r->mount;
 	uint64_t session = locker_fence(m->locker, lock.ino, lock.handle);
-	struct fs_attr attr;
+	int error = check(m, &(struct fs_caller_fence){1, {lock}});
 
-	if (is_passable(m, &(struct fs_caller_fence){1, {lock}})) {
-		return 0;
+	if (error != ECANCELED) {
+		return error;
 	}
-	if (session != 0 && kv_session_has_ended(m->kv, session)) {
-		return EIO;
-	}
-	return fs_getattr(kv_newest(m->kv), lock.ino, &attr) != 0 ||
-			       attr.nlink == 0
-		       ? ESTALE
-		       : ENOLCK;
+	return session != 0 && kv_session_has_ended(m->kv, session) ? EIO
+								    : ENOLCK;
 }
 
 void caller_fence_enroll(struct request *r, const void *argument)
 {
 	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
 	struct fs_run_lock lock = {r->ino, r->handle->id};
-	int error = check_lock(r, lock);
+	int error = check_lock(r->mount, lock);
 
 	(void)argument;
 	if (error == 0) {
@@ -94,7 +85,7 @@ bool caller_fence_is_lost(struct request *r)
 {
 	const struct fs_caller_fence *fence = caller_fence_of(r);
 
-	return fence->count > 0 && !is_passable(r->mount, fence);
+	return fence->count > 0 && check(r->mount, fence) != 0;
 }
 
 void caller_fence_explain(struct request *r)

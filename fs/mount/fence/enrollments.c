@@ -4,14 +4,21 @@
 #include <errno.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <sys/param.h>
 #include <sys/queue.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "fs/mount/fence/ancestry.h"
 #include "fs/status/holdings.h"
 
-enum { BUCKETS = 256 };
+enum {
+	BUCKETS = 256,
+	/* The limits of limits.h are for a daemon that may open this many files. */
+	FILES_ASSUMED = 16384,
+	FILES_MIN = 1024, /* with fewer, the cache alone would take too many */
+};
 
 static_assert(2 * LIMIT_ENROLLMENTS + 2 * LIMIT_USER_ENROLLMENTS <=
 		      TAKEOVER_STATE_ENROLLMENTS_MAX,
@@ -309,6 +316,21 @@ static void restore(struct enrollments *e,
 	insert(e, record, fd)->slot = slot;
 }
 
+/* No user may take the descriptors that the database needs. */
+static struct holding_limits affordable_limits(void)
+{
+	struct rlimit limit;
+	uint64_t files = getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
+					 limit.rlim_cur >= FILES_MIN
+				 ? MIN(limit.rlim_cur, FILES_ASSUMED)
+				 : 0;
+
+	return (struct holding_limits){
+		LIMIT_ENROLLMENTS * files / FILES_ASSUMED,
+		LIMIT_USER_ENROLLMENTS * files / FILES_ASSUMED,
+		LIMIT_RESERVE_ENROLLMENTS * files / FILES_ASSUMED};
+}
+
 struct enrollments *enrollments_new(struct takeover_state *state)
 {
 	struct enrollments *e = mem_zalloc(sizeof *e);
@@ -317,10 +339,7 @@ struct enrollments *enrollments_new(struct takeover_state *state)
 
 	e->state = state;
 	pthread_mutex_init(&e->lock, NULL);
-	holding_set_limits(HOLDING_ENROLLMENTS,
-			   (struct holding_limits){LIMIT_ENROLLMENTS,
-						   LIMIT_USER_ENROLLMENTS,
-						   LIMIT_RESERVE_ENROLLMENTS});
+	holding_set_limits(HOLDING_ENROLLMENTS, affordable_limits());
 	while (state != NULL &&
 	       (record = takeover_state_next(state, TAKEOVER_STATE_ENROLLMENTS,
 					     &slot)) != NULL) {

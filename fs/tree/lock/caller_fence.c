@@ -30,30 +30,28 @@ void fs_caller_fence_add(struct fs_caller_fence *fence, struct fs_run_lock lock)
 }
 
 /* Whoever opens the path of a deleted lock file gets another lock. */
-static int check(struct kv_reader *r, uint64_t session, struct fs_run_lock lock,
-		 bool *is_held)
+static int check(struct kv_reader *r, uint64_t session, struct fs_run_lock lock)
 {
 	struct lock_table table = {0};
 	int rc = lock_table_get(r, lock.ino, &table);
 	const struct fs_lock *own = run_find_own(&table, session, lock.handle);
 
-	*is_held = rc == 0 && own != NULL && own->type == FS_EXCLUSIVE;
-	lock_table_deinit(&table);
-	if (*is_held) {
-		rc = run_require_name(r, lock.ino);
-		*is_held = rc == 0;
+	if (rc == 0) {
+		rc = own != NULL && own->type == FS_EXCLUSIVE
+			     ? run_require_name(r, lock.ino)
+			     : -ECANCELED;
 	}
-	return rc == -ESTALE ? 0 : rc;
+	lock_table_deinit(&table);
+	return rc;
 }
 
 int fs_caller_fence_check(struct kv_reader *r, uint64_t session,
-			  const struct fs_caller_fence *fence, bool *is_held)
+			  const struct fs_caller_fence *fence)
 {
 	int rc = 0;
 
-	*is_held = true;
-	for (size_t i = 0; i < fence->count && *is_held; i++) {
-		rc = check(r, session, fence->locks[i], is_held);
+	for (size_t i = 0; i < fence->count && rc == 0; i++) {
+		rc = check(r, session, fence->locks[i]);
 	}
 	return rc;
 }

@@ -124,6 +124,34 @@ static void another_format_is_refused(void **state)
 	assert_null(takeover_state_open(-1));
 }
 
+/* These are the numbers of release 0.2.0. */
+static void a_released_state_gets_the_later_tables(void **state)
+{
+	const off_t released_bytes = 487165952;
+	const off_t text_pos = released_bytes + (1 * 7 + 2) * (off_t)(2 << 20);
+	int fd = takeover_state_fd(takeover_state);
+	char text[10] = "";
+	uint32_t slot = 0;
+
+	(void)state;
+	takeover_state_head(takeover_state)->format = 2;
+	assert_int_equal(ftruncate(fd, released_bytes), 0);
+	reopen();
+	takeover_state_put(takeover_state, TAKEOVER_STATE_TABLES - 1, &slot,
+			   bytes_of("e", 2));
+	(void)add("a", bytes_of_text("123456789"));
+	reopen();
+
+	slot = 0;
+	assert_string_equal(takeover_state_next(takeover_state,
+						TAKEOVER_STATE_TABLES - 1,
+						&slot),
+			    "e");
+	assert_int_equal(
+		pread(takeover_state_fd(takeover_state), text, 9, text_pos), 9);
+	assert_string_equal(text, "123456789");
+}
+
 enum { RECORD_BYTES = 640 };
 
 static NORETURN void rewrite_until_killed(void)
@@ -176,6 +204,7 @@ int main(void)
 		TEST(attachments_come_back_and_their_memory_is_freed),
 		TEST(a_record_without_a_slot_is_counted_until_removal),
 		TEST(another_format_is_refused),
+		TEST(a_released_state_gets_the_later_tables),
 		TEST(a_killed_writer_leaves_a_whole_record),
 	};
 
