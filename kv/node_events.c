@@ -243,11 +243,13 @@ static void on_role(void *context, const struct raft_status *status)
 
 /* --- Time ----------------------------------------------------------------- */
 
-/* Encode a keep-alive if one is due, and return the leader, else 0. Lock
- * held. */
+/* Encode a keep-alive if one is due, and return the leader, else 0. After a long
+ * silence the first one that gets through must not come late. Lock held. */
 static raft_id alive_due(struct kv *kv, uint64_t now, struct buffer *message)
 {
-	uint64_t gap = kv->session.is_alive_urgent
+	bool is_overdue =
+		kv_elapsed(kv->session.renewed_ms, now) >= kv->session_ms / 2;
+	uint64_t gap = kv->session.is_alive_urgent || is_overdue
 			       ? ALIVE_GAP_MS
 			       : kv->session_ms / ALIVES_PER_SESSION;
 

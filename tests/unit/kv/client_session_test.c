@@ -86,6 +86,7 @@ static void pass(struct kv_fixture *fixture, uint64_t ms, bool is_reachable)
 	}
 }
 
+/* After a partition, the nodes need up to 1.8 s more to connect again. */
 static void a_session_survives_an_outage_of_half_its_time(void **state)
 {
 	struct kv_fixture *fixture = *state;
@@ -93,7 +94,7 @@ static void a_session_survives_an_outage_of_half_its_time(void **state)
 	GIVEN_FOLLOWER(fixture);
 	for (uint64_t phase_ms = 0; phase_ms < 4000; phase_ms += KV_TICK_MS) {
 		pass(fixture, KV_FIXTURE_SESSION / 2 + phase_ms, true);
-		pass(fixture, KV_FIXTURE_SESSION / 2, false);
+		pass(fixture, KV_FIXTURE_SESSION / 2 + 1800, false);
 	}
 }
 
