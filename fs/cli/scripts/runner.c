@@ -26,8 +26,6 @@ enum {
 /* In place of an errno: nothing is wrong, but the attempt must be repeated. */
 enum { AGAIN = -100 };
 
-#define REASON_LOST "the lock was lost"
-
 struct runner {
 	const struct runner_options *options;
 	struct agent *agent;
@@ -292,23 +290,28 @@ static int explain(const struct runner *r, int error)
 
 /* --- Holding the lock ----------------------------------------------------- */
 
-/* Return why the lock is lost; NULL: it is not known to be. */
-static const char *confirm(struct runner *r, uint64_t now_ms)
+/* Return why the lock is lost; NULL: the error does not say that it is. */
+static const char *reason_of(int error)
 {
-	int error = call(r, RAFTFS_RUN_CONFIRM, NULL);
-
-	if (error == 0) {
-		r->confirmed_ms = now_ms;
-		agent_extend(r->agent, deadline_ms(r));
-	}
-	if (error == ESTALE ||
-	    (error == 0 && lock_file_is_replaced(&r->file))) {
+	if (error == ESTALE) {
 		return "the lock file was removed or replaced";
 	}
 	if (is_disconnected(error)) {
 		return "the daemon has stopped";
 	}
-	return error == EIO || error == ENOLCK ? REASON_LOST : NULL;
+	return error == EIO || error == ENOLCK ? "the lock was lost" : NULL;
+}
+
+static int confirm(struct runner *r, uint64_t now_ms)
+{
+	int error = call(r, RAFTFS_RUN_CONFIRM, NULL);
+
+	if (error != 0) {
+		return error;
+	}
+	r->confirmed_ms = now_ms;
+	agent_extend(r->agent, deadline_ms(r));
+	return lock_file_is_replaced(&r->file) ? ESTALE : 0;
 }
 
 static void hold(struct runner *r)
@@ -320,7 +323,7 @@ static void hold(struct runner *r)
 	       agent_wait(r->agent, asked_ms + interval_ms(r)) ==
 		       AGENT_RUNNING) {
 		asked_ms = clock_ms();
-		reason = confirm(r, asked_ms);
+		reason = reason_of(confirm(r, asked_ms));
 	}
 	if (reason != NULL) {
 		agent_revoke(r->agent, reason);
@@ -355,8 +358,8 @@ static const char *enroll(int fd, void *context)
 			    ? 0
 			    : errno;
 
-	if (error == EIO || error == ENOLCK || is_disconnected(error)) {
-		return REASON_LOST;
+	if (reason_of(error) != NULL) {
+		return reason_of(error);
 	}
 	if (error != 0 && !r->has_warned) {
 		error_print(

@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -121,13 +122,14 @@ static int send_signal(int process, pid_t pid, int number)
 	return errno;
 }
 
-/* --- One pass over all processes ------------------------------------------ */
+/* --- One pass ------------------------------------------------------------- */
 
 struct pass {
 	const struct descendants *d;
-	int number;		/* the signal; 0: none */
-	pid_t seen;		/* the highest ID that the pass has looked at */
-	struct pid_set members; /* the descendants up to that ID */
+	int number; /* the signal; 0: none */
+	/* A process up to this ID is a descendant only if it is in `members`. */
+	pid_t seen;
+	struct pid_set members;
 	pid_t immune;
 };
 
@@ -173,7 +175,7 @@ static void visit(struct pass *p, pid_t pid)
 
 /* /proc lists the processes in ascending order. The buffer holds only two of them,
  * so the pass catches up with a process that forks and exits again and again. */
-static void visit_all(struct pass *p)
+static void scan(struct pass *p)
 {
 	int all = open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	_Alignas(struct dirent64) char entries[64];
@@ -201,12 +203,87 @@ static void visit_all(struct pass *p)
 	close(all);
 }
 
-static struct descendants_found end_pass(struct pass *p)
-{
-	struct descendants_found found = {p->members.count, p->immune};
+/* The processes that a walk has found, parents first. */
+struct queue {
+	pid_t *at;
+	size_t count;
+	size_t capacity;
+};
 
-	pid_set_deinit(&p->members);
-	return found;
+static void push(struct queue *q, pid_t pid)
+{
+	q->at = mem_grow(q->at, &q->capacity, q->count + 1, sizeof pid);
+	q->at[q->count++] = pid;
+}
+
+static FILE *open_children(pid_t pid, pid_t thread)
+{
+	char path[64];
+
+	snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)pid,
+		 (int)thread);
+	return fopen(path, "re");
+}
+
+static void visit_children(struct pass *p, FILE *children, struct queue *q)
+{
+	char text[16];
+
+	while (fscanf(children, "%15s", text) == 1) {
+		size_t count = p->members.count;
+
+		visit(p, atoi(text));
+		if (p->members.count > count) {
+			push(q, atoi(text));
+		}
+	}
+}
+
+static void visit_threads(struct pass *p, pid_t pid, struct queue *q)
+{
+	const struct dirent *entry;
+	char path[32];
+	DIR *threads;
+
+	snprintf(path, sizeof path, "/proc/%d/task", (int)pid);
+	threads = opendir(path);
+	if (threads == NULL) {
+		return;
+	}
+	while ((entry = readdir(threads)) != NULL) {
+		FILE *children = open_children(pid, atoi(entry->d_name));
+
+		if (children != NULL) {
+			visit_children(p, children, q);
+			(void)fclose(children);
+		}
+	}
+	closedir(threads);
+}
+
+static void walk(struct pass *p)
+{
+	struct queue q = {0};
+
+	p->seen = INT_MAX;
+	push(&q, p->d->root);
+	for (size_t i = 0; i < q.count; i++) {
+		visit_threads(p, q.at[i], &q);
+	}
+	mem_free(q.at);
+}
+
+/* A walk looks only at the descendants, but it needs CONFIG_PROC_CHILDREN. */
+static void visit_all(struct pass *p)
+{
+	FILE *children = open_children(p->d->root, p->d->root);
+
+	if (children != NULL) {
+		(void)fclose(children);
+		walk(p);
+	} else {
+		scan(p);
+	}
 }
 
 void descendants_list(const struct descendants *d, struct pid_set *set)
@@ -217,23 +294,24 @@ void descendants_list(const struct descendants *d, struct pid_set *set)
 	*set = p.members;
 }
 
-struct descendants_found descendants_signal(const struct descendants *d,
-					    int number)
+void descendants_signal(const struct descendants *d, const struct pid_set *set,
+			int number)
 {
-	struct pass p = {.d = d};
+	/* The set does not change, because it has each ID that is visited. */
+	struct pass p = {d, number, .seen = INT_MAX, .members = *set};
 
-	visit_all(&p);
-	p.number = number;
-	for (size_t i = 0; i < p.members.count; i++) {
-		visit(&p, p.members.at[i]);
+	for (size_t i = 0; i < set->count; i++) {
+		visit(&p, set->at[i]);
 	}
-	return end_pass(&p);
 }
 
 struct descendants_found descendants_kill(const struct descendants *d)
 {
 	struct pass p = {.d = d, .number = SIGKILL};
+	struct descendants_found found;
 
 	visit_all(&p);
-	return end_pass(&p);
+	found = (struct descendants_found){p.members.count, p.immune};
+	pid_set_deinit(&p.members);
+	return found;
 }

@@ -33,11 +33,12 @@ struct descendants_found {
 
 /* Return the ID of this process; 0: /proc does not show it. */
 pid_t descendants_self(void);
-/* Add the descendants to an empty set. */
+/* Fill a new set with the descendants. */
 void descendants_list(const struct descendants *d, struct pid_set *set);
-/* Signal those that exist now, but not the ones that they start in response. */
-struct descendants_found descendants_signal(const struct descendants *d,
-					    int number);
+/* Signal those of a set that descendants_list() has just filled. What they start in
+ * response, to clean up, gets no signal. */
+void descendants_signal(const struct descendants *d, const struct pid_set *set,
+			int number);
 /* Send SIGKILL to each as soon as it is found. One that forks meanwhile may leave
  * a child, so repeat this until none is found. */
 struct descendants_found descendants_kill(const struct descendants *d);

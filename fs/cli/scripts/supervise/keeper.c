@@ -166,8 +166,12 @@ static void pass_on(struct keeper *k, const struct keeper_signal *s)
 	if (has_arrived(k, s)) {
 		return;
 	}
-	if (asks_to_end) {
-		(void)descendants_signal(&k->stopper.processes, s->number);
+	if (asks_to_end && k->shared->task.argv != NULL) {
+		struct pid_set all;
+
+		descendants_list(&k->stopper.processes, &all);
+		descendants_signal(&k->stopper.processes, &all, s->number);
+		pid_set_deinit(&all);
 	} else if (k->command != 0) {
 		(void)kill(k->command, s->number);
 	}

@@ -49,14 +49,16 @@ static void terminate(struct stopper *s, uint64_t now_ms)
 {
 	struct supervision *shared = s->shared;
 	uint64_t passed_on_ms = shared->passed_on_ms;
+	struct pid_set all;
 
-	if (passed_on_ms == 0 ||
-	    now_ms > passed_on_ms + shared->task.grace_ms) {
-		if (descendants_signal(&s->processes, SIGTERM).count > 0) {
-			shared->has_leftovers = true;
-		}
+	descendants_list(&s->processes, &all);
+	if (all.count > 0 && (passed_on_ms == 0 ||
+			      now_ms > passed_on_ms + shared->task.grace_ms)) {
+		shared->has_leftovers = true;
+		descendants_signal(&s->processes, &all, SIGTERM);
 	}
-	(void)descendants_signal(&s->processes, SIGCONT);
+	descendants_signal(&s->processes, &all, SIGCONT);
+	pid_set_deinit(&all);
 }
 
 /* The pauses grow with the time that the processes have survived. */

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: a duration is read exactly and never becomes shorter, and any other text
+ * is refused. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "fs/cli/scripts/duration.h"
+
+static uint64_t ms_of(const char *text)
+{
+	uint64_t ms = 0;
+
+	assert_true(duration_parse(text, &ms));
+	return ms;
+}
+
+static void number_has_a_unit_or_means_seconds(void **state)
+{
+	(void)state;
+	assert_int_equal(ms_of("0"), 0);
+	assert_int_equal(ms_of("010"), 10000);
+	assert_int_equal(ms_of("250ms"), 250);
+	assert_int_equal(ms_of("6s"), 6000);
+	assert_int_equal(ms_of("5m"), 300000);
+	assert_int_equal(ms_of("23h"), 82800000);
+	assert_int_equal(ms_of("2d"), 172800000);
+	assert_int_equal(ms_of("999999999w"), 604799999395200000);
+}
+
+static void fraction_is_rounded_up(void **state)
+{
+	(void)state;
+	assert_int_equal(ms_of(".5"), 500);
+	assert_int_equal(ms_of("1.250"), 1250);
+	assert_int_equal(ms_of("1.5h"), 5400000);
+	assert_int_equal(ms_of("0.000000000000000000000001"), 1);
+}
+
+static void other_text_is_refused(void **state)
+{
+	static const char *const texts[] = {"",		 ".",	"s",	"-1",
+					    "+1",	 " 1",	"1 s",	"1e3",
+					    "1,5",	 "inf", "0x10", "1h30m",
+					    "1000000000"};
+	uint64_t ms;
+
+	(void)state;
+	for (size_t i = 0; i < COUNT_OF(texts); i++) {
+		if (duration_parse(texts[i], &ms)) {
+			fail_msg("'%s' was accepted", texts[i]);
+		}
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(number_has_a_unit_or_means_seconds),
+		cmocka_unit_test(fraction_is_rounded_up),
+		cmocka_unit_test(other_text_is_refused),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: every process below a subreaper is found and killed, however it was
+ * started, and no other process is. */
+#include <pthread.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "base/check.h"
+#include "base/thread.h"
+#include "fs/cli/scripts/supervise/descendants.h"
+
+enum { HOPS_MAX = 10000 };
+
+static struct descendants d;
+static int
+	ready[2]; /* a pipe: each process writes a byte when it is in place */
+
+static int setup(void **state)
+{
+	(void)state;
+	d = (struct descendants){.root = descendants_self()};
+	return prctl(PR_SET_CHILD_SUBREAPER, 1) | pipe(ready);
+}
+
+static NORETURN void stay(void)
+{
+	alarm(60);
+	CHECK(write(ready[1], "", 1) == 1);
+	for (;;) {
+		pause();
+	}
+}
+
+static void *fork_in_thread(void *context)
+{
+	sigset_t none;
+
+	(void)context;
+	if (fork() == 0) {
+		sigemptyset(&none);
+		sigprocmask(SIG_SETMASK, &none, NULL);
+	}
+	stay();
+}
+
+/* Start three processes: a child, and its child and grandchild in a new session. */
+static pid_t start_family(void)
+{
+	pid_t pid = fork();
+	pthread_t thread;
+	char byte;
+
+	if (pid == 0) {
+		if (fork() == 0) {
+			setsid();
+			thread_start(&thread, NULL, fork_in_thread, NULL);
+		}
+		stay();
+	}
+	for (int i = 0; i < 4; i++) {
+		assert_int_equal(read(ready[0], &byte, 1), 1);
+	}
+	return pid;
+}
+
+static size_t count_listed(void)
+{
+	struct pid_set all;
+	size_t count;
+
+	descendants_list(&d, &all);
+	count = all.count;
+	pid_set_deinit(&all);
+	return count;
+}
+
+/* Return how many have died of SIGKILL. */
+static int kill_all(void)
+{
+	int count = 0;
+	int status;
+
+	while (descendants_kill(&d).count > 0) {
+		while (waitpid(-1, &status, WNOHANG) > 0) {
+			count += WIFSIGNALED(status) &&
+				 WTERMSIG(status) == SIGKILL;
+		}
+	}
+	return count;
+}
+
+static void signal_reaches_other_sessions_and_children_of_threads(void **state)
+{
+	struct pid_set all;
+	int status;
+
+	(void)state;
+	start_family();
+	descendants_list(&d, &all);
+	assert_int_equal(all.count, 3);
+	descendants_signal(&d, &all, SIGTERM);
+	for (int i = 0; i < 3; i++) {
+		assert_true(wait(&status) > 0);
+		assert_int_equal(WTERMSIG(status), SIGTERM);
+	}
+	assert_int_equal(count_listed(), 0);
+	pid_set_deinit(&all);
+}
+
+static void spared_process_protects_its_descendants(void **state)
+{
+	(void)state;
+	pid_set_add(&d.spared, start_family());
+	start_family();
+	assert_int_equal(kill_all(), 3);
+	pid_set_deinit(&d.spared);
+	assert_int_equal(count_listed(), 3);
+	assert_int_equal(kill_all(), 3);
+}
+
+static void process_that_keeps_changing_its_id_is_caught(void **state)
+{
+	char byte;
+
+	(void)state;
+	if (fork() == 0) {
+		for (int i = 0; i < HOPS_MAX && fork() == 0; i++) {
+			setsid();
+			CHECK(i != 10 || write(ready[1], "", 1) == 1);
+		}
+		_exit(0);
+	}
+	assert_int_equal(read(ready[0], &byte, 1), 1);
+	assert_true(kill_all() > 0);
+	assert_int_equal(waitpid(-1, NULL, WNOHANG), -1);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(
+			signal_reaches_other_sessions_and_children_of_threads),
+		cmocka_unit_test(spared_process_protects_its_descendants),
+		cmocka_unit_test(process_that_keeps_changing_its_id_is_caught),
+	};
+
+	return cmocka_run_group_tests(tests, setup, NULL);
+}
