@@ -1,0 +1,250 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Signals for `raftfsctl run`, and the end of the command's processes; see run.sh."""
+import os
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+from cases import NODES, frozen, play_all
+from runners import LAST_SIGNAL, LISTENER, RAFTFSCTL, SLEEP, STUBBORN, is_gone, with_job
+from takeover_client import PATIENCE_SECONDS, expect, wait_for
+
+DAEMON = "(trap '' TERM; setsid sleep 300 &); "
+HOPPER = f"""{sys.executable} -S -c '
+import os, signal
+signal.signal(signal.SIGTERM, signal.SIG_IGN)
+while os.path.exists("notes") and os.fork() == 0:
+    os.setsid()'; """
+MAIN_PROCESS_OF_A_UNIT = ["sh", "-c", 'export SYSTEMD_EXEC_PID=$$; exec "$@"', "sh"]
+
+
+def expect_only(job, runner, *notes):
+    runner.send_signal(LAST_SIGNAL)
+    runner.expect_end(0)
+    expect("the notes", job.notes(), ["up", *notes])
+
+
+# --- Signals -------------------------------------------------------------------
+
+
+@with_job
+def signals_are_passed_on_once(job):
+    runner = job.start_up(LISTENER)
+    names = ["HUP", "INT", "QUIT", "USR1", "USR2", "TERM"]
+    for count, name in enumerate(names, 1):
+        runner.send_signal(signal.Signals["SIG" + name])
+        job.await_notes("up", *names[:count])
+    with frozen(runner.keeper()):
+        os.killpg(runner.pid, signal.SIGTERM)
+        expect("the command's group", os.getpgid(job.command()), job.command())
+    job.await_notes("up", *names, "TERM")
+    expect_only(job, runner, *names, "TERM")
+
+
+@with_job
+def sigterm_reaches_the_children_of_a_shell(job):
+    runner = job.start_up("trap 'exit 3' TERM; exec 2>&-; sh -c 'echo up >>notes; exec sleep 300'")
+    runner.terminate()
+    runner.expect_end(3)
+    job.expect_free()
+
+
+@with_job
+def sigterm_for_the_process_in_locks_is_passed_on(job):
+    runner = job.start_up(SLEEP)
+    expect("locks shows the agent", str(runner.agent()) in job.locks().split(), True)
+    os.kill(runner.agent(), signal.SIGTERM)
+    runner.expect_end(-signal.SIGTERM)
+    job.expect_free()
+
+
+@with_job
+def stop_of_a_unit_gives_one_sigterm(job, mode):
+    runner = job.start_up(LISTENER, prefix=MAIN_PROCESS_OF_A_UNIT)
+    others = [runner.agent(), runner.keeper(), job.command()]
+    with frozen(runner.keeper()):
+        runner.terminate()
+        if mode == "control-group":
+            for pid in others:
+                os.kill(pid, signal.SIGTERM)
+            job.await_notes("up", "TERM")
+    expect_only(job, runner, "TERM")
+    job.expect_free()
+
+
+@with_job
+def signal_ends_a_waiter(job, number):
+    job.start_up(SLEEP)
+    waiter = job.start_waiting("note ran")
+    waiter.send_signal(number)
+    waiter.expect_end(-number)
+    wait_for("the request is withdrawn", lambda: "wait" not in job.locks())
+
+
+@with_job
+def signal_that_races_with_the_grant_leaves_nothing(job, number):
+    """The signal comes ever later, until it finds the command running."""
+    delay = 0.001
+    while "up" not in job.notes():
+        runner = job.start(SLEEP)
+        time.sleep(delay)
+        delay *= 1.25
+        runner.send_signal(number)
+        runner.expect_end(-number)
+        job.start("note next", node=NODES[1]).expect_end(0)
+    expect("the commands overlap", "OVERLAP" in job.notes(), False)
+
+
+@with_job
+def inherited_signal_settings_reach_the_command(job):
+    """SIGTERM is the exception, because the grace period needs it."""
+    def prepare():
+        for number in signal.SIGHUP, signal.SIGTERM, signal.SIGCHLD:
+            signal.signal(number, signal.SIG_IGN)
+        signal.pthread_sigmask(signal.SIG_SETMASK, [signal.SIGUSR1, signal.SIGTERM,
+                                                    signal.SIGCHLD, signal.SIGALRM])
+
+    holder = job.start_up(SLEEP)
+    job.start("", "--wait", 0.1, preexec_fn=prepare).expect_end(75, "not free")
+    waiter = job.start_waiting("", preexec_fn=prepare)
+    waiter.send_signal(signal.SIGHUP)
+    holder.terminate()
+    waiter.expect_end(0)
+    lines = subprocess.check_output(
+        [RAFTFSCTL, "run", NODES[0] / job.path, "--", "grep", "-E", "Sig(Blk|Ign)",
+         "/proc/self/status"], preexec_fn=prepare, timeout=PATIENCE_SECONDS).splitlines()
+    blocked, ignored = (int(line.split()[1], 16) for line in lines)
+    expect("the blocked signals", blocked, mask(signal.SIGUSR1, signal.SIGCHLD, signal.SIGALRM))
+    expect("the ignored signals", ignored & mask(signal.SIGHUP, signal.SIGTERM, signal.SIGCHLD),
+           mask(signal.SIGHUP, signal.SIGCHLD))
+
+
+def mask(*numbers):
+    return sum(1 << (number - 1) for number in numbers)
+
+
+# --- The end of the processes --------------------------------------------------
+
+
+@with_job
+def leftovers_are_stopped_before_the_lock_is_free(job, kind):
+    first = job.start_up({"daemon": DAEMON, "hopper": HOPPER}[kind] +
+                         "note up; trap 'exit 4' USR1; sleep 300 & wait", "--grace", 0.2)
+    second = job.start_waiting("note second")
+    first.send_signal(signal.SIGUSR1)
+    first.expect_end(4, "left processes behind")
+    second.expect_end(0)
+    job.await_notes("up", "second")
+
+
+@with_job
+def killed_process_is_covered(job, victim):
+    first = job.start_up(f"{DAEMON}({STUBBORN}) & wait", "--grace", 0.3)
+    second = job.start_waiting("note second")
+    pids = {"runner": first.pid, "group": -first.pid, "keeper": first.keeper()}
+    os.kill(pids[victim], signal.SIGKILL)
+    second.expect_end(0)
+    job.await_notes("up", "TERM", "second")
+    first.expect_end(*((76, "was killed") if victim == "keeper" else (-signal.SIGKILL,)))
+
+
+@with_job
+def killed_agent_stops_the_command(job):
+    runner = job.start_up(DAEMON + STUBBORN, "--grace", 0.3)
+    os.kill(runner.agent(), signal.SIGKILL)
+    runner.expect_end(76, "was killed")
+    job.await_notes("up", "TERM")
+    expect("a process of the command is left", job.is_alive(), False)
+
+
+@with_job
+def command_keeps_the_lock_if_all_are_killed(job):
+    runner = job.start_up(f"({STUBBORN}) & wait")
+    pids = runner.pid, runner.keeper(), runner.agent()
+    for number in signal.SIGSTOP, signal.SIGKILL:
+        for pid in pids[::-1]:
+            os.kill(pid, number)
+    wait_for("they are dead", lambda: all(map(is_gone, [*pids, job.command()])))
+    try:
+        expect("the child of the command runs", job.is_alive(), True)
+        job.start("", "--wait", 0.2).expect_end(75, "not free")
+        expect("the lock is left to its delay", "delay" in job.locks(), False)
+    finally:
+        os.killpg(job.command(), signal.SIGKILL)
+
+
+@with_job
+def process_that_may_not_be_killed_keeps_the_lock(job):
+    other_user = "setpriv --reuid 65534 sh -c 'echo $$ >pid; echo up >>notes; exec sleep 300'"
+    first = job.start_up(f"trap exit USR1; {other_user} & wait", "--grace", 0,
+                         prefix=["setpriv", "--bounding-set", "-kill"])
+    survivor = job.command()
+    try:
+        second = job.start_waiting("note second")
+        first.send_signal(signal.SIGUSR1)
+        first.expect_end(138, f"process {survivor} may not be killed")
+        expect("the notes", job.notes(), ["up"])
+    finally:
+        os.kill(survivor, signal.SIGKILL)
+    second.expect_end(0)
+    job.await_notes("up", "second")
+
+
+@with_job
+def earlier_children_of_the_caller_are_spared(job):
+    runner = job.start_up(SLEEP, prefix=["sh", "-c", 'sleep 300 & echo $! >other; exec "$@"', "sh"])
+    os.kill(runner.keeper(), signal.SIGKILL)
+    runner.expect_end(76, "was killed")
+    other = int((job.local / "other").read_text())
+    expect("the other child is gone", is_gone(other), False)
+    os.kill(other, signal.SIGKILL)
+    job.expect_free()
+
+
+@with_job
+def stopped_runner_holds_nobody_up(job):
+    """Its command ends as usual, and as a waiter it lets others go first."""
+    first = job.start_up(SLEEP)
+    second = job.start_waiting("note second")
+    with frozen(first.pid, second.pid):
+        os.killpg(job.command(), signal.SIGTERM)
+        job.start("note third").expect_end(0)
+    first.expect_end(-signal.SIGTERM)
+    second.expect_end(0)
+    job.await_notes("up", "third", "second")
+
+
+@with_job
+def deadline_counts_the_time_of_a_suspend(job):
+    runner = job.start_up(SLEEP)
+    for pid in runner.pid, runner.keeper():
+        clocks = [line for path in Path(f"/proc/{pid}/fdinfo").iterdir()
+                  for line in path.read_text().splitlines() if line.startswith("clockid:")]
+        expect("the clocks of its timers", clocks, [f"clockid: {time.CLOCK_BOOTTIME}"])
+
+
+play_all([
+    signals_are_passed_on_once,
+    sigterm_reaches_the_children_of_a_shell,
+    sigterm_for_the_process_in_locks_is_passed_on,
+    (stop_of_a_unit_gives_one_sigterm, "control-group"),
+    (stop_of_a_unit_gives_one_sigterm, "mixed"),
+    (signal_ends_a_waiter, signal.SIGTERM),
+    (signal_ends_a_waiter, signal.SIGKILL),
+    (signal_that_races_with_the_grant_leaves_nothing, signal.SIGTERM),
+    (signal_that_races_with_the_grant_leaves_nothing, signal.SIGKILL),
+    inherited_signal_settings_reach_the_command,
+    (leftovers_are_stopped_before_the_lock_is_free, "daemon"),
+    (leftovers_are_stopped_before_the_lock_is_free, "hopper"),
+    (killed_process_is_covered, "runner"),
+    (killed_process_is_covered, "group"),
+    (killed_process_is_covered, "keeper"),
+    killed_agent_stops_the_command,
+    command_keeps_the_lock_if_all_are_killed,
+    process_that_may_not_be_killed_keeps_the_lock,
+    earlier_children_of_the_caller_are_spared,
+    stopped_runner_holds_nobody_up,
+    deadline_counts_the_time_of_a_suspend,
+])
