@@ -33,6 +33,7 @@ struct runner {
 	uint64_t give_up_ms;   /* the end of --wait; or RUNNER_FOR_EVER */
 	uint64_t confirmed_ms; /* the time t of runner.h, RN1 */
 	uint64_t fence;
+	bool has_found_mount;
 	bool is_locked;
 	bool may_have_begun; /* a run of this process may count for the cooldown */
 	bool has_warned;     /* about a missing quorum, or a missing fence */
@@ -207,6 +208,7 @@ static int attempt(struct runner *r)
 	expect_answer(r);
 	error = lock_file_open(&r->file, r->options->lock_file);
 	if (error == 0) {
+		r->has_found_mount = true;
 		error = check_cooldown(r, 0);
 	}
 	if (error == 0) {
@@ -277,7 +279,8 @@ static int explain(const struct runner *r, int error)
 		say(r, "the lock is not free; see raftfsctl locks");
 		return EXIT_BUSY;
 	}
-	if (is_disconnected(error)) {
+	if (is_disconnected(error) ||
+	    (error == MOUNT_PATH_FOREIGN && r->has_found_mount)) {
 		say(r, "the daemon has stopped; the command was not started");
 		return EXIT_NO_QUORUM;
 	}
@@ -316,14 +319,16 @@ static int confirm(struct runner *r, uint64_t now_ms)
 
 static void hold(struct runner *r)
 {
-	uint64_t asked_ms = r->confirmed_ms;
+	uint64_t next_ms = r->confirmed_ms + interval_ms(r);
 	const char *reason = NULL;
 
 	while (reason == NULL &&
-	       agent_wait(r->agent, asked_ms + interval_ms(r)) ==
-		       AGENT_RUNNING) {
-		asked_ms = clock_ms();
-		reason = reason_of(confirm(r, asked_ms));
+	       agent_wait(r->agent, next_ms) == AGENT_RUNNING) {
+		uint64_t now_ms = clock_ms();
+		int error = confirm(r, now_ms);
+
+		reason = reason_of(error);
+		next_ms = now_ms + interval_ms(r) / (error == 0 ? 1 : 5);
 	}
 	if (reason != NULL) {
 		agent_revoke(r->agent, reason);
@@ -346,6 +351,7 @@ static int serve(struct agent *agent, void *context)
 	}
 	snprintf(variable, sizeof variable, "RAFTFS_FENCE=%" PRIu64, r->fence);
 	agent_start(agent, r->file.fd, variable, deadline_ms(r));
+	agent_close_others(agent, r->file.fd);
 	hold(r);
 	return EXIT_SUCCESS;
 }

@@ -32,6 +32,8 @@ def frozen_daemon_stops_the_command(job, stopped):
         job.await_notes("up", "TERM", "second")
         if stopped != "runner":
             first.expect_end(76, "no leader has confirmed")
+        if stopped == "nobody":
+            expect("the rest of stderr", os.read(first.stderr.fileno(), 1), b"")
     if stopped == "runner":
         first.expect_end(76, "no leader has confirmed")
     await_quorum()
@@ -50,7 +52,8 @@ def stopped_agent_stops_the_command(job):
 def paused_machine_gives_no_grace(job):
     first, second = start_both(job)
     command = job.command()
-    with frozen(OWN.daemon(), first.pid, first.agent(), command):
+    os.kill(command, signal.SIGSTOP)
+    with frozen(OWN.daemon(), first.pid, first.agent()):
         with frozen(first.keeper()):
             second.expect_end(0)
         wait_for("the command is killed", lambda: is_gone(command))
@@ -61,7 +64,7 @@ def paused_machine_gives_no_grace(job):
 
 @with_job
 def suspended_job_outlives_its_first_deadline(job):
-    runner = job.start_up("trap exit USR1; note up; sleep 300 & wait", "--grace", 0, node=OWN)
+    runner = job.start_up(SLEEP, "--grace", 0, node=OWN)
     with frozen(runner.pid, job.command()):
         time.sleep(SESSION_SECONDS)
     runner.terminate()

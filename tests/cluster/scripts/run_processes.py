@@ -170,7 +170,7 @@ def command_keeps_the_lock_if_all_are_killed(job):
     try:
         expect("the child of the command runs", job.is_alive(), True)
         job.start("", "--wait", 0.2).expect_end(75, "not free")
-        expect("the lock is left to its delay", "delay" in job.locks(), False)
+        expect("the state of the lock", job.locks().split()[0], "holds")
     finally:
         os.killpg(job.command(), signal.SIGKILL)
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/os/descriptors.h"
 #include "fs/cli/error.h"
 #include "fs/cli/scripts/supervise/descendants.h"
 #include "fs/cli/scripts/supervise/program.h"
@@ -139,6 +140,25 @@ void agent_start(struct agent *a, int fd, const char *variable,
 		(void)shutdown(a->socket, SHUT_WR);
 	}
 	a->news = AGENT_ENDED;
+}
+
+struct kept {
+	const struct agent *agent;
+	int fd;
+};
+
+static bool is_kept(int fd, const void *context)
+{
+	const struct kept *kept = context;
+	const struct agent *a = kept->agent;
+
+	return fd == kept->fd || fd == a->socket || fd == a->waiter.timer ||
+	       fd == a->waiter.signals;
+}
+
+void agent_close_others(const struct agent *a, int fd)
+{
+	descriptors_close_others(0, is_kept, &(struct kept){a, fd});
 }
 
 void agent_extend(struct agent *a, uint64_t deadline_ms)

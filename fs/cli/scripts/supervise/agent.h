@@ -47,6 +47,9 @@ void agent_retreat(struct agent *a);
  * AGENT_NEVER. A waiting agent is committed first. */
 void agent_start(struct agent *a, int fd, const char *variable,
 		 uint64_t deadline_ms);
+/* Close stderr and all other descriptors of the caller but fd. An agent that hangs in
+ * the mount then keeps nobody waiting for the end of a pipe. */
+void agent_close_others(const struct agent *a, int fd);
 /* Postpone the deadline. */
 void agent_extend(struct agent *a, uint64_t deadline_ms);
 /* Have the command stopped now. The supervisor prints the reason, which is a
