@@ -35,6 +35,9 @@ _raftfsctl_words() { # PROGRAM WORD PREVIOUS: prints what may come next
 		*:-*) grep '^  -' <<<"$help" | _raftfs_options ;;
 		*) echo "$commands" ;;
 		esac
+	elif [[ " ${COMP_WORDS[*]:i:COMP_CWORD-i} " == *' -- '* ]]; then
+		[[ $3 != -- || ! ${COMP_WORDS[i]} =~ ^(run|register|update)$ ]] ||
+			compgen -c -- "$2" | sort -u
 	elif [[ $2 == -* && ${COMP_WORDS[i]} == snapshot ]]; then
 		"$1" snapshot --help 2>/dev/null | tr '|' '\n' |
 			grep -F -- " ${COMP_WORDS[i + 1]} " | _raftfs_options
