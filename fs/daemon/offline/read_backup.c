@@ -167,8 +167,10 @@ static int verify(struct reading *r)
 
 static bool add_name(void *names, const struct fs_dirent *entry)
 {
-	buffer_append_bytes(names, entry->name);
-	buffer_append(names, "", 1);
+	if (!entry->is_registered) {
+		buffer_append_bytes(names, entry->name);
+		buffer_append(names, "", 1);
+	}
 	return true;
 }
 
@@ -177,7 +179,7 @@ static int list(struct reading *r)
 	struct kv_reader *tree = &r->contents.store->reader;
 	struct buffer names = {0};
 	struct fs_attr attr;
-	int error = fs_resolve(tree, r->path, &attr);
+	int error = tree_walk_resolve(tree, r->path, &attr);
 
 	if (error == 0 && S_ISDIR(attr.mode)) {
 		error = fs_readdir(tree, attr.ino, 0, UINT64_MAX, add_name,

@@ -44,6 +44,14 @@ int tree_walk_explain(int error, const char *path, struct buffer *problem)
 	return STATUS_CORRUPT;
 }
 
+int tree_walk_resolve(struct kv_reader *r, const char *path,
+		      struct fs_attr *attr)
+{
+	int rc = fs_resolve(r, path, attr);
+
+	return rc == 0 && attr->is_registered ? -ENOENT : rc;
+}
+
 static int by_number(const void *a, const void *b)
 {
 	uint64_t x = *(const uint64_t *)a;
@@ -157,11 +165,8 @@ int tree_walk(struct kv_reader *r, const char *path,
 	struct walk w = {.r = r, .visitor = visitor, .problem = problem};
 	struct fs_attr attr;
 	size_t size = strlen(path);
-	int rc = fs_resolve(r, path, &attr);
+	int rc = tree_walk_resolve(r, path, &attr);
 
-	if (rc == 0 && attr.is_registered) {
-		rc = -ENOENT;
-	}
 	if (rc != 0) {
 		return tree_walk_explain(rc, path, problem);
 	}

@@ -51,4 +51,8 @@ MUST_USE int tree_walk_count(struct kv_reader *r, const char *path,
  * STATUS_NOT_FOUND or STATUS_CORRUPT. */
 int tree_walk_explain(int error, const char *path, struct buffer *problem);
 
+/* Do what fs_resolve() does, but take a registered file for absent. */
+MUST_USE int tree_walk_resolve(struct kv_reader *r, const char *path,
+			       struct fs_attr *attr);
+
 #endif
