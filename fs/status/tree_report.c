@@ -84,6 +84,21 @@ static void check_locks(const struct fs_resource *r, const char *unit,
 	}
 }
 
+static void check_registrations(const struct fs_resource *r, struct health *h)
+{
+	struct buffer text = {0};
+
+	if (is_above(r->used, r->max, WARNING_PERCENT)) {
+		buffer_printf(&text,
+			      "the tree has %" PRIu64 " of %" PRIu64
+			      " registered files, and further ones may fail",
+			      r->used, r->max);
+		print_top(r, "of them belong to", &text);
+		add(h, HEALTH_WARNING, "tree",
+		    "end the programs that have registered them", &text);
+	}
+}
+
 /* A full history is normal for a tree that changes often. It is reported only if
  * one ordinary user is the reason, and shares it with others. */
 static void check_history(const struct fs_resources *all, struct health *h)
@@ -114,6 +129,7 @@ void tree_report_health(const struct fs_resources *all, struct health *h)
 	check_locks(&all->locks, "locks", "of them belong to", h);
 	check_locks(&all->contended_files, "files with waiting lock requests",
 		    "such requests belong to", h);
+	check_registrations(&all->registrations, h);
 	check_history(all, h);
 }
 
@@ -127,4 +143,6 @@ void tree_report_rows(const struct fs_resources *all,
 	rows[3] = (struct tree_report_row){"contended_files",
 					   all->contended_files};
 	rows[4] = (struct tree_report_row){"history_bytes", all->history_bytes};
+	rows[5] = (struct tree_report_row){"registered_files",
+					   all->registrations};
 }

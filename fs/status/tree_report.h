@@ -14,7 +14,7 @@ struct tree_report_row {
 	const char *label; /* the value of the label `resource`; static */
 	struct fs_resource resource;
 };
-enum { TREE_REPORT_ROWS = 5 };
+enum { TREE_REPORT_ROWS = 6 };
 void tree_report_rows(const struct fs_resources *all,
 		      struct tree_report_row rows[TREE_REPORT_ROWS]);
 

@@ -49,6 +49,20 @@ static int read_locks(struct kv_reader *r, struct fs_resources *all)
 	return rc;
 }
 
+static int read_registrations(struct kv_reader *r, struct fs_resources *all)
+{
+	struct ledger l = {0};
+	int rc = ledger_get(r, LEDGER_REGISTRATIONS, &l);
+
+	all->registrations.max = LIMIT_REGISTRATIONS;
+	for (size_t i = 0; i < l.count; i++) {
+		all->registrations.used += l.at[i].amount;
+		consider(&all->registrations, l.at[i].uid, l.at[i].amount);
+	}
+	ledger_deinit(&l);
+	return rc;
+}
+
 static int read_history(struct kv_reader *r, struct fs_resources *all)
 {
 	struct history_summary s;
@@ -83,6 +97,9 @@ int fs_resources(struct kv_reader *r, struct fs_resources *resources)
 	}
 	if (rc == 0) {
 		rc = read_locks(r, resources);
+	}
+	if (rc == 0) {
+		rc = read_registrations(r, resources);
 	}
 	return rc != 0 ? rc : read_history(r, resources);
 }

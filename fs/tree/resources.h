@@ -27,6 +27,7 @@ struct fs_resources {
 	struct fs_resource locks; /* with waiting requests */
 	/* The files for which requests wait. top_used counts requests. */
 	struct fs_resource contended_files;
+	struct fs_resource registrations;
 	struct fs_resource history_bytes;
 	size_t history_owner_count; /* of users who have versions */
 	uint32_t tree_uid;	    /* the owner of the root directory */

@@ -32,6 +32,17 @@ static void locks_are_reported_above_90_percent(void **state)
 		"and further requests may fail");
 }
 
+static void registered_files_are_reported_above_90_percent(void **state)
+{
+	(void)state;
+	assert_report(&(struct fs_resources){.registrations = {90, 100, 7, 80}},
+		      "");
+	assert_report(
+		&(struct fs_resources){.registrations = {91, 100, 7, 80}},
+		"the tree has 91 of 100 registered files, and further ones "
+		"may fail; 80 of them belong to uid 7");
+}
+
 static void deleted_files_are_named_in_a_full_tree(void **state)
 {
 	(void)state;
@@ -71,6 +82,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(locks_are_reported_above_90_percent),
+		cmocka_unit_test(
+			registered_files_are_reported_above_90_percent),
 		cmocka_unit_test(deleted_files_are_named_in_a_full_tree),
 		cmocka_unit_test(a_full_history_is_reported_only_for_a_user),
 		cmocka_unit_test(
