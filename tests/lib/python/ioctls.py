@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The ioctls for whole files, written from raftfs-ioctl(2) as another program would."""
+"""The ioctls for whole and registered files, written from raftfs-ioctl(2) as another program would."""
 import errno
 import fcntl
 import os
@@ -7,10 +7,11 @@ import stat
 import struct
 
 PART_BYTES = 12288
+CREATE_REGISTER = 1
 
 
 def number(direction, index, size):
-    return {"w": 1, "r": 2, "rw": 3}[direction] << 30 | size << 16 | 0xd7 << 8 | index
+    return {"": 0, "w": 1, "r": 2, "rw": 3}[direction] << 30 | size << 16 | 0xd7 << 8 | index
 
 
 def call(fd, direction, index, argument):
@@ -53,3 +54,11 @@ def replace(fd, old_version, size, flags=0):
 
 def create(fd, name, size, flags=0):
     call(fd, "w", 35, struct.pack("II256s", size, flags, os.fsencode(name)))
+
+
+def register_wait(fd):
+    fcntl.ioctl(fd, number("", 48, 0))
+
+
+def register_end(fd):
+    fcntl.ioctl(fd, number("", 49, 0))
