@@ -91,7 +91,8 @@ bad_input_changes_nothing() {
 	refused "no value" 'FILE and VALUE' "${try[@]}" "$here/d/f"
 	refused "no dashes" 'only after --' "${try[@]}" "$here/d/f" v true
 	refused "no command" 'command .* missing' "${try[@]}" "$here/d/f" v --
-	refused "a plain file" 'not a registered file' "${try[@]}" "$here/plain" v -- touch "$here/ran"
+	refused "a plain file" 'not a registered file' "${try[@]}" "$here/plain" v -- \
+		touch "$here/ran"
 	refused "a directory" 'not a registered file' "${try[@]}" "$here" v
 	refused "below a file" 'not a directory' "${try[@]}" "$here/plain/f" v
 	exits_with 127 register "$here/d/f" v -- no-such-program
