@@ -61,8 +61,8 @@ static bool is_disconnected(int error)
 
 /* --- Times ---------------------------------------------------------------- */
 
-/* SIGTERM comes 0.6 session times after the last confirmation. That leaves half a
- * session time for an outage, and two intervals to confirm before and after it. */
+/* SIGTERM comes 13 intervals after the last confirmation: one before an outage, half a
+ * session time for the outage, and two to connect again. */
 static uint32_t interval_ms(const struct runner *r)
 {
 	return r->file.path.info.session_ms / 20;
@@ -70,7 +70,7 @@ static uint32_t interval_ms(const struct runner *r)
 
 static uint32_t delay_ms(const struct runner *r)
 {
-	return 12 * interval_ms(r) + r->options->grace_ms + KILL_MARGIN_MS;
+	return 13 * interval_ms(r) + r->options->grace_ms + KILL_MARGIN_MS;
 }
 
 static uint64_t deadline_ms(const struct runner *r)

@@ -174,7 +174,7 @@ def works_in_a_container_with_one_directory(job, *proc):
 
 @with_job
 def missing_proc_is_refused(job):
-    hide = ["unshare", "--mount", "sh", "-ec", 'umount -l /proc; exec "$@"', "sh"]
+    hide = ["unshare", "--mount", "sh", "-ec", 'mount -t tmpfs none /proc; exec "$@"', "sh"]
     job.start("note ran", prefix=hide).expect_end(1, "/proc is not mounted")
 
 

@@ -7,6 +7,7 @@
 #ifndef FS_CLI_SCRIPTS_SUPERVISE_DESCENDANTS_H
 #define FS_CLI_SCRIPTS_SUPERVISE_DESCENDANTS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -24,6 +25,7 @@ void pid_set_deinit(struct pid_set *set);
 struct descendants {
 	pid_t root;
 	struct pid_set spared; /* these and their descendants do not count */
+	bool must_scan; /* for tests: as if the kernel had no lists of children */
 };
 
 struct descendants_found {

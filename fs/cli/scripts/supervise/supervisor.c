@@ -260,7 +260,8 @@ static void replace_keeper(struct supervisor *s)
 	if (s->agent.pid != 0) {
 		pid_set_add(&s->strangers, s->shared->agent_in_proc);
 	}
-	*processes = (struct descendants){descendants_self(), s->strangers};
+	*processes = (struct descendants){.root = descendants_self(),
+					  .spared = s->strangers};
 	descendants_list(processes, &left);
 	if (left.count == 0) {
 		s->shared->is_over = true;

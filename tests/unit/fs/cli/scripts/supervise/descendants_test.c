@@ -30,6 +30,13 @@ static int setup(void **state)
 	return prctl(PR_SET_CHILD_SUBREAPER, 1) | pipe(ready);
 }
 
+static int setup_scan(void **state)
+{
+	(void)state;
+	d.must_scan = true;
+	return 0;
+}
+
 static NORETURN void stay(void)
 {
 	alarm(60);
@@ -152,5 +159,6 @@ int main(void)
 		cmocka_unit_test(process_that_keeps_changing_its_id_is_caught),
 	};
 
-	return cmocka_run_group_tests(tests, setup, NULL);
+	return cmocka_run_group_tests(tests, setup, NULL) +
+	       cmocka_run_group_tests(tests, setup_scan, NULL);
 }
