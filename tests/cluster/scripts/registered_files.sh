@@ -12,6 +12,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 has_only_the_plain_file() {
 	[ "$(within 10 ls "${MNT[1]}/kept")" = plain ] || fail "$1: $(ls "${MNT[1]}/kept")"
+	wait_for 20 writable 1 || fail "$1: n1 takes no write"
 	said=$(ctl 1 verify 2>&1) || fail "$1: $said"
 }
 
