@@ -219,15 +219,19 @@ def drafts_are_bounded_and_end_with_their_file(d):
 # --- The kernel ----------------------------------------------------------------
 
 
-def the_caches_are_current_at_once(d):
-    (N1 / d / "f").write_bytes(b"0")
-    with opened(N1 / d / "f", os.O_RDWR) as fd, \
+def replace_below_map(path):
+    with opened(path, os.O_RDWR) as fd, \
             Map(fd, 3 * 4096, mmap.PROT_READ, mmap.MAP_PRIVATE) as pages:
         for count in range(1, 40):
             content = bytes([count]) * (1 + count % 3 * 4096)
             store(fd, content)
             expect("the last byte in a map", pages.load(len(content) - 1), content[-1:])
             expect("the size", os.fstat(fd).st_size, len(content))
+
+
+def the_caches_are_current_at_once(d):
+    (N1 / d / "f").write_bytes(b"0")
+    join("the user of the map", fork(replace_below_map, N1 / d / "f"))
     for _ in range(200):  # until the kernel may cache that it is absent
         os.path.exists(N1 / d / "g")
     make(N1 / d, "g")
