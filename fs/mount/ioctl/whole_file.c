@@ -7,7 +7,6 @@
 #include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
-#include "fs/tree/ops/condition.h"
 
 static void reply(struct request *r, int error)
 {
