@@ -298,13 +298,14 @@ def a_call_in_flight_gets_its_true_result(d):
                      threads.submit(error_of, create, handle, "g", 3)]
             time.sleep(0.1)
             with N1.killed():
+                was_answered = any(call.done() for call in calls)
                 stall.close()
         errors = [call.result() for call in calls]
     for name, error in zip("fg", errors):
         is_stored = (N2 / d / name).exists() and (N2 / d / name).read_text() == "new"
         expect(f"the result for {name}", error, None if is_stored else "ENODATA")
-    if errors != [None, None]:
-        raise NotReached("a proposal was lost")
+    if was_answered or errors != [None, None]:
+        raise NotReached("a proposal was answered or lost before the takeover")
 
 
 play_all([content_of_every_size_arrives,
