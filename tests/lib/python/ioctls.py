@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The ioctls for whole and registered files, written from raftfs-ioctl(2) as another program would."""
+"""The ioctls for whole and registered files, written from raftfs-ioctl(2) alone."""
 import errno
 import fcntl
 import os
