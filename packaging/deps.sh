@@ -25,11 +25,11 @@ declare -A sets=(
 	[lint]='clang-tidy shellcheck flake8 libcmocka-dev'
 	[test]="libcmocka-dev clang clang-format $runtime
 		git patch vim ed rsync sqlite3 xxd file acl attr man-db
-		python3 iproute2 util-linux debootstrap iptables tmux btrfs-progs"
+		python3 iproute2 util-linux debootstrap iptables tmux btrfs-progs haproxy"
 	[long]='inotify-tools prometheus prometheus-node-exporter
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		python3-lmdb db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
-		qemu-system-x86 kmod'
+		qemu-system-x86 kmod pebble'
 )
 # Docker may be installed from another source, and Debian's packages
 # would conflict with it.
@@ -86,6 +86,7 @@ apt() {
 # The tests need only the programs of these packages. Their services would listen
 # on all addresses, so they are masked before they are installed.
 declare -A services=(
+	[haproxy]='haproxy.service'
 	[prometheus]='prometheus.service'
 	[prometheus-node-exporter]='prometheus-node-exporter.service'
 	[nfs-ganesha]='nfs-ganesha.service nfs-ganesha-lock.service'

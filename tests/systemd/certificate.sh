@@ -40,7 +40,7 @@ is_served first
 
 renew second
 is_served second
-gives n2 "$(typed_on n2)" '* n1 root install create /nginx/site.pem*'
+gives n2 "$(typed_on n2)" '* n1 root raftfsctl write /nginx/site.pem*'
 
 type_on n2 'systemctl reload raftfs'
 renew third

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # limit: 180
 # readme.sh - the commands in README.md and docs/operations.md work as they are
-# written there.
+# written there, and so do the recipes of docs/recipes.md that need no systemd.
 #
 # The machines of this test have no systemd, so that it is quick: small scripts
 # stand in for apt and systemctl. tests/systemd/cluster.sh types the same commands
@@ -10,15 +10,16 @@
 # tests/cluster/startup/demo.sh and tests/docker/run.sh.
 #
 # A machine is a set of namespaces with its own host name, address, mounts,
-# processes, /etc/raftfs, /etc/fstab, /mnt and parts of /var.
+# processes, /mnt, /opt, /run and parts of /etc and /var.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/guide.sh
+. tests/lib/sh/recipes.sh
 
 # --- Machines -------------------------------------------------------------------
 
-declare -A INIT
+declare -A INIT LINK
 LINKS=0
 
 # $INSTALLED has what make install has written, for all machines.
@@ -47,6 +48,11 @@ add_stand_ins() {
 		'stop raftfs' | 'disable --now raftfs') stop ;;
 		'restart raftfs') stop && start ;;
 		'reload raftfs') raftfsctl --config $conf upgrade ;;
+		'try-reload-or-restart haproxy')
+			mkdir -p /run/haproxy /var/lib/haproxy
+			haproxy -f /etc/haproxy/haproxy.cfg -p /run/haproxy.pid \
+				-sf $(cat /run/haproxy.pid 2>/dev/null)
+			;;
 		*) exit 1 ;;
 		esac
 	END
@@ -56,8 +62,9 @@ machine_boot() { # NAME...
 	local name root outside
 	for name; do
 		root=$MACHINES/$name/root
-		mkdir -p "$root"/{etc/raftfs,mnt,var/{lib,backups,tmp}}
-		touch "$root/etc/fstab"
+		mkdir -p "$root"/{etc/raftfs,mnt,opt,run,var/{lib,backups,tmp}}
+		touch "$root"/etc/{fstab,hosts}
+		cp -rn /etc/haproxy "$root/etc/"
 		rm -f "$root/up"
 		# shellcheck disable=SC2016 # expanded there
 		unshare --net --mount --uts --pid --fork --kill-child --propagation private \
@@ -67,7 +74,7 @@ machine_boot() { # NAME...
 				for at in /etc /usr/sbin; do
 					mount -t overlay -o "lowerdir=$3$at:$at" overlay "$at"
 				done
-				for at in etc/* mnt var/*; do
+				for at in etc/* mnt opt run var/*; do
 					mount --no-canonicalize --bind "$at" "/$at"
 				done
 				touch up
@@ -76,7 +83,8 @@ machine_boot() { # NAME...
 		outside=$!
 		wait_for 10 test -e "$root/up" || fail "no machine $name"
 		INIT[$name]=$(pgrep -P "$outside")
-		must ip link add "link$((++LINKS))" up master switch \
+		LINK[$name]=link$((++LINKS))
+		must ip link add "${LINK[$name]}" up master switch \
 			type veth peer host0 netns "${INIT[$name]}"
 		must on "$name" 'ip link set lo up && ip link set host0 up'
 		machine_add_address "$name" "10.0.0.${name#n}"
@@ -91,6 +99,8 @@ machine_crash() {
 		wait_for 10 test ! -e "/proc/${INIT[$name]}" || fail "$name is still there"
 	done
 }
+machine_cut() { must ip link set "${LINK[$1]}" nomaster; }
+machine_heal() { must ip link set "${LINK[$1]}" master switch; }
 machine_scrap() { rm -r "${MACHINES:?}/$1"; }
 
 on() { # NAME COMMAND: runs it there as root
@@ -146,6 +156,30 @@ found_without_systemd() {
 	are_the_cluster n1 n2 n3
 }
 
+# tests/systemd/recipes.sh gives the line to cron itself.
+run_the_cron_line() {
+	local line
+	line=$(commands_of 'Use it in scripts' | grep '^\*')
+	commands_of 'Run a cron job on one node' | grep -qxF "$line" || fail "the lines differ"
+	give_program /opt/report 'hostname >>/mnt/raftfs/runs'
+	at_once 'n1 n2 n3' gives "${line#* root }; echo \$?" 0
+	gives n1 'cat /mnt/raftfs/runs' 'n[123]'
+}
+
+follow_a_registry() {
+	local log='cat /var/tmp/background.log'
+	give_host_names
+	give_program /opt/web-server 'cd /opt && hostname >name && echo $$ >pid &&
+		exec python3 -m http.server 80'
+	type_lines "$(commands_of 'Let HAProxy follow a registry' | sed -n '/fixed.cfg$/,/^END/p')"
+	type_lines "$(commands_of 'Use it in scripts' | grep -v '^\*')"
+	balances n1 'n1 n2 n3'
+	bad_entries_do_no_harm 'n1 n2 n3' "$log"
+	machine_crash n3
+	type_on n2 'xargs kill </opt/pid'
+	empty_registry_keeps_the_list 'xargs kill </opt/pid' "$log"
+}
+
 part_by_hand() {
 	machine_boot n1 n2 n3
 	try_a_single_node
@@ -154,6 +188,8 @@ part_by_hand() {
 part_members() { guide_found && guide_change_members && guide_operate; }
 part_diverged() { guide_found && guide_diverge; }
 part_recovery() { guide_found && guide_restore_and_recover; }
+part_scripts() { guide_found && run_the_cron_line && follow_a_registry; }
+part_state() { guide_found && recipe_counter && recipe_setting; }
 
 if [ $# = 1 ]; then # one part, in its namespaces
 	# The new mount namespace has inherited the mounts of other tests.
@@ -165,13 +201,14 @@ if [ $# = 1 ]; then # one part, in its namespaces
 	exit
 fi
 
+command -v haproxy >/dev/null || skip "needs haproxy"
 cluster_begin 0
 export INSTALLED=$CLUSTER_DIR/installed
 must env DESTDIR="$INSTALLED" bash -c "$(head -n 1 <<<"$QUICK_START")" >"$CLUSTER_DIR/said"
 add_stand_ins
 
 declare -A runner
-for part in by_hand members diverged recovery; do
+for part in ${PARTS:-by_hand members diverged recovery scripts state}; do
 	MACHINES=$CLUSTER_DIR/$part unshare --net --mount --pid --fork --kill-child \
 		--mount-proc --propagation private "$0" "$part" >"$CLUSTER_DIR/$part.out" 2>&1 &
 	cluster_state "pid $! readme.sh"

@@ -7,52 +7,9 @@
 # The caller provides the machines, with the functions machine_boot, machine_crash,
 # machine_scrap, machine_add_address and on, as machines.sh does. The files of a
 # machine are in $MACHINES/NAME/root.
-. tests/lib/sh/machine_checks.sh
+. tests/lib/sh/typing.sh
 
 WRITTEN=0 # the file "numbers" of the tree has the lines from 1 to this
-INVITATION=''
-
-commands_of() { # HEADING: prints the commands below it, one a line, with their prompts
-	awk -v heading="$1" '
-		sub(/^#+ /, "") { inside = ($0 == heading) }
-		inside && sub(/^    +/, "") {
-			line = line $0
-			if (sub(/\\$/, "", line)) next
-			print line
-			line = ""
-		}' README.md docs/operations.md docs/recipes.md
-}
-
-type_lines() { # LINES: each has a prompt; "all" stands for n1, n2 and n3
-	local prompt command name
-	[ -n "$1" ] || fail "the text has no such commands"
-	while read -r -u 3 prompt command; do
-		[[ $prompt =~ ^(all|n[0-9])#$ ]] || fail "no prompt: $prompt $command"
-		prompt=${prompt%#}
-		for name in ${prompt/all/n1 n2 n3}; do
-			type_line "$name" "${command/INVITATION/$INVITATION}"
-		done
-	done 3<<<"$1"
-}
-type_line() { # NAME COMMAND
-	local words
-	read -r -a words <<<"$2"
-	case $2 in
-	scp*) # scp -p FILE HOST:DIRECTORY; the machines have no SSH
-		must cp "${words[1]}" "$MACHINES/$1/root${words[2]}" \
-			"$MACHINES/${words[3]%%:*}/root${words[3]#*:}"
-		;;
-	*' recover'*) # it asks only on a terminal
-		type_on "$1" "echo yes | script --quiet --return --command '$2' /dev/null"
-		;;
-	*)
-		[[ $2 != *'join = '* ]] || gives "$1" 'stat -c %a /etc/raftfs/raftfs.conf' 600
-		type_on "$1" "$2"
-		[[ ! $SAID =~ --join\ ([^[:space:]]+) ]] || INVITATION=${BASH_REMATCH[1]}
-		;;
-	esac
-}
-type_section() { note "$1" && type_lines "$(commands_of "$1")"; } # HEADING
 
 # All these machines vote, and no others. Each writes, and reads what all wrote.
 are_the_cluster() { # NAME...

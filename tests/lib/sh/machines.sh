@@ -6,17 +6,19 @@
 #   machine_boot n1       boots it, the first time with a new disk
 #   on n1 COMMAND         runs a line of shell there, as root in /root
 #   machine_halt n1       shuts it down; machine_crash kills all its processes
+#   machine_cut n1        cuts its network link; machine_heal restores it
 #   machine_scrap n1      removes the disk of a machine that is down
 #
 # Machine nN is a container of systemd-nspawn that configures the address
 # 10.0.0.N while it boots, in a network without a way out. Its files are in
 # $MACHINES/nN/root. A new machine has the package in /root and the package's
-# dependencies, nginx and openssl in apt's cache, none of them installed.
+# dependencies and $PACKAGES in apt's cache, none of them installed.
 . tests/docker/engine.sh
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/machine_checks.sh
 
 BASE=$CACHE/systemd-12
+PACKAGES='certbot, cron, haproxy, nginx, openssl'
 declare -A SPAWNER INIT
 
 # --- Outside: what needs the package mirror ---------------------------------------
@@ -31,7 +33,7 @@ build_package() {
 
 build_base() {
 	local site needs
-	needs="$(dpkg-deb --field "$BUILD"/raftfs_*.deb Depends), nginx, openssl"
+	needs="$(dpkg-deb --field "$BUILD"/raftfs_*.deb Depends), $PACKAGES"
 	if [ ! -e "$BASE/needs" ]; then
 		rm -rf --one-file-system "$BASE"
 		site=$(debian_sites | sed -n 's/ bookworm$//p' | head -n 1)
@@ -161,4 +163,6 @@ machine_crash() { note "crash $*" && power_off KILL "$@"; }
 machine_add_address() { # NAME ADDRESS: until it is halted
 	must nsenter --target "${INIT[$1]}" --net ip address add "$2/24" dev host0
 }
+machine_cut() { note "cut $1" && must ip link set "vb-$1" nomaster; }
+machine_heal() { note "heal $1" && must ip link set "vb-$1" master switch; }
 machine_scrap() { must umount "$MACHINES/$1/root" && rm -r "${MACHINES:?}/$1"; }
