@@ -56,6 +56,28 @@ void caller_fence_end(struct mount *m, uint64_t handle)
 
 /* --- Requests ------------------------------------------------------------- */
 
+/* Any number of runs may map a file. Those without room in the fence are judged
+ * now. If they pass, they have the session of the others, and end with it. */
+static void find_fence_of_write_back(struct request *r)
+{
+	struct fs_caller_fence *fence = &r->caller_fence;
+	struct buffer locks = {0};
+	struct fs_run_lock lock;
+
+	handle_fence_list_mapped(&r->mount->handles, r->handle, &locks);
+	for (size_t pos = 0; pos < locks.size; pos += sizeof lock) {
+		memcpy(&lock, locks.data + pos, sizeof lock);
+		if (fence->count < FS_CALLER_FENCE_MAX) {
+			fs_caller_fence_add(fence, lock);
+		} else if (!fs_caller_fence_has(fence, lock) &&
+			   check(r->mount,
+				 &(struct fs_caller_fence){1, {lock}}) != 0) {
+			fence->locks[0] = lock;
+		}
+	}
+	buffer_deinit(&locks);
+}
+
 const struct fs_caller_fence *caller_fence_of(struct request *r)
 {
 	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
@@ -65,8 +87,7 @@ const struct fs_caller_fence *caller_fence_of(struct request *r)
 		return &r->caller_fence;
 	}
 	if (r->fi.writepage) {
-		handle_fence_of_write_back(&m->handles, r->handle,
-					   &r->caller_fence);
+		find_fence_of_write_back(r);
 	} else {
 		enrollments_fence(m->config.enrollments, caller->pid,
 				  caller->uid, &r->caller_fence);
@@ -114,6 +135,14 @@ void caller_fence_defer_truncation(struct request *r, struct handle *handle)
 	keep(r, handle, HANDLE_FENCE_TRUNCATION);
 }
 
+/* The shared memory of a database has a fence of its own (database_files.h). To
+ * refuse its pages would take their stores from all programs that use it. */
+static bool may_store_data(struct request *r)
+{
+	return r->handle->may_map && caller_fence_of(r)->count > 0 &&
+	       database_file_lock_byte(request_database_file(r)) == UINT64_MAX;
+}
+
 /* The run may have ended since the fence of r was found. Nothing would take it
  * from the handle then. */
 void caller_fence_expect_stores(struct request *r)
@@ -121,7 +150,7 @@ void caller_fence_expect_stores(struct request *r)
 	const struct fs_caller_fence *fence = &r->caller_fence;
 	struct mount *m = r->mount;
 
-	if (!r->handle->may_map) {
+	if (!may_store_data(r)) {
 		return;
 	}
 	keep(r, r->handle, HANDLE_FENCE_MAPS);

@@ -98,16 +98,21 @@ void handle_fence_of_truncation(struct handles *h, const struct handle *handle,
 	pthread_mutex_unlock(&h->lock);
 }
 
-void handle_fence_of_write_back(struct handles *h, const struct handle *handle,
-				struct fs_caller_fence *fence)
+void handle_fence_list_mapped(struct handles *h, const struct handle *handle,
+			      struct buffer *locks)
 {
 	const struct handle *any;
 
-	fence->count = 0;
 	pthread_mutex_lock(&h->lock);
-	if (!LIST_EMPTY(&h->fences)) {
-		LIST_FOREACH (any, &handle->inode->handles, inode_link) {
-			collect(any, HANDLE_FENCE_MAPS, fence);
+	any = LIST_EMPTY(&h->fences) ? NULL
+				     : LIST_FIRST(&handle->inode->handles);
+	for (; any != NULL; any = LIST_NEXT(any, inode_link)) {
+		struct fs_caller_fence own = {0};
+
+		collect(any, HANDLE_FENCE_MAPS, &own);
+		if (own.count > 0) {
+			buffer_append(locks, own.locks,
+				      own.count * sizeof own.locks[0]);
 		}
 	}
 	pthread_mutex_unlock(&h->lock);

@@ -24,8 +24,10 @@ void handle_fence_add(struct handles *h, struct handle *handle, uint64_t id,
 		      const struct fs_caller_fence *fence);
 void handle_fence_of_truncation(struct handles *h, const struct handle *handle,
 				struct fs_caller_fence *fence);
-void handle_fence_of_write_back(struct handles *h, const struct handle *handle,
-				struct fs_caller_fence *fence);
+/* Append each struct fs_run_lock of HF2. There may be more than a fence has room
+ * for, and some may be repeated. */
+void handle_fence_list_mapped(struct handles *h, const struct handle *handle,
+			      struct buffer *locks);
 /* The run under the lock of this handle has ended (HF2). */
 void handle_fence_end_run(struct handles *h, uint64_t lock_handle);
 /* The handle is about to be freed. The lock is held. */
