@@ -14,8 +14,8 @@ enum {
 	STREAM_KERNEL = 2000000, /* plus the number of the kernel */
 	SERVICES = 2,		 /* per node */
 	TICK_MS = 20,
-	BURST_CALLS = 200,
-	GAP_MS = 16,
+	BURST_CALLS = 40,
+	GAP_MS = 24,
 };
 
 struct service {
@@ -283,22 +283,41 @@ static bool goes_on(const struct reader *r)
 	return !r->has_ended && sim_phase() != SIM_RECOVERY;
 }
 
+/* Prefer a file that is about to go with its session. */
+static unsigned draw_name(struct kernel *k)
+{
+	unsigned first = (unsigned)sim_below(&k->random, REGISTRATION_NAMES);
+
+	for (unsigned i = 0; i < REGISTRATION_NAMES; i++) {
+		unsigned name = (first + i) % REGISTRATION_NAMES;
+
+		if (registration_history_is_doomed(name, k->node)) {
+			return name;
+		}
+	}
+	return first;
+}
+
+/* A call follows each end of a session at once, before most nodes have applied it. */
 static void reader_main(void *context)
 {
 	struct reader *r = context;
-	struct sim_random *random = &r->caller->kernel->random;
+	struct kernel *k = r->caller->kernel;
 
 	while (goes_on(r)) {
-		unsigned name = (unsigned)sim_below(random, REGISTRATION_NAMES);
-		bool keeps_open = sim_chance(random, 400000);
+		unsigned name = draw_name(k);
+		bool keeps_open = sim_chance(&k->random, 400000);
+		int calls = 0;
 
-		for (int i = 0; i < BURST_CALLS && goes_on(r) &&
-				call_stat(r, name, keeps_open);
-		     i++) {
-			sim_sleep(sim_below(random, GAP_MS * SIM_MS));
+		while (goes_on(r) && call_stat(r, name, keeps_open) &&
+		       ++calls < BURST_CALLS) {
+			registration_history_pause(
+				sim_below(&k->random, GAP_MS * SIM_MS));
 		}
 		kernel_close(r->caller);
-		sim_sleep(sim_below(random, 200 * SIM_MS));
+		if (calls < BURST_CALLS) {
+			sim_sleep(sim_below(&k->random, 200 * SIM_MS));
+		}
 	}
 }
 

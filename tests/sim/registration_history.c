@@ -22,6 +22,7 @@ struct state {
 
 struct handle {
 	int node;
+	unsigned life;
 	bool is_open;
 	uint64_t session; /* 0: it has no registration */
 	unsigned name;
@@ -35,6 +36,7 @@ static struct {
 	struct handle handles[REGISTRATION_HANDLES_MAX + 1];
 	uint64_t handle_count;
 	uint64_t installs[SIM_NODES_MAX];
+	struct sim_wait session_end;
 } model;
 
 const char *registration_name(unsigned name)
@@ -213,6 +215,7 @@ void registration_history_session_ended(const struct kv_at *at)
 		if (model.handles[handle].session == at->session) {
 			end_registration(handle);
 			oracle_count(ORACLE_REGISTRATIONS_LOST);
+			sim_wake(&model.session_end);
 		}
 	}
 }
@@ -229,8 +232,8 @@ uint64_t registration_history_open(int node)
 	if (model.handle_count == REGISTRATION_HANDLES_MAX) {
 		return 0;
 	}
-	model.handles[++model.handle_count] =
-		(struct handle){.node = node, .is_open = true};
+	model.handles[++model.handle_count] = (struct handle){
+		.node = node, .life = sim_life(node), .is_open = true};
 	return model.handle_count;
 }
 
@@ -269,6 +272,21 @@ uint64_t registration_history_leftover(void)
 }
 
 /* --- Reads ---------------------------------------------------------------- */
+
+bool registration_history_is_doomed(unsigned name, int node)
+{
+	uint64_t handle = model.names[name]->file.handle;
+	const struct handle *h = &model.handles[handle];
+
+	return handle != 0 && h->node != node &&
+	       (sim_state(h->node) != SIM_UP || sim_life(h->node) != h->life ||
+		!sim_reaches(h->node, node));
+}
+
+void registration_history_pause(uint64_t ns)
+{
+	(void)sim_wait(&model.session_end, ns);
+}
 
 raft_index registration_history_newest(void)
 {

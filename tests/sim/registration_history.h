@@ -41,6 +41,10 @@ void registration_history_wait_ended(uint64_t handle); /* RH4 */
 /* Return a handle that still has a registration, or 0. */
 uint64_t registration_history_leftover(void);
 
+/* Does the name have a file whose holder is dead, paused or cut off from this node? */
+bool registration_history_is_doomed(unsigned name, int node);
+/* Wait at most ns, or until some node is the first to apply the end of a session. */
+void registration_history_pause(uint64_t ns);
 /* Return the last index that any node has applied. */
 raft_index registration_history_newest(void);
 /* RH5: the name led to ino, or to nothing if that is 0. With REGISTRATION_NAMES:
