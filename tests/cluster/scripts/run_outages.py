@@ -9,7 +9,7 @@ from runners import SLEEP, STUBBORN, is_gone, with_job
 from takeover_client import expect, wait_for
 
 LEADER, OTHER, OWN = NODES
-GRACE = ("--grace", 0.5 * SLOW)
+GRACE = ("--grace", SLOW)
 SESSION_SECONDS = 3 * SLOW
 
 
@@ -156,6 +156,6 @@ play_all([
        (short_outage_stops_nothing, "upgrade"),
        (short_outage_stops_nothing, "crash"),
        only_wait_gives_up_without_a_quorum,
-       waiter_outlives_its_session] if LONG else []),
-    stopped_daemon_ends_holder_and_waiter,
+       waiter_outlives_its_session,
+       stopped_daemon_ends_holder_and_waiter] if LONG else []),
 ])

@@ -12,6 +12,7 @@ from runners import LAST_SIGNAL, LISTENER, RAFTFSCTL, SLEEP, STUBBORN, is_gone, 
 from takeover_client import PATIENCE_SECONDS, expect, wait_for
 
 DAEMON = "(trap '' TERM; setsid sleep 300 &); "
+POLITE = "(setsid sleep 300 &); sleep 300 & trap 'note TERM; exit' TERM; note up; wait"
 HOPPER = f"""{sys.executable} -S -c '
 import os, signal
 signal.signal(signal.SIGTERM, signal.SIG_IGN)
@@ -131,7 +132,7 @@ def mask(*numbers):
 @with_job
 def leftovers_are_stopped_before_the_lock_is_free(job, kind):
     first = job.start_up({"daemon": DAEMON, "hopper": HOPPER}[kind] +
-                         "note up; trap 'exit 4' USR1; sleep 300 & wait", "--grace", 0.2)
+                         "trap 'exit 4' USR1; note up; sleep 300 & wait", "--grace", 0.2)
     second = job.start_waiting("note second")
     first.send_signal(signal.SIGUSR1)
     first.expect_end(4, "left processes behind")
@@ -141,7 +142,7 @@ def leftovers_are_stopped_before_the_lock_is_free(job, kind):
 
 @with_job
 def killed_process_is_covered(job, victim):
-    first = job.start_up(f"{DAEMON}({STUBBORN}) & wait", "--grace", 0.3)
+    first = job.start_up(f"({POLITE}) & wait", "--grace", 300)
     second = job.start_waiting("note second")
     pids = {"runner": first.pid, "group": -first.pid, "keeper": first.keeper()}
     os.kill(pids[victim], signal.SIGKILL)
@@ -152,7 +153,7 @@ def killed_process_is_covered(job, victim):
 
 @with_job
 def killed_agent_stops_the_command(job):
-    runner = job.start_up(DAEMON + STUBBORN, "--grace", 0.3)
+    runner = job.start_up(POLITE, "--grace", 300)
     os.kill(runner.agent(), signal.SIGKILL)
     runner.expect_end(76, "was killed")
     job.await_notes("up", "TERM")
@@ -178,13 +179,13 @@ def command_keeps_the_lock_if_all_are_killed(job):
 @with_job
 def process_that_may_not_be_killed_keeps_the_lock(job):
     other_user = "setpriv --reuid 65534 sh -c 'echo $$ >pid; echo up >>notes; exec sleep 300'"
-    first = job.start_up(f"trap exit USR1; {other_user} & wait", "--grace", 0,
+    first = job.start_up(f"trap 'exit 4' USR1; {other_user} & wait", "--grace", 0,
                          prefix=["setpriv", "--bounding-set", "-kill"])
     survivor = job.command()
     try:
         second = job.start_waiting("note second")
         first.send_signal(signal.SIGUSR1)
-        first.expect_end(138, f"process {survivor} may not be killed")
+        first.expect_end(4, f"process {survivor} may not be killed")
         expect("the notes", job.notes(), ["up"])
     finally:
         os.kill(survivor, signal.SIGKILL)

@@ -15,7 +15,7 @@ RAFTFSCTL = os.environ["RAFTFSCTL"]
 NOBODY = {"user": 65534, "group": 65534, "extra_groups": []}
 
 # Scripts for Job. The first one ends at SIGTERM, and the second one only notes it.
-SLEEP = "note up; sleep 300"
+SLEEP = "note up; exec sleep 300"
 STUBBORN = "trap 'note TERM' TERM; note up; while [ -e notes ]; do sleep 300 & wait; done"
 # It notes each signal, and exits at the last one that can be delivered.
 LAST_SIGNAL = signal.SIGRTMIN

@@ -72,7 +72,8 @@ static int check_path(const char *path, char interpreter[FIRST_LINE_BYTES])
 /* As execvp(3), go on after a file that cannot be executed. */
 static int search(const char *program, char interpreter[FIRST_LINE_BYTES])
 {
-	const char *rest = getenv("PATH") ? getenv("PATH") : "/bin:/usr/bin";
+	const char *variable = getenv("PATH");
+	const char *rest = variable != NULL ? variable : "/bin:/usr/bin";
 	int result = ENOENT;
 
 	do {
