@@ -45,6 +45,14 @@ one_path_leads_to_a_file_of_each_node() {
 	prints 8002 unshare --mount sh -c 'mount --bind "$0" /mnt && cat /mnt/app/port' "$B"
 }
 
+default_does_not_hide_a_setting() {
+	local path
+	for path in /.raftfs/local/port //.raftfs/name "$A/.raftfs/local/port"; do
+		prints '*only in a mount*' "$RAFTFSCTL" "$A" get --default 80 "$path"
+	done
+	prints 80 "$RAFTFSCTL" "$A" get --default 80 /.raftfs2/port
+}
+
 link_gives_no_rights() {
 	prints '*Permission denied' "${NOBODY[@]}" touch "$A/.raftfs/local/new"
 	must run chmod 700 "$A/nodes/n1"
@@ -82,7 +90,8 @@ must wait_for 20 cluster_is_one
 has_name_and_link 2
 
 for promise in listing_agrees_with_lstat one_path_leads_to_a_file_of_each_node \
-	link_gives_no_rights neither_can_be_changed link_that_is_held_stays_readable; do
+	default_does_not_hide_a_setting link_gives_no_rights neither_can_be_changed \
+	link_that_is_held_stays_readable; do
 	note "$promise"
 	"$promise"
 done
