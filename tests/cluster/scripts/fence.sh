@@ -32,7 +32,7 @@ run_cases tests/cluster/scripts/fence.py
 for first in ${LONG:+daemon command keeper runner}; do
 	run_cases tests/cluster/scripts/fence.py "$first"
 done
-trees_are_equal 1 2 3 || fail "the trees differ"
+trees_are_equal "" || fail "the trees differ"
 
 if [ "${ONLY:-hidepid}" = hidepid ]; then
 	note "with hidepid, the runner says that there is no fence"
