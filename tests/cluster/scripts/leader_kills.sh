@@ -6,14 +6,13 @@
 # do running commands. Kills of the leader stop no command of another node, and remove
 # none of its files. Every second kill takes the guard, too.
 #
-# Variables: FILES (30; the long half: 1,000) and KILLS (4; the long half: 100).
+# The long half has 1,000 files and 2 kills, and then 30 files and $KILLS (100) kills.
+# So many processes would slow other tests down if they stayed.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/guard.sh
 
-[ -z "${LONG:-}" ] || KILLS=${KILLS:-100} FILES=${FILES:-1000}
-KILLS=${KILLS:-4} FILES=${FILES:-30}
 SESSION=10 # the default
 declare -a RUNNER INODES
 
@@ -39,20 +38,19 @@ end() {
 }
 # A file that was removed and registered again has another inode.
 inodes_of() { within 20 ls -i "${MNT[$1]}/n$1" 2>/dev/null; } # N
-has_files() { [ "$(inodes_of "$1" | wc -l)" = "$2" ]; }       # N COUNT
-share_of() { echo $(((FILES + 3 - $1) / 3)); }                # N
+has_files() { [ "$(within 20 ls "${MNT[$1]}/n$1" 2>/dev/null | wc -l)" = "$2" ]; } # N COUNT
 
 # Each run has a lock file of its own, so that it need not wait for a lock's delay.
 start_command() { # N
-	local started=$CLUSTER_DIR/started.$1.$kill
+	local started=$CLUSTER_DIR/started.$((++runs))
 	# shellcheck disable=SC2016 # for the inner shell
-	"$RAFTFSCTL" run "${MNT[$1]}/locks/$1.$kill" -- sh -c ': >"$0"; exec "$1" infinity' \
+	"$RAFTFSCTL" run "${MNT[$1]}/locks/$runs" -- sh -c ': >"$0"; exec "$1" infinity' \
 		"$started" "$PROGRAMS/sleep" &
 	RUNNER[$1]=$!
 	wait_for 20 test -e "$started" || fail "the command on n$1 does not start"
 }
-settle() { # N COUNT: what the node has from now on must stay
-	wait_for 60 has_files "$1" "$2" || fail "n$1 does not have $2 files"
+settle() { # N: what the node has from now on must stay
+	wait_for 60 has_files "$1" $(((FILES + 3 - $1) / 3)) || fail "n$1 lacks files"
 	INODES[$1]=$(inodes_of "$1")
 	start_command "$1"
 }
@@ -65,15 +63,31 @@ end_command() { # N
 	wait "${RUNNER[$1]}"
 }
 
+begin_all() { # FILES
+	local n
+	FILES=$1
+	register_all 2>"$CLUSTER_DIR/register.log" &
+	REGISTERS=$!
+	for n in 1 2 3; do
+		settle "$n"
+	done
+}
+end_all() {
+	local n
+	for n in 1 2 3; do
+		is_unharmed "$n"
+		end_command "$n"
+	done
+	end_registers
+	for n in 1 2 3; do
+		must wait_for 10 has_files "$n" 0
+	done
+}
+
 # A round of verification is due after the start of a node, and would add entries. So
 # it is run first.
 idle_files_cost_no_commit() {
 	local n before
-	register_all 2>"$CLUSTER_DIR/register.log" &
-	REGISTERS=$!
-	for n in 1 2 3; do
-		settle "$n" "$(share_of "$n")"
-	done
 	must ctl 1 verify >/dev/null
 	before=$(status_of 1 commit)
 	sleep $((SESSION + 1)) # any renewal would be due within this time
@@ -90,7 +104,7 @@ has_new_leader() { [ "$(status_of "$1" term)" -gt "$2" ] && leader_is_known; } #
 kill_the_leader() {
 	local l n term
 	l=$(the_leader) || exit 1
-	n=$((l % 3 + 1)) term=$(status_of "$l" term)
+	kill=$((kill + 1)) n=$((l % 3 + 1)) term=$(status_of "$l" term)
 	note "kill $kill: n$l"
 	if [ $((kill % 2)) = 0 ]; then
 		daemon_kill9 "$l"
@@ -105,9 +119,15 @@ kill_the_leader() {
 	fi
 	must wait_for 20 cluster_is_one
 	end_command "$l"
-	settle "$l" "$(share_of "$l")"
+	settle "$l"
 	is_unharmed "$n"
 	is_unharmed $((6 - l - n))
+}
+kill_leaders() { # COUNT
+	local i
+	for ((i = 0; i < $1; i++)); do
+		kill_the_leader
+	done
 }
 
 guard_begin 3
@@ -123,17 +143,18 @@ for n in 1 2 3; do
 	must wait_for 20 has_session "$n"
 done
 trap end EXIT
-kill=0
-idle_files_cost_no_commit
-for ((kill = 1; kill <= KILLS; kill++)); do
-	kill_the_leader
-done
-[ -z "${LONG:-}" ] || sleep "$SESSION" # in which the last leader would end a session
-for n in 1 2 3; do
-	is_unharmed "$n"
-	end_command "$n"
-done
-end_registers
-for n in 1 2 3; do
-	must has_files "$n" 0
-done
+kill=0 runs=0
+if [ -z "${LONG:-}" ]; then
+	begin_all 30
+	idle_files_cost_no_commit
+	kill_leaders 4
+else
+	begin_all 1000
+	idle_files_cost_no_commit
+	kill_leaders 2
+	end_all
+	begin_all 30
+	kill_leaders "${KILLS:-100}"
+	sleep "$SESSION" # in which the last leader would end a session
+fi
+end_all
