@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/thread.h"
+#include "base/wait.h"
 #include "fs/cli/error.h"
 #include "fs/cli/scripts/draft.h"
 #include "fs/cli/scripts/exit_codes.h"
@@ -26,6 +27,8 @@ enum {
 	PAUSE_MS_MAX = 1000,
 	/* A daemon that works answers within its --timeout and this. */
 	ANSWER_MARGIN_MS = 3000,
+	/* The supervisor waits a little longer for the agent. */
+	REMOVAL_MS = LIMIT_TIMEOUT_MS - 500,
 };
 
 /* What keeps a lost file from being registered again. */
@@ -48,6 +51,7 @@ struct registration {
 	pthread_mutex_t lock;
 	struct mount_path path;
 	int handle; /* the open directory to which the file belongs, or -1 */
+	_Atomic bool is_removed;
 };
 
 /* --- One attempt ---------------------------------------------------------- */
@@ -134,10 +138,9 @@ static void pause_for(int ms)
 	(void)poll(NULL, 0, ms);
 }
 
-static bool is_mount_gone(int error)
+static bool has_daemon_stopped(int error)
 {
-	return error == ENOTCONN || error == ECONNABORTED ||
-	       error == ESHUTDOWN || error == MOUNT_PATH_FOREIGN;
+	return error == ENOTCONN || error == ECONNABORTED || error == ESHUTDOWN;
 }
 
 /* These errors of the wait say nothing about the file. */
@@ -165,7 +168,7 @@ static enum obstacle obstacle_of(const struct registration *r, int error,
 		*text = "somebody else has taken the name";
 		return OBSTACLE_TAKEN;
 	}
-	if (is_mount_gone(error)) {
+	if (has_daemon_stopped(error) || error == MOUNT_PATH_FOREIGN) {
 		*text = "raftfs is not mounted";
 		return OBSTACLE_NO_MOUNT;
 	}
@@ -230,6 +233,10 @@ static int refuse(const struct registration *r, int error)
 			    r->typed);
 		return EXIT_FAILURE;
 	}
+	if (has_daemon_stopped(error)) {
+		error_print("register %s: the daemon has stopped", r->typed);
+		return EXIT_NO_QUORUM;
+	}
 	return mount_path_fail(&r->path, "register", error);
 }
 
@@ -255,16 +262,33 @@ static int begin(struct registration *r, struct agent *agent)
 
 /* The lock stays held, so the watcher cannot bring the file back. If the mount is
  * gone, the file goes with its node's session. */
-static void end(struct registration *r)
+static void *remove_file(void *context)
 {
+	struct registration *r = context;
+
 	pthread_mutex_lock(&r->lock);
-	if (r->handle >= 0 && ioctl(r->handle, RAFTFS_REGISTER_END) != 0 &&
-	    !is_mount_gone(errno)) {
+	r->is_removed = r->handle < 0 ||
+			ioctl(r->handle, RAFTFS_REGISTER_END) == 0 ||
+			has_daemon_stopped(errno);
+	return NULL;
+}
+
+/* A frozen daemon keeps the watcher, and so this process, from exiting. Whoever reads
+ * stderr through a pipe must not wait for that. */
+static void end(struct registration *r, const struct agent *agent)
+{
+	struct timespec until = wait_until(REMOVAL_MS);
+	pthread_t remover;
+
+	thread_start(&remover, NULL, remove_file, r);
+	if (pthread_clockjoin_np(remover, NULL, CLOCK_MONOTONIC, &until) != 0 ||
+	    !r->is_removed) {
 		error_print(
 			"register %s: the removal is not confirmed; the file "
 			"goes as soon as the cluster can remove it",
 			r->typed);
 	}
+	agent_close_others(agent, -1);
 }
 
 static int serve(struct agent *agent, void *context)
@@ -281,7 +305,7 @@ static int serve(struct agent *agent, void *context)
 	/* If nobody supervises the command any more, nobody would remove the file
 	 * after its end. So the file goes in that case, too. */
 	(void)agent_wait(agent, AGENT_NEVER);
-	end(r);
+	end(r, agent);
 	return EXIT_SUCCESS;
 }
 

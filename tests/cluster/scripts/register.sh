@@ -205,10 +205,17 @@ file_comes_back_after_a_lost_session() {
 }
 
 frozen_daemon_does_not_keep_it_from_exiting() {
-	serve "$here/f"
+	local reader
+	must mkfifo "$CLUSTER_DIR/pipe"
+	cat "$CLUSTER_DIR/pipe" >"$said" &
+	reader=$!
+	said=$CLUSTER_DIR/pipe serve "$here/f"
+	sleep 0.5 # until the daemon has taken the call that waits for the file's removal
 	freeze "$(daemon_of 1)"
 	stop_service
 	must is_dead "$service"
+	wait_for 5 is_dead "$reader" || fail "stderr stays open"
+	says 1 'removal is not confirmed'
 	exits_with 69 register "$here/g" v -- touch "$there/ran"
 	must kill -CONT "$(daemon_of 1)"
 	must wait_for 20 cluster_is_one
