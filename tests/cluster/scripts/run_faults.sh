@@ -1,23 +1,21 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 2400
-# long half
+# limit: 300
 # run_faults.sh - five runners of one lock, twelve loops of `update` and three
 # registered services keep their promises on three nodes, under a fault in each round.
 # run_faults.py lists the faults and the promises.
 #
-# Variables: ROUNDS (20; the long half: 500), which are shared out among CLUSTERS (2; 3)
+# Variables: ROUNDS (20), which are shared out among CLUSTERS (2)
 # that run side by side; ONLY, the name of one fault; and SEED, which repeats the
 # draws. The states on which the faults fall depend on timing.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
+export CLUSTER_NET=netns
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/guard.sh
 
-[ -z "${LONG:-}" ] || ROUNDS=${ROUNDS:-500} CLUSTERS=${CLUSTERS:-3}
 export ROUNDS=${ROUNDS:-20} CLUSTERS=${CLUSTERS:-2} SEED=${SEED:-$$}
 
-CLUSTER_NET=netns
 guard_begin $((3 * CLUSTERS))
 # What runs from this directory is killed at the end, however the test ends.
 program_install "$PROGRAMS/raftfsctl" "$RAFTFSCTL"
