@@ -229,8 +229,11 @@ static bool confirm_run(struct run_client *c)
 
 static void run_command(struct run_client *c)
 {
-	bool is_held = begin_run(c) || begin_run(c);
+	bool is_held = begin_run(c);
 
+	if (!is_held) {
+		is_held = begin_run(c); /* the first may have taken effect */
+	}
 	for (unsigned n = below(8); n > 0 && is_held; n--) {
 		sim_sleep((1 + below(c->delay_ms / 3)) * SIM_MS);
 		is_held = sim_phase() != SIM_RECOVERY && !is_stopping(c) &&
