@@ -12,7 +12,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 has_only_the_plain_file() {
 	[ "$(within 10 ls "${MNT[1]}/kept")" = plain ] || fail "$1: $(ls "${MNT[1]}/kept")"
-	wait_for 20 writable 1 || fail "$1: n1 takes no write"
+	must wait_for 20 within 10 touch "${MNT[1]}/kept/plain"
 	said=$(ctl 1 verify 2>&1) || fail "$1: $said"
 }
 
