@@ -23,7 +23,8 @@ function exists(word) {
 	return word in paths || word ".c" in paths
 }
 function judge_word(word, next_word) {
-	if (word !~ /^[A-Za-z0-9_][A-Za-z0-9_.\/-]*$/ || word ~ /^(linux|sys|raftfs\/ioctl|[A-Z]+\.)/)
+	if (word !~ /^[A-Za-z0-9_][A-Za-z0-9_.\/-]*$/ ||
+	    word ~ /^(linux|sys|raftfs\/ioctl|[A-Z]+\.)/)
 		return # a pattern, an installed header, or a placeholder
 	if (word ~ /\.(c|h|sh|md|mk|proto|txt|patch)$/) {
 		if (!exists(word))
