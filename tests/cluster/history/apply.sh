@@ -159,6 +159,8 @@ must within $((60 * SLOW)) python3 tests/cluster/history/apply_readers.py "$RAFT
 
 if [ -n "${LONG:-}" ]; then
 	note "all old content is freed"
-	must wait_for 40 inodes_are -eq "$(find "${MNT[f]}" | wc -l)"
+	# A reader has looked a name up in one replaced directory. The kernel keeps
+	# that name, and with it the directory's inode (raftfs(7)).
+	must wait_for 40 inodes_are -le $(($(find "${MNT[f]}" | wc -l) + 1))
 	must trees_are_equal
 fi
