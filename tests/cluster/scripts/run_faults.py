@@ -27,7 +27,7 @@ from takeover_client import Wrong, expect
 
 GRACE_SECONDS = 1.5  # so long that a command outlives its session
 # As raftfsctl-run(8) gives it. The leader adds a fifth for the drift of clocks.
-DELAY_SECONDS = 1.2 * (0.6 * SESSION_SECONDS + GRACE_SECONDS + 0.25)
+DELAY_SECONDS = 1.2 * (0.65 * SESSION_SECONDS + GRACE_SECONDS + 0.25)
 ELECTION_SECONDS = 1.2
 START_SECONDS = 0.3  # from the grant to the first statement of the job
 UPDATERS = 12
