@@ -21,6 +21,7 @@
 #include "fs/server/control.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -554,17 +555,26 @@ static void on_wake(uv_async_t *async)
 
 /* --- Connections ---------------------------------------------------------- */
 
+static bool has_hung_up(const struct connection *c)
+{
+	struct pollfd peer = {0};
+
+	return uv_fileno((const uv_handle_t *)&c->pipe, &peer.fd) != 0 ||
+	       (poll(&peer, 1, 0) > 0 && (peer.revents & POLLHUP) != 0);
+}
+
 /* This is done when the request arrives, because the process may be killed and its
- * run may end before the command proposes anything. */
-static void find_fence(const struct connection *c, struct command_call *call)
+ * run may end before the command proposes anything. False: the peer has left, so that
+ * may have happened already, as while this daemon was frozen. */
+static bool find_fence(const struct connection *c, struct command_call *call)
 {
 	const struct control_config *config = &call->env->config;
 
-	if (config->find_fence != NULL && call->command != NULL &&
-	    call->command->lane == CALL_COMMAND) {
-		config->find_fence(config->callers, c->pid, c->uid,
-				   &call->fence);
+	if (config->find_fence == NULL || lane_of(call) != CALL_COMMAND) {
+		return true;
 	}
+	config->find_fence(config->callers, c->pid, c->uid, &call->fence);
+	return !has_hung_up(c);
 }
 
 static void begin_call(struct connection *c,
@@ -576,10 +586,11 @@ static void begin_call(struct connection *c,
 	pending->connection = c;
 	pending->call = dispatch_new(&c->control->env, request, c->uid, c->gid);
 	pending->call->owner = pending;
-	find_fence(c, pending->call);
 	LIST_INSERT_HEAD(&c->control->pending_calls, pending, all);
 	c->pending_call = pending;
-	if (admit(pending)) {
+	if (!find_fence(c, pending->call)) {
+		connection_close(c);
+	} else if (admit(pending)) {
 		run_step(pending);
 	} else {
 		respond(c, &pending->call->response);

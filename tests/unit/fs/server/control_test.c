@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -134,6 +135,50 @@ static void a_change_goes_on_when_its_peer_has_left(void **state)
 	assert_int_equal(server_fixture_set(w, "/later", ""), 0); /* in order */
 
 	server_fixture_assert_content(w, "/key", "v");
+}
+
+static atomic_int dying_peer = -1;
+
+/* The peer is killed and its run ends, just before the daemon looks for it. */
+static void find_no_fence(void *callers, pid_t process, uint32_t uid,
+			  struct fs_caller_fence *fence)
+{
+	int fd = atomic_exchange(&dying_peer, -1);
+
+	(void)callers, (void)process, (void)uid;
+	if (fd >= 0) {
+		(void)shutdown(fd, SHUT_RDWR);
+	}
+	fence->count = 0;
+}
+
+static void a_change_is_dropped_if_its_fence_cannot_be_known(void **state)
+{
+	struct server_fixture *w = *state;
+	struct control_config config = {.kv = w->kv,
+					.socket = w->socket,
+					.timeout_ms = 5000,
+					.find_fence = find_no_fence};
+	struct message_request r = {.command = "set", .path = "/late"};
+	struct buffer request = {0};
+	struct buffer problem = {0};
+	char byte;
+	int fd;
+
+	control_stop(w->control);
+	assert_int_equal(control_start(&config, &w->control, &problem), 0);
+	message_encode_request(&r, 0, &request);
+	dying_peer = fd = raw_connection(w);
+	assert_int_equal(send(fd, request.data, request.size, MSG_NOSIGNAL),
+			 request.size);
+	assert_int_equal(recv(fd, &byte, 1, 0), 0);
+
+	assert_int_equal(server_fixture_set(w, "/other", ""), 0);
+	server_fixture_await_holding(HOLDING_COMMANDS, 0);
+	assert_int_equal(server_fixture_do(w, "get", "/late"), ENOENT);
+	close(fd);
+	buffer_deinit(&request);
+	buffer_deinit(&problem);
 }
 
 static void a_slow_change_holds_up_nobody_else(void **state)
@@ -281,6 +326,7 @@ int main(void)
 		TEST(a_frame_larger_than_any_request_is_cut_off_at_once),
 		TEST(a_peer_may_leave_at_any_moment),
 		TEST(a_change_goes_on_when_its_peer_has_left),
+		TEST(a_change_is_dropped_if_its_fence_cannot_be_known),
 		TEST(a_slow_change_holds_up_nobody_else),
 		TEST(a_stop_answers_or_drops_what_is_under_way),
 		TEST(the_socket_is_for_its_owner_only),
