@@ -275,7 +275,6 @@ void op_run_on_session_end(const struct change *c, struct lock_table *t)
 	}
 }
 
-/* The sessions of a restored backup end without an entry, at the index 0. */
 int op_run_put_loss(struct change *c, const struct lock_table *t)
 {
 	const struct fs_lock *lock = run_find_lock(t);
@@ -287,7 +286,7 @@ int op_run_put_loss(struct change *c, const struct lock_table *t)
 	}
 	rc = get_run(c, t->ino, &run);
 	if (rc == 0 && run.lost_index == 0) {
-		run.lost_index = MAX(c->at->index, 1);
+		run.lost_index = c->at->index;
 		run_put(c->b, t->ino, &run);
 	}
 	return rc;
