@@ -33,7 +33,8 @@ versions_of() { # PATH: its old versions, with a checksum of each content
 }
 
 # Prints what n1 shows of a fixture from level 4 on: the tree, its attributes and
-# ACLs, its limits, its journal and its history.
+# ACLs, its limits, its journal and its history. The directory `scripts` is left out,
+# because its registered file does not outlast its session.
 facts() {
 	(
 		set -o pipefail
@@ -45,5 +46,6 @@ facts() {
 			ctl 1 log --count 1000 --json |
 			json_values index time node uid process kind path &&
 			versions_of /over && versions_of /gone && versions_of /few/20
-	)
+	) | grep -av scripts
+	return "${PIPESTATUS[0]}"
 }

@@ -153,6 +153,21 @@ write_history() {
 	must ctl 1 apply "$CLUSTER_DIR/few" /few
 }
 
+# From level 5 on: a run that has ended, one that goes on, and a registered file.
+begin_scripts() {
+	must "$RAFTFSCTL" run "${MNT[2]}/scripts/ended" -- true
+	"$RAFTFSCTL" run "${MNT[2]}/scripts/running" -- sleep 60 &
+	scripts=("$!")
+	"$RAFTFSCTL" register "${MNT[2]}/scripts/service" 10.0.0.2:80 &
+	scripts+=("$!")
+	must wait_for 10 scripts_have_begun
+}
+scripts_have_begun() { [ -e "${MNT[1]}/scripts/service" ] && ctl 1 locks | grep -q 'sleep 60'; }
+end_scripts() {
+	kill "${scripts[@]}"
+	wait "${scripts[@]}"
+}
+
 # The locks are those of a learner, so that they outlast a start of n1.
 make_with_facts() { # NAME
 	NODE_OPTIONS=--session-timeout=600
@@ -168,6 +183,7 @@ make_with_facts() { # NAME
 	must wait_for 20 ctl 2 set /over third
 	puppet holder 2 hard
 	does holder try flock ex, try posix ex 10 5, try ofd sh 100 1
+	[ "$1" = 0.2.0 ] || begin_scripts
 	facts >"$CLUSTER_DIR/facts" || fail "reading"
 	pack facts "facts-$1.gz"
 	node_freeze 2
@@ -178,6 +194,7 @@ make_with_facts() { # NAME
 	fi
 	save "backup-$1.gz"
 	node_thaw 2
+	[ "$1" = 0.2.0 ] || end_scripts
 	puppets_end
 }
 

@@ -37,8 +37,9 @@ end() {
 	rm -r "${DATA[1]}"
 }
 
+hard_is_unlocked() { ctl 1 locks >"$CLUSTER_DIR/locks" && ! grep -q /hard "$CLUSTER_DIR/locks"; }
 locks_are_freed() {
-	must wait_for 30 no_locks 1
+	must wait_for 30 hard_is_unlocked
 	puppet taker 1 hard
 	does taker try flock ex, try posix ex
 	puppets_end
@@ -49,6 +50,16 @@ locks_are_held() {
 	gets asker 'ex 10 5' test posix sh
 	gets asker 'sh 100 1' test ofd ex 50 100
 	puppets_end
+}
+# The session that held the run and the registered file has ended.
+scripts_have_left_their_records() {
+	local scripts=${MNT[1]}/scripts
+	must test "$(echo "$scripts"/*)" = "$scripts/ended $scripts/running"
+	must "$RAFTFSCTL" run --cooldown 60d "$scripts/ended" -- false
+	must grep -q '^lost .* /scripts/running .* -- sleep 60$' <(ctl 1 locks)
+	"$RAFTFSCTL" run --wait 0 "$scripts/running" -- true
+	must test $? = 75
+	must ctl 1 verify
 }
 level_rises() { # unless it is the newest one
 	ctl 1 level now
@@ -61,6 +72,7 @@ backup_opens() {
 	start --restore "$CLUSTER_DIR/backup" --secret "$SECRET"
 	facts_hold "the backup"
 	locks_are_freed
+	[ "$name" = 0.2.0 ] || scripts_have_left_their_records
 	level_rises
 	facts_hold "the backup, at the newest level"
 	must ctl 1 restore /gone@"$(sed -n 's|^/gone@\([0-9]*\) .file.*|\1|p' "$CLUSTER_DIR/facts" |
