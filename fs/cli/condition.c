@@ -53,7 +53,7 @@ static bool has_failed(const struct run *run)
 		return run->request.if_absent && run->error == EEXIST;
 	}
 	return run->error == ECANCELED ||
-	       (run->error == ENOENT && !tree_path_may_mean_mount(run));
+	       (run->error == ENOENT && tree_path_is_surely_absent(run));
 }
 
 int condition_send(struct run *run)

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
@@ -145,6 +146,16 @@ bool tree_path_may_mean_mount(const struct run *run)
 	}
 	return path_walk_enters(path, MOUNT_TABLE_OWN_TYPE) &&
 	       probe(run, "ls", path) != 0;
+}
+
+bool tree_path_is_surely_absent(const struct run *run)
+{
+	const char *path = run->request.path;
+	struct stat st;
+
+	return !path_walk_enters(path, MOUNT_TABLE_OWN_TYPE) ||
+	       (!tree_path_may_mean_mount(run) && stat(path, &st) != 0 &&
+		(errno == ENOENT || errno == ENOTDIR));
 }
 
 int tree_path_run(const struct arguments *a, unsigned use)

@@ -42,6 +42,10 @@ MUST_USE int tree_path_take(struct run *run, const char *path, unsigned use);
  * known to have its first name? Then the user has probably not meant it as a path in
  * the tree, and its absence proves nothing. */
 bool tree_path_may_mean_mount(const struct run *run);
+/* The tree lacks the path of the request. Does that prove that the file which the user
+ * means is absent? It does not if the path may mean a mount, or if a mount has a file
+ * there. */
+bool tree_path_is_surely_absent(const struct run *run);
 /* All of a command whose only argument is a path. */
 MUST_USE int tree_path_run(const struct arguments *a, unsigned use);
 

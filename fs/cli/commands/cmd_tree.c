@@ -32,7 +32,7 @@ static int get_or_default(struct run *run, const char *value)
 	if (exit_code != RUN_ABSENT) {
 		return exit_code;
 	}
-	if (tree_path_may_mean_mount(run)) {
+	if (!tree_path_is_surely_absent(run)) {
 		return run_fail(run, ENOENT, RUN_MOUNT_HINT);
 	}
 	if (is_in_status_directory(run->request.path)) {

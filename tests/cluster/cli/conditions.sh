@@ -89,6 +89,12 @@ answers 1 "$hint" ctl 1 set --if-version 1 "$CLUSTER_DIR/link/counter" 0
 answers 1 "$hint" ctl 1 mkdir -p "$CLUSTER_DIR/link/a/b"
 answers 0 $'app\ncounter' ctl 1 ls /
 
+note "nor is its file absent once the tree has the first name of the mount point"
+must ctl 1 mkdir "/$(cut -d / -f 2 <<<"${MNT[1]}")"
+answers 0 x ctl 1 get --default x "${MNT[1]}/missing"
+answers 1 "$hint" ctl 1 get --default x "${MNT[1]}/counter"
+answers 1 "$hint" ctl 1 set --if-version "$(version 1 /counter)" "${MNT[1]}/counter" 0
+
 note "without a quorum, reads warn and nothing is known to be absent"
 has_no_quorum() { [[ $(status_of "$1" quorum) = no* ]]; }
 warns() { [[ $(ctl "$1" get /counter 2>&1) = *'warning: '*'no quorum'*$'\n30' ]]; }
