@@ -48,6 +48,8 @@ struct walk {
 	char *done;	     /* has no links */
 	char rest[PATH_MAX]; /* what is left to follow */
 	unsigned link_count;
+	bool needs_directory; /* the last name was ".", ".." or empty */
+	bool skips_missing;
 };
 
 /* If w->done ends in a symbolic link, put its target in front of the rest. */
@@ -76,6 +78,13 @@ static int follow_link(struct walk *w)
 	return 0;
 }
 
+static bool is_missing(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) != 0 && errno == ENOENT;
+}
+
 /* Move the first name of the rest to w->done. */
 static int walk_name(struct walk *w)
 {
@@ -83,9 +92,11 @@ static int walk_name(struct walk *w)
 	size_t size = strcspn(name, "/");
 	int error = 0;
 
-	if (size == 2 && strncmp(name, "..", size) == 0) {
+	w->needs_directory = size <= 2 && strncmp(name, "..", size) == 0;
+	if (w->needs_directory && size == 2) {
+		w->skips_missing |= is_missing(w->done);
 		(void)cut_name(w->done);
-	} else if (strncmp(name, ".", size) != 0) {
+	} else if (!w->needs_directory) {
 		error = append_name(w->done, name, size);
 	}
 	memmove(w->rest, name + size, strlen(name + size) + 1);
@@ -94,9 +105,10 @@ static int walk_name(struct walk *w)
 
 /* The kernel goes first, because it refuses more than readlink(2) does: links of
  * other users in /tmp, for example. */
-static int resolve(const char *typed, char file[PATH_MAX])
+static int resolve(struct mount_path *p)
 {
-	struct walk w = {.done = file};
+	const char *typed = p->typed;
+	struct walk w = {.done = p->file};
 	size_t size = strlen(typed);
 	struct stat st;
 	int error = 0;
@@ -106,14 +118,15 @@ static int resolve(const char *typed, char file[PATH_MAX])
 	}
 	CHECK(size < sizeof w.rest); /* else stat() has failed */
 	memcpy(w.rest, typed, size + 1);
-	memcpy(file, "/", 2);
-	if (typed[0] != '/' && getcwd(file, PATH_MAX) == NULL) {
+	memcpy(p->file, "/", 2);
+	if (typed[0] != '/' && getcwd(p->file, sizeof p->file) == NULL) {
 		return errno;
 	}
 	while (error == 0 && w.rest[0] != '\0') {
 		error = walk_name(&w);
 	}
-	return error == 0 && typed[size - 1] == '/' ? EISDIR : error;
+	p->skips_missing = w.skips_missing;
+	return error == 0 && w.needs_directory ? EISDIR : error;
 }
 
 /* --- Asking the mount ----------------------------------------------------- */
@@ -175,7 +188,7 @@ int mount_path_find(struct mount_path *p, const char *typed)
 	int error;
 
 	*p = (struct mount_path){.typed = typed};
-	error = resolve(typed, p->file);
+	error = resolve(p);
 	if (error != 0) {
 		return error;
 	}

@@ -21,6 +21,8 @@ struct mount_path {
 	char file[PATH_MAX];	  /* absolute, without symbolic links */
 	char directory[PATH_MAX]; /* the part of `file` before its name */
 	char name[RAFTFS_NAME_BYTES];
+	/* A ".." follows a missing directory, so only `file` can be opened. */
+	bool skips_missing;
 	struct raftfs_info info;
 	dev_t device; /* of the mount */
 };

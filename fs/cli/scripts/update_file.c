@@ -180,6 +180,9 @@ static int confirm_missing(struct update_file *f)
 	if (errno != ENOENT) {
 		return error_or_change();
 	}
+	if (f->path.skips_missing) {
+		return ENOENT;
+	}
 	if (stat(f->path.directory, &st) != 0) {
 		return errno == ENOENT ? ENOENT : error_or_change();
 	}

@@ -113,6 +113,8 @@ def failures_and_equal_output_change_nothing(d):
     for target, phrase in ((N1 / d / "large", "more than 1 MiB"), (N1 / d, "Is a directory"),
                            (N1 / d / "fifo", "not a regular file"),
                            (N1 / d / "no/f", "directory does not exist"),
+                           (N1 / d / "no/../f", "directory does not exist"),
+                           (N1 / d / "no/../g", "directory does not exist"),
                            (N1 / ".raftfs/status", "not permitted"),
                            (local(d, "outside"), "not on a mount of raftfs")):
         expect_refusal(1, phrase, *command(target, "echo ran >&2"))

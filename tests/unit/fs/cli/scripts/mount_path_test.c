@@ -28,7 +28,7 @@ static int setup(void **state)
 	return mkdir("status", 0755) | mkfifo("fifo", 0644) |
 	       symlink("../nodes/n1", "status/local") |
 	       symlink("status/local/port", "port") | symlink("loop", "loop") |
-	       symlink(home, "status/home");
+	       symlink(home, "status/home") | symlink("a/", "slash");
 }
 
 static int teardown(void **state)
@@ -80,6 +80,9 @@ static void a_path_that_cannot_name_a_file_gets_its_errno(void **state)
 	assert_int_equal(mount_path_find(&p, "a/../loop"), ELOOP);
 	assert_int_equal(mount_path_find(&p, "fifo/x"), ENOTDIR);
 	assert_int_equal(mount_path_find(&p, "a/"), EISDIR);
+	assert_int_equal(mount_path_find(&p, "a/."), EISDIR);
+	assert_int_equal(mount_path_find(&p, "a/b/.."), EISDIR);
+	assert_int_equal(mount_path_find(&p, "slash"), EISDIR);
 }
 
 static void the_directories_behind_a_link_are_made(void **state)
