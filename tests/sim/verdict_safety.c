@@ -345,21 +345,25 @@ static bool is_denied_snapshot(int node)
 		       invariants_status(leader)->first;
 }
 
-/* Does a disputed leader withhold snapshots without which nothing commits? No
- * further round can begin then. */
+/* Does a suspect leader withhold snapshots without which nothing commits? No
+ * further round can begin then. A leader that is different must hand over instead,
+ * if any other node has its log. */
 static bool is_blocked(int node)
 {
 	int leader = leader_of(node);
 	bool follows[SIM_NODES_MAX] = {false};
+	bool has_successor = false;
 
-	if (leader < 0 || !is_suspect(leader) ||
-	    safety.of[leader].last.verdict == KV_VERDICT_DIFFERENT) {
+	if (leader < 0 || !is_suspect(leader)) {
 		return false;
 	}
 	for (int n = 0; n < (int)sim_nodes(); n++) {
 		follows[n] = sim_healed(n) && !is_denied_snapshot(n);
+		has_successor |= follows[n] && n != leader;
 	}
-	return !quorums_is_quorum(follows);
+	return !quorums_is_quorum(follows) &&
+	       !(has_successor &&
+		 safety.of[leader].last.verdict == KV_VERDICT_DIFFERENT);
 }
 
 /* If its repair replays the log, such a node gets the healthy state back, and
