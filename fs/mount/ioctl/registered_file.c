@@ -139,6 +139,8 @@ void registered_file_wait(struct request *r, const void *argument)
 		reply(r, ENOLCK);
 		return;
 	}
+	r->began_ns = 0; /* its wait does not count as latency */
+	pending_forget_replays(&r->pending);
 	r->wait.handle = r->handle->id;
 	r->wait.done = wait_done;
 	fuse_req_interrupt_func(r->req, on_interrupt, &r->wait);

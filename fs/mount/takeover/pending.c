@@ -59,6 +59,13 @@ bool pending_is_replayed(const struct pending *p)
 	return p->record != NULL && p->record->replays > 0;
 }
 
+void pending_forget_replays(const struct pending *p)
+{
+	if (p->record != NULL) {
+		p->record->replays = 0;
+	}
+}
+
 uint64_t pending_done_bytes(const struct pending *p)
 {
 	return p->record != NULL ? p->record->done_bytes : 0;

@@ -45,6 +45,9 @@ void pending_end(struct takeover_state *state, const struct pending *p);
 
 /* Did an earlier daemon begin to serve the request? */
 bool pending_is_replayed(const struct pending *p);
+/* The request is about to wait without a deadline, so it may outlive any number of
+ * daemons. It no longer counts as replayed. */
+void pending_forget_replays(const struct pending *p);
 /* Return the bytes that an earlier daemon has copied for the request. */
 uint64_t pending_done_bytes(const struct pending *p);
 /* What became of the proposal that follows done_bytes? One that was refused has

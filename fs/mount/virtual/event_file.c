@@ -140,10 +140,7 @@ static void serve(struct event_file *f, struct reader *reader,
 					       : take(f, reader, r);
 
 	if (error == EAGAIN && !(r->fi.flags & O_NONBLOCK)) {
-		if (r->pending.record != NULL) {
-			/* It may wait through any number of upgrades. */
-			r->pending.record->replays = 0;
-		}
+		pending_forget_replays(&r->pending);
 		STAILQ_INSERT_TAIL(&reader->reads, r, queue);
 		return;
 	}

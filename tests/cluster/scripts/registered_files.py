@@ -40,9 +40,12 @@ def registered(path):
         yield handle
 
 
+def metric(name):
+    return int(N1.ctl("metrics").partition(f"{name} ")[2].split()[0])
+
+
 def used(resource_name):
-    line = f'raftfs_resource_used{{resource="{resource_name}"}} '
-    return int(N1.ctl("metrics").partition(line)[2].split()[0])
+    return metric(f'raftfs_resource_used{{resource="{resource_name}"}}')
 
 
 @contextmanager
@@ -173,6 +176,23 @@ def a_crash_changes_neither_files_nor_waits(d):
         os.waitpid(holder, 0)
 
 
+def a_wait_outlasts_many_daemons(d):
+    """Other requests fail after ten daemons, because they may be what crashes them."""
+    N3.lead()
+    session = N1.status("session")
+    with registered(N1 / d / "f") as handle, waiting(handle) as futures:
+        for _ in range(11):
+            N1.upgrade()
+        if N1.status("session") != session:
+            raise NotReached("a takeover took longer than the session")
+        os.listdir(N1 / d)  # the last daemon has served what it has inherited
+        expect("the calls that wait", used("lock_waits"), 1)
+        timed = metric('raftfs_request_seconds_count{op="other"}')
+        os.unlink(N2 / d / "f")
+        await_end(futures)
+        expect("the timed requests", metric('raftfs_request_seconds_count{op="other"}'), timed)
+
+
 def a_removal_in_flight_survives_a_crash(d):
     N3.lead()
     leader = N3.daemon()
@@ -236,4 +256,4 @@ play_all([(a_session_takes_all_its_files_in_one_entry, 1000 if LONG else 100),
           every_node_hears_of_an_end_and_of_a_close, only_a_directory_can_hold_a_file,
           a_restart_does_not_meet_its_own_file, a_rename_over_the_file_ends_the_wait,
           a_restore_does_not_bring_it_back, a_crash_changes_neither_files_nor_waits,
-          a_removal_in_flight_survives_a_crash])
+          a_wait_outlasts_many_daemons, a_removal_in_flight_survives_a_crash])
