@@ -4,7 +4,8 @@
 # long half
 # leader_kills.sh - registered files cost no commit while nothing changes, and neither
 # do running commands. Kills of the leader stop no command of another node, and remove
-# none of its files. Every second kill takes the guard, too.
+# none of its files. Every second kill takes the guard, too. n3 is never killed, so
+# one command and its files must outlast all kills.
 #
 # The long half has 1,000 files and 2 kills, and then 30 files and $KILLS (100) kills.
 # So many processes would slow other tests down if they stayed.
@@ -101,9 +102,13 @@ idle_files_cost_no_commit() {
 
 has_session() { [[ $(status_of "$1" session) = [1-9]* ]]; } # N
 has_new_leader() { [ "$(status_of "$1" term)" -gt "$2" ] && leader_is_known; } # N TERM
+another_node_leads() { # than n3
+	[ "$(leader)" != 3 ] || ctl 3 transfer "n$((RANDOM % 2 + 1))" >/dev/null
+	l=$(leader) && [ "$l" != 3 ]
+}
 kill_the_leader() {
 	local l n term
-	l=$(the_leader) || exit 1
+	wait_for 20 another_node_leads || fail "neither n1 nor n2 leads"
 	kill=$((kill + 1)) n=$((l % 3 + 1)) term=$(status_of "$l" term)
 	note "kill $kill: n$l"
 	if [ $((kill % 2)) = 0 ]; then
