@@ -25,8 +25,8 @@ enum ledger_kind {
 /* An account whose numbers are all 0 is not stored. */
 struct account {
 	uint32_t uid;
-	uint64_t
-		amount; /* locks with waiting requests, bytes, or registrations */
+	/* Locks with waiting requests, bytes, or registrations. */
+	uint64_t amount;
 	union {
 		uint64_t waiting_count; /* LEDGER_LOCKS */
 		uint64_t inode_count;	/* LEDGER_ORPHANS */
