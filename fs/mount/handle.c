@@ -20,6 +20,10 @@ void handles_init(struct handles *h, struct kv *kv,
 	holding_set_limits(
 		HOLDING_OPEN_FILES,
 		(struct holding_limits){.max = TAKEOVER_STATE_HANDLES_MAX});
+	holding_set_limits(HOLDING_FILE_FENCES,
+			   (struct holding_limits){LIMIT_FILE_FENCES,
+						   LIMIT_USER_FILE_FENCES,
+						   LIMIT_RESERVE_FILE_FENCES});
 	generated_files_init(&h->generated_files, takeover_state);
 	pthread_mutex_init(&h->lock, NULL);
 	wait_init(&h->timer_wake);

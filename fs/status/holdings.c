@@ -27,6 +27,7 @@ static struct tally {
 	[HOLDING_COMMANDS] = {.lock = PTHREAD_MUTEX_INITIALIZER},
 	[HOLDING_DRAFT_BYTES] = {.lock = PTHREAD_MUTEX_INITIALIZER},
 	[HOLDING_ENROLLMENTS] = {.lock = PTHREAD_MUTEX_INITIALIZER},
+	[HOLDING_FILE_FENCES] = {.lock = PTHREAD_MUTEX_INITIALIZER},
 };
 
 /* --- With the lock held --------------------------------------------------- */

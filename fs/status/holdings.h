@@ -26,6 +26,7 @@ enum holding {
 	HOLDING_COMMANDS,     /* other requests on the control socket */
 	HOLDING_DRAFT_BYTES,  /* fs/mount/ioctl/drafts.h */
 	HOLDING_ENROLLMENTS,  /* fs/mount/fence/enrollments.h */
+	HOLDING_FILE_FENCES,  /* fs/mount/fence/handle_fence.h */
 	HOLDINGS,
 };
 

@@ -35,6 +35,10 @@ static const struct wording {
 	[HOLDING_ENROLLMENTS] = {"enrollments", "enrolled processes of runs",
 				 "further runs have no fence",
 				 "see which commands run: raftfsctl locks"},
+	[HOLDING_FILE_FENCES] =
+		{"file_fences", "fences of open files",
+		 "the commands of runs cannot open more files for writing",
+		 "have that user's programs close files"},
 };
 
 const char *holdings_report_label(enum holding kind)

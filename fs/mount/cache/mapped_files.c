@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/cache/mapped_files.h"
 
-#include <fcntl.h>
 #include <sys/param.h>
 
 #include "fs/tree/history/journal.h"
@@ -18,7 +17,6 @@ static void record(struct mount *m, uint64_t ino)
 /* The kernel drops all pages of a file when it is opened. */
 void mapped_files_open(struct request *r)
 {
-	r->handle->may_map = (r->fi.flags & O_ACCMODE) == O_RDWR;
 	if (r->handle->may_map) {
 		page_copies_open(r->mount->copies, r->ino, r->attr.version,
 				 fuse_req_ctx(r->req)->uid);

@@ -7,6 +7,7 @@
 #include "fs/mount/fence/enrollments.h"
 #include "fs/mount/fence/handle_fence.h"
 #include "fs/mount/ioctl/dispatch.h"
+#include "fs/status/holdings.h"
 
 /* --- Runs ----------------------------------------------------------------- */
 
@@ -121,18 +122,36 @@ void caller_fence_explain(struct request *r)
 	}
 }
 
-/* A handle gets the number of the request that opens it. */
-static void keep(struct request *r, struct handle *handle,
-		 enum handle_fence_use use)
+bool caller_fence_has_room(struct request *r)
 {
-	handle_fence_add(&r->mount->handles, handle,
-			 handle->id != 0 ? handle->id : r->pending.unique, use,
-			 caller_fence_of(r));
+	uint32_t uid = fuse_req_ctx(r->req)->uid;
+	size_t count = caller_fence_of(r)->count;
+
+	if (count == 0) {
+		return true;
+	}
+	if (!holding_take(HOLDING_FILE_FENCES, uid, count)) {
+		return false;
+	}
+	holding_release(HOLDING_FILE_FENCES, uid, count);
+	return true;
 }
 
-void caller_fence_defer_truncation(struct request *r, struct handle *handle)
+/* A handle gets the number of the request that opens it. */
+static int keep(struct request *r, struct handle *handle,
+		enum handle_fence_use use)
 {
-	keep(r, handle, HANDLE_FENCE_TRUNCATION);
+	uint64_t id = handle->id != 0 ? handle->id : r->pending.unique;
+	bool is_kept =
+		handle_fence_add(&r->mount->handles, handle, id, use,
+				 caller_fence_of(r), fuse_req_ctx(r->req)->uid);
+
+	return is_kept ? 0 : EMFILE;
+}
+
+int caller_fence_defer_truncation(struct request *r, struct handle *handle)
+{
+	return keep(r, handle, HANDLE_FENCE_TRUNCATION);
 }
 
 /* The shared memory of a database has a fence of its own (database_files.h). To
@@ -145,15 +164,16 @@ static bool may_store_data(struct request *r)
 
 /* The run may have ended since the fence of r was found. Nothing would take it
  * from the handle then. */
-void caller_fence_expect_stores(struct request *r)
+int caller_fence_expect_stores(struct request *r)
 {
 	const struct fs_caller_fence *fence = &r->caller_fence;
 	struct mount *m = r->mount;
+	int error;
 
 	if (!may_store_data(r)) {
-		return;
+		return 0;
 	}
-	keep(r, r->handle, HANDLE_FENCE_MAPS);
+	error = keep(r, r->handle, HANDLE_FENCE_MAPS);
 	for (size_t i = 0; i < fence->count; i++) {
 		uint64_t handle = fence->locks[i].handle;
 
@@ -162,4 +182,5 @@ void caller_fence_expect_stores(struct request *r)
 			handle_fence_end_run(&m->handles, handle);
 		}
 	}
+	return error;
 }

@@ -26,10 +26,17 @@ bool caller_fence_is_lost(struct request *r);
 /* A change of r has failed with EIO. Log it, if the fence is the cause. */
 void caller_fence_explain(struct request *r);
 
+/* Could one more handle keep the fence of r at this moment? */
+bool caller_fence_has_room(struct request *r);
+
+/* Both functions below return 0, or EMFILE if the fence cannot be kept
+ * (handle_fence.h, HF3). r must fail then. */
+
 /* The truncation that r is about to defer in the handle gets the fence of r. */
-void caller_fence_defer_truncation(struct request *r, struct handle *handle);
+MUST_USE int caller_fence_defer_truncation(struct request *r,
+					   struct handle *handle);
 /* r opens r->handle or fills pages through it, so its caller may store into a
  * shared memory map of the file. */
-void caller_fence_expect_stores(struct request *r);
+MUST_USE int caller_fence_expect_stores(struct request *r);
 
 #endif

@@ -2,11 +2,17 @@
 #include "fs/mount/fence/handle_fence.h"
 
 #include "base/mem.h"
+#include "fs/status/holdings.h"
+
+static_assert(2 * LIMIT_FILE_FENCES + 2 * LIMIT_USER_FILE_FENCES <=
+		      TAKEOVER_STATE_HANDLE_FENCES_MAX,
+	      "HF3");
 
 struct handle_fence_record {
 	struct fs_run_lock lock;
 	uint64_t handle;
 	uint32_t use; /* enum handle_fence_use */
+	uint32_t uid;
 };
 static_assert(sizeof(struct handle_fence_record) == 32,
 	      "takeover_state.h, LE3");
@@ -21,6 +27,7 @@ struct handle_fence {
 
 /* --- With the lock held --------------------------------------------------- */
 
+/* The result is given the holding. */
 static struct handle_fence *insert(struct handles *h, struct handle *handle,
 				   const struct handle_fence_record *record)
 {
@@ -38,6 +45,7 @@ static void discard(struct handles *h, struct handle_fence *f)
 			      f->slot);
 	LIST_REMOVE(f, handle_link);
 	LIST_REMOVE(f, all_link);
+	holding_release(HOLDING_FILE_FENCES, f->record.uid, 1);
 	mem_free(f);
 }
 
@@ -53,6 +61,27 @@ static void collect(const struct handle *handle, enum handle_fence_use use,
 	}
 }
 
+/* Beyond FS_CALLER_FENCE_MAX locks, the fence cannot be passed anyway. So one more
+ * is enough, which bounds the list. */
+static bool add(struct handles *h, struct handle *handle,
+		const struct handle_fence_record *record)
+{
+	struct fs_caller_fence present = {0};
+
+	collect(handle, record->use, &present);
+	if (fs_caller_fence_has(&present, record->lock) ||
+	    fs_caller_fence_has(&present, FS_RUN_LOCK_NEVER_HELD)) {
+		return true;
+	}
+	if (!holding_take(HOLDING_FILE_FENCES, record->uid, 1)) {
+		return false;
+	}
+	takeover_state_put(h->takeover_state, TAKEOVER_STATE_HANDLE_FENCES,
+			   &insert(h, handle, record)->slot,
+			   bytes_of(record, sizeof *record));
+	return true;
+}
+
 void handle_fence_free_locked(struct handles *h, struct handle *handle)
 {
 	struct handle_fence *next;
@@ -66,27 +95,21 @@ void handle_fence_free_locked(struct handles *h, struct handle *handle)
 
 /* --- The interface -------------------------------------------------------- */
 
-/* Beyond FS_CALLER_FENCE_MAX locks, the fence cannot be passed anyway. So one more
- * is enough, which bounds the list. */
-void handle_fence_add(struct handles *h, struct handle *handle, uint64_t id,
+bool handle_fence_add(struct handles *h, struct handle *handle, uint64_t id,
 		      enum handle_fence_use use,
-		      const struct fs_caller_fence *fence)
+		      const struct fs_caller_fence *fence, uint32_t uid)
 {
-	for (size_t i = 0; i < fence->count; i++) {
-		struct handle_fence_record record = {fence->locks[i], id, use};
-		struct fs_caller_fence present = {0};
+	bool is_added = true;
+
+	for (size_t i = 0; i < fence->count && is_added; i++) {
+		struct handle_fence_record record = {fence->locks[i], id, use,
+						     uid};
 
 		pthread_mutex_lock(&h->lock);
-		collect(handle, use, &present);
-		if (!fs_caller_fence_has(&present, record.lock) &&
-		    !fs_caller_fence_has(&present, FS_RUN_LOCK_NEVER_HELD)) {
-			takeover_state_put(h->takeover_state,
-					   TAKEOVER_STATE_HANDLE_FENCES,
-					   &insert(h, handle, &record)->slot,
-					   bytes_of(&record, sizeof record));
-		}
+		is_added = add(h, handle, &record);
 		pthread_mutex_unlock(&h->lock);
 	}
+	return is_added;
 }
 
 void handle_fence_of_truncation(struct handles *h, const struct handle *handle,
@@ -148,6 +171,7 @@ void handle_fence_restore(struct handles *h)
 		HASH_FIND(hh, h->published, &record->handle,
 			  sizeof record->handle, handle);
 		if (handle != NULL) {
+			holding_add(HOLDING_FILE_FENCES, record->uid, 1);
 			insert(h, handle, record)->slot = slot;
 		} else {
 			takeover_state_remove(h->takeover_state,

@@ -8,6 +8,8 @@
  *   HF2  The kernel writes dirty pages back through any handle that has the file
  *        mapped. So a write-back has the fences of all handles of its file that
  *        may be mapped, until their runs end.
+ *   HF3  Each lock of each use counts as a holding of the user who adds it
+ *        (fs/status/holdings.h). So the takeover state has room for all.
  *
  * Any thread. The lock of the handles protects everything here. */
 #ifndef FS_MOUNT_FENCE_HANDLE_FENCE_H
@@ -18,10 +20,12 @@
 
 enum handle_fence_use { HANDLE_FENCE_TRUNCATION, HANDLE_FENCE_MAPS };
 
-/* Add to the fence of a handle, which has this id or is about to get it. */
-void handle_fence_add(struct handles *h, struct handle *handle, uint64_t id,
-		      enum handle_fence_use use,
-		      const struct fs_caller_fence *fence);
+/* Add to the fence of a handle, which has this id or is about to get it.
+ * False: the user may hold no more (HF3), and only a part was added. */
+MUST_USE bool handle_fence_add(struct handles *h, struct handle *handle,
+			       uint64_t id, enum handle_fence_use use,
+			       const struct fs_caller_fence *fence,
+			       uint32_t uid);
 void handle_fence_of_truncation(struct handles *h, const struct handle *handle,
 				struct fs_caller_fence *fence);
 /* Append each struct fs_run_lock of HF2. There may be more than a fence has room

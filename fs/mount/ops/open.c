@@ -40,6 +40,11 @@ static bool is_for_writing(int flags)
 	return (flags & O_ACCMODE) == O_WRONLY || (flags & O_ACCMODE) == O_RDWR;
 }
 
+static bool may_map(int flags)
+{
+	return (flags & O_ACCMODE) == O_RDWR;
+}
+
 /* Answer the OPEN or CREATE. r->handle and r->attr are set, and the kernel has
  * no outdated pages. */
 static void open_end(struct request *r, int error)
@@ -58,7 +63,6 @@ static void open_end(struct request *r, int error)
 	r->fi.keep_cache = 0; /* an earlier open may have left pages */
 	handle->is_writable = is_for_writing(r->fi.flags);
 	mapped_files_open(r);
-	caller_fence_expect_stores(r);
 	request_publish_handle(r);
 	reached = r->dir != 0 ? request_reply_create(r, &r->attr)
 			      : request_reply_open(r);
@@ -84,9 +88,14 @@ static void open_run(struct work *work)
 
 static void open_reply(struct request *r, int error)
 {
-	(void)error;
 	r->handle->is_for_exec = (r->fi.flags & OPS_OPEN_FOR_EXEC) != 0;
-	open_run(&r->work);
+	r->handle->may_map = may_map(r->fi.flags);
+	error = caller_fence_expect_stores(r);
+	if (error != 0) {
+		open_end(r, error);
+	} else {
+		open_run(&r->work);
+	}
 }
 
 static void open_ready(struct request *r, int error)
@@ -206,14 +215,22 @@ static void create_applied(struct request *r, int error)
 	r->handle->was_emptied = (r->fi.flags & O_TRUNC) != 0;
 	if (!r->result.created && r->handle->was_emptied) {
 		r->handle->origin = request_origin(r);
-		caller_fence_defer_truncation(r, r->handle);
+		error = caller_fence_defer_truncation(r, r->handle);
+		if (error != 0) {
+			open_end(r, error);
+			return;
+		}
 		truncate_order_open(m, r->handle);
 	}
 	request_invalidate_pages(r, open_reply);
 }
 
+/* An open that is going to fail should not leave a new file behind. */
 static void create_admitted(struct request *r, int error)
 {
+	if (error == 0 && may_map(r->fi.flags) && !caller_fence_has_room(r)) {
+		error = EMFILE;
+	}
 	if (error != 0) {
 		request_reply_error(r, error);
 	} else {

@@ -108,13 +108,15 @@ static void truncate_later(struct request *r)
 	if (error == 0 && caller_fence_is_lost(r)) {
 		error = EIO;
 	}
+	if (error == 0) {
+		error = caller_fence_defer_truncation(r, handle);
+	}
 	if (error != 0) {
 		opening_failed(r, error);
 		return;
 	}
 	r->handle = NULL;
 	handle->origin = request_origin(r);
-	caller_fence_defer_truncation(r, handle);
 	if (truncate_order_open_late(m, handle)) {
 		request_reply_attr(r, &r->attr);
 		return;
