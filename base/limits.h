@@ -161,6 +161,9 @@ enum {
 	LIMIT_SESSION_MS = 10000, /* --session-timeout */
 	LIMIT_SESSION_MS_MIN = 2000,
 	LIMIT_TRUNCATE_MS = 100, /* an O_TRUNC waits this long for a write */
+	/* The end of a run waits this long for the next write-back of a mapped
+	 * file that is still open. */
+	LIMIT_WRITE_BACK_MS = 1000,
 	LIMIT_ORPHAN_MS =
 		10000, /* an unlinked inode exists at least this long */
 	/* If the time goes back by less than this, an entry gets the time of

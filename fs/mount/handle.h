@@ -143,6 +143,7 @@ struct handles {
 	atomic_uint unproposed;		/* truncations about to be sent alone */
 	LIST_HEAD(, handle) all;
 	LIST_HEAD(, handle_fence) fences;	/* of all handles */
+	LIST_HEAD(, request) write_backs;	/* handle_fence.h, HF4 */
 	struct generated_files generated_files; /* of `.raftfs`; no inodes */
 	TAILQ_HEAD(, handle) timers;		/* by ascending due_ms */
 	pthread_cond_t timer_wake;

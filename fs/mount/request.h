@@ -93,7 +93,7 @@ struct request {
 	struct request_interrupt interrupt;
 	struct request_proposal proposal;
 	struct request_order order;
-	bool has_caller_fence; /* caller_fence_of() has found it */
+	atomic_bool has_caller_fence; /* caller_fence_of() has found it */
 	struct fs_caller_fence caller_fence;
 
 	/* The outcomes of stages. */
@@ -137,8 +137,11 @@ struct request {
 			bool has_turn; /* handle_take_turn() */
 			/* The condition that failed. */
 			uint64_t refused_version;
+			LIST_ENTRY(request) link; /* in handles.write_backs */
 		} write_back;
 		uint64_t refused_ms; /* a registration that has got EBUSY */
+		/* When RAFTFS_RUN_END last saw a write-back. */
+		uint64_t busy_ms;
 		struct registrar_wait wait; /* RAFTFS_REGISTER_WAIT */
 		/* The requests that may call the locker: those for locks,
 		 * FLUSH, and those that databases.h has to admit. */

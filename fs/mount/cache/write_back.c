@@ -5,6 +5,8 @@
 #include <sys/param.h>
 
 #include "base/log_limit.h"
+#include "fs/mount/fence/caller_fence.h"
+#include "fs/mount/fence/handle_fence.h"
 #include "fs/mount/ops/truncate_order.h"
 
 /* A request takes one or more patches. r->text has the pages, r->size counts
@@ -24,6 +26,7 @@ static void finish(struct request *r, int error)
 				       ? handle_pass_turn(&r->mount->handles, r)
 				       : NULL;
 
+	handle_fence_end_write_back(&r->mount->handles, r);
 	if (error != 0) {
 		/* The pages have bytes that the file lacks. */
 		invalidate_queue_add(&r->mount->invalidations, r->ino);
@@ -124,6 +127,8 @@ static void passed(struct request *r, int error)
 
 void write_back_serve(struct request *r)
 {
+	handle_fence_begin_write_back(&r->mount->handles, r);
+	(void)caller_fence_of(r); /* the run may end while r waits */
 	truncate_order_keep_data(r);
 	r->op.kind = FS_OP_PATCH;
 	r->size = pending_done_bytes(&r->pending);

@@ -2,6 +2,7 @@
 #include "fs/mount/fence/handle_fence.h"
 
 #include "base/mem.h"
+#include "fs/mount/request.h"
 #include "fs/status/holdings.h"
 
 static_assert(2 * LIMIT_FILE_FENCES + 2 * LIMIT_USER_FILE_FENCES <=
@@ -20,7 +21,8 @@ static_assert(sizeof(struct handle_fence_record) == 32,
 /* One lock of the fence of a handle. */
 struct handle_fence {
 	struct handle_fence_record record;
-	uint32_t slot; /* in the takeover state */
+	const struct open_inode *inode; /* of the handle */
+	uint32_t slot;			/* in the takeover state */
 	LIST_ENTRY(handle_fence) handle_link;
 	LIST_ENTRY(handle_fence) all_link;
 };
@@ -34,6 +36,7 @@ static struct handle_fence *insert(struct handles *h, struct handle *handle,
 	struct handle_fence *f = mem_zalloc(sizeof *f);
 
 	f->record = *record;
+	f->inode = handle->inode;
 	LIST_INSERT_HEAD(&handle->fences, f, handle_link);
 	LIST_INSERT_HEAD(&h->fences, f, all_link);
 	return f;
@@ -139,6 +142,52 @@ void handle_fence_list_mapped(struct handles *h, const struct handle *handle,
 		}
 	}
 	pthread_mutex_unlock(&h->lock);
+}
+
+void handle_fence_begin_write_back(struct handles *h, struct request *r)
+{
+	pthread_mutex_lock(&h->lock);
+	LIST_INSERT_HEAD(&h->write_backs, r, write_back.link);
+	pthread_mutex_unlock(&h->lock);
+}
+
+void handle_fence_end_write_back(struct handles *h, struct request *r)
+{
+	pthread_mutex_lock(&h->lock);
+	LIST_REMOVE(r, write_back.link);
+	pthread_mutex_unlock(&h->lock);
+}
+
+/* A file whose pages were never filled has none to write back. */
+bool handle_fence_is_mapped(struct handles *h, struct fs_run_lock lock)
+{
+	const struct handle_fence *f;
+
+	pthread_mutex_lock(&h->lock);
+	LIST_FOREACH (f, &h->fences, all_link) {
+		if (f->record.use == HANDLE_FENCE_MAPS &&
+		    f->record.lock.handle == lock.handle &&
+		    f->inode->filled != 0) {
+			break;
+		}
+	}
+	pthread_mutex_unlock(&h->lock);
+	return f != NULL;
+}
+
+bool handle_fence_is_writing_back(struct handles *h, struct fs_run_lock lock)
+{
+	const struct request *r;
+
+	pthread_mutex_lock(&h->lock);
+	LIST_FOREACH (r, &h->write_backs, write_back.link) {
+		if (!r->has_caller_fence ||
+		    fs_caller_fence_has(&r->caller_fence, lock)) {
+			break;
+		}
+	}
+	pthread_mutex_unlock(&h->lock);
+	return r != NULL;
 }
 
 void handle_fence_end_run(struct handles *h, uint64_t lock_handle)

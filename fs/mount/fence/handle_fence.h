@@ -10,6 +10,10 @@
  *        may be mapped, until their runs end.
  *   HF3  Each lock of each use counts as a holding of the user who adds it
  *        (fs/status/holdings.h). So the takeover state has room for all.
+ *   HF4  Before Linux 6.16, a process can exit while its pages are still on their
+ *        way to the daemon. The kernel releases a handle only after the
+ *        write-backs through it. So the stores of a run are settled once it has no
+ *        handle that may be mapped, and no write-back with its lock is in progress.
  *
  * Any thread. The lock of the handles protects everything here. */
 #ifndef FS_MOUNT_FENCE_HANDLE_FENCE_H
@@ -32,6 +36,13 @@ void handle_fence_of_truncation(struct handles *h, const struct handle *handle,
  * for, and some may be repeated. */
 void handle_fence_list_mapped(struct handles *h, const struct handle *handle,
 			      struct buffer *locks);
+/* r is a write-back. It begins before its fence is found, and ends before its
+ * reply. */
+void handle_fence_begin_write_back(struct handles *h, struct request *r);
+void handle_fence_end_write_back(struct handles *h, struct request *r);
+/* The two conditions of HF4. Ask in this order. */
+bool handle_fence_is_mapped(struct handles *h, struct fs_run_lock lock);
+bool handle_fence_is_writing_back(struct handles *h, struct fs_run_lock lock);
 /* The run under the lock of this handle has ended (HF2). */
 void handle_fence_end_run(struct handles *h, uint64_t lock_handle);
 /* The handle is about to be freed. The lock is held. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "fs/mount/fence/caller_fence.h"
+#include "fs/mount/fence/handle_fence.h"
 #include "fs/mount/ioctl/dispatch.h"
 #include "fs/tree/lock/run.h"
 
@@ -150,13 +151,42 @@ static void end_now(struct request *r, int error)
 	locker_set(r->mount->locker, &r->call);
 }
 
-/* As for any unlock, the next holder must see what was stored in memory maps. */
-void ioctl_run_end(struct request *r, const void *argument)
+/* The fence would refuse a write-back that follows the unlock (handle_fence.h, HF4).
+ * A file may stay open in a process that outlives the run, so its release is awaited
+ * only while write-backs keep coming. */
+static bool awaits_stores(struct request *r)
 {
-	(void)argument;
-	if (handle_has_pages(&r->mount->handles, r->handle)) {
+	struct handles *h = &r->mount->handles;
+	struct fs_run_lock lock = {r->ino, r->handle->id};
+	bool is_mapped = handle_fence_is_mapped(h, lock);
+	uint64_t now_ms = clock_ms();
+
+	if (handle_fence_is_writing_back(h, lock)) {
+		r->busy_ms = now_ms;
+	} else if (!is_mapped || now_ms >= r->busy_ms + LIMIT_WRITE_BACK_MS) {
+		return false;
+	}
+	return now_ms < r->arrived_ms + r->mount->config.timeout_ms;
+}
+
+/* As for any unlock, the next holder must see what was stored in memory maps. */
+static void end_run(struct work *work)
+{
+	struct request *r = CONTAINER_OF(work, struct request, work);
+
+	if (awaits_stores(r)) {
+		workers_submit_later(&r->mount->workers, work);
+	} else if (handle_has_pages(&r->mount->handles, r->handle)) {
 		request_drop_pages(r, r->ino, 0, end_now);
 	} else {
 		end_now(r, 0);
 	}
+}
+
+void ioctl_run_end(struct request *r, const void *argument)
+{
+	(void)argument;
+	r->busy_ms = r->arrived_ms;
+	r->work.run = end_run;
+	end_run(&r->work);
 }

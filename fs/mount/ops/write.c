@@ -225,11 +225,11 @@ void ops_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 			       .offset = (uint64_t)offset,
 			       .data = bytes_of(data, size)};
 	r->op.fence = ops_fence(r);
-	(void)caller_fence_of(r); /* an asynchronous writer may exit */
 	if (fi->writepage && kv_level(r->mount->kv) >= FS_LEVEL_CONDITIONS) {
 		write_back_serve(r);
 		return;
 	}
+	(void)caller_fence_of(r); /* an asynchronous writer may exit */
 	if (fi->writepage) {
 		/* For the page copies, in case the level rises. */
 		truncate_order_keep_data(r);
