@@ -19,7 +19,7 @@ enum { WALK_FLAGS = O_PATH | O_DIRECTORY | O_CLOEXEC };
 
 /* --- Following links ------------------------------------------------------ */
 
-/* Remove the last name of an absolute path. False: it is the root. */
+/* Remove the last name of a path. False: it is "/" or ".". */
 static bool cut_name(char *path)
 {
 	char *slash = strrchr(path, '/');
@@ -33,7 +33,7 @@ static bool cut_name(char *path)
 
 static int append_name(char path[PATH_MAX], const char *name, size_t size)
 {
-	size_t used = path[1] == '\0' ? 0 : strlen(path);
+	size_t used = strcmp(path, "/") == 0 ? 0 : strlen(path);
 
 	if (size >= RAFTFS_NAME_BYTES || used + 1 + size >= PATH_MAX) {
 		return ENAMETOOLONG;
@@ -73,7 +73,7 @@ static int follow_link(struct walk *w)
 	memcpy(w->rest, target, (size_t)size);
 	(void)cut_name(w->done);
 	if (target[0] == '/') {
-		w->done[1] = '\0';
+		memcpy(w->done, "/", 2);
 	}
 	return 0;
 }
@@ -85,6 +85,18 @@ static bool is_missing(const char *path)
 	return stat(path, &st) != 0 && errno == ENOENT;
 }
 
+static int go_up(struct walk *w)
+{
+	const char *slash = strrchr(w->done, '/');
+
+	if (slash == NULL || strcmp(slash, "/..") == 0) {
+		return append_name(w->done, "..", 2);
+	}
+	w->skips_missing |= is_missing(w->done);
+	(void)cut_name(w->done);
+	return 0;
+}
+
 /* Move the first name of the rest to w->done. */
 static int walk_name(struct walk *w)
 {
@@ -94,8 +106,7 @@ static int walk_name(struct walk *w)
 
 	w->needs_directory = size <= 2 && strncmp(name, "..", size) == 0;
 	if (w->needs_directory && size == 2) {
-		w->skips_missing |= is_missing(w->done);
-		(void)cut_name(w->done);
+		error = go_up(w);
 	} else if (!w->needs_directory) {
 		error = append_name(w->done, name, size);
 	}
@@ -104,7 +115,10 @@ static int walk_name(struct walk *w)
 }
 
 /* The kernel goes first, because it refuses more than readlink(2) does: links of
- * other users in /tmp, for example. */
+ * other users in /tmp, for example.
+ *
+ * A relative path stays relative. getcwd(3) gives the name that the kernel has
+ * cached, which another node may have changed or given to another directory. */
 static int resolve(struct mount_path *p)
 {
 	const char *typed = p->typed;
@@ -118,10 +132,7 @@ static int resolve(struct mount_path *p)
 	}
 	CHECK(size < sizeof w.rest); /* else stat() has failed */
 	memcpy(w.rest, typed, size + 1);
-	memcpy(p->file, "/", 2);
-	if (typed[0] != '/' && getcwd(p->file, sizeof p->file) == NULL) {
-		return errno;
-	}
+	p->file[0] = typed[0] == '/' ? '/' : '.';
 	while (error == 0 && w.rest[0] != '\0') {
 		error = walk_name(&w);
 	}
@@ -270,7 +281,7 @@ int mount_path_make_directories(const struct mount_path *p)
 {
 	char path[PATH_MAX];
 	char *rest = NULL;
-	int fd = open("/", WALK_FLAGS);
+	int fd = open(p->directory[0] == '/' ? "/" : ".", WALK_FLAGS);
 	int error = 0;
 
 	if (fd < 0) {

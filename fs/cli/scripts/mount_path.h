@@ -18,7 +18,7 @@
 /* It owns nothing. */
 struct mount_path {
 	const char *typed;	  /* for messages */
-	char file[PATH_MAX];	  /* absolute, without symbolic links */
+	char file[PATH_MAX];	  /* begins with / or ./ and has no links */
 	char directory[PATH_MAX]; /* the part of `file` before its name */
 	char name[RAFTFS_NAME_BYTES];
 	/* A ".." follows a missing directory, so only `file` can be opened. */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -15,20 +16,19 @@
 #include "fs/cli/scripts/mount_path.h"
 
 static char home[] = "/tmp/test_mount_path.XXXXXX";
-static char real_home[PATH_MAX];
 static struct mount_path p;
 
 static int setup(void **state)
 {
 	(void)state;
-	if (mkdtemp(home) == NULL || realpath(home, real_home) == NULL ||
-	    chdir(home) != 0) {
+	if (mkdtemp(home) == NULL || chdir(home) != 0) {
 		return -1;
 	}
-	return mkdir("status", 0755) | mkfifo("fifo", 0644) |
-	       symlink("../nodes/n1", "status/local") |
-	       symlink("status/local/port", "port") | symlink("loop", "loop") |
-	       symlink(home, "status/home") | symlink("a/", "slash");
+	return mkdir("status", 0755) || mkfifo("fifo", 0644) ||
+	       symlink("../nodes/n1", "status/local") ||
+	       symlink("status/local/port", "port") ||
+	       symlink("loop", "loop") || symlink("/proc", "status/proc") ||
+	       symlink("a/", "slash");
 }
 
 static int teardown(void **state)
@@ -41,15 +41,15 @@ static int teardown(void **state)
 static const char *found(const char *typed)
 {
 	assert_int_equal(mount_path_find(&p, typed), MOUNT_PATH_FOREIGN);
-	assert_memory_equal(p.file, real_home, strlen(real_home));
-	return p.file + strlen(real_home);
+	assert_int_equal(p.file[0], '.');
+	return p.file + 1;
 }
 
 static void missing_directories_are_kept_and_not_made(void **state)
 {
 	(void)state;
 	assert_string_equal(found("./a//b/../c/job"), "/a/c/job");
-	assert_string_equal(p.directory + strlen(real_home), "/a/c");
+	assert_string_equal(p.directory, "./a/c");
 	assert_string_equal(p.name, "job");
 	assert_int_equal(access("a", F_OK), -1);
 }
@@ -59,7 +59,25 @@ static void links_are_followed_although_their_target_is_missing(void **state)
 	(void)state;
 	assert_string_equal(found("port"), "/nodes/n1/port");
 	assert_string_equal(found("status/local/../n2"), "/nodes/n2");
-	assert_string_equal(found("status/home/x"), "/x");
+	assert_int_equal(mount_path_find(&p, "status/proc/x"),
+			 MOUNT_PATH_FOREIGN);
+	assert_string_equal(p.file, "/proc/x");
+}
+
+static void a_relative_path_follows_the_working_directory(void **state)
+{
+	(void)state;
+	assert_int_equal(mkdir("old", 0755) || mkdir("old/inner", 0755) ||
+				 chdir("old/inner"),
+			 0);
+	assert_string_equal(found("../../status/../locks/job"),
+			    "/../../locks/job");
+	assert_string_equal(found("locks/job"), "/locks/job");
+	assert_int_equal(rename("../../old", "../../new"), 0);
+	assert_int_equal(mount_path_make_directories(&p), 0);
+	assert_int_equal(chdir(home), 0);
+	assert_int_equal(access("new/inner/locks", F_OK), 0);
+	assert_int_equal(access("old", F_OK), -1);
 }
 
 static void a_fifo_does_not_block(void **state)
@@ -109,6 +127,7 @@ int main(void)
 		cmocka_unit_test(missing_directories_are_kept_and_not_made),
 		cmocka_unit_test(
 			links_are_followed_although_their_target_is_missing),
+		cmocka_unit_test(a_relative_path_follows_the_working_directory),
 		cmocka_unit_test(a_fifo_does_not_block),
 		cmocka_unit_test(a_path_that_cannot_name_a_file_gets_its_errno),
 		cmocka_unit_test(the_directories_behind_a_link_are_made),
