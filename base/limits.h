@@ -72,6 +72,7 @@ enum {
 	LIMIT_REGISTRATIONS = 16384,	    /* in the whole tree */
 	LIMIT_REGISTRATIONS_RESERVE = 2048, /* each of two */
 	LIMIT_REGISTRATIONS_FEW = 64,
+	LIMIT_REGISTRATION_DEPTH = 32, /* names in the path (RG5) */
 };
 #define LIMIT_FILE_BYTES (1ULL << 30) /* stored bytes; holes do not count */
 #define LIMIT_TOTAL_BYTES (8ULL << 30)

@@ -31,6 +31,7 @@ struct change {
 	struct history *history; /* NULL below FS_LEVEL_HISTORY */
 	bool has_changed;	 /* set by notification.c */
 	bool has_backfilled;	 /* journal_events.c */
+	unsigned path_depth_max; /* of events, as for fs_shallow_path() */
 	int failure;		 /* change_keep_failure() */
 };
 

@@ -36,10 +36,10 @@ static bool backfills(struct change *c, int rc)
 static bool find_path(struct change *c, uint64_t dir, struct bytes name,
 		      struct buffer *path)
 {
-	int rc = fs_path(c->r, dir, name, path);
+	int rc = fs_shallow_path(c->r, dir, name, c->path_depth_max, path);
 
 	if (backfills(c, rc)) {
-		rc = fs_path(c->r, dir, name, path);
+		rc = fs_shallow_path(c->r, dir, name, c->path_depth_max, path);
 	}
 	change_keep_failure(c, rc);
 	return rc != -ENOENT;

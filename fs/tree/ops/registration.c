@@ -70,19 +70,19 @@ static void put(struct change *c, const struct registration_record *record)
 
 /* --- Reading -------------------------------------------------------------- */
 
-/* If the path is too long or not known yet (backlink.h), the directory and the name
- * stand for it. -ENOENT: dir is not in the tree. */
+/* If the path is not known yet (backlink.h), the directory and the name stand for it.
+ * -ENOENT: dir is not in the tree. -ENAMETOOLONG: RG5. */
 static int find_place(struct kv_reader *r, uint64_t dir, struct bytes name,
 		      uint64_t *place)
 {
 	struct buffer path = {0};
 	uint64_t top = FS_ROOT;
-	int rc = fs_path(r, dir, name, &path);
+	int rc = fs_shallow_path(r, dir, name, LIMIT_REGISTRATION_DEPTH, &path);
 
 	*place = rc == 0 ? XXH3_64bits(path.data, path.size)
 			 : XXH3_64bits_withSeed(name.data, name.size, dir);
 	buffer_deinit(&path);
-	if (rc == -ENAMETOOLONG || rc == -EAGAIN) {
+	if (rc == -EAGAIN) {
 		rc = staging_find_top(r, dir, &top);
 	}
 	if (top != FS_ROOT && rc == 0) {
@@ -134,7 +134,7 @@ int fs_registration_get(struct kv_reader *r, uint64_t session, uint64_t holder,
 	}
 	rc = find_place(r, found->dir, name_of(found), &place);
 	found->is_in_place = rc == 0 && place == record.place;
-	return rc == -ENOENT ? 0 : rc;
+	return rc == -ENOENT || rc == -ENAMETOOLONG ? 0 : rc;
 }
 
 static bool add_holder(void *context, struct bytes key, struct bytes value)
@@ -328,6 +328,7 @@ int registration_end_session(struct change *c)
 	uint64_t holder;
 	int rc = fs_registration_holders(c->r, c->at->session, &holders);
 
+	c->path_depth_max = LIMIT_REGISTRATION_DEPTH; /* RG5 */
 	if (rc == 0 && holders.size > 0) {
 		rc = ledger_get(c->r, LEDGER_REGISTRATIONS, &accounts);
 	}

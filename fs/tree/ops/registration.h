@@ -9,7 +9,7 @@
  *                     `holder`. EBUSY: a registered file has the name; EEXIST:
  *                     something else has it; EALREADY: the holder has a
  *                     registration; EDQUOT: there are too many (RG4); ENOENT: dir
- *                     is not in the tree.
+ *                     is not in the tree; ENAMETOOLONG: RG5.
  *   FS_OP_UNREGISTER  End the registration of `holder`, if there is one, and
  *                     remove its file. The operation must name the inode and its
  *                     present name, because its cache keys follow from them
@@ -26,6 +26,9 @@
  *   RG4  LEDGER_REGISTRATIONS counts the registrations. Their limit bounds the
  *        work of the entry that ends a session. It has the reserves of
  *        ledger_fits().
+ *   RG5  A file is registered only under a path of at most LIMIT_PATH_BYTES and
+ *        LIMIT_REGISTRATION_DEPTH names, because each name costs that entry a
+ *        read. If the file was moved deeper, its event in that entry has no path.
  *
  * Functions return 0 or a negative errno (record.h). */
 #ifndef FS_TREE_OPS_REGISTRATION_H

@@ -190,19 +190,21 @@ int fs_names(struct kv_reader *r, uint64_t ino, fs_name_visit visit,
 	return rc == -ENOENT ? absence(r) : rc;
 }
 
-/* Append the path as fs_path() does. If it is too long and `shortens` is set,
- * "..." replaces its first names. */
+/* Append the path as fs_shallow_path() does. If it is too long and `shortens` is
+ * set, "..." replaces its first names. */
 static int append_path(struct kv_reader *r, uint64_t dir, struct bytes name,
-		       bool shortens, struct buffer *out)
+		       unsigned depth_max, bool shortens, struct buffer *out)
 {
 	char path[LIMIT_PATH_BYTES - 1]; /* filled from its end */
 	size_t pos = sizeof path;
+	unsigned depth = 0;
 	struct backlink link;
 
-	while (name.size < pos) {
+	while (name.size < pos && (depth_max == 0 || depth < depth_max)) {
 		int rc;
 
 		if (name.size > 0) {
+			depth++;
 			pos -= name.size;
 			memcpy(path + pos, name.data, name.size);
 		}
@@ -231,7 +233,13 @@ static int append_path(struct kv_reader *r, uint64_t dir, struct bytes name,
 int fs_path(struct kv_reader *r, uint64_t dir, struct bytes name,
 	    struct buffer *out)
 {
-	return append_path(r, dir, name, false, out);
+	return append_path(r, dir, name, 0, false, out);
+}
+
+int fs_shallow_path(struct kv_reader *r, uint64_t dir, struct bytes name,
+		    unsigned depth_max, struct buffer *out)
+{
+	return append_path(r, dir, name, depth_max, false, out);
 }
 
 struct path_search {
@@ -244,7 +252,7 @@ static bool try_name(void *context, uint64_t dir, struct bytes name)
 {
 	struct path_search *s = context;
 
-	s->rc = append_path(s->r, dir, name, true, s->out);
+	s->rc = append_path(s->r, dir, name, 0, true, s->out);
 	return s->rc == -ENOENT || s->rc == -EAGAIN;
 }
 

@@ -32,6 +32,11 @@ MUST_USE int fs_names(struct kv_reader *r, uint64_t ino, fs_name_visit visit,
  * and -ENAMETOOLONG: it exceeds LIMIT_PATH_BYTES. Nothing is appended then. */
 MUST_USE int fs_path(struct kv_reader *r, uint64_t dir, struct bytes name,
 		     struct buffer *out);
+/* The same, but also -ENAMETOOLONG if the path has more than depth_max names. That
+ * bounds the number of reads. 0: there is no such limit. */
+MUST_USE int fs_shallow_path(struct kv_reader *r, uint64_t dir,
+			     struct bytes name, unsigned depth_max,
+			     struct buffer *out);
 /* Append a path of ino for people to read. Names in a staging directory have no
  * path and are skipped. If the path exceeds LIMIT_PATH_BYTES, "..." replaces
  * its first names. Errors as for fs_names(); nothing is appended then. */

@@ -223,6 +223,31 @@ static void a_retired_file_still_goes_with_its_session(void **state)
 	assert_deleted("");
 }
 
+/* A search for the path of each of many deep files would stall all nodes. */
+static void no_deep_path_is_followed(void **state)
+{
+	uint64_t web = dir;
+	(void)state;
+
+	for (int names = 2; names < 32; names++) {
+		dir = GIVEN_DIR(&k, dir, "d");
+	}
+	GIVEN_REGISTERED(1, "a");
+	assert_true(registration_of(1).is_in_place);
+	dir = GIVEN_DIR(&k, dir, "d");
+	assert_int_equal(try_register(2, "b"), ENAMETOOLONG);
+	assert_int_equal(fixture_rename(&k, web, "d",
+					GIVEN_DIR(&k, web, "deeper"), "d", 0),
+			 0);
+	assert_false(registration_of(1).is_in_place);
+	dir = web;
+	GIVEN_REGISTERED(2, "b");
+
+	fixture_end_session(&k, SESSION);
+
+	assert_deleted(" /web/b ");
+}
+
 static void a_full_tree_does_not_prevent_the_end(void **state)
 {
 	struct fs_registration first;
@@ -405,6 +430,7 @@ int main(void)
 		TEST(an_outdated_end_removes_nothing),
 		TEST(a_file_is_in_place_while_it_has_its_path),
 		TEST(a_retired_file_still_goes_with_its_session),
+		TEST(no_deep_path_is_followed),
 		TEST(a_full_tree_does_not_prevent_the_end),
 		TEST(one_user_cannot_take_all_registrations),
 		TEST(registering_adds_nothing_to_the_history),
