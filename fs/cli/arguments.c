@@ -99,15 +99,17 @@ static int normalize(const struct cli_command *command, int argc, char **argv)
 	return argc;
 }
 
-static int refuse_option(const char *text, struct buffer *problem)
+static int refuse_option(const struct cli_command *command, const char *text,
+			 struct buffer *problem)
 {
 	bool names_place = strncmp(text, "--data", 6) == 0 ||
 			   strncmp(text, "--config", 8) == 0 ||
 			   strncmp(text, "--socket", 8) == 0;
 
 	buffer_printf(problem,
-		      names_place ? "option %s must come before the command"
-				  : "no such option: %s",
+		      names_place && !command->works_through_mount
+			      ? "option %s must come before the command"
+			      : "no such option: %s",
 		      text);
 	return STATUS_INVALID;
 }
@@ -126,7 +128,7 @@ static int take(struct arguments *a, int got, const char *text,
 		   (option == NULL && a->command->syntax == CLI_DASHED_ARGS)) {
 		a->args[a->arg_count++] = text;
 	} else if (option == NULL) {
-		return refuse_option(text, problem);
+		return refuse_option(a->command, text, problem);
 	} else if (got == ':' || got == '?') {
 		buffer_printf(problem, "option %s %s value", option->name,
 			      got == ':' ? "needs a" : "takes no");
@@ -138,8 +140,13 @@ static int take(struct arguments *a, int got, const char *text,
 	return 0;
 }
 
+/* In `run LOCK df -h`, the "--" was forgotten. The command says so, and the options
+ * of the program must not be taken for its own. */
 static bool has_options_left(const struct arguments *a, const char *next)
 {
+	if (a->command->works_through_mount && a->arg_count > 1) {
+		return false;
+	}
 	return next != NULL && strcmp(next, "--") != 0 && !a->wants_help &&
 	       (a->command->syntax != CLI_OPTIONS_FIRST || a->arg_count == 0);
 }

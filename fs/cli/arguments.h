@@ -66,6 +66,8 @@ struct cli_command {
 	/* Set for each command that 0.2.0 lacks: `raftfsctl NAME status` still
 	 * asks a mount of that name in the working directory. */
 	bool yields_to_mount;
+	/* It takes a path on a mount and, after "--", a program. It uses no socket. */
+	bool works_through_mount;
 	unsigned timeout_s; /* how long to wait for a daemon that is silent */
 	/* Do the work, print any error, and return the exit code. */
 	int (*run)(const struct arguments *a);
@@ -83,6 +85,7 @@ struct arguments {
 	const char *socket;
 	const char *mountpoint;
 	char *configured_data; /* owned: what data points to after --config */
+	bool has_config;       /* --config was given, which need not set data */
 
 	const struct cli_command *command;
 	bool wants_help;

@@ -51,6 +51,7 @@ static int take_config(struct arguments *a, const char *path,
 
 	mem_free(a->configured_data);
 	a->configured_data = config_file_data(&file);
+	a->has_config = true;
 	a->data = a->configured_data;
 	a->socket = NULL;
 	config_file_deinit(&file);
@@ -150,6 +151,24 @@ static int take_mountpoint(struct arguments *a, const char *text,
 	return 0;
 }
 
+/* The path alone selects the daemon of such a command. */
+static int check_place(const struct arguments *a, struct buffer *problem)
+{
+	if (a->command->works_through_mount &&
+	    (a->mountpoint != NULL || a->data != NULL || a->socket != NULL ||
+	     a->has_config)) {
+		buffer_printf(problem,
+			      "%s takes the whole path of a file on a mount, "
+			      "and no %s",
+			      a->command->name,
+			      a->mountpoint != NULL
+				      ? "mount point before it"
+				      : "--data, --config or --socket");
+		return STATUS_INVALID;
+	}
+	return 0;
+}
+
 /* The line has "--help" after the command, so args has space for the name. */
 static void turn_into_help(struct arguments *a)
 {
@@ -189,5 +208,5 @@ int command_line_parse(struct arguments *a, int argc, char **argv,
 	if (rc == 0 && a->wants_help) {
 		turn_into_help(a);
 	}
-	return rc;
+	return rc == 0 ? check_place(a, problem) : rc;
 }

@@ -40,11 +40,6 @@ static int run_register(const struct arguments *a)
 	if (a->has_dashes && a->dashed_count == 0) {
 		return error_usage("register: the command after -- is missing");
 	}
-	if (a->mountpoint != NULL) {
-		return error_usage("register takes the whole path of the file, "
-				   "and no mount point: %s",
-				   a->mountpoint);
-	}
 	exit_code = register_value(a, &content);
 	buffer_deinit(&content);
 	return exit_code;
@@ -58,5 +53,6 @@ const struct cli_command cli_register = {
 	.syntax = CLI_OPTIONS_FIRST,
 	.args_max = SIZE_MAX,
 	.yields_to_mount = true,
+	.works_through_mount = true,
 	.run = run_register,
 };

@@ -31,11 +31,6 @@ static int run_run(const struct arguments *a)
 	if (a->dashed_count == 0 || a->arg_count != a->dashed_count + 1) {
 		return error_usage("run needs LOCKFILE -- COMMAND");
 	}
-	if (a->mountpoint != NULL) {
-		return error_usage("run takes the whole path of the lock file, "
-				   "and no mount point: %s",
-				   a->mountpoint);
-	}
 	if (!read_duration(a, "--wait", &options.wait_ms) ||
 	    !read_duration(a, "--grace", &grace_ms) ||
 	    !read_duration(a, "--cooldown", &options.cooldown_ms)) {
@@ -59,5 +54,6 @@ const struct cli_command cli_run = {
 		    {"--cooldown", required_argument}},
 	.args_max = SIZE_MAX,
 	.yields_to_mount = true,
+	.works_through_mount = true,
 	.run = run_run,
 };

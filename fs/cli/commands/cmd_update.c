@@ -49,8 +49,8 @@ static const char *explain(int error)
 		return "the file was deleted or replaced, but a bind mount or "
 		       "the working directory still leads to the old one";
 	case ENOBUFS:
-		return "the daemon has no room for the content; see raftfsctl "
-		       "health";
+		return "the daemon has no room for the content; see "
+		       ".raftfs/health in the mount";
 	default:
 		return NULL;
 	}
@@ -264,5 +264,6 @@ const struct cli_command cli_update = {
 	.options = {{"--print", no_argument}},
 	.args_max = SIZE_MAX,
 	.yields_to_mount = true,
+	.works_through_mount = true,
 	.run = run_update,
 };

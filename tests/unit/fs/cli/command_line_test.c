@@ -220,6 +220,36 @@ static void an_option_has_its_place(void **state)
 	assert_wrong("--data= status", "an empty path was given to --data");
 }
 
+static void options_of_a_program_are_not_read_without_the_dashes(void **state)
+{
+	(void)state;
+
+	assert_read_as("run /l ls -l", "run | /l ls -l");
+	assert_read_as("run /l --wait 1 df -h", "run --wait=1 | /l df -h");
+	assert_read_as("update /f jq --print", "update | /f jq --print");
+	assert_read_as("register /f v ls -l", "register | /f v ls -l");
+	assert_wrong("run /l --wiat 1 -- ls", "no such option: --wiat");
+}
+
+static void commands_that_work_through_a_mount_take_no_daemon(void **state)
+{
+	(void)state;
+
+	assert_wrong("--data /d run /l -- ls",
+		     "run takes the whole path of a file on a mount, and no "
+		     "--data, --config or --socket");
+	assert_wrong("--socket /s register /f v",
+		     "register takes the whole path of a file on a mount, and "
+		     "no --data, --config or --socket");
+	assert_wrong("/mnt update /f -- cat",
+		     "update takes the whole path of a file on a mount, and no "
+		     "mount point before it");
+	assert_int_equal(parse("--config /dev/null run /l -- ls"),
+			 STATUS_INVALID);
+	assert_wrong("run --data /d /l -- ls", "no such option: --data");
+	assert_read_as("--data /d run --help", "help | run");
+}
+
 static int teardown(void **state)
 {
 	(void)state;
@@ -244,6 +274,10 @@ int main(void)
 		cmocka_unit_test(
 			a_missing_command_and_extra_arguments_are_refused),
 		cmocka_unit_test(an_option_has_its_place),
+		cmocka_unit_test(
+			options_of_a_program_are_not_read_without_the_dashes),
+		cmocka_unit_test(
+			commands_that_work_through_a_mount_take_no_daemon),
 	};
 
 	return cmocka_run_group_tests_name("fs/cli/command_line", tests, NULL,
