@@ -13,6 +13,27 @@
 #include "fs/cli/other_daemons.h"
 #include "fs/cli/scripts/exit_codes.h"
 
+/* --- A path that the tree lacks ------------------------------------------- */
+
+bool run_names_status_directory(const struct run *run)
+{
+	const char *name = run->request.path + strspn(run->request.path, "/");
+
+	return bytes_equal(bytes_of(name, strcspn(name, "/")),
+			   bytes_of_text(".raftfs"));
+}
+
+const char *run_explain_absence(const struct run *run)
+{
+	if (run_names_status_directory(run)) {
+		return ".raftfs exists only in a mount; for .raftfs/local, "
+		       "give /nodes/NAME";
+	}
+	return path_walk_enters(run->request.path, MOUNT_TABLE_OWN_TYPE)
+		       ? RUN_MOUNT_HINT
+		       : NULL;
+}
+
 /* --- Errors --------------------------------------------------------------- */
 
 static void describe_request(const struct run *run, struct buffer *line)
@@ -55,22 +76,41 @@ int run_fail_absent(const struct run *run, int error)
 	return EXIT_FAILURE;
 }
 
+static const char *reason_of(const struct run *run,
+			     const struct message_response *response)
+{
+	const char *hint = response->error == ENOENT && run->is_tree_path
+				   ? run_explain_absence(run)
+				   : NULL;
+
+	if (hint != NULL) {
+		return hint;
+	}
+	if (response->error == ENOSPC && run->is_tree_path &&
+	    response->reason[0] == '\0') {
+		return "see raftfsctl limits and raftfsctl health";
+	}
+	return response->reason;
+}
+
 /* Print the error of the daemon. The errno tells users something only about a path
- * in the tree, so otherwise the reason stands alone. */
+ * in the tree, and not if it is that of a failed condition. Otherwise the reason
+ * stands alone. */
 static int fail_refused(const struct run *run,
 			const struct message_response *response)
 {
+	const char *reason = reason_of(run, response);
 	struct buffer line = {0};
 
-	if (response->error == ENOENT && run->is_tree_path &&
-	    path_walk_enters(run->request.path, MOUNT_TABLE_OWN_TYPE)) {
-		return run_fail(run, ENOENT, RUN_MOUNT_HINT);
-	}
-	if (run->is_tree_path || response->reason[0] == '\0') {
-		return run_fail(run, response->error, response->reason);
+	if (reason[0] == '\0' ||
+	    (run->is_tree_path && response->error != ECANCELED)) {
+		return run_fail(run, response->error, reason);
 	}
 	describe_request(run, &line);
-	error_print("%s: %s", buffer_text(&line), response->reason);
+	if (run->is_tree_path) {
+		buffer_printf(&line, " %s", run->path);
+	}
+	error_print("%s: %s", buffer_text(&line), reason);
 	buffer_deinit(&line);
 	return EXIT_FAILURE;
 }

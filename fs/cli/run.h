@@ -64,6 +64,13 @@ MUST_USE int run_print(const struct run *run, struct bytes text);
 /* All of a command that sends only its name and --json. */
 MUST_USE int run_plain(const struct arguments *a);
 
+/* --- A path that the tree lacks ------------------------------------------- */
+
+/* Is it /.raftfs or below that? Only a mount shows files there. */
+bool run_names_status_directory(const struct run *run);
+/* Return a hint at what the user has probably meant, or NULL. */
+const char *run_explain_absence(const struct run *run);
+
 /* --- Errors; both return EXIT_FAILURE ------------------------------------- */
 
 /* Print what was asked, the positive errno, and the reason unless that is "". */

@@ -14,6 +14,10 @@
 
 #include "fs/tree/history/journal.h"
 
+/* A warning of watch and log. Only the client sees the user's mounts, so it adds the
+ * hint. The daemons of 0.2.0 append one of their own. */
+#define WATCH_NO_SUCH_PATH "the tree has no such path now"
+
 enum watch_arg {
 	WATCH_ARG_POSITION, /* or "now" */
 	WATCH_ARG_CLUSTER,  /* of the last answer; "-" in the first request */

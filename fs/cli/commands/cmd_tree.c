@@ -13,14 +13,6 @@
 
 /* --- get and stat --------------------------------------------------------- */
 
-/* The tree never has such a path, although a mount may show a file there. */
-static bool is_in_status_directory(const char *path)
-{
-	static const char prefix[] = ".raftfs/";
-
-	return strncmp(path + strspn(path, "/"), prefix, strlen(prefix)) == 0;
-}
-
 static int get_or_default(struct run *run, const char *value)
 {
 	int exit_code;
@@ -35,10 +27,8 @@ static int get_or_default(struct run *run, const char *value)
 	if (!tree_path_is_surely_absent(run)) {
 		return run_fail(run, ENOENT, RUN_MOUNT_HINT);
 	}
-	if (is_in_status_directory(run->request.path)) {
-		return run_fail(run, ENOENT,
-				".raftfs exists only in a mount; for "
-				".raftfs/local, give /nodes/NAME");
+	if (run_names_status_directory(run)) {
+		return run_fail(run, ENOENT, run_explain_absence(run));
 	}
 	puts(value);
 	return error_check_stdout();

@@ -151,6 +151,15 @@ static int exchange(struct watch *w)
 	return rc;
 }
 
+static void warn_of_absence(const struct run *run)
+{
+	const char *hint = run_explain_absence(run);
+
+	error_print("%s %s: " WATCH_NO_SUCH_PATH "%s%s", run->request.command,
+		    run->request.path, hint != NULL ? "; " : "",
+		    hint != NULL ? hint : "");
+}
+
 /* Print the error or the warning, if there is one. Return true after an error. */
 static bool has_failed(const struct watch *w, int rc)
 {
@@ -158,6 +167,9 @@ static bool has_failed(const struct watch *w, int rc)
 
 	if (rc != 0) {
 		run_fail_absent(&w->run, -rc);
+	} else if (strncmp(r->reason, WATCH_NO_SUCH_PATH,
+			   strlen(WATCH_NO_SUCH_PATH)) == 0) {
+		warn_of_absence(&w->run);
 	} else if (r->error != 0 || r->reason[0] != '\0') {
 		error_print("%s %s: %s", w->run.request.command,
 			    w->run.request.path,

@@ -74,8 +74,7 @@ static void warn_of_path(struct command_call *call)
 	if (rc == -ELOOP || (rc == 0 && S_ISLNK(attr.mode))) {
 		answer_warn(call, ANSWER_LINK_HINT);
 	} else if (rc != 0) {
-		answer_warn(call, "the tree has no such path now; paths are "
-				  "given without the mount point");
+		answer_warn(call, WATCH_NO_SUCH_PATH);
 	}
 }
 

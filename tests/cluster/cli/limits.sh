@@ -37,6 +37,7 @@ answers 2 'of 1572864 bytes' ctl 2 health
 answers 1 'File too large' write_mib "$B/big" 2
 answers 1 'No space left' ctl 2 set /empty1 x
 answers 1 'No space left' run mkdir "$B/dir"
+answers 1 'No space left on device (see raftfsctl limits' ctl 2 mkdir /dir
 must write_mib "$B/big" 1
 must write_mib "$CLUSTER_DIR/big" 1
 must run cmp "$CLUSTER_DIR/big" "$A/big"

@@ -62,7 +62,10 @@ must mv "$M"$'/b/\x9b' "$M/b/\\233"
 expect "$(paths)" 'path:/b/??233,old_path:/b/??233,path_hex:null,old_path_hex:2f622f9b'
 must mv "$M/b/\\233" "$M"$'/b/\x9b'
 expect "$(paths)" 'path:/b/??233,old_path:/b/??233,path_hex:2f622f9b,old_path_hex:null'
-expect "$(answer log /none)" '*without the mount point'
+expect "$(answer log /none)" '*the tree has no such path now'
+expect "$(answer log /.raftfs/local)" '*now; .raftfs exists only in a mount*'
+must ln -s "$M" "$CLUSTER_DIR/to-mount"
+expect "$(answer log "$CLUSTER_DIR/to-mount/b")" '*without the mount point'
 expect "$(as_nobody timeout 20 cat "$M/.raftfs/events" 2>&1)" '*Permission denied'
 for words in 'log a' 'log /a/..' 'log --count 0' 'log --exec x' 'watch /a /b' \
 	'watch --since' 'watch --since -1' 'watch --since 1.' 'watch --at-start'; do

@@ -133,7 +133,7 @@ static void failed_condition_exits_with_4(void **state)
 	(void)state;
 	assert_int_equal(ctl("set --if-version %" PRIu64 " /f -5", version), 0);
 	assert_int_equal(ctl("set --if-version %" PRIu64 " /f x", version), 4);
-	assert_one_line("set /f: ");
+	assert_one_line("set /f: the file is missing, or its version is not ");
 	assert_int_equal(ctl("rm --if-version %" PRIu64 " /f", version), 4);
 	assert_int_equal(ctl("set --if-version 0 /f x"), 4);
 	assert_int_equal(ctl("set --if-absent /f x"), 4);
@@ -143,6 +143,22 @@ static void failed_condition_exits_with_4(void **state)
 			 0);
 	assert_int_equal(ctl("set --if-absent /f new"), 0);
 	server_fixture_assert_content(w, "/f", "new\n");
+}
+
+static void status_directory_is_explained(void **state)
+{
+	static const char *const lines[] = {"get /.raftfs/name",
+					    "stat /.raftfs/local/f",
+					    "ls /.raftfs",
+					    "get --default x /.raftfs/name"};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT_OF(lines); i++) {
+		assert_int_equal(ctl("%s", lines[i]), 1);
+		assert_one_line(".raftfs exists only in a mount");
+	}
+	assert_int_equal(ctl("get /.raftfs2"), 1);
+	assert_one_line("No such file or directory\n");
 }
 
 static void missing_file_matches_no_version(void **state)
@@ -436,6 +452,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(failed_condition_exits_with_4),
 		TEST(missing_file_matches_no_version),
+		TEST(status_directory_is_explained),
 		TEST(directory_has_no_version),
 		TEST(bad_version_is_a_wrong_command_line),
 		TEST(what_follows_the_path_is_still_the_value),
