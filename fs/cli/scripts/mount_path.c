@@ -317,6 +317,12 @@ bool mount_path_lacks_quorum(const struct mount_path *p, int error)
 	return error == ETIMEDOUT || (error == EROFS && !is_read_only(p));
 }
 
+bool mount_path_lacks_daemon(int error)
+{
+	return error == ENOTCONN || error == ECONNABORTED || error == ESHUTDOWN;
+}
+
+/* Any user may get these lines, but only root can follow a hint at raftfsctl. */
 int mount_path_fail(const struct mount_path *p, const char *command, int error)
 {
 	if (error == MOUNT_PATH_FOREIGN) {
@@ -329,14 +335,21 @@ int mount_path_fail(const struct mount_path *p, const char *command, int error)
 			    "needs raftfs 0.3.0 on all nodes",
 			    command, p->typed);
 	} else if (error == MOUNT_PATH_LOW_LEVEL) {
-		error_print("%s %s: the cluster is at level %u, and this needs "
-			    "level %d (raftfs 0.3.0); see raftfsctl level",
-			    command, p->typed, p->info.level,
-			    RAFTFS_IOCTL_LEVEL);
+		error_print(
+			"%s %s: the cluster is at level %u, and this needs "
+			"level %d (raftfs 0.3.0); as root, see raftfsctl level",
+			command, p->typed, p->info.level, RAFTFS_IOCTL_LEVEL);
 	} else if (mount_path_lacks_quorum(p, error)) {
-		error_print("%s %s: no quorum; see raftfsctl health", command,
-			    p->typed);
+		error_print("%s %s: no quorum; see .raftfs/health in the mount",
+			    command, p->typed);
 		return EXIT_NO_QUORUM;
+	} else if (mount_path_lacks_daemon(error)) {
+		error_print("%s %s: the daemon has stopped", command, p->typed);
+		return EXIT_NO_QUORUM;
+	} else if (error == ENOSPC) {
+		error_print("%s %s: %s; see .raftfs/health in the mount and, "
+			    "as root, raftfsctl limits",
+			    command, p->typed, strerror(error));
 	} else {
 		error_print("%s %s: %s", command, p->typed, strerror(error));
 	}

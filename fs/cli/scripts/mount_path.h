@@ -50,6 +50,8 @@ MUST_USE int mount_path_open_directory(const struct mount_path *p, int *fd);
 /* Is this the errno of a call that no quorum has answered? EROFS may also mean that
  * the mount is read-only. */
 bool mount_path_lacks_quorum(const struct mount_path *p, int error);
+/* Is this the errno of a call on a mount whose daemon has stopped? */
+bool mount_path_lacks_daemon(int error);
 /* Print one line about an error of this file or of a call on the mount. Return
  * EXIT_NO_QUORUM or EXIT_FAILURE. */
 int mount_path_fail(const struct mount_path *p, const char *command, int error);

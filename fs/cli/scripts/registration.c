@@ -138,11 +138,6 @@ static void pause_for(int ms)
 	(void)poll(NULL, 0, ms);
 }
 
-static bool has_daemon_stopped(int error)
-{
-	return error == ENOTCONN || error == ECONNABORTED || error == ESHUTDOWN;
-}
-
 /* These errors of the wait say nothing about the file. */
 static bool is_passing(int error)
 {
@@ -168,7 +163,7 @@ static enum obstacle obstacle_of(const struct registration *r, int error,
 		*text = "somebody else has taken the name";
 		return OBSTACLE_TAKEN;
 	}
-	if (has_daemon_stopped(error) || error == MOUNT_PATH_FOREIGN) {
+	if (mount_path_lacks_daemon(error) || error == MOUNT_PATH_FOREIGN) {
 		*text = "raftfs is not mounted";
 		return OBSTACLE_NO_MOUNT;
 	}
@@ -223,7 +218,7 @@ static int refuse(const struct registration *r, int error)
 {
 	if (error == EBUSY) {
 		error_print("register %s: somebody else has registered this "
-			    "name; raftfsctl log shows who",
+			    "name",
 			    r->typed);
 		return EXIT_BUSY;
 	}
@@ -232,10 +227,6 @@ static int refuse(const struct registration *r, int error)
 			    "file; remove it, or choose another name",
 			    r->typed);
 		return EXIT_FAILURE;
-	}
-	if (has_daemon_stopped(error)) {
-		error_print("register %s: the daemon has stopped", r->typed);
-		return EXIT_NO_QUORUM;
 	}
 	return mount_path_fail(&r->path, "register", error);
 }
@@ -269,7 +260,7 @@ static void *remove_file(void *context)
 	pthread_mutex_lock(&r->lock);
 	r->is_removed = r->handle < 0 ||
 			ioctl(r->handle, RAFTFS_REGISTER_END) == 0 ||
-			has_daemon_stopped(errno);
+			mount_path_lacks_daemon(errno);
 	return NULL;
 }
 

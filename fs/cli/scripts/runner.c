@@ -276,7 +276,7 @@ static int explain(const struct runner *r, int error)
 		return EXIT_LOCK_LOST;
 	}
 	if (error == EAGAIN) {
-		say(r, "the lock is not free; see raftfsctl locks");
+		say(r, "the lock is not free");
 		return EXIT_BUSY;
 	}
 	if (is_disconnected(error) ||

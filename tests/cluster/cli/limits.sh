@@ -38,6 +38,10 @@ answers 1 'File too large' write_mib "$B/big" 2
 answers 1 'No space left' ctl 2 set /empty1 x
 answers 1 'No space left' run mkdir "$B/dir"
 answers 1 'No space left on device (see raftfsctl limits' ctl 2 mkdir /dir
+hint='No space left on device; see .raftfs/health in the mount and, as root, raftfsctl limits'
+answers 1 "$hint" run "$RAFTFSCTL" run "$B/lock" -- true
+answers 1 "$hint" run "$RAFTFSCTL" register "$B/service" up -- true
+answers 1 "$hint" run "$RAFTFSCTL" update "$B/new" -- echo x
 must write_mib "$B/big" 1
 must write_mib "$CLUSTER_DIR/big" 1
 must run cmp "$CLUSTER_DIR/big" "$A/big"

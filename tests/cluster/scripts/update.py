@@ -120,6 +120,7 @@ def failures_and_equal_output_change_nothing(d):
         expect_refusal(1, phrase, *command(target, "echo ran >&2"))
     for words in [], [path], [path, "--"], [path, "cat"], ["--", "cat"], [path, path, "--", "cat"]:
         expect_refusal(2, "FILE -- FILTER", CTL, "update", *words)
+    expect_refusal(2, "FILE -- FILTER", CTL, "update", path, "sort", "-h")
     expect("the ctime", path.stat().st_ctime_ns, before)
     expect("the names", sorted(os.listdir(N1 / d)), ["f", "fifo", "large"])
 
@@ -324,12 +325,25 @@ def the_exit_code_tells_whether_it_may_be_stored(d):
         for reader in readers:
             code, _, text = finish(reader)
             expect(f"the result of a reader ({text})", (code, "ran" in text), (69, False))
+            expect("a hint for any user", "raftfsctl health" in text, False)
         code = finish(storing)[0]
     wait_for("n3 has a quorum", lambda: N3.status("quorum") == "yes")
     if code == -signal.SIGTERM:
         expect("the content", update(N3 / d / "f", "cat"), "0\n")
         raise NotReached("nothing was proposed")
     expect("the exit code", code, 74)
+
+
+def a_dead_mount_gives_69(d):
+    """This is the last case, because the node stays down."""
+    (N3 / d / "f").write_text("1\n")
+    daemon = N3.daemon()
+    os.kill(N3.parent, signal.SIGSTOP)
+    wait_for("the guard stops", lambda: states_of(N3.parent) == {"T"})
+    for pid in daemon, N3.parent:
+        os.kill(pid, signal.SIGKILL)
+    wait_for("both are dead", lambda: states_of(daemon) | states_of(N3.parent) <= {"Z"})
+    expect_refusal(69, "the daemon has stopped", *command(N3 / d / "f", ADD_ONE))
 
 
 play_all([inode_owner_and_mode_stay,
@@ -355,4 +369,5 @@ play_all([inode_owner_and_mode_stay,
           *([a_stopped_holder_of_the_turn_delays_once,
              the_filter_gets_no_mixture,
              a_filter_that_changes_its_file_is_given_up,
-             the_exit_code_tells_whether_it_may_be_stored] if LONG else [])])
+             the_exit_code_tells_whether_it_may_be_stored] if LONG else []),
+          a_dead_mount_gives_69])
