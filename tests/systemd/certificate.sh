@@ -37,6 +37,7 @@ grep -A 2 -xF '[Unit]' man/raftfs.service.8 \
 	>"$MACHINES/n2/root/etc/systemd/system/nginx.service.d/override.conf"
 type_on n2 "$(typed_on all)"
 is_served first
+gives n2 'stat -c %a /mnt/raftfs/nginx/site.pem' 600
 
 renew second
 is_served second

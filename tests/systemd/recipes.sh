@@ -206,6 +206,7 @@ recipe_renewal() {
 	type_lines "$(grep '^all#' <<<"$reload")"
 	serve_the_latest_of 1 n1 n2 n3
 	gives n2 'runuser -u nobody -- cat /mnt/raftfs/nginx/site.pem' '*Permission denied'
+	gives n2 'stat -c %a /mnt/raftfs/nginx/site.pem' 600
 
 	note 'All timers fire at once'
 	make_it_due
