@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
@@ -43,8 +44,10 @@ enum obstacle {
 struct registration {
 	const char *typed;
 	struct bytes content;
-	char file
-		[PATH_MAX]; /* the working directory may not outlive the mount */
+	char file[PATH_MAX]; /* mount_path.file at the start */
+	/* The same from the root, for when the working directory has ended with its
+	 * mount. */
+	char absolute[2 * PATH_MAX];
 
 	/* Held while the file is being registered, and for good once it is being
 	 * removed. The watcher reads what follows without it. */
@@ -112,17 +115,25 @@ static bool is_taken(int error)
 	return error == EBUSY || error == EEXIST;
 }
 
+static const char *file_now(const struct registration *r)
+{
+	struct stat st;
+
+	return stat(".", &st) != 0 && errno == ENOTCONN ? r->absolute : r->file;
+}
+
 /* A refused creation costs a commit. So while the name is taken, only look. */
 static int create_again(struct registration *r, int last_error)
 {
+	const char *file = r->file[0] == '/' ? r->file : file_now(r);
 	struct stat st;
 	int error;
 
-	if (is_taken(last_error) && stat(r->file, &st) == 0) {
+	if (is_taken(last_error) && stat(file, &st) == 0) {
 		return last_error;
 	}
 	pthread_mutex_lock(&r->lock);
-	error = mount_path_find(&r->path, r->file);
+	error = mount_path_find(&r->path, file);
 	r->path.typed = r->typed;
 	if (error == 0) {
 		error = create(r);
@@ -231,6 +242,16 @@ static int refuse(const struct registration *r, int error)
 	return mount_path_fail(&r->path, "register", error);
 }
 
+static void remember_file(struct registration *r)
+{
+	char directory[PATH_MAX];
+
+	memcpy(r->file, r->path.file, sizeof r->file);
+	snprintf(r->absolute, sizeof r->absolute, "%s/%s",
+		 getcwd(directory, sizeof directory) != NULL ? directory : ".",
+		 r->file);
+}
+
 /* A committed agent outlives a signal, so it can remove the file before the
  * supervisor exits. */
 static int begin(struct registration *r, struct agent *agent)
@@ -242,7 +263,7 @@ static int begin(struct registration *r, struct agent *agent)
 	if (error != 0) {
 		return error;
 	}
-	memcpy(r->file, r->path.file, sizeof r->file);
+	remember_file(r);
 	while (!agent_commit(agent)) {
 		agent_retreat(agent);
 	}
