@@ -65,7 +65,7 @@ def bad_arguments_change_nothing(job):
 @with_job
 def wait_ends_with_75(job):
     job.start_up(SLEEP)
-    job.start("note ran", "--wait", 0, node=NODES[1]).expect_end(75, "not free")
+    job.start("note ran", "--wait", 0, node=NODES[1]).expect_end(75, "not free\n")
     began = time.monotonic()
     job.start("note ran", "--wait", 0.3, node=NODES[1]).expect_end(75, "not free")
     expect("it has waited", time.monotonic() - began >= 0.3, True)
