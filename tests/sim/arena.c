@@ -16,6 +16,9 @@
 #include <sys/mman.h>
 #include <sys/queue.h>
 
+#define XXH_STATIC_LINKING_ONLY
+#include <xxhash.h>
+
 #include "tests/sim/sim_internal.h"
 
 void *__real_malloc(size_t size);
@@ -28,6 +31,8 @@ void *__wrap_realloc(void *block, size_t size);
 void __wrap_free(void *block);
 int __wrap_vasprintf(char **text, const char *format, va_list args)
 	__attribute__((format(printf, 2, 0)));
+XXH3_state_t *__wrap_XXH3_createState(void);
+XXH_errorcode __wrap_XXH3_freeState(XXH3_state_t *state);
 
 enum { OWNERS = SIM_NODES_MAX + 1, CLASSES = 160 };
 
@@ -275,4 +280,27 @@ int __wrap_vasprintf(char **text, const char *format, va_list args)
 		size = vsnprintf(*text, (size_t)size + 1, format, args);
 	}
 	return size;
+}
+
+/* --- Replacements for libxxhash ------------------------------------------- */
+
+/* The library would take these from the C library, and a node that dies during a
+ * snapshot would leak them. The address of the block precedes the state. */
+XXH3_state_t *__wrap_XXH3_createState(void)
+{
+	const size_t alignment = _Alignof(XXH3_state_t);
+	uint8_t *block = __wrap_calloc(1, alignment + sizeof(XXH3_state_t));
+	void *state = block + alignment - (uintptr_t)block % alignment;
+
+	memcpy((uint8_t *)state - sizeof block, &block, sizeof block);
+	return state;
+}
+
+XXH_errorcode __wrap_XXH3_freeState(XXH3_state_t *state)
+{
+	void *block;
+
+	memcpy(&block, (uint8_t *)state - sizeof block, sizeof block);
+	arena_free(block);
+	return XXH_OK;
 }

@@ -4,6 +4,7 @@
 
 # The functions that the simulator replaces or intercepts.
 SIM_WRAPS = malloc calloc realloc free vasprintf abort exit _exit check_failed \
+	XXH3_createState XXH3_freeState \
 	pthread_create pthread_join pthread_sigmask pthread_setname_np \
 	pthread_mutex_init pthread_mutex_destroy \
 	pthread_mutex_lock pthread_mutex_trylock pthread_mutex_unlock pthread_condattr_init pthread_condattr_setclock \
