@@ -256,10 +256,8 @@ static void remember_file(struct registration *r)
  * supervisor exits. */
 static int begin(struct registration *r, struct agent *agent)
 {
-	int error;
+	int error = mount_path_find(&r->path, r->typed);
 
-	agent_limit(agent, clock_ms() + LIMIT_TIMEOUT_MS + ANSWER_MARGIN_MS);
-	error = mount_path_find(&r->path, r->typed);
 	if (error != 0) {
 		return error;
 	}
@@ -328,12 +326,14 @@ int registration_run(const char *file, struct bytes content,
 				 .content = content,
 				 .lock = PTHREAD_MUTEX_INITIALIZER,
 				 .handle = -1};
+	uint64_t limit_ms = clock_ms() + LIMIT_TIMEOUT_MS + ANSWER_MARGIN_MS;
 
 	return supervisor_run(
 		&(struct supervisor_task){.name = "register",
 					  .path = file,
 					  .argv = argv,
 					  .grace_ms = SUPERVISOR_GRACE_MS,
+					  .limit_ms = limit_ms,
 					  .serve = serve,
 					  .context = &r});
 }

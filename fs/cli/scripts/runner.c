@@ -83,18 +83,21 @@ static bool has_waited_enough(const struct runner *r)
 	return clock_ms() >= r->give_up_ms;
 }
 
-/* With --wait, give the daemon its time to answer the next call. */
-static void expect_answer(const struct runner *r)
+/* With --wait, return when the daemon must have answered the next call; otherwise 0. */
+static uint64_t limit_ms(const struct runner *r)
 {
 	uint32_t timeout_ms = r->file.path.info.timeout_ms;
 
-	if (r->give_up_ms != RUNNER_FOR_EVER) {
-		agent_limit(
-			r->agent,
-			(has_waited_enough(r) ? clock_ms() : r->give_up_ms) +
-				(timeout_ms ? timeout_ms : LIMIT_TIMEOUT_MS) +
-				LATENESS_MS);
+	if (r->give_up_ms == RUNNER_FOR_EVER) {
+		return 0;
 	}
+	return (has_waited_enough(r) ? clock_ms() : r->give_up_ms) +
+	       (timeout_ms != 0 ? timeout_ms : LIMIT_TIMEOUT_MS) + LATENESS_MS;
+}
+
+static void expect_answer(const struct runner *r)
+{
+	agent_limit(r->agent, limit_ms(r));
 }
 
 /* False: the supervisor has given up. */
@@ -394,6 +397,7 @@ int runner_run(const struct runner_options *options)
 					  .path = options->lock_file,
 					  .argv = options->argv,
 					  .grace_ms = options->grace_ms,
+					  .limit_ms = limit_ms(&r),
 					  .serve = serve,
 					  .prepare = enroll,
 					  .context = &r});

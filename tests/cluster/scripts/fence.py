@@ -8,13 +8,14 @@ import re
 import signal
 import subprocess
 import sys
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from multiprocessing.connection import Listener
 from pathlib import Path
 
 from cases import (CLUSTER, LONG, NODES, SLOW, NotReached, attempt, frozen, play_all, run,
                    states_of)
 from takeover_client import Wrong, expect, wait_for
+from tracing import traced
 
 N1, N2, N3 = NODES
 RAFTFSCTL = os.environ["RAFTFSCTL"]
@@ -209,11 +210,15 @@ def a_paused_runner_lets_no_change_through(d, *order):
              "command": [process.pid for process in Process.everyone], "daemon": [N1.daemon()]}
     N2.lead()
     try:
-        send(signal.SIGSTOP, *itertools.chain(*parts.values()))
-        tell_all(calls)
-        before = succeed(d)
-        for part in order:
-            resume(part, parts[part])
+        with ExitStack() as tracing:
+            tracing.enter_context(traced(keeper))
+            send(signal.SIGSTOP, *itertools.chain(*parts.values()))
+            tell_all(calls)
+            before = succeed(d)
+            for part in order:
+                if part == "keeper":
+                    tracing.close()
+                resume(part, parts[part])
     finally:
         send(signal.SIGCONT, *itertools.chain(*parts.values()))
     expect("the exit code", started.wait(30 * SLOW), 76)

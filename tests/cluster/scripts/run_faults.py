@@ -18,12 +18,13 @@ import sys
 import threading
 import time
 from collections import Counter
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
 import run_faults_job
 from run_faults_cluster import (PROGRAMS, SESSION_SECONDS, SLOW, TOP, Loop, Node, Story,
-                                children_of, send, states_of, stop_family, wait_for)
+                                children_of, is_keeper, send, states_of, stop_family, wait_for)
 from takeover_client import Wrong, expect
+from tracing import traced
 
 GRACE_SECONDS = 1.5  # so long that a command outlives its session
 # As raftfsctl-run(8) gives it. The leader adds a fifth for the drift of clocks.
@@ -323,8 +324,8 @@ def killed_agent(trial, node, holder):
 
 
 def killed_runner_and_keeper(trial, node, holder):
-    """Nobody is left to stop the command, so it must keep the lock. It cannot if a busy
-    machine costs its node the session meanwhile."""
+    """Nobody is left to stop the command's second process, so it must keep the lock. It
+    cannot if a busy machine costs its node the session meanwhile."""
     session = node.status("session")
     trial.excused = lambda fence: fence == holder.fence and node.status("session") != session
     for number in (signal.SIGSTOP, signal.SIGKILL):
@@ -424,17 +425,21 @@ def hand_over(trial, node, holder):
 def paused_machine(trial, node, holder):
     """A paused machine has no clock, but stopped processes have one. So the runner's
     own processes go on only when the command has tried to write again."""
-    with trial.takeover(without=node):
-        stopped = [pid for runner in trial.runners if runner.node is node
-                   for pid in stop_family(runner.process.pid)] + stop_family(node.guard.pid)
-        late = {fence for fence, pid in run_faults_job.living(trial.judge) if pid in stopped}
-        trial.excused = lambda fence: fence in late
-    commands = [pid for fence in late for pid in trial.processes_of(fence)]
-    for pid in stopped[stopped.index(node.guard.pid):] + commands:
-        send(pid, signal.SIGCONT)
-    trial.wait_until_healthy()
-    if commands:
-        try_late_writes(trial, late)
+    with ExitStack() as keepers:
+        with trial.takeover(without=node):
+            stopped = [pid for runner in trial.runners if runner.node is node
+                       for pid in stop_family(runner.process.pid)]
+            for pid in filter(is_keeper, stopped):
+                keepers.enter_context(traced(pid))
+            stopped += stop_family(node.guard.pid)
+            late = {fence for fence, pid in run_faults_job.living(trial.judge) if pid in stopped}
+            trial.excused = lambda fence: fence in late
+        commands = [pid for fence in late for pid in trial.processes_of(fence)]
+        for pid in stopped[stopped.index(node.guard.pid):] + commands:
+            send(pid, signal.SIGCONT)
+        trial.wait_until_healthy()
+        if commands:
+            try_late_writes(trial, late)
     for pid in reversed(stopped):
         send(pid, signal.SIGCONT)
     wait_for("the paused command is gone", lambda: not any(map(trial.processes_of, late)))

@@ -55,6 +55,10 @@ def states_of(pid):
     return {text.rpartition(") ")[2][0] for text in read_tasks(pid, "stat")}
 
 
+def is_keeper(pid):
+    return read_tasks(pid, "comm") == ["raftfs-keeper\n"] and states_of(pid) != {"Z"}
+
+
 def stop_family(pid):
     """Stop a process and its descendants. Return their IDs, parents first."""
     send(pid, signal.SIGSTOP)

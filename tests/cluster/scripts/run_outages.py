@@ -5,8 +5,9 @@ import signal
 import time
 
 from cases import LONG, NODES, SLOW, frozen, play_all
-from runners import SLEEP, STUBBORN, is_gone, with_job
+from runners import SLEEP, STUBBORN, Runner, is_gone, with_job
 from takeover_client import expect, wait_for
+from tracing import traced
 
 LEADER, OTHER, OWN = NODES
 GRACE = ("--grace", SLOW)
@@ -26,8 +27,8 @@ def await_quorum():
 def frozen_daemon_stops_the_command(job, stopped):
     """Either of runner and keeper is enough for that."""
     first, second = start_both(job)
-    pids = {"nobody": [], "runner": [first.pid], "keeper": [first.keeper()]}[stopped]
-    with frozen(OWN.daemon(), *pids):
+    halt = {"nobody": frozen(), "runner": frozen(first.pid), "keeper": traced(first.keeper())}
+    with halt[stopped], frozen(OWN.daemon()):
         second.expect_end(0)
         job.await_notes("up", "TERM", "second")
         if stopped != "runner":
@@ -36,6 +37,18 @@ def frozen_daemon_stops_the_command(job, stopped):
             expect("the rest of stderr", os.read(first.stderr.fileno(), 1), b"")
     if stopped == "runner":
         first.expect_end(76, "no leader has confirmed")
+    await_quorum()
+
+
+@with_job
+def command_is_killed_if_all_are_stopped(job):
+    first, second = start_both(job)
+    with frozen(first.pid, first.agent()):
+        os.kill(first.keeper(), signal.SIGSTOP)
+        with frozen(OWN.daemon()):
+            second.expect_end(0)
+    first.expect_end(76, "no leader has confirmed")
+    expect("the commands overlap", "OVERLAP" in job.notes(), False)
     await_quorum()
 
 
@@ -54,7 +67,7 @@ def paused_machine_gives_no_grace(job):
     command = job.command()
     os.kill(command, signal.SIGSTOP)
     with frozen(OWN.daemon(), first.pid, first.agent()):
-        with frozen(first.keeper()):
+        with traced(first.keeper()):
             second.expect_end(0)
         wait_for("the command is killed", lambda: is_gone(command))
     first.expect_end(76, "the command was stopped")
@@ -119,7 +132,10 @@ def waiter_outlives_its_session(job):
     second = job.start_waiting("note second", node=OWN)
     with frozen(OWN.daemon()):
         signaled = job.start("note signaled", node=OWN)
+        in_tree = Runner([*job.words("", "--wait", 0, node=OWN)[:-3], OWN / job.path.parent / "x"])
+        job.runners.append(in_tree)
         job.start("note hasty", "--wait", 0, node=OWN).expect_end(69, "does not answer")
+        in_tree.expect_end(69, "does not answer")
         signaled.terminate()
         signaled.expect_end(-signal.SIGTERM)
         wait_for("the session ends", lambda: "wait" not in job.locks())
@@ -149,6 +165,7 @@ play_all([
     (frozen_daemon_stops_the_command, "nobody"),
     *([(frozen_daemon_stops_the_command, "runner"),
        (frozen_daemon_stops_the_command, "keeper"),
+       command_is_killed_if_all_are_stopped,
        stopped_agent_stops_the_command,
        paused_machine_gives_no_grace,
        suspended_job_outlives_its_first_deadline,

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Signals for `raftfsctl run`, and the end of the command's processes; see run.sh."""
 import os
+import shutil
 import signal
 import subprocess
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
 
 from cases import NODES, frozen, play_all
@@ -19,6 +21,8 @@ signal.signal(signal.SIGTERM, signal.SIG_IGN)
 while os.path.exists("notes") and os.fork() == 0:
     os.setsid()'; """
 MAIN_PROCESS_OF_A_UNIT = ["sh", "-c", 'export SYSTEMD_EXEC_PID=$$; exec "$@"', "sh"]
+WITH_HIDEPID = ["unshare", "--mount", "sh", "-ec", """mount -t proc -o hidepid=2 proc /proc
+    exec setpriv --reuid 65534 --regid 65534 --clear-groups "$@" """, "sh"]
 
 
 def expect_only(job, runner, *notes):
@@ -160,20 +164,52 @@ def killed_agent_stops_the_command(job):
     expect("a process of the command is left", job.is_alive(), False)
 
 
-@with_job
-def command_keeps_the_lock_if_all_are_killed(job):
-    runner = job.start_up(f"({STUBBORN}) & wait")
+def kill_at_once(job, runner):
     pids = runner.pid, runner.keeper(), runner.agent()
     for number in signal.SIGSTOP, signal.SIGKILL:
         for pid in pids[::-1]:
             os.kill(pid, number)
     wait_for("they are dead", lambda: all(map(is_gone, [*pids, job.command()])))
+
+
+@with_job
+def group_of_the_command_dies_if_all_are_killed(job):
+    kill_at_once(job, job.start_up(f"({STUBBORN}) & wait"))
+    try:
+        wait_for("the child of the command is dead", lambda: not job.is_alive())
+    finally:
+        with suppress(ProcessLookupError):
+            os.killpg(job.command(), signal.SIGKILL)
+
+
+@with_job
+def detached_process_keeps_the_lock_if_all_are_killed(job):
+    kill_at_once(job, job.start_up(
+        "setsid sh -c 'echo $$ >other; echo up >>notes; exec sleep 300' & wait"))
     try:
         expect("the child of the command runs", job.is_alive(), True)
         job.start("", "--wait", 0.2).expect_end(75, "not free")
         expect("the state of the lock", job.locks().split()[0], "holds")
     finally:
-        os.killpg(job.command(), signal.SIGKILL)
+        os.kill(int((job.local / "other").read_text()), signal.SIGKILL)
+
+
+@with_job
+def process_that_hidepid_hides_is_stopped(job, victim):
+    """A program that its user may not read is not dumpable."""
+    shutil.copy("/bin/sh", job.local / "hidden")
+    (job.local / "hidden").chmod(0o711)
+    job.start("").expect_end(0)
+    runner = job.start_up("""exec 3<&0; ./hidden -c 'echo up >>notes; read line <&3' & wait""",
+                          prefix=WITH_HIDEPID, stdin=subprocess.PIPE)
+    with runner.stdin:
+        if victim == "keeper":
+            os.kill(runner.keeper(), signal.SIGKILL)
+            runner.expect_end(76, "was killed")
+        else:
+            runner.terminate()
+            runner.expect_end(-signal.SIGTERM)
+        job.expect_free()
 
 
 @with_job
@@ -243,7 +279,10 @@ play_all([
     (killed_process_is_covered, "group"),
     (killed_process_is_covered, "keeper"),
     killed_agent_stops_the_command,
-    command_keeps_the_lock_if_all_are_killed,
+    group_of_the_command_dies_if_all_are_killed,
+    detached_process_keeps_the_lock_if_all_are_killed,
+    (process_that_hidepid_hides_is_stopped, "runner"),
+    (process_that_hidepid_hides_is_stopped, "keeper"),
     process_that_may_not_be_killed_keeps_the_lock,
     earlier_children_of_the_caller_are_spared,
     stopped_runner_holds_nobody_up,

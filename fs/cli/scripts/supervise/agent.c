@@ -86,13 +86,8 @@ static void listen_until(struct agent *a, uint64_t until_ms)
 
 void agent_limit(struct agent *a, uint64_t limit_ms)
 {
-	bool is_first = a->shared->limit_ms == 0;
-
 	if (limit_ms > a->shared->limit_ms) {
 		a->shared->limit_ms = limit_ms;
-	}
-	if (is_first) {
-		supervision_send(a->socket, MESSAGE_LOOK, -1);
 	}
 }
 

@@ -30,9 +30,7 @@ enum agent_news {
 	AGENT_ABANDONED,
 };
 
-/* If the command has not started by then, the supervisor says that the daemon does
- * not answer, and exits with 69. The first call sets a limit; later ones can only
- * postpone it. */
+/* Postpone limit_ms of the task. If the task has none, limit_ms must be 0. */
 void agent_limit(struct agent *a, uint64_t limit_ms);
 
 /* False: the supervisor is stopped or is exiting, so the command could not start

@@ -127,7 +127,8 @@ static int send_signal(int process, pid_t pid, int number)
 struct pass {
 	const struct descendants *d;
 	int number; /* the signal; 0: none */
-	/* A process up to this ID is a descendant only if it is in `members`. */
+	/* A process up to this ID is a descendant only if it is in `members`.
+	 * INT_MAX: the pass visits only IDs that were just found to be descendants. */
 	pid_t seen;
 	struct pid_set members;
 	pid_t immune;
@@ -156,11 +157,32 @@ static bool is_member(const struct pass *p, int process, pid_t pid)
 	return false;
 }
 
+/* With hidepid, /proc hides even the user's own processes unless they are dumpable. But
+ * their parents still list them. The children of such a process are found once it is
+ * dead, because they go to the subreaper then. */
+static void visit_hidden(struct pass *p, pid_t pid)
+{
+	int error;
+
+	if (p->seen != INT_MAX || contains(&p->d->spared, pid) ||
+	    descendants_self() != getpid()) {
+		return;
+	}
+	error = kill(pid, p->number) == 0 ? 0 : errno;
+	if (error != ESRCH) {
+		pid_set_add(&p->members, pid);
+	}
+	if (error == EPERM) {
+		p->immune = pid;
+	}
+}
+
 static void visit(struct pass *p, pid_t pid)
 {
 	int process = open_process(pid);
 
 	if (process < 0) {
+		visit_hidden(p, pid);
 		return;
 	}
 	if (is_member(p, process, pid)) {

@@ -8,6 +8,7 @@
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -30,6 +31,7 @@ struct keeper {
 	struct stopper stopper;
 	pid_t command; /* 0: it has been reaped */
 	pid_t group;   /* of the supervisor */
+	timer_t alarm; /* it sends SIGCONT (supervisor.h, SV6) */
 };
 
 static NORETURN void fail(const struct keeper *k)
@@ -104,6 +106,17 @@ static NORETURN void run_command(const struct keeper *k, pid_t keeper)
 	_exit(program_execute(shared->task.name, shared->task.argv));
 }
 
+/* When one end of a pipe is closed for the last time, the kernel signals the owner of
+ * the other end. Either end may be the first. */
+static void kill_group_with_pipe(const int ends[2], pid_t group)
+{
+	for (int i = 0; i < 2; i++) {
+		(void)fcntl(ends[i], F_SETSIG, SIGKILL);
+		(void)fcntl(ends[i], F_SETOWN, -group);
+		(void)fcntl(ends[i], F_SETFL, O_ASYNC);
+	}
+}
+
 static void start_command(struct keeper *k)
 {
 	pid_t keeper = getpid();
@@ -118,6 +131,7 @@ static void start_command(struct keeper *k)
 	}
 	if (!k->shared->shares_group) {
 		(void)setpgid(k->command, k->command);
+		kill_group_with_pipe(k->fds.pipe, k->command);
 	}
 }
 
@@ -126,7 +140,8 @@ static bool is_kept(int fd, const void *context)
 	const struct keeper *k = context;
 
 	return fd == k->fds.supervisor || fd == k->fds.agent ||
-	       fd == k->fds.held || fd == k->waiter.timer ||
+	       fd == k->fds.held || fd == k->fds.pipe[0] ||
+	       fd == k->fds.pipe[1] || fd == k->waiter.timer ||
 	       fd == k->waiter.signals;
 }
 
@@ -217,15 +232,25 @@ static bool reap(struct keeper *k)
 	return pid >= 0;
 }
 
+/* This process wakes one grace period earlier and sets the alarm again. */
+static void set_alarm(const struct keeper *k)
+{
+	struct itimerspec when = supervision_time(k->shared->deadline_ms);
+
+	CHECK(timer_settime(k->alarm, TIMER_ABSTIME, &when, NULL) == 0);
+}
+
 static void keep(struct keeper *k)
 {
 	int agent = k->fds.agent;
 
 	while (reap(k)) {
-		unsigned ready =
-			supervision_wait(&k->waiter, k->fds.supervisor, agent,
-					 stopper_step(&k->stopper));
+		uint64_t next_ms = stopper_step(&k->stopper);
+		unsigned ready;
 
+		set_alarm(k);
+		ready = supervision_wait(&k->waiter, k->fds.supervisor, agent,
+					 next_ms);
 		if (ready & SUPERVISION_FIRST) {
 			hear_supervisor(k);
 		}
@@ -244,14 +269,18 @@ void keeper_run(struct supervision *shared,
 			   .stopper = {shared,
 				       .processes.root = descendants_self()},
 			   .group = getpgrp()};
+	struct sigevent resume = {.sigev_notify = SIGEV_SIGNAL,
+				  .sigev_signo = SIGCONT};
 	sigset_t children;
 
 	sigemptyset(&children);
 	sigaddset(&children, SIGCHLD);
 	if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 ||
+	    timer_create(CLOCK_BOOTTIME, &resume, &k.alarm) != 0 ||
 	    !supervision_waiter_open(&k.waiter, &children)) {
 		fail(&k);
 	}
+	set_alarm(&k);
 	start_command(&k);
 	(void)setsid();
 	process_title_set("raftfs-keeper");

@@ -14,6 +14,8 @@ struct keeper_descriptors {
 	/* A socket. The command starts at a message, and exits if it is closed. */
 	int gate;
 	int held; /* of agent_start(); or -1 */
+	/* Only supervisor and keeper have it, each with both ends (supervisor.h, SV5). */
+	int pipe[2];
 };
 
 /* A signal that the supervisor has got. */

@@ -49,13 +49,18 @@ void supervision_waiter_close(struct supervision_waiter *w)
 	close(w->signals);
 }
 
+/* The nanosecond keeps the time 0 from disarming the timer. */
+struct itimerspec supervision_time(uint64_t time_ms)
+{
+	return (struct itimerspec){
+		.it_value = {(time_t)(time_ms / 1000),
+			     (long)(time_ms % 1000) * 1000000 + 1}};
+}
+
 unsigned supervision_wait(const struct supervision_waiter *w, int first,
 			  int second, uint64_t until_ms)
 {
-	/* The nanosecond keeps the time 0 from disarming the timer. */
-	struct itimerspec when = {
-		.it_value = {(time_t)(until_ms / 1000),
-			     (long)(until_ms % 1000) * 1000000 + 1}};
+	struct itimerspec when = supervision_time(until_ms);
 	struct pollfd fds[] = {{.fd = first, .events = POLLIN},
 			       {.fd = second, .events = POLLIN},
 			       {.fd = w->timer, .events = POLLIN},

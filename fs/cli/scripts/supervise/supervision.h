@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <time.h>
 
 #include "fs/cli/scripts/supervise/supervisor.h"
 
@@ -77,6 +78,9 @@ struct supervision_waiter {
 MUST_USE bool supervision_waiter_open(struct supervision_waiter *w,
 				      const sigset_t *signals);
 void supervision_waiter_close(struct supervision_waiter *w);
+
+/* Return the setting of a timer that expires at this time of clock_ms(). */
+struct itimerspec supervision_time(uint64_t time_ms);
 
 enum { SUPERVISION_FIRST = 1, SUPERVISION_SECOND = 2 };
 

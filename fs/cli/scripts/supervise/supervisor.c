@@ -211,19 +211,21 @@ static int await_child(struct supervisor *s, const struct child *child, int *fd)
  * until this process has seen every signal that came before. */
 static int start_command(struct supervisor *s, int held)
 {
+	struct keeper_descriptors fds = {.agent = s->agent.socket,
+					 .held = held};
 	int exit_code;
 	int gate[2];
 
 	stopper_prepare(s->shared, held);
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, gate) != 0 ||
-	    !fork_child(s, &s->keeper)) {
+	    pipe2(fds.pipe, O_CLOEXEC) != 0 || !fork_child(s, &s->keeper)) {
 		return fail(s);
 	}
 	close(gate[s->keeper.pid != 0]);
 	if (s->keeper.pid == 0) {
-		keeper_run(s->shared, &(struct keeper_descriptors){
-					      s->keeper.socket, s->agent.socket,
-					      gate[1], held});
+		fds.supervisor = s->keeper.socket;
+		fds.gate = gate[1];
+		keeper_run(s->shared, &fds);
 	}
 	if (held >= 0) {
 		close(held);
@@ -482,7 +484,8 @@ int supervisor_run(const struct supervisor_task *task)
 					 .supervisor = getpid(),
 					 .manager = find_manager(),
 					 .shares_group = has_terminal(),
-					 .agent_code = -1};
+					 .agent_code = -1,
+					 .limit_ms = task->limit_ms};
 	s.stopper.shared = s.shared;
 	exit_code = supervise(&s);
 	pid_set_deinit(&s.strangers);

@@ -18,7 +18,10 @@
  *   SV3  If any of the three is killed, the others stop the command.
  *   SV4  With a controlling terminal, the command stays in the supervisor's
  *        process group, so job control works as it would without a supervisor.
- *        Otherwise it gets a group of its own. */
+ *        Otherwise it gets a group of its own.
+ *   SV5  If supervisor and keeper are both killed, the kernel kills the command's
+ *        first process, and its group if it has one of its own.
+ *   SV6  If the keeper is stopped, the kernel continues it at the deadline. */
 #ifndef FS_CLI_SCRIPTS_SUPERVISE_SUPERVISOR_H
 #define FS_CLI_SCRIPTS_SUPERVISE_SUPERVISOR_H
 
@@ -37,6 +40,9 @@ struct supervisor_task {
 	 * signal. */
 	const char *const *argv;
 	uint32_t grace_ms; /* from SIGTERM to SIGKILL */
+	/* If the command has not started by this time of clock_ms(), the supervisor
+	 * says that the daemon does not answer, and exits with 69. 0: never. */
+	uint64_t limit_ms;
 	/* Runs in the agent, once the command is known to be executable. If it
 	 * returns before agent_start(), it has printed one line, or has nothing
 	 * to do, and its result is the exit code. Later the result is ignored. */
@@ -49,7 +55,7 @@ struct supervisor_task {
 };
 
 /* Return the exit code: that of serve() or of the command, 126 or 127 if the
- * command cannot be run, 69 after agent_limit(), or 76 if the command had to be
+ * command cannot be run, 69 after the limit, or 76 if the command had to be
  * stopped. If the command has died of SIGHUP, SIGINT, SIGPIPE or SIGTERM, or if a
  * signal came before its start, this process dies of the same signal.
  *
