@@ -8,6 +8,7 @@ import re
 import signal
 import subprocess
 import sys
+import time
 from contextlib import ExitStack, suppress
 from multiprocessing.connection import Listener
 from pathlib import Path
@@ -321,6 +322,62 @@ def many_runs_may_map_one_file(d):
     process.does("store")
 
 
+def write_backs_precede_the_end_of_their_run(d):
+    """Before Linux 6.16, munmap(2) and exit do not wait for them."""
+    size = 2 << 20
+    (N1 / d / "file").write_bytes(b"." * size)
+    runner = runner_of(d)
+    process = runner.child().does("hold", "file", N1 / d / "file", os.O_RDWR).does("dirty", "file")
+    with frozen(N1.daemon()):
+        process.tell("unmap")
+        wait_for("the kernel has sent the pages", lambda: process.connection.poll()
+                 or "D" in states_of(process.pid))
+        runner.tell("end")
+    expect("the end of the run", runner.outcome(), None)
+    expect("the stores that have arrived", (N2 / d / "file").read_bytes().count(b"!"), size)
+    expect("the outcome of munmap", process.outcome(), None)
+
+
+def the_end_of_a_run_waits_a_second_for_a_map_that_stays(d):
+    (N1 / d / "file").write_text("base")
+    runner = runner_of(d)
+    runner.child().does("hold", "file", N1 / d / "file", os.O_RDWR).does("open_map", "file")
+    began = time.monotonic()
+    runner.does("end")
+    expect("it has waited", time.monotonic() - began > 0.9, True)
+
+
+def expect_file_fences(count):
+    wait_for(f"open files have {count} fences",
+             lambda: f'raftfs_resource_used{{resource="file_fences"}} {count}\n'
+             in (N1 / ".raftfs/metrics").read_text())
+
+
+def no_user_can_fill_the_takeover_state_with_fences(d):
+    file = N1 / d / "file"
+    file.write_text("base")
+    for path in file, file.parent:
+        path.chmod(0o777)
+    process = outsider().does("hold", "inherited", file, os.O_RDWR).does("become", USER)
+    for i in range(8):
+        process = process.does("begin", N1 / d / f"lock{i}").does("enroll").child()
+    process.fails("EMFILE", "hold_many", file, 8200)
+    expect_file_fences(12288)
+    N1.upgrade()
+    expect_file_fences(12288)
+    process.fails("EMFILE", "echo", file)
+    process.fails("EMFILE", "hold", "new", N1 / d / "new", os.O_RDWR | os.O_CREAT)
+    if MAPS:
+        process.fails("EFAULT", "fill_page", "inherited")
+    expect("the new file exists", (N2 / d / "new").exists(), False)
+    expect("the content", (N2 / d / "file").read_text(), "base")
+    runner_of(d).child().does("hold", "file", file, os.O_RDWR).does("close", "file")
+    process.does("close", 0)
+    expect_file_fences(12280)
+    process.does("hold", 0, file, os.O_RDWR).kill()
+    expect_file_fences(0)
+
+
 def the_shared_memory_of_a_database_is_not_fenced(d):
     """A write-back that is refused would drop the stores of all its programs."""
     (N1 / d / "db-shm").write_text("base")
@@ -455,7 +512,9 @@ play_all([
     tidily(all_changes_work_under_the_lock),
     tidily(a_deferred_truncation_precedes_the_end_of_its_run),
     tidily(inherited_descriptors_are_fenced_by_who_uses_them),
-    *([tidily(many_runs_may_map_one_file)] if MAPS else []),
+    *([tidily(many_runs_may_map_one_file),
+       tidily(write_backs_precede_the_end_of_their_run),
+       tidily(the_end_of_a_run_waits_a_second_for_a_map_that_stays)] if MAPS else []),
     tidily(the_shared_memory_of_a_database_is_not_fenced),
     tidily(a_fenced_process_can_give_everything_up),
     *(tidily(the_fence_ends_with_its_run, how) for how in ("end", "close")),
@@ -466,6 +525,7 @@ play_all([
     tidily(a_lock_covers_whom_its_runner_could_kill),
     tidily(enrolling_needs_the_lock_and_a_view_of_all_processes),
     tidily(the_fence_survives_a_takeover),
+    tidily(no_user_can_fill_the_takeover_state_with_fences),
     tidily(a_deferred_truncation_is_fenced, "killed"),
     tidily(a_paused_machine_changes_nothing, "command"),
     *([tidily(a_deferred_truncation_is_fenced, "frozen"),

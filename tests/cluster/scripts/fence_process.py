@@ -6,6 +6,7 @@ import errno
 import fcntl
 import mmap
 import os
+import resource
 import signal
 import struct
 import subprocess
@@ -75,6 +76,12 @@ def hold(name, path, flags):
     held[name] = os.open(path, flags, 0o666)
 
 
+def hold_many(path, count):
+    resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
+    for i in range(count):
+        hold(i, path, os.O_RDWR)
+
+
 def close(name):
     os.close(held.pop(name))
 
@@ -130,9 +137,29 @@ def open_map(name):
     held["map"][:1] = held["map"][:1]
 
 
+def fill_page(name):
+    """The kernel touches the page, so a failure is EFAULT instead of SIGBUS."""
+    os.write(os.pipe()[1], mmap.mmap(held[name], 4))
+
+
 def store(data=b"late"):
     held["map"][:] = data
     held["map"].flush()
+
+
+def dirty(name):
+    """Store into every page. The map alone keeps the file open then."""
+    size = os.fstat(held[name]).st_size
+    LIBC.mmap.restype = ctypes.c_void_p  # Python's own map would keep a descriptor
+    address = LIBC.mmap(None, ctypes.c_size_t(size), mmap.PROT_READ | mmap.PROT_WRITE,
+                        mmap.MAP_SHARED, held[name], ctypes.c_long(0))
+    close(name)
+    ctypes.memset(address, ord("!"), size)
+    held["pages"] = ctypes.c_void_p(address), ctypes.c_size_t(size)
+
+
+def unmap():
+    checked(LIBC.munmap(*held.pop("pages")))
 
 
 def replace(name):
