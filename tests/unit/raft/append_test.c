@@ -86,6 +86,12 @@ static void an_unknown_term_before_the_first_entry_is_no_match(void **state)
 	assert_null(single_core_sent(&s, RAFT_APPEND_REPLY, 2, 0));
 	assert_int_equal(single_core_status(&s).counters.messages_ignored, 1);
 	single_core_deinit(&s);
+
+	/* Without a commit index, it does not look like a divergence either. */
+	single_core_init(&s, 3, 2, 1, LOG(1));
+	single_core_append(&s, 2, POS(0, 5), 0, EMPTY);
+	assert_null(single_core_sent(&s, RAFT_APPEND_REPLY, 2, 0));
+	single_core_deinit(&s);
 }
 
 /* Known bug 26: (prev none, first = 50). */
