@@ -49,7 +49,7 @@ must make --no-print-directory BUILD="$BUILD" DESTDIR="$CLUSTER_DIR/root" \
 [[ "$("$CLUSTER_DIR/root/usr/bin/raftfsctl" --version)" =~ ^raftfsctl\ [0-9.]+$ ]] ||
 	fail "raftfsctl does not say its version"
 must diff <(find "$CLUSTER_DIR/root" -type f -printf '%P\n' | sort) <(
-	printf '%s\n' etc/raftfs/raftfs.conf usr/sbin/mount.raftfs \
+	printf '%s\n' etc/raftfs/raftfs.conf usr/sbin/mount.raftfs usr/include/raftfs/ioctl.h \
 		usr/{bin,share/bash-completion/completions}/raftfs{,ctl} \
 		usr/lib/systemd/system/raftfs{,@,-watch@}.service \
 		usr/bin/raftfs-backup usr/lib/systemd/system/raftfs-backup{,@}.{service,timer} \
