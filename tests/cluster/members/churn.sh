@@ -82,10 +82,15 @@ try_add() { # N
 	note "add n$1 ${how[*]-}"
 	ask "$by" member add "n$1" "${ADDR[$1]}" "${how[@]}" && launch "$1"
 }
+# During a replacement, a removal only takes the replacement back. The old member
+# stays, so the new node must not count as its return.
 try_remove() { # N
 	is_member "$1" || return 0
 	note "remove n$1"
-	ask "$by" member remove "n$1"
+	ask "$by" member remove "n$1" || return
+	[[ " $members " == *" n$1="*" n$1="* ]] || return 0
+	kill_it "$1"
+	rm -rf "${DATA[$1]}"
 }
 try_kill() { # N
 	[ -n "${PID[$1]:-}" ] || return 0
