@@ -200,7 +200,8 @@ static void mark_ancestors(struct registrar *g, uint64_t dir)
 	struct kv_reader *state = kv_newest(g->config.kv);
 
 	for (int i = 0; i < DEPTH_MAX && dir > FS_ROOT; i++) {
-		g->ancestors[dir % ANCESTOR_BITS / 8] |= 1U << dir % 8;
+		g->ancestors[dir % ANCESTOR_BITS / 8] |=
+			(uint8_t)(1U << dir % 8);
 		if (fs_parent(state, dir, &dir) != 0) {
 			return;
 		}
