@@ -69,7 +69,7 @@ def wait_ends_with_75(job):
     began = time.monotonic()
     job.start("note ran", "--wait", 0.3, node=NODES[1]).expect_end(75, "not free")
     expect("it has waited", time.monotonic() - began >= 0.3, True)
-    expect("a request is left", "wait" in job.locks(), False)
+    expect("a request is left", job.waiter_count() > 0, False)
     job.await_notes("up")
 
 
@@ -113,7 +113,7 @@ def cooldown_is_judged_again_at_the_grant(job):
     with open(NODES[0] / job.path, "wb") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         runners = [job.start("note ran", "--cooldown", "1h", node=node) for node in NODES[:2]]
-        wait_for("both wait", lambda: job.locks().count("wait") == 2)
+        wait_for("both wait", lambda: job.waiter_count() == 2)
     for runner in runners:
         runner.expect_end(0)
     job.await_notes("ran")

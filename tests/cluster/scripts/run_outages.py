@@ -138,7 +138,7 @@ def waiter_outlives_its_session(job):
         in_tree.expect_end(69, "does not answer")
         signaled.terminate()
         signaled.expect_end(-signal.SIGTERM)
-        wait_for("the session ends", lambda: "wait" not in job.locks())
+        wait_for("the session ends", lambda: job.waiter_count() == 0)
     await_quorum()
     first.terminate()
     second.expect_end(0)
@@ -150,7 +150,7 @@ def stopped_daemon_ends_holder_and_waiter(job):
     """This is the last case, because the node stays down."""
     first, second = start_both(job)
     third = job.start("note third", node=OWN)
-    wait_for("both wait", lambda: job.locks().count("wait") == 2)
+    wait_for("both wait", lambda: job.waiter_count() == 2)
     os.kill(OWN.parent, signal.SIGTERM)
     first.expect_end(76, "the command was stopped")
     third.expect_end(69, "the daemon has stopped")

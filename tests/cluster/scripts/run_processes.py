@@ -85,7 +85,7 @@ def signal_ends_a_waiter(job, number):
     waiter = job.start_waiting("note ran")
     waiter.send_signal(number)
     waiter.expect_end(-number)
-    wait_for("the request is withdrawn", lambda: "wait" not in job.locks())
+    wait_for("the request is withdrawn", lambda: job.waiter_count() == 0)
 
 
 @with_job

@@ -75,12 +75,15 @@ class Job:
 
     def start_waiting(self, script, *options, node=NODES[1], **how):
         runner = self.start(script, *options, node=node, **how)
-        wait_for("the runner waits", lambda: "wait" in self.locks())
+        wait_for("the runner waits", self.waiter_count)
         return runner
 
     def locks(self):
         return "".join(line for line in NODES[0].ctl("locks").splitlines(True)
                        if str(self.path) in line)
+
+    def waiter_count(self):
+        return sum(line.startswith("waits") for line in self.locks().splitlines())
 
     def notes(self):
         return (self.local / "notes").read_text().splitlines()
