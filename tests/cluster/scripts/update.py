@@ -201,6 +201,7 @@ def a_file_that_appears_is_kept(d):
 def a_lagging_node_gives_no_old_content(d):
     """The update begins as soon as n3 runs again, before it has caught up."""
     N1.lead()
+    wait_for("n3 has the directory", (N3 / d).exists)
     for count in range(3):
         with frozen(N3.daemon()):
             process = start(N3 / d / "f", f"grep -x {count}")
@@ -315,6 +316,7 @@ def is_in_ioctl(pid):
 def the_exit_code_tells_whether_it_may_be_stored(d):
     """n3 answers reads by itself, so only the proposal waits for the leader."""
     N1.lead()
+    wait_for("n3 has the directory", (N3 / d).exists)
     (N3 / d / "f").write_text("0\n")
     with paused_update(d, N3 / d / "f", ADD_ONE) as storing, frozen(N1.daemon(), N2.daemon()):
         local(d, "go").touch()
@@ -336,6 +338,7 @@ def the_exit_code_tells_whether_it_may_be_stored(d):
 
 def a_dead_mount_gives_69(d):
     """This is the last case, because the node stays down."""
+    wait_for("n3 has the directory", (N3 / d).exists)
     (N3 / d / "f").write_text("1\n")
     daemon = N3.daemon()
     os.kill(N3.parent, signal.SIGSTOP)
