@@ -295,7 +295,7 @@ purge_and_uninstall_leave_only_the_data() {
 	run 'echo kept >/mnt/raftfs/key && mkdir -p src/build && cp /usr/bin/raftfs* src/build'
 	run 'apt purge raftfs'
 	only_data_is_left
-	cp -r man packaging "$ROOT/root/src"
+	cp -r --parents man packaging fs/control/ioctl.h "$ROOT/root/src"
 	run 'cd src && packaging/install.sh install build && systemctl enable --now raftfs'
 	gives n1 'cat /mnt/raftfs/key' kept
 	start_second
