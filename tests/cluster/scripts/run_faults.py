@@ -48,7 +48,7 @@ class Runner(Loop):
     def step(self):
         code = self.raftfsctl("run", "--grace", GRACE_SECONDS, self.node / "locks/job", "--",
                               sys.executable, "-IS", PROGRAMS / "job.py", self.story.path.parent,
-                              self.name, self.node / "work/results")
+                              self.name, self.node / "data/results")
         self.story.tell(f"{self.name} exits with {code}")
         time.sleep(0.3)
 
@@ -66,7 +66,7 @@ class Updater(Loop):
 
     def update(self):
         self.attempts += 1
-        code = self.raftfsctl("update", self.node / "work/counter", "--", "awk",
+        code = self.raftfsctl("update", self.node / "data/counter", "--", "awk",
                               "-v", f"slot={self.slot}", "-v", f"attempt={self.attempts}",
                               "-v", f"allowed= {' '.join(map(str, self.allowed))} ", FILTER)
         if code == 0:
@@ -126,9 +126,9 @@ class Trial:
         for node in self.nodes:
             node.start()
         self.wait_until_healthy()
-        (self.nodes[0] / "work").mkdir()
-        (self.nodes[0] / "work/results").touch()
-        (self.nodes[0] / "work/counter").write_text("0" + " 0" * UPDATERS + "\n")
+        (self.nodes[0] / "data").mkdir()
+        (self.nodes[0] / "data/results").touch()
+        (self.nodes[0] / "data/counter").write_text("0" + " 0" * UPDATERS + "\n")
         for loop in self.loops:
             loop.start()
 
@@ -217,7 +217,7 @@ class Trial:
         return wait_for(f"{path} can be read with a quorum", attempt)[0]
 
     def check_results(self):
-        fences = [int(line) for line in self.read("/work/results").split()]
+        fences = [int(line) for line in self.read("/data/results").split()]
         for line, (before, fence) in enumerate(zip(fences, fences[1:]), 2):
             if fence < before:
                 raise Wrong(f"a write with fence {fence} was applied after one with "
@@ -225,7 +225,7 @@ class Trial:
 
     def check_counter(self):
         """No update may be in progress."""
-        counter, *attempts = map(int, self.read("/work/counter").split())
+        counter, *attempts = map(int, self.read("/data/counter").split())
         successes = sum(updater.successes for updater in self.updaters)
         unknown = sum(updater.unknown for updater in self.updaters)
         if not 0 < successes <= counter <= successes + unknown:
