@@ -54,8 +54,20 @@ void health_add(struct health *h, enum health_severity severity,
 	};
 }
 
+void health_note(struct health *h, const char *about, char *what)
+{
+	if (h->note_count == HEALTH_NOTES) {
+		mem_free(what);
+		return;
+	}
+	h->notes[h->note_count++] = (struct health_note){about, what};
+}
+
 void health_deinit(struct health *h)
 {
+	for (size_t i = 0; i < h->note_count; i++) {
+		mem_free(h->notes[i].what);
+	}
 	for (size_t i = 0; i < h->count; i++) {
 		mem_free(h->problems[i].what);
 	}
@@ -103,10 +115,19 @@ static void add_line(void *context, const struct health_problem *p)
 	buffer_printf(context, ": %s\n", p->action);
 }
 
+static void add_ok_line(const struct health *h, struct buffer *out)
+{
+	buffer_printf(out, "%s: %s", upper[HEALTH_OK], h->summary);
+	for (size_t i = 0; i < h->note_count; i++) {
+		buffer_printf(out, "; %s", h->notes[i].what);
+	}
+	buffer_printf(out, "\n");
+}
+
 void health_text(const struct health *h, struct buffer *out)
 {
 	if (h->count == 0) {
-		buffer_printf(out, "%s: %s\n", upper[HEALTH_OK], h->summary);
+		add_ok_line(h, out);
 	}
 	for_each_problem(h, add_line, out);
 }
@@ -139,6 +160,18 @@ static void put_problem(void *context, const struct health_problem *p)
 	json_end(w);
 }
 
+static void put_notes(const struct health *h, struct json_writer *w)
+{
+	json_begin_array(w, "notes", JSON_INDENTED);
+	for (size_t i = 0; i < h->note_count; i++) {
+		json_begin_object(w, NULL, JSON_ONE_LINE);
+		json_put_text(w, "about", h->notes[i].about);
+		put_ascii(w, "what", h->notes[i].what);
+		json_end(w);
+	}
+	json_end(w);
+}
+
 void health_json(const struct health *h, struct buffer *out)
 {
 	enum health_severity severity = health_severity(h);
@@ -150,6 +183,7 @@ void health_json(const struct health *h, struct buffer *out)
 	json_begin_array(&w, "problems", JSON_INDENTED);
 	for_each_problem(h, put_problem, &w);
 	json_end(&w);
+	put_notes(h, &w);
 	if (h->verdict != NULL && h->verdict_age_ms != UINT64_MAX) {
 		json_put_text(&w, "verified", h->verdict);
 		json_put_uint(&w, "verified_ms", h->verdict_age_ms);

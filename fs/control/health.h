@@ -2,6 +2,9 @@
 /* health.h - `raftfsctl health`: what is wrong with a node and its cluster, and
  * what helps. For people and for monitoring. Pure.
  *
+ * A note is a remark that is no problem. It changes neither the severity nor
+ * the list of problems.
+ *
  * A struct health begins as all zeros. The daemon fills it in
  * (fs/status/health_check.h). If no daemon answers, raftfsctl does that
  * itself. */
@@ -21,6 +24,7 @@ enum health_severity {
 
 enum {
 	HEALTH_PROBLEMS = LIMIT_PEERS + 32,
+	HEALTH_NOTES = 8,
 	HEALTH_SLOW_MS = 5000,	 /* a lag this long is a problem */
 	HEALTH_SILENT_MS = 2000, /* members contact each other twice a second */
 };
@@ -46,6 +50,11 @@ struct health_problem {
 	const char *action; /* what helps; static */
 };
 
+struct health_note {
+	const char *about; /* a keyword for programs: "tolerance"; static */
+	char *what;	   /* owned */
+};
+
 struct health {
 	char *summary; /* owned: shown if there is no problem */
 	/* Of the last round of verification: a keyword, which is static. NULL:
@@ -54,12 +63,19 @@ struct health {
 	uint64_t verdict_age_ms;
 	size_t count;
 	struct health_problem problems[HEALTH_PROBLEMS];
+	size_t note_count;
+	struct health_note notes[HEALTH_NOTES];
 };
 
 /* Add a problem. h takes over `what`; the other texts are static. Problems
  * beyond HEALTH_PROBLEMS are dropped. */
 void health_add(struct health *h, enum health_severity severity,
 		const char *about, const char *action, char *what);
+/* Add a note. h takes over `what`, which is ASCII. Every user can read it, so it
+ * has no paths. It has no ";", which separates the notes of a line, and no "|",
+ * with which the performance data of a monitoring plugin begins. Notes beyond
+ * HEALTH_NOTES are dropped. */
+void health_note(struct health *h, const char *about, char *what);
 void health_deinit(struct health *h);
 
 bool health_has(const struct health *h, const char *about);
@@ -67,7 +83,7 @@ bool health_has(const struct health *h, const char *about);
 enum health_severity health_severity(const struct health *h);
 
 /* Append one line for each problem, the worst first, or one line that says that
- * all is well. */
+ * all is well and ends with the notes. */
 void health_text(const struct health *h, struct buffer *out);
 /* Append one JSON object and a newline. */
 void health_json(const struct health *h, struct buffer *out);

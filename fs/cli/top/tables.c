@@ -126,6 +126,18 @@ static void add_passed(struct page *p, const struct sample *s)
 	}
 }
 
+/* The daemon of an earlier release has no notes. */
+static void add_notes(struct page *p, const struct sample *s)
+{
+	const json_t *notes = json_object_get(s->health, "notes");
+
+	for (size_t i = 0; i < json_array_size(notes); i++) {
+		buffer_printf(&p->text, "%snote: ", i == 0 ? "\n" : "");
+		page_wrap(p, strlen("note: "),
+			  sample_text(json_array_get(notes, i), "what"));
+	}
+}
+
 void tables_health(struct page *p, const struct sample *s)
 {
 	uint64_t lag_max = 0;
@@ -135,6 +147,7 @@ void tables_health(struct page *p, const struct sample *s)
 	add_problems(p, s);
 	if (s->status != NULL) {
 		add_passed(p, s);
+		add_notes(p, s);
 		member_table(p, s);
 	}
 }

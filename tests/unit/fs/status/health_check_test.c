@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "base/check.h"
+#include "base/mem.h"
 #include "fs/status/health_check.h"
 #include "kv/status/status.h"
 
@@ -351,6 +352,33 @@ static void programs_read_it_as_json(void **state)
 	json_decref(object);
 }
 
+static void a_note_is_no_problem(void **state)
+{
+	(void)state;
+
+	health.summary = mem_strdup("n1 leads");
+	health_note(&health, "a", mem_strdup("one"));
+	health_note(&health, "b", mem_strdup("two"));
+	health_text(&health, &text);
+	health_json(&health, &text);
+	assert_string_equal(buffer_text(&text),
+			    "OK: n1 leads; one; two\n"
+			    "{\n"
+			    "  \"health\": \"ok\",\n"
+			    "  \"exit_code\": 0,\n"
+			    "  \"problems\": [],\n"
+			    "  \"notes\": [\n"
+			    "    {\"about\": \"a\", \"what\": \"one\"},\n"
+			    "    {\"about\": \"b\", \"what\": \"two\"}\n"
+			    "  ]\n"
+			    "}\n");
+
+	health_add(&health, HEALTH_WARNING, "lag", "wait", mem_strdup("slow"));
+	buffer_reset(&text);
+	health_text(&health, &text);
+	assert_string_equal(buffer_text(&text), "WARNING: slow: wait\n");
+}
+
 #define HEALTH_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -373,6 +401,7 @@ int main(void)
 		HEALTH_TEST(lag_and_waiting_are_warnings),
 		HEALTH_TEST(a_wrong_clock_is_a_warning),
 		HEALTH_TEST(programs_read_it_as_json),
+		HEALTH_TEST(a_note_is_no_problem),
 	};
 
 	return cmocka_run_group_tests_name("fs/status/health_check", tests,
