@@ -4,7 +4,7 @@
 # 24.04. On other systems it prints their names and leaves it to the build
 # to find what is missing.
 #
-# usage: packaging/deps.sh SET...     (build run deb check lint test long)
+# usage: packaging/deps.sh SET...     (build run deb check lint test long kubernetes)
 #
 # If no package is missing, it does nothing and uses no network. Otherwise it
 # runs apt-get as root or through sudo. If neither is possible, it prints the
@@ -30,12 +30,14 @@ declare -A sets=(
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		python3-lmdb db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
 		qemu-system-x86 kmod pebble'
+	[kubernetes]='containernetworking-plugins etcd-server'
 )
 # Docker may be installed from another source, and Debian's packages
 # would conflict with it.
 command -v dockerd >/dev/null || sets[test]+=' docker.io'
 command -v docker-compose >/dev/null || docker compose version >/dev/null 2>&1 ||
 	sets[test]+=' docker-compose'
+command -v busybox >/dev/null || sets[test]+=' busybox-static'
 
 wanted=()
 for set in "$@"; do
@@ -86,6 +88,7 @@ apt() {
 # The tests need only the programs of these packages. Their services would listen
 # on all addresses, so they are masked before they are installed.
 declare -A services=(
+	[etcd-server]='etcd.service'
 	[haproxy]='haproxy.service'
 	[prometheus]='prometheus.service'
 	[prometheus-node-exporter]='prometheus-node-exporter.service'

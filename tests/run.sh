@@ -3,7 +3,8 @@
 # run.sh - runs groups of tests and counts what passed and what failed.
 #
 # usage: [LONG=1] tests/run.sh GROUP...
-#        (check lint sim timed asan tsan cluster posix docker systemd fuzz mutants)
+#        (check lint sim timed asan tsan cluster posix docker containers systemd fuzz
+#        mutants; swarm and kubernetes are parts of containers)
 #
 # `make test` runs its groups without LONG, `make long` with it. These lines of
 # a script choose when it runs:
@@ -314,6 +315,14 @@ group_posix() {
 group_docker() {
 	queue_scripts docker tests/docker
 }
+# Engines and kubelets keep a core busy.
+queue_containers() { # GROUP DIRECTORY
+	build "$1/build" "${DAEMONS[@]}" || return
+	SCRIPT=$CORE queue_scripts "$@"
+}
+group_containers() { queue_containers containers tests/containers; }
+group_swarm() { queue_containers swarm tests/containers/swarm; }
+group_kubernetes() { queue_containers kubernetes tests/containers/kubernetes; }
 group_systemd() {
 	build systemd/build all || return
 	queue_scripts systemd tests/systemd

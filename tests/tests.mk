@@ -44,10 +44,10 @@ check: ## unit tests, scenarios and checks of the sources: about two minutes, wi
 	@$(RUN) check
 test: ## the main tests of each kind: check, sim, sanitizers, cluster, posix, docker, fuzz
 	@packaging/deps.sh build run deb test
-	@LONG= $(RUN) check sim asan tsan docker posix fuzz cluster timed
+	@LONG= $(RUN) check sim asan tsan docker containers posix fuzz cluster timed
 long: ## the long tests: clusters under sanitizers, many seeds and rounds, known bugs; hours
-	@packaging/deps.sh build run deb test long
-	@LONG=1 $(RUN) check timed sim posix cluster tsan asan fuzz docker systemd mutants
+	@packaging/deps.sh build run deb test long kubernetes
+	@LONG=1 $(RUN) check timed sim posix cluster tsan asan fuzz docker containers systemd mutants
 asan: ## tests under the address and undefined-behaviour sanitizers
 tsan: ## tests under the thread sanitizer
 cluster: all programs ## real daemons that are killed, stopped, cut off or lose power
@@ -56,6 +56,14 @@ posix: all programs ## everyday tools and POSIX semantics on the mount
 docker: ## the image, the compose file, three containers
 systemd: all ## the package and its service, on machines that boot
 	@packaging/deps.sh build run deb test long
+	@LONG=1 $(RUN) $@
+containers: ## volumes for containers: the example, a swarm and Kubernetes, in a sandbox
+kubernetes: ## of these, only the Helm chart on real kubelets
+containers kubernetes:
+	@packaging/deps.sh build run test long kubernetes
+	@LONG=1 $(RUN) $@
+swarm: ## of these, only the volume plugin and the swarm
+	@packaging/deps.sh build run test long
 	@LONG=1 $(RUN) $@
 asan tsan posix docker:
 	@$(RUN) $@
@@ -77,4 +85,4 @@ lint-flags: $(PROTO_H)
 pure: ## check that the Raft core calls nothing outside but check_failed() and mem*
 	tests/check/purity.sh $(CC) $(SOURCES_raft)
 .PHONY: programs units unit-list check test long asan tsan cluster posix docker systemd \
-	released powercut bounded fuzz headers lint lint-flags pure
+	containers kubernetes swarm released powercut bounded fuzz headers lint lint-flags pure

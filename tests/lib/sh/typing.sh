@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# sourced - finds the commands in README.md, docs/operations.md and docs/recipes.md,
+# sourced - finds the commands in README.md and in the guides of docs/,
 # and types them on the machines that their prompts name.
 . tests/lib/sh/machine_checks.sh
 
 INVITATION=''
+DOCUMENTS=(README.md docs/operations.md docs/recipes.md) # a test may name others
 
 # Prints the commands below the heading, one a line, with their prompts. The lines
 # of a here-document follow its command as they are written.
@@ -22,7 +23,7 @@ commands_of() { # HEADING
 			print line
 			verbatim = (line ~ /<<.END.$/)
 			line = ""
-		}' README.md docs/operations.md docs/recipes.md
+		}' "${DOCUMENTS[@]}"
 }
 
 type_lines() { # LINES: each has a prompt; "all" stands for n1, n2 and n3
