@@ -33,6 +33,10 @@ each_file() { # FUNCTION: calls it with TARGET MODE SOURCE, and NAME for a templ
 	"$1" "$sbin/mount.raftfs" 755 packaging/mount.raftfs.sh raftfs
 	"$1" "$units/raftfs.service" 644 packaging/raftfs.service.in raftfs
 	"$1" "$units/raftfs@.service" 644 packaging/raftfs.service.in %i
+	for unit in holder.service containers.target; do
+		"$1" "$units/raftfs-$unit" 644 "packaging/raftfs-$unit.in" raftfs
+		"$1" "$units/raftfs-${unit%.*}@.${unit#*.}" 644 "packaging/raftfs-$unit.in" %i
+	done
 	"$1" "$units/raftfs-watch@.service" 644 packaging/raftfs-watch.service.in %i
 	"$1" "$prefix/bin/raftfs-backup" 755 packaging/raftfs-backup.sh raftfs
 	for kind in service timer; do
@@ -40,6 +44,7 @@ each_file() { # FUNCTION: calls it with TARGET MODE SOURCE, and NAME for a templ
 		"$1" "$units/raftfs-backup@.$kind" 644 "packaging/raftfs-backup.$kind.in" %i
 	done
 	"$1" "$units/plocate-updatedb.service.d/raftfs.conf" 644 packaging/updatedb.conf
+	"$1" "$etc/needrestart/conf.d/raftfs.conf" 644 packaging/needrestart.conf
 }
 
 # A manual can be found under each name of its section NAME.
@@ -56,12 +61,20 @@ each_link() { # FUNCTION: calls it with LINK TARGET
 # The rename keeps a daemon that restarts now from finding half a program.
 put() {
 	install -D -m "$2" "$3" "$root$1.new"
-	[ $# = 3 ] || sed -i "s|@BIN@|$prefix/bin|; s|@ETC@|$etc|; s|@NAME@|$4|" "$root$1.new"
+	[ "${4:-}" = %i ] && instance=@%i || instance=''
+	[ $# = 3 ] || sed -i "s|@BIN@|$prefix/bin|; s|@ETC@|$etc|; s|@NAME@|$4|
+		s|@INSTANCE@|$instance|" "$root$1.new"
 	mv -f "$root$1.new" "$root$1"
 }
 put_link() { ln -sf "$2" "$root$1"; }
 remove() { rm -f "$root$1"; }
 is_under_systemd() { [ "$root$etc" = /etc ] && [ -d /run/systemd/system ]; }
+
+# A holder that a node has started is left over in the unit of the node.
+stop_holders() {
+	systemctl stop 'raftfs-holder*.service' 'raftfs-containers*.target'
+	systemctl kill --all raftfs.service 'raftfs@*.service' 2>/dev/null || true
+}
 
 case $action in
 install)
@@ -75,13 +88,15 @@ uninstall)
 		[ ! -e "$units/raftfs-backup.timer" ] ||
 			systemctl disable raftfs-backup.timer raftfs-backup@.timer
 		systemctl stop raftfs.service 'raftfs@*.service' 'raftfs-watch@*.service'
+		stop_holders
 		systemctl disable raftfs.service raftfs@.service raftfs-watch@.service
 	fi
 	each_file remove
 	each_link remove
 	! cmp -s packaging/raftfs.conf "$config" || rm "$config"
 	rmdir "$root$etc/raftfs" "$root$units/plocate-updatedb.service.d" \
-		"$root$prefix/include/raftfs" 2>/dev/null || true
+		"$root$prefix/include/raftfs" "$root$etc/needrestart/conf.d" \
+		"$root$etc/needrestart" 2>/dev/null || true
 	;;
 esac
 ! is_under_systemd || systemctl daemon-reload

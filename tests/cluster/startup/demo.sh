@@ -53,6 +53,8 @@ must diff <(find "$CLUSTER_DIR/root" -type f -printf '%P\n' | sort) <(
 		usr/{bin,share/bash-completion/completions}/raftfs{,ctl} \
 		usr/lib/systemd/system/raftfs{,@,-watch@}.service \
 		usr/bin/raftfs-backup usr/lib/systemd/system/raftfs-backup{,@}.{service,timer} \
+		usr/lib/systemd/system/raftfs-{holder{,@}.service,containers{,@}.target} \
+		etc/needrestart/conf.d/raftfs.conf \
 		usr/lib/systemd/system/plocate-updatedb.service.d/raftfs.conf \
 		man/* | sed -E 's|^man/(.*(.))$|usr/share/man/man\2/\1|' | sort
 )

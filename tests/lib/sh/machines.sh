@@ -12,13 +12,14 @@
 # Machine nN is a container of systemd-nspawn that configures the address
 # 10.0.0.N while it boots, in a network without a way out. Its files are in
 # $MACHINES/nN/root. A new machine has the package in /root and the package's
-# dependencies and $PACKAGES in apt's cache, none of them installed.
+# dependencies and $PACKAGES in apt's cache, none of them installed. If
+# machines_begin has RELEASE=0.2.0, the package of that release is /root/released.deb.
 . tests/docker/engine.sh
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/machine_checks.sh
 
 BASE=$CACHE/systemd-12
-PACKAGES='certbot, cron, haproxy, nginx, openssl'
+PACKAGES='certbot, cron, haproxy, needrestart, nginx, openssl'
 declare -A SPAWNER INIT
 
 # --- Outside: what needs the package mirror ---------------------------------------
@@ -29,6 +30,16 @@ build_package() {
 		-newer "${old[0]}")" ] && return
 	unshare --net "${MAKE:-make}" BUILD="$BUILD" deb >"$CLUSTER_DIR/deb.out" 2>&1 ||
 		fail "make deb: $(tail -n 20 "$CLUSTER_DIR/deb.out")"
+}
+
+# Sets RELEASED to the directory with the package of $RELEASE. It is built only once.
+build_released_package() {
+	RELEASED=$(tests/lib/sh/released.sh "$RELEASE") ||
+		{ rc=$?; echo "$RELEASED"; exit "$rc"; }
+	compgen -G "$RELEASED/raftfs_*.deb" >/dev/null && return
+	(cd "$RELEASED/source" && unshare --net packaging/deb.sh "$RELEASED" "$RELEASE") \
+		>"$CLUSTER_DIR/deb.out" 2>&1 ||
+		fail "$RELEASE: $(tail -n 20 "$CLUSTER_DIR/deb.out")"
 }
 
 build_base() {
@@ -63,9 +74,11 @@ run_inside() {
 	CLUSTER_BASE=/var/tmp cluster_begin 0
 	mkdir -p "$CACHE"
 	(flock 9 && build_package && build_base) 9>"$BASE.lock" || exit 1
+	[ -z "${RELEASE:-}" ] || build_released_package
 	GROUP=$(sed -n 's/^0:://p' /proc/self/cgroup)/${CLUSTER_DIR##*/}
-	MACHINES=$CLUSTER_DIR GROUP=$GROUP unshare --net --mount --pid --fork --kill-child \
-		--mount-proc --propagation private "$0" &
+	MACHINES=$CLUSTER_DIR GROUP=$GROUP RELEASED=${RELEASED:-} \
+		unshare --net --mount --pid --fork --kill-child --mount-proc \
+		--propagation private "$0" &
 	cluster_state "pid $! $0"
 	trap 'kill -KILL $!' INT TERM HUP
 	wait $!
@@ -110,6 +123,7 @@ make_disk() { # NAME
 	printf '%s\n' '[Match]' Name=host0 '[Network]' "Address=10.0.0.${1#n}/24" \
 		LinkLocalAddressing=no >"$home/root/etc/systemd/network/10-test.network"
 	cp "$BUILD"/raftfs_*.deb "$home/root/root/"
+	[ -z "$RELEASED" ] || cp "$RELEASED"/raftfs_*.deb "$home/root/root/released.deb"
 }
 
 on() { # NAME COMMAND
@@ -134,7 +148,7 @@ power_on() { # NAME
 	SPAWNER[$1]=$!
 }
 
-machine_boot() { # NAME...: all at once; no unit may fail
+machine_boot() { # NAME...: all at once; no unit may fail but $MAY_FAIL
 	local name
 	note "boot $*"
 	for name; do
@@ -143,7 +157,7 @@ machine_boot() { # NAME...: all at once; no unit may fail
 	for name; do
 		wait_for 20 find_init "$name" || fail "$(cat "$MACHINES/$name/console")"
 		eventually "$name" 'systemctl is-system-running | grep -E "running|degraded"'
-		gives "$name" 'systemctl --failed --no-legend' ''
+		gives "$name" "systemctl --failed --no-legend | grep -vF ' ${MAY_FAIL:-none} '" ''
 	done
 }
 
