@@ -120,8 +120,8 @@ install: all ## install into DESTDIR and PREFIX (/usr/local)
 uninstall: ## remove what was installed, but not the data or a changed configuration
 install uninstall:
 	@DESTDIR="$(DESTDIR)" PREFIX="$(patsubst ~/%,$(HOME)/%,$(PREFIX))" packaging/install.sh $@ $(BUILD)
-deb: ## build the Debian package into the build directory
-	@packaging/deb.sh $(BUILD) $(VERSION)
+deb: ## build the Debian package into the build directory; ARCH=arm64 into build-arm64
+	@packaging/deb.sh $(BUILD) $(VERSION) $(ARCH)
 
 # --- Sources ----------------------------------------------------------------------
 help: ## print this list

@@ -2,7 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # deb.sh - builds the Debian package into BUILD, without root or a network.
 #
-# usage: packaging/deb.sh BUILD VERSION
+# usage: packaging/deb.sh BUILD VERSION [ARCH]
+#
+# With ARCH, it first installs what is missing. If ARCH is arm64 and this machine
+# is not, it builds with a cross compiler and into BUILD-arm64, so that BUILD has
+# only the package that this machine can install.
 #
 # Debian's tools want debian/ at the top of the sources and write beside them,
 # so they work on a copy in BUILD/deb. The package with the debug symbols stays
@@ -11,6 +15,25 @@ set -euo pipefail
 umask 022
 
 build=$1 version=$2
+native=$(dpkg --print-architecture)
+arch=${3:-$native}
+arch=${arch/aarch64/arm64} arch=${arch/x86_64/amd64} # as uname -m names them
+options=(--build=binary --no-sign --no-pre-clean)
+
+if [ "$arch" = "$native" ]; then
+	[ -z "${3:-}" ] || packaging/deps.sh build deb
+elif [ "$arch" = arm64 ]; then
+	build=${build%/}-$arch
+	packaging/deps.sh build deb arm64
+	packaging/sysroot.sh "$arch" "$build/sysroot"
+	RAFTFS_SYSROOT=$(realpath "$build/sysroot/root") # for debian/rules
+	export RAFTFS_SYSROOT
+	options+=(--host-arch "$arch" --no-check-builddeps "--build-profiles=cross,nocheck")
+	export DEB_BUILD_OPTIONS="${DEB_BUILD_OPTIONS:-} nocheck"
+else
+	echo "deb.sh: cannot build for ARCH=$3: give arm64, or leave ARCH out" >&2
+	exit 2
+fi
 source=$build/deb/raftfs
 
 if ! dpkg-checkbuilddeps packaging/debian/control; then
@@ -33,7 +56,7 @@ END
 
 # What was given to the calling make is not meant for this build.
 unset MAKEFLAGS MAKELEVEL MFLAGS BUILD CFLAGS DESTDIR PREFIX
-(cd "$source" && dpkg-buildpackage --build=binary --no-sign --no-pre-clean)
+(cd "$source" && dpkg-buildpackage "${options[@]}")
 cp "$build"/deb/raftfs_*.deb "$build"
 rm -rf "$source"
 ls "$build"/raftfs_*.deb

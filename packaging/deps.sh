@@ -4,7 +4,7 @@
 # 24.04. On other systems it prints their names and leaves it to the build
 # to find what is missing.
 #
-# usage: packaging/deps.sh SET...     (build run deb check lint test long kubernetes)
+# usage: packaging/deps.sh SET...     (build run deb arm64 check lint test long kubernetes)
 #
 # If no package is missing, it does nothing and uses no network. Otherwise it
 # runs apt-get as root or through sudo. If neither is possible, it prints the
@@ -21,6 +21,7 @@ declare -A sets=(
 		libuv1-dev libxxhash-dev uthash-dev libjansson-dev libinih-dev libsystemd-dev'
 	[run]='fuse3 procps'
 	[deb]='build-essential debhelper'
+	[arm64]='gcc-aarch64-linux-gnu libc6-dev-arm64-cross'
 	[check]='libcmocka-dev git patch'
 	[lint]='clang-tidy shellcheck flake8 libcmocka-dev'
 	[test]="libcmocka-dev clang clang-format $runtime
@@ -29,7 +30,7 @@ declare -A sets=(
 	[long]='inotify-tools prometheus prometheus-node-exporter
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		python3-lmdb db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
-		qemu-system-x86 kmod pebble'
+		qemu-system-x86 qemu-user kmod pebble'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )
 # Docker may be installed from another source, and Debian's packages
