@@ -85,6 +85,7 @@ bool keepalives_hear(struct keepalives *k, const struct alive *a, uint64_t node,
 	e->heard_ms = now_ms;
 	e->applied = a->newest != 0 ? a->newest : a->applied;
 	e->low = a->low;
+	e->can_lead = a->can_lead;
 	e->compared = a->compared;
 	e->ahead_ms = a->ahead_ms;
 	e->node = node;

@@ -25,7 +25,8 @@ struct keepalives_entry {
 	uint64_t heard_ms;
 	uint64_t ended_ms; /* when its end was proposed; 0: never */
 	uint64_t applied;
-	bool low; /* the node's data disk is nearly full */
+	bool low;      /* the node's data disk is nearly full */
+	bool can_lead; /* leadership/successor.h */
 	/* ahead_ms is known: the node's clock minus this leader's. */
 	bool compared;
 	int64_t ahead_ms;

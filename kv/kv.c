@@ -263,6 +263,7 @@ static int prepare(const struct kv_config *config,
 	node.snapshot_rate = config->snapshot_rate;
 	node.only_loopback = config->only_loopback;
 	node.joins_unencrypted = config->joins_unencrypted;
+	node.avoids_leading = config->avoids_leading;
 	node.repair = repair;
 	node.join = config->join;
 	node.secret = config->secret;

@@ -47,6 +47,8 @@ struct kv_config {
 	bool only_loopback;
 	/* Despite a secret, join a cluster that is not encrypted yet. */
 	bool joins_unencrypted;
+	/* Have this node marked as one that should not lead. */
+	bool avoids_leading;
 	const struct kv_peer *peers; /* founding nodes, including this one */
 	/* 0 or 1: this node founds alone, at once. */
 	size_t peer_count;

@@ -32,6 +32,7 @@
 #include "kv/keepalives.h"
 #include "kv/kv.h"
 #include "kv/leader_tasks.h"
+#include "kv/leadership/successor.h"
 #include "kv/member_change.h"
 #include "kv/members.h"
 #include "kv/node_events.h"
@@ -127,6 +128,7 @@ struct kv {
 	struct kv_lag lag;
 	struct keepalives keepalives;
 	struct leader_tasks tasks;
+	struct successor successor;
 	struct clocks clocks;
 	struct cluster_trace tracing;
 	struct verifier verifier;

@@ -123,6 +123,7 @@ static raft_id prepare_alive(struct kv *kv, uint64_t now,
 		.sent_ms = now,
 		.newest = atomic_load(&kv->applied),
 		.low = kv->space.is_low,
+		.can_lead = kv->successor.can_lead,
 		.compared = kv->clocks.compared,
 		.ahead_ms = kv->clocks.ahead_ms,
 	};
@@ -137,6 +138,15 @@ static raft_id prepare_alive(struct kv *kv, uint64_t now,
 	return kv->leader;
 }
 
+/* Send and free what prepare_alive() has made, if anything. */
+static void send_alive(struct kv *kv, raft_id leader, struct buffer *message)
+{
+	if (leader != 0) {
+		node_send(kv->node, leader, buffer_bytes(message));
+	}
+	buffer_deinit(message);
+}
+
 /* Send the next part of a long report, if the leader has received the last. */
 static void continue_report(struct kv *kv, const struct heard *h)
 {
@@ -149,10 +159,7 @@ static void continue_report(struct kv *kv, const struct heard *h)
 		leader = prepare_alive(kv, clock_ms(), &message);
 	}
 	pthread_mutex_unlock(&kv->lock);
-	if (leader != 0) {
-		node_send(kv->node, leader, buffer_bytes(&message));
-	}
-	buffer_deinit(&message);
+	send_alive(kv, leader, &message);
 }
 
 static void on_heard(struct kv *kv, const struct heard *h)
@@ -228,6 +235,7 @@ static void on_role(void *context, const struct raft_status *status)
 	kv->session.is_alive_urgent = kv->session.is_alive_urgent || found;
 	if (found) { /* fresh reads wait for the new leader */
 		process_metrics.leader_changes++;
+		successor_on_leader(kv, status->leader);
 		kv->clocks.compared = false;
 		kv->lag.index = 0;
 		kv->usage.sender.received = 0;
@@ -249,8 +257,9 @@ static raft_id alive_due(struct kv *kv, uint64_t now, struct buffer *message)
 {
 	bool is_overdue =
 		kv_elapsed(kv->session.renewed_ms, now) >= kv->session_ms / 2;
-	uint64_t gap = kv->session.is_alive_urgent || is_overdue
-			       ? ALIVE_GAP_MS
+	uint64_t gap = kv->session.is_alive_urgent || is_overdue ? ALIVE_GAP_MS
+		       : kv->successor.can_lead
+			       ? SUCCESSOR_REPORT_MS
 			       : kv->session_ms / ALIVES_PER_SESSION;
 
 	return kv_elapsed(kv->session.alive_ms, now) < gap
@@ -293,6 +302,15 @@ static void end_calls(struct kv *kv, uint64_t now,
 	barriers_end(&kv->barriers, STATUS_DIVERGED, barriers);
 }
 
+static void hand_over_as_marked(struct kv *kv, raft_id to)
+{
+	if (to != 0) {
+		log_info("this node should not lead: transferring leadership "
+			 "to an unmarked voter");
+		node_hand_over(kv->node, to);
+	}
+}
+
 static raft_ms on_tick(void *context, raft_ms now)
 {
 	struct kv *kv = context;
@@ -306,6 +324,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	bool is_cut_off;
 	bool silent;
 	bool wake;
+	raft_id successor;
 	raft_id leader;
 	raft_ms due;
 
@@ -328,6 +347,8 @@ static raft_ms on_tick(void *context, raft_ms now)
 		proposals_shorten(&kv->proposals, kv_leader_deadline(kv));
 	}
 	space = kv_space_tick(kv, status);
+	successor_tick(kv, status, now);
+	successor = space.to == 0 ? successor_of_marked(kv, status, now) : 0;
 	silent = client_session_tick(kv, now, quorum);
 	leader = alive_due(kv, now, &message);
 	leader_tasks_tick(kv, now);
@@ -350,10 +371,8 @@ static raft_ms on_tick(void *context, raft_ms now)
 	proposals_tell(&answers);
 	barriers_tell(&barriers);
 	kv_space_do(kv, &space);
-	if (leader != 0) {
-		node_send(kv->node, leader, buffer_bytes(&message));
-	}
-	buffer_deinit(&message);
+	hand_over_as_marked(kv, successor);
+	send_alive(kv, leader, &message);
 	if (wake) {
 		node_wake(kv->node);
 	}

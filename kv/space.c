@@ -109,29 +109,6 @@ static bool majority_has_space(const struct kv *kv, const struct node_status *s,
 	return 2 * with_space > voters || voters == 0;
 }
 
-/* Return the voter that has applied most, of those that have free space and
- * have sent a keep-alive since then. 0: there is none. Lock held. */
-static raft_id find_transferee(const struct kv *kv, const struct node_status *s,
-			       uint64_t since_ms)
-{
-	const struct keepalives_entry *best = NULL;
-
-	for (size_t i = 0; i < s->member_count; i++) {
-		const struct node_member *m = &s->members[i];
-		const struct keepalives_entry *report =
-			m->voter && !is_self(s, m)
-				? keepalives_last_report(&kv->keepalives, m->id)
-				: NULL;
-
-		if (report != NULL && !report->low &&
-		    report->heard_ms >= since_ms &&
-		    (best == NULL || report->applied > best->applied)) {
-			best = report;
-		}
-	}
-	return best != NULL ? best->node : 0;
-}
-
 struct kv_space_due kv_space_tick(struct kv *kv, const struct node_status *s)
 {
 	bool low = node_space_low(kv->node);
@@ -148,14 +125,13 @@ struct kv_space_due kv_space_tick(struct kv *kv, const struct node_status *s)
 	if (kv->leading) {
 		full = !majority_has_space(kv, s, false, low) ||
 		       !majority_has_space(kv, s, true, low);
-		to = low && !full
-			     ? find_transferee(kv, s, now - kv->session_ms / 2)
-			     : 0;
+		to = low && !full ? successor_with_space(kv, s, now) : 0;
 		full = full ||
 		       (low && low_ms >= (to != 0 ? HAND_OVER_MS : HEAR_MS));
 	}
 	if (to != 0 && now - kv->space.hand_over_ms >= HAND_OVER_GAP_MS) {
 		kv->space.hand_over_ms = now;
+		successor_note_attempt(kv, to, now);
 		due.to = to;
 	}
 	due.tell = kv_space_set(kv, full) && kv->leading;

@@ -4,9 +4,8 @@
  * Every node watches its own disk (raft/log/reserve.h) and reports to the
  * leader with its keep-alives, at once when something changes. A leader whose
  * disk is nearly full tries to transfer the leadership, at most once a second.
- * Of the voters with free space, it chooses the one with the highest applied
- * index. That voter must not be far behind. So the leadership moves only while
- * some voter has free space.
+ * It chooses a voter with free space (leadership/successor.h), which must not be
+ * far behind. So the leadership moves only while some voter has free space.
  *
  * The cluster counts as full when no majority of the voters has free space, or
  * when the leader has none and no other voter takes over in time. The voters

@@ -22,11 +22,17 @@
 #include "raft/raft_internal.h"
 #include "raft/random.h"
 
+/* A marked voter waits until all others have had their turn. It must stand then,
+ * because it may be the only one with a complete log (docs/known-bugs.md, 91). */
 void election_delay(struct raft *r)
 {
-	r->election_due =
-		r->now + random_from(&r->random, r->config.election_ms,
-				     r->config.election_ms);
+	uint32_t least = r->config.election_ms, span = r->config.election_ms;
+
+	if (members_avoids_leading(r, r->config.self)) {
+		least += span;
+		span -= span / 2;
+	}
+	r->election_due = r->now + random_from(&r->random, least, span);
 }
 
 /* Has this node won an election since it became the only voter? Then no other

@@ -243,6 +243,20 @@ bool members_is_lone_voter(const struct raft *r)
 		(m->outgoing_count == 1 && m->outgoing[0] == r->config.self));
 }
 
+bool members_avoids_leading(const struct raft *r, raft_id id)
+{
+	const struct raft_members *m = &r->members;
+	uint32_t i;
+
+	for (i = 0; i < m->voter_count; i++) {
+		if (m->voters[i] == id) {
+			return (m->marked >> i & 1) != 0 &&
+			       m->marked != (1U << m->voter_count) - 1;
+		}
+	}
+	return false;
+}
+
 const struct raft_members *raft_members(const struct raft *r)
 {
 	return &r->members;

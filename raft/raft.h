@@ -61,6 +61,10 @@ struct raft_members {
 	uint32_t voter_count;
 	uint32_t outgoing_count;
 	uint32_t learner_count;
+	/* Bit i: voters[i] is marked as one that should not lead. Such a voter
+	 * stands later than the others and is the last choice for a transfer.
+	 * Safety does not depend on this. */
+	uint32_t marked;
 	raft_id voters[LIMIT_VOTERS];
 	raft_id outgoing[LIMIT_VOTERS];
 	raft_id learners[LIMIT_PEERS];

@@ -235,6 +235,8 @@ bool members_is_voter(const struct raft *r); /* this node, in either half */
  * (known bug 40)? */
 bool members_may_stand(const struct raft *r);
 bool members_is_lone_voter(const struct raft *r); /* this node, no other */
+/* Is this a marked voter, while some other voter is not marked? */
+bool members_avoids_leading(const struct raft *r, raft_id id);
 
 /* The greatest value that a majority of the voters has reached, or a majority
  * of each half of a joint configuration. There must be voters. */

@@ -64,8 +64,25 @@ static bool is_better(const struct raft *r, const struct raft_progress *p,
 	return heard != other ? heard : p->match > than->match;
 }
 
-/* The best target: a voter that is not under repair, has been heard lately, and
- * then the one with the highest match. */
+/* Is this an unmarked voter that answers, and has been sent everything that is
+ * committed? It may then lack a few entries that a marked one has. */
+static bool is_preferred(const struct raft *r, const struct raft_progress *p)
+{
+	return r->members.marked != 0 && !members_avoids_leading(r, p->id) &&
+	       p->repair == 0 && r->now < p->heard + r->config.election_ms &&
+	       p->state == PROGRESS_REPLICATE && p->next > r->commit;
+}
+
+static bool outranks(const struct raft *r, const struct raft_progress *p,
+		     const struct raft_progress *than)
+{
+	return is_preferred(r, p) != is_preferred(r, than)
+		       ? is_preferred(r, p)
+		       : is_better(r, p, than);
+}
+
+/* The best target: a voter that is preferred, is not under repair, has been
+ * heard lately, and then the one with the highest match. */
 static const struct raft_progress *best(const struct raft *r)
 {
 	const struct raft_progress *found = NULL;
@@ -75,7 +92,7 @@ static const struct raft_progress *best(const struct raft *r)
 		const struct raft_progress *p = &r->peer[i];
 
 		if (can_lead(r, p) &&
-		    (found == NULL || is_better(r, p, found))) {
+		    (found == NULL || outranks(r, p, found))) {
 			found = p;
 		}
 	}

@@ -202,6 +202,7 @@ void alive_encode(const struct alive *a, struct buffer *out)
 	m.alive.applied = a->applied;
 	m.alive.many = a->many;
 	m.alive.low = a->low;
+	m.alive.can_lead = a->can_lead;
 	m.alive.compared = a->compared;
 	m.alive.ahead_ms = a->ahead_ms;
 	m.alive.newest = a->newest;
@@ -308,6 +309,7 @@ int peer_decode(struct bytes message, enum peer_kind *kind, struct alive *a,
 		.applied = m.alive.applied,
 		.many = m.alive.many,
 		.low = m.alive.low,
+		.can_lead = m.alive.can_lead,
 		.compared = m.alive.compared,
 		.ahead_ms = bounded(m.alive.ahead_ms),
 		.held = held.found,

@@ -72,6 +72,7 @@ struct alive {
 	uint64_t applied;
 	bool many;
 	bool low;	   /* the node's data disk is nearly full */
+	bool can_lead;	   /* kv/leadership/successor.h */
 	bool compared;	   /* ahead_ms is known */
 	int64_t ahead_ms;  /* the node's wall clock minus the leader's */
 	struct bytes held; /* ids, each 8 bytes in big-endian order */

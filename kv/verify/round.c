@@ -65,6 +65,7 @@ void round_set_members(struct round *r, const struct node_status *status)
 		if (from->id != 0) { /* an invited node has no state yet */
 			m = m != NULL ? m : add_member(r, from->id);
 			m->is_voter = from->voter;
+			m->avoids_leading = from->avoids_leading;
 			m->is_connected = from->connected;
 			m->is_repairing = from->repairing;
 		}

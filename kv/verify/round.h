@@ -28,6 +28,7 @@ enum {
 struct round_member {
 	raft_id id;
 	bool is_voter;
+	bool avoids_leading;
 	bool is_connected;
 	/* As its link says. A node without a state sends no report. */
 	bool is_repairing;

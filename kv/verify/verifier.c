@@ -10,6 +10,8 @@ enum {
 	/* A wrong node stays so long after the verdict, so that the others
 	 * can show it. A leader repeats its hand-over as often. */
 	LEAVE_MS = 1000,
+	/* So many attempts to hand over go to unmarked voters, if there are any. */
+	UNMARKED_ATTEMPTS = 2,
 };
 
 /* --- Beginning and ending ------------------------------------------------- */
@@ -294,26 +296,48 @@ static bool is_found_wrong(const struct verifier *v, raft_id id)
 	return false;
 }
 
-/* A wrong leader hands over even if its repair must wait, because it can send no
- * snapshot. It needs no verdict for that, since a round may need a snapshot to
- * commit. The successor changes with the time, in case one fails to take over. */
-static void hand_over(struct verifier *v, struct tick *t)
+bool verifier_doubts_own_state(const struct kv *kv)
+{
+	const struct verifier *v = &kv->verifier;
+
+	return v->marks.is_suspect || v->is_leaving ||
+	       is_found_wrong(v, kv->identity.self);
+}
+
+/* The successor changes with the time, in case one fails to take over. */
+static raft_id find_successor(const struct verifier *v, uint64_t now_ms,
+			      bool may_be_marked)
 {
 	const struct round *r = &v->round;
 
+	for (size_t n = 0; n + 1 < r->count; n++) {
+		const struct round_member *m =
+			&r->members[1 +
+				    (n + now_ms / LEAVE_MS) % (r->count - 1)];
+
+		if (m->is_voter && m->is_connected &&
+		    (may_be_marked || !m->avoids_leading) &&
+		    !is_found_wrong(v, m->id)) {
+			return m->id;
+		}
+	}
+	return 0;
+}
+
+/* A wrong leader hands over even if its repair must wait, because it can send no
+ * snapshot. It needs no verdict for that, since a round may need a snapshot to
+ * commit. */
+static void hand_over(struct verifier *v, struct tick *t)
+{
 	if (t->now_ms < v->leave_ms) {
 		return;
 	}
 	v->leave_ms = t->now_ms + LEAVE_MS;
-	for (size_t n = 0; n + 1 < r->count && t->hand_over_to == 0; n++) {
-		const struct round_member *m =
-			&r->members[1 + (n + t->now_ms / LEAVE_MS) %
-						(r->count - 1)];
-
-		if (m->is_voter && m->is_connected &&
-		    !is_found_wrong(v, m->id)) {
-			t->hand_over_to = m->id;
-		}
+	if (v->hand_overs++ < UNMARKED_ATTEMPTS) {
+		t->hand_over_to = find_successor(v, t->now_ms, false);
+	}
+	if (t->hand_over_to == 0) {
+		t->hand_over_to = find_successor(v, t->now_ms, true);
 	}
 }
 
@@ -479,6 +503,8 @@ void verifier_tick(struct kv *kv, const struct node_status *status,
 	verifier_see_replaced(v);
 	if (kv->leading && (t.is_wrong || v->marks.is_outvoted)) {
 		hand_over(v, &t);
+	} else {
+		v->hand_overs = 0;
 	}
 	if (kv->leading) {
 		lead(kv, &t);

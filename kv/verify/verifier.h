@@ -49,8 +49,9 @@ struct verifier {
 	bool must_save_marks;
 	/* The repair is decided. This node takes part in no further round. */
 	bool is_leaving;
-	uint64_t leave_ms;  /* no hand-over and no repair before this time */
-	uint64_t work_last; /* of the last complete scan */
+	uint64_t leave_ms;   /* no hand-over and no repair before this time */
+	unsigned hand_overs; /* attempts since this leader became wrong */
+	uint64_t work_last;  /* of the last complete scan */
 
 	/* The names of the round's subjects, until `result` takes them. */
 	struct buffer names[ROUND_SUBJECTS_MAX];
@@ -83,6 +84,8 @@ bool verifier_receive(struct kv *kv, raft_id from, struct bytes message);
 bool verifier_is_suspect(void *context);
 /* Is this node's state suspect without being one side of a dispute? */
 bool verifier_is_outvoted(struct kv *kv);
+/* Is this node's state suspect or found wrong? Lock held. */
+bool verifier_doubts_own_state(const struct kv *kv);
 
 /* --- verifier_result.c; lock held ----------------------------------------- */
 

@@ -32,6 +32,16 @@ size_t config_voter_count(const struct wire_config *c)
 	return count_of(c, config_votes_new);
 }
 
+static bool is_marked(const struct wire_member *m)
+{
+	return m->avoids_leading;
+}
+
+bool config_has_marks(const struct wire_config *c)
+{
+	return count_of(c, is_marked) > 0;
+}
+
 const struct wire_member *config_of(const struct wire_config *c, raft_id id)
 {
 	for (size_t i = 0; id != 0 && i < c->count; i++) {
@@ -85,7 +95,7 @@ const char *config_standing_text(enum wire_standing standing)
 const char *config_becomes(const struct wire_member *m)
 {
 	if (m->standing != WIRE_INVITED && m->standing != WIRE_LEARNER) {
-		return "";
+		return m->standing == WIRE_OUTGOING && m->stay ? "learner" : "";
 	}
 	return m->stay ? "learner" : "voter";
 }
@@ -163,4 +173,9 @@ void config_members(const struct wire_config *c, struct raft_members *members)
 	      by_id);
 	qsort(members->learners, members->learner_count, sizeof(raft_id),
 	      by_id);
+	for (uint32_t i = 0; i < members->voter_count; i++) {
+		if (config_of(c, members->voters[i])->avoids_leading) {
+			members->marked |= 1U << i;
+		}
+	}
 }

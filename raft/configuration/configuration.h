@@ -51,7 +51,10 @@ struct wire_member {
 	char address[LIMIT_ADDRESS_BYTES + 1];
 	enum wire_standing standing;
 	raft_id replaces; /* the member that it replaces; 0: none */
-	bool stay;	  /* it stays a learner */
+	/* It stays a learner. An outgoing voter becomes one instead of being
+	 * removed. */
+	bool stay;
+	bool avoids_leading; /* it is marked as one that should not lead */
 	/* In an encrypted cluster, a member has one of these two. */
 	struct pin pin;
 	struct wire_invitation invitation;
@@ -91,13 +94,15 @@ const struct wire_member *config_successor(const struct wire_config *c,
 bool config_votes_new(const struct wire_member *m);
 /* The number of members for which config_votes_new() is true. */
 size_t config_voter_count(const struct wire_config *c);
+/* Is any member marked? */
+bool config_has_marks(const struct wire_config *c);
 /* Convert c to the form that the core uses. */
 void config_members(const struct wire_config *c, struct raft_members *members);
 
 /* "voter", "learner", "incoming", "outgoing", "invited". */
 const char *config_standing_text(enum wire_standing standing);
-/* What an invited member or a learner will become: "voter", or "learner" if it
- * stays one. "" for other members. */
+/* What an invited member, a learner or a voter that is being demoted will
+ * become: "voter" or "learner". "" for other members. */
 const char *config_becomes(const struct wire_member *m);
 
 #endif

@@ -37,6 +37,13 @@ enum member_change_kind {
 	/* Like MEMBER_ADD, only in an encrypted cluster. The address may be
 	 * NULL, and an earlier invitation of that name is renewed. */
 	MEMBER_INVITE = 11,
+
+	/* The following need LEVEL_MARKS. A build that does not know that level
+	 * would close the connection. */
+
+	MEMBER_DEMOTE = 12, /* make a voter a learner that stays one */
+	MEMBER_MARK = 13,   /* mark a member as one that should not lead */
+	MEMBER_UNMARK = 14,
 };
 
 /* The texts are borrowed for the call. "" means the same as NULL. */

@@ -120,6 +120,7 @@ static int invite(struct wire_config *c, const struct wire_change *change,
 		.stay = old != NULL && old->standing == WIRE_LEARNER
 				? old->stay
 				: change->stay,
+		.avoids_leading = old != NULL && old->avoids_leading,
 		.invitation = change->invitation,
 	};
 	int rc = check_addresses(c, change, problem);
@@ -284,6 +285,72 @@ static int promote(struct wire_config *c, const struct wire_change *change,
 	return 0;
 }
 
+/* A replacement takes the vote of the old member, so neither may lose it on the
+ * way. */
+static bool is_in_replacement(const struct wire_config *c,
+			      const struct wire_member *m,
+			      struct buffer *problem)
+{
+	for (size_t i = 0; i < c->count; i++) {
+		const struct wire_member *next = &c->members[i];
+
+		if (next->replaces != 0 &&
+		    (next == m || next->replaces == m->id)) {
+			buffer_printf(problem,
+				      "%s is about to replace %s: wait for "
+				      "that, or remove %s first",
+				      next->name,
+				      config_of(c, next->replaces)->name,
+				      next->name);
+			return true;
+		}
+	}
+	return false;
+}
+
+/* A member that is no voter yet is only kept from becoming one. */
+static int demote(struct wire_config *c, const struct wire_change *change,
+		  struct buffer *problem)
+{
+	struct wire_member *m = find(c, change->name, problem);
+
+	if (m == NULL) {
+		return STATUS_NOT_FOUND;
+	}
+	if (m->stay) {
+		describe_existing(c, m, problem);
+		return STATUS_EXISTS;
+	}
+	if (is_in_replacement(c, m, problem)) {
+		return STATUS_INVALID;
+	}
+	if (m->standing == WIRE_VOTER && config_voter_count(c) == 1) {
+		buffer_printf(problem, "%s is the only voter", m->name);
+		return STATUS_INVALID;
+	}
+	if (m->standing == WIRE_VOTER) {
+		m->standing = WIRE_OUTGOING;
+		c->joint = true;
+	}
+	m->stay = true;
+	return 0;
+}
+
+static int set_mark(struct wire_config *c, const struct wire_change *change,
+		    struct buffer *problem)
+{
+	if (find(c, change->name, problem) == NULL) {
+		return STATUS_NOT_FOUND;
+	}
+	for (size_t i = 0; i < c->count; i++) {
+		if (strcmp(c->members[i].name, change->name) == 0) {
+			c->members[i].avoids_leading =
+				change->kind == MEMBER_MARK;
+		}
+	}
+	return 0;
+}
+
 /* Remove all members of that name: the member, and a learner that has come to
  * replace it under the same name. */
 static int take_away(struct wire_config *c, const struct wire_change *change,
@@ -375,6 +442,11 @@ int config_change(struct wire_config *c, const struct wire_change *change,
 		return readdress(c, change, problem);
 	case MEMBER_UNINVITE:
 		return uninvite(c, change, problem);
+	case MEMBER_DEMOTE:
+		return demote(c, change, problem);
+	case MEMBER_MARK:
+	case MEMBER_UNMARK:
+		return set_mark(c, change, problem);
 	case MEMBER_TRANSFER:
 	case MEMBER_LEVEL_NOW:
 	case MEMBER_LEVEL_HOLD:
@@ -400,6 +472,12 @@ bool config_shows(const struct wire_config *c, const struct wire_change *change)
 		return m != NULL && strcmp(m->address, change->address) == 0;
 	case MEMBER_PROMOTE:
 		return m != NULL && m->standing == WIRE_VOTER && !c->joint;
+	case MEMBER_DEMOTE:
+		return m != NULL && m->stay && m->standing != WIRE_OUTGOING;
+	case MEMBER_MARK:
+		return m != NULL && m->avoids_leading;
+	case MEMBER_UNMARK:
+		return m != NULL && !m->avoids_leading;
 	case MEMBER_REMOVE:
 		return m == NULL;
 	case MEMBER_REPLACE:
@@ -476,6 +554,8 @@ void config_leave(struct wire_config *c)
 		if (m->standing == WIRE_INCOMING) {
 			m->standing = WIRE_VOTER;
 			m->replaces = 0;
+		} else if (m->standing == WIRE_OUTGOING && m->stay) {
+			m->standing = WIRE_LEARNER;
 		} else if (m->standing == WIRE_OUTGOING) {
 			erase(c, m);
 		}

@@ -9,6 +9,9 @@
  *   -ADD, REPLACE-> INVITED -bind-> LEARNER -promote-> INCOMING -leave-> VOTER
  *                                                  VOTER -REMOVE, promote of
  *                                  its replacement-> OUTGOING -leave-> gone
+ *                          VOTER -DEMOTE-> OUTGOING and stay -leave-> LEARNER
+ *
+ * A mark belongs to a member in any standing, and passes to its replacement.
  *
  * A member that is to be replaced under its own name appears twice until its
  * successor connects. UNINVITE removes only the invitation, and REMOVE is

@@ -71,6 +71,7 @@ void founding_heard(struct founding *f, const struct wire_hello *hello)
 		return;
 	}
 	peer->member.id = hello->id;
+	peer->member.avoids_leading = hello->asks_for_mark;
 	peer->newest = hello->levels.newest;
 	peer->heard = true;
 	peer->agrees = names_equal(f, hello);
@@ -134,6 +135,9 @@ void founding_make(const struct founding *f, const uint8_t *cluster,
 		out->members[i] = peer->member;
 		out->level =
 			peer->newest < out->level ? peer->newest : out->level;
+	}
+	for (size_t i = 0; out->level < LEVEL_MARKS && i < f->count; i++) {
+		out->members[i].avoids_leading = false;
 	}
 }
 

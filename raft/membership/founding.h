@@ -49,7 +49,8 @@ void founding_heard(struct founding *f, const struct wire_hello *hello);
 void founding_lost(struct founding *f, const char *name, const char *why);
 /* Must this node found the cluster now? */
 bool founding_ready(const struct founding *f);
-/* Make the founding record, at the highest level that all founders know. */
+/* Make the founding record, at the highest level that all founders know. It has
+ * the marks that they ask for, if that level has marks. */
 void founding_make(const struct founding *f, const uint8_t *cluster,
 		   struct wire_config *out);
 /* May an empty node take over this record? STATUS_FOREIGN: no, because the

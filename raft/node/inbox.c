@@ -217,7 +217,8 @@ static void hand_over(struct node *n, raft_id to)
 	if (to == 0 || n->core == NULL ||
 	    raft_peer(n->core, to, &status) != 0 || status.heard == 0 ||
 	    n->now - status.heard >= n->options.core.election_ms ||
-	    status.match + HAND_OVER_ENTRIES < n->raft.commit) {
+	    (status.match + HAND_OVER_ENTRIES < n->raft.commit &&
+	     !leader_members_keeps_up(n, to))) {
 		return;
 	}
 	if (driver_step(n, &ev) == 0) {

@@ -118,6 +118,9 @@ struct node_config {
 	bool only_loopback;
 	/* Despite a secret, join a cluster that is not encrypted yet. */
 	bool joins_unencrypted;
+	/* Have this node marked as one that should not lead, and keep it so
+	 * while it runs (raft/node/members/marks.c). */
+	bool avoids_leading;
 	const struct node_peer *peers; /* founding nodes, including this one */
 	size_t peer_count;
 	/* HOST:PORT of a member of the cluster to join, instead of peers. It

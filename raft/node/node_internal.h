@@ -55,8 +55,8 @@ enum {
 	/* How long a leader that stops tries to hand over, once the read leases
 	 * have ended. */
 	HAND_OVER_MS = 1000,
-	/* A leader with a full disk hands over only to a voter that lacks at
-	 * most this many committed entries. */
+	/* node_hand_over() accepts a voter that lacks at most this many
+	 * committed entries. */
 	HAND_OVER_ENTRIES = 64,
 };
 
@@ -67,6 +67,7 @@ struct node_options {
 	size_t founder_count;
 	char join[LIMIT_ADDRESS_BYTES + 1]; /* --join; or "" */
 	bool only_loopback;
+	bool avoids_leading;
 	struct raft_config core;
 	uint32_t segment_bytes;
 	/* So many entries remain when the oldest part of the log is dropped. */

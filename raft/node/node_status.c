@@ -246,6 +246,7 @@ static void fill_peer(const struct node *n, const struct peer *p,
 	if (n->core != NULL &&
 	    raft_peer(n->core, p->member.id, &progress) == 0) {
 		to->match = progress.match;
+		to->keeps_up = leader_members_keeps_up(n, p->member.id);
 	}
 }
 
@@ -263,6 +264,7 @@ static void fill_member(struct node *n, const struct wire_member *member,
 		  address_is_callable(member->address) ? member->address : "");
 	to->standing = member->standing;
 	to->becomes = config_becomes(member);
+	to->avoids_leading = member->avoids_leading;
 	old = config != NULL ? config_of(config, member->replaces) : NULL;
 	if (old != NULL) {
 		name_copy(to->replaces, sizeof to->replaces, old->name);

@@ -14,12 +14,14 @@ struct node_member {
 	char address[LIMIT_ADDRESS_BYTES + 1]; /* "": no node can call it */
 	/* An invited member has the id 0, because it has not connected yet. */
 	enum wire_standing standing;
-	/* What an invited node or a learner will be: "voter" or "learner"; else
-	 * "". */
-	const char *becomes;
+	const char *becomes; /* config_becomes() */
 	/* The member that it will replace; "": none. */
 	char replaces[LIMIT_NODE_NAME_BYTES + 1];
-	bool voter; /* in either half of the configuration */
+	bool voter;	     /* in either half of the configuration */
+	bool avoids_leading; /* it is marked as one that should not lead */
+	/* On the leader, while any member is marked: this other voter answers
+	 * and would have the whole log in time for a transfer. */
+	bool keeps_up;
 	bool connected;
 	raft_ms heard;	   /* when anything last came from it; 0: never */
 	raft_index match;  /* on the leader; elsewhere 0 */

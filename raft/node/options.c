@@ -191,6 +191,7 @@ int options_take(struct node *n, const struct node_config *config,
 		.notice_ms = NOTICE_MS,
 	};
 	n->options.only_loopback = config->only_loopback;
+	marks_init(n, config);
 	n->options.snapshot_rate = config->snapshot_rate != 0
 					   ? config->snapshot_rate
 					   : LIMIT_SNAPSHOT_RATE;

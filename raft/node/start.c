@@ -169,6 +169,7 @@ void start_core(struct node *n)
 	raft_check(n->core);
 	raft_status(n->core, &n->raft);
 	snap_begin(n);
+	marks_log_wait(n);
 	n->loop.dirty = true;
 	mem_free(runs);
 	mem_free(sizes);

@@ -89,6 +89,7 @@ static void copy_members(raft_Member *to, const struct wire_member *from,
 		to[i].standing = (uint32_t)from[i].standing;
 		to[i].replaces = from[i].replaces;
 		to[i].stay = from[i].stay;
+		to[i].avoids_leading = from[i].avoids_leading;
 		to[i].has_pin = !pin_equal(from[i].pin, (struct pin){0});
 		memcpy(to[i].pin, from[i].pin.bytes, sizeof to[i].pin);
 		to[i].has_invitation =
@@ -154,6 +155,7 @@ void wire_encode_hello(struct buffer *out, const struct wire_hello *hello)
 	message.config_committed = hello->config_committed;
 	message.repairing = hello->repairing;
 	message.diverged = hello->has_diverged;
+	message.asks_for_mark = hello->asks_for_mark;
 	fill_greeting(&message, &hello->greeting);
 	fill_credentials(&message, hello);
 	message.process_nonce = hello->process_nonce;

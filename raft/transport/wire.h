@@ -85,6 +85,7 @@ struct wire_hello {
 	/* The sender is under repair and does not vote (raft/repair.c). */
 	bool repairing;
 	bool has_diverged;	       /* raft/node/datadir/diverged.h, DG3 */
+	bool asks_for_mark;	       /* node_config.avoids_leading */
 	struct raft_greeting greeting; /* acked_index is the target's */
 	/* Random number of the sender's process; 0: not told. */
 	uint64_t process_nonce;
@@ -195,6 +196,8 @@ MUST_USE int wire_decode(struct bytes body, uint8_t kind,
 MUST_USE int wire_decode_config(struct bytes body, struct wire_config *out);
 
 bool wire_change_is_of_level(const struct wire_change *change);
+/* Does the change need LEVEL_MARKS? */
+bool wire_change_is_of_marks(const struct wire_change *change);
 /* Does the change have the fields that its kind needs, and no others? */
 bool wire_change_valid(const struct wire_change *change);
 

@@ -130,6 +130,7 @@ static bool read_members(const raft_Member *from, size_t count,
 		to[i].standing = (enum wire_standing)from[i].standing;
 		to[i].replaces = from[i].replaces;
 		to[i].stay = from[i].stay;
+		to[i].avoids_leading = from[i].avoids_leading;
 		memcpy(to[i].pin.bytes, from[i].pin, sizeof from[i].pin);
 		read_invitation(&from[i].invitation, &to[i].invitation);
 	}
@@ -265,6 +266,7 @@ static bool decode_hello(pb_istream_t *stream, struct wire_hello *out)
 	out->config_committed = message.config_committed;
 	out->repairing = message.repairing;
 	out->has_diverged = message.diverged;
+	out->asks_for_mark = message.asks_for_mark;
 	out->greeting = (struct raft_greeting){
 		.term = message.term,
 		.last = {message.last_term, message.last_index},
@@ -416,6 +418,11 @@ bool wire_change_is_of_level(const struct wire_change *change)
 	       change->kind <= MEMBER_LEVEL_AUTO;
 }
 
+bool wire_change_is_of_marks(const struct wire_change *change)
+{
+	return change->kind >= MEMBER_DEMOTE && change->kind <= MEMBER_UNMARK;
+}
+
 bool wire_change_valid(const struct wire_change *change)
 {
 	enum member_change_kind kind = change->kind;
@@ -425,7 +432,7 @@ bool wire_change_valid(const struct wire_change *change)
 		    !wire_change_is_of_level(change);
 
 	return change->ticket != 0 && kind >= MEMBER_ADD &&
-	       kind <= MEMBER_INVITE && word_valid(change->name, name) &&
+	       kind <= MEMBER_UNMARK && word_valid(change->name, name) &&
 	       word_valid(change->old, replace) &&
 	       (kind == MEMBER_INVITE ||
 		(change->address[0] != 0) == address) &&
@@ -438,7 +445,7 @@ static bool decode_change(pb_istream_t *stream, struct wire_change *out)
 	raft_Change message = raft_Change_init_zero;
 
 	if (!pb_decode(stream, raft_Change_fields, &message) ||
-	    message.kind > MEMBER_INVITE) {
+	    message.kind > MEMBER_UNMARK) {
 		return false;
 	}
 	*out = (struct wire_change){

@@ -5,8 +5,8 @@
  *   LM3  What a leader does by itself depends on the current situation, not on
  *        past events (docs/known-bugs.md, 36). It leaves a committed joint
  *        configuration, binds an invited node that has connected to its
- *        invitation, promotes learners that have caught up, and tells removed
- *        nodes that they are removed.
+ *        invitation, marks members that ask for it, promotes learners that
+ *        have caught up, and tells removed nodes that they are removed.
  *
  * Changes are made one after the other, each after the previous one is
  * committed. A request is answered when its change is in progress or refused. A
@@ -28,8 +28,10 @@ static void log_members(const struct wire_config *c)
 	struct buffer text = {0};
 
 	for (size_t i = 0; i < c->count; i++) {
-		buffer_printf(&text, " %s=%s", c->members[i].name,
-			      config_standing_text(c->members[i].standing));
+		buffer_printf(&text, " %s=%s%s", c->members[i].name,
+			      config_standing_text(c->members[i].standing),
+			      c->members[i].avoids_leading ? ",avoid-leading"
+							   : "");
 	}
 	log_info("members change%s:%s level=%u%s", c->joint ? " jointly" : "",
 		 buffer_text(&text), (unsigned)c->level,
@@ -227,10 +229,13 @@ static bool has_caught_up(struct node *n, raft_id id)
 	if (p == NULL || peer_link(p) == 0 ||
 	    raft_peer(n->core, id, &status) != 0) {
 		c->target = 0;
+		c->caught_up = 0;
 		return false;
 	}
-	if (c->target == 0 || c->term != n->raft.term) {
-		c->term = n->raft.term;
+	if (c->term != n->raft.term) {
+		*c = (struct catch_up_round){.id = id, .term = n->raft.term};
+	}
+	if (c->target == 0) {
 		c->target = n->raft.last;
 		c->began = n->now;
 	}
@@ -240,6 +245,40 @@ static bool has_caught_up(struct node *n, raft_id id)
 	quick = n->now - c->began <= n->options.core.election_ms;
 	c->target = 0;
 	return quick;
+}
+
+/* Under steady writes a distant voter always lacks some entries, so their number
+ * does not tell whether it could take over. Its rounds do. */
+static void follow_voters(struct node *n)
+{
+	const struct wire_config *now = &n->configs.now;
+
+	for (size_t i = 0; i < now->count; i++) {
+		const struct wire_member *m = &now->members[i];
+
+		if (config_votes_new(m) && has_caught_up(n, m->id)) {
+			round_of(n, m->id)->caught_up = n->now;
+		}
+	}
+}
+
+bool leader_members_keeps_up(const struct node *n, raft_id id)
+{
+	struct raft_peer_status status;
+
+	for (size_t i = 0; i < LIMIT_PEERS; i++) {
+		const struct catch_up_round *c = &n->leader.catch_up_round[i];
+
+		if (c->id == id) {
+			return c->caught_up != 0 && c->term == n->raft.term &&
+			       n->now - c->caught_up <=
+				       n->options.core.election_ms &&
+			       raft_peer(n->core, id, &status) == 0 &&
+			       !status.learner && !status.repairing &&
+			       is_there(n, id);
+		}
+	}
+	return false;
 }
 
 static bool promote_learners(struct node *n, bool *begun)
@@ -525,13 +564,18 @@ static int perform(struct node *n, const struct leader_request *a,
 	int rc;
 
 	if (change->kind == MEMBER_TRANSFER) {
-		return perform_transfer(n, a, problem);
+		rc = marks_check(n, change, problem);
+		return rc != 0 ? rc : perform_transfer(n, a, problem);
 	}
 	if (!is_settled(n) || now->joint) {
 		return STATUS_PENDING;
 	}
 	if (change->asked > 0 && config_shows(now, change)) {
 		return 0; /* member_request.c, MR2 */
+	}
+	rc = marks_check(n, change, problem);
+	if (rc != 0) {
+		return rc;
 	}
 	m = config_named(now, change->name);
 	if (change->kind == MEMBER_PROMOTE && is_silent(n, m, WIRE_LEARNER)) {
@@ -605,7 +649,8 @@ static void do_due(struct node *n)
 	}
 	dismiss(n);
 	if (!n->configs.now.joint &&
-	    (bind_callers(n, &begun) || promote_learners(n, &begun) ||
+	    (bind_callers(n, &begun) || marks_due(n, &n->scratch.draft) ||
+	     promote_learners(n, &begun) ||
 	     encryption_due(n, &n->scratch.draft) ||
 	     level_raise_due(n, &n->scratch.draft))) {
 		(void)propose(n, &n->scratch.draft);
@@ -617,6 +662,9 @@ static void do_due(struct node *n)
 void leader_members_iterate(struct node *n)
 {
 	if (node_leads(n)) {
+		if (config_has_marks(&n->configs.now)) {
+			follow_voters(n);
+		}
 		settle_transfer(n);
 		do_due(n);
 	} else {

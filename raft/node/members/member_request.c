@@ -207,6 +207,14 @@ static void describe_uninvited(const struct wire_member *m, const char *name,
 	}
 }
 
+static void describe_mark(const struct wire_change *change, struct buffer *out)
+{
+	buffer_printf(out, "%s is %s", change->name,
+		      change->kind == MEMBER_MARK
+			      ? "marked: it leads only while no other voter can"
+			      : "not marked");
+}
+
 /* Is the request fulfilled? If so, out receives a line for the user. */
 static bool shows(struct node *n, const struct member_request *r,
 		  struct buffer *out)
@@ -250,6 +258,14 @@ static bool shows(struct node *n, const struct member_request *r,
 		}
 		buffer_printf(out, "%s is a voter", change->name);
 		break;
+	case MEMBER_DEMOTE:
+		buffer_printf(out, "%s %s a learner", change->name,
+			      m != NULL && m->id == 0 ? "will be" : "is");
+		break;
+	case MEMBER_MARK:
+	case MEMBER_UNMARK:
+		describe_mark(change, out);
+		break;
 	case MEMBER_REMOVE:
 		buffer_printf(out, "%s is removed", change->name);
 		if (m != NULL && m == own && own->standing == WIRE_OUTGOING) {
@@ -291,7 +307,7 @@ static void expire(struct node *n, struct member_request *r)
 	} else if (!r->accepted) {
 		buffer_printf(&text, "it may still be done: %s", why);
 		done(n, r, STATUS_UNKNOWN, buffer_text(&text));
-	} else if (r->change.kind != MEMBER_PROMOTE || m == NULL) {
+	} else if (r->change.kind != MEMBER_PROMOTE || m == NULL || m->stay) {
 		done(n, r, STATUS_UNKNOWN, "it is not known to be done yet");
 	} else {
 		describe_promoted_later(m, &text);
@@ -300,11 +316,14 @@ static void expire(struct node *n, struct member_request *r)
 	buffer_deinit(&text);
 }
 
-/* A leader of release 0.1.0 would take the request for damaged data and close
- * the link. */
+/* A leader that does not know the kind of the request would take it for damaged
+ * data and close the link. */
 static bool is_too_old(const struct peer *leader,
 		       const struct member_request *r)
 {
+	if (leader != NULL && wire_change_is_of_marks(&r->change)) {
+		return leader->levels.newest < LEVEL_MARKS;
+	}
 	return leader != NULL && leader->levels.newest == LEVEL_FIRST &&
 	       wire_change_is_of_level(&r->change);
 }
@@ -314,9 +333,15 @@ static void refuse_too_old(struct node *n, struct member_request *r)
 	struct buffer text = {0};
 
 	buffer_printf(&text,
-		      "%s leads and runs an older raftfs, which does not "
-		      "support levels: upgrade it first",
+		      "%s leads and runs an older raftfs, which does not ",
 		      peers_name_of(n, n->raft.leader));
+	if (wire_change_is_of_marks(&r->change)) {
+		buffer_printf(&text, "know this command: install ");
+		level_needs(LEVEL_MARKS, &text);
+		buffer_printf(&text, " on every member");
+	} else {
+		buffer_printf(&text, "support levels: upgrade it first");
+	}
 	done(n, r, STATUS_INVALID, buffer_text(&text));
 	buffer_deinit(&text);
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reconfiguration.h - how a node changes the members and the level.
  *
- * member_request.c passes a request to the leader, where leader_members.c and
- * level_raise.c carry it out. On every node, log_configurations.c follows the
- * configurations in the log. For raft/node/ only. */
+ * member_request.c passes a request to the leader, where leader_members.c,
+ * marks.c and level_raise.c carry it out. On every node, log_configurations.c
+ * follows the configurations in the log. For raft/node/ only. */
 #ifndef RAFT_NODE_MEMBERS_RECONFIGURATION_H
 #define RAFT_NODE_MEMBERS_RECONFIGURATION_H
 
@@ -58,13 +58,14 @@ struct requested_transfer {
 	raft_term term;
 };
 
-/* A round in which a learner catches up: it ends when the learner has the log
- * up to target. */
+/* A round in which a member catches up: it ends when the member has the log up
+ * to target. */
 struct catch_up_round {
 	raft_id id;
 	raft_term term;
 	raft_index target; /* 0: no round is in progress */
 	raft_ms began;
+	raft_ms caught_up; /* a voter's last quick round in `term`; 0: none */
 };
 
 /* What a leader keeps about the changes that it has to carry out. */
@@ -133,6 +134,22 @@ void leader_members_asked(struct node *n, raft_id from,
 void leader_members_forget(struct node *n, raft_id from);
 void leader_members_iterate(struct node *n);
 raft_ms leader_members_due(const struct node *n);
+/* See node_member.keeps_up. */
+bool leader_members_keeps_up(const struct node *n, raft_id id);
+
+/* marks.c */
+
+/* Take the option, after the founders are known. */
+void marks_init(struct node *n, const struct node_config *config);
+/* Log it if the level is too low for the option. */
+void marks_log_wait(const struct node *n);
+/* On the leader: does a member ask for a mark that it lacks? If so, *draft is
+ * the configuration with that mark. */
+bool marks_due(struct node *n, struct wire_config *draft);
+/* On the leader: do the level and the marks allow the change? STATUS_INVALID:
+ * problem says why not. */
+MUST_USE int marks_check(struct node *n, const struct wire_change *change,
+			 struct buffer *problem);
 
 /* level_raise.c */
 

@@ -35,6 +35,7 @@ void hello_send(struct node *n, struct conn *c, const char *target,
 		.config_committed = log_configurations_committed(n),
 		.repairing = n->raft.repairing,
 		.has_diverged = node_has_diverged(n),
+		.asks_for_mark = n->options.avoids_leading,
 	};
 	size_t start;
 

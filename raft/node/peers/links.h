@@ -97,10 +97,11 @@ struct peer {
 	bool up_logged; /* the log has a line that this link is up */
 	/* When a problem was last logged since the link was proven; 0: none. */
 	raft_ms problem_logged_at;
-	bool batched;	   /* the current batch has entries of this peer */
-	bool repairing;	   /* as it last reported */
-	bool has_diverged; /* as it last reported */
-	bool offers_tls;   /* as it has just answered without TLS */
+	bool batched;	    /* the current batch has entries of this peer */
+	bool repairing;	    /* as it last reported */
+	bool has_diverged;  /* as it last reported */
+	bool asks_for_mark; /* as it last reported */
+	bool offers_tls;    /* as it has just answered without TLS */
 	struct greeted greeted;
 	struct levels levels; /* that its release knows; 0: not reported yet */
 	char release[LEVEL_RELEASE_BYTES + 1];

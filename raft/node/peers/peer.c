@@ -82,6 +82,7 @@ void peer_store_hello(struct peer *p, const struct wire_hello *hello)
 {
 	restored_greeted(p, hello);
 	p->has_diverged = hello->has_diverged;
+	p->asks_for_mark = hello->asks_for_mark;
 	p->levels = hello->levels;
 	name_copy(p->release, sizeof p->release, hello->release);
 }
