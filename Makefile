@@ -17,14 +17,15 @@ FUSE_CFLAGS := $(patsubst -I%,-isystem %,$(shell pkg-config --cflags fuse3 2>/de
 LIBS = -lfuse3 -lsystemd -lrocksdb -llz4 -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash \
 	-ljansson -linih
 CLI_LIBS = -lprotobuf-nanopb -lxxhash -ljansson -lncurses -ltinfo -linih
+VOLUMES_LIBS = -lmicrohttpd -lsystemd -lxxhash -ljansson -linih
 
 # Each component is one archive, made of all sources in its directories. The order of
 # the components is that of their layers, highest first (ARCHITECTURE.md, "Components").
-COMPONENTS = daemon server mount status cli control tree kv node raft proto base
+COMPONENTS = daemon server mount status cli volumes control tree kv node raft proto base
 sources_in = $(sort $(shell find $(1) -name '*.c'))
 PROTO_C = $(patsubst %.proto,$(BUILD)/%.pb.c,$(wildcard proto/*.proto))
 PROTO_H = $(PROTO_C:.c=.h)
-$(foreach c,daemon server mount status cli control tree,\
+$(foreach c,daemon server mount status cli volumes control tree,\
 	$(eval SOURCES_$(c) := $(call sources_in,fs/$(c))))
 $(foreach c,kv proto base,$(eval SOURCES_$(c) := $(call sources_in,$(c))))
 SOURCES_node := $(call sources_in,raft/*/)
@@ -32,8 +33,9 @@ SOURCES_raft := $(wildcard raft/*.c)
 
 objects = $(patsubst %.c,$(BUILD)/%.o,$(1))
 archives = $(patsubst %,$(BUILD)/lib/%.a,$(1))
-DAEMON = $(call archives,$(filter-out cli,$(COMPONENTS)))
+DAEMON = $(call archives,$(filter-out cli volumes,$(COMPONENTS)))
 CLI = $(call archives,cli control proto base)
+VOLUMES = $(call archives,volumes control base)
 
 # $(call link,LIBRARIES) is the recipe that links a program.
 define link
@@ -42,12 +44,14 @@ $(Q)$(CC) $(ALL_CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) $(filter-out %.o,$^) \
 	-Xlinker --as-needed $(1)
 endef
 
-all: $(BUILD)/raftfs $(BUILD)/raftfsctl ## build raftfs and raftfsctl
+all: $(BUILD)/raftfs $(BUILD)/raftfsctl $(BUILD)/raftfs-volumes ## build the three programs
 
 $(BUILD)/raftfs: $(call objects,fs/daemon/raftfs.c) $(DAEMON)
 	$(call link,$(LIBS))
 $(BUILD)/raftfsctl: $(call objects,fs/cli/raftfsctl.c) $(CLI)
 	$(call link,$(CLI_LIBS))
+$(BUILD)/raftfs-volumes: $(call objects,fs/volumes/raftfs_volumes.c) $(VOLUMES)
+	$(call link,$(VOLUMES_LIBS))
 
 $(foreach c,$(COMPONENTS),$(eval $(call archives,$(c)): $(call objects,$(SOURCES_$(c)))))
 $(call archives,proto): $(PROTO_C:.c=.o)
@@ -63,13 +67,14 @@ $(BUILD)/%.o: %.c | $(PROTO_H)
 # Before the first build, say in one line what this system lacks: 64 bits, programs and
 # headers, or newer libraries.
 NEEDED = $(firstword $(CC)) protoc protoc-gen-nanopb
-NEEDED_H = curses.h fuse_lowlevel.h ini.h jansson.h lz4.h openssl/ssl.h pb.h rocksdb/c.h \
-	systemd/sd-daemon.h uthash.h uv.h xxhash.h
+NEEDED_H = curses.h fuse_lowlevel.h ini.h jansson.h lz4.h microhttpd.h openssl/ssl.h pb.h \
+	rocksdb/c.h systemd/sd-daemon.h uthash.h uv.h xxhash.h
 # The oldest releases that work, each with a header and a word that is new in it. RocksDB and
 # nanopb have no version that C can compare. libfuse 3.13 installs faulty headers, and the
 # hashes of xxHash 0.7 differ from those in the files of raftfs.
 OLDEST = 'glibc 2.34 unistd.h closefrom' \
 	'libfuse 3.14 fuse_lowlevel.h FUSE_SET_ATTR_OPEN' \
+	'libmicrohttpd 0.9.74 microhttpd.h MHD_HTTP_CONTENT_TOO_LARGE' \
 	'libuv 1.44 uv.h uv_available_parallelism' \
 	'nanopb 0.4 pb_decode.h pb_decode_ex' \
 	'OpenSSL 3.0 openssl/evp.h EVP_PKEY_get_id' \

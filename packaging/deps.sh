@@ -18,7 +18,8 @@ runtime=libclang-rt-dev
 declare -A sets=(
 	[build]='gcc libc6-dev make pkg-config protobuf-compiler nanopb libncurses-dev
 		libnanopb-dev python3-protobuf libfuse3-dev librocksdb-dev liblz4-dev libssl-dev
-		libuv1-dev libxxhash-dev uthash-dev libjansson-dev libinih-dev libsystemd-dev'
+		libuv1-dev libxxhash-dev uthash-dev libjansson-dev libinih-dev libsystemd-dev
+		libmicrohttpd-dev'
 	[run]='fuse3 procps'
 	[deb]='build-essential debhelper'
 	[arm64]='gcc-aarch64-linux-gnu libc6-dev-arm64-cross'

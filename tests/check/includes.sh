@@ -74,6 +74,9 @@ control ^fs/control/
 cli ^fs/cli/
 	project ^(fs/cli|fs/control|proto|base)/ '"$of_tree"'
 	library pb jansson
+volumes ^fs/volumes/
+	project ^(fs/volumes|fs/control/client|base)/ ^fs/control/(ioctl|config_file)\.h$
+	library microhttpd jansson uthash systemd
 status ^fs/status/
 	project ^(fs/status|fs/control|proto|base)/ '"$of_tree $of_kv"'
 	library pb jansson uthash
@@ -120,6 +123,7 @@ name_library() {
 	openssl/*) name=openssl ;;
 	fuse*.h) name=fuse ;;
 	jansson.h) name=jansson ;;
+	microhttpd.h) name=microhttpd ;;
 	xxhash.h) name=xxhash ;;
 	uthash.h | utlist.h | utarray.h) name=uthash ;;
 	cmocka.h) name=cmocka ;;
@@ -222,6 +226,8 @@ planted fs/status/status.c '#include "fs/server/control.h"'
 planted fs/mount/mount.c '#include "fs/server/control.h"'
 planted fs/cli/run.c '#include "fs/status/status.h"'
 planted fs/cli/run.c '#include "fs/server/control.h"'
+planted fs/cli/run.c '#include <microhttpd.h>'
+planted fs/volumes/driver.c '#include "fs/control/message.h"'
 planted fs/loose.c '#include "base/bytes.h"'
 planted fs/daemon/raftfs.c '#include "tests/lib/fakes/memstore.h"'
 planted fs/daemon/raftfs.c '#include <rocksdb/c.h>'

@@ -15,11 +15,11 @@
 #include "base/thread.h"
 #include "base/wait.h"
 #include "fs/cli/error.h"
-#include "fs/cli/scripts/draft.h"
 #include "fs/cli/scripts/exit_codes.h"
 #include "fs/cli/scripts/mount_path.h"
 #include "fs/cli/scripts/supervise/agent.h"
 #include "fs/cli/scripts/supervise/supervisor.h"
+#include "fs/control/client/draft.h"
 
 enum {
 	/* Before each new attempt. The first lets an `rm -r` or a stopping daemon

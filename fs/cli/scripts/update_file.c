@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/limits.h"
-#include "fs/cli/scripts/draft.h"
+#include "fs/control/client/draft.h"
 
 enum {
 	OPEN_FLAGS = O_NONBLOCK | O_NOCTTY | O_CLOEXEC,

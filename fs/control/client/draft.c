@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/cli/scripts/draft.h"
+#include "fs/control/client/draft.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -5,8 +5,8 @@
  * or has no room for it at the moment, it is sent again. The functions print
  * nothing, and return 0 or a negative errno (raftfs-ioctl(2)). Any thread, but only
  * one at a time for each open file. */
-#ifndef FS_CLI_SCRIPTS_DRAFT_H
-#define FS_CLI_SCRIPTS_DRAFT_H
+#ifndef FS_CONTROL_CLIENT_DRAFT_H
+#define FS_CONTROL_CLIENT_DRAFT_H
 
 #include <sys/types.h>
 

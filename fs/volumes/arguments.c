@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/volumes/arguments.h"
+
+#include <err.h>
+#include <getopt.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "fs/control/config_file.h"
+#include "fs/volumes/listener.h"
+#include "fs/volumes/request.h"
+
+/* /var/lib/raftfs-volumes would be the data directory of raftfs@volumes.service. */
+#define STATE_DEFAULT "/var/lib/raftfs.volumes"
+
+enum { EXIT_USAGE = 2 };
+
+static const char usage[] =
+	"usage: raftfs-volumes [options] [MOUNTPOINT]\n"
+	"Serve directories of a raftfs mount as Docker volumes.\n"
+	"\n"
+	"  --config FILE     take MOUNTPOINT from it (" CONFIG_FILE_DEFAULT
+	")\n"
+	"  --directory NAME  the volumes' directory in MOUNTPOINT (volumes)\n"
+	"  --socket PATH     listen there (" LISTENER_DEFAULT ")\n"
+	"  --state DIR       this machine's own records (" STATE_DEFAULT ")\n"
+	"  --help, --version\n";
+
+static const struct option options[] = {
+	{"config", required_argument, NULL, 'c'},
+	{"directory", required_argument, NULL, 'd'},
+	{"socket", required_argument, NULL, 's'},
+	{"state", required_argument, NULL, 't'},
+	{"help", no_argument, NULL, 'h'},
+	{"version", no_argument, NULL, 'V'},
+	{0},
+};
+
+/* Return the configuration file, or NULL. */
+static const char *parse_options(struct arguments *a, int argc, char **argv)
+{
+	const char *config = NULL;
+	int option;
+
+	while ((option = getopt_long(argc, argv, "hV", options, NULL)) != -1) {
+		switch (option) {
+		case 'c':
+			config = optarg;
+			break;
+		case 'd':
+			a->place.directory = optarg;
+			break;
+		case 's':
+			a->socket = optarg;
+			break;
+		case 't':
+			a->state = optarg;
+			break;
+		case 'h':
+			fputs(usage, stdout);
+			exit(EXIT_SUCCESS);
+		case 'V':
+			puts("raftfs-volumes " RAFTFS_VERSION);
+			exit(EXIT_SUCCESS);
+		default:
+			exit(EXIT_USAGE);
+		}
+	}
+	return config;
+}
+
+static char *mountpoint_in(const char *config)
+{
+	const struct config_setting *setting;
+	struct buffer problem = {0};
+	struct config_file file;
+	char *mountpoint;
+
+	if (config_file_read(&file, config, &problem) != 0) {
+		errx(EXIT_USAGE, "%s", buffer_text(&problem));
+	}
+	setting = config_file_find(&file, "mountpoint");
+	if (setting == NULL) {
+		errx(EXIT_USAGE, "%s: no mount point; add 'mountpoint = PATH'",
+		     config);
+	}
+	mountpoint = mem_strdup(setting->value);
+	config_file_deinit(&file);
+	buffer_deinit(&problem);
+	return mountpoint;
+}
+
+/* The path is not resolved: that would ask the mount, and Docker gets it as it is. */
+static char *checked_mountpoint(char *path)
+{
+	json_t *text = json_string(path);
+	size_t size = strlen(path);
+
+	if (path[0] != '/' || text == NULL) {
+		errx(EXIT_USAGE,
+		     "the mount point must be an absolute path in UTF-8");
+	}
+	json_decref(text);
+	while (size > 1 && path[size - 1] == '/') {
+		path[--size] = '\0';
+	}
+	return path;
+}
+
+void arguments_parse(struct arguments *a, int argc, char **argv)
+{
+	const char *config;
+
+	*a = (struct arguments){.place.directory = "volumes",
+				.socket = LISTENER_DEFAULT,
+				.state = STATE_DEFAULT};
+	config = parse_options(a, argc, argv);
+	if (argc - optind > (config == NULL ? 1 : 0)) {
+		errx(EXIT_USAGE,
+		     "give one mount point or --config; see --help");
+	}
+	if (!volume_name_is_valid(a->place.directory)) {
+		errx(EXIT_USAGE, "--directory takes a single name of letters, "
+				 "digits, '_', '.' and '-'");
+	}
+	if (a->socket[0] == '\0') {
+		errx(EXIT_USAGE, "--socket takes a path");
+	}
+	a->place.mount = checked_mountpoint(
+		optind < argc
+			? argv[optind]
+			: mountpoint_in(config != NULL ? config
+						       : CONFIG_FILE_DEFAULT));
+}

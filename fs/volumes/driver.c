@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/volumes/driver.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text/escape.h"
+#include "fs/volumes/known_names.h"
+#include "fs/volumes/trash.h"
+#include "fs/volumes/uses.h"
+
+json_t *driver_error(const char *format, ...)
+{
+	struct buffer escaped = {0};
+	json_t *answer;
+	va_list args;
+	char *text;
+
+	va_start(args, format);
+	text = mem_vprintf(format, args);
+	va_end(args);
+	escape_append(&escaped, bytes_of_text(text), 0);
+	answer = json_pack("{s:s}", "Err", buffer_text(&escaped));
+	buffer_deinit(&escaped);
+	mem_free(text);
+	return answer;
+}
+
+bool driver_is_error(const json_t *answer)
+{
+	return json_object_get(answer, "Err") != NULL;
+}
+
+static json_t *describe(const struct plugin *p, const char *name)
+{
+	return json_pack("{s:s, s:s++++}", "Name", name, "Mountpoint",
+			 p->place.mount, "/", p->place.directory, "/", name);
+}
+
+static json_t *describe_all(const struct plugin *p, const struct listing *l)
+{
+	json_t *volumes = json_array();
+
+	for (size_t i = 0; i < l->count; i++) {
+		if (volume_name_is_valid(l->names[i])) {
+			json_array_append_new(volumes,
+					      describe(p, l->names[i]));
+		}
+	}
+	return json_pack("{s:o}", "Volumes", volumes);
+}
+
+static json_t *found(const struct plugin *p, const struct volume_request *r)
+{
+	json_t *volume = describe(p, r->name);
+
+	return r->call == VOLUME_GET ? json_pack("{s:o}", "Volume", volume)
+				     : volume;
+}
+
+/* --- Failures ------------------------------------------------------------- */
+
+static json_t *list_known(const struct plugin *p, const char *cause)
+{
+	struct listing known;
+	json_t *answer = listing_read(&known, p->known_names, LISTING_ALL) == 0
+				 ? describe_all(p, &known)
+				 : driver_error("%s", cause);
+
+	listing_deinit(&known);
+	return answer;
+}
+
+json_t *driver_serve_without_tree(const struct plugin *p,
+				  const struct volume_request *request,
+				  const char *cause)
+{
+	switch (request->call) {
+	case VOLUME_LIST:
+		return list_known(p, cause);
+	case VOLUME_GET:
+	case VOLUME_PATH:
+		return known_names_has(p->known_names, request->name)
+			       ? found(p, request)
+			       : driver_error("%s", cause);
+	case VOLUME_UNMOUNT:
+		return json_object();
+	default:
+		return driver_error("%s", cause);
+	}
+}
+
+static json_t *tree_failure(const struct plugin *p,
+			    const struct volume_request *r, int rc)
+{
+	struct buffer cause = {0};
+	json_t *answer;
+
+	layout_explain(&p->place, rc, &cause);
+	answer = driver_serve_without_tree(p, r, buffer_text(&cause));
+	buffer_deinit(&cause);
+	return answer;
+}
+
+static json_t *failure(const struct plugin *p, const struct volume_request *r,
+		       int rc)
+{
+	if (rc == -ENOENT) {
+		return driver_error("no such volume: %s", r->name);
+	}
+	if (rc == -ENOTDIR || rc == -EXDEV) {
+		return driver_error("%s/%s/%s is a file, a symbolic link or a "
+				    "mount point, not a volume; remove it",
+				    p->place.mount, p->place.directory,
+				    r->name);
+	}
+	return tree_failure(p, r, rc);
+}
+
+/* --- Calls that need the tree --------------------------------------------- */
+
+static json_t *serve_list(const struct plugin *p, const struct layout *l,
+			  const struct volume_request *r)
+{
+	struct listing volumes;
+	int rc = listing_read(&volumes, l->volumes, LISTING_DIRECTORIES);
+	json_t *answer;
+
+	if (rc == 0) {
+		known_names_replace(p->known_names, &volumes);
+	}
+	answer = rc == 0 ? describe_all(p, &volumes) : tree_failure(p, r, rc);
+	listing_deinit(&volumes);
+	return answer;
+}
+
+/* A volume with something mounted on it is still ours, although Mount refuses it. */
+static json_t *serve_get(const struct plugin *p, const struct layout *l,
+			 const struct volume_request *r)
+{
+	struct stat st;
+	int rc = volume_find(l, r->name, &st);
+
+	if (rc != 0 && rc != -EXDEV) {
+		return failure(p, r, rc);
+	}
+	known_names_set(p->known_names, r->name, true);
+	return found(p, r);
+}
+
+static json_t *serve_create(const struct plugin *p, const struct layout *l,
+			    const struct volume_request *r)
+{
+	int rc = volume_create(l, r->name, &r->options);
+
+	if (rc == -EEXIST) {
+		return driver_error("the volume %s exists with another owner "
+				    "or mode; give the same options, or none",
+				    r->name);
+	}
+	if (rc != 0) {
+		return failure(p, r, rc);
+	}
+	known_names_set(p->known_names, r->name, true);
+	return json_object();
+}
+
+/* The uses of this machine count even while their files are lost. */
+static json_t *serve_remove(const struct plugin *p, const struct layout *l,
+			    const struct volume_request *r)
+{
+	struct buffer host = {0};
+	json_t *answer;
+	int rc = -EBUSY;
+
+	if (uses_include(p->uses, r->name)) {
+		buffer_printf(&host, "this machine");
+	} else {
+		rc = volume_remove(l, r->name, &host);
+	}
+	if (rc == 0 || rc == -ENOENT) {
+		log_info("removed a volume name=%s", r->name);
+		known_names_set(p->known_names, r->name, false);
+		trash_wake(p->trash);
+		answer = json_object();
+	} else if (rc == -EBUSY && host.size > 0) {
+		answer = driver_error("the volume %s is in use on %s; stop its "
+				      "containers first",
+				      r->name, buffer_text(&host));
+	} else {
+		answer = failure(p, r, rc);
+	}
+	buffer_deinit(&host);
+	return answer;
+}
+
+static json_t *serve_mount(const struct plugin *p, const struct layout *l,
+			   const struct volume_request *r)
+{
+	struct volume_use registered;
+	int rc = volume_use(l, r->name, &registered);
+
+	if (rc != 0) {
+		return failure(p, r, rc);
+	}
+	rc = uses_begin(p->uses, r, &registered);
+	if (rc != 0) {
+		return driver_error("cannot record the use in the state "
+				    "directory of raftfs-volumes: %s",
+				    strerror(-rc));
+	}
+	return found(p, r);
+}
+
+static json_t *with_tree(const struct plugin *p, const struct volume_request *r,
+			 json_t *(*serve)(const struct plugin *p,
+					  const struct layout *l,
+					  const struct volume_request *r))
+{
+	struct layout l;
+	int rc = layout_open(&l, &p->place);
+	json_t *answer = rc == 0 ? serve(p, &l, r) : tree_failure(p, r, rc);
+
+	layout_close(&l);
+	return answer;
+}
+
+json_t *driver_serve(const struct plugin *p,
+		     const struct volume_request *request)
+{
+	switch (request->call) {
+	case VOLUME_ACTIVATE:
+		return json_pack("{s:[s]}", "Implements", "VolumeDriver");
+	case VOLUME_CAPABILITIES:
+		return json_pack("{s:{s:s}}", "Capabilities", "Scope",
+				 "global");
+	case VOLUME_LIST:
+		return with_tree(p, request, serve_list);
+	case VOLUME_GET:
+	case VOLUME_PATH:
+		return with_tree(p, request, serve_get);
+	case VOLUME_CREATE:
+		return with_tree(p, request, serve_create);
+	case VOLUME_REMOVE:
+		return with_tree(p, request, serve_remove);
+	case VOLUME_MOUNT:
+		return with_tree(p, request, serve_mount);
+	case VOLUME_UNMOUNT:
+		uses_end(p->uses, request);
+		break;
+	}
+	return json_object();
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* driver.h - answers the calls of Docker's protocol for volume plugins.
+ *
+ * Each function returns a JSON object, which the caller owns. It has the member "Err"
+ * if the call has failed. Any thread. */
+#ifndef FS_VOLUMES_DRIVER_H
+#define FS_VOLUMES_DRIVER_H
+
+#include <jansson.h>
+
+#include "fs/volumes/plugin.h"
+#include "fs/volumes/request.h"
+
+/* It blocks while the daemon does not answer. */
+json_t *driver_serve(const struct plugin *p,
+		     const struct volume_request *request);
+/* Answer without the tree, which cannot be used for this cause. */
+json_t *driver_serve_without_tree(const struct plugin *p,
+				  const struct volume_request *request,
+				  const char *cause);
+/* The text may have any bytes. */
+json_t *driver_error(const char *format, ...) PRINTF_LIKE(1, 2);
+bool driver_is_error(const json_t *answer);
+
+#endif

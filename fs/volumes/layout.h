@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* layout.h - the directories of the plugin in the tree.
+ *
+ *   MOUNT/volumes/NAME            a volume
+ *   MOUNT/volumes/.plugin/uses/   a registered file for each use
+ *   MOUNT/volumes/.plugin/trash/  volumes that are being made or removed
+ *
+ *   LY1  Nothing is made before the open MOUNT has shown that it is on raftfs. All
+ *        later calls go through descriptors, follow no symbolic link, and enter no
+ *        other filesystem. So nothing reaches the local disk.
+ *   LY2  Only root can change these directories. Docker follows the path of a volume
+ *        as root, so whoever could redirect it could mount any directory of the host.
+ *
+ * A layout is open only for one task, so that an idle plugin does not keep the mount
+ * busy. The functions block while the daemon does not answer. Any thread. */
+#ifndef FS_VOLUMES_LAYOUT_H
+#define FS_VOLUMES_LAYOUT_H
+
+#include <sys/types.h>
+
+#include "base/bytes.h"
+#include "base/check.h"
+
+struct layout_place {
+	const char *mount; /* the absolute path of a directory of the tree */
+	const char *directory; /* the name of the volumes' directory in it */
+};
+
+struct layout {
+	dev_t device;
+	int volumes;
+	int uses;
+	int trash;
+};
+
+/* Errors beside negative errnos. */
+enum {
+	LAYOUT_NOT_MOUNTED = -10000,
+	LAYOUT_TOO_OLD = -10001, /* the daemon, or the level of the cluster */
+	LAYOUT_UNSAFE = -10002,	 /* LY1, LY2 */
+};
+
+/* Open the directories, and make those that are missing. Return 0 or an error. Call
+ * layout_close() in either case. */
+MUST_USE int layout_open(struct layout *l, const struct layout_place *place);
+void layout_close(struct layout *l);
+/* Open a subdirectory as LY1 requires. Return a descriptor or a negative errno.
+ * -ENOTDIR: it is a symbolic link or a file; -EXDEV: something is mounted on it. */
+MUST_USE int layout_descend(const struct layout *l, int parent,
+			    const char *name);
+/* Wait until a quorum confirms that this node is current, whatever --reads says.
+ * Return 0 or a negative errno. */
+MUST_USE int layout_barrier(const struct layout *l);
+/* Append the cause of one of these errors, and what to do about it. */
+void layout_explain(const struct layout_place *place, int rc,
+		    struct buffer *problem);
+
+#endif

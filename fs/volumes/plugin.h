@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* plugin.h - what the threads of raftfs-volumes share. The fields never change after
+ * the start, and last until the process exits. */
+#ifndef FS_VOLUMES_PLUGIN_H
+#define FS_VOLUMES_PLUGIN_H
+
+#include "fs/volumes/layout.h"
+
+struct plugin {
+	struct layout_place place;
+	int known_names; /* the directory of known_names.h */
+	struct uses *uses;
+	struct trash *trash;
+};
+
+#endif

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/volumes/timed_call.h"
+
+#include <stdatomic.h>
+
+#include "base/mem.h"
+#include "base/thread.h"
+#include "base/wait.h"
+#include "fs/volumes/uses.h"
+
+enum { OVERDUE_MAX = 256 };
+
+/* The thread frees it if it is abandoned, and otherwise the caller does. */
+struct call {
+	const struct plugin *plugin;
+	struct volume_request request;
+	json_t *answer;
+	/* Set by the first of the two events: the answer, or the deadline. */
+	atomic_flag is_decided;
+};
+
+static atomic_int overdue_count; /* threads of abandoned calls */
+
+static void *run(void *context)
+{
+	struct call *c = context;
+
+	c->answer = driver_serve(c->plugin, &c->request);
+	if (!atomic_flag_test_and_set(&c->is_decided)) {
+		return NULL;
+	}
+	if (c->request.call == VOLUME_MOUNT && !driver_is_error(c->answer)) {
+		uses_end(c->plugin->uses, &c->request);
+	}
+	json_decref(c->answer);
+	mem_free(c);
+	overdue_count--;
+	return NULL;
+}
+
+/* NULL: the call is abandoned. */
+static json_t *await(struct call *c, pthread_t thread)
+{
+	struct timespec until = wait_until(c->request.call < VOLUME_CREATE
+						   ? TIMED_CALL_READ_MS
+						   : TIMED_CALL_CHANGE_MS);
+	json_t *answer;
+
+	if (pthread_clockjoin_np(thread, NULL, CLOCK_MONOTONIC, &until) != 0) {
+		if (!atomic_flag_test_and_set(&c->is_decided)) {
+			overdue_count++;
+			pthread_detach(thread);
+			return NULL;
+		}
+		pthread_join(thread, NULL);
+	}
+	answer = c->answer;
+	mem_free(c);
+	return answer;
+}
+
+/* An Unmount is never skipped, because Docker does not repeat it. There are no more
+ * of them than uses. */
+json_t *timed_call(const struct plugin *p, const struct volume_request *request)
+{
+	bool is_unmount = request->call == VOLUME_UNMOUNT;
+	json_t *answer = NULL;
+	pthread_t thread;
+	struct call *c;
+
+	if (request->call < VOLUME_LIST) {
+		return driver_serve(p, request);
+	}
+	c = mem_alloc(sizeof *c);
+	*c = (struct call){p, *request, NULL, ATOMIC_FLAG_INIT};
+	if ((is_unmount || overdue_count < OVERDUE_MAX) &&
+	    thread_try_start(&thread, NULL, run, c) == 0) {
+		answer = await(c, thread);
+	} else {
+		mem_free(c);
+		answer = is_unmount ? driver_serve(p, request) : NULL;
+	}
+	return answer != NULL ? answer
+			      : driver_serve_without_tree(
+					p, request,
+					"the node of raftfs does not answer in "
+					"time; see raftfsctl health");
+}

@@ -1,0 +1,291 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/volumes/uses.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <uthash.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "fs/volumes/listing.h"
+
+enum { BOOT_ID_BYTES = 36, RECORD_BYTES = 64 };
+
+struct use {
+	char key[NAME_MAX + 1]; /* NAME@ID */
+	unsigned long count;
+	struct volume_use registered;
+	bool has_no_volume; /* and that was logged */
+	UT_hash_handle hh;
+};
+
+struct uses {
+	int directory;
+	char boot_id[BOOT_ID_BYTES + 1];
+	pthread_mutex_t lock; /* of the table and the records */
+	struct use *table;
+};
+
+static struct use *find(const struct uses *u, const char *key)
+{
+	struct use *use;
+
+	HASH_FIND_STR(u->table, key, use);
+	return use;
+}
+
+static struct use *add(struct uses *u, const char *key)
+{
+	struct use *use = mem_zalloc(sizeof *use);
+
+	snprintf(use->key, sizeof use->key, "%s", key);
+	use->registered.handle = -1;
+	HASH_ADD_STR(u->table, key, use);
+	return use;
+}
+
+static void key_of(const struct volume_request *request, char key[NAME_MAX + 1])
+{
+	snprintf(key, NAME_MAX + 1, "%s@%s", request->name, request->id);
+}
+
+/* False: the key does not begin with a valid name. */
+static bool name_of(const char *key, char name[NAME_MAX + 1])
+{
+	snprintf(name, NAME_MAX + 1, "%.*s", (int)strcspn(key, "@"), key);
+	return volume_name_is_valid(name);
+}
+
+/* --- Records -------------------------------------------------------------- */
+
+static int read_text(int directory, const char *name, char *text, size_t size)
+{
+	int fd = openat(directory, name, O_RDONLY | O_CLOEXEC);
+	ssize_t got = fd < 0 ? -1 : read(fd, text, size - 1);
+	int rc = got < 0 ? -errno : 0;
+
+	if (fd >= 0) {
+		close(fd);
+	}
+	text[got < 0 ? 0 : got] = '\0';
+	return rc;
+}
+
+static int load(struct uses *u, const char *key)
+{
+	char name[NAME_MAX + 1];
+	char text[RECORD_BYTES];
+	int rc = read_text(u->directory, key, text, sizeof text);
+	unsigned long count = 0;
+
+	if (rc == 0 && name_of(key, name) &&
+	    strncmp(text, u->boot_id, BOOT_ID_BYTES) == 0) {
+		count = strtoul(text + BOOT_ID_BYTES, NULL, 10);
+	}
+	if (count > 0) {
+		add(u, key)->count = count;
+	} else if (rc == 0) {
+		(void)unlinkat(u->directory, key, 0);
+	}
+	return rc;
+}
+
+/* All records have one size, so a single write replaces one. */
+static int save(const struct uses *u, const char *key, unsigned long count)
+{
+	int fd;
+	int rc;
+
+	if (count == 0) {
+		return unlinkat(u->directory, key, 0) == 0 ? 0 : -errno;
+	}
+	fd = openat(u->directory, key, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0) {
+		return -errno;
+	}
+	rc = dprintf(fd, "%s %20lu\n", u->boot_id, count) < 0 ? -errno : 0;
+	close(fd);
+	return rc;
+}
+
+struct uses *uses_open(int directory)
+{
+	struct uses *u = mem_zalloc(sizeof *u);
+	struct listing records = {0};
+	int rc = read_text(AT_FDCWD, "/proc/sys/kernel/random/boot_id",
+			   u->boot_id, sizeof u->boot_id);
+
+	u->directory = directory;
+	pthread_mutex_init(&u->lock, NULL);
+	if (rc == 0) {
+		rc = listing_read(&records, directory, LISTING_ALL);
+	}
+	for (size_t i = 0; i < records.count && rc == 0; i++) {
+		rc = load(u, records.names[i]);
+	}
+	listing_deinit(&records);
+	errno = -rc;
+	return rc == 0 ? u : NULL;
+}
+
+/* --- Mount and Unmount ---------------------------------------------------- */
+
+static void swap(struct volume_use *a, struct volume_use *b)
+{
+	struct volume_use kept = *a;
+
+	*a = *b;
+	*b = kept;
+}
+
+int uses_begin(struct uses *u, const struct volume_request *request,
+	       struct volume_use *registered)
+{
+	char key[NAME_MAX + 1];
+	struct use *use;
+	int rc;
+
+	key_of(request, key);
+	pthread_mutex_lock(&u->lock);
+	use = find(u, key);
+	rc = save(u, key, use == NULL ? 1 : use->count + 1);
+	if (rc == 0) {
+		use = use == NULL ? add(u, key) : use;
+		use->count++;
+		swap(&use->registered, registered);
+	}
+	pthread_mutex_unlock(&u->lock);
+	volume_end_use(registered);
+	return rc;
+}
+
+void uses_end(struct uses *u, const struct volume_request *request)
+{
+	struct volume_use ended = {.handle = -1};
+	char key[NAME_MAX + 1];
+	struct use *use;
+	int rc = 0;
+
+	key_of(request, key);
+	pthread_mutex_lock(&u->lock);
+	use = find(u, key);
+	if (use != NULL) {
+		rc = save(u, key, --use->count);
+	}
+	if (use != NULL && use->count == 0) {
+		ended = use->registered;
+		HASH_DEL(u->table, use);
+		mem_free(use);
+	}
+	pthread_mutex_unlock(&u->lock);
+	if (rc != 0) {
+		log_error("cannot record the end of the use %s: %s", key,
+			  strerror(-rc));
+	}
+	volume_end_use(&ended);
+}
+
+bool uses_include(struct uses *u, const char *name)
+{
+	size_t size = strlen(name);
+	const struct use *use;
+
+	pthread_mutex_lock(&u->lock);
+	for (use = u->table; use != NULL; use = use->hh.next) {
+		if (strncmp(use->key, name, size) == 0 &&
+		    use->key[size] == '@') {
+			break;
+		}
+	}
+	pthread_mutex_unlock(&u->lock);
+	return use != NULL;
+}
+
+/* --- Lost files ----------------------------------------------------------- */
+
+static struct use *copy_table(struct uses *u, size_t *count)
+{
+	struct use *copies = NULL;
+	size_t capacity = 0;
+
+	*count = 0;
+	pthread_mutex_lock(&u->lock);
+	for (const struct use *use = u->table; use != NULL;
+	     use = use->hh.next) {
+		copies =
+			mem_grow(copies, &capacity, *count + 1, sizeof *copies);
+		copies[(*count)++] = *use;
+	}
+	pthread_mutex_unlock(&u->lock);
+	return copies;
+}
+
+/* A Mount or an Unmount since the copy was made has the last word. */
+static void replace(struct uses *u, const struct use *copy,
+		    struct volume_use *registered)
+{
+	struct use *use;
+
+	pthread_mutex_lock(&u->lock);
+	use = find(u, copy->key);
+	if (use != NULL &&
+	    strcmp(use->registered.file, copy->registered.file) == 0) {
+		use->has_no_volume = registered->handle < 0;
+		swap(&use->registered, registered);
+	}
+	pthread_mutex_unlock(&u->lock);
+	if (registered->handle >= 0) {
+		close(registered->handle);
+	}
+}
+
+/* Look first: a registration for a missing volume would be removed at once, and that
+ * event would cause the next attempt. */
+static int restore(struct uses *u, const struct layout *l,
+		   const struct use *copy)
+{
+	struct volume_use registered = {.handle = -1};
+	char name[NAME_MAX + 1];
+	struct stat st;
+	int rc;
+
+	CHECK(name_of(copy->key, name));
+	rc = volume_find(l, name, &st);
+	if (rc == 0) {
+		rc = volume_use(l, name, &registered);
+	}
+	if (rc != 0 && rc != -ENOENT && rc != -ENOTDIR && rc != -EXDEV) {
+		return rc;
+	}
+	if (rc != 0 && !copy->has_no_volume) {
+		log_error("the volume %s is gone, but a container on this "
+			  "machine still uses it; stop that container",
+			  name);
+	}
+	replace(u, copy, &registered);
+	return 0;
+}
+
+/* The table is copied before the listing is read, so a file that the listing lacks is
+ * not just too new. */
+int uses_restore(struct uses *u, const struct layout *l)
+{
+	struct listing files = {0};
+	size_t count;
+	struct use *copies = copy_table(u, &count);
+	int rc = count == 0 ? 0 : listing_read(&files, l->uses, LISTING_ALL);
+
+	for (size_t i = 0; i < count && rc == 0; i++) {
+		if (!listing_has(&files, copies[i].registered.file)) {
+			rc = restore(u, l, &copies[i]);
+		}
+	}
+	listing_deinit(&files);
+	mem_free(copies);
+	return rc;
+}

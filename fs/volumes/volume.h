@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* volume.h - makes, uses and removes volumes, while other nodes do the same.
+ *
+ *   VO1  A volume appears in one step, with its owner and mode. It is prepared in the
+ *        trash as ".RANDOM" and then renamed.
+ *   VO2  A volume disappears in one step, by a rename into the trash.
+ *   VO3  After volume_use() has succeeded, the volume is not removed for as long as
+ *        the registered file exists.
+ *
+ * A lock would not give VO3, because a remover can lose it between its look at the
+ * uses and its rename. Instead the rename needs something that a user can take away:
+ *
+ *   remover                                 user
+ *   1. make trash/NAME@RANDOM/              1. register uses/NAME@HOST@RANDOM
+ *   2. give up if NAME has a use            2. rmdir each trash/NAME@...
+ *   3. rename NAME into that directory      3. give up if NAME is missing
+ *
+ * If the remover has not seen the use, the user sees its directory. Either the rmdir
+ * comes first and the rename fails, or the rename comes first and the user gives up.
+ * Nobody waits, and a crash leaves only something in the trash (trash.h).
+ *
+ * Names must be valid (request.h). The functions return 0 or an error of layout.h.
+ * -ENOENT: there is no such volume; -ENOTDIR, -EXDEV: as for layout_descend(). Any
+ * thread. */
+#ifndef FS_VOLUMES_VOLUME_H
+#define FS_VOLUMES_VOLUME_H
+
+#include <limits.h>
+#include <sys/stat.h>
+
+#include "fs/volumes/layout.h"
+#include "fs/volumes/request.h"
+
+/* The registered file of a use. */
+struct volume_use {
+	int handle; /* closing it removes the file; -1: there is none */
+	char file[NAME_MAX + 1];
+};
+
+/* -ENOENT is confirmed by a quorum. Success needs none. */
+MUST_USE int volume_find(const struct layout *l, const char *name,
+			 struct stat *st);
+/* It is no error if the volume exists and agrees with the options that are given.
+ * -EEXIST: it disagrees. */
+MUST_USE int volume_create(const struct layout *l, const char *name,
+			   const struct volume_options *options);
+/* -EBUSY: the volume is in use, and the name of one host that uses it is appended to
+ * `host`. The content stays in the trash. */
+MUST_USE int volume_remove(const struct layout *l, const char *name,
+			   struct buffer *host);
+/* After an error, use->handle is -1. */
+MUST_USE int volume_use(const struct layout *l, const char *name,
+			struct volume_use *use);
+/* Close the handle, if there is one. With a quorum, the file is gone on return. */
+void volume_end_use(struct volume_use *use);
+
+#endif
