@@ -46,11 +46,12 @@ _raftfsctl_words() { # PROGRAM WORD PREVIOUS: prints what may come next
 			_raftfs_options
 	else
 		case ${COMP_WORDS[*]:i:COMP_CWORD-i} in
-		member) printf '%s\n' list add promote remove replace address ;;
+		member) printf '%s\n' list add promote demote mark unmark remove replace address ;;
 		level) printf '%s\n' now hold auto ;;
 		snapshot) printf '%s\n' save verify ls extract ;;
 		help) echo "$commands" ;;
-		transfer | 'member promote' | 'member remove' | 'member replace' | 'member address')
+		transfer | 'member promote' | 'member demote' | 'member mark' | 'member unmark' | \
+			'member remove' | 'member replace' | 'member address')
 			timeout 2 "${COMP_WORDS[@]:0:i}" member list 2>/dev/null | cut -d ' ' -f 1
 			;;
 		esac

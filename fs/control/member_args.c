@@ -15,6 +15,9 @@ static const struct form {
 	{"member", "add", MEMBER_ADD, 2, 2,
 	 "member add ID HOST:PORT [--learner]"},
 	{"member", "promote", MEMBER_PROMOTE, 1, 1, "member promote ID"},
+	{"member", "demote", MEMBER_DEMOTE, 1, 1, "member demote ID"},
+	{"member", "mark", MEMBER_MARK, 1, 1, "member mark ID"},
+	{"member", "unmark", MEMBER_UNMARK, 1, 1, "member unmark ID"},
 	{"member", "remove", MEMBER_REMOVE, 1, 1, "member remove ID"},
 	{"member", "replace", MEMBER_REPLACE, 3, 3,
 	 "member replace OLD ID HOST:PORT"},
@@ -85,7 +88,8 @@ const char *member_args_parse(const struct message_request *request,
 			return fits(form, request, change) ? NULL : form->usage;
 		}
 	}
-	return is_command(request, "level") ? LEVEL_USAGE
-					    : "member list, add, promote, "
-					      "remove, replace or address";
+	return is_command(request, "level")
+		       ? LEVEL_USAGE
+		       : "member list, add, promote, demote, "
+			 "mark, unmark, remove, replace or address";
 }

@@ -150,6 +150,7 @@ struct kv_config daemon_kv_config(struct daemon *d)
 		.snapshot_rate = o->snapshot_rate,
 		.only_loopback = !o->insecure && !o->is_encrypted,
 		.joins_unencrypted = o->insecure,
+		.avoids_leading = o->avoids_leading,
 		.secret = buffer_bytes(&o->secret),
 		.invitation = buffer_bytes(&o->invitation),
 		.machine = &d->machine,

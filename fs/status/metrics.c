@@ -178,6 +178,19 @@ static void add_diverged(struct writer *w, const struct kv_status *s)
 	}
 }
 
+static void add_marks(struct writer *w, const struct kv_status *s)
+{
+	family(w, "member_avoid_leading", "gauge",
+	       "1 if the member is marked as one that should not lead.");
+	for (size_t i = 0; i < s->node.member_count; i++) {
+		const struct node_member *m = &s->node.members[i];
+
+		if (has_joined(m)) {
+			labeled(w, "member", m->name, m->avoids_leading);
+		}
+	}
+}
+
 static void add_member_lags(struct writer *w, const struct kv_status *s)
 {
 	family(w, "member_lag_entries", "gauge",
@@ -261,6 +274,7 @@ void metrics_text(const struct kv_status *status, const struct health *health,
 	add_health(&w, health);
 	add_members(&w, status);
 	add_diverged(&w, status);
+	add_marks(&w, status);
 	if (leads(status)) {
 		add_member_lags(&w, status);
 	}

@@ -99,6 +99,9 @@ void status_member(const struct kv_status *status,
 		      kv_status_is_leader(status, member) ? " leader" : "",
 		      member->repairing ? " repairing" : "",
 		      member->has_diverged ? " diverged" : "");
+	if (member->avoids_leading) {
+		buffer_printf(out, " avoid-leading");
+	}
 	if (becomes[0] != 0) {
 		buffer_printf(out, " becomes=%s", becomes);
 	}
@@ -371,6 +374,7 @@ static void put_member(struct json_writer *w, const struct kv_status *status,
 	json_put_int(w, "clock_ahead_ms", status->clock_ahead_ms[i]);
 	json_put_bool(w, "repairing", member->repairing);
 	json_put_bool(w, "diverged", member->has_diverged);
+	json_put_bool(w, "avoid_leading", member->avoids_leading);
 	json_end(w);
 }
 

@@ -52,8 +52,9 @@ static int run_member(const struct arguments *a)
 const struct cli_command cli_member = {
 	.name = "member",
 	.group = CLI_CLUSTER,
-	.usage = "[list] | add ID HOST:PORT [--learner] | promote ID | remove "
+	.usage = "[list] | add ID HOST:PORT [--learner] | promote ID | demote "
 		 "ID |\n"
+		 "mark ID | unmark ID | remove ID |\n"
 		 "replace OLD ID HOST:PORT | address ID HOST:PORT",
 	.help = "show or change the members of the cluster",
 	.options = {{"--learner", no_argument}},

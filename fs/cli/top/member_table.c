@@ -71,8 +71,9 @@ static void add_member(struct page *p, const struct sample *s, const json_t *m,
 	buffer_printf(&p->text, "%-*s  %-14s", name_columns, name,
 		      role_of(s, m));
 	add_state(p, m);
-	buffer_printf(&p->text, "%7s %9s  %s\n", lag_text, heard,
-		      address[0] != '\0' ? address : "-");
+	buffer_printf(&p->text, "%7s %9s  %s%s\n", lag_text, heard,
+		      address[0] != '\0' ? address : "-",
+		      sample_flag(m, "avoid_leading") ? "  avoid-leading" : "");
 }
 
 void member_table(struct page *p, const struct sample *s)

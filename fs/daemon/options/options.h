@@ -57,6 +57,7 @@ struct options {
 	bool hides_history;
 	bool auto_unmount;
 	enum options_guard guard;
+	bool avoids_leading;
 	bool insecure;
 	bool is_encrypted;    /* the node will require TLS of every caller */
 	char *secret_file;    /* as given, or NULL */

@@ -54,6 +54,13 @@ static void each_action_takes_its_args(void **state)
 {
 	(void)state;
 
+	GIVEN_MEMBER("demote n2", MEMBER_DEMOTE);
+	GIVEN_MEMBER("mark n2", MEMBER_MARK);
+	GIVEN_MEMBER("unmark n2", MEMBER_UNMARK);
+	assert_string_equal(change.name, "n2");
+	assert_refused("member", "mark", "member mark ID");
+	assert_refused("member", "demote n2 n3", "member demote ID");
+
 	GIVEN_MEMBER("add n4 h:4", MEMBER_ADD);
 	assert_string_equal(change.name, "n4");
 	assert_string_equal(change.address, "h:4");
@@ -122,10 +129,14 @@ static void wrong_args_get_the_usage(void **state)
 	assert_refused("member", "remove n4 n5", "member remove ID");
 	assert_refused("member", "replace n4 h:4",
 		       "member replace OLD ID HOST:PORT");
-	assert_refused("member", "list all",
-		       "member list, add, promote, remove, replace or address");
-	assert_refused("member", "evict n4",
-		       "member list, add, promote, remove, replace or address");
+	assert_refused(
+		"member", "list all",
+		"member list, add, promote, demote, mark, unmark, remove, "
+		"replace or address");
+	assert_refused(
+		"member", "evict n4",
+		"member list, add, promote, demote, mark, unmark, remove, "
+		"replace or address");
 }
 
 int main(void)
