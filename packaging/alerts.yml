@@ -99,10 +99,8 @@ groups:
           description: Remove files, raise raftfsctl limits, or free space on the disk.
       - alert: RaftfsResourceLow
         expr: |
-          (raftfs_resource_top_uid{resource!="history_bytes"}
-            and raftfs_resource_used / raftfs_resource_limit > 0.9)
-          or (raftfs_resource_top_uid{resource="history_bytes"}
-            and on (instance) raftfs_health{check="history"} == 1)
+          raftfs_resource_top_uid{resource!="history_bytes"}
+          and raftfs_resource_used / raftfs_resource_limit > 0.9
         for: 5m
         labels: {severity: warning}
         annotations:

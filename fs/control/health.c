@@ -16,7 +16,6 @@ const struct health_check health_checks[] = {
 	{"disk", "the data disk has free space", false},
 	{"tree", "the tree is well within its limits", false},
 	{"locks", "the locks are well within their limits", false},
-	{"history", "no ordinary user fills a shared history", false},
 	{"repair", "no member reports a repair", false},
 	{"replica", "no replica is known to differ", false},
 	{"diverged", "no member is known to have diverged", false},

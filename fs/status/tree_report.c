@@ -15,6 +15,16 @@ static bool is_above(uint64_t used, uint64_t max, unsigned percent)
 	return 100 * used > percent * max;
 }
 
+static void print_user(uint32_t uid, struct buffer *text)
+{
+	if (uid == FS_UID_UNKNOWN) {
+		buffer_printf(text, "users beyond the first %d",
+			      LIMIT_ACCOUNTS);
+	} else {
+		buffer_printf(text, "uid %" PRIu32, uid);
+	}
+}
+
 /* Continue a text with the user who has most, if that is known. */
 static void print_top(const struct fs_resource *r, const char *what,
 		      struct buffer *text)
@@ -23,12 +33,7 @@ static void print_top(const struct fs_resource *r, const char *what,
 		return;
 	}
 	buffer_printf(text, "; %" PRIu64 " %s ", r->top_used, what);
-	if (r->top_uid == FS_UID_UNKNOWN) {
-		buffer_printf(text, "users beyond the first %d",
-			      LIMIT_ACCOUNTS);
-	} else {
-		buffer_printf(text, "uid %" PRIu32, r->top_uid);
-	}
+	print_user(r->top_uid, text);
 }
 
 static void add(struct health *h, enum health_severity severity,
@@ -99,9 +104,9 @@ static void check_registrations(const struct fs_resource *r, struct health *h)
 	}
 }
 
-/* A full history is normal for a tree that changes often. It is reported only if
- * one ordinary user is the reason, and shares it with others. */
-static void check_history(const struct fs_resources *all, struct health *h)
+/* A full history is normal for a tree that changes often, and stays full. It is
+ * noted only if one ordinary user is the reason, and shares it with others. */
+static void note_history(const struct fs_resources *all, struct health *h)
 {
 	const struct fs_resource *r = &all->history_bytes;
 	struct buffer text = {0};
@@ -109,16 +114,14 @@ static void check_history(const struct fs_resources *all, struct health *h)
 	if (r->max > 0 && is_above(r->used, r->max, WARNING_PERCENT) &&
 	    is_above(r->top_used, r->used, 50) && r->top_uid != 0 &&
 	    r->top_uid != all->tree_uid && all->history_owner_count > 1) {
-		buffer_printf(&text,
-			      "the history uses %" PRIu64 " of %" PRIu64
-			      " bytes",
-			      r->used, r->max);
-		print_top(r, "of them are old versions of", &text);
-		buffer_printf(&text, ", which are dropped first");
-		add(h, HEALTH_WARNING, "history",
-		    "see what changes: raftfsctl log; or raise --history-bytes "
-		    "or lower --history-days: raftfsctl limits",
-		    &text);
+		print_user(r->top_uid, &text);
+		health_note(h, "history",
+			    mem_printf("the history uses %" PRIu64
+				       " of %" PRIu64
+				       " bytes, most of them for %s, whose "
+				       "old versions are dropped first",
+				       r->used, r->max, buffer_text(&text)));
+		buffer_deinit(&text);
 	}
 }
 
@@ -130,7 +133,7 @@ void tree_report_health(const struct fs_resources *all, struct health *h)
 	check_locks(&all->contended_files, "files with waiting lock requests",
 		    "such requests belong to", h);
 	check_registrations(&all->registrations, h);
-	check_history(all, h);
+	note_history(all, h);
 }
 
 void tree_report_rows(const struct fs_resources *all,

@@ -7,7 +7,7 @@
 #include "fs/control/health.h"
 #include "fs/tree/resources.h"
 
-/* Add a problem for each resource that is nearly used up. */
+/* Add a problem for each resource that is nearly used up; for the history, a note. */
 void tree_report_health(const struct fs_resources *all, struct health *h);
 
 struct tree_report_row {

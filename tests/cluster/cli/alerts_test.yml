@@ -56,10 +56,6 @@ tests:
       - {series: 'raftfs_resource_used{instance="locks",resource="locks"}', values: '91x30'}
       - {series: 'raftfs_resource_limit{instance="locks",resource="locks"}', values: '100x30'}
       - {series: 'raftfs_resource_top_uid{instance="locks",resource="locks"}', values: '1000x30'}
-      - {series: 'raftfs_resource_used{instance="history",resource="history_bytes"}', values: '99x30'}
-      - {series: 'raftfs_resource_limit{instance="history",resource="history_bytes"}', values: '100x30'}
-      - {series: 'raftfs_resource_top_uid{instance="history",resource="history_bytes"}', values: '1000x30'}
-      - {series: 'raftfs_health{instance="history",check="history"}', values: '1x30'}
       - {series: 'raftfs_has_leader{instance="gone"}', values: '1 1 stale'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
@@ -79,8 +75,6 @@ tests:
           - {labels: '{alertname="RaftfsNearlyFull",instance="tree"}', value: 1}
           - {labels: '{alertname="RaftfsNearlyFull",instance="disk"}', value: 1}
           - {labels: '{alertname="RaftfsResourceLow",instance="locks"}', value: 1}
-          - {labels: '{alertname="RaftfsResourceLow",instance="history"}', value: 1}
-          - {labels: '{alertname="RaftfsUnhealthy",instance="history"}', value: 1}
           - {labels: '{alertname="RaftfsBehind",instance="lags"}', value: 1}
           - {labels: '{alertname="RaftfsBehind",instance="repair"}', value: 1}
           - {labels: '{alertname="RaftfsUnhealthy",instance="repair"}', value: 1}

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: health names a shared resource that is nearly used up, and who has
- * most of it. A history that root has filled is no problem. */
+ * most of it. A full history is no problem. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -16,6 +16,16 @@ static void assert_report(const struct fs_resources *all, const char *what)
 	tree_report_health(all, &h);
 	assert_int_equal(h.count, what[0] != '\0');
 	assert_string_equal(h.count > 0 ? h.problems[0].what : "", what);
+	health_deinit(&h);
+}
+
+static void assert_note(const struct fs_resources *all, const char *what)
+{
+	struct health h = {0};
+
+	tree_report_health(all, &h);
+	assert_int_equal(h.count, 0);
+	assert_string_equal(h.note_count > 0 ? h.notes[0].what : "", what);
 	health_deinit(&h);
 }
 
@@ -53,29 +63,29 @@ static void deleted_files_are_named_in_a_full_tree(void **state)
 		      "these belong to uid 7");
 }
 
-static void a_full_history_is_reported_only_for_a_user(void **state)
+static void a_full_history_is_noted_only_for_a_user(void **state)
 {
 	struct fs_resources all = {.history_bytes = {99, 100, 7, 60},
 				   .history_owner_count = 2};
 
 	(void)state;
-	assert_report(&all, "the history uses 99 of 100 bytes; 60 of them are "
-			    "old versions of uid 7, which are dropped first");
+	assert_note(&all, "the history uses 99 of 100 bytes, most of them for "
+			  "uid 7, whose old versions are dropped first");
 	all.tree_uid = 7;
-	assert_report(&all, "");
+	assert_note(&all, "");
 	all.history_bytes.top_uid = 0;
-	assert_report(&all, "");
+	assert_note(&all, "");
 	all.tree_uid = 0;
 	all.history_bytes = (struct fs_resource){99, 100, 7, 40};
-	assert_report(&all, "");
+	assert_note(&all, "");
 }
 
 static void the_only_owner_of_versions_may_fill_the_history(void **state)
 {
 	(void)state;
-	assert_report(&(struct fs_resources){.history_bytes = {99, 100, 7, 98},
-					     .history_owner_count = 1},
-		      "");
+	assert_note(&(struct fs_resources){.history_bytes = {99, 100, 7, 98},
+					   .history_owner_count = 1},
+		    "");
 }
 
 int main(void)
@@ -85,7 +95,7 @@ int main(void)
 		cmocka_unit_test(
 			registered_files_are_reported_above_90_percent),
 		cmocka_unit_test(deleted_files_are_named_in_a_full_tree),
-		cmocka_unit_test(a_full_history_is_reported_only_for_a_user),
+		cmocka_unit_test(a_full_history_is_noted_only_for_a_user),
 		cmocka_unit_test(
 			the_only_owner_of_versions_may_fill_the_history),
 	};
