@@ -44,6 +44,7 @@
 #include "kv/state/state_file.h"
 #include "kv/status/clock_skew.h"
 #include "kv/status/cluster_trace.h"
+#include "kv/status/ready_voters.h"
 #include "kv/usage/usage_scan.h"
 #include "kv/verify/verifier.h"
 #include "raft/node/node.h"
@@ -130,6 +131,7 @@ struct kv {
 	struct leader_tasks tasks;
 	struct successor successor;
 	struct clocks clocks;
+	struct ready_voters ready_voters;
 	struct cluster_trace tracing;
 	struct verifier verifier;
 };

@@ -59,6 +59,9 @@ static void on_alive(struct kv *kv, raft_id from, const struct alive *a)
 			keepalives_last_report(&kv->keepalives, from)->received;
 		due = kv_space_tick(kv, status);
 		log = tell_clocks(kv, &heard);
+		ready_voters_judge(&kv->ready_voters, status, &kv->keepalives,
+				   kv->space.is_low, clock_ms(),
+				   &heard.unready);
 	}
 	heard.full = kv->space.is_full;
 	pthread_mutex_unlock(&kv->lock);
@@ -179,6 +182,9 @@ static void on_heard(struct kv *kv, const struct heard *h)
 	}
 	if (h->session == kv->proposals.session && !kv->leading) {
 		(void)kv_space_set(kv, h->full);
+	}
+	if (h->wall_ms != 0) {
+		ready_voters_hear(&kv->ready_voters, &h->unready, clock_ms());
 	}
 	pthread_mutex_unlock(&kv->lock);
 	if (odd) {
@@ -349,6 +355,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	space = kv_space_tick(kv, status);
 	successor_tick(kv, status, now);
 	successor = space.to == 0 ? successor_of_marked(kv, status, now) : 0;
+	ready_voters_tick(&kv->ready_voters, status->raft.commit, now);
 	silent = client_session_tick(kv, now, quorum);
 	leader = alive_due(kv, now, &message);
 	leader_tasks_tick(kv, now);

@@ -280,6 +280,29 @@ static void check_level(const struct kv_status *s, struct health *h)
 	buffer_deinit(&text);
 }
 
+/* A node without a quorum knows too little of the others. */
+static void note_tolerance(const struct kv_status *s, struct health *h)
+{
+	struct buffer names = {0};
+
+	if (!s->quorum) {
+		return;
+	}
+	for (size_t i = 0; i < s->node.member_count; i++) {
+		if (s->is_unready[i]) {
+			buffer_printf(&names, "%s%s",
+				      names.size == 0 ? " (not ready: " : ", ",
+				      s->node.members[i].name);
+		}
+	}
+	health_note(h, "tolerance",
+		    mem_printf("tolerates %u failure%s%s%s",
+			       s->tolerated_failures,
+			       s->tolerated_failures == 1 ? "" : "s",
+			       buffer_text(&names), names.size > 0 ? ")" : ""));
+	buffer_deinit(&names);
+}
+
 /* Describe a cluster without problems. A node that was invited and has not
  * joined is not a problem, but it does not count as a member. */
 static void summarize(const struct kv_status *s, struct health *h)
@@ -330,6 +353,7 @@ void health_check_status(const struct kv_status *status, struct health *h)
 	for (size_t i = 0; i < status->node.member_count; i++) {
 		check_member(status, &status->node.members[i], h);
 	}
+	note_tolerance(status, h);
 	summarize(status, h);
 }
 

@@ -163,6 +163,8 @@ static void add_members(struct writer *w, const struct kv_status *s)
 	gauge(w, "voters", voters, "Members that count for a majority.");
 	gauge(w, "voters_available", available,
 	      "Voters that answer and are not under repair.");
+	gauge(w, "tolerated_failures", s->tolerated_failures,
+	      "How many more voters may fail while writes go on.");
 }
 
 static void add_diverged(struct writer *w, const struct kv_status *s)

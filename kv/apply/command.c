@@ -230,6 +230,10 @@ void heard_encode(const struct heard *h, struct buffer *out)
 		m.heard.off[m.heard.off_count++] =
 			(kv_Clock){h->off.nodes[i], h->off.ahead_ms[i]};
 	}
+	static_assert(sizeof m.heard.unready == sizeof h->unready.ids,
+		      "proto/kv.options allows all voters");
+	m.heard.unready_count = (pb_size_t)h->unready.count;
+	memcpy(m.heard.unready, h->unready.ids, sizeof m.heard.unready);
 	peer_encode(&m, out);
 }
 
@@ -268,7 +272,9 @@ static void decode_heard(const kv_Heard *m, struct heard *h)
 		.applied = m->applied,
 		.off = {.count = m->off_count},
 		.received = decode_position(&m->received),
+		.unready = {.count = m->unready_count},
 	};
+	memcpy(h->unready.ids, m->unready, sizeof h->unready.ids);
 	if (m->verdict <= CLOCKS_UNDECIDED) {
 		h->off.verdict = (enum clocks_verdict)m->verdict;
 	}

@@ -94,6 +94,12 @@ struct clocks_off {
 	int64_t ahead_ms[COMMAND_CLOCKS];
 };
 
+/* Raft ids (ready_voters.h). A joint configuration has two sets of voters. */
+struct unready_voters {
+	size_t count;
+	uint64_t ids[2 * LIMIT_VOTERS];
+};
+
 struct heard {
 	uint64_t session;
 	uint64_t sent_ms;
@@ -105,6 +111,7 @@ struct heard {
 	uint64_t applied;
 	struct clocks_off off;
 	struct list_position received;
+	struct unready_voters unready;
 };
 
 void alive_encode(const struct alive *a, struct buffer *out);

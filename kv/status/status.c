@@ -89,6 +89,22 @@ static void set_clocks(struct kv_status *s, const struct kv *kv)
 	}
 }
 
+/* The leader's list is valid for as long as its verdict on clocks. Lock held. */
+static struct unready_voters unready_voters(const struct kv_status *s,
+					    const struct kv *kv)
+{
+	const struct ready_voters *r = &kv->ready_voters;
+	struct unready_voters unready = {0};
+
+	if (s->node.raft.role == RAFT_LEADER) {
+		ready_voters_judge(r, &s->node, &kv->keepalives, s->disk_low,
+				   s->taken_ms, &unready);
+	} else if (kv_elapsed(r->told_ms, s->taken_ms) <= kv->session_ms) {
+		unready = r->told;
+	}
+	return unready;
+}
+
 static void set_disk(struct kv_status *s, const struct kv *kv)
 {
 	struct statvfs disk;
@@ -125,6 +141,7 @@ void kv_status(struct kv *kv, struct kv_status *status)
 {
 	uint64_t lease_until = node_read_lease(kv->node);
 	uint64_t now = clock_ms();
+	struct unready_voters unready;
 
 	*status = (struct kv_status){.taken_ms = now};
 	node_status(kv->node, &status->node);
@@ -140,6 +157,7 @@ void kv_status(struct kv *kv, struct kv_status *status)
 	status->session = kv->proposals.usable ? kv->proposals.session : 0;
 	status->proposals = kv->proposals.count;
 	set_clocks(status, kv);
+	unready = unready_voters(status, kv);
 	verifier_status(&kv->verifier, &status->node, now,
 			&status->verification);
 	if (kv->lag.index > status->applied && !kv->leading) {
@@ -147,4 +165,5 @@ void kv_status(struct kv *kv, struct kv_status *status)
 	}
 	pthread_mutex_unlock(&kv->lock);
 	derive_from_node(status);
+	ready_voters_count(&unready, status);
 }

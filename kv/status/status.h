@@ -49,6 +49,11 @@ struct kv_status {
 	 * compared with the leader's, which may be the wrong one. */
 	bool clocks_undecided;
 	struct kv_verification verification;
+	/* node.members[i] is a voter that is not ready (ready_voters.h). */
+	bool is_unready[LIMIT_PEERS];
+	/* So many more voters may fail, whichever they are, and writes still
+	 * work. 0 without a quorum. */
+	unsigned tolerated_failures;
 };
 
 void kv_status(struct kv *kv, struct kv_status *status);

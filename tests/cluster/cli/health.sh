@@ -27,8 +27,9 @@ must_be() { # N CODE PATTERN: the same for node N, after a while
 
 cluster_begin 3
 cluster_start
+ok_end='(; verified: .*)?; tolerates 1 failure$'
 for i in 1 2 3; do
-	must_be "$i" 0 "^OK: n$i (leads|follows n[123]); members: 3, all there(; verified: .*)?$"
+	must_be "$i" 0 "^OK: n$i (leads|follows n[123]); members: 3, all there$ok_end"
 	[ "$(wc -l <"$CLUSTER_DIR/health")" = 1 ] || fail "more than one line"
 done
 [ "$(within 5 cat "${MNT[1]}/.raftfs/health")" = \

@@ -61,5 +61,5 @@ must umount "${MNT[3]}"
 boot 3 --insecure
 [ "$(status_of 3 listen)" = "${ADDR[3]}" ] || fail "listen: $(status_of 3 listen)"
 said=$(ctl 3 health) || fail "health: $said"
-[ "${said%; verified: *}" = "OK: n3 leads; members: 1, all there; not come yet: n4" ] ||
+[[ $said == "OK: n3 leads; members: 1, all there; not come yet: n4;"* ]] ||
 	fail "health: $said"

@@ -31,6 +31,7 @@ static int setup(void **state)
 		.leader = "n2",
 		.quorum = true,
 		.session = 2,
+		.tolerated_failures = 1,
 		.node.raft.commit = 20,
 		.applied = 20,
 		.node.listens = "10.0.0.1:7000",
@@ -92,16 +93,34 @@ static void all_is_well_in_one_line(void **state)
 {
 	(void)state;
 
-	THEN_IT_SAYS(HEALTH_OK, "OK: n1 follows n2; members: 3, all there\n");
+	THEN_IT_SAYS(HEALTH_OK, "OK: n1 follows n2; members: 3, all there; "
+				"tolerates 1 failure\n");
 	assert_string_equal(buffer_text(&text),
-			    "OK: n1 follows n2; members: 3, all there\n");
+			    "OK: n1 follows n2; members: 3, all there; "
+			    "tolerates 1 failure\n");
 	strcpy(status.leader, "n1");
-	THEN_IT_SAYS(HEALTH_OK, "OK: n1 leads; members: 3, all there\n");
+	THEN_IT_SAYS(
+		HEALTH_OK,
+		"OK: n1 leads; members: 3, all there; tolerates 1 failure\n");
 	status.repaired_s = 1800000000;
 	THEN_IT_SAYS(
 		HEALTH_OK,
 		"OK: n1 leads; members: 3, all there; this node was repaired, "
-		"and \"damaged\" in its data directory has its old data\n");
+		"and \"damaged\" in its data directory has its old data; "
+		"tolerates 1 failure\n");
+}
+
+static void voters_that_are_not_ready_are_named(void **state)
+{
+	(void)state;
+
+	status.tolerated_failures = 0;
+	THEN_IT_SAYS(HEALTH_OK, "; tolerates 0 failures\n");
+	status.is_unready[0] = status.is_unready[2] = true;
+	THEN_IT_SAYS(HEALTH_OK, "; tolerates 0 failures (not ready: n1, n3)\n");
+	status.quorum = false;
+	THEN_IT_SAYS(HEALTH_CRITICAL, "writes fail");
+	assert_int_equal(health.note_count, 0);
 }
 
 static void an_unfinished_upgrade_is_named(void **state)
@@ -157,7 +176,7 @@ static void a_member_that_is_down_is_a_warning(void **state)
 	status.node.members[2].standing =
 		WIRE_INVITED; /* nobody waits for it */
 	THEN_IT_SAYS(HEALTH_OK, "OK: n1 follows n2; members: 2, all there; not "
-				"come yet: n3\n");
+				"come yet: n3; tolerates");
 }
 
 /* No cluster exists yet that could replace a node. */
@@ -385,6 +404,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		HEALTH_TEST(all_is_well_in_one_line),
+		HEALTH_TEST(voters_that_are_not_ready_are_named),
 		HEALTH_TEST(an_unfinished_upgrade_is_named),
 		HEALTH_TEST(a_lost_quorum_is_critical_and_comes_first),
 		HEALTH_TEST(a_member_that_is_down_is_a_warning),

@@ -173,6 +173,7 @@ static void messages_between_nodes_come_back(void **state)
 		.held = bytes_of("\0\0\0\0\0\0\0\1", 8),
 	};
 	struct heard h = {
+		.unready = {2, {5, 6}},
 		.session = 5,
 		.sent_ms = 100,
 		.full = true,
@@ -217,6 +218,8 @@ static void messages_between_nodes_come_back(void **state)
 	assert_int_equal(heard.off.count, 2);
 	assert_int_equal(heard.off.nodes[1], 4);
 	assert_int_equal(heard.off.ahead_ms[1], -9000);
+	assert_int_equal(heard.unready.count, 2);
+	assert_int_equal(heard.unready.ids[1], 6);
 	assert_int_equal(peer_decode(bytes_of("", 0), &kind, &alive, &heard),
 			 STATUS_MALFORMED);
 	buffer_deinit(&message);
