@@ -19,6 +19,7 @@
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/fence/enrollments.h"
 #include "fs/mount/mount.h"
+#include "fs/status/covered_report.h"
 #include "fs/tree/tree.h"
 #include "kv/backup/backup.h"
 
@@ -311,15 +312,22 @@ static int open_mount(struct daemon *d, struct buffer *problem)
 {
 	const struct options *o = &d->options;
 	struct mount_config config = mount_config_of(d);
+	struct covered_dir unshared = {0};
+	struct covered_dir *covered =
+		config.takeover_state != NULL
+			? &takeover_state_head(config.takeover_state)->covered
+			: &unshared;
 	int rc;
 
 	if (!d->fd_store.takes_over) {
-		mount_covers(o->mountpoint, &d->readiness.covered);
+		covered_dir_measure(o->mountpoint, covered,
+				    &d->readiness.covered);
 	}
 	rc = mount_open(&config, &d->mount, problem);
 	if (rc != 0) {
 		return rc;
 	}
+	covered_report_start(o->mountpoint, covered);
 	d->upgrade.mount = d->mount;
 	shutdown_attach_mount(d->mount, o->mountpoint);
 	return 0;

@@ -46,10 +46,6 @@ struct mount;
  * raftfs is mounted there; STATUS_DENIED; STATUS_IO. problem: one line. */
 MUST_USE int mount_prepare(const struct mount_config *config,
 			   struct buffer *problem);
-/* Append the names of the files in this directory that a mount there covers, as
- * text for the user: the first few, and the number of the others. Nothing is
- * appended if the directory is empty. */
-void mount_covers(const char *mountpoint, struct buffer *names);
 /* Mount. The tree is visible on return. Errors as for mount_prepare(). */
 MUST_USE int mount_open(const struct mount_config *config, struct mount **mount,
 			struct buffer *problem);

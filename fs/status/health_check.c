@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "fs/status/covered_report.h"
 #include "fs/status/holdings_report.h"
 #include "fs/status/level.h"
 #include "fs/status/tree_report.h"
@@ -379,6 +380,7 @@ void health_of_daemon(struct kv *kv, const struct kv_status *status,
 	struct fs_resources resources;
 
 	health_check_status(status, h);
+	covered_report_health(h);
 	if (fs_resources(kv_newest(kv), &resources) == 0) {
 		tree_report_health(&resources, h);
 	}

@@ -5,7 +5,6 @@
  * A daemon that was killed leaves its mount behind. Every request to it then
  * fails with ENOTCONN. Only such a mount is removed, and only if
  * its type is fuse.raftfs. */
-#include <dirent.h>
 #include <errno.h>
 #include <spawn.h>
 #include <string.h>
@@ -148,41 +147,4 @@ int mount_point_prepare(const char *mountpoint, struct buffer *problem)
 		return STATUS_BUSY;
 	}
 	return refuse_user(mountpoint, problem);
-}
-
-/* --- What a mount covers -------------------------------------------------- */
-
-static bool is_dots(const char *name)
-{
-	return strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
-}
-
-/* A directory that is not empty is accepted, as by any other filesystem.
- * Otherwise a script that writes there while nothing is mounted would prevent
- * the mount. */
-void mount_covers(const char *mountpoint, struct buffer *names)
-{
-	enum { NAMED = 3, COUNTED = 1000 };
-	DIR *dir = opendir(mountpoint);
-	const struct dirent *entry;
-	size_t count = 0;
-
-	while (dir != NULL && count < COUNTED &&
-	       (entry = readdir(dir)) != NULL) {
-		if (is_dots(entry->d_name)) {
-			continue;
-		}
-		count++;
-		if (count <= NAMED) {
-			buffer_printf(names, "%s'%s'", count > 1 ? ", " : "",
-				      entry->d_name);
-		}
-	}
-	if (count > NAMED) {
-		buffer_printf(names, " and %s%zu more",
-			      count == COUNTED ? "over " : "", count - NAMED);
-	}
-	if (dir != NULL) {
-		closedir(dir);
-	}
 }

@@ -21,6 +21,7 @@
 
 #include <limits.h>
 
+#include "base/os/covered_dir.h"
 #include "base/os/mount_table.h"
 #include "kv/kv.h"
 
@@ -84,6 +85,7 @@ struct takeover_state_head {
 	_Atomic uint64_t inotify_next_close;
 	atomic_bool awaits_repair; /* repair_wait.h */
 	_Atomic uint32_t later_used[TAKEOVER_STATE_LATER_TABLES_MAX];
+	struct covered_dir covered; /* measured by whoever has mounted */
 };
 
 struct takeover_state;

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "base/os/covered_dir.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <linux/mount.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+
+enum {
+	NAMED = 3,
+	OPEN_FLAGS = O_RDONLY | O_DIRECTORY | O_CLOEXEC,
+	ZFS_MAGIC = 0x2fc12fc1, /* not in the kernel's headers */
+};
+
+static bool is_dots(const char *name)
+{
+	return strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
+}
+
+/* Count the entries, and name the first ones unless `names` is NULL. -1: the
+ * directory cannot be opened. */
+static int list(int at, const char *path, struct buffer *names)
+{
+	int fd = openat(at, path, OPEN_FLAGS);
+	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+	const struct dirent *entry;
+	int count = 0;
+
+	if (dir == NULL) {
+		if (fd >= 0) {
+			close(fd);
+		}
+		return -1;
+	}
+	while (count < COVERED_DIR_COUNT_MAX &&
+	       (entry = readdir(dir)) != NULL) {
+		if (!is_dots(entry->d_name) && ++count <= NAMED &&
+		    names != NULL) {
+			buffer_printf(names, "%s'%s'", count > 1 ? ", " : "",
+				      entry->d_name);
+		}
+	}
+	closedir(dir);
+	return count;
+}
+
+void covered_dir_measure(const char *mountpoint, struct covered_dir *dir,
+			 struct buffer *names)
+{
+	int count = list(AT_FDCWD, mountpoint, names);
+	struct stat st;
+
+	*dir = (struct covered_dir){0};
+	if (count >= 0 && stat(mountpoint, &st) == 0) {
+		*dir = (struct covered_dir){st.st_dev, st.st_ino,
+					    (uint64_t)count};
+	}
+	if (count > NAMED && names != NULL) {
+		buffer_printf(names, " and %s%d more",
+			      count == COVERED_DIR_COUNT_MAX ? "over " : "",
+			      count - NAMED);
+	}
+}
+
+static bool is_local(int fd)
+{
+	struct statfs fs;
+
+	if (fstatfs(fd, &fs) != 0) {
+		return false;
+	}
+	switch (fs.f_type) {
+	case EXT4_SUPER_MAGIC:
+	case XFS_SUPER_MAGIC:
+	case BTRFS_SUPER_MAGIC:
+	case F2FS_SUPER_MAGIC:
+	case ZFS_MAGIC:
+	case TMPFS_MAGIC:
+	case OVERLAYFS_SUPER_MAGIC:
+		return true;
+	default:
+		return false;
+	}
+}
+
+static bool is_measured(int fd, const struct covered_dir *dir)
+{
+	struct stat st;
+
+	return dir->inode == 0 ||
+	       (fstat(fd, &st) == 0 && st.st_dev == dir->device &&
+		st.st_ino == dir->inode);
+}
+
+/* A clone of the parent's mount has none of the mounts in it. It is in no
+ * namespace, so it keeps nobody from unmounting the parent. */
+static int open_below(const char *mountpoint)
+{
+	const char *name = strrchr(mountpoint, '/') + 1;
+	char *parent = mem_printf("%.*s", (int)(name - mountpoint), mountpoint);
+	int clone = (int)syscall(SYS_open_tree, AT_FDCWD, parent,
+				 OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+	int fd = -1;
+
+	if (clone >= 0) {
+		fd = openat(clone, name, OPEN_FLAGS | O_NOFOLLOW);
+		close(clone);
+	}
+	mem_free(parent);
+	return fd;
+}
+
+int covered_dir_open(const char *mountpoint, const struct covered_dir *dir)
+{
+	int fd = open_below(mountpoint);
+
+	if (fd >= 0 && !(is_local(fd) && is_measured(fd, dir))) {
+		close(fd);
+		return -1;
+	}
+	return fd;
+}
+
+int covered_dir_count(int fd)
+{
+	return list(fd, ".", NULL);
+}
