@@ -43,6 +43,10 @@ each_file() { # FUNCTION: calls it with TARGET MODE SOURCE, and NAME for a templ
 		"$1" "$units/raftfs-backup.$kind" 644 "packaging/raftfs-backup.$kind.in" raftfs
 		"$1" "$units/raftfs-backup@.$kind" 644 "packaging/raftfs-backup.$kind.in" %i
 	done
+	"$1" "$prefix/bin/raftfs-volumes" 755 "$build/raftfs-volumes"
+	for unit in raftfs-volumes.service raftfs-volumes.socket; do
+		"$1" "$units/$unit" 644 "packaging/$unit.in" raftfs
+	done
 	"$1" "$units/plocate-updatedb.service.d/raftfs.conf" 644 packaging/updatedb.conf
 	"$1" "$etc/needrestart/conf.d/raftfs.conf" 644 packaging/needrestart.conf
 }
@@ -87,6 +91,8 @@ uninstall)
 		systemctl stop 'raftfs-backup*.timer' 'raftfs-backup*.service'
 		[ ! -e "$units/raftfs-backup.timer" ] ||
 			systemctl disable raftfs-backup.timer raftfs-backup@.timer
+		[ ! -e "$units/raftfs-volumes.socket" ] ||
+			systemctl disable --now raftfs-volumes.socket raftfs-volumes.service
 		systemctl stop raftfs.service 'raftfs@*.service' 'raftfs-watch@*.service'
 		stop_holders
 		systemctl disable raftfs.service raftfs@.service raftfs-watch@.service

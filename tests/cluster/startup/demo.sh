@@ -54,6 +54,7 @@ must diff <(find "$CLUSTER_DIR/root" -type f -printf '%P\n' | sort) <(
 		usr/lib/systemd/system/raftfs{,@,-watch@}.service \
 		usr/bin/raftfs-backup usr/lib/systemd/system/raftfs-backup{,@}.{service,timer} \
 		usr/lib/systemd/system/raftfs-{holder{,@}.service,containers{,@}.target} \
+		usr/bin/raftfs-volumes usr/lib/systemd/system/raftfs-volumes.{service,socket} \
 		etc/needrestart/conf.d/raftfs.conf \
 		usr/lib/systemd/system/plocate-updatedb.service.d/raftfs.conf \
 		man/* | sed -E 's|^man/(.*(.))$|usr/share/man/man\2/\1|' | sort
