@@ -68,6 +68,12 @@ void client_session_on_ended(struct kv *kv)
 	log_info("session ended session=%" PRIu64, kv->proposals.session);
 }
 
+void client_session_give_up(struct kv *kv)
+{
+	proposals_suspend(&kv->proposals);
+	want_next(&kv->session);
+}
+
 void client_session_on_outdated(struct kv *kv,
 				const struct session_owner *owner,
 				uint64_t later_boot)
@@ -102,7 +108,6 @@ bool client_session_tick(struct kv *kv, uint64_t now, bool leads_quorum)
 	if (!kv->proposals.usable || client_session_is_renewed(kv, now)) {
 		return false;
 	}
-	proposals_suspend(&kv->proposals);
-	want_next(&kv->session);
+	client_session_give_up(kv);
 	return true;
 }

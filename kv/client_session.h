@@ -33,7 +33,9 @@ struct client_session {
 	uint32_t odd_timeout_ms;
 	/* The previous daemon's calls of kv_ref() are not repeated yet. */
 	bool is_resuming;
-	size_t void_count; /* void proposals in flight (session_resume.h) */
+	uint64_t continued;    /* the session of the previous daemon, or 0 */
+	uint64_t opened_index; /* what kv_open() has applied; constant */
+	size_t void_count;     /* void proposals in flight (session_resume.h) */
 	/* Signaled when the session ends or a void proposal is answered. */
 	pthread_cond_t ended;
 };
@@ -59,6 +61,8 @@ void client_session_on_outdated(struct kv *kv,
 void client_session_renew(struct kv *kv, uint64_t renewed_ms);
 /* Was the session renewed so recently that no leader can have ended it? */
 bool client_session_is_renewed(const struct kv *kv, uint64_t now);
+/* Stop using the session in use. The next opening ends it. */
+void client_session_give_up(struct kv *kv);
 /* If no leader with a quorum has answered for too long, stop using the session,
  * because the leader may end it. Return whether that happened. */
 bool client_session_tick(struct kv *kv, uint64_t now, bool leads_quorum);

@@ -122,6 +122,19 @@ void kv_resume(struct kv *kv);
  * previous daemon's until kv_session() is not 0, and that may have been
  * wrong. */
 bool kv_began_under_repair(const struct kv *kv);
+/* Get the id of this node's cluster. False: it has none yet. */
+bool kv_cluster(struct kv *kv, uint8_t cluster[16]);
+/* Does the state have the entries up to index, which an earlier daemon has
+ * applied? If kv_open() found fewer, a new session is opened to find out.
+ * *has_gone_back is set if the whole cluster has lost them. */
+bool kv_has_regained(struct kv *kv, uint64_t index, bool *has_gone_back);
+/* If the previous daemon's session is in use, give it up, with its locks. */
+void kv_give_up_continued_session(struct kv *kv);
+/* Keep the resume point in this memory from now on; it is lent until
+ * kv_close(). The session of the previous daemon is given up, because the locks
+ * of another mount belong to it. Blocks until the saved results are unused. */
+void kv_restart_resume_point(struct kv *kv,
+			     struct kv_resume_point *resume_point);
 /* Prepare to exit without kv_close(), so that no other node waits for this
  * one: hand over the leadership, give up the read lease and flush the state. kv
  * goes on working. Blocks for a few seconds at most. */

@@ -77,6 +77,13 @@ static void update_resume_point(const struct proposals *p)
 	}
 }
 
+void proposals_move_resume_point(struct proposals *p,
+				 struct kv_resume_point *resume_point)
+{
+	p->resume_point = resume_point;
+	update_resume_point(p);
+}
+
 static void save_number(const struct proposals *p, const struct proposal *a)
 {
 	update_resume_point(p);

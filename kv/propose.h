@@ -92,6 +92,9 @@ void proposals_want_saved_result(struct proposals *p,
  * becomes a void proposal that is answered through `done`. p must be empty. */
 void proposals_inherit(struct proposals *p, const struct kv_session_resume *s,
 		       kv_done done, void *context);
+/* Keep the resume point in this memory from now on. */
+void proposals_move_resume_point(struct proposals *p,
+				 struct kv_resume_point *resume_point);
 
 /* Return the next entry to hand over, with one reference for the caller. NULL:
  * there is none, or it is larger than bytes_max. */

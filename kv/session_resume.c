@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <poll.h>
+#include <string.h>
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -45,6 +46,7 @@ void kv_continue_session(struct kv *kv, const struct kv_session_resume *s)
 
 	kv->proposals.resume_point = resume_point;
 	kv->session.is_resuming = s->deadline_ms != 0;
+	kv->session.opened_index = kv->applier.applied.index;
 	if (resume_point == NULL || resume_point->session == 0) {
 		return;
 	}
@@ -57,6 +59,7 @@ void kv_continue_session(struct kv *kv, const struct kv_session_resume *s)
 		return;
 	}
 	proposals_inherit(&kv->proposals, s, on_settled, kv);
+	kv->session.continued = kv->proposals.session;
 	kv->session.void_count = kv->proposals.count;
 	log_info("session continued session=%" PRIu64 " unanswered=%zu",
 		 kv->proposals.session, kv->session.void_count);
@@ -89,6 +92,82 @@ void kv_resume(struct kv *kv)
 bool kv_began_under_repair(const struct kv *kv)
 {
 	return kv->began_under_repair;
+}
+
+void kv_give_up_continued_session(struct kv *kv)
+{
+	uint64_t session = 0;
+
+	pthread_mutex_lock(&kv->lock);
+	if (kv->proposals.usable &&
+	    kv->proposals.session == kv->session.continued) {
+		session = kv->session.continued;
+		client_session_give_up(kv);
+	}
+	pthread_mutex_unlock(&kv->lock);
+	if (session != 0) {
+		log_warn("the session of the last daemon is given up, and its "
+			 "locks are lost session=%" PRIu64,
+			 session);
+		node_wake(kv->node);
+	}
+}
+
+void kv_restart_resume_point(struct kv *kv,
+			     struct kv_resume_point *resume_point)
+{
+	kv_await_saved_results(kv);
+	kv_give_up_continued_session(kv);
+	pthread_mutex_lock(&kv->lock);
+	proposals_move_resume_point(&kv->proposals, resume_point);
+	client_session_renew(kv, kv->session.renewed_ms);
+	pthread_mutex_unlock(&kv->lock);
+}
+
+/* --- The history of the previous daemon ----------------------------------- */
+
+bool kv_cluster(struct kv *kv, uint8_t cluster[16])
+{
+	struct node_status *status = mem_alloc(sizeof *status);
+	bool has;
+
+	node_status(kv->node, status);
+	has = status->founded;
+	if (has) {
+		memcpy(cluster, status->cluster, sizeof status->cluster);
+	}
+	mem_free(status);
+	return has;
+}
+
+static bool is_only_voter(struct kv *kv)
+{
+	struct node_status *status = mem_alloc(sizeof *status);
+	bool is;
+
+	node_status(kv->node, status);
+	is = status->raft.voters == 1 && status->raft.role == RAFT_LEADER;
+	mem_free(status);
+	return is;
+}
+
+/* The id of a session is the index of its opening, and a new one follows all
+ * that was ever committed. The only voter has nobody to get entries from. */
+bool kv_has_regained(struct kv *kv, uint64_t index, bool *has_gone_back)
+{
+	uint64_t session;
+	bool is_new;
+
+	if (kv->session.opened_index >= index) {
+		return true;
+	}
+	kv_give_up_continued_session(kv);
+	pthread_mutex_lock(&kv->lock);
+	session = kv->proposals.session;
+	is_new = session != 0 && session != kv->session.continued;
+	pthread_mutex_unlock(&kv->lock);
+	*has_gone_back = is_new && (session <= index || is_only_voter(kv));
+	return is_new && !*has_gone_back;
 }
 
 /* --- Exiting -------------------------------------------------------------- */

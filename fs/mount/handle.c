@@ -361,6 +361,19 @@ bool handles_is_truncating(struct handles *h, uint64_t ino)
 	return has_handle(h, ino, is_truncating);
 }
 
+bool handles_is_any_truncating(struct handles *h)
+{
+	const struct handle *handle;
+
+	pthread_mutex_lock(&h->lock);
+	handle = LIST_FIRST(&h->all);
+	while (handle != NULL && !is_truncating(handle)) {
+		handle = LIST_NEXT(handle, all_link);
+	}
+	pthread_mutex_unlock(&h->lock);
+	return handle != NULL;
+}
+
 bool handles_has_writer(struct handles *h, uint64_t ino)
 {
 	return has_handle(h, ino, is_writer);
@@ -623,4 +636,36 @@ void handles_restore(struct handles *h, struct kernel_inodes *inodes)
 		undo_open(h, p);
 		generated_files_close(&h->generated_files, p->unique);
 	}
+}
+
+size_t handles_fail_truncations(struct handles *h)
+{
+	struct handle *handle;
+	size_t count = 0;
+
+	pthread_mutex_lock(&h->lock);
+	LIST_FOREACH (handle, &h->all, all_link) {
+		count += handle->trunc.state == TRUNC_PENDING ? 1 : 0;
+		truncate_state_outdate(&handle->trunc);
+		handles_save_locked(h, handle);
+	}
+	pthread_mutex_unlock(&h->lock);
+	return count;
+}
+
+void handles_refuse_write(struct handles *h, uint64_t id, uint64_t end)
+{
+	struct handle *handle = handles_get(h, id);
+
+	if (handle == NULL) {
+		return;
+	}
+	pthread_mutex_lock(&h->lock);
+	if (truncate_state_is_owed(&handle->trunc)) {
+		(void)truncate_state_carry(&handle->trunc);
+		truncate_state_settle(&handle->trunc, false);
+		handles_timer_remove(h, handle);
+	}
+	pthread_mutex_unlock(&h->lock);
+	handle_expect_undo(h, handle, end);
 }

@@ -161,6 +161,13 @@ void handles_deinit(struct handles *h); /* also closes what is still open */
  * request is served yet. truncate_order_resume() then continues the
  * truncations. */
 void handles_restore(struct handles *h, struct kernel_inodes *inodes);
+/* The handles that were just restored have been without a daemon for long. A
+ * deferred truncation could remove what others have written since, so it counts
+ * as failed (truncate_state.h). Return how many there are. */
+size_t handles_fail_truncations(struct handles *h);
+/* A WRITE through the handle with this id fails although no handler has seen
+ * it. It would have ended at `end`. */
+void handles_refuse_write(struct handles *h, uint64_t id, uint64_t end);
 
 /* Add a handle. kv keeps the inode until its last handle is gone. */
 struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
@@ -195,6 +202,7 @@ bool handles_is_opening(struct handles *h, uint64_t ino, pid_t pid);
 bool handles_may_truncate(struct handles *h, uint64_t ino);
 /* Is a truncation of ino deferred or in flight? */
 bool handles_is_truncating(struct handles *h, uint64_t ino);
+bool handles_is_any_truncating(struct handles *h); /* of any inode */
 /* Return the handle of ino whose open(2) this caller_id() is still in, or NULL.
  * The handle is in use until truncate_order_open_late() or handle_unuse(). */
 struct handle *handles_opening(struct handles *h, uint64_t ino, pid_t pid);

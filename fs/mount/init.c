@@ -21,6 +21,7 @@
 #include "fs/mount/request.h"
 
 #include <limits.h>
+#include <linux/fuse.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -110,12 +111,22 @@ static void set_max_pages(uint8_t *body)
 	memcpy(body + INIT_MAX_PAGES_OFFSET, &max_pages, sizeof max_pages);
 }
 
+/* The header of a notification has no number of a request. */
+static bool is_reply(const struct iovec *parts)
+{
+	return ((const struct fuse_out_header *)parts[0].iov_base)->unique != 0;
+}
+
 static ssize_t device_writev(int fd, struct iovec *parts, int count,
 			     void *context)
 {
 	struct mount *m = context;
 
-	if (!atomic_load_explicit(&m->init_answered, memory_order_relaxed)) {
+	if (mount_has_left(m) && is_reply(parts)) {
+		return 0;
+	}
+	if (!atomic_load_explicit(&m->init_answered, memory_order_relaxed) &&
+	    is_reply(parts)) {
 		atomic_store(&m->init_answered, true);
 		if (count == 2 && parts[1].iov_len == INIT_BODY_BYTES) {
 			uint8_t *body = parts[1].iov_base;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/status.h"
 #include "fs/mount/init.h"
 #include "fs/mount/mountpoint/mount_point.h"
@@ -208,15 +209,70 @@ static void disconnect_device(struct mount *m)
 	}
 }
 
+static void end_session(struct mount *m)
+{
+	fuse_session_unmount(m->session);
+	fuse_session_destroy(m->session);
+	mount_table_unwatch(&m->watch);
+}
+
 void kernel_session_close(struct mount *m)
 {
-	if (mount_table_is_gone(&m->watch)) {
+	if (mount_has_left(m) || mount_table_is_gone(&m->watch)) {
 		disconnect_device(m);
 	} else if (m->config.inherited_device != 0) {
 		disconnect_device(m); /* libfuse does not know this mount */
 		(void)mount_point_detach(m->config.mountpoint);
 	}
-	fuse_session_unmount(m->session);
-	fuse_session_destroy(m->session);
-	mount_table_unwatch(&m->watch);
+	end_session(m);
+}
+
+/* --- Mounting for a later daemon ------------------------------------------ */
+
+/* INIT is the first request, and the kernel has sent it during the mount. */
+static int answer_init(struct mount *m)
+{
+	struct fuse_buf buf = {.mem = mem_alloc(TAKEOVER_STATE_INBOX_BYTES)};
+	int rc;
+
+	do {
+		rc = fuse_session_receive_buf(m->session, &buf);
+	} while (rc == -EINTR);
+	if (rc > 0) {
+		(void)pending_begin(m->config.takeover_state,
+				    bytes_of(buf.mem, buf.size));
+		request_serve_init(m, &buf);
+	}
+	mem_free(buf.mem);
+	return rc > 0 && !fuse_session_exited(m->session) ? 0 : STATUS_IO;
+}
+
+int mount_hold(const struct mount_config *config, int *device,
+	       struct buffer *problem)
+{
+	struct mount m = {.config = *config, .watch.fd = -1};
+	int rc = mount_prepare(config, problem);
+
+	if (rc == 0) {
+		covered_dir_measure(
+			config->mountpoint,
+			&takeover_state_head(config->takeover_state)->covered,
+			NULL);
+		rc = kernel_session_open(&m, problem);
+	}
+	if (rc != 0) {
+		return rc;
+	}
+	*device = answer_init(&m) == 0
+			  ? fcntl(mount_device(&m), F_DUPFD_CLOEXEC, 3)
+			  : -1;
+	if (*device < 0) {
+		buffer_printf(problem, "mounting at %s failed: %s",
+			      config->mountpoint, strerror(errno));
+		kernel_session_close(&m);
+		return STATUS_IO;
+	}
+	disconnect_device(&m);
+	end_session(&m);
+	return 0;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* kernel_session.h - libfuse's session: its options, its messages, and the
- * mount and unmount in the kernel. mount_prepare() is defined here, too. */
+ * mount and unmount in the kernel. mount_prepare() and mount_hold() are defined
+ * here, too. */
 #ifndef FS_MOUNT_KERNEL_SESSION_H
 #define FS_MOUNT_KERNEL_SESSION_H
 
@@ -9,7 +10,8 @@
 /* Set m->session and m->watch. Mount, unless the device is inherited. No
  * request is served yet. Errors as for mount_prepare(). */
 MUST_USE int kernel_session_open(struct mount *m, struct buffer *problem);
-/* Unmount. No request is served any more. */
+/* Unmount, unless the mount was left to the next daemon. No request is served
+ * any more. */
 void kernel_session_close(struct mount *m);
 
 #endif

@@ -29,6 +29,7 @@
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
 #include "fs/mount/ops/truncate_timer.h"
+#include "fs/mount/takeover/leave.h"
 #include "fs/mount/takeover/repair_wait.h"
 #include "fs/mount/takeover/takeover.h"
 #include "fs/mount/virtual/event_file.h"
@@ -125,12 +126,17 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	if (rc != 0) {
 		return rc;
 	}
+	if (inherited != 0) {
+		takeover_state_reload(config->takeover_state);
+	}
 	m = mount_new(config);
 	rc = kernel_session_open(m, problem);
 	if (rc != 0) {
 		mount_free(m);
 		return rc;
 	}
+	takeover_on_notification(m, kv_applied(m->kv), bytes_of(NULL, 0));
+	kv_watch(m->kv, takeover_on_notification, m);
 	workers_start(&m->workers);
 	m->read_ahead = read_ahead_new(ops_load_piece, m);
 	invalidate_queue_start(&m->invalidations, m);
@@ -146,6 +152,7 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	} else {
 		registered_file_start(m);
 	}
+	kv_resume(m->kv);
 	truncate_timer_start(m);
 	fuse_threads_start(m);
 	repair_wait_start(m);
@@ -203,7 +210,8 @@ static void drain(struct mount *m, bool is_served)
 	pthread_mutex_unlock(&m->lock);
 }
 
-void mount_close(struct mount *m)
+/* Refuse new changes, and answer the requests that wait without a deadline. */
+static void stop_waits(struct mount *m)
 {
 	atomic_store(&m->stopping, true);
 	repair_wait_stop(m->repair_wait);
@@ -212,16 +220,18 @@ void mount_close(struct mount *m)
 	inotify_stop(m->inotify);
 	locker_stop(m->locker);
 	registrar_stop(m->registrar);
-	truncate_timer_stop(m);
-	drain(m, true);
-	invalidate_queue_stop(&m->invalidations);
-	fuse_threads_stop(m);
+}
+
+/* The FUSE threads and the invalidation threads have exited. */
+static void finish(struct mount *m)
+{
 	drain(m, false); /* later requests, which have deadlines */
 	workers_stop(&m->workers);
 	read_ahead_free(m->read_ahead);
 	kernel_user_stop(m);
 	inotify_free(m->inotify);
 	kv_unwatch(m->kv, mapped_files_on_notification, m);
+	kv_unwatch(m->kv, takeover_on_notification, m);
 	reply_cache_stop(m);
 	event_file_free(m);
 	locker_free(m->locker);
@@ -229,4 +239,22 @@ void mount_close(struct mount *m)
 	invalidate_queue_deinit(&m->invalidations);
 	kernel_session_close(m);
 	mount_free(m);
+}
+
+void mount_close(struct mount *m)
+{
+	stop_waits(m);
+	truncate_timer_stop(m);
+	drain(m, true);
+	invalidate_queue_stop(&m->invalidations);
+	fuse_threads_stop(m);
+	finish(m);
+}
+
+void mount_leave(struct mount *m)
+{
+	leave_mount(m);
+	stop_waits(m);
+	invalidate_queue_stop(&m->invalidations);
+	finish(m);
 }

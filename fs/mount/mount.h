@@ -49,6 +49,12 @@ MUST_USE int mount_prepare(const struct mount_config *config,
 /* Mount. The tree is visible on return. Errors as for mount_prepare(). */
 MUST_USE int mount_open(const struct mount_config *config, struct mount **mount,
 			struct buffer *problem);
+/* Mount without serving, for the holder. INIT is answered, and is recorded in
+ * config->takeover_state. *device is returned; a daemon takes it over with
+ * inherited_device. kv is not needed, and no thread is started. Errors as for
+ * mount_prepare(). */
+MUST_USE int mount_hold(const struct mount_config *config, int *device,
+			struct buffer *problem);
 int mount_device(const struct mount *mount); /* its /dev/fuse */
 /* Serve until mount_stop(), an unmount from outside, or a failure of the device
  * (STATUS_IO). Blocks. An unmount from outside counts once the last mount of
@@ -63,5 +69,9 @@ void mount_write_back(struct mount *mount);
 /* Make mount_serve() return. Any thread; async-signal-safe. */
 void mount_stop(struct mount *mount);
 void mount_close(struct mount *mount); /* unmounts; answers all requests */
+/* As mount_close(), but the mount stays for a later daemon, with its open files
+ * and its unanswered requests (takeover/leave.h). Only this process's descriptor
+ * of the device is closed. There must be a takeover state; it is frozen. */
+void mount_leave(struct mount *mount);
 
 #endif

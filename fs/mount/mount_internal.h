@@ -75,6 +75,7 @@ struct mount {
 	int wake_fd;			/* eventfd for mount_stop() */
 	struct mount_table_watch watch; /* reports an unmount from outside */
 	atomic_bool stopping;
+	atomic_bool is_leaving;		   /* leave.h */
 	atomic_bool has_root;		   /* the root exists */
 	atomic_bool failed;		   /* the device failed */
 	atomic_bool fuse_threads_stopping; /* they must exit */
@@ -105,6 +106,12 @@ void mount_done(struct mount *m);
  * empty here. The cluster may still have files, so a read first waits for a
  * barrier that does not fall back (kv/barrier.h, B4). */
 bool mount_has_root(struct mount *m);
+
+/* Does the mount belong to the next daemon by now (leave.h)? */
+static inline bool mount_has_left(const struct mount *m)
+{
+	return takeover_state_is_frozen(m->config.takeover_state);
+}
 
 /* Was the change made through this mount, under any daemon? */
 static inline bool mount_has_made(const struct mount *m,

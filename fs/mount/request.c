@@ -14,6 +14,8 @@
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/read_mode.h"
+#include "fs/mount/takeover/kernel_request.h"
+#include "fs/mount/takeover/leave.h"
 #include "fs/mount/takeover/repair_wait.h"
 
 static const enum metric_op kinds[] = {
@@ -79,7 +81,7 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 	served_header = buf->mem;
 	served_kind = kind_of(buf->mem);
 	is_serving = true;
-	if (!inotify_serve(m->inotify, request) &&
+	if (!inotify_serve(m->inotify, request) && !leave_takes(m, &served) &&
 	    !repair_wait_takes(m->repair_wait, request, &served)) {
 		fuse_session_process_buf(m->session, buf);
 	}
@@ -89,6 +91,27 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 		has_enqueued = false;
 		kv_drive(m->kv);
 	}
+}
+
+void request_serve_init(struct mount *m, const struct fuse_buf *buf)
+{
+	served_header = buf->mem;
+	fuse_session_process_buf(m->session, buf);
+}
+
+void request_refuse(struct mount *m, struct pending pending,
+		    struct bytes request, int error)
+{
+	struct fuse_write_in in;
+
+	if (kernel_request_is_direct_write(request, &in)) {
+		handles_refuse_write(&m->handles, in.fh, in.offset + in.size);
+	}
+	if (!mount_has_left(m)) {
+		(void)kernel_request_reply(mount_device(m), pending.unique,
+					   error);
+	}
+	pending_end(m->config.takeover_state, &pending);
 }
 
 uint64_t request_unique(void)
@@ -396,7 +419,7 @@ void request_propose(struct request *r, const struct fs_op *op,
 	unsigned stage;
 	uint64_t number;
 
-	if (atomic_load(&m->stopping)) {
+	if (atomic_load(&m->stopping) || mount_has_left(m)) {
 		applied(r, ENOTCONN);
 		return;
 	}

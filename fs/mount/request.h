@@ -219,6 +219,12 @@ void request_fill_entry(struct request *r, const struct fs_attr *attr,
  * is sent afterwards, by the same thread. */
 void request_serve(struct mount *m, const struct fuse_buf *buf,
 		   struct pending pending);
+/* The same for INIT, which needs only m->session. */
+void request_serve_init(struct mount *m, const struct fuse_buf *buf);
+/* Answer a request that no handler has with a positive errno, and remove its
+ * record. */
+void request_refuse(struct mount *m, struct pending pending,
+		    struct bytes request, int error);
 /* Return the kernel's number of the request whose handler this thread runs. */
 uint64_t request_unique(void);
 /* Return what follows the header of that request (linux/fuse.h). */

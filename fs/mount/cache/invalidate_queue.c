@@ -23,7 +23,9 @@ static void drop_run(struct mount *m, struct drop *d)
 {
 	struct request *r;
 
-	invalidate_inode(m, d->ino, d->version);
+	if (!mount_has_left(m)) {
+		invalidate_inode(m, d->ino, d->version);
+	}
 	while ((r = STAILQ_FIRST(&d->waiters)) != NULL) {
 		STAILQ_REMOVE_HEAD(&d->waiters, queue);
 		r->next(r, 0);
@@ -43,7 +45,7 @@ static struct drop *drop_find(struct drop_queue *queue, uint64_t ino)
 /* Return the first drop that may begin, or NULL. The lock is held. */
 static struct drop *drop_next(struct invalidate_queue *q)
 {
-	struct drop *d = STAILQ_FIRST(&q->drops);
+	struct drop *d = q->is_paused ? NULL : STAILQ_FIRST(&q->drops);
 
 	while (d != NULL && drop_find(&q->running, d->ino) != NULL) {
 		d = STAILQ_NEXT(d, link);
@@ -90,7 +92,7 @@ static void *run_thread(void *context)
 			pthread_mutex_lock(&q->lock);
 			STAILQ_REMOVE(&q->running, d, drop, link);
 			mem_free(d);
-			pthread_cond_signal(&q->ended);
+			pthread_cond_broadcast(&q->ended);
 		} else if (q->stopping) {
 			break;
 		} else if (wait_ms != 0) {
@@ -108,6 +110,7 @@ void invalidate_queue_start(struct invalidate_queue *q, struct mount *mount)
 	size_t i;
 
 	q->mount = mount;
+	q->is_paused = false;
 	q->stopping = false;
 	pthread_mutex_init(&q->lock, NULL);
 	wait_init(&q->wake);
@@ -239,12 +242,23 @@ void invalidate_queue_on_notification(void *context, uint64_t index,
 	}
 }
 
+void invalidate_queue_pause(struct invalidate_queue *q)
+{
+	pthread_mutex_lock(&q->lock);
+	q->is_paused = true;
+	while (!STAILQ_EMPTY(&q->running)) {
+		pthread_cond_wait(&q->ended, &q->lock);
+	}
+	pthread_mutex_unlock(&q->lock);
+}
+
 void invalidate_queue_stop(struct invalidate_queue *q)
 {
 	struct drop *d;
 	size_t i;
 
 	pthread_mutex_lock(&q->lock);
+	q->is_paused = false;
 	q->stopping = true;
 	pthread_cond_broadcast(&q->wake);
 	pthread_mutex_unlock(&q->lock);

@@ -45,6 +45,7 @@ struct invalidate_queue {
 	struct drop_queue expiries; /* not due; protected by lock */
 	struct drop_queue running;  /* protected by lock */
 	uint64_t last_number;	    /* protected by lock */
+	bool is_paused;		    /* protected by lock */
 	bool stopping;		    /* protected by lock */
 	pthread_t threads[INVALIDATE_THREADS];
 };
@@ -68,6 +69,9 @@ void invalidate_queue_await(struct invalidate_queue *q, uint32_t timeout_ms);
 /* The callback for kv_watch(); context: the mount. */
 void invalidate_queue_on_notification(void *context, uint64_t index,
 				      struct bytes notification);
+/* Begin no further drop until invalidate_queue_stop(), and wait for those that
+ * have begun. Requests must still be answered until it returns. */
+void invalidate_queue_pause(struct invalidate_queue *q);
 /* Carry out what is queued, then stop the threads. Blocks, and requests must
  * still be answered until it returns. Later drops are ignored, because the
  * mount ends. */

@@ -57,6 +57,7 @@ pid_t injector_pid(void); /* 0: there is none */
 int injector_run(const struct injector_order *order);
 /* Make injector_run() return, now and in future. Any thread. */
 void injector_disconnect(void);
-void injector_stop(void); /* after the mount has ended */
+/* Wait for the end of its call, so the mount must be served or have ended. */
+void injector_stop(void);
 
 #endif

@@ -78,10 +78,12 @@ static void log_missed(struct inotify *inotify)
 	inotify->logged_ms = clock_ms();
 }
 
+/* A stop cuts the call of the injector short, so the next daemon repeats it. */
 static void save_position(const struct inotify *inotify,
 			  struct journal_position at)
 {
-	if (inotify->mount->config.takeover_state != NULL) {
+	if (inotify->mount->config.takeover_state != NULL &&
+	    !inotify->is_stopping) {
 		struct takeover_state_head *head = takeover_state_head(
 			inotify->mount->config.takeover_state);
 
@@ -293,8 +295,7 @@ static bool catch_up(struct inotify *inotify)
 	if (!is_unsure(inotify)) {
 		inotify->decided = inotify->seen;
 	}
-	if (!is_before(inotify->decided, inotify->seen) &&
-	    !inotify->is_stopping) {
+	if (!is_before(inotify->decided, inotify->seen)) {
 		save_position(inotify, inotify->seen);
 	}
 	delay_set_raised(inotify, applied);

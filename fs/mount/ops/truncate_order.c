@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/status.h"
 #include "fs/control/errmap.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/fence/handle_fence.h"
@@ -69,6 +70,20 @@ static void collect(struct handles *h, struct handle *handle,
 	STAILQ_INSERT_TAIL(list, handle, send_link);
 }
 
+/* A truncation that the next daemon does not know of must not be proposed. */
+static void propose(struct sending *s, struct bytes operation)
+{
+	struct mount *m = s->mount;
+
+	if (mount_has_left(m)) {
+		sent(s, STATUS_ENDED, bytes_of(NULL, 0));
+		return;
+	}
+	kv_enqueue(m->kv, operation, clock_ms() + m->config.timeout_ms, sent, s,
+		   pending_new_saved_result(&s->pending, 0));
+	kv_wake(m->kv);
+}
+
 /* Send the truncations in the list. The lock is not held. */
 static void send_all(struct mount *m, struct handle_queue *list)
 {
@@ -95,10 +110,7 @@ static void send_all(struct mount *m, struct handle_queue *list)
 		mount_busy(m); /* until sent() */
 		mount_busy(m); /* until it is counted below */
 		fs_op_encode(&op, &encoded);
-		kv_enqueue(m->kv, buffer_bytes(&encoded),
-			   clock_ms() + m->config.timeout_ms, sent, s,
-			   pending_new_saved_result(&s->pending, 0));
-		kv_wake(m->kv);
+		propose(s, buffer_bytes(&encoded));
 		atomic_fetch_sub(&m->handles.unproposed, 1);
 		mount_done(m);
 		buffer_deinit(&encoded);

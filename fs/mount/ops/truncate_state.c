@@ -77,6 +77,15 @@ bool truncate_state_flush(struct truncation *t)
 	return t->flushes >= 2 && truncate_state_hides_content(t);
 }
 
+void truncate_state_outdate(struct truncation *t)
+{
+	if (t->state == TRUNC_PENDING) {
+		t->state = TRUNC_FAILED;
+	} else if (t->state == TRUNC_AGAIN) {
+		t->state = TRUNC_NONE;
+	}
+}
+
 void truncate_state_abandon(struct truncation *t)
 {
 	CHECK(!truncate_state_is_busy(t));

@@ -86,6 +86,9 @@ void truncate_state_served(struct truncation *t, bool applied);
  * FLUSH does not wait, because it is not the last close: for `echo v > f` a
  * shell causes one before the write. */
 bool truncate_state_flush(struct truncation *t);
+/* Too much time has passed to send or repeat it unasked: PENDING becomes FAILED,
+ * and AGAIN ends. */
+void truncate_state_outdate(struct truncation *t);
 /* The reply to the open never reached its caller; not while busy. */
 void truncate_state_abandon(struct truncation *t);
 

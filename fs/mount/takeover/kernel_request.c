@@ -2,12 +2,19 @@
 #include "fs/mount/takeover/kernel_request.h"
 
 #include <errno.h>
-#include <linux/fuse.h>
+#include <string.h>
 #include <unistd.h>
 
-#include "fs/mount/mount_internal.h"
-
 enum { INTERRUPT_BIT = 1 };
+
+struct fuse_in_header kernel_request_header(struct bytes request)
+{
+	struct fuse_in_header header;
+
+	CHECK(request.size >= sizeof header);
+	memcpy(&header, request.data, sizeof header);
+	return header;
+}
 
 bool kernel_request_arguments(struct bytes request, void *arguments,
 			      size_t size)
@@ -19,38 +26,60 @@ bool kernel_request_arguments(struct bytes request, void *arguments,
 	return true;
 }
 
-/* Return 0 or an errno. */
-static int reply(struct mount *m, uint64_t unique, int error)
+bool kernel_request_is_direct_write(struct bytes request,
+				    struct fuse_write_in *in)
+{
+	return kernel_request_header(request).opcode == FUSE_WRITE &&
+	       kernel_request_arguments(request, in, sizeof *in) &&
+	       !(in->write_flags & FUSE_WRITE_CACHE);
+}
+
+int kernel_request_reply(int device, uint64_t unique, int error)
 {
 	struct fuse_out_header header = {sizeof header, -error, unique};
 
-	return write(mount_device(m), &header, sizeof header) < 0 ? errno : 0;
+	return write(device, &header, sizeof header) < 0 ? errno : 0;
 }
 
 /* This answers an interrupt of the request with EAGAIN. The kernel refuses that
  * with ENOENT if it does not know the request. */
-bool kernel_request_is_awaited(struct mount *m, uint64_t unique)
+bool kernel_request_is_awaited(int device, uint64_t unique)
 {
-	return reply(m, unique | INTERRUPT_BIT, EAGAIN) != ENOENT;
+	return kernel_request_reply(device, unique | INTERRUPT_BIT, EAGAIN) !=
+	       ENOENT;
 }
 
-void kernel_request_fail(struct mount *m, struct pending p,
-			 struct bytes request, int error)
+static bool is_recorded(const struct takeover_state *state, uint64_t unique)
 {
-	struct fuse_in_header header;
-	struct fuse_write_in in;
+	const struct pending_record *record;
+	uint32_t slot = 0;
 
-	memcpy(&header, request.data, sizeof header);
-	if (header.opcode == FUSE_WRITE &&
-	    kernel_request_arguments(request, &in, sizeof in) &&
-	    !(in.write_flags & FUSE_WRITE_CACHE)) {
-		struct handle *handle = handles_get(&m->handles, in.fh);
+	do {
+		record = takeover_state_next(state, TAKEOVER_STATE_REQUESTS,
+					     &slot);
+	} while (record != NULL && record->unique != unique);
+	return record != NULL;
+}
 
-		if (handle != NULL) {
-			handle_expect_undo(&m->handles, handle,
-					   in.offset + in.size);
+void kernel_requests_reconcile(struct takeover_state *state, int device)
+{
+	struct pending p = {0};
+
+	for (size_t i = 0; i < TAKEOVER_STATE_INBOXES; i++) {
+		const struct fuse_in_header *request =
+			takeover_state_inbox(state, i);
+
+		if (request->len > 0 && !is_recorded(state, request->unique) &&
+		    kernel_request_is_awaited(device, request->unique)) {
+			(void)pending_begin(state,
+					    bytes_of(request, request->len));
 		}
 	}
-	(void)reply(m, p.unique, error);
-	pending_end(m->config.takeover_state, &p);
+	while ((p.record = takeover_state_next(state, TAKEOVER_STATE_REQUESTS,
+					       &p.slot)) != NULL) {
+		if (pending_needs_reply(p.record) &&
+		    !kernel_request_is_awaited(device, p.record->unique)) {
+			pending_end(state, &p);
+		}
+	}
 }

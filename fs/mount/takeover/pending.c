@@ -2,8 +2,10 @@
 #include "fs/mount/takeover/pending.h"
 
 #include <linux/fuse.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "fs/tree/tree.h"
 
 static_assert(sizeof(struct pending_record) == 584, "takeover_state.h, LE3");
@@ -52,6 +54,35 @@ void pending_end(struct takeover_state *state, const struct pending *p)
 	if (p->record == NULL || p->record->opcode != FUSE_INIT) {
 		takeover_state_remove(state, TAKEOVER_STATE_REQUESTS, p->slot);
 	}
+}
+
+static int by_arrival(const void *a, const void *b)
+{
+	const struct pending *p = a, *q = b;
+
+	return (p->unique > q->unique) - (p->unique < q->unique);
+}
+
+struct pending *pending_list(const struct takeover_state *state, size_t *count)
+{
+	size_t used = takeover_state_head(state)->used[TAKEOVER_STATE_REQUESTS];
+	struct pending *all = mem_alloc((used + 1) * sizeof *all);
+	struct pending p = {0};
+
+	*count = 0;
+	while ((p.record = takeover_state_next(state, TAKEOVER_STATE_REQUESTS,
+					       &p.slot)) != NULL) {
+		p.unique = p.record->unique;
+		all[(*count)++] = p;
+	}
+	qsort(all, *count, sizeof *all, by_arrival);
+	return all;
+}
+
+bool pending_needs_reply(const struct pending_record *record)
+{
+	return record->unique != 0 && record->opcode != FUSE_INIT &&
+	       record->replays != PENDING_FAILED;
 }
 
 bool pending_is_replayed(const struct pending *p)

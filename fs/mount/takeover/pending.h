@@ -13,6 +13,9 @@
 
 #include "fs/mount/takeover/takeover_state.h"
 
+/* As `replays`: the holder has answered with an error (absence.h, AB3). */
+#define PENDING_FAILED UINT32_MAX
+
 /* The request itself is the attachment. */
 struct pending_record {
 	uint64_t unique; /* the kernel's number; 0: a truncation sent alone */
@@ -42,6 +45,11 @@ struct pending pending_begin_truncation(struct takeover_state *state,
 					uint64_t handle);
 /* The reply has been sent. The record of INIT stays, for every later daemon. */
 void pending_end(struct takeover_state *state, const struct pending *p);
+
+/* Return all records, oldest first; mem_free() the result. */
+struct pending *pending_list(const struct takeover_state *state, size_t *count);
+/* Is the record that of a request which has to be answered? */
+bool pending_needs_reply(const struct pending_record *record);
 
 /* Did an earlier daemon begin to serve the request? */
 bool pending_is_replayed(const struct pending *p);

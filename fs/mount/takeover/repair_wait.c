@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "fs/mount/inotify/inotify.h"
+#include "fs/mount/takeover/absence.h"
 #include "fs/mount/takeover/kernel_request.h"
 #include "fs/mount/virtual/event_file.h"
 #include "fs/mount/virtual/history_directory.h"
@@ -106,7 +107,7 @@ static struct waiter waiter_of(const struct repair_wait *w,
 	struct waiter waiter = {
 		.pending = p,
 		.due_ms = clock_ms() + w->mount->config.timeout_ms,
-		.error = in->opcode == FUSE_LOOKUP ? ENOMEM : ETIMEDOUT,
+		.error = absence_error(in->opcode),
 	};
 
 	if (in->opcode == FUSE_GETATTR && in->nodeid == FS_ROOT) {
@@ -161,9 +162,8 @@ static bool enqueue(struct repair_wait *w, struct bytes request,
 	}
 	pthread_mutex_unlock(&w->lock);
 	if (is_on && !waits && waiter.error != 0) {
-		kernel_request_fail(w->mount, p, request,
-				    w->mount->stopping ? ENOTCONN
-						       : waiter.error);
+		request_refuse(w->mount, p, request,
+			       w->mount->stopping ? ENOTCONN : waiter.error);
 		return true;
 	}
 	return waits;
@@ -178,7 +178,7 @@ static void refuse_write_back(struct repair_wait *w, struct bytes request,
 			 "inode=%llu",
 			 (unsigned long long)header_of(request)->nodeid);
 	}
-	kernel_request_fail(w->mount, p, request, EIO);
+	request_refuse(w->mount, p, request, EIO);
 }
 
 bool repair_wait_takes(struct repair_wait *w, struct bytes request,
@@ -215,8 +215,8 @@ static void release(struct mount *m, const struct waiter *waiter, int error)
 	takeover_state_attachment(m->config.takeover_state,
 				  TAKEOVER_STATE_REQUESTS, p.slot, &request);
 	if (error != 0) {
-		kernel_request_fail(m, p, buffer_bytes(&request),
-				    m->stopping ? ENOTCONN : error);
+		request_refuse(m, p, buffer_bytes(&request),
+			       m->stopping ? ENOTCONN : error);
 	} else {
 		request_serve(m,
 			      &(struct fuse_buf){.mem = request.data,
@@ -224,7 +224,7 @@ static void release(struct mount *m, const struct waiter *waiter, int error)
 			      p);
 	}
 	if (error == 0 && waiter->is_interrupted) { /* tell the handler */
-		(void)kernel_request_is_awaited(m, p.unique);
+		(void)kernel_request_is_awaited(mount_device(m), p.unique);
 	}
 	buffer_deinit(&request);
 }

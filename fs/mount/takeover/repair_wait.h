@@ -8,10 +8,8 @@
  * has a session, because it has then applied everything that it had before.
  *
  *   RW1  Closes, unlocks and the status files do not wait.
- *   RW2  A request fails with ETIMEDOUT after timeout_ms, unless it has waited
- *        for a lock before (locker.h, LC4). A LOOKUP fails with ENOMEM, because
- *        every other error but EINTR makes the kernel detach what is mounted on
- *        the name or below it.
+ *   RW2  A request fails with absence_error() after timeout_ms, unless it has
+ *        waited for a lock before (locker.h, LC4).
  *   RW3  The state that was set aside may have been wrong. So results that it
  *        gave count as unknown, and the kernel's pages are dropped. A dirty
  *        page is refused with EIO.

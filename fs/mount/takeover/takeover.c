@@ -6,7 +6,6 @@
 #include <linux/fuse.h>
 #include <linux/mount.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -20,6 +19,7 @@
 #include "fs/mount/ops/truncate_order.h"
 #include "fs/mount/takeover/kernel_request.h"
 #include "fs/mount/takeover/repair_wait.h"
+#include "fs/mount/virtual/event_file.h"
 
 enum {
 	PROTOCOL_MINOR_MIN =
@@ -147,69 +147,126 @@ void takeover_list_saved_results(const struct takeover_state *state,
 	s->void_operation = bytes_of(memory->data + pos, memory->size - pos);
 }
 
+/* --- The tree that the kernel has seen ------------------------------------ */
+
+static bool has_cluster(const struct takeover_state_head *head)
+{
+	static const uint8_t none[sizeof head->cluster];
+
+	return memcmp(head->cluster, none, sizeof none) != 0;
+}
+
+void takeover_on_notification(void *context, uint64_t index,
+			      struct bytes notification)
+{
+	struct mount *m = context;
+	struct takeover_state *state = m->config.takeover_state;
+	struct takeover_state_head *head;
+
+	(void)notification;
+	if (state == NULL || mount_has_left(m)) {
+		return;
+	}
+	head = takeover_state_head(state);
+	if (head->shown_index == 0) {
+		(void)kv_cluster(m->kv, head->cluster);
+	}
+	if (has_cluster(head) && index > head->shown_index) {
+		head->shown_index = index;
+	}
+}
+
+enum takeover_fit takeover_fit(const struct takeover_state *state,
+			       struct kv *kv)
+{
+	const struct takeover_state_head *head = takeover_state_head(state);
+	uint8_t cluster[sizeof head->cluster];
+	bool has_gone_back = false;
+
+	if (head->shown_index == 0) {
+		return TAKEOVER_FITS;
+	}
+	if (!kv_cluster(kv, cluster)) {
+		return TAKEOVER_NOT_YET;
+	}
+	if (memcmp(cluster, head->cluster, sizeof cluster) != 0) {
+		return TAKEOVER_FOREIGN;
+	}
+	if (kv_began_under_repair(kv) || /* repair_wait.h */
+	    kv_has_regained(kv, head->shown_index, &has_gone_back)) {
+		return TAKEOVER_FITS;
+	}
+	return has_gone_back ? TAKEOVER_FOREIGN : TAKEOVER_NOT_YET;
+}
+
+/* --- What the holder has answered (absence.h) ----------------------------- */
+
+static void fail_late_truncations(struct mount *m)
+{
+	const struct takeover_state_head *head =
+		takeover_state_head(m->config.takeover_state);
+	bool is_late =
+		head->has_failed_requests ||
+		(head->absent_since_ms != 0 &&
+		 clock_ms() > head->absent_since_ms + m->config.timeout_ms);
+	size_t count = is_late ? handles_fail_truncations(&m->handles) : 0;
+
+	if (count > 0) {
+		log_warn("files that were opened with O_TRUNC just before the "
+			 "last daemon ended keep their content until they are "
+			 "written: count=%zu",
+			 count);
+	}
+}
+
+static void refuse_kept_writes(struct mount *m)
+{
+	struct buffer request = {0};
+	struct fuse_write_in in;
+
+	for (uint64_t i = 0;
+	     takeover_state_kept(m->config.takeover_state, i, &request); i++) {
+		if (kernel_request_is_direct_write(buffer_bytes(&request),
+						   &in)) {
+			handles_refuse_write(&m->handles, in.fh,
+					     in.offset + in.size);
+		}
+	}
+	buffer_deinit(&request);
+}
+
+/* The kernel ignores the replies. */
+static void serve_kept_releases(struct mount *m)
+{
+	struct buffer request = {0};
+
+	for (uint64_t i = 0;
+	     takeover_state_kept(m->config.takeover_state, i, &request); i++) {
+		struct fuse_in_header header =
+			kernel_request_header(buffer_bytes(&request));
+
+		if (header.opcode != FUSE_WRITE) {
+			request_serve(m,
+				      &(struct fuse_buf){.mem = request.data,
+							 .size = header.len},
+				      (struct pending){.unique =
+							       header.unique});
+		}
+	}
+	buffer_deinit(&request);
+}
+
+static void end_absence(struct takeover_state *state)
+{
+	struct takeover_state_head *head = takeover_state_head(state);
+
+	takeover_state_clear_kept(state);
+	head->absent_since_ms = 0;
+	head->has_failed_requests = false;
+	head->has_stray_locks = false;
+}
+
 /* --- Unanswered requests -------------------------------------------------- */
-
-static bool is_recorded(const struct takeover_state *state, uint64_t unique)
-{
-	const struct pending_record *record;
-	uint32_t slot = 0;
-
-	do {
-		record = takeover_state_next(state, TAKEOVER_STATE_REQUESTS,
-					     &slot);
-	} while (record != NULL && record->unique != unique);
-	return record != NULL;
-}
-
-static void record_inboxes(struct mount *m)
-{
-	struct takeover_state *state = m->config.takeover_state;
-
-	for (size_t i = 0; i < TAKEOVER_STATE_INBOXES; i++) {
-		const struct fuse_in_header *request =
-			takeover_state_inbox(state, i);
-
-		if (request->len > 0 && !is_recorded(state, request->unique) &&
-		    kernel_request_is_awaited(m, request->unique)) {
-			(void)pending_begin(state,
-					    bytes_of(request, request->len));
-		}
-	}
-}
-
-static int by_arrival(const void *a, const void *b)
-{
-	const struct pending *p = a, *q = b;
-
-	return (p->unique > q->unique) - (p->unique < q->unique);
-}
-
-/* Remove the records of requests that the last daemon has answered just before
- * it exited. Return the others, oldest first; mem_free() the result. */
-static struct pending *list_pending(struct mount *m, size_t *count)
-{
-	struct takeover_state *state = m->config.takeover_state;
-	struct pending *all =
-		mem_alloc(((size_t)takeover_state_head(state)
-				   ->used[TAKEOVER_STATE_REQUESTS] +
-			   1) *
-			  sizeof *all);
-	struct pending p = {0};
-
-	*count = 0;
-	while ((p.record = takeover_state_next(state, TAKEOVER_STATE_REQUESTS,
-					       &p.slot)) != NULL) {
-		p.unique = p.record->unique;
-		if (p.unique == 0 || p.record->opcode == FUSE_INIT ||
-		    kernel_request_is_awaited(m, p.unique)) {
-			all[(*count)++] = p;
-		} else {
-			pending_end(state, &p);
-		}
-	}
-	qsort(all, *count, sizeof *all, by_arrival);
-	return all;
-}
 
 /* Could the request fail without leaving a handle, a lock or a change
  * behind? */
@@ -240,7 +297,7 @@ static void replay(struct mount *m, struct pending p)
 		log_error("a request fails because it has outlived too many "
 			  "daemons opcode=%u",
 			  p.record->opcode);
-		kernel_request_fail(m, p, buffer_bytes(&request), EIO);
+		request_refuse(m, p, buffer_bytes(&request), EIO);
 	} else {
 		request_serve(m,
 			      &(struct fuse_buf){.mem = request.data,
@@ -255,33 +312,65 @@ static bool is_open(void *context, uint64_t handle)
 	return handles_get(&((struct mount *)context)->handles, handle) != NULL;
 }
 
-void takeover_resume(struct mount *m)
+static void restore_handles(struct mount *m)
 {
-	struct pending *all;
-	size_t count;
-	size_t i = 0;
-
-	kv_await_saved_results(m->kv);
-	m->repair_wait = repair_wait_new(m);
-	record_inboxes(m);
-	all = list_pending(m, &count);
-	attr_cache_inherit(m->attrs);
 	handles_restore(&m->handles, &m->inodes);
 	handle_fence_restore(&m->handles);
-	for (; i < count && all[i].unique == 0; i++) {
-		/* The restored handle has the outcome of this truncation. */
-		pending_end(m->config.takeover_state, &all[i]);
-	}
+	refuse_kept_writes(m);
+	fail_late_truncations(m);
 	mapped_files_resume(m);
+}
+
+/* End the records that were only needed to restore the handles: those of
+ * truncations and of failed requests. Return the others, oldest first;
+ * mem_free() the result. INIT is the first. */
+static struct pending *list_replays(struct mount *m, size_t *count)
+{
+	struct takeover_state *state = m->config.takeover_state;
+	struct pending *all = pending_list(state, count);
+	size_t left = 0;
+
+	for (size_t i = 0; i < *count; i++) {
+		if (all[i].record->replays == PENDING_FAILED) {
+			event_file_undo(m, all[i].unique);
+			pending_end(state, &all[i]);
+		} else if (all[i].unique == 0) {
+			pending_end(state, &all[i]);
+		} else {
+			all[left++] = all[i];
+		}
+	}
+	*count = left;
+	return all;
+}
+
+void takeover_resume(struct mount *m)
+{
+	struct takeover_state *state = m->config.takeover_state;
+	struct pending *all;
+	size_t count;
+
+	kv_await_saved_results(m->kv);
+	if (takeover_state_head(state)->has_stray_locks) {
+		kv_give_up_continued_session(m->kv);
+	}
+	m->repair_wait = repair_wait_new(m);
+	kernel_requests_reconcile(state, mount_device(m));
+	attr_cache_inherit(m->attrs);
+	restore_handles(m);
+	all = list_replays(m, &count);
 	truncate_order_resume(m);
 	locker_resume(m->locker, is_open);
 	registered_file_start(m);
-	for (; i < count; i++) {
+	for (size_t i = 0; i < count; i++) {
 		replay(m, all[i]);
+		if (i == 0) { /* INIT */
+			serve_kept_releases(m);
+		}
 	}
 	mem_free(all);
+	end_absence(state);
 	close_queue_resume(m->closes);
-	kv_resume(m->kv);
 	invalidate_queue_add_all(&m->invalidations);
 	log_info("took over the mount at %s", m->config.mountpoint);
 }

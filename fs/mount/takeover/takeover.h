@@ -23,6 +23,23 @@ bool takeover_is_unmounted(const struct takeover_state *state);
 /* Give the mount up. Its callers fail with ENOTCONN, whoever has the device. */
 void takeover_abort(const struct takeover_state *state, int device);
 
+enum takeover_fit {
+	TAKEOVER_FITS,
+	/* The node has not joined its cluster yet, or its state is older than
+	 * the one that the kernel has seen. */
+	TAKEOVER_NOT_YET,
+	/* The node belongs to another cluster, or the whole cluster was set
+	 * back. The kernel's inode numbers would name other files. */
+	TAKEOVER_FOREIGN,
+};
+/* May this node continue the mount? Does not block. */
+enum takeover_fit takeover_fit(const struct takeover_state *state,
+			       struct kv *kv);
+/* The callback for kv_watch() that records what takeover_fit() compares;
+ * context: the mount. Call it once before the first request, too. */
+void takeover_on_notification(void *context, uint64_t index,
+			      struct bytes notification);
+
 /* Fill in the saved results and the void operation. `memory` then holds
  * both. */
 void takeover_list_saved_results(const struct takeover_state *state,

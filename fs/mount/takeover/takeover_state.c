@@ -2,7 +2,8 @@
 /* The file has the head, the inboxes and the tables, which are mapped, and then
  * a place for each attachment that does not fit into its cell. It is sparse, so
  * only what is used takes memory. Slots begin at 1, so the places of slot 0 are
- * free. The tables that release 0.2.0 does not have lie there.
+ * free. The tables that release 0.2.0 does not have lie there. The kept
+ * requests follow the places of the highest slot.
  *
  * A cell has two copies of its record. A new value is written into the copy
  * that is not in force, and one store then switches over (LE1). */
@@ -62,6 +63,7 @@ struct cell {
 struct takeover_state {
 	int fd;
 	uint8_t *memory;
+	atomic_bool is_frozen;
 	pthread_mutex_t lock;
 	struct buffer free[TAKEOVER_STATE_TABLES]; /* stacks; under lock */
 };
@@ -233,12 +235,12 @@ static bool is_takeover_state(int fd)
 	return is;
 }
 
-struct takeover_state *takeover_state_open(int fd)
+void takeover_state_reload(struct takeover_state *state)
 {
-	struct takeover_state *state = is_takeover_state(fd) ? map(fd) : NULL;
-
-	for (enum takeover_state_table t = 0;
-	     state != NULL && t < TAKEOVER_STATE_TABLES; t++) {
+	for (enum takeover_state_table t = 0; t < TAKEOVER_STATE_TABLES; t++) {
+		pthread_mutex_lock(&state->lock);
+		buffer_reset(&state->free[t]);
+		pthread_mutex_unlock(&state->lock);
 		for (uint32_t slot = *used_of(takeover_state_head(state), t);
 		     slot > 0; slot--) {
 			if (cell_at(state, t, slot)->copy == 0) {
@@ -246,7 +248,26 @@ struct takeover_state *takeover_state_open(int fd)
 			}
 		}
 	}
+}
+
+struct takeover_state *takeover_state_open(int fd)
+{
+	struct takeover_state *state = is_takeover_state(fd) ? map(fd) : NULL;
+
+	if (state != NULL) {
+		takeover_state_reload(state);
+	}
 	return state;
+}
+
+void takeover_state_freeze(struct takeover_state *state)
+{
+	state->is_frozen = true;
+}
+
+bool takeover_state_is_frozen(const struct takeover_state *state)
+{
+	return state != NULL && state->is_frozen;
 }
 
 void takeover_state_close(struct takeover_state *state)
@@ -297,7 +318,7 @@ void *takeover_state_add(struct takeover_state *state,
 			 enum takeover_state_table table, uint32_t *slot,
 			 struct bytes record, struct bytes attachment)
 {
-	if (state == NULL) {
+	if (state == NULL || state->is_frozen) {
 		return NULL;
 	}
 	*slot = take_slot(state, table);
@@ -320,7 +341,7 @@ void takeover_state_put(struct takeover_state *state,
 	if (*slot == 0) {
 		(void)takeover_state_add(state, table, slot, record,
 					 bytes_of(NULL, 0));
-	} else if (*slot != SLOT_NOT_STORED) {
+	} else if (*slot != SLOT_NOT_STORED && !state->is_frozen) {
 		(void)store(cell_at(state, table, *slot), table, record);
 	}
 }
@@ -330,7 +351,7 @@ void takeover_state_remove(struct takeover_state *state,
 {
 	struct cell *c;
 
-	if (slot == 0) {
+	if (slot == 0 || state->is_frozen) {
 		return;
 	}
 	if (slot == SLOT_NOT_STORED) {
@@ -360,6 +381,17 @@ void *takeover_state_next(const struct takeover_state *state,
 	return NULL;
 }
 
+static void append_from(const struct takeover_state *state, off_t pos,
+			size_t size, struct buffer *out)
+{
+	if (pread(state->fd, buffer_reserve(out, size), size, pos) !=
+	    (ssize_t)size) {
+		log_fatal("cannot read the takeover state: %s",
+			  strerror(errno));
+	}
+	buffer_grow(out, size);
+}
+
 void takeover_state_attachment(const struct takeover_state *state,
 			       enum takeover_state_table table, uint32_t slot,
 			       struct buffer *out)
@@ -370,12 +402,53 @@ void takeover_state_attachment(const struct takeover_state *state,
 	buffer_reset(out);
 	if (attachment_in(c, table) != NULL) {
 		buffer_append(out, attachment_in(c, table), size);
-		return;
+	} else {
+		append_from(state, outside_pos(table, slot), size, out);
 	}
-	if (pread(state->fd, buffer_reserve(out, size), size,
-		  outside_pos(table, slot)) != (ssize_t)size) {
-		log_fatal("cannot read the takeover state: %s",
-			  strerror(errno));
+}
+
+/* --- Kept requests -------------------------------------------------------- */
+
+static off_t kept_pos(uint64_t i)
+{
+	return outside_pos(0, TAKEOVER_STATE_HANDLES_MAX + 1) +
+	       (off_t)i * TAKEOVER_STATE_KEPT_BYTES;
+}
+
+bool takeover_state_keep(struct takeover_state *state, struct bytes request)
+{
+	struct takeover_state_head *head = takeover_state_head(state);
+	uint8_t kept[TAKEOVER_STATE_KEPT_BYTES] = {0};
+
+	memcpy(kept, request.data,
+	       request.size < sizeof kept ? request.size : sizeof kept);
+	if (pwrite(state->fd, kept, sizeof kept, kept_pos(head->kept_count)) !=
+	    (ssize_t)sizeof kept) {
+		return false;
 	}
-	buffer_grow(out, size);
+	head->kept_count++;
+	return true;
+}
+
+bool takeover_state_kept(const struct takeover_state *state, uint64_t i,
+			 struct buffer *out)
+{
+	if (i >= takeover_state_head(state)->kept_count) {
+		return false;
+	}
+	buffer_reset(out);
+	append_from(state, kept_pos(i), TAKEOVER_STATE_KEPT_BYTES, out);
+	return true;
+}
+
+void takeover_state_clear_kept(struct takeover_state *state)
+{
+	uint64_t count =
+		atomic_exchange(&takeover_state_head(state)->kept_count, 0);
+
+	if (count > 0) {
+		(void)fallocate(state->fd,
+				FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+				kept_pos(0), kept_pos(count) - kept_pos(0));
+	}
 }

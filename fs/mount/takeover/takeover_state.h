@@ -38,6 +38,7 @@ enum {
 	TAKEOVER_STATE_HANDLE_FENCES_MAX = 1 << 16,
 	/* The largest request. */
 	TAKEOVER_STATE_INBOX_BYTES = LIMIT_WRITE_BYTES + 4096,
+	TAKEOVER_STATE_KEPT_BYTES = 80, /* of each kept request */
 };
 
 enum takeover_state_table {
@@ -86,6 +87,13 @@ struct takeover_state_head {
 	atomic_bool awaits_repair; /* repair_wait.h */
 	_Atomic uint32_t later_used[TAKEOVER_STATE_LATER_TABLES_MAX];
 	struct covered_dir covered; /* measured by whoever has mounted */
+	/* The kernel may have seen this cluster's tree up to this index. Zeros:
+	 * it has seen none. */
+	uint8_t cluster[16];
+	_Atomic uint64_t shown_index;
+	/* absence.h. The next takeover clears these. */
+	_Atomic uint64_t absent_since_ms, kept_count;
+	atomic_bool has_failed_requests, has_stray_locks;
 };
 
 struct takeover_state;
@@ -102,6 +110,11 @@ struct takeover_state *takeover_state_create(void);
  * NULL: it is not a takeover state of a known format. */
 struct takeover_state *takeover_state_open(int fd);
 void takeover_state_close(struct takeover_state *state);
+/* Another process has added or removed records, and has stopped doing so. */
+void takeover_state_reload(struct takeover_state *state);
+/* From now on, this process adds, replaces and removes no records. */
+void takeover_state_freeze(struct takeover_state *state);
+bool takeover_state_is_frozen(const struct takeover_state *state); /* or NULL */
 
 int takeover_state_fd(const struct takeover_state *state);
 struct takeover_state_head *
@@ -133,5 +146,15 @@ void *takeover_state_next(const struct takeover_state *state,
 void takeover_state_attachment(const struct takeover_state *state,
 			       enum takeover_state_table table, uint32_t slot,
 			       struct buffer *out);
+
+/* Append the beginning of a request to the list of kept ones (absence.h).
+ * False: the system refuses the memory; errno is set. One thread. */
+MUST_USE bool takeover_state_keep(struct takeover_state *state,
+				  struct bytes request);
+/* Replace the content of `out` by kept request number i. False: there are
+ * fewer. */
+MUST_USE bool takeover_state_kept(const struct takeover_state *state,
+				  uint64_t i, struct buffer *out);
+void takeover_state_clear_kept(struct takeover_state *state);
 
 #endif

@@ -290,6 +290,21 @@ void event_file_close(struct mount *m, uint64_t id)
 	pthread_mutex_unlock(&f->lock);
 }
 
+void event_file_undo(struct mount *m, uint64_t unique)
+{
+	struct event_file *f = m->events;
+
+	event_file_close(m, unique);
+	pthread_mutex_lock(&f->lock);
+	for (struct reader *each = f->readers; each; each = each->hh.next) {
+		if (each->record.last_read == unique) {
+			each->record.after = each->record.before;
+			save(f, each);
+		}
+	}
+	pthread_mutex_unlock(&f->lock);
+}
+
 static unsigned poll_reader(struct event_file *f, uint64_t id)
 {
 	struct fuse_poll_in in;

@@ -28,6 +28,9 @@ void event_file_open(fuse_req_t req, struct fuse_file_info *fi);
 void event_file_read(fuse_req_t req, size_t size,
 		     const struct fuse_file_info *fi);
 void event_file_close(struct mount *m, uint64_t id); /* ignores an unknown id */
+/* The holder has failed this request (absence.h, AB3). If it was a READ, its
+ * bytes are still to be read. If it was an OPEN, no RELEASE follows. */
+void event_file_undo(struct mount *m, uint64_t unique);
 /* The handler of POLL for all files. The others are always ready. */
 void event_file_poll(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 		     struct fuse_pollhandle *handle);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The calls of kv.h about threads and processes, for fake_kv.c. The fake has no
  * event loop, and its state is lost when the process exits. */
+#include <string.h>
+
 #include "kv/kv.h"
 
 uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
@@ -42,6 +44,33 @@ bool kv_began_under_repair(const struct kv *kv)
 {
 	(void)kv;
 	return false;
+}
+
+bool kv_cluster(struct kv *kv, uint8_t cluster[16])
+{
+	(void)kv;
+	memset(cluster, 0, 16);
+	return false;
+}
+
+bool kv_has_regained(struct kv *kv, uint64_t index, bool *has_gone_back)
+{
+	(void)kv;
+	(void)index;
+	*has_gone_back = false;
+	return true;
+}
+
+void kv_give_up_continued_session(struct kv *kv)
+{
+	(void)kv;
+}
+
+void kv_restart_resume_point(struct kv *kv,
+			     struct kv_resume_point *resume_point)
+{
+	(void)kv;
+	(void)resume_point;
 }
 
 void kv_prepare_exit(struct kv *kv)

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/takeover/absence.h"
+
+#include <errno.h>
+#include <linux/fuse.h>
+#include <uthash.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "fs/mount/takeover/kernel_request.h"
+
+static_assert(sizeof(struct fuse_in_header) + sizeof(struct fuse_write_in) <=
+		      TAKEOVER_STATE_KEPT_BYTES,
+	      "the arguments of a WRITE are kept");
+
+/* A handle of which a WRITE is kept (AB2). */
+struct refused_handle {
+	uint64_t id;
+	UT_hash_handle hh;
+};
+
+struct absence {
+	struct takeover_state *state;
+	int device;
+	struct refused_handle *refused; /* uthash by id */
+	/* By slot: a daemon may have begun to serve the request (AB3). */
+	bool is_inherited[TAKEOVER_STATE_REQUESTS_MAX + 1];
+};
+
+int absence_error(uint32_t opcode)
+{
+	return opcode == FUSE_LOOKUP ? ENOMEM : ETIMEDOUT;
+}
+
+/* --- Answers -------------------------------------------------------------- */
+
+/* Return whether the request is the first failed WRITE of its handle. The
+ * kernel does not undo the write-back of a page. */
+static bool add_refused(struct absence *a, struct bytes request)
+{
+	struct refused_handle *found;
+	struct fuse_write_in in;
+
+	if (!kernel_request_is_direct_write(request, &in)) {
+		return false;
+	}
+	HASH_FIND(hh, a->refused, &in.fh, sizeof in.fh, found);
+	if (found != NULL) {
+		return false;
+	}
+	found = mem_zalloc(sizeof *found);
+	found->id = in.fh;
+	HASH_ADD(hh, a->refused, id, sizeof found->id, found);
+	return true;
+}
+
+static void keep(struct absence *a, struct bytes request)
+{
+	if (!takeover_state_keep(a->state, request)) {
+		log_warn("cannot keep a request for the next daemon, so a file "
+			 "may stay open: %s",
+			 strerror(errno));
+	}
+}
+
+static bool is_inherited(const struct absence *a, struct pending p)
+{
+	return p.record != NULL && a->is_inherited[p.slot];
+}
+
+static void record_failure(struct absence *a, struct pending p,
+			   struct bytes request)
+{
+	struct takeover_state_head *head = takeover_state_head(a->state);
+	uint32_t opcode = kernel_request_header(request).opcode;
+
+	head->has_failed_requests = true;
+	if (add_refused(a, request)) {
+		keep(a, request);
+	}
+	if (opcode == FUSE_FLUSH ||
+	    (is_inherited(a, p) &&
+	     (opcode == FUSE_SETLK || opcode == FUSE_SETLKW))) {
+		head->has_stray_locks = true;
+	}
+}
+
+void absence_answer(struct absence *a, struct pending p, struct bytes request,
+		    int error)
+{
+	uint32_t opcode = kernel_request_header(request).opcode;
+	bool is_release = opcode == FUSE_RELEASE || opcode == FUSE_RELEASEDIR;
+
+	if (is_release) {
+		keep(a, request);
+	} else if (error != 0) {
+		record_failure(a, p, request);
+	}
+	(void)kernel_request_reply(a->device, p.unique, error);
+	if (is_inherited(a, p) && !is_release) {
+		p.record->replays = PENDING_FAILED;
+		return;
+	}
+	if (p.record != NULL) {
+		a->is_inherited[p.slot] = false;
+	}
+	pending_end(a->state, &p);
+}
+
+struct pending *absence_unanswered(const struct absence *a, size_t *count)
+{
+	struct pending *all = pending_list(a->state, count);
+	size_t waiting = 0;
+
+	for (size_t i = 0; i < *count; i++) {
+		if (pending_needs_reply(all[i].record)) {
+			all[waiting++] = all[i];
+		}
+	}
+	*count = waiting;
+	return all;
+}
+
+/* --- Life cycle ----------------------------------------------------------- */
+
+struct absence *absence_begin(struct takeover_state *state, int device)
+{
+	struct takeover_state_head *head = takeover_state_head(state);
+	struct absence *a = mem_zalloc(sizeof *a);
+	struct buffer request = {0};
+	uint32_t slot = 0;
+
+	a->state = state;
+	a->device = device;
+	takeover_state_reload(state);
+	kernel_requests_reconcile(state, device);
+	while (takeover_state_next(state, TAKEOVER_STATE_REQUESTS, &slot) !=
+	       NULL) {
+		a->is_inherited[slot] = true;
+	}
+	for (uint64_t i = 0; takeover_state_kept(state, i, &request); i++) {
+		(void)add_refused(a, buffer_bytes(&request));
+	}
+	buffer_deinit(&request);
+	if (head->absent_since_ms == 0) {
+		head->absent_since_ms = clock_ms();
+	}
+	return a;
+}
+
+void absence_end(struct absence *a)
+{
+	struct refused_handle *each = a->refused;
+
+	HASH_CLEAR(hh, a->refused);
+	while (each != NULL) {
+		struct refused_handle *next = each->hh.next;
+
+		mem_free(each);
+		each = next;
+	}
+	mem_free(a);
+}

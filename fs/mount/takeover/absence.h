@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* absence.h - the takeover state while the holder answers in place of a daemon.
+ *
+ * The holder records requests as a daemon does (pending.h). What still waits
+ * when a daemon arrives is served as after a crash. But some answers of the
+ * holder change what that daemon must do:
+ *
+ *   AB1  The kernel never repeats a RELEASE, so it is kept and served later.
+ *   AB2  After a failed WRITE, the kernel may truncate the file (setattr.c), and
+ *        a deferred truncation must not empty it. So the first one of each
+ *        handle is kept.
+ *   AB3  The last daemon may have begun to serve a request that fails. Its
+ *        record stays, so that the next daemon can undo that.
+ *   AB4  After a failed FLUSH or such a request for a lock, the session may have
+ *        locks that no program knows of. It is given up.
+ *
+ * So at most two requests of each handle are kept. The holder may be of an
+ * older release than the daemon (takeover_state.h, LE3). One thread. */
+#ifndef FS_MOUNT_TAKEOVER_ABSENCE_H
+#define FS_MOUNT_TAKEOVER_ABSENCE_H
+
+#include "fs/mount/takeover/pending.h"
+
+/* Return the errno for a request that cannot be served in time. A LOOKUP gets
+ * ENOMEM, because every other error but EINTR makes the kernel detach what is
+ * mounted on the name or below it. */
+int absence_error(uint32_t opcode);
+
+/* --- For the holder ------------------------------------------------------- */
+
+/* No daemon reads the device or adds records any more. The state and the device
+ * are lent until absence_end(), which must precede the next takeover. */
+struct absence *absence_begin(struct takeover_state *state, int device);
+void absence_end(struct absence *a);
+
+/* Return the recorded requests that wait for a reply, oldest first; mem_free()
+ * the result. Each request is the attachment of its record. */
+struct pending *absence_unanswered(const struct absence *a, size_t *count);
+/* Answer a request with a positive errno or 0, and remove or keep its record. p
+ * is from absence_unanswered() or pending_begin(). RELEASE and RELEASEDIR
+ * should be answered at once, because the kernel sends only BACKGROUND_MAX
+ * asynchronous requests at a time. */
+void absence_answer(struct absence *a, struct pending p, struct bytes request,
+		    int error);
+
+#endif
