@@ -22,7 +22,7 @@ for source in tests/fuzz/seeds_*.c; do
 	seeds+=("$(basename "$source" .c)")
 done
 archives=()
-for component in daemon status control tree kv node raft proto base; do
+for component in daemon status volumes control tree kv node raft proto base; do
 	archives+=("$BUILD/lib/$component.a")
 done
 libraries=(-lrocksdb -llz4 -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash -ljansson -linih

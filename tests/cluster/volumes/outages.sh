@@ -1,0 +1,118 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Uses of volumes outlive the failures of a plugin and of its node, but not a reboot.
+# Without the tree nothing is mounted, and Docker is still told which volumes exist.
+# long half
+# limit: 240
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/volumes.sh
+
+works() { SAID=$(ask "$@") || fail "$*: $SAID"; }
+says() { # TEXT N CALL [MEMBER=VALUE...]
+	SAID=$(ask "${@:2}")
+	[[ $SAID == *"$1"* ]] || fail "${*:2}: '$SAID' lacks '$1'"
+}
+uses_are() { # COUNT
+	[ "$(within 10 ls "${MNT[2]}/volumes/.plugin/uses" | wc -l)" = "$1" ]
+}
+uses_become() { wait_for 10 uses_are "$1" || fail "there are never $1 uses"; }
+trash_is_empty() { [ -z "$(ls -A "${MNT[2]}/volumes/.plugin/trash")" ]; }
+n1_serves_without_the_tree() { # TEXT of its errors
+	works 1 Get Name=unused
+	says '"unused"' 1 List
+	says "$1" 1 Get Name=other
+	says "$1" 1 Create Name=other
+	says "$1" 1 Mount Name=unused ID=c
+	says "$1" 1 Remove Name=unused
+}
+
+cluster_begin 3
+NODE_OPTIONS+=" --timeout $SLOW --session-timeout $((3 * SLOW))"
+cluster_start
+plugin_start 1
+plugin_start 2
+works 2 Create Name=shared
+works 2 Create Name=unused
+wait_for 5 test -e "$CLUSTER_DIR/p1/names/unused" || fail "n1 does not learn of a volume"
+for id in a b b; do
+	works 1 Mount Name=shared ID=$id
+done
+
+note "the plugin is stopped, and then killed"
+for signal in TERM KILL; do
+	plugin_stop 1 $signal
+	uses_become 0
+	must mkdir -p "${MNT[2]}"/volumes/.plugin/trash/{.new,old@0/volume/sub,shared@0}
+	plugin_start 1
+	uses_become 2
+	wait_for 10 trash_is_empty || fail "what a crash has left stays in the trash"
+done
+works 1 Unmount Name=shared ID=b
+must uses_are 2
+works 1 Unmount Name=shared ID=b
+must uses_are 1
+
+note "the node is stopped, and the plugin starts without it"
+must node_stop 1
+n1_serves_without_the_tree "not mounted"
+must plugin_stop 1
+plugin_start 1
+n1_serves_without_the_tree "not mounted"
+[ -z "$(ls -A "${MNT[1]}")" ] || fail "the local disk has $(ls -A "${MNT[1]}")"
+node_start 1
+uses_become 1
+
+note "the node is stopped and started under the plugin"
+must node_stop 1
+uses_become 0
+node_start 1
+uses_become 1
+says "in use on" 2 Remove Name=shared
+
+note "the node loses its session"
+node_freeze 1
+uses_become 0
+if [ -n "${LONG:-}" ]; then
+	n1_serves_without_the_tree "does not answer in time"
+fi
+node_thaw 1
+uses_become 1
+
+if [ -n "${LONG:-}" ]; then
+	note "there is no quorum"
+	wait_for 10 test ! -e "$CLUSTER_DIR/p1/uses/unused@c" || fail "a late Mount counts"
+	wait_for 10 test -e "${MNT[2]}/volumes/other" || fail "the late Create has no effect"
+	works 2 Remove Name=other
+	wait_for 10 test ! -e "$CLUSTER_DIR/p1/names/other" || fail "n1 remembers a volume"
+	works 1 Create Name=unused
+	node_freeze 2
+	node_freeze 3
+	n1_serves_without_the_tree "no quorum"
+	node_thaw 2
+	node_thaw 3
+	must wait_for 20 cluster_is_one
+	uses_become 1
+fi
+
+note "the machine reboots"
+plugin_stop 1 KILL
+uses_become 0
+must sed -i 's/^......../00000000/' "$CLUSTER_DIR"/p1/uses/*
+plugin_start 1
+works 1 Remove Name=shared
+
+note "a volume is removed while the node that uses it is dead"
+works 1 Create Name=shared
+works 1 Mount Name=shared ID=a
+node_kill9 1
+says "in use on" 2 Remove Name=shared
+says "does not run" 1 Mount Name=shared ID=b
+uses_become 0
+works 2 Remove Name=shared
+node_start 1
+wait_for 10 grep -q "the volume shared is gone" "${LOG[1]}" || fail "n1 does not notice it"
+works 1 Unmount Name=shared ID=a
+for n in 1 2; do
+	plugin_stop "$n" || fail "the plugin of n$n exits with code $?"
+done

@@ -1,0 +1,311 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The cases of protocol.sh. n1 and n2 have a plugin, and the test looks through n3.
+
+The directory that a case gets is outside the volumes, and its name serves as that of one.
+"""
+import os
+import signal
+import socket
+import stat
+import time
+
+from cases import (BUILD, CLUSTER, LONG, NODES, SLOW, Wrong, attempt, error_of, fork, join,
+                   play_all, run, wait_for)
+from volume_client import answer_of, connect, encode, header, receive, send
+
+ONE, TWO = CLUSTER / "p1.sock", CLUSTER / "p2.sock"
+VOLUMES = NODES[2] / "volumes"
+USES, TRASH = VOLUMES / ".plugin/uses", VOLUMES / ".plugin/trash"
+ROUNDS = 300 if LONG else 25
+NOBODY = 65534
+
+
+def expect(got, wanted):
+    if got != wanted:
+        raise Wrong(f"got {got!r}, not {wanted!r}")
+
+
+def ask(plugin, call, **members):
+    return answer_of(send(plugin, encode(call, **members)))
+
+
+def works(plugin, call, **members):
+    answer = ask(plugin, call, **members)
+    expect(answer.get("Err"), None)
+    return answer
+
+
+def refuses(text, plugin, call, **members):
+    answer = ask(plugin, call, **members)
+    if text not in answer.get("Err", ""):
+        raise Wrong(f"{call} {members} gives {answer}, not an error with '{text}'")
+
+
+def rights_of(path):
+    status = os.lstat(path)
+    return status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode)
+
+
+def uses_of(name):
+    return [file for file in os.listdir(USES) if file.startswith(f"{name}@")]
+
+
+def trash_is_emptied():
+    wait_for("the trash is empty", lambda: not os.listdir(TRASH), 30 * SLOW)
+
+
+# --- Volumes -------------------------------------------------------------------
+
+
+def a_volume_is_one_directory_on_all_nodes(directory):
+    name = directory.name
+    described = {"Name": name, "Mountpoint": str(NODES[1] / "volumes" / name)}
+    expect(ask(ONE, "Activate"), {"Implements": ["VolumeDriver"]})
+    expect(ask(ONE, "Capabilities"), {"Capabilities": {"Scope": "global"}})
+    refuses("no such volume", TWO, "Get", Name=name)
+    refuses("no such volume", TWO, "Mount", Name=name, ID="a")
+    works(ONE, "Create", Name=name, Opts=None)
+    expect(ask(TWO, "Get", Name=name), {"Volume": described})
+    expect(ask(TWO, "List"), {"Volumes": [described]})
+    expect(ask(TWO, "Path", Name=name), described)
+    expect(rights_of(VOLUMES / name), (0, 0, 0o755))
+    works(TWO, "Remove", Name=name)
+    works(ONE, "Remove", Name=name)
+    expect(ask(ONE, "List"), {"Volumes": []})
+    expect(uses_of(name), [])
+
+
+def options_set_owner_and_mode_once(directory):
+    name = directory.name
+    works(ONE, "Create", Name=name, Opts={"uid": "1000", "gid": "50", "mode": "2770"})
+    works(TWO, "Create", Name=name, Opts={"uid": "1000"})
+    works(TWO, "Create", Name=name)
+    for options in {"uid": "0"}, {"gid": "0"}, {"mode": "0770"}:
+        refuses("another owner or mode", TWO, "Create", Name=name, Opts=options)
+    expect(rights_of(VOLUMES / name), (1000, 50, 0o2770))
+
+
+def of_two_different_creations_one_wins_whole(directory):
+    rights = {ONE: (1, 1, 0o700), TWO: (2, 2, 0o750)}
+    for turn in range(ROUNDS):
+        name = f"{directory.name}-{turn}"
+        calls = {plugin: send(plugin, encode("Create", Name=name, Opts={
+            "uid": str(uid), "gid": str(gid), "mode": f"{mode:o}"}))
+            for plugin, (uid, gid, mode) in rights.items()}
+        end = time.monotonic() + 10 * SLOW
+        while not (VOLUMES / name).exists() and time.monotonic() < end:
+            pass
+        first_seen = rights_of(VOLUMES / name)
+        winners = [plugin for plugin, call in calls.items() if "Err" not in answer_of(call)]
+        expect([rights[plugin] for plugin in winners], [first_seen])
+    trash_is_emptied()
+
+
+def a_volume_in_use_is_not_removed(directory):
+    name = directory.name
+    works(ONE, "Create", Name=name)
+    works(ONE, "Create", Name=name + "x")
+    works(ONE, "Mount", Name=name + "x", ID="a")
+    for use in "a", "b", "b":  # docker cp repeats an ID
+        works(ONE, "Mount", Name=name, ID=use)
+    expect(len(uses_of(name)), 2)
+    expect(os.listdir(VOLUMES / name), [])
+    for use in "unknown", "a", "b", "b":
+        refuses("in use on this machine", ONE, "Remove", Name=name)
+        refuses(f"in use on {socket.gethostname()[:47]}", TWO, "Remove", Name=name)
+        works(ONE, "Unmount", Name=name, ID=use)
+    works(TWO, "Remove", Name=name)
+    works(ONE, "Unmount", Name=name + "x", ID="a")
+
+
+def mount_and_remove_never_both_succeed(directory):
+    for turn in range(ROUNDS):
+        name = f"{directory.name}-{turn}"
+        works(ONE, "Create", Name=name)
+        removal = send(TWO, encode("Remove", Name=name))
+        time.sleep(turn % 25 / 2500)  # moves one call along the other
+        is_mounted = "Err" not in ask(ONE, "Mount", Name=name, ID="a")
+        is_removed = "Err" not in answer_of(removal)
+        expect((is_mounted and is_removed, (VOLUMES / name).exists()), (False, not is_removed))
+        works(ONE, "Unmount", Name=name, ID="a")
+
+
+def a_mount_cancels_a_removal_that_has_seen_no_use(directory):
+    """The test is the remover, and pauses before its rename (fs/volumes/volume.h, VO3)."""
+    name = directory.name
+    works(ONE, "Create", Name=name)
+    (TRASH / f"{name}@0").mkdir()
+    target = os.open(TRASH / f"{name}@0", os.O_RDONLY)
+    works(TWO, "Mount", Name=name, ID="a")
+    error = error_of(lambda: os.rename(VOLUMES / name, "volume", dst_dir_fd=target))
+    os.close(target)
+    expect((error in ("ENOENT", "ESTALE"), (VOLUMES / name).exists()), (True, True))
+    works(TWO, "Unmount", Name=name, ID="a")
+
+
+def removal_deletes_any_depth_and_follows_no_link(directory):
+    name = directory.name
+    (NODES[2] / directory / "precious").write_text("kept")
+    works(ONE, "Create", Name=name)
+    level = os.open(VOLUMES / name, os.O_RDONLY)
+    for _ in range(1500 if LONG else 30):
+        os.symlink(NODES[0] / directory, "link", dir_fd=level)
+        os.mkdir("d" * 200, 0, dir_fd=level)
+        parent, level = level, os.open("d" * 200, os.O_RDONLY, dir_fd=level)
+        os.close(parent)
+    os.close(level)
+    works(ONE, "Remove", Name=name)
+    works(TWO, "Create", Name=name)
+    trash_is_emptied()
+    expect(os.listdir(VOLUMES / name), [])
+    expect((NODES[2] / directory / "precious").read_text(), "kept")
+
+
+def a_removed_file_of_a_use_comes_back(directory):
+    name = directory.name
+    works(ONE, "Create", Name=name)
+    works(ONE, "Mount", Name=name, ID="a")
+    for _ in range(3):  # it is not just the periodic look
+        (USES / uses_of(name)[0]).unlink()
+        wait_for("the use is registered again", lambda: uses_of(name), 4 * SLOW)
+    works(ONE, "Unmount", Name=name, ID="a")
+    wait_for("the use has ended", lambda: not uses_of(name))
+
+
+def many_uses_begin_at_once(directory):
+    name = directory.name
+    works(ONE, "Create", Name=name)
+    count = 1000 if LONG else 100
+    for call, files in ("Mount", count), ("Unmount", 0):
+        calls = [send(ONE, encode(call, Name=name, ID=str(use))) for use in range(count)]
+        expect([answer for answer in map(answer_of, calls) if "Err" in answer], [])
+        expect(len(uses_of(name)), files)
+
+
+# --- What leads out of the tree ------------------------------------------------
+
+
+def a_link_is_no_volume(directory):
+    name = directory.name
+    (VOLUMES / name).symlink_to(NODES[0] / directory)
+    for call in "Get", "Path", "Create", "Mount", "Remove":
+        refuses("not a volume", ONE, call, Name=name)
+    expect([volume for volume in ask(ONE, "List")["Volumes"] if volume["Name"] == name], [])
+    wait_for("the refused Mount has left no use", lambda: not uses_of(name))
+
+
+def a_volume_with_a_mount_on_it_is_refused(directory):
+    name = directory.name
+    works(ONE, "Create", Name=name)
+    run("mount", "-t", "tmpfs", "tmpfs", NODES[0] / "volumes" / name)
+    try:
+        works(ONE, "Get", Name=name)
+        refuses("not a volume", ONE, "Mount", Name=name)
+    finally:
+        run("umount", NODES[0] / "volumes" / name)
+
+
+def directories_that_others_can_change_are_refused(directory):
+    name = directory.name
+    works(ONE, "Create", Name=name)
+    for path in NODES[2].mount, VOLUMES:
+        for owner, mode in (NOBODY, 0o755), (0, 0o775), (0, 0o757):
+            os.chown(path, owner, 0)
+            os.chmod(path, mode)
+            refuses("only root can change", ONE, "Mount", Name=name)
+        os.chmod(path, 0o755)
+    os.chmod(NODES[2].mount, 0o1777)
+    works(ONE, "Create", Name=name)
+    os.chmod(NODES[2].mount, 0o755)
+
+
+def a_link_in_the_place_of_the_volumes_is_refused(directory):
+    (NODES[2] / directory / "volumes").symlink_to(CLUSTER / "p1")
+    state = CLUSTER / "p3"
+    pid = fork(os.execv, BUILD / "raftfs-volumes", [
+        "raftfs-volumes", "--socket", f"{state}.sock", "--state", state, NODES[2] / directory])
+    try:
+        wait_for("it listens", lambda: not error_of(lambda: connect(f"{state}.sock").close()))
+        refuses("symbolic links", f"{state}.sock", "Create", Name="a")
+    finally:
+        os.kill(pid, signal.SIGTERM)
+        join("the plugin", pid)
+    expect(sorted(os.listdir(CLUSTER / "p1")), ["names", "uses"])
+
+
+# --- Bad requests --------------------------------------------------------------
+
+
+def bad_requests_get_an_error(directory):
+    chunked = header("Create", 0).replace(b"Content-Length: 0", b"Transfer-Encoding: chunked")
+    for request, status in [
+            (encode("Create", Name=f"../{directory.name}/out"), 400),
+            (encode("Remove", Name=".plugin"), 400),
+            (encode("Create", Name="a", Opts={"size": "1G"}), 400),
+            (header("Create", 3) + b"\xff{[", 400),
+            (header("Create", 60000) + b"[" * 60000, 400),
+            (header("Create", 1 << 40), 413),
+            (chunked + b"10001\r\n" + b" " * 0x10001 + b"\r\n0\r\n\r\n", 413),
+            (header("Create", "many"), 400),
+            (header("Resize", 0), 404),
+            (header("List", 0, "GET"), 405),
+            (b"POST /VolumeDriver.List HTTP/1.1\r\nX: " + b"x" * 40000 + b"\r\n\r\n", 431)]:
+        expect((request[:60], receive(send(ONE, request))[0]), (request[:60], status))
+    expect(os.listdir(NODES[2] / directory), [])
+
+
+def unfinished_requests_delay_nobody(_):
+    idle = [send(ONE, encode("List")[:size]) for size in range(len(encode("List")))]
+    works(ONE, "List")
+    for connection in idle:
+        if LONG:
+            expect(connection.recv(1), b"")
+        connection.close()
+
+
+def only_root_is_served(_):
+    def as_nobody(check):
+        def child():
+            os.setuid(NOBODY)
+            check()
+        join("the other user", fork(child))
+
+    as_nobody(lambda: expect(error_of(connect, ONE), "EACCES"))
+    os.chmod(ONE, 0o666)
+    as_nobody(lambda: expect(receive(send(ONE, header("List", 0)))[0], 403))
+    os.chmod(ONE, 0o600)
+
+
+def a_wrong_start_says_why(_):
+    other = ["--socket", CLUSTER / "p4.sock", "--state", CLUSTER / "p4"]
+    (CLUSTER / "empty.conf").write_text("id = n1\n")
+    for words, code, text in [
+            (["mnt"], 2, "absolute path"),
+            (["--directory", "a/b", "/mnt"], 2, "single name"),
+            (["--config", CLUSTER / "empty.conf"], 2, "no mount point"),
+            (["--socket", ONE, NODES[0].mount], 1, "Address already in use"),
+            (["--state", CLUSTER / "p1", NODES[0].mount], 1, "another raftfs-volumes")]:
+        done = attempt(BUILD / "raftfs-volumes", *other, *words)
+        expect((words, done.returncode, text in done.stderr), (words, code, True))
+    works(ONE, "List")
+
+
+play_all([
+    a_volume_is_one_directory_on_all_nodes,
+    options_set_owner_and_mode_once,
+    of_two_different_creations_one_wins_whole,
+    a_volume_in_use_is_not_removed,
+    mount_and_remove_never_both_succeed,
+    a_mount_cancels_a_removal_that_has_seen_no_use,
+    removal_deletes_any_depth_and_follows_no_link,
+    a_removed_file_of_a_use_comes_back,
+    many_uses_begin_at_once,
+    a_link_is_no_volume,
+    a_volume_with_a_mount_on_it_is_refused,
+    directories_that_others_can_change_are_refused,
+    a_link_in_the_place_of_the_volumes_is_refused,
+    bad_requests_get_an_error,
+    unfinished_requests_delay_nobody,
+    only_root_is_served,
+    a_wrong_start_says_why,
+])

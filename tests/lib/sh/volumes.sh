@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# sourced, after cluster.sh - raftfs-volumes beside a node, without an engine.
+#
+#   plugin_start 1              starts the plugin of n1, and waits until it answers
+#   plugin_stop 1 [SIGNAL]      ends it, and returns its exit code
+#   ask 1 Mount Name=a ID=b     prints the answer; false if that is an error
+#
+# Its socket is $CLUSTER_DIR/pN.sock and its state $CLUSTER_DIR/pN. It logs to ${LOG[N]}.
+
+RAFTFS_VOLUMES=$RAFTFS_BUILD/raftfs-volumes
+declare -a PLUGIN
+
+ask() { # N CALL [MEMBER=VALUE...]
+	SLOW=$SLOW python3 -S "$PYTHONPATH/volume_client.py" "$CLUSTER_DIR/p$1.sock" "${@:2}"
+}
+plugin_answers() { ask "$1" Activate >/dev/null 2>&1; } # N
+
+plugin_start() { # N
+	"$RAFTFS_VOLUMES" --socket "$CLUSTER_DIR/p$1.sock" --state "$CLUSTER_DIR/p$1" \
+		"${MNT[$1]}" >>"${LOG[$1]}" 2>&1 </dev/null &
+	PLUGIN[$1]=$!
+	cluster_state "pid ${PLUGIN[$1]} $CLUSTER_DIR/p$1"
+	wait_for 10 plugin_answers "$1" || fail "the plugin of n$1 did not start"
+}
+plugin_stop() { # N [SIGNAL]
+	must kill "-${2:-TERM}" "${PLUGIN[$1]}"
+	wait "${PLUGIN[$1]}" 2>/dev/null
+}
