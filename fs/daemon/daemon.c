@@ -15,11 +15,16 @@
 #include "base/status.h"
 #include "base/wait.h"
 #include "fs/daemon/guard/repair_restart.h"
+#include "fs/daemon/holder/kept_mount.h"
+#include "fs/daemon/holder/mount_facts.h"
+#include "fs/daemon/options/path.h"
 #include "fs/daemon/previous_daemon.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/fence/enrollments.h"
 #include "fs/mount/mount.h"
+#include "fs/mount/takeover/takeover.h"
 #include "fs/status/covered_report.h"
+#include "fs/status/mount_health.h"
 #include "fs/tree/tree.h"
 #include "kv/backup/backup.h"
 
@@ -27,6 +32,7 @@ enum {
 	MOUNTING_MS = 2000,
 	PORT_MS = 3000,
 	PORT_POLL_MS = 100,
+	FIT_POLL_MS = 10,
 	FILES_MIN = 128,
 	FILES_WANTED = 16384,
 };
@@ -81,38 +87,6 @@ static bool has_failed(struct daemon *d)
 }
 
 /* --- Start ---------------------------------------------------------------- */
-
-/* Make the directories above the data directory. kv makes the data directory
- * itself. */
-static int make_parents(const char *path, struct buffer *problem)
-{
-	char *copy = mem_strdup(path);
-	char *slash = copy;
-	int rc = 0;
-
-	while (rc == 0 && (slash = strchr(slash + 1, '/')) != NULL) {
-		*slash = '\0';
-		if (mkdir(copy, 0755) != 0 && errno != EEXIST &&
-		    access(copy, F_OK) != 0) {
-			buffer_printf(problem,
-				      "cannot make the directory %s: %s", copy,
-				      strerror(errno));
-			rc = STATUS_DENIED;
-		}
-		*slash = '/';
-	}
-	mem_free(copy);
-	return rc;
-}
-
-static int make_mountpoint(const struct options *o, struct buffer *problem)
-{
-	char *inside = mem_printf("%s/", o->mountpoint);
-	int rc = make_parents(inside, problem);
-
-	mem_free(inside);
-	return rc;
-}
 
 /* kv calls this when the directory is locked, so that two daemons never log to
  * the same directory. The node does not run yet, so its last message cannot
@@ -226,7 +200,7 @@ static bool is_shutting_down(void *context)
 static int open_node(struct daemon *d, struct buffer *problem)
 {
 	struct kv_config config = daemon_kv_config(d);
-	int rc = make_parents(d->options.data, problem);
+	int rc = path_make_parents(d->options.data, problem);
 
 	config.session_resume = fd_store_begin(&d->fd_store);
 	d->had_directory = access(d->options.data, F_OK) == 0;
@@ -242,9 +216,11 @@ static int open_node(struct daemon *d, struct buffer *problem)
 		/* A shutdown may cut the replay of the log short, but not for
 		 * the restoration above. A takeover needs the whole log too,
 		 * because it continues requests that have passed their
-		 * barrier. */
+		 * barrier. With a holder, the shutdown prevents the takeover. */
 		config.is_shutting_down =
-			d->fd_store.takes_over ? NULL : is_shutting_down;
+			d->fd_store.takes_over && !d->fd_store.uses_holder
+				? NULL
+				: is_shutting_down;
 		rc = open_kv(d, &config, problem);
 	}
 	fd_store_node_opened(&d->fd_store);
@@ -278,13 +254,65 @@ static int open_control(struct daemon *d, struct buffer *problem)
 		.upgrade = upgrade_start,
 		.context = &d->upgrade,
 		.find_fence = find_fence,
-		.callers = d->enrollments,
 	};
 
+	d->enrollments = enrollments_new(d->fd_store.takeover_state);
+	config.callers = d->enrollments;
 	d->upgrade.kv = d->kv;
 	d->socket = mem_printf("%s/control", d->options.data);
 	config.socket = d->socket;
 	return control_start(&config, &d->control, problem);
+}
+
+static void close_control(struct daemon *d)
+{
+	if (d->control != NULL) {
+		control_stop(d->control);
+	}
+	enrollments_free(d->enrollments);
+	mem_free(d->socket);
+	d->control = NULL;
+	d->enrollments = NULL;
+	d->socket = NULL;
+}
+
+/* The commands use the takeover state, through the enrollments. */
+static int renew_mount(struct daemon *d, struct buffer *problem)
+{
+	int rc;
+
+	close_control(d);
+	rc = kept_mount_renew(&d->fd_store, d->kv, problem);
+	return rc == 0 ? open_control(d, problem) : rc;
+}
+
+/* The wait has no deadline, because the holder answers meanwhile. After
+ * --timeout the daemon counts as started, as does any node without a quorum. */
+static int await_kept_mount(struct daemon *d, struct buffer *problem)
+{
+	struct fd_store *s = &d->fd_store;
+	enum takeover_fit fit;
+	int rc = 0;
+
+	d->readiness.due_ms = clock_ms() + d->options.timeout_ms;
+	while (rc == 0 && (fit = takeover_fit(s->takeover_state, d->kv)) !=
+				  TAKEOVER_FITS) {
+		if (fit == TAKEOVER_FOREIGN) {
+			rc = renew_mount(d, problem);
+			continue;
+		}
+		mount_health_set(MOUNT_HEALTH_NOT_SERVED, true);
+		if (clock_ms() >= d->readiness.due_ms) {
+			fd_store_announce(s);
+			readiness_start(&d->readiness);
+		}
+		rc = shutdown_wait(FIT_POLL_MS) ? STATUS_ENDED : 0;
+	}
+	if (rc == 0) {
+		rc = kept_mount_take(s, d->kv, problem);
+	}
+	mount_health_set(MOUNT_HEALTH_NOT_SERVED, rc != 0);
+	return rc;
 }
 
 static struct mount_config mount_config_of(const struct daemon *d)
@@ -319,7 +347,10 @@ static int open_mount(struct daemon *d, struct buffer *problem)
 			: &unshared;
 	int rc;
 
-	if (!d->fd_store.takes_over) {
+	if (d->fd_store.takes_over) {
+		config.has_foreign_pids = mount_facts_have_other_pids(
+			takeover_state_head(config.takeover_state));
+	} else {
 		covered_dir_measure(o->mountpoint, covered,
 				    &d->readiness.covered);
 	}
@@ -329,18 +360,25 @@ static int open_mount(struct daemon *d, struct buffer *problem)
 	}
 	covered_report_start(o->mountpoint, covered);
 	d->upgrade.mount = d->mount;
-	shutdown_attach_mount(d->mount, o->mountpoint);
+	shutdown_attach_mount(d->mount, o->keeps_mount ? "" : o->mountpoint);
 	return 0;
 }
 
 static int start(struct daemon *d, struct buffer *problem)
 {
-	int rc = open_node(d, problem);
+	bool uses_holder = d->fd_store.uses_holder;
+	int rc = uses_holder ? kept_mount_claim(&d->fd_store, problem) : 0;
 
 	if (rc == 0) {
+		rc = open_node(d, problem);
+	}
+	if (rc == 0) {
 		data_owner_report(&d->data_owner, &d->options);
-		d->enrollments = enrollments_new(d->fd_store.takeover_state);
+		d->readiness.kv = d->kv;
 		rc = open_control(d, problem);
+	}
+	if (rc == 0 && uses_holder) {
+		rc = await_kept_mount(d, problem);
 	}
 	if (rc == 0 && !d->options.no_mount) {
 		pthread_mutex_lock(&mounting);
@@ -350,18 +388,24 @@ static int start(struct daemon *d, struct buffer *problem)
 	return rc;
 }
 
-static void stop(struct daemon *d)
+static void close_mount(struct daemon *d)
 {
-	shutdown_wake_waiters();
 	shutdown_detach_mount();
-	if (d->mount != NULL) {
+	if (d->mount != NULL && kept_mount_stays(&d->fd_store)) {
+		mount_leave(d->mount);
+	} else if (d->mount != NULL) {
 		mount_close(d->mount);
 	}
 	shutdown_forget_mountpoint();
-	if (d->control != NULL) {
-		control_stop(d->control);
-	}
-	enrollments_free(d->enrollments);
+}
+
+/* The holder answers while the node is closed, which may take a while. */
+static void stop(struct daemon *d)
+{
+	readiness_stop(&d->readiness);
+	close_mount(d);
+	kept_mount_release(&d->fd_store);
+	close_control(d);
 	if (d->kv != NULL) {
 		kv_close(d->kv);
 	}
@@ -375,7 +419,6 @@ static void stop(struct daemon *d)
 		(void)rmdir(d->options.data);
 	}
 	data_owner_end(&d->data_owner, &d->options);
-	mem_free(d->socket);
 }
 
 /* --- Run ------------------------------------------------------------------ */
@@ -386,7 +429,6 @@ static int serve(struct daemon *d)
 
 	fd_store_put(&d->fd_store,
 		     d->mount != NULL ? mount_device(d->mount) : 0);
-	d->readiness.kv = d->kv;
 	readiness_start(&d->readiness);
 	if (d->mount == NULL) {
 		while (!shutdown_wait(-1)) {
@@ -414,6 +456,9 @@ int daemon_run(struct daemon *d)
 				      d->options.mountpoint);
 		}
 		log_info("ending");
+	} else if (rc == STATUS_ENDED && problem.size == 0) {
+		fd_store_remove(&d->fd_store); /* it has waited for a holder */
+		rc = 0;
 	}
 	if (has_failed(d)) {
 		rc = STATUS_ENDED;
@@ -460,7 +505,9 @@ static int wait_for_resources(struct daemon *d, struct buffer *problem)
 	const struct options *o = &d->options;
 	struct mount_config mount = mount_config_of(d);
 	struct buffer ignored = {0};
-	int rc = o->no_mount ? 0 : mount_prepare(&mount, problem);
+	int rc = o->no_mount || d->fd_store.uses_holder
+			 ? 0
+			 : mount_prepare(&mount, problem);
 
 	if (rc == 0) {
 		return previous_daemon_wait(o->data, problem);
@@ -482,7 +529,7 @@ int daemon_prepare(struct daemon *d, struct buffer *problem)
 		return rc;
 	}
 	if (rc == 0 && d->options.makes_mountpoint) {
-		rc = make_mountpoint(&d->options, problem);
+		rc = path_make_directory(d->options.mountpoint, problem);
 	}
 	return rc == 0 ? wait_for_resources(d, problem) : rc;
 }

@@ -4,7 +4,8 @@
  * The start has these steps: options, mount point, fork for the background
  * (daemonize.h), fork for the guard (guard.h), and then node, control socket
  * and mount (daemon.h). The successor of a daemon skips both forks and takes
- * its mount over (fd_store.h). */
+ * its mount over (fd_store.h). With --hold, the program is a holder instead
+ * (holder.h). */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 #include "fs/daemon/daemon.h"
 #include "fs/daemon/guard/guard.h"
 #include "fs/daemon/guard/upgrade_check.h"
+#include "fs/daemon/holder/holder_main.h"
 #include "fs/daemon/offline/read_backup.h"
 #include "fs/daemon/options/path.h"
 #include "fs/daemon/previous_daemon.h"
@@ -144,6 +146,8 @@ static int parse_and_act(struct daemon *d, int argc, char **argv)
 		rc = print(buffer_text(&problem));
 	} else if (d->options.action == OPTIONS_VERSION) {
 		rc = print("raftfs " RAFTFS_VERSION "\n");
+	} else if (d->options.action == OPTIONS_CHECK && d->options.holds) {
+		rc = d->options.keeps_mount ? EXIT_SUCCESS : EXIT_FAILURE;
 	} else if (d->options.action == OPTIONS_CHECK) {
 		print_warnings(&d->options);
 		options_summarize(&d->options, &problem);
@@ -153,6 +157,8 @@ static int parse_and_act(struct daemon *d, int argc, char **argv)
 		struct kv_config config = daemon_kv_config(d);
 
 		rc = recover_run(&d->options, &config);
+	} else if (d->options.holds) {
+		rc = holder_main(&d->options, &d->reexec);
 	} else {
 		rc = daemonize_and_run(d);
 	}

@@ -171,15 +171,24 @@ static void *report(void *context)
 
 void readiness_start(struct readiness *r)
 {
-	r->due_ms = clock_ms() + r->options->timeout_ms;
+	if (r->has_thread) {
+		return;
+	}
+	if (r->due_ms == 0) {
+		r->due_ms = clock_ms() + r->options->timeout_ms;
+	}
 	wait_for_root(r);
+	r->has_thread = true;
 	thread_start(&r->thread, "raftfs-announce", report, r);
 }
 
 void readiness_stop(struct readiness *r)
 {
 	shutdown_wake_waiters();
-	pthread_join(r->thread, NULL);
+	if (r->has_thread) {
+		pthread_join(r->thread, NULL);
+	}
+	r->has_thread = false;
 }
 
 bool readiness_await(const struct readiness *r)

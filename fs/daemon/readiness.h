@@ -20,13 +20,15 @@ struct readiness {
 	struct daemonize *daemonize;
 	const struct options *options;
 	struct buffer covered; /* names of what the mount covers */
-	uint64_t due_ms;
-	uint64_t lag_max; /* in entries, for the progress bar */
+	uint64_t due_ms;       /* of the report; 0: --timeout after the start */
+	uint64_t lag_max;      /* in entries, for the progress bar */
 	atomic_bool has_reported;
+	bool has_thread;
 	pthread_t thread;
 };
 
-/* Blocks until the tree has its root, for --timeout at most. */
+/* Blocks until the tree has its root, for --timeout at most. Both may be called
+ * more than once. */
 void readiness_start(struct readiness *r);
 void readiness_stop(struct readiness *r);
 /* Wait for the report. False: the daemon is shutting down. Any thread may call

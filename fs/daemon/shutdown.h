@@ -31,7 +31,8 @@ void shutdown_wake_waiters(void);
 bool shutdown_wait(int timeout_ms);
 
 /* Stop this mount when the shutdown begins, or now if it has begun already. The
- * mount is lent until shutdown_detach_mount() returns. */
+ * mount is lent until shutdown_detach_mount() returns. A second signal unmounts
+ * the mount point, unless that is "". */
 void shutdown_attach_mount(struct mount *mount, const char *mountpoint);
 void shutdown_detach_mount(void);
 /* Unmount what was attached, for a process that exits at once. Any thread. */

@@ -27,6 +27,9 @@ struct mount_config {
 	enum kv_reads reads;
 	enum mount_inotify inotify;
 	bool hides_history; /* .raftfs has no directory `history` */
+	/* The kernel names callers in another PID namespace than this one. So
+	 * they all count as unknown (caller.h). */
+	bool has_foreign_pids;
 	uint32_t timeout_ms;
 	uint32_t session_ms; /* only to tell programs */
 	bool debug;	     /* libfuse's own request log */

@@ -77,6 +77,9 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 {
 	struct bytes request = bytes_of(buf->mem, buf->size);
 
+	if (m->config.has_foreign_pids) {
+		((struct fuse_in_header *)buf->mem)->pid = 0;
+	}
 	served = pending;
 	served_header = buf->mem;
 	served_kind = kind_of(buf->mem);

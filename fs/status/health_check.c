@@ -13,6 +13,7 @@
 #include "fs/status/covered_report.h"
 #include "fs/status/holdings_report.h"
 #include "fs/status/level.h"
+#include "fs/status/mount_health.h"
 #include "fs/status/tree_report.h"
 #include "fs/status/verify_report.h"
 #include "kv/kv.h"
@@ -391,6 +392,7 @@ void health_of_daemon(struct kv *kv, const struct kv_status *status,
 			   mem_strdup(data_danger));
 	}
 	holdings_report_health(h);
+	mount_health_report(h);
 	if (poll(&guard, 1, 0) > 0 && (guard.revents & POLLHUP) != 0) {
 		health_add(h, HEALTH_WARNING, "guard",
 			   "stop raftfs and start it again when convenient",

@@ -16,6 +16,8 @@
 #include "base/wait.h"
 #include "fs/daemon/guard/guard.h"
 #include "fs/daemon/guard/takeover_timer.h"
+#include "fs/daemon/holder/holder_link.h"
+#include "fs/daemon/holder/mount_facts.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/cache/invalidate_process.h"
 #include "fs/mount/takeover/takeover.h"
@@ -24,6 +26,9 @@
 
 struct descriptors fd_store_descriptors(const struct fd_store *s)
 {
+	if (s->link != NULL && s->options->keeps_mount) {
+		return holder_link_descriptors(s->link);
+	}
 	if (s->takeover_state == NULL) {
 		return (struct descriptors){0};
 	}
@@ -48,7 +53,9 @@ static void remove_stored(const struct fd_store *s, char message)
 
 static void send_to_guard(const struct fd_store *s, char message)
 {
-	struct descriptors stored = fd_store_descriptors(s);
+	bool is_held = s->options->keeps_mount || !s->is_stored;
+	struct descriptors stored =
+		is_held ? (struct descriptors){0} : fd_store_descriptors(s);
 	struct buffer text = {0};
 
 	buffer_printf(&text, "%c%u %s", message, s->options->timeout_ms,
@@ -146,19 +153,46 @@ static void give_up(const struct fd_store *s, const char *why)
 	remove_stored(s, GUARD_GIVEN_UP);
 }
 
+static bool is_mounted(const struct options *o)
+{
+	struct mount_table_mount top;
+
+	return !o->no_mount && mount_table_at(o->mountpoint, &top) &&
+	       top.is_own;
+}
+
+/* Without descriptors, only a holder can have a mount for this daemon. False: a
+ * user has unmounted it since the previous daemon crashed. */
+static bool inherit_nothing(struct fd_store *s)
+{
+	const struct reexec *r = s->reexec;
+	const struct options *o = s->options;
+
+	/* No caller waits in a mount, so the guard needs no deadline for this
+	 * start. */
+	if (r->cause == REEXEC_UPGRADE && r->guard >= 0) {
+		remove_stored(s, GUARD_GIVEN_UP);
+	}
+	if (!o->keeps_mount) {
+		s->uses_holder =
+			is_mounted(o) && holder_link_is_possible(o->holder);
+	} else if (r->cause == REEXEC_RESTART && !is_mounted(o) &&
+		   !holder_link_is_possible(o->holder)) {
+		remove_stored(s, GUARD_EXITING);
+		return false;
+	}
+	return true;
+}
+
 bool fd_store_inherit(struct fd_store *s, struct reexec *r,
 		      const struct options *o)
 {
 	const char *obstacle;
 
-	*s = (struct fd_store){.reexec = r, .options = o};
+	*s = (struct fd_store){
+		.reexec = r, .options = o, .uses_holder = o->keeps_mount};
 	if (r->stored.count == 0) {
-		/* No caller waits in a mount, so the guard needs no deadline
-		 * for this start. */
-		if (r->cause == REEXEC_UPGRADE && r->guard >= 0) {
-			remove_stored(s, GUARD_GIVEN_UP);
-		}
-		return true;
+		return inherit_nothing(s);
 	}
 	s->takeover_state =
 		takeover_state_open(r->stored.at[REEXEC_TAKEOVER_STATE]);
@@ -174,15 +208,31 @@ bool fd_store_inherit(struct fd_store *s, struct reexec *r,
 		remove_stored(s, GUARD_EXITING);
 		return false;
 	}
+	if (takeover_state_head(s->takeover_state)->holder[0] != '\0') {
+		s->uses_holder = s->takes_over = true;
+		return true;
+	}
 	obstacle = find_obstacle(s);
 	s->takes_over = obstacle == NULL;
 	if (!s->takes_over) {
 		give_up(s, obstacle);
 		takeover_state_close(s->takeover_state);
 		close(s->device);
-		*s = (struct fd_store){.reexec = r, .options = o};
+		s->takeover_state = NULL;
+		s->device = 0;
 	}
 	return true;
+}
+
+/* The flag of a daemon that was stopped is not for one that a user starts. */
+void fd_store_yield_to_holder(struct fd_store *s)
+{
+	s->takes_over = true;
+	if (s->reexec->cause == REEXEC_FIRST) {
+		takeover_state_head(s->takeover_state)->is_told_to_end = false;
+	}
+	takeover_timer_arm(0, s->takeover_state, s->device);
+	remove_stored(s, GUARD_GIVEN_UP);
 }
 
 /* Give the mount up if the node is not open in time. The start that is in
@@ -222,8 +272,7 @@ static void create_takeover_state(struct fd_store *s)
 		return;
 	}
 	head = takeover_state_head(s->takeover_state);
-	snprintf(head->mountpoint, sizeof head->mountpoint, "%s",
-		 s->options->mountpoint);
+	mount_facts_record(head, s->options);
 	snprintf(head->data, sizeof head->data, "%s", s->options->data);
 }
 
@@ -232,7 +281,8 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 	struct kv_session_resume resume = {0};
 	bool has_guard = s->reexec->guard >= 0;
 
-	s->is_wanted = has_guard || getenv("NOTIFY_SOCKET") != NULL;
+	s->is_wanted = has_guard || getenv("NOTIFY_SOCKET") != NULL ||
+		       s->options->keeps_mount;
 	if (has_guard && s->options->foreground) {
 		/* The caller knows only the process id of the guard. */
 		(void)prctl(PR_SET_PDEATHSIG, SHUTDOWN_SIGNAL);
@@ -247,9 +297,14 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 		shutdown_set_signal_flag(&takeover_state_head(s->takeover_state)
 						  ->is_told_to_end);
 	}
-	if (s->takeover_state != NULL && !has_guard) {
+	if (s->takeover_state != NULL && s->is_wanted && !has_guard &&
+	    !s->options->keeps_mount) {
 		s->takeover_timer = takeover_timer_start(
 			s->takeover_state, s->options->timeout_ms);
+	}
+	if (s->uses_holder) {
+		holder_link_start(s->link);
+		s->deadline_ms = clock_ms() + s->options->timeout_ms;
 	}
 	if (s->takes_over) {
 		/* The mount must be served in time even without a quorum. */
@@ -257,6 +312,8 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 			s->deadline_ms - s->options->timeout_ms / 10;
 		takeover_list_saved_results(s->takeover_state, &resume,
 					    &s->saved_results);
+	}
+	if (s->takes_over && !s->uses_holder) {
 		sem_init(&s->is_in_time, 0, 0);
 		thread_start(&s->alarm, "raftfs-alarm", await_deadline, s);
 	}
@@ -265,12 +322,20 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 
 void fd_store_node_opened(struct fd_store *s)
 {
-	if (s->takes_over) {
+	if (s->takes_over && !s->uses_holder) {
 		sem_post(&s->is_in_time);
 		pthread_join(s->alarm, NULL);
 		sem_destroy(&s->is_in_time);
-		buffer_deinit(&s->saved_results);
 	}
+	buffer_deinit(&s->saved_results);
+}
+
+void fd_store_announce(struct fd_store *s)
+{
+	if (s->reexec->guard >= 0 && !s->is_announced) {
+		send_to_guard(s, GUARD_SERVING);
+	}
+	s->is_announced = true;
 }
 
 void fd_store_put(struct fd_store *s, int device)
@@ -285,12 +350,13 @@ void fd_store_put(struct fd_store *s, int device)
 			shutdown_begin();
 		}
 	}
+	s->is_stored = true;
 	if (s->reexec->guard >= 0) {
 		send_to_guard(s, GUARD_SERVING);
-	} else if (s->takeover_state != NULL && !s->takes_over) {
+	} else if (s->takeover_state != NULL && !s->options->keeps_mount &&
+		   (!s->takes_over || s->uses_holder)) {
 		send_to_systemd(s);
 	}
-	s->is_stored = true;
 	while (s->is_wanted && waitpid(-1, NULL, WNOHANG) > 0) {
 		/* Reap the children that the program had before an upgrade. */
 	}
@@ -312,6 +378,7 @@ void fd_store_remove(const struct fd_store *s)
 
 void fd_store_end(struct fd_store *s)
 {
+	holder_link_close(s->link);
 	invalidate_process_stop();
 	shutdown_set_signal_flag(NULL);
 	if (s->takeover_state != NULL) {

@@ -30,10 +30,15 @@ static const char *find_obstacle(const struct fd_store *s, const char *program)
 	if (s->options->no_mount) {
 		return NULL;
 	}
+	if (!s->is_stored) {
+		return "the daemon does not serve its mount yet";
+	}
+	if (!s->is_wanted) {
+		return "the daemon runs without systemd and without "
+		       "--supervise";
+	}
 	if (s->takeover_state == NULL) {
-		return s->is_wanted ? "the daemon runs with ulimit -f or -v"
-				    : "the daemon runs without systemd and "
-				      "without --supervise";
+		return "the daemon runs with ulimit -f or -v";
 	}
 	return takeover_obstacle(s->takeover_state, s->device);
 }
@@ -92,7 +97,7 @@ static void try_upgrade(struct upgrade *u, const char *program,
 
 static int confirm(const struct fd_store *s, struct buffer *line)
 {
-	if (s->reexec->cause != REEXEC_UPGRADE ||
+	if (s->reexec->cause != REEXEC_UPGRADE || s->has_renewed ||
 	    (!s->takes_over && !s->options->no_mount)) {
 		buffer_printf(line,
 			      "the daemon was restarted instead; see its log");

@@ -14,7 +14,7 @@
 
 /* What the command line has decided. */
 struct command_line {
-	uint32_t given; /* as in struct options */
+	uint64_t given; /* as in struct options */
 	bool has_place; /* a mount point, or --no-mount */
 };
 
@@ -161,12 +161,31 @@ static int locate(const struct config_file *f, const struct config_setting *s,
 	return STATUS_INVALID;
 }
 
+/* A mistake in a setting of the node must not keep the mount away, because
+ * programs would then write to the directory below it. */
+static bool is_ignored(const struct options *o, const char *key)
+{
+	static const char *const of_holder[] = {"mountpoint", "no-mount",
+						"options",    "timeout",
+						"keep-mount", "holder"};
+
+	for (size_t i = 0; i < COUNT_OF(of_holder); i++) {
+		if (strcmp(key, of_holder[i]) == 0) {
+			return false;
+		}
+	}
+	return o->holds;
+}
+
 static int set_all(struct options *o, const struct config_file *f,
 		   const struct command_line *line, struct buffer *problem)
 {
 	for (size_t i = 0; i < f->count; i++) {
 		const struct config_setting *s = &f->settings[i];
 
+		if (is_ignored(o, s->key)) {
+			continue;
+		}
 		if (refuse_repeat(f, s, problem) != 0 ||
 		    (!is_overridden(line, s->key) && set(o, s, problem) != 0)) {
 			return locate(f, s, problem);
@@ -265,7 +284,8 @@ void options_summarize(const struct options *o, struct buffer *line)
 	if (o->no_mount) {
 		buffer_printf(line, "no mount");
 	} else {
-		buffer_printf(line, "mount at %s", o->mountpoint);
+		buffer_printf(line, "%smount at %s",
+			      o->keeps_mount ? "kept " : "", o->mountpoint);
 	}
 	for (size_t i = 0; i < o->peer_count; i++) {
 		buffer_printf(line, "%s%s=%s", i == 0 ? ", peers " : ",",

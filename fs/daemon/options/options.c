@@ -277,6 +277,7 @@ void options_deinit(struct options *o)
 	mem_free(o->source);
 	mem_free(o->mountpoint);
 	mem_free(o->fuse_options);
+	mem_free(o->holder);
 	mem_free(o->config);
 	buffer_deinit(&o->config_text);
 	buffer_deinit(&o->warnings);

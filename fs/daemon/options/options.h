@@ -56,6 +56,9 @@ struct options {
 	bool no_mount;
 	bool hides_history;
 	bool auto_unmount;
+	bool keeps_mount;
+	bool holds;   /* only the settings of the mount are valid then */
+	char *holder; /* its socket; absolute; NULL with no_mount */
 	enum options_guard guard;
 	bool avoids_leading;
 	bool insecure;
@@ -67,7 +70,7 @@ struct options {
 	char *config; /* the configuration file, as given; NULL: none */
 	bool makes_mountpoint;	 /* create it if it is missing */
 	struct buffer warnings;	 /* lines for the user, each with a NUL */
-	uint32_t given;		 /* the settings so far: options_table_bit() */
+	uint64_t given;		 /* the settings so far: options_table_bit() */
 	const char *checked_key; /* what options_validate() checked last */
 };
 

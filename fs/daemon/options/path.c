@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/daemon/options/path.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/status.h"
 
 static const char *first_directory; /* NULL: the working directory */
 
@@ -109,6 +112,36 @@ char *path_resolved(const char *path)
 	}
 	mem_free(whole);
 	return result;
+}
+
+int path_make_parents(const char *path, struct buffer *problem)
+{
+	char *copy = mem_strdup(path);
+	char *slash = copy;
+	int rc = 0;
+
+	while (rc == 0 && (slash = strchr(slash + 1, '/')) != NULL) {
+		*slash = '\0';
+		if (mkdir(copy, 0755) != 0 && errno != EEXIST &&
+		    access(copy, F_OK) != 0) {
+			buffer_printf(problem,
+				      "cannot make the directory %s: %s", copy,
+				      strerror(errno));
+			rc = STATUS_DENIED;
+		}
+		*slash = '/';
+	}
+	mem_free(copy);
+	return rc;
+}
+
+int path_make_directory(const char *path, struct buffer *problem)
+{
+	char *inside = mem_printf("%s/", path);
+	int rc = path_make_parents(inside, problem);
+
+	mem_free(inside);
+	return rc;
 }
 
 bool path_is_within(const char *path, const char *directory)

@@ -5,7 +5,8 @@
 #ifndef FS_DAEMON_OPTIONS_PATH_H
 #define FS_DAEMON_OPTIONS_PATH_H
 
-#include <stdbool.h>
+#include "base/bytes.h"
+#include "base/check.h"
 
 /* Relative paths refer to this directory from now on. It is lent forever. */
 void path_set_directory(const char *directory);
@@ -15,6 +16,10 @@ char *path_absolute(const char *path);
 char *path_resolved(const char *path);
 /* Return a copy of path that can be opened from the working directory. */
 char *path_reachable(const char *path);
+/* Make the directories above an absolute path, or the directory itself too.
+ * STATUS_DENIED: problem has one line. */
+MUST_USE int path_make_parents(const char *path, struct buffer *problem);
+MUST_USE int path_make_directory(const char *path, struct buffer *problem);
 /* Is path the directory itself or something below it? Both must be absolute. */
 bool path_is_within(const char *path, const char *directory);
 

@@ -51,6 +51,11 @@ static int set_file(const struct assignment *a)
 	return replace(a->field, path_reachable(a->value));
 }
 
+static int set_absolute(const struct assignment *a)
+{
+	return replace(a->field, path_absolute(a->value));
+}
+
 static int set_restore(const struct assignment *a)
 {
 	return replace(&a->options->restore, a->options->is_successor
@@ -280,6 +285,14 @@ const struct setting options_table[] = {
 	 FIELD(hides_history), "leave .raftfs/history out of this mount"},
 	{0, "no-mount", NULL, NULL, SETTING_IN_FILE, set_flag, FIELD(no_mount),
 	 "serve without a mount"},
+	{0, "keep-mount", "keep_mount", NULL, SETTING_IN_FILE, set_flag,
+	 FIELD(keeps_mount),
+	 "keep the mount while this node is stopped, for containers"},
+	{0, "holder", "holder", "SOCKET", SETTING_IN_FILE | SETTING_PATH,
+	 set_absolute, FIELD(holder),
+	 "where the process listens that keeps it (in /run/raftfs)"},
+	{0, "hold", NULL, NULL, 0, set_flag, FIELD(holds),
+	 "be only that process: mount now, for a node that starts later"},
 	{0, "config", "config", "FILE", SETTING_PATH, set_file, FIELD(config),
 	 "take further options from FILE: raftfs.conf(5)"},
 	{0, "check-config", NULL, NULL, 0, set_action, OPTIONS_CHECK,
@@ -322,10 +335,10 @@ const struct setting *options_table_find(const char *name)
 	return NULL;
 }
 
-uint32_t options_table_bit(const struct setting *s)
+uint64_t options_table_bit(const struct setting *s)
 {
 	return (s->flags & SETTING_CLUSTER) != 0 ? 1
-						 : 2U << (s - options_table);
+						 : 2ULL << (s - options_table);
 }
 
 /* A path may contain blanks, so it is not trimmed. A line end in it is a
@@ -407,6 +420,7 @@ void options_help(struct buffer *out)
 		      "usage: raftfs [options] [SOURCE] MOUNTPOINT\n"
 		      "       raftfs [options] --no-mount\n"
 		      "       raftfs [options] --config FILE\n"
+		      "       raftfs [options] --hold MOUNTPOINT\n"
 		      "       raftfs [options] --check-config [FILE]\n"
 		      "Run one node of a raftfs cluster and mount its tree.\n"
 		      "Defaults are in parentheses.\n\n");

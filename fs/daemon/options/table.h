@@ -6,7 +6,7 @@
 
 #include "fs/daemon/options/options.h"
 
-enum { SETTINGS_MAX = 31 }; /* each needs a bit of options.given */
+enum { SETTINGS_MAX = 63 }; /* each needs a bit of options.given */
 
 enum setting_flag {
 	SETTING_PATH = 1 << 0,	  /* blanks in the value are significant */
@@ -37,6 +37,6 @@ const struct setting *options_table_find(const char *name);
 MUST_USE int options_table_set(struct options *o, const struct setting *s,
 			       const char *value, struct buffer *problem);
 /* Return the bit of options.given that options_table_set() sets for s. */
-uint32_t options_table_bit(const struct setting *s);
+uint64_t options_table_bit(const struct setting *s);
 
 #endif

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/control/default_data.h"
+#include "fs/daemon/holder/holder_socket.h"
 #include "fs/daemon/options/path.h"
 #include "fs/daemon/options/peer_list.h"
 #include "fs/daemon/options/secret.h"
@@ -233,6 +234,46 @@ static int check_recovery(struct options *o, struct buffer *problem)
 	return rc;
 }
 
+/* The socket has a default even without --keep-mount, because the daemon then
+ * ends a holder that it finds. */
+static int check_holder(struct options *o, struct buffer *problem)
+{
+	o->checked_key = "keep-mount";
+	o->keeps_mount = o->keeps_mount && !o->no_mount;
+	if (o->no_mount) {
+		return o->holds && o->action != OPTIONS_CHECK
+			       ? status_invalid(problem,
+						"--hold needs a mount point")
+			       : 0;
+	}
+	if ((o->keeps_mount || o->holds) && o->auto_unmount) {
+		return status_invalid(problem, "a mount with auto_unmount "
+					       "cannot be kept; remove that "
+					       "option");
+	}
+	o->checked_key = "holder";
+	if (o->holder == NULL) {
+		o->holder = holder_socket_default(o->mountpoint);
+		if (!o->keeps_mount && !o->holds) {
+			return 0;
+		}
+	}
+	if (strlen(o->holder) >= HOLDER_SOCKET_BYTES ||
+	    o->holder[strlen(o->holder) - 1] == '/') {
+		return status_invalid(problem,
+				      "bad holder '%s': expected the path of a "
+				      "socket, of at most %d bytes",
+				      o->holder, HOLDER_SOCKET_BYTES - 1);
+	}
+	if (path_is_within(o->holder, o->mountpoint)) {
+		return status_invalid(problem,
+				      "the holder's socket %s is inside the "
+				      "mount point; give --holder another",
+				      o->holder);
+	}
+	return 0;
+}
+
 /* The mount point must not be inside the data directory, nor the reverse,
  * because the daemon would then wait for itself. */
 int options_validate(struct options *o, struct buffer *problem)
@@ -242,6 +283,10 @@ int options_validate(struct options *o, struct buffer *problem)
 	if (o->action == OPTIONS_RECOVER_PREVIEW ||
 	    o->action == OPTIONS_RECOVER) {
 		return check_recovery(o, problem);
+	}
+	rc = check_holder(o, problem);
+	if (rc != 0 || o->holds) {
+		return rc;
 	}
 	rc = default_data(o, problem);
 	if (rc == 0) {

@@ -94,6 +94,10 @@ struct takeover_state_head {
 	/* absence.h. The next takeover clears these. */
 	_Atomic uint64_t absent_since_ms, kept_count;
 	atomic_bool has_failed_requests, has_stray_locks;
+	/* fs/daemon/holder/mount_facts.h */
+	uint64_t pid_namespace;
+	char options[256];
+	char holder[108]; /* its socket, as the daemon sees it; "": none */
 };
 
 struct takeover_state;

@@ -1,0 +1,408 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Either the main thread or the link's thread runs step(), never both. */
+#include "fs/daemon/holder/holder_link.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/os/mount_table.h"
+#include "base/status.h"
+#include "base/thread.h"
+#include "fs/daemon/holder/holder_main.h"
+#include "fs/daemon/holder/holder_socket.h"
+#include "fs/daemon/holder/protocol.h"
+#include "fs/daemon/shutdown.h"
+#include "fs/status/mount_health.h"
+
+enum {
+	RETRY_MS = 50,
+	/* How long a holder that a service manager replaces may take. */
+	SUCCESSOR_MS = 2000,
+	/* The pause after a refusal, and between the starts of stand-ins. */
+	PAUSE_MS = 2000,
+	/* The previous daemon may be exiting just now. */
+	BUSY_MS = 3000,
+	REPLY_MS = 30000,
+	STOP_MS = 1000,
+};
+
+struct holder_link {
+	const struct options *options;
+	struct options
+		stand_in; /* the same, with the path in use; owns nothing */
+	struct descriptors mount;
+	enum holder_letter claim; /* what a new connection begins with */
+	int socket;		  /* -1: there is no connection */
+	unsigned unanswered;	  /* requests on it */
+	bool is_claimed;
+	bool is_unmounted;
+	uint64_t connect_ms, stand_in_ms; /* not earlier */
+	int refusal;			  /* the last; 0: there is none */
+	struct buffer reason;
+	int wake_fd;
+	bool has_thread;
+	pthread_t thread;
+};
+
+bool holder_link_is_possible(const char *path)
+{
+	struct buffer ignored = {0};
+	int fd;
+	bool is = holder_socket_connect(path, &fd, &ignored) == 0;
+
+	if (is) {
+		close(fd);
+	}
+	buffer_deinit(&ignored);
+	return is;
+}
+
+/* --- The connection ------------------------------------------------------- */
+
+static void send_request(struct holder_link *l, enum holder_letter letter)
+{
+	char timeout[16];
+
+	snprintf(timeout, sizeof timeout, "%u", l->options->timeout_ms);
+	/* If this fails, the connection has ended, and step() finds that. */
+	(void)holder_send(l->socket, letter, timeout, &l->mount);
+	l->unanswered++;
+}
+
+static void disconnect(struct holder_link *l)
+{
+	if (l->socket >= 0) {
+		close(l->socket);
+	}
+	l->socket = -1;
+	l->unanswered = 0;
+	l->is_claimed = false;
+}
+
+static void try_connect(struct holder_link *l)
+{
+	const char *path = l->stand_in.holder;
+	struct buffer problem = {0};
+	int rc = holder_socket_connect(path, &l->socket, &problem);
+
+	if (rc == STATUS_NOT_FOUND && clock_ms() >= l->stand_in_ms) {
+		holder_main_start_stand_in(&l->stand_in, &problem);
+		l->stand_in_ms = clock_ms() + PAUSE_MS;
+		rc = holder_socket_connect(path, &l->socket, &problem);
+	}
+	if (rc == 0) {
+		send_request(l, l->claim);
+	} else if (problem.size > 0) {
+		l->refusal = STATUS_DENIED;
+		buffer_reset(&l->reason);
+		buffer_append_bytes(&l->reason, buffer_bytes(&problem));
+	}
+	l->connect_ms = clock_ms() + RETRY_MS;
+	buffer_deinit(&problem);
+}
+
+/* Other threads may be using the numbers of the descriptors. */
+static void keep_descriptors(struct holder_link *l, struct descriptors *mount)
+{
+	if (l->mount.count == 0) {
+		l->mount = *mount;
+		mount->count = 0;
+	}
+	for (size_t i = 0; i < mount->count; i++) {
+		(void)dup3(mount->at[i], l->mount.at[i], O_CLOEXEC);
+	}
+}
+
+static void on_refusal(struct holder_link *l, const struct holder_message *m)
+{
+	l->refusal = m->letter == HOLDER_BUSY ? STATUS_BUSY : STATUS_DENIED;
+	buffer_reset(&l->reason);
+	buffer_printf(&l->reason, "the holder at %s refuses: %s",
+		      l->stand_in.holder, m->text);
+	if (l->is_claimed) {
+		l->unanswered--;
+	} else {
+		disconnect(l);
+	}
+	if (l->claim == HOLDER_SERVE) {
+		l->connect_ms = clock_ms() + PAUSE_MS;
+	}
+}
+
+static void on_message(struct holder_link *l, struct holder_message *m)
+{
+	if (m->letter == HOLDER_DONE && l->unanswered > 0) {
+		keep_descriptors(l, &m->mount);
+		l->unanswered--;
+		l->is_claimed = true;
+		l->refusal = 0;
+	} else if (m->letter == HOLDER_BUSY || m->letter == HOLDER_REFUSED) {
+		on_refusal(l, m);
+	} else if (m->letter == HOLDER_LEAVING) {
+		l->stand_in_ms = clock_ms() + SUCCESSOR_MS;
+	} else if (m->letter == HOLDER_UNMOUNTED) {
+		l->is_unmounted = true;
+		shutdown_begin();
+	}
+}
+
+/* Connect if necessary, and handle one message. False: the thread must end. */
+static bool step(struct holder_link *l, int wait_ms)
+{
+	struct pollfd wait[] = {{.events = POLLIN},
+				{.fd = l->wake_fd, .events = POLLIN}};
+	struct holder_message m;
+	int rc;
+
+	if (l->socket < 0 && !l->is_unmounted && clock_ms() >= l->connect_ms) {
+		try_connect(l);
+	}
+	wait[0].fd = l->socket;
+	(void)poll(wait, COUNT_OF(wait), l->socket < 0 ? RETRY_MS : wait_ms);
+	if (wait[0].revents == 0) {
+		return wait[1].revents == 0;
+	}
+	rc = holder_receive(l->socket, &m);
+	if (rc == 0) {
+		on_message(l, &m);
+	} else if (rc == STATUS_ENDED) {
+		disconnect(l);
+	}
+	descriptors_close(&m.mount);
+	return true;
+}
+
+/* --- The thread ----------------------------------------------------------- */
+
+static void *keep_holder(void *context)
+{
+	struct holder_link *l = context;
+	bool was_claimed = l->is_claimed;
+	bool is_refusal_logged = false;
+
+	while (step(l, -1) && !l->is_unmounted) {
+		if (l->is_claimed && !was_claimed) {
+			log_info("a holder keeps the mount again");
+		} else if (!l->is_claimed && was_claimed) {
+			log_warn("the holder has exited");
+		} else if (l->refusal != 0 && !is_refusal_logged) {
+			log_warn("%s", buffer_text(&l->reason));
+		}
+		is_refusal_logged = l->refusal != 0;
+		was_claimed = l->is_claimed;
+		mount_health_set(MOUNT_HEALTH_NO_HOLDER, !l->is_claimed);
+	}
+	return NULL;
+}
+
+void holder_link_start(struct holder_link *l)
+{
+	mount_health_set(MOUNT_HEALTH_NO_HOLDER, !l->is_claimed);
+	thread_start(&l->thread, "raftfs-link", keep_holder, l);
+	l->has_thread = true;
+}
+
+static void stop_thread(struct holder_link *l)
+{
+	eventfd_t count;
+
+	if (l->has_thread) {
+		(void)eventfd_write(l->wake_fd, 1);
+		pthread_join(l->thread, NULL);
+		(void)eventfd_read(l->wake_fd, &count);
+	}
+	l->has_thread = false;
+}
+
+/* --- Requests ------------------------------------------------------------- */
+
+/* Wait until a holder has accepted the claim and all later requests. */
+static int await_replies(struct holder_link *l, struct buffer *problem)
+{
+	uint64_t began_ms = clock_ms();
+
+	l->refusal = 0;
+	while (!l->is_claimed || l->unanswered > 0 || l->refusal != 0) {
+		uint64_t waited_ms = clock_ms() - began_ms;
+
+		if (shutdown_wait(0)) {
+			return STATUS_ENDED;
+		}
+		if (l->refusal == STATUS_DENIED ||
+		    (l->refusal == STATUS_BUSY && waited_ms >= BUSY_MS)) {
+			buffer_append_bytes(problem, buffer_bytes(&l->reason));
+			return l->refusal;
+		}
+		if (waited_ms >= REPLY_MS) {
+			buffer_printf(problem,
+				      "the holder at %s does not answer",
+				      l->stand_in.holder);
+			return STATUS_TIMED_OUT;
+		}
+		(void)step(l, RETRY_MS);
+	}
+	return 0;
+}
+
+static int ask(struct holder_link *l, enum holder_letter letter,
+	       struct buffer *problem)
+{
+	int rc = await_replies(l, problem);
+
+	if (rc != 0) {
+		return rc;
+	}
+	if (letter == HOLDER_SERVE) {
+		l->claim = letter;
+	}
+	send_request(l, letter);
+	return await_replies(l, problem);
+}
+
+static void use_path(struct holder_link *l, const char *path)
+{
+	char *copy = mem_strdup(path);
+
+	mem_free(l->stand_in.holder);
+	l->stand_in.holder = copy;
+}
+
+/* If a mount is there, its holder may be restarting, or making its socket
+ * again. */
+static uint64_t first_stand_in_ms(const struct holder_link *l)
+{
+	struct mount_table_mount top;
+
+	return l->mount.count == 0 &&
+			       mount_table_at(l->options->mountpoint, &top) &&
+			       top.is_own
+		       ? clock_ms() + SUCCESSOR_MS
+		       : 0;
+}
+
+int holder_link_open(const char *path, const struct options *o,
+		     const struct descriptors *mount, struct holder_link **link,
+		     struct buffer *problem)
+{
+	struct holder_link *l = mem_zalloc(sizeof *l);
+	int rc;
+
+	l->options = o;
+	l->stand_in = *o;
+	l->stand_in.holder = mem_strdup(path);
+	l->claim = HOLDER_CLAIM;
+	l->socket = -1;
+	l->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (l->wake_fd < 0) {
+		log_fatal("no eventfd: %s", strerror(errno));
+	}
+	for (; l->mount.count < mount->count; l->mount.count++) {
+		l->mount.at[l->mount.count] =
+			fcntl(mount->at[l->mount.count], F_DUPFD_CLOEXEC, 0);
+	}
+	l->stand_in_ms = first_stand_in_ms(l);
+	rc = await_replies(l, problem);
+	if (rc != 0) {
+		holder_link_close(l);
+		return rc;
+	}
+	*link = l;
+	return 0;
+}
+
+const char *holder_link_path(const struct holder_link *l)
+{
+	return l->stand_in.holder;
+}
+
+struct descriptors holder_link_descriptors(const struct holder_link *l)
+{
+	return l->mount;
+}
+
+int holder_link_renew(struct holder_link *l, struct buffer *problem)
+{
+	bool had_thread = l->has_thread;
+	int rc;
+
+	stop_thread(l);
+	rc = ask(l, HOLDER_RENEW, problem);
+	if (rc == 0 && had_thread) {
+		holder_link_start(l);
+	}
+	return rc;
+}
+
+/* The holder reads that request before it finds the connection closed, so it
+ * never reads the device again. */
+static void dismiss(struct holder_link *l)
+{
+	send_request(l, HOLDER_DISMISS);
+	disconnect(l);
+	l->stand_in_ms = 0;
+	use_path(l, l->options->holder);
+}
+
+int holder_link_take_device(struct holder_link *l, struct buffer *problem)
+{
+	const struct options *o = l->options;
+	int rc;
+
+	stop_thread(l);
+	rc = ask(l, HOLDER_SERVE, problem);
+	if (rc == 0 &&
+	    (!o->keeps_mount || strcmp(l->stand_in.holder, o->holder) != 0)) {
+		dismiss(l);
+	}
+	if (rc == 0 && o->keeps_mount) {
+		holder_link_start(l);
+	}
+	return rc;
+}
+
+/* A holder that was killed a moment ago is still replaced. One that was told to
+ * exit is not, because whoever did that wants the mount to go. */
+bool holder_link_stop(struct holder_link *l)
+{
+	uint64_t until_ms = clock_ms() + STOP_MS;
+	bool is_wanted = l->has_thread;
+
+	stop_thread(l);
+	if (!is_wanted) {
+		return false;
+	}
+	l->connect_ms = 0;
+	for (int i = 0; i < 3; i++) { /* last words, the end, a new holder */
+		(void)step(l, 0);
+	}
+	while (l->socket >= 0 && !l->is_claimed && clock_ms() < until_ms) {
+		(void)step(l, RETRY_MS);
+	}
+	return l->socket >= 0 && !l->is_unmounted;
+}
+
+void holder_link_release(struct holder_link *l)
+{
+	stop_thread(l);
+	disconnect(l);
+	descriptors_close(&l->mount);
+}
+
+void holder_link_close(struct holder_link *l)
+{
+	if (l == NULL) {
+		return;
+	}
+	holder_link_release(l);
+	close(l->wake_fd);
+	buffer_deinit(&l->reason);
+	mem_free(l->stand_in.holder);
+	mem_free(l);
+}

@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/daemon/holder/kept_mount.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "base/status.h"
+#include "fs/daemon/holder/holder_link.h"
+#include "fs/daemon/holder/mount_facts.h"
+#include "fs/daemon/shutdown.h"
+#include "fs/mount/takeover/takeover.h"
+#include "fs/status/mount_health.h"
+
+static void record_holder(const struct fd_store *s, const char *path)
+{
+	struct takeover_state_head *head =
+		takeover_state_head(s->takeover_state);
+
+	snprintf(head->holder, sizeof head->holder, "%s", path);
+}
+
+/* Use copies of the link's descriptors, in place of those so far. kv may be
+ * NULL. */
+static int open_descriptors(struct fd_store *s, struct kv *kv,
+			    struct buffer *problem)
+{
+	struct descriptors mount = holder_link_descriptors(s->link);
+	int fd = fcntl(mount.at[REEXEC_TAKEOVER_STATE], F_DUPFD_CLOEXEC, 0);
+	struct takeover_state *state = takeover_state_open(fd);
+
+	if (state == NULL) {
+		close(fd);
+		return status_invalid(problem,
+				      "the mount at %s is of a release that "
+				      "this one cannot take over; unmount it",
+				      s->options->mountpoint);
+	}
+	if (kv != NULL) {
+		kv_restart_resume_point(
+			kv, &takeover_state_head(state)->resume_point);
+		shutdown_set_signal_flag(
+			&takeover_state_head(state)->is_told_to_end);
+	}
+	if (s->takeover_state != NULL) {
+		takeover_state_close(s->takeover_state);
+		close(s->device);
+	}
+	s->takeover_state = state;
+	s->device = fcntl(mount.at[REEXEC_DEVICE], F_DUPFD_CLOEXEC, 0);
+	return 0;
+}
+
+/* The mount has another id in each mount namespace. A daemon that follows
+ * another without a stop accepts it anywhere, because it may have been moved. */
+static int find_mount(const struct fd_store *s, struct buffer *problem)
+{
+	struct takeover_state_head *head =
+		takeover_state_head(s->takeover_state);
+	struct mount_table_mount top;
+
+	if (mount_table_at(s->options->mountpoint, &top) &&
+	    strcmp(top.device, head->mount.device) == 0) {
+		head->mount.id = top.id;
+	} else if (s->reexec->cause == REEXEC_FIRST ||
+		   takeover_is_unmounted(s->takeover_state)) {
+		return status_invalid(
+			problem,
+			"the holder at %s keeps a mount that is not at %s; in "
+			"a container, share the directory above it with "
+			"rshared; otherwise stop that holder",
+			s->options->holder, s->options->mountpoint);
+	}
+	return 0;
+}
+
+static int renew(struct fd_store *s, struct kv *kv, const char *why,
+		 struct buffer *problem)
+{
+	int rc;
+
+	log_warn("mounting again: %s; programs that use the old mount get "
+		 "errors, and its bind mounts must be made again",
+		 why);
+	s->has_renewed = true;
+	rc = holder_link_renew(s->link, problem);
+	if (rc == 0) {
+		rc = open_descriptors(s, kv, problem);
+		record_holder(s, holder_link_path(s->link));
+	}
+	return rc == 0 ? find_mount(s, problem) : rc;
+}
+
+/* After an upgrade that has changed the options, the holder so far is the one
+ * that answers. */
+static const char *path_of_holder(const struct fd_store *s)
+{
+	const char *recorded =
+		s->takeover_state != NULL
+			? takeover_state_head(s->takeover_state)->holder
+			: "";
+
+	return recorded[0] != '\0' ? recorded : s->options->holder;
+}
+
+static int refuse_obstacle(const struct fd_store *s, struct buffer *problem)
+{
+	const char *obstacle = takeover_obstacle(s->takeover_state, s->device);
+
+	return obstacle == NULL
+		       ? 0
+		       : status_invalid(problem,
+					"cannot take over the mount "
+					"at %s: %s",
+					s->options->mountpoint, obstacle);
+}
+
+int kept_mount_claim(struct fd_store *s, struct buffer *problem)
+{
+	struct descriptors inherited = fd_store_descriptors(s);
+	int rc = holder_link_open(path_of_holder(s), s->options, &inherited,
+				  &s->link, problem);
+	const char *obstacle;
+
+	if (rc == 0 && s->takeover_state == NULL) {
+		rc = open_descriptors(s, NULL, problem);
+	}
+	if (rc == 0) {
+		rc = find_mount(s, problem);
+	}
+	if (rc != 0) {
+		return rc;
+	}
+	obstacle = takeover_obstacle(s->takeover_state, s->device);
+	if (obstacle != NULL && (rc = renew(s, NULL, obstacle, problem)) != 0) {
+		return rc;
+	}
+	record_holder(s, holder_link_path(s->link));
+	fd_store_yield_to_holder(s);
+	return refuse_obstacle(s, problem);
+}
+
+int kept_mount_renew(struct fd_store *s, struct kv *kv, struct buffer *problem)
+{
+	return renew(s, kv,
+		     "the mount has shown another cluster, or a later state of "
+		     "this one",
+		     problem);
+}
+
+int kept_mount_take(struct fd_store *s, struct kv *kv, struct buffer *problem)
+{
+	const struct options *o = s->options;
+	struct takeover_state_head *head =
+		takeover_state_head(s->takeover_state);
+	int rc;
+
+	kv_await_saved_results(kv);
+	rc = holder_link_take_device(s->link, problem);
+	if (rc != 0) {
+		return rc;
+	}
+	record_holder(s, o->keeps_mount ? o->holder : "");
+	snprintf(head->mountpoint, sizeof head->mountpoint, "%s",
+		 o->mountpoint);
+	snprintf(head->data, sizeof head->data, "%s", o->data);
+	if (mount_facts_have_other_options(head, o)) {
+		mount_health_warn(MOUNT_HEALTH_OTHER_OPTIONS);
+	}
+	if (mount_facts_have_other_pids(head)) {
+		mount_health_warn(MOUNT_HEALTH_OTHER_PIDS);
+	}
+	return 0;
+}
+
+/* If the mount is gone only from this mount namespace, the holder keeps it. */
+bool kept_mount_stays(const struct fd_store *s)
+{
+	struct pollfd device = {.fd = s->device};
+
+	return s->link != NULL && holder_link_stop(s->link) &&
+	       !(poll(&device, 1, 0) > 0 &&
+		 takeover_is_unmounted(s->takeover_state));
+}
+
+void kept_mount_release(const struct fd_store *s)
+{
+	if (s->link != NULL) {
+		holder_link_release(s->link);
+	}
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* mount_facts.h - what the process that mounts decides for all later daemons:
+ * the mount options, and the PID namespace in which the kernel names callers. */
+#ifndef FS_DAEMON_HOLDER_MOUNT_FACTS_H
+#define FS_DAEMON_HOLDER_MOUNT_FACTS_H
+
+#include "fs/daemon/options/options.h"
+#include "fs/mount/takeover/takeover_state.h"
+
+/* This process makes the mount. */
+void mount_facts_record(struct takeover_state_head *head,
+			const struct options *o);
+/* Both are false for a mount of release 0.2.0, which has recorded nothing. */
+bool mount_facts_have_other_options(const struct takeover_state_head *head,
+				    const struct options *o);
+bool mount_facts_have_other_pids(const struct takeover_state_head *head);
+
+#endif

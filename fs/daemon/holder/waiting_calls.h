@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* waiting_calls.h - how the holder answers the kernel while no daemon does.
+ *
+ * A request is recorded in the takeover state, so a daemon that comes in time
+ * serves it. It fails at the deadline, and so does what the last daemon has left
+ * unanswered. After the deadline, requests fail at once. The errors, and what
+ * the next daemon learns of them, are those of fs/mount/takeover/absence.h.
+ *
+ * A RELEASE never waits: the kernel has only a few slots for such background
+ * requests, and other callers would wait for a slot without any deadline. A
+ * signal ends a wait after SIGNAL_MS, as with a daemon (request.h, Q3).
+ *
+ * For one thread. */
+#ifndef FS_DAEMON_HOLDER_WAITING_CALLS_H
+#define FS_DAEMON_HOLDER_WAITING_CALLS_H
+
+#include "fs/mount/takeover/takeover_state.h"
+
+struct waiting_calls;
+
+/* state and device are lent until waiting_calls_free(). */
+struct waiting_calls *waiting_calls_new(struct takeover_state *state,
+					int device, uint64_t deadline_ms);
+/* What still waits stays recorded. w may be NULL. */
+void waiting_calls_free(struct waiting_calls *w);
+
+/* Take a request that was read from the device. */
+void waiting_calls_add(struct waiting_calls *w, struct bytes request,
+		       uint64_t now_ms);
+/* Fail the requests that are due. Return when the next one is; UINT64_MAX: none
+ * waits. */
+uint64_t waiting_calls_expire(struct waiting_calls *w, uint64_t now_ms);
+
+#endif
