@@ -324,6 +324,7 @@ static int open_kv(int node, struct buffer *problem)
 		.peers = peers,
 		.peer_count = h->joins ? 0 : p->nodes,
 		.join = h->joins ? sim.hosts[someone(node)].address : NULL,
+		.avoids_leading = h->avoids_leading,
 		.timeout_ms = p->timeout_ms,
 		.session_ms = p->session_ms,
 		.machine = &machine,

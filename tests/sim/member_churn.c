@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* member_churn.c - acts as an administrator. It adds, promotes and removes
  * members, replaces those that have lost their data, and transfers the
- * leadership.
+ * leadership. In runs with marks, a second one marks, unmarks, demotes and
+ * promotes members.
  *
  * Like a person, it asks any node and relies on the answer. An answer may be
  * lost although the change takes effect. */
@@ -9,6 +10,7 @@
 #include <string.h>
 
 #include "kv/members.h"
+#include "tests/sim/marked_leader.h"
 #include "tests/sim/quorums.h"
 
 enum { ANSWER_MS = 15000 };
@@ -22,6 +24,11 @@ struct ask {
 };
 
 static struct sim_random churn_random;
+/* Promotions of each node that were requested, and those of them that are known
+ * to be over. */
+static struct {
+	unsigned begun, ended;
+} promotions[SIM_NODES_MAX];
 
 static int draw(int count)
 {
@@ -59,6 +66,8 @@ static const char *kind_text(enum member_change_kind kind)
 		[MEMBER_ADD] = "add",	      [MEMBER_PROMOTE] = "promote",
 		[MEMBER_REMOVE] = "remove",   [MEMBER_REPLACE] = "replace",
 		[MEMBER_ADDRESS] = "address", [MEMBER_TRANSFER] = "transfer",
+		[MEMBER_DEMOTE] = "demote",   [MEMBER_MARK] = "mark",
+		[MEMBER_UNMARK] = "unmark",
 	};
 
 	return words[kind];
@@ -190,10 +199,19 @@ static void take_away(void)
 
 static void promote(void)
 {
-	struct host *h = &sim.hosts[draw((int)sim_nodes())];
+	int node = draw((int)sim_nodes());
+	struct host *h = &sim.hosts[node];
 	struct member_change change = {.kind = MEMBER_PROMOTE, .name = h->name};
+	int status;
 
-	if (h->in_use && ask(&change) == 0) {
+	if (!h->in_use) {
+		return;
+	}
+	marked_leader_promoting(node);
+	promotions[node].begun++;
+	status = ask(&change);
+	promotions[node].ended += status != STATUS_UNKNOWN;
+	if (status == 0) {
 		sim_count(SIM_CHANGES);
 	}
 }
@@ -209,6 +227,87 @@ static void hand_over(void)
 	if (ask(&change) == 0) {
 		sim_count(SIM_TRANSFERS);
 	}
+}
+
+/* --- Marks and demotions -------------------------------------------------- */
+
+/* Return a leader, or else any node. */
+static int draw_leader(void)
+{
+	struct raft_status s;
+
+	for (int i = 0; i < (int)sim_nodes(); i++) {
+		if (sim_core(i) != NULL) {
+			raft_status(sim_core(i), &s);
+			if (s.role == RAFT_LEADER) {
+				return i;
+			}
+		}
+	}
+	return draw((int)sim_nodes());
+}
+
+static void change_mark(int node, enum member_change_kind kind)
+{
+	struct member_change change = {.kind = kind, .name = sim_name(node)};
+
+	if (ask(&change) == 0) {
+		sim_count(SIM_MARKS);
+	}
+}
+
+/* For the quorum, a demotion is a removal. */
+static void demote(int node)
+{
+	struct member_change change = {.kind = MEMBER_DEMOTE,
+				       .name = sim_name(node)};
+	unsigned ended = promotions[node].ended;
+	raft_id id = sim_id(node);
+
+	if (!quorums_is_member(node) || !quorums_can_remove(node)) {
+		return;
+	}
+	(void)quorums_leaves(node);
+	if (ask(&change) != 0) {
+		return;
+	}
+	sim_count(SIM_DEMOTIONS);
+	if (promotions[node].begun == ended && sim_id(node) == id) {
+		marked_leader_demoted(node);
+	}
+}
+
+static void change_roles(void)
+{
+	int node = draw(2) == 0 ? draw_leader() : draw((int)sim_nodes());
+	int what = draw(100);
+
+	if (what < 45) {
+		change_mark(node, MEMBER_MARK);
+	} else if (what < 75) {
+		change_mark(draw((int)sim_nodes()), MEMBER_UNMARK);
+	} else if (what < 80) {
+		sim.hosts[node].avoids_leading ^= true;
+	} else if (what < 88) {
+		demote(node);
+	} else {
+		promote();
+	}
+}
+
+/* The last mark comes when the healed quorum can show the hand-over. */
+static void run_marks(void *context)
+{
+	uint64_t most_ns = (1000 * SIM_MS) << draw(3);
+
+	(void)context;
+	while (sim.phase != SIM_RECOVERY) {
+		sim_sleep(1 + sim_below(&churn_random, most_ns));
+		if (sim.phase == SIM_FAULTS) {
+			change_roles();
+		}
+	}
+	change_mark(draw_leader(), MEMBER_MARK);
 }
 
 /* --- Losses --------------------------------------------------------------- */
@@ -312,6 +411,10 @@ static void run(void *context)
 void churn_begin(void)
 {
 	churn_random = sim_stream(STREAM_CHURN);
+	memset(promotions, 0, sizeof promotions);
+	if (sim.plan.has_marks) {
+		sim_spawn(SIM_WORLD, "marks", run_marks, NULL);
+	}
 	if (sim.rates.churn_ms != 0) {
 		sim_spawn(SIM_WORLD, "churn", run, NULL);
 	}

@@ -10,6 +10,7 @@
 #include "tests/sim/lease_safety.h"
 #include "tests/sim/lock_client.h"
 #include "tests/sim/lock_history.h"
+#include "tests/sim/marked_leader.h"
 #include "tests/sim/name_record.h"
 #include "tests/sim/raft_invariants.h"
 #include "tests/sim/registration_client.h"
@@ -86,6 +87,9 @@ const char *oracle_count_name(enum oracle_count count)
 		[ORACLE_ROUNDS_INCOMPLETE] = "incomplete rounds",
 		[ORACLE_ROUNDS_DIFFERENT] = "rounds that outvoted a member",
 		[ORACLE_ROUNDS_UNDECIDED] = "undecided rounds",
+		[ORACLE_MARKED_WINS] = "elections of marked voters",
+		[ORACLE_MARKED_ATTEMPTS] = "hand-overs begun because of a mark",
+		[ORACLE_MARKED_IN_TIME] = "hand-overs within their limit",
 		[ORACLE_EXCUSED] = "answers excused by a state fault",
 	};
 
@@ -128,6 +132,7 @@ static void on_begin(void)
 	name_record_begin();
 	stat_client_begin();
 	verdict_safety_begin();
+	marked_leader_begin();
 }
 
 static void on_event(const struct sim_event *event)
@@ -145,6 +150,7 @@ static void on_event(const struct sim_event *event)
 	    strncmp(event->text, "wipe", 4) == 0) {
 		history_node_lost(event->node, 0);
 	}
+	marked_leader_event(event);
 	if (watch_event != NULL) {
 		watch_event(event);
 	}
@@ -166,6 +172,7 @@ static void on_stepped(int node, const struct raft *core,
 	leader_contact_stepped(node);
 	verdict_safety_stepped(node);
 	lease_safety_stepped(node, core, event);
+	marked_leader_stepped(node, out);
 	if (event->kind == RAFT_EV_SNAP_LOADED) {
 		lock_history_installed(node);
 		registration_history_installed(node);
@@ -223,6 +230,7 @@ static void on_died(int node, enum sim_death why, const char *line)
 	stat_client_died(node, why);
 	registration_client_died(node, why);
 	verdict_safety_died(node);
+	marked_leader_died(node);
 	invariants_died(node);
 	if (why != SIM_KILLED && why != SIM_STOPPED) {
 		history_node_lost(node, invariants_durable_commit(node));
@@ -233,7 +241,8 @@ static bool on_satisfied(struct buffer *problem)
 {
 	return final_checks_is_done(problem) && lock_client_is_done(problem) &&
 	       registration_client_is_done(problem) &&
-	       verdict_safety_is_done(problem);
+	       verdict_safety_is_done(problem) &&
+	       marked_leader_is_done(problem);
 }
 
 static void take_counts(void)

@@ -15,6 +15,7 @@
  *   registration_history.h  which registered files exist, and who sees them
  *   registration_client.h   that holders are told, and no such file is left
  *   verdict_safety.h     that a healthy majority is never overwritten
+ *   marked_leader.h      that a marked leader hands over, and never in vain
  *   final_checks.h       the recovery phase */
 #ifndef TESTS_SIM_ORACLE_H
 #define TESTS_SIM_ORACLE_H
@@ -78,6 +79,9 @@ enum oracle_count {
 	ORACLE_ROUNDS_INCOMPLETE,
 	ORACLE_ROUNDS_DIFFERENT,
 	ORACLE_ROUNDS_UNDECIDED,
+	ORACLE_MARKED_WINS,
+	ORACLE_MARKED_ATTEMPTS,
+	ORACLE_MARKED_IN_TIME,
 	ORACLE_EXCUSED, /* answers of a node with a state fault */
 	ORACLE_COUNTS,
 };

@@ -254,6 +254,28 @@ static void draw_state_faults(struct sim_rates *s, struct sim_plan *p)
 	}
 }
 
+/* The ranges avoid the older seeds in tests/sim/SEEDS, and those in
+ * tests/sim/mutants/TABLE. */
+static bool has_marks(uint64_t seed)
+{
+	return (seed >= 2426 && seed <= 2866) ||
+	       (seed > 120000 && seed <= 300000) ||
+	       (seed > 900000 && seed % 3 == 0);
+}
+
+/* Half of these runs have a calm network, so that marked_leader.h can judge
+ * times under all other faults. */
+static void draw_marks(struct sim_rates *s)
+{
+	for (unsigned i = 0; i < sim_nodes(); i++) {
+		sim.hosts[i].avoids_leading = maybe(25);
+	}
+	if (maybe(50)) {
+		s->lose = s->lose_other = s->duplicate = s->reorder = 0;
+		s->corrupt = s->slow_sync = 0;
+	}
+}
+
 void plan_draw(void)
 {
 	struct sim_plan *p = &sim.plan;
@@ -266,6 +288,7 @@ void plan_draw(void)
 	p->has_rounds = has_rounds(p->seed);
 	p->has_state_faults = has_state_faults(p);
 	p->has_kernel = has_kernel(p);
+	p->has_marks = has_marks(p->seed);
 	draw_times(p);
 	if ((p->has_locks || p->has_registrations) && p->seed % 3 != 0) {
 		p->session_ms = LIMIT_SESSION_MS_MIN; /* so that many expire */
@@ -301,6 +324,9 @@ void plan_draw(void)
 	}
 	if (p->has_state_faults) {
 		draw_state_faults(&sim.rates, p);
+	}
+	if (p->has_marks) {
+		draw_marks(&sim.rates);
 	}
 	for (unsigned i = 0; i < sim_nodes(); i++) {
 		struct host *h = &sim.hosts[i];

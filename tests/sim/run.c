@@ -72,6 +72,8 @@ const char *sim_count_name(enum sim_count count)
 		[SIM_INSTALLS] = "installs",
 		[SIM_CHANGES] = "membership changes",
 		[SIM_TRANSFERS] = "transfers",
+		[SIM_MARKS] = "marks set or removed",
+		[SIM_DEMOTIONS] = "demotions",
 		[SIM_RAISES] = "raised levels",
 		[SIM_OPERATIONS] = "operations",
 		[SIM_DONE] = "done",

@@ -103,6 +103,8 @@ enum sim_count {
 	SIM_INSTALLS,
 	SIM_CHANGES, /* membership changes */
 	SIM_TRANSFERS,
+	SIM_MARKS, /* members that were marked or unmarked by a command */
+	SIM_DEMOTIONS,
 	SIM_RAISES,	/* raises of the cluster's level */
 	SIM_OPERATIONS, /* operations that clients began */
 	SIM_DONE,	/* changes that were acknowledged */
@@ -149,6 +151,7 @@ struct sim_plan {
 	bool has_registrations; /* registration_client.h */
 	bool has_rounds;	/* users request rounds of verification */
 	bool has_state_faults;	/* state_faults.h */
+	bool has_marks;		/* members are marked and demoted */
 	uint64_t verify_rate;	/* as in struct kv_backend */
 };
 const struct sim_plan *sim_plan(void);

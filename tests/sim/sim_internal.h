@@ -27,7 +27,7 @@
  *   state_faults.c  silent changes and rot
  *   round_requests.c  rounds of verification
  *   bulk_writer.c   background writes
- *   member_churn.c  membership changes
+ *   member_churn.c  membership changes and marks
  *   upgrade.c       old and new releases
  *   heal.c          the recovery phase */
 #ifndef TESTS_SIM_SIM_INTERNAL_H
@@ -219,12 +219,13 @@ struct host {
 	struct listener *listener;
 	void *store; /* state.c */
 	/* Faults. */
-	bool is_founded;  /* it has had a core */
-	bool in_use;	  /* false: never started, or removed */
-	bool joins;	  /* it starts by joining, not by founding */
-	bool is_lost;	  /* it has lost its data and is not replaced yet */
-	bool may_leave;	  /* it may be told that it is no member */
-	uint64_t back_at; /* the time of its next start; 0: none */
+	bool is_founded;     /* it has had a core */
+	bool in_use;	     /* false: never started, or removed */
+	bool joins;	     /* it starts by joining, not by founding */
+	bool is_lost;	     /* it has lost its data and is not replaced yet */
+	bool may_leave;	     /* it may be told that it is no member */
+	bool avoids_leading; /* it starts with that option */
+	uint64_t back_at;    /* the time of its next start; 0: none */
 };
 
 /* The run's oracle, or one without hooks. */

@@ -34,7 +34,8 @@ void upgrade_begin(void)
 	if (sim.plan.has_state_faults) {
 		upgrade.kind = TODAY; /* only that verifies */
 	}
-	if (sim.plan.has_registrations && upgrade.kind == ALL_OLD) {
+	if ((sim.plan.has_registrations || sim.plan.has_marks) &&
+	    upgrade.kind == ALL_OLD) {
 		upgrade.kind = TODAY;
 	}
 	upgrade.rest_ms = 50 + (uint32_t)sim_below(r, 1500);
