@@ -205,6 +205,7 @@ void fakenode_voters(struct node *n, size_t count)
 {
 	pthread_mutex_lock(&n->lock);
 	n->status.member_count = count;
+	n->status.raft.members_committed = true;
 	for (size_t i = 0; i < count; i++) {
 		n->status.members[i].id = FAKENODE_SELF + i;
 		n->status.members[i].voter = true;
@@ -218,6 +219,11 @@ void fakenode_stands(struct node *n, raft_id id, enum wire_standing standing)
 	pthread_mutex_lock(&n->lock);
 	n->status.members[id - FAKENODE_SELF].standing = standing;
 	pthread_mutex_unlock(&n->lock);
+}
+
+struct node_member *fakenode_member(struct node *n, raft_id id)
+{
+	return &n->status.members[id - FAKENODE_SELF];
 }
 
 raft_id fakenode_handed_over(struct node *n)

@@ -514,6 +514,86 @@ static void an_unreachable_configuration_is_invalid(void **state)
 	assert_false(config_valid(&c));
 }
 
+static int demote(struct wire_config *c, const char *name, const char *line)
+{
+	return change(c, MEMBER_DEMOTE, name, "", "", line);
+}
+
+static void a_demoted_voter_stays_a_learner_until_it_is_promoted(void **state)
+{
+	struct wire_config c = GIVEN_VOTERS(2);
+	struct wire_change asked = {.kind = MEMBER_DEMOTE, .name = "n2"};
+	(void)state;
+
+	assert_int_equal(demote(&c, "n2", NULL), 0);
+	assert_is(&c, "*n1:voter n2:outgoing");
+	assert_string_equal(config_becomes(&c.members[1]), "learner");
+	assert_false(config_shows(&c, &asked));
+	config_leave(&c);
+	assert_is(&c, "n1:voter n2:learner");
+	assert_true(config_shows(&c, &asked));
+
+	assert_int_equal(config_promote(&c, 2), STATUS_NOT_FOUND);
+	assert_int_equal(demote(&c, "n2", "n2 is a learner already"),
+			 STATUS_EXISTS);
+	assert_int_equal(demote(&c, "n1", "n1 is the only voter"),
+			 STATUS_INVALID);
+	assert_int_equal(demote(&c, "n3", NULL), STATUS_NOT_FOUND);
+	assert_int_equal(change(&c, MEMBER_PROMOTE, "n2", "", "", NULL), 0);
+	assert_int_equal(config_promote(&c, 2), 0);
+	config_leave(&c);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "", NULL), 0);
+	config_leave(&c);
+	assert_is(&c, "n1:voter");
+}
+
+static void a_demoted_newcomer_does_not_become_a_voter(void **state)
+{
+	struct wire_config c = GIVEN_VOTERS(1);
+	(void)state;
+
+	assert_int_equal(add(&c, "n2", "h:2"), 0);
+	assert_int_equal(demote(&c, "n2", NULL), 0);
+	assert_int_equal(config_bind(&c, "n2", 22), 0);
+
+	assert_int_equal(config_promote(&c, 22), STATUS_NOT_FOUND);
+}
+
+static void neither_side_of_a_replacement_is_demoted(void **state)
+{
+	const char *line =
+		"n4 is about to replace n2: wait for that, or remove n4 first";
+	struct wire_config c = GIVEN_VOTERS(3);
+	(void)state;
+
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n4", "n2", "h:4", NULL),
+			 0);
+
+	assert_int_equal(demote(&c, "n2", line), STATUS_INVALID);
+	assert_int_equal(demote(&c, "n4", line), STATUS_INVALID);
+	assert_int_equal(demote(&c, "n3", NULL), 0);
+}
+
+static void a_mark_passes_to_the_replacement(void **state)
+{
+	struct wire_config c = GIVEN_VOTERS(3);
+	struct raft_members m;
+	(void)state;
+
+	assert_int_equal(change(&c, MEMBER_MARK, "n1", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n1", "n1", "h:1", NULL),
+			 0);
+	assert_int_equal(config_bind(&c, "n1", 11), 0);
+	assert_int_equal(config_promote(&c, 11), 0);
+	config_leave(&c);
+	config_members(&c, &m);
+
+	assert_int_equal(m.voters[2], 11);
+	assert_int_equal(m.marked, 1 << 2);
+	assert_int_equal(change(&c, MEMBER_UNMARK, "n1", "", "", NULL), 0);
+	assert_false(config_has_marks(&c));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -524,6 +604,11 @@ int main(void)
 		cmocka_unit_test(a_voter_goes_by_a_joint_configuration),
 		cmocka_unit_test(learners_and_invitations_go_at_once),
 		cmocka_unit_test(the_only_voter_stays),
+		cmocka_unit_test(
+			a_demoted_voter_stays_a_learner_until_it_is_promoted),
+		cmocka_unit_test(a_demoted_newcomer_does_not_become_a_voter),
+		cmocka_unit_test(neither_side_of_a_replacement_is_demoted),
+		cmocka_unit_test(a_mark_passes_to_the_replacement),
 		cmocka_unit_test(a_wiped_voter_is_replaced_under_its_name),
 		cmocka_unit_test(a_voter_is_replaced_by_another_name),
 		cmocka_unit_test(

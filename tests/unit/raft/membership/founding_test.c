@@ -341,10 +341,36 @@ static void a_node_without_the_current_level_is_told(void **state)
 			 STATUS_VERSION);
 }
 
+static bool is_founded_with_mark(uint32_t newest_of_n2)
+{
+	struct wire_hello n2 = GIVEN_HELLO("n2", 2, "n1");
+	struct wire_hello n3 = GIVEN_HELLO("n3", 3, "n1");
+	struct wire_config record;
+	struct founding f;
+
+	n2.levels.newest = newest_of_n2;
+	n3.asks_for_mark = true;
+	founding_init(&f, "n1", 1, all_levels, three, 3);
+	founding_heard(&f, &n2);
+	founding_heard(&f, &n3);
+	founding_make(&f, cluster, &record);
+	assert_false(record.members[1].avoids_leading);
+	return record.members[2].avoids_leading;
+}
+
+static void a_founder_is_marked_if_the_level_allows_it(void **state)
+{
+	(void)state;
+
+	assert_true(is_founded_with_mark(LEVEL_MARKS));
+	assert_false(is_founded_with_mark(LEVEL_MARKS - 1));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_first_name_founds_once_all_are_heard),
+		cmocka_unit_test(a_founder_is_marked_if_the_level_allows_it),
 		cmocka_unit_test(nobody_but_the_first_name_founds),
 		cmocka_unit_test(a_lost_peer_is_waited_for_again),
 		cmocka_unit_test(everybody_who_is_missing_is_named),
