@@ -83,14 +83,21 @@ static bool is_settled(const struct node *n)
 	       n->raft.members_committed && n->raft.transfer_target == 0;
 }
 
-/* Has this member answered the leader within an election timeout? */
-static bool is_there(const struct node *n, raft_id id)
+/* Has this member answered the leader within an election timeout, and not
+ * before `since`? */
+static bool has_answered(const struct node *n, raft_id id, raft_ms since)
 {
 	struct raft_peer_status status;
 
 	return id == n->identity.self ||
 	       (raft_peer(n->core, id, &status) == 0 && status.heard != 0 &&
+		status.heard >= since &&
 		n->now - status.heard < n->options.core.election_ms);
+}
+
+static bool is_there(const struct node *n, raft_id id)
+{
+	return has_answered(n, id, 0);
 }
 
 /* Does the member need a snapshot that this leader will not send? */
@@ -104,9 +111,11 @@ static bool is_stranded(const struct node *n, raft_id id)
 }
 
 /* Would a majority of the new voters accept entries? If not, nothing could be
- * committed any more, not even a change back. problem then says why. */
+ * committed any more, not even a change back. problem then says why. Answers
+ * before `since` do not count: a voter may have been stopped just before a
+ * request. */
 static bool is_served(const struct node *n, const struct wire_config *draft,
-		      struct buffer *problem)
+		      raft_ms since, struct buffer *problem)
 {
 	const struct wire_member *stranded = NULL;
 	size_t voters = 0, there = 0, able = 0;
@@ -116,11 +125,11 @@ static bool is_served(const struct node *n, const struct wire_config *draft,
 
 		if (m->standing == WIRE_VOTER || m->standing == WIRE_INCOMING) {
 			voters++;
-			there += is_there(n, m->id);
+			there += has_answered(n, m->id, since);
 			if (is_stranded(n, m->id)) {
 				stranded = m;
 			} else {
-				able += is_there(n, m->id);
+				able += has_answered(n, m->id, since);
 			}
 		}
 	}
@@ -296,7 +305,7 @@ static bool promote_learners(struct node *n, bool *begun)
 			changed = true;
 		}
 	}
-	changed = changed && is_served(n, &n->scratch.draft, &problem);
+	changed = changed && is_served(n, &n->scratch.draft, 0, &problem);
 	buffer_deinit(&problem);
 	return changed;
 }
@@ -593,7 +602,7 @@ static int perform(struct node *n, const struct leader_request *a,
 		return rc;
 	}
 	if (n->scratch.draft.joint &&
-	    !is_served(n, &n->scratch.draft, problem)) {
+	    !is_served(n, &n->scratch.draft, a->began, problem)) {
 		return refuse_unserved(n, a);
 	}
 	rc = propose(n, &n->scratch.draft);
