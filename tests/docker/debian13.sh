@@ -8,7 +8,8 @@
 # mirror that this machine uses.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-. tests/docker/engine.sh
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/mirror.sh
 
 [ "$(id -u)" = 0 ] || skip "needs root, for a root directory of its own"
 command -v debootstrap >/dev/null || skip "debootstrap is not installed"

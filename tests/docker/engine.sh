@@ -1,156 +1,118 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# sourced - functions that provide a docker engine with the image
-# debian:12-slim.
+# sourced - a Docker engine in the sandbox that can build docker/Dockerfile.
 #
-#   engine_begin      uses the engine that runs, or starts one
-#   engine_base       gets the base image: from the engine, a registry, or packages
-#   engine_end        stops the engine if engine_begin has started it, and undoes its changes
+#   engine_begin "$@"   fetches what the build needs, enters the sandbox and starts the engine
+#   engine_end          removes all containers, volumes and networks, and stops the engine
 #
-# An engine that this script starts keeps its layers and the base image in
-# $CACHE for the next run. It is stopped by its process ID, and only if its
-# command line names that directory. If no engine can run on this machine, the test
-# is skipped with the reason.
+# The sandbox has no route out. So the image debian:12-slim is made from packages beforehand,
+# and its apt uses a repository in the sandbox, which has what the build installs. $CACHE keeps
+# both for the next run, and also the layers of the engine. The engine runs on the host n1.
+. tests/lib/sh/hosts.sh
+. tests/lib/sh/mirror.sh
 
-CACHE=${RAFTFS_TEST_CACHE:-/var/cache/raftfs-test}
-ENGINE_ROOT=$CACHE/docker
-ENGINE_PID=''
-ENGINE_RUN=''
+BASE_TAR=$CACHE/debian-12.tar
+REPOSITORY=$CACHE/repository
+ENGINE_ROOT=$CACHE/engine
 
-skip() {
-	echo "$*"
-	exit 77
+# --- Outside: what needs the package mirror ---------------------------------------
+
+make_base() { # ROOT
+	local site
+	site=$(debian_sites | sed -n 's/ bookworm$//p' | head -n 1)
+	must timeout 400 unshare --mount debootstrap --variant=minbase bookworm "$1" \
+		${site:+"$site"}
+	[ -z "$site" ] || debian_sites | sed 's/^/deb /; s/$/ main/' >"$1/etc/apt/sources.list"
+	rm -rf "$1"/var/cache/apt/archives/*.deb "$1"/var/lib/apt/lists/*
+	must tar --create --directory "$1" --file "$BASE_TAR.new" .
+	mv "$BASE_TAR.new" "$BASE_TAR"
 }
 
-# wait_for SECONDS COMMAND...: repeats the command until it succeeds. Returns
-# false at the deadline.
-wait_for() {
-	local end=$((SECONDS + $1))
-	shift
-	until "$@"; do
-		[ "$SECONDS" -lt "$end" ] || return 1
-		sleep 0.1 # between two looks
-	done
+# The packages that the Dockerfile installs beside that of raftfs.
+further_packages() {
+	tr -d '\\\n' <docker/Dockerfile | grep -o 'apt-get install[^&]*' | tr -s ' ' '\n' |
+		grep -x '[a-z0-9][a-z0-9.+-]*' | grep -vxE 'apt-get|install'
+}
+build_needs() { cat packaging/deps.sh && further_packages; }
+
+# Lets apt in the base image download what it would install. The libraries that the package
+# of raftfs depends on come with the headers.
+fill_repository() { # ROOT
+	local archives=$1/var/cache/apt/archives
+	mkdir -p "$REPOSITORY"
+	find "$REPOSITORY" -name '*.deb' -exec ln -t "$archives" {} +
+	apt-config dump Acquire::http::Proxy >"$1/etc/apt/apt.conf.d/90proxy"
+	echo 'APT::Get::Download-Only "true";' >"$1/etc/apt/apt.conf.d/90download"
+	cp --remove-destination /etc/resolv.conf "$1/etc/"
+	cp packaging/deps.sh "$1/"
+	must chroot "$1" /deps.sh build run deb
+	must xargs chroot "$1" apt-get install --yes --no-install-recommends < <(further_packages)
+	must chroot "$1" apt-get autoclean
+	rm -f "$REPOSITORY"/*
+	must mv "$archives"/*.deb "$REPOSITORY"
+	(cd "$REPOSITORY" && dpkg-scanpackages . >Packages) || fail "no list of packages"
+	build_needs >"$REPOSITORY/needs"
 }
 
-engine_answers() { timeout 10 docker info >/dev/null 2>&1; }
-is_ours() { # PID
-	tr '\0' ' ' 2>/dev/null <"/proc/$1/cmdline" |
-		grep -qF -- "--data-root $ENGINE_ROOT "
-}
-has_ended() { ! is_ours "$1"; }
-
-# An engine of an earlier run that was killed still has the lock of the directory.
-stop_stale() {
-	local pid
-	pid=$(cat "$CACHE/docker.pid" 2>/dev/null) || return 0
-	[ -d "/proc/$pid" ] && is_ours "$pid" || return 0
-	kill "$pid"
-	wait_for 20 has_ended "$pid" || kill -KILL "$pid"
-}
-
-# Removes what is left of the engine: first its shims, found by their command
-# lines, then its mounts.
-clear_run() {
-	local pid
-	for pid in $(pgrep --full -- "-address $ENGINE_RUN/exec/"); do
-		kill -KILL "$pid" 2>/dev/null
-	done
-	awk -v d="$ENGINE_RUN/" 'index($5, d) == 1 { print $5 }' \
-		/proc/self/mountinfo | tac | xargs --no-run-if-empty umount --lazy
-	rm -rf "$ENGINE_RUN"
-}
-
-# Prints the rules of the packet filter. A missing table is printed as an empty
-# one.
-save_rules() {
-	local rules
-	rules=$(iptables-save 2>/dev/null)
-	echo "$rules"
-	[[ $rules == *'*filter'* ]] ||
-		printf '%s\n' '*filter' ':INPUT ACCEPT' ':FORWARD ACCEPT' \
-			':OUTPUT ACCEPT' COMMIT
-	[[ $rules == *'*nat'* ]] ||
-		printf '%s\n' '*nat' ':PREROUTING ACCEPT' ':INPUT ACCEPT' \
-			':OUTPUT ACCEPT' ':POSTROUTING ACCEPT' COMMIT
-}
-
-engine_begin() {
-	if engine_answers; then
-		return
+engine_fetch() {
+	local root=$CACHE/root
+	[ ! -s "$BASE_TAR" ] || ! cmp -s "$REPOSITORY/needs" <(build_needs) || return 0
+	rm -rf --one-file-system "$root" && must mkdir "$root"
+	if [ -s "$BASE_TAR" ]; then
+		must tar --extract --directory "$root" --file "$BASE_TAR"
+	else
+		make_base "$root"
 	fi
-	[ "$(id -u)" = 0 ] || skip "no docker engine runs, and only root can start one"
-	command -v dockerd >/dev/null || skip "no dockerd is installed"
-	mkdir -p "$CACHE" || skip "cannot make $CACHE"
+	fill_repository "$root"
+	rm -rf --one-file-system "$root"
+}
+
+# The lock stays with the sandbox.
+engine_prepare() {
+	local program
+	[ "$(id -u)" = 0 ] || skip "needs root, to start an engine"
+	for program in dockerd debootstrap dpkg-scanpackages; do
+		command -v $program >/dev/null || skip "needs $program"
+	done
+	must mkdir -p "$ENGINE_ROOT"
 	exec 9>"$CACHE/lock"
 	flock --timeout 120 9 || skip "another test uses $CACHE"
-	stop_stale
-	ENGINE_RUN=$CACHE/run
-	clear_run
-	mkdir -p "$ENGINE_RUN" || exit 1
-	save_rules >"$ENGINE_RUN/iptables"
-	cat /proc/sys/net/ipv4/ip_forward >"$ENGINE_RUN/ip_forward"
-	export DOCKER_HOST=unix://$ENGINE_RUN/docker.sock
-	# In its own session, so that a signal that ends the test does
-	# not end the engine first.
-	setsid dockerd --data-root "$ENGINE_ROOT" --exec-root "$ENGINE_RUN/exec" \
-		--pidfile "$ENGINE_RUN/pid" --host "$DOCKER_HOST" \
-		>"$ENGINE_RUN/log" 2>&1 9>&- </dev/null &
-	ENGINE_PID=$!
-	echo "$ENGINE_PID" >"$CACHE/docker.pid"
-	[ -z "${CLUSTER_STATE:-}" ] ||
-		echo "pid $ENGINE_PID --data-root $ENGINE_ROOT" >>"$CLUSTER_STATE"
-	if ! wait_for 40 engine_answers; then
-		grep -E 'level=(error|fatal)|failed' "$ENGINE_RUN/log" | tail -n 3
-		skip "dockerd does not work here: $(tail -n 1 "$ENGINE_RUN/log")"
-	fi
+	(engine_fetch) >"$CACHE/fetch.log" 2>&1 || fail "$(tail "$CACHE/fetch.log")"
+}
+
+# --- Inside -----------------------------------------------------------------------
+
+import_base() {
+	local apt=$TMPDIR/base/etc/apt
+	mkdir -p "$apt"
+	echo 'deb [trusted=yes] http://10.0.0.254/ ./' >"$apt/sources.list"
+	must tar --delete --wildcards './etc/apt/sources.list' './etc/apt/apt.conf.d/*' \
+		<"$BASE_TAR" >"$TMPDIR/base.tar"
+	must tar --append --file "$TMPDIR/base.tar" --directory "$TMPDIR/base" \
+		./etc/apt/sources.list
+	must docker import "$TMPDIR/base.tar" debian:12-slim >/dev/null
+}
+
+engine_clear() {
+	docker ps --all --quiet | xargs --no-run-if-empty docker rm --force
+	docker volume ls --quiet | xargs --no-run-if-empty docker volume rm
+	docker network prune --force
+} >/dev/null
+
+engine_begin() { # ARGUMENT...: those of the script
+	[ -e /run/sandbox.groups ] || engine_prepare
+	export SANDBOX_WRITABLE=$ENGINE_ROOT
+	hosts_begin "$@"
+	python3 -m http.server --directory "$REPOSITORY" 80 >/dev/null 2>&1 &
+	host_boot n1
+	export DOCKER_HOST=unix://$SANDBOX/docker.sock
+	host_start_docker n1 --data-root "$ENGINE_ROOT" \
+		--host "$DOCKER_HOST" --host unix:///run/docker.sock
+	engine_clear # after a run that was killed
+	docker image inspect debian:12-slim >/dev/null 2>&1 || import_base
 }
 
 engine_end() {
-	[ -n "$ENGINE_PID" ] || return 0
-	if is_ours "$ENGINE_PID"; then
-		kill "$ENGINE_PID"
-		wait_for 20 has_ended "$ENGINE_PID" || kill -KILL "$ENGINE_PID"
-	fi
-	wait "$ENGINE_PID" 2>/dev/null
-	rm -f "$CACHE/docker.pid"
-	! ip link show docker0 >/dev/null 2>&1 || ip link delete docker0
-	iptables-restore <"$ENGINE_RUN/iptables"
-	cat "$ENGINE_RUN/ip_forward" >/proc/sys/net/ipv4/ip_forward
-	clear_run
-}
-
-# The package mirrors that this machine uses.
-debian_sites() { # prints lines "SITE RELEASE"
-	apt-get indextargets --format '$(ORIGIN) $(SITE) $(RELEASE)' \
-		'Created-By: Packages' | sed -n 's/^Debian \(.* bookworm.*\)/\1/p' |
-		sort -u
-}
-
-make_base() { # TAR
-	local root site
-	root=$(mktemp -d "$CACHE/base.XXXXXX") || return 1
-	site=$(debian_sites | sed -n 's/ bookworm$//p' | head -n 1)
-	timeout 400 debootstrap --variant=minbase bookworm "$root" \
-		${site:+"$site"} >"$CACHE/debootstrap.log" 2>&1 ||
-		{ tail -n 3 "$CACHE/debootstrap.log"; rm -rf "$root"; return 1; }
-	[ -z "$site" ] || debian_sites | sed 's/^/deb /; s/$/ main/' \
-		>"$root/etc/apt/sources.list"
-	apt-config dump 'Acquire::http::Proxy' >"$root/etc/apt/apt.conf.d/90proxy"
-	rm -rf "$root"/var/cache/apt/archives/*.deb "$root"/var/lib/apt/lists/*
-	tar --create --directory "$root" --file "$1.new" . && mv "$1.new" "$1"
-	rm -rf "$root"
-}
-
-engine_base() {
-	local tar=$CACHE/debian-12.tar
-	! docker image inspect debian:12-slim >/dev/null 2>&1 || return 0
-	if [ ! -s "$tar" ]; then
-		! timeout 60 docker pull --quiet debian:12-slim >/dev/null 2>&1 ||
-			return 0
-		command -v debootstrap >/dev/null ||
-			skip "no registry can be reached and there is no debootstrap"
-		mkdir -p "$CACHE" && make_base "$tar" || return 1
-	fi
-	docker import "$tar" debian:12-slim >/dev/null
+	engine_clear
+	on n1 'pid=$(</run/docker.pid) && kill $pid && tail --pid $pid -s 0.1 -f /dev/null'
 }

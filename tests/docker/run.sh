@@ -26,13 +26,9 @@ compose() {
 }
 
 finish() {
-	trap - EXIT INT TERM
-	if [ -n "${STARTED:-}" ]; then
-		[ "$FAILED" = 0 ] || compose logs --tail 15
-		compose kill >/dev/null 2>&1
-		compose down --volumes --timeout 1 >/dev/null 2>&1
-	fi
+	[ "$FAILED" = 0 ] || compose logs --tail 15
 	engine_end
+	exit "$FAILED"
 }
 
 # --- Looking in --------------------------------------------------------------------
@@ -137,13 +133,10 @@ trees_are_equal() {
 # --- The walk --------------------------------------------------------------------
 
 build_image() {
-	local args=()
-	[ -z "${http_proxy:-}" ] || args=(--build-arg "http_proxy=$http_proxy")
 	# The legacy builder is always available, and finds images that exist
 	# only here.
 	DOCKER_BUILDKIT=0 timeout 600 docker build --network host \
-		--tag raftfs --file docker/Dockerfile "${args[@]}" . \
-		>"$WORK/build.log" 2>&1 || {
+		--tag raftfs --file docker/Dockerfile . >"$WORK/build.log" 2>&1 || {
 		tail -n 30 "$WORK/build.log"
 		return 1
 	}
@@ -159,7 +152,6 @@ find_containers() {
 }
 
 start_all() {
-	STARTED=yes
 	compose up --detach --no-build >"$WORK/up.log" 2>&1 || {
 		tail -n 10 "$WORK/up.log"
 		return 1
@@ -348,24 +340,14 @@ data_outlives_containers() {
 	compose down --timeout 15 >/dev/null 2>&1 && start_all && all_read news back
 }
 
-clear_earlier_run() {
-	compose down --volumes --timeout 1 >/dev/null 2>&1
-}
-
 declare -A CONTAINER
-WORK=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-docker.XXXXXX") || exit 1
-trap 'finish; rm -rf "$WORK"' EXIT
-trap 'exit 130' INT
-trap 'exit 143' TERM
+engine_begin "$@"
+WORK=$TMPDIR
 export RAFTFS_SECRET=$WORK/secret
 (umask 077 && head -c 32 /dev/urandom | base64 >"$RAFTFS_SECRET")
-[ -c /dev/fuse ] || skip "no /dev/fuse here"
-engine_begin
-check 'the base image is there' engine_base
-[ "$FAILED" = 1 ] || check 'the image builds' build_image
-[ "$FAILED" = 1 ] || clear_earlier_run
+check 'the image builds' build_image
 [ "$FAILED" = 1 ] || check 'three containers become a healthy cluster' start_all
-[ "$FAILED" = 0 ] || exit 1
+[ "$FAILED" = 0 ] || finish
 check 'containers ask for /dev/fuse and two capabilities, nothing more' asks_for_little
 check 'the cluster is encrypted' gives n1 'raftfsctl status | grep ^encrypted:' 'encrypted: yes'
 check 'what one container writes the others read' writes_are_replicated
@@ -377,7 +359,7 @@ check 'an open file outlives a crash of the daemon' mount_outlives_daemon
 check 'SIGTERM ends a container cleanly' stops_cleanly
 check 'data outlives the containers' data_outlives_containers
 check 'all trees are equal' trees_are_equal
-[ -n "${LONG:-}" ] || exit "$FAILED"
+[ -n "${LONG:-}" ] || finish
 
 check 'a leader is known again' wait_for 10 leader_is_found
 check "the leader's container ($LOST) is cut off from the network" cut_off
@@ -395,4 +377,4 @@ check 'after member replace it joins and catches up' is_replaced
 check 'by a snapshot' came_by_snapshot n2
 check 'it counts as a voter' newcomer_counts
 check 'all trees are equal again' trees_are_equal
-exit "$FAILED"
+finish

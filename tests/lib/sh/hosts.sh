@@ -15,7 +15,8 @@
 # 10.0.0.254. A host has no init system. Its mounts are shared, as under systemd. It sees
 # the files of this machine read-only, and can write to $SANDBOX and to its own /run, /etc,
 # $DIRECTORIES. These are $SANDBOX/nN/DIRECTORY for the test. The programs of the build are
-# in its /usr/local/bin. If the test fails, the ends of all $SANDBOX/*.log are printed.
+# in its /usr/local/bin. If the test fails, the ends of all $SANDBOX/*.log and of
+# the containers' logs are printed.
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/machine_checks.sh
 
@@ -30,6 +31,7 @@ hosts_begin() { # ARGUMENT...: those of the script
 		limit=$(sed -n 's/^# limit: //p' "$0")
 		SANDBOX_LIMIT=$((${limit:-120} * SLOW)) exec tests/lib/sh/sandbox.sh "$0" "$@"
 	fi
+	MACHINES=$SANDBOX/machines # where typing.sh finds the files of a host
 	trap hosts_end EXIT
 	trap 'exit 1' INT TERM HUP
 	must ip link add switch up type bridge
@@ -39,8 +41,19 @@ hosts_begin() { # ARGUMENT...: those of the script
 hosts_end() {
 	local rc=$?
 	! grep -s -m 1 -E "$COMPLAINTS" "$SANDBOX"/*.log || rc=1
-	[ "$rc" = 0 ] || [ "$rc" = 77 ] || tail -v -n 15 "$SANDBOX"/*.log | cut -c 1-300
+	[ "$rc" = 0 ] || [ "$rc" = 77 ] || hosts_show_logs | cut -c 1-300
 	exit "$rc"
+}
+hosts_show_logs() {
+	local name
+	tail -v -n 15 "$SANDBOX"/*.log
+	for name in "${!HOST_INIT[@]}"; do
+		[ ! -e "$SANDBOX/$name.docker.log" ] || ON_LIMIT=10 on "$name" '
+			for container in $(docker ps --all --format "{{.Names}}"); do
+				echo "==> $container on $HOSTNAME <=="
+				docker logs --tail 15 $container
+			done'
+	done
 }
 
 # Runs in the new host. The sources stay visible even if they lie in one of $DIRECTORIES.
@@ -75,11 +88,11 @@ host_is_up() { # NAME
 host_has_no_link() { ! ip link show "to-$1" >/dev/null 2>&1; }
 
 host_boot() { # NAME...
-	local name
+	local name writable=$SANDBOX${SANDBOX_WRITABLE:+:$SANDBOX_WRITABLE}
 	for name; do
 		mkdir -p "$SANDBOX/$name"
 		# shellcheck disable=SC2086 # it is a list
-		SANDBOX_LIMIT=0 SANDBOX_WRITABLE=$SANDBOX tests/lib/sh/sandbox.sh \
+		SANDBOX_LIMIT=0 SANDBOX_WRITABLE=$writable tests/lib/sh/sandbox.sh \
 			bash -c "$(declare -f host_set_up); host_set_up \"\$@\"" host "$name" \
 			"$SANDBOX/$name" "$TOP" "$RAFTFS_BUILD" $DIRECTORIES \
 			>>"$SANDBOX/$name.boot.log" 2>&1 </dev/null &
@@ -87,6 +100,8 @@ host_boot() { # NAME...
 	done
 	for name; do
 		wait_for 20 host_is_up "$name" || fail "$name did not boot"
+		mkdir -p "$MACHINES/$name"
+		ln -sfn "/proc/${HOST_INIT[$name]}/root" "$MACHINES/$name/root"
 		must wait_for 20 host_has_no_link "$name"
 		must ip link add "to-$name" up master switch type veth \
 			peer name eth0 netns "${HOST_INIT[$name]}"
@@ -104,15 +119,16 @@ host_crash() { # NAME
 host_cut() { note "cut $1" && must ip link set "to-$1" nomaster; }
 host_heal() { note "heal $1" && must ip link set "to-$1" master switch; }
 
-# $HOST_PATH is searched after the host's own programs.
+# It starts in $HOST_DIRECTORY. $HOST_PATH is searched after the host's own programs.
 host_run() ( # NAME COMMAND...
 	local root=/proc/${HOST_INIT[$1]}/root file
 	while read -r file; do
 		echo "$BASHPID" >"$root$file" || exit 1
 	done <"$root/run/sandbox.groups"
 	exec nsenter --target "${HOST_INIT[$1]}" --mount --net --pid --uts --ipc --cgroup \
-		env -i --chdir=/root HOME=/root SANDBOX="$SANDBOX" TMPDIR="$TMPDIR" \
-		PATH="/usr/local/bin:${HOST_PATH:+$HOST_PATH:}/usr/sbin:/usr/bin" "${@:2}"
+		env -i --chdir="${HOST_DIRECTORY:-/root}" HOME=/root SANDBOX="$SANDBOX" \
+		PATH="/usr/local/bin:${HOST_PATH:+$HOST_PATH:}/usr/sbin:/usr/bin" \
+		TMPDIR="$TMPDIR" "${@:2}"
 )
 on() { # NAME LINE
 	host_run "$1" timeout --kill-after=2 $((${ON_LIMIT:-60} * SLOW)) bash -c "$2" \

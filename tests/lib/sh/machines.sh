@@ -14,7 +14,7 @@
 # $MACHINES/nN/root. A new machine has the package in /root and the package's
 # dependencies and $PACKAGES in apt's cache, none of them installed. If
 # machines_begin has RELEASE=0.2.0, the package of that release is /root/released.deb.
-. tests/docker/engine.sh
+. tests/lib/sh/mirror.sh
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/machine_checks.sh
 

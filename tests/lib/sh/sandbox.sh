@@ -3,7 +3,7 @@
 # sandbox.sh - runs a command so that a container engine or a kubelet that it starts
 # does not change this machine. It guards against accidents, not against attacks.
 #
-# usage: [SANDBOX_LIMIT=SECONDS] [SANDBOX_WRITABLE=DIRECTORY] sandbox.sh COMMAND...
+# usage: [SANDBOX_LIMIT=SECONDS] [SANDBOX_WRITABLE=DIRECTORY:...] sandbox.sh COMMAND...
 #
 #   - The command has namespaces of its own. Its network is a loopback device.
 #   - /run is empty, and no variable names an engine, a cluster or a proxy.
@@ -129,13 +129,15 @@ make_read_only() { step mount -o remount,bind,ro "$1"; }
 make_writable() { step mount --bind "$1" "$1" && step mount -o remount,bind,rw "$1"; }
 
 protect_files() {
-	local path
+	local path writable
 	while read -r path; do
 		! mountpoint -q "$path" || make_read_only "$path"
 	done < <(mount_points --options rw | grep -vE '^/(proc|sys|dev|run)(/|$)')
 	[ ! -w / ] || refuse "/ is still writable"
-	[ -z "${SANDBOX_WRITABLE:-}" ] || make_writable "$SANDBOX_WRITABLE"
-	make_writable "$SANDBOX"
+	IFS=: read -r -a writable <<<"${SANDBOX_WRITABLE:+$SANDBOX_WRITABLE:}$SANDBOX"
+	for path in "${writable[@]}"; do
+		make_writable "$path"
+	done
 	step mount -t tmpfs -o mode=755 tmpfs /run
 	step mount -t tmpfs tmpfs /dev/shm
 	export HOME=$SANDBOX/home TMPDIR=$SANDBOX/tmp
