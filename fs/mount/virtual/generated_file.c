@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/virtual/generated_file.h"
 
+#include <sys/param.h>
 #include <time.h>
+#include <unistd.h>
 #include <uthash.h>
 
 #include "base/check.h"
 #include "base/mem.h"
 #include "fs/status/holdings.h"
 
-enum { COST_BYTES_MIN = 4096 }; /* a page of the takeover state */
+enum { COST_BYTES_MIN = 4096 }; /* the smallest size of a page */
 static_assert(2 * (LIMIT_STATUS_BYTES + LIMIT_STATUS_USER_BYTES) /
 			      COST_BYTES_MIN <=
 		      TAKEOVER_STATE_TEXTS_MAX,
@@ -29,10 +31,11 @@ struct open_file_record {
 	uint64_t uid; /* release 0.2.0 leaves 0 here */
 };
 
+/* A text takes at least a page of the takeover state, which has up to 64 KiB on
+ * arm64. */
 static uint64_t cost_of(const struct generated_file *file)
 {
-	return file->content.size > COST_BYTES_MIN ? file->content.size
-						   : COST_BYTES_MIN;
+	return MAX(file->content.size, (size_t)getpagesize());
 }
 
 static void add_open(struct generated_files *g, struct generated_file *file,

@@ -5,10 +5,18 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
 #include "fs/mount/virtual/generated_file.h"
+#include "fs/status/holdings.h"
+
+/* In the place of libc's, as on some kernels for arm64. */
+int getpagesize(void)
+{
+	return 65536;
+}
 
 static struct generated_file *GIVEN_FILE(struct generated_files *t,
 					 uint64_t node, const char *messages)
@@ -72,12 +80,27 @@ static void the_unused_are_bounded_and_the_used_stay(void **state)
 	generated_files_deinit(&t);
 }
 
+static void an_open_file_counts_as_a_page_of_any_size(void **state)
+{
+	struct generated_files t;
+	(void)state;
+
+	holding_set_limits(HOLDING_STATUS_BYTES,
+			   (struct holding_limits){.max = 1 << 20});
+	generated_files_init(&t, NULL);
+	assert_true(generated_files_open(&t, GIVEN_FILE(&t, 7, "n1"), 1, 0));
+	assert_int_equal(holding_use(HOLDING_STATUS_BYTES).total, 65536);
+	generated_files_close(&t, 1);
+	generated_files_deinit(&t);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_node_keeps_its_content),
 		cmocka_unit_test(one_that_is_too_old_is_not_used),
 		cmocka_unit_test(the_unused_are_bounded_and_the_used_stay),
+		cmocka_unit_test(an_open_file_counts_as_a_page_of_any_size),
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/virtual/generated_file",
