@@ -188,6 +188,7 @@ part_by_hand() {
 part_members() { guide_found && guide_change_members && guide_operate; }
 part_diverged() { guide_found && guide_diverge; }
 part_recovery() { guide_found && guide_restore_and_recover; }
+part_sites() { guide_found && guide_tie_breaker && guide_sites && guide_two_servers; }
 part_scripts() { guide_found && run_the_cron_line && follow_a_registry; }
 part_state() { guide_found && recipe_counter && recipe_setting; }
 
@@ -208,7 +209,7 @@ must env DESTDIR="$INSTALLED" bash -c "$(head -n 1 <<<"$QUICK_START")" >"$CLUSTE
 add_stand_ins
 
 declare -A runner
-for part in ${PARTS:-by_hand members diverged recovery scripts state}; do
+for part in ${PARTS:-by_hand members diverged recovery sites scripts state}; do
 	MACHINES=$CLUSTER_DIR/$part unshare --net --mount --pid --fork --kill-child \
 		--mount-proc --propagation private "$0" "$part" >"$CLUSTER_DIR/$part.out" 2>&1 &
 	cluster_state "pid $! readme.sh"

@@ -37,7 +37,7 @@ add_node() { # NAME MEMBER: "Add a node" with other names
 	type_lines "$(commands_of 'Add a node' | sed "s/^n1#/$2#/; s/n4/$1/")"
 }
 
-# --- The guide, in five parts. All but the last leave n1, n2 and n3 as the cluster ----
+# --- The guide, in parts. All but the last two leave n1, n2 and n3 as the cluster ----
 
 guide_found() {
 	machine_boot n1 n2 n3
@@ -90,6 +90,64 @@ guide_diverge() {
 	type_section 'A node has diverged'
 	gives n3 'cat /var/backups/diverged-files/lost' only-here
 	are_the_cluster n1 n2 n3
+}
+
+tolerates() { # COUNT NAME...: as the health of these machines says
+	local name
+	for name in "${@:2}"; do
+		eventually "$name" "raftfsctl health --json | grep -F '\"tolerates $1 fail'"
+	done
+}
+is_listed() { eventually n1 "raftfsctl member list | grep -E '^$1 [^ ]+ $2'"; } # NAME WORDS
+
+guide_tie_breaker() {
+	type_section 'Two servers and a tie-breaker'
+	is_listed n3 'voter .*avoid-leading'
+	tolerates 1 n1 n2 n3
+	machine_crash n1
+	write_on n2
+	eventually n3 'grep -x n2 /mnt/raftfs/.raftfs/leader'
+	tolerates 0 n2 n3
+	machine_boot n1
+	services start n1
+	are_the_cluster n1 n2 n3
+}
+
+# It follows guide_tie_breaker, and n4 must be a new name.
+guide_sites() {
+	new_machine n4
+	type_section 'Add a far site'
+	eventually n4 "grep -x $WRITTEN /mnt/raftfs/numbers"
+	is_listed n4 learner
+	tolerates 1 n1 n4
+	type_section 'Move a vote to another site'
+	is_listed n3 learner
+	is_listed n4 'voter .*avoid-leading'
+
+	machine_cut n4
+	tolerates 0 n1 n2 n3
+	gives n4 'tail -n 1 /mnt/raftfs/numbers' "$WRITTEN"
+	type_section 'Lose a site'
+	tolerates 1 n1 n2 n3
+	write_on n3
+	machine_heal n4
+	eventually n4 "grep -x $WRITTEN /mnt/raftfs/numbers"
+	is_listed n4 learner
+	type_section 'Remove a node'
+	are_the_cluster n1 n2 n3
+}
+
+guide_two_servers() {
+	type_section 'Two servers without a tie-breaker'
+	services stop n2
+	write_on n1
+	services start n2
+	eventually n2 "grep -x $WRITTEN /mnt/raftfs/numbers"
+	tolerates 0 n1 n2
+	machine_crash n1
+	gives n2 'touch /mnt/raftfs/probe 2>/dev/null || tail -n 1 /mnt/raftfs/numbers' "$WRITTEN"
+	type_section 'Recover from one node'
+	are_the_cluster n2
 }
 
 guide_restore_and_recover() {
