@@ -74,7 +74,8 @@ void entries_add(int node, raft_index index, raft_term term, raft_term before)
 static uint64_t hash_members(const struct raft_members *m)
 {
 	uint64_t hash =
-		XXH3_64bits(m->voters, m->voter_count * sizeof m->voters[0]);
+		XXH3_64bits(m->voters, m->voter_count * sizeof m->voters[0]) ^
+		m->marked;
 
 	hash = XXH3_64bits_withSeed(
 		m->outgoing, m->outgoing_count * sizeof m->outgoing[0], hash);
