@@ -223,6 +223,14 @@ static void check_need(int leader, int voter)
 	oracle_count(ORACLE_MARKED_ATTEMPTS);
 }
 
+/* The last condition allows for a mark that was removed a moment ago. */
+static bool has_other_reason(int leader)
+{
+	return sim_kv(leader)->space.is_low || sim_plan()->has_state_faults ||
+	       sim.hosts[leader].is_damaged ||
+	       !status_of(leader).members_committed;
+}
+
 /* A clock may be up to a tenth slow. */
 static void note_attempt(struct pair *p)
 {
@@ -246,8 +254,7 @@ void __wrap_node_hand_over(struct node *n, raft_id to)
 
 	if (voter >= 0 && runs(leader)) {
 		note_attempt(&marks.pairs[leader][voter]);
-		if (!sim_kv(leader)->space.is_low &&
-		    !sim_plan()->has_state_faults) {
+		if (!has_other_reason(leader)) {
 			check_need(leader, voter);
 		}
 	}

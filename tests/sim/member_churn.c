@@ -29,6 +29,7 @@ static struct sim_random churn_random;
 static struct {
 	unsigned begun, ended;
 } promotions[SIM_NODES_MAX];
+static unsigned demotions[SIM_NODES_MAX]; /* that were requested */
 
 static int draw(int count)
 {
@@ -180,6 +181,7 @@ static void take_away(void)
 	int node = draw((int)sim_nodes());
 	struct host *h = &sim.hosts[node];
 	struct member_change change = {.kind = MEMBER_REMOVE, .name = h->name};
+	unsigned demotions_before = demotions[node];
 	bool is_open;
 	int status;
 
@@ -189,6 +191,7 @@ static void take_away(void)
 	h->may_leave = true;
 	is_open = quorums_leaves(node);
 	status = ask(&change);
+	is_open = is_open || demotions[node] != demotions_before;
 	if (status == 0) {
 		sim_count(SIM_CHANGES);
 	}
@@ -268,6 +271,7 @@ static void demote(int node)
 		return;
 	}
 	(void)quorums_leaves(node);
+	demotions[node]++;
 	if (ask(&change) != 0) {
 		return;
 	}
@@ -412,6 +416,7 @@ void churn_begin(void)
 {
 	churn_random = sim_stream(STREAM_CHURN);
 	memset(promotions, 0, sizeof promotions);
+	memset(demotions, 0, sizeof demotions);
 	if (sim.plan.has_marks) {
 		sim_spawn(SIM_WORLD, "marks", run_marks, NULL);
 	}

@@ -254,7 +254,7 @@ static void draw_state_faults(struct sim_rates *s, struct sim_plan *p)
 	}
 }
 
-/* The ranges avoid the older seeds in tests/sim/SEEDS, and those in
+/* The ranges avoid the older seeds in tests/sim/SEEDS, and the older ranges in
  * tests/sim/mutants/TABLE. */
 static bool has_marks(uint64_t seed)
 {

@@ -389,6 +389,8 @@ static const struct {
 	{SIM_INSTALLS, 250},
 	{SIM_CHANGES, 150},
 	{SIM_TRANSFERS, 450},
+	{SIM_MARKS, 210},
+	{SIM_DEMOTIONS, 15},
 	{SIM_RAISES, 50},
 	{SIM_SILENT_CHANGES, 70},
 	{SIM_SILENT_CHANGES_OF_LEADERS, 30},
@@ -458,6 +460,9 @@ static const struct {
 	{ORACLE_ROUNDS_INCOMPLETE, 210},
 	{ORACLE_ROUNDS_DIFFERENT, 22},
 	{ORACLE_ROUNDS_UNDECIDED, 30},
+	{ORACLE_MARKED_WINS, 50},
+	{ORACLE_MARKED_ATTEMPTS, 55},
+	{ORACLE_MARKED_IN_TIME, 32},
 };
 
 static bool is_enough(const char *name, uint64_t count, uint64_t floor,
