@@ -324,20 +324,27 @@ bool handles_may_mark(struct handles *h)
 	return may;
 }
 
-static bool has_handle(struct handles *h, uint64_t ino,
-		       bool (*is_wanted)(const struct handle *handle))
+static bool has_handle_locked(const struct open_inode *inode,
+			      bool (*is_wanted)(const struct handle *handle))
 {
-	const struct open_inode *inode;
-	const struct handle *handle;
+	const struct handle *handle =
+		inode != NULL ? LIST_FIRST(&inode->handles) : NULL;
 
-	pthread_mutex_lock(&h->lock);
-	inode = handles_find(h, ino);
-	handle = inode != NULL ? LIST_FIRST(&inode->handles) : NULL;
 	while (handle != NULL && !is_wanted(handle)) {
 		handle = LIST_NEXT(handle, inode_link);
 	}
-	pthread_mutex_unlock(&h->lock);
 	return handle != NULL;
+}
+
+static bool has_handle(struct handles *h, uint64_t ino,
+		       bool (*is_wanted)(const struct handle *handle))
+{
+	bool has;
+
+	pthread_mutex_lock(&h->lock);
+	has = has_handle_locked(handles_find(h, ino), is_wanted);
+	pthread_mutex_unlock(&h->lock);
+	return has;
 }
 
 static bool is_writer(const struct handle *handle)
@@ -359,19 +366,6 @@ static bool is_truncating(const struct handle *handle)
 bool handles_is_truncating(struct handles *h, uint64_t ino)
 {
 	return has_handle(h, ino, is_truncating);
-}
-
-bool handles_is_any_truncating(struct handles *h)
-{
-	const struct handle *handle;
-
-	pthread_mutex_lock(&h->lock);
-	handle = LIST_FIRST(&h->all);
-	while (handle != NULL && !is_truncating(handle)) {
-		handle = LIST_NEXT(handle, all_link);
-	}
-	pthread_mutex_unlock(&h->lock);
-	return handle != NULL;
 }
 
 bool handles_has_writer(struct handles *h, uint64_t ino)
@@ -413,7 +407,17 @@ void handles_list_fence_sources(struct handles *h, uint64_t ino,
 	pthread_mutex_unlock(&h->lock);
 }
 
-uint64_t *handles_files(struct handles *h, size_t *count)
+static bool may_be_mapped(const struct handle *handle)
+{
+	return handle->may_map;
+}
+
+static bool is_file(const struct handle *handle)
+{
+	return !handle->is_dir;
+}
+
+uint64_t *handles_files(struct handles *h, bool only_writable, size_t *count)
 {
 	struct open_inode *inode;
 	struct open_inode *next;
@@ -423,9 +427,8 @@ uint64_t *handles_files(struct handles *h, size_t *count)
 	pthread_mutex_lock(&h->lock);
 	inos = mem_alloc((HASH_COUNT(h->inodes) + 1) * sizeof inos[0]);
 	HASH_ITER (hh, h->inodes, inode, next) {
-		const struct handle *first = LIST_FIRST(&inode->handles);
-
-		if (first != NULL && !first->is_dir) {
+		if (has_handle_locked(inode, only_writable ? may_be_mapped
+							   : is_file)) {
 			inos[(*count)++] = inode->ino;
 		}
 	}

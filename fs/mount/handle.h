@@ -188,8 +188,9 @@ void handle_save(struct handles *h, struct handle *handle);
  * handle. */
 void handle_unuse(struct handles *h, struct handle *handle);
 
-/* Return the inode numbers of all open files; mem_free() them. */
-uint64_t *handles_files(struct handles *h, size_t *count);
+/* Return the inode numbers of all open files, or only of those that may be
+ * mapped for writing; mem_free() them. */
+uint64_t *handles_files(struct handles *h, bool only_writable, size_t *count);
 
 /* No truncation follows the open of a handle that is not published yet. */
 void handle_touch(struct handle *handle);
@@ -202,7 +203,6 @@ bool handles_is_opening(struct handles *h, uint64_t ino, pid_t pid);
 bool handles_may_truncate(struct handles *h, uint64_t ino);
 /* Is a truncation of ino deferred or in flight? */
 bool handles_is_truncating(struct handles *h, uint64_t ino);
-bool handles_is_any_truncating(struct handles *h); /* of any inode */
 /* Return the handle of ino whose open(2) this caller_id() is still in, or NULL.
  * The handle is in use until truncate_order_open_late() or handle_unuse(). */
 struct handle *handles_opening(struct handles *h, uint64_t ino, pid_t pid);

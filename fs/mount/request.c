@@ -15,7 +15,6 @@
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/read_mode.h"
 #include "fs/mount/takeover/kernel_request.h"
-#include "fs/mount/takeover/leave.h"
 #include "fs/mount/takeover/repair_wait.h"
 
 static const enum metric_op kinds[] = {
@@ -84,7 +83,7 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 	served_header = buf->mem;
 	served_kind = kind_of(buf->mem);
 	is_serving = true;
-	if (!inotify_serve(m->inotify, request) && !leave_takes(m, &served) &&
+	if (!inotify_serve(m->inotify, request) &&
 	    !repair_wait_takes(m->repair_wait, request, &served)) {
 		fuse_session_process_buf(m->session, buf);
 	}

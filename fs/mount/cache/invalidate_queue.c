@@ -187,10 +187,11 @@ void invalidate_queue_add_delayed(struct invalidate_queue *q, uint64_t ino,
 }
 
 /* The queue is not searched, because that would take quadratic time. */
-void invalidate_queue_add_all(struct invalidate_queue *q)
+static void add_files(struct invalidate_queue *q, bool only_writable)
 {
 	size_t count;
-	uint64_t *inos = handles_files(&q->mount->handles, &count);
+	uint64_t *inos =
+		handles_files(&q->mount->handles, only_writable, &count);
 
 	pthread_mutex_lock(&q->lock);
 	for (size_t i = 0; i < count && !q->stopping; i++) {
@@ -198,6 +199,16 @@ void invalidate_queue_add_all(struct invalidate_queue *q)
 	}
 	pthread_mutex_unlock(&q->lock);
 	mem_free(inos);
+}
+
+void invalidate_queue_add_all(struct invalidate_queue *q)
+{
+	add_files(q, false);
+}
+
+void invalidate_queue_add_writable(struct invalidate_queue *q)
+{
+	add_files(q, true);
 }
 
 static bool has_up_to(const struct drop_queue *queue, uint64_t number)

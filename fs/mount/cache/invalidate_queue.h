@@ -63,6 +63,8 @@ void invalidate_queue_add_delayed(struct invalidate_queue *q, uint64_t ino,
 				  uint32_t delay_ms);
 /* Drop the pages of every open file. Any thread; does not block. */
 void invalidate_queue_add_all(struct invalidate_queue *q);
+/* The same for the files that may be mapped for writing. */
+void invalidate_queue_add_writable(struct invalidate_queue *q);
 /* Wait until the drops that are queued now have ended, but at most
  * timeout_ms. */
 void invalidate_queue_await(struct invalidate_queue *q, uint32_t timeout_ms);

@@ -258,11 +258,18 @@ static bool get_journal_range(struct inotify *inotify,
 	return is_read;
 }
 
+/* The watches that have outlived the last daemon are unknown until the first
+ * scan has ended. */
+static bool may_have_watches(const struct inotify *inotify)
+{
+	return inotify->watched.size > 0 || inotify->raises_all ||
+	       (inotify->has_inherited_position && inotify->scanned_ms == 0);
+}
+
 static void skip_lost(struct inotify *inotify, uint64_t first, uint64_t *seen,
 		      uint64_t *decided)
 {
-	if (*seen < first &&
-	    (inotify->watched.size > 0 || inotify->raises_all)) {
+	if (*seen < first && may_have_watches(inotify)) {
 		count_missed(inotify, first - *seen, EOVERFLOW);
 	}
 	*seen = *seen < first ? first : *seen;
@@ -383,7 +390,8 @@ struct inotify *inotify_new(struct mount *m)
 			takeover_state_head(m->config.takeover_state);
 
 		inotify->inherited_index = kv_applied(m->kv);
-		if (head->inotify_next_event != 0) {
+		inotify->has_inherited_position = head->inotify_next_event != 0;
+		if (inotify->has_inherited_position) {
 			inotify->seen = (struct journal_position){
 				head->inotify_next_event,
 				head->inotify_next_close};

@@ -72,6 +72,7 @@ struct inotify {
 	pthread_t thread;
 	/* An earlier daemon may have shown the changes up to this index. */
 	uint64_t inherited_index;
+	bool has_inherited_position; /* in the journal */
 	atomic_bool needs_lookups;
 	atomic_bool is_stopping;
 	atomic_bool has_work, is_idle, is_asleep;

@@ -28,6 +28,17 @@ static bool find_name(const struct request *r, struct kernel_name *name)
 	       fs_names(kv_newest(m->kv), r->ino, kernel_name_take, name) == 0;
 }
 
+enum database_file databases_inherited_kind(const struct request *r)
+{
+	struct kernel_inodes *inodes = &r->mount->inodes;
+	struct kernel_name name;
+
+	return inodes->is_incomplete && !kernel_inodes_has(inodes, r->ino) &&
+			       find_name(r, &name)
+		       ? database_file_of(bytes_of_text(name.text))
+		       : DATABASE_NONE;
+}
+
 /* 0: there is no such file. */
 static uint64_t find_file(struct mount *m, uint64_t dir, struct bytes name)
 {

@@ -16,6 +16,9 @@
 bool databases_use_cache(const struct mount *m, enum database_file kind,
 			 int flags);
 
+/* r opens a file. If an earlier daemon has answered its LOOKUP, return its kind
+ * by its name in the tree; otherwise DATABASE_NONE. */
+enum database_file databases_inherited_kind(const struct request *r);
 /* r->handle is new and not published. Call opened(r, error), at once or later.
  * ETXTBSY: the database is in use on another node. */
 void databases_open(struct request *r, request_next opened);

@@ -106,7 +106,7 @@ static void open_ready(struct request *r, int error)
 		request_reply_error(r, error);
 		return;
 	}
-	kernel_inodes_open(&m->inodes, r->ino, DATABASE_NONE);
+	kernel_inodes_open(&m->inodes, r->ino, databases_inherited_kind(r));
 	r->handle =
 		handle_new(&m->handles, r->ino, false, request_caller(r->req));
 	if ((r->fi.flags & O_ACCMODE) == O_RDONLY) {

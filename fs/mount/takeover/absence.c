@@ -78,7 +78,7 @@ static void record_failure(struct absence *a, struct pending p,
 	if (add_refused(a, request)) {
 		keep(a, request);
 	}
-	if (opcode == FUSE_FLUSH ||
+	if (opcode == FUSE_FLUSH || kernel_request_is_unlock(request) ||
 	    (is_inherited(a, p) &&
 	     (opcode == FUSE_SETLK || opcode == FUSE_SETLKW))) {
 		head->has_stray_locks = true;

@@ -11,8 +11,8 @@
  *        handle is kept.
  *   AB3  The last daemon may have begun to serve a request that fails. Its
  *        record stays, so that the next daemon can undo that.
- *   AB4  After a failed FLUSH or such a request for a lock, the session may have
- *        locks that no program knows of. It is given up.
+ *   AB4  If a FLUSH, an unlock or such a request for a lock has failed, the
+ *        session may have locks that no program will free. It is given up.
  *
  * So at most two requests of each handle are kept. The holder may be of an
  * older release than the daemon (takeover_state.h, LE3). One thread. */

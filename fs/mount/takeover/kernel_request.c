@@ -2,6 +2,7 @@
 #include "fs/mount/takeover/kernel_request.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -32,6 +33,16 @@ bool kernel_request_is_direct_write(struct bytes request,
 	return kernel_request_header(request).opcode == FUSE_WRITE &&
 	       kernel_request_arguments(request, in, sizeof *in) &&
 	       !(in->write_flags & FUSE_WRITE_CACHE);
+}
+
+bool kernel_request_is_unlock(struct bytes request)
+{
+	uint32_t opcode = kernel_request_header(request).opcode;
+	struct fuse_lk_in in;
+
+	return (opcode == FUSE_SETLK || opcode == FUSE_SETLKW) &&
+	       kernel_request_arguments(request, &in, sizeof in) &&
+	       in.lk.type == F_UNLCK;
 }
 
 int kernel_request_reply(int device, uint64_t unique, int error)

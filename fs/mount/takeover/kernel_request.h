@@ -18,6 +18,8 @@ MUST_USE bool kernel_request_arguments(struct bytes request, void *arguments,
 /* Is it a WRITE that does not come from pages? If so, *in is set. */
 MUST_USE bool kernel_request_is_direct_write(struct bytes request,
 					     struct fuse_write_in *in);
+/* Is it a SETLK or SETLKW that unlocks? */
+bool kernel_request_is_unlock(struct bytes request);
 
 /* Answer with a positive errno or 0, and no data. Return 0 or an errno. */
 int kernel_request_reply(int device, uint64_t unique, int error);

@@ -2,7 +2,6 @@
 #include "fs/mount/takeover/repair_wait.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <linux/fuse.h>
 #include <poll.h>
 #include <sys/param.h>
@@ -49,14 +48,6 @@ static const struct fuse_in_header *header_of(struct bytes request)
 	return (const void *)request.data;
 }
 
-static bool is_unlock(struct bytes request)
-{
-	struct fuse_lk_in in;
-
-	return kernel_request_arguments(request, &in, sizeof in) &&
-	       in.lk.type == F_UNLCK;
-}
-
 static bool is_write_back(struct bytes request)
 {
 	struct fuse_write_in in;
@@ -86,7 +77,7 @@ static bool needs_tree(struct bytes request)
 		return false;
 	case FUSE_SETLK:
 	case FUSE_SETLKW:
-		return !is_unlock(request);
+		return !kernel_request_is_unlock(request);
 	case FUSE_LOOKUP:
 		return history_directory_claims(in->nodeid, name) ||
 		       !status_files_claims(in->nodeid, name);

@@ -176,6 +176,14 @@ void takeover_on_notification(void *context, uint64_t index,
 	}
 }
 
+/* No cluster has this id. */
+void takeover_forbid(struct takeover_state *state)
+{
+	struct takeover_state_head *head = takeover_state_head(state);
+
+	memset(head->cluster, UINT8_MAX, sizeof head->cluster);
+}
+
 enum takeover_fit takeover_fit(const struct takeover_state *state,
 			       struct kv *kv)
 {

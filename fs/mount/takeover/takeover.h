@@ -35,6 +35,9 @@ enum takeover_fit {
 /* May this node continue the mount? Does not block. */
 enum takeover_fit takeover_fit(const struct takeover_state *state,
 			       struct kv *kv);
+/* The kernel has seen files that the cluster never had (kv_has_diverged()), so
+ * every later node is TAKEOVER_FOREIGN. */
+void takeover_forbid(struct takeover_state *state);
 /* The callback for kv_watch() that records what takeover_fit() compares;
  * context: the mount. Call it once before the first request, too. */
 void takeover_on_notification(void *context, uint64_t index,
