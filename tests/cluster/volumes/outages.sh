@@ -18,21 +18,35 @@ uses_are() { # COUNT
 }
 uses_become() { wait_for 10 uses_are "$1" || fail "there are never $1 uses"; }
 trash_is_empty() { [ -z "$(ls -A "${MNT[2]}/volumes/.plugin/trash")" ]; }
+n2_leads() { # so that the failures of n1 cause no election
+	[ "$(leader_by 2)" = 2 ] || must ctl 2 transfer n2
+	must wait_for 20 cluster_is_one
+}
 n1_serves_without_the_tree() { # TEXT of its errors
-	works 1 Get Name=unused
-	says '"unused"' 1 List
-	says "$1" 1 Get Name=other
-	says "$1" 1 Create Name=other
-	says "$1" 1 Mount Name=unused ID=c
-	says "$1" 1 Remove Name=unused
+	local call pid pids=()
+	works 1 Get Name=unused &
+	pids+=($!)
+	says '"unused"' 1 List &
+	pids+=($!)
+	for call in "Get Name=other" "Create Name=other" "Mount Name=unused ID=c" \
+		"Remove Name=spare"; do
+		# shellcheck disable=SC2086 # words
+		says "$1" 1 $call &
+		pids+=($!)
+	done
+	for pid in "${pids[@]}"; do
+		wait "$pid" || exit 1
+	done
 }
 
 cluster_begin 3
 NODE_OPTIONS+=" --timeout $SLOW --session-timeout $((3 * SLOW))"
 cluster_start
+n2_leads
 plugin_start 1
 plugin_start 2
 works 2 Create Name=shared
+works 2 Create Name=spare
 works 2 Create Name=unused
 wait_for 5 test -e "$CLUSTER_DIR/p1/names/unused" || fail "n1 does not learn of a volume"
 for id in a b b; do
@@ -85,7 +99,8 @@ if [ -n "${LONG:-}" ]; then
 	wait_for 10 test -e "${MNT[2]}/volumes/other" || fail "the late Create has no effect"
 	works 2 Remove Name=other
 	wait_for 10 test ! -e "$CLUSTER_DIR/p1/names/other" || fail "n1 remembers a volume"
-	works 1 Create Name=unused
+	wait_for 10 test ! -e "${MNT[2]}/volumes/spare" || fail "the late Remove has no effect"
+	works 1 Create Name=spare
 	node_freeze 2
 	node_freeze 3
 	n1_serves_without_the_tree "no quorum"
@@ -105,6 +120,7 @@ works 1 Remove Name=shared
 note "a volume is removed while the node that uses it is dead"
 works 1 Create Name=shared
 works 1 Mount Name=shared ID=a
+n2_leads
 node_kill9 1
 says "in use on" 2 Remove Name=shared
 says "does not run" 1 Mount Name=shared ID=b

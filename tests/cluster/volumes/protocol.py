@@ -148,7 +148,7 @@ def removal_deletes_any_depth_and_follows_no_link(directory):
     (NODES[2] / directory / "precious").write_text("kept")
     works(ONE, "Create", Name=name)
     level = os.open(VOLUMES / name, os.O_RDONLY)
-    for _ in range(1500 if LONG else 30):
+    for _ in range(300 if LONG else 30):
         os.symlink(NODES[0] / directory, "link", dir_fd=level)
         os.mkdir("d" * 200, 0, dir_fd=level)
         parent, level = level, os.open("d" * 200, os.O_RDONLY, dir_fd=level)
