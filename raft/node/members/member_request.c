@@ -207,12 +207,18 @@ static void describe_uninvited(const struct wire_member *m, const char *name,
 	}
 }
 
-static void describe_mark(const struct wire_change *change, struct buffer *out)
+/* Return what follows the member's name after a demotion, mark or unmark. */
+static const char *role_text(enum member_change_kind kind,
+			     const struct wire_member *m)
 {
-	buffer_printf(out, "%s is %s", change->name,
-		      change->kind == MEMBER_MARK
-			      ? "marked: it leads only while no other voter can"
-			      : "not marked");
+	if (kind == MEMBER_DEMOTE) {
+		return m != NULL && m->standing == WIRE_INVITED
+			       ? "will be a learner"
+			       : "is a learner";
+	}
+	return kind == MEMBER_MARK
+		       ? "is marked: it leads only while no other voter can"
+		       : "is not marked";
 }
 
 /* Is the request fulfilled? If so, out receives a line for the user. */
@@ -259,12 +265,10 @@ static bool shows(struct node *n, const struct member_request *r,
 		buffer_printf(out, "%s is a voter", change->name);
 		break;
 	case MEMBER_DEMOTE:
-		buffer_printf(out, "%s %s a learner", change->name,
-			      m != NULL && m->id == 0 ? "will be" : "is");
-		break;
 	case MEMBER_MARK:
 	case MEMBER_UNMARK:
-		describe_mark(change, out);
+		buffer_printf(out, "%s %s", change->name,
+			      role_text(change->kind, m));
 		break;
 	case MEMBER_REMOVE:
 		buffer_printf(out, "%s is removed", change->name);

@@ -12,7 +12,9 @@ marks_of() { # N: the marked members, as in "n1 n3"
 	ctl "$1" member list | awk '/ avoid-leading/ { print $1 }' | paste -s -d ' '
 }
 marks_are() { [ "$(marks_of "$1")" = "$2" ]; } # N NAMES
-await_marks() { wait_for 10 marks_are "$@" || fail "n$1 has the marks '$(marks_of "$1")', not '$2'"; }
+await_marks() {
+	wait_for 10 marks_are "$@" || fail "n$1 has the marks '$(marks_of "$1")', not '$2'"
+}
 leader_is() { [[ $(leader) == ["$1"] ]]; } # DIGITS: one of these nodes
 await_leader() { wait_for 10 leader_is "$1" || fail "n$(leader) leads, not one of $1"; }
 await_members() { wait_for 10 members_are "$@" || fail "the members are $(members_of "$1")"; }
@@ -62,7 +64,8 @@ a_marked_leader_hands_over_unless_all_are_marked() {
 	says 0 'n3 is marked' 1 member mark n3
 	says 0 'n2 leads' 1 transfer n2
 	must wait_for 20 cluster_is_one
-	! grep 'should not lead: transferring' "${LOG[2]}" "${LOG[3]}" || fail "a needless hand-over"
+	! grep 'should not lead: transferring' "${LOG[2]}" "${LOG[3]}" ||
+		fail "a needless hand-over"
 	must ctl 1 member unmark n3
 	await_leader 3
 	must ctl 1 member unmark n2
