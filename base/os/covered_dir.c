@@ -117,6 +117,22 @@ static int open_below(const char *mountpoint)
 	return fd;
 }
 
+void covered_dir_measure_below(const char *mountpoint, struct covered_dir *dir)
+{
+	int fd = open_below(mountpoint);
+	int count = fd >= 0 && is_local(fd) ? list(fd, ".", NULL) : -1;
+	struct stat st;
+
+	*dir = (struct covered_dir){0};
+	if (count >= 0 && fstat(fd, &st) == 0) {
+		*dir = (struct covered_dir){st.st_dev, st.st_ino,
+					    (uint64_t)count};
+	}
+	if (fd >= 0) {
+		close(fd);
+	}
+}
+
 int covered_dir_open(const char *mountpoint, const struct covered_dir *dir)
 {
 	int fd = open_below(mountpoint);

@@ -23,6 +23,8 @@ struct covered_dir {
  * others. */
 void covered_dir_measure(const char *mountpoint, struct covered_dir *dir,
 			 struct buffer *names);
+/* The same if a mount covers it already. That mount gets no request. */
+void covered_dir_measure_below(const char *mountpoint, struct covered_dir *dir);
 
 /* Open the directory below the mount at this absolute path. That mount gets no
  * request. Return the descriptor, or -1 in these cases: the caller may not mount;

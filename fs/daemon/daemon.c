@@ -301,8 +301,8 @@ static int await_kept_mount(struct daemon *d, struct buffer *problem)
 			rc = renew_mount(d, problem);
 			continue;
 		}
-		mount_health_set(MOUNT_HEALTH_NOT_SERVED, true);
-		if (clock_ms() >= d->readiness.due_ms) {
+		if (clock_ms() >= d->readiness.due_ms && !s->is_announced) {
+			mount_health_warn(MOUNT_HEALTH_NOT_SERVED);
 			fd_store_announce(s);
 			readiness_start(&d->readiness);
 		}
@@ -347,12 +347,14 @@ static int open_mount(struct daemon *d, struct buffer *problem)
 			: &unshared;
 	int rc;
 
-	if (d->fd_store.takes_over) {
-		config.has_foreign_pids = mount_facts_have_other_pids(
-			takeover_state_head(config.takeover_state));
-	} else {
+	if (!d->fd_store.takes_over) {
 		covered_dir_measure(o->mountpoint, covered,
 				    &d->readiness.covered);
+	} else if (mount_facts_have_other_pids(
+			   takeover_state_head(config.takeover_state))) {
+		mount_health_warn(MOUNT_HEALTH_OTHER_PIDS);
+		config.has_foreign_pids = true;
+		config.inotify = MOUNT_INOTIFY_OFF;
 	}
 	rc = mount_open(&config, &d->mount, problem);
 	if (rc != 0) {
@@ -375,6 +377,7 @@ static int start(struct daemon *d, struct buffer *problem)
 	if (rc == 0) {
 		data_owner_report(&d->data_owner, &d->options);
 		d->readiness.kv = d->kv;
+		mount_health_set(MOUNT_HEALTH_NOT_SERVED, uses_holder);
 		rc = open_control(d, problem);
 	}
 	if (rc == 0 && uses_holder) {
@@ -464,6 +467,9 @@ int daemon_run(struct daemon *d)
 		rc = STATUS_ENDED;
 		buffer_reset(&problem);
 		buffer_printf(&problem, "%s", d->failure);
+	}
+	if (rc != 0 && d->fd_store.link != NULL && d->mount == NULL) {
+		buffer_printf(&problem, "; the holder keeps its mount");
 	}
 	stop(d);
 	if (rc != 0) {

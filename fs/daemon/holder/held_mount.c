@@ -9,14 +9,17 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/os/subprocess.h"
 #include "base/status.h"
 #include "fs/daemon/guard/reexec.h"
 #include "fs/daemon/holder/mount_facts.h"
+#include "fs/daemon/options/path.h"
 #include "fs/mount/mountpoint/mount_point.h"
+#include "fs/mount/mountpoint/mount_swap.h"
 #include "fs/mount/takeover/takeover.h"
 
-enum { PROBE_MS = 200 };
+enum { PROBE_MS = 200, VERDICT_MS = 1000 };
 
 static void watch(struct held_mount *m)
 {
@@ -24,11 +27,20 @@ static void watch(struct held_mount *m)
 				&takeover_state_head(m->state)->mount);
 }
 
-int held_mount_make(struct held_mount *m, const struct options *o,
-		    struct buffer *problem)
+static bool has_own_mount(const char *mountpoint)
+{
+	struct mount_table_mount top;
+
+	return mount_table_at(mountpoint, &top) && top.is_own;
+}
+
+/* --- Mounting ------------------------------------------------------------- */
+
+static int mount_at(struct held_mount *m, const char *place,
+		    const struct options *o, struct buffer *problem)
 {
 	struct mount_config config = {
-		.mountpoint = o->mountpoint,
+		.mountpoint = place,
 		.source = o->source,
 		.options = o->fuse_options,
 		.takeover_state = takeover_state_create(),
@@ -50,8 +62,48 @@ int held_mount_make(struct held_mount *m, const struct options *o,
 	}
 	m->state = config.takeover_state;
 	watch(m);
-	log_info("mounted at %s", o->mountpoint);
 	return 0;
+}
+
+/* Mount beside the socket, and move that mount into the place of the dead one.
+ * False: that is not possible here. */
+static bool replace_dead_mount(struct held_mount *m, const struct options *o)
+{
+	char *named = mem_printf("%s.new", o->holder);
+	char *place = path_resolved(named);
+	struct buffer ignored = {0};
+
+	(void)mkdir(place, 0700);
+	if (mount_at(m, place, o, &ignored) == 0) {
+		struct takeover_state_head *head =
+			takeover_state_head(m->state);
+
+		covered_dir_measure_below(o->mountpoint, &head->covered);
+		if (!mount_swap(place, o->mountpoint) ||
+		    !mount_table_at(o->mountpoint, &head->mount)) {
+			held_mount_close(m);
+		}
+	}
+	(void)rmdir(place);
+	buffer_deinit(&ignored);
+	mem_free(place);
+	mem_free(named);
+	return m->state != NULL;
+}
+
+int held_mount_make(struct held_mount *m, const struct options *o,
+		    struct buffer *problem)
+{
+	int rc = 0;
+
+	if (geteuid() != 0 || !mount_point_is_dead(o->mountpoint) ||
+	    !replace_dead_mount(m, o)) {
+		rc = mount_at(m, o->mountpoint, o, problem);
+	}
+	if (rc == 0) {
+		log_info("mounted at %s", o->mountpoint);
+	}
+	return rc;
 }
 
 int held_mount_adopt(struct held_mount *m, struct descriptors *mount,
@@ -77,13 +129,26 @@ int held_mount_adopt(struct held_mount *m, struct descriptors *mount,
 	return 0;
 }
 
+static bool is_disconnected(const struct held_mount *m)
+{
+	struct pollfd device = {.fd = m->device};
+
+	return poll(&device, 1, 0) > 0;
+}
+
 int held_mount_renew(struct held_mount *m, const struct options *o,
 		     struct buffer *problem)
 {
 	takeover_abort(m->state, m->device);
-	held_mount_remove(m, o);
+	if (is_disconnected(m)) {
+		held_mount_close(m);
+	} else { /* a request to it would wait for this process */
+		held_mount_remove(m, o);
+	}
 	return held_mount_make(m, o, problem);
 }
+
+/* --- The mount that is held ----------------------------------------------- */
 
 /* Something else may be mounted at the mount point by now. */
 void held_mount_remove(struct held_mount *m, const struct options *o)
@@ -128,19 +193,14 @@ bool held_mount_is(const struct held_mount *m, const struct descriptors *mount)
 
 bool held_mount_has_ended(const struct held_mount *m)
 {
-	struct pollfd device = {.fd = m->device};
-
-	return poll(&device, 1, 0) > 0 || mount_table_is_unused(&m->watch);
+	return is_disconnected(m) || mount_table_is_unused(&m->watch);
 }
 
 /* --- The mount of another process ----------------------------------------- */
 
 static bool is_alive(const char *mountpoint)
 {
-	struct mount_table_mount top;
-
-	return mount_table_at(mountpoint, &top) && top.is_own &&
-	       !mount_point_is_dead(mountpoint);
+	return has_own_mount(mountpoint) && !mount_point_is_dead(mountpoint);
 }
 
 static void probe(int socket, const void *mountpoint)
@@ -154,8 +214,20 @@ static void probe(int socket, const void *mountpoint)
 	}
 }
 
-int held_mount_start_probe(const char *mountpoint)
+int held_mount_probe(const char *mountpoint)
 {
-	return subprocess_start_detached(
-		&(struct subprocess_task){"raftfs-probe", probe, mountpoint});
+	struct pollfd verdict = {.fd = -1, .events = POLLIN};
+	char byte;
+
+	if (has_own_mount(mountpoint)) {
+		verdict.fd =
+			subprocess_start_detached(&(struct subprocess_task){
+				"raftfs-probe", probe, mountpoint});
+	}
+	if (verdict.fd >= 0 && poll(&verdict, 1, VERDICT_MS) > 0 &&
+	    recv(verdict.fd, &byte, 1, 0) == 0) {
+		close(verdict.fd);
+		return -1;
+	}
+	return verdict.fd;
 }

@@ -39,10 +39,11 @@ bool held_mount_is(const struct held_mount *m, const struct descriptors *mount);
 /* Has it been aborted, or unmounted with all its bind mounts? */
 bool held_mount_has_ended(const struct held_mount *m);
 
-/* Start a process that exits when no mount of raftfs is alive at the mount
- * point. It sends one byte if it finds one alive at first. Return the socket to
- * it, or -1; close that to end it. The holder cannot look itself, because it
- * would wait for a daemon that waits for the holder. */
-int held_mount_start_probe(const char *mountpoint);
+/* Return -1 if no mount of raftfs is alive at the mount point. Otherwise return
+ * the socket to a process that exits when that is so, and may send a byte
+ * before; close the socket to end it. The caller cannot look itself, because it
+ * would wait for a daemon that waits for it. This forks (subprocess.h), and
+ * blocks for up to a second. */
+int held_mount_probe(const char *mountpoint);
 
 #endif

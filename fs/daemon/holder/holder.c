@@ -22,7 +22,6 @@
 enum {
 	CLIENTS_MAX = 8, /* that have not sent a request yet */
 	TICK_MS = 1000,
-	PROBE_MS = 1000,
 	REPLACE_MS = 5000,
 	RETRY_MS = 20,
 	READ_US = 20000,
@@ -35,7 +34,6 @@ struct holder {
 	struct holder_socket socket;
 	struct held_mount mount;
 	struct waiting_calls *calls; /* NULL: this process does not answer */
-	void *request;		     /* TAKEOVER_STATE_INBOX_BYTES */
 	/* These descriptors are -1 while there is none. */
 	int probe;
 	int daemon;
@@ -84,39 +82,37 @@ static void on_alarm(int number)
 }
 
 /* The read blocks if the caller was killed after poll(2), so a timer ends it.
- * O_NONBLOCK would also change the descriptor of the daemon. */
+ * O_NONBLOCK would also change the descriptor of the daemon. If the holder is
+ * killed, a daemon that has claimed it finds the request in the inbox. */
 static void read_request(struct holder *h)
 {
 	static const struct itimerval on = {{0, READ_US}, {0, READ_US}}, off;
+	void *inbox = takeover_state_inbox(h->mount.state, 0);
 	ssize_t size;
 
 	(void)setitimer(ITIMER_REAL, &on, NULL);
-	size = read(h->mount.device, h->request, TAKEOVER_STATE_INBOX_BYTES);
+	size = read(h->mount.device, inbox, TAKEOVER_STATE_INBOX_BYTES);
 	(void)setitimer(ITIMER_REAL, &off, NULL);
 	if (size > 0) {
-		waiting_calls_add(h->calls, bytes_of(h->request, (size_t)size),
+		waiting_calls_add(h->calls, bytes_of(inbox, (size_t)size),
 				  clock_ms());
 	}
 }
 
 /* --- The mount ------------------------------------------------------------ */
 
-static void make_mount(struct holder *h)
-{
-	if (held_mount_make(&h->mount, h->options, &h->failure) != 0) {
-		h->is_done = true;
-	}
-	start_answering(h);
-}
-
 static void read_probe(struct holder *h)
 {
 	char is_alive;
 
-	if (h->probe >= 0 && recv(h->probe, &is_alive, 1, MSG_DONTWAIT) == 0) {
-		close_and_clear(&h->probe);
-		make_mount(h);
+	if (h->probe < 0 || recv(h->probe, &is_alive, 1, MSG_DONTWAIT) != 0) {
+		return;
 	}
+	close_and_clear(&h->probe);
+	if (held_mount_make(&h->mount, h->options, &h->failure) != 0) {
+		h->is_done = true;
+	}
+	start_answering(h);
 }
 
 static void check_mount(struct holder *h)
@@ -164,7 +160,9 @@ static int agree_on_mount(struct holder *h, struct holder_message *m,
 						"it keeps another mount");
 	}
 	if (m->mount.count == 0) {
-		buffer_printf(problem, "raftfs is already mounted at %s",
+		buffer_printf(problem,
+			      "raftfs is already mounted at %s; if another "
+			      "holder keeps that mount, name it with --holder",
 			      h->options->mountpoint);
 		return STATUS_BUSY;
 	}
@@ -391,12 +389,6 @@ static void handle_events(struct holder *h, const struct pollfd *wait)
 	}
 }
 
-static int report_failure(struct holder *h, struct buffer *problem)
-{
-	buffer_append_bytes(problem, buffer_bytes(&h->failure));
-	return h->failure.size == 0 ? 0 : STATUS_IO;
-}
-
 int holder_run(struct holder *h, int stop_fd, struct buffer *problem)
 {
 	struct sigaction action = {.sa_handler = on_alarm};
@@ -407,7 +399,8 @@ int holder_run(struct holder *h, int stop_fd, struct buffer *problem)
 		await_events(h, stop_fd, wait);
 		handle_events(h, wait);
 	}
-	return report_failure(h, problem);
+	buffer_append_bytes(problem, buffer_bytes(&h->failure));
+	return h->failure.size == 0 ? 0 : STATUS_IO;
 }
 
 /* --- Opening and closing -------------------------------------------------- */
@@ -451,22 +444,6 @@ static int open_socket(struct holder *h, struct buffer *problem)
 	return rc;
 }
 
-/* Mount now, unless a mount is alive there. */
-static void open_mount(struct holder *h)
-{
-	struct pollfd verdict = {.events = POLLIN};
-	struct mount_table_mount top;
-
-	if (!mount_table_at(h->options->mountpoint, &top) || !top.is_own) {
-		make_mount(h);
-		return;
-	}
-	h->probe = held_mount_start_probe(h->options->mountpoint);
-	verdict.fd = h->probe;
-	(void)poll(&verdict, 1, PROBE_MS);
-	read_probe(h);
-}
-
 int holder_open(const struct options *o, bool is_stand_in,
 		struct holder **holder, struct buffer *problem)
 {
@@ -476,15 +453,14 @@ int holder_open(const struct options *o, bool is_stand_in,
 	h->options = o;
 	h->is_stand_in = is_stand_in;
 	h->timeout_ms = o->timeout_ms;
-	h->request = mem_alloc(TAKEOVER_STATE_INBOX_BYTES);
 	h->probe = h->daemon = -1;
 	for (size_t i = 0; i < CLIENTS_MAX; i++) {
 		h->clients[i] = -1;
 	}
 	rc = open_socket(h, problem);
 	if (rc == 0 && h->mount.state == NULL) {
-		open_mount(h);
-		rc = report_failure(h, problem);
+		h->probe = held_mount_probe(o->mountpoint);
+		rc = h->probe < 0 ? held_mount_make(&h->mount, o, problem) : 0;
 	}
 	if (rc != 0) {
 		leave(h);
@@ -513,6 +489,5 @@ void holder_close(struct holder *h)
 		close_and_clear(&h->clients[i]);
 	}
 	buffer_deinit(&h->failure);
-	mem_free(h->request);
 	mem_free(h);
 }

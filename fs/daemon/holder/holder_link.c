@@ -12,9 +12,9 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/os/mount_table.h"
 #include "base/status.h"
 #include "base/thread.h"
+#include "fs/daemon/holder/held_mount.h"
 #include "fs/daemon/holder/holder_main.h"
 #include "fs/daemon/holder/holder_socket.h"
 #include "fs/daemon/holder/protocol.h"
@@ -274,17 +274,19 @@ static void use_path(struct holder_link *l, const char *path)
 	l->stand_in.holder = copy;
 }
 
-/* If a mount is there, its holder may be restarting, or making its socket
- * again. */
+/* If a mount is alive there, its holder may be making its socket again. */
 static uint64_t first_stand_in_ms(const struct holder_link *l)
 {
-	struct mount_table_mount top;
+	int probe = l->mount.count > 0 ||
+				    holder_link_is_possible(l->stand_in.holder)
+			    ? -1
+			    : held_mount_probe(l->options->mountpoint);
 
-	return l->mount.count == 0 &&
-			       mount_table_at(l->options->mountpoint, &top) &&
-			       top.is_own
-		       ? clock_ms() + SUCCESSOR_MS
-		       : 0;
+	if (probe < 0) {
+		return 0;
+	}
+	close(probe);
+	return clock_ms() + SUCCESSOR_MS;
 }
 
 int holder_link_open(const char *path, const struct options *o,

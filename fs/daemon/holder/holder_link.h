@@ -22,7 +22,7 @@ bool holder_link_is_possible(const char *path);
 
 /* Claim the holder at path, which goes on answering the kernel. It is started if
  * there is none. mount: the descriptors that the daemon already has, or none;
- * borrowed. o is lent until holder_link_close(). */
+ * borrowed. o is lent until holder_link_close(). This may fork. */
 MUST_USE int holder_link_open(const char *path, const struct options *o,
 			      const struct descriptors *mount,
 			      struct holder_link **link,

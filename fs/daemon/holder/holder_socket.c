@@ -197,6 +197,10 @@ int holder_socket_open(struct holder_socket *s, const char *path,
 	bool is_locked;
 
 	*s = (struct holder_socket){.path = path, .listener = -1, .lock = -1};
+	if (rc == 0 && lstat(path, &s->file) == 0 &&
+	    !S_ISSOCK(s->file.st_mode)) {
+		rc = status_invalid(problem, "%s is not a socket", path);
+	}
 	if (rc == 0) {
 		rc = lock(s, name, problem);
 	}
@@ -249,7 +253,7 @@ int holder_socket_connect(const char *path, int *fd, struct buffer *problem)
 	*fd = socket_new(path, &address);
 	if (*fd < 0 ||
 	    connect(*fd, (struct sockaddr *)&address, sizeof address) != 0) {
-		rc = errno == ENOENT || errno == ECONNREFUSED
+		rc = errno == ENOENT || errno == ECONNREFUSED || errno == EAGAIN
 			     ? STATUS_NOT_FOUND
 			     : status_failed(problem, "reach the holder at",
 					     path);

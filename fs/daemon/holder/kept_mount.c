@@ -170,9 +170,6 @@ int kept_mount_take(struct fd_store *s, struct kv *kv, struct buffer *problem)
 	if (mount_facts_have_other_options(head, o)) {
 		mount_health_warn(MOUNT_HEALTH_OTHER_OPTIONS);
 	}
-	if (mount_facts_have_other_pids(head)) {
-		mount_health_warn(MOUNT_HEALTH_OTHER_PIDS);
-	}
 	return 0;
 }
 
