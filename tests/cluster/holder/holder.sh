@@ -1,0 +1,123 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# holder.sh - a holder can be started before its node, and can be killed or replaced
+# while that runs. umount and SIGTERM end it. PARTS=NAME runs one part.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/puppet.sh
+. tests/lib/sh/holder.sh
+
+restart_and_check() {
+	must wait_for 10 holder_is_claimed 1
+	must node_stop 1
+	kept_start 1
+	container_works 1
+}
+has_new_holder() { [ -S "${SOCKET[1]}" ] && ! has_exited "$(holder_of 1)"; }
+claims() { grep -c 'a holder keeps the mount again' "${LOG[1]}"; }
+has_more_claims() { [ "$(claims)" -gt "$1" ]; } # COUNT
+
+it_mounts_before_the_node() {
+	local config=$CLUSTER_DIR/conf
+	printf '%s\n' "mountpoint = ${MNT[1]}" "holder = ${SOCKET[1]}" 'timeout = 0.1' \
+		'secret = /missing' 'no-such-key = 1' 'options = noexec' >"$config"
+	! "$RAFTFS" --hold --check-config "$config" || fail "the file does not say keep-mount"
+	echo 'keep-mount = yes' >>"$config"
+	must "$RAFTFS" --hold --check-config "$config"
+	must rmdir "${MNT[1]}"
+	must "$RAFTFS" --hold --config "$config"
+	must node_is_mounted 1
+	fails_with 'timed out' touch "${MNT[1]}/early"
+	fails_with 'a holder already runs' "$RAFTFS" --hold --config "$config"
+	kept_start 1
+	must health_says 1 'other mount options'
+	must node_stop 1
+	kept_start 1 -o noexec
+	must wait_for 10 holder_is_claimed 1
+	must node_stop 1
+	kept_umount 1
+	[ -z "$(ls -A "${MNT[1]}")" ] || fail "files have landed on the local disk"
+}
+
+it_is_replaced_under_a_running_node() {
+	local count
+	holder_start 1
+	kept_start 1
+	container_begin 1
+
+	note "killed: the daemon starts a stand-in"
+	count=$(claims)
+	holder_signal 1 KILL
+	container_works 1
+	must wait_for 10 has_more_claims "$count"
+	restart_and_check
+
+	note "another holder replaces the stand-in, with and without a daemon"
+	count=$(claims)
+	holder_start 1
+	must wait_for 10 has_more_claims "$count"
+	count=$(claims)
+	holder_signal 1 TERM
+	wait "${HOLDER[1]}" || fail "exit code $? after SIGTERM"
+	container_works 1
+	must wait_for 10 has_more_claims "$count"
+	must node_stop 1
+	holder_start 1
+	kept_start 1
+	container_works 1
+
+	note "health warns while there is none"
+	must mv "$CLUSTER_DIR/run" "$CLUSTER_DIR/run.old"
+	must ln -s /dev/null "$CLUSTER_DIR/run"
+	must kill -KILL "${HOLDER[1]}"
+	must wait_for 10 health_says 1 'no holder keeps the mount'
+	must rm "$CLUSTER_DIR/run"
+	restart_and_check
+
+	note "its socket is removed"
+	must node_stop 1
+	must rm -r "$CLUSTER_DIR/run"
+	kept_start 1
+	container_works 1
+	container_end 1
+	kept_umount 1
+}
+
+sigterm_without_a_daemon_unmounts() {
+	holder_start 1
+	kept_start 1
+	puppet user 1 file
+	must node_stop 1
+	holder_signal 1 TERM
+	wait "${HOLDER[1]}" || fail "exit code $? after SIGTERM"
+	! node_is_mounted 1 || fail "the mount is left"
+	gets user ENOTCONN write x
+	puppet_kill user
+}
+
+a_dead_mount_is_replaced() {
+	holder_start 1
+	holder_signal 1 KILL
+	fails_with 'not connected' touch "${MNT[1]}/file"
+	kept_start 1
+	must touch "${MNT[1]}/file"
+	kept_umount 1
+}
+
+# A stop of that node unmounts, and the holder then mounts.
+it_waits_beside_a_node_without_the_option() {
+	node_start 1
+	holder_start 1
+	must touch "${MNT[1]}/file"
+	must node_stop 1
+	kept_start 1
+	must holder_is 1 "${HOLDER[1]}"
+	kept_umount 1
+}
+
+cluster_begin 1
+holder_begin
+run_parts it_mounts_before_the_node it_is_replaced_under_a_running_node \
+	sigterm_without_a_daemon_unmounts a_dead_mount_is_replaced \
+	it_waits_beside_a_node_without_the_option
