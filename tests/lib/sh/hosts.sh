@@ -34,7 +34,8 @@ hosts_begin() { # ARGUMENT...: those of the script
 	MACHINES=$SANDBOX/machines # where typing.sh finds the files of a host
 	trap hosts_end EXIT
 	trap 'exit 1' INT TERM HUP
-	must ip link add switch up type bridge
+	# Hardware addresses are fixed, or the hosts would remember wrong ones after a crash.
+	must ip link add switch up address 02:00:00:00:00:fe type bridge
 	must ip address add 10.0.0.254/24 dev switch
 }
 
@@ -104,7 +105,7 @@ host_boot() { # NAME...
 		ln -sfn "/proc/${HOST_INIT[$name]}/root" "$MACHINES/$name/root"
 		must wait_for 20 host_has_no_link "$name"
 		must ip link add "to-$name" up master switch type veth \
-			peer name eth0 netns "${HOST_INIT[$name]}"
+			peer name eth0 address "02:00:00:00:00:${name#n}" netns "${HOST_INIT[$name]}"
 		must on "$name" "ip address add 10.0.0.${name#n}/24 dev eth0 && ip link set eth0 up"
 	done
 }
