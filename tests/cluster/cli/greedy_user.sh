@@ -54,7 +54,8 @@ for i in {1..5}; do
 	must fill "$B/tmp/busy" 32k
 	end_version >/dev/null
 done
-answers 'old versions of uid 1234' ctl 1 health
+answers 'most of them for uid 1234' ctl 1 health
+answers 'OK: ' ctl 1 health
 answers old ctl 1 show "/f@$version"
 answers 'beyond a limit' ctl 1 show "/tmp/gone@$version"
 old=$B/.raftfs/history/$version

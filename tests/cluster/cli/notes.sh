@@ -3,7 +3,7 @@
 # notes.sh - the notes of `raftfsctl health`. Leader, followers and learners say how
 # many failures the cluster tolerates, also of a voter that only the leader knows to
 # be of no use. Files below the mount point are noted for as long as they are there,
-# also after a takeover, and without their names.
+# also after a takeover and with a holder, and without their names.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -78,3 +78,13 @@ node_start 2
 notes "; 3 local files were $hidden" 2
 daemon_upgrade 2
 notes "; 3 local files were $hidden" 2
+
+note 'A holder has mounted'
+must node_stop 4
+must touch "${MNT[4]}/early"
+node_start 4 --keep-mount --holder "$CLUSTER_DIR/holder"
+notes "; 1 local file is $hidden" 4
+must node_stop 4
+node_start 4 --keep-mount --holder "$CLUSTER_DIR/holder"
+notes "; 1 local file is $hidden" 4
+must umount "${MNT[4]}"

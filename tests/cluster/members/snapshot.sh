@@ -139,7 +139,7 @@ exec 6<&-
 # Another leader must send all of its own. False if the leader changed, so
 # that nothing was shown.
 killed_in_the_middle() {
-	local now term sent kept
+	local now term sent kept said
 	now=$(the_leader) || exit 1
 	[ "$now" != "$away" ] || away=$((6 - now - writing))
 	lead=$now
@@ -153,6 +153,7 @@ killed_in_the_middle() {
 	kept=$(sum_of snapshot-bytes-kept)
 	node_start "$away"
 	wait_for 60 taken "$away" $((6 << 20)) || fail "n$away takes nothing"
+	said=$(ctl "$lead" health --json)
 	! installed "$away" 1 || fail "too fast to be killed in the middle"
 	node_kill9 "$away"
 	note "killed in the middle"
@@ -163,6 +164,8 @@ killed_in_the_middle() {
 	kept=$(($(sum_of snapshot-bytes-kept) - kept))
 	note "sent $sent bytes in all, kept $kept"
 	[ "$(status_of "$lead" term)" = "$term" ] || return
+	[[ $said == *"tolerates 0 failures (not ready: "*"n$away"* ]] ||
+		fail "the leader counted on n$away during the transfer: $said"
 	[ "$kept" -ge $((4 << 20)) ] || fail "what had been sent was sent again"
 }
 for ((try = 1; ; try++)); do

@@ -60,7 +60,6 @@ fill() { # DIRECTORY
 	must mkdir "$1" "$1/"$'\xff\x80dir'
 	must cp -a docs "$1/"
 	must dd if=/dev/urandom of="$1/"$'large\xe9' bs=1M count=3 status=none
-	must truncate --size 5G "$1/hole"
 	must truncate --size 70000 "$1/hole"
 	must ln "$1/hole" "$1/link"
 	must ln -s $'\xfe/nowhere' "$1/symlink"

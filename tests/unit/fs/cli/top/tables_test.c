@@ -163,12 +163,28 @@ static void advice_wraps_under_its_column(void **state)
 	assert_string_equal(buffer_text(&frame), "start raftfs\n  there\n");
 }
 
+static void the_table_of_health_has_the_notes(void **state)
+{
+	struct page page = {.columns = 80};
+
+	(void)state;
+	two_seconds_pass();
+	now.health = json_loads(
+		"{\"notes\": [{\"what\": \"a\"}, {\"what\": \"b\"}]}", 0, NULL);
+	tables_health(&page, &now);
+	buffer_reset(&frame);
+	page_render(&page, false, &frame);
+	assert_has(buffer_text(&frame), "\n\nnote: a\nnote: b\n\nMEMBER");
+	buffer_deinit(&page.text);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_bucket_includes_its_bound_and_all_below),
+		TEST(the_table_of_health_has_the_notes),
 		TEST(rates_and_times_are_those_of_the_last_interval),
 		TEST(a_new_daemon_gives_no_negative_rate),
 		TEST(only_the_leader_reports_the_lag_of_members),
