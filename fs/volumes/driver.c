@@ -180,8 +180,10 @@ static json_t *serve_remove(const struct plugin *p, const struct layout *l,
 	} else {
 		rc = volume_remove(l, r->name, &host);
 	}
-	if (rc == 0 || rc == -ENOENT) {
+	if (rc == 0) {
 		log_info("removed a volume name=%s", r->name);
+	}
+	if (rc == 0 || rc == -ENOENT) {
 		known_names_set(p->known_names, r->name, false);
 		trash_wake(p->trash);
 		answer = json_object();

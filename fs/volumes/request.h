@@ -18,6 +18,8 @@ enum {
 	VOLUME_ID_BYTES = 64,
 };
 
+/* Ranges of this order are tested: first the calls without the tree, then the queries,
+ * the changes, and the two calls that have an ID. */
 enum volume_call {
 	VOLUME_ACTIVATE,
 	VOLUME_CAPABILITIES,

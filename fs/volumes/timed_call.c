@@ -38,12 +38,18 @@ static void *run(void *context)
 	return NULL;
 }
 
+/* An Unmount has taken effect on this machine before it calls the mount. */
+static uint64_t limit_ms(enum volume_call call)
+{
+	return call < VOLUME_CREATE || call == VOLUME_UNMOUNT
+		       ? TIMED_CALL_READ_MS
+		       : TIMED_CALL_CHANGE_MS;
+}
+
 /* NULL: the call is abandoned. */
 static json_t *await(struct call *c, pthread_t thread)
 {
-	struct timespec until = wait_until(c->request.call < VOLUME_CREATE
-						   ? TIMED_CALL_READ_MS
-						   : TIMED_CALL_CHANGE_MS);
+	struct timespec until = wait_until(limit_ms(c->request.call));
 	json_t *answer;
 
 	if (pthread_clockjoin_np(thread, NULL, CLOCK_MONOTONIC, &until) != 0) {

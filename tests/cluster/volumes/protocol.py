@@ -276,6 +276,28 @@ def only_root_is_served(_):
     os.chmod(ONE, 0o600)
 
 
+def a_socket_of_systemd_outlives_the_plugin(_):
+    def activate():
+        os.dup2(listener.fileno(), 3)
+        os.set_inheritable(3, True)
+        os.environ.update(LISTEN_FDS="1", LISTEN_PID=str(os.getpid()))
+        os.execv(BUILD / "raftfs-volumes",
+                 ["raftfs-volumes", "--state", CLUSTER / "p5", "--socket", "/dev/null/unused",
+                  NODES[2].mount])
+
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(str(CLUSTER / "p5.sock"))
+        listener.listen()
+        for _ in range(2):
+            waiting = send(CLUSTER / "p5.sock", encode("List"))
+            pid = fork(activate)
+            try:
+                expect(list(answer_of(waiting)), ["Volumes"])
+            finally:
+                os.kill(pid, signal.SIGTERM)
+                join("the plugin", pid)
+
+
 def a_wrong_start_says_why(_):
     other = ["--socket", CLUSTER / "p4.sock", "--state", CLUSTER / "p4"]
     (CLUSTER / "empty.conf").write_text("id = n1\n")
@@ -307,5 +329,6 @@ play_all([
     bad_requests_get_an_error,
     unfinished_requests_delay_nobody,
     only_root_is_served,
+    a_socket_of_systemd_outlives_the_plugin,
     a_wrong_start_says_why,
 ])
