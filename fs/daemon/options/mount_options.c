@@ -83,14 +83,21 @@ static int refuse(const char *item, struct buffer *problem)
 		problem, "unknown mount option '%s'; see raftfs --help", item);
 }
 
-/* Return the setting that has the key of the item, or NULL. */
-static const struct setting *find_setting(const char *item)
+static bool has_key(const char *item, const char *name)
 {
 	size_t size = strcspn(item, "=");
 
+	return strlen(name) == size && strncasecmp(name, item, size) == 0;
+}
+
+/* Return the setting that has the key of the item, or NULL. Its long name will
+ * do, too. */
+static const struct setting *find_setting(const char *item)
+{
 	for (const struct setting *s = options_table; s->set != NULL; s++) {
-		if (s->mount_name != NULL && strlen(s->mount_name) == size &&
-		    strncasecmp(s->mount_name, item, size) == 0) {
+		if (s->mount_name != NULL &&
+		    (has_key(item, s->mount_name) ||
+		     (s->name != NULL && has_key(item, s->name)))) {
 			return s;
 		}
 	}
