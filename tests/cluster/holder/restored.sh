@@ -22,12 +22,25 @@ share_parent() {
 	must touch "${MNT[1]}/below"
 }
 
-# Exits when it sees the directory below the mount.
+# Exits when the mount point is in the same mount as its parent. It sends no request to
+# the mount, and looks before the holder can go on.
 watch_for_gap() {
-	python3 -c 'import os, sys
-while not os.path.exists(sys.argv[1]): pass' "${MNT[1]}/below" &
+	local ready
+	exec {ready}< <(exec nice -n -20 python3 -c 'import os, select, sys
+def mount_of(path):
+    fd = os.open(path, os.O_PATH)
+    with open(f"/proc/self/fdinfo/{fd}") as info:
+        lines = info.readlines()
+    os.close(fd)
+    return [line for line in lines if line.startswith("mnt_id")]
+table, parent = open("/proc/self/mountinfo"), mount_of(os.path.dirname(sys.argv[1]))
+print(flush=True)
+while mount_of(sys.argv[1]) != parent:
+    select.select([], [], [table])' "${MNT[1]}")
 	WATCHER=$!
 	cluster_state "pid $! ${MNT[1]}"
+	must read -r -u "$ready"
+	exec {ready}<&-
 }
 
 is_replaced_by() { # OPTION...

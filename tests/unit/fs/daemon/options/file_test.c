@@ -235,10 +235,52 @@ static void an_invitation_that_others_can_read_is_reported(void **state)
 	assert_int_equal(o.warnings.size, 0);
 }
 
+static void a_holder_reads_only_the_keys_of_the_mount(void **state)
+{
+	(void)state;
+	GIVEN(BASE "id = b\nsecret = /missing\npeers = bad\ntypo = 1\n"
+		   "timeout = 2\noptions = ro\nholder = /nowhere/s\n",
+	      "--hold");
+
+	assert_string_equal(o.mountpoint, "/nowhere/m");
+	assert_string_equal(o.holder, "/nowhere/s");
+	assert_string_equal(o.fuse_options, "ro");
+	assert_int_equal(o.timeout_ms, 2000);
+}
+
+/* Holders of this release must be found by later ones. */
+static void the_socket_follows_from_the_mount_point(void **state)
+{
+	(void)state;
+	GIVEN(BASE, "-o keep-mount");
+
+	assert_true(o.keeps_mount);
+	assert_string_equal(strrchr(o.holder, '/'), "/holder-ad42a061061ab730");
+}
+
+static void a_mount_that_cannot_be_kept_is_refused(void **state)
+{
+	(void)state;
+	assert_refused(BASE "keep-mount = yes\noptions = auto_unmount\n",
+		       ":4: a mount with auto_unmount cannot be kept; remove "
+		       "that option");
+	assert_refused(BASE "holder = /nowhere/m/s\n",
+		       ":4: the holder's socket /nowhere/m/s is inside the "
+		       "mount point; give --holder another");
+	assert_refused(BASE "holder = /run/\n",
+		       ":4: bad holder '/run/': expected the path of a socket, "
+		       "of at most 107 bytes");
+	GIVEN(BASE "keep-mount = yes\n", "--no-mount");
+	assert_false(o.keeps_mount);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(keys_are_the_long_options),
+		cmocka_unit_test(a_holder_reads_only_the_keys_of_the_mount),
+		cmocka_unit_test(the_socket_follows_from_the_mount_point),
+		cmocka_unit_test(a_mount_that_cannot_be_kept_is_refused),
 		cmocka_unit_test(the_way_of_saving_does_not_matter),
 		cmocka_unit_test(the_command_line_wins),
 		cmocka_unit_test(a_bad_line_is_named),

@@ -1,0 +1,453 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: a holder has one daemon at a time, and reads the device only while
+ * that does not (protocol.h, HP1). No wrong message, other user or second holder
+ * changes that. This file replaces held_mount.c: a socket stands for the
+ * device. */
+#include <errno.h>
+#include <linux/fuse.h>
+#include <poll.h>
+#include <pthread.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "base/mem.h"
+#include "base/status.h"
+#include "fs/daemon/holder/held_mount.h"
+#include "fs/daemon/holder/holder.h"
+#include "fs/daemon/holder/holder_socket.h"
+#include "fs/daemon/holder/protocol.h"
+
+enum { WAIT_MS = 20000, CLOSED = 0 };
+
+static int device, kernel;
+static _Atomic unsigned made_count, removed_count;
+static struct options options;
+static char *directory;
+static struct buffer problem;
+
+/* --- Fakes ---------------------------------------------------------------- */
+
+static _Thread_local uid_t uid_offset;
+static _Atomic uid_t holder_uid_offset;
+static _Thread_local bool is_holder;
+
+uid_t geteuid(void)
+{
+	return (uid_t)syscall(SYS_geteuid) +
+	       (is_holder ? holder_uid_offset : uid_offset);
+}
+
+static void hold(struct held_mount *m, struct takeover_state *state)
+{
+	*m = (struct held_mount){state, device, {.fd = -1}};
+}
+
+int held_mount_make(struct held_mount *m, const struct options *o,
+		    struct buffer *why)
+{
+	(void)o;
+	(void)why;
+	made_count++;
+	hold(m, takeover_state_create());
+	return 0;
+}
+
+int held_mount_adopt(struct held_mount *m, struct descriptors *mount,
+		     struct buffer *why)
+{
+	(void)why;
+	hold(m, takeover_state_open(dup(mount->at[1])));
+	descriptors_close(mount);
+	return 0;
+}
+
+void held_mount_close(struct held_mount *m)
+{
+	if (m->state != NULL) {
+		takeover_state_close(m->state);
+	}
+	m->state = NULL;
+}
+
+void held_mount_remove(struct held_mount *m, const struct options *o)
+{
+	(void)o;
+	removed_count += m->state != NULL;
+	held_mount_close(m);
+}
+
+int held_mount_renew(struct held_mount *m, const struct options *o,
+		     struct buffer *why)
+{
+	held_mount_remove(m, o);
+	return held_mount_make(m, o, why);
+}
+
+struct descriptors held_mount_descriptors(const struct held_mount *m)
+{
+	return m->state == NULL
+		       ? (struct descriptors){0}
+		       : (struct descriptors){
+				 2, {device, takeover_state_fd(m->state)}};
+}
+
+bool held_mount_is(const struct held_mount *m, const struct descriptors *mount)
+{
+	(void)m;
+	(void)mount;
+	return false;
+}
+
+bool held_mount_has_ended(const struct held_mount *m)
+{
+	(void)m;
+	return false;
+}
+
+int held_mount_probe(const char *mountpoint)
+{
+	(void)mountpoint;
+	return -1;
+}
+
+/* --- A holder on a thread ------------------------------------------------- */
+
+struct running {
+	struct holder *holder;
+	pthread_t thread;
+	int stop_fd;
+};
+
+static void *run(void *context)
+{
+	struct running *r = context;
+	struct buffer ignored = {0};
+
+	is_holder = true;
+	(void)!holder_run(r->holder, r->stop_fd, &ignored);
+	holder_close(r->holder);
+	buffer_deinit(&ignored);
+	return NULL;
+}
+
+static void start(struct running *r, bool is_stand_in)
+{
+	assert_int_equal(
+		holder_open(&options, is_stand_in, &r->holder, &problem), 0);
+	r->stop_fd = eventfd(0, 0);
+	assert_int_equal(pthread_create(&r->thread, NULL, run, r), 0);
+}
+
+static void stop(struct running *r)
+{
+	assert_int_equal(eventfd_write(r->stop_fd, 1), 0);
+	pthread_join(r->thread, NULL);
+	close(r->stop_fd);
+}
+
+static int begin(void **state)
+{
+	int ends[2];
+
+	(void)state;
+	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends), 0);
+	device = ends[0];
+	kernel = ends[1];
+	made_count = removed_count = holder_uid_offset = 0;
+	directory = mkdtemp(mem_strdup("/tmp/raftfs-holder.XXXXXX"));
+	options = (struct options){.holder = mem_printf("%s/s", directory),
+				   .timeout_ms = 1};
+	return 0;
+}
+
+/* The directory must be empty again. */
+static int end(void **state)
+{
+	int rc = rmdir(directory);
+
+	(void)state;
+	close(device);
+	close(kernel);
+	mem_free(directory);
+	options_deinit(&options);
+	buffer_deinit(&problem);
+	return rc;
+}
+
+/* --- Clients, and the kernel ---------------------------------------------- */
+
+static int client(void)
+{
+	int fd;
+
+	assert_int_equal(holder_socket_connect(options.holder, &fd, &problem),
+			 0);
+	return fd;
+}
+
+static char next_letter(int fd)
+{
+	struct pollfd wait = {.fd = fd, .events = POLLIN};
+	struct holder_message m;
+
+	assert_int_equal(poll(&wait, 1, WAIT_MS), 1);
+	if (holder_receive(fd, &m) != 0) {
+		return CLOSED;
+	}
+	descriptors_close(&m.mount);
+	return m.letter;
+}
+
+static char ask(int fd, const char *packet, size_t descriptor_count)
+{
+	(void)descriptors_send(fd, bytes_of_text(packet),
+			       &(struct descriptors){descriptor_count,
+						     {device, device}});
+	return next_letter(fd);
+}
+
+static char ask_once(const char *packet, size_t descriptor_count)
+{
+	int fd = client();
+	char letter = ask(fd, packet, descriptor_count);
+
+	close(fd);
+	return letter;
+}
+
+static uint64_t last_unique;
+
+static void kernel_sends(void)
+{
+	const struct fuse_in_header request = {.len = sizeof request,
+					       .opcode = FUSE_STATFS,
+					       .unique = last_unique += 2};
+
+	assert_int_equal(write(kernel, &request, sizeof request),
+			 sizeof request);
+}
+
+static void assert_holder_answers(void)
+{
+	struct pollfd wait = {.fd = kernel, .events = POLLIN};
+	struct fuse_out_header reply;
+
+	do {
+		assert_int_equal(poll(&wait, 1, WAIT_MS), 1);
+		assert_int_equal(read(kernel, &reply, sizeof reply),
+				 sizeof reply);
+	} while (reply.unique != last_unique);
+	assert_int_equal(reply.error, -ETIMEDOUT);
+}
+
+/* The holder takes a request of the kernel before it replies to a client. */
+static void assert_request_is_unread(void)
+{
+	struct pollfd wait = {.fd = device, .events = POLLIN};
+
+	assert_int_equal(ask_once("?", 0), HOLDER_REFUSED);
+	assert_int_equal(poll(&wait, 1, 0), 1);
+}
+
+/* --- Tests ---------------------------------------------------------------- */
+
+static void it_answers_until_the_daemon_serves(void **state)
+{
+	struct running r;
+	int daemon;
+
+	(void)state;
+	start(&r, false);
+	daemon = client();
+	assert_int_equal(ask(daemon, "C1", 0), HOLDER_DONE);
+	kernel_sends();
+	assert_holder_answers();
+
+	assert_int_equal(ask(daemon, "S1 words of a later release", 0),
+			 HOLDER_DONE);
+	kernel_sends();
+	assert_request_is_unread();
+
+	close(daemon);
+	assert_holder_answers();
+	stop(&r);
+	assert_int_equal(removed_count, 1);
+}
+
+static void a_second_daemon_waits_for_the_first(void **state)
+{
+	struct running r;
+	int first;
+
+	(void)state;
+	start(&r, false);
+	first = client();
+	assert_int_equal(ask(first, "S1", 0), HOLDER_DONE);
+	kernel_sends();
+
+	assert_int_equal(ask_once("C1", 0), HOLDER_BUSY);
+	assert_int_equal(ask_once("S1", 0), HOLDER_BUSY);
+	assert_int_equal(ask_once("R", 0), HOLDER_REFUSED);
+	assert_int_equal(ask_once("D", 0), HOLDER_REFUSED);
+	assert_request_is_unread();
+
+	close(first);
+	assert_int_equal(ask_once("C1", 0), HOLDER_DONE);
+	stop(&r);
+	assert_int_equal(made_count, 1);
+}
+
+static void bad_messages_end_no_claim(void **state)
+{
+	static const char *const bad[] = {
+		"", "?", "C", "Cx", "C0", "C-1", "S99999999999999999999", "P"};
+	char *huge = mem_printf("%*s", 20 * HOLDER_TEXT_BYTES, "");
+	struct running r;
+	int daemon;
+
+	(void)state;
+	start(&r, false);
+	assert_int_equal(ask_once("C1", 1), HOLDER_REFUSED);
+	assert_int_equal(ask_once("C1", 2), HOLDER_REFUSED); /* another mount */
+	daemon = client();
+	assert_int_equal(ask(daemon, "S1", 0), HOLDER_DONE);
+	kernel_sends();
+
+	for (size_t i = 0; i < COUNT_OF(bad); i++) {
+		assert_int_equal(ask_once(bad[i], 0), HOLDER_REFUSED);
+		assert_int_equal(ask(daemon, bad[i], 0), HOLDER_REFUSED);
+	}
+	assert_int_equal(ask(daemon, huge, 0), HOLDER_REFUSED);
+	assert_int_equal(ask(daemon, "C1", 0), HOLDER_DONE);
+
+	assert_request_is_unread();
+	stop(&r);
+	close(daemon);
+	mem_free(huge);
+}
+
+static void silent_clients_keep_no_daemon_out(void **state)
+{
+	struct running r;
+	int silent[12];
+
+	(void)state;
+	start(&r, false);
+	for (size_t i = 0; i < COUNT_OF(silent); i++) {
+		silent[i] = client();
+	}
+	assert_int_equal(ask_once("C1", 0), HOLDER_DONE);
+	stop(&r);
+	for (size_t i = 0; i < COUNT_OF(silent); i++) {
+		close(silent[i]);
+	}
+}
+
+static void other_users_are_refused_both_ways(void **state)
+{
+	struct running r;
+	int fd;
+	int rc;
+
+	(void)state;
+	start(&r, false);
+	uid_offset = 1;
+	rc = holder_socket_connect(options.holder, &fd, &problem);
+	uid_offset = 0;
+	assert_int_equal(rc, STATUS_DENIED);
+
+	holder_uid_offset = 1;
+	assert_int_equal(ask_once("C1", 0), CLOSED);
+	stop(&r);
+}
+
+static void a_second_holder_is_refused(void **state)
+{
+	struct holder *second;
+	struct running r;
+
+	(void)state;
+	start(&r, false);
+	assert_int_equal(holder_open(&options, false, &second, &problem),
+			 STATUS_BUSY);
+	assert_int_equal(holder_open(&options, true, &second, &problem),
+			 STATUS_BUSY);
+	assert_int_equal(ask_once("C1", 0), HOLDER_DONE);
+	stop(&r);
+	assert_int_equal(made_count, 1);
+}
+
+static void a_stand_in_passes_its_mount_on(void **state)
+{
+	struct running stand_in, r;
+
+	(void)state;
+	start(&stand_in, true);
+	start(&r, false);
+	stop(&stand_in);
+
+	kernel_sends();
+	assert_holder_answers();
+	assert_int_equal(made_count, 1);
+	assert_int_equal(removed_count, 0);
+	stop(&r);
+}
+
+static void it_never_unmounts_under_a_daemon(void **state)
+{
+	struct running r;
+	int daemon;
+
+	(void)state;
+	start(&r, false);
+	daemon = client();
+	assert_int_equal(ask(daemon, "C1", 0), HOLDER_DONE);
+
+	stop(&r);
+
+	assert_int_equal(next_letter(daemon), HOLDER_LEAVING);
+	assert_int_equal(next_letter(daemon), CLOSED);
+	assert_int_equal(removed_count, 0);
+	close(daemon);
+}
+
+static void another_file_is_not_taken_for_its_socket(void **state)
+{
+	struct holder *h;
+
+	(void)state;
+	assert_int_equal(mkdir(options.holder, 0700), 0);
+	assert_int_equal(holder_open(&options, false, &h, &problem),
+			 STATUS_INVALID);
+	assert_int_equal(rmdir(options.holder), 0);
+	assert_int_equal(made_count, 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(it_answers_until_the_daemon_serves),
+		TEST(a_second_daemon_waits_for_the_first),
+		TEST(bad_messages_end_no_claim),
+		TEST(silent_clients_keep_no_daemon_out),
+		TEST(other_users_are_refused_both_ways),
+		TEST(a_second_holder_is_refused),
+		TEST(a_stand_in_passes_its_mount_on),
+		TEST(it_never_unmounts_under_a_daemon),
+		TEST(another_file_is_not_taken_for_its_socket),
+	};
+
+	return cmocka_run_group_tests_name("fs/daemon/holder/holder", tests,
+					   NULL, NULL);
+}

@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: without a daemon, a request waits until the deadline and then fails
+ * with an error that detaches nothing. Closes never wait, and memory is bounded.
+ * A socket stands for /dev/fuse. */
+#include <errno.h>
+#include <linux/fuse.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "fs/daemon/holder/waiting_calls.h"
+#include "fs/mount/takeover/pending.h"
+
+enum { DEADLINE_MS = 5000, NO_REPLY = -1 };
+
+static struct takeover_state *state;
+static struct waiting_calls *calls;
+static int device, kernel;
+
+struct request {
+	struct fuse_in_header header;
+	uint64_t arguments[5];
+};
+
+static int begin(void **unused)
+{
+	int ends[2];
+
+	(void)unused;
+	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0,
+				    ends),
+			 0);
+	device = ends[0];
+	kernel = ends[1];
+	state = takeover_state_create();
+	calls = waiting_calls_new(state, device, DEADLINE_MS);
+	return 0;
+}
+
+static int end(void **unused)
+{
+	(void)unused;
+	waiting_calls_free(calls);
+	takeover_state_close(state);
+	close(device);
+	close(kernel);
+	return 0;
+}
+
+static struct request request_of(uint32_t opcode, uint64_t unique)
+{
+	return (struct request){.header = {.len = sizeof(struct request),
+					   .opcode = opcode,
+					   .unique = unique}};
+}
+
+static void add(uint32_t opcode, uint64_t unique, uint64_t now_ms)
+{
+	struct request r = request_of(opcode, unique);
+
+	waiting_calls_add(calls, bytes_of(&r, sizeof r), now_ms);
+}
+
+static void interrupt(uint64_t unique, uint64_t now_ms)
+{
+	struct request r = request_of(FUSE_INTERRUPT, unique | 1);
+
+	r.arguments[0] = unique;
+	waiting_calls_add(calls, bytes_of(&r, sizeof r), now_ms);
+}
+
+/* Return the error of the next reply, which must be for this request. Odd
+ * numbers only ask whether a request is still awaited. */
+static int reply_to(uint64_t unique)
+{
+	struct fuse_out_header header;
+
+	do {
+		if (read(kernel, &header, sizeof header) != sizeof header) {
+			return NO_REPLY;
+		}
+	} while (header.unique % 2 == 1);
+	assert_int_equal(header.unique, unique);
+	return -header.error;
+}
+
+static size_t recorded_count(void)
+{
+	uint32_t slot = 0;
+	size_t count = 0;
+
+	while (takeover_state_next(state, TAKEOVER_STATE_REQUESTS, &slot) !=
+	       NULL) {
+		count++;
+	}
+	return count;
+}
+
+static void requests_wait_until_the_deadline(void **unused)
+{
+	(void)unused;
+	add(FUSE_LOOKUP, 2, 1000);
+	add(FUSE_MKDIR, 4, 4000);
+
+	assert_int_equal(waiting_calls_expire(calls, 4999), 5000);
+	assert_int_equal(reply_to(2), NO_REPLY);
+	assert_int_equal(waiting_calls_expire(calls, 5000), UINT64_MAX);
+	assert_int_equal(reply_to(2), ENOMEM);
+	assert_int_equal(reply_to(4), ETIMEDOUT);
+	assert_int_equal(recorded_count(), 0);
+}
+
+static void later_requests_fail_at_once(void **unused)
+{
+	static const uint32_t opcodes[] = {FUSE_GETATTR, FUSE_STATFS,
+					   FUSE_WRITE,	 FUSE_FLUSH,
+					   FUSE_SETLKW,	 4711};
+
+	(void)unused;
+	add(FUSE_LOOKUP, 2, 5000);
+	assert_int_equal(reply_to(2), ENOMEM);
+	for (size_t i = 0; i < COUNT_OF(opcodes); i++) {
+		add(opcodes[i], 4, 5000);
+		assert_int_equal(reply_to(4), ETIMEDOUT);
+	}
+	assert_int_equal(recorded_count(), 0);
+}
+
+static void what_waits_is_left_to_the_next_daemon(void **unused)
+{
+	(void)unused;
+	add(FUSE_MKDIR, 2, 1000);
+
+	waiting_calls_free(calls);
+	calls = NULL;
+
+	assert_int_equal(reply_to(2), NO_REPLY);
+	assert_int_equal(recorded_count(), 1);
+}
+
+static void a_release_succeeds_at_once_and_is_kept(void **unused)
+{
+	struct buffer kept = {0};
+
+	(void)unused;
+	add(FUSE_RELEASE, 2, 1000);
+	add(FUSE_RELEASEDIR, 4, 9000);
+
+	assert_int_equal(reply_to(2), 0);
+	assert_int_equal(reply_to(4), 0);
+	assert_true(takeover_state_kept(state, 1, &kept));
+	buffer_deinit(&kept);
+}
+
+static void some_requests_get_no_reply(void **unused)
+{
+	(void)unused;
+	add(FUSE_FORGET, 2, 9000);
+	add(FUSE_BATCH_FORGET, 4, 9000);
+	add(FUSE_NOTIFY_REPLY, 6, 9000);
+	interrupt(8, 9000);
+	waiting_calls_add(calls, bytes_of("short", 5), 9000);
+
+	assert_int_equal(reply_to(0), NO_REPLY);
+	assert_int_equal(recorded_count(), 0);
+}
+
+static void a_signal_ends_a_wait_after_a_second(void **unused)
+{
+	(void)unused;
+	add(FUSE_FLUSH, 2, 1000);
+	add(FUSE_MKDIR, 4, 1000);
+	interrupt(2, 1500);
+	interrupt(4, 1500);
+
+	assert_int_equal(waiting_calls_expire(calls, 2499), 2500);
+	assert_int_equal(waiting_calls_expire(calls, 2500), 5000);
+	assert_int_equal(reply_to(4), EINTR);
+	assert_int_equal(reply_to(2), NO_REPLY);
+}
+
+static void the_last_daemons_requests_fail_too(void **unused)
+{
+	struct request left[] = {request_of(FUSE_MKDIR, 2),
+				 request_of(FUSE_RELEASE, 4),
+				 request_of(FUSE_LOOKUP, 6)};
+
+	(void)unused;
+	waiting_calls_free(calls);
+	for (size_t i = 0; i < COUNT_OF(left); i++) {
+		(void)pending_begin(state, bytes_of(&left[i], sizeof left[i]));
+	}
+	calls = waiting_calls_new(state, device, DEADLINE_MS);
+	interrupt(2, 1000);
+
+	assert_int_equal(waiting_calls_expire(calls, 1000), 2000);
+	assert_int_equal(reply_to(4), 0);
+	assert_int_equal(waiting_calls_expire(calls, 2000), 5000);
+	assert_int_equal(reply_to(2), ETIMEDOUT); /* it may have happened */
+	(void)waiting_calls_expire(calls, 5000);
+	assert_int_equal(reply_to(6), ENOMEM);
+}
+
+static void too_many_requests_cost_no_takeover(void **unused)
+{
+	uint64_t unique = 2;
+
+	(void)unused;
+	for (; unique <= 2ULL * TAKEOVER_STATE_REQUESTS_MAX; unique += 2) {
+		add(FUSE_GETATTR, unique, 1000);
+	}
+	add(FUSE_GETATTR, unique, 1000);
+
+	assert_int_equal(reply_to(unique), ETIMEDOUT);
+	assert_int_equal(takeover_state_head(state)->unrecorded, 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(requests_wait_until_the_deadline),
+		TEST(later_requests_fail_at_once),
+		TEST(what_waits_is_left_to_the_next_daemon),
+		TEST(a_release_succeeds_at_once_and_is_kept),
+		TEST(some_requests_get_no_reply),
+		TEST(a_signal_ends_a_wait_after_a_second),
+		TEST(the_last_daemons_requests_fail_too),
+		TEST(too_many_requests_cost_no_takeover),
+	};
+
+	return cmocka_run_group_tests_name("fs/daemon/holder/waiting_calls",
+					   tests, NULL, NULL);
+}
