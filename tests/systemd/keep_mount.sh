@@ -347,6 +347,32 @@ fstab_may_keep_the_mount() {
 	nothing_is_left
 }
 
+plugin() { # CALL [MEMBER=VALUE...]
+	python3 tests/lib/python/volume_client.py \
+		"/proc/${INIT[n1]}/root/run/docker/plugins/raftfs.sock" "$@"
+}
+volume_is_used() { eventually n1 'ls /mnt/raftfs/volumes/.plugin/uses/a@n1@*'; }
+
+the_volume_plugin_keeps_its_uses_until_a_reboot() {
+	local pid
+	start_kept
+	gives n1 'systemd-analyze verify --man=no raftfs-volumes.{service,socket}' ''
+	run 'systemctl enable --now raftfs-volumes && systemctl stop raftfs-volumes.service'
+	must plugin Create Name=a # the socket starts the service
+	must plugin Mount Name=a ID=x
+	gives n1 'stat -c "%U %a" /run/docker/plugins/raftfs.sock' 'root 600'
+	pid=$(main_pid raftfs-volumes)
+	run 'apt install --reinstall ./raftfs_*.deb'
+	must test "$(main_pid raftfs-volumes)" != "$pid"
+	volume_is_used
+	run "kill -KILL $(main_pid raftfs-volumes) && systemctl restart raftfs"
+	volume_is_used
+	! plugin Remove Name=a || fail "a volume in use was removed"
+	reboot
+	the_shutdown_was_clean
+	must plugin Remove Name=a
+}
+
 # The holder of the instance is one that its node has started.
 start_both_kinds_of_holder() {
 	start_kept
@@ -354,7 +380,7 @@ start_both_kinds_of_holder() {
 	run 'systemctl start raftfs@b && systemctl stop raftfs-holder@b'
 	eventually n1 'pgrep --count --exact raftfs-holder | grep -x 2'
 	eventually n1 'raftfsctl --config /etc/raftfs/b.conf health'
-	run 'systemctl stop raftfs@b'
+	run 'systemctl stop raftfs@b && systemctl enable --now raftfs-volumes'
 }
 
 removal_leaves_neither_mount_nor_holder() {
@@ -366,7 +392,9 @@ removal_leaves_neither_mount_nor_holder() {
 	start_both_kinds_of_holder
 	run 'cd src && packaging/install.sh uninstall build'
 	nothing_is_left
-	run 'rm -r /etc/raftfs && apt install ./raftfs_*.deb'
+	run 'rm -r /etc/raftfs'
+	gives n1 'find /etc /usr /run/docker -name "*raftfs*"' ''
+	run 'apt install ./raftfs_*.deb'
 }
 
 PROMISES='systemd_finds_nothing without_the_key_nothing_is_held_or_ordered
@@ -379,7 +407,7 @@ PROMISES='systemd_finds_nothing without_the_key_nothing_is_held_or_ordered
 	an_instance_has_a_holder_of_its_own the_secret_may_be_a_credential_of_the_node
 	an_upgrade_of_the_package_leaves_the_holder_alone
 	a_container_from_before_the_upgrade_gets_the_holder fstab_may_keep_the_mount
-	removal_leaves_neither_mount_nor_holder'
+	the_volume_plugin_keeps_its_uses_until_a_reboot removal_leaves_neither_mount_nor_holder'
 
 machine_boot n1
 run 'apt install ./raftfs_*.deb'
@@ -388,7 +416,8 @@ add_engines
 for promise in ${ONLY:-$PROMISES}; do
 	note "$promise"
 	must succeeds n1 'systemctl disable --now containerd docker kubelet slow-network &&
-		systemctl stop kubepods.slice && systemctl disable --now raftfs raftfs@b &&
+		systemctl stop kubepods.slice &&
+		systemctl disable --now raftfs-volumes raftfs raftfs@b &&
 		systemctl stop raftfs-holder{,@b} raftfs-containers{,@b}.target &&
 		systemctl revert raftfs && systemctl daemon-reload && systemctl reset-failed'
 	nothing_is_left
