@@ -193,7 +193,6 @@ a_container_outlives_stops_crashes_and_failed_starts() {
 	run "sed -i /strcit/d $CONF && systemctl start raftfs"
 	container_goes_on
 	must test "$(main_pid raftfs-holder)" = "$holder"
-	gives n1 'systemctl show --value --property NFileDescriptorStore raftfs' 0
 }
 
 # The daemon that follows a crash has the configuration that was in force.
@@ -208,6 +207,8 @@ an_edit_does_not_count_after_a_crash() {
 		eventually n1 "! test -e /proc/$pid && systemctl is-active raftfs"
 		container_goes_on
 	done
+	run "sed -i s/strcit/strict/ $CONF && systemctl restart raftfs"
+	gives n1 'raftfsctl status | grep ^reads:' 'reads: strict'
 }
 
 the_holder_can_be_replaced_while_the_node_runs() {

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/thread.h"
 #include "base/wait.h"
+#include "fs/daemon/guard/config_copy.h"
 #include "fs/daemon/guard/guard.h"
 #include "fs/daemon/guard/takeover_timer.h"
 #include "fs/daemon/holder/holder_link.h"
@@ -83,6 +84,31 @@ static void send_to_systemd(const struct fd_store *s)
 
 /* --- The configuration in force ------------------------------------------- */
 
+static void remove_config_copy(void)
+{
+	(void)sd_notify(0, "FDSTOREREMOVE=1\nFDNAME=" REEXEC_CONFIG_NAME);
+}
+
+/* A guard shares one copy with all its daemons. systemd gets a new one. */
+static void store_config_copy(const struct fd_store *s)
+{
+	struct bytes text = buffer_bytes(&s->options->config_text);
+	int fd;
+
+	if (s->reexec->guard >= 0) {
+		config_copy_write(s->reexec->config, text);
+		return;
+	}
+	remove_config_copy();
+	if (s->options->keeps_mount && (fd = config_copy_create()) >= 0) {
+		config_copy_write(fd, text);
+		(void)sd_pid_notify_with_fds(
+			0, 0, "FDSTORE=1\nFDPOLL=0\nFDNAME=" REEXEC_CONFIG_NAME,
+			&fd, 1);
+		close(fd);
+	}
+}
+
 static void record_config(const struct fd_store *s)
 {
 	uint32_t own = 0;
@@ -120,6 +146,9 @@ void fd_store_load_config(const struct reexec *r, struct options *o)
 		takeover_state_close(takeover_state);
 	} else if (fd >= 0) {
 		close(fd);
+	} else if (r->cause != REEXEC_UPGRADE) {
+		o->has_config_text =
+			config_copy_read(r->config, &o->config_text);
 	}
 }
 
@@ -345,6 +374,7 @@ void fd_store_put(struct fd_store *s, int device)
 		takeover_timer_arm(s->takeover_timer, s->takeover_state,
 				   device);
 		record_config(s);
+		store_config_copy(s);
 		takeover_state_head(s->takeover_state)->unserved_ms = 0;
 		if (takeover_state_head(s->takeover_state)->is_told_to_end) {
 			shutdown_begin();
@@ -372,12 +402,16 @@ void fd_store_expect_successor(const struct fd_store *s, bool expects)
 void fd_store_remove(const struct fd_store *s)
 {
 	remove_stored(s, GUARD_EXITING);
+	remove_config_copy();
 	takeover_timer_cancel(s->takeover_timer);
 	(void)sd_notify(0, "STOPPING=1");
 }
 
 void fd_store_end(struct fd_store *s)
 {
+	if (s->reexec != NULL && s->reexec->config >= 0) {
+		remove_config_copy(); /* a start that has failed is no crash */
+	}
 	holder_link_close(s->link);
 	invalidate_process_stop();
 	shutdown_set_signal_flag(NULL);

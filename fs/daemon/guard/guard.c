@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/os/process_title.h"
+#include "fs/daemon/guard/config_copy.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/takeover/takeover.h"
 
@@ -245,6 +246,7 @@ bool guard_begin(struct reexec *r, struct daemonize *daemonize, int *exit_code)
 		.next = r, .signals = catch_signals(), .exit_code = NOT_EXITED};
 	int ends[2];
 
+	r->config = config_copy_create();
 	if (g.signals < 0 ||
 	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK,
 		       0, ends) != 0 ||

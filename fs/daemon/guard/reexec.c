@@ -32,6 +32,8 @@ static void read_systemd(struct reexec *r)
 		} else if (strcmp(names[i], REEXEC_TAKEOVER_STATE_NAME) == 0) {
 			r->stored.at[REEXEC_TAKEOVER_STATE] =
 				SD_LISTEN_FDS_START + i;
+		} else if (strcmp(names[i], REEXEC_CONFIG_NAME) == 0) {
+			r->config = SD_LISTEN_FDS_START + i;
 		}
 		free(names[i]);
 	}
@@ -78,11 +80,14 @@ void reexec_init(struct reexec *r, char **argv)
 	char here[PATH_MAX];
 	int cause;
 
-	*r = (struct reexec){
-		.argv = copy_of(argv), .guard = -1, .stored.at = {-1, -1}};
-	if (successor != NULL && sscanf(successor, "%d %d %d %d", &cause,
-					&r->guard, &stored[REEXEC_DEVICE],
-					&stored[REEXEC_TAKEOVER_STATE]) == 4) {
+	*r = (struct reexec){.argv = copy_of(argv),
+			     .guard = -1,
+			     .config = -1,
+			     .stored.at = {-1, -1}};
+	if (successor != NULL &&
+	    sscanf(successor, "%d %d %d %d %d", &cause, &r->guard,
+		   &stored[REEXEC_DEVICE], &stored[REEXEC_TAKEOVER_STATE],
+		   &r->config) >= 4) {
 		r->cause = (enum reexec_cause)cause;
 	} else {
 		directory = getcwd(here, sizeof here);
@@ -115,7 +120,8 @@ static int stored_at(const struct reexec *r, size_t i)
 
 bool reexec_has_descriptor(const struct reexec *r, int fd)
 {
-	return fd == r->guard || fd == stored_at(r, REEXEC_DEVICE) ||
+	return fd == r->guard || fd == r->config ||
+	       fd == stored_at(r, REEXEC_DEVICE) ||
 	       fd == stored_at(r, REEXEC_TAKEOVER_STATE);
 }
 
@@ -124,9 +130,9 @@ char **reexec_environment_new(const struct reexec *r)
 	size_t count = count_of(environ);
 	char **all = mem_zalloc((VARIABLES + count + 1) * sizeof(char *));
 
-	all[0] = mem_printf(SUCCESSOR "=%d %d %d %d", (int)r->cause, r->guard,
-			    stored_at(r, REEXEC_DEVICE),
-			    stored_at(r, REEXEC_TAKEOVER_STATE));
+	all[0] = mem_printf(SUCCESSOR "=%d %d %d %d %d", (int)r->cause,
+			    r->guard, stored_at(r, REEXEC_DEVICE),
+			    stored_at(r, REEXEC_TAKEOVER_STATE), r->config);
 	all[1] = mem_printf(DIRECTORY "=%s", r->directory);
 	all[2] = mem_printf(REPAIRS "=%u %" PRIu64, r->repair_count,
 			    r->repaired_ms);
@@ -154,6 +160,9 @@ static void set_flags(const struct reexec *r, int flags)
 {
 	if (r->guard >= 0) {
 		(void)fcntl(r->guard, F_SETFD, flags);
+	}
+	if (r->config >= 0) {
+		(void)fcntl(r->config, F_SETFD, flags);
 	}
 	for (size_t i = 0; i < r->stored.count; i++) {
 		(void)fcntl(r->stored.at[i], F_SETFD, flags);

@@ -5,12 +5,13 @@
  * rest. They are an interface between releases, because a guard or a daemon of
  * an older one may set them:
  *
- *   RAFTFS_SUCCESSOR  "CAUSE GUARD DEVICE STATE": enum reexec_cause, and
- *                     three descriptors, each -1 if there is none
+ *   RAFTFS_SUCCESSOR  "CAUSE GUARD DEVICE STATE CONFIG": enum reexec_cause, and
+ *                     four descriptors, each -1 if there is none; CONFIG may
+ *                     be missing
  *   RAFTFS_FOLDER     the working directory of the first daemon
  *   RAFTFS_REPAIRS    "COUNT MS": see struct reexec; it may be missing
  *
- * systemd passes DEVICE and STATE in its own way (sd_listen_fds(3)). */
+ * systemd passes DEVICE, STATE and CONFIG in its own way (sd_listen_fds(3)). */
 #ifndef FS_DAEMON_GUARD_REEXEC_H
 #define FS_DAEMON_GUARD_REEXEC_H
 
@@ -21,6 +22,7 @@
 
 #define REEXEC_DEVICE_NAME "fuse"
 #define REEXEC_TAKEOVER_STATE_NAME "ledger"
+#define REEXEC_CONFIG_NAME "config"
 
 enum reexec_cause {
 	REEXEC_FIRST = 0, /* a user or systemd has started it */
@@ -37,6 +39,7 @@ struct reexec {
 	char *program;	 /* absolute, but symbolic links are not resolved */
 	char *directory; /* what relative paths in argv refer to */
 	int guard;	 /* the socket to the guard; -1: there is none */
+	int config;	 /* config_copy.h; -1: there is none */
 	struct descriptors stored; /* none, or REEXEC_STORED_COUNT */
 	/* The repairs in a row (repair_restart.h), and when the last began. */
 	unsigned repair_count;

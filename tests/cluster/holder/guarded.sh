@@ -35,6 +35,14 @@ a_crash_and_an_upgrade_keep_locks() {
 	still_locks
 }
 
+an_edit_does_not_count_after_a_crash() {
+	configure 'keep-mount = yes' 'reads = strcit'
+	daemon_kill9 1
+	daemon_returns 1
+	still_locks
+	configure 'keep-mount = yes'
+}
+
 an_upgrade_names_another_holder() {
 	local old
 	old=$(holder_of 1)
@@ -95,5 +103,5 @@ start
 container_begin 1
 does container wait flock ex
 run_parts an_upgrade_turns_it_on a_crash_and_an_upgrade_keep_locks \
-	an_upgrade_names_another_holder an_upgrade_turns_it_off a_slow_restart_keeps_the_mount \
-	a_start_without_it_ends_the_holder
+	an_edit_does_not_count_after_a_crash an_upgrade_names_another_holder \
+	an_upgrade_turns_it_off a_slow_restart_keeps_the_mount a_start_without_it_ends_the_holder
