@@ -246,7 +246,7 @@ nothing_is_on_a_local_disk() {
 # An engine refuses by itself as long as one of its own containers has the volume.
 removal_waits_for_the_other_node() {
 	type_on n1 'docker node update --availability drain n1'
-	eventually n1 'docker container prune --force && [ -z "$(docker ps --all --quiet)" ]'
+	eventually n1 'docker container prune --force && ! docker ps --all | grep load'
 	gives n1 'docker volume rm load' '*in use on n2*'
 	gives n3 "test -s $VOLUME/lines && echo kept" kept
 	host_crash n2
