@@ -11,7 +11,12 @@
 #include "fs/mount/takeover/repair_wait.h"
 #include "fs/mount/takeover/takeover.h"
 
-enum { WAIT_MS = 1000, POLL_MS = 5 };
+enum { TRUNCATIONS_MS = 1000, POLL_MS = 5 };
+
+static bool has_session(struct mount *m)
+{
+	return kv_session_is_confirmed(m->kv, kv_session(m->kv));
+}
 
 /* A truncation gets its usual time to meet its write. If it were sent at once,
  * `echo v >file` would leave the file empty for the whole stop. So those that
@@ -21,7 +26,7 @@ static void await_truncations(struct mount *m)
 	uint64_t began_ms = clock_ms();
 
 	while (truncate_order_holds_back(m, began_ms) &&
-	       clock_ms() < began_ms + WAIT_MS) {
+	       clock_ms() < began_ms + TRUNCATIONS_MS) {
 		(void)poll(NULL, 0, POLL_MS);
 	}
 	truncate_timer_stop(m);
@@ -32,7 +37,7 @@ static void await_truncations(struct mount *m)
  * session the write-back would fail and lose the stores, so they stay dirty. */
 static void write_back(struct mount *m)
 {
-	if (kv_session_is_confirmed(m->kv, kv_session(m->kv))) {
+	if (has_session(m)) {
 		invalidate_queue_add_writable(&m->invalidations);
 		invalidate_queue_await(&m->invalidations, m->config.timeout_ms);
 	}
@@ -48,15 +53,16 @@ static bool waits_for_kv(struct mount *m)
 	return waits;
 }
 
-/* A request does not wait for kv between two stages or just before its reply,
- * so one look is not enough. */
+/* A change that is in flight when the session ends has an unknown outcome. A
+ * request does not wait for kv between two stages or just before its reply, so
+ * one look is not enough. */
 static void await_requests(struct mount *m)
 {
-	uint64_t until_ms = clock_ms() + WAIT_MS;
+	uint64_t until_ms = clock_ms() + m->config.timeout_ms;
 
 	for (int idle = 0; idle < 2 && clock_ms() < until_ms;) {
 		(void)poll(NULL, 0, POLL_MS);
-		idle = waits_for_kv(m) ? 0 : idle + 1;
+		idle = waits_for_kv(m) && has_session(m) ? 0 : idle + 1;
 	}
 }
 

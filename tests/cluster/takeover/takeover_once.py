@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The load of takeover_once.sh. Arguments: HERE THERE LOG.
+"""The load of takeover_once.sh and stops_once.sh. Arguments: HERE THERE LOG.
 
 HERE is a new directory on the node whose daemon is replaced, and THERE is the
 same directory on another node. LOG is the output of that daemon. Each worker is
@@ -8,7 +8,9 @@ a call fails or the worker reads something that it does not expect.
 
 The command "advance" waits until each worker has begun and ended a step.
 The command "finish" ends the workers and checks the shared counter.
+If LOSES_LOCKS is set, a step whose lock was lost is repeated.
 """
+import errno
 import itertools
 import multiprocessing
 import os
@@ -106,9 +108,14 @@ def append_and_copy_much(own, number):
 
 
 def count(own, kind):
-    with opened(own.parent / kind) as fd:
-        lock(fd, kind, waits=True)
-        os.pwrite(fd, record(int(os.pread(fd, 99, 0)) + 1), 0)
+    try:
+        with opened(own.parent / kind) as fd:
+            lock(fd, kind, waits=True)
+            os.pwrite(fd, record(int(os.pread(fd, 99, 0)) + 1), 0)
+    except OSError as error:
+        if error.errno != errno.EIO or not os.environ.get("LOSES_LOCKS"):
+            raise
+        count(own, kind)
 
 
 def count_under_flock(own, _number):

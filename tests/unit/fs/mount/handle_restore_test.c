@@ -31,12 +31,24 @@ static void start(struct takeover_state *takeover_state)
 	kernel_inodes_init(&m->inodes, true);
 }
 
-static void WHEN_TAKEN_OVER(void)
+static void restore(void)
 {
 	start(takeover_state_open(
 		dup(takeover_state_fd(m->config.takeover_state))));
 	proposed_before = proposed_count;
 	handles_restore(&m->handles, &m->inodes);
+}
+
+static void WHEN_TAKEN_OVER(void)
+{
+	restore();
+	truncate_order_resume(m);
+}
+
+static void WHEN_TAKEN_OVER_LATE(void)
+{
+	restore();
+	(void)handles_fail_truncations(&m->handles);
 	truncate_order_resume(m);
 }
 
@@ -167,6 +179,45 @@ static void a_replayed_flush_counts_once(void **state)
 	assert_true(truncate_order_count_flush(arrive(FUSE_FLUSH, 32)));
 }
 
+static void a_late_truncation_is_not_sent_unasked(void **state)
+{
+	(void)state;
+	WHEN_TAKEN_OVER_LATE();
+	THEN_TRUNCATIONS_FOLLOW(0);
+	truncate_order_close(m, handles_get(&m->handles, ID));
+	THEN_TRUNCATIONS_FOLLOW(0);
+}
+
+static void a_late_truncation_is_still_carried_by_a_write(void **state)
+{
+	(void)state;
+	WHEN_TAKEN_OVER_LATE();
+	write_until(KV_APPLIED);
+	assert_true(request.order.carries);
+}
+
+static void a_write_that_the_holder_failed_leaves_the_content(void **state)
+{
+	(void)state;
+	restore();
+	handles_refuse_write(&m->handles, ID, 3);
+	WHEN_TAKEN_OVER();
+	assert_false(truncate_order_count_flush(arrive(FUSE_FLUSH, 30)));
+	assert_false(truncate_order_count_flush(arrive(FUSE_FLUSH, 32)));
+	assert_true(handles_get(&m->handles, ID)->awaits_undo);
+	THEN_TRUNCATIONS_FOLLOW(0);
+}
+
+static void a_daemon_that_has_left_sends_no_truncation(void **state)
+{
+	(void)state;
+	proposed_before = proposed_count;
+	takeover_state_freeze(m->config.takeover_state);
+	THEN_TRUNCATIONS_FOLLOW(0);
+	WHEN_TAKEN_OVER();
+	THEN_TRUNCATIONS_FOLLOW(1);
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
@@ -181,6 +232,10 @@ int main(void)
 		TEST(an_unanswered_open_leaves_no_handle),
 		TEST(an_unanswered_setattr_is_recognised_again),
 		TEST(a_replayed_flush_counts_once),
+		TEST(a_late_truncation_is_not_sent_unasked),
+		TEST(a_late_truncation_is_still_carried_by_a_write),
+		TEST(a_write_that_the_holder_failed_leaves_the_content),
+		TEST(a_daemon_that_has_left_sends_no_truncation),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
