@@ -11,6 +11,7 @@ return. Each line of input runs the next part of all cases. The traits are:
   session  the next daemon continues the session
   expiry   the leader ends the session of the killed daemon, and frees deleted files
   close    the session would be continued, but a close(2) fails meanwhile
+  gap      so much changes that the journal loses the changes of the cases
 """
 import ctypes
 import errno
@@ -334,11 +335,11 @@ def watch_gets_what_it_has_missed(here, there):
     os.unlink(there / "f")
     yield
     os.symlink("h", there / "end")
+    missed = ["CREATE g", "MODIFY g", "MOVED_FROM g", "MOVED_TO h", "DELETE_SELF", "DELETE f"]
     seen = []
     while "CREATE end" not in seen:
         seen += next_events(fd)
-    expect("events", seen, ["CREATE g", "MODIFY g", "MOVED_FROM g", "MOVED_TO h",
-                            "DELETE_SELF", "DELETE f", "CREATE end"])
+    expect("events", seen, ([] if "gap" in TRAITS else missed) + ["CREATE end"])
     os.close(fd)
 
 
@@ -354,7 +355,19 @@ def event_reader_misses_nothing(_here, there):
         if IS_LATE:
             expect("the read that waited", call.result(), "ETIMEDOUT")
             call = in_background(find_mark)
-        expect("the event", b"create" in call.result(PATIENCE_SECONDS), True)
+        found = call.result(PATIENCE_SECONDS)
+        expect(f"{found} is right", found == "EPIPE" if "gap" in TRAITS else b"create" in found, True)
+
+
+def journal_moves_on(_here, there):
+    """Each rename puts two paths of almost 4 KiB into a journal of 16 MiB."""
+    deep = there.joinpath(*["d" * 250] * 15)
+    yield
+    (deep / "0").mkdir(parents=True)
+    fd = os.open(deep, os.O_PATH)
+    for number in range(2400):
+        os.rename(str(number), str(number + 1), src_dir_fd=fd, dst_dir_fd=fd)
+    os.close(fd)
 
 
 CASES = {
@@ -378,6 +391,7 @@ CASES = {
     stores_never_undo_a_later_write: HAS_SHARED_MAPS,
     cached_attributes_do_not_outlive_the_daemon: True,
     stop_settles_a_truncation: True,
+    journal_moves_on: "gap" in TRAITS,
 }
 
 

@@ -159,6 +159,7 @@ round() { # WAY TRAITS: late.py explains the traits
 	does client before
 	"$1"
 	does client after
+	[[ $2 != *gap* ]] || must grep -q 'inotify has missed.*no longer has them' "${LOG[1]}"
 	end_programs "${MNT[1]}/$NAME" "${MNT[2]}/$NAME" "$2"
 	puppet_kill client
 	[ "$(stat -c %d "${MNT[1]}")" = "$mount" ] || fail "n1 has a new mount"
@@ -183,6 +184,7 @@ if [ -n "${LONG:-}" ]; then
 	round long_kill late,close
 	round no_quorum stop,late
 	round older_image stop,late
+	round older_image stop,late,gap
 	round repair stop,late
 	round new_disk stop,late
 	for n in 1 2 3; do

@@ -1,14 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# long half
 # set_back.sh - if a whole cluster is set back to copies of its data directories, it
 # gives its inode numbers out again. A kept mount is replaced then, so that no open
-# file becomes another one. PART=1 or PART=3 runs only the cluster of that size.
+# file becomes another one. The cluster has one node, or three if LONG is set.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/puppet.sh
-
-[ -n "${PART:-}" ] || exec bash -c 'PART=1 $0 && PART=3 $0' tests/cluster/takeover/set_back.sh
 
 start_all() {
 	local n
@@ -25,7 +24,7 @@ stop_all() {
 	done
 }
 
-cluster_begin "$PART"
+cluster_begin "$([ -z "${LONG:-}" ] && echo 1 || echo 3)"
 cluster_state "processes --holder $CLUSTER_DIR/holder"
 start_all
 stop_all
