@@ -224,9 +224,10 @@ static int on_replace(struct holder *h, int client, struct buffer *problem)
 	log_info("another holder replaces this one");
 	stop_answering(h);
 	if (h->daemon >= 0) {
-		held_mount_close(&h->mount);
+		(void)holder_send(client, HOLDER_LEAVING, "", NULL);
+	} else {
+		reply_done(h, client);
 	}
-	reply_done(h, client);
 	leave(h);
 	return 0;
 }
@@ -423,6 +424,9 @@ static bool replace_stand_in(struct holder *h)
 			log_error("%s", buffer_text(&problem));
 		}
 		close(reply.fd);
+	}
+	if (m.letter == HOLDER_LEAVING) { /* its daemon may read the device */
+		held_mount_close(&h->mount);
 	}
 	descriptors_close(&m.mount);
 	buffer_deinit(&problem);

@@ -274,22 +274,24 @@ static void use_path(struct holder_link *l, const char *path)
 	l->stand_in.holder = copy;
 }
 
-/* If a mount is alive there, its holder may be making its socket again. */
-static uint64_t first_stand_in_ms(const struct holder_link *l)
+/* Could a holder have the mount, although none listens? It may be making its
+ * socket again, or replacing a stand-in. A second one would read the device,
+ * too. */
+static bool may_have_holder(const struct holder_link *l, bool had_holder)
 {
-	int probe = l->mount.count > 0 ||
-				    holder_link_is_possible(l->stand_in.holder)
-			    ? -1
-			    : held_mount_probe(l->options->mountpoint);
+	int probe;
 
-	if (probe < 0) {
-		return 0;
+	if (l->mount.count > 0 || holder_link_is_possible(l->stand_in.holder)) {
+		return had_holder;
 	}
-	close(probe);
-	return clock_ms() + SUCCESSOR_MS;
+	probe = held_mount_probe(l->options->mountpoint);
+	if (probe >= 0) {
+		close(probe);
+	}
+	return probe >= 0;
 }
 
-int holder_link_open(const char *path, const struct options *o,
+int holder_link_open(const char *previous, const struct options *o,
 		     const struct descriptors *mount, struct holder_link **link,
 		     struct buffer *problem)
 {
@@ -298,7 +300,8 @@ int holder_link_open(const char *path, const struct options *o,
 
 	l->options = o;
 	l->stand_in = *o;
-	l->stand_in.holder = mem_strdup(path);
+	l->stand_in.holder =
+		mem_strdup(previous != NULL ? previous : o->holder);
 	l->claim = HOLDER_CLAIM;
 	l->socket = -1;
 	l->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -309,7 +312,9 @@ int holder_link_open(const char *path, const struct options *o,
 		l->mount.at[l->mount.count] =
 			fcntl(mount->at[l->mount.count], F_DUPFD_CLOEXEC, 0);
 	}
-	l->stand_in_ms = first_stand_in_ms(l);
+	if (may_have_holder(l, previous != NULL)) {
+		l->stand_in_ms = clock_ms() + SUCCESSOR_MS;
+	}
 	rc = await_replies(l, problem);
 	if (rc != 0) {
 		holder_link_close(l);

@@ -20,10 +20,11 @@ struct holder_link;
 /* Does a holder listen at this path? */
 bool holder_link_is_possible(const char *path);
 
-/* Claim the holder at path, which goes on answering the kernel. It is started if
- * there is none. mount: the descriptors that the daemon already has, or none;
- * borrowed. o is lent until holder_link_close(). This may fork. */
-MUST_USE int holder_link_open(const char *path, const struct options *o,
+/* Claim a holder, which goes on answering the kernel. It is started if there is
+ * none. mount: the descriptors that the daemon already has, or none; borrowed.
+ * previous: the socket of the holder that has had them, or NULL for o->holder. o
+ * is lent until holder_link_close(). This may fork. */
+MUST_USE int holder_link_open(const char *previous, const struct options *o,
 			      const struct descriptors *mount,
 			      struct holder_link **link,
 			      struct buffer *problem);

@@ -72,7 +72,7 @@ static int find_mount(const struct fd_store *s, struct buffer *problem)
 			"the holder at %s keeps a mount that is not at %s; in "
 			"a container, share the directory above it with "
 			"rshared; otherwise stop that holder",
-			s->options->holder, s->options->mountpoint);
+			holder_link_path(s->link), s->options->mountpoint);
 	}
 	return 0;
 }
@@ -94,16 +94,16 @@ static int renew(struct fd_store *s, struct kv *kv, const char *why,
 	return rc == 0 ? find_mount(s, problem) : rc;
 }
 
-/* After an upgrade that has changed the options, the holder so far is the one
- * that answers. */
-static const char *path_of_holder(const struct fd_store *s)
+/* That holder answers, even if an upgrade has changed the options. NULL: the
+ * daemon has inherited no mount that had one. */
+static const char *previous_holder(const struct fd_store *s)
 {
 	const char *recorded =
 		s->takeover_state != NULL
 			? takeover_state_head(s->takeover_state)->holder
 			: "";
 
-	return recorded[0] != '\0' ? recorded : s->options->holder;
+	return recorded[0] != '\0' ? recorded : NULL;
 }
 
 static int refuse_obstacle(const struct fd_store *s, struct buffer *problem)
@@ -121,7 +121,7 @@ static int refuse_obstacle(const struct fd_store *s, struct buffer *problem)
 int kept_mount_claim(struct fd_store *s, struct buffer *problem)
 {
 	struct descriptors inherited = fd_store_descriptors(s);
-	int rc = holder_link_open(path_of_holder(s), s->options, &inherited,
+	int rc = holder_link_open(previous_holder(s), s->options, &inherited,
 				  &s->link, problem);
 	const char *obstacle;
 

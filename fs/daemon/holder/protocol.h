@@ -31,10 +31,11 @@ enum holder_letter {
 	HOLDER_SERVE = 'S',   /* be my holder, and leave the device to me */
 	HOLDER_RENEW = 'R',   /* give the mount up, and make a new one */
 	HOLDER_DISMISS = 'D', /* exit, and leave the mount to me */
-	/* The request of another holder to a stand-in: exit. */
+	/* The request of another holder to a stand-in: exit. The reply is
+	 * HOLDER_LEAVING if a daemon will bring the mount. */
 	HOLDER_REPLACE = 'P',
-	/* Replies. The descriptors come with the first, except to a holder that
-	 * will get them from the daemon. The reason follows the other two. */
+	/* Replies. The descriptors come with the first, if there is a mount. The
+	 * reason follows the other two. */
 	HOLDER_DONE = 'K',
 	HOLDER_BUSY = 'B', /* the same request may succeed soon */
 	HOLDER_REFUSED = 'N',

@@ -402,6 +402,24 @@ static void a_stand_in_passes_its_mount_on(void **state)
 	stop(&r);
 }
 
+static void a_stand_in_leaves_that_to_its_daemon(void **state)
+{
+	struct running stand_in;
+	int daemon;
+
+	(void)state;
+	start(&stand_in, true);
+	daemon = client();
+	assert_int_equal(ask(daemon, "S1", 0), HOLDER_DONE);
+
+	assert_int_equal(ask_once("P", 0), HOLDER_LEAVING);
+
+	assert_int_equal(next_letter(daemon), HOLDER_LEAVING);
+	stop(&stand_in);
+	assert_int_equal(removed_count, 0);
+	close(daemon);
+}
+
 static void it_never_unmounts_under_a_daemon(void **state)
 {
 	struct running r;
@@ -444,6 +462,7 @@ int main(void)
 		TEST(other_users_are_refused_both_ways),
 		TEST(a_second_holder_is_refused),
 		TEST(a_stand_in_passes_its_mount_on),
+		TEST(a_stand_in_leaves_that_to_its_daemon),
 		TEST(it_never_unmounts_under_a_daemon),
 		TEST(another_file_is_not_taken_for_its_socket),
 	};
