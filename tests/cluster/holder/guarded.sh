@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# long
 # guarded.sh - with --keep-mount, the guard only restarts: the mount outlives a daemon
 # that does not come back in time. An upgrade keeps locks, and can turn the option on
 # and off or name another holder. PARTS=NAME runs one part.

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# long half
 # holder.sh - a holder can be started before its node, and can be killed or replaced
 # while that runs. umount and SIGTERM end it. PARTS=NAME runs one part.
 set -u
@@ -75,11 +76,13 @@ it_is_replaced_under_a_running_node() {
 	must rm "$CLUSTER_DIR/run"
 	restart_and_check
 
-	note "its socket is removed"
-	must node_stop 1
-	must rm -r "$CLUSTER_DIR/run"
-	kept_start 1
-	container_works 1
+	if [ -n "${LONG:-}" ]; then
+		note "its socket is removed"
+		must node_stop 1
+		must rm -r "$CLUSTER_DIR/run"
+		kept_start 1
+		container_works 1
+	fi
 	container_end 1
 	kept_umount 1
 }

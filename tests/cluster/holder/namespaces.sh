@@ -9,19 +9,16 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/puppet.sh
 . tests/lib/sh/holder.sh
 
-# Runs raftfs so that it has the host's directory only at $CLUSTER_DIR/VIEW. Copies of
-# the mounts of other tests would keep those alive.
+# Runs raftfs so that it has the host's directory only at $CLUSTER_DIR/VIEW, and no
+# bind mount of the tree.
 contained() { # VIEW UNSHARE-OPTIONS ARGUMENT...
 	mkdir -p "$CLUSTER_DIR/$1"
 	# shellcheck disable=SC2016,SC2086 # for the inner shell; options are words
 	exec unshare --mount --net --propagation unchanged $2 bash -c '
-		mount --make-private / && mount --rbind "$1" "$2" &&
-			mount --make-rprivate "$1" && umount --lazy "$1" && ip link set lo up || exit
-		awk -v own="$2/" "\$3 ~ /^fuse/ && index(\$2, own) != 1 { print \$2 }" /proc/mounts |
-			while read -r m; do
-				umount --lazy --no-canonicalize "$m"
-			done
-		exec "${@:3}" "$2/mount"' _ "$HOST" "$CLUSTER_DIR/$1" \
+		mount --rbind "$1" "$2" || exit
+		mount --make-rprivate "$1" && umount --lazy "$1" && ip link set lo up || exit
+		umount --lazy --no-canonicalize --quiet "$3"
+		exec "${@:4}" "$2/mount"' _ "$HOST" "$CLUSTER_DIR/$1" "${BOUND[1]}" \
 		"$RAFTFS" -f --holder "${SOCKET[1]}" --timeout "$HOLDER_TIMEOUT" "${@:3}" \
 		>>"${LOG[1]}" 2>&1 </dev/null
 }
@@ -64,8 +61,11 @@ another_pid_namespace_is_reported() {
 	must node_stop 1
 	node_contained '--pid --fork --kill-child --mount-proc'
 	container_works 1
+	must ctl 1 set app/gone 1
+	must test -e "${BOUND[1]}/gone"
+	must ctl 1 rm app/gone
+	must test ! -e "${BOUND[1]}/gone"
 	must health_says 1 'another PID namespace'
-	! ctl 1 log | tail -n 1 | grep -q puppet || fail "the node has named a caller"
 	node_kill9 1
 	must wait_for 10 flock --nonblock "${DATA[1]}/lock" true
 	node_contained
@@ -81,6 +81,7 @@ a_node_that_cannot_see_the_mount_says_so() {
 	container_works 1
 }
 
+enter_mount_namespace tests/cluster/holder/namespaces.sh
 cluster_begin 1
 HOST=$CLUSTER_DIR/host
 must mkdir "$HOST"

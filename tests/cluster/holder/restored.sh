@@ -62,6 +62,7 @@ is_replaced_by() { # OPTION...
 	must wait_for 10 health_says 1 'OK.*hid'
 }
 
+enter_mount_namespace tests/cluster/holder/restored.sh
 cluster_begin 1
 share_parent
 holder_begin

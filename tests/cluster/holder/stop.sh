@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# long half
 # stop.sh - with --keep-mount, bind mounts and open files outlive a stop, a crash,
 # a failed start and a long takeover. Meanwhile calls wait for --timeout and then
 # fail at once. Without the option a stop unmounts. PARTS=NAME runs one part.
@@ -49,7 +50,6 @@ calls_fail_and_detach_nothing() {
 	must umount "${MNT[1]}/app/inner"
 }
 
-# The holder must not wait for its socket's client, nor begin its wait again.
 a_failed_start_and_a_crash_keep_the_mount() {
 	node_kill9 1
 	fails_with 'belongs to' "$RAFTFS" --keep-mount --holder "${SOCKET[1]}" --id other \
@@ -93,8 +93,8 @@ holder_begin
 kept_start 1
 container_begin 1
 run_parts a_call_waits_for_the_next_daemon calls_fail_and_detach_nothing \
-	a_failed_start_and_a_crash_keep_the_mount the_holder_answers_during_a_long_start \
-	a_second_daemon_is_refused
+	a_failed_start_and_a_crash_keep_the_mount \
+	${LONG:+the_holder_answers_during_a_long_start a_second_daemon_is_refused}
 container_end 1
 kept_umount 1
 without_the_option_a_stop_unmounts

@@ -4,9 +4,6 @@
 # Holders and daemons of different users refuse each other.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
-# The user needs a /dev/fuse that is open to all.
-[ -n "${IN_NAMESPACE:-}" ] || [ "$(id -u)" != 0 ] ||
-	IN_NAMESPACE=1 exec unshare --mount --propagation private "tests/cluster/holder/user.sh"
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/puppet.sh
 . tests/lib/sh/holder.sh
@@ -24,10 +21,9 @@ stop() {
 	must wait_for 10 has_exited "$pid"
 }
 
+enter_mount_namespace tests/cluster/holder/user.sh # for a /dev/fuse that is open to all
 cluster_begin 1
 holder_begin
-# Copies of the mounts of other tests would keep those alive.
-awk '$3 ~ /^fuse\./ { print $2 }' /proc/mounts | xargs -r -n 1 umount --lazy --no-canonicalize
 export HOME=$CLUSTER_DIR/home XDG_RUNTIME_DIR=$CLUSTER_DIR/run
 cluster_state "processes $HOME/"
 must chmod 755 "$CLUSTER_DIR"

@@ -16,6 +16,19 @@
 declare -a SOCKET BOUND HOLDER
 HOLDER_TIMEOUT=$((2 * SLOW))
 
+# Runs the script again in a private mount namespace; call it before cluster_begin.
+# Copies of the mounts of other tests are removed, because they would keep those alive.
+enter_mount_namespace() { # SCRIPT
+	local place
+	if [ -z "${HAS_NAMESPACE:-}" ]; then
+		unshare --mount true || skip "needs mount namespaces"
+		HAS_NAMESPACE=1 exec unshare --mount --propagation private "$1"
+	fi
+	while read -r place; do
+		umount --lazy --no-canonicalize "$place"
+	done < <(awk '$3 == "fuse.raftfs" { print $2 }' /proc/mounts)
+}
+
 holder_begin() {
 	local i
 	for ((i = 1; i <= NODES; i++)); do
@@ -42,7 +55,7 @@ holder_start() { # N [OPTION...]: sets ${HOLDER[N]}
 		"${MNT[$1]}" >>"${LOG[$1]}" 2>&1 </dev/null &
 	HOLDER[$1]=$!
 	cluster_state "pid $! ${MNT[$1]}"
-	wait_for 15 holder_is "$1" $! && wait_for 15 node_is_mounted "$1" ||
+	wait_for 15 holder_is "$1" "${HOLDER[$1]}" && wait_for 15 node_is_mounted "$1" ||
 		fail "the holder of n$1 did not start"
 }
 holder_signal() { # N SIGNAL
@@ -55,9 +68,6 @@ holder_signal() { # N SIGNAL
 health_says() { ctl "$1" health | grep -q "$2"; } # N TEXT
 holder_is_claimed() { ctl "$1" health >/dev/null; } # N: there is no warning
 
-# The number of the FUSE connection, which a new mount would change while the bind
-# mount exists.
-connection_of() { findmnt --noheadings --output MAJ:MIN --mountpoint "$1" --nocanonicalize; }
 fails_with() { # TEXT COMMAND...: and in time
 	local said rc=0
 	said=$(LC_ALL=C within $((10 * SLOW)) "${@:2}" 2>&1) || rc=$?
