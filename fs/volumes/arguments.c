@@ -126,9 +126,6 @@ void arguments_parse(struct arguments *a, int argc, char **argv)
 		errx(EXIT_USAGE, "--directory takes a single name of letters, "
 				 "digits, '_', '.' and '-'");
 	}
-	if (a->socket[0] == '\0') {
-		errx(EXIT_USAGE, "--socket takes a path");
-	}
 	a->place.mount = checked_mountpoint(
 		optind < argc
 			? argv[optind]

@@ -48,6 +48,9 @@ int listener_open(const char *path)
 	int fd;
 	int rc = 0;
 
+	if (path[0] == '\0') { /* that would be an abstract socket */
+		return -ENOENT;
+	}
 	if (strlen(path) >= sizeof address.sun_path) {
 		return -ENAMETOOLONG;
 	}

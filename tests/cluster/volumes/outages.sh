@@ -4,6 +4,7 @@
 # Without the tree nothing is mounted, and Docker is still told which volumes exist.
 # long half
 # limit: 240
+set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/volumes.sh

@@ -305,6 +305,7 @@ def a_wrong_start_says_why(_):
             (["mnt"], 2, "absolute path"),
             (["--directory", "a/b", "/mnt"], 2, "single name"),
             (["--config", CLUSTER / "empty.conf"], 2, "no mount point"),
+            (["--socket", "", NODES[0].mount], 1, "No such file"),
             (["--socket", ONE, NODES[0].mount], 1, "Address already in use"),
             (["--state", CLUSTER / "p1", NODES[0].mount], 1, "another raftfs-volumes")]:
         done = attempt(BUILD / "raftfs-volumes", *other, *words)
