@@ -1,0 +1,89 @@
+{{/* SPDX-License-Identifier: Apache-2.0 */}}
+
+{{/* The beginning of the names of all objects. */}}
+{{- define "raftfs.name" -}}
+{{ .Release.Name }}{{ if not (contains "raftfs" .Release.Name) }}-raftfs{{ end }}
+{{- end }}
+
+{{/* The labels that select the pods of the release. */}}
+{{- define "raftfs.selector" -}}
+app.kubernetes.io/name: raftfs
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{/* The labels of other objects. Pods lack the version, which would replace them. */}}
+{{- define "raftfs.labels" -}}
+{{ include "raftfs.selector" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{/* (list $ HOST) gives HOST:PORT, with brackets around an IPv6 address. */}}
+{{- define "raftfs.address" -}}
+{{- $host := index . 1 -}}
+{{ contains ":" $host | ternary (printf "[%s]" $host) $host }}:{{ int (first .).Values.port }}
+{{- end }}
+
+{{/* (list $ MACHINES) gives NAME=HOST:PORT for each machine, separated by blanks. */}}
+{{- define "raftfs.members" -}}
+{{- $members := list }}
+{{- range $name, $host := index . 1 }}
+{{- $address := include "raftfs.address" (list (first $) $host) }}
+{{- $members = append $members (printf "%s=%s" $name $address) }}
+{{- end }}
+{{- join " " $members }}
+{{- end }}
+
+{{/* A list of names gives the affinity to these machines. A term can have only one name. */}}
+{{- define "raftfs.nodeAffinity" -}}
+nodeAffinity:
+  requiredDuringSchedulingIgnoredDuringExecution:
+    nodeSelectorTerms:
+      {{- range sortAlpha . }}
+      - matchFields: [{key: metadata.name, operator: In, values: [{{ quote . }}]}]
+      {{- end }}
+{{- end }}
+
+{{/* What all pods have in common. */}}
+{{- define "raftfs.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
+{{- with .Values.imagePullSecrets }}
+imagePullSecrets: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{- define "raftfs.image" -}}
+{{- $tag := .Values.image.tag | default .Chart.AppVersion -}}
+image: {{ printf "%s:%s" .Values.image.repository $tag | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- end }}
+
+{{/* The arguments that a node and its holder share. */}}
+{{- define "raftfs.mountArguments" -}}
+- --holder={{ .Values.runDirectory }}/holder
+- --timeout={{ int .Values.timeout }}
+{{- with .Values.mountOptions }}
+- -o
+- {{ join "," . | quote }}
+{{- end }}
+{{- end }}
+
+{{- define "raftfs.runVolume" -}}
+- name: run
+  hostPath: {path: {{ .Values.runDirectory }}, type: DirectoryOrCreate}
+{{- end }}
+
+{{/* The volumes of the pods that use a node. */}}
+{{- define "raftfs.nodeVolumes" -}}
+{{ include "raftfs.runVolume" . }}
+- name: data
+  hostPath: {path: {{ .Values.dataDirectory }}, type: DirectoryOrCreate}
+- name: scripts
+  configMap: {name: {{ include "raftfs.name" . }}-scripts}
+- name: tmp
+  emptyDir: {medium: Memory, sizeLimit: 1Mi}
+{{- end }}

@@ -1,0 +1,52 @@
+{{- /*
+SPDX-License-Identifier: Apache-2.0
+Refuses the values for which the schema has no rule, or no message that helps.
+*/ -}}
+{{- $voters := .Values.voters | default dict }}
+{{- $learners := .Values.learners | default dict }}
+{{- if or (lt (len $voters) 3) (gt (len $voters) 9) }}
+{{- $example := "voters: {n1: 10.0.0.1, n2: 10.0.0.2, n3: 10.0.0.3}" }}
+{{- fail (printf "voters has %d machines, but needs 3 to 9, as in %s" (len $voters) $example) }}
+{{- end }}
+{{- if gt (add (len $voters) (len $learners)) 64 }}
+{{- fail "voters and learners have more than 64 machines, which is the limit of a cluster" }}
+{{- end }}
+
+{{- range $name, $_ := $learners }}
+{{- if hasKey $voters $name }}
+{{- fail (printf "%s is in voters and in learners; remove one of the two" $name) }}
+{{- end }}
+{{- end }}
+
+{{- $owners := dict }}
+{{- range $name, $host := merge (dict) $voters $learners }}
+{{- $isName := regexMatch "^[A-Za-z0-9]([-.A-Za-z0-9]*[A-Za-z0-9])?$" $host }}
+{{- if not (or $isName (regexMatch "^[0-9A-Fa-f]*(:[0-9A-Fa-f]*){2,7}$" $host)) }}
+{{- fail (printf "%s has the address %q; give an IP address or a name, and no port" $name $host) }}
+{{- end }}
+{{- if hasKey $owners $host }}
+{{- fail (printf "%s and %s have the same address, %s" (get $owners $host) $name $host) }}
+{{- end }}
+{{- $_ := set $owners $host $name }}
+{{- end }}
+
+{{- range $name, $volume := .Values.volumes }}
+{{- if not (kindIs "string" (dig "mode" "" ($volume | default dict))) }}
+{{- fail (printf "volumes.%s.mode is a number; put it in quotes, as in \"0750\"" $name) }}
+{{- end }}
+{{- end }}
+
+{{- if and .Values.metrics.enabled (eq (int .Values.port) (int .Values.metrics.port)) }}
+{{- fail "port and metrics.port are the same; change one of them" }}
+{{- end }}
+{{- $data := printf "%s/" .Values.dataDirectory }}
+{{- $run := printf "%s/" .Values.runDirectory }}
+{{- if or (hasPrefix $data $run) (hasPrefix $run $data) }}
+{{- fail "one of dataDirectory and runDirectory contains the other; change one of them" }}
+{{- end }}
+
+{{- range .Values.tolerations }}
+{{- if has (.key | default "") (list "" "node.kubernetes.io/unschedulable") }}
+{{- fail "tolerations lets admin pods return to a drained machine; name the key of each taint" }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,19 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# application.sh - what the application pods of cluster.sh run. It sets one inotify watch and
+# opens one file, and keeps both for its whole life. It appends numbered lines to the file,
+# and notes in /tmp/written those that were acknowledged.
+#
+# usage: sh application.sh
+mkdir -p /data/events || exit 1
+inotifywait --monitor --event close_write --format %f /data/events >/tmp/events 2>/tmp/watch &
+exec 3>>"/data/lines.$MACHINE"
+start=$(date +%s) count=0
+trap 'exit 0' TERM
+while :; do
+	count=$((count + 1))
+	if echo "$start.$count" >&3; then
+		echo "$start.$count" >>/tmp/written
+	fi
+	sleep 0.5 # between two lines
+done

@@ -1,0 +1,104 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# long
+# chart.sh - the Helm chart passes `helm lint`, renders what its values say, and refuses wrong
+# values with a message that names them. It needs no cluster.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/kubernetes.sh
+
+CHART=packaging/helm/raftfs
+VOTERS='voters: {n1: 10.0.0.1, n2: 10.0.0.2, n3: 10.0.0.3}'
+export KUBECONFIG=/dev/null
+
+render() { # LINE...: of a file of values; sets SAID
+	SAID=$(printf '%s\n' "$@" | helm template store "$CHART" --namespace files -f - 2>&1)
+}
+has() { # TEXT...: the last output contains each
+	local text
+	for text; do
+		[[ $SAID == *"$text"* ]] || fail "no '$text' in: $SAID"
+	done
+}
+lacks() { [[ $SAID != *"$1"* ]] || fail "'$1' in: $SAID"; }
+refuses() { # MESSAGE LINE...
+	! render "${@:2}" || fail "accepted: ${*:2}"
+	has "$1"
+}
+
+it_passes_lint() {
+	must helm lint --strict --quiet "$CHART"
+	must helm lint --strict --quiet "$CHART" -f - <<-END
+		$VOTERS
+		learners: {n4: 10.0.0.4}
+		volumes: {a: {}}
+		metrics: {podMonitor: {enabled: true}}
+	END
+}
+
+it_has_the_version_of_raftfs() {
+	local version
+	version=$(sed -n 's/^VERSION = //p' Makefile)
+	must grep -qx "version: $version" "$CHART/Chart.yaml"
+	must grep -q "docker build .* raftfs:$version " docs/containers.md
+	must render "$VOTERS"
+	has "image: \"raftfs:$version\""
+}
+
+names_and_addresses_stay_as_written() {
+	must render 'voters: {"101": "fd00::1", a.example: a.example, "no": 10.0.0.3}' 'port: 7100'
+	has '--peers=101=[fd00::1]:7100,a.example=a.example:7100,no=10.0.0.3:7100' \
+		'values: ["101"]' 'values: ["no"]'
+}
+
+the_budget_lets_one_of_five_voters_go() {
+	must render 'voters: {a: a, b: b, c: c, d: d, e: e}'
+	has 'minAvailable: 9' 'replicas: 5'
+}
+
+an_existing_secret_is_used() {
+	must render "$VOTERS" 'existingSecret: mine'
+	has 'secretName: "mine"'
+	lacks 'kind: Secret'
+}
+
+a_volume_has_a_claim_in_each_namespace() {
+	must render "$VOTERS" 'volumes: {a: {}, b: {namespaces: [web, mail], mode: "2770"}, c: }'
+	has 'claimRef: {namespace: "'{'files", name: "'{a,c},{web,mail}'", name: "b'}'"}' \
+		'"a=0:0=0755 b=0:0=2770 c=0:0=0755"'
+}
+
+metrics_are_optional() {
+	must render "$VOTERS" 'metrics: {podMonitor: {enabled: true, labels: {release: prom}}}'
+	has 'kind: PodMonitor' '"release":"prom"'
+	must render "$VOTERS" 'metrics: {enabled: false}'
+	lacks prometheus
+}
+
+wrong_values_are_refused() {
+	refuses 'voters has 0 machines, but needs 3 to 9' ''
+	refuses 'voters has 2 machines' 'voters: {n1: 10.0.0.1, n2: 10.0.0.2}'
+	refuses voters 'voters: [n1, n2, n3]'
+	refuses lerners "$VOTERS" 'lerners: {n4: 10.0.0.4}'
+	refuses N_4 "$VOTERS" 'learners: {N_4: 10.0.0.4}'
+	refuses n4 "$VOTERS" 'learners: {n4: }'
+	refuses 'n3 is in voters and in learners' "$VOTERS" 'learners: {n3: 10.0.0.4}'
+	refuses 'n3 and n4 have the same address' "$VOTERS" 'learners: {n4: 10.0.0.3}'
+	refuses 'n4 has the address "10.0.0.4:7000"' "$VOTERS" 'learners: {n4: "10.0.0.4:7000"}'
+	refuses 'volumes.a.mode is a number' "$VOTERS" 'volumes: {a: {mode: 0750}}'
+	refuses ../a "$VOTERS" 'volumes: {../a: {}}'
+	refuses owner "$VOTERS" 'volumes: {a: {owner: www-data}}'
+	refuses 'port and metrics.port are the same' "$VOTERS" 'port: 7001'
+	refuses runDirectory "$VOTERS" 'runDirectory: /run'
+	refuses 'contains the other' "$VOTERS" 'runDirectory: /var/lib/raftfs-kubernetes/run'
+	refuses 'drained machine' "$VOTERS" 'tolerations: [{operator: Exists}]'
+}
+
+kubernetes_needs helm
+for promise in it_passes_lint it_has_the_version_of_raftfs names_and_addresses_stay_as_written \
+	the_budget_lets_one_of_five_voters_go an_existing_secret_is_used \
+	a_volume_has_a_claim_in_each_namespace metrics_are_optional wrong_values_are_refused; do
+	"$promise"
+	echo "ok - $promise"
+done
