@@ -145,7 +145,8 @@ a_wrong_image_can_be_corrected() {
 three_voters_found_a_cluster() {
 	type_section 'Install the chart'
 	gives n2 "cat $TREE/.raftfs/status" '*quorum: yes*members: 3*encrypted: yes*'
-	gives n3 "stat -c '%u:%g %a' $TREE/volumes/shared; ls -A $TREE/volumes" $'1000:1000 770\nshared'
+	gives n3 "stat -c '%u:%g %a' $TREE/volumes/shared" '1000:1000 770'
+	gives n3 "ls -A $TREE/volumes" shared
 	type_section 'Give a pod a volume'
 	eventually n3 "[ \$(grep -c ^hello- $TREE/volumes/shared/hello) = 2 ]"
 }
@@ -183,7 +184,7 @@ a_learner_joins_and_no_voter_restarts() {
 	must kubectl delete pod reader
 	MEMBERS+=' n4'
 	for name in $MEMBERS; do
-		soon 150 application_watches "$name" || fail "the application of $name did not start"
+		soon 150 application_watches "$name" || fail "no application runs on $name"
 	done
 	APPLICATIONS=$(identity application)
 	applications_go_on 'at first'
@@ -271,7 +272,8 @@ a_voter_without_a_quorum_runs_on_and_protects_the_others() {
 	# shellcheck disable=SC2046 # it is a list
 	must quietly k exec "$(pod voter n1)" -- \
 		$(pods voter n1 '.spec.containers[0].livenessProbe.exec.command[*]')
-	[ "$(identity voter n2) $(identity voter n3)" = "$others" ] || fail "a ready voter was taken"
+	[ "$(identity voter n2) $(identity voter n3)" = "$others" ] ||
+		fail "a ready voter was taken"
 	type_on n1 'ip route flush type blackhole'
 	settles daemonset/raftfs-voter
 	applications_go_on "after a node has started without a quorum"

@@ -104,8 +104,8 @@ host_boot() { # NAME...
 		mkdir -p "$MACHINES/$name"
 		ln -sfn "/proc/${HOST_INIT[$name]}/root" "$MACHINES/$name/root"
 		must wait_for 20 host_has_no_link "$name"
-		must ip link add "to-$name" up master switch type veth \
-			peer name eth0 address "02:00:00:00:00:${name#n}" netns "${HOST_INIT[$name]}"
+		must ip link add "to-$name" up master switch type veth peer name eth0 \
+			address "02:00:00:00:00:${name#n}" netns "${HOST_INIT[$name]}"
 		must on "$name" "ip address add 10.0.0.${name#n}/24 dev eth0 && ip link set eth0 up"
 	done
 }

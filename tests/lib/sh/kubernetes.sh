@@ -48,7 +48,8 @@ kubernetes_start_api() { # DIRECTORY TOKEN
 		--cert-dir="$1" --token-auth-file="$1/tokens" --allow-privileged \
 		--service-account-{key,signing-key}-file="$1/accounts.key" \
 		--service-account-issuer=https://10.0.0.254:6443 \
-		--service-cluster-ip-range=10.2.0.0/24 --kubelet-preferred-address-types=InternalIP \
+		--service-cluster-ip-range=10.2.0.0/24 \
+		--kubelet-preferred-address-types=InternalIP \
 		--disable-admission-plugins=ServiceAccount >"$SANDBOX/apiserver.log" 2>&1 &
 }
 
@@ -120,7 +121,8 @@ kubernetes_show_settings() { # NAME
 	for setting in vm/{overcommit_memory=1,panic_on_oom=0} kernel/panic{=10,_on_oops=1} \
 		kernel/keys/root_max{keys=1000000,bytes=25000000}; do
 		file=/run/${setting//\//.}
-		must on "$1" "echo ${setting#*=} >$file && mount --bind $file /proc/sys/${setting%=*}"
+		must on "$1" "echo ${setting#*=} >$file &&
+			mount --bind $file /proc/sys/${setting%=*}"
 	done
 }
 
@@ -134,8 +136,8 @@ kubernetes_add() { # NAME...
 	done
 	for name; do
 		for image in "$SANDBOX"/*.tar; do
-			SAID=$(on "$name" "ctr --connect-timeout 60s -n k8s.io images import $image") ||
-				fail "$name: $image: $SAID"
+			must host_run "$name" ctr --connect-timeout 60s --namespace k8s.io \
+				images import "$image" >/dev/null
 		done
 		host_spawn "$name" kubelet kubelet --config /root/kubelet.yaml \
 			--kubeconfig /root/.kube/config --node-ip "10.0.0.${name#n}"
