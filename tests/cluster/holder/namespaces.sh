@@ -60,10 +60,16 @@ the_holder_is_replaced() {
 another_pid_namespace_is_reported() {
 	must node_stop 1
 	node_contained '--pid --fork --kill-child --mount-proc'
+	must nsenter "--pid=/proc/${PID[1]}/ns/pid_for_children" bash -c \
+		"echo $((PUPPET[container] - 1)) >/proc/sys/kernel/ns_last_pid; sleep 600 & disown"
+	does container use 1, open "${BOUND[1]}/named", write x, close, use 0
+	must ctl 1 log >"$CLUSTER_DIR/journal"
+	must grep -q named "$CLUSTER_DIR/journal"
+	! grep sleep "$CLUSTER_DIR/journal" || fail "a caller was taken for another process"
 	container_works 1
-	must ctl 1 set app/gone 1
+	must ctl 1 set /app/gone 1
 	must test -e "${BOUND[1]}/gone"
-	must ctl 1 rm app/gone
+	must ctl 1 rm /app/gone
 	must test ! -e "${BOUND[1]}/gone"
 	must health_says 1 'another PID namespace'
 	node_kill9 1
