@@ -33,9 +33,10 @@ struct client_session {
 	uint32_t odd_timeout_ms;
 	/* The previous daemon's calls of kv_ref() are not repeated yet. */
 	bool is_resuming;
-	uint64_t continued;    /* the session of the previous daemon, or 0 */
-	uint64_t opened_index; /* what kv_open() has applied; constant */
-	size_t void_count;     /* void proposals in flight (session_resume.h) */
+	uint64_t continued; /* the session of the previous daemon, or 0 */
+	uint64_t
+		opened_index; /* known to be committed at kv_open(); constant */
+	size_t void_count;    /* void proposals in flight (session_resume.h) */
 	/* Signaled when the session ends or a void proposal is answered. */
 	pthread_cond_t ended;
 };

@@ -40,13 +40,22 @@ static bool is_alive(struct kv *kv, const struct kv_resume_point *resume_point)
 	       resume_point->next - resume_point->low <= LIMIT_WINDOW_PROPOSALS;
 }
 
+/* On a full disk, the state may lack entries of the log. */
+static uint64_t known_index(struct kv *kv)
+{
+	raft_index base, commit, last;
+
+	node_log(kv->node, &base, &commit, &last);
+	return commit > kv_applied(kv) ? commit : kv_applied(kv);
+}
+
 void kv_continue_session(struct kv *kv, const struct kv_session_resume *s)
 {
 	struct kv_resume_point *resume_point = s->resume_point;
 
 	kv->proposals.resume_point = resume_point;
 	kv->session.is_resuming = s->deadline_ms != 0;
-	kv->session.opened_index = kv->applier.applied.index;
+	kv->session.opened_index = known_index(kv);
 	if (resume_point == NULL || resume_point->session == 0) {
 		return;
 	}
@@ -159,7 +168,7 @@ bool kv_has_regained(struct kv *kv, uint64_t index, bool *has_gone_back)
 	bool is_new;
 
 	if (kv->session.opened_index >= index) {
-		return true;
+		return kv_applied(kv) >= index;
 	}
 	kv_give_up_continued_session(kv);
 	pthread_mutex_lock(&kv->lock);

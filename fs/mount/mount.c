@@ -251,10 +251,11 @@ void mount_close(struct mount *m)
 	finish(m);
 }
 
+/* The end of a repair may be waiting for a drop that is paused. */
 void mount_leave(struct mount *m)
 {
 	leave_mount(m);
-	stop_waits(m);
 	invalidate_queue_stop(&m->invalidations);
+	stop_waits(m);
 	finish(m);
 }

@@ -16,6 +16,7 @@
 
 static const char *mount_path;
 static struct subprocess process = {.socket = -1};
+static _Atomic pid_t own_pid; /* requests are served while it is stopped */
 
 /* --- In the injector: a function that fails returns -1 and sets errno ----- */
 
@@ -195,11 +196,12 @@ void injector_start(const char *mountpoint)
 {
 	process = subprocess_start(
 		&(struct subprocess_task){INJECTOR_NAME, serve, mountpoint});
+	own_pid = process.pid;
 }
 
 pid_t injector_pid(void)
 {
-	return process.pid;
+	return own_pid;
 }
 
 int injector_run(const struct injector_order *order)
@@ -220,4 +222,5 @@ void injector_disconnect(void)
 void injector_stop(void)
 {
 	subprocess_stop(&process);
+	own_pid = 0;
 }

@@ -68,20 +68,36 @@ static bool is_inherited(const struct absence *a, struct pending p)
 	return p.record != NULL && a->is_inherited[p.slot];
 }
 
+/* AB4 */
+static bool costs_session(const struct absence *a, struct pending p,
+			  struct bytes request)
+{
+	struct fuse_write_in in;
+
+	switch (kernel_request_header(request).opcode) {
+	case FUSE_FLUSH:
+		return true;
+	case FUSE_SETLK:
+	case FUSE_SETLKW:
+		return is_inherited(a, p) || kernel_request_is_unlock(request);
+	case FUSE_WRITE:
+		return !kernel_request_is_direct_write(request, &in);
+	default:
+		return false;
+	}
+}
+
 static void record_failure(struct absence *a, struct pending p,
 			   struct bytes request)
 {
 	struct takeover_state_head *head = takeover_state_head(a->state);
-	uint32_t opcode = kernel_request_header(request).opcode;
 
 	head->has_failed_requests = true;
 	if (add_refused(a, request)) {
 		keep(a, request);
 	}
-	if (opcode == FUSE_FLUSH || kernel_request_is_unlock(request) ||
-	    (is_inherited(a, p) &&
-	     (opcode == FUSE_SETLK || opcode == FUSE_SETLKW))) {
-		head->has_stray_locks = true;
+	if (costs_session(a, p, request)) {
+		head->must_end_session = true;
 	}
 }
 

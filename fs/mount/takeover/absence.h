@@ -12,7 +12,9 @@
  *   AB3  The last daemon may have begun to serve a request that fails. Its
  *        record stays, so that the next daemon can undo that.
  *   AB4  If a FLUSH, an unlock or such a request for a lock has failed, the
- *        session may have locks that no program will free. It is given up.
+ *        session may have locks that no program will free. It is given up. So it
+ *        is after a failed write-back: the stores are lost, and a database must
+ *        not go on with older shared memory (database_files.h, DB1).
  *
  * So at most two requests of each handle are kept. The holder may be of an
  * older release than the daemon (takeover_state.h, LE3). One thread. */

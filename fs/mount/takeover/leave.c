@@ -82,5 +82,7 @@ void leave_mount(struct mount *m)
 	if (kv_has_diverged(m->kv)) {
 		takeover_forbid(m->config.takeover_state);
 	}
+	/* Without a quorum, kv_close() cannot end it. */
+	takeover_state_head(m->config.takeover_state)->must_end_session = true;
 	takeover_state_freeze(m->config.takeover_state);
 }

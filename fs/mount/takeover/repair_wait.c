@@ -255,6 +255,9 @@ static void end_wait(struct repair_wait *w)
 	pthread_mutex_unlock(&w->lock);
 	release_due(w, UINT64_MAX);
 	invalidate_queue_await(&m->invalidations, UINT32_MAX);
+	if (mount_has_left(m)) {
+		return; /* the next daemon drops the pages */
+	}
 	w->has_old_pages = false;
 	takeover_state_head(m->config.takeover_state)->awaits_repair = false;
 	invalidate_queue_add_all(&m->invalidations);

@@ -271,7 +271,7 @@ static void end_absence(struct takeover_state *state)
 	takeover_state_clear_kept(state);
 	head->absent_since_ms = 0;
 	head->has_failed_requests = false;
-	head->has_stray_locks = false;
+	head->must_end_session = false;
 }
 
 /* --- Unanswered requests -------------------------------------------------- */
@@ -359,7 +359,7 @@ void takeover_resume(struct mount *m)
 	size_t count;
 
 	kv_await_saved_results(m->kv);
-	if (takeover_state_head(state)->has_stray_locks) {
+	if (takeover_state_head(state)->must_end_session) {
 		kv_give_up_continued_session(m->kv);
 	}
 	m->repair_wait = repair_wait_new(m);

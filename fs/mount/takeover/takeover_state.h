@@ -93,7 +93,7 @@ struct takeover_state_head {
 	_Atomic uint64_t shown_index;
 	/* absence.h. The next takeover clears these. */
 	_Atomic uint64_t absent_since_ms, kept_count;
-	atomic_bool has_failed_requests, has_stray_locks;
+	atomic_bool has_failed_requests, must_end_session;
 	/* fs/daemon/holder/mount_facts.h */
 	uint64_t pid_namespace;
 	char options[256];

@@ -356,7 +356,8 @@ def event_reader_misses_nothing(_here, there):
             expect("the read that waited", call.result(), "ETIMEDOUT")
             call = in_background(find_mark)
         found = call.result(PATIENCE_SECONDS)
-        expect(f"{found} is right", found == "EPIPE" if "gap" in TRAITS else b"create" in found, True)
+        expect("the next read", found == "EPIPE" or b"create" in found, True)
+        expect("events are lost", found == "EPIPE", "gap" in TRAITS)
 
 
 def journal_moves_on(_here, there):

@@ -45,11 +45,12 @@ long_kill() {
 	start_and_wait 60
 }
 are_freed() { # FILE: it lists inode numbers
+	local stored
 	sleep 1 # a backup is expensive
 	rm -rf "$CLUSTER_DIR/unpacked"
 	must ctl 2 snapshot save "$CLUSTER_DIR/backup" >/dev/null
-	"$BUILD/tests/tools/stored_inodes" "$CLUSTER_DIR"/{backup,unpacked} >"$CLUSTER_DIR/inodes" &&
-		! grep -qwFf "$1" "$CLUSTER_DIR/inodes"
+	stored=$("$BUILD/tests/tools/stored_inodes" "$CLUSTER_DIR"/{backup,unpacked}) &&
+		! grep -qwFf "$1" <<<"$stored"
 }
 longer_kill() {
 	node_kill9 1

@@ -156,6 +156,45 @@ static void a_session_that_may_have_expired_is_not_continued(void **state)
 	kv_fixture_done(fixture, "b", "b=ok:b; ");
 }
 
+static void only_the_continued_session_is_given_up(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	entry_unref(GIVEN_IN_FLIGHT(fixture));
+	crash(fixture);
+	succeed(fixture);
+	THEN_THE_RESULT_IS(fixture, "skipped");
+
+	kv_give_up_continued_session(fixture->kv);
+	assert_true(
+		kv_session_has_ended(fixture->kv, KV_FIXTURE_FIRST_SESSION));
+	fakenode_settle(fixture->node);
+	kv_give_up_continued_session(fixture->kv);
+	assert_true(kv_fixture_session_usable(fixture));
+}
+
+static void a_new_session_shows_whether_entries_are_lost(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	bool has_gone_back = false;
+	uint64_t had;
+
+	entry_unref(GIVEN_IN_FLIGHT(fixture));
+	had = kv_applied(fixture->kv);
+	crash(fixture);
+	succeed(fixture);
+	assert_true(kv_has_regained(fixture->kv, had, &has_gone_back));
+
+	assert_false(kv_has_regained(fixture->kv, had + 1, &has_gone_back));
+	assert_false(has_gone_back);
+	fakenode_commit_entry(fixture->node, command_end(77));
+	fakenode_settle(fixture->node);
+	assert_true(kv_has_regained(fixture->kv, had + 1, &has_gone_back));
+
+	assert_false(kv_has_regained(fixture->kv, had + 99, &has_gone_back));
+	assert_true(has_gone_back);
+}
+
 static bool reports_that_it_holds_all(struct kv_fixture *fixture)
 {
 	enum peer_kind kind;
@@ -197,6 +236,8 @@ int main(void)
 		KV_FIXTURE_TEST(the_outcome_is_unknown_at_the_deadline),
 		KV_FIXTURE_TEST(
 			a_session_that_may_have_expired_is_not_continued),
+		KV_FIXTURE_TEST(only_the_continued_session_is_given_up),
+		KV_FIXTURE_TEST(a_new_session_shows_whether_entries_are_lost),
 		KV_FIXTURE_TEST(
 			everything_is_held_until_the_holds_are_repeated),
 	};

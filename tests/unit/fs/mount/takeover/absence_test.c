@@ -134,10 +134,7 @@ static void more_releases_than_records_are_kept(void **state)
 
 static void one_failed_write_of_each_handle_is_kept(void **state)
 {
-	struct request write_back = request_of(FUSE_WRITE, 3);
-
 	(void)state;
-	write_back.write.write_flags = FUSE_WRITE_CACHE;
 	WHEN_THE_DAEMON_IS_GONE();
 	WHEN_ANSWERED(request_of(FUSE_WRITE, 1), ETIMEDOUT);
 	WHEN_ANSWERED(request_of(FUSE_WRITE, 1), ETIMEDOUT);
@@ -145,12 +142,11 @@ static void one_failed_write_of_each_handle_is_kept(void **state)
 	WHEN_THE_DAEMON_IS_GONE();
 	WHEN_ANSWERED(request_of(FUSE_WRITE, 1), ETIMEDOUT);
 	WHEN_ANSWERED(request_of(FUSE_WRITE, 2), EINTR);
-	WHEN_ANSWERED(write_back, ETIMEDOUT);
 	WHEN_ANSWERED(request_of(FUSE_LOOKUP, 0), ENOMEM);
 	assert_int_equal(head->kept_count, 2);
 	assert_int_equal(record_count(), 0);
 	assert_true(head->has_failed_requests);
-	assert_false(head->has_stray_locks);
+	assert_false(head->must_end_session);
 }
 
 static void a_request_of_the_daemon_fails_once_and_stays(void **state)
@@ -182,17 +178,23 @@ static void a_request_in_an_inbox_is_answered(void **state)
 
 static void only_some_failures_cost_the_session(void **state)
 {
+	struct request write_back = request_of(FUSE_WRITE, 3);
+
 	(void)state;
+	write_back.write.write_flags = FUSE_WRITE_CACHE;
 	(void)GIVEN_UNANSWERED(lock_of(F_WRLCK));
 	WHEN_THE_DAEMON_IS_GONE();
 	assert_int_equal(WHEN_THE_UNANSWERED_FAIL(), 1);
-	assert_true(atomic_exchange(&head->has_stray_locks, false));
+	assert_true(atomic_exchange(&head->must_end_session, false));
 	WHEN_ANSWERED(lock_of(F_UNLCK), ETIMEDOUT);
-	assert_true(atomic_exchange(&head->has_stray_locks, false));
+	assert_true(atomic_exchange(&head->must_end_session, false));
 	WHEN_ANSWERED(request_of(FUSE_FLUSH, 1), ETIMEDOUT);
-	assert_true(atomic_exchange(&head->has_stray_locks, false));
+	assert_true(atomic_exchange(&head->must_end_session, false));
+	WHEN_ANSWERED(write_back, ETIMEDOUT);
+	assert_true(atomic_exchange(&head->must_end_session, false));
+	assert_int_equal(head->kept_count, 0);
 	WHEN_ANSWERED(lock_of(F_WRLCK), ETIMEDOUT);
-	assert_false(head->has_stray_locks);
+	assert_false(head->must_end_session);
 }
 
 static void a_daemon_that_has_left_changes_no_record(void **state)
