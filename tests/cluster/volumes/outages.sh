@@ -19,6 +19,8 @@ uses_are() { # COUNT
 }
 uses_become() { wait_for 10 uses_are "$1" || fail "there are never $1 uses"; }
 trash_is_empty() { [ -z "$(ls -A "${MNT[2]}/volumes/.plugin/trash")" ]; }
+threads() { sed -n 's/^Threads:\t//p' "/proc/${PLUGIN[1]}/status"; }
+has_threads() { [ "$(threads)" -le "$1" ]; } # at most COUNT
 n2_leads() { # so that the failures of n1 cause no election
 	[ "$(leader_by 2)" = 2 ] || must ctl 2 transfer n2
 	must wait_for 20 cluster_is_one
@@ -86,6 +88,7 @@ uses_become 1
 says "in use on" 2 Remove Name=shared
 
 note "the node loses its session"
+idle_threads=$(threads)
 node_freeze 1
 uses_become 0
 if [ -n "${LONG:-}" ]; then
@@ -95,13 +98,14 @@ node_thaw 1
 uses_become 1
 
 if [ -n "${LONG:-}" ]; then
-	note "there is no quorum"
-	wait_for 10 test ! -e "$CLUSTER_DIR/p1/uses/unused@c" || fail "a late Mount counts"
-	wait_for 10 test -e "${MNT[2]}/volumes/other" || fail "the late Create has no effect"
+	note "the calls that were given up may take effect, except for Mount"
+	wait_for 30 has_threads "$idle_threads" || fail "calls of n1 never end"
+	[ ! -e "$CLUSTER_DIR/p1/uses/unused@c" ] || fail "a late Mount counts"
 	works 2 Remove Name=other
-	wait_for 10 test ! -e "$CLUSTER_DIR/p1/names/other" || fail "n1 remembers a volume"
-	wait_for 10 test ! -e "${MNT[2]}/volumes/spare" || fail "the late Remove has no effect"
 	works 1 Create Name=spare
+	wait_for 10 test ! -e "$CLUSTER_DIR/p1/names/other" || fail "n1 remembers a volume"
+
+	note "there is no quorum"
 	node_freeze 2
 	node_freeze 3
 	n1_serves_without_the_tree "no quorum"
