@@ -330,7 +330,7 @@ a_container_from_before_the_upgrade_gets_the_holder() {
 }
 
 fstab_may_keep_the_mount() {
-	grep '^none /mnt.*keep-mount' man/mount.raftfs.8 >"$ROOT/etc/fstab"
+	grep '^none /mnt.*keep_mount' man/mount.raftfs.8 >"$ROOT/etc/fstab"
 	run 'mkdir -p /mnt/raftfs && systemctl enable docker'
 	reboot
 	container_writes docker
