@@ -217,7 +217,7 @@ def failed_close_frees_its_lock(here, there):
 
 # --- SQLite --------------------------------------------------------------------
 
-WRITERS = {mode: ProcessPoolExecutor(1) for mode in ("delete", "wal")}
+WRITERS = {mode: ProcessPoolExecutor(1) for mode in ("delete", "wal", "raw")}
 TRANSACTIONS = {}  # in each writer
 
 
@@ -271,18 +271,25 @@ def sqlite_wal_survives(here, there):
     yield from sqlite_survives_a_lost_lock(here, there, "wal")
 
 
-def shared_memory_is_known_without_a_lookup(here, there):
-    """So it is if the node stops between the LOOKUP and the OPEN of one call."""
-    def lock_as_sqlite(fd):
-        return outcome(fcntl.lockf, fd, fcntl.LOCK_SH | fcntl.LOCK_NB, 1, 128)
+def lock_as_sqlite(directory):
+    fcntl.lockf(create(directory / "db"), fcntl.LOCK_EX, 1, 1 << 30)
+    return os.open(directory / "db-journal", os.O_PATH)
 
-    (here / "db-shm").touch()
-    path = os.open(here / "db-shm", os.O_PATH)
+
+def write_without_lookup(path_fd):
+    with opened(f"/proc/self/fd/{path_fd}") as fd:
+        return outcome(os.write, fd, b"x")
+
+
+def journal_is_fenced_without_a_lookup(here, _there):
+    """So it is opened if the node stops between the LOOKUP and the OPEN of one call."""
+    (here / "db-journal").touch()
+    path_fd = WRITERS["raw"].submit(lock_as_sqlite, here).result()
     yield
     yield
-    with open(f"/proc/self/fd/{path}", "r+b") as first, opened(there / "db-shm") as second:
-        expect("the locks", (lock_as_sqlite(first), lock_as_sqlite(second)), (None, "EAGAIN"))
-    os.close(path)
+    expect("a write", WRITERS["raw"].submit(write_without_lookup, path_fd).result(),
+           1 if KEEPS_SESSION else "EIO")
+    WRITERS["raw"].shutdown()
 
 
 # --- Memory maps ---------------------------------------------------------------
@@ -384,7 +391,7 @@ CASES = {
     release_is_kept_for_the_next_daemon: True,
     sqlite_journal_survives: True,
     sqlite_wal_survives: True,
-    shared_memory_is_known_without_a_lookup: True,
+    journal_is_fenced_without_a_lookup: True,
     read_only_map_stays_and_follows: True,
     watch_gets_what_it_has_missed: True,
     event_reader_misses_nothing: True,
