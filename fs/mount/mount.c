@@ -7,7 +7,10 @@
  * 2. The requests that wait for kv are interrupted and answered.
  * 3. The invalidation threads finish while requests are still served, because
  *    they may wait for pages that a READ has locked.
- * 4. The FUSE threads exit, the mount is removed, and the tables are freed. */
+ * 4. The FUSE threads exit, the mount is removed, and the tables are freed.
+ *
+ * A mount that is left to the next daemon has no threads that take requests or
+ * call the kernel when this begins (takeover/leave.h). */
 #include <errno.h>
 #include <poll.h>
 #include <string.h>

@@ -252,13 +252,11 @@ static void serve_kept_releases(struct mount *m)
 	     takeover_state_kept(m->config.takeover_state, i, &request); i++) {
 		struct fuse_in_header header =
 			kernel_request_header(buffer_bytes(&request));
+		struct fuse_buf buf = {.mem = request.data, .size = header.len};
+		struct pending unrecorded = {.unique = header.unique};
 
 		if (header.opcode != FUSE_WRITE) {
-			request_serve(m,
-				      &(struct fuse_buf){.mem = request.data,
-							 .size = header.len},
-				      (struct pending){.unique =
-							       header.unique});
+			request_serve(m, &buf, unrecorded);
 		}
 	}
 	buffer_deinit(&request);

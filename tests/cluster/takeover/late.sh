@@ -74,6 +74,7 @@ new_disk() {
 	must wait_for 10 calls_fail
 	does client during
 	must ctl 2 member replace n1 n1 "${ADDR[1]}"
+	# shellcheck disable=SC2034 # for node_launch
 	JOIN[1]=${ADDR[2]}
 	start_and_wait 60
 }
