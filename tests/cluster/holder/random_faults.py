@@ -121,8 +121,8 @@ class Inserter(Worker):
                     INSERT INTO rows VALUES ('{self.name}', {self.number}, randomblob(200));
                     UPDATE total SET count = count + 1;
                     COMMIT""")
-        except (sqlite3.OperationalError, MemoryError):
-            return False
+        except (sqlite3.DatabaseError, MemoryError):
+            return False  # SQLite calls EIO "malformed", so only stored() can tell damage
         return True
 
     def stored(self):
