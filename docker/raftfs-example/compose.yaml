@@ -1,0 +1,127 @@
+# SPDX-License-Identifier: Apache-2.0
+# Three nodes of raftfs on one machine, which serve a volume to two applications.
+#
+#   docker compose up --detach        (or docker-compose)
+#   docker compose exec app1 sh -c 'echo v >/data/key'
+#   docker compose exec app2 cat /data/key
+#   docker compose down --volumes
+#
+# Node N has the tree at /run/raftfs-example/nN/tree on the machine. Its holder keeps that mount
+# while the node's container is stopped or replaced. See docs/containers.md, "Only Docker".
+
+x-build: &build
+  context: ../..
+  dockerfile: docker/Dockerfile
+
+x-mounter: &mounter
+  pull_policy: never
+  pid: host # the kernel names callers by the process IDs of whoever mounted
+  devices: [/dev/fuse]
+  cap_add: [SYS_ADMIN, SYS_PTRACE]
+  security_opt: ['apparmor=unconfined'] # Docker's profile forbids mounting
+  restart: unless-stopped
+
+# The holders have the same image under another name, so a new image for the nodes spares them.
+x-holder: &holder
+  <<: *mounter
+  image: raftfs-holder
+  network_mode: none
+  entrypoint: >-
+    sh -c 'mkdir /shared/tree 2>/dev/null;
+    exec raftfs --hold -f --holder /shared/holder /shared/tree'
+  healthcheck:
+    test: test -S /shared/holder && grep -q ' /shared/tree ' /proc/self/mountinfo
+    interval: 2s
+
+x-node: &node
+  <<: *mounter
+  image: raftfs-node
+  command: >-
+    --keep-mount --holder /shared/holder --secret /secret/secret --listen 0.0.0.0:7000
+    --peers n1=n1:7000,n2=n2:7000,n3=n3:7000 /shared/tree
+  stop_grace_period: 15s
+  healthcheck:
+    test: "raftfsctl status | grep -qx 'quorum: yes'"
+    interval: 2s
+    start_period: 60s
+
+x-application: &application
+  image: debian:12-slim
+  command: sh -c 'trap exit TERM; while :; do sleep 1; done'
+  network_mode: none
+  restart: unless-stopped
+
+services:
+  secret: # makes the secret with which the nodes found an encrypted cluster, and exits
+    image: raftfs-node
+    build: *build
+    pull_policy: never
+    network_mode: none
+    entrypoint: sh -c 'test -e /secret/secret || raftfsctl secret /secret/secret'
+    volumes: ['secret:/secret']
+
+  holder1:
+    <<: *holder
+    build: *build
+    volumes: ['/run/raftfs-example/n1:/shared:rshared']
+  holder2:
+    <<: *holder
+    volumes: ['/run/raftfs-example/n2:/shared:rshared']
+  holder3:
+    <<: *holder
+    volumes: ['/run/raftfs-example/n3:/shared:rshared']
+
+  n1:
+    <<: *node
+    hostname: n1
+    volumes: ['/run/raftfs-example/n1:/shared:rshared', 'n1:/var/lib/raftfs', 'secret:/secret:ro']
+    depends_on:
+      holder1: {condition: service_healthy}
+      secret: {condition: service_completed_successfully}
+  n2:
+    <<: *node
+    hostname: n2
+    volumes: ['/run/raftfs-example/n2:/shared:rshared', 'n2:/var/lib/raftfs', 'secret:/secret:ro']
+    depends_on:
+      holder2: {condition: service_healthy}
+      secret: {condition: service_completed_successfully}
+  n3:
+    <<: *node
+    hostname: n3
+    volumes: ['/run/raftfs-example/n3:/shared:rshared', 'n3:/var/lib/raftfs', 'secret:/secret:ro']
+    depends_on:
+      holder3: {condition: service_healthy}
+      secret: {condition: service_completed_successfully}
+
+  directories: # makes the directories of the volumes in the tree, and exits
+    image: raftfs-node
+    pull_policy: never
+    network_mode: none
+    entrypoint: sh -c 'cd /shared/tree && test -e .raftfs && mkdir -p app'
+    volumes: ['/run/raftfs-example/n1:/shared']
+    depends_on:
+      n1: {condition: service_healthy}
+      n2: {condition: service_healthy}
+      n3: {condition: service_healthy}
+
+  app1:
+    <<: *application
+    volumes: ['app-on-n1:/data:nocopy']
+    depends_on:
+      directories: {condition: service_completed_successfully}
+  app2:
+    <<: *application
+    volumes: ['app-on-n2:/data:nocopy']
+    depends_on:
+      directories: {condition: service_completed_successfully}
+
+volumes:
+  secret:
+  n1:
+  n2:
+  n3:
+  # Docker never creates the directory of such a volume, so without the tree no container starts.
+  app-on-n1:
+    driver_opts: {type: none, o: bind, device: /run/raftfs-example/n1/tree/app}
+  app-on-n2:
+    driver_opts: {type: none, o: bind, device: /run/raftfs-example/n2/tree/app}
