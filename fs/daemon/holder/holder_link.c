@@ -143,6 +143,7 @@ static void on_message(struct holder_link *l, struct holder_message *m)
 		l->unanswered--;
 		l->is_claimed = true;
 		l->refusal = 0;
+		l->stand_in_ms = 0;
 	} else if (m->letter == HOLDER_BUSY || m->letter == HOLDER_REFUSED) {
 		on_refusal(l, m);
 	} else if (m->letter == HOLDER_LEAVING) {

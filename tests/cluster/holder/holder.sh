@@ -15,7 +15,6 @@ restart_and_check() {
 	kept_start 1
 	container_works 1
 }
-has_new_holder() { [ -S "${SOCKET[1]}" ] && ! has_exited "$(holder_of 1)"; }
 claims() { grep -c 'a holder keeps the mount again' "${LOG[1]}"; }
 has_more_claims() { [ "$(claims)" -gt "$1" ]; } # COUNT
 
@@ -42,7 +41,7 @@ it_mounts_before_the_node() {
 }
 
 it_is_replaced_under_a_running_node() {
-	local count
+	local count holder
 	holder_start 1
 	kept_start 1
 	container_begin 1
@@ -58,20 +57,22 @@ it_is_replaced_under_a_running_node() {
 	count=$(claims)
 	holder_start 1
 	must wait_for 10 has_more_claims "$count"
+	holder_signal 1 KILL # and a stop at once
+	must node_stop 1
+	holder_start 1
 	count=$(claims)
+	kept_start 1
+	container_works 1
 	holder_signal 1 TERM
 	wait "${HOLDER[1]}" || fail "exit code $? after SIGTERM"
 	container_works 1
 	must wait_for 10 has_more_claims "$count"
-	must node_stop 1
-	holder_start 1
-	kept_start 1
-	container_works 1
 
 	note "health warns while there is none"
+	holder=$(holder_of 1)
 	must mv "$CLUSTER_DIR/run" "$CLUSTER_DIR/run.old"
 	must ln -s /dev/null "$CLUSTER_DIR/run"
-	must kill -KILL "${HOLDER[1]}"
+	must kill -KILL "$holder"
 	must wait_for 10 health_says 1 'no holder keeps the mount'
 	must rm "$CLUSTER_DIR/run"
 	restart_and_check
