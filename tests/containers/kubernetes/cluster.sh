@@ -64,7 +64,7 @@ in_application() { # MACHINE LINE
 # Types lines from the guide's section, counted from 1.
 type_part() { type_lines "$(commands_of "$1" | sed -n "$2p")"; } # HEADING RANGE
 
-# The text of the application is an argument, so its image needs no file.
+# The script of the application is an argument, in which Kubernetes would expand $(...).
 start_applications() {
 	local script
 	script=$(sed 's/\$/$$/g; s/^/            /' tests/containers/kubernetes/application.sh)
@@ -257,6 +257,12 @@ eviction_is_refused() { # COMPONENT MACHINE
 	[[ $said == *'disruption budget'* ]] || fail "the eviction of $name: $said"
 }
 
+# "Started" means that the startup probe has succeeded.
+has_started_anew() { # MACHINE OLD-IDENTITY
+	[ "$(identity voter "$1")" != "$2" ] &&
+		[ "$(pods voter "$1" '.status.containerStatuses[*].started')" = 'true true' ]
+}
+
 a_voter_without_a_quorum_runs_on_and_protects_the_others() {
 	local others old
 	others="$(identity voter n2) $(identity voter n3)" old=$(identity voter n1)
@@ -266,9 +272,7 @@ a_voter_without_a_quorum_runs_on_and_protects_the_others() {
 	eviction_is_refused admin n2
 	eviction_is_refused voter n3
 	must k rollout restart daemonset/raftfs-voter
-	soon 90 eval '[[ $(identity voter n1) != "$old" &&
-		$(pods voter n1 ".status.containerStatuses[*].started") == "true true" ]]' ||
-		fail "the new pod of n1 has not passed its startup probe"
+	soon 90 has_started_anew n1 "$old" || fail "the new pod of n1 has not started"
 	# shellcheck disable=SC2046 # it is a list
 	must quietly k exec "$(pod voter n1)" -- \
 		$(pods voter n1 '.spec.containers[0].livenessProbe.exec.command[*]')
@@ -323,10 +327,9 @@ a_learner_replaces_a_lost_voter() {
 		fail "an application was restarted"
 }
 
-# The claim stays while the applications use it, so helm cannot wait for it.
 uninstalling_keeps_the_tree_and_exposes_no_local_disk() {
 	local name
-	type_lines "$(commands_of 'Back up and uninstall' | sed 's/ --wait$//')"
+	type_section 'Back up and uninstall'
 	gives n1 'raftfsctl snapshot ls tree.backup /volumes' '*shared*'
 	soon 90 eval '[ -z "$(k get pods -o name)" ]' || fail "pods are left"
 	! in_application n1 'echo lost >/data/lost' || fail "a write succeeded without raftfs"

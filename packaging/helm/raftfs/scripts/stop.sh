@@ -17,10 +17,11 @@ node_has_mount() { timeout 2 grep -q . "$run/tree/.raftfs/name"; }
 
 other=holder
 [ "$role" = node ] || other=node
+umask 077 # other users must not take the lock
 exec 9>"$run/stop.lock"
 flock -w 25 9 || exit 0
 until "${other}_has_mount" || [ "$SECONDS" -ge 25 ]; do
 	sleep 0.5
 done
 # This process keeps the lock until the container has exited.
-sleep 60 </dev/null >/dev/null 2>&1 &
+sleep 60 >/dev/null 2>&1 &
