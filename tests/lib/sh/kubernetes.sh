@@ -61,6 +61,7 @@ kubernetes_begin() {
 	for name in kubelet kubectl helm; do # the hosts hide directories such as /usr/local
 		must cp "$(type -P "$name")" "$dir/bin"
 	done
+	# shellcheck disable=SC2034 # for hosts.sh
 	HOST_PATH=$dir/bin
 	kubernetes_start_api "$dir" "$token"
 	export KUBECONFIG=$dir/config
