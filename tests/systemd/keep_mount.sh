@@ -366,11 +366,12 @@ the_volume_plugin_keeps_its_uses_until_a_reboot() {
 	run 'apt install --reinstall ./raftfs_*.deb'
 	must test "$(main_pid raftfs-volumes)" != "$pid"
 	volume_is_used
-	run "kill -KILL $(main_pid raftfs-volumes) && systemctl restart raftfs"
+	run 'systemctl restart raftfs'
 	volume_is_used
 	! plugin Remove Name=a || fail "a volume in use was removed"
 	reboot
 	the_shutdown_was_clean
+	run "kill -KILL $(main_pid raftfs-volumes)"
 	must plugin Remove Name=a
 }
 
