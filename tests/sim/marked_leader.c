@@ -17,6 +17,7 @@ struct pair {
 	uint64_t unable_since_ns; /* ML3 */
 	unsigned attempts;	  /* since the voter was last seen to lead */
 	uint64_t pause_until_ns;  /* after the last of those */
+	raft_index earlier_last;  /* of the leader, at the previous look */
 };
 
 static struct {
@@ -139,6 +140,8 @@ static bool could_take_over(int leader, int voter)
 	       has_majority(voter, is_sound_link);
 }
 
+/* The commit index alone does not tell, because all followers may lag far behind
+ * their leader. */
 static bool has_caught_up(int leader, int voter)
 {
 	struct raft_status s = status_of(leader);
@@ -146,6 +149,7 @@ static bool has_caught_up(int leader, int voter)
 
 	return raft_peer(sim_core(leader), sim_id(voter), &peer) == 0 &&
 	       peer.match >= s.commit &&
+	       peer.match >= marks.pairs[leader][voter].earlier_last &&
 	       raft_term_at(sim_core(leader), peer.match) == s.term;
 }
 
@@ -175,6 +179,7 @@ static void look_at_pair(int leader, int voter)
 			 "caught up %d ms ago",
 			 sim_name(leader), sim_name(voter), HAND_OVER_LIMIT_MS);
 	}
+	p->earlier_last = status_of(leader).last;
 }
 
 static void watch(void *context)
@@ -216,7 +221,9 @@ static void check_need(int leader, int voter)
 		sim_fail("ML2 %s hands over to %s without need",
 			 sim_name(leader), sim_name(voter));
 	}
-	if (since_ns != 0 && sim_now() - since_ns > UNABLE_MS * SIM_MS) {
+	/* The voter may have become able since the last look. */
+	if (since_ns != 0 && sim_now() - since_ns > UNABLE_MS * SIM_MS &&
+	    runs(voter) && is_unable(voter)) {
 		sim_fail("ML3 %s hands over to %s, which cannot lead",
 			 sim_name(leader), sim_name(voter));
 	}
