@@ -297,11 +297,10 @@ static bool is_in_replacement(const struct wire_config *c,
 		if (next->replaces != 0 &&
 		    (next == m || next->replaces == m->id)) {
 			buffer_printf(problem,
-				      "%s is about to replace %s: wait for "
-				      "that, or remove %s first",
+				      "%s is about to replace %s: repeat the "
+				      "command when that is done",
 				      next->name,
-				      config_of(c, next->replaces)->name,
-				      next->name);
+				      config_of(c, next->replaces)->name);
 			return true;
 		}
 	}

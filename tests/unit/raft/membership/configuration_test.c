@@ -561,8 +561,8 @@ static void a_demoted_newcomer_does_not_become_a_voter(void **state)
 
 static void neither_side_of_a_replacement_is_demoted(void **state)
 {
-	const char *line =
-		"n4 is about to replace n2: wait for that, or remove n4 first";
+	const char *line = "n4 is about to replace n2: repeat the command when "
+			   "that is done";
 	struct wire_config c = GIVEN_VOTERS(3);
 	(void)state;
 
