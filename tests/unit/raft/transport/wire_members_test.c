@@ -49,6 +49,38 @@ static void config_comes_through_whole_and_fits(void **state)
 	buffer_deinit(&body);
 }
 
+/* Logs and states have these bytes, so they must never change. */
+static void a_stored_mark_and_a_stored_demotion_are_read(void **state)
+{
+	static const char stored[] =
+		"\x0a\x10"
+		"cluster-cluster-"
+		"\x10\x05"
+		/* n1: a voter with a mark */
+		"\x1a\x14\x0a\x02n1\x11\x01\0\0\0\0\0\0\0\x1a\x03h:1\x48\x01"
+		/* n2: an outgoing voter that stays */
+		"\x1a\x16\x0a\x02n2\x11\x02\0\0\0\0\0\0\0\x1a\x03h:2"
+		"\x20\x03\x30\x01"
+		/* joint */
+		"\x20\x01";
+	static struct wire_config c;
+	struct buffer again = {0};
+	(void)state;
+
+	assert_int_equal(
+		wire_decode_config(bytes_of(stored, sizeof stored - 1), &c), 0);
+
+	assert_int_equal(c.level, 5);
+	assert_true(c.members[0].avoids_leading);
+	assert_false(c.members[1].avoids_leading);
+	assert_int_equal(c.members[1].standing, WIRE_OUTGOING);
+	assert_string_equal(config_becomes(&c.members[1]), "learner");
+	wire_encode_config(&again, &c);
+	assert_int_equal(again.size, sizeof stored - 1);
+	assert_memory_equal(again.data, stored, again.size);
+	buffer_deinit(&again);
+}
+
 static void founding_comes_through_and_its_ids_are_distinct(void **state)
 {
 	struct wire_config f = {
@@ -189,6 +221,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(config_comes_through_whole_and_fits),
+		cmocka_unit_test(a_stored_mark_and_a_stored_demotion_are_read),
 		cmocka_unit_test(
 			founding_comes_through_and_its_ids_are_distinct),
 		cmocka_unit_test(denial_comes_through),
