@@ -86,6 +86,7 @@ bool keepalives_hear(struct keepalives *k, const struct alive *a, uint64_t node,
 	e->applied = a->newest != 0 ? a->newest : a->applied;
 	e->low = a->low;
 	e->can_lead = a->can_lead;
+	e->unready = a->unready;
 	e->compared = a->compared;
 	e->ahead_ms = a->ahead_ms;
 	e->node = node;

@@ -129,6 +129,7 @@ static raft_id prepare_alive(struct kv *kv, uint64_t now,
 		.can_lead = kv->successor.can_lead,
 		.compared = kv->clocks.compared,
 		.ahead_ms = kv->clocks.ahead_ms,
+		.unready = kv->ready_voters.seen,
 	};
 
 	if (!kv->proposals.usable || kv->leader == 0 || kv->leading) {
@@ -356,6 +357,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	successor_tick(kv, status, now);
 	successor = space.to == 0 ? successor_of_marked(kv, status, now) : 0;
 	ready_voters_tick(&kv->ready_voters, status->raft.commit, now);
+	ready_voters_look(status, now, &kv->ready_voters.seen);
 	silent = client_session_tick(kv, now, quorum);
 	leader = alive_due(kv, now, &message);
 	leader_tasks_tick(kv, now);

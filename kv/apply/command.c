@@ -208,6 +208,10 @@ void alive_encode(const struct alive *a, struct buffer *out)
 	m.alive.newest = a->newest;
 	m.alive.has_part = a->part.count > 0;
 	m.alive.part = encode_position(&a->part);
+	static_assert(sizeof m.alive.unready == sizeof a->unready.ids,
+		      "proto/kv.options allows all voters");
+	m.alive.unready_count = (pb_size_t)a->unready.count;
+	memcpy(m.alive.unready, a->unready.ids, sizeof m.alive.unready);
 	codec_give(&m.alive.held, &held);
 	peer_encode(&m, out);
 }
@@ -321,6 +325,8 @@ int peer_decode(struct bytes message, enum peer_kind *kind, struct alive *a,
 		.held = held.found,
 		.newest = m.alive.newest,
 		.part = decode_position(&m.alive.part),
+		.unready = {.count = m.alive.unready_count},
 	};
+	memcpy(a->unready.ids, m.alive.unready, sizeof a->unready.ids);
 	return 0;
 }

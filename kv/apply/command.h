@@ -65,6 +65,12 @@ struct list_position {
 	uint32_t position;
 };
 
+/* Raft ids (ready_voters.h). A joint configuration has two sets of voters. */
+struct unready_voters {
+	size_t count;
+	uint64_t ids[2 * LIMIT_VOTERS];
+};
+
 /* kv.proto explains the fields. */
 struct alive {
 	uint64_t session;
@@ -78,6 +84,7 @@ struct alive {
 	struct bytes held; /* ids, each 8 bytes in big-endian order */
 	uint64_t newest;
 	struct list_position part; /* `held` fits into the rest of the list */
+	struct unready_voters unready;
 };
 
 enum clocks_verdict {
@@ -92,12 +99,6 @@ struct clocks_off {
 	size_t count;
 	uint64_t nodes[COMMAND_CLOCKS];
 	int64_t ahead_ms[COMMAND_CLOCKS];
-};
-
-/* Raft ids (ready_voters.h). A joint configuration has two sets of voters. */
-struct unready_voters {
-	size_t count;
-	uint64_t ids[2 * LIMIT_VOTERS];
 };
 
 struct heard {

@@ -28,12 +28,62 @@ static bool takes_part(const struct node_status *s, const struct node_member *m,
 	       now_ms < m->heard + READY_VOTERS_SILENT_MS;
 }
 
+static bool is_listed(const struct unready_voters *unready, raft_id id)
+{
+	for (size_t i = 0; i < unready->count; i++) {
+		if (unready->ids[i] == id) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static void add(struct unready_voters *unready, const struct node_member *m)
+{
+	if (m->voter && unready->count < COUNT_OF(unready->ids) &&
+	    !is_listed(unready, m->id)) {
+		unready->ids[unready->count++] = m->id;
+	}
+}
+
+void ready_voters_look(const struct node_status *s, uint64_t now_ms,
+		       struct unready_voters *unready)
+{
+	*unready = (struct unready_voters){0};
+	for (size_t i = 0; i < s->member_count; i++) {
+		if (!takes_part(s, &s->members[i], now_ms)) {
+			add(unready, &s->members[i]);
+		}
+	}
+}
+
+/* Add the voters that a voter names which is still counted. Then all voters that
+ * are left hear each other. */
+static void add_reported(const struct node_status *s,
+			 const struct keepalives *keepalives,
+			 struct unready_voters *unready)
+{
+	for (size_t i = 0; i < s->member_count; i++) {
+		const struct node_member *m = &s->members[i];
+		const struct keepalives_entry *report =
+			m->voter && !is_listed(unready, m->id)
+				? keepalives_last_report(keepalives, m->id)
+				: NULL;
+
+		for (size_t k = 0; report != NULL && k < s->member_count; k++) {
+			if (is_listed(&report->unready, s->members[k].id)) {
+				add(unready, &s->members[k]);
+			}
+		}
+	}
+}
+
 void ready_voters_judge(const struct ready_voters *r,
 			const struct node_status *s,
 			const struct keepalives *keepalives, bool is_low,
 			uint64_t now_ms, struct unready_voters *unready)
 {
-	unready->count = 0;
+	ready_voters_look(s, now_ms, unready);
 	for (size_t i = 0; i < s->member_count; i++) {
 		const struct node_member *m = &s->members[i];
 		const struct keepalives_entry *report =
@@ -43,12 +93,11 @@ void ready_voters_judge(const struct ready_voters *r,
 					   ? is_low
 					   : report != NULL && report->low;
 
-		if (m->voter && unready->count < COUNT_OF(unready->ids) &&
-		    (!takes_part(s, m, now_ms) || lacks_space ||
-		     m->match < r->commit_before)) {
-			unready->ids[unready->count++] = m->id;
+		if (lacks_space || m->match < r->commit_before) {
+			add(unready, m);
 		}
 	}
+	add_reported(s, keepalives, unready);
 }
 
 void ready_voters_hear(struct ready_voters *r,
@@ -56,16 +105,6 @@ void ready_voters_hear(struct ready_voters *r,
 {
 	r->told = *unready;
 	r->told_ms = now_ms;
-}
-
-static bool is_listed(const struct unready_voters *unready, raft_id id)
-{
-	for (size_t i = 0; i < unready->count; i++) {
-		if (unready->ids[i] == id) {
-			return true;
-		}
-	}
-	return false;
 }
 
 /* A node without a session sends no keep-alives, so the leader cannot tell it that

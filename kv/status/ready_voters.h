@@ -5,9 +5,12 @@
  * A voter is ready if writes could depend on it at once. It answers, is not under
  * repair, has not diverged, has free space, and is not behind. Only the leader
  * knows all of that, so it names the voters that are not ready in each answer to
- * a keep-alive. Every node adds those that it does not hear itself, because the
- * voters need each other for the next election. A leader of a release before 0.3.0
- * names none.
+ * a keep-alive. A leader of a release before 0.3.0 names none.
+ *
+ * The voters also need each other for the next election. So each node names those
+ * that it does not hear in its keep-alives, and counts them as not ready itself.
+ * Of two voters that both reach the leader but not each other, the leader counts
+ * one. With several broken links, the result may be too low.
  *
  * Nothing but reports depends on this. These functions take no lock and read no
  * clock: the caller holds the lock and passes all times. */
@@ -28,6 +31,7 @@ enum {
 struct ready_voters {
 	raft_index commit_before, commit_sampled;
 	uint64_t sampled_ms;
+	struct unready_voters seen; /* by ready_voters_look() */
 	struct unready_voters told; /* by the leader */
 	uint64_t told_ms;
 };
@@ -35,6 +39,9 @@ struct ready_voters {
 /* Call this at least once a period, whatever the role of the node. */
 void ready_voters_tick(struct ready_voters *r, raft_index commit,
 		       uint64_t now_ms);
+/* Name the voters that are not ready by what this node sees, for its keep-alives. */
+void ready_voters_look(const struct node_status *s, uint64_t now_ms,
+		       struct unready_voters *unready);
 /* As the leader, name the voters that are not ready. is_low: this node's disk is
  * nearly full. */
 void ready_voters_judge(const struct ready_voters *r,

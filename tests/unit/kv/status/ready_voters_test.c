@@ -164,6 +164,28 @@ static void a_follower_adds_what_it_knows_itself(void **state)
 	assert_int_equal(on_member(2), 0);
 }
 
+static void GIVEN_UNHEARD(raft_id by, raft_id id)
+{
+	struct alive a = {.session = by, .unready = {1, {id}}};
+
+	assert_true(keepalives_hear(&keepalives, &a, by, NOW_MS));
+}
+
+static void of_two_voters_without_a_link_only_one_counts(void **state)
+{
+	(void)state;
+	GIVEN_MEMBERS("vvvvvl");
+	GIVEN_UNHEARD(6, 2); /* no election needs a learner */
+	GIVEN_UNHEARD(4, 6);
+	assert_int_equal(on_the_leader(), 2);
+
+	GIVEN_UNHEARD(2, 3);
+	GIVEN_UNHEARD(3, 2);
+	assert_int_equal(on_the_leader(), 1);
+	assert_int_equal(on_member(6), 1);
+	keepalives_reset(&keepalives);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -174,6 +196,7 @@ int main(void)
 		cmocka_unit_test(all_members_learn_that_a_voter_is_behind),
 		cmocka_unit_test(a_voter_without_free_space_does_not_count),
 		cmocka_unit_test(a_follower_adds_what_it_knows_itself),
+		cmocka_unit_test(of_two_voters_without_a_link_only_one_counts),
 	};
 
 	return cmocka_run_group_tests_name("kv/status/ready_voters", tests,
