@@ -19,6 +19,7 @@
 #include "fs/daemon/holder/holder_socket.h"
 #include "fs/daemon/holder/protocol.h"
 #include "fs/daemon/shutdown.h"
+#include "fs/mount/takeover/takeover.h"
 #include "fs/status/mount_health.h"
 
 enum {
@@ -41,6 +42,7 @@ struct holder_link {
 	enum holder_letter claim; /* what a new connection begins with */
 	int socket;		  /* -1: there is no connection */
 	unsigned unanswered;	  /* requests on it */
+	bool is_wanted; /* a holder must keep the mount after a stop */
 	bool is_claimed;
 	bool is_unmounted;
 	uint64_t connect_ms, stand_in_ms; /* not earlier */
@@ -147,6 +149,7 @@ static void on_message(struct holder_link *l, struct holder_message *m)
 	} else if (m->letter == HOLDER_BUSY || m->letter == HOLDER_REFUSED) {
 		on_refusal(l, m);
 	} else if (m->letter == HOLDER_LEAVING) {
+		l->is_claimed = false;
 		l->stand_in_ms = clock_ms() + SUCCESSOR_MS;
 	} else if (m->letter == HOLDER_UNMOUNTED) {
 		l->is_unmounted = true;
@@ -207,7 +210,7 @@ void holder_link_start(struct holder_link *l)
 {
 	mount_health_set(MOUNT_HEALTH_NO_HOLDER, !l->is_claimed);
 	thread_start(&l->thread, "raftfs-link", keep_holder, l);
-	l->has_thread = true;
+	l->has_thread = l->is_wanted = true;
 }
 
 static void stop_thread(struct holder_link *l)
@@ -354,6 +357,7 @@ static void dismiss(struct holder_link *l)
 {
 	send_request(l, HOLDER_DISMISS);
 	disconnect(l);
+	l->is_wanted = false;
 	l->stand_in_ms = 0;
 	use_path(l, l->options->holder);
 }
@@ -375,25 +379,26 @@ int holder_link_take_device(struct holder_link *l, struct buffer *problem)
 	return rc;
 }
 
-/* A holder that was killed a moment ago is still replaced. One that was told to
- * exit is not, because whoever did that wants the mount to go. */
-bool holder_link_stop(struct holder_link *l)
+/* A claim that is still unanswered will do, because the descriptors are with it.
+ * After an unmount, a stand-in would mount again. */
+bool holder_link_stop(struct holder_link *l, const struct takeover_state *state)
 {
-	uint64_t until_ms = clock_ms() + STOP_MS;
-	bool is_wanted = l->has_thread;
+	uint64_t until_ms = clock_ms() + SUCCESSOR_MS + STOP_MS;
 
 	stop_thread(l);
-	if (!is_wanted) {
+	if (!l->is_wanted) {
 		return false;
 	}
 	l->connect_ms = 0;
-	for (int i = 0; i < 3; i++) { /* last words, the end, a new holder */
-		(void)step(l, 0);
+	if (l->socket >= 0) {
+		(void)step(l, 0); /* the holder may have exited just now */
 	}
-	while (l->socket >= 0 && !l->is_claimed && clock_ms() < until_ms) {
+	while (!l->is_claimed && !l->is_unmounted && clock_ms() < until_ms &&
+	       !takeover_is_unmounted(state)) {
 		(void)step(l, RETRY_MS);
 	}
-	return l->socket >= 0 && !l->is_unmounted;
+	l->is_wanted = l->socket >= 0 && !l->is_unmounted;
+	return l->is_wanted;
 }
 
 void holder_link_release(struct holder_link *l)

@@ -16,6 +16,7 @@
 #include "fs/daemon/options/options.h"
 
 struct holder_link;
+struct takeover_state;
 
 /* Does a holder listen at this path? */
 bool holder_link_is_possible(const char *path);
@@ -40,8 +41,11 @@ MUST_USE int holder_link_renew(struct holder_link *l, struct buffer *problem);
  * keeps the mount, or none without o->keeps_mount. Any other is dismissed. */
 MUST_USE int holder_link_take_device(struct holder_link *l,
 				     struct buffer *problem);
-/* The daemon stops. Return whether a holder will keep the mount. */
-bool holder_link_stop(struct holder_link *l);
+/* The daemon stops. Return whether a holder will keep the mount. If the holder
+ * has exited and the mount is in this namespace, this waits for the next one, as
+ * the thread would. It may be called again. */
+bool holder_link_stop(struct holder_link *l,
+		      const struct takeover_state *state);
 /* Give up the claim. Call it when no thread reads the device any more. */
 void holder_link_release(struct holder_link *l);
 void holder_link_close(struct holder_link *l); /* l may be NULL */

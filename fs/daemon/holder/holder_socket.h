@@ -37,8 +37,8 @@ bool holder_socket_is_reachable(const struct holder_socket *s);
 int holder_socket_accept(const struct holder_socket *s);
 void holder_socket_close(struct holder_socket *s); /* removes both files */
 
-/* STATUS_NOT_FOUND: nobody listens or accepts; problem is unchanged. STATUS_DENIED: another
- * user does, or this one may not connect. STATUS_IO. */
+/* STATUS_NOT_FOUND: nobody listens or accepts; problem is unchanged.
+ * STATUS_DENIED: another user listens, or this one may not connect. STATUS_IO. */
 MUST_USE int holder_socket_connect(const char *path, int *fd,
 				   struct buffer *problem);
 

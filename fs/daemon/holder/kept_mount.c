@@ -178,14 +178,17 @@ bool kept_mount_stays(const struct fd_store *s)
 {
 	struct pollfd device = {.fd = s->device};
 
-	return s->link != NULL && holder_link_stop(s->link) &&
+	return s->link != NULL &&
+	       holder_link_stop(s->link, s->takeover_state) &&
 	       !(poll(&device, 1, 0) > 0 &&
 		 takeover_is_unmounted(s->takeover_state));
 }
 
+/* The holder may have exited or been replaced since kept_mount_stays(). */
 void kept_mount_release(const struct fd_store *s)
 {
 	if (s->link != NULL) {
+		(void)holder_link_stop(s->link, s->takeover_state);
 		holder_link_release(s->link);
 	}
 }

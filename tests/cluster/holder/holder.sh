@@ -88,6 +88,42 @@ it_is_replaced_under_a_running_node() {
 	kept_umount 1
 }
 
+is_leaving() { ! grep -qsx raftfs-link "/proc/${PID[1]}"/task/*/comm; }
+
+it_may_exit_around_a_stop() {
+	local injector
+	holder_start 1
+	kept_start 1
+	container_begin 1
+
+	note "just before"
+	holder_signal 1 TERM
+	must node_stop 1
+	must node_is_mounted 1
+	kept_start 1
+	container_works 1
+
+	note "replaced during the stop, which waits for the injector"
+	injector=$(pgrep --parent "${PID[1]}" --exact raftfs-inotify) || fail "n1 has no injector"
+	freeze "$injector"
+	must kill "${PID[1]}"
+	must wait_for 10 is_leaving
+	holder_start 1
+	must kill -CONT "$injector"
+	wait "${PID[1]}" || fail "n1 exits with $?"
+	kept_start 1
+	container_works 1
+
+	note "no holder mounts again after umount"
+	container_end 1
+	holder_signal 1 TERM
+	must umount "${MNT[1]}"
+	wait "${PID[1]}" || fail "n1 exits with $? after umount"
+	PID[1]=''
+	must wait_for 10 holder_is_gone 1
+	! node_is_mounted 1 || fail "the mount is back"
+}
+
 sigterm_without_a_daemon_unmounts() {
 	holder_start 1
 	kept_start 1
@@ -124,4 +160,4 @@ cluster_begin 1
 holder_begin
 run_parts it_mounts_before_the_node it_is_replaced_under_a_running_node \
 	sigterm_without_a_daemon_unmounts a_dead_mount_is_replaced \
-	it_waits_beside_a_node_without_the_option
+	it_waits_beside_a_node_without_the_option ${LONG:+it_may_exit_around_a_stop}
