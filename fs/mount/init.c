@@ -20,8 +20,10 @@
 #include "fs/mount/init.h"
 #include "fs/mount/request.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <linux/fuse.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -117,6 +119,23 @@ static bool is_reply(const struct iovec *parts)
 	return ((const struct fuse_out_header *)parts[0].iov_base)->unique != 0;
 }
 
+/* When the mount has ended, a write fails with ENOENT, which libfuse expects.
+ * Recent kernels refuse a notification with EINVAL instead.
+ *
+ * The thread that is answered may free the parts before the call returns, and a
+ * sanitizer would look at them after writev(). So the system call is made
+ * directly. */
+static ssize_t write_parts(int fd, struct iovec *parts, int count)
+{
+	struct pollfd device = {.fd = fd};
+	ssize_t size = syscall(SYS_writev, fd, parts, count);
+
+	if (size < 0 && errno == EINVAL) {
+		errno = poll(&device, 1, 0) > 0 ? ENOENT : EINVAL;
+	}
+	return size;
+}
+
 static ssize_t device_writev(int fd, struct iovec *parts, int count,
 			     void *context)
 {
@@ -142,10 +161,7 @@ static ssize_t device_writev(int fd, struct iovec *parts, int count,
 		}
 	}
 	atomic_fetch_add_explicit(&m->answers, 1, memory_order_release);
-	/* The thread that is answered may free the parts before this call
-	 * returns, and a sanitizer would look at them after writev(). So the
-	 * system call is made directly. */
-	return syscall(SYS_writev, fd, parts, count);
+	return write_parts(fd, parts, count);
 }
 
 int init_attach_device(struct mount *m, int device)
