@@ -6,7 +6,7 @@
 #   docker compose exec app2 cat /data/key
 #   docker compose down --volumes
 #
-# Node N has the tree at /run/raftfs-example/nN/tree on the machine. Its holder keeps that mount
+# Node N has the tree at /mnt/raftfs-example/nN/tree on the machine. Its holder keeps that mount
 # while the node's container is stopped or replaced. See docs/containers.md, "Only Docker".
 
 x-build: &build
@@ -25,20 +25,23 @@ x-mounter: &mounter
 x-holder: &holder
   <<: *mounter
   image: raftfs-holder
+  volumes: ['/mnt:/mnt:rshared']
   network_mode: none
+  # Without the tree, the link `volumes` leads nowhere, so no application can start on the disk.
   entrypoint: >-
-    sh -c 'mkdir /shared/tree 2>/dev/null;
-    exec raftfs --hold -f --holder /shared/holder /shared/tree'
+    sh -c 'mkdir -p $$AT; mkdir $$AT/tree 2>/dev/null;
+    test -L $$AT/volumes || ln -sT tree/volumes $$AT/volumes &&
+    exec raftfs --hold -f --holder $$AT/holder $$AT/tree'
   healthcheck:
-    test: test -S /shared/holder && grep -q ' /shared/tree ' /proc/self/mountinfo
+    test: test -S $$AT/holder && grep -q " $$AT/tree " /proc/self/mountinfo
     interval: 2s
 
 x-node: &node
   <<: *mounter
   image: raftfs-node
-  command: >-
-    --keep-mount --holder /shared/holder --secret /secret/secret --listen 0.0.0.0:7000
-    --peers n1=n1:7000,n2=n2:7000,n3=n3:7000 /shared/tree
+  entrypoint: >-
+    raftfs -f --supervise --keep-mount --secret /secret/secret --listen 0.0.0.0:7000
+    --peers n1=n1:7000,n2=n2:7000,n3=n3:7000
   stop_grace_period: 15s
   healthcheck:
     test: "raftfsctl status | grep -qx 'quorum: yes'"
@@ -63,42 +66,45 @@ services:
   holder1:
     <<: *holder
     build: *build
-    volumes: ['/run/raftfs-example/n1:/shared:rshared']
+    environment: {AT: /mnt/raftfs-example/n1}
   holder2:
     <<: *holder
-    volumes: ['/run/raftfs-example/n2:/shared:rshared']
+    environment: {AT: /mnt/raftfs-example/n2}
   holder3:
     <<: *holder
-    volumes: ['/run/raftfs-example/n3:/shared:rshared']
+    environment: {AT: /mnt/raftfs-example/n3}
 
   n1:
     <<: *node
     hostname: n1
-    volumes: ['/run/raftfs-example/n1:/shared:rshared', 'n1:/var/lib/raftfs', 'secret:/secret:ro']
+    command: --holder /mnt/raftfs-example/n1/holder /mnt/raftfs-example/n1/tree
+    volumes: ['/mnt:/mnt:rshared', 'n1:/var/lib/raftfs', 'secret:/secret:ro']
     depends_on:
       holder1: {condition: service_healthy}
       secret: {condition: service_completed_successfully}
   n2:
     <<: *node
     hostname: n2
-    volumes: ['/run/raftfs-example/n2:/shared:rshared', 'n2:/var/lib/raftfs', 'secret:/secret:ro']
+    command: --holder /mnt/raftfs-example/n2/holder /mnt/raftfs-example/n2/tree
+    volumes: ['/mnt:/mnt:rshared', 'n2:/var/lib/raftfs', 'secret:/secret:ro']
     depends_on:
       holder2: {condition: service_healthy}
       secret: {condition: service_completed_successfully}
   n3:
     <<: *node
     hostname: n3
-    volumes: ['/run/raftfs-example/n3:/shared:rshared', 'n3:/var/lib/raftfs', 'secret:/secret:ro']
+    command: --holder /mnt/raftfs-example/n3/holder /mnt/raftfs-example/n3/tree
+    volumes: ['/mnt:/mnt:rshared', 'n3:/var/lib/raftfs', 'secret:/secret:ro']
     depends_on:
       holder3: {condition: service_healthy}
       secret: {condition: service_completed_successfully}
 
-  directories: # makes the directories of the volumes in the tree, and exits
+  setup: # makes the directory of the volumes in the tree, and exits
     image: raftfs-node
     pull_policy: never
     network_mode: none
-    entrypoint: sh -c 'cd /shared/tree && test -e .raftfs && mkdir -p app'
-    volumes: ['/run/raftfs-example/n1:/shared']
+    entrypoint: sh -c 'cd /mnt/raftfs-example/n1/tree && test -e .raftfs && mkdir -p volumes'
+    volumes: ['/mnt:/mnt:rslave']
     depends_on:
       n1: {condition: service_healthy}
       n2: {condition: service_healthy}
@@ -106,22 +112,17 @@ services:
 
   app1:
     <<: *application
-    volumes: ['app-on-n1:/data:nocopy']
+    volumes: ['/mnt/raftfs-example/n1/volumes/app:/data']
     depends_on:
-      directories: {condition: service_completed_successfully}
+      setup: {condition: service_completed_successfully}
   app2:
     <<: *application
-    volumes: ['app-on-n2:/data:nocopy']
+    volumes: ['/mnt/raftfs-example/n2/volumes/app:/data']
     depends_on:
-      directories: {condition: service_completed_successfully}
+      setup: {condition: service_completed_successfully}
 
 volumes:
   secret:
   n1:
   n2:
   n3:
-  # Docker never creates the directory of such a volume, so without the tree no container starts.
-  app-on-n1:
-    driver_opts: {type: none, o: bind, device: /run/raftfs-example/n1/tree/app}
-  app-on-n2:
-    driver_opts: {type: none, o: bind, device: /run/raftfs-example/n2/tree/app}

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # One machine of a cluster: a node of raftfs, which serves a volume to an application. The node has
-# the machine's host name and network, and the tree is at /run/raftfs-machine/tree.
+# the machine's host name and network, and the tree is at /mnt/raftfs-machine/tree.
 #
 # It needs /etc/raftfs/secret, and RAFTFS_PEERS in a file ".env" beside this one. See
 # docs/containers.md, "On three machines".
@@ -21,12 +21,15 @@ services:
     <<: *mounter
     image: raftfs-holder # another name, so a new image for the node spares the holder
     network_mode: none
+    environment: {AT: /mnt/raftfs-machine}
+    # Without the tree, the link `volumes` leads nowhere, so no application can start on the disk.
     entrypoint: >-
-      sh -c 'mkdir /shared/tree 2>/dev/null;
-      exec raftfs --hold -f --holder /shared/holder /shared/tree'
-    volumes: ['/run/raftfs-machine:/shared:rshared']
+      sh -c 'mkdir -p $$AT; mkdir $$AT/tree 2>/dev/null;
+      test -L $$AT/volumes || ln -sT tree/volumes $$AT/volumes &&
+      exec raftfs --hold -f --holder $$AT/holder $$AT/tree'
+    volumes: ['/mnt:/mnt:rshared']
     healthcheck:
-      test: test -S /shared/holder && grep -q ' /shared/tree ' /proc/self/mountinfo
+      test: test -S $$AT/holder && grep -q " $$AT/tree " /proc/self/mountinfo
       interval: 2s
 
   node:
@@ -34,9 +37,9 @@ services:
     image: raftfs-node
     network_mode: host
     command: >-
-      --keep-mount --holder /shared/holder --secret /run/secrets/raftfs
-      --peers "${RAFTFS_PEERS:?is not set in .env}" /shared/tree
-    volumes: ['/run/raftfs-machine:/shared:rshared', 'node:/var/lib/raftfs']
+      --keep-mount --holder /mnt/raftfs-machine/holder --secret /run/secrets/raftfs
+      --peers "${RAFTFS_PEERS:?is not set in .env}" /mnt/raftfs-machine/tree
+    volumes: ['/mnt:/mnt:rshared', 'node:/var/lib/raftfs']
     secrets: [raftfs]
     stop_grace_period: 15s
     healthcheck:
@@ -46,28 +49,25 @@ services:
     depends_on:
       holder: {condition: service_healthy}
 
-  directories: # makes the directories of the volumes in the tree, and exits
+  setup: # makes the directory of the volumes in the tree, and exits
     image: raftfs-node
     pull_policy: never
     network_mode: none
-    entrypoint: sh -c 'cd /shared/tree && test -e .raftfs && mkdir -p app'
-    volumes: ['/run/raftfs-machine:/shared']
+    entrypoint: sh -c 'cd /mnt/raftfs-machine/tree && test -e .raftfs && mkdir -p volumes'
+    volumes: ['/mnt:/mnt:rslave']
     depends_on:
       node: {condition: service_healthy}
 
   app: # put your own here
     image: debian:12-slim
     command: sh -c 'trap exit TERM; while :; do sleep 1; done'
-    volumes: ['app:/data:nocopy']
+    volumes: ['/mnt/raftfs-machine/volumes/app:/data']
     restart: unless-stopped
     depends_on:
-      directories: {condition: service_completed_successfully}
+      setup: {condition: service_completed_successfully}
 
 volumes:
   node:
-  # Docker never creates the directory of such a volume, so without the tree no container starts.
-  app:
-    driver_opts: {type: none, o: bind, device: /run/raftfs-machine/tree/app}
 
 secrets:
   raftfs:

@@ -80,13 +80,13 @@ another_user_gets_events() {
 }
 
 nothing_is_mounted_or_local() {
-	gives n1 'grep raftfs-example /proc/mounts; find /run/raftfs-example -path "*/tree/*"' ''
+	gives n1 'grep raftfs-example /proc/mounts; find /mnt/raftfs-example -path "*/tree/*"' ''
 }
 
 does_not_start_without_the_tree() {
 	compose down
 	nothing_is_mounted_or_local
-	gives n1 "$COMPOSE run --rm --no-deps -T app1 echo started" '*no such file or directory*'
+	gives n1 "$COMPOSE run --rm --no-deps -T app1 echo started" '*/volumes: file exists*'
 	nothing_is_mounted_or_local
 	compose up --detach
 	gives n1 "$COMPOSE exec -T app2 cat /data/key" v
@@ -110,6 +110,7 @@ walk() {
 	compose_type 'Take the example down'
 	nothing_is_mounted_or_local
 	gives n1 'docker ps --all --quiet; docker volume ls --quiet --filter name=raftfs' ''
+	type_on n1 'rm -r /mnt/raftfs-example'
 }
 
 host_boot n1
