@@ -1,0 +1,122 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# long
+# limit: 300
+# bind_mounts.sh - what docs/containers.md says about bind mounts, a node that is down, SQLite
+# and hidden files is true for real containers, and its commands work as they are written.
+#
+# The hosts have no systemd, so a small script stands in for systemctl. The units have their
+# tests in tests/systemd/.
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+. tests/lib/sh/hosts.sh
+. tests/lib/sh/images.sh
+. tests/lib/sh/typing.sh
+# shellcheck disable=SC2034 # for typing.sh
+DOCUMENTS=(README.md docs/containers.md)
+command -v sqlite3 >/dev/null || skip "needs sqlite3"
+hosts_begin "$@"
+
+HOSTS='n1 n2 n3'
+BIND='--mount type=bind,src=/mnt/raftfs/web,dst=/data debian:12-slim'
+
+install_package() { # NAME
+	host_start_docker "$1"
+	type_on "$1" 'docker load --input $SANDBOX/tools.tar && mkdir /etc/raftfs /mnt/raftfs'
+	type_on "$1" "echo 'mountpoint = /mnt/raftfs' >/etc/raftfs/raftfs.conf"
+	install -m 755 /dev/stdin "$SANDBOX/$1/usr/local/bin/systemctl" <<-'END'
+		#!/bin/bash -e
+		conf=/etc/raftfs/raftfs.conf
+		log=$SANDBOX/$HOSTNAME.node.log
+		start() { exec raftfs -f --supervise --config $conf &>>$log; }
+		case $* in
+		'start raftfs' | 'enable --now raftfs') start & echo $! >/run/node.pid ;;
+		'stop raftfs') kill "$(</run/node.pid)" && flock /var/lib/raftfs/lock true ;;
+		'reload raftfs') raftfsctl --config $conf upgrade ;;
+		*) exit 1 ;;
+		esac
+		[ "$1" != start ] || until raftfsctl status &>/dev/null; do sleep 0.1; done
+	END
+}
+
+in_web() { echo "docker exec web sh -c '$1'"; }
+
+only_v_starts_on_the_local_disk() {
+	gives n1 "docker run --rm $BIND true" '*bind source path does not exist*'
+	type_on n1 'docker run --rm -v /mnt/raftfs/web:/data debian:12-slim touch /data/early'
+}
+
+found_the_cluster() {
+	local name
+	type_lines "$(commands_of 'Run a cluster' | grep -v 'apt install')"
+	for name in $HOSTS; do eventually "$name" 'raftfsctl health'; done
+}
+
+hidden_files_are_found() {
+	gives n1 'raftfsctl health' '*hidden below the mount point*'
+	type_section Troubleshooting
+	gives n1 'ls /srv/rescued/web' early
+}
+
+# A shell in the container of n1 keeps files open, and runs the lines that it is told.
+shell_start() {
+	type_on n1 "$(in_web 'mkfifo /tmp/lines')"
+	type_on n1 "docker exec --detach web sh -c 'exec bash <>/tmp/lines'"
+}
+shell_gives() { # LINE PATTERN
+	host_run n1 docker exec -i web sh -c 'rm -f /tmp/said; cat >/tmp/lines' \
+		<<<"{ $1; } >/tmp/saying 2>&1; mv /tmp/saying /tmp/said"
+	eventually n1 "$(in_web 'test -e /tmp/said')"
+	gives n1 "$(in_web 'cat /tmp/said')" "$2"
+}
+
+the_table_of_a_stopped_node_is_true() {
+	shell_start
+	shell_gives 'cd /data; exec 3>>open 4>>locked; flock 4' ''
+	shell_gives 'inotifywait --monitor /data >/tmp/events 2>&1 3>&- 4>&- & true' ''
+	eventually n1 "$(in_web 'grep established /tmp/events')"
+	gives n2 "$(in_web 'flock --nonblock /data/locked true || echo busy')" busy
+	type_on n1 'systemctl stop raftfs'
+	shell_gives 'echo early >&3' '*Connection timed out'
+	shell_gives 'cat /data/unknown' '*@(Cannot allocate memory|Connection timed out)'
+	gives n1 "docker run --rm $BIND true; echo \$?" $'*\n12[567]'
+	type_on n2 "$(in_web 'flock --nonblock /data/locked touch /data/missed')"
+	type_on n1 'systemctl start raftfs'
+	eventually n1 "$(in_web 'touch /data/probe')"
+	shell_gives 'echo late >&3; cat /data/open' late
+	shell_gives 'echo late >&4' '*Input/output error'
+	eventually n1 "$(in_web 'grep missed /tmp/events')"
+	type_on n1 "docker run --rm $BIND true"
+}
+
+sql() { echo "docker exec web sqlite3 /data/app.db '$1'"; }
+sqlite_is_shared_without_wal() {
+	type_on n1 "$(sql 'PRAGMA journal_mode = WAL; CREATE TABLE t (host)')"
+	shell_gives 'mkfifo /tmp/sql; sqlite3 /data/app.db <>/tmp/sql &>/tmp/rows & true' ''
+	shell_gives 'echo "SELECT count(*) FROM t;" >/tmp/sql' ''
+	eventually n1 "$(in_web 'grep -x 0 /tmp/rows')"
+	gives n2 "$(sql 'INSERT INTO t VALUES (2)')" '*locking protocol*'
+	shell_gives 'echo .quit >/tmp/sql; wait $!' ''
+	type_section 'What suits raftfs'
+	shell_gives 'sqlite3 /data/app.db <>/tmp/sql &>/tmp/rows & true' ''
+	shell_gives 'echo "INSERT INTO t VALUES (1) RETURNING 111;" >/tmp/sql' ''
+	eventually n1 "$(in_web 'grep -x 111 /tmp/rows')"
+	eventually n2 "$(sql 'INSERT INTO t VALUES (2)')"
+	gives n3 "$(sql 'SELECT sum(host) FROM t; PRAGMA integrity_check')" $'3\nok'
+}
+
+shopt -s extglob
+image_of_tools "$SANDBOX/tools.tar" debian:12-slim bash flock inotifywait sqlite3
+# shellcheck disable=SC2086 # it is a list
+host_boot $HOSTS
+for name in $HOSTS; do install_package "$name"; done
+only_v_starts_on_the_local_disk
+found_the_cluster
+type_section 'Bind mounts'
+must test "$SAID" = hello
+gives n3 "$(in_web 'grep raftfs /proc/mounts')" '* /data fuse.raftfs *'
+hidden_files_are_found
+type_section 'While a node is down'
+must test "$SAID" = news
+the_table_of_a_stopped_node_is_true
+sqlite_is_shared_without_wal
