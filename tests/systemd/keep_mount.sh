@@ -39,12 +39,13 @@ add_unit() { printf '%s\n' "${@:2}" >"$ROOT/etc/systemd/system/$1"; } # NAME LIN
 
 # Like "docker run -v /mnt/raftfs/NAME:/srv", the container makes its directory and
 # binds it in a mount namespace. It appends rising numbers through one descriptor, and
-# records on the disk which were acknowledged. It takes a second to stop.
+# records on the disk which were acknowledged. It takes $2 seconds to stop, and
+# the pod takes longer than Docker, whose order would otherwise cover it.
 add_container() {
 	cat >"$ROOT/root/container" <<-'END'
 		mkdir -p "/mnt/raftfs/$1" && mount --bind "/mnt/raftfs/$1" /srv || exit
 		exec 3>/srv/numbers 4>"/root/$1.acknowledged" || exit
-		trap 'sleep 1; echo stopped >/srv/end; exit' TERM
+		trap 'sleep "$2"; echo stopped >/srv/end; exit' TERM
 		for ((i = 1; ; i++)); do
 			/bin/echo "$i" >&3 2>/dev/null && echo "$i" >&4
 			sleep 0.05
@@ -61,10 +62,10 @@ add_engines() {
 		"${install[@]}"
 	add_unit docker.service '[Unit]' \
 		{Wants,After}='network-online.target containerd.service' \
-		'[Service]' "ExecStart=-$container docker" KillMode=mixed "${install[@]}"
+		'[Service]' "ExecStart=-$container docker 1" KillMode=mixed "${install[@]}"
 	add_unit kubelet.service '[Unit]' {Wants,After}=network-online.target \
 		'[Service]' Type=oneshot RemainAfterExit=yes \
-		"ExecStart=$in_pod $container pod" \
+		"ExecStart=$in_pod $container pod 4" \
 		"${install[@]}"
 	# The network comes after containerd, and later than calls wait for a daemon.
 	add_unit slow-network.service '[Unit]' After=containerd.service \
