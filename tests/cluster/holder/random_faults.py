@@ -155,18 +155,21 @@ class Container:
         mount("--make-rprivate", "/")
         inherited = [path for path, kind in mounts().items() if kind == "fuse.raftfs"]
         mount("--bind", source, self.volume)
-        mount("--types", "tmpfs", "tmpfs", self.volume / "cache/tmp")
-        mount("--bind", "/etc/passwd", self.volume / "config")
+        mount("--types", "tmpfs", "tmpfs", self.volume / "etc/tmp")
+        mount("--bind", "/etc/passwd", self.volume / "etc/config")
         for path in inherited:
             subprocess.run(["umount", "--lazy", "--no-canonicalize", path], check=False)
-        self.mounts = [self.volume, self.volume / "cache/tmp", self.volume / "config"]
-        threading.Thread(target=self._look_up_mounts, daemon=True).start()
+        self.mounts = [self.volume, self.volume / "etc/tmp", self.volume / "etc/config"]
 
-    def _look_up_mounts(self):
-        while True:
-            for path in self.mounts:
-                os.access(path, os.F_OK)
-            time.sleep(PAUSE_SECONDS)
+    def walk(self):
+        """Look the mount points up without a pause, for a moment. Without a daemon, a path
+        fails before its look-up, so a fault has to hit one that is under way."""
+        def repeat(path):
+            end = time.monotonic() + 3 * PAUSE_SECONDS
+            while time.monotonic() < end and os.access(path, os.F_OK):
+                pass
+        for path in self.mounts[1:] * 2:
+            threading.Thread(target=repeat, args=(path,), daemon=True).start()
 
     def _check(self):
         for worker in self.workers:

@@ -32,6 +32,11 @@ outage() {
 	pause_up_to $((TIMEOUT_MS / 2))
 }
 
+# The kernel of n1 caches nothing, so its faults hit look-ups most often.
+READS=('' strict fresh fresh)
+launch() { kept_launch "$1" --reads "${READS[$1]}" "${@:2}"; } # N [OPTION...]
+start() { kept_start "$1" --reads "${READS[$1]}"; }            # N
+
 # --- Holders ------------------------------------------------------------------
 
 has_new_holder() { # N PID
@@ -67,24 +72,24 @@ await_exit() { # N
 	wait "${PID[$1]}" 2>/dev/null
 	PID[$1]=''
 }
-come_back() { mark "$1" && outage && kept_start "$1"; }
+come_back() { mark "$1" && outage && start "$1"; }
 
 stop() { must node_stop "$1" && come_back "$1"; }
-restart() { must node_stop "$1" && kept_start "$1"; }
+restart() { must node_stop "$1" && start "$1"; }
 stop_two() {
 	local other=$(($1 % 3 + 1))
 	must node_stop "$1"
 	must node_stop "$other"
 	outage
-	kept_launch "$1"
+	launch "$1"
 	outage
-	kept_start "$other"
+	start "$other"
 }
 wrong_option() {
 	must node_stop "$1"
-	kept_launch "$1" --reads strcit
-	node_ends "$1" strcit
-	kept_launch "$1" --id nobody # is refused only when the data directory is open
+	launch "$1" --inotify wacthed
+	node_ends "$1" wacthed
+	launch "$1" --id nobody # is refused only when the data directory is open
 	node_ends "$1" nobody
 	come_back "$1"
 }
@@ -92,7 +97,7 @@ stop_during_start() {
 	local signals=(TERM KILL)
 	must node_stop "$1"
 	pause_up_to "$TIMEOUT_MS"
-	kept_launch "$1"
+	launch "$1"
 	pause_up_to $((300 * SLOW))
 	draw 2
 	must kill "-${signals[DRAWN]}" "${PID[$1]}"
@@ -169,6 +174,7 @@ one_round() {
 	pause_up_to 500
 	note "round $ROUND: $fault n$n"
 	MARKS=("$ROUND-after") FROZEN_MS=0
+	does "c$n" walk
 	"$fault" "$n"
 	wait_for 30 cluster_is_one || fail "the nodes are not one cluster"
 	must make_mark $((n % 3 + 1)) "$ROUND-after"
@@ -181,8 +187,8 @@ one_round() {
 
 start_containers() {
 	local n
-	must mkdir -p "${MNT[1]}"/app/{marks,cache/tmp}
-	must touch "${MNT[1]}"/app/{config,host-lines}
+	must mkdir -p "${MNT[1]}"/app/{marks,etc/tmp}
+	must touch "${MNT[1]}"/app/{etc/config,host-lines}
 	must ln "${MNT[1]}/app/host-lines" "${MNT[1]}/host-lines"
 	for n in 1 2 3; do
 		puppet_python "c$n" "$n" tests/cluster/holder/random_faults.py \
@@ -219,7 +225,7 @@ guard_begin 3
 holder_begin
 NODE_OPTIONS+=" --session-timeout $((SESSION_MS / 1000))"
 for n in 1 2 3; do
-	kept_launch "$n"
+	launch "$n"
 done
 wait_for 30 cluster_is_one || fail "the nodes do not become one cluster"
 start_containers
