@@ -6,10 +6,12 @@
 # have one tree. The leader's container is killed while clients write, and
 # returns. All containers are stopped and started. No acknowledged change is
 # lost. In the long half, one container is cut off from the network, and one
-# that lost its volume is replaced.
+# that lost its volume is replaced, and docker/raftfs-example builds and runs
+# the real image.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/docker/engine.sh
+. tests/lib/sh/compose.sh
 
 PROJECT=raftfstest
 NODES='n1 n2 n3'
@@ -19,9 +21,8 @@ WRITERS=()
 NETWORK=${PROJECT}_raftfs
 
 compose() {
-	local command=(docker compose)
-	! command -v docker-compose >/dev/null || command=(docker-compose)
-	timeout 120 "${command[@]}" --project-name "$PROJECT" \
+	# shellcheck disable=SC2086 # it may be two words
+	timeout 120 $COMPOSE --project-name "$PROJECT" \
 		--file docker/compose.yaml "$@"
 }
 
@@ -340,7 +341,22 @@ data_outlives_containers() {
 	compose down --timeout 15 >/dev/null 2>&1 && start_all && all_read news back
 }
 
+# The layers are cached by now. tests/containers/example.sh has the other promises.
+example_builds_and_runs() (
+	local section
+	export CLONE=$TOP HOST_DIRECTORY=$TOP COMPOSE="DOCKER_BUILDKIT=0 $COMPOSE"
+	docker rmi --force --no-prune raftfs-node raftfs-holder >/dev/null 2>&1
+	for section in 'Only Docker' "Replace a node's container"; do
+		ON_LIMIT=200 compose_type_lines "$(commands_of "$section" |
+			sed 's/docker build/DOCKER_BUILDKIT=0 &/')"
+		must test "$SAID" = v
+	done
+	compose_type 'Take the example down'
+	gives n1 'grep raftfs-example /proc/mounts' ''
+)
+
 declare -A CONTAINER
+compose_find
 engine_begin "$@"
 WORK=$TMPDIR
 export RAFTFS_SECRET=$WORK/secret
@@ -379,4 +395,5 @@ check 'after member replace it joins and catches up' is_replaced
 check 'by a snapshot' came_by_snapshot n2
 check 'it counts as a voter' newcomer_counts
 check 'all trees are equal again' trees_are_equal
+check 'the example builds its images and runs' example_builds_and_runs
 finish
