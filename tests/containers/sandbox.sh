@@ -14,8 +14,12 @@ declare -A SET_UP=(
 	[unified]='umount --lazy /sys/fs/cgroup && mount -t cgroup2 cgroup2 /sys/fs/cgroup'
 	[bare]='umount --lazy /sys/fs/cgroup'
 )
+# In the machine's own cgroup namespace, a new mount of cgroup2 would reset the options of the
+# machine's mount, such as nsdelegate.
 on() { # KIND LINE
-	KEEP='' unshare --mount sh -c "${SET_UP[$1]}"' && exec "$@"' sh \
+	local namespaces=(--mount)
+	[ "$1" != unified ] || namespaces+=(--cgroup)
+	KEEP='' unshare "${namespaces[@]}" sh -c "${SET_UP[$1]}"' && exec "$@"' sh \
 		tests/lib/sh/sandbox.sh bash -c "$2" 2>&1
 }
 

@@ -8,7 +8,7 @@
 #   - The command has namespaces of its own. Its network is a loopback device.
 #   - /run is empty, and no variable names an engine, a cluster or a proxy.
 #   - All filesystems are read-only, except for the new directory $SANDBOX, which has
-#     $HOME and $TMPDIR, and for $SANDBOX_WRITABLE.
+#     $HOME and $TMPDIR, and for $SANDBOX_WRITABLE. /dev is that of this machine.
 #   - /sys and /proc/sys are read-only, except for the settings of its own network.
 #     The kernel may still load modules that an engine needs.
 #   - Its control groups, of version 1 or 2, begin below those of the caller.
