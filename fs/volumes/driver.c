@@ -188,9 +188,11 @@ static json_t *serve_remove(const struct plugin *p, const struct layout *l,
 		trash_wake(p->trash);
 		answer = json_object();
 	} else if (rc == -EBUSY && host.size > 0) {
-		answer = driver_error("the volume %s is in use on %s; stop its "
-				      "containers first",
-				      r->name, buffer_text(&host));
+		answer =
+			driver_error("the volume %s is in use on %s; stop its "
+				     "containers first; if there are none, see "
+				     "raftfs-volumes(8)",
+				     r->name, buffer_text(&host));
 	} else {
 		answer = failure(p, r, rc);
 	}

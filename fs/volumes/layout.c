@@ -161,6 +161,9 @@ static const char *cause_of(int rc)
 	case -ETIMEDOUT:
 		return "there is no quorum, or the node does not run; see "
 		       "raftfsctl health";
+	case -ENOSPC:
+		return "the tree or a disk is full; delete files through the "
+		       "mount, or see raftfsctl limits and raftfsctl health";
 	case -EDQUOT:
 		return "the tree has too many registered files; see LIMITS in "
 		       "raftfs(7)";

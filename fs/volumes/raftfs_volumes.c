@@ -16,6 +16,7 @@
 
 #include "base/log.h"
 #include "fs/volumes/arguments.h"
+#include "fs/volumes/handle_store.h"
 #include "fs/volumes/http.h"
 #include "fs/volumes/listener.h"
 #include "fs/volumes/trash.h"
@@ -91,9 +92,9 @@ static void serve_until_signal(struct plugin *p, int listener)
 int main(int argc, char **argv)
 {
 	static struct plugin plugin;
-	bool is_activated = sd_listen_fds(1) == 1;
+	int listener = handle_store_inherit();
+	bool is_activated = listener >= 0;
 	struct arguments a;
-	int listener;
 
 	arguments_parse(&a, argc, argv);
 	log_setup("raftfs-volumes", LOG_LEVEL_INFO);
@@ -101,7 +102,7 @@ int main(int argc, char **argv)
 	raise_file_limit();
 	plugin.place = a.place;
 	open_state(&plugin, a.state);
-	listener = is_activated ? SD_LISTEN_FDS_START : listener_open(a.socket);
+	listener = is_activated ? listener : listener_open(a.socket);
 	if (listener < 0) {
 		errx(EXIT_FAILURE, "cannot listen at %s: %s", a.socket,
 		     strerror(-listener));

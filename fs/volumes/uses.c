@@ -239,9 +239,7 @@ static void replace(struct uses *u, const struct use *copy,
 		swap(&use->registered, registered);
 	}
 	pthread_mutex_unlock(&u->lock);
-	if (registered->handle >= 0) {
-		close(registered->handle);
-	}
+	volume_drop_use(registered);
 }
 
 /* Look first: a registration for a missing volume would be removed at once, and that

@@ -11,6 +11,7 @@
 
 #include "fs/control/client/draft.h"
 #include "fs/control/ioctl.h"
+#include "fs/volumes/handle_store.h"
 #include "fs/volumes/listing.h"
 
 enum {
@@ -244,11 +245,21 @@ int volume_use(const struct layout *l, const char *name, struct volume_use *use)
 	if (rc == 0) {
 		rc = look_up(l, name, &st);
 	}
-	if (rc != 0 && use->handle >= 0) {
+	if (rc == 0) {
+		handle_store_put(use->file, use->handle);
+	} else {
+		volume_drop_use(use);
+	}
+	return rc;
+}
+
+void volume_drop_use(struct volume_use *use)
+{
+	if (use->handle >= 0) {
+		handle_store_remove(use->file);
 		close(use->handle);
 		use->handle = -1;
 	}
-	return rc;
 }
 
 /* A close alone would remove the file a moment later, and `docker volume rm` may
@@ -257,7 +268,6 @@ void volume_end_use(struct volume_use *use)
 {
 	if (use->handle >= 0) {
 		(void)ioctl(use->handle, RAFTFS_REGISTER_END);
-		close(use->handle);
-		use->handle = -1;
 	}
+	volume_drop_use(use);
 }

@@ -33,7 +33,7 @@
 
 /* The registered file of a use. */
 struct volume_use {
-	int handle; /* closing it removes the file; -1: there is none */
+	int handle; /* it keeps the file; -1: there is none */
 	char file[NAME_MAX + 1];
 };
 
@@ -53,5 +53,7 @@ MUST_USE int volume_use(const struct layout *l, const char *name,
 			struct volume_use *use);
 /* Close the handle, if there is one. With a quorum, the file is gone on return. */
 void volume_end_use(struct volume_use *use);
+/* The same without waiting. The file goes a moment later. */
+void volume_drop_use(struct volume_use *use);
 
 #endif

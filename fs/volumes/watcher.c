@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "fs/volumes/handle_store.h"
 #include "fs/volumes/known_names.h"
 #include "fs/volumes/trash.h"
 #include "fs/volumes/uses.h"
@@ -75,6 +76,9 @@ static int look(struct watcher *w)
 		watch(w, l.volumes, CHANGES, &w->volumes_watch);
 		watch(w, l.uses, LOSSES, &w->uses_watch);
 		rc = uses_restore(w->plugin->uses, &l);
+		if (rc == 0) {
+			handle_store_drop_inherited();
+		}
 		names_rc = learn_names(w->plugin, &l);
 		rc = rc != 0 ? rc : names_rc;
 	}

@@ -354,6 +354,34 @@ plugin() { # CALL [MEMBER=VALUE...]
 		"/proc/${INIT[n1]}/root/run/docker/plugins/raftfs.sock" "$@"
 }
 volume_is_used() { eventually n1 'ls /mnt/raftfs/volumes/.plugin/uses/a@n1@*'; }
+one_use_is_stored() {
+	eventually n1 'systemctl show --value -p NFileDescriptorStore raftfs-volumes | grep -x 1 &&
+		ls /mnt/raftfs/volumes/.plugin/uses | wc -l | grep -x 1'
+}
+
+# Each next plugin waits for a file before it starts.
+a_use_stays_until_the_next_plugin_runs() {
+	local ending old
+	must plugin Create Name=b
+	must plugin Mount Name=b ID=x
+	run 'mkdir /run/systemd/system/raftfs-volumes.service.d &&
+		printf "[Service]\nExecStartPre=sh -c \"touch /run/waits; %s\"\n" \
+			"until rm /run/go 2>/dev/null; do sleep 0.1; done; rm /run/waits" \
+			>/run/systemd/system/raftfs-volumes.service.d/wait.conf &&
+		systemctl daemon-reload'
+	for ending in 'kill --signal KILL' 'try-restart --no-block'; do
+		one_use_is_stored
+		old=$(on n1 'ls /mnt/raftfs/volumes/.plugin/uses/*')
+		run "systemctl $ending raftfs-volumes"
+		eventually n1 'test -e /run/waits'
+		run "touch /mnt/raftfs/later && test -e $old && touch /run/go"
+		eventually n1 "test ! -e $old"
+		state_is raftfs-volumes active
+	done
+	one_use_is_stored
+	must plugin Unmount Name=b ID=x
+	run 'rm -r /run/systemd/system/raftfs-volumes.service.d && systemctl daemon-reload'
+}
 
 the_volume_plugin_keeps_its_uses_until_a_reboot() {
 	local pid
@@ -374,6 +402,7 @@ the_volume_plugin_keeps_its_uses_until_a_reboot() {
 	the_shutdown_was_clean
 	run "kill -KILL $(main_pid raftfs-volumes)"
 	must plugin Remove Name=a
+	a_use_stays_until_the_next_plugin_runs
 }
 
 # The holder of the instance is one that its node has started.

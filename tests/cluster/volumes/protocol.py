@@ -3,14 +3,17 @@
 
 The directory that a case gets is outside the volumes, and its name serves as that of one.
 """
+import fcntl
 import os
+import select
 import signal
 import socket
 import stat
 import time
+from contextlib import contextmanager
 
-from cases import (BUILD, CLUSTER, LONG, NODES, SLOW, Wrong, attempt, error_of, fork, join,
-                   play_all, run, wait_for)
+from cases import (BUILD, CLUSTER, LONG, NODES, SLOW, NotReached, Wrong, attempt, error_of, fork,
+                   join, play_all, run, wait_for)
 from volume_client import answer_of, connect, encode, header, receive, send
 
 ONE, TWO = CLUSTER / "p1.sock", CLUSTER / "p2.sock"
@@ -135,7 +138,10 @@ def a_mount_cancels_a_removal_that_has_seen_no_use(directory):
     name = directory.name
     works(ONE, "Create", Name=name)
     (TRASH / f"{name}@0").mkdir()
-    target = os.open(TRASH / f"{name}@0", os.O_RDONLY)
+    try:
+        target = os.open(TRASH / f"{name}@0", os.O_RDONLY)
+    except FileNotFoundError:
+        raise NotReached("a sweep has removed the directory") from None
     works(TWO, "Mount", Name=name, ID="a")
     error = error_of(lambda: os.rename(VOLUMES / name, "volume", dst_dir_fd=target))
     os.close(target)
@@ -170,6 +176,19 @@ def a_removed_file_of_a_use_comes_back(directory):
         wait_for("the use is registered again", lambda: uses_of(name), 4 * SLOW)
     works(ONE, "Unmount", Name=name, ID="a")
     wait_for("the use has ended", lambda: not uses_of(name))
+
+
+def a_full_tree_is_explained(directory):
+    name = directory.name
+    works(ONE, "Create", Name=name)
+    NODES[2].ctl("limits", "--inodes", 16)
+    try:
+        for number in range(16):
+            error_of(os.mkdir, VOLUMES / name / str(number))
+        for call in "Mount", "Remove":
+            refuses("delete files", ONE, call, Name=name)
+    finally:
+        NODES[2].ctl("limits", "--inodes", 1 << 20)
 
 
 def many_uses_begin_at_once(directory):
@@ -276,26 +295,82 @@ def only_root_is_served(_):
     os.chmod(ONE, 0o600)
 
 
-def a_socket_of_systemd_outlives_the_plugin(_):
-    def activate():
-        os.dup2(listener.fileno(), 3)
-        os.set_inheritable(3, True)
-        os.environ.update(LISTEN_FDS="1", LISTEN_PID=str(os.getpid()))
-        os.execv(BUILD / "raftfs-volumes",
-                 ["raftfs-volumes", "--state", CLUSTER / "p5", "--socket", "/dev/null/unused",
-                  NODES[2].mount])
+# --- Starts and stops ----------------------------------------------------------
 
-    with socket.socket(socket.AF_UNIX) as listener:
-        listener.bind(str(CLUSTER / "p5.sock"))
-        listener.listen()
-        for _ in range(2):
-            waiting = send(CLUSTER / "p5.sock", encode("List"))
-            pid = fork(activate)
-            try:
-                expect(list(answer_of(waiting)), ["Volumes"])
-            finally:
-                os.kill(pid, signal.SIGTERM)
-                join("the plugin", pid)
+
+class Systemd:
+    """Stands in for the socket unit and the descriptor store of a plugin on n3."""
+
+    def __init__(self, name):
+        self.state, self.path = CLUSTER / name, CLUSTER / f"{name}.sock"
+        self.listener = socket.create_server(str(self.path), family=socket.AF_UNIX)
+        self.messages = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        self.messages.bind(f"{self.state}.notify")
+        self.stored = {}
+
+    def execute(self):
+        passed = {"raftfs-volumes.socket": self.listener.fileno(), **self.stored}
+        os.environ.update(LISTEN_FDS=str(len(passed)), LISTEN_FDNAMES=":".join(passed),
+                          LISTEN_PID=str(os.getpid()), NOTIFY_SOCKET=self.messages.getsockname())
+        copies = [fcntl.fcntl(fd, fcntl.F_DUPFD_CLOEXEC, 100) for fd in passed.values()]
+        for number, fd in enumerate(copies, 3):
+            os.dup2(fd, number)
+        os.execv(BUILD / "raftfs-volumes", [
+            "raftfs-volumes", "--state", self.state, "--socket", "/dev/null/unused",
+            NODES[2].mount])
+
+    @contextmanager
+    def plugin(self, ending=signal.SIGTERM):
+        pid = fork(self.execute)
+        try:
+            yield
+        finally:
+            os.kill(pid, ending)
+            code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+        expect(code, 0 if ending == signal.SIGTERM else -ending)
+
+    def names(self):
+        """Obey the messages so far, and return the names in the store."""
+        while select.select([self.messages], [], [], 0)[0]:
+            text, fds, _, _ = socket.recv_fds(self.messages, 4096, 1)
+            fields = dict(line.split("=") for line in text.decode().splitlines())
+            if "FDSTORE" in fields:
+                expect(stat.S_ISSOCK(os.fstat(fds[0]).st_mode), True)  # not of the mount
+                os.set_inheritable(fds[0], False)
+                self.stored[fields["FDNAME"]] = fds[0]
+            elif fields.get("FDNAME") in self.stored:
+                os.close(self.stored.pop(fields["FDNAME"]))
+        return set(self.stored)
+
+
+def a_socket_of_systemd_outlives_the_plugin(_):
+    systemd = Systemd("p5")
+    for _ in range(2):
+        waiting = send(systemd.path, encode("List"))
+        with systemd.plugin():
+            expect(list(answer_of(waiting)), ["Volumes"])
+
+
+def a_use_protects_its_volume_while_systemd_restarts_the_plugin(directory):
+    name = directory.name
+    systemd = Systemd("p6")
+    works(ONE, "Create", Name=name)
+    with systemd.plugin():
+        works(systemd.path, "Mount", Name=name, ID="a")
+    for ending in signal.SIGKILL, signal.SIGTERM:
+        old_names, old_files = systemd.names(), uses_of(name)
+        expect((len(old_names), len(old_files)), (1, 1))
+        refuses("in use on", TWO, "Remove", Name=name)
+        with systemd.plugin(ending):
+            wait_for("the old handle is dropped", lambda: not systemd.names() & old_names)
+            expect(len(systemd.names()), 1)
+            wait_for("its file is gone", lambda: old_files[0] not in uses_of(name))
+    old_names = systemd.names()
+    with systemd.plugin():
+        wait_for("the old handle is dropped", lambda: not systemd.names() & old_names)
+        works(systemd.path, "Unmount", Name=name, ID="a")
+        expect(systemd.names(), set())
+    wait_for("the use has ended", lambda: not uses_of(name))
 
 
 def a_wrong_start_says_why(_):
@@ -322,6 +397,7 @@ play_all([
     a_mount_cancels_a_removal_that_has_seen_no_use,
     removal_deletes_any_depth_and_follows_no_link,
     a_removed_file_of_a_use_comes_back,
+    a_full_tree_is_explained,
     many_uses_begin_at_once,
     a_link_is_no_volume,
     a_volume_with_a_mount_on_it_is_refused,
@@ -331,5 +407,6 @@ play_all([
     unfinished_requests_delay_nobody,
     only_root_is_served,
     a_socket_of_systemd_outlives_the_plugin,
+    a_use_protects_its_volume_while_systemd_restarts_the_plugin,
     a_wrong_start_says_why,
 ])
