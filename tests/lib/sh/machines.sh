@@ -95,13 +95,16 @@ remove_groups() {
 # --- Inside -----------------------------------------------------------------------
 
 machines_begin() {
+	local options
 	[ -n "${MACHINES:-}" ] || run_inside
 	# The new mount namespace has inherited the mounts of other tests.
 	findmnt --noheadings --list --types fuse.raftfs --output TARGET |
 		xargs --no-run-if-empty umount --lazy --no-canonicalize
 	must mount -t tmpfs tmpfs /run
 	must mount -t sysfs sysfs /sys
-	must mount -t cgroup2 cgroup2 /sys/fs/cgroup
+	# The options of this mount, such as nsdelegate, become those of the whole machine.
+	options=$(findmnt --noheadings --first-only --types cgroup2 --output FS-OPTIONS)
+	must mount -t cgroup2 -o "${options:-rw}" cgroup2 /sys/fs/cgroup
 	must ip link add switch up type bridge
 	trap '[ $? = 0 ] || show_journals' EXIT
 }
