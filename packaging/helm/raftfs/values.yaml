@@ -2,7 +2,8 @@
 # The values of the chart. docs/containers.md, "Kubernetes", shows how to use them.
 
 # The machines that vote, 3 to 9: the name as in `kubectl get nodes`, and the address at
-# which the other machines reach it. They found the cluster.
+# which the other machines reach it. They found the cluster. A later change here adds and
+# removes pods, but no members: see "Replace a voter" in docs/containers.md.
 #   voters:
 #     n1: 10.0.0.1
 #     n2: 10.0.0.2
@@ -28,7 +29,7 @@ image:
 imagePullSecrets: []
 
 # A Secret whose key "secret" has the founders' secret. Without one, the chart makes a Secret
-# and keeps it. Tools that only render the chart cannot keep it, so name one for them.
+# and keeps it. Tools that only render the chart cannot keep it, so they need this value.
 existingSecret: ""
 
 # The port of the nodes, on the addresses of the machines.
@@ -57,8 +58,8 @@ resources:
   requests: {cpu: 50m, memory: 128Mi}
 
 metrics:
-  # Serves /metrics on this port of each machine, without authentication.
-  enabled: true
+  # Serves /metrics on this port of each machine, without authentication or encryption.
+  enabled: false
   port: 7001
   # Makes a PodMonitor with these labels, for the Prometheus Operator.
   podMonitor:

@@ -13,7 +13,8 @@ VOTERS='voters: {n1: 10.0.0.1, n2: 10.0.0.2, n3: 10.0.0.3}'
 export KUBECONFIG=/dev/null
 
 render() { # LINE...: of a file of values; sets SAID
-	SAID=$(printf '%s\n' "$@" | helm template store "$CHART" --namespace files -f - 2>&1)
+	SAID=$(printf '%s\n' "$@" | helm template store "$CHART" --namespace files -f - \
+		--set "existingSecret=${SECRET-mine}" 2>&1)
 }
 has() { # TEXT...: the last output contains each
 	local text
@@ -33,7 +34,7 @@ it_passes_lint() {
 		$VOTERS
 		learners: {n4: 10.0.0.4}
 		volumes: {a: {}}
-		metrics: {podMonitor: {enabled: true}}
+		metrics: {enabled: true, podMonitor: {enabled: true}}
 	END
 }
 
@@ -57,8 +58,9 @@ the_budget_lets_one_of_five_voters_go() {
 	has 'minAvailable: 9' 'replicas: 5'
 }
 
-an_existing_secret_is_used() {
-	must render "$VOTERS" 'existingSecret: mine'
+rendering_needs_an_existing_secret() {
+	SECRET='' refuses 'set existingSecret' "$VOTERS"
+	must render "$VOTERS"
 	has 'secretName: "mine"'
 	lacks 'kind: Secret'
 }
@@ -69,11 +71,12 @@ a_volume_has_a_claim_in_each_namespace() {
 		'"a=0:0=0755 b=0:0=2770 c=0:0=0755"'
 }
 
-metrics_are_optional() {
-	must render "$VOTERS" 'metrics: {podMonitor: {enabled: true, labels: {release: prom}}}'
-	has 'kind: PodMonitor' '"release":"prom"'
-	must render "$VOTERS" 'metrics: {enabled: false}'
+metrics_are_off_by_default() {
+	must render "$VOTERS"
 	lacks prometheus
+	must render "$VOTERS" 'metrics:' '  enabled: true' \
+		'  podMonitor: {enabled: true, labels: {release: prom}}'
+	has prometheus-node-exporter 'kind: PodMonitor' '"release":"prom"'
 }
 
 wrong_values_are_refused() {
@@ -89,7 +92,8 @@ wrong_values_are_refused() {
 	refuses 'volumes.a.mode is a number' "$VOTERS" 'volumes: {a: {mode: 0750}}'
 	refuses ../a "$VOTERS" 'volumes: {../a: {}}'
 	refuses owner "$VOTERS" 'volumes: {a: {owner: www-data}}'
-	refuses 'port and metrics.port are the same' "$VOTERS" 'port: 7001'
+	refuses 'metrics.port are the same' "$VOTERS" 'metrics: {enabled: true, port: 7000}'
+	refuses 'set metrics.enabled' "$VOTERS" 'metrics: {podMonitor: {enabled: true}}'
 	refuses runDirectory "$VOTERS" 'runDirectory: /run'
 	refuses 'contains the other' "$VOTERS" 'runDirectory: /var/lib/raftfs-kubernetes/run'
 	refuses 'drained machine' "$VOTERS" 'tolerations: [{operator: Exists}]'
@@ -97,8 +101,9 @@ wrong_values_are_refused() {
 
 kubernetes_needs helm
 for promise in it_passes_lint it_has_the_version_of_raftfs names_and_addresses_stay_as_written \
-	the_budget_lets_one_of_five_voters_go an_existing_secret_is_used \
-	a_volume_has_a_claim_in_each_namespace metrics_are_optional wrong_values_are_refused; do
+	the_budget_lets_one_of_five_voters_go rendering_needs_an_existing_secret \
+	a_volume_has_a_claim_in_each_namespace metrics_are_off_by_default \
+	wrong_values_are_refused; do
 	"$promise"
 	echo "ok - $promise"
 done

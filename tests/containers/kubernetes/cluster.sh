@@ -92,7 +92,11 @@ spec:
 $script
 END
 }
-application_watches() { quietly in_application "$1" 'grep established /tmp/watch'; } # MACHINE
+# A container can run before the kubelet has reported its identity, which comes with readiness.
+application_watches() { # MACHINE
+	readiness_is application "$1" True &&
+		quietly in_application "$1" 'grep established /tmp/watch'
+}
 
 # Each application writes a file. Each one then reads all of them at once, gets their events
 # through its old watch, and appends another line through its old descriptor.
@@ -190,6 +194,21 @@ a_learner_joins_and_no_voter_restarts() {
 	applications_go_on 'at first'
 }
 
+a_learner_can_be_removed_and_added_again() {
+	local voters
+	voters=$(identity voter)
+	type_section 'Remove a learner'
+	eventually n1 "grep -x 'members: 3' $TREE/.raftfs/status"
+	gives n4 "mkdir -p $TREE/volumes/shared || echo refused" '*refused'
+	nothing_is_local n4
+	type_section 'Add a learner'
+	must kubectl delete pod "$(pod application n4)" # a drain ignores it
+	soon 150 application_watches n4 || fail "no application runs on n4"
+	[ "$(identity voter)" = "$voters" ] || fail "a voter was restarted"
+	APPLICATIONS=$(identity application)
+	applications_go_on 'after a learner was removed and added again'
+}
+
 prometheus_scrapes_every_node() {
 	local targets='' name
 	for name in $MEMBERS; do
@@ -211,6 +230,7 @@ an_upgrade_replaces_one_voter_at_a_time() {
 	kubectl -n raftfs get daemonset raftfs-voter --watch \
 		-o 'jsonpath={.status.numberReady}{"\n"}' >"$TMPDIR/ready" &
 	watcher=$!
+	type_on n1 "echo 'metrics: {enabled: true}' >>raftfs.yaml" # for the next promise
 	type_section 'Upgrade the chart'
 	kill "$watcher"
 	[ "$(sort -u "$TMPDIR/ready" | xargs)" = '2 3' ] || fail "ready: $(xargs <"$TMPDIR/ready")"
@@ -343,6 +363,24 @@ uninstalling_keeps_the_tree_and_exposes_no_local_disk() {
 	gives n4 "cat $TREE/volumes/shared/events/$ROUND.n1" "$ROUND"
 }
 
+an_erased_cluster_is_founded_from_an_existing_secret() {
+	local name secret
+	type_on n1 'helm uninstall raftfs -n raftfs && kubectl -n raftfs delete secret raftfs'
+	soon 90 eval '[ -z "$(k get pods -o name)" ]' || fail "pods are left"
+	for name in $MEMBERS; do
+		type_on "$name" 'rm -r /var/lib/raftfs-kubernetes'
+	done
+	must kubectl delete namespace raftfs --timeout $((120 * SLOW))s
+	soon 120 eval '[ -z "$(kubectl get pv -o name)" ]' || fail "the volume is left"
+	type_section 'Use your own Secret'
+	type_lines "$(commands_of 'Install the chart' | sed '1,/^END$/d')"
+	gives n2 "cat $TREE/.raftfs/status" '*quorum: yes*members: 3*encrypted: yes*'
+	gives n4 "ls -A $TREE/volumes/shared" ''
+	secret=$(k get secret founders -o 'jsonpath={.data.secret}' | base64 --decode)
+	gives n1 'kubectl -n raftfs exec daemonset/raftfs-voter -- cat /secret/secret' "$secret"
+	gives n1 'kubectl -n raftfs get secret raftfs' '*not found'
+}
+
 kubernetes_needs helm kubectl kubelet kube-{apiserver,controller-manager,scheduler}
 hosts_begin "$@"
 has_programs prometheus promtool || skip "needs prometheus"
@@ -359,12 +397,14 @@ must on n1 "ln -s '$TOP/packaging' ."
 must kubectl cordon n4 # it does not have the tree at first
 for promise in a_wrong_image_can_be_corrected three_voters_found_a_cluster \
 	the_affinity_keeps_a_pod_from_a_machine_without_the_tree \
-	a_learner_joins_and_no_voter_restarts prometheus_scrapes_every_node \
-	an_upgrade_replaces_one_voter_at_a_time the_pod_of_a_node_can_be_deleted \
+	a_learner_joins_and_no_voter_restarts a_learner_can_be_removed_and_added_again \
+	an_upgrade_replaces_one_voter_at_a_time prometheus_scrapes_every_node \
+	the_pod_of_a_node_can_be_deleted \
 	the_pod_of_a_holder_can_be_replaced both_pods_of_a_machine_can_be_deleted_at_once \
 	a_voter_without_a_quorum_runs_on_and_protects_the_others \
 	only_one_voter_can_be_drained_and_rebooted a_voter_that_has_lost_its_data_joins_again \
-	a_learner_replaces_a_lost_voter uninstalling_keeps_the_tree_and_exposes_no_local_disk; do
+	a_learner_replaces_a_lost_voter uninstalling_keeps_the_tree_and_exposes_no_local_disk \
+	an_erased_cluster_is_founded_from_an_existing_secret; do
 	note "$promise"
 	"$promise"
 done

@@ -39,6 +39,9 @@ Refuses the values for which the schema has no rule, or no message that helps.
 {{- if and .Values.metrics.enabled (eq (int .Values.port) (int .Values.metrics.port)) }}
 {{- fail "port and metrics.port are the same; change one of them" }}
 {{- end }}
+{{- if and .Values.metrics.podMonitor.enabled (not .Values.metrics.enabled) }}
+{{- fail "metrics.podMonitor.enabled is set, but no pod serves metrics; set metrics.enabled" }}
+{{- end }}
 {{- $data := printf "%s/" .Values.dataDirectory }}
 {{- $run := printf "%s/" .Values.runDirectory }}
 {{- if or (hasPrefix $data $run) (hasPrefix $run $data) }}
@@ -49,4 +52,10 @@ Refuses the values for which the schema has no rule, or no message that helps.
 {{- if has (.key | default "") (list "" "node.kubernetes.io/unschedulable") }}
 {{- fail "tolerations lets admin pods return to a drained machine; name the key of each taint" }}
 {{- end }}
+{{- end }}
+
+{{- /* Without a cluster, lookup finds nothing, and secret.yaml would make a new secret. */}}
+{{- if and (not .Values.existingSecret) (not (lookup "v1" "Namespace" "" "default")) }}
+{{- $cause := "without access to the cluster, each rendering would have another secret" }}
+{{- fail (printf "%s; set existingSecret, or use --dry-run=server" $cause) }}
 {{- end }}
