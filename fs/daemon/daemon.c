@@ -378,6 +378,7 @@ static int start(struct daemon *d, struct buffer *problem)
 		data_owner_report(&d->data_owner, &d->options);
 		d->readiness.kv = d->kv;
 		mount_health_set(MOUNT_HEALTH_NOT_SERVED, uses_holder);
+		mount_health_set_kept(d->options.keeps_mount);
 		rc = open_control(d, problem);
 	}
 	if (rc == 0 && uses_holder) {

@@ -36,6 +36,22 @@ static const struct {
 };
 
 static atomic_bool present[MOUNT_HEALTH_PROBLEMS];
+static atomic_bool kept;
+
+void mount_health_set_kept(bool is_kept)
+{
+	kept = is_kept;
+}
+
+bool mount_health_is_kept(void)
+{
+	return kept;
+}
+
+bool mount_health_has(enum mount_health_problem problem)
+{
+	return present[problem];
+}
 
 void mount_health_set(enum mount_health_problem problem, bool is_present)
 {

@@ -17,7 +17,12 @@ enum mount_health_problem {
 void mount_health_set(enum mount_health_problem problem, bool is_present);
 /* The same as setting it, and log a warning. */
 void mount_health_warn(enum mount_health_problem problem);
+bool mount_health_has(enum mount_health_problem problem);
 /* Add the problems that are present. */
 void mount_health_report(struct health *h);
+
+/* Does the daemon run with --keep-mount? The status shows this. */
+void mount_health_set_kept(bool is_kept);
+bool mount_health_is_kept(void);
 
 #endif

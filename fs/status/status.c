@@ -10,6 +10,7 @@
 #include "fs/control/json_writer.h"
 #include "fs/status/advice.h"
 #include "fs/status/level.h"
+#include "fs/status/mount_health.h"
 #include "fs/status/verify_report.h"
 
 enum field_type { FIELD_STRING, FIELD_FLAG, FIELD_NUMBER, FIELD_MEMBERS };
@@ -71,6 +72,13 @@ static const char *reads_remark(const struct kv_status *status,
 		return " (diverged: they fail)";
 	}
 	return status->cut_off ? cut_off_text(status, reads) : "";
+}
+
+static const char *keep_mount_remark(void)
+{
+	return mount_health_has(MOUNT_HEALTH_NO_HOLDER)
+		       ? " (but no holder runs)"
+		       : "";
 }
 
 uint64_t status_lag(const struct kv_status *status)
@@ -491,6 +499,8 @@ static void print_fields(const struct kv_status *s, enum kv_reads reads,
 		{"session", NUMBER(s->session)},
 		{"proposals", NUMBER(s->proposals)},
 		{"bad_frames", NUMBER(s->node.bad_frames)},
+		{"keep_mount", FLAG(mount_health_is_kept()),
+		 .remark = keep_mount_remark()},
 		{"encrypted", FLAG(s->node.is_encrypted),
 		 .text = encrypted_line},
 		{"encryption_missing", STRING(s->node.encryption_missing),

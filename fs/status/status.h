@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* status.h - the status of a node as text and as JSON. Pure: the caller
- * provides the kv_status. */
+/* status.h - the status of a node as text and as JSON. The caller provides
+ * the kv_status; whether the mount is kept comes from mount_health.h. */
 #ifndef FS_STATUS_STATUS_H
 #define FS_STATUS_STATUS_H
 

@@ -74,6 +74,7 @@ it_is_replaced_under_a_running_node() {
 	must ln -s /dev/null "$CLUSTER_DIR/run"
 	must kill -KILL "$holder"
 	must wait_for 10 health_says 1 'no holder keeps the mount'
+	must grep -qx 'keep-mount: yes (but no holder runs)' "${MNT[1]}/.raftfs/status"
 	must rm "$CLUSTER_DIR/run"
 	restart_and_check
 
@@ -150,8 +151,11 @@ it_waits_beside_a_node_without_the_option() {
 	node_start 1
 	holder_start 1
 	must touch "${MNT[1]}/file"
+	must grep -qx 'keep-mount: no' "${MNT[1]}/.raftfs/status"
 	must node_stop 1
 	kept_start 1
+	must grep -qx 'keep-mount: yes' "${MNT[1]}/.raftfs/status"
+	must grep -q '"keep_mount": true' "${MNT[1]}/.raftfs/status.json"
 	must holder_is 1 "${HOLDER[1]}"
 	kept_umount 1
 }
