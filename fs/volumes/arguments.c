@@ -12,6 +12,7 @@
 #include "fs/control/config_file.h"
 #include "fs/volumes/listener.h"
 #include "fs/volumes/request.h"
+#include "fs/volumes/timed_call.h"
 
 /* /var/lib/raftfs-volumes would be the data directory of raftfs@volumes.service. */
 #define STATE_DEFAULT "/var/lib/raftfs.volumes"
@@ -27,6 +28,8 @@ static const char usage[] =
 	"  --directory NAME  the volumes' directory in MOUNTPOINT (volumes)\n"
 	"  --socket PATH     listen there (" LISTENER_DEFAULT ")\n"
 	"  --state DIR       this machine's own records (" STATE_DEFAULT ")\n"
+	"  --wait SECONDS    how long a container's start waits for the node "
+	"(90)\n"
 	"  --help, --version\n";
 
 static const struct option options[] = {
@@ -34,10 +37,24 @@ static const struct option options[] = {
 	{"directory", required_argument, NULL, 'd'},
 	{"socket", required_argument, NULL, 's'},
 	{"state", required_argument, NULL, 't'},
+	{"wait", required_argument, NULL, 'w'},
 	{"help", no_argument, NULL, 'h'},
 	{"version", no_argument, NULL, 'V'},
 	{0},
 };
+
+static uint64_t parse_wait(const char *text)
+{
+	size_t size = strspn(text, "0123456789");
+	uint64_t seconds = strtoull(text, NULL, 10);
+
+	if (size == 0 || text[size] != '\0' ||
+	    seconds > TIMED_CALL_WAIT_S_MAX) {
+		errx(EXIT_USAGE, "--wait takes 0 to %d seconds",
+		     TIMED_CALL_WAIT_S_MAX);
+	}
+	return seconds * 1000;
+}
 
 /* Return the configuration file, or NULL. */
 static const char *parse_options(struct arguments *a, int argc, char **argv)
@@ -58,6 +75,9 @@ static const char *parse_options(struct arguments *a, int argc, char **argv)
 			break;
 		case 't':
 			a->state = optarg;
+			break;
+		case 'w':
+			a->wait_ms = parse_wait(optarg);
 			break;
 		case 'h':
 			fputs(usage, stdout);
@@ -110,13 +130,26 @@ static char *checked_mountpoint(char *path)
 	return path;
 }
 
+static void require_local(const struct arguments *a, const char *option,
+			  const char *path)
+{
+	if (layout_contains(&a->place, path)) {
+		errx(EXIT_USAGE,
+		     "%s %s is in the tree; give a path on this machine's own "
+		     "disk",
+		     option, path);
+	}
+}
+
 void arguments_parse(struct arguments *a, int argc, char **argv)
 {
 	const char *config;
 
 	*a = (struct arguments){.place.directory = "volumes",
 				.socket = LISTENER_DEFAULT,
-				.state = STATE_DEFAULT};
+				.state = STATE_DEFAULT,
+				.wait_ms =
+					TIMED_CALL_WAIT_S_MAX * UINT64_C(1000)};
 	config = parse_options(a, argc, argv);
 	if (argc - optind > (config == NULL ? 1 : 0)) {
 		errx(EXIT_USAGE,
@@ -131,4 +164,6 @@ void arguments_parse(struct arguments *a, int argc, char **argv)
 			? argv[optind]
 			: mountpoint_in(config != NULL ? config
 						       : CONFIG_FILE_DEFAULT));
+	require_local(a, "--state", a->state);
+	require_local(a, "--socket", a->socket);
 }

@@ -10,6 +10,7 @@ struct arguments {
 	struct layout_place place;
 	const char *socket;
 	const char *state;
+	uint64_t wait_ms;
 };
 
 /* After --help and --version the process exits with 0. After a mistake it prints one

@@ -2,14 +2,23 @@
 #include "fs/volumes/driver.h"
 
 #include <errno.h>
+#include <poll.h>
+#include <stdatomic.h>
 #include <string.h>
+#include <time.h>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text/escape.h"
 #include "fs/volumes/known_names.h"
 #include "fs/volumes/trash.h"
 #include "fs/volumes/uses.h"
+#include "fs/volumes/watcher.h"
+
+enum { RETRY_MS = 200 };
+
+static atomic_bool is_stopping;
 
 json_t *driver_error(const char *format, ...)
 {
@@ -136,18 +145,36 @@ static json_t *serve_list(const struct plugin *p, const struct layout *l,
 	return answer;
 }
 
+static void add_creation_time(json_t *volume, time_t created)
+{
+	char text[sizeof "2000-01-01T00:00:00Z"];
+	struct tm parts;
+
+	/* Docker rejects the whole answer unless the year has four digits. */
+	if (created > 0 && gmtime_r(&created, &parts) != NULL &&
+	    strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts) > 0) {
+		json_object_set_new(volume, "CreatedAt", json_string(text));
+	}
+}
+
 /* A volume with something mounted on it is still ours, although Mount refuses it. */
 static json_t *serve_get(const struct plugin *p, const struct layout *l,
 			 const struct volume_request *r)
 {
 	struct stat st;
 	int rc = volume_find(l, r->name, &st);
+	json_t *answer;
 
 	if (rc != 0 && rc != -EXDEV) {
 		return failure(p, r, rc);
 	}
 	known_names_set(p->known_names, r->name, true);
-	return found(p, r);
+	answer = found(p, r);
+	if (r->call == VOLUME_GET) {
+		add_creation_time(json_object_get(answer, "Volume"),
+				  volume_creation_time(l, r->name, &st));
+	}
+	return answer;
 }
 
 static json_t *serve_create(const struct plugin *p, const struct layout *l,
@@ -200,11 +227,48 @@ static json_t *serve_remove(const struct plugin *p, const struct layout *l,
 	return answer;
 }
 
-static json_t *serve_mount(const struct plugin *p, const struct layout *l,
+static int try_use(const struct plugin *p, const char *name,
+		   struct volume_use *use)
+{
+	struct layout l;
+	int rc = layout_open(&l, &p->place);
+
+	if (rc == 0) {
+		rc = volume_use_or_find(&l, name, use);
+	}
+	layout_close(&l);
+	return rc;
+}
+
+static int await_use(const struct plugin *p, const char *name,
+		     struct volume_use *use)
+{
+	uint64_t deadline_ms = clock_ms() + p->wait_ms;
+	int rc = try_use(p, name, use);
+
+	if (layout_is_away(rc) && clock_ms() < deadline_ms) {
+		log_info(
+			"the start of a container waits for the node volume=%s",
+			name);
+	}
+	while (layout_is_away(rc) && clock_ms() < deadline_ms && !is_stopping) {
+		(void)poll(NULL, 0, RETRY_MS);
+		rc = try_use(p, name, use);
+	}
+	return rc;
+}
+
+void driver_stop_waiting(void)
+{
+	is_stopping = true;
+}
+
+static json_t *serve_mount(const struct plugin *p,
 			   const struct volume_request *r)
 {
-	struct volume_use registered;
-	int rc = volume_use(l, r->name, &registered);
+	struct volume_use registered = {.handle = -1};
+	int rc = await_use(p, r->name, &registered);
+	bool is_registered = registered.handle >= 0;
 
 	if (rc != 0) {
 		return failure(p, r, rc);
@@ -214,6 +278,13 @@ static json_t *serve_mount(const struct plugin *p, const struct layout *l,
 		return driver_error("cannot record the use in the state "
 				    "directory of raftfs-volumes: %s",
 				    strerror(-rc));
+	}
+	if (!is_registered) {
+		log_warn("mounted the volume %s without a quorum; other "
+			 "machines "
+			 "can remove it until this node has one again",
+			 r->name);
+		watcher_wake(p->watcher);
 	}
 	return found(p, r);
 }
@@ -250,7 +321,7 @@ json_t *driver_serve(const struct plugin *p,
 	case VOLUME_REMOVE:
 		return with_tree(p, request, serve_remove);
 	case VOLUME_MOUNT:
-		return with_tree(p, request, serve_mount);
+		return serve_mount(p, request);
 	case VOLUME_UNMOUNT:
 		uses_end(p->uses, request);
 		break;

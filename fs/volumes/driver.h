@@ -11,9 +11,12 @@
 #include "fs/volumes/plugin.h"
 #include "fs/volumes/request.h"
 
-/* It blocks while the daemon does not answer. */
+/* It blocks while the daemon does not answer. A Mount also waits for a node that is away,
+ * because Docker never tries again to start a container whose Mount has failed. */
 json_t *driver_serve(const struct plugin *p,
 		     const struct volume_request *request);
+/* From now on, no Mount waits for the node. */
+void driver_stop_waiting(void);
 /* Answer without the tree, which cannot be used for this cause. */
 json_t *driver_serve_without_tree(const struct plugin *p,
 				  const struct volume_request *request,

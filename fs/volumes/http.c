@@ -195,6 +195,7 @@ void http_drain(struct MHD_Daemon *server)
 	uint64_t deadline_ms = clock_ms() + TIMED_CALL_CHANGE_MS;
 
 	(void)MHD_quiesce_daemon(server);
+	driver_stop_waiting();
 	do {
 		(void)poll(NULL, 0, DRAIN_STEP_MS);
 	} while (connection_count > 0 && clock_ms() < deadline_ms);

@@ -3,10 +3,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "fs/control/ioctl.h"
 
 enum { OPEN_FLAGS = O_RDONLY | O_DIRECTORY | O_CLOEXEC };
@@ -139,6 +142,59 @@ int layout_barrier(const struct layout *l)
 
 	return ioctl(l->volumes, RAFTFS_FILE_VERSION, &version) == 0 ? 0
 								     : -errno;
+}
+
+bool layout_is_away(int rc)
+{
+	return rc == LAYOUT_NOT_MOUNTED || rc == -ENOTCONN ||
+	       rc == -ECONNABORTED || rc == -ESHUTDOWN || rc == -ENOMEM ||
+	       rc == -ETIMEDOUT;
+}
+
+/* Ask the nearest directory that exists. */
+static bool is_on_raftfs(const char *path)
+{
+	struct raftfs_info info = {0};
+	char *copy = mem_strdup(path);
+	char *at = copy;
+	int fd;
+
+	while ((fd = open(at, OPEN_FLAGS)) < 0 && strcmp(at, ".") != 0 &&
+	       strcmp(at, "/") != 0) {
+		at = dirname(at);
+	}
+	(void)ioctl(fd, RAFTFS_INFO, &info);
+	close_if_open(fd);
+	mem_free(copy);
+	return info.session_ms != 0;
+}
+
+/* The comparison also works while the tree is not mounted. */
+bool layout_contains(const struct layout_place *place, const char *path)
+{
+	size_t size = strlen(place->mount);
+
+	return (strncmp(path, place->mount, size) == 0 &&
+		(path[size] == '/' || path[size] == '\0')) ||
+	       is_on_raftfs(path);
+}
+
+bool layout_lacks_keep_mount(const struct layout_place *place)
+{
+	char *path = mem_printf("%s/.raftfs/status", place->mount);
+	FILE *status = fopen(path, "re");
+	bool is_lacking = false;
+	char line[256];
+
+	mem_free(path);
+	if (status == NULL) {
+		return false;
+	}
+	while (!is_lacking && fgets(line, sizeof line, status) != NULL) {
+		is_lacking = strcmp(line, "keep-mount: no\n") == 0;
+	}
+	fclose(status);
+	return is_lacking;
 }
 
 /* ENOMEM is what a look-up gets from a mount that is kept without a daemon. */

@@ -51,6 +51,12 @@ MUST_USE int layout_descend(const struct layout *l, int parent,
 /* Wait until a quorum confirms that this node is current, whatever --reads says.
  * Return 0 or a negative errno. */
 MUST_USE int layout_barrier(const struct layout *l);
+/* Does this error mean that the node is stopped, or cannot answer yet? */
+bool layout_is_away(int rc);
+/* Is this path in a tree, or would it be if it were made? */
+bool layout_contains(const struct layout_place *place, const char *path);
+/* False also if the status cannot be read, as in a subdirectory of the tree. */
+bool layout_lacks_keep_mount(const struct layout_place *place);
 /* Append the cause of one of these errors, and what to do about it. */
 void layout_explain(const struct layout_place *place, int rc,
 		    struct buffer *problem);

@@ -8,9 +8,11 @@
 
 struct plugin {
 	struct layout_place place;
-	int known_names; /* the directory of known_names.h */
+	uint64_t wait_ms; /* of a Mount, for a node that is away */
+	int known_names;  /* the directory of known_names.h */
 	struct uses *uses;
 	struct trash *trash;
+	struct watcher *watcher;
 };
 
 #endif

@@ -77,7 +77,7 @@ static void serve_until_signal(struct plugin *p, int listener)
 	signal(SIGPIPE, SIG_IGN);
 	log_start();
 	p->trash = trash_start(&p->place);
-	watcher_start(p);
+	p->watcher = watcher_start(p);
 	server = http_start(p, listener);
 	if (server == NULL) {
 		log_fatal("cannot start the HTTP server");
@@ -101,6 +101,7 @@ int main(int argc, char **argv)
 	umask(022);
 	raise_file_limit();
 	plugin.place = a.place;
+	plugin.wait_ms = a.wait_ms;
 	open_state(&plugin, a.state);
 	listener = is_activated ? listener : listener_open(a.socket);
 	if (listener < 0) {

@@ -39,8 +39,14 @@ static void *run(void *context)
 }
 
 /* An Unmount has taken effect on this machine before it calls the mount. */
-static uint64_t limit_ms(enum volume_call call)
+static uint64_t limit_ms(const struct call *c)
 {
+	uint64_t mount_ms = c->plugin->wait_ms + TIMED_CALL_LAST_ATTEMPT_MS;
+	enum volume_call call = c->request.call;
+
+	if (call == VOLUME_MOUNT && mount_ms > TIMED_CALL_CHANGE_MS) {
+		return mount_ms;
+	}
 	return call < VOLUME_CREATE || call == VOLUME_UNMOUNT
 		       ? TIMED_CALL_READ_MS
 		       : TIMED_CALL_CHANGE_MS;
@@ -49,7 +55,7 @@ static uint64_t limit_ms(enum volume_call call)
 /* NULL: the call is abandoned. */
 static json_t *await(struct call *c, pthread_t thread)
 {
-	struct timespec until = wait_until(limit_ms(c->request.call));
+	struct timespec until = wait_until(limit_ms(c));
 	json_t *answer;
 
 	if (pthread_clockjoin_np(thread, NULL, CLOCK_MONOTONIC, &until) != 0) {

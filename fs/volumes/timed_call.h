@@ -11,6 +11,9 @@
 enum {
 	TIMED_CALL_READ_MS = 8000,
 	TIMED_CALL_CHANGE_MS = 25000,
+	/* Docker gives a Mount 120 s. The last attempt must end well before that. */
+	TIMED_CALL_WAIT_S_MAX = 90,
+	TIMED_CALL_LAST_ATTEMPT_MS = 15000,
 };
 
 /* As driver_serve(). A Create or Remove that is given up may still take effect. Such a

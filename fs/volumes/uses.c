@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +15,7 @@
 #include "base/mem.h"
 #include "fs/volumes/listing.h"
 
-enum { BOOT_ID_BYTES = 36, RECORD_BYTES = 64 };
+enum { BOOT_ID_BYTES = 36, RECORD_BYTES = 96 };
 
 struct use {
 	char key[NAME_MAX + 1]; /* NAME@ID */
@@ -82,13 +83,17 @@ static int load(struct uses *u, const char *key)
 	char text[RECORD_BYTES];
 	int rc = read_text(u->directory, key, text, sizeof text);
 	unsigned long count = 0;
+	char *rest = text;
 
 	if (rc == 0 && name_of(key, name) &&
 	    strncmp(text, u->boot_id, BOOT_ID_BYTES) == 0) {
-		count = strtoul(text + BOOT_ID_BYTES, NULL, 10);
+		count = strtoul(text + BOOT_ID_BYTES, &rest, 10);
 	}
 	if (count > 0) {
-		add(u, key)->count = count;
+		struct use *use = add(u, key);
+
+		use->count = count;
+		use->registered.inode = strtoull(rest, NULL, 10);
 	} else if (rc == 0) {
 		(void)unlinkat(u->directory, key, 0);
 	}
@@ -96,7 +101,8 @@ static int load(struct uses *u, const char *key)
 }
 
 /* All records have one size, so a single write replaces one. */
-static int save(const struct uses *u, const char *key, unsigned long count)
+static int save(const struct uses *u, const char *key, unsigned long count,
+		uintmax_t inode)
 {
 	int fd;
 	int rc;
@@ -108,7 +114,9 @@ static int save(const struct uses *u, const char *key, unsigned long count)
 	if (fd < 0) {
 		return -errno;
 	}
-	rc = dprintf(fd, "%s %20lu\n", u->boot_id, count) < 0 ? -errno : 0;
+	rc = dprintf(fd, "%s %20lu %20ju\n", u->boot_id, count, inode) < 0
+		     ? -errno
+		     : 0;
 	close(fd);
 	return rc;
 }
@@ -153,11 +161,13 @@ int uses_begin(struct uses *u, const struct volume_request *request,
 	key_of(request, key);
 	pthread_mutex_lock(&u->lock);
 	use = find(u, key);
-	rc = save(u, key, use == NULL ? 1 : use->count + 1);
+	rc = save(u, key, use == NULL ? 1 : use->count + 1, registered->inode);
 	if (rc == 0) {
 		use = use == NULL ? add(u, key) : use;
 		use->count++;
-		swap(&use->registered, registered);
+		if (registered->handle >= 0 || use->count == 1) {
+			swap(&use->registered, registered);
+		}
 	}
 	pthread_mutex_unlock(&u->lock);
 	volume_end_use(registered);
@@ -175,7 +185,7 @@ void uses_end(struct uses *u, const struct volume_request *request)
 	pthread_mutex_lock(&u->lock);
 	use = find(u, key);
 	if (use != NULL) {
-		rc = save(u, key, --use->count);
+		rc = save(u, key, --use->count, use->registered.inode);
 	}
 	if (use != NULL && use->count == 0) {
 		ended = use->registered;
@@ -247,7 +257,8 @@ static void replace(struct uses *u, const struct use *copy,
 static int restore(struct uses *u, const struct layout *l,
 		   const struct use *copy)
 {
-	struct volume_use registered = {.handle = -1};
+	struct volume_use registered = {.handle = -1,
+					.inode = copy->registered.inode};
 	char name[NAME_MAX + 1];
 	struct stat st;
 	int rc;
@@ -263,6 +274,13 @@ static int restore(struct uses *u, const struct layout *l,
 	if (rc != 0 && !copy->has_no_volume) {
 		log_error("the volume %s is gone, but a container on this "
 			  "machine still uses it; stop that container",
+			  name);
+	}
+	if (copy->registered.inode != 0 &&
+	    registered.inode != copy->registered.inode) {
+		log_error("the volume %s was removed and made anew, but a "
+			  "container on this machine still has the old one; "
+			  "restart that container",
 			  name);
 	}
 	replace(u, copy, &registered);

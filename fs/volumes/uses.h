@@ -4,8 +4,8 @@
  * A use is a name and Docker's ID, with a count: `docker cp` mounts a volume again
  * under the same ID. Docker does not repeat Mount for a new plugin process, and sends
  * no Unmount after a reboot. So each use is recorded on the local disk, in a file
- * NAME@ID with the count and the kernel's boot ID. Records of another boot are
- * dropped, so they need not be durable.
+ * NAME@ID with the kernel's boot ID, the count and the volume's inode number. Records
+ * of another boot are dropped, so they need not be durable.
  *
  * Functions return 0 or an error of layout.h. Any thread; none waits for another
  * thread's call on the mount. */
@@ -17,14 +17,15 @@
 /* Read the records in the directory. Their uses have no registered file yet. The
  * result lasts until the process exits. NULL: errno is set. */
 struct uses *uses_open(int directory);
-/* Count a Mount, and take the handle of `registered`, also after an error. The errors
- * are those of the local disk. */
+/* Count a Mount, and take the handle of `registered`, also after an error. If it has
+ * none, uses_restore() registers the use. The errors are those of the local disk. */
 MUST_USE int uses_begin(struct uses *u, const struct volume_request *request,
 			struct volume_use *registered);
 /* Count an Unmount. One for an unknown use is ignored. */
 void uses_end(struct uses *u, const struct volume_request *request);
 bool uses_include(struct uses *u, const char *name);
-/* Register again each use whose file is missing. One thread at a time. */
+/* Register each use whose file is missing, and log it if its volume has been removed or
+ * made anew. One thread at a time. */
 MUST_USE int uses_restore(struct uses *u, const struct layout *l);
 
 #endif

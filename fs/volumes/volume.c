@@ -5,8 +5,11 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/xattr.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "fs/control/client/draft.h"
@@ -14,7 +17,11 @@
 #include "fs/volumes/handle_store.h"
 #include "fs/volumes/listing.h"
 
+/* The tree keeps no birth time. The value is in seconds since the epoch. */
+#define CREATED "user.raftfs.created"
+
 enum {
+	TIME_BYTES = 12,
 	DEFAULT_MODE = 0755,
 	HOST_BYTES = 47, /* what a file name has room for */
 	/* An attempt fails if somebody has removed its directory from the trash. */
@@ -84,6 +91,30 @@ static bool agrees(const struct stat *st, const struct volume_options *o)
 	       (o->mode < 0 || o->mode == (st->st_mode & 07777));
 }
 
+/* The volume works without it. */
+static void record_creation_time(int fd)
+{
+	char text[32];
+
+	snprintf(text, sizeof text, "%lld", (long long)time(NULL));
+	(void)fsetxattr(fd, CREATED, text, strlen(text), 0);
+}
+
+time_t volume_creation_time(const struct layout *l, const char *name,
+			    const struct stat *st)
+{
+	int fd = layout_descend(l, l->volumes, name);
+	char text[TIME_BYTES] = "";
+	time_t created;
+
+	if (fd >= 0) {
+		(void)fgetxattr(fd, CREATED, text, sizeof text - 1);
+		close(fd);
+	}
+	created = strtoll(text, NULL, 10);
+	return created > 0 ? created : st->st_ctime;
+}
+
 static int try_create(const struct layout *l, const char *name,
 		      const struct volume_options *o)
 {
@@ -96,6 +127,7 @@ static int try_create(const struct layout *l, const char *name,
 	if (fd < 0) {
 		return fd;
 	}
+	record_creation_time(fd);
 	if (fchown(fd, (uid_t)o->uid, (gid_t)o->gid) != 0 ||
 	    fchmod(fd, o->mode < 0 ? DEFAULT_MODE : (mode_t)o->mode) != 0 ||
 	    renameat2(l->trash, file, l->volumes, name, RENAME_NOREPLACE) !=
@@ -246,9 +278,42 @@ int volume_use(const struct layout *l, const char *name, struct volume_use *use)
 		rc = look_up(l, name, &st);
 	}
 	if (rc == 0) {
+		use->inode = st.st_ino;
 		handle_store_put(use->file, use->handle);
 	} else {
 		volume_drop_use(use);
+	}
+	return rc;
+}
+
+static bool may_lack_quorum(int rc)
+{
+	return rc == -EROFS || rc == -ETIMEDOUT;
+}
+
+static int find_without_quorum(const struct layout *l, const char *name,
+			       struct volume_use *use)
+{
+	struct stat st;
+	int rc = look_up(l, name, &st);
+
+	*use = (struct volume_use){.handle = -1,
+				   .inode = rc == 0 ? st.st_ino : 0};
+	return rc == -ENOENT ? -ETIMEDOUT : rc;
+}
+
+/* A read-only mount gives EROFS too, so the barrier decides. If it passes, the quorum
+ * may just have returned. */
+int volume_use_or_find(const struct layout *l, const char *name,
+		       struct volume_use *use)
+{
+	int rc = -EROFS;
+
+	for (int i = 0; i < 2 && may_lack_quorum(rc); i++) {
+		rc = volume_use(l, name, use);
+		if (may_lack_quorum(rc) && may_lack_quorum(layout_barrier(l))) {
+			return find_without_quorum(l, name, use);
+		}
 	}
 	return rc;
 }

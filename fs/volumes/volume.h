@@ -35,11 +35,15 @@
 struct volume_use {
 	int handle; /* it keeps the file; -1: there is none */
 	char file[NAME_MAX + 1];
+	ino_t inode; /* of the volume's directory; 0: unknown */
 };
 
 /* -ENOENT is confirmed by a quorum. Success needs none. */
 MUST_USE int volume_find(const struct layout *l, const char *name,
 			 struct stat *st);
+/* st is from volume_find(). A directory that was made by hand gives its last change. */
+time_t volume_creation_time(const struct layout *l, const char *name,
+			    const struct stat *st);
 /* It is no error if the volume exists and agrees with the options that are given.
  * -EEXIST: it disagrees. */
 MUST_USE int volume_create(const struct layout *l, const char *name,
@@ -51,6 +55,10 @@ MUST_USE int volume_remove(const struct layout *l, const char *name,
 /* After an error, use->handle is -1. */
 MUST_USE int volume_use(const struct layout *l, const char *name,
 			struct volume_use *use);
+/* The same, but without a quorum it succeeds if this node's copy of the tree has the
+ * volume. Then use->handle is -1, and VO3 does not hold. */
+MUST_USE int volume_use_or_find(const struct layout *l, const char *name,
+				struct volume_use *use);
 /* Close the handle, if there is one. With a quorum, the file is gone on return. */
 void volume_end_use(struct volume_use *use);
 /* The same without waiting. The file goes a moment later. */

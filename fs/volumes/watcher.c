@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/inotify.h>
 #include <unistd.h>
 
@@ -30,11 +31,13 @@ enum {
 
 struct watcher {
 	const struct plugin *plugin;
-	int inotify; /* this and the next are -1 if they cannot be had */
+	int inotify; /* this and the next two are -1 if they cannot be had */
 	int mounts;
+	int wakes;
 	int volumes_watch;
 	int uses_watch;
 	int last_rc;
+	bool has_warned; /* that the mount is not kept */
 	uint64_t next_sweep_ms;
 };
 
@@ -92,7 +95,9 @@ static void report(struct watcher *w, int rc)
 
 	if (rc != 0 && rc != w->last_rc) {
 		layout_explain(&w->plugin->place, rc, &problem);
-		log_warn("volumes are unavailable: %s", buffer_text(&problem));
+		log_warn("volumes cannot be created, removed or protected from "
+			 "removal: %s",
+			 buffer_text(&problem));
 	} else if (rc == 0 && w->last_rc != 0) {
 		log_info("volumes are available again");
 	}
@@ -100,14 +105,28 @@ static void report(struct watcher *w, int rc)
 	buffer_deinit(&problem);
 }
 
+static void check_keep_mount(struct watcher *w)
+{
+	if (!w->has_warned && layout_lacks_keep_mount(&w->plugin->place)) {
+		log_warn("the node does not keep its mount, so running "
+			 "containers "
+			 "lose their volumes when it stops; set 'keep-mount = "
+			 "yes' and reload the node");
+		w->has_warned = true;
+	}
+}
+
 static void wait_for_change(const struct watcher *w, int timeout_ms)
 {
 	struct pollfd fds[] = {{.fd = w->inotify, .events = POLLIN},
-			       {.fd = w->mounts, .events = POLLPRI}};
+			       {.fd = w->mounts, .events = POLLPRI},
+			       {.fd = w->wakes, .events = POLLIN}};
 	char events[4096];
+	eventfd_t count;
 
 	(void)poll(NULL, 0, PAUSE_MS);
-	(void)poll(fds, 2, timeout_ms);
+	(void)poll(fds, 3, timeout_ms);
+	(void)eventfd_read(w->wakes, &count);
 	while (read(w->inotify, events, sizeof events) > 0) {
 	}
 }
@@ -121,6 +140,7 @@ static void *run(void *context)
 
 		report(w, rc);
 		if (rc == 0 && clock_ms() >= w->next_sweep_ms) {
+			check_keep_mount(w);
 			trash_wake(w->plugin->trash);
 			w->next_sweep_ms = clock_ms() + LOOK_MS;
 		}
@@ -129,7 +149,7 @@ static void *run(void *context)
 	return NULL;
 }
 
-void watcher_start(const struct plugin *plugin)
+struct watcher *watcher_start(const struct plugin *plugin)
 {
 	struct watcher *w = mem_alloc(sizeof *w);
 	pthread_t thread;
@@ -137,6 +157,7 @@ void watcher_start(const struct plugin *plugin)
 	*w = (struct watcher){
 		.plugin = plugin, .volumes_watch = -1, .uses_watch = -1};
 	w->mounts = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
+	w->wakes = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
 	w->inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
 	if (w->inotify < 0) {
 		log_warn("cannot use inotify: %s; changes are noticed within "
@@ -144,4 +165,10 @@ void watcher_start(const struct plugin *plugin)
 			 strerror(errno), LOOK_MS / 1000);
 	}
 	thread_start(&thread, "watcher", run, w);
+	return w;
+}
+
+void watcher_wake(const struct watcher *w)
+{
+	(void)eventfd_write(w->wakes, 1);
 }

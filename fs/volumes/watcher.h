@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* watcher.h - a thread that follows the tree. It registers lost uses again, keeps the
+/* watcher.h - a thread that follows the tree. It registers uses that lack a file, keeps the
  * known names current, and has the trash swept.
  *
  * inotify and the table of mounts tell it when to look. It also looks now and then
@@ -11,6 +11,8 @@
 #include "fs/volumes/plugin.h"
 
 /* The thread runs until the process exits. */
-void watcher_start(const struct plugin *plugin);
+struct watcher *watcher_start(const struct plugin *plugin);
+/* Ask for a look, and return at once. Any thread. */
+void watcher_wake(const struct watcher *w);
 
 #endif

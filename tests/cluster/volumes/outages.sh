@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Uses of volumes outlive the failures of a plugin and of its node, but not a reboot.
-# Without the tree nothing is mounted, and Docker is still told which volumes exist.
+# Without the tree nothing is mounted, and Docker is still told which volumes exist. A Mount
+# waits for its node, and needs no quorum.
 # long half
 # limit: 240
 set -u
@@ -25,13 +26,14 @@ n2_leads() { # so that the failures of n1 cause no election
 	[ "$(leader_by 2)" = 2 ] || must ctl 2 transfer n2
 	must wait_for 20 cluster_is_one
 }
-n1_serves_without_the_tree() { # TEXT of its errors
+logged() { wait_for 10 grep -q "$1" "${LOG[1]}" || fail "n1 does not log '$1'"; }
+n1_serves_without_the_tree() { # TEXT of its errors [VOLUME that it cannot mount]
 	local call pid pids=()
 	works 1 Get Name=unused &
 	pids+=($!)
 	says '"unused"' 1 List &
 	pids+=($!)
-	for call in "Get Name=other" "Create Name=other" "Mount Name=unused ID=c" \
+	for call in "Get Name=other" "Create Name=other" "Mount Name=${2:-unused} ID=c" \
 		"Remove Name=spare"; do
 		# shellcheck disable=SC2086 # words
 		says "$1" 1 $call &
@@ -55,6 +57,8 @@ wait_for 5 test -e "$CLUSTER_DIR/p1/names/unused" || fail "n1 does not learn of 
 for id in a b b; do
 	works 1 Mount Name=shared ID=$id
 done
+
+logged "does not keep its mount"
 
 note "the plugin is stopped, and then killed"
 for signal in TERM KILL; do
@@ -80,9 +84,31 @@ n1_serves_without_the_tree "not mounted"
 node_start 1
 uses_become 1
 
-note "the node is stopped and started under the plugin"
+note "the node is stopped and started under the plugin, while a Mount waits"
+must plugin_stop 1
+plugin_start 1 90
 must node_stop 1
 uses_become 0
+works 1 Mount Name=spare ID=w &
+waiting=$!
+logged "waits for the node volume=spare"
+works 1 Get Name=shared
+node_start 1
+wait "$waiting" || exit 1
+works 1 Unmount Name=spare ID=w
+uses_become 1
+
+note "a Mount waits no longer than its plugin runs, and no longer than --wait"
+must node_stop 1
+says "not mounted" 1 Mount Name=unused ID=w &
+waiting=$!
+logged "waits for the node volume=unused"
+must plugin_stop 1
+wait "$waiting" || exit 1
+plugin_start 1 1
+says "not mounted" 1 Mount Name=unused ID=w
+must plugin_stop 1
+plugin_start 1
 node_start 1
 uses_become 1
 says "in use on" 2 Remove Name=shared
@@ -108,7 +134,7 @@ if [ -n "${LONG:-}" ]; then
 	note "there is no quorum"
 	node_freeze 2
 	node_freeze 3
-	n1_serves_without_the_tree "no quorum"
+	n1_serves_without_the_tree "no quorum" other
 	node_thaw 2
 	node_thaw 3
 	must wait_for 20 cluster_is_one
@@ -132,8 +158,33 @@ says "does not run" 1 Mount Name=shared ID=b
 uses_become 0
 works 2 Remove Name=shared
 node_start 1
-wait_for 10 grep -q "the volume shared is gone" "${LOG[1]}" || fail "n1 does not notice it"
+logged "the volume shared is gone"
 works 1 Unmount Name=shared ID=a
+
+note "n1 returns alone, and has missed what became of two volumes"
+works 1 Create Name=lost
+works 1 Create Name=renewed
+works 1 Create Name=kept
+must node_stop 1
+works 2 Remove Name=lost
+works 2 Remove Name=renewed
+works 2 Create Name=renewed
+must node_stop 2
+must node_stop 3
+node_start 1
+for name in lost renewed kept; do
+	works 1 Mount Name=$name ID=a
+done
+says "no quorum" 1 Mount Name=other ID=a
+says "in use on this machine" 1 Remove Name=kept
+must plugin_stop 1
+plugin_start 1
+node_start 2
+logged "the volume lost is gone"
+logged "the volume renewed was removed and made anew"
+uses_become 2
+says "in use on" 2 Remove Name=kept
+! grep "the volume kept \(is\|was\)" "${LOG[1]}" || fail "n1 has raised a false alarm"
 for n in 1 2; do
 	plugin_stop "$n" || fail "the plugin of n$n exits with code $?"
 done

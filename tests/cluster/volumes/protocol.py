@@ -11,6 +11,8 @@ import socket
 import stat
 import time
 from contextlib import contextmanager
+from datetime import datetime
+from unittest.mock import ANY
 
 from cases import (BUILD, CLUSTER, LONG, NODES, SLOW, NotReached, Wrong, attempt, error_of, fork,
                    join, play_all, run, wait_for)
@@ -68,7 +70,7 @@ def a_volume_is_one_directory_on_all_nodes(directory):
     refuses("no such volume", TWO, "Get", Name=name)
     refuses("no such volume", TWO, "Mount", Name=name, ID="a")
     works(ONE, "Create", Name=name, Opts=None)
-    expect(ask(TWO, "Get", Name=name), {"Volume": described})
+    expect(ask(TWO, "Get", Name=name), {"Volume": {**described, "CreatedAt": ANY}})
     expect(ask(TWO, "List"), {"Volumes": [described]})
     expect(ask(TWO, "Path", Name=name), described)
     expect(rights_of(VOLUMES / name), (0, 0, 0o755))
@@ -76,6 +78,22 @@ def a_volume_is_one_directory_on_all_nodes(directory):
     works(ONE, "Remove", Name=name)
     expect(ask(ONE, "List"), {"Volumes": []})
     expect(uses_of(name), [])
+
+
+def a_volume_keeps_its_time_of_creation(directory):
+    def created(name):
+        text = works(TWO, "Get", Name=name)["Volume"]["CreatedAt"]
+        return datetime.strptime(text, "%Y-%m-%dT%H:%M:%S%z").timestamp()
+
+    name, before = directory.name, int(time.time())
+    works(ONE, "Create", Name=name)
+    first = created(name)
+    expect(before - 1 <= first <= time.time(), True)
+    wait_for("the next second", lambda: time.time() > first + 1.1, 5)
+    (VOLUMES / name / "file").touch()
+    expect(created(name), first)
+    (VOLUMES / f"{name}-by-hand").mkdir()
+    expect(created(f"{name}-by-hand"), int((VOLUMES / f"{name}-by-hand").stat().st_ctime))
 
 
 def options_set_owner_and_mode_once(directory):
@@ -380,6 +398,11 @@ def a_wrong_start_says_why(_):
             (["mnt"], 2, "absolute path"),
             (["--directory", "a/b", "/mnt"], 2, "single name"),
             (["--config", CLUSTER / "empty.conf"], 2, "no mount point"),
+            (["--wait", "91", "/mnt"], 2, "0 to 90"),
+            (["--wait", "1m", "/mnt"], 2, "0 to 90"),
+            (["--state", CLUSTER / "down/state", CLUSTER / "down"], 2, "is in the tree"),
+            (["--state", NODES[1] / "state", NODES[0].mount], 2, "is in the tree"),
+            (["--socket", NODES[1] / "a/b.sock", NODES[0].mount], 2, "is in the tree"),
             (["--socket", "", NODES[0].mount], 1, "No such file"),
             (["--socket", ONE, NODES[0].mount], 1, "Address already in use"),
             (["--state", CLUSTER / "p1", NODES[0].mount], 1, "another raftfs-volumes")]:
@@ -390,6 +413,7 @@ def a_wrong_start_says_why(_):
 
 play_all([
     a_volume_is_one_directory_on_all_nodes,
+    a_volume_keeps_its_time_of_creation,
     options_set_owner_and_mode_once,
     of_two_different_creations_one_wins_whole,
     a_volume_in_use_is_not_removed,

@@ -135,7 +135,6 @@ stop_for_long() { # NAME: until its calls fail
 	eventually "$1" "! touch $VOLUME/probe"
 	if [ "$1" != n3 ]; then
 		type_on "$1" 'systemctl restart raftfs-volumes'
-		gives "$1" "docker run --rm -v load:/data $IMAGE true" '*node does not run*'
 		gives "$1" 'docker volume create -d raftfs new' '*node does not run*'
 		type_on "$1" "docker run --rm --network none -v /anonymous $IMAGE true"
 	fi
