@@ -24,19 +24,7 @@ install_package() { # NAME
 	host_start_docker "$1"
 	type_on "$1" 'docker load --input $SANDBOX/tools.tar && mkdir /etc/raftfs /mnt/raftfs'
 	type_on "$1" "echo 'mountpoint = /mnt/raftfs' >/etc/raftfs/raftfs.conf"
-	install -m 755 /dev/stdin "$SANDBOX/$1/usr/local/bin/systemctl" <<-'END'
-		#!/bin/bash -e
-		conf=/etc/raftfs/raftfs.conf
-		log=$SANDBOX/$HOSTNAME.node.log
-		start() { exec raftfs -f --supervise --config $conf &>>$log; }
-		case $* in
-		'start raftfs' | 'enable --now raftfs') start & echo $! >/run/node.pid ;;
-		'stop raftfs') kill "$(</run/node.pid)" && flock /var/lib/raftfs/lock true ;;
-		'reload raftfs') raftfsctl --config $conf upgrade ;;
-		*) exit 1 ;;
-		esac
-		[ "$1" != start ] || until raftfsctl status &>/dev/null; do sleep 0.1; done
-	END
+	must install tests/lib/sh/systemctl.sh "$SANDBOX/$1/usr/local/bin/systemctl"
 }
 
 in_web() { echo "docker exec web sh -c '$1'"; }
@@ -80,6 +68,9 @@ the_table_of_a_stopped_node_is_true() {
 	shell_gives 'echo early >&3' '*Connection timed out'
 	shell_gives 'cat /data/unknown' '*@(Cannot allocate memory|Connection timed out)'
 	gives n1 "docker run --rm $BIND true; echo \$?" $'*\n12[567]'
+	gives n1 'docker run --rm -v /mnt/raftfs/web:/data debian:12-slim true' \
+		'*mkdir /mnt/raftfs: file exists*'
+	type_on n1 '! docker cp web:/etc/hostname /srv/copy'
 	type_on n2 "$(in_web 'flock --nonblock /data/locked touch /data/missed')"
 	type_on n1 'systemctl start raftfs'
 	eventually n1 "$(in_web 'touch /data/probe')"

@@ -3,7 +3,8 @@
 # systemctl.sh - stands in for systemctl on the hosts of hosts.sh, which have no systemd.
 # The units themselves are tested in tests/systemd/.
 #
-# usage: systemctl start|stop|restart|reload|"enable --now" raftfs|raftfs-volumes
+# usage: systemctl start|stop|restart|reload|"enable --now"|"disable --now" raftfs|raftfs-volumes
+#        systemctl restart docker
 #
 # The process ID of a unit is in /run/UNIT.pid. That of raftfs is its guard's.
 set -eu
@@ -27,6 +28,10 @@ start() {
 	launch
 	until is_up; do sleep 0.05; done # between two looks
 }
+start_docker() { # it writes /run/docker.pid itself
+	dockerd &>>"$SANDBOX/$HOSTNAME.docker.log" &
+	until docker info &>/dev/null; do sleep 0.05; done # between two looks
+}
 stop() {
 	local pid
 	pid=$(<"/run/$unit.pid")
@@ -37,7 +42,8 @@ stop() {
 case $verb:$unit in
 'enable --now:raftfs') launch ;; # a founder is not up before it has met the others
 'enable --now:raftfs-volumes' | start:*) start ;;
-stop:*) stop ;;
+stop:* | 'disable --now'*) stop ;;
+restart:docker) stop && start_docker ;;
 restart:*) stop && start ;;
 reload:raftfs) raftfsctl --config $config upgrade ;;
 *) exit 1 ;;
