@@ -125,8 +125,9 @@ install: all ## install into DESTDIR and PREFIX (/usr/local)
 uninstall: ## remove what was installed, but not the data or a changed configuration
 install uninstall:
 	@DESTDIR="$(DESTDIR)" PREFIX="$(patsubst ~/%,$(HOME)/%,$(PREFIX))" packaging/install.sh $@ $(BUILD)
+# Other build systems export ARCH, so only the command line counts.
 deb: ## build the Debian package into the build directory; ARCH=arm64 into build-arm64
-	@packaging/deb.sh $(BUILD) $(VERSION) $(ARCH)
+	@packaging/deb.sh $(BUILD) $(VERSION) $(if $(findstring command,$(origin ARCH)),$(ARCH))
 
 # --- Sources ----------------------------------------------------------------------
 help: ## print this list

@@ -24,6 +24,10 @@ offered() { # WORD...: prints the completions of the last one
 	echo "${COMPREPLY[*]}"
 }
 
+# Only the command line chooses the architecture of the package.
+expect "$(ARCH=riscv run_make --dry-run deb | grep -c 'deb.sh .*riscv')" 0
+expect "$(run_make --dry-run deb ARCH=arm64 | grep -c 'deb.sh .*arm64')" 1
+
 run_make install DESTDIR="$root" PREFIX=/usr/local
 PATH=$root/usr/local/bin:$PATH
 expect "$(grep -rIl '@[A-Z]*@' "$root")" ''
