@@ -42,7 +42,7 @@ runDirectory: /run/raftfs-kubernetes
 
 # How many seconds a call waits for a quorum, or for a node whose pod is being replaced.
 timeout: 30
-# Options of the mount, as for `raftfs -o`, and further arguments of the nodes.
+# The kernel's options of the mount, such as noexec, and further arguments of the nodes.
 mountOptions: []
 extraArgs: []
 

@@ -79,7 +79,19 @@ metrics_are_off_by_default() {
 	has prometheus-node-exporter 'kind: PodMonitor' '"release":"prom"'
 }
 
+mount_options_are_passed_on() {
+	must render "$VOTERS" 'mountOptions: [noexec, "nosuid,nodev"]'
+	has '"noexec,nosuid,nodev"'
+}
+
 wrong_values_are_refused() {
+	local host option
+	for host in 10.0.0.333 10.0.4 10.0.0.04 0.0.0.0 :: fd00::1::2 fd00:1:2 fd00::12345 a..b; do
+		refuses "n4 has the address \"$host\"" "$VOTERS" "learners: {n4: \"$host\"}"
+	done
+	for option in uid=5 auto_unmount noexce; do
+		refuses "mountOptions has \"$option\"" "$VOTERS" "mountOptions: [\"ro,$option\"]"
+	done
 	refuses 'voters has 0 machines, but needs 3 to 9' ''
 	refuses 'voters has 2 machines' 'voters: {n1: 10.0.0.1, n2: 10.0.0.2}'
 	refuses voters 'voters: [n1, n2, n3]'
@@ -103,7 +115,7 @@ kubernetes_needs helm
 for promise in it_passes_lint it_has_the_version_of_raftfs names_and_addresses_stay_as_written \
 	the_budget_lets_one_of_five_voters_go rendering_needs_an_existing_secret \
 	a_volume_has_a_claim_in_each_namespace metrics_are_off_by_default \
-	wrong_values_are_refused; do
+	mount_options_are_passed_on wrong_values_are_refused; do
 	"$promise"
 	echo "ok - $promise"
 done

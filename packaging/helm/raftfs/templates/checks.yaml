@@ -18,10 +18,18 @@ Refuses the values for which the schema has no rule, or no message that helps.
 {{- end }}
 {{- end }}
 
+{{- $nameRule := "^[A-Za-z0-9](([.]?[-A-Za-z0-9])*[.]?[A-Za-z0-9])?$" }}
+{{- $byte := "(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])" }}
+{{- $group := "[0-9A-Fa-f]{1,4}" }}
+{{- $groups := printf "%s(:%s)*" $group $group }}
 {{- $owners := dict }}
 {{- range $name, $host := merge (dict) $voters $learners }}
-{{- $isName := regexMatch "^[A-Za-z0-9]([-.A-Za-z0-9]*[A-Za-z0-9])?$" $host }}
-{{- if not (or $isName (regexMatch "^[0-9A-Fa-f]*(:[0-9A-Fa-f]*){2,7}$" $host)) }}
+{{- $isName := and (regexMatch $nameRule $host) (not (regexMatch "(^|[.])[0-9]+$" $host)) }}
+{{- $isFour := regexMatch (printf "^%s([.]%s){3}$" $byte $byte) $host }}
+{{- $isFull := regexMatch (printf "^%s(:%s){7}$" $group $group) $host }}
+{{- $isShort := regexMatch (printf "^(%s)?::(%s)?$" $groups $groups) $host }}
+{{- $isSix := or $isFull (and $isShort (lt (len (regexFindAll $group $host -1)) 8)) }}
+{{- if or (not (or $isName $isFour $isSix)) (regexMatch "^[0.:]+$" $host) }}
 {{- fail (printf "%s has the address %q; give an IP address or a name, and no port" $name $host) }}
 {{- end }}
 {{- if hasKey $owners $host }}
@@ -33,6 +41,16 @@ Refuses the values for which the schema has no rule, or no message that helps.
 {{- range $name, $volume := .Values.volumes }}
 {{- if not (kindIs "string" (dig "mode" "" ($volume | default dict))) }}
 {{- fail (printf "volumes.%s.mode is a number; put it in quotes, as in \"0750\"" $name) }}
+{{- end }}
+{{- end }}
+
+{{- /* The options that raftfs passes on: fs/daemon/options/mount_options.c. */}}
+{{- $flags := "rw|ro|suid|nosuid|dev|nodev|exec|noexec|async|sync|dirsync|noatime" }}
+{{- $others := "allow_other|allow_root|default_permissions|(fs|def|root)?context=[^,]+" }}
+{{- range splitList "," (join "," (.Values.mountOptions | default list)) | compact }}
+{{- if not (regexMatch (printf "^(%s|%s)$" $flags $others) (trim .)) }}
+{{- $remedy := "give options such as ro or noexec, and settings of raftfs in extraArgs" }}
+{{- fail (printf "mountOptions has %q; %s" . $remedy) }}
 {{- end }}
 {{- end }}
 
