@@ -99,7 +99,7 @@ bool health_is_down(const struct kv_status *status, const struct node_member *m)
 static const char *member_remedy(const struct kv_status *s,
 				 const struct node_member *m)
 {
-	if (!s->node.founded) {
+	if (!s->node.founded || !s->quorum) { /* a replacement needs a quorum */
 		return "start raftfs there";
 	}
 	if (m->foreign) {

@@ -221,6 +221,35 @@ static const char *role_text(enum member_change_kind kind,
 		       : "is not marked";
 }
 
+static void describe_tolerance(const struct wire_config *now,
+			       struct buffer *out)
+{
+	const char *before = "; only ";
+
+	if (config_voter_count(now) > 2) {
+		return;
+	}
+	for (size_t i = 0; i < now->count; i++) {
+		if (config_votes_new(&now->members[i])) {
+			buffer_printf(out, "%s%s", before,
+				      now->members[i].name);
+			before = " and ";
+		}
+	}
+	buffer_printf(out, " can vote now, so the cluster tolerates no failure "
+			   "of a voter");
+}
+
+static void describe_role(const struct wire_change *change,
+			  const struct wire_config *now, struct buffer *out)
+{
+	buffer_printf(out, "%s %s", change->name,
+		      role_text(change->kind, config_named(now, change->name)));
+	if (change->kind == MEMBER_DEMOTE) {
+		describe_tolerance(now, out);
+	}
+}
+
 /* Is the request fulfilled? If so, out receives a line for the user. */
 static bool shows(struct node *n, const struct member_request *r,
 		  struct buffer *out)
@@ -267,8 +296,7 @@ static bool shows(struct node *n, const struct member_request *r,
 	case MEMBER_DEMOTE:
 	case MEMBER_MARK:
 	case MEMBER_UNMARK:
-		buffer_printf(out, "%s %s", change->name,
-			      role_text(change->kind, m));
+		describe_role(change, now, out);
 		break;
 	case MEMBER_REMOVE:
 		buffer_printf(out, "%s is removed", change->name);

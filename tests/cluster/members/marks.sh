@@ -83,9 +83,10 @@ a_demotion_keeps_the_quorum() { # n3 has just been stopped, n2 leads
 	says 1 'the cluster would lose its quorum' 1 member demote n1
 	node_start 3
 	must wait_for 20 cluster_is_one
-	says 0 'n2 is a learner' 2 member demote n2
+	says 0 'n2 is a learner; only n1 and n3 can vote now' 2 member demote n2
 	await_leader 3
-	says 0 'n1 is a learner' 2 member demote n1
+	says 0 'n1 is a learner; only n3 can vote now, so the cluster tolerates no failure' \
+		2 member demote n1
 	says 1 'n1 is a learner already' 2 member demote n1
 	says 1 'n3 is the only voter' 2 member demote n3
 	must node_stop 2

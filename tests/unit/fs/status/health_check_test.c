@@ -173,6 +173,9 @@ static void a_member_that_is_down_is_a_warning(void **state)
 	status.node.members[2].connected = false;
 	THEN_IT_SAYS(HEALTH_WARNING,
 		     "(not heard since this node was started): ");
+	status.quorum = false; /* so nothing can be replaced */
+	THEN_IT_SAYS(HEALTH_CRITICAL, "was started): start raftfs there\n");
+	status.quorum = true;
 	status.node.members[2].standing =
 		WIRE_INVITED; /* nobody waits for it */
 	THEN_IT_SAYS(HEALTH_OK, "OK: n1 follows n2; members: 2, all there; not "
