@@ -184,26 +184,82 @@ static int on_setting(void *context, const char *section, const char *name,
 
 /* --- The file ------------------------------------------------------------- */
 
-int config_file_parse(struct config_file *f, const char *path,
-		      struct bytes text, struct buffer *problem)
+/* Add the settings of text, which follows `skipped` lines, to f. */
+static int parse_lines(struct config_file *f, struct bytes text, int skipped,
+		       struct buffer *problem)
 {
-	struct parser p = {.file = f, .rest = text};
+	struct parser p = {.file = f, .rest = text, .line = skipped};
 	int bad_line;
 
-	*f = (struct config_file){.path = path};
 	if (&ini_max_line != NULL) {
 		ini_max_line = LINE_BYTES;
 	}
 	bad_line = ini_parse_stream(next_line, &p, on_setting, &p);
 	if (bad_line != 0) {
-		p.line = bad_line;
+		p.line = skipped + bad_line;
 		p.cause = "expected KEY = VALUE";
 	}
 	if (p.cause != NULL) {
-		return status_invalid(problem, "%s:%d: %s", path, p.line,
+		return status_invalid(problem, "%s:%d: %s", f->path, p.line,
 				      p.cause);
 	}
 	return 0;
+}
+
+int config_file_parse(struct config_file *f, const char *path,
+		      struct bytes text, struct buffer *problem)
+{
+	*f = (struct config_file){.path = path};
+	return parse_lines(f, text, 0, problem);
+}
+
+static char *first_word_as_key(struct bytes line)
+{
+	struct buffer text = {0};
+	const char *word;
+	char *key;
+	int byte;
+
+	while ((byte = next_byte(&line)) >= 0) {
+		buffer_printf(&text, "%c", byte);
+	}
+	word = buffer_text(&text) + strspn(buffer_text(&text), " \t");
+	key = config_file_key(word);
+	key[strcspn(key, " \t=:")] = '\0';
+	buffer_deinit(&text);
+	return key;
+}
+
+static void visit_line(const char *path, struct bytes line, int number,
+		       config_file_visitor visit, void *context)
+{
+	struct config_file f = {.path = path};
+	struct buffer problem = {0};
+
+	if (parse_lines(&f, line, number - 1, &problem) != 0) {
+		struct config_setting s = {.key = first_word_as_key(line),
+					   .line = number};
+
+		visit(context, &s, buffer_text(&problem));
+		mem_free(s.key);
+	} else if (f.count > 0) {
+		visit(context, &f.settings[0], NULL);
+	}
+	config_file_deinit(&f);
+	buffer_deinit(&problem);
+}
+
+void config_file_visit(const char *path, struct bytes text,
+		       config_file_visitor visit, void *context)
+{
+	for (int number = 1; text.size > 0; number++) {
+		struct bytes line = text;
+
+		while (next_byte(&text) >= 0) {
+		}
+		line.size -= text.size;
+		visit_line(path, line, number, visit, context);
+	}
 }
 
 /* Return 0 or an errno. */

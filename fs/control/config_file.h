@@ -38,6 +38,15 @@ MUST_USE int config_file_parse(struct config_file *f, const char *path,
 			       struct bytes text, struct buffer *problem);
 void config_file_deinit(struct config_file *f);
 
+/* The arguments are borrowed. If the line is malformed, problem has its message, and
+ * s has only the line and, as the key, the first word. Otherwise problem is NULL. */
+typedef void (*config_file_visitor)(void *context,
+				    const struct config_setting *s,
+				    const char *problem);
+/* Parse each line by itself, so that a mistake does not hide the other lines. */
+void config_file_visit(const char *path, struct bytes text,
+		       config_file_visitor visit, void *context);
+
 /* Return the key that this spelling stands for; mem_free() it. */
 char *config_file_key(const char *name);
 /* Return the first setting with this key, or NULL. */

@@ -158,6 +158,7 @@ static int parse_and_act(struct daemon *d, int argc, char **argv)
 
 		rc = recover_run(&d->options, &config);
 	} else if (d->options.holds) {
+		print_warnings(&d->options);
 		rc = holder_main(&d->options, &d->reexec);
 	} else {
 		rc = daemonize_and_run(d);

@@ -81,6 +81,10 @@ int upgrade_check_main(int argc, char **argv)
 	}
 	if (options_parse(&o, argc - (OWN - 1), argv + (OWN - 1), &line) == 0) {
 		check(argv, &o, &line);
+	} else {
+		buffer_printf(
+			&line,
+			"; the next start would fail too, so correct this now");
 	}
 	puts(buffer_text(&line));
 	buffer_deinit(&line);

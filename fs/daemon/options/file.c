@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/invitation.h"
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/daemon/options/mount_options.h"
@@ -130,6 +131,19 @@ static int set(struct options *o, const struct config_setting *s,
 		       : set_switch(o, setting, s, cause);
 }
 
+/* A command that appends a line may have been run twice. */
+static bool is_duplicate(const struct config_file *f,
+			 const struct config_setting *s)
+{
+	for (const struct config_setting *e = f->settings; e < s; e++) {
+		if (strcmp(e->key, s->key) == 0 &&
+		    strcmp(e->value, s->value) == 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static int refuse_repeat(const struct config_file *f,
 			 const struct config_setting *s, struct buffer *cause)
 {
@@ -161,29 +175,13 @@ static int locate(const struct config_file *f, const struct config_setting *s,
 	return STATUS_INVALID;
 }
 
-/* A mistake in a setting of the node must not keep the mount away, because
- * programs would then write to the directory below it. */
-static bool is_ignored(const struct options *o, const char *key)
-{
-	static const char *const of_holder[] = {"mountpoint", "no-mount",
-						"options",    "timeout",
-						"keep-mount", "holder"};
-
-	for (size_t i = 0; i < COUNT_OF(of_holder); i++) {
-		if (strcmp(key, of_holder[i]) == 0) {
-			return false;
-		}
-	}
-	return o->holds;
-}
-
 static int set_all(struct options *o, const struct config_file *f,
 		   const struct command_line *line, struct buffer *problem)
 {
 	for (size_t i = 0; i < f->count; i++) {
 		const struct config_setting *s = &f->settings[i];
 
-		if (is_ignored(o, s->key)) {
+		if (is_duplicate(f, s)) {
 			continue;
 		}
 		if (refuse_repeat(f, s, problem) != 0 ||
@@ -227,13 +225,18 @@ static int locate_invalid(const char *key, const struct config_file *f,
 	return locate(f, s, problem);
 }
 
-int options_file_apply(struct options *o, const struct config_file *f,
-		       struct buffer *problem)
+static struct command_line command_line_of(const struct options *o)
 {
-	const struct command_line line = {
+	return (struct command_line){
 		.given = o->given,
 		.has_place = o->no_mount || o->mountpoint != NULL,
 	};
+}
+
+int options_file_apply(struct options *o, const struct config_file *f,
+		       struct buffer *problem)
+{
+	const struct command_line line = command_line_of(o);
 
 	if (set_all(o, f, &line, problem) != 0 ||
 	    check_place(o, f, problem) != 0) {
@@ -254,6 +257,160 @@ int options_file_apply(struct options *o, const struct config_file *f,
 	return 0;
 }
 
+/* --- For a holder --------------------------------------------------------- */
+
+/* No mistake may keep the mount away, because programs would then write to the
+ * directory below it. So a holder warns and goes on without that setting. */
+
+enum { WARNINGS_BYTES = 4096 }; /* later ones are dropped */
+
+static const char *const holder_keys[] = {"mountpoint", "no-mount",   "options",
+					  "timeout",	"keep-mount", "holder"};
+
+struct holder_reader {
+	struct options *options;
+	struct command_line line;
+	char *values[COUNT_OF(
+		holder_keys)]; /* the first good one of each key */
+};
+
+/* line: 0 if the cause is not in a single line, or names its place itself. */
+static void warn_holder(struct options *o, int line, const char *cause)
+{
+	struct buffer text = {0};
+
+	if (line > 0) {
+		buffer_printf(&text, "%s:%d: ", o->config, line);
+	}
+	buffer_printf(&text,
+		      "%s; the holder goes on, but the node will not start",
+		      cause);
+	invitation_hide(&text);
+	if (o->warnings.size < WARNINGS_BYTES) {
+		buffer_printf(&o->warnings, "%s%c", buffer_text(&text), '\0');
+	}
+	buffer_deinit(&text);
+}
+
+/* A bad item must not take ro or noexec with it. */
+static void set_good_mount_options(struct options *o,
+				   const struct config_setting *s)
+{
+	struct buffer good = {0}, cause = {0};
+	char *copy = mem_strdup(s->value);
+	char *rest = copy;
+	char *item;
+
+	while ((item = strsep(&rest, ",")) != NULL) {
+		struct options trial = {0};
+
+		if (set_mount_options(&trial, item, &cause) == 0) {
+			buffer_printf(&good, "%s,", item);
+		} else {
+			warn_holder(o, s->line, buffer_text(&cause));
+		}
+		buffer_reset(&cause);
+		options_deinit(&trial);
+	}
+	(void)set_mount_options(o, buffer_text(&good), &cause);
+	buffer_deinit(&good);
+	buffer_deinit(&cause);
+	mem_free(copy);
+}
+
+/* Of a repeated key, the first line counts, because it was probably in force before
+ * the other was appended. But all mount options count, and any keep-mount that does
+ * not say no. first: the value so far. */
+static void set_for_holder(struct options *o, const struct config_setting *s,
+			   char **first)
+{
+	bool is_keep_mount = strcmp(s->key, "keep-mount") == 0;
+	struct buffer cause = {0};
+
+	if (*first != NULL) {
+		warn_holder(o, s->line, "this key is already set");
+	}
+	if (strcmp(s->key, "options") == 0) {
+		set_good_mount_options(o, s);
+	} else if ((*first == NULL || is_keep_mount) &&
+		   set(o, s, &cause) != 0) {
+		warn_holder(o, s->line, buffer_text(&cause));
+		o->keeps_mount = o->keeps_mount || is_keep_mount;
+	}
+	if (*first == NULL && cause.size == 0) {
+		*first = mem_strdup(s->value);
+	}
+	buffer_deinit(&cause);
+}
+
+static void read_for_holder(void *context, const struct config_setting *s,
+			    const char *problem)
+{
+	struct holder_reader *r = context;
+	struct options *o = r->options;
+
+	if (problem != NULL) {
+		warn_holder(o, 0, problem);
+		o->keeps_mount =
+			o->keeps_mount || strcmp(s->key, "keep-mount") == 0;
+		return;
+	}
+	for (size_t i = 0; i < COUNT_OF(holder_keys); i++) {
+		if (strcmp(s->key, holder_keys[i]) == 0 &&
+		    !is_overridden(&r->line, s->key) &&
+		    (r->values[i] == NULL ||
+		     strcmp(r->values[i], s->value) != 0)) {
+			set_for_holder(o, s, &r->values[i]);
+		}
+	}
+}
+
+/* Drop the settings of the file with which the mount could not be kept. */
+static void drop_conflicts(struct options *o, const struct command_line *line,
+			   bool had_auto_unmount)
+{
+	struct buffer cause = {0};
+
+	if (o->no_mount && o->mountpoint != NULL && o->keeps_mount) {
+		warn_holder(o, 0, "no-mount takes no mount point");
+		o->no_mount = false;
+	}
+	if (o->auto_unmount && !had_auto_unmount) {
+		warn_holder(o, 0, "a mount with auto_unmount cannot be kept");
+		o->auto_unmount = false;
+	}
+	if (o->mountpoint != NULL && !is_overridden(line, "holder") &&
+	    options_validate(o, &cause) != 0 &&
+	    strcmp(o->checked_key, "holder") == 0) {
+		warn_holder(o, 0, buffer_text(&cause));
+		mem_free(o->holder);
+		o->holder = NULL;
+	}
+	buffer_deinit(&cause);
+}
+
+static int apply_for_holder(struct options *o, struct buffer *problem)
+{
+	struct holder_reader r = {.options = o, .line = command_line_of(o)};
+	const struct config_file place = {.path = o->config};
+	bool had_auto_unmount = o->auto_unmount;
+
+	config_file_visit(o->config, buffer_bytes(&o->config_text),
+			  read_for_holder, &r);
+	for (size_t i = 0; i < COUNT_OF(r.values); i++) {
+		mem_free(r.values[i]);
+	}
+	drop_conflicts(o, &r.line, had_auto_unmount);
+	if (o->source == NULL) {
+		o->source = mem_strdup("raftfs");
+	}
+	return check_place(o, &place, problem) == 0
+		       ? options_validate(o, problem)
+		       : STATUS_INVALID;
+}
+
+/* --- Reading and summarizing ---------------------------------------------- */
+
 int options_file_read(struct options *o, struct buffer *problem)
 {
 	struct config_file file = {0};
@@ -261,6 +418,9 @@ int options_file_read(struct options *o, struct buffer *problem)
 
 	if (!o->has_config_text) {
 		rc = config_file_load(o->config, &o->config_text, problem);
+	}
+	if (rc == 0 && o->holds) {
+		return apply_for_holder(o, problem);
 	}
 	if (rc == 0) {
 		rc = config_file_parse(&file, o->config,

@@ -248,6 +248,74 @@ static void a_holder_reads_only_the_keys_of_the_mount(void **state)
 	assert_int_equal(o.timeout_ms, 2000);
 }
 
+static void a_line_may_be_repeated_with_the_same_value(void **state)
+{
+	(void)state;
+	GIVEN(BASE "keep-mount = yes\noptions = ro\npeers = a=127.0.0.1:1\n"
+		   "keep_mount=yes\noptions = ro\npeers = a=127.0.0.1:1\n",
+	      "");
+
+	assert_true(o.keeps_mount);
+	assert_string_equal(o.fuse_options, "ro");
+	assert_int_equal(o.peer_count, 1);
+}
+
+static void no_mistake_keeps_a_holder_from_mounting(void **state)
+{
+	static const char *const mistakes[] = {
+		"timeout = 30s",
+		"timeout =",
+		"keep-mount = no",
+		"no-mount = yes",
+		"mountpoint = m",
+		"holder = s",
+		"holder = /nowhere/m/s",
+		"[raftfs]",
+		"id = \"a",
+		"insecure",
+		"options = uid=5",
+		"options = auto_unmount",
+	};
+	(void)state;
+
+	for (size_t i = 0; i < COUNT_OF(mistakes); i++) {
+		char *text = mem_printf("%s\n" BASE "keep-mount = yes\n",
+					mistakes[i]);
+
+		GIVEN(text, "--hold");
+		assert_true(o.keeps_mount && !o.no_mount && !o.auto_unmount);
+		assert_string_equal(o.mountpoint, "/nowhere/m");
+		assert_string_equal(strrchr(o.holder, '/'),
+				    "/holder-ad42a061061ab730");
+		assert_int_equal(o.timeout_ms, 5000);
+		assert_true(o.warnings.size > 0);
+		mem_free(text);
+	}
+}
+
+static void a_holder_keeps_what_is_good_in_a_bad_file(void **state)
+{
+	(void)state;
+	GIVEN(BASE "keep-mount yes\noptions = ro,uid=5,noexec\nmountpoint = "
+		   "/other\n",
+	      "--hold");
+	assert_true(o.keeps_mount);
+	assert_string_equal(o.fuse_options, "ro,noexec");
+	assert_string_equal(o.mountpoint, "/nowhere/m");
+	assert_string_equal(buffer_text(&o.warnings),
+			    PATH ":4: expected KEY = VALUE; the holder goes "
+				 "on, but the node will not start");
+
+	GIVEN(BASE "keep-mount = ja\n", "--hold");
+	assert_true(o.keeps_mount);
+	GIVEN(BASE "keep-mount = no\ntimeout = 30s\n", "--hold");
+	assert_false(o.keeps_mount);
+	assert_string_equal(parse_bytes(bytes_of_text("keep-mount = yes\n"),
+					"--hold"),
+			    PATH ": no mount point; add 'mountpoint = PATH' or "
+				 "'no-mount = yes'");
+}
+
 /* Holders of this release must be found by later ones. */
 static void the_socket_follows_from_the_mount_point(void **state)
 {
@@ -279,6 +347,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(keys_are_the_long_options),
 		cmocka_unit_test(a_holder_reads_only_the_keys_of_the_mount),
+		cmocka_unit_test(a_line_may_be_repeated_with_the_same_value),
+		cmocka_unit_test(no_mistake_keeps_a_holder_from_mounting),
+		cmocka_unit_test(a_holder_keeps_what_is_good_in_a_bad_file),
 		cmocka_unit_test(the_socket_follows_from_the_mount_point),
 		cmocka_unit_test(a_mount_that_cannot_be_kept_is_refused),
 		cmocka_unit_test(the_way_of_saving_does_not_matter),
