@@ -12,6 +12,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -20,6 +21,7 @@
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
 #include "fs/control/default_data.h"
+#include "fs/control/holder_question.h"
 
 enum {
 	MOUNT_S = 10, /* for a mount to name its daemon */
@@ -48,6 +50,30 @@ static void find_directory(const char *path, struct answer *answer)
 {
 	answer->error =
 		open(path, O_PATH | O_DIRECTORY | O_CLOEXEC) < 0 ? errno : 0;
+}
+
+static bool is_holder_answer(int error)
+{
+	return error == HOLDER_NODE_STOPPED || error == HOLDER_NODE_STARTING;
+}
+
+/* A holder fails every lookup, so the path is asked from its beginning. */
+static void ask_holder(const char *path, struct answer *answer)
+{
+	char *prefix = answer->text;
+
+	snprintf(prefix, sizeof answer->text, "%s%s/",
+		 path[0] == '/' ? "" : "./", path);
+	for (char *end = strchr(prefix + 1, '/'); end != NULL;
+	     end = strchr(end + 1, '/')) {
+		*end = '\0';
+		if (getxattr(prefix, HOLDER_QUESTION, NULL, 0) < 0 &&
+		    is_holder_answer(errno)) {
+			answer->error = errno;
+			return;
+		}
+		*end = '/';
+	}
 }
 
 typedef void (*looker)(const char *path, struct answer *answer);
@@ -134,6 +160,32 @@ static int look_by_child(looker look, const char *path, unsigned timeout_s,
 	return rc;
 }
 
+int find_socket_ask_holder(const char *path, struct buffer *problem)
+{
+	struct answer *answer = mem_zalloc(sizeof *answer);
+	int rc = look_by_child(ask_holder, path, GUESS_S, answer);
+
+	mem_free(answer);
+	if (!is_holder_answer(-rc)) {
+		return 0;
+	}
+	buffer_printf(problem,
+		      "%s: its node %s, and the holder keeps the mount", path,
+		      rc == -HOLDER_NODE_STOPPED ? "is stopped"
+						 : "is still starting");
+	return rc;
+}
+
+const char *find_socket_holder_remedy(int error)
+{
+	if (error == -HOLDER_NODE_STOPPED) {
+		return "start the node";
+	}
+	return error == -HOLDER_NODE_STARTING
+		       ? "wait; if it lasts, see raftfsctl --data DIR health"
+		       : NULL;
+}
+
 static bool is_in_mount(const char *path)
 {
 	char *absolute = mem_printf(
@@ -179,6 +231,24 @@ static int ask_mount(const char *mountpoint, unsigned timeout_s,
 	return rc;
 }
 
+/* The holder is asked last, because a node that is restarted soon still answers. */
+static int socket_of_mount(const struct arguments *a, struct buffer *socket,
+			   struct buffer *problem)
+{
+	struct buffer cause = {0};
+	int rc = ask_mount(a->mountpoint, MIN(a->command->timeout_s, MOUNT_S),
+			   socket, &cause);
+	int held = rc == -ETIMEDOUT || rc == -ENOMEM
+			   ? find_socket_ask_holder(a->mountpoint, problem)
+			   : 0;
+
+	if (held == 0) {
+		buffer_append_bytes(problem, buffer_bytes(&cause));
+	}
+	buffer_deinit(&cause);
+	return held != 0 ? held : rc;
+}
+
 static int default_socket(struct buffer *socket, struct buffer *problem)
 {
 	char *data = default_data_directory();
@@ -198,9 +268,7 @@ int find_socket(const struct arguments *a, struct buffer *socket,
 	const char *place = a->data != NULL ? a->data : a->socket;
 
 	if (a->mountpoint != NULL) {
-		return ask_mount(a->mountpoint,
-				 MIN(a->command->timeout_s, MOUNT_S), socket,
-				 problem);
+		return socket_of_mount(a, socket, problem);
 	}
 	if (place == NULL) {
 		return default_socket(socket, problem);

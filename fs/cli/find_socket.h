@@ -9,9 +9,17 @@
 /* Append the path of the socket. Return 0, or a negative errno with one line for
  * the user in problem. -EINVAL: the command line is wrong. For a mount point also
  * -ENOENT, -ENOTDIR, -ENOTCONN, ...: no raftfs is mounted there; -EXDEV: the path
- * is inside a mount; -ETIMEDOUT: its daemon does not answer. */
+ * is inside a mount; -ETIMEDOUT: its daemon does not answer; and the errors of
+ * find_socket_ask_holder(). */
 MUST_USE int find_socket(const struct arguments *a, struct buffer *socket,
 			 struct buffer *problem);
+
+/* If path is in a mount for which a holder answers, say so in problem, and return
+ * the negated error of fs/control/holder_question.h. Otherwise return 0, within a
+ * second. */
+int find_socket_ask_holder(const char *path, struct buffer *problem);
+/* Return what the user should do about such an error. NULL: it is another. */
+const char *find_socket_holder_remedy(int error);
 
 /* Is this the mount point of a daemon that answers within a second? */
 bool find_socket_is_served(const char *mountpoint);

@@ -6,16 +6,21 @@
 
 #include "base/mem.h"
 #include "fs/cli/client.h"
+#include "fs/cli/find_socket.h"
 #include "fs/cli/other_daemons.h"
 #include "fs/control/names.h"
 
 /* Return how serious it is that the daemon cannot be asked, and what helps. */
 static enum health_severity classify(int error, const char **action)
 {
+	*action = find_socket_holder_remedy(error);
+	if (*action != NULL) {
+		return HEALTH_CRITICAL;
+	}
 	switch (-error) {
 	case EACCES:
 	case EPERM:
-		*action = "run this as root, or as the user who runs raftfs";
+		*action = OTHER_DAEMONS_AS_OWNER;
 		return HEALTH_UNKNOWN;
 	case ETIMEDOUT:
 		*action = "ask again, because a busy machine can be this slow; "

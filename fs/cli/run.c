@@ -250,6 +250,9 @@ int run_find_socket(struct run *run)
 			 buffer_text(&socket));
 	} else if (rc == -EINVAL) {
 		error_usage("%s", buffer_text(&problem));
+	} else if (find_socket_holder_remedy(rc) != NULL) {
+		error_print("%s: %s", buffer_text(&problem),
+			    find_socket_holder_remedy(rc));
 	} else {
 		error_print("%s", buffer_text(&problem));
 	}

@@ -12,6 +12,7 @@
 
 #include "base/os/mount_table.h"
 #include "fs/cli/error.h"
+#include "fs/cli/find_socket.h"
 #include "fs/cli/scripts/exit_codes.h"
 
 enum { LINKS_MAX = 40 }; /* as in path_resolution(7) */
@@ -322,9 +323,30 @@ bool mount_path_lacks_daemon(int error)
 	return error == ENOTCONN || error == ECONNABORTED || error == ESHUTDOWN;
 }
 
+/* A holder fails calls with the same errno as a node without a quorum, and lookups
+ * with ENOMEM. False: no holder answers, and nothing was printed. */
+static bool blame_holder(const struct mount_path *p, const char *command,
+			 int error)
+{
+	struct buffer problem = {0};
+	int rc = error == ETIMEDOUT || error == ENOMEM
+			 ? find_socket_ask_holder(p->typed, &problem)
+			 : 0;
+
+	if (rc != 0) {
+		error_print("%s %s: %s", command, buffer_text(&problem),
+			    find_socket_holder_remedy(rc));
+	}
+	buffer_deinit(&problem);
+	return rc != 0;
+}
+
 /* Any user may get these lines, but only root can follow a hint at raftfsctl. */
 int mount_path_fail(const struct mount_path *p, const char *command, int error)
 {
+	if (blame_holder(p, command, error)) {
+		return error == ETIMEDOUT ? EXIT_NO_QUORUM : EXIT_FAILURE;
+	}
 	if (error == MOUNT_PATH_FOREIGN) {
 		error_print(
 			"%s %s: not on a mount of raftfs; give a path below "

@@ -14,10 +14,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/status.h"
+#include "fs/control/holder_question.h"
 #include "fs/daemon/holder/held_mount.h"
 #include "fs/daemon/holder/holder_socket.h"
 #include "fs/daemon/holder/protocol.h"
 #include "fs/daemon/holder/waiting_calls.h"
+#include "fs/mount/takeover/kernel_request.h"
 
 enum {
 	CLIENTS_MAX = 8, /* that have not sent a request yet */
@@ -81,6 +83,33 @@ static void on_alarm(int number)
 	(void)number; /* the signal only has to interrupt a read(2) */
 }
 
+static bool is_holder_question(struct bytes request)
+{
+	struct {
+		struct fuse_getxattr_in in;
+		char name[sizeof HOLDER_QUESTION];
+	} arguments;
+
+	return kernel_request_arguments(request, &arguments,
+					sizeof arguments.in +
+						sizeof arguments.name) &&
+	       kernel_request_header(request).opcode == FUSE_GETXATTR &&
+	       memcmp(arguments.name, HOLDER_QUESTION, sizeof arguments.name) ==
+		       0;
+}
+
+static void take_request(struct holder *h, struct bytes request)
+{
+	if (is_holder_question(request)) {
+		(void)kernel_request_reply(
+			h->mount.device, kernel_request_header(request).unique,
+			h->daemon < 0 ? HOLDER_NODE_STOPPED
+				      : HOLDER_NODE_STARTING);
+	} else {
+		waiting_calls_add(h->calls, request, clock_ms());
+	}
+}
+
 /* The read blocks if the caller was killed after poll(2), so a timer ends it.
  * O_NONBLOCK would also change the descriptor of the daemon. If the holder is
  * killed, a daemon that has claimed it finds the request in the inbox. */
@@ -94,8 +123,7 @@ static void read_request(struct holder *h)
 	size = read(h->mount.device, inbox, TAKEOVER_STATE_INBOX_BYTES);
 	(void)setitimer(ITIMER_REAL, &off, NULL);
 	if (size > 0) {
-		waiting_calls_add(h->calls, bytes_of(inbox, (size_t)size),
-				  clock_ms());
+		take_request(h, bytes_of(inbox, (size_t)size));
 	}
 }
 

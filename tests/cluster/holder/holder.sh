@@ -23,10 +23,11 @@ it_mounts_before_the_node() {
 	printf '%s\n' "mountpoint = ${MNT[1]}" "holder = ${SOCKET[1]}" 'timeout = 0.1' \
 		'secret = /missing' 'no-such-key = 1' 'options = noexec' >"$config"
 	! "$RAFTFS" --hold --check-config "$config" || fail "the file does not say keep-mount"
-	echo 'keep-mount = yes' >>"$config"
+	printf '%s\n' 'keep-mount = yes' 'keep-mount = yes' 'timeout = 30s' '[a]' >>"$config"
 	must "$RAFTFS" --hold --check-config "$config"
 	must rmdir "${MNT[1]}"
-	must "$RAFTFS" --hold --config "$config"
+	must "$RAFTFS" --hold --config "$config" 2>"$CLUSTER_DIR/warnings"
+	must grep -q 'conf:10: .* the holder goes on' "$CLUSTER_DIR/warnings"
 	must node_is_mounted 1
 	fails_with 'timed out' touch "${MNT[1]}/early"
 	fails_with 'a holder already runs' "$RAFTFS" --hold --config "$config"
@@ -38,6 +39,38 @@ it_mounts_before_the_node() {
 	must node_stop 1
 	kept_umount 1
 	[ -z "$(ls -A "${MNT[1]}")" ] || fail "files have landed on the local disk"
+}
+
+raftfsctl_says_what_to_do() {
+	local config=$CLUSTER_DIR/node.conf rc=0
+	local stopped='its node is stopped, and the holder keeps the mount: start the node'
+	local nobody=(setpriv --reuid 65534 --regid 65534 --clear-groups env HOME=/nowhere
+		"$CLUSTER_DIR/raftfsctl")
+	echo 'reads = fresh' >"$config"
+	kept_start 1 --config "$config"
+	echo 'snapshot-rate = fast' >>"$config"
+	fails_with 'the next start would fail too' "$RAFTFSCTL" "${MNT[1]}" upgrade
+
+	must chmod 755 "$CLUSTER_DIR"
+	must install "$RAFTFSCTL" "$CLUSTER_DIR/raftfsctl"
+	fails_with "other users: cat ${MNT[1]}/.raftfs/health" "${nobody[@]}" "${MNT[1]}" health
+	fails_with "other users: cat ${MNT[1]}/.raftfs/status" "${nobody[@]}" "${MNT[1]}" status
+	fails_with '/.raftfs/health' "${nobody[@]}" health
+
+	must node_stop 1
+	fails_with "CRITICAL: ${MNT[1]}: $stopped" "$RAFTFSCTL" "${MNT[1]}" health
+	fails_with "$stopped" "${nobody[@]}" "${MNT[1]}" status
+	fails_with "$stopped" "$RAFTFSCTL" update "${MNT[1]}/a/file" -- cat
+	"$RAFTFSCTL" "${MNT[1]}" health >/dev/null || rc=$?
+	[ "$rc" = 2 ] || fail "health exits with $rc"
+
+	"$RAFTFS" -f --keep-mount --holder "${SOCKET[1]}" --id n2 --data "$CLUSTER_DIR/joiner" \
+		--join "${ADDR[1]}" "${MNT[1]}" >>"${LOG[1]}" 2>&1 &
+	PID[1]=$!
+	cluster_state "pid $! ${MNT[1]}"
+	must wait_for 15 test -S "$CLUSTER_DIR/joiner/control"
+	fails_with 'its node is still starting' "$RAFTFSCTL" "${MNT[1]}" health
+	kept_umount 1
 }
 
 it_is_replaced_under_a_running_node() {
@@ -162,6 +195,6 @@ it_waits_beside_a_node_without_the_option() {
 
 cluster_begin 1
 holder_begin
-run_parts it_mounts_before_the_node it_is_replaced_under_a_running_node \
+run_parts it_mounts_before_the_node raftfsctl_says_what_to_do it_is_replaced_under_a_running_node \
 	sigterm_without_a_daemon_unmounts a_dead_mount_is_replaced \
 	it_waits_beside_a_node_without_the_option ${LONG:+it_may_exit_around_a_stop}
