@@ -5,6 +5,7 @@
 # and notes in /tmp/written those that were acknowledged.
 #
 # usage: sh application.sh
+set -u
 mkdir -p /data/events || exit 1
 inotifywait --monitor --event close_write --format %f /data/events >/tmp/events 2>/tmp/watch &
 exec 3>>"/data/lines.$MACHINE"

@@ -7,6 +7,7 @@
 # It appends numbered lines to one file, and inserts numbered rows into one database. No
 # number is tried twice. Each success is recorded as "NUMBER MILLISECONDS" in /acks/lines or
 # /acks/rows, on the host's own disk. It rests for good when /acks/end exists.
+set -u
 host=$1
 
 # Every other line goes through a descriptor that is never opened again. An external
