@@ -23,14 +23,13 @@ import sqlite3
 import struct
 import sys
 import time
-import traceback
 from concurrent.futures import BrokenExecutor, ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
 
-from takeover_client import (LOCK_KINDS, PATIENCE_SECONDS, answer, create, expect, lock,
-                             opened, wait_for)
+from takeover_client import (LOCK_KINDS, PATIENCE_SECONDS, create, expect, lock, opened,
+                             run_in_parts, wait_for)
 
 HERE, THERE, TRAITS = Path(sys.argv[1]), Path(sys.argv[2]), sys.argv[3].split(",")
 IS_STOPPED, IS_LATE, KEEPS_SESSION = (trait in TRAITS for trait in ("stop", "late", "session"))
@@ -410,20 +409,8 @@ def begin(case):
     return case(here, THERE / case.__name__)
 
 
-def main():
-    for writer in WRITERS.values():
-        writer.submit(int).result()  # it is forked before any file is open
-    only = os.environ.get("ONLY")
-    running = [begin(case) for case, applies in CASES.items()
-               if applies and only in (None, "", case.__name__)]
-    for _ in sys.stdin:
-        for case in running:
-            next(case, None)
-        answer()
-
-
-try:
-    main()
-except Exception:
-    traceback.print_exc()
-    os._exit(1)  # an ordinary exit would wait for the threads that wait in the mount
+for writer in WRITERS.values():
+    writer.submit(int).result()  # it is forked before any file is open
+ONLY = os.environ.get("ONLY")
+run_in_parts(begin, [case for case, applies in CASES.items()
+                     if applies and ONLY in (None, "", case.__name__)])

@@ -15,11 +15,10 @@ import struct
 import subprocess
 import sys
 import time
-import traceback
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from takeover_client import (LOCK_KINDS, answer, create, expect, lock, opened,
+from takeover_client import (LOCK_KINDS, create, expect, lock, opened, run_in_parts,
                              wait_for)
 
 HERE, THERE = Path(sys.argv[1]), Path(sys.argv[2])
@@ -297,17 +296,5 @@ def begin(case):
     return case(here, THERE / case.__name__)
 
 
-def main():
-    only = os.environ.get("ONLY")
-    running = [begin(case) for case in ([globals()[only]] if only else CASES)]
-    for _ in sys.stdin:
-        for case in running:
-            next(case, None)
-        answer()
-
-
-try:
-    main()
-except Exception:
-    traceback.print_exc()
-    os._exit(1)  # an ordinary exit would wait for the threads that wait for locks
+ONLY = os.environ.get("ONLY")
+run_in_parts(begin, [globals()[ONLY]] if ONLY else CASES)

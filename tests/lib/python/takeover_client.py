@@ -7,7 +7,9 @@ and answers with a line. A broken promise ends it with a traceback.
 import fcntl
 import os
 import struct
+import sys
 import time
+import traceback
 from contextlib import contextmanager
 
 PATIENCE_SECONDS = 12 * int(os.environ.get("SLOW", 1))  # less than the script has
@@ -33,6 +35,19 @@ def wait_for(what, holds, seconds=PATIENCE_SECONDS):
 
 def answer(text="ok"):
     print(text, flush=True)
+
+
+def run_in_parts(begin, cases):
+    """begin(case) returns a generator. Each line of input runs the next part of all."""
+    try:
+        running = [begin(case) for case in cases]
+        for _ in sys.stdin:
+            for case in running:
+                next(case, None)
+            answer()
+    except Exception:
+        traceback.print_exc()
+        os._exit(1)  # an ordinary exit would wait for the threads that wait in the mount
 
 
 def create(path, flags=0):
