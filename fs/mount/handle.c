@@ -378,6 +378,18 @@ bool handles_is_executed(struct handles *h, uint64_t ino)
 	return has_handle(h, ino, is_program);
 }
 
+bool handles_latest_is_write_only(struct handles *h, uint64_t ino)
+{
+	const struct open_inode *inode;
+	bool is;
+
+	pthread_mutex_lock(&h->lock);
+	inode = handles_find(h, ino);
+	is = inode != NULL && LIST_FIRST(&inode->handles)->is_write_only;
+	pthread_mutex_unlock(&h->lock);
+	return is;
+}
+
 void handle_make_fence_source(struct handles *h, struct handle *handle)
 {
 	pthread_mutex_lock(&h->lock);

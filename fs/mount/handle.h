@@ -86,6 +86,7 @@ struct handle {
 	atomic_bool is_for_exec; /* execve(2) has opened it */
 	bool is_writable;	 /* opened with O_WRONLY or O_RDWR */
 	bool may_map;		 /* it may be open for reading and writing */
+	atomic_bool is_write_only;  /* O_WRONLY; not kept in a takeover */
 	atomic_bool is_loss_logged; /* of a lock, or of mapped stores */
 
 	/* The open(2) that made it may still be in progress
@@ -217,6 +218,8 @@ void handle_record_mark(struct handles *h, struct handle *handle,
 bool handles_may_mark(struct handles *h);
 bool handles_has_writer(struct handles *h, uint64_t ino);
 bool handles_is_executed(struct handles *h, uint64_t ino);
+/* Is the latest handle of ino open only for writing? */
+bool handles_latest_is_write_only(struct handles *h, uint64_t ino);
 void handle_make_fence_source(struct handles *h, struct handle *handle);
 /* Append the ids of the fence sources of ino, 8 bytes each. */
 void handles_list_fence_sources(struct handles *h, uint64_t ino,

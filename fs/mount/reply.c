@@ -7,12 +7,20 @@
 #include "fs/mount/kernel_format.h"
 #include "fs/mount/request.h"
 
+/* cp, cat and Python size their writes by st_blksize, and each write waits for a
+ * commit. So a program that only writes is told the size of the largest entry.
+ * Others are not: a reader would fill such a buffer after each seek, and gdbm
+ * would make it the page size of a new database. */
 void request_fill_stat(struct request *r, const struct fs_attr *attr,
 		       struct stat *st)
 {
 	kernel_format_stat(attr, st);
-	if (S_ISREG(attr->mode)) {
-		invalidate_record_size(r->mount, attr->ino, attr->size);
+	if (!S_ISREG(attr->mode)) {
+		return;
+	}
+	invalidate_record_size(r->mount, attr->ino, attr->size);
+	if (handles_latest_is_write_only(&r->mount->handles, attr->ino)) {
+		st->st_blksize = LIMIT_WRITE_BYTES;
 	}
 }
 

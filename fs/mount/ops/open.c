@@ -90,6 +90,7 @@ static void open_reply(struct request *r, int error)
 {
 	r->handle->is_for_exec = (r->fi.flags & OPS_OPEN_FOR_EXEC) != 0;
 	r->handle->may_map = may_map(r->fi.flags);
+	r->handle->is_write_only = (r->fi.flags & O_ACCMODE) == O_WRONLY;
 	error = caller_fence_expect_stores(r);
 	if (error != 0) {
 		open_end(r, error);

@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The cases of request_counts.sh."""
+import os
+import re
+from collections import Counter
+
+from cases import CLUSTER, NODES, play_all, run
+from takeover_client import Wrong, expect
+
+NODE = NODES[0]
+KIB, MIB = 1 << 10, 1 << 20
+
+
+def requests():
+    found = re.findall(r'^raftfs_request_seconds_count\{op="(\w+)"\} (\d+)$',
+                       NODE.ctl("metrics"), re.MULTILINE)
+    return Counter({kind: int(count) for kind, count in found})
+
+
+def requests_of(call, *arguments):
+    before = requests()
+    call(*arguments)
+    return requests() - before
+
+
+def expect_at_most(what, found, limit):
+    if found > limit:
+        raise Wrong(f"{what}: {found} instead of at most {limit}")
+
+
+# --- st_blksize ----------------------------------------------------------------
+
+
+def cp_writes_whole_entries(directory):
+    source, target = CLUSTER / "large", NODE / directory / "f"
+    source.write_bytes(os.urandom(8 * MIB))
+    for what in "a new file", "a small file":
+        made = requests_of(run, "cp", source, target)
+        expect_at_most(f"changes by cp to {what}",
+                       made["create"] + made["setattr"] + made["write"], 10)
+        expect("the copy is equal", target.read_bytes() == source.read_bytes(), True)
+        target.write_text("small")
+
+
+def only_a_writer_is_told_to_use_a_large_buffer(directory):
+    path = NODE / directory / "f"
+
+    def block_size(mode):
+        with open(path, mode, buffering=0) as file:
+            return os.fstat(file.fileno()).st_blksize
+
+    expect("a new database", block_size("w+b"), 64 * KIB)
+    os.truncate(path, 8 * MIB)
+    expect("a reader", block_size("rb"), 64 * KIB)
+    expect("a program that appends", block_size("ab"), MIB)
+    with open(path, "ab"):
+        expect("a database beside a writer", block_size("r+b"), 64 * KIB)
+
+
+play_all([cp_writes_whole_entries, only_a_writer_is_told_to_use_a_large_buffer])
