@@ -98,11 +98,16 @@ static struct fuse_session *session_new(struct mount *m)
 	return session;
 }
 
+static bool has_selinux(void)
+{
+	return access("/sys/fs/selinux/enforce", F_OK) == 0;
+}
+
 int mount_prepare(const struct mount_config *config, struct buffer *problem)
 {
 	const struct mount_user user = {
 		.is_root = geteuid() == 0,
-		.has_selinux = access("/sys/fs/selinux/enforce", F_OK) == 0,
+		.has_selinux = has_selinux(),
 		.fuse_conf = "/etc/fuse.conf",
 	};
 	struct mount probe = {.config = *config};
@@ -177,6 +182,7 @@ int kernel_session_open(struct mount *m, struct buffer *problem)
 	int inherited = m->config.inherited_device;
 	int rc = mount_now(m, problem);
 
+	m->has_selinux = has_selinux();
 	if (rc == 0 &&
 	    init_attach_device(m, inherited != 0 ? inherited
 						 : mount_device(m)) != 0) {

@@ -78,6 +78,7 @@ struct mount {
 	atomic_bool has_root;		   /* the root exists */
 	atomic_bool failed;		   /* the device failed */
 	atomic_bool fuse_threads_stopping; /* they must exit */
+	bool has_selinux;		   /* this machine runs it */
 	int64_t start_ns; /* timestamp of files that are not in the tree */
 
 	/* From INIT; written before the first other request. */

@@ -52,6 +52,16 @@ bool ops_lacks_xattr(struct mount *m, uint64_t ino, const char *name)
 
 /* --- Reading -------------------------------------------------------------- */
 
+/* `ls -l` asks each file for its label, until one says that the filesystem has
+ * none. So that is the answer for a missing label, unless SELinux runs here. */
+static int error_of_reading(const struct mount *m, const char *name, int error)
+{
+	return error == ENODATA && !m->has_selinux &&
+			       strcmp(name, "security.selinux") == 0
+		       ? EOPNOTSUPP
+		       : error;
+}
+
 /* A caller that offers no buffer asks how much is needed. */
 static void reply(struct request *r, int error, const struct buffer *answer)
 {
@@ -95,6 +105,8 @@ static void reply_from_history(fuse_req_t req, uint64_t node, const char *name,
 	r->size = size;
 	if (name == NULL) {
 		keep_visible(r, &answer);
+	} else {
+		error = error_of_reading(r->mount, name, error);
 	}
 	reply(r, error, &answer);
 	buffer_deinit(&answer);
@@ -112,7 +124,8 @@ static void get_ready(struct request *r, int error)
 				     buffer_bytes(&r->text), &value);
 		kv_view_close(r->mount->kv, view);
 	}
-	reply(r, error, &value);
+	reply(r, error_of_reading(r->mount, buffer_text(&r->text), error),
+	      &value);
 	buffer_deinit(&value);
 }
 
@@ -141,7 +154,7 @@ void ops_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 		return;
 	}
 	if (error != 0) {
-		fuse_reply_err(req, error);
+		fuse_reply_err(req, error_of_reading(m, name, error));
 		return;
 	}
 	r = request_new(req);

@@ -3,12 +3,14 @@
 import os
 import re
 from collections import Counter
+from pathlib import Path
 
-from cases import CLUSTER, NODES, play_all, run
+from cases import CLUSTER, NODES, error_of, play_all, run
 from takeover_client import Wrong, expect
 
 NODE = NODES[0]
 KIB, MIB = 1 << 10, 1 << 20
+LABEL = "security.selinux"
 
 
 def requests():
@@ -57,4 +59,27 @@ def only_a_writer_is_told_to_use_a_large_buffer(directory):
         expect("a database beside a writer", block_size("r+b"), 64 * KIB)
 
 
-play_all([cp_writes_whole_entries, only_a_writer_is_told_to_use_a_large_buffer])
+# --- Labels --------------------------------------------------------------------
+
+
+def ls_does_not_ask_each_file_for_a_label(directory):
+    for number in range(20):
+        os.mknod(NODE / directory / str(number))
+    expect_at_most("requests for extended attributes",
+                   requests_of(run, "ls", "-l", NODE / directory)["xattr"], 2)
+
+
+def only_a_missing_label_is_unsupported(directory):
+    path = NODE / directory / "f"
+    path.touch()
+    expect("no label", error_of(os.getxattr, path, LABEL), "ENOTSUP")
+    expect("a status file", error_of(os.getxattr, NODE / ".raftfs/status", LABEL), "ENOTSUP")
+    expect("another name", error_of(os.getxattr, path, "security.ima"), "ENODATA")
+    os.setxattr(path, LABEL, b"a:b:c")
+    expect("a stored label", os.getxattr(path, LABEL), b"a:b:c")
+
+
+CASES = [cp_writes_whole_entries, only_a_writer_is_told_to_use_a_large_buffer]
+if not Path("/sys/fs/selinux/enforce").exists():  # which would answer by itself
+    CASES += [ls_does_not_ask_each_file_for_a_label, only_a_missing_label_is_unsupported]
+play_all(CASES)
