@@ -18,8 +18,10 @@ void copy_step_encode(const struct copy_step *step,
 					   step->mode, step->uid,
 					   step->gid,  step->offset};
 
-	*request = (struct message_request){
-		.command = "apply", .arg_count = NUMBERS, .data = step->data};
+	*request = (struct message_request){.command = "apply",
+					    .arg_count = NUMBERS,
+					    .data = step->data,
+					    .may_defer = true};
 	snprintf(request->path, sizeof request->path, "%s",
 		 step->name != NULL ? step->name : "");
 	for (size_t i = 0; i < NUMBERS; i++) {

@@ -36,6 +36,7 @@ void message_encode_request(const struct message_request *request,
 	m.if_version = request->if_version;
 	m.if_absent = request->if_absent;
 	m.makes_parents = request->makes_parents;
+	m.may_defer = request->may_defer;
 	CHECK(request->arg_count <= MESSAGE_ARGS);
 	m.args_count = (pb_size_t)request->arg_count;
 	memcpy(m.args, request->args, sizeof m.args);
@@ -87,6 +88,7 @@ int message_decode_request(struct bytes body, struct message_request *request)
 	request->if_version = m.if_version;
 	request->if_absent = m.if_absent;
 	request->makes_parents = m.makes_parents;
+	request->may_defer = m.may_defer;
 	request->arg_count = m.args_count;
 	memcpy(request->args, m.args, sizeof request->args);
 	return 0;

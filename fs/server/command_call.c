@@ -90,18 +90,29 @@ static struct fs_origin origin_of(const struct command_call *call)
 	return origin;
 }
 
-enum call_progress call_propose(struct command_call *call,
-				const struct fs_op *op, call_step next)
+uint64_t call_send_proposal(struct command_call *call, const struct fs_op *op,
+			    kv_done done, void *context)
 {
 	struct buffer encoded = {0};
 	struct fs_op attributed = *op;
+	uint64_t number;
 
-	attributed.origin = origin_of(call);
+	if (call->origin.node[0] == '\0') {
+		call->origin = origin_of(call);
+	}
+	attributed.origin = call->origin;
 	attributed.caller_fence = call->fence;
 	fs_op_encode(&attributed, &encoded);
-	call->number = kv_propose(call->kv, buffer_bytes(&encoded),
-				  call->deadline_ms, on_applied, call);
+	number = kv_propose(call->kv, buffer_bytes(&encoded), call->deadline_ms,
+			    done, context);
 	buffer_deinit(&encoded);
+	return number;
+}
+
+enum call_progress call_propose(struct command_call *call,
+				const struct fs_op *op, call_step next)
+{
+	call->number = call_send_proposal(call, op, on_applied, call);
 	return call_wait(call, next, interrupt_proposal);
 }
 

@@ -24,6 +24,7 @@
 #include "kv/kv.h"
 
 struct command_call;
+struct proposal_set;
 
 /* How a step has ended, and when the next one runs. */
 enum call_progress {
@@ -86,9 +87,11 @@ struct command_call {
 	struct fs_caller_fence fence;	/* of the process that asks */
 	struct message_request request; /* its data is in `content` */
 	struct buffer content;
-	void *state;	      /* private to the command */
-	struct kv_view *view; /* of call_open_view(), or NULL */
-	uint64_t deadline_ms; /* of a proposal */
+	void *state;			/* private to the command */
+	struct kv_view *view;		/* of call_open_view(), or NULL */
+	uint64_t deadline_ms;		/* of a proposal */
+	struct fs_origin origin;	/* zeros before the first proposal */
+	struct proposal_set *proposals; /* proposal_set.h; or NULL */
 
 	/* Both are emptied before each step. */
 	struct message_response response;
@@ -129,6 +132,9 @@ enum call_progress call_barrier(struct command_call *call, enum kv_reads reads,
 /* Propose op in the name of the user. `next` finds status and result. */
 enum call_progress call_propose(struct command_call *call,
 				const struct fs_op *op, call_step next);
+/* The same without waiting, for proposal_set.h. As kv_propose(). */
+uint64_t call_send_proposal(struct command_call *call, const struct fs_op *op,
+			    kv_done done, void *context);
 /* Give the next proposal the whole of --timeout. Otherwise that time counts from
  * the arrival of the request. */
 void call_renew_deadline(struct command_call *call);

@@ -7,8 +7,8 @@
  *        threads only put a notice into its queue, under the lock.
  *   CS2  A connection has at most one call. While it has one, no request is
  *        taken, unless the call wants the next one.
- *   CS3  A call that runs or waits outlives its connection. Its answer is dropped
- *        then.
+ *   CS3  A call that runs, waits or has proposals in flight outlives its
+ *        connection, and keeps its place. Its answer is dropped then.
  *   CS4  The thread exits when the listener is closed, no call is left, and
  *        every connection is closed.
  *   CS5  Commands and watches each have a number of places, beyond which they are
@@ -192,8 +192,16 @@ static bool admit(struct pending_call *pending)
 
 /* --- Closing -------------------------------------------------------------- */
 
-static void pending_free(struct pending_call *pending)
+/* Free the call, or have it wait for its proposals first (CS3). */
+static void end_call(struct pending_call *pending)
 {
+	if (dispatch_lingers(pending->call)) {
+		pending->connection = NULL;
+		pending->phase = PHASE_WAITS;
+		pending->progress = CALL_WAITS;
+		pending->is_woken = false;
+		return;
+	}
 	if (pending->has_place) {
 		holding_release(holding_of(pending->call), pending->call->uid,
 				1);
@@ -230,7 +238,7 @@ static void abandon(struct pending_call *pending)
 				 &pending->call->watch);
 	}
 	if (pending->phase != PHASE_RUNS && pending->phase != PHASE_WAITS) {
-		pending_free(pending);
+		end_call(pending);
 	}
 }
 
@@ -308,7 +316,7 @@ static void on_written(uv_write_t *request, int status)
 		return;
 	}
 	if (!c->pending_call->call->wants_request) {
-		pending_free(c->pending_call);
+		end_call(c->pending_call);
 		c->pending_call = NULL;
 	}
 	receive(c);
@@ -500,7 +508,7 @@ static void continue_call(struct pending_call *pending)
 	if (pending->progress == CALL_WAITS && !pending->is_woken) {
 		pending->phase = PHASE_WAITS;
 	} else if (pending->connection == NULL) {
-		pending_free(pending);
+		end_call(pending);
 	} else if (pending->progress == CALL_WAITS) {
 		run_step(pending);
 	} else if (pending->progress == CALL_SLEEPS) {

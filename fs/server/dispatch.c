@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "fs/server/answer.h"
 #include "fs/server/commands/table.h"
+#include "fs/server/proposal_set.h"
 
 /* The empty change is harmless if it takes effect later. */
 static enum call_progress on_empty_change(struct command_call *call)
@@ -85,8 +86,14 @@ struct command_call *dispatch_new(const struct call_env *env,
 	return call;
 }
 
+bool dispatch_lingers(struct command_call *call)
+{
+	return proposal_set_lingers(call);
+}
+
 void dispatch_free(struct command_call *call)
 {
+	proposal_set_close(call);
 	if (call->command != NULL && call->command->deinit != NULL) {
 		call->command->deinit(call);
 	}

@@ -14,6 +14,9 @@
 struct command_call *dispatch_new(const struct call_env *env,
 				  const struct message_request *request,
 				  uint32_t uid, uint32_t gid);
+/* Ask this before dispatch_free(). True: the call has proposals in flight. It waits
+ * now, runs no more steps, and is asked again when it has been woken. */
+bool dispatch_lingers(struct command_call *call);
 void dispatch_free(struct command_call *call);
 
 /* Run the next step. After CALL_ANSWERS, call->response is lent until the next

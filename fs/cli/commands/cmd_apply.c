@@ -56,6 +56,27 @@ static bool fail_local(struct upload *u, int error, const char *reason)
 	return fail(buffer_text(&u->local), error, reason, true);
 }
 
+/* The error is that of an earlier step, whose file it names (copy_step.h). */
+static bool fail_earlier(struct upload *u,
+			 const struct message_response *response)
+{
+	u->local.size = u->open[0].local_size;
+	buffer_append_bytes(&u->local, response->data);
+	return fail(response->data.size > 1 ? buffer_text(&u->local) : u->path,
+		    response->error, response->reason, true);
+}
+
+static int receive_outcome(struct client *client,
+			   struct message_response *response)
+{
+	int rc;
+
+	do {
+		rc = client_receive(client, response);
+	} while (rc == 0 && response->progress.is_present);
+	return rc;
+}
+
 static bool send_step(struct upload *u, struct copy_step step)
 {
 	bool commits = step.kind == COPY_COMMIT;
@@ -67,7 +88,7 @@ static bool send_step(struct upload *u, struct copy_step step)
 	copy_step_encode(&step, &request);
 	rc = client_send(u->client, &request);
 	if (rc == 0) {
-		rc = client_receive(u->client, &response);
+		rc = receive_outcome(u->client, &response);
 	}
 	if (rc != 0) {
 		return fail(u->path, -rc, "talking to the daemon", !commits);
@@ -82,6 +103,9 @@ static bool send_step(struct upload *u, struct copy_step step)
 				     stdout);
 		}
 		return true;
+	}
+	if (response.data.size > 0) {
+		return fail_earlier(u, &response);
 	}
 	if (response.error == ENOENT &&
 	    path_walk_enters(u->path, MOUNT_TABLE_OWN_TYPE)) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands apply and restore propose the operations of copy.h, one at a time.
- * The steps of apply are requests, and those of restore come from the history.
+/* The commands apply and restore propose the operations of copy.h. The steps of
+ * apply are requests, and those of restore come from the history. Many operations
+ * are in flight at once (step_queue.h), and the first that fails ends the command.
  *
  * Before the commit, each locked file that is unchanged gets an extra link
  * (copy_keep.h). After it, the other locked files are reported (lost_locks.h).
@@ -20,13 +21,15 @@
 #include "fs/server/copy/copy_keep.h"
 #include "fs/server/copy/lost_locks.h"
 #include "fs/server/copy/revision_walk.h"
+#include "fs/server/proposal_set.h"
 
 /* Files may be locked while a search for locked files waits, so it is repeated. */
 enum { SEARCHES_MAX = 3 };
 
 struct copy_state {
 	struct copy copy;
-	bool holds_staging;	    /* kv_ref() was called for copy.staging */
+	bool is_committed;
+	call_step after_progress;
 	struct old_tree old;	    /* of restore; it is in the call's view */
 	struct revision_walk *walk; /* NULL: the command is apply */
 	struct fs_revisions before; /* the commit; zeros: not known */
@@ -40,7 +43,9 @@ struct copy_state {
 	struct buffer last_warning;
 };
 
-static enum call_progress on_applied(struct command_call *call);
+static enum call_progress on_committed(struct command_call *call);
+static enum call_progress take_from_request(struct command_call *call);
+static enum call_progress take_from_history(struct command_call *call);
 static enum call_progress begin_search(struct command_call *call);
 static enum call_progress search(struct command_call *call);
 
@@ -82,17 +87,20 @@ static enum call_progress fail(struct command_call *call, int error)
 			"use subdirectories for more",
 			LIMIT_REPLACE_NAMES);
 	}
+	if (error == ENOTUNIQ) {
+		return answer_refuse(call, EBUSY,
+				     "its directory changed while it was read");
+	}
 	return answer_refuse(call, error == ESTALE ? ENOENT : error, "%s",
 			     reason_of(error));
 }
 
 /* A proposal before the commit has failed. Nobody can see its effect, so the user
  * is not told that it may still take effect. */
-static enum call_progress fail_invisibly(struct command_call *call)
+static enum call_progress fail_invisibly(struct command_call *call, int status)
 {
-	return answer_status(call, call->status == STATUS_UNKNOWN
-					   ? STATUS_TIMED_OUT
-					   : call->status);
+	return answer_status(call, status == STATUS_UNKNOWN ? STATUS_TIMED_OUT
+							    : status);
 }
 
 /* --timeout applies to each operation, not to all of them together. */
@@ -156,9 +164,9 @@ static enum call_progress commit(struct command_call *call)
 	if (fs_revisions(kv_newest(call->kv), &s->before) != 0) {
 		s->before = (struct fs_revisions){0};
 	}
-	CHECK(copy_next(&s->copy, &op));
+	op = copy_commit_op(&s->copy);
 	copy_keep_claim(&s->keep, &op);
-	return propose(call, &op, on_applied);
+	return propose(call, &op, on_committed);
 }
 
 /* --- Keeping locked files ------------------------------------------------- */
@@ -182,35 +190,72 @@ static enum call_progress begin_search(struct command_call *call)
 	return search(call);
 }
 
-static enum call_progress on_linked(struct command_call *call)
+static enum call_progress on_links_staged(struct command_call *call)
 {
 	struct copy_state *s = call->state;
-	uint64_t held = s->keep.links_dir;
 
 	if (call->status != 0) {
-		return fail_invisibly(call);
+		return fail_invisibly(call, call->status);
 	}
-	copy_keep_applied(&s->keep, &call->result);
-	if (s->keep.links_dir != held) {
+	copy_keep_staged(&s->keep, &call->result);
+	if (s->keep.links_dir != 0) {
 		kv_ref(call->kv, s->keep.links_dir);
 	}
 	return search(call);
 }
 
+/* False: the refusal is filled in. */
+static bool collect_links(struct command_call *call)
+{
+	struct copy_state *s = call->state;
+	struct proposal_answer answer;
+
+	while (proposal_set_take(call, &answer)) {
+		if (answer.status != 0) {
+			fail_invisibly(call, answer.status);
+			return false;
+		}
+		copy_keep_linked(&s->keep, answer.tag, &answer.result);
+	}
+	return true;
+}
+
+static enum call_progress end_search(struct command_call *call)
+{
+	const struct copy_state *s = call->state;
+
+	if (proposal_set_count(call) > 0) {
+		return proposal_set_wait(call, search);
+	}
+	return s->has_waited && s->search_count < SEARCHES_MAX
+		       ? prepare_search(call)
+		       : commit(call);
+}
+
 static enum call_progress search(struct command_call *call)
 {
 	struct copy_state *s = call->state;
+	enum copy_keep_progress progress;
 	struct fs_op op;
-	enum copy_keep_progress progress = copy_keep_next(&s->keep, &op);
+	uint64_t number;
 
+	if (!collect_links(call)) {
+		return CALL_ANSWERS;
+	}
+	if (!proposal_set_has_room(call, 0)) {
+		return proposal_set_wait(call, search);
+	}
+	progress = copy_keep_next(&s->keep, &op, &number);
 	if (progress == COPY_KEEP_ENDS) {
-		return s->has_waited && s->search_count < SEARCHES_MAX
-			       ? prepare_search(call)
-			       : commit(call);
+		return end_search(call);
 	}
 	s->has_waited = true;
-	return progress == COPY_KEEP_PAUSES ? call_yield(call, search)
-					    : propose(call, &op, on_linked);
+	if (progress == COPY_KEEP_LINKS) {
+		proposal_set_add(call, &op, number);
+	}
+	return progress == COPY_KEEP_STAGES
+		       ? propose(call, &op, on_links_staged)
+		       : call_yield(call, search);
 }
 
 /* --- Reporting ------------------------------------------------------------ */
@@ -306,24 +351,183 @@ static enum call_progress report(struct command_call *call)
 				       : warn_last(call);
 }
 
+static enum call_progress on_committed(struct command_call *call)
+{
+	struct copy_state *s = call->state;
+
+	if (call->status != 0) {
+		return answer_status(call, call->status);
+	}
+	if (call->result.error != 0) {
+		return fail(call, call->result.error);
+	}
+	s->is_committed = true;
+	lost_locks_begin(&s->lost, open_view(call), &s->copy);
+	return report(call);
+}
+
 /* --- Steps ---------------------------------------------------------------- */
 
+/* Is this an apply whose steps are answered before they are applied? */
+static bool defers(const struct command_call *call)
+{
+	const struct copy_state *s = call->state;
+
+	return s->walk == NULL && call->request.may_defer;
+}
+
+/* The response names the file, because raftfsctl has gone on to others. */
+static void fail_step(struct command_call *call,
+		      const struct proposal_answer *answer, int error)
+{
+	struct copy_state *s = call->state;
+
+	if (answer->status != 0) {
+		fail_invisibly(call, answer->status);
+	} else {
+		fail(call, error);
+	}
+	if (defers(call)) {
+		step_queue_blame(&s->copy.queue, answer->tag, &call->out);
+		call->response.data = buffer_bytes(&call->out);
+	}
+}
+
+/* False: the refusal is filled in. */
+static bool collect_steps(struct command_call *call)
+{
+	struct copy_state *s = call->state;
+	struct proposal_answer answer;
+
+	while (proposal_set_take(call, &answer)) {
+		int rc =
+			answer.status != 0
+				? answer.status
+				: step_queue_applied(&s->copy.queue, answer.tag,
+						     &answer.result);
+
+		if (rc != 0) {
+			fail_step(call, &answer, -rc);
+			return false;
+		}
+	}
+	return true;
+}
+
+/* False: the refusal is filled in. Otherwise the queue is empty, or an operation is
+ * in flight. */
+static bool advance_queue(struct command_call *call)
+{
+	struct copy_state *s = call->state;
+	struct fs_op op;
+	uint64_t number;
+
+	if (!collect_steps(call)) {
+		return false;
+	}
+	while (step_queue_peek(&s->copy.queue, &op, &number) &&
+	       proposal_set_has_room(call, op.data.size)) {
+		step_queue_proposed(&s->copy.queue, number);
+		proposal_set_add(call, &op, number);
+	}
+	return true;
+}
+
+static enum call_progress on_progress_sent(struct command_call *call)
+{
+	const struct copy_state *s = call->state;
+
+	return proposal_set_wait(call, s->after_progress);
+}
+
+/* One request may wait for many operations in a row, such as the writes of a sparse
+ * file. raftfsctl must not take that for a daemon that hangs. */
+static enum call_progress await_answer(struct command_call *call,
+				       call_step next)
+{
+	struct copy_state *s = call->state;
+
+	if (!defers(call)) {
+		return proposal_set_wait(call, next);
+	}
+	s->after_progress = next;
+	call->response.progress = (struct message_progress){
+		.is_present = true, .done = s->copy.queue.first};
+	return answer_part(call, on_progress_sent);
+}
+
+static bool may_take_step(const struct command_call *call)
+{
+	const struct copy_state *s = call->state;
+	const struct step_queue *q = &s->copy.queue;
+
+	if (s->walk == NULL && !call->request.may_defer) {
+		return step_queue_count(q) == 0;
+	}
+	return step_queue_count(q) < proposal_set_share(STEP_QUEUE_COUNT_MAX) &&
+	       q->data_bytes < proposal_set_share(STEP_QUEUE_BYTES_MAX);
+}
+
+static enum call_progress await_step(struct command_call *call)
+{
+	const struct copy_state *s = call->state;
+
+	if (!advance_queue(call)) {
+		return CALL_ANSWERS;
+	}
+	if (!may_take_step(call)) {
+		return await_answer(call, await_step);
+	}
+	return s->walk != NULL ? call_yield(call, take_from_history)
+			       : answer_and_listen(call, take_from_request);
+}
+
+static enum call_progress complete_copy(struct command_call *call)
+{
+	struct copy_state *s = call->state;
+
+	if (!advance_queue(call)) {
+		return CALL_ANSWERS;
+	}
+	if (step_queue_count(&s->copy.queue) > 0) {
+		return await_answer(call, complete_copy);
+	}
+	s->level = kv_level(call->kv);
+	return s->level >= FS_LEVEL_CONDITIONS ? prepare_search(call)
+					       : commit(call);
+}
+
+static enum call_progress on_staged(struct command_call *call)
+{
+	struct copy_state *s = call->state;
+
+	if (call->status != 0) {
+		return fail_invisibly(call, call->status);
+	}
+	if (call->result.error != 0) {
+		return fail(call, call->result.error);
+	}
+	copy_staged(&s->copy, call->result.attr.ino);
+	kv_ref(call->kv, s->copy.staging);
+	return await_step(call);
+}
+
+/* If an earlier step has failed, that error comes before any of this step. */
 static enum call_progress take(struct command_call *call,
 			       const struct copy_step *step)
 {
 	struct copy_state *s = call->state;
 	struct fs_op op;
 
-	if (!accept_step(call, step)) {
+	if (!collect_steps(call) || !accept_step(call, step)) {
 		return CALL_ANSWERS;
 	}
-	if (step->kind == COPY_COMMIT) {
-		s->level = kv_level(call->kv);
-		return s->level >= FS_LEVEL_CONDITIONS ? prepare_search(call)
-						       : commit(call);
+	if (step->kind == COPY_BEGIN) {
+		op = copy_stage_op(&s->copy);
+		return propose(call, &op, on_staged);
 	}
-	CHECK(copy_next(&s->copy, &op));
-	return propose(call, &op, on_applied);
+	return step->kind == COPY_COMMIT ? complete_copy(call)
+					 : await_step(call);
 }
 
 static enum call_progress take_from_request(struct command_call *call)
@@ -348,50 +552,6 @@ static enum call_progress take_from_history(struct command_call *call)
 	return rc != 0 ? fail(call, -rc) : take(call, &step);
 }
 
-/* Before the commit, an inode can only be missing because the staging directory
- * was discarded. */
-static enum call_progress on_refused(struct command_call *call)
-{
-	const struct copy_state *s = call->state;
-	const struct copy_step *step = &s->copy.step;
-	bool is_commit = step->kind == COPY_COMMIT;
-	int error = call->result.error;
-
-	if (call->status != 0) {
-		return is_commit ? answer_status(call, call->status)
-				 : fail_invisibly(call);
-	}
-	if (!is_commit && (error == ENOENT || error == ESTALE) &&
-	    step->linked == 0) {
-		error = ECANCELED;
-	}
-	return fail(call, error);
-}
-
-static enum call_progress on_applied(struct command_call *call)
-{
-	struct copy_state *s = call->state;
-	struct fs_op op;
-
-	if (call->status != 0 || call->result.error != 0) {
-		return on_refused(call);
-	}
-	copy_applied(&s->copy, &call->result.attr);
-	if (!s->holds_staging) {
-		s->holds_staging = true;
-		kv_ref(call->kv, s->copy.staging);
-	}
-	if (copy_next(&s->copy, &op)) {
-		return propose(call, &op, on_applied);
-	}
-	if (s->copy.is_committed) {
-		lost_locks_begin(&s->lost, open_view(call), &s->copy);
-		return report(call);
-	}
-	return s->walk != NULL ? take_from_history(call)
-			       : answer_and_listen(call, take_from_request);
-}
-
 /* --- Beginning and end ---------------------------------------------------- */
 
 /* False: the refusal is filled in. */
@@ -402,7 +562,11 @@ static bool can_copy(struct command_call *call)
 
 static enum call_progress start_apply(struct command_call *call)
 {
-	return can_copy(call) ? take_from_request(call) : CALL_ANSWERS;
+	if (!can_copy(call)) {
+		return CALL_ANSWERS;
+	}
+	proposal_set_open(call);
+	return take_from_request(call);
 }
 
 static enum call_progress start_restore(struct command_call *call)
@@ -412,6 +576,7 @@ static enum call_progress start_restore(struct command_call *call)
 	if (!can_copy(call) || !old_tree_open(call, &s->old)) {
 		return CALL_ANSWERS;
 	}
+	proposal_set_open(call);
 	s->copy.sets_rights = true;
 	s->walk = revision_walk_new(&s->old.revision, call->request.path);
 	return take_from_history(call);
@@ -440,8 +605,8 @@ static void deinit_copy(struct command_call *call)
 {
 	struct copy_state *s = call->state;
 
-	if (s->holds_staging) {
-		if (!s->copy.is_committed) {
+	if (s->copy.staging != 0) {
+		if (!s->is_committed) {
 			discard(call, s->copy.staging);
 		}
 		kv_unref(call->kv, s->copy.staging);
@@ -451,6 +616,7 @@ static void deinit_copy(struct command_call *call)
 		kv_unref(call->kv, s->keep.links_dir);
 	}
 	close_view(call);
+	copy_deinit(&s->copy);
 	copy_keep_deinit(&s->keep);
 	lost_locks_deinit(&s->lost);
 	if (s->walk != NULL) {

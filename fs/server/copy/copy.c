@@ -30,15 +30,15 @@ static int target_parent(struct copy *c, struct kv_reader *r)
 
 static int find_target(struct copy *c, struct kv_reader *r)
 {
-	bool is_dir = S_ISDIR(c->step.mode);
+	bool is_dir = S_ISDIR(c->begin.mode);
 	char *path = c->path;
 	struct fs_attr attr;
 	int rc;
 
-	if (c->target != 0 || c->step.depth != 0 || c->step.name[0] != '/') {
+	if (c->target != 0 || c->begin.depth != 0 || c->begin.name[0] != '/') {
 		return -EINVAL;
 	}
-	snprintf(path, sizeof c->path, "%s", c->step.name);
+	snprintf(path, sizeof c->path, "%s", c->begin.name);
 	for (size_t i = strlen(path) - 1; i > 0 && path[i] == '/'; i--) {
 		path[i] = '\0';
 	}
@@ -69,23 +69,14 @@ static int check_target(struct copy *c, struct kv_reader *r)
 	return 0;
 }
 
-int copy_take(struct copy *c, struct kv_reader *r, const struct copy_step *step)
+static int check_step(struct copy *c, const struct copy_step *step)
 {
-	c->step = *step;
-	if (step->kind == COPY_BEGIN) {
-		c->phase = COPY_STAGING;
-		return find_target(c, r);
-	}
-	c->phase = COPY_STEPPING;
 	if (step->depth > LIMIT_REPLACE_DEPTH ||
 	    (step->name != NULL && strlen(step->name) > LIMIT_NAME_BYTES)) {
 		return -ENAMETOOLONG;
 	}
 	if (step->kind != COPY_MAKE) {
-		if (step->depth >= c->made_count) {
-			return -EINVAL;
-		}
-		return step->kind == COPY_COMMIT ? check_target(c, r) : 0;
+		return step->depth < c->made_count ? 0 : -EINVAL;
 	}
 	/* In a merge the commit moves one name, however many are below it. */
 	if (step->depth == 1 && !merges(c) &&
@@ -95,101 +86,59 @@ int copy_take(struct copy *c, struct kv_reader *r, const struct copy_step *step)
 	return step->depth > 0 && step->depth <= c->made_count ? 0 : -EINVAL;
 }
 
-static void describe_make(const struct copy *c, struct fs_op *op)
+void copy_deinit(struct copy *c)
 {
-	const struct copy_step *s = &c->step;
-
-	op->dir = s->depth == 0 ? c->staging : c->made[s->depth - 1];
-	op->name = bytes_of_text(s->depth == 0 ? c->name : s->name);
-	op->data = s->data;
-	op->ino = s->linked;
-	op->rdev = s->rdev;
-	op->kind = s->linked != 0     ? FS_OP_LINK
-		   : S_ISDIR(s->mode) ? FS_OP_MKDIR
-		   : S_ISLNK(s->mode) ? FS_OP_SYMLINK
-		   : S_ISREG(s->mode) ? FS_OP_SET
-				      : FS_OP_MKNOD;
+	step_queue_deinit(&c->queue);
 }
 
-static void describe_step(const struct copy *c, struct fs_op *op)
+int copy_take(struct copy *c, struct kv_reader *r, const struct copy_step *step)
 {
-	const struct copy_step *s = &c->step;
+	int rc;
 
-	switch (s->kind) {
-	case COPY_BEGIN:
-	case COPY_MAKE:
-		describe_make(c, op);
-		break;
-	case COPY_WRITE:
-		op->kind = FS_OP_WRITE;
-		op->offset = s->offset;
-		op->data = s->data;
-		break;
-	case COPY_EXTEND:
-		op->kind = FS_OP_SETATTR;
-		op->valid = FS_SET_SIZE;
-		op->size = s->offset;
-		break;
-	case COPY_RIGHTS:
-		op->kind = FS_OP_SETATTR;
-		op->valid = FS_SET_MODE | FS_SET_UID | FS_SET_GID;
-		break;
-	case COPY_XATTR:
-		op->kind = FS_OP_SETXATTR;
-		op->name = bytes_of_text(s->name);
-		op->data = s->data;
-		break;
-	case COPY_COMMIT:
-		*op = (struct fs_op){.kind = FS_OP_REPLACE,
-				     .dir = c->target,
-				     .staging_dir = c->staging};
-		op->flags = merges(c)	     ? FS_MERGE
-			    : c->sets_rights ? FS_RIGHTS
-					     : 0;
-		break;
+	if (step->kind == COPY_BEGIN) {
+		c->begin = *step;
+		return find_target(c, r);
+	}
+	rc = check_step(c, step);
+	if (rc != 0 || step->kind == COPY_COMMIT) {
+		return rc != 0 ? rc : check_target(c, r);
+	}
+	if (step->kind == COPY_MAKE) {
+		c->made_count = step->depth + 1;
+	}
+	step_queue_add(&c->queue, step);
+	return 0;
+}
+
+struct fs_op copy_stage_op(const struct copy *c)
+{
+	return (struct fs_op){.kind = FS_OP_STAGE,
+			      .mode = c->begin.mode,
+			      .uid = c->begin.uid,
+			      .gid = c->begin.gid};
+}
+
+void copy_staged(struct copy *c, uint64_t staging)
+{
+	struct copy_step top = c->begin;
+
+	c->staging = staging;
+	c->made_count = 1;
+	step_queue_begin(&c->queue, staging);
+	if (merges(c)) {
+		top.kind = COPY_MAKE;
+		top.name = c->name;
+		step_queue_add(&c->queue, &top);
 	}
 }
 
-bool copy_next(const struct copy *c, struct fs_op *op)
+struct fs_op copy_commit_op(const struct copy *c)
 {
-	const struct copy_step *s = &c->step;
-
-	*op = (struct fs_op){.ino = c->made[s->depth],
-			     .mode = s->mode,
-			     .uid = s->uid,
-			     .gid = s->gid};
-	if (c->phase == COPY_STAGING) {
-		op->kind = FS_OP_STAGE;
-	} else if (c->phase == COPY_STEPPING) {
-		describe_step(c, op);
-	} else if (c->phase == COPY_OWNING) {
-		op->kind = FS_OP_SETATTR;
-		op->valid = FS_SET_MODE | FS_SET_GID;
-	}
-	return c->phase != COPY_IDLE;
-}
-
-void copy_applied(struct copy *c, const struct fs_attr *attr)
-{
-	const struct copy_step *s = &c->step;
-	bool may_inherit = c->phase == COPY_STEPPING && s->linked == 0;
-
-	if (c->phase == COPY_STAGING) {
-		c->staging = attr->ino;
-		if (merges(c)) {
-			c->phase = COPY_STEPPING;
-			return;
-		}
-	}
-	c->phase = COPY_IDLE;
-	c->is_committed = s->kind == COPY_COMMIT;
-	if (s->kind != COPY_BEGIN && s->kind != COPY_MAKE) {
-		return;
-	}
-	c->made[s->depth] = attr->ino;
-	c->made_count = s->depth + 1;
-	/* Undo what it has inherited from a set-group-ID directory. */
-	if (may_inherit && (attr->gid != s->gid || attr->mode != s->mode)) {
-		c->phase = COPY_OWNING;
-	}
+	CHECK(step_queue_count(&c->queue) == 0);
+	return (struct fs_op){.kind = FS_OP_REPLACE,
+			      .dir = c->target,
+			      .staging_dir = c->staging,
+			      .flags = merges(c)	? FS_MERGE
+				       : c->sets_rights ? FS_RIGHTS
+							: 0};
 }

@@ -5,39 +5,39 @@
  * If the path is a directory, the staging directory stands for it. Otherwise
  * the staging directory gets one name, and is merged into the directory above.
  *
- * For each step call copy_take(). Then propose what copy_next() returns and pass
- * the result to copy_applied(), until there is nothing next. */
+ * Call copy_take() for each step. After BEGIN, propose copy_stage_op(). Other steps
+ * go to the queue, whose operations the caller proposes. It calls copy_commit_op()
+ * only when the queue is empty, so no operation of a step can follow the commit. */
 #ifndef FS_SERVER_COPY_COPY_H
 #define FS_SERVER_COPY_COPY_H
 
-#include "fs/control/copy_step.h"
-#include "fs/tree/tree.h"
+#include "fs/server/copy/step_queue.h"
 
-/* It begins as all zeros and owns nothing. */
+/* It begins as all zeros. */
 struct copy {
 	bool sets_rights; /* of a directory that exists; set by the caller */
 	uint64_t staging; /* 0: it has not been made yet */
-	bool is_committed;
+	struct step_queue queue;
 
 	uint64_t target;
 	char path[LIMIT_PATH_BYTES];	 /* of target */
 	char name[LIMIT_NAME_BYTES + 1]; /* to merge into target; or "" */
 	uint64_t old_count;		 /* names in target at the COMMIT */
 	size_t top_count;		 /* names at depth 1 */
-	struct copy_step step;
-	enum { COPY_IDLE, COPY_STAGING, COPY_STEPPING, COPY_OWNING } phase;
-	uint32_t made_count;
-	uint64_t made[LIMIT_REPLACE_DEPTH + 1]; /* the last inode by depth */
+	struct copy_step begin;
+	uint32_t made_count; /* depths at which a step has made an inode */
 };
 
-/* The step is lent until there is nothing next. BEGIN looks its path up in r, with
+void copy_deinit(struct copy *c);
+/* A BEGIN is lent until copy_staged(). It looks its path up in r, with
  * the errors of fs_resolve(). -EINVAL: the step is out of order; -E2BIG: too many
  * names; -EISDIR, -ENOTDIR: the path has the other type; -EBUSY: at the COMMIT,
  * the directory no longer has its path. */
 MUST_USE int copy_take(struct copy *c, struct kv_reader *r,
 		       const struct copy_step *step);
-bool copy_next(const struct copy *c, struct fs_op *op);
-/* The operation has succeeded, with these attributes in its result. */
-void copy_applied(struct copy *c, const struct fs_attr *attr);
+struct fs_op copy_stage_op(const struct copy *c);
+/* That operation has made this directory. */
+void copy_staged(struct copy *c, uint64_t staging);
+struct fs_op copy_commit_op(const struct copy *c);
 
 #endif

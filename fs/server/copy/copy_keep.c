@@ -5,9 +5,15 @@
 
 #include "fs/server/copy/file_compare.h"
 
+struct link {
+	uint64_t file, twin;
+};
+
 void copy_keep_begin(struct copy_keep *k, struct kv_reader *r, uint64_t target,
 		     uint64_t staging)
 {
+	CHECK(k->unanswered_count == 0);
+	buffer_reset(&k->links);
 	k->phase = KEEP_SEARCHING;
 	locked_walk_begin(&k->walk, r, (struct fs_dir_pair){target, staging});
 }
@@ -16,6 +22,7 @@ void copy_keep_deinit(struct copy_keep *k)
 {
 	locked_walk_deinit(&k->walk);
 	buffer_deinit(&k->claims);
+	buffer_deinit(&k->links);
 }
 
 static bool has_extra_link(struct copy_keep *k)
@@ -70,24 +77,34 @@ static void compare(struct copy_keep *k)
 	}
 }
 
-static void describe_link(struct copy_keep *k, struct fs_op *op)
+static enum copy_keep_progress describe_link(struct copy_keep *k,
+					     struct fs_op *op, uint64_t *number)
 {
+	struct link link = {k->walk.file, k->walk.twin};
+
 	if (k->links_dir == 0) {
 		*op = (struct fs_op){.kind = FS_OP_STAGE, .mode = S_IRWXU};
-		return;
+		return COPY_KEEP_STAGES;
 	}
 	*op = (struct fs_op){.kind = FS_OP_LINK,
-			     .ino = k->walk.file,
+			     .ino = link.file,
 			     .dir = k->links_dir,
-			     .name = fs_keep_name(k->link_name, k->walk.twin)};
+			     .name = fs_keep_name(k->link_name, link.twin)};
+	*number = k->links.size / sizeof link;
+	buffer_append(&k->links, &link, sizeof link);
+	k->unanswered_count++;
+	k->phase = KEEP_SEARCHING;
+	return COPY_KEEP_LINKS;
 }
 
-enum copy_keep_progress copy_keep_next(struct copy_keep *k, struct fs_op *op)
+enum copy_keep_progress copy_keep_next(struct copy_keep *k, struct fs_op *op,
+				       uint64_t *number)
 {
+	size_t count = k->claims.size / FS_CLAIM_BYTES + k->unanswered_count;
+
 	for (int i = 0; i < LOCKED_WALK_STEPS && k->phase == KEEP_SEARCHING;
 	     i++) {
-		if (locked_walk_has_ended(&k->walk) ||
-		    k->claims.size / FS_CLAIM_BYTES == FS_CLAIMS_MAX) {
+		if (locked_walk_has_ended(&k->walk) || count == FS_CLAIMS_MAX) {
 			return COPY_KEEP_ENDS;
 		}
 		if (locked_walk_step(&k->walk)) {
@@ -97,26 +114,30 @@ enum copy_keep_progress copy_keep_next(struct copy_keep *k, struct fs_op *op)
 	if (k->phase == KEEP_COMPARING) {
 		compare(k);
 	}
-	if (k->phase != KEEP_LINKING) {
-		return COPY_KEEP_PAUSES;
+	return k->phase == KEEP_LINKING ? describe_link(k, op, number)
+					: COPY_KEEP_PAUSES;
+}
+
+void copy_keep_staged(struct copy_keep *k, const struct fs_result *result)
+{
+	if (result->error == 0) {
+		k->links_dir = result->attr.ino;
+	} else {
+		k->phase = KEEP_SEARCHING;
 	}
-	describe_link(k, op);
-	return COPY_KEEP_PROPOSES;
 }
 
 /* The claim describes the file as it was compared, not as it is when linked. */
-void copy_keep_applied(struct copy_keep *k, const struct fs_result *result)
+void copy_keep_linked(struct copy_keep *k, uint64_t number,
+		      const struct fs_result *result)
 {
-	struct locked_walk *w = &k->walk;
+	const struct link *link =
+		(const struct link *)(void *)k->links.data + number;
 
-	if (result->error == 0 && k->links_dir == 0) {
-		k->links_dir = result->attr.ino;
-		return;
-	}
-	k->phase = KEEP_SEARCHING;
+	k->unanswered_count--;
 	if (result->error == 0) {
-		w->has_gaps |=
-			fs_keep_claim(w->r, w->file, w->twin, &k->claims) != 0;
+		k->walk.has_gaps |= fs_keep_claim(k->walk.r, link->file,
+						  link->twin, &k->claims) != 0;
 	}
 }
 

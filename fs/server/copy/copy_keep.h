@@ -13,6 +13,8 @@
 struct copy_keep {
 	uint64_t links_dir; /* has the extra links; 0: not made yet */
 	struct buffer claims;
+	struct buffer links; /* those proposed in this search, by number */
+	size_t unanswered_count;
 
 	struct locked_walk walk;
 	enum { KEEP_SEARCHING, KEEP_COMPARING, KEEP_LINKING } phase;
@@ -22,19 +24,23 @@ struct copy_keep {
 };
 
 enum copy_keep_progress {
-	COPY_KEEP_PAUSES,   /* call again, after other work */
-	COPY_KEEP_PROPOSES, /* propose op, and call copy_keep_applied() */
+	COPY_KEEP_PAUSES, /* call again, after other work */
+	COPY_KEEP_STAGES, /* propose op, and wait for copy_keep_staged() */
+	COPY_KEEP_LINKS,  /* propose op, and call copy_keep_linked() later */
 	COPY_KEEP_ENDS,
 };
 
-/* Begin a search in r, which must not change and is lent until the search ends.
- * The links of earlier searches stay. */
+/* Begin a search in r, which must not change and is lent until the search has ended
+ * and its links are answered. The links of earlier searches stay. */
 void copy_keep_begin(struct copy_keep *k, struct kv_reader *r, uint64_t target,
 		     uint64_t staging);
 void copy_keep_deinit(struct copy_keep *k);
-/* op is lent until the next call. */
-enum copy_keep_progress copy_keep_next(struct copy_keep *k, struct fs_op *op);
-void copy_keep_applied(struct copy_keep *k, const struct fs_result *result);
+/* op is lent until the next call. A link has a number. */
+enum copy_keep_progress copy_keep_next(struct copy_keep *k, struct fs_op *op,
+				       uint64_t *number);
+void copy_keep_staged(struct copy_keep *k, const struct fs_result *result);
+void copy_keep_linked(struct copy_keep *k, uint64_t number,
+		      const struct fs_result *result);
 /* Add the claims to the REPLACE. They are lent until copy_keep_deinit(). */
 void copy_keep_claim(const struct copy_keep *k, struct fs_op *op);
 

@@ -70,7 +70,10 @@ is_refused 'fifo: Operation not supported' apply "$many" /app
 must rm "$many/fifo"
 must ctl "$f" limits --bytes 1M
 is_refused 'must both fit' apply "$varied" /app
-must ctl "$f" limits --bytes 1G
+must ctl "$f" limits --bytes 1G --max-file 2M
+is_refused "$varied/large: File too large (see raftfsctl limits); nothing was changed" \
+	apply "$varied" /app
+must ctl "$f" limits --max-file 64M
 must wait_for 30 inodes_are -eq 3
 begin_apply
 must kill -KILL "$client"

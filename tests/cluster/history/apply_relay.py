@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Relays one control connection, and pauses before its tenth response.
+"""Relays one control connection, and pauses after its tenth request.
 
 Part of apply.sh. Arguments: SOCKET DAEMON_SOCKET
-The pause lasts until SOCKET is removed. Each message must fit in one read.
+The pause lasts until SOCKET is removed. Each request must fit in one read.
 """
-import itertools
 import os
+import select
 import socket
 import sys
 import time
@@ -17,15 +17,15 @@ listener.bind(path + ".new")
 listener.listen()
 os.rename(path + ".new", path)
 client, _ = listener.accept()
+count = 0
 try:
-    for count in itertools.count(1):
-        if not (request := client.recv(65536)):
+    while True:
+        source = select.select([client, daemon], [], [])[0][0]
+        if not (data := source.recv(65536)):
             break
-        daemon.sendall(request)
-        if not (response := daemon.recv(65536)):
-            break
+        (daemon if source is client else client).sendall(data)
+        count += source is client
         while count == 10 and os.path.exists(path):
             time.sleep(0.02)
-        client.sendall(response)
 except ConnectionError:
     pass  # one side was killed; exiting tells the other

@@ -278,6 +278,30 @@ bool fake_kv_wait_held(struct kv *kv, size_t count)
 	return held;
 }
 
+size_t fake_kv_held_count(struct kv *kv)
+{
+	size_t count;
+
+	pthread_mutex_lock(&kv->lock);
+	count = kv->proposal_count;
+	pthread_mutex_unlock(&kv->lock);
+	return count;
+}
+
+void fake_kv_answer_held(struct kv *kv, bool is_newest, int status)
+{
+	struct waiting *w;
+
+	pthread_mutex_lock(&kv->lock);
+	w = is_newest ? TAILQ_LAST(&kv->proposals, waiting_queue)
+		      : TAILQ_FIRST(&kv->proposals);
+	CHECK(kv->holds_proposals && w != NULL);
+	TAILQ_REMOVE(&kv->proposals, w, link);
+	kv->proposal_count--;
+	pthread_mutex_unlock(&kv->lock);
+	answer_proposal(kv, w, status);
+}
+
 long fake_kv_views(struct kv *kv)
 {
 	return add(kv, &kv->views, 0);

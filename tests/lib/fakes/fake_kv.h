@@ -30,6 +30,10 @@ void fake_kv_hold_proposals(struct kv *kv, bool hold);
 /* Wait until exactly `count` proposals are held back. Return false after
  * 10 s. */
 bool fake_kv_wait_held(struct kv *kv, size_t count);
+size_t fake_kv_held_count(struct kv *kv);
+/* Answer the newest or the oldest of them on this thread. It is applied if status
+ * is 0. */
+void fake_kv_answer_held(struct kv *kv, bool is_newest, int status);
 
 /* Tell the latest watcher that anything may have changed. */
 void fake_kv_notify(struct kv *kv);

@@ -30,6 +30,7 @@ static int ask(struct client *client, const struct copy_step *step)
 	struct message_request request;
 
 	copy_step_encode(step, &request);
+	request.may_defer = false; /* pipeline_test.c tests the rest */
 	assert_int_equal(client_send(client, &request), 0);
 	return server_fixture_receive(client, NULL);
 }
@@ -120,11 +121,12 @@ static void one_name_too_many_is_refused_at_once(void **state)
 	struct copy copy = {0};
 
 	assert_int_equal(copy_take(&copy, r, &begin), 0);
-	copy_applied(&copy, &(struct fs_attr){.ino = 2});
+	copy_staged(&copy, 2);
 	for (int i = 0; i < 1024; i++) {
 		assert_int_equal(copy_take(&copy, r, &make), 0);
 	}
 	assert_int_equal(copy_take(&copy, r, &make), -E2BIG);
+	copy_deinit(&copy);
 }
 
 static void a_missing_directory_may_have_more_names(void **state)
@@ -135,11 +137,11 @@ static void a_missing_directory_may_have_more_names(void **state)
 
 	begin_missing.name = "/missing";
 	assert_int_equal(copy_take(&copy, r, &begin_missing), 0);
-	copy_applied(&copy, &(struct fs_attr){.ino = 2});
-	copy_applied(&copy, &(struct fs_attr){.ino = 3, .mode = S_IFDIR});
+	copy_staged(&copy, 2);
 	for (int i = 0; i < 1025; i++) {
 		assert_int_equal(copy_take(&copy, r, &make), 0);
 	}
+	copy_deinit(&copy);
 }
 
 /* --- Locked files --------------------------------------------------------- */
@@ -339,33 +341,31 @@ static bool find_staging(void *context, const struct staging *h)
 	return false;
 }
 
-/* Do what the daemon does, up to the commit or with it. The steps only link. */
-static void restore_until(const struct server_fixture *w,
-			  struct revision_walk *walk, struct copy *copy,
-			  bool commits)
+/* Do what the daemon does up to the commit. The steps only link. */
+static void stage(const struct server_fixture *w, struct revision_walk *walk,
+		  struct copy *copy)
 {
+	struct kv_reader *r = kv_newest(w->kv);
+	struct fs_result linked = {0};
+	struct fs_attr staging;
 	struct copy_step step;
 	struct fs_op op;
+	uint64_t number;
 
-	while (!copy->is_committed) {
+	assert_int_equal(revision_walk_next(walk, &step), 0);
+	assert_int_equal(copy_take(copy, r, &step), 0);
+	change(w, copy_stage_op(copy));
+	assert_int_equal(staging_each(r, find_staging, &staging), 0);
+	copy_staged(copy, staging.ino);
+	while (step.kind != COPY_COMMIT) {
 		assert_int_equal(revision_walk_next(walk, &step), 0);
-		if (step.kind == COPY_COMMIT && !commits) {
-			return;
-		}
-		assert_int_equal(copy_take(copy, kv_newest(w->kv), &step), 0);
-		while (copy_next(copy, &op)) {
-			struct fs_attr attr = {0};
-
-			change(w, op);
-			if (op.kind == FS_OP_STAGE) {
-				assert_int_equal(staging_each(kv_newest(w->kv),
-							      find_staging,
-							      &attr),
-						 0);
-			}
-			attr.mode = step.mode;
-			copy_applied(copy, &attr);
-		}
+		assert_int_equal(copy_take(copy, r, &step), 0);
+	}
+	while (step_queue_peek(&copy->queue, &op, &number)) {
+		step_queue_proposed(&copy->queue, number);
+		change(w, op);
+		assert_int_equal(
+			step_queue_applied(&copy->queue, number, &linked), 0);
 	}
 }
 
@@ -391,16 +391,17 @@ static void a_restore_names_linked_files_that_change_meanwhile(void **state)
 						 revisions.present),
 			 0);
 	walk = revision_walk_new(&old_tree, "/");
-	restore_until(w, walk, &copy, false);
+	stage(w, walk, &copy);
 	given_text(w, ino_of(w, "/written"), 0, "b");
 	assert_int_equal(server_fixture_do(w, "rm", "/removed"), 0);
-	restore_until(w, walk, &copy, true);
+	change(w, copy_commit_op(&copy));
 	revision_walk_review(walk, kv_newest(w->kv), copy.staging);
 	revision_walk_describe_lost(walk, &warning);
 	assert_string_equal(buffer_text(&warning),
 			    "kept 2 files that changed or moved during the "
 			    "restore: written, removed");
 	buffer_deinit(&warning);
+	copy_deinit(&copy);
 	revision_walk_free(walk);
 	kv_view_close(w->kv, view);
 }
