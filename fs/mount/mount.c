@@ -20,6 +20,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/memory_limit.h"
 #include "base/status.h"
 #include "fs/mount/cache/mapped_files.h"
 #include "fs/mount/cache/reply_cache.h"
@@ -141,7 +142,8 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	takeover_on_notification(m, kv_applied(m->kv), bytes_of(NULL, 0));
 	kv_watch(m->kv, takeover_on_notification, m);
 	workers_start(&m->workers);
-	m->read_ahead = read_ahead_new(ops_load_piece, m);
+	m->read_ahead =
+		read_ahead_new(ops_load_piece, m, memory_limit_bytes(""));
 	invalidate_queue_start(&m->invalidations, m);
 	kv_watch(m->kv, invalidate_queue_on_notification, m);
 	reply_cache_start(m);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* read_ahead.h - loads the next pieces of a file that is read in sequence.
+/* read_ahead.h - loads the next pieces of a file that is read in sequence, and
+ * keeps them for the next reader.
  *
  * The kernel does not read ahead for read(2), because files are opened without
  * the page cache (open.c). So two threads load pieces from the database
@@ -10,8 +11,17 @@
  *        it never changes a result.
  *   RA2  No more is loaded ahead than the reader has read in sequence from one
  *        version. Random reads and reads of a changing file load nothing.
- *   RA3  All readers share READ_AHEAD_PIECES pieces. A reader that finds none
- *        free reads from the database, and leaves the others their pieces.
+ *   RA3  All readers share the pieces. A reader that finds none free reads from
+ *        the database, and leaves the others their pieces.
+ *   RA4  A piece is kept when it is read for the second time within
+ *        READ_AHEAD_KEEP_MS, if its whole file could be kept. New memory is
+ *        slow, so a file that is read only once must not take any. A kept piece
+ *        displaces only an idle one, so files that do not fit together do not
+ *        displace each other in turn.
+ *   RA5  READ_AHEAD_PIECES pieces are never kept, so that reading ahead goes on
+ *        whatever is kept.
+ *   RA6  The memory of a piece that nobody has asked for in READ_AHEAD_KEEP_MS
+ *        goes back to the system. That also erases outdated content.
  *
  * Any thread. */
 #ifndef FS_MOUNT_CACHE_READ_AHEAD_H
@@ -27,6 +37,10 @@ enum {
 	READ_AHEAD_WINDOW = 3, /* pieces ahead of one reader */
 	/* A piece that nobody has asked for in this time may be replaced. */
 	READ_AHEAD_IDLE_MS = 1000,
+	READ_AHEAD_KEEP_MS = 5000,
+	/* Kept pieces at most, and the share of the memory that they take. */
+	READ_AHEAD_KEPT_MAX = 64,
+	READ_AHEAD_KEPT_SHARE = 16,
 };
 
 /* What was read in sequence through one open file. All zero at first. */
@@ -43,11 +57,14 @@ struct read_loan {
 	struct read_piece *pieces[2];
 };
 
-/* Load a piece as fs_read() does, from one view. */
+/* Load a piece as fs_read() does, from one view. `out` has room for it, and
+ * cannot grow. */
 typedef int (*read_ahead_load)(void *context, uint64_t ino, uint64_t offset,
 			       struct buffer *out, struct fs_attr *attr);
 
-struct read_ahead *read_ahead_new(read_ahead_load load, void *context);
+/* memory_bytes: how much the whole process may use. */
+struct read_ahead *read_ahead_new(read_ahead_load load, void *context,
+				  uint64_t memory_bytes);
 /* Wait for the loads that are in progress. No loan may be open. */
 void read_ahead_free(struct read_ahead *a);
 
@@ -62,7 +79,10 @@ void read_ahead_advise(struct read_ahead *a, struct read_run *run,
 MUST_USE bool read_ahead_borrow(struct read_ahead *a,
 				const struct fs_attr *attr, uint64_t offset,
 				size_t size, struct read_loan *loan);
-/* A piece that was lent up to its last byte becomes free. */
+/* A piece that was lent up to its last byte is kept or becomes free. */
 void read_ahead_return(struct read_ahead *a, const struct read_loan *loan);
+
+/* Carry out RA6. A thread calls this every second while any piece has memory. */
+void read_ahead_expire(struct read_ahead *a, uint64_t now_ms);
 
 #endif

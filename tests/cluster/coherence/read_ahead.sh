@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # read_ahead.sh - a program that reads a large file in sequence sees each change
-# that another node makes just ahead of it, although that part is already loaded.
+# that another node makes just ahead of it, although that part is already loaded,
+# or is kept from earlier passes.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -38,8 +39,7 @@ def cut(offset):
 def nothing(offset):
     pass
 
-for size, change in ((MIB, nothing), (128 << 10, overwrite), (MIB, overwrite),
-                     (999999, punch), (300000, cut)):
+def read_through(size, change):
     here = os.open(path, os.O_RDONLY)
     offset, is_changed = 0, False
     while piece := os.read(here, size):
@@ -50,4 +50,8 @@ for size, change in ((MIB, nothing), (128 << 10, overwrite), (MIB, overwrite),
             is_changed = True
     assert offset == len(want), (size, change.__name__, offset)
     os.close(here)
+
+for size, change in ((128 << 10, overwrite), (MIB, overwrite), (999999, punch), (300000, cut)):
+    for step in nothing, nothing, change:
+        read_through(size, step)
 EOF

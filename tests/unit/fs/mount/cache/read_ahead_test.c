@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a file that is read in sequence is served from pieces that were
  * loaded ahead, never with the content of another version, and with little
- * waste. */
+ * waste. The pieces are kept for the next reader, within a limit of memory and
+ * of time. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/mman.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
+#include "base/clock.h"
 #include "fs/mount/cache/read_ahead.h"
 
 static const size_t MIB = READ_AHEAD_PIECE_BYTES;
@@ -22,6 +26,7 @@ static uint64_t stored_size;
 static atomic_ulong stored_version;
 static atomic_int load_error;
 static atomic_uint loads;
+static _Atomic(void *) last_loaded;
 
 static struct read_ahead *ahead;
 static uint64_t now_ms;
@@ -49,18 +54,25 @@ static int load(void *context, uint64_t ino, uint64_t offset,
 		content[i] = byte_at(attr, offset + i);
 	}
 	buffer_grow(out, size);
+	last_loaded = content;
 	loads++;
 	return load_error;
 }
 
-static void GIVEN_FILES_OF(uint64_t size)
+/* The time is far ahead, so that no piece expires by itself. */
+static void GIVEN_KEPT_FILES_OF(uint64_t size, uint64_t kept_bytes)
 {
 	stored_size = size;
 	stored_version = 1;
 	load_error = 0;
 	loads = 0;
-	now_ms = 5000;
-	ahead = read_ahead_new(load, NULL);
+	now_ms = clock_ms() + 86400000;
+	ahead = read_ahead_new(load, NULL, kept_bytes * READ_AHEAD_KEPT_SHARE);
+}
+
+static void GIVEN_FILES_OF(uint64_t size)
+{
+	GIVEN_KEPT_FILES_OF(size, 0);
 }
 
 static struct reader reader_of(uint64_t ino)
@@ -226,6 +238,120 @@ static void pieces_are_taken_only_from_readers_that_have_stopped(void **state)
 	read_ahead_free(ahead);
 }
 
+/* Read the whole file in its stored version, and return how many pieces were
+ * loaded for that. All but the first two must be served. */
+static unsigned loads_to_read(uint64_t ino)
+{
+	struct reader r = reader_of(ino);
+	unsigned before = loads;
+
+	r.attr.version = stored_version;
+	assert_int_equal(read_up_to(&r, stored_size, MIB),
+			 stored_size - 2 * MIB);
+	return loads - before;
+}
+
+static void GIVEN_READ_TWICE(uint64_t ino)
+{
+	assert_int_equal(loads_to_read(ino), howmany(stored_size, MIB) - 2);
+	assert_int_equal(loads_to_read(ino), howmany(stored_size, MIB) - 2);
+}
+
+static void a_file_that_is_read_seldom_is_not_kept(void **state)
+{
+	(void)state;
+	GIVEN_KEPT_FILES_OF(6 * MIB, 6 * MIB);
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(loads_to_read(2), 4);
+		now_ms += READ_AHEAD_KEEP_MS;
+	}
+	assert_int_equal(loads_to_read(2), 4);
+	read_ahead_free(ahead);
+}
+
+static void each_version_is_kept_from_its_second_read_on(void **state)
+{
+	(void)state;
+	GIVEN_KEPT_FILES_OF(6 * MIB - 5, 6 * MIB);
+	for (; stored_version <= 4; stored_version++) {
+		GIVEN_READ_TWICE(2);
+		assert_int_equal(loads_to_read(2), 0);
+	}
+	read_ahead_free(ahead);
+}
+
+static void a_file_that_does_not_fit_is_not_kept(void **state)
+{
+	(void)state;
+	GIVEN_KEPT_FILES_OF(6 * MIB + 1, 6 * MIB);
+	GIVEN_READ_TWICE(2);
+	assert_int_equal(loads_to_read(2), 5);
+	read_ahead_free(ahead);
+}
+
+static void only_idle_pieces_are_displaced(void **state)
+{
+	(void)state;
+	GIVEN_KEPT_FILES_OF(4 * MIB, 4 * MIB);
+	for (uint64_t ino = 2; ino <= 9; ino++) {
+		GIVEN_READ_TWICE(ino);
+	}
+	assert_int_equal(loads_to_read(2), 0);
+	assert_int_equal(loads_to_read(3), 0);
+	assert_int_equal(loads_to_read(4), 2);
+
+	now_ms += READ_AHEAD_IDLE_MS;
+	assert_int_equal(loads_to_read(2), 0);
+	assert_int_equal(loads_to_read(4), 2);
+	assert_int_equal(loads_to_read(4), 0);
+	assert_int_equal(loads_to_read(2), 0);
+	assert_int_equal(loads_to_read(3), 2);
+	read_ahead_free(ahead);
+}
+
+static bool is_mapped(void *memory)
+{
+	return msync(memory, MIB, MS_ASYNC) == 0;
+}
+
+static void memory_stays_only_while_it_is_lent_or_wanted(void **state)
+{
+	struct read_loan loan;
+	struct reader r;
+
+	(void)state;
+	GIVEN_KEPT_FILES_OF(3 * MIB, 3 * MIB);
+	r = reader_of(2);
+	GIVEN_READ_TWICE(2);
+	read_ahead_expire(ahead, now_ms + READ_AHEAD_KEEP_MS - 1);
+	assert_true(read_ahead_borrow(ahead, &r.attr, 2 * MIB, MIB, &loan));
+	read_ahead_expire(ahead, now_ms + READ_AHEAD_KEEP_MS);
+	assert_true(is_mapped(last_loaded));
+
+	read_ahead_return(ahead, &loan);
+	read_ahead_expire(ahead, now_ms + READ_AHEAD_KEEP_MS);
+	assert_false(is_mapped(last_loaded));
+	assert_int_equal(loads_to_read(2), 1);
+	read_ahead_free(ahead);
+}
+
+static void memory_is_returned_without_a_further_call(void **state)
+{
+	struct reader r;
+
+	(void)state;
+	GIVEN_KEPT_FILES_OF(3 * MIB, 3 * MIB);
+	GIVEN_READ_TWICE(2);
+	r = reader_of(2);
+	read_ahead_advise(ahead, &r.run, &r.attr, 2 * MIB, MIB,
+			  clock_ms() - READ_AHEAD_KEEP_MS);
+	for (int i = 0; i < 3000 && is_mapped(last_loaded); i++) {
+		usleep(10000);
+	}
+	assert_false(is_mapped(last_loaded));
+	read_ahead_free(ahead);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -237,6 +363,12 @@ int main(void)
 		cmocka_unit_test(random_reads_and_changing_files_load_nothing),
 		cmocka_unit_test(
 			pieces_are_taken_only_from_readers_that_have_stopped),
+		cmocka_unit_test(a_file_that_is_read_seldom_is_not_kept),
+		cmocka_unit_test(each_version_is_kept_from_its_second_read_on),
+		cmocka_unit_test(a_file_that_does_not_fit_is_not_kept),
+		cmocka_unit_test(only_idle_pieces_are_displaced),
+		cmocka_unit_test(memory_stays_only_while_it_is_lent_or_wanted),
+		cmocka_unit_test(memory_is_returned_without_a_further_call),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: the lowest limit of memory that applies to the process is found. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include <cmocka.h>
+
+#include "base/directory.h"
+#include "base/os/memory_limit.h"
+
+static char root[64];
+
+static int setup(void **state)
+{
+	(void)state;
+	(void)snprintf(root, sizeof root, "/tmp/memory_limit_test.XXXXXX");
+	return mkdtemp(root) != NULL ? 0 : -1;
+}
+
+static int teardown(void **state)
+{
+	(void)state;
+	return directory_remove(root);
+}
+
+static void GIVEN_FILE(const char *name, const char *text)
+{
+	char path[256];
+	FILE *file;
+
+	(void)snprintf(path, sizeof path, "%s%s", root, name);
+	for (char *at = path + 1; (at = strchr(at, '/')) != NULL; *at++ = '/') {
+		*at = '\0';
+		(void)mkdir(path, 0700);
+	}
+	file = fopen(path, "w");
+	assert_non_null(file);
+	assert_true(fputs(text, file) >= 0);
+	assert_int_equal(fclose(file), 0);
+}
+
+static void without_a_limit_the_machine_counts(void **state)
+{
+	uint64_t machine = memory_limit_bytes(root);
+
+	(void)state;
+	assert_in_range(machine, 1ULL << 26, 1ULL << 50);
+	GIVEN_FILE("/proc/self/cgroup", "\nnonsense\n4:memory:/\n0::/\n");
+	GIVEN_FILE("/sys/fs/cgroup/memory.max", "max\n");
+	GIVEN_FILE("/sys/fs/cgroup/memory/memory.limit_in_bytes",
+		   "9223372036854771712\n");
+	assert_int_equal(memory_limit_bytes(root), machine);
+}
+
+static void the_lowest_limit_of_all_ancestors_counts(void **state)
+{
+	(void)state;
+	GIVEN_FILE("/proc/self/cgroup", "0::/a.slice/b.service\n");
+	GIVEN_FILE("/sys/fs/cgroup/other/memory.max", "1000\n");
+	GIVEN_FILE("/sys/fs/cgroup/a.slice/b.service/memory.max", "4000\n");
+	assert_int_equal(memory_limit_bytes(root), 4000);
+	GIVEN_FILE("/sys/fs/cgroup/a.slice/memory.high", "3000\n");
+	assert_int_equal(memory_limit_bytes(root), 3000);
+}
+
+/* The container sees its own group as the root, under the host's name. */
+static void a_container_with_version_1_finds_its_limit(void **state)
+{
+	(void)state;
+	GIVEN_FILE("/proc/self/cgroup", "5:cpu:/x\n4:memory:/docker/1f\n");
+	GIVEN_FILE("/sys/fs/cgroup/memory/memory.limit_in_bytes", "5000\n");
+	assert_int_equal(memory_limit_bytes(root), 5000);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(without_a_limit_the_machine_counts),
+		TEST(the_lowest_limit_of_all_ancestors_counts),
+		TEST(a_container_with_version_1_finds_its_limit),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
