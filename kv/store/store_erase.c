@@ -236,7 +236,11 @@ int rocks_erase(struct store *s, store_erase_pace pace, void *context)
 
 	snprintf(e.path, sizeof e.path, "%s%d", rocks_directory,
 		 e.r->directory);
-	rc = await_views(&e);
+	/* Older views are then those with an older snapshot. */
+	rc = rocks_write_back(e.r);
+	if (rc == 0) {
+		rc = await_views(&e);
+	}
 	if (rc == 0) {
 		rc = check_space(&e);
 	}

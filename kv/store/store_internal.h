@@ -19,18 +19,16 @@
 #include <rocksdb/c.h>
 
 #include "kv/store/store.h"
-#include "kv/store/store_hot_keys.h"
+#include "kv/store/write_back.h"
 
 struct rocks {
 	struct store store;
 	rocksdb_t *db;
 	rocksdb_options_t *options;
-	rocksdb_readoptions_t *read;
 	rocksdb_writeoptions_t *write;
-	int directory;		    /* locked, unless it is only read */
-	pthread_mutex_t committing; /* lets a flush hold back commits */
-	bool batch_open;	    /* there is a batch in progress */
-	struct hot_keys hot;
+	int directory;		      /* locked, unless it is only read */
+	bool batch_open;	      /* there is a batch in progress */
+	struct write_back write_back; /* while db is open */
 };
 
 static inline struct rocks *rocks_of(struct store *s)
@@ -46,6 +44,9 @@ uint64_t rocks_property(struct rocks *r, const char *name);
  * in the directory, and a database with that record is opened without
  * compactions. All but the damaged blocks can then be read. */
 int rocks_stopped(struct rocks *r, const char *what, char *error);
+
+/* Write all commits to RocksDB, where they are not durable yet. */
+MUST_USE int rocks_write_back(struct rocks *r);
 
 /* store_erase.c: the operation of store_ops. */
 int rocks_erase(struct store *s, store_erase_pace pace, void *context);
@@ -72,17 +73,18 @@ extern const struct kv_reader_ops rocks_newest;
 struct kv_view *rocks_view_open(struct store *s);
 struct kv_view *rocks_view_for_scan(struct store *s);
 void rocks_view_close(struct store *s, struct kv_view *view);
-/* Move the value that a get returned into `value`. */
-int rocks_take_value(char *found, size_t size, char *error,
-		     struct buffer *value);
+/* What a reader reads. */
 struct rocks_source {
-	rocksdb_t *db;
-	const rocksdb_snapshot_t *snapshot; /* NULL: the newest state */
-	rocksdb_writebatch_wi_t *changes;   /* on top of it, or NULL */
-	bool spares_cache; /* blocks that are read are not cached */
+	struct rocks *rocks;
+	struct store_version version;
+	bool spares_cache; /* what is read is not cached */
 };
-/* As kv_scan(). */
-int rocks_scan(struct rocks_source source, struct bytes from,
+/* Acquire the newest version. */
+struct rocks_source rocks_source_open(struct rocks *r);
+/* As kv_get() and kv_scan(). */
+int rocks_get(const struct rocks_source *s, struct bytes key,
+	      struct buffer *value);
+int rocks_scan(const struct rocks_source *s, struct bytes from,
 	       struct bytes prefix, kv_visit visit, void *context);
 
 /* store_batch.c: operations of store_ops. */

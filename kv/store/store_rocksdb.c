@@ -52,6 +52,13 @@ int rocks_stopped(struct rocks *r, const char *what, char *error)
 	return rc;
 }
 
+int rocks_write_back(struct rocks *r)
+{
+	char *error = write_back_now(&r->write_back);
+
+	return error == NULL ? 0 : rocks_stopped(r, "write", error);
+}
+
 /* Return the error that has stopped the database, or NULL. The C interface
  * tells it only as the answer to a write. */
 static char *stopping_error(struct rocks *r)
@@ -91,9 +98,9 @@ static int await_flush(struct rocks *r)
 	int rc = rocks_failures(&r->store) > 0 ? drain(r, DRAIN_POLLS) : 0;
 
 	if (rc == STATUS_TIMED_OUT) {
-		pthread_mutex_lock(&r->committing);
+		pthread_mutex_lock(&r->write_back.writing);
 		rc = drain(r, UINT64_MAX);
-		pthread_mutex_unlock(&r->committing);
+		pthread_mutex_unlock(&r->write_back.writing);
 	}
 	return rc;
 }
@@ -102,8 +109,11 @@ static int rocks_flush(struct store *s)
 {
 	struct rocks *r = rocks_of(s);
 	rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
-	char *error = stopping_error(r);
+	char *error = write_back_now(&r->write_back);
 
+	if (error == NULL) {
+		error = stopping_error(r);
+	}
 	/* After a full disk, RocksDB 9 recovers only while no flush is queued,
 	 * and each one that it refuses stays queued for a second. */
 	if (error == NULL) {
@@ -130,8 +140,9 @@ static int rocks_checkpoint(struct store *s, const char *directory)
 	if (error != NULL) {
 		return rocks_failure("checkpoint", error);
 	}
-	if (rc == 0 && rocks_failures(s) > 0) {
-		rc = rocks_flush(s); /* see await_flush() */
+	if (rc == 0) { /* for the flush, see await_flush() */
+		rc = rocks_failures(s) > 0 ? rocks_flush(s)
+					   : rocks_write_back(r);
 	}
 	if (rc == 0) {
 		/* 0: flush first, because there is no write-ahead log to
@@ -178,18 +189,24 @@ static void rocks_shrink(struct store *s)
 	rocksdb_livefiles_destroy(files);
 }
 
+/* Return the size of what is not flushed. */
+static uint64_t held_bytes(struct rocks *r)
+{
+	return write_back_bytes(&r->write_back) +
+	       rocks_property(r, "rocksdb.cur-size-all-mem-tables");
+}
+
 static uint64_t rocks_bytes(struct store *s)
 {
 	struct rocks *r = rocks_of(s);
 
 	return rocks_property(r, "rocksdb.total-sst-files-size") +
-	       rocks_property(r, "rocksdb.cur-size-all-mem-tables");
+	       held_bytes(r);
 }
 
 static uint64_t rocks_need(struct store *s)
 {
-	uint64_t held =
-		rocks_property(rocks_of(s), "rocksdb.cur-size-all-mem-tables");
+	uint64_t held = held_bytes(rocks_of(s));
 
 	return held + held / 4 + NEED_BYTES;
 }
@@ -200,7 +217,8 @@ static uint64_t rocks_slack(struct store *s)
 {
 	struct rocks *r = rocks_of(s);
 	uint64_t half = rocksdb_options_get_write_buffer_size(r->options) / 2;
-	uint64_t used = rocks_property(r, "rocksdb.cur-size-active-mem-table");
+	uint64_t used = write_back_bytes(&r->write_back) +
+			rocks_property(r, "rocksdb.cur-size-active-mem-table");
 
 	return used < half ? half - used : 0;
 }
@@ -209,22 +227,26 @@ static uint64_t rocks_slack(struct store *s)
 
 static void rocks_free(struct rocks *r)
 {
-	rocksdb_readoptions_destroy(r->read);
 	rocksdb_writeoptions_destroy(r->write);
 	rocksdb_options_destroy(r->options);
 	if (r->directory >= 0) {
 		(void)close(r->directory);
 	}
-	pthread_mutex_destroy(&r->committing);
 	mem_free(r);
+}
+
+static void close_database(struct rocks *r)
+{
+	CHECK(!r->batch_open);
+	write_back_deinit(&r->write_back);
+	rocksdb_close(r->db);
 }
 
 static void rocks_close(struct store *s)
 {
 	struct rocks *r = rocks_of(s);
 
-	CHECK(!r->batch_open);
-	rocksdb_close(r->db);
+	close_database(r);
 	rocks_free(r);
 }
 
@@ -236,7 +258,6 @@ static char *open_database(struct rocks *r)
 	char name[32]; /* ST5 */
 
 	snprintf(name, sizeof name, "%s%d", rocks_directory, r->directory);
-	hot_keys_clear(&r->hot);
 	r->db = rocksdb_open(r->options, name, &error);
 	return error;
 }
@@ -246,11 +267,10 @@ static int rocks_reopen(struct store *s)
 	struct rocks *r = rocks_of(s);
 	int rc = rocks_flush(s);
 
-	CHECK(!r->batch_open);
 	if (rc != 0) {
 		return rc;
 	}
-	rocksdb_close(r->db);
+	close_database(r);
 	do {
 		char *error = open_database(r);
 
@@ -263,6 +283,7 @@ static int rocks_reopen(struct store *s)
 		log_fatal("the state database cannot be reopened: %s",
 			  status_text(rc));
 	}
+	write_back_init(&r->write_back, r->db, r->write);
 	return 0;
 }
 
@@ -291,11 +312,9 @@ static struct rocks *rocks_new(const char *path)
 	struct rocks *r = mem_zalloc(sizeof *r);
 
 	r->directory = -1;
-	pthread_mutex_init(&r->committing, NULL);
 	r->store.reader.ops = &rocks_newest;
 	r->store.ops = &rocks_ops;
 	r->options = rocks_options_new(path);
-	r->read = rocksdb_readoptions_create();
 	r->write = rocksdb_writeoptions_create();
 	rocksdb_writeoptions_disable_WAL(r->write, 1);
 	return r;
@@ -321,6 +340,7 @@ static int opened(struct rocks *r, const char *path, char *error,
 		rocks_free(r);
 		return rc;
 	}
+	write_back_init(&r->write_back, r->db, r->write);
 	*store = &r->store;
 	return 0;
 }

@@ -14,7 +14,7 @@
 
 #include "base/directory.h"
 #include "base/mem.h"
-#include "kv/store/store.h"
+#include "kv/store/store_internal.h"
 
 enum { VALUE_BYTES = 32 << 10, NEEDLE_BYTES = 64, MIB_VALUES = 32 };
 
@@ -142,9 +142,24 @@ static void a_value_that_a_view_has_kept_leaves_too(void **state)
 {
 	(void)state;
 	change(1, 11);
+	assert_int_equal(rocks_write_back(rocks_of(t.s)), 0);
 	t.view = t.s->ops->view(t.s);
 	change(1, 12);
 	flush();
+	assert_true(is_on_disk(11));
+	assert_int_equal(erase(), 0);
+	assert_int_equal(t.view_waits, 3);
+	assert_false(is_on_disk(11));
+}
+
+/* The removal is only in the table in front of RocksDB. */
+static void a_removal_that_is_only_in_memory_counts(void **state)
+{
+	(void)state;
+	change(1, 11);
+	flush();
+	t.view = t.s->ops->view(t.s);
+	change(1, 0);
 	assert_true(is_on_disk(11));
 	assert_int_equal(erase(), 0);
 	assert_int_equal(t.view_waits, 3);
@@ -156,7 +171,7 @@ static bool open_view(void *context, const struct store_erasure *e)
 	(void)context, (void)e;
 	t.view = t.s->ops->view(t.s);
 	change(1, 12);
-	return true;
+	return rocks_write_back(rocks_of(t.s)) == 0;
 }
 
 /* A view that is opened during erase() does not delay it. So both values end in
@@ -207,6 +222,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(removed_and_replaced_values_leave_the_files),
 		TEST(a_value_that_a_view_has_kept_leaves_too),
+		TEST(a_removal_that_is_only_in_memory_counts),
 		TEST(a_table_of_the_last_level_is_rewritten),
 		TEST(a_large_store_is_erased_in_steps_that_can_be_ended),
 		TEST(an_empty_store_is_erased_at_once),

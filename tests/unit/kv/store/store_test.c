@@ -13,7 +13,7 @@
 #include <cmocka.h>
 #include <rocksdb/c.h>
 
-#include "kv/store/store.h"
+#include "kv/store/store_internal.h"
 #include "tests/lib/fakes/memstore.h"
 #include "tests/unit/kv/store/store_fixture.h"
 
@@ -64,7 +64,6 @@ static void change_both(struct pair *p, bool commit)
 
 	for (int i = 0; i < OPERATIONS; i++) {
 		random_key(key);
-		/* Some are too long for store_hot_keys.h. */
 		snprintf(value, sizeof value, "v%*d", rand() % 580, rand());
 		if (rand() % 3 == 0) {
 			kv_remove(a, bytes_of_text(key));
@@ -120,6 +119,7 @@ static void a_scan_passes_no_removed_key_beyond_its_prefix(void **state)
 
 	kv_remove(b, bytes_of_text("b"));
 	assert_int_equal(s->ops->commit(s, b), 0);
+	assert_int_equal(rocks_write_back(rocks_of(s)), 0);
 	b = s->ops->begin(s, NULL, NULL);
 	view = s->ops->view(s);
 	rocksdb_set_perf_level(rocksdb_enable_count);
