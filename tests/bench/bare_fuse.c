@@ -1,21 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* bare_fuse.c - a filesystem in memory that shows the cost of FUSE itself.
  *
- *   bare_fuse MOUNTPOINT
+ *   bare_fuse MOUNTPOINT              with all caches, and nothing durable
+ *   bare_fuse MOUNTPOINT DIRECTORY    the floor, with its logs in DIRECTORY
  *
- * The kernel may cache names, absent names, attributes, listings and pages.
- * OPEN, FLUSH and RELEASE are served, as in any filesystem that has locks of its
- * own. Files can be made, written, read and listed, but not removed or renamed.
+ * The kernel may cache names, absent names and attributes. OPEN, FLUSH and
+ * RELEASE are served, as in any filesystem that has locks of its own. Files can
+ * be made, written, read and listed, but not removed or renamed.
+ *
+ * In the first form, the kernel may cache listings and pages, too.
+ *
+ * The floor is the least that a filesystem with the promises of raftfs can
+ * cost. It makes one bare commit for each change (bare_commit.h), and gets only
+ * the requests that these promises need: it has no page cache and no
+ * ATOMIC_O_TRUNC, and it serves GETXATTR. fs/mount/init.c has the reasons. As
+ * in raftfs, a truncation shares the commit of the write that follows it.
  *
  * The program stays in the foreground and has one thread. The number of an
  * inode is its address, and so is a position in a listing. */
 #define FUSE_USE_VERSION 35
+#include <errno.h>
 #include <fuse_lowlevel.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <uthash.h>
 
+#include "tests/bench/bare_commit.h"
 #include "tests/bench/measure.h"
 
 enum { CACHE_SECONDS = 3600 };
@@ -32,12 +44,13 @@ static struct inode root = {.st = {.st_ino = FUSE_ROOT_ID,
 				   .st_mode = S_IFDIR | 0755,
 				   .st_nlink = 1}};
 
-static void *allocated(void *memory)
+static bool is_floor;
+
+static void commit(const void *data, size_t size)
 {
-	if (memory == NULL) {
-		die("memory");
+	if (is_floor) {
+		bare_commit(data, size);
 	}
-	return memory;
 }
 
 static struct inode *inode_of(fuse_ino_t ino)
@@ -69,6 +82,7 @@ static struct inode *add_child(fuse_ino_t parent, const char *name, mode_t mode)
 		.st_ino = (ino_t)n, .st_mode = mode, .st_nlink = 1};
 	HASH_ADD_KEYPTR(hh, directory->children, n->name,
 			(unsigned)strlen(name), n);
+	commit(name, strlen(name));
 	return n;
 }
 
@@ -84,6 +98,13 @@ static void resize(struct inode *n, size_t size)
 		memset(n->data + old_size, 0, size - old_size);
 	}
 	n->st.st_size = (off_t)size;
+}
+
+static void choose_caches(const struct inode *n, struct fuse_file_info *fi)
+{
+	fi->direct_io = is_floor && S_ISREG(n->st.st_mode);
+	fi->keep_cache = !is_floor;
+	fi->cache_readdir = !is_floor && S_ISDIR(n->st.st_mode);
 }
 
 static void on_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
@@ -117,7 +138,7 @@ static void on_create(fuse_req_t req, fuse_ino_t parent, const char *name,
 {
 	struct fuse_entry_param entry = entry_of(add_child(parent, name, mode));
 
-	fi->keep_cache = 1;
+	choose_caches(inode_of(entry.ino), fi);
 	fuse_reply_create(req, &entry, fi);
 }
 
@@ -126,8 +147,7 @@ static void on_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (fi->flags & O_TRUNC) {
 		resize(inode_of(ino), 0);
 	}
-	fi->keep_cache = 1;
-	fi->cache_readdir = S_ISDIR(inode_of(ino)->st.st_mode);
+	choose_caches(inode_of(ino), fi);
 	fuse_reply_open(req, fi);
 }
 
@@ -155,6 +175,7 @@ static void on_write(fuse_req_t req, fuse_ino_t ino, const char *data,
 	struct inode *n = inode_of(ino);
 
 	(void)fi;
+	commit(data, size);
 	if (pos + (off_t)size > n->st.st_size) {
 		resize(n, (size_t)pos + size);
 	}
@@ -187,7 +208,41 @@ static void on_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size,
 	free(listing);
 }
 
-static const struct fuse_lowlevel_ops operations = {
+/* --- Only in the floor ---------------------------------------------------- */
+
+static void on_init(void *context, struct fuse_conn_info *conn)
+{
+	(void)context;
+	conn->want &= ~(
+		unsigned)(FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_READDIRPLUS_AUTO |
+			  FUSE_CAP_HANDLE_KILLPRIV | FUSE_CAP_SPLICE_READ);
+	conn->want |= conn->capable & FUSE_CAP_POSIX_ACL;
+	conn->max_write = BARE_COMMIT_BYTES_MAX;
+}
+
+static void on_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st,
+		       int fields, struct fuse_file_info *fi)
+{
+	if (fields & FUSE_SET_ATTR_SIZE) {
+		resize(inode_of(ino), (size_t)st->st_size);
+	}
+	on_getattr(req, ino, fi);
+}
+
+/* After EOPNOTSUPP, ls does not ask for the label of another file. */
+static void on_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name,
+			size_t size)
+{
+	bool is_label = strcmp(name, "security.selinux") == 0;
+
+	(void)ino;
+	(void)size;
+	fuse_reply_err(req, is_label ? EOPNOTSUPP : ENODATA);
+}
+
+/* --- The program ---------------------------------------------------------- */
+
+static struct fuse_lowlevel_ops operations = {
 	.lookup = on_lookup,
 	.getattr = on_getattr,
 	.mkdir = on_mkdir,
@@ -208,9 +263,16 @@ int main(int argc, char **argv)
 	struct fuse_session *session;
 	int rc;
 
-	if (argc != 2) {
-		fputs("usage: bare_fuse MOUNTPOINT\n", stderr);
+	if (argc != 2 && argc != 3) {
+		fputs("usage: bare_fuse MOUNTPOINT [DIRECTORY]\n", stderr);
 		return 2;
+	}
+	is_floor = argc == 3;
+	if (is_floor) {
+		operations.init = on_init;
+		operations.setattr = on_setattr;
+		operations.getxattr = on_getxattr;
+		bare_commit_start(argv[2]);
 	}
 	session = fuse_session_new(&args, &operations, sizeof operations, NULL);
 	if (session == NULL || fuse_session_mount(session, argv[1]) != 0) {

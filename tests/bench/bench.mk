@@ -7,8 +7,8 @@ programs: $(BENCH)
 
 bench: all $(BENCH) ## measure raftfs and others against the targets; ROUNDS= SYSTEMS= ROWS=
 	@BUILD=$(BUILD) tests/bench/run.sh
-bench-docs: all $(BENCH) ## measure for longer, and update docs/performance.md and its chart
-	@BUILD=$(BUILD) tests/bench/run.sh docs/performance.md
+bench-docs: all $(BENCH) ## the same, and update docs/performance.md, its chart and the README
+	@BUILD=$(BUILD) tests/bench/run.sh docs/performance.md README.md
 bench-compare: all $(BENCH) ## name what is slower than in another commit; AGAINST= (HEAD)
 	@BUILD=$(BUILD) CFLAGS='$(CFLAGS)' tests/bench/compare.sh
 bench-install: all $(BENCH) ## install a state of 1 GiB on a node while clients write

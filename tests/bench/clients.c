@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "tests/bench/measure.h"
@@ -19,6 +20,30 @@ static struct samples samples[STEPS_MAX][CLIENTS_MAX];
 static pthread_barrier_t all_ready;
 static _Atomic int64_t start_ns;
 static atomic_bool is_stopped;
+
+const struct workload *workload_named(const struct workload *list,
+				      const char *name)
+{
+	for (; list->steps[0].name != NULL; list++) {
+		if (strcmp(list->steps[0].name, name) == 0) {
+			return list;
+		}
+	}
+	errno = EINVAL;
+	die(name);
+}
+
+/* Return the time at which the next pass begins. */
+static int64_t await_period(int64_t began_ns, int64_t now_ns)
+{
+	int64_t rest_ns = began_ns + workload->period_ns - now_ns;
+
+	if (rest_ns <= 0) {
+		return now_ns;
+	}
+	usleep((useconds_t)(rest_ns / 1000));
+	return clock_ns();
+}
 
 /* The time begins with the first client that gets a processor. */
 static int64_t await_start(void)
@@ -47,6 +72,8 @@ static void *work(void *argument)
 	start = await_start();
 	now = clock_ns();
 	do {
+		int64_t began = now;
+
 		for (size_t i = 0; i < count; i++) {
 			int64_t before = now;
 
@@ -55,6 +82,7 @@ static void *work(void *argument)
 			samples_add(&own[i], now - before);
 		}
 		c.pass++;
+		now = await_period(began, now);
 	} while (now - start < duration_ns && !atomic_load(&is_stopped));
 	for (size_t i = 0; i < count; i++) {
 		samples[i][c.id] = own[i];

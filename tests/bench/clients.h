@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* clients.h - threads that repeat operations without a pause, and time them. */
+/* clients.h - threads that repeat operations, and time them. */
 #ifndef TESTS_BENCH_CLIENTS_H
 #define TESTS_BENCH_CLIENTS_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 enum { CLIENTS_MAX = 64, STEPS_MAX = 3 };
 
@@ -21,7 +22,14 @@ struct workload {
 		const char *name;
 		void (*operate)(struct client *c);
 	} steps[STEPS_MAX];
+	/* Passes begin at least so far apart. 0: without a pause. */
+	int64_t period_ns;
 };
+
+/* A workload is named after its first step. The list ends with one that has no
+ * steps. An unknown name ends the program. */
+const struct workload *workload_named(const struct workload *list,
+				      const char *name);
 
 /* Run `count` clients for `seconds`, or until `stop_file` exists if that is not
  * NULL. Each makes at least one pass. Print the samples of each step. */

@@ -5,11 +5,12 @@
 # are those of the working tree. See tests/bench/README.md, "Comparing two commits".
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-: "${AGAINST:=HEAD}" "${CFLAGS:=-O2 -g}" "${ROUNDS:=5}" "${SLOW_ROUNDS:=$ROUNDS}"
-: "${ROWS:=overwrite create append read stat absent flock parallel seen large list tree sqlite}"
+: "${AGAINST:=HEAD}" "${CFLAGS:=-O2 -g}"
+: "${ROWS:=overwrite create append read stat absent flock threads parallel seen walk tree \
+sqlite apply list cp large rtt1 rtt20 bulk reader far}"
 # The large file fills a write buffer of RocksDB, so each measurement has one flush.
-: "${SECONDS_EACH:=0.12}" "${LARGE_MIB:=16}" "${LIST_FILES:=200}"
-: "${TREE_FILES:=30}" "${TRANSACTIONS:=15}"
+: "${LARGE_MIB:=16}" "${LIST_FILES:=1000}" "${WALK_FILES:=300}" "${APPLY_FILES:=100}"
+: "${TURNS:=2}" "${TREE_FILES:=30}" "${TRANSACTIONS:=10}" "${PACED_SECONDS:=1}" "${ECHOES:=3}"
 export SYSTEMS=${SYSTEMS:-leader follower}
 . tests/bench/rounds.sh
 
@@ -20,7 +21,7 @@ build_commit() { # COMMIT DIRECTORY
 	mkdir -p "$source" "$2" && git archive "$1" | tar -x -C "$source" &&
 		MAKEFLAGS='' make -C "$source" -j"${JOBS:-$(nproc)}" BUILD=build WARNINGS= \
 			CFLAGS="$CFLAGS" CPPFLAGS='-isystem /usr/include/nanopb' all \
-			>"$2/log" 2>&1 && mv "$source/build/raftfs" "$2/" ||
+			>"$2/log" 2>&1 && mv "$source"/build/raftfs{,ctl} "$2/" ||
 		refuse "$1 does not build; see $2/log"
 }
 
@@ -31,18 +32,22 @@ if [ ! -f "$AGAINST" ]; then
 	commit=$(git rev-parse --quiet --verify --short "$AGAINST^{commit}") ||
 		refuse "AGAINST cannot be '$AGAINST'; give a commit or the path of a daemon"
 	directory=$BUILD/bench/$commit-$(cksum <<<"$CFLAGS" | cut -d ' ' -f 1)
-	[ -x "$directory/raftfs" ] || build_commit "$commit" "$directory"
+	[ -x "$directory/raftfsctl" ] || build_commit "$commit" "$directory"
 	daemon[old]=$directory/raftfs AGAINST=$commit
 fi
+[ -x "$(dirname "${daemon[old]}")/raftfsctl" ] ||
+	refuse "${daemon[old]} has no raftfsctl beside it; copy the one of its release there"
 
 describe_run "$AGAINST" >"$BENCH_OUT/old"
 describe_run >"$BENCH_OUT/new"
-order=(old new)
-for ((round = 1; round <= ROUNDS; round++)); do
-	for side in "${order[@]}"; do
-		RAFTFS=$(realpath "${daemon[$side]}") measure_system "$round" raftfs \
-			>>"$BENCH_OUT/$side" || exit 1
+for ((number = 1; number <= ROUNDS; number++)); do
+	for system in $(systems_of_raftfs); do
+		for side in old new; do
+			RAFTFS=$(realpath "${daemon[$side]}") \
+				RAFTFSCTL=$(realpath "$(dirname "${daemon[$side]}")/raftfsctl") \
+				system_start "$side.$system"
+		done
 	done
-	order=("${order[1]}" "${order[0]}") # so that neither gains by being first
+	measure_round "$number"
 done
 report compare "$BENCH_OUT/old" "$BENCH_OUT/new"

@@ -202,10 +202,10 @@ static void connect_and_put(struct client *c)
 int main(int argc, char **argv)
 {
 	/* The steps have the names of their counterparts in small.c. */
-	static const struct workload put = {connect_and_put,
-					    {{"overwrite", put_one}}};
-	static const struct workload get = {connect_and_put,
-					    {{"read", get_one}}};
+	static const struct workload put = {.prepare = connect_and_put,
+					    .steps = {{"overwrite", put_one}}};
+	static const struct workload get = {.prepare = connect_and_put,
+					    .steps = {{"read", get_one}}};
 	bool is_put = argc == 5 && strcmp(argv[4], "put") == 0;
 
 	if (argc != 5 || (!is_put && strcmp(argv[4], "get") != 0)) {

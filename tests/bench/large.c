@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* large.c - measures one large file, in calls of 1 MiB.
  *
- *   large FILE MIB    writes and syncs it, reads it, and reads it again
+ *   large write FILE MIB    writes and syncs it
+ *   large read FILE MIB     reads it
  *
  * The content is random, so that a filesystem gains nothing by compression. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
 
@@ -45,7 +47,7 @@ static void write_file(const char *path, size_t size_mib)
 	free(data);
 }
 
-static void read_file(const char *name, const char *path, size_t size_mib)
+static void read_file(const char *path, size_t size_mib)
 {
 	static char data[MIB];
 	int64_t start = clock_ns();
@@ -57,19 +59,20 @@ static void read_file(const char *name, const char *path, size_t size_mib)
 		}
 	}
 	close(fd);
-	print_speed(name, size_mib, start);
+	print_speed("large-read", size_mib, start);
 }
 
 int main(int argc, char **argv)
 {
-	int size_mib = argc == 3 ? atoi(argv[2]) : 0;
+	int size_mib = argc == 4 ? atoi(argv[3]) : 0;
 
-	if (size_mib <= 0) {
-		fputs("usage: large FILE MIB\n", stderr);
+	if (size_mib > 0 && strcmp(argv[1], "write") == 0) {
+		write_file(argv[2], (size_t)size_mib);
+	} else if (size_mib > 0 && strcmp(argv[1], "read") == 0) {
+		read_file(argv[2], (size_t)size_mib);
+	} else {
+		fputs("usage: large write|read FILE MIB\n", stderr);
 		return 2;
 	}
-	write_file(argv[1], (size_t)size_mib);
-	read_file("large-first", argv[1], (size_t)size_mib);
-	read_file("large-hot", argv[1], (size_t)size_mib);
 	return 0;
 }

@@ -21,13 +21,18 @@ void die(const char *what)
 	exit(1);
 }
 
+void *allocated(void *memory)
+{
+	if (memory == NULL) {
+		die("memory");
+	}
+	return memory;
+}
+
 void samples_init(struct samples *s, size_t space)
 {
 	*s = (struct samples){.space = space};
-	s->ns = malloc(space * sizeof *s->ns);
-	if (s->ns == NULL) {
-		die("memory");
-	}
+	s->ns = allocated(malloc(space * sizeof *s->ns));
 }
 
 void samples_add(struct samples *s, int64_t ns)

@@ -20,7 +20,7 @@ enter_namespaces() { # COMMAND...: the running script, which starts again in the
 		BENCH_IS_ISOLATED=1 CLUSTER_STATE='' CLUSTER_BASE=$BENCH_SCRATCH exec unshare \
 			--net --mount --propagation private --pid --kill-child --mount-proc "$@"
 	# These copies would keep the mounts of other clusters alive.
-	umount --all --lazy --no-canonicalize --no-mtab --types fuse.raftfs,fuse.forget
+	umount --all --lazy --no-canonicalize --no-mtab --types fuse,fuse.raftfs,fuse.forget
 	must ip link set lo up
 	must ip address add "$PEER_HOST/32" dev lo
 }
@@ -49,6 +49,7 @@ start_etcd() {
 			--initial-cluster "m1=$url:2381,m2=$url:2382,m3=$url:2383" &
 		cluster_state "pid $! $CLUSTER_DIR/m$i"
 	done
+	wait_for 30 etcd_leader_port || fail "etcd has no leader"
 }
 
 moosefs_server() { # PROGRAM DIRECTORY SETTING...

@@ -52,4 +52,4 @@ for series in ${SERIES:-state names learners}; do
 	*) fail "no series $series" ;;
 	esac || exit 1
 done
-python3 -B tests/bench/scale_report.py "$out" ${PAGE:+"$PAGE"}
+python3 -B tests/bench/report/scale_report.py "$out" ${PAGE:+"$PAGE"}

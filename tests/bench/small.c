@@ -1,17 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* small.c - measures files of 100 bytes in an empty directory.
  *
- *   small load DIRECTORY THREADS SECONDS NAME...  each named workload for SECONDS
- *   small overwrite DIRECTORY THREADS STOP        until there is a file STOP, which
- *                                              is an absolute path
- *   small seen DIRECTORY OTHER SECONDS            writes in DIRECTORY and reads in OTHER,
- *                                              the same directory on another
- *                                              node
+ *   small load DIRECTORY THREADS SECONDS NAME...
+ *       runs each named workload for SECONDS
+ *   small overwrite|watch DIRECTORY THREADS STOP
+ *       runs that workload until there is a file STOP, an absolute path
+ *   small seen DIRECTORY OTHER SECONDS
+ *       writes in DIRECTORY and reads in OTHER, the same one on another node
+ *   small spread DIRECTORY COUNT
+ *       makes so many files, three directories deep
+ *   small walk-stat|walk-cat DIRECTORY COUNT SECONDS
+ *       visits these files in a circle for SECONDS, and each at least once
  *
  * Each thread has a directory and files of its own. Its paths are relative to
  * DIRECTORY, so that they are equally long on every filesystem. */
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -140,12 +145,30 @@ static void read_one(struct client *c)
 	}
 }
 
-static void stat_one(struct client *c)
+static void stat_file(const char *path)
 {
-	const char *path = hot[c->id][c->pass % HOT_FILES];
 	struct stat st;
 
 	if (stat(path, &st) != 0 || st.st_size != CONTENT_BYTES) {
+		die(path);
+	}
+}
+
+static void stat_one(struct client *c)
+{
+	stat_file(hot[c->id][c->pass % HOT_FILES]);
+}
+
+/* The calls of cat(1). */
+static void cat_file(const char *path)
+{
+	char data[CONTENT_BYTES + 1];
+	int fd = open(path, O_RDONLY);
+	struct stat st;
+
+	if (fd < 0 || fstat(fd, &st) != 0 ||
+	    read(fd, data, sizeof data) != CONTENT_BYTES ||
+	    read(fd, data, sizeof data) != 0 || close(fd) != 0) {
 		die(path);
 	}
 }
@@ -181,29 +204,83 @@ static void unlock_one(struct client *c)
 	}
 }
 
-/* A workload is named after its first step. */
 static const struct workload workloads[] = {
-	{make_directory, {{"create", create_one}}},
-	{NULL, {{"create-shared", create_in_shared_directory}}},
-	{make_files, {{"overwrite", overwrite_one}}},
-	{open_to_append, {{"append", append_one}}},
-	{make_files, {{"read", read_one}}},
-	{make_files, {{"stat", stat_one}}},
-	{make_files, {{"absent", stat_absent}}},
-	{open_to_lock,
-	 {{"flock", flock_one}, {"unlock", unlock_one}, {"write", write_one}}},
+	{.prepare = make_directory, .steps = {{"create", create_one}}},
+	{.steps = {{"create-shared", create_in_shared_directory}}},
+	{.prepare = make_files, .steps = {{"overwrite", overwrite_one}}},
+	{.prepare = make_files,
+	 .steps = {{"paced", overwrite_one}},
+	 .period_ns = 10000000},
+	{.prepare = open_to_append, .steps = {{"append", append_one}}},
+	{.prepare = make_files, .steps = {{"read", read_one}}},
+	{.prepare = make_files, .steps = {{"stat", stat_one}}},
+	{.prepare = make_files,
+	 .steps = {{"watch", stat_one}},
+	 .period_ns = 100000000},
+	{.prepare = make_files, .steps = {{"absent", stat_absent}}},
+	{.prepare = open_to_lock,
+	 .steps = {{"flock", flock_one},
+		   {"unlock", unlock_one},
+		   {"write", write_one}}},
+	{0},
 };
 
-static const struct workload *workload_named(const char *name)
+/* --- Many files ----------------------------------------------------------- */
+
+/* Successive files are in different directories, of which there are 2 + 4 + 20. */
+static void spread_path(char path[NAME_BYTES], size_t index)
 {
-	for (size_t i = 0; i < sizeof workloads / sizeof *workloads; i++) {
-		if (strcmp(workloads[i].steps[0].name, name) == 0) {
-			return &workloads[i];
-		}
-	}
-	errno = EINVAL;
-	die(name);
+	snprintf(path, NAME_BYTES, "a%zu/b%zu/c%zu/file%zu", index % 2,
+		 index % 4, index % 20, index);
 }
+
+static void make_parents(char *path)
+{
+	for (char *end = strchr(path, '/'); end != NULL;
+	     end = strchr(end + 1, '/')) {
+		*end = '\0';
+		if (mkdir(path, 0755) != 0 && errno != EEXIST) {
+			die(path);
+		}
+		*end = '/';
+	}
+}
+
+static void spread(size_t count)
+{
+	char path[NAME_BYTES];
+
+	for (size_t i = 0; i < count; i++) {
+		spread_path(path, i);
+		make_parents(path);
+		store(path, O_CREAT | O_EXCL, content);
+	}
+}
+
+static void walk(const char *name, size_t count, double seconds)
+{
+	void (*visit)(const char *) =
+		strcmp(name, "walk-stat") == 0 ? stat_file : cat_file;
+	int64_t start = clock_ns();
+	char path[NAME_BYTES];
+	struct samples s;
+
+	samples_init(&s, SAMPLES_MAX);
+	while (s.count < count ||
+	       clock_ns() - start < (int64_t)(seconds * 1e9)) {
+		int64_t before;
+
+		spread_path(path, s.count % count);
+		before = clock_ns();
+		visit(path);
+		samples_add(&s, clock_ns() - before);
+	}
+	samples_print(name, &s, 1, clock_ns() - start);
+	printf("%s.calls %" PRIu64 "\n", name, s.count);
+	samples_deinit(&s);
+}
+
+/* --- Two nodes ------------------------------------------------------------ */
 
 /* Read until the file shows `want`. True if the first read did not. */
 static bool was_stale(const char *path, const char *want)
@@ -276,16 +353,25 @@ int main(int argc, char **argv)
 	if (argc > 5 && strcmp(argv[1], "load") == 0) {
 		enter(argv[2]);
 		for (int i = 5; i < argc; i++) {
-			clients_run(workload_named(argv[i]),
+			clients_run(workload_named(workloads, argv[i]),
 				    (size_t)atoi(argv[3]), atof(argv[4]), NULL);
 		}
-	} else if (argc == 5 && strcmp(argv[1], "overwrite") == 0) {
+	} else if (argc == 5 && (strcmp(argv[1], "overwrite") == 0 ||
+				 strcmp(argv[1], "watch") == 0)) {
 		enter(argv[2]);
-		clients_run(workload_named("overwrite"), (size_t)atoi(argv[3]),
-			    0, argv[4]);
+		clients_run(workload_named(workloads, argv[1]),
+			    (size_t)atoi(argv[3]), 0, argv[4]);
 	} else if (argc == 5 && strcmp(argv[1], "seen") == 0) {
 		seen(argv[2], argv[3], atof(argv[4]) / 2, true);
 		seen(argv[2], argv[3], atof(argv[4]) / 2, false);
+	} else if (argc == 4 && strcmp(argv[1], "spread") == 0) {
+		enter(argv[2]);
+		spread((size_t)atoi(argv[3]));
+	} else if (argc == 5 && atoi(argv[3]) > 0 &&
+		   (strcmp(argv[1], "walk-stat") == 0 ||
+		    strcmp(argv[1], "walk-cat") == 0)) {
+		enter(argv[2]);
+		walk(argv[1], (size_t)atoi(argv[3]), atof(argv[4]));
 	} else {
 		fputs("usage: see the top of small.c\n", stderr);
 		return 2;

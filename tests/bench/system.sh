@@ -1,62 +1,76 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# system.sh - starts one system with empty data, measures it, and ends it, so
-# that it cannot disturb the next one. It appends lines "SYSTEM FIGURE VALUE" to
-# $BENCH_SCRATCH/figures. rounds.sh calls it and sets its variables.
+# system.sh - starts one system with empty data, and measures it whenever it has
+# its turn. rounds.sh calls it and sets its variables.
 #
-# usage: tests/bench/system.sh SYSTEM ROW...
+# usage: tests/bench/system.sh SYSTEM 3<ORDERS 4>ANSWERS
+#
+# An order is a line "ROW TURN" or "end". Turn 0 prepares the row. The answer is
+# an empty line when the system is up, and another after each turn. By then the
+# lines "SYSTEM FIGURE VALUE" of that turn have been appended to $FIGURES.
 set -uo pipefail
+shopt -s extglob
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/bench/workloads.sh
+. tests/bench/network.sh
 . tests/bench/peers.sh
 
-FIGURES=$BENCH_SCRATCH/figures
+SYSTEM=$1
 directory_count=0
+declare -A prepared # the directory of a row that has the same one in all its turns
 
-record() { awk -v name="$1" '{ print name, $1, $2 }' >>"$FIGURES"; } # SYSTEM
+record() { awk -v name="$1" '{ print name, $1, $2 }' >>"$FIGURES"; } # COLUMN
+is_function() { declare -F "$1" >/dev/null; }
 
-applies() { # SYSTEM ROW
+applies() { # COLUMN ROW TURN
+	[ "$3" != 0 ] || is_function "prepare_$2" || return 1
 	case $1:$2 in
-	*:idle | leader:list | local:seen | fuse:seen | fuse:flock | fuse:tree | fuse:sqlite)
-		return 1
-		;;
+	leader:list) return 1 ;;
+	leader:* | follower:*) ;;
+	*:idle | *:apply | local:seen | floor:threads | floor:parallel) return 1 ;;
+	@(floor|fuse):@(seen|flock|tree|sqlite)) return 1 ;;
 	esac
 }
 
-run_row() { # ROW MOUNT OTHER_MOUNT: leaves its lines in $CLUSTER_DIR/row
-	directory_count=$((directory_count + 1))
-	HERE=$2/$1$directory_count THERE=$3/$1$directory_count
-	bounded mkdir "$HERE"
-	wait_for 10 within 10 test -d "$THERE" || fail "$THERE does not appear"
-	"row_$1" >"$CLUSTER_DIR/row"
+run_row() { # COLUMN ROW TURN MOUNT OTHER_MOUNT: leaves its lines in $CLUSTER_DIR/row
+	local step=row name=${prepared[$1:$2]:-}
+	if [ "$3" = 0 ] || [ -z "$name" ]; then
+		name=$2$((++directory_count))
+		bounded mkdir "$4/$name"
+	fi
+	[ "$3" != 0 ] || step=prepare prepared[$1:$2]=$name
+	HERE=$4/$name THERE=$5/$name
+	"${step}_$2" >"$CLUSTER_DIR/row"
 }
 
 # --- raftfs -------------------------------------------------------------------
 
-# Sets NODE to a node that has this role, and OTHER_NODE to one that has not.
-choose_nodes() { # leader|follower
-	local l f
-	l=$(the_leader) && f=$(follower "$l") || exit 1
-	NODE=$l OTHER_NODE=$f
-	[ "$1" = leader ] || NODE=$f OTHER_NODE=$l
-}
-
-# After an election the figures may be those of the other role.
-measure_role() { # leader|follower ROW
+# After an election the figures may be those of another role.
+without_election() { # ROW COMMAND...: the command gets the term as its last argument
 	local term
 	for _ in 1 2 3 4 5; do
-		term=$(status_number 1 term) || exit 1
-		[ "$1 $term" = "${chosen_for:-}" ] || choose_nodes "$1"
-		chosen_for="$1 $term"
-		run_row "$2" "${MNT[NODE]}" "${MNT[OTHER_NODE]}"
-		if [ "$(status_number 1 term)" = "$term" ]; then
-			record "$1" <"$CLUSTER_DIR/row"
-			return
-		fi
-		echo "# note An election interrupted '$2', which was repeated." >>"$FIGURES"
+		term=$(metric_of 1 term) || exit 1
+		"${@:2}" "$term"
+		[ "$(metric_of 1 term)" != "$term" ] || return 0
+		echo "# note An election interrupted '$1', which was repeated." >>"$FIGURES"
 	done
-	fail "elections keep interrupting '$2'"
+	fail "elections keep interrupting '$1'"
+}
+
+# Sets NODE to a node that has this role, and OTHER_NODE to one that has not.
+choose_nodes() { # leader|follower TERM
+	if [ "$2" != "${chosen_term:-}" ]; then
+		chosen_leader=$(the_leader) && chosen_follower=$(follower "$chosen_leader") || exit 1
+		chosen_term=$2
+	fi
+	NODE=$chosen_leader OTHER_NODE=$chosen_follower
+	[ "$1" = leader ] || NODE=$chosen_follower OTHER_NODE=$chosen_leader
+}
+
+run_as() { # leader|follower ROW TURN TERM
+	choose_nodes "$1" "$4"
+	run_row "$1" "$2" "$3" "${MNT[NODE]}" "${MNT[OTHER_NODE]}"
 }
 
 usage_of() { # N: the time, its processor seconds, KiB written and MiB resident
@@ -74,7 +88,7 @@ measure_idle() { # ROLE...
 	local role after
 	local -A node before
 	sleep "$(awk '{ print 1.5 * $1 }' <<<"$IDLE_SECONDS")"
-	choose_nodes leader
+	choose_nodes leader "$(metric_of 1 term)"
 	node=([leader]=$NODE [follower]=$OTHER_NODE)
 	for role in "$@"; do
 		before[$role]=$(usage_of "${node[$role]}") || exit 1
@@ -90,80 +104,106 @@ measure_idle() { # ROLE...
 	done
 }
 
-measure_raftfs() { # ROW...
-	local role row roles
-	mapfile -t roles < <(grep -owE 'leader|follower' <<<"$SYSTEMS" | sort -ru)
+start_raftfs() {
+	local role
+	mapfile -t ROLES < <(grep -owE 'leader|follower' <<<"$SYSTEMS" | sort -ru)
 	# shellcheck disable=SC2119 # the options are in NODE_OPTIONS
 	cluster_start
-	for role in "${roles[@]}"; do # to warm up
-		choose_nodes "$role"
-		run_row overwrite "${MNT[NODE]}" "${MNT[OTHER_NODE]}"
+	for role in "${ROLES[@]}"; do # to warm up
+		without_election overwrite run_as "$role" overwrite 1
 	done
-	[[ " $* " != *' idle '* ]] || measure_idle "${roles[@]}"
-	for row in "$@"; do
-		for role in "${roles[@]}"; do
-			! applies "$role" "$row" || measure_role "$role" "$row"
-		done
+}
+
+turn_of_raftfs() { # ROW TURN
+	local role
+	if [ "$1" = idle ]; then
+		[ "$2" = 0 ] || measure_idle "${ROLES[@]}"
+		return
+	fi
+	for role in "${ROLES[@]}"; do
+		applies "$role" "$1" "$2" || continue
+		without_election "$1" run_as "$role" "$1" "$2"
+		record "$role" <"$CLUSTER_DIR/row"
 	done
 }
 
 # --- The others ---------------------------------------------------------------
 
-measure_floor() {
-	{
-		program floor sync "$CLUSTER_DIR" "$SECONDS_EACH"
-		program floor commit "$CLUSTER_DIR" "$SECONDS_EACH"
-	} | record floor
-}
-
-measure_etcd() { # ROW...
-	local row port
-	start_etcd
-	for row in "$@"; do
-		port=$(wait_for 30 etcd_leader_port) || fail "etcd has no leader"
-		case $row in
-		overwrite) program etcd_load "$port" 1 "$SECONDS_EACH" put ;;
-		read) program etcd_load "$port" 1 "$SECONDS_EACH" get ;;
-		parallel)
-			program etcd_load "$port" 64 "$SECONDS_EACH" put | tagged many &&
-				program etcd_load "$port" 64 "$SECONDS_EACH" get | tagged many
-			;;
-		esac | record etcd || exit 1
-	done
-}
-
 start_local() { OTHER_MOUNT=$MOUNT; }
-start_fuse() {
+start_fuse() { # [DIRECTORY of the floor's logs]
 	OTHER_MOUNT=$MOUNT
-	"$BUILD/tests/bench/bare_fuse" "$MOUNT" &
+	"$BUILD/tests/bench/bare_fuse" "$MOUNT" "$@" &
 	cluster_state "pid $! $MOUNT"
-	wait_for 10 mountpoint -q "$MOUNT" || fail "bare_fuse does not mount"
+	wait_for 30 mountpoint -q "$MOUNT" || fail "bare_fuse does not mount"
+}
+start_floor() {
+	must mkdir "$CLUSTER_DIR/logs"
+	program floor "$CLUSTER_DIR" 0 commit >/dev/null # makes its files
+	start_fuse "$CLUSTER_DIR/logs"
 }
 
-measure_filesystem() { # SYSTEM ROW...
-	local row mount
+turn_of_filesystem() { # ROW TURN
+	applies "$SYSTEM" "$1" "$2" || return 0
+	run_row "$SYSTEM" "$1" "$2" "$MOUNT" "$OTHER_MOUNT"
+	record "$SYSTEM" <"$CLUSTER_DIR/row"
+	# What it has left in the page cache must not be written in another's turn.
+	[[ $SYSTEM == @(floor|fuse) || -n ${BENCH_NO_SYNC:-} ]] ||
+		bounded sync --file-system "$CLUSTER_DIR"
+}
+
+# The bare commit is measured in each turn of a row for which it is the unit.
+turn_of_floor() { # ROW TURN
+	local floor=(program floor "$CLUSTER_DIR")
+	turn_of_filesystem "$@"
+	case $1:$2 in
+	large:0) "${floor[@]}" "$(times_each 5)" commit-large | grep -F .rate ;;
+	*:0) ;;
+	append:*) "${floor[@]}" "$SECONDS_EACH" fdatasync commit ;;
+	tree:* | sqlite:*) "${floor[@]}" "$SECONDS_EACH" commit ;;
+	esac | record floor || exit 1
+}
+
+turn_of_etcd() { # ROW TURN
+	local port
+	[[ $2 != 0 && $1 == @(overwrite|read|threads|parallel) ]] || return 0
+	port=$(wait_for 30 etcd_leader_port) || fail "etcd has no leader"
+	case $1 in
+	overwrite) program etcd_load "$port" 1 "$SECONDS_EACH" put ;;
+	read) program etcd_load "$port" 1 "$SECONDS_EACH" get ;;
+	threads) program etcd_load "$port" 64 "$(times_each 4)" put | tagged many ;;
+	parallel) program etcd_load "$port" 64 "$SECONDS_EACH" get | tagged many ;;
+	esac | record etcd || exit 1
+}
+
+# --- Orders -------------------------------------------------------------------
+
+# No daemon inherits the pipes to rounds.sh.
+start_system() {
+	local mount
 	MOUNT=$CLUSTER_DIR/a OTHER_MOUNT=$CLUSTER_DIR/b NODE=''
 	for mount in "$MOUNT" "$OTHER_MOUNT"; do
 		must mkdir "$mount"
 		cluster_state "mount $mount"
 	done
-	"start_$1"
-	for row in "${@:2}"; do
-		applies "$1" "$row" || continue
-		run_row "$row" "$MOUNT" "$OTHER_MOUNT"
-		record "$1" <"$CLUSTER_DIR/row"
-	done
-	for mount in "$MOUNT" "$OTHER_MOUNT"; do
-		! mountpoint -q "$mount" || must umount -l "$mount"
-	done
-}
+	"start_$SYSTEM"
+} 3<&- 4>&-
 
-[[ " $PEER_NAMES " != *" $1 "* ]] || enter_namespaces tests/bench/system.sh "$@"
-if [ "$1" = raftfs ]; then cluster_begin 3; else cluster_begin 0; fi
-# What the previous system has left in the page cache must not be written during
-# this one's time. The smoke test spares the tests that run beside it.
-[ -n "${BENCH_NO_SYNC:-}" ] || bounded sync --file-system "$CLUSTER_DIR"
-case $1 in
-floor | raftfs | etcd) "measure_$1" "${@:2}" ;;
-*) measure_filesystem "$@" ;;
-esac
+take_turn() { # ROW TURN
+	if [[ " $NETWORK_ROWS " == *" $1 "* ]]; then
+		[ "$SYSTEM" != network ] || turn_of_network "$@"
+	elif is_function "turn_of_$SYSTEM"; then
+		[ "$SYSTEM" = network ] || "turn_of_$SYSTEM" "$@"
+	else
+		turn_of_filesystem "$@"
+	fi
+} 3<&- 4>&-
+
+[[ " $PEER_NAMES " != *" $SYSTEM "* ]] || enter_namespaces tests/bench/system.sh "$@"
+if [[ $SYSTEM == @(raftfs|network) ]]; then cluster_begin 3; else cluster_begin 0; fi
+start_system
+while echo >&4 && read -r -u 3 row turn && [ "$row" != end ]; do
+	take_turn "$row" "$turn"
+done
+for mount in "$MOUNT" "$OTHER_MOUNT"; do
+	! mountpoint -q "$mount" || must umount -l "$mount"
+done

@@ -4,31 +4,77 @@
 # ends the script if it fails. It works in the empty directory $HERE. $THERE is the
 # same directory through another node, or $HERE if there is none. $NODE is the
 # number of the raftfs node of $HERE, and empty for other systems.
+#
+# row_NAME runs in each turn, with a new directory. If there is a prepare_NAME, that
+# runs once before, and all turns have its directory.
 
 # With --foreground, Ctrl-C reaches the command.
 bounded() { must timeout --foreground --kill-after=2 $((600 * SLOW)) "$@"; }
 program() { bounded "$BUILD/tests/bench/$1" "${@:2}"; }
 tagged() { sed "s/\./-$1./"; } # TAG: makes read.p50 into read-TAG.p50
+times_each() { awk -v factor="$1" '{ print factor * $1 }' <<<"$SECONDS_EACH"; } # FACTOR
 one_thread() { program small load "$HERE" 1 "$SECONDS_EACH" "$@"; }
-many_threads() { program small load "$HERE" 32 "$SECONDS_EACH" "$@" | tagged many || exit 1; }
+many_threads() { # SECONDS NAME...
+	program small load "$HERE" 32 "$@" | tagged many || exit 1
+}
+await_there() { wait_for 10 within 10 test -d "$THERE" || fail "$THERE does not appear"; }
 
-timed() { # FIGURE COMMAND...: in milliseconds
-	local start=${EPOCHREALTIME/./}
-	bounded "${@:2}" >"$CLUSTER_DIR/output"
-	echo "$1 $((${EPOCHREALTIME/./} - start))e-3"
+# --- Times and counts ---------------------------------------------------------
+
+# Prints the microseconds that a command takes, divided by COUNT.
+timed() { # FIGURE COUNT COMMAND...
+	bounded bash -ec 'start=${EPOCHREALTIME/./}
+		"${@:4}" >"$3"
+		echo "$1 $(((${EPOCHREALTIME/./} - start) * 1000 / $2))e-3"' \
+		_ "$1" "$2" "$CLUSTER_DIR/output" "${@:3}"
 }
-counted() { # FIGURE COMMAND...: its time, and the changes that it makes in raftfs
-	local before after
-	[ -n "$NODE" ] || { timed "$@"; return; }
-	before=$(status_number "$NODE" applied) || exit 1
+
+# The socket is asked, because a read through the mount would bring a read lease.
+metrics_of() { bounded "$RAFTFSCTL" --data "${DATA[$1]}" metrics; } # N
+metric_of() { # N NAME
+	metrics_of "$1" | sed -n "s/^raftfs_$2 //p" | grep -xE '[0-9]+' ||
+		fail "n$1 has no metric $2"
+}
+
+count_begin() { [ -z "$NODE" ] || metrics_of "$NODE" >"$CLUSTER_DIR/metrics"; }
+# Prints the FUSE requests since count_begin, and the commits for which one of them
+# has waited, divided by COUNT. The daemon does not count these commits by
+# themselves. Its proposals include closes, and the requests that may change
+# something include some that do not, so the smaller number is taken.
+count_end() { # FIGURE COUNT
+	[ -z "$NODE" ] || metrics_of "$NODE" | awk -v name="$1" -v count="$2" '
+		{ rise = NR == FNR ? -$2 : $2 }
+		/^raftfs_commit_seconds_count/ { proposals += rise }
+		/^raftfs_request_seconds_count/ { requests += rise }
+		/^raftfs_request_seconds_count.*"(create|write|setattr|remove|rename|lock)"/ {
+			changes += rise
+		}
+		END {
+			print name ".requests", requests / count
+			print name ".commits", (changes < proposals ? changes : proposals) / count
+		}' "$CLUSTER_DIR/metrics" - || exit 1
+}
+counted() { # FIGURE COUNT COMMAND...: its time, requests and commits
+	count_begin
 	timed "$@"
-	after=$(status_number "$NODE" applied) || exit 1
-	echo "$1.changes $((after - before))"
+	count_end "$1" "$2"
 }
-status_number() { # N KEY
-	bounded sed -n "s/^$2: *//p" "${MNT[$1]}/.raftfs/status" | grep -xE '[0-9]+' ||
-		fail "the status of n$1 has no $2"
+
+ticks_of_nodes() {
+	local pid
+	for pid in "${PID[@]}"; do cat "/proc/$pid/stat"; done |
+		awk '{ sub(/.*\) /, ""); ticks += $12 + $13 } END { print ticks }'
 }
+nodes_rest() {
+	local before
+	before=$(ticks_of_nodes)
+	sleep 0.2
+	(($(ticks_of_nodes) - before <= 2))
+}
+# Compactions must not run into the next measurement.
+settle() { [ -z "$NODE" ] || wait_for 60 nodes_rest || fail "the nodes stay busy"; }
+
+# --- Rows ---------------------------------------------------------------------
 
 row_overwrite() { one_thread overwrite; }
 row_create() { one_thread create; }
@@ -36,9 +82,12 @@ row_append() { one_thread append; }
 row_read() { one_thread read; }
 row_stat() { one_thread stat; }
 row_absent() { one_thread absent; }
-row_parallel() { many_threads overwrite read stat create create-shared; }
-row_seen() { program small seen "$THERE" "$HERE" "$SECONDS_EACH"; }
-row_large() { program large "$HERE/file" "$LARGE_MIB"; }
+row_threads() { many_threads "$(times_each 4)" overwrite; }
+row_parallel() { many_threads "$SECONDS_EACH" read stat create create-shared; }
+row_seen() {
+	await_there
+	program small seen "$THERE" "$HERE" "$SECONDS_EACH"
+}
 
 # Release 0.1.0 refuses locks, and sqlite3 needs them, too.
 has_locks() { # ROW
@@ -50,27 +99,55 @@ has_locks() { # ROW
 row_flock() {
 	has_locks flock || return 0
 	one_thread flock
-	many_threads flock
+	many_threads "$SECONDS_EACH" flock
 }
 
-row_list() {
-	local figure
+prepare_walk() { program small spread "$HERE" "$WALK_FILES"; }
+row_walk() {
+	local figure lines
+	# raftfs lets the kernel cache a directory only after it has been in use.
+	program small walk-stat "$HERE" "$WALK_FILES" "$(times_each "$((NODE ? 5 : 0))")" >/dev/null
+	for figure in walk-stat walk-cat; do
+		count_begin
+		lines=$(program small "$figure" "$HERE" "$WALK_FILES" "$SECONDS_EACH") || exit 1
+		count_end "$figure" "${lines##* }"
+		echo "$lines"
+	done
+}
+
+prepare_list() {
+	await_there
 	bounded bash -ec 'cd "$1"; for ((i = 0; i < $2; i++)); do : >"file$i"; done' \
 		_ "$THERE" "$LIST_FILES"
+	settle
+}
+row_list() {
+	local figure
 	for figure in list-first list-second; do
-		timed "$figure" env -C "$HERE" ls -l
+		counted "$figure" "$LIST_FILES" env -C "$HERE" ls -l
 		[ "$(grep -c '^-' "$CLUSTER_DIR/output")" = "$LIST_FILES" ] ||
 			fail "ls does not list $LIST_FILES files"
 	done
 }
 
+read_large() { program large read "$HERE/file" "$LARGE_MIB" | sed "s/-read/-$1/" || exit 1; }
+prepare_large() {
+	program large write "$HERE/file" "$LARGE_MIB"
+	settle
+	read_large first
+}
+row_large() {
+	read_large again >/dev/null
+	read_large hot
+}
+
 # The repository is beside the tree, so that rm removes only what tar has made.
 row_tree() {
 	local git=(env -i "PATH=$PATH" GIT_CONFIG_NOSYSTEM=1 git -C "$HERE")
-	counted tar tar -C "$HERE" -xf "$BENCH_SCRATCH/tree.tar"
+	counted tar "$TREE_FILES" tar -C "$HERE" -xf "$BENCH_SCRATCH/tree.tar"
 	bounded "${git[@]}" init --quiet --template=
-	counted git "${git[@]}" add tree
-	counted rm rm -r "$HERE/tree"
+	counted git "$TREE_FILES" "${git[@]}" add tree
+	counted rm "$TREE_FILES" rm -r "$HERE/tree"
 }
 
 row_sqlite() {
@@ -78,5 +155,15 @@ row_sqlite() {
 	has_locks sqlite || return 0
 	bounded "${sqlite[@]}" 'create table t(k integer primary key, v text)'
 	seq -f "insert into t(v) values('value number %.0f');" "$TRANSACTIONS" >"$CLUSTER_DIR/sql"
-	counted sqlite "${sqlite[@]}" <"$CLUSTER_DIR/sql"
+	counted sqlite "$TRANSACTIONS" "${sqlite[@]}" <"$CLUSTER_DIR/sql"
+}
+
+row_cp() { # [FIGURE]
+	counted "${1:-cp}" 1 cp "$BENCH_SCRATCH/8MiB" "$HERE/file"
+	settle
+}
+
+row_apply() { # [FIGURE]
+	timed "${1:-apply}" 1 "$RAFTFSCTL" --data "${DATA[NODE]}" \
+		apply "$BENCH_SCRATCH/small" "${HERE#"${MNT[NODE]}"}"
 }

@@ -5,7 +5,7 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 scratch=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-test.XXXXXX") || exit 1
 trap 'rm -rf "$scratch"' EXIT
-export BENCH_DIR=$scratch LIST_FILES=10 TREE_FILES=2000
+export BENCH_DIR=$scratch LIST_FILES=10
 . tests/bench/rounds.sh
 
 given() { # NAME: reads lines "SYSTEM FIGURE VALUE...", with one value a round
@@ -19,29 +19,40 @@ says() { # TEXT
 }
 
 given results <<'END'
-floor commit.p50 100 200 400
-leader overwrite.p50 150 500 600
-follower overwrite.p50 250 500 1000
-leader create-many.rate 4999
+floor overwrite.p50 100 200 400 100 100
+leader overwrite.p50 150 500 600 150 500
+follower overwrite.p50 250 500 1000 250 250
 leader overwrite-many.rate 6000
-leader stat.p50 1
-follower seen-new-stale 0 0.5 0
-follower list-first 5
-leader tar 300
-leader tar.changes 2000
+etcd overwrite-many.rate 6000
+leader create.p50 1
+follower seen-new-stale 0 0.5 0 0 0
+floor list-second 1
+follower list-second 5
+floor round-trip-20ms.p50 20500
+leader apply-20ms 1230000
+leader cp.commits 11
+END
+# Only the bare commit of the same turn is the unit of a job.
+cat >>"$scratch/results" <<'END'
+1.append.1 floor commit.p50 1
+1.tree.1 floor commit.p50 100
+1.tree.1 leader tar 1400
+1.tree.2 floor commit.p50 1000
+1.tree.2 leader tar 12000
 END
 output=$(report show "$scratch/results" | tr -s ' ')
-says '| overwrite (µs) | | 500 ±45% | 500 ±75% |'
-# The ratio of the medians would be 2.5.
-says '| leader | ≤ 1.6 x bare commit | held: 1.5 | ≤ 1.3 x bare commit | missed: 1.5 |'
-says '| follower | ≤ 2.4 x bare commit | missed: 2.5 |'
-says '| ≥ 5,000 /s | missed: 4,999 |'
-says '| ≥ 6,000 /s | held: 6,000 |'
-says '| stat, hot | leader | ≤ 1.5 x local | not judged |'
-says '| ≤ 0 % | missed: 0.5 |'
-says '| ≤ 1,000 ms | not judged: 5 |'
-says '| tar x, 2,000 files | leader | ≤ 1.6 x bare commit a change | held: 1.5 |'
-says 'Targets: 3 held, 3 missed, 2 not judged'
+says '| overwrite (µs) | 100 ±150% | 500 ±45% | 250 ±150% |'
+# The ratio of the medians would be 5.
+says '| overwrite | leader | ≤ 1.6 x floor | 1.5 ±117% | held |'
+says '| overwrite | follower | ≤ 1.7 x floor | 2.5 ±0% | missed |'
+says "| ≥ 1 x etcd's puts | 1 | perhaps held |"
+says '| ≤ 10 commits | 11 | perhaps missed |'
+says '| ≤ 0 % | 0.5 | missed |'
+says '| ≤ 1.4 x floor | 5 | not judged |'
+says '| tar x, a file | leader | ≤ 15 bare commits | 13 | perhaps held |'
+says '| 20 ms: apply of 1,000 files | leader | 1,230 | 60 |'
+says '| ≤ 60 round trips | 60 | perhaps held |'
+says 'Targets: 1 held, 2 missed, 1 not judged, 17 not measured, 3 perhaps held, 1 perhaps missed.'
 
 given old <<'END'
 leader overwrite.p50 100 100 100 100

@@ -12,19 +12,34 @@ hash git sqlite3 python3 || skip "needs git, sqlite3 and python3"
 [ -e /proc/self/io ] || skip "needs a kernel that counts the writes of a process"
 out=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-test.XXXXXX") || exit 1
 trap 'rm -rf --one-file-system "$out"' EXIT
-export BENCH_DIR=$out/data BENCH_OUT=$out BENCH_NO_SYNC=1 ROUNDS=1 SECONDS_EACH=0.01 \
-	LARGE_MIB=1 LIST_FILES=40 TREE_FILES=3 TRANSACTIONS=2 IDLE_SECONDS=0.05
+export BENCH_DIR=$out/data BENCH_OUT=$out BENCH_NO_SYNC=1 ROUNDS=1 TURNS=1 SECONDS_EACH=0.01 \
+	LARGE_MIB=1 LIST_FILES=40 WALK_FILES=10 TREE_FILES=3 APPLY_FILES=3 TRANSACTIONS=2 \
+	PACED_SECONDS=0.05 ECHOES=1 IDLE_SECONDS=0.05
 
-must cp docs/performance.md "$out/page.md"
-SYSTEMS=ours ROWS='' must tests/bench/run.sh "$out/page.md"
-# The targets of listings and large files are judged only at their full sizes.
-must grep -q ' 6 not judged, 0 not measured' "$out/performance.md"
-must grep -q '^1 leader flock.p50 ' "$out/results"
+is_between() { # COLUMN FIGURE LEAST MOST
+	awk -v name="$1 $2" -v least="$3" -v most="$4" '
+		$2 " " $3 == name && $4 >= least && $4 <= most { is_found = 1 }
+		END { exit !is_found }' "$out/results" ||
+		fail "$1 $2 is not between $3 and $4: $(grep " $1 $2 " "$out/results")"
+}
+
+must cp docs/performance.md README.md "$out"/
+must mv "$out/performance.md" "$out/page.md"
+SYSTEMS=ours ROWS='' must tests/bench/run.sh "$out/page.md" "$out/README.md"
+# Some targets are judged only at their full sizes, and one needs etcd.
+must grep -q '^Targets: 7 not judged, 1 not measured,' "$out/page.md"
+must grep -q '^1.flock.1 leader flock.p50 ' "$out/results"
 must grep -q '^## What limits the speed' "$out/page.md"
+must grep -qE '^\| overwrite a small file, median +\| [0-9,.]+ µs +\|$' "$out/README.md"
 must grep -q 'raftfs follower' "$out/page.svg"
 must python3 -c 'import sys, xml.dom.minidom as x; x.parse(sys.argv[1])' "$out/page.svg"
-changes=$(sed -n 's/^1 follower tar.changes //p' "$out/results")
-[ "$changes" -ge 6 ] || fail "tar has made and written 3 files with $changes changes"
+# Three files and their three directories are removed, each with one commit.
+is_between follower rm.commits 2 2
+is_between leader walk-cat.requests 2 20
+# A busy machine makes nothing faster, so these show that the proxy delays.
+is_between floor round-trip-150ms.p50 150000 1e9
+is_between leader overwrite-20ms.p50 20000 1e9
+is_between follower echo-150ms 150000 1e9
 
 AGAINST=$RAFTFS SYSTEMS=leader ROWS=append must tests/bench/compare.sh >"$out/compared"
 must grep '^| append on an open file .*| leader' "$out/compared"

@@ -4,46 +4,43 @@
 The systems differ by orders of magnitude, so the axes are logarithmic. Such an
 axis has no zero for a bar to begin at, so values are dots.
 """
+from collections.abc import Iterator
 from html import escape
 from math import ceil, floor, log10
 
-from results import RAFTFS, SYSTEMS, is_speed, number
+from results import RAFTFS, SYSTEMS, Results, is_speed, number
 from targets import TARGETS
 
-SHOWN = """overwrite.p50 create.p50 append.p50 read.p50 stat.p50 absent.p50
-    create-shared-many.rate create-many.rate overwrite-many.rate list-first list-second sqlite
-    tar git rm large-write large-hot flock.p50""".split()
+SHOWN = """overwrite.p50 create.p50 append.p50 read.p50 walk-stat.p50 walk-cat.p50
+    overwrite-many.rate create-many.rate flock.p50 tar git sqlite list-second large-write large-hot
+    overwrite-20ms.p50 apply-20ms cp-20ms paced.p50 paced-reader.p50 echo-150ms""".split()
 COLUMNS, PANEL_WIDTH, LINE_HEIGHT, MARGIN = 3, 320, 16, 14
 AXIS_LEFT, AXIS_WIDTH, VALUE_RIGHT = 90, 150, 296
 INK, GREY, GRID, BLUE, ORANGE = "#1f2328", "#6e7781", "#d8dee4", "#0969da", "#d1570d"
 
 
-def text(x, y, words, colour=INK, anchor="start", weight="normal"):
+def text(x: float, y: int, words: str, colour: str = INK, anchor: str = "start",
+         weight: str = "normal") -> str:
     return (f'<text x="{x:.0f}" y="{y + 4}" fill="{colour}" text-anchor="{anchor}" '
             f'font-weight="{weight}">{escape(words)}</text>')
 
 
-def line(x1, y1, x2, y2, colour, width=1):
+def line(x1: float, y1: int, x2: float, y2: int, colour: str, width: int = 1) -> str:
     return f'<path d="M{x1:.1f} {y1}L{x2:.1f} {y2}" stroke="{colour}" stroke-width="{width}"/>'
 
 
-def target_values(results, figure):
+def target_values(results: Results, figure: str) -> dict[str, float]:
     """For each role, the value at which it would just hold its target."""
-    values = {}
-    for role in RAFTFS:
-        target, _ = TARGETS.get((role, figure), (None, None))
-        if target and target.verdict(results, role, figure) != "not judged":
-            reached = target.reached(results, role, figure)
-            values[role] = results.value(role, figure) * target.factor / reached
-    return values
+    return {t.role: results.value(t.role, figure) * t.limit / t.reached(results)
+            for t in TARGETS if t.figure == figure and not t.verdict(results).startswith("not")}
 
 
-def power_of_ten(exponent):
+def power_of_ten(exponent: int) -> str:
     thousands = min(max(exponent // 3, 0), 2)
     return f"{10 ** (exponent - 3 * thousands):g}" + ("", "k", "M")[thousands]
 
 
-def panel(results, figure):
+def panel(results: Results, figure: str) -> Iterator[str]:
     systems = results.systems(figure)
     targets = target_values(results, figure)
     drawn = [v for s in systems for v in results.values(s, figure)] + list(targets.values())
@@ -51,7 +48,7 @@ def panel(results, figure):
     high = max(ceil(log10(max(drawn))), low + 1)
     bottom = (len(systems) + 1) * LINE_HEIGHT + 4
 
-    def x(value):
+    def x(value: float) -> float:
         return AXIS_LEFT + AXIS_WIDTH * (log10(value) - low) / (high - low)
 
     yield text(0, 0, results.label(figure), weight="bold")
@@ -70,10 +67,10 @@ def panel(results, figure):
             yield line(x(targets[system]), y - 6, x(targets[system]), y + 6, ORANGE, 2)
 
 
-def chart(results):
+def chart(results: Results) -> str:
     figures = [f for f in SHOWN if results.systems(f)]
     parts = [text(MARGIN, 18, "Dot: median. Line: range of the rounds. Orange mark: target. "
-                  "The axes are logarithmic. Only raftfs and etcd sync every write.", GREY)]
+                  "The axes are logarithmic. The floor, raftfs and etcd sync every write.", GREY)]
     y = 48
     for first in range(0, len(figures), COLUMNS):
         row = figures[first:first + COLUMNS]
@@ -84,7 +81,7 @@ def chart(results):
     return svg("raftfs and other systems on one machine", MARGIN + COLUMNS * PANEL_WIDTH, y, parts)
 
 
-def svg(title, width, height, parts):
+def svg(title: str, width: int, height: int, parts: list[str]) -> str:
     return "\n".join([
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
         f'viewBox="0 0 {width} {height}" font-family="sans-serif" font-size="11">',

@@ -5,6 +5,7 @@ Prints the results of scale.sh in DIRECTORY, and draws them as scale.svg. With P
 the chart is written beside that page, and the tables into it.
 """
 import sys
+from collections.abc import Iterator
 from math import log
 from pathlib import Path
 
@@ -12,22 +13,23 @@ from chart import BLUE, GREY, GRID, MARGIN, line, svg, text
 from report import table
 from results import Results, number
 
+Series = dict[str, dict[int, float]]  # for each figure, its value at each size
+
 SERIES = {"state": "MiB of state", "names": "names in a directory", "learners": "learners"}
 BEGIN, END = "<!-- begin of what make bench-scale writes -->", "<!-- end of that -->"
 COLUMNS, PANEL_WIDTH, PANEL_HEIGHT = 5, 192, 150
 LEFT, WIDTH, BOTTOM, HEIGHT = 14, 140, 96, 66
 
 
-def read(path):
-    """Return {figure: {size: value}}."""
-    figures = {}
+def read(path: Path) -> Series:
+    figures: Series = {}
     for row in path.read_text(encoding="utf-8").splitlines():
         size, figure, value = row.split("\t")
         figures.setdefault(figure, {})[int(size)] = float(value)
     return figures
 
 
-def panel(unit, figure, values):
+def panel(unit: str, figure: str, values: dict[int, float]) -> Iterator[str]:
     span, top = log(max(values) / min(values)) or 1, max(values.values()) or 1
     points = [(LEFT + WIDTH * log(size / min(values)) / span, round(BOTTOM - HEIGHT * value / top))
               for size, value in values.items()]
@@ -43,7 +45,7 @@ def panel(unit, figure, values):
             yield text(x, BOTTOM + 10, f"{size:,}", GREY, "middle")
 
 
-def chart(results):
+def chart(results: dict[str, Series]) -> str:
     parts = [text(MARGIN, 18, "Costs begin at zero. Sizes are logarithmic.", GREY)]
     for row, (unit, figures) in enumerate(results.items()):
         for column, item in enumerate(figures.items()):
@@ -53,13 +55,13 @@ def chart(results):
                40 + len(results) * PANEL_HEIGHT, parts)
 
 
-def series_table(unit, figures):
+def series_table(unit: str, figures: Series) -> str:
     sizes = next(iter(figures.values()))
     return table([unit, *(f"{size:,}" for size in sizes)],
                  [[figure, *map(number, values.values())] for figure, values in figures.items()])
 
 
-def main(directory, page=None):
+def main(directory: Path, page: Path | None = None) -> None:
     paths = {unit: directory / f"scale-{series}" for series, unit in SERIES.items()}
     results = {unit: read(path) for unit, path in paths.items() if path.exists()}
     run = Results(directory / "scale-run").settings

@@ -1,0 +1,207 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Makes tables and a chart of the benchmark's results.
+
+usage: report.py show RESULTS [PAGE [README]]
+           prints figures and targets, and writes them and the chart beside RESULTS.
+           PAGE gets the same, and README the main figures.
+       report.py compare OLD NEW
+           names what is slower in NEW
+"""
+import sys
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from textwrap import fill
+
+from chart import chart
+from results import (AT_ROUND_TRIP, COUNTS, FIGURES, LOOPBACK, RAFTFS, SYSTEMS, WORST_COUNTS,
+                     Results, is_speed, number, round_trip, summary, unit)
+from targets import TARGETS
+
+BEGIN, END = "<!-- begin of what make bench-docs writes -->", "<!-- end of it -->"
+MAIN_FIGURES = ("overwrite.p50", "create.p50", "read.p50", "walk-stat.p50", "flock.p50",
+                "seen-again-total.p50", "overwrite-many.rate", "read-many.rate", "tar", "sqlite",
+                "large-write", "large-hot")
+# The kernel answers these calls by itself, so their p99 mostly shows the scheduler.
+NOT_ON_PAGE = ("stat.p99", "absent.p99")
+IN_README = {
+    "overwrite.p50": "overwrite a small file, median",
+    "read.p50": "open, read and close it, median",
+    "overwrite-many.rate": "overwrites, 32 threads (etcd: 64 clients)",
+    "tar": "`tar x`, for each file",
+}
+NOTABLE_RATIO = 1.1
+ROUNDS_MIN = 4  # with fewer, two ranges are too often apart by chance
+
+
+def table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
+    """Markdown, padded so that it can be read in a terminal."""
+    widths = [max(map(len, column)) for column in zip(head, *rows)]
+    lines = [head, ["-" * width for width in widths], *rows]
+    return "\n".join(f"| {' | '.join(map(str.ljust, cells, widths))} |" for cells in lines)
+
+
+def spread(figure: str, values: list[float]) -> str:
+    if not values:
+        return ""
+    value = summary(figure, values)
+    if len(values) == 1 or value == 0 or figure in WORST_COUNTS:
+        return number(value)
+    return f"{number(value)} ±{(max(values) - min(values)) / 2 / value:.0%}"
+
+
+def cell(results: Results, system: str, figure: str) -> str:
+    return spread(figure, results.values(system, figure))
+
+
+# --- One run --------------------------------------------------------------------------
+
+
+def introduction(results: Results) -> str:
+    words = ("Commit {commit} on {date}: {machine}, load {load} at the start. Rounds: {ROUNDS}. "
+             "Turns in a round: {TURNS}, of {SECONDS_EACH} s for most repeated operations. "
+             "Jobs: {TREE_FILES} files and {TRANSACTIONS} transactions."
+             ).format(**results.settings)
+    if results.remarks["peer"]:
+        words += f" Peers: {', '.join(dict.fromkeys(results.remarks['peer']))}."
+    return fill(" ".join([words, *dict.fromkeys(results.remarks["note"])]), 92)
+
+
+def figure_table(results: Results, wanted: Iterable[str]) -> str:
+    figures = [f for f in wanted if results.systems(f)]
+    systems = [s for s in SYSTEMS if any(results.values(s, f) for f in figures)]
+    return table(["figure", *(SYSTEMS[s] for s in systems)],
+                 [[results.label(f), *(cell(results, s, f) for s in systems)] for f in figures])
+
+
+def network_table(results: Results) -> str:
+    rows = []
+    for ms, figures in AT_ROUND_TRIP.items():
+        trip = round_trip(ms)
+        if results.values(*trip):
+            rows.append([results.title(trip[1]), "", cell(results, *trip), "1"])
+        rows += [[results.title(figure), role, cell(results, role, figure),
+                  spread(figure, results.ratios(role, figure, trip))]
+                 for figure in figures for role in results.systems(figure)]
+    return table(["figure", "node", "ms", "round trips"], rows)
+
+
+def target_table(results: Results) -> str:
+    rows = [[results.title(t.figure), t.role, t.text(), spread(t.figure, t.rounds(results)),
+             t.verdict(results)] for t in TARGETS if t.rounds(results)]
+    verdicts = Counter(target.verdict(results) for target in TARGETS)
+    return (table(["figure", "node", "target", "result", "verdict"], rows) + "\n\nTargets: "
+            + ", ".join(f"{count} {word}" for word, count in sorted(verdicts.items())) + ".")
+
+
+def page_text(results: Results, picture: Path) -> str:
+    further = [f for f in LOOPBACK if f not in MAIN_FIGURES + NOT_ON_PAGE]
+    return "\n\n".join([
+        figure_table(results, MAIN_FIGURES), introduction(results),
+        f"![A chart of the main figures]({picture.name})",
+        "### With a network", network_table(results),
+        "### Targets", target_table(results),
+        "### Commits and requests", figure_table(results, COUNTS),
+        "### Further figures", figure_table(results, further)])
+
+
+def amount(results: Results, system: str, figure: str) -> str:
+    if not results.values(system, figure):
+        return ""
+    return f"{number(results.value(system, figure))} {unit(figure)}".replace(" /s", " a second")
+
+
+def readme_text(results: Results) -> str:
+    peers = {peer.split()[0].lower(): peer for peer in results.remarks["peer"]}
+    columns = {"leader": "raftfs", **{s: peers[s] for s in SYSTEMS if s in peers}}
+    cores = results.settings["machine"].partition(" (")[0]
+    head = [f"`make bench-docs`: three nodes on one machine with {cores}", *columns.values()]
+    rows = [[title, *(amount(results, system, figure) for system in columns)]
+            for figure, title in IN_README.items()]
+    words = []
+    if results.values("floor", "fdatasync.p50"):
+        words.append(f"A sync takes {amount(results, 'floor', 'fdatasync.p50')} on that disk.")
+    if "moosefs" in peers:
+        words.append("MooseFS does not sync a write before it returns.")
+    far = [amount(results, role, "overwrite-20ms.p50") for role in RAFTFS]
+    if all(far):
+        words.append(f"With round trips of 20 ms, an overwrite takes {far[0]} on the leader "
+                     f"and {far[1]} on a follower.")
+    return f"{table(head, rows)}\n\n{fill(' '.join(words), 92)}"
+
+
+def replace_results(page: Path, text: str) -> None:
+    before, _, rest = page.read_text(encoding="utf-8").partition(BEGIN)
+    _, end, after = rest.partition(END)
+    if not end:
+        sys.exit(f"{page} has no place for results; add the lines {BEGIN} and {END}")
+    page.write_text(f"{before}{BEGIN}\n\n{text}\n\n{END}{after}", encoding="utf-8")
+
+
+def write_page(page: Path, results: Results) -> None:
+    picture = page.with_suffix(".svg")
+    replace_results(page, page_text(results, picture))
+    picture.write_text(chart(results), encoding="utf-8")
+
+
+def show(path: Path, page: Path | None = None, readme: Path | None = None) -> None:
+    results = Results(path)
+    print(introduction(results), figure_table(results, LOOPBACK), figure_table(results, COUNTS),
+          network_table(results), target_table(results), sep="\n\n")
+    own_page = path.with_name("performance.md")
+    own_page.write_text(f"{BEGIN}{END}\n", encoding="utf-8")
+    write_page(own_page, results)
+    if page:
+        write_page(page, results)
+    if readme:
+        replace_results(readme, readme_text(results))
+
+
+# --- Two daemons ----------------------------------------------------------------------
+
+
+def change(old: Results, new: Results, role: str, figure: str) -> str:
+    """Return "slower" or "faster", with "perhaps" if noise may explain it; or ""."""
+    low, high = sorted((old, new), key=lambda results: results.value(role, figure))
+    if high.value(role, figure) <= NOTABLE_RATIO * low.value(role, figure):
+        return ""
+    word = "faster" if (high is new) == is_speed(figure) else "slower"
+    lows, highs = low.values(role, figure), high.values(role, figure)
+    is_clear = max(lows) < min(highs) and len(lows) >= ROUNDS_MIN
+    is_new_harm = figure in WORST_COUNTS and low.value(role, figure) == 0
+    return word if is_clear or is_new_harm else f"perhaps {word}"
+
+
+def compare(old_path: Path, new_path: Path) -> None:
+    old, new = Results(old_path), Results(new_path)
+    new.remarks["note"] += [f"{old.settings['commit']}: {note}" for note in old.remarks["note"]]
+    rows = []
+    for figure in FIGURES:
+        for role in RAFTFS:
+            # A short round has too few samples for a p99.
+            if old.values(role, figure) and new.values(role, figure) and ".p99" not in figure:
+                was, now = old.value(role, figure), new.value(role, figure)
+                rows.append([new.label(figure), role, cell(old, role, figure),
+                             cell(new, role, figure), f"{now / was:.2f}" if was else "",
+                             change(old, new, role, figure)])
+    head = ["figure", "node", old.settings["commit"], "working tree", "ratio", "verdict"]
+    print(introduction(new), table(head, rows), "", sep="\n\n", end="")
+    for label, role, before, after, _, verdict in rows:
+        if verdict == "slower":
+            print(f"slower: {label}, {role}: from {before} to {after}")
+    verdicts = Counter(row[-1] for row in rows)
+    print(f"Of {len(rows)} figures: {verdicts['slower']} slower, "
+          f"{verdicts['perhaps slower']} perhaps slower, {verdicts['faster']} faster.")
+
+
+def main(command: str = "", *paths: str) -> None:
+    if command == "show" and len(paths) in (1, 2, 3):
+        show(*map(Path, paths))
+    elif command == "compare" and len(paths) == 2:
+        compare(*map(Path, paths))
+    else:
+        sys.exit(__doc__)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
