@@ -375,6 +375,8 @@ void commit_apply(struct raft *r); /* at the end of a step */
 
 /* Reads. */
 void read_init(struct raft *r);
+/* The read index for a read that arrives at the leader now. */
+raft_index read_index_now(const struct raft *r);
 int read_local(struct raft *r, uint64_t ticket, bool lease);
 void read_on_read(struct raft *r, const struct raft_msg *m);
 void read_on_reply(struct raft *r, const struct raft_msg *m);

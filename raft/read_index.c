@@ -108,8 +108,7 @@ static void reply(struct raft *r, raft_id to, uint64_t number, raft_index index,
 	action_send(r, m, 0);
 }
 
-/* The read index for a read that arrives at the leader now. */
-static raft_index index_now(const struct raft *r)
+raft_index read_index_now(const struct raft *r)
 {
 	return r->commit < r->noop ? r->noop : r->commit;
 }
@@ -192,7 +191,7 @@ int read_local(struct raft *r, uint64_t ticket, bool lease)
 	*t = (struct read_ticket){.ticket = ticket, .lease = lease};
 	if (r->role == RAFT_LEADER) {
 		t->round = r->reads.round + 1;
-		t->index = index_now(r);
+		t->index = read_index_now(r);
 	}
 	return 0;
 }
@@ -214,7 +213,7 @@ void read_on_read(struct raft *r, const struct raft_msg *m)
 	}
 	p->read_number = m->round;
 	p->read_round = r->reads.round + 1;
-	p->read_index = index_now(r);
+	p->read_index = read_index_now(r);
 }
 
 void read_on_reply(struct raft *r, const struct raft_msg *m)

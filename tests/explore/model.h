@@ -113,6 +113,7 @@ struct sight {
 	uint64_t log;  /* as the core knows it */
 	uint64_t disk; /* as a crash leaves it */
 	uint8_t last, disk_last, commit;
+	uint8_t read_index; /* of a leader, for a read that arrives now */
 	uint8_t term, disk_term;
 	uint8_t is_leader, is_candidate, is_old, met, led;
 	uint16_t rank; /* a measure of progress; most steps raise it */

@@ -122,6 +122,7 @@ static void see(struct model *m)
 	s->disk_term = (uint8_t)m->rest.disk.hard.term;
 	s->rank = rank_of(m);
 	s->is_leader = r->role == RAFT_LEADER;
+	s->read_index = s->is_leader ? (uint8_t)read_index_now(r) : 0;
 	s->is_candidate = r->role == RAFT_CANDIDATE;
 	s->is_old = m->rest.disk.is_old != 0;
 	s->met = (uint8_t)m->rest.met;

@@ -150,8 +150,16 @@ static bool is_electable(const struct view *v, uint32_t i, bool on_disk)
 static const char *record_commit(const struct sight *s,
 				 struct global_state *global)
 {
+	bool is_first = s->commit > global->count;
 	raft_index i;
 
+	if (is_first && log_term(s->log, s->commit) != s->term) {
+		return "RP9: an entry of an earlier term is committed by "
+		       "itself";
+	}
+	if (is_first && !s->is_leader && s->commit > s->disk_last) {
+		return "RP9: a follower commits first what it has not saved";
+	}
 	for (i = global->count + 1; i <= s->commit; i++) {
 		global->log |= (uint64_t)log_term(s->log, i) << 4 * (i - 1);
 		global->in |= (uint64_t)s->term << 4 * (i - 1);
@@ -177,6 +185,10 @@ static const char *check_committed(const struct view *v,
 		disks += held_on_disk;
 		if (s->is_leader && s->term > in && !held) {
 			return "RP4: a later leader misses what was committed";
+		}
+		if (s->is_leader && s->term >= in &&
+		    s->read_index < global->count) {
+			return "RP8: a read index misses what was committed";
 		}
 		if (!v->has_old &&
 		    ((!held && is_electable(v, i, false)) ||

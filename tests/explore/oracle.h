@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* oracle.h - the invariants of every explored state.
  *
- * They are RP1 to RP7 of tests/lib/models/raft_properties.h, for the logs in
- * memory and on disk. One more invariant detects a violation of RP4 earlier:
+ * They are RP1 to RP9 of tests/lib/models/raft_properties.h, for the logs in
+ * memory and on disk. No node reads, so RP8 is checked for the read index that
+ * the newest leader would choose. One more invariant detects a violation of RP4
+ * earlier:
  *
  *   E1  Any node that could win an election has all committed entries. This
  *       holds for the current logs, and for those that a crash of all nodes

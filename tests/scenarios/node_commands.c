@@ -247,6 +247,26 @@ void cmd_propose(struct stage *s, const struct words *words)
 				   10)));
 }
 
+void cmd_forward(struct stage *s, const struct words *words)
+{
+	raft_id origin = node_of(s, words->word[1]);
+	raft_id leader = node_of(s, words->count > 2 ? words->word[2] : NULL);
+	const char *count = words->count > 3 ? words->word[3] : NULL;
+
+	print_refusal(s, core_cluster_forward(s->w, leader, origin,
+					      number_of(s, count, 1), 10));
+}
+
+void cmd_lease(struct stage *s, const struct words *words)
+{
+	core_cluster_lease(s->w, node_of(s, words->word[1]), true, true);
+}
+
+void cmd_revoke(struct stage *s, const struct words *words)
+{
+	core_cluster_lease(s->w, node_of(s, words->word[1]), false, true);
+}
+
 void cmd_read(struct stage *s, const struct words *words)
 {
 	uint64_t ticket;

@@ -35,6 +35,8 @@
  *
  * Requests:
  *   propose A 2 [100]      two entries, of 100 bytes each
+ *   forward B A [2]        A gets one or two entries that B has proposed
+ *   lease A; revoke A      A has revoked its log, and wants a read lease or not
  *   read A [lease]         a read index; a lease may answer it
  *   change A voters=AB [outgoing=BC] [learners=D]
  *   leave A                leave the joint configuration
@@ -75,6 +77,8 @@ static const struct command {
 	{"snap", cmd_snap},	    {"start", cmd_start},
 	{"status", cmd_status},	    {"timeout", cmd_timeout},
 	{"transfer", cmd_transfer}, {"wait", cmd_wait},
+	{"forward", cmd_forward},   {"lease", cmd_lease},
+	{"revoke", cmd_revoke},
 };
 
 static void run_words(struct stage *s, struct words *words)

@@ -2,7 +2,8 @@
 /* lease_safety.h - checks the read leases of all nodes in true time.
  *
  *   LS1  While a life of a node may rely on a read lease, every entry that any
- *        node has committed is one that this life has revoked (raft/read_lease.h).
+ *        node has committed is one that this life has revoked
+ *        (tests/lib/models/raft_properties.h, RP10).
  *   LS2  Attributes are promised to the kernel only for such a time.
  *
  * A life may rely on a lease until its own clock shows the latest end that its

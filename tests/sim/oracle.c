@@ -69,6 +69,7 @@ const char *oracle_count_name(enum oracle_count count)
 			"registrations over a snapshot",
 		[ORACLE_REGISTRATION_WAITS] = "holders told of their loss",
 		[ORACLE_REGISTRY_READS] = "reads of registered names",
+		[ORACLE_EARLY_COMMITS] = "early commits",
 		[ORACLE_LEASES] = "leases granted or renewed",
 		[ORACLE_LEASES_OF_DEAD] = "leases that outlived their node",
 		[ORACLE_LEASED_COMMITS] = "commits under a lease",

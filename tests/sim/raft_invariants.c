@@ -6,6 +6,7 @@
 #include "tests/lib/models/raft_properties.h"
 #include "tests/sim/durable_log.h"
 #include "tests/sim/entry_record.h"
+#include "tests/sim/oracle.h"
 #include "tests/sim/read_tickets.h"
 #include "tests/sim/vote_record.h"
 
@@ -34,6 +35,7 @@ struct member {
 static struct {
 	struct member member[SIM_NODES_MAX];
 	struct cluster_record record;
+	struct raft_change committed_change; /* the newest that is committed */
 } cluster;
 
 void invariants_begin(void)
@@ -117,17 +119,42 @@ static bool has_durably(const void *context, raft_id voter)
 }
 
 /* RP6. A node under repair counts as one that has the entry. */
-static void check_durable(int node, const struct raft *core, raft_index index)
+static void check_durable(int node, const struct raft *core,
+			  const struct raft_members *members, raft_index index)
 {
 	const struct entry e = {index, raft_term_at(core, index)};
 	uint32_t yes, of;
 
-	if (!has_majority(raft_members(core), has_durably, &e, &yes, &of)) {
+	if (!has_majority(members, has_durably, &e, &yes, &of)) {
 		sim_fail("RP6 %s committed entry %lu of term %lu, durable on "
 			 "%u of %u voters",
 			 sim_name(node), (unsigned long)index,
 			 (unsigned long)e.term, yes, of);
 	}
+}
+
+/* RP9: a follower has committed what no node had committed yet. */
+static void check_early_commit(int node, const struct raft *core,
+			       const struct raft_status *s)
+{
+	const struct raft_change *change = &cluster.committed_change;
+	const char *broken = NULL;
+
+	if (raft_term_at(core, s->commit) != s->term) {
+		broken = "it is of an earlier term";
+	} else if (s->saved < s->commit) {
+		broken = "it has not saved it";
+	} else if (change->members.outgoing_count > 0) {
+		broken = "the configuration is joint";
+	} else if (s->members_committed && s->members_index > change->index) {
+		broken = "that commits a configuration";
+	}
+	if (broken != NULL) {
+		sim_fail("RP9 %s commits entry %lu before its leader, but %s",
+			 sim_name(node), (unsigned long)s->commit, broken);
+	}
+	check_durable(node, core, &change->members, s->commit);
+	oracle_count(ORACLE_EARLY_COMMITS);
 }
 
 /* RP8: entries beyond what others have committed are now committed. */
@@ -147,12 +174,10 @@ static void check_leases(int node)
 	}
 }
 
-/* Record new commits. With booting, RP6 and RP8 are not checked, because the
- * entries were committed earlier. They include entry 1, on which the founders
- * agree without an election. */
-static void note_commit(int node, const struct raft *core,
-			const struct raft_status *now, raft_index from,
-			bool booting)
+/* Record the commits above `from`. Return whether some of them are new. They
+ * include entry 1, on which the founders agree without an election. */
+static bool note_commit(int node, const struct raft *core,
+			const struct raft_status *now, raft_index from)
 {
 	raft_index known = cluster.record.committed;
 
@@ -170,9 +195,29 @@ static void note_commit(int node, const struct raft *core,
 				 (unsigned long)invariants_term(i));
 		}
 	}
-	if (cluster.record.committed > known && !booting) {
-		check_durable(node, core, cluster.record.committed);
-		check_leases(node);
+	return cluster.record.committed > known;
+}
+
+/* A leader may step down in the step in which it commits. */
+static void check_first_commit(int node, const struct raft *core,
+			       const struct raft_status *was,
+			       const struct raft_status *s)
+{
+	if (s->role == RAFT_LEADER || was->role == RAFT_LEADER) {
+		check_durable(node, core, raft_members(core), s->commit);
+	} else {
+		check_early_commit(node, core, s);
+	}
+	check_leases(node);
+}
+
+static void note_committed_change(const struct raft *core,
+				  const struct raft_status *s)
+{
+	if (s->members_committed &&
+	    s->members_index > cluster.committed_change.index) {
+		cluster.committed_change.index = s->members_index;
+		cluster.committed_change.members = *raft_members(core);
 	}
 }
 
@@ -439,7 +484,7 @@ void invariants_booted(int node, const struct raft *core,
 			before = boot->runs[r].term;
 		}
 	}
-	note_commit(node, core, &s, boot->base.index, true);
+	(void)note_commit(node, core, &s, boot->base.index); /* earlier ones */
 	note_members(node, core, s.members_index);
 }
 
@@ -495,9 +540,10 @@ void invariants_stepped(int node, const struct raft *core,
 	    (was.role != RAFT_LEADER || was.term != s.term)) {
 		check_new_leader(node, core, s.term);
 	}
-	if (s.commit > was.commit) {
-		note_commit(node, core, &s, was.commit, false);
+	if (note_commit(node, core, &s, was.commit)) {
+		check_first_commit(node, core, &was, &s);
 	}
+	note_committed_change(core, &s);
 	if (s.members_index != was.members_index) {
 		note_members(node, core, s.members_index);
 	}

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* raft_invariants.h - checks all Raft cores together, after each step of one.
  *
- * These are the properties RP1 to RP8 of tests/lib/models/raft_properties.h, and:
+ * These are the properties RP1 to RP9 of tests/lib/models/raft_properties.h, and:
  *
  *   RI1  In one life, the term, the commit index and the applied index never
  *        fall, and the vote of a term never changes. Always

@@ -195,6 +195,11 @@ void core_cluster_start(struct core_cluster *w, raft_id node, bool fresh)
 	if (n->lost != 0) {
 		boot.repair = n->lost = ++w->losses; /* new for each run */
 	}
+	if (n->lease.until > n->former_lease.until) {
+		n->former_lease = n->lease;
+	}
+	n->lease = (struct core_cluster_lease){0};
+	n->role = RAFT_FOLLOWER;
 	n->settled = 0;
 	n->durable = 0;
 	n->applied = boot.applied;
@@ -216,8 +221,8 @@ void core_cluster_apply_report(struct core_cluster *w, raft_id node)
 	core_cluster_step(w, node, ev);
 }
 
-int core_cluster_propose(struct core_cluster *w, raft_id node, size_t count,
-			 uint32_t size)
+int core_cluster_forward(struct core_cluster *w, raft_id node, raft_id origin,
+			 size_t count, uint32_t size)
 {
 	struct raft_event ev = {.kind = RAFT_EV_PROPOSE};
 	uint32_t sizes[LIMIT_MESSAGE_ENTRIES];
@@ -229,7 +234,29 @@ int core_cluster_propose(struct core_cluster *w, raft_id node, size_t count,
 	}
 	ev.propose.sizes = sizes;
 	ev.propose.count = count;
+	ev.propose.origins = &origin;
+	ev.propose.origin_count = origin != 0;
 	return core_cluster_step(w, node, ev);
+}
+
+int core_cluster_propose(struct core_cluster *w, raft_id node, size_t count,
+			 uint32_t size)
+{
+	return core_cluster_forward(w, node, 0, count, size);
+}
+
+void core_cluster_lease(struct core_cluster *w, raft_id node, bool wanted,
+			bool revoked)
+{
+	struct core_cluster_node *n = &w->node[node];
+	struct raft_event ev = {.kind = RAFT_EV_READ_LEASE};
+
+	if (revoked) {
+		n->lease.revoked = core_cluster_log_end(&n->log);
+	}
+	ev.read_lease.wanted = wanted;
+	ev.read_lease.revoked = revoked;
+	core_cluster_step(w, node, ev);
 }
 
 int core_cluster_read(struct core_cluster *w, raft_id node, bool lease,

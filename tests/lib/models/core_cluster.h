@@ -82,6 +82,12 @@ struct core_cluster_snapshot {
 	struct core_cluster_snapshot *next;
 };
 
+/* The read lease of one start of a node. */
+struct core_cluster_lease {
+	raft_ms until; /* the latest end that the core has reported */
+	struct raft_pos revoked;
+};
+
 struct core_cluster_node {
 	raft_id id;
 	bool up;
@@ -95,6 +101,7 @@ struct core_cluster_node {
 	raft_seq durable;
 	size_t held_count;
 	struct core_cluster_held held[CORE_CLUSTER_HELD];
+	enum raft_role role;
 	raft_index applied;
 	raft_index commit;
 	raft_index settled;
@@ -110,6 +117,8 @@ struct core_cluster_node {
 	 * index is 0 if there was no restore or the node has caught up
 	 * again. */
 	struct raft_pos restored_end;
+	struct core_cluster_lease lease;
+	struct core_cluster_lease former_lease; /* of an earlier start */
 };
 
 struct core_cluster_ticket {
@@ -139,6 +148,7 @@ struct core_cluster {
 	size_t message_count;
 	struct core_cluster_snapshot *snapshots; /* in order of sending */
 	uint64_t loads, changed, losses, repairs;
+	uint64_t early_commits; /* steps in which a follower committed first */
 	struct raft_action *actions;
 	uint64_t value; /* of the last proposal */
 	/* The founding configuration is in no entry here. Every state holds it,
@@ -188,6 +198,12 @@ void core_cluster_restore_image(struct core_cluster *w, raft_id node);
 void core_cluster_start(struct core_cluster *w, raft_id node, bool fresh);
 int core_cluster_propose(struct core_cluster *w, raft_id node, size_t count,
 			 uint32_t size);
+/* The same for entries that the member `origin` has forwarded; 0: none has. */
+int core_cluster_forward(struct core_cluster *w, raft_id node, raft_id origin,
+			 size_t count, uint32_t size);
+/* The node wants a read lease or not, and may have revoked its whole log. */
+void core_cluster_lease(struct core_cluster *w, raft_id node, bool wanted,
+			bool revoked);
 /* Return 0, or the status of the refusal. *ticket identifies the read in the
  * action that answers it. */
 int core_cluster_read(struct core_cluster *w, raft_id node, bool lease,

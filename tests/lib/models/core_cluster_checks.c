@@ -73,6 +73,23 @@ static bool has_durably(const void *context, raft_id voter)
 				     &v->n->log.entry[v->commit]));
 }
 
+/* A follower commits what no node has committed yet. */
+static void check_early_commit(const struct core_cluster *w,
+			       const struct core_cluster_node *n,
+			       const struct raft_status *s)
+{
+	struct raft_change change =
+		core_cluster_change_at(w, &n->log, s->commit);
+	const struct view v = {.w = w, .n = n, .commit = s->commit};
+
+	CHECK(has_majority(&change.members, has_durably, &v, NULL,
+			   NULL));			/* RP6 */
+	CHECK(n->log.entry[s->commit].term == s->term); /* RP9 */
+	CHECK(s->saved >= s->commit);			/* RP9 */
+	CHECK(change.index <= w->record.committed);	/* RP9 */
+	CHECK(change.members.outgoing_count == 0);	/* RP9 */
+}
+
 void core_cluster_check_commit(struct core_cluster *w,
 			       struct core_cluster_node *n,
 			       const struct raft_status *s)
@@ -88,10 +105,45 @@ void core_cluster_check_commit(struct core_cluster *w,
 		CHECK(has_majority(&change.members, has_durably, &v, NULL,
 				   NULL)); /* RP6 */
 	}
+	/* A leader may step down in the step in which it commits. */
+	if (s->commit > w->record.committed && !w->is_forked &&
+	    s->role != RAFT_LEADER && n->role != RAFT_LEADER) {
+		check_early_commit(w, n, s);
+		w->early_commits++;
+	}
 	for (i = n->commit + 1; i <= s->commit; i++) {
 		core_cluster_record_committed(w, i, &n->log.entry[i], s->term);
 	}
 	n->commit = s->commit;
+	n->role = s->role;
+}
+
+/* A log that ends in some term has all entries up to its end that were committed
+ * in that term or before. */
+static bool is_kept(const struct core_cluster *w,
+		    const struct core_cluster_node *n,
+		    const struct core_cluster_lease *lease)
+{
+	raft_index index = w->record.committed;
+
+	return n->now >= lease->until ||
+	       (index <= lease->revoked.index &&
+		record_term(&w->record, index) <= lease->revoked.term);
+}
+
+void core_cluster_check_leases(struct core_cluster *w,
+			       struct core_cluster_node *n,
+			       const struct raft_status *s)
+{
+	if (s->read_lease_until > n->lease.until) {
+		n->lease.until = s->read_lease_until;
+	}
+	for (raft_id id = 1; id <= w->node_count; id++) {
+		const struct core_cluster_node *holder = &w->node[id];
+
+		CHECK(is_kept(w, holder, &holder->lease));	  /* RP10 */
+		CHECK(is_kept(w, holder, &holder->former_lease)); /* RP10 */
+	}
 }
 
 void core_cluster_check_leader(const struct core_cluster *w,

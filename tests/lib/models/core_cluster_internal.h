@@ -31,6 +31,9 @@ void core_cluster_check_commit(struct core_cluster *w,
 void core_cluster_check_leader(const struct core_cluster *w,
 			       const struct core_cluster_node *n,
 			       const struct raft_status *s);
+void core_cluster_check_leases(struct core_cluster *w,
+			       struct core_cluster_node *n,
+			       const struct raft_status *s);
 
 /* Configurations (core_cluster_members.c). */
 /* Return the newest configuration in the log up to index. index must not be

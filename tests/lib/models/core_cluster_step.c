@@ -181,6 +181,7 @@ int core_cluster_step(struct core_cluster *w, raft_id node,
 	CHECK(s.last == n->log.last);
 	core_cluster_check_members(w, n, &s);
 	core_cluster_check_commit(w, n, &s);
+	core_cluster_check_leases(w, n, &s);
 	for (i = 0; i < out.count; i++) {
 		if (out.actions[i].kind != RAFT_DO_SAVE) {
 			carry_out(w, n, &ev, &out.actions[i]);

@@ -22,11 +22,19 @@
  *   RP7  What a leader counts as matched by a peer is durable there.
  *   RP8  A read index is not older than what any node had committed when the
  *        read was requested (Raft thesis, section 6.4). The same holds for the
- *        commit index of a leader with a valid lease.
+ *        commit index of a leader that may answer reads without a message.
+ *   RP9  Whichever node commits an entry first commits up to an entry of its
+ *        own term (Raft paper, section 5.4.2). If it is not the leader, it has
+ *        saved that entry, and the newest committed configuration stays the
+ *        same and is not joint.
+ *   RP10 While a start of a node may rely on a read lease, every entry that any
+ *        node has committed is one that this start has revoked
+ *        (raft/read_lease.h). That holds even after the process has ended.
  *
  * "A majority of the voters" is one of the configuration in force at the node
  * that decides. While that is a joint one, it means a majority of the old
- * voters and one of the new ones.
+ * voters and one of the new ones. For a follower that commits an entry first,
+ * it is one of the newest committed configuration.
  *
  * The functions below check what can be checked in the same way everywhere. An
  * entry counts as committed as soon as one core reports it. */

@@ -2,7 +2,7 @@
 /* Promise: random clusters keep every invariant of
  * tests/lib/models/core_cluster.h, and make progress once the faults end. The
  * runs mix network faults, crashes, membership changes, leadership transfers,
- * snapshots, and disk losses of a minority.
+ * snapshots, read leases, and disk losses of a minority.
  *
  * RANDOM_SEED=n runs one seed, and RANDOM_COUNT=n that many seeds from there.
  * By default a fixed set runs for a few seconds. */
@@ -26,8 +26,9 @@ struct run {
 	uint64_t speed, loss, copy, disorder, crash, stall, cut, compact;
 	uint64_t hurry; /* of snapshots */
 	uint64_t change, leave, transfer;
-	uint64_t lose; /* disk losses; a quorum always stays intact */
-	uint64_t back; /* restarts of nodes that are down */
+	uint64_t lease; /* that a node wants one */
+	uint64_t lose;	/* disk losses; a quorum always stays intact */
+	uint64_t back;	/* restarts of nodes that are down */
 	bool paused[CORE_CLUSTER_NODES + 1];
 };
 
@@ -289,6 +290,15 @@ static void leave_some(struct run *run, raft_id id)
 	}
 }
 
+static void propose_some(struct run *run, raft_id id)
+{
+	raft_id origin = some_node(run);
+	size_t count = 1 + below(run, 5);
+
+	core_cluster_forward(run->w, id, origin != id ? origin : 0, count,
+			     (uint32_t)below(run, 100));
+}
+
 static void local_some(struct run *run, raft_id id)
 {
 	struct core_cluster *w = run->w;
@@ -306,8 +316,7 @@ static void local_some(struct run *run, raft_id id)
 	}
 	switch (below(run, 5)) {
 	case 0:
-		core_cluster_propose(w, id, 1 + below(run, 5),
-				     (uint32_t)below(run, 100));
+		propose_some(run, id);
 		break;
 	case 1:
 	case 2:
@@ -361,6 +370,9 @@ static void action_once(struct run *run)
 	if (n->up && !run->paused[id] && happens(run, 150)) {
 		local_some(run, id);
 	}
+	if (n->up && !run->paused[id] && run->lease > 0 && happens(run, 500)) {
+		core_cluster_lease(run->w, id, happens(run, run->lease), true);
+	}
 	if (!happens(run, run->stall) ||
 	    n->save_count > CORE_CLUSTER_SAVES / 2) {
 		core_cluster_save(run->w, id);
@@ -384,6 +396,7 @@ static void heal(struct run *run)
 		if (!run->w->node[a].up) {
 			core_cluster_start(run->w, a, false);
 		}
+		core_cluster_lease(run->w, a, false, true);
 		for (b = 1; b <= run->w->node_count; b++) {
 			run->w->cut[a][b] = false;
 		}
@@ -495,6 +508,7 @@ static void GIVEN_CHANCES(struct run *run)
 	run->leave = 10 + below(run, 2) * below(run, 400);
 	run->transfer = below(run, 2) * below(run, 60);
 	run->back = 1 + below(run, 40);
+	run->lease = below(run, 2) * below(run, 300);
 	if (run->change == 0) {
 		run->lose = below(run, 3) * below(run, 10);
 	}
