@@ -11,7 +11,9 @@
  *
  *   AI1  An acked index only rises. A leader records what members acknowledge
  *        to it. Its own acked index is what is committed and durable on its own
- *        disk. One that came from a diverged node is dropped.
+ *        disk. A follower that commits early records that for its leader, which
+ *        may never learn of the commit (early_commit.c). An acked index that
+ *        came from a diverged node is dropped.
  *   AI2  A leader sends one acked index with each heartbeat, going through the
  *        members in turn. A node that connects, asks for a (pre-)vote or
  *        answers such a request tells the receiver the receiver's acked index.
@@ -57,9 +59,14 @@
  *
  * The only member that knows of a loss may start late, for example after a
  * power cut. So a node that has gone back, or whose disk was old, waits: it
- * votes only once all voters have connected. Until it hears a leader, it then
- * votes only for a log that reaches all of theirs. After ACKED_INDEX_WAIT_MS it
- * no longer waits for missing voters, because they may never come back.
+ * votes only once all voters have connected. Until it follows a leader and its
+ * own log reaches all of theirs, it then votes only for a log that does. After
+ * ACKED_INDEX_WAIT_MS it no longer waits, because voters may never come back.
+ *
+ * That wait also protects an entry that the node had committed early, if its
+ * acknowledgment was lost. No acked index covers such an entry, but the leader
+ * has saved it. To record each offer as acknowledged would blame nodes that
+ * have lost nothing.
  *
  * A node that was the only voter when its image was made knows of no member to
  * wait for. If members have joined since, they try to connect to it. So the
@@ -69,6 +76,8 @@
  * These cases are not covered:
  *   - All members that know of an acknowledgment are gone for good, or have
  *     lost their newest acked indexes in a power cut.
+ *   - The acknowledgment of an early commit was lost, and the node has not got
+ *     the entry again when its wait ends.
  *   - The disk has gone back by so little that the driver does not notice
  *     (raft_boot.old). Until the node learns that its log does not reach its
  *     own acked index, it votes and answers leaders as after any restart.
@@ -198,6 +207,18 @@ void acked_index_keep(struct raft *r)
 		now = acknowledged(r, &r->peer[i]);
 		take(r, &now);
 	}
+}
+
+/* The leader has saved whatever it offers (early_commit.c, EC1). */
+void acked_index_on_early_commit(struct raft *r)
+{
+	struct raft_acked_index acked = {
+		.id = r->leader,
+		.term = r->hard.term,
+		.pos = {.term = r->hard.term, .index = r->commit},
+	};
+
+	take(r, &acked);
 }
 
 /* A known loss must stay known after the next start, whatever its term is
@@ -377,16 +398,6 @@ static bool has_met_all(const struct raft *r)
 	return true;
 }
 
-/* A leader's message alone proves nothing. It may have been delayed until after
- * AI5, and a missing voter may have replaced that leader with this node's
- * vote. */
-void acked_index_on_leader(struct raft *r)
-{
-	if (r->role == RAFT_LEADER || !is_doubtful(r) || has_met_all(r)) {
-		r->acked_indexes.until = 0;
-	}
-}
-
 static bool reaches(const struct raft *r, struct raft_pos pos)
 {
 	uint32_t i;
@@ -401,6 +412,17 @@ static bool reaches(const struct raft *r, struct raft_pos pos)
 		}
 	}
 	return true;
+}
+
+/* A leader's message alone proves nothing. It may have been delayed until after
+ * AI5, and a missing voter may have replaced that leader with this node's
+ * vote. */
+void acked_index_on_leader(struct raft *r)
+{
+	if (r->role == RAFT_LEADER || !is_doubtful(r) ||
+	    (has_met_all(r) && reaches(r, runs_last_pos(&r->runs)))) {
+		r->acked_indexes.until = 0;
+	}
 }
 
 /* quiet_until is election_ms after the start (election.c). */

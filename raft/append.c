@@ -83,6 +83,7 @@ static void accept(struct raft *r, const struct raft_msg *m, raft_index held)
 		.commit = r->applied,
 		.round = m->round,
 		.repair = r->repair,
+		.takes_offers = true,
 	};
 	raft_seq after = save_covering(r, held);
 
@@ -226,5 +227,6 @@ void append_on_append(struct raft *r, const struct raft_event *ev)
 	commit_advance(r, smaller(m->commit, held));
 	commit_settle(r, m->settled);
 	repair_on_append(r, m, held);
+	early_commit_on_append(r, m);
 	accept(r, m, held);
 }

@@ -20,8 +20,8 @@
  *       always 0 on a node that is not the leader.
  *   R9  settled <= commit, and everything up to settled is durable here.
  *   R10 Reads wait only while a leader is known. On the leader they wait for a
- *       round, on a follower for a request. That is the present one or the
- *       next.
+ *       round or a commit, on a follower for a request. That is the present one
+ *       or the next.
  *   R11 Answers to vote requests are kept only by candidates and
  *       pre-candidates.
  *   R12 A follower does not know itself as the leader.
@@ -37,6 +37,8 @@
  *       target.
  *   R18 A leader has everything that it is known to have acknowledged.
  *   R19 A node that has diverged is a follower without a leader.
+ *   R20 Only a leader has made offers, and it has saved them. Only a node that
+ *       follows a leader has got one.
  *
  * The checks run after every step in every build, so none loops over the log's
  * entries. */
@@ -118,6 +120,9 @@ static void check_leader(const struct raft *r)
 static void check_role(const struct raft *r)
 {
 	CHECK(r->role == RAFT_LEADER || r->uncommitted == 0); /* R8 */
+	CHECK(r->offered <= (r->role == RAFT_LEADER ? r->saves.index : 0));
+	CHECK(r->offer.index == 0 ||
+	      (r->role == RAFT_FOLLOWER && r->leader != 0)); /* R20 */
 	switch (r->role) {
 	case RAFT_FOLLOWER:
 		CHECK(r->leader != r->config.self); /* R12 */
@@ -147,7 +152,8 @@ static void check_reads(const struct raft *r)
 		const struct read_ticket *t = &reads->ticket[i];
 
 		if (r->role == RAFT_LEADER) {
-			CHECK(t->round > 0 && t->round <= reads->round + 1);
+			CHECK(t->round <= reads->round + 1);
+			CHECK(t->round > 0 || t->index > r->commit);
 		} else {
 			CHECK(t->round == 0 || t->round == reads->number);
 		}

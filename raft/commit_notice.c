@@ -5,7 +5,8 @@
  * member that has lately proposed or read probably waits for the commit, so it
  * is told at once. The others learn it from the first append in the last
  * millisecond of notice_ms, or else at the end of that time. So they also apply
- * a stream of writes in batches.
+ * a stream of writes in batches. A member that was offered the index needs no
+ * notice (early_commit.c).
  *
  * A linearizable read waits for a read index, and the request for one brings
  * the notice. Whatever only follows the applied state, such as a local read or
@@ -24,7 +25,8 @@ void commit_notice_hurry(struct raft *r, raft_id id)
 bool commit_notice_is_due(struct raft *r, struct raft_progress *p,
 			  raft_index commit)
 {
-	if (p->state != PROGRESS_REPLICATE || p->told >= commit) {
+	if (p->state != PROGRESS_REPLICATE || p->told >= commit ||
+	    early_commit_replaces_notice(r, p)) {
 		p->notice_due = 0;
 		return false;
 	}

@@ -92,6 +92,8 @@ static void leave_role(struct raft *r, enum raft_reason reason)
 	r->transfer = (struct transfer){0};
 	r->leader_lease_over = false;
 	r->round_heard = 0;
+	r->offered = 0;
+	r->offer = (struct raft_offer){0};
 	r->reason = reason;
 	read_lease_hold_end(r);
 }

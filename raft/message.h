@@ -27,6 +27,15 @@ struct raft_acked_index {
 	struct raft_pos pos;
 };
 
+/* The receiver may commit up to index once it has saved that entry
+ * (early_commit.c). index 0: nothing is offered. */
+struct raft_offer {
+	raft_index index;
+	/* Not 0: only this start of the receiver may, and it must also have
+	 * revoked the entry (read_lease.h, RL4). */
+	uint64_t start;
+};
+
 enum raft_msg_kind {
 	RAFT_MSG_NONE,
 	/* pos: the sender's last entry. term: the one that it would begin. */
@@ -73,8 +82,9 @@ struct raft_msg {
 	/* APPEND: the leader's commit index. APPEND_REPLY: the applied index of
 	 * the sender. */
 	raft_index commit;
-	raft_index settled; /* APPEND: every member has saved up to here */
-	uint64_t round;	    /* of reads; READ, READ_REPLY: of the request */
+	raft_index settled;	 /* APPEND: every member has saved up to here */
+	struct raft_offer offer; /* APPEND */
+	uint64_t round; /* of reads; READ, READ_REPLY: of the request */
 	/* Replies other than READ_REPLY: the number of the sender's repair; 0:
 	 * the sender is not under repair. An APPEND echoes the number to the
 	 * member, with the repair target: the log index that the member must
@@ -102,6 +112,7 @@ struct raft_msg {
 	/* VOTE: the leader has told the candidate to stand. Voters then grant
 	 * the vote although they have just heard that leader (known bug 59). */
 	bool transfer;
+	bool takes_offers; /* APPEND_REPLY that accepts; from release 0.3.0 on */
 	/* APPEND without entries: pos is an entry that the receiver is known to
 	 * have, so this message may overtake entries that are still on their
 	 * way. The flag is for the sender's driver and is not sent. */

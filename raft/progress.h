@@ -62,6 +62,11 @@ struct raft_progress {
 	/* For commit_notice.c. notice_due 0: no notice is held back. */
 	raft_ms notice_due;
 	raft_ms active_until;
+	/* For early_commit.c: the end of the log after the member's newest
+	 * proposal, and the newest offer over the present connection. */
+	raft_index proposed;
+	struct raft_offer offer;
+	bool takes_offers;
 	/* When the member last replied. Before its first reply, `heard` is the
 	 * time of progress_init(), for check-quorum, and `replied` is 0. */
 	raft_ms heard;

@@ -59,8 +59,9 @@ struct save_stage {
 /* A read of this node that waits. */
 struct read_ticket {
 	uint64_t ticket;
-	/* Leader: the read round that confirms it. Follower: the number of the
-	 * request that was sent for it; 0: none yet. */
+	/* Leader: the read round that confirms it; 0: the leader lease has.
+	 * Follower: the number of the request that was sent for it; 0: none
+	 * yet. */
 	uint64_t round;
 	raft_index index; /* leader: its read index */
 	bool lease;
@@ -170,9 +171,11 @@ struct raft {
 	raft_index applying; /* the last entry given to the driver to apply */
 	raft_index applied;  /* the last one that it has reported as applied */
 	raft_index settled;
+	struct raft_offer offer; /* follower: the highest one of its leader */
 
 	/* Leader. */
-	raft_index noop;      /* the first entry of its term */
+	raft_index noop;    /* the first entry of its term */
+	raft_index offered; /* the highest offer that it has made in its term */
 	uint64_t uncommitted; /* bytes */
 	raft_ms heartbeat_due;
 	struct transfer transfer;
@@ -302,6 +305,18 @@ bool commit_notice_is_due(struct raft *r, struct raft_progress *p,
 raft_index commit_notice_take(const struct raft *r, struct raft_progress *p);
 raft_ms commit_notice_deadline(const struct raft *r);
 
+/* early_commit.c */
+/* Leader: the log now ends with proposals of this member. */
+void early_commit_on_proposal(struct raft *r, raft_id origin);
+/* Leader: raise p->offer if possible. Return whether it must be sent. */
+bool early_commit_offer(struct raft *r, struct raft_progress *p);
+/* Leader: does p reach the commit index by its offer? */
+bool early_commit_replaces_notice(const struct raft *r,
+				  const struct raft_progress *p);
+/* Follower: it has accepted m. */
+void early_commit_on_append(struct raft *r, const struct raft_msg *m);
+void early_commit_flush(struct raft *r); /* at the end of a step */
+
 /* Membership changes. */
 int change_propose(struct raft *r, const struct raft_members *members,
 		   uint32_t size);
@@ -342,6 +357,7 @@ void acked_index_greet(struct raft *r, raft_id peer,
 void acked_index_void(struct raft *r, const struct raft_acked_index *acked);
 void acked_index_keep(struct raft *r);	    /* before a leader steps down */
 void acked_index_on_leader(struct raft *r); /* a leader is known */
+void acked_index_on_early_commit(struct raft *r);
 void acked_index_before_truncation(
 	struct raft *r); /* before entries are discarded */
 /* The position that this node had acknowledged and has lost. index 0: none. */
@@ -389,5 +405,7 @@ void read_link_up(struct raft *r, raft_id peer);
 void read_flush(struct raft *r);
 raft_ms read_deadline(const struct raft *r);
 raft_ms read_leader_lease_until(const struct raft *r);
+/* Until when the leader may answer a read at once, with its commit index. */
+raft_ms read_at_commit_until(const struct raft *r);
 
 #endif

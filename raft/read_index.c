@@ -3,12 +3,13 @@
  * section 6.4).
  *
  * The read index is the commit index at the time when the read arrives at the
- * leader, or the leader's first entry if that is later (docs/known-bugs.md,
- * 55). The read is answered once a quorum has acknowledged a round that began
- * after the arrival. Each append carries the number of the newest round, and
- * the reply echoes it. A round never confirms a read that came after the round
- * was sent (known bug 56). While a round is in progress, reads wait for the
- * next one, so one round serves many reads.
+ * leader. If the leader's first entry (docs/known-bugs.md, 55) or its highest
+ * offer (early_commit.c, EC4) is later, it is that. The read is answered once
+ * its index is committed and a quorum has acknowledged a round that began after
+ * the arrival. Each append carries the number of the newest round, and the
+ * reply echoes it. A round never confirms a read that came after the round was
+ * sent (known bug 56). While a round is in progress, reads wait for the next
+ * one, so one round serves many reads.
  *
  * The leader lease: a quorum that has acknowledged a round sent at time t
  * elects no other leader before t + election_ms. Until t + lease_ms, therefore,
@@ -77,9 +78,18 @@ raft_ms read_leader_lease_until(const struct raft *r)
 	return since + r->config.lease_ms;
 }
 
-static bool has_leader_lease(const struct raft *r)
+raft_ms read_at_commit_until(const struct raft *r)
 {
-	return r->now < read_leader_lease_until(r);
+	return r->offered > r->commit ? 0 : read_leader_lease_until(r);
+}
+
+/* The round that must confirm a read that arrives now. 0: none is needed. */
+static uint64_t round_needed(const struct raft *r, bool lease)
+{
+	if (lease && r->now < read_leader_lease_until(r)) {
+		return 0;
+	}
+	return r->reads.round + 1;
 }
 
 /* --- Answers -------------------------------------------------------------- */
@@ -110,7 +120,9 @@ static void reply(struct raft *r, raft_id to, uint64_t number, raft_index index,
 
 raft_index read_index_now(const struct raft *r)
 {
-	return r->commit < r->noop ? r->noop : r->commit;
+	raft_index index = r->commit < r->noop ? r->noop : r->commit;
+
+	return index < r->offered ? r->offered : index;
 }
 
 static void forget(struct reads *reads, uint32_t i)
@@ -126,11 +138,9 @@ static void answer_confirmed(struct raft *r)
 	uint64_t round = members_agree(r, round_of);
 	uint32_t i = 0;
 
-	if (r->commit < r->noop) {
-		return;
-	}
 	while (i < reads->count) {
-		if (reads->ticket[i].round > round) {
+		if (reads->ticket[i].round > round ||
+		    reads->ticket[i].index > r->commit) {
 			i++;
 			continue;
 		}
@@ -140,7 +150,8 @@ static void answer_confirmed(struct raft *r)
 	for (i = 0; i < r->peer_count; i++) {
 		struct raft_progress *p = &r->peer[i];
 
-		if (p->read_number == 0 || p->read_round > round) {
+		if (p->read_number == 0 || p->read_round > round ||
+		    p->read_index > r->commit) {
 			continue;
 		}
 		reply(r, p->id, p->read_number, p->read_index, false);
@@ -179,7 +190,7 @@ int read_local(struct raft *r, uint64_t ticket, bool lease)
 	if (r->leader == 0) {
 		return STATUS_NOT_LEADER;
 	}
-	if (r->role == RAFT_LEADER && lease && has_leader_lease(r)) {
+	if (lease && r->now < read_at_commit_until(r)) {
 		answer(r, ticket, r->commit, 0);
 		return 0;
 	}
@@ -190,7 +201,7 @@ int read_local(struct raft *r, uint64_t ticket, bool lease)
 	t = &r->reads.ticket[r->reads.count++];
 	*t = (struct read_ticket){.ticket = ticket, .lease = lease};
 	if (r->role == RAFT_LEADER) {
-		t->round = r->reads.round + 1;
+		t->round = round_needed(r, lease);
 		t->index = read_index_now(r);
 	}
 	return 0;
@@ -204,7 +215,7 @@ void read_on_read(struct raft *r, const struct raft_msg *m)
 		reply(r, m->from, m->round, 0, true);
 		return;
 	}
-	if (m->lease && has_leader_lease(r)) {
+	if (m->lease && r->now < read_at_commit_until(r)) {
 		reply(r, m->from, m->round, r->commit, false);
 		return;
 	}
@@ -212,7 +223,7 @@ void read_on_read(struct raft *r, const struct raft_msg *m)
 		return; /* a repeated request, which waits already */
 	}
 	p->read_number = m->round;
-	p->read_round = r->reads.round + 1;
+	p->read_round = round_needed(r, m->lease);
 	p->read_index = read_index_now(r);
 }
 

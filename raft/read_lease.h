@@ -10,7 +10,8 @@
  * The visible index is the highest entry that a majority has saved and every
  * holder has revoked. The leader commits only up to there. So whatever
  * follows the commit index (applying, read indexes, snapshots, a restart) needs
- * to know nothing of leases.
+ * to know nothing of leases. A follower that commits before the leader keeps
+ * the same rules (early_commit.c).
  *
  *   RL1  While a lease lasts, no entry is committed that its holder has not
  *        revoked. That includes a holder that is no longer a member.
@@ -48,6 +49,9 @@ struct read_lease_holder {
 	uint64_t start; /* RL4 */
 	raft_ms until;
 	raft_index revoked;
+	/* The highest offer from before this lease (early_commit.c). The holder
+	 * is told of the lease only once it has revoked that. */
+	raft_index offered;
 	/* RL5: a commit has waited for this entry since then. 0: none waits. */
 	raft_index owed;
 	raft_ms owed_since;
@@ -63,6 +67,10 @@ struct read_lease_grants {
 
 /* A majority has saved the log up to index. Return the visible index. */
 raft_index read_lease_grant_visible(struct raft *r, raft_index index);
+/* What all holders but this one have revoked. RAFT_NEVER: there are none. */
+raft_index read_lease_grant_revoked_by_others(const struct raft *r, raft_id id);
+/* The start of this member that holds a lease; 0: none does. */
+uint64_t read_lease_grant_start_of(const struct raft *r, raft_id id);
 void read_lease_grant_on_report(struct raft *r, const struct raft_msg *m);
 void read_lease_grant_on_clock(struct raft *r);
 void read_lease_grant_on_step_down(struct raft *r);

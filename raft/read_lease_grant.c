@@ -40,6 +40,32 @@ raft_index read_lease_grant_visible(struct raft *r, raft_index index)
 	return visible;
 }
 
+raft_index read_lease_grant_revoked_by_others(const struct raft *r, raft_id id)
+{
+	raft_index revoked = RAFT_NEVER;
+
+	for (uint32_t i = 0; i < r->grants.count; i++) {
+		const struct read_lease_holder *h = &r->grants.holder[i];
+
+		if (h->id != id && holds(r, h)) {
+			revoked = smaller(revoked, h->revoked);
+		}
+	}
+	return revoked;
+}
+
+uint64_t read_lease_grant_start_of(const struct raft *r, raft_id id)
+{
+	for (uint32_t i = 0; i < r->grants.count; i++) {
+		const struct read_lease_holder *h = &r->grants.holder[i];
+
+		if (h->id == id && holds(r, h)) {
+			return h->start;
+		}
+	}
+	return 0;
+}
+
 /* A report may have come, or a lease may have ended. */
 void read_lease_grant_on_clock(struct raft *r)
 {
@@ -141,8 +167,16 @@ static void grant(struct raft *r, struct read_lease_holder *h, raft_ms asked)
 	    h->revoked < r->commit || r->now < h->refused_until) {
 		return;
 	}
+	if (!holds(r, h)) {
+		h->offered = r->offered;
+	}
 	h->until = larger(h->until, until);
 	r->grants.until = larger(r->grants.until, until);
+	/* The lease binds the leader already. Otherwise a stream of offers would
+	 * stay ahead of all requests. */
+	if (h->revoked < h->offered) {
+		return; /* early_commit.c, EC4 */
+	}
 	/* RL2 */
 	m.time = asked + (until - r->now) * c->lease_ms / c->election_ms;
 	if (h->id == c->self) {

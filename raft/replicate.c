@@ -5,9 +5,9 @@
  * replicate_flush() sends all appends at the end of a step. Each peer gets as
  * many entries as its window has space for. A peer that gets none gets an empty
  * append if it must hear something: a heartbeat, a read round, a new commit
- * index (commit_notice.c), or the first message over a new connection. The
- * leader sends entries without waiting for its own disk, which counts like that
- * of any other voter.
+ * index (commit_notice.c), an offer (early_commit.c), or the first message over
+ * a new connection. The leader sends entries without waiting for its own disk,
+ * which counts like that of any other voter.
  *
  * On a slow link entries can take longer than an election timeout. An empty
  * append behind them would come too late, so the leader sends it ahead of them
@@ -30,6 +30,8 @@ static void send_append(struct raft *r, struct raft_progress *p,
 		.last = last,
 		.commit = commit,
 		.settled = smaller(r->settled, commit),
+		.offer = p->offer.index > commit ? p->offer
+						 : (struct raft_offer){0},
 		.round = r->reads.round,
 		.repair = p->repair,
 		.repair_target = p->repair_target,
@@ -233,6 +235,9 @@ static void flush_peer(struct raft *r, struct raft_progress *p)
 	}
 	wanted = p->wanted;
 	send_entries(r, p);
+	if (early_commit_offer(r, p)) {
+		wanted = p->wanted = true;
+	}
 	if (!is_long(r, p)) {
 		if (p->wanted) {
 			send_behind(r, p);
@@ -299,6 +304,7 @@ void replicate_on_reply(struct raft *r, const struct raft_msg *m)
 		}
 		return;
 	}
+	p->takes_offers = m->takes_offers;
 	match = p->match;
 	/* Only an acceptance raises match (known bug 16). */
 	progress_accept(p, m->pos.index, m->last);

@@ -67,6 +67,7 @@ void raft_status(const struct raft *r, struct raft_status *status)
 	status->applied = r->applied;
 	status->settled = r->settled;
 	status->leader_lease_until = read_leader_lease_until(r);
+	status->read_at_commit_until = read_at_commit_until(r);
 	status->read_lease_until = r->read_lease.until;
 	status->read_lease_binds_until = r->read_lease.binds_until;
 	status->unrevoked =

@@ -47,6 +47,7 @@ struct raft_counters {
 	uint64_t prevotes_refused, votes_refused;
 	uint64_t appends_sent, appends_rejected, messages_ignored;
 	uint64_t proposals_refused;
+	uint64_t early_commits; /* steps in which an offer was taken */
 };
 
 struct raft_status {
@@ -61,9 +62,13 @@ struct raft_status {
 	raft_index commit;
 	raft_index applied;
 	raft_index settled; /* every member has saved up to here */
-	/* Before this time the leader may answer reads at `commit` without a
-	 * message to others. 0: there is no leader lease. */
+	/* Before this time no other node can be elected. 0: there is no leader
+	 * lease. */
 	raft_ms leader_lease_until;
+	/* Before this time the leader may answer reads at `commit` without a
+	 * message to others. It is the end of the leader lease, or 0 while a
+	 * follower may have committed more (early_commit.c). */
+	raft_ms read_at_commit_until;
 	/* This node's read lease (read_lease.h): when it ends, until when the
 	 * leader may wait for this node's reports, and whether the log has
 	 * entries that RAFT_EV_READ_LEASE has not called revoked. */

@@ -90,7 +90,8 @@ struct raft *raft_init(void *memory, const struct raft_config *config,
 	r->divergence.is_certain = boot->has_diverged;
 	members_init(r, boot);
 	read_init(r);
-	r->read_lease.start = r->reads.number; /* which differs at each start */
+	r->read_lease.start =
+		r->reads.number + 1; /* new at each start, not 0 */
 	acked_index_init(r, boot);
 	election_init(r, boot);
 	raft_check(r);
@@ -259,10 +260,13 @@ static void on_recv(struct raft *r, const struct raft_event *ev)
 
 static int on_propose(struct raft *r, const struct raft_event *ev)
 {
-	for (size_t i = 0; i < ev->propose.origin_count; i++) {
+	int rc = replicate_propose(r, ev->propose.sizes, ev->propose.count);
+
+	for (size_t i = 0; rc == 0 && i < ev->propose.origin_count; i++) {
 		commit_notice_hurry(r, ev->propose.origins[i]);
+		early_commit_on_proposal(r, ev->propose.origins[i]);
 	}
-	return replicate_propose(r, ev->propose.sizes, ev->propose.count);
+	return rc;
 }
 
 static void on_saved(struct raft *r, raft_seq seq)
@@ -399,6 +403,7 @@ int raft_step(struct raft *r, const struct raft_event *ev, struct raft_out *out)
 	read_flush(r);
 	replicate_flush(r);
 	transfer_flush(r);
+	early_commit_flush(r);
 	commit_apply(r);
 	save_seal(r);
 	if (r->leader != leader && r->leader != 0) {

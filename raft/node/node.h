@@ -301,9 +301,10 @@ raft_index node_erased(const struct node *node);
 /* (any) Ask for a read index. read_done() answers each ticket exactly once,
  * also if it is refused. lease: the leader may answer by its leader lease. */
 void node_read_index(struct node *node, uint64_t ticket, bool lease);
-/* (any) Is this node the leader, with a valid leader lease now? Then *index is
- * set: a read is linearizable once that entry is applied. Otherwise *index is
- * not changed. This needs no message and no lock. */
+/* (any) Is this node the leader, with a valid leader lease now, and can no
+ * follower have committed more (raft/early_commit.c)? Then *index is set: a read
+ * is linearizable once that entry is applied. Otherwise *index is not changed.
+ * This needs no message and no lock. */
 bool node_leader_lease(const struct node *node, raft_index *index);
 /* (any) Begin or cease to ask for a read lease. The client may want one only
  * when it has applied LEVEL_READ_LEASES. */

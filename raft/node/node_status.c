@@ -16,7 +16,8 @@ void node_status_publish_leases(struct node *n)
 	atomic_store_explicit(&n->published.leader_lease_commit, n->raft.commit,
 			      memory_order_relaxed);
 	atomic_store_explicit(&n->published.leader_lease_until,
-			      n->raft.leader_lease_until, memory_order_release);
+			      n->raft.read_at_commit_until,
+			      memory_order_release);
 	atomic_store(&n->published.read_lease_until, n->raft.read_lease_until);
 }
 

@@ -20,6 +20,9 @@ static void trace_msg(struct buffer *out, const struct raft_msg *m)
 		      (big)m->commit, (big)m->settled, (big)m->round,
 		      m->reject ? " reject" : "", m->lease ? " lease" : "",
 		      m->transfer ? " transfer" : "");
+	if (m->offer.index != 0) {
+		buffer_printf(out, " offer=%llu", (big)m->offer.index);
+	}
 }
 
 void step_log_event(struct buffer *out, const struct raft_event *ev)

@@ -199,6 +199,8 @@ void wire_encode_core(struct buffer *out, const struct raft_msg *msg,
 	message.last = msg->last;
 	message.commit = msg->commit;
 	message.settled = msg->settled;
+	message.offer = msg->offer.index;
+	message.offer_start = msg->offer.start;
 	message.round = msg->round;
 	message.repair = msg->repair;
 	message.repair_target = msg->repair_target;
@@ -208,6 +210,7 @@ void wire_encode_core(struct buffer *out, const struct raft_msg *msg,
 	message.reject = msg->reject;
 	message.lease = msg->lease;
 	message.transfer = msg->transfer;
+	message.takes_offers = msg->takes_offers;
 	message.has_acked_index = msg->acked_index.id != 0;
 	message.acked_index = acked_index_of(&msg->acked_index);
 	if (count > 0) {

@@ -323,7 +323,8 @@ static bool decode_core(pb_istream_t *stream, struct wire_message *out)
 	    !number_valid(message.pos_index) || !number_valid(message.last) ||
 	    !number_valid(message.commit) || !number_valid(message.settled) ||
 	    !number_valid(message.repair_target) ||
-	    !number_valid(message.term_start) || !number_valid(message.time) ||
+	    !number_valid(message.offer) || !number_valid(message.term_start) ||
+	    !number_valid(message.time) ||
 	    !acked_index_valid(&message.acked_index)) {
 		return false;
 	}
@@ -336,6 +337,7 @@ static bool decode_core(pb_istream_t *stream, struct wire_message *out)
 		.last = message.last,
 		.commit = message.commit,
 		.settled = message.settled,
+		.offer = {.index = message.offer, .start = message.offer_start},
 		.round = message.round,
 		.repair = message.repair,
 		.repair_target = message.repair_target,
@@ -345,6 +347,7 @@ static bool decode_core(pb_istream_t *stream, struct wire_message *out)
 		.reject = message.reject,
 		.lease = message.lease,
 		.transfer = message.transfer,
+		.takes_offers = message.takes_offers,
 		.acked_index = read_acked_index(&message.acked_index),
 	};
 	return append_valid(out);

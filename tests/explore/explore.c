@@ -6,7 +6,8 @@
  *   TERMS=3 CRASHES=2 PROPOSALS=2    the bounds
  *   NODES=3 HEARTBEATS=1 ENTRIES=1 LAG=0 PREVOTES=0 PROMISES=0 SYMMETRY=1
  *                                    what can happen: struct bounds, model.h
- *   ACKED_INDEXES=0 REWINDS=0                disks that go back in time
+ *   ACKED_INDEXES=0 REWINDS=0        disks that go back in time
+ *   OFFERS=0                         1: followers commit early
  *   SECONDS=1800 STATES=20000000     limits that end an incomplete search
  *   NEAREST=0                        1: shortest counterexample (search.h)
  *   QUIET=0                          1: no progress line every ten seconds
@@ -63,6 +64,7 @@ static bool set(struct options *o, const char *name, size_t length,
 		{"REWINDS", &o->bounds.rewinds, NULL},
 		{"ACKED_INDEXES", NULL, &o->bounds.acked_indexes},
 		{"HEARTBEATS", NULL, &o->bounds.heartbeats},
+		{"OFFERS", NULL, &o->bounds.offers},
 		{"PREVOTES", NULL, &o->bounds.prevotes},
 		{"PROMISES", NULL, &o->bounds.promises},
 		{"SYMMETRY", NULL, &o->bounds.symmetry},

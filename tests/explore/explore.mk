@@ -7,5 +7,5 @@ $(EXPLORE): $(call objects,$(wildcard tests/explore/*.c)) $(CORE)
 programs: $(EXPLORE)
 explore: $(EXPLORE) ## every behaviour of three cores; TERMS=3 CRASHES=2 PROPOSALS=2 SECONDS= ...
 	$(EXPLORE) $(strip $(foreach v,TERMS CRASHES PROPOSALS NODES HEARTBEATS ENTRIES LAG \
-		PREVOTES PROMISES ACKED_INDEXES REWINDS SECONDS STATES NEAREST QUIET WALK SEED,$(if $($(v)),$(v)=$($(v)))))
+		PREVOTES PROMISES ACKED_INDEXES REWINDS OFFERS SECONDS STATES NEAREST QUIET WALK SEED,$(if $($(v)),$(v)=$($(v)))))
 .PHONY: explore

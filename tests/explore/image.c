@@ -188,7 +188,11 @@ static void settle_peer(struct raft *r, struct raft_progress *p)
 	p->replied = 0;
 	p->round = 0; /* only for reads, as is round_sent */
 	p->round_sent = 0;
-	p->applied = 0;		   /* only for the status */
+	p->applied = 0;	     /* only for the status */
+	p->active_until = 0; /* config.notice_ms is 0 */
+	if (p->proposed <= r->commit) {
+		p->proposed = 0;
+	}
 	p->acked_index_cursor = 0; /* step.c */
 	p->greeted = false;
 	p->end = (struct raft_pos){0};
@@ -271,6 +275,12 @@ raft_seq image_settle(struct raft *r, const struct bounds *bounds)
 	}
 	if (r->role != RAFT_LEADER) {
 		r->noop = 0;
+	}
+	if (r->offered <= r->commit) {
+		r->offered = 0;
+	}
+	if (r->offer.index <= r->commit) {
+		r->offer.index = 0;
 	}
 	r->settled = 0; /* only for log compaction */
 	r->reason = RAFT_BECAUSE_STARTED;

@@ -69,6 +69,9 @@ struct bounds {
 	/* The number of disks that go back in time (rewind.h). It cannot be
 	 * combined with crashes. */
 	uint32_t rewinds;
+	/* If true, every proposal comes from all followers, which then commit
+	 * early (raft/early_commit.c). */
+	bool offers;
 	bool symmetry; /* permuting the nodes gives no new state */
 };
 

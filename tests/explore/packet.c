@@ -37,6 +37,8 @@ uint32_t packet_add(struct model *m, const struct raft_msg *msg, uint64_t log)
 	p.msg.last = msg->last;
 	p.msg.commit = msg->commit;
 	p.msg.round = msg->round != 0; /* only reads need the exact round */
+	p.msg.offer = msg->offer;
+	p.msg.takes_offers = msg->takes_offers && m->bounds.offers;
 	p.msg.reject = msg->reject;
 	p.msg.lease = msg->lease;
 	p.msg.transfer = msg->transfer;

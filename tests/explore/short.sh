@@ -28,6 +28,7 @@ run "$walks" WALK=50 TERMS=5 LAG=3 PROMISES=1 ENTRIES=8
 run "$walks" WALK=50 TERMS=5 PREVOTES=1 PROMISES=1
 run "$walks" WALK=50 TERMS=5 NODES=5
 run "$walks" WALK=200 TERMS=5 ACKED_INDEXES=1
+run "$walks" WALK=50 TERMS=5 LAG=2 OFFERS=1
 # If the model does not match the cores, the search may never end.
 [ "$rc" = 0 ] || exit 1
 

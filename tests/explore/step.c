@@ -325,13 +325,19 @@ static bool resign(struct model *m)
 static bool propose(struct model *m)
 {
 	static const uint32_t size;
+	raft_id origins[NODES_MAX];
 	struct raft_event ev = {
 		.kind = RAFT_EV_PROPOSE,
-		.propose = {.sizes = &size, .count = 1},
+		.propose = {.sizes = &size, .count = 1, .origins = origins},
 	};
 
 	if (m->core->role != RAFT_LEADER) {
 		return false;
+	}
+	for (raft_id id = 1; m->bounds.offers && id <= m->bounds.nodes; id++) {
+		if (id != m->core->config.self) {
+			origins[ev.propose.origin_count++] = id;
+		}
 	}
 	event(m, ev);
 	return true;

@@ -14,6 +14,10 @@ static void print_append(FILE *out, const struct raft_msg *m)
 			(ull)m->last);
 	}
 	fprintf(out, " commit %llu round %llu", (ull)m->commit, (ull)m->round);
+	if (m->offer.index != 0) {
+		fprintf(out, " offer %llu%s", (ull)m->offer.index,
+			m->offer.start != 0 ? " if revoked" : "");
+	}
 	if (m->repair != 0) {
 		fprintf(out, " repair %llu to %llu", (ull)m->repair,
 			(ull)m->repair_target);

@@ -157,14 +157,18 @@ static void check_early_commit(int node, const struct raft *core,
 	oracle_count(ORACLE_EARLY_COMMITS);
 }
 
-/* RP8: entries beyond what others have committed are now committed. */
-static void check_leases(int node)
+/* RP8: entries beyond what others have committed are now committed, in this
+ * term. Its own leader may keep its lease, but must not read by it. */
+static void check_leases(int node, raft_term term)
 {
 	for (int i = 0; i < (int)sim_nodes(); i++) {
 		const struct member *m = &cluster.member[i];
+		raft_ms until = m->status.term == term
+					? m->status.read_at_commit_until
+					: m->status.leader_lease_until;
 
 		if (i != node && m->is_alive && m->status.role == RAFT_LEADER &&
-		    sim_clock_ms(i) < m->status.leader_lease_until) {
+		    sim_clock_ms(i) < until) {
 			sim_fail("RP8 %s committed entry %lu while %s had a "
 				 "lease at %lu",
 				 sim_name(node),
@@ -208,7 +212,7 @@ static void check_first_commit(int node, const struct raft *core,
 	} else {
 		check_early_commit(node, core, s);
 	}
-	check_leases(node);
+	check_leases(node, s->term);
 }
 
 static void note_committed_change(const struct raft *core,

@@ -173,6 +173,7 @@ void core_cluster_start(struct core_cluster *w, raft_id node, bool fresh)
 		.commit = d->commit,
 		.applied = d->base.index,
 		.fresh = fresh,
+		.read_leases = w->has_leases,
 	};
 	struct raft_run *runs =
 		mem_zalloc((CORE_CLUSTER_LOG + 1) * sizeof(*runs));
@@ -254,6 +255,7 @@ void core_cluster_lease(struct core_cluster *w, raft_id node, bool wanted,
 	if (revoked) {
 		n->lease.revoked = core_cluster_log_end(&n->log);
 	}
+	w->has_leases = w->has_leases || wanted;
 	ev.read_lease.wanted = wanted;
 	ev.read_lease.revoked = revoked;
 	core_cluster_step(w, node, ev);

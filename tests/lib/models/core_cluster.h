@@ -160,6 +160,7 @@ struct core_cluster {
 	/* The test makes two histories on purpose. The checks that compare a
 	 * node with the committed entries of all are off. */
 	bool is_forked;
+	bool has_leases; /* a node has wanted a read lease */
 	struct core_cluster_entry
 		entry[CORE_CLUSTER_LOG]; /* the committed ones */
 	uint64_t tickets;

@@ -157,8 +157,12 @@ void core_cluster_check_leader(const struct core_cluster *w,
 	if (s->role != RAFT_LEADER || w->is_forked) {
 		return;
 	}
-	if (n->now < s->leader_lease_until) {
+	if (n->now < s->read_at_commit_until) {
 		CHECK(s->commit == w->record.committed); /* RP8 */
+	}
+	if (n->now < s->leader_lease_until) {
+		CHECK(record_term(&w->record, w->record.committed) ==
+		      s->term); /* RP8 */
 	}
 	for (id = 1; id <= w->node_count; id++) {
 		const struct core_cluster_log *d = &w->node[id].disk;

@@ -33,7 +33,7 @@ struct run {
 };
 
 static struct {
-	uint64_t losses, repairs;
+	uint64_t losses, repairs, early_commits;
 } totals;
 
 static uint64_t below(struct run *run, uint64_t range)
@@ -105,9 +105,11 @@ static void pass(struct run *run, raft_ms ms)
 	raft_id id;
 
 	for (id = 1; id <= run->w->node_count; id++) {
+		run->w->node[id].now += ms;
+	}
+	for (id = 1; id <= run->w->node_count; id++) {
 		struct core_cluster_node *n = &run->w->node[id];
 
-		n->now += ms;
 		if (!n->up || run->paused[id] ||
 		    n->now < raft_deadline(n->core)) {
 			continue;
@@ -575,6 +577,7 @@ static void one_run(uint64_t seed)
 	}
 	totals.losses += run.w->losses;
 	totals.repairs += run.w->repairs;
+	totals.early_commits += run.w->early_commits;
 	core_cluster_free(run.w);
 }
 
@@ -593,11 +596,13 @@ static void random_clusters_keep_every_promise(void **state)
 		}
 		one_run(i);
 	}
-	/* The runs prove nothing about repairs unless enough of them happen. */
-	printf("%llu disks lost, %llu repaired\n",
+	/* The runs prove nothing about these unless enough of them happen. */
+	printf("%llu disks lost, %llu repaired, %llu early commits\n",
 	       (unsigned long long)totals.losses,
-	       (unsigned long long)totals.repairs);
+	       (unsigned long long)totals.repairs,
+	       (unsigned long long)totals.early_commits);
 	assert_true(runs < SEEDS || totals.repairs > SEEDS);
+	assert_true(runs < SEEDS || totals.early_commits > 2 * SEEDS);
 }
 
 int main(void)
