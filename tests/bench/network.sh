@@ -39,6 +39,7 @@ set_delays() { # TAG MICROSECONDS_TO_N1 TO_N2 TO_N3
 }
 set_round_trip() { set_delays "$1ms" $(($1 * 500)) $(($1 * 500)) $(($1 * 500)); } # MS
 
+# shellcheck disable=SC2034 # for workloads.sh
 use_node() { NODE=$1 HERE=${MNT[$1]}/$DIRECTORY; } # N
 in_column() { sed "s/^/$1 /" || exit 1; }          # COLUMN
 

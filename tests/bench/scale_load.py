@@ -8,8 +8,12 @@ import os
 import random
 import sys
 import time
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from statistics import median
+from typing import TypeVar
+
+Item = TypeVar("Item")
 
 MIB = 1 << 20
 FILE_MIB = 8
@@ -18,43 +22,43 @@ series, largest, mount, pid = sys.argv[1:]
 daemon = Path("/proc", pid)
 
 
-def steps():
+def steps() -> Iterable[tuple[int, int]]:
     sizes = [int(largest) // share for share in (64, 16, 4, 1)]
     return zip([0] + sizes, sizes)
 
 
-def say(size, figure, value):
+def say(size: int | str, figure: str, value: float) -> None:
     print(size, figure, value, sep="\t", flush=True)
 
 
-def field(file, name):
+def field(file: str, name: str) -> int:
     return int((daemon / file).read_text().split(f"\n{name}:")[1].split()[0])
 
 
-def busy_us():
+def busy_us() -> float:
     return sum(int(f.read_text().split()[0]) for f in daemon.glob("task/*/schedstat")) / 1e3
 
 
-def duration_us(action, *arguments):
+def duration_us(action: Callable[..., object], *arguments: object) -> float:
     began = time.perf_counter()
     action(*arguments)
     return (time.perf_counter() - began) * 1e6
 
 
-def p50_us(action, items):
+def p50_us(action: Callable[[Item], object], items: Iterable[Item]) -> float:
     return median(duration_us(action, item) for item in items)
 
 
-def overwrite_us():
+def overwrite_us() -> float:
     return p50_us(Path("small").write_bytes, [b"x" * 100] * SAMPLES)
 
 
-def read_somewhere(size_mib):
+def read_somewhere(size_mib: int) -> None:
     with open(str(random.randrange(0, size_mib, FILE_MIB)), "rb", buffering=0) as file:
         os.pread(file.fileno(), 4096, random.randrange(FILE_MIB * MIB - 4096))
 
 
-def state():
+def state() -> None:
     content = os.urandom(FILE_MIB * MIB)
     for before, size in steps():
         written, added = field("io", "write_bytes"), size - before
@@ -67,12 +71,12 @@ def state():
         say(size, "memory (MiB)", field("status", "VmRSS") / 1024)
 
 
-def name(number):
+def name(number: int) -> str:
     """Names are distinct, and not made in their sorted order."""
     return f"{number * 2654435761 % (1 << 32):08x}"
 
 
-def names():
+def names() -> None:
     for before, size in steps():
         say(size, "create (µs)", p50_us(os.mknod, map(name, range(before, size))))
         drawn = [name(number) for number in random.sample(range(size), min(size, SAMPLES))]
@@ -84,7 +88,7 @@ def names():
         say(size, "memory (MiB)", field("status", "VmRSS") / 1024)
 
 
-def learners():
+def learners() -> None:
     time.sleep(3)  # until the newest learner has ceased to ask for read leases
     before = busy_us()
     say(largest, "overwrite (µs)", overwrite_us())

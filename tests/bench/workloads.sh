@@ -38,9 +38,9 @@ metric_of() { # N NAME
 
 count_begin() { [ -z "$NODE" ] || metrics_of "$NODE" >"$CLUSTER_DIR/metrics"; }
 # Prints the FUSE requests since count_begin, and the commits for which one of them
-# has waited, divided by COUNT. The daemon does not count these commits by
-# themselves. Its proposals include closes, and the requests that may change
-# something include some that do not, so the smaller number is taken.
+# has waited, divided by COUNT. No metric has just these commits. The proposals
+# include closes, for which nobody waits. The requests of the kinds that change
+# something include some that need no commit. So the smaller number is taken.
 count_end() { # FIGURE COUNT
 	[ -z "$NODE" ] || metrics_of "$NODE" | awk -v name="$1" -v count="$2" '
 		{ rise = NR == FNR ? -$2 : $2 }
@@ -69,10 +69,13 @@ nodes_rest() {
 	local before
 	before=$(ticks_of_nodes)
 	sleep 0.2
-	(($(ticks_of_nodes) - before <= 2))
+	(($(ticks_of_nodes) - before <= 4))
 }
 # Compactions must not run into the next measurement.
-settle() { [ -z "$NODE" ] || wait_for 60 nodes_rest || fail "the nodes stay busy"; }
+settle() {
+	[ -z "$NODE" ] || wait_for 10 nodes_rest ||
+		echo "# note The nodes were still busy long after a row." >>"$FIGURES"
+}
 
 # --- Rows ---------------------------------------------------------------------
 
@@ -89,15 +92,7 @@ row_seen() {
 	program small seen "$THERE" "$HERE" "$SECONDS_EACH"
 }
 
-# Release 0.1.0 refuses locks, and sqlite3 needs them, too.
-has_locks() { # ROW
-	[[ $(within 60 flock "$HERE/probe" true 2>&1) == *'No locks available'* ]] || return 0
-	echo "# note Locks are refused, so '$1' is left out." >>"$FIGURES"
-	return 1
-}
-
 row_flock() {
-	has_locks flock || return 0
 	one_thread flock
 	many_threads "$SECONDS_EACH" flock
 }
@@ -135,10 +130,12 @@ prepare_large() {
 	program large write "$HERE/file" "$LARGE_MIB"
 	settle
 	read_large first
+	read_large second
 }
+# The caches may have been freed since the last turn, and two reads fill them.
 row_large() {
-	read_large again >/dev/null
-	read_large hot
+	for _ in 1 2; do read_large cold >/dev/null; done
+	for _ in 1 2 3; do read_large hot; done
 }
 
 # The repository is beside the tree, so that rm removes only what tar has made.
@@ -152,7 +149,6 @@ row_tree() {
 
 row_sqlite() {
 	local sqlite=(sqlite3 -bail -init /dev/null "$HERE/db")
-	has_locks sqlite || return 0
 	bounded "${sqlite[@]}" 'create table t(k integer primary key, v text)'
 	seq -f "insert into t(v) values('value number %.0f');" "$TRANSACTIONS" >"$CLUSTER_DIR/sql"
 	counted sqlite "$TRANSACTIONS" "${sqlite[@]}" <"$CLUSTER_DIR/sql"

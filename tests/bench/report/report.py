@@ -30,12 +30,15 @@ IN_README = {
     "overwrite-many.rate": "overwrites, 32 threads (etcd: 64 clients)",
     "tar": "`tar x`, for each file",
 }
+EMPTY = "Not measured."
 NOTABLE_RATIO = 1.1
 ROUNDS_MIN = 4  # with fewer, two ranges are too often apart by chance
 
 
 def table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
     """Markdown, padded so that it can be read in a terminal."""
+    if not rows:
+        return EMPTY
     widths = [max(map(len, column)) for column in zip(head, *rows)]
     lines = [head, ["-" * width for width in widths], *rows]
     return "\n".join(f"| {' | '.join(map(str.ljust, cells, widths))} |" for cells in lines)
@@ -146,8 +149,9 @@ def write_page(page: Path, results: Results) -> None:
 
 def show(path: Path, page: Path | None = None, readme: Path | None = None) -> None:
     results = Results(path)
-    print(introduction(results), figure_table(results, LOOPBACK), figure_table(results, COUNTS),
-          network_table(results), target_table(results), sep="\n\n")
+    tables = (figure_table(results, LOOPBACK), figure_table(results, COUNTS),
+              network_table(results), target_table(results))
+    print(introduction(results), *(t for t in tables if t != EMPTY), sep="\n\n")
     own_page = path.with_name("performance.md")
     own_page.write_text(f"{BEGIN}{END}\n", encoding="utf-8")
     write_page(own_page, results)

@@ -74,6 +74,7 @@ LOOPBACK: Figures = {
     "cp": (CHANGING["cp"], "ms"),
     "large-write": ("{LARGE_MIB} MiB write + fsync", "MiB/s"),
     "large-first": ("{LARGE_MIB} MiB read, first", "MiB/s"),
+    "large-second": ("{LARGE_MIB} MiB read, second", "MiB/s"),
     "large-hot": ("{LARGE_MIB} MiB read, hot", "MiB/s"),
     "idle-cpu": ("idle, use of a core", "%"),
     "idle-memory": ("idle, resident memory", "MiB"),
