@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# repair.sh - with --keep-mount, a node that finds damage starts again by itself, even
-# without a guard, and its repair keeps the mount.
+# holder_repair.sh - with --keep-mount, a node that finds damage starts again by itself,
+# even without a guard, and its repair keeps the mount.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh

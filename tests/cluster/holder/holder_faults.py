@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The containers of random_faults.sh. Arguments: MOUNT NAME VOLUME.
+"""The containers of holder_faults.sh. Arguments: MOUNT NAME VOLUME.
 
 Each is a puppet (tests/lib/sh/puppet.sh) with a mount namespace of its own. There it has
 only MOUNT/app, as VOLUME. Its commands are the public methods of Container.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# restored.sh - a kept mount never shows another cluster. After --restore or a new
-# founding it is replaced, and its users get errors. The directory below it is not
+# holder_restored.sh - a kept mount never shows another cluster. After --restore or a
+# new founding it is replaced, and its users get errors. The directory below it is not
 # uncovered meanwhile.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
@@ -62,7 +62,7 @@ is_replaced_by() { # OPTION...
 	must wait_for 10 health_says 1 'OK.*hid'
 }
 
-enter_mount_namespace tests/cluster/holder/restored.sh
+enter_mount_namespace tests/cluster/holder/holder_restored.sh
 cluster_begin 1
 share_parent
 holder_begin

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # long
 # limit: 3600
-# random_faults.sh - with --keep-mount, containers on three nodes outlive $ROUNDS
+# holder_faults.sh - with --keep-mount, containers on three nodes outlive $ROUNDS
 # random faults of daemons, guards and holders. No acknowledged line or row is lost or
 # doubled, no call waits much beyond --timeout, no mount is detached, watches miss
 # nothing, nothing lands on a local disk, and a holder does not grow.
@@ -191,7 +191,7 @@ start_containers() {
 	must touch "${MNT[1]}"/app/{etc/config,host-lines}
 	must ln "${MNT[1]}/app/host-lines" "${MNT[1]}/host-lines"
 	for n in 1 2 3; do
-		puppet_python "c$n" "$n" tests/cluster/holder/random_faults.py \
+		puppet_python "c$n" "$n" tests/cluster/holder/holder_faults.py \
 			"${MNT[n]}" "n$n" "${BOUND[n]}"
 		gets "c$n" '0 [0-9]+' works
 	done
