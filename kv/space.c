@@ -208,7 +208,7 @@ static bool has_space(struct kv *kv, struct entry **entries, size_t count)
 		kv->space.unmeasured_bytes = 0;
 		node_space_look(kv->node);
 	}
-	return batch_bytes(kv, entries, count) <= ops->slack(kv->store) ||
+	return ops->fits(kv->store, batch_bytes(kv, entries, count)) ||
 	       node_space_has(kv->node, ops->need(kv->store));
 }
 

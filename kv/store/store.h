@@ -98,9 +98,9 @@ struct store_ops {
 	 * more for the store's own files. With less, nothing should be
 	 * committed. */
 	uint64_t (*need)(struct store *s);
-	/* Return how many bytes of changes still fit into memory. So much can
-	 * be committed without any free space on the disk. */
-	uint64_t (*slack)(struct store *s);
+	/* Do so many bytes of changes still fit into memory? They can then be
+	 * committed without any free space on the disk. */
+	bool (*fits)(struct store *s, uint64_t bytes);
 	/* What was not flushed is lost. */
 	void (*close)(struct store *s);
 };

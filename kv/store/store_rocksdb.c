@@ -212,15 +212,19 @@ static uint64_t rocks_need(struct store *s)
 }
 
 /* Only half of the buffer counts, because the size of a batch in memory is not
- * known before. */
-static uint64_t rocks_slack(struct store *s)
+ * known before. This is asked before each batch, and RocksDB takes long to answer.
+ * So its last answer is used while that suffices. */
+static bool rocks_fits(struct store *s, uint64_t bytes)
 {
 	struct rocks *r = rocks_of(s);
 	uint64_t half = rocksdb_options_get_write_buffer_size(r->options) / 2;
-	uint64_t used = write_back_bytes(&r->write_back) +
-			rocks_property(r, "rocksdb.cur-size-active-mem-table");
+	struct store_version v = write_back_acquire(&r->write_back);
+	uint64_t buffered_bytes_max = v.generation->buffered_bytes;
 
-	return used < half ? half - used : 0;
+	write_back_release(&r->write_back, &v);
+	bytes += write_back_bytes(&r->write_back);
+	return bytes + buffered_bytes_max <= half ||
+	       bytes + rocks_property(r, WRITE_BUFFER_PROPERTY) <= half;
 }
 
 /* --- Opening and closing -------------------------------------------------- */
@@ -303,7 +307,7 @@ static const struct store_ops rocks_ops = {
 	.reopen = rocks_reopen,
 	.bytes = rocks_bytes,
 	.need = rocks_need,
-	.slack = rocks_slack,
+	.fits = rocks_fits,
 	.close = rocks_close,
 };
 

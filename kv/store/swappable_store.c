@@ -329,13 +329,13 @@ static uint64_t front_need(struct store *s)
 	return need;
 }
 
-static uint64_t front_slack(struct store *s)
+static bool front_fits(struct store *s, uint64_t bytes)
 {
 	struct target *b = acquire(front_of(s));
-	uint64_t slack = b->store->ops->slack(b->store);
+	bool fits = b->store->ops->fits(b->store, bytes);
 
 	release(b);
-	return slack;
+	return fits;
 }
 
 /* --- Closing -------------------------------------------------------------- */
@@ -440,7 +440,7 @@ static const struct store_ops front_ops = {
 	.reopen = front_reopen,
 	.bytes = front_bytes,
 	.need = front_need,
-	.slack = front_slack,
+	.fits = front_fits,
 	.close = front_close,
 };
 

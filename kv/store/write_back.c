@@ -31,6 +31,9 @@ static struct store_version begin_generation(struct write_back *w,
 
 	atomic_init(&g->references, 1);
 	g->number = number;
+	g->buffered_bytes = 0;
+	(void)rocksdb_property_int(w->db, WRITE_BUFFER_PROPERTY,
+				   &g->buffered_bytes);
 	g->snapshot = rocksdb_create_snapshot(w->db);
 	g->read = options_for(g->snapshot, true);
 	g->read_sparing = options_for(g->snapshot, false);

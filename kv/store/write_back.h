@@ -36,11 +36,15 @@
 #include "kv/store/change_table.h"
 #include "kv/store/read_cache.h"
 
-enum { WRITE_BACK_KEYS = 128 };
+#define WRITE_BUFFER_PROPERTY "rocksdb.cur-size-active-mem-table"
+
+enum { WRITE_BACK_KEYS = 256 };
 
 struct generation {
 	atomic_uint references; /* of versions */
 	uint64_t number;	/* for the cache */
+	/* Of RocksDB's write buffer when it began. A flush may have emptied that. */
+	uint64_t buffered_bytes;
 	const rocksdb_snapshot_t *snapshot;
 	rocksdb_readoptions_t *read; /* reads the snapshot */
 	rocksdb_readoptions_t

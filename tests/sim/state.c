@@ -561,11 +561,10 @@ static uint64_t front_need(struct store *s)
 		       : NEED_BYTES;
 }
 
-static uint64_t front_slack(struct store *s)
+static bool front_fits(struct store *s, uint64_t bytes)
 {
-	return sim.plan.rocksdb
-		       ? front_of(s)->inner->ops->slack(front_of(s)->inner)
-		       : 0;
+	return sim.plan.rocksdb &&
+	       front_of(s)->inner->ops->fits(front_of(s)->inner, bytes);
 }
 
 static uint64_t front_bytes(struct store *s)
@@ -606,7 +605,7 @@ static const struct store_ops front_ops = {
 	.reopen = front_flush,
 	.bytes = front_bytes,
 	.need = front_need,
-	.slack = front_slack,
+	.fits = front_fits,
 	.close = front_close,
 };
 

@@ -300,10 +300,10 @@ static uint64_t memstore_need(struct store *s)
 	return 0;
 }
 
-static uint64_t memstore_slack(struct store *s)
+static bool memstore_fits(struct store *s, uint64_t bytes)
 {
 	(void)s;
-	return 4 << 10;
+	return bytes <= 4 << 10;
 }
 
 static uint64_t memstore_failures(struct store *s)
@@ -407,7 +407,7 @@ static const struct store_ops memstore_ops = {
 	.reopen = memstore_reopen,
 	.bytes = memstore_bytes,
 	.need = memstore_need,
-	.slack = memstore_slack,
+	.fits = memstore_fits,
 	.close = memstore_close,
 };
 

@@ -225,17 +225,39 @@ static void the_cache_is_bounded(void **state)
 
 /* --- The disk ------------------------------------------------------------- */
 
+static uint64_t fitting_bytes(void)
+{
+	uint64_t bytes = 0;
+
+	for (uint64_t bit = 1 << 30; bit > 0; bit /= 2) {
+		bytes += store->ops->fits(store, bytes + bit) ? bit : 0;
+	}
+	return bytes;
+}
+
+static void less_fits_into_memory_until_the_next_flush(void **state)
+{
+	uint64_t before = fitting_bytes();
+
+	(void)state;
+	assert_int_equal(put_many(0, 4, 100000), 0);
+	assert_int_equal(rocksdb_spy.writes, 1);
+	assert_true(fitting_bytes() <= before - 400000);
+	assert_int_equal(store->ops->flush(store), 0);
+	assert_int_equal(fitting_bytes(), before);
+}
+
 static void the_table_counts_as_not_flushed(void **state)
 {
 	uint64_t need = store->ops->need(store);
-	uint64_t slack = store->ops->slack(store);
+	uint64_t slack = fitting_bytes();
 	uint64_t bytes = store->ops->bytes(store);
 
 	(void)state;
 	assert_int_equal(put_many(0, 1, 100000), 0);
 	assert_int_equal(rocksdb_spy.writes, 0);
 	assert_true(store->ops->need(store) >= need + 100000);
-	assert_true(store->ops->slack(store) <= slack - 100000);
+	assert_true(fitting_bytes() <= slack - 100000);
 	assert_true(store->ops->bytes(store) >= bytes + 100000);
 }
 
@@ -389,6 +411,7 @@ int main(void)
 		TEST(a_write_back_takes_few_keys),
 		TEST(a_view_keeps_no_later_batch_in_memory),
 		TEST(the_cache_is_bounded),
+		TEST(less_fits_into_memory_until_the_next_flush),
 		TEST(the_table_counts_as_not_flushed),
 		TEST(a_full_disk_refuses_only_the_commit_that_needs_it),
 		TEST(readers_do_not_wait_for_a_write),
