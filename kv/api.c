@@ -56,7 +56,9 @@ uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 	pthread_mutex_unlock(&kv->lock);
 	if (id == 0) {
 		metric_end_change(status, metric_begin());
-		done(context, status, bytes_of("", 0));
+		if (done != NULL) {
+			done(context, status, bytes_of("", 0));
+		}
 		return NO_PROPOSAL;
 	}
 	return id;

@@ -156,8 +156,9 @@ typedef void (*kv_done)(void *context, int status, struct bytes result);
 /* Propose an operation, which is copied. It waits for this node's session and
  * for the first state of the machine. deadline_ms is clock_ms() plus the time
  * allowed. Without a leader, a proposal may end sooner: config.timeout_ms after
- * the leader was lost, or after this node began to wait for one. Return a
- * number for kv_interrupt(), never 0. */
+ * the leader was lost, or after this node began to wait for one. `done` is NULL
+ * if nobody waits for the outcome. Return a number for kv_interrupt(), never
+ * 0. */
 uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 		    kv_done done, void *context);
 /* kv_propose() in two steps, which is faster because the caller's own thread

@@ -219,17 +219,10 @@ static bool on_held(const struct kv_gc *t, uint64_t id)
 	return held;
 }
 
-static void ignore_answer(void *context, int status, struct bytes result)
-{
-	(void)context;
-	(void)status;
-	(void)result;
-}
-
 static void propose(struct kv *kv, struct bytes operation)
 {
-	(void)kv_propose(kv, operation, clock_ms() + kv->timeout_ms,
-			 ignore_answer, NULL);
+	(void)kv_propose(kv, operation, clock_ms() + kv->timeout_ms, NULL,
+			 NULL);
 }
 
 static void on_propose(const struct kv_gc *t, struct bytes operation)

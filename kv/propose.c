@@ -39,6 +39,7 @@ uint64_t proposals_add(struct proposals *p, struct bytes operation,
 	new->due_ms = due_ms;
 	new->began_ns = metric_begin();
 	new->entry = command_operation(operation);
+	new->entry->is_background = done == NULL;
 	new->done = done;
 	new->context = context;
 	HASH_ADD(by_id, p->by_id, id, sizeof new->id, new);
@@ -431,7 +432,9 @@ void proposals_tell(struct proposal_list *answers)
 
 		TAILQ_REMOVE(answers, a, link);
 		metric_end_change(a->status, a->began_ns);
-		a->done(a->context, a->status, a->result);
+		if (a->done != NULL) {
+			a->done(a->context, a->status, a->result);
+		}
 		entry_unref(a->entry);
 		mem_free(a);
 	}

@@ -25,17 +25,31 @@ void kv_read_lease_start(struct kv *kv)
 
 /* --- Asking for a lease --------------------------------------------------- */
 
+static bool has_read_lately(struct kv *kv, uint64_t now_ms)
+{
+	uint64_t read_ms = atomic_load(&kv->read_lease.read_ms);
+
+	return read_ms != 0 &&
+	       kv_elapsed(read_ms, now_ms) < KV_READ_LEASE_IDLE_MS;
+}
+
+/* The first read asks at once. The lease then arrives together with its read
+ * index, in time for the next name of the path. */
 void kv_read_lease_use(struct kv *kv)
 {
-	atomic_store_explicit(&kv->read_lease.read_ms, clock_ms(),
+	uint64_t now_ms = clock_ms();
+	bool was_idle = !has_read_lately(kv, now_ms);
+
+	atomic_store_explicit(&kv->read_lease.read_ms, now_ms,
 			      memory_order_relaxed);
+	if (was_idle) {
+		kv_read_lease_tick(kv, now_ms);
+	}
 }
 
 void kv_read_lease_tick(struct kv *kv, uint64_t now_ms)
 {
-	uint64_t read_ms = atomic_load(&kv->read_lease.read_ms);
-	bool reads = read_ms != 0 &&
-		     kv_elapsed(read_ms, now_ms) < KV_READ_LEASE_IDLE_MS;
+	bool reads = has_read_lately(kv, now_ms);
 
 	node_want_read_lease(
 		kv->node, reads && !atomic_load(&kv->read_lease.is_declined) &&

@@ -58,6 +58,15 @@ enum raft_msg_kind {
 	RAFT_READ_LEASE_GRANT,
 };
 
+/* Why a leader refuses a read lease (read_lease.h). */
+enum raft_refusal {
+	RAFT_REFUSAL_NONE,
+	RAFT_REFUSAL_DELAY,  /* the member has delayed writes (RL5, RL6) */
+	RAFT_REFUSAL_BEHIND, /* it has not revoked all that is committed */
+	RAFT_REFUSAL_LEADER, /* the leader has no lease itself, or hands over */
+	RAFT_REFUSALS,
+};
+
 /* One flat struct for all kinds. Fields that a kind does not use are 0.
  *
  * In an APPEND_REPLY that accepts, pos.index is the last entry that matches the
@@ -103,6 +112,9 @@ struct raft_msg {
 	 * lease.
 	 * READ_LEASE_GRANT: when the lease ends. */
 	raft_ms time;
+	/* READ_LEASE_GRANT: no lease is granted. `time` is then 0, so release
+	 * 0.2.0, which ignores this field, takes it for a lease that is over. */
+	enum raft_refusal refusal;
 	/* A reply refuses. READ: the sender objects to the leader's log
 	 * (divergence.c, DV3). */
 	bool reject;

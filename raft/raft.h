@@ -131,6 +131,10 @@ struct raft_event {
 			/* The members that have forwarded some of them. */
 			const raft_id *origins;
 			size_t origin_count;
+			/* Who waits for them (read_lease.h, RL5): only this
+			 * member, which may be the leader. 0: several do. */
+			raft_id proposer;
+			bool is_background; /* no caller waits for them */
 		} propose;
 		struct {
 			/* Of the caller; the action echoes it. */

@@ -22,9 +22,17 @@
  *        neither hands over, votes nor stands, even after a restart.
  *   RL4  A lease belongs to one start of a node. The next start cannot revoke
  *        what the kernel has cached for the last one.
- *   RL5  A holder that delays a commit for half a heartbeat gets no lease for
- *        READ_LEASE_PAUSE_HEARTBEATS. So a slow or lost node delays writes
- *        once.
+ *   RL5  Leases delay the writes of other members only for a small share of the
+ *        time. If such a write waits for holders longer than
+ *        READ_LEASE_GRACE_MS, the rest of the wait is their debt. All debtors
+ *        together pay back one millisecond in READ_LEASE_SHARE. While they owe
+ *        more than lease_ms, those that owe more than an equal part of that get
+ *        no lease. A debt belongs to the member, not to one start of it.
+ *   RL6  Renewals do not prolong a wait for one report beyond lease_ms. If no
+ *        other member waits for the entry, the limit is twice that, so that a
+ *        far holder's own writes do not shorten its lease.
+ *
+ * RL1 to RL4 make reads correct. RL5 and RL6 only withhold leases.
  *
  * Only a node that reads asks for a lease, so the others never delay a write.
  * The leader asks itself, by the same rules.
@@ -36,13 +44,23 @@
 #include "raft/raft.h"
 
 enum {
-	READ_LEASE_PAUSE_HEARTBEATS = 50,
 	/* A report waits so long for the save of its entries, because it can
 	 * then share a packet with their acknowledgment. */
 	READ_LEASE_REPORT_MS = 2,
+	/* What even a near holder may need, by a clock that ticks each
+	 * millisecond. */
+	READ_LEASE_GRACE_MS = READ_LEASE_REPORT_MS + 1,
+	READ_LEASE_SHARE = 20, /* 5 % */
 };
 
 /* --- The leader's side (read_lease_grant.c) ------------------------------- */
+
+/* A majority has saved this entry, and the holder has not revoked it. Later
+ * entries are timed only when this wait has ended. */
+struct read_lease_wait {
+	raft_index index; /* 0: there is no wait */
+	raft_ms since;
+};
 
 struct read_lease_holder {
 	raft_id id;
@@ -52,15 +70,23 @@ struct read_lease_holder {
 	/* The highest offer from before this lease (early_commit.c). The holder
 	 * is told of the lease only once it has revoked that. */
 	raft_index offered;
-	/* RL5: a commit has waited for this entry since then. 0: none waits. */
-	raft_index owed;
-	raft_ms owed_since;
-	raft_ms refused_until;
+	struct read_lease_wait any;    /* for any entry */
+	struct read_lease_wait others; /* for a write of another member */
+	uint64_t debt_ns;
+};
+
+/* The last entries for which a caller waits. */
+struct read_lease_writes {
+	raft_index last;
+	raft_id proposer;     /* of `last`; 0: several */
+	raft_index of_others; /* the last one that is not that member's */
 };
 
 struct read_lease_grants {
 	raft_ms until;	    /* all leases have ended by then */
 	raft_index awaited; /* would be committed if there were no leases */
+	struct read_lease_writes writes;
+	raft_ms accounted; /* the debts are those of this time */
 	uint32_t count;
 	struct read_lease_holder holder[LIMIT_PEERS];
 };
@@ -71,6 +97,8 @@ raft_index read_lease_grant_visible(struct raft *r, raft_index index);
 raft_index read_lease_grant_revoked_by_others(const struct raft *r, raft_id id);
 /* The start of this member that holds a lease; 0: none does. */
 uint64_t read_lease_grant_start_of(const struct raft *r, raft_id id);
+/* The entries of the event have been appended. */
+void read_lease_grant_on_propose(struct raft *r, const struct raft_event *ev);
 void read_lease_grant_on_report(struct raft *r, const struct raft_msg *m);
 void read_lease_grant_on_clock(struct raft *r);
 void read_lease_grant_on_step_down(struct raft *r);
@@ -87,6 +115,7 @@ struct read_lease_held {
 	raft_ms until;
 	raft_ms binds_until; /* the leader may wait for reports until then */
 	raft_ms ask_due;
+	enum raft_refusal refusal; /* the leader's last answer */
 	/* An entry of the present term names the leader's log up to there, and
 	 * is not truncated in this term. So the term is kept with the index. */
 	struct raft_pos revoked;

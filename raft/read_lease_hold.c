@@ -37,6 +37,7 @@ void read_lease_hold_on_grant(struct raft *r, const struct raft_msg *m)
 		r->counters.messages_ignored++;
 		return;
 	}
+	r->read_lease.refusal = m->refusal;
 	r->read_lease.binds_until = latest;
 	if (m->time > r->read_lease.until) {
 		r->read_lease.until = m->time;
@@ -48,6 +49,7 @@ void read_lease_hold_end(struct raft *r)
 	r->read_lease.until = 0;
 	r->read_lease.binds_until = 0;
 	r->read_lease.reported = 0;
+	r->read_lease.refusal = RAFT_REFUSAL_NONE;
 }
 
 static void report(struct raft *r, bool asks)

@@ -69,6 +69,9 @@ void raft_status(const struct raft *r, struct raft_status *status)
 	status->leader_lease_until = read_leader_lease_until(r);
 	status->read_at_commit_until = read_at_commit_until(r);
 	status->read_lease_until = r->read_lease.until;
+	status->read_lease_refusal = r->read_lease.wanted
+					     ? r->read_lease.refusal
+					     : RAFT_REFUSAL_NONE;
 	status->read_lease_binds_until = r->read_lease.binds_until;
 	status->unrevoked =
 		r->read_lease.revoked.index != status->last ||
@@ -187,6 +190,18 @@ const char *raft_reason_text(enum raft_reason reason)
 		return "it has diverged";
 	}
 	return "?";
+}
+
+const char *raft_refusal_text(enum raft_refusal refusal)
+{
+	static const char *const words[RAFT_REFUSALS] = {
+		[RAFT_REFUSAL_NONE] = "",
+		[RAFT_REFUSAL_DELAY] = "delay",
+		[RAFT_REFUSAL_BEHIND] = "behind",
+		[RAFT_REFUSAL_LEADER] = "leader",
+	};
+
+	return words[refusal];
 }
 
 const char *raft_msg_text(enum raft_msg_kind kind)

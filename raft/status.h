@@ -75,6 +75,9 @@ struct raft_status {
 	raft_ms read_lease_until;
 	raft_ms read_lease_binds_until;
 	bool unrevoked;
+	/* Why the leader has refused the last request for a read lease, if the
+	 * node still wants one. */
+	enum raft_refusal read_lease_refusal;
 	raft_ms leader_heard; /* follower: when it last heard its leader */
 	uint32_t voters;
 	/* Leader: how many voters, itself included, have answered within the
@@ -125,5 +128,6 @@ MUST_USE int raft_peer(const struct raft *r, raft_id id,
 
 const char *raft_role_text(enum raft_role role);
 const char *raft_reason_text(enum raft_reason reason);
+const char *raft_refusal_text(enum raft_refusal refusal); /* one word, or "" */
 
 #endif

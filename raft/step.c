@@ -266,6 +266,9 @@ static int on_propose(struct raft *r, const struct raft_event *ev)
 		commit_notice_hurry(r, ev->propose.origins[i]);
 		early_commit_on_proposal(r, ev->propose.origins[i]);
 	}
+	if (rc == 0) {
+		read_lease_grant_on_propose(r, ev);
+	}
 	return rc;
 }
 

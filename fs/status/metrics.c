@@ -121,6 +121,16 @@ static void add_log(struct writer *w, const struct kv_status *s,
 	histogram(w, NULL, &m->log_sync);
 }
 
+static void add_read_lease(struct writer *w, const struct kv_status *s)
+{
+	family(w, "read_lease_refused", "gauge",
+	       "1 while this node is refused a read lease for this reason.");
+	for (unsigned i = RAFT_REFUSAL_NONE + 1; i < RAFT_REFUSALS; i++) {
+		labeled(w, "reason", raft_refusal_text(i),
+			s->node.raft.read_lease_refusal == i);
+	}
+}
+
 static void add_work(struct writer *w, const struct metrics *m)
 {
 	family(w, "commit_seconds", "histogram",
@@ -284,6 +294,7 @@ void metrics_text(const struct kv_status *status, const struct health *health,
 	add_transfers(&w, m);
 	add_verification(&w, status);
 	add_log(&w, status, m);
+	add_read_lease(&w, status);
 	add_work(&w, m);
 }
 

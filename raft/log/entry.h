@@ -24,6 +24,8 @@ struct entry {
 	raft_term term;
 	uint64_t time_ns; /* CLOCK_REALTIME of the leader that appended it */
 	uint32_t size;
+	/* No caller waits for this proposal. Known only where it was made. */
+	bool is_background;
 	uint8_t data[];
 };
 

@@ -40,7 +40,8 @@ struct route {
 struct proposal_batch {
 	size_t count;
 	size_t bytes;
-	size_t own; /* entries that this node's client proposed */
+	size_t own;	      /* entries that this node's client proposed */
+	bool is_awaited_here; /* a caller waits for one of those */
 	struct entry *entries[LIMIT_MESSAGE_ENTRIES];
 	uint32_t sizes[LIMIT_MESSAGE_ENTRIES];
 };

@@ -93,6 +93,7 @@ static void reset_batch(struct node *n)
 		entry_unref(batch->entries[i]);
 	}
 	batch->count = batch->bytes = batch->own = 0;
+	batch->is_awaited_here = false;
 	for (size_t i = 0; i < n->links.peer_count; i++) {
 		n->links.peers[i]->batched = false;
 	}
@@ -124,6 +125,20 @@ static void refuse(struct node *n, struct peer *p, int reason)
 	send_refusal(p);
 }
 
+/* Tell the core who waits for the batch, whose origins ev has already. */
+static void name_proposer(const struct node *n, struct raft_event *ev)
+{
+	size_t members = ev->propose.origin_count;
+
+	if (n->batch.is_awaited_here) {
+		ev->propose.proposer = members == 0 ? n->identity.self : 0;
+	} else {
+		ev->propose.proposer =
+			members == 1 ? ev->propose.origins[0] : 0;
+		ev->propose.is_background = members == 0;
+	}
+}
+
 /* Propose the collected entries. If the core refuses them, every node that has
  * entries among them is told. */
 static void propose_batch(struct node *n)
@@ -147,6 +162,7 @@ static void propose_batch(struct node *n)
 				n->links.peers[i]->member.id;
 		}
 	}
+	name_proposer(n, &ev);
 	rc = driver_step(n, &ev);
 	n->route.gather_until =
 		batch->bytes < GATHER_BYTES ? n->now + GATHER_MS : 0;
@@ -216,6 +232,7 @@ static size_t take(struct node *n, size_t bytes_max)
 	for (size_t i = 0; i < count; i++) {
 		batch->sizes[batch->count + i] = into[i]->size;
 		batch->bytes += into[i]->size;
+		batch->is_awaited_here |= !into[i]->is_background;
 	}
 	batch->count += count;
 	batch->own += count;

@@ -23,6 +23,10 @@ static void trace_msg(struct buffer *out, const struct raft_msg *m)
 	if (m->offer.index != 0) {
 		buffer_printf(out, " offer=%llu", (big)m->offer.index);
 	}
+	if (m->refusal != RAFT_REFUSAL_NONE) {
+		buffer_printf(out, " refusal=%s",
+			      raft_refusal_text(m->refusal));
+	}
 }
 
 void step_log_event(struct buffer *out, const struct raft_event *ev)

@@ -207,6 +207,7 @@ void wire_encode_core(struct buffer *out, const struct raft_msg *msg,
 	message.term_start = msg->term_start;
 	message.pos_time_ns = msg->pos_time_ns;
 	message.time = msg->time;
+	message.refusal = (uint32_t)msg->refusal;
 	message.reject = msg->reject;
 	message.lease = msg->lease;
 	message.transfer = msg->transfer;

@@ -344,6 +344,10 @@ static bool decode_core(pb_istream_t *stream, struct wire_message *out)
 		.term_start = message.term_start,
 		.pos_time_ns = message.pos_time_ns,
 		.time = message.time,
+		/* A later release may know more reasons. */
+		.refusal = message.refusal < RAFT_REFUSALS
+				   ? (enum raft_refusal)message.refusal
+				   : RAFT_REFUSAL_LEADER,
 		.reject = message.reject,
 		.lease = message.lease,
 		.transfer = message.transfer,

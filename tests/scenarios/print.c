@@ -77,7 +77,12 @@ void print_message(FILE *out, const struct raft_msg *m)
 			m->lease ? " asks" : "");
 		break;
 	case RAFT_READ_LEASE_GRANT:
-		fprintf(out, " until %llu", (ull)m->time);
+		if (m->refusal != RAFT_REFUSAL_NONE) {
+			fprintf(out, " refused: %s",
+				raft_refusal_text(m->refusal));
+		} else {
+			fprintf(out, " until %llu", (ull)m->time);
+		}
 		break;
 	case RAFT_TIMEOUT_NOW:
 	case RAFT_MSG_NONE:

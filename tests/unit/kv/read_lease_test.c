@@ -234,6 +234,7 @@ static void a_lease_is_wanted_for_a_while_after_a_read(void **state)
 	assert_true(covers('a', 10)); /* that is no read */
 	assert_false(wants_at(1000));
 	assert_true(kv_is_fresh(kv, &(struct kv_cache_keys){0}, 10));
+	assert_true(is_wanted);	    /* before the next tick */
 	assert_true(wants_at(999)); /* the loop has read the clock earlier */
 	assert_true(wants_at(2999));
 	assert_false(wants_at(3000));

@@ -14,7 +14,8 @@
 enum { ASKED = 70000 }; /* by the holder's clock */
 
 static struct single_core s;
-static uint64_t start; /* of the holder */
+static uint64_t start;		  /* of the holder */
+static enum raft_refusal refusal; /* in the last answer */
 
 static int set_up(void **state)
 {
@@ -53,6 +54,11 @@ static raft_ms ask(raft_index revoked)
 		return 0;
 	}
 	assert_int_equal(action->send.round, start);
+	refusal = action->send.refusal;
+	if (refusal != RAFT_REFUSAL_NONE) {
+		assert_int_equal(action->send.time, 0); /* for release 0.2.0 */
+		return 0;
+	}
 	return action->send.time - ASKED;
 }
 
@@ -129,6 +135,7 @@ static void a_member_behind_the_commit_index_gets_no_lease(void **state)
 
 	write_entry();
 	assert_false(ask(2));
+	assert_int_equal(refusal, RAFT_REFUSAL_BEHIND);
 	assert_true(ask(3));
 }
 
@@ -207,6 +214,7 @@ static void no_lease_outlasts_that_of_the_leader(void **state)
 	assert_int_equal(ask(2), 100); /* five sixths of 120 ms */
 	single_core_clock(&s, 120);
 	assert_false(ask(2));
+	assert_int_equal(refusal, RAFT_REFUSAL_LEADER);
 }
 
 static void a_transfer_waits_for_the_leases_while_writes_go_on(void **state)
@@ -319,35 +327,83 @@ static void the_next_start_cannot_revoke_for_the_last(void **state)
 
 /* --- RL5 ------------------------------------------------------------------ */
 
-static void a_slow_holder_gets_no_lease_for_a_while(void **state)
+/* The holder renews its lease, and then lets a write wait. */
+static void delay_a_write(raft_ms ms)
 {
-	(void)state;
-
-	assert_true(ask(2));
+	assert_true(ask(commit()));
 	write_entry();
-	pass(49);
-	assert_true(ask(3));
-	write_entry();
-	pass(50);
-	assert_false(ask(4));
-	pass(4999);
-	assert_false(ask(4));
-	pass(1);
-	assert_true(ask(4));
+	pass(ms);
+	report(POS(2, single_core_status(&s).last), false);
 }
 
-static void a_holder_that_only_asks_delays_writes_once(void **state)
+/* The waits take 759 ms and cost 750. That is 250 ms more than may be owed, so
+ * paying it back takes 5,000 ms from their beginning. */
+static void the_pause_is_twenty_times_the_excess(void **state)
+{
+	(void)state;
+
+	delay_a_write(103);
+	delay_a_write(303);
+	delay_a_write(353);
+	assert_false(ask(5));
+	assert_int_equal(refusal, RAFT_REFUSAL_DELAY);
+	pass(4240);
+	assert_false(ask(5));
+	pass(1);
+	assert_true(ask(5));
+}
+
+static void a_silent_holder_owes_only_the_rest_of_its_lease(void **state)
 {
 	(void)state;
 
 	assert_true(ask(2));
 	write_entry();
-	pass(400);
+	pass(3000);
+	assert_true(ask(3));
+}
+
+/* --- RL6 ------------------------------------------------------------------ */
+
+/* Return how long the last entry waits for a holder that asks all the time, but
+ * revokes nothing. */
+static raft_ms wait_for_one_that_only_asks(void)
+{
+	raft_ms began = s.now;
+
+	while (commit() < single_core_status(&s).last && s.now < began + 9000) {
+		(void)ask(2);
+		pass(50);
+	}
+	return s.now - began;
+}
+
+static void a_holder_that_only_asks_delays_a_write_once(void **state)
+{
+	(void)state;
+
+	assert_true(ask(2));
+	write_entry();
+	assert_int_equal(wait_for_one_that_only_asks(), 500);
 	assert_false(ask(2));
-	pass(100);
-	assert_false(ask(3));
 	write_entry();
 	assert_int_equal(commit(), 4);
+}
+
+/* Other nodes' reads may wait for that entry. */
+static void it_cannot_hold_back_its_own_write_for_ever(void **state)
+{
+	static const uint32_t size = 10;
+	struct raft_event own = {
+		.kind = RAFT_EV_PROPOSE,
+		.propose = {.sizes = &size, .count = 1, .proposer = 3},
+	};
+	(void)state;
+
+	assert_true(ask(2));
+	assert_int_equal(single_core_step(&s, own), 0);
+	majority_saves();
+	assert_int_equal(wait_for_one_that_only_asks(), 1000);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -369,8 +425,10 @@ int main(void)
 		TEST(it_also_waits_if_the_removal_is_not_committed),
 		TEST(the_only_member_waits_for_its_last_start),
 		TEST(the_next_start_cannot_revoke_for_the_last),
-		TEST(a_slow_holder_gets_no_lease_for_a_while),
-		TEST(a_holder_that_only_asks_delays_writes_once),
+		TEST(the_pause_is_twenty_times_the_excess),
+		TEST(a_silent_holder_owes_only_the_rest_of_its_lease),
+		TEST(a_holder_that_only_asks_delays_a_write_once),
+		TEST(it_cannot_hold_back_its_own_write_for_ever),
 	};
 
 	return cmocka_run_group_tests_name("raft/read_lease_grant", tests, NULL,

@@ -102,6 +102,26 @@ static void a_grant_of_another_node_or_for_too_long_is_ignored(void **state)
 	assert_int_equal(grant(2, start, 1501), 0);
 }
 
+static void a_refusal_is_shown_while_a_lease_is_wanted(void **state)
+{
+	uint64_t start = ask();
+	(void)state;
+
+	single_core_recv(&s, (struct raft_msg){.kind = RAFT_READ_LEASE_GRANT,
+					       .from = 2,
+					       .term = 2,
+					       .round = start,
+					       .refusal = RAFT_REFUSAL_DELAY});
+	assert_int_equal(single_core_status(&s).read_lease_until, 0);
+	assert_int_equal(single_core_status(&s).read_lease_refusal,
+			 RAFT_REFUSAL_DELAY);
+	tell(false, false);
+	assert_false(single_core_status(&s).read_lease_refusal);
+	tell(true, false);
+	assert_int_equal(grant(2, start, 1400), 1400);
+	assert_false(single_core_status(&s).read_lease_refusal);
+}
+
 /* RL4 */
 static void a_grant_for_another_start_is_ignored(void **state)
 {
@@ -190,6 +210,7 @@ int main(void)
 		TEST(it_asks_twice_a_heartbeat_while_it_wants_a_lease),
 		TEST(a_late_grant_neither_prolongs_nor_shortens_the_lease),
 		TEST(a_grant_of_another_node_or_for_too_long_is_ignored),
+		TEST(a_refusal_is_shown_while_a_lease_is_wanted),
 		TEST(a_grant_for_another_start_is_ignored),
 		TEST(a_new_term_ends_the_lease_and_needs_an_entry),
 		TEST(an_entry_is_not_reported_before_it_is_revoked),

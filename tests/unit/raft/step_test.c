@@ -297,8 +297,8 @@ static void record_leases(void)
 	if (action != NULL) {
 		start = action->send.round;
 	}
-	leases_granted +=
-		single_core_sent(&s, RAFT_READ_LEASE_GRANT, 2, 0) != NULL;
+	action = single_core_sent(&s, RAFT_READ_LEASE_GRANT, 2, 0);
+	leases_granted += action != NULL && action->send.time != 0;
 	leases_held += st.role == RAFT_FOLLOWER && st.read_lease_until > s.now;
 }
 

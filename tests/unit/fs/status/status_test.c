@@ -169,6 +169,21 @@ static void a_member_whose_clock_is_off_is_named(void **state)
 	buffer_deinit(&text);
 }
 
+static void a_refused_lease_is_explained(void **state)
+{
+	struct kv_status status = healthy;
+	struct buffer text = {0};
+	(void)state;
+
+	status.node.raft.read_lease_refusal = RAFT_REFUSAL_DELAY;
+	status_text_lines(&status, KV_READS_FRESH, &text);
+
+	assert_non_null(strstr(buffer_text(&text),
+			       "\nread-lease-refused: delay (this node has "
+			       "delayed other nodes' writes)\n"));
+	buffer_deinit(&text);
+}
+
 static void another_advertised_address_is_shown(void **state)
 {
 	struct kv_status status = healthy;
@@ -457,6 +472,7 @@ int main(void)
 		cmocka_unit_test(a_healthy_leader_reads_line_by_line),
 		cmocka_unit_test(without_a_quorum_it_says_why),
 		cmocka_unit_test(a_member_whose_clock_is_off_is_named),
+		cmocka_unit_test(a_refused_lease_is_explained),
 		cmocka_unit_test(another_advertised_address_is_shown),
 		cmocka_unit_test(an_invited_member_shows_what_it_becomes),
 		cmocka_unit_test(before_founding_members_are_founding),

@@ -71,6 +71,7 @@ static void assert_same(const struct raft_msg *a, const struct raft_msg *b)
 	assert_int_equal(a->settled, b->settled);
 	assert_int_equal(a->round, b->round);
 	assert_int_equal(a->time, b->time);
+	assert_int_equal(a->refusal, b->refusal);
 	assert_int_equal(a->reject, b->reject);
 	assert_int_equal(a->lease, b->lease);
 	assert_int_equal(a->transfer, b->transfer);
@@ -276,6 +277,20 @@ static void message_of_an_unknown_kind_is_refused(void **state)
 	assert_int_equal(through(&msg, NULL, 0), STATUS_MALFORMED);
 }
 
+static void an_unknown_refusal_is_still_a_refusal(void **state)
+{
+	struct raft_msg msg = append_message(10, 10);
+	(void)state;
+
+	msg.kind = RAFT_READ_LEASE_GRANT;
+	msg.refusal = RAFT_REFUSAL_BEHIND;
+	assert_int_equal(through(&msg, NULL, 0), 0);
+	assert_same(&message.core, &msg);
+	msg.refusal = RAFT_REFUSALS;
+	assert_int_equal(through(&msg, NULL, 0), 0);
+	assert_int_equal(message.core.refusal, RAFT_REFUSAL_LEADER);
+}
+
 static void time_of_a_lease_comes_through_unless_absurd(void **state)
 {
 	struct raft_msg msg = append_message(10, 10);
@@ -447,6 +462,7 @@ int main(void)
 		cmocka_unit_test(payload_of_another_wire_type_is_refused),
 		cmocka_unit_test(entries_in_a_vote_are_refused),
 		cmocka_unit_test(message_of_an_unknown_kind_is_refused),
+		cmocka_unit_test(an_unknown_refusal_is_still_a_refusal),
 		cmocka_unit_test(time_of_a_lease_comes_through_unless_absurd),
 		cmocka_unit_test(message_without_a_sender_is_refused),
 		cmocka_unit_test(number_that_could_overflow_is_refused),
