@@ -77,8 +77,11 @@ static void reply_attr(struct server *s)
 
 static void reply_entry(struct server *s, struct bytes name)
 {
-	struct dentry_reply r = {FS_ROOT, fs_cache_key_of_name(FS_ROOT, name),
-				 s->since, s->pid};
+	struct dentry_reply r = {.dir = FS_ROOT,
+				 .cache_key =
+					 fs_cache_key_of_name(FS_ROOT, name),
+				 .since = s->since,
+				 .caller = s->pid};
 	uint64_t began_ms = clock_ms();
 	struct daemon *d = s->daemon;
 	uint32_t name_ms;
@@ -87,13 +90,16 @@ static void reply_entry(struct server *s, struct bytes name)
 		attr_cache_learn(d->attrs, &s->reply.attr, FS_ROOT, name);
 		promise_attr(s, r.cache_key);
 	}
+	/* The model has only files. Half of them get the timeouts of
+	 * directories. */
+	r.is_directory = s->reply.attr.ino % 2 == 1;
 	name_ms = dentry_cache_timeout(d->names, &r);
 	if (name_ms != 0 && (s->reply.attr.ino == 0 || is_guarded(s))) {
 		s->reply.name_ms = name_ms;
 	}
 	kernel_answer(s->caller, &s->reply);
 	if (name_ms != 0) {
-		dentry_cache_sent(d->names, r.cache_key);
+		dentry_cache_sent(d->names, &r);
 	}
 	if (s->reply.attr_ms != 0) {
 		attr_cache_sent(d->attrs, s->reply.attr.ino, began_ms);

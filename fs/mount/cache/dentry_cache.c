@@ -2,38 +2,49 @@
 #include "fs/mount/cache/dentry_cache.h"
 
 #include <pthread.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 #include <sys/stat.h>
 
 #include "base/mem.h"
 #include "fs/tree/cache_key.h"
 
-/* At most this many names can be looked up within NAME_GAP_MS. */
-enum { SLOTS = 4096 };
+static_assert(NAME_LISTING_MS <= NAME_DIRECTORY_MS, "NC6 covers all timeouts");
 
-/* The state of the last reply with a timeout for a name. */
-enum phase {
-	PHASE_COUNTING, /* its timeout is over at until_ms */
-	PHASE_SENDING,
-	PHASE_SENT, /* the caller may not have run yet */
+enum {
+	/* At most this many names can be in use. Each has WAYS slots to choose
+	 * from. */
+	SLOTS = 4096,
+	WAYS = 4,
+	CALLERS = 256,
 };
 
 struct name {
 	uint64_t cache_key;
 	uint64_t dir;
+	bool is_directory;
 	uint32_t uses;
-	uint64_t used_ms;
-	enum phase phase;
-	uint32_t timeout_ms;
+	uint64_t first_used_ms, used_ms;
+	LIST_HEAD(, grant) grants;
+	uint64_t until_ms; /* when the timeouts of earlier grants are over */
+	bool is_stale;
+	uint64_t stale_index; /* of the first change; UINT64_MAX: only NC4 */
+	LIST_ENTRY(name) stale_link;
+};
+
+/* A reply with a timeout whose caller has not been seen to run (NC2). A thread
+ * waits for one reply at a time, so it has at most one. */
+struct grant {
+	struct name *name; /* NULL: the slot is free */
+	uint64_t number;
 	pid_t caller;
+	uint32_t timeout_ms;
+	bool is_sent;
 	uint64_t sent_ms;
 	/* The caller's progress when it was first examined; UINT64_MAX: not
 	 * yet. */
 	uint64_t progress;
-	uint64_t until_ms;
-	bool is_stale;
-	uint64_t stale_index; /* of the first change; UINT64_MAX: only NC4 */
-	LIST_ENTRY(name) stale_link;
+	LIST_ENTRY(grant) link;
 };
 
 struct dentry_cache {
@@ -41,8 +52,11 @@ struct dentry_cache {
 	name_progress progress;
 	pthread_mutex_t lock; /* protects all below */
 	uint64_t paused_until_ms;
+	uint64_t inherited_until_ms; /* NC6 */
+	uint64_t last_grant;
 	LIST_HEAD(, name) stale;
-	struct name names[SLOTS];
+	struct name names[SLOTS / WAYS][WAYS];
+	struct grant grants[CALLERS]; /* by caller */
 };
 
 struct dentry_cache *dentry_cache_new(struct kv *kv, name_progress progress)
@@ -64,114 +78,203 @@ void dentry_cache_free(struct dentry_cache *c)
 
 /* --- When a timeout ends (NC2) -------------------------------------------- */
 
-static void count_from(struct name *n, uint64_t ran_ms)
+static struct grant *grant_of(struct dentry_cache *c, pid_t caller)
 {
-	n->phase = PHASE_COUNTING;
-	n->until_ms = ran_ms + n->timeout_ms + NAME_TICKS_MS;
+	return &c->grants[caller % CALLERS];
 }
 
-static void look_at_caller(const struct dentry_cache *c, struct name *n)
+/* The caller had run by ran_ms. */
+static void count_from(struct grant *g, uint64_t ran_ms)
+{
+	g->name->until_ms =
+		MAX(g->name->until_ms, ran_ms + g->timeout_ms + NAME_TICKS_MS);
+	LIST_REMOVE(g, link);
+	g->name = NULL;
+}
+
+/* Return whether the slot is free now. */
+static bool look_at_caller(const struct dentry_cache *c, struct grant *g)
 {
 	uint64_t progress;
 
-	if (n->phase != PHASE_SENT) {
-		return;
+	if (g->name == NULL || !g->is_sent) {
+		return g->name == NULL;
 	}
-	if (clock_ms() >= n->sent_ms + NAME_RUN_MS) {
-		count_from(n, n->sent_ms + NAME_RUN_MS);
-		return;
+	if (clock_ms() >= g->sent_ms + NAME_RUN_MS) {
+		count_from(g, g->sent_ms + NAME_RUN_MS);
+		return true;
 	}
-	progress = c->progress(n->caller);
-	if (progress < n->progress) {
-		n->progress = progress;
-	} else if (progress == UINT64_MAX || progress - n->progress > 1) {
-		count_from(n, clock_ms());
+	progress = c->progress(g->caller);
+	if (progress < g->progress) {
+		g->progress = progress;
+	} else if (progress == UINT64_MAX || progress - g->progress > 1) {
+		count_from(g, clock_ms());
+	}
+	return g->name == NULL;
+}
+
+/* A caller that asks again has run. */
+static void notice_caller(struct dentry_cache *c, pid_t caller)
+{
+	struct grant *g = grant_of(c, caller);
+	uint64_t now_ms = clock_ms();
+
+	if (g->name != NULL && g->caller == caller) {
+		count_from(g, g->is_sent ? MIN(now_ms, g->sent_ms + NAME_RUN_MS)
+					 : now_ms);
 	}
 }
 
 static bool may_be_cached(const struct dentry_cache *c, struct name *n)
 {
-	look_at_caller(c, n);
-	return n->phase != PHASE_COUNTING || clock_ms() < n->until_ms;
+	struct grant *next;
+
+	for (struct grant *g = LIST_FIRST(&n->grants); g != NULL; g = next) {
+		next = LIST_NEXT(g, link);
+		(void)look_at_caller(c, g);
+	}
+	return !LIST_EMPTY(&n->grants) || clock_ms() < n->until_ms;
 }
 
-/* --- Granting timeouts ---------------------------------------------------- */
+/* --- Names in constant use (NC3, NC5) ------------------------------------- */
 
-/* Count a use, and return whether the cache key is in constant use (NC3). The
- * lock is held. */
-static bool count_use(struct dentry_cache *c, uint64_t cache_key)
+static struct name *ways_of(struct dentry_cache *c, uint64_t cache_key)
 {
-	struct name *n = &c->names[cache_key % SLOTS];
-	uint64_t now_ms = clock_ms();
-	bool is_idle = now_ms - n->used_ms > NAME_GAP_MS;
+	return c->names[cache_key % COUNT_OF(c->names)];
+}
 
-	if (n->is_stale) {
-		return false;
-	}
-	if (n->cache_key != cache_key) {
-		if (!is_idle || may_be_cached(c, n)) {
-			return false;
+static struct name *find(struct dentry_cache *c, uint64_t cache_key)
+{
+	struct name *ways = ways_of(c, cache_key);
+
+	for (size_t i = 0; i < WAYS; i++) {
+		if (ways[i].cache_key == cache_key) {
+			return &ways[i];
 		}
-		*n = (struct name){.cache_key = cache_key};
 	}
-	if (is_idle) {
+	return NULL;
+}
+
+/* NC5 */
+static bool is_favored(const struct dentry_cache *c, const struct name *n)
+{
+	return n->is_directory && clock_ms() >= c->paused_until_ms;
+}
+
+static bool is_idle(const struct dentry_cache *c, const struct name *n)
+{
+	return clock_ms() - n->used_ms >
+	       (is_favored(c, n) ? NAME_DIRECTORY_GAP_MS : NAME_GAP_MS);
+}
+
+/* Return NULL if all its slots are taken. */
+static struct name *find_or_add(struct dentry_cache *c, uint64_t cache_key)
+{
+	struct name *ways = ways_of(c, cache_key);
+	struct name *n = find(c, cache_key);
+
+	for (size_t i = 0; n == NULL && i < WAYS; i++) {
+		if (!ways[i].is_stale && is_idle(c, &ways[i]) &&
+		    !may_be_cached(c, &ways[i])) {
+			n = &ways[i];
+			*n = (struct name){.cache_key = cache_key};
+		}
+	}
+	return n;
+}
+
+/* Count a use. Return the name if it is in constant use, or else NULL. */
+static struct name *count_use(struct dentry_cache *c, uint64_t cache_key,
+			      bool is_directory)
+{
+	struct name *n = find_or_add(c, cache_key);
+	uint64_t now_ms = clock_ms();
+
+	if (n == NULL || n->is_stale) {
+		return NULL;
+	}
+	n->is_directory = is_directory;
+	if (n->uses == 0 || is_idle(c, n)) {
 		n->uses = 0;
+		n->first_used_ms = now_ms;
 	}
 	n->used_ms = now_ms;
 	if (n->uses < NAME_USES && now_ms >= c->paused_until_ms) {
 		n->uses++;
 	}
-	return n->uses == NAME_USES;
+	return n->uses == NAME_USES ? n : NULL;
 }
 
-/* Only one caller is watched for each name. One that asks again has run. */
-static bool has_last_caller_run(const struct dentry_cache *c, struct name *n,
-				pid_t caller)
+/* --- Granting timeouts ---------------------------------------------------- */
+
+static uint32_t timeout_of(const struct dentry_cache *c, const struct name *n)
 {
-	if (n->phase == PHASE_SENT && n->caller == caller) {
-		return true;
+	uint64_t timeout_ms = 0;
+
+	if (n->cache_key == n->dir) {
+		return NAME_LISTING_MS;
 	}
-	look_at_caller(c, n);
-	return n->phase == PHASE_COUNTING;
+	if (is_favored(c, n)) {
+		timeout_ms = (clock_ms() -
+			      MAX(n->first_used_ms, c->paused_until_ms)) /
+			     NAME_DIRECTORY_SHARE;
+	}
+	return (uint32_t)MIN(MAX(timeout_ms, NAME_TIMEOUT_MS),
+			     NAME_DIRECTORY_MS);
 }
 
-uint32_t dentry_cache_timeout(struct dentry_cache *c,
-			      const struct dentry_reply *r)
+/* The caller's slot is free. */
+static uint32_t grant_timeout(struct dentry_cache *c, struct name *n,
+			      struct dentry_reply *r)
+{
+	struct grant *g = grant_of(c, r->caller);
+
+	n->dir = r->dir;
+	r->grant = ++c->last_grant;
+	*g = (struct grant){.name = n,
+			    .number = r->grant,
+			    .caller = r->caller,
+			    .timeout_ms = timeout_of(c, n),
+			    .progress = UINT64_MAX};
+	LIST_INSERT_HEAD(&n->grants, g, link);
+	return g->timeout_ms;
+}
+
+uint32_t dentry_cache_timeout(struct dentry_cache *c, struct dentry_reply *r)
 {
 	struct kv_cache_keys cache_keys = {
 		2, {r->cache_key, fs_cache_key_of_names(r->dir)}};
-	struct name *n = &c->names[r->cache_key % SLOTS];
-	bool is_listing = r->cache_key == r->dir;
 	uint32_t timeout_ms = 0;
+	struct name *n = NULL;
 
 	pthread_mutex_lock(&c->lock);
-	if (!is_listing) {
-		(void)count_use(c, r->dir);
+	if (r->cache_key != r->dir) {
+		(void)count_use(c, r->dir, false);
+	}
+	if (r->caller > 0) {
+		notice_caller(c, r->caller);
+		n = count_use(c, r->cache_key, r->is_directory);
 	}
 	/* kv_read_lease() shows that the notification of any newer change is
 	 * yet to come. */
-	if (r->caller > 0 && count_use(c, r->cache_key) &&
-	    kv_read_lease(c->kv, &cache_keys, r->since) != 0 &&
-	    has_last_caller_run(c, n, r->caller)) {
-		timeout_ms = is_listing ? NAME_LISTING_MS : NAME_TIMEOUT_MS;
-		n->phase = PHASE_SENDING;
-		n->timeout_ms = timeout_ms;
-		n->caller = r->caller;
-		n->dir = r->dir;
+	if (n != NULL && kv_read_lease(c->kv, &cache_keys, r->since) != 0 &&
+	    look_at_caller(c, grant_of(c, r->caller))) {
+		timeout_ms = grant_timeout(c, n, r);
 	}
 	pthread_mutex_unlock(&c->lock);
 	return timeout_ms;
 }
 
-void dentry_cache_sent(struct dentry_cache *c, uint64_t cache_key)
+/* The caller may have run and asked again by now. */
+void dentry_cache_sent(struct dentry_cache *c, const struct dentry_reply *r)
 {
-	struct name *n = &c->names[cache_key % SLOTS];
+	struct grant *g = grant_of(c, r->caller);
 
 	pthread_mutex_lock(&c->lock);
-	CHECK(n->cache_key == cache_key && n->phase == PHASE_SENDING);
-	n->phase = PHASE_SENT;
-	n->sent_ms = clock_ms();
-	n->progress = UINT64_MAX;
+	if (g->number == r->grant) {
+		g->is_sent = true;
+		g->sent_ms = clock_ms();
+	}
 	pthread_mutex_unlock(&c->lock);
 }
 
@@ -180,9 +283,9 @@ void dentry_cache_sent(struct dentry_cache *c, uint64_t cache_key)
 /* Return whether the cache key is stale now. The lock is held. */
 static bool change(struct dentry_cache *c, uint64_t cache_key, uint64_t index)
 {
-	struct name *n = &c->names[cache_key % SLOTS];
+	struct name *n = find(c, cache_key);
 
-	if (n->cache_key != cache_key) {
+	if (n == NULL) {
 		return false;
 	}
 	n->uses = 0;
@@ -225,21 +328,29 @@ void dentry_cache_on_notification(struct dentry_cache *c, uint64_t index,
 		change(c, notification->dir, index);
 	} else {
 		for (size_t i = 0; i < SLOTS; i++) {
-			change(c, c->names[i].cache_key, 0);
+			change(c, c->names[i / WAYS][i % WAYS].cache_key, 0);
 		}
 	}
 	pthread_mutex_unlock(&c->lock);
 }
 
+void dentry_cache_inherit(struct dentry_cache *c)
+{
+	pthread_mutex_lock(&c->lock);
+	c->inherited_until_ms = clock_ms() + NAME_DIRECTORY_MS + NAME_TICKS_MS;
+	pthread_mutex_unlock(&c->lock);
+}
+
 bool dentry_cache_is_closed(struct dentry_cache *c, const struct fs_attr *attr)
 {
-	bool is_closed = false;
+	bool is_closed;
 	struct name *next;
 
 	if (!S_ISDIR(attr->mode)) {
 		return false;
 	}
 	pthread_mutex_lock(&c->lock);
+	is_closed = clock_ms() < c->inherited_until_ms;
 	for (struct name *n = LIST_FIRST(&c->stale); n != NULL; n = next) {
 		next = LIST_NEXT(n, stale_link);
 		if (!may_be_cached(c, n)) {

@@ -27,6 +27,13 @@
  *        inode is appended. That closes only its own directory. Just one name
  *        of an inode is known, so a link counts as such a change, and a file
  *        with several names must get no timeout.
+ *   NC5  The name of a directory is part of many paths, and rarely changes. So
+ *        its uses may be further apart, and its timeout grows with the time for
+ *        which it has been in constant use. A wait is then a small share of that
+ *        time. During a pause (NC3) it is treated like any other name, and its
+ *        timeout grows anew afterwards.
+ *   NC6  After a takeover any name may be stale. So all directories are closed
+ *        until the timeouts of the last daemon are over.
  *
  * The timeout of a listing covers all names of its directory. Each look-up in
  * the directory counts as a use of the listing.
@@ -48,6 +55,11 @@ enum {
 	 * between. */
 	NAME_USES = 64,
 	NAME_GAP_MS = 25,
+	/* NC5. The timeout is 1/NAME_DIRECTORY_SHARE of the time in constant
+	 * use, up to NAME_DIRECTORY_MS. A longer one would save few requests. */
+	NAME_DIRECTORY_GAP_MS = 250,
+	NAME_DIRECTORY_SHARE = 16,
+	NAME_DIRECTORY_MS = 50,
 };
 
 struct dentry_cache;
@@ -58,19 +70,22 @@ typedef uint64_t (*name_progress)(pid_t caller);
 
 struct dentry_cache *dentry_cache_new(struct kv *kv, name_progress progress);
 void dentry_cache_free(struct dentry_cache *c);
+/* The mount was taken over (NC6). */
+void dentry_cache_inherit(struct dentry_cache *c);
 
 struct dentry_reply {
 	uint64_t dir;
 	uint64_t cache_key; /* of the name; dir for a listing */
 	uint64_t since;	    /* kv_applied() before the state was read */
 	pid_t caller;	    /* 0: it cannot be seen */
+	bool is_directory;  /* the name is that of a directory */
+	uint64_t grant;	    /* set by dentry_cache_timeout() */
 };
 
 /* Return the timeout for a reply, or 0. Unless it is 0, call
  * dentry_cache_sent() once the reply is written. */
-uint32_t dentry_cache_timeout(struct dentry_cache *c,
-			      const struct dentry_reply *r);
-void dentry_cache_sent(struct dentry_cache *c, uint64_t cache_key);
+uint32_t dentry_cache_timeout(struct dentry_cache *c, struct dentry_reply *r);
+void dentry_cache_sent(struct dentry_cache *c, const struct dentry_reply *r);
 /* Is this a directory that is closed (NC1)? If so, ask again later. */
 bool dentry_cache_is_closed(struct dentry_cache *c, const struct fs_attr *attr);
 /* The rights of the inode with this name are about to change (NC4). If that

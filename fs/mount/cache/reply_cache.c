@@ -71,14 +71,21 @@ static uint32_t attr_timeout_of(const struct request *r,
 	return timeout_ms;
 }
 
-static uint32_t name_timeout_of(const struct request *r, uint64_t cache_key)
+static struct dentry_reply dentry_reply_of(const struct request *r,
+					   uint64_t cache_key)
 {
-	struct dentry_reply reply = {r->ino, cache_key, r->since,
-				     fuse_req_ctx(r->req)->pid};
+	return (struct dentry_reply){.dir = r->ino,
+				     .cache_key = cache_key,
+				     .since = r->since,
+				     .caller = fuse_req_ctx(r->req)->pid};
+}
 
+static uint32_t name_timeout_of(const struct request *r,
+				struct dentry_reply *reply)
+{
 	return r->mount->config.reads == KV_READS_FRESH &&
 			       !inotify_needs_lookups(r->mount->inotify)
-		       ? dentry_cache_timeout(r->mount->names, &reply)
+		       ? dentry_cache_timeout(r->mount->names, reply)
 		       : 0;
 }
 
@@ -125,10 +132,12 @@ void reply_cache_reply_attr(struct request *r)
 /* An entry without an inode tells the kernel that the name is absent. */
 static void send_entry(struct request *r, struct fuse_entry_param *e)
 {
-	uint64_t cache_key =
-		fs_cache_key_of_name(r->ino, buffer_bytes(&r->text));
-	uint32_t timeout_ms = name_timeout_of(r, cache_key);
+	struct dentry_reply reply = dentry_reply_of(
+		r, fs_cache_key_of_name(r->ino, buffer_bytes(&r->text)));
+	uint32_t timeout_ms;
 
+	reply.is_directory = S_ISDIR(e->attr.st_mode);
+	timeout_ms = name_timeout_of(r, &reply);
 	if (timeout_ms != 0 && (e->ino == 0 || is_guarded(r, &r->attr))) {
 		e->entry_timeout = seconds_of(timeout_ms);
 	}
@@ -138,7 +147,7 @@ static void send_entry(struct request *r, struct fuse_entry_param *e)
 		fuse_reply_entry(r->req, e);
 	}
 	if (timeout_ms != 0) {
-		dentry_cache_sent(r->mount->names, cache_key);
+		dentry_cache_sent(r->mount->names, &reply);
 	}
 }
 
@@ -171,7 +180,8 @@ static bool caches_names(struct request *r, struct reply_cache_listing *l)
 {
 	if (r->offset > 0 && l->began_ms == 0) {
 		l->began_ms = clock_ms();
-		l->timeout_ms = name_timeout_of(r, r->ino);
+		l->names = dentry_reply_of(r, r->ino);
+		l->timeout_ms = name_timeout_of(r, &l->names);
 	}
 	return l->timeout_ms != 0;
 }
@@ -201,13 +211,12 @@ void reply_cache_add(struct request *r, struct reply_cache_listing *l,
 	}
 }
 
-void reply_cache_end_listing(struct mount *m, uint64_t dir,
-			     struct reply_cache_listing *l)
+void reply_cache_end_listing(struct mount *m, struct reply_cache_listing *l)
 {
 	uint64_t ino;
 
 	if (l->timeout_ms != 0) {
-		dentry_cache_sent(m->names, dir);
+		dentry_cache_sent(m->names, &l->names);
 	}
 	for (size_t pos = 0; pos < l->cached.size; pos += sizeof ino) {
 		memcpy(&ino, l->cached.data + pos, sizeof ino);

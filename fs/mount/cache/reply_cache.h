@@ -20,6 +20,7 @@ void reply_cache_reply_absent(struct request *r);
 
 /* One reply to READDIRPLUS. It begins as all zeros. */
 struct reply_cache_listing {
+	struct dentry_reply names;
 	uint32_t timeout_ms; /* of the names; 0: add no attributes */
 	uint64_t began_ms;
 	struct buffer cached; /* inode numbers */
@@ -29,8 +30,7 @@ struct reply_cache_listing {
  * read after r->since, and is certain to fit into the reply. */
 void reply_cache_add(struct request *r, struct reply_cache_listing *l,
 		     struct bytes name, struct fuse_entry_param *e);
-/* The reply for dir has been written. */
-void reply_cache_end_listing(struct mount *m, uint64_t dir,
-			     struct reply_cache_listing *l);
+/* The reply has been written. */
+void reply_cache_end_listing(struct mount *m, struct reply_cache_listing *l);
 
 #endif

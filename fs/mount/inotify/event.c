@@ -15,6 +15,9 @@ enum {
 	DROPS_PER_ROUND = 64,
 };
 
+static_assert((ATTEMPTS - 1) * AGAIN_MS > NAME_DIRECTORY_MS + NAME_TICKS_MS,
+	      "the attempts outlast a cached name");
+
 static int run_with_retries(struct inotify *inotify,
 			    const struct script_step *step)
 {

@@ -183,7 +183,6 @@ static void readdir_now(struct request *r)
 {
 	struct mount *m = r->mount;
 	struct page page = {.r = r};
-	uint64_t dir = r->ino;
 	struct kv_view *view;
 	int error;
 
@@ -200,7 +199,7 @@ static void readdir_now(struct request *r)
 	} else {
 		request_reply_data(r, page.data, page.used);
 	}
-	reply_cache_end_listing(m, dir, &page.listing);
+	reply_cache_end_listing(m, &page.listing);
 }
 
 static void rewound_ready(struct request *r, int error)

@@ -363,6 +363,7 @@ void takeover_resume(struct mount *m)
 	m->repair_wait = repair_wait_new(m);
 	kernel_requests_reconcile(state, mount_device(m));
 	attr_cache_inherit(m->attrs);
+	dentry_cache_inherit(m->names);
 	restore_handles(m);
 	all = list_replays(m, &count);
 	truncate_order_resume(m);

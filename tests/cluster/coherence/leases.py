@@ -101,6 +101,16 @@ def heat(path):
     wait_for(f"the kernel answers for {path}", lambda: are_cached([path] * 50))
 
 
+def heat_directory(path):
+    """The timeout of its name grows beyond that of a file."""
+    def stays_cached():
+        heat(path)
+        time.sleep(0.03)
+        return are_cached([path])
+
+    wait_for(f"the kernel keeps {path}", stays_cached)
+
+
 @contextmanager
 def hot_reader(read, path, wanted):
     """Another process reads all the time. Its first read that begins after the
@@ -225,6 +235,30 @@ def rename_across(here, there):
     expect("the new name", size(here / "d/f"), 3)
 
 
+def rename_of_directory(here, there):
+    (there / "d").mkdir()
+    (there / "f").rename(there / "d/f")
+    heat_directory(here / "d")
+    is_seen(lambda: os.rename(there / "d", there / "e"), size, here / "d/f", 3, "ENOENT")
+    expect("the new path", size(here / "e/f"), 3)
+
+
+def replacement_of_directory(here, there):
+    (there / "d").mkdir()
+    (there / "e").mkdir()
+    (there / "f").rename(there / "e/f")
+    heat_directory(here / "d")
+    is_seen(lambda: os.rename(there / "e", there / "d"), size, here / "d/f", "ENOENT", 3)
+
+
+def chown_of_directory(here, there):
+    (there / "d").mkdir()
+    os.chown(there / "d", USER, 0)
+    heat_directory(here / "d")
+    os.chown(there / "d", 0, 0)
+    expect("chmod by the former owner", outcome(as_user, os.chmod, here / "d", 0o777), "EPERM")
+
+
 def change_during_listing(here, there):
     def lists_and_changes():
         with os.scandir(here) as entries:
@@ -338,8 +372,8 @@ def nothing_is_cached(here, there):
 GROUPS = {
     "changes": [write, write_and_read, set_by_raftfsctl, chmod, chown, acl_enforced, acl_read,
                 create, unlink, unlink_of_open_file, link, rename_over, rename_across,
-                apply_by_raftfsctl,
-                change_during_listing],
+                apply_by_raftfsctl, rename_of_directory, replacement_of_directory,
+                chown_of_directory, change_during_listing],
     "others": [truncate_by_path_is_not_deferred, overwriting_is_atomic, inner_mount_survives,
                frozen_holder_serves_nothing_old],
     "killed": [killed_holder_serves_nothing_old],

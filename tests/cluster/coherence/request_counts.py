@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cases of request_counts.sh."""
+import itertools
 import os
 import re
+import time
 from collections import Counter
 from pathlib import Path
 
 from cases import CLUSTER, NODES, error_of, play_all, run
-from takeover_client import Wrong, expect
+from takeover_client import Wrong, expect, wait_for
 
 NODE = NODES[0]
 KIB, MIB = 1 << 10, 1 << 20
@@ -15,7 +17,7 @@ LABEL = "security.selinux"
 
 def requests():
     found = re.findall(r'^raftfs_request_seconds_count\{op="(\w+)"\} (\d+)$',
-                       NODE.ctl("metrics"), re.MULTILINE)
+                       (NODE / ".raftfs/metrics").read_text(), re.MULTILINE)
     return Counter({kind: int(count) for kind, count in found})
 
 
@@ -79,7 +81,27 @@ def only_a_missing_label_is_unsupported(directory):
     expect("a stored label", os.getxattr(path, LABEL), b"a:b:c")
 
 
-CASES = [cp_writes_whole_entries, only_a_writer_is_told_to_use_a_large_buffer]
+# --- Directories ---------------------------------------------------------------
+
+
+def a_deep_path_costs_one_lookup(directory):
+    deep = NODE / directory / "a/b/c"
+    names = (deep / str(number) for number in itertools.count())
+
+    def look_slowly():
+        for _ in range(4):
+            time.sleep(0.027)  # a file would be out of constant use
+            for name in itertools.islice(names, 25):
+                name.exists()
+
+    deep.mkdir(parents=True)
+    # Each of the four directories is looked up again after every other pause.
+    wait_for("100 paths cost at most 112 look-ups",
+             lambda: requests_of(look_slowly)["lookup"] <= 112)
+
+
+CASES = [cp_writes_whole_entries, only_a_writer_is_told_to_use_a_large_buffer,
+         a_deep_path_costs_one_lookup]
 if not Path("/sys/fs/selinux/enforce").exists():  # which would answer by itself
     CASES += [ls_does_not_ask_each_file_for_a_label, only_a_missing_label_is_unsupported]
 play_all(CASES)

@@ -325,7 +325,10 @@ static uint64_t sleeps(pid_t caller)
 static void new_rights_revoke_the_directory_of_a_cached_name(void **state)
 {
 	struct dentry_cache *names = dentry_cache_new(NULL, sleeps);
-	struct dentry_reply reply = {FS_ROOT, name, SINCE, 100};
+	struct dentry_reply reply = {.dir = FS_ROOT,
+				     .cache_key = name,
+				     .since = SINCE,
+				     .caller = 100};
 	struct fs_attr root = fixture_attr(&tree, FS_ROOT);
 	(void)state;
 

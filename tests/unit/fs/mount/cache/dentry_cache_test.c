@@ -23,6 +23,9 @@ static uint64_t now_ms, progress;
 static uint64_t name;	 /* the cache key of "f" */
 static uint64_t pending; /* a cache key that the lease does not cover */
 static pid_t caller;
+static pid_t sleeper; /* a caller that sleeps, whatever `progress` says */
+static bool is_directory;
+static struct dentry_reply reply; /* the last one */
 
 uint64_t clock_ms(void)
 {
@@ -44,8 +47,7 @@ uint64_t kv_read_lease(struct kv *kv, const struct kv_cache_keys *cache_keys,
 
 static uint64_t progress_of(pid_t pid)
 {
-	(void)pid;
-	return progress;
+	return pid == sleeper ? SLEEPS : progress;
 }
 
 static int set_up(void **state)
@@ -56,6 +58,8 @@ static int set_up(void **state)
 	name = fs_cache_key_of_name(DIR_INO, bytes_of_text("f"));
 	pending = 0;
 	caller = 100;
+	sleeper = 0;
+	is_directory = false;
 	cache = dentry_cache_new(NULL, progress_of);
 	return 0;
 }
@@ -69,8 +73,11 @@ static int tear_down(void **state)
 
 static uint32_t grant_timeout(uint64_t cache_key)
 {
-	struct dentry_reply reply = {DIR_INO, cache_key, SINCE, caller};
-
+	reply = (struct dentry_reply){.dir = DIR_INO,
+				      .cache_key = cache_key,
+				      .since = SINCE,
+				      .caller = caller,
+				      .is_directory = is_directory};
 	return dentry_cache_timeout(cache, &reply);
 }
 
@@ -82,7 +89,7 @@ static uint32_t use(uint64_t cache_key, unsigned count)
 	for (; count > 0; count--) {
 		timeout_ms = grant_timeout(cache_key);
 		if (timeout_ms != 0) {
-			dentry_cache_sent(cache, cache_key);
+			dentry_cache_sent(cache, &reply);
 		}
 	}
 	return timeout_ms;
@@ -193,11 +200,36 @@ static void the_timeout_does_not_count_before_the_reply(void **state)
 
 	use(name, NAME_USES - 1);
 	assert_true(grant_timeout(name));
-	assert_false(grant_timeout(name));
 	change("f");
 	assert_int_equal(closed_ms(), 5000);
-	dentry_cache_sent(cache, name);
+	dentry_cache_sent(cache, &reply);
 	assert_int_equal(closed_ms(), NAME_TIMEOUT_MS + NAME_TICKS_MS);
+}
+
+static void an_earlier_reply_is_not_taken_for_the_next(void **state)
+{
+	struct dentry_reply earlier;
+	(void)state;
+
+	use(name, NAME_USES - 1);
+	assert_true(grant_timeout(name));
+	earlier = reply;
+	assert_true(grant_timeout(name));
+	dentry_cache_sent(cache, &earlier);
+	change("f");
+	assert_int_equal(closed_ms(), 5000);
+}
+
+static void a_caller_that_asks_for_another_name_has_run(void **state)
+{
+	(void)state;
+
+	progress = 70;
+	assert_true(use(name, NAME_USES));
+	assert_false(use(name + 1, 1));
+	now_ms += 5;
+	change("f");
+	assert_int_equal(closed_ms(), NAME_TIMEOUT_MS + NAME_TICKS_MS - 5);
 }
 
 static void the_timeout_counts_once_the_caller_has_run(void **state)
@@ -225,14 +257,26 @@ static void a_caller_that_never_runs_is_given_up(void **state)
 			 NAME_RUN_MS + NAME_TIMEOUT_MS + NAME_TICKS_MS);
 }
 
-static void a_second_caller_does_not_displace_the_first(void **state)
+static void every_caller_of_a_name_is_watched(void **state)
 {
 	(void)state;
 
 	progress = 70;
 	assert_true(use(name, NAME_USES));
+	sleeper = ++caller;
 	assert_true(use(name, 1));
-	caller++;
+	change("f");
+	assert_int_equal(closed_ms(),
+			 NAME_RUN_MS + NAME_TIMEOUT_MS + NAME_TICKS_MS);
+}
+
+static void a_caller_does_not_displace_another(void **state)
+{
+	(void)state;
+
+	progress = 70;
+	assert_true(use(name, NAME_USES));
+	caller += 1 << 16; /* shares its slot */
 	assert_false(use(name, 1));
 	progress = SLEEPS;
 	assert_true(use(name, 1));
@@ -240,10 +284,14 @@ static void a_second_caller_does_not_displace_the_first(void **state)
 
 static void a_name_keeps_its_place_while_it_may_be_cached(void **state)
 {
-	uint64_t rival = name ^ (1ULL << 40);
+	const uint64_t step = 1ULL << 40; /* keys with the same slots */
+	uint64_t rival = name;
 	(void)state;
 
-	assert_true(use(name, NAME_USES));
+	while (use(rival, NAME_USES) != 0) {
+		rival += step;
+	}
+	assert_int_equal((rival - name) / step, 4);
 	now_ms += NAME_GAP_MS + 1;
 	assert_false(use(rival, NAME_USES));
 	now_ms += NAME_TIMEOUT_MS + NAME_TICKS_MS;
@@ -289,6 +337,74 @@ static void new_rights_make_a_listing_stale(void **state)
 	assert_int_equal(closed_ms(), NAME_LISTING_MS + NAME_TICKS_MS);
 }
 
+/* Use the name every 200 ms for this long, and return the last timeout. */
+static uint32_t use_slowly(uint64_t duration_ms)
+{
+	uint32_t timeout_ms = 0;
+
+	for (; duration_ms > 0; duration_ms -= 200) {
+		now_ms += 200;
+		timeout_ms = use(name, 1);
+	}
+	return timeout_ms;
+}
+
+/* NC5 */
+static void the_timeout_of_a_directory_grows_with_its_use(void **state)
+{
+	(void)state;
+
+	is_directory = true;
+	assert_int_equal(use(name, NAME_USES - 1), 0);
+	assert_int_equal(use(name, 1), 10);
+	assert_int_equal(use_slowly(400), 25);
+	assert_int_equal(use_slowly(2000), 50);
+	change("g");
+	assert_int_equal(closed_ms(), 0);
+	change("f");
+	assert_int_equal(closed_ms(), 50 + NAME_TICKS_MS);
+}
+
+static void a_directory_that_was_idle_begins_anew(void **state)
+{
+	(void)state;
+
+	is_directory = true;
+	use(name, NAME_USES);
+	assert_int_equal(use_slowly(2000), 50);
+	now_ms += NAME_DIRECTORY_GAP_MS + 1;
+	assert_int_equal(use(name, NAME_USES - 1), 0);
+	assert_int_equal(use(name, 1), 10);
+}
+
+/* Otherwise `rm -r` of a tree in constant use would wait long for each one. */
+static void a_wait_shortens_the_timeouts_of_all_directories(void **state)
+{
+	uint64_t other = fs_cache_key_of_name(DIR_INO, bytes_of_text("g"));
+	(void)state;
+
+	is_directory = true;
+	use(name, NAME_USES);
+	assert_int_equal(use_slowly(2000), 50);
+	assert_true(use(other, NAME_USES));
+	change("g");
+	for (unsigned ms = 0; ms < NAME_PAUSE_MS; ms += NAME_GAP_MS) {
+		now_ms += NAME_GAP_MS;
+		assert_int_equal(use(name, 1), 10);
+	}
+	assert_int_equal(use_slowly(400), 25);
+}
+
+/* NC6 */
+static void a_takeover_closes_every_directory(void **state)
+{
+	(void)state;
+
+	dentry_cache_inherit(cache);
+	assert_true(is_closed(OTHER_INO, 1));
+	assert_int_equal(closed_ms(), NAME_DIRECTORY_MS + NAME_TICKS_MS);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -301,13 +417,20 @@ int main(void)
 		TEST(a_snapshot_closes_every_directory),
 		TEST(a_listing_caches_every_name),
 		TEST(the_timeout_does_not_count_before_the_reply),
+		TEST(an_earlier_reply_is_not_taken_for_the_next),
+		TEST(a_caller_that_asks_for_another_name_has_run),
 		TEST(the_timeout_counts_once_the_caller_has_run),
 		TEST(a_caller_that_never_runs_is_given_up),
-		TEST(a_second_caller_does_not_displace_the_first),
+		TEST(every_caller_of_a_name_is_watched),
+		TEST(a_caller_does_not_displace_another),
 		TEST(a_name_keeps_its_place_while_it_may_be_cached),
 		TEST(no_name_is_cached_for_a_while_after_a_wait),
 		TEST(new_rights_close_only_the_directory_of_the_name),
 		TEST(new_rights_make_a_listing_stale),
+		TEST(the_timeout_of_a_directory_grows_with_its_use),
+		TEST(a_directory_that_was_idle_begins_anew),
+		TEST(a_wait_shortens_the_timeouts_of_all_directories),
+		TEST(a_takeover_closes_every_directory),
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/cache/dentry_cache", tests,
