@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.." || exit 1
 sqlite apply list cp large rtt1 rtt20 bulk reader far}"
 # The large file fills a write buffer of RocksDB, so each measurement has one flush.
 : "${LARGE_MIB:=16}" "${LIST_FILES:=1000}" "${WALK_FILES:=300}" "${APPLY_FILES:=100}"
-: "${TURNS:=2}" "${TREE_FILES:=30}" "${TRANSACTIONS:=10}" "${PACED_SECONDS:=1}" "${ECHOES:=3}"
+: "${TURNS:=2}" "${TREE_FILES:=30}" "${TRANSACTIONS:=10}" "${PACED_SECONDS:=2}" "${ECHOES:=3}"
 export SYSTEMS=${SYSTEMS:-leader follower}
 . tests/bench/rounds.sh
 

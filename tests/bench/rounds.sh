@@ -10,12 +10,14 @@ LOOPBACK_ROWS='idle overwrite create append read stat absent flock threads paral
 LOOPBACK_ROWS+=' walk tree sqlite apply list cp large'
 NETWORK_ROWS='rtt1 rtt20 bulk reader far'
 SINGLE_TURN_ROWS='idle apply list bulk reader far'
+# To save time in a whole run. None of these has a target for its time.
+[ -n "${ROWS:-}" ] || SINGLE_TURN_ROWS+=' stat absent flock parallel seen walk cp'
 SIZES=(SECONDS_EACH LARGE_MIB LIST_FILES WALK_FILES TREE_FILES APPLY_FILES TRANSACTIONS
 	PACED_SECONDS ECHOES IDLE_SECONDS)
 : "${ROUNDS:=5}" "${TURNS:=3}" "${ROWS:=$LOOPBACK_ROWS $NETWORK_ROWS}"
 : "${SECONDS_EACH:=0.1}" "${LARGE_MIB:=64}" "${LIST_FILES:=20000}" "${WALK_FILES:=1000}"
 : "${TREE_FILES:=60}" "${APPLY_FILES:=1000}" "${TRANSACTIONS:=20}"
-: "${PACED_SECONDS:=2}" "${ECHOES:=5}" "${IDLE_SECONDS:=10}"
+: "${PACED_SECONDS:=3}" "${ECHOES:=5}" "${IDLE_SECONDS:=10}"
 : "${BENCH_DIR:=$BUILD}" "${BENCH_OUT:=$BUILD/bench}"
 export "${SIZES[@]}" NETWORK_ROWS
 

@@ -61,7 +61,8 @@ without_election() { # ROW COMMAND...: the command gets the term as its last arg
 # Sets NODE to a node that has this role, and OTHER_NODE to one that has not.
 choose_nodes() { # leader|follower TERM
 	if [ "$2" != "${chosen_term:-}" ]; then
-		chosen_leader=$(the_leader) && chosen_follower=$(follower "$chosen_leader") || exit 1
+		chosen_leader=$(the_leader) || exit 1
+		chosen_follower=$(follower "$chosen_leader") || exit 1
 		chosen_term=$2
 	fi
 	NODE=$chosen_leader OTHER_NODE=$chosen_follower

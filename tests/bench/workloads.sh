@@ -99,9 +99,10 @@ row_flock() {
 
 prepare_walk() { program small spread "$HERE" "$WALK_FILES"; }
 row_walk() {
-	local figure lines
+	local figure lines warm_seconds
 	# raftfs lets the kernel cache a directory only after it has been in use.
-	program small walk-stat "$HERE" "$WALK_FILES" "$(times_each "$((NODE ? 5 : 0))")" >/dev/null
+	warm_seconds=$(times_each "$((NODE ? 10 : 0))")
+	program small walk-stat "$HERE" "$WALK_FILES" "$warm_seconds" >/dev/null
 	for figure in walk-stat walk-cat; do
 		count_begin
 		lines=$(program small "$figure" "$HERE" "$WALK_FILES" "$SECONDS_EACH") || exit 1
