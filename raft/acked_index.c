@@ -28,6 +28,10 @@
  *        no leader until 2 * election_ms after its start. The voters that it
  *        knows may all be in earlier terms, because others can have joined
  *        since.
+ *   AI6  A node that connects names its open offer: the highest one that it has
+ *        made as a leader and does not know to be committed. For
+ *        ACKED_INDEX_WAIT_MS after its start, or until it follows a leader and
+ *        has that entry, the receiver votes only for logs that reach it.
  *
  * AI3 never blames a node that has lost nothing. Entries and term are durable
  * before the node acknowledges them. Only the leader of a later term can cut
@@ -63,10 +67,11 @@
  * own log reaches all of theirs, it then votes only for a log that does. After
  * ACKED_INDEX_WAIT_MS it no longer waits, because voters may never come back.
  *
- * That wait also protects an entry that the node had committed early, if its
- * acknowledgment was lost. No acked index covers such an entry, but the leader
- * has saved it. To record each offer as acknowledged would blame nodes that
- * have lost nothing.
+ * A node may have committed an entry early, and its acknowledgment may be lost.
+ * No acked index covers that entry. To record each offer as acknowledged would
+ * blame nodes that have lost nothing, and could cost them their vote for good.
+ * So AI6 sets the same condition for a limited time. The node that names the
+ * offer has saved the entry, and can be elected.
  *
  * A node that was the only voter when its image was made knows of no member to
  * wait for. If members have joined since, they try to connect to it. So the
@@ -77,7 +82,8 @@
  *   - All members that know of an acknowledgment are gone for good, or have
  *     lost their newest acked indexes in a power cut.
  *   - The acknowledgment of an early commit was lost, and the node has not got
- *     the entry again when its wait ends.
+ *     the entry again when AI6 ends. If the leader has restarted too, it names
+ *     no open offer, and only the wait for all voters protects the entry.
  *   - The disk has gone back by so little that the driver does not notice
  *     (raft_boot.old). Until the node learns that its log does not reach its
  *     own acked index, it votes and answers leaders as after any restart.
@@ -197,6 +203,17 @@ struct raft_acked_index raft_acked_index_of(const struct raft *r, raft_id id)
 	return acked;
 }
 
+struct raft_pos raft_open_offer(const struct raft *r)
+{
+	struct raft_pos committed = {runs_term(&r->runs, r->commit), r->commit};
+	struct raft_pos offer = r->acked_indexes.open_offer;
+
+	if (r->offered != 0) {
+		offer = (struct raft_pos){r->hard.term, r->offered};
+	}
+	return is_before(committed, offer) ? offer : (struct raft_pos){0};
+}
+
 void acked_index_keep(struct raft *r)
 {
 	struct raft_acked_index now;
@@ -207,6 +224,7 @@ void acked_index_keep(struct raft *r)
 		now = acknowledged(r, &r->peer[i]);
 		take(r, &now);
 	}
+	r->acked_indexes.open_offer = raft_open_offer(r);
 }
 
 /* The leader has saved whatever it offers (early_commit.c, EC1). */
@@ -338,6 +356,7 @@ void acked_index_greet(struct raft *r, raft_id peer,
 	if (p != NULL) {
 		p->greeted = true;
 		p->end = g->last;
+		p->open_offer = g->open_offer;
 	}
 	if (g->term > r->acked_indexes.term) {
 		r->acked_indexes.term = g->term;
@@ -405,9 +424,11 @@ static bool reaches(const struct raft *r, struct raft_pos pos)
 	if (is_before(pos, acked_index_lost(r))) {
 		return false;
 	}
-	for (i = 0; is_waiting(r) && i < r->peer_count; i++) {
-		if (is_other_voter(r, &r->peer[i]) &&
-		    is_before(pos, r->peer[i].end)) {
+	for (i = 0; r->now < waits_until(r) && i < r->peer_count; i++) {
+		const struct raft_progress *p = &r->peer[i];
+
+		if (is_other_voter(r, p) &&
+		    is_before(pos, is_doubtful(r) ? p->end : p->open_offer)) {
 			return false;
 		}
 	}
@@ -419,8 +440,10 @@ static bool reaches(const struct raft *r, struct raft_pos pos)
  * vote. */
 void acked_index_on_leader(struct raft *r)
 {
-	if (r->role == RAFT_LEADER || !is_doubtful(r) ||
-	    (has_met_all(r) && reaches(r, runs_last_pos(&r->runs)))) {
+	bool is_informed = !is_doubtful(r) || has_met_all(r);
+
+	if (r->role == RAFT_LEADER ||
+	    (is_informed && reaches(r, runs_last_pos(&r->runs)))) {
 		r->acked_indexes.until = 0;
 	}
 }
@@ -458,5 +481,8 @@ bool acked_index_may_stand(const struct raft *r)
 
 raft_ms acked_index_deadline(const struct raft *r)
 {
-	return is_waiting(r) ? waits_until(r) : RAFT_NEVER;
+	bool waits = r->now < waits_until(r) &&
+		     (is_doubtful(r) || !reaches(r, runs_last_pos(&r->runs)));
+
+	return waits ? waits_until(r) : RAFT_NEVER;
 }

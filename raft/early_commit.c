@@ -44,7 +44,7 @@
  * still be truncated. Until then the read waits as long as a write would.
  *
  * An early commit is known only to the member until its acknowledgment arrives.
- * acked_index.c says what follows if a disk goes back in that time.
+ * acked_index.c, AI1 and AI6, protect it from a disk that goes back in time.
  *
  * A joint configuration lasts one round trip and needs two majorities, so it
  * gets no offers. An uncommitted one gets none, so that the leader is always the
@@ -138,20 +138,14 @@ void early_commit_on_append(struct raft *r, const struct raft_msg *m)
 	}
 }
 
-/* What was revoked in an earlier term may have been replaced since. */
-static raft_index revoked(const struct raft *r)
-{
-	struct raft_pos pos = r->read_lease.revoked;
-
-	return pos.term == r->hard.term ? pos.index : 0;
-}
-
 void early_commit_flush(struct raft *r)
 {
 	raft_index index = smaller(r->offer.index, r->saves.index); /* EC2 */
 
+	/* EC3. This start has reported to this leader, so what it has revoked is
+	 * of the leader's log. */
 	if (r->offer.start != 0) {
-		index = smaller(index, revoked(r)); /* EC3 */
+		index = smaller(index, r->read_lease.revoked.index);
 	}
 	if (index <= r->commit || snapshot_is_loading(r) ||
 	    runs_term(&r->runs, index) != r->hard.term) {
@@ -159,5 +153,4 @@ void early_commit_flush(struct raft *r)
 	}
 	commit_advance(r, index);
 	acked_index_on_early_commit(r);
-	r->counters.early_commits++;
 }

@@ -79,10 +79,12 @@ struct raft_progress {
 	uint64_t read_round;
 	raft_index read_index;
 	/* For acked_index.c. greeted: the member has connected since this node
-	 * started, and its log ended at `end` then. acked_index_cursor chooses
-	 * whose acked index is sent to this member next. */
+	 * started, and its log ended at `end` then. open_offer is from the same
+	 * greeting. acked_index_cursor chooses whose acked index is sent to this
+	 * member next. */
 	bool greeted;
 	struct raft_pos end;
+	struct raft_pos open_offer;
 	uint32_t acked_index_cursor;
 	/* The number of the member's repair, and the log index that it must
 	 * reach before it votes again (repair.c). 0: it is not under repair. */

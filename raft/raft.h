@@ -102,6 +102,7 @@ struct raft_greeting {
 	raft_term term;
 	struct raft_pos last;
 	struct raft_acked_index acked_index;
+	struct raft_pos open_offer; /* raft_open_offer() */
 };
 
 struct raft_event {
@@ -450,6 +451,10 @@ raft_ms raft_deadline(const struct raft *r);
 /* The acked index that this node has for a member. The driver sends it when it
  * connects to that member. */
 struct raft_acked_index raft_acked_index_of(const struct raft *r, raft_id id);
+/* The highest offer that this node has made as a leader, if it does not know
+ * that entry to be committed (acked_index.c, AI6). index 0: there is none. The
+ * driver sends it when it connects to a member. */
+struct raft_pos raft_open_offer(const struct raft *r);
 /* Fill in all acked indexes and return their number. The driver saves them now
  * and then for the next raft_boot. */
 size_t raft_acked_indexes(const struct raft *r,

@@ -107,7 +107,8 @@ struct acked_indexes {
 	raft_term booted;     /* the term in which this node started */
 	struct raft_pos held; /* the furthest end of the log since the start */
 	raft_term term;	      /* the highest of the terms in greetings */
-	bool old;	      /* raft_boot.old: votes may have been forgotten */
+	struct raft_pos open_offer; /* when this node last stepped down */
+	bool old;      /* raft_boot.old: votes may have been forgotten */
 	raft_ms until; /* end of the wait for missing voters; 0: it is over */
 };
 

@@ -47,7 +47,6 @@ struct raft_counters {
 	uint64_t prevotes_refused, votes_refused;
 	uint64_t appends_sent, appends_rejected, messages_ignored;
 	uint64_t proposals_refused;
-	uint64_t early_commits; /* steps in which an offer was taken */
 };
 
 struct raft_status {

@@ -112,6 +112,8 @@ static void fill_greeting(raft_Hello *message, const struct raft_greeting *g)
 	message->term = g->term;
 	message->last_term = g->last.term;
 	message->last_index = g->last.index;
+	message->open_offer_term = g->open_offer.term;
+	message->open_offer_index = g->open_offer.index;
 	message->has_acked_index = g->acked_index.id != 0;
 	message->acked_index = acked_index_of(&g->acked_index);
 }

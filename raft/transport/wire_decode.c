@@ -214,6 +214,8 @@ static bool greeting_valid(const raft_Hello *message)
 	return number_valid(message->term) &&
 	       number_valid(message->last_term) &&
 	       number_valid(message->last_index) &&
+	       number_valid(message->open_offer_term) &&
+	       number_valid(message->open_offer_index) &&
 	       acked_index_valid(&message->acked_index);
 }
 
@@ -271,6 +273,8 @@ static bool decode_hello(pb_istream_t *stream, struct wire_hello *out)
 		.term = message.term,
 		.last = {message.last_term, message.last_index},
 		.acked_index = read_acked_index(&message.acked_index),
+		.open_offer = {message.open_offer_term,
+			       message.open_offer_index},
 	};
 	out->process_nonce = message.process_nonce;
 	read_levels(&message, out);

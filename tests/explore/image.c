@@ -229,6 +229,7 @@ static void settle_acked_indexes(struct raft *r, const struct bounds *bounds)
 		return;
 	}
 	sort_acked_indexes(n);
+	n->open_offer = (struct raft_pos){0}; /* every rewound disk is old */
 	if (n->held.term < end.term ||
 	    (n->held.term == end.term && n->held.index <= end.index)) {
 		n->held = (struct raft_pos){0};

@@ -141,6 +141,7 @@ void restored_greet(const struct node *n, raft_id target,
 		.term = n->raft.term,
 		.last = {raft_term_at(n->core, n->raft.last), n->raft.last},
 		.acked_index = raft_acked_index_of(n->core, target),
+		.open_offer = raft_open_offer(n->core),
 	};
 }
 

@@ -343,6 +343,48 @@ static void a_late_heartbeat_does_not_end_the_wait_for_a_voter(void **state)
 	single_core_deinit(&s);
 }
 
+/* This node may have committed entry 4 early. Its leader, node 3, has no acked
+ * index for that if the acknowledgment was lost. */
+static void an_old_disk_waits_until_it_has_caught_up(void **state)
+{
+	(void)state;
+
+	given_restart(3, true);
+	connect(2, plain);
+	connect(3, (struct raft_greeting){.term = 3, .last = {3, 4}});
+	single_core_clock(&s, 2 * (raft_ms)s.config.election_ms);
+	single_core_recv(&s, (struct raft_msg){.kind = RAFT_APPEND,
+					       .from = 3,
+					       .term = 3,
+					       .pos = {3, 3},
+					       .last = 3});
+	assert_int_equal(single_core_status(&s).leader, 3);
+	wait_quiet();
+	assert_false(is_granted(RAFT_VOTE, 4, (struct raft_pos){3, 3}));
+	assert_true(is_granted(RAFT_VOTE, 5, (struct raft_pos){3, 4}));
+	single_core_deinit(&s);
+}
+
+/* The same with an image that is too new to be noticed. Node 3 has stepped down. */
+static void
+a_restarted_node_votes_only_for_logs_with_an_open_offer(void **state)
+{
+	(void)state;
+
+	given_restart(3, false);
+	connect(3, (struct raft_greeting){
+			   .term = 3, .last = {3, 5}, .open_offer = {3, 4}});
+	single_core_clock(&s, 2 * (raft_ms)s.config.election_ms);
+	assert_int_equal(single_core_status(&s).role, RAFT_FOLLOWER);
+	assert_false(is_granted(RAFT_PREVOTE, 4, (struct raft_pos){3, 3}));
+	assert_true(is_granted(RAFT_PREVOTE, 4, (struct raft_pos){3, 4}));
+	/* It may have lost nothing, and node 3 may be gone. */
+	assert_int_equal(raft_deadline(s.core), 11000);
+	single_core_clock(&s, 11000 - s.now);
+	assert_int_equal(single_core_status(&s).role, RAFT_PRECANDIDATE);
+	single_core_deinit(&s);
+}
+
 /* --- Leaders that may have been replaced (acked_index.c, AI5) ------------- */
 
 static bool is_answered(raft_term term)
@@ -476,6 +518,9 @@ int main(void)
 			an_old_disk_does_not_stand_in_a_forgotten_term),
 		cmocka_unit_test(
 			a_late_heartbeat_does_not_end_the_wait_for_a_voter),
+		cmocka_unit_test(an_old_disk_waits_until_it_has_caught_up),
+		cmocka_unit_test(
+			a_restarted_node_votes_only_for_logs_with_an_open_offer),
 		cmocka_unit_test(
 			an_old_disk_takes_no_snapshot_of_a_replaced_leader),
 		cmocka_unit_test(

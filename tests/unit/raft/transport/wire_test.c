@@ -69,6 +69,9 @@ static void assert_same(const struct raft_msg *a, const struct raft_msg *b)
 	assert_int_equal(a->last, b->last);
 	assert_int_equal(a->commit, b->commit);
 	assert_int_equal(a->settled, b->settled);
+	assert_int_equal(a->offer.index, b->offer.index);
+	assert_int_equal(a->offer.start, b->offer.start);
+	assert_int_equal(a->takes_offers, b->takes_offers);
 	assert_int_equal(a->round, b->round);
 	assert_int_equal(a->time, b->time);
 	assert_int_equal(a->refusal, b->refusal);
@@ -112,6 +115,8 @@ static void every_field_of_a_reply_comes_through(void **state)
 		.commit = 5,
 		.settled = 6,
 		.acked_index = {7, 9, {8, 10}},
+		.offer = {11, UINT64_MAX},
+		.takes_offers = true,
 		.round = 7,
 		.reject = true,
 		.lease = true,
