@@ -105,7 +105,7 @@ untold() { # WHAT SED: in the document
 planted "a bug is gone" '/^26 /d'
 planted "a bug with letters is gone" '/^31/d'
 planted "the last bug is gone" '/^77/d'
-planted "a bug that is not in the document" '$a99 none : x'
+planted "a bug that is not in the document" '$a999 none : x'
 planted "no reason" 's/^6 *none .*/6 none/'
 planted "an empty reason" 's/^6 *none .*/6 none : /'
 planted "not done yet" 's/^26 .*/26 pending : later/'
@@ -125,7 +125,7 @@ planted "a watched test that does not exist" \
 planted "no bounds" 's/^1  *explore .*/1 explore : x/'
 planted "no seeds" 's/^31  *sim .*/31 sim 7 : x/'
 untold "a bug that the document lacks" 's/^- \*\*26\*\* /- /'
-untold "a bug that only the document has" 's/^- \*\*26\*\* /- **99** /'
+untold "a bug that only the document has" 's/^- \*\*26\*\* /- **999** /'
 untold "a bug without a test in the document" '/07-logs-ordered/d'
 untold "a test of another bug in the document" 's/07-logs-ordered.*txt/08-x.txt/'
 exit "$rc"

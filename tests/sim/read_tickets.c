@@ -28,6 +28,11 @@ void read_tickets_answer(struct read_tickets *t, int node,
 				 (unsigned long)action->read.index,
 				 (unsigned long)asked.floor);
 		}
+		if (action->read.index > invariants_committed()) {
+			sim_fail("RP8 %s reads at %lu, which is not committed",
+				 sim_name(node),
+				 (unsigned long)action->read.index);
+		}
 		t->at[i] = t->at[--t->count];
 		return;
 	}

@@ -45,6 +45,8 @@ void core_cluster_check_read(struct core_cluster *w,
 		return;
 	}
 	CHECK(action->read.index >= t->least || w->is_forked); /* RP8 */
+	CHECK(action->read.index <= w->record.committed ||
+	      w->is_forked); /* RP8 */
 	w->reads_done++;
 }
 

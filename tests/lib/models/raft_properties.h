@@ -20,9 +20,10 @@
  *   RP6  A committed entry was durable on a majority of the voters when it was
  *        committed.
  *   RP7  What a leader counts as matched by a peer is durable there.
- *   RP8  A read index is not older than what any node had committed when the
- *        read was requested (Raft thesis, section 6.4). The same holds for the
- *        commit index of a leader that may answer reads without a message.
+ *   RP8  A read index is committed, and not older than what any node had
+ *        committed when the read was requested (Raft thesis, section 6.4). The
+ *        same holds for the commit index of a leader that may answer reads
+ *        without a message.
  *   RP9  Whichever node commits an entry first commits up to an entry of its
  *        own term (Raft paper, section 5.4.2). If it is not the leader, it has
  *        saved that entry, and the newest committed configuration stays the

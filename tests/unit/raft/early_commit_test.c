@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: an offer costs no message, and a member that cannot use one is told
+ * of the commit as before (raft/early_commit.c). Node 2 is the proposer. The
+ * scenarios 95 to 103 show the conditions of safety. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "raft/raft_internal.h"
+#include "tests/unit/raft/single_core.h"
+
+static struct single_core s;
+static bool takes_offers; /* node 2 */
+
+static void acknowledge(raft_index match)
+{
+	single_core_recv(&s, (struct raft_msg){.kind = RAFT_APPEND_REPLY,
+					       .from = 2,
+					       .term = 2,
+					       .pos.index = match,
+					       .last = match,
+					       .round = 1,
+					       .takes_offers = takes_offers});
+}
+
+static int set_up(void **state)
+{
+	(void)state;
+	single_core_init_leader(&s);
+	s.core->config.notice_ms = 3;
+	takes_offers = true;
+	acknowledge(2);
+	single_core_clock(&s, 3);
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	single_core_deinit(&s);
+	return 0;
+}
+
+/* The leader appends and saves an entry of node 2. */
+static void forward(void)
+{
+	const uint32_t size = 10;
+	const raft_id origin = 2;
+	struct raft_event ev = {
+		.kind = RAFT_EV_PROPOSE,
+		.propose = {.sizes = &size,
+			    .count = 1,
+			    .origins = &origin,
+			    .origin_count = 1},
+	};
+
+	assert_int_equal(single_core_step(&s, ev), 0);
+	single_core_save_newest(&s);
+}
+
+/* Return the append that the last step has sent to node 2, or zeros. */
+static struct raft_msg sent(void)
+{
+	const struct raft_action *action =
+		single_core_sent(&s, RAFT_APPEND, 2, 0);
+
+	assert_null(single_core_sent(&s, RAFT_APPEND, 2, 1));
+	return action != NULL ? action->send : (struct raft_msg){0};
+}
+
+static void the_offer_takes_the_place_of_the_notice(void **state)
+{
+	(void)state;
+	forward();
+	assert_int_equal(sent().offer.index, 3);
+	acknowledge(3);
+	assert_int_equal(single_core_status(&s).commit, 3);
+	assert_int_equal(sent().kind, RAFT_MSG_NONE);
+	single_core_clock(&s, 10);
+	assert_int_equal(sent().kind, RAFT_MSG_NONE);
+}
+
+static void entries_of_others_are_not_offered(void **state)
+{
+	(void)state;
+	assert_int_equal(single_core_propose(&s), 0);
+	single_core_save_newest(&s);
+	assert_int_equal(sent().kind, RAFT_MSG_NONE);
+}
+
+static void an_earlier_release_gets_the_notice_and_no_offer(void **state)
+{
+	(void)state;
+	takes_offers = false;
+	acknowledge(2);
+	forward();
+	assert_int_equal(sent().kind, RAFT_MSG_NONE);
+	acknowledge(3);
+	assert_int_equal(sent().commit, 3);
+}
+
+static void a_holder_that_does_not_revoke_gets_the_notice(void **state)
+{
+	(void)state;
+	single_core_recv(&s, (struct raft_msg){.kind = RAFT_READ_LEASE_REPORT,
+					       .from = 2,
+					       .term = 2,
+					       .pos = {2, 2},
+					       .round = 7,
+					       .lease = true});
+	single_core_clock(&s, 490);
+	forward();
+	assert_int_equal(sent().offer.start, 7);
+	acknowledge(3);
+	assert_int_equal(single_core_status(&s).commit, 2);
+	single_core_clock(&s, 10);
+	assert_int_equal(sent().commit, 3);
+}
+
+static void an_offer_is_repeated_over_a_new_connection(void **state)
+{
+	(void)state;
+	forward();
+	single_core_step(&s,
+			 (struct raft_event){.kind = RAFT_EV_LINK,
+					     .link = {.peer = 2, .up = true}});
+	single_core_recv(&s, (struct raft_msg){.kind = RAFT_APPEND_REPLY,
+					       .from = 2,
+					       .term = 2,
+					       .pos.index = 2,
+					       .last = 3,
+					       .takes_offers = true});
+	assert_int_equal(sent().offer.index, 3);
+}
+
+/* Reads would wait for it, however slow the link is. */
+static void an_entry_that_was_not_sent_is_not_offered(void **state)
+{
+	(void)state;
+	for (uint32_t i = 0; i < s.config.inflight_messages; i++) {
+		forward();
+	}
+	assert_int_equal(sent().offer.index, 6);
+	forward();
+	assert_int_equal(sent().kind, RAFT_MSG_NONE);
+	assert_int_equal(read_index_now(s.core), 6);
+}
+
+static void an_offer_is_open_until_it_is_known_to_be_committed(void **state)
+{
+	(void)state;
+	forward();
+	acknowledge(3);
+	assert_int_equal(raft_open_offer(s.core).index, 0);
+	forward();
+	assert_int_equal(raft_open_offer(s.core).index, 4);
+	single_core_clock(&s, s.config.election_ms);
+	assert_int_equal(single_core_status(&s).role, RAFT_FOLLOWER);
+	assert_int_equal(raft_open_offer(s.core).term, 2);
+	assert_int_equal(raft_open_offer(s.core).index, 4);
+	single_core_append(&s, 3, POS(2, 4), 5, LOG(3));
+	assert_int_equal(raft_open_offer(s.core).index, 0);
+}
+
+/* An empty append may overtake the entries that its offer names. */
+static void an_offer_does_not_outlast_its_term(void **state)
+{
+	(void)state;
+	single_core_deinit(&s);
+	single_core_init(&s, 3, 1, 1, LOG(1));
+	single_core_recv(&s, (struct raft_msg){.kind = RAFT_APPEND,
+					       .from = 2,
+					       .term = 1,
+					       .pos = {1, 1},
+					       .last = 1,
+					       .offer.index = 2});
+	single_core_append(&s, 2, POS(1, 1), 1, LOG(2));
+	single_core_save_newest(&s);
+	assert_int_equal(single_core_status(&s).saved, 2);
+	assert_int_equal(single_core_status(&s).commit, 1);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+	const struct CMUnitTest tests[] = {
+		TEST(the_offer_takes_the_place_of_the_notice),
+		TEST(entries_of_others_are_not_offered),
+		TEST(an_earlier_release_gets_the_notice_and_no_offer),
+		TEST(a_holder_that_does_not_revoke_gets_the_notice),
+		TEST(an_offer_is_repeated_over_a_new_connection),
+		TEST(an_entry_that_was_not_sent_is_not_offered),
+		TEST(an_offer_is_open_until_it_is_known_to_be_committed),
+		TEST(an_offer_does_not_outlast_its_term),
+	};
+
+	return cmocka_run_group_tests_name("raft/early_commit", tests, NULL,
+					   NULL);
+}
