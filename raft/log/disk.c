@@ -89,11 +89,10 @@ static int directory_fd(struct disk *d)
 	return CONTAINER_OF(d, struct directory, disk)->fd;
 }
 
-static int file_open(struct disk *d, const char *name, bool create,
+static int open_with(struct disk *d, const char *name, int flags,
 		     struct disk_file **file)
 {
-	int flags = O_RDWR | O_CLOEXEC | (create ? O_CREAT | O_EXCL : 0);
-	int fd = openat(directory_fd(d), name, flags, 0600);
+	int fd = openat(directory_fd(d), name, flags | O_CLOEXEC, 0600);
 
 	if (fd < 0) {
 		return status_of_errno(errno);
@@ -101,6 +100,37 @@ static int file_open(struct disk *d, const char *name, bool create,
 	*file = mem_alloc(sizeof **file);
 	(*file)->fd = fd;
 	return 0;
+}
+
+static int file_open(struct disk *d, const char *name, bool create,
+		     struct disk_file **file)
+{
+	return open_with(d, name, O_RDWR | (create ? O_CREAT | O_EXCL : 0),
+			 file);
+}
+
+/* Many file systems accept O_DIRECT and then gain nothing by it, or do not keep
+ * it coherent with reads through the page cache. So it is used only on those
+ * that state its alignment, as ext4 and XFS do. */
+static bool supports_direct(struct disk *d, const char *name)
+{
+	struct statx st;
+
+	return statx(directory_fd(d), name, 0, STATX_DIOALIGN, &st) == 0 &&
+	       (st.stx_mask & STATX_DIOALIGN) != 0 &&
+	       st.stx_dio_offset_align != 0 &&
+	       st.stx_dio_offset_align <= DISK_BLOCK_BYTES &&
+	       st.stx_dio_mem_align <= DISK_BLOCK_BYTES;
+}
+
+static int file_open_direct(struct disk *d, const char *name,
+			    struct disk_file **file)
+{
+	if (!supports_direct(d, name)) {
+		errno = EINVAL;
+		return STATUS_IO;
+	}
+	return open_with(d, name, O_WRONLY | O_DIRECT, file);
 }
 
 static void file_close(struct disk_file *file)
@@ -167,14 +197,21 @@ static int file_write(struct disk_file *file, uint64_t at, const void *data,
 	return 0;
 }
 
-static int file_sync(struct disk_file *file)
-{
-	return status_of(fdatasync(file->fd));
-}
-
 static void file_reread(struct disk_file *file)
 {
 	(void)posix_fadvise(file->fd, 0, 0, POSIX_FADV_DONTNEED);
+}
+
+/* After a failure, the cached pages may also be wrong about which of their
+ * blocks have ever been written. The next write must not rely on them. */
+static int file_sync(struct disk_file *file)
+{
+	int rc = status_of(fdatasync(file->fd));
+
+	if (rc != 0) {
+		file_reread(file); /* leaves errno as it is */
+	}
+	return rc;
 }
 
 static int file_rename(struct disk *d, const char *from, const char *to)
@@ -266,6 +303,7 @@ int disk_system(const char *path, struct disk **disk)
 {
 	static const struct disk_ops ops = {
 		.open = file_open,
+		.open_direct = file_open_direct,
 		.close = file_close,
 		.size = file_size,
 		.read = file_read,

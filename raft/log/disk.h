@@ -17,6 +17,8 @@
 #include "base/bytes.h"
 #include "base/check.h"
 
+enum { DISK_BLOCK_BYTES = 4096 }; /* the unit of open_direct() */
+
 struct disk_file; /* an open file, opaque */
 
 struct disk {
@@ -28,6 +30,13 @@ struct disk_ops {
 	 * STATUS_EXISTS if the name is taken. */
 	int (*open)(struct disk *d, const char *name, bool create,
 		    struct disk_file **file);
+	/* Open an existing file for writes that bypass the page cache. They
+	 * still need a sync, through this open file or another one. Their
+	 * offset, size and address are multiples of DISK_BLOCK_BYTES.
+	 * STATUS_IO with EINVAL, here or from a write: the file system does not
+	 * support that. */
+	int (*open_direct)(struct disk *d, const char *name,
+			   struct disk_file **file);
 	void (*close)(struct disk_file *file);
 	int (*size)(struct disk_file *file, uint64_t *size);
 	/* Read all of it or fail; STATUS_SHORT past the end of the file. Any

@@ -6,6 +6,7 @@
 #include "raft/log/log.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/mem.h"
 #include "raft/log/log_internal.h"
@@ -260,9 +261,7 @@ static struct record_place next_place(struct log *log)
 	return place;
 }
 
-/* Only the saver adds segments, so it may read the last one without the
- * mutex. */
-static struct segment *last_segment(struct log *log)
+const struct segment *log_segment_in_use(const struct log *log)
 {
 	return log->segments[log->segment_count - 1];
 }
@@ -324,7 +323,7 @@ int log_erase(struct log *log, struct disk_file *file, uint32_t at,
  * record in the next segment would contradict the remains. */
 static int erase_remains(struct log *log)
 {
-	const struct segment *s = last_segment(log);
+	const struct segment *s = log_segment_in_use(log);
 	char name[SEGMENT_NAME_BYTES];
 	int rc;
 
@@ -340,16 +339,17 @@ static int erase_remains(struct log *log)
 	return 0;
 }
 
+/* The disk gets whole blocks, so the remains reach to the end of one. */
 static int write_record(struct log *log, const struct record *r)
 {
-	const struct segment *s = last_segment(log);
+	const struct segment *s = log_segment_in_use(log);
+	uint32_t to = log_block_end(log->end + r->size);
 	char name[SEGMENT_NAME_BYTES];
 	int rc;
 
 	segment_name(s->number, name);
-	log->remains = r->size;
-	rc = log->disk->ops->write(s->file, log->end, log->scratch.data,
-				   r->size);
+	log->remains = MIN(to, s->bytes) - log->end;
+	rc = log_write(log, buffer_bytes(&log->scratch));
 	if (rc != 0) {
 		return log_trouble(log, rc, name, "write");
 	}
@@ -372,7 +372,8 @@ int log_save(struct log *log, const struct log_record *record)
 	}
 	CHECK(size <= log->segment_bytes - SEGMENT_HEADER_BYTES);
 	rc = erase_remains(log);
-	if (rc == 0 && size > last_segment(log)->bytes - log->end) {
+	if (rc == 0 && size > log_segment_in_use(log)->bytes - log->end) {
+		log_expect(log, size);
 		rc = log_advance(log);
 	}
 	if (rc == 0) {
@@ -405,6 +406,7 @@ void log_close(struct log *log)
 	if (log == NULL) {
 		return;
 	}
+	log_writer_close(log);
 	for (size_t i = 0; i < log->segment_count; i++) {
 		CHECK(log->segments[i]->references == 1);
 		log_segment_close(log, log_segment_unref(log->segments[i]));

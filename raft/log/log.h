@@ -2,8 +2,8 @@
 /* log.h - the durable Raft log: term, vote, commit index and entries.
  *
  * The log is a sequence of segment files ("log-%016x", the number in hex) of
- * one fixed size. A segment is filled with zeros before use. So a save is one
- * write and one fdatasync inside allocated blocks, and space that was never
+ * one fixed size. A segment is allocated and all zero before use. So a save is
+ * one write and one fdatasync inside allocated blocks, and space that was never
  * written is known to be zero. A save is one record {term, vote, keep, commit,
  * entries}. Its checksum is chained to the record before it and depends on the
  * number of the segment.
@@ -153,7 +153,7 @@ MUST_USE int log_reset(struct log *log, struct raft_pos pos);
 
 /* The next segment is usually prepared in advance, by one other thread
  * (preparer.h). If it is not ready when a save needs it, the save prepares it.
- * When log_wants_spare() is true, log_prepare() writes the zeros. A failure
+ * When log_wants_spare() is true, log_prepare() makes the file. A failure
  * (STATUS_NO_SPACE and others) has no effect on the log. Any thread. */
 bool log_wants_spare(struct log *log);
 MUST_USE int log_prepare(struct log *log);

@@ -13,7 +13,7 @@
 
 #include "raft/log/segment.h"
 
-#define SPARE_NAME "log-spare"	 /* zero-written and synced, to be renamed */
+#define SPARE_NAME "log-spare"	 /* all zero and synced, to be renamed */
 #define SPARE_NEW_NAME "log-new" /* a spare that is not finished */
 
 struct place {
@@ -34,6 +34,17 @@ struct segment {
 
 enum spare { SPARE_NONE, SPARE_BUSY, SPARE_READY };
 
+/* What log_write.c knows about the segment in use. */
+struct log_writer {
+	struct disk_file *direct; /* NULL: use the page cache */
+	uint32_t written;	  /* later blocks may be only allocated */
+	/* `blocks` begins with the part of a block that ends at this offset in
+	 * the segment; 0: it does not. */
+	uint32_t front_end;
+	uint8_t *blocks; /* aligned, within `memory` */
+	uint8_t *memory;
+};
+
 struct log {
 	struct disk *disk;
 	uint32_t segment_bytes; /* of new ones */
@@ -49,12 +60,17 @@ struct log {
 	uint32_t remains;
 	uint64_t retiring; /* segment still to be removed; 0: none */
 	bool is_poisoned;
+	struct log_writer writer;
 	struct buffer scratch;
 	struct buffer problem;
+
+	/* Only the thread that has made the spare busy. */
+	bool is_spare_written; /* it is known to be more than allocated */
 
 	pthread_mutex_t mutex; /* for all below; not held during disk I/O */
 	pthread_cond_t spare_settled; /* `spare` is no longer busy */
 	enum spare spare;
+	bool has_large_records; /* a large record has begun the last segment */
 	struct raft_hard hard;
 	raft_index commit;
 	struct raft_pos base;
@@ -84,6 +100,10 @@ MUST_USE int log_erase(struct log *log, struct disk_file *file, uint32_t at,
 MUST_USE int log_trouble(struct log *log, int rc, const char *name,
 			 const char *what);
 
+/* The last segment. The saver only: nobody else adds or drops segments, so it
+ * needs no mutex. */
+const struct segment *log_segment_in_use(const struct log *log);
+
 /* The caller holds the mutex: */
 raft_index log_last(const struct log *log);
 const struct place *log_place(const struct log *log, raft_index index);
@@ -92,7 +112,21 @@ const struct place *log_place(const struct log *log, raft_index index);
 struct segment *log_segment_unref(struct segment *s);
 void log_segment_close(struct log *log, struct segment *s); /* NULL is fine */
 
+/* log_write.c. The saver only. */
+
+/* The offset, rounded up to whole blocks. */
+uint32_t log_block_end(uint32_t at);
+/* Turn to the segment in use, whose first `written` bytes are known to be more
+ * than allocated. */
+void log_writer_open(struct log *log, uint32_t written);
+void log_writer_close(struct log *log); /* also if it was not opened */
+/* Write the record at log->end, without a sync. */
+MUST_USE int log_write(struct log *log, struct bytes record);
+
 /* log_segments.c */
+
+/* Prepare the segments from now on for records of that size. */
+void log_expect(struct log *log, size_t record_size);
 
 /* Begin the next segment, from the spare or from a new file. STATUS_NO_SPACE:
  * the disk has no space for it, nothing has changed, and the caller may try

@@ -478,6 +478,8 @@ int log_open(const struct log_config *config, struct log **log,
 
 	if (rc == 0 && r.found.count == 0) {
 		rc = create_empty(r.log, config->seed);
+	} else if (rc == 0) {
+		log_writer_open(r.log, r.log->end);
 	}
 	buffer_append_bytes(problem, buffer_bytes(&r.log->problem));
 	if (r.file != NULL) {

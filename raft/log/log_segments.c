@@ -3,7 +3,7 @@
  *
  *   nothing, or a retired segment
  *     -> "log-new"     log_retire(): renamed; spare_make(): created
- *     -> "log-spare"   spare_make(): zeros written and synced, then renamed
+ *     -> "log-spare"   spare_make(): made zero and synced, then renamed
  *     -> "log-NUMBER"  log_advance(): header written and synced, then renamed
  *                      and the directory synced, before its first record
  *     -> retired       log_retire(): oldest first, each durably
@@ -12,7 +12,12 @@
  * So after a power cut at any point, a file with the name of a segment has a
  * complete header, and the spare is zero after its first block. The thread that
  * sets log->spare to SPARE_BUSY owns the files log-new and log-spare until it
- * calls spare_settle(). */
+ * calls spare_settle().
+ *
+ * Written zeros spare each sync of a record the write of metadata, but double
+ * the bytes that go to the disk. While records are large, the spare is
+ * therefore a new file that is only allocated. It reads as zeros, too, and has
+ * its space. */
 #include <errno.h>
 #include <sys/param.h>
 
@@ -25,7 +30,57 @@ enum {
 	ZERO_WRITE_BYTES = 256 << 10,
 	/* A save in the meantime does not wait for the whole segment. */
 	ZERO_SYNC_BYTES = 1 << 20,
+	LARGE_SHARE = 32, /* of a segment; a record above it is large */
+	/* With less free space than this, a retired segment is not given up for
+	 * a new file, because another program might take its space. */
+	FREE_SEGMENTS_MIN = 8,
 };
+
+void log_expect(struct log *log, size_t record_size)
+{
+	pthread_mutex_lock(&log->mutex);
+	log->has_large_records = record_size > log->segment_bytes / LARGE_SHARE;
+	pthread_mutex_unlock(&log->mutex);
+}
+
+static bool should_allocate(struct log *log)
+{
+	uint64_t free, total;
+	bool has_large_records;
+
+	pthread_mutex_lock(&log->mutex);
+	has_large_records = log->has_large_records;
+	pthread_mutex_unlock(&log->mutex);
+	return has_large_records &&
+	       log->disk->ops->space(log->disk, &free, &total) == 0 &&
+	       free / FREE_SEGMENTS_MIN >= log->segment_bytes;
+}
+
+/* Replace log-new by a file that is allocated, if that is better than writing
+ * zeros and the file system can do it. */
+static int allocate_new(struct log *log)
+{
+	struct disk *disk = log->disk;
+	int rc;
+
+	log->is_spare_written = true;
+	if (!should_allocate(log)) {
+		return 0;
+	}
+	rc = disk->ops->allocate(disk, SPARE_NEW_NAME, log->segment_bytes);
+	if (rc == STATUS_EXISTS) {
+		rc = disk->ops->remove(disk, SPARE_NEW_NAME);
+		if (rc == 0) {
+			rc = disk->ops->allocate(disk, SPARE_NEW_NAME,
+						 log->segment_bytes);
+		}
+	}
+	if (rc == STATUS_IO && (errno == EINVAL || errno == EOPNOTSUPP)) {
+		return 0;
+	}
+	log->is_spare_written = false;
+	return rc;
+}
 
 static int write_zeros(struct disk *disk, struct disk_file *file,
 		       uint32_t bytes)
@@ -73,11 +128,16 @@ static int spare_make(struct log *log)
 {
 	struct disk *disk = log->disk;
 	struct disk_file *file = NULL;
-	int rc = open_new(disk, log->segment_bytes, &file);
+	int rc = allocate_new(log);
 	int error;
 
 	if (rc == 0) {
-		rc = write_zeros(disk, file, log->segment_bytes);
+		rc = open_new(disk, log->segment_bytes, &file);
+	}
+	if (rc == 0) {
+		rc = log->is_spare_written
+			     ? write_zeros(disk, file, log->segment_bytes)
+			     : disk->ops->sync(file);
 		error = errno;
 		disk->ops->close(file);
 		errno = error;
@@ -228,6 +288,7 @@ static int add_segment(struct log *log, const struct segment_header *h)
 {
 	struct disk_file *file = NULL;
 	char name[SEGMENT_NAME_BYTES];
+	uint32_t written;
 	bool is_made;
 	int rc = 0;
 
@@ -238,6 +299,7 @@ static int add_segment(struct log *log, const struct segment_header *h)
 		rc = spare_make(log);
 		is_made = rc == 0;
 	}
+	written = log->is_spare_written ? h->bytes : SEGMENT_HEADER_BYTES;
 	if (rc == 0) {
 		rc = take_spare(log, h, name, &file);
 	}
@@ -254,6 +316,7 @@ static int add_segment(struct log *log, const struct segment_header *h)
 		return rc;
 	}
 	log_add_segment(log, h->number, h->bytes, file);
+	log_writer_open(log, written);
 	log->end = SEGMENT_HEADER_BYTES;
 	/* Not 0 only in a reset: the remains are in the segment before, which
 	 * no longer counts. */

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -45,17 +46,22 @@ WRAP(ssize_t, pread, int fd, void *data, size_t size, off_t offset)
 	struct descriptor *d = descriptor_of(fd);
 	const struct content *now;
 	uint64_t at = (uint64_t)offset;
+	uint64_t end;
 
 	if (d == NULL) {
 		return __real_pread(fd, data, size, offset);
 	}
 	task_point();
 	now = &d->vnode->inode->now;
-	if (at >= now->size) {
+	end = files_size(d->vnode);
+	if (at >= end) {
 		return 0;
 	}
-	size = size < now->size - at ? size : now->size - at;
-	memcpy(data, now->data + at, size);
+	size = MIN(size, end - at);
+	memset(data, 0, size); /* where the file is only allocated */
+	if (at < now->size) {
+		memcpy(data, now->data + at, MIN(size, now->size - at));
+	}
 	return (ssize_t)size;
 }
 
@@ -93,7 +99,10 @@ WRAP(ssize_t, pwrite, int fd, const void *data, size_t size, off_t offset)
 	if (sim.rates.write_ns > 0) {
 		call_take_time(&c, sim.rates.write_ns);
 	}
-	if (!has_space(c.node, d->vnode, at + size)) {
+	if (d->is_direct &&
+	    (at | size | (uintptr_t)data) % DIRECT_ALIGNMENT != 0) {
+		error = EINVAL;
+	} else if (!has_space(c.node, d->vnode, at + size)) {
 		error = ENOSPC;
 	} else {
 		writes_add(d->vnode->inode, at, data, size);

@@ -62,6 +62,7 @@ static int open_in(struct call *c, struct vnode *from, const char *path,
 		files_truncate(v);
 	}
 	*fd = descriptor_new(c->node, v);
+	descriptor_of(*fd)->is_direct = (flags & O_DIRECT) != 0;
 	return 0;
 }
 
@@ -238,6 +239,24 @@ WRAP(int, stat, const char *path, struct stat *st)
 		fill(v, st);
 	}
 	return call_end(c, error, 0);
+}
+
+/* This answers only whether there is direct I/O. Every second node has it. */
+WRAP(int, statx, int from, const char *path, int flags, unsigned mask,
+     struct statx *st)
+{
+	struct descriptor *d = descriptor_of(from);
+
+	if (d == NULL) {
+		return __real_statx(from, path, flags, mask, st);
+	}
+	CHECK(mask == STATX_DIOALIGN);
+	*st = (struct statx){
+		.stx_mask = d->node % 2 == 0 ? STATX_DIOALIGN : 0,
+		.stx_dio_mem_align = DIRECT_ALIGNMENT,
+		.stx_dio_offset_align = DIRECT_ALIGNMENT,
+	};
+	return 0;
 }
 
 WRAP(int, access, const char *path, int mode)

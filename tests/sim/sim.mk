@@ -11,7 +11,7 @@ SIM_WRAPS = malloc calloc realloc free vasprintf abort exit _exit check_failed \
 	pthread_condattr_destroy pthread_cond_init pthread_cond_destroy pthread_cond_wait \
 	pthread_cond_timedwait pthread_cond_signal pthread_cond_broadcast setpriority \
 	clock_gettime getrandom open openat close read write pread pwrite fsync fdatasync flock \
-	fstat stat access mkdir rename renameat unlink unlinkat rmdir fdopendir readdir closedir opendir posix_fallocate fstatvfs statvfs syncfs \
+	fstat stat statx access mkdir rename renameat unlink unlinkat rmdir fdopendir readdir closedir opendir posix_fallocate fstatvfs statvfs syncfs \
 	setsockopt options_listen raft_init raft_step wire_encode_core \
 	applier_apply round_begin node_want_repair node_hand_over snap_copy_get state_marks_save verdict_judge
 

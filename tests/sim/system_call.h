@@ -19,7 +19,7 @@
 	type __wrap_##name(__VA_ARGS__);                                       \
 	type __wrap_##name(__VA_ARGS__)
 
-enum { FD_FIRST = 1 << 20 };
+enum { FD_FIRST = 1 << 20, DIRECT_ALIGNMENT = 4096 };
 
 struct vnode;
 
@@ -34,6 +34,7 @@ struct descriptor {
 	int node;
 	bool is_open;
 	bool has_lock;
+	bool is_direct;	     /* opened with O_DIRECT */
 	struct vnode *vnode; /* NULL: a listening socket */
 	uint64_t at;
 };

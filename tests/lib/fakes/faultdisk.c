@@ -32,6 +32,8 @@ struct faultdisk {
 	uint64_t limit;
 	uint64_t quota;
 	bool copies_on_write;
+	enum faultdisk_direct direct;
+	struct faultdisk_written written;
 	const struct inode *hold;
 	const struct inode *hold_reads;
 	unsigned held;
@@ -40,6 +42,7 @@ struct faultdisk {
 struct disk_file {
 	struct faultdisk *f;
 	struct inode *inode;
+	bool is_direct;
 };
 
 /* The mutex is held, or no other thread uses f. */
@@ -160,6 +163,25 @@ static int op_open(struct disk *d, const char *name, bool is_new,
 	return rc;
 }
 
+static int unsupported(void)
+{
+	errno = EINVAL;
+	return STATUS_IO;
+}
+
+static int op_open_direct(struct disk *d, const char *name,
+			  struct disk_file **file)
+{
+	int rc = of(d)->direct == FAULTDISK_DIRECT_NO_OPEN
+			 ? unsupported()
+			 : op_open(d, name, false, file);
+
+	if (rc == 0) {
+		(*file)->is_direct = true;
+	}
+	return rc;
+}
+
 static void op_close(struct disk_file *file)
 {
 	if (file != NULL) {
@@ -230,8 +252,8 @@ static bool has_space(struct faultdisk *f, const struct inode *inode,
 			     used_bytes(f) + more <= f->quota);
 }
 
-static int op_write(struct disk_file *file, uint64_t at, const void *data,
-		    size_t size)
+static int put(struct disk_file *file, uint64_t at, const void *data,
+	       size_t size)
 {
 	struct faultdisk *f = file->f;
 	bool in_part;
@@ -249,6 +271,22 @@ static int op_write(struct disk_file *file, uint64_t at, const void *data,
 	}
 	pthread_mutex_unlock(&f->mutex);
 	return rc;
+}
+
+static int op_write(struct disk_file *file, uint64_t at, const void *data,
+		    size_t size)
+{
+	struct faultdisk *f = file->f;
+
+	if (file->is_direct &&
+	    (f->direct == FAULTDISK_DIRECT_NO_WRITE ||
+	     (at | size | (uintptr_t)data) % DISK_BLOCK_BYTES != 0)) {
+		return unsupported();
+	}
+	pthread_mutex_lock(&f->mutex);
+	*(file->is_direct ? &f->written.direct : &f->written.cached) += size;
+	pthread_mutex_unlock(&f->mutex);
+	return put(file, at, data, size);
 }
 
 static int op_sync(struct disk_file *file)
@@ -342,7 +380,7 @@ static int op_list(struct disk *d,
 
 static int op_allocate(struct disk *d, const char *name, uint64_t bytes)
 {
-	static const uint8_t zeros[4096];
+	static const uint8_t zeros[64 << 10];
 	struct disk_file *file;
 	int rc = op_open(d, name, true, &file);
 
@@ -352,9 +390,8 @@ static int op_allocate(struct disk *d, const char *name, uint64_t bytes)
 	for (uint64_t at = 0; rc == 0 && at < bytes; at += sizeof zeros) {
 		uint64_t rest = bytes - at;
 
-		rc = op_write(file, at, zeros,
-			      rest < sizeof zeros ? (size_t)rest
-						  : sizeof zeros);
+		rc = put(file, at, zeros,
+			 rest < sizeof zeros ? (size_t)rest : sizeof zeros);
 	}
 	op_close(file);
 	if (rc != 0) {
@@ -383,6 +420,7 @@ static void op_free(struct disk *d)
 
 static const struct disk_ops faultdisk_ops = {
 	.open = op_open,
+	.open_direct = op_open_direct,
 	.close = op_close,
 	.size = op_size,
 	.read = op_read,
@@ -528,6 +566,11 @@ void faultdisk_copy_on_write(struct faultdisk *f)
 	pthread_mutex_unlock(&f->mutex);
 }
 
+void faultdisk_direct(struct faultdisk *f, enum faultdisk_direct direct)
+{
+	f->direct = direct;
+}
+
 static struct inode *inode_of(struct faultdisk *f, const char *name)
 {
 	struct name *found = names_find(&f->now, name);
@@ -620,6 +663,17 @@ unsigned faultdisk_calls(struct faultdisk *f)
 	calls = f->calls;
 	pthread_mutex_unlock(&f->mutex);
 	return calls;
+}
+
+struct faultdisk_written faultdisk_written(struct faultdisk *f)
+{
+	struct faultdisk_written written;
+
+	pthread_mutex_lock(&f->mutex);
+	written = f->written;
+	f->written = (struct faultdisk_written){0};
+	pthread_mutex_unlock(&f->mutex);
+	return written;
 }
 
 unsigned faultdisk_syncs(struct faultdisk *f, const char *name)

@@ -50,6 +50,14 @@ void faultdisk_quota(struct faultdisk *f, uint64_t bytes);
  * data. */
 void faultdisk_copy_on_write(struct faultdisk *f);
 
+/* Which direct I/O the disk refuses with EINVAL. No other thread may use f. */
+enum faultdisk_direct {
+	FAULTDISK_DIRECT_ALIGNED, /* the default: writes that are not aligned */
+	FAULTDISK_DIRECT_NO_OPEN,
+	FAULTDISK_DIRECT_NO_WRITE,
+};
+void faultdisk_direct(struct faultdisk *f, enum faultdisk_direct direct);
+
 /* Flip the bits of mask in one byte of a file, at once and durably. */
 void faultdisk_flip(struct faultdisk *f, const char *name, uint64_t at,
 		    uint8_t mask);
@@ -67,6 +75,11 @@ void faultdisk_release(struct faultdisk *f);
 /* --- Queries -------------------------------------------------------------- */
 
 unsigned faultdisk_calls(struct faultdisk *f); /* counted so far */
+/* The bytes that were given to write() since the last call of this. */
+struct faultdisk_written {
+	uint64_t direct, cached;
+};
+struct faultdisk_written faultdisk_written(struct faultdisk *f);
 unsigned faultdisk_syncs(struct faultdisk *f, const char *name);
 bool faultdisk_has(struct faultdisk *f, const char *name);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the real disk and the faultdisk keep the same contract. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -90,6 +91,30 @@ static void what_is_written_is_read(void **state)
 	assert_int_equal(size, 5);
 	assert_int_equal(d->ops->read(file, 1, text, 4), 0);
 	assert_memory_equal(text, "eLPo", 4);
+	d->ops->close(file);
+}
+
+/* The old content is in the page cache, and is not synced. */
+static void a_direct_write_is_read_or_unsupported(void **state)
+{
+	static _Alignas(DISK_BLOCK_BYTES) char block[DISK_BLOCK_BYTES] = "new";
+	struct disk *d = ((struct fixture *)*state)->disk;
+	struct disk_file *file = GIVEN_FILE(d, "a", "old");
+	struct disk_file *direct = NULL;
+	int rc = d->ops->open_direct(d, "a", &direct);
+	char text[3];
+
+	if (rc == 0) {
+		assert_int_equal(d->ops->write(direct, 0, block, sizeof block),
+				 0);
+		assert_int_equal(d->ops->sync(file), 0);
+		assert_int_equal(d->ops->read(file, 0, text, 3), 0);
+		assert_memory_equal(text, "new", 3);
+	} else {
+		assert_int_equal(errno, EINVAL);
+		assert_int_equal(rc, STATUS_IO);
+	}
+	d->ops->close(direct);
 	d->ops->close(file);
 }
 
@@ -269,6 +294,7 @@ int main(void)
 	cmocka_unit_test_setup_teardown(name, setup_fault, teardown_fault)
 	const struct CMUnitTest tests[] = {
 		BOTH(what_is_written_is_read),
+		BOTH(a_direct_write_is_read_or_unsupported),
 		BOTH(reading_past_the_end_is_short),
 		BOTH(creating_what_exists_and_opening_what_does_not_are_refused),
 		BOTH(a_rename_replaces_and_an_open_file_lives_on),
