@@ -31,7 +31,7 @@ declare -A sets=(
 	[long]='inotify-tools prometheus prometheus-node-exporter
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		python3-lmdb db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
-		qemu-system-x86 qemu-user kmod pebble'
+		qemu-system-x86 qemu-user kmod pebble xfsprogs'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )
 # Docker may be installed from another source, and Debian's packages
