@@ -11,6 +11,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -201,19 +203,47 @@ pid_t caller_process(pid_t pid)
 	return line != NULL ? (pid_t)strtol(line + strlen(key), NULL, 10) : pid;
 }
 
+enum {
+	NAME_FILES_MIN = 8,
+	NAME_FILES_MAX = 128,
+	NAME_FILES_SHARE = 128, /* of the files that the process may open */
+};
+
 /* Every change records the name of its program, and opening /proc/PID/comm is
  * most of that cost. So the files of recent callers stay open. The names
  * themselves cannot be kept, because execve(2) changes them. The file of a
  * thread that has exited cannot be read, even if its id is in use again. */
 static struct name_file {
+	pthread_mutex_t lock;
 	pid_t pid; /* 0: none is open */
 	int fd;
-} name_files[8];
-static pthread_mutex_t name_files_lock = PTHREAD_MUTEX_INITIALIZER;
+} name_files[NAME_FILES_MAX];
+static size_t name_file_count;
 
-static ssize_t read_name(pid_t pid, char *name, size_t size)
+static void init_name_files(void)
 {
-	struct name_file *f = &name_files[(size_t)pid % COUNT_OF(name_files)];
+	struct rlimit limit;
+	rlim_t share = getrlimit(RLIMIT_NOFILE, &limit) == 0
+			       ? limit.rlim_cur / NAME_FILES_SHARE
+			       : 0;
+
+	name_file_count = MIN(MAX(share, NAME_FILES_MIN), NAME_FILES_MAX);
+	for (size_t i = 0; i < name_file_count; i++) {
+		pthread_mutex_init(&name_files[i].lock, NULL);
+	}
+}
+
+static struct name_file *name_file_of(pid_t pid)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	pthread_once(&once, init_name_files);
+	return &name_files[(size_t)pid % name_file_count];
+}
+
+static ssize_t read_name(struct name_file *f, pid_t pid, char *name,
+			 size_t size)
+{
 	ssize_t count = f->pid == pid ? pread(f->fd, name, size, 0) : -1;
 
 	if (count >= 0) {
@@ -232,9 +262,11 @@ void caller_name(pid_t pid, char *name, size_t size)
 	ssize_t count = 0;
 
 	if (pid > 0) {
-		pthread_mutex_lock(&name_files_lock);
-		count = read_name(pid, name, size - 1);
-		pthread_mutex_unlock(&name_files_lock);
+		struct name_file *f = name_file_of(pid);
+
+		pthread_mutex_lock(&f->lock);
+		count = read_name(f, pid, name, size - 1);
+		pthread_mutex_unlock(&f->lock);
 	}
 	name[count > 0 ? count : 0] = '\0';
 	name[strcspn(name, "\n")] = '\0';

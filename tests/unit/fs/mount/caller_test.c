@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/prctl.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -112,6 +113,19 @@ static void an_append_is_seen(void **state)
 	end(pid);
 }
 
+static void a_new_name_is_seen(void **state)
+{
+	char name[16];
+	(void)state;
+
+	assert_int_equal(prctl(PR_SET_NAME, "first"), 0);
+	caller_name(getpid(), name, sizeof name);
+	assert_string_equal(name, "first");
+	assert_int_equal(prctl(PR_SET_NAME, "second"), 0);
+	caller_name(getpid(), name, sizeof name);
+	assert_string_equal(name, "second");
+}
+
 /* The caller is in another PID namespace, or may not be inspected. */
 static void a_hidden_caller_is_taken_for_what_does_least_harm(void **state)
 {
@@ -132,6 +146,7 @@ int main(void)
 		cmocka_unit_test(a_signal_that_it_handles_does_not_end_it),
 		cmocka_unit_test(a_splice_is_seen),
 		cmocka_unit_test(an_append_is_seen),
+		cmocka_unit_test(a_new_name_is_seen),
 		cmocka_unit_test(
 			a_hidden_caller_is_taken_for_what_does_least_harm),
 	};
