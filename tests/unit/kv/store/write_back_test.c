@@ -108,6 +108,10 @@ static void a_flush_may_come_between_begin_and_commit(void **state)
 	assert_int_equal(store->ops->flush(store), 0);
 	assert_value(&store->reader, "result", "1");
 	assert_int_equal(store->ops->commit(store, b), 0);
+	assert_int_equal(rocks_property(rocks_of(store),
+					"rocksdb.oldest-snapshot-sequence"),
+			 rocksdb_get_latest_sequence_number(
+				 rocks_of(store)->db)); /* WB6 */
 	assert_int_equal(store->ops->reopen(store), 0);
 	assert_value(&store->reader, "result", NULL);
 }
@@ -175,6 +179,14 @@ static void a_write_back_takes_few_keys(void **state)
 	}
 	assert_int_equal(rocksdb_spy.writes, 10);
 	assert_int_equal(rocksdb_spy.written_keys, 10 * (WRITE_BACK_KEYS + 1));
+}
+
+/* Without its balance the tree would be a list, deeper than the stack. */
+static void a_large_batch_of_rising_keys_is_committed(void **state)
+{
+	(void)state;
+	assert_int_equal(put_many(0, 100000, 0), 0);
+	assert_int_equal(rocksdb_spy.written_keys, 100000);
 }
 
 /* The sanitizers have their own heap, and 0 is returned there. */
@@ -409,6 +421,7 @@ int main(void)
 		TEST(a_view_for_a_scan_reads_what_rocksdb_has),
 		TEST(a_scan_that_is_ended_takes_no_further_step),
 		TEST(a_write_back_takes_few_keys),
+		TEST(a_large_batch_of_rising_keys_is_committed),
 		TEST(a_view_keeps_no_later_batch_in_memory),
 		TEST(the_cache_is_bounded),
 		TEST(less_fits_into_memory_until_the_next_flush),
