@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Relays one control connection, and pauses after its tenth request.
 
-Part of apply.sh. Arguments: SOCKET DAEMON_SOCKET
+Part of apply.sh and apply_faults.sh. Arguments: SOCKET DAEMON_SOCKET
 The pause lasts until SOCKET is removed. Each request must fit in one read.
 """
 import os
