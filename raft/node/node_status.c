@@ -251,18 +251,32 @@ static void fill_peer(const struct node *n, const struct peer *p,
 	}
 }
 
+/* Before the founding, members have no ids. A greeting is large, so it is built
+ * only then. */
+static const struct peer *find_founder(struct node *n,
+				       const struct wire_member *member)
+{
+	struct wire_hello by_name = {.id = member->id};
+
+	name_copy(by_name.name, sizeof by_name.name, member->name);
+	return peers_by_hello(n, &by_name);
+}
+
+/* This runs in every iteration, so an address that is published already is not
+ * parsed again. */
 static void fill_member(struct node *n, const struct wire_member *member,
 			struct node_member *to)
 {
 	const struct wire_config *config = peers_config(n);
 	const struct wire_member *old;
-	struct wire_hello by_name = {.id = member->id};
+	bool is_callable = strcmp(to->address, member->address) == 0 ||
+			   address_is_callable(member->address);
 	const struct peer *p;
 
 	*to = (struct node_member){.id = member->id};
 	name_copy(to->name, sizeof to->name, member->name);
 	name_copy(to->address, sizeof to->address,
-		  address_is_callable(member->address) ? member->address : "");
+		  is_callable ? member->address : "");
 	to->standing = member->standing;
 	to->becomes = config_becomes(member);
 	to->avoids_leading = member->avoids_leading;
@@ -277,9 +291,8 @@ static void fill_member(struct node *n, const struct wire_member *member,
 		fill_self(n, to);
 		return;
 	}
-	name_copy(by_name.name, sizeof by_name.name, member->name);
 	p = n->identity.founded ? peers_by_id(n, member->id)
-				: peers_by_hello(n, &by_name);
+				: find_founder(n, member);
 	if (p != NULL) {
 		fill_peer(n, p, to);
 	}

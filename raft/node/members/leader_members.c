@@ -315,21 +315,20 @@ static bool promote_learners(struct node *n, bool *begun)
  * final has the newest configuration (admission.h, AD3). */
 static void dismiss(struct node *n)
 {
-	struct wire_hello hello = {0};
-
 	for (size_t i = n->links.peer_count; i > 0; i--) {
 		struct peer *p = n->links.peers[i - 1];
 		struct conn *conn = peer_send_conn(p);
+		struct wire_hello hello;
 
 		if (!p->guest || conn == NULL ||
 		    config_invited(&n->configs.now, p->member.name) != NULL ||
 		    !refuse_may_be_final(n)) {
 			continue;
 		}
+		hello = (struct wire_hello){.id = p->member.id};
 		name_copy(hello.name, sizeof hello.name, p->member.name);
 		name_copy(hello.address, sizeof hello.address,
 			  p->member.address);
-		hello.id = p->member.id;
 		refuse_send_denial(n, conn, &hello, WIRE_DENIED_REMOVED);
 		peer_disconnect(p, "no member any more");
 	}
