@@ -137,12 +137,13 @@ static void finish_batch(struct kv *kv, uint64_t bytes, size_t count)
 }
 
 /* Return false if the disk has no space for the batch. */
-static bool try_batch(struct kv *kv, struct entry **entries, size_t count)
+static bool try_batch(struct kv *kv, struct entry **entries, size_t count,
+		      size_t bytes)
 {
 	int rc;
 
 	trace_entries(TRACE_APPLY_BEGUN, entries[count - 1]->index);
-	rc = kv_space_try_apply(kv, entries, count);
+	rc = kv_space_try_apply(kv, entries, count, bytes);
 	if (rc == STATUS_NO_SPACE) {
 		return false;
 	}
@@ -167,9 +168,10 @@ static bool try_batch(struct kv *kv, struct entry **entries, size_t count)
 /* On a full disk, try until there is free space. Return false if the node
  * stops, which will apply the batch at the next start, or if a snapshot will
  * replace it. */
-static bool retry_batch(struct kv *kv, struct entry **entries, size_t count)
+static bool retry_batch(struct kv *kv, struct entry **entries, size_t count,
+			size_t bytes)
 {
-	if (try_batch(kv, entries, count)) {
+	if (try_batch(kv, entries, count, bytes)) {
 		return true;
 	}
 	log_warn("the state waits for free space on the disk");
@@ -178,13 +180,13 @@ static bool retry_batch(struct kv *kv, struct entry **entries, size_t count)
 		if (!kv_space_pause(kv, &kv->apply_thread.wake)) {
 			return false;
 		}
-	} while (!try_batch(kv, entries, count));
+	} while (!try_batch(kv, entries, count, bytes));
 	log_info("the disk has free space again: applying entries resumes");
 	return true;
 }
 
 typedef bool (*batch_action)(struct kv *kv, struct entry **entries,
-			     size_t count);
+			     size_t count, size_t bytes);
 
 /* Return how many of the entries are applied. Their references are taken. */
 static size_t apply_all(struct kv *kv, struct entry **entries, size_t count,
@@ -195,15 +197,14 @@ static size_t apply_all(struct kv *kv, struct entry **entries, size_t count,
 	/* The index differs if the batch before these entries was given up. */
 	while (done < count &&
 	       entries[done]->index == kv->applier.applied.index + 1) {
+		size_t bytes;
 		size_t part = applier_batch(&kv->applier, entries + done,
-					    count - done);
-		uint64_t bytes = 0;
+					    count - done, &bytes);
 
-		if (!apply(kv, entries + done, part)) {
+		if (!apply(kv, entries + done, part, bytes)) {
 			break;
 		}
 		for (size_t end = done + part; done < end; done++) {
-			bytes += applier_bytes(&kv->applier, entries[done]);
 			entry_unref(entries[done]);
 		}
 		kv->space.unmeasured_bytes += bytes;

@@ -181,25 +181,12 @@ void kv_space_do(struct kv *kv, const struct kv_space_due *due)
 
 /* --- Space for the state -------------------------------------------------- */
 
-/* Return roughly what the entries need in the state: their content, keys and
- * records. */
-static uint64_t batch_bytes(const struct kv *kv, struct entry **entries,
-			    size_t count)
-{
-	uint64_t bytes = count * ENTRY_OVERHEAD_BYTES;
-
-	for (size_t i = 0; i < count; i++) {
-		bytes += 2 * applier_bytes(&kv->applier, entries[i]);
-	}
-	return bytes;
-}
-
 /* Changes that fit into memory need no disk space now, so a removal works on a
  * disk that is completely full. A larger batch may start a flush, and the space
  * for that must be there first: a store that has met a full disk continues only
  * seconds later, even with the reserve. Other programs may take the space at
  * any time, so it is checked for each batch. */
-static bool has_space(struct kv *kv, struct entry **entries, size_t count)
+static bool has_space(struct kv *kv, uint64_t bytes)
 {
 	const struct store_ops *ops = kv->store->ops;
 
@@ -208,13 +195,15 @@ static bool has_space(struct kv *kv, struct entry **entries, size_t count)
 		kv->space.unmeasured_bytes = 0;
 		node_space_look(kv->node);
 	}
-	return ops->fits(kv->store, batch_bytes(kv, entries, count)) ||
+	return ops->fits(kv->store, bytes) ||
 	       node_space_has(kv->node, ops->need(kv->store));
 }
 
-int kv_space_try_apply(struct kv *kv, struct entry **entries, size_t count)
+/* The entries need space for their content, keys and records. */
+int kv_space_try_apply(struct kv *kv, struct entry **entries, size_t count,
+		       size_t bytes)
 {
-	return has_space(kv, entries, count)
+	return has_space(kv, count * ENTRY_OVERHEAD_BYTES + 2 * bytes)
 		       ? applier_apply(&kv->applier, entries, count)
 		       : STATUS_NO_SPACE;
 }

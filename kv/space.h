@@ -70,9 +70,9 @@ void kv_space_do(struct kv *kv, const struct kv_space_due *due);
 /* Apply the entries as one batch if the disk has enough free space; a part of
  * the reserve is released if necessary. Called by the applier, or before the
  * start. STATUS_NO_SPACE: nothing has happened. Other errors as for
- * applier_apply(). */
+ * applier_apply(). bytes: the sum of their applier_bytes(). */
 MUST_USE int kv_space_try_apply(struct kv *kv, struct entry **entries,
-				size_t count);
+				size_t count, size_t bytes);
 /* Wait on one of kv's conditions before the next attempt on a full disk. Return
  * false if there must be none, because the node stops or a snapshot will
  * replace the entries that wait. */

@@ -98,16 +98,18 @@ static bool begins_round(const struct entry *e)
 }
 
 size_t applier_batch(const struct applier *a, struct entry *const *entries,
-		     size_t count)
+		     size_t count, size_t *bytes)
 {
-	size_t bytes = 0;
 	size_t taken = 0;
 
+	*bytes = 0;
 	while (taken < count && taken < LIMIT_APPLY_ENTRIES) {
-		bytes += applier_bytes(a, entries[taken]);
-		if (taken > 0 && bytes > LIMIT_APPLY_BYTES) {
+		size_t more = applier_bytes(a, entries[taken]);
+
+		if (taken > 0 && *bytes + more > LIMIT_APPLY_BYTES) {
 			break;
 		}
+		*bytes += more;
 		if (begins_round(entries[taken++])) {
 			break;
 		}

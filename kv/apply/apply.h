@@ -68,9 +68,9 @@ MUST_USE int applier_reload(struct applier *a);
 size_t applier_bytes(const struct applier *a, const struct entry *e);
 /* Return how many of the entries go into one batch, at least 1
  * (LIMIT_APPLY_...). An entry that begins a round of verification is the last
- * of its batch. */
+ * of its batch. *bytes receives the sum of their applier_bytes(). */
 size_t applier_batch(const struct applier *a, struct entry *const *entries,
-		     size_t count);
+		     size_t count, size_t *bytes);
 
 /* Apply the entries as one batch. The first must be the one after
  * applied.index. On success the batch is committed, and its notifications are

@@ -124,20 +124,19 @@ static int check_state(struct kv *kv, struct buffer *problem)
 
 /* Read the entries that follow the applied ones, enough for one batch. */
 static int read_batch(struct kv *kv, raft_index commit, struct entry **entries,
-		      size_t *count)
+		      size_t *count, size_t *bytes)
 {
 	raft_index index = kv->applier.applied.index + 1;
-	size_t bytes = 0;
 	int rc = 0;
 
-	*count = 0;
+	*count = *bytes = 0;
 	while (index <= commit && *count < LIMIT_APPLY_ENTRIES &&
-	       bytes < LIMIT_APPLY_BYTES - LIMIT_ENTRY_BYTES) {
+	       *bytes < LIMIT_APPLY_BYTES - LIMIT_ENTRY_BYTES) {
 		rc = node_read(kv->node, index, &entries[*count]);
 		if (rc != 0) {
 			break;
 		}
-		bytes += applier_bytes(&kv->applier, entries[*count]);
+		*bytes += applier_bytes(&kv->applier, entries[*count]);
 		(*count)++;
 		index++;
 	}
@@ -158,13 +157,13 @@ int kv_replay(struct kv *kv, raft_index commit, struct buffer *problem)
 	int rc = 0;
 
 	while (rc == 0 && kv->applier.applied.index < commit) {
-		size_t count = 0;
+		size_t count = 0, bytes = 0;
 
 		rc = is_shutting_down(kv)
 			     ? STATUS_ENDED
-			     : read_batch(kv, commit, entries, &count);
+			     : read_batch(kv, commit, entries, &count, &bytes);
 		if (rc == 0) {
-			rc = kv_space_try_apply(kv, entries, count);
+			rc = kv_space_try_apply(kv, entries, count, bytes);
 		}
 		for (size_t i = 0; i < count; i++) {
 			entry_unref(entries[i]);

@@ -205,16 +205,17 @@ static void a_batch_is_bounded_in_entries_and_bytes(void **state)
 	struct entry *many[LIMIT_APPLY_ENTRIES + 1];
 	struct entry *bulk[] = {big, big, big, big, big};
 	struct applier a = {.machine = &(struct kv_machine){0}};
+	size_t bytes;
 	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(many); i++) {
 		many[i] = small;
 	}
 
-	assert_int_equal(applier_batch(&a, many, COUNT_OF(many)),
+	assert_int_equal(applier_batch(&a, many, COUNT_OF(many), &bytes),
 			 LIMIT_APPLY_ENTRIES);
-	assert_int_equal(applier_batch(&a, bulk, COUNT_OF(bulk)), 3);
-	assert_int_equal(applier_batch(&a, bulk, 1), 1);
+	assert_int_equal(applier_batch(&a, bulk, COUNT_OF(bulk), &bytes), 3);
+	assert_int_equal(applier_batch(&a, bulk, 1, &bytes), 1);
 	entry_unref(small);
 	entry_unref(big);
 }
@@ -231,9 +232,12 @@ static void a_batch_counts_what_short_operations_write(void **state)
 	struct applier a = {.machine = &machine};
 	struct entry *copy = operation(1, 1, 1, "copy");
 	struct entry *copies[] = {copy, copy, copy, copy, copy};
+	size_t bytes;
 	(void)state;
 
-	assert_int_equal(applier_batch(&a, copies, COUNT_OF(copies)), 3);
+	assert_int_equal(applier_batch(&a, copies, COUNT_OF(copies), &bytes),
+			 3);
+	assert_int_equal(bytes, 3 * (copy->size + (1 << 20)));
 	entry_unref(copy);
 }
 
