@@ -4,6 +4,7 @@
  * waste. The pieces are kept for the next reader, within a limit of memory and
  * of time. */
 #include <errno.h>
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -11,7 +12,6 @@
 #include <stdint.h>
 #include <sys/mman.h>
 #include <sys/param.h>
-#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -346,7 +346,7 @@ static void memory_is_returned_without_a_further_call(void **state)
 	read_ahead_advise(ahead, &r.run, &r.attr, 2 * MIB, MIB,
 			  clock_ms() - READ_AHEAD_KEEP_MS);
 	for (int i = 0; i < 3000 && is_mapped(last_loaded); i++) {
-		usleep(10000);
+		(void)poll(NULL, 0, 10);
 	}
 	assert_false(is_mapped(last_loaded));
 	read_ahead_free(ahead);
