@@ -54,6 +54,7 @@ holders:
     requests: {cpu: 10m, memory: 32Mi}
 
 # The resources of a node. A memory limit must leave room for the database's caches.
+# Up to a sixteenth of the limit is used for large files that are read repeatedly.
 resources:
   requests: {cpu: 50m, memory: 128Mi}
 
