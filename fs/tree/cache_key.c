@@ -9,9 +9,14 @@
 #define NAME_BIT (1ULL << 63)
 #define RIGHTS_BIT (1ULL << 62)
 
+/* XXH3 combines its seed with a short name before it mixes them. With the plain
+ * number as the seed, "v10" in one directory would often have the key of "v11"
+ * in another. */
 uint64_t fs_cache_key_of_name(uint64_t dir, struct bytes name)
 {
-	return XXH3_64bits_withSeed(name.data, name.size, dir) | NAME_BIT;
+	uint64_t seed = XXH3_64bits(&dir, sizeof dir);
+
+	return XXH3_64bits_withSeed(name.data, name.size, seed) | NAME_BIT;
 }
 
 uint64_t fs_cache_key_of_names(uint64_t dir)

@@ -282,6 +282,25 @@ static void only_a_key_of_rights_gives_an_inode(void **state)
 	}
 }
 
+/* The kernel may cache the attributes of only one of the names that share a
+ * key. */
+static void short_names_in_nearby_directories_have_their_own_keys(void **state)
+{
+	enum { DIRECTORIES = 32, NAMES = 10, COUNT = DIRECTORIES * NAMES };
+	uint64_t keys[COUNT];
+	(void)state;
+
+	for (size_t i = 0; i < COUNT; i++) {
+		char name[] = {'v', '1', (char)('0' + i % NAMES), '\0'};
+
+		keys[i] = fs_cache_key_of_name(FS_ROOT + i / NAMES,
+					       bytes_of_text(name));
+		for (size_t j = 0; j < i; j++) {
+			assert_int_not_equal(keys[i], keys[j]);
+		}
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -289,6 +308,8 @@ int main(void)
 		cmocka_unit_test(a_write_has_only_the_key_of_its_file),
 		cmocka_unit_test(a_link_counts_as_a_change_of_rights),
 		cmocka_unit_test(only_a_key_of_rights_gives_an_inode),
+		cmocka_unit_test(
+			short_names_in_nearby_directories_have_their_own_keys),
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/cache_key", tests, NULL,
