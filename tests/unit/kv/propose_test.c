@@ -103,6 +103,30 @@ static void applied(struct told *t, uint64_t session, uint64_t number,
 
 /* --- Promises ------------------------------------------------------------- */
 
+/* No read lease is charged for it (raft/read_lease.h, RL5). */
+static void a_proposal_without_a_callback_is_in_the_background(void **state)
+{
+	struct told t;
+	struct waiter a;
+	int status = 0;
+	(void)state;
+
+	GIVEN_PROPOSALS(&t);
+	proposals_open(t.p, 7);
+	assert_true(proposals_add(t.p, bytes_of_text("gc"), 1000, NULL, NULL,
+				  &status));
+	add(&t, &a, "a");
+	for (int i = 0; i < 2; i++) {
+		struct entry *e = proposals_take(t.p, SIZE_MAX);
+
+		assert_int_equal(e->is_background, i == 0);
+		entry_unref(e);
+	}
+	applied(&t, 7, 1, "");
+	assert_told(&t, "");
+	drop(&t);
+}
+
 static void a_proposal_waits_for_a_session(void **state)
 {
 	struct told t;
@@ -516,6 +540,8 @@ static void closing_tells_failed_from_unknown_outcomes(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(
+			a_proposal_without_a_callback_is_in_the_background),
 		cmocka_unit_test(a_proposal_waits_for_a_session),
 		cmocka_unit_test(low_is_the_lowest_number_unanswered),
 		cmocka_unit_test(a_lost_route_resends_under_the_same_number),
