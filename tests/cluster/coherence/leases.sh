@@ -26,7 +26,7 @@ l=$(the_leader) && f=$(follower "$l") || exit 1
 cases others "$f"
 [ -z "${ONLY:-}" ] || exit 0
 
-f=$((6 - l - f)) # the follower that was frozen gets no lease for a while
+f=$((6 - l - f)) # the follower that was frozen may be refused a lease
 cases killed "$f"
 wait "${PID[f]}" 2>/dev/null
 for mode in strict local; do

@@ -390,20 +390,37 @@ static void a_holder_that_only_asks_delays_a_write_once(void **state)
 	assert_int_equal(commit(), 4);
 }
 
-/* Other nodes' reads may wait for that entry. */
-static void it_cannot_hold_back_its_own_write_for_ever(void **state)
+static void holder_proposes(void)
 {
 	static const uint32_t size = 10;
 	struct raft_event own = {
 		.kind = RAFT_EV_PROPOSE,
 		.propose = {.sizes = &size, .count = 1, .proposer = 3},
 	};
+
+	assert_int_equal(single_core_step(&s, own), 0);
+}
+
+/* Other nodes' reads may wait for that entry. */
+static void it_cannot_hold_back_its_own_write_for_ever(void **state)
+{
 	(void)state;
 
 	assert_true(ask(2));
-	assert_int_equal(single_core_step(&s, own), 0);
+	holder_proposes();
 	majority_saves();
 	assert_int_equal(wait_for_one_that_only_asks(), 1000);
+}
+
+static void its_own_write_does_not_hide_that_of_another(void **state)
+{
+	(void)state;
+
+	assert_true(ask(2));
+	assert_int_equal(single_core_propose(&s), 0);
+	holder_proposes();
+	majority_saves();
+	assert_int_equal(wait_for_one_that_only_asks(), 500);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -429,6 +446,7 @@ int main(void)
 		TEST(a_silent_holder_owes_only_the_rest_of_its_lease),
 		TEST(a_holder_that_only_asks_delays_a_write_once),
 		TEST(it_cannot_hold_back_its_own_write_for_ever),
+		TEST(its_own_write_does_not_hide_that_of_another),
 	};
 
 	return cmocka_run_group_tests_name("raft/read_lease_grant", tests, NULL,

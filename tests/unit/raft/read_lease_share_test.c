@@ -330,7 +330,7 @@ static void a_near_reader_keeps_its_lease_beside_a_busy_writer(void **state)
 	assert_int_equal(world.reader[READER].leased_ms, 10000);
 }
 
-/* The hiccup is 20 ms without any message, once a second. */
+/* Once a second, the near reader answers 20 ms late. */
 static void a_near_reader_does_not_pay_for_a_far_one(void **state)
 {
 	(void)state;
@@ -374,17 +374,6 @@ static void a_node_s_own_writes_never_cost_it_its_lease(void **state)
 	assert_int_equal(world.reader[READER].leased_ms, 20000);
 }
 
-static void own_writes_do_not_hide_those_of_others(void **state)
-{
-	(void)state;
-
-	given_readers(1, (struct reader){.trip_ms = 40});
-	world.second_writer =
-		(struct writer){.proposer = READER, .pause_ms = 165};
-	when_it_writes(steady, MINUTE_MS);
-	then_the_share_is_small();
-}
-
 #define TEST(name) cmocka_unit_test_teardown(name, tear_down)
 
 int main(void)
@@ -399,7 +388,6 @@ int main(void)
 		TEST(a_near_reader_does_not_pay_for_a_far_one),
 		TEST(occasional_writes_cost_far_readers_nothing),
 		TEST(a_node_s_own_writes_never_cost_it_its_lease),
-		TEST(own_writes_do_not_hide_those_of_others),
 	};
 
 	return cmocka_run_group_tests_name("raft/read_lease_share", tests, NULL,
