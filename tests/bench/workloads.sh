@@ -120,7 +120,7 @@ prepare_list() {
 row_list() {
 	local figure
 	for figure in list-first list-second; do
-		counted "$figure" "$LIST_FILES" env -C "$HERE" ls -l
+		timed "$figure" "$LIST_FILES" env -C "$HERE" ls -l
 		[ "$(grep -c '^-' "$CLUSTER_DIR/output")" = "$LIST_FILES" ] ||
 			fail "ls does not list $LIST_FILES files"
 	done

@@ -82,8 +82,7 @@ LOOPBACK: Figures = {
 }
 COUNTS: Figures = {
     **{f"{name}.commits": (title, "commits") for name, title in CHANGING.items()},
-    **{f"{name}.requests": (title, "requests")
-       for name, title in {**WALKS, **LISTINGS, **CHANGING}.items()},
+    **{f"{name}.requests": (title, "requests") for name, title in {**WALKS, **CHANGING}.items()},
 }
 # For each round trip in milliseconds, the figures that are measured with it.
 AT_ROUND_TRIP = {
