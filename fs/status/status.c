@@ -195,7 +195,12 @@ static void listen_line(const struct kv_status *status, struct buffer *out)
 	buffer_printf(out, "\n");
 }
 
-static void refusal_line(const struct kv_status *status, struct buffer *out)
+static const char *refusal(const struct kv_status *status)
+{
+	return raft_refusal_text(status->node.raft.read_lease_refusal);
+}
+
+static void lease_line(const struct kv_status *status, struct buffer *out)
 {
 	static const char *const reasons[RAFT_REFUSALS] = {
 		[RAFT_REFUSAL_DELAY] =
@@ -205,11 +210,11 @@ static void refusal_line(const struct kv_status *status, struct buffer *out)
 		[RAFT_REFUSAL_LEADER] =
 			"the leader cannot grant one at present",
 	};
-	enum raft_refusal refusal = status->node.raft.read_lease_refusal;
+	enum raft_refusal why = status->node.raft.read_lease_refusal;
 
-	if (refusal != RAFT_REFUSAL_NONE) {
+	if (why != RAFT_REFUSAL_NONE) {
 		buffer_printf(out, "read-lease-refused: %s (%s)\n",
-			      raft_refusal_text(refusal), reasons[refusal]);
+			      refusal(status), reasons[why]);
 	}
 }
 
@@ -507,9 +512,7 @@ static void print_fields(const struct kv_status *s, enum kv_reads reads,
 		{"lag", NUMBER(status_lag(s))},
 		{"behind_ms", NUMBER(s->behind_ms)},
 		{"read_lease_ms", NUMBER(s->read_lease_ms)},
-		{"read_lease_refused",
-		 STRING(raft_refusal_text(s->node.raft.read_lease_refusal)),
-		 .text = refusal_line},
+		{"read_lease_refused", STRING(refusal(s)), .text = lease_line},
 		{"last", NUMBER(s->node.raft.last)},
 		{"repair_until", NUMBER(s->node.raft.repair_target),
 		 .text = no_line},
