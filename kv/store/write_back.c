@@ -31,6 +31,7 @@ static struct store_version begin_generation(struct write_back *w,
 
 	atomic_init(&g->references, 1);
 	g->number = number;
+	g->commits = 0;
 	g->buffered_bytes = 0;
 	(void)rocksdb_property_int(w->db, WRITE_BUFFER_PROPERTY,
 				   &g->buffered_bytes);
@@ -147,8 +148,12 @@ static char *write_table(struct write_back *w, const struct change_table *t)
 static bool may_stay(const struct write_back *w,
 		     const struct store_version *batch)
 {
+	size_t keys_max = batch->generation->commits < WRITE_BACK_COMMITS
+				  ? WRITE_BACK_KEYS_MAX
+				  : WRITE_BACK_KEYS;
+
 	return batch->generation == w->newest.generation &&
-	       batch->changes.count <= WRITE_BACK_KEYS && /* WB4 */
+	       batch->changes.count <= keys_max &&	  /* WB4 */
 	       batch->generation->arena.overflow == NULL; /* WB5 */
 }
 
@@ -158,6 +163,7 @@ char *write_back_commit(struct write_back *w, struct store_version *batch)
 
 	pthread_mutex_lock(&w->writing);
 	if (may_stay(w, batch)) {
+		batch->generation->commits++;
 		change_arena_seal(&batch->generation->arena);
 		publish(w, *batch);
 	} else {

@@ -19,8 +19,8 @@
  *        always has a prefix of the commits (store_internal.h, ST1).
  *   WB3  A write that fails changes nothing. Earlier commits stay in the table, and
  *        only the commit that needed the write is refused.
- *   WB4  A committed table has at most WRITE_BACK_KEYS keys. That bounds the pause
- *        of a write-back, and the removed keys that a scan passes in the table.
+ *   WB4  A committed table has at most WRITE_BACK_KEYS_MAX keys. That bounds the
+ *        pause of a write-back, and the removed keys that a scan passes in it.
  *   WB5  A version keeps at most one arena alive (change_table.h, CT3), however
  *        long it is used, and however much is committed meanwhile.
  *   WB6  The snapshot of the newest generation is RocksDB's newest state. So it
@@ -38,13 +38,23 @@
 
 #define WRITE_BUFFER_PROPERTY "rocksdb.cur-size-active-mem-table"
 
-enum { WRITE_BACK_KEYS = 256 };
+enum {
+	/* A write-back takes about 3 microseconds a key. After so many keys, that is
+	 * not felt beside the commit of a single entry. */
+	WRITE_BACK_KEYS = 128,
+	/* A table that has had fewer commits than this may grow further. Its batches
+	 * are large, so their callers wait longer anyway, and more keys are in use
+	 * at a time. */
+	WRITE_BACK_COMMITS = 16,
+	WRITE_BACK_KEYS_MAX = 512,
+};
 
 struct generation {
 	atomic_uint references; /* of versions */
 	uint64_t number;	/* for the cache */
 	/* Of RocksDB's write buffer when it began. A flush may have emptied that. */
 	uint64_t buffered_bytes;
+	unsigned commits; /* so far; for the writer only */
 	const rocksdb_snapshot_t *snapshot;
 	rocksdb_readoptions_t *read; /* reads the snapshot */
 	rocksdb_readoptions_t

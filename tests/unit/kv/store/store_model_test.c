@@ -195,7 +195,8 @@ static void check_some_reader(void)
 
 static void change(struct store *s)
 {
-	unsigned count = 1 + below(below(40) == 0 ? 4 * WRITE_BACK_KEYS : 6);
+	unsigned count =
+		1 + below(below(40) == 0 ? 2 * WRITE_BACK_KEYS_MAX : 6);
 
 	if (t.batch == NULL) {
 		t.batch = s->ops->begin(s, NULL, NULL);

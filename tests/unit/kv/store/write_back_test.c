@@ -181,6 +181,15 @@ static void a_write_back_takes_few_keys(void **state)
 	assert_int_equal(rocksdb_spy.written_keys, 10 * (WRITE_BACK_KEYS + 1));
 }
 
+static void large_batches_share_a_write_back(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < 60; i++) {
+		assert_int_equal(put_many(100 * i, 100, 1), 0);
+	}
+	assert_int_equal(rocksdb_spy.writes, 10);
+}
+
 /* Without its balance the tree would be a list, deeper than the stack. */
 static void a_large_batch_of_rising_keys_is_committed(void **state)
 {
@@ -277,7 +286,7 @@ static void a_full_disk_refuses_only_the_commit_that_needs_it(void **state)
 {
 	(void)state;
 	rocksdb_spy.is_full = true;
-	assert_int_equal(put_many(0, WRITE_BACK_KEYS, 0), 0);
+	assert_int_equal(put_many(0, WRITE_BACK_KEYS_MAX, 0), 0);
 	assert_int_equal(put_many(900000, 1, 0), STATUS_NO_SPACE);
 	assert_int_equal(store->ops->flush(store), STATUS_NO_SPACE);
 	assert_value(&store->reader, "k00000007", "");
@@ -421,6 +430,7 @@ int main(void)
 		TEST(a_view_for_a_scan_reads_what_rocksdb_has),
 		TEST(a_scan_that_is_ended_takes_no_further_step),
 		TEST(a_write_back_takes_few_keys),
+		TEST(large_batches_share_a_write_back),
 		TEST(a_large_batch_of_rising_keys_is_committed),
 		TEST(a_view_keeps_no_later_batch_in_memory),
 		TEST(the_cache_is_bounded),
