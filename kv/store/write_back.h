@@ -14,7 +14,7 @@
  *        `-------- it is full ------------> one write to RocksDB, then a new
  *                                           generation with an empty table
  *
- *   WB1  A version never changes, and reading it waits for no write.
+ *   WB1  A committed version never changes, and reading it waits for no write.
  *   WB2  RocksDB is changed only here, by one atomic write of a whole table. So it
  *        always has a prefix of the commits (store_internal.h, ST1).
  *   WB3  A write that fails changes nothing. Earlier commits stay in the table, and
@@ -56,10 +56,9 @@ struct generation {
 	uint64_t buffered_bytes;
 	unsigned commits; /* so far; for the writer only */
 	const rocksdb_snapshot_t *snapshot;
-	rocksdb_readoptions_t *read; /* reads the snapshot */
-	rocksdb_readoptions_t
-		*read_sparing;	   /* the same, and caches no blocks */
-	struct change_arena arena; /* of its tables */
+	rocksdb_readoptions_t *read;	     /* reads the snapshot */
+	rocksdb_readoptions_t *read_sparing; /* and caches no blocks */
+	struct change_arena arena;	     /* of its tables */
 };
 
 /* The whole store after some commit, or within a batch. */
