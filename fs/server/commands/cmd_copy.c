@@ -544,6 +544,9 @@ static enum call_progress take_from_history(struct command_call *call)
 	struct copy_step step;
 	int rc = revision_walk_next(s->walk, &step);
 
+	if (rc != 0 && !collect_steps(call)) {
+		return CALL_ANSWERS;
+	}
 	if (rc == -ENOENT) {
 		return old_tree_refuse_absent(
 			call, &s->old,

@@ -29,10 +29,10 @@ struct copy {
 };
 
 void copy_deinit(struct copy *c);
-/* A BEGIN is lent until copy_staged(). It looks its path up in r, with
- * the errors of fs_resolve(). -EINVAL: the step is out of order; -E2BIG: too many
- * names; -EISDIR, -ENOTDIR: the path has the other type; -EBUSY: at the COMMIT,
- * the directory no longer has its path. */
+/* The queue must have room. A BEGIN is lent until copy_staged(), and looks its path
+ * up in r, with the errors of fs_resolve(). -EINVAL: the step is out of order; -E2BIG:
+ * too many names; -EISDIR, -ENOTDIR: the path has the other type; -EBUSY: at the
+ * COMMIT, the directory no longer has its path. */
 MUST_USE int copy_take(struct copy *c, struct kv_reader *r,
 		       const struct copy_step *step);
 struct fs_op copy_stage_op(const struct copy *c);
