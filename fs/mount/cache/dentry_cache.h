@@ -47,8 +47,11 @@
 
 enum {
 	NAME_TIMEOUT_MS = 10,
-	NAME_LISTING_MS = 50, /* enough to examine each file of one reply */
-	NAME_TICKS_MS = 25,   /* the kernel's clock may advance every 10 ms */
+	/* One reply has so few names that a busy machine can examine each file
+	 * before the timeout is over. */
+	NAME_LISTING_MS = 50,
+	NAME_LISTING_ENTRIES = 256,
+	NAME_TICKS_MS = 25, /* the kernel's clock may advance every 10 ms */
 	NAME_RUN_MS = 1000,
 	NAME_PAUSE_MS = 1000,
 	/* In constant use: this many look-ups, with at most this time

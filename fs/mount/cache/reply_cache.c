@@ -203,12 +203,18 @@ void reply_cache_add(struct request *r, struct reply_cache_listing *l,
 	    invalidate_is_needed(m, &attr)) {
 		return;
 	}
+	l->entries++;
 	if (fill_entry(r, name, &attr, e)) {
 		buffer_append(&l->cached, &attr.ino, sizeof attr.ino);
 	}
 	if (is_guarded(r, &attr)) {
 		e->entry_timeout = seconds_of(l->timeout_ms);
 	}
+}
+
+bool reply_cache_is_full(const struct reply_cache_listing *l)
+{
+	return l->entries >= NAME_LISTING_ENTRIES;
 }
 
 void reply_cache_end_listing(struct mount *m, struct reply_cache_listing *l)

@@ -23,6 +23,7 @@ struct reply_cache_listing {
 	struct dentry_reply names;
 	uint32_t timeout_ms; /* of the names; 0: add no attributes */
 	uint64_t began_ms;
+	unsigned entries;     /* that have got attributes */
 	struct buffer cached; /* inode numbers */
 };
 
@@ -30,6 +31,8 @@ struct reply_cache_listing {
  * read after r->since, and is certain to fit into the reply. */
 void reply_cache_add(struct request *r, struct reply_cache_listing *l,
 		     struct bytes name, struct fuse_entry_param *e);
+/* Should the reply end here, although it has space left? */
+bool reply_cache_is_full(const struct reply_cache_listing *l);
 /* The reply has been written. */
 void reply_cache_end_listing(struct mount *m, struct reply_cache_listing *l);
 

@@ -104,7 +104,8 @@ static bool page_add(struct page *p, const char *name, uint64_t ino,
 	struct fuse_entry_param e = {.attr = {.st_ino = ino, .st_mode = type}};
 	size_t space = r->size - p->used;
 
-	if (kernel_format_dirent(r->req, r->readdir.is_plus, NULL, 0, name, &e,
+	if (reply_cache_is_full(&p->listing) ||
+	    kernel_format_dirent(r->req, r->readdir.is_plus, NULL, 0, name, &e,
 				 0) > space) {
 		return false;
 	}

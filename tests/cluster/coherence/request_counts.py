@@ -100,8 +100,20 @@ def a_deep_path_costs_one_lookup(directory):
              lambda: requests_of(look_slowly)["lookup"] <= 112)
 
 
+def a_cached_listing_comes_in_small_parts(directory):
+    """Otherwise its names would expire before a busy machine has examined them. The first reply
+    has at most 800 names and caches none, and the last one is empty."""
+    source = CLUSTER / "applied/many"
+    source.mkdir(parents=True)
+    for number in range(2400):
+        os.mknod(source / str(number))
+    NODE.ctl("apply", source.parent, f"/{directory}")
+    wait_for("1,600 names take seven replies",
+             lambda: requests_of(run, "ls", "-l", NODE / directory / "many")["readdir"] >= 9)
+
+
 CASES = [cp_writes_whole_entries, only_a_writer_is_told_to_use_a_large_buffer,
-         a_deep_path_costs_one_lookup]
+         a_deep_path_costs_one_lookup, a_cached_listing_comes_in_small_parts]
 if not Path("/sys/fs/selinux/enforce").exists():  # which would answer by itself
     CASES += [ls_does_not_ask_each_file_for_a_label, only_a_missing_label_is_unsupported]
 play_all(CASES)
