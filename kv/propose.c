@@ -132,6 +132,14 @@ bool proposals_wanted(const struct proposals *p)
 	return p->usable && (p->offer_count > 0 || next_fits_window(p));
 }
 
+static struct entry *copy_of(const struct entry *e)
+{
+	struct entry *copy = entry_new(ENTRY_COMMAND, e->data, e->size);
+
+	copy->is_background = e->is_background;
+	return copy;
+}
+
 /* Return the proposal with the lowest number that must be offered again. It is
  * a new entry, because the first copy may be in a log already and must not
  * change. */
@@ -157,7 +165,7 @@ static struct entry *take_again(struct proposals *p, size_t bytes_max)
 	}
 	found->offer = false;
 	p->offer_count--;
-	copy = entry_new(ENTRY_COMMAND, found->entry->data, found->entry->size);
+	copy = copy_of(found->entry);
 	command_stamp(copy, p->session, found->number, p->low);
 	return copy;
 }
@@ -284,8 +292,7 @@ void proposals_ended(struct proposals *p, uint64_t session)
 		at->offer = false;
 		/* Others may still use the entry, so it must not be stamped
 		 * again. */
-		fresh = entry_new(ENTRY_COMMAND, at->entry->data,
-				  at->entry->size);
+		fresh = copy_of(at->entry);
 		entry_unref(at->entry);
 		at->entry = fresh;
 		p->waiting_bytes += at->entry->size;

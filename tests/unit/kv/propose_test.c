@@ -101,6 +101,16 @@ static void applied(struct told *t, uint64_t session, uint64_t number,
 			  &t->answers);
 }
 
+static void assert_only_the_first_is_in_the_background(struct told *t)
+{
+	for (int i = 0; i < 2; i++) {
+		struct entry *e = proposals_take(t->p, SIZE_MAX);
+
+		assert_int_equal(e->is_background, i == 0);
+		entry_unref(e);
+	}
+}
+
 /* --- Promises ------------------------------------------------------------- */
 
 /* No read lease is charged for it (raft/read_lease.h, RL5). */
@@ -116,13 +126,13 @@ static void a_proposal_without_a_callback_is_in_the_background(void **state)
 	assert_true(proposals_add(t.p, bytes_of_text("gc"), 1000, NULL, NULL,
 				  &status));
 	add(&t, &a, "a");
-	for (int i = 0; i < 2; i++) {
-		struct entry *e = proposals_take(t.p, SIZE_MAX);
-
-		assert_int_equal(e->is_background, i == 0);
-		entry_unref(e);
-	}
-	applied(&t, 7, 1, "");
+	assert_only_the_first_is_in_the_background(&t);
+	proposals_offer_again(t.p);
+	assert_only_the_first_is_in_the_background(&t);
+	proposals_ended(t.p, 7);
+	proposals_open(t.p, 8);
+	assert_only_the_first_is_in_the_background(&t);
+	applied(&t, 8, 1, "");
 	assert_told(&t, "");
 	drop(&t);
 }
