@@ -83,7 +83,7 @@ static void accept(struct raft *r, const struct raft_msg *m, raft_index held)
 		.commit = r->applied,
 		.round = m->round,
 		.repair = r->repair,
-		.takes_offers = true,
+		.takes_offers = !save_stalled(r), /* early_commit.c, EC5 */
 	};
 	raft_seq after = save_covering(r, held);
 

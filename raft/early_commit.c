@@ -24,6 +24,10 @@
  *        revoked (read_lease.h, RL4).
  *   EC4  Any offer may have been taken. So each later read index covers it, and
  *        so does what the holder of each later lease has revoked.
+ *   EC5  A member whose disk has stalled or is nearly full asks for no offers.
+ *        It may never save the entry. If the others cannot commit without it,
+ *        all reads would then wait by EC4. They still do if its disk stops
+ *        without a warning, because an offer cannot be withdrawn.
  *
  * Why such an entry is committed. An entry of term t names the log of that
  * term's leader up to there (Raft paper, section 5.3). So by EC1 and EC2 a

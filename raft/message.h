@@ -124,7 +124,9 @@ struct raft_msg {
 	/* VOTE: the leader has told the candidate to stand. Voters then grant
 	 * the vote although they have just heard that leader (known bug 59). */
 	bool transfer;
-	bool takes_offers; /* APPEND_REPLY that accepts; from release 0.3.0 on */
+	/* APPEND_REPLY that accepts: the sender asks for offers
+	 * (early_commit.c). Release 0.2.0 never does. */
+	bool takes_offers;
 	/* APPEND without entries: pos is an entry that the receiver is known to
 	 * have, so this message may overtake entries that are still on their
 	 * way. The flag is for the sender's driver and is not sent. */

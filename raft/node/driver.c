@@ -152,6 +152,9 @@ static void transmit(struct node *n, const struct raft_msg *msg,
 	if (msg->term_start != 0) {
 		sent.pos_time_ns = time_at(n, msg->pos);
 	}
+	if (node_space_low(n)) {
+		sent.takes_offers = false; /* raft/early_commit.c, EC5 */
+	}
 	out = conn_frame(conn, &start);
 	wire_encode_core(out, &sent, entries, count);
 	if (msg->kind == RAFT_APPEND && !msg->ahead) {

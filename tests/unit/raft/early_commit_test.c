@@ -183,6 +183,29 @@ static void an_offer_does_not_outlast_its_term(void **state)
 	assert_int_equal(single_core_status(&s).commit, 1);
 }
 
+static bool heartbeat_reply_takes_offers(void)
+{
+	single_core_append(&s, 1, POS(1, 2), 1, EMPTY);
+	return single_core_sent(&s, RAFT_APPEND_REPLY, 2, 0)->send.takes_offers;
+}
+
+/* Reads on all nodes would wait for its disk. */
+static void a_member_whose_disk_stalls_wants_no_offer(void **state)
+{
+	raft_seq seq;
+	(void)state;
+
+	single_core_deinit(&s);
+	single_core_init(&s, 3, 1, 1, LOG(1));
+	single_core_append(&s, 1, POS(1, 1), 1, LOG(1));
+	seq = single_core_action(&s, RAFT_DO_SAVE, 0)->save.seq;
+	assert_true(heartbeat_reply_takes_offers());
+	s.now += s.config.disk_stall_ms;
+	assert_false(heartbeat_reply_takes_offers());
+	single_core_saved(&s, seq);
+	assert_true(heartbeat_reply_takes_offers());
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -195,6 +218,7 @@ int main(void)
 		TEST(an_entry_that_was_not_sent_is_not_offered),
 		TEST(an_offer_is_open_until_it_is_known_to_be_committed),
 		TEST(an_offer_does_not_outlast_its_term),
+		TEST(a_member_whose_disk_stalls_wants_no_offer),
 	};
 
 	return cmocka_run_group_tests_name("raft/early_commit", tests, NULL,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a node with a full disk never treats an entry as committed unless
- * its cluster has committed it. */
+ * its cluster has committed it, and does not hold up the reads of others. */
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -180,11 +181,75 @@ static void what_was_replaced_on_a_full_disk_is_not_committed(void **state)
 	assert_all_have(fixture, COMMITTED + 100);
 }
 
+/* --- A disk that is nearly full, and then completes no save --------------- */
+
+static int (*real_sync)(struct disk_file *file);
+
+static int sync_once_there_is_space(struct disk_file *file)
+{
+	while (atomic_load(&is_full)) {
+		(void)poll(NULL, 0, 1);
+	}
+	return real_sync(file);
+}
+
+static void give_waiting_disk(struct fixture_node *k)
+{
+	struct disk *disk = k->node->files.log_disk;
+
+	real_sync = disk->ops->sync;
+	full_ops = *disk->ops;
+	full_ops.sync = sync_once_there_is_space;
+	disk->ops = &full_ops;
+}
+
+static bool has_saved(const struct node_status *status, uint64_t index)
+{
+	return status->raft.saved >= index;
+}
+
+/* An offer that the follower never takes would keep all reads waiting
+ * (raft/early_commit.c, EC5). */
+static void a_change_on_a_full_follower_holds_up_no_read(void **state)
+{
+	struct fixture *fixture = *state;
+	struct fixture_node *leader = GIVEN_STEADY(fixture);
+	struct fixture_node *follower = other_than(fixture, leader);
+	struct raft_status seen;
+
+	fixture_stop(follower);
+	follower->opened = give_waiting_disk;
+	fixture_start(follower);
+	atomic_store(&follower->node->files.reserve.low, true);
+	fixture_propose(leader, 0, 1, 8);
+	assert_all_have(fixture, 1);
+	for (size_t i = 0; i < 3; i++) {
+		struct fixture_node *k = &fixture->nodes[i];
+
+		if (k != leader && k != follower) {
+			fixture_stop(k);
+		}
+	}
+	fixture_propose(leader, 1, 1, 8); /* now the follower has answered */
+	assert_all_have(fixture, 2);
+
+	atomic_store(&is_full, true);
+	fixture_propose(follower, 2, 1, 8);
+	assert_true(fixture_await_status(leader, has_saved,
+					 fixture_index(leader) + 1));
+	seen = status_of(leader).raft;
+	atomic_store(&is_full, false);
+	assert_int_equal(seen.read_at_commit_until, seen.leader_lease_until);
+	assert_all_have(fixture, 3);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		FIXTURE_TEST(GIVEN_THREE,
 			     what_was_replaced_on_a_full_disk_is_not_committed),
+		FIXTURE_TEST(GIVEN_THREE,
+			     a_change_on_a_full_follower_holds_up_no_read),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/full", tests, NULL, NULL);
