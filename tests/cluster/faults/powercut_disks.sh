@@ -21,6 +21,12 @@ disk_mount() {
 	mountpoint -q "$disk" || skip "needs to mount $TYPE"
 }
 
+start_node() {
+	disk_mount
+	node_start 1
+	wait_for 30 cluster_is_one || fail "$TYPE: no leader"
+}
+
 power_cut() {
 	node_kill9 1
 	# FS_IOC_SHUTDOWN with FS_SHUTDOWN_FLAGS_NOLOGFLUSH
@@ -53,9 +59,7 @@ append() { # MIB LINES: to the file in the tree, and to the expected one
 survives() { # WHAT
 	has_direct_file || fail "$TYPE: the log does not bypass the page cache"
 	power_cut
-	disk_mount
-	node_start 1
-	wait_for 30 cluster_is_one || fail "$TYPE: no leader after the power cut"
+	start_node
 	cmp "$expected" "${MNT[1]}/file" ||
 		fail "$TYPE, sectors of $SECTOR_BYTES bytes: lost $1"
 }
@@ -66,8 +70,7 @@ try_disk() { # TYPE SECTOR_BYTES MKFS_OPTION...
 	rm -f "$image" "$expected"
 	truncate -s 1G "$image"
 	must "mkfs.$TYPE" -q "$@" "$image"
-	disk_mount
-	cluster_start
+	start_node
 	append 0 20
 	survives "small records in a segment of zeros"
 	append 34 0 # the third segment is the first allocated one
