@@ -141,7 +141,7 @@ MUST_USE int log_begin_empty(struct log *log, struct raft_pos base);
  * saver only. */
 MUST_USE int log_retire(struct log *log, uint64_t number);
 /* Durably remove a file that log_retire() has kept, if it still has entries.
- * STATUS_PENDING: it is being overwritten with zeros. The saver only. */
+ * STATUS_PENDING: it is being overwritten or replaced. The saver only. */
 MUST_USE int log_remove_retired(struct log *log);
 /* Can log_advance() take a prepared segment? */
 bool log_has_spare(struct log *log);

@@ -57,7 +57,8 @@ static bool should_allocate(struct log *log)
 }
 
 /* Replace log-new by a file that is allocated, if that is better than writing
- * zeros and the file system can do it. */
+ * zeros. If the call is unsupported, forbidden or interrupted, zeros are written
+ * instead. Only a disk that is full or broken is an error. */
 static int allocate_new(struct log *log)
 {
 	struct disk *disk = log->disk;
@@ -75,7 +76,7 @@ static int allocate_new(struct log *log)
 						 log->segment_bytes);
 		}
 	}
-	if (rc == STATUS_IO && (errno == EINVAL || errno == EOPNOTSUPP)) {
+	if (rc != 0 && rc != STATUS_NO_SPACE && errno != EIO) {
 		return 0;
 	}
 	log->is_spare_written = false;

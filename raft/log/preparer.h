@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* preparer.h - the thread that keeps the log's next segment ready.
  *
- * It writes the zeros of the next segment in advance (log_prepare), at low
- * priority, so that a save seldom waits for them. After a failure it logs
+ * It makes the file of the next segment in advance (log_prepare), at low
+ * priority, so that a save seldom waits for it. After a failure it logs
  * one warning and tries again every PREPARE_RETRY_MS. It never makes the
  * process exit: a save that needs the segment makes it itself, and only a
  * failure there counts. */

@@ -228,28 +228,54 @@ static void a_retired_segment_keeps_its_space_on_a_full_disk(void **state)
 	assert_true(spare_is_zero(f));
 }
 
+static int allocate_errno;
+
 static int cannot_allocate(struct disk *d, const char *name, uint64_t bytes)
 {
 	(void)d;
 	(void)name;
 	(void)bytes;
-	errno = EINVAL;
-	return STATUS_IO;
+	errno = allocate_errno;
+	return status_of_errno(errno);
+}
+
+static void given_that_allocation_fails(struct fixture *f, int error)
+{
+	static struct disk_ops ops;
+	struct disk *disk = faultdisk_disk(f->k.disk);
+
+	allocate_errno = error;
+	ops = *disk->ops;
+	ops.allocate = cannot_allocate;
+	disk->ops = &ops;
 }
 
 static void zeros_are_written_on_a_disk_that_cannot_allocate(void **state)
 {
-	static struct disk_ops ops;
 	struct fixture *f = *state;
-	struct disk *disk = faultdisk_disk(f->k.disk);
 
 	given_a_retired_segment(f);
-	ops = *disk->ops;
-	ops.allocate = cannot_allocate;
-	disk->ops = &ops;
+	given_that_allocation_fails(f, EINVAL);
 
 	assert_int_equal(prepare(f), SEGMENT_BYTES);
 	assert_true(spare_is_zero(f));
+}
+
+/* There is no spare, so every third save makes a segment. */
+static void a_save_outlives_a_refused_or_interrupted_allocation(void **state)
+{
+	static const int errors[] = {EINTR, ENOSYS, EPERM};
+	struct fixture *f = *state;
+
+	open_log(f);
+	(void)save(f, 1, LARGE);
+	for (size_t i = 0; i < COUNT_OF(errors); i++) {
+		given_that_allocation_fails(f, errors[i]);
+		assert_int_equal(save(f, 3, LARGE).cached,
+				 SEGMENT_BYTES + HEADER_BYTES +
+					 3 * LARGE_RECORD);
+	}
+	then_it_survives_a_power_cut(f);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -267,6 +293,7 @@ int main(void)
 		TEST(an_allocated_spare_leaves_nothing_of_a_retired_segment),
 		TEST(a_retired_segment_keeps_its_space_on_a_full_disk),
 		TEST(zeros_are_written_on_a_disk_that_cannot_allocate),
+		TEST(a_save_outlives_a_refused_or_interrupted_allocation),
 	};
 
 	return cmocka_run_group_tests_name("raft/log/log_write", tests, NULL,
