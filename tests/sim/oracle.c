@@ -163,6 +163,9 @@ static void on_booted(int node, const struct raft *core,
 	invariants_booted(node, core, boot);
 	lease_safety_booted(node, core);
 	verdict_safety_booted(node, boot);
+	if (boot->repair != 0) { /* it may have met the damage in its replay */
+		agreement_dropped(node, boot->applied);
+	}
 }
 
 static void on_stepped(int node, const struct raft *core,
