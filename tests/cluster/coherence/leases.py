@@ -251,12 +251,13 @@ def replacement_of_directory(here, there):
     is_seen(lambda: os.rename(there / "e", there / "d"), size, here / "d/f", "ENOENT", 3)
 
 
-def acl_of_directory(here, there):
-    (there / "d").mkdir(0o644)
-    acl = refusing_acl(there)
+def chown_of_directory(here, there):
+    (there / "d").mkdir()
+    os.chown(there / "d", USER, 0)
     heat_directory(here / "d")
-    is_seen(lambda: os.setxattr(there / "d", ACL, acl),
-            lambda path: os.getxattr(path, ACL), here / "d", "ENODATA", acl)
+    wait_for("a new timeout begins", lambda: not are_cached([here / "d"]))
+    os.chown(there / "d", 0, 0)
+    expect("chmod by the former owner", outcome(as_user, os.chmod, here / "d", 0o777), "EPERM")
 
 
 def change_during_listing(here, there):
@@ -373,7 +374,7 @@ GROUPS = {
     "changes": [write, write_and_read, set_by_raftfsctl, chmod, chown, acl_enforced, acl_read,
                 create, unlink, unlink_of_open_file, link, rename_over, rename_across,
                 apply_by_raftfsctl, rename_of_directory, replacement_of_directory,
-                acl_of_directory, change_during_listing],
+                chown_of_directory, change_during_listing],
     "others": [truncate_by_path_is_not_deferred, overwriting_is_atomic, inner_mount_survives,
                frozen_holder_serves_nothing_old],
     "killed": [killed_holder_serves_nothing_old],
