@@ -24,7 +24,7 @@ declare -A sets=(
 	[deb]='build-essential debhelper'
 	[arm64]='gcc-aarch64-linux-gnu libc6-dev-arm64-cross'
 	[check]='libcmocka-dev git patch'
-	[lint]='clang-tidy shellcheck flake8 libcmocka-dev'
+	[lint]='clang-tidy shellcheck flake8 mypy libcmocka-dev'
 	[test]="libcmocka-dev clang clang-format $runtime
 		git patch vim ed rsync sqlite3 xxd file acl attr man-db
 		python3 iproute2 util-linux debootstrap iptables tmux btrfs-progs haproxy"

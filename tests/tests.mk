@@ -77,7 +77,7 @@ fuzz: ## feed random input to every decoder; SECONDS_EACH=
 	@BUILD=$(BUILD) tests/fuzz/run.sh
 headers: ## check that every header compiles by itself
 	@BUILD=$(BUILD) tests/check/headers.sh
-lint: ## clang-tidy, shellcheck and flake8, over the product and the tests
+lint: ## clang-tidy, shellcheck, flake8 and mypy, over the product and the tests
 	@packaging/deps.sh build lint
 	@LONG= $(RUN) lint
 lint-flags: $(PROTO_H)

@@ -1,8 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# python.sh - flake8 finds nothing in the tests that are written in Python.
+# python.sh - flake8 finds nothing in the tests that are written in Python, and
+# the type annotations of the benchmark are complete and right.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
-command -v flake8 >/dev/null || { echo "flake8 is not installed"; exit 77; }
-exec flake8 --isolated --max-line-length=100 tests
+for tool in flake8 mypy; do
+	command -v "$tool" >/dev/null || { echo "$tool is not installed"; exit 77; }
+done
+status=0
+flake8 --isolated --max-line-length=100 tests || status=1
+mypy --config-file= --cache-dir=/dev/null --strict tests/bench || status=1
+exit "$status"
