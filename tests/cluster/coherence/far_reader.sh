@@ -22,7 +22,7 @@ n3_reads() { within 20 cat "${MNT[3]}/key"; }
 n3_has_lease() { n3_reads >/dev/null && [ "$(status_of 3 read-lease-ms)" -gt 0 ]; }
 n3_is_refused() { [[ $(status_of 3 read-lease-refused) == delay* ]]; }
 
-# The leader frees each replaced file with an entry of its own.
+# The leader frees the replaced files with entries of its own.
 replace_on() { # N VALUE
 	# shellcheck disable=SC2016 # for the inner shell
 	must within 20 sh -c 'echo "$2" >"$1.new" && mv "$1.new" "$1"' _ "${MNT[$1]}/key" "$2"
@@ -45,11 +45,11 @@ done
 wait_for 20 cluster_is_one || fail "they did not become one cluster"
 wait_for 20 n1_leads || fail "n1 does not become the leader"
 replace_on 1 0
-set_round_trip_of_n3 120
+set_round_trip_of_n3 150
 wait_for 20 n3_has_lease || fail "n3 gets no lease"
 
 note "n3 writes"
-for value in $(seq "$([ -n "${LONG:-}" ] && echo 40 || echo 4)"); do
+for value in $(seq "$([ -n "${LONG:-}" ] && echo 60 || echo 4)"); do
 	replace_on 3 "$value"
 	! n3_is_refused || fail "n3 is refused its lease after $value writes of its own"
 done
