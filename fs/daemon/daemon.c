@@ -3,11 +3,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -366,6 +368,19 @@ static int open_mount(struct daemon *d, struct buffer *problem)
 	return 0;
 }
 
+/* A sync succeeds there, so nothing else would show it. Trials and tests use such
+ * directories on purpose, so this is no problem of `health`. */
+static void warn_if_in_memory(const char *data)
+{
+	struct statfs st;
+
+	if (statfs(data, &st) == 0 &&
+	    (st.f_type == TMPFS_MAGIC || st.f_type == RAMFS_MAGIC)) {
+		log_warn("the data directory is on tmpfs or ramfs, so a reboot "
+			 "erases it; use a disk for data that must last");
+	}
+}
+
 static int start(struct daemon *d, struct buffer *problem)
 {
 	bool uses_holder = d->fd_store.uses_holder;
@@ -376,6 +391,7 @@ static int start(struct daemon *d, struct buffer *problem)
 	}
 	if (rc == 0) {
 		data_owner_report(&d->data_owner, &d->options);
+		warn_if_in_memory(d->options.data);
 		d->readiness.kv = d->kv;
 		mount_health_set(MOUNT_HEALTH_NOT_SERVED, uses_holder);
 		mount_health_set_kept(d->options.keeps_mount);

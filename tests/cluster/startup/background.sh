@@ -23,6 +23,8 @@ LOG[1]=${DATA[1]}/raftfs.log
 must launch
 [ -z "$out" ] || fail "it said: $out"
 must put one
+[ "$(stat -f -c %T "${DATA[1]}")" = tmpfs ] || ! log | grep tmpfs ||
+	fail "it takes a disk for tmpfs"
 [ "$(stat -c %a "${LOG[1]}")" = 600 ] || fail "its log is for others too"
 log | grep -q ' info n1: became leader' || fail "$(log)"
 
@@ -50,6 +52,9 @@ mkdir "$CLUSTER_DIR/disk"
 cluster_state "mount $CLUSTER_DIR/disk"
 must mount -t tmpfs -o size=80m raftfs-test "$CLUSTER_DIR/disk"
 must launch
+[ -z "$out" ] || fail "it said: $out"
+wait_for 5 grep -q ' warn .*data directory is on tmpfs' "${LOG[1]}" ||
+	fail "no warning of tmpfs: $(log)"
 free_mib() { within 5 df --output=avail --block-size=1M "${MNT[1]}" | tail -n 1; }
 [ "$(free_mib)" -le 40 ] || fail "df reports $(free_mib) MiB on a data disk of 80"
 # With notrunc, because a truncation frees space: it is not refused, but waits.
