@@ -11,6 +11,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/heap_trim.h"
 #include "base/thread.h"
 #include "base/wait.h"
 #include "kv/apply/command.h"
@@ -43,6 +44,7 @@ static int peek_rocksdb(void *context, const char *path, struct store **store,
 const struct kv_backend kv_backend_rocksdb = {
 	.store_open = open_rocksdb,
 	.store_peek = peek_rocksdb,
+	.trims_heap = true,
 };
 
 int kv_open(const struct kv_config *config, struct kv **kv,
@@ -121,10 +123,11 @@ static void kv_free(struct kv *kv)
 /* --- The maintenance thread ----------------------------------------------- */
 
 /* Do the work that may block and that no caller waits for: flushes, the
- * leader's tasks, and the removal of replaced states. */
+ * leader's tasks, the removal of replaced states, and trimming the heap. */
 static void *maintenance_main(void *context)
 {
 	struct kv *kv = context;
+	struct heap_trim trim = {0};
 	bool stopping;
 
 	do {
@@ -152,8 +155,13 @@ static void *maintenance_main(void *context)
 		}
 		if (must_flush) {
 			flusher_run(kv);
+			heap_trim_request(&trim); /* for the write buffers */
 		}
 		(void)swappable_sweep(kv->store);
+		if (kv->backend.trims_heap && !stopping) {
+			(void)heap_trim_watch(&trim, clock_ms(),
+					      heap_trim_processor_ms());
+		}
 	} while (!stopping);
 	return NULL;
 }

@@ -1,14 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: large removals are flushed soon. A flush that the disk refuses is
- * reported to the node, and a store that keeps failing is reopened. */
+ * reported to the node, and a store that keeps failing is reopened. Free
+ * memory goes back to the system after a flush. */
 #include <limits.h>
+#include <malloc.h>
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
+#include "base/mem.h"
+#include "base/os/heap_trim.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 /* Remove the thousand blocks of a file, as a purge does. */
@@ -47,6 +54,47 @@ static void a_large_deletion_is_flushed_soon(void **state)
 	       --looks > 0) {
 		(void)poll(NULL, 0, 10);
 	}
+	assert_true(looks > 0);
+}
+
+static bool is_resident(uintptr_t address)
+{
+	uintptr_t page = address - address % (uintptr_t)getpagesize();
+	unsigned char state = 0;
+
+	/* NOLINTNEXTLINE(performance-no-int-to-ptr) */
+	assert_int_equal(mincore((void *)page, 1, &state), 0);
+	return (state & 1) != 0;
+}
+
+static void free_memory_is_returned_after_a_flush(void **state)
+{
+	enum { BLOCKS = 64, BLOCK_BYTES = 64 << 10 };
+	struct kv_fixture *fixture = *state;
+	char *blocks[BLOCKS];
+	uintptr_t middle;
+	int looks = 1000;
+
+	fixture->trims_heap = true;
+	GIVEN_FOLLOWER(fixture);
+	kv_fixture_done(fixture, "a", "a=ok:a; ");
+	for (int i = 0; i < BLOCKS; i++) {
+		blocks[i] = memset(mem_alloc(BLOCK_BYTES), 1, BLOCK_BYTES);
+	}
+	middle = (uintptr_t)blocks[BLOCKS / 2] + BLOCK_BYTES / 2;
+	/* The last block keeps free(3) from shrinking the heap. */
+	for (int i = 0; i < BLOCKS - 1; i++) {
+		mem_free(blocks[i]);
+	}
+	assert_true(is_resident(middle));
+
+	fakenode_sleep(fixture->node, FLUSHER_MS);
+	/* The sanitizers have their own heap. */
+	while (mallinfo2().arena > 0 && is_resident(middle) && --looks > 0) {
+		fakenode_stop_for(fixture->node, HEAP_TRIM_PERIOD_MS);
+		(void)poll(NULL, 0, 10);
+	}
+	mem_free(blocks[BLOCKS - 1]);
 	assert_true(looks > 0);
 }
 
@@ -148,6 +196,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		KV_FIXTURE_TEST(a_large_deletion_is_flushed_soon),
+		KV_FIXTURE_TEST(free_memory_is_returned_after_a_flush),
 		KV_FIXTURE_TEST(a_flush_refused_by_a_disk_with_space_is_told),
 		KV_FIXTURE_TEST(a_store_that_keeps_failing_is_reopened),
 		KV_FIXTURE_TEST(

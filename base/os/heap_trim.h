@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* heap_trim.h - returns the free memory of the heap to the system, once after each
+ * burst of work.
+ *
+ * glibc has an arena for each few threads, and by itself shrinks one only from its
+ * end. So a few blocks of a cache keep all that was freed below them. A trim locks
+ * the arenas in turn, and the pages must be faulted in again later. It therefore
+ * waits for a period in which the process is idle. Reads are work, too, so the
+ * measure is processor time.
+ *
+ * For one thread. */
+#ifndef BASE_OS_HEAP_TRIM_H
+#define BASE_OS_HEAP_TRIM_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum {
+	HEAP_TRIM_PERIOD_MS = 5000,
+	HEAP_TRIM_BUSY_PERCENT =
+		5, /* of one core; below it, a period is idle */
+};
+
+/* It begins as all zeros. */
+struct heap_trim {
+	uint64_t began_ms;     /* the current period */
+	uint64_t processor_ms; /* of the process, when it began */
+	bool is_wanted;
+};
+
+/* The processor time that all threads of this process have used. */
+uint64_t heap_trim_processor_ms(void);
+/* Much may have been freed, although the process was not busy. */
+void heap_trim_request(struct heap_trim *t);
+/* Call this about once a second, with clock_ms() and heap_trim_processor_ms().
+ * Return whether it has trimmed the heap. */
+bool heap_trim_watch(struct heap_trim *t, uint64_t now_ms,
+		     uint64_t processor_ms);
+
+#endif
