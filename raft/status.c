@@ -194,14 +194,18 @@ const char *raft_reason_text(enum raft_reason reason)
 
 const char *raft_refusal_text(enum raft_refusal refusal)
 {
-	static const char *const words[RAFT_REFUSALS] = {
-		[RAFT_REFUSAL_NONE] = "",
-		[RAFT_REFUSAL_DELAY] = "delay",
-		[RAFT_REFUSAL_BEHIND] = "behind",
-		[RAFT_REFUSAL_LEADER] = "leader",
-	};
-
-	return words[refusal];
+	switch (refusal) {
+	case RAFT_REFUSAL_DELAY:
+		return "delay";
+	case RAFT_REFUSAL_BEHIND:
+		return "behind";
+	case RAFT_REFUSAL_LEADER:
+		return "leader";
+	case RAFT_REFUSAL_NONE:
+	case RAFT_REFUSALS:
+		break;
+	}
+	return "";
 }
 
 const char *raft_msg_text(enum raft_msg_kind kind)
