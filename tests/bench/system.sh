@@ -9,7 +9,6 @@
 # an empty line when the system is up, and another after each turn. By then the
 # lines "SYSTEM FIGURE VALUE" of that turn have been appended to $FIGURES.
 set -uo pipefail
-shopt -s extglob
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/bench/workloads.sh
@@ -29,7 +28,8 @@ applies() { # COLUMN ROW TURN
 	leader:list) return 1 ;;
 	leader:* | follower:*) ;;
 	*:idle | *:apply | local:seen | floor:threads | floor:parallel) return 1 ;;
-	@(floor|fuse):@(seen|flock|tree|sqlite)) return 1 ;;
+	floor:seen | floor:flock | floor:tree | floor:sqlite) return 1 ;;
+	fuse:seen | fuse:flock | fuse:tree | fuse:sqlite) return 1 ;;
 	esac
 }
 
