@@ -602,7 +602,7 @@ static void random_clusters_keep_every_promise(void **state)
 	       (unsigned long long)totals.repairs,
 	       (unsigned long long)totals.early_commits);
 	assert_true(runs < SEEDS || totals.repairs > SEEDS);
-	assert_true(runs < SEEDS || totals.early_commits > 2 * SEEDS);
+	assert_true(runs < SEEDS || totals.early_commits / 2 > SEEDS);
 }
 
 int main(void)
