@@ -136,10 +136,15 @@ static void wipe(int node)
 	report(SIM_EV_LIFE, node, "wiped: its data are gone");
 }
 
+/* A node that joins in the recovery is not healed. It could become the leader
+ * without reaching the nodes that are. */
 static void start_joining(int node)
 {
 	struct host *h = &sim.hosts[node];
 
+	if (sim.phase == SIM_RECOVERY) {
+		return;
+	}
 	h->in_use = true;
 	h->joins = true;
 	if (h->state == SIM_DOWN) {

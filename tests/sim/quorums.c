@@ -277,11 +277,31 @@ bool quorums_is_quorum(const bool *hosts)
 	return true;
 }
 
+/* Return m with those of the hosts as voters that are learners. */
+static struct raft_members with_learners(const struct raft_members *m,
+					 const bool *hosts)
+{
+	struct raft_members all = *m;
+
+	for (uint32_t i = 0; i < m->learner_count; i++) {
+		int at = host_of(m->learners[i]);
+
+		if (at >= 0 && hosts[at] &&
+		    all.voter_count < COUNT_OF(all.voters)) {
+			all.voters[all.voter_count++] = m->learners[i];
+		}
+	}
+	return all;
+}
+
 bool quorums_is_any_quorum(const bool *hosts)
 {
 	look_at_all();
 	for (size_t i = 0; i < configs.count; i++) {
-		if (is_quorum_ever(&configs.at[i].members, hosts)) {
+		struct raft_members m =
+			with_learners(&configs.at[i].members, hosts);
+
+		if (is_quorum_ever(&m, hosts)) {
 			return true;
 		}
 	}
@@ -375,16 +395,24 @@ static void find_reliable(bool *hosts)
 	}
 }
 
+/* Return m after the promotions that would weaken it. */
+static struct raft_members at_worst(struct raft_members m, const bool *fit,
+				    int lost)
+{
+	for (int n = 0; n < (int)sim_nodes(); n++) {
+		m = fit[n] || is_sound(n, lost) ? m : promoted(&m, n);
+	}
+	return m;
+}
+
 static bool is_enough_without(int node, bool *fit)
 {
 	fit[node] = false;
 	look_at_all();
 	for (size_t i = 0; i < configs.count; i++) {
-		struct raft_members m = configs.at[i].members;
+		struct raft_members m =
+			at_worst(configs.at[i].members, fit, node);
 
-		for (int n = 0; n < (int)sim_nodes(); n++) {
-			m = fit[n] || is_sound(n, node) ? m : promoted(&m, n);
-		}
 		if (!is_quorum_always(&m, fit)) {
 			return false;
 		}
@@ -422,7 +450,11 @@ bool quorums_can_remove(int node)
 		struct raft_members m = configs.at[i].members;
 
 		take_out(m.voters, &m.voter_count, sim.hosts[node].id);
-		if (m.voter_count == 0 || !is_quorum_always(&m, fit)) {
+		if (m.voter_count == 0) {
+			return false;
+		}
+		m = at_worst(m, fit, -1);
+		if (!is_quorum_always(&m, fit)) {
 			return false;
 		}
 	}

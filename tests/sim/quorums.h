@@ -25,7 +25,8 @@ bool quorums_leaves(int node);
 void quorums_answered(int node, bool refused);
 
 /* Are these hosts a quorum of every configuration that may be in force? The
- * second function asks whether they are a quorum of at least one. */
+ * second function asks whether they are a quorum of at least one, or become
+ * one if their learners are promoted. */
 bool quorums_is_quorum(const bool *hosts);
 bool quorums_is_any_quorum(const bool *hosts);
 void quorums_fit(bool *hosts);
