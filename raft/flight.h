@@ -15,7 +15,13 @@
  *        in the time allowed. It falls by at most half with each mark, because
  *        a busy machine may have paused once.
  *   FL3  The limit halves regularly while nothing needs it, because the link
- *        may have become slow meanwhile. */
+ *        may have become slow meanwhile.
+ *   FL4  The round trip may become longer, and a busy link gives no chance to
+ *        measure it alone. If it exceeded the time allowed, every answer would
+ *        be late and the limit would never grow. So an answer that its bytes
+ *        cannot explain counts as a round trip. That is so if a few bytes take
+ *        longer than on the slowest link, or if answers stay as late as they
+ *        were with twice the bytes. */
 #ifndef RAFT_FLIGHT_H
 #define RAFT_FLIGHT_H
 
@@ -33,6 +39,8 @@ struct flight {
 	uint64_t trip_ms;      /* round-trip time without data in flight */
 	raft_ms marked;	       /* when the last mark was sent */
 	uint64_t marked_bytes; /* in flight before it; 0: no mark is out */
+	/* The earlier late answer with which FL4 compares; 0: none. */
+	uint64_t late_bytes, late_ms;
 };
 
 void flight_init(struct flight *f, raft_ms now);
@@ -43,6 +51,9 @@ bool flight_is_long(const struct flight *f, uint64_t bytes, raft_ms now);
 
 /* A mark has been sent behind so many bytes. */
 void flight_mark(struct flight *f, uint64_t bytes, raft_ms now);
+/* The mark is still out, but the first `bytes` before it have just arrived. */
+void flight_passed(struct flight *f, uint64_t bytes, uint32_t slack_ms,
+		   raft_ms now);
 /* The mark is answered, so everything that was sent before it has arrived. */
 void flight_arrived(struct flight *f, uint32_t slack_ms, raft_ms now);
 /* The mark will not be answered. */

@@ -130,10 +130,14 @@ bool bulk_queue_echo(struct bulk_queue *q, struct bytes body, raft_ms now)
 	}
 	q->arrived = arrived;
 	q->heard = now;
-	if (q->flight.marked_bytes == 0 || arrived < q->measured) {
+	if (q->flight.marked_bytes == 0) {
 		return true;
 	}
-	if (q->flight.marked_bytes <= SHORT_BYTES) {
+	if (arrived < q->measured) {
+		flight_passed(&q->flight,
+			      q->flight.marked_bytes - (q->measured - arrived),
+			      q->slack_ms, now);
+	} else if (q->flight.marked_bytes <= SHORT_BYTES) {
 		flight_trip(&q->flight, now - q->flight.marked);
 		flight_forget(&q->flight);
 		q->tripped = now;
