@@ -4,7 +4,7 @@
  * A scan for watches (watch_scan.h) is too expensive to run for each change. If
  * the last scan found a watch for a change, the event is raised at once. Any
  * other change is examined again after the next scan, which finds every watch
- * that existed before the change. If that scan would come too late, every inode
+ * that existed before the change. If that scan is too expensive, every inode
  * counts as watched. */
 #include <errno.h>
 #include <stdlib.h>
@@ -19,8 +19,8 @@ enum {
 	/* Scans use at most 1/SCAN_SHARE of a processor. */
 	SCAN_SHARE = 250,
 	/* While changes wait for a scan, it is repeated after RESCAN_MS,
-	 * provided that it takes at most CHEAP_US. After OVERDUE_MS the changes
-	 * stop waiting. */
+	 * provided that it takes at most CHEAP_US. After OVERDUE_MS it goes
+	 * before the events of known watches. */
 	CHEAP_US = 25000,
 	RESCAN_MS = 500,
 	OVERDUE_MS = 800,
@@ -203,6 +203,15 @@ static void end_scan(struct inotify *inotify)
 	buffer_deinit(&before);
 }
 
+/* Finishing a cheap scan takes less time than raising a backlog of changes that
+ * nobody watches. */
+static bool is_scan_urgent(const struct inotify *inotify)
+{
+	return is_before(inotify->decided, inotify->seen) &&
+	       clock_ms() >= inotify->undecided_ms + OVERDUE_MS &&
+	       inotify->scan.cost_us <= CHEAP_US;
+}
+
 static void scan_some(struct inotify *inotify, bool has_changes)
 {
 	const char *minor = inotify->mount->watch.mount.device + strlen("0:");
@@ -212,8 +221,12 @@ static void scan_some(struct inotify *inotify, bool has_changes)
 		watch_scan_begin(&inotify->scan, (uint32_t)atoi(minor),
 				 clock_ms());
 	}
-	if (inotify->scan.is_running && !watch_scan_continue(&inotify->scan)) {
-		end_scan(inotify);
+	while (inotify->scan.is_running) {
+		if (!watch_scan_continue(&inotify->scan)) {
+			end_scan(inotify);
+		} else if (!is_scan_urgent(inotify)) {
+			break;
+		}
 	}
 }
 
@@ -221,13 +234,9 @@ static void scan_some(struct inotify *inotify, bool has_changes)
  * have been waiting for a scan. */
 static void update_scope(struct inotify *inotify)
 {
-	bool is_overdue = is_before(inotify->decided, inotify->seen) &&
-			  clock_ms() >= inotify->undecided_ms + OVERDUE_MS;
-
 	pthread_mutex_lock(&inotify->lock);
 	inotify->raises_all =
 		inotify->mount->config.inotify == MOUNT_INOTIFY_ALL ||
-		is_overdue ||
 		(is_unsure(inotify) && inotify->scan.cost_us > CHEAP_US);
 	pthread_mutex_unlock(&inotify->lock);
 	if (inotify->raises_all) {

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cases of inotify_busy.sh. inotify_client.py explains the arguments."""
 import os
+import re
 import resource
 import select
 import statistics
 import subprocess
 import time
 from contextlib import ExitStack, contextmanager
+from pathlib import Path
 
-from inotify_client import Watch, lagging, run_cases
+from inotify_client import Watch, child_of, daemon, lagging, run_cases, stopped
 from takeover_client import expect
 
 
@@ -49,6 +51,32 @@ def a_new_watch_hears_on_a_quiet_machine(here, there):
     expect("other events", expect_new_watches_to_hear(here, there), [])
 
 
+def a_pause_raises_no_events_that_nobody_watches(here, there):
+    """They would delay the events of the watches."""
+    def injector_calls():
+        status = Path(f"/proc/{child_of(daemon(), 'raftfs-inotify')}/status").read_text()
+        return int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", status, re.MULTILINE)[1])
+
+    def change_for(seconds):
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            os.utime(there / "a")
+            (here / "a").stat()
+
+    (here / "a").touch()
+    (here / "watched").mkdir()
+    watch = Watch(here / "watched")
+    watch.rest(there / "watched")
+    before = injector_calls()
+    change_for(0.7)
+    with stopped(daemon()):
+        time.sleep(1)
+    change_for(0.7)
+    watch.rest(there / "watched")
+    calls = injector_calls() - before
+    expect(f"the injector has waited only {calls} times", calls < 50, True)
+
+
 def a_new_watch_hears_on_a_busy_machine(here, there):
     """The parent counts as watched, too, so a directory's own creation may raise ATTRIB."""
     with descriptors(100000):
@@ -73,5 +101,5 @@ def a_backlog_of_events_does_not_slow_down_readers(here, there):
     expect("most are quick", statistics.median(times) < 0.025, True)
 
 
-run_cases([a_new_watch_hears_on_a_quiet_machine, a_new_watch_hears_on_a_busy_machine,
-           a_backlog_of_events_does_not_slow_down_readers])
+run_cases([a_new_watch_hears_on_a_quiet_machine, a_pause_raises_no_events_that_nobody_watches,
+           a_new_watch_hears_on_a_busy_machine, a_backlog_of_events_does_not_slow_down_readers])
