@@ -15,11 +15,19 @@ ROUND = ("CREATE f", "MODIFY f", "CLOSE_WRITE f", "MODIFY f", "CLOSE_WRITE f",
          "CREATE new", "MODIFY new", "CLOSE_WRITE new", "MOVED_FROM new", "MOVED_TO f", "DELETE f")
 
 
+def write(path, mode, text):
+    """The daemon hears of a close only after close(2) has returned. On a busy machine, the next
+    change could overtake it."""
+    with open(path, mode) as file:
+        file.write(text)
+    wait_for("the file is closed", lambda: '\nraftfs_resource_used{resource="open_files"} 0\n'
+             in (THERE / ".raftfs/metrics").read_text())
+
+
 def make_round(there):
-    (there / "f").write_text("created")
-    with open(there / "f", "r+") as file:
-        file.write("changed")
-    (there / "new").write_text("replaced")
+    write(there / "f", "w", "created")
+    write(there / "f", "r+", "changed")
+    write(there / "new", "w", "replaced")
     (there / "new").rename(there / "f")
     (there / "f").unlink()
 
@@ -56,8 +64,7 @@ def a_watched_file_ends_with_its_last_name(here, there):
     (here / "new").touch()
     watch = Watch(here / "f")
     with lagging(here):
-        with open(there / "f", "a") as file:
-            file.write("x")
+        write(there / "f", "a", "x")
         (there / "f").rename(there / "g")
         (there / "new").rename(there / "g")
     watch.sees("MODIFY", "CLOSE_WRITE", "MOVE_SELF", "ATTRIB", "DELETE_SELF")
@@ -66,8 +73,7 @@ def a_watched_file_ends_with_its_last_name(here, there):
 def a_program_is_closed_like_any_file(here, there):
     (here / "f").touch(0o755)
     watch = Watch(here)
-    with open(there / "f", "a") as file:
-        file.write("x")
+    write(there / "f", "a", "x")
     (there / "f").unlink()
     watch.sees("MODIFY f", "CLOSE_WRITE f", "DELETE f")
 
