@@ -113,6 +113,7 @@ class Inserter(Worker):
         return closing(sqlite3.connect(self.path, timeout=1, isolation_level=None))
 
     def step(self):
+        began = time.monotonic()
         try:
             with self.connect() as database:
                 database.executescript(f"""BEGIN IMMEDIATE;
@@ -123,6 +124,8 @@ class Inserter(Worker):
                     COMMIT""")
         except (sqlite3.DatabaseError, MemoryError):
             return False  # SQLite calls EIO "malformed", so only stored() can tell damage
+        # SQLite has no queue, so on a slow machine two writers would starve the third.
+        self.ends.wait(min(2 * (time.monotonic() - began), 1))
         return True
 
     def stored(self):
