@@ -21,7 +21,9 @@
  *        be late and the limit would never grow. So an answer that its bytes
  *        cannot explain counts as a round trip. That is so if a few bytes take
  *        longer than on the slowest link, or if answers stay as late as they
- *        were with twice the bytes. */
+ *        were with twice the bytes. A full link can look the same, so this adds
+ *        at most one slack. A rise beyond two slacks is learned only slowly,
+ *        in pauses. */
 #ifndef RAFT_FLIGHT_H
 #define RAFT_FLIGHT_H
 

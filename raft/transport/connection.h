@@ -119,8 +119,8 @@ size_t conn_queued(const struct conn *c);
 bool conn_is_full(const struct conn *c);
 
 /* The other side knows the frames of bulk_queue.h, as its HELLO says. slack_ms
- * is how
- * long other frames may be delayed by data; 0: this side sends no data. */
+ * is how long data should delay other frames, which can double (flight.h, FL4).
+ * 0: this side sends no data. */
 void conn_enable_bulk_queue(struct conn *c, uint32_t slack_ms);
 
 /* Calls closed() before it returns. Does nothing if the connection is closing

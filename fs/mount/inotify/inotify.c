@@ -19,8 +19,8 @@ enum {
 	/* Scans use at most 1/SCAN_SHARE of a processor. */
 	SCAN_SHARE = 250,
 	/* While changes wait for a scan, it is repeated after RESCAN_MS,
-	 * provided that it takes at most CHEAP_US. After OVERDUE_MS it goes
-	 * before the events of known watches. */
+	 * provided that it takes at most CHEAP_US. After OVERDUE_MS it runs
+	 * to its end without a pause for new events. */
 	CHEAP_US = 25000,
 	RESCAN_MS = 500,
 	OVERDUE_MS = 800,
