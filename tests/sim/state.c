@@ -556,15 +556,22 @@ static uint64_t front_failures(struct store *s)
 
 static uint64_t front_need(struct store *s)
 {
-	return sim.plan.rocksdb
-		       ? front_of(s)->inner->ops->need(front_of(s)->inner)
-		       : NEED_BYTES;
+	struct store *inner = front_of(s)->inner;
+	int was = sim_enter(SIM_WORLD);
+	uint64_t need = sim.plan.rocksdb ? inner->ops->need(inner) : NEED_BYTES;
+
+	sim_leave(was);
+	return need;
 }
 
 static bool front_fits(struct store *s, uint64_t bytes)
 {
-	return sim.plan.rocksdb &&
-	       front_of(s)->inner->ops->fits(front_of(s)->inner, bytes);
+	struct store *inner = front_of(s)->inner;
+	int was = sim_enter(SIM_WORLD);
+	bool fits = sim.plan.rocksdb && inner->ops->fits(inner, bytes);
+
+	sim_leave(was);
+	return fits;
 }
 
 static uint64_t front_bytes(struct store *s)
