@@ -37,6 +37,18 @@ static void GIVEN_TABLE(struct store *s, unsigned count, unsigned seed)
 	assert_int_equal(s->ops->flush(s), 0);
 }
 
+/* RocksDB would rewrite the first table as soon as no snapshot is as old. */
+static void GIVEN_TWO_TABLES(struct store *s)
+{
+	const char *name = "disable_auto_compactions", *value = "true";
+	char *error = NULL;
+
+	rocksdb_set_options(rocks_of(s)->db, 1, &name, &value, &error);
+	assert_null(error);
+	GIVEN_TABLE(s, 60, 1);
+	GIVEN_TABLE(s, 60, 2);
+}
+
 static int scrub(struct store *s)
 {
 	return s->ops->scrub(s, NULL, NULL);
@@ -158,8 +170,7 @@ static void a_table_that_is_hidden_by_newer_ones_is_verified(void **state)
 	struct pair *p = *state;
 	char *path;
 
-	GIVEN_TABLE(p->rocks, 60, 1);
-	GIVEN_TABLE(p->rocks, 60, 2);
+	GIVEN_TWO_TABLES(p->rocks);
 	path = find(p->path, "*.sst");
 
 	flip(path, 100, 1);
@@ -291,8 +302,7 @@ static void tables_may_be_deleted_meanwhile(void **state)
 	struct pair *p = *state;
 	struct pacer c = {.store = p->rocks};
 
-	GIVEN_TABLE(p->rocks, 60, 1);
-	GIVEN_TABLE(p->rocks, 60, 2);
+	GIVEN_TWO_TABLES(p->rocks);
 
 	assert_int_equal(p->rocks->ops->scrub(p->rocks, compact, &c), 0);
 	assert_int_equal(c.bytes, 1); /* the second table was gone */
