@@ -277,7 +277,7 @@ bool quorums_is_quorum(const bool *hosts)
 	return true;
 }
 
-/* Return m with those of the hosts as voters that are learners. */
+/* Return m after the learners among the hosts are promoted. */
 static struct raft_members with_learners(const struct raft_members *m,
 					 const bool *hosts)
 {
