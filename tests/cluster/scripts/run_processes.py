@@ -20,6 +20,7 @@ import os, signal
 signal.signal(signal.SIGTERM, signal.SIG_IGN)
 while os.path.exists("notes") and os.fork() == 0:
     os.setsid()'; """
+KEEPER_DEATHS = 100
 MAIN_PROCESS_OF_A_UNIT = ["sh", "-c", 'export SYSTEMD_EXEC_PID=$$; exec "$@"', "sh"]
 WITH_HIDEPID = ["unshare", "--mount", "sh", "-ec", """mount -t proc -o hidepid=2 proc /proc
     exec setpriv --reuid 65534 --regid 65534 --clear-groups "$@" """, "sh"]
@@ -156,6 +157,16 @@ def killed_process_is_covered(job, victim):
 
 
 @with_job
+def sigterm_reaches_the_orphans_of_a_dying_keeper(job):
+    """They change their parent twice while the runner looks for them, which is a race."""
+    for count in range(1, KEEPER_DEATHS + 1):
+        runner = job.start_up(f"({POLITE}) & wait", "--grace", 300)
+        os.kill(runner.keeper(), signal.SIGKILL)
+        runner.expect_end(76, "was killed")
+        expect("the notes", job.notes(), ["up", "TERM"] * count)
+
+
+@with_job
 def killed_agent_stops_the_command(job):
     runner = job.start_up(POLITE, "--grace", 300)
     os.kill(runner.agent(), signal.SIGKILL)
@@ -278,6 +289,7 @@ play_all([
     (killed_process_is_covered, "runner"),
     (killed_process_is_covered, "group"),
     (killed_process_is_covered, "keeper"),
+    sigterm_reaches_the_orphans_of_a_dying_keeper,
     killed_agent_stops_the_command,
     group_of_the_command_dies_if_all_are_killed,
     detached_process_keeps_the_lock_if_all_are_killed,

@@ -15,6 +15,9 @@
 
 #include "base/mem.h"
 
+/* Of one listing. With a command that keeps forking, every pass finds something new. */
+enum { PASSES_MAX = 4 };
+
 /* --- Sets of process IDs -------------------------------------------------- */
 
 /* Return the position of the first ID that is not below pid. */
@@ -309,12 +312,27 @@ static void visit_all(struct pass *p)
 	}
 }
 
-void descendants_list(const struct descendants *d, struct pid_set *set)
+/* Add what one pass finds. Return whether the set has grown. */
+static bool list_more(const struct descendants *d, struct pid_set *set)
 {
 	struct pass p = {.d = d};
+	size_t count = set->count;
 
 	visit_all(&p);
-	*set = p.members;
+	for (size_t i = 0; i < p.members.count; i++) {
+		pid_set_add(set, p.members.at[i]);
+	}
+	pid_set_deinit(&p.members);
+	return set->count > count;
+}
+
+/* If a process dies during a pass, its children move to a subreaper that the pass may
+ * have left behind. The next pass finds them there. */
+void descendants_list(const struct descendants *d, struct pid_set *set)
+{
+	*set = (struct pid_set){0};
+	for (int i = 0; i < PASSES_MAX && list_more(d, set); i++) {
+	}
 }
 
 void descendants_signal(const struct descendants *d, const struct pid_set *set,

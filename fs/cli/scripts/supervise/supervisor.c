@@ -293,9 +293,10 @@ static void watch_command(struct supervisor *s)
 			return;
 		}
 		ready = await(s, keeper, agent, stopper_step(&s->stopper));
+		/* A dying keeper closes its socket before its children move here. The
+		 * only SIGTERM would miss them now, so it waits for replace_keeper(). */
 		if ((ready & SUPERVISION_FIRST) &&
 		    supervision_receive(keeper, NULL) == MESSAGE_CLOSED) {
-			stopper_begin(s->shared, CAUSE_KEEPER_DIED);
 			keeper = -1;
 		}
 		if (ready & SUPERVISION_SECOND) {

@@ -17,7 +17,7 @@
 #include "base/thread.h"
 #include "fs/cli/scripts/supervise/descendants.h"
 
-enum { HOPS_MAX = 10000 };
+enum { HOPS_MAX = 10000, DEATHS = 100 };
 
 static struct descendants d;
 static int
@@ -133,6 +133,17 @@ static void spared_process_protects_its_descendants(void **state)
 	assert_int_equal(kill_all(), 3);
 }
 
+/* The orphans move to the subreaper, whose children may have been listed already. */
+static void orphans_of_a_dying_process_are_listed(void **state)
+{
+	(void)state;
+	for (int i = 0; i < DEATHS; i++) {
+		kill(start_family(), SIGKILL);
+		assert_int_equal(count_listed(), 3);
+		assert_int_equal(kill_all(), 3);
+	}
+}
+
 static void process_that_keeps_changing_its_id_is_caught(void **state)
 {
 	char byte;
@@ -156,6 +167,7 @@ int main(void)
 		cmocka_unit_test(
 			signal_reaches_other_sessions_and_children_of_threads),
 		cmocka_unit_test(spared_process_protects_its_descendants),
+		cmocka_unit_test(orphans_of_a_dying_process_are_listed),
 		cmocka_unit_test(process_that_keeps_changing_its_id_is_caught),
 	};
 
