@@ -86,10 +86,16 @@ row_read() { one_thread read; }
 row_stat() { one_thread stat; }
 row_absent() { one_thread absent; }
 row_threads() { many_threads "$(times_each 4)" overwrite; }
-row_parallel() { many_threads "$SECONDS_EACH" read stat create create-shared; }
 row_seen() {
 	await_there
 	program small seen "$THERE" "$HERE" "$SECONDS_EACH"
+}
+
+# raftfs needs about 0.15 s to see that all these names are in constant use, and a
+# shorter turn would measure only that.
+row_parallel() {
+	many_threads "$(times_each 6)" stat read
+	many_threads "$SECONDS_EACH" create create-shared
 }
 
 row_flock() {
