@@ -91,9 +91,12 @@ static void the_proposer_is_told_at_once(void **state)
 	const raft_id origin = 2;
 
 	(void)state;
-	single_core_step(
-		&s, (struct raft_event){.kind = RAFT_EV_PROPOSE,
-					.propose = {&size, 1, &origin, 1}});
+	single_core_step(&s,
+			 (struct raft_event){.kind = RAFT_EV_PROPOSE,
+					     .propose = {.sizes = &size,
+							 .count = 1,
+							 .origins = &origin,
+							 .origin_count = 1}});
 	commit_entry_3();
 	assert_int_equal(told(), 3);
 }

@@ -52,7 +52,7 @@ static int snapshot(struct raft_pos pos)
 {
 	const struct raft_change change = {.members = {VOTERS(1, 2, 3)}};
 	struct raft_event ev = {.kind = RAFT_EV_SNAP_RECEIVED,
-				.snap_received = {2, 3, pos, &change}};
+				.snap_received = {2, 3, pos, &change, false}};
 
 	return single_core_step(&s, ev);
 }
