@@ -139,9 +139,9 @@ prepare_large() {
 	read_large first
 	read_large second
 }
-# The caches may have been freed since the last turn, and two reads fill them.
+# The caches may have been freed since the last turn, and six reads fill them.
 row_large() {
-	for _ in 1 2; do read_large cold >/dev/null; done
+	for _ in {1..6}; do read_large cold >/dev/null; done
 	for _ in 1 2 3; do read_large hot; done
 }
 

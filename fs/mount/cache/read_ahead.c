@@ -48,7 +48,9 @@ struct read_ahead {
 	pthread_mutex_t lock; /* for the rest, and for all runs */
 	pthread_cond_t loaded;
 	pthread_cond_t expiry_wake;
-	bool has_memory; /* some piece may have */
+	uint64_t
+		passed_count; /* pieces that were read since one was kept (RA7) */
+	bool has_memory;      /* some piece may have */
 	bool is_stopping;
 	struct read_piece pieces[READ_AHEAD_KEPT_MAX + READ_AHEAD_PIECES];
 	struct recent_file recent[RECENT_FILES]; /* by inode number */
@@ -399,11 +401,14 @@ static void remember(struct read_ahead *a, const struct read_piece *p)
 
 static void keep_or_drop(struct read_ahead *a, struct read_piece *p)
 {
+	a->passed_count++;
 	if (p->ino == 0 || p->is_kept) {
 		return;
 	}
-	if (p->may_be_kept && make_room(a, p->wanted_ms)) {
+	if (p->may_be_kept && a->passed_count >= READ_AHEAD_KEEP_STRIDE &&
+	    make_room(a, p->wanted_ms)) {
 		p->is_kept = true;
+		a->passed_count = 0;
 	} else {
 		remember(a, p);
 		drop(p);

@@ -13,7 +13,7 @@
  *        version. Random reads and reads of a changing file load nothing.
  *   RA3  All readers share the pieces. A reader that finds none free reads from
  *        the database, and leaves the others their pieces.
- *   RA4  A piece is kept when it is read for the second time within
+ *   RA4  A piece may be kept when it is read for the second time within
  *        READ_AHEAD_KEEP_MS, if its whole file could be kept. New memory is
  *        slow, so a file that is read only once must not take any. A kept piece
  *        displaces only an idle one, so files that do not fit together do not
@@ -22,6 +22,8 @@
  *        whatever is kept.
  *   RA6  The memory of a piece that nobody has asked for in READ_AHEAD_KEEP_MS
  *        goes back to the system. That also erases outdated content.
+ *   RA7  Of READ_AHEAD_KEEP_STRIDE pieces that are read in a row, at most one is
+ *        newly kept. So several reads of a file share the cost of the new memory.
  *
  * Any thread. */
 #ifndef FS_MOUNT_CACHE_READ_AHEAD_H
@@ -38,6 +40,7 @@ enum {
 	/* A piece that nobody has asked for in this time may be replaced. */
 	READ_AHEAD_IDLE_MS = 1000,
 	READ_AHEAD_KEEP_MS = 5000,
+	READ_AHEAD_KEEP_STRIDE = 4,
 	/* Kept pieces at most, and the share of the memory that they take. */
 	READ_AHEAD_KEPT_MAX = 64,
 	READ_AHEAD_KEPT_SHARE = 16,

@@ -52,6 +52,6 @@ def read_through(size, change):
     os.close(here)
 
 for size, change in ((128 << 10, overwrite), (MIB, overwrite), (999999, punch), (300000, cut)):
-    for step in nothing, nothing, change:
+    for step in [nothing] * 6 + [change]:
         read_through(size, step)
 EOF

@@ -251,17 +251,21 @@ static unsigned loads_to_read(uint64_t ino)
 	return loads - before;
 }
 
-static void GIVEN_READ_TWICE(uint64_t ino)
+/* These reads are enough to keep each piece that may be kept. */
+static unsigned loads_after_many_reads(uint64_t ino)
 {
-	assert_int_equal(loads_to_read(ino), howmany(stored_size, MIB) - 2);
-	assert_int_equal(loads_to_read(ino), howmany(stored_size, MIB) - 2);
+	for (size_t i = 0;
+	     i < READ_AHEAD_KEEP_STRIDE * howmany(stored_size, MIB); i++) {
+		loads_to_read(ino);
+	}
+	return loads_to_read(ino);
 }
 
 static void a_file_that_is_read_seldom_is_not_kept(void **state)
 {
 	(void)state;
 	GIVEN_KEPT_FILES_OF(6 * MIB, 6 * MIB);
-	for (int i = 0; i < 2; i++) {
+	for (int i = 0; i < 3; i++) {
 		assert_int_equal(loads_to_read(2), 4);
 		now_ms += READ_AHEAD_KEEP_MS;
 	}
@@ -269,13 +273,16 @@ static void a_file_that_is_read_seldom_is_not_kept(void **state)
 	read_ahead_free(ahead);
 }
 
-static void each_version_is_kept_from_its_second_read_on(void **state)
+static void each_further_read_of_a_version_keeps_a_quarter(void **state)
 {
+	const unsigned load_counts[] = {8, 8, 6, 4, 2, 0, 0};
+
 	(void)state;
-	GIVEN_KEPT_FILES_OF(6 * MIB - 5, 6 * MIB);
-	for (; stored_version <= 4; stored_version++) {
-		GIVEN_READ_TWICE(2);
-		assert_int_equal(loads_to_read(2), 0);
+	GIVEN_KEPT_FILES_OF(10 * MIB - 5, 10 * MIB);
+	for (; stored_version <= 3; stored_version++) {
+		for (size_t i = 0; i < COUNT_OF(load_counts); i++) {
+			assert_int_equal(loads_to_read(2), load_counts[i]);
+		}
 	}
 	read_ahead_free(ahead);
 }
@@ -284,8 +291,7 @@ static void a_file_that_does_not_fit_is_not_kept(void **state)
 {
 	(void)state;
 	GIVEN_KEPT_FILES_OF(6 * MIB + 1, 6 * MIB);
-	GIVEN_READ_TWICE(2);
-	assert_int_equal(loads_to_read(2), 5);
+	assert_int_equal(loads_after_many_reads(2), 5);
 	read_ahead_free(ahead);
 }
 
@@ -293,17 +299,15 @@ static void only_idle_pieces_are_displaced(void **state)
 {
 	(void)state;
 	GIVEN_KEPT_FILES_OF(4 * MIB, 4 * MIB);
-	for (uint64_t ino = 2; ino <= 9; ino++) {
-		GIVEN_READ_TWICE(ino);
+	for (uint64_t ino = 2; ino <= 5; ino++) {
+		assert_int_equal(loads_after_many_reads(ino), ino <= 3 ? 0 : 2);
 	}
 	assert_int_equal(loads_to_read(2), 0);
 	assert_int_equal(loads_to_read(3), 0);
-	assert_int_equal(loads_to_read(4), 2);
 
 	now_ms += READ_AHEAD_IDLE_MS;
 	assert_int_equal(loads_to_read(2), 0);
-	assert_int_equal(loads_to_read(4), 2);
-	assert_int_equal(loads_to_read(4), 0);
+	assert_int_equal(loads_after_many_reads(4), 0);
 	assert_int_equal(loads_to_read(2), 0);
 	assert_int_equal(loads_to_read(3), 2);
 	read_ahead_free(ahead);
@@ -322,7 +326,7 @@ static void memory_stays_only_while_it_is_lent_or_wanted(void **state)
 	(void)state;
 	GIVEN_KEPT_FILES_OF(3 * MIB, 3 * MIB);
 	r = reader_of(2);
-	GIVEN_READ_TWICE(2);
+	assert_int_equal(loads_after_many_reads(2), 0);
 	read_ahead_expire(ahead, now_ms + READ_AHEAD_KEEP_MS - 1);
 	assert_true(read_ahead_borrow(ahead, &r.attr, 2 * MIB, MIB, &loan));
 	read_ahead_expire(ahead, now_ms + READ_AHEAD_KEEP_MS);
@@ -341,7 +345,7 @@ static void memory_is_returned_without_a_further_call(void **state)
 
 	(void)state;
 	GIVEN_KEPT_FILES_OF(3 * MIB, 3 * MIB);
-	GIVEN_READ_TWICE(2);
+	assert_int_equal(loads_after_many_reads(2), 0);
 	r = reader_of(2);
 	read_ahead_advise(ahead, &r.run, &r.attr, 2 * MIB, MIB,
 			  clock_ms() - READ_AHEAD_KEEP_MS);
@@ -364,7 +368,8 @@ int main(void)
 		cmocka_unit_test(
 			pieces_are_taken_only_from_readers_that_have_stopped),
 		cmocka_unit_test(a_file_that_is_read_seldom_is_not_kept),
-		cmocka_unit_test(each_version_is_kept_from_its_second_read_on),
+		cmocka_unit_test(
+			each_further_read_of_a_version_keeps_a_quarter),
 		cmocka_unit_test(a_file_that_does_not_fit_is_not_kept),
 		cmocka_unit_test(only_idle_pieces_are_displaced),
 		cmocka_unit_test(memory_stays_only_while_it_is_lent_or_wanted),
