@@ -22,6 +22,7 @@ while os.path.exists("notes") and os.fork() == 0:
     os.setsid()'; """
 KEEPER_DEATHS = 100
 MAIN_PROCESS_OF_A_UNIT = ["sh", "-c", 'export SYSTEMD_EXEC_PID=$$; exec "$@"', "sh"]
+IN_A_PID_NAMESPACE = ["unshare", "--pid", "--kill-child", "--mount-proc"]
 WITH_HIDEPID = ["unshare", "--mount", "sh", "-ec", """mount -t proc -o hidepid=2 proc /proc
     exec setpriv --reuid 65534 --regid 65534 --clear-groups "$@" """, "sh"]
 
@@ -143,6 +144,17 @@ def leftovers_are_stopped_before_the_lock_is_free(job, kind):
     first.expect_end(4, "left processes behind")
     second.expect_end(0)
     job.await_notes("up", "second")
+
+
+@with_job
+def shell_gets_sigterm_before_its_child_after_the_ids_have_wrapped(job):
+    """Otherwise it goes on with its next command. The IDs of the sleepers lie between."""
+    last_pid = "/proc/sys/kernel/ns_last_pid"
+    job.start(f"""echo 1000 >{last_pid}; for i in $(seq 200); do sleep 300 & done
+        (echo 500 >{last_pid}; sh -c 'echo up >>notes; exec sleep 300'; note next) &
+        until [ -s notes ]; do sleep 0.01; done""",
+              prefix=IN_A_PID_NAMESPACE).expect_end(0, "left processes behind")
+    expect("the notes", job.notes(), ["up"])
 
 
 @with_job
@@ -286,6 +298,7 @@ play_all([
     inherited_signal_settings_reach_the_command,
     (leftovers_are_stopped_before_the_lock_is_free, "daemon"),
     (leftovers_are_stopped_before_the_lock_is_free, "hopper"),
+    shell_gets_sigterm_before_its_child_after_the_ids_have_wrapped,
     (killed_process_is_covered, "runner"),
     (killed_process_is_covered, "group"),
     (killed_process_is_covered, "keeper"),

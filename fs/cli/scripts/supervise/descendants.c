@@ -15,7 +15,7 @@
 
 #include "base/mem.h"
 
-/* Of one listing. With a command that keeps forking, every pass finds something new. */
+/* Of one call. With a command that keeps forking, every pass finds something new. */
 enum { PASSES_MAX = 4 };
 
 /* --- Sets of process IDs -------------------------------------------------- */
@@ -335,15 +335,42 @@ void descendants_list(const struct descendants *d, struct pid_set *set)
 	}
 }
 
+static bool awaits_parent(const struct pid_set *set, const struct pid_set *done,
+			  pid_t pid)
+{
+	int process = open_process(pid);
+	pid_t parent;
+
+	if (process < 0) {
+		return false;
+	}
+	parent = parent_of(process);
+	close(process);
+	return contains(set, parent) && !contains(done, parent);
+}
+
+/* A shell whose child dies first goes on with its next command. A parent has the lower
+ * ID unless the IDs have wrapped, and then its child waits for the next pass. */
 void descendants_signal(const struct descendants *d, const struct pid_set *set,
 			int number)
 {
 	/* The set does not change, because it has each ID that is visited. */
 	struct pass p = {d, number, .seen = INT_MAX, .members = *set};
+	struct pid_set done = {0};
 
-	for (size_t i = 0; i < set->count; i++) {
-		visit(&p, set->at[i]);
+	for (int n = 1; done.count < set->count; n++) {
+		for (size_t i = 0; i < set->count; i++) {
+			pid_t pid = set->at[i];
+
+			if (!contains(&done, pid) &&
+			    (n == PASSES_MAX ||
+			     !awaits_parent(set, &done, pid))) {
+				visit(&p, pid);
+				pid_set_add(&done, pid);
+			}
+		}
 	}
+	pid_set_deinit(&done);
 }
 
 struct descendants_found descendants_kill(const struct descendants *d)

@@ -37,8 +37,8 @@ struct descendants_found {
 pid_t descendants_self(void);
 /* Fill a new set with the descendants. */
 void descendants_list(const struct descendants *d, struct pid_set *set);
-/* Signal those of a set that descendants_list() has just filled. What they start in
- * response, to clean up, gets no signal. */
+/* Signal those of a set that descendants_list() has just filled, parents first. What
+ * they have started since, or start in response to clean up, gets no signal. */
 void descendants_signal(const struct descendants *d, const struct pid_set *set,
 			int number);
 /* Send SIGKILL to each as soon as it is found. One that forks meanwhile may leave
