@@ -268,18 +268,19 @@ static void what_a_follower_forwards_is_appended_once(void **state)
 	const uint32_t count =
 		LIMIT_UNCOMMITTED_BYTES / LIMIT_WRITE_BYTES * 3 / 2;
 	struct fixture_node *leader, *follower;
-	raft_index before;
+	struct raft_status before;
 
 	/* A new leader would rightly get the proposals again. So the leader
-	 * must not change, even on a busy machine. */
+	 * must not change, even on a busy machine with a slow disk. */
 	fixture->election_ms = 4 * FIXTURE_STEADY_MS;
 	leader = GIVEN_CLUSTER(fixture);
 	follower = other_than(fixture, leader);
-	before = status_of(leader).raft.last;
+	before = status_of(leader).raft;
 	fixture_propose(follower, 0, count, LIMIT_WRITE_BYTES);
 	assert_true(fixture_await(follower, count));
 
-	assert_int_equal(status_of(leader).raft.last, before + count);
+	assert_int_equal(status_of(leader).raft.term, before.term);
+	assert_int_equal(status_of(leader).raft.last, before.last + count);
 }
 
 static bool is_bounded(const struct node_status *status, uint64_t bytes)

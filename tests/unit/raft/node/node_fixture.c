@@ -272,6 +272,8 @@ int fixture_open(struct fixture_node *k, struct buffer *problem)
 		.election_ms = k->fixture->election_ms != 0
 				       ? k->fixture->election_ms
 				       : FIXTURE_ELECTION_MS,
+		/* A leader that must stay must also survive a slow disk. */
+		.disk_stall_ms = 10 * k->fixture->election_ms,
 		.segment_bytes = k->fixture->log_bytes,
 		.log_bytes = k->fixture->log_bytes,
 		.cut_tail_entries = k->fixture->log_bytes != 0 ? 8 : 0,
