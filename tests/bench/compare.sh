@@ -8,8 +8,8 @@ cd "$(dirname "$0")/../.." || exit 1
 : "${AGAINST:=HEAD}" "${CFLAGS:=-O2 -g}"
 : "${ROWS:=overwrite create append read stat absent flock threads parallel seen walk tree \
 sqlite apply list cp large rtt1 rtt20 bulk reader far}"
-# The large file keeps its size. The speed of a smaller one depends on how much the
-# earlier rows have left for RocksDB to flush and compact.
+# The large file is as large as in `make bench`. The speed of a smaller one depends on
+# which rows have run before.
 : "${LIST_FILES:=1000}" "${WALK_FILES:=300}" "${APPLY_FILES:=100}"
 : "${TURNS:=2}" "${TREE_FILES:=30}" "${TRANSACTIONS:=10}" "${PACED_SECONDS:=2}" "${ECHOES:=3}"
 export SYSTEMS=${SYSTEMS:-leader follower}

@@ -48,9 +48,9 @@ struct read_ahead {
 	pthread_mutex_t lock; /* for the rest, and for all runs */
 	pthread_cond_t loaded;
 	pthread_cond_t expiry_wake;
-	uint64_t
-		passed_count; /* pieces that were read since one was kept (RA7) */
-	bool has_memory;      /* some piece may have */
+	/* Pieces that were read since the last one was kept (RA7). */
+	uint64_t passed_count;
+	bool has_memory; /* some piece may have */
 	bool is_stopping;
 	struct read_piece pieces[READ_AHEAD_KEPT_MAX + READ_AHEAD_PIECES];
 	struct recent_file recent[RECENT_FILES]; /* by inode number */

@@ -15,7 +15,7 @@
 
 #include "base/mem.h"
 
-/* Of one call. With a command that keeps forking, every pass finds something new. */
+/* The passes of one call are bounded, because a command may keep forking. */
 enum { PASSES_MAX = 4 };
 
 /* --- Sets of process IDs -------------------------------------------------- */
