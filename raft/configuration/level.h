@@ -29,7 +29,7 @@
 
 enum {
 	LEVEL_FIRST = 1,
-	LEVEL_NEWEST = 5,      /* that this build knows */
+	LEVEL_NEWEST = 6,      /* that this build knows */
 	LEVEL_BULK_QUEUES = 2, /* a build that knows it has bulk_queue.h */
 	LEVEL_READ_LEASES =
 		3,	  /* nodes ask for read leases (raft/read_lease.h) */
@@ -38,7 +38,8 @@ enum {
 	LEVEL_VERIFY = 5, /* replicas are compared (kv/verify/verify.h) */
 	/* Every member finds out a divergence (raft/divergence.c). */
 	LEVEL_DIVERGENCE = 5,
-	LEVEL_MARKS = 5, /* members can be marked, and voters demoted */
+	LEVEL_MARKS = 5,       /* members can be marked, and voters demoted */
+	LEVEL_HARD_MOUNTS = 6, /* calls can wait, and locks can be dormant */
 	LEVEL_RELEASE_BYTES = 31, /* of a release's name */
 	/* A flag in the field `level` of an encoded configuration: the level
 	 * must not rise. It has no field of its own because a leader of release
