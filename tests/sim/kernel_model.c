@@ -312,6 +312,11 @@ void kernel_close(struct kernel_caller *c)
 	}
 }
 
+bool kernel_is_misled(const struct kernel *k)
+{
+	return sim_was_wrong(k->node, k->began_ns);
+}
+
 struct kernel *kernel_new(int node, struct sim_random random)
 {
 	static const unsigned ticks_ms[] = {1, 4, 10};
@@ -319,6 +324,7 @@ struct kernel *kernel_new(int node, struct sim_random random)
 	struct kernel *k = mem_zalloc(sizeof *k);
 
 	k->node = node;
+	k->began_ns = sim_now();
 	k->tick_ms = ticks_ms[sim_below(&random, COUNT_OF(ticks_ms))];
 	k->late = lates[sim_below(&random, COUNT_OF(lates))];
 	k->random = random;

@@ -61,6 +61,7 @@ struct kernel {
 	struct sim_random random;
 	uint64_t tick_ms;
 	unsigned late; /* the chance that a caller runs late, per million */
+	uint64_t began_ns;
 	bool is_aborted;
 	uint64_t changes; /* counts updates and revocations (KM3) */
 	struct kernel_inode *root;
@@ -80,6 +81,9 @@ struct kernel *kernel_new(int node, struct sim_random random);
 bool kernel_stat(struct kernel_caller *c, const char *name,
 		 struct fs_attr *attr);
 void kernel_close(struct kernel_caller *c);
+/* Has the node been wrong (state_faults.h) since this kernel began? Then any
+ * answer may stem from the wrong state, so the oracles do not judge it. */
+bool kernel_is_misled(const struct kernel *k);
 /* Drop all names that are not in use, as when memory is short. */
 void kernel_shrink(struct kernel *k);
 

@@ -80,7 +80,7 @@ static int on_end_session(void *context, struct kv_batch *b,
 	struct kv_machine *tree = &lives[node].tree;
 	int was = sim_enter(SIM_WORLD);
 
-	if (life_oracle()->session_ended != NULL) {
+	if (!sim_is_wrong(node) && life_oracle()->session_ended != NULL) {
 		life_oracle()->session_ended(at);
 	}
 	sim_leave(was);

@@ -144,10 +144,14 @@ static void change(struct lock_client *c, const struct fs_op *op)
 static void open_file(struct lock_client *c)
 {
 	struct fs_op op = {.kind = FS_OP_CREATE, .dir = FS_ROOT, .mode = 0644};
+	uint64_t began_ns = sim_now();
 
 	op.name =
 		bytes_of_text(maybe(locks.other_file) ? "locked2" : "locked1");
 	change(c, &op);
+	if (sim_was_wrong(c->node, began_ns)) {
+		c->ino = 0; /* it may be the number of another client's file */
+	}
 }
 
 /* Locks are advisory, so the holder of a shared one can write as well. A

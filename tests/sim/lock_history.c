@@ -19,6 +19,8 @@ struct request {
 	uint64_t ino;
 	struct fs_lock lock;
 	uint64_t session; /* in which it was last accepted; 0: none */
+	uint64_t began_ns;
+	bool is_excused;
 	bool has_waited;
 	uint64_t elections, installs; /* their counts when it began to wait */
 	/* The newest applied index at each of these events, or NEVER. */
@@ -54,6 +56,7 @@ uint32_t lock_history_request(int node, const struct locker_call *call)
 
 	CHECK(requests.count < REQUESTS_MAX);
 	*r = (struct request){.node = node, .ino = call->ino, .lock = *lock};
+	r->began_ns = sim_now();
 	r->granted = r->freed = r->session_ended = NEVER;
 	requests.at[requests.count++] = r;
 	r->lock.pid = requests.count;
@@ -130,6 +133,13 @@ static bool accept_error(const struct request *r,
 	}
 }
 
+/* Rot may fail a request, but must not grant it. */
+static bool is_excused(const struct request *r, int error)
+{
+	return sim_was_wrong(r->node, r->began_ns) ||
+	       (sim_has_rot(r->node) && error == EIO);
+}
+
 void lock_history_answered(const struct locker_call *call)
 {
 	struct request *r = request_of(call->lock.pid);
@@ -137,7 +147,10 @@ void lock_history_answered(const struct locker_call *call)
 
 	sim_note(r->node, "lock %u: %s", r->lock.pid,
 		 call->error == 0 ? "granted" : strerror(call->error));
-	if (call->error == 0) {
+	if (is_excused(r, call->error)) {
+		r->is_excused = true;
+		oracle_count(ORACLE_EXCUSED);
+	} else if (call->error == 0) {
 		granted(r);
 	} else if (!accept_error(r, call)) {
 		sim_fail("LH4 lock %u of %s fails with '%s'", r->lock.pid,
@@ -180,6 +193,9 @@ static void request_applied(struct request *r, uint64_t session, bool waits)
 
 static void write_applied(struct request *r, raft_index index, int error)
 {
+	if (r->is_excused) {
+		return;
+	}
 	if (error == 0) {
 		r->written = index;
 		oracle_count(ORACLE_LOCKED_WRITES);

@@ -11,7 +11,10 @@
  *   LH2  No write under a lock takes effect after a conflicting lock was
  *        granted to a successor.
  *   LH3  A write is fenced only if the session of its lock has ended.
- *   LH4  A request fails only with an error that fits it. */
+ *   LH4  A request fails only with an error that fits it.
+ *
+ * If a node was wrong (state_faults.h) during a request, neither the answer nor the
+ * writes under that lock are judged. */
 #ifndef TESTS_SIM_LOCK_HISTORY_H
 #define TESTS_SIM_LOCK_HISTORY_H
 

@@ -294,6 +294,11 @@ void mount_model_start(struct kernel *k)
 	sim_spawn(k->node, "mount", daemon_main, &daemons[k->node]);
 }
 
+struct kernel *mount_model_kernel(int node)
+{
+	return daemons[node].kernel;
+}
+
 bool mount_model_stop(int node)
 {
 	struct daemon *d = &daemons[node];

@@ -12,6 +12,8 @@
 
 /* Serve k for the rest of the life of its node. */
 void mount_model_start(struct kernel *k);
+/* Return the kernel that the node has begun to serve last. */
+struct kernel *mount_model_kernel(int node);
 /* Begin or continue to stop. Return true once kv is no longer used. */
 bool mount_model_stop(int node);
 

@@ -241,10 +241,22 @@ static void on_died(int node, enum sim_death why, const char *line)
 	}
 }
 
+/* A node that verdict_safety.h excuses may be unable to free its locks and its
+ * registered files, and then the clients of other nodes wait too. */
+static bool are_holders_done(struct buffer *problem)
+{
+	for (int n = 0; n < (int)sim_nodes(); n++) {
+		if (sim_healed(n) && verdict_safety_excuses(n)) {
+			return true;
+		}
+	}
+	return lock_client_is_done(problem) &&
+	       registration_client_is_done(problem);
+}
+
 static bool on_satisfied(struct buffer *problem)
 {
-	return final_checks_is_done(problem) && lock_client_is_done(problem) &&
-	       registration_client_is_done(problem) &&
+	return final_checks_is_done(problem) && are_holders_done(problem) &&
 	       verdict_safety_is_done(problem) &&
 	       marked_leader_is_done(problem);
 }

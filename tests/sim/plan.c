@@ -9,6 +9,10 @@
 
 #include "tests/sim/sim_internal.h"
 
+/* A higher level would change the runs in tests/sim/SEEDS and
+ * tests/sim/mutants/TABLE. */
+enum { LEVEL_OF_LOW_SEEDS = 5 };
+
 static struct sim_random *r(void)
 {
 	return &sim.plan_random;
@@ -276,19 +280,48 @@ static void draw_marks(struct sim_rates *s)
 	}
 }
 
-void plan_draw(void)
+static void select_features_by_digits(struct sim_plan *p)
 {
-	struct sim_plan *p = &sim.plan;
-
-	p->nodes = draw_nodes();
+	p->level_newest = LEVEL_OF_LOW_SEEDS;
 	p->rocksdb = p->seed % 50 == 49;
-	p->lossless = maybe(70);
 	p->has_locks = has_locks(p->seed);
 	p->has_registrations = has_registrations(p->seed);
 	p->has_rounds = has_rounds(p->seed);
 	p->has_state_faults = has_state_faults(p);
 	p->has_kernel = has_kernel(p);
 	p->has_marks = has_marks(p->seed);
+}
+
+/* A new feature is drawn last, so that each seed keeps its other features. */
+static void draw_features(struct sim_plan *p)
+{
+	struct sim_random random = sim_stream(STREAM_FEATURES);
+
+	p->level_newest = LEVEL_NEWEST;
+	p->rocksdb = sim_chance(&random, 20000);
+	p->has_locks = sim_chance(&random, 400000);
+	p->has_registrations = sim_chance(&random, 250000);
+	p->has_rounds = sim_chance(&random, 200000);
+	p->has_state_faults = sim_chance(&random, 200000);
+	p->has_kernel = sim_chance(&random, 300000);
+	p->has_marks = sim_chance(&random, 250000);
+	/* Only a round is sure to find a state fault. */
+	p->has_rounds = p->has_rounds || p->has_state_faults;
+	/* name_record.h and reference_replica.h need a state in memory. */
+	p->rocksdb = p->rocksdb && !p->has_kernel && !p->has_state_faults;
+}
+
+void plan_draw(void)
+{
+	struct sim_plan *p = &sim.plan;
+
+	p->nodes = draw_nodes();
+	p->lossless = maybe(70);
+	if (p->seed >= SIM_SEED_COMBINED) {
+		draw_features(p);
+	} else {
+		select_features_by_digits(p);
+	}
 	draw_times(p);
 	if ((p->has_locks || p->has_registrations) && p->seed % 3 != 0) {
 		p->session_ms = LIMIT_SESSION_MS_MIN; /* so that many expire */

@@ -79,6 +79,17 @@ static int on_apply(void *context, struct kv_batch *b, const struct kv_at *at,
 	return rc;
 }
 
+static int on_end_session(void *context, struct kv_batch *b,
+			  const struct kv_at *at)
+{
+	const struct sim_oracle *oracle = sim.options.oracle;
+
+	if (oracle != NULL && oracle->session_ended != NULL) {
+		oracle->session_ended(at);
+	}
+	return reference.tree.end_session(context, b, at);
+}
+
 static void follow(struct entry *e)
 {
 	if (e->index <= reference.applier.applied.index) {
@@ -112,6 +123,7 @@ void reference_begin(void)
 	fs_machine(0, 0, &reference.tree);
 	reference.machine = reference.tree;
 	reference.machine.apply = on_apply;
+	reference.machine.end_session = on_end_session;
 	feed_init(&reference.feed);
 	CHECK(applier_init(&reference.applier, memstore_open(NULL),
 			   &reference.machine, &reference.feed) == 0);

@@ -264,7 +264,8 @@ static bool call_stat(struct reader *r, unsigned name, bool keeps_open)
 	bool was_open = c->file != NULL;
 	struct fs_attr attr;
 	bool is_fresh = kernel_stat(c, registration_name(name), &attr) &&
-			!c->fell_back && !r->has_ended;
+			!c->fell_back && !r->has_ended &&
+			!kernel_is_misled(c->kernel);
 
 	if (is_fresh && (!was_open || attr.nlink > 0)) {
 		registration_history_read(c->kernel->node,
@@ -321,13 +322,15 @@ static void reader_main(void *context)
 	}
 }
 
+/* If stat_client.h runs too, it gets all callers but the first. */
 static void start_readers(int node)
 {
+	unsigned count = sim_plan()->has_kernel ? 1 : KERNEL_CALLERS;
 	struct kernel *k = kernel_new(
 		node, sim_stream(STREAM_KERNEL + ++registry.kernels));
 
 	mount_model_start(k);
-	for (unsigned i = 0; i < KERNEL_CALLERS; i++) {
+	for (unsigned i = 0; i < count; i++) {
 		struct reader r = {.caller = &k->callers[i],
 				   .next = registry.readers[node]};
 

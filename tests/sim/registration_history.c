@@ -23,6 +23,7 @@ struct state {
 struct handle {
 	int node;
 	unsigned life;
+	uint64_t opened_ns;
 	bool is_open;
 	uint64_t session; /* 0: it has no registration */
 	unsigned name;
@@ -232,8 +233,11 @@ uint64_t registration_history_open(int node)
 	if (model.handle_count == REGISTRATION_HANDLES_MAX) {
 		return 0;
 	}
-	model.handles[++model.handle_count] = (struct handle){
-		.node = node, .life = sim_life(node), .is_open = true};
+	model.handles[++model.handle_count] =
+		(struct handle){.node = node,
+				.life = sim_life(node),
+				.opened_ns = sim_now(),
+				.is_open = true};
 	return model.handle_count;
 }
 
@@ -254,7 +258,9 @@ bool registration_history_is_in_place(uint64_t handle)
 
 void registration_history_wait_ended(uint64_t handle)
 {
-	if (!model.handles[handle].has_left) {
+	const struct handle *h = &model.handles[handle];
+
+	if (!h->has_left && !sim_was_wrong(h->node, h->opened_ns)) {
 		sim_fail("RH4 handle %lu is told that its file is gone",
 			 (unsigned long)handle);
 	}

@@ -10,7 +10,8 @@
  *        EEXIST exactly if an ordinary one has it.
  *   RH3  While its session lasts, a registration ends only after its handle was
  *        closed.
- *   RH4  A wait ends only after its file has left its name.
+ *   RH4  A wait ends only after its file has left its name, unless its node has been
+ *        wrong (state_faults.h) since the handle was opened.
  *   RH5  A fresh read shows nothing older than what any node had applied when the
  *        read began.
  *

@@ -18,6 +18,7 @@ struct run_client {
 	uint64_t ino; /* 0: not known yet */
 	/* Of this round. As in the mount, other nodes use the same numbers. */
 	uint64_t handle;
+	uint64_t began_ns;
 	uint32_t delay_ms;
 	uint64_t fence; /* of its run; 0: it has none */
 	struct locker_call call;
@@ -63,6 +64,12 @@ void run_client_begin(void)
 
 /* --- The checks ----------------------------------------------------------- */
 
+/* A wrong replica (state_faults.h) may grant a lock that another node holds. */
+static bool is_excused(const struct run_client *c)
+{
+	return sim_was_wrong(c->node, c->began_ns);
+}
+
 /* A call that was made at called_ms has promised the delay. */
 static void live(const struct run_client *c, uint64_t called_ms)
 {
@@ -71,6 +78,9 @@ static void live(const struct run_client *c, uint64_t called_ms)
 
 	if (until_ns == 0) {
 		return; /* the answer is too late to be of use */
+	}
+	if (is_excused(c)) {
+		return;
 	}
 	if (last->fence == c->fence && last->node == c->node) {
 		last->until_ns = until_ns;
@@ -95,7 +105,7 @@ static void live(const struct run_client *c, uint64_t called_ms)
 
 static void stop_command(const struct run_client *c)
 {
-	if (runs.last.fence == c->fence) {
+	if (runs.last.fence == c->fence && runs.last.node == c->node) {
 		runs.last.until_ns = 0;
 	}
 }
@@ -103,7 +113,8 @@ static void stop_command(const struct run_client *c)
 /* The client has held the lock at some moment since since_ns. */
 static void check_alone(const struct run_client *c, uint64_t since_ns)
 {
-	if (runs.last.since_ns < since_ns && runs.last.until_ns > sim_now()) {
+	if (!is_excused(c) && runs.last.since_ns < since_ns &&
+	    runs.last.until_ns > sim_now()) {
 		sim_fail("RC2 %s holds the lock while a command runs on %s",
 			 sim_name(c->node), sim_name(runs.last.node));
 	}
@@ -267,6 +278,7 @@ static void play_round(struct run_client *c)
 	bool is_plain = maybe(20) && sim_phase() != SIM_RECOVERY;
 
 	c->handle++;
+	c->began_ns = sim_now();
 	c->delay_ms = DELAY_MS_MIN + below(runs.delay_ms_max);
 	c->fence = 0;
 	if (set_lock(c, is_plain && maybe(50) ? FS_SHARED : FS_EXCLUSIVE, 0)) {
@@ -293,19 +305,29 @@ static bool wants_round(const struct run_client *c)
 		(sim_healed(c->node) && !runs.has_recovered));
 }
 
-static void client_main(void *context)
+/* A wrong replica may answer with the number of another client's file. */
+static void open_file(struct run_client *c)
 {
-	struct run_client *c = context;
+	uint64_t began_ns = sim_now();
 	struct fs_op create = {.kind = FS_OP_CREATE,
 			       .dir = FS_ROOT,
 			       .name = bytes_of_text("job"),
 			       .mode = 0644};
 
+	if (propose(c, &create) && !sim_was_wrong(c->node, began_ns)) {
+		c->ino = c->result.attr.ino;
+	}
+}
+
+static void client_main(void *context)
+{
+	struct run_client *c = context;
+
 	while (wants_round(c)) {
 		if (has_runs(c->node) && c->ino != 0) {
 			play_round(c);
-		} else if (has_runs(c->node) && propose(c, &create)) {
-			c->ino = c->result.attr.ino;
+		} else if (has_runs(c->node)) {
+			open_file(c);
 		}
 		sim_sleep((1 + below(300)) * SIM_MS);
 	}

@@ -128,6 +128,10 @@ void sim_run(const struct sim_options *options, struct sim_result *result);
 
 /* --- During a run --------------------------------------------------------- */
 
+/* From this seed on, each feature of a run is drawn independently. A lower seed
+ * selects its features by its digits, and its nodes know at most level 5. */
+enum { SIM_SEED_COMBINED = 1000001 };
+
 enum sim_phase { SIM_FOUNDING, SIM_FAULTS, SIM_RECOVERY };
 
 /* The drawn settings that oracles may need. */
@@ -143,6 +147,7 @@ struct sim_plan {
 	uint32_t entry_bytes_max; /* an operation must not be larger */
 	uint32_t segment_bytes, message_bytes, cut_tail_entries, log_bytes;
 	uint32_t flush_entries, flush_ms;
+	uint32_t level_newest; /* of the current release (upgrade.c) */
 	unsigned faults_ms;
 	bool rocksdb;		/* the state is in RocksDB, not in memory */
 	bool lossless;		/* only frames of the Raft core can be lost */
@@ -337,7 +342,8 @@ struct sim_oracle {
 	 * wrong replica. SIM_WORLD is reference_replica.h. */
 	void (*applied)(int node, const struct kv_at *at,
 			struct bytes operation, struct bytes result);
-	/* A node applies the end of at->session. */
+	/* A node that is not wrong, or reference_replica.h, applies the end of
+	 * at->session. */
 	void (*session_ended)(const struct kv_at *at);
 	/* The batch was not committed because the disk is full. The state is
 	 * still at this index, and the later entries will be applied again. */

@@ -32,13 +32,15 @@ $(SIM): $(call objects,$(SIM_SOURCES)) $(BUILD)/tests/sim/html_report_html.o \
 # SEED=n runs one seed and prints its events. HTML=file writes them as a chart
 # instead, and WINDOW=ms-ms limits the chart's messages to that time.
 # Without SEED, the seeds of tests/sim/SEEDS run, and then COUNT seeds from FROM on.
-# Unless COUNT is given, the counters must reach their minimums.
+# KEPT=/dev/null leaves the former out. Unless COUNT is given, the counters must reach
+# their minimums.
+KEPT = tests/sim/SEEDS
 build-sim: $(SIM)
 sim: $(SIM) ## play the simulator: 3,000 seeds; SEED=, HTML=, FROM=, COUNT=
 ifneq ($(SEED),)
 	@$(SIM) --seed $(SEED) $(if $(HTML),--html $(HTML),--tell) $(if $(WINDOW),--window $(WINDOW))
 else
-	@$(SIM) --kept tests/sim/SEEDS --from $(or $(FROM),1) --count $(or $(COUNT),3000) \
+	@$(SIM) --kept $(KEPT) --from $(or $(FROM),1) --count $(or $(COUNT),3000) \
 		--workers $(or $(WORKERS),$(shell nproc)) $(if $(COUNT),,--floors)
 endif
 sim-long: $(SIM) ## new seeds for an hour, noted in tests/sim/LEDGER; SECONDS_ALL=

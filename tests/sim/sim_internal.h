@@ -53,6 +53,7 @@ enum sim_stream_name {
 	STREAM_RATE,
 	STREAM_STATE_FAULT,
 	STREAM_ROUNDS,
+	STREAM_FEATURES,
 };
 
 enum {

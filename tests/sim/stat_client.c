@@ -85,8 +85,8 @@ static bool call_stat(struct program *p, const struct operation *what)
 	struct kernel_caller *c = p->caller;
 	bool was_open = c->file != NULL;
 	struct fs_attr attr;
-	bool is_fresh =
-		kernel_stat(c, name, &attr) && !c->fell_back && !p->has_ended;
+	bool is_fresh = kernel_stat(c, name, &attr) && !c->fell_back &&
+			!p->has_ended && !kernel_is_misled(c->kernel);
 
 	/* An open file that is unlinked tells nothing about the name. */
 	if (is_fresh && (!was_open || attr.nlink > 0)) {
@@ -149,16 +149,22 @@ static void program_main(void *context)
 
 /* --- The life of a node --------------------------------------------------- */
 
+/* If registration_client.h runs too, it has started the kernel and uses its
+ * first caller. */
 void stat_client_up(int node)
 {
+	bool is_shared = sim_plan()->has_registrations;
 	struct kernel *k;
 
 	if (!sim_plan()->has_kernel) {
 		return;
 	}
-	k = kernel_new(node, sim_stream(STREAM_KERNEL + ++programs.kernels));
-	mount_model_start(k);
-	for (unsigned i = 0; i < KERNEL_CALLERS; i++) {
+	if (!is_shared) {
+		mount_model_start(kernel_new(
+			node, sim_stream(STREAM_KERNEL + ++programs.kernels)));
+	}
+	k = mount_model_kernel(node);
+	for (unsigned i = is_shared ? 1 : 0; i < KERNEL_CALLERS; i++) {
 		struct program *p = mem_zalloc(sizeof *p);
 
 		p->caller = &k->callers[i];

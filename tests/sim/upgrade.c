@@ -62,19 +62,19 @@ void upgrade_start(int node, struct node_config *tuning)
 	    !old_disks_is_on()) {
 		old = sim_below(&upgrade.random, 10) < (h->life == 1 ? 7 : 2);
 	}
-	upgrade.newest[node] = old ? draw_old_level() : LEVEL_NEWEST;
+	upgrade.newest[node] = old ? draw_old_level() : sim.plan.level_newest;
 	tuning->level_newest = upgrade.newest[node];
 	tuning->level_rest_ms = upgrade.rest_ms;
 }
 
 bool upgrade_needed(int node, struct node_config *tuning)
 {
-	if (upgrade.newest[node] == LEVEL_NEWEST) {
+	if (upgrade.newest[node] == sim.plan.level_newest) {
 		return false;
 	}
 	report(SIM_EV_LIFE, node,
 	       "gets the new program: its directory needs it");
-	upgrade.newest[node] = tuning->level_newest = LEVEL_NEWEST;
+	upgrade.newest[node] = tuning->level_newest = sim.plan.level_newest;
 	return true;
 }
 
@@ -90,7 +90,8 @@ void upgrade_saw(uint32_t level)
 
 void upgrade_recover(int node)
 {
-	if (upgrade.kind == MIXED && upgrade.newest[node] < LEVEL_NEWEST &&
+	if (upgrade.kind == MIXED &&
+	    upgrade.newest[node] < sim.plan.level_newest &&
 	    sim.hosts[node].state != SIM_DOWN) {
 		life_end(node, SIM_KILLED, "to be upgraded");
 	}
