@@ -409,6 +409,13 @@ static bool is_result_excused(const struct operation *d, struct bytes result)
 	       !history_is_result(d, result);
 }
 
+/* A replica with a wrong record of its session skips a change that the others
+ * apply. */
+static bool is_refusal_excused(const struct operation *d)
+{
+	return d->index != 0 && sim_was_wrong(d->node, d->call_ns);
+}
+
 static void on_done(void *context, int status, struct bytes result)
 {
 	struct client *c = context;
@@ -431,6 +438,10 @@ static void on_done(void *context, int status, struct bytes result)
 		leader_contact_changed(c->node);
 	}
 	how = end_of(c, &decoded, d->kind);
+	if (how == OPERATION_REFUSED && is_refusal_excused(d)) {
+		oracle_count(ORACLE_EXCUSED);
+		how = OPERATION_UNKNOWN;
+	}
 	history_changed(d, how, result);
 	if (how == OPERATION_UNKNOWN) {
 		count(CLIENT_CHANGES_UNKNOWN);
