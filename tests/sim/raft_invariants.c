@@ -20,7 +20,8 @@ struct member {
 	/* Where its log ended before an old disk was restored. The index is 0
 	 * if none was restored, or if the node has caught up. */
 	struct raft_pos restored_end;
-	bool is_alive; /* status is of this life */
+	bool is_restored; /* it has not booted from that disk yet */
+	bool is_alive;	  /* status is of this life */
 	struct raft_status status;
 	/* The entry of the first configuration in which it was seen since it
 	 * last joined. The index is 0 if it is in no configuration. */
@@ -466,7 +467,9 @@ void invariants_booted(int node, const struct raft *core,
 	}
 	broken = durable_log_boot(&m->log, s.self, boot,
 				  (m->is_damaged && boot->repair != 0) ||
+					  m->is_restored ||
 					  m->restored_end.index != 0);
+	m->is_restored = false;
 	if (broken != NULL) {
 		sim_fail("D1 %s: %s: term %lu, last %lu, commit %lu, was term "
 			 "%lu, last %lu, commit %lu",
@@ -572,6 +575,7 @@ void invariants_disk_restored(int node)
 	const struct durable_log *t = &m->log;
 
 	m->restored_end = (struct raft_pos){t->terms[t->last], t->last};
+	m->is_restored = true;
 	votes_disk_restored(node);
 }
 
