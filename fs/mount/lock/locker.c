@@ -92,15 +92,17 @@ static struct holder *holder_of(struct lock_file *f, const struct fs_lock *lock)
 	return h;
 }
 
-/* Return a holder of lock's owner that may have something to unlock, or
- * NULL. */
+/* Return a holder of lock's owner that may have something to unlock, or a fence
+ * that an unlock can end. NULL: there is none. */
 static struct holder *holder_to_unlock(struct lock_file *f,
 				       const struct fs_lock *lock)
 {
 	struct holder *h;
 
 	LIST_FOREACH (h, &f->holders, link) {
-		if (is_owner(h, lock) && (h->may_hold || h->commands > 0)) {
+		if (is_owner(h, lock) &&
+		    (h->may_hold || h->commands > 0 ||
+		     (h->fences_process && h->fence != 0))) {
 			return h;
 		}
 	}
@@ -136,16 +138,35 @@ bool holders_is_closing(const struct lock_file *f, uint64_t handle,
 	return false;
 }
 
-uint64_t holders_fence(const struct lock_file *f, uint64_t handle)
+/* Return a holder of the handle that has a fence, or NULL. */
+static const struct holder *fenced_holder(const struct lock_file *f,
+					  uint64_t handle)
 {
 	const struct holder *h;
 
 	LIST_FOREACH (h, &f->holders, link) {
 		if (h->handle == handle && h->fence != 0) {
-			return h->fence;
+			break;
 		}
 	}
-	return 0;
+	return h;
+}
+
+uint64_t holders_fence(const struct lock_file *f, const struct lock_command *c)
+{
+	const struct holder *h = fenced_holder(f, c->lock.handle);
+
+	return h == NULL || (h->fences_process && c->kind == COMMAND_UNLOCK)
+		       ? 0
+		       : h->fence;
+}
+
+/* locker.h, LC7. The unlock of a close names no handle. */
+static bool ends_loss(const struct holder *h, const struct lock_command *c)
+{
+	return h->fences_process && c->kind == COMMAND_UNLOCK &&
+	       c->lock.handle != 0 && c->lock.first == 0 &&
+	       c->lock.last == FS_LOCK_END;
 }
 
 void holders_update(struct lock_file *f, const struct lock_command *c,
@@ -156,7 +177,8 @@ void holders_update(struct lock_file *f, const struct lock_command *c,
 	LIST_FOREACH (h, &f->holders, link) {
 		if (c->kind != COMMAND_RELEASE && is_owner(h, &c->lock)) {
 			h->may_hold = result->holds;
-			if (!result->holds && h->fence == result->session) {
+			if (!result->holds &&
+			    (h->fence == result->session || ends_loss(h, c))) {
 				h->fence = 0;
 			}
 		} else if (c->kind == COMMAND_RELEASE &&
@@ -545,11 +567,13 @@ void locker_release(struct locker *l, uint64_t ino, uint64_t handle)
 uint64_t locker_fence(struct locker *l, uint64_t ino, uint64_t handle)
 {
 	const struct lock_file *f;
+	const struct holder *h;
 	uint64_t fence;
 
 	pthread_mutex_lock(&l->mutex);
 	f = file_find(l, ino);
-	fence = f != NULL ? holders_fence(f, handle) : 0;
+	h = f != NULL ? fenced_holder(f, handle) : NULL;
+	fence = h != NULL ? h->fence : 0;
 	pthread_mutex_unlock(&l->mutex);
 	return fence;
 }

@@ -14,9 +14,14 @@
  *        fails it. It is proposed again in the next session. Every other call
  *        is answered within timeout_ms.
  *   LC5  A handle that holds a lock has a fence: the session of that lock. If
- *        that session ends, the fence stays until the handle is released.
+ *        that session ends, the fence stays until the handle is released, except
+ *        by LC7.
  *   LC6  A grant is reported only while its session is confirmed (kv/kv.h). A
  *        node that wakes up may apply a grant long after the lock was lost.
+ *   LC7  The unlocks of a holder with fences_process are never fenced. If the
+ *        process itself unlocks the whole file, that fence ends, because SQLite
+ *        then trusts nothing that it has cached. The unlock of a close does not
+ *        count: it may come from any descriptor of the file.
  *
  * Any thread may call any function, and none blocks. The level of locks must be
  * in force (FS_LEVEL_POSIX). */
@@ -51,6 +56,7 @@ struct locker_call {
 	bool is_repeated; /* an earlier daemon may have proposed that ticket */
 	bool may_wait;
 	bool fences_process; /* see locker_fence_of_process() */
+	bool sets_no_fence;  /* nothing is read or changed under this lock */
 	/* A lock of another node that is in the way may belong to a file that
 	 * was just closed, so wait a moment for its release. */
 	bool expects_release;

@@ -78,7 +78,7 @@ static void grant(struct lock_file *f, struct lock_command *c)
 		c->holder->pid = c->lock.pid;
 	}
 	c->holder->may_hold = true;
-	if (c->holder->fence == 0) {
+	if (c->holder->fence == 0 && !c->call->sets_no_fence) {
 		c->holder->fence = c->lock.session;
 	}
 	finish(f, c, 0);
@@ -145,7 +145,7 @@ static void encode(const struct lock_file *f, const struct lock_command *c,
 		op.kind = FS_OP_RELEASE;
 	} else {
 		op.flags = c->may_wait ? FS_WAIT : 0;
-		op.fence = holders_fence(f, c->lock.handle);
+		op.fence = holders_fence(f, c);
 	}
 	fs_lock_encode(&c->lock, &lock);
 	op.data = buffer_bytes(&lock);

@@ -98,7 +98,8 @@ struct locker {
 void command_save(struct lock_file *f, struct lock_command *c);
 bool holders_is_closing(const struct lock_file *f, uint64_t handle,
 			uint64_t now_ms);
-uint64_t holders_fence(const struct lock_file *f, uint64_t handle);
+/* Return fs_op.fence for a command that locks or unlocks (locker.h, LC7). */
+uint64_t holders_fence(const struct lock_file *f, const struct lock_command *c);
 /* Learn from the result of a command what its owner or handle still holds. */
 void holders_update(struct lock_file *f, const struct lock_command *c,
 		    const struct fs_result *result);

@@ -67,15 +67,24 @@ static uint64_t fence_of_process(const struct request *r)
 				       database);
 }
 
-uint64_t databases_fence(const struct request *r)
+/* Is the file of r an SQLite database, or one of its other files? */
+static bool is_of_sqlite(const struct request *r)
 {
 	struct mount *m = r->mount;
 
 	return database_file_is_sqlite(
 		       kernel_inodes_kind(&m->inodes, r->ino)) ||
-			       locker_fences_processes(m->locker, r->ino)
-		       ? fence_of_process(r)
-		       : 0;
+	       locker_fences_processes(m->locker, r->ino);
+}
+
+uint64_t databases_fence(const struct request *r)
+{
+	return is_of_sqlite(r) ? fence_of_process(r) : 0;
+}
+
+int databases_fenced_read_error(const struct request *r)
+{
+	return is_of_sqlite(r) ? ENOLCK : EIO;
 }
 
 /* A process that has lost its lock may still have a fence source open, so the
@@ -254,12 +263,22 @@ static bool is_lmdb_try(const struct request *r)
 	       is_lock_of(r, DATABASE_LMDB_MEMORY);
 }
 
+/* SQLite holds this lock only while it asks for its shared one. If that request
+ * fails, it never unlocks the whole file, so nothing would end a fence. */
+static bool is_sqlite_approach(const struct fs_lock *lock)
+{
+	return lock->type == FS_SHARED &&
+	       lock->first == SQLITE_FIRST_LOCK_BYTE &&
+	       lock->last == lock->first;
+}
+
 bool databases_lock(struct request *r, bool is_test)
 {
 	struct fs_lock *lock = &r->call.lock;
 
 	r->call.fences_process = lock->first >= SQLITE_FIRST_LOCK_BYTE &&
 				 lock->last <= SQLITE_LAST_LOCK_BYTE;
+	r->call.sets_no_fence = is_sqlite_approach(lock);
 	if (is_lock_of(r, DATABASE_SQLITE_MEMORY)) {
 		lock->flags |= FS_LOCK_ONE_NODE;
 	} else if (!is_test && is_lmdb_try(r)) {

@@ -37,5 +37,8 @@ void databases_locked(struct request *r); /* the locker has answered */
 
 /* Return the fence of DB2 for a change through r->handle; 0: there is none. */
 uint64_t databases_fence(const struct request *r);
+/* Return the errno for a read of r that is fenced. SQLite would report EIO as a
+ * malformed database, and some services then discard theirs. */
+int databases_fenced_read_error(const struct request *r);
 
 #endif

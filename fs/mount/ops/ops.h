@@ -30,7 +30,7 @@ void ops_start_locker(struct mount *m);
 /* Return fs_op.fence for a change through r->handle, which may be NULL. */
 uint64_t ops_fence(const struct request *r);
 /* Has r->handle lost a lock? A request that changes nothing asks this after its
- * barrier, and then fails with EIO. */
+ * barrier, and then fails. */
 bool ops_is_fenced(const struct request *r);
 /* Free the record locks of the process of a FLUSH, then reply with error. */
 void ops_unlock_at_close(struct request *r, int error);

@@ -7,6 +7,7 @@
 #include "fs/mount/cache/invalidate.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/fence/caller_fence.h"
+#include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/virtual/event_file.h"
 #include "fs/mount/virtual/history_directory.h"
@@ -126,7 +127,7 @@ static void read_ready(struct request *r, int error)
 	}
 	error = -read_view(m, r->ino, r->offset, r->size, &r->text, &r->attr);
 	if (ops_is_fenced(r)) { /* after reading the view, to cover it */
-		error = EIO;
+		error = databases_fenced_read_error(r);
 	}
 	if (error != 0) {
 		request_reply_error(r, error);

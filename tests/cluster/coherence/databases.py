@@ -268,12 +268,54 @@ def lost_sqlite_lock_stops_only_its_database(directory):
                [("first",), ("more",)])
         journal = (SECOND / directory / "lost.db-journal").read_bytes()
         expect("the late commit", does(loser, sql, "COMMIT"), "disk I/O error")
-        does(loser, close)
         expect("the journal of the successor",
                (SECOND / directory / "lost.db-journal").read_bytes(), journal)
         expect("its commit", does(successor, sql, "COMMIT; PRAGMA integrity_check"), [("ok",)])
-        expect("the rows after a new open", does(loser, sql, "SELECT v FROM t", CONTAINED / lost),
-               [("first",), ("next",)])
+        expect("the next transaction of the same connection",
+               does(loser, sql, "INSERT INTO t VALUES('again'); SELECT v FROM t"),
+               [("first",), ("next",), ("again",)])
+
+
+def query_begin():
+    global unfinished
+    unfinished = database.execute("SELECT v FROM t")
+
+
+def query_end():
+    """Return the number of rows, or the error."""
+    try:
+        return len(unfinished.fetchall())
+    except sqlite3.Error as error:
+        unfinished.close()
+        return str(error)
+
+
+def query_under_a_lost_lock_fails_once(directory):
+    """The table does not fit in the cache, so the query has yet to read most of it."""
+    path = directory / "app.db"
+    rows = "INSERT INTO t SELECT randomblob(5000) FROM t;" * 6
+    with program() as reader:
+        expect("the rows", does(reader, sql, "PRAGMA cache_size = 2; CREATE TABLE t(v);"
+                                f"INSERT INTO t VALUES(1); {rows}", CONTAINED / path), [])
+        does(reader, query_begin)
+        with lock_lost(path):
+            pass
+        expect("the rest of the query", does(reader, query_end), "disk I/O error")
+        expect("the next query", does(reader, sql, "SELECT count(*) FROM t"), [(64,)])
+
+
+def loss_between_the_first_two_locks_leaves_no_fence(directory):
+    """SQLite takes these locks before it reads. If the second fails, it frees only the first."""
+    path, pending = directory / "app.db", 1 << 30
+    (CONTAINED / path).write_bytes(b"x")
+    with open(CONTAINED / path, "rb", buffering=0) as file:
+        fcntl.lockf(file, fcntl.LOCK_SH, 1, pending)
+        with lock_lost(path):
+            pass
+        fcntl.lockf(file, fcntl.LOCK_UN, 1, pending)
+        fcntl.lockf(file, fcntl.LOCK_SH, 1, pending)
+        fcntl.lockf(file, fcntl.LOCK_SH, 510, pending + 2)
+        expect("a read", file.read(1), b"x")
 
 
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
@@ -286,5 +328,6 @@ play_all([
     lmdb_keeps_its_node_over_a_takeover, suspended_node_cannot_damage_lmdb,
     *((berkeley_db_works_on_one_node_at_a_time, way) for way in ("steady", "kill", "upgrade")),
     berkeley_tools_do_not_write_from_a_second_node,
-    lost_sqlite_lock_stops_only_its_database,
+    lost_sqlite_lock_stops_only_its_database, query_under_a_lost_lock_fails_once,
+    loss_between_the_first_two_locks_leaves_no_fence,
 ])

@@ -122,8 +122,8 @@ class Inserter(Worker):
                     INSERT INTO rows VALUES ('{self.name}', {self.number}, randomblob(200));
                     UPDATE total SET count = count + 1;
                     COMMIT""")
-        except (sqlite3.DatabaseError, MemoryError):
-            return False  # SQLite calls EIO "malformed", so only stored() can tell damage
+        except (sqlite3.OperationalError, MemoryError):  # "malformed" is not among them
+            return False
         # SQLite has no queue, so on a slow machine two writers would starve the third.
         self.ends.wait(min(2 * (time.monotonic() - began), 1))
         return True

@@ -27,6 +27,7 @@ static struct {
 	bool is_tick_due;
 	bool holds_back;
 	bool is_unconfirmed;
+	bool is_no_database; /* the calls lack fences_process */
 	uint32_t lock_flags; /* of the calls */
 	kv_notified on_notification;
 	/* The proposal in progress. */
@@ -188,7 +189,7 @@ static void set(struct call *c, enum fs_lock_type type, bool may_wait)
 	c->call = (struct locker_call){
 		.ino = INO,
 		.lock = {.type = type, .owner = id, .handle = id, .pid = 1},
-		.fences_process = true,
+		.fences_process = !node.is_no_database,
 		.may_wait = may_wait,
 		.done = on_answer};
 	c->call.lock.flags = node.lock_flags;
@@ -238,6 +239,7 @@ static int set_up(void **state)
 	node.session = 10;
 	node.closed = 0;
 	node.lock_flags = 0;
+	node.is_no_database = false;
 	node.takeover_state = takeover_state_create();
 	start_locker();
 	return 0;
@@ -535,6 +537,82 @@ static void the_next_daemon_ends_a_run_of_a_lost_session(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
+/* The process of a locks or unlocks a range as SQLite does. A close names no
+ * handle. */
+static void set_range(enum fs_lock_type type, uint64_t handle, uint64_t last)
+{
+	a.answer = UNANSWERED;
+	a.call = (struct locker_call){.ino = INO,
+				      .lock = {.type = type,
+					       .owner = 1,
+					       .handle = handle,
+					       .pid = 1,
+					       .last = last},
+				      .fences_process = type != FS_UNLOCKED,
+				      .done = on_answer};
+	locker_set(node.locker, &a.call);
+}
+
+static void GIVEN_A_HAS_LOST_A_DATABASE_LOCK(void)
+{
+	set_range(FS_EXCLUSIVE, 1, 9);
+	commit();
+	lose_session();
+}
+
+static void a_lost_database_lock_ends_with_an_unlock_of_all(void **state)
+{
+	(void)state;
+	GIVEN_A_HAS_LOST_A_DATABASE_LOCK();
+	set_range(FS_UNLOCKED, 1, 1);
+	commit();
+	assert_int_equal(a.answer, 0);
+	assert_int_equal(locker_fence_of_process(node.locker, 1, 0), 10);
+	set_range(FS_SHARED, 1, 9);
+	commit();
+	assert_int_equal(a.answer, EIO);
+
+	set_range(FS_UNLOCKED, 2, FS_LOCK_END); /* another connection */
+	commit();
+	assert_int_equal(a.answer, 0);
+	assert_int_equal(locker_fence_of_process(node.locker, 1, 0), 0);
+	THEN_NO_LOCK_IS_LEFT();
+}
+
+static void an_unlock_in_an_outage_ends_the_loss_afterwards(void **state)
+{
+	(void)state;
+	GIVEN_A_HAS_LOST_A_DATABASE_LOCK();
+	set_range(FS_UNLOCKED, 1, FS_LOCK_END);
+	answer_proposal(STATUS_TIMED_OUT);
+	assert_int_equal(a.answer, 0);
+	pass(20);
+	commit();
+	THEN_NO_LOCK_IS_LEFT();
+}
+
+static void a_close_of_another_descriptor_ends_no_loss(void **state)
+{
+	(void)state;
+	GIVEN_A_HAS_LOST_A_DATABASE_LOCK();
+	assert_true(locker_closing(node.locker, INO, 2, 1));
+	set_range(FS_UNLOCKED, 0, FS_LOCK_END);
+	commit();
+	assert_int_equal(locker_fence(node.locker, INO, 1), 10);
+}
+
+static void an_unlock_ends_no_loss_of_other_programs(void **state)
+{
+	(void)state;
+	node.is_no_database = true;
+	GIVEN_A_HOLDS();
+	lose_session();
+	set_range(FS_UNLOCKED, 1, FS_LOCK_END);
+	commit();
+	assert_int_equal(a.answer, EIO);
+	assert_int_equal(locker_fence(node.locker, INO, 1), 10);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -549,6 +627,10 @@ int main(void)
 		TEST(a_signal_ends_a_wait_without_a_quorum),
 		TEST(a_wait_outlives_its_session_and_a_lost_quorum),
 		TEST(a_lost_lock_fences_its_handle_until_the_release),
+		TEST(a_lost_database_lock_ends_with_an_unlock_of_all),
+		TEST(an_unlock_in_an_outage_ends_the_loss_afterwards),
+		TEST(a_close_of_another_descriptor_ends_no_loss),
+		TEST(an_unlock_ends_no_loss_of_other_programs),
 		TEST(a_request_that_overtakes_a_release_is_granted),
 		TEST(a_request_is_refused_if_no_release_follows_the_close),
 		TEST(an_unlock_waits_for_a_change_that_is_held_back),
