@@ -152,13 +152,30 @@ static const struct holder *fenced_holder(const struct lock_file *f,
 	return h;
 }
 
+/* The connections of an SQLite process share its locks, but each asks for more
+ * through a descriptor of its own. */
+static uint64_t fence_of_owner(const struct lock_file *f,
+			       const struct fs_lock *lock)
+{
+	const struct holder *h;
+
+	LIST_FOREACH (h, &f->holders, link) {
+		if (h->fences_process && h->fence != 0 && is_owner(h, lock) &&
+		    h->pid == lock->pid && h->closing_ms != UINT64_MAX) {
+			return h->fence;
+		}
+	}
+	return 0;
+}
+
 uint64_t holders_fence(const struct lock_file *f, const struct lock_command *c)
 {
 	const struct holder *h = fenced_holder(f, c->lock.handle);
 
-	return h == NULL || (h->fences_process && c->kind == COMMAND_UNLOCK)
-		       ? 0
-		       : h->fence;
+	if (c->kind == COMMAND_UNLOCK) {
+		return h != NULL && !h->fences_process ? h->fence : 0;
+	}
+	return h != NULL ? h->fence : fence_of_owner(f, &c->lock);
 }
 
 /* locker.h, LC7. The unlock of a close names no handle. */
@@ -180,6 +197,7 @@ void holders_update(struct lock_file *f, const struct lock_command *c,
 			if (!result->holds &&
 			    (h->fence == result->session || ends_loss(h, c))) {
 				h->fence = 0;
+				holder_save(f, h); /* before c's record goes */
 			}
 		} else if (c->kind == COMMAND_RELEASE &&
 			   h->handle == c->lock.handle) {

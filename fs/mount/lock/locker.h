@@ -18,10 +18,11 @@
  *        by LC7.
  *   LC6  A grant is reported only while its session is confirmed (kv/kv.h). A
  *        node that wakes up may apply a grant long after the lock was lost.
- *   LC7  The unlocks of a holder with fences_process are never fenced. If the
- *        process itself unlocks the whole file, that fence ends, because SQLite
- *        then trusts nothing that it has cached. The unlock of a close does not
- *        count: it may come from any descriptor of the file.
+ *   LC7  A lock with fences_process fences the later requests of its process
+ *        for that file through any handle, but no unlock. If the process itself
+ *        unlocks the whole file, the fence ends, because SQLite then checks its
+ *        cache under its next lock. The unlock of a close does not count: it
+ *        may come from any descriptor of the file.
  *
  * Any thread may call any function, and none blocks. The level of locks must be
  * in force (FS_LEVEL_POSIX). */

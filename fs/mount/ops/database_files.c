@@ -6,6 +6,8 @@
 
 #include "fs/tree/lock/lock.h"
 
+#define HEX "[0-9A-F]"
+
 static const struct {
 	const char *pattern;
 	enum database_file kind;
@@ -13,6 +15,8 @@ static const struct {
 	{"?*-shm", DATABASE_SQLITE_MEMORY},
 	{"?*-wal", DATABASE_SQLITE_JOURNAL},
 	{"?*-journal", DATABASE_SQLITE_JOURNAL},
+	/* The unlink of a super-journal commits several databases at once. */
+	{"?*-mj" HEX HEX HEX HEX HEX HEX "9" HEX HEX, DATABASE_SQLITE_JOURNAL},
 	{"lock.mdb", DATABASE_LMDB_MEMORY},
 	{"?*-lock", DATABASE_LMDB_MEMORY},
 	{"data.mdb", DATABASE_LMDB_DATA},

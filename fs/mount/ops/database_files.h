@@ -12,7 +12,8 @@
  *        files. These changes get the fence of that descriptor (locker.h, LC5).
  *
  *   program      memory                lock      fenced
- *   SQLite       NAME-shm              byte 128  NAME, NAME-wal, NAME-journal
+ *   SQLite       NAME-shm              byte 128  NAME, NAME-wal, NAME-journal,
+ *                                                NAME-mj...
  *   LMDB         lock.mdb, NAME-lock   byte 0    data.mdb, NAME
  *   Berkeley DB  __db.001, ...         none      all in the directory */
 #ifndef FS_MOUNT_OPS_DATABASE_FILES_H

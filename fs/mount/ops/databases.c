@@ -263,9 +263,10 @@ static bool is_lmdb_try(const struct request *r)
 	       is_lock_of(r, DATABASE_LMDB_MEMORY);
 }
 
-/* SQLite holds this lock only while it asks for its shared one. If that request
- * fails, it never unlocks the whole file, so nothing would end a fence. */
-static bool is_sqlite_approach(const struct fs_lock *lock)
+/* SQLite holds this lock on its pending byte only while it asks for its shared
+ * lock. If that request fails, it never unlocks the whole file, so nothing would
+ * end a fence. */
+static bool is_shared_pending_lock(const struct fs_lock *lock)
 {
 	return lock->type == FS_SHARED &&
 	       lock->first == SQLITE_FIRST_LOCK_BYTE &&
@@ -278,7 +279,7 @@ bool databases_lock(struct request *r, bool is_test)
 
 	r->call.fences_process = lock->first >= SQLITE_FIRST_LOCK_BYTE &&
 				 lock->last <= SQLITE_LAST_LOCK_BYTE;
-	r->call.sets_no_fence = is_sqlite_approach(lock);
+	r->call.sets_no_fence = is_shared_pending_lock(lock);
 	if (is_lock_of(r, DATABASE_SQLITE_MEMORY)) {
 		lock->flags |= FS_LOCK_ONE_NODE;
 	} else if (!is_test && is_lmdb_try(r)) {

@@ -304,6 +304,25 @@ def query_under_a_lost_lock_fails_once(directory):
         expect("the next query", does(reader, sql, "SELECT count(*) FROM t"), [(64,)])
 
 
+def share_a_lock(path):
+    """The second connection joins the lock of the first without a system call."""
+    global unfinished
+    sql("CREATE TABLE t(v); INSERT INTO t VALUES('first'); BEGIN; SELECT v FROM t", path)
+    unfinished = database
+    return sql("PRAGMA journal_mode = MEMORY; BEGIN; SELECT v FROM t", path)
+
+
+def second_connection_has_lost_the_lock_too(directory):
+    path = directory / "app.db"
+    with program() as loser, program() as successor:
+        expect("the rows", does(loser, share_a_lock, CONTAINED / path), [("first",)])
+        with lock_lost(path):
+            expect("the successor",
+                   does(successor, sql, "INSERT INTO t VALUES('next')", SECOND / path), [])
+        expect("the late change", does(loser, sql, "UPDATE t SET v = 'lost'"), "disk I/O error")
+        expect("the rows", does(successor, sql, "SELECT v FROM t"), [("first",), ("next",)])
+
+
 def loss_between_the_first_two_locks_leaves_no_fence(directory):
     """SQLite takes these locks before it reads. If the second fails, it frees only the first."""
     path, pending = directory / "app.db", 1 << 30
@@ -329,5 +348,5 @@ play_all([
     *((berkeley_db_works_on_one_node_at_a_time, way) for way in ("steady", "kill", "upgrade")),
     berkeley_tools_do_not_write_from_a_second_node,
     lost_sqlite_lock_stops_only_its_database, query_under_a_lost_lock_fails_once,
-    loss_between_the_first_two_locks_leaves_no_fence,
+    loss_between_the_first_two_locks_leaves_no_fence, second_connection_has_lost_the_lock_too,
 ])

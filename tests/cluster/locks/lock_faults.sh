@@ -67,6 +67,8 @@ lost_database_lock_fences_the_whole_process() {
 	gets old EIO use 1, write late
 	gets old EIO use 2, truncate
 	gets old EIO unlink "${MNT[f]}/$file-journal"
+	must touch "${MNT[g]}/$file-mj0A1B2C93D"
+	gets old EIO unlink "${MNT[f]}/$file-mj0A1B2C93D"
 	does old use 3, write fine
 }
 

@@ -601,6 +601,18 @@ static void a_close_of_another_descriptor_ends_no_loss(void **state)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 10);
 }
 
+static void a_second_connection_gets_no_lock_after_a_loss(void **state)
+{
+	(void)state;
+	GIVEN_A_HAS_LOST_A_DATABASE_LOCK();
+	set_range(FS_EXCLUSIVE, 2, 9);
+	commit();
+	assert_int_equal(a.answer, EIO);
+	set(&b, FS_EXCLUSIVE, false); /* another process */
+	commit();
+	assert_int_equal(b.answer, 0);
+}
+
 static void an_unlock_ends_no_loss_of_other_programs(void **state)
 {
 	(void)state;
@@ -630,6 +642,7 @@ int main(void)
 		TEST(a_lost_database_lock_ends_with_an_unlock_of_all),
 		TEST(an_unlock_in_an_outage_ends_the_loss_afterwards),
 		TEST(a_close_of_another_descriptor_ends_no_loss),
+		TEST(a_second_connection_gets_no_lock_after_a_loss),
 		TEST(an_unlock_ends_no_loss_of_other_programs),
 		TEST(a_request_that_overtakes_a_release_is_granted),
 		TEST(a_request_is_refused_if_no_release_follows_the_close),
