@@ -67,7 +67,7 @@ swarm: ## of these, only the volume plugin and the swarm
 	@LONG=1 $(RUN) $@
 asan tsan posix docker:
 	@$(RUN) $@
-released: ## build the first release, for tests with old and new nodes
+released: ## build earlier releases, for tests with old and new nodes
 	@BUILD=$(BUILD) tests/lib/sh/released.sh || [ $$? = 77 ]
 powercut: all programs ## acknowledged writes survive a power cut of all nodes
 	@BUILD=$(BUILD) tests/cluster/faults/powercut.sh

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# long half
 # other_releases.sh - raftfsctl of each release works with the new daemon, and the
 # new raftfsctl with the daemon of each release: the exit codes and the output are
-# those that the release has by itself.
+# those that the release has by itself. The short half has the first and the last
+# release. In the long half, commands also say that 0.2.0 and its level are too old.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -45,11 +47,29 @@ later_commands() {
 	try trace --seconds 1 | head -n 2
 }
 
+# These commands take a path on the mount, and no --data.
+succeeds() { must within 20 env -C "${MNT[1]}" "$RAFTFSCTL" "$@" </dev/null; }
+
+commands_of_level_5() {
+	try mkdir /d
+	try set --if-absent /d/f 1
+	try set --if-absent /d/f 2
+	try set --if-version 1 /d/f 3
+	try rm --if-version 1 /d/f
+	try get --default none /d/g
+	try stat /d/f
+	succeeds run d/lock -- echo ran
+	succeeds run --cooldown 1h d/lock -- echo ran again
+	succeeds register d/service here -- cat d/service
+	succeeds update --print d/f -- tr 1 2
+}
+
 session() { # RELEASE DAEMON CLIENT
 	local RAFTFS=$2 RAFTFSCTL=$3
 	cluster_start
 	first_commands
 	[ "$1" = 0.1.0 ] || later_commands
+	[[ $1 == 0.[12].0 ]] || commands_of_level_5
 	try member add n2 "${ADDR[1]%:*}:7421" --learner | head -n 1
 	members_of 1
 	must node_stop 1
@@ -59,7 +79,7 @@ session() { # RELEASE DAEMON CLIENT
 cluster_begin 1
 must mkdir "$CLUSTER_DIR/local"
 echo one >"$CLUSTER_DIR/local/f"
-for release in 0.1.0 0.2.0; do
+for release in 0.1.0 ${LONG:+0.2.0} 0.3.0; do
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	session "$release" "$old/raftfs" "$old/raftfsctl" >"$CLUSTER_DIR/alone"
 	grep -q 'n2=' "$CLUSTER_DIR/alone" || fail "$release: $(cat "$CLUSTER_DIR/alone")"
@@ -69,6 +89,9 @@ for release in 0.1.0 0.2.0; do
 	must diff "$CLUSTER_DIR/alone" "$CLUSTER_DIR/new-client"
 	note "$release: $(grep -c '^exit code 0' "$CLUSTER_DIR/alone") commands succeed alike"
 done
+
+[ -n "${LONG:-}" ] || exit 0
+old=$(tests/lib/sh/released.sh 0.2.0) || { rc=$?; echo "$old"; exit "$rc"; }
 
 note "forget --wait and verify say which release they need"
 refuses_wait() { # TEXT

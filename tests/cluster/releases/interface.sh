@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # limit: 240
+# long half
 # interface.sh [COMMIT] - what scripts could rely on in each release is still
 # there: the options and commands in --help and in the manuals, the exit codes,
 # the files in .raftfs, the metrics, the lines of the journal, and the keys of the
@@ -8,7 +9,8 @@
 # and are printed. The test then takes away one thing of each kind, and checks
 # that this is noticed.
 #
-# With an argument, it compares with that commit, from 0.2.0 on, instead.
+# The short half compares with the first and the last release. With an argument, the
+# test compares with that commit, from 0.2.0 on, instead.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -121,6 +123,29 @@ later_facts() {
 	in_mount cat .raftfs/metrics | metric_facts | label .raftfs/metrics
 }
 
+# What came with release 0.3.0. The commands that take a path on a mount have no --data.
+# shellcheck disable=SC2086 # each string is a list of arguments
+script_facts() { # PROGRAMS
+	local words
+	help_facts "$1/raftfs-volumes" | label 'raftfs-volumes --help'
+	for words in 'mkdir -p /s/t' 'mkdir /s' 'set --if-absent /s/f 1' 'set --if-absent /s/f 2' \
+		'set --if-version 1 /s/f 3' 'rm --if-version 1 /s/f' 'get --default 1 /s/none' \
+		'stat /s/f' 'stat /s/none' 'member mark n9' 'member demote n1'; do
+		exit_code "$RAFTFSCTL" $words
+	done
+	ctl 1 stat --json /s/f | json_facts | label 'stat --json'
+	for words in 'run s/lock -- true' 'run s/lock -- false' 'run s/lock -- /none' \
+		'run s/lock' 'run --cooldown 1h s/lock -- false' \
+		'run s/lock -- raftfsctl run --wait 0 s/lock -- true' \
+		'run s/lock -- printenv RAFTFS_FENCE' 'register s/service 1 -- true' \
+		'register s/f 1 -- true' 'update s/f -- cat' 'update s/f -- false'; do
+		in_mount PATH="$1:$PATH" raftfsctl $words >/dev/null 2>&1 </dev/null
+		echo "exit code $?: raftfsctl $words"
+	done
+	in_mount "$RAFTFSCTL" run s/lock -- "$RAFTFSCTL" --data "${DATA[1]}" locks --json |
+		json_facts | label 'locks --json of a run'
+}
+
 describe() { # NAME PROGRAMS MANUALS: writes the facts to $CLUSTER_DIR/NAME
 	local RAFTFS=$2/raftfs RAFTFSCTL=$2/raftfsctl facts=$CLUSTER_DIR/$1 program
 	for program in raftfs raftfsctl; do
@@ -130,7 +155,11 @@ describe() { # NAME PROGRAMS MANUALS: writes the facts to $CLUSTER_DIR/NAME
 	manual_facts <(cat "$3"/*.[0-9]) | label manuals >>"$facts"
 	cluster_start --listen "${ADDR[1]}" --reads strict --timeout 20 --session-timeout 20 \
 		--snapshot-rate 8 -o noatime
+	# The health has further keys once the replica has been verified.
+	[ ! -x "$2/raftfs-volumes" ] ||
+		ctl 1 verify --json | json_facts | label 'verify --json' >>"$facts"
 	[ "$1" = 0.1.0 ] || later_facts >>"$facts"
+	[ ! -x "$2/raftfs-volumes" ] || script_facts "$2" >>"$facts"
 	running_facts >>"$facts"
 	must node_stop 1
 	{
@@ -147,7 +176,7 @@ only_in() { comm -23 "$CLUSTER_DIR/$1" "$CLUSTER_DIR/$2"; } # NAME OTHER
 
 cluster_begin 1
 describe new "$RAFTFS_BUILD" man
-for release in ${1:-0.1.0 0.2.0}; do
+for release in ${1:-0.1.0 ${LONG:+0.2.0} 0.3.0}; do
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	describe "$release" "$old" "$old/man"
 	only_in "$release" new | label missing | grep . &&
@@ -161,6 +190,7 @@ only_in new "$release" | label added
 lossy=$CLUSTER_DIR/lossy
 mkdir "$lossy"
 ln -s "$RAFTFS" "$lossy/raftfs"
+ln -s "$RAFTFS_BUILD/raftfs-volumes" "$lossy/"
 cat >"$lossy/raftfsctl" <<END
 #!/usr/bin/env bash
 "$RAFTFSCTL" "\$@" | sed -E -e '/--socket|^  transfer|^lag:|"voter":/d' \\

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 3000
+# limit: 4500
 # long half
 # upgrade.sh - three nodes of each release are upgraded and rolled back one
 # by one, in random order, while clients write on all of them. Some are killed
@@ -9,7 +9,8 @@
 # Once the level of the cluster is raised, the old program refuses the data
 # directory and does not change it.
 #
-# Variables: RELEASES, COUNT rounds for each (1; the long half: 20) and SEED.
+# Variables: RELEASES (the first and the last; the long half: all), COUNT rounds for
+# each (1; the long half: 20) and SEED.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 # A long timeout, so that no call fails only because the machine is busy.
@@ -22,9 +23,10 @@ COUNT=${COUNT:-1}
 SEED=${SEED:-$$}
 RANDOM=$((SEED % 32768))
 new=$RAFTFS
-declare -A LEVEL_OF=([0.1.0]=1 [0.2.0]=4) REFUSAL_OF=(
+declare -A LEVEL_OF=([0.1.0]=1 [0.2.0]=4 [0.3.0]=5) REFUSAL_OF=(
 	[0.1.0]="cannot read the file identity: unknown version"
 	[0.2.0]="this raftfs, 0.2.0, is too old"
+	[0.3.0]="this raftfs, 0.3.0, is too old"
 )
 declare -a RUNS=() # the program that each node runs
 
@@ -99,7 +101,7 @@ no_way_back() {
 
 cluster_begin 3
 echo "seed $SEED"
-for release in ${RELEASES:-0.1.0 0.2.0}; do
+for release in ${RELEASES:-0.1.0 ${LONG:+0.2.0} 0.3.0}; do
 	note "release $release"
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	old=$old/raftfs

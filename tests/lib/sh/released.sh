@@ -2,13 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # released.sh - builds the programs of an earlier release from the history of
 # this repository, for tests in which old and new nodes work together. Prints
-# the directory with its raftfs, its raftfsctl, its manuals in man/, and a build
+# the directory with its programs, its manuals in man/, and a build
 # of tests/tools/replay.c with its sources. Each release is built only once.
 #
 #   old=$(tests/lib/sh/released.sh 0.2.0) || { rc=$?; echo "$old"; exit "$rc"; }
 #
-# The argument is a release or a commit. Without one, the script builds all
-# releases, as `make released` does, and prints the directory of the first.
+# The argument is a release or a commit. Without one, the script builds the releases
+# that `make test` needs, the first and the last, and prints the directory of the
+# first. If LONG is set, it also builds those between them.
 #
 # Exit code 77 means that the history is missing, as in an archive or
 # a shallow clone. Any other code means that the release does not
@@ -19,18 +20,21 @@ cd "$(dirname "$0")/../../.." || exit 1
 declare -A COMMIT_OF=(
 	[0.1.0]=f5475c79f420a38bde82ad0e1de0198c249bcf31
 	[0.2.0]=d8591caeab7bc7a7d4aafda83250e52fff4b0788
+	[0.3.0]=226d55780cd5987531f4a91fd6999439407c8aae
 )
 BUILD=${BUILD:-build}
 case $BUILD in /*) ;; *) BUILD=$PWD/$BUILD ;; esac
 
 if [ $# = 0 ]; then
-	for release in $(printf '%s\n' "${!COMMIT_OF[@]}" | sort -rV); do
+	mapfile -t releases < <(printf '%s\n' "${!COMMIT_OF[@]}" | sort -rV)
+	[ -n "${LONG:-}" ] || releases=("${releases[0]}" "${releases[-1]}")
+	for release in "${releases[@]}"; do
 		said=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$said"; exit "$rc"; }
 	done
 	echo "$said"
 	exit
 fi
-commit=${COMMIT_OF[$1]:-$1}
+release=$1 commit=${COMMIT_OF[$1]:-$1}
 directory=$BUILD/released-$1
 REPLAY_SOURCES=(tests/tools/replay.c tests/tools/replay_ops.c tests/tools/replay_ops.h)
 RELEASED_NAMES=tests/tools/released_names.sed
@@ -46,27 +50,34 @@ old_make() (
 		CPPFLAGS='-isystem /usr/include/nanopb' all
 )
 
+# raftfsctl is moved last, because it shows that the build is complete.
 build_programs() {
 	rm -rf "$directory/source" "$directory/man" && mkdir "$directory/source" &&
 		history archive "$commit" | tar -x -C "$directory/source" &&
 		old_make &&
 		cp -r "$directory/source/man" "$directory/" &&
-		mv "$directory/source/build/raftfs" "$directory/" &&
+		find "$directory/source/build" -maxdepth 1 \
+			\( -name raftfs -o -name raftfs-volumes \) -exec mv -t "$directory" {} + &&
 		mv "$directory/source/build/raftfsctl" "$directory/"
 }
 
 # Of the old tests, it needs only the store in memory and the generator.
 build_replay() {
-	local file
+	local file names=/dev/null place=tests/tools
+	local helpers='tests/lib/fakes/mem*.c tests/lib/models/treegen.c'
+	if [[ $release == 0.[12].0 ]]; then
+		names=$RELEASED_NAMES place=tests/lib
+		helpers='tests/lib/mem*.c tests/lib/treegen*.c'
+	fi
 	for file in "${REPLAY_SOURCES[@]}"; do
-		sed -f "$RELEASED_NAMES" "$file" >"$directory/source/tests/lib/${file##*/}" ||
-			return
+		sed -f "$names" "$file" >"$directory/source/$place/${file##*/}" || return
 	done
+	# shellcheck disable=SC2086 # $helpers has patterns
 	(
 		cd "$directory/source" &&
 			"${CC:-gcc}" -std=c11 -O1 -pthread -D_GNU_SOURCE -DPB_ENABLE_MALLOC \
 				-I. -Ibuild -isystem /usr/include/nanopb -o build/replay \
-				tests/lib/{replay,mem,treegen}*.c \
+				"$place"/replay*.c $helpers \
 				-Wl,--start-group build/lib/*.a -Wl,--end-group -Wl,--as-needed \
 				-lrocksdb -luv -lcrypto -lprotobuf-nanopb -lxxhash -ljansson &&
 			mv build/replay "$directory/"
