@@ -214,8 +214,8 @@ static bool make(uint64_t seed, uint64_t count, uint64_t last_level)
 	struct buffer init_root = {0};
 	int missed;
 
-	replay_ops_init(&m.generate, seed);
 	open_replica(&m.replica);
+	replay_ops_init(&m.generate, seed, &m.replica.store->reader);
 	add(&m, configuration(m.level));
 	m.replica.machine.init_root(m.replica.machine.context, &init_root);
 	add(&m, command_init_root(buffer_bytes(&init_root)));

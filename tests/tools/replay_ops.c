@@ -5,9 +5,10 @@
 
 enum { SIZE_MAX_BYTES = 12 << 20 };
 
-void replay_ops_init(struct replay_ops *g, uint64_t seed)
+void replay_ops_init(struct replay_ops *g, uint64_t seed,
+		     struct kv_reader *state)
 {
-	*g = (struct replay_ops){0};
+	*g = (struct replay_ops){.state = state};
 	treegen_init(&g->tree, seed, SIZE_MAX_BYTES);
 }
 
@@ -133,11 +134,15 @@ static void fill_history(struct replay_ops *g, struct fs_op *op, uint64_t dir)
 }
 
 #if __has_include("fs/tree/ops/patch.h")
+#include "fs/tree/history/erasure.h"
+#include "fs/tree/lock/run.h"
+#include "fs/tree/ops/condition.h"
 #include "fs/tree/ops/patch.h"
+#include "fs/tree/ops/registration.h"
 
 static enum fs_op_kind last_kind_after_history(uint32_t level)
 {
-	return level >= FS_LEVEL_CONDITIONS ? FS_OP_CLOSE : FS_OP_FORGET;
+	return level >= FS_LEVEL_CONDITIONS ? FS_OP_UNREGISTER : FS_OP_FORGET;
 }
 
 static void fill_patch(struct replay_ops *g, struct fs_op *op)
@@ -150,15 +155,201 @@ static void fill_patch(struct replay_ops *g, struct fs_op *op)
 	op->data = buffer_bytes(&g->data);
 }
 
+struct lock_search {
+	struct replay_ops *g;
+	uint64_t session;
+	uint64_t seen_count;
+	struct fs_run_lock found;
+};
+
+static void on_lock(void *context, uint64_t ino, const struct fs_lock *lock,
+		    bool is_waiting)
+{
+	struct lock_search *s = context;
+
+	if (!is_waiting && lock->session == s->session &&
+	    lock->type == FS_EXCLUSIVE && (lock->flags & FS_LOCK_FLOCK) &&
+	    below(s->g, ++s->seen_count) == 0) {
+		s->found = (struct fs_run_lock){ino, lock->handle};
+	}
+}
+
+/* Return any exclusive flock(2) lock of the session; its ino is 0 if there is
+ * none. The locks of session 0 are the lost ones. */
+static struct fs_run_lock any_flock(struct replay_ops *g, uint64_t session)
+{
+	struct lock_search s = {.g = g, .session = session};
+
+	CHECK(fs_locks(g->state, on_lock, &s) == 0);
+	return s.found;
+}
+
+/* Prefer a regular file that still has a name. */
+static uint64_t any_named_file(struct replay_ops *g)
+{
+	uint64_t ino = 0;
+
+	for (int i = 0; i < TREEGEN_INOS; i++) {
+		uint64_t version;
+
+		ino = g->tree.inos[below(g, TREEGEN_INOS)];
+		if (fs_file_version(g->state, ino, &version) == 0 &&
+		    condition_require_name(g->state, ino) == 0) {
+			break;
+		}
+	}
+	return ino;
+}
+
+static void fill_flock(struct replay_ops *g, struct fs_op *op,
+		       enum fs_op_kind kind, struct fs_run_lock which)
+{
+	struct fs_lock lock = {.type = FS_EXCLUSIVE,
+			       .flags = FS_LOCK_FLOCK,
+			       .last = FS_LOCK_END,
+			       .owner = which.handle,
+			       .handle = which.handle,
+			       .ticket = ++g->tickets};
+
+	op->kind = kind;
+	op->ino = which.ino;
+	fs_lock_encode(&lock, &g->data);
+	op->data = buffer_bytes(&g->data);
+}
+
+/* If the state has no lock for the operation, take a step towards one instead. */
+static void fill_run(struct replay_ops *g, struct fs_op *op, uint64_t session)
+{
+	bool wants_lost = op->kind == FS_OP_RUN_EXPIRE ||
+			  (op->kind == FS_OP_RUN_END && below(g, 2) == 0);
+	struct fs_run_lock lost = any_flock(g, 0);
+	struct fs_run_lock lock =
+		wants_lost && lost.ino != 0 ? lost : any_flock(g, session);
+	struct fs_run run = {0};
+	bool has_run = fs_run_get(g->state, lock.ino, &run) == 0;
+
+	if (lock.ino == 0 || below(g, 8) == 0) {
+		lock.ino = any_named_file(g);
+		lock.handle = 1 + below(g, 3);
+		fill_flock(g, op, FS_OP_LOCK, lock);
+		return;
+	}
+	if (wants_lost && lost.ino == 0) {
+		if (has_run) {
+			fill_flock(g, op, FS_OP_RELEASE, lock);
+			return;
+		}
+		op->kind = FS_OP_RUN_BEGIN;
+	}
+	op->ino = lock.ino;
+	op->handle = below(g, 8) == 0 ? 1 : lock.handle;
+	if (op->kind == FS_OP_RUN_EXPIRE) {
+		op->lost_index = run.lost_index + maybe(g, 1);
+		op->delay_ms = run.delay_ms;
+	} else if (op->kind == FS_OP_RUN_END) {
+		op->run_session = below(g, 4) == 0 ? 0 : run.session;
+	} else if (op->kind == FS_OP_RUN_BEGIN) {
+		op->cooldown_ms = maybe(g, 60000);
+		op->delay_ms = (uint32_t)below(g, 20000);
+		op->data = bytes_of_text("backup --all");
+	} else {
+		op->cooldown_ms = below(g, 120000);
+		op->flags = maybe(g, FS_OR_GRANT);
+	}
+}
+
+static void fill_registration(struct replay_ops *g, struct fs_op *op,
+			      uint64_t session)
+{
+	struct fs_registration found;
+	uint64_t holder = 1 + below(g, 3);
+
+	if (op->kind == FS_OP_UNREGISTER) {
+		(void)!fs_registration_get(g->state, session, holder, &found);
+		*op = fs_registration_end(&found);
+		buffer_append(&g->data, op->name.data, op->name.size);
+		op->name = buffer_bytes(&g->data);
+		op->ino += below(g, 8) == 0;
+		return;
+	}
+	op->holder = holder;
+	op->dir = below(g, 2) == 0 ? FS_ROOT
+				   : g->tree.dirs[below(g, TREEGEN_INOS)];
+	op->name =
+		bytes_of_text(below(g, 2) == 0 ? "service" : g->tree.name[0]);
+	op->data = bytes_of_text("10.0.0.1:80");
+	op->mode = 0644;
+	op->uid = (uint32_t)below(g, 3);
+}
+
+static void fill_counted_orphans(struct replay_ops *g, struct fs_op *op)
+{
+	op->flags = maybe(g, FS_UNUSED);
+	while (op->ino_count < 8) {
+		op->inos[op->ino_count++] =
+			g->tree.inos[below(g, TREEGEN_INOS)];
+	}
+}
+
+/* Fill in an operation of a kind that came with FS_LEVEL_CONDITIONS. */
+static void fill_new_kind(struct replay_ops *g, struct fs_op *op,
+			  uint64_t session)
+{
+	struct kv_forgotten forgotten;
+
+	if (op->kind == FS_OP_PATCH) {
+		fill_patch(g, op);
+	} else if (op->kind == FS_OP_ERASE) {
+		CHECK(erasure_get(g->state, &forgotten) == 0);
+		op->request_index = forgotten.requested;
+	} else if (op->kind == FS_OP_COUNT_ORPHANS) {
+		fill_counted_orphans(g, op);
+	} else if (op->kind >= FS_OP_RUN_CHECK &&
+		   op->kind <= FS_OP_RUN_EXPIRE) {
+		fill_run(g, op, session);
+	} else if (op->kind == FS_OP_REGISTER || op->kind == FS_OP_UNREGISTER) {
+		fill_registration(g, op, session);
+	}
+}
+
+/* The condition is mostly true, if the file exists. */
+static void fill_if_version(struct replay_ops *g, struct fs_op *op)
+{
+	struct fs_attr attr = {.ino = op->ino};
+
+	if (op->kind != FS_OP_WRITE) {
+		(void)!fs_lookup(g->state, op->dir, op->name, &attr);
+	}
+	(void)!fs_file_version(g->state, attr.ino, &op->if_version);
+	op->if_version += maybe(g, 1);
+	op->flags |= FS_IF_VERSION;
+}
+
 /* Add what FS_LEVEL_CONDITIONS brings to an operation of any kind. */
 static void fill_conditions(struct replay_ops *g, struct fs_op *op,
-			    uint32_t level)
+			    uint32_t level, uint64_t session)
 {
 	if (level < FS_LEVEL_CONDITIONS) {
 		return;
 	}
-	if (op->kind == FS_OP_PATCH) {
-		fill_patch(g, op);
+	if (below(g, 6) == 0) { /* runs and registrations need several steps */
+		uint64_t kind =
+			FS_OP_RUN_CHECK +
+			below(g, FS_OP_UNREGISTER - FS_OP_RUN_CHECK + 1);
+
+		*op = (struct fs_op){.kind = (enum fs_op_kind)kind};
+		buffer_reset(&g->data);
+	}
+	fill_new_kind(g, op, session);
+	if ((op->kind == FS_OP_SET || op->kind == FS_OP_UNLINK ||
+	     op->kind == FS_OP_WRITE) &&
+	    below(g, 5) == 0) {
+		fill_if_version(g, op);
+	} else if (op->kind == FS_OP_SET) {
+		op->flags |= maybe(g, FS_EXCL);
+	}
+	if (below(g, 20) == 0) {
+		fs_caller_fence_add(&op->caller_fence, any_flock(g, session));
 	}
 	if (op->kind == FS_OP_PATCH || op->kind == FS_OP_SETATTR) {
 		op->version = below(g, 3) == 0 ? below(g, 5000) : 0;
@@ -168,6 +359,7 @@ static void fill_conditions(struct replay_ops *g, struct fs_op *op,
 		op->flags |= maybe(g, FS_UNCLOSED);
 	}
 	if (op->kind != FS_OP_PURGE && op->kind != FS_OP_FORGET &&
+	    op->kind != FS_OP_COUNT_ORPHANS &&
 	    (op->kind == FS_OP_CLOSE || below(g, 10) == 0)) {
 		op->closed[op->closed_count++] = any_file(g);
 	}
@@ -179,7 +371,7 @@ static enum fs_op_kind last_kind_after_history(uint32_t level)
 }
 
 static void fill_conditions(struct replay_ops *g, struct fs_op *op,
-			    uint32_t level)
+			    uint32_t level, uint64_t session)
 {
 }
 #endif
@@ -233,7 +425,7 @@ struct fs_op replay_ops_next(struct replay_ops *g, uint32_t level,
 		op.ino = any_file(g);
 		op.flags |= maybe(g, FS_KILLPRIV);
 	}
-	fill_conditions(g, &op, level);
+	fill_conditions(g, &op, level, session);
 	if (below(g, 10) == 0) { /* it may have lost its lock */
 		op.fence = session + below(g, 2);
 	}

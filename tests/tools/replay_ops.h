@@ -2,8 +2,9 @@
 /* replay_ops.h - generates random operations of all levels for replay.c.
  *
  * To those of treegen.h it adds locks, ranges, extended attributes, limits,
- * staging directories, the expiry of the history, patches and closes. Built
- * with the sources of a release, it has only the operations of that release. */
+ * staging directories, the expiry of the history, patches, closes, conditions,
+ * runs and registered files. Built with the sources of a release, it has only
+ * the operations of that release. */
 #ifndef TESTS_TOOLS_REPLAY_OPS_H
 #define TESTS_TOOLS_REPLAY_OPS_H
 
@@ -11,14 +12,16 @@
 
 struct replay_ops {
 	struct treegen tree;
-	uint64_t files[4]; /* the regular files that were used last */
-	uint64_t staging;  /* the newest staging directory */
+	struct kv_reader *state; /* to which the operations are applied */
+	uint64_t files[4];	 /* the regular files that were used last */
+	uint64_t staging;	 /* the newest staging directory */
 	uint64_t tickets;
 	uint64_t succeeded; /* a bit for each kind */
 	struct buffer data;
 };
 
-void replay_ops_init(struct replay_ops *g, uint64_t seed);
+void replay_ops_init(struct replay_ops *g, uint64_t seed,
+		     struct kv_reader *state);
 void replay_ops_deinit(struct replay_ops *g);
 /* Return an operation that a node may propose in this session at this level. It
  * is lent until the next call. */

@@ -6,6 +6,8 @@
 # results: the same state and the same answers. The level rises from 1 to the
 # newest that the release knows. Either program writes such a log in turn.
 #
+# The short half has the first and the last release.
+#
 # Variables: SEEDS (1 and 3; the long half: 40 others) and COUNT entries (3000).
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
@@ -31,7 +33,7 @@ compare() { # WHAT: both programs play $work/log
 	echo "$1: $(tail -n 1 "$work/new"), the same state and answers"
 }
 
-for pair in 0.1.0:1 0.2.0:4; do
+for pair in 0.1.0:1 ${LONG:+0.2.0:4} 0.3.0:5; do
 	release=${pair%:*} level=${pair#*:}
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	maker=$new next=$old/replay
