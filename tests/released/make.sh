@@ -10,7 +10,8 @@
 #   backup.gz      what raftfsctl snapshot save wrote after its next start
 #   tree.gz        all that users saw of the tree: tree_of in tests/lib/sh/cluster.sh
 # A later release restores that backup, adds attributes, ACLs, limits, old
-# versions and held locks, and writes:
+# versions and held locks. From 0.3.0 on it also adds runs, a registered file, an
+# erasure and a marked member. It writes:
 #   data-RELEASE.tar.gz  the data directory of the only voter of an encrypted
 #                  cluster, which was killed; its key is used nowhere else
 #   backup-RELEASE.gz, facts-RELEASE.gz   its backup, and what facts.sh saw
@@ -153,6 +154,16 @@ write_history() {
 	must ctl 1 apply "$CLUSTER_DIR/few" /few
 }
 
+# From level 5 on: a file that was renamed, forgotten and erased, and a marked member.
+write_erasure_and_mark() {
+	must ctl 1 set --if-absent /draft forgotten
+	must mv "${MNT[1]}/draft" "${MNT[1]}/secret"
+	end_version >/dev/null
+	must ctl 1 rm /secret
+	must ctl 1 forget --wait /secret
+	must ctl 1 member mark n2
+}
+
 # From level 5 on: a run that has ended, one that goes on, and a registered file.
 begin_scripts() {
 	must "$RAFTFSCTL" run "${MNT[2]}/scripts/ended" -- true
@@ -178,6 +189,7 @@ make_with_facts() { # NAME
 	await_members 1 "n1=voter n2=learner"
 	write_attributes
 	write_history
+	[ "$1" = 0.2.0 ] || write_erasure_and_mark
 	must node_stop 1 # what follows is in the log alone
 	start 1
 	must wait_for 20 ctl 2 set /over third

@@ -4,8 +4,8 @@
 # long half
 # released_facts.sh - the current programs open the encrypted data directories and
 # the backups that releases from 0.2.0 on wrote (tests/released/make.sh). They find
-# the same tree, attributes, limits, journal, history and locks, also after the
-# level has risen.
+# the same tree, attributes, limits, journal, history, locks, runs and registered files,
+# also after the level has risen.
 #
 # In the long half, the release takes its directory back and restores a new backup
 # before the level rises. Afterwards it refuses both, and changes nothing.
@@ -51,6 +51,11 @@ locks_are_held() {
 	gets asker 'sh 100 1' test ofd ex 50 100
 	puppets_end
 }
+scripts_go_on() {
+	must test "$(cat "${MNT[1]}/scripts/service")" = 10.0.0.2:80
+	must grep -q '^holds .* /scripts/running -- sleep 60$' <(ctl 1 locks)
+	must grep -q '^n2 .* avoid-leading' <(ctl 1 member list)
+}
 # The session that held the run and the registered file has ended.
 scripts_have_left_their_records() {
 	local scripts=${MNT[1]}/scripts
@@ -89,10 +94,12 @@ data_opens() {
 	must test "$(status_of 1 encrypted)" = yes
 	must members_are 1 "n1=voter n2=learner"
 	locks_are_held
+	[ "$name" = 0.2.0 ] || scripts_go_on
 	must node_stop 1
 	start --session-timeout 2
 	locks_are_freed
 	must ctl 1 member remove n2 # or it would hold the level
+	[ "$name" = 0.2.0 ] || scripts_have_left_their_records
 }
 
 release_takes_it_back() {
