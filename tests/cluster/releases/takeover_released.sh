@@ -2,11 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # limit: 400
 # long half
-# takeover_released.sh - the current program takes over live mounts of release
-# 0.2.0, at `raftfsctl upgrade` or after a crash, and works under that release's
+# takeover_released.sh - the current program takes over live mounts of the last
+# release, at `raftfsctl upgrade` or after a crash, and works under that release's
 # guard. Programs keep all that the release's own takeover.py tests, and running
-# watches miss nothing. Until the level rises a node can go back, if need be by a
-# stop and a start. The long half adds other roles, and upgrades under load.
+# watches miss nothing. Until the level rises a node can go back; to 0.2.0, if need
+# be, by a stop and a start. The long half adds other roles, and upgrades under load.
+#
+# RELEASE names another release, from 0.2.0 on.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 CALM_MS=60000 # no call fails only because the machine is busy
@@ -14,31 +16,10 @@ CALM_MS=60000 # no call fails only because the machine is busy
 . tests/lib/sh/guard.sh
 . tests/lib/sh/load.sh
 . tests/lib/sh/puppet.sh
+. tests/lib/sh/two_releases.sh
 
-old=$(tests/lib/sh/released.sh 0.2.0) || { rc=$?; echo "$old"; exit "$rc"; }
-
-# --- Each node has a path of its own for its program -----------------------------
-
-path_of() { echo "$PROGRAMS/n$1/raftfs"; } # N
-launch() { # N PROGRAM
-	program_install "$(path_of "$1")" "$2"
-	RAFTFS=$(path_of "$1") node_launch "$1"
-}
-restart() { # N PROGRAM
-	must node_stop "$1"
-	launch "$@"
-	must wait_for 20 node_is_up "$1"
-	must wait_for 20 cluster_is_one
-}
-runs() { cmp -s "/proc/$(daemon_of "$1")/exe" "$2"; } # N PROGRAM
-guard_is_old() { cmp -s "/proc/${PID[$1]}/exe" "$old/raftfs"; } # N
-upgrade() { RAFTFS=$(path_of "$1") daemon_upgrade "$1"; } # N
-all_are_at() { # LEVEL
-	local n
-	for n in 1 2 3; do
-		[[ $(status_of "$n" level) =~ ^$1( |$) ]] || return 1
-	done
-}
+old_cases=$old/source/tests/cluster/takeover/takeover.py
+[ "$RELEASE" != 0.2.0 ] || old_cases=$old/source/tests/cluster/takeover.py
 
 # --- Watches ---------------------------------------------------------------------
 
@@ -109,31 +90,8 @@ by_kill_after_install() { # N
 	by_kill "$1"
 }
 
-# Returns false if the release refuses in one line with this text. Nothing may
-# have changed then.
-goes_back() { # N TEXT
-	local said rc=0 before
-	before=$(daemon_of "$1")
-	program_install "$PROGRAMS/back/raftfs" "$old/raftfs"
-	said=$(ctl "$1" upgrade "$PROGRAMS/back/raftfs" 2>&1) || rc=$?
-	echo "$said"
-	[ "$(daemon_of "$1")" = "$before" ] || fail "the daemon of n$1 is another process"
-	if [ "$rc" = 0 ]; then
-		must runs "$1" "$old/raftfs"
-		return
-	fi
-	[[ $rc == 1 && $said == *"$2"* && $said != *$'\n'* ]] ||
-		fail "exit code $rc, and not one line with '$2'"
-	must runs "$1" "$BUILT"
-	return 1
-}
 by_going_back() { meanwhile goes_back "$1" "needs a restart"; } # N
 
-raise_level() {
-	must ctl 1 level now
-	must wait_for 20 all_are_at "$(ctl 1 status --json | grep -oP '"level_known": \K\d+')"
-	! goes_back "$1" "does not know the cluster's level" || fail "n$1 went back"
-}
 by_raising_the_level() { meanwhile raise_level "$1"; } # N
 
 survives() { # WAY N
@@ -146,8 +104,8 @@ survives() { # WAY N
 	puppet mapper "$n" "$round/map"
 	does mapper write ......
 	[ -z "$has_maps" ] || does mapper store before
-	puppet_python client "$n" "$old/source/tests/cluster/takeover.py" "$here" "$there" \
-		"$RAFTFSCTL" --data "${DATA[n]}" locks
+	PYTHONPATH=$old/source/tests/lib/python puppet_python client "$n" "$old_cases" \
+		"$here" "$there" "$RAFTFSCTL" --data "${DATA[n]}" locks
 	"by_$1" "$n"
 	does client after
 	announce late
@@ -163,6 +121,7 @@ survives() { # WAY N
 
 go_back() { # N
 	survives going_back "$1"
+	[ "$RELEASE" = 0.2.0 ] || must runs "$1" "$old/raftfs"
 	runs "$1" "$old/raftfs" || echo "n$1 needs a stop and a start"
 	restart "$1" "$old/raftfs"
 	trees_are_equal || fail "the trees differ"
@@ -171,12 +130,11 @@ status_inodes() { # N
 	within 20 stat -c '%n %i %F' "${MNT[$1]}"/.raftfs/{status,status.json,health,leader} \
 		"${MNT[$1]}"/.raftfs/{socket,metrics,events,history}
 }
-lead() { must wait_for 20 ctl "$1" transfer "n$1"; } # N
 
 guard_begin 3
 NODE_OPTIONS+=" --session-timeout=60"
 rounds=0 has_maps=yes
-kernel_allows 6 6 "shared maps on a mount of 0.2.0" || has_maps=''
+kernel_allows 6 6 "shared maps on a mount of $RELEASE" || has_maps=''
 for i in 1 2 3; do launch "$i" "$old/raftfs"; done
 for i in 1 2 3; do must wait_for 20 node_is_up "$i"; done
 must wait_for 20 cluster_is_one
@@ -211,7 +169,6 @@ survives kill_after_install 2
 must runs 2 "$BUILT"
 upgrade 1
 upgrade 3
-must all_are_at 4
 survives raising_the_level 1
 [ -z "${LONG:-}" ] || survives kill 1
 for i in 1 2 3; do must guard_is_old "$i"; done

@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# sourced, after cluster.sh and guard.sh - three nodes that change between an earlier
+# release and the current program under their live mounts.
+#
+#   launch 1 "$old/raftfs"    installs the program for n1 alone, and starts it
+#   upgrade 1                 installs the current program, and n1 changes to it
+#   goes_back 1 TEXT          n1 changes to the release, unless that refuses
+#   raise_level 1             afterwards the release must refuse to take n1 back
+#
+# $RELEASE names the release, by default the last one. $old is its directory
+# (released.sh), and $OLD_LEVEL its newest level.
+
+RELEASE=${RELEASE:-0.3.0}
+old=$(tests/lib/sh/released.sh "$RELEASE") || { rc=$?; echo "$old"; exit "$rc"; }
+OLD_LEVEL=$(grep -oP 'LEVEL_NEWEST = \K\d+' -rh --include=level.h "$old/source/raft")
+
+path_of() { echo "$PROGRAMS/n$1/raftfs"; } # N
+launch() { # N PROGRAM [OPTION...]
+	program_install "$(path_of "$1")" "$2"
+	RAFTFS=$(path_of "$1") node_launch "$1" "${@:3}"
+}
+restart() { # N PROGRAM [OPTION...]
+	must node_stop "$1"
+	launch "$@"
+	must wait_for 20 node_is_up "$1"
+	must wait_for 20 cluster_is_one
+}
+runs() { cmp -s "/proc/$(daemon_of "$1")/exe" "$2"; } # N PROGRAM
+guard_is_old() { cmp -s "/proc/${PID[$1]}/exe" "$old/raftfs"; } # N
+upgrade() { RAFTFS=$(path_of "$1") daemon_upgrade "$1"; } # N
+all_are_at() { # LEVEL
+	local n
+	for n in 1 2 3; do
+		[[ $(status_of "$n" level) =~ ^$1( |$) ]] || return 1
+	done
+}
+lead() { must wait_for 20 ctl "$1" transfer "n$1"; } # N
+
+# Returns false if the release refuses in one line with this text. Nothing may
+# have changed then.
+goes_back() { # N TEXT
+	local said rc=0 before
+	before=$(daemon_of "$1")
+	program_install "$PROGRAMS/back/raftfs" "$old/raftfs"
+	said=$(ctl "$1" upgrade "$PROGRAMS/back/raftfs" 2>&1) || rc=$?
+	echo "$said"
+	[ "$(daemon_of "$1")" = "$before" ] || fail "the daemon of n$1 is another process"
+	if [ "$rc" = 0 ]; then
+		must runs "$1" "$old/raftfs"
+		return
+	fi
+	[[ $rc == 1 && $said == *"$2"* && $said != *$'\n'* ]] ||
+		fail "exit code $rc, and not one line with '$2'"
+	must runs "$1" "$BUILT"
+	return 1
+}
+
+raise_level() { # N
+	must all_are_at "$OLD_LEVEL"
+	must ctl 1 level now
+	must wait_for 20 all_are_at "$(ctl 1 status --json | grep -oP '"level_known": \K\d+')"
+	! goes_back "$1" "does not know the cluster's level" || fail "n$1 went back"
+}
