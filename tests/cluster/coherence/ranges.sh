@@ -60,14 +60,14 @@ EOF
 coherent "${MNT[l]}/one" "${MNT[f]}/one" "${MNT[6 - l - f]}/one"
 coherent "${MNT[f]}/two" "${MNT[l]}/two" "${MNT[6 - l - f]}/two"
 
-# The cluster may add entries of its own, and a slow cp may lose the race with
-# the truncation timer. So one of several attempts must take a single entry.
+# A slow cp may lose the race with the truncation timer. So one of several attempts
+# must change the target in a single entry. The report of its close is another entry.
 replaces_at_once() { # SOURCE
 	local before
 	seq 9 >"${MNT[f]}/target" && before=$(status_of "$f" applied) || fail "no target"
 	must cp "$1" "${MNT[f]}/target"
 	must cmp "$1" "${MNT[l]}/target"
-	[ "$(status_of "$f" applied)" = $((before + 1)) ]
+	[ "$(ctl "$f" log /target | awk -v before="$before" '$1 > before' | wc -l)" = 1 ]
 }
 echo v >"${MNT[l]}/short"
 seq 100000 >"${MNT[l]}/long"
