@@ -38,8 +38,7 @@ enum {
 	LEVEL_VERIFY = 5, /* replicas are compared (kv/verify/verify.h) */
 	/* Every member finds out a divergence (raft/divergence.c). */
 	LEVEL_DIVERGENCE = 5,
-	LEVEL_MARKS = 5,       /* members can be marked, and voters demoted */
-	LEVEL_HARD_MOUNTS = 6, /* calls can wait, and locks can be dormant */
+	LEVEL_MARKS = 5, /* members can be marked, and voters demoted */
 	LEVEL_RELEASE_BYTES = 31, /* of a release's name */
 	/* A flag in the field `level` of an encoded configuration: the level
 	 * must not rise. It has no field of its own because a leader of release
