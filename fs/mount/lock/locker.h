@@ -14,8 +14,8 @@
  *        fails it. It is proposed again in the next session. Every other call
  *        is answered within timeout_ms.
  *   LC5  A handle that holds a lock has a fence: the session of that lock. If
- *        that session ends, the fence stays until the handle is released, except
- *        by LC7.
+ *        that session ends, the fence stays until the handle is released, or
+ *        until an unlock ends it (LC7).
  *   LC6  A grant is reported only while its session is confirmed (kv/kv.h). A
  *        node that wakes up may apply a grant long after the lock was lost.
  *   LC7  A lock with fences_process fences the later requests of its process
