@@ -162,7 +162,8 @@ static void add_operation(struct maker *m)
 {
 	size_t i = below(m, SESSIONS);
 	struct fs_op op =
-		replay_ops_next(&m->generate, m->level, m->sessions[i]);
+		replay_ops_next(&m->generate, &m->replica.store->reader,
+				m->level, m->sessions[i]);
 	struct buffer operation = {0};
 	struct fs_result result;
 	struct entry *e;
@@ -215,7 +216,7 @@ static bool make(uint64_t seed, uint64_t count, uint64_t last_level)
 	int missed;
 
 	open_replica(&m.replica);
-	replay_ops_init(&m.generate, seed, &m.replica.store->reader);
+	replay_ops_init(&m.generate, seed);
 	add(&m, configuration(m.level));
 	m.replica.machine.init_root(m.replica.machine.context, &init_root);
 	add(&m, command_init_root(buffer_bytes(&init_root)));

@@ -5,10 +5,9 @@
 
 enum { SIZE_MAX_BYTES = 12 << 20 };
 
-void replay_ops_init(struct replay_ops *g, uint64_t seed,
-		     struct kv_reader *state)
+void replay_ops_init(struct replay_ops *g, uint64_t seed)
 {
-	*g = (struct replay_ops){.state = state};
+	*g = (struct replay_ops){0};
 	treegen_init(&g->tree, seed, SIZE_MAX_BYTES);
 }
 
@@ -180,7 +179,7 @@ static struct fs_run_lock any_flock(struct replay_ops *g, uint64_t session)
 {
 	struct lock_search s = {.g = g, .session = session};
 
-	CHECK(fs_locks(g->state, on_lock, &s) == 0);
+	(void)!fs_locks(g->state, on_lock, &s); /* a test may have damaged it */
 	return s.found;
 }
 
@@ -295,12 +294,12 @@ static void fill_counted_orphans(struct replay_ops *g, struct fs_op *op)
 static void fill_new_kind(struct replay_ops *g, struct fs_op *op,
 			  uint64_t session)
 {
-	struct kv_forgotten forgotten;
+	struct kv_forgotten forgotten = {0};
 
 	if (op->kind == FS_OP_PATCH) {
 		fill_patch(g, op);
 	} else if (op->kind == FS_OP_ERASE) {
-		CHECK(erasure_get(g->state, &forgotten) == 0);
+		(void)!erasure_get(g->state, &forgotten);
 		op->request_index = forgotten.requested;
 	} else if (op->kind == FS_OP_COUNT_ORPHANS) {
 		fill_counted_orphans(g, op);
@@ -405,11 +404,12 @@ static struct fs_op later_op(struct replay_ops *g, uint32_t level, uint64_t dir)
 	return op;
 }
 
-struct fs_op replay_ops_next(struct replay_ops *g, uint32_t level,
-			     uint64_t session)
+struct fs_op replay_ops_next(struct replay_ops *g, struct kv_reader *state,
+			     uint32_t level, uint64_t session)
 {
 	struct fs_op op = treegen_next(&g->tree);
 
+	g->state = state;
 	if (level < FS_LEVEL_POSIX) {
 		return op;
 	}
@@ -461,8 +461,8 @@ static enum fs_op_kind last_kind(uint32_t level)
 	return FS_OP_PURGE;
 }
 
-struct fs_op replay_ops_next(struct replay_ops *g, uint32_t level,
-			     uint64_t session)
+struct fs_op replay_ops_next(struct replay_ops *g, struct kv_reader *state,
+			     uint32_t level, uint64_t session)
 {
 	return treegen_next(&g->tree);
 }

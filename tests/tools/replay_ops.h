@@ -12,7 +12,7 @@
 
 struct replay_ops {
 	struct treegen tree;
-	struct kv_reader *state; /* to which the operations are applied */
+	struct kv_reader *state; /* during replay_ops_next() */
 	uint64_t files[4];	 /* the regular files that were used last */
 	uint64_t staging;	 /* the newest staging directory */
 	uint64_t tickets;
@@ -20,13 +20,12 @@ struct replay_ops {
 	struct buffer data;
 };
 
-void replay_ops_init(struct replay_ops *g, uint64_t seed,
-		     struct kv_reader *state);
+void replay_ops_init(struct replay_ops *g, uint64_t seed);
 void replay_ops_deinit(struct replay_ops *g);
 /* Return an operation that a node may propose in this session at this level. It
  * is lent until the next call. */
-struct fs_op replay_ops_next(struct replay_ops *g, uint32_t level,
-			     uint64_t session);
+struct fs_op replay_ops_next(struct replay_ops *g, struct kv_reader *state,
+			     uint32_t level, uint64_t session);
 void replay_ops_learn(struct replay_ops *g, const struct fs_op *op,
 		      const struct fs_result *result);
 /* Would these bytes end a node that applies them at this level? */

@@ -92,7 +92,7 @@ static bool apply(struct kv_batch *b, struct bytes operation,
 
 static bool apply_random(struct kv_batch *b, bool learns)
 {
-	struct fs_op op = replay_ops_next(&generator, LEVEL,
+	struct fs_op op = replay_ops_next(&generator, &b->reader, LEVEL,
 					  1 + (at.index + 1) % SESSIONS);
 	struct buffer operation = {0};
 	struct fs_result result;

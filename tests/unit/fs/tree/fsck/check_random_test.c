@@ -30,7 +30,8 @@ static void apply_random(struct tree_fixture *k, struct replay_ops *g,
 
 		k->session = 1 + k->index % 3;
 		k->time_ns += UINT64_C(6000000000);
-		op = replay_ops_next(g, k->level, k->session);
+		op = replay_ops_next(g, fixture_reader(k), k->level,
+				     k->session);
 		(void)fixture_apply(k, &op);
 		replay_ops_learn(g, &op, &k->result);
 	}
