@@ -89,6 +89,8 @@
  *     own acked index, it votes and answers leaders as after any restart.
  *   - A former leader is paused for longer than AI5 lasts, and then connects to
  *     the node before a voter that knows of the new leader does.
+ *   - The node has forgotten a vote, and no member that knows of its term
+ *     connects within ACKED_INDEX_WAIT_MS. It may then vote again in that term.
  *
  * Acked indexes do not restrict a node that has lost nothing, so for such a
  * node they may be saved late or be lost. A node of release 0.1.0 ignores acked

@@ -9,8 +9,8 @@
  *
  * raft/acked_index.c guarantees that no data is lost, provided that the node reaches
  * the other members. So they are all healed when it starts, and no fault is
- * injected until it has caught up. Their logs, the leader and the term are as
- * the earlier faults have left them.
+ * injected until it has caught up and the other voters have connected to it.
+ * Their logs, the leader and the term are as the earlier faults have left them.
  *
  * In a second variant the node's leader is paused while a reply from the node
  * is in flight. The node helps to elect a new leader, and is then restarted
@@ -22,6 +22,7 @@
 #include <string.h>
 
 #include "raft/node/node_internal.h"
+#include "raft/raft_internal.h"
 #include "tests/sim/files.h"
 #include "tests/sim/old_disks.h"
 #include "tests/sim/quorums.h"
@@ -269,6 +270,46 @@ static void await_caught_up(int node, raft_id id, struct raft_pos end)
 	}
 }
 
+/* Is this voter running or about to, but has not connected to the core yet? */
+static bool is_awaited(const struct raft *core, int voter)
+{
+	const struct host *h = &sim.hosts[voter];
+
+	if (!h->in_use || h->id == core->config.self ||
+	    h->state == SIM_REFUSED ||
+	    (h->state == SIM_DOWN && h->back_at == 0)) {
+		return false;
+	}
+	for (uint32_t i = 0; i < core->peer_count; i++) {
+		const struct raft_progress *p = &core->peer[i];
+
+		if (p->id == h->id) {
+			return (p->voter || p->outgoing) && !p->greeted;
+		}
+	}
+	return false;
+}
+
+/* A node that has forgotten only a vote has caught up at once. It learns of
+ * that vote when the candidate connects. */
+static void await_voters(int node, raft_id id)
+{
+	uint64_t limit = sim.now + CATCH_UP_MS * SIM_MS;
+	int voter = 0;
+
+	while (is_still(node, id) && voter < (int)sim_nodes()) {
+		if (sim_core(node) != NULL &&
+		    !is_awaited(sim_core(node), voter)) {
+			voter++;
+		} else if (sim.now > limit) {
+			sim_fail("%s went back in time, and has not met %s",
+				 sim_name(node), sim_name(voter));
+		} else {
+			sim_sleep(5 * SIM_MS);
+		}
+	}
+}
+
 /* Heal all links after a drawn delay. The node may have begun to answer by then
  * (raft/acked_index.c, AI5). */
 static void meet_all(void)
@@ -301,6 +342,10 @@ static void restore_old_disk(int node)
 	start_later(node, id);
 	meet_all();
 	await_caught_up(node, id, end);
+	if (sim.plan.seed >=
+	    SIM_SEED_COMBINED) { /* the others keep their runs */
+		await_voters(node, id);
+	}
 	if (is_still(node, id)) {
 		h->is_damaged = h->is_damaged && rewind_state.image.is_damaged;
 		report(SIM_EV_DISK, node, "has caught up");
