@@ -4,6 +4,8 @@
  * Exit codes: 0 success, 1 failure, 2 wrong usage; those of health are in
  * fs/control/health.h. An error is one line on stderr that names the command
  * and its path. The commands are in commands/. */
+#include <sys/prctl.h>
+
 #include "fs/cli/command_line.h"
 #include "fs/cli/error.h"
 
@@ -13,6 +15,8 @@ int main(int argc, char **argv)
 	struct buffer problem = {0};
 	int exit_code;
 
+	/* Whatever the file is called: fs/mount/hard/soft_callers.h. */
+	(void)prctl(PR_SET_NAME, "raftfsctl");
 	if (command_line_parse(&a, argc, argv, &problem) == 0) {
 		exit_code = a.command->run(&a);
 	} else {

@@ -6,6 +6,10 @@
 
 #include "fs/volumes/layout.h"
 
+/* Every thread that calls the mount must have this name, or a hard mount lets it wait
+ * (fs/mount/hard/soft_callers.h). */
+#define PLUGIN_NAME "raftfs-volumes"
+
 struct plugin {
 	struct layout_place place;
 	uint64_t wait_ms; /* of a Mount, for a node that is away */

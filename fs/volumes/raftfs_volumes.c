@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
@@ -96,8 +97,9 @@ int main(int argc, char **argv)
 	bool is_activated = listener >= 0;
 	struct arguments a;
 
+	(void)prctl(PR_SET_NAME, PLUGIN_NAME);
 	arguments_parse(&a, argc, argv);
-	log_setup("raftfs-volumes", LOG_LEVEL_INFO);
+	log_setup(PLUGIN_NAME, LOG_LEVEL_INFO);
 	umask(022);
 	raise_file_limit();
 	plugin.place = a.place;

@@ -86,7 +86,7 @@ json_t *timed_call(const struct plugin *p, const struct volume_request *request)
 	c = mem_alloc(sizeof *c);
 	*c = (struct call){p, *request, NULL, ATOMIC_FLAG_INIT};
 	if ((is_unmount || overdue_count < OVERDUE_MAX) &&
-	    thread_try_start(&thread, NULL, run, c) == 0) {
+	    thread_try_start(&thread, PLUGIN_NAME, run, c) == 0) {
 		answer = await(c, thread);
 	} else {
 		mem_free(c);

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "fs/volumes/listing.h"
+#include "fs/volumes/plugin.h"
 
 struct trash {
 	const struct layout_place *place;
@@ -167,7 +168,7 @@ struct trash *trash_start(const struct layout_place *place)
 	t->place = place;
 	pthread_mutex_init(&t->lock, NULL);
 	pthread_cond_init(&t->woken, NULL);
-	thread_start(&thread, "trash", run, t);
+	thread_start(&thread, PLUGIN_NAME, run, t);
 	return t;
 }
 

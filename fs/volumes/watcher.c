@@ -164,7 +164,7 @@ struct watcher *watcher_start(const struct plugin *plugin)
 			 "%d s",
 			 strerror(errno), LOOK_MS / 1000);
 	}
-	thread_start(&thread, "watcher", run, w);
+	thread_start(&thread, PLUGIN_NAME, run, w);
 	return w;
 }
 
