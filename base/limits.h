@@ -161,6 +161,7 @@ enum {
 	LIMIT_LEVEL_REST_MS = 3600 * 1000,
 	LIMIT_SESSION_MS = 10000, /* --session-timeout */
 	LIMIT_SESSION_MS_MIN = 2000,
+	LIMIT_KEPT_SESSION_MS = 24 * 3600 * 1000, /* kv/apply/session.h, SE5 */
 	LIMIT_TRUNCATE_MS = 100, /* an O_TRUNC waits this long for a write */
 	/* The end of a run waits this long for the next write-back of a mapped
 	 * file that is still open. */

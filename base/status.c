@@ -33,6 +33,7 @@ static const char *const texts[] = {
 	[-STATUS_VERSION] = "unknown version",
 	[-STATUS_IO] = "input/output error",
 	[-STATUS_DIVERGED] = "this node has diverged",
+	[-STATUS_SESSION_ENDED] = "its session has ended",
 };
 
 const char *status_text(int status)

@@ -48,6 +48,9 @@ enum status {
 	/* This node serves nothing (raft/divergence.c). Never sent to another
 	 * node. */
 	STATUS_DIVERGED = -23,
+	/* A proposal was bound to a session that has ended, and was not applied
+	 * (kv/kv.h). Never sent to another node. */
+	STATUS_SESSION_ENDED = -24,
 };
 
 /* A short phrase for users, in lower case: "not the leader". Never NULL. */

@@ -24,9 +24,17 @@ bool kv_has_diverged(struct kv *kv)
 
 /* --- Changing ------------------------------------------------------------- */
 
-uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
-		    kv_done done, void *context,
-		    struct kv_saved_result *saved_result)
+/* Lock held. */
+static bool is_in_use(const struct kv *kv, uint64_t session)
+{
+	return kv->proposals.usable && kv->proposals.session == session;
+}
+
+/* session is NULL if the proposal is not bound. */
+static uint64_t enqueue(struct kv *kv, const uint64_t *session,
+			struct bytes operation, uint64_t deadline_ms,
+			kv_done done, void *context,
+			struct kv_saved_result *saved_result)
 {
 	uint64_t now = clock_ms();
 	bool full = kv_space_refuses(kv, operation);
@@ -36,11 +44,15 @@ uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 
 	trace_change(TRACE_PROPOSED, context);
 	pthread_mutex_lock(&kv->lock);
-	limit = kv_leader_deadline(kv);
+	limit = session != NULL && deadline_ms == KV_NO_DEADLINE
+			? KV_NO_DEADLINE
+			: kv_leader_deadline(kv);
 	if (kv->closing) {
 		status = STATUS_ENDED;
 	} else if (kv_has_diverged(kv)) {
 		status = STATUS_DIVERGED;
+	} else if (session != NULL && !is_in_use(kv, *session)) {
+		status = STATUS_SESSION_ENDED;
 	} else if (full) {
 		status = STATUS_NO_SPACE;
 	} else if (now >= limit) {
@@ -49,6 +61,9 @@ uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 		deadline_ms = deadline_ms < limit ? deadline_ms : limit;
 		id = proposals_add(&kv->proposals, operation, deadline_ms, done,
 				   context, &status);
+	}
+	if (id != 0 && session != NULL) {
+		proposals_bind(&kv->proposals);
 	}
 	if (id != 0 && saved_result != NULL) {
 		proposals_want_saved_result(&kv->proposals, saved_result);
@@ -62,6 +77,22 @@ uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 		return NO_PROPOSAL;
 	}
 	return id;
+}
+
+uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
+		    kv_done done, void *context,
+		    struct kv_saved_result *saved_result)
+{
+	return enqueue(kv, NULL, operation, deadline_ms, done, context,
+		       saved_result);
+}
+
+uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
+		       uint64_t deadline_ms, kv_done done, void *context,
+		       struct kv_saved_result *saved_result)
+{
+	return enqueue(kv, &session, operation, deadline_ms, done, context,
+		       saved_result);
 }
 
 void kv_drive(struct kv *kv)
@@ -94,6 +125,33 @@ void kv_interrupt(struct kv *kv, uint64_t number)
 	proposals_interrupt(&kv->proposals, number, clock_ms(), &answers);
 	pthread_mutex_unlock(&kv->lock);
 	proposals_tell(&answers);
+}
+
+void kv_expire(struct kv *kv, uint64_t number)
+{
+	struct proposal_list answers = TAILQ_HEAD_INITIALIZER(answers);
+
+	pthread_mutex_lock(&kv->lock);
+	proposals_expire_one(&kv->proposals, number, &answers);
+	pthread_mutex_unlock(&kv->lock);
+	proposals_tell(&answers);
+}
+
+uint64_t kv_deadline(struct kv *kv, uint64_t deadline_ms)
+{
+	uint64_t limit;
+
+	pthread_mutex_lock(&kv->lock);
+	limit = kv_leader_deadline(kv);
+	pthread_mutex_unlock(&kv->lock);
+	return deadline_ms < limit ? deadline_ms : limit;
+}
+
+void kv_keep_sessions(struct kv *kv, uint64_t first)
+{
+	pthread_mutex_lock(&kv->lock);
+	kv->session.keeps_from = first;
+	pthread_mutex_unlock(&kv->lock);
 }
 
 /* --- Reading -------------------------------------------------------------- */
@@ -213,12 +271,6 @@ uint64_t kv_session(struct kv *kv)
 	return session;
 }
 
-/* Lock held. */
-static bool is_in_use(const struct kv *kv, uint64_t session)
-{
-	return kv->proposals.usable && kv->proposals.session == session;
-}
-
 /* The state shows an end shortly before the proposals learn of it. */
 bool kv_session_has_ended(struct kv *kv, uint64_t session)
 {
@@ -229,6 +281,16 @@ bool kv_session_has_ended(struct kv *kv, uint64_t session)
 	is_given_up = !is_in_use(kv, session);
 	pthread_mutex_unlock(&kv->lock);
 	return is_given_up || session_load(kv_newest(kv), session, &found) != 0;
+}
+
+uint64_t kv_session_in_use(struct kv *kv)
+{
+	uint64_t session;
+
+	pthread_mutex_lock(&kv->lock);
+	session = kv->has_root ? kv->proposals.session : 0;
+	pthread_mutex_unlock(&kv->lock);
+	return kv_session_has_ended(kv, session) ? 0 : session;
 }
 
 bool kv_session_is_confirmed(struct kv *kv, uint64_t session)

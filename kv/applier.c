@@ -70,13 +70,14 @@ static void on_done(struct kv *kv, const struct apply_event *e,
 }
 
 /* Lock held. */
-static void on_ended(struct kv *kv, const struct apply_event *e)
+static void on_ended(struct kv *kv, const struct apply_event *e,
+		     struct proposal_list *answers)
 {
 	if (e->session != kv->proposals.session) {
 		return;
 	}
 	client_session_on_ended(kv);
-	proposals_ended(&kv->proposals, e->session);
+	proposals_ended(&kv->proposals, e->session, answers);
 }
 
 /* Lock held. */
@@ -92,7 +93,7 @@ static void handle_events(struct kv *kv, struct proposal_list *answers)
 			on_done(kv, e, answers);
 			break;
 		case APPLY_ENDED:
-			on_ended(kv, e);
+			on_ended(kv, e, answers);
 			break;
 		case APPLY_OPENED:
 			client_session_on_opened(kv, e->session, &e->owner);

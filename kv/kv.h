@@ -115,6 +115,12 @@ bool kv_has_diverged(struct kv *kv);
 /* Wait until the saved results of the previous daemon no longer change.
  * Blocks. */
 void kv_await_saved_results(struct kv *kv);
+/* Find the outcome of a saved result that is still KV_UNKNOWN after
+ * kv_await_saved_results(). False: it cannot be told before a later session is in
+ * use. If the result belongs to the previous daemon's session, that is given up
+ * for this purpose. True: the outcome is final. It is still KV_UNKNOWN if the
+ * state has forgotten the result or its session (kv_keep_sessions()). */
+bool kv_settle(struct kv *kv, struct kv_saved_result *saved_result);
 /* Declare that the previous daemon's calls of kv_ref() have been repeated.
  * Until then the node counts as using every object. */
 void kv_resume(struct kv *kv);
@@ -147,8 +153,8 @@ void kv_cancel_exit(struct kv *kv); /* the process does not exit after all */
  * the caller's thread or one of kv's.
  * 0: the operation was applied. result is the machine's, borrowed.
  * STATUS_TIMED_OUT, STATUS_ENDED, STATUS_FULL, STATUS_TOO_BIG, STATUS_NO_SPACE,
- * STATUS_INTERRUPTED: it was not applied and never will be. An exception is
- * STATUS_INTERRUPTED a second after kv_interrupt(): see there.
+ * STATUS_SESSION_ENDED, STATUS_INTERRUPTED: it was not applied and never will be.
+ * An exception is STATUS_INTERRUPTED a second after kv_interrupt(): see there.
  * STATUS_UNKNOWN: it was handed over and may still take effect, at most
  * once. */
 typedef void (*kv_done)(void *context, int status, struct bytes result);
@@ -178,6 +184,24 @@ void kv_wake(struct kv *kv);
  * result, or STATUS_INTERRUPTED after a second; the outcome is unknown then.
  * Numbers that are unknown or answered are ignored. */
 void kv_interrupt(struct kv *kv, uint64_t number);
+
+#define KV_NO_DEADLINE UINT64_MAX
+/* As kv_enqueue(), but the operation is applied in this session or never.
+ * STATUS_SESSION_ENDED: the session is not in use now, or it has ended without
+ * the operation. Such answers come in the order of the proposals, and before any
+ * result of the next session, which may be in use already. With KV_NO_DEADLINE,
+ * the proposal also waits while there is no leader. */
+uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
+		       uint64_t deadline_ms, kv_done done, void *context,
+		       struct kv_saved_result *saved_result);
+/* Answer a proposal at once, as if its deadline had come. Numbers that are
+ * unknown or answered are ignored. */
+void kv_expire(struct kv *kv, uint64_t number);
+/* Return the deadline that kv_propose() would give to a proposal now. */
+uint64_t kv_deadline(struct kv *kv, uint64_t deadline_ms);
+/* Let this node's later openings keep its ended sessions from the id `first` on
+ * (kv/apply/session.h, SE5). 0: they keep none. */
+void kv_keep_sessions(struct kv *kv, uint64_t first);
 
 /* --- Reading -------------------------------------------------------------- */
 
@@ -211,6 +235,9 @@ void kv_view_close(struct kv *kv, struct kv_view *view);
 uint32_t kv_level(struct kv *kv);
 /* Return the session that this node has opened last; 0: it has none. */
 uint64_t kv_session(struct kv *kv);
+/* Return the session in which operations can be applied now. 0: it has ended or
+ * was given up, or the machine has no root yet. */
+uint64_t kv_session_in_use(struct kv *kv);
 /* Has this session of this node ended, or has the node given it up? It never
  * comes back then. A failure of the store counts as an end. */
 bool kv_session_has_ended(struct kv *kv, uint64_t session);

@@ -302,10 +302,10 @@ static bool has_paused(const struct kv *kv, uint64_t now)
 }
 
 /* End the calls that were waiting when the node diverged. Lock held. */
-static void end_calls(struct kv *kv, uint64_t now,
+static void end_calls(struct kv *kv, struct proposal_list *answers,
 		      struct barrier_list *barriers)
 {
-	proposals_shorten(&kv->proposals, now);
+	proposals_expire(&kv->proposals, KV_NO_DEADLINE, answers);
 	barriers_end(&kv->barriers, STATUS_DIVERGED, barriers);
 }
 
@@ -338,7 +338,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	node_status(kv->node, status);
 	pthread_mutex_lock(&kv->lock);
 	if (status->raft.has_diverged) {
-		end_calls(kv, now, &barriers);
+		end_calls(kv, &answers, &barriers);
 	}
 	proposals_expire(&kv->proposals, now, &answers);
 	was_cut_off = kv->tick.was_cut_off;

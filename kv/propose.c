@@ -52,6 +52,12 @@ uint64_t proposals_add(struct proposals *p, struct bytes operation,
 	return new->id;
 }
 
+void proposals_bind(struct proposals *p)
+{
+	CHECK(p->usable);
+	TAILQ_LAST(&p->waiting, proposal_list)->session = p->session;
+}
+
 static struct proposal **slot(struct proposals *p, uint64_t number)
 {
 	return &p->window[number % LIMIT_WINDOW_PROPOSALS];
@@ -95,13 +101,21 @@ static void save_number(const struct proposals *p, const struct proposal *a)
 	}
 }
 
+void proposals_save_result(struct kv_saved_result *saved_result,
+			   struct bytes result)
+{
+	CHECK(result.size <= sizeof saved_result->result);
+	if (result.size > 0) {
+		memcpy(saved_result->result, result.data, result.size);
+	}
+	saved_result->result_size = (uint32_t)result.size;
+	saved_result->outcome = KV_APPLIED;
+}
+
 static void save_result(const struct proposal *a, struct bytes result)
 {
 	if (a->saved_result != NULL) {
-		CHECK(result.size <= sizeof a->saved_result->result);
-		memcpy(a->saved_result->result, result.data, result.size);
-		a->saved_result->result_size = (uint32_t)result.size;
-		a->saved_result->outcome = KV_APPLIED;
+		proposals_save_result(a->saved_result, result);
 	}
 }
 
@@ -172,6 +186,7 @@ static struct entry *take_again(struct proposals *p, size_t bytes_max)
 
 static void enter_window(struct proposals *p, struct proposal *a)
 {
+	CHECK(a->session == 0 || a->session == p->session); /* P5 */
 	TAILQ_REMOVE(&p->waiting, a, link);
 	p->waiting_bytes -= a->entry->size;
 	p->handed_bytes += a->entry->size;
@@ -271,13 +286,11 @@ void proposals_suspend(struct proposals *p)
 	update_resume_point(p);
 }
 
-void proposals_ended(struct proposals *p, uint64_t session)
+/* Let all that were handed over wait again (P3). */
+static void take_back(struct proposals *p)
 {
 	uint64_t end = p->next;
 
-	if (session != p->session) {
-		return;
-	}
 	/* Begin with the highest number, so that the lowest ends up first. */
 	for (uint64_t n = end; n-- > p->low;) {
 		struct proposal *at = *slot(p, n);
@@ -301,8 +314,6 @@ void proposals_ended(struct proposals *p, uint64_t session)
 	p->low = p->next;
 	p->handed_bytes = 0;
 	p->offer_count = 0;
-	p->session = 0;
-	proposals_suspend(p);
 }
 
 /* --- Answers -------------------------------------------------------------- */
@@ -347,6 +358,32 @@ static int status_when_due(const struct proposal *a)
 				: STATUS_UNKNOWN;
 }
 
+/* Nothing is handed over any more. */
+static void leave_session(struct proposals *p, struct proposal_list *answers)
+{
+	struct proposal *next;
+
+	p->session = 0;
+	proposals_suspend(p);
+	for (struct proposal *at = TAILQ_FIRST(&p->waiting); at != NULL;
+	     at = next) {
+		next = TAILQ_NEXT(at, link);
+		if (at->session != 0) {
+			answer(p, at, STATUS_SESSION_ENDED, bytes_of("", 0),
+			       answers);
+		}
+	}
+}
+
+void proposals_ended(struct proposals *p, uint64_t session,
+		     struct proposal_list *answers)
+{
+	if (session == p->session) {
+		take_back(p);
+		leave_session(p, answers);
+	}
+}
+
 void proposals_lost(struct proposals *p, struct proposal_list *answers)
 {
 	uint64_t end = p->next;
@@ -360,8 +397,7 @@ void proposals_lost(struct proposals *p, struct proposal_list *answers)
 		}
 	}
 	CHECK(p->low == p->next && p->handed_bytes == 0);
-	p->session = 0;
-	proposals_suspend(p);
+	leave_session(p, answers);
 }
 
 void proposals_shorten(struct proposals *p, uint64_t due_ms)
@@ -370,7 +406,8 @@ void proposals_shorten(struct proposals *p, uint64_t due_ms)
 	struct proposal *next;
 
 	HASH_ITER (by_id, p->by_id, at, next) {
-		if (at->due_ms > due_ms) {
+		if (at->due_ms > due_ms &&
+		    (at->session == 0 || at->due_ms != KV_NO_DEADLINE)) {
 			at->due_ms = due_ms;
 		}
 	}
@@ -396,6 +433,18 @@ void proposals_expire(struct proposals *p, uint64_t now_ms,
 		} else if (at->due_ms < p->due_ms) {
 			p->due_ms = at->due_ms;
 		}
+	}
+}
+
+void proposals_expire_one(struct proposals *p, uint64_t id,
+			  struct proposal_list *answers)
+{
+	struct proposal *found;
+
+	HASH_FIND(by_id, p->by_id, &id, sizeof id, found);
+	if (found != NULL) {
+		answer(p, found, status_when_due(found), bytes_of("", 0),
+		       answers);
 	}
 }
 

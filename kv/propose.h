@@ -6,7 +6,7 @@
  *            +---------+         +-------------+
  *              |    ^    session ended |   |
  *              |    +------------------+   +--> answered: UNKNOWN, INTERRUPTED
- *              +--> answered: TIMED_OUT, INTERRUPTED, ENDED
+ *              +--> answered: TIMED_OUT, INTERRUPTED, ENDED, SESSION_ENDED
  *
  *   P1  A proposal is answered exactly once, and is removed from here then.
  *   P2  A proposal that was handed over has its own number in the session. It
@@ -18,9 +18,12 @@
  *       ones find the session ended (session.h, SE2). So these proposals may
  *       get new numbers in a new session.
  *   P3a If the node learns of that end from a snapshot, it has not seen the
- *       entries before it. The outcome of all proposals handed over is then
- *       unknown.
+ *       entries before it. If the snapshot keeps the session (SE4), it has the
+ *       results of all that were applied, and P3 holds for the others. If not,
+ *       the outcome of all proposals handed over is unknown.
  *   P4  The numbers handed over lie in [low, low + LIMIT_WINDOW_PROPOSALS).
+ *   P5  A proposal that is bound to a session is handed over in no other. It is
+ *       answered when the node learns of the end of that session.
  *
  * `low` is the lowest number that is not answered yet. If a copy of an answered
  * proposal comes after an entry with a higher low, every replica ignores it. So
@@ -43,6 +46,7 @@ struct proposal {
 	uint64_t number;  /* in the session; 0: not handed over */
 	bool offer;	  /* it was handed over and must be offered again */
 	bool interrupted; /* its answer at the deadline is INTERRUPTED */
+	uint64_t session; /* to which it is bound; 0: none */
 	uint64_t due_ms;
 	uint64_t began_ns;   /* for the metrics */
 	struct entry *entry; /* as first handed over, or not stamped yet */
@@ -85,6 +89,11 @@ uint64_t proposals_add(struct proposals *p, struct bytes operation,
 		       uint64_t due_ms, kv_done done, void *context,
 		       int *status);
 
+/* Bind the proposal that was just added to the session in use (P5). */
+void proposals_bind(struct proposals *p);
+/* Store a result, and then say that it is valid. */
+void proposals_save_result(struct kv_saved_result *saved_result,
+			   struct bytes result);
 /* Save the result of the proposal that was just added (session_resume.h). */
 void proposals_want_saved_result(struct proposals *p,
 				 struct kv_saved_result *saved_result);
@@ -107,8 +116,9 @@ void proposals_open(struct proposals *p, uint64_t session);
  * waiting. */
 void proposals_suspend(struct proposals *p);
 /* The end of a session was applied (P3). */
-void proposals_ended(struct proposals *p, uint64_t session);
-/* The session has ended within a snapshot (P3a). */
+void proposals_ended(struct proposals *p, uint64_t session,
+		     struct proposal_list *answers);
+/* The session has ended within a snapshot that does not keep it (P3a). */
 void proposals_lost(struct proposals *p, struct proposal_list *answers);
 /* Offer everything again that was handed over, because it may be lost. */
 void proposals_offer_again(struct proposals *p);
@@ -118,12 +128,16 @@ void proposals_offer_again(struct proposals *p);
 struct proposal *proposals_applied(struct proposals *p, uint64_t session,
 				   uint64_t number, struct bytes result,
 				   struct proposal_list *answers);
-/* No present proposal waits longer than until due_ms. */
+/* No present proposal waits longer than until due_ms, unless it is bound and has
+ * KV_NO_DEADLINE. */
 void proposals_shorten(struct proposals *p, uint64_t due_ms);
 /* Answer the proposals whose deadline has passed. p->due_ms is the next
  * deadline. */
 void proposals_expire(struct proposals *p, uint64_t now_ms,
 		      struct proposal_list *answers);
+/* Answer one proposal as if its deadline had passed. */
+void proposals_expire_one(struct proposals *p, uint64_t id,
+			  struct proposal_list *answers);
 void proposals_interrupt(struct proposals *p, uint64_t id, uint64_t now_ms,
 			 struct proposal_list *answers);
 /* Answer all proposals with ENDED or UNKNOWN, because kv is closing. */

@@ -56,13 +56,15 @@ void kv_continue_session(struct kv *kv, const struct kv_session_resume *s)
 	kv->proposals.resume_point = resume_point;
 	kv->session.is_resuming = s->deadline_ms != 0;
 	kv->session.opened_index = known_index(kv);
+	kv->session.keeps_from = s->kept_session;
 	if (resume_point == NULL || resume_point->session == 0) {
 		return;
 	}
 	kv->session.renewed_ms = resume_point->renewed_ms;
 	if (!is_alive(kv, resume_point)) {
 		log_warn("the session of the last daemon has ended, and its "
-			 "locks are lost session=%" PRIu64,
+			 "locks %s session=%" PRIu64,
+			 s->kept_session != 0 ? "may come back" : "are lost",
 			 (uint64_t)resume_point->session);
 		resume_point->session = 0;
 		return;
@@ -103,7 +105,8 @@ bool kv_began_under_repair(const struct kv *kv)
 	return kv->began_under_repair;
 }
 
-void kv_give_up_continued_session(struct kv *kv)
+/* `so` is the consequence, for the log. */
+static void give_up_continued(struct kv *kv, const char *so)
 {
 	uint64_t session = 0;
 
@@ -115,11 +118,57 @@ void kv_give_up_continued_session(struct kv *kv)
 	}
 	pthread_mutex_unlock(&kv->lock);
 	if (session != 0) {
-		log_warn("the session of the last daemon is given up, and its "
-			 "locks are lost session=%" PRIu64,
-			 session);
+		log_warn("the session of the last daemon is given up, %s "
+			 "session=%" PRIu64,
+			 so, session);
 		node_wake(kv->node);
 	}
+}
+
+void kv_give_up_continued_session(struct kv *kv)
+{
+	give_up_continued(kv, "and its locks are lost");
+}
+
+/* A failure of the store leaves the outcome unknown. */
+static void settle_from(struct kv_reader *r, raft_id self,
+			struct kv_saved_result *saved)
+{
+	struct buffer result = {0};
+	struct session kept;
+	int rc;
+
+	if (kept_session_load(r, saved->session, &kept) != 0 ||
+	    kept.owner.incarnation != self || saved->number < kept.low) {
+		return;
+	}
+	rc = result_load(r, saved->session, saved->number, &result);
+	if (rc == 0) {
+		proposals_save_result(saved, buffer_bytes(&result));
+	} else if (rc == STATUS_NOT_FOUND) {
+		saved->outcome = KV_NOT_APPLIED;
+	}
+	buffer_deinit(&result);
+}
+
+/* The opening of the session in use has ended all earlier ones (session.h, SE3).
+ * In a view, the session cannot be forgotten between the two reads. */
+bool kv_settle(struct kv *kv, struct kv_saved_result *saved_result)
+{
+	uint64_t session = kv_session_in_use(kv);
+	struct kv_view *view;
+
+	if (session == 0) {
+		return false;
+	}
+	if (session == saved_result->session) {
+		give_up_continued(kv, "to learn the outcome of its changes");
+		return false;
+	}
+	view = kv_view_open(kv);
+	settle_from(&view->reader, kv->identity.self, saved_result);
+	kv_view_close(kv, view);
+	return true;
 }
 
 void kv_restart_resume_point(struct kv *kv,

@@ -9,7 +9,8 @@
  * That daemon proposes a void operation under each unanswered number. A number
  * is applied once (session.h, SE1). So either the original came first and its
  * result is returned, or the void operation did and the original never takes
- * effect. Other nodes see ordinary entries, so this works at every level.
+ * effect. Other nodes see ordinary entries, so this works at every level. If the
+ * session has ended instead but is kept (SE4), kv_settle() finds the outcome.
  *
  *   SU1  A number is in the resume point and in its saved result before it is
  *        handed over.
@@ -58,6 +59,7 @@ struct kv_session_resume {
 	/* Outcomes that are unknown by then stay so. 0: there was no previous
 	 * daemon, and this one need not call kv_resume(). */
 	uint64_t deadline_ms;
+	uint64_t kept_session; /* the first value of kv_keep_sessions() */
 };
 
 #endif

@@ -68,7 +68,7 @@ void metric_end_change(int status, uint64_t began_ns)
 
 	if (status == 0) {
 		metric_end(&process_metrics.commit, began_ns);
-	} else if (began_ns != 0) {
+	} else if (began_ns != 0 && status != STATUS_SESSION_ENDED) {
 		while (i < METRIC_FAILURES - 1 &&
 		       failure_statuses[i] != status) {
 			i++;

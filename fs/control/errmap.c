@@ -12,6 +12,7 @@ int errmap_status(int status)
 		return 0;
 	case STATUS_TIMED_OUT:
 	case STATUS_ENDED:
+	case STATUS_SESSION_ENDED:
 		return EROFS;
 	case STATUS_UNKNOWN:
 	case STATUS_NO_QUORUM:

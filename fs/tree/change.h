@@ -119,7 +119,8 @@ MUST_USE int op_setattr(struct change *c);
 MUST_USE int op_xattr(struct change *c); /* SETXATTR and REMOVEXATTR */
 MUST_USE int op_purge(struct change *c);
 MUST_USE int op_limits(struct change *c);
-MUST_USE int op_lock(struct change *c);	 /* all four kinds of lock.h */
+MUST_USE int op_lock(struct change *c); /* all four kinds of lock.h */
+MUST_USE int op_reclaim(struct change *c);
 MUST_USE int op_range(struct change *c); /* ALLOCATE, PUNCH and ZERO */
 MUST_USE int op_copy(struct change *c);
 MUST_USE int op_patch(struct change *c);

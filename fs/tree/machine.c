@@ -7,6 +7,7 @@
 #include "fs/tree/history/erasure.h"
 #include "fs/tree/history/history.h"
 #include "fs/tree/history/journal.h"
+#include "fs/tree/lock/dormant.h"
 #include "fs/tree/lock/op_run.h"
 #include "fs/tree/op_table.h"
 #include "fs/tree/ops/registration.h"
@@ -125,6 +126,15 @@ static int end_session(void *context, struct kv_batch *b,
 	return rc == 0 ? 0 : record_status(rc);
 }
 
+static int forget_session(void *context, struct kv_batch *b,
+			  const struct kv_at *at)
+{
+	int rc = dormant_forget(b, at->session);
+
+	(void)context;
+	return rc == 0 ? 0 : record_status(rc);
+}
+
 static bool adds(void *context, struct bytes operation)
 {
 	struct fs_op op;
@@ -214,6 +224,7 @@ void fs_machine(uint32_t uid, uint32_t gid, struct kv_machine *machine)
 		.context = (void *)(uintptr_t)((uint64_t)uid << 32 | gid),
 		.apply = apply,
 		.end_session = end_session,
+		.forget_session = forget_session,
 		.adds = adds,
 		.extra_bytes = extra_bytes,
 		.cache_keys = cache_keys,

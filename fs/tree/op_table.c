@@ -163,6 +163,8 @@ static const struct op_row rows[] = {
 			      .fields = OP_HAS_NAME,
 			      .changes = OP_CHANGES_NAME | OP_CHANGES_NAMED,
 			      .event = FS_EVENT_DELETE},
+	[FS_OP_RECLAIM] = {op_reclaim, .level = FS_LEVEL_HARD_MOUNTS,
+			   .fields = OP_HAS_DATA},
 };
 
 const struct op_row *op_table_row(const struct fs_op *op)
@@ -191,6 +193,9 @@ bool op_table_has_claims(const struct fs_op *op)
 /* Some fields and flags are newer than the operations that have them. */
 uint32_t fs_op_level(const struct fs_op *op)
 {
+	if (op_table_row(op)->level > FS_LEVEL_CONDITIONS) {
+		return op_table_row(op)->level;
+	}
 	if (op->version != 0 || op->caller_fence.count > 0 ||
 	    fs_op_closes(op) || (op->flags & FS_UNCLOSED) ||
 	    op_table_has_claims(op)) {

@@ -31,6 +31,8 @@ enum { FS_LEVEL_POSIX = 3 };
 enum { FS_LEVEL_HISTORY = 4 };
 /* The level that brings operations with conditions, and records closes. */
 enum { FS_LEVEL_CONDITIONS = 5 };
+/* The level from which locks can come back after their session has ended. */
+enum { FS_LEVEL_HARD_MOUNTS = KV_LEVEL_KEPT_SESSIONS };
 
 struct fs_attr {
 	uint64_t ino;
@@ -110,6 +112,7 @@ enum fs_op_kind {
 	/* registration.h explains these two. */
 	FS_OP_REGISTER,
 	FS_OP_UNREGISTER,
+	FS_OP_RECLAIM, /* lock.h */
 };
 
 enum fs_op_flags {
@@ -243,7 +246,8 @@ struct fs_op {
 	};
 	union {
 		uint64_t source_offset;
-		uint64_t run_session; /* RUN_END */
+		uint64_t run_session;  /* RUN_END */
+		uint64_t kept_session; /* RECLAIM */
 	};
 	/* Any kind: the session in which the caller's descriptor holds a lock.
 	 * In another session the operation fails with EIO. 0: it holds none. */

@@ -157,6 +157,22 @@ int applier_end_session(struct applier *a, struct kv_batch *b, uint64_t session)
 	return a->machine->end_session(a->machine->context, b, &at);
 }
 
+int applier_forget_sessions(struct applier *a, struct kv_batch *b,
+			    struct bytes ids)
+{
+	struct kv_at at = {a->index, a->applied.time_ns, a->level, 0};
+	int rc = 0;
+
+	if (a->machine->forget_session == NULL) {
+		return 0;
+	}
+	for (size_t pos = 0; pos < ids.size && rc == 0; pos += 8) {
+		at.session = get_le64(ids.data + pos);
+		rc = a->machine->forget_session(a->machine->context, b, &at);
+	}
+	return rc;
+}
+
 static int run_machine(struct applier *a, struct kv_batch *b,
 		       const struct kv_command *c)
 {
@@ -218,16 +234,34 @@ static int apply_init_root(struct applier *a, struct kv_batch *b,
 	return rc;
 }
 
+static int forget_sessions(struct applier *a, struct kv_batch *b,
+			   const struct kv_command *opening)
+{
+	struct buffer ids = {0};
+	int rc = session_forget(b, opening, a->applied.time_ns, &ids);
+
+	if (rc == 0) {
+		rc = applier_forget_sessions(a, b, buffer_bytes(&ids));
+	}
+	buffer_deinit(&ids);
+	return rc;
+}
+
 static int apply_session(struct applier *a, struct kv_batch *b,
 			 const struct kv_command *c)
 {
+	struct kv_at at = {a->index, a->applied.time_ns, a->level, c->session};
 	struct session_change change;
 	int rc = c->kind == COMMAND_OPEN
-			 ? session_open(b, a->index, &c->owner, &change)
-			 : session_end(b, c->session, &change);
+			 ? session_open(b, &at, &c->owner, &change)
+			 : session_end(b, &at, &change);
 
 	if (rc == 0 && change.ended != 0) {
 		rc = applier_end_session(a, b, change.ended);
+	}
+	if (rc == 0 && change.opened == a->index &&
+	    a->level >= KV_LEVEL_KEPT_SESSIONS) {
+		rc = forget_sessions(a, b, c);
 	}
 	if (rc != 0) {
 		return rc;

@@ -92,5 +92,9 @@ uint64_t applier_time(uint64_t stamp_ns, uint64_t last_ns);
  * STATUS_CORRUPT, STATUS_IO: the store failed. */
 MUST_USE int applier_end_session(struct applier *a, struct kv_batch *b,
 				 uint64_t session);
+/* The same for what is left of sessions that are forgotten. ids has 8 bytes for
+ * each, little-endian. */
+MUST_USE int applier_forget_sessions(struct applier *a, struct kv_batch *b,
+				     struct bytes ids);
 
 #endif

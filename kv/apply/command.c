@@ -84,6 +84,7 @@ int command_decode(struct kv_command *c, struct bytes payload)
 	*c = (struct kv_command){
 		.kind = COMMAND_OPEN,
 		.owner = {m.open.incarnation, m.open.boot, m.open.opening},
+		.keeps_from = m.open.keeps_from,
 	};
 	return m.open.incarnation == 0 ? STATUS_MALFORMED : 0;
 }
@@ -142,12 +143,14 @@ static struct entry *encoded_entry(const kv_Command *m)
 	return e;
 }
 
-struct entry *command_open(const struct session_owner *owner)
+struct entry *command_open(const struct session_owner *owner,
+			   uint64_t keeps_from)
 {
 	kv_Command m = kv_Command_init_zero;
 
 	m.has_open = true;
-	m.open = (kv_Open){owner->incarnation, owner->boot, owner->opening};
+	m.open = (kv_Open){owner->incarnation, owner->boot, owner->opening,
+			   keeps_from};
 	return encoded_entry(&m);
 }
 

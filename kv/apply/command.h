@@ -34,6 +34,7 @@ struct kv_command {
 	uint64_t number;  /* OPERATION */
 	uint64_t low;	  /* OPERATION; from 1 to number */
 	struct session_owner owner; /* OPEN */
+	uint64_t keeps_from;	    /* OPEN (session.h, SE5) */
 	struct bytes operation;	    /* OPERATION, INIT_ROOT */
 	bool is_requested;	    /* VERIFY: by a user */
 };
@@ -51,7 +52,8 @@ void command_stamp(struct entry *e, uint64_t session, uint64_t number,
 		   uint64_t low);
 
 /* Entries that kv itself proposes. The caller gets one reference. */
-struct entry *command_open(const struct session_owner *owner);
+struct entry *command_open(const struct session_owner *owner,
+			   uint64_t keeps_from);
 struct entry *command_end(uint64_t session);
 struct entry *command_init_root(struct bytes operation);
 struct entry *command_verify(bool is_requested);

@@ -35,6 +35,14 @@ struct kv_at {
  * STATUS_CORRUPT, STATUS_IO: the store failed. */
 MUST_USE int kv_sessions_sum(struct kv_reader *r, uint64_t *sum);
 
+/* From this level on, a session that ends is kept (session.h, SE4). */
+enum { KV_LEVEL_KEPT_SESSIONS = 6 };
+/* Is the session `kept` kept, and does it belong to the node of the session
+ * `live`? If live is 0, it may belong to any node. STATUS_NOT_FOUND: no.
+ * STATUS_CORRUPT, STATUS_IO: the store failed. */
+MUST_USE int kv_session_find_kept(struct kv_reader *r, uint64_t kept,
+				  uint64_t live);
+
 /* What gc() may use. It runs only on the leader, whose state may be wrong. So
  * apply() must check whatever gc() concludes from it. */
 struct kv_gc {
@@ -130,6 +138,11 @@ struct kv_machine {
 	 * it. Errors as for apply(). NULL: nothing belongs to sessions. */
 	int (*end_session)(void *context, struct kv_batch *b,
 			   const struct kv_at *at);
+	/* The kept session at->session is forgotten. Remove within b what
+	 * end_session() has left of it. This must change nothing that a cache
+	 * key covers. Errors as for apply(). NULL: nothing is ever left. */
+	int (*forget_session)(void *context, struct kv_batch *b,
+			      const struct kv_at *at);
 
 	/* Can the operation make the state larger by more than a few bytes?
 	 * Such operations are refused while the disks are full. NULL: none can.

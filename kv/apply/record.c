@@ -50,13 +50,23 @@ struct record_key record_sessions(void)
 	return named("sh");
 }
 
-struct record_key record_session(uint64_t session)
+static struct record_key of_session(const char *prefix, uint64_t session)
 {
-	struct record_key key = named("sh");
+	struct record_key key = named(prefix);
 
 	put_be64(key.data + 2, session);
 	key.size = 10;
 	return key;
+}
+
+struct record_key record_session(uint64_t session)
+{
+	return of_session("sh", session);
+}
+
+struct record_key record_kept_session(uint64_t session)
+{
+	return of_session("se", session);
 }
 
 struct record_key record_result(uint64_t session, uint64_t number)
@@ -168,13 +178,14 @@ static int session_decode(struct bytes value, uint64_t id, struct session *s)
 		.id = id,
 		.owner = {record.incarnation, record.boot, record.opening},
 		.low = record.low,
+		.ended_ns = record.ended_ns,
 	};
 	return 0;
 }
 
-int session_load(struct kv_reader *r, uint64_t id, struct session *s)
+static int load_session(struct kv_reader *r, struct record_key key, uint64_t id,
+			struct session *s)
 {
-	struct record_key key = record_session(id);
 	struct buffer value = {0};
 	int rc = kv_get(r, record_bytes(&key), &value);
 
@@ -185,16 +196,38 @@ int session_load(struct kv_reader *r, uint64_t id, struct session *s)
 	return rc;
 }
 
-void session_stage(struct kv_batch *b, const struct session *s)
+int session_load(struct kv_reader *r, uint64_t id, struct session *s)
+{
+	return load_session(r, record_session(id), id, s);
+}
+
+int kept_session_load(struct kv_reader *r, uint64_t id, struct session *s)
+{
+	return load_session(r, record_kept_session(id), id, s);
+}
+
+static void stage_session(struct kv_batch *b, struct record_key key,
+			  const struct session *s)
 {
 	kv_Session record = {
 		.incarnation = s->owner.incarnation,
 		.boot = s->owner.boot,
 		.opening = s->owner.opening,
 		.low = s->low,
+		.ended_ns = s->ended_ns,
 	};
 
-	stage(b, record_session(s->id), kv_Session_fields, &record);
+	stage(b, key, kv_Session_fields, &record);
+}
+
+void session_stage(struct kv_batch *b, const struct session *s)
+{
+	stage_session(b, record_session(s->id), s);
+}
+
+void kept_session_stage(struct kv_batch *b, const struct session *s)
+{
+	stage_session(b, record_kept_session(s->id), s);
 }
 
 int result_load(struct kv_reader *r, uint64_t session, uint64_t number,
@@ -226,14 +259,24 @@ static bool each_visit(void *context, struct bytes key, struct bytes value)
 	return e->rc == 0 && e->visit(e->context, &s);
 }
 
-int session_each(struct kv_reader *r, session_visit visit, void *context)
+static int each_session(struct kv_reader *r, struct record_key prefix,
+			session_visit visit, void *context)
 {
-	struct record_key prefix = record_sessions();
 	struct each e = {.visit = visit, .context = context};
 	int rc = kv_scan(r, record_bytes(&prefix), record_bytes(&prefix),
 			 each_visit, &e);
 
 	return rc != 0 ? rc : e.rc;
+}
+
+int session_each(struct kv_reader *r, session_visit visit, void *context)
+{
+	return each_session(r, record_sessions(), visit, context);
+}
+
+int kept_session_each(struct kv_reader *r, session_visit visit, void *context)
+{
+	return each_session(r, named("se"), visit, context);
 }
 
 static bool add_id(void *context, const struct session *s)
@@ -246,4 +289,19 @@ int kv_sessions_sum(struct kv_reader *r, uint64_t *sum)
 {
 	*sum = 0;
 	return session_each(r, add_id, sum);
+}
+
+int kv_session_find_kept(struct kv_reader *r, uint64_t kept, uint64_t live)
+{
+	struct session ended;
+	struct session current;
+	int rc = kept_session_load(r, kept, &ended);
+
+	if (rc != 0 || live == 0) {
+		return rc;
+	}
+	rc = session_load(r, live, &current);
+	return rc == 0 && current.owner.incarnation != ended.owner.incarnation
+		       ? STATUS_NOT_FOUND
+		       : rc;
 }

@@ -5,7 +5,8 @@
  *   mborn                  empty; exists once the root was created
  *   mmembers               payload of the newest ENTRY_MEMBERS
  *   mmembersat             index of that entry
- *   sh session             kv.Session
+ *   se session             kv.Session that has ended and is kept
+ *   sh session             kv.Session that is live
  *   sr session number      result of an applied operation
  *
  * Numbers are 8 bytes, big-endian. All keys that do not begin with 'm' or 's'
@@ -28,6 +29,7 @@ struct record_key record_has_root(void);
 struct record_key record_members(void);
 struct record_key record_sessions(void); /* prefix of all headers */
 struct record_key record_session(uint64_t session);
+struct record_key record_kept_session(uint64_t session);
 struct record_key record_result(uint64_t session, uint64_t number);
 
 /* Write the newest ENTRY_MEMBERS that was applied, and its log index. */
@@ -54,7 +56,8 @@ struct session_owner {
 struct session {
 	uint64_t id; /* in the key */
 	struct session_owner owner;
-	uint64_t low; /* results below it are removed */
+	uint64_t low;	   /* results below it are removed */
+	uint64_t ended_ns; /* only if it is kept */
 };
 
 /* All fields are 0 if the state is empty. STATUS_CORRUPT, STATUS_IO: the store
@@ -77,5 +80,12 @@ MUST_USE int result_load(struct kv_reader *r, uint64_t session, uint64_t number,
 typedef bool (*session_visit)(void *context, const struct session *s);
 MUST_USE int session_each(struct kv_reader *r, session_visit visit,
 			  void *context);
+
+/* The same three for kept sessions (session.h, SE4). */
+MUST_USE int kept_session_load(struct kv_reader *r, uint64_t id,
+			       struct session *s);
+void kept_session_stage(struct kv_batch *b, const struct session *s);
+MUST_USE int kept_session_each(struct kv_reader *r, session_visit visit,
+			       void *context);
 
 #endif

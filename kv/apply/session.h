@@ -13,12 +13,19 @@
  *        used again. An operation whose session has ended has had no effect and
  *        never will.
  *   SE3  A node has at most one session: the one it opened last.
+ *   SE4  From KV_LEVEL_KEPT_SESSIONS on, a session that ends is kept: it is not
+ *        live, but its low and its results stay as they were. So its node can
+ *        still tell which of its operations were applied.
+ *   SE5  An opening that makes a session forgets the kept sessions of its node
+ *        below keeps_from, or all of them if that is 0. It also forgets those of
+ *        any node that ended more than LIMIT_KEPT_SESSION_MS before.
  *
  * All functions work within a batch and do the same on every replica. */
 #ifndef KV_APPLY_SESSION_H
 #define KV_APPLY_SESSION_H
 
 #include "kv/apply/command.h"
+#include "kv/apply/machine.h"
 #include "kv/apply/record.h"
 
 enum session_verdict {
@@ -47,13 +54,19 @@ struct session_change {
 	uint64_t outdated_by;
 };
 
-/* Open session `id` for owner and end the one that owner had. A copy of the
+/* Open session at->index for owner and end the one that owner had. A copy of the
  * command that opened the live session changes nothing, but names that session
  * in `opened`. A copy of an older one is ignored. */
-MUST_USE int session_open(struct kv_batch *b, uint64_t id,
+MUST_USE int session_open(struct kv_batch *b, const struct kv_at *at,
 			  const struct session_owner *owner,
 			  struct session_change *change);
-MUST_USE int session_end(struct kv_batch *b, uint64_t id,
+/* End at->session. */
+MUST_USE int session_end(struct kv_batch *b, const struct kv_at *at,
 			 struct session_change *change);
+/* Remove the kept sessions that an opening at now_ns forgets (SE5), and append
+ * their ids to `ids`, little-endian. */
+MUST_USE int session_forget(struct kv_batch *b,
+			    const struct kv_command *opening, uint64_t now_ns,
+			    struct buffer *ids);
 
 #endif

@@ -52,6 +52,13 @@ static int end_sessions(struct kv *kv, struct kv_batch *b)
 		rc = applier_end_session(&kv->applier, b,
 					 get_le64(ids.data + at));
 	}
+	if (rc == 0) {
+		rc = kept_session_each(&b->reader, add_session, &ids);
+	}
+	if (rc == 0) {
+		rc = applier_forget_sessions(&kv->applier, b,
+					     buffer_bytes(&ids));
+	}
 	buffer_deinit(&ids);
 	return rc == 0 ? remove_sessions(b) : rc;
 }

@@ -251,7 +251,8 @@ int kv_on_load(void *context, const char *directory, struct raft_pos pos)
 /* What the new state contains about this node's proposals. */
 struct outcomes {
 	bool has_root;
-	bool live; /* the session in use still exists */
+	bool live;    /* the session in use still exists */
+	bool is_kept; /* it has ended, but its results are there */
 	struct {
 		uint64_t number;
 		size_t start;
@@ -326,7 +327,12 @@ static int find_outcomes(struct kv *kv, struct outcomes *f)
 		f->live = rc == 0;
 		rc = rc == STATUS_NOT_FOUND ? 0 : rc;
 	}
-	if (rc == 0 && f->live) {
+	if (rc == 0 && session != 0 && !f->live) {
+		rc = kept_session_load(r, session, &used);
+		f->is_kept = rc == 0;
+		rc = rc == STATUS_NOT_FOUND ? 0 : rc;
+	}
+	if (rc == 0 && (f->live || f->is_kept)) {
 		rc = find_results(r, session, low, next, f);
 	}
 	buffer_deinit(&value);
@@ -352,7 +358,11 @@ static void settle(struct kv *kv, const struct outcomes *f,
 	}
 	if (p->session != 0 && !f->live) {
 		client_session_on_ended(kv);
-		proposals_lost(p, answers);
+		if (f->is_kept) {
+			proposals_ended(p, p->session, answers);
+		} else {
+			proposals_lost(p, answers);
+		}
 	}
 	if (f->own.id != 0) {
 		client_session_on_opened(kv, f->own.id, &f->own.owner);

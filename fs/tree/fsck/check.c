@@ -12,6 +12,7 @@
  *   OC1 OC2   orphan_count.h: orphans in use
  *   OW1       history_owner.h: the owners of versions
  *   LK1 LL3   lock_rules.h, lock_limits.h: locks and their accounts
+ *   DL1 DL2   dormant.h: dormant locks
  *   RU1 RU3 RU4  run.h: runs, their locks and their fences
  *   RG1 RG2 RG3 RG4  registration.h: registered files
  *   T7   An entry and its cookie record agree. The inode that they name exists
@@ -113,7 +114,7 @@ bool check_has_key(struct check *k, enum key_prefix prefix, uint64_t number)
 
 static bool is_known_prefix(unsigned byte)
 {
-	static const char prefixes[] = "vtuidcebgoflkxmsnjhqwzpyar";
+	static const char prefixes[] = "vtuidcebgoflkxmsnjhqwzpyarL";
 
 	return memchr(prefixes, (int)byte, sizeof prefixes - 1) != NULL;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lock_check.c - the part of fs_check() that verifies the locks. */
 #include "fs/tree/fsck/check_internal.h"
+#include "fs/tree/lock/dormant.h"
 #include "fs/tree/lock/lock_rules.h"
 
 struct tally {
@@ -29,6 +30,38 @@ static void count_table(void *context, struct lock_table *t)
 	}
 }
 
+static const char *judge_dormant(struct check *k, const struct dormant *d)
+{
+	size_t count = d->intact.count + d->defeated.count;
+
+	for (size_t i = 0; i < count; i++) {
+		bool is_intact = i < d->intact.count;
+		const struct fs_lock *lock =
+			is_intact ? &d->intact.at[i]
+				  : &d->defeated.at[i - d->intact.count];
+
+		if (kv_session_find_kept(k->r, lock->session, 0) != 0) {
+			return "DL1: the session of a dormant lock is not kept";
+		}
+		if (is_intact && (lock->flags & FS_LOCK_RUN)) {
+			return "DL2: an armed lock is dormant and not defeated";
+		}
+	}
+	return count == 0 ? "an empty record of dormant locks" : NULL;
+}
+
+static bool on_dormant(void *context, struct bytes key, struct bytes value)
+{
+	struct dormant d = {0};
+	const char *violation = dormant_decode(key, value, &d) == 0
+					? judge_dormant(context, &d)
+					: "a bad record of dormant locks";
+
+	dormant_deinit(&d);
+	return violation == NULL ||
+	       check_fail_record(context, key, value, violation);
+}
+
 void lock_check(struct check *k)
 {
 	struct tally c = {0};
@@ -50,4 +83,5 @@ void lock_check(struct check *k)
 		check_fail(k, 0, "LL3: the accounts disagree with the locks");
 	}
 	lock_summary_deinit(&c.summary);
+	check_table(k, KEY_DORMANT, on_dormant, k);
 }

@@ -20,7 +20,18 @@
  *                   ticket that is stored already changes nothing.
  *   FS_OP_WITHDRAW  Take back the request with this ticket, granted or not.
  *   FS_OP_RELEASE   Remove all that was locked through this handle.
- *   FS_OP_GRANT     Grant what has yielded long enough. It has no data. */
+ *   FS_OP_GRANT     Grant what has yielded long enough. It has no data.
+ *
+ * From FS_LEVEL_HARD_MOUNTS on, the locks of a session that ends become dormant
+ * (dormant.h), and their node can claim them again:
+ *
+ *   FS_OP_RECLAIM   All dormant locks that the owners in `data` have in
+ *                   kept_session become locks of the proposer's session. An
+ *                   owner without any has held none. ECANCELED, and none comes
+ *                   back: the session is not kept or is another node's, a lock
+ *                   is defeated, its file has no name in the tree, a held lock
+ *                   conflicts with it or has its owner, or even the reserves
+ *                   have no room (lock_limits.h). */
 #ifndef FS_TREE_LOCK_LOCK_H
 #define FS_TREE_LOCK_LOCK_H
 
@@ -65,6 +76,15 @@ struct fs_lock {
 };
 
 void fs_lock_encode(const struct fs_lock *lock, struct buffer *out);
+
+enum {
+	FS_RECLAIM_OWNER_BYTES = 16,
+	FS_RECLAIM_OWNERS_MAX = LIMIT_WRITE_BYTES / FS_RECLAIM_OWNER_BYTES,
+};
+/* Append an owner of locks on ino to the data of an FS_OP_RECLAIM. The order does
+ * not matter, nor do duplicates. */
+void fs_reclaim_add(struct buffer *data, uint64_t ino, uint64_t owner,
+		    bool is_flock);
 
 /* The functions below return 0 or an error of the store (tree.h). */
 

@@ -67,3 +67,9 @@ int lock_limits_check_wait(const struct lock_table *t,
 	}
 	return -ENOLCK;
 }
+
+bool lock_limits_hold(uint64_t file_count, uint64_t tree_count)
+{
+	return file_count <= of_file.max + 2 * of_file.reserve &&
+	       tree_count <= of_tree.max + 2 * of_tree.reserve;
+}

@@ -119,6 +119,49 @@ void lock_list_compact(struct lock_list *list)
 	list->count = kept;
 }
 
+int lock_lists_decode(struct bytes value, struct lock_list *first,
+		      struct lock_list *second)
+{
+	struct bytes rest;
+	uint32_t first_count;
+	struct fs_lock lock;
+
+	if (record_check(value, HEAD_BYTES) != 0) {
+		return -EUCLEAN;
+	}
+	rest = bytes_of(value.data + HEAD_BYTES, value.size - HEAD_BYTES);
+	first_count = get_le32(value.data + 4);
+	while (rest.size > 0) {
+		if (!lock_decode(&rest, &lock) || lock.type == FS_UNLOCKED) {
+			return -EUCLEAN;
+		}
+		lock_list_add(first->count < first_count ? first : second,
+			      lock);
+	}
+	return first->count == first_count ? 0 : -EUCLEAN;
+}
+
+void lock_lists_put(struct kv_batch *b, struct bytes key,
+		    const struct lock_list *first,
+		    const struct lock_list *second)
+{
+	struct buffer value = {0};
+
+	if (first->count + second->count == 0) {
+		kv_remove(b, key);
+		return;
+	}
+	append_head(&value, first->count);
+	for (size_t i = 0; i < first->count; i++) {
+		fs_lock_encode(&first->at[i], &value);
+	}
+	for (size_t i = 0; i < second->count; i++) {
+		fs_lock_encode(&second->at[i], &value);
+	}
+	kv_put(b, key, buffer_bytes(&value));
+	buffer_deinit(&value);
+}
+
 /* --- The summary ---------------------------------------------------------- */
 
 void lock_summary_deinit(struct lock_summary *s)
@@ -246,28 +289,17 @@ void lock_table_deinit(struct lock_table *t)
 {
 	mem_free(t->held.at);
 	mem_free(t->waiting.at);
+	mem_free(t->granted.at);
 	ledger_deinit(&t->stored_accounts);
 }
 
-/* value has passed record_check(). */
 static int decode_table(struct bytes value, struct lock_table *t)
 {
-	struct bytes rest =
-		bytes_of(value.data + HEAD_BYTES, value.size - HEAD_BYTES);
-	uint32_t held_count = get_le32(value.data + 4);
-	struct fs_lock lock;
+	int rc = lock_lists_decode(value, &t->held, &t->waiting);
 
-	while (rest.size > 0) {
-		if (!lock_decode(&rest, &lock) || lock.type == FS_UNLOCKED) {
-			return -EUCLEAN;
-		}
-		lock_list_add(t->held.count < held_count ? &t->held
-							 : &t->waiting,
-			      lock);
-	}
 	t->stored_count = lock_table_count(t);
 	add_to_accounts(&t->stored_accounts, t);
-	return t->held.count == held_count ? 0 : -EUCLEAN;
+	return rc;
 }
 
 int lock_table_get(struct kv_reader *r, uint64_t ino, struct lock_table *t)
@@ -288,23 +320,11 @@ int lock_table_get(struct kv_reader *r, uint64_t ino, struct lock_table *t)
 void lock_table_put(struct kv_batch *b, const struct lock_table *t,
 		    struct lock_summary *s)
 {
-	struct buffer value = {0};
 	struct key key;
 
 	account(s, t);
-	if (lock_table_count(t) == 0) {
-		kv_remove(b, key_number(&key, KEY_LOCKS, t->ino));
-		return;
-	}
-	append_head(&value, t->held.count);
-	for (size_t i = 0; i < t->held.count; i++) {
-		fs_lock_encode(&t->held.at[i], &value);
-	}
-	for (size_t i = 0; i < t->waiting.count; i++) {
-		fs_lock_encode(&t->waiting.at[i], &value);
-	}
-	kv_put(b, key_number(&key, KEY_LOCKS, t->ino), buffer_bytes(&value));
-	buffer_deinit(&value);
+	lock_lists_put(b, key_number(&key, KEY_LOCKS, t->ino), &t->held,
+		       &t->waiting);
 }
 
 struct walk {
@@ -318,12 +338,8 @@ static bool on_table(void *context, struct bytes key, struct bytes value)
 	struct walk *w = context;
 	struct lock_table t = {0};
 
-	w->rc = key.size == 1 + INO_BYTES ? record_check(value, HEAD_BYTES)
-					  : -EUCLEAN;
-	if (w->rc == 0) {
-		t.ino = key_first(key);
-		w->rc = decode_table(value, &t);
-	}
+	t.ino = key_first(key);
+	w->rc = key.size == 1 + INO_BYTES ? decode_table(value, &t) : -EUCLEAN;
 	if (w->rc == 0) {
 		w->visit(w->context, &t);
 	}

@@ -23,12 +23,21 @@ struct lock_list {
 void lock_list_add(struct lock_list *list, struct fs_lock lock);
 /* Remove the locks whose type was set to FS_UNLOCKED. The order stays. */
 void lock_list_compact(struct lock_list *list);
+/* Decode a record with two lists, which has not been checked yet, into empty
+ * lists. */
+MUST_USE int lock_lists_decode(struct bytes value, struct lock_list *first,
+			       struct lock_list *second);
+/* Stage such a record, or remove it if both lists are empty. */
+void lock_lists_put(struct kv_batch *b, struct bytes key,
+		    const struct lock_list *first,
+		    const struct lock_list *second);
 
 struct lock_table {
 	uint64_t ino;
 	struct lock_list held;
-	struct lock_list waiting;      /* oldest first */
-	size_t stored_count;	       /* of both lists, when they were read */
+	struct lock_list waiting; /* oldest first */
+	struct lock_list granted; /* copies of all grants since it was read */
+	size_t stored_count;	  /* of both lists, when they were read */
 	struct ledger stored_accounts; /* their part of the summary's */
 };
 

@@ -184,6 +184,7 @@ bool lock_grant(struct lock_table *t, const struct fs_lock *wanted,
 	has_downgraded = weaken(&t->held, wanted, wanted->type);
 	granted.since_ns = now_ns;
 	lock_list_add(&t->held, granted);
+	lock_list_add(&t->granted, granted);
 	return has_downgraded;
 }
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "fs/tree/change.h"
+#include "fs/tree/lock/dormant.h"
 #include "fs/tree/lock/lock_limits.h"
 #include "fs/tree/lock/lock_rules.h"
 #include "fs/tree/lock/op_run.h"
@@ -53,12 +54,13 @@ static void remove_all(struct lock_table *t, lock_matches matches,
 	}
 }
 
-static void grant_and_put(struct change *c, struct lock_table *t,
-			  struct lock_summary *s)
+static int grant_and_put(struct change *c, struct lock_table *t,
+			 struct lock_summary *s)
 {
 	(void)lock_grant_waiting(t, c->at->time_ns);
 	lock_table_put(c->b, t, s);
 	notification_add_locks(c, t->ino);
+	return dormant_defeat(c, t);
 }
 
 /* --- Operations ----------------------------------------------------------- */
@@ -159,7 +161,7 @@ int op_lock(struct change *c)
 		rc = op_run_put_loss(c, &table);
 	}
 	if (rc == 0) {
-		grant_and_put(c, &table, &summary);
+		rc = grant_and_put(c, &table, &summary);
 		lock_summary_put(c->b, &summary);
 		c->result->session = c->at->session;
 		c->result->waits = has(&table.waiting, same_ticket, &lock);
@@ -203,12 +205,15 @@ int op_lock_end_session(struct change *c)
 
 		rc = lock_table_get(c->r, get_le64(e.inos.data + at), &table);
 		if (rc == 0) {
+			rc = dormant_keep(c, &table);
+		}
+		if (rc == 0) {
 			op_run_on_session_end(c, &table);
 			rc = op_run_put_loss(c, &table);
 		}
 		if (rc == 0) {
 			remove_all(&table, same_session, &e.like);
-			grant_and_put(c, &table, &summary);
+			rc = grant_and_put(c, &table, &summary);
 		}
 		lock_table_deinit(&table);
 	}

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "fs/tree/lock/dormant.h"
 #include "fs/tree/lock/lock_rules.h"
 #include "fs/tree/lock/run_record.h"
 #include "fs/tree/records/key.h"
@@ -220,6 +221,7 @@ static int change_table(struct change *c, struct lock_table *t)
 		c->result->session = c->at->session;
 		c->result->holds =
 			run_find_own(t, c->at->session, c->op->handle) != NULL;
+		rc = dormant_defeat(c, t);
 	}
 	lock_summary_deinit(&summary);
 	return rc;

@@ -14,6 +14,7 @@
  *   p kind          how much each user has of a resource (ledger.h)
  *   f               counters and limits
  *   l ino           the locks of a file, held and waiting
+ *   L ino           the dormant locks of a file (dormant.h)
  *   k               the summary of all locks
  *   a ino           the run whose lock is armed or lost (run.h)
  *   r [ino]         the last fence of a run; when the last run of ino began
@@ -64,6 +65,7 @@ enum key_prefix {
 	KEY_STAGING = 't',
 	KEY_BOUNDARY = 'u',
 	KEY_LOCKS = 'l',
+	KEY_DORMANT = 'L',
 	KEY_LOCK_SUMMARY = 'k',
 	KEY_RUN = 'a',
 	KEY_LAST_RUN = 'r',

@@ -15,7 +15,7 @@ static void every_status_has_a_text(void **state)
 {
 	(void)state;
 
-	for (int s = 0; s >= STATUS_DIVERGED; s--) {
+	for (int s = 0; s >= STATUS_SESSION_ENDED; s--) {
 		assert_non_null(status_text(s));
 		assert_string_not_equal(status_text(s), "no such status");
 	}

@@ -15,7 +15,7 @@ static void GIVEN_PEER_SESSION(struct kv_fixture *fixture)
 {
 	struct session_owner peer = {FAKENODE_OTHER, 1, 1};
 
-	fakenode_commit_entry(fixture->node, command_open(&peer));
+	fakenode_commit_entry(fixture->node, command_open(&peer, 0));
 }
 
 static void hear_peer(struct kv_fixture *fixture, uint64_t session,

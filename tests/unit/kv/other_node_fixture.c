@@ -62,7 +62,7 @@ void other_operation(struct other *o, const char *text)
 	uint64_t session;
 
 	owner.opening = ++opening;
-	other_apply(o, command_open(&owner));
+	other_apply(o, command_open(&owner, 0));
 	session = o->applier.applied.index;
 	e = command_operation(bytes_of_text(text));
 	command_stamp(e, session, 1, 1);

@@ -129,7 +129,7 @@ static void a_proposal_without_a_callback_is_in_the_background(void **state)
 	assert_only_the_first_is_in_the_background(&t);
 	proposals_offer_again(t.p);
 	assert_only_the_first_is_in_the_background(&t);
-	proposals_ended(t.p, 7);
+	proposals_ended(t.p, 7, &t.answers);
 	proposals_open(t.p, 8);
 	assert_only_the_first_is_in_the_background(&t);
 	applied(&t, 8, 1, "");
@@ -241,7 +241,7 @@ static void a_second_copy_is_another_entry(void **state)
 	proposals_offer_again(t.p);
 	second = proposals_take(t.p, SIZE_MAX);
 	assert_ptr_not_equal(first, second);
-	proposals_ended(t.p, SESSION);
+	proposals_ended(t.p, SESSION, &t.answers);
 	proposals_open(t.p, SESSION + 1);
 	add(&t, &b, "b");
 	assert_take(&t, SESSION + 1, 1, 1, "a");
@@ -311,7 +311,7 @@ static void the_end_of_the_session_gives_a_new_number(void **state)
 	assert_take(&t, SESSION, 2, 1, "b");
 	add(&t, &c, "c");
 
-	proposals_ended(t.p, SESSION);
+	proposals_ended(t.p, SESSION, &t.answers);
 	assert_take_nothing(&t);
 	proposals_open(t.p, SESSION + 5);
 
@@ -341,7 +341,7 @@ a_timeout_after_the_session_ended_is_a_definite_failure(void **state)
 	proposals_offer_again(t.p);
 	assert_take(&t, SESSION, 1, 1, "a");
 
-	proposals_ended(t.p, SESSION);
+	proposals_ended(t.p, SESSION, &t.answers);
 	proposals_expire(t.p, 1000, &t.answers);
 
 	assert_told(&t, "a=timed out before it was proposed ");

@@ -216,7 +216,7 @@ static void the_end_of_a_session_may_change_anything(void **state)
 
 	revoked = 0;
 	append_entry(12,
-		     command_open(&owner)); /* it ends the node's last one */
+		     command_open(&owner, 0)); /* it ends the node's last one */
 	assert_int_equal(revoked, KV_CACHE_KEY_SESSION_END);
 	assert_false(covers('a', 11));
 }

@@ -51,7 +51,7 @@ static void succeed(struct kv_fixture *fixture)
 	fixture->session_resume =
 		(struct kv_session_resume){&resume_point, saved_results, 1,
 					   bytes_of_text("skip"),
-					   clock_ms() + 1000};
+					   clock_ms() + 1000, 0};
 	GIVEN_OPEN(fixture);
 	fakenode_role(fixture->node, FAKENODE_OTHER);
 	fakenode_route(fixture->node, true);

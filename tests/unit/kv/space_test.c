@@ -88,7 +88,7 @@ static uint64_t GIVEN_SESSION(struct kv_fixture *fixture, raft_id id,
 {
 	struct session_owner owner = {id, boot, 1};
 
-	fakenode_commit_entry(fixture->node, command_open(&owner));
+	fakenode_commit_entry(fixture->node, command_open(&owner, 0));
 	return fixture->log.commit;
 }
 

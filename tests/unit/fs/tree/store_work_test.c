@@ -81,7 +81,7 @@ static int set_up(void **state)
 	t.applier.level = LEVEL_NEWEST;
 	t.machine.init_root(t.machine.context, &text);
 	apply(command_init_root(buffer_bytes(&text)));
-	apply(command_open(&(struct session_owner){1, 1, 1}));
+	apply(command_open(&(struct session_owner){1, 1, 1}, 0));
 	t.session = t.applier.events[0].session;
 	operate(&(struct fs_op){.kind = FS_OP_CREATE,
 				.dir = FS_ROOT,

@@ -40,7 +40,7 @@ static struct entry *random_entry(uint64_t index, uint64_t *opened)
 	switch (rand() % 20) {
 	case 0:
 		opened[rand() % 4] = index;
-		return command_open(&owner);
+		return command_open(&owner, 0);
 	case 1:
 		return command_end(opened[rand() % 4]);
 	case 2:

@@ -44,7 +44,7 @@ struct entry *opening(uint64_t boot, uint64_t count)
 {
 	struct session_owner owner = {NODE, boot, count};
 
-	return command_open(&owner);
+	return command_open(&owner, 0);
 }
 
 /* Apply e as the next entry, in a batch of its own. This takes ownership of

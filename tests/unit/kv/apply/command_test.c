@@ -61,7 +61,7 @@ static void an_empty_operation_is_one(void **state)
 static void session_and_initial_state_commands_round_trip(void **state)
 {
 	struct session_owner owner = {7, 8, 9};
-	struct entry *open = command_open(&owner);
+	struct entry *open = command_open(&owner, 0);
 	struct entry *end = command_end(4);
 	struct entry *init_root = command_init_root(bytes_of_text("root"));
 	struct kv_command c;

@@ -47,7 +47,7 @@ static void GIVEN_LEADER_OF_THREE(struct kv_fixture *fixture, raft_id marked)
 	for (raft_id id = FAKENODE_OTHER; id <= FAKENODE_THIRD; id++) {
 		struct session_owner owner = {id, 1, 1};
 
-		fakenode_commit_entry(fixture->node, command_open(&owner));
+		fakenode_commit_entry(fixture->node, command_open(&owner, 0));
 	}
 }
 

@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/tree/lock/dormant.h"
+
+#include "base/mem.h"
+#include "fs/tree/lock/lock_rules.h"
+#include "fs/tree/records/key.h"
+
+void dormant_deinit(struct dormant *d)
+{
+	mem_free(d->intact.at);
+	mem_free(d->defeated.at);
+}
+
+int dormant_decode(struct bytes key, struct bytes value, struct dormant *d)
+{
+	d->ino = key_first(key);
+	return key.size == 1 + sizeof d->ino
+		       ? lock_lists_decode(value, &d->intact, &d->defeated)
+		       : -EUCLEAN;
+}
+
+int dormant_get(struct kv_reader *r, uint64_t ino, struct dormant *d)
+{
+	struct buffer value = {0};
+	struct key memory;
+	struct bytes key = key_number(&memory, KEY_DORMANT, ino);
+	int rc = record_get(r, key, 1, &value, -ENOENT);
+
+	d->ino = ino;
+	if (rc == 0) {
+		rc = dormant_decode(key, buffer_bytes(&value), d);
+	}
+	buffer_deinit(&value);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+void dormant_put(struct kv_batch *b, struct dormant *d)
+{
+	struct key key;
+
+	lock_list_compact(&d->intact);
+	lock_list_compact(&d->defeated);
+	lock_lists_put(b, key_number(&key, KEY_DORMANT, d->ino), &d->intact,
+		       &d->defeated);
+}
+
+int dormant_keep(struct change *c, const struct lock_table *t)
+{
+	struct dormant d = {0};
+	int rc;
+
+	if (c->at->level < FS_LEVEL_HARD_MOUNTS) {
+		return 0;
+	}
+	rc = dormant_get(c->r, t->ino, &d);
+	for (size_t i = 0; i < t->held.count; i++) {
+		struct fs_lock lock = t->held.at[i];
+
+		if (lock.session == c->at->session) {
+			lock_list_add(lock.flags & FS_LOCK_RUN ? &d.defeated
+							       : &d.intact,
+				      lock);
+		}
+	}
+	if (rc == 0) {
+		dormant_put(c->b, &d);
+	}
+	dormant_deinit(&d);
+	return rc;
+}
+
+int dormant_defeat(struct change *c, const struct lock_table *t)
+{
+	const struct lock_table grants = {.held = t->granted};
+	struct dormant d = {0};
+	bool has_changed = false;
+	int rc;
+
+	if (c->at->level < FS_LEVEL_HARD_MOUNTS || t->granted.count == 0) {
+		return 0;
+	}
+	rc = dormant_get(c->r, t->ino, &d);
+	for (size_t i = 0; i < d.intact.count && rc == 0; i++) {
+		if (lock_blocker(&grants, &d.intact.at[i]) != NULL) {
+			lock_list_add(&d.defeated, d.intact.at[i]);
+			d.intact.at[i].type = FS_UNLOCKED;
+			has_changed = true;
+		}
+	}
+	if (has_changed) {
+		dormant_put(c->b, &d);
+	}
+	dormant_deinit(&d);
+	return rc;
+}
+
+/* --- Forgetting a session ------------------------------------------------- */
+
+/* Return whether the session has any lock in d. */
+static bool unlock_session(struct dormant *d, uint64_t session)
+{
+	struct lock_list *lists[] = {&d->intact, &d->defeated};
+	bool has_any = false;
+
+	for (size_t n = 0; n < COUNT_OF(lists); n++) {
+		for (size_t i = 0; i < lists[n]->count; i++) {
+			if (lists[n]->at[i].session == session) {
+				lists[n]->at[i].type = FS_UNLOCKED;
+				has_any = true;
+			}
+		}
+	}
+	return has_any;
+}
+
+struct search {
+	uint64_t session;
+	struct buffer inos; /* of the files with its locks */
+	int rc;
+};
+
+static bool collect(void *context, struct bytes key, struct bytes value)
+{
+	struct search *s = context;
+	struct dormant d = {0};
+
+	s->rc = dormant_decode(key, value, &d);
+	if (unlock_session(&d, s->session)) {
+		put_le64(buffer_reserve(&s->inos, sizeof d.ino), d.ino);
+		buffer_grow(&s->inos, sizeof d.ino);
+	}
+	dormant_deinit(&d);
+	return s->rc == 0;
+}
+
+int dormant_forget(struct kv_batch *b, uint64_t session)
+{
+	struct search s = {.session = session};
+	struct key key;
+	struct bytes all = key_all(&key, KEY_DORMANT);
+	int rc = record_error(kv_scan(&b->reader, all, all, collect, &s));
+
+	rc = rc != 0 ? rc : s.rc;
+	for (size_t at = 0; at < s.inos.size && rc == 0;
+	     at += sizeof(uint64_t)) {
+		struct dormant d = {0};
+
+		rc = dormant_get(&b->reader, get_le64(s.inos.data + at), &d);
+		if (rc == 0 && unlock_session(&d, session)) {
+			dormant_put(b, &d);
+		}
+		dormant_deinit(&d);
+	}
+	buffer_deinit(&s.inos);
+	return rc;
+}

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* dormant.h - the locks of kept sessions, from FS_LEVEL_HARD_MOUNTS on.
+ *
+ *   held --session ends--> intact --FS_OP_RECLAIM--> held in a later session
+ *                            | conflicting grant
+ *                            v
+ *                         defeated
+ *
+ * The dormant locks of a file are a record of their own, in the format of a table
+ * (lock_record.c): first the intact ones, then the defeated ones. So they block
+ * nobody, count against no limit and are not listed.
+ *
+ *   DL1  The session of a dormant lock is kept (kv/apply/session.h, SE4).
+ *   DL2  No lock that conflicts with an intact one has been granted since its
+ *        session ended. An armed lock (run.h) is defeated from the start.
+ *   DL3  Every lock that a kept session held at its end is dormant, unless it was
+ *        reclaimed. Defeated locks stay for this reason: an owner without dormant
+ *        locks has lost nothing.
+ *
+ * A lock that is reclaimed defeats nothing, because it is no new grant. Two
+ * processes that shared a lock with FS_LOCK_ONE_NODE come back one after the
+ * other, and are in different sessions meanwhile.
+ *
+ * The caller zeroes a struct first and deinits it at the end. Functions return 0
+ * or a negative errno (record.h). */
+#ifndef FS_TREE_LOCK_DORMANT_H
+#define FS_TREE_LOCK_DORMANT_H
+
+#include "fs/tree/change.h"
+#include "fs/tree/lock/lock_record.h"
+
+struct dormant {
+	uint64_t ino;
+	struct lock_list intact;
+	struct lock_list defeated;
+};
+
+void dormant_deinit(struct dormant *d);
+/* Both lists are empty if the file has no dormant locks. */
+MUST_USE int dormant_get(struct kv_reader *r, uint64_t ino, struct dormant *d);
+MUST_USE int dormant_decode(struct bytes key, struct bytes value,
+			    struct dormant *d);
+/* Stage d without the locks whose type was set to FS_UNLOCKED. */
+void dormant_put(struct kv_batch *b, struct dormant *d);
+
+/* These three are never refused. */
+
+/* c->at->session is ending: copy the locks that it holds in t. */
+MUST_USE int dormant_keep(struct change *c, const struct lock_table *t);
+/* Defeat what conflicts with t->granted. */
+MUST_USE int dormant_defeat(struct change *c, const struct lock_table *t);
+/* Remove the dormant locks of a session from all files. */
+MUST_USE int dormant_forget(struct kv_batch *b, uint64_t session);
+
+#endif
