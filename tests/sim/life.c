@@ -87,6 +87,15 @@ static int on_end_session(void *context, struct kv_batch *b,
 	return tree->end_session(tree->context, b, at);
 }
 
+static int on_forget_session(void *context, struct kv_batch *b,
+			     const struct kv_at *at)
+{
+	int node = (int)((struct host *)context - sim.hosts);
+	struct kv_machine *tree = &lives[node].tree;
+
+	return tree->forget_session(tree->context, b, at);
+}
+
 static bool on_adds(void *context, struct bytes operation)
 {
 	int node = (int)((struct host *)context - sim.hosts);
@@ -294,6 +303,7 @@ static int open_kv(int node, struct buffer *problem)
 		.context = h,
 		.apply = on_apply,
 		.end_session = on_end_session,
+		.forget_session = on_forget_session,
 		.adds = on_adds,
 		.init_root = on_init_root,
 		.gc = on_gc,
