@@ -113,7 +113,7 @@ static int check(struct reclaim *r, struct claim *claim)
 			return -ECANCELED;
 		}
 	}
-	rc = condition_require_name(r->c->r, t->ino);
+	rc = t->ino != FS_ROOT ? condition_require_name(r->c->r, t->ino) : 0;
 	return rc == 0 || record_failed(rc) ? rc : -ECANCELED;
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "fs/tree/records/counters.h"
+#include "kv/apply/session.h"
 
 /* A batch that counts calls and forwards them to the batch of the store. */
 struct counting {
@@ -174,10 +175,29 @@ static void need_batch(struct tree_fixture *k)
 void fixture_end_session(struct tree_fixture *k, uint64_t session)
 {
 	struct kv_at at = {++k->index, k->time_ns, k->level, session};
+	struct session_change change;
 
 	need_batch(k);
+	if (k->level >= FS_LEVEL_HARD_MOUNTS) {
+		assert_int_equal(session_end(k->batch, &at, &change), 0);
+		if (change.ended == 0) { /* the test has not opened it */
+			kept_session_stage(k->batch,
+					   &(struct session){.id = session,
+							     .low = 1});
+		}
+	}
 	assert_int_equal(
 		k->machine.end_session(k->machine.context, k->batch, &at), 0);
+	fixture_commit(k);
+}
+
+void fixture_open_session(struct tree_fixture *k, uint64_t session,
+			  uint64_t node)
+{
+	struct session s = {.id = session, .owner.incarnation = node, .low = 1};
+
+	need_batch(k);
+	session_stage(k->batch, &s);
 	fixture_commit(k);
 }
 

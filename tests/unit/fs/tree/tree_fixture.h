@@ -50,7 +50,11 @@ void fixture_restart(struct tree_fixture *k);
 void fixture_commit(struct tree_fixture *k);
 /* Return a reader that sees every applied operation. */
 struct kv_reader *fixture_reader(struct tree_fixture *k);
+/* From FS_LEVEL_HARD_MOUNTS on, the session is kept. */
 void fixture_end_session(struct tree_fixture *k, uint64_t session);
+/* Make a session live. Sessions with the same `node` belong together. */
+void fixture_open_session(struct tree_fixture *k, uint64_t session,
+			  uint64_t node);
 /* Replace the limits in force. */
 void fixture_limits(struct tree_fixture *k, uint64_t file_bytes, uint64_t bytes,
 		    uint64_t inodes);
