@@ -677,10 +677,16 @@ uint64_t node_space_pace(const struct node *node)
 	return UINT64_MAX;
 }
 
+void fakenode_diverge(struct node *n)
+{
+	pthread_mutex_lock(&n->lock);
+	n->status.raft.has_diverged = true;
+	pthread_mutex_unlock(&n->lock);
+}
+
 bool node_has_diverged(const struct node *node)
 {
-	(void)node;
-	return false;
+	return node->status.raft.has_diverged;
 }
 
 bool node_space_low(const struct node *node)

@@ -54,6 +54,9 @@ void fakenode_lease(struct node *n, bool valid);
 /* Simulate a leader that has recently heard from `voters` of three voters. */
 void fakenode_heard(struct node *n, uint32_t voters);
 
+/* Make the node one that has diverged from its cluster. */
+void fakenode_diverge(struct node *n);
+
 /* Set whether the data disk is nearly full. The next tick reports it. */
 void fakenode_low(struct node *n, bool low);
 /* Set whether the disk is completely full. */

@@ -237,6 +237,16 @@ void kv_fixture_propose(struct kv_fixture *fixture, struct waiter *w,
 			   clock_ms() + KV_FIXTURE_TIMEOUT, on_done, w);
 }
 
+void kv_fixture_propose_in(struct kv_fixture *fixture, struct waiter *w,
+			   const char *name, uint64_t session,
+			   struct kv_saved_result *saved)
+{
+	*w = (struct waiter){.fixture = fixture, .name = name};
+	w->id = kv_enqueue_in(fixture->kv, session, bytes_of_text(name),
+			      KV_NO_DEADLINE, on_done, w, saved);
+	kv_wake(fixture->kv);
+}
+
 void kv_fixture_barrier(struct kv_fixture *fixture, struct waiter *w,
 			const char *name, enum kv_reads reads)
 {

@@ -71,6 +71,10 @@ void GIVEN_LEADER(struct kv_fixture *fixture);
 /* w is lent until it is answered. name is also the text of the operation. */
 void kv_fixture_propose(struct kv_fixture *fixture, struct waiter *w,
 			const char *name);
+/* The same, but bound to a session and without a deadline. saved may be NULL. */
+void kv_fixture_propose_in(struct kv_fixture *fixture, struct waiter *w,
+			   const char *name, uint64_t session,
+			   struct kv_saved_result *saved);
 void kv_fixture_barrier(struct kv_fixture *fixture, struct waiter *w,
 			const char *name, enum kv_reads reads);
 /* A watcher that records "(notification) ". context is the struct

@@ -7,6 +7,8 @@
 
 #include <cmocka.h>
 
+#include "raft/transport/wire.h"
+
 void GIVEN_REPLICA_ON(struct replica *r, struct memdisk *disk)
 {
 	memset(r, 0, sizeof *r);
@@ -45,6 +47,23 @@ struct entry *opening(uint64_t boot, uint64_t count)
 	struct session_owner owner = {NODE, boot, count};
 
 	return command_open(&owner, 0);
+}
+
+struct entry *members_at(uint32_t level)
+{
+	struct wire_config config = {
+		.level = level,
+		.count = 1,
+		.members = {{.name = "n1", .id = NODE}},
+	};
+	struct buffer payload = {0};
+	struct entry *e;
+
+	config.cluster[0] = 1;
+	wire_encode_config(&payload, &config);
+	e = entry_new(ENTRY_MEMBERS, payload.data, payload.size);
+	buffer_deinit(&payload);
+	return e;
 }
 
 /* Apply e as the next entry, in a batch of its own. This takes ownership of

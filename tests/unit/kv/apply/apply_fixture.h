@@ -30,6 +30,7 @@ void drop(struct replica *r);
 struct entry *operation(uint64_t session, uint64_t number, uint64_t low,
 			const char *text);
 struct entry *opening(uint64_t boot, uint64_t count);
+struct entry *members_at(uint32_t level);
 
 /* Apply e as the next entry, in a batch of its own. This takes ownership of
  * e. */

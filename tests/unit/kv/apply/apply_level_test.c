@@ -7,25 +7,7 @@
 
 #include <cmocka.h>
 
-#include "raft/transport/wire.h"
 #include "tests/unit/kv/apply/apply_fixture.h"
-
-static struct entry *members_at(uint32_t level)
-{
-	struct wire_config config = {
-		.level = level,
-		.count = 1,
-		.members = {{.name = "n1", .id = NODE}},
-	};
-	struct buffer payload = {0};
-	struct entry *e;
-
-	config.cluster[0] = 1;
-	wire_encode_config(&payload, &config);
-	e = entry_new(ENTRY_MEMBERS, payload.data, payload.size);
-	buffer_deinit(&payload);
-	return e;
-}
 
 static uint32_t levels_seen[4];
 static size_t level_count;

@@ -75,6 +75,50 @@ static void a_backup_becomes_a_new_cluster(void **state)
 	buffer_deinit(&problem);
 }
 
+static uint64_t forgotten_sum;
+
+static int add_forgotten(void *context, struct kv_batch *b,
+			 const struct kv_at *at)
+{
+	(void)context, (void)b;
+	forgotten_sum += at->session;
+	return 0;
+}
+
+static void a_restoration_forgets_live_and_kept_sessions(void **state)
+{
+	struct core_cluster *w = *state;
+	struct kv_config config = core_cluster_config(w, "n9", "d2");
+	struct kv_backup_info info;
+	struct buffer problem = {0};
+	struct session found;
+	uint64_t kept, live;
+
+	w->machine.forget_session = add_forgotten;
+	open_node(w, "n1", "d1");
+	propose(w, "a");
+	kept = kv_session(w->kv);
+	kv_keep_sessions(w->kv, kept);
+	pthread_mutex_lock(&w->kv->lock);
+	client_session_give_up(w->kv);
+	pthread_mutex_unlock(&w->kv->lock);
+	propose(w, "b");
+	live = kv_session(w->kv);
+	assert_int_equal(kept_session_load(kv_newest(w->kv), kept, &found), 0);
+	assert_int_equal(save(w, "backup"), 0);
+	close_node(w);
+
+	assert_int_equal(forgotten_sum, 0);
+	assert_int_equal(kv_restore(&config, at(w, "backup"), &info, &problem),
+			 0);
+
+	assert_int_equal(forgotten_sum, kept + live);
+	open_node(w, "n9", "d2");
+	assert_int_equal(kept_session_load(kv_newest(w->kv), kept, &found),
+			 STATUS_NOT_FOUND);
+	buffer_deinit(&problem);
+}
+
 /* The backup may contain formats that an earlier level does not have. */
 static void a_restored_cluster_has_the_level_of_its_backup(void **state)
 {
@@ -320,6 +364,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		BACKUP_TEST(a_backup_becomes_a_new_cluster),
+		BACKUP_TEST(a_restoration_forgets_live_and_kept_sessions),
 		BACKUP_TEST(a_restored_cluster_has_the_level_of_its_backup),
 		BACKUP_TEST(only_a_backup_of_level_1_is_for_every_release),
 		BACKUP_TEST(a_backup_does_not_overwrite_the_nodes_own_files),
