@@ -3,11 +3,15 @@
  * tree.
  *
  * The input is a list of entries. Each is a size (2 bytes, little-endian) and
- * its bytes. The list is applied at the levels 1 and 3, and at the newest. */
+ * its bytes. The list is applied at the levels 1, 3 and 5, and at the newest. There
+ * an empty entry replaces the two sessions that propose the entries in turn. */
 #include "fs/tree/tree.h"
+#include "kv/apply/session.h"
 #include "tests/lib/fakes/memstore.h"
 
 enum { ENTRIES_MAX = 256 };
+
+static uint64_t first_session;
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -25,7 +29,7 @@ static void apply(const struct kv_machine *machine, struct kv_batch *b,
 	struct kv_at at = {.index = index,
 			   .time_ns = index * 1000,
 			   .level = level,
-			   .session = 1 + index % 2};
+			   .session = first_session + index % 2};
 	struct buffer result = {0};
 	struct fs_result decoded;
 	int rc = machine->apply(machine->context, b, &at, operation, &result);
@@ -36,6 +40,22 @@ static void apply(const struct kv_machine *machine, struct kv_batch *b,
 		CHECK(rc == STATUS_VERSION && level > 1);
 	}
 	buffer_deinit(&result);
+}
+
+static void replace_sessions(const struct kv_machine *machine,
+			     struct kv_batch *b, uint64_t index)
+{
+	for (uint64_t id = first_session; id < first_session + 2; id++) {
+		struct kv_at at = {index, index * 1000, FS_LEVEL_HARD_MOUNTS,
+				   id};
+		struct session_change change;
+
+		session_stage(b, &(struct session){.id = id, .low = 1});
+		CHECK(session_end(b, &at, &change) == 0);
+		CHECK(machine->end_session(machine->context, b, &at) == 0);
+		session_stage(b, &(struct session){.id = id + 2, .low = 1});
+	}
+	first_session += 2;
 }
 
 static void check(struct kv_reader *r)
@@ -54,6 +74,7 @@ static void apply_all(uint32_t level, struct bytes left)
 	struct kv_machine machine;
 	uint64_t index = 1;
 
+	first_session = 1;
 	fs_machine(0, 0, &machine);
 	machine.init_root(machine.context, &init_root);
 	apply(&machine, b, level, index++, buffer_bytes(&init_root));
@@ -62,6 +83,9 @@ static void apply_all(uint32_t level, struct bytes left)
 
 		left = bytes_of(left.data + 2, left.size - 2);
 		entry = entry < left.size ? entry : left.size;
+		if (entry == 0 && level >= FS_LEVEL_HARD_MOUNTS) {
+			replace_sessions(&machine, b, index++);
+		}
 		apply(&machine, b, level, index++, bytes_of(left.data, entry));
 		left = bytes_of(left.data + entry, left.size - entry);
 	}
@@ -76,5 +100,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	apply_all(1, bytes_of(data, size));
 	apply_all(FS_LEVEL_POSIX, bytes_of(data, size));
 	apply_all(FS_LEVEL_CONDITIONS, bytes_of(data, size));
+	apply_all(FS_LEVEL_HARD_MOUNTS, bytes_of(data, size));
 	return 0;
 }

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* seeds_op.c - write an input for fuzz_op that sets, inherits and removes
- * extended attributes, and patches and closes a file. The fuzzer would hardly find
- * a valid ACL or patch by itself. */
+ * extended attributes, patches and closes a file, and reclaims a lock. The fuzzer
+ * would hardly find a valid ACL, patch or lock by itself. */
 #include <stdio.h>
 
+#include "fs/tree/lock/lock.h"
 #include "fs/tree/tree.h"
 #include "tests/unit/fs/tree/acl_bytes.h"
 
@@ -50,6 +51,26 @@ static void write_entries(FILE *file)
 	}
 }
 
+/* Whichever session has taken the lock, one of the two claims names it. */
+static void write_reclaim(FILE *file)
+{
+	struct fs_lock lock = {FS_EXCLUSIVE, .owner = 1, .ticket = 1};
+	struct fs_op op = {FS_OP_LOCK, .ino = FS_ROOT};
+	struct buffer data = {0};
+
+	fs_lock_encode(&lock, &data);
+	op.data = buffer_bytes(&data);
+	write_entry(file, &op);
+	CHECK(fwrite("\0", 2, 1, file) == 1);
+	buffer_reset(&data);
+	fs_reclaim_add(&data, FS_ROOT, lock.owner, false);
+	op = (struct fs_op){FS_OP_RECLAIM, .data = buffer_bytes(&data)};
+	for (op.kept_session = 1; op.kept_session <= 2; op.kept_session++) {
+		write_entry(file, &op);
+	}
+	buffer_deinit(&data);
+}
+
 int main(int argc, char **argv)
 {
 	char path[LIMIT_PATH_BYTES];
@@ -66,5 +87,6 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	write_entries(file);
+	write_reclaim(file);
 	return fclose(file) != 0;
 }

@@ -138,7 +138,8 @@ static void open_session(struct maker *m, size_t i)
 	struct session_owner owner = {100 + i, 1, ++m->openings[i]};
 
 #if __has_include("fs/tree/lock/dormant.h")
-	add(m, command_open(&owner, 0));
+	add(m,
+	    command_open(&owner, owner.opening % 4 != 0 ? m->sessions[i] : 0));
 #else /* as 0.3.0 has it */
 	add(m, command_open(&owner));
 #endif

@@ -139,10 +139,81 @@ static void fill_history(struct replay_ops *g, struct fs_op *op, uint64_t dir)
 #include "fs/tree/ops/patch.h"
 #include "fs/tree/ops/registration.h"
 
+#if __has_include("fs/tree/lock/dormant.h")
+#include "fs/tree/lock/dormant.h"
+#include "fs/tree/records/key.h"
+#include "kv/apply/record.h"
+
+static enum fs_op_kind last_kind_after_history(uint32_t level)
+{
+	return level >= FS_LEVEL_HARD_MOUNTS  ? FS_OP_RECLAIM
+	       : level >= FS_LEVEL_CONDITIONS ? FS_OP_UNREGISTER
+					      : FS_OP_FORGET;
+}
+
+struct dormant_search {
+	struct replay_ops *g;
+	uint64_t live; /* the session that proposes */
+	uint64_t kept;
+	uint64_t seen_count;
+};
+
+static bool on_kept(void *context, const struct session *kept)
+{
+	struct dormant_search *s = context;
+
+	if ((kv_session_find_kept(s->g->state, kept->id, s->live) == 0 ||
+	     below(s->g, 8) == 0) &&
+	    below(s->g, ++s->seen_count) == 0) {
+		s->kept = kept->id;
+	}
+	return true;
+}
+
+static bool on_dormant(void *context, struct bytes key, struct bytes value)
+{
+	struct dormant_search *s = context;
+	struct dormant d = {0};
+
+	(void)!dormant_decode(key, value, &d); /* a test may have damaged it */
+	for (size_t i = 0; i < d.intact.count + d.defeated.count; i++) {
+		const struct fs_lock *lock =
+			i < d.intact.count ? &d.intact.at[i]
+					   : &d.defeated.at[i - d.intact.count];
+
+		if (lock->session == s->kept && below(s->g, 2) == 0) {
+			fs_reclaim_add(&s->g->data, d.ino, lock->owner,
+				       lock->flags & FS_LOCK_FLOCK);
+		}
+	}
+	dormant_deinit(&d);
+	return true;
+}
+
+/* Name a kept session, mostly of the same node, and some of its owners. */
+static void fill_reclaim(struct replay_ops *g, struct fs_op *op,
+			 uint64_t session)
+{
+	struct dormant_search s = {.g = g, .live = session};
+	struct key key;
+	struct bytes all = key_all(&key, KEY_DORMANT);
+
+	(void)!kept_session_each(g->state, on_kept, &s);
+	(void)!kv_scan(g->state, all, all, on_dormant, &s);
+	op->kept_session = s.kept;
+	op->data = buffer_bytes(&g->data);
+}
+#else /* release 0.3.0 */
 static enum fs_op_kind last_kind_after_history(uint32_t level)
 {
 	return level >= FS_LEVEL_CONDITIONS ? FS_OP_UNREGISTER : FS_OP_FORGET;
 }
+
+static void fill_reclaim(struct replay_ops *g, struct fs_op *op,
+			 uint64_t session)
+{
+}
+#endif
 
 static void fill_patch(struct replay_ops *g, struct fs_op *op)
 {
@@ -290,7 +361,7 @@ static void fill_counted_orphans(struct replay_ops *g, struct fs_op *op)
 	}
 }
 
-/* Fill in an operation of a kind that came with FS_LEVEL_CONDITIONS. */
+/* Fill in an operation of a kind that came with FS_LEVEL_CONDITIONS or later. */
 static void fill_new_kind(struct replay_ops *g, struct fs_op *op,
 			  uint64_t session)
 {
@@ -308,6 +379,8 @@ static void fill_new_kind(struct replay_ops *g, struct fs_op *op,
 		fill_run(g, op, session);
 	} else if (op->kind == FS_OP_REGISTER || op->kind == FS_OP_UNREGISTER) {
 		fill_registration(g, op, session);
+	} else if (op->kind > FS_OP_UNREGISTER) {
+		fill_reclaim(g, op, session);
 	}
 }
 
@@ -337,6 +410,10 @@ static void fill_conditions(struct replay_ops *g, struct fs_op *op,
 			below(g, FS_OP_UNREGISTER - FS_OP_RUN_CHECK + 1);
 
 		*op = (struct fs_op){.kind = (enum fs_op_kind)kind};
+		buffer_reset(&g->data);
+	} else if (level > FS_LEVEL_CONDITIONS && below(g, 12) == 0) {
+		*op = (struct fs_op){.kind = FS_OP_UNREGISTER +
+					     1}; /* RECLAIM */
 		buffer_reset(&g->data);
 	}
 	fill_new_kind(g, op, session);

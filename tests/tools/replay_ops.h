@@ -3,8 +3,8 @@
  *
  * To those of treegen.h it adds locks, ranges, extended attributes, limits,
  * staging directories, the expiry of the history, patches, closes, conditions,
- * runs and registered files. Built with the sources of a release, it has only
- * the operations of that release. */
+ * runs, registered files and claims of dormant locks. Built with the sources of a
+ * release, it has only the operations of that release. */
 #ifndef TESTS_TOOLS_REPLAY_OPS_H
 #define TESTS_TOOLS_REPLAY_OPS_H
 

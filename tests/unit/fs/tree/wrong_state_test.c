@@ -22,7 +22,7 @@
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/inode.h"
-#include "kv/apply/record.h"
+#include "kv/apply/session.h"
 #include "tests/lib/fakes/memstore.h"
 #include "tests/tools/mutation.h"
 #include "tests/tools/replay_ops.h"
@@ -36,7 +36,7 @@ enum {
 	SESSIONS = 3,
 	INOS = 150, /* those below it are examined */
 	HANG_S = 60,
-	LEVEL = FS_LEVEL_CONDITIONS,
+	LEVEL = FS_LEVEL_HARD_MOUNTS,
 };
 #define SECOND_NS 1000000000ULL
 
@@ -44,7 +44,8 @@ static struct kv_machine machine;
 static struct store *store;
 static struct replay_ops generator;
 static struct kv_at at;
-static struct buffer fault; /* describes the present one */
+static uint64_t first_session; /* of those that propose */
+static struct buffer fault;    /* describes the present one */
 
 static void tell_fault(int number)
 {
@@ -78,7 +79,7 @@ static bool apply(struct kv_batch *b, struct bytes operation,
 
 	at.index++;
 	at.time_ns += 7 * SECOND_NS;
-	at.session = 1 + at.index % SESSIONS;
+	at.session = first_session + at.index % SESSIONS;
 	rc = machine.apply(machine.context, b, &at, operation, &encoded);
 	if (rc == 0) {
 		assert_int_equal(
@@ -92,8 +93,9 @@ static bool apply(struct kv_batch *b, struct bytes operation,
 
 static bool apply_random(struct kv_batch *b, bool learns)
 {
-	struct fs_op op = replay_ops_next(&generator, &b->reader, LEVEL,
-					  1 + (at.index + 1) % SESSIONS);
+	struct fs_op op =
+		replay_ops_next(&generator, &b->reader, LEVEL,
+				first_session + (at.index + 1) % SESSIONS);
 	struct buffer operation = {0};
 	struct fs_result result;
 	bool is_applied;
@@ -107,6 +109,21 @@ static bool apply_random(struct kv_batch *b, bool learns)
 	return is_applied;
 }
 
+/* The sessions that have made the first part of the tree leave dormant locks. */
+static void replace_sessions(struct kv_batch *b)
+{
+	for (uint64_t i = 0; i < SESSIONS; i++) {
+		struct session_change change;
+
+		at.session = first_session + i;
+		assert_int_equal(session_end(b, &at, &change), 0);
+		assert_int_equal(machine.end_session(machine.context, b, &at),
+				 0);
+		session_stage(b, &(struct session){.id = 1 + i, .low = 1});
+	}
+	first_session = 1;
+}
+
 static void GIVEN_TREE(uint64_t seed)
 {
 	struct buffer root = {0};
@@ -117,12 +134,16 @@ static void GIVEN_TREE(uint64_t seed)
 	at = (struct kv_at){.time_ns = 1700000000 * SECOND_NS, .level = LEVEL};
 	replay_ops_init(&generator, seed);
 	b = begin();
-	for (uint64_t id = 1; id <= SESSIONS; id++) {
+	first_session = 1 + SESSIONS;
+	for (uint64_t id = first_session; id < first_session + SESSIONS; id++) {
 		session_stage(b, &(struct session){.id = id, .low = 1});
 	}
 	machine.init_root(machine.context, &root);
 	assert_true(apply(b, buffer_bytes(&root), &result));
 	for (int i = 0; i < TREE_OPERATIONS; i++) {
+		if (i == TREE_OPERATIONS * 3 / 4) {
+			replace_sessions(b);
+		}
 		assert_true(apply_random(b, true));
 	}
 	assert_int_equal(store->ops->commit(store, b), 0);
@@ -290,6 +311,8 @@ static void survive(const struct mutation *m)
 		runs = apply_random(b, false);
 	}
 	rc = machine.end_session(machine.context, b, &at);
+	assert_true(rc == 0 || rc == STATUS_CORRUPT);
+	rc = machine.forget_session(machine.context, b, &at);
 	assert_true(rc == 0 || rc == STATUS_CORRUPT);
 	store->ops->abort(store, b);
 

@@ -16,11 +16,29 @@
 
 #include "fs/tree/fsck/subject.h"
 #include "fs/tree/records/backlink.h"
+#include "fs/tree/records/key.h"
 #include "tests/tools/mutation.h"
 #include "tests/tools/replay_ops.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
-enum { TREES = 5, FAULTS = 300, FAULTS_AT_ONCE_MAX = 4 };
+enum { TREES = 6, FAULTS = 300, FAULTS_AT_ONCE_MAX = 4 };
+
+/* From FS_LEVEL_HARD_MOUNTS on, the three sessions are replaced regularly. */
+static uint64_t next_session(struct tree_fixture *k)
+{
+	enum { ENTRIES = 120 };
+	uint64_t first = 1 + k->index / ENTRIES * 3;
+	uint64_t had = k->session - (k->session - 1) % 3;
+
+	if (k->level < FS_LEVEL_HARD_MOUNTS) {
+		return 1 + k->index % 3;
+	}
+	for (uint64_t i = 0; i < 3 && k->session != 0 && had != first; i++) {
+		fixture_end_session(k, had + i);
+		fixture_open_session(k, first + i, 0);
+	}
+	return first + k->index % 3;
+}
 
 static void apply_random(struct tree_fixture *k, struct replay_ops *g,
 			 unsigned count)
@@ -28,7 +46,7 @@ static void apply_random(struct tree_fixture *k, struct replay_ops *g,
 	for (unsigned i = 0; i < count; i++) {
 		struct fs_op op;
 
-		k->session = 1 + k->index % 3;
+		k->session = next_session(k);
 		k->time_ns += UINT64_C(6000000000);
 		op = replay_ops_next(g, fixture_reader(k), k->level,
 				     k->session);
@@ -54,12 +72,13 @@ static void every_level_is_accepted(void **state)
 	struct replay_ops g;
 
 	replay_ops_init(&g, 1);
-	for (k->level = 1; k->level <= FS_LEVEL_CONDITIONS; k->level++) {
+	for (k->level = 1; k->level <= FS_LEVEL_HARD_MOUNTS; k->level++) {
 		for (int i = 0; i < 100; i++) {
 			apply_random(k, &g, 4);
 			assert_sound(k);
 		}
 	}
+	assert_true(g.succeeded >> FS_OP_RECLAIM & 1);
 	replay_ops_deinit(&g);
 }
 
@@ -186,7 +205,8 @@ static void a_failure_of_the_reader_is_no_violation(void **state)
 	unsigned calls;
 	(void)state;
 
-	GIVEN_TREE(&k, FS_LEVEL_CONDITIONS, 1);
+	GIVEN_TREE(&k, FS_LEVEL_HARD_MOUNTS, 1);
+	assert_true(fixture_keys(&k, KEY_DORMANT) > 0);
 	f.inner = fixture_reader(&k);
 	assert_int_equal(fs_check(&f.reader, &problem), 0);
 	calls = f.calls;
