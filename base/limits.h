@@ -188,6 +188,7 @@ enum {
 	LIMIT_LOCK_WAITS = 10240,
 	LIMIT_USER_LOCK_WAITS = 8192,
 	LIMIT_RESERVE_LOCK_WAITS = 64,
+	LIMIT_WAITING_BYTES = 256 << 20, /* of the changes of a hard mount */
 	/* The same for processes that are enrolled with the lock of a run. Each
 	 * takes a descriptor of the daemon. */
 	LIMIT_ENROLLMENTS = 1536,

@@ -17,6 +17,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/log.h"
 
 pid_t caller_id(pid_t pid, uid_t uid)
@@ -171,6 +172,33 @@ bool caller_is_blocked(pid_t pid)
 	char state = state_of(pid);
 
 	return state != 'R' && state != 'S';
+}
+
+bool caller_is_hidden(pid_t pid)
+{
+	return state_of(pid) == '\0';
+}
+
+/* An exiting process gives up its memory before it waits for anything. The last
+ * thread does that, and the first one is a zombie by then. */
+bool caller_is_exiting(pid_t pid)
+{
+	char status[4096];
+
+	return read_proc(pid, "status", status, sizeof status) &&
+	       strstr(status, "\nVmSize:") == NULL &&
+	       (strstr(status, "\nState:\tZ") == NULL ||
+		strstr(status, "\nThreads:\t2\n") != NULL);
+}
+
+bool caller_init_is_stuck(uint64_t *since_ms, uint32_t timeout_ms)
+{
+	if (state_of(1) != 'D') {
+		*since_ms = 0;
+	} else if (*since_ms == 0) {
+		*since_ms = clock_ms();
+	}
+	return *since_ms != 0 && clock_ms() >= *since_ms + timeout_ms;
 }
 
 /* A thread in state D may be waiting for memory while it processes a reply, so

@@ -35,6 +35,14 @@ bool caller_truncates(pid_t pid);
  * daemon? If hidden: no. */
 bool caller_is_killed(pid_t pid);
 
+/* Is the process exiting? If hidden: no. */
+bool caller_is_exiting(pid_t pid);
+/* Can caller_is_killed() not examine it? */
+bool caller_is_hidden(pid_t pid);
+/* Has process 1 waited for a lock in the kernel for timeout_ms? Call this about
+ * every 100 ms. *since_ms is 0 at first, and belongs to this function. */
+bool caller_init_is_stuck(uint64_t *since_ms, uint32_t timeout_ms);
+
 /* Is it in fcntl(2) with F_OFD_SETLKW? If hidden: no. */
 bool caller_waits_for_ofd_lock(pid_t pid);
 /* Return the process to which the thread belongs. If hidden: pid. */

@@ -281,6 +281,22 @@ struct handle *handles_opening(struct handles *h, uint64_t ino, pid_t pid)
 	return handle;
 }
 
+void handles_list_mappers(struct handles *h, const struct handle *handle,
+			  struct buffer *processes)
+{
+	const struct handle *any;
+
+	pthread_mutex_lock(&h->lock);
+	LIST_FOREACH (any, &handle->inode->handles, inode_link) {
+		pid_t process = any->process;
+
+		if (any->id != 0 && any->may_map) {
+			buffer_append(processes, &process, sizeof process);
+		}
+	}
+	pthread_mutex_unlock(&h->lock);
+}
+
 bool handle_hides_content(struct handles *h, const struct handle *handle)
 {
 	bool hides;
@@ -489,6 +505,7 @@ struct handle_record {
 	int32_t opener;
 	uint8_t trunc_state, flushes, kind;
 	bool is_dir, is_fresh, is_closed, was_emptied, awaits_undo;
+	int32_t process; /* padding before release 0.4.0 */
 };
 static_assert(sizeof(struct handle_record) == 56, "takeover_state.h, LE3");
 
@@ -523,6 +540,7 @@ void handles_save_locked(struct handles *h, struct handle *handle)
 		.is_closed = handle->is_closed,
 		.was_emptied = handle->was_emptied,
 		.awaits_undo = handle->awaits_undo,
+		.process = handle->process,
 	};
 
 	if (handle->id != 0) {
@@ -608,6 +626,7 @@ static void restore(struct handles *h, const struct handle_record *record,
 	handle->is_closed = record->is_closed;
 	handle->was_emptied = record->was_emptied;
 	handle->awaits_undo = record->awaits_undo;
+	handle->process = record->process;
 	handle->trunc = trunc_of(h->takeover_state, record);
 	handle->trunc_error = ETIMEDOUT;
 	(void)handles_filling(h, record->ino, 0); /* handle.h, H4 */

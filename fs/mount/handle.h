@@ -89,6 +89,8 @@ struct handle {
 	atomic_bool is_write_only;  /* O_WRONLY; not kept in a takeover */
 	atomic_bool is_loss_logged; /* of a lock, or of mapped stores */
 
+	_Atomic pid_t process; /* hard/lock_loss.h, LS2 */
+
 	/* The open(2) that made it may still be in progress
 	 * (truncate_order.h). */
 	pid_t opener;	      /* caller_id() */
@@ -224,6 +226,9 @@ void handle_make_fence_source(struct handles *h, struct handle *handle);
 /* Append the ids of the fence sources of ino, 8 bytes each. */
 void handles_list_fence_sources(struct handles *h, uint64_t ino,
 				struct buffer *ids);
+/* Append the process of each handle that may map the file of this one. */
+void handles_list_mappers(struct handles *h, const struct handle *handle,
+			  struct buffer *processes);
 /* This handle sees an empty file (truncate_state.h). */
 bool handle_hides_content(struct handles *h, const struct handle *handle);
 

@@ -91,6 +91,7 @@ static struct mount *mount_new(const struct mount_config *config)
 	pthread_mutex_init(&m->lock, NULL);
 	pthread_cond_init(&m->idle, NULL);
 	LIST_INIT(&m->in_flight);
+	hard_init(&m->hard);
 	holding_set_limits(HOLDING_LOCK_WAITS,
 			   (struct holding_limits){LIMIT_LOCK_WAITS,
 						   LIMIT_USER_LOCK_WAITS,
@@ -111,6 +112,7 @@ static void mount_free(struct mount *m)
 	page_copies_free(m->copies);
 	kernel_inodes_deinit(&m->inodes);
 	handles_deinit(&m->handles);
+	hard_deinit(&m->hard);
 	pthread_cond_destroy(&m->idle);
 	pthread_mutex_destroy(&m->lock);
 	close(m->wake_fd);
@@ -155,6 +157,7 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	if (inherited != 0) {
 		takeover_resume(m);
 	} else {
+		mount_set_hard(m, config->is_hard);
 		registered_file_start(m);
 	}
 	kv_resume(m->kv);

@@ -3,7 +3,7 @@
  *
  * A request that reads waits for a barrier, and one that changes something is
  * proposed. It is answered when the result is known. No FUSE thread waits for
- * consensus, and every request has a deadline. */
+ * consensus. Every request has a deadline, unless the mount is hard. */
 #ifndef FS_MOUNT_MOUNT_H
 #define FS_MOUNT_MOUNT_H
 
@@ -30,6 +30,7 @@ struct mount_config {
 	/* The kernel names callers in another PID namespace than this one. So
 	 * they all count as unknown (caller.h). */
 	bool has_foreign_pids;
+	bool is_hard; /* at first; see mount_set_hard() */
 	uint32_t timeout_ms;
 	uint32_t session_ms; /* only to tell programs */
 	bool debug;	     /* libfuse's own request log */
@@ -69,6 +70,18 @@ MUST_USE int mount_serve(struct mount *mount);
  * daemon could not tell what has changed in them. Any thread; blocks for at
  * most timeout_ms. */
 void mount_write_back(struct mount *mount);
+
+/* These three may be called on any thread (hard/hard.h). */
+struct mount_waits {
+	bool is_hard;	   /* that is in effect */
+	size_t count;	   /* of the calls that wait for a quorum */
+	uint64_t since_ms; /* when the oldest began */
+};
+void mount_set_hard(struct mount *mount, bool is_hard);
+struct mount_waits mount_get_waits(struct mount *mount);
+/* From now on, calls wait no longer than on a soft mount. */
+void mount_end_waits(struct mount *mount);
+
 /* Make mount_serve() return. Any thread; async-signal-safe. */
 void mount_stop(struct mount *mount);
 void mount_close(struct mount *mount); /* unmounts; answers all requests */

@@ -29,6 +29,7 @@
 #include "fs/mount/cache/kernel_user.h"
 #include "fs/mount/cache/page_copies.h"
 #include "fs/mount/handle.h"
+#include "fs/mount/hard/hard.h"
 #include "fs/mount/lock/locker.h"
 #include "fs/mount/mount.h"
 #include "fs/mount/registrar/registrar.h"
@@ -63,6 +64,7 @@ struct mount {
 	struct repair_wait *repair_wait; /* or NULL */
 	struct locker *locker;
 	struct work locker_work; /* its next tick */
+	struct hard hard;
 	struct registrar *registrar;
 	struct work registrar_work; /* its next tick */
 	char node_name[LIMIT_NODE_NAME_BYTES + 1];

@@ -11,11 +11,16 @@
 #include "fs/mount/cache/invalidate.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/fence/caller_fence.h"
+#include "fs/mount/hard/lock_loss.h"
+#include "fs/mount/hard/patience.h"
+#include "fs/mount/hard/soft_callers.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/read_mode.h"
 #include "fs/mount/takeover/kernel_request.h"
 #include "fs/mount/takeover/repair_wait.h"
+
+enum { ANY_NUMBER = 1 }; /* for a stage of the kind STAGE_PATIENT */
 
 static const enum metric_op kinds[] = {
 	[FUSE_LOOKUP] = METRIC_LOOKUP,
@@ -138,6 +143,8 @@ struct request *request_new(fuse_req_t req)
 	r->pending = served;
 	served = (struct pending){0};
 	r->arrived_ms = clock_ms();
+	r->hard_wait.since_ms = r->arrived_ms;
+	r->opcode = served_header->opcode;
 	r->kind = served_kind;
 	r->epoch = kernel_user_begin(&r->mount->user, r->kind);
 	r->began_ns = metric_begin();
@@ -190,6 +197,7 @@ void request_replied(struct request *r)
 	trace_change(TRACE_REPLIED, r);
 	metric_end(&process_metrics.requests[r->kind], r->began_ns);
 	pending_end(r->mount->config.takeover_state, &r->pending);
+	hard_wait_end(r->mount, &r->hard_wait);
 	kernel_user_end(r->epoch);
 	request_unuse(r);
 }
@@ -199,22 +207,33 @@ void request_replied(struct request *r)
 void request_hurry(struct request *r)
 {
 	uint64_t number = 0;
-	bool is_barrier;
+	enum request_stage_kind kind;
 
+	atomic_store(&r->interrupt.is_hurried, true);
 	pthread_mutex_lock(&r->stage.lock);
 	if (!r->stage.has_ended) {
 		number = r->stage.number;
 	}
-	is_barrier = r->stage.is_barrier;
+	kind = r->stage.kind;
 	pthread_mutex_unlock(&r->stage.lock);
 	if (number == 0) {
 		return;
 	}
-	if (is_barrier) {
+	if (kind == STAGE_BARRIER) {
 		kv_barrier_interrupt(r->mount->kv, number);
-	} else {
+	} else if (kind == STAGE_PROPOSAL) {
 		kv_interrupt(r->mount->kv, number);
 	}
+}
+
+static bool is_ended_by_signal(const struct request *r)
+{
+	pid_t caller = r->interrupt.caller;
+
+	return caller_is_killed(caller) ||
+	       (clock_ms() - r->interrupt.arrived_ms >= SIGNAL_MS &&
+		(!hard_is_on(r->mount) || caller_is_hidden(caller) ||
+		 soft_callers_has(caller)));
 }
 
 /* The kernel reports only the first signal, but a later one may kill the
@@ -227,15 +246,14 @@ static void interrupt_run(struct work *work)
 		request_unuse(r); /* it was answered */
 		return;
 	}
-	if (clock_ms() - r->interrupt.arrived_ms >= SIGNAL_MS ||
-	    caller_is_killed(r->interrupt.caller)) {
+	if (is_ended_by_signal(r)) {
 		request_hurry(r);
 	}
 	workers_submit_later(&r->mount->workers, work);
 }
 
 /* Called by libfuse with the lock of req held (Q4), for each stage again. */
-static void on_interrupt(fuse_req_t req, void *context)
+void request_on_interrupt(fuse_req_t req, void *context)
 {
 	struct request *r = context;
 
@@ -248,7 +266,7 @@ static void on_interrupt(fuse_req_t req, void *context)
 	}
 }
 
-static unsigned stage_begin(struct request *r, bool is_barrier)
+static unsigned stage_begin(struct request *r, enum request_stage_kind kind)
 {
 	unsigned stage;
 
@@ -256,7 +274,7 @@ static unsigned stage_begin(struct request *r, bool is_barrier)
 	pthread_mutex_lock(&r->stage.lock);
 	CHECK(r->stage.has_ended);
 	r->stage.has_ended = false;
-	r->stage.is_barrier = is_barrier;
+	r->stage.kind = kind;
 	r->stage.number = 0;
 	stage = ++r->stage.count;
 	pthread_mutex_unlock(&r->stage.lock);
@@ -274,7 +292,7 @@ static void stage_announce(struct request *r, unsigned stage, uint64_t number)
 		pthread_mutex_lock(&m->lock);
 		LIST_INSERT_HEAD(&m->in_flight, r, stage.link);
 		pthread_mutex_unlock(&m->lock);
-		fuse_req_interrupt_func(r->req, on_interrupt, r);
+		fuse_req_interrupt_func(r->req, request_on_interrupt, r);
 	}
 	pthread_mutex_unlock(&r->stage.lock);
 	request_unuse(r);
@@ -299,13 +317,52 @@ static void stage_end(struct request *r)
 	}
 }
 
+/* --- Pause ---------------------------------------------------------------- */
+
+static void pause_run(struct work *work)
+{
+	struct request *r = CONTAINER_OF(work, struct request, work);
+	int status = patience_of(r);
+
+	stage_end(r);
+	r->resumed(r, status == STATUS_TIMED_OUT ? ETIMEDOUT
+						 : errmap_status(status));
+}
+
+void request_pause(struct request *r, request_next resumed)
+{
+	struct workers *workers = &r->mount->workers;
+
+	r->resumed = resumed;
+	r->work.run = pause_run;
+	stage_announce(r, stage_begin(r, STAGE_PATIENT), ANY_NUMBER);
+	if (clock_ms() < r->arrived_ms + WORKERS_LATER_MS) {
+		workers_submit_soon(workers, &r->work);
+	} else {
+		workers_submit_later(workers, &r->work);
+	}
+}
+
 /* --- Barrier -------------------------------------------------------------- */
+
+static void repeat_barrier(struct request *r, int error)
+{
+	if (error != 0) {
+		r->next(r, error);
+	} else {
+		request_barrier(r, r->reads, r->next);
+	}
+}
 
 static void ready_run(struct work *work)
 {
 	struct request *r = CONTAINER_OF(work, struct request, work);
 
-	r->next(r, r->error);
+	if (r->error == ETIMEDOUT && patience_is_unlimited(r)) {
+		request_pause(r, repeat_barrier);
+	} else {
+		r->next(r, r->error);
+	}
 }
 
 static void on_ready(void *context, int status, bool fell_back)
@@ -327,16 +384,17 @@ void request_barrier(struct request *r, enum kv_reads reads, request_next ready)
 {
 	struct beginning *outer = beginning;
 	struct beginning own = {.r = r};
-	unsigned stage = stage_begin(r, true);
+	unsigned stage = stage_begin(r, STAGE_BARRIER);
 	uint64_t number;
 
 	r->next = ready;
+	r->reads = reads;
 	beginning = &own;
 	number = kv_barrier(r->mount->kv, reads, on_ready, r);
 	beginning = outer;
 	stage_announce(r, stage, number);
 	if (own.arrived) {
-		ready(r, r->error);
+		ready_run(&r->work);
 	}
 }
 
@@ -412,14 +470,64 @@ struct fs_origin request_origin(const struct request *r)
 	return caller_origin(r->mount->node_name, caller->uid, caller->pid);
 }
 
+static void enqueue(struct request *r, const struct fs_op *op)
+{
+	struct mount *m = r->mount;
+	unsigned stage = stage_begin(r, STAGE_PROPOSAL);
+	struct buffer encoded = {0};
+
+	fs_op_encode(op, &encoded);
+	stage_announce(r, stage,
+		       kv_enqueue(m->kv, buffer_bytes(&encoded),
+				  clock_ms() + m->config.timeout_ms, on_done, r,
+				  saved_result_for(r, op)));
+	buffer_deinit(&encoded);
+}
+
+static bool has_lost(void *context)
+{
+	return lock_loss_of_request(context);
+}
+
+static int patience(void *context, bool is_proposed)
+{
+	(void)is_proposed;
+	return patience_of(context);
+}
+
+/* The locker judges the change, so that it can take effect in a later session. */
+static void enqueue_hard(struct request *r, struct fs_op *op, bool is_inherited)
+{
+	unsigned stage = stage_begin(r, STAGE_PATIENT);
+	struct locker_change change = {
+		.saved_result = is_inherited ? &r->pending.record->saved_result
+					     : saved_result_for(r, op),
+		.is_inherited = is_inherited,
+		.has_lost = has_lost,
+		.patience = patience,
+		.done = on_done,
+		.context = r};
+
+	op->fence = 0;
+	fs_op_encode(op, &change.operation);
+	locker_propose(r->mount->locker, &change);
+	stage_announce(r, stage, ANY_NUMBER);
+}
+
+/* Runs and registered files end with their session, on any mount. */
+static bool is_hard(const struct request *r, const struct fs_op *op)
+{
+	return hard_is_on(r->mount) &&
+	       (op->kind < FS_OP_RUN_CHECK || op->kind > FS_OP_UNREGISTER);
+}
+
 void request_propose(struct request *r, const struct fs_op *op,
 		     request_next applied)
 {
+	enum kv_outcome outcome = pending_outcome(r->pending.record, r->size);
+	bool goes_hard = is_hard(r, op);
 	struct mount *m = r->mount;
-	struct buffer encoded = {0};
 	struct fs_op attributed = *op;
-	unsigned stage;
-	uint64_t number;
 
 	if (atomic_load(&m->stopping) || mount_has_left(m)) {
 		applied(r, ENOTCONN);
@@ -429,7 +537,9 @@ void request_propose(struct request *r, const struct fs_op *op,
 	r->proposal.event_key =
 		r->proposal.bypasses_kernel ? 0 : inotify_event_key(op);
 	r->proposal.index = kv_applied(m->kv);
-	if (pending_outcome(r->pending.record, r->size) != KV_NOT_APPLIED) {
+	if (outcome == KV_APPLIED ||
+	    (outcome == KV_UNKNOWN &&
+	     (!goes_hard || r->order.has_lost_truncation))) {
 		conclude_from_saved_result(r);
 		return;
 	}
@@ -441,17 +551,17 @@ void request_propose(struct request *r, const struct fs_op *op,
 	} else {
 		close_queue_load(m->closes, r, &attributed);
 	}
-	fs_op_encode(&attributed, &encoded);
-	stage = stage_begin(r, false);
 	has_enqueued = is_serving;
-	number = kv_enqueue(m->kv, buffer_bytes(&encoded),
-			    clock_ms() + m->config.timeout_ms, on_done, r,
-			    saved_result_for(r, op));
+	request_use(r); /* keeps the mount */
+	if (goes_hard) {
+		enqueue_hard(r, &attributed, outcome == KV_UNKNOWN);
+	} else {
+		enqueue(r, &attributed);
+	}
 	if (!is_serving) {
 		kv_wake(m->kv);
 	}
-	stage_announce(r, stage, number);
-	buffer_deinit(&encoded);
+	request_unuse(r);
 }
 
 /* --- Invalidation --------------------------------------------------------- */

@@ -2,7 +2,7 @@
 /* request.h - one request from the kernel, until its reply.
  *
  * A handler creates the request and sends it through one or more stages: a
- * barrier, a proposal, a wait for truncations (truncate_order.h) or a drop of
+ * barrier, a proposal, a pause, a wait for truncations (truncate_order.h) or a drop of
  * pages. A request is in one stage at a time. When that ends, it calls the
  * continuation of the request. After the last one, the handler sends exactly
  * one reply.
@@ -15,7 +15,8 @@
  *       waiting, and the caller handles the signal after the answer. There are
  *       two exceptions: no answer has come after SIGNAL_MS, or the signal will
  *       kill the caller, so that nobody will see the answer. In both cases kv
- *       cuts this stage and all later ones short.
+ *       cuts this stage and all later ones short. On a hard mount the first
+ *       exception applies only to a caller that cannot be examined.
  *   Q4  A barrier or proposal is registered with libfuse for interrupts once
  *       its number in kv is known. That is done under stage.lock, and only if
  *       the stage has not ended. It is unregistered without that lock, before
@@ -36,12 +37,18 @@ struct request;
  * errno. */
 typedef void (*request_next)(struct request *r, int error);
 
-/* The current barrier or proposal (Q4). */
+enum request_stage_kind {
+	STAGE_BARRIER,
+	STAGE_PROPOSAL,
+	STAGE_PATIENT, /* it has no number in kv, and asks patience_of() */
+};
+
+/* The current barrier, proposal or pause (Q4). */
 struct request_stage {
 	pthread_mutex_t lock; /* protects the fields up to `number` */
 	unsigned count;	      /* of these stages so far */
 	bool has_ended;
-	bool is_barrier;
+	enum request_stage_kind kind;
 	bool is_registered;	  /* with libfuse, and in mount.in_flight */
 	uint64_t number;	  /* kv's; 0: not known yet */
 	LIST_ENTRY(request) link; /* in mount.in_flight */
@@ -50,6 +57,7 @@ struct request_stage {
 /* The first signal that the caller got (Q3). */
 struct request_interrupt {
 	atomic_bool has_arrived;
+	atomic_bool is_hurried; /* by request_hurry() */
 	uint64_t arrived_ms;
 	pid_t caller;
 	struct work work; /* examines the caller until the reply */
@@ -73,6 +81,9 @@ struct request_order {
 	bool has_tried; /* it has had the truncation of its handle sent once */
 	bool carries;	/* this write includes the truncation of its handle */
 	bool has_adopted; /* that truncation came from another handle */
+	/* An earlier daemon has proposed it with a truncation that it no longer
+	 * carries, so it must not be proposed again. */
+	bool has_lost_truncation;
 };
 
 struct request {
@@ -81,6 +92,7 @@ struct request {
 	struct pending pending;
 	atomic_int users;
 	uint64_t arrived_ms;
+	uint32_t opcode;
 	enum metric_op kind;
 	uint64_t began_ns;  /* for the metric of its kind */
 	atomic_uint *epoch; /* kernel_user_begin() */
@@ -90,6 +102,10 @@ struct request {
 	struct work work;	     /* to continue on a worker */
 	STAILQ_ENTRY(request) queue; /* it waits in one queue at a time */
 	struct request_stage stage;
+	enum kv_reads reads;	    /* of the last barrier */
+	request_next resumed;	    /* after a pause */
+	struct hard_wait hard_wait; /* hard/patience.h */
+	uint64_t looked_ms;	    /* when that last examined the caller */
 	struct request_interrupt interrupt;
 	struct request_proposal proposal;
 	struct request_order order;
@@ -107,6 +123,7 @@ struct request {
 	uint64_t offset;
 	size_t size;
 	struct handle *handle;
+	struct handle *source; /* of a copy */
 	struct fuse_file_info fi;
 	struct fs_op op;
 	struct buffer text; /* owns what op points to, if r has to wait */
@@ -185,6 +202,11 @@ void request_invalidate_pages(struct request *r, request_next dropped);
 void request_drop_pages(struct request *r, uint64_t ino, uint64_t version,
 			request_next dropped);
 
+/* On a hard mount: call resumed(r, 0) in a moment, so that it can try again. If r
+ * has no patience left, it gets EINTR or ETIMEDOUT instead. r->next stays. */
+void request_pause(struct request *r, request_next resumed);
+/* A callback for fuse_req_interrupt_func() that applies Q3; context: r. */
+void request_on_interrupt(fuse_req_t req, void *context);
 /* Tell kv to end the current stage of r soon. Any thread. */
 void request_hurry(struct request *r);
 void request_use(struct request *r);

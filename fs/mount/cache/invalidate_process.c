@@ -20,6 +20,7 @@ struct order {
 
 static struct subprocess processes[INVALIDATE_PROCESSES];
 static size_t process_count;
+static atomic_bool is_abandoned;
 
 /* --- The notifications ---------------------------------------------------- */
 
@@ -92,8 +93,16 @@ void invalidate_process_start(void)
 
 void invalidate_process_stop(void)
 {
-	while (process_count > 0) {
+	while (process_count > 0 && !is_abandoned) {
 		subprocess_stop(&processes[--process_count]);
+	}
+}
+
+void invalidate_process_abandon(void)
+{
+	is_abandoned = true;
+	for (size_t i = 0; i < process_count; i++) {
+		(void)shutdown(processes[i].socket, SHUT_RDWR);
 	}
 }
 
@@ -114,7 +123,7 @@ static int send_order(int device, struct order order)
 	    recv(processes[own].socket, &rc, sizeof rc, 0) > 0) {
 		return rc;
 	}
-	return carry_out(device, order);
+	return is_abandoned ? -ENOTCONN : carry_out(device, order);
 }
 
 int invalidate_process_drop(int device, uint64_t ino)

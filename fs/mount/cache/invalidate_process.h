@@ -18,6 +18,9 @@ enum { INVALIDATE_PROCESSES = 2 };
 /* Start the processes. Call it once, before any thread is started. */
 void invalidate_process_start(void);
 void invalidate_process_stop(void); /* if they were started */
+/* The mount belongs to the next daemon. Calls in progress, and later ones, return
+ * -ENOTCONN. Nobody waits for the processes, which exit by themselves. */
+void invalidate_process_abandon(void);
 
 /* Both block, and return 0 or a negative errno. device: /dev/fuse. At most
  * INVALIDATE_PROCESSES threads ever call them. */

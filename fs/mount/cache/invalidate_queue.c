@@ -253,12 +253,14 @@ void invalidate_queue_on_notification(void *context, uint64_t index,
 	}
 }
 
-void invalidate_queue_pause(struct invalidate_queue *q)
+void invalidate_queue_pause(struct invalidate_queue *q, uint32_t timeout_ms)
 {
+	uint64_t until_ms = clock_ms() + timeout_ms;
+
 	pthread_mutex_lock(&q->lock);
 	q->is_paused = true;
-	while (!STAILQ_EMPTY(&q->running)) {
-		pthread_cond_wait(&q->ended, &q->lock);
+	while (!STAILQ_EMPTY(&q->running) && clock_ms() < until_ms) {
+		wait_at_most(&q->ended, &q->lock, timeout_ms / 10 + 1);
 	}
 	pthread_mutex_unlock(&q->lock);
 }

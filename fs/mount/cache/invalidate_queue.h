@@ -72,8 +72,9 @@ void invalidate_queue_await(struct invalidate_queue *q, uint32_t timeout_ms);
 void invalidate_queue_on_notification(void *context, uint64_t index,
 				      struct bytes notification);
 /* Begin no further drop until invalidate_queue_stop(), and wait for those that
- * have begun. Requests must still be answered until it returns. */
-void invalidate_queue_pause(struct invalidate_queue *q);
+ * have begun, for at most timeout_ms.
+ * Requests must still be answered until it returns. */
+void invalidate_queue_pause(struct invalidate_queue *q, uint32_t timeout_ms);
 /* Carry out what is queued, then stop the threads. Blocks, and requests must
  * still be answered until it returns. Later drops are ignored, because the
  * mount ends. */

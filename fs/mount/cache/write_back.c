@@ -7,6 +7,7 @@
 #include "base/log_limit.h"
 #include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/fence/handle_fence.h"
+#include "fs/mount/hard/patience.h"
 #include "fs/mount/ops/truncate_order.h"
 
 /* A request takes one or more patches. r->text has the pages, r->size counts
@@ -27,6 +28,9 @@ static void finish(struct request *r, int error)
 				       : NULL;
 
 	handle_fence_end_write_back(&r->mount->handles, r);
+	if (error != 0 && error != EIO && hard_is_on(r->mount)) {
+		locker_lose(r->mount->locker, r->ino);
+	}
 	if (error != 0) {
 		/* The pages have bytes that the file lacks. */
 		invalidate_queue_add(&r->mount->invalidations, r->ino);
@@ -64,11 +68,12 @@ static void patch_applied(struct request *r, int error)
 
 /* A condition that has failed is tried again if the change was one of this
  * mount. */
-static bool is_hopeless(const struct request *r)
+static bool is_hopeless(struct request *r)
 {
 	return r->write_back.refused_version != 0 &&
 	       (r->op.version <= r->write_back.refused_version ||
-		clock_ms() > r->arrived_ms + r->mount->config.timeout_ms);
+		(clock_ms() > r->arrived_ms + r->mount->config.timeout_ms &&
+		 !patience_is_unlimited(r)));
 }
 
 static void propose(struct request *r, const struct buffer *data)

@@ -6,6 +6,7 @@
 #include "base/log_limit.h"
 #include "fs/mount/fence/enrollments.h"
 #include "fs/mount/fence/handle_fence.h"
+#include "fs/mount/hard/lock_loss.h"
 #include "fs/mount/ioctl/dispatch.h"
 #include "fs/status/holdings.h"
 
@@ -151,6 +152,7 @@ static int keep(struct request *r, struct handle *handle,
 
 int caller_fence_defer_truncation(struct request *r, struct handle *handle)
 {
+	lock_loss_remember(r, handle);
 	return keep(r, handle, HANDLE_FENCE_TRUNCATION);
 }
 
@@ -170,6 +172,9 @@ int caller_fence_expect_stores(struct request *r)
 	struct mount *m = r->mount;
 	int error;
 
+	if (r->handle->may_map) {
+		lock_loss_remember(r, r->handle);
+	}
 	if (!may_store_data(r)) {
 		return 0;
 	}

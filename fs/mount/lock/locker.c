@@ -16,6 +16,7 @@ struct holder_record {
 	uint64_t ino, handle, owner, fence;
 	uint32_t pid;
 	bool is_flock, may_hold, fences_process;
+	uint8_t is_lost; /* padding before release 0.4.0 */
 };
 static_assert(sizeof(struct holder_record) == 40, "takeover_state.h, LE3");
 
@@ -26,7 +27,7 @@ struct unlock_record {
 };
 static_assert(sizeof(struct unlock_record) == 56, "takeover_state.h, LE3");
 
-static void holder_save(struct lock_file *f, struct holder *h)
+void holder_save(struct lock_file *f, struct holder *h)
 {
 	struct holder_record record = {
 		.ino = f->ino,
@@ -37,6 +38,7 @@ static void holder_save(struct lock_file *f, struct holder *h)
 		.is_flock = h->is_flock,
 		.may_hold = h->may_hold || h->commands > 0,
 		.fences_process = h->fences_process,
+		.is_lost = h->is_lost || h->is_claimed,
 	};
 
 	takeover_state_put(f->locker->config.takeover_state,
@@ -119,6 +121,8 @@ static struct holder *holders_closing(struct lock_file *f, uint64_t handle,
 	LIST_FOREACH (h, &f->holders, link) {
 		if (h->handle == handle) {
 			h->closing_ms = until_ms;
+			h->released_ms =
+				until_ms == UINT64_MAX ? clock_ms() : 0;
 			found = h;
 		}
 	}
@@ -197,12 +201,14 @@ void holders_update(struct lock_file *f, const struct lock_command *c,
 			if (!result->holds &&
 			    (h->fence == result->session || ends_loss(h, c))) {
 				h->fence = 0;
+				holder_set_lost(f->locker, h, false);
 				holder_save(f, h); /* before c's record goes */
 			}
 		} else if (c->kind == COMMAND_RELEASE &&
 			   h->handle == c->lock.handle) {
 			h->may_hold = false;
 			h->fence = 0;
+			holder_set_lost(f->locker, h, false);
 		}
 	}
 }
@@ -217,6 +223,7 @@ static void holders_sweep(struct lock_file *f)
 
 		next = LIST_NEXT(h, link);
 		if (h->commands == 0 && (!is_needed || f->locker->is_stopped)) {
+			holder_set_lost(f->locker, h, false);
 			LIST_REMOVE(h, link);
 			takeover_state_remove(f->locker->config.takeover_state,
 					      TAKEOVER_STATE_HOLDERS, h->slot);
@@ -229,7 +236,7 @@ static void holders_sweep(struct lock_file *f)
 
 /* --- Files; the mutex is held --------------------------------------------- */
 
-static struct lock_file *file_find(struct locker *l, uint64_t ino)
+struct lock_file *lock_file_find(struct locker *l, uint64_t ino)
 {
 	struct lock_file *f;
 
@@ -240,7 +247,7 @@ static struct lock_file *file_find(struct locker *l, uint64_t ino)
 /* Return the file; it is added if necessary. */
 static struct lock_file *file_get(struct locker *l, uint64_t ino)
 {
-	struct lock_file *f = file_find(l, ino);
+	struct lock_file *f = lock_file_find(l, ino);
 
 	if (f == NULL) {
 		f = mem_zalloc(sizeof *f);
@@ -254,6 +261,14 @@ static struct lock_file *file_get(struct locker *l, uint64_t ino)
 	return f;
 }
 
+void locker_want_tick(struct locker *l)
+{
+	if (!l->is_tick_due && !l->is_stopped) {
+		l->is_tick_due = true;
+		l->config.wake(l->config.context);
+	}
+}
+
 static void set_ticking(struct lock_file *f, bool is_ticking)
 {
 	struct locker *l = f->locker;
@@ -264,14 +279,12 @@ static void set_ticking(struct lock_file *f, bool is_ticking)
 		LIST_REMOVE(f, ticking_link);
 	}
 	f->is_ticking = is_ticking;
-	if (is_ticking && !l->is_tick_due && !l->is_stopped) {
-		l->is_tick_due = true;
-		l->config.wake(l->config.context);
+	if (is_ticking) {
+		locker_want_tick(l);
 	}
 }
 
-/* This frees the file if nothing is left of it. */
-static void advance(struct lock_file *f)
+void lock_file_advance(struct lock_file *f)
 {
 	commands_advance(f);
 	holders_sweep(f);
@@ -290,7 +303,7 @@ static void advance_all(struct locker *l)
 
 	HASH_ITER (hh, l->files, f, next) {
 		f->has_changed = true;
-		advance(f);
+		lock_file_advance(f);
 	}
 }
 
@@ -300,30 +313,40 @@ static void on_done(void *context, int status, struct bytes encoded);
 
 /* All proposals get the same time and are never interrupted, so kv gives them
  * up in order. A late copy of one is then ignored after the next one
- * (kv/propose.h), and cannot overtake its own withdrawal. */
+ * (kv/propose.h), and cannot overtake its own withdrawal. On a hard mount an
+ * older change may still wait, so there they are never given up. */
 static void propose(struct lock_file *f)
 {
 	const struct locker_config *config = &f->locker->config;
 	struct buffer operation = f->operation;
+	struct kv *kv = config->kv;
 
 	f->operation = (struct buffer){0};
-	(void)kv_propose(config->kv, buffer_bytes(&operation),
-			 clock_ms() + config->timeout_ms, on_done, f);
+	if (f->session == 0) {
+		(void)kv_propose(kv, buffer_bytes(&operation),
+				 clock_ms() + config->timeout_ms, on_done, f);
+	} else {
+		(void)kv_enqueue_in(kv, f->session, buffer_bytes(&operation),
+				    KV_NO_DEADLINE, on_done, f, NULL);
+		kv_wake(kv);
+	}
 	buffer_deinit(&operation);
 }
 
-/* Unlock the mutex and carry out what was collected under it. */
-static void unlock_and_act(struct locker *l)
+void locker_unlock_and_act(struct locker *l)
 {
 	struct call_queue answers = STAILQ_HEAD_INITIALIZER(answers);
 	struct file_queue proposing = STAILQ_HEAD_INITIALIZER(proposing);
+	struct reclaim_queue reclaiming = STAILQ_HEAD_INITIALIZER(reclaiming);
 	bool is_unused = l->users == 0;
 	struct locker_call *call;
 	struct lock_file *f;
 
 	STAILQ_CONCAT(&answers, &l->answers);
 	STAILQ_CONCAT(&proposing, &l->proposing);
+	STAILQ_CONCAT(&reclaiming, &l->reclaiming);
 	pthread_mutex_unlock(&l->mutex);
+	reclaim_propose_all(&reclaiming);
 	while ((f = STAILQ_FIRST(&proposing)) != NULL) {
 		STAILQ_REMOVE_HEAD(&proposing, proposing_link);
 		propose(f);
@@ -346,8 +369,16 @@ static void on_done(void *context, int status, struct bytes encoded)
 	pthread_mutex_lock(&l->mutex);
 	l->users--;
 	command_done(f, status, encoded);
-	advance(f);
-	unlock_and_act(l);
+	lock_file_advance(f);
+	locker_unlock_and_act(l);
+}
+
+/* The end of a session changes its locks, so a notification reports it. */
+static void watch_session(struct locker *l)
+{
+	if (l->is_hard && l->files != NULL) {
+		locker_want_tick(l);
+	}
 }
 
 static void on_notification(void *context, uint64_t index, struct bytes encoded)
@@ -358,19 +389,21 @@ static void on_notification(void *context, uint64_t index, struct bytes encoded)
 	(void)index;
 	if (encoded.size == 0) {
 		pthread_mutex_lock(&l->mutex);
+		watch_session(l);
 		advance_all(l);
-		unlock_and_act(l);
+		locker_unlock_and_act(l);
 	} else if (fs_notification_decode(encoded, &notification) == 0 &&
 		   notification.kind == FS_NOTIFICATION_LOCKS) {
 		struct lock_file *f;
 
 		pthread_mutex_lock(&l->mutex);
-		f = file_find(l, notification.ino);
+		f = lock_file_find(l, notification.ino);
 		if (f != NULL) {
+			watch_session(l);
 			f->has_changed = true;
-			advance(f);
+			lock_file_advance(f);
 		}
-		unlock_and_act(l);
+		locker_unlock_and_act(l);
 	}
 }
 
@@ -385,6 +418,8 @@ struct locker *locker_new(const struct locker_config *config)
 	pthread_mutex_init(&l->mutex, NULL);
 	STAILQ_INIT(&l->answers);
 	STAILQ_INIT(&l->proposing);
+	STAILQ_INIT(&l->reclaiming);
+	TAILQ_INIT(&l->changes);
 	kv_watch(config->kv, on_notification, l);
 	return l;
 }
@@ -401,6 +436,10 @@ static struct holder *restore_holder(struct lock_file *f,
 	h->pid = record->pid;
 	h->may_hold = record->may_hold;
 	h->fences_process = record->fences_process;
+	if (record->is_lost != 0 && h->fence != 0 && f->locker->is_hard &&
+	    h->fence != kv_session(f->locker->config.kv)) {
+		holder_set_lost(f->locker, h, true);
+	}
 	return h;
 }
 
@@ -448,9 +487,14 @@ static void release_closed(struct locker *l,
 
 	for (struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
 		LIST_FOREACH (h, &f->holders, link) {
+			if (h->is_lost && h->may_hold) {
+				holder_free_locks(f,
+						  h); /* it may be reclaimed */
+			}
 			if (h->slot != 0 &&
 			    !is_open(l->config.context, h->handle)) {
 				h->closing_ms = UINT64_MAX;
+				h->released_ms = UINT64_MAX; /* unknown */
 				(void)command_add(f, COMMAND_RELEASE, h, NULL);
 			}
 		}
@@ -463,8 +507,25 @@ void locker_resume(struct locker *l,
 	pthread_mutex_lock(&l->mutex);
 	restore(l);
 	release_closed(l, is_open);
+	l->settled_session = 0;
+	watch_session(l);
 	advance_all(l);
-	unlock_and_act(l);
+	locker_unlock_and_act(l);
+}
+
+void locker_set_hard(struct locker *l, bool is_hard)
+{
+	pthread_mutex_lock(&l->mutex);
+	if (l->is_hard != is_hard) {
+		l->is_hard = is_hard;
+		l->settled_session = 0;
+		reclaim_lose_dormant(l);
+		watch_session(l);
+	}
+	if (!is_hard) {
+		reclaim_keep_sessions(l, 0);
+	}
+	pthread_mutex_unlock(&l->mutex);
 }
 
 void locker_stop(struct locker *l)
@@ -473,14 +534,15 @@ void locker_stop(struct locker *l)
 	pthread_mutex_lock(&l->mutex);
 	l->is_stopped = true;
 	advance_all(l);
-	unlock_and_act(l);
+	locker_unlock_and_act(l);
+	changes_advance(l);
 }
 
 void locker_free(struct locker *l)
 {
 	pthread_mutex_lock(&l->mutex);
 	l->users--;
-	unlock_and_act(l);
+	locker_unlock_and_act(l);
 }
 
 void locker_tick(struct locker *l)
@@ -489,13 +551,20 @@ void locker_tick(struct locker *l)
 
 	pthread_mutex_lock(&l->mutex);
 	l->is_tick_due = false;
+	pthread_mutex_unlock(&l->mutex);
+	changes_advance(l);
+	pthread_mutex_lock(&l->mutex);
+	if (l->is_hard &&
+	    kv_session_has_ended(l->config.kv, reclaim_settled_session(l))) {
+		watch_session(l);
+	}
 	for (struct lock_file *f = LIST_FIRST(&l->ticking); f != NULL;
 	     f = next) {
 		next = LIST_NEXT(f, ticking_link);
 		f->has_failed = false;
-		advance(f);
+		lock_file_advance(f);
 	}
-	unlock_and_act(l);
+	locker_unlock_and_act(l);
 }
 
 /* --- Calls ---------------------------------------------------------------- */
@@ -518,8 +587,8 @@ void locker_set(struct locker *l, struct locker_call *call)
 	} else {
 		STAILQ_INSERT_TAIL(&l->answers, call, link);
 	}
-	advance(f);
-	unlock_and_act(l);
+	lock_file_advance(f);
+	locker_unlock_and_act(l);
 }
 
 void locker_test(struct locker *l, struct locker_call *call)
@@ -529,8 +598,8 @@ void locker_test(struct locker *l, struct locker_call *call)
 	pthread_mutex_lock(&l->mutex);
 	f = file_get(l, call->ino);
 	command_add(f, COMMAND_TEST, NULL, call);
-	advance(f);
-	unlock_and_act(l);
+	lock_file_advance(f);
+	locker_unlock_and_act(l);
 }
 
 void locker_interrupt(struct locker *l, struct locker_call *call)
@@ -541,7 +610,7 @@ void locker_interrupt(struct locker *l, struct locker_call *call)
 	if (call->interrupted_ms == 0) {
 		call->interrupted_ms = clock_ms();
 	}
-	f = file_find(l, call->ino);
+	f = lock_file_find(l, call->ino);
 	if (f != NULL) {
 		set_ticking(f, true);
 	}
@@ -555,7 +624,7 @@ bool locker_closing(struct locker *l, uint64_t ino, uint64_t handle,
 	bool may_hold = false;
 
 	pthread_mutex_lock(&l->mutex);
-	f = file_find(l, ino);
+	f = lock_file_find(l, ino);
 	if (f != NULL) {
 		(void)holders_closing(f, handle, clock_ms() + RELEASE_MS);
 		may_hold = holder_to_unlock(f, &(struct fs_lock){
@@ -565,19 +634,36 @@ bool locker_closing(struct locker *l, uint64_t ino, uint64_t handle,
 	return may_hold;
 }
 
+void locker_closed(struct locker *l, uint64_t ino, uint64_t owner)
+{
+	struct lock_file *f;
+	struct holder *holder;
+
+	pthread_mutex_lock(&l->mutex);
+	f = lock_file_find(l, ino);
+	holder = f != NULL ? holder_to_unlock(f,
+					      &(struct fs_lock){.owner = owner})
+			   : NULL;
+	if (holder != NULL) {
+		holder_free_locks(f, holder);
+		lock_file_advance(f);
+	}
+	locker_unlock_and_act(l);
+}
+
 void locker_release(struct locker *l, uint64_t ino, uint64_t handle)
 {
 	struct lock_file *f;
 	struct holder *holder;
 
 	pthread_mutex_lock(&l->mutex);
-	f = file_find(l, ino);
+	f = lock_file_find(l, ino);
 	holder = f != NULL ? holders_closing(f, handle, UINT64_MAX) : NULL;
 	if (holder != NULL) {
 		command_add(f, COMMAND_RELEASE, holder, NULL);
-		advance(f);
+		lock_file_advance(f);
 	}
-	unlock_and_act(l);
+	locker_unlock_and_act(l);
 }
 
 /* --- Fences --------------------------------------------------------------- */
@@ -589,7 +675,7 @@ uint64_t locker_fence(struct locker *l, uint64_t ino, uint64_t handle)
 	uint64_t fence;
 
 	pthread_mutex_lock(&l->mutex);
-	f = file_find(l, ino);
+	f = lock_file_find(l, ino);
 	h = f != NULL ? fenced_holder(f, handle) : NULL;
 	fence = h != NULL ? h->fence : 0;
 	pthread_mutex_unlock(&l->mutex);
@@ -598,16 +684,22 @@ uint64_t locker_fence(struct locker *l, uint64_t ino, uint64_t handle)
 
 /* No lock has this owner, so no unlock takes the fence away. */
 void locker_set_fence(struct locker *l, uint64_t ino, uint64_t handle,
-		      uint64_t fence)
+		      uint64_t fence, uint32_t pid)
 {
 	struct lock_file *f;
+	struct holder *h;
 
 	pthread_mutex_lock(&l->mutex);
 	f = file_get(l, ino);
-	holder_of(f, &(struct fs_lock){.handle = handle, .owner = ~handle})
-		->fence = fence;
-	advance(f);
-	unlock_and_act(l);
+	h = holder_of(f, &(struct fs_lock){.handle = handle, .owner = ~handle});
+	h->fence = fence;
+	h->pid = pid;
+	if (fence != l->settled_session) {
+		l->settled_session = 0; /* it is dormant or lost */
+		watch_session(l);
+	}
+	lock_file_advance(f);
+	locker_unlock_and_act(l);
 }
 
 bool locker_fences_processes(struct locker *l, uint64_t ino)
@@ -616,7 +708,7 @@ bool locker_fences_processes(struct locker *l, uint64_t ino)
 	const struct holder *h;
 
 	pthread_mutex_lock(&l->mutex);
-	f = file_find(l, ino);
+	f = lock_file_find(l, ino);
 	h = f != NULL ? LIST_FIRST(&f->holders) : NULL;
 	while (h != NULL && !h->fences_process) {
 		h = LIST_NEXT(h, link);

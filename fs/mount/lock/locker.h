@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* locker.h - takes and frees locks (fs/tree/lock/lock.h) for the programs of a
- * node.
+ * node, and keeps their changes from outliving their locks.
  *
  * It knows nothing of FUSE, so the simulator runs it too.
  *
@@ -12,7 +12,7 @@
  *        way.
  *   LC4  Once a request waits, neither a lost quorum nor the end of the session
  *        fails it. It is proposed again in the next session. Every other call
- *        is answered within timeout_ms.
+ *        is answered within timeout_ms, unless it has patience().
  *   LC5  A handle that holds a lock has a fence: the session of that lock. If
  *        that session ends, the fence stays until the handle is released, or
  *        until an unlock ends it (LC7).
@@ -23,6 +23,16 @@
  *        unlocks the whole file, the fence ends, because SQLite then checks its
  *        cache under its next lock. The unlock of a close does not count: it
  *        may come from any descriptor of the file.
+ *
+ * On a hard mount, these hold as well:
+ *
+ *   LC8  In each new session, the dormant locks of a process are reclaimed
+ *        together (fs/tree/lock/dormant.h). Their fences become that session, or
+ *        they are all lost. Nothing else is proposed until that is decided.
+ *   LC9  A lost lock never comes back. It counts as lost for as long as LC5 keeps
+ *        its fence.
+ *   LC10 A change is judged anew for each session, and takes effect only in the
+ *        one for which it was judged. Those that wait go before all unlocks.
  *
  * Any thread may call any function, and none blocks. The level of locks must be
  * in force (FS_LEVEL_POSIX). */
@@ -61,11 +71,31 @@ struct locker_call {
 	/* A lock of another node that is in the way may belong to a file that
 	 * was just closed, so wait a moment for its release. */
 	bool expects_release;
+	/* As in struct locker_change, for a request that lacks a quorum. NULL:
+	 * it waits for at most timeout_ms. */
+	int (*patience)(struct locker_call *call);
 	void (*done)(struct locker_call *call);
 	int error; /* 0 or a positive errno, of lock.h or errmap.h */
 	bool is_refused_remotely; /* EAGAIN, because of another node */
 	uint64_t interrupted_ms;  /* 0: it is not */
 	STAILQ_ENTRY(locker_call) link;
+};
+
+/* A change of the tree on a hard mount. Each callback gets `context`. */
+struct locker_change {
+	struct buffer operation; /* given; it needs no fs_op.fence */
+	struct kv_saved_result *saved_result; /* as for kv_enqueue() */
+	/* An earlier daemon has proposed it, and has left saved_result
+	 * KV_UNKNOWN. */
+	bool is_inherited;
+	/* Has its caller lost a lock? This may call the locker. */
+	bool (*has_lost)(void *context);
+	/* Return 0 to go on waiting, STATUS_TIMED_OUT or STATUS_INTERRUPTED. It is
+	 * called at each tick, under the mutex. is_proposed: kv has the change. */
+	int (*patience)(void *context, bool is_proposed);
+	/* STATUS_IO: has_lost() was true. STATUS_FULL: LIMIT_WAITING_BYTES. */
+	kv_done done;
+	void *context;
 };
 
 struct locker *locker_new(const struct locker_config *config);
@@ -74,6 +104,10 @@ struct locker *locker_new(const struct locker_config *config);
  * config.context. */
 void locker_resume(struct locker *l,
 		   bool (*is_open)(void *context, uint64_t handle));
+/* Make the mount hard, which needs FS_LEVEL_HARD_MOUNTS, or soft. Locks whose
+ * session has ended by now are lost, because programs may have been told so. So
+ * dormant locks survive a takeover only if this precedes locker_resume(). */
+void locker_set_hard(struct locker *l, bool is_hard);
 /* Answer all calls, and later ones, with ENOTCONN. No callback of the config is
  * called after this. What is still held ends with the session. */
 void locker_stop(struct locker *l);
@@ -94,14 +128,28 @@ void locker_interrupt(struct locker *l, struct locker_call *call);
  * have record locks on the file, which the caller must then unlock. */
 bool locker_closing(struct locker *l, uint64_t ino, uint64_t handle,
 		    uint64_t owner);
+/* The same for a close that was answered without a daemon. This unlocks. */
+void locker_closed(struct locker *l, uint64_t ino, uint64_t owner);
 /* The last descriptor of the handle is closed: free its locks. */
 void locker_release(struct locker *l, uint64_t ino, uint64_t handle);
 
+/* Propose a change (LC10). The struct is copied. kv_drive() or kv_wake() must
+ * follow, as after kv_enqueue(). */
+void locker_propose(struct locker *l, const struct locker_change *change);
+bool locker_has_losses(struct locker *l); /* is any lock lost (LC9)? */
+/* Is a lock of this handle lost? */
+bool locker_has_lost(struct locker *l, uint64_t ino, uint64_t handle);
+/* Is a lock of this process lost whose handle was still open at since_ms? */
+bool locker_process_has_lost(struct locker *l, uint32_t pid, uint64_t since_ms);
+/* Free this node's locks on the file, and count them as lost. */
+void locker_lose(struct locker *l, uint64_t ino);
+
 /* Return the fence of a handle, for fs_op.fence; 0: it has none. */
 uint64_t locker_fence(struct locker *l, uint64_t ino, uint64_t handle);
-/* Give a handle this fence until it is released, although it has no lock. */
+/* Give a handle this fence until it is released, although it has no lock. It
+ * comes back with the locks of the process `pid`. */
 void locker_set_fence(struct locker *l, uint64_t ino, uint64_t handle,
-		      uint64_t fence);
+		      uint64_t fence, uint32_t pid);
 /* Return the oldest fence of the locks that a process has taken with
  * fences_process, on ino or, if that is 0, on any file; 0: there is none. */
 uint64_t locker_fence_of_process(struct locker *l, uint32_t pid, uint64_t ino);

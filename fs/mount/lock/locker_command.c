@@ -75,8 +75,8 @@ static void grant(struct lock_file *f, struct lock_command *c)
 {
 	if (c->call->fences_process) {
 		c->holder->fences_process = true;
-		c->holder->pid = c->lock.pid;
 	}
+	c->holder->pid = c->lock.pid;
 	c->holder->may_hold = true;
 	if (c->holder->fence == 0 && !c->call->sets_no_fence) {
 		c->holder->fence = c->lock.session;
@@ -113,13 +113,36 @@ static bool repeats_unlock(struct lock_command *c)
 	       before->lock.last == c->lock.last;
 }
 
+/* A wait for the lock of another owner ends at any signal. */
+static bool is_patient(struct lock_command *c)
+{
+	return c->kind == COMMAND_ACQUIRE && !c->has_waited &&
+	       c->call != NULL && c->call->patience != NULL &&
+	       c->call->patience(c->call) == 0;
+}
+
+/* The proposals of a hard mount do not fail early when there is no leader, so
+ * its calls must. */
+static bool is_late(const struct lock_file *f, const struct lock_command *c,
+		    uint64_t now_ms)
+{
+	const struct locker *l = f->locker;
+	uint64_t deadline_ms = c->began_ms + l->config.timeout_ms;
+
+	return now_ms >= (l->is_hard && c->call != NULL
+				  ? kv_deadline(l->config.kv, deadline_ms)
+				  : deadline_ms);
+}
+
 static void expire(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 {
+	if (is_patient(c)) {
+		return;
+	}
 	if (c->call != NULL && c->call->interrupted_ms != 0 &&
 	    now_ms >= c->call->interrupted_ms + INTERRUPT_MS) {
 		give_up(f, c, EINTR);
-	} else if (!c->has_waited &&
-		   now_ms >= c->began_ms + f->locker->config.timeout_ms) {
+	} else if (!c->has_waited && is_late(f, c, now_ms)) {
 		give_up(f, c, c == f->proposed ? ETIMEDOUT : EROFS);
 	}
 	if (c->call != NULL || c == f->proposed) {
@@ -176,6 +199,10 @@ static void propose_next(struct lock_file *f)
 	if (c->lock.type != FS_EXCLUSIVE && c->holder->may_hold &&
 	    l->config.holds_back(l->config.context, c->began_ms)) {
 		return;
+	}
+	f->session = l->is_hard ? reclaim_settled_session(l) : 0;
+	if (l->is_hard && (f->session == 0 || l->parked_count > 0)) {
+		return; /* locker.h, LC8 and LC10 */
 	}
 	f->proposed = c;
 	if (c->lock.flags & FS_LOCK_RUN) {
@@ -234,7 +261,9 @@ void command_done(struct lock_file *f, int status, struct bytes encoded)
 	if (status == 0 && fs_result_decode(encoded, &result) != 0) {
 		status = STATUS_UNKNOWN;
 	}
-	if (status != 0) {
+	if (status == STATUS_SESSION_ENDED) {
+		f->has_failed = true; /* it is proposed again */
+	} else if (status != 0) {
 		fail_queue(f, c, status);
 	} else if (result.error == EAGAIN && c->call != NULL) {
 		c->refusals++;
@@ -357,7 +386,7 @@ static void withdraw_if_interrupted(struct lock_file *f, struct lock_command *c,
 				    uint64_t now_ms)
 {
 	(void)now_ms;
-	if (c->call->interrupted_ms != 0) {
+	if (c->call->interrupted_ms != 0 && !is_patient(c)) {
 		c->kind = COMMAND_WITHDRAW;
 		move(c, &f->queue);
 	}

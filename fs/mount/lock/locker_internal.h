@@ -29,11 +29,14 @@ struct holder {
 	uint64_t fence;
 	bool fences_process; /* the fence is that of the process `pid` too */
 	uint32_t pid;
+	bool is_lost;	 /* locker.h, LC9; set by holder_set_lost() */
+	bool is_claimed; /* an FS_OP_RECLAIM names it */
 	unsigned commands;
 	/* The release of the handle is expected until then; 0: it is not
 	 * expected. */
 	uint64_t closing_ms;
-	uint32_t slot; /* in the takeover state */
+	uint64_t released_ms; /* 0: the handle is open */
+	uint32_t slot;	      /* in the takeover state */
 	LIST_ENTRY(holder) link;
 };
 
@@ -71,7 +74,8 @@ struct lock_file {
 	struct command_list lingering;
 	struct lock_command *proposed; /* the head of the queue, or NULL */
 	struct buffer operation;       /* that is about to be proposed */
-	bool has_failed;	       /* nothing is proposed until a tick */
+	uint64_t session; /* for that operation; 0: any, with a deadline */
+	bool has_failed;  /* nothing is proposed until a tick */
 	bool has_changed; /* `waiting` must be compared with the state */
 	bool is_ticking;
 	LIST_ENTRY(lock_file) ticking_link;
@@ -90,10 +94,32 @@ struct locker {
 	uint64_t last_ticket;
 	STAILQ_HEAD(call_queue, locker_call) answers;
 	STAILQ_HEAD(file_queue, lock_file) proposing;
+
+	bool is_hard;
+	uint64_t settled_session; /* the last one without dormant locks */
+	size_t lost_count;	  /* of holders */
+	size_t reclaim_count;	  /* in progress */
+	STAILQ_HEAD(reclaim_queue, reclaim) reclaiming; /* to be proposed */
+	TAILQ_HEAD(, change) changes;
+	size_t change_bytes;
+	size_t parked_count; /* of these changes */
 };
+
+/* No lock has this owner (locker_set_fence()). */
+static inline bool holder_is_only_fenced(const struct holder *h)
+{
+	return h->owner == ~h->handle;
+}
 
 /* locker.c */
 
+/* Unlock the mutex and carry out what was collected under it. */
+void locker_unlock_and_act(struct locker *l);
+void locker_want_tick(struct locker *l);
+struct lock_file *lock_file_find(struct locker *l, uint64_t ino);
+/* Advance its commands. This frees the file if nothing is left of it. */
+void lock_file_advance(struct lock_file *f);
+void holder_save(struct lock_file *f, struct holder *h);
 /* The caller of c is about to be answered, but c must still take effect. */
 void command_save(struct lock_file *f, struct lock_command *c);
 bool holders_is_closing(const struct lock_file *f, uint64_t handle,
@@ -114,5 +140,23 @@ struct lock_command *command_add(struct lock_file *f, enum command_kind kind,
 void command_done(struct lock_file *f, int status, struct bytes encoded);
 /* Move all commands of the file as far as they can go. */
 void commands_advance(struct lock_file *f);
+
+/* locker_reclaim.c */
+
+void holder_set_lost(struct locker *l, struct holder *h, bool is_lost);
+/* Free all locks of its owner on the file. Nobody waits for that. */
+void holder_free_locks(struct lock_file *f, struct holder *h);
+void reclaim_lose_dormant(struct locker *l);
+/* Have the state keep this node's ended sessions from `first` on; 0: none. */
+void reclaim_keep_sessions(struct locker *l, uint64_t first);
+/* Return the session in use if no lock is dormant in it, else 0. This begins
+ * the reclaims that are due. */
+uint64_t reclaim_settled_session(struct locker *l);
+void reclaim_propose_all(
+	struct reclaim_queue *reclaims); /* without the mutex */
+
+/* locker_change.c */
+
+void changes_advance(struct locker *l); /* without the mutex */
 
 #endif

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 
 #include "fs/mount/caller.h"
+#include "fs/mount/ops/ops.h"
 #include "fs/tree/records/backlink.h"
 
 bool databases_use_cache(const struct mount *m, enum database_file kind,
@@ -128,7 +129,8 @@ static bool inherit_fence(struct request *r)
 	}
 	buffer_deinit(&source);
 	if (fence != 0) {
-		locker_set_fence(m->locker, r->ino, r->pending.unique, fence);
+		locker_set_fence(m->locker, r->ino, r->pending.unique, fence,
+				 ops_locking_process(r->req));
 	}
 	return fence != 0;
 }
@@ -156,6 +158,7 @@ static void open_locked(struct locker_call *call)
 {
 	struct request *r = CONTAINER_OF(call, struct request, call);
 
+	fuse_req_interrupt_func(r->req, NULL, NULL);
 	if (call->error == 0) {
 		handle_make_fence_source(&r->mount->handles, r->handle);
 	}
@@ -216,10 +219,13 @@ void databases_open(struct request *r, request_next opened)
 	if (writes && needs_own_lock(r, request_database_file(r))) {
 		r->admitted = opened;
 		describe_lock(r, r->ino, open_locked);
-		lock->pid = (uint32_t)fuse_req_ctx(r->req)->pid;
+		lock->pid = ops_locking_process(r->req);
 		memcpy(lock->node, r->mount->node_name, sizeof lock->node);
 		caller_name((pid_t)lock->pid, lock->process,
 			    sizeof lock->process);
+		if (hard_is_on(r->mount)) {
+			ops_watch_call(r);
+		}
 		locker_set(r->mount->locker, &r->call);
 	} else if (!writes || inherit_fence(r) || r->dir != 0) {
 		opened(r, 0);

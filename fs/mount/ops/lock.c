@@ -11,6 +11,8 @@
 #include "base/log_limit.h"
 #include "base/mem.h"
 #include "fs/mount/caller.h"
+#include "fs/mount/hard/lock_loss.h"
+#include "fs/mount/hard/patience.h"
 #include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
@@ -69,7 +71,7 @@ uint64_t ops_fence(const struct request *r)
 	if (fence == 0) {
 		fence = databases_fence(r);
 	}
-	if (fence != 0 && fence != kv_session(m->kv) &&
+	if (fence != 0 && !hard_is_on(m) && fence != kv_session(m->kv) &&
 	    !atomic_exchange(&r->handle->is_loss_logged, true)) {
 		log_limit_warn(
 			&limit, clock_ms(),
@@ -88,11 +90,36 @@ bool ops_is_fenced(const struct request *r)
 	return fence != 0 && kv_session_has_ended(r->mount->kv, fence);
 }
 
+bool ops_awaits_lock(struct request *r, request_next again)
+{
+	if (!hard_is_on(r->mount) || lock_loss_of_request(r)) {
+		return false;
+	}
+	request_pause(r, again);
+	return true;
+}
+
 /* --- Calls ---------------------------------------------------------------- */
 
 static void on_interrupt(fuse_req_t req, void *context)
 {
-	locker_interrupt(mount_of(req)->locker, context);
+	struct request *r = context;
+
+	locker_interrupt(r->mount->locker, &r->call);
+	if (hard_is_on(r->mount)) {
+		request_on_interrupt(req, r);
+	}
+}
+
+void ops_watch_call(struct request *r)
+{
+	r->call.patience = hard_is_on(r->mount) ? patience_of_lock_call : NULL;
+	fuse_req_interrupt_func(r->req, on_interrupt, r);
+}
+
+uint32_t ops_locking_process(fuse_req_t req)
+{
+	return (uint32_t)caller_process(fuse_req_ctx(req)->pid);
 }
 
 static void call_begin(struct request *r,
@@ -103,7 +130,7 @@ static void call_begin(struct request *r,
 	r->call.lock.uid = fuse_req_ctx(r->req)->uid;
 	r->call.lock.ticket = r->pending.unique;
 	r->call.is_repeated = pending_is_replayed(&r->pending);
-	fuse_req_interrupt_func(r->req, on_interrupt, &r->call);
+	ops_watch_call(r);
 }
 
 static struct request *call_end(struct locker_call *call)
@@ -239,7 +266,8 @@ void ops_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 		return;
 	}
 	set_range(r, range);
-	r->call.lock.pid = (uint32_t)range->l_pid;
+	r->call.lock.pid =
+		fuse_req_ctx(req)->pid != 0 ? (uint32_t)range->l_pid : 0;
 	r->call.may_wait = may_wait && range->l_type != F_UNLCK;
 	if (r->call.may_wait &&
 	    !caller_waits_for_ofd_lock(fuse_req_ctx(req)->pid)) {
@@ -265,7 +293,7 @@ void ops_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 	r->call.lock.flags = FS_LOCK_FLOCK;
 	/* The kernel may reuse its number of the owner before the RELEASE. */
 	r->call.lock.owner = r->handle->id;
-	r->call.lock.pid = (uint32_t)fuse_req_ctx(req)->pid;
+	r->call.lock.pid = op & LOCK_UN ? 0 : ops_locking_process(req);
 	r->call.may_wait = (op & (LOCK_NB | LOCK_UN)) == 0;
 	set(r);
 }
@@ -295,12 +323,14 @@ static void test_done(struct locker_call *call)
 
 static void test_ready(struct request *r, int error)
 {
-	if (error != 0 || ops_is_fenced(r)) {
-		request_reply_error(r, error != 0 ? error : EIO);
-		return;
+	if (error != 0) {
+		request_reply_error(r, error);
+	} else if (!ops_is_fenced(r)) {
+		call_begin(r, test_done);
+		locker_test(r->mount->locker, &r->call);
+	} else if (!ops_awaits_lock(r, test_ready)) {
+		request_reply_error(r, EIO);
 	}
-	call_begin(r, test_done);
-	locker_test(r->mount->locker, &r->call);
 }
 
 /* Programs act on the answer, so it is fresh even with --reads local. */

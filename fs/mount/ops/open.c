@@ -13,6 +13,7 @@
 
 #include "fs/mount/cache/mapped_files.h"
 #include "fs/mount/fence/caller_fence.h"
+#include "fs/mount/hard/lock_loss.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/ioctl/drafts.h"
@@ -299,7 +300,10 @@ void ops_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 static void sync_passed(struct request *r, int error)
 {
-	request_reply_error(r, ops_is_fenced(r) ? EIO : error);
+	bool has_lost = hard_is_on(r->mount) ? lock_loss_of_request(r)
+					     : ops_is_fenced(r);
+
+	request_reply_error(r, has_lost ? EIO : error);
 }
 
 /* Everything that was answered is already on the disks of a majority. Only a

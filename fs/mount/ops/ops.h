@@ -32,6 +32,13 @@ uint64_t ops_fence(const struct request *r);
 /* Has r->handle lost a lock? A request that changes nothing asks this after its
  * barrier, and then fails. */
 bool ops_is_fenced(const struct request *r);
+/* r is fenced. If its lock may still come back, pause it until again(), and return
+ * true. */
+bool ops_awaits_lock(struct request *r, request_next again);
+/* Let signals reach r->call, and give it the patience of r. Its done() must first
+ * call fuse_req_interrupt_func() with NULL. */
+void ops_watch_call(struct request *r);
+uint32_t ops_locking_process(fuse_req_t req); /* for fs_lock.pid */
 /* Free the record locks of the process of a FLUSH, then reply with error. */
 void ops_unlock_at_close(struct request *r, int error);
 

@@ -205,8 +205,10 @@ void ops_copy_file_range(fuse_req_t req, fuse_ino_t source, off_t source_offset,
 		copy_reply(r, 0);
 		return;
 	}
+	r->source = r->handle;
 	fence = use_file(r, ino, fi);
-	if (fence != 0 && source_fence != 0 && fence != source_fence) {
+	if (fence != 0 && source_fence != 0 && fence != source_fence &&
+	    !hard_is_on(r->mount)) {
 		request_reply_error(r, EIO); /* one of the sessions has ended */
 		return;
 	}

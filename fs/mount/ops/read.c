@@ -127,6 +127,10 @@ static void read_ready(struct request *r, int error)
 	}
 	error = -read_view(m, r->ino, r->offset, r->size, &r->text, &r->attr);
 	if (ops_is_fenced(r)) { /* after reading the view, to cover it */
+		buffer_reset(&r->text);
+		if (ops_awaits_lock(r, read_ready)) {
+			return;
+		}
 		error = databases_fenced_read_error(r);
 	}
 	if (error != 0) {

@@ -44,6 +44,9 @@ static void seek_reply(struct request *r, int error)
 static void seek_ready(struct request *r, int error, enum fs_seek what)
 {
 	if (error == 0 && ops_is_fenced(r)) {
+		if (ops_awaits_lock(r, r->next)) {
+			return;
+		}
 		error = EIO;
 	}
 	if (error == 0) {

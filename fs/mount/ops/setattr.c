@@ -6,6 +6,7 @@
 
 #include "fs/mount/caller.h"
 #include "fs/mount/fence/caller_fence.h"
+#include "fs/mount/hard/lock_loss.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
@@ -105,7 +106,8 @@ static void truncate_later(struct request *r)
 	int error = -fs_getattr(kv_newest(m->kv), r->ino, &r->attr);
 	struct handle *handle = r->handle;
 
-	if (error == 0 && caller_fence_is_lost(r)) {
+	if (error == 0 && (caller_fence_is_lost(r) ||
+			   (hard_is_on(m) && lock_loss_of_request(r)))) {
 		error = EIO;
 	}
 	if (error == 0) {

@@ -9,6 +9,7 @@
 #include "fs/control/errmap.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/fence/handle_fence.h"
+#include "fs/mount/hard/lock_loss.h"
 
 /* --- Sending a truncation alone ------------------------------------------- */
 
@@ -16,6 +17,7 @@ struct sending {
 	struct mount *mount;
 	struct handle *handle; /* in use */
 	struct pending pending;
+	struct hard_wait wait;
 };
 
 static void pass_again(struct request_queue *waiters);
@@ -70,17 +72,49 @@ static void collect(struct handles *h, struct handle *handle,
 	STAILQ_INSERT_TAIL(list, handle, send_link);
 }
 
+static bool has_lost(void *context)
+{
+	const struct sending *s = context;
+
+	return lock_loss_of_truncation(s->mount, s->handle);
+}
+
+/* In a later session, the truncation could remove what others have written
+ * meanwhile. So it is repeated there only for a request that waits for it. But
+ * it is not given up in its own session, or a late copy could follow a write. */
+static int patience(void *context, bool is_proposed)
+{
+	struct sending *s = context;
+
+	return is_proposed ? 0 : hard_patience(s->mount, &s->wait);
+}
+
 /* A truncation that the next daemon does not know of must not be proposed. */
-static void propose(struct sending *s, struct bytes operation)
+static void propose(struct sending *s, const struct fs_op *op)
 {
 	struct mount *m = s->mount;
+	struct locker_change change = {.has_lost = has_lost,
+				       .patience = patience,
+				       .done = sent,
+				       .context = s};
 
-	if (mount_has_left(m)) {
+	if (mount_has_left(m) ||
+	    (hard_is_on(m) && m->stopping && has_lost(s))) {
 		sent(s, STATUS_ENDED, bytes_of(NULL, 0));
 		return;
 	}
-	kv_enqueue(m->kv, operation, clock_ms() + m->config.timeout_ms, sent, s,
-		   pending_new_saved_result(&s->pending, 0));
+	s->wait =
+		(struct hard_wait){.since_ms = clock_ms(), .is_limited = true};
+	change.saved_result = pending_new_saved_result(&s->pending, 0);
+	fs_op_encode(op, &change.operation);
+	if (hard_is_on(m) && !m->stopping) {
+		locker_propose(m->locker, &change);
+	} else {
+		kv_enqueue(m->kv, buffer_bytes(&change.operation),
+			   clock_ms() + m->config.timeout_ms, sent, s,
+			   change.saved_result);
+		buffer_deinit(&change.operation);
+	}
 	kv_wake(m->kv);
 }
 
@@ -91,7 +125,6 @@ static void send_all(struct mount *m, struct handle_queue *list)
 
 	while ((handle = STAILQ_FIRST(list)) != NULL) {
 		struct sending *s = mem_alloc(sizeof *s);
-		struct buffer encoded = {0};
 		struct fs_op op = {.kind = FS_OP_SETATTR,
 				   .ino = handle->inode->ino,
 				   .valid = FS_SET_SIZE,
@@ -109,11 +142,9 @@ static void send_all(struct mount *m, struct handle_queue *list)
 						      handle->id);
 		mount_busy(m); /* until sent() */
 		mount_busy(m); /* until it is counted below */
-		fs_op_encode(&op, &encoded);
-		propose(s, buffer_bytes(&encoded));
+		propose(s, &op);
 		atomic_fetch_sub(&m->handles.unproposed, 1);
 		mount_done(m);
-		buffer_deinit(&encoded);
 	}
 }
 
@@ -318,8 +349,22 @@ static void adopt(struct handles *h, struct request *r)
 	}
 }
 
+static void try_to_pass(struct request *r);
+
+static void try_again(struct request *r, int error)
+{
+	if (error != 0) {
+		r->next(r, error);
+	} else {
+		try_to_pass(r);
+	}
+}
+
+/* On a hard mount the wait may be long, so the request pauses instead of joining
+ * the waiters. A signal can end that. */
 static void try_to_pass(struct request *r)
 {
+	bool is_hard = hard_is_on(r->mount);
 	struct mount *m = r->mount; /* r may be gone once it waits */
 	struct handles *h = &m->handles;
 	struct handle_queue list = STAILQ_HEAD_INITIALIZER(list);
@@ -346,18 +391,25 @@ static void try_to_pass(struct request *r)
 	}
 	if (verdict == WAITS) {
 		truncate_order_keep_data(r);
+	}
+	if (verdict == WAITS && !is_hard) {
 		STAILQ_INSERT_TAIL(&inode->waiters, r, queue);
 	} else if (verdict == REFUSED) {
 		error = r->handle->trunc_error;
-	} else if (r->order.way == TRUNCATE_ORDER_WRITE && r->handle != NULL) {
+	} else if (verdict == PASSES && r->order.way == TRUNCATE_ORDER_WRITE &&
+		   r->handle != NULL) {
 		r->order.carries = truncate_state_carry(&r->handle->trunc);
 		if (r->order.carries) {
 			carry(h, r);
+			r->order.has_lost_truncation = false;
 		}
 	}
 	pthread_mutex_unlock(&h->lock);
 	send_all(m, &list);
-	if (verdict != WAITS) {
+	if (is_hard && (verdict == WAITS || error == EROFS)) {
+		r->order.has_tried = r->order.has_tried && error == 0;
+		request_pause(r, try_again);
+	} else if (verdict != WAITS) {
 		r->next(r, error);
 	}
 }
@@ -376,11 +428,17 @@ static void pass_again(struct request_queue *waiters)
 void truncate_order_enter(struct request *r, enum truncate_order_way way,
 			  request_next passed)
 {
+	enum kv_outcome outcome = pending_outcome(r->pending.record, r->size);
+
 	r->order.way = way;
 	r->order.has_tried = false;
 	r->order.carries = false;
 	r->next = passed;
-	if (pending_outcome(r->pending.record, r->size) != KV_NOT_APPLIED) {
+	/* A hard mount will learn the outcome, so the write carries again. */
+	r->order.has_lost_truncation =
+		outcome == KV_UNKNOWN && r->pending.record->truncates != 0;
+	if (outcome != KV_NOT_APPLIED &&
+	    !(r->order.has_lost_truncation && hard_is_on(r->mount))) {
 		passed(r, 0); /* an earlier daemon has let it pass */
 	} else {
 		try_to_pass(r);

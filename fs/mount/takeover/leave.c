@@ -3,6 +3,7 @@
 
 #include <poll.h>
 
+#include "fs/mount/cache/invalidate_process.h"
 #include "fs/mount/fuse_threads.h"
 #include "fs/mount/inotify/injector.h"
 #include "fs/mount/inotify/inotify.h"
@@ -11,7 +12,7 @@
 #include "fs/mount/takeover/repair_wait.h"
 #include "fs/mount/takeover/takeover.h"
 
-enum { TRUNCATIONS_MS = 1000, POLL_MS = 5 };
+enum { TRUNCATIONS_MS = 1000, DROPS_MS = 1000, POLL_MS = 5 };
 
 static bool has_session(struct mount *m)
 {
@@ -67,22 +68,31 @@ static void await_requests(struct mount *m)
 }
 
 /* The injector and the drops of pages wait in the kernel for requests, so they
- * end while those are still served. */
+ * end while those are still served. On a hard mount a drop may wait for the
+ * whole outage, so it is left behind, as after a crash. */
 void leave_mount(struct mount *m)
 {
+	struct takeover_state_head *head =
+		takeover_state_head(m->config.takeover_state);
+
 	if (!repair_wait_is_on(m->repair_wait)) {
 		inotify_stop(m->inotify);
 		injector_stop();
 	}
 	write_back(m);
 	await_truncations(m);
-	invalidate_queue_pause(&m->invalidations);
+	invalidate_queue_pause(&m->invalidations,
+			       hard_is_on(m) ? DROPS_MS : UINT32_MAX);
 	fuse_threads_stop(m);
 	await_requests(m);
 	if (kv_has_diverged(m->kv)) {
 		takeover_forbid(m->config.takeover_state);
 	}
-	/* Without a quorum, kv_close() cannot end it. */
-	takeover_state_head(m->config.takeover_state)->must_end_session = true;
+	/* Without a quorum, kv_close() cannot end the session. */
+	head->was_stopped = true;
+	head->must_end_session = !hard_is_on(m);
 	takeover_state_freeze(m->config.takeover_state);
+	if (hard_is_on(m)) {
+		invalidate_process_abandon();
+	}
 }

@@ -255,7 +255,12 @@ static void serve_kept_releases(struct mount *m)
 		struct fuse_buf buf = {.mem = request.data, .size = header.len};
 		struct pending unrecorded = {.unique = header.unique};
 
-		if (header.opcode != FUSE_WRITE) {
+		if (header.opcode == FUSE_FLUSH) {
+			struct fuse_flush_in in;
+
+			memcpy(&in, request.data + sizeof header, sizeof in);
+			locker_closed(m->locker, header.nodeid, in.lock_owner);
+		} else if (header.opcode != FUSE_WRITE) {
 			request_serve(m, &buf, unrecorded);
 		}
 	}
@@ -270,6 +275,7 @@ static void end_absence(struct takeover_state *state)
 	head->absent_since_ms = 0;
 	head->has_failed_requests = false;
 	head->must_end_session = false;
+	head->was_stopped = false;
 }
 
 /* --- Unanswered requests -------------------------------------------------- */
@@ -350,14 +356,34 @@ static struct pending *list_replays(struct mount *m, size_t *count)
 	return all;
 }
 
+/* Dormant locks come back only if no program can have noticed a loss: the last
+ * daemon was hard, the holder has failed nothing that concerns locks (absence.h,
+ * AB4), and the state is not being repaired. */
+static void resume_locks_and_truncations(struct mount *m)
+{
+	const struct takeover_state_head *head =
+		takeover_state_head(m->config.takeover_state);
+
+	m->handles.unproposed++; /* unlocks wait for the truncations */
+	if (head->is_hard && !head->must_end_session &&
+	    m->repair_wait == NULL) {
+		mount_set_hard(m, m->config.is_hard);
+	}
+	locker_resume(m->locker, is_open);
+	mount_set_hard(m, m->config.is_hard);
+	truncate_order_resume(m);
+	m->handles.unproposed--;
+}
+
 void takeover_resume(struct mount *m)
 {
 	struct takeover_state *state = m->config.takeover_state;
+	const struct takeover_state_head *head = takeover_state_head(state);
 	struct pending *all;
 	size_t count;
 
 	kv_await_saved_results(m->kv);
-	if (takeover_state_head(state)->must_end_session) {
+	if (head->must_end_session || head->was_stopped) {
 		kv_give_up_continued_session(m->kv);
 	}
 	m->repair_wait = repair_wait_new(m);
@@ -366,8 +392,7 @@ void takeover_resume(struct mount *m)
 	dentry_cache_inherit(m->names);
 	restore_handles(m);
 	all = list_replays(m, &count);
-	truncate_order_resume(m);
-	locker_resume(m->locker, is_open);
+	resume_locks_and_truncations(m);
 	registered_file_start(m);
 	for (size_t i = 0; i < count; i++) {
 		replay(m, all[i]);

@@ -184,6 +184,7 @@ void history_directory_lookup(fuse_req_t req, uint64_t dir, const char *name)
 		struct request *r = request_new(req);
 
 		buffer_append_bytes(&r->text, bytes_of_text(name));
+		r->hard_wait.is_limited = true;
 		request_barrier(r, r->mount->config.reads, revision_ready);
 	} else {
 		int rc = place_open(&p, req, dir);

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* hard.h - whether the mount is hard, and how long its calls wait for a quorum.
+ *
+ * On a hard mount nothing has a deadline of its own. Whatever waits asks
+ * hard_patience() about every 20 ms, and fails once that says so.
+ *
+ *   HM1  The mount is hard only from FS_LEVEL_HARD_MOUNTS on.
+ *   HM2  A call has the time of a soft mount if its wait is limited, if the mount
+ *        is no longer hard, or if process 1 was found stuck while it waited.
+ *   HM3  A call counts as waiting once it has asked for HARD_WAIT_MS.
+ *
+ * Any thread. Only hard_is_on(), hard_patience() and hard_wait_end() may be
+ * called under the locker's mutex. */
+#ifndef FS_MOUNT_HARD_HARD_H
+#define FS_MOUNT_HARD_HARD_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <sys/queue.h>
+
+#include "fs/mount/worker.h"
+
+enum { HARD_WAIT_MS = 1000 };
+
+struct mount;
+
+/* The wait of one call. Its owner zeroes it and sets since_ms. */
+struct hard_wait {
+	uint64_t since_ms;
+	bool is_limited;
+	uint64_t asked_ms; /* 0: it is not in the list */
+	LIST_ENTRY(hard_wait) link;
+};
+
+struct hard {
+	atomic_bool is_on;
+	/* Held while is_on changes; taken before the locker's mutex. */
+	pthread_mutex_t switch_lock;
+	atomic_bool is_wanted;
+	bool awaits_level;
+	struct work level_work;
+
+	pthread_mutex_t lock; /* for all below; no other is taken under it */
+	LIST_HEAD(, hard_wait) waits;
+	uint64_t limited_ms; /* calls that began by then are limited (HM2) */
+	uint64_t init_seen_ms, init_stuck_ms; /* caller_init_is_stuck() */
+};
+
+void hard_init(struct hard *h);
+void hard_deinit(struct hard *h);
+
+bool hard_is_on(const struct mount *m);
+/* Return 0 if the call goes on waiting, else STATUS_TIMED_OUT. */
+int hard_patience(struct mount *m, struct hard_wait *w);
+void hard_wait_end(struct mount *m, struct hard_wait *w);
+
+#endif
