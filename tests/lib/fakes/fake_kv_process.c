@@ -13,6 +13,45 @@ uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 	return kv_propose(kv, operation, deadline_ms, done, context);
 }
 
+/* Its one session never ends. */
+uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
+		       uint64_t deadline_ms, kv_done done, void *context,
+		       struct kv_saved_result *saved_result)
+{
+	CHECK(session == kv_session(kv));
+	return kv_enqueue(kv, operation, deadline_ms, done, context,
+			  saved_result);
+}
+
+uint64_t kv_session_in_use(struct kv *kv)
+{
+	return kv_session(kv);
+}
+
+void kv_keep_sessions(struct kv *kv, uint64_t first)
+{
+	(void)kv;
+	(void)first;
+}
+
+bool kv_settle(struct kv *kv, struct kv_saved_result *saved_result)
+{
+	(void)kv;
+	(void)saved_result;
+	return true;
+}
+
+void kv_expire(struct kv *kv, uint64_t number)
+{
+	kv_interrupt(kv, number);
+}
+
+uint64_t kv_deadline(struct kv *kv, uint64_t deadline_ms)
+{
+	(void)kv;
+	return deadline_ms;
+}
+
 bool kv_has_run(struct kv *kv, uint64_t within_ms)
 {
 	(void)kv;

@@ -9,6 +9,8 @@
 
 #include <cmocka.h>
 
+#include "fs/mount/hard/lock_loss.h"
+
 struct proposal proposed[PROPOSALS_MAX];
 size_t proposed_count;
 int outstanding;
@@ -54,6 +56,41 @@ uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 	proposed[proposed_count].done = done;
 	proposed[proposed_count].context = context;
 	return ++proposed_count;
+}
+
+/* The mount is soft. */
+bool hard_is_on(const struct mount *m)
+{
+	(void)m;
+	return false;
+}
+
+int hard_patience(struct mount *m, struct hard_wait *w)
+{
+	(void)m;
+	(void)w;
+	CHECK(false);
+}
+
+bool lock_loss_of_truncation(struct mount *m, const struct handle *handle)
+{
+	(void)m;
+	(void)handle;
+	CHECK(false);
+}
+
+void locker_propose(struct locker *l, const struct locker_change *change)
+{
+	(void)l;
+	(void)change;
+	CHECK(false);
+}
+
+void request_pause(struct request *r, request_next resumed)
+{
+	(void)r;
+	(void)resumed;
+	CHECK(false);
 }
 
 void mount_busy(struct mount *m)

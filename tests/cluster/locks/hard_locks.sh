@@ -1,0 +1,213 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# limit: 400
+# long half
+# hard_locks.sh - on a hard mount, calls wait for the quorum, locks that nobody has
+# wanted come back, and a process that has lost one changes nothing more. All cases
+# but the first two are the long half. ONLY=NAME runs one case.
+#
+# n1 is cut off, and n2 is the other node.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/puppet.sh
+. tests/lib/sh/holder.sh
+
+start() { kept_start 1 --hard "$@"; }
+restart() { # [OPTION...]
+	must node_stop 1
+	start "$@"
+}
+# Returns when the session of n1 has ended. That frees the lock of `probe`.
+lose_session() {
+	puppet probe 1 probe
+	does probe try flock ex
+	node_cut 1
+	await_session_end
+}
+await_session_end() { must timeout 30 flock "${MNT[2]}/probe" true; }
+has_content() { [ "$(xargs <"${MNT[2]}/$1")" = "$2" ]; } # FILE WORDS
+has_waiting_calls() { grep -q "^raftfs_waiting_calls $1\$" <(ctl 1 metrics); }
+calls_wait() { wait_for 10 has_waiting_calls "$1" || fail "not $1 calls wait"; }
+
+unwanted_locks_come_back_and_calls_wait() {
+	local kind
+	for kind in flock posix ofd; do
+		puppet "$kind" 1 "$file.$kind"
+		does "$kind" try "$kind" ex, write before
+	done
+	puppet locker 1 "$file"
+	lose_session
+	tell flock write during
+	tell posix read
+	tell ofd fsync, truncate, write new
+	tell locker try posix ex
+	calls_wait 4
+	must kill -USR1 "${PUPPET[flock]}" "${PUPPET[posix]}" "${PUPPET[locker]}"
+	sleep 1.5 # longer than a soft mount waits after a signal
+	node_heal 1
+	answers flock ok
+	answers posix before
+	answers ofd ok
+	answers locker ok
+	must has_content "$file.flock" 'before during'
+	must has_content "$file.ofd" new
+	for kind in flock posix ofd; do
+		puppet "other-$kind" 2 "$file.$kind"
+		gets "other-$kind" EAGAIN try "$kind" sh
+	done
+}
+
+a_process_that_has_lost_a_lock_changes_nothing() {
+	puppet old 1 "$file"
+	puppet bystander 1 "$file.bystander"
+	puppet new 2 "$file"
+	does old try posix ex, use 1, open "${MNT[1]}/$file.shared", try flock sh, \
+		use 2, open "${MNT[1]}/$file.data", write before
+	does bystander try flock ex
+	lose_session
+	tell old write waiting
+	tell bystander write fine
+	does new try posix ex, try posix un
+	node_heal 1
+	answers old EIO
+	answers bystander ok
+	gets old EIO unlink "${MNT[1]}/$file.data"
+	gets old EIO use 3, open "${MNT[1]}/$file.data" trunc
+	gets old EIO open "${MNT[1]}/$file.new"
+	gets old EIO use 2, store mapped, fsync
+	does new use 1, open "${MNT[2]}/$file.shared", try flock ex
+	must has_content "$file.data" before
+	gets old EIO use 0, close, use 3, open "${MNT[1]}/$file.new"
+	does old use 1, close
+	must wait_for 10 writes old "$file.new"
+}
+writes() { gets "$1" '.*' use 3, open "${MNT[1]}/$2", write x && [ "$ANSWER" = ok ]; }
+
+the_lock_of_a_replaced_file_is_lost() {
+	puppet old 1 "$file"
+	does old try flock ex, use 1, open "${MNT[1]}/$file.data"
+	lose_session
+	must touch "${MNT[2]}/$file.next"
+	must mv "${MNT[2]}/$file.next" "${MNT[2]}/$file"
+	node_heal 1
+	gets old EIO write late
+}
+
+# The kernel lets a program exit only after its dirty pages were written back.
+a_killed_program_exits_and_loses_the_locks_of_its_maps() {
+	puppet mapper 1 "$file"
+	puppet sharer 1 "$file"
+	puppet writer 1 "$file.other"
+	puppet locker 1 "$file.lock"
+	does mapper write first, store one
+	does sharer try flock sh
+	lose_session
+	does mapper store two
+	tell writer write killed
+	tell locker wait posix ex
+	calls_wait 2
+	puppet_kill mapper writer locker
+	node_heal 1
+	gets sharer EIO write late
+	must wait_for 10 flock -n "${MNT[2]}/$file" true
+	must has_content "$file.other" ''
+}
+
+# The writes are handed over before the node knows that it is cut off.
+calls_take_effect_once_over_restarts_in_an_outage() {
+	puppet probe 1 probe
+	puppet appender 1 "$file"
+	puppet mapper 1 "$file.map"
+	does probe try flock ex
+	does appender try flock ex, write 1
+	does mapper write old, try posix ex, store one
+	node_cut 1
+	tell appender write 2
+	tell mapper store two, fsync
+	restart
+	await_session_end
+	node_kill9 1
+	start
+	calls_wait 2
+	restart
+	node_heal 1
+	answers appender ok
+	answers mapper ok
+	does appender write 3
+	must has_content "$file" '1 2 3'
+	must has_content "$file.map" two
+	! flock -n "${MNT[2]}/$file" true || fail "the lock has not come back"
+}
+
+# The write carries the truncation of its open(2).
+a_replacing_write_survives_a_crash_in_an_outage() {
+	local writer
+	echo a long old value >"${MNT[1]}/$file"
+	must mkfifo "$CLUSTER_DIR/go"
+	(
+		exec 3>"${MNT[1]}/$file"
+		node_cut 1
+		echo new >&3 && read -r <"$CLUSTER_DIR/go" && echo more >&3
+	) &
+	writer=$!
+	calls_wait 1
+	node_kill9 1
+	start
+	calls_wait 1
+	node_heal 1
+	must wait_for 20 has_content "$file" new
+	echo >"$CLUSTER_DIR/go"
+	must wait "$writer"
+	must has_content "$file" 'new more'
+}
+
+strict_reads_wait() {
+	restart --reads strict
+	puppet reader 1 "$file"
+	does reader write old
+	lose_session
+	echo new >"${MNT[2]}/$file"
+	tell reader read
+	calls_wait 1
+	node_heal 1
+	answers reader new
+	restart
+}
+
+no_lock_comes_back_from_a_soft_mount() {
+	must node_stop 1
+	kept_start 1
+	puppet old 1 "$file"
+	does old try flock ex
+	restart
+	gets old EIO write late
+}
+
+run() { # CASE
+	[ "${ONLY:-$1}" = "$1" ] || return 0
+	note "$1"
+	must wait_for 20 cluster_is_one
+	must wait_for 20 ctl 2 transfer n2
+	file=$1
+	"$1"
+	puppets_end
+}
+
+CLUSTER_NET=netns
+cluster_begin 3
+NODE_OPTIONS="--session-timeout $((1 + SLOW))"
+holder_begin
+node_launch 2
+node_launch 3
+start
+run unwanted_locks_come_back_and_calls_wait
+run a_process_that_has_lost_a_lock_changes_nothing
+[ -n "${LONG:-}${ONLY:-}" ] || exit 0
+run the_lock_of_a_replaced_file_is_lost
+run a_killed_program_exits_and_loses_the_locks_of_its_maps
+run calls_take_effect_once_over_restarts_in_an_outage
+run a_replacing_write_survives_a_crash_in_an_outage
+run strict_reads_wait
+run no_lock_comes_back_from_a_soft_mount
+[ -n "${file:-}" ] || fail "there is no case named ${ONLY:-}"
