@@ -178,6 +178,40 @@ static void only_the_session_of_a_lock_changes(void **state)
 	lock_table_deinit(&after);
 }
 
+static void owners_of_other_sessions_are_not_meant(void **state)
+{
+	(void)state;
+	take('x', f, byte(ONE, FS_EXCLUSIVE, 1));
+	take('x', f, byte(ONE, FS_EXCLUSIVE, 3));
+	end('x');
+	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
+	end('a');
+
+	OK(reclaim_one());
+	assert_locks("f:b1@1 ");
+}
+
+static void a_lock_shares_an_account_if_the_ledger_is_full(void **state)
+{
+	struct lock_summary summary = {0};
+	(void)state;
+
+	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
+	end('a');
+	for (uint32_t i = 1; i <= LIMIT_ACCOUNTS; i++) {
+		OK(request('x',
+			   (struct fs_op){FS_OP_LOCK, .ino = g,
+					  .uid = USER + i},
+			   byte(i, FS_SHARED, 1)));
+	}
+	OK(reclaim_one());
+
+	OK(lock_summary_get(fixture_reader(&fixture), &summary));
+	assert_int_equal(ledger_find(&summary.accounts, LEDGER_OTHERS).amount,
+			 1);
+	lock_summary_deinit(&summary);
+}
+
 static void a_waiting_request_is_not_kept(void **state)
 {
 	(void)state;
@@ -440,6 +474,7 @@ static void locks_come_back_only_within_the_reserves(void **state)
 		GIVEN_HELD(FS_ROOT, OF_TREE - room);
 		fs_reclaim_add(&owners, f, TWO, false);
 		fs_reclaim_add(&owners, g, TWO, false);
+		fs_reclaim_add(&owners, g, TWO, false); /* it counts once */
 		assert_int_equal(reclaim('b', 'a'), room == 1 ? ECANCELED : 0);
 	}
 	GIVEN_HELD(FS_ROOT, 0);
@@ -543,6 +578,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(the_locks_of_the_named_owners_come_back),
 		TEST(only_the_session_of_a_lock_changes),
+		TEST(owners_of_other_sessions_are_not_meant),
+		TEST(a_lock_shares_an_account_if_the_ledger_is_full),
 		TEST(a_waiting_request_is_not_kept),
 		TEST(below_level_6_no_lock_is_dormant),
 		TEST(processes_of_one_node_come_back_one_after_the_other),
