@@ -15,6 +15,7 @@
 #include "fs/tree/tree.h"
 #include "raft/transport/wire.h"
 #include "tests/sim/leader_contact.h"
+#include "tests/sim/old_disks.h"
 #include "tests/sim/quorums.h"
 
 static struct {
@@ -234,6 +235,9 @@ int __wrap_raft_step(struct raft *r, const struct raft_event *ev,
 	was = sim_enter(SIM_WORLD);
 	if (ev->kind == RAFT_EV_SNAP_LOADED) {
 		sim_count(SIM_INSTALLS);
+	}
+	if (ev->kind == RAFT_EV_LINK && ev->link.up) {
+		old_disks_linked(node, ev->link.peer);
 	}
 	look_at_actions(node, out);
 	look_at_repair(node, r);

@@ -22,7 +22,6 @@
 #include <string.h>
 
 #include "raft/node/node_internal.h"
-#include "raft/raft_internal.h"
 #include "tests/sim/files.h"
 #include "tests/sim/old_disks.h"
 #include "tests/sim/quorums.h"
@@ -63,6 +62,7 @@ static struct {
 	bool is_on;	/* it has not caught up yet */
 	int replaced;	/* the deposed, unaware leader; -1: none */
 	bool has_ended; /* the node has been killed; see is_apart() */
+	bool has_met[SIM_NODES_MAX]; /* since then */
 } rewind_state;
 
 static uint64_t up_to_ms(uint64_t ms)
@@ -270,24 +270,25 @@ static void await_caught_up(int node, raft_id id, struct raft_pos end)
 	}
 }
 
-/* Is this voter running or about to, but has not connected to the core yet? */
-static bool is_awaited(const struct raft *core, int voter)
+void old_disks_linked(int node, raft_id peer)
 {
+	for (int i = 0; node == rewind_state.node && i < (int)sim_nodes();
+	     i++) {
+		rewind_state.has_met[i] |= sim.hosts[i].id == peer;
+	}
+}
+
+/* Is this voter running or about to, but has not connected to the node yet? */
+static bool is_awaited(int node, int voter)
+{
+	const struct raft_members *m = raft_members(sim_core(node));
 	const struct host *h = &sim.hosts[voter];
 
-	if (!h->in_use || h->id == core->config.self ||
-	    h->state == SIM_REFUSED ||
-	    (h->state == SIM_DOWN && h->back_at == 0)) {
-		return false;
-	}
-	for (uint32_t i = 0; i < core->peer_count; i++) {
-		const struct raft_progress *p = &core->peer[i];
-
-		if (p->id == h->id) {
-			return (p->voter || p->outgoing) && !p->greeted;
-		}
-	}
-	return false;
+	return voter != node && !rewind_state.has_met[voter] && h->in_use &&
+	       h->state != SIM_REFUSED &&
+	       (h->state != SIM_DOWN || h->back_at != 0) &&
+	       (sim_has(m->voters, m->voter_count, h->id) ||
+		sim_has(m->outgoing, m->outgoing_count, h->id));
 }
 
 /* A node that has forgotten only a vote has caught up at once. It learns of
@@ -298,8 +299,7 @@ static void await_voters(int node, raft_id id)
 	int voter = 0;
 
 	while (is_still(node, id) && voter < (int)sim_nodes()) {
-		if (sim_core(node) != NULL &&
-		    !is_awaited(sim_core(node), voter)) {
+		if (sim_core(node) != NULL && !is_awaited(node, voter)) {
 			voter++;
 		} else if (sim.now > limit) {
 			sim_fail("%s went back in time, and has not met %s",
@@ -333,6 +333,7 @@ static void restore_old_disk(int node)
 	h->damaged_life = UINT32_MAX; /* a restart does not clear is_damaged */
 	report(SIM_EV_DISK, node, "the disk goes back in time");
 	rewind_state.has_ended = true;
+	memset(rewind_state.has_met, 0, sizeof rewind_state.has_met);
 	heal_links_and_disks();
 	/* Except in the second variant, wait until any candidate that had the
 	 * node's vote has given up. */

@@ -4,11 +4,12 @@
 #ifndef TESTS_SIM_OLD_DISKS_H
 #define TESTS_SIM_OLD_DISKS_H
 
-#include <stdbool.h>
+#include "raft/raft.h"
 
 void old_disks_begin(void); /* call it when the fault phase begins */
 /* Is a restored node still catching up? No other fault is injected
  * meanwhile. */
 bool old_disks_is_on(void);
+void old_disks_linked(int node, raft_id peer); /* its core has been greeted */
 
 #endif
