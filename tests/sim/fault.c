@@ -298,6 +298,7 @@ static struct {
 	const char *name;
 	bool cut[SIM_NODES_MAX][SIM_NODES_MAX];
 	uint64_t number;
+	uint64_t lapse_until; /* ns */
 } partition;
 
 static void cut_both(int a, int b)
@@ -412,6 +413,44 @@ static void do_cut(void)
 		   on_heal, NULL, partition.number);
 }
 
+/* Cut the host off until its session has probably expired. Half of the time that
+ * is repeated just after the links are back, which may hit its next session. */
+static void on_lapse(void *host, uint64_t number)
+{
+	int node = (int)((struct host *)host - sim.hosts);
+	uint64_t ns = sim.plan.session_ms * SIM_MS +
+		      up_to_ms(3 * (uint64_t)sim.plan.election_ms);
+
+	if (number != partition.number || sim.phase == SIM_RECOVERY ||
+	    old_disks_is_on()) {
+		return;
+	}
+	memset(partition.cut, 0, sizeof partition.cut);
+	for (int i = 0; i < (int)sim_nodes(); i++) {
+		if (i != node) {
+			cut_both(i, node);
+		}
+	}
+	apply_partition();
+	partition.number++;
+	sim_count(SIM_PARTITIONS);
+	report(SIM_EV_CUT, SIM_WORLD, "%s is cut off for a session",
+	       sim_name(node));
+	task_after(ns, on_heal, NULL, partition.number);
+	ns += up_to_ms(sim.plan.election_ms);
+	partition.lapse_until = sim.now + ns;
+	if (sim_below(r(), 2) == 0) {
+		task_after(ns, on_lapse, host, partition.number);
+	}
+}
+
+static void do_lapse(void)
+{
+	if (sim.now > partition.lapse_until) {
+		on_lapse(&sim.hosts[any_node()], partition.number);
+	}
+}
+
 /* --- The fault phase ------------------------------------------------------ */
 
 struct kind {
@@ -445,9 +484,11 @@ static void inject_faults(void)
 		{s->jump_ms, do_jump, 0},
 		{s->change_ms, do_change, 0},
 		{s->rot_ms, do_rot, 0},
+		{s->lapse_ms, do_lapse, 0},
 	};
 	uint64_t end = sim.now + sim.plan.faults_ms * SIM_MS;
 
+	partition.lapse_until = 0;
 	for (size_t i = 0; i < COUNT_OF(kinds); i++) {
 		draw_next(&kinds[i]);
 	}

@@ -311,7 +311,7 @@ static void locker_main(void *context)
 
 void lock_client_up(int node)
 {
-	if (sim_plan()->has_locks) {
+	if (sim_plan()->has_locks && !sim_is_hard(node)) {
 		locks.nodes[node] = (struct lock_node){.is_running = true};
 		run_client_reset(node);
 		sim_spawn(node, "locker", locker_main, &locks.nodes[node]);

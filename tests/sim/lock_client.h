@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lock_client.h - clients that take locks through fs/mount/lock/locker.h and write
- * under them. They run on all nodes if the plan has locks.
+ * under them. They run on all soft nodes if the plan has locks.
  *
  * In each round a client is a new owner with a new handle. It requests a lock,
  * sometimes a second one, writes, and then unlocks or releases the handle.

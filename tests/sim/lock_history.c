@@ -229,7 +229,8 @@ void lock_history_applied(const struct kv_at *at, struct bytes operation,
 		CHECK(lock_decode(&op.data, &lock));
 		if (lock.type == FS_UNLOCKED) {
 			oracle_count(ORACLE_UNLOCKS);
-		} else if (lock.pid != 0) { /* run_client.h has no numbers */
+		} else if (lock.pid != 0 && lock.process[0] == '\0') {
+			/* It is not from run_client.h or hard_client.h. */
 			request_applied(request_of(lock.pid), at->session,
 					outcome.waits);
 		}

@@ -5,6 +5,8 @@
 
 #include "tests/sim/client.h"
 #include "tests/sim/final_checks.h"
+#include "tests/sim/hard_client.h"
+#include "tests/sim/hard_history.h"
 #include "tests/sim/history.h"
 #include "tests/sim/leader_contact.h"
 #include "tests/sim/lease_safety.h"
@@ -25,75 +27,81 @@ static uint64_t counts[ORACLE_COUNTS];
 static oracle_watch watch_event;
 static oracle_role watch_role;
 
+static const char *const names[ORACLE_COUNTS] = {
+	[ORACLE_CHANGES] = "changes acknowledged",
+	[ORACLE_CHANGES_REFUSED] = "changes refused",
+	[ORACLE_CHANGES_UNKNOWN] = "changes of unknown outcome",
+	[ORACLE_INTERRUPTS] = "interrupts",
+	[ORACLE_FRESH] = "fresh reads",
+	[ORACLE_STRICT] = "strict reads",
+	[ORACLE_LOCAL] = "local reads",
+	[ORACLE_FELL_BACK] = "reads that fell back",
+	[ORACLE_READS_REFUSED] = "reads refused",
+	[ORACLE_STATES] = "states compared",
+	[ORACLE_AUDITS] = "audits",
+	[ORACLE_HISTORIES] = "histories judged",
+	[ORACLE_UNDECIDED] = "histories undecided",
+	[ORACLE_LOCKS_SHARED] = "shared locks",
+	[ORACLE_LOCKS_EXCLUSIVE] = "exclusive locks",
+	[ORACLE_LOCKS_REFUSED] = "locks refused",
+	[ORACLE_LOCKS_INTERRUPTED] = "lock requests interrupted",
+	[ORACLE_LOCKS_TIMED_OUT] = "lock requests timed out",
+	[ORACLE_LOCKS_LOST] = "locks lost with their session",
+	[ORACLE_DEADLOCKS] = "deadlocks",
+	[ORACLE_WAITS] = "waits served",
+	[ORACLE_WAITS_ELECTION] = "waits served after an election",
+	[ORACLE_WAITS_SNAPSHOT] = "waits served after a snapshot",
+	[ORACLE_WAITS_RENEWED] = "waits renewed in a new session",
+	[ORACLE_UNLOCKS] = "unlocks",
+	[ORACLE_RELEASES] = "handles released",
+	[ORACLE_LOCKED_WRITES] = "writes under a lock",
+	[ORACLE_FENCED_WRITES] = "writes fenced",
+	[ORACLE_HARD_CHANGES] = "hard changes",
+	[ORACLE_HARD_CHANGES_LATE] = "hard changes beyond the timeout",
+	[ORACLE_HARD_CHANGES_RENEWED] = "hard changes in a later session",
+	[ORACLE_HARD_CHANGES_SNAPSHOT] = "hard changes over a snapshot",
+	[ORACLE_HARD_CHANGES_FENCED] = "hard changes fenced",
+	[ORACLE_LOCKS_BACK] = "locks that came back",
+	[ORACLE_LOCKS_BACK_TOGETHER] = "returns of several locks",
+	[ORACLE_LOCKS_BACK_TWICE] = "locks that came back twice",
+	[ORACLE_LOCKS_BACK_ONE_NODE] = "locks of one node that came back",
+	[ORACLE_RUNS] = "runs",
+	[ORACLE_RUNS_AFTER_LOSS] = "runs after a lost lock",
+	[ORACLE_REGISTRATIONS] = "files registered",
+	[ORACLE_REGISTRATIONS_REFUSED] = "registrations refused",
+	[ORACLE_REGISTRATIONS_LATE] = "registrations after the close",
+	[ORACLE_REGISTRATIONS_LOST] = "registrations lost with a session",
+	[ORACLE_REGISTRATIONS_ELECTION] = "registrations over an election",
+	[ORACLE_REGISTRATIONS_SNAPSHOT] = "registrations over a snapshot",
+	[ORACLE_REGISTRATION_WAITS] = "holders told of their loss",
+	[ORACLE_REGISTRY_READS] = "reads of registered names",
+	[ORACLE_EARLY_COMMITS] = "early commits",
+	[ORACLE_LEASES] = "leases granted or renewed",
+	[ORACLE_LEASES_OF_DEAD] = "leases that outlived their node",
+	[ORACLE_LEASED_COMMITS] = "commits under a lease",
+	[ORACLE_LEASED_READS] = "reads by a lease alone",
+	[ORACLE_LEASED_READS_BEHIND] = "such reads on a node that lags",
+	[ORACLE_STATS] = "stats",
+	[ORACLE_STATS_CACHED] = "stats by the kernel alone",
+	[ORACLE_STATS_PAUSED] = "stats with a paused daemon",
+	[ORACLE_STATS_DEAD] = "stats with a dead daemon",
+	[ORACLE_REVOCATIONS] = "inodes revoked",
+	[ORACLE_REVOCATIONS_MISSED] = "revocations of unknown inodes",
+	[ORACLE_DISCARDS] = "promises discarded",
+	[ORACLE_FORGETS] = "inodes forgotten",
+	[ORACLE_CLOSED_DIRECTORY_WAITS] = "waits at a closed directory",
+	[ORACLE_ROUNDS] = "rounds of verification",
+	[ORACLE_ROUNDS_INCOMPLETE] = "incomplete rounds",
+	[ORACLE_ROUNDS_DIFFERENT] = "rounds that outvoted a member",
+	[ORACLE_ROUNDS_UNDECIDED] = "undecided rounds",
+	[ORACLE_MARKED_WINS] = "elections of marked voters",
+	[ORACLE_MARKED_ATTEMPTS] = "hand-overs begun because of a mark",
+	[ORACLE_MARKED_IN_TIME] = "hand-overs within their limit",
+	[ORACLE_EXCUSED] = "answers excused by a state fault",
+};
+
 const char *oracle_count_name(enum oracle_count count)
 {
-	static const char *const names[ORACLE_COUNTS] = {
-		[ORACLE_CHANGES] = "changes acknowledged",
-		[ORACLE_CHANGES_REFUSED] = "changes refused",
-		[ORACLE_CHANGES_UNKNOWN] = "changes of unknown outcome",
-		[ORACLE_INTERRUPTS] = "interrupts",
-		[ORACLE_FRESH] = "fresh reads",
-		[ORACLE_STRICT] = "strict reads",
-		[ORACLE_LOCAL] = "local reads",
-		[ORACLE_FELL_BACK] = "reads that fell back",
-		[ORACLE_READS_REFUSED] = "reads refused",
-		[ORACLE_STATES] = "states compared",
-		[ORACLE_AUDITS] = "audits",
-		[ORACLE_HISTORIES] = "histories judged",
-		[ORACLE_UNDECIDED] = "histories undecided",
-		[ORACLE_LOCKS_SHARED] = "shared locks",
-		[ORACLE_LOCKS_EXCLUSIVE] = "exclusive locks",
-		[ORACLE_LOCKS_REFUSED] = "locks refused",
-		[ORACLE_LOCKS_INTERRUPTED] = "lock requests interrupted",
-		[ORACLE_LOCKS_TIMED_OUT] = "lock requests timed out",
-		[ORACLE_LOCKS_LOST] = "locks lost with their session",
-		[ORACLE_DEADLOCKS] = "deadlocks",
-		[ORACLE_WAITS] = "waits served",
-		[ORACLE_WAITS_ELECTION] = "waits served after an election",
-		[ORACLE_WAITS_SNAPSHOT] = "waits served after a snapshot",
-		[ORACLE_WAITS_RENEWED] = "waits renewed in a new session",
-		[ORACLE_UNLOCKS] = "unlocks",
-		[ORACLE_RELEASES] = "handles released",
-		[ORACLE_LOCKED_WRITES] = "writes under a lock",
-		[ORACLE_FENCED_WRITES] = "writes fenced",
-		[ORACLE_RUNS] = "runs",
-		[ORACLE_RUNS_AFTER_LOSS] = "runs after a lost lock",
-		[ORACLE_REGISTRATIONS] = "files registered",
-		[ORACLE_REGISTRATIONS_REFUSED] = "registrations refused",
-		[ORACLE_REGISTRATIONS_LATE] = "registrations after the close",
-		[ORACLE_REGISTRATIONS_LOST] =
-			"registrations lost with a session",
-		[ORACLE_REGISTRATIONS_ELECTION] =
-			"registrations over an election",
-		[ORACLE_REGISTRATIONS_SNAPSHOT] =
-			"registrations over a snapshot",
-		[ORACLE_REGISTRATION_WAITS] = "holders told of their loss",
-		[ORACLE_REGISTRY_READS] = "reads of registered names",
-		[ORACLE_EARLY_COMMITS] = "early commits",
-		[ORACLE_LEASES] = "leases granted or renewed",
-		[ORACLE_LEASES_OF_DEAD] = "leases that outlived their node",
-		[ORACLE_LEASED_COMMITS] = "commits under a lease",
-		[ORACLE_LEASED_READS] = "reads by a lease alone",
-		[ORACLE_LEASED_READS_BEHIND] = "such reads on a node that lags",
-		[ORACLE_STATS] = "stats",
-		[ORACLE_STATS_CACHED] = "stats by the kernel alone",
-		[ORACLE_STATS_PAUSED] = "stats with a paused daemon",
-		[ORACLE_STATS_DEAD] = "stats with a dead daemon",
-		[ORACLE_REVOCATIONS] = "inodes revoked",
-		[ORACLE_REVOCATIONS_MISSED] = "revocations of unknown inodes",
-		[ORACLE_DISCARDS] = "promises discarded",
-		[ORACLE_FORGETS] = "inodes forgotten",
-		[ORACLE_CLOSED_DIRECTORY_WAITS] = "waits at a closed directory",
-		[ORACLE_ROUNDS] = "rounds of verification",
-		[ORACLE_ROUNDS_INCOMPLETE] = "incomplete rounds",
-		[ORACLE_ROUNDS_DIFFERENT] = "rounds that outvoted a member",
-		[ORACLE_ROUNDS_UNDECIDED] = "undecided rounds",
-		[ORACLE_MARKED_WINS] = "elections of marked voters",
-		[ORACLE_MARKED_ATTEMPTS] = "hand-overs begun because of a mark",
-		[ORACLE_MARKED_IN_TIME] = "hand-overs within their limit",
-		[ORACLE_EXCUSED] = "answers excused by a state fault",
-	};
-
 	return names[count];
 }
 
@@ -127,6 +135,8 @@ static void on_begin(void)
 	workload_begin();
 	lock_history_begin();
 	lock_client_begin();
+	hard_history_begin();
+	hard_client_begin();
 	registration_history_begin();
 	registration_client_begin();
 	lease_safety_begin();
@@ -179,6 +189,7 @@ static void on_stepped(int node, const struct raft *core,
 	marked_leader_stepped(node, out);
 	if (event->kind == RAFT_EV_SNAP_LOADED) {
 		lock_history_installed(node);
+		hard_history_installed(node);
 		registration_history_installed(node);
 	}
 	for (size_t i = 0; watch_role != NULL && i < out->count; i++) {
@@ -193,6 +204,7 @@ static void on_applied(int node, const struct kv_at *at, struct bytes operation,
 {
 	agreement_applied(node, at, operation, result);
 	lock_history_applied(at, operation, result);
+	hard_history_applied(node, at, operation, result);
 	registration_history_applied(node, at, operation, result);
 	name_record_applied(node, at->index, operation);
 }
@@ -200,6 +212,7 @@ static void on_applied(int node, const struct kv_at *at, struct bytes operation,
 static void on_session_ended(const struct kv_at *at)
 {
 	lock_history_session_ended(at);
+	hard_history_session_ended(at);
 	registration_history_session_ended(at);
 }
 
@@ -213,6 +226,7 @@ static void on_up(int node)
 {
 	workload_up(node);
 	lock_client_up(node);
+	hard_client_up(node);
 	registration_client_up(node);
 	stat_client_up(node);
 }
@@ -220,7 +234,8 @@ static void on_up(int node)
 static bool on_busy(int node)
 {
 	return stat_client_busy(node) || registration_client_busy(node) ||
-	       client_busy(node) || lock_client_busy(node);
+	       client_busy(node) || lock_client_busy(node) ||
+	       hard_client_busy(node);
 }
 
 static void on_died(int node, enum sim_death why, const char *line)
@@ -250,7 +265,7 @@ static bool are_holders_done(struct buffer *problem)
 			return true;
 		}
 	}
-	return lock_client_is_done(problem) &&
+	return lock_client_is_done(problem) && hard_client_is_done(problem) &&
 	       registration_client_is_done(problem);
 }
 
@@ -281,6 +296,7 @@ static void on_end(void)
 
 	take_counts();
 	lock_history_judge();
+	hard_history_judge();
 	history_judge(&judged, &undecided);
 	counts[ORACLE_HISTORIES] = judged;
 	counts[ORACLE_UNDECIDED] = undecided;

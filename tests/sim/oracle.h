@@ -11,6 +11,8 @@
  *   stat_client.h        what a model of the kernel's cache answers
  *   lock_history.h       what the holders of locks were promised
  *   lock_client.h        that waiters are served and no lock is left
+ *   hard_history.h       that locks come back, or else fence their process
+ *   hard_client.h        that every call on a hard mount is answered
  *   run_client.h         that two commands never run at the same time
  *   registration_history.h  which registered files exist, and who sees them
  *   registration_client.h   that holders are told, and no such file is left
@@ -51,6 +53,15 @@ enum oracle_count {
 	ORACLE_RELEASES,
 	ORACLE_LOCKED_WRITES,
 	ORACLE_FENCED_WRITES,
+	ORACLE_HARD_CHANGES,
+	ORACLE_HARD_CHANGES_LATE,
+	ORACLE_HARD_CHANGES_RENEWED,
+	ORACLE_HARD_CHANGES_SNAPSHOT,
+	ORACLE_HARD_CHANGES_FENCED,
+	ORACLE_LOCKS_BACK,
+	ORACLE_LOCKS_BACK_TOGETHER,
+	ORACLE_LOCKS_BACK_TWICE,
+	ORACLE_LOCKS_BACK_ONE_NODE,
 	ORACLE_RUNS,
 	ORACLE_RUNS_AFTER_LOSS,
 	ORACLE_REGISTRATIONS,

@@ -280,6 +280,17 @@ static void draw_marks(struct sim_rates *s)
 	}
 }
 
+/* In most of these runs nodes often lose their sessions. In half of them no node
+ * dies at random, so that processes outlive many sessions. */
+static void draw_hard_mounts(struct sim_rates *s)
+{
+	s->lapse_ms = maybe(85) ? (uint32_t)scaled(300, 2000) : 0;
+	if (maybe(50)) {
+		s->kill_ms = s->power_ms = s->all_ms = s->stop_ms = 0;
+		s->sync_fail_ms = 0;
+	}
+}
+
 static void select_features_by_digits(struct sim_plan *p)
 {
 	p->level_newest = LEVEL_OF_LOW_SEEDS;
@@ -305,6 +316,15 @@ static void draw_features(struct sim_plan *p)
 	p->has_state_faults = sim_chance(&random, 200000);
 	p->has_kernel = sim_chance(&random, 300000);
 	p->has_marks = sim_chance(&random, 250000);
+	/* The high draws avoid the older seeds in tests/sim/SEEDS. hard_history.h
+	 * excuses no wrong replica. */
+	p->has_hard_mounts =
+		!sim_chance(&random, 650000) && !p->has_state_faults;
+	for (unsigned i = 0; i < SIM_NODES_MAX; i++) {
+		if (sim_chance(&random, 750000) && p->has_hard_mounts) {
+			p->hard_nodes |= 1U << i;
+		}
+	}
 	/* Only a round is sure to find a state fault. */
 	p->has_rounds = p->has_rounds || p->has_state_faults;
 	/* name_record.h and reference_replica.h need a state in memory. */
@@ -323,7 +343,8 @@ void plan_draw(void)
 		select_features_by_digits(p);
 	}
 	draw_times(p);
-	if ((p->has_locks || p->has_registrations) && p->seed % 3 != 0) {
+	if ((p->has_locks || p->has_registrations || p->has_hard_mounts) &&
+	    p->seed % 3 != 0) {
 		p->session_ms = LIMIT_SESSION_MS_MIN; /* so that many expire */
 	}
 	draw_sizes(p);
@@ -361,6 +382,9 @@ void plan_draw(void)
 	if (p->has_marks) {
 		draw_marks(&sim.rates);
 	}
+	if (p->has_hard_mounts) {
+		draw_hard_mounts(&sim.rates);
+	}
 	for (unsigned i = 0; i < sim_nodes(); i++) {
 		struct host *h = &sim.hosts[i];
 
@@ -376,4 +400,9 @@ void plan_draw(void)
 const struct sim_plan *sim_plan(void)
 {
 	return &sim.plan;
+}
+
+bool sim_is_hard(int node)
+{
+	return (sim.plan.hard_nodes >> node & 1) != 0;
 }

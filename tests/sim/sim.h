@@ -157,6 +157,8 @@ struct sim_plan {
 	bool has_rounds;	/* users request rounds of verification */
 	bool has_state_faults;	/* state_faults.h */
 	bool has_marks;		/* members are marked and demoted */
+	bool has_hard_mounts;	/* hard_client.h */
+	uint32_t hard_nodes;	/* bit i: the mount of node i is hard */
 	uint64_t verify_rate;	/* as in struct kv_backend */
 };
 const struct sim_plan *sim_plan(void);
@@ -240,6 +242,7 @@ enum sim_state sim_state(int node);
 unsigned sim_life(int node);
 unsigned sim_nodes(void); /* numbers are 0 ... sim_nodes() - 1 */
 const char *sim_name(int node);
+bool sim_is_hard(int node); /* has it a hard mount? */
 /* Return the node's kv, or NULL. It is available in SIM_UP and SIM_PAUSED, and
  * during a clean stop as long as a call is in progress. Only the node's tasks
  * may call it (sim_call()), but the world may also read kv_newest(). */

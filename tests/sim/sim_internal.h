@@ -88,7 +88,7 @@ struct sim_rates {
 	 * the kind. */
 	uint32_t kill_ms, power_ms, stop_ms, pause_ms, cut_ms, break_ms;
 	uint32_t stall_ms, full_ms, sync_fail_ms, corrupt_ms, jump_ms, all_ms;
-	uint32_t wipe_ms, change_ms, rot_ms;
+	uint32_t wipe_ms, change_ms, rot_ms, lapse_ms;
 	unsigned aim;	   /* chance to target a leader or candidate */
 	uint32_t churn_ms; /* mean time between changes of members; 0: none */
 	uint32_t down_ms, outage_ms; /* how long a node stays down */
