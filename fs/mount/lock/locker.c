@@ -2,8 +2,6 @@
 #include "base/mem.h"
 #include "fs/mount/lock/locker_internal.h"
 
-enum { RELEASE_MS = 100 }; /* from the last close to the RELEASE, at most */
-
 /* --- Records in the takeover state ---------------------------------------- */
 
 /* A call that is not answered yet needs no record: the next daemon repeats it
@@ -120,9 +118,13 @@ static struct holder *holders_closing(struct lock_file *f, uint64_t handle,
 
 	LIST_FOREACH (h, &f->holders, link) {
 		if (h->handle == handle) {
+			if (until_ms == UINT64_MAX && h->released_ms == 0) {
+				h->released_ms =
+					h->closing_ms != 0
+						? h->closing_ms - RELEASE_MS
+						: clock_ms();
+			}
 			h->closing_ms = until_ms;
-			h->released_ms =
-				until_ms == UINT64_MAX ? clock_ms() : 0;
 			found = h;
 		}
 	}
@@ -626,7 +628,12 @@ bool locker_closing(struct locker *l, uint64_t ino, uint64_t handle,
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_find(l, ino);
 	if (f != NULL) {
-		(void)holders_closing(f, handle, clock_ms() + RELEASE_MS);
+		const struct holder *h =
+			holders_closing(f, handle, clock_ms() + RELEASE_MS);
+
+		if (h != NULL && h->is_lost) {
+			l->lost_closing_ms = h->closing_ms;
+		}
 		may_hold = holder_to_unlock(f, &(struct fs_lock){
 						       .owner = owner}) != NULL;
 	}

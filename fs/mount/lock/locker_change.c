@@ -18,6 +18,7 @@ struct change {
 	struct locker *locker;
 	struct locker_change call;
 	enum change_state state;
+	uint64_t began_ms;
 	bool counts_as_parked; /* until it is proposed again or answered */
 	bool is_enqueuing;     /* enqueue() is still using it */
 	uint64_t number; /* kv's; 0: not known, or kv was told to end it */
@@ -153,17 +154,28 @@ static bool settle(struct change *c)
 	return true;
 }
 
+/* The kernel sends RELEASE after close(2) has returned. So a change may overtake
+ * the release that ends the loss of its process. */
+static bool may_follow_release(const struct change *c)
+{
+	uint64_t now_ms = clock_ms();
+
+	return now_ms < c->locker->lost_closing_ms &&
+	       now_ms < c->began_ms + RELEASE_MS;
+}
+
 /* If the session ends after the judgement, kv refuses the change. */
 static void judge(struct change *c, uint64_t session)
 {
-	if (session == 0) {
-		park(c);
-	} else if (c->call.is_inherited && !settle(c)) {
+	if (session != 0 && c->call.is_inherited && !settle(c)) {
 		return;
-	} else if (c->call.has_lost(c->call.context)) {
-		refuse(c, STATUS_IO);
-	} else {
+	}
+	if (session != 0 && !c->call.has_lost(c->call.context)) {
 		enqueue(c, session);
+	} else if (session == 0 || may_follow_release(c)) {
+		park(c);
+	} else {
+		refuse(c, STATUS_IO);
 	}
 }
 
@@ -173,7 +185,10 @@ void locker_propose(struct locker *l, const struct locker_change *change)
 	uint64_t session;
 	bool is_full;
 
-	*c = (struct change){.locker = l, .call = *change, .state = JUDGED};
+	*c = (struct change){.locker = l,
+			     .call = *change,
+			     .state = JUDGED,
+			     .began_ms = clock_ms()};
 	pthread_mutex_lock(&l->mutex);
 	TAILQ_INSERT_TAIL(&l->changes, c, link);
 	l->users++;

@@ -19,6 +19,8 @@
 #include "fs/mount/lock/locker.h"
 #include "fs/tree/tree.h"
 
+enum { RELEASE_MS = 100 }; /* from the last close to the RELEASE, at most */
+
 /* An owner that has asked for a lock through a handle. It exists while it may
  * hold one, has a fence, or has commands. */
 struct holder {
@@ -35,7 +37,7 @@ struct holder {
 	/* The release of the handle is expected until then; 0: it is not
 	 * expected. */
 	uint64_t closing_ms;
-	uint64_t released_ms; /* 0: the handle is open */
+	uint64_t released_ms; /* of its last close; 0: the handle is open */
 	uint32_t slot;	      /* in the takeover state */
 	LIST_ENTRY(holder) link;
 };
@@ -98,7 +100,9 @@ struct locker {
 	bool is_hard;
 	uint64_t settled_session; /* the last one without dormant locks */
 	size_t lost_count;	  /* of holders */
-	size_t reclaim_count;	  /* in progress */
+	/* The latest closing_ms of a lost holder. */
+	_Atomic uint64_t lost_closing_ms;
+	size_t reclaim_count;				/* in progress */
 	STAILQ_HEAD(reclaim_queue, reclaim) reclaiming; /* to be proposed */
 	TAILQ_HEAD(, change) changes;
 	size_t change_bytes;

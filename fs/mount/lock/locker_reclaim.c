@@ -83,7 +83,7 @@ void locker_lose(struct locker *l, uint64_t ino)
 
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_find(l, ino);
-	if (f != NULL) {
+	if (f != NULL && !l->is_stopped) {
 		LIST_FOREACH (h, &f->holders, link) {
 			if (h->fence != 0 && !h->is_lost) {
 				h->fence = ENDED_SESSION;
@@ -211,9 +211,16 @@ void reclaim_propose_all(struct reclaim_queue *reclaims)
 		struct buffer operation = r->operation;
 
 		STAILQ_REMOVE_HEAD(reclaims, link);
-		(void)kv_enqueue_in(kv, r->session, buffer_bytes(&operation),
-				    KV_NO_DEADLINE, on_done, r, NULL);
-		kv_wake(kv);
+		if (takeover_state_is_frozen(
+			    r->locker->config.takeover_state)) {
+			/* The next daemon may not know of it (begin()). */
+			on_done(r, STATUS_ENDED, bytes_of("", 0));
+		} else {
+			(void)kv_enqueue_in(kv, r->session,
+					    buffer_bytes(&operation),
+					    KV_NO_DEADLINE, on_done, r, NULL);
+			kv_wake(kv);
+		}
 		buffer_deinit(&operation);
 	}
 }
@@ -334,6 +341,7 @@ uint64_t reclaim_settled_session(struct locker *l)
 	uint64_t session = kv_session_in_use(l->config.kv);
 
 	if (session != 0 && session != l->settled_session &&
+	    !takeover_state_is_frozen(l->config.takeover_state) &&
 	    l->reclaim_count == 0 && !l->is_stopped) {
 		claim_all(l, session);
 		if (l->reclaim_count == 0) {

@@ -106,8 +106,7 @@ static void truncate_later(struct request *r)
 	int error = -fs_getattr(kv_newest(m->kv), r->ino, &r->attr);
 	struct handle *handle = r->handle;
 
-	if (error == 0 && (caller_fence_is_lost(r) ||
-			   (hard_is_on(m) && lock_loss_of_request(r)))) {
+	if (error == 0 && caller_fence_is_lost(r)) {
 		error = EIO;
 	}
 	if (error == 0) {
@@ -138,16 +137,22 @@ static void quorum_proved(struct request *r, int error)
 	truncate_later(r);
 }
 
+static bool may_be_refused(struct request *r)
+{
+	return hard_is_on(r->mount) && lock_loss_of_request(r);
+}
+
 /* The open must fail if the truncation cannot be committed. A barrier that was
  * answered proves that there is a quorum. Otherwise an operation that changes
- * nothing is proposed to find out, with the deadline of a change. */
+ * nothing is proposed to find out, with the deadline of a change. That also
+ * refuses a process that has lost a lock. */
 static void quorum_ready(struct request *r, int error)
 {
 	struct fs_op nothing = {.kind = FS_OP_SETATTR, .ino = r->ino};
 
 	if (error == EINTR) {
 		opening_failed(r, error);
-	} else if (error != 0 || r->fell_back) {
+	} else if (error != 0 || r->fell_back || may_be_refused(r)) {
 		request_propose(r, &nothing, quorum_proved);
 	} else {
 		truncate_later(r);
@@ -163,7 +168,7 @@ static void truncate_on_open(fuse_req_t req, struct handle *handle)
 	if (r->pending.record != NULL) {
 		r->pending.record->opens = handle->id;
 	}
-	if (handle->has_quorum) {
+	if (handle->has_quorum && !may_be_refused(r)) {
 		truncate_later(r); /* the OPEN has just proved it */
 		return;
 	}

@@ -79,10 +79,8 @@ a_process_that_has_lost_a_lock_changes_nothing() {
 	does new use 1, open "${MNT[2]}/$file.shared", try flock ex
 	must has_content "$file.data" before
 	gets old EIO use 0, close, use 3, open "${MNT[1]}/$file.new"
-	does old use 1, close
-	must wait_for 10 writes old "$file.new"
+	does old use 1, close, use 3, open "${MNT[1]}/$file.new", write again
 }
-writes() { gets "$1" '.*' use 3, open "${MNT[1]}/$2", write x && [ "$ANSWER" = ok ]; }
 
 the_lock_of_a_replaced_file_is_lost() {
 	puppet old 1 "$file"

@@ -295,6 +295,7 @@ static int set_up(void **state)
 	node.now_ms = 1;
 	node.session = 10;
 	node.closed = 0;
+	node.holds_back = false;
 	node.is_cut_off = false;
 	node.lock_flags = 0;
 	node.is_no_database = false;
@@ -829,6 +830,35 @@ static void closing_a_lost_lock_frees_only_later_changes(void **state)
 	assert_false(locker_has_losses(node.locker));
 }
 
+static void
+a_change_that_overtakes_the_release_of_a_lost_lock_lands(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	begin_outage();
+	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
+	end_outage();
+	commit_reclaim();
+	(void)locker_closing(node.locker, INO, 1, 1);
+	pass(1);
+	propose_change(false);
+	pass(1);
+	locker_release(node.locker, INO, 1);
+	node.holds_back = true; /* the fake takes one proposal at a time */
+	pass(20);
+	assert_int_equal(proposed_kind(), FS_OP_MKDIR);
+}
+
+static void a_daemon_that_has_left_reclaims_nothing(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	begin_outage();
+	takeover_state_freeze(node.takeover_state);
+	end_outage();
+	assert_true(node.done == NULL);
+}
+
 static void an_unlock_in_an_outage_follows_the_reclaim(void **state)
 {
 	(void)state;
@@ -957,6 +987,8 @@ int main(void)
 		TEST(a_lock_comes_back_before_the_change_that_waits),
 		TEST(a_reclaim_is_repeated_after_another_outage),
 		TEST(closing_a_lost_lock_frees_only_later_changes),
+		TEST(a_change_that_overtakes_the_release_of_a_lost_lock_lands),
+		TEST(a_daemon_that_has_left_reclaims_nothing),
 		TEST(an_unlock_in_an_outage_follows_the_reclaim),
 		TEST(a_lock_that_was_soft_for_a_moment_stays_lost),
 		TEST(a_lock_that_is_given_up_is_freed_and_stays_lost),
