@@ -157,6 +157,8 @@ enum {
 		3000, /* a leader steps down if a save takes longer */
 	LIMIT_BARRIER_MS = 1000, /* a read waits this long for a leader */
 	LIMIT_TIMEOUT_MS = 5000, /* --timeout */
+	/* The calls in a hard mount wait this long for the next daemon. */
+	LIMIT_HARD_ABSENCE_MS = 120 * 1000,
 	/* All members must have known a level this long before it rises. */
 	LIMIT_LEVEL_REST_MS = 3600 * 1000,
 	LIMIT_SESSION_MS = 10000, /* --session-timeout */

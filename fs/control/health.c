@@ -24,7 +24,8 @@ const struct health_check health_checks[] = {
 	{"address", "this node listens where it is called", true},
 	{"data", NULL, false}, /* only root's daemon checks it */
 	{"resource", "no resource of this daemon is nearly used up", false},
-	{"guard", NULL, false}, /* not every daemon has one */
+	{"waiting", NULL, false}, /* only in a hard mount */
+	{"guard", NULL, false},	  /* not every daemon has one */
 	{NULL, NULL, false},
 };
 

@@ -17,6 +17,7 @@
 #include "base/status.h"
 #include "base/wait.h"
 #include "fs/daemon/guard/repair_restart.h"
+#include "fs/daemon/hard_mount.h"
 #include "fs/daemon/holder/kept_mount.h"
 #include "fs/daemon/holder/mount_facts.h"
 #include "fs/daemon/options/path.h"
@@ -308,6 +309,7 @@ static int await_kept_mount(struct daemon *d, struct buffer *problem)
 			fd_store_announce(s);
 			readiness_start(&d->readiness);
 		}
+		kept_mount_postpone(s);
 		rc = shutdown_wait(FIT_POLL_MS) ? STATUS_ENDED : 0;
 	}
 	if (rc == 0) {
@@ -330,6 +332,7 @@ static struct mount_config mount_config_of(const struct daemon *d)
 		.reads = o->reads,
 		.inotify = o->inotify,
 		.hides_history = o->hides_history,
+		.is_hard = hard_mount_is_on(),
 		.timeout_ms = o->timeout_ms,
 		.session_ms = o->session_ms,
 		.debug = o->debug,
@@ -364,6 +367,7 @@ static int open_mount(struct daemon *d, struct buffer *problem)
 	}
 	covered_report_start(o->mountpoint, covered);
 	d->upgrade.mount = d->mount;
+	hard_mount_attach(d->mount);
 	shutdown_attach_mount(d->mount, o->keeps_mount ? "" : o->mountpoint);
 	return 0;
 }
@@ -411,6 +415,7 @@ static int start(struct daemon *d, struct buffer *problem)
 static void close_mount(struct daemon *d)
 {
 	shutdown_detach_mount();
+	hard_mount_attach(NULL);
 	if (d->mount != NULL && kept_mount_stays(&d->fd_store)) {
 		mount_leave(d->mount);
 	} else if (d->mount != NULL) {
@@ -468,6 +473,7 @@ int daemon_run(struct daemon *d)
 	int rc;
 
 	log_on_fatal(on_fatal, d);
+	hard_mount_begin(&d->options);
 	rc = start(d, &problem);
 	if (rc == 0) {
 		rc = serve(d);

@@ -651,6 +651,21 @@ static void undo_open(struct handles *h, const struct pending_record *p)
 	}
 }
 
+void handles_list_recorded_mappers(const struct takeover_state *state,
+				   uint64_t ino, struct buffer *processes)
+{
+	const struct handle_record *record;
+	uint32_t slot = 0;
+
+	while ((record = takeover_state_next(state, TAKEOVER_STATE_HANDLES,
+					     &slot)) != NULL) {
+		if (record->ino == ino && !(record->flushes & CANNOT_MAP)) {
+			buffer_append(processes, &record->process,
+				      sizeof record->process);
+		}
+	}
+}
+
 void handles_restore(struct handles *h, struct kernel_inodes *inodes)
 {
 	const struct handle_record *record;

@@ -164,6 +164,9 @@ void handles_deinit(struct handles *h); /* also closes what is still open */
  * request is served yet. truncate_order_resume() then continues the
  * truncations. */
 void handles_restore(struct handles *h, struct kernel_inodes *inodes);
+/* As handles_list_mappers(), for the holder, which has only the records. */
+void handles_list_recorded_mappers(const struct takeover_state *state,
+				   uint64_t ino, struct buffer *processes);
 /* The handles that were just restored have been without a daemon for long. A
  * deferred truncation could remove what others have written since, so it counts
  * as failed (truncate_state.h). Return how many there are. */

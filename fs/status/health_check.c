@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "fs/status/covered_report.h"
+#include "fs/status/hard_report.h"
 #include "fs/status/holdings_report.h"
 #include "fs/status/level.h"
 #include "fs/status/mount_health.h"
@@ -76,7 +77,9 @@ static void check_quorum(const struct kv_status *s, struct health *h)
 {
 	if (!s->quorum) {
 		health_add(h, HEALTH_CRITICAL, "quorum", quorum_remedy(s),
-			   mem_printf("writes fail: %s",
+			   mem_printf("writes %s: %s",
+				      hard_report_is_in_effect(s) ? "wait"
+								  : "fail",
 				      s->why[0] != '\0'
 					      ? s->why
 					      : "no quorum is known yet"));
@@ -393,6 +396,7 @@ void health_of_daemon(struct kv *kv, const struct kv_status *status,
 	}
 	holdings_report_health(h);
 	mount_health_report(h);
+	hard_report_health(status, h);
 	if (poll(&guard, 1, 0) > 0 && (guard.revents & POLLHUP) != 0) {
 		health_add(h, HEALTH_WARNING, "guard",
 			   "stop raftfs and start it again when convenient",

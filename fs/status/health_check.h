@@ -8,7 +8,7 @@
 #include "kv/status/status.h"
 
 /* Fill in the zeroed h with the problems that the status shows. Call
- * health_deinit() afterwards. Pure. */
+ * health_deinit() afterwards. */
 void health_check_status(const struct kv_status *status, struct health *h);
 /* The same, and also check the limits of the tree and the guard. Any thread; it
  * waits for no other node. */

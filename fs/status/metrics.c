@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "fs/status/hard_report.h"
 #include "fs/status/health_check.h"
 #include "fs/status/holdings_report.h"
 #include "fs/status/tree_report.h"
@@ -340,6 +341,18 @@ static void add_resources(struct writer *w, const struct fs_resources *of_tree)
 	add_resource_rows(w, rows, of_tree != NULL ? COUNT_OF(rows) : HOLDINGS);
 }
 
+static void add_hard_mount(struct writer *w, const struct kv_status *s)
+{
+	struct hard_report_facts facts = hard_report_facts();
+
+	gauge(w, "hard_mount", hard_report_is_in_effect(s),
+	      "1 if the mount is hard.");
+	gauge(w, "waiting_calls", facts.waiting_count,
+	      "Calls that wait in the hard mount.");
+	gauge(w, "waiting_seconds", facts.waiting_ms / 1000,
+	      "How long the oldest of them has waited.");
+}
+
 void metrics_file(struct kv *kv, enum kv_reads reads, struct buffer *out)
 {
 	struct kv_status *status = mem_zalloc(sizeof *status);
@@ -353,6 +366,7 @@ void metrics_file(struct kv *kv, enum kv_reads reads, struct buffer *out)
 	metrics_text(status, health, has_tree ? &all.usage : NULL,
 		     &process_metrics, out);
 	add_resources(&(struct writer){.out = out}, has_tree ? &all : NULL);
+	add_hard_mount(&(struct writer){.out = out}, status);
 	health_deinit(health);
 	mem_free(health);
 	mem_free(status);

@@ -13,7 +13,7 @@ static const struct {
 	[MOUNT_HEALTH_NOT_SERVED] =
 		{HEALTH_CRITICAL, "mount",
 		 "calls in the mount fail until this node has caught up with "
-		 "its cluster",
+		 "its cluster, or wait if the mount is hard",
 		 "let it reach the other members"},
 	[MOUNT_HEALTH_NO_HOLDER] =
 		{HEALTH_WARNING, "holder",

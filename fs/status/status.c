@@ -9,6 +9,7 @@
 #include "base/text/escape.h"
 #include "fs/control/json_writer.h"
 #include "fs/status/advice.h"
+#include "fs/status/hard_report.h"
 #include "fs/status/level.h"
 #include "fs/status/mount_health.h"
 #include "fs/status/verify_report.h"
@@ -50,14 +51,18 @@ static const char *reads_text(enum kv_reads reads)
 static const char *cut_off_text(const struct kv_status *status,
 				enum kv_reads reads)
 {
+	const char *unanswered = hard_report_is_in_effect(status)
+					 ? " (cut off: they wait)"
+					 : " (cut off: they fail)";
+
 	switch (reads) {
 	case KV_READS_FRESH:
 		if (status->node.damage[0] != 0) {
-			return " (cut off: they fail)";
+			return unanswered;
 		}
 		return " (cut off: answered from the applied state)";
 	case KV_READS_STRICT:
-		return " (cut off: they fail)";
+		return unanswered;
 	case KV_READS_LOCAL:
 	case KV_READS_TRIED:
 		return "";
@@ -315,6 +320,18 @@ static void transfer_line(const struct kv_status *status, struct buffer *out)
 						    : "none");
 }
 
+static void hard_line(const struct kv_status *status, struct buffer *out)
+{
+	const char *obstacle = hard_report_obstacle(status);
+
+	if (obstacle[0] != 0) {
+		buffer_printf(out, "hard: no (wanted, but %s)\n", obstacle);
+	} else {
+		buffer_printf(out, "hard: %s\n",
+			      hard_report_is_in_effect(status) ? "yes" : "no");
+	}
+}
+
 static void encrypted_line(const struct kv_status *status, struct buffer *out)
 {
 	buffer_printf(out, "encrypted: %s%s%s\n",
@@ -460,6 +477,7 @@ static void fields_json(const struct kv_status *status,
 #define STRING(value) FIELD_STRING, .string = (value)
 #define FLAG(value) FIELD_FLAG, .flag = (value)
 #define NUMBER(value) FIELD_NUMBER, .number = (value)
+#define JSON_ONLY .text = no_line
 
 typedef void (*status_format)(const struct kv_status *status,
 			      const struct status_field *fields, size_t count,
@@ -478,33 +496,29 @@ static void print_fields(const struct kv_status *s, enum kv_reads reads,
 		{"term", NUMBER(s->node.raft.term)},
 		{"leader", STRING(s->leader)},
 		{"quorum", FLAG(s->quorum), .text = quorum_line},
-		{"why", STRING(s->quorum ? "" : s->why), .text = no_line},
+		{"why", STRING(s->quorum ? "" : s->why), JSON_ONLY},
 		{"reads", STRING(reads_text(reads)),
 		 .remark = reads_remark(s, reads)},
-		{"cut_off", FLAG(s->cut_off), .text = no_line},
+		{"cut_off", FLAG(s->cut_off), JSON_ONLY},
 		{"disk_low", FLAG(s->disk_low), .text = disk_line},
-		{"full", FLAG(s->full), .text = no_line},
+		{"full", FLAG(s->full), JSON_ONLY},
 		{"listen", STRING(s->node.listens), .text = listen_line},
-		{"called_at", STRING(s->node.advertised_address),
-		 .text = no_line},
+		{"called_at", STRING(s->node.advertised_address), JSON_ONLY},
 		{"repair", STRING(s->node.damage), .text = repair_line},
 		{"diverged", FLAG(s->node.raft.has_diverged)},
 		{"verified",
 		 STRING(verify_report_verdict(s->verification.verdict)),
 		 .text = verified_line},
-		{"verified_index", NUMBER(s->verification.index),
-		 .text = no_line},
-		{"verified_ms", NUMBER(verified_ms(s)), .text = no_line},
-		{"clock", STRING(clock), .text = no_line},
+		{"verified_index", NUMBER(s->verification.index), JSON_ONLY},
+		{"verified_ms", NUMBER(verified_ms(s)), JSON_ONLY},
+		{"clock", STRING(clock), JSON_ONLY},
 		{"advice", STRING(advice), .text = advice_and_clock_lines},
 		{"members", FIELD_MEMBERS, .text = member_lines},
 		{"level", NUMBER(s->node.level), .text = level_line},
-		{"level_known", NUMBER(level_known(s)), .text = no_line},
-		{"level_rest_ms", NUMBER(s->node.level_rest_ms),
-		 .text = no_line},
-		{"level_held", FLAG(s->node.level_held), .text = no_line},
-		{"level_missing", STRING(s->node.level_missing),
-		 .text = no_line},
+		{"level_known", NUMBER(level_known(s)), JSON_ONLY},
+		{"level_rest_ms", NUMBER(s->node.level_rest_ms), JSON_ONLY},
+		{"level_held", FLAG(s->node.level_held), JSON_ONLY},
+		{"level_missing", STRING(s->node.level_missing), JSON_ONLY},
 		{"joint", FLAG(s->node.raft.joint)},
 		{"transfer", STRING(s->node.transfer), .text = transfer_line},
 		{"commit", NUMBER(s->node.raft.commit)},
@@ -514,8 +528,7 @@ static void print_fields(const struct kv_status *s, enum kv_reads reads,
 		{"read_lease_ms", NUMBER(s->read_lease_ms)},
 		{"read_lease_refused", STRING(refusal(s)), .text = lease_line},
 		{"last", NUMBER(s->node.raft.last)},
-		{"repair_until", NUMBER(s->node.raft.repair_target),
-		 .text = no_line},
+		{"repair_until", NUMBER(s->node.raft.repair_target), JSON_ONLY},
 		{"disk_free", NUMBER(s->disk_free)},
 		{"disk_bytes", NUMBER(s->disk_bytes)},
 		{"log_bytes", NUMBER(s->node.log_bytes)},
@@ -525,10 +538,12 @@ static void print_fields(const struct kv_status *s, enum kv_reads reads,
 		{"bad_frames", NUMBER(s->node.bad_frames)},
 		{"keep_mount", FLAG(mount_health_is_kept()),
 		 .remark = keep_mount_remark()},
+		{"hard", FLAG(hard_report_is_in_effect(s)), .text = hard_line},
+		{"hard_missing", STRING(hard_report_obstacle(s)), JSON_ONLY},
 		{"encrypted", FLAG(s->node.is_encrypted),
 		 .text = encrypted_line},
 		{"encryption_missing", STRING(s->node.encryption_missing),
-		 .text = no_line},
+		 JSON_ONLY},
 		{"pin", STRING(s->node.pin), .text = pin_line},
 		{"untrusted_callers", NUMBER(s->node.untrusted_callers)},
 		{"snapshots_sent", NUMBER(s->node.snapshots.sent)},

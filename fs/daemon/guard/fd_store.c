@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <systemd/sd-daemon.h>
@@ -17,11 +18,15 @@
 #include "fs/daemon/guard/config_copy.h"
 #include "fs/daemon/guard/guard.h"
 #include "fs/daemon/guard/takeover_timer.h"
+#include "fs/daemon/hard_mount.h"
 #include "fs/daemon/holder/holder_link.h"
 #include "fs/daemon/holder/mount_facts.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/cache/invalidate_process.h"
+#include "fs/mount/takeover/absence.h"
 #include "fs/mount/takeover/takeover.h"
+
+enum { ALARM_POLL_MS = 100 };
 
 /* --- The guard and systemd ------------------------------------------------ */
 
@@ -52,6 +57,17 @@ static void remove_stored(const struct fd_store *s, char message)
 	}
 }
 
+/* The guard may be of an older release, so it is only told a time. Under a holder,
+ * that time does not limit the mount. */
+static uint32_t successor_ms(const struct fd_store *s)
+{
+	const struct options *o = s->options;
+
+	return o->is_hard && !o->keeps_mount
+		       ? MAX(o->timeout_ms, LIMIT_HARD_ABSENCE_MS)
+		       : o->timeout_ms;
+}
+
 static void send_to_guard(const struct fd_store *s, char message)
 {
 	bool is_held = s->options->keeps_mount || !s->is_stored;
@@ -59,7 +75,7 @@ static void send_to_guard(const struct fd_store *s, char message)
 		is_held ? (struct descriptors){0} : fd_store_descriptors(s);
 	struct buffer text = {0};
 
-	buffer_printf(&text, "%c%u %s", message, s->options->timeout_ms,
+	buffer_printf(&text, "%c%u %s", message, successor_ms(s),
 		      s->reexec->program);
 	if (!descriptors_send(s->reexec->guard, buffer_bytes(&text), &stored)) {
 		log_warn("the guard has exited: nothing restarts this daemon");
@@ -271,14 +287,18 @@ static void *await_deadline(void *context)
 {
 	struct fd_store *s = context;
 	struct reexec restart = *s->reexec;
-	uint64_t now_ms = clock_ms();
-	struct timespec until = wait_until(
-		s->deadline_ms > now_ms ? s->deadline_ms - now_ms : 0);
+	struct absence_watch watch = {s->takeover_state, s->options->timeout_ms,
+				      0};
 
-	if (TEMP_FAILURE_RETRY(sem_clockwait(&s->is_in_time, CLOCK_MONOTONIC,
-					     &until)) == 0) {
-		return NULL;
-	}
+	do {
+		struct timespec until = wait_until(ALARM_POLL_MS);
+
+		if (TEMP_FAILURE_RETRY(sem_clockwait(
+			    &s->is_in_time, CLOCK_MONOTONIC, &until)) == 0) {
+			return NULL;
+		}
+	} while (absence_lets_wait(&watch, clock_ms()) ||
+		 clock_ms() < s->deadline_ms);
 	give_up(s, "the start takes longer than --timeout");
 	log_flush();
 	restart.cause = REEXEC_RESTART;
@@ -341,6 +361,11 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 			s->deadline_ms - s->options->timeout_ms / 10;
 		takeover_list_saved_results(s->takeover_state, &resume,
 					    &s->saved_results);
+		if (hard_mount_is_on()) {
+			resume.kept_session =
+				takeover_state_head(s->takeover_state)
+					->kept_session;
+		}
 	}
 	if (s->takes_over && !s->uses_holder) {
 		sem_init(&s->is_in_time, 0, 0);

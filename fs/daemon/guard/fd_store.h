@@ -49,7 +49,8 @@ MUST_USE bool fd_store_inherit(struct fd_store *s, struct reexec *r,
 void fd_store_yield_to_holder(struct fd_store *s);
 /* Call it before the node is opened, while no thread but the log's runs. Without
  * a holder: if callers in the mount have waited for --timeout before the node is
- * open, the mount is given up and the program is executed again. */
+ * open, the mount is given up and the program is executed again. A hard mount waits
+ * longer (absence_lets_wait()). */
 struct kv_session_resume fd_store_begin(struct fd_store *s);
 void fd_store_node_opened(struct fd_store *s); /* or failed to */
 /* The daemon has started, but cannot take its holder's mount yet. The guard

@@ -8,6 +8,7 @@
 
 #include "base/os/descriptors.h"
 #include "base/os/subprocess.h"
+#include "fs/mount/takeover/absence.h"
 #include "fs/mount/takeover/takeover.h"
 
 enum {
@@ -17,12 +18,15 @@ enum {
 	POLL_MS = 20,
 };
 
-/* A successor counts its time from its own start, so it moves the deadline. */
+/* A successor counts its time from its own start, so it moves the deadline. A hard
+ * mount waits longer only for a successor that has started, because a deadlock with
+ * systemd would last. */
 static void await_successor(const struct takeover_state *state, int device,
 			    uint32_t generation, uint32_t timeout_ms)
 {
 	const struct takeover_state_head *head = takeover_state_head(state);
 	struct pollfd aborted = {.fd = device};
+	struct absence_watch watch = {state, timeout_ms, 0};
 	uint64_t since_ms = clock_ms();
 
 	while (poll(&aborted, 1, POLL_MS) <= 0 &&
@@ -32,7 +36,8 @@ static void await_successor(const struct takeover_state *state, int device,
 		if (found_ms > since_ms) {
 			since_ms = found_ms;
 		}
-		if (clock_ms() >= since_ms + timeout_ms + GRACE_MS) {
+		if ((found_ms == 0 || !absence_lets_wait(&watch, clock_ms())) &&
+		    clock_ms() >= since_ms + timeout_ms + GRACE_MS) {
 			takeover_abort(state, device);
 			return;
 		}

@@ -14,7 +14,8 @@
  * or 0 if there is none; the other functions accept that. */
 int takeover_timer_start(struct takeover_state *state, uint32_t timeout_ms);
 /* Call it when this daemon serves the mount; the timers of earlier daemons then
- * exit. If this daemon exits, its successor must call this within --timeout. */
+ * exit. If this daemon exits, its successor must call this within --timeout. On a hard
+ * mount it only has to start by then (absence_lets_wait()). */
 void takeover_timer_arm(int socket, struct takeover_state *state, int device);
 /* Call it if no successor is wanted. On return the timer has closed the
  * device. */

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/status.h"
+#include "fs/control/hard_question.h"
 #include "fs/control/holder_question.h"
 #include "fs/daemon/holder/held_mount.h"
 #include "fs/daemon/holder/holder_socket.h"
@@ -69,7 +70,7 @@ static void start_answering(struct holder *h)
 		head->unserved_ms = clock_ms();
 	}
 	h->calls = waiting_calls_new(h->mount.state, h->mount.device,
-				     head->unserved_ms + h->timeout_ms);
+				     h->timeout_ms);
 }
 
 static void stop_answering(struct holder *h)
@@ -83,31 +84,33 @@ static void on_alarm(int number)
 	(void)number; /* the signal only has to interrupt a read(2) */
 }
 
-static bool is_holder_question(struct bytes request)
+static bool is_question(struct bytes request, const char *name)
 {
-	struct {
-		struct fuse_getxattr_in in;
-		char name[sizeof HOLDER_QUESTION];
-	} arguments;
+	size_t pos =
+		sizeof(struct fuse_in_header) + sizeof(struct fuse_getxattr_in);
 
-	return kernel_request_arguments(request, &arguments,
-					sizeof arguments.in +
-						sizeof arguments.name) &&
+	return request.size > pos + strlen(name) &&
 	       kernel_request_header(request).opcode == FUSE_GETXATTR &&
-	       memcmp(arguments.name, HOLDER_QUESTION, sizeof arguments.name) ==
-		       0;
+	       memcmp(request.data + pos, name, strlen(name) + 1) == 0;
 }
 
 static void take_request(struct holder *h, struct bytes request)
 {
-	if (is_holder_question(request)) {
-		(void)kernel_request_reply(
-			h->mount.device, kernel_request_header(request).unique,
-			h->daemon < 0 ? HOLDER_NODE_STOPPED
-				      : HOLDER_NODE_STARTING);
+	int answer;
+
+	if (is_question(request, HOLDER_QUESTION)) {
+		answer = h->daemon < 0 ? HOLDER_NODE_STOPPED
+				       : HOLDER_NODE_STARTING;
+	} else if (is_question(request, HARD_QUESTION)) {
+		answer = waiting_calls_is_hard(h->calls, request)
+				 ? HARD_CALLS_WAIT
+				 : HARD_CALLS_FAIL;
 	} else {
 		waiting_calls_add(h->calls, request, clock_ms());
+		return;
 	}
+	(void)kernel_request_reply(
+		h->mount.device, kernel_request_header(request).unique, answer);
 }
 
 /* The read blocks if the caller was killed after poll(2), so a timer ends it.
@@ -171,7 +174,8 @@ static void reply_done(const struct holder *h, int client)
 {
 	struct descriptors mount = held_mount_descriptors(&h->mount);
 
-	(void)holder_send(client, HOLDER_DONE, "", &mount);
+	(void)holder_send(client, HOLDER_DONE, HOLDER_KNOWS_HARD_MOUNTS,
+			  &mount);
 }
 
 /* Make sure that the holder has a mount, and that it is the daemon's. */

@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "base/status.h"
+#include "fs/daemon/hard_mount.h"
 #include "fs/daemon/holder/holder_link.h"
 #include "fs/daemon/holder/mount_facts.h"
 #include "fs/daemon/shutdown.h"
@@ -149,6 +150,18 @@ int kept_mount_renew(struct fd_store *s, struct kv *kv, struct buffer *problem)
 		     "the mount has shown another cluster, or a later state of "
 		     "this one",
 		     problem);
+}
+
+void kept_mount_postpone(const struct fd_store *s)
+{
+	struct takeover_state_head *head =
+		takeover_state_head(s->takeover_state);
+
+	if (!hard_mount_is_on()) {
+		head->is_hard = false;
+	} else if (head->is_hard) {
+		head->unserved_ms = clock_ms();
+	}
 }
 
 int kept_mount_take(struct fd_store *s, struct kv *kv, struct buffer *problem)

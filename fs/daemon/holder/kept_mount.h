@@ -19,6 +19,9 @@ MUST_USE int kept_mount_claim(struct fd_store *s, struct buffer *problem);
  * may use the takeover state, because that is replaced too. */
 MUST_USE int kept_mount_renew(struct fd_store *s, struct kv *kv,
 			      struct buffer *problem);
+/* Call it repeatedly while the node waits for its cluster. The calls in a hard mount
+ * wait as long as that goes on, unless this daemon has turned the option off. */
+void kept_mount_postpone(const struct fd_store *s);
 /* On return the holder no longer answers, and the mount must be opened. */
 MUST_USE int kept_mount_take(struct fd_store *s, struct kv *kv,
 			     struct buffer *problem);

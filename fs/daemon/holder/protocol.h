@@ -23,6 +23,8 @@
 
 /* A holder that a daemon has started finds this in its environment. */
 #define HOLDER_STAND_IN "RAFTFS_STAND_IN"
+/* The text of HOLDER_DONE begins with this, unless the holder is of release 0.3.0. */
+#define HOLDER_KNOWS_HARD_MOUNTS "hard"
 
 enum holder_letter {
 	/* Requests of a daemon. "TIMEOUT_MS" follows the first two, and the

@@ -6,9 +6,15 @@
 #include <sys/param.h>
 
 #include "base/mem.h"
+#include "fs/daemon/holder/mount_facts.h"
+#include "fs/mount/caller.h"
+#include "fs/mount/handle.h"
+#include "fs/mount/hard/soft_callers.h"
 #include "fs/mount/request.h"
 #include "fs/mount/takeover/absence.h"
 #include "fs/mount/takeover/kernel_request.h"
+
+enum { HARD_POLL_MS = 100, MAPPERS_POLL_MS = 1000 };
 
 /* The request itself is in the takeover state. */
 struct call {
@@ -16,13 +22,22 @@ struct call {
 	uint64_t due_ms;
 	int error;
 	bool is_inherited; /* a daemon may have begun to serve it */
+	/* These are set only on a hard mount. */
+	bool is_hard;	 /* it may outlast due_ms */
+	bool will_close; /* absence.h, AB5 */
+	bool may_be_killed;
+	uint64_t mapped_ino; /* of a write-back; otherwise 0 */
+	pid_t caller;	     /* 0: it is hidden */
 };
 
 struct waiting_calls {
 	struct takeover_state *state;
 	struct absence *absence;
+	struct absence_watch watch;
+	bool has_foreign_pids;
 	uint64_t deadline_ms;
 	uint64_t next_due_ms;
+	uint64_t mappers_due_ms;
 	struct buffer calls; /* at most TAKEOVER_STATE_REQUESTS_MAX */
 };
 
@@ -36,42 +51,84 @@ static size_t call_count(const struct waiting_calls *w)
 	return w->calls.size / sizeof(struct call);
 }
 
-static struct call call_of(const struct waiting_calls *w, struct pending p,
-			   uint32_t opcode)
+/* The close of a program that is already exiting may bring no INTERRUPT. */
+static void examine_caller(const struct waiting_calls *w, struct call *call,
+			   struct bytes request)
 {
-	if (opcode == FUSE_RELEASE || opcode == FUSE_RELEASEDIR ||
-	    opcode == FUSE_DESTROY) {
-		return (struct call){.pending = p};
+	struct fuse_in_header header = kernel_request_header(request);
+	pid_t thread = w->has_foreign_pids ? 0 : (pid_t)header.pid;
+	struct fuse_write_in in;
+	char name[32];
+
+	caller_name(thread, name, sizeof name);
+	call->caller = name[0] != '\0' ? thread : 0;
+	call->will_close = soft_callers_has_name(name);
+	call->is_hard = !call->will_close && caller_process(call->caller) != 1;
+	call->may_be_killed = header.opcode == FUSE_FLUSH;
+	if (header.opcode == FUSE_WRITE &&
+	    !kernel_request_is_direct_write(request, &in)) {
+		call->mapped_ino = header.nodeid;
 	}
-	return (struct call){.pending = p,
-			     .due_ms = w->deadline_ms,
-			     .error = absence_error(opcode)};
 }
 
-static void enqueue(struct waiting_calls *w, const struct call *call)
+static struct call call_of(const struct waiting_calls *w, struct pending p,
+			   struct bytes request)
+{
+	struct fuse_in_header header = kernel_request_header(request);
+	struct call call = {.pending = p};
+
+	if (header.opcode == FUSE_RELEASE || header.opcode == FUSE_RELEASEDIR ||
+	    header.opcode == FUSE_DESTROY) {
+		return call;
+	}
+	call.due_ms = w->deadline_ms;
+	call.error = absence_error(header.opcode);
+	if (takeover_state_head(w->state)->is_hard) {
+		examine_caller(w, &call, request);
+	}
+	return call;
+}
+
+bool waiting_calls_is_hard(const struct waiting_calls *w, struct bytes request)
+{
+	return call_of(w, (struct pending){0}, request).is_hard;
+}
+
+static void enqueue(struct waiting_calls *w, const struct call *call,
+		    uint64_t now_ms)
 {
 	buffer_append(&w->calls, call, sizeof *call);
-	w->next_due_ms = MIN(w->next_due_ms, call->due_ms);
+	w->next_due_ms =
+		MIN(w->next_due_ms,
+		    call->is_hard ? now_ms + HARD_POLL_MS : call->due_ms);
 }
 
 struct waiting_calls *waiting_calls_new(struct takeover_state *state,
-					int device, uint64_t deadline_ms)
+					int device, uint32_t timeout_ms)
 {
+	const struct takeover_state_head *head = takeover_state_head(state);
 	struct waiting_calls *w = mem_zalloc(sizeof *w);
+	struct buffer request = {0};
 	struct pending *left;
 	size_t count;
 
 	w->state = state;
 	w->absence = absence_begin(state, device);
-	w->deadline_ms = deadline_ms;
+	w->watch = (struct absence_watch){state, timeout_ms, 0};
+	w->has_foreign_pids = mount_facts_have_other_pids(head);
+	w->deadline_ms = head->unserved_ms + timeout_ms;
 	w->next_due_ms = UINT64_MAX;
 	left = absence_unanswered(w->absence, &count);
 	for (size_t i = 0; i < count; i++) {
-		struct call call = call_of(w, left[i], left[i].record->opcode);
+		struct call call;
 
+		takeover_state_attachment(state, TAKEOVER_STATE_REQUESTS,
+					  left[i].slot, &request);
+		call = call_of(w, left[i], buffer_bytes(&request));
 		call.is_inherited = true;
-		enqueue(w, &call);
+		enqueue(w, &call, 0);
 	}
+	buffer_deinit(&request);
 	mem_free(left);
 	return w;
 }
@@ -86,7 +143,21 @@ void waiting_calls_free(struct waiting_calls *w)
 }
 
 /* EINTR says that nothing has happened, which is not known of an inherited
- * request. A FLUSH that fails costs the session its locks, so it waits on. */
+ * request. On a soft mount, a FLUSH that fails costs the session its locks, so it
+ * waits on. */
+static void on_signal(struct call *call, uint64_t now_ms)
+{
+	if (call->is_hard && call->caller != 0) {
+		call->may_be_killed = true;
+	} else if (call->is_hard || call->will_close ||
+		   call->pending.record->opcode != FUSE_FLUSH) {
+		call->due_ms = MIN(call->is_hard ? UINT64_MAX : call->due_ms,
+				   now_ms + SIGNAL_MS);
+		call->error = call->is_inherited ? call->error : EINTR;
+		call->is_hard = false;
+	}
+}
+
 static void interrupt(struct waiting_calls *w, struct bytes request,
 		      uint64_t now_ms)
 {
@@ -98,10 +169,8 @@ static void interrupt(struct waiting_calls *w, struct bytes request,
 	for (size_t i = call_count(w); i-- > 0;) {
 		struct call *call = call_at(w, i);
 
-		if (call->pending.unique == in.unique && call->error != 0 &&
-		    call->pending.record->opcode != FUSE_FLUSH) {
-			call->due_ms = MIN(call->due_ms, now_ms + SIGNAL_MS);
-			call->error = call->is_inherited ? call->error : EINTR;
+		if (call->pending.unique == in.unique && call->error != 0) {
+			on_signal(call, now_ms);
 			w->next_due_ms = MIN(w->next_due_ms, call->due_ms);
 			return;
 		}
@@ -109,14 +178,18 @@ static void interrupt(struct waiting_calls *w, struct bytes request,
 }
 
 static void begin(struct waiting_calls *w, struct bytes request,
-		  uint32_t opcode, uint64_t now_ms)
+		  uint64_t now_ms)
 {
-	struct call call = call_of(w, pending_begin(w->state, request), opcode);
+	struct call call =
+		call_of(w, pending_begin(w->state, request), request);
 
-	if (call.pending.record == NULL || call.due_ms <= now_ms) {
-		absence_answer(w->absence, call.pending, request, call.error);
+	if (call.pending.record == NULL ||
+	    (call.due_ms <= now_ms &&
+	     !(call.is_hard && absence_lets_wait(&w->watch, now_ms)))) {
+		absence_answer(w->absence, call.pending, request, call.error,
+			       call.will_close);
 	} else {
-		enqueue(w, &call);
+		enqueue(w, &call, now_ms);
 	}
 }
 
@@ -138,31 +211,68 @@ void waiting_calls_add(struct waiting_calls *w, struct bytes request,
 		interrupt(w, request, now_ms);
 		break;
 	default:
-		begin(w, request, header.opcode, now_ms);
+		begin(w, request, now_ms);
 	}
+}
+
+/* A program cannot exit before the pages of its maps are written back. */
+static bool has_killed_mapper(const struct waiting_calls *w, uint64_t ino)
+{
+	struct buffer processes = {0};
+	bool has = false;
+	pid_t process;
+
+	handles_list_recorded_mappers(w->state, ino, &processes);
+	for (size_t pos = 0; pos < processes.size && !has;
+	     pos += sizeof process) {
+		memcpy(&process, processes.data + pos, sizeof process);
+		has = caller_is_killed(process);
+	}
+	buffer_deinit(&processes);
+	return has;
+}
+
+/* The kernel reports only the first signal, but a later one may kill the caller. */
+static bool holds_up_exit(const struct waiting_calls *w, struct call *call,
+			  uint64_t now_ms)
+{
+	if (call->may_be_killed && caller_is_killed(call->caller)) {
+		call->will_close = true;
+		return true;
+	}
+	return call->mapped_ino != 0 && call->due_ms <= now_ms &&
+	       w->mappers_due_ms <= now_ms &&
+	       has_killed_mapper(w, call->mapped_ino);
 }
 
 uint64_t waiting_calls_expire(struct waiting_calls *w, uint64_t now_ms)
 {
 	struct buffer all = w->calls;
 	struct buffer request = {0};
+	bool lets_wait;
 
 	if (now_ms < w->next_due_ms) {
 		return w->next_due_ms;
 	}
+	lets_wait = absence_lets_wait(&w->watch, now_ms);
 	w->calls = (struct buffer){0};
 	w->next_due_ms = UINT64_MAX;
 	for (size_t pos = 0; pos < all.size; pos += sizeof(struct call)) {
-		const struct call *call = (const void *)(all.data + pos);
+		struct call *call = (void *)(all.data + pos);
 
-		if (call->due_ms > now_ms) {
-			enqueue(w, call);
+		if ((call->due_ms > now_ms || (call->is_hard && lets_wait)) &&
+		    !holds_up_exit(w, call, now_ms)) {
+			enqueue(w, call, now_ms);
 			continue;
 		}
 		takeover_state_attachment(w->state, TAKEOVER_STATE_REQUESTS,
 					  call->pending.slot, &request);
 		absence_answer(w->absence, call->pending,
-			       buffer_bytes(&request), call->error);
+			       buffer_bytes(&request), call->error,
+			       call->will_close);
+	}
+	if (w->mappers_due_ms <= now_ms) {
+		w->mappers_due_ms = now_ms + MAPPERS_POLL_MS;
 	}
 	buffer_deinit(&request);
 	buffer_deinit(&all);

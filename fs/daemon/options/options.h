@@ -57,6 +57,7 @@ struct options {
 	bool hides_history;
 	bool auto_unmount;
 	bool keeps_mount;
+	bool is_hard;
 	bool holds;   /* only the settings of the mount are valid then */
 	char *holder; /* its socket; absolute; NULL with no_mount */
 	enum options_guard guard;

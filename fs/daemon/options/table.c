@@ -273,6 +273,8 @@ const struct setting options_table[] = {
 	 "fresh, strict or local (fresh)"},
 	{0, "timeout", "timeout", "SECONDS", SETTING_IN_FILE, set_timeout,
 	 FIELD(timeout_ms), "how long a change waits for a quorum (5)"},
+	{0, "hard", "hard", NULL, SETTING_IN_FILE, set_flag, FIELD(is_hard),
+	 "let calls wait for a quorum instead of failing, for services"},
 	{0, "session-timeout", "session_timeout", "SECONDS", SETTING_IN_FILE,
 	 set_session_timeout, FIELD(session_ms),
 	 "when the cluster gives up on a silent node (10)"},

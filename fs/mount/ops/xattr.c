@@ -149,6 +149,9 @@ void ops_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 			    : refusal(m, ino, name);
 	struct request *r;
 
+	if (status_files_answer_question(req, name)) {
+		return;
+	}
 	if (history_directory_owns(ino)) {
 		reply_from_history(req, ino, name, size);
 		return;

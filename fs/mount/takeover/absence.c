@@ -3,11 +3,15 @@
 
 #include <errno.h>
 #include <linux/fuse.h>
+#include <stdio.h>
 #include <uthash.h>
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "fs/mount/caller.h"
 #include "fs/mount/takeover/kernel_request.h"
+
+enum { KEPT_FLUSHES_MAX = 1 << 16 };
 
 static_assert(sizeof(struct fuse_in_header) + sizeof(struct fuse_write_in) <=
 		      TAKEOVER_STATE_KEPT_BYTES,
@@ -30,6 +34,29 @@ struct absence {
 int absence_error(uint32_t opcode)
 {
 	return opcode == FUSE_LOOKUP ? ENOMEM : ETIMEDOUT;
+}
+
+static bool init_awaits_reply(void)
+{
+	FILE *file = fopen("/proc/1/wchan", "re");
+	char function[32] = "";
+
+	if (file != NULL) {
+		(void)fread(function, 1, sizeof function - 1, file);
+		fclose(file);
+	}
+	return strstr(function, "request_wait_answer") != NULL;
+}
+
+/* Only a holder can fail the call of process 1 and let the others wait. */
+bool absence_lets_wait(struct absence_watch *w, uint64_t now_ms)
+{
+	const struct takeover_state_head *head = takeover_state_head(w->state);
+
+	return head->is_hard &&
+	       now_ms < head->unserved_ms + LIMIT_HARD_ABSENCE_MS &&
+	       !caller_init_is_stuck(&w->init_since_ms, w->timeout_ms) &&
+	       (head->holder[0] != '\0' || !init_awaits_reply());
 }
 
 /* --- Answers -------------------------------------------------------------- */
@@ -87,8 +114,31 @@ static bool costs_session(const struct absence *a, struct pending p,
 	}
 }
 
+/* AB5. The lock of flock(2) ends with its handle. A record lock that the last daemon
+ * has asked for could be granted after the FLUSH. */
+static bool spare_session(struct absence *a, struct bytes request,
+			  bool will_close)
+{
+	struct fuse_lk_in in;
+
+	switch (kernel_request_header(request).opcode) {
+	case FUSE_FLUSH:
+		return takeover_state_head(a->state)->kept_count <
+			       KEPT_FLUSHES_MAX &&
+		       takeover_state_keep(a->state, request);
+	case FUSE_SETLK:
+	case FUSE_SETLKW:
+		return will_close &&
+		       kernel_request_arguments(request, &in, sizeof in) &&
+		       ((in.lk_flags & FUSE_LK_FLOCK) != 0 ||
+			kernel_request_is_unlock(request));
+	default:
+		return false;
+	}
+}
+
 static void record_failure(struct absence *a, struct pending p,
-			   struct bytes request)
+			   struct bytes request, bool will_close)
 {
 	struct takeover_state_head *head = takeover_state_head(a->state);
 
@@ -96,13 +146,14 @@ static void record_failure(struct absence *a, struct pending p,
 	if (add_refused(a, request)) {
 		keep(a, request);
 	}
-	if (costs_session(a, p, request)) {
+	if (costs_session(a, p, request) &&
+	    !(head->is_hard && spare_session(a, request, will_close))) {
 		head->must_end_session = true;
 	}
 }
 
 void absence_answer(struct absence *a, struct pending p, struct bytes request,
-		    int error)
+		    int error, bool will_close)
 {
 	uint32_t opcode = kernel_request_header(request).opcode;
 	bool is_release = opcode == FUSE_RELEASE || opcode == FUSE_RELEASEDIR;
@@ -110,7 +161,7 @@ void absence_answer(struct absence *a, struct pending p, struct bytes request,
 	if (is_release) {
 		keep(a, request);
 	} else if (error != 0) {
-		record_failure(a, p, request);
+		record_failure(a, p, request, will_close);
 	}
 	(void)kernel_request_reply(a->device, p.unique, error);
 	if (is_inherited(a, p) && !is_release) {

@@ -15,9 +15,14 @@
  *        session may have locks that no program will free. It is given up. So it
  *        is after a failed write-back: the stores are lost, and a database must
  *        not go on with older shared memory (database_files.h, DB1).
+ *   AB5  On a hard mount, one program that is killed or gives up must not cost
+ *        all others their locks. So a failed FLUSH is kept, and its unlock is
+ *        done later. And AB4 does not apply to the unlocks and flock(2) requests
+ *        of a caller that is about to close the file.
  *
- * So at most two requests of each handle are kept. The holder may be of an
- * older release than the daemon (takeover_state.h, LE3). One thread. */
+ * So at most two requests of each handle are kept, and a limited number of FLUSHes.
+ * The holder may be of an older release than the daemon (takeover_state.h, LE3).
+ * One thread. */
 #ifndef FS_MOUNT_TAKEOVER_ABSENCE_H
 #define FS_MOUNT_TAKEOVER_ABSENCE_H
 
@@ -27,6 +32,18 @@
  * ENOMEM, because every other error but EINTR makes the kernel detach what is
  * mounted on the name or below it. */
 int absence_error(uint32_t opcode);
+
+/* It begins as zeros, apart from the first two fields. */
+struct absence_watch {
+	const struct takeover_state *state;
+	uint32_t timeout_ms;
+	uint64_t init_since_ms; /* caller_init_is_stuck() */
+};
+
+/* May calls wait beyond --timeout for the next daemon? They may on a hard mount, for
+ * LIMIT_HARD_ABSENCE_MS from the head's unserved_ms. They may not while process 1 is
+ * stuck, because it may be the one to start that daemon. Call it about every 100 ms. */
+bool absence_lets_wait(struct absence_watch *w, uint64_t now_ms);
 
 /* --- For the holder ------------------------------------------------------- */
 
@@ -41,8 +58,8 @@ struct pending *absence_unanswered(const struct absence *a, size_t *count);
 /* Answer a request with a positive errno or 0, and remove or keep its record. p
  * is from absence_unanswered() or pending_begin(). RELEASE and RELEASEDIR
  * should be answered at once, because the kernel sends only BACKGROUND_MAX
- * asynchronous requests at a time. */
+ * asynchronous requests at a time. will_close: see AB5. */
 void absence_answer(struct absence *a, struct pending p, struct bytes request,
-		    int error);
+		    int error, bool will_close);
 
 #endif

@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "fs/control/hard_question.h"
+#include "fs/mount/hard/soft_callers.h"
 #include "fs/mount/kernel_format.h"
 #include "fs/mount/request.h"
 #include "fs/mount/virtual/event_file.h"
@@ -25,6 +27,19 @@ bool status_files_claims(uint64_t dir, const char *name)
 {
 	return status_files_owns(dir) ||
 	       (dir == FS_ROOT && strcmp(name, directory_name) == 0);
+}
+
+bool status_files_answer_question(fuse_req_t req, const char *name)
+{
+	if (strcmp(name, HARD_QUESTION) != 0) {
+		return false;
+	}
+	fuse_reply_err(req,
+		       mount_get_waits(mount_of(req)).is_hard &&
+				       !soft_callers_has(fuse_req_ctx(req)->pid)
+			       ? HARD_CALLS_WAIT
+			       : HARD_CALLS_FAIL);
+	return true;
 }
 
 /* File i, counted from 0, has the node numbers VIRTUAL_DIRECTORY + 1 + i plus

@@ -17,6 +17,8 @@
 bool status_files_owns(uint64_t ino);
 /* Is this name `.raftfs`, or in it? Then it cannot be changed. */
 bool status_files_claims(uint64_t dir, const char *name);
+/* Answer a GETXATTR if it is fs/control/hard_question.h. False: it is not. */
+bool status_files_answer_question(fuse_req_t req, const char *name);
 struct fs_attr status_files_directory_attr(const struct mount *m);
 
 /* Each of these answers the request. dir and name must be claimed (see

@@ -112,6 +112,7 @@ static void a_healthy_leader_reads_line_by_line(void **state)
 		"proposals: 1\n"
 		"bad-frames: 4\n"
 		"keep-mount: no\n"
+		"hard: no\n"
 		"encrypted: no\n"
 		"untrusted-callers: 0\n"
 		"snapshots-sent: 5\n"

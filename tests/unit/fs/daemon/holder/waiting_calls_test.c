@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: without a daemon, a request waits until the deadline and then fails
  * with an error that detaches nothing. Closes never wait, and memory is bounded.
- * A socket stands for /dev/fuse. */
+ * On a hard mount it waits for two minutes. A socket stands for /dev/fuse. */
 #include <errno.h>
 #include <linux/fuse.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -219,6 +220,70 @@ static void too_many_requests_cost_no_takeover(void **unused)
 	assert_int_equal(takeover_state_head(state)->unrecorded, 0);
 }
 
+/* --- A hard mount --------------------------------------------------------- */
+
+static void add_hard(uint32_t opcode, uint64_t unique, pid_t caller)
+{
+	struct request r = request_of(opcode, unique);
+
+	takeover_state_head(state)->is_hard = true;
+	r.header.pid = (uint32_t)caller;
+	waiting_calls_add(calls, bytes_of(&r, sizeof r), 1000);
+}
+
+static void hard_calls_wait_for_two_minutes(void **unused)
+{
+	(void)unused;
+	add_hard(FUSE_MKDIR, 2, getpid());
+	interrupt(2, 1000); /* the signal is not fatal */
+
+	(void)waiting_calls_expire(calls, 119900);
+	assert_int_equal(reply_to(2), NO_REPLY);
+	assert_int_equal(waiting_calls_expire(calls, 120000), UINT64_MAX);
+	assert_int_equal(reply_to(2), ETIMEDOUT);
+}
+
+static void a_starting_daemon_prolongs_or_ends_the_wait(void **unused)
+{
+	(void)unused;
+	add_hard(FUSE_MKDIR, 2, getpid());
+
+	takeover_state_head(state)->unserved_ms = 100000;
+	(void)waiting_calls_expire(calls, 200000);
+	assert_int_equal(reply_to(2), NO_REPLY);
+
+	takeover_state_head(state)->is_hard = false;
+	(void)waiting_calls_expire(calls, 200100);
+	assert_int_equal(reply_to(2), ETIMEDOUT);
+}
+
+static void process_1_and_soft_callers_keep_the_deadline(void **unused)
+{
+	(void)unused;
+	add_hard(FUSE_MKDIR, 2, 1);
+	prctl(PR_SET_NAME, "raftfsctl");
+	add_hard(FUSE_MKDIR, 4, getpid());
+	prctl(PR_SET_NAME, "test");
+
+	assert_int_equal(waiting_calls_expire(calls, 5000), UINT64_MAX);
+	assert_int_equal(reply_to(2), ETIMEDOUT);
+	assert_int_equal(reply_to(4), ETIMEDOUT);
+}
+
+static void any_signal_ends_the_wait_of_a_hidden_caller(void **unused)
+{
+	(void)unused;
+	add_hard(FUSE_FLUSH, 2, 0);
+	interrupt(2, 9000);
+
+	assert_int_equal(waiting_calls_expire(calls, 9000), 10000);
+	assert_int_equal(reply_to(2), NO_REPLY);
+	(void)waiting_calls_expire(calls, 10000);
+	assert_int_equal(reply_to(2), EINTR);
+	assert_int_equal(takeover_state_head(state)->kept_count, 1);
+	assert_false(takeover_state_head(state)->must_end_session);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -232,6 +297,10 @@ int main(void)
 		TEST(a_signal_ends_a_wait_after_a_second),
 		TEST(the_last_daemons_requests_fail_too),
 		TEST(too_many_requests_cost_no_takeover),
+		TEST(hard_calls_wait_for_two_minutes),
+		TEST(a_starting_daemon_prolongs_or_ends_the_wait),
+		TEST(process_1_and_soft_callers_keep_the_deadline),
+		TEST(any_signal_ends_the_wait_of_a_hidden_caller),
 	};
 
 	return cmocka_run_group_tests_name("fs/daemon/holder/waiting_calls",

@@ -80,8 +80,8 @@ static void WHEN_ANSWERED(struct request r, int error)
 {
 	struct bytes request = bytes_of(&r, sizeof r);
 
-	absence_answer(absence, pending_begin(holders, request), request,
-		       error);
+	absence_answer(absence, pending_begin(holders, request), request, error,
+		       false);
 }
 
 /* Return how many there were. */
@@ -95,7 +95,7 @@ static size_t WHEN_THE_UNANSWERED_FAIL(void)
 		takeover_state_attachment(holders, TAKEOVER_STATE_REQUESTS,
 					  all[i].slot, &request);
 		absence_answer(absence, all[i], buffer_bytes(&request),
-			       ETIMEDOUT);
+			       ETIMEDOUT, false);
 	}
 	buffer_deinit(&request);
 	mem_free(all);

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/daemon/hard_mount.h"
+
+#include <pthread.h>
+
+#include "base/clock.h"
+#include "fs/status/hard_report.h"
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static struct hard_report_facts facts;
+static bool keeps_mount; /* otherwise any holder is about to be dismissed */
+static struct mount *attached;
+
+static bool is_on(void)
+{
+	return facts.is_wanted && !facts.has_old_holder;
+}
+
+static struct hard_report_facts get_facts(void)
+{
+	struct mount_waits waits = {0};
+	struct hard_report_facts now;
+
+	pthread_mutex_lock(&lock);
+	now = facts;
+	if (attached != NULL) {
+		waits = mount_get_waits(attached);
+	}
+	pthread_mutex_unlock(&lock);
+	now.waiting_count = waits.count;
+	now.waiting_ms = waits.count > 0 ? clock_ms() - waits.since_ms : 0;
+	return now;
+}
+
+void hard_mount_begin(const struct options *o)
+{
+	facts.is_wanted = o->is_hard && !o->no_mount;
+	keeps_mount = o->keeps_mount;
+	hard_report_set_source(get_facts);
+}
+
+void hard_mount_set_holder(bool knows_hard_mounts)
+{
+	pthread_mutex_lock(&lock);
+	facts.has_old_holder = keeps_mount && !knows_hard_mounts;
+	if (attached != NULL) {
+		mount_set_hard(attached, is_on());
+	}
+	pthread_mutex_unlock(&lock);
+}
+
+void hard_mount_attach(struct mount *mount)
+{
+	pthread_mutex_lock(&lock);
+	attached = mount;
+	if (attached != NULL) {
+		mount_set_hard(attached, is_on());
+	}
+	pthread_mutex_unlock(&lock);
+}
+
+bool hard_mount_is_on(void)
+{
+	bool is;
+
+	pthread_mutex_lock(&lock);
+	is = is_on();
+	pthread_mutex_unlock(&lock);
+	return is;
+}

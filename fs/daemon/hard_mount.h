@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* hard_mount.h - decides whether the mount is hard, and tells the mount and the
+ * status. It is if --hard is given, unless a holder that does not know that option
+ * keeps the mount. The holder may be replaced at any time. Any thread. */
+#ifndef FS_DAEMON_HARD_MOUNT_H
+#define FS_DAEMON_HARD_MOUNT_H
+
+#include "fs/daemon/options/options.h"
+
+/* Call it before the others. */
+void hard_mount_begin(const struct options *o);
+/* A holder has accepted the mount. */
+void hard_mount_set_holder(bool knows_hard_mounts);
+/* The mount is lent until this is called with NULL. */
+void hard_mount_attach(struct mount *mount);
+/* The mount itself also waits for its level. */
+bool hard_mount_is_on(void);
+
+#endif

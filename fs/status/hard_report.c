@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/status/hard_report.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "fs/tree/tree.h"
+
+enum { LONG_WAIT_MS = 1000 }; /* shorter waits are part of normal work */
+
+static struct hard_report_facts (*source)(void);
+
+void hard_report_set_source(struct hard_report_facts (*get)(void))
+{
+	source = get;
+}
+
+struct hard_report_facts hard_report_facts(void)
+{
+	return source != NULL ? source() : (struct hard_report_facts){0};
+}
+
+const char *hard_report_obstacle(const struct kv_status *s)
+{
+	struct hard_report_facts facts = hard_report_facts();
+
+	if (!facts.is_wanted) {
+		return "";
+	}
+	if (facts.has_old_holder) {
+		return "its holder is of raftfs 0.3.0: while this node runs, "
+		       "restart raftfs-holder or send it SIGTERM";
+	}
+	return s->node.level < FS_LEVEL_HARD_MOUNTS
+		       ? "it needs level 6, and so raftfs 0.4.0 on all nodes"
+		       : "";
+}
+
+bool hard_report_is_in_effect(const struct kv_status *s)
+{
+	return hard_report_facts().is_wanted &&
+	       hard_report_obstacle(s)[0] == '\0';
+}
+
+/* Since Linux 6.15, the kernel can abort a mount that leaves a request unanswered. */
+static void note_request_timeout(const char *name, struct health *h)
+{
+	char *path = mem_printf("/proc/sys/fs/fuse/%s", name);
+	FILE *file = fopen(path, "re");
+
+	mem_free(path);
+	if (file == NULL) {
+		return;
+	}
+	if (fgetc(file) > '0') {
+		health_note(h, "hard",
+			    mem_printf("a long wait aborts the hard mount: set "
+				       "the sysctl fs.fuse.%s to 0 and mount "
+				       "again",
+				       name));
+	}
+	fclose(file);
+}
+
+void hard_report_health(const struct kv_status *s, struct health *h)
+{
+	struct hard_report_facts facts = hard_report_facts();
+	const char *obstacle = hard_report_obstacle(s);
+
+	if (obstacle[0] != '\0') {
+		health_note(h, "hard",
+			    mem_printf("the mount is not hard yet, because %s",
+				       obstacle));
+	} else if (facts.is_wanted) {
+		note_request_timeout("default_request_timeout", h);
+		note_request_timeout("max_request_timeout", h);
+	}
+	if (facts.waiting_ms >= LONG_WAIT_MS) {
+		health_add(h, HEALTH_WARNING, "waiting",
+			   "restore the quorum; to make them fail, reload "
+			   "without hard",
+			   mem_printf("calls wait in the hard mount: %zu, the "
+				      "oldest for %" PRIu64 " s",
+				      facts.waiting_count,
+				      facts.waiting_ms / 1000));
+	}
+}
