@@ -21,6 +21,7 @@
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
 #include "fs/control/default_data.h"
+#include "fs/control/hard_question.h"
 #include "fs/control/holder_question.h"
 
 enum {
@@ -57,23 +58,42 @@ static bool is_holder_answer(int error)
 	return error == HOLDER_NODE_STOPPED || error == HOLDER_NODE_STARTING;
 }
 
-/* A holder fails every lookup, so the path is asked from its beginning. */
-static void ask_holder(const char *path, struct answer *answer)
+/* A lookup may fail or wait, so the path is asked from its beginning. Return the first
+ * errno that is an answer, or 0. */
+static int ask_path(const char *path, const char *question,
+		    bool (*is_answer)(int error))
 {
-	char *prefix = answer->text;
+	char *prefix = mem_printf("%s%s/", path[0] == '/' ? "" : "./", path);
+	int answer = 0;
 
-	snprintf(prefix, sizeof answer->text, "%s%s/",
-		 path[0] == '/' ? "" : "./", path);
-	for (char *end = strchr(prefix + 1, '/'); end != NULL;
+	for (char *end = strchr(prefix + 1, '/'); end != NULL && answer == 0;
 	     end = strchr(end + 1, '/')) {
 		*end = '\0';
-		if (getxattr(prefix, HOLDER_QUESTION, NULL, 0) < 0 &&
-		    is_holder_answer(errno)) {
-			answer->error = errno;
-			return;
+		if (getxattr(prefix, question, NULL, 0) < 0 &&
+		    is_answer(errno)) {
+			answer = errno;
 		}
 		*end = '/';
 	}
+	mem_free(prefix);
+	return answer;
+}
+
+static void ask_holder(const char *path, struct answer *answer)
+{
+	answer->error = ask_path(path, HOLDER_QUESTION, is_holder_answer);
+}
+
+/* A holder of release 0.3.0 has no hard mount, and fails the question in time. */
+static bool is_hard_answer(int error)
+{
+	return error == HARD_CALLS_WAIT || error == HARD_CALLS_FAIL ||
+	       error == ETIMEDOUT;
+}
+
+bool find_socket_lets_wait(const char *path)
+{
+	return ask_path(path, HARD_QUESTION, is_hard_answer) == HARD_CALLS_WAIT;
 }
 
 typedef void (*looker)(const char *path, struct answer *answer);

@@ -29,5 +29,8 @@ bool find_socket_is_served_by(const char *mountpoint, const char *socket);
  * name is in a mount whose daemon hangs. It counts as a directory then, and
  * find_socket() reports the problem. */
 bool find_socket_is_directory(const char *path);
+/* Does the path lead into a hard mount that lets the calls of this process wait? Unlike
+ * the other functions, this blocks while the daemon is frozen. */
+bool find_socket_lets_wait(const char *path);
 
 #endif

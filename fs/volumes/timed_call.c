@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/volumes/timed_call.h"
 
+#include <signal.h>
 #include <stdatomic.h>
 
 #include "base/mem.h"
@@ -21,10 +22,31 @@ struct call {
 
 static atomic_int overdue_count; /* threads of abandoned calls */
 
+static void on_abandonment(int number)
+{
+	(void)number;
+}
+
+/* A hard mount that cannot recognize this process ends a wait after any signal.
+ * Otherwise a Remove could take effect hours after it has failed. */
+static void accept_abandonment(void)
+{
+	sigset_t signals;
+
+	sigaction(SIGRTMIN,
+		  &(struct sigaction){.sa_handler = on_abandonment,
+				      .sa_flags = SA_RESTART},
+		  NULL);
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGRTMIN);
+	pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
+}
+
 static void *run(void *context)
 {
 	struct call *c = context;
 
+	accept_abandonment();
 	c->answer = driver_serve(c->plugin, &c->request);
 	if (!atomic_flag_test_and_set(&c->is_decided)) {
 		return NULL;
@@ -61,6 +83,7 @@ static json_t *await(struct call *c, pthread_t thread)
 	if (pthread_clockjoin_np(thread, NULL, CLOCK_MONOTONIC, &until) != 0) {
 		if (!atomic_flag_test_and_set(&c->is_decided)) {
 			overdue_count++;
+			(void)pthread_kill(thread, SIGRTMIN);
 			pthread_detach(thread);
 			return NULL;
 		}

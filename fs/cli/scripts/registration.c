@@ -252,12 +252,23 @@ static void remember_file(struct registration *r)
 		 r->file);
 }
 
+static void expect_answer(const struct registration *r, struct agent *agent)
+{
+	agent_limit(agent,
+		    clock_ms() + r->path.info.timeout_ms + ANSWER_MARGIN_MS);
+}
+
 /* A committed agent outlives a signal, so it can remove the file before the
- * supervisor exits. */
+ * supervisor exits. The directories come before that, because a hard mount may let
+ * mkdir(2) wait until the supervisor kills the agent. */
 static int begin(struct registration *r, struct agent *agent)
 {
 	int error = mount_path_find(&r->path, r->typed);
 
+	if (error == 0) {
+		expect_answer(r, agent);
+		error = mount_path_make_directories(&r->path);
+	}
 	if (error != 0) {
 		return error;
 	}
@@ -265,8 +276,7 @@ static int begin(struct registration *r, struct agent *agent)
 	while (!agent_commit(agent)) {
 		agent_retreat(agent);
 	}
-	agent_limit(agent,
-		    clock_ms() + r->path.info.timeout_ms + ANSWER_MARGIN_MS);
+	expect_answer(r, agent);
 	return create(r);
 }
 

@@ -3,9 +3,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "fs/cli/find_socket.h"
 #include "fs/control/client/draft.h"
 
 enum {
@@ -13,6 +15,56 @@ enum {
 	/* The kernel never splits a read(2) into smaller requests. */
 	WHOLE_READ_BYTES = 4096,
 };
+
+/* --- The time limit in a hard mount --------------------------------------- */
+
+/* If the daemon cannot recognize this process, any signal ends a call that waits. */
+static volatile sig_atomic_t has_expired;
+
+static void on_expiry(int number)
+{
+	(void)number;
+	has_expired = true;
+}
+
+static bool create_timer(timer_t *timer)
+{
+	int number = SIGRTMIN + 1; /* turn.h has the first */
+	struct sigevent event = {.sigev_notify = SIGEV_SIGNAL,
+				 .sigev_signo = number};
+	sigset_t signals;
+
+	sigaction(number,
+		  &(struct sigaction){.sa_handler = on_expiry,
+				      .sa_flags = SA_RESTART},
+		  NULL);
+	sigemptyset(&signals);
+	sigaddset(&signals, number);
+	sigprocmask(SIG_UNBLOCK, &signals, NULL);
+	return timer_create(CLOCK_MONOTONIC, &event, timer) == 0;
+}
+
+/* An ioctl still fails by itself first, and says whether it has had an effect. */
+static void restart_timer(const struct update_file *f)
+{
+	uint32_t ms = f->path.info.timeout_ms;
+	time_t seconds = (ms != 0 ? ms : LIMIT_TIMEOUT_MS) / 1000 + 1;
+
+	if (f->has_timer) {
+		(void)timer_settime(
+			f->timer, 0,
+			&(struct itimerspec){{seconds, 0}, {seconds, 0}}, NULL);
+		has_expired = false;
+	}
+}
+
+static int unless_expired(int error)
+{
+	return has_expired && (error == EINTR || error == EAGAIN) ? ETIMEDOUT
+								  : error;
+}
+
+/* --- Beginning and end ---------------------------------------------------- */
 
 static void close_file(struct update_file *f)
 {
@@ -25,13 +77,18 @@ static void close_file(struct update_file *f)
 int update_file_init(struct update_file *f, const char *typed)
 {
 	*f = (struct update_file){.fd = -1};
-	return mount_path_find(&f->path, typed);
+	f->has_timer = find_socket_lets_wait(typed) && create_timer(&f->timer);
+	restart_timer(f);
+	return unless_expired(mount_path_find(&f->path, typed));
 }
 
 void update_file_deinit(struct update_file *f)
 {
 	close_file(f);
 	buffer_deinit(&f->content);
+	if (f->has_timer) {
+		timer_delete(f->timer);
+	}
 }
 
 /* Return errno after a call on a file that has just existed. A call gets EINTR if
@@ -231,19 +288,24 @@ static int create(struct update_file *f, struct bytes content)
 int update_file_open(struct update_file *f)
 {
 	close_file(f);
+	restart_timer(f);
 	if (stat(f->path.typed, &f->st) == 0) {
-		return open_existing(f);
+		return unless_expired(open_existing(f));
 	}
-	return errno == ENOENT ? 0 : error_or_change();
+	return errno == ENOENT ? 0 : unless_expired(error_or_change());
 }
 
 int update_file_read(struct update_file *f)
 {
 	buffer_reset(&f->content);
-	return f->fd >= 0 ? read_existing(f) : confirm_missing(f);
+	restart_timer(f);
+	return unless_expired(f->fd >= 0 ? read_existing(f)
+					 : confirm_missing(f));
 }
 
 int update_file_store(struct update_file *f, struct bytes content)
 {
-	return f->fd >= 0 ? replace(f, content) : create(f, content);
+	restart_timer(f);
+	return unless_expired(f->fd >= 0 ? replace(f, content)
+					 : create(f, content));
 }

@@ -13,6 +13,7 @@
 #define FS_CLI_SCRIPTS_UPDATE_FILE_H
 
 #include <sys/stat.h>
+#include <time.h>
 
 #include "base/bytes.h"
 #include "fs/cli/scripts/mount_path.h"
@@ -25,6 +26,8 @@ struct update_file {
 	struct buffer content;
 	uint64_t refused_version; /* by the last store; 0: none */
 	bool is_in_doubt; /* the store has failed, but may still take effect */
+	bool has_timer;	  /* it limits the calls in a hard mount */
+	timer_t timer;
 };
 
 /* `typed` is lent until update_file_deinit(), which follows in any case. */
