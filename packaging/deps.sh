@@ -31,7 +31,7 @@ declare -A sets=(
 	[long]='inotify-tools prometheus prometheus-node-exporter
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		python3-lmdb db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
-		qemu-system-x86 qemu-user kmod pebble xfsprogs'
+		qemu-system-x86 qemu-user kmod pebble xfsprogs redis-server python3-plyvel'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )
 # Docker may be installed from another source, and Debian's packages
@@ -96,6 +96,7 @@ declare -A services=(
 	[prometheus-node-exporter]='prometheus-node-exporter.service'
 	[nfs-ganesha]='nfs-ganesha.service nfs-ganesha-lock.service'
 	[rpcbind]='rpcbind.service rpcbind.socket'
+	[redis-server]='redis-server.service'
 )
 for package in "${missing[@]}"; do
 	read -r -a units <<<"${services[$package]:-}"

@@ -1,0 +1,7 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# long
+# alone
+# limit: 3000
+# service_outages_long.sh - service_outages.sh with all services and 100 outages.
+LONG=1 exec "$(dirname "$0")/service_outages.sh"
