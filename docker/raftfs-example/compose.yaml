@@ -40,7 +40,7 @@ x-node: &node
   <<: *mounter
   image: raftfs-node
   entrypoint: >-
-    raftfs -f --supervise --keep-mount --secret /secret/secret --listen 0.0.0.0:7000
+    raftfs -f --supervise --keep-mount --hard --secret /secret/secret --listen 0.0.0.0:7000
     --peers n1=n1:7000,n2=n2:7000,n3=n3:7000
   stop_grace_period: 15s
   healthcheck:

@@ -37,7 +37,7 @@ services:
     image: raftfs-node
     network_mode: host
     command: >-
-      --keep-mount --holder /mnt/raftfs-machine/holder --secret /run/secrets/raftfs
+      --keep-mount --hard --holder /mnt/raftfs-machine/holder --secret /run/secrets/raftfs
       --peers "${RAFTFS_PEERS:?is not set in .env}" /mnt/raftfs-machine/tree
     volumes: ['/mnt:/mnt:rshared', 'node:/var/lib/raftfs']
     secrets: [raftfs]

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 300
+# limit: 480
 # bind_mounts.sh - what docs/containers.md says about bind mounts, a node that is down, SQLite
 # and hidden files is true for real containers, and its commands work as they are written.
 #
@@ -58,13 +58,23 @@ shell_gives() { # LINE PATTERN
 	gives n1 "$(in_web 'cat /tmp/said')" "$2"
 }
 
-the_table_of_a_stopped_node_is_true() {
+a_short_stop_costs_nothing() {
 	shell_start
 	shell_gives 'cd /data; exec 3>>open 4>>locked; flock 4' ''
+	type_on n1 'systemctl stop raftfs'
+	shell_gives 'echo waited >&4 & true' ''
+	sleep 7 # the length of the fault; a soft mount waits for 5 s
+	type_on n1 'systemctl start raftfs'
+	shell_gives 'wait $!; cat /data/locked' waited
+}
+
+the_table_of_a_stopped_node_is_true() {
 	shell_gives 'inotifywait --monitor /data >/tmp/events 2>&1 3>&- 4>&- & true' ''
 	eventually n1 "$(in_web 'grep established /tmp/events')"
 	gives n2 "$(in_web 'flock --nonblock /data/locked true || echo busy')" busy
 	type_on n1 'systemctl stop raftfs'
+	wait_for 130 eval "on n1 'timeout 5 stat /mnt/raftfs/probe'; [ \$? = 1 ]" &>/dev/null ||
+		fail "calls still wait after two minutes"
 	shell_gives 'echo early >&3' '*Connection timed out'
 	shell_gives 'cat /data/unknown' '*@(Cannot allocate memory|Connection timed out)'
 	gives n1 "docker run --rm $BIND true; echo \$?" $'*\n12[567]'
@@ -74,8 +84,9 @@ the_table_of_a_stopped_node_is_true() {
 	type_on n2 "$(in_web 'flock --nonblock /data/locked touch /data/missed')"
 	type_on n1 'systemctl start raftfs'
 	eventually n1 "$(in_web 'touch /data/probe')"
-	shell_gives 'echo late >&3; cat /data/open' late
 	shell_gives 'echo late >&4' '*Input/output error'
+	shell_gives 'echo late >&3' '*Input/output error'
+	shell_gives 'exec 4>&-; echo late >&3; cat /data/open' '*late'
 	eventually n1 "$(in_web 'grep missed /tmp/events')"
 	type_on n1 "docker run --rm $BIND true"
 }
@@ -109,5 +120,6 @@ gives n3 "$(in_web 'grep raftfs /proc/mounts')" '* /data fuse.raftfs *'
 hidden_files_are_found
 type_section 'While a node is down'
 must test "$SAID" = news
+a_short_stop_costs_nothing
 the_table_of_a_stopped_node_is_true
 sqlite_is_shared_without_wal

@@ -54,14 +54,16 @@ outlives_its_node() {
 	the_volume_works
 }
 
+# A soft mount would fail the write after 5 s.
 outlives_a_long_stop() {
 	compose stop n1
-	gives n1 "$(in_app 1 'echo lost >/data/lost')" '*@(Cannot allocate memory|timed out)'
-	gives n1 "$COMPOSE run --rm --no-deps -T app1 echo started" '!(*started)'
+	type_on n1 "docker exec --detach ${APP[1]} sh -c 'echo waited >/data/late'"
 	type_on n1 "$(in_app 2 'echo meanwhile >/data/news')"
+	sleep 12 # the length of the fault
 	compose up --detach --no-deps n1
 	the_volume_works
-	gives n1 "$(in_app 1 'cat /data/news; test ! -e /data/lost')" meanwhile
+	gives n1 "$(in_app 1 'cat /data/news')" meanwhile
+	eventually n1 "$(in_app 2 'grep -x waited /data/late')"
 }
 
 outlives_its_holder() {
@@ -99,6 +101,7 @@ walk() {
 	compose_type 'Only Docker'
 	must test "$SAID" = v
 	gives n1 "$COMPOSE exec -T n1 raftfsctl status" '*encrypted: yes*'
+	eventually n1 "$COMPOSE exec -T n1 raftfsctl status | grep 'hard: yes'"
 	keep_a_file_open
 	outlives_its_node
 	if [ -n "${LONG:-}" ]; then

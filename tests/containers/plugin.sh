@@ -22,7 +22,8 @@ found_the_cluster() {
 	for name in n1 n2 n3; do
 		must install tests/lib/sh/systemctl.sh "$SANDBOX/$name/usr/local/bin/systemctl"
 		type_on $name "mkdir /etc/raftfs /mnt/raftfs && printf '%s\n' \
-			'mountpoint = /mnt/raftfs' 'keep-mount = yes' >/etc/raftfs/raftfs.conf"
+			'mountpoint = /mnt/raftfs' 'keep-mount = yes' 'hard = yes' \
+			>/etc/raftfs/raftfs.conf"
 	done
 	type_lines "$(commands_of 'Run a cluster' | grep -v 'apt install')"
 	for name in n1 n2 n3; do eventually $name 'raftfsctl health'; done

@@ -42,6 +42,7 @@ for COMPOSE in "${COMPOSES[@]}"; do
 	compose_type 'On three machines'
 	gives n2 "$COMPOSE exec -T app cat /data/key" v
 	gives n2 "$COMPOSE exec -T node raftfsctl status" '*encrypted: yes*'
+	eventually n2 "$COMPOSE exec -T node raftfsctl status | grep 'hard: yes'"
 	returns_after_a_crash n3
 	for name in n1 n2 n3; do host_crash "$name" && rm -r "${SANDBOX:?}/$name"; done
 done

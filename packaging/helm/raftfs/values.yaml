@@ -40,7 +40,10 @@ port: 7000
 dataDirectory: /var/lib/raftfs-kubernetes
 runDirectory: /run/raftfs-kubernetes
 
-# How many seconds a call waits for a quorum, or for a node whose pod is being replaced.
+# With true, calls wait through outages and upgrades instead of failing, and locks come back.
+# Services need that: see "Soft and hard mounts" in raftfs(7).
+hard: false
+# Otherwise, how many seconds a call waits for a quorum, or for a node whose pod is being replaced.
 timeout: 30
 # The kernel's options of the mount, such as noexec, and further arguments of the nodes.
 mountOptions: []

@@ -79,6 +79,13 @@ metrics_are_off_by_default() {
 	has prometheus-node-exporter 'kind: PodMonitor' '"release":"prom"'
 }
 
+the_mount_is_soft_by_default() {
+	must render "$VOTERS"
+	lacks --hard
+	must render "$VOTERS" 'hard: true'
+	has '- --hard'
+}
+
 mount_options_are_passed_on() {
 	must render "$VOTERS" 'mountOptions: [noexec, "nosuid,nodev"]'
 	has '"noexec,nosuid,nodev"'
@@ -115,7 +122,7 @@ kubernetes_needs helm
 for promise in it_passes_lint it_has_the_version_of_raftfs names_and_addresses_stay_as_written \
 	the_budget_lets_one_of_five_voters_go rendering_needs_an_existing_secret \
 	a_volume_has_a_claim_in_each_namespace metrics_are_off_by_default \
-	mount_options_are_passed_on wrong_values_are_refused; do
+	the_mount_is_soft_by_default mount_options_are_passed_on wrong_values_are_refused; do
 	"$promise"
 	echo "ok - $promise"
 done

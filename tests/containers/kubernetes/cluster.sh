@@ -4,8 +4,11 @@
 # long
 # cluster.sh - the Helm chart works as docs/containers.md says, on four real kubelets: three
 # voters and a learner. Application pods read, write and get inotify events while the pods of
-# raftfs are upgraded and deleted, and are never restarted. Neither a drain nor an upgrade
-# costs the quorum, and nothing is written to a local disk in place of the tree.
+# raftfs are upgraded and deleted, and are never restarted, although each has an SQLite database
+# open in WAL mode. Neither a drain nor an upgrade costs the quorum, and nothing is written to a
+# local disk in place of the tree.
+#
+# With ONLY=upgrade, it only installs and upgrades the chart, on three kubelets.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/hosts.sh
@@ -99,7 +102,8 @@ application_watches() { # MACHINE
 }
 
 # Each application writes a file. Each one then reads all of them at once, gets their events
-# through its old watch, and appends another line through its old descriptor.
+# through its old watch, and appends another line through its old descriptor, and a row
+# through its old connection.
 applications_work() { # WHEN
 	local name files='' said
 	ROUND=$((ROUND + 1))
@@ -118,6 +122,9 @@ applications_work() { # WHEN
 			done
 			echo waiting for a line
 			until [ \$(wc -l </tmp/written) -gt \$lines ]; do sleep 0.1; done
+			echo waiting for a row
+			rows=\$(wc -l </tmp/rows)
+			until [ \$(wc -l </tmp/rows) -gt \$rows ]; do sleep 0.1; done
 			cp /tmp/written /tmp/expected
 			grep -xFf /tmp/expected /data/lines.$name | diff /tmp/expected -") ||
 			fail "$1, on $name: $said"
@@ -127,6 +134,14 @@ applications_work() { # WHEN
 applications_go_on() { # WHEN
 	applications_work "$1"
 	[ "$(identity application)" = "$APPLICATIONS" ] || fail "$1, an application was restarted"
+}
+applications_begin() {
+	local name
+	for name in $MEMBERS; do
+		soon 150 application_watches "$name" || fail "no application runs on $name"
+	done
+	APPLICATIONS=$(identity application)
+	applications_go_on 'at first'
 }
 
 # The bind mount of /run shows what lies below the mounts at $TREE.
@@ -149,6 +164,7 @@ a_wrong_image_can_be_corrected() {
 three_voters_found_a_cluster() {
 	type_section 'Install the chart'
 	gives n2 "cat $TREE/.raftfs/status" '*quorum: yes*members: 3*encrypted: yes*'
+	eventually n2 "grep -x 'hard: yes' $TREE/.raftfs/status"
 	gives n3 "stat -c '%u:%g %a' $TREE/volumes/shared" '1000:1000 770'
 	gives n3 "ls -A $TREE/volumes" shared
 	type_section 'Give a pod a volume'
@@ -179,7 +195,7 @@ END
 }
 
 a_learner_joins_and_no_voter_restarts() {
-	local voters name
+	local voters
 	voters=$(identity voter)
 	type_section 'Add a learner'
 	gives n4 "cat $TREE/.raftfs/status" '*member: n4 10.0.0.4:7000 learner*'
@@ -187,11 +203,7 @@ a_learner_joins_and_no_voter_restarts() {
 	soon 150 eval 'kubectl logs reader 2>&1 | grep -q ^hello-' || fail "the reader has not run"
 	must kubectl delete pod reader
 	MEMBERS+=' n4'
-	for name in $MEMBERS; do
-		soon 150 application_watches "$name" || fail "no application runs on $name"
-	done
-	APPLICATIONS=$(identity application)
-	applications_go_on 'at first'
+	applications_begin
 }
 
 a_learner_can_be_removed_and_added_again() {
@@ -386,14 +398,23 @@ hosts_begin "$@"
 has_programs prometheus promtool || skip "needs prometheus"
 trap explain EXIT
 image_of_raftfs "$SANDBOX/raftfs.tar" "raftfs:$VERSION" "${PROGRAMS[@]}"
-image_of_tools "$SANDBOX/busybox.tar" busybox:1.36 inotifywait
+image_of_tools "$SANDBOX/busybox.tar" busybox:1.36 inotifywait sqlite3
 kubernetes_begin
-kubernetes_add n1 n2 n3 n4
-for name in n1 n2 n3 n4; do
+MACHINES=(n1 n2 n3)
+[ "${ONLY:-}" = upgrade ] || MACHINES+=(n4)
+kubernetes_add "${MACHINES[@]}"
+for name in "${MACHINES[@]}"; do
 	image=$(on "$name" 'ctr -n k8s.io images list --quiet | grep raftfs:')
 	must succeeds "$name" "ctr -n k8s.io images tag $image ${image%:*}:$NEXT"
 done
 must on n1 "ln -s '$TOP/packaging' ."
+if [ "${ONLY:-}" = upgrade ]; then
+	type_section 'Install the chart'
+	start_applications
+	applications_begin
+	an_upgrade_replaces_one_voter_at_a_time
+	exit 0
+fi
 must kubectl cordon n4 # it does not have the tree at first
 for promise in a_wrong_image_can_be_corrected three_voters_found_a_cluster \
 	the_affinity_keeps_a_pod_from_a_machine_without_the_tree \

@@ -56,6 +56,9 @@ spec:
             - -f
             - --supervise
             - --keep-mount
+            {{- if .Values.hard }}
+            - --hard
+            {{- end }}
             - --id=$(MACHINE)
             - --secret=/secret/secret
             {{- include "raftfs.mountArguments" . | nindent 12 }}
