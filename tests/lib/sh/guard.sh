@@ -26,7 +26,14 @@ program_install() { # PATH [SOURCE]
 	must mv "$1.new" "$1"
 }
 
-daemon_of() { pgrep --oldest --parent "${PID[$1]}" --exact raftfs; } # N
+# pgrep reads the memory of all processes, so it hangs while one waits in mmap(2) on a hard mount.
+daemon_of() { # N: the oldest such child of its guard
+	local child
+	for child in $(cat "/proc/${PID[$1]}/task/${PID[$1]}/children" 2>/dev/null); do
+		grep -qsx raftfs "/proc/$child/comm" && echo "$child" && return
+	done
+	return 1
+}
 daemon_runs() { [ "/proc/$(daemon_of "$1")/exe" -ef "$2" ]; } # N PROGRAM
 is_dead() { ! grep -qs '^State:.[^Z]' "/proc/$1/status"; } # PID: a zombie is, too
 
