@@ -194,7 +194,7 @@ int main(int argc, char **argv)
 	} else {
 		rc = parse_and_act(&d, argc, argv);
 	}
-	injector_stop();
+	injector_stop(true);
 	fd_store_end(&d.fd_store);
 	buffer_deinit(&d.readiness.covered);
 	options_deinit(&d.options);

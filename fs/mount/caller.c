@@ -225,6 +225,9 @@ pid_t caller_process(pid_t pid)
 	char status[256];
 	const char *line = NULL;
 
+	if (pid > 0 && (tgkill(pid, pid, 0) == 0 || errno == EPERM)) {
+		return pid; /* it is the first thread, as most are */
+	}
 	if (read_proc(pid, "status", status, sizeof status)) {
 		line = strstr(status, key);
 	}

@@ -596,6 +596,11 @@ static struct truncation trunc_of(const struct takeover_state *state,
 		t.state = TRUNC_PENDING;
 	} else if (t.state == TRUNC_SERVED) {
 		truncate_state_served(&t, outcome == KV_APPLIED);
+		if (outcome == KV_UNKNOWN &&
+		    takeover_state_head(state)->is_hard) {
+			truncate_state_outdate(
+				&t); /* that write may yet succeed */
+		}
 	} else {
 		truncate_state_settle(&t, outcome == KV_APPLIED);
 	}

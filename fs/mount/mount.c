@@ -221,6 +221,8 @@ static void drain(struct mount *m, bool is_served)
 /* Refuse new changes, and answer the requests that wait without a deadline. */
 static void stop_waits(struct mount *m)
 {
+	m->hard.last_session =
+		hard_is_on(m) ? locker_sound_session(m->locker) : 0;
 	atomic_store(&m->stopping, true);
 	repair_wait_stop(m->repair_wait);
 	kv_unwatch(m->kv, invalidate_queue_on_notification, m);

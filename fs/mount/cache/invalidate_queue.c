@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/cache/invalidate_queue.h"
 
+#include <errno.h>
+
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "base/wait.h"
 #include "fs/mount/cache/invalidate.h"
+#include "fs/mount/caller.h"
 #include "fs/mount/mount_internal.h"
 #include "fs/mount/request.h"
 
@@ -19,16 +22,75 @@ struct drop {
 	STAILQ_ENTRY(drop) link;
 };
 
-static void drop_run(struct mount *m, struct drop *d)
+enum { KILLS_MS = 500 }; /* how often the callers of waiters are examined */
+
+static void resume_all(struct request_queue *waiters, int error)
 {
 	struct request *r;
+
+	while ((r = STAILQ_FIRST(waiters)) != NULL) {
+		STAILQ_REMOVE_HEAD(waiters, queue);
+		r->next(r, error);
+	}
+}
+
+static void drop_run(struct mount *m, struct drop *d)
+{
+	struct request_queue waiters = STAILQ_HEAD_INITIALIZER(waiters);
 
 	if (!mount_has_left(m)) {
 		invalidate_inode(m, d->ino, d->version);
 	}
-	while ((r = STAILQ_FIRST(&d->waiters)) != NULL) {
-		STAILQ_REMOVE_HEAD(&d->waiters, queue);
-		r->next(r, 0);
+	pthread_mutex_lock(&m->invalidations.lock);
+	STAILQ_CONCAT(&waiters, &d->waiters);
+	pthread_mutex_unlock(&m->invalidations.lock);
+	resume_all(&waiters, 0);
+}
+
+/* Return whether any waiter is left. The lock is held. */
+static bool take_killed(struct drop_queue *drops, struct request_queue *killed)
+{
+	struct request *r, *next;
+	bool has_waiters = false;
+	struct drop *d;
+
+	STAILQ_FOREACH (d, drops, link) {
+		for (r = STAILQ_FIRST(&d->waiters); r != NULL; r = next) {
+			next = STAILQ_NEXT(r, queue);
+			if (caller_is_killed(fuse_req_ctx(r->req)->pid)) {
+				STAILQ_REMOVE(&d->waiters, r, request, queue);
+				STAILQ_INSERT_TAIL(killed, r, queue);
+			}
+		}
+		has_waiters = has_waiters || !STAILQ_EMPTY(&d->waiters);
+	}
+	return has_waiters;
+}
+
+/* On a hard mount, a drop waits for write-backs that wait for a quorum. A killed
+ * program must still be able to exit. */
+static void kills_run(struct work *work)
+{
+	struct invalidate_queue *q =
+		CONTAINER_OF(work, struct invalidate_queue, kills_work);
+	struct request_queue killed = STAILQ_HEAD_INITIALIZER(killed);
+	struct mount *m = q->mount;
+	bool goes_on;
+
+	pthread_mutex_lock(&q->lock);
+	goes_on = !q->stopping;
+	if (goes_on && clock_ms() >= q->kills_ms) {
+		goes_on = take_killed(&q->running, &killed);
+		goes_on = take_killed(&q->drops, &killed) || goes_on;
+		q->kills_ms = clock_ms() + KILLS_MS;
+	}
+	q->kills_ms = goes_on ? q->kills_ms : 0;
+	pthread_mutex_unlock(&q->lock);
+	resume_all(&killed, EINTR);
+	if (goes_on) {
+		workers_submit_later(&m->workers, work);
+	} else {
+		mount_done(m);
 	}
 }
 
@@ -163,6 +225,12 @@ void invalidate_queue_add_request(struct invalidate_queue *q, uint64_t ino,
 		d->version = version;
 	}
 	STAILQ_INSERT_TAIL(&d->waiters, r, queue);
+	if (q->kills_ms == 0 && hard_is_on(q->mount)) {
+		q->kills_ms = clock_ms() + KILLS_MS;
+		q->kills_work.run = kills_run;
+		mount_busy(q->mount);
+		workers_submit_later(&q->mount->workers, &q->kills_work);
+	}
 	pthread_mutex_unlock(&q->lock);
 }
 

@@ -28,6 +28,7 @@
 #include <sys/queue.h>
 
 #include "fs/mount/handle.h"
+#include "fs/mount/worker.h"
 
 /* With two, one blocked file does not delay all others. */
 enum { INVALIDATE_THREADS = 2 };
@@ -47,12 +48,15 @@ struct invalidate_queue {
 	uint64_t last_number;	    /* protected by lock */
 	bool is_paused;		    /* protected by lock */
 	bool stopping;		    /* protected by lock */
+	uint64_t kills_ms; /* when kills_work is due, or 0; protected by lock */
+	struct work kills_work;
 	pthread_t threads[INVALIDATE_THREADS];
 };
 
 void invalidate_queue_start(struct invalidate_queue *q, struct mount *mount);
 /* Drop the pages of ino that are older than this version, which r has found.
- * Then call r->next(r, 0). Any thread; does not block. */
+ * Then call r->next(r, 0). On a hard mount, a killed caller gets EINTR without the
+ * drop. Any thread; does not block. */
 void invalidate_queue_add_request(struct invalidate_queue *q, uint64_t ino,
 				  uint64_t version, struct request *r);
 /* The content of ino changed. Any thread; does not block. */

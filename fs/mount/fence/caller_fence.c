@@ -172,7 +172,7 @@ int caller_fence_expect_stores(struct request *r)
 	struct mount *m = r->mount;
 	int error;
 
-	if (r->handle->may_map) {
+	if (r->handle->may_map || r->handle->is_write_only) {
 		lock_loss_remember(r, r->handle);
 	}
 	if (!may_store_data(r)) {

@@ -39,6 +39,7 @@ struct hard {
 	atomic_bool is_wanted;
 	bool awaits_level;
 	struct work level_work;
+	uint64_t last_session; /* locker_sound_session() before `stopping` */
 
 	pthread_mutex_t lock; /* for all below; no other is taken under it */
 	LIST_HEAD(, hard_wait) waits;

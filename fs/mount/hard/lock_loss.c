@@ -3,14 +3,29 @@
 
 #include "fs/mount/caller.h"
 
+/* A soft mount may become hard, but should not pay for that. So it remembers only
+ * the thread. */
 void lock_loss_remember(struct request *r, struct handle *handle)
 {
-	pid_t thread = fuse_req_ctx(r->req)->pid;
+	pid_t caller = fuse_req_ctx(r->req)->pid;
 
-	if (r->mount->hard.is_wanted && thread != handle->process) {
-		handle->process = caller_process(thread);
+	if (r->mount->hard.is_wanted && caller != handle->process) {
+		caller = caller_process(caller);
+	}
+	if (atomic_exchange(&handle->process, caller) != caller &&
+	    handle->id != 0) {
 		handle_save(&r->mount->handles, handle);
 	}
+}
+
+pid_t lock_loss_process(const struct request *r)
+{
+	pid_t caller = fuse_req_ctx(r->req)->pid;
+
+	if (caller != 0 && r->handle != NULL && caller_is_hidden(caller)) {
+		caller = r->handle->process;
+	}
+	return caller_process(caller);
 }
 
 static bool has_handle_lost(struct mount *m, const struct handle *handle)
@@ -32,7 +47,8 @@ static bool has_mapper_lost(struct request *r)
 	     pos += sizeof process) {
 		memcpy(&process, processes.data + pos, sizeof process);
 		has_lost = locker_process_has_lost(
-			r->mount->locker, (uint32_t)process, r->arrived_ms);
+			r->mount->locker, (uint32_t)caller_process(process),
+			r->arrived_ms);
 	}
 	buffer_deinit(&processes);
 	return has_lost;
@@ -52,12 +68,14 @@ bool lock_loss_of_request(struct request *r)
 		return has_mapper_lost(r);
 	}
 	return locker_process_has_lost(
-		m->locker, (uint32_t)caller_process(fuse_req_ctx(r->req)->pid),
-		r->arrived_ms);
+		m->locker, (uint32_t)lock_loss_process(r), r->arrived_ms);
 }
 
+/* A lock that was closed in the millisecond of the open counts as open. */
 bool lock_loss_of_truncation(struct mount *m, const struct handle *handle)
 {
-	return locker_process_has_lost(m->locker, (uint32_t)handle->process,
-				       handle->opened_ms);
+	return locker_has_losses(m->locker) &&
+	       locker_process_has_lost(
+		       m->locker, (uint32_t)caller_process(handle->process),
+		       handle->opened_ms - 1);
 }

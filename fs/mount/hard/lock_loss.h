@@ -14,8 +14,11 @@
 
 #include "fs/mount/request.h"
 
-/* The caller of r may map the file through the handle, or truncates it (LS2). */
+/* The caller of r may change the file through the handle (LS2). */
 void lock_loss_remember(struct request *r, struct handle *handle);
+/* Return the process of r. If its thread has exited, as that of an asynchronous
+ * write may, this is the process of its handle. */
+pid_t lock_loss_process(const struct request *r);
 bool lock_loss_of_request(struct request *r);
 bool lock_loss_of_truncation(struct mount *m, const struct handle *handle);
 

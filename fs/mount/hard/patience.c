@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "fs/mount/caller.h"
+#include "fs/mount/hard/lock_loss.h"
 #include "fs/mount/hard/soft_callers.h"
 
 enum { LOOK_MS = 250 };
@@ -36,7 +37,8 @@ static bool must_be_limited(struct request *r, bool is_first_look)
 	if (r->fi.writepage) {
 		return holds_up_exit(r);
 	}
-	if (r->opcode == FUSE_FLUSH && caller_is_killed(caller)) {
+	if ((r->opcode == FUSE_FLUSH || r->opcode == FUSE_WRITE) &&
+	    caller_is_killed(lock_loss_process(r))) {
 		return true;
 	}
 	return is_first_look && (r->opcode == FUSE_IOCTL || caller == 1 ||

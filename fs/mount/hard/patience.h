@@ -3,7 +3,8 @@
  *
  * A wait is limited (hard.h, HM2) for an ioctl, for process 1, for a soft caller
  * (soft_callers.h), and once a killed program needs the answer to exit. The kernel
- * sends no INTERRUPT for a FLUSH or a write-back, so /proc is asked about those. */
+ * sends no INTERRUPT for a FLUSH, a write-back or an asynchronous write, so
+ * /proc is asked about those. */
 #ifndef FS_MOUNT_HARD_PATIENCE_H
 #define FS_MOUNT_HARD_PATIENCE_H
 

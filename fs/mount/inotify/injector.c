@@ -219,8 +219,13 @@ void injector_disconnect(void)
 	(void)shutdown(process.socket, SHUT_RDWR);
 }
 
-void injector_stop(void)
+void injector_stop(bool waits)
 {
-	subprocess_stop(&process);
-	own_pid = 0;
+	if (waits) {
+		subprocess_stop(&process);
+		own_pid = 0;
+	} else {
+		injector_disconnect();
+		process.pid = 0;
+	}
 }

@@ -13,6 +13,7 @@
 #define FS_MOUNT_INOTIFY_INJECTOR_H
 
 #include <limits.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -57,7 +58,8 @@ pid_t injector_pid(void); /* 0: there is none */
 int injector_run(const struct injector_order *order);
 /* Make injector_run() return, now and in future. Any thread. */
 void injector_disconnect(void);
-/* Wait for the end of its call, so the mount must be served or have ended. */
-void injector_stop(void);
+/* If this waits for the end of its call, the mount must be served or have ended.
+ * Otherwise the injector exits by itself after that call. */
+void injector_stop(bool waits);
 
 #endif

@@ -450,7 +450,7 @@ void inotify_start(struct inotify *inotify)
 
 void inotify_stop(struct inotify *inotify)
 {
-	if (injector_pid() == 0) {
+	if (injector_pid() == 0 || inotify->is_stopping) {
 		return;
 	}
 	if (inotify->mount->config.inotify != MOUNT_INOTIFY_OFF) {

@@ -136,6 +136,9 @@ void locker_release(struct locker *l, uint64_t ino, uint64_t handle);
 /* Propose a change (LC10). The struct is copied. kv_drive() or kv_wake() must
  * follow, as after kv_enqueue(). */
 void locker_propose(struct locker *l, const struct locker_change *change);
+/* Return the session in use if no lock is dormant or lost, else 0. This also begins
+ * the reclaims that are due. */
+uint64_t locker_sound_session(struct locker *l);
 bool locker_has_losses(struct locker *l); /* is any lock lost (LC9)? */
 /* Is a lock of this handle lost? */
 bool locker_has_lost(struct locker *l, uint64_t ino, uint64_t handle);

@@ -191,7 +191,8 @@ void locker_propose(struct locker *l, const struct locker_change *change)
 			     .began_ms = clock_ms()};
 	pthread_mutex_lock(&l->mutex);
 	TAILQ_INSERT_TAIL(&l->changes, c, link);
-	l->users++;
+	l->users += 2; /* the change, and this call */
+	l->new_count++;
 	l->change_bytes += change->operation.size + OVERHEAD_BYTES;
 	is_full = l->change_bytes > LIMIT_WAITING_BYTES;
 	session = l->is_stopped ? 0 : reclaim_settled_session(l);
@@ -201,6 +202,10 @@ void locker_propose(struct locker *l, const struct locker_change *change)
 	} else {
 		judge(c, session);
 	}
+	pthread_mutex_lock(&l->mutex);
+	l->new_count--;
+	l->users--;
+	locker_unlock_and_act(l);
 }
 
 /* --- The tick ------------------------------------------------------------- */

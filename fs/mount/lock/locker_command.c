@@ -201,7 +201,8 @@ static void propose_next(struct lock_file *f)
 		return;
 	}
 	f->session = l->is_hard ? reclaim_settled_session(l) : 0;
-	if (l->is_hard && (f->session == 0 || l->parked_count > 0)) {
+	if (l->is_hard && (f->session == 0 || l->parked_count > 0 ||
+			   (c->holder->is_lost && l->new_count > 0))) {
 		return; /* locker.h, LC8 and LC10 */
 	}
 	f->proposed = c;

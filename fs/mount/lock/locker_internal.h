@@ -107,6 +107,7 @@ struct locker {
 	TAILQ_HEAD(, change) changes;
 	size_t change_bytes;
 	size_t parked_count; /* of these changes */
+	size_t new_count; /* of those that are being judged for the first time */
 };
 
 /* No lock has this owner (locker_set_fence()). */

@@ -18,6 +18,7 @@ enum { ENDED_SESSION = 1 };
 struct claim {
 	struct lock_file *file;
 	struct holder *holder;
+	uint64_t group; /* group_of() */
 };
 
 /* The FS_OP_RECLAIM of one process. Each holder counts it as a command. */
@@ -89,12 +90,23 @@ void locker_lose(struct locker *l, uint64_t ino)
 				h->fence = ENDED_SESSION;
 				holder_set_lost(l, h, true);
 				holder_free_locks(f, h);
-				log_loss(&(struct claim){f, h});
+				log_loss(&(struct claim){f, h, 0});
 			}
 		}
 		lock_file_advance(f);
 	}
 	locker_unlock_and_act(l);
+}
+
+uint64_t locker_sound_session(struct locker *l)
+{
+	uint64_t session;
+
+	pthread_mutex_lock(&l->mutex);
+	session = reclaim_settled_session(l);
+	session = l->lost_count == 0 ? session : 0;
+	locker_unlock_and_act(l);
+	return session;
 }
 
 bool locker_has_losses(struct locker *l)
@@ -287,14 +299,33 @@ static void claim_for_process(struct locker *l, uint64_t session,
 	}
 }
 
-static int by_process(const void *a, const void *b)
+/* The locks that a process has closed are claimed apart, for the sake of its
+ * earlier changes. So it does not lose the others with them. One owner is never in
+ * both groups, because the second reclaim would find nothing. */
+static uint64_t group_of(const struct lock_file *f, const struct holder *h)
 {
-	const struct holder *x = ((const struct claim *)a)->holder;
-	const struct holder *y = ((const struct claim *)b)->holder;
+	const struct holder *open = LIST_FIRST(&f->holders);
 
-	return x->pid != y->pid
-		       ? (x->pid > y->pid) - (x->pid < y->pid)
-		       : (x->handle > y->handle) - (x->handle < y->handle);
+	if (h->released_ms == 0) {
+		return (uint64_t)h->pid << 1;
+	}
+	while (open != NULL &&
+	       (open->owner != h->owner || open->released_ms != 0)) {
+		open = LIST_NEXT(open, link);
+	}
+	return (uint64_t)h->pid << 1 | (open == NULL);
+}
+
+static int by_group(const void *a, const void *b)
+{
+	const struct claim *x = a;
+	const struct claim *y = b;
+
+	if (x->group != y->group) {
+		return x->group < y->group ? -1 : 1;
+	}
+	return (x->holder->handle > y->holder->handle) -
+	       (x->holder->handle < y->holder->handle);
 }
 
 static void claim_all(struct locker *l, uint64_t session)
@@ -308,16 +339,16 @@ static void claim_all(struct locker *l, uint64_t session)
 			if (h->fence != 0 && h->fence != session) {
 				claims = mem_grow(claims, &capacity, count + 1,
 						  sizeof *claims);
-				claims[count++] = (struct claim){f, h};
+				claims[count++] =
+					(struct claim){f, h, group_of(f, h)};
 			}
 		}
 	}
 	if (count > 0) {
-		qsort(claims, count, sizeof *claims, by_process);
+		qsort(claims, count, sizeof *claims, by_group);
 	}
 	for (size_t first = 0, end = 1; first < count; end++) {
-		if (end == count ||
-		    claims[end].holder->pid != claims[first].holder->pid) {
+		if (end == count || claims[end].group != claims[first].group) {
 			claim_for_process(l, session, claims + first,
 					  end - first);
 			first = end;
@@ -340,8 +371,10 @@ uint64_t reclaim_settled_session(struct locker *l)
 {
 	uint64_t session = kv_session_in_use(l->config.kv);
 
+	if (takeover_state_is_frozen(l->config.takeover_state)) {
+		return 0; /* the next daemon would not learn what is proposed */
+	}
 	if (session != 0 && session != l->settled_session &&
-	    !takeover_state_is_frozen(l->config.takeover_state) &&
 	    l->reclaim_count == 0 && !l->is_stopped) {
 		claim_all(l, session);
 		if (l->reclaim_count == 0) {

@@ -95,6 +95,7 @@ bool ops_awaits_lock(struct request *r, request_next again)
 	if (!hard_is_on(r->mount) || lock_loss_of_request(r)) {
 		return false;
 	}
+	(void)locker_sound_session(r->mount->locker); /* nothing else may ask */
 	request_pause(r, again);
 	return true;
 }
@@ -210,7 +211,10 @@ static void set_done(struct locker_call *call)
 
 static void set_now(struct request *r, int error)
 {
-	(void)error;
+	if (error != 0) {
+		request_reply_error(r, error);
+		return;
+	}
 	if (r->call.may_wait &&
 	    !holding_take(HOLDING_LOCK_WAITS, fuse_req_ctx(r->req)->uid, 1)) {
 		request_reply_error(r, ENOLCK);

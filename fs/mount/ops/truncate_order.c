@@ -89,6 +89,22 @@ static int patience(void *context, bool is_proposed)
 	return is_proposed ? 0 : hard_patience(s->mount, &s->wait);
 }
 
+static void propose_unjudged(struct sending *s, struct locker_change *change)
+{
+	struct mount *m = s->mount;
+	struct bytes operation = buffer_bytes(&change->operation);
+	uint64_t deadline_ms = clock_ms() + m->config.timeout_ms;
+
+	if (m->stopping && hard_is_on(m)) {
+		kv_enqueue_in(m->kv, m->hard.last_session, operation,
+			      deadline_ms, sent, s, change->saved_result);
+	} else {
+		kv_enqueue(m->kv, operation, deadline_ms, sent, s,
+			   change->saved_result);
+	}
+	buffer_deinit(&change->operation);
+}
+
 /* A truncation that the next daemon does not know of must not be proposed. */
 static void propose(struct sending *s, const struct fs_op *op)
 {
@@ -98,8 +114,7 @@ static void propose(struct sending *s, const struct fs_op *op)
 				       .done = sent,
 				       .context = s};
 
-	if (mount_has_left(m) ||
-	    (hard_is_on(m) && m->stopping && has_lost(s))) {
+	if (mount_has_left(m)) {
 		sent(s, STATUS_ENDED, bytes_of(NULL, 0));
 		return;
 	}
@@ -110,10 +125,7 @@ static void propose(struct sending *s, const struct fs_op *op)
 	if (hard_is_on(m) && !m->stopping) {
 		locker_propose(m->locker, &change);
 	} else {
-		kv_enqueue(m->kv, buffer_bytes(&change.operation),
-			   clock_ms() + m->config.timeout_ms, sent, s,
-			   change.saved_result);
-		buffer_deinit(&change.operation);
+		propose_unjudged(s, &change);
 	}
 	kv_wake(m->kv);
 }

@@ -68,8 +68,8 @@ static void await_requests(struct mount *m)
 }
 
 /* The injector and the drops of pages wait in the kernel for requests, so they
- * end while those are still served. On a hard mount a drop may wait for the
- * whole outage, so it is left behind, as after a crash. */
+ * end while those are still served. On a hard mount they may wait for the
+ * whole outage, so they are left behind, as after a crash. */
 void leave_mount(struct mount *m)
 {
 	struct takeover_state_head *head =
@@ -77,7 +77,7 @@ void leave_mount(struct mount *m)
 
 	if (!repair_wait_is_on(m->repair_wait)) {
 		inotify_stop(m->inotify);
-		injector_stop();
+		injector_stop(!hard_is_on(m));
 	}
 	write_back(m);
 	await_truncations(m);

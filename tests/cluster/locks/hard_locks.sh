@@ -92,6 +92,47 @@ the_lock_of_a_replaced_file_is_lost() {
 	gets old EIO write late
 }
 
+a_closed_lock_takes_no_others_with_it() {
+	puppet old 1 "$file"
+	does old try flock ex, use 1, open "${MNT[1]}/$file.closed", try flock ex
+	lose_session
+	does old close
+	must flock -n "${MNT[2]}/$file.closed" true
+	node_heal 1
+	does old use 0, write still
+}
+
+# The thread that has submitted the write is gone when the write is judged.
+an_asynchronous_write_is_refused_after_the_loss() {
+	puppet_python old 1 tests/cluster/locks/async_writer.py "${MNT[1]}/$file"
+	gets old locked lock
+	lose_session
+	gets old submitted submit
+	calls_wait 1
+	must flock -n "${MNT[2]}/$file" true
+	node_heal 1
+	gets old EIO result
+	must has_content "$file.data" old
+}
+
+# The drop of the pages waits for the write-back of another program.
+a_program_behind_a_write_back_can_be_killed() {
+	local seeker
+	puppet mapper 1 "$file"
+	does mapper write old
+	lose_session
+	does mapper store two
+	python3 -c 'import os, sys; os.lseek(os.open(sys.argv[1], 0), 0, os.SEEK_DATA)' \
+		"${MNT[1]}/$file" &
+	seeker=$!
+	calls_wait 1
+	must kill -KILL "$seeker"
+	must wait_for 5 has_exited "$seeker"
+	node_heal 1
+	does mapper fsync
+	must has_content "$file" two
+}
+
 # The kernel lets a program exit only after its dirty pages were written back.
 a_killed_program_exits_and_loses_the_locks_of_its_maps() {
 	puppet mapper 1 "$file"
@@ -186,7 +227,7 @@ run() { # CASE
 	[ "${ONLY:-$1}" = "$1" ] || return 0
 	note "$1"
 	must wait_for 20 cluster_is_one
-	must wait_for 20 ctl 2 transfer n2
+	must wait_for 20 ctl 2 transfer n2 >/dev/null
 	file=$1
 	"$1"
 	puppets_end
@@ -203,6 +244,9 @@ run unwanted_locks_come_back_and_calls_wait
 run a_process_that_has_lost_a_lock_changes_nothing
 [ -n "${LONG:-}${ONLY:-}" ] || exit 0
 run the_lock_of_a_replaced_file_is_lost
+run a_closed_lock_takes_no_others_with_it
+run an_asynchronous_write_is_refused_after_the_loss
+run a_program_behind_a_write_back_can_be_killed
 run a_killed_program_exits_and_loses_the_locks_of_its_maps
 run calls_take_effect_once_over_restarts_in_an_outage
 run a_replacing_write_survives_a_crash_in_an_outage

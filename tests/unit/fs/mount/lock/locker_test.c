@@ -859,6 +859,15 @@ static void a_daemon_that_has_left_reclaims_nothing(void **state)
 	assert_true(node.done == NULL);
 }
 
+static void a_daemon_that_has_left_unlocks_nothing(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	takeover_state_freeze(node.takeover_state);
+	set(&a, FS_UNLOCKED, false);
+	assert_true(node.done == NULL);
+}
+
 static void an_unlock_in_an_outage_follows_the_reclaim(void **state)
 {
 	(void)state;
@@ -989,6 +998,7 @@ int main(void)
 		TEST(closing_a_lost_lock_frees_only_later_changes),
 		TEST(a_change_that_overtakes_the_release_of_a_lost_lock_lands),
 		TEST(a_daemon_that_has_left_reclaims_nothing),
+		TEST(a_daemon_that_has_left_unlocks_nothing),
 		TEST(an_unlock_in_an_outage_follows_the_reclaim),
 		TEST(a_lock_that_was_soft_for_a_moment_stays_lost),
 		TEST(a_lock_that_is_given_up_is_freed_and_stays_lost),

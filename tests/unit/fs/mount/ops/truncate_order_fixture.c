@@ -65,6 +65,15 @@ bool hard_is_on(const struct mount *m)
 	return false;
 }
 
+uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
+		       uint64_t deadline_ms, kv_done done, void *context,
+		       struct kv_saved_result *saved_result)
+{
+	(void)session;
+	return kv_enqueue(kv, operation, deadline_ms, done, context,
+			  saved_result);
+}
+
 int hard_patience(struct mount *m, struct hard_wait *w)
 {
 	(void)m;
