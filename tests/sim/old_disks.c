@@ -36,7 +36,7 @@ enum {
 	SEED_AT_ONCE = 500000,
 	DISKS_MAX = 256,
 	AWAY_S = 600,	     /* the downtime, on the node's wall clock */
-	CATCH_UP_MS = 60000, /* the time limit for catching up */
+	CATCH_UP_MS = 60000, /* the time limit without progress */
 };
 
 struct database {
@@ -255,11 +255,17 @@ static void start_later(int node, raft_id id)
 	h->wall_ns -= AWAY_S * (int64_t)SIM_S;
 }
 
+/* Over a slow link, the backlog of a former leader can take minutes. */
 static void await_caught_up(int node, raft_id id, struct raft_pos end)
 {
 	uint64_t limit = sim.now + CATCH_UP_MS * SIM_MS;
+	raft_index saved = 0;
 
 	while (is_still(node, id) && !has(node, end)) {
+		if (sim_core(node) != NULL && end_of(node).index > saved) {
+			saved = end_of(node).index;
+			limit = sim.now + CATCH_UP_MS * SIM_MS;
+		}
 		if (sim.now > limit) {
 			sim_fail("%s went back in time, and has not caught up "
 				 "to entry %lu of term %lu",
