@@ -47,6 +47,9 @@ struct hard_node {
 static struct {
 	struct sim_random random;
 	uint64_t pause_ns; /* the longest between two calls */
+	/* The longest between two processes. If it is short, a later grant
+	 * hides that an earlier one has defeated no dormant lock. */
+	uint64_t rest_ns;
 	/* Chances, in percent. */
 	unsigned own_file, flock, shared, wait;
 	uint32_t last_pid;
@@ -73,10 +76,11 @@ void hard_client_begin(void)
 	memset(&hard, 0, sizeof hard);
 	hard.random = sim_stream(STREAM_HARD);
 	hard.pause_ns = (50 + below(600)) * SIM_MS;
-	hard.own_file = 20 + 25 * below(4);
+	hard.own_file = 30 * below(4);
 	hard.flock = 40 * below(3);
 	hard.shared = 20 + below(60);
 	hard.wait = 20 + below(80);
+	hard.rest_ns = maybe(50) ? hard.pause_ns : 4 * SIM_S;
 }
 
 /* --- Calls ---------------------------------------------------------------- */
@@ -274,7 +278,7 @@ static void close_file(struct process *p, unsigned index)
 /* A process often goes on after an error, so a fence must last. */
 static void work(struct process *p)
 {
-	for (unsigned n = 1 + below(CHANGES_MAX); n > 0; n--) {
+	for (unsigned n = maybe(30) ? 0 : 1 + below(CHANGES_MAX); n > 0; n--) {
 		unsigned index = below(LOCK_FILES);
 
 		pause_briefly();
@@ -311,6 +315,16 @@ static void live(struct process *p)
 
 /* --- Tasks ---------------------------------------------------------------- */
 
+static void rest(const struct process *p)
+{
+	uint64_t until_ns = sim_now() + sim_below(&hard.random, hard.rest_ns);
+
+	while (sim_now() < until_ns && !is_stopping(p->node) &&
+	       sim_phase() != SIM_RECOVERY) {
+		pause_briefly();
+	}
+}
+
 static void process_main(void *context)
 {
 	struct process *p = context;
@@ -321,6 +335,7 @@ static void process_main(void *context)
 		    open_file(p, false, DATA_FILE) != 0) {
 			locker_set_hard(p->locker, sim_is_hard(p->node));
 			live(p);
+			rest(p);
 		}
 		pause_briefly();
 	}
