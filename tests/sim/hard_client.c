@@ -51,7 +51,7 @@ static struct {
 	 * hides that an earlier one has defeated no dormant lock. */
 	uint64_t rest_ns;
 	/* Chances, in percent. */
-	unsigned own_file, flock, shared, wait;
+	unsigned own_file, flock, shared, wait, signal;
 	uint32_t last_pid;
 	struct hard_node nodes[SIM_NODES_MAX];
 } hard;
@@ -80,6 +80,7 @@ void hard_client_begin(void)
 	hard.flock = 40 * below(3);
 	hard.shared = 20 + below(60);
 	hard.wait = 20 + below(80);
+	hard.signal = 20 * below(3);
 	hard.rest_ns = maybe(50) ? hard.pause_ns : 4 * SIM_S;
 }
 
@@ -124,6 +125,10 @@ static int set_lock(struct process *p, const struct locker_call *call)
 	p->call.done = on_locked;
 	p->call.patience = sim_is_hard(p->node) ? request_patience : NULL;
 	locker_set(p->locker, &p->call);
+	if (call->may_wait && !p->is_answered && maybe(hard.signal) &&
+	    !sim_wait(&p->wait, sim_below(&hard.random, 3 * SIM_S))) {
+		locker_interrupt(p->locker, &p->call);
+	}
 	return await_answer(p);
 }
 
@@ -230,6 +235,13 @@ static struct fs_lock draw_lock(const struct process *p, unsigned index)
 	return lock;
 }
 
+static void request(struct process *p, struct locker_call *call)
+{
+	hard_history_request(call);
+	(void)set_lock(p, call);
+	hard_history_answered(&p->call);
+}
+
 static void take_lock(struct process *p, unsigned index)
 {
 	struct locker_call *call = &p->locks[index];
@@ -240,9 +252,19 @@ static void take_lock(struct process *p, unsigned index)
 		.may_wait = maybe(hard.wait),
 	};
 	if (call->ino != 0) {
-		hard_history_request(call);
-		call->error = set_lock(p, call);
-		hard_history_answered(call);
+		request(p, call);
+	}
+}
+
+/* Try to lock a byte beyond the first range of a file, if there is one. */
+static void take_second_lock(struct process *p, unsigned index)
+{
+	struct locker_call call = p->locks[index];
+
+	if (call.lock.last != FS_LOCK_END) {
+		call.lock.first = call.lock.last = 2 * FILE_BYTES + below(2);
+		call.may_wait = false;
+		request(p, &call);
 	}
 }
 
@@ -289,6 +311,8 @@ static void work(struct process *p)
 		}
 		if (p->locks[index].ino != 0 && maybe(5)) {
 			unlock_file(p, index, false);
+		} else if (p->locks[index].ino != 0 && maybe(20)) {
+			take_second_lock(p, index);
 		}
 	}
 }

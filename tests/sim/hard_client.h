@@ -5,9 +5,9 @@
  *
  * A process takes up to three locks in the order of their files, so there are no
  * deadlocks. On a hard node it then makes changes without a deadline, and may
- * unlock a file between them. At last it closes its files and makes one more
- * change. hard_history.h checks the outcomes. No process begins in the recovery
- * phase.
+ * unlock a file or lock more of it between them. At last it closes its files and
+ * makes one more change. Some waits for a lock are interrupted. hard_history.h
+ * checks the outcomes. No process begins in the recovery phase.
  *
  *   HW1  The processes of healed nodes finish, so every call is answered.
  *   HW2  After that, none of their locks and requests is left in the state. */

@@ -11,7 +11,7 @@
 #include "fs/tree/lock/lock_record.h"
 #include "tests/sim/oracle.h"
 
-enum { REQUESTS_MAX = 4096, CHANGES_MAX = 8192 };
+enum { REQUESTS_MAX = 8192, CHANGES_MAX = 8192 };
 #define NEVER UINT64_MAX
 #define CHANGE_PREFIX "hard "
 
@@ -163,6 +163,8 @@ static bool fits_request(const struct request *r,
 	switch (call->error) {
 	case EAGAIN:
 		return !call->may_wait;
+	case EINTR:
+		return call->interrupted_ms != 0;
 	case EIO:
 		return !sim_is_hard(r->node) ||
 		       may_have_lost_a_lock(r->lock.pid);
