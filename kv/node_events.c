@@ -361,6 +361,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	silent = client_session_tick(kv, now, quorum);
 	leader = alive_due(kv, now, &message);
 	leader_tasks_tick(kv, now);
+	proposals_repeat_oldest(&kv->proposals, now, kv->timeout_ms);
 	wake = kv_route_has_entry(kv, now);
 	due = now +
 	      (TAILQ_EMPTY(&kv->barriers.asking) ? KV_TICK_MS : TICK_BUSY_MS);

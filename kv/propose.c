@@ -242,6 +242,25 @@ void proposals_offer_again(struct proposals *p)
 	}
 }
 
+void proposals_repeat_oldest(struct proposals *p, uint64_t now_ms,
+			     uint64_t interval_ms)
+{
+	struct proposal *oldest = p->low < p->next ? *slot(p, p->low) : NULL;
+
+	if (oldest == NULL || oldest->due_ms != KV_NO_DEADLINE) {
+		return;
+	}
+	if (oldest->id != p->oldest_id || oldest->offer) {
+		p->oldest_id = oldest->id;
+		p->oldest_since_ms = now_ms;
+	} else if (now_ms >= p->oldest_since_ms + interval_ms) {
+		p->oldest_since_ms = now_ms;
+		p->offer_from = p->low;
+		p->offer_count++;
+		oldest->offer = true;
+	}
+}
+
 /* --- Sessions ------------------------------------------------------------- */
 
 void proposals_open(struct proposals *p, uint64_t session)

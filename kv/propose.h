@@ -11,7 +11,9 @@
  *   P1  A proposal is answered exactly once, and is removed from here then.
  *   P2  A proposal that was handed over has its own number in the session. It
  *       is offered again only under that number, after the route to the leader
- *       has changed.
+ *       has changed. One without a deadline is also offered again if it stays
+ *       the oldest for long, because nothing else would end its wait if its
+ *       message were dropped.
  *   P3  Suppose that this node applies the end of its session, and some
  *       proposals that were handed over are not applied yet. These have had no
  *       effect and never will. Earlier copies would have been seen, and later
@@ -79,6 +81,8 @@ struct proposals {
 	uint64_t handed_bytes;
 	size_t offer_count;  /* proposals with `offer` set */
 	uint64_t offer_from; /* none of these has a lower number */
+	uint64_t oldest_id;  /* see proposals_repeat_oldest() */
+	uint64_t oldest_since_ms;
 };
 
 void proposals_init(struct proposals *p);
@@ -122,6 +126,10 @@ void proposals_ended(struct proposals *p, uint64_t session,
 void proposals_lost(struct proposals *p, struct proposal_list *answers);
 /* Offer everything again that was handed over, because it may be lost. */
 void proposals_offer_again(struct proposals *p);
+/* Call this at each tick. It offers the oldest proposal again after each
+ * interval_ms, if that has no deadline (P2). */
+void proposals_repeat_oldest(struct proposals *p, uint64_t now_ms,
+			     uint64_t interval_ms);
 
 /* The proposal with this number was applied. result is borrowed until
  * proposals_tell(). Return the proposal, or NULL if none waited here. */
