@@ -402,10 +402,12 @@ static const struct {
 	{SIM_DISCARDS_OF_WRONG, 5},
 };
 
-static const struct {
+struct oracle_floor {
 	enum oracle_count count;
 	uint64_t floor;
-} oracle_floors[] = {
+};
+
+static const struct oracle_floor oracle_floors[] = {
 	{ORACLE_CHANGES, 60000},
 	{ORACLE_CHANGES_REFUSED, 5000},
 	{ORACLE_INTERRUPTS, 400},
@@ -466,6 +468,15 @@ static const struct {
 	{ORACLE_MARKED_IN_TIME, 32},
 };
 
+/* These apply from SIM_SEED_COMBINED on. */
+static const struct oracle_floor combined_floors[] = {
+	{ORACLE_HARD_CHANGES, 6600},	   {ORACLE_HARD_CHANGES_LATE, 80},
+	{ORACLE_HARD_CHANGES_RENEWED, 75}, {ORACLE_HARD_CHANGES_SNAPSHOT, 25},
+	{ORACLE_HARD_CHANGES_FENCED, 28},  {ORACLE_LOCKS_BACK, 100},
+	{ORACLE_LOCKS_BACK_TOGETHER, 33},  {ORACLE_LOCKS_BACK_TWICE, 3},
+	{ORACLE_LOCKS_BACK_ONE_NODE, 14},
+};
+
 static bool is_enough(const char *name, uint64_t count, uint64_t floor,
 		      uint64_t played)
 {
@@ -492,6 +503,14 @@ bool seeds_floors(const struct seeds_totals *t)
 
 		enough &= is_enough(oracle_count_name(c), t->oracle[c],
 				    oracle_floors[i].floor, t->played);
+	}
+	for (size_t i = 0;
+	     t->next > SIM_SEED_COMBINED && i < COUNT_OF(combined_floors);
+	     i++) {
+		enum oracle_count c = combined_floors[i].count;
+
+		enough &= is_enough(oracle_count_name(c), t->oracle[c],
+				    combined_floors[i].floor, t->played);
 	}
 	if (t->oracle[ORACLE_UNDECIDED] * 1000 > t->oracle[ORACLE_HISTORIES]) {
 		printf("too many histories are undecided\n");
