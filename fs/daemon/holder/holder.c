@@ -21,6 +21,7 @@
 #include "fs/daemon/holder/protocol.h"
 #include "fs/daemon/holder/waiting_calls.h"
 #include "fs/mount/takeover/kernel_request.h"
+#include "fs/mount/takeover/takeover.h"
 
 enum {
 	CLIENTS_MAX = 8, /* that have not sent a request yet */
@@ -146,6 +147,17 @@ static void read_probe(struct holder *h)
 	start_answering(h);
 }
 
+/* Closing the device may not end a hard mount. The last daemon's raftfs-pages has it
+ * open too, for as long as that waits for a write-back (takeover/leave.h). */
+static void remove_mount(struct holder *h)
+{
+	if (h->mount.state != NULL && h->daemon < 0 &&
+	    takeover_state_head(h->mount.state)->is_hard) {
+		takeover_abort(h->mount.state, h->mount.device);
+	}
+	held_mount_remove(&h->mount, h->options);
+}
+
 static void check_mount(struct holder *h)
 {
 	if (h->mount.state == NULL || !held_mount_has_ended(&h->mount)) {
@@ -153,7 +165,7 @@ static void check_mount(struct holder *h)
 	}
 	log_info("the mount has ended");
 	stop_answering(h);
-	held_mount_remove(&h->mount, h->options);
+	remove_mount(h);
 	if (h->daemon >= 0) {
 		(void)holder_send(h->daemon, HOLDER_UNMOUNTED, "", NULL);
 	}
@@ -517,7 +529,7 @@ void holder_close(struct holder *h)
 		held_mount_close(&h->mount);
 		(void)holder_send(h->daemon, HOLDER_LEAVING, "", NULL);
 	}
-	held_mount_remove(&h->mount, h->options);
+	remove_mount(h);
 	holder_socket_close(&h->socket);
 	close_and_clear(&h->daemon);
 	close_and_clear(&h->probe);

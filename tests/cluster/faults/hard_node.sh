@@ -32,6 +32,7 @@ outage_end() {
 	must wait_for 20 cluster_is_one
 }
 metric() { ctl 1 metrics | sed -n "s/^raftfs_$1 //p"; } # NAME
+nothing_waits() { [ "$(metric waiting_calls)" = 0 ]; }
 has_waited() { (($(metric waiting_seconds) > HOLDER_TIMEOUT)); }
 
 # These run side by side, each in a directory of its own, because the kernel locks that.
@@ -141,6 +142,26 @@ the_daemon_stops_and_starts_without_a_quorum() {
 	kept_umount 1
 }
 
+# sync(2) cannot be killed while it waits for a write-back.
+a_write_back_holds_up_no_stop() {
+	local options sync
+	for options in '' "--keep-mount --holder ${SOCKET[1]}"; do
+		# shellcheck disable=SC2086 # options are words
+		start $options
+		puppet mapper 1 mapped
+		does mapper write old, store new
+		outage_begin
+		sync --file-system "${MNT[1]}/mapped" 2>/dev/null &
+		sync=$!
+		must wait_for 10 has_waited
+		must node_stop 1
+		[ -z "$options" ] || holder_signal 1 TERM
+		must wait_for 10 has_exited "$sync"
+		puppets_end
+		node_thaw 2
+	done
+}
+
 strict_reads_keep_the_limits() {
 	start --reads strict
 	IS_STRICT=1 programs_keep_their_limits
@@ -155,8 +176,10 @@ hidden_programs_keep_their_limits() {
 		prepare_programs
 		outage_begin
 		check_programs 12 'does not answer in time'
+		# With strict reads, the look-ups of the plugin's watcher wait on.
+		[ "$reads" = strict ] || must wait_for 5 nothing_waits
 		outage_end
-		must test -d "${MNT[1]}/volumes/old"
+		[ "$reads" = strict ] || must test -d "${MNT[1]}/volumes/old"
 		must plugin_stop 1
 		must umount "${MNT[1]}"
 		must wait_for 10 node_is_gone 1
@@ -171,4 +194,5 @@ node_launch 2 --no-supervise
 start
 run_parts waiting_calls_are_reported programs_keep_their_limits \
 	the_daemon_stops_and_starts_without_a_quorum \
+	${LONG:+a_write_back_holds_up_no_stop} \
 	${LONG:+strict_reads_keep_the_limits hidden_programs_keep_their_limits}
