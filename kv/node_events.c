@@ -327,8 +327,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	bool quorum = kv->leading && kv_leads_quorum(kv);
 	struct node_status *status = mem_alloc(sizeof *status);
 	struct kv_space_due space;
-	bool was_cut_off;
-	bool is_cut_off;
+	bool was_cut_off, is_cut_off;
 	bool silent;
 	bool wake;
 	raft_id successor;
