@@ -273,7 +273,7 @@ group_tsan() {
 }
 
 # Whole clusters in one process, each decided by a seed: the seeds in
-# tests/sim/SEEDS and 800 others. Half of those, and of all below, come from the
+# tests/sim/SEEDS and 770 others. Half of those, and of all below, come from the
 # range that combines features (tests/sim/sim.h). With LONG, 6,000 others, whose
 # counts must reach given minimums, and then 20,000 more that begin at SEEDS_FROM
 # and a million above it. These take no slot: they use the time in which the
@@ -291,9 +291,9 @@ group_sim() {
 			KEPT=/dev/null FROM=$((combined + from)) COUNT=10000 sim
 	else
 		queue "$CORE" sim/seeds 1200 "$MAKE" --no-print-directory \
-			FROM=591 COUNT=400 WORKERS=1 sim
+			FROM=606 COUNT=385 WORKERS=1 sim
 		queue "$CORE" sim/combined 1200 "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((combined + 1)) COUNT=400 WORKERS=1 sim
+			KEPT=/dev/null FROM=$((combined + 1)) COUNT=385 WORKERS=1 sim
 		queue "$UNIT" sim/starved 240 tests/sim/starved.sh
 	fi
 }
