@@ -109,6 +109,11 @@ void mount_done(struct mount *m);
  * barrier that does not fall back (kv/barrier.h, B4). */
 bool mount_has_root(struct mount *m);
 
+static inline bool hard_is_on(const struct mount *m)
+{
+	return atomic_load(&m->hard.is_on);
+}
+
 /* Does the mount belong to the next daemon by now (leave.h)? */
 static inline bool mount_has_left(const struct mount *m)
 {

@@ -10,11 +10,6 @@ enum { INIT_POLL_MS = 100 };
 
 /* --- Hard or soft --------------------------------------------------------- */
 
-bool hard_is_on(const struct mount *m)
-{
-	return atomic_load(&m->hard.is_on);
-}
-
 /* The locker is hard whenever a request can find the mount so. */
 static void switch_to(struct mount *m, bool is_on)
 {

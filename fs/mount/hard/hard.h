@@ -9,7 +9,7 @@
  *        is no longer hard, or if process 1 was found stuck while it waited.
  *   HM3  A call counts as waiting once it has asked for HARD_WAIT_MS.
  *
- * Any thread. Only hard_is_on(), hard_patience() and hard_wait_end() may be
+ * Any thread. Only hard_patience() and hard_wait_end() may be
  * called under the locker's mutex. */
 #ifndef FS_MOUNT_HARD_HARD_H
 #define FS_MOUNT_HARD_HARD_H
@@ -50,7 +50,6 @@ struct hard {
 void hard_init(struct hard *h);
 void hard_deinit(struct hard *h);
 
-bool hard_is_on(const struct mount *m);
 /* Return 0 if the call goes on waiting, else STATUS_TIMED_OUT. */
 int hard_patience(struct mount *m, struct hard_wait *w);
 void hard_wait_end(struct mount *m, struct hard_wait *w);

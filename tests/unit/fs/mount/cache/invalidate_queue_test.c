@@ -14,6 +14,7 @@
 
 #include "base/mem.h"
 #include "fs/mount/cache/invalidate.h"
+#include "fs/mount/caller.h"
 #include "fs/mount/mount_internal.h"
 #include "fs/mount/request.h"
 
@@ -46,6 +47,25 @@ void invalidate_inode(struct mount *m, uint64_t ino, uint64_t version)
 uint64_t clock_ms(void)
 {
 	return atomic_load(&now_ms);
+}
+
+/* The mount is soft, so no caller is examined. */
+bool caller_is_killed(pid_t pid)
+{
+	(void)pid;
+	CHECK(false);
+}
+
+void mount_busy(struct mount *m)
+{
+	(void)m;
+	CHECK(false);
+}
+
+void mount_done(struct mount *m)
+{
+	(void)m;
+	CHECK(false);
 }
 
 static void on_dropped(struct request *r, int error)

@@ -58,13 +58,7 @@ uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 	return ++proposed_count;
 }
 
-/* The mount is soft. */
-bool hard_is_on(const struct mount *m)
-{
-	(void)m;
-	return false;
-}
-
+/* The mount is soft, so the next five are never called. */
 uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
 		       uint64_t deadline_ms, kv_done done, void *context,
 		       struct kv_saved_result *saved_result)
