@@ -48,10 +48,9 @@ static void succeed(struct kv_fixture *fixture)
 {
 	static struct kv_saved_result *const saved_results[] = {&saved_result};
 
-	fixture->session_resume =
-		(struct kv_session_resume){&resume_point, saved_results, 1,
-					   bytes_of_text("skip"),
-					   clock_ms() + 1000, 0};
+	fixture->session_resume = (struct kv_session_resume){
+		&resume_point,	       saved_results,	  1,
+		bytes_of_text("skip"), clock_ms() + 1000, 0};
 	GIVEN_OPEN(fixture);
 	fakenode_role(fixture->node, FAKENODE_OTHER);
 	fakenode_route(fixture->node, true);
