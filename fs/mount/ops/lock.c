@@ -284,6 +284,21 @@ void ops_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 	}
 }
 
+/* In `exec 9>file; flock 9`, flock(1) exits at once. The shell keeps the lock, so
+ * a hard mount must fence the shell. */
+static uint32_t flock_process(const struct request *r)
+{
+	pid_t opener = r->handle->process != 0 ? r->handle->process
+					       : r->handle->opener;
+	char name[FS_PROCESS_NAME_BYTES + 1] = "";
+
+	if (hard_is_on(r->mount) && opener > 0) {
+		caller_name(fuse_req_ctx(r->req)->pid, name, sizeof name);
+	}
+	return strcmp(name, "flock") == 0 ? (uint32_t)caller_process(opener)
+					  : ops_locking_process(r->req);
+}
+
 void ops_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 	       int op)
 {
@@ -297,7 +312,7 @@ void ops_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 	r->call.lock.flags = FS_LOCK_FLOCK;
 	/* The kernel may reuse its number of the owner before the RELEASE. */
 	r->call.lock.owner = r->handle->id;
-	r->call.lock.pid = op & LOCK_UN ? 0 : ops_locking_process(req);
+	r->call.lock.pid = op & LOCK_UN ? 0 : flock_process(r);
 	r->call.may_wait = (op & (LOCK_NB | LOCK_UN)) == 0;
 	set(r);
 }

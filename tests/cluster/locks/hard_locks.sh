@@ -92,6 +92,16 @@ the_lock_of_a_replaced_file_is_lost() {
 	gets old EIO write late
 }
 
+a_shell_that_has_used_flock_is_fenced() {
+	puppet_start shell 1 bash -s "$CLUSTER_DIR"
+	gets shell locked "exec 9>${MNT[1]}/$file && flock 9 && echo locked"
+	lose_session
+	must flock -n "${MNT[2]}/$file" true
+	node_heal 1
+	gets shell 1 "echo late >${MNT[1]}/$file.data; echo \$?"
+	gets shell 0 "exec 9>&-; echo closed >${MNT[1]}/$file.data; echo \$?"
+}
+
 a_closed_lock_takes_no_others_with_it() {
 	puppet old 1 "$file"
 	does old try flock ex, use 1, open "${MNT[1]}/$file.closed", try flock ex
@@ -244,6 +254,7 @@ run unwanted_locks_come_back_and_calls_wait
 run a_process_that_has_lost_a_lock_changes_nothing
 [ -n "${LONG:-}${ONLY:-}" ] || exit 0
 run the_lock_of_a_replaced_file_is_lost
+run a_shell_that_has_used_flock_is_fenced
 run a_closed_lock_takes_no_others_with_it
 run an_asynchronous_write_is_refused_after_the_loss
 run a_program_behind_a_write_back_can_be_killed
