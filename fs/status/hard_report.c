@@ -78,8 +78,9 @@ void hard_report_health(const struct kv_status *s, struct health *h)
 	}
 	if (facts.waiting_ms >= LONG_WAIT_MS) {
 		health_add(h, HEALTH_WARNING, "waiting",
-			   "restore the quorum; to make them fail, reload "
-			   "without hard",
+			   "restore the quorum; to make them fail and lose "
+			   "their locks, set hard = no and run raftfsctl "
+			   "upgrade",
 			   mem_printf("calls wait in the hard mount: %zu, the "
 				      "oldest for %" PRIu64 " s",
 				      facts.waiting_count,
