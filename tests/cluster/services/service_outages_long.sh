@@ -4,4 +4,5 @@
 # alone
 # limit: 3000
 # service_outages_long.sh - service_outages.sh with all services and 100 outages.
+set -u
 LONG=1 exec "$(dirname "$0")/service_outages.sh"
