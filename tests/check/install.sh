@@ -36,7 +36,7 @@ expect "$(grep ^ExecStart= "$root/usr/local/lib/systemd/system/raftfs@.service")
 
 # The examples in the file are right.
 sed -i -E '/^#(peers|secret|join)/! s/^#([a-z])/\1/' "$config"
-expect "$(raftfs --data /none --check-config "$config" 2>&1 | sed 's/, mount at .*//')" \
+expect "$(raftfs --data /none --check-config "$config" 2>&1 | sed 's/, kept mount at .*//')" \
 	"$config: ok: node n1, data in /none"
 
 # `man raftfsctl-COMMAND` finds a page that describes the command, and each manual of
