@@ -489,11 +489,12 @@ static bool is_open(void *context, uint64_t handle)
 /* The proposal in progress is lost. The old locker is never freed. */
 static void take_over(void)
 {
-	static struct locker *volatile crashed[16];
+	static void *volatile crashed[32];
 	static size_t count;
 
-	CHECK(count < COUNT_OF(crashed));
+	CHECK(count + 2 <= COUNT_OF(crashed));
 	crashed[count++] = node.locker;
+	crashed[count++] = node.context;
 	node.done = NULL;
 	start_locker();
 	locker_set_hard(node.locker,
