@@ -42,7 +42,7 @@ static bool init_awaits_reply(void)
 	char function[32] = "";
 
 	if (file != NULL) {
-		(void)fread(function, 1, sizeof function - 1, file);
+		(void)!fread(function, 1, sizeof function - 1, file);
 		fclose(file);
 	}
 	return strstr(function, "request_wait_answer") != NULL;
