@@ -71,7 +71,7 @@ MUST_USE int mount_serve(struct mount *mount);
  * most timeout_ms. */
 void mount_write_back(struct mount *mount);
 
-/* These three may be called on any thread (hard/hard.h). */
+/* Both functions may be called on any thread (hard/hard.h). */
 struct mount_waits {
 	bool is_hard;	   /* that is in effect */
 	size_t count;	   /* of the calls that wait for a quorum */
@@ -79,8 +79,6 @@ struct mount_waits {
 };
 void mount_set_hard(struct mount *mount, bool is_hard);
 struct mount_waits mount_get_waits(struct mount *mount);
-/* From now on, calls wait no longer than on a soft mount. */
-void mount_end_waits(struct mount *mount);
 
 /* Make mount_serve() return. Any thread; async-signal-safe. */
 void mount_stop(struct mount *mount);

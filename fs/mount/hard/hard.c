@@ -136,13 +136,6 @@ void hard_wait_end(struct mount *m, struct hard_wait *w)
 	}
 }
 
-void mount_end_waits(struct mount *m)
-{
-	pthread_mutex_lock(&m->hard.lock);
-	m->hard.limited_ms = UINT64_MAX;
-	pthread_mutex_unlock(&m->hard.lock);
-}
-
 /* A call that no longer asks waits for something else, such as a lock. */
 struct mount_waits mount_get_waits(struct mount *m)
 {
