@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* hard.h - whether the mount is hard, and how long its calls wait for a quorum.
  *
- * On a hard mount nothing has a deadline of its own. Whatever waits asks
- * hard_patience() about every 20 ms, and fails once that says so.
+ * On a hard mount, only the operations of runs and registered files have a deadline
+ * in kv. Any other call that waits asks hard_patience() about every 20 ms, and
+ * fails once that says so.
  *
  *   HM1  The mount is hard only from FS_LEVEL_HARD_MOUNTS on.
  *   HM2  A call has the time of a soft mount if its wait is limited, if the mount

@@ -15,7 +15,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* For a change, whose origin has the name already (caller_origin()). */
+/* Is this the name of a soft caller? */
 bool soft_callers_has_name(const char *name);
 /* The same, with one read of /proc (caller_name()). */
 bool soft_callers_has(pid_t thread);
