@@ -163,10 +163,11 @@ queue_scripts() { # GROUP DIRECTORY: all scripts below it that need no argument
 	done <"$LOGS/$1.list"
 }
 # The thread sanitizer can find nothing in a test with one thread. The tests of
-# fs/tree have one, although they are linked with code that can start more.
+# fs/tree and of extract have one, although they are linked with code that can start
+# more.
 has_threads() { # PROGRAM: in doubt, it has
 	local symbols
-	[[ $1 != */unit/fs/tree/* ]] || return 1
+	[[ $1 != */unit/fs/tree/* && $1 != */offline/extract_test ]] || return 1
 	! symbols=$(nm "$1") || [[ $symbols == *pthread_create* ]]
 }
 queue_units() { # GROUP BUILD
@@ -235,7 +236,7 @@ sanitized() { # GROUP FLAGS SCRIPT...
 				env LONG= RAFTFS_BUILD="$dir" SLOW=$((4 * SLOW)) "$path"
 		done
 	else
-		UNIT=4 queue_units "$group" "$dir"
+		SLOW=$((4 * SLOW)) UNIT=4 queue_units "$group" "$dir"
 		[ "$group" = tsan ] || # the scenarios have one thread
 			queue "$SCRIPT" "$group/golden" 300 "$MAKE" --no-print-directory \
 				BUILD="$dir" CFLAGS="$SANITIZED_CFLAGS" SANITIZE="$flags" golden

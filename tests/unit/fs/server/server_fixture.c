@@ -13,12 +13,19 @@
 
 #include "base/mem.h"
 
-enum { SILENCE_S = 10 };
-
 struct applied {
 	struct fs_result result;
 	sem_t done;
 };
+
+/* This deadline only ends a test that hangs. Like those of the scripts, it is SLOW
+ * times longer on a busy machine (tests/run.sh). */
+static unsigned silence_s(void)
+{
+	const char *slow = getenv("SLOW");
+
+	return 10 * (slow != NULL ? (unsigned)strtoul(slow, NULL, 10) : 1);
+}
 
 int server_fixture_setup(void **state)
 {
@@ -93,8 +100,9 @@ int server_fixture_apply(const struct server_fixture *w, const struct fs_op *op)
 
 void server_fixture_await_holding(enum holding kind, uint64_t count)
 {
-	for (int ms = 0;
-	     ms < SILENCE_S * 1000 && holding_use(kind).total != count; ms++) {
+	for (unsigned ms = 0;
+	     ms < silence_s() * 1000 && holding_use(kind).total != count;
+	     ms++) {
 		usleep(1000);
 	}
 	assert_int_equal(holding_use(kind).total, count);
@@ -104,7 +112,7 @@ struct client *server_fixture_connect(const struct server_fixture *w)
 {
 	struct client *client = NULL;
 
-	assert_int_equal(client_open(w->socket, SILENCE_S, &client), 0);
+	assert_int_equal(client_open(w->socket, silence_s(), &client), 0);
 	return client;
 }
 
