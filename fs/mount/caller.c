@@ -219,19 +219,56 @@ uint64_t caller_progress(pid_t pid)
 		       : 0;
 }
 
+/* Signal 0 is not sent. Only ESRCH denies that the process has this thread. */
+static bool has_thread(pid_t process, pid_t thread)
+{
+	return process > 0 &&
+	       (tgkill(process, thread, 0) == 0 || errno != ESRCH);
+}
+
+/* A fence must not depend on /proc. So try recent results, and then all ids. Those
+ * just below the thread's come first, because its process is older than it. */
+static pid_t search_process(pid_t thread)
+{
+	enum { KERNEL_PID_MAX = 1 << 22, RECENT_COUNT = 64 };
+	static _Atomic pid_t recent[RECENT_COUNT];
+	static atomic_uint found_count;
+
+	if (kill(thread, 0) != 0 && errno == ESRCH) {
+		return thread;
+	}
+	for (size_t i = 0; i < RECENT_COUNT; i++) {
+		pid_t process = recent[i];
+
+		if (has_thread(process, thread)) {
+			return process;
+		}
+	}
+	for (pid_t step = 1; step < KERNEL_PID_MAX; step++) {
+		pid_t process = step < thread ? thread - step : step + 1;
+
+		if (has_thread(process, thread)) {
+			recent[found_count++ % RECENT_COUNT] = process;
+			return process;
+		}
+	}
+	return thread; /* it has exited meanwhile */
+}
+
 pid_t caller_process(pid_t pid)
 {
 	static const char key[] = "\nTgid:";
 	char status[256];
 	const char *line = NULL;
 
-	if (pid > 0 && (tgkill(pid, pid, 0) == 0 || errno == EPERM)) {
+	if (pid <= 0 || has_thread(pid, pid)) {
 		return pid; /* it is the first thread, as most are */
 	}
 	if (read_proc(pid, "status", status, sizeof status)) {
 		line = strstr(status, key);
 	}
-	return line != NULL ? (pid_t)strtol(line + strlen(key), NULL, 10) : pid;
+	return line != NULL ? (pid_t)strtol(line + strlen(key), NULL, 10)
+			    : search_process(pid);
 }
 
 enum {

@@ -45,7 +45,8 @@ bool caller_init_is_stuck(uint64_t *since_ms, uint32_t timeout_ms);
 
 /* Is it in fcntl(2) with F_OFD_SETLKW? If hidden: no. */
 bool caller_waits_for_ofd_lock(pid_t pid);
-/* Return the process to which the thread belongs. If hidden: pid. */
+/* Return the process to which the thread belongs, also if /proc hides it. If the
+ * thread has exited or has no id here: pid. */
 pid_t caller_process(pid_t pid);
 /* Get the name of its program. If hidden: "". */
 void caller_name(pid_t pid, char *name, size_t size);

@@ -3,12 +3,14 @@
  * signal will kill the thread. If /proc hides that, the least harmful case is
  * assumed. */
 #include <fcntl.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -139,6 +141,37 @@ static void a_hidden_caller_is_taken_for_what_does_least_harm(void **state)
 	assert_false(caller_is_killed(0));
 }
 
+static void *find_own_process(void *process)
+{
+	*(pid_t *)process = caller_process(gettid());
+	return NULL;
+}
+
+/* Without a free descriptor, /proc is as closed as with hidepid. */
+static void the_process_of_a_thread_is_found_without_proc(void **state)
+{
+	pid_t processes[2] = {0};
+	struct rlimit before;
+	pthread_t thread;
+	(void)state;
+
+	assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
+	assert_int_equal(setrlimit(RLIMIT_NOFILE,
+				   &(struct rlimit){0, before.rlim_max}),
+			 0);
+
+	for (size_t i = 0; i < 2; i++) {
+		assert_int_equal(pthread_create(&thread, NULL, find_own_process,
+						&processes[i]),
+				 0);
+		assert_int_equal(pthread_join(thread, NULL), 0);
+	}
+
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
+	assert_int_equal(processes[0], getpid());
+	assert_int_equal(processes[1], getpid());
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -147,6 +180,7 @@ int main(void)
 		cmocka_unit_test(a_splice_is_seen),
 		cmocka_unit_test(an_append_is_seen),
 		cmocka_unit_test(a_new_name_is_seen),
+		cmocka_unit_test(the_process_of_a_thread_is_found_without_proc),
 		cmocka_unit_test(
 			a_hidden_caller_is_taken_for_what_does_least_harm),
 	};
