@@ -400,10 +400,10 @@ trap explain EXIT
 image_of_raftfs "$SANDBOX/raftfs.tar" "raftfs:$VERSION" "${PROGRAMS[@]}"
 image_of_tools "$SANDBOX/busybox.tar" busybox:1.36 inotifywait sqlite3
 kubernetes_begin
-MACHINES=(n1 n2 n3)
-[ "${ONLY:-}" = upgrade ] || MACHINES+=(n4)
-kubernetes_add "${MACHINES[@]}"
-for name in "${MACHINES[@]}"; do
+HOST_NAMES=(n1 n2 n3)
+[ "${ONLY:-}" = upgrade ] || HOST_NAMES+=(n4)
+kubernetes_add "${HOST_NAMES[@]}"
+for name in "${HOST_NAMES[@]}"; do
 	image=$(on "$name" 'ctr -n k8s.io images list --quiet | grep raftfs:')
 	must succeeds "$name" "ctr -n k8s.io images tag $image ${image%:*}:$NEXT"
 done
