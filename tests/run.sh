@@ -36,7 +36,7 @@ LONG=${LONG:-}
 export SLOW=${SLOW:-1}
 LOGS=$BUILD/test-logs
 passed=0 failed=0 skipped=0
-skips=()
+skips=() failures=()
 group_end=0
 REASONS='^FAILED|^seed [0-9]* failed|^too few|violation|Assertion|ERROR|error: '
 REASONS+='|Sanitizer|raftfs: bug|^expected: '
@@ -73,6 +73,7 @@ report() { # RC NAME SECONDS LOG
 		;;
 	*)
 		failed=$((failed + 1))
+		failures+=("$2: $(grep -a -m 1 -E "$REASONS" "$4" || tail -n 1 "$4")")
 		echo "FAIL $2 ($3 s, exit code $1, log: $4)"
 		# The daemons may have logged much after the reason.
 		grep -m 15 -nE "$REASONS" "$4" | sed 's/^/  > /'
@@ -379,6 +380,7 @@ main() {
 	done
 	drain
 
+	[ "$failed" = 0 ] || printf 'FAIL %s\n' "${failures[@]}" # at the end of a long output
 	if [ "$skipped" -gt 0 ]; then
 		echo "skipped:"
 		printf '  %s\n' "${skips[@]}"

@@ -71,6 +71,7 @@ expect '  > 2:x.c:1:2: runtime error: index out of bounds'
 expect '  > 2:seed 7 failed: C1'
 expect '  > 2:raftfs: bug: x.c:1: CHECK(a)'
 expect '    shell line 100'
+expect 'FAIL cluster/judge: violation: a write was lost'
 expect '5 passed, 6 failed, 1 skipped'
 
 rm "$scratch"/tests/cluster/subject/*
