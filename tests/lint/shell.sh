@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# limit: 300
 # shell.sh - every script parses and has `set -u`. shellcheck finds no warning.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
@@ -18,5 +19,7 @@ for script in "${scripts[@]}"; do
 		rc=1
 	}
 done
-shellcheck --severity=warning --shell=bash --exclude=SC1090,SC1091 "${scripts[@]}" || rc=1
+printf '%s\n' "${scripts[@]}" |
+	xargs --max-procs="${JOBS:-$(nproc)}" --max-args=10 shellcheck --external-sources \
+		--severity=warning --shell=bash --exclude=SC1090,SC1091 || rc=1
 exit "$rc"
