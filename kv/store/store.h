@@ -56,7 +56,8 @@ struct store_ops {
 	int (*commit)(struct store *s, struct kv_batch *b); /* frees b */
 	void (*abort)(struct store *s, struct kv_batch *b); /* frees b */
 	/* Make all commits durable. If a thousand keys or more were removed,
-	 * the store's own threads give their space back soon after. */
+	 * the store's own threads give their space back soon after. What a view
+	 * has held meanwhile may stay until a later change is flushed. */
 	int (*flush)(struct store *s);
 	/* Copy the newest state, or a later one, to `directory`, which must not
 	 * exist. The copy is a store of its own. It is durable on return, and

@@ -162,6 +162,8 @@ has_shrunk() { # N BYTES: the state is smaller than half of BYTES
 	[ "$(status_of "$1" state-bytes)" -lt $(($2 / 2)) ]
 }
 
+is_verified() { [[ $(status_of "$1" verified) == 'all replicas are equal'* ]]; }
+
 users_fill_it() {
 	local i n=0 before
 	note "users fill the tree"
@@ -178,6 +180,11 @@ users_fill_it() {
 		node_kill9 "$i" # a node must also start on a full disk
 	done
 	cluster_start
+	# A round of verification follows a start. What its view holds during the
+	# purge would be freed only by a later change.
+	for ((i = 1; i <= NODES; i++)); do
+		wait_for 60 is_verified "$i" || fail "n$i: $(status_of "$i" verified)"
+	done
 	before=$(status_of 1 state-bytes)
 	must within 60 rm "${MNT[2]}"/fill.*
 	wait_for 60 writes_again 1 ||

@@ -411,6 +411,31 @@ static void many_keys_removed_give_their_space_back_unasked(void **state)
 	assert_same_scan(&s->reader, &p->memory->reader, "", "");
 }
 
+/* A round of verification may hold a view while a large file is purged. */
+static void a_later_change_frees_what_a_view_has_held(void **state)
+{
+	struct pair *p = *state;
+	struct store *s = p->rocks;
+	struct kv_view *view;
+	int looks = 1000;
+
+	put_one(s, "kept", "1");
+	change_many(s, 4000, false);
+	view = s->ops->view_for_scan(s);
+	change_many(s, 4000, true);
+	s->ops->shrink(s);
+	assert_true(s->ops->bytes(s) > 16000000);
+
+	s->ops->view_close(s, view);
+	put_one(s, "later", "1");
+	assert_int_equal(s->ops->flush(s), 0);
+
+	while (s->ops->bytes(s) > 1000000 && --looks > 0) {
+		(void)poll(NULL, 0, 10);
+	}
+	assert_true(looks > 0);
+}
+
 #define STORE_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -420,6 +445,7 @@ int main(void)
 		STORE_TEST(a_scan_passes_no_removed_key_beyond_its_prefix),
 		STORE_TEST(a_prefix_may_end_with_the_highest_byte),
 		STORE_TEST(a_view_stays_as_it_was),
+		STORE_TEST(a_later_change_frees_what_a_view_has_held),
 		STORE_TEST(a_batch_sees_its_own_changes_and_no_one_else_does),
 		STORE_TEST(memory_forgets_what_was_not_flushed),
 		STORE_TEST(memory_keeps_some_of_what_was_not_flushed),
