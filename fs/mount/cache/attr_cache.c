@@ -24,7 +24,7 @@ struct known {
 	uint64_t ino;
 	uint64_t lookups;
 	struct sent_attr sent;
-	uint64_t settled_ms;   /* AC4 */
+	uint64_t settled_ms;   /* AC4, AC8 */
 	bool acl_may_be_stale; /* AC5 */
 	/* The name by which the kernel last found it. */
 	uint64_t dir;
@@ -186,6 +186,14 @@ static void mark_changed(struct known *k)
 	}
 }
 
+static bool has_other_name(const struct known *k, uint64_t dir,
+			   struct bytes name)
+{
+	return k->name != NULL &&
+	       (k->dir != dir ||
+		!bytes_equal(name, bytes_of(k->name, k->name_size)));
+}
+
 void attr_cache_learn(struct attr_cache *c, const struct fs_attr *attr,
 		      uint64_t dir, struct bytes name)
 {
@@ -204,6 +212,9 @@ void attr_cache_learn(struct attr_cache *c, const struct fs_attr *attr,
 	}
 	k->lookups++;
 	if (name.size > 0) {
+		if (has_other_name(k, dir, name)) { /* AC8 */
+			k->settled_ms = clock_ms() + ATTR_SETTLE_MS;
+		}
 		mem_free(k->name);
 		k->dir = dir;
 		k->name = mem_copy(name.data, name.size);

@@ -26,6 +26,9 @@
  *   AC7  An entry that may end a session revokes all directories and all registered
  *        files (fs/tree/ops/registration.h). Which of them it changes is not known
  *        until it is applied. Such entries are rare, and other files stay cached.
+ *   AC8  The first reply that gives an inode another name has no timeout. While it
+ *        is in flight, only the old name holds the inode. So the kernel could
+ *        accept a revocation, forget the inode, and create it again from the reply.
  *
  * Any thread. Nothing here depends on FUSE, so the simulator runs it, too. */
 #ifndef FS_MOUNT_CACHE_ATTR_CACHE_H

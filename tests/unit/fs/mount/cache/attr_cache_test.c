@@ -213,6 +213,7 @@ static void no_timeout_depends_on_a_former_name(void **state)
 	GIVEN_FILE(&tree, FS_ROOT, "f");
 	assert_false(getattr(&file));
 	attr_cache_learn(cache, &file, FS_ROOT, bytes_of_text("g"));
+	now_ms += ATTR_SETTLE_MS;
 	assert_true(getattr(&file));
 }
 
@@ -292,6 +293,19 @@ static void changed_attributes_settle_first(void **state)
 	file.gid++;
 	assert_settles();
 	file.version++;
+	assert_settles();
+}
+
+/* AC8 */
+static void the_first_reply_under_another_name_has_no_timeout(void **state)
+{
+	(void)state;
+
+	learn();
+	assert_true(lookup());
+	attr_cache_learn(cache, &file, FS_ROOT, bytes_of_text("g"));
+	assert_settles();
+	attr_cache_learn(cache, &file, FS_ROOT + 1, bytes_of_text("g"));
 	assert_settles();
 }
 
@@ -395,6 +409,7 @@ int main(void)
 		TEST(a_revocation_is_repeated_until_the_last_forget),
 		TEST(a_revocation_is_repeated_until_the_lease_ends),
 		TEST(changed_attributes_settle_first),
+		TEST(the_first_reply_under_another_name_has_no_timeout),
 		TEST(a_possibly_stale_acl_needs_a_getattr),
 		TEST(new_rights_revoke_the_directory_of_a_cached_name),
 		TEST(no_timeout_outlives_the_cache),
