@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/mem.h"
 #include "fs/tree/cache_key.h"
@@ -15,6 +16,7 @@
 enum {
 	GRACE_MS = 2500,   /* allowed beyond a deadline (C1) */
 	BARRIER_MS = 1000, /* the longest time of a barrier */
+	LOOK_BYTES_MAX = 1 << 20,
 };
 
 static struct {
@@ -167,8 +169,10 @@ int client_look(struct kv_reader *r, const char *name, struct buffer *text)
 
 	snprintf(path, sizeof path, "/%s", name);
 	rc = fs_resolve(r, path, &attr);
+	/* On a wrong replica, the name may lead to a huge sparse file. */
 	if (rc == 0) {
-		rc = fs_read(r, attr.ino, 0, attr.size, text, NULL);
+		rc = fs_read(r, attr.ino, 0, MIN(attr.size, LOOK_BYTES_MAX),
+			     text, NULL);
 	}
 	return rc == -ESTALE ? -ENOENT : rc;
 }

@@ -5,7 +5,7 @@
 
 #include "tests/sim/quorums.h"
 
-enum { RECOVERY_LIMIT_MS = 60000, LOOK_MS = 20 };
+enum { RECOVERY_LIMIT_MS = 60000, ERASURE_WAIT_MS = 30000, LOOK_MS = 20 };
 
 static struct sim_random *r(void)
 {
@@ -192,6 +192,18 @@ static bool is_settled(struct buffer *problem)
 	return true;
 }
 
+/* Each new leader may hold back its snapshot for a while (eraser.h, EZ3). */
+static unsigned count_overdue_erasures(void)
+{
+	unsigned count = 0;
+
+	for (int i = 0; i < (int)sim_nodes(); i++) {
+		count += sim.hosts[i].kv != NULL &&
+			 sim.hosts[i].kv->eraser.demanded != 0;
+	}
+	return count;
+}
+
 void recovery_await(void)
 {
 	const struct sim_oracle *oracle = sim.options.oracle;
@@ -200,7 +212,8 @@ void recovery_await(void)
 	bool is_done = false;
 
 	while (!is_done) {
-		if (sim.now > limit) {
+		if (sim.now > limit + count_overdue_erasures() *
+					      ERASURE_WAIT_MS * SIM_MS) {
 			sim_fail("no progress: %s", buffer_text(&problem));
 		}
 		fault_start_due();

@@ -98,7 +98,8 @@ static bool has_lost_a_lock(uint64_t owner)
 	for (uint32_t i = 0; i < requests.count; i++) {
 		const struct request *r = requests.at[i];
 
-		if (r->lock.owner == owner && r->granted != NEVER &&
+		if (r->lock.owner == owner &&
+		    (r->granted != NEVER || r->is_excused) &&
 		    r->session_ended != NEVER) {
 			return true;
 		}

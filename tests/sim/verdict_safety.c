@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "kv/kv_internal.h"
 #include "kv/verify/verdict.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/quorums.h"
@@ -37,6 +38,7 @@ struct replica {
 	/* Values of sim_database(); NULL: none. */
 	const void *suspect; /* it was found different or disputed */
 	const void *marked;  /* and the disk says so */
+	const void *once_suspect;
 	/* The incarnation whose repair a verdict has caused; 0: it has ended. */
 	raft_id discarded;
 	unsigned discarded_life;
@@ -217,7 +219,7 @@ void verdict_safety_judged(int node, const struct round *r,
 	}
 	if (v->replicas[0] == KV_REPLICA_DIFFERENT ||
 	    v->replicas[0] == KV_REPLICA_DISPUTED) {
-		own->suspect = sim_scanned_database(node);
+		own->suspect = own->once_suspect = sim_scanned_database(node);
 	} else if (v->prevails) {
 		own->suspect = own->marked = NULL;
 	}
@@ -336,11 +338,20 @@ static int leader_of(int node)
 	return -1;
 }
 
+/* A mark that was in doubt may have survived a restart. */
+static bool withholds_snapshots(int node)
+{
+	return is_suspect(node) ||
+	       (safety.of[node].once_suspect == sim_database(node) &&
+		sim_kv(node) != NULL &&
+		sim_kv(node)->verifier.marks.is_suspect);
+}
+
 static bool is_denied_snapshot(int node)
 {
 	int leader = leader_of(node);
 
-	return leader >= 0 && is_suspect(leader) &&
+	return leader >= 0 && withholds_snapshots(leader) &&
 	       invariants_status(node)->commit + 1 <
 		       invariants_status(leader)->first;
 }
@@ -354,7 +365,7 @@ static bool is_blocked(int node)
 	bool follows[SIM_NODES_MAX] = {false};
 	bool has_successor = false;
 
-	if (leader < 0 || !is_suspect(leader)) {
+	if (leader < 0 || !withholds_snapshots(leader)) {
 		return false;
 	}
 	for (int n = 0; n < (int)sim_nodes(); n++) {
