@@ -216,6 +216,9 @@ void recovery_await(void)
 					      ERASURE_WAIT_MS * SIM_MS) {
 			sim_fail("no progress: %s", buffer_text(&problem));
 		}
+		if (sim.now > limit - RECOVERY_LIMIT_MS / 2 * SIM_MS) {
+			net_break_wrong_sizes();
+		}
 		fault_start_due();
 		sim_sleep(LOOK_MS * SIM_MS);
 		buffer_reset(&problem);

@@ -11,6 +11,7 @@
 
 #include "kv/members.h"
 #include "tests/sim/marked_leader.h"
+#include "tests/sim/old_disks.h"
 #include "tests/sim/quorums.h"
 
 enum { ANSWER_MS = 15000 };
@@ -304,6 +305,11 @@ static void change_roles(void)
 	}
 }
 
+static bool is_time_for_changes(void)
+{
+	return sim.phase == SIM_FAULTS && !old_disks_is_late();
+}
+
 /* The last mark comes when the healed quorum can show the hand-over. */
 static void run_marks(void *context)
 {
@@ -312,7 +318,7 @@ static void run_marks(void *context)
 	(void)context;
 	while (sim.phase != SIM_RECOVERY) {
 		sim_sleep(1 + sim_below(&churn_random, most_ns));
-		if (sim.phase == SIM_FAULTS) {
+		if (is_time_for_changes()) {
 			change_roles();
 		}
 	}
@@ -409,9 +415,9 @@ static void run(void *context)
 	(void)context;
 	while (sim.phase != SIM_RECOVERY) {
 		sim_sleep(1 + sim_below(&churn_random, 2 * mean_ns));
-		if (sim.phase == SIM_FAULTS && sim.plan.spares > 0) {
+		if (is_time_for_changes() && sim.plan.spares > 0) {
 			change_something();
-		} else if (sim.phase == SIM_FAULTS) {
+		} else if (is_time_for_changes()) {
 			hand_over();
 		}
 	}

@@ -156,6 +156,7 @@ static void append_frame(struct packet *p)
 
 			to->in.data[at] ^=
 				(uint8_t)(1u << sim_below(&sim.net, 8));
+			to->has_wrong_size |= at - start < sizeof(uint32_t);
 			emit_event(SIM_EV_LOST, p->to->other->node, p->to->node,
 				   p->number, "a bit of it is flipped");
 		}
@@ -534,6 +535,16 @@ void net_break(int from, int to)
 	for (struct end *e = net.ends; e != NULL; e = e->next) {
 		if (e->node == from && e->other->node == to && e->is_open &&
 		    e->is_dialler) {
+			fail_end(e, UV_ECONNRESET);
+			fail_end(e->other, UV_ECONNRESET);
+		}
+	}
+}
+
+void net_break_wrong_sizes(void)
+{
+	for (struct end *e = net.ends; e != NULL; e = e->next) {
+		if (e->has_wrong_size) {
 			fail_end(e, UV_ECONNRESET);
 			fail_end(e->other, UV_ECONNRESET);
 		}

@@ -42,7 +42,8 @@ struct end {
 	bool is_open;	 /* established, and not closed here */
 	bool has_answer; /* the connect has ended; see error */
 	bool has_fin;
-	int error; /* of libuv; 0: none */
+	bool has_wrong_size; /* a bit in the size of a frame was flipped */
+	int error;	     /* of libuv; 0: none */
 	struct buffer in;
 	size_t in_start;
 	uint64_t in_number; /* of the next frame to arrive */

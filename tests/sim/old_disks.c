@@ -60,6 +60,7 @@ static struct {
 	struct image image;
 	int node;	/* the node that is restored */
 	bool is_on;	/* it has not caught up yet */
+	bool is_late;	/* and has made no progress for CATCH_UP_MS */
 	int replaced;	/* the deposed, unaware leader; -1: none */
 	bool has_ended; /* the node has been killed; see is_apart() */
 	bool has_met[SIM_NODES_MAX]; /* since then */
@@ -266,7 +267,10 @@ static void await_caught_up(int node, raft_id id, struct raft_pos end)
 			saved = end_of(node).index;
 			limit = sim.now + CATCH_UP_MS * SIM_MS;
 		}
-		if (sim.now > limit) {
+		if (sim.now > limit && !rewind_state.is_late) {
+			rewind_state.is_late = true;
+			limit = sim.now + CATCH_UP_MS * SIM_MS;
+		} else if (sim.now > limit) {
 			sim_fail("%s went back in time, and has not caught up "
 				 "to entry %lu of term %lu",
 				 sim_name(node), (unsigned long)end.index,
@@ -274,6 +278,12 @@ static void await_caught_up(int node, raft_id id, struct raft_pos end)
 		}
 		sim_sleep(5 * SIM_MS);
 	}
+	rewind_state.is_late = false;
+}
+
+bool old_disks_is_late(void)
+{
+	return rewind_state.is_late;
 }
 
 void old_disks_linked(int node, raft_id peer)

@@ -10,6 +10,9 @@ void old_disks_begin(void); /* call it when the fault phase begins */
 /* Is a restored node still catching up? No other fault is injected
  * meanwhile. */
 bool old_disks_is_on(void);
+/* Does it need one leader to stay? Each new one waits for the erasure of the
+ * latest forgotten file before it sends a snapshot. */
+bool old_disks_is_late(void);
 void old_disks_linked(int node, raft_id peer); /* its core has been greeted */
 
 #endif

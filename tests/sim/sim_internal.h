@@ -290,6 +290,9 @@ struct net_links {
 };
 void net_reset(void);
 void net_cut(int from, int to, bool cut);
+/* While a sender stays busy, a wrong size is noticed only when the whole frame has
+ * arrived. That can take minutes. */
+void net_break_wrong_sizes(void);
 void net_break(int from, int to); /* resets connections, as a router can */
 /* Close the node's connections. The peers are notified, as when a process ends,
  * unless silent is set for a power cut. */
