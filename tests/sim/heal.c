@@ -212,8 +212,8 @@ void recovery_await(void)
 	bool is_done = false;
 
 	while (!is_done) {
-		if (sim.now > limit + count_overdue_erasures() *
-					      ERASURE_WAIT_MS * SIM_MS) {
+		if (sim.now > limit + SIM_MS * ERASURE_WAIT_MS *
+					      count_overdue_erasures()) {
 			sim_fail("no progress: %s", buffer_text(&problem));
 		}
 		if (sim.now > limit - RECOVERY_LIMIT_MS / 2 * SIM_MS) {
