@@ -32,6 +32,7 @@ struct memstore {
 	unsigned full;	    /* guarded by lock; see memstore_fill() */
 	bool strained;	    /* guarded by lock */
 	uint64_t failures;  /* guarded by lock */
+	unsigned queries;   /* guarded by lock; of `failures` */
 	unsigned reopened;  /* guarded by lock; a count */
 };
 
@@ -313,6 +314,7 @@ static uint64_t memstore_failures(struct store *s)
 
 	pthread_mutex_lock(&m->lock);
 	m->failures += m->strained ? 1 : 0;
+	m->queries++;
 	failures = m->failures;
 	pthread_mutex_unlock(&m->lock);
 	return failures;
@@ -337,6 +339,17 @@ void memstore_strain(struct store *s, bool strained)
 	pthread_mutex_lock(&m->lock);
 	m->strained = strained;
 	pthread_mutex_unlock(&m->lock);
+}
+
+unsigned memstore_failure_queries(struct store *s)
+{
+	struct memstore *m = memstore_of(s);
+	unsigned count;
+
+	pthread_mutex_lock(&m->lock);
+	count = m->queries;
+	pthread_mutex_unlock(&m->lock);
+	return count;
 }
 
 unsigned memstore_reopened(struct store *s)

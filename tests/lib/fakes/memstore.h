@@ -52,6 +52,9 @@ void memstore_fill(struct store *s, unsigned count);
 /* While strained, the store's failure count rises each time it is queried. Any
  * thread may call. */
 void memstore_strain(struct store *s, bool strained);
+
+/* Return how often the failure count has been queried. Any thread may call. */
+unsigned memstore_failure_queries(struct store *s);
 unsigned memstore_reopened(struct store *s); /* the number of reopenings */
 
 /* Return a hash of the content that does not depend on its history. The key

@@ -98,10 +98,19 @@ static void free_memory_is_returned_after_a_flush(void **state)
 	assert_true(looks > 0);
 }
 
-/* The maintenance thread runs about once a second. */
-static void await_maintenance(void)
+/* Wait until the maintenance thread has made a whole new round. Each round
+ * queries the store's failures once, or twice if it reopens the store. */
+static void await_maintenance(struct kv_fixture *fixture)
 {
-	(void)poll(NULL, 0, 1500);
+	unsigned queries = memstore_failure_queries(fixture->newest) + 3;
+	int looks = 3000;
+
+	while (memstore_failure_queries(fixture->newest) < queries &&
+	       --looks > 0) {
+		pthread_cond_signal(&fixture->kv->maintenance_wake);
+		(void)poll(NULL, 0, 10);
+	}
+	assert_true(looks > 0);
 }
 
 static bool is_told(struct kv_fixture *fixture, unsigned refusals)
@@ -125,13 +134,13 @@ static void a_flush_refused_by_a_disk_with_space_is_told(void **state)
 	memstore_fill(fixture->newest, UINT_MAX);
 	fakenode_sleep(fixture->node, FLUSHER_MS);
 	assert_true(is_told(fixture, 1));
-	await_maintenance();
+	await_maintenance(fixture);
 	assert_int_equal(fakenode_refusals(fixture->node), 1);
 	fakenode_sleep(fixture->node, FLUSHER_REFUSED_MS);
 	assert_true(is_told(fixture, 2));
 
 	memstore_fill(fixture->newest, 0);
-	await_maintenance();
+	await_maintenance(fixture);
 	assert_int_equal(fakenode_flushed(fixture->node), fixture->log.commit);
 	kv_fixture_done(fixture, "b", "b=ok:a;b; ");
 	memstore_fill(fixture->newest, 1);
@@ -158,17 +167,17 @@ static void a_store_that_keeps_failing_is_reopened(void **state)
 	kv_fixture_done(fixture, "a", "a=ok:a; ");
 	memstore_strain(fixture->newest, true);
 	fakenode_out_of_space(fixture->node, true);
-	await_maintenance();
+	await_maintenance(fixture);
 	fakenode_sleep(fixture->node, FLUSHER_REOPEN_MS);
-	await_maintenance();
+	await_maintenance(fixture);
 	/* The disk is full. */
 	assert_int_equal(memstore_reopened(fixture->newest), 0);
 	fakenode_out_of_space(fixture->node, false);
 	assert_true(is_reopened(fixture, 1));
 
-	await_maintenance();
+	await_maintenance(fixture);
 	fakenode_sleep(fixture->node, FLUSHER_REOPEN_MS);
-	await_maintenance();
+	await_maintenance(fixture);
 	assert_int_equal(memstore_reopened(fixture->newest),
 			 1); /* it backs off */
 	fakenode_sleep(fixture->node, FLUSHER_REOPEN_MS);
@@ -182,12 +191,12 @@ static void a_store_that_has_failed_and_goes_on_is_left_alone(void **state)
 
 	GIVEN_FOLLOWER(fixture);
 	memstore_strain(fixture->newest, true);
-	await_maintenance();
+	await_maintenance(fixture);
 	memstore_strain(fixture->newest, false);
 	fakenode_sleep(fixture->node, FLUSHER_REOPEN_MS);
-	await_maintenance();
+	await_maintenance(fixture);
 	memstore_strain(fixture->newest, true);
-	await_maintenance();
+	await_maintenance(fixture);
 
 	assert_int_equal(memstore_reopened(fixture->newest), 0);
 }
