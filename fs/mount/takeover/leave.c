@@ -89,7 +89,7 @@ void leave_mount(struct mount *m)
 		takeover_forbid(m->config.takeover_state);
 	}
 	/* Without a quorum, kv_close() cannot end the session. */
-	head->was_stopped = true;
+	head->was_stopped = hard_is_on(m);
 	head->must_end_session = !hard_is_on(m);
 	takeover_state_freeze(m->config.takeover_state);
 	if (hard_is_on(m)) {

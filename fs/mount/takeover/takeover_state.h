@@ -98,9 +98,9 @@ struct takeover_state_head {
 	uint64_t pid_namespace;
 	char options[256];
 	char holder[108]; /* its socket, as the daemon sees it; "": none */
-	/* From release 0.4.0 on. is_hard: that is in effect (hard/hard.h).
-	 * was_stopped: the last daemon has ended its session, but its locks may
-	 * come back. */
+	/* Set only from level 6 on, because an older release would not clear
+	 * them. is_hard: that is in effect (hard/hard.h). was_stopped: the last
+	 * daemon has ended its session, but its locks may come back. */
 	atomic_bool is_hard, was_stopped;
 	_Atomic uint64_t kept_session; /* kv_keep_sessions() */
 };
