@@ -87,6 +87,14 @@ static bool find_visit(void *context, const struct session *s)
 	return false;
 }
 
+/* Compare two openings of one node. */
+static bool is_earlier(const struct session_owner *a,
+		       const struct session_owner *b)
+{
+	return a->boot < b->boot ||
+	       (a->boot == b->boot && a->opening < b->opening);
+}
+
 int session_open(struct kv_batch *b, const struct kv_at *at,
 		 const struct session_owner *owner,
 		 struct session_change *change)
@@ -106,9 +114,7 @@ int session_open(struct kv_batch *b, const struct kv_at *at,
 			change->opened = f.found.id;
 			return 0;
 		}
-		if (had->boot > owner->boot ||
-		    (had->boot == owner->boot &&
-		     had->opening > owner->opening)) {
+		if (is_earlier(owner, had)) {
 			change->outdated_by = had->boot;
 			return 0;
 		}
@@ -150,6 +156,7 @@ static bool add_if_forgotten(void *context, const struct session *s)
 	struct search *f = context;
 	const struct kv_command *c = f->opening;
 	bool is_unwanted = s->owner.incarnation == c->owner.incarnation &&
+			   is_earlier(&s->owner, &c->owner) &&
 			   (c->keeps_from == 0 || s->id < c->keeps_from);
 	bool is_old =
 		f->now_ns > s->ended_ns &&

@@ -17,8 +17,10 @@
  *        live, but its low and its results stay as they were. So its node can
  *        still tell which of its operations were applied.
  *   SE5  An opening that makes a session forgets the kept sessions of its node
- *        below keeps_from, or all of them if that is 0. It also forgets those of
- *        any node that ended more than LIMIT_KEPT_SESSION_MS before.
+ *        below keeps_from, or all of them if that is 0, but only those of earlier
+ *        openings: a node that lags may still use the session of an opening that
+ *        it has repeated. It also forgets those of any node that ended more than
+ *        LIMIT_KEPT_SESSION_MS before.
  *
  * All functions work within a batch and do the same on every replica. */
 #ifndef KV_APPLY_SESSION_H

@@ -146,6 +146,20 @@ static void a_copy_of_an_opening_forgets_nothing(void **state)
 	assert_true(is_kept(2));
 }
 
+/* The node may learn of session 2 late, and use it. */
+static void a_late_copy_of_an_opening_keeps_the_session_it_made(void **state)
+{
+	(void)state;
+	open_at(NODE, 2, 0, SECOND_NS);
+	apply(&r, command_end(2));
+
+	open_at(NODE, 1, 0, SECOND_NS);
+	open_at(NODE, 2, 0, SECOND_NS);
+
+	assert_true(is_kept(2));
+	assert_string_equal(buffer_text(&forgotten), "4 ");
+}
+
 static void any_opening_forgets_what_ended_over_a_day_ago(void **state)
 {
 	uint64_t id = open_next(NODE, 0);
@@ -203,6 +217,7 @@ int main(void)
 		TEST(below_level_6_nothing_is_kept),
 		TEST(an_opening_forgets_its_nodes_sessions_below_a_bound),
 		TEST(a_copy_of_an_opening_forgets_nothing),
+		TEST(a_late_copy_of_an_opening_keeps_the_session_it_made),
 		TEST(any_opening_forgets_what_ended_over_a_day_ago),
 		TEST(a_kept_session_belongs_to_its_node),
 		TEST(the_record_has_these_bytes),
