@@ -84,8 +84,9 @@ the_table_of_a_stopped_node_is_true() {
 	type_on n2 "$(in_web 'flock --nonblock /data/locked touch /data/missed')"
 	type_on n1 'systemctl start raftfs'
 	eventually n1 "$(in_web 'touch /data/probe')"
-	shell_gives 'echo late >&3; cat /data/open' late
-	shell_gives 'echo late >&4' '*Input/output error'
+	shell_gives 'echo fenced >&4' '*Input/output error'
+	shell_gives 'echo fenced >&3' '*Input/output error'
+	shell_gives 'exec 4>&-; echo late >&3; cat /data/open' late
 	eventually n1 "$(in_web 'grep missed /tmp/events')"
 	type_on n1 "docker run --rm $BIND true"
 }
