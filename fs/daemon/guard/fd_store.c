@@ -2,6 +2,7 @@
 #include "fs/daemon/guard/fd_store.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -325,6 +326,17 @@ static void create_takeover_state(struct fd_store *s)
 	snprintf(head->data, sizeof head->data, "%s", s->options->data);
 }
 
+/* The kernel sends no signal for a guard that has exited already. */
+static void end_with_guard(const struct fd_store *s)
+{
+	struct pollfd guard = {.fd = s->reexec->guard};
+
+	(void)prctl(PR_SET_PDEATHSIG, SHUTDOWN_SIGNAL);
+	if (poll(&guard, 1, 0) == 1 && (guard.revents & POLLHUP) != 0) {
+		(void)kill(getpid(), SHUTDOWN_SIGNAL);
+	}
+}
+
 struct kv_session_resume fd_store_begin(struct fd_store *s)
 {
 	struct kv_session_resume resume = {0};
@@ -334,7 +346,7 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 		       s->options->keeps_mount;
 	if (has_guard && s->options->foreground) {
 		/* The caller knows only the process id of the guard. */
-		(void)prctl(PR_SET_PDEATHSIG, SHUTDOWN_SIGNAL);
+		end_with_guard(s);
 	}
 	if (s->is_wanted && !s->options->no_mount && !s->takes_over) {
 		create_takeover_state(s);

@@ -105,6 +105,19 @@ both_end() {
 	ends_by umount
 }
 
+# In the foreground, the caller knows only the guard, so no daemon may outlive it.
+daemon_ends_if_its_guard_dies_during_its_start() {
+	start
+	puppet_kill holder
+	program_install "$RAFTFS.good"
+	script_install "$RAFTFS" 'kill -KILL $PPID
+		while [ -e /proc/$PPID/exe ]; do :; done
+		exec "$0.good" "$@"'
+	daemon_kill9 1
+	! all_end || fail "the guard exited with code 0"
+	! node_is_mounted 1 || fail "the mount is left"
+}
+
 calls_fail_after() { # COMMAND: it spoils the program
 	local began took_ms
 	start --timeout $((1 + SLOW))
@@ -262,6 +275,7 @@ auto_unmount_waits_for_the_device() { # also after an upgrade
 
 guard_begin 1
 for part in ${PARTS:-bad_programs_are_refused plain_daemon_is_not_upgraded both_end \
+	daemon_ends_if_its_guard_dies_during_its_start \
 	calls_fail_without_a_daemon slow_start_gives_the_mount_up \
 	signal_ends_an_inherited_wait relative_paths_stay old_program_returns \
 	old_program_returns_without_a_mount start_after_a_kill_succeeds \
