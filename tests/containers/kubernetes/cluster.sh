@@ -100,6 +100,9 @@ application_watches() { # MACHINE
 	readiness_is application "$1" True &&
 		quietly in_application "$1" 'grep established /tmp/watch'
 }
+application_is_new() { # MACHINE FORMER-IDENTITY
+	[ "$(identity application "$1")" != "$2" ] && application_watches "$1"
+}
 
 # Each application writes a file. Each one then reads all of them at once, gets their events
 # through its old watch, and appends another line through its old descriptor, and a row
@@ -332,9 +335,11 @@ only_one_voter_can_be_drained_and_rebooted() {
 	applications_work "after a reboot"
 }
 
+# It is a new member, so its locks do not come back, and the database of its application fails.
 a_voter_that_has_lost_its_data_joins_again() {
-	local advice
-	APPLICATIONS=$(identity application)
+	local advice name before others
+	before=$(identity application n2)
+	others=$(for name in n1 n3 n4; do identity application "$name"; done)
 	type_on n2 'rm -r /var/lib/raftfs-kubernetes/*'
 	must k delete pod "$(pod voter n2)"
 	soon 90 eval 'advice=$(k logs "$(pod voter n2)" 2>&1 | grep "member replace")' ||
@@ -344,7 +349,10 @@ a_voter_that_has_lost_its_data_joins_again() {
 		fail "n2 cannot be replaced"
 	soon 150 readiness_is voter n2 True || fail "n2 did not join again"
 	soon 90 budget_is 1 || fail "the budget allows no eviction after n2 has returned"
-	applications_go_on "after a node has lost its data"
+	soon 90 application_is_new n2 "$before" || fail "the application of n2 was not restarted"
+	applications_work "after a node has lost its data"
+	[ "$(for name in n1 n3 n4; do identity application "$name"; done)" = "$others" ] ||
+		fail "an application on another machine was restarted"
 }
 
 a_learner_replaces_a_lost_voter() {
