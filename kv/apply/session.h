@@ -16,11 +16,11 @@
  *   SE4  From KV_LEVEL_KEPT_SESSIONS on, a session that ends is kept: it is not
  *        live, but its low and its results stay as they were. So its node can
  *        still tell which of its operations were applied.
- *   SE5  An opening that makes a session forgets the kept sessions of its node
- *        below keeps_from, or all of them if that is 0, but only those of earlier
- *        openings: a node that lags may still use the session of an opening that
- *        it has repeated. It also forgets those of any node that ended more than
- *        LIMIT_KEPT_SESSION_MS before.
+ *   SE5  An opening that makes a session forgets the kept sessions of its node's
+ *        earlier openings: those below keeps_from, or all if that is 0. It spares
+ *        a session that a copy of itself has made, because a node that lags may
+ *        still use that. It also forgets the kept sessions of any node that ended
+ *        more than LIMIT_KEPT_SESSION_MS before.
  *
  * All functions work within a batch and do the same on every replica. */
 #ifndef KV_APPLY_SESSION_H

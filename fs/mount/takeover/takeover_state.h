@@ -98,10 +98,12 @@ struct takeover_state_head {
 	uint64_t pid_namespace;
 	char options[256];
 	char holder[108]; /* its socket, as the daemon sees it; "": none */
-	/* Set only from level 6 on, because an older release would not clear
-	 * them. is_hard: that is in effect (hard/hard.h). was_stopped: the last
-	 * daemon has ended its session, but its locks may come back. */
-	atomic_bool is_hard, was_stopped;
+	/* Only a hard mount sets the fields below. It needs level 6, so no
+	 * release that would leave them stale can serve the mount next. */
+	atomic_bool is_hard; /* hard/hard.h */
+	/* The last daemon has ended its session, but its locks may come
+	 * back. */
+	atomic_bool was_stopped;
 	_Atomic uint64_t kept_session; /* kv_keep_sessions() */
 };
 
