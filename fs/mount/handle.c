@@ -179,6 +179,7 @@ void handles_unuse_locked(struct handles *h, struct handle *handle)
 	h->fence_source_count -= handle->is_fence_source ? 1 : 0;
 	takeover_state_remove(h->takeover_state, TAKEOVER_STATE_HANDLES,
 			      handle->slot);
+	listing_head_free(handle->head);
 	mem_free(handle);
 	inode->opens--;
 	if (inode->opens > 0) {

@@ -27,6 +27,7 @@
 #include <sys/types.h>
 
 #include "fs/mount/cache/kernel_inodes.h"
+#include "fs/mount/cache/listing_head.h"
 #include "fs/mount/cache/read_ahead.h"
 #include "fs/mount/ops/database_files.h"
 #include "fs/mount/ops/truncate_state.h"
@@ -110,7 +111,8 @@ struct handle {
 
 	/* Directories: the last cookie of a listing, fixed at its start. */
 	uint64_t end;
-	bool end_is_fresh; /* from OPENDIR; the first READDIR may use it */
+	struct listing_head *_Atomic head; /* owned; or NULL */
+	bool has_passed_barrier; /* in OPENDIR, for the first READDIR */
 
 	/* Files that were opened with O_TRUNC. */
 	struct truncation trunc;

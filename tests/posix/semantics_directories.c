@@ -84,13 +84,14 @@ static void a_change_of_names_shows_in_the_times(void)
 	TRUE(differs(before.st_mtim, after.st_mtim));
 }
 
+/* The names are too long to fit into fs/mount/cache/listing_head.h. */
 static void GIVEN_ENTRIES(const char *prefix)
 {
 	char name[64];
 	int fd;
 
 	for (int i = 0; i < ENTRIES; i++) {
-		snprintf(name, sizeof name, "%s%d", prefix, i);
+		snprintf(name, sizeof name, "%s%030d", prefix, i);
 		fd = open(name, O_CREAT | O_WRONLY, 0644);
 		TRUE(fd >= 0);
 		close(fd);
@@ -115,7 +116,7 @@ static void a_listing_is_whole_while_names_come_and_go(void)
 		/* During the listing, the odd names are removed and others are
 		 * added. */
 		if (++count % 10 == 0 && count < ENTRIES) {
-			snprintf(name, sizeof name, "f%d", count | 1);
+			snprintf(name, sizeof name, "f%030d", count | 1);
 			unlink(name);
 			snprintf(name, sizeof name, "new%d", count);
 			GIVEN_FILE(name, "");
@@ -127,6 +128,48 @@ static void a_listing_is_whole_while_names_come_and_go(void)
 	}
 	TRUE(repeated == 0);
 	TRUE(skipped == 0);
+}
+
+static int count_files(DIR *d)
+{
+	int count = 0;
+
+	for (struct dirent *e = readdir(d); e != NULL; e = readdir(d)) {
+		count += e->d_name[0] != '.';
+	}
+	return count;
+}
+
+static void a_listing_begins_at_its_first_read(void)
+{
+	DIR *d;
+
+	GIVEN_FILE("old", "");
+	d = open_here();
+	EXPECT(0, rename("old", "new"));
+	TRUE(count_files(d) == 1);
+	closedir(d);
+}
+
+/* These names fill several replies of the daemon, but not the buffer of glibc. */
+static void a_listing_has_each_renamed_file_once(void)
+{
+	char name[16];
+	int count;
+	DIR *d;
+
+	for (int i = 0; i < 900; i++) {
+		snprintf(name, sizeof name, "f%d", i);
+		GIVEN_FILE(name, "");
+	}
+	d = open_here();
+	count = readdir(d)->d_name[0] != '.';
+	EXPECT(0, rename("f0", "first"));
+	EXPECT(0, rename("f899", "last"));
+	EXPECT(0, access("f1", F_OK)); /* the kernel now wants attributes */
+	TRUE(count + count_files(d) == 900);
+	EXPECT(ENOENT, access("f899", F_OK));
+	closedir(d);
 }
 
 static void a_listing_can_be_taken_up_again(void)
@@ -208,6 +251,10 @@ const struct promise promises_directories[] = {
 	 a_change_of_names_shows_in_the_times},
 	{"a listing is whole while names come and go",
 	 a_listing_is_whole_while_names_come_and_go},
+	{"a listing begins at its first read",
+	 a_listing_begins_at_its_first_read},
+	{"a listing has each renamed file once",
+	 a_listing_has_each_renamed_file_once},
 	{"a listing can be taken up again", a_listing_can_be_taken_up_again},
 	{"a listing tells kinds and numbers",
 	 a_listing_tells_kinds_and_numbers},

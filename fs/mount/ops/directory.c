@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests that list directories. OPENDIR waits for a barrier and records where
- * the listing will end, and so does a later READDIR at offset 0 (rewinddir).
- * Each of the other READDIRs reads from a view of its own. An offset names the
+/* Requests that list directories. OPENDIR waits for a barrier, and so does a later
+ * READDIR at offset 0 (rewinddir). Each READDIR reads from a view of its own. The
+ * one at offset 0 records where the listing will end, and copies its first entries
+ * (fs/mount/cache/listing_head.h). An offset names the
  * last entry returned: 1 is ".", 2 is "..", and a higher one is the cookie of a
  * name (fs/tree/records/dentry.h). If the content of the directory is replaced,
  * a listing in progress continues with the old one (fs/tree/ops/staging.h,
@@ -20,19 +21,6 @@
 
 enum { AFTER_DOT = 1, AFTER_DOTS = 2 };
 
-static int begin_listing(struct request *r)
-{
-	struct mount *m = r->mount;
-	int error;
-
-	r->handle->end = 0;
-	if (!mount_has_root(m)) {
-		return 0;
-	}
-	error = -fs_dir_end(kv_newest(m->kv), r->ino, &r->handle->end);
-	return error;
-}
-
 static void opendir_ready(struct request *r, int error)
 {
 	struct mount *m = r->mount;
@@ -44,7 +32,10 @@ static void opendir_ready(struct request *r, int error)
 	}
 	handle = handle_new(&m->handles, r->ino, true, 0);
 	r->handle = handle;
-	error = begin_listing(r);
+	/* An NFS server may continue an earlier listing with this handle. */
+	if (mount_has_root(m)) {
+		error = -fs_dir_end(kv_newest(m->kv), r->ino, &handle->end);
+	}
 	if (error != 0) {
 		handle_unuse(&m->handles, handle);
 		request_reply_error(r, error);
@@ -52,7 +43,7 @@ static void opendir_ready(struct request *r, int error)
 	}
 	/* Otherwise the first READDIR waits for a barrier, because the root can
 	 * be opened without a quorum. */
-	handle->end_is_fresh =
+	handle->has_passed_barrier =
 		!r->fell_back && (read_mode_of(m, r->ino) == m->config.reads ||
 				  m->config.reads == KV_READS_FRESH);
 	request_publish_handle(r);
@@ -92,7 +83,9 @@ void ops_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 struct page {
 	struct request *r;
 	struct reply_cache_listing listing;
-	uint64_t source; /* the directory that has the entries */
+	uint64_t source;	   /* the directory that has the entries */
+	struct listing_head *head; /* taken from the handle; or NULL */
+	bool is_current;	   /* the directory still has these entries */
 	char *data;
 	size_t used;
 };
@@ -109,7 +102,7 @@ static bool page_add(struct page *p, const char *name, uint64_t ino,
 				 0) > space) {
 		return false;
 	}
-	if (r->readdir.is_plus && offset > AFTER_DOTS && p->source == r->ino) {
+	if (r->readdir.is_plus && offset > AFTER_DOTS && p->is_current) {
 		reply_cache_add(r, &p->listing, bytes_of_text(name), &e);
 	}
 	p->used += kernel_format_dirent(r->req, r->readdir.is_plus,
@@ -131,18 +124,48 @@ static bool page_add_entry(void *context, const struct fs_dirent *entry)
 	return page_add(context, name, entry->ino, entry->type, entry->cookie);
 }
 
-/* A listing that has returned nothing yet begins with the present content. */
-static int find_source(struct request *r, struct kv_reader *reader,
-		       struct page *p)
+static int begin_listing(struct request *r, struct kv_reader *reader,
+			 struct page *p)
 {
-	int rc = fs_listing_source(reader, r->ino, r->handle->end, &p->source);
+	uint64_t end;
+	int rc = fs_dir_end(reader, r->ino, &end);
 
-	if (rc == 0 && p->source != r->ino && r->offset == 0) {
-		p->source = r->ino;
-		rc = fs_dir_end(reader, r->ino, &r->handle->end);
+	if (end != r->handle->end) {
+		r->handle->end = end;
 		handle_save(&r->mount->handles, r->handle);
 	}
+	p->source = r->ino;
+	listing_head_free(p->head);
+	p->head = listing_head_new(reader, r->ino, end);
 	return rc;
+}
+
+/* The head is kept until a READDIR begins behind it, because the kernel asks again
+ * for the entries that did not fit into the program's buffer. */
+static int page_add_entries(struct request *r, struct kv_reader *reader,
+			    struct page *p, uint64_t after)
+{
+	struct fs_attr dir;
+
+	if (p->head != NULL) {
+		size_t used = p->used;
+
+		p->is_current = fs_getattr(reader, r->ino, &dir) == 0 &&
+				dir.version == p->head->version;
+		if (!listing_head_read(p->head, after, page_add_entry, p) ||
+		    p->used > used) {
+			return 0;
+		}
+		listing_head_free(p->head);
+		p->head = NULL;
+	}
+	p->is_current = p->source == r->ino;
+	if (after >= r->handle->end) {
+		return 0;
+	}
+	return p->source == 0 ? -ESTALE
+			      : fs_readdir(reader, p->source, after,
+					   r->handle->end, page_add_entry, p);
 }
 
 static int page_fill(struct request *r, struct kv_reader *reader,
@@ -169,15 +192,10 @@ static int page_fill(struct request *r, struct kv_reader *reader,
 	if (!has_root) {
 		return 0;
 	}
-	rc = find_source(r, reader, p);
-	if (rc != 0 || after >= r->handle->end) {
-		return rc;
-	}
-	if (p->source == 0) {
-		return -ESTALE;
-	}
-	return fs_readdir(reader, p->source, after, r->handle->end,
-			  page_add_entry, p);
+	rc = r->offset == 0 ? begin_listing(r, reader, p)
+			    : fs_listing_source(reader, r->ino, r->handle->end,
+						&p->source);
+	return rc != 0 ? rc : page_add_entries(r, reader, p, after);
 }
 
 static void readdir_now(struct request *r)
@@ -190,7 +208,9 @@ static void readdir_now(struct request *r)
 	page.data = (char *)buffer_reserve(&r->text, r->size);
 	r->since = kv_applied(m->kv);
 	view = kv_view_open(m->kv);
+	page.head = atomic_exchange(&r->handle->head, NULL);
 	error = -page_fill(r, &view->reader, &page);
+	listing_head_free(atomic_exchange(&r->handle->head, page.head));
 	kv_view_close(m->kv, view);
 	if (error == ESTALE && page.source != 0) {
 		error = 0; /* a removed directory is empty */
@@ -205,10 +225,6 @@ static void readdir_now(struct request *r)
 
 static void rewound_ready(struct request *r, int error)
 {
-	if (error == 0) {
-		error = begin_listing(r);
-		handle_save(&r->mount->handles, r->handle);
-	}
 	if (error != 0 && error != ESTALE) {
 		request_reply_error(r, error);
 		return;
@@ -236,11 +252,11 @@ static void list(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	r->readdir.is_plus = is_plus;
 	r->offset = (uint64_t)offset;
 	request_use_handle(r, fi);
-	if (offset == 0 && !r->handle->end_is_fresh) {
+	if (offset == 0 && !r->handle->has_passed_barrier) {
 		request_barrier(r, m->config.reads, rewound_ready);
 		return;
 	}
-	r->handle->end_is_fresh = false;
+	r->handle->has_passed_barrier = false;
 	readdir_now(r);
 }
 
