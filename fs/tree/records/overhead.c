@@ -9,6 +9,7 @@ enum {
 	INODE_KEY_BYTES = 9,
 	KEYS_A_COUNT = 1024, /* and the chunks of one more file */
 	COUNTS_PER_GC = 16,
+	FULL_PERCENT = 90, /* from there on, `health` warns */
 };
 
 void overhead_add(struct change *c, uint64_t ino, int64_t links,
@@ -95,14 +96,15 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 	return n->rc == 0;
 }
 
-static void raise_limits(struct counters *counters)
+static void raise_limits(struct counters *counters, uint32_t level)
 {
+	uint64_t percent = level < FS_LEVEL_HARD_MOUNTS ? 100 : FULL_PERCENT;
 	struct fs_usage total = counters_total(counters);
 
-	if (total.bytes_used >= total.bytes_max) {
+	if (100 * total.bytes_used >= percent * total.bytes_max) {
 		counters->usage.bytes_max += counters->overhead.bytes;
 	}
-	if (total.inodes_used >= total.inodes_max) {
+	if (100 * total.inodes_used >= percent * total.inodes_max) {
 		counters->usage.inodes_max += counters->overhead.inodes;
 	}
 }
@@ -122,7 +124,7 @@ int op_count(struct change *c)
 	c->counters_changed = true;
 	rc = kv_scan(c->r, first, key_all(&all, KEY_INODE), on_inode, &n);
 	if (c->counters.counted_below == COUNTERS_ALL) {
-		raise_limits(&c->counters);
+		raise_limits(&c->counters, c->at->level);
 	}
 	return rc != 0 ? record_error(rc) : n.rc;
 }

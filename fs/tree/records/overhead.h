@@ -12,7 +12,8 @@
  * A tree from a lower level has not counted them. The leader proposes
  * FS_OP_COUNT, which counts the next inodes, until all are done. Only then does
  * the overhead count against the limits. A limit that it would fill is raised by
- * as much, so the tree keeps the room that it had. */
+ * as much, so the tree keeps the room that it had. From FS_LEVEL_HARD_MOUNTS on, so
+ * is one that it would nearly fill. */
 #ifndef FS_TREE_RECORDS_OVERHEAD_H
 #define FS_TREE_RECORDS_OVERHEAD_H
 

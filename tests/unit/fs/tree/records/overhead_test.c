@@ -135,6 +135,30 @@ static void an_upgrade_leaves_a_limit_that_suffices(void **state)
 	assert_int_equal(fixture_usage(k).inodes_max, 16);
 }
 
+static uint64_t limit_after_19_of_20(struct tree_fixture *k, uint32_t level)
+{
+	uint64_t ino = GIVEN_FILE(k, FS_ROOT, "f");
+
+	for (unsigned i = 0; i < 17; i++) {
+		assert_int_equal(link_as(k, ino, i), 0);
+	}
+	fixture_limits(k, MIB, MIB, 20);
+	k->level = level;
+	tree_gc_run(k, &(struct tree_gc){0});
+	assert_int_equal(fixture_usage(k).inodes_used, 19);
+	return fixture_usage(k).inodes_max;
+}
+
+static void level_5_leaves_a_limit_that_is_nearly_full(void **state)
+{
+	assert_int_equal(limit_after_19_of_20(*state, 5), 20);
+}
+
+static void level_6_raises_a_limit_that_is_nearly_full(void **state)
+{
+	assert_int_equal(limit_after_19_of_20(*state, 6), 37);
+}
+
 static void the_check_finds_a_wrong_overhead(void **state)
 {
 	struct tree_fixture *k = *state;
@@ -161,6 +185,8 @@ int main(void)
 		TREE_TEST(a_chunk_counts_as_at_least_4_kib),
 		TREE_TEST(an_upgrade_counts_in_steps_and_keeps_the_room),
 		TREE_TEST(an_upgrade_leaves_a_limit_that_suffices),
+		TREE_TEST(level_5_leaves_a_limit_that_is_nearly_full),
+		TREE_TEST(level_6_raises_a_limit_that_is_nearly_full),
 		TREE_TEST(the_check_finds_a_wrong_overhead),
 	};
 
