@@ -121,6 +121,13 @@ groups:
             raftfs on {{ $labels.instance }}
             reports a lag or a repair that does not end.
           description: Run raftfsctl top on the leader to see which member is behind.
+      - alert: RaftfsUnfinished
+        expr: raftfs_unfinished == 1
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: raftfs on {{ $labels.instance }} has not finished its {{ $labels.change }}.
+          description: Run raftfsctl health there.
       - alert: RaftfsUnhealthy
         expr: |
           raftfs_health == 1

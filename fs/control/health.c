@@ -26,6 +26,11 @@ const struct health_check health_checks[] = {
 	{"resource", "no resource of this daemon is nearly used up", false},
 	{"waiting", NULL, false}, /* only in a hard mount */
 	{"guard", NULL, false},	  /* not every daemon has one */
+	{"holder", NULL, false},
+	{"mount", NULL, false},
+	{"encrypt", NULL, false}, /* these three are seldom in progress */
+	{"joining", NULL, false},
+	{"erasure", NULL, false},
 	{NULL, NULL, false},
 };
 

@@ -24,7 +24,7 @@ enum health_severity {
 
 enum {
 	HEALTH_PROBLEMS = LIMIT_PEERS + 32,
-	HEALTH_NOTES = 8,
+	HEALTH_NOTES = 16,
 	HEALTH_SLOW_MS = 5000,	 /* a lag this long is a problem */
 	HEALTH_SILENT_MS = 2000, /* members contact each other twice a second */
 };

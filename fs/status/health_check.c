@@ -13,9 +13,9 @@
 #include "fs/status/covered_report.h"
 #include "fs/status/hard_report.h"
 #include "fs/status/holdings_report.h"
-#include "fs/status/level.h"
 #include "fs/status/mount_health.h"
 #include "fs/status/tree_report.h"
+#include "fs/status/unfinished_report.h"
 #include "fs/status/verify_report.h"
 #include "kv/kv.h"
 
@@ -264,25 +264,22 @@ static void check_address(const struct kv_status *s, struct health *h)
 	}
 }
 
-/* An unfinished upgrade is reported, because it is easily forgotten. */
-static void check_level(const struct kv_status *s, struct health *h)
+/* A leader that hands over refuses leases only for a moment. */
+static void note_read_lease(const struct kv_status *s, struct health *h)
 {
-	bool waits = s->node.level < s->node.level_newest &&
-		     (s->node.level_held || s->node.level_missing[0] != '\0');
-	struct buffer text = {0};
+	enum raft_refusal refusal = s->node.raft.read_lease_refusal;
 
-	if (!waits || s->node.level == 0) {
-		return;
+	if (refusal == RAFT_REFUSAL_DELAY || refusal == RAFT_REFUSAL_BEHIND) {
+		health_note(
+			h, "lease",
+			mem_printf(
+				"calls are slow here, because this node "
+				"gets no read lease: %s",
+				refusal == RAFT_REFUSAL_DELAY
+					? "it has delayed the writes of others"
+					: "changes come faster than it "
+					  "confirms them"));
 	}
-	level_text(s, &text);
-	health_add(h, HEALTH_WARNING, "level",
-		   s->node.level_held
-			   ? "raftfsctl level auto"
-			   : "end the upgrade: install this version on "
-			     "them, or remove who is gone for good",
-		   mem_printf("the cluster stays at level %s",
-			      buffer_text(&text)));
-	buffer_deinit(&text);
 }
 
 /* A node without a quorum knows too little of the others. */
@@ -317,11 +314,7 @@ static void summarize(const struct kv_status *s, struct health *h)
 	size_t count = 0;
 
 	for (size_t i = 0; i < s->node.member_count; i++) {
-		if (s->node.members[i].standing == WIRE_INVITED) {
-			buffer_printf(&rest, "%s%s",
-				      count++ == 0 ? "; not come yet: " : ", ",
-				      s->node.members[i].name);
-		}
+		count += s->node.members[i].standing != WIRE_INVITED;
 	}
 	if (s->repaired_s != 0) {
 		buffer_printf(&rest, "; " HEALTH_REPAIRED_TEXT);
@@ -333,7 +326,7 @@ static void summarize(const struct kv_status *s, struct health *h)
 	h->summary =
 		mem_printf("%s %s%s; members: %zu, all there%s", s->name,
 			   leads ? "leads" : "follows ", leads ? "" : s->leader,
-			   s->node.member_count - count, buffer_text(&rest));
+			   count, buffer_text(&rest));
 	buffer_deinit(&rest);
 }
 
@@ -354,11 +347,12 @@ void health_check_status(const struct kv_status *status, struct health *h)
 	check_address(status, h);
 	check_listener(status, h);
 	check_clocks(status, h);
-	check_level(status, h);
+	unfinished_report_health(status, h);
 	for (size_t i = 0; i < status->node.member_count; i++) {
 		check_member(status, &status->node.members[i], h);
 	}
 	note_tolerance(status, h);
+	note_read_lease(status, h);
 	summarize(status, h);
 }
 

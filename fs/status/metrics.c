@@ -10,6 +10,7 @@
 #include "fs/status/health_check.h"
 #include "fs/status/holdings_report.h"
 #include "fs/status/tree_report.h"
+#include "fs/status/unfinished_report.h"
 #include "fs/status/verify_report.h"
 
 struct writer {
@@ -268,6 +269,25 @@ static void add_verification(struct writer *w, const struct kv_status *s)
 		"Rounds that found replicas to differ.");
 }
 
+static void add_unfinished(struct writer *w, const struct kv_status *s)
+{
+	uint64_t joining = 0;
+
+	for (size_t i = 0; i < s->node.member_count; i++) {
+		joining += unfinished_report_is_joining(&s->node.members[i]);
+	}
+	gauge(w, "encrypted", s->node.is_encrypted,
+	      "1 if the traffic between the nodes is encrypted.");
+	family(w, "unfinished", "gauge",
+	       "1 while this change has begun and not ended.");
+	labeled(w, "change", "upgrade",
+		s->node.level > 0 && s->node.level < s->node.level_newest);
+	labeled(w, "change", "encryption",
+		s->node.encryption_missing[0] != '\0');
+	labeled(w, "change", "joining", joining > 0 || s->node.joining);
+	labeled(w, "change", "erasure", unfinished_report_is_erasing(s));
+}
+
 static void add_health(struct writer *w, const struct health *h)
 {
 	family(w, "health", "gauge",
@@ -285,6 +305,7 @@ void metrics_text(const struct kv_status *status, const struct health *health,
 
 	add_node(&w, status, m);
 	add_health(&w, health);
+	add_unfinished(&w, status);
 	add_members(&w, status);
 	add_diverged(&w, status);
 	add_marks(&w, status);

@@ -451,3 +451,16 @@ struct kv_erasure_report eraser_report(struct kv *kv, uint64_t index)
 	mem_free(status);
 	return r;
 }
+
+/* Until the request is freed, an object that is kept need not be in use. */
+void eraser_status(const struct eraser *e, struct kv_status *status)
+{
+	const struct kv_forgotten *f = &e->forgotten;
+
+	status->erasure = (struct kv_erasure_status){
+		.is_due = e->erased < f->requested,
+		.has_failed = has_failed(e),
+		.has_damaged = e->has_damaged && status->repaired_s != 0,
+		.in_use_count = f->freed == f->requested ? f->kept_count : 0,
+	};
+}

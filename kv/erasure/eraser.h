@@ -23,6 +23,7 @@
 #include <stdatomic.h>
 
 #include "kv/erasure/erasure.h"
+#include "kv/status/status.h"
 
 enum {
 	/* EZ3: the time allowed, besides that of a session and of an orphan. */
@@ -85,6 +86,8 @@ MUST_USE int eraser_await_backup(struct kv *kv, const atomic_bool *is_canceled,
 
 /* Return how far this node is with the request of this index. */
 struct kv_erasure_report eraser_report(struct kv *kv, uint64_t index);
+/* Set status->erasure, after status->repaired_s. This needs the lock. */
+void eraser_status(const struct eraser *e, struct kv_status *status);
 
 /* --- erasure_poll.c; on the event loop ------------------------------------ */
 

@@ -157,6 +157,7 @@ void kv_status(struct kv *kv, struct kv_status *status)
 	status->session = kv->proposals.usable ? kv->proposals.session : 0;
 	status->proposals = kv->proposals.count;
 	set_clocks(status, kv);
+	eraser_status(&kv->eraser, status);
 	unready = unready_voters(status, kv);
 	verifier_status(&kv->verifier, &status->node, now,
 			&status->verification);

@@ -12,6 +12,14 @@
 
 struct kv;
 
+/* What is left on this node of forgotten content (kv/erasure/eraser.h). */
+struct kv_erasure_status {
+	bool is_due;	       /* a request is not erased yet */
+	bool has_failed;       /* the last pass over the tables */
+	bool has_damaged;      /* the directory `damaged` was left out */
+	uint64_t in_use_count; /* of objects that could not be freed */
+};
+
 struct kv_status {
 	struct node_status node; /* Raft, the members, the level, snapshots */
 	uint64_t taken_ms;	 /* clock_ms() when the status was taken */
@@ -49,6 +57,7 @@ struct kv_status {
 	 * compared with the leader's, which may be the wrong one. */
 	bool clocks_undecided;
 	struct kv_verification verification;
+	struct kv_erasure_status erasure;
 	/* node.members[i] is a voter that is not ready (ready_voters.h). */
 	bool is_unready[LIMIT_PEERS];
 	/* So many more voters may fail, whichever they are, and writes still

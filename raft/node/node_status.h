@@ -14,7 +14,8 @@ struct node_member {
 	char address[LIMIT_ADDRESS_BYTES + 1]; /* "": no node can call it */
 	/* An invited member has the id 0, because it has not connected yet. */
 	enum wire_standing standing;
-	const char *becomes; /* config_becomes() */
+	const char *becomes;	    /* config_becomes() */
+	bool is_invitation_expired; /* by this node's clock */
 	/* The member that it will replace; "": none. */
 	char replaces[LIMIT_NODE_NAME_BYTES + 1];
 	bool voter;	     /* in either half of the configuration */

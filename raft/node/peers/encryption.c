@@ -2,6 +2,7 @@
 #include "raft/node/peers/encryption.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -325,13 +326,16 @@ void encryption_publish(struct node *n, struct node_status *s)
 
 	s->is_encrypted = mode == WIRE_TLS_REQUIRED;
 	s->untrusted_callers = n->encryption.refused;
-	s->encryption_missing[0] = 0;
 	if (mode == WIRE_TLS_OFFERED) {
 		describe_missing(n, &text);
-		(void)snprintf(s->encryption_missing,
-			       sizeof s->encryption_missing, "%s",
-			       buffer_text(&text));
 	}
+	if (text.size > 0 && strncmp(s->encryption_missing, buffer_text(&text),
+				     sizeof s->encryption_missing - 1) != 0) {
+		log_warn("the traffic is not encrypted yet: waiting for %s",
+			 buffer_text(&text));
+	}
+	(void)snprintf(s->encryption_missing, sizeof s->encryption_missing,
+		       "%s", text.size > 0 ? buffer_text(&text) : "");
 	if (s->pin[0] == 0 && n->encryption.tls != NULL) {
 		buffer_reset(&text);
 		buffer_append_hex(&text, n->encryption.key.pin.bytes,

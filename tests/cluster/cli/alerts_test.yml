@@ -79,3 +79,12 @@ tests:
           - {labels: '{alertname="RaftfsBehind",instance="repair"}', value: 1}
           - {labels: '{alertname="RaftfsUnhealthy",instance="repair"}', value: 1}
           - {labels: '{alertname="RaftfsUnhealthy",instance="gone"}', value: 1}
+  - interval: 1m
+    input_series:
+      - {series: 'raftfs_unfinished{instance="stuck",change="joining"}', values: '1x400'}
+      - {series: 'raftfs_unfinished{instance="well",change="upgrade"}', values: '0x300 1x100'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RaftfsUnfinished"})
+        eval_time: 390m
+        exp_samples:
+          - {labels: '{instance="stuck"}', value: 1}

@@ -21,7 +21,6 @@ notes() { # PATTERN N...
 has_in_json() { # N ABOUT WHAT
 	ctl "$1" health --json | grep -qF "{\"about\": \"$2\", \"what\": \"$3\"}"
 }
-has_metric() { grep -qx "raftfs_tolerated_failures $2" <(ctl "$1" metrics); } # N VALUE
 
 guard_begin 4
 PEERS=${PEERS%,n4=*}
@@ -38,7 +37,7 @@ must ctl 1 transfer n1
 
 note 'Three voters and a learner'
 notes '; tolerates 1 failure' 2 3 4
-must has_metric 4 1
+must has_metric 4 'tolerated_failures 1'
 
 note 'Hidden files'
 hidden='hidden below the mount point: bind-mount its parent directory elsewhere to get there'
@@ -59,7 +58,7 @@ note 'A voter without free space'
 must ctl 1 transfer n1
 cat /dev/zero >"${DATA[3]}/filler" 2>/dev/null
 notes '; tolerates 0 failures \(not ready: n3\)' 1 2 4
-must has_metric 2 0
+must has_metric 2 'tolerated_failures 0'
 must rm "${DATA[3]}/filler"
 notes '; tolerates 1 failure' 1 2 3 4
 

@@ -48,7 +48,7 @@ must promtool check rules packaging/alerts.yml "$CLUSTER_DIR/dashboard.yml"
 must promtool test rules tests/cluster/cli/alerts_test.yml
 while read -r name; do
 	grep -q -E "^$name(_count)?[ {]" "$CLUSTER_DIR"/metrics.* || fail "there is no metric $name"
-done < <(grep -ohE 'raftfs_[a-z_]+' docs/{alerts.yml,dashboard.json,monitoring.md})
+done < <(grep -ohE 'raftfs_[a-z_]+' packaging/{alerts.yml,dashboard.json} docs/monitoring.md)
 
 note "node_exporter"
 exporter=${ADDR[1]%:*}:7421

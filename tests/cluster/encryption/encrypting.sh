@@ -51,6 +51,10 @@ must "$RAFTFSCTL" secret >"$CLUSTER_DIR/other"
 restart 2 --insecure --secret "$SECRET"
 restart 3 --insecure --secret "$CLUSTER_DIR/other"
 await_status 1 encrypted "no, waiting for n3 (another secret)"
+must wait_for 20 health_says 1 'WARNING: the traffic is not encrypted yet.*n3 (another secret)'
+must has_metric 1 'health{check="encrypt"} 1'
+must has_metric 1 'unfinished{change="encryption"} 1'
+must wait_for 20 grep -q 'not encrypted yet: waiting for n3 (another secret)' "${LOG[1]}"
 
 note "a node that loses its data meanwhile is replaced, if it has --insecure"
 must node_stop 2
@@ -68,6 +72,8 @@ must chmod 440 "$SECRET"
 CREDENTIALS_DIRECTORY=$CLUSTER_DIR restart 3 --insecure
 for n in 1 2 3; do
 	await_status "$n" encrypted yes
+	must has_metric "$n" 'health{check="encrypt"} 0'
+	must has_metric "$n" 'encrypted 1'
 done
 restart 2 --insecure
 must test "$(on_network)" = hidden

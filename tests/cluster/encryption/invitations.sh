@@ -43,6 +43,8 @@ WRONGCLOCK=3601 LD_PRELOAD=$CLUSTER_DIR/clock.so \
 	ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 node_start 1
 JOIN[2]=$first
 is_refused 2 "the invitation of n2 has expired"
+must health_says 1 'WARNING: n2 has not joined, and its invitation has expired'
+must has_metric 1 'unfinished{change="joining"} 1'
 must node_stop 1
 node_start 1 --secret "$CLUSTER_DIR/deleted"
 

@@ -82,11 +82,14 @@ node_start 4
 await_members 4 "n1=voter n4=voter"
 must test "$(status_of 4 snapshots-installed)" -ge 1
 
-note "a restored cluster needs a secret; after member add, that lets a node in"
+note "a restored cluster needs a secret; a reload changes it; after member add, it lets a node in"
 rm -r "${DATA[2]}" "${DATA[3]}"
 PEERS=n2=${ADDR[2]}
 is_refused 2 "not encrypted" --restore "$CLUSTER_DIR/backup"
-node_start 2 --restore "$CLUSTER_DIR/backup" --secret "$CLUSTER_DIR/other"
+must cp -p "$SECRET" "$CLUSTER_DIR/changed"
+node_start 2 --restore "$CLUSTER_DIR/backup" --secret "$CLUSTER_DIR/changed" --supervise
+must cp "$CLUSTER_DIR/other" "$CLUSTER_DIR/changed"
+must ctl 2 upgrade >/dev/null
 must ctl 2 member add n3 "${ADDR[3]}" >/dev/null
 JOIN[3]=${ADDR[2]}
 is_refused 3 "no valid invitation" --secret "$SECRET"

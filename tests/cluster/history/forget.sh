@@ -99,6 +99,8 @@ node_start "$away"
 note "an open file is named, and erased after its close"
 wait "$waiter" || fail "forget --wait of an open file"
 must cmp "/proc/$holder/fd/3" "$CLUSTER_DIR/open.whole"
+must wait_for 30 health_says "$l" 'WARNING: forgotten files are not erased.*in use (1)'
+must has_metric "$l" 'unfinished{change="erasure"} 1'
 kill "$holder"
 wait "$holder"
 for name in open "${secrets[@]}"; do
@@ -114,6 +116,7 @@ answers 0 'n1: erased?n2: erased?n3: erased?n4: erased' \
 must_lack last "${DATA[@]}"
 for n in 1 2 3 4; do
 	must has kept "${DATA[n]}"
+	must has_metric "$n" 'unfinished{change="erasure"} 0'
 done
 [ -n "${LONG:-}" ] || exit 0
 

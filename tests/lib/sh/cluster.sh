@@ -188,6 +188,8 @@ node_is_gone() {
 	[ -z "${PID[$1]:-}" ] || ! kill -0 "${PID[$1]}" 2>/dev/null
 }
 node_answers() { [ -n "$(status_of "$1" role)" ]; }
+health_says() { ctl "$1" health | grep -q "$2"; } # N TEXT
+has_metric() { ctl "$1" metrics | grep -qxF "raftfs_$2"; } # N LINE
 
 # The value of the line "key: value" in the status file; empty if there is none.
 status_of() { # N KEY

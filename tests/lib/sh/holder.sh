@@ -65,7 +65,6 @@ holder_signal() { # N SIGNAL
 	wait_for 10 has_exited "$pid" || fail "the holder of n$1 survives SIG$2"
 }
 
-health_says() { ctl "$1" health | grep -q "$2"; } # N TEXT
 holder_is_claimed() { ctl "$1" health >/dev/null; } # N: there is no warning
 
 fails_with() { # TEXT COMMAND...: and in time

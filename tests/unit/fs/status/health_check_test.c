@@ -182,6 +182,44 @@ static void a_member_that_is_down_is_a_warning(void **state)
 				"come yet: n3; tolerates");
 }
 
+static void a_member_that_joins_is_a_problem_once_it_cannot(void **state)
+{
+	struct node_member *n3 = &status.node.members[2];
+
+	(void)state;
+	n3->standing = WIRE_LEARNER;
+	n3->becomes = "learner";
+	THEN_IT_SAYS(HEALTH_OK, "all there; tolerates");
+	n3->becomes = "voter";
+	THEN_IT_SAYS(HEALTH_OK, "; catching up to become a voter: n3;");
+	n3->standing = WIRE_INVITED;
+	n3->is_invitation_expired = true;
+	THEN_IT_SAYS(HEALTH_WARNING,
+		     "n3 has not joined, and its invitation has expired");
+}
+
+static void an_erasure_is_a_problem_once_it_needs_a_person(void **state)
+{
+	(void)state;
+	status.erasure.has_damaged = true;
+	THEN_IT_SAYS(HEALTH_OK, "may be left until \"damaged\" is removed");
+	status.erasure.is_due = true;
+	THEN_IT_SAYS(HEALTH_OK, "; forgotten content is not erased yet;");
+	status.erasure.in_use_count = 2;
+	THEN_IT_SAYS(HEALTH_WARNING, "while they are in use (2): close them");
+	status.erasure.has_failed = true;
+	THEN_IT_SAYS(HEALTH_WARNING, "cannot rewrite its database");
+}
+
+static void a_refused_lease_is_noted_with_its_reason(void **state)
+{
+	(void)state;
+	status.node.raft.read_lease_refusal = RAFT_REFUSAL_DELAY;
+	THEN_IT_SAYS(HEALTH_OK, "no read lease: it has delayed");
+	status.node.raft.read_lease_refusal = RAFT_REFUSAL_BEHIND;
+	THEN_IT_SAYS(HEALTH_OK, "no read lease: changes come faster");
+}
+
 /* No cluster exists yet that could replace a node. */
 static void before_the_founding_nodes_are_to_be_started(void **state)
 {
@@ -411,6 +449,9 @@ int main(void)
 		HEALTH_TEST(an_unfinished_upgrade_is_named),
 		HEALTH_TEST(a_lost_quorum_is_critical_and_comes_first),
 		HEALTH_TEST(a_member_that_is_down_is_a_warning),
+		HEALTH_TEST(a_member_that_joins_is_a_problem_once_it_cannot),
+		HEALTH_TEST(an_erasure_is_a_problem_once_it_needs_a_person),
+		HEALTH_TEST(a_refused_lease_is_noted_with_its_reason),
 		HEALTH_TEST(before_the_founding_nodes_are_to_be_started),
 		HEALTH_TEST(
 			a_node_left_behind_by_a_recovery_is_told_to_join_it),

@@ -154,6 +154,7 @@ static void a_pass_that_fails_stops_copies_and_survives_a_restart(void **state)
 {
 	struct kv_fixture *fixture = *state;
 	const atomic_bool is_canceled = false;
+	static struct kv_status status;
 	struct buffer text = {0};
 	uint64_t index;
 
@@ -162,6 +163,8 @@ static void a_pass_that_fails_stops_copies_and_survives_a_restart(void **state)
 	index = commit(fixture, "forget");
 	commit(fixture, "free");
 	await_phase(fixture, index, KV_ERASURE_NO_SPACE);
+	kv_status(fixture->kv, &status);
+	assert_true(status.erasure.is_due && status.erasure.has_failed);
 	assert_false(may_snapshot(fixture, index));
 	assert_int_equal(eraser_await_backup(fixture->kv, &is_canceled, &text),
 			 STATUS_NO_SPACE);
