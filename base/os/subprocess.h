@@ -2,8 +2,8 @@
 /* subprocess.h - small processes that the daemon forks to work beside it.
  *
  * A subprocess shares only a socket with the daemon, and blocks all signals
- * that can be blocked. Start subprocesses while no thread but the log's
- * runs. */
+ * that can be blocked. If other threads than the log's run at its start, its task
+ * must use only the C library: locks of this program may be held for ever. */
 #ifndef BASE_OS_SUBPROCESS_H
 #define BASE_OS_SUBPROCESS_H
 

@@ -130,7 +130,9 @@ int mount_prepare(const struct mount_config *config, struct buffer *problem)
 		rc = STATUS_INVALID;
 	}
 	buffer_deinit(&messages);
-	return rc == 0 ? mount_point_prepare(config->mountpoint, problem) : rc;
+	return rc == 0 ? mount_point_prepare(config->mountpoint,
+					     config->timeout_ms, problem)
+		       : rc;
 }
 
 /* Create the session and mount it. problem: one line, from libfuse or errno. */

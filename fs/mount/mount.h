@@ -47,7 +47,8 @@ struct mount;
  * this user and the mount point. A dead mount of an earlier run is removed;
  * nothing else is changed. kv is not needed yet. STATUS_NOT_FOUND;
  * STATUS_INVALID: not a directory, or an unknown option; STATUS_BUSY: a running
- * raftfs is mounted there; STATUS_DENIED; STATUS_IO. problem: one line. */
+ * raftfs is mounted there; STATUS_TIMED_OUT: it does not answer;
+ * STATUS_DENIED; STATUS_IO. problem: one line. */
 MUST_USE int mount_prepare(const struct mount_config *config,
 			   struct buffer *problem);
 /* Mount. The tree is visible on return. Errors as for mount_prepare(). */

@@ -354,14 +354,15 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 	if (s->takeover_state != NULL) {
 		resume.resume_point =
 			&takeover_state_head(s->takeover_state)->resume_point;
-		invalidate_process_start();
 		shutdown_set_signal_flag(&takeover_state_head(s->takeover_state)
 						  ->is_told_to_end);
 	}
-	if (s->takeover_state != NULL && s->is_wanted && !has_guard &&
-	    !s->options->keeps_mount) {
-		s->takeover_timer = takeover_timer_start(
-			s->takeover_state, s->options->timeout_ms);
+	if (!s->options->no_mount) {
+		invalidate_process_start(s->options->mountpoint);
+		s->takeover_timer =
+			takeover_timer_start(s->options->mountpoint,
+					     s->takeover_state,
+					     s->options->timeout_ms);
 	}
 	if (s->uses_holder) {
 		holder_link_start(s->link);
@@ -406,10 +407,13 @@ void fd_store_announce(struct fd_store *s)
 
 void fd_store_put(struct fd_store *s, int device)
 {
+	bool systemd_holds = s->is_wanted && s->reexec->guard < 0 &&
+			     !s->options->keeps_mount;
+
 	s->device = device;
 	if (s->takeover_state != NULL) {
-		takeover_timer_arm(s->takeover_timer, s->takeover_state,
-				   device);
+		takeover_timer_arm(systemd_holds ? s->takeover_timer : 0,
+				   s->takeover_state, device);
 		record_config(s);
 		store_config_copy(s);
 		takeover_state_head(s->takeover_state)->unserved_ms = 0;
@@ -450,7 +454,9 @@ void fd_store_end(struct fd_store *s)
 		remove_config_copy(); /* a start that has failed is no crash */
 	}
 	holder_link_close(s->link);
-	invalidate_process_stop();
+	if (invalidate_process_stop()) {
+		takeover_timer_stop(s->takeover_timer);
+	}
 	shutdown_set_signal_flag(NULL);
 	if (s->takeover_state != NULL) {
 		takeover_state_close(s->takeover_state);

@@ -8,6 +8,7 @@
 
 #include "base/os/descriptors.h"
 #include "base/os/subprocess.h"
+#include "fs/mount/mountpoint/fuse_connection.h"
 #include "fs/mount/takeover/absence.h"
 #include "fs/mount/takeover/takeover.h"
 
@@ -16,7 +17,11 @@ enum {
 	 * --timeout. Allow it this much longer. */
 	GRACE_MS = 500,
 	POLL_MS = 20,
+	WAITERS_POLL_MS = 200,
 };
+
+/* Messages without a device. One with a device is a generation. */
+enum { CANCEL, STOP };
 
 /* A successor counts its time from its own start, so it moves the deadline. A hard
  * mount waits longer only for a successor that has started, because a deadlock with
@@ -45,6 +50,7 @@ static void await_successor(const struct takeover_state *state, int device,
 }
 
 struct task {
+	const char *mountpoint;
 	const struct takeover_state *takeover_state;
 	uint32_t timeout_ms;
 };
@@ -52,25 +58,35 @@ struct task {
 static void run(int socket, const void *context)
 {
 	const struct task *task = context;
-	struct descriptors device;
-	uint32_t generation;
-	char cancellation;
+	struct descriptors device = {0}, next;
+	uint32_t message = CANCEL;
 
-	if (descriptors_receive(socket, &generation, sizeof generation,
-				&device) <= 0 ||
-	    device.count != 1) {
-		return;
+	(void)setsid(); /* to survive a SIGKILL for the daemon's process group */
+	while (descriptors_receive(socket, &message, sizeof message, &next) >
+	       0) {
+		descriptors_close(&device);
+		device = next;
+		if (device.count == 0 && message == STOP) {
+			return;
+		}
+		if (device.count == 0) {
+			(void)send(socket, "", 1, MSG_NOSIGNAL);
+		}
 	}
-	if (recv(socket, &cancellation, 1, 0) <= 0) {
-		await_successor(task->takeover_state, device.at[0], generation,
+	if (device.count == 1) {
+		await_successor(task->takeover_state, device.at[0], message,
 				task->timeout_ms);
 	}
 	descriptors_close(&device);
+	do {
+		(void)poll(NULL, 0, WAITERS_POLL_MS);
+	} while (fuse_connection_abort_abandoned(task->mountpoint));
 }
 
-int takeover_timer_start(struct takeover_state *state, uint32_t timeout_ms)
+int takeover_timer_start(const char *mountpoint, struct takeover_state *state,
+			 uint32_t timeout_ms)
 {
-	const struct task task = {state, timeout_ms};
+	const struct task task = {mountpoint, state, timeout_ms};
 	int socket = subprocess_start_detached(
 		&(struct subprocess_task){"raftfs-sentry", run, &task});
 
@@ -89,11 +105,20 @@ void takeover_timer_arm(int socket, struct takeover_state *state, int device)
 	}
 }
 
+static void tell(int socket, uint32_t message)
+{
+	if (socket != 0 &&
+	    send(socket, &message, sizeof message, MSG_NOSIGNAL) > 0) {
+		(void)TEMP_FAILURE_RETRY(recv(socket, &message, 1, 0));
+	}
+}
+
 void takeover_timer_cancel(int socket)
 {
-	char byte = 0;
+	tell(socket, CANCEL);
+}
 
-	if (socket != 0 && send(socket, &byte, 1, MSG_NOSIGNAL) == 1) {
-		(void)TEMP_FAILURE_RETRY(recv(socket, &byte, 1, 0));
-	}
+void takeover_timer_stop(int socket)
+{
+	tell(socket, STOP);
 }

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "fs/mount/cache/invalidate_process.h"
 #include "fs/mount/cache/mapped_files.h"
+#include "fs/mount/mountpoint/fuse_connection.h"
 
 static_assert((int)INVALIDATE_THREADS == (int)INVALIDATE_PROCESSES,
 	      "each has its own");
@@ -25,16 +26,20 @@ void invalidate_inode(struct mount *m, uint64_t ino, uint64_t version)
 {
 	struct fs_attr attr;
 	uint64_t index = kv_applied(m->kv);
+	uint32_t connection = fuse_connection_of(&m->watch.mount);
 	uint64_t fills;
 
 	if (handles_dropping(&m->handles, ino, &fills)) {
-		check(m, ino, invalidate_process_drop(mount_device(m), ino));
+		check(m, ino,
+		      invalidate_process_drop(mount_device(m), connection,
+					      ino));
 	}
 	if (fs_getattr(kv_newest(m->kv), ino, &attr) == 0 &&
 	    S_ISREG(attr.mode) &&
 	    kernel_inodes_begin_growth(&m->inodes, ino, attr.size)) {
 		check(m, ino,
-		      invalidate_process_grow(mount_device(m), ino, attr.size));
+		      invalidate_process_grow(mount_device(m), connection, ino,
+					      attr.size));
 		kernel_inodes_end_growth(&m->inodes, ino);
 	}
 	mapped_files_dropped(m, ino, index > version ? index : version);

@@ -3,22 +3,30 @@
 
 #include <errno.h>
 #include <linux/fuse.h>
+#include <poll.h>
+#include <pthread.h>
 #include <stdatomic.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "base/os/descriptors.h"
 #include "base/os/subprocess.h"
+#include "fs/mount/mountpoint/fuse_connection.h"
 
 struct order {
 	uint64_t ino;
 	uint64_t size; /* 0: drop all pages */
+	uint32_t connection;
 };
 
 static struct subprocess processes[INVALIDATE_PROCESSES];
+static struct subprocess_task task;
+static pthread_mutex_t replacing = PTHREAD_MUTEX_INITIALIZER;
 static size_t process_count;
 static atomic_bool is_abandoned;
 
@@ -67,46 +75,77 @@ static int carry_out(int device, struct order order)
 
 /* --- The processes -------------------------------------------------------- */
 
-/* The device comes with each order, so an idle process keeps no mount alive. */
-static void run(int socket, const void *unused)
+/* The device comes with each order, so an idle process keeps no mount alive. No wait
+ * begins after the daemon's exit, because the sentry would miss it. */
+static void run(int socket, const void *mountpoint)
 {
+	struct pollfd closed = {.fd = socket};
 	struct descriptors device;
 	struct order order;
+	int set = epoll_create1(0);
 
-	(void)unused;
 	while (descriptors_receive(socket, &order, sizeof order, &device) > 0 &&
 	       device.count == 1) {
-		int rc = carry_out(device.at[0], order);
+		int rc;
 
+		fuse_connection_clone(device.at[0], order.connection,
+				      mountpoint);
+		rc = poll(&closed, 1, 0) > 0 ? -ENOTCONN
+					     : carry_out(device.at[0], order);
 		descriptors_close(&device);
 		(void)send(socket, &rc, sizeof rc, MSG_NOSIGNAL);
+		close(set);
+		set = epoll_create1(0);
 	}
 }
 
-void invalidate_process_start(void)
+void invalidate_process_start(const char *mountpoint)
 {
+	task = (struct subprocess_task){FUSE_CONNECTION_WAITER, run,
+					mountpoint};
 	while (process_count < INVALIDATE_PROCESSES) {
-		processes[process_count++] = subprocess_start(
-			&(struct subprocess_task){"raftfs-pages", run, NULL});
+		processes[process_count++] = subprocess_start(&task);
 	}
 }
 
-void invalidate_process_stop(void)
+bool invalidate_process_stop(void)
 {
 	while (process_count > 0 && !is_abandoned) {
 		subprocess_stop(&processes[--process_count]);
 	}
+	return !is_abandoned;
 }
 
 void invalidate_process_abandon(void)
 {
+	pthread_mutex_lock(&replacing);
 	is_abandoned = true;
 	for (size_t i = 0; i < process_count; i++) {
 		(void)shutdown(processes[i].socket, SHUT_RDWR);
 	}
+	pthread_mutex_unlock(&replacing);
 }
 
-/* A thread without a living process does the work itself. */
+static void replace(struct subprocess *process)
+{
+	pthread_mutex_lock(&replacing);
+	if (!is_abandoned) {
+		log_warn("%s does not run: starting it again", task.title);
+		subprocess_stop(process);
+		*process = subprocess_start(&task);
+	}
+	pthread_mutex_unlock(&replacing);
+}
+
+static bool ask(const struct subprocess *process, int device,
+		struct order order, int *rc)
+{
+	return descriptors_send(process->socket, bytes_of(&order, sizeof order),
+				&(struct descriptors){1, {device}}) &&
+	       recv(process->socket, rc, sizeof *rc, 0) > 0;
+}
+
+/* A thread that cannot get a process does the work itself. */
 static int send_order(int device, struct order order)
 {
 	static atomic_size_t thread_count;
@@ -116,22 +155,25 @@ static int send_order(int device, struct order order)
 	if (own == SIZE_MAX) {
 		own = thread_count++;
 	}
-	if (own < process_count &&
-	    descriptors_send(processes[own].socket,
-			     bytes_of(&order, sizeof order),
-			     &(struct descriptors){1, {device}}) &&
-	    recv(processes[own].socket, &rc, sizeof rc, 0) > 0) {
-		return rc;
+	if (own < process_count) {
+		if (ask(&processes[own], device, order, &rc)) {
+			return rc;
+		}
+		replace(&processes[own]);
+		if (ask(&processes[own], device, order, &rc)) {
+			return rc;
+		}
 	}
 	return is_abandoned ? -ENOTCONN : carry_out(device, order);
 }
 
-int invalidate_process_drop(int device, uint64_t ino)
+int invalidate_process_drop(int device, uint32_t connection, uint64_t ino)
 {
-	return send_order(device, (struct order){.ino = ino});
+	return send_order(device, (struct order){ino, 0, connection});
 }
 
-int invalidate_process_grow(int device, uint64_t ino, uint64_t size)
+int invalidate_process_grow(int device, uint32_t connection, uint64_t ino,
+			    uint64_t size)
 {
-	return send_order(device, (struct order){ino, size});
+	return send_order(device, (struct order){ino, size, connection});
 }

@@ -5,27 +5,31 @@
  * A page stays locked until its READ is answered, and not even SIGKILL ends the
  * wait for it. A daemon that was killed in such a wait would never exit. It
  * would keep its data directory from the next daemon, which alone can answer
- * the READ. So if the mount is to outlive its daemon, each invalidation thread
- * has a subprocess that waits in its place. That subprocess exits with the
- * daemon, or as soon after it as its wait is over. */
+ * the READ. So each invalidation thread has a subprocess that waits in its place.
+ * That subprocess exits with the daemon, or as soon after it as its wait is over
+ * (fuse_connection.h). One that was killed is replaced when it is next needed. */
 #ifndef FS_MOUNT_CACHE_INVALIDATE_PROCESS_H
 #define FS_MOUNT_CACHE_INVALIDATE_PROCESS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum { INVALIDATE_PROCESSES = 2 };
 
-/* Start the processes. Call it once, before any thread is started. */
-void invalidate_process_start(void);
-void invalidate_process_stop(void); /* if they were started */
+/* Start the processes. Call it once, before any thread is started. The path is
+ * lent until they are stopped. */
+void invalidate_process_start(const char *mountpoint);
+/* Stop them if they were started. False: they were abandoned instead. */
+bool invalidate_process_stop(void);
 /* The mount belongs to the next daemon. Calls in progress, and later ones, return
  * -ENOTCONN. Nobody waits for the processes, which exit by themselves. */
 void invalidate_process_abandon(void);
 
 /* Both block, and return 0 or a negative errno. device: /dev/fuse. At most
  * INVALIDATE_PROCESSES threads ever call them. */
-int invalidate_process_drop(int device, uint64_t ino);
+int invalidate_process_drop(int device, uint32_t connection, uint64_t ino);
 /* Raise the size that the kernel caches. */
-int invalidate_process_grow(int device, uint64_t ino, uint64_t size);
+int invalidate_process_grow(int device, uint32_t connection, uint64_t ino,
+			    uint64_t size);
 
 #endif

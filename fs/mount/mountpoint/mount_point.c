@@ -6,9 +6,13 @@
  * fails with ENOTCONN. Only such a mount is removed, and only if
  * its type is fuse.raftfs. */
 #include <errno.h>
+#include <poll.h>
+#include <signal.h>
 #include <spawn.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/wait.h>
@@ -17,9 +21,14 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/os/mount_table.h"
+#include "base/os/subprocess.h"
 #include "base/status.h"
 #include "fs/mount/mount.h"
+#include "fs/mount/mountpoint/fuse_connection.h"
 #include "fs/mount/mountpoint/mount_point.h"
+
+enum { POLL_MS = 200, GRACE_MS = 3000 };
+enum verdict { NOT_DEAD, DEAD, SILENT };
 
 static bool is_own_mount(const char *mountpoint)
 {
@@ -29,12 +38,57 @@ static bool is_own_mount(const char *mountpoint)
 }
 
 /* stat(2) would not do, because the kernel may answer it from its cache. */
-bool mount_point_is_dead(const char *mountpoint)
+static bool is_disconnected(const char *mountpoint)
 {
 	struct statvfs unused;
 
-	return is_own_mount(mountpoint) && statvfs(mountpoint, &unused) != 0 &&
+	return statvfs(mountpoint, &unused) != 0 &&
 	       (errno == ENOTCONN || errno == ECONNABORTED);
+}
+
+static void probe(int socket, const void *mountpoint)
+{
+	bool is_dead;
+
+	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+	is_dead = is_disconnected(mountpoint);
+	(void)send(socket, &is_dead, sizeof is_dead, MSG_NOSIGNAL);
+}
+
+/* A child makes the request, because only SIGKILL ends the wait for it. The
+ * connection may become abandoned meanwhile, while killed processes exit. */
+static enum verdict examine(const char *mountpoint, uint64_t until_ms)
+{
+	struct pollfd answer = {.events = POLLIN};
+	struct subprocess child;
+	bool is_dead;
+
+	(void)fuse_connection_abort_abandoned(mountpoint);
+	if (!is_own_mount(mountpoint)) {
+		return NOT_DEAD;
+	}
+	child = subprocess_start(
+		&(struct subprocess_task){"raftfs-probe", probe, mountpoint});
+	answer.fd = child.socket;
+	while (child.pid > 0 && poll(&answer, 1, POLL_MS) <= 0) {
+		if (clock_ms() >= until_ms) {
+			(void)kill(child.pid,
+				   SIGKILL); /* it may exit much later */
+			close(child.socket);
+			return SILENT;
+		}
+		(void)fuse_connection_abort_abandoned(mountpoint);
+	}
+	if (recv(child.socket, &is_dead, sizeof is_dead, 0) <= 0) {
+		is_dead = is_disconnected(mountpoint);
+	}
+	subprocess_stop(&child);
+	return is_dead ? DEAD : NOT_DEAD;
+}
+
+bool mount_point_is_dead(const char *mountpoint)
+{
+	return examine(mountpoint, UINT64_MAX) == DEAD;
 }
 
 int mount_point_detach(const char *mountpoint)
@@ -114,15 +168,26 @@ static int refuse_user(const char *mountpoint, struct buffer *problem)
 	return STATUS_DENIED;
 }
 
-int mount_point_prepare(const char *mountpoint, struct buffer *problem)
+int mount_point_prepare(const char *mountpoint, uint32_t timeout_ms,
+			struct buffer *problem)
 {
+	enum verdict verdict;
 	struct stat st;
 	int rc = refuse_device(problem);
 
 	if (rc != 0) {
 		return rc;
 	}
-	if (mount_point_is_dead(mountpoint)) {
+	verdict = examine(mountpoint, clock_ms() + timeout_ms + GRACE_MS);
+	if (verdict == SILENT) {
+		buffer_printf(
+			problem,
+			"the mount at %s does not answer; if no daemon is "
+			"left for it, run as root: umount -f -c %s",
+			mountpoint, mountpoint);
+		return STATUS_TIMED_OUT;
+	}
+	if (verdict == DEAD) {
 		/* With auto_unmount, another process may be faster. */
 		if (mount_point_detach(mountpoint) != 0 &&
 		    is_own_mount(mountpoint)) {

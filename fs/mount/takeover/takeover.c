@@ -2,12 +2,9 @@
 #include "fs/mount/takeover/takeover.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <linux/fuse.h>
-#include <linux/mount.h>
 #include <poll.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -16,6 +13,7 @@
 #include "fs/mount/fence/handle_fence.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/ioctl/registered_file.h"
+#include "fs/mount/mountpoint/fuse_connection.h"
 #include "fs/mount/ops/truncate_order.h"
 #include "fs/mount/takeover/kernel_request.h"
 #include "fs/mount/takeover/repair_wait.h"
@@ -81,34 +79,12 @@ bool takeover_is_unmounted(const struct takeover_state *state)
 	return is;
 }
 
-/* Return the directory with the controls of FUSE. A container may have none
- * mounted, so root makes a mount that is attached nowhere. */
-static int open_controls(void)
-{
-	int context = (int)syscall(SYS_fsopen, "fusectl", FSOPEN_CLOEXEC);
-	int directory = -1;
-
-	if (context >= 0) {
-		(void)syscall(SYS_fsconfig, context, FSCONFIG_CMD_CREATE, NULL,
-			      NULL, 0);
-		directory =
-			(int)syscall(SYS_fsmount, context, FSMOUNT_CLOEXEC, 0);
-		close(context);
-	}
-	return directory >= 0
-		       ? directory
-		       : open("/sys/fs/fuse/connections", O_PATH | O_CLOEXEC);
-}
-
 /* The dead mount stays, or programs would write into the directory below it.
  * While the device is connected, no other mount has its number. */
 void takeover_abort(const struct takeover_state *state, int device)
 {
-	char *name = mem_printf("./%s/abort",
-				takeover_state_head(state)->mount.device +
-					strlen("0:"));
-	int directory = open_controls();
-	int fd = openat(directory, name, O_WRONLY | O_CLOEXEC);
+	int fd = fuse_connection_open_abort(
+		fuse_connection_of(&takeover_state_head(state)->mount));
 
 	if (is_connected(device) && (fd < 0 || write(fd, "1", 1) != 1)) {
 		log_warn("cannot abort the mount; if calls hang, run: umount "
@@ -118,10 +94,6 @@ void takeover_abort(const struct takeover_state *state, int device)
 	if (fd >= 0) {
 		close(fd);
 	}
-	if (directory >= 0) {
-		close(directory);
-	}
-	mem_free(name);
 }
 
 void takeover_list_saved_results(const struct takeover_state *state,

@@ -29,11 +29,7 @@ cluster_state "processes $HOME/"
 must chmod 755 "$CLUSTER_DIR"
 must install -d -o 65534 "$HOME" "$XDG_RUNTIME_DIR" "${MNT[1]}"
 must install "$RAFTFS" "$BUILD/tests/tools/puppet" "$HOME"
-must mkdir "$CLUSTER_DIR/dev"
-must mount -t tmpfs dev "$CLUSTER_DIR/dev"
-must mknod -m 666 "$CLUSTER_DIR/dev/fuse" c 10 229
-must mount --bind "$CLUSTER_DIR/dev/fuse" /dev/fuse
-must umount "$CLUSTER_DIR/dev"
+open_fuse_to_all
 
 start
 SOCKET[1]=$(find "$XDG_RUNTIME_DIR" -type s)

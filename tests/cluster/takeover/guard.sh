@@ -258,7 +258,7 @@ auto_unmount_has_no_guard() {
 # A daemon may close /dev/fuse a while after its other descriptors. Here the
 # frozen guard keeps it open until something probes the mount.
 is_probed() {
-	ps -C raftfs-unmount,fusermount3 -o wchan:40= | grep -qE 'request_wait|fuse'
+	ps -C raftfs-probe,fusermount3 -o wchan:40= | grep -qE 'request_wait|fuse'
 }
 auto_unmount_waits_for_the_device() { # also after an upgrade
 	start -o auto_unmount

@@ -28,6 +28,13 @@ enter_mount_namespace() { # SCRIPT
 		umount --lazy --no-canonicalize "$place"
 	done < <(awk '$3 == "fuse.raftfs" { print $2 }' /proc/mounts)
 }
+open_fuse_to_all() { # in that namespace
+	must mkdir "$CLUSTER_DIR/dev"
+	must mount -t tmpfs dev "$CLUSTER_DIR/dev"
+	must mknod -m 666 "$CLUSTER_DIR/dev/fuse" c 10 229
+	must mount --bind "$CLUSTER_DIR/dev/fuse" /dev/fuse
+	must umount "$CLUSTER_DIR/dev"
+}
 
 holder_begin() {
 	local i
