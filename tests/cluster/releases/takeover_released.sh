@@ -5,8 +5,8 @@
 # takeover_released.sh - the current program takes over live mounts of the last
 # release, at `raftfsctl upgrade` or after a crash, and works under that release's
 # guard. Programs keep all that the release's own takeover.py tests, and running
-# watches miss nothing. Until the level rises a node can go back; to 0.2.0, if need
-# be, by a stop and a start. The long half adds other roles, and upgrades under load.
+# watches miss nothing. Until the level rises a node can go back; to 0.2.0 only
+# by a stop and a start. The long half adds other roles, and upgrades under load.
 #
 # RELEASE names another release, from 0.2.0 on.
 set -u
@@ -121,8 +121,11 @@ survives() { # WAY N
 
 go_back() { # N
 	survives going_back "$1"
-	[ "$RELEASE" = 0.2.0 ] || must runs "$1" "$old/raftfs"
-	runs "$1" "$old/raftfs" || echo "n$1 needs a stop and a start"
+	if [ "$RELEASE" = 0.2.0 ]; then
+		must runs "$1" "$BUILT"
+	else
+		must runs "$1" "$old/raftfs"
+	fi
 	restart "$1" "$old/raftfs"
 	trees_are_equal || fail "the trees differ"
 }
