@@ -365,6 +365,9 @@ static int open_mount(struct daemon *d, struct buffer *problem)
 	if (rc != 0) {
 		return rc;
 	}
+	if (mount_facts_have_request_timeout(config.takeover_state)) {
+		mount_health_warn(MOUNT_HEALTH_REQUEST_TIMEOUT);
+	}
 	covered_report_start(o->mountpoint, covered);
 	d->upgrade.mount = d->mount;
 	hard_mount_attach(d->mount);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/status/mount_health.h"
 
+#include <poll.h>
 #include <stdatomic.h>
 
 #include "base/log.h"
@@ -33,9 +34,26 @@ static const struct {
 		 "run the holder and the node in the PID namespace of the "
 		 "host, "
 		 "and mount again"},
+	[MOUNT_HEALTH_NO_SENTRY] =
+		{HEALTH_WARNING, "mount",
+		 "raftfs-sentry does not run, so calls in the mount may hang "
+		 "after a crash",
+		 "run raftfsctl upgrade, or restart raftfs when convenient"},
+	[MOUNT_HEALTH_NO_UNMOUNTER] =
+		{HEALTH_WARNING, "mount",
+		 "raftfs-unmount does not run, so auto_unmount has no effect",
+		 "restart raftfs when convenient"},
+	[MOUNT_HEALTH_REQUEST_TIMEOUT] =
+		{HEALTH_WARNING, "mount",
+		 "the kernel aborts the whole mount if one call waits too "
+		 "long, such as for a lock or a quorum",
+		 "set fs.fuse.default_request_timeout and "
+		 "fs.fuse.max_request_timeout to 0, unmount, and start raftfs "
+		 "again"},
 };
 
 static atomic_bool present[MOUNT_HEALTH_PROBLEMS];
+static atomic_int sockets[MOUNT_HEALTH_PROBLEMS];
 static atomic_bool kept;
 
 void mount_health_set_kept(bool is_kept)
@@ -50,7 +68,17 @@ bool mount_health_is_kept(void)
 
 bool mount_health_has(enum mount_health_problem problem)
 {
-	return present[problem];
+	struct pollfd closed = {.fd = sockets[problem]};
+
+	return present[problem] || (closed.fd > 0 && poll(&closed, 1, 0) > 0);
+}
+
+void mount_health_watch(enum mount_health_problem problem, int socket)
+{
+	sockets[problem] = socket;
+	if (socket <= 0) {
+		mount_health_warn(problem);
+	}
 }
 
 void mount_health_set(enum mount_health_problem problem, bool is_present)
@@ -66,8 +94,8 @@ void mount_health_warn(enum mount_health_problem problem)
 
 void mount_health_report(struct health *h)
 {
-	for (size_t i = 0; i < MOUNT_HEALTH_PROBLEMS; i++) {
-		if (present[i]) {
+	for (enum mount_health_problem i = 0; i < MOUNT_HEALTH_PROBLEMS; i++) {
+		if (mount_health_has(i)) {
 			health_add(h, problems[i].severity, problems[i].about,
 				   problems[i].action,
 				   mem_strdup(problems[i].what));

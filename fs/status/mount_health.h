@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* mount_health.h - the problems of a mount that a holder keeps, for `health`
- * (fs/daemon/holder/holder.h). Any thread. */
+/* mount_health.h - the problems of the mount and of the processes that look after it,
+ * for `health`. Any thread. */
 #ifndef FS_STATUS_MOUNT_HEALTH_H
 #define FS_STATUS_MOUNT_HEALTH_H
 
@@ -11,12 +11,18 @@ enum mount_health_problem {
 	MOUNT_HEALTH_NO_HOLDER,
 	MOUNT_HEALTH_OTHER_OPTIONS,
 	MOUNT_HEALTH_OTHER_PIDS,
+	MOUNT_HEALTH_NO_SENTRY,
+	MOUNT_HEALTH_NO_UNMOUNTER,
+	MOUNT_HEALTH_REQUEST_TIMEOUT,
 	MOUNT_HEALTH_PROBLEMS,
 };
 
 void mount_health_set(enum mount_health_problem problem, bool is_present);
 /* The same as setting it, and log a warning. */
 void mount_health_warn(enum mount_health_problem problem);
+/* The problem is present when the other end of this socket is closed, or if the socket
+ * is not above 0. The socket must stay open. */
+void mount_health_watch(enum mount_health_problem problem, int socket);
 bool mount_health_has(enum mount_health_problem problem);
 /* Add the problems that are present. */
 void mount_health_report(struct health *h);

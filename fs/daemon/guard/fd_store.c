@@ -26,6 +26,7 @@
 #include "fs/mount/cache/invalidate_process.h"
 #include "fs/mount/takeover/absence.h"
 #include "fs/mount/takeover/takeover.h"
+#include "fs/status/mount_health.h"
 
 enum { ALARM_POLL_MS = 100 };
 
@@ -363,6 +364,7 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 			takeover_timer_start(s->options->mountpoint,
 					     s->takeover_state,
 					     s->options->timeout_ms);
+		mount_health_watch(MOUNT_HEALTH_NO_SENTRY, s->takeover_timer);
 	}
 	if (s->uses_holder) {
 		holder_link_start(s->link);

@@ -141,7 +141,10 @@ static void read_probe(struct holder *h)
 		return;
 	}
 	close_and_clear(&h->probe);
-	if (held_mount_make(&h->mount, h->options, &h->failure) != 0) {
+	/* The probe may have been killed. */
+	h->probe = held_mount_probe(h->options->mountpoint);
+	if (h->probe < 0 &&
+	    held_mount_make(&h->mount, h->options, &h->failure) != 0) {
 		h->is_done = true;
 	}
 	start_answering(h);

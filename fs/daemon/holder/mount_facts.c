@@ -20,6 +20,25 @@ static void describe(const struct options *o, char *text, size_t size)
 		 o->fuse_options != NULL ? o->fuse_options : "defaults");
 }
 
+static bool is_set(const char *sysctl)
+{
+	FILE *file = fopen(sysctl, "re");
+	bool is = file != NULL && fgetc(file) > '0';
+
+	if (file != NULL) {
+		(void)fclose(file);
+	}
+	return is;
+}
+
+bool mount_facts_have_request_timeout(const struct takeover_state *state)
+{
+	return (state != NULL &&
+		takeover_state_head(state)->has_request_timeout) ||
+	       is_set("/proc/sys/fs/fuse/default_request_timeout") ||
+	       is_set("/proc/sys/fs/fuse/max_request_timeout");
+}
+
 void mount_facts_record(struct takeover_state_head *head,
 			const struct options *o)
 {
@@ -27,6 +46,7 @@ void mount_facts_record(struct takeover_state_head *head,
 		 o->mountpoint);
 	describe(o, head->options, sizeof head->options);
 	head->pid_namespace = own_pid_namespace();
+	head->has_request_timeout = mount_facts_have_request_timeout(NULL);
 }
 
 bool mount_facts_have_other_options(const struct takeover_state_head *head,

@@ -4,9 +4,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/log.h"
 #include "base/os/subprocess.h"
 #include "fs/mount/mountpoint/mount_point.h"
+#include "fs/status/mount_health.h"
 
 /* The new session lets this process survive a SIGKILL for the daemon's process
  * group. */
@@ -26,7 +26,6 @@ void auto_unmount_start(const char *mountpoint)
 {
 	const struct subprocess_task task = {"raftfs-unmount", run, mountpoint};
 
-	if (subprocess_start_detached(&task) < 0) {
-		log_warn("auto_unmount has no effect: cannot start a process");
-	}
+	mount_health_watch(MOUNT_HEALTH_NO_UNMOUNTER,
+			   subprocess_start_detached(&task));
 }

@@ -98,13 +98,14 @@ struct takeover_state_head {
 	uint64_t pid_namespace;
 	char options[256];
 	char holder[108]; /* its socket, as the daemon sees it; "": none */
-	/* Only a hard mount sets the fields below. It needs level 6, so no
+	/* Only a hard mount sets the next three fields. It needs level 6, so no
 	 * release that would leave them stale can serve the mount next. */
 	atomic_bool is_hard; /* hard/hard.h */
 	/* The last daemon has ended its session, but its locks may come
 	 * back. */
 	atomic_bool was_stopped;
 	_Atomic uint64_t kept_session; /* kv_keep_sessions() */
+	bool has_request_timeout;      /* mount_facts.h */
 };
 
 struct takeover_state;

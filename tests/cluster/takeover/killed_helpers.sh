@@ -1,0 +1,96 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# killed_helpers.sh - a process that is killed beside the daemon is replaced, or `health`
+# says that it is missing. It also warns if the kernel may abort the mount.
+# tests/cluster/scripts/run_processes.py kills the processes of `raftfsctl run`.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/puppet.sh
+. tests/lib/sh/holder.sh
+. tests/lib/sh/processes.sh
+
+is_healthy() { ctl 1 health >/dev/null; }
+start() { # [OPTION...]: in the background, where a daemon outlives its guard
+	must marked "$RAFTFS" --id n1 --data "${DATA[1]}" --peers "$PEERS" --timeout 30 \
+		--supervise "$@" "${MNT[1]}"
+}
+stop() {
+	must within 20 umount "${MNT[1]}"
+	must wait_for 20 count_is 0 'raftfs.*'
+}
+has_other() { processes "$1" | grep -qvxF "$2"; } # NAME PIDS
+is_replaced() { # NAME [COMMAND...]: the command needs the process
+	local old
+	old=$(processes "$1")
+	kill_all "$1"
+	"${@:2}"
+	must wait_for 20 has_other "$1" "$old"
+}
+
+pages_are_replaced() {
+	start
+	puppet mapper 1 file
+	does mapper write ......, store old
+	is_replaced raftfs-pages does mapper write more
+	puppet_kill mapper
+	must wait_for 10 is_healthy
+	stop
+}
+
+health_names_the_others() {
+	local name
+	start -o auto_unmount
+	for name in sentry unmount guard; do
+		must wait_for 10 is_healthy
+		must wait_for 10 count_is 1 "raftfs-$name"
+		kill_all "raftfs-$name"
+		must wait_for 10 health_says 1 "$name \(does not run\|has ended\)"
+		must touch "${MNT[1]}/file"
+		[ "$name" = guard ] || must ctl 1 upgrade
+	done
+	stop
+}
+
+holder_is_replaced() {
+	start --keep-mount --holder "${SOCKET[1]}"
+	is_replaced raftfs-holder
+	must wait_for 20 is_healthy
+	stop
+}
+
+# A holder has probes while another process has the mount. They wait while that is frozen.
+probe_is_replaced() {
+	node_start 1
+	marked holder_start 1
+	node_freeze 1
+	must wait_for 10 count_is 2 raftfs-probe
+	is_replaced raftfs-probe
+	node_thaw 1
+	must node_stop 1
+	must wait_for 10 node_is_mounted 1
+	stop
+}
+
+request_timeout_is_reported() {
+	local name
+	for name in default max; do
+		must mount -t tmpfs none /proc/sys/fs
+		must mkdir /proc/sys/fs/fuse
+		echo 0 | tee /proc/sys/fs/fuse/{default,max}_request_timeout >/dev/null
+		echo 60 >"/proc/sys/fs/fuse/${name}_request_timeout"
+		start
+		must umount /proc/sys/fs
+		must health_says 1 request_timeout
+		must ctl 1 upgrade # the mount keeps its limit
+		must health_says 1 request_timeout
+		stop
+	done
+}
+
+enter_mount_namespace tests/cluster/takeover/killed_helpers.sh
+cluster_begin 1
+holder_begin
+cluster_state "processes ${DATA[1]}"
+run_parts pages_are_replaced health_names_the_others holder_is_replaced probe_is_replaced \
+	request_timeout_is_reported
