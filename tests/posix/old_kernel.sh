@@ -14,7 +14,7 @@ cd "$(dirname "$0")/../.." || exit 1
 SCRIPTS=(
 	posix/semantics posix/sqlite posix/single_node posix/atomic posix/locks
 	cluster/coherence/{read_methods,databases,overwrites} cluster/inotify/inotify
-	cluster/takeover/{takeover,late} cluster/scripts/run
+	cluster/takeover/{takeover,late,dead_mount} cluster/scripts/run
 	cluster/holder/{stop,holder_restored}
 )
 [ -z "${ONLY:-}" ] || read -ra SCRIPTS <<<"$ONLY"

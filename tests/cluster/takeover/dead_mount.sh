@@ -25,7 +25,7 @@ one_waits() { grep -qs '^State:.D' "/proc/$1/status" "/proc/$2/status"; } # PID 
 # Node N is frozen just before a dirty page of n1 is dropped. So n1 does not read the
 # write-back (1), or cannot commit it (2).
 block_write_back() { # N
-	local pages file=file$((++files))
+	local pages file=$((++files))-shm # Linux 6.1 maps only such files
 	must truncate -s 1M "${MNT[2]}/$file"
 	must chmod 666 "${MNT[2]}/$file"
 	puppet_start mapper 1 "${AS[@]}" "$CLUSTER_DIR/puppet" "$CLUSTER_DIR"
@@ -62,10 +62,10 @@ stop() {
 	must wait_for 20 count_is 0 'raftfs.*'
 }
 
-sentry_ends_the_mount() { # [OPTION...]
-	start "$@"
+sentry_ends_the_mount() { # of a daemon without a guard
+	start
 	block_write_back 1
-	kill_all 'raftfs(-guard|-holder|-pages)?'
+	kill_all 'raftfs(-pages)?'
 	old_ones_exit
 }
 next_start_ends_the_mount() { # [OPTION...]
@@ -78,7 +78,6 @@ next_start_ends_the_mount() { # [OPTION...]
 	stop
 }
 
-without_a_guard() { sentry_ends_the_mount; }
 with_a_guard() { DETACHES=yes next_start_ends_the_mount --supervise; }
 with_a_holder() { next_start_ends_the_mount --supervise --keep-mount --holder "${SOCKET[1]}"; }
 
@@ -125,5 +124,5 @@ must install "$RAFTFS" "$BUILD/tests/tools/puppet" "$CLUSTER_DIR"
 RAFTFS=$CLUSTER_DIR/raftfs files=0
 cluster_state "processes $RAFTFS"
 node_launch 2 --timeout 60
-run_parts without_a_guard with_a_guard with_a_holder kernel_fails_what_was_read \
+run_parts sentry_ends_the_mount with_a_guard with_a_holder kernel_fails_what_was_read \
 	frozen_guard_keeps_the_mount as_a_user

@@ -30,7 +30,7 @@ is_replaced() { # NAME [COMMAND...]: the command needs the process
 
 pages_are_replaced() {
 	start
-	puppet mapper 1 file
+	puppet mapper 1 file-shm # Linux 6.1 maps only such files
 	does mapper write ......, store old
 	is_replaced raftfs-pages does mapper write more
 	puppet_kill mapper
