@@ -358,7 +358,7 @@ static void ready_run(struct work *work)
 {
 	struct request *r = CONTAINER_OF(work, struct request, work);
 
-	if (r->error == ETIMEDOUT && patience_is_unlimited(r)) {
+	if (r->error == ETIMEDOUT && patience_repeats_barrier(r)) {
 		request_pause(r, repeat_barrier);
 	} else {
 		r->next(r, r->error);

@@ -111,6 +111,9 @@ enum call_progress answer_status(struct command_call *call, int status)
 		return answer_refuse(call, errmap_status(status),
 				     "it may still take effect");
 	}
+	if (status == STATUS_NO_QUORUM && !call_has_root(call)) {
+		return blame_quorum(call, EAGAIN, no_state);
+	}
 	return blame_quorum(call, errmap_status(status), status_text(status));
 }
 

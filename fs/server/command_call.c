@@ -57,11 +57,19 @@ static void interrupt_barrier(struct command_call *call)
 	kv_barrier_interrupt(call->kv, call->number);
 }
 
+static enum call_progress end_barrier(struct command_call *call)
+{
+	return call->status == STATUS_NO_QUORUM && call_has_root(call)
+		       ? call_await_leader(call, call->after_barrier)
+		       : call->after_barrier(call);
+}
+
 enum call_progress call_barrier(struct command_call *call, enum kv_reads reads,
 				call_step next)
 {
+	call->after_barrier = next;
 	call->number = kv_barrier(call->kv, reads, on_ready, call);
-	return call_wait(call, next, interrupt_barrier);
+	return call_wait(call, end_barrier, interrupt_barrier);
 }
 
 static void on_applied(void *context, int status, struct bytes result)
@@ -113,6 +121,30 @@ enum call_progress call_propose(struct command_call *call,
 				const struct fs_op *op, call_step next)
 {
 	call->number = call_send_proposal(call, op, on_applied, call);
+	return call_wait(call, next, interrupt_proposal);
+}
+
+static void on_empty_change(void *context, int status, struct bytes result)
+{
+	(void)result;
+	if (status == 0) {
+		on_ready(context, 0, false);
+	} else {
+		call_wake(context);
+	}
+}
+
+/* The state is current when an empty change has been applied. That change is harmless
+ * if it takes effect later. */
+enum call_progress call_await_leader(struct command_call *call, call_step next)
+{
+	static const struct fs_op empty = {.kind = FS_OP_SETATTR,
+					   .ino = FS_ROOT};
+
+	if (clock_ms() >= kv_deadline(call->kv, call->deadline_ms)) {
+		return next(call);
+	}
+	call->number = call_send_proposal(call, &empty, on_empty_change, call);
 	return call_wait(call, next, interrupt_proposal);
 }
 

@@ -40,11 +40,12 @@ typedef enum call_progress (*call_step)(struct command_call *call);
 enum call_barrier {
 	CALL_NO_BARRIER,
 	CALL_USUAL_BARRIER, /* as --reads says */
-	CALL_FRESH_BARRIER, /* as with --reads fresh */
-	/* The same, but a node that has diverged falls back. */
+	/* As with --reads fresh. It falls back only after the wait of a change, or on
+	 * a node that has diverged. */
 	CALL_BACKUP_BARRIER,
-	/* It never yields old data, not even with --reads local. Without a leader
-	 * it waits and fails as a change does. */
+	/* As --reads says, but without a leader it waits and fails as a change does. */
+	CALL_WRITE_BARRIER,
+	/* The same, and it yields no old data with --reads local either. */
 	CALL_CHANGE_BARRIER,
 };
 
@@ -109,6 +110,7 @@ struct command_call {
 
 	/* Set before call_wake(), for the next step. */
 	int status;
+	call_step after_barrier;
 	bool fell_back; /* the barrier found no quorum: newer data may exist */
 	struct fs_result result; /* of call_propose() */
 	struct buffer text;	 /* of call_wake_with_text() */
@@ -126,7 +128,12 @@ void call_wake_with_text(void *call, int status, const char *text);
 
 /* Let other calls run, or the daemon stop, and then continue with `next`. */
 enum call_progress call_yield(struct command_call *call, call_step next);
-/* Continue with `next` after a read barrier, which sets status and fell_back. */
+/* A barrier has found no leader. Wait for one as long as a change would, and
+ * continue with `next`. If the state is current then, status and fell_back are
+ * cleared. */
+enum call_progress call_await_leader(struct command_call *call, call_step next);
+/* Continue with `next` after a read barrier, which sets status and fell_back. If the
+ * node has the tree, it fails for want of a leader only after call_await_leader(). */
 enum call_progress call_barrier(struct command_call *call, enum kv_reads reads,
 				call_step next);
 /* Propose op in the name of the user. `next` finds status and result. */

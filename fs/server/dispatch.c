@@ -8,31 +8,31 @@
 #include "fs/server/commands/table.h"
 #include "fs/server/proposal_set.h"
 
-/* The empty change is harmless if it takes effect later. */
-static enum call_progress on_empty_change(struct command_call *call)
+static bool lacks_leader(const struct command_call *call)
 {
-	if (call->status == STATUS_UNKNOWN) {
-		return answer_status(call, STATUS_TIMED_OUT);
+	return call->fell_back || call->status == STATUS_NO_QUORUM;
+}
+
+static enum call_progress start(struct command_call *call)
+{
+	enum call_barrier barrier = call->command->barrier;
+
+	if ((barrier == CALL_WRITE_BARRIER || barrier == CALL_CHANGE_BARRIER) &&
+	    lacks_leader(call)) {
+		/* Without the tree, the command itself says what it lacks. */
+		call->status = call_has_root(call) ? STATUS_TIMED_OUT : 0;
 	}
 	return call->status != 0 ? answer_status(call, call->status)
 				 : call->command->start(call);
 }
 
-/* A barrier gives up on the leader sooner than a change does. An empty change
- * outlasts an election, and the state is current when it has been applied. */
 static enum call_progress on_barrier(struct command_call *call)
 {
-	static const struct fs_op empty = {.kind = FS_OP_SETATTR,
-					   .ino = FS_ROOT};
-
-	if (call->status != 0) {
-		return answer_status(call, call->status);
-	}
-	if (call->command->barrier == CALL_CHANGE_BARRIER &&
+	if (call->command->barrier != CALL_USUAL_BARRIER &&
 	    (call->fell_back || !call_has_root(call))) {
-		return call_propose(call, &empty, on_empty_change);
+		return call_await_leader(call, start);
 	}
-	return call->command->start(call);
+	return start(call);
 }
 
 static enum kv_reads reads_of(const struct command_call *call)
@@ -46,8 +46,9 @@ static enum kv_reads reads_of(const struct command_call *call)
 	    call->env->config.reads == KV_READS_STRICT) {
 		return KV_READS_STRICT;
 	}
-	return barrier == CALL_USUAL_BARRIER ? call->env->config.reads
-					     : KV_READS_FRESH;
+	return barrier == CALL_USUAL_BARRIER || barrier == CALL_WRITE_BARRIER
+		       ? call->env->config.reads
+		       : KV_READS_FRESH;
 }
 
 static enum call_progress begin(struct command_call *call)

@@ -69,3 +69,11 @@ bool patience_is_unlimited(struct request *r)
 	return hard_is_on(r->mount) && patience_of(r) == 0 &&
 	       !r->hard_wait.is_limited;
 }
+
+bool patience_repeats_barrier(struct request *r)
+{
+	return patience_is_unlimited(r) ||
+	       (patience_of(r) == 0 &&
+		(r->opcode == FUSE_IOCTL ||
+		 soft_callers_has(fuse_req_ctx(r->req)->pid)));
+}

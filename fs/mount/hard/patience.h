@@ -16,5 +16,8 @@ int patience_of(struct request *r);
 int patience_of_lock_call(struct locker_call *call); /* of its request */
 /* Is r on a hard mount, and neither limited nor at the end of its patience? */
 bool patience_is_unlimited(struct request *r);
+/* The barrier of r has found no leader. Should it be repeated? On any mount, ioctls
+ * and soft callers wait for an election as long as a change does. */
+bool patience_repeats_barrier(struct request *r);
 
 #endif

@@ -6,7 +6,7 @@
  * a program sets with an ioctl, the name is there before the first look-up, in every
  * mount, under the holder and after a takeover. A command that such a program starts
  * gets its own name from execve(2). Any program may take one of the names, but that
- * only shortens its own waits.
+ * only changes its own waits.
  *
  * A caller that /proc hides is not recognized. Any thread. */
 #ifndef FS_MOUNT_HARD_SOFT_CALLERS_H

@@ -157,9 +157,6 @@ static enum call_progress start_forget(struct command_call *call)
 	bool has_retired;
 	int rc;
 
-	if (call->fell_back) { /* it would miss the newest versions */
-		return answer_status(call, STATUS_TIMED_OUT);
-	}
 	if (!take_option(call) || !old_tree_is_kept(call)) {
 		return CALL_ANSWERS;
 	}
@@ -189,7 +186,7 @@ static void deinit_forget(struct command_call *call)
 const struct server_command server_forget = {
 	.name = "forget",
 	/* It must find all versions, also with --reads local. */
-	.barrier = CALL_FRESH_BARRIER,
+	.barrier = CALL_CHANGE_BARRIER,
 	.needs_path = true,
 	.start = start_forget,
 	.state_bytes = sizeof(struct forget_state),

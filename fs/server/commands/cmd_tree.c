@@ -71,19 +71,23 @@ static enum call_progress get_after_barrier(struct command_call *call)
 	return answer_get(call, rc);
 }
 
+static enum call_progress confirm_absence(struct command_call *call)
+{
+	return call->fell_back ? call_await_leader(call, get_after_barrier)
+			       : get_after_barrier(call);
+}
+
 static enum call_progress start_get_default(struct command_call *call)
 {
-	int rc;
+	int rc = open_file(call);
 
-	if (call->env->config.reads != KV_READS_LOCAL) {
-		return get_after_barrier(call);
-	}
-	rc = open_file(call);
 	if (rc != -ENOENT && rc != -ESTALE) {
 		return answer_get(call, rc);
 	}
 	call_close_view(call);
-	return call_barrier(call, KV_READS_FRESH, get_after_barrier);
+	return call->env->config.reads == KV_READS_LOCAL
+		       ? call_barrier(call, KV_READS_FRESH, confirm_absence)
+		       : confirm_absence(call);
 }
 
 const struct server_command server_get_default = {
@@ -211,7 +215,7 @@ static enum call_progress start_set(struct command_call *call)
 
 const struct server_command server_set = {
 	.name = "set",
-	.barrier = CALL_USUAL_BARRIER,
+	.barrier = CALL_WRITE_BARRIER,
 	.needs_path = true,
 	.start = start_set,
 };
@@ -253,7 +257,7 @@ static enum call_progress start_rm(struct command_call *call)
 
 const struct server_command server_rm = {
 	.name = "rm",
-	.barrier = CALL_USUAL_BARRIER,
+	.barrier = CALL_WRITE_BARRIER,
 	.needs_path = true,
 	.start = start_rm,
 };

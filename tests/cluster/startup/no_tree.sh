@@ -43,6 +43,12 @@ copy_is_kept() { # N: by a mirror that deletes what the mount lacks
 		[ -e "$copy/key" ]
 }
 is_honest() { # N
+	local command said
+	for command in get ls stat history rm; do
+		said=$(ctl "$1" "$command" /key 2>&1)
+		[[ $? = 1 && $said = *"$command /key: Resource temporarily unavailable ("* ]] ||
+			fail "n$1 says: $said"
+	done
 	knows_nothing "$1" || fail "n$1 answers reads without a tree"
 	copy_is_kept "$1" || fail "rsync takes the mount of n$1 for the tree"
 	[ "$(status_of "$1" name)" = "n$1" ] || fail "n$1 has no status"

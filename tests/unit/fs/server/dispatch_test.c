@@ -221,18 +221,18 @@ static void refusals_carry_the_mounts_errno_and_the_reason(void **state)
 	struct client *client = server_fixture_connect(w);
 	struct message_response response;
 
+	fake_kv_refuse_proposals(w->kv, STATUS_UNKNOWN);
+	server_fixture_send(client, "set", "/key", bytes_of_text("v"));
+	assert_int_equal(client_receive(client, &response), 0);
+	assert_int_equal(response.error, ETIMEDOUT);
+	assert_string_equal(response.reason, "it may still take effect");
+
 	fake_kv_lose_quorum(w->kv, "no quorum: n2 does not answer");
 	fake_kv_refuse_proposals(w->kv, STATUS_TIMED_OUT);
 	server_fixture_send(client, "set", "/key", bytes_of_text("v"));
 	assert_int_equal(client_receive(client, &response), 0);
 	assert_int_equal(response.error, EROFS);
 	assert_string_equal(response.reason, "no quorum: n2 does not answer");
-
-	fake_kv_refuse_proposals(w->kv, STATUS_UNKNOWN);
-	server_fixture_send(client, "set", "/key", bytes_of_text("v"));
-	assert_int_equal(client_receive(client, &response), 0);
-	assert_int_equal(response.error, ETIMEDOUT);
-	assert_string_equal(response.reason, "it may still take effect");
 
 	fake_kv_refuse_barriers(w->kv, STATUS_NO_QUORUM);
 	server_fixture_send(client, "get", "/key", bytes_of(NULL, 0));
