@@ -150,9 +150,9 @@ static const struct op_row rows[] = {
 	[FS_OP_COUNT_ORPHANS] = {op_count_orphans, .level = FS_LEVEL_CONDITIONS,
 				 .fields = OP_HAS_INOS, .flags = FS_UNUSED},
 	[FS_OP_RUN_CHECK] = {op_run, .level = FS_LEVEL_CONDITIONS,
-			     .flags = FS_OR_GRANT},
+			     .flags = FS_OR_GRANT | FS_BY_READER},
 	[FS_OP_RUN_BEGIN] = {op_run, .level = FS_LEVEL_CONDITIONS,
-			     .fields = OP_HAS_DATA},
+			     .fields = OP_HAS_DATA, .flags = FS_BY_READER},
 	[FS_OP_RUN_END] = {op_run, .level = FS_LEVEL_CONDITIONS},
 	[FS_OP_RUN_EXPIRE] = {op_run, .level = FS_LEVEL_CONDITIONS},
 	[FS_OP_REGISTER] = {op_register, .level = FS_LEVEL_CONDITIONS,
@@ -195,6 +195,9 @@ uint32_t fs_op_level(const struct fs_op *op)
 {
 	if (op_table_row(op)->level > FS_LEVEL_CONDITIONS) {
 		return op_table_row(op)->level;
+	}
+	if (op->flags & FS_BY_READER) {
+		return FS_LEVEL_HARD_MOUNTS;
 	}
 	if (op->version != 0 || op->caller_fence.count > 0 ||
 	    fs_op_closes(op) || (op->flags & FS_UNCLOSED) ||

@@ -140,7 +140,8 @@ enum fs_op_flags {
 	/* SET, UNLINK, WRITE: ECANCELED unless the file is in the tree, and
 	 * fs_file_version() gives if_version (condition.h). */
 	FS_IF_VERSION = 1 << 14,
-	FS_OR_GRANT = 1 << 15, /* RUN_CHECK: run.h */
+	FS_OR_GRANT = 1 << 15,	/* RUN_CHECK: run.h */
+	FS_BY_READER = 1 << 16, /* RUN_CHECK, RUN_BEGIN: run.h */
 };
 
 /* What a SETATTR sets. */

@@ -6,6 +6,7 @@
 
 #include "base/text/escape.h"
 #include "base/text/format.h"
+#include "fs/tree/origin.h"
 
 #define COLUMNS "%-5s %-8s %-15s %7s %-6s %-9s %-12s %-20s "
 
@@ -58,8 +59,16 @@ static const char *column_of(const char *text, struct buffer *out)
 	return buffer_text(out);
 }
 
+static bool has_user(const struct fs_lock *lock)
+{
+	return lock->has_account && lock->uid != FS_UID_UNKNOWN;
+}
+
 static void append_run(const struct lock_row *row, struct buffer *out)
 {
+	if (has_user(&row->lock) && row->lock.uid != 0) {
+		buffer_printf(out, " (uid %" PRIu32 ")", row->lock.uid);
+	}
 	if (fs_lock_is_lost(&row->lock)) {
 		buffer_printf(out, " (delay %.1f s)",
 			      (double)fs_run_wait_ms(row->run->delay_ms) /
@@ -132,6 +141,11 @@ void lock_text_json(const struct lock_row *row, const char *path,
 	json_put_name(w, "process", bytes_of_text(lock->process),
 		      COLUMN_ESCAPES);
 	json_put_uint(w, "pid", lock->pid);
+	if (has_user(lock)) {
+		json_put_uint(w, "uid", lock->uid);
+	} else {
+		json_put_null(w, "uid");
+	}
 	json_put_text(w, "kind", kind_of(lock));
 	json_put_text(w, "mode", mode_of(lock));
 	json_put_uint(w, "first", lock->first);

@@ -39,15 +39,15 @@ static bool on_run(void *context, struct bytes key, struct bytes value)
 static bool on_last_run(void *context, struct bytes key, struct bytes value)
 {
 	struct search *s = context;
-	uint64_t number;
+	struct run_begin begin;
+	int rc = key.size == 1 ? run_decode_number(value, &s->last_fence)
+			       : run_decode_begin(value, &begin);
 
-	if ((key.size != 1 && key.size != CHECK_NUMBER_KEY_BYTES) ||
-	    run_decode_number(value, &number) != 0) {
+	if ((key.size != 1 && key.size != CHECK_NUMBER_KEY_BYTES) || rc != 0) {
 		return check_fail_record(s->k, key, value,
 					 "a bad record of the last run");
 	}
 	if (key.size == 1) {
-		s->last_fence = number;
 		return true;
 	}
 	return check_has_key(s->k, KEY_INODE, key_first(key)) ||

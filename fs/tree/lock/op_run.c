@@ -40,12 +40,21 @@ static bool is_within(const struct change *c, uint64_t time_ns,
 	       span_ms;
 }
 
-static int require_cooled(struct change *c)
+/* RU5 */
+static bool holds_back(const struct change *c, struct run_begin last)
 {
-	uint64_t began_ns;
-	int rc = run_get_begin(c->r, c->op->ino, &began_ns);
+	if (last.reader_ns != 0 && (c->op->flags & FS_BY_READER)) {
+		return is_within(c, last.reader_ns, c->op->cooldown_ms);
+	}
+	return (last.reader_ns == 0 || last.writer_ns != 0) &&
+	       is_within(c, last.writer_ns, c->op->cooldown_ms);
+}
 
-	if (rc == 0 && is_within(c, began_ns, c->op->cooldown_ms)) {
+static int require_cooled(struct change *c, struct run_begin *last)
+{
+	int rc = run_get_begin(c->r, c->op->ino, last);
+
+	if (rc == 0 && holds_back(c, *last)) {
 		return -EALREADY;
 	}
 	return rc == -ENOENT ? 0 : rc;
@@ -76,7 +85,7 @@ static int check(struct change *c, const struct lock_table *t)
 	if ((c->op->flags & FS_OR_GRANT) && is_about_to_begin(c, t)) {
 		return -EALREADY;
 	}
-	return require_cooled(c);
+	return require_cooled(c, &(struct run_begin){0});
 }
 
 /* --- The begin ------------------------------------------------------------ */
@@ -114,7 +123,8 @@ static int begin_anew(struct change *c)
 	const struct fs_op *op = c->op;
 	struct fs_run run = {.session = c->at->session,
 			     .delay_ms = op->delay_ms};
-	int rc = require_cooled(c);
+	struct run_begin last;
+	int rc = require_cooled(c, &last);
 
 	if (rc == 0) {
 		rc = run_get_last_fence(c->r, &run.fence);
@@ -128,7 +138,12 @@ static int begin_anew(struct change *c)
 		memcpy(run.command, op->data.data, op->data.size);
 	}
 	run_put(c->b, op->ino, &run);
-	run_put_begin(c->b, op->ino, c->at->time_ns, run.fence);
+	if (op->flags & FS_BY_READER) {
+		last.reader_ns = c->at->time_ns;
+	} else {
+		last = (struct run_begin){.writer_ns = c->at->time_ns};
+	}
+	run_put_begin(c->b, op->ino, last, run.fence);
 	c->result->run_fence = run.fence;
 	return 0;
 }

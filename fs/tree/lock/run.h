@@ -17,6 +17,8 @@
  *        monotonic clock since it applied the entry that lost the lock.
  *   RU3  The fence of a run is above those of all earlier runs.
  *   RU4  A file keeps the time of its last RUN_BEGIN until it is purged.
+ *   RU5  A RUN_BEGIN with FS_BY_READER counts only for the cooldown of operations
+ *        with that flag. It marks a user who may not write the file.
  *
  * Say that a holder starts a linearizable read at the time t, and finds its lock
  * armed. Then no node had applied the loss by t. By RU2, nobody else gets the

@@ -5,7 +5,7 @@
  *    0  1  version        0  1  version
  *    1  3  zero           1  7  zero
  *    4  4  delay          8  8  nanoseconds since 1970, or the fence
- *    8  8  session
+ *    8  8  session       16  8  only after a reader's run: its nanoseconds
  *   16  8  fence
  *   24  8  lost index
  *   32  -  command */
@@ -17,7 +17,7 @@
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/record.h"
 
-enum { RUN_BYTES = 32, NUMBER_BYTES = 16 };
+enum { RUN_BYTES = 32, NUMBER_BYTES = 16, READER_BYTES = 24 };
 
 /* --- The lock ------------------------------------------------------------- */
 
@@ -138,49 +138,59 @@ int run_decode_number(struct bytes value, uint64_t *number)
 	return 0;
 }
 
-static int get_number(struct kv_reader *r, struct bytes key, uint64_t *number)
+int run_decode_begin(struct bytes value, struct run_begin *begin)
+{
+	begin->reader_ns = 0;
+	if (value.size == READER_BYTES) {
+		begin->reader_ns = get_le64(value.data + NUMBER_BYTES);
+		value.size = NUMBER_BYTES;
+	}
+	return run_decode_number(value, &begin->writer_ns);
+}
+
+int run_get_last_fence(struct kv_reader *r, uint64_t *fence)
 {
 	struct buffer value = {0};
-	int rc = record_get(r, key, NUMBER_BYTES, &value, -ENOENT);
+	struct key key;
+	int rc = record_get(r, key_all(&key, KEY_LAST_RUN), NUMBER_BYTES,
+			    &value, -ENOENT);
 
-	*number = 0;
+	*fence = 0;
 	if (rc == 0) {
-		rc = run_decode_number(buffer_bytes(&value), number);
+		rc = run_decode_number(buffer_bytes(&value), fence);
+	}
+	buffer_deinit(&value);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+int run_get_begin(struct kv_reader *r, uint64_t ino, struct run_begin *begin)
+{
+	struct buffer value = {0};
+	struct key key;
+	int rc = record_get(r, key_number(&key, KEY_LAST_RUN, ino),
+			    NUMBER_BYTES, &value, -ENOENT);
+
+	*begin = (struct run_begin){0};
+	if (rc == 0) {
+		rc = run_decode_begin(buffer_bytes(&value), begin);
 	}
 	buffer_deinit(&value);
 	return rc;
 }
 
-static void put_number(struct kv_batch *b, struct bytes key, uint64_t number)
-{
-	uint8_t value[NUMBER_BYTES] = {RECORD_VERSION};
-
-	put_le64(value + 8, number);
-	kv_put(b, key, bytes_of(value, sizeof value));
-}
-
-int run_get_last_fence(struct kv_reader *r, uint64_t *fence)
-{
-	struct key key;
-	int rc = get_number(r, key_all(&key, KEY_LAST_RUN), fence);
-
-	return rc == -ENOENT ? 0 : rc;
-}
-
-int run_get_begin(struct kv_reader *r, uint64_t ino, uint64_t *time_ns)
-{
-	struct key key;
-
-	return get_number(r, key_number(&key, KEY_LAST_RUN, ino), time_ns);
-}
-
-void run_put_begin(struct kv_batch *b, uint64_t ino, uint64_t time_ns,
+void run_put_begin(struct kv_batch *b, uint64_t ino, struct run_begin begin,
 		   uint64_t fence)
 {
+	uint8_t value[READER_BYTES] = {RECORD_VERSION};
 	struct key key;
 
-	put_number(b, key_number(&key, KEY_LAST_RUN, ino), time_ns);
-	put_number(b, key_all(&key, KEY_LAST_RUN), fence);
+	put_le64(value + 8, begin.writer_ns);
+	put_le64(value + NUMBER_BYTES, begin.reader_ns);
+	kv_put(b, key_number(&key, KEY_LAST_RUN, ino),
+	       bytes_of(value,
+			begin.reader_ns != 0 ? READER_BYTES : NUMBER_BYTES));
+	put_le64(value + 8, fence);
+	kv_put(b, key_all(&key, KEY_LAST_RUN), bytes_of(value, NUMBER_BYTES));
 }
 
 /* Most files have no such record, and removing it blindly would store a deleted
@@ -188,8 +198,8 @@ void run_put_begin(struct kv_batch *b, uint64_t ino, uint64_t time_ns,
 int run_purge_begin(struct kv_batch *b, uint64_t ino, uint64_t *keys)
 {
 	struct key key;
-	uint64_t time_ns;
-	int rc = run_get_begin(&b->reader, ino, &time_ns);
+	struct run_begin begin;
+	int rc = run_get_begin(&b->reader, ino, &begin);
 
 	if (rc == 0) {
 		kv_remove(b, key_number(&key, KEY_LAST_RUN, ino));

@@ -20,14 +20,21 @@ MUST_USE int run_decode(struct bytes value, struct fs_run *run);
 void run_put(struct kv_batch *b, uint64_t ino, const struct fs_run *run);
 void run_remove(struct kv_batch *b, uint64_t ino);
 
+/* When the last runs of a file began (run.h, RU5). */
+struct run_begin {
+	uint64_t writer_ns; /* 0: there were only readers */
+	uint64_t reader_ns; /* 0: the last run was a writer's */
+};
+
 MUST_USE int run_decode_number(struct bytes value, uint64_t *number);
+MUST_USE int run_decode_begin(struct bytes value, struct run_begin *begin);
 /* Get the fence of the last run of the tree; 0: there was none. */
 MUST_USE int run_get_last_fence(struct kv_reader *r, uint64_t *fence);
-/* Get when the last run of the file began. -ENOENT: there was none. */
+/* -ENOENT: the file has had no run, and *begin is all zeros. */
 MUST_USE int run_get_begin(struct kv_reader *r, uint64_t ino,
-			   uint64_t *time_ns);
+			   struct run_begin *begin);
 /* Stage both for a run that begins. */
-void run_put_begin(struct kv_batch *b, uint64_t ino, uint64_t time_ns,
+void run_put_begin(struct kv_batch *b, uint64_t ino, struct run_begin begin,
 		   uint64_t fence);
 /* The file is purged. Add the number of removed keys to *keys. */
 MUST_USE int run_purge_begin(struct kv_batch *b, uint64_t ino, uint64_t *keys);

@@ -91,12 +91,6 @@ void acl_set_mode(struct buffer *acl, uint32_t mode)
 enum { COMPARED_ENTRIES_MAX = 32 };
 #define NO_ID UINT32_MAX
 
-/* One group decides for a, and one for b, so further groups change nothing. */
-struct user {
-	uint32_t uid;
-	uint32_t gids[2];
-};
-
 struct ids {
 	size_t count;
 	uint32_t at[COMPARED_ENTRIES_MAX + 3];
@@ -113,13 +107,18 @@ static const uint8_t *entry_at(const struct acl_rights *r, size_t i)
 	return r->acl.data + HEAD_BYTES + i * ENTRY_BYTES;
 }
 
-static bool is_member(const struct user *u, uint32_t gid)
+static bool is_member(const struct acl_user *u, uint32_t gid)
 {
-	return u->gids[0] == gid || u->gids[1] == gid;
+	for (size_t i = 0; i < u->gid_count; i++) {
+		if (u->gids[i] == gid) {
+			return true;
+		}
+	}
+	return false;
 }
 
 /* This is the "access check algorithm" of acl(5). */
-static bool admits(const struct acl_rights *r, const struct user *u)
+bool acl_admits(const struct acl_rights *r, const struct acl_user *u)
 {
 	uint32_t mask = (r->mode >> 3) & r->permissions;
 	bool has_group = is_member(u, r->gid);
@@ -162,7 +161,8 @@ static void add_ids(const struct acl_rights *r, struct ids *users,
 	}
 }
 
-/* Try each kind of user that the two can tell apart. */
+/* Try each kind of user that the two can tell apart. One group decides for a, and
+ * one for b, so further groups change nothing. */
 bool acl_admits_more(const struct acl_rights *a, const struct acl_rights *b)
 {
 	struct ids users = {1, {NO_ID}};
@@ -177,11 +177,11 @@ bool acl_admits_more(const struct acl_rights *a, const struct acl_rights *b)
 	add_ids(b, &users, &b_groups);
 	for (size_t i = 0; i < users.count; i++) {
 		for (size_t k = 0; k < a_groups.count * b_groups.count; k++) {
-			struct user u = {users.at[i],
-					 {a_groups.at[k % a_groups.count],
-					  b_groups.at[k / a_groups.count]}};
+			uint32_t gids[] = {a_groups.at[k % a_groups.count],
+					   b_groups.at[k / a_groups.count]};
+			struct acl_user u = {users.at[i], gids, 2};
 
-			if (admits(a, &u) && !admits(b, &u)) {
+			if (acl_admits(a, &u) && !acl_admits(b, &u)) {
 				return true;
 			}
 		}

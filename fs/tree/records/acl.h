@@ -27,6 +27,12 @@ struct acl_rights {
 	struct bytes acl;     /* the access ACL as it is read; empty: none */
 	uint32_t permissions; /* read 4, write 2, execute 1 */
 };
+struct acl_user {
+	uint32_t uid;
+	const uint32_t *gids;
+	size_t gid_count;
+};
+bool acl_admits(const struct acl_rights *r, const struct acl_user *u);
 /* Might a admit a user whom b does not? Any user may be in any groups. The answer
  * is exact, except that it is true for different lists with dozens of entries. */
 bool acl_admits_more(const struct acl_rights *a, const struct acl_rights *b);

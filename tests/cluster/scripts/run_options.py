@@ -142,6 +142,35 @@ def permission_to_read_is_enough(job):
 
 
 @with_job
+def only_a_writer_starts_the_cooldown_of_root(job):
+    lock = NODES[0] / job.path
+    lock.parent.mkdir()
+    for acl, may_write in (("o::r", False), ("o::rw", False), ("g::rw", True), ("g:6:rw", True),
+                           ("u:65534:rw", True), ("g::rw,u:65534:r", False), ("g:8:rw", False)):
+        print("rights:", acl, flush=True)
+        lock.touch(0o644)
+        os.chown(lock, 0, 7)
+        run("setfacl", "-m", acl, lock)
+        for code in 5, 0:
+            job.start("exit 5", "--cooldown", "1h",
+                      **{**NOBODY, "extra_groups": [6, 7]}).expect_end(code)
+        job.start("exit 5", "--cooldown", "1h", node=NODES[1]).expect_end(0 if may_write else 5)
+        lock.unlink()
+
+
+@with_job
+def delay_names_its_user_and_ends_with_the_file(job):
+    job.start("").expect_end(0)
+    runner = job.start_up(SLEEP, "--grace", "1h", **NOBODY)
+    os.kill(runner.agent(), signal.SIGKILL)
+    wait_for("the lock is lost", lambda: "(uid 65534) (delay " in job.locks())
+    expect("JSON names the user", '"uid": 65534' in NODES[0].ctl("locks", "--json"), True)
+    job.start("", "--wait", 0).expect_end(75, "not free")
+    run("install", "-m", "600", "/dev/null", NODES[0] / job.path)
+    job.start("exit 5", "--wait", 0).expect_end(5)
+
+
+@with_job
 def closed_descriptors_stay_closed(job):
     job.start("for i in 0 1 2; do [ -e /proc/$$/fd/$i ] && note $i; done; exit 5",
               prefix=["sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh"]).expect_end(5)
@@ -192,6 +221,8 @@ play_all([
     cooldown_is_judged_again_at_the_grant,
     waiter_locks_the_file_that_has_the_name,
     permission_to_read_is_enough,
+    only_a_writer_starts_the_cooldown_of_root,
+    delay_names_its_user_and_ends_with_the_file,
     closed_descriptors_stay_closed,
     input_and_output_are_the_command_s,
     (works_in_a_container_with_one_directory, "--mount-proc"),

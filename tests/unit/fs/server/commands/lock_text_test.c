@@ -44,7 +44,8 @@ static void json_escapes_only_what_is_not_utf8(void **state)
 	assert_string_equal(
 		buffer_text(&out),
 		"{\"state\": \"waits\", \"node\": \"n1\", \"process\": "
-		"\"a\\\\040b\\\\303\", \"pid\": 42, \"kind\": \"fcntl\", "
+		"\"a\\\\040b\\\\303\", \"pid\": 42, \"uid\": null, \"kind\": "
+		"\"fcntl\", "
 		"\"mode\": \"shared\", \"first\": 5, \"last\": null, "
 		"\"since\": \"1970-01-01T00:01:01Z\", \"inode\": 7, \"path\": "
 		"\"/x y\\n\", \"path_hex\": null, \"command\": null, "

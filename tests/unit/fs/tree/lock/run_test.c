@@ -349,6 +349,36 @@ static void a_cooldown_counts_from_the_last_begin(void **state)
 	OK(begin('b', DELAY_MS, 60000));
 }
 
+static void GIVEN_RUN_OF_A_READER(void)
+{
+	OK(set('r', FS_EXCLUSIVE, 0));
+	OK(apply('r', (struct fs_op){.kind = FS_OP_RUN_BEGIN,
+				     .flags = FS_BY_READER,
+				     .handle = HANDLE}));
+	end('r', 0);
+}
+
+static void a_reader_holds_back_only_readers(void **state)
+{
+	(void)state;
+	fixture.level = FS_LEVEL_HARD_MOUNTS;
+	GIVEN_RUN_OF_A_READER();
+	OK(check('b', INT64_MAX, 0));
+	assert_int_equal(check('b', 60000, FS_BY_READER), EALREADY);
+
+	now_ns += 100 * SECOND;
+	(void)GIVEN_RUN('a');
+	end('a', 0);
+	now_ns += 59 * SECOND;
+	assert_int_equal(check('b', 60000, FS_BY_READER), EALREADY);
+
+	/* It neither ends nor prolongs the cooldown of a writer. */
+	GIVEN_RUN_OF_A_READER();
+	assert_int_equal(check('b', 60000, 0), EALREADY);
+	now_ns += SECOND;
+	OK(check('b', 60000, 0));
+}
+
 static void a_wrong_clock_does_not_prevent_runs_for_years(void **state)
 {
 	(void)state;
@@ -428,10 +458,10 @@ static void the_check_names_the_file_of_a_wrong_record(void **state)
 	(void)state;
 	run_remove(b, file);
 	THEN_THE_CHECK_FINDS(b, "RU1: a lock lacks its run: /f");
-	run_put_begin(b = damage(), file, 0, 1);
+	run_put_begin(b = damage(), file, (struct run_begin){0}, 1);
 	THEN_THE_CHECK_FINDS(
 		b, "RU3: the fence of a run is above the last one: /f");
-	run_put_begin(b = damage(), 99, 0, run.fence);
+	run_put_begin(b = damage(), 99, (struct run_begin){0}, run.fence);
 	THEN_THE_CHECK_FINDS(b, "RU4: the last run of a file that is gone: "
 				"inode 99, which has no name");
 	run.lost_index = 1;
@@ -454,6 +484,7 @@ int main(void)
 		TEST(a_begin_needs_the_lock_a_name_and_level_5),
 		TEST(nothing_of_a_run_outlives_its_file_and_its_delay),
 		TEST(a_cooldown_counts_from_the_last_begin),
+		TEST(a_reader_holds_back_only_readers),
 		TEST(a_wrong_clock_does_not_prevent_runs_for_years),
 		TEST(only_a_fresh_grant_to_another_counts_as_a_run),
 		TEST(fences_rise_whatever_the_clock_does),
