@@ -23,8 +23,11 @@ enum {
 	RIVAL_MS = 5000,    /* for another holder to begin its run */
 };
 
-/* In place of an errno: nothing is wrong, but the attempt must be repeated. */
-enum { AGAIN = -100 };
+/* In place of an errno. */
+enum {
+	AGAIN = -100, /* nothing is wrong, but the attempt must be repeated */
+	TOO_SLOW = -101, /* the same, but --wait leaves no time for that */
+};
 
 struct runner {
 	const struct runner_options *options;
@@ -83,6 +86,13 @@ static bool has_waited_enough(const struct runner *r)
 	return clock_ms() >= r->give_up_ms;
 }
 
+/* The last attempt has had its time, too. */
+static bool is_overdue(const struct runner *r)
+{
+	return has_waited_enough(r) &&
+	       clock_ms() - r->give_up_ms >= r->file.path.info.timeout_ms;
+}
+
 /* With --wait, return when the daemon must have answered the next call; otherwise 0. */
 static uint64_t limit_ms(const struct runner *r)
 {
@@ -132,7 +142,10 @@ static int try_lock(const struct runner *r)
 			return error != 0 ? error : AGAIN;
 		}
 	}
-	return error;
+	/* The check may have found no rival because the lock is free by now. */
+	return error == EAGAIN && r->options->cooldown_ms != 0
+		       ? lock_file_try(&r->file)
+		       : error;
 }
 
 static int take_lock(struct runner *r)
@@ -189,14 +202,20 @@ static int begin_once(struct runner *r)
 }
 
 /* The lock is kept while the outcome is unknown, because the cooldown would turn a new
- * attempt away after a run that never started. */
+ * attempt away after a run that never started. For the same reason, a late answer to the
+ * begin is always followed by one confirmation. */
 static int begin(struct runner *r)
 {
 	int error;
 
 	r->fence = 0;
 	do {
+		uint64_t fence = r->fence;
+
 		error = begin_once(r);
+		if (error == AGAIN && r->fence == fence && is_overdue(r)) {
+			return TOO_SLOW;
+		}
 	} while ((error == AGAIN ||
 		  (lacks_quorum(r, error) && !has_waited_enough(r))) &&
 		 pause_briefly(r));
@@ -255,11 +274,16 @@ static bool is_worth_repeating(struct runner *r, int error)
 
 static int acquire(struct runner *r)
 {
+	bool is_last = false;
 	int error;
 
 	while ((error = attempt(r)) != 0) {
 		release(r);
 		agent_retreat(r->agent);
+		if (error == AGAIN && is_last && is_overdue(r)) {
+			return TOO_SLOW;
+		}
+		is_last = has_waited_enough(r);
 		if (!is_worth_repeating(r, error)) {
 			break;
 		}
@@ -281,6 +305,11 @@ static int explain(const struct runner *r, int error)
 	if (error == EAGAIN) {
 		say(r, "the lock is not free");
 		return EXIT_BUSY;
+	}
+	if (error == TOO_SLOW) {
+		say(r, "the lock could not be confirmed in time; the command "
+		       "was not started");
+		return EXIT_NO_QUORUM;
 	}
 	if (is_disconnected(error) ||
 	    (error == MOUNT_PATH_FOREIGN && r->has_found_mount)) {
