@@ -25,6 +25,12 @@ enum {
 	LOSSES_BEFORE_TURN = 2,
 	LOSSES_MAX = 500,
 	PAUSE_MS_MAX = 100,
+	/* For loses_to_itself(). */
+	LOSSES_BEFORE_WATCH = 4,
+	LOSSES_BETWEEN_WATCHES = 10,
+	WATCH_MS_MIN = 1000,
+	WATCH_MS_MAX = 60000,
+	WATCH_STEP_MS = 20,
 };
 
 struct update {
@@ -33,6 +39,8 @@ struct update {
 	struct turn turn;
 	struct buffer output;
 	unsigned losses;
+	unsigned run_count;  /* of the filter */
+	bool was_quiet;	     /* the file, after the last loss */
 	uint64_t attempt_ms; /* of the last one, without its wait for a turn */
 };
 
@@ -77,6 +85,16 @@ static int fail(const struct update *u, int error)
 	return mount_path_fail(path, "update", error);
 }
 
+static int blame_filter(const struct update *u)
+{
+	error_print("update %s: %s seems to change the file itself, and has "
+		    "run %u time%s; its output was not stored; check the file, "
+		    "and use a filter that reads stdin and writes stdout",
+		    u->filter.path, u->filter.argv[0], u->run_count,
+		    u->run_count == 1 ? "" : "s");
+	return EXIT_BUSY;
+}
+
 /* --- One attempt ---------------------------------------------------------- */
 
 /* A shell ends a loop after Ctrl-C only if the command has died of it. */
@@ -117,6 +135,20 @@ static int store(struct update *u)
 	return fail(u, error);
 }
 
+/* The filter has read nothing and printed nothing, as `sed -i` does. If it has edited
+ * the file, another run may find nothing to do, and so the file would be emptied. */
+static int store_nothing(struct update *u)
+{
+	int exit_code = u->run_count == 1 ? store(u) : AGAIN;
+
+	if (exit_code == EXIT_SUCCESS) {
+		error_print("update %s: warning: %s has read nothing and "
+			    "printed nothing, so the file is empty now",
+			    u->filter.path, u->filter.argv[0]);
+	}
+	return exit_code == AGAIN ? blame_filter(u) : exit_code;
+}
+
 static int change(struct update *u)
 {
 	struct update_file *f = &u->file;
@@ -132,6 +164,7 @@ static int change(struct update *u)
 	if (error != 0) {
 		return fail(u, error);
 	}
+	u->run_count++;
 	exit_code =
 		filter_run(&u->filter, buffer_bytes(&f->content), &u->output);
 	if (exit_code != EXIT_SUCCESS ||
@@ -139,7 +172,9 @@ static int change(struct update *u)
 				       buffer_bytes(&u->output)))) {
 		return exit_code;
 	}
-	return store(u);
+	return u->filter.has_ignored_input && u->output.size == 0
+		       ? store_nothing(u)
+		       : store(u);
 }
 
 static int attempt(struct update *u)
@@ -180,6 +215,40 @@ static void back_off(const struct update *u)
 	}
 }
 
+/* Does the file stay the same for much longer than an attempt takes? */
+static bool stays_quiet(struct update *u)
+{
+	uint64_t end_ms = clock_ms() +
+			  MIN(WATCH_MS_MIN + 8 * u->attempt_ms, WATCH_MS_MAX);
+	struct update_file *f = &u->file;
+	bool is_quiet = update_file_open(f) == 0;
+	struct stat before = f->st;
+
+	while (is_quiet && clock_ms() < end_ms) {
+		(void)poll(NULL, 0, WATCH_STEP_MS);
+		is_quiet = update_file_open(f) == 0 &&
+			   f->st.st_ino == before.st_ino &&
+			   f->st.st_ctim.tv_sec == before.st_ctim.tv_sec &&
+			   f->st.st_ctim.tv_nsec == before.st_ctim.tv_nsec;
+	}
+	return is_quiet;
+}
+
+/* The tree does not record which process has made a change. But other writers do not
+ * rest both before and after an attempt that they defeat. Most losses are not examined,
+ * because the turn may run out meanwhile. */
+static bool loses_to_itself(struct update *u)
+{
+	if (u->was_quiet) {
+		u->was_quiet = false;
+		return stays_quiet(u);
+	}
+	u->was_quiet =
+		u->losses % LOSSES_BETWEEN_WATCHES == LOSSES_BEFORE_WATCH &&
+		stays_quiet(u);
+	return false;
+}
+
 static int repeat(struct update *u)
 {
 	int exit_code;
@@ -188,9 +257,12 @@ static int repeat(struct update *u)
 		if (++u->losses == LOSSES_MAX) {
 			error_print("update %s: the file was changed during "
 				    "each of %d attempts, perhaps by the "
-				    "filter itself; nothing was stored",
+				    "filter itself; its output was not stored",
 				    u->filter.path, LOSSES_MAX);
 			return EXIT_BUSY;
+		}
+		if (loses_to_itself(u)) {
+			return blame_filter(u);
 		}
 		back_off(u);
 	}
@@ -227,7 +299,7 @@ static void occupy_standard_descriptors(void)
 
 static int update(const struct arguments *a)
 {
-	struct update u = {.filter = {a->args[0], a->args + 1},
+	struct update u = {.filter = {.path = a->args[0], .argv = a->args + 1},
 			   .turn = TURN_NONE};
 	int error = update_file_init(&u.file, a->args[0]);
 	int exit_code =

@@ -227,8 +227,7 @@ static int report(const struct child *c, int error)
 	return error != 0 ? EXIT_FAILURE : WEXITSTATUS(c->status);
 }
 
-int filter_run(const struct filter *f, struct bytes input,
-	       struct buffer *output)
+int filter_run(struct filter *f, struct bytes input, struct buffer *output)
 {
 	struct child c = {
 		.filter = f, .signals = -1, .input = -1, .output = {-1, -1}};
@@ -244,6 +243,8 @@ int filter_run(const struct filter *f, struct bytes input,
 	if (error == 0) {
 		error = collect(&c, output);
 	}
+	f->has_ignored_input = error == 0 && input.size > 0 &&
+			       lseek(c.input, 0, SEEK_CUR) == 0;
 	close_once(&c.signals);
 	close_once(&c.input);
 	close_once(&c.output[0]);

@@ -14,6 +14,7 @@
 struct filter {
 	const char *path;	 /* of the file, for messages */
 	const char *const *argv; /* a NULL follows the last */
+	bool has_ignored_input; /* its last run had some, and has read nothing */
 };
 
 /* Get the signals by which a user ends a program, without those that are ignored. */
@@ -25,7 +26,7 @@ void filter_ending_signals(sigset_t *set);
  *
  * An ending signal is passed on to the filter and its descendants, and then ends this
  * process. The standard descriptors must be open. */
-MUST_USE int filter_run(const struct filter *f, struct bytes input,
+MUST_USE int filter_run(struct filter *f, struct bytes input,
 			struct buffer *output);
 
 #endif

@@ -93,7 +93,9 @@ def a_filter_may_read_and_write_any_amount(d):
     run(CTL, "update", N1 / d / "f", "--", "tr", "a", "b")
     expect("all was filtered", (N2 / d / "f").read_bytes() == content.replace(b"a", b"b"), True)
     expect("unread input, late output", update(N1 / d / "f", "(sleep 0.1; echo late) &"), "late\n")
-    update(N1 / d / "f", "true")
+    expect("all is filtered out", finish(start(N1 / d / "f", "sed d")), (0, "", ""))
+    (N1 / d / "f").write_text("old\n")
+    expect_refusal(0, "warning: sh has read nothing", *command(N1 / d / "f", "true"))
     expect("no output", (N2 / d / "f").read_bytes(), b"")
 
 
@@ -301,8 +303,26 @@ def a_record_lock_of_the_caller_is_no_obstacle(d):
 
 
 def a_filter_that_changes_its_file_is_given_up(d):
-    process = start(N1 / d / "f", f'echo x >{N1 / d / "f"}')
-    expect("the exit code", process.wait(120 * SLOW), 75)
+    path = N1 / d / "f"
+    for script, count in ((f"sed -i '$a x' {path}", 1),
+                          (f"grep -q x {path} || echo x >>{path}", 1),
+                          (f"echo x | tee -a {path}", 5)):
+        path.write_text("old\n")
+        expect_refusal(75, f"itself, and has run {count} time", *command(path, script))
+        expect("the content", path.read_text(), "old\n" + "x\n" * count)
+
+
+def another_writer_is_not_taken_for_the_filter(d):
+    """Each of the first seven runs lasts until the other writer has defeated it."""
+    path, runs = N1 / d / "f", local(d, "runs")
+    path.write_text("x")
+    runs.touch()
+    process = start(path, f"echo >>{runs}; size=$(wc -c); while [ $(wc -l <{runs}) -le 7 ] && "
+                          f"[ $(wc -c <{path}) = $size ]; do sleep 0.01; done; echo mine")
+    with open(path, "ab", 0) as file:
+        while process.poll() is None and runs.stat().st_size <= 7:
+            file.write(b"x")
+    expect("the result", finish(process), (0, "mine\n", ""))
 
 
 # --- No quorum -----------------------------------------------------------------
@@ -367,10 +387,11 @@ play_all([inode_owner_and_mode_stay,
           a_file_that_appears_is_kept,
           a_lagging_node_gives_no_old_content,
           a_record_lock_of_the_caller_is_no_obstacle,
+          a_filter_that_changes_its_file_is_given_up,
+          another_writer_is_not_taken_for_the_filter,
           a_slow_filter_gets_its_turn,
           twelve_loops_lose_nothing,
           *([a_stopped_holder_of_the_turn_delays_once,
              the_filter_gets_no_mixture,
-             a_filter_that_changes_its_file_is_given_up,
              the_exit_code_tells_whether_it_may_be_stored] if LONG else []),
           a_dead_mount_gives_69])
