@@ -18,6 +18,7 @@ enum {
 	PRIVATE_FILE = S_IRUSR | S_IWUSR,
 	PIECE_BYTES = 1 << 20,
 	NUMBER_BYTES = 24,
+	LEFT_OUT = 1, /* in place of a status */
 };
 
 int extract_fail(struct extract *x, const struct tree_walk_entry *entry)
@@ -38,6 +39,33 @@ void extract_omit(struct extract *x, const struct tree_walk_entry *entry,
 	x->omitted_count++;
 	x->omitted(x->context, line);
 	mem_free(line);
+}
+
+/* EEXIST: the filesystem ignores case. ENOENT, EINVAL: it forbids a character. */
+int extract_omit_or_fail(struct extract *x, const struct tree_walk_entry *entry,
+			 const char *what)
+{
+	static const int refusals[] = {EFBIG,  ENAMETOOLONG, EMLINK, EILSEQ,
+				       EEXIST, ENOENT,	     EINVAL, EPERM,
+				       EACCES, EOPNOTSUPP,   ENOSYS, EOVERFLOW};
+
+	for (size_t i = 0; i < COUNT_OF(refusals); i++) {
+		if (errno == refusals[i]) {
+			extract_omit(x, entry, what);
+			return 0;
+		}
+	}
+	return extract_fail(x, entry);
+}
+
+/* Return LEFT_OUT or a status. Without its top, there is no copy. */
+static int leave_out(struct extract *x, const struct tree_walk_entry *entry,
+		     const char *what)
+{
+	int rc = entry->name != NULL ? extract_omit_or_fail(x, entry, what)
+				     : extract_fail(x, entry);
+
+	return rc == 0 ? LEFT_OUT : rc;
 }
 
 static int fail_damaged(struct extract *x, const struct tree_walk_entry *entry)
@@ -74,7 +102,7 @@ static int copy_range(struct extract *x, const struct tree_walk_entry *entry,
 			return fail_damaged(x, entry);
 		}
 		if (!write_all(fd, buffer_bytes(&x->data), at)) {
-			return extract_fail(x, entry);
+			return leave_out(x, entry, "the file");
 		}
 		x->progress(x->context, x->done_bytes + at + size);
 	}
@@ -96,7 +124,7 @@ static int copy_content(struct extract *x, const struct tree_walk_entry *entry,
 		if (error == -ENXIO || (error == 0 && start == attr->size)) {
 			return ftruncate(fd, (off_t)attr->size) == 0
 				       ? 0
-				       : extract_fail(x, entry);
+				       : leave_out(x, entry, "the file");
 		}
 		end = start;
 		if (error != 0 ||
@@ -118,13 +146,17 @@ static int make_file(struct extract *x, const struct tree_walk_entry *entry)
 	int rc;
 
 	if (fd < 0) {
-		return extract_fail(x, entry);
+		return leave_out(x, entry, "the file");
 	}
 	rc = copy_content(x, entry, fd);
 	if (close(fd) != 0 && rc == 0) {
+		rc = leave_out(x, entry, "the file");
+	}
+	if (rc == LEFT_OUT &&
+	    unlinkat(x->directory, extract_name(entry), 0) != 0) {
 		rc = extract_fail(x, entry);
 	}
-	x->done_bytes += entry->attr.size;
+	x->done_bytes += entry->is_repeated ? 0 : entry->attr.size;
 	x->progress(x->context, x->done_bytes);
 	return rc;
 }
@@ -138,24 +170,16 @@ static int make_symlink(struct extract *x, const struct tree_walk_entry *entry)
 	return symlinkat(buffer_text(&x->data), x->directory,
 			 extract_name(entry)) == 0
 		       ? 0
-		       : extract_fail(x, entry);
+		       : leave_out(x, entry, "the symbolic link");
 }
 
-static bool make_special(const struct extract *x,
-			 const struct tree_walk_entry *entry)
+static int make_special(struct extract *x, const struct tree_walk_entry *entry)
 {
 	return mknodat(x->directory, extract_name(entry),
 		       (entry->attr.mode & S_IFMT) | PRIVATE_FILE,
-		       entry->attr.rdev) == 0;
-}
-
-static int omit_special(struct extract *x, const struct tree_walk_entry *entry)
-{
-	if (errno != EPERM || entry->name == NULL) {
-		return extract_fail(x, entry);
-	}
-	extract_omit(x, entry, "the special file");
-	return 0;
+		       entry->attr.rdev) == 0
+		       ? 0
+		       : leave_out(x, entry, "the special file");
 }
 
 static const char *link_name(char name[NUMBER_BYTES],
@@ -163,6 +187,29 @@ static const char *link_name(char name[NUMBER_BYTES],
 {
 	(void)snprintf(name, NUMBER_BYTES, "%" PRIu64, entry->attr.ino);
 	return name;
+}
+
+/* False: all earlier names of the file were left out, if it has any. */
+static bool has_copy(const struct extract *x,
+		     const struct tree_walk_entry *entry)
+{
+	char name[NUMBER_BYTES];
+	struct stat st;
+
+	return entry->is_repeated && (fstatat(x->links, link_name(name, entry),
+					      &st, AT_SYMLINK_NOFOLLOW) == 0 ||
+				      errno != ENOENT);
+}
+
+/* The file takes no more links, and a copy for each name might fill the disk. So a
+ * directory stands for it in x->links, which makes link(2) fail with EPERM. */
+static int end_links(struct extract *x, const struct tree_walk_entry *entry)
+{
+	char name[NUMBER_BYTES];
+
+	return mkdirat(x->links, link_name(name, entry), S_IRWXU) == 0
+		       ? 0
+		       : extract_fail(x, entry);
 }
 
 /* The name in x->links counts against the limit of links. If that is reached, this
@@ -173,20 +220,15 @@ static int make_link(struct extract *x, const struct tree_walk_entry *entry)
 
 	CHECK(entry->name != NULL); /* the top is no further link */
 	link_name(first, entry);
-	if (linkat(x->links, first, x->directory, entry->name, 0) == 0 ||
-	    (errno == EMLINK &&
-	     renameat(x->links, first, x->directory, entry->name) == 0)) {
+	if (linkat(x->links, first, x->directory, entry->name, 0) == 0) {
 		return 0;
 	}
-	if (errno != ENOENT) {
-		return extract_fail(x, entry);
+	if (errno == EMLINK &&
+	    renameat(x->links, first, x->directory, entry->name) == 0) {
+		return end_links(x, entry);
 	}
-	if (S_ISREG(entry->attr.mode) || S_ISLNK(entry->attr.mode)) {
-		errno = EMLINK;
-		return extract_fail(x, entry);
-	}
-	errno = EPERM; /* its first name was left out */
-	return omit_special(x, entry);
+	errno = errno == EPERM ? EMLINK : errno;
+	return extract_omit_or_fail(x, entry, "the hard link");
 }
 
 /* Only one directory is open at a time, so the depth is not limited. */
@@ -208,16 +250,27 @@ static int change_directory(struct extract *x,
 	return 0;
 }
 
+static int make_directory(struct extract *x,
+			  const struct tree_walk_entry *entry)
+{
+	if (mkdirat(x->directory, extract_name(entry), S_IRWXU) == 0) {
+		return change_directory(x, entry, extract_name(entry));
+	}
+	x->omitted_depth = 1;
+	return leave_out(x, entry, "the directory with its content");
+}
+
 static int finish_file(struct extract *x, const struct tree_walk_entry *entry)
 {
 	char name[NUMBER_BYTES];
+	int rc = 0;
 
 	if (entry->attr.nlink > 1 && entry->name != NULL &&
 	    linkat(x->directory, entry->name, x->links, link_name(name, entry),
 		   0) != 0) {
-		return extract_fail(x, entry);
+		rc = end_links(x, entry);
 	}
-	return extract_attributes(x, entry);
+	return rc == 0 ? extract_attributes(x, entry) : rc;
 }
 
 static int enter(void *context, const struct tree_walk_entry *entry)
@@ -233,31 +286,34 @@ static int enter(void *context, const struct tree_walk_entry *entry)
 			      entry->path);
 		return STATUS_INVALID;
 	}
-	if (entry->is_repeated) {
-		return make_link(x, entry);
+	if (x->omitted_depth > 0) {
+		x->omitted_depth += S_ISDIR(mode);
+	} else if (has_copy(x, entry)) {
+		rc = make_link(x, entry);
+	} else if (S_ISDIR(mode)) {
+		rc = make_directory(x, entry);
+	} else {
+		rc = S_ISREG(mode)   ? make_file(x, entry)
+		     : S_ISLNK(mode) ? make_symlink(x, entry)
+				     : make_special(x, entry);
+		rc = rc == 0 ? finish_file(x, entry) : rc;
 	}
-	if (S_ISDIR(mode)) {
-		return mkdirat(x->directory, extract_name(entry), S_IRWXU) == 0
-			       ? change_directory(x, entry, extract_name(entry))
-			       : extract_fail(x, entry);
-	}
-	if (S_ISREG(mode)) {
-		rc = make_file(x, entry);
-	} else if (S_ISLNK(mode)) {
-		rc = make_symlink(x, entry);
-	} else if (!make_special(x, entry)) {
-		return omit_special(x, entry);
-	}
-	return rc == 0 ? finish_file(x, entry) : rc;
+	return rc == LEFT_OUT ? 0 : rc;
 }
 
 /* A directory gets its attributes last: they may forbid new entries, and these
  * would inherit its default ACL and change its time. */
 static int leave(void *context, const struct tree_walk_entry *entry)
 {
-	int rc = change_directory(context, entry, "..");
+	struct extract *x = context;
+	int rc;
 
-	return rc == 0 ? extract_attributes(context, entry) : rc;
+	if (x->omitted_depth > 0) {
+		x->omitted_depth--;
+		return 0;
+	}
+	rc = change_directory(x, entry, "..");
+	return rc == 0 ? extract_attributes(x, entry) : rc;
 }
 
 /* --- The destination ------------------------------------------------------ */

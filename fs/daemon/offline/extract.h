@@ -4,9 +4,11 @@
  *   EX1  The copy is built in a private directory beside the destination. Nobody else
  *        can reach a part of it before that has its final mode and owner.
  *   EX2  One rename gives it its name, unless that name exists. So the destination
- *        appears complete or not at all, and nothing is replaced or followed.
+ *        appears finished or not at all, and nothing is replaced or followed.
  *   EX3  Each file is created exclusively, by a plain name in an open directory. So
  *        nothing is written elsewhere, whatever the tree contains.
+ *   EX4  What the system refuses of one entry is left out and reported. A failure that
+ *        concerns all entries, such as a full disk, ends the copy.
  *
  * On failure the functions return a status, and problem receives one line. */
 #ifndef FS_DAEMON_OFFLINE_EXTRACT_H
@@ -18,7 +20,7 @@
 struct extract {
 	/* The caller sets these three; the functions are called during the copy. */
 	void (*progress)(void *context, uint64_t done_bytes);
-	/* The system has refused a device or an attribute, which is left out. */
+	/* The system has refused a file or an attribute, which is left out. */
 	void (*omitted)(void *context, const char *line);
 	void *context;
 
@@ -33,7 +35,8 @@ struct extract {
 	struct buffer *problem;
 	int directory; /* in which the next entry is made */
 	int links; /* has a name for each file with hard links: its inode number */
-	int top; /* the copy, if it is a directory; else -1 */
+	int top;	      /* the copy, if it is a directory; else -1 */
+	size_t omitted_depth; /* of the walk, within a directory that is left out */
 	struct buffer data;
 	uint64_t done_bytes;
 };

@@ -18,7 +18,8 @@ enum { NS_PER_S = 1000000000 };
 /* EINVAL: the ID has no mapping in this user namespace. */
 static bool is_refusal(int error)
 {
-	return error == EPERM || error == EINVAL || error == EOPNOTSUPP;
+	return error == EPERM || error == EINVAL || error == EOPNOTSUPP ||
+	       error == EACCES || error == ENOSYS || error == EOVERFLOW;
 }
 
 /* A program must not run as the user who extracted it, so it loses the set-ID bit
@@ -116,13 +117,13 @@ int extract_attributes(struct extract *x, const struct tree_walk_entry *entry)
 	if (rc == 0) {
 		rc = set_xattrs(x, entry, &mode);
 	}
-	if (rc != 0) {
-		return rc;
+	if (rc == 0 && !S_ISLNK(entry->attr.mode) &&
+	    fchmodat(x->directory, name, mode, 0) != 0) {
+		rc = extract_omit_or_fail(x, entry, "the mode");
 	}
-	if ((!S_ISLNK(entry->attr.mode) &&
-	     fchmodat(x->directory, name, mode, 0) != 0) ||
+	if (rc == 0 &&
 	    utimensat(x->directory, name, times, AT_SYMLINK_NOFOLLOW) != 0) {
-		return extract_fail(x, entry);
+		rc = extract_omit_or_fail(x, entry, "the time");
 	}
-	return 0;
+	return rc;
 }

@@ -18,6 +18,10 @@ static inline const char *extract_name(const struct tree_walk_entry *entry)
 int extract_fail(struct extract *x, const struct tree_walk_entry *entry);
 void extract_omit(struct extract *x, const struct tree_walk_entry *entry,
 		  const char *what);
+/* Do one of the two, as errno demands (extract.h, EX4). */
+MUST_USE int extract_omit_or_fail(struct extract *x,
+				  const struct tree_walk_entry *entry,
+				  const char *what);
 
 /* extract_attributes.c: give the entry, whose content is complete, its owner,
  * extended attributes, mode and times. */

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a copy may have any depth. Whatever the tree contains, nothing is written
- * outside the copy, and a copy that fails leaves nothing behind. */
+ * outside the copy, and a copy that fails leaves nothing behind. What the system refuses
+ * is named, and the rest is copied. */
 /* slow */
 #include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -23,9 +26,35 @@ enum { DEPTH = 1500 }; /* above the usual limit of open files */
 static struct tree_fixture tree;
 static struct scratch home; /* the working directory */
 static struct buffer problem;
+static struct buffer omitted;
 static bool is_like_nfs;
+static bool is_like_fat;
 
-/* It replaces the function of libc. */
+/* These replace the functions of libc. */
+int mkdirat(int dir, const char *name, mode_t mode)
+{
+	errno = EINVAL;
+	return is_like_fat && strchr(name, ':') != NULL
+		       ? -1
+		       : (int)syscall(SYS_mkdirat, dir, name, mode);
+}
+
+int linkat(int from_dir, const char *from, int to_dir, const char *to,
+	   int flags)
+{
+	errno = EPERM;
+	return is_like_fat ? -1
+			   : (int)syscall(SYS_linkat, from_dir, from, to_dir,
+					  to, flags);
+}
+
+int symlinkat(const char *target, int dir, const char *name)
+{
+	errno = EPERM;
+	return is_like_fat ? -1
+			   : (int)syscall(SYS_symlinkat, target, dir, name);
+}
+
 int renameat2(int from_dir, const char *from, int to_dir, const char *to,
 	      unsigned flags)
 {
@@ -39,7 +68,7 @@ int renameat2(int from_dir, const char *from, int to_dir, const char *to,
 static int setup(void **state)
 {
 	(void)state;
-	is_like_nfs = false;
+	is_like_nfs = is_like_fat = false;
 	fixture_open(&tree);
 	return scratch_open(&home, "/tmp", "extract_test.", &problem) == 0
 		       ? fchdir(home.fd)
@@ -52,6 +81,8 @@ static int teardown(void **state)
 	scratch_close(&home);
 	fixture_close(&tree);
 	buffer_deinit(&problem);
+	assert_string_equal(buffer_text(&omitted), "");
+	buffer_deinit(&omitted);
 	return 0;
 }
 
@@ -63,7 +94,13 @@ static void on_progress(void *context, uint64_t done_bytes)
 static void on_omitted(void *context, const char *line)
 {
 	(void)context;
-	fail_msg("%s", line);
+	buffer_printf(&omitted, "%s\n", line);
+}
+
+static void assert_omitted(const char *lines)
+{
+	assert_string_equal(buffer_text(&omitted), lines);
+	buffer_reset(&omitted);
 }
 
 static int extract_all(void)
@@ -203,7 +240,60 @@ static void a_name_that_comes_twice_follows_no_link(void **state)
 		fixture_symlink(&tree, FS_ROOT, "twice", "../../outside"), 0);
 	GIVEN_FORGED(FS_ROOT, bytes_of_text("twice"), file);
 
-	assert_refused(STATUS_EXISTS, "cannot copy /twice: File exists");
+	assert_int_equal(extract_all(), 0);
+	assert_omitted("/twice: the file is left out: File exists\n");
+	assert_int_equal(access("outside", F_OK), -1);
+}
+
+static void a_file_that_is_too_long_is_left_out(void **state)
+{
+	uint64_t hole, data;
+	struct rlimit before;
+	int rc;
+	(void)state;
+
+	tree.level = FS_LEVEL_POSIX;
+	hole = GIVEN_TEXT(&tree, FS_ROOT, "hole", "text");
+	data = GIVEN_FILE(&tree, FS_ROOT, "data");
+	assert_int_equal(fixture_truncate(&tree, hole, 1ULL << 50), 0);
+	assert_int_equal(fixture_fill(&tree, data, 1ULL << 50, 1, 'x', 0), 0);
+	assert_int_equal(fixture_link(&tree, hole, FS_ROOT, "link"), 0);
+	GIVEN_TEXT(&tree, FS_ROOT, "plain", "text");
+	(void)signal(SIGXFSZ, SIG_IGN);
+	getrlimit(RLIMIT_FSIZE, &before);
+
+	setrlimit(RLIMIT_FSIZE, &(struct rlimit){1 << 30, before.rlim_max});
+	rc = extract_all();
+	setrlimit(RLIMIT_FSIZE, &before);
+
+	assert_int_equal(rc, 0);
+	assert_omitted("/hole: the file is left out: File too large\n"
+		       "/data: the file is left out: File too large\n"
+		       "/link: the file is left out: File too large\n");
+	assert_int_equal(unlink("new/plain"), 0);
+	assert_int_equal(directory_list("new", refuse_name, NULL), 0);
+}
+
+static void refused_names_and_links_are_left_out(void **state)
+{
+	uint64_t sub =
+		GIVEN_DIR(&tree, GIVEN_DIR(&tree, FS_ROOT, "a:b"), "sub");
+	uint64_t file = GIVEN_TEXT(&tree, sub, "first", "text");
+	(void)state;
+
+	assert_int_equal(fixture_symlink(&tree, FS_ROOT, "pointer", "x"), 0);
+	assert_int_equal(fixture_link(&tree, file, FS_ROOT, "second"), 0);
+	assert_int_equal(fixture_link(&tree, file, FS_ROOT, "third"), 0);
+	is_like_fat = true;
+
+	assert_int_equal(extract_all(), 0);
+	assert_omitted("/a:b: the directory with its content is left out: "
+		       "Invalid argument\n"
+		       "/pointer: the symbolic link is left out: Operation not "
+		       "permitted\n"
+		       "/third: the hard link is left out: Too many links\n");
+	assert_int_equal(unlink("new/second"), 0);
+	assert_int_equal(directory_list("new", refuse_name, NULL), 0);
 }
 
 static void a_cycle_at_any_depth_is_refused(void **state)
@@ -225,6 +315,8 @@ int main(void)
 		EXTRACT_TEST(nothing_is_replaced_without_the_flag_of_rename),
 		EXTRACT_TEST(a_name_that_is_not_plain_is_refused),
 		EXTRACT_TEST(a_name_that_comes_twice_follows_no_link),
+		EXTRACT_TEST(a_file_that_is_too_long_is_left_out),
+		EXTRACT_TEST(refused_names_and_links_are_left_out),
 		EXTRACT_TEST(a_cycle_at_any_depth_is_refused),
 	};
 
