@@ -56,6 +56,9 @@ int run_fail(const struct run *run, int error, const char *reason)
 	if (reason[0] != '\0') {
 		buffer_printf(&line, " (%s)", reason);
 	}
+	if (run->outcome != NULL) {
+		buffer_printf(&line, "; %s", run->outcome);
+	}
 	error_print("%s", buffer_text(&line));
 	buffer_deinit(&line);
 	return EXIT_FAILURE;
@@ -102,7 +105,7 @@ static int fail_refused(const struct run *run,
 	const char *reason = reason_of(run, response);
 	struct buffer line = {0};
 
-	if (reason[0] == '\0' ||
+	if (reason[0] == '\0' || run->outcome != NULL ||
 	    (run->is_tree_path && response->error != ECANCELED)) {
 		return run_fail(run, response->error, reason);
 	}
@@ -128,8 +131,22 @@ static void explain_old_daemon(const struct run *run,
 	}
 }
 
+/* Older daemons do not set the flag for all commands. */
+bool run_is_in_doubt(const struct message_response *response)
+{
+	return response->is_in_doubt || response->error == ETIMEDOUT ||
+	       response->error == EINTR;
+}
+
+static void set_outcome(struct run *run, const char *outcome)
+{
+	run->outcome = run->outcome != NULL ? outcome : NULL;
+}
+
 static int take_refusal(struct run *run, struct message_response *response)
 {
+	set_outcome(run,
+		    run_is_in_doubt(response) ? RUN_IN_DOUBT : RUN_UNCHANGED);
 	explain_old_daemon(run, response);
 	run->error = response->error;
 	if (run->error == ENOENT && run->expects_absent) {
@@ -291,6 +308,7 @@ int run_receive(struct run *run, struct client *client)
 	struct message_response response;
 	int exit_code = EXIT_SUCCESS;
 
+	set_outcome(run, RUN_IN_DOUBT);
 	do {
 		int rc = run->receive(client, &response);
 
@@ -304,6 +322,7 @@ int run_receive(struct run *run, struct client *client)
 		if (response.error != 0) {
 			return take_refusal(run, &response);
 		}
+		set_outcome(run, "the change was made");
 		if (response.reason[0] != '\0') {
 			error_print("%s: %s", run->a->command->name,
 				    response.reason);

@@ -15,6 +15,10 @@
 /* In place of an exit code; see struct run. Nothing has been printed. */
 enum { RUN_CLOSED = -1, RUN_ABSENT = -2 };
 
+#define RUN_UNCHANGED "nothing was changed"
+#define RUN_IN_DOUBT                                                           \
+	"the outcome is unknown, so run the command again to be sure"
+
 /* It owns nothing. A command may change the fields after run_init(). */
 struct run {
 	const struct arguments *a;
@@ -33,6 +37,9 @@ struct run {
 	/* A change that may still take effect gives EXIT_IN_DOUBT. The commands of
 	 * 0.2.0 keep EXIT_FAILURE. */
 	bool reports_doubt;
+	/* A command that changes all or nothing sets RUN_UNCHANGED. It is kept up to
+	 * date, and ends the line of each error. */
+	const char *outcome;
 	const char *needs_release; /* named if the daemon lacks the command */
 
 	int error; /* with which the daemon has answered, or 0 */
@@ -55,6 +62,8 @@ MUST_USE int run_set_file(struct run *run, const char *file);
 
 /* Send the request over a new connection, and print the answer. */
 MUST_USE int run_send(struct run *run);
+/* May the change take effect despite this refusal? */
+bool run_is_in_doubt(const struct message_response *response);
 /* The parts of run_send(). run_connect() finds the socket if necessary. */
 MUST_USE int run_find_socket(struct run *run);
 MUST_USE int run_connect(struct run *run, struct client **client);

@@ -46,8 +46,7 @@ static bool fail(const char *path, int error, const char *reason,
 {
 	error_print("apply %s: %s%s%s%s; %s", path, strerror(error),
 		    reason[0] ? " (" : "", reason, reason[0] ? ")" : "",
-		    is_certain ? "nothing was changed"
-			       : "run the command again to be sure");
+		    is_certain ? RUN_UNCHANGED : RUN_IN_DOUBT);
 	return false;
 }
 
@@ -113,7 +112,7 @@ static bool send_step(struct upload *u, struct copy_step step)
 	}
 	return fail(u->depth > 0 ? buffer_text(&u->local) : u->path,
 		    response.error, response.reason,
-		    !commits || response.error != ETIMEDOUT);
+		    !commits || !run_is_in_doubt(&response));
 }
 
 /* Send an inode with the first `size` bytes of u->data. As with cp -p, only root gives

@@ -15,7 +15,14 @@ static int run_show(const struct arguments *a)
 
 static int run_restore(const struct arguments *a)
 {
-	return tree_path_run(a, TREE_PATH_VERSIONED | TREE_PATH_CHANGED);
+	struct run run;
+	int exit_code;
+
+	run_init(&run, a);
+	run.outcome = RUN_UNCHANGED;
+	exit_code = tree_path_take(&run, a->args[0],
+				   TREE_PATH_VERSIONED | TREE_PATH_CHANGED);
+	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
 }
 
 const struct cli_command cli_history = {

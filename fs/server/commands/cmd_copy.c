@@ -20,15 +20,19 @@
 #include "fs/server/copy/copy.h"
 #include "fs/server/copy/copy_keep.h"
 #include "fs/server/copy/lost_locks.h"
+#include "fs/server/copy/path_list.h"
 #include "fs/server/copy/revision_walk.h"
 #include "fs/server/proposal_set.h"
 
 /* Files may be locked while a search for locked files waits, so it is repeated. */
 enum { SEARCHES_MAX = 3 };
+enum { BLAMED_BYTES = 300 };
+enum { EXIT_INCOMPLETE = 3 }; /* of a restore */
 
 struct copy_state {
 	struct copy copy;
 	bool is_committed;
+	bool is_incomplete;
 	call_step after_progress;
 	struct old_tree old;	    /* of restore; it is in the call's view */
 	struct revision_walk *walk; /* NULL: the command is apply */
@@ -93,6 +97,27 @@ static enum call_progress fail(struct command_call *call, int error)
 	}
 	return answer_refuse(call, error == ESTALE ? ENOENT : error, "%s",
 			     reason_of(error));
+}
+
+/* Fail a restore because of the file whose path is in call->out, if there is one. */
+static enum call_progress fail_at(struct command_call *call, int error)
+{
+	const char *path = buffer_text(&call->out);
+	const char *reason = reason_of(error);
+	struct path_list blamed = {0};
+
+	path += path[0] == '/';
+	if (path[0] == '\0') {
+		return fail(call, error);
+	}
+	path_list_add(&blamed, path, BLAMED_BYTES);
+	answer_refuse(call, error == ESTALE ? ENOENT : error, "%s: %s",
+		      buffer_text(&blamed.text),
+		      reason[0] != '\0'
+			      ? reason
+			      : "move that away, or restore single files");
+	buffer_deinit(&blamed.text);
+	return CALL_ANSWERS;
 }
 
 /* A proposal before the commit has failed. Nobody can see its effect, so the user
@@ -277,6 +302,8 @@ static void report_restored(struct command_call *call)
 	buffer_printf(&call->out, ".\n");
 	revision_walk_review(s->walk, &s->view->reader, s->copy.staging);
 	revision_walk_describe_lost(s->walk, &s->old.warning);
+	s->is_incomplete =
+		revision_walk_describe_deep(s->walk, &s->last_warning);
 	revision_walk_describe_closed(s->walk, &s->last_warning);
 	old_tree_warn(call, &s->old);
 }
@@ -326,6 +353,7 @@ static enum call_progress warn_last(struct command_call *call)
 	struct copy_state *s = call->state;
 
 	answer_warn(call, "warning: %s", buffer_text(&s->last_warning));
+	call->response.exit_code = s->is_incomplete ? EXIT_INCOMPLETE : 0;
 	return answer_done(call);
 }
 
@@ -356,7 +384,7 @@ static enum call_progress on_committed(struct command_call *call)
 	struct copy_state *s = call->state;
 
 	if (call->status != 0) {
-		return answer_status(call, call->status);
+		return answer_result(call);
 	}
 	if (call->result.error != 0) {
 		return fail(call, call->result.error);
@@ -384,6 +412,9 @@ static void fail_step(struct command_call *call,
 
 	if (answer->status != 0) {
 		fail_invisibly(call, answer->status);
+	} else if (s->walk != NULL && error != EIO && error != ECANCELED) {
+		step_queue_blame(&s->copy.queue, answer->tag, &call->out);
+		fail_at(call, error);
 	} else {
 		fail(call, error);
 	}
@@ -552,7 +583,11 @@ static enum call_progress take_from_history(struct command_call *call)
 			call, &s->old,
 			"it did not exist then, or was not kept");
 	}
-	return rc != 0 ? fail(call, -rc) : take(call, &step);
+	if (rc != 0) {
+		revision_walk_blame(s->walk, &step, &call->out);
+		return fail_at(call, -rc);
+	}
+	return take(call, &step);
 }
 
 /* --- Beginning and end ---------------------------------------------------- */
@@ -631,7 +666,7 @@ static void deinit_copy(struct command_call *call)
 
 const struct server_command server_apply = {
 	.name = "apply",
-	.barrier = CALL_USUAL_BARRIER,
+	.barrier = CALL_WRITE_BARRIER,
 	.needs_path = true,
 	.start = start_apply,
 	.state_bytes = sizeof(struct copy_state),
@@ -640,7 +675,7 @@ const struct server_command server_apply = {
 
 const struct server_command server_restore = {
 	.name = "restore",
-	.barrier = CALL_USUAL_BARRIER,
+	.barrier = CALL_WRITE_BARRIER,
 	.needs_path = true,
 	.start = start_restore,
 	.state_bytes = sizeof(struct copy_state),

@@ -11,7 +11,8 @@ void path_list_add(struct path_list *l, const char *path, size_t bytes_max)
 		buffer_printf(&l->text, "%s%s", l->count > 0 ? ", " : "", path);
 		l->listed_count++;
 	} else if (l->count == 0) {
-		buffer_printf(&l->text, "...%s", path + size - bytes_max);
+		buffer_printf(&l->text, "%.*s...%s", (int)(bytes_max / 2), path,
+			      path + size - bytes_max / 2);
 		l->listed_count++;
 	}
 	l->count++;

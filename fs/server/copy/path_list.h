@@ -13,7 +13,7 @@ struct path_list {
 };
 
 /* Count the path, and list it if the text stays within about bytes_max. The first
- * path is always listed, if need be without its beginning. */
+ * path is always listed, if need be without its middle. */
 void path_list_add(struct path_list *l, const char *path, size_t bytes_max);
 /* Unless the list is empty, continue a warning with "BEFORE 2 filesAFTER: a, b". */
 void path_list_describe(struct path_list *l, const char *before,

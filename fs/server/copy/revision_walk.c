@@ -45,7 +45,7 @@ struct revision_walk {
 	const char *path; /* NULL: BEGIN has been returned */
 	struct buffer data;
 	/* Paths below that of the walk. */
-	struct path_list kept, missing, changed;
+	struct path_list kept, missing, changed, deep;
 	struct kept_rights rights;
 	struct path_list
 		closed; /* whole paths of directories that keep theirs */
@@ -76,6 +76,7 @@ void revision_walk_free(struct revision_walk *w)
 	buffer_deinit(&w->kept.text);
 	buffer_deinit(&w->missing.text);
 	buffer_deinit(&w->changed.text);
+	buffer_deinit(&w->deep.text);
 	buffer_deinit(&w->closed.text);
 	buffer_deinit(&w->linked);
 	kept_rights_deinit(&w->rights);
@@ -90,6 +91,14 @@ static void print_path(const struct revision_walk *w, const char *name,
 		buffer_printf(out, "%s/", w->levels[i].name);
 	}
 	buffer_printf(out, "%s", name);
+}
+
+void revision_walk_blame(const struct revision_walk *w,
+			 const struct copy_step *step, struct buffer *out)
+{
+	if (w->depth > 0 && step->name != NULL) {
+		print_path(w, step->name, out);
+	}
 }
 
 static void add_lost(struct revision_walk *w, struct path_list *list,
@@ -110,6 +119,13 @@ void revision_walk_describe_lost(struct revision_walk *w, struct buffer *out)
 			   " that changed or moved during the restore", out);
 	path_list_describe(&w->missing, lacks, ", left out", out);
 	path_list_describe(&w->kept, lacks, ", left unchanged", out);
+}
+
+bool revision_walk_describe_deep(struct revision_walk *w, struct buffer *out)
+{
+	path_list_describe(&w->deep, "left out",
+			   " where directories nest too deeply", out);
+	return w->deep.count > 0;
 }
 
 void revision_walk_describe_closed(struct revision_walk *w, struct buffer *out)
@@ -238,7 +254,8 @@ static int enter(struct revision_walk *w, const struct fs_attr *old,
 	struct level *l;
 
 	if (w->depth > LIMIT_REPLACE_DEPTH) {
-		return -ENAMETOOLONG;
+		add_lost(w, &w->deep, step->name);
+		return now->ino != 0 ? -ENAMETOOLONG : 0;
 	}
 	step->kind = w->depth == 0 ? COPY_BEGIN : COPY_MAKE;
 	step->depth = w->depth;
@@ -312,6 +329,9 @@ static int visit_name(struct revision_walk *w, const struct level *l,
 	rc = fs_revision_is_lost(&w->old, l->attr.ino, name, &is_lost);
 	if (rc == 0 && is_lost && S_ISDIR(now.mode)) {
 		return -ENODATA;
+	}
+	if (rc == 0 && is_lost && w->depth > LIMIT_REPLACE_DEPTH) {
+		return -ENAMETOOLONG;
 	}
 	if (rc == 0 && is_lost) {
 		step->kind = COPY_MAKE;

@@ -20,9 +20,13 @@ struct revision_walk *revision_walk_new(const struct fs_revision_reader *old,
 void revision_walk_free(struct revision_walk *w);
 /* Get the next step, which is lent until the next call; the last is COMMIT. 0, or
  * a negative errno. -ENODATA: a lost name is that of a directory now, which
- * cannot be linked. */
+ * cannot be linked. -ENAMETOOLONG: a name lies too deep, and to leave it out would
+ * delete what has its path now. */
 MUST_USE int revision_walk_next(struct revision_walk *w,
 				struct copy_step *step);
+/* Append the path of the step that has failed, below that of the walk. */
+void revision_walk_blame(const struct revision_walk *w,
+			 const struct copy_step *step, struct buffer *out);
 /* Call this just before the commit. -EAGAIN: a linked file or a directory above it
  * has changed in such a way that the commit would let more users read the file. */
 MUST_USE int revision_walk_check(const struct revision_walk *w,
@@ -36,5 +40,7 @@ void revision_walk_review(struct revision_walk *w, struct kv_reader *r,
 void revision_walk_describe_lost(struct revision_walk *w, struct buffer *out);
 /* The same for the directories that keep their present rights. */
 void revision_walk_describe_closed(struct revision_walk *w, struct buffer *out);
+/* The same for the names that lie too deep and were left out. False: there are none. */
+bool revision_walk_describe_deep(struct revision_walk *w, struct buffer *out);
 
 #endif

@@ -130,6 +130,25 @@ must test "$(run ls "$M")" = "$names"
 answers 0 "Created /it's." ctl 1 apply "$CLUSTER_DIR/empty" "/it's"
 answers 0 "restore \$'/it?'s'@" ctl 1 apply "$CLUSTER_DIR/empty" "/it's"
 
+note "restore leaves out what lies too deep, unless that would delete it"
+must run mkdir -p "$M/odd/deep/$(printf 'd/%.0s' {1..256})"
+must ctl 1 set /odd/plain old
+old=$(end_version) || exit 1
+must ctl 1 set /odd/plain new
+answers 1 'too long (deep/d/d*: move that away*; nothing was changed' ctl 1 restore "/odd@$old"
+answers 0 new ctl 1 get /odd/plain
+must run mv "$M/odd/deep" "$M/away"
+answers 3 'left out 1 file where directories nest too deeply: deep/d/d' ctl 1 restore "/odd@$old"
+answers 0 old ctl 1 get /odd/plain
+
+note "restore names a file that the limits do not allow"
+must run mkdir "$M/full"
+must run dd if=/dev/urandom of="$M/full/large" bs=1M count=2 status=none
+old=$(end_version) || exit 1
+must run chmod 600 "$M/full/large"
+must ctl 1 limits --max-file 1M >/dev/null
+answers 1 'large (large: see raftfsctl limits); nothing was changed' ctl 1 restore "/full@$old"
+
 note "turning it off"
 answers 0 'history-bytes: 819.2 MiB' ctl 1 limits --history-days 0 --history-versions 5 \
 	--history-bytes auto --history-interval 60

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/cli/command_line.h"
+#include "fs/tree/history/revision_reader.h"
 #include "tests/unit/fs/server/server_fixture.h"
 
 enum { ARGS_MAX = 12, TEXT_BYTES = 1024 };
@@ -293,6 +294,25 @@ static void daemon_that_stops_leaves_the_outcome_unknown(void **state)
 	assert_int_equal(ctl("set --if-absent /g x"), 1);
 }
 
+static void failed_restore_says_whether_it_changed_anything(void **state)
+{
+	struct fs_revisions revisions;
+	pthread_t thread;
+	int exit_code;
+
+	(void)state;
+	assert_int_equal(fs_revisions(kv_newest(w->kv), &revisions), 0);
+	assert_int_equal(ctl("restore /g@%" PRIu64, revisions.present), 1);
+	assert_one_line("; nothing was changed");
+
+	fake_kv_hold_proposals(w->kv, true);
+	assert_int_equal(pthread_create(&thread, NULL, stop_daemon, NULL), 0);
+	exit_code = ctl("restore /f@%" PRIu64, revisions.present);
+	pthread_join(thread, NULL);
+	assert_int_equal(exit_code, 1);
+	assert_one_line("; the outcome is unknown");
+}
+
 /* The directory may exist, or be gone, without this node knowing it. */
 static void old_state_decides_no_condition(void **state)
 {
@@ -459,6 +479,7 @@ int main(void)
 		TEST(condition_is_judged_at_apply),
 		TEST(unknown_outcome_exits_with_74),
 		TEST(daemon_that_stops_leaves_the_outcome_unknown),
+		TEST(failed_restore_says_whether_it_changed_anything),
 		TEST(old_state_decides_no_condition),
 		TEST(lower_level_is_named_with_its_release),
 		TEST(default_is_printed_for_an_absent_file),
