@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +15,7 @@
 
 #include "base/os/subprocess.h"
 
-static const char *mount_path;
+static char mount_path[PATH_MAX];
 static struct subprocess process = {.socket = -1};
 static _Atomic pid_t own_pid; /* requests are served while it is stopped */
 
@@ -178,11 +179,11 @@ static int carry_out(const struct injector_order *o)
 	return dir < 0 ? -1 : close_after(dir, call(o, dir));
 }
 
-static void serve(int socket, const void *mountpoint)
+static void serve(int socket, const void *context)
 {
 	struct injector_order order;
 
-	mount_path = mountpoint;
+	(void)context;
 	while (recv(socket, &order, sizeof order, 0) > 0) {
 		int error = carry_out(&order) == 0 ? 0 : errno;
 
@@ -192,11 +193,33 @@ static void serve(int socket, const void *mountpoint)
 
 /* --- In the daemon -------------------------------------------------------- */
 
+/* Other threads may run. The child uses no lock but that of malloc(3), which
+ * fork(2) leaves usable. */
+void injector_restart(void)
+{
+	own_pid = 0;
+	subprocess_stop(&process);
+	process = subprocess_start(
+		&(struct subprocess_task){INJECTOR_NAME, serve, NULL});
+	own_pid = process.pid;
+}
+
 void injector_start(const char *mountpoint)
 {
-	process = subprocess_start(
-		&(struct subprocess_task){INJECTOR_NAME, serve, mountpoint});
-	own_pid = process.pid;
+	snprintf(mount_path, sizeof mount_path, "%s", mountpoint);
+	injector_restart();
+}
+
+bool injector_is_wanted(void)
+{
+	return mount_path[0] != '\0';
+}
+
+/* Its socket closes only after its last request has been answered. */
+bool injector_is_gone(void)
+{
+	return process.pid == 0 ||
+	       poll(&(struct pollfd){.fd = process.socket}, 1, 0) > 0;
 }
 
 pid_t injector_pid(void)

@@ -53,7 +53,13 @@ struct injector_order {
 
 /* Call it once, while no thread but the log's runs. */
 void injector_start(const char *mountpoint);
-pid_t injector_pid(void); /* 0: there is none */
+bool injector_is_wanted(void); /* Was injector_start() called? */
+pid_t injector_pid(void);      /* 0: there is none */
+/* Has it exited, or could it not be started? The thread of injector_run(). */
+bool injector_is_gone(void);
+/* Replace an injector that is gone. The same thread; injector_disconnect() must
+ * not run meanwhile. */
+void injector_restart(void);
 /* Return 0 or an errno; EPIPE: the process is gone. Blocks. One thread. */
 int injector_run(const struct injector_order *order);
 /* Make injector_run() return, now and in future. Any thread. */

@@ -32,6 +32,7 @@ enum {
 	/* The pause between two rounds, with and without watches. */
 	BUSY_MS = 1,
 	QUIET_MS = 100,
+	ASLEEP_MS = 1000, /* until an idle injector is missed */
 	LOG_MS = 60000,
 };
 
@@ -322,7 +323,7 @@ static bool has_tasks(const struct inotify *inotify)
 {
 	return is_unsure(inotify) ||
 	       is_before(inotify->decided, inotify->seen) ||
-	       inotify->missed > 0;
+	       inotify->missed > 0 || injector_is_gone();
 }
 
 /* During the first pause the thread does not count as idle, so a stream of
@@ -337,7 +338,7 @@ static void await_work(struct inotify *inotify)
 	inotify->is_idle = inotify->is_asleep = true;
 	while (!inotify->has_work && !inotify->is_stopping &&
 	       !has_tasks(inotify)) {
-		pthread_cond_wait(&inotify->wake, &inotify->lock);
+		wait_at_most(&inotify->wake, &inotify->lock, ASLEEP_MS);
 	}
 	inotify->is_asleep = false;
 	if (!inotify->has_work && !inotify->is_stopping) {
@@ -353,6 +354,7 @@ static void *follow_journal(void *context)
 	struct inotify *inotify = context;
 
 	while (!inotify->is_stopping) {
+		restart_if_gone(inotify, 0);
 		if (inotify->mount->config.inotify != MOUNT_INOTIFY_OFF) {
 			scan_some(inotify, catch_up(inotify));
 			unknown_outcomes_resolve(inotify);
@@ -426,22 +428,15 @@ void inotify_on_repaired(struct inotify *inotify)
 
 void inotify_start(struct inotify *inotify)
 {
-	struct takeover_state *state = inotify->mount->config.takeover_state;
-	bool raises = injector_pid() != 0 &&
+	bool raises = injector_is_wanted() &&
 		      inotify->mount->config.inotify != MOUNT_INOTIFY_OFF;
 
 	save_position(inotify,
 		      raises ? inotify->seen : (struct journal_position){0});
-	if (injector_pid() == 0) {
+	if (!injector_is_wanted()) {
 		return;
 	}
-	if (state != NULL) { /* inotify.h, MI1 */
-		struct takeover_state_head *head = takeover_state_head(state);
-
-		head->injector_pids[head->injector_count++ %
-				    COUNT_OF(head->injector_pids)] =
-			injector_pid();
-	}
+	restart_record_pid(inotify, true);
 	if (raises) {
 		kv_watch(inotify->mount->kv, on_notification, inotify);
 	}
@@ -450,7 +445,7 @@ void inotify_start(struct inotify *inotify)
 
 void inotify_stop(struct inotify *inotify)
 {
-	if (injector_pid() == 0 || inotify->is_stopping) {
+	if (!injector_is_wanted() || inotify->is_stopping) {
 		return;
 	}
 	if (inotify->mount->config.inotify != MOUNT_INOTIFY_OFF) {

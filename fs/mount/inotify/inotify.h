@@ -24,7 +24,9 @@
  *   MI5  Other callers wait for the injector only where an inotify_delays_*()
  *        function says so, or for a lock that the kernel holds during one call.
  *   MI6  The journal serves as the queue of events. If it has discarded changes
- *        that may be watched, a warning is logged. */
+ *        that may be watched, a warning is logged.
+ *   MI7  An injector that has been killed is replaced. The next one repeats its
+ *        call, unless the kernel has raised the event. */
 #ifndef FS_MOUNT_INOTIFY_INOTIFY_H
 #define FS_MOUNT_INOTIFY_INOTIFY_H
 

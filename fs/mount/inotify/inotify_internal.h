@@ -111,7 +111,8 @@ struct inotify {
 	uint64_t last_placeholder; /* the inode number that was used last */
 	uint64_t missed; /* changes without an event since the last warning */
 	uint64_t logged_ms;
-	int error; /* why the last of these was missed */
+	uint64_t restarted_ms; /* the last attempt to replace the injector */
+	int error;	       /* why the last of these was missed */
 };
 
 /* --- inbox.c -------------------------------------------------------------- */
@@ -147,6 +148,14 @@ struct script_step {
 /* Make the call once. Return 0 or an errno. EPERM: REFUSAL_HARMFUL; ETIMEDOUT:
  * REFUSAL_NO_QUORUM; EAGAIN: another attempt may succeed. Blocks. */
 int script_run(struct inotify *inotify, const struct script_step *step);
+
+/* --- restart.c ------------------------------------------------------------ */
+
+/* Record the injector for later daemons (inotify.h, MI1). */
+void restart_record_pid(struct inotify *inotify, bool is_first);
+/* Try once to replace the injector if it is gone (inotify.h, MI7). losses: how
+ * many injectors the present call has lost. Blocks. */
+void restart_if_gone(struct inotify *inotify, unsigned losses);
 
 /* --- rules.c -------------------------------------------------------------- */
 

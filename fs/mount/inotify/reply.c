@@ -289,8 +289,11 @@ static void answer(struct inotify *inotify, const struct fuse_in_header *in,
 		look_up(inotify, in->nodeid, (const char *)(in + 1), r);
 		break;
 	case FUSE_GETATTR:
+		fill_attr(inotify, in, r);
+		break;
 	case FUSE_SETATTR:
 		fill_attr(inotify, in, r);
+		inotify->script.is_done = r->error == 0;
 		break;
 	case FUSE_STATFS:
 		r->statfs.st.files = inotify->script.token;
@@ -301,6 +304,7 @@ static void answer(struct inotify *inotify, const struct fuse_in_header *in,
 		r->open.open_flags =
 			FOPEN_DIRECT_IO | FOPEN_KEEP_CACHE | FOPEN_NOFLUSH;
 		r->size = sizeof r->open;
+		inotify->script.is_done = true;
 		break;
 	case FUSE_FLUSH:
 		break;

@@ -145,10 +145,12 @@ static int run_plan(struct plan *p)
 	error = injector_run(&p->order);
 	exchange_script(p->inotify, &p->script);
 	delay_set_size(p->inotify, 0, 0);
-	return error_of(&p->script, error);
+	return error == EPIPE && p->script.is_done
+		       ? 0
+		       : error_of(&p->script, error);
 }
 
-int script_run(struct inotify *inotify, const struct script_step *step)
+static int run_step(struct inotify *inotify, const struct script_step *step)
 {
 	uint64_t token = ++inotify->last_placeholder;
 	struct plan p = {.inotify = inotify,
@@ -165,5 +167,17 @@ int script_run(struct inotify *inotify, const struct script_step *step)
 	}
 	buffer_deinit(&p.removed_dirs);
 	buffer_deinit(&p.script.names);
+	return error;
+}
+
+int script_run(struct inotify *inotify, const struct script_step *step)
+{
+	unsigned losses = 0;
+	int error;
+
+	while ((error = run_step(inotify, step)) == EPIPE &&
+	       !inotify->is_stopping) {
+		restart_if_gone(inotify, ++losses);
+	}
 	return error;
 }

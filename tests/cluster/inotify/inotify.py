@@ -7,8 +7,8 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from inotify_client import (HERE, THERE, Watch, approximations, daemon, exchange, lagging, run,
-                            run_cases, running)
+from inotify_client import (HERE, THERE, Watch, approximations, daemon, exchange, injector,
+                            lagging, run, run_cases, running)
 from takeover_client import expect, wait_for
 
 ROUND = ("CREATE f", "MODIFY f", "CLOSE_WRITE f", "MODIFY f", "CLOSE_WRITE f",
@@ -208,6 +208,32 @@ def a_takeover_misses_and_changes_nothing(here, there):
     expect("names", sorted(os.listdir(there)), sorted(names + ["last"]))
 
 
+def kill_injector():
+    def is_replaced():
+        try:
+            return injector() != killed
+        except subprocess.CalledProcessError:
+            return False
+
+    killed = injector()
+    os.kill(killed, signal.SIGKILL)
+    wait_for("there is another injector", is_replaced)
+
+
+def a_killed_injector_misses_and_repeats_nothing(here, there):
+    kill_injector()  # while it is idle
+    watch = Watch(here)
+    watch.rest(there)
+    for count in range(len(ROUND)):
+        with lagging(here):
+            for _ in range(3):
+                make_round(there)
+            pid = injector()
+        watch.sees(*ROUND[:count])
+        os.kill(pid, signal.SIGKILL)
+        expect("events", watch.rest(there), list(ROUND * 3)[count:])
+
+
 def inotifywait_sees_a_thousand_rounds(here, there):
     with running("inotifywait", "--monitor", "--event", "create,modify,close_write,move,delete",
                  "--format", "%e %f", here) as lines:
@@ -233,5 +259,5 @@ run_cases([each_kind_is_seen, each_change_is_seen_once, a_watched_file_ends_with
            a_new_directory_is_not_disturbed_by_events_of_the_old_one,
            an_applied_directory_is_seen_and_the_old_one_stays_readable,
            others_never_see_the_past, a_mount_inside_the_tree_stays_untouched,
-           a_takeover_misses_and_changes_nothing],
+           a_killed_injector_misses_and_repeats_nothing, a_takeover_misses_and_changes_nothing],
           long=[inotifywait_sees_a_thousand_rounds, tail_follows_a_thousand_files])

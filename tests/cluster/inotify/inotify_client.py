@@ -90,6 +90,10 @@ def daemon(guard=PID):
     return child_of(guard, "raftfs")
 
 
+def injector():
+    return child_of(daemon(), "raftfs-inotify")
+
+
 def is_stopped(pid):
     return all("\nState:\tT" in status.read_text()
                for status in Path(f"/proc/{pid}/task").glob("*/status"))
@@ -111,7 +115,7 @@ def stopped(*pids):
 @contextmanager
 def lagging(here):
     """The events are raised only when all changes of the block are applied. PID must be a guard."""
-    with stopped(child_of(daemon(), "raftfs-inotify")):
+    with stopped(injector()):
         yield
         here.exists()
 

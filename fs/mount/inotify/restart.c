@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* restart.c - replaces an injector that has been killed (inotify.h, MI7). */
+#include <poll.h>
+
+#include "base/log.h"
+#include "fs/mount/inotify/inotify_internal.h"
+
+enum { RESTART_MS = 100, LOG_MS = 60000, LOSSES_MAX = 10 };
+
+void restart_record_pid(struct inotify *inotify, bool is_first)
+{
+	if (inotify->mount->config.takeover_state != NULL) {
+		struct takeover_state_head *head = takeover_state_head(
+			inotify->mount->config.takeover_state);
+
+		head->injector_count += is_first ? 1 : 0;
+		head->injector_pids[(head->injector_count - 1) %
+				    COUNT_OF(head->injector_pids)] =
+			injector_pid();
+	}
+}
+
+static void restart(struct inotify *inotify)
+{
+	uint64_t age_ms = clock_ms() - inotify->restarted_ms;
+
+	if (inotify->restarted_ms == 0 || age_ms >= LOG_MS) {
+		log_warn("the process " INJECTOR_NAME
+			 " is gone; starting another");
+	} else if (age_ms < RESTART_MS) {
+		(void)poll(NULL, 0, (int)(RESTART_MS - age_ms));
+	}
+	/* inotify_stop() must disconnect the last injector. */
+	pthread_mutex_lock(&inotify->lock);
+	if (!inotify->is_stopping) {
+		injector_restart();
+		restart_record_pid(inotify, false);
+	}
+	pthread_mutex_unlock(&inotify->lock);
+	inotify->restarted_ms = clock_ms();
+}
+
+void restart_if_gone(struct inotify *inotify, unsigned losses)
+{
+	if (injector_is_gone() && !inotify->is_stopping) {
+		restart(inotify);
+	}
+	if (losses == LOSSES_MAX) {
+		log_warn("the process " INJECTOR_NAME " cannot run");
+	}
+}
