@@ -27,6 +27,7 @@ struct kernel_inode {
 	enum database_file kind;
 	bool is_dir;
 	bool is_growing;
+	bool is_unlinked;
 	bool has_hidden_user;
 	UT_hash_handle hh;
 };
@@ -196,6 +197,31 @@ enum database_file kernel_inodes_kind(struct kernel_inodes *k, uint64_t ino)
 	kind = inode != NULL ? inode->kind : DATABASE_NONE;
 	pthread_mutex_unlock(&k->lock);
 	return kind;
+}
+
+bool kernel_inodes_is_unlinked(struct kernel_inodes *k, uint64_t ino)
+{
+	const struct kernel_inode *inode;
+	bool is_unlinked;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	is_unlinked = inode != NULL && inode->is_unlinked;
+	pthread_mutex_unlock(&k->lock);
+	return is_unlinked;
+}
+
+void kernel_inodes_set_unlinked(struct kernel_inodes *k, uint64_t ino,
+				bool is_unlinked)
+{
+	struct kernel_inode *inode;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	if (inode != NULL) {
+		inode->is_unlinked = is_unlinked;
+	}
+	pthread_mutex_unlock(&k->lock);
 }
 
 /* --- Names ---------------------------------------------------------------- */

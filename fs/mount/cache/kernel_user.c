@@ -51,11 +51,15 @@ static bool uses(void *context, uint64_t ino)
 {
 	struct mount *m = context;
 	struct kernel_name name;
+	bool has = kernel_user_has(m, ino);
 
 	if (kernel_inodes_name(&m->inodes, ino, 0, &name)) {
 		inotify_drop_names(m->inotify, ino);
+	} else if (has && !handles_is_open(&m->handles, ino) &&
+		   !kernel_inodes_is_unlinked(&m->inodes, ino)) {
+		inotify_end_watches(m->inotify, ino);
 	}
-	return kernel_user_has(m, ino);
+	return has;
 }
 
 void kernel_user_start(struct mount *m)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* event.c - chooses the calls that raise the events of a change. */
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 
@@ -119,8 +120,8 @@ static int approximate(struct inotify *inotify, const struct fs_event *e,
 
 /* --- Changes -------------------------------------------------------------- */
 
-/* `raftfsctl apply` keeps a replaced inode for the programs that have it open.
- * Such an inode only gets IN_ATTRIB, because after rmdir(2) the kernel would
+/* `raftfsctl apply` keeps a replaced directory for the programs that have it open.
+ * It only gets IN_ATTRIB, because after rmdir(2) the kernel would
  * refuse look-ups in it. Return whether ino is kept in this way. */
 static bool touch_if_kept(struct inotify *inotify, const struct fs_event *e,
 			  uint64_t ino)
@@ -136,6 +137,13 @@ static bool touch_if_kept(struct inotify *inotify, const struct fs_event *e,
 	return true;
 }
 
+/* A replaced file still has a link in a staging directory. Return ino unless it
+ * has one in the tree. */
+static uint64_t if_unlinked(struct inotify *inotify, uint64_t ino)
+{
+	return rules_is_in_tree(inotify, ino) ? 0 : ino;
+}
+
 static int raise_create(struct inotify *inotify, const struct fs_event *e)
 {
 	struct script_step step = {.call = S_ISDIR(e->type) ? INJECT_MKDIR
@@ -143,21 +151,32 @@ static int raise_create(struct inotify *inotify, const struct fs_event *e)
 				   .index = e->index,
 				   .name = name_of(e, 0)};
 
-	if (e->replaced != 0) {
+	if (e->replaced != 0 && S_ISDIR(e->type)) {
 		(void)touch_if_kept(inotify, e, e->replaced);
+	} else if (e->replaced != 0) {
+		struct script_step old = {.call = INJECT_TOUCH,
+					  .index = e->index,
+					  .name = name_of(e, e->replaced),
+					  .unlinked = if_unlinked(inotify,
+								  e->replaced)};
+
+		(void)run_with_retries(inotify, &old);
 	}
 	return run_with_retries(inotify, &step);
 }
 
-static int raise_delete(struct inotify *inotify, const struct fs_event *e)
+static int raise_delete(struct inotify *inotify, const struct fs_event *e,
+			bool is_kept_dir)
 {
 	struct script_step step = {.call = S_ISDIR(e->type) ? INJECT_RMDIR
 							    : INJECT_UNLINK,
 				   .index = e->index,
 				   .name = name_of(e, e->ino)};
 
-	if (S_ISDIR(e->type) && touch_if_kept(inotify, e, e->ino)) {
+	if (is_kept_dir) {
 		step.name.ino = PLACEHOLDER_INO_MIN;
+	} else {
+		step.unlinked = if_unlinked(inotify, e->ino);
 	}
 	step.name.is_moved = step.name.is_removed = step.name.needs_lookup =
 		true;
@@ -192,7 +211,9 @@ static int raise_kind(struct inotify *inotify, const struct fs_event *e)
 	case FS_EVENT_CREATE:
 		return raise_create(inotify, e);
 	case FS_EVENT_DELETE:
-		return raise_delete(inotify, e);
+		return raise_delete(inotify, e,
+				    S_ISDIR(e->type) &&
+					    touch_if_kept(inotify, e, e->ino));
 	case FS_EVENT_RENAME:
 	case FS_EVENT_EXCHANGE:
 		return raise_rename(inotify, e);
@@ -315,4 +336,68 @@ bool event_drop_names(struct inotify *inotify)
 		drop_names(inotify, highest_deleted(inotify->mount, ino));
 	}
 	return true;
+}
+
+/* --- Ending watches ------------------------------------------------------- */
+
+/* Unlike rmdir(2), this leaves a directory usable. */
+static int end_watches(struct inotify *inotify, uint64_t ino, uint32_t type)
+{
+	struct script_step step = {.call = INJECT_STAT,
+				   .index = UINT64_MAX,
+				   .name.at.dir = ino,
+				   .unlinked = ino};
+	int error;
+
+	if (!rules_kernel_has(inotify, ino) || rules_is_in_tree(inotify, ino)) {
+		return 0;
+	}
+	if (!S_ISDIR(type)) {
+		step.name = (struct script_name){
+			.at.dir = FS_ROOT, .ino = ino, .type = type};
+		snprintf(step.name.at.text, sizeof step.name.at.text,
+			 INJECTOR_REMOVED_PREFIX "%" PRIu64, ino);
+	}
+	error = run_with_retries(inotify, &step);
+	drop_names(inotify, ino);
+	return error;
+}
+
+/* An unwatched directory is left alone, because getcwd(3) may show the call. The
+ * usage scan asks again for a file that has failed, which still has content. */
+void event_end_watches(struct inotify *inotify, uint64_t ino)
+{
+	struct mount *m = inotify->mount;
+	struct fs_attr attr;
+	bool is_freed = fs_getattr(kv_newest(m->kv), ino, &attr) != 0;
+	uint32_t type = is_freed ? S_IFREG : attr.mode & S_IFMT;
+	int error;
+
+	if (kernel_inodes_is_unlinked(&m->inodes, ino) ||
+	    (S_ISDIR(type) && !inotify->raises_all &&
+	     !watch_scan_has(&inotify->watched, ino))) {
+		return;
+	}
+	error = end_watches(inotify, ino, type);
+	if (error == EISDIR && is_freed) {
+		error = end_watches(inotify, ino, S_IFDIR);
+	}
+	kernel_inodes_set_unlinked(&m->inodes, ino,
+				   error == 0 || S_ISDIR(type));
+}
+
+int event_raise_replaced(struct inotify *inotify, const struct fs_event *e)
+{
+	int error =
+		S_ISDIR(e->type) ? end_watches(inotify, e->ino, e->type) : 0;
+
+	if (e->dir != 0) {
+		error = raise_delete(inotify, e, S_ISDIR(e->type));
+		/* That has left a negative entry (INJECTOR_ABSENT). */
+		(void)script_run(inotify,
+				 &(struct script_step){.call = INJECT_LOOK_UP,
+						       .index = UINT64_MAX,
+						       .name = name_of(e, 0)});
+	}
+	return approximate(inotify, e, error);
 }

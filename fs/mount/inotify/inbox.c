@@ -11,14 +11,25 @@ void inbox_wake(struct inotify *inotify)
 	}
 }
 
-void inotify_drop_names(struct inotify *inotify, uint64_t ino)
+static void add_inode(struct inotify *inotify, struct buffer *list,
+		      uint64_t ino)
 {
 	pthread_mutex_lock(&inotify->lock);
-	if (inotify->drops.size < NAME_DROPS_MAX * sizeof ino) {
-		buffer_append(&inotify->drops, &ino, sizeof ino);
+	if (list->size < NAME_DROPS_MAX * sizeof ino) {
+		buffer_append(list, &ino, sizeof ino);
 	}
 	pthread_mutex_unlock(&inotify->lock);
 	inbox_wake(inotify);
+}
+
+void inotify_drop_names(struct inotify *inotify, uint64_t ino)
+{
+	add_inode(inotify, &inotify->drops, ino);
+}
+
+void inotify_end_watches(struct inotify *inotify, uint64_t ino)
+{
+	add_inode(inotify, &inotify->new_endings, ino);
 }
 
 void inotify_add_unknown_outcome(struct inotify *inotify, uint64_t event_key,

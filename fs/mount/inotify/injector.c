@@ -43,7 +43,7 @@ static int open_verified(int at, const char *path, uint64_t token, uint64_t ino)
 	return close_after(fd, -1);
 }
 
-/* This succeeds only if some program still uses the directory. It needs
+/* For a directory, this succeeds only if some program still uses it. It needs
  * CAP_DAC_READ_SEARCH. */
 static int open_by_number(int root, uint64_t ino)
 {
@@ -111,10 +111,52 @@ static int look_up(int dir, const char *name)
 	int fd = openat(dir, name, O_PATH | O_NOFOLLOW);
 
 	if (fd < 0) {
-		return errno == ENOENT ? 0 : -1;
+		return errno == ENOENT || errno == INJECTOR_ABSENT ? 0 : -1;
 	}
 	errno = EEXIST;
 	return close_after(fd, -1);
+}
+
+static int get_stat(int fd, int sync, struct statx *st)
+{
+	return statx(fd, "", AT_EMPTY_PATH | sync, STATX_TYPE | STATX_NLINK,
+		     st);
+}
+
+/* A further name would end the watches of a file while a program still holds it,
+ * so its number is tried first. EISDIR: the kernel has no such file, but perhaps a
+ * directory. */
+static int open_unlinked_file(const struct injector_order *o, int dir)
+{
+	int fd = open_by_number(dir, o->ino);
+	struct statx st;
+
+	if (fd < 0 && errno != ESTALE) {
+		return open_verified(dir, o->place.name, o->token, o->ino);
+	}
+	if (fd >= 0 && get_stat(fd, AT_STATX_DONT_SYNC, &st) == 0 &&
+	    !S_ISDIR(st.stx_mode)) {
+		return fd;
+	}
+	errno = EISDIR;
+	return fd < 0 ? -1 : close_after(fd, -1);
+}
+
+/* The kernel may discard a reply, so the second call checks what it has stored. */
+static int stat_unlinked(const struct injector_order *o, int dir)
+{
+	int fd = o->ino == o->place.dir ? dup(dir) : open_unlinked_file(o, dir);
+	struct statx st;
+
+	if (fd < 0) {
+		return -1;
+	}
+	if (get_stat(fd, AT_STATX_FORCE_SYNC, &st) != 0 ||
+	    get_stat(fd, AT_STATX_DONT_SYNC, &st) != 0) {
+		return close_after(fd, -1);
+	}
+	errno = ESTALE;
+	return close_after(fd, st.stx_nlink == 0 ? 0 : -1);
 }
 
 /* Setting both times raises IN_ATTRIB. Setting only the modification time
@@ -167,6 +209,8 @@ static int call(const struct injector_order *o, int dir)
 		return move(o, dir);
 	case INJECT_LOOK_UP:
 		return look_up(dir, o->place.name);
+	case INJECT_STAT:
+		return stat_unlinked(o, dir);
 	default:
 		return touch(o, dir);
 	}

@@ -20,9 +20,12 @@
 #include "base/limits.h"
 
 #define INJECTOR_NAME "raftfs-inotify"
-/* A directory that is no longer in the tree is reached by this prefix and its
+/* An inode that is no longer in the tree is reached by this prefix and its
  * inode number. */
 #define INJECTOR_REMOVED_PREFIX ".raftfs-removed-"
+/* Answers an INJECT_LOOK_UP once ENOENT has made the kernel drop the name. Another
+ * ENOENT would leave a negative entry, which holds its directory. */
+#define INJECTOR_ABSENT EIDRM
 
 enum injector_call {
 	INJECT_MKNOD,
@@ -35,6 +38,7 @@ enum injector_call {
 	INJECT_TOUCH, /* IN_ATTRIB */
 	INJECT_CLOSE, /* IN_OPEN and IN_CLOSE_WRITE */
 	INJECT_LOOK_UP,
+	INJECT_STAT, /* of an inode without links */
 };
 
 struct injector_place {

@@ -60,6 +60,7 @@ static void count_missed(struct inotify *inotify, uint64_t count, int error)
 {
 	inotify->missed += count;
 	inotify->error = error;
+	inotify->may_watch_freed |= error == EOVERFLOW;
 }
 
 static void log_missed(struct inotify *inotify)
@@ -128,6 +129,18 @@ static bool is_before(struct journal_position a, struct journal_position b)
 	return a.event < b.event || a.close < b.close;
 }
 
+static void raise_replaced(struct inotify *inotify, const struct fs_event *e,
+			   const void *done)
+{
+	int error = is_wanted(inotify, e) && !is_in(done, e)
+			    ? event_raise_replaced(inotify, e)
+			    : 0;
+
+	if (error != 0) {
+		count_missed(inotify, 1, error);
+	}
+}
+
 /* Raise the wanted changes from `at` to `end`, except for the inodes in `done`.
  * Their events have been raised up to `seen`, and the next daemon must not
  * repeat them. */
@@ -145,6 +158,10 @@ static void raise_range(struct inotify *inotify, struct journal_position at,
 				    ? EOVERFLOW
 				    : 0;
 
+		if (error == 0 && e.kind == FS_EVENT_REPLACE) {
+			replaced_tree_each(inotify, &e, raise_replaced, done);
+			inotify->may_watch_freed = true;
+		}
 		if (error == 0 && is_wanted(inotify, &e) && !is_in(done, &e)) {
 			delay_set_raised(inotify, e.index - 1);
 			error = is_close ? event_raise_close(inotify, &e)
@@ -319,11 +336,60 @@ static bool catch_up(struct inotify *inotify)
 	return has_changes;
 }
 
+/* What was freed while this node had no session is unknown to its usage scan. */
+static void find_freed(struct inotify *inotify)
+{
+	const uint64_t *inos = (const void *)inotify->watched.data;
+	struct fs_attr attr;
+
+	for (size_t i = 0; i < inotify->watched.size / sizeof *inos; i++) {
+		if (inos[i] < PLACEHOLDER_INO_MIN &&
+		    fs_getattr(kv_newest(inotify->mount->kv), inos[i], &attr) ==
+			    -ESTALE) {
+			inotify_end_watches(inotify, inos[i]);
+		}
+	}
+}
+
+/* End the watches of one deleted inode. Return false if none is due. */
+static bool end_next_watches(struct inotify *inotify)
+{
+	struct buffer *endings = &inotify->endings;
+	struct journal_position first;
+	uint64_t ino;
+
+	if (inotify->may_watch_freed && inotify->scanned_ms != 0) {
+		inotify->may_watch_freed = false;
+		find_freed(inotify);
+	}
+	if (endings->size == 0) {
+		pthread_mutex_lock(&inotify->lock);
+		buffer_append_bytes(endings,
+				    buffer_bytes(&inotify->new_endings));
+		buffer_reset(&inotify->new_endings);
+		pthread_mutex_unlock(&inotify->lock);
+		if (endings->size > 0 &&
+		    inotify->mount->config.inotify != MOUNT_INOTIFY_OFF) {
+			(void)get_journal_range(inotify, &first,
+						&inotify->endings_position);
+		}
+	}
+	if (endings->size == 0 ||
+	    is_before(inotify->decided, inotify->endings_position)) {
+		return false;
+	}
+	endings->size -= sizeof ino;
+	memcpy(&ino, endings->data + endings->size, sizeof ino);
+	event_end_watches(inotify, ino);
+	return true;
+}
+
 static bool has_tasks(const struct inotify *inotify)
 {
 	return is_unsure(inotify) ||
 	       is_before(inotify->decided, inotify->seen) ||
-	       inotify->missed > 0 || injector_is_gone();
+	       inotify->missed > 0 || inotify->endings.size > 0 ||
+	       injector_is_gone();
 }
 
 /* During the first pause the thread does not count as idle, so a stream of
@@ -360,7 +426,8 @@ static void *follow_journal(void *context)
 			unknown_outcomes_resolve(inotify);
 			log_missed(inotify);
 		}
-		if (!event_drop_names(inotify) && !inotify->scan.is_running) {
+		if (!event_drop_names(inotify) && !end_next_watches(inotify) &&
+		    !inotify->scan.is_running) {
 			await_work(inotify);
 		}
 	}
@@ -465,6 +532,8 @@ void inotify_free(struct inotify *inotify)
 	buffer_deinit(&inotify->watched);
 	buffer_deinit(&inotify->new_outcomes);
 	buffer_deinit(&inotify->unknown_outcomes);
+	buffer_deinit(&inotify->new_endings);
+	buffer_deinit(&inotify->endings);
 	buffer_deinit(&inotify->drops);
 	pthread_cond_destroy(&inotify->barrier_passed);
 	pthread_cond_destroy(&inotify->wake);

@@ -51,6 +51,9 @@ bool inotify_needs_lookups(const struct inotify *inotify);
 
 /* Have the kernel drop the names that it has cached for this deleted inode. */
 void inotify_drop_names(struct inotify *inotify, uint64_t ino);
+/* Have it end the watches of this deleted inode when no program holds that any
+ * more, after the events of its last changes. */
+void inotify_end_watches(struct inotify *inotify, uint64_t ino);
 
 /* Return the key that identifies the event of op, for
  * inotify_add_unknown_outcome(). 0: op raises no event. */

@@ -18,6 +18,7 @@ struct script_name {
 	struct kernel_name at;
 	uint64_t ino; /* 0: the name is absent */
 	uint32_t type;
+	bool is_on_path;   /* it only leads to the names of the call */
 	bool is_moved;	   /* the call takes this name from the inode */
 	bool is_removed;   /* the call lowers the kernel's link count */
 	bool needs_lookup; /* a LOOKUP must precede the change */
@@ -37,6 +38,7 @@ struct script {
 	uint64_t token;
 	uint64_t index; /* of the change */
 	enum injector_call call;
+	uint64_t unlinked;   /* as in struct script_step */
 	struct buffer names; /* struct script_name */
 	/* The call has succeeded, so the kernel raises the event. The names are
 	 * outdated now, and further look-ups are refused. */
@@ -97,6 +99,7 @@ struct inotify {
 	uint64_t opened_ino;	    /* inotify_delays_exec() */
 	uint64_t sized_ino, size;   /* inotify_delays_size() */
 	struct buffer new_outcomes; /* not yet taken by the thread */
+	struct buffer new_endings;  /* uint64_t: inotify_end_watches() */
 	struct buffer drops;	    /* uint64_t: inotify_drop_names() */
 
 	/* Only the thread uses the rest. Each change before `seen` has been
@@ -108,6 +111,10 @@ struct inotify {
 	struct journal_position scan_position; /* `seen` when the scan began */
 	uint64_t scanned_ms; /* when the last complete scan began */
 	struct buffer unknown_outcomes;
+	/* Taken from new_endings when the journal ended at endings_position. */
+	struct buffer endings;
+	struct journal_position endings_position;
+	bool may_watch_freed; /* `watched` may have inodes that are freed */
 	uint64_t last_placeholder; /* the inode number that was used last */
 	uint64_t missed; /* changes without an event since the last warning */
 	uint64_t logged_ms;
@@ -125,8 +132,23 @@ void inbox_wake(struct inotify *inotify);
 /* Raise the events of one change, or IN_CLOSE_WRITE for its file. */
 int event_raise(struct inotify *inotify, const struct fs_event *e);
 int event_raise_close(struct inotify *inotify, const struct fs_event *e);
+/* The same for a deletion from replaced_tree_each(). */
+int event_raise_replaced(struct inotify *inotify, const struct fs_event *e);
+/* Do the work of inotify_end_watches(). */
+void event_end_watches(struct inotify *inotify, uint64_t ino);
 /* Drop the names of some inodes in `drops`. Return whether more may be left. */
 bool event_drop_names(struct inotify *inotify);
+
+/* --- replaced_tree.c ------------------------------------------------------ */
+
+/* Visit the deletions that `rm -r` would make in the subdirectories which this
+ * FS_EVENT_REPLACE has taken out of the tree. For these themselves, `dir` is 0,
+ * because the journal has the events of their names. */
+void replaced_tree_each(struct inotify *inotify, const struct fs_event *replace,
+			void (*visit)(struct inotify *inotify,
+				      const struct fs_event *e,
+				      const void *context),
+			const void *context);
 
 /* --- unknown_outcome.c ---------------------------------------------------- */
 
@@ -143,6 +165,9 @@ struct script_step {
 	uint64_t index;
 	struct script_name name; /* the target of a rename */
 	struct script_name from;
+	/* The inode that has no links for the kernel after the call, or 0. When
+	 * the kernel frees an entry of it, it raises IN_DELETE_SELF. */
+	uint64_t unlinked;
 };
 
 /* Make the call once. Return 0 or an errno. EPERM: REFUSAL_HARMFUL; ETIMEDOUT:

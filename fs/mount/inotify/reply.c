@@ -90,10 +90,10 @@ static const struct script_name *name_of(const struct script *s, uint64_t ino)
 }
 
 /* Return the current attributes, because the kernel shares them with all
- * callers. The link count is never 0, which would end the watches of the inode
- * too early. `type` is used if the script does not list the inode. An inode
- * that is not in the tree is given to the daemon's user, so that the kernel
- * permits the call. */
+ * callers. The link count is 0 only if the script says so, because that ends the
+ * watches of the inode. `type` is used if the script does not list the inode.
+ * An inode that is not in the tree is given to the daemon's user, so that the
+ * kernel permits the call. */
 static struct fs_attr get_attr(struct inotify *inotify, uint64_t ino,
 			       uint32_t type)
 {
@@ -109,7 +109,11 @@ static struct fs_attr get_attr(struct inotify *inotify, uint64_t ino,
 					.uid = geteuid(),
 					.gid = getegid()};
 	}
-	if (attr.nlink == 0 ||
+	if (ino == inotify->script.unlinked) {
+		attr.nlink = 0;
+	}
+	kernel_inodes_set_unlinked(&inotify->mount->inodes, ino, false);
+	if ((attr.nlink == 0 && ino != inotify->script.unlinked) ||
 	    (name != NULL && name->is_removed && !inotify->script.is_done)) {
 		attr.nlink++;
 	}
@@ -159,6 +163,10 @@ static void fill_attr(struct inotify *inotify, const struct fuse_in_header *in,
 	if (sets_size) {
 		delay_set_size(inotify, in->nodeid, 0);
 	}
+	if (in->nodeid == inotify->script.unlinked) { /* it may be inherited */
+		kernel_inodes_open(&inotify->mount->inodes, in->nodeid,
+				   DATABASE_NONE);
+	}
 	attr = get_attr(inotify, in->nodeid, S_IFDIR);
 	if (sets_size) {
 		delay_set_size(inotify, in->nodeid, attr.size);
@@ -172,13 +180,16 @@ static void fill_entry(struct inotify *inotify, const struct script_name *name,
 {
 	struct mount *m = inotify->mount;
 	struct bytes text = bytes_of_text(name->at.text);
+	bool is_dropped =
+		inotify->script.call == INJECT_LOOK_UP &&
+		kernel_inodes_at(&m->inodes, name->at.dir, text).ino == 0;
 	struct fs_attr attr;
 
 	if (name->ino == 0 || name->ino >= PLACEHOLDER_INO_MIN) {
 		kernel_inodes_remove(&m->inodes, name->at.dir, text);
 	}
 	if (name->ino == 0) {
-		r->error = ENOENT;
+		r->error = is_dropped ? INJECTOR_ABSENT : ENOENT;
 		return;
 	}
 	attr = get_attr(inotify, name->ino, name->type);

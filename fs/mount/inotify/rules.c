@@ -28,8 +28,7 @@ bool rules_may_be_watched(struct inotify *inotify, const struct fs_event *e)
 bool rules_is_in_tree(struct inotify *inotify, uint64_t ino)
 {
 	struct buffer path = {0};
-	int rc = fs_path(kv_newest(inotify->mount->kv), ino, bytes_of("", 0),
-			 &path);
+	int rc = fs_display_path(kv_newest(inotify->mount->kv), ino, &path);
 
 	buffer_deinit(&path);
 	return rc != -ENOENT;
@@ -112,7 +111,11 @@ enum script_refusal rules_check(struct inotify *inotify, const struct script *s,
 			       !(name->is_moved && entry.ino == current.ino))) {
 		return REFUSAL_NONE;
 	}
-	return may_lose_name(inotify, s, &entry, name->at.text)
-		       ? REFUSAL_NONE
+	if (may_lose_name(inotify, s, &entry, name->at.text)) {
+		return REFUSAL_NONE;
+	}
+	/* A removed directory can be reached without the name that it has lost. */
+	return name->is_on_path && !rules_is_in_tree(inotify, name->ino)
+		       ? REFUSAL_OUTDATED
 		       : REFUSAL_HARMFUL;
 }

@@ -37,7 +37,8 @@ static uint64_t last_parent(struct mount *m, uint64_t dir)
 static struct script_name name_of_dir(struct plan *p, uint64_t dir)
 {
 	struct mount *m = p->inotify->mount;
-	struct script_name name = {.ino = dir, .type = S_IFDIR};
+	struct script_name name = {
+		.ino = dir, .type = S_IFDIR, .is_on_path = true};
 
 	if (!kernel_inodes_name(&m->inodes, dir, 0, &name.at) &&
 	    (!rules_is_in_tree(p->inotify, dir) ||
@@ -157,6 +158,7 @@ static int run_step(struct inotify *inotify, const struct script_step *step)
 			 .order = {.call = step->call, .token = token},
 			 .script = {.token = token,
 				    .index = step->index,
+				    .unlinked = step->unlinked,
 				    .call = step->call}};
 	int error = plan_call(&p, step) ? run_plan(&p) : ENAMETOOLONG;
 	uint64_t dir;

@@ -67,6 +67,11 @@ MUST_USE int fs_journal_position(struct kv_reader *r, uint64_t number,
  * must not change. -ERANGE: events after the position may have been dropped. */
 MUST_USE int fs_journal_find(struct kv_reader *r, struct fs_position position,
 			     uint64_t *number);
+/* Get the staging directory that has the old content after an FS_EVENT_REPLACE,
+ * or 0 if there is none. */
+MUST_USE int fs_journal_old_content(struct kv_reader *r,
+				    const struct fs_event *event,
+				    uint64_t *dir);
 
 /* As fs_journal_span() and fs_journal_get(), for KEY_JOURNAL or KEY_CLOSES. */
 MUST_USE int journal_ring_span(struct kv_reader *r, enum key_prefix ring,

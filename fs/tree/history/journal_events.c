@@ -6,6 +6,7 @@
 
 #include "fs/tree/change.h"
 #include "fs/tree/history/journal.h"
+#include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
 
 static const struct bytes no_name = {0};
@@ -156,4 +157,25 @@ void journal_operation(struct change *c, enum fs_event_kind usual)
 	} else if (kind != 0 && attr->nlink > 0) {
 		journal_name(c, kind, 0, no_name, attr->ino, type);
 	}
+}
+
+static bool match_staging(void *context, const struct staging *record)
+{
+	struct staging *wanted = context;
+
+	if (record->index == wanted->index &&
+	    record->target == wanted->target) {
+		wanted->ino = record->ino;
+	}
+	return wanted->ino == 0;
+}
+
+int fs_journal_old_content(struct kv_reader *r, const struct fs_event *event,
+			   uint64_t *dir)
+{
+	struct staging wanted = {.index = event->index, .target = event->ino};
+	int rc = staging_each(r, match_staging, &wanted);
+
+	*dir = wanted.ino;
+	return rc;
 }

@@ -149,6 +149,48 @@ def an_applied_directory_is_seen_and_the_old_one_stays_readable(here, there):
     os.close(old)
 
 
+def apply(mount, target, *names):
+    with tempfile.TemporaryDirectory() as source:
+        for name in names:
+            Path(source, name).parent.mkdir(parents=True, exist_ok=True)
+            Path(source, name).write_text("new")
+        run(os.environ["RAFTFSCTL"], mount, "apply", source, f"/{target.name}")
+
+
+def replaced_content_is_heard_as_removed(here, there):
+    wanted = {"f": ["ATTRIB"], "gone": ["ATTRIB"], "a/b/f": ["ATTRIB"], "a/b": ["DELETE f"],
+              "a": ["ATTRIB", "DELETE b/"], "far/below/f": ["ATTRIB"]}
+    for mount in THERE, HERE:
+        top = HERE / f"{here.name}-{mount.name}"
+        for name in "f", "gone", "a/b/f", "far/below/f":
+            (top / name).parent.mkdir(parents=True, exist_ok=True)
+            os.mknod(top / name)
+        watches = {name: Watch(top / name) for name in wanted}
+        apply(mount, top, "f", "a/b/f")
+        expect("content", (top / "a/b/f").read_text(), "new")
+        for name, watch in watches.items():
+            expect(name, sorted(watch.until("DELETE_SELF")), wanted[name])
+
+
+def a_replaced_file_stays_watched_under_its_other_name(here, there):
+    os.mknod(here / "f")
+    os.link(here / "f", HERE / "other")
+    watch = Watch(here / "f")
+    apply(THERE, there, "f")
+    (THERE / "other").rename(there / "g")
+    watch.sees("ATTRIB", "MOVE_SELF")
+
+
+def replaced_content_stays_readable_for_its_watcher(here, there):
+    (here / "a/b").mkdir(parents=True)
+    (here / "a/b/f").write_text("old")
+    old, watch = os.open(here / "a", os.O_RDONLY), Watch(here / "a", here / "a/b")
+    apply(THERE, there, "a/b/f")
+    list(watch.until("DELETE b/"))
+    expect("content", Path(f"/proc/self/fd/{old}/b/f").read_text(), "old")
+    os.close(old)
+
+
 def others_never_see_the_past(here, there):
     watch = Watch(here)
     with lagging(here):
@@ -258,6 +300,8 @@ run_cases([each_kind_is_seen, each_change_is_seen_once, a_watched_file_ends_with
            changes_in_a_replaced_directory_are_seen,
            a_new_directory_is_not_disturbed_by_events_of_the_old_one,
            an_applied_directory_is_seen_and_the_old_one_stays_readable,
+           replaced_content_is_heard_as_removed, a_replaced_file_stays_watched_under_its_other_name,
+           replaced_content_stays_readable_for_its_watcher,
            others_never_see_the_past, a_mount_inside_the_tree_stays_untouched,
            a_killed_injector_misses_and_repeats_nothing, a_takeover_misses_and_changes_nothing],
           long=[inotifywait_sees_a_thousand_rounds, tail_follows_a_thousand_files])
