@@ -59,16 +59,26 @@ static struct script_name name_of(const struct fs_event *e, uint64_t ino)
 }
 
 /* If the kernel has the directory, it is touched under the kernel's name for
- * it. */
+ * it. If a file is refused, by its mode or by a user of fanotify(7), a placeholder
+ * still reaches the watchers of its directory. */
 static int touch(struct inotify *inotify, enum injector_call call,
 		 uint64_t index, struct script_name name)
 {
+	struct script_step step = {.call = call, .index = index, .name = name};
+	int error;
+
 	if (S_ISDIR(name.type) && rules_kernel_has(inotify, name.ino)) {
-		name = (struct script_name){.at.dir = name.ino};
+		step.name = (struct script_name){.at.dir = name.ino};
 	}
-	return run_with_retries(inotify, &(struct script_step){.call = call,
-							       .index = index,
-							       .name = name});
+	error = run_with_retries(inotify, &step);
+	if (error == EACCES && S_ISREG(name.type)) {
+		step.avoids_inode = true;
+		if (run_with_retries(inotify, &step) == 0 &&
+		    !watch_scan_has(&inotify->watched, name.ino)) {
+			error = 0;
+		}
+	}
+	return error;
 }
 
 /* --- Changes that cannot be replayed (inotify.h, MI3) --------------------- */
@@ -277,7 +287,9 @@ int event_raise_close(struct inotify *inotify, const struct fs_event *e)
 	}
 	error = touch(inotify, INJECT_CLOSE, e->index, name_of(e, e->ino));
 	(void)delay_set_open(inotify, 0);
-	return error == ETXTBSY ? 0 : approximate(inotify, e, error);
+	return error == ETXTBSY ? 0
+				: approximate(inotify, e,
+					      error == EACCES ? EPERM : error);
 }
 
 /* --- Dropping names ------------------------------------------------------- */

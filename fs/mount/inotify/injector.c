@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +12,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/os/subprocess.h"
@@ -286,13 +288,32 @@ void injector_disconnect(void)
 	(void)shutdown(process.socket, SHUT_RDWR);
 }
 
+/* Its open(2) may wait for a user of fanotify(7) that does not answer. */
+static void kill_if_stuck(void)
+{
+	enum { STUCK_MS = 10000 };
+	siginfo_t exited = {0};
+
+	for (int ms = 0; waitid(P_PID, (id_t)process.pid, &exited,
+				WEXITED | WNOHANG | WNOWAIT) == 0 &&
+			 exited.si_pid == 0;
+	     ms++) {
+		if (ms == STUCK_MS) {
+			(void)kill(process.pid, SIGKILL);
+			return;
+		}
+		(void)poll(NULL, 0, 1);
+	}
+}
+
 void injector_stop(bool waits)
 {
-	if (waits) {
+	injector_disconnect();
+	if (waits && process.pid > 0) {
+		kill_if_stuck();
 		subprocess_stop(&process);
 		own_pid = 0;
 	} else {
-		injector_disconnect();
 		process.pid = 0;
 	}
 }

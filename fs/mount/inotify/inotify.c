@@ -7,7 +7,6 @@
  * that existed before the change. If that scan is too expensive, every inode
  * counts as watched. */
 #include <errno.h>
-#include <stdlib.h>
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -232,11 +231,9 @@ static bool is_scan_urgent(const struct inotify *inotify)
 
 static void scan_some(struct inotify *inotify, bool has_changes)
 {
-	const char *minor = inotify->mount->watch.mount.device + strlen("0:");
-
 	if (!inotify->scan.is_running && is_scan_due(inotify, has_changes)) {
 		inotify->scan_position = inotify->seen;
-		watch_scan_begin(&inotify->scan, (uint32_t)atoi(minor),
+		watch_scan_begin(&inotify->scan, &inotify->mount->watch.mount,
 				 clock_ms());
 	}
 	while (inotify->scan.is_running) {

@@ -12,6 +12,9 @@
  * event needs only a name, the injector is given a placeholder, so that the
  * kernel learns nothing about the real inode. */
 #define PLACEHOLDER_INO_MIN (3ULL << 61)
+/* Those from here on stand for a file whose event may give a descriptor to a user
+ * of fanotify(7). Every caller can read them as empty files. */
+#define READABLE_INO_MIN (7ULL << 60)
 
 /* A name that the injector will look up, and the answer that it gets. */
 struct script_name {
@@ -168,6 +171,7 @@ struct script_step {
 	/* The inode that has no links for the kernel after the call, or 0. When
 	 * the kernel frees an entry of it, it raises IN_DELETE_SELF. */
 	uint64_t unlinked;
+	bool avoids_inode; /* use a placeholder in any case */
 };
 
 /* Make the call once. Return 0 or an errno. EPERM: REFUSAL_HARMFUL; ETIMEDOUT:

@@ -14,6 +14,7 @@
 #include "fs/mount/inotify/inotify_internal.h"
 #include "fs/mount/kernel_format.h"
 #include "fs/mount/read_mode.h"
+#include "fs/mount/virtual/status_files.h"
 
 struct reply {
 	int error;
@@ -89,6 +90,14 @@ static const struct script_name *name_of(const struct script *s, uint64_t ino)
 	return NULL;
 }
 
+static struct fs_attr made_up_attr(uint64_t ino, uint32_t type)
+{
+	return (struct fs_attr){.ino = ino,
+				.mode = type | (S_ISDIR(type) ? 0700 : 0600),
+				.uid = geteuid(),
+				.gid = getegid()};
+}
+
 /* Return the current attributes, because the kernel shares them with all
  * callers. The link count is 0 only if the script says so, because that ends the
  * watches of the inode. `type` is used if the script does not list the inode.
@@ -103,11 +112,7 @@ static struct fs_attr get_attr(struct inotify *inotify, uint64_t ino,
 	type = name != NULL ? name->type : type;
 	if (ino >= PLACEHOLDER_INO_MIN ||
 	    fs_getattr(kv_newest(inotify->mount->kv), ino, &attr) != 0) {
-		attr = (struct fs_attr){.ino = ino,
-					.mode = type |
-						(S_ISDIR(type) ? 0700 : 0600),
-					.uid = geteuid(),
-					.gid = getegid()};
+		attr = made_up_attr(ino, type);
 	}
 	if (ino == inotify->script.unlinked) {
 		attr.nlink = 0;
@@ -371,6 +376,38 @@ static void send_reply(struct inotify *inotify, uint64_t unique,
 	}
 }
 
+/* Answer a request for a readable placeholder, unless its handler can. */
+static bool serve_empty_file(struct inotify *inotify,
+			     const struct fuse_in_header *in)
+{
+	struct fs_attr attr = made_up_attr(in->nodeid, S_IFREG);
+	struct reply r = {0};
+
+	switch (in->opcode) {
+	case FUSE_FORGET:
+	case FUSE_STATFS:
+		return false;
+	case FUSE_GETATTR:
+		r.attr.attr = encode(&attr);
+		r.size = sizeof r.attr;
+		break;
+	case FUSE_OPEN:
+		r.size = sizeof r.open;
+		break;
+	case FUSE_GETXATTR:
+		r.error = ENODATA;
+		break;
+	case FUSE_READ:
+	case FUSE_FLUSH:
+	case FUSE_RELEASE:
+		break;
+	default:
+		r.error = ESTALE;
+	}
+	send_reply(inotify, in->unique, &r);
+	return true;
+}
+
 /* A request of an injector that belongs to no current call is refused with
  * EINTR, because the kernel then keeps its cached names. */
 bool inotify_serve(struct inotify *inotify, struct bytes request)
@@ -382,6 +419,10 @@ bool inotify_serve(struct inotify *inotify, struct bytes request)
 	bool is_own = pid == injector_pid();
 	struct reply r = {0};
 
+	if (in->nodeid >= READABLE_INO_MIN && !status_files_owns(in->nodeid) &&
+	    (pid == 0 || !is_own || !is_part_of_a_call(in->opcode))) {
+		return serve_empty_file(inotify, in);
+	}
 	if (!is_part_of_a_call(in->opcode)) {
 		return false;
 	}

@@ -11,6 +11,7 @@
 
 struct plan {
 	struct inotify *inotify;
+	const struct script_step *step;
 	struct injector_order order;
 	struct script script;
 	struct buffer removed_dirs; /* uint64_t: directories not in the tree */
@@ -78,20 +79,44 @@ static bool plan_path(struct plan *p, uint64_t dir,
 	return true;
 }
 
-/* The real inode is needed only if it may have watches itself, or if the
- * kernel's entry for it has to move. Otherwise a placeholder is used. Return
- * the inode that the injector will find. */
+/* Return the inode for an event of the file itself. The kernel opens that for
+ * users of fanotify(7), or gives them its handle. So they get the real one, unless
+ * it is freed or may be soon (kernel_user.h, KU2). */
+static uint64_t choose_file(struct inotify *inotify,
+			    const struct script_step *step)
+{
+	uint64_t ino = step->name.ino;
+	struct fs_attr attr;
+
+	if (!step->avoids_inode &&
+	    fs_getattr(kv_newest(inotify->mount->kv), ino, &attr) == 0 &&
+	    (rules_kernel_has(inotify, ino) ||
+	     (attr.nlink > 0 && (step->call == INJECT_CLOSE ||
+				 inotify->scan.has_met_fanotify)))) {
+		return ino;
+	}
+	return ++inotify->last_placeholder | READABLE_INO_MIN;
+}
+
+/* For other events, the real inode is needed only if it may have watches itself,
+ * or if the kernel's entry for it has to move. Return the inode that the injector
+ * will find. */
 static uint64_t plan_name(struct plan *p, struct script_name name,
 			  struct injector_place *place)
 {
 	struct inotify *inotify = p->inotify;
+	enum injector_call call = p->step->call;
 
 	if (name.at.text[0] == '\0') {
 		strcpy(place->name, ".");
 		return name.at.dir;
 	}
-	if (name.ino != 0 && (!rules_kernel_has(inotify, name.ino) ||
-			      rules_would_move(inotify, &name))) {
+	if (S_ISREG(name.type) && name.ino != p->step->unlinked &&
+	    (call == INJECT_WRITE || call == INJECT_TOUCH ||
+	     call == INJECT_CLOSE)) {
+		name.ino = choose_file(inotify, p->step);
+	} else if (name.ino != 0 && (!rules_kernel_has(inotify, name.ino) ||
+				     rules_would_move(inotify, &name))) {
 		name.ino = ++inotify->last_placeholder;
 	}
 	memcpy(place->name, name.at.text, sizeof place->name);
@@ -155,6 +180,7 @@ static int run_step(struct inotify *inotify, const struct script_step *step)
 {
 	uint64_t token = ++inotify->last_placeholder;
 	struct plan p = {.inotify = inotify,
+			 .step = step,
 			 .order = {.call = step->call, .token = token},
 			 .script = {.token = token,
 				    .index = step->index,

@@ -4,12 +4,14 @@
 
 #include <ctype.h>
 #include <dirent.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/fanotify.h>
 #include <time.h>
 #include <unistd.h>
+
+#define EVERY_INODE UINT64_MAX
 
 static int by_number(const void *a, const void *b)
 {
@@ -18,27 +20,35 @@ static int by_number(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
+/* Return the number after `key` in a line of fdinfo, or 0. */
+static uint64_t field_of(const char *line, const char *key)
+{
+	const char *found = strstr(line, key);
+
+	return found != NULL ? strtoull(found + strlen(key), NULL, 16) : 0;
+}
+
 /* The major number of a FUSE mount is 0, so sdev is the minor. */
-static void read_marks(int pid, int fd, uint32_t minor, struct buffer *watched)
+static void read_marks(struct watch_scan *s, int fd)
 {
 	char text[512];
 	FILE *info;
 
-	snprintf(text, sizeof text, "/proc/%d/fdinfo/%d", pid, fd);
+	snprintf(text, sizeof text, "/proc/%d/fdinfo/%d", s->pid, fd);
 	info = fopen(text, "re");
 	if (info == NULL) {
 		return;
 	}
 	while (fgets(text, sizeof text, info) != NULL) {
-		const char *mark = strstr(text, " ino:");
-		uint32_t device;
-		uint64_t ino;
+		uint64_t ino = field_of(text, " ino:");
 
-		if (mark != NULL &&
-		    sscanf(mark, " ino:%" SCNx64 " sdev:%" SCNx32, &ino,
-			   &device) == 2 &&
-		    device == minor) {
-			buffer_append(watched, &ino, sizeof ino);
+		if (ino == 0 && (field_of(text, " mask:") & FAN_CLOSE_WRITE)) {
+			ino = EVERY_INODE;
+		}
+		if (ino != 0 && (field_of(text, " sdev:") == s->minor ||
+				 field_of(text, " mnt_id:") == s->mount_id)) {
+			buffer_append(&s->found, &ino, sizeof ino);
+			s->has_met_fanotify |= strstr(text, "fanotify") == text;
 		}
 	}
 	(void)fclose(info);
@@ -80,7 +90,7 @@ static bool scan_next(struct watch_scan *s)
 
 	if (name != NULL) {
 		if (is_notifier(s->descriptors, name)) {
-			read_marks(s->pid, atoi(name), s->minor, &s->found);
+			read_marks(s, atoi(name));
 		}
 		return true;
 	}
@@ -101,13 +111,15 @@ static uint64_t processor_us(void)
 	return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
 }
 
-void watch_scan_begin(struct watch_scan *s, uint32_t minor, uint64_t now_ms)
+void watch_scan_begin(struct watch_scan *s,
+		      const struct mount_table_mount *mount, uint64_t now_ms)
 {
 	CHECK(!s->is_running);
 	s->is_running = true;
 	s->began_ms = now_ms;
 	s->spent_us = 0;
-	s->minor = minor;
+	s->minor = (uint32_t)atoi(mount->device + strlen("0:"));
+	s->mount_id = (uint32_t)mount->id;
 	s->processes = opendir("/proc");
 	buffer_reset(&s->found);
 }
@@ -145,7 +157,10 @@ void watch_scan_deinit(struct watch_scan *s)
 
 bool watch_scan_has(const struct buffer *watched, uint64_t ino)
 {
-	return watched->size > 0 &&
-	       bsearch(&ino, watched->data, watched->size / sizeof ino,
-		       sizeof ino, by_number) != NULL;
+	const uint64_t *inos = (const void *)watched->data;
+	size_t count = watched->size / sizeof ino;
+
+	return count > 0 &&
+	       (inos[count - 1] == EVERY_INODE ||
+		bsearch(&ino, inos, count, sizeof ino, by_number) != NULL);
 }

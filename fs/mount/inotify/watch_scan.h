@@ -3,13 +3,15 @@
  *
  * The kernel does not tell a filesystem of watches, but lists those of
  * inotify(7) and fanotify(7) in /proc/PID/fdinfo. Processes that this one may
- * not examine are missed. */
+ * not examine are missed. A mark of the whole mount or filesystem for
+ * FAN_CLOSE_WRITE counts as a watch of every inode. */
 #ifndef FS_MOUNT_INOTIFY_WATCH_SCAN_H
 #define FS_MOUNT_INOTIFY_WATCH_SCAN_H
 
 #include <dirent.h>
 
 #include "base/bytes.h"
+#include "base/os/mount_table.h"
 
 /* The time of a scan grows with the open files of all processes, so it is done
  * in steps. It begins as all zeros. One thread. */
@@ -19,14 +21,15 @@ struct watch_scan {
 	/* Processor time of the last scan, or of this one if that is more. */
 	uint64_t cost_us;
 	struct buffer found; /* the set of the inodes, once the scan is over */
+	bool has_met_fanotify; /* any scan has found such a mark */
 	uint64_t spent_us;
-	uint32_t minor;
+	uint32_t minor, mount_id;
 	int pid;
 	DIR *processes, *descriptors;
 };
 
-/* minor: of the mount's device. */
-void watch_scan_begin(struct watch_scan *s, uint32_t minor, uint64_t now_ms);
+void watch_scan_begin(struct watch_scan *s,
+		      const struct mount_table_mount *mount, uint64_t now_ms);
 /* Work for about a millisecond. Return false once the scan is over. */
 bool watch_scan_continue(struct watch_scan *s);
 /* This may be called during a scan. */

@@ -4,7 +4,8 @@
 # long half
 # inotify.sh - a change on one node raises the events of inotify(7) on the others,
 # once and in order, and raising them changes nothing. The cases are in
-# inotify.py. With LONG, inotifywait and tail -F also see 1,000 changes of each kind.
+# inotify.py, and those of fanotify(7) in fanotify.py. With LONG, inotifywait and
+# tail -F also see 1,000 changes of each kind.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -12,9 +13,13 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 guard_begin 3
 cluster_start --timeout 60 --session-timeout 60
-RAFTFSCTL=$RAFTFSCTL must within 280 python3 -B tests/cluster/inotify/inotify.py \
-	"${MNT[1]}" "${MNT[2]}" "${PID[1]}"
+run_file() { # NAME
+	RAFTFSCTL=$RAFTFSCTL must within 280 python3 -B "tests/cluster/inotify/$1.py" \
+		"${MNT[1]}" "${MNT[2]}" "${PID[1]}"
+}
+run_file inotify
 ! grep 'inotify has missed' "${LOG[2]}" "${LOG[3]}" || fail "nobody has watched there"
 [ -n "${ONLY:-}" ] || grep 'inotify has missed.*cannot be reached; changes=1$' "${LOG[1]}" ||
 	fail "n1 does not say that it has left out the change below a mount"
 trees_are_equal || fail "the trees differ"
+run_file fanotify # with LONG, its last case stops n1
