@@ -266,7 +266,7 @@ def a_killed_injector_misses_and_repeats_nothing(here, there):
     kill_injector()  # while it is idle
     watch = Watch(here)
     watch.rest(there)
-    for count in range(len(ROUND)):
+    for count in range(0, len(ROUND), 1 if os.environ.get("LONG") else 4):
         with lagging(here):
             for _ in range(3):
                 make_round(there)
