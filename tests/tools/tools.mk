@@ -12,10 +12,13 @@ $(BUILD)/tests/posix/semantics: $(call objects,$(wildcard tests/posix/semantics_
 # Variants of the daemon. Their objects come before the archives, and so take the
 # place of what those define.
 VARIANT = $(BUILD)/tests/tools/raftfs
-VARIANTS = $(VARIANT)-nosync $(VARIANT)-nodbsync $(VARIANT)-fake-kv
+VARIANTS = $(VARIANT)-nosync $(VARIANT)-nodirectsync $(VARIANT)-nodbsync $(VARIANT)-fake-kv
 # Its own syncs do nothing, to show that the test of power cuts would notice.
 $(VARIANT)-nosync: $(call objects,tests/tools/nosync.c)
 $(VARIANT)-nosync: private LDFLAGS += -Xlinker --wrap=fdatasync -Xlinker --wrap=fsync
+# Only the sync after a direct write does nothing.
+$(VARIANT)-nodirectsync: $(call objects,tests/tools/nodirectsync.c)
+$(VARIANT)-nodirectsync: private LDFLAGS += -Xlinker --wrap=fdatasync -Xlinker --wrap=pwrite
 # The syncs of RocksDB do nothing.
 $(VARIANT)-nodbsync: $(call objects,tests/tools/nodbsync.c)
 $(VARIANT)-nodbsync: private LDFLAGS += -Xlinker --allow-multiple-definition
