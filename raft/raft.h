@@ -334,6 +334,13 @@ struct raft_config {
 	uint64_t uncommitted_bytes;
 };
 
+/* Memory for the sizes of more entries than the core has space for itself. */
+enum { RAFT_OWN_SIZES = 65536 };
+struct raft_size_ring {
+	uint32_t *at;	 /* NULL: none */
+	size_t capacity; /* RAFT_OWN_SIZES times a power of two */
+};
+
 /* What the driver has found on disk. */
 struct raft_boot {
 	raft_ms now;
@@ -349,6 +356,7 @@ struct raft_boot {
 	size_t run_count;
 	const uint32_t *sizes; /* of its last size_count entries */
 	size_t size_count;
+	struct raft_size_ring size_ring; /* as for raft_lend_size_ring() */
 	raft_index commit;  /* saved commit index, at most the log's last */
 	raft_index applied; /* of the state, at most commit */
 	bool fresh; /* the node has never voted or acknowledged an entry */
@@ -442,6 +450,10 @@ struct raft *raft_init(void *memory, const struct raft_config *config,
  * it. */
 int raft_step(struct raft *r, const struct raft_event *ev,
 	      struct raft_out *out);
+
+/* Lend the core a larger ring, until the next call or until the core is dropped.
+ * Entries whose sizes the core has had to forget are sent slowly (sizes.h). */
+void raft_lend_size_ring(struct raft *r, struct raft_size_ring ring);
 
 /* When the next RAFT_EV_CLOCK is due (D4). */
 raft_ms raft_deadline(const struct raft *r);

@@ -50,8 +50,7 @@ static void send_append(struct raft *r, struct raft_progress *p,
 /* --- What may be in flight ------------------------------------------------ */
 
 /* Is the amount in flight to p limited by what its link carries? That needs the
- * sizes of the entries. Entries so old that their sizes are unknown are small,
- * because the size of the whole log is limited. */
+ * sizes of the entries. */
 static bool is_measured(const struct raft *r, const struct raft_progress *p)
 {
 	raft_index before =

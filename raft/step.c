@@ -59,6 +59,7 @@ static void boot_log(struct raft *r, const struct raft_boot *boot)
 	}
 	last = runs_last(&r->runs);
 	CHECK(boot->size_count <= last);
+	r->sizes.lent = boot->size_ring;
 	sizes_init(&r->sizes, last - boot->size_count);
 	for (i = 0; i < boot->size_count; i++) {
 		sizes_append(&r->sizes, last - boot->size_count + i + 1,
@@ -96,6 +97,11 @@ struct raft *raft_init(void *memory, const struct raft_config *config,
 	election_init(r, boot);
 	raft_check(r);
 	return r;
+}
+
+void raft_lend_size_ring(struct raft *r, struct raft_size_ring ring)
+{
+	sizes_move(&r->sizes, ring);
 }
 
 struct raft_action *action_add(struct raft *r, enum raft_action_kind kind,

@@ -214,8 +214,8 @@ raft_term log_term(const struct log *log, raft_index index)
 	return term;
 }
 
-void log_runs(const struct log *log, size_t sizes_max, struct raft_run **runs,
-	      size_t *run_count, uint32_t **sizes, size_t *size_count)
+void log_runs(const struct log *log, struct raft_run **runs, size_t *run_count,
+	      uint32_t **sizes, size_t *size_count)
 {
 	pthread_mutex_t *mutex = (pthread_mutex_t *)&log->mutex;
 	size_t count = 0;
@@ -236,11 +236,10 @@ void log_runs(const struct log *log, size_t sizes_max, struct raft_run **runs,
 			.last = log->base.index + i + 1,
 		};
 	}
-	*size_count = log->count < sizes_max ? log->count : sizes_max;
+	*size_count = log->count;
 	*sizes = mem_alloc((*size_count + 1) * sizeof **sizes);
 	for (size_t i = 0; i < *size_count; i++) {
-		(*sizes)[i] = log->places[log->count - *size_count + i].size -
-			      RECORD_ENTRY_BYTES;
+		(*sizes)[i] = log->places[i].size - RECORD_ENTRY_BYTES;
 	}
 	pthread_mutex_unlock(mutex);
 }

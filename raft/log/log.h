@@ -74,11 +74,10 @@ struct log_state {
 	uint32_t segments;
 };
 void log_state(const struct log *log, struct log_state *state);
-/* The terms of the entries as runs, and the payload sizes of the last
- * `sizes_max` entries, for raft_boot. The caller releases both arrays with
- * mem_free(). */
-void log_runs(const struct log *log, size_t sizes_max, struct raft_run **runs,
-	      size_t *run_count, uint32_t **sizes, size_t *size_count);
+/* The terms of the entries as runs, and their payload sizes, for raft_boot. The
+ * caller releases both arrays with mem_free(). */
+void log_runs(const struct log *log, struct raft_run **runs, size_t *run_count,
+	      uint32_t **sizes, size_t *size_count);
 
 /* Write one record and sync it: durable on return.
  *

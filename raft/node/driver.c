@@ -2,6 +2,7 @@
 /* driver.c - passes events to the core and carries out its actions, in the
  * order that the core requires. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -317,11 +318,32 @@ void driver_deinit(struct node *n)
 	tail_deinit(&n->tail);
 	restored_close(n);
 	mem_free(n->out.actions);
+	mem_free(n->size_ring.at);
+	n->size_ring = (struct raft_size_ring){0};
 	mem_free(n->core);
 	n->core = NULL;
 }
 
 /* --- Steps ---------------------------------------------------------------- */
+
+void driver_fit_size_ring(struct node *n, size_t count)
+{
+	size_t capacity = MAX(n->size_ring.capacity, RAFT_OWN_SIZES);
+	struct raft_size_ring ring = {.capacity = capacity};
+
+	while (ring.capacity <= count + LIMIT_MESSAGE_ENTRIES) {
+		ring.capacity *= 2;
+	}
+	if (ring.capacity == capacity) {
+		return;
+	}
+	ring.at = mem_zalloc(ring.capacity * sizeof *ring.at);
+	if (n->core != NULL) {
+		raft_lend_size_ring(n->core, ring);
+	}
+	mem_free(n->size_ring.at);
+	n->size_ring = ring;
+}
 
 int driver_step(struct node *n, struct raft_event *ev)
 {
@@ -341,6 +363,7 @@ int driver_step(struct node *n, struct raft_event *ev)
 	rc = raft_step(n->core, ev, &n->out);
 	raft_check(n->core);
 	raft_status(n->core, &n->raft);
+	driver_fit_size_ring(n, (size_t)(n->raft.last + 1 - n->raft.first));
 	restored_look(n, lead);
 	diverged_look(n);
 	node_status_publish_leases(n); /* node_internal.h, N2 */

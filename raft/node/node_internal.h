@@ -187,7 +187,8 @@ struct node {
 	struct raft *core; /* NULL: not founded */
 	bool stepping;	   /* N1 */
 	struct raft_out out;
-	struct raft_status raft; /* after the last step */
+	struct raft_size_ring size_ring; /* lent to the core */
+	struct raft_status raft;	 /* after the last step */
 	struct raft_status role_logged;
 	struct node_read_lease read_lease;
 

@@ -86,6 +86,9 @@ struct delivery_chunk {
 int driver_step(struct node *n, struct raft_event *ev);
 void driver_saved(struct node *n, raft_seq seq);
 void driver_receive(struct node *n, struct conn *c, struct peer *p);
+/* Let the core keep the sizes of a log of `count` entries, and of those that one
+ * step can add. */
+void driver_fit_size_ring(struct node *n, size_t count);
 void driver_deinit(struct node *n);
 
 /* entries.c */

@@ -134,8 +134,9 @@ void start_core(struct node *n)
 	uint32_t *sizes;
 
 	log_state(n->log, &state);
-	log_runs(n->log, LIMIT_MESSAGE_ENTRIES, &runs, &boot.run_count, &sizes,
-		 &boot.size_count);
+	log_runs(n->log, &runs, &boot.run_count, &sizes, &boot.size_count);
+	driver_fit_size_ring(n, boot.size_count);
+	boot.size_ring = n->size_ring;
 	boot.hard = state.hard;
 	boot.base = state.base;
 	boot.commit = start_commit_index(n, &state);

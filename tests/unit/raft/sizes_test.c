@@ -59,12 +59,35 @@ static void a_forgotten_size_stays_forgotten(void **state)
 	assert_int_equal(sizes_at(&z, 100), 9);
 }
 
+static void a_lent_ring_keeps_the_known_sizes_and_takes_more(void **state)
+{
+	static uint32_t memory[2 * SIZES_MAX];
+	static struct sizes moved;
+	uint32_t i;
+
+	(void)state;
+	for (i = 1; i <= 100000; i++) {
+		sizes_append(&moved, i, i);
+	}
+	sizes_move(&moved, (struct raft_size_ring){memory, COUNT_OF(memory)});
+	for (; i <= 165536; i++) {
+		sizes_append(&moved, i, i);
+	}
+
+	assert_int_equal(sizes_at(&moved, 34464), LIMIT_ENTRY_BYTES);
+	for (i = 34465; i <= 165536; i++) {
+		assert_int_equal(sizes_at(&moved, i), i);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_is_unknown_counts_as_the_largest),
 		cmocka_unit_test(the_ring_forgets_the_oldest),
 		cmocka_unit_test(a_forgotten_size_stays_forgotten),
+		cmocka_unit_test(
+			a_lent_ring_keeps_the_known_sizes_and_takes_more),
 	};
 
 	return cmocka_run_group_tests_name("raft/sizes", tests, NULL, NULL);

@@ -59,17 +59,18 @@ static void runs_and_sizes_are_those_of_the_log(void **state)
 
 	log_fixture_append(&f->fixture, &f->model, 1, 0, 3, 10);
 	log_fixture_append(&f->fixture, &f->model, 4, 2, 2, 20);
-	log_runs(f->fixture.log, 3, &runs, &run_count, &sizes, &size_count);
+	log_runs(f->fixture.log, &runs, &run_count, &sizes, &size_count);
 
 	assert_int_equal(run_count, 2);
 	assert_int_equal(runs[0].term, 1);
 	assert_int_equal(runs[0].last, 2);
 	assert_int_equal(runs[1].term, 4);
 	assert_int_equal(runs[1].last, 4);
-	assert_int_equal(size_count, 3);
+	assert_int_equal(size_count, 4);
 	assert_int_equal(sizes[0], 10);
-	assert_int_equal(sizes[1], 20);
+	assert_int_equal(sizes[1], 10);
 	assert_int_equal(sizes[2], 20);
+	assert_int_equal(sizes[3], 20);
 	mem_free(runs);
 	mem_free(sizes);
 }

@@ -65,6 +65,48 @@ static void entries_of_a_mebibyte_travel_from_a_follower(void **state)
 	assert_all_have(fixture, 24);
 }
 
+/* Only a few messages are in flight at a time, so on a long link their number
+ * decides the time. The bound leaves room for minutes of heartbeats. */
+static void catch_up_in_few_messages(struct fixture *fixture, bool restarts)
+{
+	struct fixture_node *leader = GIVEN_STEADY(fixture);
+	struct fixture_node *away = other_than(fixture, leader);
+	uint64_t sent;
+
+	fixture_stop(away);
+	for (uint32_t done = 0; done < 90000; done += 1000) {
+		fixture_propose(leader, done, 999, 40);
+		assert_true(fixture_await(leader, done + 999));
+		fixture_propose(leader, done + 999, 1,
+				done % 10000 == 0 ? LIMIT_WRITE_BYTES : 5000);
+		assert_true(fixture_await(leader, done + 1000));
+	}
+	for (size_t i = 0; restarts && i < 3; i++) {
+		if (&fixture->nodes[i] != away) {
+			fixture_stop(&fixture->nodes[i]);
+			fixture_start(&fixture->nodes[i]);
+		}
+	}
+	leader = fixture_leader(fixture);
+	sent = status_of(leader).raft.counters.appends_sent;
+
+	fixture_start(away);
+
+	assert_all_have(fixture, 90000);
+	sent = status_of(leader).raft.counters.appends_sent - sent;
+	assert_in_range(sent, 0, 5000);
+}
+
+static void the_oldest_entries_of_a_long_log_are_sent_together(void **state)
+{
+	catch_up_in_few_messages(*state, false);
+}
+
+static void entries_from_before_a_restart_are_sent_together(void **state)
+{
+	catch_up_in_few_messages(*state, true);
+}
+
 static void the_loss_of_the_leader_is_survived(void **state)
 {
 	struct fixture *fixture = *state;
@@ -393,6 +435,11 @@ int main(void)
 		FIXTURE_TEST(
 			GIVEN_THREE,
 			without_a_quorum_nothing_commits_and_the_status_says_so),
+		FIXTURE_TEST(
+			GIVEN_THREE,
+			the_oldest_entries_of_a_long_log_are_sent_together),
+		FIXTURE_TEST(GIVEN_THREE,
+			     entries_from_before_a_restart_are_sent_together),
 		FIXTURE_TEST(GIVEN_THREE, reads_see_what_was_written_before),
 		FIXTURE_TEST(
 			GIVEN_THREE,
