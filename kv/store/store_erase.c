@@ -23,8 +23,6 @@
 
 enum {
 	RANGE_BYTES = 32 << 20, /* of the last level in one step */
-	/* Free space for one step: a compaction of the largest size. */
-	SPACE_BYTES = 128 << 20,
 	BOTTOMMOST_FORCE = 2,
 };
 
@@ -134,8 +132,9 @@ static int check_space(const struct erasing *e)
 	uint64_t total;
 	int rc = directory_space(e->path, &unused, &total);
 
-	if (rc == 0 && unused < MIN(e->progress.total_bytes, SPACE_BYTES) +
-					e->r->store.ops->need(&e->r->store)) {
+	if (rc == 0 &&
+	    unused < MIN(e->progress.total_bytes, ROCKS_COMPACTION_BYTES_MAX) +
+			     e->r->store.ops->need(&e->r->store)) {
 		return STATUS_NO_SPACE;
 	}
 	return rc;

@@ -21,6 +21,9 @@
 #include "kv/store/store.h"
 #include "kv/store/write_back.h"
 
+/* The free space that a compaction of the largest size needs. */
+enum { ROCKS_COMPACTION_BYTES_MAX = 128 << 20 };
+
 struct rocks {
 	struct store store;
 	rocksdb_t *db;

@@ -27,7 +27,8 @@ enum {
 	CACHE_BYTES = 32 << 20,
 	TABLE_BYTES = 16 << 20,
 	BASE_LEVEL_BYTES = 64 << 20,
-	COMPACTION_BYTES = 96 << 20,
+	/* RocksDB 9.10 lets a compaction grow to twice this size. */
+	COMPACTION_BYTES = ROCKS_COMPACTION_BYTES_MAX / 2,
 	/* Number of files in level 0 that is never reached. */
 	FIRST_FILES = 1 << 20,
 	OPEN_FILES = 512,
@@ -71,7 +72,7 @@ static rocksdb_options_t *named_options(void)
 		/* SF3 */
 		"write_dbid_to_manifest=false",
 		/* Otherwise COMPACTION_BYTES does not bound what a compaction
-		 * reads, and so the space that it needs. */
+		 * reads, and so the space that it needs. RocksDB 9 ignores this. */
 		"ignore_max_compaction_bytes_for_input=false",
 	};
 	rocksdb_options_t *options = rocksdb_options_create();
