@@ -75,3 +75,8 @@ void committed_file_set(struct committed_file *f, raft_index index)
 		(void)write_index(f, index);
 	}
 }
+
+void committed_file_sync(const struct committed_file *f)
+{
+	(void)f->disk->ops->sync(f->file);
+}

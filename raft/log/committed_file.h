@@ -4,10 +4,10 @@
  * The log stores the commit index only with its next save. A daemon that is
  * killed before that may have applied, and shown to its users, more than its
  * log knows to be committed. This file closes the gap: it is written before
- * entries are handed out to be applied. The write is not synced, so it survives
- * a crash of the process but not a power cut; after a power cut, the commit
- * index in the log applies. The file only ever names entries that are committed
- * and durable in this log.
+ * entries are handed out to be applied. That write survives a crash of the
+ * process. Against a power cut, the file is synced within a second, unless the
+ * log has stored the index by then (raft/node/deliver.c). The file only ever
+ * names entries that are committed and durable in this log.
  *
  * Used by one thread at a time: the one that opens the log, then the one that
  * delivers entries or ends the loading of a snapshot. */
@@ -36,5 +36,8 @@ void committed_file_reset(struct committed_file *f);
 /* Call this before the entries up to index are applied. A failed write is
  * ignored: it loses nothing that is durable. */
 void committed_file_set(struct committed_file *f, raft_index index);
+/* Make the index durable. A failure is ignored, too. Another thread may set the
+ * index meanwhile. */
+void committed_file_sync(const struct committed_file *f);
 
 #endif

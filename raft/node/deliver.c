@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* deliver.c - delivers committed entries to the client, with a limit on how
- * many it has not applied yet. */
+ * many it has not applied yet. It also makes their commit index durable, so
+ * that the node does not show an older state after a power cut. */
 #include "raft/node/transfer/snap.h"
 
 void deliver_init(struct delivery *d, raft_index applied)
@@ -55,8 +56,30 @@ static void take_applied(struct node *n)
 	(void)driver_step(n, &ev);
 }
 
+/* Each save stores the commit index, so a stream of changes needs no further
+ * sync. An index is awaited for half of the time, because it may first have to
+ * wait as long for the one before it. */
+static void plan_sync(struct node *n)
+{
+	struct commit_sync *s = &n->delivery.sync;
+	struct log_state log;
+
+	if (s->due != 0 && n->now >= s->due) {
+		log_state(n->log, &log);
+		s->durable = log.commit;
+		s->is_needed = s->durable < s->awaited;
+		s->due = 0;
+	}
+	if (s->due == 0 && !s->is_needed &&
+	    s->durable < n->delivery.delivered) {
+		s->awaited = n->delivery.delivered;
+		s->due = n->now + n->options.commit_sync_ms / 2;
+	}
+}
+
 void deliver_iterate(struct node *n)
 {
+	plan_sync(n);
 	if (snap_is_loading(n)) {
 		return;
 	}
@@ -72,8 +95,9 @@ bool deliver_is_due(const struct node *n)
 {
 	const struct delivery *d = &n->delivery;
 
-	return d->delivered < d->committed &&
-	       d->bytes < LIMIT_UNAPPLIED_BYTES && !snap_is_loading(n);
+	return d->sync.is_needed ||
+	       (d->delivered < d->committed &&
+		d->bytes < LIMIT_UNAPPLIED_BYTES && !snap_is_loading(n));
 }
 
 /* Collect the next entries, at most as many as are applied in one batch. */
@@ -104,6 +128,11 @@ void deliver_take(struct node *n, struct delivery_chunk *chunk)
 	struct delivery *d = &n->delivery;
 	uint64_t bytes;
 
+	if (d->sync.is_needed) {
+		d->sync = (struct commit_sync){.durable = d->delivered};
+		chunk->count = 0;
+		return;
+	}
 	chunk->count = collect(n, chunk->entries, &bytes);
 	d->delivered += chunk->count;
 	add_piece(d, d->delivered, bytes);
@@ -112,6 +141,10 @@ void deliver_take(struct node *n, struct delivery_chunk *chunk)
 
 void deliver_give(struct node *n, struct delivery_chunk *chunk)
 {
+	if (chunk->count == 0) {
+		committed_file_sync(&n->files.committed_file);
+		return;
+	}
 	committed_file_set(&n->files.committed_file,
 			   chunk->entries[chunk->count - 1]->index);
 	n->client->commit(n->context, chunk->entries, chunk->count);

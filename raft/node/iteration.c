@@ -56,6 +56,9 @@ static raft_ms next_due(struct node *n)
 	if (n->read_lease.retry_due != 0 && n->read_lease.retry_due < due) {
 		due = n->read_lease.retry_due;
 	}
+	if (n->delivery.sync.due != 0 && n->delivery.sync.due < due) {
+		due = n->delivery.sync.due;
+	}
 	if (member_request_due(n) < due) {
 		due = member_request_due(n);
 	}

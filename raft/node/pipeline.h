@@ -62,6 +62,16 @@ struct held_queue {
 
 enum { PIECES_MAX = 128, PIECE_BYTES = LIMIT_UNAPPLIED_BYTES / 64 };
 
+/* What is delivered is durably known to be committed after this time. */
+enum { COMMIT_SYNC_MS = 1000 };
+
+struct commit_sync {
+	raft_index durable; /* in the log, or in the file `committed` */
+	raft_index awaited; /* must be durable at `due` */
+	raft_ms due;	    /* 0: nothing is awaited */
+	bool is_needed;	    /* the next chunk syncs the file */
+};
+
 /* How much of what was delivered is not applied yet, counted in pieces. */
 struct delivery {
 	raft_index committed; /* entries up to here may be delivered */
@@ -73,9 +83,11 @@ struct delivery {
 		uint64_t bytes;
 	} pieces[PIECES_MAX];
 	size_t head, count;
+	struct commit_sync sync;
 };
 
-/* As many entries as the client applies in one batch. */
+/* As many entries as the client applies in one batch. An empty chunk stands
+ * for a sync of the file `committed`. */
 struct delivery_chunk {
 	size_t count;
 	struct entry *entries[LIMIT_APPLY_ENTRIES];

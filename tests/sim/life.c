@@ -318,6 +318,7 @@ static int open_kv(int node, struct buffer *problem)
 		.heartbeat_ms = p->heartbeat_ms,
 		.election_ms = p->election_ms,
 		.disk_stall_ms = p->disk_stall_ms,
+		.commit_sync_ms = p->commit_sync_ms,
 		.segment_bytes = p->segment_bytes,
 		.message_bytes = p->message_bytes,
 		.cut_tail_entries = p->cut_tail_entries,

@@ -348,6 +348,8 @@ void plan_draw(void)
 		p->session_ms = LIMIT_SESSION_MS_MIN; /* so that many expire */
 	}
 	draw_sizes(p);
+	/* Without these syncs, the lower seeds keep their runs. */
+	p->commit_sync_ms = p->seed < SIM_SEED_COMBINED ? UINT32_MAX : 0;
 	draw_schedule(&sim.rates);
 	draw_network(&sim.rates, p);
 	draw_rates(p);

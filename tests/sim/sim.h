@@ -143,7 +143,7 @@ struct sim_plan {
 	uint32_t session_ms;
 	uint32_t heartbeat_ms;
 	uint32_t election_ms;
-	uint32_t disk_stall_ms;
+	uint32_t disk_stall_ms, commit_sync_ms;
 	uint32_t entry_bytes_max; /* an operation must not be larger */
 	uint32_t segment_bytes, message_bytes, cut_tail_entries, log_bytes;
 	uint32_t flush_entries, flush_ms;
