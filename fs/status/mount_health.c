@@ -50,6 +50,12 @@ static const struct {
 		 "set fs.fuse.default_request_timeout and "
 		 "fs.fuse.max_request_timeout to 0, unmount, and start raftfs "
 		 "again"},
+	[MOUNT_HEALTH_NO_INJECTOR] =
+		{HEALTH_WARNING, "mount",
+		 "the process raftfs-inotify cannot run, so watchers hear "
+		 "nothing of other nodes, and deleted files may not be freed",
+		 "raise the daemon's limits of processes, memory and open "
+		 "files, or stop what kills that process"},
 };
 
 static atomic_bool present[MOUNT_HEALTH_PROBLEMS];

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "fs/mount/inotify/inotify_internal.h"
+#include "fs/status/mount_health.h"
 
 enum { RESTART_MS = 100, LOG_MS = 60000, LOSSES_MAX = 10 };
 
@@ -45,7 +46,9 @@ void restart_if_gone(struct inotify *inotify, unsigned losses)
 	if (injector_is_gone() && !inotify->is_stopping) {
 		restart(inotify);
 	}
-	if (losses == LOSSES_MAX) {
-		log_warn("the process " INJECTOR_NAME " cannot run");
+	if (injector_pid() != 0 && losses < LOSSES_MAX) {
+		mount_health_set(MOUNT_HEALTH_NO_INJECTOR, false);
+	} else if (!mount_health_has(MOUNT_HEALTH_NO_INJECTOR)) {
+		mount_health_warn(MOUNT_HEALTH_NO_INJECTOR);
 	}
 }

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cases of inotify.sh. inotify_client.py explains the arguments."""
 import os
+import resource
 import shutil
 import signal
 import subprocess
@@ -276,6 +277,22 @@ def a_killed_injector_misses_and_repeats_nothing(here, there):
         expect("events", watch.rest(there), list(ROUND * 3)[count:])
 
 
+def health_warns_while_no_injector_can_start(here, there):
+    """The daemon gets no descriptor for its socket."""
+    def warns():
+        return "raftfs-inotify cannot run" in (HERE / ".raftfs/health").read_text()
+
+    watch, pid = Watch(here), daemon()
+    watch.rest(there)
+    limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+    os.kill(injector(), signal.SIGKILL)
+    wait_for("health warns", warns)
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+    watch.rest(there)
+    wait_for("the warning ends", lambda: not warns())
+
+
 def inotifywait_sees_a_thousand_rounds(here, there):
     with running("inotifywait", "--monitor", "--event", "create,modify,close_write,move,delete",
                  "--format", "%e %f", here) as lines:
@@ -304,4 +321,5 @@ run_cases([each_kind_is_seen, each_change_is_seen_once, a_watched_file_ends_with
            replaced_content_stays_readable_for_its_watcher,
            others_never_see_the_past, a_mount_inside_the_tree_stays_untouched,
            a_killed_injector_misses_and_repeats_nothing, a_takeover_misses_and_changes_nothing],
-          long=[inotifywait_sees_a_thousand_rounds, tail_follows_a_thousand_files])
+          long=[inotifywait_sees_a_thousand_rounds, tail_follows_a_thousand_files,
+                health_warns_while_no_injector_can_start])
