@@ -30,15 +30,14 @@ block_write_back() { # N
 	must chmod 666 "${MNT[2]}/$file"
 	puppet_start mapper 1 "${AS[@]}" "$CLUSTER_DIR/puppet" "$CLUSTER_DIR"
 	does mapper open "${MNT[1]}/$file"
-	does mapper store old
 	exec 9>"$CONTROLS/$("${AS[@]}" stat -c %Ld "${MNT[1]}")/abort"
 	mapfile -t pages < <(processes raftfs-pages)
 	must test "${#pages[@]}" = 2
 	freeze "${pages[0]}"
 	freeze "${pages[1]}"
+	does mapper store word
 	echo more >>"${MNT[2]}/$file"
 	must wait_for 10 has_order "${pages[@]}"
-	does mapper store new
 	node_freeze "$1"
 	must wait_for 10 all_threads_are_frozen "${PID[$1]}"
 	must kill -CONT "${pages[@]}"

@@ -31,8 +31,8 @@ is_replaced() { # NAME [COMMAND...]: the command needs the process
 pages_are_replaced() {
 	start
 	puppet mapper 1 file-shm # Linux 6.1 maps only such files
-	does mapper write ......, store old
-	is_replaced raftfs-pages does mapper write more
+	does mapper write ......
+	is_replaced raftfs-pages does mapper store word, truncate
 	puppet_kill mapper
 	must wait_for 10 is_healthy
 	stop
