@@ -30,6 +30,10 @@
 
 enum {
 	DISKS_MAX = 9,
+	/* The superblocks of ext4 and btrfs lie below this. They have checksums
+	 * over several sectors, so only whole blocks are lost there. */
+	SUPERBLOCKS_END = 68 << 10,
+	BLOCK_BYTES = 4096,
 	FLUSH_US = 500,
 	STALL_FLUSHES = 10, /* for each disk; the start of a node makes more */
 	STALL_MS_MAX = 60000, /* in case the test has died */
@@ -92,8 +96,9 @@ static void tear(struct disk *d, const struct cached_write *w, size_t piece)
 	}
 	for (size_t done = 0; done < w->size; done += size) {
 		off_t at = w->at + (off_t)done;
+		size_t unit = at < SUPERBLOCKS_END ? BLOCK_BYTES : piece;
 
-		size = MIN(w->size - done, piece - (size_t)at % piece);
+		size = MIN(w->size - done, unit - (size_t)at % unit);
 		if (random() % 2 == 0) {
 			keep(d, w->data + done, size, at);
 			kept_bytes += size;

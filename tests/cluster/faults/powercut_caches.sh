@@ -44,6 +44,8 @@ make_disks() {
 power_on() {
 	local i
 	piece=${PIECES[cuts % ${#PIECES[@]}]}
+	# XFS may refuse to mount if a block of one of its directories is torn.
+	[ "$type $piece" != "xfs 512" ] || piece=4096
 	"$BUILD/tests/tools/volatile_disks" "$devices" $((SEED + cuts)) "$piece" \
 		"$CLUSTER_DIR"/image.[123] >"$CLUSTER_DIR/caches" &
 	disks=$!
