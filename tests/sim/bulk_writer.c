@@ -8,6 +8,11 @@
 #include "fs/tree/tree.h"
 #include "tests/sim/sim_internal.h"
 
+/* The faults can last many times as long as planned. Without a bound, a slow
+ * link could then not carry the backlog within the time for the recovery. The
+ * lower seeds have none, so that they keep their runs. */
+enum { WRITES_MAX = 2000 };
+
 static struct {
 	unsigned files;
 	uint32_t bytes; /* the maximum size of a write */
@@ -56,8 +61,11 @@ static void write_one(void *context)
 
 static void run(void *context)
 {
+	uint64_t left =
+		sim.plan.seed >= SIM_SEED_COMBINED ? WRITES_MAX : UINT64_MAX;
+
 	(void)context;
-	while (sim.phase != SIM_RECOVERY) {
+	for (; left > 0 && sim.phase != SIM_RECOVERY; left--) {
 		sim_sleep(1 + sim_below(&bulk.random, 2 * bulk.gap_ns));
 		bulk.node = (int)sim_below(&bulk.random, sim_nodes());
 		(void)sim_call(bulk.node, write_one, NULL);
