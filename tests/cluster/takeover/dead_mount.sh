@@ -20,6 +20,16 @@ start() { # [OPTION...]
 	PID[1]=$(processes raftfs)
 }
 
+MAPPER='import mmap, os, sys
+fd = os.open(sys.argv[1], os.O_RDWR)
+page = mmap.mmap(fd, 1)
+for line in sys.stdin:
+    if line == "store\n":
+        page[0] += 1
+    else:
+        os.fstatvfs(fd)
+    print("ok")'
+
 has_order() { grep -qs '^scm_fds:.1' "/proc/$1"/fdinfo/* "/proc/$2"/fdinfo/*; } # PID PID
 one_waits() { grep -qs '^State:.D' "/proc/$1/status" "/proc/$2/status"; } # PID PID
 # Node N is frozen just before a dirty page of n1 is dropped. So n1 does not read the
@@ -28,21 +38,26 @@ block_write_back() { # N
 	local pages file=$((++files))-shm # Linux 6.1 maps only such files
 	must truncate -s 1M "${MNT[2]}/$file"
 	must chmod 666 "${MNT[2]}/$file"
-	puppet_start mapper 1 "${AS[@]}" "$CLUSTER_DIR/puppet" "$CLUSTER_DIR"
-	does mapper open "${MNT[1]}/$file"
+	puppet_start mapper 1 "${AS[@]}" /usr/bin/python3 -ISuc "$MAPPER" "${MNT[1]}/$file"
+	does mapper stat
 	exec 9>"$CONTROLS/$("${AS[@]}" stat -c %Ld "${MNT[1]}")/abort"
 	mapfile -t pages < <(processes raftfs-pages)
 	must test "${#pages[@]}" = 2
 	freeze "${pages[0]}"
 	freeze "${pages[1]}"
-	does mapper store word
+	does mapper store
 	echo more >>"${MNT[2]}/$file"
 	must wait_for 10 has_order "${pages[@]}"
 	node_freeze "$1"
 	must wait_for 10 all_threads_are_frozen "${PID[$1]}"
+	tell mapper store # any sync(2) on this machine may have cleaned the page
+	must wait_for 10 has_stored_or_waits
 	must kill -CONT "${pages[@]}"
 	must wait_for 10 one_waits "${pages[@]}"
 	OLD=$(processes 'raftfs.*')
+}
+has_stored_or_waits() {
+	read -rt 0 -u "${PUPPET_OUT[mapper]}" || grep -q '^State:.D' "/proc/${PUPPET[mapper]}/status"
 }
 all_threads_are_frozen() { ! grep -qs '^State:.[^T]' "/proc/$1"/task/*/status; } # PID
 old_ones_exit() {
@@ -50,7 +65,7 @@ old_ones_exit() {
 	for pid in $OLD; do
 		wait_for 10 is_dead "$pid" || fail "$(<"/proc/$pid/comm") is left"
 	done
-	puppet_kill mapper
+	puppet_is_gone mapper || puppet_kill mapper # a store that waits gets SIGBUS
 }
 abort_last_mount() { # EXIT-CODE: so that a failed test leaves no process
 	echo 1 2>/dev/null >&9
@@ -96,8 +111,8 @@ frozen_guard_keeps_the_mount() {
 	kill_all 'raftfs(-pages)?'
 	fails_with 'does not answer' "$RAFTFS" --timeout 1 --data "${DATA[1]}" "${MNT[1]}"
 	must kill -CONT "$(processes raftfs-guard)"
-	gets mapper 'ok|EIO' fsync # the store could undo the write of n2
-	does mapper write last
+	answers mapper ok
+	does mapper stat
 	puppet_kill mapper
 	stop
 }
@@ -119,7 +134,7 @@ must mount --mkdir -t fusectl none "$CONTROLS"
 cluster_begin 2
 trap 'abort_last_mount $?; cluster_end' EXIT
 holder_begin
-must install "$RAFTFS" "$BUILD/tests/tools/puppet" "$CLUSTER_DIR"
+must install "$RAFTFS" "$CLUSTER_DIR"
 RAFTFS=$CLUSTER_DIR/raftfs files=0
 cluster_state "processes $RAFTFS"
 node_launch 2 --timeout 60
