@@ -57,7 +57,8 @@ block_write_back() { # N
 	OLD=$(processes 'raftfs.*')
 }
 has_stored_or_waits() {
-	read -rt 0 -u "${PUPPET_OUT[mapper]}" || grep -q '^State:.D' "/proc/${PUPPET[mapper]}/status"
+	read -rt 0 -u "${PUPPET_OUT[mapper]}" ||
+		grep -q '^State:.D' "/proc/${PUPPET[mapper]}/status"
 }
 all_threads_are_frozen() { ! grep -qs '^State:.[^T]' "/proc/$1"/task/*/status; } # PID
 old_ones_exit() {
