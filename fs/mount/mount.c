@@ -38,6 +38,7 @@
 #include "fs/mount/takeover/takeover.h"
 #include "fs/mount/virtual/event_file.h"
 #include "fs/status/holdings.h"
+#include "fs/status/local_locks.h"
 
 static_assert(2 * LIMIT_LOCK_WAITS + LIMIT_USER_LOCK_WAITS <
 		      TAKEOVER_STATE_REQUESTS_MAX,
@@ -244,6 +245,7 @@ static void finish(struct mount *m)
 	kv_unwatch(m->kv, takeover_on_notification, m);
 	reply_cache_stop(m);
 	event_file_free(m);
+	local_locks_set_source(NULL, NULL);
 	locker_free(m->locker);
 	registrar_free(m->registrar);
 	invalidate_queue_deinit(&m->invalidations);

@@ -14,9 +14,10 @@ struct holder_record {
 	uint64_t ino, handle, owner, fence;
 	uint32_t pid;
 	bool is_flock, may_hold, fences_process;
-	uint8_t is_lost; /* padding before release 0.4.0 */
+	uint8_t is_lost;	  /* padding before release 0.4.0 */
+	struct local_locks local; /* zeros before that release */
 };
-static_assert(sizeof(struct holder_record) == 40, "takeover_state.h, LE3");
+static_assert(sizeof(struct holder_record) == 56, "takeover_state.h, LE3");
 
 struct unlock_record {
 	uint64_t ino, handle, owner, ticket, first, last;
@@ -37,6 +38,7 @@ void holder_save(struct lock_file *f, struct holder *h)
 		.may_hold = h->may_hold || h->commands > 0,
 		.fences_process = h->fences_process,
 		.is_lost = h->is_lost || h->is_claimed,
+		.local = h->local,
 	};
 
 	takeover_state_put(f->locker->config.takeover_state,
@@ -436,6 +438,7 @@ static struct holder *restore_holder(struct lock_file *f,
 
 	h->fence = record->fence;
 	h->pid = record->pid;
+	h->local = record->local;
 	h->may_hold = record->may_hold;
 	h->fences_process = record->fences_process;
 	if (record->is_lost != 0 && h->fence != 0 && f->locker->is_hard &&

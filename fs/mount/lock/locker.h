@@ -34,6 +34,15 @@
  *   LC10 A change is judged anew for each session, and takes effect only in the
  *        one for which it was judged. Those that wait go before all unlocks.
  *
+ * SQLite in WAL mode takes a lock for each query. So on any mount:
+ *
+ *   LC11 A request for guarded bytes is served on this node if its owner holds the
+ *        guard lock in the confirmed session, and nothing in the state concerns it.
+ *        The guard keeps other nodes out (fs/tree/lock/lock.h).
+ *   LC12 Before any other request is proposed, the local locks that concern it are
+ *        published: they become ordinary ones. So only the state lets requests
+ *        wait, and finds deadlocks.
+ *
  * Any thread may call any function, and none blocks. The level of locks must be
  * in force (FS_LEVEL_POSIX). */
 #ifndef FS_MOUNT_LOCK_LOCKER_H
@@ -77,6 +86,7 @@ struct locker_call {
 	void (*done)(struct locker_call *call);
 	int error; /* 0 or a positive errno, of lock.h or errmap.h */
 	bool is_refused_remotely; /* EAGAIN, because of another node */
+	bool is_local;		  /* it was granted by LC11 */
 	uint64_t interrupted_ms;  /* 0: it is not */
 	STAILQ_ENTRY(locker_call) link;
 };
@@ -119,6 +129,10 @@ void locker_tick(struct locker *l);
 void locker_set(struct locker *l, struct locker_call *call);
 /* Replace call->lock as fs_lock_test() does. Pass a read barrier first. */
 void locker_test(struct locker *l, struct locker_call *call);
+/* Visit the local locks under a guard lock of the state. visit() runs under the mutex. */
+void locker_list_local(struct locker *l, uint64_t ino,
+		       const struct fs_lock *guard, fs_lock_visit visit,
+		       void *context);
 /* The caller has got a signal. If its request waits, it is withdrawn and fails
  * with EINTR. Any other call has one more second. This may precede the call,
  * and never calls done() itself. */

@@ -155,12 +155,22 @@ static void expire(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 	}
 }
 
+static void encode_lock(struct fs_op op, const struct fs_lock *lock,
+			struct buffer *out)
+{
+	struct buffer encoded = {0};
+
+	fs_lock_encode(lock, &encoded);
+	op.uid = lock->uid;
+	op.data = buffer_bytes(&encoded);
+	fs_op_encode(&op, out);
+	buffer_deinit(&encoded);
+}
+
 static void encode(const struct lock_file *f, const struct lock_command *c,
 		   struct buffer *out)
 {
-	struct fs_op op = {
-		.kind = FS_OP_LOCK, .ino = f->ino, .uid = c->lock.uid};
-	struct buffer lock = {0};
+	struct fs_op op = {.kind = FS_OP_LOCK, .ino = f->ino};
 
 	if (c->kind == COMMAND_WITHDRAW) {
 		op.kind = FS_OP_WITHDRAW;
@@ -170,10 +180,7 @@ static void encode(const struct lock_file *f, const struct lock_command *c,
 		op.flags = c->may_wait ? FS_WAIT : 0;
 		op.fence = holders_fence(f, c);
 	}
-	fs_lock_encode(&c->lock, &lock);
-	op.data = buffer_bytes(&lock);
-	fs_op_encode(&op, out);
-	buffer_deinit(&lock);
+	encode_lock(op, &c->lock, out);
 }
 
 static void encode_end_of_run(const struct lock_file *f,
@@ -187,10 +194,29 @@ static void encode_end_of_run(const struct lock_file *f,
 	fs_op_encode(&op, out);
 }
 
+/* The changes that wait on a hard mount go first (locker.h, LC10). */
+static void serve_locally(struct lock_file *f)
+{
+	struct lock_command *next;
+
+	for (struct lock_command *c = TAILQ_FIRST(&f->queue);
+	     c != NULL && f->proposed == NULL && f->locker->parked_count == 0;
+	     c = next) {
+		enum local_verdict verdict = local_serve(f, c);
+
+		if (verdict == LOCAL_UNDECIDED) {
+			return;
+		}
+		next = TAILQ_NEXT(c, link);
+		finish(f, c, verdict == LOCAL_DONE ? 0 : EAGAIN);
+	}
+}
+
 static void propose_next(struct lock_file *f)
 {
 	struct lock_command *c = TAILQ_FIRST(&f->queue);
 	struct locker *l = f->locker;
+	struct fs_lock local;
 
 	if (c == NULL || f->proposed != NULL || f->has_failed) {
 		return;
@@ -206,7 +232,13 @@ static void propose_next(struct lock_file *f)
 		return; /* locker.h, LC8 and LC10 */
 	}
 	f->proposed = c;
-	if (c->lock.flags & FS_LOCK_RUN) {
+	f->is_publishing = local_next_to_publish(f, c, &local);
+	if (f->is_publishing) {
+		encode_lock((struct fs_op){.kind = FS_OP_LOCK,
+					   .ino = f->ino,
+					   .fence = local.session},
+			    &local, &f->operation);
+	} else if (c->lock.flags & FS_LOCK_RUN) {
 		encode_end_of_run(f, c, &f->operation);
 	} else {
 		encode(f, c, &f->operation);
@@ -266,6 +298,9 @@ void command_done(struct lock_file *f, int status, struct bytes encoded)
 		f->has_failed = true; /* it is proposed again */
 	} else if (status != 0) {
 		fail_queue(f, c, status);
+	} else if (f->is_publishing &&
+		   (result.error == 0 || result.error == EIO)) {
+		f->has_failed = result.error != 0; /* that lock is lost */
 	} else if (result.error == EAGAIN && c->call != NULL) {
 		c->refusals++;
 		c->refused_ms = clock_ms();
@@ -304,6 +339,9 @@ static void linger(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 	c->lock.session = kv_session(config->kv);
 	error = -fs_lock_test(kv_newest(config->kv), f->ino, &c->lock,
 			      &blocker);
+	if (blocker.type == FS_UNLOCKED) {
+		(void)local_find_blocker(f, &c->lock, &blocker);
+	}
 	if (blocker.type != FS_UNLOCKED && c->refusals < REFUSALS_MAX &&
 	    now_ms < c->began_ms + INTERRUPT_MS &&
 	    may_be_released(f, c, &blocker, now_ms)) {
@@ -436,5 +474,6 @@ void commands_advance(struct lock_file *f)
 	}
 	each(f, &f->lingering, linger);
 	each(f, &f->queue, expire);
+	serve_locally(f);
 	propose_next(f);
 }

@@ -21,6 +21,13 @@
 
 enum { RELEASE_MS = 100 }; /* from the last close to the RELEASE, at most */
 
+/* locker.h, LC11. Each guarded byte has a bit. */
+struct local_locks {
+	uint8_t held;
+	uint8_t exclusive; /* of those */
+	uint64_t since_ns; /* the last grant */
+};
+
 /* An owner that has asked for a lock through a handle. It exists while it may
  * hold one, has a fence, or has commands. */
 struct holder {
@@ -33,6 +40,7 @@ struct holder {
 	uint32_t pid;
 	bool is_lost;	 /* locker.h, LC9; set by holder_set_lost() */
 	bool is_claimed; /* an FS_OP_RECLAIM names it */
+	struct local_locks local;
 	unsigned commands;
 	/* The release of the handle is expected until then; 0: it is not
 	 * expected. */
@@ -76,9 +84,10 @@ struct lock_file {
 	struct command_list lingering;
 	struct lock_command *proposed; /* the head of the queue, or NULL */
 	struct buffer operation;       /* that is about to be proposed */
-	uint64_t session; /* for that operation; 0: any, with a deadline */
-	bool has_failed;  /* nothing is proposed until a tick */
-	bool has_changed; /* `waiting` must be compared with the state */
+	uint64_t session;   /* for that operation; 0: any, with a deadline */
+	bool is_publishing; /* it precedes that of `proposed` (LC12) */
+	bool has_failed;    /* nothing is proposed until a tick */
+	bool has_changed;   /* `waiting` must be compared with the state */
 	bool is_ticking;
 	LIST_ENTRY(lock_file) ticking_link;
 	STAILQ_ENTRY(lock_file) proposing_link;
@@ -145,6 +154,18 @@ struct lock_command *command_add(struct lock_file *f, enum command_kind kind,
 void command_done(struct lock_file *f, int status, struct bytes encoded);
 /* Move all commands of the file as far as they can go. */
 void commands_advance(struct lock_file *f);
+
+/* locker_local.c. c is the first command of the queue, and none is proposed. */
+
+enum local_verdict { LOCAL_UNDECIDED, LOCAL_DONE, LOCAL_REFUSED };
+/* An unlock frees its local locks whatever the verdict is. */
+enum local_verdict local_serve(struct lock_file *f, struct lock_command *c);
+/* Find a lock that must be published before c is proposed. */
+bool local_next_to_publish(struct lock_file *f, const struct lock_command *c,
+			   struct fs_lock *lock);
+/* If there is none, *blocker is unchanged. */
+bool local_find_blocker(const struct lock_file *f, const struct fs_lock *wanted,
+			struct fs_lock *blocker);
 
 /* locker_reclaim.c */
 

@@ -25,6 +25,7 @@ enum {
 	/* SQLite's locks on the database itself lie in this range. */
 	SQLITE_FIRST_LOCK_BYTE = 1 << 30,
 	SQLITE_LAST_LOCK_BYTE = SQLITE_FIRST_LOCK_BYTE + 511,
+	SQLITE_WRITE_LOCK_BYTE = 120, /* of NAME-shm */
 };
 
 #define BERKELEY_FIRST_MEMORY "__db.001"

@@ -18,6 +18,7 @@
 #include "fs/mount/ops/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
 #include "fs/status/holdings.h"
+#include "fs/status/local_locks.h"
 #include "kv/status/status.h"
 
 /* --- The locker ----------------------------------------------------------- */
@@ -54,6 +55,7 @@ void ops_start_locker(struct mount *m)
 	mem_free(status);
 	m->locker_work.run = tick_run;
 	m->locker = locker_new(&config);
+	local_locks_set_source(locker_list_local, m->locker);
 }
 
 uint64_t ops_fence(const struct request *r)

@@ -7,6 +7,7 @@
 #include "fs/server/answer.h"
 #include "fs/server/commands/lock_text.h"
 #include "fs/server/commands/table.h"
+#include "fs/status/local_locks.h"
 #include "fs/tree/records/backlink.h"
 
 struct locks_state {
@@ -79,6 +80,9 @@ static void add_row(void *context, uint64_t ino, const struct fs_lock *lock,
 		mem_grow(s->rows, &s->capacity, s->count + 1, sizeof *s->rows);
 	s->rows[s->count++] = (struct lock_row){
 		.ino = ino, .lock = *lock, .is_waiting = is_waiting};
+	if (fs_lock_is_guard(lock) && !is_waiting) {
+		local_locks_list(ino, lock, add_row, s);
+	}
 }
 
 static enum call_progress start_locks(struct command_call *call)

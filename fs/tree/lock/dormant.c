@@ -69,9 +69,19 @@ int dormant_keep(struct change *c, const struct lock_table *t)
 	return rc;
 }
 
+static bool is_defeated(const struct fs_lock *lock,
+			const struct lock_list *grants)
+{
+	for (size_t i = 0; i < grants->count; i++) {
+		if (lock_conflicts(lock, &grants->at[i])) {
+			return true;
+		}
+	}
+	return false;
+}
+
 int dormant_defeat(struct change *c, const struct lock_table *t)
 {
-	const struct lock_table grants = {.held = t->granted};
 	struct dormant d = {0};
 	bool has_changed = false;
 	int rc;
@@ -81,7 +91,7 @@ int dormant_defeat(struct change *c, const struct lock_table *t)
 	}
 	rc = dormant_get(c->r, t->ino, &d);
 	for (size_t i = 0; i < d.intact.count && rc == 0; i++) {
-		if (lock_blocker(&grants, &d.intact.at[i]) != NULL) {
+		if (is_defeated(&d.intact.at[i], &t->granted)) {
 			lock_list_add(&d.defeated, d.intact.at[i]);
 			d.intact.at[i].type = FS_UNLOCKED;
 			has_changed = true;

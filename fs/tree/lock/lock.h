@@ -51,7 +51,14 @@ enum fs_lock_flags {
 	 * (fs/mount/ops/database_files.h). */
 	FS_LOCK_ONE_NODE = 1 << 2,
 	FS_LOCK_RUN = 1 << 3, /* it is armed or lost (run.h); never requested */
+	/* From FS_LEVEL_HARD_MOUNTS on: it covers bytes that a node with a guard
+	 * lock grants by itself. So the guard of another node keeps it out. */
+	FS_LOCK_GUARDED = 1 << 4,
 };
+
+/* A guard lock has FS_LOCK_ONE_NODE and the byte FS_LOCK_GUARD. It guards the bytes
+ * from FS_LOCK_LOCAL_FIRST up to its own. These are the numbers of SQLite. */
+enum { FS_LOCK_LOCAL_FIRST = 120, FS_LOCK_GUARD = 128 };
 
 enum { FS_PROCESS_NAME_BYTES = 15 }; /* as in /proc/PID/comm */
 
@@ -74,6 +81,11 @@ struct fs_lock {
 	char process[FS_PROCESS_NAME_BYTES + 1];
 	char node[LIMIT_NODE_NAME_BYTES + 1];
 };
+
+static inline bool fs_lock_is_guard(const struct fs_lock *lock)
+{
+	return (lock->flags & FS_LOCK_ONE_NODE) && lock->first == FS_LOCK_GUARD;
+}
 
 void fs_lock_encode(const struct fs_lock *lock, struct buffer *out);
 
@@ -101,6 +113,9 @@ MUST_USE int fs_lock_waits(struct kv_reader *r, uint64_t ino,
 /* Visit all locks of the tree by ascending inode number. The held locks of a
  * file come before its waiting requests. */
 MUST_USE int fs_locks(struct kv_reader *r, fs_lock_visit visit, void *context);
+/* The same for one file. */
+MUST_USE int fs_locks_of(struct kv_reader *r, uint64_t ino, fs_lock_visit visit,
+			 void *context);
 
 /* --- Keeping locked files over a REPLACE (staging_keep.h) ------------------ */
 

@@ -128,3 +128,16 @@ int fs_locks(struct kv_reader *r, fs_lock_visit visit, void *context)
 
 	return lock_table_each(r, list_table, &l);
 }
+
+int fs_locks_of(struct kv_reader *r, uint64_t ino, fs_lock_visit visit,
+		void *context)
+{
+	struct lock_table table = {0};
+	int rc = lock_table_get(r, ino, &table);
+
+	if (rc == 0) {
+		list_table(&(struct listing){visit, context}, &table);
+	}
+	lock_table_deinit(&table);
+	return rc;
+}

@@ -19,6 +19,10 @@ bool lock_same_owner(const struct fs_lock *a, const struct fs_lock *b)
 
 bool lock_conflicts(const struct fs_lock *a, const struct fs_lock *b)
 {
+	if (fs_lock_is_guard(a) && (b->flags & FS_LOCK_GUARDED) &&
+	    a->session != b->session) {
+		return true;
+	}
 	if (!same_kind(a, b) || !overlaps(a, b) || lock_same_owner(a, b)) {
 		return false;
 	}
@@ -183,8 +187,9 @@ bool lock_grant(struct lock_table *t, const struct fs_lock *wanted,
 	lock_merge(t, wanted);
 	has_downgraded = weaken(&t->held, wanted, wanted->type);
 	granted.since_ns = now_ns;
-	lock_list_add(&t->held, granted);
 	lock_list_add(&t->granted, granted);
+	granted.flags &= ~(uint32_t)FS_LOCK_GUARDED; /* a later guard sees it */
+	lock_list_add(&t->held, granted);
 	return has_downgraded;
 }
 

@@ -24,6 +24,8 @@
 #include "fs/tree/lock/lock_record.h"
 
 bool lock_same_owner(const struct fs_lock *a, const struct fs_lock *b);
+/* Does a keep b out? Only FS_LOCK_GUARDED makes the order matter, and no held lock
+ * has that flag. */
 bool lock_conflicts(const struct fs_lock *a, const struct fs_lock *b);
 /* Return the first held lock that conflicts with `wanted`, or NULL. */
 const struct fs_lock *lock_blocker(const struct lock_table *t,

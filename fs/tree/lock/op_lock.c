@@ -129,7 +129,9 @@ static int decode_request(const struct change *c, const struct lock_summary *s,
 	struct bytes rest = c->op->data;
 
 	if (!lock_decode(&rest, lock) || rest.size > 0 || lock->ticket == 0 ||
-	    lock->has_account || (lock->flags & FS_LOCK_RUN)) {
+	    lock->has_account || (lock->flags & FS_LOCK_RUN) ||
+	    ((lock->flags & FS_LOCK_GUARDED) &&
+	     c->at->level < FS_LEVEL_HARD_MOUNTS)) {
 		return -EINVAL;
 	}
 	lock->session = c->at->session;

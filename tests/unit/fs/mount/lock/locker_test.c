@@ -51,6 +51,11 @@ uint64_t clock_ms(void)
 	return node.now_ms;
 }
 
+uint64_t clock_wall_ns(void)
+{
+	return node.now_ms * 1000000;
+}
+
 uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 		    kv_done done, void *context)
 {

@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* locker_local.c - the locks that are granted without a commit (locker.h, LC11 and
+ * LC12). The mutex is held, unless a function takes it.
+ *
+ * They are bits in the holder of their owner's guard lock. So they are recorded,
+ * become dormant, come back and are lost with that lock. A command meets them when
+ * it is the first of the queue and nothing is proposed. The state then shows all
+ * that this node has asked for. */
+#include <strings.h>
+
+#include "fs/mount/lock/locker_internal.h"
+
+/* No request of the kernel has such a number. */
+#define PUBLISHED_TICKET (1ULL << 63)
+
+/* --- Bits ----------------------------------------------------------------- */
+
+static bool covers(const struct fs_lock *lock, uint64_t byte)
+{
+	return !(lock->flags & FS_LOCK_FLOCK) && lock->first <= byte &&
+	       byte <= lock->last;
+}
+
+/* Bit 0 is the byte FS_LOCK_LOCAL_FIRST. */
+static uint8_t bits_of(const struct fs_lock *lock)
+{
+	unsigned bits = 0;
+
+	for (unsigned i = 0; i < FS_LOCK_GUARD - FS_LOCK_LOCAL_FIRST; i++) {
+		bits |= covers(lock, FS_LOCK_LOCAL_FIRST + i) ? 1U << i : 0;
+	}
+	return (uint8_t)bits;
+}
+
+static void set_bits(struct local_locks *l, uint8_t bits,
+		     enum fs_lock_type type)
+{
+	l->held =
+		type != FS_UNLOCKED ? l->held | bits : l->held & (uint8_t)~bits;
+	l->exclusive = type == FS_EXCLUSIVE ? l->exclusive | bits
+					    : l->exclusive & (uint8_t)~bits;
+}
+
+static bool has_local_locks(const struct lock_file *f, const struct holder *h)
+{
+	return h->local.held != 0 && h->fence != 0 &&
+	       !kv_session_has_ended(f->locker->config.kv, h->fence);
+}
+
+static uint8_t bits_in_conflict(const struct holder *h,
+				const struct fs_lock *wanted)
+{
+	if (h->owner == wanted->owner || wanted->type == FS_UNLOCKED) {
+		return 0;
+	}
+	return bits_of(wanted) &
+	       (wanted->type == FS_EXCLUSIVE ? h->local.held
+					     : h->local.exclusive);
+}
+
+/* Make *lock the local lock of h that has the lowest of these bits. */
+static void describe(const struct holder *h, uint8_t bits, struct fs_lock *lock)
+{
+	unsigned first = (unsigned)ffs(bits) - 1, last = first;
+	bool is_exclusive = (h->local.exclusive >> first) & 1;
+	unsigned alike = is_exclusive ? h->local.exclusive
+				      : h->local.held ^ h->local.exclusive;
+
+	while (first > 0 && ((alike >> (first - 1)) & 1)) {
+		first--;
+	}
+	while ((alike >> (last + 1)) & 1) {
+		last++;
+	}
+	lock->type = is_exclusive ? FS_EXCLUSIVE : FS_SHARED;
+	lock->flags = FS_LOCK_GUARDED;
+	lock->first = FS_LOCK_LOCAL_FIRST + first;
+	lock->last = FS_LOCK_LOCAL_FIRST + last;
+	lock->session = h->fence;
+	lock->owner = h->owner;
+	lock->handle = h->handle;
+	lock->pid = h->pid;
+	lock->since_ns = h->local.since_ns;
+}
+
+bool local_find_blocker(const struct lock_file *f, const struct fs_lock *wanted,
+			struct fs_lock *blocker)
+{
+	const struct holder *h;
+
+	LIST_FOREACH (h, &f->holders, link) {
+		if (bits_in_conflict(h, wanted) != 0 && has_local_locks(f, h)) {
+			describe(h, bits_in_conflict(h, wanted), blocker);
+			return true;
+		}
+	}
+	return false;
+}
+
+/* --- The same bytes in the state ------------------------------------------ */
+
+struct stored {
+	const struct holder *holder;
+	struct fs_lock guard; /* of that holder; FS_UNLOCKED: it has none */
+	uint8_t own;	      /* the bits of its owner */
+	uint8_t held;	      /* those of all owners */
+	uint8_t exclusive;
+};
+
+static void add_stored(void *context, uint64_t ino, const struct fs_lock *lock,
+		       bool is_waiting)
+{
+	struct stored *s = context;
+
+	(void)ino;
+	s->held |= bits_of(lock);
+	s->exclusive |=
+		is_waiting || lock->type == FS_EXCLUSIVE ? bits_of(lock) : 0;
+	if (!is_waiting && lock->session == s->holder->fence &&
+	    lock->owner == s->holder->owner) {
+		s->own |= bits_of(lock);
+		if (fs_lock_is_guard(lock) &&
+		    lock->handle == s->holder->handle) {
+			s->guard = *lock;
+		}
+	}
+}
+
+static struct stored stored_of(const struct lock_file *f,
+			       const struct holder *h)
+{
+	struct stored s = {.holder = h};
+	int rc = fs_locks_of(kv_newest(f->locker->config.kv), f->ino,
+			     add_stored, &s);
+
+	return rc == 0 ? s : (struct stored){0};
+}
+
+/* --- Commands ------------------------------------------------------------- */
+
+/* A request that waits in the state counts as an exclusive lock, because it can
+ * be granted at any time. */
+static bool needs_state(const struct lock_file *f, const struct lock_command *c)
+{
+	const struct fs_lock *lock = &c->lock;
+	struct stored s;
+
+	if (!(lock->flags & FS_LOCK_GUARDED) || c->may_be_stored ||
+	    lock->first < FS_LOCK_LOCAL_FIRST || lock->last >= FS_LOCK_GUARD ||
+	    !kv_session_is_confirmed(f->locker->config.kv, c->holder->fence)) {
+		return true;
+	}
+	s = stored_of(f, c->holder);
+	return s.guard.type == FS_UNLOCKED ||
+	       (bits_of(lock) & (lock->type == FS_EXCLUSIVE ? s.held
+				 : lock->type == FS_SHARED ? s.own | s.exclusive
+							   : s.own)) != 0;
+}
+
+enum local_verdict local_serve(struct lock_file *f, struct lock_command *c)
+{
+	struct fs_lock blocker;
+	struct holder *h;
+
+	if (c->kind == COMMAND_UNLOCK) {
+		LIST_FOREACH (h, &f->holders, link) {
+			if (h->owner == c->lock.owner && h->local.held != 0) {
+				set_bits(&h->local, bits_of(&c->lock),
+					 FS_UNLOCKED);
+				holder_save(f, h); /* before c's record goes */
+			}
+		}
+		return needs_state(f, c) ? LOCAL_UNDECIDED : LOCAL_DONE;
+	}
+	if (c->kind != COMMAND_ACQUIRE || needs_state(f, c)) {
+		return LOCAL_UNDECIDED;
+	}
+	if (local_find_blocker(f, &c->lock, &blocker)) {
+		return c->may_wait || holders_is_closing(f, blocker.handle,
+							 clock_ms())
+			       ? LOCAL_UNDECIDED
+			       : LOCAL_REFUSED;
+	}
+	set_bits(&c->holder->local, bits_of(&c->lock), c->lock.type);
+	c->holder->local.since_ns = clock_wall_ns();
+	c->call->is_local = true;
+	return LOCAL_DONE;
+}
+
+/* Return the local locks of h that the state must know to judge this request. */
+static uint8_t bits_concerned(const struct holder *h,
+			      const struct fs_lock *lock)
+{
+	if (h->owner != lock->owner) {
+		return bits_in_conflict(h, lock);
+	}
+	return covers(lock, FS_LOCK_GUARD) ? h->local.held
+					   : h->local.held & bits_of(lock);
+}
+
+bool local_next_to_publish(struct lock_file *f, const struct lock_command *c,
+			   struct fs_lock *lock)
+{
+	struct holder *h;
+
+	if (c->kind != COMMAND_ACQUIRE && c->kind != COMMAND_UNLOCK) {
+		return false;
+	}
+	LIST_FOREACH (h, &f->holders, link) {
+		struct stored s;
+
+		if (!has_local_locks(f, h) ||
+		    bits_concerned(h, &c->lock) == 0) {
+			continue;
+		}
+		s = stored_of(f, h);
+		set_bits(&h->local, s.own,
+			 FS_UNLOCKED); /* they are published */
+		if (bits_concerned(h, &c->lock) != 0) {
+			*lock = s.guard;
+			describe(h, bits_concerned(h, &c->lock), lock);
+			lock->has_account = false;
+			lock->ticket =
+				PUBLISHED_TICKET | ++f->locker->last_ticket;
+			return true;
+		}
+	}
+	return false;
+}
+
+void locker_list_local(struct locker *l, uint64_t ino,
+		       const struct fs_lock *guard, fs_lock_visit visit,
+		       void *context)
+{
+	struct fs_lock lock = *guard;
+	const struct lock_file *f;
+	const struct holder *h;
+
+	pthread_mutex_lock(&l->mutex);
+	f = lock_file_find(l, ino);
+	h = f != NULL ? LIST_FIRST(&f->holders) : NULL;
+	while (h != NULL && (h->fence != guard->session ||
+			     h->owner != guard->owner || h->local.held == 0)) {
+		h = LIST_NEXT(h, link);
+	}
+	for (uint8_t left = h != NULL ? h->local.held : 0; left != 0;
+	     left ^= bits_of(&lock)) {
+		describe(h, left, &lock);
+		visit(context, ino, &lock, false);
+	}
+	pthread_mutex_unlock(&l->mutex);
+}
