@@ -93,6 +93,7 @@ static struct mount *mount_new(const struct mount_config *config)
 	pthread_cond_init(&m->idle, NULL);
 	LIST_INIT(&m->in_flight);
 	hard_init(&m->hard);
+	wal_transactions_init(m);
 	holding_set_limits(HOLDING_LOCK_WAITS,
 			   (struct holding_limits){LIMIT_LOCK_WAITS,
 						   LIMIT_USER_LOCK_WAITS,
@@ -113,6 +114,7 @@ static void mount_free(struct mount *m)
 	page_copies_free(m->copies);
 	kernel_inodes_deinit(&m->inodes);
 	handles_deinit(&m->handles);
+	wal_transactions_deinit(m);
 	hard_deinit(&m->hard);
 	pthread_cond_destroy(&m->idle);
 	pthread_mutex_destroy(&m->lock);

@@ -33,6 +33,7 @@
 #include "fs/mount/lock/locker.h"
 #include "fs/mount/mount.h"
 #include "fs/mount/registrar/registrar.h"
+#include "fs/mount/sqlite/wal_transaction.h"
 #include "fs/mount/worker.h"
 #include "fs/tree/tree.h"
 
@@ -65,6 +66,7 @@ struct mount {
 	struct locker *locker;
 	struct work locker_work; /* its next tick */
 	struct hard hard;
+	struct wal_transactions wal;
 	struct registrar *registrar;
 	struct work registrar_work; /* its next tick */
 	char node_name[LIMIT_NODE_NAME_BYTES + 1];

@@ -77,13 +77,25 @@ struct request_proposal {
 
 /* What truncate_order.h knows of a request. */
 struct request_order {
-	unsigned way;	/* enum truncate_order_way */
+	unsigned way; /* enum truncate_order_way */
+	request_next passed;
 	bool has_tried; /* it has had the truncation of its handle sent once */
 	bool carries;	/* this write includes the truncation of its handle */
 	bool has_adopted; /* that truncation came from another handle */
 	/* An earlier daemon has proposed it with a truncation that it no longer
 	 * carries, so it must not be proposed again. */
 	bool has_lost_truncation;
+};
+
+/* What sqlite/wal_frames.h knows of a request. */
+struct request_wal {
+	struct wal_transaction *carried; /* whose bytes this write includes */
+	unsigned access;		 /* enum wal_access */
+	request_next passed;
+	uint64_t last_number; /* it need not wait for later transactions */
+	int earlier_error;
+	bool needs_bytes; /* so it waits even without a quorum */
+	bool lacks_quorum;
 };
 
 struct request {
@@ -109,6 +121,7 @@ struct request {
 	struct request_interrupt interrupt;
 	struct request_proposal proposal;
 	struct request_order order;
+	struct request_wal wal;
 	atomic_bool has_caller_fence; /* caller_fence_of() has found it */
 	struct fs_caller_fence caller_fence;
 
@@ -139,6 +152,9 @@ struct request {
 		struct {
 			bool is_plus; /* it is a READDIRPLUS */
 		} readdir;
+		struct {
+			bool wants_data;
+		} seek;
 		struct {
 			bool fills_pages;    /* of the kernel */
 			uint64_t dropped_ms; /* since those were dropped */
@@ -202,7 +218,7 @@ void request_invalidate_pages(struct request *r, request_next dropped);
 void request_drop_pages(struct request *r, uint64_t ino, uint64_t version,
 			request_next dropped);
 
-/* On a hard mount: call resumed(r, 0) in a moment, so that it can try again. If r
+/* Call resumed(r, 0) in a moment, so that it can try again. If r
  * has no patience left, it gets EINTR or ETIMEDOUT instead. r->next stays. */
 void request_pause(struct request *r, request_next resumed);
 /* A callback for fuse_req_interrupt_func() that applies Q3; context: r. */

@@ -27,6 +27,7 @@ enum holding {
 	HOLDING_DRAFT_BYTES,  /* fs/mount/ioctl/drafts.h */
 	HOLDING_ENROLLMENTS,  /* fs/mount/fence/enrollments.h */
 	HOLDING_FILE_FENCES,  /* fs/mount/fence/handle_fence.h */
+	HOLDING_TRANSACTIONS, /* fs/mount/sqlite/wal_transaction.h */
 	HOLDINGS,
 };
 

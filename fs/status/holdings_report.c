@@ -39,6 +39,9 @@ static const struct wording {
 		{"file_fences", "fences of open files",
 		 "the commands of runs cannot open more files for writing",
 		 "have that user's programs close files"},
+	[HOLDING_TRANSACTIONS] = {"transactions", "open transactions of SQLite",
+				  "further ones are slower",
+				  "see who has them: raftfsctl locks"},
 };
 
 const char *holdings_report_label(enum holding kind)

@@ -7,6 +7,7 @@
 #include "fs/mount/cache/invalidate.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/inotify/inotify.h"
+#include "fs/mount/sqlite/wal_frames.h"
 #include "fs/tree/cache_key.h"
 
 /* A negative offset leaves the pages alone, so this does not block. */
@@ -65,6 +66,7 @@ static uint32_t attr_timeout_of(const struct request *r,
 	 * of them true later then finds it, and revokes the attributes. */
 	if (timeout_ms != 0 && (dentry_cache_is_closed(m->names, attr) ||
 				inotify_is_pending(m->inotify, attr->ino) ||
+				wal_frames_may_keep(m, attr->ino) ||
 				handles_may_truncate(&m->handles, attr->ino))) {
 		return 0;
 	}

@@ -6,6 +6,7 @@
 
 #include "fs/mount/caller.h"
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/sqlite/wal_frames.h"
 #include "fs/tree/records/backlink.h"
 
 bool databases_use_cache(const struct mount *m, enum database_file kind,
@@ -310,8 +311,29 @@ bool databases_lock(struct request *r, bool is_test)
 	return true;
 }
 
+/* r has got the write lock on NAME-shm. */
+static void begin_transaction(const struct request *r)
+{
+	struct kernel_name name;
+	char *suffix = find_name(r, &name) ? strrchr(name.text, '-') : NULL;
+	uint64_t wal;
+
+	if (suffix == NULL || strcmp(suffix, "-shm") != 0) {
+		return;
+	}
+	memcpy(suffix, "-wal", sizeof "-wal");
+	wal = find_file(r->mount, name.dir, bytes_of_text(name.text));
+	if (wal != 0) {
+		wal_frames_begin(r, wal);
+	}
+}
+
 void databases_locked(struct request *r)
 {
+	if (r->call.is_local && r->call.lock.type == FS_EXCLUSIVE &&
+	    r->call.lock.first == SQLITE_WRITE_LOCK_BYTE) {
+		begin_transaction(r);
+	}
 	if (r->handle->is_fence_source && is_lmdb_try(r)) {
 		r->handle->is_shut_out = r->call.is_refused_remotely;
 	}

@@ -16,6 +16,7 @@
 #include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
+#include "fs/mount/sqlite/wal_frames.h"
 #include "fs/mount/virtual/status_files.h"
 #include "fs/status/holdings.h"
 #include "fs/status/local_locks.h"
@@ -244,7 +245,7 @@ static void set_passed(struct request *r, int error)
 	} else if (must_write_back(r)) {
 		request_drop_pages(r, r->ino, 0, set_now);
 	} else {
-		set_now(r, 0);
+		wal_frames_await(r, WAL_UNLOCK, set_now);
 	}
 }
 
@@ -383,6 +384,13 @@ static void close_done(struct locker_call *call)
 	request_reply_error(r, r->error);
 }
 
+static void close_passed(struct request *r, int error)
+{
+	(void)error;
+	call_begin(r, close_done);
+	locker_set(r->mount->locker, &r->call);
+}
+
 void ops_unlock_at_close(struct request *r, int error)
 {
 	struct locker *locker = r->mount->locker;
@@ -395,6 +403,5 @@ void ops_unlock_at_close(struct request *r, int error)
 	r->call.lock = (struct fs_lock){.last = FS_LOCK_END,
 					.owner = r->fi.lock_owner};
 	r->error = error;
-	call_begin(r, close_done);
-	locker_set(locker, &r->call);
+	wal_frames_await(r, WAL_UNLOCK, close_passed);
 }

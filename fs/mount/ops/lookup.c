@@ -12,6 +12,7 @@
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/inotify/mount_search.h"
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/sqlite/wal_frames.h"
 #include "fs/mount/virtual/history_directory.h"
 #include "fs/mount/virtual/status_files.h"
 #include "fs/tree/cache_key.h"
@@ -242,6 +243,12 @@ static void getattr_ready(struct request *r, int error)
 	}
 }
 
+static void getattr_passed(struct request *r, int error)
+{
+	(void)error;
+	request_barrier_for_inode(r, getattr_ready);
+}
+
 /* With a cached name, this GETATTR is all that tells truncate(2) from the end
  * of an open(2) (truncate_order.h). Security modules may cause one within the
  * open, too. */
@@ -288,7 +295,7 @@ void ops_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		getattr_ready(r, 0);
 		return;
 	}
-	request_barrier_for_inode(r, getattr_ready);
+	wal_frames_await(r, WAL_LOOK, getattr_passed);
 }
 
 /* --- readlink ------------------------------------------------------------- */

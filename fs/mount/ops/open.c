@@ -20,6 +20,7 @@
 #include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
+#include "fs/mount/sqlite/wal_frames.h"
 #include "fs/mount/virtual/history_directory.h"
 #include "fs/mount/virtual/status_files.h"
 
@@ -279,6 +280,17 @@ static struct request *sync_request(fuse_req_t req, uint64_t ino,
 	return r;
 }
 
+static void flush_passed(struct request *r, int error)
+{
+	(void)error;
+	if (truncate_order_count_flush(r)) {
+		truncate_order_enter(r, TRUNCATE_ORDER_SYNC,
+				     ops_unlock_at_close);
+	} else {
+		ops_unlock_at_close(r, 0);
+	}
+}
+
 void ops_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct request *r;
@@ -290,12 +302,7 @@ void ops_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	r = sync_request(req, ino, fi);
 	r->handle = handles_get_flushed(&r->mount->handles, fi->fh);
 	CHECK(r->handle != NULL);
-	if (truncate_order_count_flush(r)) {
-		truncate_order_enter(r, TRUNCATE_ORDER_SYNC,
-				     ops_unlock_at_close);
-	} else {
-		ops_unlock_at_close(r, 0);
-	}
+	wal_frames_await(r, WAL_CLOSE, flush_passed);
 }
 
 static void sync_passed(struct request *r, int error)
@@ -307,7 +314,7 @@ static void sync_passed(struct request *r, int error)
 }
 
 /* Everything that was answered is already on the disks of a majority. Only a
- * deferred truncation may have to be sent. */
+ * deferred truncation or kept frames may have to be sent. */
 void ops_fsync(fuse_req_t req, fuse_ino_t ino, int datasync,
 	       struct fuse_file_info *fi)
 {
@@ -334,6 +341,7 @@ static void release(struct mount *m, struct handle *handle)
 		handle_record_mark(&m->handles, handle, 0);
 	}
 	drafts_discard(m->drafts, handle->id);
+	wal_frames_release(m, handle->id);
 	caller_fence_end(m, handle->id);
 	locker_release(m->locker, ino, handle->id);
 	mapped_files_close(m, handle);

@@ -9,6 +9,7 @@
 #include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/sqlite/wal_frames.h"
 #include "fs/mount/virtual/event_file.h"
 #include "fs/mount/virtual/history_directory.h"
 #include "fs/mount/virtual/status_files.h"
@@ -144,6 +145,15 @@ static void read_ready(struct request *r, int error)
 	request_reply_data(r, r->text.data, r->text.size);
 }
 
+static void read_passed(struct request *r, int error)
+{
+	if (error != 0) {
+		request_reply_error(r, error);
+	} else {
+		request_barrier_for_inode(r, read_ready);
+	}
+}
+
 /* A READ for read(2) names the owner of its locks. One that fills pages does
  * not. */
 static bool fills_pages(const struct fuse_file_info *fi)
@@ -185,5 +195,5 @@ void ops_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 		r->read.dropped_ms =
 			handles_filling(&m->handles, ino, clock_ms());
 	}
-	request_barrier_for_inode(r, read_ready);
+	wal_frames_await(r, WAL_READ, read_passed);
 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/sqlite/wal_frames.h"
 #include "fs/mount/virtual/history_directory.h"
 #include "fs/mount/virtual/status_files.h"
 
@@ -73,6 +74,13 @@ static void hole_ready(struct request *r, int error)
 	seek_ready(r, error, FS_SEEK_HOLE);
 }
 
+static void seek_passed(struct request *r, int error)
+{
+	(void)error;
+	request_barrier(r, r->mount->config.reads,
+			r->seek.wants_data ? data_ready : hole_ready);
+}
+
 void ops_lseek(fuse_req_t req, fuse_ino_t ino, off_t offset, int whence,
 	       struct fuse_file_info *fi)
 {
@@ -98,6 +106,6 @@ void ops_lseek(fuse_req_t req, fuse_ino_t ino, off_t offset, int whence,
 	r->ino = ino;
 	r->offset = (uint64_t)offset; /* if negative, it lies beyond the end */
 	request_use_handle(r, fi);
-	request_barrier(r, r->mount->config.reads,
-			wants_data ? data_ready : hole_ready);
+	r->seek.wants_data = wants_data;
+	wal_frames_await(r, WAL_LOOK, seek_passed);
 }

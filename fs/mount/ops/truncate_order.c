@@ -10,6 +10,7 @@
 #include "fs/mount/caller.h"
 #include "fs/mount/fence/handle_fence.h"
 #include "fs/mount/hard/lock_loss.h"
+#include "fs/mount/sqlite/wal_frames.h"
 
 /* --- Sending a truncation alone ------------------------------------------- */
 
@@ -437,24 +438,30 @@ static void pass_again(struct request_queue *waiters)
 	}
 }
 
-void truncate_order_enter(struct request *r, enum truncate_order_way way,
-			  request_next passed)
+static void frames_passed(struct request *r, int error)
 {
 	enum kv_outcome outcome = pending_outcome(r->pending.record, r->size);
 
-	r->order.way = way;
-	r->order.has_tried = false;
-	r->order.carries = false;
-	r->next = passed;
+	r->next = r->order.passed;
 	/* A hard mount will learn the outcome, so the write carries again. */
 	r->order.has_lost_truncation =
 		outcome == KV_UNKNOWN && r->pending.record->truncates != 0;
-	if (outcome != KV_NOT_APPLIED &&
-	    !(r->order.has_lost_truncation && hard_is_on(r->mount))) {
-		passed(r, 0); /* an earlier daemon has let it pass */
+	if (error != 0 && outcome != KV_APPLIED) {
+		r->next(r, outcome == KV_UNKNOWN ? ETIMEDOUT : error);
+	} else if (outcome != KV_NOT_APPLIED &&
+		   !(r->order.has_lost_truncation && hard_is_on(r->mount))) {
+		r->next(r, 0); /* an earlier daemon has let it pass */
 	} else {
 		try_to_pass(r);
 	}
+}
+
+void truncate_order_enter(struct request *r, enum truncate_order_way way,
+			  request_next passed)
+{
+	r->order = (struct request_order){.way = way, .passed = passed};
+	wal_frames_await(r, way == TRUNCATE_ORDER_SYNC ? WAL_SYNC : WAL_CHANGE,
+			 frames_passed);
 }
 
 void truncate_order_leave(struct request *r, bool applied)

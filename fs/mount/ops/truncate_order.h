@@ -43,7 +43,7 @@ enum truncate_order_way {
 };
 
 /* Call passed(r, error), at once or later. error: the truncation of r->handle
- * was refused. Everything that r uses must be valid until then;
+ * was refused, or its kept frames, which come first (wal_frames.h, WF2). Everything that r uses must be valid until then;
  * truncate_order_enter() copies op.data itself. */
 void truncate_order_enter(struct request *r, enum truncate_order_way way,
 			  request_next passed);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests that write. When WRITE is answered, the write is committed or
- * refused, because `echo` checks no later result. */
+ * refused, because `echo` checks no later result. The one exception is in
+ * fs/mount/sqlite/wal_frames.h. */
 #include <errno.h>
 #include <fcntl.h>
 
@@ -11,6 +12,7 @@
 #include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
+#include "fs/mount/sqlite/wal_frames.h"
 #include "fs/mount/virtual/status_files.h"
 
 static void write_reply(struct request *r)
@@ -39,6 +41,7 @@ static void write_refused(struct request *r, int error)
 {
 	struct mount *m = r->mount;
 
+	wal_frames_written(r, error);
 	if (handle_write_end(&m->handles, r->handle, false, is_from_pages(r),
 			     0)) {
 		invalidate_queue_add(&m->invalidations, r->ino);
@@ -85,7 +88,8 @@ static void write_applied(struct request *r, int error)
 		write_refused(r, error);
 		return;
 	}
-	r->size = (size_t)r->result.written;
+	wal_frames_written(r, 0);
+	r->size = r->op.data.size;
 	must_invalidate = handle_write_end(&m->handles, r->handle, true,
 					   from_pages, r->offset + r->size);
 	kernel_inodes_raise_size(&m->inodes, r->ino, r->offset + r->size);
@@ -94,7 +98,7 @@ static void write_applied(struct request *r, int error)
 				    true);
 	}
 	truncate_order_leave(r, true);
-	if (r->result.offset != r->offset) {
+	if (r->result.offset + r->result.written != r->offset + r->size) {
 		must_invalidate = true; /* the kernel's size is too small */
 	}
 	if (must_invalidate && !from_pages && may_await_drop(r)) {
@@ -245,6 +249,10 @@ void ops_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 	}
 	if (is_later_piece(r)) {
 		queue_piece(r);
+		return;
+	}
+	if (wal_frames_keep(r)) {
+		request_reply_written(r, size);
 		return;
 	}
 	handle_write_begin(&r->mount->handles, r->handle);

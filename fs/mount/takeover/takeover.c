@@ -300,6 +300,7 @@ static void restore_handles(struct mount *m)
 {
 	handles_restore(&m->handles, &m->inodes);
 	handle_fence_restore(&m->handles);
+	wal_transactions_restore(m);
 	refuse_kept_writes(m);
 	fail_late_truncations(m);
 	mapped_files_resume(m);

@@ -51,6 +51,8 @@ static const struct shape {
 					128},
 	[TAKEOVER_STATE_HANDLE_FENCES] = {TAKEOVER_STATE_HANDLE_FENCES_MAX, 56,
 					  128},
+	[TAKEOVER_STATE_TRANSACTIONS] = {TAKEOVER_STATE_TRANSACTIONS_MAX, 120,
+					 256},
 };
 
 struct cell {
@@ -104,8 +106,12 @@ static void *attachment_in(struct cell *c, enum takeover_state_table table)
 		       : NULL;
 }
 
+/* The frames of transactions use the places of a table that has no attachments. */
 static off_t outside_pos(enum takeover_state_table table, uint32_t slot)
 {
+	if (table == TAKEOVER_STATE_TRANSACTIONS) {
+		table = TAKEOVER_STATE_HOLDERS;
+	}
 	return (off_t)start_of(TAKEOVER_STATE_FIRST_TABLES) +
 	       ((off_t)slot * TAKEOVER_STATE_FIRST_TABLES + table) *
 		       ATTACHMENT_BYTES;
@@ -360,7 +366,8 @@ void takeover_state_remove(struct takeover_state *state,
 	}
 	c = cell_at(state, table, slot);
 	c->copy = 0;
-	if (attachment_in(c, table) == NULL) {
+	if (attachment_in(c, table) == NULL ||
+	    table == TAKEOVER_STATE_TRANSACTIONS) {
 		(void)fallocate(state->fd,
 				FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
 				outside_pos(table, slot), ATTACHMENT_BYTES);
@@ -405,6 +412,24 @@ void takeover_state_attachment(const struct takeover_state *state,
 	} else {
 		append_from(state, outside_pos(table, slot), size, out);
 	}
+}
+
+bool takeover_state_put_frames(struct takeover_state *state, uint32_t slot,
+			       size_t pos, struct bytes frames)
+{
+	CHECK(pos + frames.size <= LIMIT_WRITE_BYTES);
+	return state == NULL ||
+	       (!state->is_frozen &&
+		pwrite(state->fd, frames.data, frames.size,
+		       outside_pos(TAKEOVER_STATE_TRANSACTIONS, slot) +
+			       (off_t)pos) == (ssize_t)frames.size);
+}
+
+void takeover_state_frames(const struct takeover_state *state, uint32_t slot,
+			   size_t size, struct buffer *out)
+{
+	append_from(state, outside_pos(TAKEOVER_STATE_TRANSACTIONS, slot), size,
+		    out);
 }
 
 /* --- Kept requests -------------------------------------------------------- */

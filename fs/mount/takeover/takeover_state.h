@@ -36,6 +36,7 @@ enum {
 	TAKEOVER_STATE_TEXTS_MAX = 1 << 16,
 	TAKEOVER_STATE_ENROLLMENTS_MAX = 1 << 13,
 	TAKEOVER_STATE_HANDLE_FENCES_MAX = 1 << 16,
+	TAKEOVER_STATE_TRANSACTIONS_MAX = 128,
 	/* The largest request. */
 	TAKEOVER_STATE_INBOX_BYTES = LIMIT_WRITE_BYTES + 4096,
 	TAKEOVER_STATE_KEPT_BYTES = 80, /* of each kept request */
@@ -53,6 +54,8 @@ enum takeover_state_table {
 	 * no attachments. */
 	TAKEOVER_STATE_ENROLLMENTS,   /* enrollments.c */
 	TAKEOVER_STATE_HANDLE_FENCES, /* handle_fence.c */
+	/* wal_transaction.c. It is empty below level 6, and so for release 0.3.0. */
+	TAKEOVER_STATE_TRANSACTIONS,
 	TAKEOVER_STATE_TABLES,
 };
 
@@ -158,6 +161,15 @@ void *takeover_state_next(const struct takeover_state *state,
 void takeover_state_attachment(const struct takeover_state *state,
 			       enum takeover_state_table table, uint32_t slot,
 			       struct buffer *out);
+
+/* A record of TAKEOVER_STATE_TRANSACTIONS has room for LIMIT_WRITE_BYTES of frames.
+ * Store some at pos, unless state is NULL. False: the system refuses the memory. */
+MUST_USE bool takeover_state_put_frames(struct takeover_state *state,
+					uint32_t slot, size_t pos,
+					struct bytes frames);
+/* Append the first `size` bytes of them to `out`. */
+void takeover_state_frames(const struct takeover_state *state, uint32_t slot,
+			   size_t size, struct buffer *out);
 
 /* Append the beginning of a request to the list of kept ones (absence.h).
  * False: the system refuses the memory; errno is set. One thread. */

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "fs/mount/hard/lock_loss.h"
+#include "fs/mount/sqlite/wal_frames.h"
 
 struct proposal proposed[PROPOSALS_MAX];
 size_t proposed_count;
@@ -94,6 +95,13 @@ void request_pause(struct request *r, request_next resumed)
 	(void)r;
 	(void)resumed;
 	CHECK(false);
+}
+
+void wal_frames_await(struct request *r, enum wal_access access,
+		      request_next passed)
+{
+	(void)access;
+	passed(r, 0);
 }
 
 void mount_busy(struct mount *m)
