@@ -573,9 +573,32 @@ static void the_record_has_these_bytes_and_is_checked(void **state)
 			 "DL1: the session of a dormant lock is not kept: /f");
 }
 
+/* The node may have granted that byte by itself. */
+static void a_guarded_byte_waits_for_the_guard_and_defeats_it(void **state)
+{
+	struct fs_lock guard = byte(ONE, FS_SHARED, 128);
+	struct fs_lock guarded = byte(TWO, FS_SHARED, 123);
+
+	(void)state;
+	guard.flags = FS_LOCK_ONE_NODE;
+	guarded.flags = FS_LOCK_GUARDED;
+	take('a', f, guard);
+	fixture.level = FS_LEVEL_CONDITIONS;
+	assert_int_equal(request('x', (struct fs_op){FS_OP_LOCK, .ino = f},
+				 guarded),
+			 EINVAL);
+	fixture.level = FS_LEVEL_HARD_MOUNTS;
+	take('x', f, guarded);
+	assert_locks("f:a1@128 f:x2@123? ");
+	end('a');
+	assert_locks("f:x2@123 ");
+	assert_int_equal(reclaim_one(), ECANCELED);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		TEST(a_guarded_byte_waits_for_the_guard_and_defeats_it),
 		TEST(the_locks_of_the_named_owners_come_back),
 		TEST(only_the_session_of_a_lock_changes),
 		TEST(owners_of_other_sessions_are_not_meant),
