@@ -15,12 +15,12 @@ void local_locks_set_source(local_locks_source list, struct locker *l)
 	pthread_mutex_unlock(&mutex);
 }
 
-void local_locks_list(uint64_t ino, const struct fs_lock *guard,
+void local_locks_list(uint64_t ino, const struct fs_lock *node_lock,
 		      fs_lock_visit visit, void *context)
 {
 	pthread_mutex_lock(&mutex);
 	if (locker != NULL) {
-		source(locker, ino, guard, visit, context);
+		source(locker, ino, node_lock, visit, context);
 	}
 	pthread_mutex_unlock(&mutex);
 }

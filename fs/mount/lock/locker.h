@@ -36,9 +36,9 @@
  *
  * SQLite in WAL mode takes a lock for each query. So on any mount:
  *
- *   LC11 A request for guarded bytes is served on this node if its owner holds the
- *        guard lock in the confirmed session, and nothing in the state concerns it.
- *        The guard keeps other nodes out (fs/tree/lock/lock.h).
+ *   LC11 A request within the local range is served on this node if its owner holds the
+ *        node lock in the confirmed session, and nothing in the state concerns it.
+ *        The node lock keeps other nodes out (fs/tree/lock/lock.h).
  *   LC12 Before any other request is proposed, the local locks that concern it are
  *        published: they become ordinary ones. So only the state lets requests
  *        wait, and finds deadlocks.
@@ -129,9 +129,9 @@ void locker_tick(struct locker *l);
 void locker_set(struct locker *l, struct locker_call *call);
 /* Replace call->lock as fs_lock_test() does. Pass a read barrier first. */
 void locker_test(struct locker *l, struct locker_call *call);
-/* Visit the local locks under a guard lock of the state. visit() runs under the mutex. */
+/* Visit the local locks under a node lock of the state. visit() runs under the mutex. */
 void locker_list_local(struct locker *l, uint64_t ino,
-		       const struct fs_lock *guard, fs_lock_visit visit,
+		       const struct fs_lock *node_lock, fs_lock_visit visit,
 		       void *context);
 /* The caller has got a signal. If its request waits, it is withdrawn and fails
  * with EINTR. Any other call has one more second. This may precede the call,

@@ -21,7 +21,7 @@
 
 enum { RELEASE_MS = 100 }; /* from the last close to the RELEASE, at most */
 
-/* locker.h, LC11. Each guarded byte has a bit. */
+/* locker.h, LC11. Each byte of the local range has a bit. */
 struct local_locks {
 	uint8_t held;
 	uint8_t exclusive; /* of those */

@@ -2,7 +2,7 @@
 /* locker_local.c - the locks that are granted without a commit (locker.h, LC11 and
  * LC12). The mutex is held, unless a function takes it.
  *
- * They are bits in the holder of their owner's guard lock. So they are recorded,
+ * They are bits in the holder of their owner's node lock. So they are recorded,
  * become dormant, come back and are lost with that lock. A command meets them when
  * it is the first of the queue and nothing is proposed. The state then shows all
  * that this node has asked for. */
@@ -26,7 +26,7 @@ static uint8_t bits_of(const struct fs_lock *lock)
 {
 	unsigned bits = 0;
 
-	for (unsigned i = 0; i < FS_LOCK_GUARD - FS_LOCK_LOCAL_FIRST; i++) {
+	for (unsigned i = 0; i < FS_LOCK_NODE_BYTE - FS_LOCK_LOCAL_FIRST; i++) {
 		bits |= covers(lock, FS_LOCK_LOCAL_FIRST + i) ? 1U << i : 0;
 	}
 	return (uint8_t)bits;
@@ -73,7 +73,7 @@ static void describe(const struct holder *h, uint8_t bits, struct fs_lock *lock)
 		last++;
 	}
 	lock->type = is_exclusive ? FS_EXCLUSIVE : FS_SHARED;
-	lock->flags = FS_LOCK_GUARDED;
+	lock->flags = FS_LOCK_LOCAL_RANGE;
 	lock->first = FS_LOCK_LOCAL_FIRST + first;
 	lock->last = FS_LOCK_LOCAL_FIRST + last;
 	lock->session = h->fence;
@@ -101,9 +101,9 @@ bool local_find_blocker(const struct lock_file *f, const struct fs_lock *wanted,
 
 struct stored {
 	const struct holder *holder;
-	struct fs_lock guard; /* of that holder; FS_UNLOCKED: it has none */
-	uint8_t own;	      /* the bits of its owner */
-	uint8_t held;	      /* those of all owners */
+	struct fs_lock node_lock; /* of that holder; FS_UNLOCKED: it has none */
+	uint8_t own;		  /* the bits of its owner */
+	uint8_t held;		  /* those of all owners */
 	uint8_t exclusive;
 };
 
@@ -119,9 +119,9 @@ static void add_stored(void *context, uint64_t ino, const struct fs_lock *lock,
 	if (!is_waiting && lock->session == s->holder->fence &&
 	    lock->owner == s->holder->owner) {
 		s->own |= bits_of(lock);
-		if (fs_lock_is_guard(lock) &&
+		if (fs_lock_is_node_lock(lock) &&
 		    lock->handle == s->holder->handle) {
-			s->guard = *lock;
+			s->node_lock = *lock;
 		}
 	}
 }
@@ -145,13 +145,14 @@ static bool needs_state(const struct lock_file *f, const struct lock_command *c)
 	const struct fs_lock *lock = &c->lock;
 	struct stored s;
 
-	if (!(lock->flags & FS_LOCK_GUARDED) || c->may_be_stored ||
-	    lock->first < FS_LOCK_LOCAL_FIRST || lock->last >= FS_LOCK_GUARD ||
+	if (!(lock->flags & FS_LOCK_LOCAL_RANGE) || c->may_be_stored ||
+	    lock->first < FS_LOCK_LOCAL_FIRST ||
+	    lock->last >= FS_LOCK_NODE_BYTE ||
 	    !kv_session_is_confirmed(f->locker->config.kv, c->holder->fence)) {
 		return true;
 	}
 	s = stored_of(f, c->holder);
-	return s.guard.type == FS_UNLOCKED ||
+	return s.node_lock.type == FS_UNLOCKED ||
 	       (bits_of(lock) & (lock->type == FS_EXCLUSIVE ? s.held
 				 : lock->type == FS_SHARED ? s.own | s.exclusive
 							   : s.own)) != 0;
@@ -194,8 +195,8 @@ static uint8_t bits_concerned(const struct holder *h,
 	if (h->owner != lock->owner) {
 		return bits_in_conflict(h, lock);
 	}
-	return covers(lock, FS_LOCK_GUARD) ? h->local.held
-					   : h->local.held & bits_of(lock);
+	return covers(lock, FS_LOCK_NODE_BYTE) ? h->local.held
+					       : h->local.held & bits_of(lock);
 }
 
 bool local_next_to_publish(struct lock_file *f, const struct lock_command *c,
@@ -217,7 +218,7 @@ bool local_next_to_publish(struct lock_file *f, const struct lock_command *c,
 		set_bits(&h->local, s.own,
 			 FS_UNLOCKED); /* they are published */
 		if (bits_concerned(h, &c->lock) != 0) {
-			*lock = s.guard;
+			*lock = s.node_lock;
 			describe(h, bits_concerned(h, &c->lock), lock);
 			lock->has_account = false;
 			lock->ticket =
@@ -229,18 +230,19 @@ bool local_next_to_publish(struct lock_file *f, const struct lock_command *c,
 }
 
 void locker_list_local(struct locker *l, uint64_t ino,
-		       const struct fs_lock *guard, fs_lock_visit visit,
+		       const struct fs_lock *node_lock, fs_lock_visit visit,
 		       void *context)
 {
-	struct fs_lock lock = *guard;
+	struct fs_lock lock = *node_lock;
 	const struct lock_file *f;
 	const struct holder *h;
 
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_find(l, ino);
 	h = f != NULL ? LIST_FIRST(&f->holders) : NULL;
-	while (h != NULL && (h->fence != guard->session ||
-			     h->owner != guard->owner || h->local.held == 0)) {
+	while (h != NULL &&
+	       (h->fence != node_lock->session ||
+		h->owner != node_lock->owner || h->local.held == 0)) {
 		h = LIST_NEXT(h, link);
 	}
 	for (uint8_t left = h != NULL ? h->local.held : 0; left != 0;

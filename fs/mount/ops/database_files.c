@@ -54,7 +54,7 @@ uint64_t database_file_lock_byte(enum database_file kind)
 {
 	switch (kind) {
 	case DATABASE_SQLITE_MEMORY:
-		return FS_LOCK_GUARD;
+		return FS_LOCK_NODE_BYTE;
 	case DATABASE_LMDB_MEMORY:
 		return 0;
 	case DATABASE_BERKELEY_MEMORY:

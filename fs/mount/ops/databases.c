@@ -280,12 +280,11 @@ static bool is_shared_pending_lock(const struct fs_lock *lock)
 	       lock->last == lock->first;
 }
 
-static bool is_guarded(const struct request *r)
+/* The name does not matter, because another node may know the file as NAME-shm. */
+static bool has_local_range(const struct request *r)
 {
-	return r->call.lock.first < FS_LOCK_GUARD &&
+	return r->call.lock.first < FS_LOCK_NODE_BYTE &&
 	       r->call.lock.last >= FS_LOCK_LOCAL_FIRST &&
-	       kernel_inodes_kind(&r->mount->inodes, r->ino) ==
-		       DATABASE_SQLITE_MEMORY &&
 	       kv_level(r->mount->kv) >= FS_LEVEL_HARD_MOUNTS;
 }
 
@@ -298,8 +297,8 @@ bool databases_lock(struct request *r, bool is_test)
 	r->call.sets_no_fence = is_shared_pending_lock(lock);
 	if (is_lock_of(r, DATABASE_SQLITE_MEMORY)) {
 		lock->flags |= FS_LOCK_ONE_NODE;
-	} else if (is_guarded(r)) {
-		lock->flags |= FS_LOCK_GUARDED;
+	} else if (has_local_range(r)) {
+		lock->flags |= FS_LOCK_LOCAL_RANGE;
 	} else if (!is_test && is_lmdb_try(r)) {
 		handle_make_fence_source(&r->mount->handles, r->handle);
 	} else if (!is_test && lock->type == FS_SHARED &&

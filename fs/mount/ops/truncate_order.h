@@ -42,9 +42,9 @@ enum truncate_order_way {
 	TRUNCATE_ORDER_SYNC,   /* waits only for the truncation of r->handle */
 };
 
-/* Call passed(r, error), at once or later. error: the truncation of r->handle
- * was refused, or its kept frames, which come first (wal_frames.h, WF2). Everything that r uses must be valid until then;
- * truncate_order_enter() copies op.data itself. */
+/* Call passed(r, error), at once or later. This first waits for kept frames
+ * (wal_frames.h, WF2). error: these or the truncation of r->handle were refused.
+ * Everything that r uses must be valid until then; op.data is copied. */
 void truncate_order_enter(struct request *r, enum truncate_order_way way,
 			  request_next passed);
 /* Copy r->op.data, which belongs to a thread that is about to serve another

@@ -75,7 +75,8 @@ static bool is_writer(const struct wal_transaction *t, const struct request *r)
 	return r->handle != NULL && r->handle->id == t->handle;
 }
 
-/* WF1. The kernel would serve its pages without a request. */
+/* WF1. The writer of an older transaction has no write lock any more. If the kernel
+ * has pages of the file, programs read these without a request. */
 static bool is_plain_write(const struct wal_transaction *t, struct request *r)
 {
 	struct mount *m = r->mount;
@@ -229,6 +230,17 @@ static bool needs_bytes(const struct wal_transaction *t,
 		(r->wal.access == WAL_READ || r->wal.access == WAL_SYNC));
 }
 
+/* A process also loses its lock if it closes any descriptor of NAME-shm, but SQLite
+ * then goes on writing. So that unlock, which names no handle, does not end WF4. */
+static bool ends(const struct wal_transaction *t, const struct request *r)
+{
+	bool has_landed = t->error == 0 && t->bytes.size == 0;
+
+	return r->wal.access == WAL_UNLOCK
+		       ? has_landed || r->call.lock.handle != 0
+		       : has_landed && r->wal.access == WAL_CHANGE;
+}
+
 /* What a request has to do before it passes. */
 struct obstacle {
 	struct wal_transaction *to_send;
@@ -245,8 +257,7 @@ static void examine(struct wal_transaction *t, struct request *r,
 		o->to_send = t->is_in_flight ? NULL : t;
 		o->must_wait = t->is_in_flight = true;
 		t->keeps_more = false;
-	} else if (r->wal.access == WAL_UNLOCK ||
-		   (r->wal.access == WAL_CHANGE && t->error == 0)) {
+	} else if (ends(t, r)) {
 		wal_transaction_end(t);
 	} else if (t->error != 0 && is_writer(t, r) && needs_bytes(t, r)) {
 		/* See databases_fenced_read_error(). */
@@ -270,11 +281,15 @@ static void paused(struct request *r, int error)
 /* This is rare, so the request polls. That lets it notice signals and a lost quorum. */
 static void try_to_pass(struct request *r, int error)
 {
-	struct obstacle o = {.error = r->wal.needs_bytes ? error : 0};
+	bool may_fail = r->wal.needs_bytes ||
+			(r->wal.access == WAL_READ && error == EINTR);
+	struct obstacle o = {.error = may_fail ? error : 0};
 	struct mount *m = r->mount;
 	struct wal_transaction *next;
 
-	r->wal.lacks_quorum = error != 0 || r->fell_back;
+	r->wal.lacks_quorum =
+		error != 0 || r->fell_back ||
+		clock_ms() >= r->arrived_ms + m->config.timeout_ms;
 	pthread_mutex_lock(&m->wal.lock);
 	for (struct wal_transaction *t = LIST_FIRST(&m->wal.all);
 	     t != NULL && !o.must_wait && o.error == 0; t = next) {

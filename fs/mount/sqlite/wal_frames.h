@@ -14,9 +14,10 @@
  *        the transaction is kept. SQLite may go on to rewrite headers, and no
  *        later write would report their outcome.
  *   WF4  If kept bytes are refused, the changes and syncs through their handle
- *        fail until the write lock is released, and so do its reads of them.
+ *        fail until SQLite unlocks, and so do its reads of them.
  *   WF5  Bytes are in the takeover state before their write is answered. The next
  *        daemon may propose them again, because no change has passed them (WF2).
+ *        It does not know the fence of a run, which still stops the commit frame.
  *
  * wal_transaction.h has the state. Any thread, without a lock. */
 #ifndef FS_MOUNT_SQLITE_WAL_FRAMES_H
@@ -26,7 +27,8 @@
 
 /* r->call has got the write lock for the WAL file `ino`. */
 void wal_frames_begin(const struct request *r, uint64_t ino);
-void wal_frames_release(struct mount *m, uint64_t handle); /* it is closed */
+/* End the transaction whose write lock was taken through this closed handle. */
+void wal_frames_release(struct mount *m, uint64_t handle);
 /* May the kernel know of bytes of this file that the state lacks? */
 bool wal_frames_may_keep(struct mount *m, uint64_t ino);
 
@@ -41,7 +43,7 @@ enum wal_access {
 	WAL_READ,   /* up to r->offset + r->size */
 	WAL_LOOK,   /* at its size or its holes */
 	WAL_CLOSE,  /* a FLUSH */
-	WAL_SYNC,   /* or lock it */
+	WAL_SYNC,   /* an FSYNC, or a lock on the WAL file */
 	WAL_CHANGE, /* it may copy from r->op.source */
 	WAL_UNLOCK, /* r->call may release a write lock */
 };

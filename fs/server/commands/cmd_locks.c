@@ -80,7 +80,7 @@ static void add_row(void *context, uint64_t ino, const struct fs_lock *lock,
 		mem_grow(s->rows, &s->capacity, s->count + 1, sizeof *s->rows);
 	s->rows[s->count++] = (struct lock_row){
 		.ino = ino, .lock = *lock, .is_waiting = is_waiting};
-	if (fs_lock_is_guard(lock) && !is_waiting) {
+	if (fs_lock_is_node_lock(lock) && !is_waiting) {
 		local_locks_list(ino, lock, add_row, s);
 	}
 }

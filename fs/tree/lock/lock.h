@@ -51,14 +51,15 @@ enum fs_lock_flags {
 	 * (fs/mount/ops/database_files.h). */
 	FS_LOCK_ONE_NODE = 1 << 2,
 	FS_LOCK_RUN = 1 << 3, /* it is armed or lost (run.h); never requested */
-	/* From FS_LEVEL_HARD_MOUNTS on: it covers bytes that a node with a guard
-	 * lock grants by itself. So the guard of another node keeps it out. */
-	FS_LOCK_GUARDED = 1 << 4,
+	/* From FS_LEVEL_HARD_MOUNTS on: the request overlaps the local range, so
+	 * a node lock of another session keeps it out. */
+	FS_LOCK_LOCAL_RANGE = 1 << 4,
 };
 
-/* A guard lock has FS_LOCK_ONE_NODE and the byte FS_LOCK_GUARD. It guards the bytes
- * from FS_LOCK_LOCAL_FIRST up to its own. These are the numbers of SQLite. */
-enum { FS_LOCK_LOCAL_FIRST = 120, FS_LOCK_GUARD = 128 };
+/* A node lock has FS_LOCK_ONE_NODE and the byte FS_LOCK_NODE_BYTE. Its node may grant the
+ * local range by itself: the bytes from FS_LOCK_LOCAL_FIRST to just below that one.
+ * These are the numbers of SQLite. */
+enum { FS_LOCK_LOCAL_FIRST = 120, FS_LOCK_NODE_BYTE = 128 };
 
 enum { FS_PROCESS_NAME_BYTES = 15 }; /* as in /proc/PID/comm */
 
@@ -82,9 +83,10 @@ struct fs_lock {
 	char node[LIMIT_NODE_NAME_BYTES + 1];
 };
 
-static inline bool fs_lock_is_guard(const struct fs_lock *lock)
+static inline bool fs_lock_is_node_lock(const struct fs_lock *lock)
 {
-	return (lock->flags & FS_LOCK_ONE_NODE) && lock->first == FS_LOCK_GUARD;
+	return (lock->flags & FS_LOCK_ONE_NODE) &&
+	       lock->first == FS_LOCK_NODE_BYTE;
 }
 
 void fs_lock_encode(const struct fs_lock *lock, struct buffer *out);

@@ -74,8 +74,8 @@ bool lock_decode(struct bytes *rest, struct fs_lock *lock)
 	size = (size_t)LOCK_BYTES + at[2] + at[3] +
 	       (has_account ? ACCOUNT_BYTES : 0);
 	if (rest->size < size || at[0] > FS_EXCLUSIVE ||
-	    flags >= FS_LOCK_GUARDED << 1 || at[2] > LIMIT_NODE_NAME_BYTES ||
-	    at[3] > FS_PROCESS_NAME_BYTES) {
+	    flags >= FS_LOCK_LOCAL_RANGE << 1 ||
+	    at[2] > LIMIT_NODE_NAME_BYTES || at[3] > FS_PROCESS_NAME_BYTES) {
 		return false;
 	}
 	*lock = (struct fs_lock){

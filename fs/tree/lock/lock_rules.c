@@ -19,7 +19,7 @@ bool lock_same_owner(const struct fs_lock *a, const struct fs_lock *b)
 
 bool lock_conflicts(const struct fs_lock *a, const struct fs_lock *b)
 {
-	if (fs_lock_is_guard(a) && (b->flags & FS_LOCK_GUARDED) &&
+	if (fs_lock_is_node_lock(a) && (b->flags & FS_LOCK_LOCAL_RANGE) &&
 	    a->session != b->session) {
 		return true;
 	}
@@ -188,7 +188,8 @@ bool lock_grant(struct lock_table *t, const struct fs_lock *wanted,
 	has_downgraded = weaken(&t->held, wanted, wanted->type);
 	granted.since_ns = now_ns;
 	lock_list_add(&t->granted, granted);
-	granted.flags &= ~(uint32_t)FS_LOCK_GUARDED; /* a later guard sees it */
+	/* A node that takes a node lock later finds this lock in the state. */
+	granted.flags &= ~(uint32_t)FS_LOCK_LOCAL_RANGE;
 	lock_list_add(&t->held, granted);
 	return has_downgraded;
 }

@@ -24,7 +24,7 @@
 #include "fs/tree/lock/lock_record.h"
 
 bool lock_same_owner(const struct fs_lock *a, const struct fs_lock *b);
-/* Does a keep b out? Only FS_LOCK_GUARDED makes the order matter, and no held lock
+/* Does a keep b out? Only FS_LOCK_LOCAL_RANGE makes the order matter, and no held lock
  * has that flag. */
 bool lock_conflicts(const struct fs_lock *a, const struct fs_lock *b);
 /* Return the first held lock that conflicts with `wanted`, or NULL. */

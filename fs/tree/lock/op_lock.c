@@ -130,7 +130,7 @@ static int decode_request(const struct change *c, const struct lock_summary *s,
 
 	if (!lock_decode(&rest, lock) || rest.size > 0 || lock->ticket == 0 ||
 	    lock->has_account || (lock->flags & FS_LOCK_RUN) ||
-	    ((lock->flags & FS_LOCK_GUARDED) &&
+	    ((lock->flags & FS_LOCK_LOCAL_RANGE) &&
 	     c->at->level < FS_LEVEL_HARD_MOUNTS)) {
 		return -EINVAL;
 	}

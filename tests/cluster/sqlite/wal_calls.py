@@ -18,7 +18,7 @@ from takeover_client import expect, wait_for
 
 HERE, THERE, THIRD = NODES
 FLOCK = struct.Struct("hhqqi4x")
-WRITE_LOCK, GUARD = 120, 128
+WRITE_LOCK, NODE_LOCK = 120, 128
 PAGE, HEADER, FRAME = 4096, 32, 24 + 4096
 SALTS = b"saltSALT"
 
@@ -38,9 +38,9 @@ def is_free(file, kind, first, count=1):
     return FLOCK.unpack(found)[0] == F_UNLCK
 
 
-def guarded(path):
+def attached(path, command=fcntl.F_OFD_SETLK):
     file = opened(path)
-    expect("the guard lock", lock(file, F_RDLCK, GUARD), None)
+    expect("the node lock", lock(file, F_RDLCK, NODE_LOCK, 1, command), None)
     return file
 
 
@@ -53,7 +53,7 @@ def listed(node, directory):
 
 
 def a_local_lock_is_known_to_its_node_and_the_next_daemon(directory):
-    first, second = (guarded(HERE / directory / "db-shm") for _ in range(2))
+    first, second = (attached(HERE / directory / "db-shm") for _ in range(2))
     expect("the lock", lock(first, F_WRLCK, 121, 2), None)
     with HERE.killed():
         pass
@@ -67,18 +67,20 @@ def a_local_lock_is_known_to_its_node_and_the_next_daemon(directory):
 def locks_of_other_nodes_and_local_ones_see_each_other(directory):
     far = opened(THERE / directory / "db-shm")
     expect("a read-only connection", lock(far, F_RDLCK, 123), None)
-    near = guarded(HERE / directory / "db-shm")
+    near = attached(HERE / directory / "db-shm")
     expect("its byte", lock(near, F_WRLCK, 123), "EAGAIN")
     expect("another byte", lock(near, F_WRLCK, 124), None)
     expect("the test of that byte", is_free(far, F_RDLCK, 124), False)
     expect("that byte", lock(far, F_RDLCK, 124), "EAGAIN")
-    expect("the unlock of the guard", lock(near, F_UNLCK, GUARD), None)
-    expect("that byte without the guard", lock(far, F_RDLCK, 124), "EAGAIN")
+    os.link(HERE / directory / "db-shm", HERE / directory / "link")
+    expect("another name", lock(opened(THIRD / directory / "link"), F_RDLCK, 124), "EAGAIN")
+    expect("the unlock of the node lock", lock(near, F_UNLCK, NODE_LOCK), None)
+    expect("that byte without the node lock", lock(far, F_RDLCK, 124), "EAGAIN")
     expect("a free byte", lock(far, F_RDLCK, 125), None)
 
 
 def a_request_waits_for_a_local_lock(directory):
-    first, second = (guarded(HERE / directory / "db-shm") for _ in range(2))
+    first, second = (attached(HERE / directory / "db-shm") for _ in range(2))
     expect("the lock", lock(first, F_WRLCK, WRITE_LOCK), None)
     waiter = threading.Thread(target=lock, daemon=True,
                               args=(second, F_WRLCK, WRITE_LOCK, 1, fcntl.F_OFD_SETLKW))
@@ -91,15 +93,15 @@ def a_request_waits_for_a_local_lock(directory):
 
 def random_locks_agree_with_a_local_disk(directory, seed):
     chance = random.Random(seed)
-    owners = [(guarded(HERE / directory / "db-shm"), guarded(CLUSTER / "db-shm"))
+    owners = [(attached(HERE / directory / "db-shm"), attached(CLUSTER / "db-shm"))
               for _ in range(3)]
     for step in range(1500):
         ours, model = chance.choice(owners)
         kind = chance.choice([F_RDLCK, F_WRLCK, F_UNLCK, F_UNLCK])
-        arguments = kind, chance.randint(119, GUARD), chance.choice([1, 1, 1, 2, 5])
+        arguments = kind, chance.randint(119, NODE_LOCK), chance.choice([1, 1, 1, 2, 5])
         call = is_free if kind != F_UNLCK and chance.random() < 0.3 else lock
         if chance.random() < 0.15:
-            call, arguments = lock, (F_RDLCK, GUARD)
+            call, arguments = lock, (F_RDLCK, NODE_LOCK)
         expect(f"step {step}: {call.__name__}{arguments}",
                call(ours, *arguments), call(model, *arguments))
 
@@ -119,13 +121,13 @@ def header_of(magic=0x377f0682, version=3007000):
 class Writer:
     """A transaction that has begun. `content` is what a local file would have."""
 
-    def __init__(self, directory, header=header_of(), name="db"):
+    def __init__(self, directory, header=header_of(), name="db", command=fcntl.F_OFD_SETLK):
         self.path = directory / f"{name}-wal"
-        self.memory = guarded(HERE / directory / f"{name}-shm")
+        self.memory = attached(HERE / directory / f"{name}-shm", command)
         self.file = opened(HERE / self.path)
         self.fd = self.file.fileno()
         self.content = bytearray()
-        expect("the write lock", lock(self.memory, F_WRLCK, WRITE_LOCK), None)
+        expect("the write lock", lock(self.memory, F_WRLCK, WRITE_LOCK, 1, command), None)
         self.write(0, header)
         os.fsync(self.fd)
 
@@ -216,9 +218,9 @@ def no_commit_frame_follows_refused_frames(directory):
     writer = Writer(directory)
     for _ in range(254 + 2):
         writer.frame()
-    HERE.ctl("limits", "", 1 << 20)
+    HERE.ctl("limits", "--max-file", 1 << 20)
     expect("the size", os.fstat(writer.fd).st_size, len(writer.content) - 2 * FRAME)
-    HERE.ctl("limits", "", 1 << 30)
+    HERE.ctl("limits", "--max-file", 1 << 30)
     HERE.upgrade()
     expect("their read", error_of(os.pread, writer.fd, 1, len(writer.content) - 1), "EFBIG")
     expect("a read below", error_of(os.pread, writer.fd, HEADER, 0), None)
@@ -227,6 +229,16 @@ def no_commit_frame_follows_refused_frames(directory):
     writer.expect_kept(2 * FRAME)
     expect("the unlock", lock(writer.memory, F_UNLCK, WRITE_LOCK), None)
     expect("a later write", error_of(writer.frame, True), None)
+
+
+def a_close_that_costs_the_lock_does_not_hide_a_refusal(directory):
+    writer = Writer(directory, command=fcntl.F_SETLK)
+    for _ in range(254 + 2):
+        writer.frame()
+    HERE.ctl("limits", "--max-file", 1 << 20)
+    os.close(os.dup(writer.memory.fileno()))
+    HERE.ctl("limits", "--max-file", 1 << 30)
+    expect("the commit frame", error_of(writer.frame, True), "EFBIG")
 
 
 def a_look_at_kept_frames_needs_no_quorum(directory):
@@ -262,6 +274,7 @@ play_all([
     an_unknown_format_is_written_at_once,
     kept_frames_survive_their_daemon,
     no_commit_frame_follows_refused_frames,
+    a_close_that_costs_the_lock_does_not_hide_a_refusal,
     a_user_keeps_frames_of_64_transactions,
     a_look_at_kept_frames_needs_no_quorum,
 ])

@@ -574,21 +574,21 @@ static void the_record_has_these_bytes_and_is_checked(void **state)
 }
 
 /* The node may have granted that byte by itself. */
-static void a_guarded_byte_waits_for_the_guard_and_defeats_it(void **state)
+static void a_local_byte_waits_for_the_node_lock_and_defeats_it(void **state)
 {
-	struct fs_lock guard = byte(ONE, FS_SHARED, 128);
-	struct fs_lock guarded = byte(TWO, FS_SHARED, 123);
+	struct fs_lock node_lock = byte(ONE, FS_SHARED, 128);
+	struct fs_lock wanted = byte(TWO, FS_SHARED, 123);
 
 	(void)state;
-	guard.flags = FS_LOCK_ONE_NODE;
-	guarded.flags = FS_LOCK_GUARDED;
-	take('a', f, guard);
+	node_lock.flags = FS_LOCK_ONE_NODE;
+	wanted.flags = FS_LOCK_LOCAL_RANGE;
+	take('a', f, node_lock);
 	fixture.level = FS_LEVEL_CONDITIONS;
 	assert_int_equal(request('x', (struct fs_op){FS_OP_LOCK, .ino = f},
-				 guarded),
+				 wanted),
 			 EINVAL);
 	fixture.level = FS_LEVEL_HARD_MOUNTS;
-	take('x', f, guarded);
+	take('x', f, wanted);
 	assert_locks("f:a1@128 f:x2@123? ");
 	end('a');
 	assert_locks("f:x2@123 ");
@@ -598,7 +598,7 @@ static void a_guarded_byte_waits_for_the_guard_and_defeats_it(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(a_guarded_byte_waits_for_the_guard_and_defeats_it),
+		TEST(a_local_byte_waits_for_the_node_lock_and_defeats_it),
 		TEST(the_locks_of_the_named_owners_come_back),
 		TEST(only_the_session_of_a_lock_changes),
 		TEST(owners_of_other_sessions_are_not_meant),
