@@ -29,6 +29,15 @@ static void expire_pages(struct mount *m, uint64_t ino, bool is_last,
 				     is_last ? delay_ms : TRANSFER_MS);
 }
 
+/* A caller that cannot be examined may splice. But SQLite maps NAME-shm, and each
+ * drop of its dirty pages would cost a commit. */
+static bool may_splice(const struct request *r)
+{
+	return !(r->handle->kind == DATABASE_SQLITE_MEMORY &&
+		 r->handle->may_map) &&
+	       caller_splices(fuse_req_ctx(r->req)->pid);
+}
+
 static void copy_pages(const struct request *r)
 {
 	page_copies_fill(r->mount->copies,
@@ -49,8 +58,7 @@ static void pages_reply(struct request *r)
 	uint64_t end = r->offset + r->text.size;
 	bool is_short = r->text.size < r->size;
 	bool is_last = is_short || end >= r->attr.size;
-	bool expires = m->config.reads != KV_READS_LOCAL &&
-		       caller_splices(fuse_req_ctx(r->req)->pid);
+	bool expires = m->config.reads != KV_READS_LOCAL && may_splice(r);
 
 	copy_pages(r);
 	if (is_short) {
