@@ -3,9 +3,11 @@
 #include "tests/bench/clients.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -94,11 +96,16 @@ static void *work(void *argument)
 static void print_steps(size_t count, int64_t elapsed_ns)
 {
 	for (size_t i = 0; i < step_count; i++) {
+		uint64_t calls = 0;
+
 		samples_print(workload->steps[i].name, samples[i], count,
 			      elapsed_ns);
 		for (size_t k = 0; k < count; k++) {
+			calls += samples[i][k].count;
 			samples_deinit(&samples[i][k]);
 		}
+		printf("%s.calls %" PRIu64 "\n", workload->steps[i].name,
+		       calls);
 	}
 }
 

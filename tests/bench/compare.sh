@@ -6,14 +6,15 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 : "${AGAINST:=HEAD}" "${CFLAGS:=-O2 -g}"
-: "${ROWS:=overwrite create append read stat absent flock threads parallel seen walk tree \
-sqlite apply list cp large rtt1 rtt20 bulk reader far}"
+: "${DISKS:=real}"
 # The large file is as large as in `make bench`. The speed of a smaller one depends on
 # which rows have run before.
 : "${LIST_FILES:=1000}" "${WALK_FILES:=300}" "${APPLY_FILES:=100}"
-: "${TURNS:=2}" "${TREE_FILES:=30}" "${TRANSACTIONS:=10}" "${PACED_SECONDS:=2}" "${ECHOES:=3}"
+: "${TURNS:=2}" "${TREE_FILES:=30}" "${WAL_STATEMENTS:=30}" "${PACED_SECONDS:=1}" "${ECHOES:=3}"
 export SYSTEMS=${SYSTEMS:-leader follower}
 . tests/bench/rounds.sh
+# A sync by the caller costs raftfs nothing, and "wear" counts the other cluster, too.
+[ -n "$CHOSEN_ROWS" ] || ROWS=$(sed -E 's/(idle|synced|wear) //g' <<<"$ROWS")
 
 # Warnings are off, because newer compilers warn about old sources.
 build_commit() { # COMMIT DIRECTORY

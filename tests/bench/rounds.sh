@@ -6,20 +6,28 @@
 . tests/bench/machine.sh
 export LC_ALL=C PATH=$PATH:/usr/sbin BUILD=${BUILD:-build}
 # The rows run in this order. What leaves a system busy comes late.
-LOOPBACK_ROWS='idle overwrite create append read stat absent flock threads parallel seen'
-LOOPBACK_ROWS+=' walk tree sqlite apply list cp large'
+LOOPBACK_ROWS='idle overwrite create append wear read stat absent flock threads synced parallel'
+LOOPBACK_ROWS+=' seen walk tree sqlite wal gitea apply list cp large'
 NETWORK_ROWS='rtt1 rtt20 bulk reader far'
-SINGLE_TURN_ROWS='idle apply list bulk reader far'
-# To save time in a whole run. None of these has a target for its time.
-[ -n "${ROWS:-}" ] || SINGLE_TURN_ROWS+=' stat absent flock parallel seen walk cp'
+declare -A ROWS_OF_DISK=(
+	[slow]='overwrite create read flock threads synced tree sqlite wal gitea large'
+	[real]="${LOOPBACK_ROWS/ gitea/} $NETWORK_ROWS"
+)
+SLOW_SYNC_MICROSECONDS=2000
+SINGLE_TURN_ROWS='idle gitea apply list bulk reader far'
+# To save time in a whole run, only these have several turns, and only on the real disk.
+REPEATED_ROWS='overwrite create append read'
+CHOSEN_ROWS=${ROWS:-}
 SIZES=(SECONDS_EACH LARGE_MIB LIST_FILES WALK_FILES TREE_FILES APPLY_FILES TRANSACTIONS
-	PACED_SECONDS ECHOES IDLE_SECONDS)
-: "${ROUNDS:=5}" "${TURNS:=3}" "${ROWS:=$LOOPBACK_ROWS $NETWORK_ROWS}"
-: "${SECONDS_EACH:=0.1}" "${LARGE_MIB:=64}" "${LIST_FILES:=20000}" "${WALK_FILES:=1000}"
-: "${TREE_FILES:=60}" "${APPLY_FILES:=1000}" "${TRANSACTIONS:=20}"
-: "${PACED_SECONDS:=3}" "${ECHOES:=5}" "${IDLE_SECONDS:=10}"
+	WAL_STATEMENTS ISSUES PACED_SECONDS ECHOES IDLE_SECONDS)
+: "${ROUNDS:=5}" "${TURNS:=3}" "${ROWS:=$LOOPBACK_ROWS $NETWORK_ROWS}" "${DISKS:=slow real}"
+: "${SECONDS_EACH:=0.1}" "${LARGE_MIB:=64}" "${LIST_FILES:=2000}" "${WALK_FILES:=1000}"
+: "${TREE_FILES:=60}" "${APPLY_FILES:=1000}" "${TRANSACTIONS:=10}" "${WAL_STATEMENTS:=50}"
+: "${ISSUES:=10}" "${PACED_SECONDS:=2}" "${ECHOES:=5}" "${IDLE_SECONDS:=10}"
+: "${GITEA=$(command -v gitea)}"
+[ -n "$GITEA$CHOSEN_ROWS" ] || ROWS=${ROWS/ gitea/}
 : "${BENCH_DIR:=$BUILD}" "${BENCH_OUT:=$BUILD/bench}"
-export "${SIZES[@]}" NETWORK_ROWS
+export "${SIZES[@]}" NETWORK_ROWS GITEA
 
 refuse() {
 	echo "bench: $*" >&2
@@ -27,6 +35,14 @@ refuse() {
 }
 has() { [[ " $1 " == *" $2 "* ]]; } # WORDS WORD
 report() { python3 -B -X utf8 tests/bench/report/report.py "$@"; }
+
+rows_on() { # DISK: those that this run measures there
+	local row
+	for row in ${ROWS_OF_DISK[$1]}; do
+		! has "$DISKS" "$1" || ! has "$ROWS" "$row" || printf '%s ' "$row"
+	done
+}
+has_gitea() { has "$(rows_on slow)" gitea; }
 
 check_words() { # VARIABLE ALLOWED
 	local word
@@ -37,6 +53,11 @@ check_words() { # VARIABLE ALLOWED
 check_settings() {
 	local name
 	check_words ROWS "$LOOPBACK_ROWS $NETWORK_ROWS"
+	check_words DISKS 'slow real'
+	[ -n "$(rows_on slow)$(rows_on real)" ] ||
+		refuse "none of these rows is measured on that disk; set DISKS='slow real'"
+	! has_gitea || [ -x "$GITEA" ] ||
+		refuse "Gitea is missing; set GITEA to its program, or ROWS without gitea"
 	for name in ROUNDS TURNS "${SIZES[@]}"; do
 		if [[ $name == *SECONDS* ]]; then
 			[[ ${!name} =~ ^[0-9]*\.?[0-9]+$ && ${!name} == *[1-9]* ]]
@@ -70,7 +91,9 @@ make_archive() {
 make_input() {
 	make_archive && mkdir "$BENCH_SCRATCH/small" &&
 		"$BUILD/tests/bench/small" spread "$BENCH_SCRATCH/small" "$APPLY_FILES" &&
-		head -c 8M /dev/urandom >"$BENCH_SCRATCH/8MiB"
+		head -c 8M /dev/urandom >"$BENCH_SCRATCH/8MiB" || return
+	! has_gitea ||
+		python3 -B tests/bench/services.py install-gitea "$BENCH_SCRATCH/gitea" "$ISSUES"
 }
 
 rounds_begin() {
@@ -79,7 +102,7 @@ rounds_begin() {
 		CLUSTER_BASE=$(realpath "$BENCH_DIR") &&
 		BENCH_SCRATCH=$(mktemp -d "$CLUSTER_BASE/raftfs-test.XXXXXX") || exit 1
 	export CLUSTER_BASE BENCH_SCRATCH
-	trap 'systems_end; rm -rf --one-file-system "$BENCH_SCRATCH"' EXIT
+	trap 'systems_end "${started[@]}"; rm -rf --one-file-system "$BENCH_SCRATCH"' EXIT
 	trap 'exit 1' INT TERM HUP
 	trap : PIPE # a system that has failed reads no orders
 	make_input || exit 1
@@ -89,6 +112,7 @@ describe_run() { # [COMMIT]: the first lines of a file of results
 	local name
 	describe_machine "$BENCH_DIR" "${1:-}"
 	echo "# load $(cut -d ' ' -f 1 /proc/loadavg)"
+	! has_gitea || echo "# gitea $("$GITEA" --version | cut -d ' ' -f 3)"
 	for name in ROUNDS TURNS "${SIZES[@]}"; do
 		echo "# $name ${!name}"
 	done
@@ -99,28 +123,37 @@ describe_run() { # [COMMIT]: the first lines of a file of results
 # All systems run at the same time, each below a system.sh of its own, but only
 # one of them is at work. Here each is known as RESULTS.SYSTEM, where RESULTS is
 # the file in $BENCH_OUT that gets its figures. That file is described in
-# report/results.py.
+# report/results.py. A system on the slow disk is a second instance, because even
+# a sync that is not delayed would cost more under slow_sync. Its name and those
+# of its figures begin with "slow-".
 
 declare -A system_pid=() orders_fd=() answers_fd=()
-running=()
+started=() running=()
 
 # The network is raftfs, too: a second cluster, behind the delaying proxy.
 systems_of_raftfs() {
 	local row
-	for row in $ROWS; do
+	for row in $(rows_on real); do
 		if has "$NETWORK_ROWS" "$row"; then echo network; else echo raftfs; fi
 	done | sort -ru
+	[ -z "$(rows_on slow)" ] || echo slow-raftfs
 }
 
+disk_of() { if [[ $1 == *.slow-* ]]; then echo slow; else echo real; fi; } # RESULTS.SYSTEM
+
 system_start() { # RESULTS.SYSTEM
-	local base=$BENCH_SCRATCH/$1 orders answers
+	local base=$BENCH_SCRATCH/$1 orders answers disk run=()
+	disk=$(disk_of "$1")
+	[ -n "$(rows_on "$disk")" ] || return 0
+	[ "$disk" = real ] ||
+		run=("$BUILD/tests/bench/slow_sync" "$SLOW_SYNC_MICROSECONDS" "$base.figures")
 	rm -f "$base".* && mkfifo "$base".{orders,answers} && : >"$base.figures" || exit 1
-	FIGURES=$base.figures tests/bench/system.sh "${1#*.}" \
+	DISK=$disk FIGURES=$base.figures "${run[@]}" tests/bench/system.sh "${1##*[.-]}" \
 		3<"$base.orders" 4>"$base.answers" >"$base.log" 2>&1 </dev/null &
 	system_pid[$1]=$!
 	exec {orders}>"$base.orders" {answers}<"$base.answers"
 	orders_fd[$1]=$orders answers_fd[$1]=$answers
-	running+=("$1")
+	started+=("$1")
 }
 
 system_wait() { # RESULTS.SYSTEM: returns its exit code
@@ -133,7 +166,7 @@ system_wait() { # RESULTS.SYSTEM: returns its exit code
 # The run goes on without a peer that has failed.
 system_has_failed() { # RESULTS.SYSTEM
 	tail -n 60 "$BENCH_SCRATCH/$1.log" >&2
-	has "${PEER_NAMES:-}" "${1#*.}" || exit 1
+	has "${PEER_NAMES:-}" "${1##*[.-]}" || exit 1
 	echo "# note ${1#*.} failed in round $round, and missed the rest of it." \
 		>>"$BENCH_OUT/${1%.*}"
 	# shellcheck disable=SC2034 # for run.sh
@@ -147,27 +180,27 @@ system_await() { # RESULTS.SYSTEM: false if it has ended instead of answering
 	return 1
 }
 
-systems_end() { # sets $failed to those that do not end well
+systems_end() { # RESULTS.SYSTEM...: sets $failed to those that do not end well
 	local name
 	failed=()
-	for name in "${!system_pid[@]}"; do
-		echo end 2>/dev/null 1>&"${orders_fd[$name]}"
+	for name in "$@"; do
+		[ -z "${system_pid[$name]:-}" ] || echo end 2>/dev/null 1>&"${orders_fd[$name]}"
 	done
-	for name in "${!system_pid[@]}"; do
-		system_wait "$name" || failed+=("$name")
+	for name in "$@"; do
+		[ -z "${system_pid[$name]:-}" ] || system_wait "$name" || failed+=("$name")
 	done
-	running=()
 }
 
 # The order is reversed after each turn, so that no system gains by its place.
 take_turn() { # ROW TURN: turn 0 prepares the row
-	local name reversed=()
+	local name reversed=() prefix=''
+	[ "$disk" = real ] || prefix=slow-
 	for name in "${running[@]}"; do
 		reversed=("$name" "${reversed[@]}")
 		[ -n "${system_pid[$name]:-}" ] || continue
 		echo "$1 $2" 2>/dev/null 1>&"${orders_fd[$name]}"
 		system_await "$name" || continue
-		sed "/^#/!s/^/$round.$1.$2 /" "$BENCH_SCRATCH/$name.figures" \
+		sed "/^#/!s/^[^ ]* /$round.$1.$2 &$prefix/" "$BENCH_SCRATCH/$name.figures" \
 			>>"$BENCH_OUT/${name%.*}"
 		: >"$BENCH_SCRATCH/$name.figures"
 	done
@@ -177,28 +210,40 @@ take_turn() { # ROW TURN: turn 0 prepares the row
 measure_row() { # ROW
 	local turn count=$TURNS
 	! has "$SINGLE_TURN_ROWS" "$1" || count=1
+	[ -n "$CHOSEN_ROWS" ] || { [ "$disk" = real ] && has "$REPEATED_ROWS" "$1"; } || count=1
 	for ((turn = 0; turn <= count; turn++)); do
 		take_turn "$1" "$turn"
 	done
 }
 
-# Measures all rows on the systems that were started, and ends them.
-measure_round() { # NUMBER
-	local round=$1 name row
-	for name in "${running[@]}"; do
-		system_await "$name"
+# Measures all rows on the systems of one disk, and ends them.
+measure_disk() { # DISK
+	local disk=$1 name row
+	running=()
+	for name in "${started[@]}"; do
+		[ "$(disk_of "$name")" != "$disk" ] || running+=("$name")
 	done
-	((round % 2)) || mapfile -t running < <(printf '%s\n' "${running[@]}" | tac)
-	# What the last round has left in the page cache must not be written in this
-	# one. The smoke test spares the tests that run beside it.
+	# What earlier systems have left in the page cache must not be written now.
+	# The smoke test spares the tests that run beside it.
 	[ -n "${BENCH_NO_SYNC:-}" ] || sync --file-system "$BENCH_SCRATCH"
-	for row in $LOOPBACK_ROWS $NETWORK_ROWS; do
-		has "$ROWS" "$row" || continue
-		echo "round $round of $ROUNDS, after $SECONDS s: $row" >&2
+	for row in $(rows_on "$disk"); do
+		echo "round $round of $ROUNDS, after $SECONDS s: $row on the $disk disk" >&2
 		measure_row "$row"
 	done
-	systems_end
+	systems_end "${running[@]}"
 	for name in "${failed[@]}"; do
 		system_has_failed "$name"
 	done
+}
+
+# The slow disk comes first. Meanwhile the other cluster has the rest that "idle" needs.
+measure_round() { # NUMBER
+	local round=$1 name
+	for name in "${started[@]}"; do
+		system_await "$name"
+	done
+	((round % 2)) || mapfile -t started < <(printf '%s\n' "${started[@]}" | tac)
+	measure_disk slow
+	measure_disk real
+	started=()
 }

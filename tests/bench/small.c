@@ -3,6 +3,8 @@
  *
  *   small load DIRECTORY THREADS SECONDS NAME...
  *       runs each named workload for SECONDS
+ *   small synced DIRECTORY THREADS SECONDS NAME...
+ *       the same, with an fsync(2) before a written file is closed
  *   small overwrite|watch DIRECTORY THREADS STOP
  *       runs that workload until there is a file STOP, an absolute path
  *   small seen DIRECTORY OTHER SECONDS
@@ -33,11 +35,13 @@ enum {
 	CONTENT_BYTES = 100,
 	NAME_BYTES = 64,
 	HOT_FILES = 4, /* per thread, to overwrite and read */
+	LEAF_DIRECTORIES = 20,
 	SAMPLES_MAX = 1 << 18,
 	SEEN_LIMIT_SECONDS = 30,
 };
 
 static char content[CONTENT_BYTES];
+static bool is_synced;
 /* Made beforehand, because formatting is a visible part of a cached stat. */
 static char hot[CLIENTS_MAX][HOT_FILES][NAME_BYTES];
 static char absent[CLIENTS_MAX][HOT_FILES][NAME_BYTES];
@@ -47,7 +51,7 @@ static void store(const char *path, int flags, const char *data)
 	int fd = open(path, O_WRONLY | flags, 0644);
 
 	if (fd < 0 || write(fd, data, CONTENT_BYTES) != CONTENT_BYTES ||
-	    close(fd) != 0) {
+	    (is_synced && fsync(fd) != 0) || close(fd) != 0) {
 		die(path);
 	}
 }
@@ -231,7 +235,7 @@ static const struct workload workloads[] = {
 static void spread_path(char path[NAME_BYTES], size_t index)
 {
 	snprintf(path, NAME_BYTES, "a%zu/b%zu/c%zu/file%zu", index % 2,
-		 index % 4, index % 20, index);
+		 index % 4, index % LEAF_DIRECTORIES, index);
 }
 
 static void make_parents(char *path)
@@ -252,7 +256,9 @@ static void spread(size_t count)
 
 	for (size_t i = 0; i < count; i++) {
 		spread_path(path, i);
-		make_parents(path);
+		if (i < LEAF_DIRECTORIES) {
+			make_parents(path);
+		}
 		store(path, O_CREAT | O_EXCL, content);
 	}
 }
@@ -350,7 +356,8 @@ static void enter(const char *directory)
 int main(int argc, char **argv)
 {
 	memset(content, 'x', sizeof content);
-	if (argc > 5 && strcmp(argv[1], "load") == 0) {
+	is_synced = argc > 1 && strcmp(argv[1], "synced") == 0;
+	if (argc > 5 && (is_synced || strcmp(argv[1], "load") == 0)) {
 		enter(argv[2]);
 		for (int i = 5; i < argc; i++) {
 			clients_run(workload_named(workloads, argv[i]),

@@ -24,12 +24,13 @@ is_function() { declare -F "$1" >/dev/null; }
 
 applies() { # COLUMN ROW TURN
 	[ "$3" != 0 ] || is_function "prepare_$2" || return 1
+	[[ $2 != @(wal|gitea) ]] || kernel_is_at_least 6 6 || return 1 # for shared maps
+	[ "$DISK:$2" != slow:large ] || [ "$3" = 0 ] || return 1       # the turns only read
 	case $1:$2 in
-	leader:list) return 1 ;;
-	leader:* | follower:*) ;;
-	*:idle | *:apply | local:seen | floor:threads | floor:parallel) return 1 ;;
-	floor:seen | floor:flock | floor:tree | floor:sqlite) return 1 ;;
-	fuse:seen | fuse:flock | fuse:tree | fuse:sqlite) return 1 ;;
+	leader:list | glusterfs:list | glusterfs:walk) return 1 ;;
+	leader:* | follower:* | local:gitea) ;;
+	*:idle | *:apply | *:gitea | local:seen | floor:threads | floor:parallel) return 1 ;;
+	floor:* | fuse:*) [[ $2 != @(wear|flock|synced|seen|tree|sqlite|wal) ]] ;;
 	esac
 }
 
@@ -83,12 +84,13 @@ usage_of() { # N: the time, its processor seconds, KiB written and MiB resident
 	' "/proc/${PID[$1]}"/{stat,io,status} || fail "the usage of n$1 cannot be read"
 }
 
-# A new cluster writes to its log once more after about ten seconds. The first
-# pause is longer than that by default.
+# A new cluster writes to its log once more after about ten seconds. Its rest
+# since the start is longer than that by default.
 measure_idle() { # ROLE...
 	local role after
 	local -A node before
-	sleep "$(awk '{ print 1.5 * $1 }' <<<"$IDLE_SECONDS")"
+	sleep "$(awk '{ rest = 1.5 * $1 - ($2 - $3); print (rest > 0 ? rest : 0) }' \
+		<<<"$IDLE_SECONDS $EPOCHREALTIME $idle_since")"
 	choose_nodes leader "$(metric_of 1 term)"
 	node=([leader]=$NODE [follower]=$OTHER_NODE)
 	for role in "$@"; do
@@ -108,11 +110,13 @@ measure_idle() { # ROLE...
 start_raftfs() {
 	local role
 	mapfile -t ROLES < <(grep -owE 'leader|follower' <<<"$SYSTEMS" | sort -ru)
+	[ "$DISK" = real ] || ROLES=("${ROLES[0]}")
 	# shellcheck disable=SC2119 # the options are in NODE_OPTIONS
 	cluster_start
 	for role in "${ROLES[@]}"; do # to warm up
 		without_election overwrite run_as "$role" overwrite 1
 	done
+	idle_since=$EPOCHREALTIME
 }
 
 turn_of_raftfs() { # ROW TURN
@@ -159,21 +163,23 @@ turn_of_floor() { # ROW TURN
 	case $1:$2 in
 	large:0) "${floor[@]}" "$(times_each 5)" commit-large | grep -F .rate ;;
 	*:0) ;;
-	append:*) "${floor[@]}" "$SECONDS_EACH" fdatasync commit ;;
+	overwrite:*) "${floor[@]}" "$SECONDS_EACH" fdatasync commit ;;
 	tree:* | sqlite:*) "${floor[@]}" "$SECONDS_EACH" commit ;;
 	esac | record floor || exit 1
 }
 
+# etcd syncs every put, so its rows "with fsync" are the same puts.
 turn_of_etcd() { # ROW TURN
 	local port
-	[[ $2 != 0 && $1 == @(overwrite|read|threads|parallel) ]] || return 0
+	[[ $2 != 0 && $1 == @(overwrite|wear|read|threads|parallel) ]] || return 0
 	port=$(wait_for 30 etcd_leader_port) || fail "etcd has no leader"
 	case $1 in
 	overwrite) program etcd_load "$port" 1 "$SECONDS_EACH" put ;;
+	wear) disk_wear program etcd_load "$port" 1 "$(times_each 4)" put ;;
 	read) program etcd_load "$port" 1 "$SECONDS_EACH" get ;;
 	threads) program etcd_load "$port" 64 "$(times_each 4)" put | tagged many ;;
 	parallel) program etcd_load "$port" 64 "$SECONDS_EACH" get | tagged many ;;
-	esac | record etcd || exit 1
+	esac | sed '/^overwrite/ { p; s/\./-synced./; }' | record etcd || exit 1
 }
 
 # --- Orders -------------------------------------------------------------------

@@ -3,7 +3,8 @@
 # sourced - the workloads that ROWS selects. Each prints lines "FIGURE VALUE" and
 # ends the script if it fails. It works in the empty directory $HERE. $THERE is the
 # same directory through another node, or $HERE if there is none. $NODE is the
-# number of the raftfs node of $HERE, and empty for other systems.
+# number of the raftfs node of $HERE, and empty for other systems. $DISK is "real"
+# or "slow"; on the slow disk, some rows measure only their main figure.
 #
 # row_NAME runs in each turn, with a new directory. If there is a prepare_NAME, that
 # runs once before, and all turns have its directory.
@@ -60,6 +61,28 @@ counted() { # FIGURE COUNT COMMAND...: its time, requests and commits
 	count_end "$1" "$2"
 }
 
+service() { # JOB COUNT: see services.py
+	bounded python3 -B tests/bench/services.py "$1" "$HERE" "$2" \
+		${NODE:+"$RAFTFSCTL" --data "${DATA[NODE]}" metrics}
+}
+
+sectors_written() { # STATISTICS of a block device
+	[ -n "${BENCH_NO_SYNC:-}" ] || bounded sync --file-system "$CLUSTER_DIR"
+	awk '{ print $7 }' "$1"
+}
+# Prints the KiB that one replica writes for an overwrite. The device is asked,
+# because the counters of a process miss the journal of the filesystem.
+disk_wear() { # COMMAND...
+	local statistics before after calls replicas=3
+	statistics=/sys/dev/block/$(stat -c %Hd:%Ld "$CLUSTER_DIR")/stat
+	[ -e "$statistics" ] || return 0
+	[ "$SYSTEM" != local ] || replicas=1
+	before=$(sectors_written "$statistics") &&
+		calls=$("$@" | sed -n 's/^overwrite.calls //p') &&
+		after=$(sectors_written "$statistics") || exit 1
+	echo "wear $(((after - before) * 500 / (calls * replicas)))e-3"
+}
+
 ticks_of_nodes() {
 	local pid
 	for pid in "${PID[@]}"; do cat "/proc/$pid/stat"; done |
@@ -91,6 +114,16 @@ row_seen() {
 	program small seen "$THERE" "$HERE" "$SECONDS_EACH"
 }
 
+row_synced() {
+	{
+		program small synced "$HERE" 1 "$SECONDS_EACH" overwrite create
+		program small synced "$HERE" 32 "$(times_each 4)" overwrite | tagged many
+	} | tagged synced || exit 1
+}
+
+prepare_wear() { program small synced "$HERE" 1 0 overwrite >/dev/null; }
+row_wear() { disk_wear program small synced "$HERE" 1 "$(times_each 4)" overwrite; }
+
 # raftfs needs about 0.15 s to see that all these names are in constant use, and a
 # shorter turn would measure only that.
 row_parallel() {
@@ -100,7 +133,7 @@ row_parallel() {
 
 row_flock() {
 	one_thread flock
-	many_threads "$SECONDS_EACH" flock
+	[ "$DISK" = slow ] || many_threads "$SECONDS_EACH" flock
 }
 
 prepare_walk() { program small spread "$HERE" "$WALK_FILES"; }
@@ -136,6 +169,7 @@ read_large() { program large read "$HERE/file" "$LARGE_MIB" | sed "s/-read/-$1/"
 prepare_large() {
 	program large write "$HERE/file" "$LARGE_MIB"
 	settle
+	[ "$DISK" = real ] || return 0
 	read_large first
 	read_large second
 }
@@ -149,6 +183,7 @@ row_large() {
 row_tree() {
 	local git=(env -i "PATH=$PATH" GIT_CONFIG_NOSYSTEM=1 git -C "$HERE")
 	counted tar "$TREE_FILES" tar -C "$HERE" -xf "$BENCH_SCRATCH/tree.tar"
+	[ "$DISK" = real ] || return 0
 	bounded "${git[@]}" init --quiet --template=
 	counted git "$TREE_FILES" "${git[@]}" add tree
 	counted rm "$TREE_FILES" rm -r "$HERE/tree"
@@ -159,6 +194,12 @@ row_sqlite() {
 	bounded "${sqlite[@]}" 'create table t(k integer primary key, v text)'
 	seq -f "insert into t(v) values('value number %.0f');" "$TRANSACTIONS" >"$CLUSTER_DIR/sql"
 	counted sqlite "$TRANSACTIONS" "${sqlite[@]}" <"$CLUSTER_DIR/sql"
+}
+
+row_wal() { service wal "$WAL_STATEMENTS"; }
+row_gitea() {
+	bounded cp -r --preserve=ownership "$BENCH_SCRATCH/gitea/." "$HERE"
+	service gitea "$ISSUES"
 }
 
 row_cp() { # [FIGURE]

@@ -5,7 +5,7 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 scratch=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-test.XXXXXX") || exit 1
 trap 'rm -rf "$scratch"' EXIT
-export BENCH_DIR=$scratch LIST_FILES=10
+export BENCH_DIR=$scratch WALK_FILES=10 GITEA=''
 . tests/bench/rounds.sh
 
 given() { # NAME: reads lines "SYSTEM FIGURE VALUE...", with one value a round
@@ -26,8 +26,12 @@ leader overwrite-many.rate 6000
 etcd overwrite-many.rate 6000
 leader create.p50 1
 follower seen-new-stale 0 0.5 0 0 0
-floor list-second 1
-follower list-second 5
+leader walk-stat.requests 5
+local slow-wal-insert 2000 2000 2000 2000 2000
+leader slow-wal-insert 5000 5000 5000 4000 6000
+leader wal-insert.commits 2 2 2 2 2
+leader slow-gitea-page.commits 0
+glusterfs read.p50 57
 floor round-trip-20ms.p50 20500
 leader apply-20ms 1230000
 leader cp.commits 11
@@ -43,16 +47,21 @@ END
 output=$(report show "$scratch/results" | tr -s ' ')
 says '| overwrite (µs) | 100 ±150% | 500 ±45% | 250 ±150% |'
 # The ratio of the medians would be 5.
-says '| overwrite | leader | ≤ 1.6 x floor | 1.5 ±117% | held |'
-says '| overwrite | follower | ≤ 1.7 x floor | 2.5 ±0% | missed |'
-says "| ≥ 1 x etcd's puts | 1 | perhaps held |"
+says '| overwrite (µs) | leader | 1.5 ±117% | x floor |'
+says '| overwrite (µs) | follower | 2.5 ±0% | x floor |'
+says "| 1 | x etcd's puts |"
+says '| slow disk: SQLite, WAL, a transaction | leader | ≤ 2.5 x local | 2.5 ±20% | held |'
+says '| ≤ 1.2 commits | 2 ±0% | missed |'
+says '| Gitea, the page of issues | leader | ≤ 0 commits | 0 | perhaps held |'
+says '| 57\* |'
+says '\* With its defaults, GlusterFS can show the old content'
 says '| ≤ 10 commits | 11 | perhaps missed |'
 says '| ≤ 0 % | 0.5 | missed |'
-says '| ≤ 1.4 x floor | 5 | not judged |'
-says '| tar x, a file | leader | ≤ 15 bare commits | 13 | perhaps held |'
+says '| ≤ 1.03 requests | 5 | not judged |'
+says '| tar x, a file (µs) | leader | 13 | bare commits |'
 says '| 20 ms: apply of 1,000 files | leader | 1,230 | 60 |'
 says '| ≤ 60 round trips | 60 | perhaps held |'
-says 'Targets: 1 held, 2 missed, 1 not judged, 17 not measured, 3 perhaps held, 1 perhaps missed.'
+says 'Targets: 1 held, 2 missed, 1 not judged, 14 not measured, 2 perhaps held, 1 perhaps missed.'
 
 given old <<'END'
 leader overwrite.p50 100 100 100 100
@@ -73,4 +82,5 @@ END
 output=$(report compare "$scratch/old" "$scratch/new")
 says 'slower: overwrite (µs), leader: from 100 ±0% to 120 ±0%'
 says 'slower: overwrites, 32 threads (/s), follower'
+says 'Of the 11 figures under "Ratios": 3 compared, 1 slower.'
 says 'Of 6 figures: 2 slower, 2 perhaps slower, 1 faster.'

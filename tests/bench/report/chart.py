@@ -13,7 +13,9 @@ from targets import TARGETS
 
 SHOWN = """overwrite.p50 create.p50 append.p50 read.p50 walk-stat.p50 walk-cat.p50
     overwrite-many.rate create-many.rate flock.p50 tar git sqlite list-second large-write large-hot
-    overwrite-20ms.p50 apply-20ms cp-20ms paced.p50 paced-reader.p50 echo-150ms""".split()
+    slow-overwrite-synced.p50 slow-wal-query slow-wal-insert slow-tar slow-gitea-page
+    slow-gitea-issue overwrite-20ms.p50 apply-20ms cp-20ms paced.p50 paced-reader.p50
+    echo-150ms""".split()
 COLUMNS, PANEL_WIDTH, LINE_HEIGHT, MARGIN = 3, 320, 16, 14
 AXIS_LEFT, AXIS_WIDTH, VALUE_RIGHT = 90, 150, 296
 INK, GREY, GRID, BLUE, ORANGE = "#1f2328", "#6e7781", "#d8dee4", "#0969da", "#d1570d"

@@ -14,22 +14,27 @@ from pathlib import Path
 from textwrap import fill
 
 from chart import chart
-from results import (AT_ROUND_TRIP, COUNTS, FIGURES, LOOPBACK, RAFTFS, SYSTEMS, WORST_COUNTS,
-                     Results, is_speed, number, round_trip, summary, unit)
-from targets import TARGETS
+from results import (AT_ROUND_TRIP, COUNTS, FIGURES, LOOPBACK, RAFTFS, SLOW_DISK, SLOW_PREFIX,
+                     SYSTEMS, WORST_COUNTS, Results, is_speed, number, round_trip, summary, unit)
+from targets import RATIOS, TARGETS
 
 BEGIN, END = "<!-- begin of what make bench-docs writes -->", "<!-- end of it -->"
-MAIN_FIGURES = ("overwrite.p50", "create.p50", "read.p50", "walk-stat.p50", "flock.p50",
-                "seen-again-total.p50", "overwrite-many.rate", "read-many.rate", "tar", "sqlite",
-                "large-write", "large-hot")
+MAIN_FIGURES = """overwrite.p50 overwrite-synced.p50 create.p50 create-synced.p50 read.p50
+    walk-stat.p50 flock.p50 seen-again-total.p50 overwrite-many.rate overwrite-many-synced.rate
+    read-many.rate tar sqlite wal-query wal-insert large-write large-hot wear""".split()
 # The kernel answers these calls by itself, so their p99 mostly shows the scheduler.
-NOT_ON_PAGE = ("stat.p99", "absent.p99")
+NOT_ON_PAGE = ["stat.p99", "absent.p99"]
 IN_README = {
-    "overwrite.p50": "overwrite a small file, median",
-    "read.p50": "open, read and close it, median",
-    "overwrite-many.rate": "overwrites, 32 threads (etcd: 64 clients)",
-    "tar": "`tar x`, for each file",
+    "slow-overwrite-synced.p50": "overwrite and fsync a small file",
+    "slow-overwrite-many-synced.rate": "the same, 32 threads (etcd: 64 clients)",
+    "slow-read.p50": "open, read and close it",
+    "slow-tar": "`tar x`, for each file",
+    "slow-wal-query": "SQLite in WAL mode, a query",
+    "slow-wal-insert": "SQLite in WAL mode, a transaction",
+    "slow-gitea-issue": "Gitea, a new issue",
 }
+# Cells that get a star, because the cache that answers may be stale.
+STALE_READS = {("glusterfs", f) for f in ("read.p50", "slow-read.p50", "read-many.rate")}
 EMPTY = "Not measured."
 NOTABLE_RATIO = 1.1
 ROUNDS_MIN = 4  # with fewer, two ranges are too often apart by chance
@@ -54,7 +59,18 @@ def spread(figure: str, values: list[float]) -> str:
 
 
 def cell(results: Results, system: str, figure: str) -> str:
-    return spread(figure, results.values(system, figure))
+    return starred(system, figure, spread(figure, results.values(system, figure)))
+
+
+def starred(system: str, figure: str, text: str) -> str:
+    return text + ("\\*" if text and (system, figure) in STALE_READS else "")
+
+
+def footnote(results: Results) -> list[str]:
+    if not any(results.values(*key) for key in STALE_READS):
+        return []
+    return ["\\* With its defaults, GlusterFS can show the old content for 1 s after a write "
+            "on another mount."]
 
 
 # --- One run --------------------------------------------------------------------------
@@ -63,18 +79,21 @@ def cell(results: Results, system: str, figure: str) -> str:
 def introduction(results: Results) -> str:
     words = ("Commit {commit} on {date}: {machine}, load {load} at the start. Rounds: {ROUNDS}. "
              "Turns in a round: {TURNS}, of {SECONDS_EACH} s for most repeated operations. "
-             "Jobs: {TREE_FILES} files and {TRANSACTIONS} transactions."
-             ).format(**results.settings)
+             "Jobs: {TREE_FILES} files, {TRANSACTIONS} transactions, and {WAL_STATEMENTS} in "
+             "WAL mode.").format(**results.settings)
+    if "gitea" in results.settings:
+        words += " Gitea {gitea} with {ISSUES} issues.".format(**results.settings)
     if results.remarks["peer"]:
         words += f" Peers: {', '.join(dict.fromkeys(results.remarks['peer']))}."
     return fill(" ".join([words, *dict.fromkeys(results.remarks["note"])]), 92)
 
 
-def figure_table(results: Results, wanted: Iterable[str]) -> str:
+def figure_table(results: Results, wanted: Iterable[str], omitted: str = "") -> str:
     figures = [f for f in wanted if results.systems(f)]
     systems = [s for s in SYSTEMS if any(results.values(s, f) for f in figures)]
     return table(["figure", *(SYSTEMS[s] for s in systems)],
-                 [[results.label(f), *(cell(results, s, f) for s in systems)] for f in figures])
+                 [[results.label(f).removeprefix(omitted), *(cell(results, s, f) for s in systems)]
+                  for f in figures])
 
 
 def network_table(results: Results) -> str:
@@ -97,13 +116,21 @@ def target_table(results: Results) -> str:
             + ", ".join(f"{count} {word}" for word, count in sorted(verdicts.items())) + ".")
 
 
+def ratio_table(results: Results) -> str:
+    return table(["figure", "node", "ratio", "unit"],
+                 [[results.label(r.figure), r.role, spread(r.figure, rounds), r.measure]
+                  for r in RATIOS if (rounds := results.ratios(r.role, r.figure, r.reference))])
+
+
 def page_text(results: Results, picture: Path) -> str:
     further = [f for f in LOOPBACK if f not in MAIN_FIGURES + NOT_ON_PAGE]
     return "\n\n".join([
-        figure_table(results, MAIN_FIGURES), introduction(results),
+        figure_table(results, MAIN_FIGURES), *footnote(results), introduction(results),
         f"![A chart of the main figures]({picture.name})",
+        "### With a sync of 2 ms", figure_table(results, SLOW_DISK, SLOW_PREFIX),
         "### With a network", network_table(results),
         "### Targets", target_table(results),
+        "### Ratios", ratio_table(results),
         "### Commits and requests", figure_table(results, COUNTS),
         "### Further figures", figure_table(results, further)])
 
@@ -116,21 +143,22 @@ def amount(results: Results, system: str, figure: str) -> str:
 
 def readme_text(results: Results) -> str:
     peers = {peer.split()[0].lower(): peer for peer in results.remarks["peer"]}
-    columns = {"leader": "raftfs", **{s: peers[s] for s in SYSTEMS if s in peers}}
+    columns = {"leader": "raftfs", "local": "local disk",
+               **{s: peers[s] for s in SYSTEMS if s in peers}}
     cores = results.settings["machine"].partition(" (")[0]
-    head = [f"`make bench-docs`: three nodes on one machine with {cores}", *columns.values()]
-    rows = [[title, *(amount(results, system, figure) for system in columns)]
+    head = ["medians of `make bench-docs`", *columns.values()]
+    rows = [[title, *(starred(s, figure, amount(results, s, figure)) for s in columns)]
             for figure, title in IN_README.items()]
-    words = []
-    if results.values("floor", "fdatasync.p50"):
-        words.append(f"A sync takes {amount(results, 'floor', 'fdatasync.p50')} on that disk.")
+    words = [f"Three nodes share one machine with {cores}."]
+    if sync := amount(results, "floor", "slow-fdatasync.p50"):
+        words.append(f"For every system a sync is slowed to {sync}, as on a consumer SSD.")
     if "moosefs" in peers:
-        words.append("MooseFS does not sync a write before it returns.")
+        words.append("MooseFS does not wait for its disks, even in fsync.")
     far = [amount(results, role, "overwrite-20ms.p50") for role in RAFTFS]
     if all(far):
-        words.append(f"With round trips of 20 ms, an overwrite takes {far[0]} on the leader "
-                     f"and {far[1]} on a follower.")
-    return f"{table(head, rows)}\n\n{fill(' '.join(words), 92)}"
+        words.append(f"With a fast disk and round trips of 20 ms, an overwrite takes {far[0]} "
+                     f"on the leader and {far[1]} on a follower.")
+    return "\n\n".join([table(head, rows), *footnote(results), fill(" ".join(words), 92)])
 
 
 def replace_results(page: Path, text: str) -> None:
@@ -149,8 +177,9 @@ def write_page(page: Path, results: Results) -> None:
 
 def show(path: Path, page: Path | None = None, readme: Path | None = None) -> None:
     results = Results(path)
-    tables = (figure_table(results, LOOPBACK), figure_table(results, COUNTS),
-              network_table(results), target_table(results))
+    tables = (figure_table(results, LOOPBACK), figure_table(results, SLOW_DISK), *footnote(results),
+              figure_table(results, COUNTS), network_table(results), ratio_table(results),
+              target_table(results))
     print(introduction(results), *(t for t in tables if t != EMPTY), sep="\n\n")
     own_page = path.with_name("performance.md")
     own_page.write_text(f"{BEGIN}{END}\n", encoding="utf-8")
@@ -193,6 +222,10 @@ def compare(old_path: Path, new_path: Path) -> None:
     for label, role, before, after, _, verdict in rows:
         if verdict == "slower":
             print(f"slower: {label}, {role}: from {before} to {after}")
+    guarded = [change(old, new, r.role, r.figure) for r in RATIOS
+               if old.values(r.role, r.figure) and new.values(r.role, r.figure)]
+    print(f"Of the {len(RATIOS)} figures under \"Ratios\": {len(guarded)} compared, "
+          f"{guarded.count('slower')} slower.")
     verdicts = Counter(row[-1] for row in rows)
     print(f"Of {len(rows)} figures: {verdicts['slower']} slower, "
           f"{verdicts['perhaps slower']} perhaps slower, {verdicts['faster']} faster.")

@@ -28,8 +28,10 @@ JOBS = {
     "tar": "tar x, a file",
     "git": "git add, a file",
     "rm": "rm -r, a file",
-    "sqlite": "SQLite, a transaction",
+    "sqlite": "SQLite, default journal, a transaction",
 }
+WAL = {"wal-query": "SQLite, WAL, a query", "wal-insert": "SQLite, WAL, a transaction"}
+GITEA = {"gitea-page": "Gitea, the page of issues", "gitea-issue": "Gitea, a new issue"}
 LISTINGS = {
     "list-first": "ls -l of {LIST_FILES} files, first, a file",
     "list-second": "ls -l of {LIST_FILES} files, second, a file",
@@ -49,6 +51,9 @@ LOOPBACK: Figures = {
     "commit-large.rate": ("bare commit of 1 MiB", "MiB/s"),
     **latency("overwrite", "overwrite"),
     **latency("create", "create + write + close"),
+    "overwrite-synced.p50": ("overwrite + fsync", "µs"),
+    "create-synced.p50": ("create + write + fsync + close", "µs"),
+    "wear": ("to each disk for overwrite + fsync", "KiB"),
     **latency("append", "append on an open file"),
     **latency("read", "open + read + close, hot"),
     **latency("stat", "stat, hot"),
@@ -61,6 +66,7 @@ LOOPBACK: Figures = {
     "create-shared-many.rate": ("creates, 32 threads, one directory", "/s"),
     "create-many.rate": ("creates, 32 threads, 32 directories", "/s"),
     "overwrite-many.rate": ("overwrites, 32 threads", "/s"),
+    "overwrite-many-synced.rate": ("overwrites + fsync, 32 threads", "/s"),
     "read-many.rate": ("reads, 32 threads", "/s"),
     "stat-many.rate": ("stats, 32 threads", "/s"),
     **latency("seen-new-total", "create elsewhere + read"),
@@ -69,7 +75,7 @@ LOOPBACK: Figures = {
     **latency("seen-again-total", "overwrite elsewhere + read"),
     "seen-again-after.p50": ("read after an overwrite elsewhere", "µs"),
     "seen-again-stale": ("stale after an overwrite elsewhere", "%"),
-    **{name: (title, "µs") for name, title in {**LISTINGS, **JOBS}.items()},
+    **{name: (title, "µs") for name, title in {**LISTINGS, **JOBS, **WAL}.items()},
     "apply": ("apply of {APPLY_FILES} files", "ms"),
     "cp": (CHANGING["cp"], "ms"),
     "large-write": ("{LARGE_MIB} MiB write + fsync", "MiB/s"),
@@ -80,8 +86,17 @@ LOOPBACK: Figures = {
     "idle-memory": ("idle, resident memory", "MiB"),
     "idle-written": ("idle, written in {IDLE_SECONDS} s", "KiB"),
 }
+SLOW_PREFIX = "slow disk: "
+SLOW_DISK: Figures = {
+    **{f"slow-{name}": (SLOW_PREFIX + LOOPBACK[name][0], LOOPBACK[name][1])
+       for name in """fdatasync.p50 commit.p50 overwrite.p50 overwrite-synced.p50 create.p50
+           create-synced.p50 read.p50 flock.p50 overwrite-many.rate overwrite-many-synced.rate
+           tar sqlite wal-query wal-insert large-write""".split()},
+    **{f"slow-{name}": (SLOW_PREFIX + title, "ms") for name, title in GITEA.items()},
+}
 COUNTS: Figures = {
-    **{f"{name}.commits": (title, "commits") for name, title in CHANGING.items()},
+    **{f"{name}.commits": (title, "commits") for name, title in {**CHANGING, **WAL}.items()},
+    **{f"slow-{name}.commits": (title, "commits") for name, title in GITEA.items()},
     **{f"{name}.requests": (title, "requests") for name, title in {**WALKS, **CHANGING}.items()},
 }
 # For each round trip in milliseconds, the figures that are measured with it.
@@ -108,7 +123,7 @@ NETWORK: Figures = {
     for ms, titles in AT_ROUND_TRIP.items()
     for figure, title in {f"round-trip-{ms}ms.p50": "round trip", **titles}.items()
 }
-FIGURES = {**LOOPBACK, **COUNTS, **NETWORK}
+FIGURES = {**LOOPBACK, **SLOW_DISK, **COUNTS, **NETWORK}
 # A median would hide what these are about.
 WORST_COUNTS = {"seen-new-stale", "seen-again-stale", "idle-written", "echo-150ms.worst"}
 

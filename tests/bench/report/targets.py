@@ -2,7 +2,7 @@
 """The targets of raftfs, and whether the results of a run hold them.
 
 Times do not carry from one machine to the next. So a target is a count, or a ratio to
-something that was measured in the same turn.
+something that was measured in the same turn. Further ratios are shown without a target.
 """
 from typing import NamedTuple
 
@@ -45,31 +45,40 @@ class Target(NamedTuple):
         return doubt + ("held" if is_held else "missed")
 
 
-def floor(role: str, figure: str, limit: float, size: tuple[str, str] | None = None) -> Target:
-    return Target(role, figure, limit, "x floor", ("floor", figure), size)
+class Ratio(NamedTuple):
+    """No reference depends on raftfs, so comparing the figure of two daemons guards the ratio."""
+
+    role: str
+    figure: str
+    measure: str
+    reference: Key
 
 
-def job(figure: str, limit: float, size: tuple[str, str] | None = None) -> Target:
-    return Target("leader", figure, limit, "bare commits", ("floor", "commit.p50"), size)
+def floor(role: str, figure: str) -> Ratio:
+    return Ratio(role, figure, "x floor", ("floor", figure))
 
 
-LARGE = ("LARGE_MIB", "64")
-TREE = ("TREE_FILES", "60")  # git makes fewer directories for each file of a larger tree
+RATIOS = [
+    floor("leader", "append.p50"),
+    floor("leader", "overwrite.p50"),
+    floor("follower", "overwrite.p50"),
+    floor("leader", "create.p50"),
+    Ratio("leader", "overwrite-many.rate", "x etcd's puts", ("etcd", "overwrite-many.rate")),
+    floor("follower", "list-second"),
+    floor("leader", "large-hot"),
+    Ratio("leader", "large-write", "x bare commit of 1 MiB", ("floor", "commit-large.rate")),
+    *(Ratio("leader", job, "bare commits", ("floor", "commit.p50"))
+      for job in ("tar", "git", "sqlite")),
+]
 TARGETS = [
-    floor("leader", "append.p50", 1.6),
-    floor("leader", "overwrite.p50", 1.6),
-    floor("follower", "overwrite.p50", 1.7),
-    floor("leader", "create.p50", 1.8),
-    Target("leader", "overwrite-many.rate", 1, "x etcd's puts", ("etcd", "overwrite-many.rate")),
-    floor("follower", "list-second", 1.4, ("LIST_FILES", "20,000")),
+    *(Target(role, figure, limit)
+      for figure, limit in {"wal-query.commits": 0.1, "wal-insert.commits": 1.2}.items()
+      for role in RAFTFS),
+    Target("leader", "slow-wal-insert", 2.5, "x local", ("local", "slow-wal-insert")),
+    Target("leader", "slow-gitea-page.commits", 0),
+    Target("leader", "slow-gitea-issue.commits", 50),
     # One for each file. The rest allows for looking up each of the 26 directories.
     Target("leader", "walk-stat.requests", 1.03, size=("WALK_FILES", "1,000")),
-    floor("leader", "large-hot", 0.85, LARGE),
-    Target("leader", "large-write", 0.24, "x bare commit of 1 MiB",
-           ("floor", "commit-large.rate"), LARGE),
-    job("tar", 15, TREE),
-    job("git", 16, TREE),
-    job("sqlite", 62),
     Target("leader", "cp.commits", 10),
     Target("follower", "overwrite-20ms.p50", 1.1, "x the leader's",
            ("leader", "overwrite-20ms.p50")),

@@ -14,7 +14,7 @@ out=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-test.XXXXXX") || exit 1
 trap 'rm -rf --one-file-system "$out"' EXIT
 export BENCH_DIR=$out/data BENCH_OUT=$out BENCH_NO_SYNC=1 ROUNDS=1 TURNS=1 SECONDS_EACH=0.01 \
 	LARGE_MIB=1 LIST_FILES=40 WALK_FILES=10 TREE_FILES=3 APPLY_FILES=3 TRANSACTIONS=2 \
-	PACED_SECONDS=0.05 ECHOES=1 IDLE_SECONDS=0.05
+	PACED_SECONDS=0.05 ECHOES=1 IDLE_SECONDS=0.05 WAL_STATEMENTS=2 GITEA=''
 
 is_between() { # COLUMN FIGURE LEAST MOST
 	awk -v name="$1 $2" -v least="$3" -v most="$4" '
@@ -26,11 +26,13 @@ is_between() { # COLUMN FIGURE LEAST MOST
 must cp docs/performance.md README.md "$out"/
 must mv "$out/performance.md" "$out/page.md"
 SYSTEMS=ours ROWS='' must tests/bench/run.sh "$out/page.md" "$out/README.md"
-# Some targets are judged only at their full sizes, and one needs etcd.
-must grep -q '^Targets: 7 not judged, 1 not measured,' "$out/page.md"
+# Some targets are judged only at their full sizes. Two need Gitea, and five more WAL mode.
+unmeasured=2
+kernel_allows 6 6 "the rows in WAL mode" || unmeasured=7
+must grep -q "^Targets: 2 not judged, $unmeasured not measured," "$out/page.md"
 must grep -q '^1.flock.1 leader flock.p50 ' "$out/results"
 must grep -q '^## What limits the speed' "$out/page.md"
-must grep -qE '^\| overwrite a small file, median +\| [0-9,.]+ µs +\|$' "$out/README.md"
+must grep -qE '^\| overwrite and fsync a small file +(\| [0-9,.]+ µs +){2}\|$' "$out/README.md"
 must grep -q 'raftfs follower' "$out/page.svg"
 must python3 -c 'import sys, xml.dom.minidom as x; x.parse(sys.argv[1])' "$out/page.svg"
 # Three files and their three directories are removed, each with one commit.
@@ -40,6 +42,10 @@ is_between leader walk-cat.requests 2 20
 is_between floor round-trip-150ms.p50 150000 1e9
 is_between leader overwrite-20ms.p50 20000 1e9
 is_between follower echo-150ms 150000 1e9
+# The slow disk delays the syncs of a workload, and those of a daemon.
+is_between floor slow-fdatasync.p50 2000 1e9
+is_between local slow-overwrite-synced.p50 2000 1e9
+is_between leader slow-overwrite.p50 2000 1e9
 
 AGAINST=$RAFTFS SYSTEMS=leader ROWS=append must tests/bench/compare.sh >"$out/compared"
 must grep '^| append on an open file .*| leader' "$out/compared"
