@@ -3,6 +3,7 @@
  *
  * It begins again only after an answer which says that nothing has changed. So a
  * filter's output is stored at most once. */
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -135,18 +136,39 @@ static int store(struct update *u)
 	return fail(u, error);
 }
 
+/* Is the last name of the file a word in an argument of the filter? */
+static bool names_file(const struct filter *f)
+{
+	const char *name = basename(f->path);
+
+	for (size_t i = 1; f->argv[i] != NULL && name[0] != '\0'; i++) {
+		for (const char *at = f->argv[i];
+		     (at = strstr(at, name)) != NULL; at++) {
+			if ((at == f->argv[i] ||
+			     !isalnum((unsigned char)at[-1])) &&
+			    !isalnum((unsigned char)at[strlen(name)])) {
+				return true;
+			}
+		}
+	}
+	return false;
+}
+
 /* The filter has read nothing and printed nothing, as `sed -i` does. If it has edited
- * the file, another run may find nothing to do, and so the file would be emptied. */
+ * the file, another run may find nothing to do, and so the file would be emptied.
+ * But a filter such as `true` means to empty it. */
 static int store_nothing(struct update *u)
 {
-	int exit_code = u->run_count == 1 ? store(u) : AGAIN;
+	bool may_edit = names_file(&u->filter);
+	int exit_code = u->run_count == 1 || !may_edit ? store(u) : AGAIN;
 
 	if (exit_code == EXIT_SUCCESS) {
-		error_print("update %s: warning: %s has read nothing and "
-			    "printed nothing, so the file is empty now",
-			    u->filter.path, u->filter.argv[0]);
+		error_print(
+			"update %s: warning: %s seems to have read nothing and "
+			"has printed nothing, so the file is empty now",
+			u->filter.path, u->filter.argv[0]);
 	}
-	return exit_code == AGAIN ? blame_filter(u) : exit_code;
+	return exit_code == AGAIN && may_edit ? blame_filter(u) : exit_code;
 }
 
 static int change(struct update *u)

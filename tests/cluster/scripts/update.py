@@ -95,7 +95,7 @@ def a_filter_may_read_and_write_any_amount(d):
     expect("unread input, late output", update(N1 / d / "f", "(sleep 0.1; echo late) &"), "late\n")
     expect("all is filtered out", finish(start(N1 / d / "f", "sed d")), (0, "", ""))
     (N1 / d / "f").write_text("old\n")
-    expect_refusal(0, "warning: sh has read nothing", *command(N1 / d / "f", "true"))
+    expect_refusal(0, "warning: sh seems to have read nothing", *command(N1 / d / "f", "true"))
     expect("no output", (N2 / d / "f").read_bytes(), b"")
 
 
@@ -312,6 +312,17 @@ def a_filter_that_changes_its_file_is_given_up(d):
         expect("the content", path.read_text(), "old\n" + "x\n" * count)
 
 
+def a_filter_that_empties_the_file_is_repeated_after_a_loss(d):
+    path, began, lost = N1 / d / "queue", local(d, "began"), local(d, "lost")
+    path.write_text("old")
+    process = start(path, f"touch {began}; until [ -e {lost} ]; do sleep 0.01; done")
+    wait_for("the filter runs", began.exists)
+    path.write_text("newer")
+    lost.touch()
+    expect("the exit code", finish(process)[0], 0)
+    expect("the content", path.read_text(), "")
+
+
 def another_writer_is_not_taken_for_the_filter(d):
     """Each of the first seven runs lasts until the other writer has defeated it."""
     path, runs = N1 / d / "f", local(d, "runs")
@@ -388,6 +399,7 @@ play_all([inode_owner_and_mode_stay,
           a_lagging_node_gives_no_old_content,
           a_record_lock_of_the_caller_is_no_obstacle,
           a_filter_that_changes_its_file_is_given_up,
+          a_filter_that_empties_the_file_is_repeated_after_a_loss,
           another_writer_is_not_taken_for_the_filter,
           a_slow_filter_gets_its_turn,
           twelve_loops_lose_nothing,
