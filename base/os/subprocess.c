@@ -40,6 +40,7 @@ static struct subprocess start(const struct subprocess_task *task,
 	}
 	pid = fork();
 	if (pid == 0) {
+		close(ends[0]); /* closing the others needs a free descriptor */
 		if (is_detached && fork() != 0) {
 			_exit(0);
 		}

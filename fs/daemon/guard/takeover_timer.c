@@ -17,6 +17,7 @@ enum {
 	 * --timeout. Allow it this much longer. */
 	GRACE_MS = 500,
 	POLL_MS = 20,
+	ANSWER_MS = 3000, /* the sentry may be frozen */
 	WAITERS_POLL_MS = 200,
 };
 
@@ -107,8 +108,11 @@ void takeover_timer_arm(int socket, struct takeover_state *state, int device)
 
 static void tell(int socket, uint32_t message)
 {
+	struct pollfd answer = {.fd = socket, .events = POLLIN};
+
 	if (socket != 0 &&
-	    send(socket, &message, sizeof message, MSG_NOSIGNAL) > 0) {
+	    send(socket, &message, sizeof message, MSG_NOSIGNAL) > 0 &&
+	    TEMP_FAILURE_RETRY(poll(&answer, 1, ANSWER_MS)) > 0) {
 		(void)TEMP_FAILURE_RETRY(recv(socket, &message, 1, 0));
 	}
 }

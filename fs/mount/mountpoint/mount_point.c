@@ -63,7 +63,6 @@ static enum verdict examine(const char *mountpoint, uint64_t until_ms)
 	struct subprocess child;
 	bool is_dead;
 
-	(void)fuse_connection_abort_abandoned(mountpoint);
 	if (!is_own_mount(mountpoint)) {
 		return NOT_DEAD;
 	}
@@ -178,6 +177,8 @@ int mount_point_prepare(const char *mountpoint, uint32_t timeout_ms,
 	if (rc != 0) {
 		return rc;
 	}
+	/* It may have been unmounted lazily. */
+	(void)fuse_connection_abort_abandoned(mountpoint);
 	verdict = examine(mountpoint, clock_ms() + timeout_ms + GRACE_MS);
 	if (verdict == SILENT) {
 		buffer_printf(

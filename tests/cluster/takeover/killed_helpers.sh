@@ -52,6 +52,15 @@ health_names_the_others() {
 	stop
 }
 
+frozen_sentry_holds_up_no_stop() {
+	start
+	must wait_for 10 count_is 1 raftfs-sentry
+	freeze "$(processes raftfs-sentry)"
+	must within 20 umount "${MNT[1]}"
+	must wait_for 20 count_is 1 'raftfs.*'
+	kill_all raftfs-sentry
+}
+
 holder_is_replaced() {
 	start --keep-mount --holder "${SOCKET[1]}"
 	is_replaced raftfs-holder
@@ -93,4 +102,4 @@ cluster_begin 1
 holder_begin
 cluster_state "processes ${DATA[1]}"
 run_parts pages_are_replaced health_names_the_others holder_is_replaced probe_is_replaced \
-	request_timeout_is_reported
+	frozen_sentry_holds_up_no_stop request_timeout_is_reported
