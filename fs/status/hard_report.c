@@ -2,7 +2,6 @@
 #include "fs/status/hard_report.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "base/mem.h"
 #include "fs/tree/tree.h"
@@ -43,26 +42,6 @@ bool hard_report_is_in_effect(const struct kv_status *s)
 	       hard_report_obstacle(s)[0] == '\0';
 }
 
-/* Since Linux 6.15, the kernel can abort a mount that leaves a request unanswered. */
-static void note_request_timeout(const char *name, struct health *h)
-{
-	char *path = mem_printf("/proc/sys/fs/fuse/%s", name);
-	FILE *file = fopen(path, "re");
-
-	mem_free(path);
-	if (file == NULL) {
-		return;
-	}
-	if (fgetc(file) > '0') {
-		health_note(h, "hard",
-			    mem_printf("a long wait aborts the hard mount: set "
-				       "the sysctl fs.fuse.%s to 0 and mount "
-				       "again",
-				       name));
-	}
-	fclose(file);
-}
-
 void hard_report_health(const struct kv_status *s, struct health *h)
 {
 	struct hard_report_facts facts = hard_report_facts();
@@ -72,9 +51,6 @@ void hard_report_health(const struct kv_status *s, struct health *h)
 		health_note(h, "hard",
 			    mem_printf("the mount is not hard yet, because %s",
 				       obstacle));
-	} else if (facts.is_wanted) {
-		note_request_timeout("default_request_timeout", h);
-		note_request_timeout("max_request_timeout", h);
 	}
 	if (facts.waiting_ms >= LONG_WAIT_MS) {
 		health_add(h, HEALTH_WARNING, "waiting",
