@@ -15,7 +15,7 @@ SCRIPTS=(
 	posix/semantics posix/sqlite posix/single_node posix/atomic posix/locks
 	cluster/coherence/{read_methods,databases,overwrites} cluster/inotify/inotify
 	cluster/takeover/{takeover,late,dead_mount} cluster/scripts/run
-	cluster/holder/{stop,holder_restored}
+	cluster/holder/{stop,holder_restored} cluster/sqlite/{wal_calls,wal_programs}
 )
 [ -z "${ONLY:-}" ] || read -ra SCRIPTS <<<"$ONLY"
 
