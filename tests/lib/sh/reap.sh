@@ -15,7 +15,7 @@ state=$1
 
 listed mount | while read -r path; do
 	# A FUSE connection has the minor number of the mount's device.
-	minor=$(awk -v p="$path" '$5 == p { split($3, d, ":"); print d[2] }' \
+	minor=$(awk -v p="$path" '$5 == p { split($3, d, ":"); print d[1] == 0 ? d[2] : "none" }' \
 		/proc/self/mountinfo | tail -n 1)
 	[ -n "$minor" ] || continue
 	timeout 10 umount -l "$path"
