@@ -17,7 +17,7 @@ installed_peers() {
 
 enter_namespaces() { # COMMAND...: the running script, which starts again in them
 	[ $$ = 1 ] && [ -n "${BENCH_IS_ISOLATED:-}" ] ||
-		BENCH_IS_ISOLATED=1 CLUSTER_STATE='' CLUSTER_BASE=$BENCH_SCRATCH exec unshare \
+		BENCH_IS_ISOLATED=1 CLUSTER_BASE=$BENCH_SCRATCH exec unshare \
 			--net --mount --propagation private --pid --kill-child --mount-proc "$@"
 	# These copies would keep the mounts of other clusters alive.
 	umount --all --lazy --no-canonicalize --no-mtab --types fuse,fuse.raftfs,fuse.forget

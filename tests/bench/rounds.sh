@@ -148,7 +148,9 @@ system_start() { # RESULTS.SYSTEM
 	[ "$disk" = real ] ||
 		run=("$BUILD/tests/bench/slow_sync" "$SLOW_SYNC_MICROSECONDS" "$base.figures")
 	rm -f "$base".* && mkfifo "$base".{orders,answers} && : >"$base.figures" || exit 1
-	DISK=$disk FIGURES=$base.figures "${run[@]}" tests/bench/system.sh "${1##*[.-]}" \
+	# A system that ends removes all that its state lists, so it must not share one.
+	CLUSTER_STATE='' DISK=$disk FIGURES=$base.figures \
+		"${run[@]}" tests/bench/system.sh "${1##*[.-]}" \
 		3<"$base.orders" 4>"$base.answers" >"$base.log" 2>&1 </dev/null &
 	system_pid[$1]=$!
 	exec {orders}>"$base.orders" {answers}<"$base.answers"

@@ -12,6 +12,7 @@ hash git sqlite3 python3 || skip "needs git, sqlite3 and python3"
 [ -e /proc/self/io ] || skip "needs a kernel that counts the writes of a process"
 out=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-test.XXXXXX") || exit 1
 trap 'rm -rf --one-file-system "$out"' EXIT
+[ -z "${CLUSTER_STATE:-}" ] || cluster_state "processes $out/data/"
 export BENCH_DIR=$out/data BENCH_OUT=$out BENCH_NO_SYNC=1 ROUNDS=1 TURNS=1 SECONDS_EACH=0.01 \
 	LARGE_MIB=1 LIST_FILES=40 WALK_FILES=10 TREE_FILES=3 APPLY_FILES=3 TRANSACTIONS=2 \
 	PACED_SECONDS=0.05 ECHOES=1 IDLE_SECONDS=0.05 WAL_STATEMENTS=2 GITEA=''
