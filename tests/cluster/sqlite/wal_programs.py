@@ -7,6 +7,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 from cases import LIBC, LONG, NODES, checked, fork, join, play_all
+from kernel import kernel_allows
 from takeover_client import Wrong, expect
 from wal_model import (ALL_ROWS, CHECKPOINTS, KINDS, PAGE_SIZES, SPILLS, SYNCHRONOUS, Program,
                        Writer, about_one_entry, checkpoint, commits_of, connect, error_of, execute,
@@ -191,6 +192,8 @@ def reader_of_the_wal_file_sees_every_frame(directory):
 
 def reader_keeps_its_snapshot(directory, way):
     """The ordinary user may not write NAME-shm."""
+    if way == "without write permission" and not kernel_allows(6, 6, f"a reader {way}"):
+        return
     how = {"read-write": {}, "read-only": {"parameters": "mode=ro"},
            "without write permission": {"prepare": become_nobody}}[way]
     with database(directory, busy_timeout=0) as writer:
