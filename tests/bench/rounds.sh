@@ -238,14 +238,14 @@ measure_disk() { # DISK
 	done
 }
 
-# The slow disk comes first. Meanwhile the other cluster has the rest that "idle" needs.
+# "idle" comes first, because a node flushes its database a minute after a change.
 measure_round() { # NUMBER
 	local round=$1 name
 	for name in "${started[@]}"; do
 		system_await "$name"
 	done
 	((round % 2)) || mapfile -t started < <(printf '%s\n' "${started[@]}" | tac)
-	measure_disk slow
 	measure_disk real
+	measure_disk slow
 	started=()
 }
