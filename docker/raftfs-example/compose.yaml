@@ -7,7 +7,7 @@
 #   docker compose down --volumes
 #
 # Node N has the tree at /mnt/raftfs-example/nN/tree on the machine. Its holder keeps that mount
-# while the node's container is stopped or replaced. See docs/containers.md, "Only Docker".
+# while the node's container is stopped or replaced. See docs/docker.md, "Only Docker".
 
 x-build: &build
   context: ../..

@@ -3,7 +3,7 @@
 # the machine's host name and network, and the tree is at /mnt/raftfs-machine/tree.
 #
 # It needs /etc/raftfs/secret, and RAFTFS_PEERS in a file ".env" beside this one. See
-# docs/containers.md, "On three machines".
+# docs/docker.md, "On three machines".
 
 x-mounter: &mounter
   build:

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # long
 # limit: 480
-# bind_mounts.sh - what docs/containers.md says about bind mounts, a node that is down, SQLite
+# bind_mounts.sh - what docs/docker.md says about bind mounts, a node that is down, SQLite
 # and hidden files is true for real containers, and its commands work as they are written.
 #
 # The hosts have no systemd, so a small script stands in for systemctl. The units have their
@@ -13,7 +13,7 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/images.sh
 . tests/lib/sh/typing.sh
 # shellcheck disable=SC2034 # for typing.sh
-DOCUMENTS=(README.md docs/containers.md)
+DOCUMENTS=(README.md docs/docker.md)
 command -v sqlite3 >/dev/null || skip "needs sqlite3"
 hosts_begin "$@"
 

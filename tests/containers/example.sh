@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # long half
 # limit: 400
-# example.sh - docker/raftfs-example works as README.md and docs/containers.md say. Applications
+# example.sh - docker/raftfs-example works as README.md and docs/docker.md say. Applications
 # keep their volume while a node's container is stopped, killed or replaced. They never start
 # on the local disk, and no mount is left at the end. The long half uses each version of
 # Compose, replaces a holder and stops a node for longer than its timeout.

@@ -3,7 +3,7 @@
 # long
 # limit: 400
 # plugin.sh - containers with a volume of the plugin return after a stop of their node and
-# after a power cut. What docs/containers.md says about Compose, removed volumes and turning
+# after a power cut. What docs/docker.md says about Compose, removed volumes and turning
 # the plugin off works on two engines as it is written.
 set -u
 cd "$(dirname "$0")/../.." || exit 1

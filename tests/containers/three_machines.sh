@@ -3,7 +3,7 @@
 # long
 # limit: 400
 # three_machines.sh - docker/raftfs-machine makes a cluster of machines that have only Docker, as
-# docs/containers.md, "On three machines" says. After a crash of its machine, an application
+# docs/docker.md, "On three machines" says. After a crash of its machine, an application
 # has the tree or does not run, and the command of the text brings it back.
 set -u
 cd "$(dirname "$0")/../.." || exit 1

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# The values of the chart. docs/containers.md, "Kubernetes", shows how to use them.
+# The values of the chart. docs/kubernetes.md shows how to use them.
 
 # The machines that vote, 3 to 9: the name as in `kubectl get nodes`, and the address at
 # which the other machines reach it. They found the cluster. A later change here adds and
-# removes pods, but no members: see "Replace a voter" in docs/containers.md.
+# removes pods, but no members: see "Replace a voter" in docs/kubernetes.md.
 #   voters:
 #     n1: 10.0.0.1
 #     n2: 10.0.0.2

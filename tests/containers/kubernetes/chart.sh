@@ -42,7 +42,7 @@ it_has_the_version_of_raftfs() {
 	local version
 	version=$(sed -n 's/^VERSION = //p' Makefile)
 	must grep -qx "version: $version" "$CHART/Chart.yaml"
-	must grep -q "docker build .* raftfs:$version " docs/containers.md
+	must grep -q "docker build .* raftfs:$version " docs/kubernetes.md
 	must render "$VOTERS"
 	has "image: \"raftfs:$version\""
 }

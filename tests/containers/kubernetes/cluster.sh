@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # limit: 1500
 # long
-# cluster.sh - the Helm chart works as docs/containers.md says, on four real kubelets: three
+# cluster.sh - the Helm chart works as docs/kubernetes.md says, on four real kubelets: three
 # voters and a learner. Application pods read, write and get inotify events while the pods of
 # raftfs are upgraded and deleted, and are never restarted, although each has an SQLite database
 # open in WAL mode. Neither a drain nor an upgrade costs the quorum, and nothing is written to a
@@ -16,7 +16,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/kubernetes.sh
 . tests/lib/sh/typing.sh
 
-DOCUMENTS=(docs/containers.md)
+DOCUMENTS=(docs/kubernetes.md)
 ON_LIMIT=310 # helm waits for five minutes
 TREE=/run/raftfs-kubernetes/tree
 MEMBERS='n1 n2 n3'
@@ -191,7 +191,7 @@ spec:
       command: [cat, /data/shared/hello]
       volumeMounts: [{name: data, mountPath: /data}]
   affinity:
-$(sed -n '/^    podAffinity:$/,/^$/p' docs/containers.md)
+$(sed -n '/^    podAffinity:$/,/^$/p' docs/kubernetes.md)
 END
 	soon 30 eval 'kubectl describe pod reader | grep -q "match pod affinity"' ||
 		fail "the affinity has not kept the pod from n4"

@@ -6,7 +6,7 @@
 # stopped, started, killed and upgraded. No container is restarted, nothing acknowledged is
 # lost or doubled, nothing lands on a local disk, and calls work again within 2 s of a
 # node's return. A volume is removed only when no node uses it. The sections of
-# docs/containers.md on the plugin and on Swarm work as they are written.
+# docs/docker.md on the plugin and on Swarm work as they are written.
 #
 # ROUNDS= sets the number of faults.
 set -u
@@ -15,7 +15,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/images.sh
 . tests/lib/sh/typing.sh
 # shellcheck disable=SC2034 # for typing.sh
-DOCUMENTS=(README.md docs/containers.md)
+DOCUMENTS=(README.md docs/docker.md)
 hosts_begin "$@"
 
 ENGINES=(n1 n2)

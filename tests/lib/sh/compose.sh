@@ -10,7 +10,7 @@
 . tests/lib/sh/mirror.sh
 . tests/lib/sh/typing.sh
 
-DOCUMENTS=(README.md docs/containers.md)
+DOCUMENTS=(README.md docs/docker.md)
 COMPOSE_2=$CACHE/compose
 
 compose_install() {
