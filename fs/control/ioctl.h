@@ -130,4 +130,26 @@ struct raftfs_create {
 /* End the registration and remove its file, and return when that is committed. */
 #define RAFTFS_REGISTER_END _IO(RAFTFS_IOCTL_TYPE, 49)
 
+/* --- Limits on a directory: an open directory ----------------------------- */
+
+/* Below this level, both fail with EOPNOTSUPP. */
+enum { RAFTFS_LIMITS_LEVEL = 6 };
+
+/* All that is below the directory counts, but not the directory itself. */
+struct raftfs_limits {
+	uint64_t bytes_max;  /* 0: none; else from 4 KiB to 1 PiB */
+	uint64_t inodes_max; /* 0: none; else up to 2^50 */
+	uint64_t bytes_used;
+	uint64_t inodes_used;
+};
+
+/* ENODATA: this directory has never had limits of its own. */
+#define RAFTFS_LIMITS_GET _IOR(RAFTFS_IOCTL_TYPE, 64, struct raftfs_limits)
+/* Set both limits; the other fields are ignored. ENOTEMPTY: they are the first ones
+ * of a directory that is not empty; EXDEV: it is inside a limited directory; EINVAL:
+ * it is the root, or a limit is out of range; EPERM: the caller is neither root nor
+ * the user of the daemon, or lacks CAP_SYS_ADMIN and the directory has other limits
+ * already. So root in a container cannot lift the limits of its volume. */
+#define RAFTFS_LIMITS_SET _IOW(RAFTFS_IOCTL_TYPE, 65, struct raftfs_limits)
+
 #endif
