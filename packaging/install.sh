@@ -44,9 +44,10 @@ each_file() { # FUNCTION: calls it with TARGET MODE SOURCE, and NAME for a templ
 		"$1" "$units/raftfs-backup@.$kind" 644 "packaging/raftfs-backup.$kind.in" %i
 	done
 	"$1" "$prefix/bin/raftfs-volumes" 755 "$build/raftfs-volumes"
-	for unit in raftfs-volumes.service raftfs-volumes.socket; do
+	for unit in raftfs-volumes.service raftfs-volumes.socket raftfs-volumes-load.service; do
 		"$1" "$units/$unit" 644 "packaging/$unit.in" raftfs
 	done
+	"$1" "$units/docker.service.d/raftfs.conf" 644 packaging/raftfs-volumes-docker.conf
 	"$1" "$units/plocate-updatedb.service.d/raftfs.conf" 644 packaging/updatedb.conf
 	"$1" "$etc/needrestart/conf.d/raftfs.conf" 644 packaging/needrestart.conf
 }
@@ -102,7 +103,7 @@ uninstall)
 	! cmp -s packaging/raftfs.conf "$config" || rm "$config"
 	rmdir "$root$etc/raftfs" "$root$units/plocate-updatedb.service.d" \
 		"$root$prefix/include/raftfs" "$root$etc/needrestart/conf.d" \
-		"$root$etc/needrestart" 2>/dev/null || true
+		"$root$etc/needrestart" "$root$units/docker.service.d" 2>/dev/null || true
 	;;
 esac
 ! is_under_systemd || systemctl daemon-reload
