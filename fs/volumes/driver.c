@@ -165,6 +165,9 @@ static json_t *serve_get(const struct plugin *p, const struct layout *l,
 	int rc = volume_find(l, r->name, &st);
 	json_t *answer;
 
+	if (rc == -ENOENT && uses_include(p->uses, r->name)) {
+		watcher_wake(p->watcher); /* to end these uses */
+	}
 	if (rc != 0 && rc != -EXDEV) {
 		return failure(p, r, rc);
 	}

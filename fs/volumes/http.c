@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "fs/volumes/timed_call.h"
 
@@ -25,6 +26,8 @@ struct exchange {
 	uint64_t deadline_ms; /* of the body */
 	struct buffer body;
 	bool is_too_large;
+	struct volume_request request;
+	bool has_mounted;
 };
 
 static atomic_int connection_count;
@@ -111,22 +114,23 @@ static enum MHD_Result receive(struct exchange *e, const char *data,
 
 static enum MHD_Result finish(const struct plugin *p,
 			      struct MHD_Connection *connection,
-			      const struct exchange *e)
+			      struct exchange *e)
 {
 	unsigned status = MHD_HTTP_BAD_REQUEST;
-	struct volume_request request;
 	struct buffer problem = {0};
 	json_t *answer;
 
 	if (e->is_too_large) {
 		return refuse_size(connection);
 	}
-	if (volume_request_parse(e->call, buffer_bytes(&e->body), &request,
+	if (volume_request_parse(e->call, buffer_bytes(&e->body), &e->request,
 				 &problem)) {
-		answer = timed_call(p, &request);
+		answer = timed_call(p, &e->request);
 		status = driver_is_error(answer)
 				 ? MHD_HTTP_INTERNAL_SERVER_ERROR
 				 : MHD_HTTP_OK;
+		e->has_mounted =
+			e->call == VOLUME_MOUNT && status == MHD_HTTP_OK;
 	} else {
 		answer = driver_error("%s", buffer_text(&problem));
 	}
@@ -152,19 +156,26 @@ static enum MHD_Result on_request(void *plugin,
 			     : finish(plugin, connection, *state);
 }
 
-static void on_completed(void *context, struct MHD_Connection *connection,
+/* A caller that has gone before the answer to its Mount sends no Unmount. On a Unix
+ * socket, the write of that answer fails. */
+static void on_completed(void *plugin, struct MHD_Connection *connection,
 			 void **state, enum MHD_RequestTerminationCode code)
 {
 	struct exchange *e = *state;
 
-	(void)context;
 	(void)connection;
-	(void)code;
-	if (e != NULL) {
-		buffer_deinit(&e->body);
-		mem_free(e);
-		*state = NULL;
+	if (e == NULL) {
+		return;
 	}
+	if (e->has_mounted && code != MHD_REQUEST_TERMINATED_COMPLETED_OK) {
+		e->request.call = VOLUME_UNMOUNT;
+		json_decref(timed_call(plugin, &e->request));
+		log_info("undid a mount whose caller has gone volume=%s",
+			 e->request.name);
+	}
+	buffer_deinit(&e->body);
+	mem_free(e);
+	*state = NULL;
 }
 
 static void on_connection(void *context, struct MHD_Connection *connection,
@@ -186,7 +197,7 @@ struct MHD_Daemon *http_start(struct plugin *p, int listener)
 		listener, MHD_OPTION_CONNECTION_LIMIT,
 		(unsigned)CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
 		(unsigned)SILENCE_S, MHD_OPTION_NOTIFY_COMPLETED, on_completed,
-		NULL, MHD_OPTION_NOTIFY_CONNECTION, on_connection, NULL,
+		p, MHD_OPTION_NOTIFY_CONNECTION, on_connection, NULL,
 		MHD_OPTION_END);
 }
 

@@ -21,7 +21,6 @@ struct use {
 	char key[NAME_MAX + 1]; /* NAME@ID */
 	unsigned long count;
 	struct volume_use registered;
-	bool has_no_volume; /* and that was logged */
 	UT_hash_handle hh;
 };
 
@@ -151,20 +150,30 @@ static void swap(struct volume_use *a, struct volume_use *b)
 	*b = kept;
 }
 
+static bool is_of_volume(const struct use *use, ino_t inode)
+{
+	return use->registered.inode == 0 || use->registered.inode == inode;
+}
+
+/* Podman has one ID for all uses, so the key may be left from an earlier volume. */
 int uses_begin(struct uses *u, const struct volume_request *request,
 	       struct volume_use *registered)
 {
 	char key[NAME_MAX + 1];
+	unsigned long count = 1;
 	struct use *use;
 	int rc;
 
 	key_of(request, key);
 	pthread_mutex_lock(&u->lock);
 	use = find(u, key);
-	rc = save(u, key, use == NULL ? 1 : use->count + 1, registered->inode);
+	if (use != NULL && is_of_volume(use, registered->inode)) {
+		count += use->count;
+	}
+	rc = save(u, key, count, registered->inode);
 	if (rc == 0) {
 		use = use == NULL ? add(u, key) : use;
-		use->count++;
+		use->count = count;
 		if (registered->handle >= 0 || use->count == 1) {
 			swap(&use->registered, registered);
 		}
@@ -174,29 +183,38 @@ int uses_begin(struct uses *u, const struct volume_request *request,
 	return rc;
 }
 
+/* The lock is held. After the last Mount, the caller gets the registered file. */
+static void count_down(struct uses *u, struct use *use, unsigned long mounts,
+		       struct volume_use *ended)
+{
+	int rc;
+
+	use->count -= mounts;
+	rc = save(u, use->key, use->count, use->registered.inode);
+	if (rc != 0) {
+		log_error("cannot record the end of the use %s: %s", use->key,
+			  strerror(-rc));
+	}
+	if (use->count == 0) {
+		*ended = use->registered;
+		HASH_DEL(u->table, use);
+		mem_free(use);
+	}
+}
+
 void uses_end(struct uses *u, const struct volume_request *request)
 {
 	struct volume_use ended = {.handle = -1};
 	char key[NAME_MAX + 1];
 	struct use *use;
-	int rc = 0;
 
 	key_of(request, key);
 	pthread_mutex_lock(&u->lock);
 	use = find(u, key);
 	if (use != NULL) {
-		rc = save(u, key, --use->count, use->registered.inode);
-	}
-	if (use != NULL && use->count == 0) {
-		ended = use->registered;
-		HASH_DEL(u->table, use);
-		mem_free(use);
+		count_down(u, use, 1, &ended);
 	}
 	pthread_mutex_unlock(&u->lock);
-	if (rc != 0) {
-		log_error("cannot record the end of the use %s: %s", key,
-			  strerror(-rc));
-	}
 	volume_end_use(&ended);
 }
 
@@ -216,7 +234,7 @@ bool uses_include(struct uses *u, const char *name)
 	return use != NULL;
 }
 
-/* --- Lost files ----------------------------------------------------------- */
+/* --- Lost files and lost volumes ------------------------------------------ */
 
 static struct use *copy_table(struct uses *u, size_t *count)
 {
@@ -236,55 +254,75 @@ static struct use *copy_table(struct uses *u, size_t *count)
 }
 
 /* A Mount or an Unmount since the copy was made has the last word. */
+static struct use *find_unchanged(const struct uses *u, const struct use *copy)
+{
+	struct use *use = find(u, copy->key);
+
+	return use != NULL && use->registered.inode == copy->registered.inode &&
+			       strcmp(use->registered.file,
+				      copy->registered.file) == 0
+		       ? use
+		       : NULL;
+}
+
 static void replace(struct uses *u, const struct use *copy,
 		    struct volume_use *registered)
 {
 	struct use *use;
 
 	pthread_mutex_lock(&u->lock);
-	use = find(u, copy->key);
-	if (use != NULL &&
-	    strcmp(use->registered.file, copy->registered.file) == 0) {
-		use->has_no_volume = registered->handle < 0;
+	use = find_unchanged(u, copy);
+	if (use != NULL) {
 		swap(&use->registered, registered);
 	}
 	pthread_mutex_unlock(&u->lock);
-	volume_drop_use(registered);
+}
+
+static void end_without_volume(struct uses *u, const struct use *copy,
+			       const char *name, const char *fate)
+{
+	struct volume_use ended = {.handle = -1};
+	struct use *use;
+
+	pthread_mutex_lock(&u->lock);
+	use = find_unchanged(u, copy);
+	if (use != NULL) {
+		count_down(u, use, use->count, &ended);
+		log_error(
+			"the volume %s %s, but a container on this machine "
+			"may still have the old one; stop that container, and "
+			"see Removal in raftfs-volumes(8)",
+			name, fate);
+	}
+	pthread_mutex_unlock(&u->lock);
+	volume_drop_use(&ended);
 }
 
 /* Look first: a registration for a missing volume would be removed at once, and that
  * event would cause the next attempt. */
 static int restore(struct uses *u, const struct layout *l,
-		   const struct use *copy)
+		   const struct use *copy, bool has_file)
 {
-	struct volume_use registered = {.handle = -1,
-					.inode = copy->registered.inode};
+	struct volume_use registered = {.handle = -1};
 	char name[NAME_MAX + 1];
-	struct stat st;
+	struct stat st = {0};
 	int rc;
 
 	CHECK(name_of(copy->key, name));
 	rc = volume_find(l, name, &st);
-	if (rc == 0) {
+	if (rc == 0 && !has_file && is_of_volume(copy, st.st_ino)) {
 		rc = volume_use(l, name, &registered);
+		st.st_ino = registered.inode;
 	}
-	if (rc != 0 && rc != -ENOENT && rc != -ENOTDIR && rc != -EXDEV) {
-		return rc;
+	if (rc == -ENOENT || rc == -ENOTDIR) {
+		end_without_volume(u, copy, name, "is gone");
+	} else if (rc == 0 && !is_of_volume(copy, st.st_ino)) {
+		end_without_volume(u, copy, name, "was removed and made anew");
+	} else if (rc == 0 && !has_file) {
+		replace(u, copy, &registered);
 	}
-	if (rc != 0 && !copy->has_no_volume) {
-		log_error("the volume %s is gone, but a container on this "
-			  "machine still uses it; stop that container",
-			  name);
-	}
-	if (copy->registered.inode != 0 &&
-	    registered.inode != copy->registered.inode) {
-		log_error("the volume %s was removed and made anew, but a "
-			  "container on this machine still has the old one; "
-			  "restart that container",
-			  name);
-	}
-	replace(u, copy, &registered);
-	return 0;
+	volume_drop_use(&registered);
+	return rc == -ENOENT || rc == -ENOTDIR || rc == -EXDEV ? 0 : rc;
 }
 
 /* The table is copied before the listing is read, so a file that the listing lacks is
@@ -297,9 +335,8 @@ int uses_restore(struct uses *u, const struct layout *l)
 	int rc = count == 0 ? 0 : listing_read(&files, l->uses, LISTING_ALL);
 
 	for (size_t i = 0; i < count && rc == 0; i++) {
-		if (!listing_has(&files, copies[i].registered.file)) {
-			rc = restore(u, l, &copies[i]);
-		}
+		rc = restore(u, l, &copies[i],
+			     listing_has(&files, copies[i].registered.file));
 	}
 	listing_deinit(&files);
 	mem_free(copies);

@@ -24,8 +24,9 @@ MUST_USE int uses_begin(struct uses *u, const struct volume_request *request,
 /* Count an Unmount. One for an unknown use is ignored. */
 void uses_end(struct uses *u, const struct volume_request *request);
 bool uses_include(struct uses *u, const char *name);
-/* Register each use whose file is missing, and log it if its volume has been removed or
- * made anew. One thread at a time. */
+/* Register each use whose file is missing. End and log each use whose volume has been
+ * removed or made anew, because Docker sends no Unmount for a volume that it cannot find.
+ * One thread at a time. */
 MUST_USE int uses_restore(struct uses *u, const struct layout *l);
 
 #endif

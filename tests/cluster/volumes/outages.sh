@@ -159,7 +159,8 @@ uses_become 0
 works 2 Remove Name=shared
 node_start 1
 logged "the volume shared is gone"
-works 1 Unmount Name=shared ID=a
+works 1 Create Name=shared # Docker sends no Unmount for a volume that it cannot find
+works 1 Remove Name=shared
 
 note "n1 returns alone, and has missed what became of two volumes"
 works 1 Create Name=lost
@@ -182,7 +183,8 @@ plugin_start 1
 node_start 2
 logged "the volume lost is gone"
 logged "the volume renewed was removed and made anew"
-uses_become 2
+uses_become 1
+works 2 Remove Name=renewed
 says "in use on" 2 Remove Name=kept
 ! grep "the volume kept \(is\|was\)" "${LOG[1]}" || fail "n1 has raised a false alarm"
 for n in 1 2; do
