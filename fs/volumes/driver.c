@@ -157,6 +157,29 @@ static void add_creation_time(json_t *volume, time_t created)
 	}
 }
 
+static void add_limit(json_t *status, const char *key, uint64_t max)
+{
+	if (max != 0) {
+		json_object_set_new(status, key, json_integer((json_int_t)max));
+	}
+}
+
+/* The tree counts the use only of a directory that has had limits. */
+static void add_status(json_t *volume, const struct layout *l, const char *name)
+{
+	struct raftfs_limits limits = {0};
+	json_t *status;
+
+	if (volume_limits(l, name, &limits) != 0) {
+		return;
+	}
+	status = json_pack("{s:I, s:I}", "Used", (json_int_t)limits.bytes_used,
+			   "InodesUsed", (json_int_t)limits.inodes_used);
+	add_limit(status, "Size", limits.bytes_max);
+	add_limit(status, "Inodes", limits.inodes_max);
+	json_object_set_new(volume, "Status", status);
+}
+
 /* A volume with something mounted on it is still ours, although Mount refuses it. */
 static json_t *serve_get(const struct plugin *p, const struct layout *l,
 			 const struct volume_request *r)
@@ -176,6 +199,7 @@ static json_t *serve_get(const struct plugin *p, const struct layout *l,
 	if (r->call == VOLUME_GET) {
 		add_creation_time(json_object_get(answer, "Volume"),
 				  volume_creation_time(l, r->name, &st));
+		add_status(json_object_get(answer, "Volume"), l, r->name);
 	}
 	return answer;
 }
@@ -187,8 +211,21 @@ static json_t *serve_create(const struct plugin *p, const struct layout *l,
 
 	if (rc == -EEXIST) {
 		return driver_error("the volume %s exists with another owner "
-				    "or mode; give the same options, or none",
+				    "or mode, or another size; give the same "
+				    "options, or none",
 				    r->name);
+	}
+	if (rc == VOLUME_SIZE_NEEDS_LEVEL) {
+		return driver_error(
+			"a size needs raftfs 0.4.0 on all nodes and level %d; "
+			"see raftfsctl level",
+			RAFTFS_LIMITS_LEVEL);
+	}
+	if (rc == VOLUME_SIZE_IS_NESTED) {
+		return driver_error(
+			"%s/%s is within the limits of a directory, and limits "
+			"do not nest; leave the size out",
+			p->place.mount, p->place.directory);
 	}
 	if (rc != 0) {
 		return failure(p, r, rc);
@@ -211,7 +248,9 @@ static json_t *serve_remove(const struct plugin *p, const struct layout *l,
 		rc = volume_remove(l, r->name, &host);
 	}
 	if (rc == 0) {
-		log_info("removed a volume name=%s", r->name);
+		log_info("removed a volume; it stays in .plugin/removed for a "
+			 "day name=%s",
+			 r->name);
 	}
 	if (rc == 0 || rc == -ENOENT) {
 		known_names_set(p->known_names, r->name, false);

@@ -6,6 +6,7 @@
 #include <libgen.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -47,12 +48,13 @@ static int check_owner(int fd, mode_t excusing_bit)
 	return (st.st_mode & excusing_bit) != 0 ? 0 : LAYOUT_UNSAFE;
 }
 
-/* mkdir(2) of an existing directory needs a quorum, so look first. */
+/* mkdir(2) of an existing directory needs a quorum, so look first. With the mode 0,
+ * nothing is made. */
 static int enter(const struct layout *l, int parent, const char *name,
 		 mode_t mode, int *fd)
 {
 	*fd = layout_descend(l, parent, name);
-	if (*fd == -ENOENT) {
+	if (*fd == -ENOENT && mode != 0) {
 		if (mkdirat(parent, name, mode) != 0 && errno != EEXIST) {
 			return -errno;
 		}
@@ -83,6 +85,7 @@ static int check_mount(struct layout *l, int fd)
 		return -errno;
 	}
 	l->device = st.st_dev;
+	l->level = info.level;
 	return info.level < RAFTFS_IOCTL_LEVEL ? LAYOUT_TOO_OLD
 					       : check_owner(fd, S_ISVTX);
 }
@@ -96,19 +99,17 @@ static void close_if_open(int fd)
 
 static int enter_all(struct layout *l, int mount, const char *directory)
 {
-	int own = -1;
 	int rc = enter(l, mount, directory, 0755, &l->volumes);
 
 	if (rc == 0) {
-		rc = enter(l, l->volumes, ".plugin", 0700, &own);
+		rc = enter(l, l->volumes, ".plugin", 0700, &l->own);
 	}
 	if (rc == 0) {
-		rc = enter(l, own, "uses", 0700, &l->uses);
+		rc = enter(l, l->own, "uses", 0700, &l->uses);
 	}
 	if (rc == 0) {
-		rc = enter(l, own, "trash", 0700, &l->trash);
+		rc = enter(l, l->own, "trash", 0700, &l->trash);
 	}
-	close_if_open(own);
 	return rc;
 }
 
@@ -117,7 +118,7 @@ int layout_open(struct layout *l, const struct layout_place *place)
 	int mount = open(place->mount, OPEN_FLAGS);
 	int rc;
 
-	*l = (struct layout){.volumes = -1, .uses = -1, .trash = -1};
+	*l = (struct layout){.volumes = -1, .own = -1, .uses = -1, .trash = -1};
 	if (mount < 0) {
 		return errno == ENOENT ? LAYOUT_NOT_MOUNTED : -errno;
 	}
@@ -132,8 +133,28 @@ int layout_open(struct layout *l, const struct layout_place *place)
 void layout_close(struct layout *l)
 {
 	close_if_open(l->volumes);
+	close_if_open(l->own);
 	close_if_open(l->uses);
 	close_if_open(l->trash);
+}
+
+int layout_open_removed(const struct layout *l, bool may_make)
+{
+	int fd = -1;
+	int rc = enter(l, l->own, "removed", may_make ? 0700 : 0, &fd);
+
+	if (rc != 0) {
+		close_if_open(fd);
+	}
+	return rc != 0 ? rc : fd;
+}
+
+uint64_t layout_random(void)
+{
+	uint64_t number;
+
+	CHECK(getrandom(&number, sizeof number, 0) == sizeof number);
+	return number;
 }
 
 int layout_barrier(const struct layout *l)

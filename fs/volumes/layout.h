@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* layout.h - the directories of the plugin in the tree.
  *
- *   MOUNT/volumes/NAME            a volume
- *   MOUNT/volumes/.plugin/uses/   a registered file for each use
- *   MOUNT/volumes/.plugin/trash/  volumes that are being made or removed
+ *   MOUNT/volumes/NAME              a volume
+ *   MOUNT/volumes/.plugin/uses/     a registered file for each use
+ *   MOUNT/volumes/.plugin/removed/  volumes that can be brought back (removed.h)
+ *   MOUNT/volumes/.plugin/trash/    volumes that are being made or deleted
  *
  *   LY1  Nothing is made before the open MOUNT has shown that it is on raftfs. All
  *        later calls go through descriptors, follow no symbolic link, and enter no
@@ -28,7 +29,9 @@ struct layout_place {
 
 struct layout {
 	dev_t device;
+	uint32_t level;
 	int volumes;
+	int own; /* .plugin */
 	int uses;
 	int trash;
 };
@@ -44,10 +47,15 @@ enum {
  * layout_close() in either case. */
 MUST_USE int layout_open(struct layout *l, const struct layout_place *place);
 void layout_close(struct layout *l);
+/* Return a descriptor of .plugin/removed, or an error. Only a removal makes it, so that
+ * the other calls need neither a quorum nor space after an upgrade from 0.3.0. */
+MUST_USE int layout_open_removed(const struct layout *l, bool may_make);
 /* Open a subdirectory as LY1 requires. Return a descriptor or a negative errno.
  * -ENOTDIR: it is a symbolic link or a file; -EXDEV: something is mounted on it. */
 MUST_USE int layout_descend(const struct layout *l, int parent,
 			    const char *name);
+/* For a name that no other node chooses. */
+uint64_t layout_random(void);
 /* Wait until a quorum confirms that this node is current, whatever --reads says.
  * Return 0 or a negative errno. */
 MUST_USE int layout_barrier(const struct layout *l);

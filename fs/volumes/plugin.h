@@ -14,6 +14,7 @@ struct plugin {
 	struct layout_place place;
 	uint64_t wait_ms; /* of a Mount, for a node that is away */
 	int known_names;  /* the directory of known_names.h */
+	int ages;	  /* that of ages.h */
 	struct uses *uses;
 	struct trash *trash;
 	struct watcher *watcher;

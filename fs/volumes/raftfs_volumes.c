@@ -48,6 +48,7 @@ static void open_state(struct plugin *p, const char *path)
 		     path);
 	}
 	if ((p->known_names = open_directory(state, "names")) < 0 ||
+	    (p->ages = open_directory(state, "ages")) < 0 ||
 	    (uses = open_directory(state, "uses")) < 0 ||
 	    (p->uses = uses_open(uses)) == NULL) {
 		err(EXIT_FAILURE, "%s", path);
@@ -77,7 +78,7 @@ static void serve_until_signal(struct plugin *p, int listener)
 	pthread_sigmask(SIG_BLOCK, &endings, NULL);
 	signal(SIGPIPE, SIG_IGN);
 	log_start();
-	p->trash = trash_start(&p->place);
+	p->trash = trash_start(&p->place, p->ages);
 	p->watcher = watcher_start(p);
 	server = http_start(p, listener);
 	if (server == NULL) {

@@ -6,6 +6,12 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/text/quantity.h"
+
+/* The range of RAFTFS_LIMITS_SET. */
+#define SIZE_BYTES_MIN 0x1p12
+#define SIZE_BYTES_MAX 0x1p50
+
 #define ALPHANUMERIC                                                           \
 	"abcdefghijklmnopqrstuvwxyz"                                           \
 	"ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -90,6 +96,23 @@ static bool parse_mode(const char *text, int64_t *mode, struct buffer *problem)
 	return false;
 }
 
+static bool parse_size(const char *text, int64_t *size, struct buffer *problem)
+{
+	double bytes = quantity_parse(text, true);
+
+	if (bytes >= SIZE_BYTES_MIN && bytes <= SIZE_BYTES_MAX) {
+		*size = ((int64_t)(2 * bytes) + 1) /
+			2; /* the nearest integer */
+		return true;
+	}
+	buffer_printf(
+		problem,
+		"size=%s is not a size from 4 KiB to 1 PiB; write size=500M "
+		"or size=1.5G, for example",
+		text);
+	return false;
+}
+
 static bool parse_option(const char *key, const char *text,
 			 struct volume_options *options, struct buffer *problem)
 {
@@ -106,7 +129,11 @@ static bool parse_option(const char *key, const char *text,
 	if (strcmp(key, "mode") == 0) {
 		return parse_mode(text, &options->mode, problem);
 	}
-	buffer_printf(problem, "there is no option '%s'; use uid, gid or mode",
+	if (strcmp(key, "size") == 0) {
+		return parse_size(text, &options->size, problem);
+	}
+	buffer_printf(problem,
+		      "there is no option '%s'; use uid, gid, mode or size",
 		      key);
 	return false;
 }
@@ -194,8 +221,8 @@ bool volume_request_parse(enum volume_call call, struct bytes body,
 	json_error_t error;
 	bool is_valid;
 
-	*request =
-		(struct volume_request){.call = call, .options = {-1, -1, -1}};
+	*request = (struct volume_request){.call = call,
+					   .options = {-1, -1, -1, -1}};
 	if (body.size > 0) {
 		json = json_loadb((const char *)body.data, body.size,
 				  JSON_DECODE_ANY | JSON_REJECT_DUPLICATES,

@@ -37,6 +37,7 @@ struct volume_options {
 	int64_t uid;
 	int64_t gid;
 	int64_t mode;
+	int64_t size; /* in bytes */
 };
 
 struct volume_request {

@@ -6,17 +6,19 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "fs/volumes/listing.h"
 #include "fs/volumes/plugin.h"
+#include "fs/volumes/removed.h"
 
 struct trash {
 	const struct layout_place *place;
+	struct ages ages;
 	pthread_mutex_t lock;
 	pthread_cond_t woken;
 	bool is_due;
@@ -38,60 +40,95 @@ static int remove_name(int parent, const char *name)
 	return unless_gone(-errno);
 }
 
+/* The new name is random, because top may have any names that a container has chosen. */
 static int lift(int parent, const char *name, int top)
 {
 	char new_name[24];
-	struct stat st;
 
-	if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) != 0) {
-		return unless_gone(-errno);
-	}
-	snprintf(new_name, sizeof new_name, "%" PRIu64, (uint64_t)st.st_ino);
+	snprintf(new_name, sizeof new_name, "%016" PRIx64, layout_random());
 	return renameat(parent, name, top, new_name) == 0 ? 0
 							  : unless_gone(-errno);
 }
 
-/* Empty a subdirectory of top. Its own subdirectories move up instead of being
- * entered, because a container decides how deep they are. */
-static int flatten(const struct layout *l, int top, const char *name)
+/* Empty a directory. Its subdirectories move to top instead of being entered, because a
+ * container decides how deep they are. -EXDEV: it has limits, so nothing can leave it. */
+static int flatten(int directory, int top)
 {
-	int fd = layout_descend(l, top, name);
 	struct listing content;
-	int rc;
+	int rc = unless_gone(listing_read(&content, directory, LISTING_ALL));
 
-	if (fd < 0) {
-		return unless_gone(fd);
-	}
-	rc = unless_gone(listing_read(&content, fd, LISTING_ALL));
 	for (size_t i = 0; i < content.count && rc == 0; i++) {
-		rc = remove_name(fd, content.names[i]);
+		rc = remove_name(directory, content.names[i]);
 		if (rc == -ENOTEMPTY) {
-			rc = lift(fd, content.names[i], top);
+			rc = lift(directory, content.names[i], top);
 		}
 	}
 	listing_deinit(&content);
-	close(fd);
 	return rc;
 }
 
-static int empty_directory(const struct layout *l, int top)
+/* Remove or empty a name in top. After -EXDEV, *limited is its descriptor. */
+static int reduce(const struct layout *l, int top, const char *name,
+		  int *limited)
+{
+	int rc = remove_name(top, name);
+	int fd;
+
+	if (rc != -ENOTEMPTY) {
+		return rc;
+	}
+	fd = layout_descend(l, top, name);
+	if (fd < 0) {
+		return unless_gone(fd);
+	}
+	rc = flatten(fd, top);
+	if (rc == -EXDEV) {
+		*limited = fd;
+	} else {
+		close(fd);
+	}
+	return rc;
+}
+
+/* It stops at a directory with limits, as reduce() does. */
+static int empty_up_to_limits(const struct layout *l, int top, int *limited)
 {
 	size_t count;
 	int rc;
 
+	*limited = -1;
 	do {
 		struct listing content;
 
 		rc = unless_gone(listing_read(&content, top, LISTING_ALL));
 		count = content.count;
 		for (size_t i = 0; i < count && rc == 0; i++) {
-			rc = remove_name(top, content.names[i]);
-			if (rc == -ENOTEMPTY) {
-				rc = flatten(l, top, content.names[i]);
-			}
+			rc = reduce(l, top, content.names[i], limited);
 		}
 		listing_deinit(&content);
 	} while (rc == 0 && count > 0);
+	return rc;
+}
+
+/* A directory with limits is emptied as a top of its own. Limits do not nest. */
+static int empty_directory(const struct layout *l, int top)
+{
+	int limited;
+	int rc = empty_up_to_limits(l, top, &limited);
+
+	while (limited >= 0) {
+		int nested;
+
+		rc = empty_up_to_limits(l, limited, &nested);
+		close(limited);
+		if (nested >= 0) {
+			close(nested);
+		}
+		if (rc != 0) {
+			return rc;
+		}
+		rc = empty_up_to_limits(l, top, &limited);
+	}
 	return rc;
 }
 
@@ -115,21 +152,57 @@ static int sweep_name(const struct layout *l, const char *name)
 }
 
 /* What cannot be deleted does not keep the rest. */
-static int sweep(const struct layout_place *place)
+static int empty_trash(const struct layout *l)
 {
-	struct listing trash = {0};
-	struct layout l;
-	int rc = 0;
+	struct listing trash;
+	int rc = listing_read(&trash, l->trash, LISTING_ALL);
 
-	if (layout_open(&l, place) == 0) {
-		rc = listing_read(&trash, l.trash, LISTING_ALL);
-	}
 	for (size_t i = 0; i < trash.count; i++) {
-		int failure = sweep_name(&l, trash.names[i]);
+		int failure = sweep_name(l, trash.names[i]);
 
 		rc = rc != 0 ? rc : failure;
 	}
 	listing_deinit(&trash);
+	return rc;
+}
+
+/* The oldest is chosen first, and the tree is judged when the trash is empty. So if another
+ * node makes room at the same time, this one takes the same volume or none. */
+static int make_room(const struct layout *l, int removed)
+{
+	char oldest[NAME_MAX + 1];
+	int rc = 1;
+
+	while (rc > 0 && removed_needs_room(l) &&
+	       removed_find_oldest(removed, oldest)) {
+		rc = empty_trash(l);
+		if (rc == 0 && removed_needs_room(l)) {
+			rc = removed_evict(l, removed, oldest);
+		}
+	}
+	return rc < 0 ? rc : 0;
+}
+
+static int sweep_all(const struct layout *l, struct ages *ages)
+{
+	int removed = layout_open_removed(l, false);
+	int rc = 0;
+	int trash_rc;
+
+	if (removed >= 0) {
+		rc = removed_expire(l, removed, ages);
+		rc = rc != 0 ? rc : make_room(l, removed);
+		close(removed);
+	}
+	trash_rc = empty_trash(l);
+	return rc != 0 ? rc : trash_rc;
+}
+
+static int sweep(struct trash *t)
+{
+	struct layout l;
+	int rc = layout_open(&l, t->place) == 0 ? sweep_all(&l, &t->ages) : 0;
+
 	layout_close(&l);
 	return rc;
 }
@@ -148,9 +221,10 @@ static void *run(void *context)
 		}
 		t->is_due = false;
 		pthread_mutex_unlock(&t->lock);
-		rc = sweep(t->place);
+		rc = sweep(t);
 		if (rc != 0 && rc != last_rc) {
-			log_warn("cannot empty %s/%s/.plugin/trash: %s; trying "
+			log_warn("cannot delete removed volumes in "
+				 "%s/%s/.plugin: %s; trying "
 				 "again later",
 				 t->place->mount, t->place->directory,
 				 strerror(-rc));
@@ -160,12 +234,13 @@ static void *run(void *context)
 	return NULL;
 }
 
-struct trash *trash_start(const struct layout_place *place)
+struct trash *trash_start(const struct layout_place *place, int ages)
 {
 	struct trash *t = mem_zalloc(sizeof *t);
 	pthread_t thread;
 
 	t->place = place;
+	t->ages = (struct ages){.directory = ages, .counted_ms = clock_ms()};
 	pthread_mutex_init(&t->lock, NULL);
 	pthread_cond_init(&t->woken, NULL);
 	thread_start(&thread, PLUGIN_NAME, run, t);

@@ -7,15 +7,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
+#include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/text/format.h"
 #include "fs/control/client/draft.h"
-#include "fs/control/ioctl.h"
 #include "fs/volumes/handle_store.h"
 #include "fs/volumes/listing.h"
+#include "fs/volumes/removed.h"
 
 /* The tree keeps no birth time. The value is in seconds since the epoch. */
 #define CREATED "user.raftfs.created"
@@ -24,17 +25,11 @@ enum {
 	TIME_BYTES = 12,
 	DEFAULT_MODE = 0755,
 	HOST_BYTES = 47, /* what a file name has room for */
-	/* An attempt fails if somebody has removed its directory from the trash. */
+	/* An attempt fails if somebody has removed its directory while it was empty. */
 	ATTEMPTS_MAX = 10,
+	INODES_PERCENT_MIN = 1, /* of the tree, for a volume with a size */
+	INODES_MIN = 16,
 };
-
-static uint64_t random_number(void)
-{
-	uint64_t number;
-
-	CHECK(getrandom(&number, sizeof number, 0) == sizeof number);
-	return number;
-}
 
 /* Return what follows "NAME@" in the file name, or NULL. */
 static const char *after_name(const char *file, const char *name)
@@ -67,28 +62,89 @@ int volume_find(const struct layout *l, const char *name, struct stat *st)
 	return rc;
 }
 
-/* Anybody may remove an empty directory from the trash, also on another node. */
+/* Anybody may remove an empty directory of the plugin, also on another node. */
 static int again_if_gone(int rc)
 {
 	return rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
 }
 
 /* Return a descriptor or a negative errno. */
-static int make_in_trash(const struct layout *l, const char *file)
+static int make_directory(const struct layout *l, int parent, const char *file)
 {
-	if (mkdirat(l->trash, file, 0700) != 0) {
+	return again_if_gone(mkdirat(parent, file, 0700) != 0
+				     ? -errno
+				     : layout_descend(l, parent, file));
+}
+
+/* --- Sizes ---------------------------------------------------------------- */
+
+int volume_limits(const struct layout *l, const char *name,
+		  struct raftfs_limits *limits)
+{
+	int fd = l->level < RAFTFS_LIMITS_LEVEL
+			 ? -ENODATA
+			 : layout_descend(l, l->volumes, name);
+	int rc;
+
+	if (fd < 0) {
+		return fd;
+	}
+	rc = ioctl(fd, RAFTFS_LIMITS_GET, limits) == 0 ? 0 : -errno;
+	close(fd);
+	return rc;
+}
+
+/* Empty files cost no bytes. So a volume gets the same share of the tree's inodes as of
+ * its bytes. */
+static uint64_t inodes_for(uint64_t size, const struct statvfs *tree)
+{
+	uint64_t bytes = tree->f_blocks * tree->f_frsize;
+	double share = size < bytes ? (double)size / (double)bytes : 1;
+	uint64_t inodes = (uint64_t)(share * (double)tree->f_files);
+	uint64_t least = tree->f_files * INODES_PERCENT_MIN / 100;
+
+	least = least > INODES_MIN ? least : INODES_MIN;
+	return inodes > least ? inodes : least;
+}
+
+static int set_size(const struct layout *l, int fd, uint64_t size)
+{
+	struct raftfs_limits limits = {.bytes_max = size};
+	struct statvfs tree;
+
+	if (l->level < RAFTFS_LIMITS_LEVEL) {
+		return VOLUME_SIZE_NEEDS_LEVEL;
+	}
+	if (fstatvfs(l->volumes, &tree) != 0) {
 		return -errno;
 	}
-	return again_if_gone(layout_descend(l, l->trash, file));
+	limits.inodes_max = inodes_for(size, &tree);
+	if (ioctl(fd, RAFTFS_LIMITS_SET, &limits) != 0) {
+		return errno == EXDEV ? VOLUME_SIZE_IS_NESTED : -errno;
+	}
+	return 0;
 }
 
 /* --- Creation ------------------------------------------------------------- */
 
-static bool agrees(const struct stat *st, const struct volume_options *o)
+static int require_agreement(const struct layout *l, const char *name,
+			     const struct stat *st,
+			     const struct volume_options *o)
 {
+	struct raftfs_limits limits = {0};
+	int rc = o->size < 0 ? 0 : volume_limits(l, name, &limits);
+
+	if (rc != 0 && rc != -ENODATA) {
+		return again_if_gone(rc);
+	}
 	return (o->uid < 0 || o->uid == st->st_uid) &&
-	       (o->gid < 0 || o->gid == st->st_gid) &&
-	       (o->mode < 0 || o->mode == (st->st_mode & 07777));
+			       (o->gid < 0 || o->gid == st->st_gid) &&
+			       (o->mode < 0 ||
+				o->mode == (st->st_mode & 07777)) &&
+			       (o->size < 0 ||
+				(uint64_t)o->size == limits.bytes_max)
+		       ? 0
+		       : -EEXIST;
 }
 
 /* The volume works without it. */
@@ -115,28 +171,44 @@ time_t volume_creation_time(const struct layout *l, const char *name,
 	return created > 0 ? created : st->st_ctime;
 }
 
+static int prepare(const struct layout *l, int fd,
+		   const struct volume_options *o)
+{
+	int rc = o->size < 0 ? 0 : set_size(l, fd, (uint64_t)o->size);
+
+	if (rc != 0) {
+		return rc;
+	}
+	record_creation_time(fd);
+	if (fchown(fd, (uid_t)o->uid, (gid_t)o->gid) != 0 ||
+	    fchmod(fd, o->mode < 0 ? DEFAULT_MODE : (mode_t)o->mode) != 0) {
+		return -errno;
+	}
+	return 0;
+}
+
 static int try_create(const struct layout *l, const char *name,
 		      const struct volume_options *o)
 {
 	char file[NAME_MAX + 1];
 	int fd;
-	int rc = 0;
+	int rc;
 
-	snprintf(file, sizeof file, ".%016" PRIx64, random_number());
-	fd = make_in_trash(l, file);
+	snprintf(file, sizeof file, ".%016" PRIx64, layout_random());
+	fd = make_directory(l, l->trash, file);
 	if (fd < 0) {
 		return fd;
 	}
-	record_creation_time(fd);
-	if (fchown(fd, (uid_t)o->uid, (gid_t)o->gid) != 0 ||
-	    fchmod(fd, o->mode < 0 ? DEFAULT_MODE : (mode_t)o->mode) != 0 ||
-	    renameat2(l->trash, file, l->volumes, name, RENAME_NOREPLACE) !=
-		    0) {
-		rc = errno == EEXIST ? -EAGAIN : again_if_gone(-errno);
+	rc = prepare(l, fd, o);
+	if (rc == 0 && renameat2(l->trash, file, l->volumes, name,
+				 RENAME_NOREPLACE) != 0) {
+		rc = errno == EEXIST ? -EAGAIN : -errno;
+	}
+	if (rc != 0) {
 		(void)unlinkat(l->trash, file, AT_REMOVEDIR);
 	}
 	close(fd);
-	return rc;
+	return again_if_gone(rc);
 }
 
 int volume_create(const struct layout *l, const char *name,
@@ -150,8 +222,8 @@ int volume_create(const struct layout *l, const char *name,
 		rc = volume_find(l, name, &st);
 		if (rc == -ENOENT) {
 			rc = try_create(l, name, options);
-		} else if (rc == 0 && !agrees(&st, options)) {
-			rc = -EEXIST;
+		} else if (rc == 0) {
+			rc = require_agreement(l, name, &st, options);
 		}
 	}
 	return rc;
@@ -159,7 +231,7 @@ int volume_create(const struct layout *l, const char *name,
 
 /* --- Removal -------------------------------------------------------------- */
 
-/* The listing follows this node's own mkdir, so it is at least as new. */
+/* The listing follows this node's own change, so it is at least as new. */
 static int require_unused(const struct layout *l, const char *name,
 			  struct buffer *host)
 {
@@ -178,26 +250,49 @@ static int require_unused(const struct layout *l, const char *name,
 	return rc;
 }
 
+/* The second look is for the users of 0.3.0. */
+static int move_unused(const struct layout *l, const char *name, int entry,
+		       struct buffer *host)
+{
+	int rc = require_unused(l, name, host);
+
+	if (rc != 0) {
+		return rc;
+	}
+	if (renameat(l->volumes, name, entry, REMOVED_VOLUME) != 0) {
+		return again_if_gone(-errno);
+	}
+	if (require_unused(l, name, host) == -EBUSY &&
+	    renameat2(entry, REMOVED_VOLUME, l->volumes, name,
+		      RENAME_NOREPLACE) == 0) {
+		return -EBUSY;
+	}
+	return 0;
+}
+
 static int try_remove(const struct layout *l, const char *name,
 		      struct buffer *host)
 {
+	int removed = layout_open_removed(l, true);
+	char now[FORMAT_TIME_BYTES];
 	char file[NAME_MAX + 1];
-	int fd;
 	int rc;
+	int fd;
 
-	snprintf(file, sizeof file, "%s@%016" PRIx64, name, random_number());
-	fd = make_in_trash(l, file);
-	if (fd < 0) {
-		return fd;
+	if (removed < 0) {
+		return again_if_gone(removed);
 	}
-	rc = require_unused(l, name, host);
-	if (rc == 0 && renameat(l->volumes, name, fd, "volume") != 0) {
-		rc = again_if_gone(-errno);
+	snprintf(file, sizeof file, "%s@%s@%016" PRIx64, name,
+		 format_time(now, time(NULL)), layout_random());
+	fd = make_directory(l, removed, file);
+	rc = fd < 0 ? fd : move_unused(l, name, fd, host);
+	if (fd >= 0 && rc != 0) {
+		(void)unlinkat(removed, file, AT_REMOVEDIR);
 	}
-	close(fd);
-	if (rc != 0) {
-		(void)unlinkat(l->trash, file, AT_REMOVEDIR);
+	if (fd >= 0) {
+		close(fd);
 	}
+	close(removed);
 	return rc;
 }
 
@@ -226,7 +321,7 @@ static void name_use(const char *name, struct volume_use *use)
 	(void)gethostname(host, HOST_NAME_MAX);
 	host[strcspn(host, "/@")] = '\0';
 	snprintf(use->file, sizeof use->file, "%.*s@%.*s@%016" PRIx64,
-		 VOLUME_NAME_BYTES, name, HOST_BYTES, host, random_number());
+		 VOLUME_NAME_BYTES, name, HOST_BYTES, host, layout_random());
 }
 
 static int register_use(const struct layout *l, struct volume_use *use)
@@ -244,21 +339,38 @@ static int register_use(const struct layout *l, struct volume_use *use)
 	return draft_create(&target, bytes_of_text(""));
 }
 
-/* ENOTEMPTY: that removal has happened, so its directory is not used again. */
-static int cancel_removals(const struct layout *l, const char *name)
+/* A removal that has happened does not use its directory again. The look spares a commit
+ * for each of those. */
+static int cancel_removals_in(int directory, const char *name)
 {
-	struct listing trash;
-	int rc = listing_read(&trash, l->trash, LISTING_ALL);
+	struct listing entries;
+	int rc = listing_read(&entries, directory, LISTING_ALL);
 
-	for (size_t i = 0; i < trash.count && rc == 0; i++) {
-		if (after_name(trash.names[i], name) != NULL &&
-		    unlinkat(l->trash, trash.names[i], AT_REMOVEDIR) != 0 &&
-		    errno != ENOENT && errno != ENOTEMPTY) {
+	for (size_t i = 0; i < entries.count && rc == 0; i++) {
+		const char *entry = entries.names[i];
+
+		if (after_name(entry, name) != NULL &&
+		    !removed_has_volume(directory, entry) &&
+		    unlinkat(directory, entry, AT_REMOVEDIR) != 0 &&
+		    errno != ENOENT && errno != ENOTEMPTY && errno != ENOTDIR) {
 			rc = -errno;
 		}
 	}
-	listing_deinit(&trash);
+	listing_deinit(&entries);
 	return rc;
+}
+
+static int cancel_removals(const struct layout *l, const char *name)
+{
+	int removed = layout_open_removed(l, false);
+	int rc = removed;
+
+	if (removed >= 0) {
+		rc = cancel_removals_in(removed, name);
+		close(removed);
+	}
+	return rc == 0 || rc == -ENOENT ? cancel_removals_in(l->trash, name)
+					: rc;
 }
 
 int volume_use(const struct layout *l, const char *name, struct volume_use *use)

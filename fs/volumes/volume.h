@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* volume.h - makes, uses and removes volumes, while other nodes do the same.
  *
- *   VO1  A volume appears in one step, with its owner and mode. It is prepared in the
- *        trash as ".RANDOM" and then renamed.
- *   VO2  A volume disappears in one step, by a rename into the trash.
+ *   VO1  A volume appears in one step, with its owner, mode and size. It is prepared
+ *        in the trash as ".RANDOM" and then renamed.
+ *   VO2  A volume disappears in one step, by a rename into .plugin/removed.
  *   VO3  After volume_use() has succeeded, the volume is not removed for as long as
  *        the registered file exists.
  *
@@ -11,13 +11,17 @@
  * uses and its rename. Instead the rename needs something that a user can take away:
  *
  *   remover                                 user
- *   1. make trash/NAME@RANDOM/              1. register uses/NAME@HOST@RANDOM
- *   2. give up if NAME has a use            2. rmdir each trash/NAME@...
+ *   1. make removed/NAME@.../               1. register uses/NAME@HOST@RANDOM
+ *   2. give up if NAME has a use            2. rmdir each empty removed/NAME@...
  *   3. rename NAME into that directory      3. give up if NAME is missing
  *
  * If the remover has not seen the use, the user sees its directory. Either the rmdir
  * comes first and the rename fails, or the rename comes first and the user gives up.
- * Nobody waits, and a crash leaves only something in the trash (trash.h).
+ * Nobody waits, and a crash leaves only an empty directory (removed.h).
+ *
+ * Plugins of 0.3.0 do the same in trash/. So a user cancels removals there too. A remover
+ * cannot go through trash/, where they would delete the volume. It looks at the uses
+ * again after its rename, and puts the volume back if it finds one.
  *
  * Names must be valid (request.h). The functions return 0 or an error of layout.h.
  * -ENOENT: there is no such volume; -ENOTDIR, -EXDEV: as for layout_descend(). Any
@@ -28,8 +32,16 @@
 #include <limits.h>
 #include <sys/stat.h>
 
+#include "fs/control/ioctl.h"
 #include "fs/volumes/layout.h"
 #include "fs/volumes/request.h"
+
+/* Why a volume cannot have a size. */
+enum {
+	VOLUME_SIZE_NEEDS_LEVEL = -10100,
+	VOLUME_SIZE_IS_NESTED =
+		-10101, /* the volumes are in a limited directory */
+};
 
 /* The registered file of a use. */
 struct volume_use {
@@ -44,12 +56,15 @@ MUST_USE int volume_find(const struct layout *l, const char *name,
 /* st is from volume_find(). A directory that was made by hand gives its last change. */
 time_t volume_creation_time(const struct layout *l, const char *name,
 			    const struct stat *st);
+/* -ENODATA: the volume has never had limits. */
+MUST_USE int volume_limits(const struct layout *l, const char *name,
+			   struct raftfs_limits *limits);
 /* It is no error if the volume exists and agrees with the options that are given.
- * -EEXIST: it disagrees. */
+ * -EEXIST: it disagrees; VOLUME_SIZE_NEEDS_LEVEL, VOLUME_SIZE_IS_NESTED. */
 MUST_USE int volume_create(const struct layout *l, const char *name,
 			   const struct volume_options *options);
 /* -EBUSY: the volume is in use, and the name of one host that uses it is appended to
- * `host`. The content stays in the trash. */
+ * `host`. */
 MUST_USE int volume_remove(const struct layout *l, const char *name,
 			   struct buffer *host);
 /* After an error, use->handle is -1. */

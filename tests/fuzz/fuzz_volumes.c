@@ -15,6 +15,8 @@ static void check_accepted(const struct volume_request *r)
 	CHECK(r->options.uid >= -1 && r->options.uid < UINT32_MAX);
 	CHECK(r->options.gid >= -1 && r->options.gid < UINT32_MAX);
 	CHECK(r->options.mode >= -1 && r->options.mode <= 07777);
+	CHECK(r->options.size == -1 ||
+	      (r->options.size >= 4096 && r->options.size <= INT64_C(1) << 50));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

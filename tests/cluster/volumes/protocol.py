@@ -9,18 +9,19 @@ import select
 import signal
 import socket
 import stat
+import termios
 import time
 from contextlib import contextmanager
 from datetime import datetime
 from unittest.mock import ANY
 
 from cases import (BUILD, CLUSTER, LONG, NODES, SLOW, NotReached, Wrong, attempt, error_of, fork,
-                   join, play_all, run, wait_for)
+                   frozen, join, play_all, run, wait_for)
 from volume_client import answer_of, connect, encode, header, receive, send
 
 ONE, TWO = CLUSTER / "p1.sock", CLUSTER / "p2.sock"
 VOLUMES = NODES[2] / "volumes"
-USES, TRASH = VOLUMES / ".plugin/uses", VOLUMES / ".plugin/trash"
+USES, TRASH, REMOVED = (VOLUMES / ".plugin" / name for name in ("uses", "trash", "removed"))
 ROUNDS = 300 if LONG else 25
 NOBODY = 65534
 
@@ -57,6 +58,49 @@ def uses_of(name):
 
 def trash_is_emptied():
     wait_for("the trash is empty", lambda: not os.listdir(TRASH), 30 * SLOW)
+
+
+def entries_of(name):
+    """The entries in .plugin/removed that have a volume."""
+    return [volume.parent for volume in REMOVED.glob(f"{name}@*/volume")]
+
+
+def sweep(plugin):
+    """Every removal asks for a sweep."""
+    works(plugin, "Remove", Name="none")
+
+
+def let_a_day_pass(entry):
+    """Only on n1 (fs/volumes/ages.h)."""
+    (CLUSTER / "p1/ages" / entry.name).write_bytes(b"." * 145)
+    sweep(ONE)
+    wait_for("the volume has left its entry", lambda: not entry.exists(), 30 * SLOW)
+    trash_is_emptied()
+
+
+def logged(text):
+    return sum(path.read_text().count(text) for path in CLUSTER.glob("*.log"))
+
+
+def unread(connection):
+    return fcntl.ioctl(connection, termios.TIOCOUTQ, bytes(4)) != bytes(4)
+
+
+def make_deep(top, depth, link):
+    level = os.open(top, os.O_RDONLY)
+    for _ in range(depth):
+        os.symlink(link, "link", dir_fd=level)
+        os.mkdir("d" * 200, 0, dir_fd=level)
+        parent, level = level, os.open("d" * 200, os.O_RDONLY, dir_fd=level)
+        os.close(parent)
+    os.close(level)
+
+
+def as_nobody(check):
+    def child():
+        os.setuid(NOBODY)
+        check()
+    join("the other user", fork(child))
 
 
 # --- Volumes -------------------------------------------------------------------
@@ -151,13 +195,12 @@ def mount_and_remove_never_both_succeed(directory):
         works(ONE, "Unmount", Name=name, ID="a")
 
 
-def a_mount_cancels_a_removal_that_has_seen_no_use(directory):
+def cancels_a_removal_in(parent, name):
     """The test is the remover, and pauses before its rename (fs/volumes/volume.h, VO3)."""
-    name = directory.name
     works(ONE, "Create", Name=name)
-    (TRASH / f"{name}@0").mkdir()
+    (parent / f"{name}@0").mkdir(parents=True)
     try:
-        target = os.open(TRASH / f"{name}@0", os.O_RDONLY)
+        target = os.open(parent / f"{name}@0", os.O_RDONLY)
     except FileNotFoundError:
         raise NotReached("a sweep has removed the directory") from None
     works(TWO, "Mount", Name=name, ID="a")
@@ -167,22 +210,57 @@ def a_mount_cancels_a_removal_that_has_seen_no_use(directory):
     works(TWO, "Unmount", Name=name, ID="a")
 
 
-def removal_deletes_any_depth_and_follows_no_link(directory):
+def a_mount_cancels_a_removal_that_has_seen_no_use(directory):
+    cancels_a_removal_in(REMOVED, directory.name)
+
+
+def a_mount_cancels_a_removal_of_the_last_release(directory):
+    cancels_a_removal_in(TRASH, directory.name)
+
+
+def a_use_that_cancels_nothing_keeps_its_volume(directory):
+    """The test is a user of 0.3.0, which does not know .plugin/removed."""
+    for turn in range(ROUNDS):
+        name = f"{directory.name}-{turn}"
+        works(ONE, "Create", Name=name)
+        removal = send(TWO, encode("Remove", Name=name))
+        time.sleep(turn % 25 / 5000)  # moves one call along the other
+        (USES / f"{name}@old@0").touch()
+        is_mounted = (VOLUMES / name).exists()
+        is_removed = "Err" not in answer_of(removal)
+        expect((is_mounted and is_removed, (VOLUMES / name).exists()), (False, not is_removed))
+        (USES / f"{name}@old@0").unlink()
+
+
+def a_use_ends_with_its_volume(directory):
     name = directory.name
-    (NODES[2] / directory / "precious").write_text("kept")
+    for is_made_anew in False, True:
+        works(ONE, "Create", Name=name)
+        works(ONE, "Mount", Name=name, ID="a")
+        works(ONE, "Mount", Name=name, ID="a")
+        if is_made_anew:
+            (VOLUMES / f"{name}-new").mkdir()
+            (VOLUMES / f"{name}-new").rename(VOLUMES / name)
+        else:
+            (VOLUMES / name).rmdir()
+        wait_for("the use has ended", lambda: not uses_of(name), 30 * SLOW)
+        works(ONE, "Remove", Name=name)
+
+
+def a_mount_whose_caller_has_gone_leaves_no_use(directory):
+    name = directory.name
     works(ONE, "Create", Name=name)
-    level = os.open(VOLUMES / name, os.O_RDONLY)
-    for _ in range(300 if LONG else 30):
-        os.symlink(NODES[0] / directory, "link", dir_fd=level)
-        os.mkdir("d" * 200, 0, dir_fd=level)
-        parent, level = level, os.open("d" * 200, os.O_RDONLY, dir_fd=level)
-        os.close(parent)
-    os.close(level)
-    works(ONE, "Remove", Name=name)
-    works(TWO, "Create", Name=name)
-    trash_is_emptied()
-    expect(os.listdir(VOLUMES / name), [])
-    expect((NODES[2] / directory / "precious").read_text(), "kept")
+    with frozen(NODES[0].parent):
+        gone = send(ONE, encode("Mount", Name=name, ID="gone"))
+        patient = send(ONE, encode("Mount", Name=name, ID="patient"))
+        wait_for("both are read", lambda: not unread(gone) and not unread(patient))
+        gone.close()
+        patient.shutdown(socket.SHUT_WR)
+    expect(answer_of(patient).get("Err"), None)
+    wait_for("the Mount is undone", lambda: logged(f"caller has gone volume={name}"))
+    expect([use.name for use in CLUSTER.glob(f"p1/uses/{name}@*")], [f"{name}@patient"])
+    works(ONE, "Unmount", Name=name, ID="patient")
+    works(TWO, "Remove", Name=name)
 
 
 def a_removed_file_of_a_use_comes_back(directory):
@@ -217,6 +295,70 @@ def many_uses_begin_at_once(directory):
         calls = [send(ONE, encode(call, Name=name, ID=str(use))) for use in range(count)]
         expect([answer for answer in map(answer_of, calls) if "Err" in answer], [])
         expect(len(uses_of(name)), files)
+
+
+# --- Removed volumes -----------------------------------------------------------
+
+
+def a_removed_volume_comes_back_whole(directory):
+    name, content = directory.name, os.urandom(1_100_000)
+    works(ONE, "Create", Name=name, Opts={"uid": str(NOBODY), "mode": "0777"})
+    (VOLUMES / name / "data").write_bytes(content)
+    works(ONE, "Remove", Name=name)
+    [entry] = entries_of(name)
+    as_nobody(lambda: expect(error_of(os.stat, entry / "volume/data"), "EACCES"))
+    os.utime(entry, (0, 0))
+    entry = entry.rename(REMOVED / f"{name}@1970-01-01T00:00:00Z@0")
+    works(TWO, "Create", Name=name)
+    works(TWO, "Remove", Name=name)
+    let_a_day_pass(next(other for other in entries_of(name) if other != entry))
+    run("mv", "-T", entry / "volume", VOLUMES / name)
+    works(TWO, "Mount", Name=name, ID="a")
+    expect((VOLUMES / name / "data").read_bytes() == content, True)
+    expect(rights_of(VOLUMES / name), (NOBODY, 0, 0o777))
+    works(TWO, "Unmount", Name=name, ID="a")
+    expect(entry.exists(), False)
+
+
+def deletion_takes_any_depth_and_follows_no_link(directory):
+    name = directory.name
+    (NODES[2] / directory / "precious").write_text("kept")
+    works(ONE, "Create", Name=name)
+    make_deep(VOLUMES / name, 300 if LONG else 30, NODES[0] / directory)
+    works(ONE, "Remove", Name=name)
+    works(TWO, "Create", Name=name)
+    let_a_day_pass(*entries_of(name))
+    expect(os.listdir(VOLUMES / name), [])
+    expect((NODES[2] / directory / "precious").read_text(), "kept")
+
+
+def a_crowded_tree_loses_only_its_oldest_removed_volume(directory):
+    def remove_three(fill):
+        run("rm", "-rf", *entries_of("*"))
+        for name in names:
+            works(ONE, "Create", Name=name)
+            fill(VOLUMES / name)
+            works(ONE, "Remove", Name=name)
+
+    def crowd(option, used, default):
+        NODES[2].ctl("limits", option, used * 100 // 91)
+        try:
+            sweep(ONE)
+            sweep(TWO)
+            wait_for("the oldest is gone", lambda: not entries_of(names[0]), 30 * SLOW)
+            trash_is_emptied()
+        finally:
+            NODES[2].ctl("limits", option, default)
+        expect([len(entries_of(name)) for name in names], [0, 1, 1])
+
+    names = [f"{directory.name}-{letter}" for letter in "bca"]
+    remove_three(lambda volume: (volume / "data").write_bytes(b"x" * 500_000))
+    tree = os.statvfs(VOLUMES)
+    crowd("--bytes", (tree.f_blocks - tree.f_bfree) * tree.f_frsize, "8G")
+    remove_three(lambda volume: [(volume / str(number)).mkdir() for number in range(20)])
+    tree = os.statvfs(VOLUMES)
+    crowd("--inodes", tree.f_files - tree.f_ffree, 1 << 20)
+    expect(logged(f"deleting the removed volume {names[0]}@"), 2)
 
 
 # --- What leads out of the tree ------------------------------------------------
@@ -267,7 +409,7 @@ def a_link_in_the_place_of_the_volumes_is_refused(directory):
     finally:
         os.kill(pid, signal.SIGTERM)
         join("the plugin", pid)
-    expect(sorted(os.listdir(CLUSTER / "p1")), ["names", "uses"])
+    expect(sorted(os.listdir(CLUSTER / "p1")), ["ages", "names", "uses"])
 
 
 # --- Bad requests --------------------------------------------------------------
@@ -278,7 +420,7 @@ def bad_requests_get_an_error(directory):
     for request, status in [
             (encode("Create", Name=f"../{directory.name}/out"), 400),
             (encode("Remove", Name=".plugin"), 400),
-            (encode("Create", Name="a", Opts={"size": "1G"}), 400),
+            (encode("Create", Name="a", Opts={"size": "big"}), 400),
             (header("Create", 3) + b"\xff{[", 400),
             (header("Create", 60000) + b"[" * 60000, 400),
             (header("Create", 1 << 40), 413),
@@ -301,12 +443,6 @@ def unfinished_requests_delay_nobody(_):
 
 
 def only_root_is_served(_):
-    def as_nobody(check):
-        def child():
-            os.setuid(NOBODY)
-            check()
-        join("the other user", fork(child))
-
     as_nobody(lambda: expect(error_of(connect, ONE), "EACCES"))
     os.chmod(ONE, 0o666)
     as_nobody(lambda: expect(receive(send(ONE, header("List", 0)))[0], 403))
@@ -413,13 +549,19 @@ def a_wrong_start_says_why(_):
 
 play_all([
     a_volume_is_one_directory_on_all_nodes,
+    a_crowded_tree_loses_only_its_oldest_removed_volume,
+    a_removed_volume_comes_back_whole,
+    deletion_takes_any_depth_and_follows_no_link,
     a_volume_keeps_its_time_of_creation,
     options_set_owner_and_mode_once,
     of_two_different_creations_one_wins_whole,
     a_volume_in_use_is_not_removed,
     mount_and_remove_never_both_succeed,
     a_mount_cancels_a_removal_that_has_seen_no_use,
-    removal_deletes_any_depth_and_follows_no_link,
+    a_mount_cancels_a_removal_of_the_last_release,
+    a_use_that_cancels_nothing_keeps_its_volume,
+    a_use_ends_with_its_volume,
+    a_mount_whose_caller_has_gone_leaves_no_use,
     a_removed_file_of_a_use_comes_back,
     a_full_tree_is_explained,
     many_uses_begin_at_once,

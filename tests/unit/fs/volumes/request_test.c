@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "fs/volumes/request.h"
@@ -75,7 +76,7 @@ static void the_requests_of_docker_are_understood(void **state)
 			    "");
 	r = accepted(VOLUME_CREATE, "{\"Name\":\"a\",\"Opts\":null}");
 	assert_true(r.options.uid < 0 && r.options.gid < 0 &&
-		    r.options.mode < 0);
+		    r.options.mode < 0 && r.options.size < 0);
 	r = accepted(VOLUME_CREATE,
 		     "{\"Name\":\"a\",\"Opts\":{\"uid\":\"4294967294\","
 		     "\"gid\":\"010\",\"mode\":\"2770\"}}");
@@ -128,7 +129,31 @@ static void wrong_options_are_refused(void **state)
 	refused(VOLUME_CREATE, "{\"Name\":\"a\",\"Opts\":{\"mode\":\"?\"}}",
 		VALUES("", "0780", "17777", "u=rwx"), "octal");
 	refused(VOLUME_CREATE, "{\"Name\":\"a\",\"Opts\":{\"?\":\"1\"}}",
-		VALUES("size", "UID", ""), "use uid, gid or mode");
+		VALUES("inodes", "UID", ""), "use uid, gid, mode or size");
+	refused(VOLUME_CREATE, "{\"Name\":\"a\",\"Opts\":{\"size\":\"?\"}}",
+		VALUES("", "0", "4095", "-1G", "1.1P", "10%", "1e9", "nan",
+		       "0x1000", "G", "1GG", "none", "99999999999999999999999"),
+		"not a size from 4 KiB to 1 PiB");
+}
+
+static int64_t size_of(const char *text)
+{
+	char body[64];
+
+	snprintf(body, sizeof body,
+		 "{\"Name\":\"a\",\"Opts\":{\"size\":\"%s\"}}", text);
+	return accepted(VOLUME_CREATE, body).options.size;
+}
+
+static void sizes_have_the_units_of_raftfsctl(void **state)
+{
+	(void)state;
+
+	assert_int_equal(size_of("4096"), 4096);
+	assert_int_equal(size_of("2m"), 2097152);
+	assert_int_equal(size_of("1.5GiB"), 1610612736);
+	assert_int_equal(size_of("10MB"), 10000000);
+	assert_int_equal(size_of("1P"), 1125899906842624);
 }
 
 static void a_mode_that_yaml_has_made_decimal_is_refused(void **state)
@@ -150,6 +175,7 @@ int main(void)
 		cmocka_unit_test(malformed_bodies_are_refused),
 		cmocka_unit_test(names_and_ids_stay_single_names),
 		cmocka_unit_test(wrong_options_are_refused),
+		cmocka_unit_test(sizes_have_the_units_of_raftfsctl),
 		cmocka_unit_test(a_mode_that_yaml_has_made_decimal_is_refused),
 	};
 
