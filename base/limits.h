@@ -84,6 +84,9 @@ enum {
 #define LIMIT_TOTAL_BYTES_MAX (1ULL << 40)
 #define LIMIT_INODES_MIN 16
 #define LIMIT_INODES_MAX (16ULL << 20)
+/* The bounds of the limits of a directory (fs/tree/records/quota.h). */
+#define LIMIT_QUOTA_BYTES_MIN 4096
+#define LIMIT_QUOTA_MAX (1ULL << 50)
 
 /* The history (fs/tree/history/history.h). These are part of level 4. The first three
  * are defaults, which `raftfsctl limits` changes up to the next three. */

@@ -66,6 +66,11 @@ static double number_of(const char *text, bool is_size)
 
 /* --- Options -------------------------------------------------------------- */
 
+static bool is_directory(const struct limit_option *o)
+{
+	return o->max == LIMIT_QUOTA_MAX;
+}
+
 static int refuse_value(const struct limit_option *o, const char *text,
 			struct buffer *problem)
 {
@@ -80,6 +85,7 @@ static int refuse_value(const struct limit_option *o, const char *text,
 		buffer_printf(problem, "a number from %" PRIu64 " to %" PRIu64,
 			      o->min, o->max);
 	}
+	buffer_printf(problem, "%s", is_directory(o) ? ", or none" : "");
 	return -EINVAL;
 }
 
@@ -101,12 +107,49 @@ static int take_value(const struct limit_option *o, const char *text,
 		*o->value = FS_HISTORY_TENTH;
 		return 0;
 	}
+	if (is_directory(o) && strcmp(text, "none") == 0) {
+		*o->value = 0;
+		return 0;
+	}
 	number = number_of(text, o->is_size);
 	if (number < (double)o->min || number > (double)o->max) {
 		return refuse_value(o, text, problem);
 	}
 	*o->value = ((uint64_t)(2 * number) + 1) / 2; /* the nearest integer */
 	return 0;
+}
+
+/* The last option has no name. */
+static int take_options(const struct message_request *request,
+			const struct limit_option *options,
+			struct buffer *problem)
+{
+	int rc = 0;
+
+	for (size_t i = 0; i < request->arg_count && rc == 0; i++) {
+		const char *arg = request->args[i];
+		struct bytes name = bytes_of(arg, strcspn(arg, "="));
+		const struct limit_option *o = options;
+		const char *value = NULL;
+
+		while (o->name && !bytes_equal(name, bytes_of_text(o->name))) {
+			o++;
+		}
+		if (o->name == NULL) {
+			buffer_printf(problem, "no such option of limits%s: %s",
+				      is_directory(options) ? " with a path"
+							    : "",
+				      arg);
+			return -EINVAL;
+		}
+		if (arg[name.size] == '=') {
+			value = arg + name.size + 1;
+		} else if (++i < request->arg_count) {
+			value = request->args[i];
+		}
+		rc = take_value(o, value, problem);
+	}
+	return rc;
 }
 
 int limit_args_parse(const struct message_request *request,
@@ -132,29 +175,24 @@ int limit_args_parse(const struct message_request *request,
 		 &history[FS_HISTORY_INTERVAL], &sets[FS_HISTORY_INTERVAL]},
 		{0},
 	};
-	int rc = 0;
 
 	*wanted = (struct fs_capacity){0};
-	for (size_t i = 0; i < request->arg_count && rc == 0; i++) {
-		const char *arg = request->args[i];
-		struct bytes name = bytes_of(arg, strcspn(arg, "="));
-		const struct limit_option *o = options;
-		const char *value = NULL;
+	return take_options(request, options, problem);
+}
 
-		while (o->name && !bytes_equal(name, bytes_of_text(o->name))) {
-			o++;
-		}
-		if (o->name == NULL) {
-			buffer_printf(problem, "no such option of limits: %s",
-				      arg);
-			return -EINVAL;
-		}
-		if (arg[name.size] == '=') {
-			value = arg + name.size + 1;
-		} else if (++i < request->arg_count) {
-			value = request->args[i];
-		}
-		rc = take_value(o, value, problem);
-	}
-	return rc;
+int limit_args_parse_directory(const struct message_request *request,
+			       struct usage_part *wanted,
+			       struct buffer *problem)
+{
+	bool given[2] = {false};
+	const struct limit_option options[] = {
+		{"--bytes", true, LIMIT_QUOTA_BYTES_MIN, LIMIT_QUOTA_MAX,
+		 &wanted->bytes, &given[0]},
+		{"--inodes", false, 1, LIMIT_QUOTA_MAX, &wanted->inodes,
+		 &given[1]},
+		{0},
+	};
+
+	*wanted = (struct usage_part){FS_QUOTA_KEEP, FS_QUOTA_KEEP};
+	return take_options(request, options, problem);
 }

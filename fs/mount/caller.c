@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
@@ -13,6 +14,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -177,6 +179,22 @@ bool caller_is_blocked(pid_t pid)
 bool caller_is_hidden(pid_t pid)
 {
 	return state_of(pid) == '\0';
+}
+
+/* Any process can get all capabilities in a user namespace of its own. */
+bool caller_is_admin(pid_t pid)
+{
+	struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3,
+						  pid};
+	struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3] = {0};
+	struct stat own, its;
+	char path[64];
+
+	snprintf(path, sizeof path, "/proc/%d/ns/user", (int)pid);
+	return pid > 0 && syscall(SYS_capget, &header, sets) == 0 &&
+	       (sets[0].effective & CAP_TO_MASK(CAP_SYS_ADMIN)) != 0 &&
+	       stat("/proc/self/ns/user", &own) == 0 && stat(path, &its) == 0 &&
+	       own.st_dev == its.st_dev && own.st_ino == its.st_ino;
 }
 
 /* An exiting process gives up its memory before it waits for anything. The last

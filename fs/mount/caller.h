@@ -35,6 +35,9 @@ bool caller_truncates(pid_t pid);
  * daemon? If hidden: no. */
 bool caller_is_killed(pid_t pid);
 
+/* Has it CAP_SYS_ADMIN in the user namespace of this process? If hidden: no. */
+bool caller_is_admin(pid_t pid);
+
 /* Is the process exiting? If hidden: no. */
 bool caller_is_exiting(pid_t pid);
 /* Can caller_is_killed() not examine it? */

@@ -34,6 +34,14 @@ uint64_t change_draw(struct change *c)
 	return c->counters.next++;
 }
 
+void change_stage_sums(struct change *c)
+{
+	if (c->counters_changed) {
+		counters_put(c->b, &c->counters);
+	}
+	quota_stage(c);
+}
+
 /* Return what inode is charged once it holds `stored` bytes (T3). */
 static uint64_t charge_for(const struct inode *inode, uint64_t stored)
 {
@@ -49,7 +57,7 @@ static uint64_t charge_for(const struct inode *inode, uint64_t stored)
 	return inode->charged > less ? inode->charged - less : 0;
 }
 
-int change_require_room(struct change *c, struct usage_part more)
+static int require_room_in_tree(struct change *c, struct usage_part more)
 {
 	int rc = change_counters(c);
 	struct fs_usage total = counters_total(&c->counters);
@@ -66,26 +74,53 @@ int change_require_room(struct change *c, struct usage_part more)
 		       : 0;
 }
 
-int change_usage(struct change *c, uint64_t before, uint64_t after)
+int change_require_room(struct change *c, const struct inode *inode,
+			struct usage_part more)
 {
-	struct usage_part more = {.bytes = after > before ? after - before : 0};
-	int rc;
+	int rc = quota_require_room(c, inode, more);
 
-	if (after == before) {
-		return 0;
+	return rc != 0 ? rc : require_room_in_tree(c, more);
+}
+
+static struct usage_part growth(int64_t bytes)
+{
+	return (struct usage_part){.bytes = bytes > 0 ? (uint64_t)bytes : 0};
+}
+
+static int add_usage(struct change *c, const struct inode *inode, int64_t bytes,
+		     int64_t padding_bytes)
+{
+	int rc = quota_require_room(c, inode, growth(bytes + padding_bytes));
+
+	if (rc != 0 || bytes == 0) {
+		return rc;
 	}
-	rc = change_require_room(c, more);
+	rc = require_room_in_tree(c, growth(bytes));
 	if (rc == 0) {
-		c->counters.usage.bytes_used += after - before;
+		c->counters.usage.bytes_used += (uint64_t)bytes;
 		c->counters_changed = true;
+		quota_add(c, inode, bytes, 0);
 	}
 	return rc;
 }
 
+int change_usage(struct change *c, const struct inode *inode, uint64_t before,
+		 uint64_t after)
+{
+	return add_usage(c, inode, (int64_t)(after - before), 0);
+}
+
 int change_charge(struct change *c, struct inode *inode, uint64_t stored)
 {
+	return change_charge_padded(c, inode, stored, 0);
+}
+
+int change_charge_padded(struct change *c, struct inode *inode, uint64_t stored,
+			 int64_t padding_bytes)
+{
 	uint64_t charged = charge_for(inode, stored);
-	int rc = change_usage(c, inode->charged, charged);
+	int rc = add_usage(c, inode, (int64_t)(charged - inode->charged),
+			   padding_bytes);
 
 	if (rc == 0) {
 		inode->charged = charged;

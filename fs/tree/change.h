@@ -4,8 +4,8 @@
  * Every operation first reads and checks everything in memory, and only then
  * stages its changes. A batch holds many entries and cannot take one of them
  * back, so an operation must not stage anything while it can still be refused
- * (T4). The counters stay in memory until machine.c sees that the operation
- * succeeded.
+ * (T4). The counters and the quota stay in memory until machine.c sees that the
+ * operation succeeded.
  *
  * Functions return 0 or a negative errno (record.h). */
 #ifndef FS_TREE_CHANGE_H
@@ -14,6 +14,7 @@
 #include "fs/tree/records/counters.h"
 #include "fs/tree/records/dentry.h"
 #include "fs/tree/records/inode.h"
+#include "fs/tree/records/quota.h"
 #include "fs/tree/records/record.h"
 
 /* The permission bits of a mode. */
@@ -28,6 +29,8 @@ struct change {
 	struct counters counters; /* valid after change_counters() */
 	bool counters_read;
 	bool counters_changed;
+	bool quota_changed;
+	struct fs_quota quota;	 /* the last one that was needed (quota.h) */
 	struct history *history; /* NULL below FS_LEVEL_HISTORY */
 	bool has_changed;	 /* set by notification.c */
 	bool has_backfilled;	 /* journal_events.c */
@@ -45,16 +48,24 @@ void change_keep_failure(struct change *c, int rc);
 MUST_USE int change_counters(struct change *c);
 /* Return a number that was never used before. Call change_counters() first. */
 uint64_t change_draw(struct change *c);
-/* -ENOSPC: so much more would exceed a limit of the tree. */
-MUST_USE int change_require_room(struct change *c, struct usage_part more);
-/* Something that was charged `before` bytes now takes `after`. -ENOSPC: it
- * grows, and the total would exceed its limit. */
-MUST_USE int change_usage(struct change *c, uint64_t before, uint64_t after);
+/* Stage the counters and the quota, if they have changed. */
+void change_stage_sums(struct change *c);
+/* -ENOSPC: so much more for inode would exceed a limit of the tree or of its quota. */
+MUST_USE int change_require_room(struct change *c, const struct inode *inode,
+				 struct usage_part more);
+/* A part of inode that was charged `before` bytes now takes `after`. -ENOSPC: it
+ * grows, and would exceed a limit. */
+MUST_USE int change_usage(struct change *c, const struct inode *inode,
+			  uint64_t before, uint64_t after);
 /* Record that inode holds `stored` bytes, and charge it for them (inode.h, T2
- * and T3). -ENOSPC: the total would exceed its limit. A smaller charge is never
+ * and T3). -ENOSPC: it would exceed a limit. A smaller charge is never
  * refused. */
 MUST_USE int change_charge(struct change *c, struct inode *inode,
 			   uint64_t stored);
+/* The same if the operation goes on to change the padding of inode by so much
+ * (overhead.h). The quota judges the sum of both. */
+MUST_USE int change_charge_padded(struct change *c, struct inode *inode,
+				  uint64_t stored, int64_t padding_bytes);
 
 /* Read the directory in which name is to be looked up, made or removed. -EPERM:
  * name is .raftfs in the root; -ESTALE; -ENOTDIR; -ENOENT: the directory was
@@ -80,7 +91,7 @@ void change_result(struct change *c, const struct inode *inode);
 
 /* Fill in a new inode for a name in dir: number it and count it, but do not
  * link it yet. Its mode, uid and gid are those of the operation, and a
- * set-group-ID bit and a default ACL of dir are honored. -ENOSPC: too many
+ * set-group-ID bit, a default ACL and the quota of dir are honored. -ENOSPC: too many
  * inodes, or no space for the ACL. */
 MUST_USE int change_make(struct change *c, struct inode *dir, uint32_t type,
 			 struct inode *made);
@@ -127,7 +138,10 @@ MUST_USE int op_patch(struct change *c);
 MUST_USE int op_stage(struct change *c);
 MUST_USE int op_replace(struct change *c);
 MUST_USE int op_discard(struct change *c);
+MUST_USE int op_quota(struct change *c);
 
+/* Put op->limits into dir->quota_max. -EINVAL: one is out of range. */
+MUST_USE int op_quota_take(const struct fs_op *op, struct inode *dir);
 /* Do what op_write() does, with this data instead of that of the operation. */
 MUST_USE int op_write_data(struct change *c, struct bytes data);
 /* The content of inode was written to: clear its privileges, update its times,

@@ -14,8 +14,10 @@ int change_make(struct change *c, struct inode *dir, uint32_t type,
 {
 	uint32_t mode = type | (c->op->mode & MODE_BITS);
 	bool inherits = (dir->attr.mode & S_ISGID) != 0;
-	int rc = change_require_room(c, (struct usage_part){.inodes = 1});
+	int rc;
 
+	made->attr.quota = dir->attr.quota;
+	rc = change_require_room(c, made, (struct usage_part){.inodes = 1});
 	if (rc != 0) {
 		return rc;
 	}
@@ -24,6 +26,9 @@ int change_make(struct change *c, struct inode *dir, uint32_t type,
 		mode |= S_ISGID;
 	}
 	inode_init(made, change_draw(c), mode);
+	inode_set_quota(made, dir->attr.quota, false);
+	quota_count_member(c, made, 1);
+	quota_add(c, made, 0, 1);
 	made->attr.uid = c->op->uid;
 	made->attr.gid = inherits ? dir->attr.gid : c->op->gid;
 	made->attr.nlink = S_ISDIR(type) ? 2 : 1;
@@ -75,10 +80,12 @@ void change_unlink(struct change *c, struct inode *inode)
 		c->counters.usage.bytes_used -=
 			inode->charged + inode->xattr_bytes;
 		c->counters_changed = true;
+		quota_add(c, inode,
+			  -(int64_t)(inode->charged + inode->xattr_bytes), -1);
 		inode->charged = 0;
 		orphan_put(c->b, inode->attr.ino, c->at);
 	} else {
-		overhead_add(c, inode->attr.ino, -1, 0);
+		overhead_add(c, inode, -1, 0);
 	}
 	inode_put(c->b, inode);
 }

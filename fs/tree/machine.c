@@ -60,11 +60,15 @@ static int run(struct change *c)
 
 /* Decode an operation as a build whose highest level is `level` does. Below
  * FS_LEVEL_CONDITIONS, such a build ignores the fields `version` and
- * `caller_fence`, and takes closes and claims for malformed. */
+ * `caller_fence`, and takes closes and claims for malformed. Below
+ * FS_LEVEL_QUOTAS, it ignores `allowance`. */
 static int decode(struct bytes operation, uint32_t level, struct fs_op *op)
 {
 	int rc = fs_op_decode(operation, op);
 
+	if (rc == 0 && level < FS_LEVEL_QUOTAS) {
+		op->allowance = (struct usage_part){0};
+	}
 	if (rc == 0 && level < FS_LEVEL_CONDITIONS) {
 		op->version = 0;
 		op->caller_fence.count = 0;
@@ -99,10 +103,9 @@ static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 	if (c.failure != 0) {
 		return record_status(c.failure);
 	}
-	if (rc == 0 && c.counters_changed) {
-		counters_put(b, &c.counters);
-	}
-	if (rc != 0) {
+	if (rc == 0) {
+		change_stage_sums(&c);
+	} else {
 		outcome = (struct fs_result){.error = -rc};
 	}
 	fs_result_encode(&outcome, result);

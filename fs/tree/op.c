@@ -46,6 +46,8 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out)
 		.version = op->version,
 		.holder = op->holder,
 		.if_version = op->if_version,
+		.allowance_bytes = op->allowance.bytes,
+		.allowance_inodes = op->allowance.inodes,
 	};
 
 	CHECK(op->ino_count <= FS_PURGE_MAX);
@@ -102,6 +104,8 @@ int op_decode_unchecked(struct bytes encoded, struct fs_op *op)
 		.version = message.version,
 		.holder = message.holder,
 		.if_version = message.if_version,
+		.allowance = {message.allowance_bytes,
+			      message.allowance_inodes},
 	};
 	memcpy(op->inos, message.inos, op->ino_count * sizeof(op->inos[0]));
 	memcpy(op->caller_fence.locks, message.caller_fence,

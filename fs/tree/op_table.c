@@ -128,11 +128,11 @@ static const struct op_row rows[] = {
 			  .fields = OP_HAS_DATA},
 	[FS_OP_BACKFILL] = {backlink_backfill, .level = FS_LEVEL_HISTORY,
 			    .adds = OP_ADDS_ALWAYS},
-	[FS_OP_STAGE] = {op_stage, .level = FS_LEVEL_HISTORY,
+	[FS_OP_STAGE] = {op_stage, .level = FS_LEVEL_HISTORY, .flags = FS_QUOTA,
 			 .adds = OP_ADDS_ALWAYS},
 	[FS_OP_REPLACE] = {op_replace, .level = FS_LEVEL_HISTORY,
 			   .fields = OP_HAS_CLAIMS,
-			   .flags = FS_MERGE | FS_RIGHTS,
+			   .flags = FS_MERGE | FS_RIGHTS | FS_QUOTA,
 			   .changes = OP_CHANGES_ALL_NAMES | OP_CHANGES_NAMED,
 			   .extra_bytes = moved_names},
 	[FS_OP_DISCARD] = {op_discard, .level = FS_LEVEL_HISTORY},
@@ -165,6 +165,8 @@ static const struct op_row rows[] = {
 			      .event = FS_EVENT_DELETE},
 	[FS_OP_RECLAIM] = {op_reclaim, .level = FS_LEVEL_HARD_MOUNTS,
 			   .fields = OP_HAS_DATA},
+	[FS_OP_QUOTA] = {op_quota, .level = FS_LEVEL_QUOTAS, .flags = FS_EXCL,
+			 .changes = OP_CHANGES_ATTR, .event = FS_EVENT_ATTRIB},
 };
 
 const struct op_row *op_table_row(const struct fs_op *op)
@@ -198,6 +200,10 @@ uint32_t fs_op_level(const struct fs_op *op)
 	}
 	if (op->flags & FS_BY_READER) {
 		return FS_LEVEL_HARD_MOUNTS;
+	}
+	if ((op->flags & FS_QUOTA) || op->allowance.bytes != 0 ||
+	    op->allowance.inodes != 0) {
+		return FS_LEVEL_QUOTAS;
 	}
 	if (op->version != 0 || op->caller_fence.count > 0 ||
 	    fs_op_closes(op) || (op->flags & FS_UNCLOSED) ||

@@ -14,6 +14,7 @@
 #include "fs/tree/records/dentry.h"
 #include "fs/tree/records/inode.h"
 #include "fs/tree/records/key.h"
+#include "fs/tree/records/quota.h"
 #include "fs/tree/records/record.h"
 
 int fs_getattr(struct kv_reader *r, uint64_t ino, struct fs_attr *attr)
@@ -219,4 +220,27 @@ int fs_usage(struct kv_reader *r, struct fs_usage *usage)
 		*usage = counters_total(&counters);
 	}
 	return rc;
+}
+
+int fs_usage_at(struct kv_reader *r, uint64_t ino, struct fs_usage *tree,
+		struct fs_usage *here)
+{
+	struct fs_quota quota = {0};
+	struct counters counters;
+	int rc = counters_get(r, &counters);
+
+	if (rc != 0) {
+		return rc;
+	}
+	*here = *tree = counters_total(&counters);
+	rc = counters.has_quotas ? fs_quota_of(r, ino, &quota) : 0;
+	if (quota.max.bytes != 0) {
+		here->bytes_max = quota.max.bytes;
+		here->bytes_used = quota.used.bytes;
+	}
+	if (quota.max.inodes != 0) {
+		here->inodes_max = quota.max.inodes;
+		here->inodes_used = quota.used.inodes;
+	}
+	return record_failed(rc) ? rc : 0;
 }

@@ -33,6 +33,13 @@ enum { FS_LEVEL_HISTORY = 4 };
 enum { FS_LEVEL_CONDITIONS = 5 };
 /* The level from which locks can come back after their session has ended. */
 enum { FS_LEVEL_HARD_MOUNTS = KV_LEVEL_KEPT_SESSIONS };
+/* The level from which a directory can have limits (records/quota.h). */
+enum { FS_LEVEL_QUOTAS = 6 };
+
+struct usage_part {
+	uint64_t bytes;
+	uint64_t inodes;
+};
 
 struct fs_attr {
 	uint64_t ino;
@@ -48,7 +55,10 @@ struct fs_attr {
 	int64_t ctime_ns;
 	uint64_t version; /* log index of the last change of the content (files)
 			     or the entries (directories) */
-	bool is_registered; /* registration.h; never set in a decoded result */
+	/* These three are never set in a decoded result. */
+	bool is_registered; /* registration.h */
+	bool is_quota_top;
+	uint64_t quota; /* its number (quota.h); 0: none */
 };
 
 /* --- Operations ----------------------------------------------------------- */
@@ -113,6 +123,11 @@ enum fs_op_kind {
 	FS_OP_REGISTER,
 	FS_OP_UNREGISTER,
 	FS_OP_RECLAIM, /* lock.h */
+	/* Give the directory ino these `limits` (quota.h). ENOTEMPTY: they are its
+	 * first, and it has entries; EXDEV: it is in a limited directory; EINVAL: it
+	 * is the root, or a limit is out of range; EPERM, with FS_EXCL: it has other
+	 * limits. */
+	FS_OP_QUOTA,
 };
 
 enum fs_op_flags {
@@ -142,7 +157,14 @@ enum fs_op_flags {
 	FS_IF_VERSION = 1 << 14,
 	FS_OR_GRANT = 1 << 15,	/* RUN_CHECK: run.h */
 	FS_BY_READER = 1 << 16, /* RUN_CHECK, RUN_BEGIN: run.h */
+	/* STAGE: it joins the quota of dir. REPLACE: dir, which is the top of a
+	 * quota, gets `limits`. */
+	FS_QUOTA = 1 << 17,
 };
+
+/* This value in fs_op.limits leaves a limit as it is; 0 lifts it. */
+#define FS_QUOTA_KEEP UINT64_MAX
+#define FS_ALLOWANCE_ANY ((struct usage_part){UINT64_MAX, UINT64_MAX})
 
 /* What a SETATTR sets. */
 enum fs_op_valid {
@@ -258,8 +280,13 @@ struct fs_op {
 	/* SETATTR, PATCH: fail with ECANCELED if the version of ino is above
 	 * this one. 0: there is no such condition. */
 	uint64_t version;
-	uint64_t if_version;	 /* with FS_IF_VERSION */
-	uint64_t holder;	 /* REGISTER, UNREGISTER */
+	uint64_t if_version; /* with FS_IF_VERSION */
+	uint64_t holder;     /* REGISTER, UNREGISTER */
+	union {
+		/* Any kind: by so much it may exceed a quota (staging.h). */
+		struct usage_part allowance;
+		struct usage_part limits; /* QUOTA, REPLACE */
+	};
 	struct fs_origin origin; /* any kind; ignored below FS_LEVEL_HISTORY */
 };
 
@@ -414,6 +441,10 @@ struct fs_usage {
 	uint64_t inodes_used;
 };
 MUST_USE int fs_usage(struct kv_reader *r, struct fs_usage *usage);
+/* Get that of the tree, and that which bounds ino. In the second, each limit of its
+ * quota takes the place of the tree's. An inode that does not exist has no quota. */
+MUST_USE int fs_usage_at(struct kv_reader *r, uint64_t ino,
+			 struct fs_usage *tree, struct fs_usage *here);
 
 /* Walk the whole tree and verify its invariants (fs/tree/fsck/check.c: link
  * counts, no cycle of directories, no entry without an inode, usage, cookies,

@@ -9,9 +9,9 @@ cd "$(dirname "$0")/../.." || exit 1
 # The headers by which the layers above use kv and the tree.
 of_kv='^kv/(kv|members|store/batch|apply/machine)\.h$'
 of_kv+=' ^kv/(backup/backup|erasure/erasure|status/(status|trace))\.h$'
-of_tree='^fs/tree/(tree|cache_key|capacity|origin|resources)\.h$'
+of_tree='^fs/tree/(tree|cache_key|capacity|census|origin|resources)\.h$'
 of_tree+=' ^fs/tree/(lock/(lock|run)|ops/(patch|registration))\.h$'
-of_tree+=' ^fs/tree/records/(acl|backlink)\.h$'
+of_tree+=' ^fs/tree/records/(acl|backlink|quota)\.h$'
 of_tree+=' ^fs/tree/history/(closes|erasure|journal|revision_reader|versioned_files)\.h$'
 
 # Each entry is a name and a pattern for its files, followed by patterns of what

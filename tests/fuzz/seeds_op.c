@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* seeds_op.c - write an input for fuzz_op that sets, inherits and removes
- * extended attributes, patches and closes a file, and reclaims a lock. The fuzzer
+ * extended attributes, patches and closes a file, and reclaims a lock; and one that
+ * fills and replaces a limited directory. The fuzzer
  * would hardly find a valid ACL, patch or lock by itself. */
 #include <stdio.h>
 
@@ -71,22 +72,64 @@ static void write_reclaim(FILE *file)
 	buffer_deinit(&data);
 }
 
-int main(int argc, char **argv)
+static void write_file_seed(FILE *file)
+{
+	write_entries(file);
+	write_reclaim(file);
+}
+
+/* The directory is 2, its quota 3, the file 4, its chunks 5 and 6, and the staging
+ * directory 7. */
+static void write_quota_seed(FILE *file)
+{
+	const struct bytes name = bytes_of_text("user.a");
+	const struct bytes other = bytes_of_text("b");
+	const struct fs_op ops[] = {
+		{FS_OP_MKDIR, .dir = FS_ROOT, .name = name},
+		{FS_OP_QUOTA, .ino = 2, .limits = {10000, 3}},
+		{FS_OP_SET, .dir = 2, .name = name, .data = name},
+		{FS_OP_WRITE, .ino = 4, .offset = 1 << 30, .data = name},
+		{FS_OP_LINK, .ino = 4, .dir = 2, .name = other},
+		{FS_OP_STAGE, FS_QUOTA, .dir = 2},
+		{FS_OP_MKDIR, .dir = 7, .name = name, .allowance = {1, 1}},
+		{FS_OP_SETXATTR, .ino = 7, .name = name, .data = name},
+		{FS_OP_REPLACE, FS_RIGHTS | FS_QUOTA, .dir = 2,
+		 .staging_dir = 7, .limits = {0, 9}},
+		{FS_OP_RENAME, .dir = 7, .name = other, .new_dir = 7,
+		 .new_name = name},
+		{FS_OP_UNLINK, .dir = 7, .name = name},
+		{FS_OP_UNLINK, .dir = 7, .name = other},
+		{FS_OP_COUNT_ORPHANS, .inos = {4}, .ino_count = 1},
+		{FS_OP_PURGE, .inos = {4}, .ino_count = 1},
+	};
+
+	for (size_t i = 0; i < COUNT_OF(ops); i++) {
+		write_entry(file, &ops[i]);
+	}
+}
+
+static int write_seed(const char *directory, const char *name,
+		      void (*fill)(FILE *file))
 {
 	char path[LIMIT_PATH_BYTES];
 	FILE *file;
 
-	if (argc != 2) {
-		(void)fprintf(stderr, "usage: seeds_op DIRECTORY\n");
-		return 2;
-	}
-	(void)snprintf(path, sizeof path, "%s/op-file", argv[1]);
+	(void)snprintf(path, sizeof path, "%s/%s", directory, name);
 	file = fopen(path, "wb");
 	if (file == NULL) {
 		perror(path);
 		return 1;
 	}
-	write_entries(file);
-	write_reclaim(file);
+	fill(file);
 	return fclose(file) != 0;
+}
+
+int main(int argc, char **argv)
+{
+	if (argc != 2) {
+		(void)fprintf(stderr, "usage: seeds_op DIRECTORY\n");
+		return 2;
+	}
+	return write_seed(argv[1], "op-file", write_file_seed) ||
+	       write_seed(argv[1], "op-quota", write_quota_seed);
 }

@@ -1,23 +1,51 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The command limits. */
+#include <string.h>
+
 #include "fs/cli/commands/table.h"
-#include "fs/cli/run.h"
+#include "fs/cli/tree_path.h"
 #include "fs/control/limit_args.h"
+
+static int check_options(const struct run *run)
+{
+	struct buffer problem = {0};
+	struct fs_capacity of_tree;
+	struct usage_part of_directory;
+	int rc = run->a->arg_count == 0
+			 ? limit_args_parse(&run->request, &of_tree, &problem)
+			 : limit_args_parse_directory(&run->request,
+						      &of_directory, &problem);
+	int exit_code = rc == 0 ? EXIT_SUCCESS
+				: error_usage("%s", buffer_text(&problem));
+
+	buffer_deinit(&problem);
+	return exit_code;
+}
+
+static int take_directory(struct run *run, const char *path)
+{
+	bool changes = run->request.arg_count > 0;
+
+	strcpy(run->request.command, changes ? "limits-set" : "limits-of");
+	run->needs_release = "0.4.0";
+	run->reports_doubt = true;
+	return tree_path_take(run, path,
+			      changes ? TREE_PATH_CHANGED : TREE_PATH_PRESENT);
+}
 
 static int run_limits(const struct arguments *a)
 {
-	struct buffer problem = {0};
-	struct fs_capacity wanted;
 	struct run run;
 	int exit_code;
 
 	run_init(&run, a);
 	exit_code = run_add_options(&run);
-	if (exit_code == EXIT_SUCCESS &&
-	    limit_args_parse(&run.request, &wanted, &problem) != 0) {
-		exit_code = error_usage("%s", buffer_text(&problem));
+	if (exit_code == EXIT_SUCCESS) {
+		exit_code = check_options(&run);
 	}
-	buffer_deinit(&problem);
+	if (exit_code == EXIT_SUCCESS && a->arg_count > 0) {
+		exit_code = take_directory(&run, a->args[0]);
+	}
 	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
 }
 
@@ -26,8 +54,8 @@ const struct cli_command cli_limits = {
 	.group = CLI_FILES,
 	.usage = "[--max-file SIZE] [--bytes SIZE] [--inodes N] [--json]\n"
 		 "[--history-days N] [--history-versions N]\n"
-		 "[--history-bytes SIZE] [--history-interval SECONDS]",
-	.help = "show or change how much the tree may hold",
+		 "[--history-bytes SIZE] [--history-interval SECONDS] [PATH]",
+	.help = "show or change how much the tree or a directory may hold",
 	.options = {{"--max-file", required_argument},
 		    {"--bytes", required_argument},
 		    {"--inodes", required_argument},
@@ -37,6 +65,7 @@ const struct cli_command cli_limits = {
 		    {"--history-interval", required_argument},
 		    {"--json", no_argument}},
 	.syntax = CLI_NO_DASHED_ARGS,
+	.args_max = 1,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_limits,
 };

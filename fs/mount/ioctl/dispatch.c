@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "fs/mount/fence/caller_fence.h"
+#include "fs/mount/ioctl/directory_limits.h"
 #include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/ioctl/run.h"
 #include "fs/mount/ioctl/whole_file.h"
@@ -29,6 +30,8 @@ static const struct ioctl_row rows[] = {
 	{RAFTFS_REGISTER_WAIT, registered_file_wait},
 	{RAFTFS_REGISTER_END, registered_file_end},
 	{RAFTFS_RUN_ENROLL, caller_fence_enroll},
+	{RAFTFS_LIMITS_GET, directory_limits_get},
+	{RAFTFS_LIMITS_SET, directory_limits_set},
 };
 
 static ioctl_handler find_handler(unsigned command)

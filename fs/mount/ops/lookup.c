@@ -3,6 +3,7 @@
  * read lease covers it, and then uses the newest applied state. */
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -345,32 +346,36 @@ static uint64_t writable(struct mount *m, uint64_t left)
 	return left;
 }
 
-/* There is no barrier, so df works whatever state the cluster is in. */
+static uint64_t rest(uint64_t max, uint64_t used)
+{
+	return used < max ? max - used : 0;
+}
+
+/* There is no barrier, so df works whatever state the cluster is in. In a limited
+ * directory, no more is available than the tree has left. */
 void ops_statfs(fuse_req_t req, fuse_ino_t ino)
 {
 	enum { BLOCK_BYTES = 4096 };
 	struct mount *m = mount_of(req);
-	struct fs_usage u = {0};
+	struct fs_usage tree, u;
 	struct statvfs st = {
 		.f_bsize = BLOCK_BYTES,
 		.f_frsize = BLOCK_BYTES,
 		.f_namemax = LIMIT_NAME_BYTES,
 	};
 
-	(void)ino;
-	if (!mount_has_root(m) || fs_usage(kv_newest(m->kv), &u) != 0) {
-		u = (struct fs_usage){.bytes_max = LIMIT_TOTAL_BYTES,
-				      .inodes_max = LIMIT_INODES};
+	if (!mount_has_root(m) ||
+	    fs_usage_at(kv_newest(m->kv), ino, &tree, &u) != 0) {
+		tree = u = (struct fs_usage){.bytes_max = LIMIT_TOTAL_BYTES,
+					     .inodes_max = LIMIT_INODES};
 	}
 	st.f_blocks = u.bytes_max / BLOCK_BYTES;
-	if (u.bytes_used < u.bytes_max) {
-		st.f_bfree = (u.bytes_max - u.bytes_used) / BLOCK_BYTES;
-	}
-	st.f_bavail = writable(m, st.f_bfree * BLOCK_BYTES) / BLOCK_BYTES;
+	st.f_bfree = rest(u.bytes_max, u.bytes_used) / BLOCK_BYTES;
+	st.f_bavail = writable(m, rest(tree.bytes_max, tree.bytes_used)) /
+		      BLOCK_BYTES;
+	st.f_bavail = MIN(st.f_bavail, st.f_bfree);
 	st.f_files = u.inodes_max;
-	if (u.inodes_used < u.inodes_max) {
-		st.f_ffree = u.inodes_max - u.inodes_used;
-	}
+	st.f_ffree = rest(u.inodes_max, u.inodes_used);
 	st.f_favail = st.f_ffree;
 	fuse_reply_statfs(req, &st);
 }

@@ -28,6 +28,8 @@
 	X(apply) \
 	X(locks) \
 	X(limits) \
+	X(limits_of) \
+	X(limits_set) \
 	X(history) \
 	X(show) \
 	X(restore) \

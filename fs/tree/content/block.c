@@ -149,6 +149,37 @@ static int check_stored(struct change *c, const struct inode *inode,
 	return rc == 0 && list.count + count > LIMIT_FILE_CHUNKS ? -EFBIG : rc;
 }
 
+/* Find by how much the write changes the padding of the file. Only a quota judges
+ * that. What a cut frees is left out. */
+static int span_padding(struct change *c, const struct inode *inode, bool cut,
+			const struct span *s, int64_t *bytes)
+{
+	uint64_t inlined = cut ? 0 : inode_content(inode).size;
+	struct chunk chunk = {.id = inlined > 0, .stored = inlined};
+	int rc = 0;
+
+	*bytes = s->first >= CHUNK_BLOCKS ? (int64_t)chunk_padding(&chunk) : 0;
+	for (uint64_t i = 0; i < s->count && rc == 0; i++) {
+		uint64_t n = s->first + i;
+
+		if (i == 0 || n % CHUNK_BLOCKS == 0) {
+			chunk = (struct chunk){
+				.stored = n < CHUNK_BLOCKS ? inlined : 0};
+			if (!cut && inode->in_blocks) {
+				rc = chunk_get(c->r, inode, n / CHUNK_BLOCKS,
+					       &chunk);
+			}
+			chunk.id = 1; /* any will do */
+		}
+		chunk.stored += span_has(s, i) - s->had[i];
+		if (i + 1 == s->count || (n + 1) % CHUNK_BLOCKS == 0) {
+			*bytes += (int64_t)(chunk_padding(&chunk) -
+					    chunk.padding);
+		}
+	}
+	return rc;
+}
+
 /* --- Staging -------------------------------------------------------------- */
 
 /* Stage block i of the span. The chunk may have an older version of it. */
@@ -256,6 +287,7 @@ static int write_blocks(struct change *c, struct inode *inode, bool cut,
 {
 	struct span span = span_of(offset, data);
 	uint64_t stored = cut ? 0 : inode->stored;
+	int64_t padding_bytes = 0;
 	uint64_t keys;
 	int rc = change_counters(c); /* a chunk may need an id */
 
@@ -265,8 +297,12 @@ static int write_blocks(struct change *c, struct inode *inode, bool cut,
 	if (rc == 0) {
 		rc = check_stored(c, inode, stored, &span);
 	}
+	if (rc == 0 && inode->attr.quota != 0) {
+		rc = span_padding(c, inode, cut, &span, &padding_bytes);
+	}
 	if (rc == 0) {
-		rc = change_charge(c, inode, stored + span_adds(&span));
+		rc = change_charge_padded(c, inode, stored + span_adds(&span),
+					  padding_bytes);
 	}
 	if (rc == 0) {
 		rc = cut ? content_detach(c, inode, &keys)

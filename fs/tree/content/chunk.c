@@ -60,7 +60,7 @@ void chunk_put(struct change *c, struct inode *inode, uint64_t n,
 	uint8_t value[CHUNK_RECORD_BYTES] = {RECORD_VERSION};
 	struct key key;
 
-	overhead_add(c, inode->attr.ino, 0,
+	overhead_add(c, inode, 0,
 		     (int64_t)chunk_padding(chunk) - (int64_t)chunk->padding);
 	if (n == 0) {
 		inode->chunk = chunk->id;
@@ -118,7 +118,7 @@ uint64_t chunk_detach(struct change *c, struct inode *inode, uint64_t n,
 	struct kv_batch *b = c->b;
 	struct key key;
 
-	overhead_add(c, inode->attr.ino, 0, -(int64_t)chunk->padding);
+	overhead_add(c, inode, 0, -(int64_t)chunk->padding);
 	if (n == 0) {
 		inode->chunk = 0;
 		inode->chunk_stored = 0;

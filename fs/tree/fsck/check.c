@@ -10,6 +10,7 @@
  *   HR1 HR2 HR3  history_record.h: old versions
  *   OV3       overhead.h: further links and small chunks
  *   OC1 OC2   orphan_count.h: orphans in use
+ *   QU1 QU2 QU3 QU4  quota.h: the limits of directories
  *   OW1       history_owner.h: the owners of versions
  *   LK1 LL3   lock_rules.h, lock_limits.h: locks and their accounts
  *   DL1 DL2   dormant.h: dormant locks
@@ -114,7 +115,7 @@ bool check_has_key(struct check *k, enum key_prefix prefix, uint64_t number)
 
 static bool is_known_prefix(unsigned byte)
 {
-	static const char prefixes[] = "vtuidcebgoflkxmsnjhqwzpyarL";
+	static const char prefixes[] = "vtuidcebgoflkxmsnjhqwzpyarLQ";
 
 	return memchr(prefixes, (int)byte, sizeof prefixes - 1) != NULL;
 }
@@ -178,6 +179,7 @@ static void check_all(struct check *k)
 	cycle_check(k);
 	inode_check_totals(k);
 	usage_check(k);
+	quota_check(k);
 	check_part(k, "a staging directory", staging_check);
 	check_part(k, "the journal", check_journal);
 	check_part(k, "the journal of closes", check_closes);

@@ -36,7 +36,11 @@ struct check {
 	struct balance xattrs;
 	struct balance orphans;
 	struct balance registered;
-	struct balance stored; /* chunks */
+	struct balance stored;	    /* chunks */
+	struct balance quota_names; /* entries */
+	struct balance quota_tops;  /* quotas */
+	/* By quota. Inodes and counted orphans add, and its record subtracts. */
+	struct balance quotas;
 	/* By inode. The entries add. */
 	struct balance cookies;
 	struct balance backlinks;
@@ -78,12 +82,17 @@ void name_check(struct check *k);
 void cycle_check(struct check *k);
 void inode_check_totals(struct check *k);
 void usage_check(struct check *k);
+void quota_check(struct check *k);
 void lock_check(struct check *k);
 void registration_check(struct check *k);
 void run_check(struct check *k);
 
 /* usage_check.c: add the overhead of an inode whose key is sound. */
 bool usage_check_inode(struct check *k, struct bytes key, struct bytes value);
+/* quota_check.c: add an inode that is sound otherwise, or a further use. */
+bool quota_check_inode(struct check *k, const struct inode *inode,
+		       struct bytes key);
+void quota_check_add(struct check *k, uint64_t number, struct usage_part used);
 /* chunk_check.c: the inode has this as its chunk n. */
 bool chunk_check_owned(struct check *k, const struct inode *inode, uint64_t n,
 		       const struct chunk *chunk);

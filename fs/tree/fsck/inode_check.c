@@ -87,6 +87,8 @@ static bool check_links(struct check *k, const struct inode *inode)
 		    name_check_detail(inode->attr.mode,
 				      inode->attr.is_registered, inode->parent),
 		    names);
+	balance_add(&k->quota_names, ino, fs_quota_charged(&inode->attr),
+		    names);
 	return true;
 }
 
@@ -114,7 +116,8 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 	buffer_append_bytes(&inode.record, value);
 	is_sound = check_xattrs(k, &inode) && check_content(k, &inode) &&
 		   check_charge(k, &inode) && check_links(k, &inode) &&
-		   usage_check_inode(k, key, value);
+		   usage_check_inode(k, key, value) &&
+		   quota_check_inode(k, &inode, key);
 	inode_deinit(&inode);
 	return is_sound;
 }

@@ -14,6 +14,7 @@ struct listing {
 	struct check *k;
 	uint64_t dir; /* 0: none yet */
 	uint64_t cookie_max;
+	uint64_t quota;
 };
 
 /* Only a directory says where its name is. */
@@ -47,6 +48,7 @@ static bool enter(struct listing *l, uint64_t dir)
 
 	l->dir = dir;
 	l->cookie_max = inode.cookie;
+	l->quota = inode.attr.quota;
 	inode_deinit(&inode);
 	return is_sound || check_fail(l->k, check_inode(dir),
 				      "T7: entries in what is no directory");
@@ -84,6 +86,7 @@ static bool on_entry(void *context, struct bytes key, struct bytes value)
 		return check_fail_record(l->k, key, value,
 					 "T7: a cookie was never given out");
 	}
+	balance_add(&l->k->quota_names, entry.ino, l->quota, -1);
 	count_entry(l->k, l->dir,
 		    bytes_of(key.data + NAME_POS, key.size - NAME_POS), &entry);
 	return true;

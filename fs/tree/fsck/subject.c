@@ -5,6 +5,7 @@
 #include "fs/tree/fsck/subject_number.h"
 #include "fs/tree/history/history_record.h"
 #include "fs/tree/records/dentry.h"
+#include "fs/tree/records/quota.h"
 
 static uint64_t of_table(struct bytes key)
 {
@@ -30,6 +31,15 @@ static uint64_t of_entry(struct bytes key, struct bytes value)
 
 	return rc == 0 ? subject_make(SUBJECT_INODE, entry.ino)
 		       : of_number(SUBJECT_INODE, key, 1);
+}
+
+static uint64_t of_quota(struct bytes key, struct bytes value)
+{
+	struct fs_quota quota;
+
+	return quota_decode(key, value, &quota) == 0
+		       ? subject_make(SUBJECT_INODE, quota.top)
+		       : of_table(key);
 }
 
 static uint64_t of_history(struct bytes key)
@@ -75,6 +85,8 @@ uint64_t fs_subject_of(struct bytes key, struct bytes value)
 	case KEY_BLOCK:
 	case KEY_DETACHED:
 		return of_number(SUBJECT_CHUNK, key, 1);
+	case KEY_QUOTA:
+		return of_quota(key, value);
 	case KEY_HISTORY:
 		return of_history(key);
 	default:

@@ -67,7 +67,8 @@ static bool is_count_of(struct kv_reader *r, uint64_t ino,
 	struct inode inode = {0};
 	bool is = inode_get(r, ino, &inode) == 0 && inode.attr.nlink == 0 &&
 		  count->bytes == inode.stored + inode.xattr_bytes &&
-		  count->uncharged_bytes == count->bytes - inode.charged;
+		  count->uncharged_bytes == count->bytes - inode.charged &&
+		  count->quota == fs_quota_charged(&inode.attr);
 
 	inode_deinit(&inode);
 	return is;
@@ -88,6 +89,8 @@ static bool on_counted(void *context, struct bytes key, struct bytes value)
 	ledger_open(&t->ledger, count.account)->inode_count--;
 	t->sum.bytes += count.uncharged_bytes;
 	t->sum.inodes++;
+	quota_check_add(t->k, count.quota,
+			(struct usage_part){count.uncharged_bytes, 1});
 	return true;
 }
 

@@ -203,7 +203,7 @@ int op_mknod(struct change *c)
 
 /* overhead.h, OV1. After an upgrade each new link advances the count, so only a
  * few links can be made before the limit holds. */
-static int count_link(struct change *c, uint64_t ino)
+static int count_link(struct change *c, const struct inode *inode)
 {
 	int rc;
 
@@ -212,10 +212,11 @@ static int count_link(struct change *c, uint64_t ino)
 	}
 	rc = op_count(c);
 	if (rc == 0) {
-		rc = change_require_room(c, (struct usage_part){.inodes = 1});
+		rc = change_require_room(c, inode,
+					 (struct usage_part){.inodes = 1});
 	}
 	if (rc == 0) {
-		overhead_add(c, ino, 1, 0);
+		overhead_add(c, inode, 1, 0);
 	}
 	return rc;
 }
@@ -235,11 +236,14 @@ int op_link(struct change *c)
 	if (rc == 0 && inode.attr.nlink == 0) {
 		rc = -ENOENT; /* an orphan never gets a name again */
 	}
+	if (rc == 0 && inode.attr.quota != dir.attr.quota) {
+		rc = -EXDEV; /* quota.h, QU1 */
+	}
 	if (rc == 0 && inode.attr.nlink >= LIMIT_LINKS) {
 		rc = -EMLINK;
 	}
 	if (rc == 0) {
-		rc = count_link(c, c->op->ino);
+		rc = count_link(c, &inode);
 	}
 	if (rc == 0) {
 		inode.attr.nlink++;

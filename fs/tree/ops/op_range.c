@@ -23,7 +23,8 @@ static int check_space(struct change *c, const struct inode *inode,
 	if (inode->stored + more > c->counters.file_bytes_max) {
 		return -EFBIG;
 	}
-	return change_require_room(c, (struct usage_part){.bytes = more});
+	return change_require_room(c, inode,
+				   (struct usage_part){.bytes = more});
 }
 
 static int change_range(struct change *c, struct inode *inode)

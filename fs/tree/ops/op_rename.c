@@ -7,6 +7,7 @@
  * 4. a directory below itself -EINVAL
  * 5. both name one inode    success, nothing changes
  * 6. different types        -ENOTDIR -EISDIR, then -EMLINK, -ENOTEMPTY
+ * 7. different quotas       -EXDEV
  *
  * After step 4, neither inode is one of the two directories, so no inode is in
  * memory twice. If both names are in one directory, `to` is `from`. */
@@ -153,6 +154,17 @@ static int check_kinds(struct change *c, const struct rename *m)
 								 : 0;
 }
 
+/* quota.h, QU1. */
+static int check_quotas(struct change *c, const struct rename *m)
+{
+	return fs_quota_charged(&m->moved.attr) != m->to->attr.quota ||
+			       ((c->op->flags & FS_EXCHANGE) &&
+				fs_quota_charged(&m->target.attr) !=
+					m->from.attr.quota)
+		       ? -EXDEV
+		       : 0;
+}
+
 /* inode has moved from dir to to_dir. */
 static void move_inode(struct change *c, struct inode *inode, struct inode *dir,
 		       struct inode *to_dir)
@@ -271,6 +283,9 @@ int op_rename(struct change *c)
 	}
 	if (rc == 0 && !(m.replaces && m.old.ino == m.new.ino)) {
 		rc = check_kinds(c, &m);
+		if (rc == 0) {
+			rc = check_quotas(c, &m);
+		}
 		if (rc == 0) {
 			stage(c, &m);
 			journal(c, &m);

@@ -80,6 +80,22 @@ static int get_dirs(struct change *c, struct replace *p)
 	return rc == 0 && top != FS_ROOT ? -ENOENT : rc;
 }
 
+/* staging.h, SD4. */
+static int check_quotas(struct change *c, struct replace *p)
+{
+	const struct fs_attr *from = &p->staging.dir.attr;
+	const struct fs_attr *to = &p->target.dir.attr;
+	bool fits = from->is_quota_top
+			    ? to->quota == 0 && to->ino != FS_ROOT &&
+				      !p->merges && (c->op->flags & FS_RIGHTS)
+			    : from->quota == to->quota;
+
+	if (!fits || !(c->op->flags & FS_QUOTA)) {
+		return fits ? 0 : -EXDEV;
+	}
+	return to->is_quota_top ? op_quota_take(c->op, &p->target.dir) : -EXDEV;
+}
+
 static bool on_entry(void *context, const struct fs_dirent *entry)
 {
 	struct moved m = {.entry = {entry->ino, entry->type, entry->cookie,
@@ -220,8 +236,10 @@ static void give_cookies(struct change *c, struct replace *p)
 	}
 }
 
-static void set_rights(struct inode *to, const struct inode *from)
+static void set_rights(struct change *c, struct inode *to,
+		       const struct inode *from)
 {
+	quota_add(c, to, from->xattr_bytes - to->xattr_bytes, 0);
 	to->attr.mode = from->attr.mode;
 	to->attr.uid = from->attr.uid;
 	to->attr.gid = from->attr.gid;
@@ -239,8 +257,8 @@ static int exchange_rights(struct change *c, struct replace *p)
 		rc = xattr_load(c->r, &p->staging.dir);
 	}
 	if (rc == 0) {
-		set_rights(&p->target.dir, &p->staging.dir);
-		set_rights(&p->staging.dir, &old);
+		set_rights(c, &p->target.dir, &p->staging.dir);
+		set_rights(c, &p->staging.dir, &old);
 		notification_add_attr(c, c->op->dir);
 	}
 	return rc;
@@ -287,8 +305,24 @@ static void record_events(struct change *c, const struct replace *p)
 	}
 }
 
+static void give_limits(struct change *c, struct inode *target,
+			struct inode *staging)
+{
+	bool hands_over = staging->attr.is_quota_top;
+
+	if (hands_over) {
+		inode_set_quota(target, staging->attr.quota, true);
+		inode_set_quota(staging, 0, false);
+		target->quota_max = staging->quota_max;
+	}
+	if (hands_over || (c->op->flags & FS_QUOTA)) {
+		quota_set_top(c, target);
+	}
+}
+
 static void exchange(struct change *c, struct replace *p)
 {
+	give_limits(c, &p->target.dir, &p->staging.dir);
 	take_out(c, &p->target);
 	take_out(c, &p->staging);
 	give_cookies(c, p);
@@ -317,6 +351,9 @@ int op_replace(struct change *c)
 	bool has_claims = c->op->claims.size > 0;
 	int rc = get_dirs(c, &p);
 
+	if (rc == 0) {
+		rc = check_quotas(c, &p);
+	}
 	if (rc == 0 && has_claims) {
 		rc = staging_keep_check(c);
 	}

@@ -10,19 +10,20 @@
 enum { PERMISSION_BITS = 0777 };
 
 /* Account for the attributes as they are in memory (xattr.h, XA1 and XA3).
- * -ENOSPC: they have grown beyond their own limit or that of the tree. */
+ * -ENOSPC: they have grown beyond their own limit or another one. */
 static int charge(struct change *c, struct inode *inode)
 {
 	size_t size = inode->xattrs.size;
 	int rc = size > LIMIT_XATTR_BYTES ? -ENOSPC : 0;
 
 	if (rc == 0 && inode->attr.nlink > 0) {
-		rc = change_usage(c, inode->xattr_bytes, size);
+		rc = change_usage(c, inode, inode->xattr_bytes, size);
 	} else if (rc == 0 && size > inode->xattr_bytes &&
 		   c->at->level >= FS_LEVEL_CONDITIONS) { /* orphan_count.h */
 		rc = change_require_room(
-			c, (struct usage_part){.bytes = size -
-							inode->xattr_bytes});
+			c, inode,
+			(struct usage_part){.bytes =
+						    size - inode->xattr_bytes});
 	}
 	if (rc == 0) {
 		inode->xattr_bytes = (uint16_t)size;

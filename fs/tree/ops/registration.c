@@ -340,8 +340,8 @@ int registration_end_session(struct change *c)
 	if (rc == 0 && holders.size > 0) {
 		ledger_put(c->b, &accounts);
 	}
-	if (rc == 0 && c->counters_changed) {
-		counters_put(c->b, &c->counters);
+	if (rc == 0) {
+		change_stage_sums(c);
 	}
 	ledger_deinit(&accounts);
 	buffer_deinit(&holders);

@@ -133,8 +133,14 @@ int op_stage(struct change *c)
 {
 	struct inode nowhere = {0};
 	struct inode directory = {0};
-	int rc = change_make(c, &nowhere, S_IFDIR, &directory);
+	struct fs_attr target = {0};
+	int rc = c->op->flags & FS_QUOTA ? fs_getattr(c->r, c->op->dir, &target)
+					 : 0;
 
+	nowhere.attr.quota = target.quota;
+	if (rc == 0) {
+		rc = change_make(c, &nowhere, S_IFDIR, &directory);
+	}
 	if (rc == 0) {
 		inode_put(c->b, &directory);
 		staging_put(c->b, &(struct staging){.ino = directory.attr.ino,
@@ -281,14 +287,33 @@ static void remove_name(struct sweep *s, enum fs_op_kind kind,
 				   .name = name});
 }
 
+/* Return the highest directory to which a name of the deepest one can be moved. */
+static struct level *highest(const struct sweep *s)
+{
+	struct level *first = (struct level *)(void *)s->stack.data;
+	struct fs_quota quota;
+
+	if (fs_quota_of(s->t->reader, deepest(s)->dir, &quota) == 0) {
+		for (struct level *l = first; l <= deepest(s); l++) {
+			if (l->dir == quota.top) {
+				return l;
+			}
+		}
+	}
+	return first;
+}
+
 /* Each removal follows the parents of its directory to see that it is discarded.
  * Moving deep directories to the top keeps that way short. If the name is taken,
- * it is tried again when that has been removed. */
-static void lift(struct sweep *s, const struct fs_dirent *entry)
+ * it is tried again when that has been removed. False: it is there already. */
+static bool lift(struct sweep *s, const struct fs_dirent *entry)
 {
-	struct level *top = (struct level *)(void *)s->stack.data;
+	struct level *top = highest(s);
 	char name[sizeof "18446744073709551615"];
 
+	if (top == deepest(s)) {
+		return false;
+	}
 	snprintf(name, sizeof name, "%" PRIu64, entry->ino);
 	propose(s, &(struct fs_op){.kind = FS_OP_RENAME,
 				   .flags = FS_DISCARDED | FS_NOREPLACE,
@@ -297,6 +322,7 @@ static void lift(struct sweep *s, const struct fs_dirent *entry)
 				   .new_dir = top->dir,
 				   .new_name = bytes_of_text(name)});
 	top->is_kept = true; /* the next run removes it there */
+	return true;
 }
 
 static bool on_entry(void *context, const struct fs_dirent *entry)
@@ -316,8 +342,7 @@ static bool on_entry(void *context, const struct fs_dirent *entry)
 	}
 	if (s->t->level >= FS_LEVEL_CONDITIONS &&
 	    s->stack.size / sizeof below % STAGING_LIFT_DEPTH == 0) {
-		lift(s, entry);
-		below.is_lifted = true;
+		below.is_lifted = lift(s, entry);
 	}
 	memcpy(below.name, entry->name.data, entry->name.size);
 	buffer_append(&s->stack, &below, sizeof below);

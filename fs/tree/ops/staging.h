@@ -19,6 +19,10 @@
  *        is emptied. So a target never gets a part of its new content.
  *   SD3  The old entries keep their cookies, and the target continues above
  *        them. So the end of a listing tells with which content it began.
+ *   SD4  The directory that REPLACE gets has the quota of the target (quota.h), so
+ *        old and new content count together. The operations that fill it have an
+ *        allowance for the old content. If the target has no quota, the directory
+ *        may instead be the top of one, and FS_RIGHTS hands that over.
  *
  * Functions return 0 or a negative errno (record.h). */
 #ifndef FS_TREE_OPS_STAGING_H
@@ -31,8 +35,8 @@ enum {
 	 * path, but programs can nest directories without end. */
 	STAGING_DEPTH_MAX = LIMIT_PATH_BYTES,
 	/* From FS_LEVEL_CONDITIONS on, a directory that lies so deep in a
-	 * discarded one is moved to its top before it is emptied. Below that
-	 * level, anything deeper than STAGING_DEPTH_MAX stays. */
+	 * discarded one is moved to its top, or to that of its quota, before it is
+	 * emptied. Below that level, anything deeper than STAGING_DEPTH_MAX stays. */
 	STAGING_LIFT_DEPTH = 64,
 };
 

@@ -207,7 +207,8 @@ static int verify(struct change *c, const uint8_t *claim,
 	buffer_deinit(&path);
 	if (rc == 0 &&
 	    (twin != a->ino || a->mode != b->mode || a->uid != b->uid ||
-	     a->gid != b->gid || memcmp(claim, now, sizeof now) != 0)) {
+	     a->gid != b->gid || a->quota != b->quota ||
+	     memcmp(claim, now, sizeof now) != 0)) {
 		return -ESTALE;
 	}
 	return rc;

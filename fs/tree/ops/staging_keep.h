@@ -15,8 +15,8 @@
  * name as the only one.
  *
  *   SK1  A claim holds if the linked file has the same path below the target as
- *        the copy has below the staging directory, both have the same mode and
- *        owner, and the content and extended attributes of the file are those
+ *        the copy has below the staging directory, both have the same mode, owner
+ *        and quota, and the content and extended attributes of the file are those
  *        of the time of the claim.
  *
  * lock.h declares what the proposer needs, and this file what op_replace()

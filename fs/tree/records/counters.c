@@ -3,11 +3,12 @@
  *
  *    0  1  version                       40  8  limit of bytes
  *    1  1  1: it has the fields from 56  48  8  limit of inodes
- *    2  6  zero                          56  8  bytes of orphans
- *    8  8  next number                   64  8  orphans
- *   16  8  bytes used                    72  8  bytes of overhead
- *   24  8  inodes used                   80  8  inodes of overhead
- *   32  8  limit of a file               88  8  counted_below */
+ *    2  1  1: has_quotas                 56  8  bytes of orphans
+ *    3  5  zero                          64  8  orphans
+ *    8  8  next number                   72  8  bytes of overhead
+ *   16  8  bytes used                    80  8  inodes of overhead
+ *   24  8  inodes used                   88  8  counted_below
+ *   32  8  limit of a file */
 #include "fs/tree/records/counters.h"
 
 #include "fs/tree/records/key.h"
@@ -67,6 +68,7 @@ int counters_get(struct kv_reader *r, struct counters *counters)
 		counters->file_bytes_max = get_le64(at + 32);
 		counters->usage.bytes_max = get_le64(at + 40);
 		counters->usage.inodes_max = get_le64(at + 48);
+		counters->has_quotas = at[2] != 0;
 		if (at[1] != 0) {
 			rc = decode_parts(buffer_bytes(&value), counters);
 		}
@@ -79,7 +81,8 @@ void counters_put(struct kv_batch *b, const struct counters *counters)
 {
 	bool has_parts =
 		counters->counted_below != 0 || counters->orphans.inodes != 0;
-	uint8_t value[WITH_PARTS_BYTES] = {RECORD_VERSION, has_parts};
+	uint8_t value[WITH_PARTS_BYTES] = {RECORD_VERSION, has_parts,
+					   counters->has_quotas};
 	struct key key;
 
 	put_le64(value + 8, counters->next);

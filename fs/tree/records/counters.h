@@ -12,11 +12,6 @@
 
 #define COUNTERS_ALL UINT64_MAX
 
-struct usage_part {
-	uint64_t bytes;
-	uint64_t inodes;
-};
-
 struct counters {
 	uint64_t next;		 /* the next inode number or chunk id */
 	uint64_t file_bytes_max; /* at least LIMIT_INLINE_BYTES */
@@ -24,6 +19,7 @@ struct counters {
 	struct usage_part orphans;  /* orphan_count.h */
 	struct usage_part overhead; /* overhead.h */
 	uint64_t counted_below;	    /* an inode number, or COUNTERS_ALL */
+	bool has_quotas;	    /* false: there never was one (quota.h) */
 };
 
 /* Set the values of a new tree: no usage, and the limits of limits.h. */

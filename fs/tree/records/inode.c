@@ -14,7 +14,10 @@
  *
  * A regular file needs neither rdev nor the upper half of its mode. From level 5
  * on, these 48 bits hold by how much change_index exceeds the version of the
- * content: the lower 32 bits at 20, and the upper 16 at 6. */
+ * content: the lower 32 bits at 20, and the upper 16 at 6.
+ *
+ * With the flag IN_QUOTA, the number of the quota precedes the inline content. With
+ * QUOTA_TOP, its limits of bytes and of inodes follow that. Each has 8 bytes. */
 #include "fs/tree/records/inode.h"
 
 #include <string.h>
@@ -23,9 +26,15 @@
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/record.h"
 
-enum { HEAD_BYTES = 96, SECTOR_BYTES = 512 };
+enum { HEAD_BYTES = 96, IN_QUOTA_BYTES = 104, QUOTA_TOP_BYTES = 120 };
+enum { SECTOR_BYTES = 512 };
 
-enum flags { IN_BLOCKS = 1 << 0, REGISTERED = 1 << 1 };
+enum flags {
+	IN_BLOCKS = 1 << 0,
+	REGISTERED = 1 << 1,
+	IN_QUOTA = 1 << 2,
+	QUOTA_TOP = 1 << 3,
+};
 
 /* Appends can take a file a little beyond INT64_MAX. Below this bound, no end of
  * a write overflows. */
@@ -42,6 +51,56 @@ void inode_deinit(struct inode *inode)
 {
 	buffer_deinit(&inode->record);
 	buffer_deinit(&inode->xattrs);
+}
+
+static size_t head_size(const struct inode *inode)
+{
+	if (inode->attr.quota == 0) {
+		return HEAD_BYTES;
+	}
+	return inode->attr.is_quota_top ? QUOTA_TOP_BYTES : IN_QUOTA_BYTES;
+}
+
+static int read_quota(struct inode *inode, struct bytes record)
+{
+	const uint8_t *head = record.data;
+	bool is_top = (head[1] & QUOTA_TOP) != 0;
+
+	inode->attr.quota = 0;
+	inode->attr.is_quota_top = is_top;
+	inode->quota_max = (struct usage_part){0};
+	if ((head[1] & (IN_QUOTA | QUOTA_TOP)) == 0) {
+		return 0;
+	}
+	if (record.size < (is_top ? QUOTA_TOP_BYTES : IN_QUOTA_BYTES)) {
+		return -EUCLEAN;
+	}
+	inode->attr.quota = get_le64(head + 96);
+	if (is_top) {
+		inode->quota_max.bytes = get_le64(head + 104);
+		inode->quota_max.inodes = get_le64(head + 112);
+	}
+	return inode->attr.quota != 0 ? 0 : -EUCLEAN;
+}
+
+static void write_quota(const struct inode *inode, uint8_t *head)
+{
+	head[1] |= IN_QUOTA;
+	put_le64(head + 96, inode->attr.quota);
+	if (inode->attr.is_quota_top) {
+		head[1] |= QUOTA_TOP;
+		put_le64(head + 104, inode->quota_max.bytes);
+		put_le64(head + 112, inode->quota_max.inodes);
+	}
+}
+
+void inode_set_quota(struct inode *inode, uint64_t number, bool is_top)
+{
+	inode->attr.quota = number;
+	inode->attr.is_quota_top = is_top;
+	buffer_reset(&inode->record);
+	(void)buffer_reserve(&inode->record, head_size(inode));
+	buffer_grow(&inode->record, head_size(inode));
 }
 
 static void read_change_index(struct inode *file, const uint8_t *head)
@@ -103,6 +162,7 @@ int inode_of_head(struct bytes record, struct inode *inode)
 
 	if (rc == 0) {
 		head_read(inode, record.data);
+		rc = read_quota(inode, record);
 	}
 	return rc;
 }
@@ -119,7 +179,9 @@ int inode_get(struct kv_reader *r, uint64_t ino, struct inode *inode)
 	inode->attr = (struct fs_attr){.ino = ino};
 	head_read(inode, inode->record.data);
 	inode->attr.blocks = (inode->stored + SECTOR_BYTES - 1) / SECTOR_BYTES;
-	return inode->attr.size <= size_max ? 0 : -EUCLEAN;
+	return inode->attr.size <= size_max
+		       ? read_quota(inode, buffer_bytes(&inode->record))
+		       : -EUCLEAN;
 }
 
 int inode_get_file(struct kv_reader *r, uint64_t ino, struct inode *inode)
@@ -174,6 +236,9 @@ void inode_put(struct kv_batch *b, struct inode *inode)
 	if (inode_is_file(inode)) {
 		write_change_index(inode, head);
 	}
+	if (attr->quota != 0) {
+		write_quota(inode, head);
+	}
 	kv_put(b, key_number(&key, KEY_INODE, attr->ino),
 	       buffer_bytes(&inode->record));
 	if (inode->xattrs_changed) {
@@ -183,23 +248,23 @@ void inode_put(struct kv_batch *b, struct inode *inode)
 
 struct bytes inode_content(const struct inode *inode)
 {
-	return bytes_of(inode->record.data + HEAD_BYTES,
-			inode->record.size - HEAD_BYTES);
+	return bytes_of(inode->record.data + head_size(inode),
+			inode->record.size - head_size(inode));
 }
 
 uint8_t *inode_content_resize(struct inode *inode, size_t size)
 {
 	struct buffer *record = &inode->record;
-	size_t had = record->size - HEAD_BYTES;
+	size_t had = record->size - head_size(inode);
 
 	if (size > had) {
 		memset(buffer_reserve(record, size - had), 0, size - had);
 		buffer_grow(record, size - had);
 	} else {
 		buffer_reset(record);
-		buffer_grow(record, HEAD_BYTES + size);
+		buffer_grow(record, head_size(inode) + size);
 	}
-	return record->data + HEAD_BYTES;
+	return record->data + head_size(inode);
 }
 
 bool inode_is_dir(const struct inode *inode)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* inode.h - an inode in memory and its record.
  *
- * The record is a header of fixed size, little-endian, followed by the inline
+ * The record is a header, little-endian, followed by the inline
  * content: the target of a symbolic link or the bytes of a small file. Both
  * stay in one buffer in memory, so a small file is changed in place and put
  * back without a copy.
@@ -35,7 +35,8 @@ struct inode {
 	uint64_t chunk;	       /* files: id of chunk 0, or 0 if there is none */
 	uint64_t chunk_stored; /* files: bytes in chunk 0 */
 	bool in_blocks;	       /* files: nothing is inline */
-	struct buffer record;  /* header and inline content */
+	struct usage_part quota_max; /* the top of a quota: its limits */
+	struct buffer record;	     /* header and inline content */
 	/* Extended attributes (xattr.h). */
 	uint16_t xattr_bytes;
 	struct buffer xattrs; /* their record, once it is loaded */
@@ -52,6 +53,8 @@ MUST_USE int inode_get_file(struct kv_reader *r, uint64_t ino,
 /* Decode only the header of a record. Nothing needs to be freed. -EUCLEAN. */
 MUST_USE int inode_of_head(struct bytes record, struct inode *inode);
 void inode_put(struct kv_batch *b, struct inode *inode);
+/* Set attr.quota and attr.is_quota_top of an inode that has no inline content. */
+void inode_set_quota(struct inode *inode, uint64_t number, bool is_top);
 
 /* Return the inline content, lent until its next change. */
 struct bytes inode_content(const struct inode *inode);

@@ -11,6 +11,7 @@
  *   g id            a detached chunk
  *   o ino           orphan: when its last name was removed
  *   y ino           an orphan that is in use and counts (orphan_count.h)
+ *   Q number        the limits of a directory and their use (quota.h)
  *   p kind          how much each user has of a resource (ledger.h)
  *   f               counters and limits
  *   l ino           the locks of a file, held and waiting
@@ -60,6 +61,7 @@ enum key_prefix {
 	KEY_DETACHED = 'g',
 	KEY_ORPHAN = 'o',
 	KEY_COUNTED = 'y',
+	KEY_QUOTA = 'Q',
 	KEY_LEDGER = 'p',
 	KEY_COUNTERS = 'f',
 	KEY_STAGING = 't',

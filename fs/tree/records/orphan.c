@@ -58,6 +58,7 @@ static int purge_inode(struct change *c, uint64_t ino, uint64_t *keys)
 		kv_remove(c->b, key_number(&key, KEY_INODE, ino));
 		kv_remove(c->b, key_number(&key, KEY_ORPHAN, ino));
 		*keys += 2;
+		quota_count_member(c, &inode, -1);
 	}
 	if (rc == 0 && inode_is_dir(&inode) &&
 	    c->at->level >= FS_LEVEL_HISTORY) {

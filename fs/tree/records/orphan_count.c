@@ -3,14 +3,15 @@
  *
  *    0  1  version          8  8  log index
  *    1  3  zero            16  8  bytes
- *    4  4  account         24  8  uncharged bytes */
+ *    4  4  account         24  8  uncharged bytes
+ *                          32  8  quota, unless that is 0 */
 #include "fs/tree/records/orphan_count.h"
 
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/ledger.h"
 #include "fs/tree/records/orphan.h"
 
-enum { COUNT_BYTES = 32, NUMBER_KEY_BYTES = 9 };
+enum { COUNT_BYTES = 32, WITH_QUOTA_BYTES = 40, NUMBER_KEY_BYTES = 9 };
 
 int orphan_count_decode(struct bytes key, struct bytes value,
 			struct orphan_count *count)
@@ -24,6 +25,9 @@ int orphan_count_decode(struct bytes key, struct bytes value,
 		.index = get_le64(value.data + 8),
 		.bytes = get_le64(value.data + 16),
 		.uncharged_bytes = get_le64(value.data + 24),
+		.quota = value.size >= WITH_QUOTA_BYTES
+				 ? get_le64(value.data + 32)
+				 : 0,
 	};
 	return 0;
 }
@@ -56,23 +60,28 @@ static void add(struct change *c, struct ledger *l,
 	c->counters.orphans.bytes += (uint64_t)sign * count->uncharged_bytes;
 	c->counters.orphans.inodes += (uint64_t)sign;
 	c->counters_changed = true;
+	quota_add_to(c, count->quota, sign * (int64_t)count->uncharged_bytes,
+		     sign);
 }
 
 static void put(struct change *c, struct ledger *l, const struct inode *inode,
 		struct orphan_count count)
 {
-	uint8_t value[COUNT_BYTES] = {RECORD_VERSION};
+	uint8_t value[WITH_QUOTA_BYTES] = {RECORD_VERSION};
 	struct key key;
 
 	count.bytes = inode->stored + inode->xattr_bytes;
 	count.uncharged_bytes = count.bytes - inode->charged;
+	count.quota = fs_quota_charged(&inode->attr);
 	add(c, l, &count, 1);
 	put_le32(value + 4, count.account);
 	put_le64(value + 8, count.index);
 	put_le64(value + 16, count.bytes);
 	put_le64(value + 24, count.uncharged_bytes);
+	put_le64(value + 32, count.quota);
 	kv_put(c->b, key_number(&key, KEY_COUNTED, inode->attr.ino),
-	       bytes_of(value, sizeof value));
+	       bytes_of(value,
+			count.quota != 0 ? WITH_QUOTA_BYTES : COUNT_BYTES));
 }
 
 /* Replace the count `old` by that of inode. One of the two may be NULL. */

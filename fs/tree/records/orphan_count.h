@@ -25,6 +25,7 @@ struct orphan_count {
 	uint64_t index; /* of the entry since which it is counted */
 	uint64_t bytes;
 	uint64_t uncharged_bytes;
+	uint64_t quota; /* that it is charged to (quota.h), or 0 */
 };
 
 /* Decode a record that a scan of KEY_COUNTED found. -EUCLEAN: damaged. */

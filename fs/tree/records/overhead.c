@@ -12,7 +12,7 @@ enum {
 	FULL_PERCENT = 90, /* from there on, `health` warns */
 };
 
-void overhead_add(struct change *c, uint64_t ino, int64_t links,
+void overhead_add(struct change *c, const struct inode *inode, int64_t links,
 		  int64_t padding_bytes)
 {
 	int rc;
@@ -23,7 +23,8 @@ void overhead_add(struct change *c, uint64_t ino, int64_t links,
 	}
 	rc = change_counters(c);
 	change_keep_failure(c, rc);
-	if (rc == 0 && ino < c->counters.counted_below) {
+	quota_add(c, inode, padding_bytes, links);
+	if (rc == 0 && inode->attr.ino < c->counters.counted_below) {
 		c->counters.overhead.inodes += (uint64_t)links;
 		c->counters.overhead.bytes += (uint64_t)padding_bytes;
 		c->counters_changed = true;

@@ -19,9 +19,9 @@
 
 #include "fs/tree/change.h"
 
-/* The overhead of ino changes by these numbers. This is never refused; a failure
+/* The overhead of inode changes by these numbers. This is never refused; a failure
  * of the store is left in c->failure. */
-void overhead_add(struct change *c, uint64_t ino, int64_t links,
+void overhead_add(struct change *c, const struct inode *inode, int64_t links,
 		  int64_t padding_bytes);
 /* Add the overhead of the inode with this key and record to *sum. *keys grows by
  * the number of further keys read. 0, or a negative errno (record.h). */

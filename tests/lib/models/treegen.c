@@ -48,6 +48,7 @@ void treegen_learn(struct treegen *g, const struct fs_op *op,
 {
 	uint64_t ino = result->attr.ino;
 
+	g->new_dir = result->created && S_ISDIR(result->attr.mode) ? ino : 0;
 	if (result->error == 0 && ino != 0) {
 		bool is_dir = S_ISDIR(result->attr.mode);
 
@@ -204,10 +205,25 @@ static void fill_by_kind(struct treegen *g, struct fs_op *op)
 	}
 }
 
+static struct fs_op any_quota(struct treegen *g)
+{
+	struct fs_op op = {.kind = FS_OP_QUOTA};
+
+	op.ino = g->new_dir != 0 ? g->new_dir : any_dir(g);
+	op.limits.inodes = treegen_random(g, 8);
+	if (g->quota_bytes_max > 0) {
+		op.limits.bytes = treegen_random(g, g->quota_bytes_max);
+	}
+	return op;
+}
+
 struct fs_op treegen_next(struct treegen *g)
 {
 	struct fs_op op = {.kind = any_kind(g)};
 
+	if (g->has_quotas && treegen_random(g, g->new_dir != 0 ? 2 : 50) == 0) {
+		return any_quota(g);
+	}
 	op.dir = any_dir(g);
 	op.ino = any_ino(g);
 	op.mode = any_mode(g);

@@ -16,6 +16,10 @@ struct treegen {
 	uint64_t inos[TREEGEN_INOS]; /* 0: none */
 	uint64_t dirs[TREEGEN_INOS];
 	uint64_t size_max; /* offsets and sizes are below this */
+	/* The caller may set these two from FS_LEVEL_QUOTAS on. */
+	bool has_quotas;
+	uint64_t quota_bytes_max; /* 0: only inodes are limited */
+	uint64_t new_dir;	  /* that the last operation has made, or 0 */
 	char name[2][8];
 	struct buffer data;
 };

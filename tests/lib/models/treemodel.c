@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "base/mem.h"
+#include "fs/tree/records/quota.h"
 
 enum { NODES_MAX = 65536, NAMES_MAX = 4096 };
 
@@ -18,6 +19,8 @@ struct node {
 	uint8_t *data; /* file: attr.size bytes; link: its target */
 	struct node *parent;
 	bool purged;
+	bool is_limited;
+	uint64_t inodes_max; /* if it is; 0: none */
 };
 
 struct name {
@@ -107,6 +110,46 @@ static uint64_t living(struct model *m)
 		count += m->nodes[i]->attr.nlink > 0 ? 1 : 0;
 	}
 	return count;
+}
+
+/* Return the limited directory that dir is, or is below; or NULL. */
+static struct node *limit_above(struct node *dir)
+{
+	while (!dir->is_limited && dir->attr.ino != FS_ROOT) {
+		dir = dir->parent;
+	}
+	return dir->is_limited ? dir : NULL;
+}
+
+static uint64_t names_below(struct model *m, struct node *limited)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < m->name_count; i++) {
+		count += limit_above(m->names[i].dir) == limited ? 1 : 0;
+	}
+	return count;
+}
+
+static bool is_full(struct model *m, struct node *dir)
+{
+	struct node *limited = limit_above(dir);
+
+	return living(m) >= m->inodes ||
+	       (limited != NULL && limited->inodes_max != 0 &&
+		names_below(m, limited) >= limited->inodes_max);
+}
+
+static bool has_name_across(struct model *m, struct node *node,
+			    struct node *dir)
+{
+	for (size_t i = 0; i < m->name_count; i++) {
+		if (m->names[i].node == node &&
+		    limit_above(m->names[i].dir) != limit_above(dir)) {
+			return true;
+		}
+	}
+	return false;
 }
 
 /* Do the checks with which every use of a name in a directory begins. */
@@ -222,7 +265,7 @@ static int make_checked(struct model *m, uint32_t type, struct node **made)
 	if (dots(m->op->name) || look(m, dir, m->op->name) != NULL) {
 		return EEXIST;
 	}
-	if (living(m) >= m->inodes) {
+	if (is_full(m, dir)) {
 		return ENOSPC;
 	}
 	*made = make(m, dir, type);
@@ -323,7 +366,10 @@ static int do_link(struct model *m)
 	if (node->attr.nlink == 0) {
 		return ENOENT;
 	}
-	if (counts_links(m) && living(m) >= m->inodes) {
+	if (has_name_across(m, node, dir)) {
+		return EXDEV;
+	}
+	if (counts_links(m) && is_full(m, dir)) {
 		return ENOSPC;
 	}
 	node->attr.nlink++;
@@ -462,6 +508,9 @@ static int do_rename(struct model *m)
 	if (new != NULL &&new->node == moved) {
 		return 0;
 	}
+	if (limit_above(dir) != limit_above(to)) {
+		return EXDEV;
+	}
 	if (op->flags & FS_EXCHANGE) {
 		swap(m, old, new);
 		return 0;
@@ -594,6 +643,29 @@ static int do_purge(struct model *m)
 	return 0;
 }
 
+static int do_quota(struct model *m)
+{
+	struct node *dir;
+	int error = dir_of(m, m->op->ino, bytes_of("", 0), &dir);
+
+	if (error != 0 || dir->attr.ino == FS_ROOT) {
+		return error != 0 ? error : EINVAL;
+	}
+	if (!dir->is_limited && limit_above(dir) != NULL) {
+		return EXDEV;
+	}
+	if (!dir->is_limited && entries(m, dir) > 0) {
+		return ENOTEMPTY;
+	}
+	if (!dir->is_limited || dir->inodes_max != m->op->limits.inodes) {
+		dir->attr.ctime_ns = m->now;
+	}
+	dir->is_limited = true;
+	dir->inodes_max = m->op->limits.inodes;
+	m->about = dir;
+	return 0;
+}
+
 /* Apply m->op to the model. Return the errno that the tree must return. */
 static int model_expect(struct model *m)
 {
@@ -626,7 +698,9 @@ static int model_expect(struct model *m)
 		return do_setattr(m);
 	case FS_OP_PURGE:
 		return do_purge(m);
-	default: /* the model has only the operations of level 1 */
+	case FS_OP_QUOTA: /* without a limit of bytes */
+		return do_quota(m);
+	default: /* the model lacks the other operations after level 1 */
 		return EINVAL;
 	}
 }
@@ -638,8 +712,10 @@ static void compare_attr(const struct fs_attr *is_now,
 {
 	struct fs_attr attr = *wanted;
 
-	/* The blocks are not modeled; fs_check() verifies them. */
+	/* These are not modeled; fs_check() verifies them. */
 	attr.blocks = is_now->blocks;
+	attr.quota = is_now->quota;
+	attr.is_quota_top = is_now->is_quota_top;
 	assert_memory_equal(is_now, &attr, sizeof(attr));
 }
 
@@ -702,6 +778,7 @@ static void compare_node(struct model *m, struct node *node)
 	struct kv_reader *r = fixture_reader(m->k);
 	struct buffer out = {0};
 	struct fs_attr attr = {0};
+	struct fs_quota quota = {0};
 	uint64_t count = 0;
 
 	if (node->purged) {
@@ -710,6 +787,11 @@ static void compare_node(struct model *m, struct node *node)
 	}
 	assert_int_equal(fs_getattr(r, node->attr.ino, &attr), 0);
 	compare_attr(&attr, &node->attr);
+	assert_int_equal(attr.is_quota_top, node->is_limited);
+	if (node->is_limited) {
+		assert_int_equal(fs_quota_of(r, attr.ino, &quota), 0);
+		assert_int_equal(quota.used.inodes, names_below(m, node));
+	}
 	if (S_ISREG(attr.mode)) {
 		assert_int_equal(fs_read(r, node->attr.ino, 0, attr.size, &out,
 					 NULL),

@@ -28,6 +28,7 @@ static void run(uint32_t level, uint64_t seed, uint64_t size_max,
 	k.batch_size = 100;
 	k.level = level;
 	treegen_init(&g, seed, size_max);
+	g.has_quotas = level >= FS_LEVEL_QUOTAS;
 	m = model_new(&k, FILE_BYTES, 70);
 	for (unsigned i = 1; i <= count; i++) {
 		struct fs_op op = treegen_next(&g);
@@ -54,6 +55,7 @@ static void small_files_and_many_names_agree_with_the_model(void **state)
 
 	run(1, 1, 6000, 12000);
 	run(FS_LEVEL_CONDITIONS, 2, 6000, 12000);
+	run(FS_LEVEL_QUOTAS, 4, 6000, 12000);
 }
 
 static void large_files_agree_with_the_model(void **state)
@@ -66,9 +68,9 @@ static void large_files_agree_with_the_model(void **state)
 /* This shows that the random histories were varied enough. */
 static void every_outcome_has_come_up(void **state)
 {
-	static const int errors[] = {EPERM,  ENOENT, EEXIST,	ENOTDIR,
-				     EISDIR, EINVAL, EFBIG,	ENOSPC,
-				     EBUSY,  ESTALE, ENOTEMPTY, ELOOP};
+	static const int errors[] = {EPERM,	ENOENT, EEXIST, ENOTDIR, EISDIR,
+				     EINVAL,	EFBIG,	ENOSPC, EBUSY,	 ESTALE,
+				     ENOTEMPTY, ELOOP,	EXDEV};
 	(void)state;
 
 	assert_true(seen[0] > 8000);

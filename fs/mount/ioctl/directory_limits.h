@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* directory_limits.h - the ioctls for the limits of a directory
+ * (fs/tree/records/quota.h). They are handlers for dispatch.h.
+ *
+ * The volume plugin and root in a container have the same uid, and neither has
+ * CAP_SYS_ADMIN. The plugin needs only to give a new directory its first limits. So
+ * any later change needs that capability, and a container cannot lift the limits of
+ * its volume. */
+#ifndef FS_MOUNT_IOCTL_DIRECTORY_LIMITS_H
+#define FS_MOUNT_IOCTL_DIRECTORY_LIMITS_H
+
+#include "fs/mount/ioctl/dispatch.h"
+
+void directory_limits_get(struct request *r, const void *argument);
+void directory_limits_set(struct request *r, const void *argument);
+
+#endif
