@@ -15,6 +15,7 @@
 #define FS_CONTROL_COPY_STEP_H
 
 #include "fs/control/message.h"
+#include "fs/tree/tree.h"
 
 enum copy_kind {
 	COPY_BEGIN = 1, /* name: the path; mode, uid, gid: if it is missing */
@@ -24,6 +25,7 @@ enum copy_kind {
 	COPY_XATTR,  /* the attribute `name` is data */
 	COPY_COMMIT,
 	COPY_RIGHTS, /* a directory gets mode, uid and gid; this is not sent */
+	COPY_LIMITS, /* a new directory gets `limits`; this is not sent */
 };
 
 struct copy_step {
@@ -37,6 +39,7 @@ struct copy_step {
 	struct bytes data;
 	/* These are not sent. */
 	uint32_t rdev;
+	struct usage_part limits;
 	uint64_t linked; /* the name is for this inode; 0: for a new one */
 };
 

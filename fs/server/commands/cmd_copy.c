@@ -19,10 +19,13 @@
 #include "fs/server/commands/table.h"
 #include "fs/server/copy/copy.h"
 #include "fs/server/copy/copy_keep.h"
+#include "fs/server/copy/copy_quota.h"
 #include "fs/server/copy/lost_locks.h"
 #include "fs/server/copy/path_list.h"
 #include "fs/server/copy/revision_walk.h"
 #include "fs/server/proposal_set.h"
+#include "fs/tree/records/backlink.h"
+#include "fs/tree/records/quota.h"
 
 /* Files may be locked while a search for locked files waits, so it is repeated. */
 enum { SEARCHES_MAX = 3 };
@@ -53,8 +56,10 @@ static enum call_progress take_from_history(struct command_call *call);
 static enum call_progress begin_search(struct command_call *call);
 static enum call_progress search(struct command_call *call);
 
-static const char *reason_of(int error)
+static const char *reason_of(const struct command_call *call, int error)
 {
+	const struct copy_state *s = call->state;
+
 	switch (error) {
 	case ECANCELED:
 		return "this node was cut off for too long";
@@ -66,8 +71,16 @@ static const char *reason_of(int error)
 		return "a file that is kept, or the rights above it, changed "
 		       "meanwhile; run the command again";
 	case ENOSPC:
-		return "the old and the new content must both fit; see "
-		       "raftfsctl limits";
+		return s->copy.quota != 0 ? "the new content must fit in the "
+					    "limited directory, and "
+					    "both old and new in the tree; see "
+					    "raftfsctl limits PATH"
+					  : "the old and the new content must "
+					    "both fit; see "
+					    "raftfsctl limits";
+	case EXDEV:
+		return "limits do not nest, and a directory must not get its "
+		       "first ones meanwhile; see raftfsctl limits PATH";
 	case EFBIG:
 		return "see raftfsctl limits";
 	case ENODATA:
@@ -96,14 +109,14 @@ static enum call_progress fail(struct command_call *call, int error)
 				     "its directory changed while it was read");
 	}
 	return answer_refuse(call, error == ESTALE ? ENOENT : error, "%s",
-			     reason_of(error));
+			     reason_of(call, error));
 }
 
 /* Fail a restore because of the file whose path is in call->out, if there is one. */
 static enum call_progress fail_at(struct command_call *call, int error)
 {
 	const char *path = buffer_text(&call->out);
-	const char *reason = reason_of(error);
+	const char *reason = reason_of(call, error);
 	struct path_list blamed = {0};
 
 	path += path[0] == '/';
@@ -170,16 +183,59 @@ static bool accept_step(struct command_call *call, const struct copy_step *step)
 	return rc == 0;
 }
 
+static void refuse_limited(struct command_call *call, struct kv_reader *r,
+			   uint64_t top)
+{
+	struct path_list blamed = {0};
+
+	if (fs_display_path(r, top, &call->out) == 0) {
+		path_list_add(&blamed, buffer_text(&call->out), BLAMED_BYTES);
+	}
+	answer_refuse(
+		call, EXDEV,
+		"it contains the limited directory %s, which would lose its "
+		"limits; apply to that directory itself, or remove it first",
+		buffer_text(&blamed.text));
+	buffer_deinit(&blamed.text);
+}
+
+/* Call this after BEGIN, and before the commit. False: the refusal is filled in. */
+static bool respects_quotas(struct command_call *call)
+{
+	struct copy_state *s = call->state;
+	struct copy *c = &s->copy;
+	uint64_t top = 0;
+	int rc = 0;
+
+	if (c->quota != 0) {
+		s->keep.limited_target = c->target;
+		rc = c->staging == 0 ? copy_quota_begin(c, open_view(call))
+				     : copy_quota_check(c, open_view(call),
+							s->keep.links_dir);
+	} else if (s->walk == NULL && c->name[0] == '\0') {
+		rc = fs_quota_find_below(open_view(call), c->target, &top);
+	}
+	if (rc != 0) {
+		fail(call, -rc);
+	} else if (top != 0) {
+		refuse_limited(call, &s->view->reader, top);
+	}
+	close_view(call);
+	return rc == 0 && top == 0;
+}
+
 /* The step is taken again, because the directory may have moved meanwhile. */
 static enum call_progress commit(struct command_call *call)
 {
 	struct copy_state *s = call->state;
-	int rc = s->walk != NULL
-			 ? revision_walk_check(s->walk, kv_newest(call->kv))
-			 : 0;
 	struct fs_op op;
+	int rc;
 
-	close_view(call);
+	if (!respects_quotas(call)) {
+		return CALL_ANSWERS;
+	}
+	rc = s->walk != NULL ? revision_walk_check(s->walk, kv_newest(call->kv))
+			     : 0;
 	if (rc != 0) {
 		return fail(call, -rc);
 	}
@@ -550,7 +606,8 @@ static enum call_progress take(struct command_call *call,
 	struct copy_state *s = call->state;
 	struct fs_op op;
 
-	if (!collect_steps(call) || !accept_step(call, step)) {
+	if (!collect_steps(call) || !accept_step(call, step) ||
+	    (step->kind == COPY_BEGIN && !respects_quotas(call))) {
 		return CALL_ANSWERS;
 	}
 	if (step->kind == COPY_BEGIN) {

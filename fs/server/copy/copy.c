@@ -11,6 +11,13 @@ static bool merges(const struct copy *c)
 	return c->name[0] != '\0';
 }
 
+static void set_target(struct copy *c, const struct fs_attr *dir)
+{
+	c->target = dir->ino;
+	c->quota = dir->quota;
+	c->is_quota_top = dir->is_quota_top;
+}
+
 /* c->path is absolute and not the root. Its last name is cut off. */
 static int target_parent(struct copy *c, struct kv_reader *r)
 {
@@ -24,7 +31,7 @@ static int target_parent(struct copy *c, struct kv_reader *r)
 	strcpy(c->name, name);
 	name[0] = '\0';
 	rc = fs_resolve(r, c->path, &parent);
-	c->target = parent.ino;
+	set_target(c, &parent);
 	return rc;
 }
 
@@ -47,7 +54,7 @@ static int find_target(struct copy *c, struct kv_reader *r)
 		return is_dir ? -ENOTDIR : -EISDIR;
 	}
 	if (rc == 0 && is_dir) {
-		c->target = attr.ino;
+		set_target(c, &attr);
 		return attr.size > LIMIT_REPLACE_NAMES ? -E2BIG : 0;
 	}
 	return rc == 0 || rc == -ENOENT ? target_parent(c, r) : rc;
@@ -86,6 +93,19 @@ static int check_step(struct copy *c, const struct copy_step *step)
 	return step->depth > 0 && step->depth <= c->made_count ? 0 : -EINVAL;
 }
 
+/* Old content comes back even if it was above its limits. Return whether the step is
+ * left to the commit, so that a copy that fails changes no limit. */
+static bool take_limits(struct copy *c, const struct copy_step *step)
+{
+	c->queue.allowance = FS_ALLOWANCE_ANY;
+	if (step->depth > 0 || merges(c) || !c->is_quota_top) {
+		return false;
+	}
+	c->sets_limits = true;
+	c->limits = step->limits;
+	return true;
+}
+
 void copy_deinit(struct copy *c)
 {
 	step_queue_deinit(&c->queue);
@@ -106,13 +126,18 @@ int copy_take(struct copy *c, struct kv_reader *r, const struct copy_step *step)
 	if (step->kind == COPY_MAKE) {
 		c->made_count = step->depth + 1;
 	}
-	step_queue_add(&c->queue, step);
+	if (step->kind != COPY_LIMITS || !take_limits(c, step)) {
+		step_queue_add(&c->queue, step);
+	}
 	return 0;
 }
 
 struct fs_op copy_stage_op(const struct copy *c)
 {
 	return (struct fs_op){.kind = FS_OP_STAGE,
+			      .flags = c->quota != 0 ? FS_QUOTA : 0,
+			      .dir = c->quota != 0 ? c->target : 0,
+			      .allowance = c->queue.allowance,
 			      .mode = c->begin.mode,
 			      .uid = c->begin.uid,
 			      .gid = c->begin.gid};
@@ -134,11 +159,12 @@ void copy_staged(struct copy *c, uint64_t staging)
 
 struct fs_op copy_commit_op(const struct copy *c)
 {
+	uint32_t flags = merges(c) ? FS_MERGE : c->sets_rights ? FS_RIGHTS : 0;
+
 	CHECK(step_queue_count(&c->queue) == 0);
 	return (struct fs_op){.kind = FS_OP_REPLACE,
 			      .dir = c->target,
 			      .staging_dir = c->staging,
-			      .flags = merges(c)	? FS_MERGE
-				       : c->sets_rights ? FS_RIGHTS
-							: 0};
+			      .flags = flags | (c->sets_limits ? FS_QUOTA : 0),
+			      .limits = c->limits};
 }

@@ -20,6 +20,10 @@ struct copy {
 	struct step_queue queue;
 
 	uint64_t target;
+	uint64_t quota; /* of target; 0: none */
+	bool is_quota_top;
+	bool sets_limits; /* the commit gives these to target */
+	struct usage_part limits;
 	char path[LIMIT_PATH_BYTES];	 /* of target */
 	char name[LIMIT_NAME_BYTES + 1]; /* to merge into target; or "" */
 	uint64_t old_count;		 /* names in target at the COMMIT */
@@ -35,6 +39,7 @@ void copy_deinit(struct copy *c);
  * COMMIT, the directory no longer has its path. */
 MUST_USE int copy_take(struct copy *c, struct kv_reader *r,
 		       const struct copy_step *step);
+/* The staging directory joins the quota of the target. */
 struct fs_op copy_stage_op(const struct copy *c);
 /* That operation has made this directory. */
 void copy_staged(struct copy *c, uint64_t staging);

@@ -81,15 +81,23 @@ static enum copy_keep_progress describe_link(struct copy_keep *k,
 					     struct fs_op *op, uint64_t *number)
 {
 	struct link link = {k->walk.file, k->walk.twin};
+	bool has_quota = k->limited_target != 0;
+	struct usage_part allowance =
+		has_quota ? FS_ALLOWANCE_ANY : (struct usage_part){0};
 
 	if (k->links_dir == 0) {
-		*op = (struct fs_op){.kind = FS_OP_STAGE, .mode = S_IRWXU};
+		*op = (struct fs_op){.kind = FS_OP_STAGE,
+				     .flags = has_quota ? FS_QUOTA : 0,
+				     .dir = k->limited_target,
+				     .mode = S_IRWXU,
+				     .allowance = allowance};
 		return COPY_KEEP_STAGES;
 	}
 	*op = (struct fs_op){.kind = FS_OP_LINK,
 			     .ino = link.file,
 			     .dir = k->links_dir,
-			     .name = fs_keep_name(k->link_name, link.twin)};
+			     .name = fs_keep_name(k->link_name, link.twin),
+			     .allowance = allowance};
 	*number = k->links.size / sizeof link;
 	buffer_append(&k->links, &link, sizeof link);
 	k->unanswered_count++;

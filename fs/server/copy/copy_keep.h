@@ -12,6 +12,8 @@
 /* It begins as all zeros. */
 struct copy_keep {
 	uint64_t links_dir; /* has the extra links; 0: not made yet */
+	uint64_t
+		limited_target; /* set by the caller if the target has a quota */
 	struct buffer claims;
 	struct buffer links; /* those proposed in this search, by number */
 	size_t unanswered_count;

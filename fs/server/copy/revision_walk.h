@@ -5,7 +5,10 @@
  * If the history has lost a file (fs/tree/history/revision_reader.h) and its path names a file now,
  * that one is linked into the copy. So a restore does not delete what it cannot
  * bring back. A large file that has not changed is linked, too. The directories
- * above a lost file may keep their present rights (kept_rights.h). */
+ * above a lost file may keep their present rights (kept_rights.h).
+ *
+ * A limited directory below the path comes back with a new quota. No link can cross
+ * its boundary, so such files are copied there. */
 #ifndef FS_SERVER_COPY_REVISION_WALK_H
 #define FS_SERVER_COPY_REVISION_WALK_H
 
@@ -28,7 +31,8 @@ MUST_USE int revision_walk_next(struct revision_walk *w,
 void revision_walk_blame(const struct revision_walk *w,
 			 const struct copy_step *step, struct buffer *out);
 /* Call this just before the commit. -EAGAIN: a linked file or a directory above it
- * has changed in such a way that the commit would let more users read the file. */
+ * has changed in such a way that the commit would let more users read the file,
+ * or a lost file has changed since it was copied. */
 MUST_USE int revision_walk_check(const struct revision_walk *w,
 				 struct kv_reader *newest);
 /* The commit has moved the old content into `retired`, and r has the state after

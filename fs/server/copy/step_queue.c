@@ -94,7 +94,8 @@ static void describe(const struct step_queue *q,
 			     .ino = q->inodes[s->depth].ino,
 			     .mode = s->mode,
 			     .uid = s->uid,
-			     .gid = s->gid};
+			     .gid = s->gid,
+			     .allowance = q->allowance};
 	if (queued->ino != 0) {
 		op->ino = queued->ino;
 		op->valid = FS_SET_MODE | FS_SET_GID;
@@ -109,6 +110,10 @@ static void describe(const struct step_queue *q,
 		op->size = s->offset;
 	} else if (s->kind == COPY_RIGHTS) {
 		op->valid = FS_SET_MODE | FS_SET_UID | FS_SET_GID;
+	} else if (s->kind == COPY_LIMITS) {
+		*op = (struct fs_op){.kind = FS_OP_QUOTA,
+				     .ino = op->ino,
+				     .limits = s->limits};
 	} else {
 		CHECK(s->kind == COPY_XATTR);
 		op->kind = FS_OP_SETXATTR;

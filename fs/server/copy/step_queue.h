@@ -35,6 +35,7 @@ struct step_queue {
 	size_t data_bytes;
 
 	uint64_t staging;
+	struct usage_part allowance; /* of each operation (copy_quota.h) */
 	/* By depth: the last inode that a step before `first` has made, and where
 	 * its path ends in `path`. */
 	struct made_inode {
