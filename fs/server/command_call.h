@@ -20,7 +20,7 @@
 #include "fs/control/message.h"
 #include "fs/server/control.h"
 #include "fs/server/watch_set.h"
-#include "fs/tree/tree.h"
+#include "fs/tree/census.h"
 #include "kv/kv.h"
 
 struct command_call;
@@ -54,7 +54,7 @@ enum call_lane {
 	CALL_COMMAND,
 	CALL_WATCH,
 	/* On the thread of the socket, without a place. The cost of the command
-	 * must not depend on the tree. */
+	 * must be bounded, whatever the tree holds. */
 	CALL_AT_ONCE,
 };
 
@@ -76,6 +76,7 @@ struct call_env {
 	struct control_config config;
 	/* The function behind call_wake(). */
 	void (*wake)(struct command_call *call);
+	struct fs_census *census; /* only for the lane CALL_AT_ONCE */
 };
 
 struct command_call {

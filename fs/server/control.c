@@ -105,6 +105,7 @@ STAILQ_HEAD(notices, notice);
 
 struct control {
 	struct call_env env;
+	struct fs_census census;
 	char *socket;
 	int directory; /* the open directory of the socket */
 	uv_loop_t loop;
@@ -747,6 +748,7 @@ static void control_free(struct control *control)
 	watch_set_deinit(&control->watches);
 	CHECK(uv_loop_close(&control->loop) == 0);
 	pthread_mutex_destroy(&control->lock);
+	fs_census_reset(&control->census);
 	mem_free(control->socket);
 	mem_free(control);
 }
@@ -755,7 +757,9 @@ static struct control *control_new(const struct control_config *config)
 {
 	struct control *control = mem_zalloc(sizeof *control);
 
-	control->env = (struct call_env){.config = *config, .wake = wake_call};
+	control->env = (struct call_env){.config = *config,
+					 .wake = wake_call,
+					 .census = &control->census};
 	control->socket = mem_strdup(config->socket);
 	control->env.config.socket = control->socket;
 	LIST_INIT(&control->connections);

@@ -2,6 +2,7 @@
 #include "fs/status/tree_report.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/mem.h"
 
@@ -15,7 +16,12 @@ static bool is_above(uint64_t used, uint64_t max, unsigned percent)
 	return 100 * used > percent * max;
 }
 
-static void print_user(uint32_t uid, struct buffer *text)
+bool tree_report_is_full(uint64_t used, uint64_t max)
+{
+	return is_above(used, max, WARNING_PERCENT);
+}
+
+void tree_report_print_user(uint32_t uid, struct buffer *text)
 {
 	if (uid == FS_UID_UNKNOWN) {
 		buffer_printf(text, "users beyond the first %d",
@@ -33,7 +39,7 @@ static void print_top(const struct fs_resource *r, const char *what,
 		return;
 	}
 	buffer_printf(text, "; %" PRIu64 " %s ", r->top_used, what);
-	print_user(r->top_uid, text);
+	tree_report_print_user(r->top_uid, text);
 }
 
 static void add(struct health *h, enum health_severity severity,
@@ -71,6 +77,21 @@ static void check_use(const char *unit, uint64_t used,
 	    is_above(used, deleted->max, CRITICAL_PERCENT) ? HEALTH_CRITICAL
 							   : HEALTH_WARNING,
 	    "tree", action, &text);
+}
+
+char **tree_report_find_use(struct health *h, const char *unit)
+{
+	char *mark = mem_printf(" %s, and cannot grow", unit);
+	char **found = NULL;
+
+	for (size_t i = 0; i < h->count; i++) {
+		if (strcmp(h->problems[i].about, "tree") == 0 &&
+		    strstr(h->problems[i].what, mark) != NULL) {
+			found = &h->problems[i].what;
+		}
+	}
+	mem_free(mark);
+	return found;
 }
 
 static void check_locks(const struct fs_resource *r, const char *unit,
@@ -114,7 +135,7 @@ static void note_history(const struct fs_resources *all, struct health *h)
 	if (r->max > 0 && is_above(r->used, r->max, WARNING_PERCENT) &&
 	    is_above(r->top_used, r->used, 50) && r->top_uid != 0 &&
 	    r->top_uid != all->tree_uid && all->history_owner_count > 1) {
-		print_user(r->top_uid, &text);
+		tree_report_print_user(r->top_uid, &text);
 		health_note(h, "history",
 			    mem_printf("the history uses %" PRIu64
 				       " of %" PRIu64

@@ -4,7 +4,8 @@
 #include "fs/tree/history/history_record.h"
 #include "fs/tree/lock/lock_record.h"
 
-static void consider(struct fs_resource *resource, uint32_t uid, uint64_t used)
+void fs_resource_consider(struct fs_resource *resource, uint32_t uid,
+			  uint64_t used)
 {
 	if (used > resource->top_used) {
 		resource->top_uid = uid;
@@ -24,8 +25,9 @@ static int read_deleted(struct kv_reader *r, struct fs_resources *all)
 
 		all->deleted_bytes.used += a->amount;
 		all->deleted_inodes.used += a->inode_count;
-		consider(&all->deleted_bytes, a->uid, a->amount);
-		consider(&all->deleted_inodes, a->uid, a->inode_count);
+		fs_resource_consider(&all->deleted_bytes, a->uid, a->amount);
+		fs_resource_consider(&all->deleted_inodes, a->uid,
+				     a->inode_count);
 	}
 	ledger_deinit(&l);
 	return rc;
@@ -42,8 +44,9 @@ static int read_locks(struct kv_reader *r, struct fs_resources *all)
 	for (size_t i = 0; i < s.accounts.count; i++) {
 		const struct account *a = &s.accounts.at[i];
 
-		consider(&all->locks, a->uid, a->amount);
-		consider(&all->contended_files, a->uid, a->waiting_count);
+		fs_resource_consider(&all->locks, a->uid, a->amount);
+		fs_resource_consider(&all->contended_files, a->uid,
+				     a->waiting_count);
 	}
 	lock_summary_deinit(&s);
 	return rc;
@@ -57,7 +60,8 @@ static int read_registrations(struct kv_reader *r, struct fs_resources *all)
 	all->registrations.max = LIMIT_REGISTRATIONS;
 	for (size_t i = 0; i < l.count; i++) {
 		all->registrations.used += l.at[i].amount;
-		consider(&all->registrations, l.at[i].uid, l.at[i].amount);
+		fs_resource_consider(&all->registrations, l.at[i].uid,
+				     l.at[i].amount);
 	}
 	ledger_deinit(&l);
 	return rc;
@@ -76,7 +80,8 @@ static int read_history(struct kv_reader *r, struct fs_resources *all)
 		rc = ledger_get(r, LEDGER_HISTORY, &l);
 	}
 	for (size_t i = 0; i < l.count; i++) {
-		consider(&all->history_bytes, l.at[i].uid, l.at[i].amount);
+		fs_resource_consider(&all->history_bytes, l.at[i].uid,
+				     l.at[i].amount);
 		all->history_owner_count += l.at[i].amount > 0 ? 1 : 0;
 	}
 	ledger_deinit(&l);

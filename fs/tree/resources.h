@@ -2,8 +2,7 @@
 /* resources.h - how much of what all users share is in use, and who has most.
  *
  * This reads a few records, however large the tree is. Who has how many of the
- * tree's own bytes and inodes is not known: counting that would cost each write
- * another record. */
+ * tree's own bytes and inodes is left to census.h. */
 #ifndef FS_TREE_RESOURCES_H
 #define FS_TREE_RESOURCES_H
 
@@ -33,6 +32,9 @@ struct fs_resources {
 	uint32_t tree_uid;	    /* the owner of the root directory */
 };
 
+/* Make this user the one who has most, if `used` is more than the present one has. */
+void fs_resource_consider(struct fs_resource *resource, uint32_t uid,
+			  uint64_t used);
 /* Errors as for fs_getattr() of the root. */
 MUST_USE int fs_resources(struct kv_reader *r, struct fs_resources *resources);
 

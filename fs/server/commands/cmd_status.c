@@ -6,6 +6,7 @@
 #include "fs/status/health_check.h"
 #include "fs/status/metrics.h"
 #include "fs/status/status.h"
+#include "fs/status/usage_report.h"
 #include "kv/status/status.h"
 
 static enum call_progress start_status(struct command_call *call)
@@ -34,6 +35,8 @@ static enum call_progress start_health(struct command_call *call)
 	struct health *health = mem_zalloc(sizeof *health);
 
 	health_of_daemon(call->kv, status, health);
+	usage_report_health(call_open_view(call), call->env->census, health);
+	call_close_view(call);
 	if (call->request.json) {
 		health_json(health, &call->out);
 	} else {

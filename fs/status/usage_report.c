@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/status/usage_report.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text/escape.h"
+#include "fs/status/tree_report.h"
+#include "fs/tree/records/backlink.h"
+#include "fs/tree/records/quota.h"
+
+enum { NAMED_MAX = 5, PATH_BYTES_MAX = 200 };
+
+/* The limited directory that has most. */
+struct largest {
+	uint64_t dir;
+	uint64_t used;
+};
+
+struct survey {
+	struct kv_reader *r;
+	struct largest bytes, inodes;
+	size_t full_count;
+	struct buffer note;
+};
+
+/* It has none of the characters that health.h keeps out of notes. A long one loses
+ * its beginning. False: the directory is not in the tree any more. */
+static bool print_path(struct kv_reader *r, uint64_t dir, struct buffer *out)
+{
+	struct buffer path = {0};
+	bool is_found = fs_display_path(r, dir, &path) == 0;
+	size_t cut =
+		path.size > PATH_BYTES_MAX ? path.size - PATH_BYTES_MAX : 0;
+
+	buffer_printf(out, "%s", cut > 0 ? "..." : "");
+	for (size_t i = cut; i < path.size; i++) {
+		if (path.data[i] == ';' || path.data[i] == '|') {
+			buffer_printf(out, "\\%03o", path.data[i]);
+		} else {
+			escape_append(out, bytes_of(path.data + i, 1),
+				      ESCAPE_NON_ASCII);
+		}
+	}
+	buffer_deinit(&path);
+	return is_found;
+}
+
+static void add_full(struct survey *s, uint64_t dir, uint64_t used,
+		     uint64_t max, const char *unit)
+{
+	struct buffer path = {0};
+
+	if (max > 0 && tree_report_is_full(used, max) &&
+	    print_path(s->r, dir, &path) && s->full_count++ < NAMED_MAX) {
+		buffer_printf(&s->note,
+			      "%s %s uses %" PRIu64 " of %" PRIu64 " %s",
+			      s->note.size == 0 ? "the directory" : ",",
+			      buffer_text(&path), used, max, unit);
+	}
+	buffer_deinit(&path);
+}
+
+static void consider(struct kv_reader *r, struct largest *l, uint64_t dir,
+		     uint64_t used)
+{
+	struct buffer path = {0};
+
+	if (used > l->used && fs_display_path(r, dir, &path) == 0) {
+		*l = (struct largest){dir, used};
+	}
+	buffer_deinit(&path);
+}
+
+static bool on_quota(void *context, const struct fs_quota *q)
+{
+	struct survey *s = context;
+
+	consider(s->r, &s->bytes, q->top, q->used.bytes);
+	consider(s->r, &s->inodes, q->top, q->used.inodes);
+	add_full(s, q->top, q->used.bytes, q->max.bytes, "bytes");
+	add_full(s, q->top, q->used.inodes, q->max.inodes, "inodes");
+	return true;
+}
+
+static void note_full(struct survey *s, struct health *h)
+{
+	if (s->full_count > NAMED_MAX) {
+		buffer_printf(&s->note,
+			      ", and %zu more limits are nearly reached",
+			      s->full_count - NAMED_MAX);
+	}
+	if (s->full_count > 0) {
+		health_note(h, "directory", mem_strdup(buffer_text(&s->note)));
+	}
+}
+
+/* A directory is named only if it has a notable part of the tree. */
+static void name_top(struct kv_reader *r, const struct fs_resource *owner,
+		     bool is_complete, struct largest l, uint64_t used,
+		     char **what)
+{
+	struct buffer text = {0}, path = {0};
+
+	buffer_printf(&text, "%s", *what);
+	if (owner->top_used > 0) {
+		buffer_printf(&text, "; ");
+		tree_report_print_user(owner->top_uid, &text);
+		buffer_printf(&text, " owns %s%" PRIu64,
+			      is_complete ? "most: " : "at least ",
+			      owner->top_used);
+	}
+	if (l.used > used / 10 && print_path(r, l.dir, &path)) {
+		buffer_printf(&text, "; the directory %s has %" PRIu64,
+			      buffer_text(&path), l.used);
+	}
+	mem_free(*what);
+	*what = mem_strdup(buffer_text(&text));
+	buffer_deinit(&text);
+	buffer_deinit(&path);
+}
+
+void usage_report_health(struct kv_reader *r, struct fs_census *census,
+			 struct health *h)
+{
+	char **bytes = tree_report_find_use(h, "bytes");
+	char **inodes = tree_report_find_use(h, "inodes");
+	struct survey s = {.r = r};
+	struct fs_usage tree = {0};
+
+	if (fs_quota_each(r, on_quota, &s) == 0) {
+		note_full(&s, h);
+	}
+	if ((bytes == NULL && inodes == NULL) || fs_usage(r, &tree) != 0 ||
+	    fs_census_step(census, r, FS_CENSUS_STEP_INODES) != 0) {
+		fs_census_reset(census);
+	}
+	if (bytes != NULL) {
+		name_top(r, &census->bytes, census->is_complete, s.bytes,
+			 tree.bytes_used, bytes);
+	}
+	if (inodes != NULL) {
+		name_top(r, &census->inodes, census->is_complete, s.inodes,
+			 tree.inodes_used, inodes);
+	}
+	buffer_deinit(&s.note);
+}

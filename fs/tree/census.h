@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* census.h - finds the owners who have most of the tree's bytes and inodes.
+ *
+ * The tree does not keep these sums, because that would cost each write another
+ * record. So a census reads all inodes, in steps of a bounded size. The tree may change
+ * between the steps. Further links and padding (records/overhead.h) are left out. */
+#ifndef FS_TREE_CENSUS_H
+#define FS_TREE_CENSUS_H
+
+#include "fs/tree/records/ledger.h"
+#include "fs/tree/resources.h"
+
+enum { FS_CENSUS_STEP_INODES = 1 << 17 };
+
+/* It begins as all zeros. */
+struct fs_census {
+	/* Only their top_uid and top_used are set: by the last complete count or,
+	 * before that, by a part of the first. */
+	struct fs_resource bytes, inodes;
+	bool is_complete;
+
+	uint64_t next_ino;
+	struct ledger owners;
+};
+
+/* Read up to inode_count further inodes. After the last, the next step begins a new
+ * count. 0, or a negative errno (records/record.h). */
+MUST_USE int fs_census_step(struct fs_census *c, struct kv_reader *r,
+			    size_t inode_count);
+/* Free its memory, and make it all zeros again. */
+void fs_census_reset(struct fs_census *c);
+
+#endif
