@@ -32,6 +32,11 @@ versions_of() { # PATH: its old versions, with a checksum of each content
 	done <<<"$rows"
 }
 
+limited_directory() { # from level 6 on
+	[ ! -d "${MNT[1]}/limited" ] || ctl 1 limits /limited/sub/small --json | tr -d '\n' |
+		json_values directory bytes bytes_used inodes inodes_used
+}
+
 # Prints what n1 shows of a fixture from level 4 on: the tree, its attributes and
 # ACLs, its limits, its journal and its history. The directory `scripts` is left out,
 # because its registered file does not outlast its session.
@@ -43,6 +48,7 @@ facts() {
 			(cd "${MNT[1]}" && getfattr -h -d -m - -e hex hard over dir dir/heir) &&
 			ctl 1 limits --json | tr -d '\n' |
 			json_values max_file bytes inodes history_versions &&
+			limited_directory &&
 			ctl 1 log --count 1000 --json |
 			json_values index time node uid process kind path &&
 			versions_of /over && versions_of /gone && versions_of /few/20

@@ -11,7 +11,7 @@
 #   tree.gz        all that users saw of the tree: tree_of in tests/lib/sh/cluster.sh
 # A later release restores that backup, adds attributes, ACLs, limits, old
 # versions and held locks. From 0.3.0 on it also adds runs, a registered file, an
-# erasure and a marked member. It writes:
+# erasure and a marked member, and from level 6 on a limited directory. It writes:
 #   data-RELEASE.tar.gz  the data directory of the only voter of an encrypted
 #                  cluster, which was killed; its key is used nowhere else
 #   backup-RELEASE.gz, facts-RELEASE.gz   its backup, and what facts.sh saw
@@ -164,6 +164,13 @@ write_erasure_and_mark() {
 	must ctl 1 member mark n2
 }
 
+write_limited_directory() {
+	must mkdir "${MNT[1]}/limited"
+	must ctl 1 limits /limited --bytes 20K --inodes 4 >/dev/null
+	(cd "${MNT[1]}/limited" && mkdir sub && echo inline >sub/small && ln sub/small link &&
+		printf end | dd of=sparse bs=32K seek=1000 status=none) || fail "writing"
+}
+
 # From level 5 on: a run that has ended, one that goes on, and a registered file.
 begin_scripts() {
 	must "$RAFTFSCTL" run "${MNT[2]}/scripts/ended" -- true
@@ -190,6 +197,7 @@ make_with_facts() { # NAME
 	write_attributes
 	write_history
 	[ "$1" = 0.2.0 ] || write_erasure_and_mark
+	(($(ctl 1 level) < 6)) || write_limited_directory
 	must node_stop 1 # what follows is in the log alone
 	start 1
 	must wait_for 20 ctl 2 set /over third
