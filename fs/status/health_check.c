@@ -45,8 +45,17 @@ static bool has_other_secret(const struct kv_status *s,
 	return !s->node.founded && !s->node.joining && m->is_denied;
 }
 
+bool health_awaits_address(const struct kv_status *status)
+{
+	return status->node.listens[0] == '\0' &&
+	       status->node.advertised_address[0] != '\0';
+}
+
 static const char *quorum_remedy(const struct kv_status *s)
 {
+	if (health_awaits_address(s)) {
+		return "give this machine the address that it waits for";
+	}
 	if (s->node.joining) {
 		return "see that a member runs there, and that it was told: "
 		       "raftfsctl member add";
@@ -253,7 +262,15 @@ static void check_listener(const struct kv_status *s, struct health *h)
 
 static void check_address(const struct kv_status *s, struct health *h)
 {
-	if (s->node.advertised_address[0] != '\0') {
+	if (health_awaits_address(s)) {
+		health_add(h, HEALTH_WARNING, "address",
+			   "bring up its network or VPN, or make the name "
+			   "resolve; if the machine has moved, give it "
+			   "--listen and run raftfsctl member address",
+			   mem_printf("this node waits for its address %s, "
+				      "which this machine does not have yet",
+				      s->node.advertised_address));
+	} else if (s->node.advertised_address[0] != '\0') {
 		health_add(h, HEALTH_WARNING, "address",
 			   "start it again, or tell the cluster: raftfsctl "
 			   "member address",

@@ -70,6 +70,26 @@ static bool is_known(const struct node *n)
 	return is_there;
 }
 
+/* Take the port before anything is changed. Whether a node with an identity may wait
+ * for its address is decided when that has been read. */
+static int bind_early(struct node *n, bool is_idle, struct buffer *problem)
+{
+	bool may_be_member = is_known(n);
+	size_t start = problem->size;
+	int rc;
+
+	if (n->listener.wanted[0] == 0 ||
+	    (may_be_member && !n->listener.given)) {
+		return 0;
+	}
+	rc = listener_bind(n, n->listener.wanted, problem);
+	if (rc == STATUS_INVALID && may_be_member && !is_idle) {
+		problem->size = start;
+		return 0;
+	}
+	return rc;
+}
+
 int node_open(const struct node_config *config, struct node **node,
 	      struct buffer *problem)
 {
@@ -97,9 +117,8 @@ int node_open(const struct node_config *config, struct node **node,
 	n->files.path = mem_strdup(config->data);
 
 	rc = options_take(n, config, problem);
-	if (rc == 0 && n->listener.wanted[0] != 0 &&
-	    (n->listener.given || !is_known(n))) {
-		rc = listener_bind(n, n->listener.wanted, problem);
+	if (rc == 0) {
+		rc = bind_early(n, config->idle, problem);
 	}
 	if (rc == 0) {
 		rc = data_directory_open(n->files.path,

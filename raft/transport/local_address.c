@@ -82,8 +82,10 @@ bool local_address_is_here(const char *address)
 static bool is_for_others(const struct sockaddr *at)
 {
 	const struct sockaddr_in6 *six = (const void *)at;
+	const struct sockaddr_in *four = (const void *)at;
 
-	return (at->sa_family == AF_INET ||
+	return ((at->sa_family == AF_INET &&
+		 ntohl(four->sin_addr.s_addr) >> 16 != (169 << 8 | 254)) ||
 		(at->sa_family == AF_INET6 &&
 		 !IN6_IS_ADDR_LINKLOCAL(&six->sin6_addr))) &&
 	       !is_loopback(at);

@@ -356,9 +356,24 @@ void inbound_init(struct node *n)
 	inbound_listen(n);
 }
 
+static void on_listener_closed(uv_handle_t *tcp)
+{
+	struct node *n = tcp->data;
+
+	n->listener.is_moving = n->listener.listening = false;
+	if (!n->ending.stopped) {
+		inbound_init(n);
+	}
+}
+
 void inbound_listen(struct node *n)
 {
-	if (n->listener.fd < 0) {
+	if (n->listener.fd < 0 || n->listener.is_moving) {
+		return;
+	}
+	if (n->listener.listening) {
+		n->listener.is_moving = true;
+		uv_close((uv_handle_t *)&n->listener.tcp, on_listener_closed);
 		return;
 	}
 	CHECK(uv_tcp_open(&n->listener.tcp, n->listener.fd) == 0);
@@ -401,5 +416,7 @@ void inbound_stop(struct node *n)
 		conn_close(n->links.accepted[n->links.accepted_count - 1],
 			   STATUS_ENDED, "stopping");
 	}
-	uv_close((uv_handle_t *)&n->listener.tcp, NULL);
+	if (!n->listener.is_moving) {
+		uv_close((uv_handle_t *)&n->listener.tcp, NULL);
+	}
 }

@@ -209,7 +209,8 @@ void hello_send(struct node *n, struct conn *c, const char *target,
 
 /* inbound.c */
 void inbound_init(struct node *n);
-void inbound_listen(struct node *n); /* on listener.fd, if it is set */
+/* Listen on listener.fd if that is set, in place of any earlier socket. */
+void inbound_listen(struct node *n);
 void inbound_sweep(struct node *n);
 void inbound_flush(struct node *n);
 void inbound_stop(struct node *n);

@@ -4,17 +4,17 @@
  * It listens on the first of these that is known:
  * - the address of --listen,
  * - the address that the cluster has for it (raftfsctl member address),
- * - its own address in --peers. This one is also used if the machine does not
- *   have the address that the cluster has.
+ * - its own address in --peers. This one is also used for as long as the machine
+ *   does not have the address that the cluster has.
  *
  * The address on which a node listens and the one that the others dial may
  * differ, because of a gateway or by mistake. The node logs that once and shows
  * it in its status.
  *
- * During boot a host name may not resolve yet, and the machine may have no
- * address yet. The node starts nevertheless and tries again with each sweep. If
- * the address belongs to another machine, the node refuses to start, because it
- * would found or join a cluster under a wrong name. */
+ * During boot a host name may not resolve yet, and the machine may lack the
+ * address. A member starts nevertheless and tries again with each sweep. So does
+ * an empty node, unless the machine has other addresses. Then it refuses to
+ * start, because it might found or join a cluster under a wrong name. */
 #include "raft/node/peers/listener.h"
 
 #include <stdatomic.h>
@@ -94,15 +94,16 @@ static void describe_not_here(const struct node *n, const char *address,
 	if (n->listener.given && strcmp(address, n->listener.wanted) == 0) {
 		buffer_printf(problem,
 			      "cannot listen on %s: this machine does not have "
-			      "that address; give another --listen",
-			      address);
+			      "that address; %sgive another --listen",
+			      address,
+			      n->identity.founded ? "if it has moved, " : "");
 	} else if (n->identity.founded) {
 		buffer_printf(
 			problem,
 			"this machine does not have the address %s, which the "
-			"cluster had for node %s: start it with --listen "
-			"HOST:PORT and, unless already done, run on a member: "
-			"raftfsctl member address %s HOST:PORT",
+			"cluster had for node %s; if it has moved, start it "
+			"with --listen HOST:PORT and, unless already done, run "
+			"on a member: raftfsctl member address %s HOST:PORT",
 			address, n->identity.name, n->identity.name);
 	} else if (own != NULL) {
 		describe_not_this_one(n, own, address, problem);
@@ -166,6 +167,7 @@ static int bind_to(struct node *n, const char *address, struct buffer *problem)
 	}
 	if (rc == 0) {
 		name_copy(n->listener.bound, sizeof n->listener.bound, address);
+		n->listener.is_fallback = false;
 		n->listener.advertised_address[0] = 0;
 		warn_if_hidden(n);
 	}
@@ -174,6 +176,7 @@ static int bind_to(struct node *n, const char *address, struct buffer *problem)
 	} else if (rc == STATUS_INVALID) {
 		problem->size = start;
 		describe_not_here(n, address, problem);
+		rc = n->identity.founded ? STATUS_NOT_FOUND : rc;
 	}
 	return rc;
 }
@@ -222,6 +225,7 @@ static int bind_known(struct node *n, struct buffer *problem)
 		}
 		problem->size = start;
 		rc = bind_to(n, n->listener.wanted, problem);
+		n->listener.is_fallback = rc == 0;
 	}
 	return wait_if_late(n, rc, start, problem);
 }
@@ -236,6 +240,21 @@ int listener_bind_known(struct node *n, struct buffer *problem)
 /* There is one lookup at a time in this process, because it may take long. */
 static atomic_bool is_asking;
 
+/* Does the node listen elsewhere only for want of the cluster's address? */
+static bool wants_to_move(const struct node *n)
+{
+	return n->listener.is_fallback &&
+	       n->listener.advertised_address[0] != 0;
+}
+
+static int bind_again(struct node *n, struct buffer *problem)
+{
+	if (wants_to_move(n)) {
+		return bind_to(n, wanted(n), problem);
+	}
+	return is_late(n) ? bind_known(n, problem) : 0;
+}
+
 /* The name resolves now, so binding to it does not block the loop. If the
  * machine has moved, it may still resolve to the old address. A running node
  * then keeps trying. */
@@ -248,11 +267,10 @@ static void on_resolved(uv_getaddrinfo_t *request, int status,
 	uv_freeaddrinfo(list);
 	mem_free(request);
 	atomic_store(&is_asking, false);
-	if (status != 0 || n->ending.stopped || n->ending.failed ||
-	    n->listener.listening) {
+	if (status != 0 || n->ending.stopped || n->ending.failed) {
 		return;
 	}
-	if (bind_known(n, &problem) != 0) {
+	if (bind_again(n, &problem) != 0) {
 		log_debug("%s", buffer_text(&problem));
 	} else if (n->listener.fd >= 0) {
 		inbound_listen(n);
@@ -269,7 +287,7 @@ void listener_sweep(struct node *n)
 	struct address address;
 	uv_getaddrinfo_t *request;
 
-	if (!is_late(n) ||
+	if (!(is_late(n) || wants_to_move(n)) ||
 	    address_parse(n->listener.advertised_address, &address) != 0 ||
 	    atomic_exchange(&is_asking, true)) {
 		return;
@@ -310,6 +328,7 @@ void listener_compare(struct node *n)
 	if (n->listener.bound[0] == 0 || called[0] == 0 ||
 	    !is_elsewhere(n, called)) {
 		n->listener.advertised_address[0] = 0;
+		n->listener.is_fallback = false;
 		return;
 	}
 	if (strcmp(n->listener.advertised_address, called) == 0) {
@@ -317,6 +336,9 @@ void listener_compare(struct node *n)
 	}
 	name_copy(n->listener.advertised_address,
 		  sizeof n->listener.advertised_address, called);
+	if (n->listener.is_fallback) {
+		return; /* bind_known() has logged why */
+	}
 	log_warn("listening on %s, but the cluster has this node at %s: start "
 		 "it again to listen there (change --listen if you gave it), "
 		 "or run: raftfsctl member address %s HOST:PORT",

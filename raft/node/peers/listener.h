@@ -16,9 +16,11 @@ struct node_listener {
 	/* The address that the cluster has for this node, if it does not listen
 	 * there and that was logged; or "". */
 	char advertised_address[LIMIT_ADDRESS_BYTES + 1];
+	bool is_fallback; /* `bound` stands in for that address */
 	int fd;
 	uv_tcp_t tcp;
 	bool listening; /* the loop accepts connections on `tcp` */
+	bool is_moving; /* `tcp` is being closed, to listen on fd next */
 };
 
 /* Listen on address. STATUS_BUSY, STATUS_INVALID, ...: problem says why not. */
@@ -30,7 +32,7 @@ MUST_USE int listener_bind_known(struct node *n, struct buffer *problem);
 /* Log once if the other nodes use another address; on the loop. */
 void listener_compare(struct node *n);
 /* Try again to listen if that failed at the start, because a host name did not
- * resolve or this machine had no address yet. */
+ * resolve or this machine lacked the address. */
 void listener_sweep(struct node *n);
 
 #endif

@@ -34,8 +34,9 @@ wait_for 30 cluster_is_one || fail "n1 and n2 do not meet"
 
 note "n3"
 JOIN[3]=$(new_address 1):7420
-node_launch 3
-node_ends 3 "start it with --listen HOST:PORT"
+node_start 3
+must wait_for 10 grep -q "if it has moved, start it with --listen HOST:PORT" "${LOG[3]}"
+node_stop 3 || fail "n3 ended badly"
 node_start 3 --listen "$(new_address 3):7420"
 wait_for 20 cluster_is_one || fail "n3 does not find them"
 node_stop 3 || fail "n3 ended badly"

@@ -362,6 +362,9 @@ static void lag_and_waiting_are_warnings(void **state)
 	THEN_IT_SAYS(HEALTH_WARNING,
 		     "WARNING: this node listens on 10.0.0.1:7000, but the "
 		     "cluster calls it at 10.0.0.9:7000: ");
+	status.node.listens[0] = '\0';
+	THEN_IT_SAYS(HEALTH_WARNING, "WARNING: this node waits for its address "
+				     "10.0.0.9:7000, ");
 }
 
 static void a_wrong_clock_is_a_warning(void **state)
