@@ -49,6 +49,7 @@ each_file() { # FUNCTION: calls it with TARGET MODE SOURCE, and NAME for a templ
 	done
 	"$1" "$units/docker.service.d/raftfs.conf" 644 packaging/raftfs-volumes-docker.conf
 	"$1" "$units/plocate-updatedb.service.d/raftfs.conf" 644 packaging/updatedb.conf
+	"$1" "$units/kubepods.slice.d/raftfs.conf" 644 packaging/kubepods.conf
 	"$1" "$etc/needrestart/conf.d/raftfs.conf" 644 packaging/needrestart.conf
 }
 
@@ -103,7 +104,8 @@ uninstall)
 	! cmp -s packaging/raftfs.conf "$config" || rm "$config"
 	rmdir "$root$etc/raftfs" "$root$units/plocate-updatedb.service.d" \
 		"$root$prefix/include/raftfs" "$root$etc/needrestart/conf.d" \
-		"$root$etc/needrestart" "$root$units/docker.service.d" 2>/dev/null || true
+		"$root$etc/needrestart" "$root$units/docker.service.d" \
+		"$root$units/kubepods.slice.d" 2>/dev/null || true
 	;;
 esac
 ! is_under_systemd || systemctl daemon-reload

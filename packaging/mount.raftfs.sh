@@ -33,7 +33,8 @@ case $options in
 defaults,rw,*) options=${options#defaults,rw,} ;;
 esac
 
-'@BIN@/raftfs' -o "$options" -- "$source" "$mountpoint"
+# A boot may be waiting, so raftfs must return within 30 s.
+RAFTFS_MOUNT_HELPER=1 '@BIN@/raftfs' -o "$options" -- "$source" "$mountpoint"
 case $? in
 0) exit 0 ;;
 2) exit 1 ;;

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "fs/cli/client.h"
 #include "fs/cli/find_socket.h"
+#include "fs/cli/missing_disk.h"
 #include "fs/cli/other_daemons.h"
 #include "fs/control/names.h"
 
@@ -71,10 +72,12 @@ enum health_severity health_fetch_failed(const struct arguments *a, int error,
 	const char *action;
 	enum health_severity severity = classify(error, &action);
 
-	other_daemons_advise(a, error, &advice);
-	health_add(h, severity, "daemon",
-		   advice.size > 0 ? buffer_text(&advice) : action,
-		   mem_strdup(problem));
+	if (!missing_disk_report(a, error, h)) {
+		other_daemons_advise(a, error, &advice);
+		health_add(h, severity, "daemon",
+			   advice.size > 0 ? buffer_text(&advice) : action,
+			   mem_strdup(problem));
+	}
 	if (a->json) {
 		health_json(h, out);
 	} else {

@@ -10,10 +10,12 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
+#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/data_disk.h"
 #include "base/status.h"
 #include "base/wait.h"
 #include "fs/daemon/guard/repair_restart.h"
@@ -229,6 +231,12 @@ static int open_node(struct daemon *d, struct buffer *problem)
 	fd_store_node_opened(&d->fd_store);
 	if (rc == STATUS_FOREIGN) {
 		advise_on_owner(&d->options, problem);
+	} else if (rc == STATUS_INVALID || rc == STATUS_NO_SPACE) {
+		/* The address or the space may come, so raftfs.service keeps
+		 * trying. */
+		(void)sd_notifyf(0, "ERRNO=%d", EAGAIN);
+	} else if (rc == 0 && d->options.config != NULL) {
+		data_disk_record(d->options.data_as_given);
 	}
 	return rc;
 }
@@ -297,7 +305,7 @@ static int await_kept_mount(struct daemon *d, struct buffer *problem)
 	enum takeover_fit fit;
 	int rc = 0;
 
-	d->readiness.due_ms = clock_ms() + d->options.timeout_ms;
+	readiness_set_due(&d->readiness);
 	while (rc == 0 && (fit = takeover_fit(s->takeover_state, d->kv)) !=
 				  TAKEOVER_FITS) {
 		if (fit == TAKEOVER_FOREIGN) {

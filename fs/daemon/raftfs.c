@@ -4,8 +4,8 @@
  * The start has these steps: options, mount point, fork for the background
  * (daemonize.h), fork for the guard (guard.h), and then node, control socket
  * and mount (daemon.h). The successor of a daemon skips both forks and takes
- * its mount over (fd_store.h). With --hold, the program is a holder instead
- * (holder.h). */
+ * its mount over (fd_store.h). Without its data disk, the daemon opens no node
+ * (disk_wait.h). With --hold, the program is a holder instead (holder.h). */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,8 +15,10 @@
 #include "base/metrics/metric.h"
 #include "base/status.h"
 #include "fs/daemon/daemon.h"
+#include "fs/daemon/disk_wait.h"
 #include "fs/daemon/guard/guard.h"
 #include "fs/daemon/guard/upgrade_check.h"
+#include "fs/daemon/guard/watchdog.h"
 #include "fs/daemon/holder/holder_main.h"
 #include "fs/daemon/offline/read_backup.h"
 #include "fs/daemon/options/path.h"
@@ -88,7 +90,8 @@ static int daemonize_and_run(struct daemon *d)
 
 	daemonize_drop_inherited(&d->reexec, o->restore);
 	advice_set_peers(o->peers, o->peer_count);
-	log_setup(o->id, o->debug ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);
+	log_setup(o->lacks_disk ? "raftfs" : o->id,
+		  o->debug ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);
 	if (is_first) {
 		print_warnings(o);
 	} else {
@@ -105,6 +108,10 @@ static int daemonize_and_run(struct daemon *d)
 	}
 	if (is_first && fork_parents(d, &rc)) {
 		return rc;
+	}
+	watchdog_init();
+	if (o->lacks_disk) {
+		return disk_wait_run(d);
 	}
 	health_set_guard(d->reexec.guard);
 	metrics_start();
@@ -133,6 +140,10 @@ static int parse_and_act(struct daemon *d, int argc, char **argv)
 	struct buffer problem = {0};
 	int rc = options_parse(&d->options, argc, argv, &problem);
 
+	if (rc == 0 && d->options.lacks_disk &&
+	    d->reexec.cause == REEXEC_FIRST) {
+		rc = disk_wait_briefly(d, &problem);
+	}
 	if (rc != 0) {
 		fprintf(stderr, "%s: %s\n",
 			d->options.action == OPTIONS_RECOVER_PREVIEW ||
@@ -183,11 +194,15 @@ int main(int argc, char **argv)
 		return read_backup_main(argv);
 	}
 	reexec_init(&d.reexec, argv);
+	readiness_init(&d.readiness, d.reexec.cause == REEXEC_FIRST);
 	if (d.reexec.cause != REEXEC_FIRST) {
 		path_set_directory(d.reexec.directory);
 	}
 	d.options.is_successor =
 		d.reexec.cause != REEXEC_FIRST || d.reexec.stored.count > 0;
+	/* A node that has just served stays on the disk that it had. */
+	d.options.looks_for_disk =
+		d.reexec.cause != REEXEC_UPGRADE && d.reexec.stored.count == 0;
 	fd_store_load_config(&d.reexec, &d.options);
 	if (argc > 1 && strcmp(argv[1], UPGRADE_CHECK_OPTION) == 0) {
 		rc = upgrade_check_main(argc, argv);

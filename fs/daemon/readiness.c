@@ -2,17 +2,56 @@
 #include "fs/daemon/readiness.h"
 
 #include <stdlib.h>
-#include <systemd/sd-daemon.h>
+#include <sys/param.h>
 
 #include "base/mem.h"
 #include "base/metrics/metric.h"
 #include "base/thread.h"
+#include "fs/daemon/guard/watchdog.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/status/advice.h"
+#include "fs/status/health_check.h"
 #include "fs/tree/tree.h"
 #include "kv/status/status.h"
+#include "raft/transport/local_address.h"
 
-enum { POLL_MS = 20, STATUS_MS = 1000 };
+enum {
+	POLL_MS = 20,
+	STATUS_MS = 1000,
+	BOOT_MS = 20000,
+	/* If the node or the network is late, a quorum still gets this long. */
+	QUORUM_MS = 5000,
+};
+
+/* mount.raftfs sets the second variable. */
+void readiness_init(struct readiness *r, bool is_first)
+{
+	if (getenv("NOTIFY_SOCKET") != NULL ||
+	    getenv("RAFTFS_MOUNT_HELPER") != NULL) {
+		r->limit_ms = clock_ms() + BOOT_MS;
+		r->awaits_network = is_first;
+	}
+}
+
+void readiness_set_due(struct readiness *r)
+{
+	uint64_t now_ms = clock_ms();
+
+	r->due_ms = now_ms + r->options->timeout_ms;
+	if (r->limit_ms != 0) {
+		r->due_ms =
+			MIN(r->due_ms, MAX(r->limit_ms, now_ms + QUORUM_MS));
+	}
+}
+
+/* The watchdog asks whether the event loop runs, not whether there is a quorum.
+ * Otherwise a cut network would restart healthy daemons. */
+static void feed_watchdog(const struct readiness *r)
+{
+	if (kv_has_run(r->kv, STATUS_MS)) {
+		watchdog_feed();
+	}
+}
 
 static bool has_root(struct readiness *r)
 {
@@ -50,12 +89,13 @@ static bool show_catching_up(struct readiness *r)
 
 /* Wait until the tree has its root, because the mount is empty before. A single
  * node founds its cluster at once; others have to find each other first. The
- * wait ends after --timeout, or when the shutdown begins. */
+ * wait ends when the report is due, or when the shutdown begins. */
 static void wait_for_root(struct readiness *r)
 {
 	while (!has_root(r) && clock_ms() < r->due_ms &&
 	       !shutdown_wait(POLL_MS)) {
 		(void)show_catching_up(r);
+		feed_watchdog(r);
 	}
 }
 
@@ -103,37 +143,42 @@ static void describe_state(const struct readiness *r,
 
 static void notify_status(const struct kv_status *status)
 {
-	if (status->quorum) {
-		(void)sd_notifyf(0, "STATUS=%s is a %s; the leader is %s",
-				 status->name, kv_status_role_text(status),
-				 status->leader);
+	if (health_awaits_address(status)) {
+		watchdog_set_status("waiting for the address %s",
+				    status->node.advertised_address);
+	} else if (status->quorum) {
+		watchdog_set_status("%s is a %s; the leader is %s",
+				    status->name, kv_status_role_text(status),
+				    status->leader);
 	} else {
-		(void)sd_notifyf(0, "STATUS=%s",
-				 status->why[0] != '\0' ? status->why
-							: "no quorum");
+		watchdog_set_status("%s", status->why[0] != '\0' ? status->why
+								 : "no quorum");
 	}
 }
 
-/* The watchdog asks whether the event loop runs, not whether there is a quorum.
- * Otherwise a cut network would restart healthy daemons. */
 static void serve_systemd(struct readiness *r, struct kv_status *status)
 {
-	uint64_t gap_ms = STATUS_MS;
-	uint64_t watchdog_us;
-
-	if (sd_watchdog_enabled(0, &watchdog_us) > 0 &&
-	    watchdog_us / 4000 < gap_ms) {
-		gap_ms = watchdog_us / 4000;
-	}
 	notify_status(status);
-	(void)sd_notify(0, "READY=1\nWATCHDOG=1");
-	while (!shutdown_wait((int)gap_ms)) {
+	watchdog_report_ready();
+	while (!shutdown_wait(watchdog_gap_ms())) {
 		kv_status(r->kv, status);
 		notify_status(status);
-		if (kv_has_run(r->kv, STATUS_MS)) {
-			(void)sd_notify(0, "WATCHDOG=1");
-		}
+		feed_watchdog(r);
 	}
+}
+
+/* The unit does not wait for the network, which may take minutes. But if that comes
+ * soon, the services after this one should find a node that can write. */
+static bool is_due(struct readiness *r, const struct kv_status *status)
+{
+	uint64_t now_ms = clock_ms();
+
+	if (r->awaits_network && now_ms < r->limit_ms &&
+	    (health_awaits_address(status) || !local_address_has_network())) {
+		r->network_due_ms =
+			now_ms + MIN(r->options->timeout_ms, QUORUM_MS);
+	}
+	return now_ms >= MAX(r->due_ms, r->network_due_ms);
 }
 
 /* Report that the daemon runs, or why it does not serve yet. There is no report
@@ -147,8 +192,9 @@ static void *report(void *context)
 	bool is_shutting_down = false;
 
 	while (!is_serving(r, status) && !status->node.raft.has_diverged &&
-	       clock_ms() < r->due_ms && !is_shutting_down) {
+	       !is_due(r, status) && !is_shutting_down) {
 		(void)show_catching_up(r);
+		feed_watchdog(r);
 		is_shutting_down = shutdown_wait(POLL_MS);
 	}
 	if (!is_shutting_down && !shutdown_wait(0)) {
@@ -175,7 +221,7 @@ void readiness_start(struct readiness *r)
 		return;
 	}
 	if (r->due_ms == 0) {
-		r->due_ms = clock_ms() + r->options->timeout_ms;
+		readiness_set_due(r);
 	}
 	wait_for_root(r);
 	r->has_thread = true;
@@ -189,6 +235,7 @@ void readiness_stop(struct readiness *r)
 		pthread_join(r->thread, NULL);
 	}
 	r->has_thread = false;
+	watchdog_disarm();
 }
 
 bool readiness_await(const struct readiness *r)

@@ -4,7 +4,11 @@
  * A thread reports that the daemon runs when the node has reached its cluster,
  * or when that took too long. The mount is served in the meantime. Under
  * systemd the thread then keeps the status line up to date and feeds the
- * watchdog. */
+ * watchdog.
+ *
+ * Logins and containers start after the report, and may be what brings the node's
+ * address or disk. So if a boot waits for it, the report comes within 30 s, whatever
+ * --timeout is. */
 #ifndef FS_DAEMON_READINESS_H
 #define FS_DAEMON_READINESS_H
 
@@ -20,15 +24,22 @@ struct readiness {
 	struct daemonize *daemonize;
 	const struct options *options;
 	struct buffer covered; /* names of what the mount covers */
-	uint64_t due_ms;       /* of the report; 0: --timeout after the start */
-	uint64_t lag_max;      /* in entries, for the progress bar */
+	uint64_t due_ms;       /* of the report; 0: it is not set yet */
+	uint64_t limit_ms;     /* a boot waits until then; 0: none waits */
+	bool awaits_network;   /* the report may do so until limit_ms */
+	uint64_t network_due_ms;
+	uint64_t lag_max; /* in entries, for the progress bar */
 	atomic_bool has_reported;
 	bool has_thread;
 	pthread_t thread;
 };
 
-/* Blocks until the tree has its root, for --timeout at most. Both may be called
- * more than once. */
+/* Call it when the process begins. is_first: it is no successor. */
+void readiness_init(struct readiness *r, bool is_first);
+/* Make the report due after --timeout, or earlier for a boot. */
+void readiness_set_due(struct readiness *r);
+/* Blocks until the tree has its root, at most until the report is due. Both may be
+ * called more than once. */
 void readiness_start(struct readiness *r);
 void readiness_stop(struct readiness *r);
 /* Wait for the report. False: the daemon is shutting down. Any thread may call

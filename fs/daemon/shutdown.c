@@ -107,6 +107,14 @@ void shutdown_catch_signals(void)
 	pthread_sigmask(SIG_SETMASK, &none, NULL);
 }
 
+void shutdown_hand_over_signals(void)
+{
+	sigset_t all;
+
+	sigfillset(&all);
+	pthread_sigmask(SIG_SETMASK, &all, NULL);
+}
+
 void shutdown_attach_mount(struct mount *mount, const char *mountpoint)
 {
 	snprintf(mountpoint_of_signal, sizeof mountpoint_of_signal, "%s",

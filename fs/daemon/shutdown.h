@@ -19,6 +19,8 @@ enum { SHUTDOWN_SIGNAL = SIGUSR2 };
 
 /* Catch and unblock the signals. Call it once, before any thread is started. */
 void shutdown_catch_signals(void);
+/* Block the signals before the program is executed again, which then gets them. */
+void shutdown_hand_over_signals(void);
 /* A signal also sets *flag, which is lent until the next call. NULL: none. */
 void shutdown_set_signal_flag(atomic_bool *flag);
 /* Begin the shutdown: shutdown_wait() returns, and the mount stops serving. Any

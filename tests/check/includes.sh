@@ -89,6 +89,7 @@ server ^fs/server/
 daemon ^fs/daemon/
 	project ^(fs/(daemon|mount|server|status|control)|proto|base)/ '"$of_tree $of_kv"'
 	project ^raft/node/(node|datadir/data_directory)\.h$ ^kv/backup/contents\.h$
+	project ^raft/transport/local_address\.h$
 	library fuse jansson uv pb systemd
 tests ^tests/
 	project ^

@@ -8,6 +8,7 @@
 
 #include "base/os/descriptors.h"
 #include "base/os/subprocess.h"
+#include "fs/daemon/guard/watchdog.h"
 #include "fs/mount/mountpoint/fuse_connection.h"
 #include "fs/mount/takeover/absence.h"
 #include "fs/mount/takeover/takeover.h"
@@ -63,8 +64,12 @@ static void run(int socket, const void *context)
 	uint32_t message = CANCEL;
 
 	(void)setsid(); /* to survive a SIGKILL for the daemon's process group */
-	while (descriptors_receive(socket, &message, sizeof message, &next) >
-	       0) {
+	for (;;) {
+		watchdog_watch(socket);
+		if (descriptors_receive(socket, &message, sizeof message,
+					&next) <= 0) {
+			break;
+		}
 		descriptors_close(&device);
 		device = next;
 		if (device.count == 0 && message == STOP) {

@@ -3,7 +3,8 @@
  * exit if no other daemon will serve it. ps(1) shows it as raftfs-sentry.
  *
  * It aborts a connection that has become abandoned (fuse_connection.h). If it is armed,
- * it also aborts one that systemd holds without starting a daemon in time.
+ * it also aborts one that systemd holds without starting a daemon in time. While
+ * the daemon runs, the sentry kills it if it is frozen (watchdog.h).
  *
  * Before a restart, systemd waits for the services that are being stopped and
  * are ordered after raftfs. If one of them waits in the mount, they deadlock.

@@ -259,6 +259,21 @@ int options_parse(struct options *o, int argc, char **argv,
 	return rc;
 }
 
+int options_recheck(struct options *o, struct buffer *problem)
+{
+	int rc;
+
+	mem_free(o->data);
+	o->data = o->data_as_given;
+	o->data_as_given = NULL;
+	rc = options_validate(o, problem);
+	if (rc != 0) {
+		invitation_hide(problem);
+		make_one_line(problem);
+	}
+	return rc;
+}
+
 void options_deinit(struct options *o)
 {
 	for (size_t i = 0; i < o->peer_count; i++) {

@@ -8,6 +8,7 @@
 
 #include "base/address.h"
 #include "base/mem.h"
+#include "base/os/data_disk.h"
 #include "base/status.h"
 #include "fs/control/default_data.h"
 #include "fs/daemon/holder/holder_socket.h"
@@ -274,6 +275,34 @@ static int check_holder(struct options *o, struct buffer *problem)
 	return 0;
 }
 
+/* Only a daemon that will run can wait for the disk. A restoration cannot, because the
+ * successor would skip it. */
+static int check_disk(struct options *o, struct buffer *problem)
+{
+	struct buffer what = {0};
+	int rc = 0;
+
+	o->lacks_disk = o->looks_for_disk && o->action == OPTIONS_RUN &&
+			data_disk_is_missing(o->data_as_given, &what);
+	if (o->lacks_disk && o->restore != NULL) {
+		rc = status_invalid(problem, "%s; mount it first",
+				    buffer_text(&what));
+	}
+	buffer_deinit(&what);
+	return rc;
+}
+
+/* These depend on what the data directory contains. */
+static int check_node(struct options *o, struct buffer *problem)
+{
+	int rc = secret_read(o, problem);
+
+	if (rc == 0) {
+		rc = default_id(o, problem);
+	}
+	return rc == 0 ? check_listen(o, problem) : rc;
+}
+
 /* The mount point must not be inside the data directory, nor the reverse,
  * because the daemon would then wait for itself. */
 int options_validate(struct options *o, struct buffer *problem)
@@ -290,13 +319,10 @@ int options_validate(struct options *o, struct buffer *problem)
 	}
 	rc = default_data(o, problem);
 	if (rc == 0) {
-		rc = secret_read(o, problem);
+		rc = check_disk(o, problem);
 	}
-	if (rc == 0) {
-		rc = default_id(o, problem);
-	}
-	if (rc == 0) {
-		rc = check_listen(o, problem);
+	if (rc == 0 && !o->lacks_disk) {
+		rc = check_node(o, problem);
 	}
 	if (rc != 0 || o->no_mount) {
 		return rc;

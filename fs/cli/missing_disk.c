@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/cli/missing_disk.h"
+
+#include <errno.h>
+
+#include "base/mem.h"
+#include "base/os/data_disk.h"
+#include "fs/control/config_file.h"
+#include "fs/control/default_data.h"
+#include "fs/control/holder_question.h"
+
+/* A user who names no data directory probably means that of raftfs.service. mem_free()
+ * the result, which may be NULL. */
+static char *usual_data(void)
+{
+	struct config_file file;
+	struct buffer ignored = {0};
+	char *data = config_file_read(&file, CONFIG_FILE_DEFAULT, &ignored) == 0
+			     ? config_file_data(&file)
+			     : NULL;
+
+	config_file_deinit(&file);
+	buffer_deinit(&ignored);
+	return data != NULL ? data : default_data_directory();
+}
+
+static bool may_lack_disk(const struct arguments *a, int error)
+{
+	if (a->mountpoint != NULL) {
+		return error == -HOLDER_NODE_STARTING;
+	}
+	return a->socket == NULL &&
+	       (error == -ENOENT || error == -ECONNREFUSED);
+}
+
+bool missing_disk_report(const struct arguments *a, int error, struct health *h)
+{
+	struct buffer what = {0};
+	bool is_missing;
+	char *data;
+
+	if (!may_lack_disk(a, error)) {
+		return false;
+	}
+	data = a->data != NULL ? mem_strdup(a->data) : usual_data();
+	is_missing = data != NULL && data[0] == '/' &&
+		     data_disk_is_missing(data, &what);
+	if (is_missing) {
+		health_add(h, HEALTH_CRITICAL, "daemon",
+			   "mount it; raftfs waits for that, and then goes on "
+			   "by itself",
+			   mem_strdup(buffer_text(&what)));
+	}
+	buffer_deinit(&what);
+	mem_free(data);
+	return is_missing;
+}

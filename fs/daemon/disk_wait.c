@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/daemon/disk_wait.h"
+
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/os/data_disk.h"
+#include "base/status.h"
+#include "fs/daemon/guard/watchdog.h"
+#include "fs/daemon/holder/holder_link.h"
+#include "fs/daemon/holder/kept_mount.h"
+#include "fs/daemon/print.h"
+#include "fs/daemon/shutdown.h"
+#include "fs/mount/mountpoint/mount_point.h"
+#include "fs/mount/takeover/takeover.h"
+
+enum { POLL_MS = 250 };
+
+static bool is_missing(const struct daemon *d, struct buffer *what)
+{
+	return data_disk_is_missing(d->options.data_as_given, what);
+}
+
+int disk_wait_briefly(struct daemon *d, struct buffer *problem)
+{
+	uint64_t until_ms = d->readiness.limit_ms != 0
+				    ? d->readiness.limit_ms
+				    : clock_ms() + d->options.timeout_ms;
+	struct buffer what = {0};
+
+	if (is_missing(d, &what)) {
+		print_line(stderr, "raftfs: %s; waiting for it",
+			   buffer_text(&what));
+		watchdog_set_status("%s", buffer_text(&what));
+	}
+	buffer_deinit(&what);
+	while (clock_ms() < until_ms && is_missing(d, NULL)) {
+		(void)poll(NULL, 0, POLL_MS);
+	}
+	return options_recheck(&d->options, problem);
+}
+
+static int cover_mount_point(struct fd_store *s, struct buffer *problem)
+{
+	int rc = s->options->no_mount ? 0 : kept_mount_claim(s, problem);
+
+	if (rc == 0 && s->link != NULL) {
+		holder_link_start(s->link);
+	}
+	return rc;
+}
+
+static void uncover_mount_point(const struct fd_store *s)
+{
+	kept_mount_release(s);
+	if (s->takeover_state != NULL && !s->options->keeps_mount &&
+	    !takeover_is_unmounted(s->takeover_state)) {
+		(void)mount_point_detach(s->options->mountpoint);
+	}
+}
+
+static void report(struct daemon *d)
+{
+	struct buffer what = {0};
+
+	(void)is_missing(d, &what);
+	watchdog_set_status("%s", buffer_text(&what));
+	fd_store_announce(&d->fd_store);
+	daemonize_ready(&d->daemonize,
+			"the node starts only when its data disk is mounted");
+	watchdog_report_ready();
+	buffer_deinit(&what);
+}
+
+/* False: the shutdown has begun. */
+static bool await_disk(const struct daemon *d)
+{
+	while (!shutdown_wait(POLL_MS)) {
+		watchdog_feed();
+		if (!is_missing(d, NULL)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* After a start by systemd, the unit's path units are renewed, and the units that it
+ * wants get another try. */
+static int start_again(const struct daemon *d)
+{
+	struct reexec next = d->reexec;
+
+	log_info("the data disk is mounted: starting again");
+	if (next.guard < 0 && getenv("NOTIFY_SOCKET") != NULL) {
+		return EXIT_DISK_HAS_COME;
+	}
+	next.cause = REEXEC_RESTART;
+	log_flush();
+	shutdown_hand_over_signals();
+	if (shutdown_wait(0)) {
+		uncover_mount_point(&d->fd_store);
+		return EXIT_SUCCESS;
+	}
+	log_fatal("cannot start %s again: %s", next.program,
+		  strerror(reexec_exec(&next)));
+}
+
+int disk_wait_run(struct daemon *d)
+{
+	struct buffer problem = {0};
+	int exit_code = EXIT_SUCCESS;
+	int rc;
+
+	shutdown_catch_signals();
+	rc = cover_mount_point(&d->fd_store, &problem);
+	if (rc == 0) {
+		report(d);
+		if (await_disk(d)) {
+			return start_again(d);
+		}
+	} else if (rc != STATUS_ENDED) {
+		daemonize_failed(&d->daemonize, buffer_text(&problem));
+		exit_code = EXIT_FAILURE;
+	}
+	fd_store_remove(&d->fd_store);
+	uncover_mount_point(&d->fd_store);
+	buffer_deinit(&problem);
+	return exit_code;
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* disk_wait.h - what the daemon does while its data disk is not mounted
+ * (base/os/data_disk.h).
+ *
+ * If the disk comes soon, the start goes on as usual, and the services after it find the
+ * tree. Otherwise the daemon reports that it runs, so that the boot goes on. A holder
+ * covers the mount point meanwhile, also without --keep-mount: calls fail instead of
+ * reaching the directory below, and bind mounts work once the node serves. When the disk
+ * comes, the daemon starts again and takes that mount over.
+ *
+ * For the main thread, if the options say lacks_disk. */
+#ifndef FS_DAEMON_DISK_WAIT_H
+#define FS_DAEMON_DISK_WAIT_H
+
+#include "fs/daemon/daemon.h"
+
+enum { EXIT_DISK_HAS_COME = 75 }; /* raftfs.service starts the next daemon */
+
+/* Wait for as long as the caller of the daemon may be held up, and check the options
+ * again. Call it before the forks. Errors as for options_parse(). */
+MUST_USE int disk_wait_briefly(struct daemon *d, struct buffer *problem);
+/* Call it in place of daemon_run(). It returns the exit code, or executes the program
+ * again. */
+int disk_wait_run(struct daemon *d);
+
+#endif
