@@ -1,16 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/control/limit_args.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/text/format.h"
-
-static const char units[] = "KMGTPE"; /* powers of 1024 */
+#include "base/text/quantity.h"
 
 struct limit_option {
 	const char *name;
@@ -20,51 +16,6 @@ struct limit_option {
 	uint64_t *value;
 	bool *is_given;
 };
-
-/* --- Sizes ---------------------------------------------------------------- */
-
-/* Return what a unit stands for, or 0 if there is no such unit. As in
- * truncate(1), "M" and "MiB" are powers of 1024 and "MB" is a power of 1000. */
-static uint64_t factor_of(const char *unit, bool is_size)
-{
-	const char *letter = strchr(units, toupper((unsigned char)unit[0]));
-	uint64_t base = 0;
-	uint64_t factor = 1;
-
-	if (unit[0] == '\0' || (is_size && strcasecmp(unit, "B") == 0)) {
-		return 1;
-	}
-	if (letter == NULL) {
-		return 0;
-	}
-	if (unit[1] == '\0' || strcasecmp(unit + 1, "i") == 0 ||
-	    (is_size && strcasecmp(unit + 1, "iB") == 0)) {
-		base = 1024;
-	} else if (is_size && strcasecmp(unit + 1, "B") == 0) {
-		base = 1000;
-	}
-	for (const char *at = units; at <= letter; at++) {
-		factor *= base;
-	}
-	return factor;
-}
-
-/* Read "4096", "500M" or "1.5 GiB". -1: the text is none of these. A double
- * holds every valid limit exactly, and does not wrap around. */
-static double number_of(const char *text, bool is_size)
-{
-	char *end;
-	double number = strtod(text, &end);
-	uint64_t factor = factor_of(end + strspn(end, " "), is_size);
-
-	if (end == text || end != text + strspn(text, "0123456789.") ||
-	    factor == 0 || (factor == 1 && strchr(text, '.') != NULL)) {
-		return -1;
-	}
-	return number * (double)factor;
-}
-
-/* --- Options -------------------------------------------------------------- */
 
 static bool is_directory(const struct limit_option *o)
 {
@@ -111,7 +62,7 @@ static int take_value(const struct limit_option *o, const char *text,
 		*o->value = 0;
 		return 0;
 	}
-	number = number_of(text, o->is_size);
+	number = quantity_parse(text, o->is_size);
 	if (number < (double)o->min || number > (double)o->max) {
 		return refuse_value(o, text, problem);
 	}
