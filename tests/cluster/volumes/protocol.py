@@ -151,16 +151,16 @@ def options_set_owner_and_mode_once(directory):
 
 
 def of_two_different_creations_one_wins_whole(directory):
-    rights = {ONE: (1, 1, 0o700), TWO: (2, 2, 0o750)}
+    rights = {ONE: (1, 1, 0o700, 4096), TWO: (2, 2, 0o750, 8192)}
     for turn in range(ROUNDS):
         name = f"{directory.name}-{turn}"
         calls = {plugin: send(plugin, encode("Create", Name=name, Opts={
-            "uid": str(uid), "gid": str(gid), "mode": f"{mode:o}"}))
-            for plugin, (uid, gid, mode) in rights.items()}
+            "uid": str(uid), "gid": str(gid), "mode": f"{mode:o}", "size": str(size)}))
+            for plugin, (uid, gid, mode, size) in rights.items()}
         end = time.monotonic() + 10 * SLOW
         while not (VOLUMES / name).exists() and time.monotonic() < end:
             pass
-        first_seen = rights_of(VOLUMES / name)
+        first_seen = *rights_of(VOLUMES / name), os.statvfs(VOLUMES / name).f_blocks * 4096
         winners = [plugin for plugin, call in calls.items() if "Err" not in answer_of(call)]
         expect([rights[plugin] for plugin in winners], [first_seen])
     trash_is_emptied()
@@ -297,6 +297,47 @@ def many_uses_begin_at_once(directory):
         expect(len(uses_of(name)), files)
 
 
+# --- Sizes ---------------------------------------------------------------------
+
+
+def status_of(name):
+    return works(TWO, "Get", Name=name)["Volume"].get("Status")
+
+
+def a_volume_has_its_size_and_its_share_of_inodes(directory):
+    name = directory.name
+    works(ONE, "Create", Name=name, Opts={"size": "64K"})
+    works(TWO, "Create", Name=name, Opts={"size": "65536"})
+    refuses("another size", TWO, "Create", Name=name, Opts={"size": "1M"})
+    (VOLUMES / name / "data").write_bytes(b"x" * 65536)
+    expect(error_of((VOLUMES / name / "more").write_bytes, b"x"), "ENOSPC")
+    expect(status_of(name), {"Size": 65536, "Used": 65536, "Inodes": 10485, "InodesUsed": 2})
+    for size, inodes in ("1G", 131072), ("1T", 1048576):
+        works(ONE, "Create", Name=name + size, Opts={"size": size})
+        expect(status_of(name + size)["Inodes"], inodes)
+    works(ONE, "Create", Name=f"{name}-free")
+    expect(status_of(f"{name}-free"), None)
+    refuses("another size", TWO, "Create", Name=f"{name}-free", Opts={"size": "1M"})
+
+
+def deletion_stays_within_limits(directory):
+    """A plugin of 0.3.0 leaves the second volume in the trash."""
+    own, old, inner = (f"{directory.name}-{kind}" for kind in ("own", "old", "inner"))
+    works(ONE, "Create", Name=inner)
+    (VOLUMES / inner / "a/b/limited").mkdir(parents=True)
+    NODES[2].ctl("limits", f"/volumes/{inner}/a/b/limited", "--inodes", 8)
+    make_deep(VOLUMES / inner / "a/b/limited", 4, "/")
+    for name in own, old:
+        works(ONE, "Create", Name=name, Opts={"size": "4K"})
+        make_deep(VOLUMES / name, 4, "/" * 1024)
+    (VOLUMES / f"{old}-entry").mkdir()
+    (VOLUMES / old).rename(VOLUMES / f"{old}-entry/volume")
+    (VOLUMES / f"{old}-entry").rename(TRASH / f"{old}@0")
+    for name in own, inner:
+        works(ONE, "Remove", Name=name)
+        let_a_day_pass(*entries_of(name))
+
+
 # --- Removed volumes -----------------------------------------------------------
 
 
@@ -398,17 +439,31 @@ def directories_that_others_can_change_are_refused(directory):
     os.chmod(NODES[2].mount, 0o755)
 
 
-def a_link_in_the_place_of_the_volumes_is_refused(directory):
-    (NODES[2] / directory / "volumes").symlink_to(CLUSTER / "p1")
+@contextmanager
+def plugin_in(directory):
+    """Yield the socket of a plugin on n3 that has this directory as its mount point."""
     state = CLUSTER / "p3"
     pid = fork(os.execv, BUILD / "raftfs-volumes", [
         "raftfs-volumes", "--socket", f"{state}.sock", "--state", state, NODES[2] / directory])
     try:
         wait_for("it listens", lambda: not error_of(lambda: connect(f"{state}.sock").close()))
-        refuses("symbolic links", f"{state}.sock", "Create", Name="a")
+        yield f"{state}.sock"
     finally:
         os.kill(pid, signal.SIGTERM)
         join("the plugin", pid)
+
+
+def a_size_within_other_limits_is_refused(directory):
+    NODES[2].ctl("limits", f"/{directory}", "--bytes", "1M")
+    with plugin_in(directory) as plugin:
+        refuses("do not nest", plugin, "Create", Name="a", Opts={"size": "64K"})
+        expect(ask(plugin, "List"), {"Volumes": []})
+
+
+def a_link_in_the_place_of_the_volumes_is_refused(directory):
+    (NODES[2] / directory / "volumes").symlink_to(CLUSTER / "p1")
+    with plugin_in(directory) as plugin:
+        refuses("symbolic links", plugin, "Create", Name="a")
     expect(sorted(os.listdir(CLUSTER / "p1")), ["ages", "names", "uses"])
 
 
@@ -552,6 +607,8 @@ play_all([
     a_crowded_tree_loses_only_its_oldest_removed_volume,
     a_removed_volume_comes_back_whole,
     deletion_takes_any_depth_and_follows_no_link,
+    deletion_stays_within_limits,
+    a_volume_has_its_size_and_its_share_of_inodes,
     a_volume_keeps_its_time_of_creation,
     options_set_owner_and_mode_once,
     of_two_different_creations_one_wins_whole,
@@ -568,6 +625,7 @@ play_all([
     a_link_is_no_volume,
     a_volume_with_a_mount_on_it_is_refused,
     directories_that_others_can_change_are_refused,
+    a_size_within_other_limits_is_refused,
     a_link_in_the_place_of_the_volumes_is_refused,
     bad_requests_get_an_error,
     unfinished_requests_delay_nobody,

@@ -3,7 +3,7 @@
 
 usage: volume_client.py SOCKET CALL [MEMBER=VALUE...]
 
-It prints the answer, and exits with 1 if that is an error.
+Opts.KEY=VALUE is an option. It prints the answer, and exits with 1 if that is an error.
 """
 import json
 import os
@@ -55,8 +55,18 @@ def answer_of(connection):
     return answer
 
 
+def members_of(words):
+    members = {}
+    for key, value in (word.split("=", 1) for word in words):
+        if key.startswith("Opts."):
+            members.setdefault("Opts", {})[key.removeprefix("Opts.")] = value
+        else:
+            members[key] = value
+    return members
+
+
 if __name__ == "__main__":
-    request = encode(sys.argv[2], **dict(word.split("=", 1) for word in sys.argv[3:]))
+    request = encode(sys.argv[2], **members_of(sys.argv[3:]))
     result = answer_of(send(sys.argv[1], request))
     print(json.dumps(result))
     sys.exit("Err" in result)

@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# The plugin works beside that of release 0.3.0, on a node of that release. Each respects the
+# uses of the other, the old one leaves removed volumes alone, and a size is refused.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/volumes.sh
+
+works() { SAID=$(ask "$@") || fail "$*: $SAID"; }
+says() { [[ $1 == *"$2"* ]] || fail "'$1' lacks '$2'"; } # ANSWER TEXT
+
+old=$(tests/lib/sh/released.sh 0.3.0) || { rc=$?; echo "$old"; exit "$rc"; }
+cluster_begin 1
+RAFTFS=$old/raftfs cluster_start
+MNT[2]=${MNT[1]} LOG[2]=${LOG[1]}
+own=${MNT[1]}/volumes/.plugin
+plugin_start 1
+RAFTFS_VOLUMES=$old/raftfs-volumes plugin_start 2
+
+says "$(ask 1 Create Name=data Opts.size=1M)" "needs raftfs 0.4.0 on all nodes and level 6"
+says "$(ask 1 Get Name=data)" "no such volume"
+works 1 Create Name=data
+must eval "echo kept >'${MNT[1]}/volumes/data/file'"
+for user in 1 2; do
+	works "$user" Mount Name=data ID=a
+	says "$(ask $((3 - user)) Remove Name=data)" "in use on"
+	works "$user" Unmount Name=data ID=a
+done
+
+note "the old plugin sweeps"
+works 1 Remove Name=data
+must plugin_stop 1
+must mkdir "$own/trash/left"
+works 2 Remove Name=other
+must wait_for 20 test ! -e "$own/trash/left"
+must plugin_stop 2
+must grep -x kept "$own"/removed/data@*/volume/file
+unset 'MNT[2]' 'LOG[2]'
