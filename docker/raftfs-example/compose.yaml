@@ -7,7 +7,7 @@
 #   docker compose down --volumes
 #
 # Node N has the tree at /mnt/raftfs-example/nN/tree on the machine. Its holder keeps that mount
-# while the node's container is stopped or replaced. See docs/docker.md, "Only Docker".
+# while the node's container is stopped or replaced. See docker/README.md.
 
 x-build: &build
   context: ../..
@@ -53,6 +53,7 @@ x-application: &application
   command: sh -c 'trap exit TERM; while :; do sleep 1; done'
   network_mode: none
   restart: unless-stopped
+  labels: [raftfs.start] # for the starter
 
 services:
   secret: # makes the secret with which the nodes found an encrypted cluster, and exits
@@ -109,6 +110,17 @@ services:
       n1: {condition: service_healthy}
       n2: {condition: service_healthy}
       n3: {condition: service_healthy}
+
+  starter: # starts the applications that the engine has refused, as after a reboot
+    image: raftfs-node
+    pull_policy: never
+    network_mode: none
+    entrypoint: sh /starter.sh
+    volumes: ['../starter.sh:/starter.sh:ro', '/var/run/docker.sock:/run/docker.sock']
+    healthcheck: {disable: true}
+    restart: unless-stopped
+    depends_on:
+      setup: {condition: service_completed_successfully}
 
   app1:
     <<: *application

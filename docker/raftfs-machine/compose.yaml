@@ -3,7 +3,7 @@
 # the machine's host name and network, and the tree is at /mnt/raftfs-machine/tree.
 #
 # It needs /etc/raftfs/secret, and RAFTFS_PEERS in a file ".env" beside this one. See
-# docs/docker.md, "On three machines".
+# docker/README.md, "On three machines".
 
 x-mounter: &mounter
   build:
@@ -58,11 +58,23 @@ services:
     depends_on:
       node: {condition: service_healthy}
 
+  starter: # starts the applications that the engine has refused, as after a reboot
+    image: raftfs-node
+    pull_policy: never
+    network_mode: none
+    entrypoint: sh /starter.sh
+    volumes: ['../starter.sh:/starter.sh:ro', '/var/run/docker.sock:/run/docker.sock']
+    healthcheck: {disable: true}
+    restart: unless-stopped
+    depends_on:
+      setup: {condition: service_completed_successfully}
+
   app: # put your own here
     image: debian:12-slim
     command: sh -c 'trap exit TERM; while :; do sleep 1; done'
     volumes: ['/mnt/raftfs-machine/volumes/app:/data']
     restart: unless-stopped
+    labels: [raftfs.start] # for the starter
     depends_on:
       setup: {condition: service_completed_successfully}
 

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long half
-# limit: 400
-# example.sh - docker/raftfs-example works as README.md and docs/docker.md say. Applications
+# limit: 600
+# example.sh - docker/raftfs-example works as docs/docker.md and the READMEs say. Applications
 # keep their volume while a node's container is stopped, killed or replaced. They never start
 # on the local disk, and no mount is left at the end. The long half uses each version of
-# Compose, replaces a holder and stops a node for longer than its timeout.
+# Compose, replaces a holder, stops a node for longer than its timeout and restarts the engine.
 #
 # The images have the programs of the build. tests/docker/run.sh builds the real ones.
 set -u
@@ -81,6 +81,18 @@ another_user_gets_events() {
 	eventually n1 "$(in_app 2 'date >/data/own/new') && $(in_app 1 'grep new /tmp/events')"
 }
 
+# The second time, n1 comes late, so that the engine is sure to refuse app1.
+returns_after_a_restart_of_the_engine() {
+	type_on n1 'systemctl restart docker'
+	eventually n1 "$(in_app 1 'echo back >/data/back') && $(in_app 2 'grep back /data/back')"
+	compose stop app2 n1 holder1
+	type_on n1 'systemctl restart docker'
+	gives n1 "docker inspect --format '{{.State.Error}}' ${APP[1]}" '*file exists*'
+	type_on n1 "docker start $(id_of holder1) $(id_of n1)"
+	eventually n1 "$(in_app 1 'grep -x v /data/key')"
+	gives n1 "docker inspect --format '{{.State.Status}}' ${APP[2]}" exited
+}
+
 nothing_is_mounted_or_local() {
 	gives n1 'grep raftfs-example /proc/mounts; find /mnt/raftfs-example -path "*/tree/*"' ''
 }
@@ -108,6 +120,7 @@ walk() {
 		outlives_a_long_stop
 		outlives_its_holder
 		another_user_gets_events
+		returns_after_a_restart_of_the_engine
 		does_not_start_without_the_tree
 	fi
 	compose_type 'Take the example down'
@@ -118,7 +131,8 @@ walk() {
 
 host_boot n1
 host_start_docker n1
-image_of_raftfs "$SANDBOX/raftfs.tar" raftfs-node:latest
+must install tests/lib/sh/systemctl.sh "$SANDBOX/n1/usr/local/bin/systemctl"
+image_of_raftfs "$SANDBOX/raftfs.tar" raftfs-node:latest curl jq
 image_of_tools "$SANDBOX/tools.tar" debian:12-slim ${LONG:+inotifywait}
 type_on n1 'docker load --input $SANDBOX/raftfs.tar && docker load --input $SANDBOX/tools.tar &&
 	docker tag raftfs-node raftfs-holder'

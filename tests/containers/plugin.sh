@@ -3,8 +3,9 @@
 # long
 # limit: 400
 # plugin.sh - containers with a volume of the plugin return after a stop of their node and
-# after a power cut. What docs/docker.md says about Compose, removed volumes and turning
-# the plugin off works on two engines as it is written.
+# after a power cut. What docs/docker.md says about sizes, filling, moving and removing
+# volumes and about Compose works on two engines as it is written, and so does turning the
+# plugin off as in its manual.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/hosts.sh
@@ -38,6 +39,27 @@ start_the_engines() {
 	done
 	type_section 'The volume plugin'
 	gives n2 'docker volume inspect --format "{{.CreatedAt}}" uploads' '2*'
+}
+
+a_container_meets_the_size() {
+	local in_small="docker run --rm --network none -v small:/data $IMAGE"
+	gives n2 'docker volume inspect --format "{{json .Status}}" uploads' \
+		'*"InodesUsed":1,"Size":104857600,*'
+	gives n2 'docker volume create -d raftfs -o size=big small' '*size=big is not a size*'
+	type_on n2 'docker volume create -d raftfs -o size=1M small'
+	gives n1 "$in_small dd if=/dev/zero of=/data/log bs=64k count=32" '*No space left*'
+	type_on n3 'raftfsctl limits /volumes/small --bytes 3M'
+	type_on n1 "$in_small dd if=/dev/zero of=/data/log bs=64k count=32"
+}
+
+volumes_are_filled_and_moved() {
+	type_section 'Fill a volume from an image'
+	gives n3 "cat $VOLUMES/settings/passwd" 'root:*'
+	type_on n1 "docker run --rm --network none -v wiki:/data $IMAGE sh -c \
+		'cd /data && echo page >.a && ln -s .a b && chown -R 7:8 . && chmod 710 .'"
+	type_section 'Move a local volume'
+	gives n3 "cd $VOLUMES/shared-wiki && stat -c '%u %g %a' . .a | xargs; cat b" \
+		$'7 8 710 7 8 644\npage'
 }
 
 compose_works_on_both_engines() {
@@ -89,28 +111,27 @@ the_first_machine_starts_its_containers_after_a_power_cut() {
 	! plugin_has_logged 'does not keep' || fail "the plugin warns although the mount is kept"
 }
 
-# The history has only what has outlasted its minute.
 a_removed_volume_comes_back() {
-	local before rights="stat -c '%u %g %a' $VOLUMES/uploads $VOLUMES/uploads/note | xargs"
-	type_on n1 'raftfsctl snapshot save /srv/backup'
-	wait_for 70 has_another_minute || fail "the minute never ends"
-	type_on n2 'docker volume rm uploads'
-	eventually n1 "[ -z \"\$(ls -A $VOLUMES/.plugin/trash)\" ]"
-	type_on n1 'raftfsctl history /volumes/uploads'
-	before=$(awk '/deleted/ { print last } { last = $1 }' <<<"$SAID")
-	type_lines "$(commands_of 'Remove a volume' | sed "s/VERSION/$before/")"
+	local rights="stat -c '%u %g %a' $VOLUMES/uploads $VOLUMES/uploads/note | xargs"
+	type_section 'Remove a volume'
 	gives n2 "docker run --rm -v uploads:/data $IMAGE cat /data/note" hello
 	gives n3 "$rights" '1000 1000 750 1000 0 644'
-	type_on n2 'docker volume rm uploads'
-	type_on n1 "raftfsctl snapshot extract /srv/backup /volumes/uploads $VOLUMES/uploads"
-	gives n2 "docker run --rm -v uploads:/data $IMAGE cat /data/note" hello
-	gives n3 "$rights" '1000 1000 750 1000 0 644'
+	gives n2 'docker volume inspect --format "{{json .Status}}" uploads' '*"Size":104857600*'
+	gives n3 "find $VOLUMES -name passwd" ''
 }
-minute() { echo $((EPOCHSECONDS / 60)); }
-has_another_minute() { [ "$(minute)" != "$WRITTEN" ]; }
+
+# Docker sends no Unmount then.
+a_volume_that_is_removed_under_a_container_leaves_no_use() {
+	type_on n1 'systemctl stop raftfs-volumes'
+	eventually n2 'docker volume rm app'
+	type_on n1 'systemctl start raftfs-volumes && docker rm --force app'
+	type_on n2 'docker volume create -d raftfs app'
+	eventually n1 'docker volume inspect app && docker volume rm app'
+}
 
 the_plugin_is_turned_off_and_the_data_stays() {
-	type_section 'Turn the plugin off'
+	type_lines "$(sed -n '/^.Ss Turning/,/^.Sh/ { /^.Bd/,/^.Ed/ s/^[^.]/n2# &/p }' \
+		man/raftfs-volumes.8)"
 	gives n2 'docker volume ls --quiet' ''
 	type_on n2 'systemctl restart docker && docker volume ls'
 	! grep 'Unable to locate plugin' "$SANDBOX/n2.docker.log" || fail "n2 waits for the plugin"
@@ -120,9 +141,11 @@ the_plugin_is_turned_off_and_the_data_stays() {
 
 found_the_cluster
 start_the_engines
+a_container_meets_the_size
+volumes_are_filled_and_moved
 compose_works_on_both_engines
-WRITTEN=$(minute)
 a_restart_waits_for_the_node
 the_first_machine_starts_its_containers_after_a_power_cut
 a_removed_volume_comes_back
+a_volume_that_is_removed_under_a_container_leaves_no_use
 the_plugin_is_turned_off_and_the_data_stays

@@ -3,8 +3,8 @@
 # long
 # limit: 400
 # three_machines.sh - docker/raftfs-machine makes a cluster of machines that have only Docker, as
-# docs/docker.md, "On three machines" says. After a crash of its machine, an application
-# has the tree or does not run, and the command of the text brings it back.
+# docker/README.md, "On three machines" says. After a crash of its machine, an application
+# comes back by itself, with the tree.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/hosts.sh
@@ -27,13 +27,12 @@ returns_after_a_crash() { # NAME
 	type_on n1 "$COMPOSE exec -T app sh -c 'echo without-$1 >/data/key'"
 	host_boot "$1"
 	host_start_docker "$1"
-	type_on "$1" "$COMPOSE up --detach"
-	gives "$1" "$COMPOSE exec -T app cat /data/key" "without-$1"
+	eventually "$1" "$COMPOSE exec -T app grep -x without-$1 /data/key"
 	type_on "$1" "$COMPOSE down"
 	gives "$1" 'grep raftfs-machine /proc/mounts; ls -A /mnt/raftfs-machine/tree' ''
 }
 
-image_of_raftfs "$SANDBOX/raftfs.tar" raftfs-node:latest
+image_of_raftfs "$SANDBOX/raftfs.tar" raftfs-node:latest curl jq
 image_of_tools "$SANDBOX/tools.tar" debian:12-slim
 for COMPOSE in "${COMPOSES[@]}"; do
 	export HOST_DIRECTORY=/root

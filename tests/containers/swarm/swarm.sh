@@ -5,8 +5,9 @@
 # swarm.sh - a service on two engines writes to one volume, while the three nodes are
 # stopped, started, killed and upgraded. No container is restarted, nothing acknowledged is
 # lost or doubled, nothing lands on a local disk, and calls work again within 2 s of a
-# node's return. A volume is removed only when no node uses it. The sections of
-# docs/docker.md on the plugin and on Swarm work as they are written.
+# node's return. A volume is removed only when no node uses it. When its machine dies, a
+# service moves to an engine that was restarted. The sections of docs/docker.md on the
+# plugin and on Swarm work as they are written.
 #
 # ROUNDS= sets the number of faults.
 set -u
@@ -48,6 +49,7 @@ start_the_engines() {
 		host_start_docker "$name"
 		type_on "$name" "docker load --input $SANDBOX/tools.tar"
 	done
+	type_lines "$(commands_of 'The volume plugin' | grep systemctl)"
 }
 
 form_the_swarm() {
@@ -59,11 +61,11 @@ form_the_swarm() {
 # --- The guide ----------------------------------------------------------------------
 
 the_plugin_works_as_described() {
-	type_section 'The volume plugin'
+	type_lines "$(commands_of 'The volume plugin' | grep -v systemctl)"
 	must test "$SAID" = hello
 	gives n3 'stat -c "%u %g %a" /mnt/raftfs/volumes/uploads' '1000 1000 750'
 	gives n2 'docker volume inspect --format "{{.Scope}}" uploads' global
-	gives n2 'docker volume create -d raftfs -o size=1G big' "*no option 'size'*"
+	gives n2 'docker volume create -d raftfs -o type=nfs big' "*no option 'type'*"
 	type_on n2 'docker volume prune --force && docker volume inspect uploads >/dev/null'
 }
 
@@ -86,12 +88,35 @@ the_plugin_runs_in_a_container() {
 	type_on n1 'docker rm --force user && docker volume rm boxed'
 }
 
-the_stack_works_as_described() {
+# The stack begins on n2. This comes first, because an engine that knows a volume loads its
+# plugin anyway.
+a_service_moves_to_a_restarted_engine() {
+	local hosts=/mnt/raftfs/volumes/site/hosts
+	type_on n1 'docker node update --availability drain n1'
 	type_section 'Docker Swarm'
-	eventually n3 '[ "$(sort /mnt/raftfs/volumes/site/hosts | xargs)" = "n1 n2" ]'
+	eventually n3 "grep -x n2 $hosts"
 	gives n3 'stat -c "%u %a" /mnt/raftfs/volumes/site' '1000 750'
+	type_on n1 'systemctl restart docker'
+	type_on n2 'systemctl restart docker'
+	eventually n1 'docker node update --availability drain n1'
+	eventually n2 'docker exec $(docker ps --quiet --filter name=site) sh -c \
+		"echo last >>/data/hosts"'
+	type_on n1 'docker node update --availability active n1'
+	host_crash n2
+	eventually n3 "grep -x n1 $hosts"
+	gives n1 'docker exec $(docker ps --quiet --filter name=site) cat /data/hosts' \
+		$'n2\n*last\nn1'
 	type_on n1 'docker stack rm site'
 	eventually n3 'ls /mnt/raftfs/volumes/.plugin/uses | wc -l | grep -x 0'
+}
+
+# The hosts share the kernel's boot ID, so the test drops the records of the last boot.
+the_dead_machine_returns() {
+	host_boot n2
+	type_on n2 'rm /var/lib/raftfs.volumes/uses/*; systemctl start raftfs'
+	type_on n2 'systemctl start raftfs-volumes'
+	host_start_docker n2
+	eventually n1 'docker node ls | grep "n2 *Ready"'
 }
 
 the_same_file_works_with_compose() {
@@ -251,16 +276,17 @@ removal_waits_for_the_other_node() {
 	host_crash n2
 	eventually n1 'docker volume rm load'
 	gives n3 'ls /mnt/raftfs/volumes' site
-	eventually n3 'ls -A /mnt/raftfs/volumes/.plugin/trash | wc -l | grep -x 0'
+	type_on n3 'test -s /mnt/raftfs/volumes/.plugin/removed/load@*/volume/lines'
 }
 
 found_the_cluster
 start_the_engines
+form_the_swarm
+a_service_moves_to_a_restarted_engine
+the_dead_machine_returns
 the_plugin_works_as_described
 a_copy_does_not_end_a_use
 the_plugin_runs_in_a_container
-form_the_swarm
-the_stack_works_as_described
 the_same_file_works_with_compose
 start_the_service
 # 5 faults and 3 nodes: each pair occurs within 15 rounds.

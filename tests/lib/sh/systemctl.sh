@@ -32,6 +32,11 @@ start_docker() { # it writes /run/docker.pid itself
 	dockerd &>>"$SANDBOX/$HOSTNAME.docker.log" &
 	until docker info &>/dev/null; do sleep 0.05; done # between two looks
 }
+load_plugin() { # as its unit does
+	local file=/run/.host/top/packaging/raftfs-volumes-load.service.in
+	[ -e "$(sed -n 's/^ConditionPathExists=//p' $file)" ] && [ -e /run/docker.pid ] || return 0
+	sh -c "$(sed -n 's/^ExecStart=//p' $file)" >/dev/null
+}
 stop() {
 	local pid
 	pid=$(<"/run/$unit.pid")
@@ -41,9 +46,10 @@ stop() {
 
 case $verb:$unit in
 'enable --now:raftfs') launch ;; # a founder is not up before it has met the others
-'enable --now:raftfs-volumes' | start:*) start ;;
+'enable --now:raftfs-volumes') start && load_plugin ;;
+start:*) start ;;
 stop:* | 'disable --now'*) stop ;;
-restart:docker) stop && start_docker ;;
+restart:docker) stop && start_docker && load_plugin ;;
 restart:*) stop && start ;;
 reload:raftfs) raftfsctl --config $config upgrade ;;
 *) exit 1 ;;
