@@ -265,6 +265,13 @@ static uint64_t carried(int from, int to, size_t size)
 	return *busy;
 }
 
+void net_drop_backlog(int node)
+{
+	for (int i = 0; i < SIM_NODES_MAX; i++) {
+		net.busy_until[node][i] = net.busy_until[i][node] = 0;
+	}
+}
+
 static void send_in_order(struct end *from, struct packet *p)
 {
 	uint64_t due = carried(from->node, from->other->node, p->size) +

@@ -10,7 +10,8 @@
  * raft/acked_index.c guarantees that no data is lost, provided that the node reaches
  * the other members. So they are all healed when it starts, and no fault is
  * injected until it has caught up and the other voters have connected to it.
- * Their logs, the leader and the term are as the earlier faults have left them.
+ * Nor may the frames of its dead connections block a slow link meanwhile.
+ * The logs, the leader and the term are as the earlier faults have left them.
  *
  * In a second variant the node's leader is paused while a reply from the node
  * is in flight. The node helps to elect a new leader, and is then restarted
@@ -350,6 +351,9 @@ static void restore_old_disk(int node)
 	report(SIM_EV_DISK, node, "the disk goes back in time");
 	rewind_state.has_ended = true;
 	memset(rewind_state.has_met, 0, sizeof rewind_state.has_met);
+	if (sim.plan.seed >= SIM_SEED_QUOTAS) { /* the others keep their runs */
+		net_drop_backlog(node);
+	}
 	heal_links_and_disks();
 	/* Except in the second variant, wait until any candidate that had the
 	 * node's vote has given up. */

@@ -14,6 +14,7 @@
 #include "tests/sim/lock_history.h"
 #include "tests/sim/marked_leader.h"
 #include "tests/sim/name_record.h"
+#include "tests/sim/quota_client.h"
 #include "tests/sim/raft_invariants.h"
 #include "tests/sim/registration_client.h"
 #include "tests/sim/registration_history.h"
@@ -97,6 +98,9 @@ static const char *const names[ORACLE_COUNTS] = {
 	[ORACLE_MARKED_WINS] = "elections of marked voters",
 	[ORACLE_MARKED_ATTEMPTS] = "hand-overs begun because of a mark",
 	[ORACLE_MARKED_IN_TIME] = "hand-overs within their limit",
+	[ORACLE_QUOTA_LIMITS] = "limits set on directories",
+	[ORACLE_QUOTA_REFUSALS] = "changes beyond such a limit",
+	[ORACLE_QUOTA_CROSSINGS] = "changes across such a boundary",
 	[ORACLE_EXCUSED] = "answers excused by a state fault",
 };
 
@@ -144,6 +148,7 @@ static void on_begin(void)
 	stat_client_begin();
 	verdict_safety_begin();
 	marked_leader_begin();
+	quota_client_begin();
 }
 
 static void on_event(const struct sim_event *event)
@@ -207,6 +212,7 @@ static void on_applied(int node, const struct kv_at *at, struct bytes operation,
 	hard_history_applied(node, at, operation, result);
 	registration_history_applied(node, at, operation, result);
 	name_record_applied(node, at->index, operation);
+	quota_client_applied(node, at, operation, result);
 }
 
 static void on_session_ended(const struct kv_at *at)

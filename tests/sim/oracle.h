@@ -16,6 +16,7 @@
  *   run_client.h         that two commands never run at the same time
  *   registration_history.h  which registered files exist, and who sees them
  *   registration_client.h   that holders are told, and no such file is left
+ *   quota_client.h       that the limits of directories are exact
  *   verdict_safety.h     that a healthy majority is never overwritten
  *   marked_leader.h      that a marked leader hands over, and never in vain
  *   final_checks.h       the recovery phase */
@@ -94,6 +95,9 @@ enum oracle_count {
 	ORACLE_MARKED_WINS,
 	ORACLE_MARKED_ATTEMPTS,
 	ORACLE_MARKED_IN_TIME,
+	ORACLE_QUOTA_LIMITS,
+	ORACLE_QUOTA_REFUSALS,
+	ORACLE_QUOTA_CROSSINGS,
 	ORACLE_EXCUSED, /* answers of a node with a state fault */
 	ORACLE_COUNTS,
 };

@@ -325,6 +325,8 @@ static void draw_features(struct sim_plan *p)
 			p->hard_nodes |= 1U << i;
 		}
 	}
+	p->has_quotas =
+		p->seed >= SIM_SEED_QUOTAS && sim_chance(&random, 750000);
 	/* Only a round is sure to find a state fault. */
 	p->has_rounds = p->has_rounds || p->has_state_faults;
 	/* name_record.h and reference_replica.h need a state in memory. */

@@ -477,6 +477,13 @@ static const struct oracle_floor combined_floors[] = {
 	{ORACLE_LOCKS_BACK_ONE_NODE, 14},
 };
 
+/* These apply from SIM_SEED_QUOTAS on. */
+static const struct oracle_floor quota_floors[] = {
+	{ORACLE_QUOTA_LIMITS, 4800},
+	{ORACLE_QUOTA_REFUSALS, 4000},
+	{ORACLE_QUOTA_CROSSINGS, 750},
+};
+
 static bool is_enough(const char *name, uint64_t count, uint64_t floor,
 		      uint64_t played)
 {
@@ -486,6 +493,20 @@ static bool is_enough(const char *name, uint64_t count, uint64_t floor,
 	printf("too few %s: %lu, the floor is %lu\n", name,
 	       (unsigned long)count, (unsigned long)(floor * played / 1000));
 	return false;
+}
+
+static bool are_enough(const struct seeds_totals *t,
+		       const struct oracle_floor *floors, size_t count)
+{
+	bool enough = true;
+
+	for (size_t i = 0; i < count; i++) {
+		enum oracle_count c = floors[i].count;
+
+		enough &= is_enough(oracle_count_name(c), t->oracle[c],
+				    floors[i].floor, t->played);
+	}
+	return enough;
 }
 
 bool seeds_floors(const struct seeds_totals *t)
@@ -498,19 +519,13 @@ bool seeds_floors(const struct seeds_totals *t)
 		enough &= is_enough(sim_count_name(c), t->sim[c],
 				    sim_floors[i].floor, t->played);
 	}
-	for (size_t i = 0; i < COUNT_OF(oracle_floors); i++) {
-		enum oracle_count c = oracle_floors[i].count;
-
-		enough &= is_enough(oracle_count_name(c), t->oracle[c],
-				    oracle_floors[i].floor, t->played);
+	enough &= are_enough(t, oracle_floors, COUNT_OF(oracle_floors));
+	if (t->next > SIM_SEED_COMBINED) {
+		enough &= are_enough(t, combined_floors,
+				     COUNT_OF(combined_floors));
 	}
-	for (size_t i = 0;
-	     t->next > SIM_SEED_COMBINED && i < COUNT_OF(combined_floors);
-	     i++) {
-		enum oracle_count c = combined_floors[i].count;
-
-		enough &= is_enough(oracle_count_name(c), t->oracle[c],
-				    combined_floors[i].floor, t->played);
+	if (t->next > SIM_SEED_QUOTAS) {
+		enough &= are_enough(t, quota_floors, COUNT_OF(quota_floors));
 	}
 	if (t->oracle[ORACLE_UNDECIDED] * 1000 > t->oracle[ORACLE_HISTORIES]) {
 		printf("too many histories are undecided\n");

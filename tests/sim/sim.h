@@ -131,6 +131,8 @@ void sim_run(const struct sim_options *options, struct sim_result *result);
 /* From this seed on, each feature of a run is drawn independently. A lower seed
  * selects its features by its digits, and its nodes know at most level 5. */
 enum { SIM_SEED_COMBINED = 1000001 };
+/* From this seed on, a run may also have limited directories. */
+enum { SIM_SEED_QUOTAS = 2000001 };
 
 enum sim_phase { SIM_FOUNDING, SIM_FAULTS, SIM_RECOVERY };
 
@@ -158,6 +160,7 @@ struct sim_plan {
 	bool has_state_faults;	/* state_faults.h */
 	bool has_marks;		/* members are marked and demoted */
 	bool has_hard_mounts;	/* hard_client.h */
+	bool has_quotas;	/* quota_client.h */
 	uint32_t hard_nodes;	/* bit i: the mount of node i is hard */
 	uint64_t verify_rate;	/* as in struct kv_backend */
 };

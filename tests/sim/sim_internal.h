@@ -290,6 +290,8 @@ struct net_links {
 };
 void net_reset(void);
 void net_cut(int from, int to, bool cut);
+/* The node has no connections. Their frames stop occupying its slow links. */
+void net_drop_backlog(int node);
 /* While a sender stays busy, a wrong size is noticed only when the whole frame has
  * arrived. That can take minutes. */
 void net_break_wrong_sizes(void);

@@ -34,7 +34,8 @@ void upgrade_begin(void)
 	if (sim.plan.has_state_faults) {
 		upgrade.kind = TODAY; /* only that verifies */
 	}
-	if ((sim.plan.has_registrations || sim.plan.has_marks) &&
+	if ((sim.plan.has_registrations || sim.plan.has_marks ||
+	     sim.plan.has_quotas) &&
 	    upgrade.kind == ALL_OLD) {
 		upgrade.kind = TODAY;
 	}
