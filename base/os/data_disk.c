@@ -106,9 +106,9 @@ static void read_record(const char *record, char place[PATH_MAX])
 	place[size > 0 ? size : 0] = '\0';
 }
 
-bool data_disk_is_missing(const char *data, struct buffer *what)
+static bool find_missing(const char *data, char place[PATH_MAX],
+			 struct buffer *what)
 {
-	char place[PATH_MAX];
 	char *record = record_of(data);
 	bool is_in_fstab = find_in_fstab(data, place);
 	bool is_missing = is_in_fstab;
@@ -125,6 +125,20 @@ bool data_disk_is_missing(const char *data, struct buffer *what)
 	}
 	mem_free(record);
 	return is_missing;
+}
+
+bool data_disk_is_missing(const char *data, struct buffer *what)
+{
+	char place[PATH_MAX];
+
+	return find_missing(data, place, what);
+}
+
+bool data_disk_will_hide(const char *data, const char *path)
+{
+	char place[PATH_MAX];
+
+	return find_missing(data, place, NULL) && is_below(path, place);
 }
 
 /* place is "" for the root filesystem. */

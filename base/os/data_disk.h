@@ -20,6 +20,8 @@
 /* If an expected filesystem is not mounted, append a clause that names it and what
  * expects it. `what` may be NULL. */
 bool data_disk_is_missing(const char *data, struct buffer *what);
+/* Is one missing, and is this absolute path at or below its mount point? */
+bool data_disk_will_hide(const char *data, const char *path);
 /* Record the mount of an existing directory, durably. Nothing is recorded for the root
  * filesystem, or if DATA_DISK_RECORDS is missing or not writable. */
 void data_disk_record(const char *data);

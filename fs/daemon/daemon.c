@@ -412,6 +412,9 @@ static int start(struct daemon *d, struct buffer *problem)
 		mount_health_set_kept(d->options.keeps_mount);
 		rc = open_control(d, problem);
 	}
+	if (rc == 0 && d->fd_store.takes_over) {
+		readiness_start_early(&d->readiness);
+	}
 	if (rc == 0 && uses_holder) {
 		rc = await_kept_mount(d, problem);
 	}

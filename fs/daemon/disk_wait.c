@@ -42,6 +42,15 @@ int disk_wait_briefly(struct daemon *d, struct buffer *problem)
 	return options_recheck(&d->options, problem);
 }
 
+void disk_wait_prepare(struct options *o)
+{
+	if (!o->no_mount &&
+	    data_disk_will_hide(o->data_as_given, o->mountpoint)) {
+		o->no_mount = true;
+		o->makes_mountpoint = o->keeps_mount = false;
+	}
+}
+
 static int cover_mount_point(struct fd_store *s, struct buffer *problem)
 {
 	int rc = s->options->no_mount ? 0 : kept_mount_claim(s, problem);

@@ -97,6 +97,9 @@ static int daemonize_and_run(struct daemon *d)
 	} else {
 		daemonize_as_successor(&d->daemonize, !o->foreground);
 	}
+	if (o->lacks_disk) {
+		disk_wait_prepare(&d->options);
+	}
 	if (!fd_store_inherit(&d->fd_store, &d->reexec, o)) {
 		return EXIT_SUCCESS;
 	}

@@ -94,8 +94,10 @@ static void wait_for_root(struct readiness *r)
 {
 	while (!has_root(r) && clock_ms() < r->due_ms &&
 	       !shutdown_wait(POLL_MS)) {
-		(void)show_catching_up(r);
-		feed_watchdog(r);
+		if (!r->has_thread) {
+			(void)show_catching_up(r);
+			feed_watchdog(r);
+		}
 	}
 }
 
@@ -181,6 +183,18 @@ static bool is_due(struct readiness *r, const struct kv_status *status)
 	return now_ms >= MAX(r->due_ms, r->network_due_ms);
 }
 
+/* False: the daemon is still taking over, and the report can wait no longer. */
+static bool await_start(const struct readiness *r)
+{
+	uint64_t until_ms = MAX(r->limit_ms, clock_ms() + QUORUM_MS);
+
+	while (r->is_early && clock_ms() < until_ms &&
+	       !shutdown_wait(POLL_MS)) {
+		feed_watchdog(r);
+	}
+	return !r->is_early;
+}
+
 /* Report that the daemon runs, or why it does not serve yet. There is no report
  * if the shutdown begins in the meantime: the main thread reports a failure,
  * and a daemon that was told to exit has never served. */
@@ -189,10 +203,12 @@ static void *report(void *context)
 	struct readiness *r = context;
 	struct kv_status *status = mem_zalloc(sizeof *status);
 	struct buffer remark = {0};
+	bool has_started = await_start(r);
 	bool is_shutting_down = false;
 
-	while (!is_serving(r, status) && !status->node.raft.has_diverged &&
-	       !is_due(r, status) && !is_shutting_down) {
+	while (!is_serving(r, status) && has_started &&
+	       !status->node.raft.has_diverged && !is_due(r, status) &&
+	       !is_shutting_down) {
 		(void)show_catching_up(r);
 		feed_watchdog(r);
 		is_shutting_down = shutdown_wait(POLL_MS);
@@ -215,17 +231,33 @@ static void *report(void *context)
 	return NULL;
 }
 
+static void start_thread(struct readiness *r)
+{
+	if (!r->has_thread) {
+		r->has_thread = true;
+		thread_start(&r->thread, "raftfs-announce", report, r);
+	}
+}
+
+void readiness_start_early(struct readiness *r)
+{
+	if (r->limit_ms != 0) {
+		r->is_early = true;
+		start_thread(r);
+	}
+}
+
 void readiness_start(struct readiness *r)
 {
-	if (r->has_thread) {
+	if (r->has_thread && !r->is_early) {
 		return;
 	}
 	if (r->due_ms == 0) {
 		readiness_set_due(r);
 	}
 	wait_for_root(r);
-	r->has_thread = true;
-	thread_start(&r->thread, "raftfs-announce", report, r);
+	r->is_early = false;
+	start_thread(r);
 }
 
 void readiness_stop(struct readiness *r)

@@ -28,7 +28,8 @@ struct readiness {
 	uint64_t limit_ms;     /* a boot waits until then; 0: none waits */
 	bool awaits_network;   /* the report may do so until limit_ms */
 	uint64_t network_due_ms;
-	uint64_t lag_max; /* in entries, for the progress bar */
+	uint64_t lag_max;     /* in entries, for the progress bar */
+	atomic_bool is_early; /* the thread runs before readiness_start() */
 	atomic_bool has_reported;
 	bool has_thread;
 	pthread_t thread;
@@ -38,6 +39,9 @@ struct readiness {
 void readiness_init(struct readiness *r, bool is_first);
 /* Make the report due after --timeout, or earlier for a boot. */
 void readiness_set_due(struct readiness *r);
+/* Call it before a takeover, which may wait for a quorum for nearly --timeout. If a boot
+ * or systemd cannot wait so long, the report comes without readiness_start(). */
+void readiness_start_early(struct readiness *r);
 /* Blocks until the tree has its root, at most until the report is due. Both may be
  * called more than once. */
 void readiness_start(struct readiness *r);

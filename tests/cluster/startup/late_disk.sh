@@ -34,7 +34,7 @@ configure() { # DATA [LINE...]
 launch() { # [OPTION...]
 	"$RAFTFS" -f --config "$CONF" "$@" >>"${LOG[1]}" 2>&1 </dev/null &
 	PID[1]=$!
-	cluster_state "pid $! $TREE"
+	cluster_state "pid $! $CONF"
 }
 disk_comes() { must mount --bind "$DISK" "$PLACE"; }
 disk_goes() { must wait_for 10 umount --quiet "$PLACE"; }
@@ -98,6 +98,18 @@ a_start_in_the_background_returns() {
 	disk_goes
 }
 
+the_mount_point_may_be_on_that_disk() {
+	local tree=$PLACE/tree
+	TREE=$tree configure "${DATA[1]}"
+	: >"${LOG[1]}"
+	launch
+	must wait_for 10 grep -q 'starts only when its data disk' "${LOG[1]}"
+	nothing_is_on_the_root_disk
+	disk_comes
+	must wait_for 20 has_old_tree "$tree"
+	stop
+}
+
 a_restoration_is_refused() {
 	local said
 	said=$(within 30 "$RAFTFS" --config "$CONF" --restore /dev/null 2>&1)
@@ -129,7 +141,8 @@ a_copy_on_the_root_disk_needs_the_record_removed() {
 }
 
 for part in found fstab_names_the_disk a_waiting_node_can_be_stopped \
-	a_start_in_the_background_returns a_restoration_is_refused the_record_names_the_disk \
+	a_start_in_the_background_returns the_mount_point_may_be_on_that_disk \
+	a_restoration_is_refused the_record_names_the_disk \
 	a_copy_on_the_root_disk_needs_the_record_removed; do
 	note "$part"
 	"$part"
