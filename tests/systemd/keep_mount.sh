@@ -56,6 +56,16 @@ add_engines() {
 	local install=('[Install]' WantedBy=multi-user.target)
 	local container='unshare --mount --propagation slave bash /root/container'
 	local in_pod='systemd-run --slice kubepods-pod.slice --property KillMode=mixed'
+	# Like the kubelet, it makes the slices at run time and without default dependencies.
+	cat >"$ROOT/root/slices" <<-'END'
+		for name in kubepods kubepods-pod; do
+			busctl call org.freedesktop.systemd1 /org/freedesktop/systemd1 \
+				org.freedesktop.systemd1.Manager StartTransientUnit \
+				'ssa(sv)a(sa(sv))' \
+				$name.slice replace 1 DefaultDependencies b false 0 || exit
+		done
+	END
+	in_pod+=' --property DefaultDependencies=no'
 	add_unit containerd.service '[Unit]' 'After=network.target local-fs.target' \
 		'[Service]' Type=oneshot RemainAfterExit=yes \
 		"ExecStart=sh -c 'grep -c fuse.raftfs /proc/mounts >/run/mounts; true'" \
@@ -65,7 +75,7 @@ add_engines() {
 		'[Service]' "ExecStart=-$container docker 1" KillMode=mixed "${install[@]}"
 	add_unit kubelet.service '[Unit]' {Wants,After}=network-online.target \
 		'[Service]' Type=oneshot RemainAfterExit=yes \
-		"ExecStart=$in_pod $container pod 4" \
+		'ExecStart=sh /root/slices' "ExecStart=$in_pod $container pod 4" \
 		"${install[@]}"
 	# The network comes after containerd, and later than calls wait for a daemon.
 	add_unit slow-network.service '[Unit]' After=containerd.service \
@@ -138,16 +148,19 @@ without_the_key_nothing_is_held_or_ordered() {
 }
 
 containers_start_after_the_node_and_stop_before() {
+	local before
 	start_kept
 	run 'systemctl enable containerd docker kubelet slow-network'
 	reboot
 	gives n1 'cat /run/mounts' 1
-	container_writes docker
-	container_writes pod
-	run 'rm -f /mnt/raftfs/*/end'
-	reboot
-	gives n1 'cat /mnt/raftfs/{docker,pod}/end' $'stopped\nstopped'
-	the_shutdown_was_clean
+	for before in true 'systemctl daemon-reload'; do
+		container_writes docker
+		container_writes pod
+		run "rm -f /mnt/raftfs/*/end && $before"
+		reboot
+		gives n1 'cat /mnt/raftfs/{docker,pod}/end' $'stopped\nstopped'
+		the_shutdown_was_clean
+	done
 	nothing_is_on_the_disk
 }
 

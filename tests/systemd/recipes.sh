@@ -109,6 +109,34 @@ recipe_standby() {
 	done
 }
 
+# --- A path unit ------------------------------------------------------------------
+
+copies() { eventually "$1" "grep -x $2 /etc/motd"; } # NAME TEXT
+motd_spreads() { # TEXT
+	local name
+	eventually n1 "echo $1 >/mnt/raftfs/motd"
+	for name in n1 n2 n3; do
+		copies "$name" "$1"
+	done
+}
+
+recipe_path() {
+	type_section 'Use a path unit'
+	motd_spreads first
+	machine_halt n2
+	eventually n1 'echo missed >/mnt/raftfs/motd'
+	machine_boot n2
+	copies n2 missed
+	motd_spreads after-a-boot
+	type_on n3 'systemctl stop raftfs'
+	eventually n1 'echo missed-again >/mnt/raftfs/motd'
+	type_on n3 'systemctl start raftfs'
+	copies n3 missed-again
+	motd_spreads after-a-restart
+	gives n2 'journalctl -b | grep -i "ordering cycle"' ''
+	on_all 'systemctl disable --now motd-copy.path motd-copy.service'
+}
+
 # --- HAProxy ----------------------------------------------------------------------
 
 recipe_registry() {
@@ -233,6 +261,6 @@ recipe_renewal() {
 }
 
 guide_found
-for recipe in ${ONLY:-counter setting cron standby registry renewal}; do
+for recipe in ${ONLY:-counter setting cron standby path registry renewal}; do
 	"recipe_$recipe"
 done

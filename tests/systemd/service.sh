@@ -205,10 +205,11 @@ a_service_that_requires_it_cannot_block_the_restart() {
 	run 'touch /mnt/raftfs/key && mountpoint /mnt/raftfs && systemctl revert writer'
 }
 
-an_address_may_come_after_the_others() {
+an_empty_node_keeps_trying_its_address() {
 	run "printf '%s\n' 'data = /srv/late' 'insecure = on' 'listen = 10.0.0.9:7000' >>$CONF"
 	run '! systemctl restart raftfs'
-	sleep 6 # in which the service must not use up its starts
+	SLOW=$((2 * SLOW)) eventually n1 \
+		'test "$(systemctl show --value --property NRestarts raftfs)" -gt 16'
 	machine_add_address n1 10.0.0.9
 	eventually n1 'systemctl is-active raftfs && mountpoint /mnt/raftfs'
 }
@@ -311,7 +312,7 @@ PROMISES='lintian_and_systemd_find_nothing the_package_has_the_documents
 	no_call_hangs_if_the_service_cannot_come_back the_secret_may_be_a_credential
 	users_of_the_tree_start_after_it_and_stop_before updatedb_stays_out
 	a_path_unit_sees_a_remote_change the_timer_keeps_verified_backups
-	an_address_may_come_after_the_others a_service_that_requires_it_cannot_block_the_restart
+	an_empty_node_keeps_trying_its_address a_service_that_requires_it_cannot_block_the_restart
 	mount_and_fstab_start_a_node purge_and_uninstall_leave_only_the_data'
 
 machine_boot n1

@@ -151,14 +151,21 @@ power_on() { # NAME
 	SPAWNER[$1]=$!
 }
 
-machine_boot() { # NAME...: all at once; no unit may fail but $MAY_FAIL
+machine_begin_boot() { # NAME...: returns when their systemd answers
 	local name
-	note "boot $*"
 	for name; do
 		power_on "$name"
 	done
 	for name; do
 		wait_for 20 find_init "$name" || fail "$(cat "$MACHINES/$name/console")"
+		eventually "$name" 'systemctl show --property Version'
+	done
+}
+machine_boot() { # NAME...: all at once; no unit may fail but $MAY_FAIL
+	local name
+	note "boot $*"
+	machine_begin_boot "$@"
+	for name; do
 		eventually "$name" 'systemctl is-system-running | grep -E "running|degraded"'
 		gives "$name" "systemctl --failed --no-legend | grep -vF ' ${MAY_FAIL:-none} '" ''
 	done
