@@ -224,8 +224,7 @@ static void *run(void *context)
 		rc = sweep(t);
 		if (rc != 0 && rc != last_rc) {
 			log_warn("cannot delete removed volumes in "
-				 "%s/%s/.plugin: %s; trying "
-				 "again later",
+				 "%s/%s/.plugin: %s; trying again later",
 				 t->place->mount, t->place->directory,
 				 strerror(-rc));
 		}

@@ -55,6 +55,11 @@ the_engine_knows_the_plugin_after_each_start() {
 	offers '*raftfs*'
 }
 
+the_unit_of_the_plugin_may_set_a_size() {
+	eventually n1 'docker volume create -d raftfs -o size=1M small'
+	gives n1 'docker volume inspect --format "{{json .Status.Size}}" small' 1048576
+}
+
 the_plugin_starts_no_engine() {
 	run 'systemctl disable docker && systemctl enable docker.socket'
 	reboot
@@ -70,4 +75,5 @@ install_both
 without_the_plugin_the_unit_is_skipped
 the_engine_knows_the_plugin_after_each_start
 the_plugin_starts_no_engine
+the_unit_of_the_plugin_may_set_a_size
 machine_halt n1

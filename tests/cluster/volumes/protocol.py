@@ -382,7 +382,7 @@ def a_crowded_tree_loses_only_its_oldest_removed_volume(directory):
             works(ONE, "Remove", Name=name)
 
     def crowd(option, used, default):
-        NODES[2].ctl("limits", option, used * 100 // 91)
+        NODES[2].ctl("limits", option, used * 100 // 95)
         try:
             sweep(ONE)
             sweep(TWO)
@@ -400,6 +400,20 @@ def a_crowded_tree_loses_only_its_oldest_removed_volume(directory):
     tree = os.statvfs(VOLUMES)
     crowd("--inodes", tree.f_files - tree.f_ffree, 1 << 20)
     expect(logged(f"deleting the removed volume {names[0]}@"), 2)
+
+
+def the_removal_of_a_volume_that_fills_the_tree_makes_room(directory):
+    name = directory.name
+    works(ONE, "Create", Name=name)
+    (VOLUMES / name / "log").write_bytes(b"x" * 3_000_000)
+    NODES[2].ctl("limits", "--bytes", "2M")
+    try:
+        works(ONE, "Remove", Name=name)
+        wait_for("it is deleted", lambda: not entries_of(name), 30 * SLOW)
+        trash_is_emptied()
+        (NODES[2] / directory / "new").write_text("fits")
+    finally:
+        NODES[2].ctl("limits", "--bytes", "8G")
 
 
 # --- What leads out of the tree ------------------------------------------------
@@ -605,6 +619,7 @@ def a_wrong_start_says_why(_):
 play_all([
     a_volume_is_one_directory_on_all_nodes,
     a_crowded_tree_loses_only_its_oldest_removed_volume,
+    the_removal_of_a_volume_that_fills_the_tree_makes_room,
     a_removed_volume_comes_back_whole,
     deletion_takes_any_depth_and_follows_no_link,
     deletion_stays_within_limits,
