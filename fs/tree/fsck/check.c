@@ -113,16 +113,17 @@ bool check_has_key(struct check *k, enum key_prefix prefix, uint64_t number)
 
 /* --- Unknown keys --------------------------------------------------------- */
 
-static bool is_known_prefix(unsigned byte)
+static bool is_known_prefix(const struct check *k, unsigned byte)
 {
-	static const char prefixes[] = "vtuidcebgoflkxmsnjhqwzpyarLQ";
+	static const char prefixes[] = "vtuidcebgoflkxmsnjhqwzpyarL";
 
-	return memchr(prefixes, (int)byte, sizeof prefixes - 1) != NULL;
+	return memchr(prefixes, (int)byte, sizeof prefixes - 1) != NULL ||
+	       (byte == KEY_QUOTA && k->counters.has_quotas);
 }
 
 static bool on_key(void *context, struct bytes key, struct bytes value)
 {
-	if (key.size == 0 || !is_known_prefix(key.data[0]) ||
+	if (key.size == 0 || !is_known_prefix(context, key.data[0]) ||
 	    (key.data[0] == KEY_COUNTERS && key.size != 1)) {
 		return check_fail_record(context, key, value,
 					 "T12: an unknown key");
@@ -140,7 +141,7 @@ static void check_gaps(struct check *k)
 	for (unsigned byte = 1; byte <= UINT8_MAX; byte++) {
 		uint8_t from = (uint8_t)byte;
 
-		if (is_known_prefix(byte - 1) && !is_known_prefix(byte)) {
+		if (is_known_prefix(k, byte - 1) && !is_known_prefix(k, byte)) {
 			(void)!kv_scan(k->r, bytes_of(&from, 1), all, on_key,
 				       k);
 		}

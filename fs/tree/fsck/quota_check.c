@@ -57,8 +57,7 @@ static bool on_quota(void *context, struct bytes key, struct bytes value)
 	struct fs_quota q;
 
 	if (quota_decode(key, value, &q) != 0 || q.member_count == 0 ||
-	    q.number == 0 || q.number >= k->counters.next ||
-	    !k->counters.has_quotas) {
+	    q.number == 0 || q.number >= k->counters.next) {
 		return check_fail_record(k, key, value,
 					 "QU3: a bad record of a quota");
 	}
@@ -92,7 +91,9 @@ void quota_check(struct check *k)
 {
 	check_balance(k, &k->quota_names, SUBJECT_INODE,
 		      "QU1: an inode is not in the quota of its directory");
-	check_table(k, KEY_QUOTA, on_quota, k);
+	if (k->counters.has_quotas) {
+		check_table(k, KEY_QUOTA, on_quota, k);
+	}
 	check_balance(k, &k->quota_tops, SUBJECT_INODE,
 		      "QU4: a limited directory and its quota disagree");
 	if (!check_has_failed(k) && !balance_is_even(&k->quotas)) {
