@@ -379,7 +379,7 @@ static void fill_new_kind(struct replay_ops *g, struct fs_op *op,
 		fill_run(g, op, session);
 	} else if (op->kind == FS_OP_REGISTER || op->kind == FS_OP_UNREGISTER) {
 		fill_registration(g, op, session);
-	} else if (op->kind > FS_OP_UNREGISTER) {
+	} else if (op->kind == FS_OP_UNREGISTER + 1) {
 		fill_reclaim(g, op, session);
 	}
 }
@@ -404,6 +404,10 @@ static void fill_conditions(struct replay_ops *g, struct fs_op *op,
 	if (level < FS_LEVEL_CONDITIONS) {
 		return;
 	}
+#if __has_include("fs/tree/records/quota.h")
+	g->tree.has_quotas = level >= FS_LEVEL_QUOTAS;
+	g->tree.quota_bytes_max = SIZE_MAX_BYTES;
+#endif
 	if (below(g, 6) == 0) { /* runs and registrations need several steps */
 		uint64_t kind =
 			FS_OP_RUN_CHECK +

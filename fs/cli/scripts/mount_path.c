@@ -370,7 +370,7 @@ int mount_path_fail(const struct mount_path *p, const char *command, int error)
 		return EXIT_NO_QUORUM;
 	} else if (error == ENOSPC) {
 		error_print("%s %s: %s; see .raftfs/health in the mount and, "
-			    "as root, raftfsctl limits",
+			    "as root, raftfsctl limits [PATH]",
 			    command, p->typed, strerror(error));
 	} else {
 		error_print("%s %s: %s", command, p->typed, strerror(error));

@@ -90,6 +90,22 @@ for release in 0.1.0 ${LONG:+0.2.0} 0.3.0; do
 	note "$release: $(grep -c '^exit code 0' "$CLUSTER_DIR/alone") commands succeed alike"
 done
 
+note "an old daemon and an old level take no limit of a directory for one of the tree"
+refuses_directory_limit() {
+	local output
+	output=$(ctl 1 limits /d --bytes 5M 2>&1)
+	[[ $? = 1 && $output = *"raftfs 0.4.0"* ]] || fail "limits /d: $output"
+	must grep -q '^bytes: 8 GiB' <(ctl 1 limits)
+	must node_stop 1
+}
+RAFTFS=$old/raftfs cluster_start
+must ctl 1 level hold >/dev/null
+must ctl 1 mkdir /d
+refuses_directory_limit
+cluster_start
+refuses_directory_limit
+rm -rf "${DATA[1]}"
+
 [ -n "${LONG:-}" ] || exit 0
 old=$(tests/lib/sh/released.sh 0.2.0) || { rc=$?; echo "$old"; exit "$rc"; }
 

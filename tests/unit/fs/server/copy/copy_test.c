@@ -406,6 +406,89 @@ static void a_restore_names_linked_files_that_change_meanwhile(void **state)
 	kv_view_close(w->kv, view);
 }
 
+/* --- Limited directories -------------------------------------------------- */
+
+static uint64_t given_named(const struct server_fixture *w,
+			    enum fs_op_kind kind, const char *dir,
+			    const char *name)
+{
+	struct fs_attr attr;
+
+	change(w, (struct fs_op){kind, .dir = ino_of(w, dir),
+				 .name = bytes_of_text(name)});
+	assert_int_equal(fs_lookup(kv_newest(w->kv), ino_of(w, dir),
+				   bytes_of_text(name), &attr),
+			 0);
+	return attr.ino;
+}
+
+/* /top has the limits of 4096 bytes and 3 inodes. It holds /top/app/f, whose data
+ * ends with "x" at that size. */
+static uint64_t given_full_directory(const struct server_fixture *w)
+{
+	uint64_t file;
+
+	setenv("FAKE_KV_LEVEL", "6", 1);
+	change(w, (struct fs_op){FS_OP_QUOTA,
+				 .ino = given_named(w, FS_OP_MKDIR, "/", "top"),
+				 .limits = {4096, 3}});
+	given_named(w, FS_OP_MKDIR, "/top", "app");
+	file = given_named(w, FS_OP_CREATE, "/top/app", "f");
+	given_text(w, file, 4095, "x");
+	return file;
+}
+
+static struct client *begin_in(const struct server_fixture *w, const char *path)
+{
+	struct client *client = server_fixture_connect(w);
+	struct copy_step step = begin;
+
+	step.name = path;
+	assert_int_equal(ask(client, &step), 0);
+	return client;
+}
+
+static void a_locked_file_is_kept_in_a_full_directory(void **state)
+{
+	uint64_t file = given_lock(*state, given_full_directory(*state));
+	struct client *client = begin_in(*state, "/top/app");
+
+	copy_file(client, "f", 4095, "x");
+	assert_string_equal(warning_of_commit(client), "");
+	assert_int_equal(ino_of(*state, "/top/app/f"), file);
+}
+
+static void a_file_that_gets_a_name_elsewhere_makes_no_room(void **state)
+{
+	struct fs_op link = {FS_OP_LINK, .ino = given_full_directory(*state),
+			     .name = bytes_of_text("saved"),
+			     .allowance = {0, 9}};
+	struct client *client = begin_in(*state, "/top/app");
+
+	copy_file(client, "f", 4095, "y");
+	link.dir = ino_of(*state, "/top");
+	change(*state, link);
+	assert_int_equal(ask(client, &commit), ENOSPC);
+	assert_int_equal(ino_of(*state, "/top/app/f"), link.ino);
+	client_close(client);
+}
+
+static void limits_that_are_set_meanwhile_are_not_lost(void **state)
+{
+	struct fs_op limit = {FS_OP_QUOTA, .limits = {0, 3}};
+	struct client *above, *itself;
+
+	setenv("FAKE_KV_LEVEL", "6", 1);
+	limit.ino = given_named(*state, FS_OP_MKDIR, "/", "top");
+	above = begin_in(*state, "/");
+	itself = begin_in(*state, "/top");
+	change(*state, limit);
+	assert_int_equal(ask(above, &commit), EXDEV);
+	assert_int_equal(ask(itself, &commit), EXDEV);
+	client_close(above);
+	client_close(itself);
+}
+
 #define TEST(name)                                                             \
 	cmocka_unit_test_setup_teardown(name, server_fixture_setup,            \
 					server_fixture_teardown)
@@ -426,6 +509,9 @@ int main(void)
 		TEST(files_beyond_the_limit_are_replaced_and_named),
 		TEST(the_warning_counts_all_files_and_fits),
 		TEST(a_restore_names_linked_files_that_change_meanwhile),
+		TEST(a_locked_file_is_kept_in_a_full_directory),
+		TEST(a_file_that_gets_a_name_elsewhere_makes_no_room),
+		TEST(limits_that_are_set_meanwhile_are_not_lost),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -323,6 +323,36 @@ static void a_change_during_the_restore_opens_nothing(void **state)
 	fixture_close(k);
 }
 
+static void a_lost_file_that_is_copied_must_not_change(void **state)
+{
+	struct fs_op limit = {FS_OP_QUOTA, .limits.inodes = 5};
+	struct fs_revisions revisions;
+	struct revision_walk *w;
+	struct copy_step step;
+	uint64_t file;
+
+	(void)state;
+	fixture_open(k);
+	k->level = FS_LEVEL_QUOTAS;
+	limit.ino = GIVEN_DIR(k, FS_ROOT, "limited");
+	assert_int_equal(fixture_apply(k, &limit), 0);
+	file = given_large(limit.ino, "f");
+	assert_int_equal(fs_revisions(fixture_reader(k), &revisions), 0);
+	k->time_ns += 60 * 1000000000ULL;
+	assert_int_equal(fixture_write(k, file, 0, "new", 0), 0);
+
+	w = walk_of("/", revisions.present);
+	do {
+		assert_int_equal(revision_walk_next(w, &step), 0);
+		assert_int_equal(step.linked, 0);
+	} while (step.kind != COPY_COMMIT);
+	assert_int_equal(revision_walk_check(w, fixture_reader(k)), 0);
+	assert_int_equal(fixture_write(k, file, 0, "newer", 0), 0);
+	assert_int_equal(revision_walk_check(w, fixture_reader(k)), -EAGAIN);
+	revision_walk_free(w);
+	fixture_close(k);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -332,6 +362,7 @@ int main(void)
 		cmocka_unit_test(the_list_of_lost_files_is_bounded),
 		cmocka_unit_test(directories_stay_closed_only_for_a_newer_file),
 		cmocka_unit_test(a_change_during_the_restore_opens_nothing),
+		cmocka_unit_test(a_lost_file_that_is_copied_must_not_change),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

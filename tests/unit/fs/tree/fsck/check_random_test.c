@@ -79,6 +79,7 @@ static void every_level_is_accepted(void **state)
 		}
 	}
 	assert_true(g.succeeded >> FS_OP_RECLAIM & 1);
+	assert_true(g.succeeded >> FS_OP_QUOTA & 1);
 	replay_ops_deinit(&g);
 }
 
