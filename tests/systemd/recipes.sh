@@ -130,6 +130,7 @@ recipe_path() {
 	motd_spreads after-a-boot
 	type_on n3 'systemctl stop raftfs'
 	eventually n1 'echo missed-again >/mnt/raftfs/motd'
+	gives n3 'systemctl is-active raftfs; systemctl --failed --no-legend' inactive
 	type_on n3 'systemctl start raftfs'
 	copies n3 missed-again
 	motd_spreads after-a-restart
