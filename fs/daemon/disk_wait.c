@@ -14,7 +14,6 @@
 #include "fs/daemon/print.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/mountpoint/mount_point.h"
-#include "fs/mount/takeover/takeover.h"
 
 enum { POLL_MS = 250 };
 
@@ -61,12 +60,16 @@ static int cover_mount_point(struct fd_store *s, struct buffer *problem)
 	return rc;
 }
 
+/* The holder may have mounted although the shutdown has cut its claim short. */
 static void uncover_mount_point(const struct fd_store *s)
 {
+	const struct options *o = s->options;
+	struct mount_table_mount top;
+
 	kept_mount_release(s);
-	if (s->takeover_state != NULL && !s->options->keeps_mount &&
-	    !takeover_is_unmounted(s->takeover_state)) {
-		(void)mount_point_detach(s->options->mountpoint);
+	if (!o->no_mount && !o->keeps_mount &&
+	    mount_table_at(o->mountpoint, &top) && top.is_own) {
+		(void)mount_point_detach(o->mountpoint);
 	}
 }
 
@@ -119,22 +122,23 @@ static int start_again(const struct daemon *d)
 int disk_wait_run(struct daemon *d)
 {
 	struct buffer problem = {0};
-	int exit_code = EXIT_SUCCESS;
 	int rc;
 
 	shutdown_catch_signals();
 	rc = cover_mount_point(&d->fd_store, &problem);
 	if (rc == 0) {
 		report(d);
-		if (await_disk(d)) {
-			return start_again(d);
-		}
-	} else if (rc != STATUS_ENDED) {
-		daemonize_failed(&d->daemonize, buffer_text(&problem));
-		exit_code = EXIT_FAILURE;
+		rc = await_disk(d) ? 0 : STATUS_ENDED;
 	}
-	fd_store_remove(&d->fd_store);
-	uncover_mount_point(&d->fd_store);
+	if (rc == STATUS_ENDED) {
+		fd_store_remove(&d->fd_store);
+		uncover_mount_point(&d->fd_store);
+	} else if (rc != 0) {
+		daemonize_failed(&d->daemonize, buffer_text(&problem));
+	}
 	buffer_deinit(&problem);
-	return exit_code;
+	if (rc == 0) {
+		return start_again(d);
+	}
+	return rc == STATUS_ENDED ? EXIT_SUCCESS : EXIT_FAILURE;
 }

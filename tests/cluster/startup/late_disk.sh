@@ -31,7 +31,11 @@ configure() { # DATA [LINE...]
 	DATA[1]=$1
 	printf '%s\n' "mountpoint = $TREE" "data = $1" 'timeout = 0.5' "${@:2}" >"$CONF"
 }
+reports() { grep -c 'starts only when its data disk' "${LOG[1]}"; }
+has_reported() { [ "$(reports)" -gt "$REPORTS" ]; }
 launch() { # [OPTION...]
+	touch "${LOG[1]}"
+	REPORTS=$(reports)
 	"$RAFTFS" -f --config "$CONF" "$@" >>"${LOG[1]}" 2>&1 </dev/null &
 	PID[1]=$!
 	cluster_state "pid $! $CONF"
@@ -41,7 +45,8 @@ disk_goes() { must wait_for 10 umount --quiet "$PLACE"; }
 has_old_tree() { [ "$(within 5 cat "$1/key" 2>/dev/null)" = old ]; } # DIRECTORY
 is_unmounted() { ! node_is_mounted 1; }
 waits() { # WHO_EXPECTS_IT
-	must wait_for 10 node_is_mounted 1
+	must wait_for 10 has_reported
+	must node_is_mounted 1
 	must health_says 1 "^CRITICAL: .* is not mounted at $PLACE/*, where $1.* expects it"
 	! within 10 touch "$TREE/new" 2>/dev/null || fail 'the mount takes a write'
 }
@@ -101,9 +106,8 @@ a_start_in_the_background_returns() {
 the_mount_point_may_be_on_that_disk() {
 	local tree=$PLACE/tree
 	TREE=$tree configure "${DATA[1]}"
-	: >"${LOG[1]}"
 	launch
-	must wait_for 10 grep -q 'starts only when its data disk' "${LOG[1]}"
+	must wait_for 10 has_reported
 	nothing_is_on_the_root_disk
 	disk_comes
 	must wait_for 20 has_old_tree "$tree"
