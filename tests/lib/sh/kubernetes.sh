@@ -7,12 +7,14 @@
 #   kubernetes_add n1 n2          boots hosts, each with a containerd and a kubelet, and loads
 #                                 the images $SANDBOX/*.tar there; also after host_crash
 #
-# The pods of each host have a network that leads nowhere. There is no kube-proxy and no DNS.
+# The network of the pods leads only to the API server, which enforces the rights of service
+# accounts. There is no kube-proxy and no DNS, so that server itself has its service's address.
 # Programs that are not in $PATH come from conda-forge, if micromamba is installed.
 
 CONDA_PREFIX_OF_TESTS=${RAFTFS_TEST_CACHE:-/var/cache/raftfs-test}/kubernetes
 CONDA_PACKAGES=(kubernetes-{server,node,client}'=1.34' 'kubernetes-helm=4')
 PATH+=:$CONDA_PREFIX_OF_TESTS/bin
+API_SERVICE=10.2.0.1
 
 has_programs() { type -P "$@" >/dev/null; }
 
@@ -44,17 +46,18 @@ kubernetes_start_api() { # DIRECTORY TOKEN
 		--advertise-client-urls http://127.0.0.1:2379 >"$1/etcd.log" 2>&1 &
 	must quietly openssl genrsa -out "$1/accounts.key" 2048
 	echo "$2,test,1,system:masters" >"$1/tokens"
+	must ip address add "$API_SERVICE/32" dev switch
 	kube-apiserver --etcd-servers=http://127.0.0.1:2379 --advertise-address=10.0.0.254 \
+		--secure-port=443 --authorization-mode=RBAC \
 		--cert-dir="$1" --token-auth-file="$1/tokens" --allow-privileged \
 		--service-account-{key,signing-key}-file="$1/accounts.key" \
-		--service-account-issuer=https://10.0.0.254:6443 \
+		--service-account-issuer=https://10.0.0.254 \
 		--service-cluster-ip-range=10.2.0.0/24 \
-		--kubelet-preferred-address-types=InternalIP \
-		--disable-admission-plugins=ServiceAccount >"$SANDBOX/apiserver.log" 2>&1 &
+		--kubelet-preferred-address-types=InternalIP >"$SANDBOX/apiserver.log" 2>&1 &
 }
 
 kubernetes_begin() {
-	local dir=$SANDBOX/kubernetes token=$SRANDOM$SRANDOM$SRANDOM$SRANDOM name
+	local dir=$SANDBOX/kubernetes token=$SRANDOM$SRANDOM$SRANDOM$SRANDOM name options
 	has_programs etcd containerd ctr && [ -x /usr/lib/cni/bridge ] ||
 		skip "needs etcd, containerd and the plugins of CNI"
 	mkdir -p "$dir/bin"
@@ -71,15 +74,16 @@ kubernetes_begin() {
 		current-context: test
 		contexts: [{name: test, context: {cluster: test, user: test}}]
 		users: [{name: test, user: {token: "$token"}}]
-		clusters: [{name: test, cluster: {server: "https://10.0.0.254:6443",
+		clusters: [{name: test, cluster: {server: "https://10.0.0.254",
 		  certificate-authority: "$dir/apiserver.crt"}}]
 	END
 	image_of_tools "$SANDBOX/pause.tar" pause:1
 	soon 90 quietly kubectl get --raw /readyz || fail "the API server did not start"
-	for name in controller-manager scheduler; do
-		"kube-$name" --kubeconfig="$KUBECONFIG" --leader-elect=false --secure-port=0 \
-			>"$SANDBOX/$name.log" 2>&1 &
-	done
+	options=(--kubeconfig="$KUBECONFIG" --leader-elect=false --secure-port=0)
+	kube-controller-manager "${options[@]}" --root-ca-file="$dir/apiserver.crt" \
+		>"$SANDBOX/controller-manager.log" 2>&1 &
+	kube-scheduler "${options[@]}" >"$SANDBOX/scheduler.log" 2>&1 &
+	soon 60 quietly kubectl get serviceaccount default || fail "the controllers did not start"
 }
 
 kubernetes_configure() { # NAME
@@ -88,8 +92,11 @@ kubernetes_configure() { # NAME
 	cp "$KUBECONFIG" "$dir/.kube/config"
 	cat >"$dir/cni/pods.conflist" <<-END
 		{"cniVersion": "0.4.0", "name": "pods", "plugins": [
-		  {"type": "bridge", "ipam": {"type": "host-local", "subnet": "10.1.${1#n}.0/24"}}]}
+		  {"type": "bridge", "isDefaultGateway": true,
+		   "ipam": {"type": "host-local", "subnet": "10.1.${1#n}.0/24"}}]}
 	END
+	must on "$1" "ip route add $API_SERVICE via 10.0.0.254"
+	must ip route replace "10.1.${1#n}.0/24" via "10.0.0.${1#n}"
 	cat >"$dir/containerd.toml" <<-END
 		version = 2
 		[plugins."io.containerd.grpc.v1.cri"]
