@@ -87,3 +87,12 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 - name: tmp
   emptyDir: {medium: Memory, sizeLimit: 1Mi}
 {{- end }}
+
+{{/*
+Before 1.31, a DaemonSet does not count an old pod that is not ready, and takes a ready one
+beside it. The administrator then replaces the voters.
+*/}}
+{{- define "raftfs.voterStrategy" -}}
+{{- $isSafe := semverCompare ">= 1.31.0-0" .Capabilities.KubeVersion.Version -}}
+{{ ternary "RollingUpdate" "OnDelete" $isSafe }}
+{{- end }}

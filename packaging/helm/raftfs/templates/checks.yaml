@@ -72,6 +72,23 @@ Refuses the values for which the schema has no rule, or no message that helps.
 {{- end }}
 {{- end }}
 
+{{- /* A pod is ready only while it votes. Its loss and the upgrade could take two voters. */}}
+{{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
+{{- $labels := .metadata.labels | default dict }}
+{{- $machine := .spec.nodeName | default "" }}
+{{- if and (eq (get $labels "app.kubernetes.io/name") "raftfs")
+  (eq (get $labels "app.kubernetes.io/instance") $.Release.Name)
+  (eq (get $labels "app.kubernetes.io/component") "voter")
+  (not (hasKey $voters $machine)) (not .metadata.deletionTimestamp) }}
+{{- range .status.conditions }}
+{{- if and (eq .type "Ready") (eq .status "True") (lookup "v1" "Node" "" $machine) }}
+{{- $remedy := "remove or demote it with raftfsctl member, and wait until its pod is not ready" }}
+{{- fail (printf "%s still votes, but is not in voters; %s" $machine $remedy) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- /* Without a cluster, lookup finds nothing, and secret.yaml would make a new secret. */}}
 {{- if and (not .Values.existingSecret) (not (lookup "v1" "Namespace" "" "default")) }}
 {{- $cause := "without access to the cluster, each rendering would have another secret" }}

@@ -4,9 +4,9 @@ The voters and the learners. They use the network of their machines, so the tree
 neither on the network of the pods nor on its DNS.
 
 A DaemonSet starts all founders at once. In an upgrade it takes a ready pod only while all
-others are ready, and it replaces pods that are not ready at once. A StatefulSet does not
-do both. A drain leaves these pods running, so applications can write until they have
-exited; admin.yaml makes a drain respect the quorum.
+others are ready (but see raftfs.voterStrategy), and it replaces pods that are not ready at
+once. A StatefulSet does not do both. A drain leaves these pods running, so applications can
+write until they have exited; admin.yaml makes a drain respect the quorum.
 */ -}}
 {{- $peers := include "raftfs.members" (list . .Values.voters) }}
 {{- range $role, $machines := dict "voter" .Values.voters "learner" .Values.learners }}
@@ -23,7 +23,7 @@ spec:
     matchLabels: {{- include "raftfs.selector" . | nindent 6 }}
       app.kubernetes.io/component: {{ $role }}
   updateStrategy:
-    type: RollingUpdate
+    type: {{ eq $role "voter" | ternary (include "raftfs.voterStrategy" .) "RollingUpdate" }}
     rollingUpdate: {maxUnavailable: 1, maxSurge: 0}
   minReadySeconds: 3
   template:
