@@ -88,6 +88,27 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
   emptyDir: {medium: Memory, sizeLimit: 1Mi}
 {{- end }}
 
+{{/* The claims of the value "volumes", and what has become of each in the cluster. */}}
+{{- define "raftfs.claims" -}}
+claims:
+{{- range $name, $volume := .Values.volumes }}
+{{- range $namespace := dig "namespaces" (list $.Release.Namespace) ($volume | default dict) }}
+{{- $id := list $.Release.Namespace (include "raftfs.name" $) $namespace $name | join "." }}
+{{- $old := lookup "v1" "PersistentVolume" "" $id }}
+{{- $uid := dig "spec" "claimRef" "uid" "" $old }}
+{{- $claim := (lookup "v1" "PersistentVolumeClaim" $namespace $name).metadata | default dict }}
+{{- $phase := dig "status" "phase" "" (lookup "v1" "Namespace" "" $namespace) }}
+  - name: {{ quote $name }}
+    namespace: {{ quote $namespace }}
+    volume: {{ quote $id }}
+    isReleased: {{ and (ne $uid "") (ne $uid ($claim.uid | default "")) }}
+    isTerminating: {{ hasKey $claim "deletionTimestamp" }}
+    hasLostNamespace: {{ and (not (empty $old)) (ne $phase "Active")
+      (ne $namespace $.Release.Namespace) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/*
 Before 1.31, a DaemonSet does not count an old pod that is not ready, and takes a ready one
 beside it. The administrator then replaces the voters.

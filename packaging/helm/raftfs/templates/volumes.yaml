@@ -1,33 +1,54 @@
 {{- /*
 SPDX-License-Identifier: Apache-2.0
-A PersistentVolume and its claim for each volume and namespace. With the type Directory, a
-pod waits until its machine has the tree. The volume has no node affinity, because that
-could not be changed when a machine is added. The capacity is required, but has no effect.
+A PersistentVolume and its claim for each entry of "volumes" and each of its namespaces. With
+the type Directory, a pod waits until its machine has the tree. The volume has no node affinity,
+because that could not be changed when a machine is added. The capacity has no effect.
+
+Both stay at an uninstallation, but go when their entry does. That needs the capital in "Keep":
+Helm's uninstallation ignores the case, and its upgrade keeps only what says "keep".
+
+A volume remembers the UID of a deleted claim, and binds no other. Helm does not own that
+field, so a hook makes such a volume anew. That does not touch its files.
 */ -}}
-{{- range $name, $volume := .Values.volumes }}
-{{- range $namespace := dig "namespaces" (list $.Release.Namespace) ($volume | default dict) }}
-{{- $id := list $.Release.Namespace (include "raftfs.name" $) $namespace $name | join "." }}
+{{- define "raftfs.keptMetadata" -}}
+labels: {{- include "raftfs.labels" . | nindent 2 }}
+annotations:
+  helm.sh/resource-policy: Keep
+  meta.helm.sh/release-name: {{ .Release.Name | quote }}
+  meta.helm.sh/release-namespace: {{ .Release.Namespace | quote }}
+  argocd.argoproj.io/sync-options: Delete=false
+{{- end }}
+
+{{- range (include "raftfs.claims" . | fromYaml).claims }}
+{{- $claim := . }}
+{{- range $isHook := .isReleased | ternary (list true false) (list false) }}
 ---
 apiVersion: v1
 kind: PersistentVolume
 metadata:
-  name: {{ $id }}
-  labels: {{- include "raftfs.labels" $ | nindent 4 }}
+  name: {{ $claim.volume }}
+  {{- include "raftfs.keptMetadata" $ | nindent 2 }}
+    {{- if $isHook }}
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation
+    {{- end }}
 spec:
-  hostPath: {path: {{ $.Values.runDirectory }}/tree/volumes/{{ $name }}, type: Directory}
-  claimRef: {namespace: {{ quote $namespace }}, name: {{ quote $name }}}
+  hostPath: {path: {{ $.Values.runDirectory }}/tree/volumes/{{ $claim.name }}, type: Directory}
+  claimRef: {namespace: {{ quote $claim.namespace }}, name: {{ quote $claim.name }}}
   accessModes: [ReadWriteMany]
   capacity: {storage: 1Gi}
   persistentVolumeReclaimPolicy: Retain
+{{- end }}
+{{- if not .hasLostNamespace }}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: {{ quote $name }}
-  namespace: {{ quote $namespace }}
-  labels: {{- include "raftfs.labels" $ | nindent 4 }}
+  name: {{ quote .name }}
+  namespace: {{ quote .namespace }}
+  {{- include "raftfs.keptMetadata" $ | nindent 2 }}
 spec:
-  volumeName: {{ $id }}
+  volumeName: {{ .volume }}
   storageClassName: ""
   accessModes: [ReadWriteMany]
   resources:
