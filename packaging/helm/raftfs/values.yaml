@@ -13,7 +13,20 @@ voters: {}
 # Further machines that have the tree but do not vote, in the same form.
 learners: {}
 
-# Each volume is the directory volumes/NAME of the tree, and a PersistentVolumeClaim NAME.
+# A claim of this class gets a directory in claims/ of the tree, limited to its size.
+storageClass:
+  enabled: true
+  # By default raftfs, or RELEASE-raftfs if the name of the release lacks that word.
+  name: ""
+  # With Delete, the files of a claim are deleted with it. A change applies to new volumes.
+  reclaimPolicy: Retain
+  # With true, ReadWriteOnce claims are bound, although a second machine can use their volumes.
+  readWriteOnce: false
+  # Pods with new volumes are placed only on machines that have this label, with any value.
+  nodeLabel: kubernetes.io/os
+
+# Directories that several namespaces can share, without a size. Each is volumes/NAME in the
+# tree, and a PersistentVolumeClaim NAME.
 #   volumes:
 #     certificates:
 #       namespaces: [web, mail]  # where claims are made; by default in that of the release

@@ -14,7 +14,7 @@ export KUBECONFIG=/dev/null
 
 render() { # LINE...: of a file of values; sets SAID
 	SAID=$(printf '%s\n' "$@" | helm template store "$CHART" --namespace files -f - \
-		--set "existingSecret=${SECRET-mine}" 2>&1)
+		--set "existingSecret=${SECRET-mine}" --kube-version "${KUBERNETES:-1.31.0}" 2>&1)
 }
 has() { # TEXT...: the last output contains each
 	local text
@@ -71,6 +71,26 @@ a_volume_has_a_claim_in_each_namespace() {
 		'"a=0:0=0755 b=0:0=2770 c=0:0=0755"'
 }
 
+the_class_retains_and_can_be_turned_off() {
+	must render "$VOTERS"
+	has 'name: "store-raftfs"' 'reclaimPolicy: Retain' 'READ_WRITE_ONCE, value: "false"'
+	must render "$VOTERS" 'storageClass: {name: fast, nodeLabel: example.org/tree}'
+	has 'name: "fast"' 'NODE_LABEL, value: "example.org/tree"'
+	must render "$VOTERS" 'storageClass: {enabled: false}'
+	lacks 'kind: StorageClass'
+	lacks 'kind: ClusterRole'
+	lacks 'serviceAccountToken:'
+}
+
+# Each holder has the strategy OnDelete, too.
+an_old_kubernetes_replaces_no_voter() {
+	local pair
+	for pair in 1.27.0=4 v1.30.9-eks-1=4 v1.31.0-gke.1=3 1.34.3=3; do
+		KUBERNETES=${pair%=*} must render "$VOTERS"
+		[ "$(grep -c 'type: OnDelete' <<<"$SAID")" = "${pair#*=}" ] || fail "$pair: $SAID"
+	done
+}
+
 metrics_are_off_by_default() {
 	must render "$VOTERS"
 	lacks prometheus
@@ -115,13 +135,16 @@ wrong_values_are_refused() {
 	refuses 'set metrics.enabled' "$VOTERS" 'metrics: {podMonitor: {enabled: true}}'
 	refuses runDirectory "$VOTERS" 'runDirectory: /run'
 	refuses 'contains the other' "$VOTERS" 'runDirectory: /var/lib/raftfs-kubernetes/run'
+	refuses reclaimPolicy "$VOTERS" 'storageClass: {reclaimPolicy: Recycle}'
+	refuses nodeLabel "$VOTERS" 'storageClass: {nodeLabel: a=b}'
 	refuses 'drained machine' "$VOTERS" 'tolerations: [{operator: Exists}]'
 }
 
 kubernetes_needs helm
 for promise in it_passes_lint it_has_the_version_of_raftfs names_and_addresses_stay_as_written \
 	the_budget_lets_one_of_five_voters_go rendering_needs_an_existing_secret \
-	a_volume_has_a_claim_in_each_namespace metrics_are_off_by_default \
+	a_volume_has_a_claim_in_each_namespace the_class_retains_and_can_be_turned_off \
+	an_old_kubernetes_replaces_no_voter metrics_are_off_by_default \
 	the_mount_is_soft_by_default mount_options_are_passed_on wrong_values_are_refused; do
 	"$promise"
 	echo "ok - $promise"

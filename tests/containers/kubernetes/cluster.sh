@@ -6,7 +6,8 @@
 # voters and a learner. Application pods read, write and get inotify events while the pods of
 # raftfs are upgraded and deleted, and are never restarted, although each has an SQLite database
 # open in WAL mode. Neither a drain nor an upgrade costs the quorum, and nothing is written to a
-# local disk in place of the tree.
+# local disk in place of the tree. Pods that know only the name of the class meet their limit,
+# and keep their files over a reboot and a new installation.
 #
 # With ONLY=upgrade, it only installs and upgrades the chart, on three kubelets.
 set -u
@@ -24,8 +25,9 @@ ROUND=0
 VERSION=$(sed -n 's/^appVersion: //p' packaging/helm/raftfs/Chart.yaml)
 NEXT=$(commands_of 'Upgrade the chart' | sed -n 's/.*tag: "\(.*\)".*/\1/p') # for the same image
 # What the chart runs. The image of docker/Dockerfile has these programs, too.
-PROGRAMS=(bash chmod chown flock grep ln ls mkdir mount mv prometheus-node-exporter rmdir sleep
-	timeout touch)
+PROGRAMS=(bash chmod chown curl flock grep jq ln ls mkdir mount mv prometheus-node-exporter rm
+	rmdir sleep timeout touch)
+SHARE='Share a directory between namespaces'
 
 k() { kubectl --request-timeout=$((60 * SLOW))s -n raftfs "$@"; }
 
@@ -147,8 +149,42 @@ applications_begin() {
 	applications_go_on 'at first'
 }
 
+# A tenant runs on every machine, with the claim of the guide. It notes each of its starts.
+start_tenants() {
+	must quietly kubectl apply -f - <<END
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {name: tenant}
+spec:
+  selector: {matchLabels: {app.kubernetes.io/component: tenant}}
+  template:
+    metadata: {labels: {app.kubernetes.io/component: tenant}}
+    spec:
+      terminationGracePeriodSeconds: 1
+      securityContext: {runAsUser: 1001, fsGroup: 2000, fsGroupChangePolicy: OnRootMismatch}
+      volumes: [{name: data, persistentVolumeClaim: {claimName: hello}}]
+      containers:
+        - name: tenant
+          image: busybox:1.36
+          env: [{name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}]
+          command: [sh, -c, 'echo >>/data/starts.\$MACHINE && exec sleep 1000000']
+          volumeMounts: [{name: data, mountPath: /data}, {name: data, mountPath: /a, subPath: a}]
+END
+}
+tenant_has_started() { # MACHINE TIMES
+	soon 150 succeeds n1 "[ \$(cat $TREE/claims/*/starts.$1 | wc -l) = $2 ]" ||
+		fail "the tenant of $1 has not started $2 times"
+}
+in_hello() { echo "kubectl exec deployment/hello -- sh -c '$1'"; } # LINE: for `gives`
+
+# The test sees the disk of a machine without its mounts.
+no_tenant_is_local() { # MACHINE
+	[ -z "$(find "$SANDBOX/$1/var/lib/kubelet" -name 'starts.*')" ] ||
+		fail "a tenant has written to the disk of $1"
+}
 # The bind mount of /run shows what lies below the mounts at $TREE.
 nothing_is_local() { # MACHINE
+	no_tenant_is_local "$1"
 	gives "$1" "unshare --mount sh -c 'mount --bind /run /mnt && ls -A /mnt${TREE#/run}'" ''
 }
 
@@ -156,6 +192,7 @@ nothing_is_local() { # MACHINE
 
 a_wrong_image_can_be_corrected() {
 	type_lines "$(commands_of 'Install the chart' | sed '/^END$/q')"
+	type_part "$SHARE" 1
 	type_on n1 "helm install raftfs packaging/helm/raftfs -n raftfs --create-namespace \
 		-f raftfs.yaml --set image.tag=wrong,image.pullPolicy=Never"
 	start_applications
@@ -164,14 +201,38 @@ a_wrong_image_can_be_corrected() {
 	gives n1 "test -e $TREE || echo absent" absent
 }
 
+install_with_the_present_values() {
+	type_lines "$(commands_of 'Install the chart' | sed '1,/^END$/d')"
+}
+
 three_voters_found_a_cluster() {
-	type_section 'Install the chart'
+	install_with_the_present_values
+	type_part "$SHARE" 2
 	gives n2 "cat $TREE/.raftfs/status" '*quorum: yes*members: 3*encrypted: yes*'
 	eventually n2 "grep -x 'hard: yes' $TREE/.raftfs/status"
 	gives n3 "stat -c '%u:%g %a' $TREE/volumes/shared" '1000:1000 770'
 	gives n3 "ls -A $TREE/volumes" shared
+	type_on n3 "echo hello-world >$TREE/volumes/shared/hello"
+}
+
+an_ordinary_user_gets_a_volume_of_the_class_and_meets_its_limit() {
 	type_section 'Give a pod a volume'
-	eventually n3 "[ \$(grep -c ^hello- $TREE/volumes/shared/hello) = 2 ]"
+	eventually n3 "[ \$(grep -c ^hello- $TREE/claims/default_hello_*/greetings/hello) = 2 ]"
+	gives n1 "$(in_hello 'stat -c %u:%g /data/hello')" 1000:2000
+	soon 60 eval 'kubectl get pvc hello | grep -q " 20Mi "' || fail "the claim has not grown"
+	gives n1 "$(in_hello 'df -k /data')" '* 20480 *'
+	gives n1 "$(in_hello 'dd if=/dev/zero of=/data/large bs=1M count=21')" '*No space left*'
+	type_on n2 "echo others can write >$TREE/volumes/shared/hello.2"
+	type_on n1 "$(in_hello 'test $(stat -c %s /data/large) -ge 19000000 && rm /data/large')"
+}
+
+a_pod_waits_on_a_machine_without_the_tree() {
+	start_tenants
+	tenant_has_started n3 1
+	soon 60 eval 'kubectl describe pod "$(pod tenant n4)" | grep -q "does not exist"' ||
+		fail "the tenant of n4 does not wait for the tree"
+	gives n4 "test -e $TREE || echo absent" absent
+	no_tenant_is_local n4
 }
 
 # The pod asks for n4, and runs when n4 has become a learner.
@@ -205,6 +266,7 @@ a_learner_joins_and_no_voter_restarts() {
 	[ "$(identity voter)" = "$voters" ] || fail "a voter was restarted"
 	soon 150 eval 'kubectl logs reader 2>&1 | grep -q ^hello-' || fail "the reader has not run"
 	must kubectl delete pod reader
+	tenant_has_started n4 1
 	MEMBERS+=' n4'
 	applications_begin
 }
@@ -217,7 +279,8 @@ a_learner_can_be_removed_and_added_again() {
 	gives n4 "mkdir -p $TREE/volumes/shared || echo refused" '*refused'
 	nothing_is_local n4
 	type_section 'Add a learner'
-	must kubectl delete pod "$(pod application n4)" # a drain ignores it
+	must kubectl delete pod "$(pod application n4)" "$(pod tenant n4)" # a drain ignores them
+	tenant_has_started n4 2
 	soon 150 application_watches n4 || fail "no application runs on n4"
 	[ "$(identity voter)" = "$voters" ] || fail "a voter was restarted"
 	APPLICATIONS=$(identity application)
@@ -256,9 +319,15 @@ an_upgrade_replaces_one_voter_at_a_time() {
 	applications_go_on 'after helm upgrade'
 }
 
+an_upgrade_drops_no_voter_that_still_votes() {
+	gives n1 'sed s/n3:/n5:/ raftfs.yaml |
+		helm upgrade raftfs packaging/helm/raftfs -n raftfs -f -' '*n3 still votes*'
+}
+
 the_pod_of_a_node_can_be_deleted() {
-	must k delete pod "$(pod voter n2)" "$(pod learner n4)"
-	soon 90 readiness_is voter n2 True || fail "n2 did not return"
+	must k delete pod "$(pod learner n4)" --wait=false
+	type_section 'Before Kubernetes 1.31'
+	readiness_is voter n2 True || fail "the guide has not waited for n2"
 	soon 90 readiness_is learner n4 True || fail "n4 did not return"
 	applications_go_on "after the pods of nodes were deleted"
 }
@@ -328,6 +397,7 @@ only_one_voter_can_be_drained_and_rebooted() {
 	host_crash n3
 	kubernetes_add n3
 	soon 200 application_watches n3 || fail "the application of n3 did not return"
+	tenant_has_started n3 2
 	nothing_is_local n3
 	budget_is 0 || fail "the budget allows an eviction while n3 is cordoned"
 	type_part 'Drain and reboot a machine' 2
@@ -367,8 +437,10 @@ a_learner_replaces_a_lost_voter() {
 		fail "an application was restarted"
 }
 
+# The pods of hello run on meanwhile. The others are deleted while raftfs is away.
 uninstalling_keeps_the_tree_and_exposes_no_local_disk() {
-	local name
+	local name greeting
+	greeting=$(on n1 "head -n 1 $TREE/claims/*/greetings/hello")
 	type_section 'Back up and uninstall'
 	gives n1 'raftfsctl snapshot ls tree.backup /volumes' '*shared*'
 	soon 90 eval '[ -z "$(k get pods -o name)" ]' || fail "pods are left"
@@ -377,10 +449,22 @@ uninstalling_keeps_the_tree_and_exposes_no_local_disk() {
 		gives "$name" "mkdir -p $TREE/volumes/shared || echo refused" '*refused'
 		nothing_is_local "$name"
 	done
-	must kubectl delete daemonset application
-	soon 120 eval '[ -z "$(kubectl get pv -o name)" ]' || fail "the volume is left"
-	type_lines "$(commands_of 'Install the chart' | sed '1,/^END$/d')"
+	must kubectl delete daemonset application tenant --cascade=foreground \
+		--timeout $((120 * SLOW))s
+	gives n1 "kubectl get pvc -o 'jsonpath={..phase}{..deletionTimestamp}'" 'Bound Bound'
+	install_with_the_present_values
 	gives n4 "cat $TREE/volumes/shared/events/$ROUND.n1" "$ROUND"
+	must kubectl delete pods -l app=hello --grace-period 1 --timeout $((120 * SLOW))s
+	type_on n1 'kubectl rollout status deployment/hello'
+	gives n1 "$(in_hello 'head -n 1 /data/hello; df -k /data')" "$greeting* 20480 *"
+}
+
+the_policy_delete_erases_the_files_of_a_claim() {
+	must kubectl patch pv "$(kubectl get pvc hello -o 'jsonpath={.spec.volumeName}')" \
+		-p '{"spec": {"persistentVolumeReclaimPolicy": "Delete"}}'
+	must kubectl delete deployment/hello pvc/hello --timeout $((120 * SLOW))s
+	soon 60 eval '! kubectl get pv | grep -q hello' || fail "the volume is left"
+	gives n1 "ls -A $TREE/claims" ''
 }
 
 an_erased_cluster_is_founded_from_an_existing_secret() {
@@ -391,9 +475,8 @@ an_erased_cluster_is_founded_from_an_existing_secret() {
 		type_on "$name" 'rm -r /var/lib/raftfs-kubernetes'
 	done
 	must kubectl delete namespace raftfs --timeout $((120 * SLOW))s
-	soon 120 eval '[ -z "$(kubectl get pv -o name)" ]' || fail "the volume is left"
 	type_section 'Use your own Secret'
-	type_lines "$(commands_of 'Install the chart' | sed '1,/^END$/d')"
+	install_with_the_present_values
 	gives n2 "cat $TREE/.raftfs/status" '*quorum: yes*members: 3*encrypted: yes*'
 	gives n4 "ls -A $TREE/volumes/shared" ''
 	secret=$(k get secret founders -o 'jsonpath={.data.secret}' | base64 --decode)
@@ -418,6 +501,7 @@ done
 must on n1 "ln -s '$TOP/packaging' ."
 if [ "${ONLY:-}" = upgrade ]; then
 	type_section 'Install the chart'
+	type_section "$SHARE"
 	start_applications
 	applications_begin
 	an_upgrade_replaces_one_voter_at_a_time
@@ -425,14 +509,17 @@ if [ "${ONLY:-}" = upgrade ]; then
 fi
 must kubectl cordon n4 # it does not have the tree at first
 for promise in a_wrong_image_can_be_corrected three_voters_found_a_cluster \
+	an_ordinary_user_gets_a_volume_of_the_class_and_meets_its_limit \
+	a_pod_waits_on_a_machine_without_the_tree \
 	the_affinity_keeps_a_pod_from_a_machine_without_the_tree \
 	a_learner_joins_and_no_voter_restarts a_learner_can_be_removed_and_added_again \
 	an_upgrade_replaces_one_voter_at_a_time prometheus_scrapes_every_node \
-	the_pod_of_a_node_can_be_deleted \
+	an_upgrade_drops_no_voter_that_still_votes the_pod_of_a_node_can_be_deleted \
 	the_pod_of_a_holder_can_be_replaced both_pods_of_a_machine_can_be_deleted_at_once \
 	a_voter_without_a_quorum_runs_on_and_protects_the_others \
 	only_one_voter_can_be_drained_and_rebooted a_voter_that_has_lost_its_data_joins_again \
 	a_learner_replaces_a_lost_voter uninstalling_keeps_the_tree_and_exposes_no_local_disk \
+	the_policy_delete_erases_the_files_of_a_claim \
 	an_erased_cluster_is_founded_from_an_existing_secret; do
 	note "$promise"
 	"$promise"

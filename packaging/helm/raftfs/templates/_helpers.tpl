@@ -88,6 +88,17 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
   emptyDir: {medium: Memory, sizeLimit: 1Mi}
 {{- end }}
 
+{{/* The value storageClass. `helm upgrade --reuse-values` from 0.3.0 has no defaults for it. */}}
+{{- define "raftfs.class" -}}
+{{- $given := .Values.storageClass | default dict -}}
+enabled: {{ dig "enabled" true $given }}
+name: {{ $given.name | default (include "raftfs.name" .) | quote }}
+provisioner: raftfs.{{ .Release.Namespace }}/{{ include "raftfs.name" . }}
+reclaimPolicy: {{ $given.reclaimPolicy | default "Retain" }}
+readWriteOnce: {{ $given.readWriteOnce | default false }}
+nodeLabel: {{ $given.nodeLabel | default "kubernetes.io/os" | quote }}
+{{- end }}
+
 {{/* The claims of the value "volumes", and what has become of each in the cluster. */}}
 {{- define "raftfs.claims" -}}
 claims:

@@ -5,4 +5,4 @@ metadata:
   name: {{ include "raftfs.name" . }}-scripts
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "raftfs.labels" . | nindent 4 }}
-data: {{- (.Files.Glob "scripts/{admin,node,ready,stop}.sh").AsConfig | nindent 2 }}
+data: {{- (.Files.Glob "scripts/{admin,claims,node,ready,stop}.*").AsConfig | nindent 2 }}
