@@ -248,8 +248,8 @@ static json_t *serve_remove(const struct plugin *p, const struct layout *l,
 		rc = volume_remove(l, r->name, &host);
 	}
 	if (rc == 0) {
-		log_info("removed a volume; it stays in .plugin/removed for a "
-			 "day name=%s",
+		log_info("removed a volume; it stays in .plugin/removed for "
+			 "up to a day name=%s",
 			 r->name);
 	}
 	if (rc == 0 || rc == -ENOENT) {

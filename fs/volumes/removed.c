@@ -50,7 +50,8 @@ static int expire(const struct layout *l, int removed, const char *entry)
 	return rc < 0 ? rc : 0;
 }
 
-/* A removal whose entry is deleted tries again (volume.h). */
+/* An empty entry may belong to a removal in progress, which then makes another one. What
+ * cannot be moved does not keep the rest. */
 int removed_expire(const struct layout *l, int removed, struct ages *ages)
 {
 	struct listing entries;
@@ -59,11 +60,13 @@ int removed_expire(const struct layout *l, int removed, struct ages *ages)
 	if (rc == 0) {
 		ages_count(ages, &entries, clock_ms());
 	}
-	for (size_t i = 0; i < entries.count && rc == 0; i++) {
+	for (size_t i = 0; i < entries.count; i++) {
 		if (!removed_has_volume(removed, entries.names[i])) {
 			(void)unlinkat(removed, entries.names[i], AT_REMOVEDIR);
 		} else if (ages_is_a_day_old(ages, entries.names[i])) {
-			rc = expire(l, removed, entries.names[i]);
+			int failure = expire(l, removed, entries.names[i]);
+
+			rc = rc != 0 ? rc : failure;
 		}
 	}
 	listing_deinit(&entries);
@@ -109,8 +112,9 @@ int removed_evict(const struct layout *l, int removed, const char *entry)
 	if (rc > 0) {
 		log_warn("deleting the removed volume %s before its day is "
 			 "over, because "
-			 "the tree is more than 90 %% full; see raftfsctl "
-			 "limits",
+			 "more than 90 %% of the bytes or inodes are in use; "
+			 "see df and df -i "
+			 "in the directory of the volumes",
 			 entry);
 	}
 	return rc;

@@ -23,7 +23,8 @@ bool removed_has_volume(int removed, const char *entry);
  * 0 or a negative errno. */
 MUST_USE int removed_expire(const struct layout *l, int removed,
 			    struct ages *ages);
-/* Does the tree have more than 90 % of its bytes or of its inodes in use? */
+/* Are more than 90 % of the bytes or inodes in use? The limits are those of the tree, or of
+ * a limited directory that contains the volumes. */
 bool removed_needs_room(const struct layout *l);
 /* False: no entry has a volume. */
 bool removed_find_oldest(int removed, char entry[NAME_MAX + 1]);

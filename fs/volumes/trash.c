@@ -90,7 +90,7 @@ static int reduce(const struct layout *l, int top, const char *name,
 	return rc;
 }
 
-/* It stops at a directory with limits, as reduce() does. */
+/* Empty top. -EXDEV: it has met a directory with limits, whose descriptor is *limited. */
 static int empty_up_to_limits(const struct layout *l, int top, int *limited)
 {
 	size_t count;
@@ -166,8 +166,8 @@ static int empty_trash(const struct layout *l)
 	return rc;
 }
 
-/* The oldest is chosen first, and the tree is judged when the trash is empty. So if another
- * node makes room at the same time, this one takes the same volume or none. */
+/* What is in the trash still counts, so a volume is evicted only when the trash is empty. It
+ * is chosen before that, so two nodes that make room at once choose the same one. */
 static int make_room(const struct layout *l, int removed)
 {
 	char oldest[NAME_MAX + 1];
@@ -186,16 +186,17 @@ static int make_room(const struct layout *l, int removed)
 static int sweep_all(const struct layout *l, struct ages *ages)
 {
 	int removed = layout_open_removed(l, false);
-	int rc = 0;
-	int trash_rc;
+	int rc = removed == -ENOENT ? 0 : removed;
+	int failure;
 
 	if (removed >= 0) {
 		rc = removed_expire(l, removed, ages);
-		rc = rc != 0 ? rc : make_room(l, removed);
+		failure = make_room(l, removed);
+		rc = rc != 0 ? rc : failure;
 		close(removed);
 	}
-	trash_rc = empty_trash(l);
-	return rc != 0 ? rc : trash_rc;
+	failure = empty_trash(l);
+	return rc != 0 ? rc : failure;
 }
 
 static int sweep(struct trash *t)
@@ -224,9 +225,12 @@ static void *run(void *context)
 		rc = sweep(t);
 		if (rc != 0 && rc != last_rc) {
 			log_warn("cannot delete removed volumes in "
-				 "%s/%s/.plugin: %s; trying again later",
+				 "%s/%s/.plugin: %s; none "
+				 "gives way to a full tree until trash/ there "
+				 "is empty; trying again later",
 				 t->place->mount, t->place->directory,
-				 strerror(-rc));
+				 rc == LAYOUT_UNSAFE ? "others can change it"
+						     : strerror(-rc));
 		}
 		last_rc = rc;
 	}

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/log.h"
 #include "base/text/format.h"
 #include "fs/control/client/draft.h"
 #include "fs/volumes/handle_store.h"
@@ -250,7 +251,7 @@ static int require_unused(const struct layout *l, const char *name,
 	return rc;
 }
 
-/* The second look is for the users of 0.3.0. */
+/* The second look is for the users of 0.3.0. If it fails, the volume goes back too. */
 static int move_unused(const struct layout *l, const char *name, int entry,
 		       struct buffer *host)
 {
@@ -262,12 +263,15 @@ static int move_unused(const struct layout *l, const char *name, int entry,
 	if (renameat(l->volumes, name, entry, REMOVED_VOLUME) != 0) {
 		return again_if_gone(-errno);
 	}
-	if (require_unused(l, name, host) == -EBUSY &&
-	    renameat2(entry, REMOVED_VOLUME, l->volumes, name,
-		      RENAME_NOREPLACE) == 0) {
-		return -EBUSY;
+	rc = again_if_gone(require_unused(l, name, host));
+	if (rc != 0 && renameat2(entry, REMOVED_VOLUME, l->volumes, name,
+				 RENAME_NOREPLACE) != 0) {
+		log_error("cannot undo the removal of the volume %s, which may "
+			  "be in use: %s; "
+			  "see Removal in raftfs-volumes(8)",
+			  name, strerror(errno));
 	}
-	return 0;
+	return rc;
 }
 
 static int try_remove(const struct layout *l, const char *name,
@@ -339,8 +343,8 @@ static int register_use(const struct layout *l, struct volume_use *use)
 	return draft_create(&target, bytes_of_text(""));
 }
 
-/* A removal that has happened does not use its directory again. The look spares a commit
- * for each of those. */
+/* An entry that has a volume belongs to a finished removal. It is skipped, because even a
+ * failing rmdir costs a commit. */
 static int cancel_removals_in(int directory, const char *name)
 {
 	struct listing entries;

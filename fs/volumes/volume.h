@@ -21,7 +21,8 @@
  *
  * Plugins of 0.3.0 do the same in trash/. So a user cancels removals there too. A remover
  * cannot go through trash/, where they would delete the volume. It looks at the uses
- * again after its rename, and puts the volume back if it finds one.
+ * again after its rename, and puts the volume back if it finds one. So VO3 holds for their
+ * uses only if the remover gets that far. Otherwise the volume is in .plugin/removed.
  *
  * Names must be valid (request.h). The functions return 0 or an error of layout.h.
  * -ENOENT: there is no such volume; -ENOTDIR, -EXDEV: as for layout_descend(). Any

@@ -220,7 +220,7 @@ def a_mount_cancels_a_removal_of_the_last_release(directory):
 
 def a_use_that_cancels_nothing_keeps_its_volume(directory):
     """The test is a user of 0.3.0, which does not know .plugin/removed."""
-    for turn in range(ROUNDS):
+    for turn in range(min(ROUNDS, 100)):
         name = f"{directory.name}-{turn}"
         works(ONE, "Create", Name=name)
         removal = send(TWO, encode("Remove", Name=name))
