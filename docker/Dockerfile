@@ -15,9 +15,10 @@ RUN DEB_BUILD_OPTIONS=noautodbgsym make deb
 
 FROM debian:12-slim
 COPY --from=build /src/build/raftfs_*.deb /tmp/
-# The pods of the Helm chart serve their metrics with the exporter.
+# The pods of the Helm chart serve claims with curl and jq, and their metrics with the exporter.
 RUN apt-get update && \
-    apt-get install --yes --no-install-recommends /tmp/raftfs_*.deb prometheus-node-exporter && \
+    apt-get install --yes --no-install-recommends /tmp/raftfs_*.deb \
+        curl jq prometheus-node-exporter && \
     rm -rf /tmp/raftfs_*.deb /var/lib/apt/lists/* /var/cache/apt/*.bin && \
     mkdir -p /mnt/raftfs
 EXPOSE 7000

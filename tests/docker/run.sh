@@ -366,7 +366,7 @@ check 'the image builds' build_image
 [ "$FAILED" = 0 ] || finish
 check 'containers ask for /dev/fuse and two capabilities, nothing more' asks_for_little
 check 'the image has the programs that the Helm chart runs' gives n1 \
-	'hash flock grep mount prometheus-node-exporter timeout' ''
+	'hash curl flock grep jq mount prometheus-node-exporter timeout' ''
 check 'the cluster is encrypted' gives n1 'raftfsctl status | grep ^encrypted:' 'encrypted: yes'
 check 'what one container writes the others read' writes_are_replicated
 check 'a leader is known' wait_for 10 leader_is_found
