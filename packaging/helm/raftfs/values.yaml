@@ -50,6 +50,7 @@ port: 7000
 
 # Directories on each machine. The tree is mounted at RUNDIRECTORY/tree. A second release on
 # the same machines needs other directories and other ports. Do not change them later.
+# If the data is on a disk of its own, give the kubelet's unit RequiresMountsFor= for it.
 dataDirectory: /var/lib/raftfs-kubernetes
 runDirectory: /run/raftfs-kubernetes
 

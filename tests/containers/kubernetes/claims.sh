@@ -128,7 +128,7 @@ other_claims_are_told_why_not() {
 	claim once 1Mi ReadWriteOnce
 	claim pod 1Mi ReadWriteOncePod
 	claim block 1Mi '' 'volumeMode: Block'
-	claim clone 1Mi '' 'dataSource: {kind: PersistentVolumeClaim, name: "$(touch /run/x)"}'
+	claim clone 1Mi '' 'dataSource: {kind: PersistentVolumeClaim, name: data}'
 	claim chosen 1Mi '' 'selector: {matchLabels: {a: b}}'
 	claim huge 7Ei
 	claim tiny 100m
@@ -170,46 +170,57 @@ a_deleted_namespace_blocks_nothing_and_its_claims_bind_again() {
 }
 
 a_claim_of_the_values_binds_again_with_either_helm_or_the_admin_pods() {
-	local volume
+	local volume remedy
 	volume=$(volume_of shared)
 	stop_admins
-	must k delete pvc shared
-	upgrade
-	binds shared
-	start_admins
-	must k delete pvc shared
-	helm get manifest raftfs -n raftfs | awk -v RS='---\n' '/kind: PersistentVolumeClaim/' |
-		must kubectl apply --server-side --field-manager helm -f -
-	binds shared
+	helm get manifest raftfs -n raftfs |
+		awk -v RS='---\n' '/kind: PersistentVolumeClaim/' >"$TMPDIR/claim"
+	for remedy in upgrade start_admins; do
+		must k delete pvc shared
+		must kubectl apply --server-side --field-manager helm -f "$TMPDIR/claim"
+		"$remedy"
+		binds shared
+	done
 	[ "$(volume_of shared)" = "$volume" ] || fail "another volume"
 }
 
-# Each program kills its script as soon as it has done a step.
-a_script_may_die_at_any_step() {
-	local step program count=0
+# Both scripts are killed when one has run the program with such arguments. Then they start anew.
+dies_after() { # PROGRAM PATTERN COMMAND...: which gives them work
+	stop_admins
 	mkdir -p "$SANDBOX/faults"
-	for step in 'mkdir *claims/web_*' 'raftfsctl *--bytes*' 'curl *POST*/persistentvolumes'; do
-		program=${step%% *} count=$((count + 1))
-		stop_admins
-		cat >"$SANDBOX/faults/$program" <<-END
-			#!/bin/bash
-			PATH=\${PATH#*:} $program "\$@"; rc=\$?
-			[[ \$* != ${step#* } ]] || {
-				touch $SANDBOX/died$count
-				kill -KILL -- -\$((\$(ps -o sid= \$\$)))
-			}
-			exit \$rc
-		END
-		chmod +x "$SANDBOX/faults/$program"
-		start_admins
-		claim "step$count" 1Mi
-		soon 60 test -e "$SANDBOX/died$count" || fail "no script has reached: $step"
-		stop_admins
-		rm "$SANDBOX/faults/$program"
-		start_admins
-		binds "step$count" && has_limit "step$count" 1048576
-		gives n1 "ls $TREE/claims | grep -c _step${count}_" 1
+	cat >"$SANDBOX/faults/$1" <<-END
+		#!/bin/bash
+		PATH=\${PATH#*:} $1 "\$@"; rc=\$?
+		[[ \$* == $2 ]] || exit \$rc
+		touch $SANDBOX/died
+		kill -KILL -- -\$((\$(ps -o sid= \$\$)))
+	END
+	chmod +x "$SANDBOX/faults/$1"
+	start_admins
+	must "${@:3}"
+	soon 60 test -e "$SANDBOX/died" || fail "no script has run $1 $2"
+	stop_admins
+	rm "$SANDBOX/faults/$1" "$SANDBOX/died"
+	start_admins
+}
+
+a_script_may_die_at_any_step() {
+	local name volume
+	dies_after mkdir '*claims/web_*' claim step1 1Mi
+	dies_after raftfsctl '*--bytes*' claim step2 1Mi
+	dies_after curl '*POST*/persistentvolumes*' claim step3 1Mi
+	for name in step{1,2,3}; do
+		binds "$name" && has_limit "$name" 1048576
+		gives n1 "ls $TREE/claims | grep -c _${name}_" 1
 	done
+	dies_after curl '*PATCH*/persistentvolumes/*' \
+		k patch pvc step3 -p '{"spec": {"resources": {"requests": {"storage": "2Mi"}}}}'
+	becomes pvc/step3 .status.capacity.storage 2Mi
+	has_limit step3 2097152
+	volume=$(volume_of step3)
+	must k patch "$volume" -p '{"spec": {"persistentVolumeReclaimPolicy": "Delete"}}'
+	dies_after rm '*_step3_*' k delete pvc step3
+	soon 60 is_gone "$volume" || fail "the volume is left"
 }
 
 # A copy of a volume and a path that leads elsewhere must not delete the files of others.
@@ -242,6 +253,10 @@ the_policy_of_the_class_can_be_changed() {
 	local volume
 	! chart "$CHART" -f "$TMPDIR/values" --set storageClass.reclaimPolicy=Delete &&
 		[[ $SAID == *'kubectl delete storageclass raftfs'* ]] || fail "helm: $SAID"
+	must kubectl create -f - <<<'{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
+		"metadata": {"name": "taken"}, "provisioner": "example.org/other"}'
+	! chart "$CHART" -f "$TMPDIR/values" --set storageClass.name=taken &&
+		[[ $SAID == *'choose another storageClass.name'* ]] || fail "helm: $SAID"
 	must kubectl delete storageclass raftfs
 	upgrade --set storageClass.reclaimPolicy=Delete
 	claim scratch 1Mi

@@ -84,14 +84,15 @@ def is_free: .status.phase == "Released" or .status.phase == "Available";
 
 # $namesakes are the volumes of this claim and of earlier claims with its name.
 def provide($class; $namesakes):
-  . as $claim
-  | ($namesakes | map(select(directory and .spec.storageClassName == $class.metadata.name and
+  ($namesakes | map(select(directory and .spec.storageClassName == $class.metadata.name and
       .spec.persistentVolumeReclaimPolicy == "Retain"))
     | min_by(.metadata.creationTimestamp)) as $retained
   | if objection($class) then ["refuse", claim_reference, objection($class)]
     # The claim of an ephemeral volume belongs to a pod, which expects no files.
     elif $retained == null or any(.metadata.ownerReferences[]?; .kind == "Pod") then create($class)
-    else assign($retained | select(is_free)) end;
+    elif $retained | is_free then assign($retained)
+    else ["refuse", claim_reference, "The claim waits until Kubernetes has released its " +
+      "former volume, \($retained.metadata.name)."] end;
 
 # A claim that names its former volume, as those of the value "volumes" do.
 def reclaim($volume):
@@ -119,7 +120,7 @@ def serve($classes; $namesakes):
 def erase:
   select(.status.phase == "Released" and .spec.persistentVolumeReclaimPolicy == "Delete")
   | directory as $directory
-  | ["erase", reference("PersistentVolume"), $directory, volume_url,
+  | ["erase", reference("PersistentVolume"), $directory, volume_url, patch({}),
      {preconditions: {uid: .metadata.uid}}];
 
 def key: "\(.namespace)/\(.name)";

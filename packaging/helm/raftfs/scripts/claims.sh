@@ -57,11 +57,12 @@ make_directory() { # PATH MODE
 	[ -d "$1" ] || (umask 0 && timeout 60 mkdir -m "$2" -- "$1") || [ -d "$1" ]
 }
 
-# A limit only rises, so a task that comes late cannot undo a later one. The limit on inodes
-# keeps a claim from filling the tree with empty files. By default, a tree has one for 8 KiB.
+# A greater limit stays, because this task may come from an old list. The limit on inodes keeps
+# a claim from filling the tree with empty files. Its ratio to the bytes is that of a new tree.
 raise_limit() { # DIRECTORY BYTES
 	local present inodes=$(($2 / 8192 + 10000))
-	present=$(raftfsctl limits "/claims/$1" --json 2>/dev/null | jq '.bytes // 0')
+	present=$(raftfsctl limits "/claims/$1" --json |
+		jq --arg own "/claims/$1" 'select(.directory == $own).bytes // 0') || return
 	[ "${present:-0}" -ge "$2" ] ||
 		raftfsctl limits "/claims/$1" --bytes "$2" --inodes "$inodes" >/dev/null
 }
@@ -84,14 +85,15 @@ assign() { # DIRECTORY BYTES VOLUME-PATH PATCH [STATUS-PATH PATCH]
 	[ $# = 4 ] || change PATCH "$5" "$6"
 }
 
-# A large directory takes several rounds, so that claims are served meanwhile. The volume goes
-# only when a quorum has confirmed that its directory is missing.
+# The empty patch fails if the volume has changed, for example back to Retain. A large directory
+# takes several rounds, so that claims are served meanwhile. The volume goes only when a quorum
+# has confirmed that its directory is missing.
 UNFINISHED=124
-erase() { # DIRECTORY VOLUME-PATH OPTIONS
-	has_tree || return
+erase() { # DIRECTORY VOLUME-PATH EMPTY-PATCH OPTIONS
+	has_tree && change PATCH "$2" "$3" || return
 	timeout 10 rm -rf --one-file-system -- "$tree/claims/$1"
 	[ $? != "$UNFINISHED" ] || return "$UNFINISHED"
-	raftfsctl get --default '' "/claims/$1" >/dev/null && change DELETE "$2" "$3"
+	raftfsctl get --default '' "/claims/$1" >/dev/null && change DELETE "$2" "$4"
 }
 
 # -----------------------------------------------------------------------------------
@@ -106,7 +108,8 @@ carry_out() { # TASK OBJECT ARGUMENT...
 	said=$("$1" "${@:3}" 2>&1 </dev/null)
 	case $? in
 	0) echo "$2: $1 is done" ;;
-	"$OVERTAKEN" | "$UNFINISHED") return 1 ;;
+	"$OVERTAKEN") ;;
+	"$UNFINISHED") return 1 ;;
 	*) warn "$2" "The admin pod on $MACHINE has failed, and will try again: $said" ;;
 	esac
 	return 0

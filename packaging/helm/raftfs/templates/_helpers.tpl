@@ -101,6 +101,10 @@ nodeLabel: {{ $given.nodeLabel | default "kubernetes.io/os" | quote }}
 
 {{/* The claims of the value "volumes", and what has become of each in the cluster. */}}
 {{- define "raftfs.claims" -}}
+{{- $admin := printf "%s-admin" (include "raftfs.name" .) }}
+{{- $pods := lookup "apps/v1" "Deployment" .Release.Namespace $admin }}
+{{- $isServed := and (dig "status" "readyReplicas" 0 $pods)
+  (gt (len (dig "spec" "template" "spec" "containers" list $pods)) 1) -}}
 claims:
 {{- range $name, $volume := .Values.volumes }}
 {{- range $namespace := dig "namespaces" (list $.Release.Namespace) ($volume | default dict) }}
@@ -112,7 +116,8 @@ claims:
   - name: {{ quote $name }}
     namespace: {{ quote $namespace }}
     volume: {{ quote $id }}
-    isReleased: {{ and (ne $uid "") (ne $uid ($claim.uid | default "")) }}
+    needsHook: {{ and (ne $uid "") (ne $uid ($claim.uid | default ""))
+      (not (and $claim $isServed)) }}
     isTerminating: {{ hasKey $claim "deletionTimestamp" }}
     hasLostNamespace: {{ and (not (empty $old)) (ne $phase "Active")
       (ne $namespace $.Release.Namespace) }}

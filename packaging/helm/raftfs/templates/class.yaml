@@ -8,7 +8,10 @@ that the script makes are no part of the release, and have no finalizer that nee
 {{- $role := printf "%s.%s" .Release.Namespace $account }}
 {{- if $class.enabled }}
 {{- with lookup "storage.k8s.io/v1" "StorageClass" "" $class.name }}
-{{- if and (eq .provisioner $class.provisioner) (ne .reclaimPolicy $class.reclaimPolicy) }}
+{{- if ne .provisioner $class.provisioner }}
+{{- $remedy := "choose another storageClass.name, or set storageClass.enabled to false" }}
+{{- fail (printf "the StorageClass %s belongs to %s; %s" $class.name .provisioner $remedy) }}
+{{- else if ne .reclaimPolicy $class.reclaimPolicy }}
 {{- $remedy := printf "first run kubectl delete storageclass %s; its volumes stay" $class.name }}
 {{- fail (printf "Kubernetes cannot change the reclaimPolicy of a class; %s" $remedy) }}
 {{- end }}

@@ -4,11 +4,12 @@ A PersistentVolume and its claim for each entry of "volumes" and each of its nam
 the type Directory, a pod waits until its machine has the tree. The volume has no node affinity,
 because that could not be changed when a machine is added. The capacity has no effect.
 
-Both stay at an uninstallation, but go when their entry does. That needs the capital in "Keep":
-Helm's uninstallation ignores the case, and its upgrade keeps only what says "keep".
+An uninstallation keeps both. An upgrade that removes their entry deletes both. That needs the
+capital in "Keep": Helm 4.2 ignores the case at an uninstallation, but not at an upgrade.
 
 A volume remembers the UID of a deleted claim, and binds no other. Helm does not own that
-field, so a hook makes such a volume anew. That does not touch its files.
+field, so a hook makes such a volume anew. That does not touch its files. If a new claim exists
+and admin pods serve claims, they bind it instead, and the hook could delete a bound volume.
 */ -}}
 {{- define "raftfs.keptMetadata" -}}
 labels: {{- include "raftfs.labels" . | nindent 2 }}
@@ -21,7 +22,7 @@ annotations:
 
 {{- range (include "raftfs.claims" . | fromYaml).claims }}
 {{- $claim := . }}
-{{- range $isHook := .isReleased | ternary (list true false) (list false) }}
+{{- range $isHook := .needsHook | ternary (list true false) (list false) }}
 ---
 apiVersion: v1
 kind: PersistentVolume
