@@ -48,7 +48,8 @@ bool missing_disk_report(const struct arguments *a, int error, struct health *h)
 	if (is_missing) {
 		health_add(h, HEALTH_CRITICAL, "daemon",
 			   "mount it; raftfs waits for that, and then goes on "
-			   "by itself",
+			   "by itself; if the data has moved, remove that line "
+			   "of /etc/fstab or that record",
 			   mem_strdup(buffer_text(&what)));
 	}
 	buffer_deinit(&what);

@@ -32,6 +32,7 @@
 #include "fs/status/mount_health.h"
 #include "fs/tree/tree.h"
 #include "kv/backup/backup.h"
+#include "raft/transport/local_address.h"
 
 enum {
 	MOUNTING_MS = 2000,
@@ -231,7 +232,10 @@ static int open_node(struct daemon *d, struct buffer *problem)
 	fd_store_node_opened(&d->fd_store);
 	if (rc == STATUS_FOREIGN) {
 		advise_on_owner(&d->options, problem);
-	} else if (rc == STATUS_INVALID || rc == STATUS_NO_SPACE) {
+	} else if (rc == STATUS_NO_SPACE ||
+		   (rc == STATUS_INVALID &&
+		    strstr(buffer_text(problem), LOCAL_ADDRESS_MISSING) !=
+			    NULL)) {
 		/* The address or the space may come, so raftfs.service keeps
 		 * trying. */
 		(void)sd_notifyf(0, "ERRNO=%d", EAGAIN);

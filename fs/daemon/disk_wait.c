@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/os/data_disk.h"
 #include "base/status.h"
 #include "fs/daemon/guard/watchdog.h"
@@ -48,6 +49,17 @@ void disk_wait_prepare(struct options *o)
 		o->no_mount = true;
 		o->makes_mountpoint = o->keeps_mount = false;
 	}
+}
+
+bool disk_wait_delays_holder(const struct options *o)
+{
+	char *parent = mem_strdup(o->mountpoint);
+	bool is_late;
+
+	strrchr(parent, '/')[1] = '\0';
+	is_late = data_disk_is_missing(parent, NULL);
+	mem_free(parent);
+	return is_late;
 }
 
 static int cover_mount_point(struct fd_store *s, struct buffer *problem)
@@ -98,8 +110,8 @@ static bool await_disk(const struct daemon *d)
 	return false;
 }
 
-/* After a start by systemd, the unit's path units are renewed, and the units that it
- * wants get another try. */
+/* systemd must start the successor itself, so that ExecStartPost= runs again, and the
+ * units that the service wants get another try. */
 static int start_again(const struct daemon *d)
 {
 	struct reexec next = d->reexec;
@@ -108,7 +120,8 @@ static int start_again(const struct daemon *d)
 	if (next.guard < 0 && getenv("NOTIFY_SOCKET") != NULL) {
 		return EXIT_DISK_HAS_COME;
 	}
-	next.cause = REEXEC_RESTART;
+	/* After a restart, a kept mount that is missing counts as unmounted. */
+	next.cause = d->options.no_mount ? REEXEC_UPGRADE : REEXEC_RESTART;
 	log_flush();
 	shutdown_hand_over_signals();
 	if (shutdown_wait(0)) {

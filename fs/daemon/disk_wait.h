@@ -22,6 +22,8 @@ MUST_USE int disk_wait_briefly(struct daemon *d, struct buffer *problem);
 /* Call it before anything is done about the mount point. If that is on the missing disk,
  * too, this process gets no_mount, because the disk would hide its mount. */
 void disk_wait_prepare(struct options *o);
+/* For a holder's options: will a filesystem of /etc/fstab hide a mount made now? */
+bool disk_wait_delays_holder(const struct options *o);
 /* Call it in place of daemon_run(). It returns the exit code, or executes the program
  * again. */
 int disk_wait_run(struct daemon *d);

@@ -143,8 +143,7 @@ static int parse_and_act(struct daemon *d, int argc, char **argv)
 	struct buffer problem = {0};
 	int rc = options_parse(&d->options, argc, argv, &problem);
 
-	if (rc == 0 && d->options.lacks_disk &&
-	    d->reexec.cause == REEXEC_FIRST) {
+	if (rc == 0 && d->options.lacks_disk && !d->options.is_successor) {
 		rc = disk_wait_briefly(d, &problem);
 	}
 	if (rc != 0) {
@@ -161,7 +160,10 @@ static int parse_and_act(struct daemon *d, int argc, char **argv)
 	} else if (d->options.action == OPTIONS_VERSION) {
 		rc = print("raftfs " RAFTFS_VERSION "\n");
 	} else if (d->options.action == OPTIONS_CHECK && d->options.holds) {
-		rc = d->options.keeps_mount ? EXIT_SUCCESS : EXIT_FAILURE;
+		rc = d->options.keeps_mount &&
+				     !disk_wait_delays_holder(&d->options)
+			     ? EXIT_SUCCESS
+			     : EXIT_FAILURE;
 	} else if (d->options.action == OPTIONS_CHECK) {
 		print_warnings(&d->options);
 		options_summarize(&d->options, &problem);
@@ -203,9 +205,9 @@ int main(int argc, char **argv)
 	}
 	d.options.is_successor =
 		d.reexec.cause != REEXEC_FIRST || d.reexec.stored.count > 0;
-	/* A node that has just served stays on the disk that it had. */
-	d.options.looks_for_disk =
-		d.reexec.cause != REEXEC_UPGRADE && d.reexec.stored.count == 0;
+	d.options.looks_for_disk = true;
+	d.options.follows_node =
+		d.reexec.cause == REEXEC_UPGRADE || d.reexec.stored.count > 0;
 	fd_store_load_config(&d.reexec, &d.options);
 	if (argc > 1 && strcmp(argv[1], UPGRADE_CHECK_OPTION) == 0) {
 		rc = upgrade_check_main(argc, argv);

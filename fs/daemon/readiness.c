@@ -226,6 +226,7 @@ static void *report(void *context)
 			serve_systemd(r, status);
 		}
 	}
+	watchdog_disarm(); /* the shutdown may be slow */
 	buffer_deinit(&remark);
 	mem_free(status);
 	return NULL;
@@ -267,7 +268,6 @@ void readiness_stop(struct readiness *r)
 		pthread_join(r->thread, NULL);
 	}
 	r->has_thread = false;
-	watchdog_disarm();
 }
 
 bool readiness_await(const struct readiness *r)

@@ -7,6 +7,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+/* Each refusal to start for want of an address contains this text. */
+#define LOCAL_ADDRESS_MISSING "this machine does not have"
+
 /* From where a valid HOST:PORT can be called. */
 enum local_address_reach {
 	LOCAL_UNKNOWN, /* the host name does not resolve */

@@ -48,8 +48,9 @@ struct options {
 	uint64_t snapshot_rate; /* bytes per second; 0: as in limits.h */
 	/* The data disk is not mounted, so id, secret and addresses are unchecked. */
 	bool lacks_disk;
-	/* The caller may set these four before options_parse(). */
+	/* The caller may set these five before options_parse(). */
 	bool looks_for_disk;  /* otherwise lacks_disk stays false */
+	bool follows_node;    /* the last daemon has just had the data open */
 	bool is_successor;    /* --restore is ignored, because it is done */
 	bool has_config_text; /* use config_text and do not read the file */
 	struct buffer config_text;
@@ -82,7 +83,7 @@ struct options {
  * line for the user in problem. Call options_deinit() in either case. */
 MUST_USE int options_parse(struct options *o, int argc, char **argv,
 			   struct buffer *problem);
-/* Look for the data disk again, and make up for the checks if it is there. Errors as
+/* Look for the data disk again, and run the skipped checks if it is there. Errors as
  * above. */
 MUST_USE int options_recheck(struct options *o, struct buffer *problem);
 void options_deinit(struct options *o);

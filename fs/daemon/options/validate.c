@@ -275,6 +275,16 @@ static int check_holder(struct options *o, struct buffer *problem)
 	return 0;
 }
 
+/* A successor goes on where its node is, even if /etc/fstab has changed. */
+static bool continues_node(const struct options *o)
+{
+	char *name = o->follows_node ? options_owner_of(o->data) : NULL;
+	bool is_there = name != NULL;
+
+	mem_free(name);
+	return is_there;
+}
+
 /* Only a daemon that will run can wait for the disk. A restoration cannot, because the
  * successor would skip it. */
 static int check_disk(struct options *o, struct buffer *problem)
@@ -283,6 +293,7 @@ static int check_disk(struct options *o, struct buffer *problem)
 	int rc = 0;
 
 	o->lacks_disk = o->looks_for_disk && o->action == OPTIONS_RUN &&
+			!continues_node(o) &&
 			data_disk_is_missing(o->data_as_given, &what);
 	if (o->lacks_disk && o->restore != NULL) {
 		rc = status_invalid(problem, "%s; mount it first",

@@ -185,6 +185,13 @@ static void dial(struct peer *p)
 	if (node_has_diverged(p->node)) {
 		return; /* diverged.h, DG3 */
 	}
+	/* Nobody could answer. And if this machine is a clone, it would keep the original
+	 * out. */
+	if (p->node->identity.founded && p->node->listener.bound[0] == 0 &&
+	    p->node->listener.advertised_address[0] != 0) {
+		retry_later(p, "this node waits for its own address");
+		return;
+	}
 	p->state = PEER_RESOLVING;
 	name_copy(p->dialed, sizeof p->dialed, peers_address(p));
 	resolve(p);

@@ -24,6 +24,7 @@ member_waits() { # [OPTION...]
 	node_start 2 "$@"
 	must test "$(within 20 cat "${MNT[2]}/key")" = old
 	must health_says 2 "this node waits for its address ${ADDR[2]}"
+	must wait_for 10 grep -q 'no link to n1: this node waits for its own' "${LOG[2]}"
 	address add 10.77.0.2/24
 	takes_part
 }

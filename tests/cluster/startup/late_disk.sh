@@ -6,6 +6,7 @@
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
+. tests/lib/sh/guard.sh
 
 # The test has an /etc/fstab and a /var/lib of its own.
 if [ -z "${IS_INSIDE:-}" ]; then
@@ -105,13 +106,31 @@ a_start_in_the_background_returns() {
 
 the_mount_point_may_be_on_that_disk() {
 	local tree=$PLACE/tree
-	TREE=$tree configure "${DATA[1]}"
+	TREE=$tree configure "${DATA[1]}" 'keep-mount = yes' "holder = $CLUSTER_DIR/holder"
+	cluster_state "processes $CLUSTER_DIR/holder"
+	! "$RAFTFS" --hold --check-config "$CONF" || fail 'the holder would mount'
 	launch
 	must wait_for 10 has_reported
 	nothing_is_on_the_root_disk
 	disk_comes
 	must wait_for 20 has_old_tree "$tree"
+	must wait_for 10 umount --quiet "$tree"
+	must wait_for 10 node_is_gone 1
+	disk_goes
+	configure "${DATA[1]}"
+}
+
+a_successor_waits_for_a_disk_that_has_gone() {
+	disk_comes
+	launch --supervise
+	must wait_for 20 has_old_tree "$TREE"
+	must wait_for 20 health_says 1 '^OK'
+	must umount --lazy "$PLACE"
+	must kill -KILL "$(daemon_of 1)"
+	waits /etc/fstab
+	serves_after_the_disk
 	stop
+	nothing_is_on_the_root_disk
 }
 
 a_restoration_is_refused() {
@@ -146,8 +165,8 @@ a_copy_on_the_root_disk_needs_the_record_removed() {
 
 for part in found fstab_names_the_disk a_waiting_node_can_be_stopped \
 	a_start_in_the_background_returns the_mount_point_may_be_on_that_disk \
-	a_restoration_is_refused the_record_names_the_disk \
-	a_copy_on_the_root_disk_needs_the_record_removed; do
+	a_successor_waits_for_a_disk_that_has_gone a_restoration_is_refused \
+	the_record_names_the_disk a_copy_on_the_root_disk_needs_the_record_removed; do
 	note "$part"
 	"$part"
 done
