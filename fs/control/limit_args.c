@@ -15,12 +15,8 @@ struct limit_option {
 	uint64_t max;
 	uint64_t *value;
 	bool *is_given;
+	bool is_of_directory; /* so it may be "none" */
 };
-
-static bool is_directory(const struct limit_option *o)
-{
-	return o->max == LIMIT_QUOTA_MAX;
-}
 
 static int refuse_value(const struct limit_option *o, const char *text,
 			struct buffer *problem)
@@ -36,7 +32,7 @@ static int refuse_value(const struct limit_option *o, const char *text,
 		buffer_printf(problem, "a number from %" PRIu64 " to %" PRIu64,
 			      o->min, o->max);
 	}
-	buffer_printf(problem, "%s", is_directory(o) ? ", or none" : "");
+	buffer_printf(problem, "%s", o->is_of_directory ? ", or none" : "");
 	return -EINVAL;
 }
 
@@ -58,7 +54,7 @@ static int take_value(const struct limit_option *o, const char *text,
 		*o->value = FS_HISTORY_TENTH;
 		return 0;
 	}
-	if (is_directory(o) && strcmp(text, "none") == 0) {
+	if (o->is_of_directory && strcmp(text, "none") == 0) {
 		*o->value = 0;
 		return 0;
 	}
@@ -88,8 +84,8 @@ static int take_options(const struct message_request *request,
 		}
 		if (o->name == NULL) {
 			buffer_printf(problem, "no such option of limits%s: %s",
-				      is_directory(options) ? " with a path"
-							    : "",
+				      options->is_of_directory ? " with a path"
+							       : "",
 				      arg);
 			return -EINVAL;
 		}
@@ -111,19 +107,21 @@ int limit_args_parse(const struct message_request *request,
 	bool given[3] = {false};
 	const struct limit_option options[] = {
 		{"--max-file", true, LIMIT_FILE_BYTES_MIN, LIMIT_FILE_BYTES_MAX,
-		 &wanted->file_bytes, &given[0]},
+		 &wanted->file_bytes, &given[0], false},
 		{"--bytes", true, LIMIT_TOTAL_BYTES_MIN, LIMIT_TOTAL_BYTES_MAX,
-		 &wanted->bytes, &given[1]},
+		 &wanted->bytes, &given[1], false},
 		{"--inodes", false, LIMIT_INODES_MIN, LIMIT_INODES_MAX,
-		 &wanted->inodes, &given[2]},
+		 &wanted->inodes, &given[2], false},
 		{"--history-days", false, 0, LIMIT_HISTORY_DAYS_MAX,
-		 &history[FS_HISTORY_DAYS], &sets[FS_HISTORY_DAYS]},
+		 &history[FS_HISTORY_DAYS], &sets[FS_HISTORY_DAYS], false},
 		{"--history-versions", false, 0, LIMIT_HISTORY_VERSIONS_MAX,
-		 &history[FS_HISTORY_VERSIONS], &sets[FS_HISTORY_VERSIONS]},
+		 &history[FS_HISTORY_VERSIONS], &sets[FS_HISTORY_VERSIONS],
+		 false},
 		{"--history-bytes", true, 0, LIMIT_TOTAL_BYTES_MAX,
-		 &history[FS_HISTORY_BYTES], &sets[FS_HISTORY_BYTES]},
+		 &history[FS_HISTORY_BYTES], &sets[FS_HISTORY_BYTES], false},
 		{"--history-interval", false, 1, LIMIT_HISTORY_INTERVAL_S_MAX,
-		 &history[FS_HISTORY_INTERVAL], &sets[FS_HISTORY_INTERVAL]},
+		 &history[FS_HISTORY_INTERVAL], &sets[FS_HISTORY_INTERVAL],
+		 false},
 		{0},
 	};
 
@@ -138,9 +136,9 @@ int limit_args_parse_directory(const struct message_request *request,
 	bool given[2] = {false};
 	const struct limit_option options[] = {
 		{"--bytes", true, LIMIT_QUOTA_BYTES_MIN, LIMIT_QUOTA_MAX,
-		 &wanted->bytes, &given[0]},
+		 &wanted->bytes, &given[0], true},
 		{"--inodes", false, 1, LIMIT_QUOTA_MAX, &wanted->inodes,
-		 &given[1]},
+		 &given[1], true},
 		{0},
 	};
 

@@ -11,6 +11,9 @@ enum {
 	CRITICAL_PERCENT = 95, /* as in packaging/alerts.yml */
 };
 
+/* tree_report_find_use() knows a problem by this. */
+#define CANNOT_GROW " %s, and cannot grow beyond them"
+
 static bool is_above(uint64_t used, uint64_t max, unsigned percent)
 {
 	return 100 * used > percent * max;
@@ -60,9 +63,8 @@ static void check_use(const char *unit, uint64_t used,
 		return;
 	}
 	buffer_printf(&text,
-		      "the tree uses %" PRIu64 " of %" PRIu64
-		      " %s, and cannot grow beyond them",
-		      used, deleted->max, unit);
+		      "the tree uses %" PRIu64 " of %" PRIu64 CANNOT_GROW, used,
+		      deleted->max, unit);
 	if (deleted->used > 0) {
 		buffer_printf(
 			&text,
@@ -81,7 +83,7 @@ static void check_use(const char *unit, uint64_t used,
 
 char **tree_report_find_use(struct health *h, const char *unit)
 {
-	char *mark = mem_printf(" %s, and cannot grow", unit);
+	char *mark = mem_printf(CANNOT_GROW, unit);
 	char **found = NULL;
 
 	for (size_t i = 0; i < h->count; i++) {

@@ -10,7 +10,7 @@
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/quota.h"
 
-enum { NAMED_MAX = 5, PATH_BYTES_MAX = 200 };
+enum { NAMED_MAX = 5, PATH_BYTES_MAX = 200, SURVEYED_MAX = 16384 };
 
 /* The limited directory that has most. */
 struct largest {
@@ -21,11 +21,13 @@ struct largest {
 struct survey {
 	struct kv_reader *r;
 	struct largest bytes, inodes;
+	bool wants_largest;
+	size_t count;
 	size_t full_count;
 	struct buffer note;
 };
 
-/* It has none of the characters that health.h keeps out of notes. A long one loses
+/* Escape the characters that health.h keeps out of notes. A long path loses
  * its beginning. False: the directory is not in the tree any more. */
 static bool print_path(struct kv_reader *r, uint64_t dir, struct buffer *out)
 {
@@ -52,8 +54,13 @@ static void add_full(struct survey *s, uint64_t dir, uint64_t used,
 {
 	struct buffer path = {0};
 
-	if (max > 0 && tree_report_is_full(used, max) &&
-	    print_path(s->r, dir, &path) && s->full_count++ < NAMED_MAX) {
+	if (max == 0 || !tree_report_is_full(used, max)) {
+		return;
+	}
+	if (s->full_count >= NAMED_MAX) {
+		s->full_count++;
+	} else if (print_path(s->r, dir, &path)) {
+		s->full_count++;
 		buffer_printf(&s->note,
 			      "%s %s uses %" PRIu64 " of %" PRIu64 " %s",
 			      s->note.size == 0 ? "the directory" : ",",
@@ -77,11 +84,13 @@ static bool on_quota(void *context, const struct fs_quota *q)
 {
 	struct survey *s = context;
 
-	consider(s->r, &s->bytes, q->top, q->used.bytes);
-	consider(s->r, &s->inodes, q->top, q->used.inodes);
+	if (s->wants_largest) {
+		consider(s->r, &s->bytes, q->top, q->used.bytes);
+		consider(s->r, &s->inodes, q->top, q->used.inodes);
+	}
 	add_full(s, q->top, q->used.bytes, q->max.bytes, "bytes");
 	add_full(s, q->top, q->used.inodes, q->max.inodes, "inodes");
-	return true;
+	return ++s->count < SURVEYED_MAX;
 }
 
 static void note_full(struct survey *s, struct health *h)
@@ -126,14 +135,15 @@ void usage_report_health(struct kv_reader *r, struct fs_census *census,
 {
 	char **bytes = tree_report_find_use(h, "bytes");
 	char **inodes = tree_report_find_use(h, "inodes");
-	struct survey s = {.r = r};
+	struct survey s = {.r = r,
+			   .wants_largest = bytes != NULL || inodes != NULL};
 	struct fs_usage tree = {0};
 
 	if (fs_quota_each(r, on_quota, &s) == 0) {
 		note_full(&s, h);
 	}
-	if ((bytes == NULL && inodes == NULL) || fs_usage(r, &tree) != 0 ||
-	    fs_census_step(census, r, FS_CENSUS_STEP_INODES) != 0) {
+	if (!s.wants_largest || fs_usage(r, &tree) != 0 ||
+	    fs_census_step(census, r, FS_CENSUS_STEP_UNITS) != 0) {
 		fs_census_reset(census);
 	}
 	if (bytes != NULL) {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/tree/census.h"
 
+#include <sys/param.h>
+
 #include "fs/tree/records/inode.h"
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/record.h"
@@ -16,10 +18,11 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 	struct ledger *owners = &s->census->owners;
 	struct inode inode = {0};
 
-	if (s->left-- == 0) {
+	if (s->left == 0) {
 		s->census->next_ino = key_first(key);
 		return false;
 	}
+	s->left -= MIN(s->left, 1 + value.size / 512);
 	if (inode_of_head(value, &inode) == 0 && inode.attr.nlink > 0) {
 		struct account *a = ledger_open(
 			owners, ledger_admit(owners, inode.attr.uid));
@@ -41,7 +44,7 @@ static void find_tops(struct fs_census *c)
 	}
 }
 
-int fs_census_step(struct fs_census *c, struct kv_reader *r, size_t inode_count)
+int fs_census_step(struct fs_census *c, struct kv_reader *r, size_t units)
 {
 	struct key from, all;
 	struct bytes first = key_number(&from, KEY_INODE, c->next_ino);
@@ -52,7 +55,7 @@ int fs_census_step(struct fs_census *c, struct kv_reader *r, size_t inode_count)
 	}
 	c->next_ino = 0;
 	rc = kv_scan(r, first, key_all(&all, KEY_INODE), on_inode,
-		     &(struct step){c, inode_count});
+		     &(struct step){c, units});
 	if (rc == 0 && (c->next_ino == 0 || !c->is_complete)) {
 		c->is_complete = c->next_ino == 0;
 		find_tops(c);

@@ -10,7 +10,8 @@
 #include "fs/tree/records/ledger.h"
 #include "fs/tree/resources.h"
 
-enum { FS_CENSUS_STEP_INODES = 1 << 17 };
+/* An inode takes one unit of a step, and one more for each 512 bytes of its record. */
+enum { FS_CENSUS_STEP_UNITS = 1 << 15 };
 
 /* It begins as all zeros. */
 struct fs_census {
@@ -23,10 +24,10 @@ struct fs_census {
 	struct ledger owners;
 };
 
-/* Read up to inode_count further inodes. After the last, the next step begins a new
+/* Read further inodes for so many units. After the last, the next step begins a new
  * count. 0, or a negative errno (records/record.h). */
 MUST_USE int fs_census_step(struct fs_census *c, struct kv_reader *r,
-			    size_t inode_count);
+			    size_t units);
 /* Free its memory, and make it all zeros again. */
 void fs_census_reset(struct fs_census *c);
 

@@ -283,7 +283,7 @@ struct fs_op {
 	uint64_t if_version; /* with FS_IF_VERSION */
 	uint64_t holder;     /* REGISTER, UNREGISTER */
 	union {
-		/* Any kind: by so much it may exceed a quota (staging.h). */
+		/* Other kinds: by so much it may exceed a quota (staging.h). */
 		struct usage_part allowance;
 		struct usage_part limits; /* QUOTA, REPLACE */
 	};

@@ -352,7 +352,7 @@ static uint64_t rest(uint64_t max, uint64_t used)
 }
 
 /* There is no barrier, so df works whatever state the cluster is in. In a limited
- * directory, no more is available than the tree has left. */
+ * directory, no more bytes are available than the tree has left. */
 void ops_statfs(fuse_req_t req, fuse_ino_t ino)
 {
 	enum { BLOCK_BYTES = 4096 };

@@ -81,6 +81,12 @@ static const char *reason_of(const struct command_call *call, int error)
 	case EXDEV:
 		return "limits do not nest, and a directory must not get its "
 		       "first ones meanwhile; see raftfsctl limits PATH";
+	case ENOLINK:
+		return "the history lacks that version, and the file cannot be "
+		       "kept "
+		       "across a boundary of limits; restore the limited "
+		       "directory "
+		       "itself, or move the file away";
 	case EFBIG:
 		return "see raftfsctl limits";
 	case ENODATA:
@@ -124,6 +130,7 @@ static enum call_progress fail_at(struct command_call *call, int error)
 		return fail(call, error);
 	}
 	path_list_add(&blamed, path, BLAMED_BYTES);
+	error = error == ENOLINK ? EXDEV : error;
 	answer_refuse(call, error == ESTALE ? ENOENT : error, "%s: %s",
 		      buffer_text(&blamed.text),
 		      reason[0] != '\0'
@@ -361,6 +368,7 @@ static void report_restored(struct command_call *call)
 	s->is_incomplete =
 		revision_walk_describe_deep(s->walk, &s->last_warning);
 	revision_walk_describe_closed(s->walk, &s->last_warning);
+	revision_walk_describe_limits(s->walk, &s->last_warning);
 	old_tree_warn(call, &s->old);
 }
 

@@ -32,10 +32,9 @@ enum { LIST_BYTES = 100 };
 /* An inode on the way from the path to the present step. */
 struct level {
 	const char *name;
-	struct kv_reader *r; /* the old tree; for a lost file, the present */
 	struct fs_attr attr;
-	bool owes_limits;     /* its step COPY_LIMITS is yet to come */
-	bool has_new_quota;   /* instead of that of the staging directory */
+	bool owes_limits;   /* its step COPY_LIMITS is yet to come */
+	bool has_new_quota; /* it does not have that of the staging directory */
 	uint64_t present_dir; /* the directory that has its path now, or 0 */
 	enum part part;
 	uint64_t offset;     /* in a file */
@@ -55,9 +54,9 @@ struct revision_walk {
 		closed; /* whole paths of directories that keep theirs */
 	/* The unchanged large files: a struct fs_attr, a path and a NUL each. */
 	struct buffer linked;
-	struct buffer copied; /* a struct fs_attr for each lost file that is */
-	uint64_t quota;	      /* of the staging directory */
-	uint32_t depth;	      /* levels in use */
+	uint64_t quota;		/* of the staging directory */
+	size_t relimited_count; /* of directories whose limits change */
+	uint32_t depth;		/* levels in use */
 	struct level levels[LIMIT_REPLACE_DEPTH + 1];
 };
 
@@ -85,7 +84,6 @@ void revision_walk_free(struct revision_walk *w)
 	buffer_deinit(&w->deep.text);
 	buffer_deinit(&w->closed.text);
 	buffer_deinit(&w->linked);
-	buffer_deinit(&w->copied);
 	kept_rights_deinit(&w->rights);
 	mem_free(w);
 }
@@ -151,6 +149,18 @@ void revision_walk_describe_closed(struct revision_walk *w, struct buffer *out)
 	}
 }
 
+void revision_walk_describe_limits(const struct revision_walk *w,
+				   struct buffer *out)
+{
+	if (w->relimited_count > 0) {
+		buffer_printf(out,
+			      "%sthis has changed the limits of %zu "
+			      "director%s; see raftfsctl limits PATH",
+			      out->size > 0 ? "; " : "", w->relimited_count,
+			      w->relimited_count == 1 ? "y" : "ies");
+	}
+}
+
 static bool add_name(void *context, const struct fs_dirent *entry)
 {
 	buffer_append_bytes(context, entry->name);
@@ -169,7 +179,7 @@ static int list(struct kv_reader *r, uint64_t dir, struct buffer *names)
 /* Read one piece from l->offset, but not beyond the next hole. */
 static int read_content(struct revision_walk *w, struct level *l)
 {
-	struct kv_reader *r = l->r;
+	struct kv_reader *r = &w->old.reader;
 	int rc = 0;
 
 	if (l->hole <= l->offset && l->offset < l->attr.size) {
@@ -189,9 +199,9 @@ static int read_content(struct revision_walk *w, struct level *l)
 static int continue_content(struct revision_walk *w, struct level *l,
 			    struct copy_step *step)
 {
-	int rc = l->offset < l->hole
-			 ? 0
-			 : fs_seek(l->r, l->attr.ino, FS_SEEK_DATA, &l->offset);
+	int rc = l->offset < l->hole ? 0
+				     : fs_seek(&w->old.reader, l->attr.ino,
+					       FS_SEEK_DATA, &l->offset);
 
 	if (rc == -ENXIO || (rc == 0 && l->offset == l->attr.size)) {
 		step->kind = COPY_EXTEND;
@@ -231,16 +241,6 @@ static bool find_retired(void *context, uint64_t dir, struct bytes name)
 
 int revision_walk_check(const struct revision_walk *w, struct kv_reader *newest)
 {
-	const struct fs_attr *copied = (const void *)w->copied.data;
-	struct fs_attr now;
-
-	for (size_t i = 0; i < w->copied.size / sizeof now; i++) {
-		if (fs_getattr(newest, copied[i].ino, &now) != 0 ||
-		    now.version != copied[i].version ||
-		    now.ctime_ns != copied[i].ctime_ns) {
-			return -EAGAIN;
-		}
-	}
 	return kept_rights_check(&w->rights, newest);
 }
 
@@ -275,10 +275,9 @@ static bool can_link(const struct revision_walk *w, const struct fs_attr *file)
 	return !is_in_new_quota(w) && file->quota == w->quota;
 }
 
-/* Describe the inode `old` of r. now: what has its path at present, or all zeros. */
-static int enter(struct revision_walk *w, struct kv_reader *r,
-		 const struct fs_attr *old, const struct fs_attr *now,
-		 struct copy_step *step)
+/* Describe the inode `old`. now: what has its path at present, or all zeros. */
+static int enter(struct revision_walk *w, const struct fs_attr *old,
+		 const struct fs_attr *now, struct copy_step *step)
 {
 	struct level *l;
 
@@ -302,13 +301,11 @@ static int enter(struct revision_walk *w, struct kv_reader *r,
 	}
 	l = &w->levels[w->depth];
 	*l = (struct level){.name = step->name,
-			    .r = r,
 			    .attr = *old,
-			    .owes_limits = old->is_quota_top,
-			    .has_new_quota =
-				    is_in_new_quota(w) ||
-				    (old->is_quota_top &&
-				     (w->depth > 0 || !now->is_quota_top))};
+			    .owes_limits = old->is_quota_top};
+	l->has_new_quota =
+		is_in_new_quota(w) ||
+		(old->is_quota_top && (w->depth > 0 || !now->is_quota_top));
 	w->depth++;
 	if (S_ISDIR(old->mode)) {
 		l->present_dir = S_ISDIR(now->mode) ? now->ino : 0;
@@ -317,7 +314,7 @@ static int enter(struct revision_walk *w, struct kv_reader *r,
 		return list(&w->old.reader, old->ino, &l->names);
 	}
 	if (S_ISLNK(old->mode)) {
-		return fs_readlink(r, old->ino, &w->data);
+		return fs_readlink(&w->old.reader, old->ino, &w->data);
 	}
 	return S_ISREG(old->mode) ? read_content(w, l) : 0;
 }
@@ -336,24 +333,7 @@ static int begin(struct revision_walk *w, struct copy_step *step)
 	}
 	w->quota = now.quota;
 	rc = fs_resolve(&w->old.reader, step->name, &old);
-	return rc != 0 ? rc : enter(w, &w->old.reader, &old, &now, step);
-}
-
-static int keep_lost(struct revision_walk *w, const struct fs_attr *now,
-		     struct copy_step *step)
-{
-	int rc = kept_rights_keep(&w->rights, w->depth, now->ino, true);
-
-	add_lost(w, &w->kept, step->name);
-	if (rc == 0 && !can_link(w, now)) {
-		buffer_append(&w->copied, now, sizeof *now);
-		return enter(w, w->old.present, now, &(struct fs_attr){0},
-			     step);
-	}
-	step->kind = COPY_MAKE;
-	step->depth = w->depth;
-	step->linked = now->ino;
-	return rc;
+	return rc != 0 ? rc : enter(w, &old, &now, step);
 }
 
 /* Describe step->name in the directory l, if it needs a step. */
@@ -373,8 +353,7 @@ static int visit_name(struct revision_walk *w, const struct level *l,
 	}
 	if (l->part == PART_CONTENT) {
 		rc = fs_lookup(&w->old.reader, l->attr.ino, name, &old);
-		return rc != 0 ? rc
-			       : enter(w, &w->old.reader, &old, &now, step);
+		return rc != 0 ? rc : enter(w, &old, &now, step);
 	}
 	if (l->part == PART_MISSING) {
 		if (l->present_dir == 0 || rc == -ENOENT) {
@@ -389,7 +368,17 @@ static int visit_name(struct revision_walk *w, const struct level *l,
 	if (rc == 0 && is_lost && w->depth > LIMIT_REPLACE_DEPTH) {
 		return -ENAMETOOLONG;
 	}
-	return rc == 0 && is_lost ? keep_lost(w, &now, step) : rc;
+	if (rc == 0 && is_lost && !can_link(w, &now)) {
+		return -ENOLINK;
+	}
+	if (rc == 0 && is_lost) {
+		step->kind = COPY_MAKE;
+		step->depth = w->depth;
+		step->linked = now.ino;
+		add_lost(w, &w->kept, step->name);
+		rc = kept_rights_keep(&w->rights, w->depth, now.ino, true);
+	}
+	return rc;
 }
 
 /* Does the deepest level keep its present rights? */
@@ -443,7 +432,7 @@ static int visit_xattr(struct revision_walk *w, const struct level *l,
 		return 0;
 	}
 	step->kind = COPY_XATTR;
-	return fs_getxattr(is_present ? w->old.present : l->r,
+	return fs_getxattr(is_present ? w->old.present : &w->old.reader,
 			   is_present ? l->present_dir : l->attr.ino,
 			   bytes_of_text(step->name), &w->data);
 }
@@ -483,7 +472,23 @@ static int end_part(struct revision_walk *w, struct level *l,
 		return list_missing(w, l);
 	}
 	l->part = PART_XATTRS;
-	return fs_listxattr(l->r, l->attr.ino, &l->names);
+	return fs_listxattr(&w->old.reader, l->attr.ino, &l->names);
+}
+
+static int describe_limits(struct revision_walk *w, struct level *l,
+			   struct copy_step *step)
+{
+	struct usage_part now = {0};
+	int rc = fs_quota_limits(&w->old.reader, l->attr.ino, &step->limits);
+
+	l->owes_limits = false;
+	step->kind = COPY_LIMITS;
+	if (rc == 0 && l->present_dir != 0) {
+		rc = fs_quota_limits(w->old.present, l->present_dir, &now);
+		w->relimited_count += now.bytes != step->limits.bytes ||
+				      now.inodes != step->limits.inodes;
+	}
+	return rc;
 }
 
 /* Continue in the deepest level. The kind of the step stays 0 if there is none yet. */
@@ -493,9 +498,7 @@ static int advance(struct revision_walk *w, struct copy_step *step)
 
 	*step = (struct copy_step){.depth = w->depth - 1};
 	if (l->owes_limits) {
-		l->owes_limits = false;
-		step->kind = COPY_LIMITS;
-		return fs_quota_limits(l->r, l->attr.ino, &step->limits);
+		return describe_limits(w, l, step);
 	}
 	if (S_ISREG(l->attr.mode) && l->offset < l->attr.size) {
 		return continue_content(w, l, step);

@@ -169,7 +169,7 @@ static int span_padding(struct change *c, const struct inode *inode, bool cut,
 				rc = chunk_get(c->r, inode, n / CHUNK_BLOCKS,
 					       &chunk);
 			}
-			chunk.id = 1; /* any will do */
+			chunk.id = 1; /* only a chunk with an id has padding */
 		}
 		chunk.stored += span_has(s, i) - s->had[i];
 		if (i + 1 == s->count || (n + 1) % CHUNK_BLOCKS == 0) {

@@ -305,7 +305,8 @@ static struct level *highest(const struct sweep *s)
 
 /* Each removal follows the parents of its directory to see that it is discarded.
  * Moving deep directories to the top keeps that way short. If the name is taken,
- * it is tried again when that has been removed. False: it is there already. */
+ * it is tried again when that has been removed. Return false if the directory is
+ * in the highest one already. */
 static bool lift(struct sweep *s, const struct fs_dirent *entry)
 {
 	struct level *top = highest(s);

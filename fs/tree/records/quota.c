@@ -106,8 +106,8 @@ static bool exceeds(uint64_t used, uint64_t more, uint64_t max,
 	       used + more - max > allowance;
 }
 
-bool fs_quota_refuses(const struct fs_quota *quota, struct usage_part more,
-		      struct usage_part allowance)
+static bool refuses(const struct fs_quota *quota, struct usage_part more,
+		    struct usage_part allowance)
 {
 	return exceeds(quota->used.bytes, more.bytes, quota->max.bytes,
 		       allowance.bytes) ||
@@ -156,8 +156,7 @@ int quota_require_room(struct change *c, const struct inode *inode,
 {
 	return (more.bytes > 0 || more.inodes > 0) &&
 			       load(c, fs_quota_charged(&inode->attr)) &&
-			       fs_quota_refuses(&c->quota, more,
-						c->op->allowance)
+			       refuses(&c->quota, more, c->op->allowance)
 		       ? -ENOSPC
 		       : 0;
 }

@@ -51,9 +51,6 @@ MUST_USE int fs_quota_each(struct kv_reader *r,
 			   void *context);
 /* Return the number of the quota that an inode is charged to (QU1), or 0. */
 uint64_t fs_quota_charged(const struct fs_attr *attr);
-/* Would `more` take the quota beyond a limit plus the allowance (QU5)? */
-bool fs_quota_refuses(const struct fs_quota *quota, struct usage_part more,
-		      struct usage_part allowance);
 /* Decode a record that a scan of KEY_QUOTA found. -EUCLEAN: damaged. */
 MUST_USE int quota_decode(struct bytes key, struct bytes value,
 			  struct fs_quota *quota);

@@ -19,6 +19,7 @@ has() { # PATH "BYTES USED INODES USED"
 	[ "$(ctl 1 limits "$1" --json 2>&1 | grep -oP ': \K(null|\d+)' | xargs)" = "$2" ]
 }
 must_have() { wait_for 15 has "$@" || fail "$1 should have $2: $(ctl 1 limits "$1" --json)"; }
+given_limited() { must ctl 1 mkdir "$1" && must ctl 1 limits "$@" >/dev/null; } # PATH OPTION...
 df_shows() { [ "$(run df -B1 --output=size,used,itotal,iused "$1" | tail -n 1 | xargs)" = "$2" ]; }
 # Prints the limits, after it has set them if BYTES and INODES are given.
 IOCTL='import fcntl, os, struct, sys
@@ -79,16 +80,17 @@ nothing_crosses_the_boundary() {
 	answers 1 'Invalid cross-device link' run ln "$A/v/a/sub/1" "$A/out"
 	must run mv "$B/v/a/sub" "$B/copied"
 	must run rm "$B"/v/a/?-*
-	must run mv "$B/v/a" "$B/v/c"
-	must_have /v/c '1048576 0 40 0'
+	must run mv "$B/v/a" "$B/renamed"
+	must_have /renamed '1048576 0 40 0'
 }
 
 a_database_survives_its_limit() {
-	local sql=(run sqlite3 "$B/v/c/db")
+	local sql=(run sqlite3 "$B/sql/db")
+	given_limited /sql --bytes 1M
 	answers 0 wal "${sql[@]}" 'pragma journal_mode = wal; create table t as select 1'
 	answers 13 'disk is full' "${sql[@]}" 'insert into t values(zeroblob(1500000))'
 	answers 0 $'ok\n1' "${sql[@]}" 'pragma integrity_check; select count(*) from t'
-	must run rm "$B"/v/c/db*
+	must run rm -r "$B/sql"
 }
 
 only_an_administrator_changes_limits() {
@@ -115,8 +117,8 @@ a_full_tree_names_who_has_most() {
 new_content_may_take_the_place_of_old() {
 	local source=$CLUSTER_DIR/source target
 	must mkdir "$source"
-	must run mkdir "$A/d"
-	must ctl 1 limits /d --bytes 1M >/dev/null
+	given_limited /v/c --bytes 1M --inodes 40
+	given_limited /d --bytes 1M
 	for target in /v/c /v/c /v/c /d/sub /d/sub /d/sub; do
 		head -c 1M /dev/urandom >"$source/f"
 		must ctl 2 apply "$source" "$target" >/dev/null
@@ -132,10 +134,11 @@ a_restore_brings_limits_back() {
 	local old
 	must ctl 1 limits /v/c --bytes 512K >/dev/null 2>&1 # below its use
 	old=$(end_version) || exit 1
+	end_version >/dev/null # the sweep of old content may have opened it again
 	must run truncate -s 1200K "$A/v/b/changed"
 	must ctl 1 limits /v/b --bytes none --inodes 9 >/dev/null
 
-	answers 0 'left unchanged: changed' ctl 2 restore "/v/b@$old"
+	answers 0 'unchanged: changed*changed the limits of 1 directory' ctl 2 restore "/v/b@$old"
 	must_have /v/b '4194304 2764800 null 2'
 	must_have /d '1048576 1048576 null 2'
 	must run rm -r "$A/v/c"
@@ -146,15 +149,16 @@ a_restore_brings_limits_back() {
 	answers 0 Restored ctl 2 restore "/v/c@$old"
 	must_have /v/c '524288 1048576 40 1'
 	must run rm -r "$A/v/c"
-	answers 0 'left unchanged: b/changed' ctl 2 restore "/v@$old"
-	must_have /v/b '4194304 2764800 null 2'
+	answers 1 'b/changed: the history lacks*move the file away' ctl 2 restore "/v@$old"
+	must run cmp -n 1200K "$CLUSTER_DIR/large" "$A/v/b/changed"
+	must run rm "$A/v/b/changed"
+	answers 0 'left out: b/changed' ctl 2 restore "/v@$old"
+	must_have /v/b '4194304 1536000 null 1'
 	must_have /v/c '524288 1048576 40 1'
 	must run cmp "$CLUSTER_DIR/large" "$A/v/b/same"
-	must run cmp -n 1200K "$CLUSTER_DIR/large" "$A/v/b/changed"
 
 	must run mv "$A/v" "$A/saved"
-	must run mkdir "$A/v"
-	must ctl 1 limits /v --inodes 100 >/dev/null
+	given_limited /v --inodes 100
 	answers 1 'limits do not nest*nothing was changed' ctl 2 restore "/v@$old"
 }
 
@@ -165,10 +169,10 @@ limits_outlast_restarts_and_backups() {
 	node_kill9 2
 	must node_stop 3
 	answers 0 'bytes: 4 MiB' ctl 1 limits /saved/b
-	answers 0 '4194304 0 2764800 2' ioctl "$A/saved/b"
+	answers 0 '4194304 0 1536000 1' ioctl "$A/saved/b"
 	node_start 2
 	must wait_for 15 ctl 2 set /outside again
-	answers 1 'No space left' run dd if=/dev/zero of="$B/saved/b/more" bs=1M count=2
+	answers 1 'No space left' run dd if=/dev/zero of="$B/saved/b/more" bs=1M count=3
 }
 
 cluster_begin 3

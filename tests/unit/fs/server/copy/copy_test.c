@@ -473,6 +473,27 @@ static void a_file_that_gets_a_name_elsewhere_makes_no_room(void **state)
 	client_close(client);
 }
 
+static void above_a_limit_content_may_shrink_but_not_grow(void **state)
+{
+	struct fs_op limit = {.kind = FS_OP_QUOTA};
+	struct client *client;
+
+	given_full_directory(*state);
+	limit.ino = ino_of(*state, "/top");
+	change(*state, limit);
+	given_text(*state, given_named(*state, FS_OP_CREATE, "/top", "g"), 9000,
+		   "x");
+	limit.limits.bytes = 4096;
+	change(*state, limit);
+	client = begin_in(*state, "/top/app");
+	copy_file(client, "f", 99, "y");
+	assert_string_equal(warning_of_commit(client), "");
+	client = begin_in(*state, "/top/app");
+	copy_file(client, "f", 100, "y");
+	assert_int_equal(ask(client, &commit), ENOSPC);
+	client_close(client);
+}
+
 static void limits_that_are_set_meanwhile_are_not_lost(void **state)
 {
 	struct fs_op limit = {FS_OP_QUOTA, .limits = {0, 3}};
@@ -511,6 +532,7 @@ int main(void)
 		TEST(a_restore_names_linked_files_that_change_meanwhile),
 		TEST(a_locked_file_is_kept_in_a_full_directory),
 		TEST(a_file_that_gets_a_name_elsewhere_makes_no_room),
+		TEST(above_a_limit_content_may_shrink_but_not_grow),
 		TEST(limits_that_are_set_meanwhile_are_not_lost),
 	};
 

@@ -323,13 +323,14 @@ static void a_change_during_the_restore_opens_nothing(void **state)
 	fixture_close(k);
 }
 
-static void a_lost_file_that_is_copied_must_not_change(void **state)
+static void a_lost_file_is_kept_only_within_its_boundary(void **state)
 {
 	struct fs_op limit = {FS_OP_QUOTA, .limits.inodes = 5};
 	struct fs_revisions revisions;
 	struct revision_walk *w;
 	struct copy_step step;
 	uint64_t file;
+	int rc;
 
 	(void)state;
 	fixture_open(k);
@@ -341,14 +342,14 @@ static void a_lost_file_that_is_copied_must_not_change(void **state)
 	k->time_ns += 60 * 1000000000ULL;
 	assert_int_equal(fixture_write(k, file, 0, "new", 0), 0);
 
+	assert_warning(
+		"/limited", revisions.present,
+		"the history lacks that version of 1 file, left unchanged: f");
 	w = walk_of("/", revisions.present);
 	do {
-		assert_int_equal(revision_walk_next(w, &step), 0);
-		assert_int_equal(step.linked, 0);
-	} while (step.kind != COPY_COMMIT);
-	assert_int_equal(revision_walk_check(w, fixture_reader(k)), 0);
-	assert_int_equal(fixture_write(k, file, 0, "newer", 0), 0);
-	assert_int_equal(revision_walk_check(w, fixture_reader(k)), -EAGAIN);
+		rc = revision_walk_next(w, &step);
+	} while (rc == 0 && step.kind != COPY_COMMIT);
+	assert_int_equal(rc, -ENOLINK);
 	revision_walk_free(w);
 	fixture_close(k);
 }
@@ -362,7 +363,7 @@ int main(void)
 		cmocka_unit_test(the_list_of_lost_files_is_bounded),
 		cmocka_unit_test(directories_stay_closed_only_for_a_newer_file),
 		cmocka_unit_test(a_change_during_the_restore_opens_nothing),
-		cmocka_unit_test(a_lost_file_that_is_copied_must_not_change),
+		cmocka_unit_test(a_lost_file_is_kept_only_within_its_boundary),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
