@@ -87,6 +87,8 @@ enum {
 /* The bounds of the limits of a directory (fs/tree/records/quota.h). */
 #define LIMIT_QUOTA_BYTES_MIN 4096
 #define LIMIT_QUOTA_MAX (1ULL << 50)
+/* So long after its deletion, a file in use counts against such limits again. */
+enum { LIMIT_QUOTA_ORPHAN_MS = 5000 };
 
 /* The history (fs/tree/history/history.h). These are part of level 4. The first three
  * are defaults, which `raftfsctl limits` changes up to the next three. */

@@ -222,6 +222,19 @@ void orphan_gc(const struct kv_gc *t)
 	buffer_deinit(&s.operation);
 }
 
+bool orphan_is_younger(const struct kv_gc *t, uint64_t ino, uint64_t age_ms)
+{
+	struct buffer value = {0};
+	struct key key;
+	bool is_younger =
+		record_get(t->reader, key_number(&key, KEY_ORPHAN, ino),
+			   ORPHAN_BYTES, &value, -ENOENT) == 0 &&
+		t->now_ns - get_le64(value.data + 16) < age_ms * 1000000;
+
+	buffer_deinit(&value);
+	return is_younger;
+}
+
 /* --- Forgotten orphans ---------------------------------------------------- */
 
 int orphan_mark_forgotten(struct kv_batch *b, uint64_t ino)

@@ -27,6 +27,9 @@ typedef bool (*orphan_visit)(void *context, uint64_t ino, uint64_t index);
 MUST_USE bool orphan_each(struct kv_reader *r, orphan_visit visit,
 			  void *context);
 
+/* Was the orphan deleted less than this long ago? Not if the clock has gone back. */
+bool orphan_is_younger(const struct kv_gc *t, uint64_t ino, uint64_t age_ms);
+
 /* These four are for erasure.h. */
 /* -ENOENT: ino is no orphan, or is marked already. */
 MUST_USE int orphan_mark_forgotten(struct kv_batch *b, uint64_t ino);

@@ -199,13 +199,25 @@ static bool found(struct search *s, uint64_t ino)
 	return ++s->found_count < ORPHANS_PER_GC;
 }
 
+/* A busy node may report a file that its kernel has only cached. A small quota would
+ * then refuse writes for a moment, just after a removal has made room for them. */
+static bool may_be_only_cached(const struct kv_gc *t, uint64_t ino)
+{
+	struct fs_attr attr;
+
+	return t->level >= FS_LEVEL_QUOTAS &&
+	       fs_getattr(t->reader, ino, &attr) == 0 && attr.quota != 0 &&
+	       orphan_is_younger(t, ino, LIMIT_QUOTA_ORPHAN_MS);
+}
+
 static bool on_orphan(void *context, uint64_t ino, uint64_t index)
 {
 	struct search *s = context;
 	struct orphan_count count;
 
 	return index > s->t->applied_everywhere || !s->t->held(s->t, ino) ||
-	       get(s->t->reader, ino, &count) != -ENOENT || found(s, ino);
+	       get(s->t->reader, ino, &count) != -ENOENT ||
+	       may_be_only_cached(s->t, ino) || found(s, ino);
 }
 
 static bool on_counted(void *context, struct bytes key, struct bytes value)

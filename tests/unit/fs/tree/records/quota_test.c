@@ -202,6 +202,7 @@ static void an_open_file_stays_bound_after_its_directory_is_gone(void **state)
 
 	assert_int_equal(fixture_fill(k, gc.held_ino, 0, 9000, 'x', 0), 0);
 	assert_int_equal(fixture_unlink(k, top, "f"), 0);
+	tree_gc_run(k, &gc); /* a kernel may only have cached it so far */
 	assert_used(k, top, 0, 0);
 	when_all_is_collected(k, &gc);
 	assert_used(k, top, 9000, 1);
