@@ -3,6 +3,7 @@
 # The volume plugins of several nodes agree on which volumes exist and are in use, and
 # refuse bad requests. The cases are in protocol.py.
 # long half
+# limit: 240
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
