@@ -276,17 +276,17 @@ group_tsan() {
 
 # Whole clusters in one process, each decided by a seed: the seeds in
 # tests/sim/SEEDS and 770 others. Half of those, and of all below, come from the
-# range that combines features (tests/sim/sim.h). With LONG, 6,000 others, whose
+# ranges that combine features (tests/sim/sim.h). With LONG, 6,000 others, whose
 # counts must reach given minimums, and then 20,000 more that begin at SEEDS_FROM
 # and a million above it. These take no slot: they use the time in which the
 # later groups wait.
 group_sim() {
-	local from=${SEEDS_FROM:-100001} combined=1000000
+	local from=${SEEDS_FROM:-100001} combined=1000000 quotas=2000000
 	build sim/build build-sim || return
 	if [ -n "$LONG" ]; then
 		queue "$WHOLE" sim/floors 3600 "$MAKE" --no-print-directory sim
 		queue "$WHOLE" sim/combined-floors 3600 "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((combined + 1)) sim
+			KEPT=/dev/null FROM=$((quotas + 1)) sim
 		queue 0 sim/many 14400 chrt --idle 0 "$MAKE" --no-print-directory \
 			KEPT=/dev/null FROM="$from" COUNT=10000 sim
 		queue 0 sim/combined-many 14400 chrt --idle 0 "$MAKE" --no-print-directory \
@@ -295,7 +295,9 @@ group_sim() {
 		queue "$CORE" sim/seeds 1200 "$MAKE" --no-print-directory \
 			FROM=606 COUNT=385 WORKERS=1 sim
 		queue "$CORE" sim/combined 1200 "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((combined + 1)) COUNT=385 WORKERS=1 sim
+			KEPT=/dev/null FROM=$((combined + 1)) COUNT=285 WORKERS=1 sim
+		queue "$CORE" sim/quotas 1200 "$MAKE" --no-print-directory \
+			KEPT=/dev/null FROM=$((quotas + 1)) COUNT=100 WORKERS=1 sim
 		queue "$UNIT" sim/starved 240 tests/sim/starved.sh
 	fi
 }
