@@ -101,6 +101,20 @@ path_units_follow_each_new_mount() {
 	done
 }
 
+# The unmount triggers the other unit, which watches again when its service has ended.
+one_path_unit_does_not_hide_a_deaf_one() {
+	start
+	add_path_unit
+	put $UNITS/test.other.path '[Path]' PathChanged=/mnt/raftfs/app
+	put $UNITS/test.other.service '[Service]' Type=oneshot \
+		'ExecStart=sh -c "until test -e /mnt/raftfs/app; do :; done"'
+	run 'systemctl start test.other.path && systemctl stop raftfs'
+	eventually n1 'systemctl is-active test.other.service | grep activating'
+	run 'systemctl start raftfs'
+	path_unit_fires
+	run 'systemctl stop test.other.path'
+}
+
 a_long_timeout_does_not_hold_up_the_boot() {
 	local keep
 	for keep in no yes; do
@@ -188,6 +202,7 @@ a_node_in_fstab_waits_for_its_disk() {
 }
 
 PROMISES='a_frozen_daemon_is_replaced_while_process_1_waits path_units_follow_each_new_mount
+	one_path_unit_does_not_hide_a_deaf_one
 	a_long_timeout_does_not_hold_up_the_boot a_takeover_without_a_quorum_is_not_cut_short
 	units_outlast_a_late_disk a_node_in_fstab_waits_for_its_disk'
 
