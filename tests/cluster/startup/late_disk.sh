@@ -7,15 +7,11 @@ set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/guard.sh
+. tests/lib/sh/holder.sh
 
 # The test has an /etc/fstab and a /var/lib of its own.
-if [ -z "${IS_INSIDE:-}" ]; then
-	[ "$(id -u)" = 0 ] || skip "needs root, to mount"
-	[ -e /etc/fstab ] || skip "needs /etc/fstab"
-	IS_INSIDE=1 exec unshare --mount --propagation private "$0"
-fi
-findmnt --noheadings --list --types fuse.raftfs --output TARGET |
-	xargs --no-run-if-empty umount --lazy --no-canonicalize
+[ -e /etc/fstab ] || skip "needs /etc/fstab"
+enter_mount_namespace tests/cluster/startup/late_disk.sh
 cluster_begin 1
 TREE=${MNT[1]} DISK=$CLUSTER_DIR/disk PLACE="$CLUSTER_DIR/a place" CONF=$CLUSTER_DIR/conf
 RECORDS=/var/lib/raftfs.disks
