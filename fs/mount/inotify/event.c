@@ -350,6 +350,21 @@ bool event_drop_names(struct inotify *inotify)
 	return true;
 }
 
+/* The names that earlier daemons have given the kernel are unknown, so only all can
+ * be dropped. That empties the kernel's cache, and is therefore done once. */
+void event_drop_inherited_names(struct inotify *inotify)
+{
+	if (inotify->mount->inodes.is_incomplete &&
+	    !inotify->has_dropped_inherited) {
+		int error = script_run(
+			inotify, &(struct script_step){.call = INJECT_REMOUNT,
+						       .index = UINT64_MAX,
+						       .name.at.dir = FS_ROOT});
+
+		inotify->has_dropped_inherited = error != ETIMEDOUT;
+	}
+}
+
 /* --- Ending watches ------------------------------------------------------- */
 
 /* Unlike rmdir(2), this leaves a directory usable. */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/mount.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -11,6 +12,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -195,6 +197,18 @@ static int move(const struct injector_order *o, int dir)
 							      : 0));
 }
 
+/* This changes no option, but the kernel drops all names that nobody uses. */
+static int remount(int root)
+{
+	int context = (int)syscall(SYS_fspick, root, "", FSPICK_EMPTY_PATH);
+
+	return context < 0 ? -1
+			   : close_after(context,
+					 (int)syscall(SYS_fsconfig, context,
+						      FSCONFIG_CMD_RECONFIGURE,
+						      NULL, NULL, 0));
+}
+
 static int call(const struct injector_order *o, int dir)
 {
 	switch (o->call) {
@@ -213,6 +227,8 @@ static int call(const struct injector_order *o, int dir)
 		return look_up(dir, o->place.name);
 	case INJECT_STAT:
 		return stat_unlinked(o, dir);
+	case INJECT_REMOUNT:
+		return remount(dir);
 	default:
 		return touch(o, dir);
 	}

@@ -38,7 +38,8 @@ enum injector_call {
 	INJECT_TOUCH, /* IN_ATTRIB */
 	INJECT_CLOSE, /* IN_OPEN and IN_CLOSE_WRITE */
 	INJECT_LOOK_UP,
-	INJECT_STAT, /* of an inode without links */
+	INJECT_STAT,	/* of an inode without links */
+	INJECT_REMOUNT, /* of the root; it needs CAP_SYS_ADMIN */
 };
 
 struct injector_place {

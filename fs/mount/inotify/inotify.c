@@ -377,6 +377,7 @@ static bool end_next_watches(struct inotify *inotify)
 	}
 	endings->size -= sizeof ino;
 	memcpy(&ino, endings->data + endings->size, sizeof ino);
+	event_drop_inherited_names(inotify);
 	event_end_watches(inotify, ino);
 	return true;
 }

@@ -118,7 +118,8 @@ struct inotify {
 	struct buffer endings;
 	struct journal_position endings_position;
 	bool may_watch_freed; /* `watched` may have inodes that are freed */
-	uint64_t last_placeholder; /* the inode number that was used last */
+	bool has_dropped_inherited; /* the names of earlier daemons */
+	uint64_t last_placeholder;  /* the inode number that was used last */
 	uint64_t missed; /* changes without an event since the last warning */
 	uint64_t logged_ms;
 	uint64_t restarted_ms; /* the last attempt to replace the injector */
@@ -141,6 +142,8 @@ int event_raise_replaced(struct inotify *inotify, const struct fs_event *e);
 void event_end_watches(struct inotify *inotify, uint64_t ino);
 /* Drop the names of some inodes in `drops`. Return whether more may be left. */
 bool event_drop_names(struct inotify *inotify);
+/* The kernel has a deleted inode, perhaps only for a name from before a takeover. */
+void event_drop_inherited_names(struct inotify *inotify);
 
 /* --- replaced_tree.c ------------------------------------------------------ */
 

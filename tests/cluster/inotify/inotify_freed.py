@@ -8,7 +8,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from inotify_client import THERE, Watch, daemon, injector, run, run_cases, stopped
+from inotify_client import HERE, THERE, Watch, daemon, injector, run, run_cases, stopped
 from takeover_client import PATIENCE_SECONDS, wait_for
 
 UNWATCHED, STORED_INODES = Path(sys.argv[4]), sys.argv[5]
@@ -70,5 +70,12 @@ def watches_end_if_their_inodes_were_freed_during_an_outage(here, there):
         list(watch.until("DELETE_SELF"))
 
 
-run_cases([watches_end_without_their_events,
+def names_that_an_earlier_daemon_gave_keep_nothing(here, there):
+    inodes = furnish(here)
+    run(os.environ["RAFTFSCTL"], HERE, "upgrade")
+    empty(there)
+    await_freed(inodes)
+
+
+run_cases([names_that_an_earlier_daemon_gave_keep_nothing, watches_end_without_their_events,
            watches_end_if_their_inodes_were_freed_during_an_outage])
