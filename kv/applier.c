@@ -96,7 +96,8 @@ static void handle_events(struct kv *kv, struct proposal_list *answers)
 			on_ended(kv, e, answers);
 			break;
 		case APPLY_OPENED:
-			client_session_on_opened(kv, e->session, &e->owner);
+			client_session_on_opened(kv, e->session, &e->owner,
+						 answers);
 			break;
 		case APPLY_HAS_ROOT:
 			kv->has_root = true;

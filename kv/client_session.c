@@ -46,10 +46,16 @@ static void want_next(struct client_session *s)
 }
 
 void client_session_on_opened(struct kv *kv, uint64_t session,
-			      const struct session_owner *owner)
+			      const struct session_owner *owner,
+			      struct proposal_list *answers)
 {
 	if (!is_wanted(kv, owner) || session == kv->proposals.session) {
 		return;
+	}
+	/* A damaged state can lack the last session, and then reports no end. */
+	if (kv->proposals.session != 0) {
+		pthread_cond_broadcast(&kv->session.ended);
+		proposals_lost(&kv->proposals, answers);
 	}
 	client_session_renew(kv, clock_ms());
 	proposals_open(&kv->proposals, session);

@@ -17,6 +17,7 @@
 #include "raft/log/entry.h"
 
 struct kv;
+struct proposal_list;
 
 /* All fields are (lock). */
 struct client_session {
@@ -48,7 +49,8 @@ bool client_session_wants_open(const struct kv *kv, uint64_t now);
 struct entry *client_session_take_open(struct kv *kv, uint64_t now);
 /* A session was opened. If it is the one that this node wants, use it. */
 void client_session_on_opened(struct kv *kv, uint64_t session,
-			      const struct session_owner *owner);
+			      const struct session_owner *owner,
+			      struct proposal_list *answers);
 /* The session in use has ended. */
 void client_session_on_ended(struct kv *kv);
 /* An opening was refused, because the state has a session of a later start of

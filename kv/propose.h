@@ -122,7 +122,8 @@ void proposals_suspend(struct proposals *p);
 /* The end of a session was applied (P3). */
 void proposals_ended(struct proposals *p, uint64_t session,
 		     struct proposal_list *answers);
-/* The session has ended within a snapshot that does not keep it (P3a). */
+/* The session has ended within a snapshot that does not keep it (P3a), or the state
+ * has lost it. */
 void proposals_lost(struct proposals *p, struct proposal_list *answers);
 /* Offer everything again that was handed over, because it may be lost. */
 void proposals_offer_again(struct proposals *p);

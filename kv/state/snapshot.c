@@ -365,7 +365,7 @@ static void settle(struct kv *kv, const struct outcomes *f,
 		}
 	}
 	if (f->own.id != 0) {
-		client_session_on_opened(kv, f->own.id, &f->own.owner);
+		client_session_on_opened(kv, f->own.id, &f->own.owner, answers);
 	}
 }
 
