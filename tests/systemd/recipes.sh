@@ -121,8 +121,11 @@ motd_spreads() { # TEXT
 }
 
 recipe_path() {
+	local text
 	type_section 'Use a path unit'
-	motd_spreads first
+	for text in quick-{1..6}; do
+		motd_spreads "$text"
+	done
 	machine_halt n2
 	eventually n1 'echo missed >/mnt/raftfs/motd'
 	machine_boot n2
