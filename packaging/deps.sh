@@ -31,7 +31,8 @@ declare -A sets=(
 	[long]='inotify-tools prometheus prometheus-node-exporter
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		python3-lmdb db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
-		qemu-system-x86 qemu-user kmod pebble redis-server python3-plyvel podman'
+		qemu-system-x86 qemu-user kmod pebble redis-server python3-plyvel podman
+		resource-agents psmisc'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )
 # Docker may be installed from another source, and Debian's packages
@@ -97,6 +98,7 @@ declare -A services=(
 	[nfs-ganesha]='nfs-ganesha.service nfs-ganesha-lock.service'
 	[rpcbind]='rpcbind.service rpcbind.socket'
 	[redis-server]='redis-server.service'
+	[resource-agents]='logd.service'
 )
 for package in "${missing[@]}"; do
 	read -r -a units <<<"${services[$package]:-}"

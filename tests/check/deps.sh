@@ -35,7 +35,7 @@ stand_in id 'echo 0'
 stand_in systemctl "echo \"\$*\" >>$scratch/called"
 PATH=$scratch:$PATH packaging/deps.sh long >/dev/null || exit 1
 for unit in prometheus.service prometheus-node-exporter.service nfs-ganesha.service \
-	nfs-ganesha-lock.service rpcbind.service rpcbind.socket; do
+	nfs-ganesha-lock.service rpcbind.service rpcbind.socket logd.service; do
 	sed '/^apt-get/,$d' "$scratch/called" | grep -qE "^mask.* $unit( |\$)" ||
 		{ echo "$unit is not masked before the installation"; exit 1; }
 done

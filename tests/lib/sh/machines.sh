@@ -19,7 +19,7 @@
 . tests/lib/sh/machine_checks.sh
 
 BASE=$CACHE/systemd-12
-PACKAGES='certbot, cron, haproxy, needrestart, nginx, openssl'
+PACKAGES='caddy, certbot, cron, haproxy, needrestart, nginx, openssl'
 declare -A SPAWNER INIT
 
 # --- Outside: what needs the package mirror ---------------------------------------
