@@ -2,6 +2,7 @@
 #include "fs/cli/run.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -9,6 +10,7 @@
 #include "base/mem.h"
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
+#include "base/text/duration.h"
 #include "fs/cli/find_socket.h"
 #include "fs/cli/other_daemons.h"
 #include "fs/cli/scripts/exit_codes.h"
@@ -91,7 +93,8 @@ static const char *reason_of(const struct run *run,
 	}
 	if (response->error == ENOSPC && run->is_tree_path &&
 	    response->reason[0] == '\0') {
-		return "see raftfsctl limits and raftfsctl health";
+		return "see raftfsctl limits, raftfsctl limits PATH and "
+		       "raftfsctl health";
 	}
 	return response->reason;
 }
@@ -214,6 +217,28 @@ int run_add_options(struct run *run)
 		     run_add_arg(run, given->value) != EXIT_SUCCESS)) {
 			return EXIT_USAGE;
 		}
+	}
+	return EXIT_SUCCESS;
+}
+
+int run_convert_duration(struct run *run, const char *option, uint64_t unit_ms,
+			 const char *unit_name)
+{
+	for (size_t i = 1; i < run->request.arg_count; i += 2) {
+		char *value = run->request.args[i];
+		uint64_t ms;
+
+		if (strcmp(run->request.args[i - 1], option) != 0 ||
+		    value[strspn(value, "0123456789.")] == '\0' ||
+		    !duration_parse(value, &ms)) {
+			continue;
+		}
+		if (ms % unit_ms != 0) {
+			return error_usage("bad %s '%s': expected whole %s",
+					   option, value, unit_name);
+		}
+		snprintf(value, sizeof run->request.args[i], "%" PRIu64,
+			 ms / unit_ms);
 	}
 	return EXIT_SUCCESS;
 }

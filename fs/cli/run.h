@@ -52,6 +52,10 @@ void run_init(struct run *run, const struct arguments *a);
 MUST_USE int run_add_arg(struct run *run, const char *text);
 /* Add the name and the value of each option that was given with a value. */
 MUST_USE int run_add_options(struct run *run);
+/* After run_add_options(): if the value of this option has a unit, replace it with a
+ * count of unit_ms. Daemons of all releases read that. */
+MUST_USE int run_convert_duration(struct run *run, const char *option,
+				  uint64_t unit_ms, const char *unit_name);
 /* The path is lent as long as the run. For one in the tree, see tree_path.h. */
 MUST_USE int run_set_path(struct run *run, const char *path);
 /* The same for a file of this machine. The request gets its absolute path, because

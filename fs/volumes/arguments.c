@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text/duration.h"
 #include "fs/control/config_file.h"
 #include "fs/volumes/listener.h"
 #include "fs/volumes/request.h"
@@ -28,8 +29,8 @@ static const char usage[] =
 	"  --directory NAME  the volumes' directory in MOUNTPOINT (volumes)\n"
 	"  --socket PATH     listen there (" LISTENER_DEFAULT ")\n"
 	"  --state DIR       this machine's own records (" STATE_DEFAULT ")\n"
-	"  --wait SECONDS    how long a container's start waits for the node "
-	"(90)\n"
+	"  --wait DURATION   how long a container's start waits for the node "
+	"(90s)\n"
 	"  --help, --version\n";
 
 static const struct option options[] = {
@@ -45,15 +46,16 @@ static const struct option options[] = {
 
 static uint64_t parse_wait(const char *text)
 {
-	size_t size = strspn(text, "0123456789");
-	uint64_t seconds = strtoull(text, NULL, 10);
+	uint64_t ms;
 
-	if (size == 0 || text[size] != '\0' ||
-	    seconds > TIMED_CALL_WAIT_S_MAX) {
-		errx(EXIT_USAGE, "--wait takes 0 to %d seconds",
-		     TIMED_CALL_WAIT_S_MAX);
+	if (!duration_parse(text, &ms) ||
+	    ms > TIMED_CALL_WAIT_S_MAX * UINT64_C(1000)) {
+		errx(EXIT_USAGE,
+		     "--wait takes 0 to %d seconds, such as 30s or 1m, and not "
+		     "'%s'",
+		     TIMED_CALL_WAIT_S_MAX, text);
 	}
-	return seconds * 1000;
+	return ms;
 }
 
 /* Return the configuration file, or NULL. */

@@ -6,6 +6,17 @@
 #include "fs/cli/tree_path.h"
 #include "fs/control/limit_args.h"
 
+static int convert_durations(struct run *run)
+{
+	int exit_code = run_convert_duration(run, "--history-interval", 1000,
+					     "seconds");
+
+	return exit_code == EXIT_SUCCESS
+		       ? run_convert_duration(run, "--history-days", 86400000,
+					      "days")
+		       : exit_code;
+}
+
 static int check_options(const struct run *run)
 {
 	struct buffer problem = {0};
@@ -41,6 +52,9 @@ static int run_limits(const struct arguments *a)
 	run_init(&run, a);
 	exit_code = run_add_options(&run);
 	if (exit_code == EXIT_SUCCESS) {
+		exit_code = convert_durations(&run);
+	}
+	if (exit_code == EXIT_SUCCESS) {
 		exit_code = check_options(&run);
 	}
 	if (exit_code == EXIT_SUCCESS && a->arg_count > 0) {
@@ -52,9 +66,9 @@ static int run_limits(const struct arguments *a)
 const struct cli_command cli_limits = {
 	.name = "limits",
 	.group = CLI_FILES,
-	.usage = "[--max-file SIZE] [--bytes SIZE] [--inodes N] [--json]\n"
-		 "[--history-days N] [--history-versions N]\n"
-		 "[--history-bytes SIZE] [--history-interval SECONDS] [PATH]",
+	.usage = "[--max-file SIZE] [--bytes SIZE|none] [--inodes N|none]\n"
+		 "[--history-days N] [--history-versions N] [--json]\n"
+		 "[--history-bytes SIZE] [--history-interval DURATION] [PATH]",
 	.help = "show or change how much the tree or a directory may hold",
 	.options = {{"--max-file", required_argument},
 		    {"--bytes", required_argument},

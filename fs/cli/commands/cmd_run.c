@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The command run. */
+#include "base/text/duration.h"
 #include "fs/cli/commands/table.h"
 #include "fs/cli/error.h"
-#include "fs/cli/scripts/duration.h"
 #include "fs/cli/scripts/runner.h"
 #include "fs/cli/scripts/supervise/supervisor.h"
 
@@ -46,7 +46,7 @@ static int run_run(const struct arguments *a)
 const struct cli_command cli_run = {
 	.name = "run",
 	.group = CLI_FILES,
-	.usage = "[--wait SECONDS] [--grace SECONDS] [--cooldown DURATION]\n"
+	.usage = "[--wait DURATION] [--grace DURATION] [--cooldown DURATION]\n"
 		 "LOCKFILE -- COMMAND...",
 	.help = "run a command on one node at a time",
 	.options = {{"--wait", required_argument},

@@ -13,6 +13,10 @@ static int run_trace(const struct arguments *a)
 
 	run_init(&run, a);
 	exit_code = run_add_options(&run);
+	if (exit_code == EXIT_SUCCESS) {
+		exit_code = run_convert_duration(&run, "--seconds", 1000,
+						 "seconds");
+	}
 	if (exit_code == EXIT_SUCCESS &&
 	    trace_args_parse(&run.request, &seconds, &problem) != 0) {
 		exit_code = error_usage("%s", buffer_text(&problem));

@@ -7,13 +7,14 @@
 
 #include "base/mem.h"
 #include "base/status.h"
+#include "base/text/duration.h"
 #include "fs/control/config_file.h"
 #include "fs/control/default_data.h"
 #include "fs/daemon/options/mount_options.h"
 #include "fs/daemon/options/path.h"
 #include "fs/daemon/options/peer_list.h"
 
-enum { SECONDS_MAX = 3600, HELP_INDENT = 25, HELP_COLUMNS = 80 };
+enum { TIMEOUT_MS_MAX = 3600000, HELP_INDENT = 25, HELP_COLUMNS = 80 };
 
 /* --- Setters -------------------------------------------------------------- */
 
@@ -72,42 +73,17 @@ static int set_source(const struct assignment *a)
 	return set_text(a);
 }
 
-/* SECONDS or SECONDS.mmm, above 0. */
-static bool read_ms(const char *text, uint32_t *ms)
-{
-	size_t whole = strspn(text, "0123456789");
-	const char *point = text + whole;
-	unsigned long value;
-	unsigned long scale = 100;
-
-	if (whole == 0 || whole > 5 || (*point != '\0' && *point != '.')) {
-		return false;
-	}
-	value = strtoul(text, NULL, 10) * 1000;
-	if (*point == '.') {
-		size_t part = strspn(point + 1, "0123456789");
-
-		if (part == 0 || part > 3 || point[1 + part] != '\0') {
-			return false;
-		}
-		for (; part > 0; part--, scale /= 10) {
-			value += (unsigned long)(*++point - '0') * scale;
-		}
-	}
-	if (value == 0 || value > SECONDS_MAX * 1000UL) {
-		return false;
-	}
-	*ms = (uint32_t)value;
-	return true;
-}
-
 static int set_ms(const struct assignment *a, const char *what)
 {
-	if (!read_ms(a->value, a->field)) {
+	uint64_t ms;
+
+	if (!duration_parse(a->value, &ms) || ms == 0 || ms > TIMEOUT_MS_MAX) {
 		return status_invalid(a->problem,
-				      "bad %s '%s': expected seconds, up to %d",
-				      what, a->value, SECONDS_MAX);
+				      "bad %s '%s': expected a time such as 5, "
+				      "30s or 2m, above 0 and up to 1h",
+				      what, a->value);
 	}
+	*(uint32_t *)a->field = (uint32_t)ms;
 	return 0;
 }
 
@@ -271,13 +247,13 @@ const struct setting options_table[] = {
 	 "mark this node as one that leads only while no other voter can"},
 	{0, "reads", "reads", "MODE", SETTING_IN_FILE, set_reads, 0,
 	 "fresh, strict or local (fresh)"},
-	{0, "timeout", "timeout", "SECONDS", SETTING_IN_FILE, set_timeout,
-	 FIELD(timeout_ms), "how long a change waits for a quorum (5)"},
+	{0, "timeout", "timeout", "DURATION", SETTING_IN_FILE, set_timeout,
+	 FIELD(timeout_ms), "how long a change waits for a quorum (5s)"},
 	{0, "hard", "hard", NULL, SETTING_IN_FILE, set_flag, FIELD(is_hard),
 	 "let calls wait for a quorum instead of failing, for services"},
-	{0, "session-timeout", "session_timeout", "SECONDS", SETTING_IN_FILE,
+	{0, "session-timeout", "session_timeout", "DURATION", SETTING_IN_FILE,
 	 set_session_timeout, FIELD(session_ms),
-	 "when the cluster gives up on a silent node (10)"},
+	 "when the cluster gives up on a silent node (10s)"},
 	{0, "snapshot-rate", "snapshot_rate", "MIB", SETTING_IN_FILE,
 	 set_snapshot_rate, 0,
 	 "how fast snapshots are sent, MiB a second (64)"},

@@ -37,7 +37,7 @@ answers 2 'of 1572864 bytes' ctl 2 health
 answers 1 'File too large' write_mib "$B/big" 2
 answers 1 'No space left' ctl 2 set /empty1 x
 answers 1 'No space left' run mkdir "$B/dir"
-answers 1 'No space left on device (see raftfsctl limits' ctl 2 mkdir /dir
+answers 1 'No space left on device (see raftfsctl limits, raftfsctl limits PATH' ctl 2 mkdir /dir
 hint='No space left on device; see .raftfs/health in the mount and, as root, raftfsctl limits'
 answers 1 "$hint" run "$RAFTFSCTL" run "$B/lock" -- true
 answers 1 "$hint" run "$RAFTFSCTL" register "$B/service" up -- true

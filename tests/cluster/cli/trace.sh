@@ -16,7 +16,7 @@ trace_begin() { # N ARGUMENT...: returns when the nodes observe
 	must wait_for 20 test -s "$out"
 }
 shows() { # N PATTERN: a trace on node N has this line
-	ctl "$1" trace --seconds=1 >"$out" && grep "$2" "$out"
+	ctl "$1" trace --seconds=1s >"$out" && grep "$2" "$out"
 }
 # The commands make 20 changes on the follower and 10 on the leader.
 is_traced() { # SECONDS
@@ -50,7 +50,8 @@ has_lease() { # N: a lookup makes the node ask for one
 
 cluster_begin 3
 out=$CLUSTER_DIR/trace
-for words in 5 --seconds '--seconds 0' --seconds=601 '--seconds 1.5' '--seconds 1 2'; do
+for words in 5 --seconds '--seconds 0' --seconds=601 '--seconds 1.5' --seconds=11m \
+	'--seconds 1 2'; do
 	# shellcheck disable=SC2086 # a list of arguments
 	ctl 1 trace $words
 	[ $? = 2 ] || fail "trace $words is not refused as a wrong command line"

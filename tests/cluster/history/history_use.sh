@@ -75,6 +75,8 @@ for command in history forget show restore; do
 done
 answers 0 'links in the path are not followed' ctl 1 log /cur/f
 answers 2 "bad --history-days 'x'" ctl 1 limits --history-days x
+answers 2 "bad --history-days '36h': expected whole days" ctl 1 limits --history-days 36h
+answers 0 'history-days: 14' ctl 1 limits --history-days 2w
 
 note "the directory"
 must test "$(run ls "$OLD/many")" = "$names"
@@ -151,7 +153,7 @@ answers 1 'large (large: see raftfsctl limits); nothing was changed' ctl 1 resto
 
 note "turning it off"
 answers 0 'history-bytes: 819.2 MiB' ctl 1 limits --history-days 0 --history-versions 5 \
-	--history-bytes auto --history-interval 60
+	--history-bytes auto --history-interval 1m
 answers 1 'turned off' ctl 1 show "/a@b@$old"
 answers 0 'does not have the old content' ctl 1 apply "$CLUSTER_DIR/empty" /private
 must wait_for 30 history_is_empty

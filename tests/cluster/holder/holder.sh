@@ -23,7 +23,7 @@ it_mounts_before_the_node() {
 	printf '%s\n' "mountpoint = ${MNT[1]}" "holder = ${SOCKET[1]}" 'timeout = 0.1' \
 		'secret = /missing' 'no-such-key = 1' 'options = noexec' >"$config"
 	! "$RAFTFS" --hold --check-config "$config" || fail "the file does not say keep-mount"
-	printf '%s\n' 'keep-mount = yes' 'keep-mount = yes' 'timeout = 30s' '[a]' >>"$config"
+	printf '%s\n' 'keep-mount = yes' 'keep-mount = yes' 'timeout = soon' '[a]' >>"$config"
 	must "$RAFTFS" --hold --check-config "$config"
 	must rmdir "${MNT[1]}"
 	must "$RAFTFS" --hold --config "$config" 2>"$CLUSTER_DIR/warnings"

@@ -604,7 +604,7 @@ def a_wrong_start_says_why(_):
             (["--directory", "a/b", "/mnt"], 2, "single name"),
             (["--config", CLUSTER / "empty.conf"], 2, "no mount point"),
             (["--wait", "91", "/mnt"], 2, "0 to 90"),
-            (["--wait", "1m", "/mnt"], 2, "0 to 90"),
+            (["--wait", "2m", "/mnt"], 2, "0 to 90"),
             (["--state", CLUSTER / "down/state", CLUSTER / "down"], 2, "is in the tree"),
             (["--state", NODES[1] / "state", NODES[0].mount], 2, "is in the tree"),
             (["--socket", NODES[1] / "a/b.sock", NODES[0].mount], 2, "is in the tree"),

@@ -63,7 +63,7 @@ static void keys_are_the_long_options(void **state)
 {
 	(void)state;
 	GIVEN(BASE "peers = a=h:1, b=h:2\npeers = \"c=h:3\", \"d=h:4\"\n"
-		   "insecure = Yes\nno-mount = no\nsession_timeout = 3\n",
+		   "insecure = Yes\nno-mount = no\nsession_timeout = 3 s\n",
 	      "");
 
 	assert_string_equal(o.data, "/nowhere/d");
@@ -263,7 +263,7 @@ static void a_line_may_be_repeated_with_the_same_value(void **state)
 static void no_mistake_keeps_a_holder_from_mounting(void **state)
 {
 	static const char *const mistakes[] = {
-		"timeout = 30s",
+		"timeout = soon",
 		"timeout =",
 		"keep-mount = no",
 		"no-mount = yes",
@@ -308,7 +308,7 @@ static void a_holder_keeps_what_is_good_in_a_bad_file(void **state)
 
 	GIVEN(BASE "keep-mount = ja\n", "--hold");
 	assert_true(o.keeps_mount);
-	GIVEN(BASE "keep-mount = no\ntimeout = 30s\n", "--hold");
+	GIVEN(BASE "keep-mount = no\ntimeout = soon\n", "--hold");
 	assert_false(o.keeps_mount);
 	assert_string_equal(parse_bytes(bytes_of_text("keep-mount = yes\n"),
 					"--hold"),

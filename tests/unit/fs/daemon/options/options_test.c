@@ -177,7 +177,7 @@ static void peers_give_only_a_default_listen_address(void **state)
 
 	GIVEN_PARSED(&o, "--id n2 --data /d --peers "
 			 "n1=127.0.0.1:7001,n2=[::1]:7002 --reads strict "
-			 "--timeout 2.5 --session-timeout 20 -f /m");
+			 "--timeout 2.5 --session-timeout 20000ms -f /m");
 
 	assert_null(o.listen);
 	assert_int_equal(o.peer_count, 2);
@@ -198,7 +198,7 @@ static void fstab_says_all_of_it_with_mount_options(void **state)
 
 	GIVEN_PARSED(&o, "none /m -o rw,noauto,_netdev,x-systemd.automount,"
 			 "nofail,dev,suid,id=n1,data=/d,peer=n1=10.0.0.1:7,"
-			 "peer=n2=10.0.0.2:7,reads=local,timeout=1,insecure,"
+			 "peer=n2=10.0.0.2:7,reads=local,timeout=1s,insecure,"
 			 "session_timeout=3,snapshot_rate=8,allow_other");
 
 	assert_string_equal(o.source, "none");
@@ -252,9 +252,9 @@ static void the_help_fits_80_columns(void **state)
 		assert_in_range(strcspn(line, "\n"), 0, 80);
 	}
 	assert_non_null(strstr(buffer_text(&help),
-			       "\n  --session-timeout SECONDS\n"
+			       "\n  --session-timeout DURATION\n"
 			       "                         when the cluster "
-			       "gives up on a silent node (10)\n"));
+			       "gives up on a silent node (10s)\n"));
 	assert_non_null(strstr(buffer_text(&help),
 			       "\n  -h, --help             this text\n"));
 	assert_non_null(strstr(buffer_text(&help), " inotify="));
@@ -477,9 +477,11 @@ static void a_bad_value_is_named(void **state)
 		"--snapshot-rate 8M /m",
 		"bad snapshot rate '8M': expected MiB a second, above 0");
 	assert_refused("--timeout 0 /m",
-		       "bad timeout '0': expected seconds, up to 3600");
-	assert_refused("--timeout 1.2345 /m",
-		       "bad timeout '1.2345': expected seconds, up to 3600");
+		       "bad timeout '0': expected a time such as 5, 30s or 2m, "
+		       "above 0 and up to 1h");
+	assert_refused("--timeout 61m /m",
+		       "bad timeout '61m': expected a time such as 5, 30s or "
+		       "2m, above 0 and up to 1h");
 	assert_refused("--session-timeout 0.001 /m",
 		       "bad session timeout '0.001': expected at least 2 "
 		       "seconds, longer than the election of a leader takes");

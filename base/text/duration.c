@@ -1,17 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/cli/scripts/duration.h"
+#include "base/text/duration.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 enum { DIGITS_MAX = 9 };
 
 static const char digits[] = "0123456789";
 
+/* The names are patterns of fnmatch(3). */
 static const struct {
-	const char *name;
+	const char *names;
 	uint64_t ms;
-} units[] = {{"", 1000},     {"ms", 1},	      {"s", 1000},     {"m", 60000},
-	     {"h", 3600000}, {"d", 86400000}, {"w", 604800000}};
+} units[] = {
+	{"", 1000},
+	{"?( )@(ms|msec)", 1},
+	{"?( )@(s|sec?(ond)?(s))", 1000},
+	{"?( )@(m|min?(ute)?(s))", 60000},
+	{"?( )@(h|hour?(s))", 3600000},
+	{"?( )@(d|day?(s))", 86400000},
+	{"?( )@(w|week?(s))", 604800000},
+};
 
 static uint64_t number_of(const char *text, size_t count)
 {
@@ -44,7 +53,8 @@ bool duration_parse(const char *text, uint64_t *duration_ms)
 		return false;
 	}
 	for (size_t i = 0; i < COUNT_OF(units); i++) {
-		if (strcmp(fraction + fraction_count, units[i].name) == 0) {
+		if (fnmatch(units[i].names, fraction + fraction_count,
+			    FNM_EXTMATCH) == 0) {
 			*duration_ms =
 				number_of(text, whole_count) * units[i].ms +
 				fraction_of(fraction, fraction_count,

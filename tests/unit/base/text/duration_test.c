@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "fs/cli/scripts/duration.h"
+#include "base/text/duration.h"
 
 static uint64_t ms_of(const char *text)
 {
@@ -31,6 +31,18 @@ static void number_has_a_unit_or_means_seconds(void **state)
 	assert_int_equal(ms_of("999999999w"), 604799999395200000);
 }
 
+static void unit_may_follow_a_blank_and_be_spelled_out(void **state)
+{
+	(void)state;
+	assert_int_equal(ms_of("5 s"), 5000);
+	assert_int_equal(ms_of("30sec"), 30000);
+	assert_int_equal(ms_of("1 second"), 1000);
+	assert_int_equal(ms_of("2min"), 120000);
+	assert_int_equal(ms_of("2 minutes"), 120000);
+	assert_int_equal(ms_of("1 hour"), 3600000);
+	assert_int_equal(ms_of("2days"), 172800000);
+}
+
 static void fraction_is_rounded_up(void **state)
 {
 	(void)state;
@@ -42,10 +54,10 @@ static void fraction_is_rounded_up(void **state)
 
 static void other_text_is_refused(void **state)
 {
-	static const char *const texts[] = {"",		 ".",	"s",	"-1",
-					    "+1",	 " 1",	"1 s",	"1e3",
-					    "1,5",	 "inf", "0x10", "1h30m",
-					    "1000000000"};
+	static const char *const texts[] = {
+		"",	      ".",   "s",    "-1",  "+1",   " 1",
+		"1 ",	      "1e3", "1,5",  "inf", "0x10", "1h30m",
+		"1000000000", "5M",  "5 ss", "5mi"};
 	uint64_t ms;
 
 	(void)state;
@@ -60,6 +72,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(number_has_a_unit_or_means_seconds),
+		cmocka_unit_test(unit_may_follow_a_blank_and_be_spelled_out),
 		cmocka_unit_test(fraction_is_rounded_up),
 		cmocka_unit_test(other_text_is_refused),
 	};
