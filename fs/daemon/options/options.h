@@ -66,6 +66,7 @@ struct options {
 	char *holder; /* its socket; absolute; NULL with no_mount */
 	enum options_guard guard;
 	bool avoids_leading;
+	bool never_founds;
 	bool insecure;
 	bool is_encrypted;    /* the node will require TLS of every caller */
 	char *secret_file;    /* as given, or NULL */

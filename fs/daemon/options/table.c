@@ -234,6 +234,9 @@ const struct setting options_table[] = {
 	{0, "secret", "secret", "FILE", SETTING_IN_FILE | SETTING_PATH,
 	 set_file, FIELD(secret_file),
 	 "encrypt; all founders have the same file, made by raftfsctl secret"},
+	{0, "never-found", "never_found", NULL, SETTING_IN_FILE, set_flag,
+	 FIELD(never_founds),
+	 "refuse to found a cluster if the data directory is empty"},
 	{0, "restore", NULL, "FILE", SETTING_PATH, set_restore, 0,
 	 "make a new single-node cluster from a backup; the data directory "
 	 "must be empty"},

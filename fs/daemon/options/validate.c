@@ -303,6 +303,31 @@ static int check_disk(struct options *o, struct buffer *problem)
 	return rc;
 }
 
+/* Other errors of the directory are reported when it is opened. */
+static int check_founding(struct options *o, struct buffer *problem)
+{
+	char name[LIMIT_NODE_NAME_BYTES + 1];
+	struct buffer ignored = {0};
+	int rc;
+
+	if (!o->never_founds || o->action != OPTIONS_RUN || o->join != NULL ||
+	    o->restore != NULL) {
+		return 0;
+	}
+	rc = node_name_in(o->data, name, &ignored);
+	buffer_deinit(&ignored);
+	if (rc != STATUS_NOT_FOUND && rc != STATUS_NOT_READY) {
+		return 0;
+	}
+	o->checked_key = "never-found";
+	return status_invalid(problem,
+			      "%s is a member of a cluster, but its data is "
+			      "not in %s; is the disk mounted? If the data is "
+			      "lost, run on another member: raftfsctl member "
+			      "replace %s",
+			      o->id, o->data, o->id);
+}
+
 /* These depend on what the data directory contains. */
 static int check_node(struct options *o, struct buffer *problem)
 {
@@ -310,6 +335,9 @@ static int check_node(struct options *o, struct buffer *problem)
 
 	if (rc == 0) {
 		rc = default_id(o, problem);
+	}
+	if (rc == 0) {
+		rc = check_founding(o, problem);
 	}
 	return rc == 0 ? check_listen(o, problem) : rc;
 }
