@@ -563,6 +563,20 @@ static int refuse_running(struct node *n, const struct leader_request *a,
 	return 0;
 }
 
+/* Whoever invites a member that does not answer may want to bring it back. */
+static void advise_on_existing(struct node *n, const struct wire_change *change,
+			       const struct wire_member *m,
+			       struct buffer *problem)
+{
+	if ((change->kind == MEMBER_INVITE || change->kind == MEMBER_ADD) &&
+	    m != NULL && m->id != 0 && !node_status_hears(n, m)) {
+		buffer_printf(problem,
+			      ", but does not answer; only if its data is "
+			      "lost: raftfsctl member replace %s",
+			      m->name);
+	}
+}
+
 static int perform(struct node *n, const struct leader_request *a,
 		   struct buffer *problem)
 {
@@ -595,6 +609,8 @@ static int perform(struct node *n, const struct leader_request *a,
 		     : config_change(&n->scratch.draft, change, problem);
 	if (rc == 0) {
 		rc = refuse_running(n, a, problem);
+	} else if (rc == STATUS_EXISTS) {
+		advise_on_existing(n, change, m, problem);
 	}
 	/* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison) */
 	if (rc != 0 || memcmp(&n->scratch.draft, now, sizeof *now) == 0) {
