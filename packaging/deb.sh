@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# deb.sh - builds the Debian package into BUILD, without root or a network.
+# deb.sh - builds the Debian package into BUILD.
 #
 # usage: packaging/deb.sh BUILD VERSION [ARCH]
 #
-# With ARCH, it first installs what is missing. If ARCH is arm64 and this machine
-# is not, it builds with a cross compiler and into BUILD-arm64, so that BUILD has
-# only the package that this machine can install.
+# It first installs what is missing; only that needs root and a network. If ARCH is
+# arm64 and this machine is not, it builds with a cross compiler and into BUILD-arm64,
+# so that BUILD has only the package that this machine can install.
 #
 # Debian's tools want debian/ at the top of the sources and write beside them,
 # so they work on a copy in BUILD/deb. The package with the debug symbols stays
@@ -21,7 +21,7 @@ arch=${arch/aarch64/arm64} arch=${arch/x86_64/amd64} # as uname -m names them
 options=(--build=binary --no-sign --no-pre-clean)
 
 if [ "$arch" = "$native" ]; then
-	[ -z "${3:-}" ] || packaging/deps.sh build deb
+	packaging/deps.sh build deb
 elif [ "$arch" = arm64 ]; then
 	build=${build%/}-$arch
 	packaging/deps.sh build deb arm64
@@ -36,10 +36,7 @@ else
 fi
 source=$build/deb/raftfs
 
-if ! dpkg-checkbuilddeps packaging/debian/control; then
-	echo "To install what building needs, type: make deps" >&2
-	exit 1
-fi
+dpkg-checkbuilddeps packaging/debian/control
 rm -rf "$build/deb" "$build"/raftfs_*.deb
 mkdir -p "$source"
 cp -r --parents Makefile ./*.md base docs fs kv man packaging proto raft "$source"
