@@ -9,6 +9,8 @@ VERSION = 0.4.0
 PREFIX ?= /usr/local
 WARNINGS = -Wall -Wextra -Wpedantic -Wshadow -Wconversion \
 	-Wstrict-prototypes -Wmissing-prototypes -Wvla -Wundef -Wformat=2 -Werror
+# A warning stops the build only if STRICT is set, as it is for all tests (tests/tests.mk).
+LENIENT = $(if $(STRICT),,-Wno-error)
 # -isystem turns off warnings about headers of libraries. Debian 13 has nanopb's in a directory.
 ALL_CPPFLAGS = -I. -I$(BUILD) -isystem /usr/include/nanopb -D_GNU_SOURCE -DPB_ENABLE_MALLOC \
 	$(FUSE_CFLAGS) $(CPPFLAGS)
@@ -39,19 +41,34 @@ VOLUMES = $(call archives,volumes control base)
 
 # $(call link,LIBRARIES) is the recipe that links a program.
 define link
+@mkdir -p $(@D)
 @echo LD $@
-$(Q)$(CC) $(ALL_CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) $(filter-out %.o,$^) \
-	-Xlinker --as-needed $(1)
+$(Q)$(CC) $(ALL_CFLAGS) $(LENIENT) $(LDFLAGS) -o $@ $(filter %.o,$^) $(filter-out %.o,$^) \
+	-Xlinker --as-needed $(if $(filter $@,$(PORTABLE)),$(call portable,$(1)),$(1))
 endef
+
+# The archive has the same objects, linked for any distribution. Libraries under the LGPL stay
+# shared, so that users can replace them. The archive brings those, and the system OpenSSL.
+PORTABLE = $(addprefix $(BUILD)/dist/,raftfs raftfsctl raftfs-volumes)
+SHARED = -lfuse3 -lsystemd -lmicrohttpd -lssl -lcrypto
+STATIC_uv = uv_a
+STATIC_rocksdb = rocksdb gflags snappy z bz2 lz4 zstd stdc++
+# Unlike a RUNPATH, an RPATH also holds for what the libraries need.
+portable = $(foreach l,$(patsubst -l%,%,$(filter-out $(SHARED),$(1))),\
+	$(patsubst %,-l:lib%.a,$(or $(STATIC_$(l)),$(l)))) $(filter $(SHARED),$(1)) -lm -static-libgcc \
+	-Wl,--disable-new-dtags,-rpath,'$$ORIGIN/../lib/raftfs',--exclude-libs,ALL \
+	-Wl,-z,relro,-z,now,--strip-debug,--dependency-file,$@.inputs
 
 all: $(BUILD)/raftfs $(BUILD)/raftfsctl $(BUILD)/raftfs-volumes ## build the three programs
 
-$(BUILD)/raftfs: $(call objects,fs/daemon/raftfs.c) $(DAEMON)
+$(BUILD)/raftfs $(BUILD)/dist/raftfs: $(call objects,fs/daemon/raftfs.c) $(DAEMON)
 	$(call link,$(LIBS))
-$(BUILD)/raftfsctl: $(call objects,fs/cli/raftfsctl.c) $(CLI)
+$(BUILD)/raftfsctl $(BUILD)/dist/raftfsctl: $(call objects,fs/cli/raftfsctl.c) $(CLI)
 	$(call link,$(CLI_LIBS))
-$(BUILD)/raftfs-volumes: $(call objects,fs/volumes/raftfs_volumes.c) $(VOLUMES)
+$(BUILD)/raftfs-volumes $(BUILD)/dist/raftfs-volumes: \
+		$(call objects,fs/volumes/raftfs_volumes.c) $(VOLUMES)
 	$(call link,$(VOLUMES_LIBS))
+$(BUILD)/dist/raftfs: $(call objects,packaging/old_glibc.c)
 
 $(foreach c,$(COMPONENTS),$(eval $(call archives,$(c)): $(call objects,$(SOURCES_$(c)))))
 $(call archives,proto): $(PROTO_C:.c=.o)
@@ -60,10 +77,14 @@ $(BUILD)/lib/%.a:
 	@rm -f $@
 	@$(AR) qc $@ $^
 
+# Without STRICT, a source that fails is compiled again without -Werror, and its object is
+# marked. So users and tests share all objects, and a strict build repeats only the marked ones.
+COMPILE = $(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 $(BUILD)/%.o: %.c | $(PROTO_H)
 	@mkdir -p $(@D)
 	@echo CC $<
-	$(Q)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
+	$(Q)$(COMPILE) $(if $(LENIENT),2>/dev/null) && rm -f $@.warned \
+		$(if $(LENIENT),|| { touch $@.warned && $(COMPILE) $(LENIENT); })
 # Before the first build, say in one line what this system lacks: 64 bits, programs and
 # headers, or newer libraries.
 NEEDED = $(firstword $(CC)) protoc protoc-gen-nanopb
@@ -126,8 +147,18 @@ uninstall: ## remove what was installed, but not the data or a changed configura
 install uninstall:
 	@DESTDIR="$(DESTDIR)" PREFIX="$(patsubst ~/%,$(HOME)/%,$(PREFIX))" packaging/install.sh $@ $(BUILD)
 # Other build systems export ARCH, so only the command line counts.
+GIVEN_ARCH = $(if $(findstring command,$(origin ARCH)),$(ARCH))
 deb: ## build the Debian package into the build directory; ARCH=arm64 into build-arm64
-	@packaging/deb.sh $(BUILD) $(VERSION) $(if $(findstring command,$(origin ARCH)),$(ARCH))
+	@packaging/deb.sh $(BUILD) $(VERSION) $(GIVEN_ARCH)
+dist: ## build the archive for any distribution into the build directory, on Debian 12
+	@$(if $(GIVEN_ARCH),$(error make dist builds only for this machine: leave ARCH out))
+	@grep -qs =bookworm /etc/os-release || { echo "make dist needs Debian 12, also as a container:" \
+		"the libraries of later systems need more than glibc 2.34" >&2; exit 1; }
+	@packaging/deps.sh build dist
+	@$(MAKE) --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,--jobs=$$(nproc)) portable
+	@packaging/dist.sh $(BUILD) $(VERSION)
+portable: $(PORTABLE)
+	@:
 
 # --- Sources ----------------------------------------------------------------------
 help: ## print this list
@@ -136,7 +167,7 @@ fmt: ## format the sources in place
 	clang-format -i $$(git ls-files '*.c' '*.h')
 clean: ## remove everything built
 	rm -rf build build-*
-.PHONY: all deps demo install uninstall deb help fmt clean
+.PHONY: all deps demo install uninstall deb dist portable help fmt clean
 
 -include tests/tests.mk
 -include $(shell find $(BUILD) -type f -name '*.d' 2>/dev/null)

@@ -4,7 +4,7 @@
 # 24.04. On other systems it prints their names and leaves it to the build
 # to find what is missing.
 #
-# usage: packaging/deps.sh SET...     (build run deb arm64 check lint test long kubernetes)
+# usage: packaging/deps.sh SET...     (build run deb dist arm64 check lint test long kubernetes)
 #
 # If no package is missing, it does nothing and uses no network. Otherwise it
 # runs apt-get as root or through sudo. If neither is possible, it prints the
@@ -22,6 +22,7 @@ declare -A sets=(
 		libmicrohttpd-dev'
 	[run]='fuse3 procps'
 	[deb]='build-essential debhelper'
+	[dist]='binutils g++ libbz2-dev libgflags-dev libsnappy-dev libzstd-dev zlib1g-dev'
 	[arm64]='gcc-aarch64-linux-gnu libc6-dev-arm64-cross'
 	[check]='libcmocka-dev git patch'
 	[lint]='clang-tidy shellcheck flake8 mypy libcmocka-dev'

@@ -8,6 +8,9 @@
 # With the prefixes /usr and /usr/local, the configuration goes to /etc, and
 # mount.raftfs to /usr/sbin, because mount(8) looks nowhere else. With any other
 # prefix, nothing is written outside it.
+#
+# It runs at the top of the sources, or of the archive of `make dist`. An archive also installs
+# its libraries and documents, and a list of all files. So it can be removed without the archive.
 set -eu
 
 action=$1 build=$2
@@ -19,8 +22,26 @@ case $prefix in
 esac
 units=${UNITDIR:-$prefix/lib/systemd/system}
 config=$root$etc/raftfs/raftfs.conf
+home=$prefix/lib/raftfs documents=$prefix/share/doc/raftfs
+installed=$root$home/installed
+
+is_archive() { [ -d lib/raftfs ]; }
+
+# The libraries come before the programs that need them.
+each_file_of_archive() { # FUNCTION
+	"$1" "$home/uninstall" 755 install
+	"$1" "$home/packaging/install.sh" 755 packaging/install.sh
+	"$1" "$home/packaging/raftfs.conf" 644 packaging/raftfs.conf
+	for file in lib/raftfs/*; do
+		"$1" "$prefix/$file" 755 "$file"
+	done
+	for file in ./*.md LICENSE docs/* licenses/*; do
+		"$1" "$documents/${file#./}" 644 "$file"
+	done
+}
 
 each_file() { # FUNCTION: calls it with TARGET MODE SOURCE, and NAME for a template
+	! is_archive || each_file_of_archive "$1"
 	for program in raftfs raftfsctl; do
 		"$1" "$prefix/bin/$program" 755 "$build/$program"
 		"$1" "$prefix/share/bash-completion/completions/$program" 644 \
@@ -74,6 +95,8 @@ put() {
 }
 put_link() { ln -sf "$2" "$root$1"; }
 remove() { rm -f "$root$1"; }
+remove_listed() { while read -r file; do remove "$file"; done; }
+print_target() { echo "$1"; }
 is_under_systemd() { [ "$root$etc" = /etc ] && [ -d /run/systemd/system ]; }
 
 # A holder that a node has started is left over in the unit of the node.
@@ -82,8 +105,20 @@ stop_holders() {
 	systemctl kill --all raftfs.service 'raftfs@*.service' 2>/dev/null || true
 }
 
+# As with the package, files that only the previous release had are removed, and a
+# configuration that nobody has changed is renewed.
+succeed_previous_archive() {
+	targets=$(each_file print_target && each_link print_target)
+	grep -svxF "$targets" "$installed" | remove_listed
+	! cmp -s "$root$home/packaging/raftfs.conf" "$config" ||
+		put "$etc/raftfs/raftfs.conf" 644 packaging/raftfs.conf
+	mkdir -p "$root$home"
+	echo "$targets" >"$installed"
+}
+
 case $action in
 install)
+	! is_archive || succeed_previous_archive
 	each_file put
 	each_link put_link
 	[ -e "$config" ] || install -D -m 644 packaging/raftfs.conf "$config"
@@ -99,13 +134,20 @@ uninstall)
 		stop_holders
 		systemctl disable raftfs.service raftfs@.service raftfs-watch@.service
 	fi
-	each_file remove
-	each_link remove
 	! cmp -s packaging/raftfs.conf "$config" || rm "$config"
+	if [ -d man ]; then
+		each_file remove
+		each_link remove
+	fi
+	if [ -e "$installed" ]; then
+		remove_listed <"$installed"
+		rm "$installed"
+	fi
 	rmdir "$root$etc/raftfs" "$root$units/plocate-updatedb.service.d" \
 		"$root$prefix/include/raftfs" "$root$etc/needrestart/conf.d" \
 		"$root$etc/needrestart" "$root$units/docker.service.d" \
-		"$root$units/kubepods.slice.d" 2>/dev/null || true
+		"$root$units/kubepods.slice.d" "$root$home/packaging" "$root$home" \
+		"$root$documents/docs" "$root$documents/licenses" "$root$documents" 2>/dev/null || true
 	;;
 esac
 ! is_under_systemd || systemctl daemon-reload

@@ -41,7 +41,7 @@ group_end=0
 REASONS='^FAILED|^seed [0-9]* failed|^too few|violation|Assertion|ERROR|error: '
 REASONS+='|Sanitizer|raftfs: bug|^expected: '
 mkdir -p "$LOGS"
-export BUILD MAKE LONG
+export BUILD MAKE LONG STRICT=yes # a compiler's warning is an error
 
 limit_of() { # SCRIPT: its own limit in seconds
 	local limit

@@ -2,6 +2,16 @@
 # tests.mk - builds the tests and names the targets that run them. The Makefile
 # includes this file if it exists.
 
+# With any goal but those of users, a warning is an error, also in what is built already.
+USER_GOALS = all deps demo install uninstall deb dist portable help fmt clean $(BUILD)/raftfs%
+export STRICT ?= $(if $(filter-out $(USER_GOALS),$(MAKECMDGOALS)),yes)
+WARNED := $(basename $(shell find $(BUILD) -name '*.o.warned' 2>/dev/null))
+ifneq ($(STRICT),)
+$(WARNED): again
+lint: $(filter $(call objects,$(call sources_in,base proto raft kv fs packaging)),$(WARNED))
+endif
+again:
+
 # Each program of the tests links the sources whose headers it includes.
 $(foreach rule,$(shell tests/lib/links.sh $(BUILD)),$(eval $(rule)))
 
@@ -43,10 +53,10 @@ check: ## unit tests, scenarios and checks of the sources: about two minutes, wi
 	@packaging/deps.sh build check
 	@$(RUN) check
 test: ## the main tests of each kind: check, sim, sanitizers, cluster, posix, docker, fuzz
-	@packaging/deps.sh build run deb test
+	@packaging/deps.sh build run deb dist test
 	@LONG= $(RUN) check sim asan tsan docker containers posix fuzz cluster timed
 long: ## the long tests: clusters under sanitizers, many seeds and rounds, known bugs; hours
-	@packaging/deps.sh build run deb test long kubernetes
+	@packaging/deps.sh build run deb dist test long kubernetes
 	@LONG=1 $(RUN) check timed sim posix cluster tsan asan fuzz docker containers systemd mutants
 asan: ## tests under the address and undefined-behaviour sanitizers
 tsan: ## tests under the thread sanitizer
@@ -55,7 +65,7 @@ cluster: all programs ## real daemons that are killed, stopped, cut off or lose 
 posix: all programs ## everyday tools and POSIX semantics on the mount
 docker: ## the image, the compose file, three containers
 systemd: all ## the package and its service, on machines that boot
-	@packaging/deps.sh build run deb test long
+	@packaging/deps.sh build run deb dist test long
 	@LONG=1 $(RUN) $@
 containers: ## volumes for containers: the example, a swarm and Kubernetes, in a sandbox
 kubernetes: ## of these, only the Helm chart on real kubelets
@@ -84,5 +94,5 @@ lint-flags: $(PROTO_H)
 	@echo -std=c11 $(ALL_CPPFLAGS) -DRAFTFS_VERSION=\"$(VERSION)\"
 pure: ## check that the Raft core calls nothing outside but check_failed() and mem*
 	tests/check/purity.sh $(CC) $(SOURCES_raft)
-.PHONY: programs units unit-list check test long asan tsan cluster posix docker systemd \
+.PHONY: again programs units unit-list check test long asan tsan cluster posix docker systemd \
 	containers kubernetes swarm released powercut bounded fuzz headers lint lint-flags pure

@@ -13,5 +13,5 @@ build=${BUILD:-build}-clang
 goals=(all)
 [ -z "${LONG:-}" ] || goals+=(programs units build-sim)
 "${MAKE:-make}" --no-print-directory --silent --keep-going CC=clang CFLAGS=-O0 \
-	BUILD="$build" "${goals[@]}" >/dev/null || exit 1
+	STRICT=yes BUILD="$build" "${goals[@]}" >/dev/null || exit 1
 "$build/raftfs" --version && "$build/raftfsctl" --version

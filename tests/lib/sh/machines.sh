@@ -14,8 +14,10 @@
 # $MACHINES/nN/root. A new machine has the package in /root and the package's
 # dependencies and $PACKAGES in apt's cache, none of them installed. If
 # machines_begin has RELEASE=0.2.0, the package of that release is /root/released.deb.
+# With ARCHIVE=yes, the archive of `make dist` is in /root, too.
 . tests/lib/sh/mirror.sh
 . tests/lib/sh/cluster.sh
+. tests/lib/sh/packages.sh
 . tests/lib/sh/machine_checks.sh
 
 BASE=$CACHE/systemd-12
@@ -23,14 +25,6 @@ PACKAGES='caddy, certbot, cron, haproxy, needrestart, nginx, openssl'
 declare -A SPAWNER INIT
 
 # --- Outside: what needs the package mirror ---------------------------------------
-
-build_package() {
-	local old=("$BUILD"/raftfs_*.deb)
-	[ -e "${old[0]}" ] && [ -z "$(find Makefile base fs kv man packaging proto raft \
-		-newer "${old[0]}")" ] && return
-	unshare --net "${MAKE:-make}" BUILD="$BUILD" deb >"$CLUSTER_DIR/deb.out" 2>&1 ||
-		fail "make deb: $(tail -n 20 "$CLUSTER_DIR/deb.out")"
-}
 
 # Sets RELEASED to the directory with the package of $RELEASE. It is built only once.
 build_released_package() {
@@ -73,7 +67,9 @@ run_inside() {
 	grep -q =bookworm /etc/os-release || skip "needs Debian 12, to build the package for it"
 	CLUSTER_BASE=/var/tmp cluster_begin 0
 	mkdir -p "$CACHE"
-	(flock 9 && build_package && build_base) 9>"$BASE.lock" || exit 1
+	build_package
+	[ -z "${ARCHIVE:-}" ] || build_archive
+	(flock 9 && build_base) 9>"$BASE.lock" || exit 1
 	[ -z "${RELEASE:-}" ] || build_released_package
 	GROUP=$(sed -n 's/^0:://p' /proc/self/cgroup)/${CLUSTER_DIR##*/}
 	MACHINES=$CLUSTER_DIR GROUP=$GROUP RELEASED=${RELEASED:-} \
@@ -127,6 +123,7 @@ make_disk() { # NAME
 		LinkLocalAddressing=no >"$home/root/etc/systemd/network/10-test.network"
 	cp "$BUILD"/raftfs_*.deb "$home/root/root/"
 	[ -z "$RELEASED" ] || cp "$RELEASED"/raftfs_*.deb "$home/root/root/released.deb"
+	[ -z "${ARCHIVE:-}" ] || cp "$BUILD"/raftfs-*.tar.gz "$home/root/root/"
 }
 
 on() { # NAME COMMAND
