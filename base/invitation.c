@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "base/status.h"
 
 enum { DIGITS = 2 * INVITATION_SECRET_BYTES, HIDDEN_DIGITS_MIN = 24 };
@@ -33,6 +34,31 @@ int invitation_parse(const char *text, struct invitation *out)
 	memcpy(out->name, text, name_size);
 	name_copy(out->address, sizeof out->address, text + at + 1);
 	return name_valid(out->name) ? 0 : STATUS_INVALID;
+}
+
+/* Blanks and quotes of any kind end a word. */
+static bool is_in_word(char c)
+{
+	return c > ' ' && c <= '~' && strchr("\"'`=<>;,", c) == NULL;
+}
+
+int invitation_find(const char *text, struct invitation *out)
+{
+	int rc = STATUS_INVALID;
+
+	while (rc != 0 && *text != '\0') {
+		size_t size = 0;
+		char *word;
+
+		while (is_in_word(text[size])) {
+			size++;
+		}
+		word = mem_printf("%.*s", (int)size, text);
+		rc = invitation_parse(word, out);
+		mem_free(word);
+		text += size > 0 ? size : 1;
+	}
+	return rc;
 }
 
 void invitation_print(const struct invitation *invitation, struct buffer *out)

@@ -19,6 +19,8 @@ struct invitation {
 
 /* STATUS_INVALID: the text is not an invitation. */
 MUST_USE int invitation_parse(const char *text, struct invitation *out);
+/* The same for the first invitation among the words of a text that was pasted. */
+MUST_USE int invitation_find(const char *text, struct invitation *out);
 void invitation_print(const struct invitation *invitation, struct buffer *out);
 /* Overwrite with '*' whatever looks like a secret, or like most of one. This is
  * for messages that quote a wrong argument. */

@@ -49,6 +49,10 @@ _raftfsctl_words() { # PROGRAM WORD PREVIOUS: prints what may come next
 		member) printf '%s\n' list add promote demote mark unmark remove replace address ;;
 		level) printf '%s\n' now hold auto ;;
 		snapshot) printf '%s\n' save verify ls extract ;;
+		init* | join\ *)
+			[[ $2 == = || $3 == = ]] || printf '%s=\n' id data mountpoint listen reads \
+				timeout session-timeout hard keep-mount avoid-leading no-mount
+			;;
 		help) echo "$commands" ;;
 		transfer | 'member promote' | 'member demote' | 'member mark' | 'member unmark' | \
 			'member remove' | 'member replace' | 'member address')
@@ -61,6 +65,7 @@ _raftfsctl_words() { # PROGRAM WORD PREVIOUS: prints what may come next
 _raftfsctl() { # PROGRAM WORD PREVIOUS
 	COMPREPLY=()
 	_raftfs_offer "$2" < <(_raftfsctl_words "$@")
+	[[ ${COMPREPLY[0]:-} != *= ]] || compopt -o nospace 2>/dev/null || true
 }
 
 complete -o default -F _raftfs raftfs

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The commands member, invite, transfer and level. Their arguments are checked
  * here, so that a wrong command is not sent. */
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
 #include "base/address.h"
+#include "base/invitation.h"
 #include "fs/cli/commands/table.h"
 #include "fs/cli/run.h"
 #include "fs/control/member_args.h"
@@ -30,15 +36,123 @@ static int check_change(const struct message_request *request)
 	return EXIT_SUCCESS;
 }
 
+/* A replacement that is invited follows its member in the list, so its address counts. */
+static const char *address_in(const json_t *status, const char *id)
+{
+	const json_t *members = json_object_get(status, "members");
+	const char *found = NULL;
+
+	for (size_t i = 0; i < json_array_size(members); i++) {
+		const char *name, *address;
+
+		if (json_unpack(json_array_get(members, i), "{ssss}", "name",
+				&name, "address", &address) == 0 &&
+		    strcmp(name, id) == 0 && address[0] != '\0') {
+			found = address;
+		}
+	}
+	return found;
+}
+
+static int add_address_of(struct run *run, const char *id)
+{
+	struct buffer text = {0};
+	struct run ask;
+	json_t *status;
+	int exit_code;
+
+	run_init(&ask, run->a);
+	ask.request =
+		(struct message_request){.command = "status", .json = true};
+	ask.collected = &text;
+	exit_code = run_send(&ask);
+	status = json_loads(buffer_text(&text), 0, NULL);
+	if (exit_code == EXIT_SUCCESS && address_in(status, id) != NULL) {
+		exit_code = run_add_arg(run, address_in(status, id));
+	} else if (exit_code == EXIT_SUCCESS) {
+		error_print("member replace %s: there is no such member with "
+			    "an address; see raftfsctl member list",
+			    id);
+		exit_code = EXIT_FAILURE;
+	}
+	json_decref(status);
+	buffer_deinit(&text);
+	return exit_code;
+}
+
+static bool is_short_replace(const struct arguments *a)
+{
+	return a->command == &cli_member && a->arg_count >= 2 &&
+	       strcmp(a->args[0], "replace") == 0 && name_valid(a->args[1]) &&
+	       (a->arg_count == 2 ||
+		(a->arg_count == 3 && strchr(a->args[2], ':') != NULL));
+}
+
+/* `member replace ID [HOST:PORT]` is sent in the long form, which every daemon knows. */
+static int add_args(struct run *run)
+{
+	const struct arguments *a = run->a;
+	int exit_code = EXIT_SUCCESS;
+
+	for (size_t i = 0; i < a->arg_count && exit_code == EXIT_SUCCESS; i++) {
+		exit_code = run_add_arg(run, a->args[i]);
+		if (exit_code == EXIT_SUCCESS && i == 1 &&
+		    is_short_replace(a)) {
+			exit_code = run_add_arg(run, a->args[i]);
+		}
+	}
+	if (exit_code == EXIT_SUCCESS && a->arg_count == 2 &&
+	    is_short_replace(a)) {
+		exit_code = add_address_of(run, a->args[1]);
+	}
+	return exit_code;
+}
+
+/* The daemon's line starts raftfs by hand, and scripts read it. People get the line for
+ * the service. A remark of the daemon follows the invitation after a semicolon. */
+static void print_for_terminal(const char *answer)
+{
+	struct invitation invitation;
+	struct buffer word = {0};
+	const char *quote, *remark;
+
+	if (invitation_find(answer, &invitation) != 0) {
+		fputs(answer, stdout);
+		return;
+	}
+	invitation_print(&invitation, &word);
+	quote = invitation.address[0] == '[' ? "'" : "";
+	remark = strchr(strchr(answer, '@'), ';');
+	printf("Type this as root on %s, within an hour%s"
+	       "    raftfsctl join %s%s%s\n",
+	       invitation.name, remark != NULL ? remark : ":\n", quote,
+	       buffer_text(&word), quote);
+	buffer_deinit(&word);
+}
+
+static int send_change(struct run *run)
+{
+	struct buffer answer = {0};
+	int exit_code;
+
+	if (!isatty(STDOUT_FILENO)) {
+		return run_send(run);
+	}
+	run->collected = &answer;
+	exit_code = run_send(run);
+	run->collected = NULL;
+	print_for_terminal(buffer_text(&answer));
+	buffer_deinit(&answer);
+	return exit_code == EXIT_SUCCESS ? error_check_stdout() : exit_code;
+}
+
 static int run_member(const struct arguments *a)
 {
-	int exit_code = EXIT_SUCCESS;
 	struct run run;
+	int exit_code;
 
 	run_init(&run, a);
-	for (size_t i = 0; i < a->arg_count && exit_code == EXIT_SUCCESS; i++) {
-		exit_code = run_add_arg(&run, a->args[i]);
-	}
+	exit_code = add_args(&run);
 	if (exit_code == EXIT_SUCCESS &&
 	    arguments_option(a, "--learner") != NULL) {
 		exit_code = run_add_arg(&run, "--learner");
@@ -46,7 +160,7 @@ static int run_member(const struct arguments *a)
 	if (exit_code == EXIT_SUCCESS && !member_args_only_show(&run.request)) {
 		exit_code = check_change(&run.request);
 	}
-	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
+	return exit_code == EXIT_SUCCESS ? send_change(&run) : exit_code;
 }
 
 const struct cli_command cli_member = {
@@ -55,7 +169,8 @@ const struct cli_command cli_member = {
 	.usage = "[list] | add ID HOST:PORT [--learner] | promote ID | demote "
 		 "ID |\n"
 		 "mark ID | unmark ID | remove ID |\n"
-		 "replace OLD ID HOST:PORT | address ID HOST:PORT",
+		 "replace ID [HOST:PORT] | replace OLD ID HOST:PORT |\n"
+		 "address ID HOST:PORT",
 	.help = "show or change the members of the cluster",
 	.options = {{"--learner", no_argument}},
 	.syntax = CLI_NO_DASHED_ARGS,

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The command secret makes the secret for raftfs --secret. A file that it writes
  * gets mode 0600, also if it is stdout. */
+#include "fs/cli/commands/cmd_secret.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -35,7 +37,7 @@ static int write_secret(int fd)
 	return error;
 }
 
-static int write_file(const char *path)
+int cmd_secret_make_file(const char *path)
 {
 	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	int error;
@@ -60,7 +62,8 @@ static int run_secret(const struct arguments *a)
 		return error_usage(
 			"secret writes to stdout if no FILE is given");
 	}
-	error = path != NULL ? write_file(path) : write_secret(STDOUT_FILENO);
+	error = path != NULL ? cmd_secret_make_file(path)
+			     : write_secret(STDOUT_FILENO);
 	if (error != 0) {
 		error_print("secret: writing %s: %s",
 			    path != NULL ? path : "stdout", strerror(error));

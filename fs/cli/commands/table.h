@@ -34,8 +34,10 @@
 	X(forget) \
 	X(watch) \
 	X(log) \
-	X(member) \
+	X(init) \
 	X(invite) \
+	X(join) \
+	X(member) \
 	X(transfer) \
 	X(level) \
 	X(snapshot) \

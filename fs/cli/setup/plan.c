@@ -1,0 +1,461 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/cli/setup/plan.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/directory.h"
+#include "base/mem.h"
+#include "base/os/data_disk.h"
+#include "base/os/mount_table.h"
+#include "base/status.h"
+#include "fs/cli/setup/config_edit.h"
+#include "fs/cli/setup/network.h"
+#include "fs/cli/setup/service.h"
+#include "fs/control/config_file.h"
+#include "fs/control/default_data.h"
+
+/* How the command relates to the one that the file names. */
+enum precedent { NO_COMMAND, SAME_COMMAND, OTHER_INIT, OTHER_JOIN };
+
+bool plan_has_data(const char *data)
+{
+	char *path = mem_printf("%s/identity", data);
+	bool has = access(path, F_OK) == 0;
+
+	mem_free(path);
+	return has;
+}
+
+static char *data_of(const struct buffer *text)
+{
+	char *data = config_edit_get(text, "data");
+
+	return data != NULL ? data : mem_strdup(DEFAULT_DATA_OF_ROOT);
+}
+
+/* Without an address, that of init is any init. */
+static void describe_command(const struct plan_request *r, const char *address,
+			     struct buffer *out)
+{
+	if (r->invitation != NULL) {
+		buffer_printf(out, "join ");
+		invitation_print(r->invitation, out);
+		return;
+	}
+	buffer_printf(out, "init ");
+	if (address != NULL) {
+		network_add_port(address, NETWORK_PORT, out);
+	}
+}
+
+static enum precedent find_precedent(const struct plan *p,
+				     const struct plan_request *r)
+{
+	char *origin = config_edit_get_origin(&p->old_text);
+	struct buffer own = {0};
+	enum precedent found = NO_COMMAND;
+
+	describe_command(r, r->address, &own);
+	if (origin != NULL) {
+		found = strncmp(origin, "init", 4) == 0 ? OTHER_INIT
+							: OTHER_JOIN;
+		if (strcmp(origin, buffer_text(&own)) == 0 ||
+		    (found == OTHER_INIT &&
+		     strcmp(buffer_text(&own), "init ") == 0)) {
+			found = SAME_COMMAND;
+		}
+	}
+	buffer_deinit(&own);
+	mem_free(origin);
+	return found;
+}
+
+/* --- What is in the way --------------------------------------------------- */
+
+/* Append the command that moves a file or a directory to an unused name. */
+static int advise_move(const char *path, struct buffer *problem)
+{
+	struct buffer to = {0};
+
+	buffer_printf(&to, "%s.old", path);
+	for (int i = 2; access(buffer_text(&to), F_OK) == 0; i++) {
+		buffer_reset(&to);
+		buffer_printf(&to, "%s.old%d", path, i);
+	}
+	buffer_printf(problem, "mv -T %s %s", path, buffer_text(&to));
+	buffer_deinit(&to);
+	return STATUS_INVALID;
+}
+
+static int refuse_data(const struct plan *p, const char *data,
+		       struct buffer *problem)
+{
+	struct mount_table_mount mount;
+	char *place = config_edit_get(&p->old_text, "mountpoint");
+	const char *at = place != NULL ? place : CONFIG_EDIT_MOUNTPOINT;
+
+	buffer_printf(
+		problem,
+		"%s has the data of a node that has run here before; only to "
+		"give that node up, type this and repeat the command: ",
+		data);
+	if (service_has_systemd()) {
+		buffer_printf(problem, "systemctl disable --now raftfs; ");
+	} else if (mount_table_at(at, &mount) && mount.is_own) {
+		buffer_printf(problem, "umount %s && flock %s/lock ", at, data);
+	}
+	mem_free(place);
+	if (mount_table_at(data, &mount)) {
+		return status_invalid(problem,
+				      "mv %s/* \"$(mktemp -d %s.XXXXXX)\"",
+				      data, data);
+	}
+	return advise_move(data, problem);
+}
+
+static int refuse_edited(const struct plan *p, struct buffer *problem)
+{
+	buffer_printf(problem,
+		      "%s has been edited (line %d), and is left alone; to do "
+		      "without it, type this and repeat the command, with "
+		      "your settings as KEY=VALUE: ",
+		      p->config, config_edit_first_edit(&p->old_text));
+	return advise_move(p->config, problem);
+}
+
+static int refuse_lost(const struct plan *p, struct buffer *problem)
+{
+	buffer_printf(problem,
+		      "this machine was set up as %s, but its data is not in "
+		      "%s; is the disk mounted? If the data is lost, run on "
+		      "another member: raftfsctl member replace %s. If the "
+		      "whole cluster is given up, begin anew after: ",
+		      p->name, p->data, p->name);
+	return advise_move(p->config, problem);
+}
+
+/* A node that was set up completely may only join again, with a new invitation. */
+static int check_complete(struct plan *p, const struct plan_request *r,
+			  enum precedent precedent, struct buffer *problem)
+{
+	if (precedent != SAME_COMMAND && r->invitation != NULL) {
+		if (plan_has_data(p->data) &&
+		    strcmp(p->name, r->invitation->name) != 0) {
+			buffer_printf(
+				problem,
+				"this machine is %s, but the invitation is for "
+				"%s; type the command on that machine. Here, ",
+				p->name, r->invitation->name);
+			return refuse_data(p, p->data, problem);
+		}
+		return 0;
+	}
+	if (!plan_has_data(p->data)) {
+		return refuse_lost(p, problem);
+	}
+	if (precedent != SAME_COMMAND) {
+		return status_invalid(
+			problem,
+			"this machine is the member %s of a cluster already; "
+			"%s",
+			p->name,
+			precedent == OTHER_INIT
+				? "to move it: raftfsctl member address"
+				: "to add a node: raftfsctl invite NAME");
+	}
+	if (!bytes_equal(buffer_bytes(&p->text), buffer_bytes(&p->old_text))) {
+		return status_invalid(problem,
+				      "%s is set up already, with other "
+				      "settings; change them in %s",
+				      p->name, p->config);
+	}
+	p->is_complete = true;
+	return 0;
+}
+
+static int check_data(const struct plan *p, bool continues,
+		      struct buffer *problem)
+{
+	char *old = data_of(&p->old_text);
+	bool is_same = strcmp(old, p->data) == 0;
+	int rc = 0;
+
+	if (plan_has_data(old) && !(continues && is_same)) {
+		rc = refuse_data(p, old, problem);
+	} else if (!is_same && plan_has_data(p->data)) {
+		rc = refuse_data(p, p->data, problem);
+	}
+	mem_free(old);
+	return rc;
+}
+
+static int refuse_name(void *context, const char *name)
+{
+	(void)context;
+	(void)name;
+	return STATUS_EXISTS;
+}
+
+/* The daemon would cover whatever is there. */
+static int check_mountpoint(const char *path, struct buffer *problem)
+{
+	struct mount_table_mount mount;
+
+	if (mount_table_at(path, &mount)) {
+		return status_invalid(problem,
+				      "%s is mounted at %s; umount it, or give "
+				      "mountpoint=DIR",
+				      mount.is_own ? "another node of raftfs"
+						   : "a filesystem",
+				      path);
+	}
+	if (directory_list(path, refuse_name, NULL) == STATUS_EXISTS) {
+		return status_invalid(problem,
+				      "the mount point %s is not empty; move "
+				      "its files away, or give mountpoint=DIR",
+				      path);
+	}
+	return 0;
+}
+
+/* The data of a join that was begun may go on with another invitation, because the
+ * daemon refuses one for another name or cluster. */
+static int check_machine(struct plan *p, const struct plan_request *r,
+			 struct buffer *problem)
+{
+	enum precedent precedent = find_precedent(p, r);
+	bool is_complete = config_edit_has(&p->old_text, "never-found");
+	bool continues = !is_complete &&
+			 (precedent == SAME_COMMAND ||
+			  (precedent == OTHER_JOIN && r->invitation != NULL));
+	int rc = 0;
+
+	if (precedent == NO_COMMAND &&
+	    config_edit_first_edit(&p->old_text) != 0) {
+		return refuse_edited(p, problem);
+	}
+	if (data_disk_is_missing(p->data, problem)) {
+		return status_invalid(problem, "; mount it first");
+	}
+	if (is_complete) {
+		rc = check_complete(p, r, precedent, problem);
+	}
+	if (rc == 0 && !p->is_complete) {
+		rc = check_data(p, continues, problem);
+	}
+	if (rc == 0 && precedent == NO_COMMAND && p->mountpoint != NULL) {
+		rc = check_mountpoint(p->mountpoint, problem);
+	}
+	return rc;
+}
+
+/* --- The text ------------------------------------------------------------- */
+
+static int read_old(struct plan *p, struct buffer *problem)
+{
+	struct config_file file = {0};
+	int rc;
+
+	if (access(p->config, F_OK) != 0 && errno == ENOENT) {
+		return 0;
+	}
+	rc = config_file_load(p->config, &p->old_text, problem);
+	if (rc == 0 &&
+	    config_file_parse(&file, p->config, buffer_bytes(&p->old_text),
+			      problem) != 0) {
+		buffer_printf(problem, "; correct the file, or type: ");
+		rc = advise_move(p->config, problem);
+	}
+	config_file_deinit(&file);
+	buffer_append_bytes(&p->text, buffer_bytes(&p->old_text));
+	return rc;
+}
+
+static int take_setting(struct plan *p, const char *setting,
+			struct buffer *problem)
+{
+	int size = (int)strcspn(setting, "=");
+	char *name = mem_printf("%.*s", size, setting);
+	char *key = config_file_key(name);
+	int rc = 0;
+
+	if (strcmp(key, "peers") == 0 || strcmp(key, "join") == 0 ||
+	    strcmp(key, "never-found") == 0) {
+		rc = status_invalid(problem, "the command sets '%s' itself",
+				    key);
+	} else if (strpbrk(setting, "\r\n") != NULL || size == 0 ||
+		   setting[size + 1] == '\0' ||
+		   !config_edit_set(&p->text, key, setting + size + 1)) {
+		rc = status_invalid(problem,
+				    "bad setting '%s': expected KEY=VALUE, as "
+				    "one line of raftfs.conf(5) can hold it",
+				    setting);
+	}
+	mem_free(key);
+	mem_free(name);
+	return rc;
+}
+
+static bool has_no_mount(const struct buffer *text)
+{
+	char *value = config_edit_get(text, "no-mount");
+	bool is_on = value != NULL && (strchr("yYtT1", value[0]) != NULL ||
+				       strcasecmp(value, "on") == 0);
+
+	mem_free(value);
+	return is_on;
+}
+
+static char *default_name(const struct plan_request *r)
+{
+	char name[HOST_NAME_MAX + 1] = "";
+
+	if (r->invitation != NULL) {
+		return mem_strdup(r->invitation->name);
+	}
+	(void)gethostname(name, sizeof name - 1);
+	name[strcspn(name, ".")] = '\0';
+	return mem_strdup(name);
+}
+
+static int take_settings(struct plan *p, const struct plan_request *r,
+			 struct buffer *problem)
+{
+	for (size_t i = 0; r->settings[i] != NULL; i++) {
+		if (take_setting(p, r->settings[i], problem) != 0) {
+			return STATUS_INVALID;
+		}
+	}
+	if (has_no_mount(&p->text)) {
+		config_edit_set(&p->text, "mountpoint", NULL);
+	} else if (!config_edit_has(&p->text, "mountpoint")) {
+		config_edit_set(&p->text, "mountpoint", CONFIG_EDIT_MOUNTPOINT);
+	}
+	p->mountpoint = config_edit_get(&p->text, "mountpoint");
+	p->data = data_of(&p->text);
+	p->name = config_edit_get(&p->text, "id");
+	p->name = p->name != NULL ? p->name : default_name(r);
+	return 0;
+}
+
+/* `listen` may be given in the place of the address, or only to change the port. */
+static int choose_address(struct plan *p, const char *given,
+			  struct buffer *problem)
+{
+	char *listen = config_edit_get(&p->text, "listen");
+	struct address parts = {.port = NETWORK_PORT};
+	struct buffer host = {0};
+	int rc = 0;
+
+	if (given == NULL && listen != NULL &&
+	    address_parse(listen, &parts) == 0 && address_is_callable(listen)) {
+		given = listen;
+	}
+	if (given == NULL) {
+		rc = network_own_host(&host, problem);
+	}
+	network_add_port(given != NULL ? given : buffer_text(&host), parts.port,
+			 &p->address);
+	if (rc == 0 && !address_is_callable(buffer_text(&p->address))) {
+		rc = status_invalid(problem,
+				    "bad address '%s': expected HOST or "
+				    "HOST:PORT, where other nodes can call "
+				    "this machine",
+				    given);
+	}
+	if (rc == 0 && listen == NULL && !plan_has_data(p->data)) {
+		rc = network_try_listen(buffer_text(&p->address), problem);
+	}
+	buffer_deinit(&host);
+	mem_free(listen);
+	return rc;
+}
+
+/* An id in the old text is that of an earlier node, so the invitation replaces it. */
+static int add_cluster(struct plan *p, const struct plan_request *r,
+		       struct buffer *problem)
+{
+	char *old_name = config_edit_get(&p->old_text, "id");
+	struct buffer origin = {0};
+	char *peers = mem_printf("%s=%s", p->name, buffer_text(&p->address));
+	bool joins = r->invitation != NULL;
+
+	if (joins && old_name != NULL && strcmp(old_name, p->name) == 0) {
+		mem_free(p->name);
+		p->name = default_name(r);
+	}
+	describe_command(r, buffer_text(&p->address), &origin);
+	config_edit_set_origin(&p->text, buffer_text(&origin));
+	config_edit_set(&p->text, "never-found", NULL);
+	config_edit_set(&p->text, "id", p->name);
+	config_edit_set(&p->text, "peers", joins ? NULL : peers);
+	config_edit_set(&p->text, "join",
+			joins ? buffer_text(&origin) + strlen("join ") : NULL);
+	buffer_deinit(&origin);
+	mem_free(peers);
+	mem_free(old_name);
+	if (!name_valid(p->name)) {
+		return status_invalid(problem,
+				      "'%s' cannot name a node; give id=NAME, "
+				      "with " NAME_RULE,
+				      p->name, LIMIT_NODE_NAME_BYTES);
+	}
+	return 0;
+}
+
+/* A node that joins gets a secret of its own. It needs one only to restore a backup. */
+static int check_and_add_secret(struct plan *p, const char *directory,
+				struct buffer *problem)
+{
+	char *own = mem_printf("%ssecret", directory);
+	char *named = config_edit_get(&p->text, "secret");
+	const char *path = named != NULL ? named : own;
+	int rc;
+
+	if (strcmp(path, own) == 0 && access(own, F_OK) != 0) {
+		p->secret = mem_strdup(own);
+	}
+	config_edit_set(&p->text, "secret", p->secret != NULL ? NULL : path);
+	rc = service_check(buffer_bytes(&p->text), problem);
+	config_edit_set(&p->text, "secret", path);
+	mem_free(named);
+	mem_free(own);
+	return rc;
+}
+
+int plan_make(struct plan *p, const struct plan_request *r,
+	      const char *directory, struct buffer *problem)
+{
+	p->config = mem_printf("%sraftfs.conf", directory);
+	if (read_old(p, problem) != 0 || take_settings(p, r, problem) != 0 ||
+	    check_machine(p, r, problem) != 0) {
+		return STATUS_INVALID;
+	}
+	if (p->is_complete) {
+		return 0;
+	}
+	if ((r->invitation == NULL &&
+	     choose_address(p, r->address, problem) != 0) ||
+	    add_cluster(p, r, problem) != 0 ||
+	    check_and_add_secret(p, directory, problem) != 0) {
+		return STATUS_INVALID;
+	}
+	return r->invitation != NULL
+		       ? network_try_connect(r->invitation->address, problem)
+		       : 0;
+}
+
+void plan_deinit(struct plan *p)
+{
+	mem_free(p->config);
+	buffer_deinit(&p->old_text);
+	buffer_deinit(&p->text);
+	mem_free(p->name);
+	mem_free(p->data);
+	mem_free(p->mountpoint);
+	mem_free(p->secret);
+	buffer_deinit(&p->address);
+}

@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/cli/setup/setup.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/directory.h"
+#include "base/mem.h"
+#include "base/os/mount_table.h"
+#include "base/status.h"
+#include "fs/cli/commands/cmd_secret.h"
+#include "fs/cli/error.h"
+#include "fs/cli/health_fetch.h"
+#include "fs/cli/setup/arrival.h"
+#include "fs/cli/setup/config_edit.h"
+#include "fs/cli/setup/service.h"
+#include "fs/control/default_data.h"
+
+struct setup {
+	const struct arguments *a;
+	const struct plan_request *request;
+	struct plan plan;
+	char *directory; /* of the configuration */
+	char *socket;
+	mode_t old_mode; /* of the configuration; 0: there was none */
+	bool had_mount;
+	struct arrival arrival;
+	struct buffer problem;
+};
+
+static volatile sig_atomic_t is_interrupted;
+
+static void on_signal(int number)
+{
+	(void)number;
+	is_interrupted = 1;
+}
+
+static void catch_signals(void)
+{
+	const struct sigaction action = {.sa_handler = on_signal,
+					 .sa_flags = SA_RESTART};
+	const int numbers[] = {SIGINT, SIGTERM, SIGHUP, SIGPIPE};
+
+	for (size_t i = 0; i < COUNT_OF(numbers); i++) {
+		if (signal(numbers[i], SIG_IGN) != SIG_IGN) { /* nohup(1) */
+			(void)sigaction(numbers[i], &action, NULL);
+		}
+	}
+	(void)signal(SIGCHLD, SIG_DFL);
+}
+
+/* --- Files ---------------------------------------------------------------- */
+
+/* A crash leaves the old file or the new one. A symbolic link is followed. */
+static int replace_file(const char *name, const struct buffer *text,
+			mode_t mode, struct buffer *problem)
+{
+	char *real = realpath(name, NULL);
+	const char *path = real != NULL ? real : name;
+	char *draft = mem_printf("%s.XXXXXX", path);
+	int fd = mkostemp(draft, O_CLOEXEC);
+	int rc = 0;
+
+	errno = fd >= 0 ? ENOSPC : errno; /* a short write sets none */
+	if (fd < 0 ||
+	    write(fd, text->data, text->size) != (ssize_t)text->size ||
+	    fchmod(fd, mode) != 0 || fsync(fd) != 0 ||
+	    directory_move(draft, path) != 0) {
+		rc = status_failed(problem, "write", path);
+		(void)unlink(draft);
+	}
+	if (fd >= 0) {
+		close(fd);
+	}
+	mem_free(draft);
+	free(real);
+	return rc;
+}
+
+static int write_config(struct setup *s)
+{
+	mode_t mode = s->old_mode != 0 ? s->old_mode : 0644;
+
+	return replace_file(s->plan.config, &s->plan.text,
+			    s->request->invitation != NULL ? 0600 : mode,
+			    &s->problem);
+}
+
+static bool is_mounted(const struct plan *p)
+{
+	struct mount_table_mount mount;
+
+	return p->mountpoint != NULL && mount_table_at(p->mountpoint, &mount) &&
+	       mount.is_own;
+}
+
+static int begin(struct setup *s)
+{
+	const struct plan *p = &s->plan;
+	struct stat st;
+
+	s->old_mode = stat(p->config, &st) == 0 ? st.st_mode & 0777 : 0;
+	s->had_mount = is_mounted(p);
+	if (p->secret != NULL &&
+	    (errno = cmd_secret_make_file(p->secret)) != 0) {
+		return status_failed(&s->problem, "write", p->secret);
+	}
+	return write_config(s);
+}
+
+static int complete(struct setup *s)
+{
+	config_edit_set(&s->plan.text, "peers", NULL);
+	config_edit_set(&s->plan.text, "join", NULL);
+	config_edit_set(&s->plan.text, "never-found", "yes");
+	return write_config(s);
+}
+
+static void put_files_back(struct setup *s)
+{
+	const struct plan *p = &s->plan;
+	struct buffer ignored = {0};
+
+	if (s->old_mode == 0) {
+		(void)unlink(p->config);
+	} else {
+		(void)replace_file(p->config, &p->old_text, s->old_mode,
+				   &ignored);
+	}
+	if (p->secret != NULL) {
+		(void)unlink(p->secret);
+	}
+	buffer_deinit(&ignored);
+}
+
+/* --- The node ------------------------------------------------------------- */
+
+static void undo(struct setup *s)
+{
+	service_stop(s->plan.data);
+	if (!s->had_mount && is_mounted(&s->plan)) { /* by a holder */
+		(void)umount2(s->plan.mountpoint, MNT_DETACH);
+	}
+	if (!plan_has_data(s->plan.data)) {
+		put_files_back(s);
+	} else {
+		buffer_printf(&s->problem, "; the node is stopped, and "
+					   "repeating the command continues");
+	}
+}
+
+/* Return 0 if the node serves or votes. A cluster may need a voter for its quorum, so
+ * that is never stopped. */
+static int start(struct setup *s)
+{
+	if (service_start(s->plan.config, s->plan.data, &s->problem) != 0) {
+		return STATUS_INVALID;
+	}
+	s->arrival = arrival_await(s->socket, &is_interrupted, &s->problem);
+	if (s->arrival.has_exited) {
+		service_explain_exit(s->plan.data, &s->problem);
+	} else if (!s->arrival.serves && is_interrupted) {
+		buffer_printf(&s->problem, "interrupted");
+	}
+	return s->arrival.serves || s->arrival.votes ? 0 : STATUS_INVALID;
+}
+
+static int carry_out(struct setup *s)
+{
+	int rc;
+
+	s->socket = mem_printf("%s/control", s->plan.data);
+	catch_signals();
+	if (s->plan.is_complete) {
+		rc = start(s);
+	} else if ((rc = begin(s)) != 0) {
+		put_files_back(s);
+	} else if ((rc = start(s)) != 0) {
+		undo(s);
+	} else {
+		rc = complete(s);
+	}
+	if (rc == 0) {
+		rc = service_enable(&s->problem);
+	}
+	return s->arrival.serves ? rc : STATUS_INVALID;
+}
+
+/* --- The report ----------------------------------------------------------- */
+
+static void print_outcome(struct setup *s)
+{
+	struct plan *p = &s->plan;
+
+	if (p->is_complete) {
+		printf("%s is set up already.\n", p->name);
+	} else if (s->request->invitation != NULL) {
+		printf("This machine has joined as %s, and %s.\n", p->name,
+		       s->arrival.votes ? "votes" : "is a learner");
+	} else {
+		printf("%s has founded an encrypted cluster, at the address "
+		       "%s.\n",
+		       p->name, buffer_text(&p->address));
+	}
+	if (p->mountpoint != NULL) {
+		printf("The tree is at %s, and the settings are in %s.\n",
+		       p->mountpoint, p->config);
+	}
+	if (!service_has_systemd()) {
+		printf("There is no systemd, so have this run at boot: raftfs "
+		       "--config %s\n",
+		       p->config);
+	}
+}
+
+static void print_health_and_next_step(struct setup *s)
+{
+	bool is_usual = strcmp(s->plan.data, DEFAULT_DATA_OF_ROOT) == 0;
+	struct buffer health = {0};
+
+	(void)health_fetch(s->a, s->socket, &health);
+	fputs(buffer_text(&health), stdout);
+	buffer_deinit(&health);
+	if (s->arrival.member_count < 3) {
+		printf("Three nodes survive the loss of one. To add a node: "
+		       "raftfsctl %s%s%sinvite NAME\n",
+		       is_usual ? "" : "--data ", is_usual ? "" : s->plan.data,
+		       is_usual ? "" : " ");
+	} else if (s->plan.mountpoint != NULL) {
+		printf("Write a file in %s, and read it on another node.\n",
+		       s->plan.mountpoint);
+	}
+}
+
+/* --- The command ---------------------------------------------------------- */
+
+/* The lock lasts until this program exits. */
+static int lock_directory(struct setup *s)
+{
+	int fd;
+
+	if (geteuid() != 0) {
+		return status_invalid(&s->problem,
+				      "only root can set up a node; repeat the "
+				      "command with sudo");
+	}
+	if ((mkdir(s->directory, 0755) != 0 && errno != EEXIST) ||
+	    (fd = open(s->directory, O_RDONLY | O_CLOEXEC)) < 0) {
+		return status_failed(&s->problem, "make", s->directory);
+	}
+	if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+		return status_invalid(&s->problem,
+				      "another init or join is in progress");
+	}
+	return 0;
+}
+
+int setup_run(const struct arguments *a, const struct plan_request *request)
+{
+	struct setup s = {.a = a,
+			  .request = request,
+			  .directory = service_config_directory()};
+	bool is_done =
+		lock_directory(&s) == 0 &&
+		plan_make(&s.plan, request, s.directory, &s.problem) == 0 &&
+		carry_out(&s) == 0;
+
+	if (is_done) {
+		print_outcome(&s);
+		print_health_and_next_step(&s);
+	} else {
+		error_print("%s: %s", a->command->name,
+			    buffer_text(&s.problem));
+	}
+	plan_deinit(&s.plan);
+	buffer_deinit(&s.problem);
+	mem_free(s.directory);
+	mem_free(s.socket);
+	return is_done ? error_check_stdout() : EXIT_FAILURE;
+}

@@ -1,0 +1,216 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# limit: 180
+# init_join.sh - init, invite and join make an encrypted cluster, can be repeated, and
+# replace a node. A mistake gets one line, and leaves nothing that blocks the repetition.
+#
+# A machine is a set of namespaces with its own host name, address, /etc, /mnt, /run and
+# /var/lib. It has no systemd; tests/systemd/cluster.sh has the real one.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/machine_checks.sh
+
+CONF=/etc/raftfs/raftfs.conf
+STOP='umount /mnt/raftfs && flock /var/lib/raftfs/lock true'
+declare -A INIT
+
+# --- Machines -------------------------------------------------------------------
+
+machine_boot() { # NAME...
+	local name
+	for name; do
+		mkdir -p "$MACHINES/$name"/{mnt,run,var/lib}
+		# shellcheck disable=SC2016 # expanded there
+		unshare --net --mount --uts --propagation private bash -ec 'hostname "$1"
+			cd "$2"
+			mount -t tmpfs tmpfs run
+			mkdir run/{etc,work}
+			mount -t overlay -o lowerdir=/etc,upperdir=run/etc,workdir=run/work x /etc
+			rm -rf /etc/raftfs /etc/fstab
+			for at in mnt run var/lib; do mount --bind "$at" "/$at"; done
+			touch up
+			exec sleep infinity' _ "$name" "$MACHINES/$name" </dev/null &
+		INIT[$name]=$!
+		wait_for 10 test -e "$MACHINES/$name/up" || fail "no machine $name"
+		must ip link add "to-$name" up master switch type veth peer host0 netns $!
+		must on "$name" "ip link set lo up && ip link set host0 up &&
+			ip address add 10.0.0.${name#n}/24 dev host0"
+	done
+}
+on() { # NAME COMMAND
+	within $((60 * SLOW)) nsenter --target "${INIT[$1]}" --net --mount --uts \
+		env PATH="/usr/local/bin:/usr/sbin:/usr/bin" bash -c "cd /; $2" </dev/null 2>&1
+}
+install_config() { # NAME
+	must install -D -m 644 packaging/raftfs.conf "/proc/${INIT[$1]}/root$CONF"
+}
+
+state_of() { # NAME
+	on "$1" 'find /etc/raftfs -type f -printf "%p %m " -exec cksum {} \; 2>/dev/null | sort
+		ls /var/lib/raftfs/identity 2>/dev/null; grep -c fuse.raftfs /proc/mounts'
+}
+is_refused() { # NAME COMMAND PATTERN: it fails with one line, and changes nothing
+	local before
+	before=$(state_of "$1")
+	SAID=$(on "$1" "$2") && fail "$1: $2 succeeds: $SAID"
+	echo "$1# $2"$'\n'"$SAID"
+	# shellcheck disable=SC2053 # it is a pattern
+	[[ $SAID == raftfsctl:$3 && $SAID != *$'\n'* ]] || fail "$1: $2: '$SAID', not '$3'"
+	[[ ! $SAID =~ [0-9a-f]{24}@ ]] || fail "$1: $2 shows the secret"
+	[ "$(state_of "$1")" = "$before" ] || fail "$1: $2 leaves: $(state_of "$1")"
+}
+changes_nothing() { # NAME COMMAND
+	local before
+	before=$(state_of "$1")
+	gives "$1" "$2 && echo done" '*set up already*done'
+	must test "$(state_of "$1")" = "$before"
+}
+obey() { type_on "$1" "${SAID##*: }"; } # NAME: types the end of the last message
+invite() { # NAME COMMAND: sets INVITATION
+	gives "$1" "raftfsctl $2" '*raftfs --join *@* /mnt/raftfs'
+	INVITATION=$(grep -oP -- '--join \K\S+' <<<"$SAID")
+}
+
+# --- The parts, each of which has machines of its own -----------------------------
+
+part_cluster() {
+	machine_boot n1 n2 n3
+	install_config n1
+	gives n1 'raftfsctl init' '*encrypted*10.0.0.1:7000*OK*raftfsctl invite*'
+	type_on n1 'raftfsctl invite n2 >/usr/local/line'
+	gives n2 'raftfsctl join - reads=local </usr/local/line' '*as n2, and votes*'
+	gives n1 'script -qec "raftfsctl invite n3" /dev/null' '*    raftfsctl join n3-*'
+	INVITATION=$(grep -oP 'join \K\S+' <<<"$SAID")
+	gives n3 "$(tail -n 1 <<<"${SAID//$'\r'/}")" '*as n3, and votes*'
+	type_on n3 'echo v >/mnt/raftfs/key'
+	gives n1 'cat /mnt/raftfs/key; raftfsctl status' 'v*encrypted: yes*'
+	gives n2 'raftfsctl status' '*reads: local*'
+	gives n3 "stat -c %a $CONF /etc/raftfs/secret" $'600\n600'
+
+	note 'Repetitions'
+	changes_nothing n1 'raftfsctl init'
+	changes_nothing n1 'raftfsctl init 10.0.0.1'
+	changes_nothing n3 "raftfsctl join $INVITATION"
+	is_refused n1 'raftfsctl init hard=yes' "*other settings*$CONF"
+	is_refused n2 'raftfsctl init' '*member n2 of a cluster already*'
+	is_refused n1 'raftfsctl invite n2' '*n2 is a voter already'
+
+	note 'The founder loses its data, founds nothing, and is replaced'
+	type_on n1 "echo 'avoid-leading = yes' >>$CONF; $STOP; mv /var/lib/raftfs{,.lost}"
+	gives n1 "raftfs --config $CONF; echo \$?" $'*disk mounted?*member replace n1*\n2'
+	is_refused n1 'raftfsctl init' '*disk mounted?*member replace n1*'
+	eventually n2 'raftfsctl invite n1 2>&1 | grep "member replace n1"'
+	is_refused n2 'raftfsctl member replace n9' '*no such member*'
+	invite n2 'member replace n1'
+	gives n1 "raftfsctl join $INVITATION; cat /mnt/raftfs/key" '*as n1, and votes*v'
+	gives n1 "grep -c ^avoid-leading $CONF" 1
+
+	note 'A node that has joined recovers and restores without an edit'
+	type_on n3 "raftfsctl snapshot save /mnt/backup && $STOP"
+	type_on n3 "raftfsctl recover --yes && raftfs --config $CONF && cat /mnt/raftfs/key"
+	type_on n3 "$STOP; mv /var/lib/raftfs{,.old}"
+	type_on n3 "raftfs --config $CONF --listen 10.0.0.3:7000 --restore /mnt/backup"
+	type_on n3 "$STOP; raftfs --config $CONF"
+	invite n3 'invite n2'
+	is_refused n1 "raftfsctl join $INVITATION" '*is n1, but the invitation is for n2*'
+	is_refused n2 "raftfsctl join $INVITATION" '*/var/lib/raftfs has the data*mv -T*'
+	obey n2
+	gives n2 "raftfsctl join $INVITATION; cat /mnt/raftfs/key" '*as n2, and votes*v'
+}
+
+part_init_mistakes() {
+	machine_boot n1
+	install_config n1
+	is_refused n1 'setpriv --reuid 65534 raftfsctl init' '*sudo'
+	is_refused n1 'raftfsctl init raeds=local' "*unknown key 'raeds'*"
+	is_refused n1 'raftfsctl init reads=fast' "*init: bad reads 'fast'*"
+	is_refused n1 'raftfsctl init 10.0.0.1 hard' "*bad argument 'hard'*"
+	is_refused n1 "raftfsctl init $'reads=local\ninsecure=yes'" '*bad setting*'
+	is_refused n1 'raftfsctl init 10.0.0.9' '*does not have that address*'
+	is_refused n1 'raftfsctl init 0.0.0.0' '*bad address*'
+	is_refused n1 'raftfsctl init mountpoint=/etc/raftfs' '*/etc/raftfs is not empty*'
+	is_refused n1 'raftfsctl init mountpoint=/mnt' '*is mounted at /mnt;*'
+	type_on n1 'echo 127.0.1.1 n1 >/etc/hosts'
+	is_refused n1 'raftfsctl init n1' '*loopback*'
+	type_on n1 'ip address add 10.0.1.1/24 dev host0'
+	is_refused n1 'raftfsctl init' '*several addresses (10.0.0.1, 10.0.1.1)*'
+	type_on n1 'ip route add default via 10.0.1.254'
+	type_on n1 'mkdir /mnt/other; raftfs --data /var/lib/other --insecure \
+		--listen 10.0.1.1:7000 /mnt/other'
+	is_refused n1 'raftfsctl init' '*10.0.1.1:7000: another program has that port*'
+	type_on n1 'umount /mnt/other && flock /var/lib/other/lock true'
+
+	note 'A start before the setup, and an edited file'
+	type_on n1 "raftfs --config $CONF"
+	is_refused n1 'raftfsctl init' '*/var/lib/raftfs has the data*'
+	obey n1
+	type_on n1 "echo 'reads = strict' >>$CONF"
+	is_refused n1 'raftfsctl init' "*$CONF has been edited*"
+	obey n1
+	gives n1 'raftfsctl init id=a "mountpoint=/mnt/a #1" && ls -d /mnt/a*/.raftfs' \
+		'a has founded*10.0.1.1:7000*/mnt/a #1/.raftfs'
+}
+
+part_join_mistakes() {
+	local secret
+	machine_boot n1 n2 n3
+	install_config n2
+	type_on n1 'raftfsctl init'
+	invite n1 'invite n2'
+	secret=${INVITATION:3:32}
+	is_refused n2 "raftfsctl join ${INVITATION:0:20}" '*missing or incomplete*'
+	is_refused n2 "raftfsctl join ${INVITATION%0}" '*10.0.0.1:700:*invitation is complete*'
+	is_refused n2 "raftfsctl join ${INVITATION/$secret/$(rev <<<"$secret")}" '*mistyped*'
+	is_refused n2 "raftfsctl join $INVITATION id=n5" '*is for n2*'
+	is_refused n2 "raftfsctl init $INVITATION" '*raftfsctl join*'
+	type_on n2 'ip rule add ipproto tcp dport 7000 prohibit'
+	is_refused n2 "raftfsctl join $INVITATION" '*firewall closes TCP port 7000*'
+	type_on n2 'ip rule del ipproto tcp dport 7000 prohibit'
+
+	note 'The member cannot call back'
+	type_on n1 'ip rule add to 10.0.0.2 ipproto tcp dport 7000 prohibit'
+	gives n2 "raftfsctl join $INVITATION; echo \$?" $'*firewall closes TCP port 7000*\n1'
+	gives n2 'grep -c fuse.raftfs /proc/mounts' 0
+	type_on n1 'echo v >/mnt/raftfs/key && ip rule del to 10.0.0.2 prohibit'
+	gives n2 "raftfsctl join raftfs --join $'\"$INVITATION\"\r' /mnt/raftfs" '*and votes*'
+	is_refused n3 "raftfsctl join $INVITATION" '*used already*'
+}
+
+part_interruption() {
+	machine_boot n1 n2
+	type_on n1 'raftfsctl init 10.0.0.1:7001 no-mount=yes'
+	invite n1 'invite far --learner'
+	type_on n1 'ip rule add to 10.0.0.2 ipproto tcp dport 7001 prohibit'
+	gives n2 "raftfsctl join $INVITATION timeout=1 &
+		until [ -S /var/lib/raftfs/control ]; do sleep 0.03; done; kill \$!; wait \$!
+		flock -n /var/lib/raftfs/lock echo stopped" '*interrupted*stopped'
+	type_on n1 'ip rule del to 10.0.0.2 prohibit'
+	gives n2 "raftfsctl join $INVITATION" '*as far, and is a learner*'
+}
+
+if [ $# = 1 ]; then # one part, in its namespaces
+	# The new mount namespace has inherited the mounts of other tests.
+	findmnt --noheadings --list --types fuse.raftfs --output TARGET |
+		xargs --no-run-if-empty umount --lazy --no-canonicalize
+	must install -D -t "$MACHINES/local/bin" "$RAFTFS" "$RAFTFSCTL"
+	must mount --bind "$MACHINES/local" /usr/local
+	must ip link add switch up type bridge
+	"part_$1"
+	exit
+fi
+
+cluster_begin 0
+declare -A runner
+for part in ${PARTS:-cluster init_mistakes join_mistakes interruption}; do
+	MACHINES=$CLUSTER_DIR/$part unshare --net --mount --pid --fork --kill-child \
+		--mount-proc --propagation private "$0" "$part" >"$CLUSTER_DIR/$part.out" 2>&1 &
+	cluster_state "pid $! init_join.sh"
+	runner[$part]=$!
+done
+failed=''
+for part in "${!runner[@]}"; do
+	wait "${runner[$part]}" || failed+=" $part"
+	cat "$CLUSTER_DIR/$part.out"
+done
+[ -z "$failed" ] || fail "parts:$failed"
