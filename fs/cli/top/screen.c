@@ -60,6 +60,10 @@ static void draw(const struct page *p, int first_row, bool is_colored)
 		}
 	}
 	mvaddnstr(LINES - 1, 0, "q: quit   up, down: scroll", COLS);
+	/* Others write to the terminal too, as wall(1) does. So forget where the cursor is
+	 * and what is shown. clearok() would flicker. */
+	mvcur(-1, -1, 0, 0);
+	redrawwin(stdscr);
 	refresh();
 }
 

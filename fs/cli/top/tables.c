@@ -71,19 +71,28 @@ static void add_check(struct page *p, const char *about, const char *severity,
 	page_wrap(p, INDENT, text);
 }
 
-static void add_problems(struct page *p, const struct sample *s)
+static void add_heading(struct page *p)
+{
+	page_cell(p, TONE_HEADING, 0, "\nCHECK    STATE     DETAILS\n");
+}
+
+/* Add either the warnings, or the problems that are worse. */
+static void add_problems(struct page *p, const struct sample *s,
+			 bool of_warnings)
 {
 	const json_t *problems = json_object_get(s->health, "problems");
 
-	page_cell(p, TONE_HEADING, 0, "\nCHECK    STATE     DETAILS\n");
 	for (size_t i = 0; i < json_array_size(problems); i++) {
 		const json_t *problem = json_array_get(problems, i);
+		const char *severity = sample_text(problem, "severity");
 
-		add_check(p, sample_text(problem, "about"),
-			  sample_text(problem, "severity"),
-			  sample_text(problem, "what"));
-		buffer_printf(&p->text, "%*s-> ", INDENT, "");
-		page_wrap(p, INDENT + 3, sample_text(problem, "action"));
+		if ((tone_of(severity) == TONE_WARNING) == of_warnings) {
+			add_check(p, sample_text(problem, "about"), severity,
+				  sample_text(problem, "what"));
+			buffer_printf(&p->text, "%*s-> ", INDENT, "");
+			page_wrap(p, INDENT + 3,
+				  sample_text(problem, "action"));
+		}
 	}
 }
 
@@ -144,11 +153,17 @@ void tables_health(struct page *p, const struct sample *s)
 
 	add_title(p, s);
 	add_bars(p, s, &lag_max);
-	add_problems(p, s);
 	if (s->status != NULL) {
+		add_heading(p);
 		add_passed(p, s);
 		add_notes(p, s);
 		member_table(p, s);
+	}
+	/* The end of the page stays on the screen, so the worst comes last. */
+	if (s->severity != HEALTH_OK) {
+		add_heading(p);
+		add_problems(p, s, true);
+		add_problems(p, s, false);
 	}
 }
 
@@ -187,7 +202,9 @@ void tables_top(struct page *p, const struct sample *before,
 	}
 	add_bars(p, s, lag_max);
 	if (s->severity != HEALTH_OK) {
-		add_problems(p, s);
+		add_heading(p);
+		add_problems(p, s, false);
+		add_problems(p, s, true);
 	}
 	if (s->status != NULL) {
 		member_table(p, s);

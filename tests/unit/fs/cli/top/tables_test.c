@@ -178,6 +178,31 @@ static void the_table_of_health_has_the_notes(void **state)
 	buffer_deinit(&page.text);
 }
 
+static void health_ends_with_the_worst_problem(void **state)
+{
+	static const char end[] = "\n\nCHECK    STATE     DETAILS\n"
+				  "member   warning   c\n"
+				  "                   -> d\n"
+				  "quorum   critical  a\n"
+				  "                   -> b\n";
+	struct page page = {.columns = 80};
+
+	(void)state;
+	two_seconds_pass();
+	now.severity = HEALTH_CRITICAL;
+	now.health =
+		json_pack("{s:[{ssssssss}, {ssssssss}]}", "problems", "about",
+			  "quorum", "severity", "critical", "what", "a",
+			  "action", "b", "about", "member", "severity",
+			  "warning", "what", "c", "action", "d");
+	tables_health(&page, &now);
+	buffer_reset(&frame);
+	page_render(&page, false, &frame);
+	assert_string_equal(buffer_text(&frame) + frame.size - strlen(end),
+			    end);
+	buffer_deinit(&page.text);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -185,6 +210,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_bucket_includes_its_bound_and_all_below),
 		TEST(the_table_of_health_has_the_notes),
+		TEST(health_ends_with_the_worst_problem),
 		TEST(rates_and_times_are_those_of_the_last_interval),
 		TEST(a_new_daemon_gives_no_negative_rate),
 		TEST(only_the_leader_reports_the_lag_of_members),
