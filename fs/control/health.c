@@ -55,7 +55,7 @@ void health_add(struct health *h, enum health_severity severity,
 		.severity = severity,
 		.about = about,
 		.what = what,
-		.action = action,
+		.action = mem_strdup(action),
 	};
 }
 
@@ -75,6 +75,7 @@ void health_deinit(struct health *h)
 	}
 	for (size_t i = 0; i < h->count; i++) {
 		mem_free(h->problems[i].what);
+		mem_free(h->problems[i].action);
 	}
 	mem_free(h->summary);
 	*h = (struct health){0};
@@ -127,6 +128,17 @@ static void add_ok_line(const struct health *h, struct buffer *out)
 		buffer_printf(out, "; %s", h->notes[i].what);
 	}
 	buffer_printf(out, "\n");
+}
+
+enum health_severity health_severity_of_text(const char *text)
+{
+	enum health_severity severity = HEALTH_OK;
+
+	while (severity < HEALTH_UNKNOWN &&
+	       strncmp(text, upper[severity], strlen(upper[severity])) != 0) {
+		severity++;
+	}
+	return severity;
 }
 
 void health_text(const struct health *h, struct buffer *out)

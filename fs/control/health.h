@@ -45,9 +45,9 @@ extern const struct health_check health_checks[];
 
 struct health_problem {
 	enum health_severity severity;
-	const char *about;  /* a keyword for programs: "quorum"; static */
-	char *what;	    /* owned: what is wrong, and where */
-	const char *action; /* what helps; static */
+	const char *about; /* a keyword for programs: "quorum"; static */
+	char *what;	   /* owned: what is wrong, and where */
+	char *action;	   /* owned: what helps */
 };
 
 struct health_note {
@@ -67,7 +67,7 @@ struct health {
 	struct health_note notes[HEALTH_NOTES];
 };
 
-/* Add a problem. h takes over `what`; the other texts are static. Problems
+/* Add a problem. h takes over `what`, and copies `action`. Problems
  * beyond HEALTH_PROBLEMS are dropped. */
 void health_add(struct health *h, enum health_severity severity,
 		const char *about, const char *action, char *what);
@@ -85,6 +85,8 @@ enum health_severity health_severity(const struct health *h);
 /* Append one line for each problem, the worst first, or one line that says that
  * all is well and ends with the notes. */
 void health_text(const struct health *h, struct buffer *out);
+/* Return the severity of such a text; HEALTH_UNKNOWN for any other. */
+enum health_severity health_severity_of_text(const char *text);
 /* Append one JSON object and a newline. */
 void health_json(const struct health *h, struct buffer *out);
 

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/mem.h"
+
 static const struct kv_peer *peers;
 static size_t peer_count;
 
@@ -54,6 +56,20 @@ static size_t name_missing(const struct kv_status *status, struct buffer *out)
 	return count;
 }
 
+/* A node that was first started without --peers has no address in its cluster. One that
+ * is left after a recovery or a removal has. */
+static bool began_unconfigured(const struct kv_status *status)
+{
+	return status->node.member_count == 1 &&
+	       status->node.members[0].address[0] == 0;
+}
+
+/* Does the cluster encrypt, or is it about to? */
+static bool has_key(const struct kv_status *status)
+{
+	return status->node.is_encrypted || status->node.pin[0] != '\0';
+}
+
 /* Append the commands. A node that began alone needs an address in its cluster
  * first, or the others could not connect to it. */
 static void add_commands(const struct kv_status *status, struct buffer *out)
@@ -70,7 +86,8 @@ static void add_commands(const struct kv_status *status, struct buffer *out)
 	}
 	for (size_t i = 0; i < peer_count; i++) {
 		if (member_named(status, peers[i].name) == NULL) {
-			buffer_printf(out, "raftfsctl member add %s %s; ",
+			buffer_printf(out, "raftfsctl %s %s %s; ",
+				      has_key(status) ? "invite" : "member add",
 				      peers[i].name, peers[i].address);
 		}
 	}
@@ -100,27 +117,73 @@ static void advise_diverged(const struct kv_status *status, struct buffer *out)
 			     out);
 }
 
+/* Append which nodes of --peers a lone node lacks, and return their number. */
+static size_t describe_missing(const struct kv_status *status,
+			       struct buffer *out)
+{
+	size_t count = status->quorum && is_alone(status)
+			       ? name_missing(status, out)
+			       : 0;
+
+	if (count > 0) {
+		buffer_printf(out, " of --peers %s not in this cluster%s",
+			      count == 1 ? "is" : "are",
+			      status->node.member_count == 1
+				      ? ", which is this node alone"
+				      : "");
+	}
+	return count;
+}
+
+static void advise_growth(const struct kv_status *status, size_t count,
+			  struct buffer *out)
+{
+	if (!has_key(status)) {
+		buffer_printf(out, "; it does not encrypt, so give it --secret "
+				   "first unless its network is trusted");
+	}
+	buffer_printf(out, "; to add %s, run: ", count == 1 ? "it" : "them");
+	add_commands(status, out);
+	buffer_printf(
+		out,
+		has_key(status)
+			? "then give %s its invitation with raftfsctl join"
+			: "then start %s with an empty data directory",
+		count == 1 ? "it" : "each");
+	if (began_unconfigured(status)) {
+		buffer_printf(
+			out,
+			"; or, if this node has no files to keep, stop it, "
+			"move its data directory away and start it again");
+	}
+}
+
 void advice_give(const struct kv_status *status, struct buffer *out)
 {
-	struct buffer missing = {0};
-	size_t count = name_missing(status, &missing);
+	size_t count;
 
 	if (status->node.raft.has_diverged) {
 		advise_diverged(status, out);
-	} else if (count > 0 && status->quorum && is_alone(status)) {
-		buffer_printf(out,
-			      "%s of --peers %s not in this cluster%s; to "
-			      "add %s, run: ",
-			      buffer_text(&missing), count == 1 ? "is" : "are",
-			      status->node.member_count == 1
-				      ? ", which is this node alone"
-				      : "",
-			      count == 1 ? "it" : "them");
-		add_commands(status, out);
-		buffer_printf(out, "then start %s with an empty data directory",
-			      count == 1 ? "it" : "each");
+		return;
+	}
+	count = describe_missing(status, out);
+	if (count > 0) {
+		advise_growth(status, count, out);
 	} else {
 		advise_address(status, out);
+	}
+}
+
+void advice_health(const struct kv_status *status, struct health *h)
+{
+	struct buffer missing = {0};
+
+	if (began_unconfigured(status) &&
+	    describe_missing(status, &missing) > 0) {
+		health_add(h, HEALTH_WARNING, "joining",
+			   "follow the line advice of raftfsctl status, or "
+			   "take them out of --peers",
+			   mem_strdup(buffer_text(&missing)));
 	}
 	buffer_deinit(&missing);
 }

@@ -10,6 +10,7 @@
 #define FS_STATUS_ADVICE_H
 
 #include "base/bytes.h"
+#include "fs/control/health.h"
 #include "kv/kv.h"
 #include "kv/status/status.h"
 
@@ -19,5 +20,8 @@ void advice_set_peers(const struct kv_peer *peers, size_t count);
 /* Append one line, without a line end: what is wrong and which commands correct
  * it. Appends nothing if all is well or not known yet. Any thread. */
 void advice_give(const struct kv_status *status, struct buffer *out);
+/* Add a warning if this node has founded a cluster alone, before it was given --peers,
+ * and nodes of that list are missing. */
+void advice_health(const struct kv_status *status, struct health *h);
 
 #endif

@@ -6,13 +6,14 @@
 
 #include <inttypes.h>
 #include <poll.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
+#include "fs/status/advice.h"
 #include "fs/status/covered_report.h"
 #include "fs/status/hard_report.h"
 #include "fs/status/holdings_report.h"
+#include "fs/status/link_report.h"
 #include "fs/status/mount_health.h"
 #include "fs/status/tree_report.h"
 #include "fs/status/unfinished_report.h"
@@ -25,67 +26,19 @@ enum {
 
 /* --- The cluster ---------------------------------------------------------- */
 
-static bool has_foreign_member(const struct kv_status *s)
-{
-	for (size_t i = 0; i < s->node.member_count; i++) {
-		if (s->node.members[i].foreign) {
-			return true;
-		}
-	}
-	return false;
-}
-
-static const char share_secret[] = "give all founders the same --secret, and "
-				   "restart those that had another or none";
-
-/* Before the cluster is founded, nodes authenticate only by the secret. */
-static bool has_other_secret(const struct kv_status *s,
-			     const struct node_member *m)
-{
-	return !s->node.founded && !s->node.joining && m->is_denied;
-}
-
 bool health_awaits_address(const struct kv_status *status)
 {
 	return status->node.listens[0] == '\0' &&
 	       status->node.advertised_address[0] != '\0';
 }
 
-static const char *quorum_remedy(const struct kv_status *s)
-{
-	if (health_awaits_address(s)) {
-		return "give this machine the address that it waits for";
-	}
-	if (s->node.joining) {
-		return "see that a member runs there, and that it was told: "
-		       "raftfsctl member add";
-	}
-	for (size_t i = 0; i < s->node.member_count; i++) {
-		if (has_other_secret(s, &s->node.members[i])) {
-			return share_secret;
-		}
-	}
-	if (!s->node.founded) {
-		return "start the other nodes, and look at their addresses";
-	}
-	if (s->leader[0] != '\0' && strcmp(s->leader, s->name) != 0) {
-		return "see why this node does not reach its leader; if that "
-		       "one has moved, tell the cluster: raftfsctl member "
-		       "address";
-	}
-	if (has_foreign_member(s)) {
-		return "this cluster was probably recovered elsewhere: stop "
-		       "this node, empty its data directory, and add it there: "
-		       "raftfsctl member add";
-	}
-	return "start the members that are down; if a majority is gone for "
-	       "good: raftfsctl recover";
-}
-
 static void check_quorum(const struct kv_status *s, struct health *h)
 {
+	struct buffer remedy = {0};
+
 	if (!s->quorum) {
-		health_add(h, HEALTH_CRITICAL, "quorum", quorum_remedy(s),
+		link_report_quorum_remedy(s, &remedy);
+		health_add(h, HEALTH_CRITICAL, "quorum", buffer_text(&remedy),
 			   mem_printf("writes %s: %s",
 				      hard_report_is_in_effect(s) ? "wait"
 								  : "fail",
@@ -99,6 +52,7 @@ static void check_quorum(const struct kv_status *s, struct health *h)
 			   mem_strdup("writes wait: this node has no session "
 				      "with its cluster yet"));
 	}
+	buffer_deinit(&remedy);
 }
 
 bool health_is_down(const struct kv_status *status, const struct node_member *m)
@@ -106,20 +60,6 @@ bool health_is_down(const struct kv_status *status, const struct node_member *m)
 	return !kv_status_is_self(status, m) && m->standing != WIRE_INVITED &&
 	       (!m->connected ||
 		kv_status_ms_since(status, m->heard) >= HEALTH_SILENT_MS);
-}
-
-static const char *member_remedy(const struct kv_status *s,
-				 const struct node_member *m)
-{
-	if (!s->node.founded || !s->quorum) { /* a replacement needs a quorum */
-		return "start raftfs there";
-	}
-	if (m->foreign) {
-		return "if this cluster is the one to keep, empty the data "
-		       "directory there: raftfsctl member replace";
-	}
-	return "start raftfs there; if its data is lost: raftfsctl member "
-	       "replace";
 }
 
 #define DIVERGED_REMEDY                                                        \
@@ -130,37 +70,14 @@ static const char *member_remedy(const struct kv_status *s,
 static void check_member(const struct kv_status *s, const struct node_member *m,
 			 struct health *h)
 {
-	const char *standing = kv_status_standing_text(s, m);
-	char last[48] = "not heard since this node was started";
-
-	if (m->foreign) {
-		(void)snprintf(last, sizeof last,
-			       "it belongs to another cluster");
-	} else if (m->heard != 0) {
-		(void)snprintf(last, sizeof last,
-			       "last heard %" PRIu64 " s ago",
-			       kv_status_ms_since(s, m->heard) / 1000);
-	}
-	if (health_is_down(s, m) && !s->quorum && has_foreign_member(s)) {
-		return; /* starting it could revive the old cluster */
-	}
 	if (m->has_diverged && !kv_status_is_self(s, m)) {
 		health_add(
 			h, HEALTH_WARNING, "diverged", DIVERGED_REMEDY,
 			mem_printf("%s has diverged and takes no part: it may "
 				   "have the only copy of acknowledged writes",
 				   m->name));
-	} else if (has_other_secret(s, m)) {
-		health_add(h, HEALTH_WARNING, "member", share_secret,
-			   mem_printf("%s (%s, %s) runs, but shares no secret "
-				      "with this node",
-				      m->name, standing, m->address));
-	} else if (health_is_down(s, m)) {
-		health_add(h, HEALTH_WARNING, "member", member_remedy(s, m),
-			   mem_printf("%s (%s, %s) does not answer (%s)",
-				      m->name, standing,
-				      m->address[0] != '\0' ? m->address : "-",
-				      last));
+	} else if (link_report_is_broken(s, m)) {
+		link_report_member(s, m, h);
 	} else if (m->repairing && !kv_status_is_self(s, m)) {
 		health_add(h, HEALTH_WARNING, "repair",
 			   "wait, and look at its disk",
@@ -251,7 +168,7 @@ static void check_listener(const struct kv_status *s, struct health *h)
 				h, HEALTH_WARNING, "address",
 				s->node.is_encrypted
 					? "start it again"
-					: "start it again, with --insecure "
+					: "start it again, with --secret FILE "
 					  "unless that is a loopback address",
 				mem_printf("this node listens nowhere, but "
 					   "the cluster calls it at %s",
@@ -363,8 +280,10 @@ void health_check_status(const struct kv_status *status, struct health *h)
 	check_lag(status, h);
 	check_address(status, h);
 	check_listener(status, h);
+	link_report_listener(status, h);
 	check_clocks(status, h);
 	unfinished_report_health(status, h);
+	advice_health(status, h);
 	for (size_t i = 0; i < status->node.member_count; i++) {
 		check_member(status, &status->node.members[i], h);
 	}

@@ -46,8 +46,7 @@ void founding_init(struct founding *f, const char *name, raft_id self,
 	own->heard = own->agrees = true;
 }
 
-static bool names_equal(const struct founding *f,
-			const struct wire_hello *hello)
+bool founding_agrees(const struct founding *f, const struct wire_hello *hello)
 {
 	if (hello->count != f->count) {
 		return false;
@@ -74,7 +73,7 @@ void founding_heard(struct founding *f, const struct wire_hello *hello)
 	peer->member.avoids_leading = hello->asks_for_mark;
 	peer->newest = hello->levels.newest;
 	peer->heard = true;
-	peer->agrees = names_equal(f, hello);
+	peer->agrees = founding_agrees(f, hello);
 	peer->problem[0] = 0;
 	if (!peer->agrees) {
 		buffer_printf(&text, "it was given other peers:");

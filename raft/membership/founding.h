@@ -42,6 +42,8 @@ struct founding {
 void founding_init(struct founding *f, const char *name, raft_id self,
 		   struct levels levels, const struct wire_member *members,
 		   size_t count);
+/* Was the empty sender of the HELLO given the same list of names? */
+bool founding_agrees(const struct founding *f, const struct wire_hello *hello);
 /* A HELLO has arrived. It counts only if it is from an empty peer of
  * the list. */
 void founding_heard(struct founding *f, const struct wire_hello *hello);

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "raft/node/node_internal.h"
 #include "raft/node/transfer/snap.h"
+#include "raft/transport/local_address.h"
 
 /* A reader that sees this leader lease also sees this commit index or a later
  * one. That covers everything that was acknowledged before its request arrived
@@ -55,15 +56,15 @@ bool node_status_hears(struct node *n, const struct wire_member *member)
 	       (p != NULL && heard_lately(n, p));
 }
 
-/* A member that answers this node but has never connected to it does not know
- * its address. */
+/* A member that answers this node but has never connected to it is kept out,
+ * or does not know its address. */
 static void describe_silent(const struct node *n, const struct peer *p,
 			    struct buffer *out)
 {
 	if (p != NULL && p->heard == 0 && peer_send_conn(p) != NULL) {
 		buffer_printf(out,
-			      "answers, but does not call this node; if it has "
-			      "moved: raftfsctl member address %s HOST:PORT",
+			      "answers, but does not call (firewall? if moved: "
+			      "raftfsctl member address %s HOST:PORT)",
 			      n->identity.name);
 	} else {
 		buffer_printf(out, "%s",
@@ -238,6 +239,15 @@ static void fill_peer(const struct node *n, const struct peer *p,
 
 	to->id = p->member.id;
 	to->connected = p->state == PEER_UP && p->in != NULL;
+	to->calls = p->in != NULL;
+	to->answered = p->state == PEER_UP ? p->up : 0;
+	to->dial = p->dial;
+	if (p->dial == NODE_DIAL_NO_GREETING) {
+		(void)snprintf(to->problem, sizeof to->problem, "%s",
+			       p->problem);
+	}
+	to->is_remote = p->address_count > 0 &&
+			!local_address_is_loopback((const void *)p->addresses);
 	to->heard = p->heard;
 	to->repairing = p->repairing;
 	to->has_diverged = p->has_diverged;
@@ -354,6 +364,7 @@ void node_status_publish(struct node *n)
 	(void)snprintf(s->waiting, sizeof s->waiting, "%s",
 		       buffer_text(&waiting));
 	name_copy(s->listens, sizeof s->listens, n->listener.bound);
+	s->listens_on_loopback = n->listener.is_loopback;
 	name_copy(s->advertised_address, sizeof s->advertised_address,
 		  n->listener.advertised_address);
 	node_status_update_contact(n);

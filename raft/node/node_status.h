@@ -8,6 +8,16 @@
 
 struct node;
 
+/* How this node's last call to a member has ended. */
+enum node_dial {
+	NODE_DIAL_UNREACHED,   /* no connection, or no call has ended yet */
+	NODE_DIAL_UNRESOLVED,  /* the host name */
+	NODE_DIAL_NO_ANSWER,   /* connected, but nothing came in time */
+	NODE_DIAL_NO_GREETING, /* connected, but one side refused the other */
+	NODE_DIAL_OTHER_PEERS, /* greeted by a founder with another list */
+	NODE_DIAL_GREETED,
+};
+
 struct node_member {
 	raft_id id;
 	char name[LIMIT_NODE_NAME_BYTES + 1];
@@ -23,7 +33,13 @@ struct node_member {
 	/* On the leader, while any member is marked: this other voter answers
 	 * and would have the whole log in time for a transfer. */
 	bool keeps_up;
-	bool connected;
+	bool connected; /* in both directions */
+	bool calls;	/* its connection to this node is open */
+	/* Since when this node's connection to it is up; 0: it is not. */
+	raft_ms answered;
+	enum node_dial dial;
+	char problem[160]; /* with NODE_DIAL_NO_GREETING: the reason */
+	bool is_remote;	   /* it is dialed at an address that is not loopback */
 	raft_ms heard;	   /* when anything last came from it; 0: never */
 	raft_index match;  /* on the leader; elsewhere 0 */
 	bool repairing;	   /* it reports a repair, so it does not vote */
@@ -53,6 +69,7 @@ struct node_status {
 	 * does. */
 	bool asking;
 	char listens[LIMIT_ADDRESS_BYTES + 1]; /* "": it does not listen */
+	bool listens_on_loopback;
 	/* The address that the other nodes use, if it is another one; else
 	 * "". */
 	char advertised_address[LIMIT_ADDRESS_BYTES + 1];

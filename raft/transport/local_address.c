@@ -21,7 +21,7 @@ static struct addrinfo *find(const char *text)
 	return getaddrinfo(address.host, "0", &hints, &list) == 0 ? list : NULL;
 }
 
-static bool is_loopback(const struct sockaddr *at)
+bool local_address_is_loopback(const struct sockaddr *at)
 {
 	const struct sockaddr_in6 *six = (const void *)at;
 	const struct sockaddr_in *four = (const void *)at;
@@ -41,7 +41,7 @@ enum local_address_reach local_address_reach(const char *address)
 		return LOCAL_UNKNOWN;
 	}
 	for (struct addrinfo *at = list; at != NULL; at = at->ai_next) {
-		if (!is_loopback(at->ai_addr)) {
+		if (!local_address_is_loopback(at->ai_addr)) {
 			reach = LOCAL_NETWORK;
 		}
 	}
@@ -88,7 +88,7 @@ static bool is_for_others(const struct sockaddr *at)
 		 ntohl(four->sin_addr.s_addr) >> 16 != (169 << 8 | 254)) ||
 		(at->sa_family == AF_INET6 &&
 		 !IN6_IS_ADDR_LINKLOCAL(&six->sin6_addr))) &&
-	       !is_loopback(at);
+	       !local_address_is_loopback(at);
 }
 
 bool local_address_has_network(void)

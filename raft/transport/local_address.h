@@ -18,6 +18,9 @@ enum local_address_reach {
 };
 enum local_address_reach local_address_reach(const char *address);
 
+struct sockaddr;
+bool local_address_is_loopback(const struct sockaddr *at);
+
 /* Does a valid HOST:PORT resolve to at least one address of this machine? */
 bool local_address_is_here(const char *address);
 

@@ -12,6 +12,7 @@
 #include "raft/membership/founding.h"
 #include "raft/node/datadir/restored_machine.h"
 #include "raft/node/node.h"
+#include "raft/node/node_status.h"
 #include "raft/node/peers/unauthenticated.h"
 #include "raft/transport/connection.h"
 #include "raft/transport/wire.h"
@@ -90,6 +91,7 @@ struct peer {
 	bool resolving;
 	struct sockaddr_storage addresses[ADDRESSES_MAX];
 	size_t address_count;
+	enum node_dial dial;
 	char problem[160]; /* why the link is not up; "" */
 	raft_ms up;	   /* since when the link is up */
 	/* The present or last connection has been up for LINK_PROVEN_MS. */

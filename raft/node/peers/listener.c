@@ -118,8 +118,8 @@ static void describe_not_here(const struct node *n, const char *address,
  * (127.0.1.1). Other nodes cannot connect to that. */
 static void warn_if_hidden(const struct node *n)
 {
-	if (address_is_loopback(n->listener.bound) ||
-	    local_address_reach(n->listener.bound) != LOCAL_LOOPBACK) {
+	if (!n->listener.is_loopback ||
+	    address_is_loopback(n->listener.bound)) {
 		return;
 	}
 	for (size_t i = 0; i < n->options.founder_count; i++) {
@@ -169,6 +169,9 @@ static int bind_to(struct node *n, const char *address, struct buffer *problem)
 		name_copy(n->listener.bound, sizeof n->listener.bound, address);
 		n->listener.is_fallback = false;
 		n->listener.advertised_address[0] = 0;
+		n->listener.is_loopback =
+			address_is_loopback(address) ||
+			local_address_reach(address) == LOCAL_LOOPBACK;
 		warn_if_hidden(n);
 	}
 	if (rc == STATUS_INVALID && !local_address_has_network()) {

@@ -16,6 +16,7 @@ struct node_listener {
 	/* The address that the cluster has for this node, if it does not listen
 	 * there and that was logged; or "". */
 	char advertised_address[LIMIT_ADDRESS_BYTES + 1];
+	bool is_loopback; /* `bound` is or resolves to a loopback address */
 	bool is_fallback; /* `bound` stands in for that address */
 	int fd;
 	uv_tcp_t tcp;

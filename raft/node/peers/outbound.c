@@ -142,6 +142,7 @@ static void on_resolved(uv_getaddrinfo_t *resolve, int status,
 		retry_later(p, "this node has diverged");
 	} else if (count == 0) {
 		p->attempts += ADDRESSES_MAX; /* try the next address */
+		p->dial = NODE_DIAL_UNRESOLVED;
 		retry_later(p,
 			    status != 0 ? uv_strerror(status) : "unknown host");
 	} else {
@@ -214,11 +215,14 @@ static void on_timer(uv_timer_t *timer)
 		dial(p);
 		return;
 	case PEER_RESOLVING:
+		p->dial = NODE_DIAL_UNRESOLVED;
 		peer_set_problem(p, "its host name is still being resolved");
 		arm(p, LINK_LIMIT_MS);
 		return;
 	case PEER_CONNECTING:
-		conn_close(p->out, STATUS_TIMED_OUT, "no connection in time");
+		conn_close(
+			p->out, STATUS_TIMED_OUT,
+			"no connection in time (down, or behind a firewall)");
 		return;
 	case PEER_GREETING:
 		conn_close(p->out, STATUS_TIMED_OUT, "no answer in time");
@@ -280,6 +284,7 @@ static void greeted(struct peer *p, const struct wire_hello *hello)
 
 	CHECK(uv_timer_stop(&p->timer) == 0);
 	p->state = PEER_UP;
+	p->dial = NODE_DIAL_GREETED;
 	p->links++;
 	p->up = clock_ms();
 	p->proven = false;
@@ -302,6 +307,9 @@ static void greeted(struct peer *p, const struct wire_hello *hello)
 	if (n->identity.founded) {
 		outbound_send_founding(p);
 	} else if (!p->seed) {
+		if (!hello->founded && !founding_agrees(&n->founding, hello)) {
+			p->dial = NODE_DIAL_OTHER_PEERS;
+		}
 		founding_heard(&n->founding, hello);
 		start_try_founding(n);
 	}
@@ -415,6 +423,19 @@ static bool lacks_trust(const struct conn *c, int status)
 		!tls_is_established(c->tls));
 }
 
+/* The end of a link is not the result of a call, and neither is a change to TLS. */
+static enum node_dial dial_result(const struct peer *p, int status)
+{
+	if (p->state == PEER_CONNECTING) {
+		return NODE_DIAL_UNREACHED;
+	}
+	if (p->state != PEER_GREETING || p->offers_tls) {
+		return p->dial;
+	}
+	return status == STATUS_TIMED_OUT ? NODE_DIAL_NO_ANSWER
+					  : NODE_DIAL_NO_GREETING;
+}
+
 static void on_closed(struct conn *c, int status, const char *why)
 {
 	struct node *n = c->owner;
@@ -429,6 +450,7 @@ static void on_closed(struct conn *c, int status, const char *why)
 	    status == STATUS_VERSION) {
 		refuse_bad_frame(n, p->member.name, why);
 	}
+	p->dial = dial_result(p, status);
 	retry_later(p, why);
 	p->is_denied = is_denied;
 }

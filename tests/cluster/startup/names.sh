@@ -75,6 +75,13 @@ hidden() { # a system that resolves the host's own name to a loopback address
 	NET=--net launch 1 n1 --id n1 --peers n1=na.test:7420,n2=nb.test:7420
 	wait_for 10 says 1 "na.test:7420 is a loopback address on this machine" ||
 		fail "n1 does not say that nobody can call it"
+	wait_for 10 health_says 1 '^CRITICAL: .*: in /etc/hosts of this machine' ||
+		fail "n1 advises: $(ctl 1 health)"
+	hosts "127.0.1.1 na.test"
+	must node_stop 1
+	NET=--net launch 1 n1 --id n1 --peers n1=na.test:7420,n2=nb.test:7420
+	wait_for 10 health_says 1 'n2 .* has a host name that does not resolve' ||
+		fail "n1 advises: $(ctl 1 health)"
 	must node_stop 1
 }
 

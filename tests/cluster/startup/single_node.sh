@@ -27,6 +27,7 @@ boot --id n1 --peers "$PEERS"
 [[ $out == "raftfs: n2, n3 of --peers are not in this cluster"* ]] ||
 	fail "it said: $out"
 [ "raftfs: $(status_of 1 advice)" = "$out" ] || fail "advice: $(status_of 1 advice)"
+must health_says 1 '^WARNING: n2, n3 of --peers are not in this cluster'
 
 note "what it says is what works"
 while read -r _ words; do

@@ -52,7 +52,7 @@ must ctl 3 member address n3 "${ADDR[3]}"
 [ "$(status_of 3 listen)" = "none (but the cluster has this node at ${ADDR[3]})" ] ||
 	fail "listen: $(status_of 3 listen)"
 said=$(ctl 3 health) && fail "n3 is healthy: $said"
-[[ $said == *"listens nowhere"*"start it again, with --insecure"* ]] ||
+[[ $said == *"listens nowhere"*"start it again, with --secret FILE"* ]] ||
 	fail "health: $said"
 said=$(ctl 3 member add n4 10.77.0.4:7420) || fail "n4 is not added"
 [[ $said == *"but first start n3 again, with --insecure: it is not listening yet" ]] ||

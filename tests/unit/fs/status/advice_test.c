@@ -44,10 +44,14 @@ static void a_cluster_of_one_says_how_to_add_the_others(void **state)
 	advice_set_peers(three, COUNT_OF(three));
 	assert_advice(&alone,
 		      "n2, n3 of --peers are not in this cluster, which is "
-		      "this node alone; to add them, run: raftfsctl member "
+		      "this node alone; it does not encrypt, so give it "
+		      "--secret first unless its network is trusted; to add "
+		      "them, run: raftfsctl member "
 		      "address n1 10.0.0.1:7000; raftfsctl member add n2 "
 		      "10.0.0.2:7000; raftfsctl member add n3 10.0.0.3:7000; "
-		      "then start each with an empty data directory");
+		      "then start each with an empty data directory; or, if "
+		      "this node has no files to keep, stop it, move its data "
+		      "directory away and start it again");
 }
 
 static void missing_nodes_are_named_until_another_has_joined(void **state)
@@ -57,6 +61,7 @@ static void missing_nodes_are_named_until_another_has_joined(void **state)
 		.node.member_count = 2,
 		.node.founded = true,
 		.node.raft.self = 1,
+		.node.is_encrypted = true,
 		.node.members = {{.id = 1, .name = "n1", .address = "h:1"},
 				 {.name = "n3", .standing = WIRE_INVITED}},
 	};
@@ -65,8 +70,25 @@ static void missing_nodes_are_named_until_another_has_joined(void **state)
 	advice_set_peers(three, COUNT_OF(three));
 	assert_advice(&status,
 		      "n2 of --peers is not in this cluster; to add it, run: "
-		      "raftfsctl member add n2 10.0.0.2:7000; then start it "
-		      "with an empty data directory");
+		      "raftfsctl invite n2 10.0.0.2:7000; then give it its "
+		      "invitation with raftfsctl join");
+}
+
+/* A cluster that has shrunk to one node is as its owner wants it. */
+static void a_node_that_began_alone_is_warned(void **state)
+{
+	struct kv_status status = alone;
+	struct health health = {0};
+	(void)state;
+
+	advice_set_peers(three, COUNT_OF(three));
+	strcpy(status.node.members[0].address, "10.0.0.1:7000");
+	advice_health(&status, &health);
+	assert_int_equal(health.count, 0);
+	status = alone;
+	advice_health(&status, &health);
+	assert_int_equal(health_severity(&health), HEALTH_WARNING);
+	health_deinit(&health);
 }
 
 /* --peers is unchanged after `member remove n3` or `member replace n3 n4`. */
@@ -125,6 +147,7 @@ int main(void)
 		cmocka_unit_test(a_cluster_of_one_says_how_to_add_the_others),
 		cmocka_unit_test(
 			missing_nodes_are_named_until_another_has_joined),
+		cmocka_unit_test(a_node_that_began_alone_is_warned),
 		cmocka_unit_test(a_removed_node_is_not_named),
 		cmocka_unit_test(
 			nothing_is_said_of_a_cluster_as_it_was_asked_for),

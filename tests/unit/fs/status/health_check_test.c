@@ -18,6 +18,8 @@ enum { NOW_MS = 100000 };
 static struct kv_status status;
 static struct health health;
 static struct buffer text;
+static struct node_member *const n2 = &status.node.members[1];
+static struct node_member *const n3 = &status.node.members[2];
 
 /* Three nodes; this one, n1, follows n2. */
 static int setup(void **state)
@@ -86,6 +88,44 @@ static void THEN_IT_SAYS(enum health_severity severity, const char *line)
 			c++;
 		}
 		assert_non_null(c->about);
+	}
+}
+
+/* Of the text that THEN_IT_SAYS() has seen last. */
+static void THEN_IT_LACKS(const char *part)
+{
+	if (strstr(buffer_text(&text), part) != NULL) {
+		fail_msg("\"%s\" in: %s", part, buffer_text(&text));
+	}
+}
+
+static void GIVEN_SILENT(struct node_member *m)
+{
+	m->connected = m->calls = false;
+	m->heard = NOW_MS - 9000;
+	m->answered = 0;
+}
+
+static void GIVEN_ONLY_ITS_CALLS_WORK(struct node_member *m)
+{
+	GIVEN_SILENT(m);
+	m->calls = true;
+	m->heard = NOW_MS - 100;
+}
+
+static void GIVEN_ONLY_CALLS_TO_IT_WORK(struct node_member *m)
+{
+	GIVEN_SILENT(m);
+	m->answered = NOW_MS - 5000;
+	m->dial = NODE_DIAL_GREETED;
+}
+
+static void GIVEN_NO_QUORUM(void)
+{
+	status.quorum = false;
+	status.leader[0] = '\0';
+	for (size_t i = 0; i < status.node.member_count; i++) {
+		status.node.members[i].voter = true;
 	}
 }
 
@@ -174,7 +214,8 @@ static void a_member_that_is_down_is_a_warning(void **state)
 	THEN_IT_SAYS(HEALTH_WARNING,
 		     "(not heard since this node was started): ");
 	status.quorum = false; /* so nothing can be replaced */
-	THEN_IT_SAYS(HEALTH_CRITICAL, "was started): start raftfs there\n");
+	THEN_IT_SAYS(HEALTH_CRITICAL, "was started): start raftfs there; ");
+	THEN_IT_LACKS("replace");
 	status.quorum = true;
 	status.node.members[2].standing =
 		WIRE_INVITED; /* nobody waits for it */
@@ -184,8 +225,6 @@ static void a_member_that_is_down_is_a_warning(void **state)
 
 static void a_member_that_joins_is_a_problem_once_it_cannot(void **state)
 {
-	struct node_member *n3 = &status.node.members[2];
-
 	(void)state;
 	n3->standing = WIRE_LEARNER;
 	n3->becomes = "learner";
@@ -231,11 +270,15 @@ static void before_the_founding_nodes_are_to_be_started(void **state)
 	status.node.members[2].heard = 0;
 	THEN_IT_SAYS(HEALTH_CRITICAL,
 		     "n3 (founding, 10.0.0.3:7000) does not answer (not heard "
-		     "since this node was started): start raftfs there\n");
+		     "since this node was started): start raftfs there; ");
+	THEN_IT_LACKS("recover");
 	status.node.joining = true;
 	THEN_IT_SAYS(HEALTH_CRITICAL,
-		     ": see that a member runs there, and that it was told: "
+		     ": see that a member runs there, that its firewall lets "
+		     "that TCP port in, and that it was told: "
 		     "raftfsctl member add\n");
+	status.node.is_encrypted = true;
+	THEN_IT_SAYS(HEALTH_CRITICAL, "was told: raftfsctl invite\n");
 }
 
 /* To recover this node too, or to start another node of the old cluster, would
@@ -251,19 +294,19 @@ static void a_node_left_behind_by_a_recovery_is_told_to_join_it(void **state)
 		false;
 	status.node.members[1].foreign = true;
 
-	THEN_IT_SAYS(
-		HEALTH_CRITICAL,
-		"CRITICAL: writes fail: no quorum: 1 of 3 voters heard: "
-		"this cluster was probably recovered elsewhere: stop this "
-		"node, empty its data directory, and add it there: raftfsctl "
-		"member add\n");
+	THEN_IT_SAYS(HEALTH_CRITICAL,
+		     "CRITICAL: writes fail: no quorum: 1 of 3 voters heard: "
+		     "this cluster was probably recovered elsewhere: if n2 has "
+		     "your files, stop this node, move its data directory "
+		     "away, and run there: raftfsctl member add; otherwise "
+		     "keep this node's data, and stop n2\n");
 	assert_int_equal(health.count, 1);
 	status.quorum = true;
-	THEN_IT_SAYS(
-		HEALTH_WARNING,
-		"n2 (voter, 10.0.0.2:7000) does not answer (it belongs to "
-		"another cluster): if this cluster is the one to keep, "
-		"empty the data directory there: raftfsctl member replace\n");
+	THEN_IT_SAYS(HEALTH_WARNING,
+		     "n2 (voter, 10.0.0.2:7000) does not answer (it belongs to "
+		     "another cluster): if this cluster is the one to keep, "
+		     "stop that node and move its data directory away: "
+		     "raftfsctl member replace\n");
 }
 
 /* The leader is alive, so a recovery would create a second cluster. */
@@ -273,9 +316,139 @@ static void a_node_cut_off_from_its_leader_is_not_told_to_recover(void **state)
 
 	status.quorum = false;
 	strcpy(status.why, "no quorum: n2 leads and is heard");
+	GIVEN_ONLY_ITS_CALLS_WORK(n2);
+	GIVEN_SILENT(n3);
 	THEN_IT_SAYS(HEALTH_CRITICAL,
 		     "CRITICAL: writes fail: no quorum: n2 leads and is heard: "
-		     "see why this node does not reach its leader; ");
+		     "open TCP port 7000 in the firewall of n2; ");
+	THEN_IT_LACKS("recover");
+	GIVEN_SILENT(n2);
+	THEN_IT_SAYS(HEALTH_CRITICAL, "start the members");
+	THEN_IT_LACKS("recover");
+}
+
+static void a_member_that_is_heard_is_not_started_or_replaced(void **state)
+{
+	(void)state;
+
+	GIVEN_ONLY_ITS_CALLS_WORK(n3);
+	THEN_IT_SAYS(HEALTH_WARNING,
+		     "WARNING: n3 (voter, 10.0.0.3:7000) runs and is heard, "
+		     "but this node cannot connect to it: open TCP port 7000 "
+		     "in the firewall of n3;");
+	THEN_IT_LACKS("start");
+	THEN_IT_LACKS("replace");
+}
+
+static void a_node_that_nobody_can_call_names_its_own_firewall(void **state)
+{
+	(void)state;
+
+	GIVEN_NO_QUORUM();
+	GIVEN_ONLY_CALLS_TO_IT_WORK(n2);
+	GIVEN_ONLY_CALLS_TO_IT_WORK(n3);
+	strcpy(status.node.listens, "0.0.0.0:7600");
+	THEN_IT_SAYS(HEALTH_CRITICAL, "known yet: open TCP port 7600 in the "
+				      "firewall of this machine;");
+	THEN_IT_LACKS("start");
+	THEN_IT_LACKS("recover");
+	strcpy(status.node.advertised_address, "10.0.0.1:7000");
+	THEN_IT_SAYS(HEALTH_CRITICAL, "listen where the cluster calls it");
+	THEN_IT_LACKS("firewall");
+}
+
+/* The firewall was closed while the link was up, or the member is frozen. */
+static void a_member_that_keeps_its_connection_is_not_replaced(void **state)
+{
+	(void)state;
+
+	GIVEN_SILENT(n3);
+	n3->answered = n3->heard - 60000;
+	THEN_IT_SAYS(HEALTH_WARNING,
+		     "see whether n3 hangs or its machine is down; if not, "
+		     "open TCP port 7000 in the firewalls");
+	THEN_IT_LACKS("replace");
+}
+
+static void silence_may_be_a_stop_or_a_firewall(void **state)
+{
+	(void)state;
+
+	GIVEN_SILENT(n3);
+	THEN_IT_SAYS(HEALTH_WARNING,
+		     "start raftfs there; if it runs, check that address, and "
+		     "open TCP port 7000 in the firewalls; only if its data is "
+		     "lost: raftfsctl member replace\n");
+	GIVEN_NO_QUORUM();
+	THEN_IT_SAYS(HEALTH_CRITICAL, "start the members");
+	THEN_IT_LACKS("recover");
+	GIVEN_SILENT(n2);
+	THEN_IT_SAYS(HEALTH_CRITICAL, "in the firewalls; only if a majority is "
+				      "gone for good: raftfsctl recover\n");
+}
+
+static void an_election_is_waited_for(void **state)
+{
+	(void)state;
+
+	GIVEN_NO_QUORUM();
+	THEN_IT_SAYS(HEALTH_CRITICAL, ": wait, because all members answer");
+	THEN_IT_LACKS("recover");
+}
+
+static void a_host_name_on_loopback_is_named(void **state)
+{
+	(void)state;
+
+	strcpy(status.node.listens, "n1:7000");
+	status.node.listens_on_loopback = true;
+	GIVEN_SILENT(n2);
+	GIVEN_SILENT(n3);
+	THEN_IT_SAYS(HEALTH_WARNING,
+		     "start raftfs"); /* all are on one machine */
+	THEN_IT_LACKS("loopback");
+	n2->is_remote = true;
+	THEN_IT_SAYS(
+		HEALTH_WARNING,
+		"this node listens on n1:7000, which is a loopback address "
+		"here, so other machines cannot call it: in /etc/hosts");
+	THEN_IT_LACKS("start raftfs");
+	n3->calls = true; /* through a tunnel */
+	THEN_IT_SAYS(HEALTH_WARNING, "start raftfs");
+	THEN_IT_LACKS("loopback");
+	*n2 = *n3 = (struct node_member){.standing = WIRE_INVITED};
+	THEN_IT_SAYS(HEALTH_WARNING, "/etc/hosts");
+}
+
+static void a_failed_call_is_explained(void **state)
+{
+	(void)state;
+
+	GIVEN_SILENT(n3);
+	n3->dial = NODE_DIAL_UNRESOLVED;
+	THEN_IT_SAYS(HEALTH_WARNING, "has a host name that does not resolve");
+	THEN_IT_LACKS("replace");
+	n3->dial = NODE_DIAL_NO_GREETING;
+	strcpy(n3->problem, "this is n2");
+	THEN_IT_SAYS(HEALTH_WARNING, "(this is n2): check that raftfs runs at "
+				     "10.0.0.3:7000 under the name n3");
+	THEN_IT_LACKS("replace");
+	n3->is_denied = true;
+	THEN_IT_SAYS(HEALTH_WARNING, "only if its data is lost");
+}
+
+static void founders_that_disagree_are_not_told_to_start(void **state)
+{
+	(void)state;
+
+	GIVEN_NO_QUORUM();
+	status.node.founded = false;
+	n3->dial = NODE_DIAL_OTHER_PEERS;
+	THEN_IT_SAYS(HEALTH_CRITICAL,
+		     "yet: give all founders the same --peers");
+	THEN_IT_SAYS(
+		HEALTH_CRITICAL,
+		"n3 (founding, 10.0.0.3:7000) runs, but was given other peers");
 }
 
 static void a_node_that_is_called_and_listens_nowhere_is_named(void **state)
@@ -286,7 +459,7 @@ static void a_node_that_is_called_and_listens_nowhere_is_named(void **state)
 	THEN_IT_SAYS(HEALTH_WARNING,
 		     "WARNING: this node listens nowhere, but the cluster "
 		     "calls it at 10.0.0.1:7000: start it again, with "
-		     "--insecure unless that is a loopback address\n");
+		     "--secret FILE unless that is a loopback address\n");
 	status.node.members[0].address[0] =
 		'\0'; /* a single node for a trial */
 	THEN_IT_SAYS(HEALTH_OK, "OK: ");
@@ -461,6 +634,14 @@ int main(void)
 		HEALTH_TEST(
 			a_node_cut_off_from_its_leader_is_not_told_to_recover),
 		HEALTH_TEST(a_node_that_is_called_and_listens_nowhere_is_named),
+		HEALTH_TEST(a_member_that_is_heard_is_not_started_or_replaced),
+		HEALTH_TEST(a_node_that_nobody_can_call_names_its_own_firewall),
+		HEALTH_TEST(a_member_that_keeps_its_connection_is_not_replaced),
+		HEALTH_TEST(silence_may_be_a_stop_or_a_firewall),
+		HEALTH_TEST(an_election_is_waited_for),
+		HEALTH_TEST(a_host_name_on_loopback_is_named),
+		HEALTH_TEST(a_failed_call_is_explained),
+		HEALTH_TEST(founders_that_disagree_are_not_told_to_start),
 		HEALTH_TEST(a_full_disk_is_critical),
 		HEALTH_TEST(little_free_space_is_a_warning),
 		HEALTH_TEST(a_diverged_member_is_named),

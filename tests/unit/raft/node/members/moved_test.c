@@ -105,9 +105,9 @@ an_unannounced_move_is_reported_with_the_command_to_run(void **state)
 	k->listen = fixture->nodes[3].address;
 	fixture_start(k);
 
-	assert_true(fixture_await_waiting(k, "; n1: answers, but does not call "
-					     "this node; if it has moved: "
-					     "raftfsctl member address n3"));
+	assert_true(fixture_await_waiting(
+		k, "; n1: answers, but does not call (firewall? if moved: "
+		   "raftfsctl member address n3"));
 	assert_int_equal(fixture_change(&fixture->nodes[0], MEMBER_ADDRESS,
 					"n3", NULL, k->listen, false),
 			 0);
