@@ -52,8 +52,8 @@ void mount_table_close(struct mount_table *table);
 
 /* The rest of this file uses the table of the calling process. */
 
-/* Append the mount point of the only mount of raftfs. False: there is none, or
- * there are several; ignore what was appended. */
+/* Append the mount point of the first mount of raftfs, if there is one. Return
+ * whether it is the only one. */
 MUST_USE bool mount_table_find_only(struct buffer *place);
 /* Find the topmost mount at this absolute path. False: nothing is mounted
  * there, or the table cannot be read. */

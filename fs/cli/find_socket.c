@@ -16,7 +16,6 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/limits.h"
 #include "base/mem.h"
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
@@ -27,12 +26,13 @@
 enum {
 	MOUNT_S = 10, /* for a mount to name its daemon */
 	GUESS_S = 1, /* where the answer only decides what the user has meant */
+	ANSWER_BYTES = 32768, /* for a path, or the lines of .raftfs/health */
 };
 
 /* The answer of the child: 0 and the content, or an errno. */
 struct answer {
 	int error;
-	char text[LIMIT_PATH_BYTES + 1];
+	char text[ANSWER_BYTES];
 };
 
 static void read_file(const char *path, struct answer *answer)
@@ -269,9 +269,22 @@ static int socket_of_mount(const struct arguments *a, struct buffer *socket,
 	return held != 0 ? held : rc;
 }
 
+/* A user who has never run a node means that of root, if there is one. */
+static char *meant_data(void)
+{
+	char *own = default_data_directory();
+
+	if ((own == NULL || access(own, F_OK) != 0) &&
+	    access(DEFAULT_DATA_OF_ROOT, F_OK) == 0) {
+		mem_free(own);
+		return mem_strdup(DEFAULT_DATA_OF_ROOT);
+	}
+	return own;
+}
+
 static int default_socket(struct buffer *socket, struct buffer *problem)
 {
-	char *data = default_data_directory();
+	char *data = meant_data();
 
 	if (data == NULL) {
 		buffer_printf(problem, "no HOME: give --data or --socket");
@@ -337,6 +350,58 @@ bool find_socket_is_served(const char *mountpoint)
 bool find_socket_is_served_by(const char *mountpoint, const char *socket)
 {
 	return is_served(mountpoint, MOUNT_S, socket);
+}
+
+/* The paths are compared as texts, because the caller cannot reach the socket. A mount
+ * that hangs ends the search. */
+static bool find_mount(const char *socket, unsigned timeout_s,
+		       struct buffer *place)
+{
+	struct buffer named = {0};
+	struct buffer ignored = {0};
+	struct mount_table table;
+	struct mount_table_line line;
+	int rc = 0;
+
+	(void)mount_table_open(&table, "self");
+	while (place->size == 0 && rc != -ETIMEDOUT &&
+	       mount_table_next(&table, &line)) {
+		buffer_reset(&named);
+		rc = line.mount.is_own ? ask_mount(line.place, timeout_s,
+						   &named, &ignored)
+				       : 0;
+		if (strcmp(buffer_text(&named), socket) == 0) {
+			buffer_printf(place, "%s", line.place);
+		}
+	}
+	mount_table_close(&table);
+	buffer_deinit(&named);
+	buffer_deinit(&ignored);
+	return place->size > 0;
+}
+
+bool find_socket_read_health(const struct arguments *a, const char *socket,
+			     struct buffer *out)
+{
+	struct answer *answer = mem_zalloc(sizeof *answer);
+	unsigned timeout_s = a->command->timeout_s;
+	struct buffer path = {0};
+	bool is_read = false;
+
+	if (a->mountpoint != NULL) {
+		buffer_printf(&path, "%s", a->mountpoint);
+	}
+	if (path.size > 0 || find_mount(socket, timeout_s, &path)) {
+		buffer_printf(&path, "/.raftfs/health");
+		is_read = look_by_child(read_file, buffer_text(&path),
+					timeout_s, answer) == 0;
+	}
+	if (is_read) {
+		buffer_printf(out, "%s", answer->text);
+	}
+	buffer_deinit(&path);
+	mem_free(answer);
+	return is_read;
 }
 
 bool find_socket_is_directory(const char *path)

@@ -25,6 +25,10 @@ const char *find_socket_holder_remedy(int error);
 bool find_socket_is_served(const char *mountpoint);
 /* Is this the mount point of the daemon with that socket? */
 bool find_socket_is_served_by(const char *mountpoint, const char *socket);
+/* For a user who may not use the socket: append .raftfs/health from a mount of its daemon.
+ * False: none was found, or it does not answer. */
+MUST_USE bool find_socket_read_health(const struct arguments *a,
+				      const char *socket, struct buffer *out);
 /* Is there a directory with this name? If there is no answer within a second, the
  * name is in a mount whose daemon hangs. It counts as a directory then, and
  * find_socket() reports the problem. */

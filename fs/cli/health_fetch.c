@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "fs/cli/client.h"
@@ -74,6 +75,9 @@ enum health_severity health_fetch_failed(const struct arguments *a, int error,
 
 	if (!missing_disk_report(a, error, h)) {
 		other_daemons_advise(a, error, &advice);
+		if (other_daemons_may_be_meant(a, error)) {
+			severity = HEALTH_UNKNOWN;
+		}
 		health_add(h, severity, "daemon",
 			   advice.size > 0 ? buffer_text(&advice) : action,
 			   mem_strdup(problem));
@@ -121,6 +125,13 @@ static void explain(const char *socket, int error, unsigned timeout_s,
 		buffer_printf(text, "no daemon answers at %s: %s", socket,
 			      strerror(-error));
 	}
+}
+
+bool health_fetch_from_mount(const struct arguments *a, const char *socket,
+			     struct buffer *out)
+{
+	return access(socket, W_OK) != 0 && errno == EACCES &&
+	       find_socket_read_health(a, socket, out);
 }
 
 enum health_severity health_fetch(const struct arguments *a, const char *socket,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* health_fetch.h - gets the health of a node from its daemon, or reports why that
- * does not answer. Both functions append the text to print, as JSON if a->json. */
+ * does not answer. The functions append the text to print, as JSON if a->json. */
 #ifndef FS_CLI_HEALTH_FETCH_H
 #define FS_CLI_HEALTH_FETCH_H
 
@@ -10,6 +10,10 @@
 /* Wait a->command->timeout_s for each part of the answer. */
 enum health_severity health_fetch(const struct arguments *a, const char *socket,
 				  struct buffer *out);
+/* If the user may not ask the daemon, append the lines that its mount shows to everybody,
+ * never JSON. False: the user may ask, or there is no such mount. */
+MUST_USE bool health_fetch_from_mount(const struct arguments *a,
+				      const char *socket, struct buffer *out);
 /* Report that there is no daemon to ask. error: a negative errno. */
 enum health_severity health_fetch_failed(const struct arguments *a, int error,
 					 const char *problem,

@@ -7,7 +7,7 @@
 #include "fs/cli/arguments.h"
 
 #define OTHER_DAEMONS_AS_OWNER                                                 \
-	"run this as root, or as the user who runs raftfs"
+	"run this with sudo, or as the user who runs raftfs"
 
 /* The socket could not be opened; error is a negative errno. If the user named
  * no place and there is no socket at the default one, append what to type
@@ -16,5 +16,8 @@
  * in .raftfs that shows the same. Otherwise nothing is appended. */
 void other_daemons_advise(const struct arguments *a, int error,
 			  struct buffer *out);
+/* Does that error prove nothing, because an ordinary user has named no place, and a node
+ * of somebody else may run? */
+bool other_daemons_may_be_meant(const struct arguments *a, int error);
 
 #endif

@@ -30,7 +30,10 @@ static int run_health(const struct arguments *a)
 	enum health_severity severity = HEALTH_UNKNOWN;
 	int rc = find_socket(a, &socket, &problem);
 
-	if (rc == 0 && !a->json && isatty(STDOUT_FILENO)) {
+	if (rc == 0 && !a->json &&
+	    health_fetch_from_mount(a, buffer_text(&socket), &text)) {
+		severity = health_severity_of_text(buffer_text(&text));
+	} else if (rc == 0 && !a->json && isatty(STDOUT_FILENO)) {
 		severity = display_health(a, buffer_text(&socket), &text);
 	} else if (rc == 0) {
 		severity = health_fetch(a, buffer_text(&socket), &text);

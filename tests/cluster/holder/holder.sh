@@ -53,7 +53,8 @@ raftfsctl_says_what_to_do() {
 
 	must chmod 755 "$CLUSTER_DIR"
 	must install "$RAFTFSCTL" "$CLUSTER_DIR/raftfsctl"
-	fails_with "other users: cat ${MNT[1]}/.raftfs/health" "${nobody[@]}" "${MNT[1]}" health
+	fails_with "other users: cat ${MNT[1]}/.raftfs/health" \
+		"${nobody[@]}" "${MNT[1]}" health --json
 	fails_with "other users: cat ${MNT[1]}/.raftfs/status" "${nobody[@]}" "${MNT[1]}" status
 	fails_with '/.raftfs/health' "${nobody[@]}" health
 
