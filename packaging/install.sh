@@ -94,7 +94,7 @@ put() {
 	mv -f "$root$1.new" "$root$1"
 }
 put_link() { ln -sf "$2" "$root$1"; }
-remove() { rm -f "$root$1"; }
+remove() { rm -f "$root$1" "$root$1.new"; }
 remove_listed() { while read -r file; do remove "$file"; done; }
 print_target() { echo "$1"; }
 is_under_systemd() { [ "$root$etc" = /etc ] && [ -d /run/systemd/system ]; }

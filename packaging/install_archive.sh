@@ -85,10 +85,12 @@ upgrade_nodes() {
 
 install_files() {
 	refused='' next="Next: raftfsctl init on the first machine, raftfsctl join on the others."
+	is_system_wide || next="Nothing was written outside $prefix, so systemd has no new units."
 	[ ! -e "$prefix/bin/raftfs" ] ||
 		next="For a running node that systemd has not started, type: raftfsctl upgrade"
 	check_machine
-	PREFIX=$prefix packaging/install.sh install bin
+	PREFIX=$prefix packaging/install.sh install bin ||
+		fail "the installation is incomplete: remove the cause above, and repeat it"
 	sync --file-system "$prefix"
 	echo "$said is installed in $prefix/bin. To remove it: $prefix/lib/raftfs/uninstall"
 	! is_system_wide || [ ! -d /run/systemd/system ] || upgrade_nodes
@@ -101,6 +103,9 @@ uninstall_files() {
 	cd "$root$prefix/lib/raftfs"
 	PREFIX=$prefix packaging/install.sh uninstall none
 	echo "raftfs is removed. Its data, its secret and a changed configuration are kept."
+	[ -n "$root" ] || ! is_system_wide ||
+		sed -n 's/^[^ ]* \([^ ]*\) fuse\.raftfs .*/Still mounted; type: umount \1/p' \
+			/proc/mounts
 }
 
 [ -z "$root" ] || root=$(realpath --canonicalize-missing "$root")

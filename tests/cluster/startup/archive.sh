@@ -72,6 +72,15 @@ must test ! -e "$PREFIX/share/man/man7/gone.7"
 must cmp packaging/raftfs.conf "$CONFIG"
 must grep -q "$PREFIX/bin/../lib/raftfs/libfuse3" <(ldd "$PREFIX/bin/raftfs")
 
+note 'An installation that has failed can be undone'
+ROOT=$CLUSTER_DIR/root
+must install -D /dev/null "$ROOT/usr/local/include"
+DESTDIR=$ROOT refuses local/include "$UNPACKED/install"
+must test -x "$ROOT/usr/local/bin/raftfs"
+rm "$ROOT/usr/local/include"
+DESTDIR=$ROOT must "$UNPACKED/install" --uninstall
+must test -z "$(find "$ROOT" ! -type d)"
+
 note 'It is undone without the archive'
 echo changed >"$CONFIG"
 must installer
