@@ -13,7 +13,7 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/images.sh
 . tests/lib/sh/typing.sh
 # shellcheck disable=SC2034 # for typing.sh
-DOCUMENTS=(README.md docs/docker.md)
+DOCUMENTS=(docs/docker.md)
 command -v sqlite3 >/dev/null || skip "needs sqlite3"
 hosts_begin "$@"
 
@@ -36,7 +36,7 @@ only_v_starts_on_the_local_disk() {
 
 found_the_cluster() {
 	local name
-	type_lines "$(commands_of 'Run a cluster' | grep -v 'apt install')"
+	type_founding_by_hand
 	for name in $HOSTS; do eventually "$name" 'raftfsctl health'; done
 }
 

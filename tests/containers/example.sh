@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # long half
 # limit: 600
-# example.sh - docker/raftfs-example works as docs/docker.md and the READMEs say. Applications
+# example.sh - docker/raftfs-example works as docs/docker.md and its README say. Applications
 # keep their volume while a node's container is stopped, killed or replaced. They never start
 # on the local disk, and no mount is left at the end. The long half uses each version of
 # Compose, replaces a holder, stops a node for longer than its timeout and restarts the engine.
@@ -108,10 +108,9 @@ does_not_start_without_the_tree() {
 
 walk() {
 	export HOST_DIRECTORY=$CLONE
-	compose_type_lines "$(commands_of 'Use it with containers' | sed 's/^/n1# /')"
-	gives n1 'docker ps --format "{{.Names}}" | grep -c app' 2
 	compose_type 'Only Docker'
 	must test "$SAID" = v
+	gives n1 'docker ps --format "{{.Names}}" | grep -c app' 2
 	gives n1 "$COMPOSE exec -T n1 raftfsctl status" '*encrypted: yes*'
 	eventually n1 "$COMPOSE exec -T n1 raftfsctl status | grep 'hard: yes'"
 	keep_a_file_open

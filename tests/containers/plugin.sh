@@ -26,7 +26,7 @@ found_the_cluster() {
 			'mountpoint = /mnt/raftfs' 'keep-mount = yes' 'hard = yes' \
 			>/etc/raftfs/raftfs.conf"
 	done
-	type_lines "$(commands_of 'Run a cluster' | grep -v 'apt install')"
+	type_founding_by_hand
 	for name in n1 n2 n3; do eventually $name 'raftfsctl health'; done
 }
 

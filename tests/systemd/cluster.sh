@@ -41,7 +41,22 @@ reboot_in_each_order() {
 	are_the_cluster n1 n2 n3
 }
 
-guide_found
+# The commands after the installation take less than a minute, and leave a service
+# that starts at boot.
+found_within_a_minute() {
+	local name begin
+	for name in n1 n2 n3; do new_machine "$name"; done
+	begin=$SECONDS
+	type_lines "$(commands_of 'Run a cluster' | grep -v '^all# apt ')"
+	are_the_cluster n1 n2 n3
+	note "a cluster after $((SECONDS - begin)) s"
+	must test $((SECONDS - begin)) -lt $((60 * SLOW))
+	machine_halt n1 n2 n3
+	machine_boot n1 n2 n3
+	are_the_cluster n1 n2 n3
+}
+
+found_within_a_minute
 guide_change_members
 guide_diverge
 reboot_in_each_order

@@ -33,7 +33,7 @@ add_stand_ins() {
 		#!/bin/bash -e
 		conf=/etc/raftfs/raftfs.conf
 		start() {
-			if [ -e /var/lib/raftfs ] || ! grep -q ^peers $conf; then
+			if [ -e /var/lib/raftfs ] || ! grep -q '^peers.*,' $conf; then
 				raftfs --config $conf
 			else # a founder would wait for those that are typed after it
 				raftfs --config $conf >/dev/null 2>&1 &
@@ -45,6 +45,7 @@ add_stand_ins() {
 		}
 		case $* in
 		'start raftfs' | 'enable --now raftfs') start ;;
+		'enable raftfs' | 'reset-failed raftfs') ;;
 		'stop raftfs' | 'disable --now raftfs') stop ;;
 		'restart raftfs') stop && start ;;
 		'reload raftfs') raftfsctl --config $conf upgrade ;;
@@ -62,7 +63,7 @@ machine_boot() { # NAME...
 	local name root outside
 	for name; do
 		root=$MACHINES/$name/root
-		mkdir -p "$root"/{etc/raftfs,mnt,opt,run,var/{lib,backups,tmp}}
+		mkdir -p "$root"/{etc/raftfs,mnt,opt,run/systemd/system,var/{lib,backups,tmp}}
 		touch "$root"/etc/{fstab,hosts}
 		cp -rn /etc/haproxy "$root/etc/"
 		rm -f "$root/up"
@@ -110,20 +111,19 @@ on() { # NAME COMMAND: runs it there as root
 
 # --- The parts, each of which has machines of its own -----------------------------
 
-QUICK_START=$(commands_of 'Quick start' | sed -n '/^make /,$p') # after the demo
+TRIAL=$(commands_of 'Try a single node')
 
 try_a_single_node() {
 	local command output=''
-	note 'Quick start'
+	note 'Try a single node'
 	while read -r -u 3 command; do
 		# Without the directory of the trial, raftfsctl names its mount.
 		[[ $command != umount* ]] ||
 			gives n1 'raftfsctl status' '*raftfsctl /mnt/raftfs status*'
 		type_on n1 "$command"
 		output+=$SAID
-	done 3< <(tail -n +2 <<<"$QUICK_START")
+	done 3< <(tail -n +2 <<<"$TRIAL")
 	must test "$output" = hello
-	type_on n1 "$(commands_of 'Without systemd' | grep ^flock)"
 	gives n1 'ls /var/lib' ''
 }
 
@@ -159,7 +159,7 @@ found_without_systemd() {
 # tests/systemd/recipes.sh gives the line to cron itself.
 run_the_cron_line() {
 	local line
-	line=$(commands_of 'Use it in scripts' | grep '^\*')
+	line=$(commands_of 'Use it')
 	commands_of 'Run a cron job on one node' | grep -qxF "$line" || fail "the lines differ"
 	give_program /opt/report 'hostname >>/mnt/raftfs/runs'
 	at_once 'n1 n2 n3' gives "${line#* root }; echo \$?" 0
@@ -172,12 +172,23 @@ follow_a_registry() {
 	give_program /opt/web-server 'cd /opt && hostname >name && echo $$ >pid &&
 		exec python3 -m http.server 80'
 	type_lines "$(commands_of 'Let HAProxy follow a registry' | sed -n '/fixed.cfg$/,/^END/p')"
-	type_lines "$(commands_of 'Use it in scripts' | grep -v '^\*')"
+	type_section 'A registry without systemd'
 	balances n1 'n1 n2 n3'
 	bad_entries_do_no_harm 'n1 n2 n3' "$log"
 	machine_crash n3
 	type_on n2 'xargs kill </opt/pid'
 	empty_registry_keeps_the_list 'xargs kill </opt/pid' "$log"
+}
+
+renumber() {
+	local name
+	for name in n1 n2 n3; do
+		type_on "$name" 'ip address flush dev host0'
+		machine_add_address "$name" "10.1.0.${name#n}"
+	done
+	type_section 'Renumber all machines'
+	gives n3 'raftfsctl member list | grep -c " 10.1.0.[123]:7000 "' 3
+	are_the_cluster n1 n2 n3
 }
 
 part_by_hand() {
@@ -186,11 +197,11 @@ part_by_hand() {
 	found_without_systemd
 }
 part_members() { guide_found && guide_change_members && guide_operate; }
-part_diverged() { guide_found && guide_diverge; }
+part_diverged() { guide_found && guide_diverge && renumber; }
 part_recovery() { guide_found && guide_restore_and_recover; }
 part_sites() { guide_found && guide_tie_breaker && guide_sites && guide_two_servers; }
 part_scripts() { guide_found && run_the_cron_line && follow_a_registry; }
-part_state() { guide_found && recipe_counter && recipe_setting; }
+part_state() { guide_found_by_hand && recipe_counter && recipe_setting; }
 
 if [ $# = 1 ]; then # one part, in its namespaces
 	# The new mount namespace has inherited the mounts of other tests.
@@ -205,7 +216,7 @@ fi
 command -v haproxy >/dev/null || skip "needs haproxy"
 cluster_begin 0
 export INSTALLED=$CLUSTER_DIR/installed
-must env DESTDIR="$INSTALLED" bash -c "$(head -n 1 <<<"$QUICK_START")" >"$CLUSTER_DIR/said"
+must env DESTDIR="$INSTALLED" bash -c "$(head -n 1 <<<"$TRIAL")" >"$CLUSTER_DIR/said"
 add_stand_ins
 
 declare -A runner

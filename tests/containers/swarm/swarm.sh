@@ -16,7 +16,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/images.sh
 . tests/lib/sh/typing.sh
 # shellcheck disable=SC2034 # for typing.sh
-DOCUMENTS=(README.md docs/docker.md)
+DOCUMENTS=(docs/docker.md)
 hosts_begin "$@"
 
 ENGINES=(n1 n2)
@@ -37,7 +37,7 @@ found_the_cluster() {
 			echo 'mountpoint = /mnt/raftfs' >/etc/raftfs/raftfs.conf"
 		type_on $name "echo 'keep-mount = yes' >>/etc/raftfs/raftfs.conf"
 	done
-	type_lines "$(commands_of 'Run a cluster' | grep -v 'apt install')"
+	type_founding_by_hand
 	for name in n1 n2 n3; do eventually $name 'raftfsctl health'; done
 }
 

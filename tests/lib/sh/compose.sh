@@ -10,7 +10,7 @@
 . tests/lib/sh/mirror.sh
 . tests/lib/sh/typing.sh
 
-DOCUMENTS=(README.md docs/docker.md docker/README.md)
+DOCUMENTS=(docs/docker.md docker/README.md)
 COMPOSE_2=$CACHE/compose
 
 compose_install() {

@@ -45,6 +45,13 @@ guide_found() {
 	are_the_cluster n1 n2 n3
 }
 
+guide_found_by_hand() {
+	local name
+	for name in n1 n2 n3; do new_machine "$name"; done
+	type_section 'Found a cluster by hand'
+	are_the_cluster n1 n2 n3
+}
+
 guide_change_members() {
 	new_machine n4
 	type_section 'Add a node'
@@ -54,8 +61,8 @@ guide_change_members() {
 	machine_crash n3 n4
 	machine_scrap n3
 	new_machine n3
+	must test ! -e "$MACHINES/n3/root/var/lib/raftfs/lock" # it is the new machine
 	type_section 'Replace a node'
-	must test ! -e "$MACHINES/n3/root/etc/raftfs/secret" # it is the new machine
 	are_the_cluster n1 n2 n3
 }
 
@@ -154,6 +161,7 @@ guide_restore_and_recover() {
 	type_section Backups
 	type_on n1 'echo "after the backup" >>/mnt/raftfs/numbers'
 	type_section 'Restore a backup'
+	add_node n2 n1
 	add_node n3 n1
 	are_the_cluster n1 n2 n3
 

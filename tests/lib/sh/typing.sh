@@ -55,11 +55,16 @@ type_line() { # NAME COMMAND
 	*' &') # its output would keep the caller waiting
 		type_on "$1" "exec &>>/var/tmp/background.log; $2"
 		;;
-	*)
-		[[ $2 != *'join = '* ]] || gives "$1" 'stat -c %a /etc/raftfs/raftfs.conf' 600
-		type_on "$1" "$2"
-		[[ ! $SAID =~ --join\ ([^[:space:]]+) ]] || INVITATION=${BASH_REMATCH[1]}
+	*' invite '* | *' member replace '*) # it prints the line with join only on a terminal
+		type_on "$1" "script --quiet --return --command '$2' /dev/null"
+		[[ $SAID =~ raftfsctl\ join\ ([^[:space:]]+) ]] || fail "no invitation: $SAID"
+		INVITATION=${BASH_REMATCH[1]}
 		;;
+	*) type_on "$1" "$2" ;;
 	esac
 }
 type_section() { note "$1" && type_lines "$(commands_of "$1")"; } # HEADING
+type_founding_by_hand() { # on machines that have no service, but a stand-in for systemctl
+	local DOCUMENTS=(docs/operations.md)
+	type_section 'Found a cluster by hand'
+}
