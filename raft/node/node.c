@@ -146,11 +146,12 @@ int node_open(const struct node_config *config, struct node **node,
 	return 0;
 }
 
+/* An attempt to join that has come to nothing must not be in the way of the next. */
 void node_close(struct node *n)
 {
 	n->files.clear_on_close =
 		n->files.clear_on_close ||
-		(n->ending.denied &&
+		((n->ending.denied || n->options.join[0] != 0) &&
 		 n->files.data_directory.fresh && /* data_directory.h, DD3 */
 		 !n->identity.founded);
 	free_node(n);
