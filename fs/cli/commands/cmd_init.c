@@ -76,26 +76,38 @@ static bool read_invitation(struct invitation *invitation)
 	return false;
 }
 
+static bool is_pasted_command(const char *word)
+{
+	static const char *const words[] = {"sudo", "raftfsctl", "join",
+					    "raftfs", "--join"};
+
+	for (size_t i = 0; word != NULL && i < COUNT_OF(words); i++) {
+		if (strcmp(word, words[i]) == 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Return the arguments after the invitation, or NULL if there is none. The whole line
- * of invite may have been pasted, in either of its forms. */
+ * of invite may have been pasted, in either of its forms. No setting is skipped. */
 static const char *const *take_invitation(const char *const *args,
 					  struct invitation *invitation)
 {
 	if (args[0] != NULL && strcmp(args[0], "-") == 0) {
 		return read_invitation(invitation) ? args + 1 : NULL;
 	}
-	for (; *args != NULL; args++) {
-		if (invitation_find(*args, invitation) == 0) {
-			args++;
-			return args +
-			       (*args != NULL &&
-				strcmp(*args, CONFIG_EDIT_MOUNTPOINT) == 0);
-		}
-		if (strchr(*args, '=') != NULL) {
-			break; /* it must not be skipped */
-		}
+	while (is_pasted_command(*args)) {
+		args++;
 	}
-	return NULL;
+	if (*args == NULL || invitation_find(*args, invitation) != 0 ||
+	    strchr(strchr(*args, '@'), '=') != NULL) {
+		return NULL;
+	}
+	args++;
+	return *args != NULL && strcmp(*args, CONFIG_EDIT_MOUNTPOINT) == 0
+		       ? args + 1
+		       : args;
 }
 
 static int run_join(const struct arguments *a)

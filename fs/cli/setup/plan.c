@@ -199,18 +199,24 @@ static int refuse_name(void *context, const char *name)
 	return STATUS_EXISTS;
 }
 
-/* The daemon would cover whatever is there. */
-static int check_mountpoint(const char *path, struct buffer *problem)
+/* The daemon would cover whatever is there. A holder may keep the mount of an earlier
+ * setup. */
+static int check_mountpoint(const char *path, bool may_be_kept,
+			    struct buffer *problem)
 {
 	struct mount_table_mount mount;
 
 	if (mount_table_at(path, &mount)) {
-		return status_invalid(problem,
-				      "%s is mounted at %s; umount it, or give "
-				      "mountpoint=DIR",
-				      mount.is_own ? "another node of raftfs"
-						   : "a filesystem",
-				      path);
+		return may_be_kept && mount.is_own
+			       ? 0
+			       : status_invalid(
+					 problem,
+					 "%s is mounted at %s; umount it, or "
+					 "give "
+					 "mountpoint=DIR",
+					 mount.is_own ? "another node of raftfs"
+						      : "a filesystem",
+					 path);
 	}
 	if (directory_list(path, refuse_name, NULL) == STATUS_EXISTS) {
 		return status_invalid(problem,
@@ -246,8 +252,9 @@ static int check_machine(struct plan *p, const struct plan_request *r,
 	if (rc == 0 && !p->is_complete) {
 		rc = check_data(p, continues, problem);
 	}
-	if (rc == 0 && precedent == NO_COMMAND && p->mountpoint != NULL) {
-		rc = check_mountpoint(p->mountpoint, problem);
+	if (rc == 0 && !p->is_complete && p->mountpoint != NULL) {
+		rc = check_mountpoint(p->mountpoint, precedent != NO_COMMAND,
+				      problem);
 	}
 	return rc;
 }

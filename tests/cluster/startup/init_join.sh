@@ -13,6 +13,8 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 CONF=/etc/raftfs/raftfs.conf
 STOP='umount /mnt/raftfs && flock /var/lib/raftfs/lock true'
+# shellcheck disable=SC2016 # expanded on the machine
+INTERRUPT='until [ -S /var/lib/raftfs/control ]; do sleep 0.03; done; kill $!; wait $!'
 declare -A INIT
 
 # --- Machines -------------------------------------------------------------------
@@ -87,6 +89,9 @@ part_cluster() {
 	gives n1 'cat /mnt/raftfs/key; raftfsctl status' 'v*encrypted: yes*'
 	gives n2 'raftfsctl status' '*reads: local*'
 	gives n3 "stat -c %a $CONF /etc/raftfs/secret" $'600\n600'
+
+	type_on n1 'raftfsctl upgrade' # reads the finished file
+	type_on n2 'raftfsctl upgrade'
 
 	note 'Repetitions'
 	changes_nothing n1 'raftfsctl init'
@@ -163,6 +168,7 @@ part_join_mistakes() {
 	is_refused n2 "raftfsctl join ${INVITATION%0}" '*10.0.0.1:700:*invitation is complete*'
 	is_refused n2 "raftfsctl join ${INVITATION/$secret/$(rev <<<"$secret")}" '*mistyped*'
 	is_refused n2 "raftfsctl join $INVITATION id=n5" '*is for n2*'
+	is_refused n2 "raftfsctl join --learner $INVITATION" '*it comes first*'
 	is_refused n2 "raftfsctl init $INVITATION" '*raftfsctl join*'
 	type_on n2 'ip rule add ipproto tcp dport 7000 prohibit'
 	is_refused n2 "raftfsctl join $INVITATION" '*firewall closes TCP port 7000*'
@@ -178,15 +184,50 @@ part_join_mistakes() {
 }
 
 part_interruption() {
+	local daemon
 	machine_boot n1 n2
 	type_on n1 'raftfsctl init 10.0.0.1:7001 no-mount=yes'
 	invite n1 'invite far --learner'
+	note 'A member that accepts connections but does not answer'
+	daemon=$(pgrep --newest --exact raftfs) # this part has its own pids
+	must kill -STOP "$daemon"
+	is_refused n2 "raftfsctl join $INVITATION timeout=1 & $INTERRUPT" '*join: interrupted'
+	must kill -CONT "$daemon"
+
+	note 'The node has joined, but cannot be called'
 	type_on n1 'ip rule add to 10.0.0.2 ipproto tcp dport 7001 prohibit'
 	gives n2 "raftfsctl join $INVITATION timeout=1 &
-		until [ -S /var/lib/raftfs/control ]; do sleep 0.03; done; kill \$!; wait \$!
+		until raftfsctl member list 2>&1 | grep -q ^far; do sleep 0.03; done
+		kill \$!; wait \$!
 		flock -n /var/lib/raftfs/lock echo stopped" '*interrupted*stopped'
 	type_on n1 'ip rule del to 10.0.0.2 prohibit'
 	gives n2 "raftfsctl join $INVITATION" '*as far, and is a learner*'
+}
+
+# The machines have only IPv6. On n2, the programs are under another prefix, and a script
+# stands in for systemctl.
+part_service() {
+	local name ctl=/usr/local/p/bin/raftfsctl conf=/usr/local/p/etc/raftfs/raftfs.conf
+	machine_boot n1 n2
+	for name in n1 n2; do
+		type_on $name "ip address flush host0 scope global &&
+			ip address add fd00::${name#n}/64 dev host0 nodad"
+	done
+	gives n1 'raftfsctl init' '*address ?fd00::1?:7000*'
+	invite n1 'invite n2'
+	must install -D -t /usr/local/p/bin "$RAFTFS" "$RAFTFSCTL"
+	must install -D -m 644 packaging/raftfs.conf "$conf"
+	install /dev/stdin /usr/local/bin/systemctl <<-END
+		#!/bin/sh
+		echo \$1 >>/run/calls
+		[ \$1 != start ] || raftfs --config $conf
+	END
+	must ln -s /bin/true /usr/local/bin/journalctl
+	type_on n2 'mkdir -p /run/systemd/system'
+	gives n2 "$ctl join x$INVITATION; xargs </run/calls" $'*xn2*\nreset-failed start stop'
+	must cmp packaging/raftfs.conf "$conf"
+	gives n2 "rm /run/calls; $ctl join $INVITATION; xargs </run/calls" \
+		"*$conf*"$'\nreset-failed start enable'
 }
 
 if [ $# = 1 ]; then # one part, in its namespaces
@@ -202,7 +243,7 @@ fi
 
 cluster_begin 0
 declare -A runner
-for part in ${PARTS:-cluster init_mistakes join_mistakes interruption}; do
+for part in ${PARTS:-cluster init_mistakes join_mistakes interruption service}; do
 	MACHINES=$CLUSTER_DIR/$part unshare --net --mount --pid --fork --kill-child \
 		--mount-proc --propagation private "$0" "$part" >"$CLUSTER_DIR/$part.out" 2>&1 &
 	cluster_state "pid $! init_join.sh"

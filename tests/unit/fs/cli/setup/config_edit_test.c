@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: init and join change only their own lines of a configuration, however an
+ * editor has saved it, and write no value that would be read differently. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/mem.h"
+#include "fs/cli/setup/config_edit.h"
+
+static struct buffer text;
+
+static struct buffer *given(const char *content)
+{
+	buffer_deinit(&text);
+	buffer_printf(&text, "%s", content);
+	return &text;
+}
+
+static void other_lines_are_kept(void **state)
+{
+	(void)state;
+	given("\xef\xbb\xbf# id = a\r\nID = b\r\rhard = on\n id=b # "
+	      "again\nreads=local");
+	assert_true(config_edit_set(&text, "id", "c"));
+	assert_true(config_edit_set(&text, "hard", "on"));
+	assert_true(config_edit_set(&text, "join", NULL));
+	assert_string_equal(
+		buffer_text(&text),
+		"\xef\xbb\xbf# id = a\r\n\rhard = on\nreads=local\nid = c\n");
+}
+
+static void value_is_read_back_or_refused(void **state)
+{
+	(void)state;
+	assert_true(config_edit_set(given(""), "data", "/a #b"));
+	assert_string_equal(buffer_text(&text), "data = \"/a #b\"\n");
+	assert_false(config_edit_set(given(""), "data", "/a ;b"));
+	assert_false(config_edit_set(given(""), "data", "/a\nhard = yes"));
+	assert_false(config_edit_set(given(""), "data", "'/a'"));
+	assert_false(config_edit_set(given(""), "#data", "/a"));
+}
+
+static void only_a_changed_setting_is_an_edit(void **state)
+{
+	(void)state;
+	assert_int_equal(config_edit_first_edit(given("")), 0);
+	assert_int_equal(config_edit_first_edit(given(
+				 "# mine\r\nmountpoint=/mnt/raftfs \r\n")),
+			 0);
+	assert_int_equal(config_edit_first_edit(given("\nmountpoint = /srv\n")),
+			 2);
+	assert_int_equal(config_edit_first_edit(
+				 given("mountpoint = /mnt/raftfs\nhard = no")),
+			 2);
+}
+
+static void origin_is_replaced(void **state)
+{
+	char *origin;
+
+	(void)state;
+	assert_null(config_edit_get_origin(given("hard = yes")));
+	config_edit_set_origin(&text, "init a:1");
+	config_edit_set_origin(&text, "init b:2 \r");
+	assert_null(strstr(buffer_text(&text), "a:1"));
+	origin = config_edit_get_origin(&text);
+	assert_string_equal(origin, "init b:2");
+	assert_true(config_edit_has(&text, "hard"));
+	mem_free(origin);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(other_lines_are_kept),
+		cmocka_unit_test(value_is_read_back_or_refused),
+		cmocka_unit_test(only_a_changed_setting_is_an_edit),
+		cmocka_unit_test(origin_is_replaced),
+	};
+	int failed = cmocka_run_group_tests(tests, NULL, NULL);
+
+	buffer_deinit(&text);
+	return failed;
+}
