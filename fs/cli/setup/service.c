@@ -35,7 +35,7 @@ bool service_has_systemd(void)
 }
 
 /* The rule is that of packaging/install.sh. */
-char *service_config_directory(void)
+static char *directory_of_prefix(void)
 {
 	char *prefix = daemon_program();
 	char *bin = strstr(prefix, "/bin/raftfs");
@@ -164,6 +164,31 @@ static int systemctl(const char *verb, struct buffer *problem)
 }
 
 /* --- The node ------------------------------------------------------------- */
+
+char *service_config_directory(struct buffer *problem)
+{
+	const char *argv[] = {"systemctl", "show", "raftfs",
+			      "--property=LoadState,ExecStart", NULL};
+	struct buffer out = {0};
+	char *directory = NULL;
+	const char *path, *name;
+
+	if (!service_has_systemd() || !run(argv, bytes_of_text(""), &out) ||
+	    strstr(buffer_text(&out), "LoadState=") == NULL) {
+		directory = directory_of_prefix();
+	} else if ((path = strstr(buffer_text(&out), " --config /")) != NULL &&
+		   (name = strstr(path, "/raftfs.conf ")) != NULL) {
+		path = strchr(path, '/');
+		directory = mem_printf("%.*s/", (int)(name - path), path);
+	} else {
+		buffer_printf(problem,
+			      "systemd has no raftfs.service that reads a "
+			      "raftfs.conf; install raftfs first, or see: "
+			      "systemctl status raftfs");
+	}
+	buffer_deinit(&out);
+	return directory;
+}
 
 /* --insecure stands in for the secret, which may not exist yet. */
 int service_check(struct bytes text, struct buffer *problem)

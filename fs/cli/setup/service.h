@@ -11,9 +11,9 @@
 #include "base/check.h"
 
 bool service_has_systemd(void);
-/* Return the directory of the service's raftfs.conf, which depends on the prefix of
- * this program; mem_free() it. */
-char *service_config_directory(void);
+/* Return the directory of the raftfs.conf that the unit names, or without systemd that
+ * of this program's prefix; mem_free() it. NULL: problem has a line. */
+char *service_config_directory(struct buffer *problem);
 
 /* Let the daemon judge the text of a configuration. Its secret is not read. */
 MUST_USE int service_check(struct bytes text, struct buffer *problem);

@@ -251,6 +251,10 @@ static int lock_directory(struct setup *s)
 				      "only root can set up a node; repeat the "
 				      "command with sudo");
 	}
+	s->directory = service_config_directory(&s->problem);
+	if (s->directory == NULL) {
+		return STATUS_INVALID;
+	}
 	if ((mkdir(s->directory, 0755) != 0 && errno != EEXIST) ||
 	    (fd = open(s->directory, O_RDONLY | O_CLOEXEC)) < 0) {
 		return status_failed(&s->problem, "make", s->directory);
@@ -264,9 +268,7 @@ static int lock_directory(struct setup *s)
 
 int setup_run(const struct arguments *a, const struct plan_request *request)
 {
-	struct setup s = {.a = a,
-			  .request = request,
-			  .directory = service_config_directory()};
+	struct setup s = {.a = a, .request = request};
 	bool is_done =
 		lock_directory(&s) == 0 &&
 		plan_make(&s.plan, request, s.directory, &s.problem) == 0 &&

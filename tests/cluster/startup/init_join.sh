@@ -108,6 +108,9 @@ part_cluster() {
 	eventually n2 'raftfsctl invite n1 2>&1 | grep "member replace n1"'
 	is_refused n2 'raftfsctl member replace n9' '*no such member*'
 	invite n2 'member replace n1'
+	type_on n1 'ip address flush host0 && ip address add 10.0.0.11/24 dev host0'
+	is_refused n1 "raftfsctl join $INVITATION" '*not have the address 10.0.0.1:7000*member *'
+	invite n2 'member replace n1 10.0.0.11:7000'
 	gives n1 "raftfsctl join $INVITATION; cat /mnt/raftfs/key" '*as n1, and votes*v'
 	gives n1 "grep -c ^avoid-leading $CONF" 1
 
@@ -219,15 +222,19 @@ part_service() {
 	must install -D -m 644 packaging/raftfs.conf "$conf"
 	install /dev/stdin /usr/local/bin/systemctl <<-END
 		#!/bin/sh
+		[ \$1 != show ] || exec cat /run/unit
 		echo \$1 >>/run/calls
 		[ \$1 != start ] || raftfs --config $conf
 	END
 	must ln -s /bin/true /usr/local/bin/journalctl
-	type_on n2 'mkdir -p /run/systemd/system'
-	gives n2 "$ctl join x$INVITATION; xargs </run/calls" $'*xn2*\nreset-failed start stop'
+	type_on n2 'mkdir -p /run/systemd/system; echo LoadState=not-found >/run/unit'
+	is_refused n2 "$ctl join $INVITATION" '*install raftfs first*'
+	type_on n2 "printf '%s\n' LoadState=loaded 'ExecStart=raftfs --config $conf ;' >/run/unit"
+	gives n2 "raftfsctl join x$INVITATION; xargs </run/calls" $'*xn2*\nreset-failed start stop'
 	must cmp packaging/raftfs.conf "$conf"
-	gives n2 "rm /run/calls; $ctl join $INVITATION; xargs </run/calls" \
+	gives n2 "rm /run/calls; raftfsctl join $INVITATION; xargs </run/calls" \
 		"*$conf*"$'\nreset-failed start enable'
+	gives n2 "rmdir /run/systemd/system; $ctl join $INVITATION" "*already*$conf*"
 }
 
 if [ $# = 1 ]; then # one part, in its namespaces
