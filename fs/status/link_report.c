@@ -265,7 +265,8 @@ bool link_report_is_broken(const struct kv_status *s,
 	       (!s->node.founded && m->dial == NODE_DIAL_OTHER_PEERS);
 }
 
-/* Return the member with a broken link whose cause tells most, or NULL. */
+/* Return the member with a broken link whose cause tells most about a lost quorum, or
+ * NULL. A learner matters only as a sign of a recovery. */
 static const struct node_member *most_telling(const struct kv_status *s)
 {
 	const struct node_member *best = NULL;
@@ -274,6 +275,7 @@ static const struct node_member *most_telling(const struct kv_status *s)
 		const struct node_member *m = &s->node.members[i];
 
 		if (link_report_is_broken(s, m) &&
+		    (m->standing != WIRE_LEARNER || m->foreign) &&
 		    (best == NULL || cause_of(s, m) > cause_of(s, best))) {
 			best = m;
 		}
@@ -284,10 +286,11 @@ static const struct node_member *most_telling(const struct kv_status *s)
 void link_report_member(const struct kv_status *s, const struct node_member *m,
 			struct health *h)
 {
+	const struct node_member *telling = most_telling(s);
 	struct buffer what = {0};
 	struct buffer action = {0};
 
-	if (!s->quorum && most_telling(s)->foreign) {
+	if (!s->quorum && telling != NULL && telling->foreign) {
 		return; /* starting it could revive the old cluster */
 	}
 	describe(s, m, &what);
@@ -348,7 +351,7 @@ void link_report_quorum_remedy(const struct kv_status *s, struct buffer *out)
 			      "raftfsctl %s",
 			      add);
 	} else if (m == NULL) {
-		buffer_printf(out, "wait, because all members answer; if it "
+		buffer_printf(out, "wait, because all voters answer; if it "
 				   "lasts, run raftfsctl health on the others");
 	} else if (m->foreign) {
 		buffer_printf(

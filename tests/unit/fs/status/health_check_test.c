@@ -392,7 +392,11 @@ static void an_election_is_waited_for(void **state)
 	(void)state;
 
 	GIVEN_NO_QUORUM();
-	THEN_IT_SAYS(HEALTH_CRITICAL, ": wait, because all members answer");
+	THEN_IT_SAYS(HEALTH_CRITICAL, ": wait, because all voters answer");
+	n3->standing = WIRE_LEARNER;
+	n3->becomes = "learner";
+	GIVEN_ONLY_ITS_CALLS_WORK(n3);
+	THEN_IT_SAYS(HEALTH_CRITICAL, ": wait, because all voters answer");
 	THEN_IT_LACKS("recover");
 }
 
