@@ -2,6 +2,7 @@
 #include "fs/cli/top/screen.h"
 
 #include <curses.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -63,6 +64,7 @@ static void draw(const struct page *p, int first_row, bool is_colored)
 	/* Others write to the terminal too, as wall(1) does. So forget where the cursor is
 	 * and what is shown. clearok() would flicker. */
 	mvcur(-1, -1, 0, 0);
+	fflush(stdout); /* mvcur() writes there, and refresh() does not */
 	redrawwin(stdscr);
 	refresh();
 }

@@ -66,7 +66,7 @@ cluster_state "pid $(window display-message -p '#{pid}') $CLUSTER_DIR/tmux"
 await_window '^n3 +(follower|leader) +up '
 note "a broadcast is painted over"
 printf '\n\nBroadcast %s\n' {1..20} >"$(window display-message -p '#{pane_tty}')"
-is_clean() { window_has '^MEMBER +ROLE' && ! has_shown Broadcast; }
+is_clean() { window_has '^n1: [a-z]+ in term' && ! has_shown Broadcast; }
 wait_for 20 is_clean || fail "it stays garbled: $(cat "$CLUSTER_DIR/shown")"
 must node_stop 3
 write_files
