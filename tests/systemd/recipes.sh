@@ -13,12 +13,9 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/machines.sh
 . tests/lib/sh/guide.sh
 . tests/lib/sh/recipes.sh
-command -v pebble >/dev/null || skip "needs pebble"
+. tests/lib/sh/pebble.sh
 machines_begin
 
-install_on_all() { # PACKAGE...
-	SLOW=$((5 * SLOW)) at_once 'n1 n2 n3' type_on "apt install --no-install-recommends $*"
-}
 # The user's programs note the time and their machine in a local file.
 records() { cat "$MACHINES"/n?/root/root/"$1" 2>/dev/null | sort -n; } # FILE
 latest_in() { records "$1" | tail -n 1 | cut -d ' ' -f 2; } # FILE
@@ -192,26 +189,6 @@ recipe_registry() {
 
 # --- One certificate --------------------------------------------------------------
 
-# It runs beside the machines, and finds www.example.org on n3.
-start_authority() {
-	local home=$MACHINES/pebble name
-	mkdir "$home"
-	must ip address add 10.0.0.100/24 dev switch
-	must openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=pebble -keyout "$home/key" \
-		-addext subjectAltName=IP:10.0.0.100 -out "$home/cert" 2>/dev/null
-	echo '{"pebble": {"listenAddress": "10.0.0.100:14000", "httpPort": 80, "tlsPort": 443,
-		"certificate": "cert", "privateKey": "key"}}' >"$home/config"
-	echo '10.0.0.3 www.example.org' >"$home/hosts"
-	PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 PEBBLE_AUTHZREUSE=0 unshare --mount \
-		sh -c 'cd "$0" && mount --bind hosts /etc/hosts && exec pebble -config config' \
-		"$home" >"$home/log" 2>&1 &
-	must wait_for 20 grep -q 'ACME directory available' "$home/log"
-	for name in n1 n2 n3; do
-		cat "$home/cert" >>"$MACHINES/$name/root/etc/ssl/certs/ca-certificates.crt"
-	done
-	on_all "echo 'server = https://10.0.0.100:14000/dir' >>/etc/letsencrypt/cli.ini"
-}
-issued() { grep -oP 'Issued certificate serial 0*\K\w+' "$MACHINES/pebble/log"; }
 serve_the_latest_of() { # COUNT NAME...
 	local name
 	[ "$(issued | wc -l)" = "$1" ] || fail "not $1 certificates: $(issued)"
@@ -231,7 +208,8 @@ recipe_renewal() {
 	reload=$(commands_of 'Reload a service when its files change')
 	install_on_all nginx certbot
 	on_all 'systemctl stop certbot.timer' # the test chooses the moments
-	start_authority
+	pebble_start
+	on_all "echo 'server = $ACME_DIRECTORY' >>/etc/letsencrypt/cli.ini"
 	type_section 'Renew one certificate for all nodes'
 	on_all "echo 'server { listen 443 ssl; $(grep ^ssl_ <<<"$reload" | xargs) }' \
 		>/etc/nginx/conf.d/site.conf"

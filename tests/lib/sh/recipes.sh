@@ -16,6 +16,9 @@ at_once() { # NAMES FUNCTION ARGUMENT...: calls FUNCTION NAME ARGUMENT... for al
 		must wait "$pid"
 	done
 }
+install_on_all() { # PACKAGE...
+	SLOW=$((5 * SLOW)) at_once 'n1 n2 n3' type_on "apt install --no-install-recommends $*"
+}
 give_program() { # PATH LINE: a script on all machines, in the place of the user's program
 	on_all "printf '%s\n' '#!/bin/sh' ${2@Q} >$1 && chmod +x $1"
 }
