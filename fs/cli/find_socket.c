@@ -352,8 +352,7 @@ bool find_socket_is_served_by(const char *mountpoint, const char *socket)
 	return is_served(mountpoint, MOUNT_S, socket);
 }
 
-/* The paths are compared as texts, because the caller cannot reach the socket. A mount
- * that hangs ends the search. */
+/* The paths are compared as texts, because the caller cannot reach the socket. */
 static bool find_mount(const char *socket, unsigned timeout_s,
 		       struct buffer *place)
 {
@@ -361,16 +360,13 @@ static bool find_mount(const char *socket, unsigned timeout_s,
 	struct buffer ignored = {0};
 	struct mount_table table;
 	struct mount_table_line line;
-	int rc = 0;
 
 	(void)mount_table_open(&table, "self");
-	while (place->size == 0 && rc != -ETIMEDOUT &&
-	       mount_table_next(&table, &line)) {
+	while (place->size == 0 && mount_table_next(&table, &line)) {
 		buffer_reset(&named);
-		rc = line.mount.is_own ? ask_mount(line.place, timeout_s,
-						   &named, &ignored)
-				       : 0;
-		if (strcmp(buffer_text(&named), socket) == 0) {
+		if (line.mount.is_own && strcmp(line.root, "/") == 0 &&
+		    ask_mount(line.place, timeout_s, &named, &ignored) == 0 &&
+		    strcmp(buffer_text(&named), socket) == 0) {
 			buffer_printf(place, "%s", line.place);
 		}
 	}

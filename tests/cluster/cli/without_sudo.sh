@@ -6,10 +6,14 @@ set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
-# The user sees $LIB as /var/lib, and has no data directory.
+# The user sees $LIB as /var/lib, and has no data directory. The mounts of other tests
+# may hang, so they are taken away.
 as_user() { # ARGUMENT...
 	# shellcheck disable=SC2016 # the inner shell expands it
-	within 20 unshare --mount sh -c 'mount --bind "$0" /var/lib && exec "$@"' "$LIB" \
+	within 20 unshare --mount sh -c '
+		findmnt -rn -t fuse.raftfs -o TARGET | grep -vF "${0%/*}/" |
+			xargs -r umount --lazy --no-canonicalize 2>/dev/null
+		mount --bind "$0" /var/lib && exec "$@"' "$LIB" \
 		setpriv --reuid 65534 --regid 65534 --clear-groups \
 		env -i HOME=/nowhere "$CLUSTER_DIR/raftfsctl" "$@"
 }
