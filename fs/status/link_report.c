@@ -8,8 +8,6 @@
 #include "base/mem.h"
 #include "fs/status/health_check.h"
 
-#define ONLY_IF_LOST "; only if its data is lost: raftfsctl member replace"
-
 /* Why a member is down. A later cause tells more, and decides the advice for the
  * quorum. */
 enum cause {
@@ -116,6 +114,17 @@ void link_report_listener(const struct kv_status *s, struct health *h)
 
 /* --- Advice --------------------------------------------------------------- */
 
+static void offer_replacement(const struct kv_status *s,
+			      const struct node_member *m, struct buffer *out)
+{
+	if (s->quorum) { /* a replacement needs one */
+		buffer_printf(out,
+			      "; only if its data is lost: raftfsctl member "
+			      "replace %s",
+			      m->name);
+	}
+}
+
 /* A member that calls another address looks like one behind a firewall. */
 static void advise_closed_here(const struct kv_status *s, struct buffer *out)
 {
@@ -143,8 +152,8 @@ static void advise_no_greeting(const struct kv_status *s,
 		      "check that raftfs runs at %s under the name %s, and see "
 		      "its log",
 		      m->address, m->name);
-	if (s->quorum && m->is_denied && !m->calls) {
-		buffer_printf(out, ONLY_IF_LOST);
+	if (m->is_denied && !m->calls) {
+		offer_replacement(s, m, out);
 	}
 }
 
@@ -155,9 +164,7 @@ static void advise_silent(const struct kv_status *s,
 		      "start raftfs there; if it runs, check that address, "
 		      "and open TCP port %s in the firewalls",
 		      port_of(m->address));
-	if (s->quorum) { /* a replacement needs one */
-		buffer_printf(out, ONLY_IF_LOST);
-	}
+	offer_replacement(s, m, out);
 }
 
 static void advise(const struct kv_status *s, const struct node_member *m,
@@ -173,6 +180,9 @@ static void advise(const struct kv_status *s, const struct node_member *m,
 			      "machine, in DNS or /etc/hosts; a container has "
 			      "its name only while it runs",
 			      m->name);
+		if (!m->calls) {
+			offer_replacement(s, m, out);
+		}
 		break;
 	case CAUSE_STALLED:
 		buffer_printf(out,
@@ -203,9 +213,11 @@ static void advise(const struct kv_status *s, const struct node_member *m,
 				   "restart those that had another or none");
 		break;
 	case CAUSE_FOREIGN:
-		buffer_printf(out, "if this cluster is the one to keep, stop "
-				   "that node and move its data directory "
-				   "away: raftfsctl member replace");
+		buffer_printf(out,
+			      "if this cluster is the one to keep, stop "
+			      "that node and move its data directory "
+			      "away: raftfsctl member replace %s",
+			      m->name);
 		break;
 	}
 }
@@ -307,7 +319,7 @@ void link_report_member(const struct kv_status *s, const struct node_member *m,
 
 /* --- The quorum ----------------------------------------------------------- */
 
-/* Does a majority of the voters answer, or is a leader known? Then a recovery would
+/* Does a majority of the voters run, or is a leader known? Then a recovery would
  * make a second cluster. */
 static bool may_have_majority(const struct kv_status *s)
 {
@@ -317,7 +329,7 @@ static bool may_have_majority(const struct kv_status *s)
 		const struct node_member *m = &s->node.members[i];
 
 		voters += m->voter;
-		silent += m->voter && health_is_down(s, m);
+		silent += m->voter && health_is_down(s, m) && !m->calls;
 	}
 	return 2 * silent < voters ||
 	       (s->leader[0] != '\0' && strcmp(s->leader, s->name) != 0);
@@ -331,6 +343,10 @@ static void advise_on_silence(const struct kv_status *s,
 		      "addresses, and open TCP port %s in the firewalls",
 		      s->node.founded ? "members" : "founders",
 		      port_of(m->address));
+}
+
+static void offer_recovery(const struct kv_status *s, struct buffer *out)
+{
 	if (s->node.founded && !may_have_majority(s)) {
 		buffer_printf(out, "; only if a majority is gone for good: "
 				   "raftfsctl recover");
@@ -341,6 +357,7 @@ void link_report_quorum_remedy(const struct kv_status *s, struct buffer *out)
 {
 	const struct node_member *m = most_telling(s);
 	const char *add = s->node.is_encrypted ? "invite" : "member add";
+	const char *address = s->node.is_encrypted ? "" : " HOST:PORT";
 
 	if (address_remedy(s) != NULL) {
 		buffer_printf(out, "%s", address_remedy(s));
@@ -348,8 +365,8 @@ void link_report_quorum_remedy(const struct kv_status *s, struct buffer *out)
 		buffer_printf(out,
 			      "see that a member runs there, that its firewall "
 			      "lets that TCP port in, and that it was told: "
-			      "raftfsctl %s",
-			      add);
+			      "raftfsctl %s %s%s",
+			      add, s->name, address);
 	} else if (m == NULL) {
 		buffer_printf(out, "wait, because all voters answer; if it "
 				   "lasts, run raftfsctl health on the others");
@@ -358,11 +375,15 @@ void link_report_quorum_remedy(const struct kv_status *s, struct buffer *out)
 			out,
 			"this cluster was probably recovered elsewhere: if "
 			"%s has your files, stop this node, move its data "
-			"directory away, and run there: raftfsctl %s; "
+			"directory away, and run there: raftfsctl %s %s%s; "
 			"otherwise keep this node's data, and stop %s",
-			m->name, add, m->name);
+			m->name, add, s->name, address, m->name);
 	} else if (cause_of(s, m) == CAUSE_SILENT) {
 		advise_on_silence(s, m, out);
+		offer_recovery(s, out);
+	} else if (cause_of(s, m) == CAUSE_UNRESOLVED) {
+		advise(s, m, out);
+		offer_recovery(s, out);
 	} else {
 		advise(s, m, out);
 	}

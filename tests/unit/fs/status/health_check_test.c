@@ -275,10 +275,10 @@ static void before_the_founding_nodes_are_to_be_started(void **state)
 	status.node.joining = true;
 	THEN_IT_SAYS(HEALTH_CRITICAL,
 		     ": see that a member runs there, that its firewall lets "
-		     "that TCP port in, and that it was told: "
-		     "raftfsctl member add\n");
+		     "that TCP port in, and that it was told: raftfsctl member "
+		     "add n1 HOST:PORT\n");
 	status.node.is_encrypted = true;
-	THEN_IT_SAYS(HEALTH_CRITICAL, "was told: raftfsctl invite\n");
+	THEN_IT_SAYS(HEALTH_CRITICAL, "was told: raftfsctl invite n1\n");
 }
 
 /* To recover this node too, or to start another node of the old cluster, would
@@ -298,7 +298,8 @@ static void a_node_left_behind_by_a_recovery_is_told_to_join_it(void **state)
 		     "CRITICAL: writes fail: no quorum: 1 of 3 voters heard: "
 		     "this cluster was probably recovered elsewhere: if n2 has "
 		     "your files, stop this node, move its data directory "
-		     "away, and run there: raftfsctl member add; otherwise "
+		     "away, and run there: raftfsctl member add n1 HOST:PORT; "
+		     "otherwise "
 		     "keep this node's data, and stop n2\n");
 	assert_int_equal(health.count, 1);
 	status.quorum = true;
@@ -306,7 +307,7 @@ static void a_node_left_behind_by_a_recovery_is_told_to_join_it(void **state)
 		     "n2 (voter, 10.0.0.2:7000) does not answer (it belongs to "
 		     "another cluster): if this cluster is the one to keep, "
 		     "stop that node and move its data directory away: "
-		     "raftfsctl member replace\n");
+		     "raftfsctl member replace n2\n");
 }
 
 /* The leader is alive, so a recovery would create a second cluster. */
@@ -378,13 +379,15 @@ static void silence_may_be_a_stop_or_a_firewall(void **state)
 	THEN_IT_SAYS(HEALTH_WARNING,
 		     "start raftfs there; if it runs, check that address, and "
 		     "open TCP port 7000 in the firewalls; only if its data is "
-		     "lost: raftfsctl member replace\n");
+		     "lost: raftfsctl member replace n3\n");
 	GIVEN_NO_QUORUM();
 	THEN_IT_SAYS(HEALTH_CRITICAL, "start the members");
 	THEN_IT_LACKS("recover");
 	GIVEN_SILENT(n2);
 	THEN_IT_SAYS(HEALTH_CRITICAL, "in the firewalls; only if a majority is "
 				      "gone for good: raftfsctl recover\n");
+	n2->dial = NODE_DIAL_UNRESOLVED;
+	THEN_IT_SAYS(HEALTH_CRITICAL, "while it runs; only if a majority");
 }
 
 static void an_election_is_waited_for(void **state)
@@ -431,7 +434,11 @@ static void a_failed_call_is_explained(void **state)
 	GIVEN_SILENT(n3);
 	n3->dial = NODE_DIAL_UNRESOLVED;
 	THEN_IT_SAYS(HEALTH_WARNING, "has a host name that does not resolve");
+	THEN_IT_SAYS(HEALTH_WARNING, "only if its data is lost");
+	n3->calls = true;
+	THEN_IT_SAYS(HEALTH_WARNING, "does not resolve");
 	THEN_IT_LACKS("replace");
+	n3->calls = false;
 	n3->dial = NODE_DIAL_NO_GREETING;
 	strcpy(n3->problem, "this is n2");
 	THEN_IT_SAYS(HEALTH_WARNING, "(this is n2): check that raftfs runs at "
