@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -69,11 +70,19 @@ int status_of_errno(int error)
 	}
 }
 
+const char *status_errno_text(int error)
+{
+	return error == EACCES && geteuid() != 0
+		       ? "Permission denied (run this with sudo?)"
+		       : strerror(error);
+}
+
 int status_failed(struct buffer *problem, const char *what, const char *name)
 {
 	int error = errno;
 
-	buffer_printf(problem, "cannot %s %s: %s", what, name, strerror(error));
+	buffer_printf(problem, "cannot %s %s: %s", what, name,
+		      status_errno_text(error));
 	errno = error;
 	return status_of_errno(error);
 }

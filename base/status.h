@@ -57,6 +57,8 @@ enum status {
 const char *status_text(int status);
 /* The status for an errno. STATUS_IO: it has none of its own. */
 int status_of_errno(int error);
+/* Return strerror(error), with the hint that sudo may be missing where that applies. */
+const char *status_errno_text(int error);
 /* Append "cannot WHAT NAME: REASON" to problem and return the status for errno.
  * errno does not change. */
 int status_failed(struct buffer *problem, const char *what, const char *name);

@@ -286,7 +286,7 @@ int config_file_load(const char *path, struct buffer *text,
 	if (error != 0) {
 		return status_invalid(problem,
 				      "%s: cannot read the configuration: %s",
-				      path, strerror(error));
+				      path, status_errno_text(error));
 	}
 	return 0;
 }

@@ -563,6 +563,11 @@ static int wait_for_resources(struct daemon *d, struct buffer *problem)
 		buffer_reset(problem);
 		rc = mount_prepare(&mount, problem);
 	}
+	if (rc == STATUS_NOT_FOUND && o->invitation.size > 0 &&
+	    o->config == NULL) {
+		buffer_printf(problem, "; or give the invitation to raftfsctl "
+				       "join, which also sets up the service");
+	}
 	buffer_deinit(&ignored);
 	return rc;
 }

@@ -25,7 +25,7 @@ struct daemon {
 	bool had_directory; /* the directory existed before this run */
 	bool had_log;
 	pthread_mutex_t lock;
-	char failure[512]; /* why the node has failed; protected by lock */
+	char failure[1024]; /* why the node has failed; protected by lock */
 };
 
 /* Check what can be checked before the forks: the limit of open files, the mount

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +13,9 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/os/mount_table.h"
 #include "base/status.h"
+#include "fs/control/config_file.h"
 #include "fs/daemon/guard/reexec.h"
 #include "fs/daemon/print.h"
 #include "kv/kv.h"
@@ -72,6 +75,110 @@ static int pid_of(const struct previous_daemon *p)
 	return who.pid;
 }
 
+static void read_proc_file(int pid, const char *name, struct buffer *out)
+{
+	enum { BYTES_MAX = 1 << 16 };
+	char *path = mem_printf("/proc/%d/%s", pid, name);
+	FILE *file = fopen(path, "re");
+
+	if (file != NULL) {
+		buffer_grow(out, fread(buffer_reserve(out, BYTES_MAX), 1,
+				       BYTES_MAX, file));
+		(void)fclose(file);
+	}
+	mem_free(path);
+}
+
+/* systemd would start a killed daemon again. Units with other names are left out: the
+ * daemon may just have been started from a shell in one. */
+static bool advise_systemctl(int pid, struct buffer *advice)
+{
+	struct buffer groups = {0};
+	const char *unit;
+	int size = 0;
+
+	read_proc_file(pid, "cgroup", &groups);
+	unit = strrchr(buffer_text(&groups), '/');
+	if (unit != NULL &&
+	    fnmatch("/raftfs?(@*).service\n", unit, FNM_EXTMATCH) == 0) {
+		size = (int)(strlen(unit) - strlen("/.service\n"));
+		buffer_printf(advice, "stop it first: systemctl %sstop %.*s",
+			      strstr(buffer_text(&groups), "/user@") != NULL
+				      ? "--user "
+				      : "",
+			      size, unit + 1);
+	}
+	buffer_deinit(&groups);
+	return size > 0;
+}
+
+static bool configures_mountpoint(const char *path, const char *place)
+{
+	const struct config_setting *s = NULL;
+	struct buffer ignored = {0};
+	struct config_file file;
+	bool does;
+
+	if (config_file_read(&file, path, &ignored) == 0) {
+		s = config_file_find(&file, "mountpoint");
+	}
+	does = s != NULL && strcmp(s->value, place) == 0;
+	config_file_deinit(&file);
+	buffer_deinit(&ignored);
+	return does;
+}
+
+/* The mount is not asked, because its daemon may be frozen. */
+static bool names_mountpoint(struct buffer *command_line, const char *place)
+{
+	const char *text = buffer_text(command_line);
+	const char *before = "";
+
+	for (const char *arg = text; arg < text + command_line->size;
+	     arg += strlen(arg) + 1) {
+		if (strcmp(arg, place) == 0 ||
+		    (strcmp(before, "--config") == 0 &&
+		     configures_mountpoint(arg, place))) {
+			return true;
+		}
+		before = arg;
+	}
+	return false;
+}
+
+static bool advise_umount(int pid, struct buffer *advice)
+{
+	struct buffer command_line = {0};
+	struct mount_table_line line;
+	struct mount_table table;
+	bool is_found = false;
+
+	read_proc_file(pid, "cmdline", &command_line);
+	(void)mount_table_open(&table, "self");
+	while (!is_found && mount_table_next(&table, &line)) {
+		is_found = line.mount.is_own &&
+			   names_mountpoint(&command_line, line.place);
+	}
+	if (is_found) {
+		buffer_printf(advice, "stop it first: umount %s", line.place);
+	}
+	mount_table_close(&table);
+	buffer_deinit(&command_line);
+	return is_found;
+}
+
+static void advise_stop(int pid, struct buffer *advice)
+{
+	if (!advise_systemctl(pid, advice) && !advise_umount(pid, advice)) {
+		buffer_printf(
+			advice,
+			"stop it first with its service or with umount; if it "
+			"has neither, or a container or "
+			"a program still uses its unmounted tree: kill %d",
+			pid);
+	}
+}
+
 static int refuse(const struct previous_daemon *p, const char *data,
 		  struct buffer *problem)
 {
@@ -79,11 +186,8 @@ static int refuse(const struct previous_daemon *p, const char *data,
 
 	buffer_printf(problem, "%s is in use by a running node", data);
 	if (pid > 0) {
-		buffer_printf(
-			problem,
-			" (pid %d); if it is already unmounted, a container or "
-			"a program still uses its tree; stop it with: kill %d",
-			pid, pid);
+		buffer_printf(problem, " (pid %d); ", pid);
+		advise_stop(pid, problem);
 	} else if (!is_serving(p)) {
 		buffer_printf(problem, " that has been shutting down for %d s",
 			      SHUTDOWN_MS / 1000);
@@ -127,20 +231,6 @@ int previous_daemon_wait(const char *data, struct buffer *problem)
 	mem_free(p.lock);
 	mem_free(p.control);
 	return rc;
-}
-
-static void read_proc_file(int pid, const char *name, struct buffer *out)
-{
-	enum { BYTES_MAX = 1 << 16 };
-	char *path = mem_printf("/proc/%d/%s", pid, name);
-	FILE *file = fopen(path, "re");
-
-	if (file != NULL) {
-		buffer_grow(out, fread(buffer_reserve(out, BYTES_MAX), 1,
-				       BYTES_MAX, file));
-		(void)fclose(file);
-	}
-	mem_free(path);
 }
 
 bool previous_daemon_is_restarted(const char *data)

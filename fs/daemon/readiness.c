@@ -2,11 +2,15 @@
 #include "fs/daemon/readiness.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/metrics/metric.h"
 #include "base/thread.h"
+#include "fs/control/config_file.h"
+#include "fs/control/default_data.h"
 #include "fs/daemon/guard/watchdog.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/status/advice.h"
@@ -22,6 +26,11 @@ enum {
 	/* If the node or the network is late, a quorum still gets this long. */
 	QUORUM_MS = 5000,
 };
+
+#define AWAITS_ADDRESS                                                         \
+	"waiting for the address %s, which this machine does not have; if "    \
+	"the machine has moved, set listen to its new HOST:PORT (--listen), "  \
+	"start it again, and run raftfsctl member address"
 
 /* mount.raftfs sets the second variable. */
 void readiness_init(struct readiness *r, bool is_first)
@@ -111,12 +120,27 @@ static bool is_serving(struct readiness *r, struct kv_status *status)
 	       has_root(r);
 }
 
+/* Was the line of an invitation pasted where the service would run the same node? */
+static bool bypasses_service(const struct readiness *r)
+{
+	const struct options *o = r->options;
+
+	return o->invitation.size > 0 && o->config == NULL && !o->no_mount &&
+	       r->limit_ms == 0 &&
+	       strcmp(o->data_as_given, DEFAULT_DATA_OF_ROOT) == 0 &&
+	       access("/run/systemd/system", F_OK) == 0 &&
+	       access(CONFIG_FILE_DEFAULT, F_OK) == 0;
+}
+
 /* Append what the user who started the daemon should know. */
 static void describe_state(const struct readiness *r,
 			   const struct kv_status *status,
 			   struct buffer *remark)
 {
-	if (!status->quorum) {
+	if (health_awaits_address(status)) {
+		buffer_printf(remark, AWAITS_ADDRESS,
+			      status->node.advertised_address);
+	} else if (!status->quorum) {
 		buffer_printf(remark, "%s",
 			      status->why[0] != '\0'
 				      ? status->why
@@ -132,6 +156,15 @@ static void describe_state(const struct readiness *r,
 	} else if (status->node.member_count == 1) {
 		advice_give(status, remark);
 	}
+	if (bypasses_service(r)) {
+		buffer_printf(
+			remark,
+			"%sthis node runs outside systemd, so no reboot brings "
+			"it back (raftfsctl join sets up the service); "
+			"to hand it over: umount %s && systemctl enable --now "
+			"raftfs",
+			remark->size > 0 ? "; " : "", r->options->mountpoint);
+	}
 	if (r->covered.size > 0) {
 		buffer_printf(remark,
 			      "%s%s was not empty: the mount covers %.*s; "
@@ -146,7 +179,7 @@ static void describe_state(const struct readiness *r,
 static void notify_status(const struct kv_status *status)
 {
 	if (health_awaits_address(status)) {
-		watchdog_set_status("waiting for the address %s",
+		watchdog_set_status(AWAITS_ADDRESS,
 				    status->node.advertised_address);
 	} else if (status->quorum) {
 		watchdog_set_status("%s is a %s; the leader is %s",

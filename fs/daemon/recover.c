@@ -96,7 +96,8 @@ int recover_run(const struct options *o, const struct kv_config *config)
 		       "%llu: start raftfs as\n"
 		       "before, without --peers, then add other nodes with "
 		       "empty data directories\n"
-		       "(raftfsctl member add).\n",
+		       "(raftfsctl invite; without encryption, raftfsctl "
+		       "member add).\n",
 		       s.name, (unsigned long long)s.last);
 	}
 	if (rc != 0) {

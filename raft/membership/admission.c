@@ -87,12 +87,15 @@ void admission_line(const struct wire_denied *denied, bool founded,
 			own, cluster, own, at);
 		return;
 	case WIRE_DENIED_REPLACED:
-		buffer_printf(out,
-			      "this name was a member: node %s of cluster %s "
-			      "has lost its data, or this is another machine; "
-			      "run this on a member, then start this node "
-			      "again: raftfsctl member replace %s %s %s",
-			      own, cluster, own, own, at);
+		buffer_printf(
+			out,
+			"this name was a member: node %s of cluster %s "
+			"has lost its data, or this is another machine; check "
+			"--id and --data, and that the disk is mounted; "
+			"if the data is lost, run this on a member, then start "
+			"this node "
+			"again: raftfsctl member replace %s %s %s",
+			own, cluster, own, own, at);
 		return;
 	case WIRE_DENIED_UNKNOWN:
 		buffer_printf(out,

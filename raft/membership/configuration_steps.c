@@ -104,7 +104,8 @@ static int check_addresses(const struct wire_config *c,
 				      "%s HOST:PORT; if it is not listening "
 				      "yet, also restart it%s",
 				      m->name, m->name,
-				      c->serial > 0 ? "" : " with --insecure");
+				      c->serial > 0 ? ""
+						    : " with --secret FILE");
 			return STATUS_INVALID;
 		}
 	}

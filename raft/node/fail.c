@@ -19,13 +19,21 @@ void fail_node(struct node *n, const char *line)
 void fail_foreign_cluster(struct node *n, const char *address,
 			  const uint8_t *cluster)
 {
-	char own[33], other[33], line[512];
+	struct buffer line = {0};
+	char own[33], other[33];
 
 	founding_cluster_text(n->identity.founding.cluster, own);
 	founding_cluster_text(cluster, other);
-	(void)snprintf(line, sizeof line,
-		       "the data directory %s belongs to cluster %s, but %s to "
-		       "cluster %s: give another --data to join that cluster",
-		       n->files.path, own, address, other);
-	fail_node(n, line);
+	if (node_is_lone(n->files.path)) {
+		node_describe_lone(n->files.path, &line);
+	} else {
+		buffer_printf(&line,
+			      "the data directory %s belongs to cluster %s, "
+			      "but %s to "
+			      "cluster %s: remove --join to stay in this one, "
+			      "or give another --data to join that cluster",
+			      n->files.path, own, address, other);
+	}
+	fail_node(n, buffer_text(&line));
+	buffer_deinit(&line);
 }

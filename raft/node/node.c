@@ -71,7 +71,7 @@ static bool is_known(const struct node *n)
 }
 
 /* Take the port before anything is changed. Whether a node with an identity may wait
- * for its address is decided when that has been read. */
+ * for its address, or for encryption, is decided when that has been read. */
 static int bind_early(struct node *n, bool is_idle, struct buffer *problem)
 {
 	bool may_be_member = is_known(n);
@@ -83,7 +83,9 @@ static int bind_early(struct node *n, bool is_idle, struct buffer *problem)
 		return 0;
 	}
 	rc = listener_bind(n, n->listener.wanted, problem);
-	if (rc == STATUS_INVALID && may_be_member && !is_idle) {
+	if ((rc == STATUS_INVALID ||
+	     (rc == STATUS_DENIED && n->encryption.secret.size > 0)) &&
+	    may_be_member && !is_idle) {
 		problem->size = start;
 		return 0;
 	}

@@ -177,6 +177,12 @@ bool node_knows_level(const struct node *node, uint32_t level,
 MUST_USE int node_name_in(const char *data,
 			  char name[LIMIT_NODE_NAME_BYTES + 1],
 			  struct buffer *problem);
+/* Has the node of this data directory founded its cluster alone, and is it still the
+ * only voter? That is what a start without --peers and --join leaves. Nothing is
+ * changed. False also if the directory cannot be read. */
+bool node_is_lone(const char *data);
+/* Append that such a directory keeps its node from the others, and what to type. */
+void node_describe_lone(const char *data, struct buffer *out);
 /* Would a node that opens this data directory require TLS of every caller?
  * has_secret: it would be given a secret or an invitation. */
 bool node_will_encrypt(const char *data, bool has_secret);

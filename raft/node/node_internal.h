@@ -114,7 +114,7 @@ struct node_ending {
 	bool stopped; /* everything is being closed */
 	bool failed;
 	bool denied; /* a cluster has refused this node */
-	char failure[512];
+	char failure[1024];
 };
 
 /* When this node was last in contact with a leader (node_status.c). */

@@ -212,6 +212,8 @@ static void describe_waiting(struct node *n, struct buffer *out)
 {
 	if (n->ending.failed) {
 		buffer_printf(out, "%s", n->ending.failure);
+	} else if (n->listener.is_hidden) {
+		listener_describe_hidden(n, out);
 	} else if (!n->identity.founded && n->options.join[0] != 0) {
 		describe_joining(n, out);
 	} else if (!n->identity.founded) {

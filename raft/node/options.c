@@ -249,6 +249,21 @@ static int bind_one(const struct addrinfo *at)
 	return -1;
 }
 
+static void describe_bind_error(const char *text, const char *port, int error,
+				struct buffer *problem)
+{
+	buffer_printf(problem, "cannot listen on %s: ", text);
+	if (error == EADDRINUSE) {
+		buffer_printf(
+			problem,
+			"address already in use; stop the program that has the "
+			"port (ss -ltnp sport = :%s), or choose another",
+			port);
+	} else {
+		buffer_printf(problem, "%s", status_errno_text(error));
+	}
+}
+
 int options_listen(const char *text, int *fd, struct buffer *problem)
 {
 	struct addrinfo hints = {
@@ -274,9 +289,7 @@ int options_listen(const char *text, int *fd, struct buffer *problem)
 	rc = 0;
 	if (*fd < 0) {
 		rc = status_of_errno(errno);
-		buffer_printf(problem, "cannot listen on %s: %s", text,
-			      errno == EADDRINUSE ? "address already in use"
-						  : strerror(errno));
+		describe_bind_error(text, address.port, errno, problem);
 	}
 	freeaddrinfo(list);
 	return rc;

@@ -315,8 +315,8 @@ void start_on_join(struct node *n, struct conn *c, struct peer *p)
 	}
 	if (!may_join(n, config)) {
 		conn_close(c, STATUS_DENIED,
-			   "its cluster is not encrypted yet; give this node "
-			   "--insecure beside --secret");
+			   "its cluster is not encrypted yet: encrypt it "
+			   "first; see raftfs-encryption(7)");
 		return;
 	}
 	kept = *config;
@@ -331,6 +331,24 @@ void start_on_join(struct node *n, struct conn *c, struct peer *p)
 			peers_found_at(n, p->answered, p->dialed);
 		}
 		conn_close(c, STATUS_ENDED, "joined");
+	}
+}
+
+/* A founder that meets a cluster cannot tell whether that is one by mistake. */
+static void suspect_early_start(const struct node *n,
+				const struct wire_denied *denied,
+				const struct peer *from, struct buffer *line)
+{
+	if (!n->identity.founded && n->options.founder_count > 1 &&
+	    !from->seed &&
+	    (denied->reason == WIRE_DENIED_UNKNOWN ||
+	     denied->reason == WIRE_DENIED_UNINVITED)) {
+		buffer_printf(line,
+			      "; but if %s is its only member and has no files "
+			      "to keep, it was started too early: "
+			      "stop it, move its data directory away, and "
+			      "start all founders again",
+			      from->member.name);
 	}
 }
 
@@ -350,6 +368,7 @@ void start_on_denied(struct node *n, struct conn *c, struct peer *p)
 	admission_line(denied, n->identity.founded || n->options.join[0] != 0,
 		       from->seed ? from->member.address : from->member.name,
 		       &line);
+	suspect_early_start(n, denied, from, &line);
 	if (denied->reason != WIRE_DENIED_LATER &&
 	    denied->reason != WIRE_DENIED_COPY &&
 	    restored_doubts(n, from)) { /* RS6 */

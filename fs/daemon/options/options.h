@@ -69,6 +69,7 @@ struct options {
 	bool never_founds;
 	bool insecure;
 	bool is_encrypted;    /* the node will require TLS of every caller */
+	bool is_lone;	      /* see node_is_lone() */
 	char *secret_file;    /* as given, or NULL */
 	struct buffer secret; /* from that file or a credential; may be empty */
 	struct buffer invitation; /* the secret in --join; may be empty */

@@ -126,7 +126,7 @@ int path_make_parents(const char *path, struct buffer *problem)
 		    access(copy, F_OK) != 0) {
 			buffer_printf(problem,
 				      "cannot make the directory %s: %s", copy,
-				      strerror(errno));
+				      status_errno_text(errno));
 			rc = STATUS_DENIED;
 		}
 		*slash = '/';

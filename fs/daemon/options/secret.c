@@ -28,12 +28,14 @@ static int take_invitation(struct options *o, struct buffer *problem)
 		return status_invalid(
 			problem,
 			"bad invitation: expected NAME-SECRET@HOST:PORT, "
-			"as raftfsctl invite prints it");
+			"as raftfsctl invite prints it; copy it again, in one "
+			"piece");
 	}
 	if (o->id != NULL && strcmp(o->id, invitation.name) != 0) {
 		return status_invalid(
 			problem,
-			"the invitation is for %s, but this node's id is '%s'",
+			"the invitation is for %s, but this node's id is '%s'; "
+			"remove --id, or invite that name",
 			invitation.name, o->id);
 	}
 	mem_free(o->id);
@@ -46,6 +48,10 @@ static int take_invitation(struct options *o, struct buffer *problem)
 }
 
 /* --- The secret ----------------------------------------------------------- */
+
+#define COPY_OR_MAKE                                                           \
+	"; copy the file of the other founders, or make one for all with "     \
+	"raftfsctl secret"
 
 /* NULL: systemd has passed none. */
 static const char *credentials_directory(void)
@@ -110,14 +116,14 @@ static const char *read_open(int fd, const char *path, struct buffer *secret)
 		return strerror(errno);
 	}
 	if (size > LIMIT_SECRET_BYTES) {
-		return "it is too long; make one with raftfsctl secret";
+		return "it is too long" COPY_OR_MAKE;
 	}
 	if (is_utf16(bytes_of(data, (size_t)size))) {
 		return "it is in UTF-16; save it as UTF-8";
 	}
 	buffer_append_bytes(secret, trimmed(bytes_of(data, (size_t)size)));
 	return secret->size < LIMIT_SECRET_BYTES_MIN
-		       ? "it is too short; make one with raftfsctl secret"
+		       ? "it is too short" COPY_OR_MAKE
 		       : NULL;
 }
 
@@ -130,8 +136,10 @@ static int read_file(const char *path, bool may_be_missing,
 	if (fd >= 0) {
 		wrong = read_open(fd, path, secret);
 		close(fd);
-	} else if (errno != ENOENT || !may_be_missing) {
-		wrong = strerror(errno);
+	} else if (errno != ENOENT) {
+		wrong = status_errno_text(errno);
+	} else if (!may_be_missing) {
+		wrong = "No such file or directory" COPY_OR_MAKE;
 	}
 	if (wrong != NULL) {
 		return status_invalid(problem,
@@ -183,30 +191,59 @@ int secret_read(struct options *o, struct buffer *problem)
 	return rc;
 }
 
+/* A lone node that has a secret listens only when it is encrypted (listener.c). That
+ * does not count if the options name other nodes: they may be the user's cluster. */
+bool secret_allows_address(const struct options *o, const char *address)
+{
+	return o->is_encrypted || o->insecure || address_is_loopback(address) ||
+	       (o->is_lone && o->secret.size > 0 && o->join == NULL &&
+		o->peer_count < 2);
+}
+
+/* `raftfsctl init` is no advice for a node that names others: each would found a
+ * cluster of its own. */
+static const char *way_to_encrypt(const struct options *o)
+{
+	if (o->join != NULL) {
+		return "run raftfsctl invite on a member, and raftfsctl join "
+		       "with that invitation here";
+	}
+	if (o->peer_count > 1) {
+		return "give all founders the same --secret FILE, made by "
+		       "raftfsctl secret";
+	}
+	return o->is_lone ? "give --secret FILE, made by raftfsctl secret"
+			  : "found a new cluster with raftfsctl init, or give "
+			    "--secret FILE, made by raftfsctl secret";
+}
+
 int secret_check_address(const struct options *o, const char *doing,
 			 const char *address, struct buffer *problem)
 {
-	if (o->is_encrypted || o->insecure || address_is_loopback(address)) {
+	if (secret_allows_address(o, address)) {
 		return 0;
 	}
 	buffer_printf(problem,
 		      "%s %s is open to the network and not encrypted; ", doing,
 		      address);
-	if (o->secret.size > 0) {
-		buffer_printf(problem,
-			      "keep --insecure beside --secret until raftfsctl "
-			      "status shows 'encrypted: yes'");
-	} else if (o->invitation.size > 0) {
+	if (o->invitation.size > 0) {
 		buffer_printf(problem,
 			      "%s belongs to a cluster without encryption, so "
 			      "give the invited node another --data",
 			      o->data);
+	} else if (!o->is_lone && !node_will_encrypt(o->data, true)) {
+		buffer_printf(problem,
+			      "the data directory %s belongs to a cluster "
+			      "without encryption; to encrypt it, give each "
+			      "member the same --secret FILE, and "
+			      "keep --insecure beside --secret until raftfsctl "
+			      "status shows 'encrypted: yes'",
+			      o->data);
 	} else {
 		buffer_printf(
 			problem,
-			"give the founders --secret FILE (raftfsctl secret), "
-			"join with an invitation (raftfsctl invite), or use "
-			"--insecure if that network is trusted");
+			"%s; use --insecure only if that network is trusted",
+			way_to_encrypt(o));
 	}
 	return STATUS_INVALID;
 }

@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "base/address.h"
@@ -60,10 +61,11 @@ static int refuse_unlisted(const struct options *o, enum source source,
 			   struct buffer *problem)
 {
 	if (source == FROM_DIRECTORY) {
-		return status_invalid(problem,
-				      "the data directory %s belongs to node "
-				      "%s, which is not in --peers",
-				      o->data, o->id);
+		return status_invalid(
+			problem,
+			"the data directory %s belongs to node "
+			"%s, which is not in --peers; give it that ID there",
+			o->data, o->id);
 	}
 	if (source == FROM_HOST) {
 		return status_invalid(problem,
@@ -71,8 +73,10 @@ static int refuse_unlisted(const struct options *o, enum source source,
 				      "--peers; give --id",
 				      o->id);
 	}
-	return status_invalid(problem, "this node's id '%s' is not in --peers",
-			      o->id);
+	return status_invalid(
+		problem,
+		"this node's id '%s' is not in --peers; correct one of the two",
+		o->id);
 }
 
 /* Find this node in --peers and use its name as written there: the case of host
@@ -328,11 +332,50 @@ static int check_founding(struct options *o, struct buffer *problem)
 			      o->id, o->data, o->id);
 }
 
+static bool may_meet_others(const struct options *o, const char *name)
+{
+	const struct kv_peer *own = peer_list_find(o, name);
+	const char *at = own != NULL ? own->address : o->join;
+
+	if (own != NULL && o->listen != NULL) {
+		at = o->listen;
+	}
+	return at != NULL &&
+	       (!address_valid(at) || secret_allows_address(o, at));
+}
+
+/* A node that was started once without --peers and --join has founded a cluster of its
+ * own. With --peers it may grow that one, if it keeps its name and may listen. */
+static int check_lone(struct options *o, struct buffer *problem)
+{
+	char *owner;
+	bool may_start;
+
+	if (!o->is_lone || (o->join == NULL && o->peer_count < 2)) {
+		return 0;
+	}
+	owner = options_owner_of(o->data);
+	may_start = owner != NULL && o->invitation.size == 0 &&
+		    (o->id == NULL || strcasecmp(o->id, owner) == 0) &&
+		    may_meet_others(o, owner);
+	mem_free(owner);
+	if (may_start) {
+		return 0;
+	}
+	o->checked_key = o->join != NULL ? "join" : "peers";
+	node_describe_lone(o->data, problem);
+	return STATUS_INVALID;
+}
+
 /* These depend on what the data directory contains. */
 static int check_node(struct options *o, struct buffer *problem)
 {
 	int rc = secret_read(o, problem);
 
+	o->is_lone = o->restore == NULL && node_is_lone(o->data);
+	if (rc == 0) {
+		rc = check_lone(o, problem);
+	}
 	if (rc == 0) {
 		rc = default_id(o, problem);
 	}
@@ -370,13 +413,15 @@ int options_validate(struct options *o, struct buffer *problem)
 	if (path_is_within(o->mountpoint, o->data)) {
 		return status_invalid(
 			problem,
-			"mount point %s is inside the data directory %s",
+			"mount point %s is inside the data directory %s; give "
+			"a mount point outside it",
 			o->mountpoint, o->data);
 	}
 	if (path_is_within(o->data, o->mountpoint)) {
 		return status_invalid(
 			problem,
-			"data directory %s is inside the mount point %s",
+			"data directory %s is inside the mount point %s; give "
+			"--data a directory on a local disk",
 			o->data, o->mountpoint);
 	}
 	return 0;

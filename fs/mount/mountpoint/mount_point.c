@@ -116,8 +116,10 @@ static int refuse_stat(const char *mountpoint, int error,
 {
 	switch (error) {
 	case ENOENT:
-		buffer_printf(problem, "mount point %s does not exist",
-			      mountpoint);
+		buffer_printf(
+			problem,
+			"mount point %s does not exist; make it: mkdir -p %s",
+			mountpoint, mountpoint);
 		return STATUS_NOT_FOUND;
 	case ENOTDIR:
 		buffer_printf(problem, "mount point %s is not a directory",
@@ -160,10 +162,11 @@ static int refuse_user(const char *mountpoint, struct buffer *problem)
 	if (geteuid() == 0 || access(mountpoint, W_OK) == 0) {
 		return 0;
 	}
-	buffer_printf(problem,
-		      "no right to mount at %s: a user must be able to write "
-		      "there",
-		      mountpoint);
+	buffer_printf(
+		problem,
+		"no right to mount at %s: a user must be able to write "
+		"there; run this with sudo, or give a directory of your own",
+		mountpoint);
 	return STATUS_DENIED;
 }
 

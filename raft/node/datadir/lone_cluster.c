@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lone_cluster.c - begins a new cluster of one node with an existing state.
+/* lone_cluster.c - recognizes a cluster of one node, and begins a new one with an
+ * existing state.
  *
  * The cluster id and the node's incarnation are new, so nodes of the old
  * cluster refuse this one and are refused by it. They are drawn first, because
  * the client's state must contain them, and saved last, after the log. */
 #include <string.h>
+#include <unistd.h>
 
 #include "base/address.h"
+#include "base/mem.h"
 #include "raft/node/node_internal.h"
 
 int node_name_in(const char *data, char name[LIMIT_NODE_NAME_BYTES + 1],
@@ -41,6 +44,50 @@ int node_name_in(const char *data, char name[LIMIT_NODE_NAME_BYTES + 1],
 		rc = STATUS_NOT_READY;
 	}
 	return rc;
+}
+
+/* The file is opened only if it exists, because that would create it. */
+static bool is_only_voter(const char *data, struct disk *disk)
+{
+	char *path = mem_printf("%s/promise", data);
+	struct vote_file votes = {0};
+	bool is = access(path, F_OK) == 0 &&
+		  vote_file_open(&votes, disk) == 0 && votes.known &&
+		  !votes.others;
+
+	vote_file_close(&votes);
+	mem_free(path);
+	return is;
+}
+
+bool node_is_lone(const char *data)
+{
+	struct buffer ignored = {0};
+	struct identity id;
+	struct disk *disk;
+	bool is;
+
+	if (disk_system(data, &disk) != 0) {
+		return false;
+	}
+	is = identity_load(disk, LEVEL_NEWEST, &id, &ignored) == 0 &&
+	     id.founded && !id.joined && id.founding.count == 1 &&
+	     is_only_voter(data, disk);
+	disk->ops->free(disk);
+	buffer_deinit(&ignored);
+	return is;
+}
+
+void node_describe_lone(const char *data, struct buffer *out)
+{
+	buffer_printf(out,
+		      "the data directory %s holds a cluster of one, from an "
+		      "earlier start without the others; "
+		      "give another --data to join them, or move it away and "
+		      "start again: mv %s %s.old "
+		      "(to keep its files in the cluster, see 'Growing a "
+		      "single node' in raftfs-encryption(7))",
+		      data, data, data);
 }
 
 void node_alone(struct node *n, uint32_t level, const char *address,

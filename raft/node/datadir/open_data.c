@@ -205,7 +205,8 @@ static int check_new(struct node *n, struct buffer *problem)
 	if (n->identity.boot == 0 && access(path, F_OK) == 0) {
 		buffer_printf(problem,
 			      "%s has a log, but its file identity is "
-			      "missing",
+			      "missing; put it back, or move the directory "
+			      "away and see raftfsctl member replace",
 			      n->files.path);
 		rc = STATUS_CORRUPT;
 	}

@@ -555,7 +555,9 @@ static int refuse_running(struct node *n, const struct leader_request *a,
 			return STATUS_PENDING;
 		}
 		buffer_printf(problem,
-			      "%s is running and answers: stop it first, or "
+			      "%s is running and answers, so it needs no "
+			      "replacement; to give it up all the same, stop "
+			      "it first, or "
 			      "remove it",
 			      m->name);
 		return STATUS_BUSY;

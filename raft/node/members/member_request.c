@@ -191,7 +191,8 @@ static void describe_unheard(const struct node *n,
 			address_is_loopback(own->address) ||
 					n->identity.pinned.serial > 0
 				? ""
-				: ", with --insecure");
+				: ", with --insecure if its network is trusted "
+				  "(else see raftfs-encryption(7))");
 	}
 }
 

@@ -259,6 +259,7 @@ static void take_pins(struct node *n, const struct wire_config *committed)
 	n->encryption.hand_over_until = 0;
 	authenticate_links(n);
 	save_pins(n);
+	listener_on_encrypted(n);
 	if (n->encryption.tls == NULL) {
 		fail_node(n, "the cluster is encrypted now, and this node has "
 			     "not loaded its key: start it again");

@@ -60,6 +60,7 @@ static void welcome(struct node *n, struct conn *c,
 	if (p->in != NULL) {
 		conn_close(p->in, STATUS_ENDED, "replaced by a newer one");
 	}
+	n->listener.is_hidden = false; /* a tunnel may lead there */
 	p->in = c;
 	p->stale = false;
 	p->links++;

@@ -114,28 +114,67 @@ static void describe_not_here(const struct node *n, const char *address,
 	}
 }
 
-/* Some systems give the host's own name a loopback address in /etc/hosts
- * (127.0.1.1). Other nodes cannot connect to that. */
-static void warn_if_hidden(const struct node *n)
+/* Do the options name a node on another machine? */
+static bool names_other_machine(const struct node *n)
 {
-	if (!n->listener.is_loopback ||
-	    address_is_loopback(n->listener.bound)) {
-		return;
-	}
 	for (size_t i = 0; i < n->options.founder_count; i++) {
-		if (local_address_reach(n->options.founders[i].address) ==
-		    LOCAL_NETWORK) {
-			log_warn(
-				"%s is a loopback address on this machine, "
-				"where the other nodes cannot call it: correct "
-				"/etc/hosts, or give --listen",
-				n->listener.bound);
-			return;
+		const char *address = n->options.founders[i].address;
+
+		if (address[0] != 0 &&
+		    local_address_reach(address) == LOCAL_NETWORK) {
+			return true;
 		}
 	}
+	return n->options.join[0] != 0 &&
+	       local_address_reach(n->options.join) == LOCAL_NETWORK;
+}
+
+void listener_describe_hidden(const struct node *n, struct buffer *out)
+{
+	buffer_printf(out,
+		      "%s is a loopback address on this machine, "
+		      "where the other nodes cannot call it: correct "
+		      "/etc/hosts or give --listen, and start it again",
+		      n->listener.bound);
+}
+
+/* Some systems give the host's own name a loopback address in /etc/hosts
+ * (127.0.1.1). Other nodes cannot connect to that. */
+static void warn_if_hidden(struct node *n)
+{
+	struct buffer line = {0};
+
+	n->listener.is_hidden = n->listener.is_loopback &&
+				!address_is_loopback(n->listener.bound) &&
+				names_other_machine(n);
+	if (n->listener.is_hidden) {
+		listener_describe_hidden(n, &line);
+		log_warn("%s", buffer_text(&line));
+	}
+	buffer_deinit(&line);
 }
 
 /* --- Binding -------------------------------------------------------------- */
+
+/* The only member of a cluster needs no connection to encrypt it. */
+static int defer_or_refuse(struct node *n, const char *address,
+			   struct buffer *problem)
+{
+	n->listener.awaits_encryption = n->identity.founded &&
+					n->encryption.secret.size > 0 &&
+					peers_config(n)->count == 1;
+	if (n->listener.awaits_encryption) {
+		return 0;
+	}
+	buffer_printf(problem,
+		      "the cluster has this node at %s, which is open "
+		      "to the network and not encrypted; to encrypt it, give "
+		      "each member the same --secret FILE, "
+		      "as raftfs-encryption(7) describes; use --insecure only "
+		      "if that network is trusted",
+		      address);
+	return STATUS_DENIED;
+}
 
 /* STATUS_NOT_FOUND: it may work later, because names and addresses may be
  * missing during boot. */
@@ -148,14 +187,7 @@ static int bind_to(struct node *n, const char *address, struct buffer *problem)
 	int rc = STATUS_NOT_FOUND;
 
 	if (reach == LOCAL_NETWORK) {
-		buffer_printf(
-			problem,
-			"the cluster has this node at %s, which is open "
-			"to the network and not encrypted; use "
-			"--insecure if that network is trusted, and add "
-			"--secret FILE on each node to encrypt the cluster",
-			address);
-		return STATUS_DENIED;
+		return defer_or_refuse(n, address, problem);
 	}
 	if (reach == LOCAL_UNKNOWN) {
 		buffer_printf(problem,
@@ -236,6 +268,22 @@ static int bind_known(struct node *n, struct buffer *problem)
 int listener_bind_known(struct node *n, struct buffer *problem)
 {
 	return n->listener.fd < 0 && !is_late(n) ? bind_known(n, problem) : 0;
+}
+
+void listener_on_encrypted(struct node *n)
+{
+	struct buffer problem = {0};
+
+	if (!n->listener.awaits_encryption || n->listener.bound[0] != 0) {
+		return;
+	}
+	n->listener.awaits_encryption = n->options.only_loopback = false;
+	if (listener_bind_known(n, &problem) != 0) {
+		fail_node(n, buffer_text(&problem));
+	} else if (n->listener.fd >= 0) {
+		inbound_listen(n);
+	}
+	buffer_deinit(&problem);
 }
 
 /* --- Trying again --------------------------------------------------------- */

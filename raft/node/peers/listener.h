@@ -18,6 +18,9 @@ struct node_listener {
 	char advertised_address[LIMIT_ADDRESS_BYTES + 1];
 	bool is_loopback; /* `bound` is or resolves to a loopback address */
 	bool is_fallback; /* `bound` stands in for that address */
+	/* `bound` is a name for a loopback address, and no other machine has called. */
+	bool is_hidden;
+	bool awaits_encryption; /* it may listen only after that */
 	int fd;
 	uv_tcp_t tcp;
 	bool listening; /* the loop accepts connections on `tcp` */
@@ -30,6 +33,10 @@ MUST_USE int listener_bind(struct node *n, const char *address,
 /* If the node does not listen yet, listen on the address that the cluster or
  * --peers has for it. */
 MUST_USE int listener_bind_known(struct node *n, struct buffer *problem);
+/* The cluster is encrypted now. Listen if the node has waited for that; on the loop. */
+void listener_on_encrypted(struct node *n);
+/* Append why other nodes cannot call a node with is_hidden. */
+void listener_describe_hidden(const struct node *n, struct buffer *out);
 /* Log once if the other nodes use another address; on the loop. */
 void listener_compare(struct node *n);
 /* Try again to listen if that failed at the start, because a host name did not

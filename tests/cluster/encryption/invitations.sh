@@ -11,7 +11,7 @@ CLUSTER_NET=netns
 . tests/lib/sh/encrypted.sh
 
 encrypted_begin 5 1
-is_refused 1 "secret), join with an invitation (raftfsctl invite), or use --insecure"
+is_refused 1 "raftfsctl secret; use --insecure only if"
 node_start 1 --secret "$SECRET"
 await_status 1 encrypted yes
 

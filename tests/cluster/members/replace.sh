@@ -18,7 +18,8 @@ replace() { ctl "$1" member replace "n$2" "n$2" "${ADDR[$2]}"; } # BY N
 refused() { # BY N
 	! replace "$1" "$2" >"$CLUSTER_DIR/said" 2>&1 || fail "n$2 is replaced"
 	[ "$(cat "$CLUSTER_DIR/said")" = "raftfsctl: member replace n$2 n$2 ${ADDR[$2]}: \
-n$2 is running and answers: stop it first, or remove it" ] ||
+n$2 is running and answers, so it needs no replacement; to give it up all the same, \
+stop it first, or remove it" ] ||
 		fail "it says: $(cat "$CLUSTER_DIR/said")"
 }
 # The leader refuses only for nodes that are connected to it. A mount can answer

@@ -55,7 +55,7 @@ said=$(ctl 3 health) && fail "n3 is healthy: $said"
 [[ $said == *"listens nowhere"*"start it again, with --secret FILE"* ]] ||
 	fail "health: $said"
 said=$(ctl 3 member add n4 10.77.0.4:7420) || fail "n4 is not added"
-[[ $said == *"but first start n3 again, with --insecure: it is not listening yet" ]] ||
+[[ $said == *"but first start n3 again, with --insecure if"*"it is not listening yet" ]] ||
 	fail "it said: $said"
 must umount "${MNT[3]}"
 boot 3 --insecure

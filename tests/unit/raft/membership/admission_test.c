@@ -235,7 +235,9 @@ static void each_line_has_the_command_to_run(void **state)
 	assert_line(WIRE_DENIED_REPLACED, true,
 		    "this name was a member: node n4 of cluster "
 		    "ab000000000000000000000000000000 has lost its data, or "
-		    "this is another machine; run this on a member, then start "
+		    "this is another machine; check --id and --data, and that "
+		    "the disk is mounted; if the data is lost, run this on a "
+		    "member, then start "
 		    "this node again: raftfsctl member replace n4 n4 h:4");
 	assert_line(WIRE_DENIED_REMOVED, true,
 		    "node n4 was removed from cluster "

@@ -50,7 +50,7 @@ struct fixture_node {
 	pthread_cond_t changed;
 	bool route;
 	size_t ways; /* how often a route to a leader has opened */
-	char failed[256];
+	char failed[1024];
 	uint32_t *waiting; /* proposed here and not applied here */
 	size_t waiting_count, taken;
 	size_t payload_bytes;

@@ -108,8 +108,9 @@ static void the_command_line_wins(void **state)
 	GIVEN(text, "--join h:9 --no-mount");
 	assert_int_equal(o.peer_count, 0);
 	assert_null(o.mountpoint);
-	assert_string_equal(parse_bytes(bytes_of_text(text), "--id z"),
-			    "this node's id 'z' is not in --peers");
+	assert_string_equal(
+		parse_bytes(bytes_of_text(text), "--id z"),
+		"this node's id 'z' is not in --peers; correct one of the two");
 }
 
 static void a_bad_line_is_named(void **state)
@@ -151,8 +152,8 @@ static void a_line_that_does_not_fit_the_others_is_named(void **state)
 	assert_refused(BASE "no-mount = 1",
 		       ":3: no-mount takes no mount point; remove one of the "
 		       "two lines");
-	assert_refused(BASE "peers = b=h:1",
-		       ":1: this node's id 'a' is not in --peers");
+	assert_refused(BASE "peers = b=h:1", ":1: this node's id 'a' is not in "
+					     "--peers; correct one of the two");
 	assert_refused(BASE "listen = h", ":4: bad listen address 'h': "
 					  "expected HOST:PORT or [IPv6]:PORT");
 }

@@ -23,10 +23,7 @@
 
 enum { ARGS_MAX = 16 };
 
-#define THREE_WAYS                                                             \
-	"give the founders --secret FILE (raftfsctl secret), join with an "    \
-	"invitation (raftfsctl invite), or use --insecure if that network is " \
-	"trusted"
+#define ONLY_IF_TRUSTED "; use --insecure only if that network is trusted"
 
 /* Arguments are separated by blanks; the program's name is put before them. */
 static int parse(struct options *o, const char *line, struct buffer *problem)
@@ -165,9 +162,11 @@ static void join_takes_the_address_of_a_member(void **state)
 	assert_refused("--id a --insecure --join [::]:1 /m",
 		       "no node can be reached at [::]:1: give --join the "
 		       "address of a member's machine");
-	assert_refused("--id a --join h:1 /m",
-		       "joining at h:1 is open to the network and not "
-		       "encrypted; " THREE_WAYS);
+	assert_refused(
+		"--id a --join h:1 /m",
+		"joining at h:1 is open to the network and not "
+		"encrypted; run raftfsctl invite on a member, and raftfsctl "
+		"join with that invitation here" ONLY_IF_TRUSTED);
 }
 
 static void peers_give_only_a_default_listen_address(void **state)
@@ -314,7 +313,8 @@ static void a_bad_peer_is_named(void **state)
 	assert_refused("--peers a=h:1,b=h:1 /m",
 		       "peers 'a' and 'b' have the same address, h:1");
 	assert_refused("--id n3 --peers n1=127.0.0.1:1 /m",
-		       "this node's id 'n3' is not in --peers");
+		       "this node's id 'n3' is not in --peers; correct one of "
+		       "the two");
 }
 
 /* args holds the arguments as the shell passes them, and ends with NULL. */
@@ -463,7 +463,8 @@ static void names_are_found_in_any_case(void **state)
 	assert_string_equal(o.id, "N1");
 	options_deinit(&o);
 	assert_refused("--id nN --peers nn=127.0.0.1:1,NN=127.0.0.1:2 /m",
-		       "this node's id 'nN' is not in --peers");
+		       "this node's id 'nN' is not in --peers; correct one of "
+		       "the two");
 }
 
 static void a_bad_value_is_named(void **state)
@@ -499,9 +500,15 @@ static void listening_on_a_network_needs_insecure(void **state)
 	struct options o;
 	(void)state;
 
-	assert_refused("--id a --listen 10.0.0.1:7 /m",
+	assert_refused(
+		"--id a --listen 10.0.0.1:7 /m",
+		"listening on 10.0.0.1:7 is open to the network and not "
+		"encrypted; found a new cluster with raftfsctl init, or give "
+		"--secret FILE, made by raftfsctl secret" ONLY_IF_TRUSTED);
+	assert_refused("--id a --peers a=10.0.0.1:7,b=10.0.0.2:7 /m",
 		       "listening on 10.0.0.1:7 is open to the network and not "
-		       "encrypted; " THREE_WAYS);
+		       "encrypted; give all founders the same --secret FILE, "
+		       "made by raftfsctl secret" ONLY_IF_TRUSTED);
 	GIVEN_PARSED(&o, "--id a --listen 10.0.0.1:7 --insecure /m");
 	assert_string_equal(o.listen, "10.0.0.1:7");
 	options_deinit(&o);
@@ -512,13 +519,13 @@ static void mount_point_and_data_directory_must_not_nest(void **state)
 	(void)state;
 	assert_refused("--data /nowhere/d /nowhere/d/m",
 		       "mount point /nowhere/d/m is inside the data directory "
-		       "/nowhere/d");
+		       "/nowhere/d; give a mount point outside it");
 	assert_refused("--data /nowhere/m/d /nowhere/m",
 		       "data directory /nowhere/m/d is inside the mount point "
-		       "/nowhere/m");
+		       "/nowhere/m; give --data a directory on a local disk");
 	assert_refused("--data /nowhere/m /nowhere/m/",
 		       "mount point /nowhere/m is inside the data directory "
-		       "/nowhere/m");
+		       "/nowhere/m; give a mount point outside it");
 	assert_refused("--data /d a b c", "too many arguments from 'c' on");
 	assert_refused("--data /d", "no mount point; see raftfs --help");
 	assert_refused("--no-mount /m",

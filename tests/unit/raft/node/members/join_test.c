@@ -112,7 +112,7 @@ static void a_member_of_another_cluster_does_not_join(void **state)
 
 	fixture_join(k, first);
 
-	assert_true(fixture_await_failed(k, "give another --data to join"));
+	assert_true(fixture_await_failed(k, "holds a cluster of one"));
 	fixture_propose(first, 0, 10, 100);
 	assert_true(fixture_await(first, 10));
 }

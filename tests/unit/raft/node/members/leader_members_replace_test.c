@@ -32,12 +32,14 @@ static int take_away(struct fixture_node *by, const char *name)
 
 static void assert_runs(struct fixture_node *by, const struct fixture_node *k)
 {
-	char line[96];
+	char line[192];
 
 	assert_int_equal(replace(by, k, k), STATUS_BUSY);
-	(void)snprintf(line, sizeof line,
-		       "%s is running and answers: stop it first, or remove it",
-		       k->name);
+	(void)snprintf(
+		line, sizeof line,
+		"%s is running and answers, so it needs no replacement; to "
+		"give it up all the same, stop it first, or remove it",
+		k->name);
 	assert_string_equal(by->change_text, line);
 }
 
