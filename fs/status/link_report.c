@@ -230,6 +230,8 @@ static void describe_silence(const struct kv_status *s,
 	if (m->foreign) {
 		buffer_printf(
 			out, "does not answer (it belongs to another cluster)");
+	} else if (kv_status_ms_since(s, m->heard) < 1000) {
+		buffer_printf(out, "does not answer (it has just hung up)");
 	} else if (m->heard != 0) {
 		buffer_printf(out,
 			      "does not answer (last heard %" PRIu64 " s ago)",

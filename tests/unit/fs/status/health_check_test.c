@@ -209,8 +209,10 @@ static void a_member_that_is_down_is_a_warning(void **state)
 		NOW_MS - 2500; /* frozen, but connected */
 	THEN_IT_SAYS(HEALTH_WARNING, "WARNING: n3 (voter, 10.0.0.3:7000) does "
 				     "not answer (last heard 2 s ago): ");
-	status.node.members[2].heard = 0;
 	status.node.members[2].connected = false;
+	status.node.members[2].heard = NOW_MS - 300;
+	THEN_IT_SAYS(HEALTH_WARNING, "not answer (it has just hung up): ");
+	status.node.members[2].heard = 0;
 	THEN_IT_SAYS(HEALTH_WARNING,
 		     "(not heard since this node was started): ");
 	status.quorum = false; /* so nothing can be replaced */
