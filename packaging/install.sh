@@ -105,22 +105,27 @@ stop_holders() {
 	systemctl kill --all raftfs.service 'raftfs@*.service' 2>/dev/null || true
 }
 
-# As with the package, files that only the previous release had are removed, and a
+# The list covers both releases until the new one is complete. As with the package, a
 # configuration that nobody has changed is renewed.
-succeed_previous_archive() {
+begin_archive() {
 	targets=$(each_file print_target && each_link print_target)
-	grep -svxF "$targets" "$installed" | remove_listed
+	mkdir -p "$root$home"
+	echo "$targets" >>"$installed"
 	! cmp -s "$root$home/packaging/raftfs.conf" "$config" ||
 		put "$etc/raftfs/raftfs.conf" 644 packaging/raftfs.conf
-	mkdir -p "$root$home"
-	echo "$targets" >"$installed"
+}
+remove_previous_archive() {
+	grep -vxF "$targets" "$installed" | remove_listed
+	echo "$targets" >"$installed.new"
+	mv -f "$installed.new" "$installed"
 }
 
 case $action in
 install)
-	! is_archive || succeed_previous_archive
+	! is_archive || begin_archive
 	each_file put
 	each_link put_link
+	! is_archive || remove_previous_archive
 	[ -e "$config" ] || install -D -m 644 packaging/raftfs.conf "$config"
 	;;
 uninstall)
@@ -141,7 +146,7 @@ uninstall)
 	fi
 	if [ -e "$installed" ]; then
 		remove_listed <"$installed"
-		rm "$installed"
+		remove "$home/installed"
 	fi
 	rmdir "$root$etc/raftfs" "$root$units/plocate-updatedb.service.d" \
 		"$root$prefix/include/raftfs" "$root$etc/needrestart/conf.d" \

@@ -25,7 +25,7 @@ read_arguments() {
 		--uninstall) action=uninstall ;;
 		--prefix=*) prefix=${1#*=} ;;
 		--prefix) prefix=${2:-} && shift $(($# > 1)) ;;
-		*/install) fail "several archives are unpacked here; type only the newest: $1" ;;
+		*/install) fail "several archives are unpacked here; type the path of one" ;;
 		*) fail "no such option: $1; see $0 --help" ;;
 		esac
 		shift

@@ -4,6 +4,7 @@
 # archive.sh - the archive of `make dist` runs where it is unpacked, and names the sources of
 # its libraries. Its installer needs only basic tools, refuses a machine that is too old, and
 # can be undone without the archive. `make dist` refuses programs that need too much.
+# tests/cluster/releases/old_glibc.sh and tests/systemd/archive.sh run it in clusters.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -67,6 +68,8 @@ must installer
 must test -e "$PREFIX/share/man/man7/gone.7"
 rm "$UNPACKED/man/gone.7"
 cp packaging/raftfs.conf "$UNPACKED/packaging"
+refuses_with ln 'exit 1' 'is incomplete'
+must test -e "$PREFIX/share/man/man7/gone.7" # the earlier programs might still need it
 must installer
 must test ! -e "$PREFIX/share/man/man7/gone.7"
 must cmp packaging/raftfs.conf "$CONFIG"
