@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -545,6 +546,32 @@ static int raise_file_limit(struct buffer *problem)
 	return 0;
 }
 
+/* The mount point is missing. After `raftfs status`, making it would found a cluster. */
+static void advise_raftfsctl(const struct options *o, struct buffer *problem)
+{
+	static const char commands[] =
+		"@(init|invite|join|status|health|top|member|secret|recover|"
+		"snapshot|upgrade|help)";
+	const char *word = strcmp(o->source, "raftfs") != 0
+				   ? o->source
+				   : strrchr(o->mountpoint, '/') + 1;
+	char *as_path = path_resolved(word);
+
+	if (fnmatch(commands, word, FNM_EXTMATCH) == 0 &&
+	    (word == o->source ||
+	     (as_path != NULL && strcmp(as_path, o->mountpoint) == 0))) {
+		buffer_reset(problem);
+		buffer_printf(
+			problem,
+			"'%s' is a command of the other program: raftfsctl %s",
+			word, word);
+	} else if (o->invitation.size > 0) {
+		buffer_printf(problem, "; or give the invitation to raftfsctl "
+				       "join, which also sets up the service");
+	}
+	mem_free(as_path);
+}
+
 /* Check the mount point, and wait for a daemon that is shutting down: it uses
  * its data directory a little longer than its mount. */
 static int wait_for_resources(struct daemon *d, struct buffer *problem)
@@ -563,10 +590,8 @@ static int wait_for_resources(struct daemon *d, struct buffer *problem)
 		buffer_reset(problem);
 		rc = mount_prepare(&mount, problem);
 	}
-	if (rc == STATUS_NOT_FOUND && o->invitation.size > 0 &&
-	    o->config == NULL) {
-		buffer_printf(problem, "; or give the invitation to raftfsctl "
-				       "join, which also sets up the service");
+	if (rc == STATUS_NOT_FOUND && o->config == NULL) {
+		advise_raftfsctl(o, problem);
 	}
 	buffer_deinit(&ignored);
 	return rc;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "base/status.h"
@@ -99,6 +100,10 @@ int recover_run(const struct options *o, const struct kv_config *config)
 		       "(raftfsctl invite; without encryption, raftfsctl "
 		       "member add).\n",
 		       s.name, (unsigned long long)s.last);
+	}
+	if ((rc == STATUS_NOT_FOUND || rc == STATUS_DENIED) && geteuid() != 0 &&
+	    strstr(buffer_text(&problem), "sudo") == NULL) {
+		buffer_printf(&problem, " (run this with sudo?)");
 	}
 	if (rc != 0) {
 		print_line(stderr, "raftfsctl: recover: %s",

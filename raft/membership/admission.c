@@ -122,7 +122,8 @@ void admission_line(const struct wire_denied *denied, bool founded,
 		buffer_printf(out,
 			      "the invitation was used already: %s is a "
 			      "member; invite a further node under another "
-			      "name; if %s has lost its data, run on a "
+			      "name; if this is %s, check --data and that the "
+			      "disk is mounted; if its data is lost, run on a "
 			      "member: raftfsctl member replace %s %s %s",
 			      own, own, own, own, at);
 		return;

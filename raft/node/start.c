@@ -226,8 +226,10 @@ static bool listen_for(struct node *n, const char *address)
 		listens = true;
 	}
 	if (!listens) {
-		buffer_printf(&problem, "; give --listen, or change it with "
-					"raftfsctl member address");
+		buffer_printf(&problem,
+			      "; give --listen, or run on a member: raftfsctl "
+			      "member address %s HOST:PORT",
+			      n->identity.name);
 		fail_node(n, buffer_text(&problem));
 	}
 	buffer_deinit(&problem);

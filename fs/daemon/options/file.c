@@ -7,6 +7,7 @@
 #include "base/invitation.h"
 #include "base/mem.h"
 #include "base/status.h"
+#include "base/text/typo.h"
 #include "fs/daemon/options/mount_options.h"
 #include "fs/daemon/options/path.h"
 #include "fs/daemon/options/table.h"
@@ -94,10 +95,29 @@ static int set_mount_options(struct options *o, const char *list,
 	return rc;
 }
 
+/* Return the key that the user may have meant, or NULL. */
+static const char *key_near(const char *typed)
+{
+	for (const struct setting *s = options_table; s->set != NULL; s++) {
+		if (s->name != NULL && (s->flags & SETTING_IN_FILE) != 0 &&
+		    typo_is_near(typed, s->name)) {
+			return s->name;
+		}
+	}
+	return typo_is_near(typed, "mountpoint") ? "mountpoint"
+	       : typo_is_near(typed, "options")	 ? "options"
+						 : NULL;
+}
+
 static int refuse_key(const struct options *o, const struct config_setting *s,
 		      struct buffer *cause)
 {
+	const char *near = key_near(s->key);
+
 	buffer_printf(cause, "unknown key '%s'; ", s->key);
+	if (near != NULL) {
+		return status_invalid(cause, "did you mean '%s'?", near);
+	}
 	if (o->peer_count > 0 && strchr(s->value, ':') != NULL) {
 		buffer_printf(cause, "if it is a peer, begin the line with "
 				     "'peers ='; ");

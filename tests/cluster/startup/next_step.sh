@@ -39,6 +39,16 @@ a_pasted_invitation_names_join() {
 	machine_says '*outside systemd*raftfsctl join*systemctl enable --now raftfs' "$start"' "$2"'
 }
 
+the_wrong_program_or_user_is_named() {
+	machine_says '*: raftfsctl status' 'cd /run && "$1" status'
+	machine_says '*mkdir -p /run/status' '"$1" /run/status'
+	machine_says '*: raftfsctl join' 'cd /run && "$1" join n2-00@192.0.2.2:7000'
+	local user='cp "$1" /run/daemon && chmod 600 /etc/raftfs/raftfs.conf &&
+		HOME=/run setpriv --reuid 65534 --regid 65534 --clear-groups /run/daemon'
+	machine_says '*Permission denied*sudo*' "$user --check-config"
+	machine_says '*recover*sudo*' "$user --recover look"
+}
+
 an_address_that_nobody_can_call_is_named() {
 	local start='"$1" --timeout 0.1 --insecure --id n1 "$2" --peers n2=n2:7000'
 	machine_says '*n1:7000 is a loopback address*/etc/hosts*' "$start,n1=n1:7000"
@@ -49,4 +59,5 @@ cluster_begin 2
 PEERS=n1=${ADDR[1]}
 a_running_node_is_stopped_as_it_was_started
 a_pasted_invitation_names_join
+the_wrong_program_or_user_is_named
 an_address_that_nobody_can_call_is_named

@@ -126,7 +126,12 @@ static void a_bad_line_is_named(void **state)
 		":1: ';' after a blank begins a comment, even within quotes");
 	assert_refused("id = # a",
 		       ":1: the value is missing; give one or remove the line");
-	assert_refused("di = a", ":1: unknown key 'di'; see raftfs.conf(5)");
+	assert_refused("di = a", ":1: unknown key 'di'; did you mean 'id'?");
+	assert_refused(
+		"mount-point = /m",
+		":1: unknown key 'mount-point'; did you mean 'mountpoint'?");
+	assert_refused("port = 7",
+		       ":1: unknown key 'port'; see raftfs.conf(5)");
 	assert_refused(BASE "id = b", ":4: 'id' is already set in line 1");
 	assert_refused("data = ~/d",
 		       ":1: bad data '~/d': expected an absolute path");
