@@ -20,7 +20,7 @@ static const struct form {
 	{"member", "unmark", MEMBER_UNMARK, 1, 1, "member unmark ID"},
 	{"member", "remove", MEMBER_REMOVE, 1, 1, "member remove ID"},
 	{"member", "replace", MEMBER_REPLACE, 3, 3,
-	 "member replace OLD ID HOST:PORT"},
+	 "member replace ID [HOST:PORT], or OLD ID HOST:PORT"},
 	{"member", "address", MEMBER_ADDRESS, 2, 2,
 	 "member address ID HOST:PORT"},
 	{"invite", NULL, MEMBER_INVITE, 1, 2,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/cli/setup/arrival.h"
 
+#include <errno.h>
 #include <jansson.h>
 #include <poll.h>
 #include <stdio.h>
@@ -29,14 +30,15 @@ static bool is_set(const json_t *object, const char *key)
 	return json_is_true(json_object_get(object, key));
 }
 
-/* NULL: the daemon does not answer. */
-static json_t *fetch_status(const char *socket)
+/* NULL: the daemon has exited, or is too busy to answer. */
+static json_t *fetch_status(const char *socket, struct arrival *a)
 {
 	struct buffer text = {0};
-	json_t *status = client_fetch(socket, CLI_QUICK_S, "status", &text) == 0
-				 ? json_loads(buffer_text(&text), 0, NULL)
-				 : NULL;
+	int rc = client_fetch(socket, CLI_QUICK_S, "status", &text);
+	json_t *status =
+		rc == 0 ? json_loads(buffer_text(&text), 0, NULL) : NULL;
 
+	a->has_exited = rc == -ENOENT || rc == -ECONNREFUSED;
 	buffer_deinit(&text);
 	return status;
 }
@@ -47,7 +49,6 @@ static bool judge(const json_t *status, struct arrival *a)
 	const json_t *members = json_object_get(status, "members");
 	const json_t *self = NULL;
 
-	a->has_exited = status == NULL;
 	a->member_count = json_array_size(members);
 	for (size_t i = 0; i < a->member_count; i++) {
 		const json_t *member = json_array_get(members, i);
@@ -56,10 +57,10 @@ static bool judge(const json_t *status, struct arrival *a)
 	}
 	a->serves =
 		is_set(status, "quorum") && number_of(status, "session") != 0;
-	a->votes = is_set(self, "voter");
-	return a->has_exited ||
-	       (a->serves && !is_set(status, "joint") &&
-		(a->votes || strcmp(text_of(self, "becomes"), "learner") == 0));
+	a->votes = a->votes || is_set(self, "voter");
+	a->will_vote = strcmp(text_of(self, "becomes"), "learner") != 0;
+	return a->has_exited || (a->serves && !is_set(status, "joint") &&
+				 (a->votes || !a->will_vote));
 }
 
 /* A node that serves applies entries for ever, so that is no progress. */
@@ -71,18 +72,20 @@ static bool makes_progress(const json_t *before, const json_t *now,
 		number_of(now, "applied") > number_of(before, "applied"));
 }
 
+/* A node listens once a member has admitted it. If no entry follows, the call back fails. */
 static void explain(const json_t *status, struct buffer *problem)
 {
 	const char *port = strrchr(text_of(status, "listen"), ':');
 	const char *why = text_of(status, "why");
 
-	buffer_printf(problem, "the node does not serve (%s)",
-		      why[0] != '\0' ? why : "it has no session");
-	if (port != NULL) {
+	if (port != NULL && number_of(status, "last") == 0) {
 		buffer_printf(problem,
-			      "; check that the members can call this machine "
-			      "at %s, and that no firewall closes TCP port %s",
+			      "the cluster cannot call this machine at %s; "
+			      "check that no firewall closes TCP port %s",
 			      text_of(status, "listen"), port + 1);
+	} else {
+		buffer_printf(problem, "the node does not serve: %s",
+			      why[0] != '\0' ? why : "see its log");
 	}
 }
 
@@ -91,8 +94,8 @@ struct arrival arrival_await(const char *socket,
 			     struct buffer *problem)
 {
 	uint64_t until_ms = clock_ms() + PATIENCE_MS;
-	json_t *status = fetch_status(socket);
 	struct arrival a = {0};
+	json_t *status = fetch_status(socket, &a);
 
 	for (int ms = 0;
 	     !judge(status, &a) && !*is_interrupted && clock_ms() < until_ms;
@@ -105,7 +108,7 @@ struct arrival arrival_await(const char *socket,
 			fflush(stdout);
 		}
 		(void)poll(NULL, 0, POLL_MS);
-		status = fetch_status(socket);
+		status = fetch_status(socket, &a);
 		if (makes_progress(before, status, &a)) {
 			until_ms = clock_ms() + PATIENCE_MS;
 		}

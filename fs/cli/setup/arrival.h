@@ -8,9 +8,10 @@
 #include "base/bytes.h"
 
 struct arrival {
-	bool has_exited; /* the daemon does not answer */
+	bool has_exited;
 	bool serves;
-	bool votes;
+	bool votes; /* it was seen as a voter */
+	bool will_vote;
 	size_t member_count;
 };
 

@@ -90,6 +90,18 @@ static int advise_move(const char *path, struct buffer *problem)
 	return STATUS_INVALID;
 }
 
+int plan_advise_moving_data(const char *data, struct buffer *problem)
+{
+	struct mount_table_mount mount;
+
+	if (mount_table_at(data, &mount)) {
+		return status_invalid(problem,
+				      "mv %s/* \"$(mktemp -d %s.XXXXXX)\"",
+				      data, data);
+	}
+	return advise_move(data, problem);
+}
+
 static int refuse_data(const struct plan *p, const char *data,
 		       struct buffer *problem)
 {
@@ -108,22 +120,29 @@ static int refuse_data(const struct plan *p, const char *data,
 		buffer_printf(problem, "umount %s && flock %s/lock ", at, data);
 	}
 	mem_free(place);
-	if (mount_table_at(data, &mount)) {
-		return status_invalid(problem,
-				      "mv %s/* \"$(mktemp -d %s.XXXXXX)\"",
-				      data, data);
-	}
-	return advise_move(data, problem);
+	return plan_advise_moving_data(data, problem);
 }
 
+/* A node with data may need its file, so the data is named first. */
 static int refuse_edited(const struct plan *p, struct buffer *problem)
 {
+	char *data = data_of(&p->old_text);
+
 	buffer_printf(problem,
-		      "%s has been edited (line %d), and is left alone; to do "
-		      "without it, type this and repeat the command, with "
-		      "your settings as KEY=VALUE: ",
+		      "%s has been edited (line %d), and is left alone",
 		      p->config, config_edit_first_edit(&p->old_text));
-	return advise_move(p->config, problem);
+	if (plan_has_data(data) || data_disk_is_missing(data, NULL)) {
+		buffer_printf(problem, ". This machine has a node already; to "
+				       "add another: raftfsctl invite NAME. ");
+		refuse_data(p, data, problem);
+	} else {
+		buffer_printf(problem,
+			      "; to do without it, type this and repeat the "
+			      "command, with your settings as KEY=VALUE: ");
+		advise_move(p->config, problem);
+	}
+	mem_free(data);
+	return STATUS_INVALID;
 }
 
 static int refuse_lost(const struct plan *p, struct buffer *problem)
@@ -131,7 +150,8 @@ static int refuse_lost(const struct plan *p, struct buffer *problem)
 	buffer_printf(problem,
 		      "this machine was set up as %s, but its data is not in "
 		      "%s; is the disk mounted? If the data is lost, run on "
-		      "another member: raftfsctl member replace %s. If the "
+		      "another member: raftfsctl member replace %s; or restore "
+		      "a backup. If the "
 		      "whole cluster is given up, begin anew after: ",
 		      p->name, p->data, p->name);
 	return advise_move(p->config, problem);
@@ -227,14 +247,25 @@ static int check_mountpoint(const char *path, bool may_be_kept,
 	return 0;
 }
 
-/* The data of a join that was begun may go on with another invitation, because the
- * daemon refuses one for another name or cluster. */
+static bool keeps_name(const struct plan *p, const struct plan_request *r)
+{
+	char *old = config_edit_get(&p->old_text, "id");
+	bool keeps = old != NULL &&
+		     strcmp(old, r->invitation != NULL ? r->invitation->name
+						       : p->name) == 0;
+
+	mem_free(old);
+	return keeps;
+}
+
+/* The data of a join that was begun may go on with another invitation for its name,
+ * because the daemon refuses one of another cluster. */
 static int check_machine(struct plan *p, const struct plan_request *r,
 			 struct buffer *problem)
 {
 	enum precedent precedent = find_precedent(p, r);
 	bool is_complete = config_edit_has(&p->old_text, "never-found");
-	bool continues = !is_complete &&
+	bool continues = !is_complete && keeps_name(p, r) &&
 			 (precedent == SAME_COMMAND ||
 			  (precedent == OTHER_JOIN && r->invitation != NULL));
 	int rc = 0;
@@ -251,6 +282,12 @@ static int check_machine(struct plan *p, const struct plan_request *r,
 	}
 	if (rc == 0 && !p->is_complete) {
 		rc = check_data(p, continues, problem);
+	}
+	if (rc == 0 && service_runs_elsewhere(p->data)) {
+		rc = status_invalid(problem,
+				    "the service runs already, with other data "
+				    "than %s; see: systemctl status raftfs",
+				    p->data);
 	}
 	if (rc == 0 && !p->is_complete && p->mountpoint != NULL) {
 		rc = check_mountpoint(p->mountpoint, precedent != NO_COMMAND,
@@ -273,8 +310,7 @@ static int read_old(struct plan *p, struct buffer *problem)
 	if (rc == 0 &&
 	    config_file_parse(&file, p->config, buffer_bytes(&p->old_text),
 			      problem) != 0) {
-		buffer_printf(problem, "; correct the file, or type: ");
-		rc = advise_move(p->config, problem);
+		rc = status_invalid(problem, "; correct that line first");
 	}
 	config_file_deinit(&file);
 	buffer_append_bytes(&p->text, buffer_bytes(&p->old_text));
@@ -381,6 +417,20 @@ static int choose_address(struct plan *p, const char *given,
 	return rc;
 }
 
+/* The data of an init that was begun has its address already. */
+static int find_address(struct plan *p, const char *given,
+			struct buffer *problem)
+{
+	char *origin = config_edit_get_origin(&p->old_text);
+	const char *begun = origin != NULL && plan_has_data(p->data)
+				    ? strchr(origin, ' ')
+				    : NULL;
+	int rc = choose_address(p, begun != NULL ? begun + 1 : given, problem);
+
+	mem_free(origin);
+	return rc;
+}
+
 /* An id in the old text is that of an earlier node, so the invitation replaces it. */
 static int add_cluster(struct plan *p, const struct plan_request *r,
 		       struct buffer *problem)
@@ -445,7 +495,7 @@ int plan_make(struct plan *p, const struct plan_request *r,
 		return 0;
 	}
 	if ((r->invitation == NULL &&
-	     choose_address(p, r->address, problem) != 0) ||
+	     find_address(p, r->address, problem) != 0) ||
 	    add_cluster(p, r, problem) != 0 ||
 	    check_and_add_secret(p, directory, problem) != 0) {
 		return STATUS_INVALID;

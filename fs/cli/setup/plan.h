@@ -42,5 +42,7 @@ void plan_deinit(struct plan *p);
 
 /* Has a node begun to use this data directory? */
 bool plan_has_data(const char *data);
+/* Append the command that sets it aside, and return STATUS_INVALID. */
+int plan_advise_moving_data(const char *data, struct buffer *problem);
 
 #endif

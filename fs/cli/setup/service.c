@@ -12,9 +12,9 @@
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/cli/arguments.h"
@@ -27,7 +27,7 @@
 
 enum { OUTPUT_BYTES = 16384, POLL_MS = 50, STOP_MS = 30000 };
 
-static time_t started_s;
+static unsigned long long started_us;
 
 bool service_has_systemd(void)
 {
@@ -165,16 +165,24 @@ static int systemctl(const char *verb, struct buffer *problem)
 
 /* --- The node ------------------------------------------------------------- */
 
-char *service_config_directory(struct buffer *problem)
+/* False: there is no systemd, or it does not answer. */
+static bool show_unit(struct buffer *out)
 {
 	const char *argv[] = {"systemctl", "show", "raftfs",
-			      "--property=LoadState,ExecStart", NULL};
+			      "--property=LoadState,ActiveState,ExecStart",
+			      NULL};
+
+	return service_has_systemd() && run(argv, bytes_of_text(""), out) &&
+	       strstr(buffer_text(out), "LoadState=") != NULL;
+}
+
+char *service_config_directory(struct buffer *problem)
+{
 	struct buffer out = {0};
 	char *directory = NULL;
 	const char *path, *name;
 
-	if (!service_has_systemd() || !run(argv, bytes_of_text(""), &out) ||
-	    strstr(buffer_text(&out), "LoadState=") == NULL) {
+	if (!show_unit(&out)) {
 		directory = directory_of_prefix();
 	} else if ((path = strstr(buffer_text(&out), " --config /")) != NULL &&
 		   (name = strstr(path, "/raftfs.conf ")) != NULL) {
@@ -224,9 +232,21 @@ static pid_t find_daemon(const char *data)
 	return peer.pid;
 }
 
+bool service_runs_elsewhere(const char *data)
+{
+	struct buffer out = {0};
+	bool is_active =
+		show_unit(&out) &&
+		strstr(buffer_text(&out), "ActiveState=active") != NULL;
+
+	buffer_deinit(&out);
+	return is_active && find_daemon(data) == 0;
+}
+
 static bool quote_journal(struct buffer *problem)
 {
-	char *since = mem_printf("--since=@%lld", (long long)started_s);
+	char *since = mem_printf("--since=@%llu.%06llu", started_us / 1000000,
+				 started_us % 1000000);
 	const char *argv[] = {"journalctl", "--unit=raftfs", "--output=cat",
 			      since, NULL};
 	struct buffer out = {0};
@@ -244,7 +264,7 @@ int service_start(const char *config, const char *data, struct buffer *problem)
 	struct buffer refusal = {0};
 	int rc;
 
-	started_s = time(NULL);
+	started_us = clock_wall_ns() / 1000;
 	if (find_daemon(data) != 0) {
 		return 0;
 	}

@@ -17,6 +17,8 @@ char *service_config_directory(struct buffer *problem);
 
 /* Let the daemon judge the text of a configuration. Its secret is not read. */
 MUST_USE int service_check(struct bytes text, struct buffer *problem);
+/* Is the unit active, although no daemon answers in this data directory? */
+bool service_runs_elsewhere(const char *data);
 /* Start the node, unless it runs. It need not serve yet on return. */
 MUST_USE int service_start(const char *config, const char *data,
 			   struct buffer *problem);

@@ -107,6 +107,10 @@ static int begin(struct setup *s)
 	struct stat st;
 
 	s->old_mode = stat(p->config, &st) == 0 ? st.st_mode & 0777 : 0;
+	if (!bytes_equal(buffer_bytes(&p->text), buffer_bytes(&p->old_text))) {
+		service_stop(
+			p->data); /* it may be retrying with the old file */
+	}
 	s->had_mount = is_mounted(p);
 	if (p->secret != NULL &&
 	    (errno = cmd_secret_make_file(p->secret)) != 0) {
@@ -151,8 +155,10 @@ static void undo(struct setup *s)
 	if (!plan_has_data(s->plan.data)) {
 		put_files_back(s);
 	} else {
-		buffer_printf(&s->problem, "; the node is stopped, and "
-					   "repeating the command continues");
+		buffer_printf(&s->problem,
+			      ". The node is stopped. Remove the cause and "
+			      "repeat the command, or start over after: ");
+		plan_advise_moving_data(s->plan.data, &s->problem);
 	}
 }
 
@@ -203,7 +209,10 @@ static void print_outcome(struct setup *s)
 		printf("%s is set up already.\n", p->name);
 	} else if (s->request->invitation != NULL) {
 		printf("This machine has joined as %s, and %s.\n", p->name,
-		       s->arrival.votes ? "votes" : "is a learner");
+		       s->arrival.votes ? "votes"
+		       : s->arrival.will_vote
+			       ? "will vote when it has caught up"
+			       : "is a learner");
 	} else {
 		printf("%s has founded an encrypted cluster, at the address "
 		       "%s.\n",
@@ -237,6 +246,33 @@ static void print_health_and_next_step(struct setup *s)
 		printf("Write a file in %s, and read it on another node.\n",
 		       s->plan.mountpoint);
 	}
+}
+
+/* The daemon's advice names its options, which are settings here. */
+static void print_problem(struct setup *s)
+{
+	static const char *const words[][2] = {{"--listen HOST:PORT",
+						"listen=HOST:PORT"},
+					       {"--listen", "listen=HOST:PORT"},
+					       {"another --data", "data=DIR"}};
+	struct buffer line = {0};
+
+	for (const char *at = buffer_text(&s->problem); *at != '\0';) {
+		size_t i = 0;
+
+		while (i < COUNT_OF(words) &&
+		       strncmp(at, words[i][0], strlen(words[i][0])) != 0) {
+			i++;
+		}
+		if (i < COUNT_OF(words)) {
+			buffer_printf(&line, "%s", words[i][1]);
+			at += strlen(words[i][0]);
+		} else {
+			buffer_append(&line, at++, 1);
+		}
+	}
+	error_print("%s: %s", s->a->command->name, buffer_text(&line));
+	buffer_deinit(&line);
 }
 
 /* --- The command ---------------------------------------------------------- */
@@ -278,8 +314,7 @@ int setup_run(const struct arguments *a, const struct plan_request *request)
 		print_outcome(&s);
 		print_health_and_next_step(&s);
 	} else {
-		error_print("%s: %s", a->command->name,
-			    buffer_text(&s.problem));
+		print_problem(&s);
 	}
 	plan_deinit(&s.plan);
 	buffer_deinit(&s.problem);

@@ -328,7 +328,7 @@ static int check_founding(struct options *o, struct buffer *problem)
 			      "%s is a member of a cluster, but its data is "
 			      "not in %s; is the disk mounted? If the data is "
 			      "lost, run on another member: raftfsctl member "
-			      "replace %s",
+			      "replace %s; without one, restore a backup",
 			      o->id, o->data, o->id);
 }
 

@@ -99,7 +99,7 @@ part_cluster() {
 	changes_nothing n3 "raftfsctl join $INVITATION"
 	is_refused n1 'raftfsctl init hard=yes' "*other settings*$CONF"
 	is_refused n2 'raftfsctl init' '*member n2 of a cluster already*'
-	is_refused n1 'raftfsctl invite n2' '*n2 is a voter already'
+	eventually n1 'raftfsctl invite n2 2>&1 | grep "n2 is a voter already$"'
 
 	note 'The founder loses its data, founds nothing, and is replaced'
 	type_on n1 "echo 'avoid-leading = yes' >>$CONF; $STOP; mv /var/lib/raftfs{,.lost}"
@@ -110,6 +110,7 @@ part_cluster() {
 	invite n2 'member replace n1'
 	type_on n1 'ip address flush host0 && ip address add 10.0.0.11/24 dev host0'
 	is_refused n1 "raftfsctl join $INVITATION" '*not have the address 10.0.0.1:7000*member *'
+	[[ $SAID != *--listen* ]] || fail "join has no such option"
 	invite n2 'member replace n1 10.0.0.11:7000'
 	gives n1 "raftfsctl join $INVITATION; cat /mnt/raftfs/key" '*as n1, and votes*v'
 	gives n1 "grep -c ^avoid-leading $CONF" 1
@@ -150,7 +151,9 @@ part_init_mistakes() {
 	type_on n1 'umount /mnt/other && flock /var/lib/other/lock true'
 
 	note 'A start before the setup, and an edited file'
-	type_on n1 "raftfs --config $CONF"
+	type_on n1 "echo 'reads = strict' >>$CONF; raftfs --config $CONF"
+	is_refused n1 'raftfsctl init' '*edited*has a node already*/var/lib/raftfs.old'
+	type_on n1 "sed -i /^reads/d $CONF"
 	is_refused n1 'raftfsctl init' '*/var/lib/raftfs has the data*'
 	obey n1
 	type_on n1 "echo 'reads = strict' >>$CONF"
@@ -179,7 +182,9 @@ part_join_mistakes() {
 
 	note 'The member cannot call back'
 	type_on n1 'ip rule add to 10.0.0.2 ipproto tcp dport 7000 prohibit'
-	gives n2 "raftfsctl join $INVITATION; echo \$?" $'*firewall closes TCP port 7000*\n1'
+	gives n2 "raftfsctl join $INVITATION; echo \$?" \
+		$'*cannot call this machine*firewall closes TCP port 7000*mv -T*\n1'
+	is_refused n2 "raftfsctl join x$INVITATION" '*/var/lib/raftfs has the data*mv -T*'
 	gives n2 'grep -c fuse.raftfs /proc/mounts' 0
 	type_on n1 'echo v >/mnt/raftfs/key && ip rule del to 10.0.0.2 prohibit'
 	gives n2 "raftfsctl join raftfs --join $'\"$INVITATION\"\r' /mnt/raftfs" '*and votes*'
@@ -230,10 +235,14 @@ part_service() {
 	type_on n2 'mkdir -p /run/systemd/system; echo LoadState=not-found >/run/unit'
 	is_refused n2 "$ctl join $INVITATION" '*install raftfs first*'
 	type_on n2 "printf '%s\n' LoadState=loaded 'ExecStart=raftfs --config $conf ;' >/run/unit"
-	gives n2 "raftfsctl join x$INVITATION; xargs </run/calls" $'*xn2*\nreset-failed start stop'
+	type_on n2 'echo ActiveState=active >>/run/unit'
+	is_refused n2 "raftfsctl join $INVITATION" '*the service runs already*'
+	type_on n2 'sed -i /Active/d /run/unit'
+	gives n2 "raftfsctl join x$INVITATION; xargs </run/calls" \
+		$'*xn2*\nstop reset-failed start stop'
 	must cmp packaging/raftfs.conf "$conf"
 	gives n2 "rm /run/calls; raftfsctl join $INVITATION; xargs </run/calls" \
-		"*$conf*"$'\nreset-failed start enable'
+		"*$conf*"$'\nstop reset-failed start enable'
 	gives n2 "rmdir /run/systemd/system; $ctl join $INVITATION" "*already*$conf*"
 }
 

@@ -128,7 +128,7 @@ static void wrong_args_get_the_usage(void **state)
 		       "member add ID HOST:PORT [--learner]");
 	assert_refused("member", "remove n4 n5", "member remove ID");
 	assert_refused("member", "replace n4 h:4",
-		       "member replace OLD ID HOST:PORT");
+		       "member replace ID [HOST:PORT], or OLD ID HOST:PORT");
 	assert_refused(
 		"member", "list all",
 		"member list, add, promote, demote, mark, unmark, remove, "
