@@ -227,8 +227,11 @@ static bool listen_for(struct node *n, const char *address)
 	}
 	if (!listens) {
 		buffer_printf(&problem,
-			      "; give --listen, or run on a member: raftfsctl "
-			      "member address %s HOST:PORT",
+			      "; the invitation is for %s at that address. If "
+			      "this machine is to be %s, run on a member: "
+			      "raftfsctl member address %s HOST:PORT; only "
+			      "behind a gateway, give --listen",
+			      n->identity.name, n->identity.name,
 			      n->identity.name);
 		fail_node(n, buffer_text(&problem));
 	}
