@@ -42,7 +42,7 @@ static const struct {
 	 "raftfs negotiates sizes with the kernel itself"},
 	{"@(blksize=*|blkdev)", "raftfs does not use a block device"},
 	{"@(umask=*|uid=*|gid=*)",
-	 "modes and owners are stored in the tree and are the same on all "
+	 "modes and numeric owners are stored in the tree, for all "
 	 "nodes"},
 	{"remount", "unmount and mount again"},
 };

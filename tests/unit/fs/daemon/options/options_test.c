@@ -286,10 +286,10 @@ static void unknown_options_are_named(void **state)
 		       "mount option 'kernel_cache' is not supported: the "
 		       "kernel would answer from its cache, which is stale "
 		       "after a change on another node");
-	assert_refused(
-		"-o ro,umask=022 /m",
-		"mount option 'umask=022' is not supported: modes and owners "
-		"are stored in the tree and are the same on all nodes");
+	assert_refused("-o ro,umask=022 /m",
+		       "mount option 'umask=022' is not supported: modes and "
+		       "numeric owners "
+		       "are stored in the tree, for all nodes");
 	assert_refused("-o fsname= /m", "mount option 'fsname=' needs a value");
 	assert_refused("-o id /m", "mount option 'id' needs a value");
 	assert_refused("-o insecure=1 /m",
