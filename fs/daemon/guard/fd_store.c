@@ -18,7 +18,7 @@
 #include "base/wait.h"
 #include "fs/daemon/guard/config_copy.h"
 #include "fs/daemon/guard/guard.h"
-#include "fs/daemon/guard/takeover_timer.h"
+#include "fs/daemon/guard/sentry.h"
 #include "fs/daemon/hard_mount.h"
 #include "fs/daemon/holder/holder_link.h"
 #include "fs/daemon/holder/mount_facts.h"
@@ -278,7 +278,7 @@ void fd_store_yield_to_holder(struct fd_store *s)
 	if (s->reexec->cause == REEXEC_FIRST) {
 		takeover_state_head(s->takeover_state)->is_told_to_end = false;
 	}
-	takeover_timer_arm(0, s->takeover_state, s->device);
+	sentry_arm(0, s->takeover_state, s->device);
 	remove_stored(s, GUARD_GIVEN_UP);
 }
 
@@ -360,11 +360,10 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 	}
 	if (!s->options->no_mount) {
 		invalidate_process_start(s->options->mountpoint);
-		s->takeover_timer =
-			takeover_timer_start(s->options->mountpoint,
-					     s->takeover_state,
-					     s->options->timeout_ms);
-		mount_health_watch(MOUNT_HEALTH_NO_SENTRY, s->takeover_timer);
+		s->sentry =
+			sentry_start(s->options->mountpoint, s->takeover_state,
+				     s->options->timeout_ms);
+		mount_health_watch(MOUNT_HEALTH_NO_SENTRY, s->sentry);
 	}
 	if (s->uses_holder) {
 		holder_link_start(s->link);
@@ -414,8 +413,8 @@ void fd_store_put(struct fd_store *s, int device)
 
 	s->device = device;
 	if (s->takeover_state != NULL) {
-		takeover_timer_arm(systemd_holds ? s->takeover_timer : 0,
-				   s->takeover_state, device);
+		sentry_arm(systemd_holds ? s->sentry : 0, s->takeover_state,
+			   device);
 		record_config(s);
 		store_config_copy(s);
 		takeover_state_head(s->takeover_state)->unserved_ms = 0;
@@ -446,7 +445,7 @@ void fd_store_remove(const struct fd_store *s)
 {
 	remove_stored(s, GUARD_EXITING);
 	remove_config_copy();
-	takeover_timer_cancel(s->takeover_timer);
+	sentry_cancel(s->sentry);
 	(void)sd_notify(0, "STOPPING=1");
 }
 
@@ -457,7 +456,7 @@ void fd_store_end(struct fd_store *s)
 	}
 	holder_link_close(s->link);
 	if (invalidate_process_stop()) {
-		takeover_timer_stop(s->takeover_timer);
+		sentry_stop(s->sentry);
 	}
 	shutdown_set_signal_flag(NULL);
 	if (s->takeover_state != NULL) {

@@ -22,8 +22,8 @@ struct fd_store {
 	const struct options *options;
 	bool is_wanted; /* there is a guard, systemd or --keep-mount */
 	struct takeover_state *takeover_state; /* NULL: no mount is stored */
-	int device;	    /* of the mount; 0: there is none yet */
-	int takeover_timer; /* its socket; 0: there is none */
+	int device; /* of the mount; 0: there is none yet */
+	int sentry; /* its socket; 0: there is none */
 	bool takes_over;
 	bool uses_holder;	  /* the mount comes from a holder */
 	bool has_renewed;	  /* that holder has replaced it */

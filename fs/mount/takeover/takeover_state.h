@@ -82,8 +82,8 @@ struct takeover_state_head {
 	_Atomic uint32_t unrecorded; /* LE2 */
 	/* The highest slot so far. */
 	_Atomic uint32_t used[TAKEOVER_STATE_FIRST_TABLES];
-	/* How many daemons have served the mount (takeover_timer.h). */
-	_Atomic uint32_t takeover_timer_posts;
+	/* How many daemons have served the mount (sentry.h). */
+	_Atomic uint32_t serving_generation;
 	/* Fields are added at the end, where an older takeover state has
 	 * zeros. */
 	_Atomic uint64_t inotify_next_close;

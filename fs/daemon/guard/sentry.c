@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/daemon/guard/takeover_timer.h"
+#include "fs/daemon/guard/sentry.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -37,7 +37,7 @@ static void await_successor(const struct takeover_state *state, int device,
 	uint64_t since_ms = clock_ms();
 
 	while (poll(&aborted, 1, POLL_MS) <= 0 &&
-	       head->takeover_timer_posts == generation) {
+	       head->serving_generation == generation) {
 		uint64_t found_ms = head->unserved_ms;
 
 		if (found_ms > since_ms) {
@@ -89,8 +89,8 @@ static void run(int socket, const void *context)
 	} while (fuse_connection_abort_abandoned(task->mountpoint));
 }
 
-int takeover_timer_start(const char *mountpoint, struct takeover_state *state,
-			 uint32_t timeout_ms)
+int sentry_start(const char *mountpoint, struct takeover_state *state,
+		 uint32_t timeout_ms)
 {
 	const struct task task = {mountpoint, state, timeout_ms};
 	int socket = subprocess_start_detached(
@@ -99,10 +99,9 @@ int takeover_timer_start(const char *mountpoint, struct takeover_state *state,
 	return socket < 0 ? 0 : socket;
 }
 
-void takeover_timer_arm(int socket, struct takeover_state *state, int device)
+void sentry_arm(int socket, struct takeover_state *state, int device)
 {
-	uint32_t generation =
-		++takeover_state_head(state)->takeover_timer_posts;
+	uint32_t generation = ++takeover_state_head(state)->serving_generation;
 
 	if (socket != 0) {
 		(void)descriptors_send(socket,
@@ -122,12 +121,12 @@ static void tell(int socket, uint32_t message)
 	}
 }
 
-void takeover_timer_cancel(int socket)
+void sentry_cancel(int socket)
 {
 	tell(socket, CANCEL);
 }
 
-void takeover_timer_stop(int socket)
+void sentry_stop(int socket)
 {
 	tell(socket, STOP);
 }
