@@ -165,7 +165,7 @@ struct request {
 			unsigned refusals;
 			unsigned polls;
 		} piece;
-		/* A WRITE of dirty pages (write_back.h). */
+		/* A WRITE of dirty pages (dirty_pages.h). */
 		struct {
 			bool has_turn; /* handle_take_turn() */
 			/* The condition that failed. */

@@ -5,7 +5,7 @@
 #include "base/limits.h"
 #include "fs/cli/commands/table.h"
 #include "fs/cli/error.h"
-#include "fs/cli/scripts/registration.h"
+#include "fs/cli/scripts/keep_registered.h"
 #include "fs/cli/value.h"
 
 enum { OWN_ARGS = 2 }; /* FILE and VALUE */
@@ -24,8 +24,8 @@ static int register_value(const struct arguments *a, struct buffer *content)
 		error_print("register %s: the value has more than 1 MiB", file);
 		return EXIT_FAILURE;
 	}
-	return registration_run(file, buffer_bytes(content),
-				a->has_dashes ? &a->args[OWN_ARGS] : NULL);
+	return keep_registered_run(file, buffer_bytes(content),
+				   a->has_dashes ? &a->args[OWN_ARGS] : NULL);
 }
 
 static int run_register(const struct arguments *a)

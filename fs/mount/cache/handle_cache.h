@@ -56,7 +56,7 @@ MUST_USE enum piece handle_next_piece(struct handles *h, struct request *r,
  * kernel then truncates the file (setattr.c, may_undo_write()). PIECE_REFUSED
  * implies this call. */
 void handle_expect_undo(struct handles *h, struct handle *handle, uint64_t end);
-/* The conditional write-backs of a file take turns (write_back.c). Return false
+/* The conditional write-backs of a file take turns (dirty_pages.c). Return false
  * if r has to wait for its turn. It is then returned by a later
  * handle_pass_turn(). */
 MUST_USE bool handle_take_turn(struct handles *h, struct request *r);

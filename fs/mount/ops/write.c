@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "fs/mount/cache/write_back.h"
+#include "fs/mount/cache/dirty_pages.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/fuse_threads.h"
@@ -230,7 +230,7 @@ void ops_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 			       .data = bytes_of(data, size)};
 	r->op.fence = ops_fence(r);
 	if (fi->writepage && kv_level(r->mount->kv) >= FS_LEVEL_CONDITIONS) {
-		write_back_serve(r);
+		dirty_pages_serve(r);
 		return;
 	}
 	(void)caller_fence_of(r); /* an asynchronous writer may exit */

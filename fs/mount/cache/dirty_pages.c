@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/mount/cache/write_back.h"
+#include "fs/mount/cache/dirty_pages.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -130,7 +130,7 @@ static void passed(struct request *r, int error)
 	}
 }
 
-void write_back_serve(struct request *r)
+void dirty_pages_serve(struct request *r)
 {
 	handle_fence_begin_write_back(&r->mount->handles, r);
 	(void)caller_fence_of(r); /* the run may end while r waits */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/cli/scripts/registration.h"
+#include "fs/cli/scripts/keep_registered.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -329,8 +329,8 @@ static int serve(struct agent *agent, void *context)
 	return EXIT_SUCCESS;
 }
 
-int registration_run(const char *file, struct bytes content,
-		     const char *const *argv)
+int keep_registered_run(const char *file, struct bytes content,
+			const char *const *argv)
 {
 	struct registration r = {.typed = file,
 				 .content = content,
