@@ -23,8 +23,8 @@ static enum admit check_member(const struct admission_self *self,
 
 /* The sender is of this cluster but not in the configuration in force. May it
  * connect all the same? */
-static bool is_guest(const struct admission_self *self,
-		     const struct wire_hello *hello)
+static bool admits_nonmember(const struct admission_self *self,
+			     const struct wire_hello *hello)
 {
 	const struct configs *c = self->configs;
 
@@ -43,8 +43,9 @@ enum admit admission_check(const struct admission_self *self,
 	if (c->index > 0 && config_of(&c->now, hello->id) != NULL) {
 		return check_member(self, hello);
 	}
-	if (hello->founded && (c->index == 0 || is_guest(self, hello))) {
-		return ADMIT_GUEST;
+	if (hello->founded &&
+	    (c->index == 0 || admits_nonmember(self, hello))) {
+		return ADMIT_NONMEMBER;
 	}
 	if (!hello->founded && c->index > 0 &&
 	    config_invited(&c->now, hello->name) != NULL) {

@@ -30,7 +30,7 @@ enum admit {
 	ADMIT_MEMBER,
 	/* A node of this cluster that is no member, as far as this
 	 * node knows. */
-	ADMIT_GUEST,
+	ADMIT_NONMEMBER,
 	/* An empty node that is invited or a member: send it the configuration.
 	 */
 	ADMIT_JOIN,

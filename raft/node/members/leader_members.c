@@ -171,7 +171,7 @@ static bool is_invited(const struct node *n, const struct peer *p)
 {
 	const struct wire_member *m;
 
-	if (!p->guest || p->in == NULL ||
+	if (!p->is_nonmember || p->in == NULL ||
 	    p->in->trust.serial != n->configs.now.serial) {
 		return false;
 	}
@@ -181,8 +181,8 @@ static bool is_invited(const struct node *n, const struct peer *p)
 }
 
 /* Bind invited nodes that have connected to their invitation. The connection of
- * a guest that was a member before may still look open after its machine is
- * gone. So the guest must connect again first. */
+ * a former member may still look open after its machine is gone. So that node
+ * must connect again first. */
 static bool bind_callers(struct node *n, bool *begun)
 {
 	bool changed = false;
@@ -320,7 +320,7 @@ static void dismiss(struct node *n)
 		struct conn *conn = peer_send_conn(p);
 		struct wire_hello hello;
 
-		if (!p->guest || conn == NULL ||
+		if (!p->is_nonmember || conn == NULL ||
 		    config_invited(&n->configs.now, p->member.name) != NULL ||
 		    !refuse_may_be_final(n)) {
 			continue;

@@ -146,13 +146,13 @@ static void admit(struct node *n, struct conn *c,
 		.founding = n->identity.joined ? NULL : &n->identity.founding,
 	};
 	verdict = admission_check(&self, hello, &denial);
-	if (verdict == ADMIT_GUEST && peers_by_hello(n, hello) == NULL &&
-	    peers_add_guest(n, hello) == NULL) {
+	if (verdict == ADMIT_NONMEMBER && peers_by_hello(n, hello) == NULL &&
+	    peers_add_nonmember(n, hello) == NULL) {
 		verdict = ADMIT_DENIED;
 	}
 	switch (verdict) {
 	case ADMIT_MEMBER:
-	case ADMIT_GUEST:
+	case ADMIT_NONMEMBER:
 		welcome(n, c, hello);
 		return;
 	case ADMIT_JOIN:

@@ -70,13 +70,13 @@ struct peer {
 	struct conn *in;  /* the accepted connection after its HELLO, or NULL */
 	/* The peer is in this cluster, but not a member as far as this node
 	 * knows. The peer may have a newer configuration. */
-	bool guest;
+	bool is_nonmember;
 	/* An address at which this node asks to join, whoever answers there. */
 	bool seed;
 	raft_id answered; /* for a seed: the member that answered */
-	/* It has not connected again since it became a guest. */
+	/* It has not connected again since it became a nonmember. */
 	bool stale;
-	unsigned idle;	/* sweeps as a guest without an accepted connection */
+	unsigned idle;	/* sweeps as a nonmember with `in` at NULL */
 	bool empty;	/* UP, but it still needs the founding record */
 	uint64_t links; /* number of connections so far, in both directions */
 	uint64_t told;	/* the link that the core considers up; 0: none */
@@ -157,11 +157,12 @@ void peers_ask_leader(struct node *n, const char *address);
 void peers_found_at(struct node *n, raft_id id, const char *address);
 /* Add a node of this cluster that is not a member here. NULL: there are too
  * many of them. */
-struct peer *peers_add_guest(struct node *n, const struct wire_hello *hello);
+struct peer *peers_add_nonmember(struct node *n,
+				 const struct wire_hello *hello);
 void peers_settle(struct node *n); /* tell the core which links are up */
 void peers_flush(struct node *n);
 void peers_ping(struct node *n);
-void peers_sweep(struct node *n); /* remove guests that have left */
+void peers_sweep(struct node *n); /* remove nonmembers that have left */
 void peers_stop(struct node *n);
 struct peer *peers_by_id(struct node *n, raft_id id);  /* NULL: unknown */
 const char *peers_name_of(struct node *n, raft_id id); /* "none", "n1" */

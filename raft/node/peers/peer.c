@@ -57,7 +57,7 @@ void peer_set_foreign(struct peer *p, const char *problem)
 	p->foreign = true;
 	peer_set_problem(p, problem);
 	for (size_t i = 0; i < n->links.peer_count; i++) {
-		others += n->links.peers[i]->guest ? 0 : 1;
+		others += n->links.peers[i]->is_nonmember ? 0 : 1;
 		foreign += n->links.peers[i]->foreign ? 1 : 0;
 	}
 	/* The members are the others and this node. If the core knows when it

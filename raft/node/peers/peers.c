@@ -2,7 +2,7 @@
 /* peers.c - the list of the other nodes, their addresses and their links.
  *
  * There is a link to each member of the configuration in force. A node of the
- * cluster that is not in it, any more or yet, is a guest for as long as it
+ * cluster that is not in it, any more or yet, is listed as a nonmember while it
  * stays connected. A node that lags behind needs that, because it may not know
  * its leader or a candidate as a member yet (docs/known-bugs.md, 13). */
 #include <string.h>
@@ -13,8 +13,8 @@
 #include "raft/node/node_internal.h"
 
 enum {
-	SWEEPS_GUEST = 6, /* a guest may be disconnected for so long */
-	GUESTS_MAX = PEERS_MAX - LIMIT_PEERS - 1,
+	SWEEPS_NONMEMBER = 6, /* a nonmember may be disconnected for so long */
+	NONMEMBERS_MAX = PEERS_MAX - LIMIT_PEERS - 1,
 };
 
 /* --- Identities and addresses --------------------------------------------- */
@@ -279,10 +279,10 @@ static void follow_one(struct node *n, const struct wire_member *member)
 		p->member.address[0] = 0;
 		is_new = true;
 	}
-	if (p->guest || p->member.id == 0) {
+	if (p->is_nonmember || p->member.id == 0) {
 		p->told = 0; /* the core has not been told of this link */
 	}
-	p->guest = false;
+	p->is_nonmember = false;
 	p->idle = 0;
 	p->member.id = member->id;
 	p->member.standing = member->standing;
@@ -292,23 +292,24 @@ static void follow_one(struct node *n, const struct wire_member *member)
 	}
 }
 
-static size_t guests(const struct node *n)
+static size_t nonmember_count(const struct node *n)
 {
 	size_t count = 0;
 
 	for (size_t i = 0; i < n->links.peer_count; i++) {
-		count += n->links.peers[i]->guest ? 1 : 0;
+		count += n->links.peers[i]->is_nonmember ? 1 : 0;
 	}
 	return count;
 }
 
-/* Remove guests if there are too many, so that there is space for members. */
+/* Remove nonmembers if there are too many, so that there is space for members. */
 static void make_space(struct node *n)
 {
-	size_t count = guests(n);
+	size_t count = nonmember_count(n);
 
-	for (size_t i = n->links.peer_count; i > 0 && count > GUESTS_MAX; i--) {
-		if (n->links.peers[i - 1]->guest) {
+	for (size_t i = n->links.peer_count; i > 0 && count > NONMEMBERS_MAX;
+	     i--) {
+		if (n->links.peers[i - 1]->is_nonmember) {
 			drop(n, i - 1);
 			count--;
 		}
@@ -327,8 +328,8 @@ void peers_follow(struct node *n)
 		struct peer *p = n->links.peers[i];
 
 		if (config_of(c, p->member.id) == NULL && p->member.id != 0) {
-			p->stale = p->stale || !p->guest;
-			p->guest = true;
+			p->stale = p->stale || !p->is_nonmember;
+			p->is_nonmember = true;
 			p->told = 0;
 		}
 		if (p->levels.newest != 0 && !levels_has(p->levels, c->level)) {
@@ -354,18 +355,18 @@ void peers_follow(struct node *n)
 	n->loop.dirty = true;
 }
 
-struct peer *peers_add_guest(struct node *n, const struct wire_hello *hello)
+struct peer *peers_add_nonmember(struct node *n, const struct wire_hello *hello)
 {
 	struct wire_member member = {.id = hello->id};
 	struct peer *p;
 
-	if (guests(n) >= GUESTS_MAX) {
+	if (nonmember_count(n) >= NONMEMBERS_MAX) {
 		return NULL;
 	}
 	name_copy(member.name, sizeof member.name, hello->name);
 	name_copy(member.address, sizeof member.address, hello->address);
 	p = add(n, &member);
-	p->guest = true;
+	p->is_nonmember = true;
 	outbound_start(p);
 	return p;
 }
@@ -380,8 +381,8 @@ void peers_sweep(struct node *n)
 			continue;
 		}
 		outbound_sweep(p);
-		p->idle = p->guest && p->in == NULL ? p->idle + 1 : 0;
-		if (p->idle > SWEEPS_GUEST) {
+		p->idle = p->is_nonmember && p->in == NULL ? p->idle + 1 : 0;
+		if (p->idle > SWEEPS_NONMEMBER) {
 			drop(n, i - 1);
 		}
 	}
@@ -474,7 +475,7 @@ void peers_settle(struct node *n)
 		uint64_t link = peer_link(p);
 		uint64_t told = p->told;
 
-		if (link == told || p->guest) {
+		if (link == told || p->is_nonmember) {
 			continue;
 		}
 		p->told = link;

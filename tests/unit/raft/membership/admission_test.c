@@ -99,7 +99,7 @@ static void a_bound_newcomer_may_ask_again(void **state)
 	assert_admits(&self, &n4, ADMIT_JOIN);
 }
 
-static void an_invited_name_joins_and_calls_as_a_guest(void **state)
+static void an_invited_name_joins_and_calls_as_a_nonmember(void **state)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello empty = GIVEN_HELLO("n4", 4, false);
@@ -110,7 +110,7 @@ static void an_invited_name_joins_and_calls_as_a_guest(void **state)
 	configs.now.members[3].standing = WIRE_INVITED;
 	configs.now.count = 4;
 	assert_admits(&self, &empty, ADMIT_JOIN);
-	assert_admits(&self, &joined, ADMIT_GUEST);
+	assert_admits(&self, &joined, ADMIT_NONMEMBER);
 }
 
 /* docs/known-bugs.md, 31. */
@@ -148,7 +148,8 @@ static void a_removed_member_is_told_by_the_leader(void **state)
 	assert_denies(&self, &n9, WIRE_DENIED_LATER);
 }
 
-static void a_node_with_a_possibly_newer_configuration_is_a_guest(void **state)
+static void
+a_node_with_a_possibly_newer_configuration_is_a_nonmember(void **state)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
@@ -156,10 +157,10 @@ static void a_node_with_a_possibly_newer_configuration_is_a_guest(void **state)
 
 	n9.config = 6; /* this node has 5 */
 	self.decides = false;
-	assert_admits(&self, &n9, ADMIT_GUEST);
+	assert_admits(&self, &n9, ADMIT_NONMEMBER);
 	configs_reset(&configs, 0, NULL); /* it has joined just now */
 	n9.config = 0;
-	assert_admits(&self, &n9, ADMIT_GUEST);
+	assert_admits(&self, &n9, ADMIT_NONMEMBER);
 }
 
 /* A later configuration on another node is not committed, and never will be. */
@@ -189,7 +190,7 @@ static void a_first_release_node_that_may_be_ahead_waits(void **state)
 }
 
 /* The removal may still be truncated, so the node's vote may be needed. */
-static void a_member_until_just_now_is_a_guest(void **state)
+static void a_member_until_just_now_is_a_nonmember(void **state)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, true);
@@ -200,7 +201,7 @@ static void a_member_until_just_now_is_a_guest(void **state)
 	n3.config = 5;
 	configs_append(&configs, 6, &without);
 	self.committed = self.decides = false;
-	assert_admits(&self, &n3, ADMIT_GUEST);
+	assert_admits(&self, &n3, ADMIT_NONMEMBER);
 	self.committed = self.decides = true;
 	assert_denies(&self, &n3, WIRE_DENIED_REMOVED);
 }
@@ -253,16 +254,17 @@ int main(void)
 		cmocka_unit_test(members_are_admitted),
 		cmocka_unit_test(an_empty_founder_gets_its_founding),
 		cmocka_unit_test(a_bound_newcomer_may_ask_again),
-		cmocka_unit_test(an_invited_name_joins_and_calls_as_a_guest),
+		cmocka_unit_test(
+			an_invited_name_joins_and_calls_as_a_nonmember),
 		cmocka_unit_test(a_wiped_member_is_told_to_be_replaced),
 		cmocka_unit_test(an_unknown_name_is_told_by_the_leader),
 		cmocka_unit_test(a_removed_member_is_told_by_the_leader),
 		cmocka_unit_test(
-			a_node_with_a_possibly_newer_configuration_is_a_guest),
+			a_node_with_a_possibly_newer_configuration_is_a_nonmember),
 		cmocka_unit_test(
 			a_deciding_leader_trusts_its_own_configuration),
 		cmocka_unit_test(a_first_release_node_that_may_be_ahead_waits),
-		cmocka_unit_test(a_member_until_just_now_is_a_guest),
+		cmocka_unit_test(a_member_until_just_now_is_a_nonmember),
 		cmocka_unit_test(each_line_has_the_command_to_run),
 	};
 
