@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* repair.c - a member that has lost entries which it had acknowledged
- * (docs/known-bugs.md, 45).
+ * (docs/known-bugs.md, 45). This file decides when a repair ends. That one begins is
+ * decided by raft/node/datadir/damage.h for a damaged log, kv/state/damaged_state.h
+ * for a damaged state, and kv/verify/verdict.h for a state that differs.
  *
  * The driver has found the log or the state damaged and starts the node with
  * empty ones. The term and the vote are as they were. The node is now under

@@ -57,7 +57,7 @@ struct levels {
 };
 
 bool levels_has(struct levels levels, uint32_t level);
-/* Release 0.1.0 that knows the level; NULL: the level is newer than this
+/* The first release that knows the level; NULL: the level is newer than this
  * build. */
 const char *level_release(uint32_t level);
 /* Append what is needed for the level: "raftfs 0.2.0 or later" or, if this

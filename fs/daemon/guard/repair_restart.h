@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* repair_restart.h - executes the program again when the node has requested its
- * repair, so that the mount is kept.
+ * repair, so that the mount is kept. The request comes from
+ * kv/state/damaged_state.h, for damage or after a verdict (kv/verify/verdict.h).
  *
  * An exit would do under systemd. But the guard of release 0.2.0 starts no
  * successor after one, and an upgrade does not replace the guard. */

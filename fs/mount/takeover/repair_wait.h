@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* repair_wait.h - keeps requests away from the tree while a node that has taken
- * its mount over is being repaired.
+ * its mount over is being repaired. The repair is decided elsewhere: by damage
+ * (raft/node/datadir/damage.h) or by a verdict (kv/verify/verdict.h).
  *
  * The state of such a node begins empty and may pass through all old ones,
  * while the kernel has names, inodes and open files of the newest. The handlers
