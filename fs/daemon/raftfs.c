@@ -153,7 +153,7 @@ static int parse_and_act(struct daemon *d, int argc, char **argv)
 				? "raftfsctl: recover"
 				: "raftfs",
 			buffer_text(&problem));
-		rc = EXIT_USAGE;
+		rc = d->options.has_wrong_data ? EXIT_FAILURE : EXIT_USAGE;
 	} else if (d->options.action == OPTIONS_HELP) {
 		options_help(&problem);
 		rc = print(buffer_text(&problem));

@@ -70,6 +70,7 @@ struct options {
 	bool insecure;
 	bool is_encrypted;    /* the node will require TLS of every caller */
 	bool is_lone;	      /* see node_is_lone() */
+	bool has_wrong_data;  /* refused only for what the directory holds */
 	char *secret_file;    /* as given, or NULL */
 	struct buffer secret; /* from that file or a credential; may be empty */
 	struct buffer invitation; /* the secret in --join; may be empty */

@@ -345,14 +345,15 @@ static bool may_meet_others(const struct options *o, const char *name)
 }
 
 /* A node that was started once without --peers and --join has founded a cluster of its
- * own. With --peers it may grow that one, if it keeps its name and may listen. */
-static int check_lone(struct options *o, struct buffer *problem)
+ * own. With --peers it may grow that one, if it keeps its name and may listen.
+ * rc: the result of the other checks, whose message this one replaces. */
+static int check_lone(struct options *o, int rc, struct buffer *problem)
 {
 	char *owner;
 	bool may_start;
 
 	if (!o->is_lone || (o->join == NULL && o->peer_count < 2)) {
-		return 0;
+		return rc;
 	}
 	owner = options_owner_of(o->data);
 	may_start = owner != NULL && o->invitation.size == 0 &&
@@ -360,8 +361,10 @@ static int check_lone(struct options *o, struct buffer *problem)
 		    may_meet_others(o, owner);
 	mem_free(owner);
 	if (may_start) {
-		return 0;
+		return rc;
 	}
+	o->has_wrong_data = rc == 0 && o->action == OPTIONS_RUN;
+	buffer_reset(problem);
 	o->checked_key = o->join != NULL ? "join" : "peers";
 	node_describe_lone(o->data, problem);
 	return STATUS_INVALID;
@@ -372,17 +375,15 @@ static int check_node(struct options *o, struct buffer *problem)
 {
 	int rc = secret_read(o, problem);
 
+	if (rc != 0) {
+		return rc;
+	}
 	o->is_lone = o->restore == NULL && node_is_lone(o->data);
-	if (rc == 0) {
-		rc = check_lone(o, problem);
-	}
-	if (rc == 0) {
-		rc = default_id(o, problem);
-	}
+	rc = default_id(o, problem);
 	if (rc == 0) {
 		rc = check_founding(o, problem);
 	}
-	return rc == 0 ? check_listen(o, problem) : rc;
+	return check_lone(o, rc == 0 ? check_listen(o, problem) : rc, problem);
 }
 
 /* The mount point must not be inside the data directory, nor the reverse,

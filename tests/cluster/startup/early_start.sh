@@ -38,6 +38,16 @@ JOIN[3]=n3-000102030405060708090a0b0c0d0e0f@${ADDR[1]}
 names_the_cause 3 --insecure
 JOIN=()
 
+note 'the exit code is 2 only if the options are wrong whatever the directory holds'
+exits_with() { # CODE ADDRESS
+	in_net 3 "$RAFTFS" -f --no-mount --data "${DATA[3]}" --listen "$2" \
+		--join n2-000102030405060708090a0b0c0d0e0f@127.0.0.1:7001 2>"$CLUSTER_DIR/said"
+	must test $? = "$1"
+	must grep -q 'holds a cluster of one' "$CLUSTER_DIR/said"
+}
+exits_with 1 127.0.0.1:7000
+exits_with 2 "${ADDR[3]}"
+
 note 'with --insecure it starts, and the other founders name the cause'
 node_start 3 --insecure
 is_refused 1 'if n3 is its only member and has no files to keep' --insecure
