@@ -56,9 +56,9 @@ static void advise_start(struct buffer *out)
 			"start raftfs (the service: systemctl start raftfs)");
 	} else {
 		buffer_printf(out,
-			      "start raftfs if it is configured; otherwise "
-			      "enter a cluster with raftfsctl join, or found a "
-			      "new one with raftfsctl init");
+			      "found a cluster with raftfsctl init, enter one "
+			      "with raftfsctl join, or start raftfs if it is "
+			      "configured");
 	}
 	mem_free(data);
 }

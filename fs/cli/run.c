@@ -40,9 +40,15 @@ const char *run_explain_absence(const struct run *run)
 
 static void describe_request(const struct run *run, struct buffer *line)
 {
-	buffer_printf(line, "%s", run->a->command->name);
-	for (size_t i = 0; i < run->request.arg_count; i++) {
-		buffer_printf(line, " %s", run->request.args[i]);
+	const struct arguments *a = run->a;
+	size_t count =
+		run->echoes_typed ? a->arg_count : run->request.arg_count;
+
+	buffer_printf(line, "%s", a->command->name);
+	for (size_t i = 0; i < count; i++) {
+		buffer_printf(line, " %s",
+			      run->echoes_typed ? a->args[i]
+						: run->request.args[i]);
 	}
 }
 

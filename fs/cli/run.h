@@ -25,6 +25,7 @@ struct run {
 	struct message_request request;
 	const char *path;  /* for messages, as the user has typed it; or NULL */
 	bool is_tree_path; /* the path is not one of this machine */
+	bool echoes_typed; /* messages show the arguments as typed, not as sent */
 	char socket[LIMIT_PATH_BYTES]; /* "": it has not been found yet */
 	unsigned timeout_s;
 

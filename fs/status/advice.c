@@ -109,14 +109,6 @@ static void advise_address(const struct kv_status *status, struct buffer *out)
 	}
 }
 
-static void advise_diverged(const struct kv_status *status, struct buffer *out)
-{
-	const struct node_member *own = member_named(status, status->name);
-
-	node_diverged_remedy(status->name, own != NULL ? own->address : "",
-			     out);
-}
-
 /* Append which nodes of --peers a lone node lacks, and return their number. */
 static size_t describe_missing(const struct kv_status *status,
 			       struct buffer *out)
@@ -163,7 +155,7 @@ void advice_give(const struct kv_status *status, struct buffer *out)
 	size_t count;
 
 	if (status->node.raft.has_diverged) {
-		advise_diverged(status, out);
+		node_diverged_remedy(status->name, out);
 		return;
 	}
 	count = describe_missing(status, out);

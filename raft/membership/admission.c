@@ -95,8 +95,8 @@ void admission_line(const struct wire_denied *denied, bool founded,
 			"--id and --data, and that the disk is mounted; "
 			"if the data is lost, run this on a member, then start "
 			"this node "
-			"again: raftfsctl member replace %s %s %s",
-			own, cluster, own, own, at);
+			"again: raftfsctl member replace %s %s",
+			own, cluster, own, at);
 		return;
 	case WIRE_DENIED_UNKNOWN:
 		buffer_printf(out,
@@ -125,8 +125,8 @@ void admission_line(const struct wire_denied *denied, bool founded,
 			      "member; invite a further node under another "
 			      "name; if this is %s, check --data and that the "
 			      "disk is mounted; if its data is lost, run on a "
-			      "member: raftfsctl member replace %s %s %s",
-			      own, own, own, own, at);
+			      "member: raftfsctl member replace %s %s",
+			      own, own, own, at);
 		return;
 	case WIRE_DENIED_COPY:
 		buffer_printf(out, "node %s runs already, as %s says", own,

@@ -107,8 +107,7 @@ void node_status(struct node *node, struct node_status *status);
 	"this node has diverged: its committed entries contradict those of "   \
 	"its cluster, so it serves nothing; it keeps its data, which may be "  \
 	"the only copy of acknowledged writes"
-/* Append what the user can do about that node. address may be "". */
-void node_diverged_remedy(const char *name, const char *address,
-			  struct buffer *out);
+/* Append what the user can do about that node. */
+void node_diverged_remedy(const char *name, struct buffer *out);
 
 #endif

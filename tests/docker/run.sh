@@ -314,13 +314,13 @@ loses_its_volume() { # n2
 }
 says() { docker logs "$(container "$1")" 2>&1 | grep -qF "$2"; }
 is_told_to_be_replaced() {
-	wait_for 30 says n2 'raftfsctl member replace n2 n2 n2:7000' &&
+	wait_for 30 says n2 'raftfsctl member replace n2 n2:7000' &&
 		gives n1 'cat /mnt/raftfs/cut' after
 }
 
 # Docker starts the container again with the same command.
 is_replaced() {
-	in_node n3 'raftfsctl member replace n2 n2 n2:7000' >/dev/null &&
+	in_node n3 'raftfsctl member replace n2 n2:7000' >/dev/null &&
 		wait_for 120 is_healthy n2 && wait_for 30 is_voter n2 &&
 		wait_for 10 reads n2 cut after
 }

@@ -92,17 +92,17 @@ static bool is_short_replace(const struct arguments *a)
 static int add_args(struct run *run)
 {
 	const struct arguments *a = run->a;
+	bool is_short = is_short_replace(a);
 	int exit_code = EXIT_SUCCESS;
 
+	run->echoes_typed = is_short;
 	for (size_t i = 0; i < a->arg_count && exit_code == EXIT_SUCCESS; i++) {
 		exit_code = run_add_arg(run, a->args[i]);
-		if (exit_code == EXIT_SUCCESS && i == 1 &&
-		    is_short_replace(a)) {
+		if (exit_code == EXIT_SUCCESS && i == 1 && is_short) {
 			exit_code = run_add_arg(run, a->args[i]);
 		}
 	}
-	if (exit_code == EXIT_SUCCESS && a->arg_count == 2 &&
-	    is_short_replace(a)) {
+	if (exit_code == EXIT_SUCCESS && a->arg_count == 2 && is_short) {
 		exit_code = add_address_of(run, a->args[1]);
 	}
 	return exit_code;

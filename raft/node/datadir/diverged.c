@@ -105,7 +105,7 @@ static void announce(struct node *n)
 	/* After a restart no other event comes, and only a step hands out the
 	 * committed entries that are not applied yet. */
 	(void)driver_step(n, &clock);
-	node_diverged_remedy(n->identity.name, hello_address(n), &remedy);
+	node_diverged_remedy(n->identity.name, &remedy);
 	log_error("%s; %s", NODE_DIVERGED_TEXT, buffer_text(&remedy));
 	buffer_deinit(&remedy);
 	for (size_t i = 0; i < n->links.peer_count; i++) {
@@ -130,17 +130,15 @@ void diverged_iterate(struct node *n)
 
 /* --- Texts ---------------------------------------------------------------- */
 
-void node_diverged_remedy(const char *name, const char *address,
-			  struct buffer *out)
+void node_diverged_remedy(const char *name, struct buffer *out)
 {
 	buffer_printf(out,
 		      "to get the files out, run on %s: raftfsctl snapshot "
 		      "save FILE, and raftfsctl snapshot extract FILE / "
 		      "DIRECTORY; to rejoin, stop it, move its data directory "
 		      "away, run on another member: raftfsctl member replace "
-		      "%s %s %s, and start it again",
-		      name, name, name,
-		      address[0] != 0 ? address : "HOST:PORT");
+		      "%s, and start it again",
+		      name, name);
 }
 
 bool diverged_explain(struct node *n, struct buffer *out)

@@ -227,9 +227,8 @@ static void end_leader(struct node *n)
 		&line,
 		"%s: what it has written contradicts its cluster, which "
 		"has other members; keep the data directory %s if you need "
-		"that, then run on a member: raftfsctl member replace %s "
-		"%s HOST:PORT",
-		what, n->files.path, n->identity.name, n->identity.name);
+		"that, then run on a member: raftfsctl member replace %s",
+		what, n->files.path, n->identity.name);
 	fail_node(n, buffer_text(&line));
 	buffer_deinit(&line);
 }

@@ -109,8 +109,8 @@ static void describe_lost_key(const struct node *n, int rc,
 	}
 	buffer_printf(problem,
 		      "empty the data directory and run on a member: raftfsctl "
-		      "member replace %s %s HOST:PORT",
-		      n->identity.name, n->identity.name);
+		      "member replace %s",
+		      n->identity.name);
 }
 
 /* There is no usable key, for the reason rc. */

@@ -60,7 +60,7 @@ is_refused 3 "key is damaged"
 rm "${DATA[3]}/key"
 is_refused 3 "key is missing; put it back, or empty the data directory" --insecure
 rm -r "${DATA[3]}"
-is_refused 3 "raftfsctl member replace n3 n3" --secret "$SECRET"
+is_refused 3 "raftfsctl member replace n3" --secret "$SECRET"
 invitation_for 3 ctl 1 member replace n3 n3 "${ADDR[3]}"
 node_start 3
 await_members 3 "$three"

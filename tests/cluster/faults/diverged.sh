@@ -27,7 +27,7 @@ serves_nothing() {
 	within 5 grep -qx 'diverged: yes' "$root/.raftfs/status" || fail "$(ctl 1 status)"
 	within 5 grep -q '^raftfs_member_diverged{.*"n1"} 1' "$root/.raftfs/metrics" ||
 		fail "the metrics do not show it"
-	wait_for 5 grep -q 'has diverged.*snapshot extract.*member replace n1 n1' "${LOG[1]}" ||
+	wait_for 5 grep -q 'has diverged.*snapshot extract.*member replace n1, ' "${LOG[1]}" ||
 		fail "the log does not say what to do"
 }
 write() { within 5 bash -c 'echo "$1" >"$2/$1"' _ "$2" "${MNT[$1]}"; } # NODE NAME

@@ -15,7 +15,7 @@ put_back() { # n1, which is not running
 }
 has_ended() { # n1 ends and names the reason
 	wait_for 20 node_is_gone 1 || fail "n1 goes on beside its cluster"
-	grep -q 'put back from an image.*member replace n1 n1' "${LOG[1]}" ||
+	grep -q 'put back from an image.*member replace n1$' "${LOG[1]}" ||
 		fail "n1 does not say why it ended"
 	PID[1]=''
 }

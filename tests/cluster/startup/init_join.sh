@@ -100,6 +100,7 @@ part_cluster() {
 	is_refused n1 'raftfsctl init hard=yes' "*other settings*$CONF"
 	is_refused n2 'raftfsctl init' '*member n2 of a cluster already*'
 	eventually n1 'raftfsctl invite n2 2>&1 | grep "n2 is a voter already$"'
+	eventually n1 'raftfsctl member replace n2 2>&1 | grep "member replace n2: n2 is running"'
 
 	note 'The founder loses its data, founds nothing, and is replaced'
 	type_on n1 "echo 'avoid-leading = yes' >>$CONF; $STOP; mv /var/lib/raftfs{,.lost}"
@@ -131,6 +132,7 @@ part_cluster() {
 part_init_mistakes() {
 	machine_boot n1
 	install_config n1
+	is_refused n1 'raftfsctl invite n2' '*directory ?found a cluster with raftfsctl init, *join*'
 	is_refused n1 'setpriv --reuid 65534 raftfsctl init' '*sudo'
 	is_refused n1 'raftfsctl init raeds=local' "*unknown key 'raeds'*"
 	is_refused n1 'raftfsctl init reads=fast' "*init: bad reads 'fast'*"
@@ -169,6 +171,9 @@ part_join_mistakes() {
 	install_config n2
 	type_on n1 'raftfsctl init'
 	invite n1 'invite n2'
+	type_on n1 'raftfsctl member remove n2'
+	is_refused n2 "raftfsctl join $INVITATION" '*withdrawn*raftfsctl invite n2'
+	invite n1 'invite n2'
 	secret=${INVITATION:3:32}
 	is_refused n2 "raftfsctl join ${INVITATION:0:20}" '*missing or incomplete*'
 	is_refused n2 "raftfsctl join ${INVITATION%0}" '*10.0.0.1:700:*invitation is complete*'
@@ -194,7 +199,11 @@ part_join_mistakes() {
 part_interruption() {
 	local daemon
 	machine_boot n1 n2
+	note 'An init that has ended before its last edit is repeated without its address'
 	type_on n1 'raftfsctl init 10.0.0.1:7001 no-mount=yes'
+	type_on n1 "kill $(pgrep --newest --exact raftfs) && flock /var/lib/raftfs/lock true"
+	type_on n1 "sed -i 's/^never-found.*/peers = n1=10.0.0.1:7001/' $CONF"
+	gives n1 "raftfsctl init && grep -c ^never-found $CONF" '*address 10.0.0.1:7001.*1'
 	invite n1 'invite far --learner'
 	note 'A member that accepts connections but does not answer'
 	daemon=$(pgrep --newest --exact raftfs) # this part has its own pids

@@ -146,8 +146,8 @@ found_without_systemd() {
 	machine_crash n3
 	rm -r "$MACHINES/n3/root/var/lib/raftfs"
 	machine_boot n3
-	gives n3 "${start/--id n1/--id n3}; echo \$?" $'*member replace n3 n3*\n1'
-	type_on n1 'raftfsctl member replace n3 n3 10.0.0.3:7000'
+	gives n3 "${start/--id n1/--id n3}; echo \$?" $'*member replace n3 10.0.0.3:7000*\n1'
+	type_on n1 'raftfsctl member replace n3 10.0.0.3:7000'
 	type_on n3 "${start/--id n1/--id n3}"
 
 	note 'fstab'

@@ -239,7 +239,7 @@ static void each_line_has_the_command_to_run(void **state)
 		    "this is another machine; check --id and --data, and that "
 		    "the disk is mounted; if the data is lost, run this on a "
 		    "member, then start "
-		    "this node again: raftfsctl member replace n4 n4 h:4");
+		    "this node again: raftfsctl member replace n4 h:4");
 	assert_line(WIRE_DENIED_REMOVED, true,
 		    "node n4 was removed from cluster "
 		    "ab000000000000000000000000000000; to add it again, run on "

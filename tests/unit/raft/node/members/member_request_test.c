@@ -177,7 +177,7 @@ static void a_wiped_node_is_replaced_under_its_name(void **state)
 	fixture_stop(k);
 	fixture_wipe(k);
 	fixture_start(k); /* as it was started before: with --peers */
-	assert_true(fixture_await_failed(k, "raftfsctl member replace n3 n3"));
+	assert_true(fixture_await_failed(k, "raftfsctl member replace n3 "));
 	fixture_stop(k);
 	assert_int_equal(fixture_change(first, MEMBER_REPLACE, "n3", "n3",
 					k->address, false),

@@ -63,8 +63,7 @@ static void a_wiped_node_is_told_by_a_member_that_joined_later(void **state)
 
 	fixture_start(lost);
 
-	assert_true(
-		fixture_await_failed(lost, "raftfsctl member replace n2 n2"));
+	assert_true(fixture_await_failed(lost, "raftfsctl member replace n2 "));
 }
 
 /* The node has never run a core, so no other node relies on its data. */
