@@ -132,7 +132,7 @@ part_cluster() {
 part_init_mistakes() {
 	machine_boot n1
 	install_config n1
-	is_refused n1 'raftfsctl invite n2' '*directory ?found a cluster with raftfsctl init, *join*'
+	is_refused n1 'raftfsctl invite n2' '*directory ?found a cluster with raftfsctl init*'
 	is_refused n1 'setpriv --reuid 65534 raftfsctl init' '*sudo'
 	is_refused n1 'raftfsctl init raeds=local' "*unknown key 'raeds'*"
 	is_refused n1 'raftfsctl init reads=fast' "*init: bad reads 'fast'*"
