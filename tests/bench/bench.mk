@@ -7,8 +7,12 @@ programs: $(BENCH)
 
 bench: all $(BENCH) ## measure raftfs and others against the targets; ROUNDS= SYSTEMS= ROWS=
 	@BUILD=$(BUILD) tests/bench/run.sh
-bench-docs: all $(BENCH) ## the same, and update docs/performance.md, its chart and the README
+bench-docs: all $(BENCH) ## measure every figure of docs/performance.md and of the README's table
 	@BUILD=$(BUILD) tests/bench/run.sh docs/performance.md README.md
+	@BUILD=$(BUILD) PAGE=docs/performance.md tests/bench/costs.sh
+	@BUILD=$(BUILD) PAGE=docs/performance.md tests/bench/scale.sh
+bench-costs: all $(BENCH) ## failover, memory and the cost of features; PARTS= PAGE=
+	@BUILD=$(BUILD) tests/bench/costs.sh
 bench-compare: all $(BENCH) ## name what is slower than in another commit; AGAINST= (HEAD)
 	@BUILD=$(BUILD) CFLAGS='$(CFLAGS)' tests/bench/compare.sh
 bench-install: all $(BENCH) ## install a state of 1 GiB on a node while clients write
@@ -22,4 +26,4 @@ bench-inotify: all $(BENCH) ## the same for inotify while nobody watches
 bench-scale: all ## costs against the size of the state, a directory and the cluster; PAGE=
 	@BUILD=$(BUILD) tests/bench/scale.sh
 .PHONY: bench bench-scale bench-docs bench-compare bench-install bench-tls bench-inotify
-.PHONY: bench-verify
+.PHONY: bench-verify bench-costs

@@ -6,7 +6,7 @@
  * For each node, it forwards connections from ADDRESS:PORT to
  * ADDRESS:NODE_PORT. A line on stdin has a number of microseconds for each
  * node. From then on, whatever is sent to that node arrives so much later. A
- * node sends only on connections that it has opened (docs/design.md), so the
+ * node sends only on connections that it has opened (links.h), so the
  * round trip between two nodes is the sum of their numbers. The nodes cannot
  * tell how the sum is divided between the directions.
  *

@@ -2,8 +2,16 @@
 # shellcheck shell=bash
 # sourced - says what was measured, when and where, in the form that results.py reads.
 
+# Changed documents do not count, because each benchmark writes its results there.
+describe_commit() {
+	local commit
+	commit=$(git describe --always 2>/dev/null) || { echo unknown; return; }
+	git diff --quiet HEAD -- . ':!docs' ':!README.md' || commit+=-dirty
+	echo "$commit"
+}
+
 describe_machine() { # DIRECTORY [COMMIT]: DIRECTORY is on the measured disk
-	echo "# commit ${2:-$(git describe --always --dirty 2>/dev/null || echo unknown)}"
+	echo "# commit ${2:-$(describe_commit)}"
 	echo "# date $(date +%F)"
 	echo "# machine $(nproc) cores ($(lscpu | sed -n 's/^Model name: *//p' | head -n 1))," \
 		"Linux $(uname -r | cut -d . -f 1,2)," \

@@ -36,5 +36,5 @@ for ((number = 1; number <= ROUNDS; number++)); do
 	measure_round "$number"
 done
 report show "$BENCH_OUT/results" "$@" || exit 1
-echo "The results, the tables and the chart are in $BENCH_OUT." >&2
+echo "All tables and the chart are in $BENCH_OUT/report.md." >&2
 [ -z "${has_failures:-}" ]

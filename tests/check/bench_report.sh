@@ -84,3 +84,29 @@ says 'slower: overwrite (µs), leader: from 100 ±0% to 120 ±0%'
 says 'slower: overwrites, 32 threads (/s), follower'
 says 'Of the 11 figures under "Ratios": 3 compared, 1 slower.'
 says 'Of 6 figures: 2 slower, 2 perhaps slower, 1 faster.'
+
+costs() { python3 -B tests/bench/report/cost_report.py "$scratch" "$scratch/page.md" 2>&1; }
+printed() { # PART LINE...
+	describe_machine "$scratch" abc >"$scratch/cost-$1.run"
+	printf '%s\n' "${@:2}" >"$scratch/cost-$1"
+}
+cp docs/performance.md "$scratch/page.md"
+killed='kill: 20 writes on survivors, median 700 ms, range 600 to 1100 ms'
+printed failover "$killed"
+output=$(costs)
+says 'lacks its figures; measure them with make bench-costs PARTS=failover'
+printed failover "$killed" "${killed/kill/stop}"
+printed memory 'after the start: 20 to 20 MiB' '75 s later: 70 to 80 MiB'
+printed encryption '1.100 = 11 ms with' '1.200 = 12 ms with' '1.600 = 16 ms with'
+printed inotify '1.000 = 10 ms with'
+printed verify '1024 MiB   a round takes  45000 ms, and the peak memory rises by   512 KiB' \
+	'median write: 400 us, during a round 500 us, ratio 1.25'
+output=$(costs >/dev/null && tr -s ' ' <"$scratch/page.md")
+says '| first write after the leader is frozen | 700 ms (600 to 1,100) |'
+says '| memory of a node after the start | 20 MiB |'
+says '| memory of a node 75 s later | 70 to 80 MiB |'
+says '| processor time with encryption | 1.20 times (1.10 to 1.60) |'
+says '| verification of 1,024 MiB | 45 s, 0.5 MiB more memory |'
+says '| time of an overwrite during a verification | 1.25 times'
+says 'Commit abc on '
+says '## Costs against size'

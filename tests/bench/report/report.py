@@ -2,14 +2,14 @@
 """Makes tables and a chart of the benchmark's results.
 
 usage: report.py show RESULTS [PAGE [README]]
-           prints figures and targets, and writes them and the chart beside RESULTS.
-           PAGE gets the same, and README the main figures.
+           prints figures and targets, and writes them to report.md beside RESULTS.
+           PAGE gets the tables that users need, and README the main figures.
        report.py compare OLD NEW
            names what is slower in NEW
 """
 import sys
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
 from textwrap import fill
 
@@ -21,9 +21,14 @@ from targets import RATIOS, TARGETS
 BEGIN, END = "<!-- begin of what make bench-docs writes -->", "<!-- end of it -->"
 MAIN_FIGURES = """overwrite.p50 overwrite-synced.p50 create.p50 create-synced.p50 read.p50
     walk-stat.p50 flock.p50 seen-again-total.p50 overwrite-many.rate overwrite-many-synced.rate
-    read-many.rate tar sqlite wal-query wal-insert large-write large-hot wear""".split()
+    read-many.rate tar sqlite wal-query wal-insert large-write large-hot wear idle-memory
+    idle-written""".split()
+COMMITS = [figure for figure in COUNTS if unit(figure) == "commits"]
+NETWORK_ON_PAGE = """overwrite-1ms.p50 overwrite-20ms.p50 apply-20ms cp-20ms paced.p50
+    paced-reader.p50 paced-reader.p99 cat-150ms echo-150ms""".split()
+ON_PAGE = [system for system in SYSTEMS if system not in ("floor", "fuse")]
 # The kernel answers these calls by itself, so their p99 mostly shows the scheduler.
-NOT_ON_PAGE = ["stat.p99", "absent.p99"]
+NOT_IN_REPORT = ["stat.p99", "absent.p99"]
 IN_README = {
     "slow-overwrite-synced.p50": "overwrite and fsync a small file",
     "slow-overwrite-many-synced.rate": "the same, 32 threads (etcd: 64 clients)",
@@ -88,9 +93,10 @@ def introduction(results: Results) -> str:
     return fill(" ".join([words, *dict.fromkeys(results.remarks["note"])]), 92)
 
 
-def figure_table(results: Results, wanted: Iterable[str], omitted: str = "") -> str:
-    figures = [f for f in wanted if results.systems(f)]
-    systems = [s for s in SYSTEMS if any(results.values(s, f) for f in figures)]
+def figure_table(results: Results, wanted: Iterable[str], omitted: str = "",
+                 among: Collection[str] = tuple(SYSTEMS)) -> str:
+    figures = [f for f in wanted if any(results.values(s, f) for s in among)]
+    systems = [s for s in among if any(results.values(s, f) for f in figures)]
     return table(["figure", *(SYSTEMS[s] for s in systems)],
                  [[results.label(f).removeprefix(omitted), *(cell(results, s, f) for s in systems)]
                   for f in figures])
@@ -123,7 +129,17 @@ def ratio_table(results: Results) -> str:
 
 
 def page_text(results: Results, picture: Path) -> str:
-    further = [f for f in LOOPBACK if f not in MAIN_FIGURES + NOT_ON_PAGE]
+    """What users need."""
+    return "\n\n".join([
+        figure_table(results, MAIN_FIGURES, among=ON_PAGE), *footnote(results),
+        introduction(results), f"![A chart of the main figures]({picture.name})",
+        "### With a sync of 2 ms", figure_table(results, SLOW_DISK, SLOW_PREFIX, ON_PAGE),
+        "### With a network", figure_table(results, NETWORK_ON_PAGE),
+        "### Commits", figure_table(results, COMMITS, among=["leader"])])
+
+
+def report_text(results: Results, picture: Path) -> str:
+    further = [f for f in LOOPBACK if f not in MAIN_FIGURES + NOT_IN_REPORT]
     return "\n\n".join([
         figure_table(results, MAIN_FIGURES), *footnote(results), introduction(results),
         f"![A chart of the main figures]({picture.name})",
@@ -161,18 +177,18 @@ def readme_text(results: Results) -> str:
     return "\n\n".join([table(head, rows), *footnote(results), fill(" ".join(words), 92)])
 
 
-def replace_results(page: Path, text: str) -> None:
-    before, _, rest = page.read_text(encoding="utf-8").partition(BEGIN)
-    _, end, after = rest.partition(END)
-    if not end:
-        sys.exit(f"{page} has no place for results; add the lines {BEGIN} and {END}")
-    page.write_text(f"{before}{BEGIN}\n\n{text}\n\n{END}{after}", encoding="utf-8")
+def replace_results(page: Path, text: str, begin: str = BEGIN, end: str = END) -> None:
+    before, _, rest = page.read_text(encoding="utf-8").partition(begin)
+    _, found, after = rest.partition(end)
+    if not found:
+        sys.exit(f"{page} has no place for results; add the lines {begin} and {end}")
+    page.write_text(f"{before}{begin}\n\n{text}\n\n{end}{after}", encoding="utf-8")
 
 
-def write_page(page: Path, results: Results) -> None:
+def write_chart(page: Path, results: Results) -> Path:
     picture = page.with_suffix(".svg")
-    replace_results(page, page_text(results, picture))
     picture.write_text(chart(results), encoding="utf-8")
+    return picture
 
 
 def show(path: Path, page: Path | None = None, readme: Path | None = None) -> None:
@@ -181,11 +197,10 @@ def show(path: Path, page: Path | None = None, readme: Path | None = None) -> No
               figure_table(results, COUNTS), network_table(results), ratio_table(results),
               target_table(results))
     print(introduction(results), *(t for t in tables if t != EMPTY), sep="\n\n")
-    own_page = path.with_name("performance.md")
-    own_page.write_text(f"{BEGIN}{END}\n", encoding="utf-8")
-    write_page(own_page, results)
+    report = path.with_name("report.md")
+    report.write_text(report_text(results, write_chart(report, results)) + "\n", encoding="utf-8")
     if page:
-        write_page(page, results)
+        replace_results(page, page_text(results, write_chart(page, results)))
     if readme:
         replace_results(readme, readme_text(results))
 
