@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* read_lease_grant.c - the leader's side of read leases (read_lease.h). */
+/* read_lease_grant.c - the leader's side of read leases (read_lease.h).
+ *
+ * RL5 is a budget, because a limit for one wait would let a reader just below it slow every
+ * write. Writers come first, because a refused reader slows only itself. Without the grace,
+ * a near reader would lose its lease beside any busy writer. Background entries are free,
+ * or a far node would pay for the freeing of files that it has deleted. Debts are not
+ * replicated, so an election forgives up to a second for each holder. A lease is never
+ * recalled, because a silent holder would still need the wait. */
 #include "raft/raft_internal.h"
 
 static uint64_t larger(uint64_t a, uint64_t b)

@@ -2,7 +2,10 @@
 /* driver.h - answers the calls of Docker's protocol for volume plugins.
  *
  * Each function returns a JSON object, which the caller owns. It has the member "Err"
- * if the call has failed. Any thread. */
+ * if the call has failed. Any thread.
+ *
+ * Docker never repeats a start that has failed. So Mount needs no quorum, and waits for a
+ * stopped node. */
 #ifndef FS_VOLUMES_DRIVER_H
 #define FS_VOLUMES_DRIVER_H
 

@@ -12,7 +12,10 @@
  * each range is chosen to have a table of the last level.
  *
  * RocksDB's C interface reports no error of a compaction. So the result is
- * verified in the directory: no table of before may be left. */
+ * verified in the directory: no table of before may be left.
+ *
+ * Single tables cannot be chosen: versions expire and chunks change their ids, so nobody
+ * knows which tables have old values of a file. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

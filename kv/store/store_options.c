@@ -13,7 +13,10 @@
  *   SF3  The manifest has no database id, because a copy on another node is a
  *        database of its own. RocksDB 9.8 would write one.
  *
- * store_scrub_table.c reads tables of this format. */
+ * store_scrub_table.c reads tables of this format.
+ *
+ * sst_partitioner_factory would save a tenth of the bytes of large writes. It is off,
+ * because it leaves ever more tiny tables, and a snapshot has at most 4,096 files. */
 #include "base/directory.h"
 #include "base/log.h"
 #include "kv/store/store_internal.h"

@@ -20,7 +20,8 @@
  *   WB3  A write that fails changes nothing. Earlier commits stay in the table, and
  *        only the commit that needed the write is refused.
  *   WB4  A committed table has at most WRITE_BACK_KEYS_MAX keys. That bounds the
- *        pause of a write-back, and the removed keys that a scan passes in it.
+ *        pause of a write-back, and the removed keys that a scan passes in it. A
+ *        larger table would need a thread of its own, and save little more.
  *   WB5  A version keeps at most one arena alive (change_table.h, CT3), however
  *        long it is used, and however much is committed meanwhile.
  *   WB6  The snapshot of the newest generation is RocksDB's newest state. So it

@@ -17,7 +17,10 @@
  * Written zeros spare each sync of a record the write of metadata, but double
  * the bytes that go to the disk. While records are large, the spare is
  * therefore a new file that is only allocated. It reads as zeros, too, and has
- * its space. */
+ * its space.
+ *
+ * If a file system shows the old content of an allocated block after a power cut, as ext4
+ * without a journal may, a torn record is reported as damage. */
 #include <errno.h>
 #include <sys/param.h>
 

@@ -12,7 +12,11 @@
  *
  * The first write to a block that is only allocated (log_segments.c) makes the
  * next sync write metadata, too. A small record that reaches such a block takes
- * zeros along, so that the records after it do not pay for that. */
+ * zeros along, so that the records after it do not pay for that.
+ *
+ * Direct I/O needs a stated alignment, which ext4 and XFS have but btrfs and tmpfs lack.
+ * O_DSYNC was no faster on a disk without FUA, so durability rests on fdatasync(2) alone.
+ * */
 #include <errno.h>
 #include <string.h>
 #include <sys/param.h>

@@ -16,7 +16,8 @@
  *        delivering is due and it does not do that itself, it wakes another
  *        thread.
  *   EL4  A thread of the client may run a loop iteration (node_drive()), but it
- *        never saves or delivers. */
+ *        never saves or delivers. That would gain little, and the mount could not
+ *        stop while one of its threads waits for a full disk. */
 #ifndef RAFT_NODE_EVENT_LOOP_H
 #define RAFT_NODE_EVENT_LOOP_H
 

@@ -59,7 +59,8 @@ enum {
 	NAME_USES = 64,
 	NAME_GAP_MS = 25,
 	/* NC5. The timeout is 1/NAME_DIRECTORY_SHARE of the time in constant
-	 * use, up to NAME_DIRECTORY_MS. A longer one would save few requests. */
+	 * use, up to NAME_DIRECTORY_MS. A longer one would save few requests.
+	 * To let a name expire early needs the directory's lock, and Linux 6.2. */
 	NAME_DIRECTORY_GAP_MS = 250,
 	NAME_DIRECTORY_SHARE = 16,
 	NAME_DIRECTORY_MS = 50,

@@ -12,7 +12,9 @@
  *
  * The daemon owns the table, because the control socket asks too, and is served
  * before the mount is taken over. Any thread; one lock, which is held while /proc
- * is read. */
+ * is read.
+ *
+ * A descriptor would miss renames and new files, and a control group needs privileges. */
 #ifndef FS_MOUNT_FENCE_ENROLLMENTS_H
 #define FS_MOUNT_FENCE_ENROLLMENTS_H
 

@@ -19,7 +19,10 @@
  *        daemon may propose them again, because no change has passed them (WF2).
  *        It does not know the fence of a run, which still stops the commit frame.
  *
- * wal_transaction.h has the state. Any thread, without a lock. */
+ * wal_transaction.h has the state. Any thread, without a lock.
+ *
+ * Other files get no such treatment: their errors would come late, and many programs ignore
+ * those. WAL mode runs on one node anyway, and marks the write that must report. */
 #ifndef FS_MOUNT_SQLITE_WAL_FRAMES_H
 #define FS_MOUNT_SQLITE_WAL_FRAMES_H
 

@@ -6,7 +6,10 @@
  * the deferred truncations and the changes in flight have ended, unless that
  * would take too long. Then the takeover state is frozen, and no reply reaches
  * the kernel any more. So the parts of the mount can be stopped as for an
- * unmount. */
+ * unmount.
+ *
+ * No request is held back beforehand: `cat a >b` would leave b empty if its second open had
+ * to wait. */
 #ifndef FS_MOUNT_TAKEOVER_LEAVE_H
 #define FS_MOUNT_TAKEOVER_LEAVE_H
 

@@ -12,7 +12,8 @@
  *   SQ2  Any other step waits for all earlier steps of its inode, and for those that
  *        make names in it. So no name inherits a default ACL that comes later,
  *        and no write removes the capabilities that follow it.
- *   SQ3  Hence the operations in flight give the same files in any order. */
+ *   SQ3  Hence the operations in flight give the same files in any order. That is
+ *        needed, because proposals can overtake each other or fail alone. */
 #ifndef FS_SERVER_COPY_STEP_QUEUE_H
 #define FS_SERVER_COPY_STEP_QUEUE_H
 

@@ -6,6 +6,7 @@
  *
  *   MK1  The leader marks every connected member that asks for it, and refuses
  *        to unmark such a member. A mark stays when the member stops asking.
+ *        If an unmark won, any restart of the member would undo it unnoticed.
  *   MK2  No configuration below LEVEL_MARKS has a mark or a demotion, because
  *        an older leader would drop the mark and remove the demoted voter.
  *

@@ -9,7 +9,11 @@
  * none of its jobs is in progress.
  *
  * If the connection breaks during LOADING, the loading continues. The sender
- * learns the result when it asks again. */
+ * learns the result when it asks again.
+ *
+ * No record says to which snapshot received files belong; the sender compares hashes. So
+ * a first attempt hashes nothing beforehand, files that two snapshots share are sent once,
+ * and no record can contradict what a crash has left. */
 #include <inttypes.h>
 #include <string.h>
 
