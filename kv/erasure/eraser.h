@@ -13,7 +13,8 @@
  *   EZ3  Only a leader with a quorum can free a request, and it may need the
  *        very member that waits for a snapshot. So EZ2 waits for `freed` only
  *        for a limited time. After that, a pass erases what has left the state,
- *        and the copy is made with a warning.
+ *        and the copy is made with a warning. Otherwise one open file could stop
+ *        every repair.
  *   EZ4  Nothing is known about the tables of an installed snapshot, so they
  *        are rewritten if anything was ever forgotten. */
 #ifndef KV_ERASURE_ERASER_H
