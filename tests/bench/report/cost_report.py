@@ -48,7 +48,7 @@ def overhead(title: str, output: str) -> Rows:
 def verification(output: str) -> Rows:
     rounds = re.findall(r"^(\d+) (\w+) +a round takes +(\d+) ms, .* by +(-?\d+) KiB", output, re.M)
     return [*([f"verification of {int(size):,} {unit}",
-               f"{number(int(ms) / 1000)} s, {int(kib) / 1024:.1f} MiB more memory"]
+               f"{number(int(ms) / 1000)} s, {max(int(kib), 0) / 1024:.1f} MiB more memory"]
               for size, unit, ms, kib in rounds),
             *ratios("time of an overwrite during a verification",
                     re.findall(r"ratio ([\d.]+)$", output, re.M))]
