@@ -154,6 +154,7 @@ an_upgrade_of_the_package_interrupts_nobody() {
 	pids="$(daemon) $(daemon raftfs@b)"
 	run 'dpkg-deb -R raftfs_*.deb next && sed -i "/^Version/s/$/+1/" next/DEBIAN/control'
 	run 'dpkg-deb -b next next.deb && apt install ./next.deb'
+	! grep '^Next:' <<<"$SAID" || fail "an upgrade advises a new cluster"
 	for pid in $pids; do # the old program would be "(deleted)"
 		gives n1 "readlink /proc/$pid/exe" /usr/bin/raftfs
 	done
@@ -317,6 +318,7 @@ PROMISES='lintian_and_systemd_find_nothing the_package_has_the_documents
 
 machine_boot n1
 run 'apt install ./raftfs_*.deb'
+must grep -q '^Next: raftfsctl init' <<<"$SAID"
 run '! systemctl is-enabled raftfs && test ! -e /var/lib/raftfs'
 add_writer
 for promise in ${ONLY:-$PROMISES}; do
