@@ -7,7 +7,7 @@
 #   docker compose exec n2 cat /mnt/raftfs/key
 #
 # The secret lets the nodes found an encrypted cluster; RAFTFS_SECRET may name another
-# file. SYS_PTRACE is for some kinds of appends: see raftfs(7), "Appending".
+# file. SYS_PTRACE is for some kinds of appends: see raftfs(7), DETAILS.
 # With AppArmor, mounting also needs security_opt apparmor:unconfined.
 
 x-node: &node
