@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
-#include "fs/mount/request.h"
+#include "fs/mount/request_serve.h"
 
 enum { WAKE_UP_NS = 10000000 };
 

@@ -249,7 +249,7 @@ static int answer_init(struct mount *m)
 	if (rc > 0) {
 		(void)pending_begin(m->config.takeover_state,
 				    bytes_of(buf.mem, buf.size));
-		request_serve_init(m, &buf);
+		request_run_init(m, &buf);
 	}
 	mem_free(buf.mem);
 	return rc > 0 && !fuse_session_exited(m->session) ? 0 : STATUS_IO;

@@ -63,6 +63,9 @@ struct mount {
 	struct event_file *events;
 	struct inotify *inotify;
 	struct repair_wait *repair_wait; /* or NULL */
+	/* The state may still be older than one that the kernel has seen. This
+	 * changes under the lock of repair_wait. */
+	atomic_bool awaits_repair;
 	struct locker *locker;
 	struct work locker_work; /* its next tick */
 	struct hard hard;

@@ -95,6 +95,12 @@ void request_reply_written(struct request *r, size_t size)
 	request_replied(r);
 }
 
+void request_reply_ioctl(struct request *r, const void *result, size_t size)
+{
+	fuse_reply_ioctl(r->req, 0, result, size);
+	request_replied(r);
+}
+
 bool request_reply_open(struct request *r)
 {
 	int rc = fuse_reply_open(r->req, &r->fi);

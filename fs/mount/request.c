@@ -17,8 +17,6 @@
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/read_mode.h"
-#include "fs/mount/takeover/kernel_request.h"
-#include "fs/mount/takeover/repair_wait.h"
 
 enum { ANY_NUMBER = 1 }; /* for a stage of the kind STAGE_PATIENT */
 
@@ -54,13 +52,9 @@ static const enum metric_op kinds[] = {
 };
 
 /* Return the group of a request for the metrics. */
-static enum metric_op kind_of(const void *request)
+static enum metric_op kind_of(uint32_t opcode)
 {
-	struct fuse_in_header header;
-
-	memcpy(&header, request, sizeof header);
-	return header.opcode < COUNT_OF(kinds) ? kinds[header.opcode]
-					       : METRIC_OTHER;
+	return opcode < COUNT_OF(kinds) ? kinds[opcode] : METRIC_OTHER;
 }
 
 /* The barrier that this thread is starting. */
@@ -70,28 +64,18 @@ struct beginning {
 };
 static _Thread_local struct beginning *beginning;
 
-/* Set while this thread is in request_serve(). */
+/* Set while this thread is in request_run_handler(). */
 static _Thread_local bool is_serving, has_enqueued;
 static _Thread_local const struct fuse_in_header *served_header;
 static _Thread_local struct pending served; /* until request_new() takes it */
-static _Thread_local enum metric_op served_kind;
 
-void request_serve(struct mount *m, const struct fuse_buf *buf,
-		   struct pending pending)
+void request_run_handler(struct mount *m, const struct fuse_buf *buf,
+			 struct pending pending)
 {
-	struct bytes request = bytes_of(buf->mem, buf->size);
-
-	if (m->config.has_foreign_pids) {
-		((struct fuse_in_header *)buf->mem)->pid = 0;
-	}
 	served = pending;
 	served_header = buf->mem;
-	served_kind = kind_of(buf->mem);
 	is_serving = true;
-	if (!inotify_serve(m->inotify, request) &&
-	    !repair_wait_takes(m->repair_wait, request, &served)) {
-		fuse_session_process_buf(m->session, buf);
-	}
+	fuse_session_process_buf(m->session, buf);
 	is_serving = false;
 	pending_end(m->config.takeover_state, &served);
 	if (has_enqueued) {
@@ -100,25 +84,10 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 	}
 }
 
-void request_serve_init(struct mount *m, const struct fuse_buf *buf)
+void request_run_init(struct mount *m, const struct fuse_buf *buf)
 {
 	served_header = buf->mem;
 	fuse_session_process_buf(m->session, buf);
-}
-
-void request_refuse(struct mount *m, struct pending pending,
-		    struct bytes request, int error)
-{
-	struct fuse_write_in in;
-
-	if (kernel_request_is_direct_write(request, &in)) {
-		handles_refuse_write(&m->handles, in.fh, in.offset + in.size);
-	}
-	if (!mount_has_left(m)) {
-		(void)kernel_request_reply(mount_device(m), pending.unique,
-					   error);
-	}
-	pending_end(m->config.takeover_state, &pending);
 }
 
 uint64_t request_unique(void)
@@ -145,7 +114,7 @@ struct request *request_new(fuse_req_t req)
 	r->arrived_ms = clock_ms();
 	r->hard_wait.since_ms = r->arrived_ms;
 	r->opcode = served_header->opcode;
-	r->kind = served_kind;
+	r->kind = kind_of(r->opcode);
 	r->epoch = kernel_user_begin(&r->mount->user, r->kind);
 	r->began_ns = metric_begin();
 	r->stage.has_ended = true;

@@ -240,6 +240,8 @@ void request_reply_lock(struct request *r, const struct flock *range);
 void request_reply_offset(struct request *r); /* r->offset */
 void request_reply_xattr_size(struct request *r, size_t size);
 void request_reply_written(struct request *r, size_t size);
+/* Answer with success. The caller's argument is overwritten with `size` bytes. */
+void request_reply_ioctl(struct request *r, const void *result, size_t size);
 /* False: the caller no longer exists, so no RELEASE will follow. */
 MUST_USE bool request_reply_open(struct request *r);
 MUST_USE bool request_reply_create(struct request *r,
@@ -255,14 +257,10 @@ void request_fill_entry(struct request *r, const struct fs_attr *attr,
 
 /* Run the handler for what was read from the kernel. What the handler proposes
  * is sent afterwards, by the same thread. */
-void request_serve(struct mount *m, const struct fuse_buf *buf,
-		   struct pending pending);
+void request_run_handler(struct mount *m, const struct fuse_buf *buf,
+			 struct pending pending);
 /* The same for INIT, which needs only m->session. */
-void request_serve_init(struct mount *m, const struct fuse_buf *buf);
-/* Answer a request that no handler has with a positive errno, and remove its
- * record. */
-void request_refuse(struct mount *m, struct pending pending,
-		    struct bytes request, int error);
+void request_run_init(struct mount *m, const struct fuse_buf *buf);
 /* Return the kernel's number of the request whose handler this thread runs. */
 uint64_t request_unique(void);
 /* Return what follows the header of that request (linux/fuse.h). */

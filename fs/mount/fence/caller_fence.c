@@ -7,7 +7,6 @@
 #include "fs/mount/fence/enrollments.h"
 #include "fs/mount/fence/handle_fence.h"
 #include "fs/mount/hard/lock_loss.h"
-#include "fs/mount/ioctl/dispatch.h"
 #include "fs/status/holdings.h"
 
 /* --- Runs ----------------------------------------------------------------- */
@@ -18,8 +17,7 @@ static int check(struct mount *m, const struct fs_caller_fence *fence)
 				      fence);
 }
 
-/* Return 0 if the handle holds the lock, or the error of RAFTFS_RUN_ENROLL. */
-static int check_lock(struct mount *m, struct fs_run_lock lock)
+int caller_fence_check_lock(struct mount *m, struct fs_run_lock lock)
 {
 	uint64_t session = locker_fence(m->locker, lock.ino, lock.handle);
 	int error = check(m, &(struct fs_caller_fence){1, {lock}});
@@ -29,24 +27,6 @@ static int check_lock(struct mount *m, struct fs_run_lock lock)
 	}
 	return session != 0 && kv_session_has_ended(m->kv, session) ? EIO
 								    : ENOLCK;
-}
-
-void caller_fence_enroll(struct request *r, const void *argument)
-{
-	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
-	struct fs_run_lock lock = {r->ino, r->handle->id};
-	int error = check_lock(r->mount, lock);
-
-	(void)argument;
-	if (error == 0) {
-		error = enrollments_add(r->mount->config.enrollments, lock,
-					caller->pid, caller->uid);
-	}
-	if (error != 0) {
-		request_reply_error(r, error);
-	} else {
-		ioctl_reply(r, NULL, 0);
-	}
 }
 
 void caller_fence_end(struct mount *m, uint64_t handle)

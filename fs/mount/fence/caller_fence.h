@@ -10,8 +10,8 @@
 
 #include "fs/mount/request.h"
 
-/* The handler of RAFTFS_RUN_ENROLL (fs/mount/ioctl/dispatch.h). */
-void caller_fence_enroll(struct request *r, const void *argument);
+/* Return 0 if the handle holds the lock, or the error of RAFTFS_RUN_ENROLL. */
+int caller_fence_check_lock(struct mount *m, struct fs_run_lock lock);
 /* The lock of this handle was freed by RAFTFS_RUN_END, or the handle is being
  * released. */
 void caller_fence_end(struct mount *m, uint64_t handle);

@@ -33,7 +33,7 @@ static void get_ready(struct request *r, int error)
 	}
 	limits = (struct raftfs_limits){q.max.bytes, q.max.inodes, q.used.bytes,
 					q.used.inodes};
-	ioctl_reply(r, &limits, sizeof limits);
+	request_reply_ioctl(r, &limits, sizeof limits);
 }
 
 /* Without a quorum it answers from this node's copy, as df does. */
@@ -56,7 +56,7 @@ static void set_applied(struct request *r, int error)
 	if (error != 0) {
 		request_reply_error(r, error);
 	} else {
-		ioctl_reply(r, NULL, 0);
+		request_reply_ioctl(r, NULL, 0);
 	}
 }
 

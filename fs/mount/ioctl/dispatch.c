@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/ioctl/directory_limits.h"
 #include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/ioctl/run.h"
@@ -29,7 +28,7 @@ static const struct ioctl_row rows[] = {
 	{RAFTFS_CREATE, whole_file_create},
 	{RAFTFS_REGISTER_WAIT, registered_file_wait},
 	{RAFTFS_REGISTER_END, registered_file_end},
-	{RAFTFS_RUN_ENROLL, caller_fence_enroll},
+	{RAFTFS_RUN_ENROLL, ioctl_run_enroll},
 	{RAFTFS_LIMITS_GET, directory_limits_get},
 	{RAFTFS_LIMITS_SET, directory_limits_set},
 };
@@ -52,12 +51,6 @@ static void reply_info(fuse_req_t req)
 				   .timeout_ms = m->config.timeout_ms};
 
 	fuse_reply_ioctl(req, 0, &info, sizeof info);
-}
-
-void ioctl_reply(struct request *r, const void *result, size_t size)
-{
-	fuse_reply_ioctl(r->req, 0, result, size);
-	request_replied(r);
 }
 
 /* As on NFS, there are no other ioctls, and so no flags for chattr(1). */

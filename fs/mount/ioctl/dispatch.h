@@ -13,12 +13,9 @@
 /* r has `ino`, `fi` and `handle`, which belong to the tree, and the level is
  * high enough. `argument` is borrowed for the call and may be unaligned. It has the
  * size that the number of the ioctl says, if that is made by _IOW or _IOWR. The
- * handler answers with ioctl_reply(), or with request_reply_error() and an error that
- * is not 0. */
+ * handler answers with request_reply_ioctl(), or with request_reply_error() and an
+ * error that is not 0. */
 typedef void (*ioctl_handler)(struct request *r, const void *argument);
-
-/* Answer with success. The caller's argument is overwritten with `size` bytes. */
-void ioctl_reply(struct request *r, const void *result, size_t size);
 
 void ioctl_dispatch(fuse_req_t req, fuse_ino_t ino, unsigned command,
 		    void *address, struct fuse_file_info *fi, unsigned flags,

@@ -15,7 +15,7 @@ enum { RELEASE_MS = 200 };
 static void reply(struct request *r, int error)
 {
 	if (error == 0) {
-		ioctl_reply(r, NULL, 0);
+		request_reply_ioctl(r, NULL, 0);
 	} else {
 		request_reply_error(r, error);
 	}

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "fs/mount/fence/caller_fence.h"
+#include "fs/mount/fence/enrollments.h"
 #include "fs/mount/fence/handle_fence.h"
 #include "fs/mount/ioctl/dispatch.h"
 #include "fs/tree/lock/run.h"
@@ -28,7 +29,7 @@ static void reply(struct request *r, int error)
 	if (error != 0) {
 		request_reply_error(r, error);
 	} else {
-		ioctl_reply(r, NULL, 0);
+		request_reply_ioctl(r, NULL, 0);
 	}
 }
 
@@ -112,7 +113,7 @@ static void begin_applied(struct request *r, int error)
 	}
 	memcpy(&run, r->text.data, sizeof run);
 	run.fence = r->result.run_fence;
-	ioctl_reply(r, &run, sizeof run);
+	request_reply_ioctl(r, &run, sizeof run);
 }
 
 /* The grant may be long ago, and the reply may be late. Neither matters, because
@@ -138,6 +139,20 @@ void ioctl_run_begin(struct request *r, const void *argument)
 	}
 	buffer_append(&r->text, &run, sizeof run);
 	request_propose(r, &op, begin_applied);
+}
+
+void ioctl_run_enroll(struct request *r, const void *argument)
+{
+	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
+	struct fs_run_lock lock = {r->ino, r->handle->id};
+	int error = caller_fence_check_lock(r->mount, lock);
+
+	(void)argument;
+	if (error == 0) {
+		error = enrollments_add(r->mount->config.enrollments, lock,
+					caller->pid, caller->uid);
+	}
+	reply(r, error);
 }
 
 static void confirm_ready(struct request *r, int error)

@@ -13,7 +13,7 @@ static void reply(struct request *r, int error)
 	if (error != 0) {
 		request_reply_error(r, error);
 	} else {
-		ioctl_reply(r, NULL, 0);
+		request_reply_ioctl(r, NULL, 0);
 	}
 }
 
@@ -40,7 +40,7 @@ static void version_ready(struct request *r, int error)
 	if (error != 0) {
 		request_reply_error(r, error);
 	} else {
-		ioctl_reply(r, &version, sizeof version);
+		request_reply_ioctl(r, &version, sizeof version);
 	}
 }
 
@@ -68,7 +68,7 @@ void whole_file_draft(struct request *r, const void *argument)
 	if (error != 0) {
 		request_reply_error(r, error);
 	} else {
-		ioctl_reply(r, &head, head_size);
+		request_reply_ioctl(r, &head, head_size);
 	}
 }
 

@@ -9,7 +9,6 @@
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/ops/truncate_order.h"
 #include "fs/mount/ops/truncate_timer.h"
-#include "fs/mount/takeover/repair_wait.h"
 #include "fs/mount/takeover/takeover.h"
 
 enum { TRUNCATIONS_MS = 1000, DROPS_MS = 1000, POLL_MS = 5 };
@@ -75,7 +74,7 @@ void leave_mount(struct mount *m)
 	struct takeover_state_head *head =
 		takeover_state_head(m->config.takeover_state);
 
-	if (!repair_wait_is_on(m->repair_wait)) {
+	if (!m->awaits_repair) {
 		inotify_stop(m->inotify);
 		injector_stop(!hard_is_on(m));
 	}

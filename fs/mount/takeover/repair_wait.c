@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "fs/mount/inotify/inotify.h"
+#include "fs/mount/request_serve.h"
 #include "fs/mount/takeover/absence.h"
 #include "fs/mount/takeover/kernel_request.h"
 #include "fs/mount/virtual/event_file.h"
@@ -31,7 +32,6 @@ struct repair_wait {
 	struct mount *mount;
 	pthread_t thread;
 	uint64_t began_ms;
-	atomic_bool is_on; /* changes under lock */
 	atomic_bool has_old_pages;
 	atomic_bool is_refusal_logged;
 	pthread_mutex_t lock;
@@ -144,7 +144,7 @@ static bool enqueue(struct repair_wait *w, struct bytes request,
 	bool waits;
 
 	pthread_mutex_lock(&w->lock);
-	is_on = w->is_on;
+	is_on = w->mount->awaits_repair;
 	waits = is_on && !is_due && !w->mount->stopping;
 	if (waits) {
 		struct waiter *copy = mem_copy(&waiter, sizeof waiter);
@@ -190,11 +190,6 @@ bool repair_wait_takes(struct repair_wait *w, struct bytes request,
 	return true;
 }
 
-bool repair_wait_is_on(const struct repair_wait *w)
-{
-	return w != NULL && w->is_on;
-}
-
 /* --- Ending their wait ---------------------------------------------------- */
 
 /* error 0: serve the request. */
@@ -237,7 +232,7 @@ static void release_due(struct repair_wait *w, uint64_t until_ms)
 	pthread_mutex_unlock(&w->lock);
 	for (struct waiter *at = TAILQ_FIRST(&due); at != NULL; at = next) {
 		next = TAILQ_NEXT(at, link);
-		release(w->mount, at, w->is_on ? at->error : 0);
+		release(w->mount, at, w->mount->awaits_repair ? at->error : 0);
 		mem_free(at);
 	}
 }
@@ -251,7 +246,7 @@ static void end_wait(struct repair_wait *w)
 	inotify_on_repaired(m->inotify);
 	inotify_start(m->inotify);
 	pthread_mutex_lock(&w->lock);
-	w->is_on = false;
+	m->awaits_repair = false;
 	pthread_mutex_unlock(&w->lock);
 	release_due(w, UINT64_MAX);
 	invalidate_queue_await(&m->invalidations, UINT32_MAX);
@@ -314,7 +309,7 @@ struct repair_wait *repair_wait_new(struct mount *m)
 	w = mem_zalloc(sizeof *w);
 	w->mount = m;
 	w->began_ms = clock_ms();
-	w->is_on = true;
+	m->awaits_repair = true;
 	w->has_old_pages = true;
 	pthread_mutex_init(&w->lock, NULL);
 	TAILQ_INIT(&w->waiters);

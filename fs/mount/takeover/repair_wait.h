@@ -42,7 +42,5 @@ void repair_wait_free(
  * and is cleared. Any thread. */
 bool repair_wait_takes(struct repair_wait *w, struct bytes request,
 		       struct pending *p);
-/* May the state still be older than one that the kernel has seen? */
-bool repair_wait_is_on(const struct repair_wait *w);
 
 #endif

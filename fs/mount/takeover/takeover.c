@@ -15,6 +15,7 @@
 #include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/mountpoint/fuse_connection.h"
 #include "fs/mount/ops/truncate_order.h"
+#include "fs/mount/request_serve.h"
 #include "fs/mount/takeover/kernel_request.h"
 #include "fs/mount/takeover/repair_wait.h"
 #include "fs/mount/virtual/event_file.h"

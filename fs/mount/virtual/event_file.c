@@ -10,7 +10,6 @@
 
 #include "base/mem.h"
 #include "fs/mount/request.h"
-#include "fs/mount/takeover/repair_wait.h"
 #include "fs/status/event_text.h"
 
 enum { READ_BYTES_MAX = 65536 };
@@ -80,8 +79,7 @@ static bool is_lost(const struct event_file *f, const struct place *place,
 		    const struct fs_journal_span *span)
 {
 	return place->number < span->first ||
-	       (place->number > span->next &&
-		!repair_wait_is_on(f->mount->repair_wait));
+	       (place->number > span->next && !f->mount->awaits_repair);
 }
 
 /* Append up to size bytes, and move the place. A line is only split if it is

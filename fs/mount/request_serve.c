@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/request_serve.h"
+
+#include <linux/fuse.h>
+
+#include "fs/mount/inotify/inotify.h"
+#include "fs/mount/takeover/kernel_request.h"
+#include "fs/mount/takeover/repair_wait.h"
+
+void request_serve(struct mount *m, const struct fuse_buf *buf,
+		   struct pending pending)
+{
+	struct bytes request = bytes_of(buf->mem, buf->size);
+
+	if (m->config.has_foreign_pids) {
+		((struct fuse_in_header *)buf->mem)->pid = 0;
+	}
+	if (inotify_serve(m->inotify, request) ||
+	    repair_wait_takes(m->repair_wait, request, &pending)) {
+		pending_end(m->config.takeover_state, &pending);
+	} else {
+		request_run_handler(m, buf, pending);
+	}
+}
+
+void request_refuse(struct mount *m, struct pending pending,
+		    struct bytes request, int error)
+{
+	struct fuse_write_in in;
+
+	if (kernel_request_is_direct_write(request, &in)) {
+		handles_refuse_write(&m->handles, in.fh, in.offset + in.size);
+	}
+	if (!mount_has_left(m)) {
+		(void)kernel_request_reply(mount_device(m), pending.unique,
+					   error);
+	}
+	pending_end(m->config.takeover_state, &pending);
+}

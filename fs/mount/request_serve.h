@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* request_serve.h - decides who answers what was read from the kernel. */
+#ifndef FS_MOUNT_REQUEST_SERVE_H
+#define FS_MOUNT_REQUEST_SERVE_H
+
+#include "fs/mount/request.h"
+
+/* Pass the request to its handler, unless the injector has made it
+ * (inotify/inotify.h) or it must wait for a repair (takeover/repair_wait.h). */
+void request_serve(struct mount *m, const struct fuse_buf *buf,
+		   struct pending pending);
+/* Answer a request that no handler has with a positive errno, and remove its
+ * record. */
+void request_refuse(struct mount *m, struct pending pending,
+		    struct bytes request, int error);
+
+#endif
