@@ -92,7 +92,7 @@ void log_writer_start(struct log_writer *w)
 	pthread_mutex_lock(&w->mutex);
 	if (!w->is_running) {
 		wait_init(&w->changed);
-		if (thread_try_start(&thread, NULL, run, w) == 0) {
+		if (thread_try_start(&thread, "raftfs-log", run, w) == 0) {
 			pthread_detach(thread);
 			w->is_running = true;
 		}

@@ -207,14 +207,15 @@ static int start(struct kv *kv, struct buffer *problem)
 	int rc;
 
 	atomic_store(&kv->running, true);
-	if (thread_try_start(&kv->apply_thread.thread, NULL, kv_apply_main,
-			     kv) != 0) {
+	if (thread_try_start(&kv->apply_thread.thread, "raftfs-apply",
+			     kv_apply_main, kv) != 0) {
 		buffer_printf(problem, "cannot start a thread");
 		return STATUS_IO;
 	}
-	thread_start(&kv->maintenance_thread, NULL, maintenance_main, kv);
-	thread_start(&kv->usage.thread, NULL, usage_scan_main, kv);
-	thread_start(&kv->verifier.thread, NULL, verifier_main, kv);
+	thread_start(&kv->maintenance_thread, "raftfs-maintain",
+		     maintenance_main, kv);
+	thread_start(&kv->usage.thread, "raftfs-usage", usage_scan_main, kv);
+	thread_start(&kv->verifier.thread, "raftfs-verify", verifier_main, kv);
 	rc = start_node(kv);
 	kv_damaged(kv, rc,
 		   "the state database is damaged: its list of members does "

@@ -44,7 +44,7 @@ static_assert(2 * LIMIT_LOCK_WAITS + LIMIT_USER_LOCK_WAITS <
 		      TAKEOVER_STATE_REQUESTS_MAX,
 	      "waiting lock requests cannot prevent a takeover");
 
-enum { DRAIN_SECONDS = 3 };
+enum { DRAIN_SECONDS = 3, WORKER_THREADS = 2 };
 
 /* --- Serving -------------------------------------------------------------- */
 
@@ -146,7 +146,7 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	}
 	takeover_on_notification(m, kv_applied(m->kv), bytes_of(NULL, 0));
 	kv_watch(m->kv, takeover_on_notification, m);
-	workers_start(&m->workers);
+	workers_start(&m->workers, "raftfs-work", WORKER_THREADS);
 	m->read_ahead =
 		read_ahead_new(ops_load_piece, m, memory_limit_bytes(""));
 	invalidate_queue_start(&m->invalidations, m);

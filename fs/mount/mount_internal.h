@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "base/os/mount_table.h"
+#include "base/workers.h"
 #include "fs/mount/cache/attr_cache.h"
 #include "fs/mount/cache/dentry_cache.h"
 #include "fs/mount/cache/handle_cache.h"
@@ -34,7 +35,6 @@
 #include "fs/mount/mount.h"
 #include "fs/mount/registrar/registrar.h"
 #include "fs/mount/sqlite/wal_transaction.h"
-#include "fs/mount/worker.h"
 #include "fs/tree/tree.h"
 
 enum {
@@ -48,6 +48,10 @@ struct mount {
 	struct mount_config config; /* the mount owns the strings */
 	struct kv *kv;
 	struct fuse_session *session;
+	/* For work that must not run on a thread of kv or FUSE. A callback of kv
+	 * must return soon, so a read continues here after its barrier.
+	 * Interrupts are handled here too (request.h, Q4), and are examined
+	 * again until the request is answered. */
 	struct workers workers;
 	struct invalidate_queue invalidations;
 	atomic_uint writes_in_drops; /* WRITEs that wait for a drop */

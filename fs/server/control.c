@@ -36,11 +36,11 @@
 #include "base/mem.h"
 #include "base/status.h"
 #include "base/thread.h"
+#include "base/workers.h"
 #include "fs/control/message.h"
 #include "fs/server/answer.h"
 #include "fs/server/dispatch.h"
 #include "fs/server/socket.h"
-#include "fs/server/step_pool.h"
 #include "fs/status/files.h"
 #include "fs/status/holdings.h"
 
@@ -70,7 +70,7 @@ struct pending_call {
 	enum call_phase phase;
 	bool has_place;		     /* CS5 */
 	bool is_woken;		     /* before its step had returned */
-	struct step_job job;	     /* its next step */
+	struct work job;	     /* its next step */
 	enum call_progress progress; /* the result of that */
 	LIST_ENTRY(pending_call) all;
 };
@@ -114,7 +114,7 @@ struct control {
 	pthread_t thread;
 	/* Watches have their own, so that they and the other commands do not
 	 * delay each other. */
-	struct step_pool command_pool, watch_pool;
+	struct workers command_pool, watch_pool;
 	bool is_stopping; /* the loop has seen it */
 
 	LIST_HEAD(, connection) connections;
@@ -476,7 +476,7 @@ static void wake_call(struct command_call *call)
 	tell_loop(call->owner, NOTICE_WOKEN);
 }
 
-static void step(struct step_job *job)
+static void step(struct work *job)
 {
 	struct pending_call *pending =
 		CONTAINER_OF(job, struct pending_call, job);
@@ -497,9 +497,9 @@ static void run_step(struct pending_call *pending)
 	if (lane == CALL_AT_ONCE) {
 		step(&pending->job);
 	} else {
-		step_pool_submit(lane == CALL_WATCH ? &control->watch_pool
-						    : &control->command_pool,
-				 &pending->job);
+		workers_submit(lane == CALL_WATCH ? &control->watch_pool
+						  : &control->command_pool,
+			       &pending->job);
 	}
 }
 
@@ -743,8 +743,8 @@ static void *serve(void *context)
 
 static void control_free(struct control *control)
 {
-	step_pool_stop(&control->command_pool);
-	step_pool_stop(&control->watch_pool);
+	workers_stop(&control->command_pool);
+	workers_stop(&control->watch_pool);
 	watch_set_deinit(&control->watches);
 	CHECK(uv_loop_close(&control->loop) == 0);
 	pthread_mutex_destroy(&control->lock);
@@ -778,9 +778,9 @@ static struct control *control_new(const struct control_config *config)
 	divide_places(control, config->descriptors_max != 0
 				       ? config->descriptors_max
 				       : SIZE_MAX);
-	step_pool_start(&control->command_pool, "raftfs-command",
-			COMMAND_THREADS);
-	step_pool_start(&control->watch_pool, "raftfs-watch", 1);
+	workers_start(&control->command_pool, "raftfs-command",
+		      COMMAND_THREADS);
+	workers_start(&control->watch_pool, "raftfs-watch", 1);
 	return control;
 }
 
@@ -811,7 +811,8 @@ int control_start(const struct control_config *config, struct control **result,
 	rc = uv_listen((uv_stream_t *)&control->listener, SOMAXCONN,
 		       on_connection);
 	if (rc == 0) {
-		rc = -thread_try_start(&control->thread, NULL, serve, control);
+		rc = -thread_try_start(&control->thread, "raftfs-control",
+				       serve, control);
 	}
 	if (rc != 0) {
 		errno = -rc;

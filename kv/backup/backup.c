@@ -227,7 +227,7 @@ static void begin(struct kv *kv, struct backup_request r)
 	join(b->thread, &b->needs_join); /* the previous one has ended */
 	b->request = r;
 	pthread_mutex_lock(&kv->lock);
-	runs = thread_try_start(&b->thread, NULL, run, kv) == 0;
+	runs = thread_try_start(&b->thread, "raftfs-backup", run, kv) == 0;
 	b->needs_join = b->is_running = runs;
 	pthread_mutex_unlock(&kv->lock);
 	if (!runs) {
@@ -270,8 +270,8 @@ static bool start_waiter(struct kv *kv, struct backup_request r)
 	}
 	join(w->thread, &w->needs_join);
 	w->request = r;
-	w->needs_join =
-		thread_try_start(&w->thread, NULL, wait_for_turn, kv) == 0;
+	w->needs_join = thread_try_start(&w->thread, "raftfs-backup",
+					 wait_for_turn, kv) == 0;
 	atomic_store(&w->is_waiting, w->needs_join);
 	return w->needs_join;
 }

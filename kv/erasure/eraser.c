@@ -274,8 +274,8 @@ void eraser_watch(struct kv *kv)
 	is_due = !e->has_thread && has_work(e);
 	pthread_mutex_unlock(&kv->lock);
 	if (is_due) { /* a failure is tried again at the next call */
-		e->has_thread =
-			thread_try_start(&e->thread, NULL, run, kv) == 0;
+		e->has_thread = thread_try_start(&e->thread, "raftfs-erase",
+						 run, kv) == 0;
 	}
 }
 

@@ -77,7 +77,7 @@ struct preparer *preparer_start(struct log *log)
 	p->is_wanted = true;
 	CHECK(pthread_mutex_init(&p->mutex, NULL) == 0);
 	wait_init(&p->changed);
-	thread_start(&p->thread, NULL, run, p);
+	thread_start(&p->thread, "raftfs-prepare", run, p);
 	return p;
 }
 

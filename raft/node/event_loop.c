@@ -158,7 +158,7 @@ void event_loop_start(struct node *n)
 {
 	n->loop.dirty = true;
 	for (size_t i = 0; i < EVENT_LOOP_THREADS; i++) {
-		thread_start(&n->loop.threads[i], NULL, run, n);
+		thread_start(&n->loop.threads[i], "raftfs-node", run, n);
 	}
 }
 

@@ -64,7 +64,7 @@ struct snap_work *snap_work_start(void (*ready)(void *context), void *context)
 	STAILQ_INIT(&w->ran);
 	CHECK(pthread_mutex_init(&w->mutex, NULL) == 0);
 	CHECK(pthread_cond_init(&w->wake, NULL) == 0);
-	thread_start(&w->thread, NULL, run, w);
+	thread_start(&w->thread, "raftfs-snapshot", run, w);
 	return w;
 }
 

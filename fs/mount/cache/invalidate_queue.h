@@ -27,8 +27,8 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "base/workers.h"
 #include "fs/mount/handle.h"
-#include "fs/mount/worker.h"
 
 /* With two, one blocked file does not delay all others. */
 enum { INVALIDATE_THREADS = 2 };

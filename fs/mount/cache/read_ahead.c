@@ -9,9 +9,9 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "base/wait.h"
-#include "fs/mount/worker.h"
+#include "base/workers.h"
 
-enum { EXPIRY_MS = 1000, RECENT_FILES = 64 };
+enum { EXPIRY_MS = 1000, RECENT_FILES = 64, LOADER_THREADS = 2 };
 
 struct read_piece {
 	struct read_ahead *owner;
@@ -173,7 +173,7 @@ struct read_ahead *read_ahead_new(read_ahead_load load, void *context,
 		a->pieces[i].owner = a;
 		a->pieces[i].work.run = load_piece;
 	}
-	workers_start(&a->loaders);
+	workers_start(&a->loaders, "raftfs-load", LOADER_THREADS);
 	thread_start(&a->expiry, "raftfs-expire", run_expiry, a);
 	return a;
 }

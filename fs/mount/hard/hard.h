@@ -19,7 +19,7 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
-#include "fs/mount/worker.h"
+#include "base/workers.h"
 
 enum { HARD_WAIT_MS = 1000 };
 

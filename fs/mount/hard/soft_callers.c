@@ -8,8 +8,16 @@
 
 /* A holder outlives upgrades, so the programs must keep these names. */
 static const char *const names[] = {
-	"raftfs",    "raftfs-inotify", "raftfs-pages",	 "raftfs-probe",
-	"raftfsctl", "raftfs-agent",   "raftfs-volumes",
+	"raftfs",
+	"raftfs-inotify",
+	"raftfs-pages",
+	"raftfs-probe",
+	"raftfsctl",
+	"raftfs-agent",
+	"raftfs-volumes",
+	/* These threads may find /etc/hosts or stderr in a mount. */
+	"raftfs-node",
+	"raftfs-log",
 };
 
 bool soft_callers_has_name(const char *name)

@@ -505,7 +505,8 @@ void inotify_start(struct inotify *inotify)
 	if (raises) {
 		kv_watch(inotify->mount->kv, on_notification, inotify);
 	}
-	thread_start(&inotify->thread, "raftfs-mimic", follow_journal, inotify);
+	thread_start(&inotify->thread, "raftfs-events", follow_journal,
+		     inotify);
 }
 
 void inotify_stop(struct inotify *inotify)

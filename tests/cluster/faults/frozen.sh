@@ -45,11 +45,15 @@ has_read_since() { # MICROSECONDS: each reader has begun a read since then
 }
 
 others_run() { # N POLICY: sets the scheduling policy of all threads but the mount's
-	local thread name
+	local thread name names=''
+	local others='node|apply|maintain|usage|verify|prepare|snapshot|control|log'
 	for thread in "/proc/${PID[$1]}/task/"*; do
 		read -r name <"$thread/comm"
-		[ "$name" != raftfs ] || must chrt "$2" --pid 0 "${thread##*/}"
+		[[ $name =~ ^raftfs(-($others))?$ ]] || continue
+		must chrt "$2" --pid 0 "${thread##*/}"
+		names+=" $name"
 	done
+	[[ $names = *raftfs-node* ]] || fail "n$1 has no thread raftfs-node"
 }
 
 number=0

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* worker.h - two threads for work that must not run on a thread of kv or FUSE.
+/* workers.h - a pool of threads that begin work in the order of its arrival.
  *
- * A callback of kv must return soon, so a read continues here after its
- * barrier. Interrupts are handled here too, because libfuse reports them while
- * it holds the lock of the request. They are examined again until the request
- * is answered. */
-#ifndef FS_MOUNT_WORKER_H
-#define FS_MOUNT_WORKER_H
+ * Each purpose has a pool of its own, so that slow work delays only its like.
+ * libuv's pool would not do: it also resolves the names of peers, so a long
+ * command and a slow resolver would delay each other. */
+#ifndef BASE_WORKERS_H
+#define BASE_WORKERS_H
 
 #include <pthread.h>
 #include <stdbool.h>
@@ -20,7 +19,7 @@ struct work {
 };
 STAILQ_HEAD(work_queue, work);
 
-enum { WORKERS = 2, WORKERS_LATER_MS = 20, WORKERS_SOON_MS = 1 };
+enum { WORKERS_MAX = 4, WORKERS_LATER_MS = 20, WORKERS_SOON_MS = 1 };
 
 struct workers {
 	pthread_mutex_t lock;
@@ -29,10 +28,12 @@ struct workers {
 	struct work_queue later,
 		soon;  /* by ascending due_ms; protected by lock */
 	bool stopping; /* protected by lock */
-	pthread_t threads[WORKERS];
+	pthread_t threads[WORKERS_MAX];
+	size_t count;
 };
 
-void workers_start(struct workers *w);
+/* Start `count` threads with this name (thread.h). */
+void workers_start(struct workers *w, const char *name, size_t count);
 /* Run work->run(work) soon; `work` is lent until it runs. Any thread. */
 void workers_submit(struct workers *w, struct work *work);
 /* The same after WORKERS_LATER_MS, or after WORKERS_SOON_MS. */

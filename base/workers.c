@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/mount/worker.h"
-
-#include <signal.h>
-#include <stddef.h>
+#include "base/workers.h"
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/thread.h"
 #include "base/wait.h"
-#include "kv/kv.h"
 
 /* Move the work that is due to `ready`. Return the ms until more is due, or 0
  * if the queue is empty. The lock is held. */
@@ -55,18 +52,17 @@ static void *run_worker(void *context)
 	return NULL;
 }
 
-void workers_start(struct workers *w)
+void workers_start(struct workers *w, const char *name, size_t count)
 {
-	size_t i;
-
+	CHECK(count <= WORKERS_MAX);
+	*w = (struct workers){.count = count};
 	pthread_mutex_init(&w->lock, NULL);
 	wait_init(&w->wake);
 	STAILQ_INIT(&w->ready);
 	STAILQ_INIT(&w->later);
 	STAILQ_INIT(&w->soon);
-	w->stopping = false;
-	for (i = 0; i < WORKERS; i++) {
-		thread_start(&w->threads[i], "raftfs-work", run_worker, w);
+	for (size_t i = 0; i < count; i++) {
+		thread_start(&w->threads[i], name, run_worker, w);
 	}
 }
 
@@ -100,14 +96,12 @@ void workers_submit_soon(struct workers *w, struct work *work)
 
 void workers_stop(struct workers *w)
 {
-	size_t i;
-
 	pthread_mutex_lock(&w->lock);
 	w->stopping = true;
 	pthread_cond_broadcast(&w->wake);
 	pthread_mutex_unlock(&w->lock);
-	for (i = 0; i < WORKERS; i++) {
-		pthread_join(w->threads[i], NULL);
+	for (size_t i = 0; i < w->count; i++) {
+		CHECK(pthread_join(w->threads[i], NULL) == 0);
 	}
 	CHECK(STAILQ_EMPTY(&w->ready) && STAILQ_EMPTY(&w->later) &&
 	      STAILQ_EMPTY(&w->soon));

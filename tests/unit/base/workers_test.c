@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A pool runs all work in the order of its arrival, on threads with its name. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <semaphore.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/workers.h"
+
+struct job {
+	struct work work;
+	int place; /* among the jobs that have run, from 1 on */
+	uint64_t ran_ms;
+	char thread[16];
+};
+
+static int jobs_run;
+static sem_t ended;
+
+static void run(struct work *work)
+{
+	struct job *job = CONTAINER_OF(work, struct job, work);
+
+	job->place = ++jobs_run;
+	job->ran_ms = clock_ms();
+	(void)pthread_getname_np(pthread_self(), job->thread,
+				 sizeof job->thread);
+	sem_post(&ended);
+}
+
+static void start(struct workers *w)
+{
+	jobs_run = 0;
+	assert_int_equal(sem_init(&ended, 0, 0), 0);
+	workers_start(w, "raftfs-pool", 1);
+}
+
+static void a_stop_runs_what_is_queued_in_order(void **state)
+{
+	struct job jobs[100];
+	struct workers w;
+
+	(void)state;
+	start(&w);
+	for (int i = 0; i < 100; i++) {
+		jobs[i] = (struct job){.work.run = run};
+		workers_submit(&w, &jobs[i].work);
+	}
+	workers_stop(&w);
+	for (int i = 0; i < 100; i++) {
+		assert_int_equal(jobs[i].place, i + 1);
+		assert_string_equal(jobs[i].thread, "raftfs-pool");
+	}
+}
+
+static void later_work_waits_for_its_time(void **state)
+{
+	struct job job = {.work.run = run};
+	uint64_t began_ms = clock_ms();
+	struct workers w;
+
+	(void)state;
+	start(&w);
+	workers_submit_later(&w, &job.work);
+	assert_int_equal(sem_wait(&ended), 0);
+	workers_stop(&w);
+	assert_true(job.ran_ms >= began_ms + WORKERS_LATER_MS);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_stop_runs_what_is_queued_in_order),
+		cmocka_unit_test(later_work_waits_for_its_time),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
