@@ -248,9 +248,7 @@ int options_parse(struct options *o, int argc, char **argv,
 {
 	int rc;
 
-	o->timeout_ms = LIMIT_TIMEOUT_MS;
-	o->session_ms = LIMIT_SESSION_MS;
-	o->reads = KV_READS_FRESH;
+	options_table_preset(o, problem);
 	rc = parse(o, argc, argv, problem);
 	if (rc != 0) {
 		invitation_hide(problem);

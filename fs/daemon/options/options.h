@@ -45,7 +45,7 @@ struct options {
 	enum mount_inotify inotify;
 	uint32_t timeout_ms;
 	uint32_t session_ms;
-	uint64_t snapshot_rate; /* bytes per second; 0: as in limits.h */
+	uint64_t snapshot_rate; /* bytes per second */
 	/* The data disk is not mounted, so id, secret and addresses are unchecked. */
 	bool lacks_disk;
 	/* The caller may set these five before options_parse(). */

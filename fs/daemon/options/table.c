@@ -217,90 +217,101 @@ static int ignore(const struct assignment *a)
 const struct setting options_table[] = {
 	{0, "id", "id", "NAME", SETTING_IN_FILE, set_text, FIELD(id),
 	 "this node's name (the one in its data directory; for a new node, the "
-	 "short host name)"},
+	 "short host name)",
+	 NULL},
 	{0, "data", "data", "DIR", SETTING_IN_FILE | SETTING_PATH, set_text,
 	 FIELD(data),
 	 "its data directory, made if missing (" DEFAULT_DATA_OF_ROOT
-	 "; ~/" DEFAULT_DATA_IN_HOME " for users other than root)"},
+	 "; ~/" DEFAULT_DATA_IN_HOME " for users other than root)",
+	 NULL},
 	/* With -o, the value ends at the next comma. */
 	{0, "peers", "peers", "ID=HOST:PORT,...",
 	 SETTING_IN_FILE | SETTING_CLUSTER | SETTING_LIST, set_peers, 0,
-	 "the founding nodes, this one included (none: a single node)"},
-	{0, NULL, "peer", "ID=HOST:PORT", SETTING_CLUSTER, set_peer, 0, NULL},
+	 "the founding nodes, this one included (none: a single node)", NULL},
+	{0, NULL, "peer", "ID=HOST:PORT", SETTING_CLUSTER, set_peer, 0, NULL,
+	 NULL},
 	{0, "join", "join", "[NAME-SECRET@]HOST:PORT",
 	 SETTING_IN_FILE | SETTING_CLUSTER, set_text, FIELD(join),
 	 "join a cluster with the line from raftfsctl invite, or at the "
-	 "address of a member after raftfsctl member add there"},
+	 "address of a member after raftfsctl member add there",
+	 NULL},
 	{0, "secret", "secret", "FILE", SETTING_IN_FILE | SETTING_PATH,
 	 set_file, FIELD(secret_file),
-	 "encrypt; all founders have the same file, made by raftfsctl secret"},
+	 "encrypt; all founders have the same file, made by raftfsctl secret",
+	 NULL},
 	{0, "never-found", "never_found", NULL, SETTING_IN_FILE, set_flag,
 	 FIELD(never_founds),
-	 "refuse to found a cluster if the data directory is empty"},
+	 "refuse to found a cluster if the data directory is empty", NULL},
 	{0, "restore", NULL, "FILE", SETTING_PATH, set_restore, 0,
 	 "make a new single-node cluster from a backup; the data directory "
-	 "must be empty"},
+	 "must be empty",
+	 NULL},
 	{0, "listen", "listen", "HOST:PORT", SETTING_IN_FILE, set_text,
 	 FIELD(listen),
-	 "where to listen (this node's address in the cluster, or in --peers)"},
+	 "where to listen (this node's address in the cluster, or in --peers)",
+	 NULL},
 	{0, "insecure", "insecure", NULL, SETTING_IN_FILE, set_flag,
-	 FIELD(insecure), "allow listening beyond loopback without TLS"},
+	 FIELD(insecure), "allow listening beyond loopback without TLS", NULL},
 	{0, "avoid-leading", "avoid_leading", NULL, SETTING_IN_FILE, set_flag,
 	 FIELD(avoids_leading),
-	 "mark this node as one that leads only while no other voter can"},
+	 "mark this node as one that leads only while no other voter can",
+	 NULL},
 	{0, "reads", "reads", "MODE", SETTING_IN_FILE, set_reads, 0,
-	 "fresh, strict or local (fresh)"},
+	 "fresh, strict or local", "fresh"},
 	{0, "timeout", "timeout", "DURATION", SETTING_IN_FILE, set_timeout,
-	 FIELD(timeout_ms), "how long a change waits for a quorum (5s)"},
+	 FIELD(timeout_ms), "how long a change waits for a quorum", "5s"},
 	{0, "hard", "hard", NULL, SETTING_IN_FILE, set_flag, FIELD(is_hard),
-	 "let calls wait for a quorum instead of failing, for services"},
+	 "let calls wait for a quorum instead of failing, for services", NULL},
 	{0, "session-timeout", "session_timeout", "DURATION", SETTING_IN_FILE,
 	 set_session_timeout, FIELD(session_ms),
-	 "when the cluster gives up on a silent node (10s)"},
+	 "when the cluster gives up on a silent node", "10s"},
 	{0, "snapshot-rate", "snapshot_rate", "MIB", SETTING_IN_FILE,
-	 set_snapshot_rate, 0,
-	 "how fast snapshots are sent, MiB a second (64)"},
+	 set_snapshot_rate, 0, "how fast snapshots are sent, MiB a second",
+	 "64"},
 	{0, "inotify", "inotify", "MODE", SETTING_IN_FILE, set_inotify, 0,
-	 "events for changes of other nodes: watched, all or off (watched)"},
+	 "events for changes of other nodes: watched, all or off", "watched"},
 	{0, "hide-history", "hide_history", NULL, SETTING_IN_FILE, set_flag,
-	 FIELD(hides_history), "leave .raftfs/history out of this mount"},
+	 FIELD(hides_history), "leave .raftfs/history out of this mount", NULL},
 	{0, "no-mount", NULL, NULL, SETTING_IN_FILE, set_flag, FIELD(no_mount),
-	 "serve without a mount"},
+	 "serve without a mount", NULL},
 	{0, "keep-mount", "keep_mount", NULL, SETTING_IN_FILE, set_flag,
 	 FIELD(keeps_mount),
-	 "keep the mount while this node is stopped, for containers"},
+	 "keep the mount while this node is stopped, for containers", NULL},
 	{0, "holder", "holder", "SOCKET", SETTING_IN_FILE | SETTING_PATH,
 	 set_absolute, FIELD(holder),
-	 "where the process listens that keeps it (in /run/raftfs)"},
+	 "where the process listens that keeps it (in /run/raftfs)", NULL},
 	{0, "hold", NULL, NULL, 0, set_flag, FIELD(holds),
-	 "be only that process: mount now, for a node that starts later"},
+	 "be only that process: mount now, for a node that starts later", NULL},
 	{0, "config", "config", "FILE", SETTING_PATH, set_file, FIELD(config),
-	 "take further options from FILE: raftfs.conf(5)"},
+	 "take further options from FILE: raftfs.conf(5)", NULL},
 	{0, "check-config", NULL, NULL, 0, set_action, OPTIONS_CHECK,
 	 "only check that file, or the FILE given as an argument "
-	 "(" CONFIG_FILE_DEFAULT ")"},
+	 "(" CONFIG_FILE_DEFAULT ")",
+	 NULL},
 	{0, "supervise", "supervise", NULL, 0, set_guard, OPTIONS_GUARD_ALWAYS,
-	 "keep the mount and restart a crashed daemon"},
+	 "keep the mount and restart a crashed daemon", NULL},
 	{0, "no-supervise", "nosupervise", NULL, 0, set_guard,
-	 OPTIONS_GUARD_NEVER, "do not (the default with -f)"},
+	 OPTIONS_GUARD_NEVER, "do not (the default with -f)", NULL},
 	{'f', NULL, NULL, NULL, 0, set_flag, FIELD(foreground),
-	 "stay in the foreground, log to stderr"},
+	 "stay in the foreground, log to stderr", NULL},
 	{'d', NULL, NULL, NULL, 0, set_flag, FIELD(debug),
-	 "like -f, and log each request"},
+	 "like -f, and log each request", NULL},
 	{'o', NULL, NULL, "OPTION[,OPTION...]", SETTING_LIST, set_mount_options,
 	 0,
 	 "mount options; peer=ID=HOST:PORT adds one founding node; settings of "
-	 "raftfs:"},
-	{'h', "help", NULL, NULL, 0, set_action, OPTIONS_HELP, "this text"},
-	{'V', "version", NULL, NULL, 0, set_action, OPTIONS_VERSION,
-	 "the version"},
-	{0, NULL, "fsname", "SOURCE", SETTING_PATH, set_source, FIELD(source),
+	 "raftfs:",
 	 NULL},
+	{'h', "help", NULL, NULL, 0, set_action, OPTIONS_HELP, "this text",
+	 NULL},
+	{'V', "version", NULL, NULL, 0, set_action, OPTIONS_VERSION,
+	 "the version", NULL},
+	{0, NULL, "fsname", "SOURCE", SETTING_PATH, set_source, FIELD(source),
+	 NULL, NULL},
 	/* raftfsctl recover runs raftfs with this option. */
-	{0, "recover", NULL, "STEP", 0, set_recover, 0, NULL},
+	{0, "recover", NULL, "STEP", 0, set_recover, 0, NULL, NULL},
 	/* mount(8) passes these two on; neither means anything here. */
-	{'s', NULL, NULL, NULL, 0, ignore, 0, NULL},
-	{'n', NULL, NULL, NULL, 0, ignore, 0, NULL},
+	{'s', NULL, NULL, NULL, 0, ignore, 0, NULL, NULL},
+	{'n', NULL, NULL, NULL, 0, ignore, 0, NULL, NULL},
 	{0},
 };
 
@@ -343,6 +354,15 @@ int options_table_set(struct options *o, const struct setting *s,
 	rc = s->set(&a);
 	mem_free(copy);
 	return rc;
+}
+
+void options_table_preset(struct options *o, struct buffer *problem)
+{
+	for (const struct setting *s = options_table; s->set != NULL; s++) {
+		CHECK(s->preset == NULL ||
+		      options_table_set(o, s, s->preset, problem) == 0);
+	}
+	o->given = 0;
 }
 
 /* --- The text of --help --------------------------------------------------- */
@@ -413,7 +433,9 @@ void options_help(struct buffer *out)
 			continue;
 		}
 		buffer_printf(&text, "%s", s->help);
-		if (s->set == set_mount_options) {
+		if (s->preset != NULL) {
+			buffer_printf(&text, " (%s)", s->preset);
+		} else if (s->set == set_mount_options) {
 			list_mount_names(&text);
 		}
 		describe_option(s, out);

@@ -26,6 +26,9 @@ struct setting {
 	int (*set)(const struct assignment *a);
 	size_t operand;	  /* for set(): a FIELD(), or the value to store */
 	const char *help; /* NULL: not in --help */
+	/* The default, as a user would write it. NULL: it depends on the machine or
+	 * on other settings (validate.c), or there is none. */
+	const char *preset;
 };
 
 /* The last row has no set(). */
@@ -36,6 +39,8 @@ const struct setting *options_table_find(const char *name);
 /* value: "" if it takes none. STATUS_INVALID: problem has one line. */
 MUST_USE int options_table_set(struct options *o, const struct setting *s,
 			       const char *value, struct buffer *problem);
+/* Set the defaults, which do not count as given. */
+void options_table_preset(struct options *o, struct buffer *problem);
 /* Return the bit of options.given that options_table_set() sets for s. */
 uint64_t options_table_bit(const struct setting *s);
 

@@ -81,6 +81,12 @@ static void a_mount_point_is_enough(void **state)
 	assert_int_equal(o.reads, KV_READS_FRESH);
 	assert_int_equal(o.timeout_ms, 5000);
 	assert_int_equal(o.session_ms, 10000);
+	assert_int_equal(o.inotify, MOUNT_INOTIFY_WATCHED);
+	assert_int_equal(o.given, 0);
+	/* raftfsctl and the node assume these without reading the table. */
+	assert_int_equal(o.timeout_ms, LIMIT_TIMEOUT_MS);
+	assert_int_equal(o.session_ms, LIMIT_SESSION_MS);
+	assert_int_equal(o.snapshot_rate, LIMIT_SNAPSHOT_RATE);
 	assert_false(o.foreground);
 	options_deinit(&o);
 }
