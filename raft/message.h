@@ -53,7 +53,7 @@ enum raft_msg_kind {
 	RAFT_READ_REPLY,   /* pos.index: the read index, unless rejected */
 	RAFT_TIMEOUT_NOW,  /* leadership transfer: stand for election at once */
 	/* Read leases (read_lease.h). pos: the last entry that the sender has
-	 * revoked. round: the number of the holder's start, in both. */
+	 * revoked. round: the number of the lease holder's start, in both. */
 	RAFT_READ_LEASE_REPORT,
 	RAFT_READ_LEASE_GRANT,
 };
@@ -108,7 +108,7 @@ struct raft_msg {
 	/* APPEND without entries: the acked index of any one member.
 	 * (Pre-)votes and their replies: that of the receiver. */
 	struct raft_acked_index acked_index;
-	/* By the holder's clock. READ_LEASE_REPORT: when it asked for a read
+	/* By the lease holder's clock. READ_LEASE_REPORT: when it asked for a read
 	 * lease.
 	 * READ_LEASE_GRANT: when the lease ends. */
 	raft_ms time;

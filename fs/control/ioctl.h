@@ -38,7 +38,7 @@ enum { RAFTFS_COMMAND_BYTES = 256, RAFTFS_DELAY_MS_MAX = 2 * 3600 * 1000 };
 
 enum raftfs_run_flags {
 	/* RUN_CHECK: a lock that was granted to somebody else in the last few
-	 * seconds counts as a run, because its holder is about to begin one. */
+	 * seconds counts as a run, because its owner is about to begin one. */
 	RAFTFS_RUN_OR_GRANT = 1 << 0,
 };
 

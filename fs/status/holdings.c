@@ -8,7 +8,7 @@
 #include "base/mem.h"
 
 /* A user who holds something. */
-struct holder {
+struct user {
 	uint32_t uid;
 	uint64_t amount;
 	UT_hash_handle hh;
@@ -18,7 +18,7 @@ static struct tally {
 	pthread_mutex_t lock;
 	struct holding_limits limits;
 	uint64_t total;
-	struct holder *holders; /* uthash by uid */
+	struct user *users; /* uthash by uid */
 } tallies[HOLDINGS] = {
 	[HOLDING_OPEN_FILES] = {.lock = PTHREAD_MUTEX_INITIALIZER},
 	[HOLDING_STATUS_BYTES] = {.lock = PTHREAD_MUTEX_INITIALIZER},
@@ -33,25 +33,25 @@ static struct tally {
 
 /* --- With the lock held --------------------------------------------------- */
 
-static struct holder *find(const struct tally *t, uint32_t uid)
+static struct user *find(const struct tally *t, uint32_t uid)
 {
-	struct holder *holder;
+	struct user *user;
 
-	HASH_FIND(hh, t->holders, &uid, sizeof uid, holder);
-	return holder;
+	HASH_FIND(hh, t->users, &uid, sizeof uid, user);
+	return user;
 }
 
 static void add(struct tally *t, uint32_t uid, uint64_t amount)
 {
-	struct holder *holder = find(t, uid);
+	struct user *user = find(t, uid);
 
 	CHECK(amount > 0);
-	if (holder == NULL) {
-		holder = mem_zalloc(sizeof *holder);
-		holder->uid = uid;
-		HASH_ADD(hh, t->holders, uid, sizeof uid, holder);
+	if (user == NULL) {
+		user = mem_zalloc(sizeof *user);
+		user->uid = uid;
+		HASH_ADD(hh, t->users, uid, sizeof uid, user);
 	}
-	holder->amount += amount;
+	user->amount += amount;
 	t->total += amount;
 }
 
@@ -59,8 +59,8 @@ static bool is_within_limits(const struct tally *t, uint32_t uid,
 			     uint64_t amount)
 {
 	const struct holding_limits *limits = &t->limits;
-	const struct holder *holder = find(t, uid);
-	uint64_t own = amount + (holder != NULL ? holder->amount : 0);
+	const struct user *user = find(t, uid);
+	uint64_t own = amount + (user != NULL ? user->amount : 0);
 	uint64_t total = amount + t->total;
 
 	if (limits->user_max != 0 && own > limits->user_max) {
@@ -110,16 +110,16 @@ void holding_add(enum holding kind, uint32_t uid, uint64_t amount)
 void holding_release(enum holding kind, uint32_t uid, uint64_t amount)
 {
 	struct tally *t = &tallies[kind];
-	struct holder *holder;
+	struct user *user;
 
 	pthread_mutex_lock(&t->lock);
-	holder = find(t, uid);
-	CHECK(holder != NULL && holder->amount >= amount);
-	holder->amount -= amount;
+	user = find(t, uid);
+	CHECK(user != NULL && user->amount >= amount);
+	user->amount -= amount;
 	t->total -= amount;
-	if (holder->amount == 0) {
-		HASH_DEL(t->holders, holder);
-		mem_free(holder);
+	if (user->amount == 0) {
+		HASH_DEL(t->users, user);
+		mem_free(user);
 	}
 	pthread_mutex_unlock(&t->lock);
 }
@@ -131,7 +131,7 @@ struct holding_use holding_use(enum holding kind)
 
 	pthread_mutex_lock(&t->lock);
 	use = (struct holding_use){.limits = t->limits, .total = t->total};
-	for (const struct holder *h = t->holders; h != NULL; h = h->hh.next) {
+	for (const struct user *h = t->users; h != NULL; h = h->hh.next) {
 		if (h->amount > use.top_amount) {
 			use.top_uid = h->uid;
 			use.top_amount = h->amount;

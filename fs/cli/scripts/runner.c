@@ -20,7 +20,7 @@ enum {
 		250,	    /* to find and kill all processes; runner.h, RN2 */
 	PAUSE_MS = 100,	    /* between two attempts */
 	LATENESS_MS = 2000, /* of a daemon's answer, beyond its --timeout */
-	RIVAL_MS = 5000,    /* for another holder to begin its run */
+	RIVAL_MS = 5000,    /* for another lock owner to begin its run */
 };
 
 /* In place of an errno. */
@@ -127,7 +127,7 @@ static int check_cooldown(const struct runner *r, uint32_t flags)
 	return run.cooldown_ms == 0 ? 0 : call(r, RAFTFS_RUN_CHECK, &run);
 }
 
-/* The same crontab line starts on all nodes at once, so the holder may not have begun
+/* The same crontab line starts on all nodes at once, so the lock owner may not have begun
  * its run yet. It may also never do so, and therefore this waits to see. */
 static int try_lock(const struct runner *r)
 {

@@ -14,14 +14,14 @@
 
 enum {
 	SLACK_MS = 1000,
-	WAIT_S = 5, /* until the holder is examined again */
+	WAIT_S = 5, /* until the rival is examined again */
 	WAIT_MS_MAX = 60000,
 };
 
-enum holder {
-	HOLDER_NONE,
-	HOLDER_ON_TIME,
-	HOLDER_IGNORED, /* it is late, or no update, or unknown */
+enum rival {
+	RIVAL_NONE,
+	RIVAL_ON_TIME,
+	RIVAL_IGNORED, /* it is late, or no update, or unknown */
 };
 
 static uint64_t wall_ms(void)
@@ -52,17 +52,17 @@ static bool is_turn_on_time(const struct flock *lock)
 	       until_ms > now_ms && until_ms - now_ms < 2ULL * WAIT_MS_MAX;
 }
 
-static enum holder find_holder(int fd)
+static enum rival find_rival(int fd)
 {
 	struct flock lock = lock_until(1);
 
 	if (fcntl(fd, F_OFD_GETLK, &lock) != 0) {
-		return HOLDER_IGNORED;
+		return RIVAL_IGNORED;
 	}
 	if (lock.l_type == F_UNLCK) {
-		return HOLDER_NONE;
+		return RIVAL_NONE;
 	}
-	return is_turn_on_time(&lock) ? HOLDER_ON_TIME : HOLDER_IGNORED;
+	return is_turn_on_time(&lock) ? RIVAL_ON_TIME : RIVAL_IGNORED;
 }
 
 static void on_timer(int number)
@@ -107,7 +107,7 @@ static void queue(struct turn *t, const struct turn_request *request,
 	do {
 		error = t->fd >= 0 ? wait_for_lock(t, need_ms) : EBADF;
 	} while (error == EINTR && clock_ms() < end_ms &&
-		 find_holder(request->fd) != HOLDER_IGNORED);
+		 find_rival(request->fd) != RIVAL_IGNORED);
 	if (error != 0) {
 		turn_end(t);
 	}
@@ -130,10 +130,10 @@ void turn_await(struct turn *t, const struct turn_request *request)
 		turn_end(t);
 	}
 	if (t->fd < 0) {
-		enum holder holder = find_holder(request->fd);
+		enum rival rival = find_rival(request->fd);
 
-		if (holder == HOLDER_ON_TIME ||
-		    (holder == HOLDER_NONE && request->is_losing)) {
+		if (rival == RIVAL_ON_TIME ||
+		    (rival == RIVAL_NONE && request->is_losing)) {
 			queue(t, request, need_ms);
 		}
 	}

@@ -7,8 +7,8 @@
  * queue for it too.
  *
  * A turn decides only who is fast, never what is stored. So errors are ignored, and
- * every wait is bounded. The length of the lock is the wall time at which its holder
- * expects to be done. After that nobody new waits for it, so a holder that is stopped
+ * every wait is bounded. The length of the lock is the wall time at which its owner
+ * expects to be done. After that nobody new waits for it, so an owner that is stopped
  * or cut off delays the others only once.
  *
  * The waits use the signal SIGRTMIN. */

@@ -4,7 +4,7 @@
  *
  *   HF1  A deferred truncation has the fence that its open(2) had, even after the
  *        run has ended. Otherwise RAFTFS_RUN_END would let the truncation of a
- *        former holder empty the file of the next one.
+ *        former lock owner empty the file of the next one.
  *   HF2  The kernel writes dirty pages back through any handle that has the file
  *        mapped. So a write-back has the fences of all handles of its file that
  *        may be mapped, until their runs end.

@@ -229,7 +229,7 @@ static bool awaits_stores(struct request *r)
 	return now_ms < r->arrived_ms + r->mount->config.timeout_ms;
 }
 
-/* As for any unlock, the next holder must see what was stored in memory maps. */
+/* As for any unlock, the next lock owner must see what was stored in memory maps. */
 static void end_run(struct work *work)
 {
 	struct request *r = CONTAINER_OF(work, struct request, work);

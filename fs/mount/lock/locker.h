@@ -62,7 +62,7 @@ struct locker_config {
 	 * This one asks for one call of locker_tick() in about 20 ms. */
 	void (*wake)(void *context);
 	/* Is a change still held back that a program made by since_ms? An
-	 * unlock waits for it, because the next holder must come after it. */
+	 * unlock waits for it, because the next lock owner must come after it. */
 	bool (*holds_back)(void *context, uint64_t since_ms);
 	void *context;
 };

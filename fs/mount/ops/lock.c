@@ -197,7 +197,7 @@ static void end_wait(struct request *r)
 	}
 }
 
-/* The memory maps of the new holder must show what the last one wrote. */
+/* The memory maps of the new lock owner must show what the last one wrote. */
 static void set_done(struct locker_call *call)
 {
 	struct request *r = call_end(call);
@@ -250,7 +250,7 @@ static void set_passed(struct request *r, int error)
 }
 
 /* The truncation of an open(O_TRUNC) must come before the lock, as it does on a
- * local disk. Later it could remove what another holder has written. */
+ * local disk. Later it could remove what another lock owner has written. */
 static void set(struct request *r)
 {
 	struct fs_lock *lock = &r->call.lock;

@@ -7,7 +7,7 @@
  * lock_rules.h has the rules.
  *
  * A lock belongs to the session of the node that took it, and ends with that
- * session. The former holder may not know that yet, so each change through a
+ * session. The former lock owner may not know that yet, so each change through a
  * descriptor that holds a lock names the session (fs_op.fence). The lock of a run
  * outlasts its session by a delay (run.h).
  *

@@ -16,7 +16,7 @@
  * Why LK3 has a time limit: without yielding, readers that overlap keep a
  * writer out forever. With a strict queue, a script under `flock -s` that calls
  * another one hangs forever once a writer waits between the two. With LK3
- * readers yield longer and longer, until all present holders have finished. The
+ * readers yield longer and longer, until all present lock owners have finished. The
  * nested script is only delayed. */
 #ifndef FS_TREE_LOCK_LOCK_RULES_H
 #define FS_TREE_LOCK_LOCK_RULES_H
@@ -48,7 +48,7 @@ bool lock_grant(struct lock_table *t, const struct fs_lock *wanted,
 bool lock_grant_waiting(struct lock_table *t, uint64_t now_ns);
 
 /* lock_deadlock.c: may `wanted` begin to wait for the file of t? -EDEADLK: a
- * holder that it would wait for waits, directly or not, for its owner. */
+ * lock owner that it would wait for waits, directly or not, for its owner. */
 MUST_USE int lock_check_deadlock(struct kv_reader *r,
 				 const struct lock_summary *s,
 				 const struct lock_table *t,

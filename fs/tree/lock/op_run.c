@@ -102,7 +102,7 @@ static bool has_waiting(const struct lock_table *t, const struct fs_lock *owner)
 	return false;
 }
 
-/* The holder may rely on the longer delay already. */
+/* The lock owner may rely on the longer delay already. */
 static int begin_again(struct change *c)
 {
 	struct fs_run run;

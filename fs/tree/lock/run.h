@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* run.h - runs: commands that are protected by a flock(2) lock with a delay.
  *
- * The holder of an exclusive flock(2) lock begins a run, which arms the lock:
+ * The owner of an exclusive flock(2) lock begins a run, which arms the lock:
  *
  *   held --RUN_BEGIN--> armed --RUN_END-----------------------------> free
  *                         |                                            ^
@@ -20,9 +20,9 @@
  *   RU5  A RUN_BEGIN with FS_BY_READER counts only for the cooldown of operations
  *        with that flag. It marks a user who may not write the file.
  *
- * Say that a holder starts a linearizable read at the time t, and finds its lock
+ * Say that a lock owner starts a linearizable read at the time t, and finds its lock
  * armed. Then no node had applied the loss by t. By RU2, nobody else gets the
- * lock before t plus the delay, unless the holder ends the run. This depends on no
+ * lock before t plus the delay, unless the owner ends the run. This depends on no
  * session timeout and on no wall clock.
  *
  * The operations have `ino`:
@@ -59,7 +59,7 @@ static inline bool fs_lock_is_lost(const struct fs_lock *lock)
 	return (lock->flags & FS_LOCK_RUN) && lock->session == 0;
 }
 
-/* Return how long the leader waits for a delay. The holder's clock may be slower
+/* Return how long the leader waits for a delay. The lock owner's clock may be slower
  * than the leader's. */
 static inline uint64_t fs_run_wait_ms(uint32_t delay_ms)
 {
