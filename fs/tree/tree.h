@@ -281,7 +281,7 @@ struct fs_op {
 	 * this one. 0: there is no such condition. */
 	uint64_t version;
 	uint64_t if_version; /* with FS_IF_VERSION */
-	uint64_t holder;     /* REGISTER, UNREGISTER */
+	uint64_t holder;     /* REGISTER, UNREGISTER: the registrant */
 	union {
 		/* Other kinds: by so much it may exceed a quota (staging.h). */
 		struct usage_part allowance;
@@ -339,13 +339,13 @@ enum fs_notification_kind {
 	FS_NOTIFICATION_ENTRY,
 	FS_NOTIFICATION_LOCKS,	      /* the locks of ino have changed */
 	FS_NOTIFICATION_CLOSE,	      /* a writer has closed ino */
-	FS_NOTIFICATION_REGISTRATION, /* `holder` has got one in `session` */
+	FS_NOTIFICATION_REGISTRATION, /* `registrant` has got one in `session` */
 };
 struct fs_notification {
 	enum fs_notification_kind kind;
 	union {
 		uint64_t ino;
-		uint64_t holder;
+		uint64_t registrant;
 	};
 	union {
 		uint64_t dir;

@@ -42,7 +42,7 @@ void registration_history_wait_ended(uint64_t handle); /* RH4 */
 /* Return a handle that still has a registration, or 0. */
 uint64_t registration_history_leftover(void);
 
-/* Does the name have a file whose holder is dead, paused or cut off from this node? */
+/* Does the name have a file whose registrant is dead, paused or cut off from this node? */
 bool registration_history_is_doomed(unsigned name, int node);
 /* Wait at most ns, or until some node is the first to apply the end of a session. */
 void registration_history_pause(uint64_t ns);

@@ -8,7 +8,7 @@
 #include "fs/status/holdings.h"
 #include "fs/tree/ops/registration.h"
 
-/* How long a refused registration expects that the holder of the name has just
+/* How long a refused registration expects that the registrant of the name has just
  * closed its handle. The kernel sends RELEASEDIR after the process has exited. */
 enum { RELEASE_MS = 200 };
 

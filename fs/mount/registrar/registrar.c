@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* registrar.c - the life of a holder:
+/* registrar.c - the life of a registrant:
  *
  *   OPEN --release--> DUE --> PROPOSED --> freed, if the state has no registration
  *                      ^---------'
@@ -27,27 +27,27 @@ enum {
 };
 
 LIST_HEAD(wait_list, registrar_wait);
-STAILQ_HEAD(holder_queue, holder);
+STAILQ_HEAD(registrant_queue, registrant);
 
 /* A handle that has had a registration. */
-struct holder {
+struct registrant {
 	struct registrar *registrar;
 	uint64_t handle;
 	uint64_t ino; /* of its latest file */
 	bool is_closed;
 	struct wait_list waits;
 	struct buffer operation; /* that is about to be proposed */
-	STAILQ_ENTRY(holder) link;
+	STAILQ_ENTRY(registrant) link;
 	UT_hash_handle by_handle, by_ino;
 };
 
 struct registrar {
 	struct registrar_config config;
 	pthread_mutex_t mutex;
-	struct holder *handles; /* uthash */
-	struct holder *inos;	/* the same holders */
-	struct holder_queue due;
-	struct holder_queue proposing;
+	struct registrant *handles; /* uthash */
+	struct registrant *inos;    /* the same registrants */
+	struct registrant_queue due;
+	struct registrant_queue proposing;
 	struct wait_list answers;
 	unsigned proposal_count;
 	bool is_paused; /* nothing is proposed until a tick */
@@ -80,25 +80,25 @@ static int read_registration(const struct registrar *g, uint64_t handle,
 				   found);
 }
 
-/* --- Holders -------------------------------------------------------------- */
+/* --- Registrants ---------------------------------------------------------- */
 
-static struct holder *find_by_handle(struct registrar *g, uint64_t handle)
+static struct registrant *find_by_handle(struct registrar *g, uint64_t handle)
 {
-	struct holder *h;
+	struct registrant *h;
 
 	HASH_FIND(by_handle, g->handles, &handle, sizeof handle, h);
 	return h;
 }
 
-static struct holder *find_by_ino(struct registrar *g, uint64_t ino)
+static struct registrant *find_by_ino(struct registrar *g, uint64_t ino)
 {
-	struct holder *h;
+	struct registrant *h;
 
 	HASH_FIND(by_ino, g->inos, &ino, sizeof ino, h);
 	return h;
 }
 
-static void holder_free(struct registrar *g, struct holder *h)
+static void registrant_free(struct registrar *g, struct registrant *h)
 {
 	CHECK(LIST_EMPTY(&h->waits) && g->handles != NULL && g->inos != NULL);
 	HASH_DELETE(by_handle, g->handles, h);
@@ -106,7 +106,7 @@ static void holder_free(struct registrar *g, struct holder *h)
 	mem_free(h);
 }
 
-static void close_holder(struct registrar *g, struct holder *h)
+static void close_registrant(struct registrar *g, struct registrant *h)
 {
 	if (h != NULL && !h->is_closed) {
 		h->is_closed = true;
@@ -114,17 +114,17 @@ static void close_holder(struct registrar *g, struct holder *h)
 	}
 }
 
-/* Return the holder of a registration that the state has. It is added if
+/* Return the registrant of a registration that the state has. It is added if
  * necessary. */
-static struct holder *adopt(struct registrar *g,
-			    const struct fs_registration *found)
+static struct registrant *adopt(struct registrar *g,
+				const struct fs_registration *found)
 {
-	struct holder *h = find_by_handle(g, found->holder);
+	struct registrant *h = find_by_handle(g, found->registrant);
 
 	if (h == NULL) {
 		h = mem_zalloc(sizeof *h);
 		h->registrar = g;
-		h->handle = found->holder;
+		h->handle = found->registrant;
 		HASH_ADD(by_handle, g->handles, handle, sizeof h->handle, h);
 	} else {
 		CHECK(g->inos != NULL);
@@ -133,7 +133,7 @@ static struct holder *adopt(struct registrar *g,
 	h->ino = found->ino;
 	HASH_ADD(by_ino, g->inos, ino, sizeof h->ino, h);
 	if (!g->config.is_open(g->config.context, h->handle)) {
-		close_holder(g, h);
+		close_registrant(g, h);
 	}
 	return h;
 }
@@ -163,8 +163,8 @@ static void scan(struct registrar *g)
 	uint64_t handle;
 
 	g->needs_scan = false;
-	if (fs_registration_holders(kv_newest(kv), kv_session(kv), &handles) !=
-	    0) {
+	if (fs_registration_registrants(kv_newest(kv), kv_session(kv),
+					&handles) != 0) {
 		scan_later(g);
 	}
 	for (size_t pos = 0; pos < handles.size; pos += sizeof handle) {
@@ -186,7 +186,7 @@ static void answer(struct registrar *g, struct registrar_wait *wait, int error)
 	LIST_INSERT_HEAD(&g->answers, wait, link);
 }
 
-static void answer_all(struct registrar *g, struct holder *h, int error)
+static void answer_all(struct registrar *g, struct registrant *h, int error)
 {
 	while (!LIST_EMPTY(&h->waits)) {
 		answer(g, LIST_FIRST(&h->waits), error);
@@ -217,8 +217,8 @@ static bool may_be_ancestor(struct registrar *g, uint64_t ino)
 		S_ISDIR(attr.mode));
 }
 
-/* Answer the waits of a holder if its file is gone. */
-static void examine(struct registrar *g, struct holder *h)
+/* Answer the waits of a registrant if its file is gone. */
+static void examine(struct registrar *g, struct registrant *h)
 {
 	struct fs_registration found;
 	int rc;
@@ -238,7 +238,8 @@ static void review(struct registrar *g)
 {
 	g->needs_review = false;
 	memset(g->ancestors, 0, sizeof g->ancestors);
-	for (struct holder *h = g->handles; h != NULL; h = h->by_handle.next) {
+	for (struct registrant *h = g->handles; h != NULL;
+	     h = h->by_handle.next) {
 		examine(g, h);
 	}
 }
@@ -265,7 +266,7 @@ static void pause_until_tick(struct registrar *g)
 static void take_due(struct registrar *g)
 {
 	struct fs_registration found;
-	struct holder *h;
+	struct registrant *h;
 
 	while (!g->is_paused && !g->is_stopped &&
 	       g->proposal_count < PROPOSALS_MAX &&
@@ -274,7 +275,7 @@ static void take_due(struct registrar *g)
 
 		STAILQ_REMOVE_HEAD(&g->due, link);
 		if (rc == -ENOENT) {
-			holder_free(g, h);
+			registrant_free(g, h);
 		} else if (rc != 0) {
 			STAILQ_INSERT_TAIL(&g->due, h, link);
 			pause_until_tick(g);
@@ -288,7 +289,7 @@ static void take_due(struct registrar *g)
 
 static void on_done(void *context, int status, struct bytes encoded);
 
-static void propose(struct holder *h)
+static void propose(struct registrant *h)
 {
 	const struct registrar_config *config = &h->registrar->config;
 	struct buffer operation = h->operation;
@@ -302,7 +303,7 @@ static void propose(struct holder *h)
 static void destroy(struct registrar *g)
 {
 	while (g->handles != NULL) {
-		holder_free(g, g->handles);
+		registrant_free(g, g->handles);
 	}
 	pthread_mutex_destroy(&g->mutex);
 	mem_free(g);
@@ -311,10 +312,10 @@ static void destroy(struct registrar *g)
 /* Unlock the mutex and carry out what was collected under it. */
 static void unlock_and_act(struct registrar *g)
 {
-	struct holder_queue proposing = STAILQ_HEAD_INITIALIZER(proposing);
+	struct registrant_queue proposing = STAILQ_HEAD_INITIALIZER(proposing);
 	struct registrar_wait *wait = LIST_FIRST(&g->answers);
 	bool is_unused = g->is_freed && g->proposal_count == 0;
-	struct holder *h;
+	struct registrant *h;
 
 	take_due(g);
 	STAILQ_CONCAT(&proposing, &g->proposing);
@@ -338,7 +339,7 @@ static void unlock_and_act(struct registrar *g)
 /* Whatever the result is, the state tells whether the registration has ended. */
 static void on_done(void *context, int status, struct bytes encoded)
 {
-	struct holder *h = context;
+	struct registrant *h = context;
 	struct registrar *g = h->registrar;
 	struct fs_result result;
 
@@ -358,7 +359,7 @@ static void take_notification(struct registrar *g,
 {
 	if (n->kind == FS_NOTIFICATION_REGISTRATION &&
 	    n->session == kv_session(g->config.kv)) {
-		learn(g, n->holder);
+		learn(g, n->registrant);
 	}
 	if (n->kind == FS_NOTIFICATION_ENTRY ||
 	    n->kind == FS_NOTIFICATION_ATTR) {
@@ -413,7 +414,8 @@ void registrar_stop(struct registrar *g)
 	kv_unwatch(g->config.kv, on_notification, g);
 	pthread_mutex_lock(&g->mutex);
 	g->is_stopped = true;
-	for (struct holder *h = g->handles; h != NULL; h = h->by_handle.next) {
+	for (struct registrant *h = g->handles; h != NULL;
+	     h = h->by_handle.next) {
 		answer_all(g, h, ENOTCONN);
 	}
 	unlock_and_act(g);
@@ -445,13 +447,13 @@ void registrar_tick(struct registrar *g)
 void registrar_release(struct registrar *g, uint64_t handle)
 {
 	pthread_mutex_lock(&g->mutex);
-	close_holder(g, find_by_handle(g, handle));
+	close_registrant(g, find_by_handle(g, handle));
 	unlock_and_act(g);
 }
 
 bool registrar_is_removing(struct registrar *g, uint64_t ino)
 {
-	const struct holder *h;
+	const struct registrant *h;
 	bool is;
 
 	pthread_mutex_lock(&g->mutex);
@@ -465,7 +467,7 @@ static void begin_wait(struct registrar *g, struct registrar_wait *wait)
 {
 	struct fs_registration found;
 	int rc = read_registration(g, wait->handle, &found);
-	struct holder *h;
+	struct registrant *h;
 
 	if (rc != 0) {
 		answer(g, wait, rc == -ENOENT ? 0 : EIO);

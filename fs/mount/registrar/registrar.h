@@ -2,7 +2,7 @@
 /* registrar.h - removes the registered files (fs/tree/ops/registration.h) of
  * handles that are closed, and tells programs when their file is gone.
  *
- * The holder of a registration is the id of a handle. The registrar learns of
+ * The registrant of a registration is the id of a handle. The registrar learns of
  * registrations only from the state, and compares them with the handles that are
  * open. So it needs no record in the takeover state, and it does not matter whether
  * anybody has seen the result of an FS_OP_REGISTER.

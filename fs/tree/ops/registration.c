@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* registration.c - the record of a registration:
  *
- *   v session holder
+ *   v session registrant
  *    0  1  version
  *    1  3  zero
  *    4  4  account
@@ -40,12 +40,13 @@ int registration_decode(struct bytes key, struct bytes value,
 	return 0;
 }
 
-static int get(struct kv_reader *r, uint64_t session, uint64_t holder,
+static int get(struct kv_reader *r, uint64_t session, uint64_t registrant,
 	       struct registration_record *record)
 {
 	struct buffer value = {0};
 	struct key memory;
-	struct bytes key = key_pair(&memory, KEY_REGISTRATION, session, holder);
+	struct bytes key =
+		key_pair(&memory, KEY_REGISTRATION, session, registrant);
 	int rc = record_get(r, key, RECORD_BYTES, &value, -ENOENT);
 
 	if (rc == 0) {
@@ -107,13 +108,13 @@ static bool take_name(void *context, uint64_t dir, struct bytes name)
 }
 
 /* The file got its backlink when it was made, so it needs no backfill. */
-static int find(struct kv_reader *r, uint64_t session, uint64_t holder,
+static int find(struct kv_reader *r, uint64_t session, uint64_t registrant,
 		struct registration_record *record,
 		struct fs_registration *found)
 {
-	int rc = get(r, session, holder, record);
+	int rc = get(r, session, registrant, record);
 
-	*found = (struct fs_registration){.holder = holder};
+	*found = (struct fs_registration){.registrant = registrant};
 	if (rc != 0) {
 		return rc;
 	}
@@ -122,12 +123,12 @@ static int find(struct kv_reader *r, uint64_t session, uint64_t holder,
 	return rc == -ENOENT || rc == -EAGAIN ? 0 : rc;
 }
 
-int fs_registration_get(struct kv_reader *r, uint64_t session, uint64_t holder,
-			struct fs_registration *found)
+int fs_registration_get(struct kv_reader *r, uint64_t session,
+			uint64_t registrant, struct fs_registration *found)
 {
 	struct registration_record record;
 	uint64_t place;
-	int rc = find(r, session, holder, &record, found);
+	int rc = find(r, session, registrant, &record, found);
 
 	if (rc != 0 || found->dir == 0) {
 		return rc;
@@ -137,29 +138,30 @@ int fs_registration_get(struct kv_reader *r, uint64_t session, uint64_t holder,
 	return rc == -ENOENT || rc == -ENAMETOOLONG ? 0 : rc;
 }
 
-static bool add_holder(void *context, struct bytes key, struct bytes value)
+static bool add_registrant(void *context, struct bytes key, struct bytes value)
 {
-	uint64_t holder = key_second(key);
+	uint64_t registrant = key_second(key);
 
 	(void)value;
-	buffer_append(context, &holder, sizeof holder);
+	buffer_append(context, &registrant, sizeof registrant);
 	return true;
 }
 
-int fs_registration_holders(struct kv_reader *r, uint64_t session,
-			    struct buffer *holders)
+int fs_registration_registrants(struct kv_reader *r, uint64_t session,
+				struct buffer *registrants)
 {
 	struct key key;
 	struct bytes prefix = key_number(&key, KEY_REGISTRATION, session);
 
-	return record_error(kv_scan(r, prefix, prefix, add_holder, holders));
+	return record_error(
+		kv_scan(r, prefix, prefix, add_registrant, registrants));
 }
 
 /* An operation with OP_HAS_NAME needs a name, even if the file has none. */
 struct fs_op fs_registration_end(const struct fs_registration *registration)
 {
 	return (struct fs_op){.kind = FS_OP_UNREGISTER,
-			      .holder = registration->holder,
+			      .holder = registration->registrant,
 			      .ino = registration->ino,
 			      .dir = registration->dir,
 			      .name = registration->dir != 0
@@ -186,7 +188,7 @@ static int require_free_name(struct change *c)
 	return rc == -ENOENT ? 0 : rc;
 }
 
-static int require_new_holder(struct change *c)
+static int require_new_registrant(struct change *c)
 {
 	struct registration_record record;
 	int rc = get(c->r, c->at->session, c->op->holder, &record);
@@ -220,7 +222,7 @@ int op_register(struct change *c)
 {
 	struct registration_record record = {0};
 	struct ledger accounts = {0};
-	int rc = require_new_holder(c);
+	int rc = require_new_registrant(c);
 
 	if (rc == 0) {
 		rc = require_free_name(c);
@@ -296,14 +298,14 @@ int op_unregister(struct change *c)
 	return rc;
 }
 
-/* Do what the holder's own operation would do, but without an origin. */
-static int end_for_session(struct change *c, uint64_t holder,
+/* Do what the registrant's own operation would do, but without an origin. */
+static int end_for_session(struct change *c, uint64_t registrant,
 			   struct ledger *accounts)
 {
 	struct registration_record record;
 	struct fs_registration found;
 	struct fs_result result = {0};
-	int rc = find(c->r, c->at->session, holder, &record, &found);
+	int rc = find(c->r, c->at->session, registrant, &record, &found);
 	struct fs_op op = fs_registration_end(&found);
 
 	if (rc != 0) {
@@ -323,27 +325,28 @@ static int end_for_session(struct change *c, uint64_t holder,
 
 int registration_end_session(struct change *c)
 {
-	struct buffer holders = {0};
+	struct buffer registrants = {0};
 	struct ledger accounts = {0};
-	uint64_t holder;
-	int rc = fs_registration_holders(c->r, c->at->session, &holders);
+	uint64_t registrant;
+	int rc =
+		fs_registration_registrants(c->r, c->at->session, &registrants);
 
 	c->path_depth_max = LIMIT_REGISTRATION_DEPTH; /* RG5 */
-	if (rc == 0 && holders.size > 0) {
+	if (rc == 0 && registrants.size > 0) {
 		rc = ledger_get(c->r, LEDGER_REGISTRATIONS, &accounts);
 	}
-	for (size_t pos = 0; rc == 0 && pos < holders.size;
-	     pos += sizeof holder) {
-		memcpy(&holder, holders.data + pos, sizeof holder);
-		rc = end_for_session(c, holder, &accounts);
+	for (size_t pos = 0; rc == 0 && pos < registrants.size;
+	     pos += sizeof registrant) {
+		memcpy(&registrant, registrants.data + pos, sizeof registrant);
+		rc = end_for_session(c, registrant, &accounts);
 	}
-	if (rc == 0 && holders.size > 0) {
+	if (rc == 0 && registrants.size > 0) {
 		ledger_put(c->b, &accounts);
 	}
 	if (rc == 0) {
 		change_stage_sums(c);
 	}
 	ledger_deinit(&accounts);
-	buffer_deinit(&holders);
+	buffer_deinit(&registrants);
 	return rc;
 }

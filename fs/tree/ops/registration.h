@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* registration.h - files that are removed with their holder, from
+/* registration.h - files that are removed with their registrant, from
  * FS_LEVEL_CONDITIONS on.
  *
- * A registration ties a new regular file to a session and to a holder. The holder
- * is a number that the node chooses, and that is unique within the session.
+ * A registration ties a new regular file to a session and to a registrant.
+ * That is a number that the node chooses, and that is unique within the session.
+ * Operations have it in the field `holder`.
  *
  *   FS_OP_REGISTER    Make the file `name` in dir, with the content `data`, for
  *                     `holder`. EBUSY: a registered file has the name; EEXIST:
- *                     something else has it; EALREADY: the holder has a
+ *                     something else has it; EALREADY: the registrant has a
  *                     registration; EDQUOT: there are too many (RG4); ENOENT: dir
  *                     is not in the tree; ENAMETOOLONG: RG5.
  *   FS_OP_UNREGISTER  End the registration of `holder`, if there is one, and
@@ -37,7 +38,7 @@
 #include "fs/tree/tree.h"
 
 struct fs_registration {
-	uint64_t holder;
+	uint64_t registrant;
 	uint64_t ino;
 	uint64_t dir; /* that has the name of the file; 0: it has no name */
 	size_t name_size;
@@ -45,15 +46,15 @@ struct fs_registration {
 	bool is_in_place; /* it still has the path that it was made with */
 };
 
-/* -ENOENT: the holder has no registration. */
+/* -ENOENT: the registrant has no registration. */
 MUST_USE int fs_registration_get(struct kv_reader *r, uint64_t session,
-				 uint64_t holder,
+				 uint64_t registrant,
 				 struct fs_registration *found);
-/* Append the holders of the session's registrations, as uint64_t. */
-MUST_USE int fs_registration_holders(struct kv_reader *r, uint64_t session,
-				     struct buffer *holders);
+/* Append the registrants of the session's registrations, as uint64_t. */
+MUST_USE int fs_registration_registrants(struct kv_reader *r, uint64_t session,
+					 struct buffer *registrants);
 /* Return the operation that ends a registration. It points into that. For one that
- * was not found, only `holder` is set. */
+ * was not found, only `registrant` is set. */
 struct fs_op fs_registration_end(const struct fs_registration *registration);
 
 struct change;

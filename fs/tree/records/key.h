@@ -26,7 +26,7 @@
  *   w session [ino] the files that the session has written and not closed
  *   t ino           a staging directory (staging.h)
  *   u dir           the last cookie before the content of dir was replaced
- *   v session holder  a registration (registration.h)
+ *   v session id    the registration of the registrant `id` (registration.h)
  *   z               what is forgotten and must be erased (erasure.c)
  *
  *   d 1 "etc" --> i 7 (directory) <-- parent -- i 9 (file, 20 MiB)

@@ -42,10 +42,10 @@ static int tear_down(void **state)
 	return 0;
 }
 
-static int try_register(uint64_t holder, const char *name)
+static int try_register(uint64_t registrant, const char *name)
 {
 	return fixture_apply(&k, &(struct fs_op){.kind = FS_OP_REGISTER,
-						 .holder = holder,
+						 .holder = registrant,
 						 .dir = dir,
 						 .name = bytes_of_text(name),
 						 .data = bytes_of_text("v\n"),
@@ -53,16 +53,16 @@ static int try_register(uint64_t holder, const char *name)
 						 .uid = uid});
 }
 
-static uint64_t GIVEN_REGISTERED(uint64_t holder, const char *name)
+static uint64_t GIVEN_REGISTERED(uint64_t registrant, const char *name)
 {
-	assert_int_equal(try_register(holder, name), 0);
+	assert_int_equal(try_register(registrant, name), 0);
 	return k.result.attr.ino;
 }
 
-static struct fs_registration registration_of(uint64_t holder)
+static struct fs_registration registration_of(uint64_t registrant)
 {
 	struct fs_registration found;
-	int rc = fs_registration_get(fixture_reader(&k), k.session, holder,
+	int rc = fs_registration_get(fixture_reader(&k), k.session, registrant,
 				     &found);
 
 	assert_true(rc == 0 || rc == -ENOENT);
