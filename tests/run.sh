@@ -2,9 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # run.sh - runs groups of tests and counts what passed and what failed.
 #
-# usage: [LONG=1] tests/run.sh GROUP...
+# usage: [LONG=1] tests/run.sh GROUP[/PART]...
 #        (check lint sim timed asan tsan cluster posix docker containers systemd fuzz
-#        mutants; swarm and kubernetes are parts of containers)
+#        mutants; swarm and kubernetes are parts of containers; ahead only builds)
+#
+# A PART is the name of one test, as in systemd/boots, or a directory of tests, as in
+# cluster/faults or asan/unit.
 #
 # `make test` runs its groups without LONG, `make long` with it. These lines of
 # a script choose when it runs:
@@ -86,10 +89,10 @@ report() { # RC NAME SECONDS LOG
 #
 # Most tests spend most of their time waiting for elections and disks, so each
 # core has eight slots, and a test takes some of them. UNIT and SCRIPT are for
-# tests that keep a core busy less than a third of their time, CORE is for those
+# tests that keep a core busy less than half of their time, CORE is for those
 # that always do, and a test of WHOLE runs alone.
 
-CORE=8 SLOTS=$((8 * JOBS)) WHOLE=$SLOTS UNIT=2 SCRIPT=5
+CORE=8 SLOTS=$((8 * JOBS)) WHOLE=$SLOTS UNIT=2 SCRIPT=4
 used=0
 declare -A name_of=() slots_of=() start_of=()
 
@@ -131,7 +134,15 @@ drain() { # waits for all running tests
 		collect
 	done
 }
-queue() { # SLOTS NAME LIMIT COMMAND...: starts it when enough slots are free
+await() { # PID: waits for that test, and returns its exit code
+	local rc=0
+	while [ -n "${name_of[$1]:-}" ]; do
+		collect
+		rc=$?
+	done
+	return "$rc"
+}
+start() { # SLOTS NAME LIMIT COMMAND...: starts it when enough slots are free
 	local slots=$1
 	shift
 	while [ $((used + slots)) -gt "$SLOTS" ]; do
@@ -141,6 +152,13 @@ queue() { # SLOTS NAME LIMIT COMMAND...: starts it when enough slots are free
 	name_of[$!]=$1 slots_of[$!]=$slots start_of[$!]=$SECONDS
 	used=$((used + slots))
 }
+is_asked() { [[ -z $part || $1 == "$part" || $2 == */"$part"/* ]]; } # NAME PROGRAM
+queue() { # SLOTS NAME LIMIT COMMAND...: like start, unless another part was asked for
+	is_asked "${2#*/}" "${*: -1}" || return 0
+	queued=$((queued + 1))
+	start "$@"
+}
+part='' queued=0
 
 is_alone() { grep -q '^# alone$' "$1"; }
 is_due() { # SCRIPT: it belongs to this run, with LONG or without
@@ -153,8 +171,10 @@ is_due() { # SCRIPT: it belongs to this run, with LONG or without
 
 # The longest tests start first, so that no core is idle at the end.
 queue_scripts() { # GROUP DIRECTORY: all scripts below it that need no argument
-	local script limit
+	local script name limit
 	for script in "$2"/*.sh "$2"/*/*.sh; do
+		name=${script##*/}
+		is_asked "${name%.sh}" "$script" || continue
 		[ -x "$script" ] && ! grep -q '^# usage: ' "$script" &&
 			! is_alone "$script" && is_due "$script" || continue
 		echo "$(limit_of "$script") $script"
@@ -165,15 +185,22 @@ queue_scripts() { # GROUP DIRECTORY: all scripts below it that need no argument
 }
 # The thread sanitizer can find nothing in a test with one thread. The tests of
 # fs/tree and of extract have one, although they are linked with code that can start
-# more.
+# more. Under a sanitizer, the tests with the line "/* slow */" run only with LONG.
+units_of() { # GROUP BUILD
+	local bin list=unit-list
+	[ "$1" = unit ] || [ -n "$LONG" ] || list=quick-unit-list
+	for bin in $("$MAKE" --no-print-directory -s BUILD="$2" "$list"); do
+		[[ $1 == tsan && ($bin == */unit/fs/tree/* || $bin == */offline/extract_test) ]] ||
+			echo "$bin"
+	done
+}
 has_threads() { # PROGRAM: in doubt, it has
 	local symbols
-	[[ $1 != */unit/fs/tree/* && $1 != */offline/extract_test ]] || return 1
 	! symbols=$(nm "$1") || [[ $symbols == *pthread_create* ]]
 }
 queue_units() { # GROUP BUILD
 	local bin name
-	for bin in $("$MAKE" --no-print-directory -s BUILD="$2" unit-list); do
+	for bin in $(units_of "$@"); do
 		[ "$1" != tsan ] || has_threads "$bin" || continue
 		name=${bin#"$2"/tests/} name=${name#unit/}
 		queue "$UNIT" "$1/${name%_test}" 600 "$bin"
@@ -184,16 +211,11 @@ queue_units() { # GROUP BUILD
 # slow machines. What was built once is not built again. The last tests of the
 # previous group may still run meanwhile, so that no core is idle.
 build() { # NAME MAKE-ARGUMENTS...
-	local name=$1 pid rc=0
+	local name=$1
 	shift
 	[ -z "${built[$*]:-}" ] || return 0
-	queue $((SLOTS / 2)) "$name" 900 "$MAKE" --no-print-directory -j"$JOBS" "$@"
-	pid=$!
-	while [ -n "${name_of[$pid]:-}" ]; do
-		collect
-		rc=$?
-	done
-	[ "$rc" = 0 ] && built[$*]=1
+	start $((SLOTS / 2)) "$name" 900 "$MAKE" --no-print-directory -j"$JOBS" "$@"
+	await $! && built[$*]=1
 }
 declare -A built=()
 
@@ -215,20 +237,43 @@ group_lint() {
 	SCRIPT=$WHOLE queue_scripts lint tests/lint
 }
 
-# Reports need only lines and names, and full debug information takes long.
-SANITIZED_CFLAGS='-O1 -g1'
+declare -A SANITIZER=(
+	[asan]='-fsanitize=address,undefined -fno-sanitize-recover=all'
+	[tsan]='-fsanitize=thread'
+)
+# Sets the arguments of make for a sanitizer. Reports need only lines and names, and full
+# debug information takes long.
+choose_sanitizer() { # GROUP
+	variables=("BUILD=$BUILD-$1" 'CFLAGS=-O1 -g1' "SANITIZE=${SANITIZER[$1]}")
+	mapfile -t goals < <(units_of "$1" "$BUILD-$1")
+	goals+=(all)
+	[ "$1" = tsan ] || goals+=(build-sim)
+}
+
+# Builds for both sanitizers, one file at a time. It takes no slot, and so uses the time
+# in which the tests of the following groups wait.
+group_ahead() {
+	local sanitizer line=true variables goals
+	for sanitizer in asan tsan; do
+		choose_sanitizer "$sanitizer"
+		line+=" && ${MAKE@Q} --no-print-directory -j1 ${variables[*]@Q} ${goals[*]@Q}"
+	done
+	start 0 ahead/build 3600 bash -c "$line"
+	ahead=$!
+}
+ahead=''
 
 # Runs unit tests, scenarios and a round of the cluster under a sanitizer. With
 # LONG, it runs more rounds, and the cluster scripts that reach much code in a
 # short time. Code under a sanitizer is slow, so each test takes more slots, a
 # round asks for fewer changes, and a script has more time.
-sanitized() { # GROUP FLAGS SCRIPT...
-	local dir=$BUILD-$1 group=$1 flags=$2 script path rounds=1 goals=(all)
-	shift 2
-	[ -n "$LONG" ] || goals+=(units)
+sanitized() { # GROUP SCRIPT...
+	local dir=$BUILD-$1 group=$1 script path rounds=1
+	shift
+	[ -z "$ahead" ] || await "$ahead"
+	choose_sanitizer "$group"
 	build "$group/tools" "${DAEMONS[@]}" || return # the judge of rounds.sh
-	build "$group/build" BUILD="$dir" CFLAGS="$SANITIZED_CFLAGS" SANITIZE="$flags" \
-		"${goals[@]}" || return
+	build "$group/build" "${variables[@]}" "${goals[@]}" || return
 	if [ -n "$LONG" ]; then
 		rounds=6
 		for script in "$@"; do # the longest ones first
@@ -236,48 +281,55 @@ sanitized() { # GROUP FLAGS SCRIPT...
 			queue 8 "$group/$script" $((2 * $(limit_of "$path"))) \
 				env LONG= RAFTFS_BUILD="$dir" SLOW=$((4 * SLOW)) "$path"
 		done
-	else
-		SLOW=$((4 * SLOW)) UNIT=4 queue_units "$group" "$dir"
-		[ "$group" = tsan ] || # the scenarios have one thread
-			queue "$SCRIPT" "$group/golden" 300 "$MAKE" --no-print-directory \
-				BUILD="$dir" CFLAGS="$SANITIZED_CFLAGS" SANITIZE="$flags" golden
 	fi
+	SLOW=$((4 * (SLOW > 3 ? SLOW : 3))) UNIT=4 queue_units "$group" "$dir"
+	[ -n "$LONG" ] || [ "$group" = tsan ] || # the scenarios have one thread
+		queue "$SCRIPT" "$group/golden" 300 "$MAKE" --no-print-directory \
+			"${variables[@]}" golden
 	queue 8 "$group/rounds" $((200 + 60 * rounds)) env LONG= RAFTFS_BUILD="$dir" \
 		ROUNDS="$rounds" SLOW=$((4 * SLOW)) MINIMUM=150 tests/cluster/faults/rounds.sh
 }
 
-group_asan() {
-	local slots=$CORE seeds=(FROM=20001 COUNT=40 WORKERS=1)
-	[ -z "$LONG" ] || slots=$WHOLE seeds=(FROM=30001 COUNT=2000)
-	[ -n "$LONG" ] || export RANDOM_COUNT=100
-	export ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=1
-	export UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
-	sanitized asan '-fsanitize=address,undefined -fno-sanitize-recover=all' \
-		repair members takeover takeover_once invitations backup quorum badinput \
-		overwrites inodes inotify_harm databases verify repair_mount forget
+# Without LONG, the simulator plays only the last four of its kept seeds, and ten others.
+asan_sim() {
+	local make=("$MAKE" --no-print-directory "${variables[@]}")
+	if [ -z "$LONG" ]; then
+		tail -n 4 tests/sim/SEEDS >"$LOGS/asan-seeds.list"
+		queue "$CORE" asan/sim 1200 "${make[@]}" KEPT="$LOGS/asan-seeds.list" \
+			FROM=20001 COUNT=10 WORKERS=1 sim
+		return
+	fi
+	queue "$CORE" asan/sim 3600 "${make[@]}" FROM=20001 COUNT=40 WORKERS=1 sim
 	# To find uses after return, the sanitizer keeps memory for each killed task of
-	# the simulator: about 60 MiB a seed. So only the short run looks for them.
-	[ -z "$LONG" ] || ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=0
-	queue "$slots" asan/sim 3600 "$MAKE" --no-print-directory -j"$JOBS" \
-		BUILD="$BUILD-asan" CFLAGS="$SANITIZED_CFLAGS" "${seeds[@]}" \
-		SANITIZE='-fsanitize=address,undefined -fno-sanitize-recover=all' sim
+	# the simulator: about 60 MiB a seed. So only the runs above look for them.
+	ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=0 queue "$WHOLE" \
+		asan/many 3600 "${make[@]}" KEPT=/dev/null FROM=30001 COUNT=2000 sim
+}
+
+group_asan() {
+	local variables goals
+	export ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=1
+	export UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1 RANDOM_COUNT=100
+	sanitized asan repair members takeover takeover_once invitations backup quorum badinput \
+		overwrites inodes inotify_harm databases verify repair_mount forget && asan_sim
 	unset ASAN_OPTIONS UBSAN_OPTIONS RANDOM_COUNT
 }
 
 # Packaged libraries are not instrumented, so races that involve only them are
 # ignored. race.sh shows that a race in code of this project is still reported.
 group_tsan() {
+	local variables goals
 	export TSAN_OPTIONS=ignore_noninstrumented_modules=1:halt_on_error=0
-	sanitized tsan '-fsanitize=thread' snapshot members takeover_once inotify \
+	sanitized tsan snapshot members takeover_once inotify \
 		overwrites inodes inotify_harm verify forget
 	queue "$SCRIPT" tsan/planted-race 60 tests/tools/race.sh "$BUILD-tsan"
 	unset TSAN_OPTIONS
 }
 
 # Whole clusters in one process, each decided by a seed: the seeds in
-# tests/sim/SEEDS and 770 others. Half of those, and of all below, come from the
-# ranges that combine features (tests/sim/sim.h). With LONG, 6,000 others, whose
-# counts must reach given minimums, and then 20,000 more that begin at SEEDS_FROM
+# tests/sim/SEEDS and 535 others. Of those, 150 come from the ranges that combine
+# features (tests/sim/sim.h), as do half of all below. With LONG, 6,285 others, of which
+# 6,000 must reach given minimums, and then 20,000 more that begin at SEEDS_FROM
 # and a million above it. These take no slot: they use the time in which the
 # later groups wait.
 group_sim() {
@@ -287,6 +339,8 @@ group_sim() {
 		queue "$WHOLE" sim/floors 3600 "$MAKE" --no-print-directory sim
 		queue "$WHOLE" sim/combined-floors 3600 "$MAKE" --no-print-directory \
 			KEPT=/dev/null FROM=$((quotas + 1)) sim
+		queue "$WHOLE" sim/combined 1200 "$MAKE" --no-print-directory \
+			KEPT=/dev/null FROM=$((combined + 1)) COUNT=285 sim
 		queue 0 sim/many 14400 chrt --idle 0 "$MAKE" --no-print-directory \
 			KEPT=/dev/null FROM="$from" COUNT=10000 sim
 		queue 0 sim/combined-many 14400 chrt --idle 0 "$MAKE" --no-print-directory \
@@ -295,9 +349,9 @@ group_sim() {
 		queue "$CORE" sim/seeds 1200 "$MAKE" --no-print-directory \
 			FROM=606 COUNT=385 WORKERS=1 sim
 		queue "$CORE" sim/combined 1200 "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((combined + 1)) COUNT=285 WORKERS=1 sim
+			KEPT=/dev/null FROM=$((combined + 1)) COUNT=100 WORKERS=1 sim
 		queue "$CORE" sim/quotas 1200 "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((quotas + 1)) COUNT=100 WORKERS=1 sim
+			KEPT=/dev/null FROM=$((quotas + 1)) COUNT=50 WORKERS=1 sim
 		queue "$UNIT" sim/starved 240 tests/sim/starved.sh
 	fi
 }
@@ -340,10 +394,11 @@ group_systemd() {
 	build systemd/build all || return
 	queue_scripts systemd tests/systemd
 }
+# A short run would spend most of its time in the optimizer, so it has a build without.
 group_fuzz() {
-	local each=${SECONDS_EACH:-6}
-	[ -z "$LONG" ] || each=${SECONDS_EACH:-60}
-	queue "$SCRIPT" fuzz/run $((900 + 20 * each)) env SECONDS_EACH="$each" \
+	local each=${SECONDS_EACH:-2} how=("BUILD=$BUILD-short" OPTIMIZE=-O0)
+	[ -z "$LONG" ] || each=${SECONDS_EACH:-60} how=()
+	queue "$CORE" fuzz/run $((900 + 20 * each)) env SECONDS_EACH="$each" "${how[@]}" \
 		tests/fuzz/run.sh
 }
 
@@ -353,6 +408,7 @@ limit_of_group() {
 	[ -z "$LONG" ] || { echo 14400; return; }
 	case $1 in
 	check) echo 1200 ;;
+	ahead) echo 3600 ;;
 	lint) echo 3000 ;;
 	*) echo 1800 ;;
 	esac
@@ -372,13 +428,17 @@ interrupted() {
 # meanwhile.
 main() {
 	trap interrupted INT TERM HUP
-	for group in "$@"; do
+	for asked in "$@"; do
+		IFS=/ read -r group part <<<"$asked"
+		queued=0
 		if ! declare -F "group_$group" >/dev/null; then
 			echo "run.sh: no group named $group" >&2
 			exit 2
 		fi
 		group_end=$((SECONDS + $(limit_of_group "$group")))
 		"group_$group"
+		[ -z "$part" ] || [ "$queued" -gt 0 ] ||
+			failed=$((failed + 1)) failures+=("$asked: no test of this part has run")
 	done
 	drain
 

@@ -39,9 +39,12 @@ $(filter-out $(call units_in,unit/fs/tree),$(call units_in,unit/fs)): \
 
 units: $(UNITS)
 # The tests that take long say so in a comment, and start first.
+SLOW_UNITS = $(call programs_of,$(shell grep -lx '/\* slow \*/' $(UNIT_SOURCES)))
+QUICK_UNITS = $(filter-out $(SLOW_UNITS),$(UNITS))
 unit-list:
-	@echo $(call programs_of,$(shell grep -lx '/\* slow \*/' $(UNIT_SOURCES)) \
-		$(shell grep -Lx '/\* slow \*/' $(UNIT_SOURCES)))
+	@echo $(SLOW_UNITS) $(QUICK_UNITS)
+quick-unit-list:
+	@echo $(QUICK_UNITS)
 
 # The simulator, the scenarios, the explorer, and the programs that test scripts run.
 mains_in = $(call programs_of,$(filter-out %_test.c,$(shell grep -l '^int main' $(1)/*.c)))
@@ -54,10 +57,11 @@ check: ## unit tests, scenarios and checks of the sources: about two minutes, wi
 	@$(RUN) check
 test: ## the main tests of each kind: check, sim, sanitizers, cluster, posix, docker, fuzz
 	@packaging/deps.sh build run deb dist test
-	@LONG= $(RUN) check sim asan tsan docker containers posix fuzz cluster timed
-long: ## the long tests: clusters under sanitizers, many seeds and rounds, known bugs; hours
+	@LONG= $(RUN) check sim fuzz ahead docker containers posix cluster asan tsan timed
+LONG_GROUPS = check timed sim posix cluster tsan asan fuzz docker containers systemd mutants
+long: ## the long tests, for hours; only some with TESTS="posix cluster/faults systemd/boots"
 	@packaging/deps.sh build run deb dist test long kubernetes
-	@LONG=1 $(RUN) check timed sim posix cluster tsan asan fuzz docker containers systemd mutants
+	@LONG=1 $(RUN) $(or $(TESTS),$(LONG_GROUPS))
 asan: ## tests under the address and undefined-behaviour sanitizers
 tsan: ## tests under the thread sanitizer
 cluster: all programs ## real daemons that are killed, stopped, cut off or lose power
@@ -94,5 +98,6 @@ lint-flags: $(PROTO_H)
 	@echo -std=c11 $(ALL_CPPFLAGS) -DRAFTFS_VERSION=\"$(VERSION)\"
 pure: ## check that the Raft core calls nothing outside but check_failed() and mem*
 	tests/check/purity.sh $(CC) $(SOURCES_raft)
-.PHONY: again programs units unit-list check test long asan tsan cluster posix docker systemd \
-	containers kubernetes swarm released powercut bounded fuzz headers lint lint-flags pure
+.PHONY: again programs units unit-list quick-unit-list check test long asan tsan cluster posix \
+	docker systemd containers kubernetes swarm released powercut bounded fuzz headers lint \
+	lint-flags pure

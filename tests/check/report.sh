@@ -3,7 +3,8 @@
 # report.sh - tests/run.sh shows why a test failed, even if much output
 # followed. It counts passed, failed and skipped tests, and fails if one of them
 # did. It runs nothing beside a test with the line "# alone", runs long tests
-# only with LONG, and ends all tests when it is ended itself.
+# only with LONG, runs only the part that is asked for, and ends all tests when
+# it is ended itself.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
@@ -21,9 +22,10 @@ script() { # NAME TEXT: makes a test of the group cluster
 fails() { # NAME REASON: makes a test that prints REASON and 100 more lines, and fails
 	script "$1" "echo begin; echo '$2'; seq -f '$1 line %g' 100; exit 1"
 }
-runs() { # [LONG]
-	env -u NO_SKIPS BUILD=build JOBS=2 LONG="${1:-}" "$scratch/tests/run.sh" \
-		timed cluster >"$scratch/out" 2>&1
+runs() { # [LONG [GROUP...]]
+	[ $# -gt 1 ] || set -- "${1:-}" timed cluster
+	env -u NO_SKIPS BUILD=build JOBS=2 LONG="$1" "$scratch/tests/run.sh" \
+		"${@:2}" >"$scratch/out" 2>&1
 }
 rc=0
 expect() { # LINE
@@ -56,6 +58,12 @@ logged 'not set'
 runs 1 || { echo "a run of what is long failed"; rc=1; }
 expect '3 passed, 0 failed'
 logged 1
+runs 1 cluster/long || { echo "a run of one test failed"; rc=1; }
+expect '2 passed, 0 failed'
+runs 1 cluster/subject || { echo "a run of one directory failed"; rc=1; }
+expect '3 passed, 0 failed'
+! runs 1 cluster/passes || { echo "a run of no test passed"; rc=1; }
+expect 'FAIL cluster/passes: no test of this part has run'
 
 fails shell 'FAILED: the trees differ'
 fails judge 'violation: a write was lost'
@@ -78,7 +86,7 @@ rm "$scratch"/tests/cluster/subject/*
 script endless 'trap "echo cleared up; exit 1" TERM
 echo begun; sleep 60 & wait'
 log=$scratch/build/test-logs/cluster-endless.log
-says() { # TEXT: waits until the endless test prints it
+await_line() { # TEXT: waits until the endless test prints it
 	for ((i = 0; i < 300; i++)); do
 		! grep -qsxF "$1" "$log" || return 0
 		sleep 0.1 # between two looks
@@ -87,10 +95,10 @@ says() { # TEXT: waits until the endless test prints it
 	rc=1
 }
 BUILD=build JOBS=2 LONG='' "$scratch/tests/run.sh" cluster >"$scratch/out" 2>&1 &
-says begun
+await_line begun
 kill "$!"
 wait
-says 'cleared up'
+await_line 'cleared up'
 
 [ "$rc" = 0 ] || sed 's/^/| /' "$scratch/out"
 exit "$rc"

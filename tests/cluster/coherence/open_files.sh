@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# long
 # open_files.sh - a follower has more open files, and more deleted open files,
 # than one keep-alive can name. Other content is still freed. The deleted files
 # stay, also under a new leader, and are freed when they are closed.

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # limit: 300
+# long
 # full.sh - a full data disk ends no daemon and loses no data. If the disk of
 # one follower is full, the others go on. If it is the leader's, another node
 # takes over. If a majority has full disks, writes fail with ENOSPC, but rm

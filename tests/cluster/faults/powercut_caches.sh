@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # limit: 1200
-# long half
+# long
 # powercut_caches.sh - no acknowledged change is lost, and no node finds damage, if
 # all nodes lose their power at once, and with it the write caches of their disks.
 #
@@ -14,7 +14,7 @@
 # The test would notice a missing sync. To show that, it must fail with a daemon
 # that does not sync after a direct write.
 #
-# Variables: ROUNDS for each file system (1; the long half: 23, which makes 105 cuts),
+# Variables: ROUNDS for each file system (1; with LONG 23, which makes 105 cuts),
 # TYPES, SEED.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1

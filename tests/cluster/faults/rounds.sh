@@ -7,7 +7,7 @@
 # the leader. After each round a program compares the writers' history with the
 # files on every node, and all trees are compared.
 #
-# Variables: ROUNDS (6; the long half: 40), ROUND_SECONDS (5, but a round lasts
+# Variables: ROUNDS (3; the long half: 40), ROUND_SECONDS (5, but a round lasts
 # until MINIMUM changes are done), MINIMUM acknowledged changes a round (500),
 # SEED, and HISTORY, the directory where histories are kept.
 set -u
@@ -15,7 +15,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 [ -z "${LONG:-}" ] || ROUNDS=${ROUNDS:-40}
-ROUNDS=${ROUNDS:-6}
+ROUNDS=${ROUNDS:-3}
 ROUND_SECONDS=${ROUND_SECONDS:-5}
 MINIMUM=${MINIMUM:-500}
 SEED=${SEED:-$$}

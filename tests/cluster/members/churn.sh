@@ -1,22 +1,21 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # limit: 600
-# long half
+# long
 # churn.sh - random nodes are added, removed, replaced with an empty disk,
 # killed and stopped, and the leadership is transferred, without a pause.
 # Meanwhile clients write on n1, which stays. Every change succeeds, and no
 # acknowledged one is lost. At the end, the members are exactly the running
 # nodes, and all have the same tree.
 #
-# Variables: STEPS (15; the long half: 100) and SEED.
+# Variables: STEPS (100) and SEED.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 CALM_MS=${CALM_MS:-20000} # a change may have to wait for two elections
 . tests/lib/sh/load.sh
 
-[ -z "${LONG:-}" ] || STEPS=${STEPS:-100}
-STEPS=${STEPS:-15}
+STEPS=${STEPS:-100}
 SEED=${SEED:-$$}
 RANDOM=$((SEED % 32768))
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # limit: 240
+# long
 # rolling.sh - five nodes are restarted one after the other while clients write
 # on the others. No change fails, none takes longer than --timeout, and none is
 # lost. A leader that is stopped hands over the leadership first.

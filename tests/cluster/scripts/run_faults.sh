@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # run_faults.sh - five runners of one lock, twelve loops of `update` and three
 # registered services keep their promises on three nodes, under a fault in each round.
 # run_faults.py lists the faults and the promises.
@@ -8,6 +7,8 @@
 # Variables: ROUNDS (20), which are shared out among CLUSTERS (2)
 # that run side by side; ONLY, the name of one fault; and SEED, which repeats the
 # draws. The states on which the faults fall depend on timing.
+#
+# usage: run_faults.sh, by hand or through run_faults_long.sh
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 export CLUSTER_NET=netns

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # wal_faults.sh - random transactions of SQLite in WAL mode, on soft and hard mounts, while
 # the daemon is killed, upgraded or stopped, the node is cut off, or all nodes lose their
 # power. wal_faults.py lists the promises.
@@ -8,6 +7,8 @@
 # Variables: COUNT (8) seeds from SEED (1) on are shared out among CLUSTERS (3) that run
 # side by side. SEED=7 COUNT=1 plays one seed alone. The call on which a fault falls
 # depends on timing.
+#
+# usage: wal_faults.sh, by hand or through wal_faults_long.sh
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 export CLUSTER_NET=netns

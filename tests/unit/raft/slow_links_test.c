@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* slow */
 /* Promise: during heavy writes over slow links the leader stays, entries are
  * committed and reads are answered.
  *

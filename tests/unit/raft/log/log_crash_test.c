@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* slow */
 /* Promise: after any failed call, power cut or flipped bit, the log either
  * opens or names the damaged file. If it opens, it has every acknowledged save,
  * and at most the one in progress besides.

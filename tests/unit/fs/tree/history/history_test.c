@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* slow */
 /* Promise: the same operations give the same bytes and results on every
  * replica, regardless of batching, restarts and the kind of store. */
 #include <setjmp.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* slow */
 /* Promise: locks exclude each other as POSIX says, waiting requests are granted
  * fairly, only true cycles are deadlocks, and locks end with their session.
  *

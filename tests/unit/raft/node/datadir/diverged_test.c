@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* slow */
 /* Promise: the node that alone has acknowledged entries finds out that it has
  * diverged, and stays so with its data. The others know it and go on. */
 #include <setjmp.h>

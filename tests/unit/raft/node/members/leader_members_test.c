@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* slow */
 /* Promise: a leader refuses an impossible membership change as soon as it can
  * tell, and gives the requester the reason. */
 #include <setjmp.h>
