@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 filter() { # N -A|-D TARGET
-	ip netns exec "$(net_name "$1")" iptables "$2" INPUT -p tcp --dport 7420 -j "$3"
+	ip netns exec "$(net_name "$1")" iptables --wait "$2" INPUT -p tcp --dport 7420 -j "$3"
 }
 advises() { # N PATTERN
 	said=$(ctl "$1" health)

@@ -35,10 +35,13 @@ layers_start() { # [ignore-sync]
 		wait_for 5 layer_is_there "$i" || fail "no layer under n$i"
 	done
 }
+# A layer ends with its last mount, and the mount namespace of another test may have a copy
+# of that. rmdir removes those copies.
 layers_stop() {
 	local i
 	for ((i = 1; i <= NODES; i++)); do
 		must umount "${DATA[i]}"
+		must rmdir "${DATA[i]}"
 		wait "${LAYER[i]}"
 	done
 }
