@@ -12,7 +12,7 @@ given() { # NAME: reads lines "SYSTEM FIGURE VALUE...", with one value a round
 	describe_run "$1" >"$scratch/$1"
 	awk '{ for (i = 3; i <= NF; i++) print i - 2, $1, $2, $i }' >>"$scratch/$1"
 }
-says() { # TEXT
+report_has() { # TEXT
 	[[ $output == *"$1"* ]] && return
 	printf '%s\nFAILED: the report does not say: %s\n' "$output" "$1"
 	exit 1
@@ -45,23 +45,24 @@ cat >>"$scratch/results" <<'END'
 1.tree.2 leader tar 12000
 END
 output=$(report show "$scratch/results" | tr -s ' ')
-says '| overwrite (µs) | 100 ±150% | 500 ±45% | 250 ±150% |'
+report_has '| overwrite (µs) | 100 ±150% | 500 ±45% | 250 ±150% |'
 # The ratio of the medians would be 5.
-says '| overwrite (µs) | leader | 1.5 ±117% | x floor |'
-says '| overwrite (µs) | follower | 2.5 ±0% | x floor |'
-says "| 1 | x etcd's puts |"
-says '| slow disk: SQLite, WAL, a transaction | leader | ≤ 2.5 x local | 2.5 ±20% | held |'
-says '| ≤ 1.2 commits | 2 ±0% | missed |'
-says '| Gitea, the page of issues | leader | ≤ 0 commits | 0 | perhaps held |'
-says '| 57\* |'
-says '\* With its defaults, GlusterFS can show the old content'
-says '| ≤ 10 commits | 11 | perhaps missed |'
-says '| ≤ 0 % | 0.5 | missed |'
-says '| ≤ 1.03 requests | 5 | not judged |'
-says '| tar x, a file (µs) | leader | 13 | bare commits |'
-says '| 20 ms: apply of 1,000 files | leader | 1,230 | 60 |'
-says '| ≤ 60 round trips | 60 | perhaps held |'
-says 'Targets: 1 held, 2 missed, 1 not judged, 14 not measured, 2 perhaps held, 1 perhaps missed.'
+report_has '| overwrite (µs) | leader | 1.5 ±117% | x floor |'
+report_has '| overwrite (µs) | follower | 2.5 ±0% | x floor |'
+report_has "| 1 | x etcd's puts |"
+report_has '| slow disk: SQLite, WAL, a transaction | leader | ≤ 2.5 x local | 2.5 ±20% | held |'
+report_has '| ≤ 1.2 commits | 2 ±0% | missed |'
+report_has '| Gitea, the page of issues | leader | ≤ 0 commits | 0 | perhaps held |'
+report_has '| 57\* |'
+report_has '\* With its defaults, GlusterFS can show the old content'
+report_has '| ≤ 10 commits | 11 | perhaps missed |'
+report_has '| ≤ 0 % | 0.5 | missed |'
+report_has '| ≤ 1.03 requests | 5 | not judged |'
+report_has '| tar x, a file (µs) | leader | 13 | bare commits |'
+report_has '| 20 ms: apply of 1,000 files | leader | 1,230 | 60 |'
+report_has '| ≤ 60 round trips | 60 | perhaps held |'
+report_has 'Targets: 1 held, 2 missed, 1 not judged, 14 not measured,'\
+' 2 perhaps held, 1 perhaps missed.'
 
 given old <<'END'
 leader overwrite.p50 100 100 100 100
@@ -80,10 +81,10 @@ leader stat.p50 200
 follower overwrite-many.rate 80 80 80 80
 END
 output=$(report compare "$scratch/old" "$scratch/new")
-says 'slower: overwrite (µs), leader: from 100 ±0% to 120 ±0%'
-says 'slower: overwrites, 32 threads (/s), follower'
-says 'Of the 11 figures under "Ratios": 3 compared, 1 slower.'
-says 'Of 6 figures: 2 slower, 2 perhaps slower, 1 faster.'
+report_has 'slower: overwrite (µs), leader: from 100 ±0% to 120 ±0%'
+report_has 'slower: overwrites, 32 threads (/s), follower'
+report_has 'Of the 11 figures under "Ratios": 3 compared, 1 slower.'
+report_has 'Of 6 figures: 2 slower, 2 perhaps slower, 1 faster.'
 
 costs() { python3 -B tests/bench/report/cost_report.py "$scratch" "$scratch/page.md" 2>&1; }
 printed() { # PART LINE...
@@ -94,7 +95,7 @@ cp docs/performance.md "$scratch/page.md"
 killed='kill: 20 writes on survivors, median 700 ms, range 600 to 1100 ms'
 printed failover "$killed"
 output=$(costs)
-says 'lacks its figures; measure them with make bench-costs PARTS=failover'
+report_has 'lacks its figures; measure them with make bench-costs PARTS=failover'
 printed failover "$killed" "${killed/kill/stop}"
 printed memory 'after the start: 20 to 20 MiB' '75 s later: 70 to 80 MiB'
 printed encryption '1.100 = 11 ms with' '1.200 = 12 ms with' '1.600 = 16 ms with'
@@ -102,11 +103,11 @@ printed inotify '1.000 = 10 ms with'
 printed verify '1024 MiB   a round takes  45000 ms, and the peak memory rises by   512 KiB' \
 	'median write: 400 us, during a round 500 us, ratio 1.25'
 output=$(costs >/dev/null && tr -s ' ' <"$scratch/page.md")
-says '| first write after the leader is frozen | 700 ms (600 to 1,100) |'
-says '| memory of a node after the start | 20 MiB |'
-says '| memory of a node 75 s later | 70 to 80 MiB |'
-says '| processor time with encryption | 1.20 times (1.10 to 1.60) |'
-says '| verification of 1,024 MiB | 45 s, 0.5 MiB more memory |'
-says '| time of an overwrite during a verification | 1.25 times'
-says 'Commit abc on '
-says '## Costs against size'
+report_has '| first write after the leader is frozen | 700 ms (600 to 1,100) |'
+report_has '| memory of a node after the start | 20 MiB |'
+report_has '| memory of a node 75 s later | 70 to 80 MiB |'
+report_has '| processor time with encryption | 1.20 times (1.10 to 1.60) |'
+report_has '| verification of 1,024 MiB | 45 s, 0.5 MiB more memory |'
+report_has '| time of an overwrite during a verification | 1.25 times'
+report_has 'Commit abc on '
+report_has '## Costs against size'

@@ -82,8 +82,10 @@ is_healthy() {
 	[ "$(docker inspect --format '{{.State.Health.Status}}' \
 		"$(container "$1")" 2>/dev/null)" = healthy ]
 }
-has_quorum() { in_node "$1" 'raftfsctl status' 2>/dev/null | grep -q '^quorum: yes$'; }
-has_no_quorum() { in_node "$1" 'raftfsctl status' 2>/dev/null | grep -q '^quorum: no (..*)'; }
+container_has_quorum() { in_node "$1" 'raftfsctl status' 2>/dev/null | grep -q '^quorum: yes$'; }
+container_has_no_quorum() {
+	in_node "$1" 'raftfsctl status' 2>/dev/null | grep -q '^quorum: no (..*)'
+}
 leader() {
 	in_node "$1" 'cat /mnt/raftfs/.raftfs/leader' 2>/dev/null
 }
@@ -277,7 +279,7 @@ rest_goes_on() {
 
 cut_one_returns() {
 	docker network connect --alias "$LOST" "$NETWORK" "$(container "$LOST")" &&
-		wait_for 30 has_quorum "$LOST" && wait_for 10 reads "$LOST" kept kept &&
+		wait_for 30 container_has_quorum "$LOST" && wait_for 10 reads "$LOST" kept kept &&
 		gives "$LOST" 'echo after >/mnt/raftfs/cut' '' && all_read cut after
 }
 
@@ -312,9 +314,9 @@ loses_its_volume() { # n2
 		compose up --detach --no-build n2 >"$WORK/up.log" 2>&1 &&
 		find_containers
 }
-says() { docker logs "$(container "$1")" 2>&1 | grep -qF "$2"; }
+container_has_logged() { docker logs "$(container "$1")" 2>&1 | grep -qF "$2"; }
 is_told_to_be_replaced() {
-	wait_for 30 says n2 'raftfsctl member replace n2 n2:7000' &&
+	wait_for 30 container_has_logged n2 'raftfsctl member replace n2 n2:7000' &&
 		gives n1 'cat /mnt/raftfs/cut' after
 }
 
@@ -383,7 +385,7 @@ check 'a leader is known again' wait_for 10 leader_is_found
 check "the leader's container ($LOST) is cut off from the network" cut_off
 check 'cut off, a change is refused in time' is_refused "$LOST"
 check 'cut off, reads are answered' cut_one_answers_reads
-check 'cut off, the status says that the quorum is missing' has_no_quorum "$LOST"
+check 'cut off, the status says that the quorum is missing' container_has_no_quorum "$LOST"
 check 'the rest goes on' rest_goes_on
 check 'cut off for long, a change is refused at once' is_refused "$LOST"
 check 'reconnected, it takes part again' cut_one_returns

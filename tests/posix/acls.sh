@@ -8,8 +8,8 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 # Runs a command as user 1234, who is also in group 77.
-as_user() { within 20 setpriv --reuid 1234 --regid 1234 --groups 77 "$@"; }
-may_read() { as_user cat "$1" >/dev/null 2>&1; }
+as_member() { within 20 setpriv --reuid 1234 --regid 1234 --groups 77 "$@"; }
+may_read() { as_member cat "$1" >/dev/null 2>&1; }
 has_mode() { [ "$(stat -c %a "$1")" = "$2" ]; }
 
 rights() {
@@ -26,14 +26,14 @@ rights() {
 setgid() { # only a member of the file's group keeps the bit
 	must install -o 1234 -g 77 -m 2750 /dev/null "$a/member"
 	must install -o 1234 -g 78 -m 2750 /dev/null "$a/stranger"
-	must as_user setfacl -m u:5:r "$b/member" "$b/stranger"
+	must as_member setfacl -m u:5:r "$b/member" "$b/stranger"
 	must has_mode "$a/member" 2750
 	must has_mode "$a/stranger" 750
 }
 
 setuid() { # the bit is set on another node while the file is open
 	must install -o 1234 -m 755 /dev/null "$a/program"
-	must as_user /usr/bin/python3 -c 'import os, sys
+	must as_member /usr/bin/python3 -c 'import os, sys
 fd = os.open(sys.argv[1], os.O_WRONLY)
 os.chmod(sys.argv[2], 0o4755)
 os.ftruncate(fd, 1)' "$b/program" "$a/program"
@@ -57,7 +57,7 @@ creation() {
 	} &
 	mover=$!
 	# shellcheck disable=SC2016 # the inner shell expands it
-	as_user bash -c 'until [ -e "$2" ]; do rm -f "$1"; echo x >>"$1"; done' \
+	as_member bash -c 'until [ -e "$2" ]; do rm -f "$1"; echo x >>"$1"; done' \
 		_ "$b/race/f" "$CLUSTER_DIR/moved" 2>/dev/null
 	must wait "$mover"
 	[ ! -s "$a/by-acl" ] || fail "a user wrote in spite of the ACL"

@@ -7,7 +7,6 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/cluster.sh
 
-as_user() { within 20 setpriv --reuid 1234 --regid 1234 --clear-groups "$@"; }
 is_unsupported() { [[ $(LC_ALL=C "$@" 2>&1) == *"not supported"* ]]; }
 has_acls() { [ "$(ctl 1 level)" -ge 3 ]; }
 

@@ -19,9 +19,7 @@ if [ -z "${HAS_NAMESPACE:-}" ]; then
 	HAS_NAMESPACE=1 CLUSTER_STATE='' exec unshare --net --mount --pid --fork --kill-child \
 		--mount-proc --propagation private tests/posix/nfs_recipe.sh
 fi
-# The new mount namespace has inherited the mounts of other tests.
-findmnt --list --noheadings --types fuse.raftfs --output TARGET |
-	xargs --no-run-if-empty umount --lazy --no-canonicalize
+drop_inherited_mounts
 
 NAMED=10.0.0.21 STRANGER=10.0.0.23 GANESHA=''
 

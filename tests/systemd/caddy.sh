@@ -102,7 +102,7 @@ serve_the_same n1 n2 n3
 
 note 'Caddy starts without a quorum'
 machine_cut n1
-has_no_quorum n1
+await_no_quorum n1
 type_on n1 'systemctl restart caddy'
 serve_the_same n1
 machine_halt n1

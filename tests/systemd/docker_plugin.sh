@@ -15,7 +15,6 @@ machines_begin
 ROOT=$MACHINES/n1/root
 LOAD=raftfs-volumes-load
 
-run() { type_on n1 "$1"; }
 is_idle() { eventually n1 '! systemctl list-jobs --no-legend | grep service'; }
 offers() { is_idle && gives n1 'docker info --format "{{.Plugins.Volume}}" 2>/dev/null' "$1"; }
 reboot() {

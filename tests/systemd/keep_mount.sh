@@ -18,7 +18,6 @@ CONF=/etc/raftfs/raftfs.conf
 TIMEOUT=$((2 * SLOW))
 UNMOUNTED='! grep fuse.raftfs /proc/mounts'
 
-run() { type_on n1 "$1"; }
 main_pid() { on n1 "systemctl show --value --property MainPID $1"; }
 state_is() { eventually n1 "systemctl is-active $1 | grep -x $2"; } # UNIT STATE
 reboot() { machine_halt n1 && machine_boot n1; }

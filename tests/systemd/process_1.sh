@@ -16,7 +16,6 @@ ROOT=$MACHINES/n1/root
 CONF=/etc/raftfs/raftfs.conf
 UNITS=/etc/systemd/system
 
-run() { type_on n1 "$1"; }
 put() { printf '%s\n' "${@:2}" >"$ROOT$1"; } # FILE LINE...
 daemon() { on n1 'systemctl show --value --property MainPID raftfs'; }
 reboot() { machine_halt n1 && machine_boot n1; }

@@ -232,7 +232,7 @@ recipe_renewal() {
 	type_on n1 'systemctl start --no-block certbot'
 	eventually n1 'pgrep -xf "sleep 1000"'
 	machine_crash n1
-	has_quorum n2
+	await_quorum n2
 	timers_fire_on n2
 	serve_the_latest_of 3 n2 n3
 

@@ -14,7 +14,6 @@ ROOT=$MACHINES/n1/root
 CONF=/etc/raftfs/raftfs.conf
 UNMOUNTED='! grep fuse.raftfs /proc/mounts'
 
-run() { type_on n1 "$1"; }
 daemon() { on n1 "systemctl show --value --property MainPID ${1:-raftfs}"; }
 add_to_unit() { # LINE...
 	mkdir -p "$ROOT/etc/systemd/system/raftfs.service.d"

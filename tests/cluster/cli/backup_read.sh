@@ -8,7 +8,6 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 snapshot() { within 60 bin/raftfsctl snapshot "$@"; }
-as_nobody() { setpriv --reuid nobody --regid nogroup --clear-groups "$@"; }
 leftovers() { find tmp . -maxdepth 2 -name 'raftfs-snapshot.*' -o -name '.raftfs-extract.*'; }
 is_clean() { [ -z "$(leftovers)" ]; }
 refuses() { # EXIT_CODE TEXT ARGUMENT...

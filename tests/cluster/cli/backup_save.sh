@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 save() { ctl 1 snapshot save "$@"; }
-says() { grep -q -- "$1" err || fail "it says: $(cat err)"; }
+error_has() { grep -q -- "$1" err || fail "it says: $(cat err)"; }
 is_saving() { [ -d "${DATA[1]}/saving" ]; }
 saves_again() { save --stdout >/dev/null 2>&1; }
 has_cleaned_up() {
@@ -25,13 +25,13 @@ stdout_gets_only_the_backup() {
 a_place_that_cannot_take_it_is_refused() {
 	within 20 script -qec "$RAFTFSCTL --data ${DATA[1]} snapshot save --stdout" /dev/null \
 		</dev/null >err && fail "it writes to a terminal"
-	says 'stdout is a terminal'
+	error_has 'stdout is a terminal'
 	"$RAFTFSCTL" --data "${DATA[1]}" snapshot save --stdout >&- 2>err && fail "it is closed"
-	says 'stdout is closed'
+	error_has 'stdout is closed'
 	save --stdout >"${MNT[1]}/inside" 2>err && fail "it writes into the tree"
-	says 'stdout is in a raftfs tree'
+	error_has 'stdout is in a raftfs tree'
 	save --stdout >/dev/full 2>err && fail "the disk is full"
-	says 'incomplete: writing stdout: No space left'
+	error_has 'incomplete: writing stdout: No space left'
 	has_cleaned_up
 }
 
@@ -39,7 +39,7 @@ a_dead_reader_ends_the_backup() {
 	save --stdout 2>err | head -c 1 >/dev/null
 	must test "${PIPESTATUS[0]}" = 1
 	must saves_again
-	says 'incomplete: writing stdout: Broken pipe'
+	error_has 'incomplete: writing stdout: Broken pipe'
 	has_cleaned_up
 }
 
@@ -69,19 +69,19 @@ a_slow_reader_delays_nothing_else() {
 	must node_stop 1
 	cat <&3 >>slow
 	wait "$saver" && fail "a part counts as a backup"
-	says 'incomplete: the daemon is stopping'
+	error_has 'incomplete: the daemon is stopping'
 	! is_saving || fail "the checkpoint stays"
 	node_start 1
 }
 
 names_of_earlier_releases_stay_files() {
 	must save - 2>err
-	says 'a file named -; for stdout, give --stdout'
+	error_has 'a file named -; for stdout, give --stdout'
 	must save --json
 	must save -- --stdout
 	must test -s ./- -a -s ./--json -a -s ./--stdout
 	save --stdout >out 2>err && fail "a script of 0.2.0 is not told"
-	says 'has a file named --stdout'
+	error_has 'has a file named --stdout'
 	must test ! -s out
 	rm ./--stdout
 }
@@ -97,12 +97,12 @@ rot() { # N: changes bytes of the file "large" in the node's tables
 a_damaged_node_says_so() {
 	rot 2
 	ctl 2 snapshot save rotten 2>err && fail "the rot is saved"
-	says 'this node is damaged, so nothing was saved: save the backup on another node'
+	error_has 'this node is damaged, so nothing was saved: save the backup on another node'
 	must test ! -e rotten -a ! -e rotten.partial
 	must wait_for 20 grep -q 'a snapshot of it does not read' "${LOG[2]}"
 	rot 3
 	ctl 3 snapshot save --stdout >out 2>err && fail "the rot is sent"
-	says 'this node is damaged, so nothing was saved'
+	error_has 'this node is damaged, so nothing was saved'
 	must test ! -s out
 }
 

@@ -8,12 +8,6 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 export LC_ALL=C
 
-answers() { # EXIT_CODE PATTERN COMMAND...
-	local output
-	output=$("${@:3}" 2>&1)
-	# shellcheck disable=SC2053 # a pattern
-	[[ $? = "$1" && $output = $2 ]] || fail "${*:3}: $output"
-}
 version() { ctl "$1" stat "$2" | sed -n 's/^version: //p'; } # N PATH
 
 count() { # N: adds 10 to the counter, as raftfsctl-files(8) shows it
@@ -52,7 +46,7 @@ for n in 1 2 3; do
 	pids[n - 1]=$!
 done
 for pid in "${pids[@]}"; do must wait "$pid"; done
-answers 0 30 ctl 1 get /counter
+replies 0 30 ctl 1 get /counter
 
 note "each change, through a mount or not, gives a version that is new"
 must ctl 1 mkdir -p /app/etc
@@ -73,7 +67,7 @@ revision=$(ctl 1 history /app/etc/f | awk 'END { print $1 }')
 changes ctl 1 apply "$CLUSTER_DIR/local" /app/etc
 changes chmod 600 "$file"
 changes touch -d @-1.5 "$file"
-answers 0 '*"mode": "0600"*"mtime": "1969-12-31T23:59:58Z"*' ctl 1 stat --json /app/etc/f
+replies 0 '*"mode": "0600"*"mtime": "1969-12-31T23:59:58Z"*' ctl 1 stat --json /app/etc/f
 changes ln "$file" "$file.2"
 changes rm "$file.2"
 changes ctl 1 restore "/app/etc/f@$revision"
@@ -83,20 +77,19 @@ changes ctl 1 set /app/etc/f same
 note "a path in a mount that is not understood is neither absent nor made"
 must ln -s "${MNT[1]}" "$CLUSTER_DIR/link"
 hint='*without the mount point*'
-answers 0 x ctl 1 get --default x "${MNT[1]}/missing"
-answers 1 "$hint" ctl 1 get --default x "$CLUSTER_DIR/link/counter"
-answers 1 "$hint" ctl 1 set --if-version 1 "$CLUSTER_DIR/link/counter" 0
-answers 1 "$hint" ctl 1 mkdir -p "$CLUSTER_DIR/link/a/b"
-answers 0 $'app\ncounter' ctl 1 ls /
+replies 0 x ctl 1 get --default x "${MNT[1]}/missing"
+replies 1 "$hint" ctl 1 get --default x "$CLUSTER_DIR/link/counter"
+replies 1 "$hint" ctl 1 set --if-version 1 "$CLUSTER_DIR/link/counter" 0
+replies 1 "$hint" ctl 1 mkdir -p "$CLUSTER_DIR/link/a/b"
+replies 0 $'app\ncounter' ctl 1 ls /
 
 note "nor is its file absent once the tree has the first name of the mount point"
 must ctl 1 mkdir "/$(cut -d / -f 2 <<<"${MNT[1]}")"
-answers 0 x ctl 1 get --default x "${MNT[1]}/missing"
-answers 1 "$hint" ctl 1 get --default x "${MNT[1]}/counter"
-answers 1 "$hint" ctl 1 set --if-version "$(version 1 /counter)" "${MNT[1]}/counter" 0
+replies 0 x ctl 1 get --default x "${MNT[1]}/missing"
+replies 1 "$hint" ctl 1 get --default x "${MNT[1]}/counter"
+replies 1 "$hint" ctl 1 set --if-version "$(version 1 /counter)" "${MNT[1]}/counter" 0
 
 note "without a quorum, reads warn"
-has_no_quorum() { [[ $(status_of "$1" quorum) = no* ]]; }
 warns() { [[ $(ctl "$1" get /counter 2>&1) = *'warning: '*'no quorum'*$'\n30' ]]; }
 must node_stop 2
 node_freeze 3
@@ -114,4 +107,4 @@ note "the same warning with --reads local, and nothing is known to be absent"
 must node_stop 1
 must wait_for 20 has_no_quorum 3
 must warns 3
-answers 1 '*no quorum*' ctl 3 get --default x /missing
+replies 1 '*no quorum*' ctl 3 get --default x /missing

@@ -7,10 +7,9 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 export LC_ALL=C
 
-run() { within $((20 * SLOW)) "$@"; }
 prints() { # PATTERN COMMAND...
 	local output
-	output=$(run "${@:2}" 2>&1)
+	output=$(in_time "${@:2}" 2>&1)
 	# shellcheck disable=SC2053 # a pattern
 	[[ $output = $1 ]] || fail "${*:2}: '$output', not '$1'"
 }
@@ -34,10 +33,10 @@ for entry in os.scandir(sys.argv[1]):
 one_path_leads_to_a_file_of_each_node() {
 	local n
 	prints '*No such file*' ls "$A/.raftfs/local/"
-	must run mkdir -p "$A"/nodes/n{1,2} "$A/app"
-	must run ln -s ../.raftfs/local/port "$A/app/port"
+	must in_time mkdir -p "$A"/nodes/n{1,2} "$A/app"
+	must in_time ln -s ../.raftfs/local/port "$A/app/port"
 	for n in 1 2; do
-		must run sh -c "echo 800$n >${MNT[n]}/app/port"
+		must in_time sh -c "echo 800$n >${MNT[n]}/app/port"
 	done
 	prints $'8002\n8001' cat "$A/nodes/n2/port" "$B/nodes/n1/port"
 	prints $'8001\n8002' "${NOBODY[@]}" cat "$A/app/port" "$B/app/port"
@@ -55,7 +54,7 @@ default_does_not_hide_a_setting() {
 
 link_gives_no_rights() {
 	prints '*Permission denied' "${NOBODY[@]}" touch "$A/.raftfs/local/new"
-	must run chmod 700 "$A/nodes/n1"
+	must in_time chmod 700 "$A/nodes/n1"
 	prints '*Permission denied' "${NOBODY[@]}" cat "$A/app/port"
 }
 

@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 # The user sees $LIB as /var/lib, and has no data directory. The mounts of other tests
 # may hang, so they are taken away.
-as_user() { # ARGUMENT...
+ctl_without_sudo() { # ARGUMENT...
 	# shellcheck disable=SC2016 # the inner shell expands it
 	within 20 unshare --mount sh -c '
 		findmnt -rn -t fuse.raftfs -o TARGET | grep -vF "${0%/*}/" |
@@ -18,7 +18,7 @@ as_user() { # ARGUMENT...
 		env -i HOME=/nowhere "$CLUSTER_DIR/raftfsctl" "$@"
 }
 gives() { # CODE PATTERN ARGUMENT...
-	said=$(as_user "${@:3}" 2>&1)
+	said=$(ctl_without_sudo "${@:3}" 2>&1)
 	code=$?
 	[ "$code" = "$1" ] && grep -q "$2" <<<"$said"
 }

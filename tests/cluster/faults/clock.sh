@@ -22,7 +22,6 @@ all_name_it() {
 			fail "n$i: $(status_of "$i" clock), $(ctl "$i" health)"
 	done
 }
-leads() { [ "$(leader)" = "$1" ]; }
 is_right() { [ "$(status_of "$1" clock)" = ok ]; }
 
 node_launch 1
@@ -31,8 +30,8 @@ LD_PRELOAD=$CLUSTER_DIR/clock.so WRONGCLOCK=86400 node_launch 2
 must wait_for 20 cluster_is_one
 
 note "it leads"
-ctl 1 transfer n2 || leads 2 || fail "n2 does not lead"
-must wait_for 10 leads 2
+ctl 1 transfer n2 || is_agreed_leader 2 || fail "n2 does not lead"
+must wait_for 10 is_agreed_leader 2
 all_name_it
 
 ctl 1 status --json | grep -q '"clock_ahead_ms": 86[34]' ||
@@ -40,7 +39,7 @@ ctl 1 status --json | grep -q '"clock_ahead_ms": 86[34]' ||
 
 note "it follows"
 must ctl 2 transfer n1
-must wait_for 10 leads 1
+must wait_for 10 is_agreed_leader 1
 all_name_it
 
 note "it is right again"

@@ -8,7 +8,7 @@ set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
-says() { # NODE TEXT COMMAND...: raftfsctl prints the text there
+ctl_prints() { # NODE TEXT COMMAND...: raftfsctl prints the text there
 	ctl "$1" "${@:3}" 2>&1 | grep -q -- "$2"
 }
 fails_with_eio() { # COMMAND...
@@ -20,9 +20,9 @@ serves_nothing() {
 	fails_with_eio cat "$root/after"
 	fails_with_eio ls "$root"
 	fails_with_eio touch "$root/new"
-	says 1 'has diverged' get /key || fail "get: $(ctl 1 get /key 2>&1)"
-	says 1 'has diverged' set /key w || fail "set: $(ctl 1 set /key w 2>&1)"
-	says 1 '^CRITICAL.*has diverged.*snapshot save.*member replace' health ||
+	ctl_prints 1 'has diverged' get /key || fail "get: $(ctl 1 get /key 2>&1)"
+	ctl_prints 1 'has diverged' set /key w || fail "set: $(ctl 1 set /key w 2>&1)"
+	ctl_prints 1 '^CRITICAL.*has diverged.*snapshot save.*member replace' health ||
 		fail "health: $(ctl 1 health)"
 	within 5 grep -qx 'diverged: yes' "$root/.raftfs/status" || fail "$(ctl 1 status)"
 	within 5 grep -q '^raftfs_member_diverged{.*"n1"} 1' "$root/.raftfs/metrics" ||
@@ -55,11 +55,12 @@ wait_for 10 write 3 after || fail "n3 takes no writes"
 
 note "n1 returns"
 node_launch 1
-wait_for 20 says 1 'diverged: yes' status || fail "n1 does not notice: $(ctl 1 status)"
+wait_for 20 ctl_prints 1 'diverged: yes' status || fail "n1 does not notice: $(ctl 1 status)"
 wait_for 10 node_is_up 1 || fail "n1 has no mount"
 serves_nothing
 for n in 2 3; do
-	wait_for 10 says "$n" '^WARNING.*n1 has diverged' health || fail "n$n: $(ctl "$n" health)"
+	wait_for 10 ctl_prints "$n" '^WARNING.*n1 has diverged' health ||
+		fail "n$n: $(ctl "$n" health)"
 	wait_for 10 write "$n" "from-n$n" || fail "n$n takes no writes"
 done
 
@@ -72,7 +73,7 @@ for state in "${DATA[1]}"/state-*; do must touch "$state/suspect" "$state/outvot
 NODE_OPTIONS="$NODE_OPTIONS --reads local" node_launch 1
 wait_for 10 node_is_up 1 || fail "n1 does not start"
 serves_nothing
-says 1 'warning: this node has diverged' snapshot save "$CLUSTER_DIR/lost.backup" ||
+ctl_prints 1 'warning: this node has diverged' snapshot save "$CLUSTER_DIR/lost.backup" ||
 	fail "no warning from snapshot save"
 must "$RAFTFSCTL" snapshot extract "$CLUSTER_DIR/lost.backup" / "$CLUSTER_DIR/lost"
 [ "$(cat "$CLUSTER_DIR"/lost/*)" = $'key\nprecious' ] || fail "extracted: $(ls "$CLUSTER_DIR/lost")"
@@ -85,4 +86,4 @@ node_start 1
 wait_for 20 members_are 1 "n1=voter n2=voter n3=voter" || fail "$(members_of 1)"
 must cp "$CLUSTER_DIR/lost/precious" "${MNT[1]}/"
 trees_are_equal || fail "trees differ"
-wait_for 10 says 2 '^OK' health || fail "n2: $(ctl 2 health)"
+wait_for 10 ctl_prints 2 '^OK' health || fail "n2: $(ctl 2 health)"

@@ -17,7 +17,7 @@ export LC_ALL=C
 # exit code. Sets $said to its output. Only the command is timed, not
 # the start of the shell around it. Not for use in $(...), where fail()
 # would not end the test.
-in_time() { # MS WHAT COMMAND...
+takes_at_most() { # MS WHAT COMMAND...
 	local limit=$(($1 * SLOW)) what=$2 rc took=$CLUSTER_DIR/took
 	shift 2
 	rm -f "$took"
@@ -40,7 +40,7 @@ in_time() { # MS WHAT COMMAND...
 # Without a quorum a change fails with EROFS (it was certainly not proposed) or
 # ETIMEDOUT (the outcome is unknown), and with no other errno.
 refused() { # N WHAT COMMAND: the command finds the mount in $m
-	m=${MNT[$1]} in_time $((TIMEOUT_MS + 300)) "$2" eval "$3" &&
+	m=${MNT[$1]} takes_at_most $((TIMEOUT_MS + 300)) "$2" eval "$3" &&
 		fail "$2: succeeded without a quorum"
 	grep -qE 'Read-only file system|Connection timed out' <<<"$said" ||
 		fail "$2: not the documented errno: $said"
@@ -48,7 +48,7 @@ refused() { # N WHAT COMMAND: the command finds the mount in $m
 }
 
 says_why() { # N: the status names the reason for the missing quorum
-	in_time 300 "n$1: status" cat "${MNT[$1]}/.raftfs/status" || fail "status"
+	takes_at_most 300 "n$1: status" cat "${MNT[$1]}/.raftfs/status" || fail "status"
 	grep '^quorum: no (..*)' <<<"$said" ||
 		fail "the status does not say why: $said"
 }
@@ -57,13 +57,13 @@ answers_at_once() { # N
 	local m=${MNT[$1]}
 	# The first read may wait for a leader (1 s). Then the node knows that
 	# it is cut off, and answers at once.
-	in_time 1500 "n$1: first cat" cat "$m/dir/key" || fail "first cat: $said"
-	in_time 300 "n$1: cat" cat "$m/dir/key" || fail "cat: $said"
+	takes_at_most 1500 "n$1: first cat" cat "$m/dir/key" || fail "first cat: $said"
+	takes_at_most 300 "n$1: cat" cat "$m/dir/key" || fail "cat: $said"
 	[ "$said" = value ] || fail "cat: $said"
-	in_time 300 "n$1: ls" ls "$m/dir" || fail "ls: $said"
+	takes_at_most 300 "n$1: ls" ls "$m/dir" || fail "ls: $said"
 	[ "$said" = key ] || fail "ls: $said"
-	in_time 300 "n$1: df" df "$m" || fail "df: $said"
-	in_time 300 "n$1: stat" stat "$m/dir/key" || fail "stat: $said"
+	takes_at_most 300 "n$1: df" df "$m" || fail "df: $said"
+	takes_at_most 300 "n$1: stat" stat "$m/dir/key" || fail "stat: $said"
 	says_why "$1"
 }
 
@@ -83,7 +83,7 @@ writes_refused() { # N
 change_refused() { # MS N WORD...
 	local ms=$1 n=$2
 	shift 2
-	in_time "$ms" "$*" "$RAFTFSCTL" --data "${DATA[n]}" "$@" &&
+	takes_at_most "$ms" "$*" "$RAFTFSCTL" --data "${DATA[n]}" "$@" &&
 		fail "$*: done without a quorum"
 	grep -q 'no quorum: 1 of 3 voters heard' <<<"$said" || fail "$*: $said"
 }
@@ -98,7 +98,7 @@ changes_refused() { # N
 # Without a quorum, a strict read fails and never returns an old value.
 unread() { # MS N WHAT COMMAND...
 	local what=$3
-	in_time "$1" "n$2: $what" "${@:4}" &&
+	takes_at_most "$1" "n$2: $what" "${@:4}" &&
 		fail "$what: a strict read succeeded without a quorum: $said"
 	grep -q 'Connection timed out' <<<"$said" ||
 		fail "$what: not the documented errno: $said"
@@ -111,9 +111,9 @@ strict_reads() { # N
 		unread 1500 "$1" cat cat "$m/dir/key"
 		unread 300 "$1" stat stat "$m/dir/key"
 		unread 300 "$1" ls ls "$m"
-		in_time 300 "n$1: stat of the mount" stat "$m" ||
+		takes_at_most 300 "n$1: stat of the mount" stat "$m" ||
 			fail "stat of the mount: $said"
-		in_time 300 "n$1: df" df "$m" || fail "df: $said"
+		takes_at_most 300 "n$1: df" df "$m" || fail "df: $said"
 		says_why "$1"
 		grep -qx 'reads: strict (cut off: they fail)' <<<"$said" ||
 			fail "round $round: $said"

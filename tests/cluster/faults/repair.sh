@@ -120,7 +120,6 @@ trees_are_equal || fail "trees differ"
 note "two of three are damaged: no leader, and the way out"
 must node_stop 3
 must node_stop 2
-has_no_quorum() { status_of "$1" quorum | grep -q '^no'; }
 must wait_for 20 has_no_quorum 1
 for ((n = 2; n <= 3; n++)); do
 	flip "$(find "${DATA[n]}/log" -name 'log-0*' | sort | tail -n 1)" 4200

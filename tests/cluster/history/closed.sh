@@ -9,42 +9,35 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/history.sh
 export LC_ALL=C
 
-run() { within $((20 * SLOW)) "$@"; }
-nobody() { run setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
-answers() { # EXIT_CODE PATTERN COMMAND...
-	local output
-	output=$("${@:3}" 2>&1)
-	[[ $? = "$1" && $output = *$2* ]] || fail "${*:3}: $output"
-}
-rights_of() { run getfacl -pn "$@"; }
+rights_of() { in_time getfacl -pn "$@"; }
 
 # In /app, OPEN gives the old rights and CLOSE the present ones. The key changes,
 # and /app is restored. The history lacks the old key, because that is too large
 # or, with FORGET set, because it is forgotten.
 stays_closed() { # PATH OPEN CLOSE
 	local old before app=$M/app
-	must run rm -rf "$app"
-	must run mkdir -p "$app"/{tls,other}
+	must in_time rm -rf "$app"
+	must in_time mkdir -p "$app"/{tls,other}
 	must ctl 1 set /app/tls/key old
 	[ -n "${FORGET:-}" ] ||
-		must run dd if=/dev/urandom of="$app/tls/key" bs=1M count=2 status=none
+		must in_time dd if=/dev/urandom of="$app/tls/key" bs=1M count=2 status=none
 	must ctl 1 set /app/conf good
-	must run setfattr -n user.note -v old "$M$1"
-	must run env -C "$app" sh -ec "$2"
-	must nobody test -r "$app/tls/key"
+	must in_time setfattr -n user.note -v old "$M$1"
+	must in_time env -C "$app" sh -ec "$2"
+	must as_nobody test -r "$app/tls/key"
 	old=$(end_version) || exit 1
-	must run env -C "$app" sh -ec "$3; chmod 700 other; echo new >tls/key; echo bad >conf"
-	must run setfattr -n user.note -v new "$M$1"
-	[ -z "${FORGET:-}" ] || answers 0 Forgot ctl 1 forget /app/tls/key
+	must in_time env -C "$app" sh -ec "$3; chmod 700 other; echo new >tls/key; echo bad >conf"
+	must in_time setfattr -n user.note -v new "$M$1"
+	[ -z "${FORGET:-}" ] || mentions 0 Forgot ctl 1 forget /app/tls/key
 	before=$(rights_of "$M$1")
 
-	answers 0 "1 directory would let more users*stay: $1" ctl 1 restore "/app@$old"
-	answers 1 denied nobody cat "$app/tls/key"
-	answers 1 'No such file' nobody cat "$M/.raftfs/history/$old/app/tls/key"
+	mentions 0 "1 directory would let more users*stay: $1" ctl 1 restore "/app@$old"
+	mentions 1 denied as_nobody cat "$app/tls/key"
+	mentions 1 'No such file' as_nobody cat "$M/.raftfs/history/$old/app/tls/key"
 	must test "$(rights_of "$M$1")" = "$before"
-	must test "$(run cat "$app/conf" "$app/tls/key")" = $'good\nnew'
-	must test "$(run stat -c %a "$app/other")" = 755
-	answers 0 '"old"' run getfattr -n user.note "$M$1"
+	must test "$(in_time cat "$app/conf" "$app/tls/key")" = $'good\nnew'
+	must test "$(in_time stat -c %a "$app/other")" = 755
+	mentions 0 '"old"' in_time getfattr -n user.note "$M$1"
 }
 
 command -v setfacl >/dev/null || skip "setfacl is not installed"
@@ -68,27 +61,27 @@ must mkdir -p "$private/sub" "$home/own"
 must chmod 700 "$private"
 must touch "$private/key" "$home/own/page"
 must chown -R 65534 "$home"
-must nobody ln -s "$private" "$home/site"
-must nobody ln -s own "$home/good"
-must nobody ln -s own/.. "$home/same"
-must nobody ln -s own/../.. "$home/up"
+must as_nobody ln -s "$private" "$home/site"
+must as_nobody ln -s own "$home/good"
+must as_nobody ln -s own/.. "$home/same"
+must as_nobody ln -s own/../.. "$home/up"
 must ln -s home/site "$CLUSTER_DIR/to-site"
 must ln -s private "$CLUSTER_DIR/to-private"
-must nobody ln -s ../to-private "$home/chain"
+must as_nobody ln -s ../to-private "$home/chain"
 must ln -s loop "$CLUSTER_DIR/loop"
 for source in site site/ site/. site/sub site/sub/.. ../to-site chain up/private; do
-	answers 1 "belongs to uid 65534, but its target to uid 0); nothing was changed" \
+	mentions 1 "belongs to uid 65534, but its target to uid 0); nothing was changed" \
 		ctl 1 apply "$home/$source" /site
 done
-answers 1 'Too many levels' ctl 1 apply "$CLUSTER_DIR/loop" /site
-answers 1 'Not a directory' ctl 1 apply "$private/key" /site
-must run test ! -e "$M/site"
+mentions 1 'Too many levels' ctl 1 apply "$CLUSTER_DIR/loop" /site
+mentions 1 'Not a directory' ctl 1 apply "$private/key" /site
+must in_time test ! -e "$M/site"
 for source in "$home"/{good,same/good/.} /dev/fd/7; do
 	must ctl 1 apply "$source" /site 7<"$home/own" >/dev/null
-	must test "$(run ls "$M/site")" = page
+	must test "$(in_time ls "$M/site")" = page
 done
 must ctl 1 apply "$CLUSTER_DIR/to-private" /site >/dev/null
-must run test -e "$M/site/key"
+must in_time test -e "$M/site/key"
 
 note "a mount can hide the history, also from those who have it open"
 old=$(end_version) || exit 1
@@ -97,17 +90,17 @@ must node_stop 1
 start_with() { node_start 1 "$@" && must wait_for 10 ctl 1 get /app/conf >/dev/null; }
 start_with --config "$CLUSTER_DIR/conf"
 exec 7<"$M/.raftfs/history/$old/app" 8<"$M/.raftfs/history/$old/app/conf"
-answers 0 good run cat /dev/fd/7/conf
+mentions 0 good in_time cat /dev/fd/7/conf
 is_hidden() {
-	answers 1 'No such file' run stat "$M/.raftfs/history"
-	must test -z "$(run find "$M/.raftfs" -name history)"
-	must test "$(run stat -c %h "$M/.raftfs")" = 2
+	mentions 1 'No such file' in_time stat "$M/.raftfs/history"
+	must test -z "$(in_time find "$M/.raftfs" -name history)"
+	must test "$(in_time stat -c %h "$M/.raftfs")" = 2
 }
 echo 'hide-history = yes' >"$CLUSTER_DIR/conf"
 daemon_upgrade 1
 is_hidden
-answers 1 Stale run cat /dev/fd/7/conf
-answers 1 Stale run cat <&8
+mentions 1 Stale in_time cat /dev/fd/7/conf
+mentions 1 Stale in_time cat <&8
 exec 7<&- 8<&-
 daemon_kill9 1
 daemon_returns 1
@@ -116,6 +109,6 @@ must node_stop 1
 start_with -o hide_history
 is_hidden
 must ctl 1 set /app/conf bad
-answers 0 current ctl 1 history /app/conf
-answers 0 good ctl 1 show "/app/conf@$old"
-answers 0 Restored ctl 1 restore "/app/conf@$old"
+mentions 0 current ctl 1 history /app/conf
+mentions 0 good ctl 1 show "/app/conf@$old"
+mentions 0 Restored ctl 1 restore "/app/conf@$old"

@@ -14,11 +14,6 @@ cd "$(dirname "$0")/../../.." || exit 1
 export LC_ALL=C
 
 slow_ctl() { within $((60 * SLOW)) "$RAFTFSCTL" --data "${DATA[$1]}" "${@:2}"; }
-answers() { # EXIT_CODE PATTERN COMMAND...
-	local output
-	output=$("${@:3}" 2>&1)
-	[[ $? = "$1" && $output = *$2* ]] || fail "${*:3}: $output"
-}
 new_secret() { # NAME: prints it
 	head -c 48 /dev/urandom | base64 | tee "$CLUSTER_DIR/$1.whole" |
 		fold -w 16 >"$CLUSTER_DIR/$1"
@@ -71,15 +66,15 @@ echo harmless >"$M/keys/overwritten"
 must rm "$M"/keys/{deleted,large,brief} "$M/open"
 
 note "a backup and a new node that follow at once get nothing"
-answers 0 'Forgot 3 old versions*in the background' ctl "$f" forget /keys
+mentions 0 'Forgot 3 old versions*in the background' ctl "$f" forget /keys
 must ctl "$l" member add n4 "${ADDR[4]}" --learner >/dev/null
 JOIN[4]=${ADDR[l]}
 node_launch 4
 NODES=4
-answers 1 'Forgot 1 old version*1 deleted file is still open' \
+mentions 1 'Forgot 1 old version*1 deleted file is still open' \
 	slow_ctl "$l" forget --wait /open &
 waiter=$!
-answers 0 'warning: the backup may have*still open' \
+mentions 0 'warning: the backup may have*still open' \
 	slow_ctl "$f" snapshot save "$CLUSTER_DIR/later" &
 saver=$!
 must wait_for 40 shows_tree 4
@@ -111,7 +106,7 @@ note "--wait returns when no member has it"
 new_secret last >"$M/last"
 must has last "${DATA[l]}/log"
 echo harmless >"$M/last"
-answers 0 'n1: erased?n2: erased?n3: erased?n4: erased' \
+mentions 0 'n1: erased?n2: erased?n3: erased?n4: erased' \
 	slow_ctl "$f" forget --wait /last
 must_lack last "${DATA[@]}"
 for n in 1 2 3 4; do
@@ -126,7 +121,7 @@ given_on_disk 4 silent
 node_kill9 4
 echo harmless >"$M/silent"
 must mkdir "${DATA[l]}/damaged"
-answers 3 "not yet erased on n$l, n4*n$l: erased, but*damaged*n4: not erased: it does not answer" \
+mentions 3 "not yet erased on n$l, n4*n$l: erased, but*damaged*n4: not erased: it does not answer" \
 	slow_ctl "$f" forget --wait /silent
 must_lack silent "${DATA[1]}" "${DATA[2]}" "${DATA[3]}"
 must rmdir "${DATA[l]}/damaged"
@@ -137,9 +132,9 @@ note "a file that was closed just now does not count as open"
 new_secret closed >"$M/closed"
 exec 5<"$M/closed"
 must rm "$M/closed"
-answers 1 'still open' slow_ctl "$f" forget --wait /closed
+mentions 1 'still open' slow_ctl "$f" forget --wait /closed
 exec 5<&-
-answers 0 'n4: erased' slow_ctl "$f" forget --wait /closed
+mentions 0 'n4: erased' slow_ctl "$f" forget --wait /closed
 must_lack closed "${DATA[@]}"
 
 note "a snapshot that was cut off, and its copy, are removed"
@@ -149,13 +144,13 @@ must mkdir -p "${DATA[4]}/incoming"
 must cp "$CLUSTER_DIR/staged.whole" "${DATA[4]}/incoming/000001.sst"
 node_start 4
 node_stop "$away" || fail "n$away ended badly"
-answers 3 "n$away: not erased" slow_ctl "$f" forget --wait /kept
+mentions 3 "n$away: not erased" slow_ctl "$f" forget --wait /kept
 must_lack staged "${DATA[4]}"/incoming
 node_start "$away"
 must wait_for 20 has staged "${DATA[away]}"
 must has staged "${DATA[l]}"/snapshot-*
 echo harmless >"$M/staged"
-answers 0 'n4: erased' slow_ctl "$f" forget --wait /staged
+mentions 0 'n4: erased' slow_ctl "$f" forget --wait /staged
 must_lack staged "${DATA[@]}"
 
 note "the duty survives a crash of all nodes"
@@ -169,7 +164,7 @@ done
 
 note "without a leader, a backup is made with a warning"
 node_start "$f"
-answers 0 'warning: the backup may have*no leader' \
+mentions 0 'warning: the backup may have*no leader' \
 	slow_ctl "$f" snapshot save "$CLUSTER_DIR/later"
 for n in "$l" "$away" 4; do
 	node_start "$n"
@@ -177,7 +172,7 @@ done
 wait_for 60 lacks crash "${DATA[@]}" || must_lack crash "${DATA[@]}"
 
 note "a restart repeats nothing, and a terminal shows the progress"
-answers 0 'waiting until deleted files are freed*erasing*n4: erased' within 60 \
+mentions 0 'waiting until deleted files are freed*erasing*n4: erased' within 60 \
 	script -qec "$RAFTFSCTL --data ${DATA[f]} forget --wait /kept" /dev/null
 count=$(grep -c 'forgotten content is erased' "${LOG[f]}")
 node_stop "$f" || fail "n$f ended badly"

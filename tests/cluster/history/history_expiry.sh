@@ -15,7 +15,6 @@ restart_40_days_later() { # N
 	LD_PRELOAD=$CLUSTER_DIR/clock.so WRONGCLOCK=$((40 * 86400)) node_launch "$1"
 	must wait_for 30 cluster_is_one
 }
-leads() { [ "$(leader)" = "$1" ]; }
 has_expired() { ctl 1 show "/f@$old" 2>&1 | grep -q "history reaches from"; }
 history_is_small() { [ "$(history_bytes)" -le $((4 << 20)) ]; }
 free_mib() { df --output=avail -m "${DATA[3]}" | tail -n 1; }
@@ -35,13 +34,13 @@ must ctl 1 set /f new
 note "only the leader's clock is ahead"
 restart_40_days_later 2
 ctl 1 transfer n2
-must wait_for 20 leads 2
+must wait_for 20 is_agreed_leader 2
 sleep 8 # nothing must happen, for longer than a session
 must test "$(ctl 1 show "/f@$old")" = old
 
 note "most clocks are"
 restart_40_days_later 1
-leads 2 || ctl 1 transfer n2
+is_agreed_leader 2 || ctl 1 transfer n2
 must wait_for 30 has_expired
 
 note "a follower's disk is full"

@@ -13,7 +13,6 @@ expect() { # FOUND PATTERN
 }
 log() { ctl 1 log "$@" | cut -d ' ' -f 3-; }
 answer() { ctl 1 "$@" 2>&1 || echo "exit $?"; }
-as_nobody() { setpriv --reuid nobody --regid 65534 --clear-groups "$@"; }
 shows() { must wait_for 20 grep -qs -- "$2" "$D/$1"; } # FILE PATTERN
 start_watch() { # NAME ARGUMENT...
 	"$RAFTFSCTL" --data "${DATA[1]}" watch "${@:2}" >"$D/$1" 2>"$D/$1.err" &

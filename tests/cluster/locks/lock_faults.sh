@@ -13,7 +13,6 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/puppet.sh
 
-has_no_quorum() { [[ $(status_of "$1" quorum) = no* ]]; }
 has_no_waiters() { ctl "$1" locks >/dev/null && waiters_are "$1" 0; }
 stop_all() {
 	local n

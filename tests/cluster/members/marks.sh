@@ -18,7 +18,7 @@ await_marks() {
 leader_is() { [[ $(leader) == ["$1"] ]]; } # DIGITS: one of these nodes
 await_leader() { wait_for 10 leader_is "$1" || fail "n$(leader) leads, not one of $1"; }
 await_members() { wait_for 10 members_are "$@" || fail "the members are $(members_of "$1")"; }
-says() { # CODE TEXT N COMMAND...
+ctl_replies() { # CODE TEXT N COMMAND...
 	local code=$1 text=$2 out
 	shift 2
 	out=$(ctl "$@" 2>&1)
@@ -32,37 +32,37 @@ founders_are_marked_by_the_option() {
 	node_start 3
 	must wait_for 20 cluster_is_one
 	await_leader 23
-	says 0 "n1 ${ADDR[1]} voter avoid-leading " 2 member list
-	says 0 "member: n1 ${ADDR[1]} voter avoid-leading self" 1 status
-	says 0 '"avoid_leading": true' 2 status --json
-	says 0 'raftfs_member_avoid_leading{member="n1"} 1' 2 metrics
-	says 0 'raftfs_member_avoid_leading{member="n2"} 0' 2 metrics
-	says 0 "${ADDR[1]}  avoid-leading" 2 top
-	says 1 'n1 should not lead while' 2 transfer n1
+	ctl_replies 0 "n1 ${ADDR[1]} voter avoid-leading " 2 member list
+	ctl_replies 0 "member: n1 ${ADDR[1]} voter avoid-leading self" 1 status
+	ctl_replies 0 '"avoid_leading": true' 2 status --json
+	ctl_replies 0 'raftfs_member_avoid_leading{member="n1"} 1' 2 metrics
+	ctl_replies 0 'raftfs_member_avoid_leading{member="n2"} 0' 2 metrics
+	ctl_replies 0 "${ADDR[1]}  avoid-leading" 2 top
+	ctl_replies 1 'n1 should not lead while' 2 transfer n1
 }
 
 the_option_wins_over_the_command() {
-	says 1 'n1 runs with --avoid-leading' 2 member unmark n1
+	ctl_replies 1 'n1 runs with --avoid-leading' 2 member unmark n1
 	must node_stop 1
-	says 0 'n1 is not marked' 2 member unmark n1
+	ctl_replies 0 'n1 is not marked' 2 member unmark n1
 	node_start 1 -o avoid_leading
 	await_marks 2 n1
 	must node_stop 1
 	node_start 1
 	must wait_for 20 cluster_is_one
 	await_marks 1 n1
-	says 0 'n1 is not marked' 1 member unmark n1
-	says 0 'n1 leads' 2 transfer n1
+	ctl_replies 0 'n1 is not marked' 1 member unmark n1
+	ctl_replies 0 'n1 leads' 2 transfer n1
 }
 
 a_marked_leader_hands_over_unless_all_are_marked() {
-	says 1 'there is no member n9' 2 member mark n9
-	says 0 'n2 is marked' 3 member mark n2
-	says 0 'n1 is marked' 1 member mark n1
+	ctl_replies 1 'there is no member n9' 2 member mark n9
+	ctl_replies 0 'n2 is marked' 3 member mark n2
+	ctl_replies 0 'n1 is marked' 1 member mark n1
 	await_leader 3
-	says 0 'n3 is marked' 1 member mark n3
-	says 0 'n3 is marked' 1 member mark n3
-	says 0 'n2 leads' 1 transfer n2
+	ctl_replies 0 'n3 is marked' 1 member mark n3
+	ctl_replies 0 'n3 is marked' 1 member mark n3
+	ctl_replies 0 'n2 leads' 1 transfer n2
 	must wait_for 20 cluster_is_one
 	! grep 'should not lead: transferring' "${LOG[2]}" "${LOG[3]}" ||
 		fail "a needless hand-over"
@@ -80,19 +80,19 @@ a_stop_prefers_an_unmarked_voter() {
 }
 
 a_demotion_keeps_the_quorum() { # n3 has just been stopped, n2 leads
-	says 1 'the cluster would lose its quorum' 1 member demote n1
+	ctl_replies 1 'the cluster would lose its quorum' 1 member demote n1
 	node_start 3
 	must wait_for 20 cluster_is_one
-	says 0 'n2 is a learner; only n1 and n3 can vote now' 2 member demote n2
+	ctl_replies 0 'n2 is a learner; only n1 and n3 can vote now' 2 member demote n2
 	await_leader 3
-	says 0 'n1 is a learner; only n3 can vote now, so the cluster tolerates no failure' \
+	ctl_replies 0 'n1 is a learner; only n3 can vote now, so the cluster tolerates no failure' \
 		2 member demote n1
-	says 1 'n1 is a learner already' 2 member demote n1
-	says 1 'n3 is the only voter' 2 member demote n3
+	ctl_replies 1 'n1 is a learner already' 2 member demote n1
+	ctl_replies 1 'n3 is the only voter' 2 member demote n3
 	must node_stop 2
 	node_start 2
 	must wait_for 20 cluster_is_one
-	says 0 'n1 is a voter' 2 member promote n1
+	ctl_replies 0 'n1 is a voter' 2 member promote n1
 	await_members 2 "n1=voter n2=learner n3=voter"
 	await_marks 2 n1
 }
@@ -108,7 +108,7 @@ a_joiner_is_marked_before_it_votes() {
 
 a_removal_keeps_the_quorum_too() {
 	must node_stop 4
-	says 1 'the cluster would lose its quorum' 3 member remove n1
+	ctl_replies 1 'the cluster would lose its quorum' 3 member remove n1
 }
 
 a_replacement_gets_the_mark() { # n4 is down

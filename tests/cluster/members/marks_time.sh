@@ -17,7 +17,6 @@ LIMIT_MS=$((2000 * SLOW))
 logged_at() { # N TEXT
 	date +%s%3N -d "$(grep -F "$2" "${LOG[$1]}" | tail -n 1 | cut -d ' ' -f 1)"
 }
-leads() { [ "$(leader_by "$1")" = "$1" ]; }
 must_take_over() { # N FROM TEXT: soon after node FROM has logged TEXT
 	local ms
 	wait_for 10 leads "$1" || fail "n$1 does not take over"

@@ -82,7 +82,6 @@ all_are_equal() {
 	grep -qx 'n3: equal' <<<"$said" || fail "$said"
 	must trees_are_equal
 }
-leads() { [ "$(leader_by "$1")" = "$1" ]; }
 
 # Node 5 restores the file, and must show the tree that n3 has.
 restores() { # BACKUP

@@ -18,7 +18,6 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/volumes.sh
 . tests/lib/sh/two_releases.sh
 
-works() { SAID=$(ask "$@") || fail "$*: $SAID"; } # N CALL [MEMBER=VALUE...]
 start_kept() { # PROGRAM: on n1
 	launch 1 "$1" --keep-mount --holder "${SOCKET[1]}"
 	must wait_for 20 node_is_up 1

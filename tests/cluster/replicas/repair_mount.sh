@@ -17,7 +17,6 @@ stop_and_spoil() { # N
 	must "$BUILD/tests/tools/state_fault" "${DATA[$1]}"/state-* put 66 09
 	: >"${LOG[$1]}"
 }
-says() { grep -q "$2" "${LOG[$1]}"; } # N TEXT
 exits_with() { # N CODE
 	wait_for 20 node_is_gone "$1" || fail "n$1 goes on"
 	wait "${PID[$1]}"
@@ -40,7 +39,7 @@ NOTIFY_SOCKET=$CLUSTER_DIR/notify RAFTFS_REPAIRS="8 $(boot_ms)" \
 	NODE_OPTIONS=${NODE_OPTIONS/--supervise/} node_start 3
 exec 7<"${MNT[3]}/kept"
 must within 20 touch "${MNT[1]}/first"
-wait_for 20 says 3 'the mount serves the tree again' || fail "n3 has lost its mount"
+wait_for 20 has_logged 3 'the mount serves the tree again' || fail "n3 has lost its mount"
 [ "$(within 20 cat <&7)" = text ] || fail "the open file is lost"
 exec 7<&-
 grep -qz '^RAFTFS_REPAIRS=9 ' "/proc/${PID[3]}/environ" || fail "the repair is not counted"
@@ -50,7 +49,7 @@ stop_and_spoil 3
 RAFTFS_REPAIRS="10 $(boot_ms)" node_launch 3
 must within 20 touch "${MNT[1]}/second"
 exits_with 3 3
-must says 3 'repaired 10 times in a row'
+must has_logged 3 'repaired 10 times in a row'
 node_start 3
 must wait_for 20 cluster_is_one
 trees_are_equal || fail "the trees differ"
@@ -65,4 +64,4 @@ stop_and_spoil 1
 node_start 1
 within 20 touch "${MNT[1]}/third" 2>/dev/null && fail "a damaged node makes a file"
 exits_with 1 1
-! says 1 'start.* again' || fail "the node was started again"
+! grep -q 'start.* again' "${LOG[1]}" || fail "the node was started again"

@@ -22,7 +22,7 @@ exits_with() { # CODE COMMAND...
 has_value() { [ "$(within 5 cat "$1" 2>/dev/null)" = "$2" ]; } # FILE VALUE
 is_absent() { LC_ALL=C within 5 stat "$1" 2>&1 | grep -q 'No such file'; }
 has_said() { [ "$(grep -c "$2" "$said")" = "$1" ]; } # COUNT TEXT
-says() { wait_for 10 has_said "$@" || fail "not $1 lines with '$2': $(cat "$said")"; }
+await_lines() { wait_for 10 has_said "$@" || fail "not $1 lines with '$2': $(cat "$said")"; }
 
 serve() { # FILE [SHELL-COMMAND]: sets $register and $service to the process IDs
 	local started=$CLUSTER_DIR/started
@@ -61,7 +61,7 @@ without_a_command_a_signal_ends_it() {
 	must wait_for 10 has_value "$there/f" mine
 	stop_service
 	must is_absent "$there/f"
-	says 0 .
+	await_lines 0 .
 }
 
 file_stays_until_a_signaled_command_has_exited() {
@@ -98,7 +98,7 @@ bad_input_changes_nothing() {
 	exits_with 127 register "$here/d/f" v -- no-such-program
 	exits_with 126 register "$here/d/f" v -- "$here/plain"
 	exits_with 1 register "$here/d/f" - < <(head -c 1048577 /dev/zero)
-	says 1 'more than 1 MiB'
+	await_lines 1 'more than 1 MiB'
 	must is_absent "$here/d"
 	where=$CLUSTER_DIR/local
 	mkdir "$where"
@@ -118,7 +118,7 @@ user_needs_only_the_right_to_create_the_file() {
 	local nobody=(setpriv --reuid 65534 --regid 65534 --clear-groups "$RAFTFSCTL" register)
 	must mkdir -m 733 "$here/open"
 	exits_with 1 "${nobody[@]}" "$here/f" v -- true
-	says 1 'Permission denied'
+	await_lines 1 'Permission denied'
 	[ "$(umask 027 && "${nobody[@]}" "$here/open/f" v -- stat -c '%u %a' "$there/open/f")" = \
 		'65534 640' ] || fail "the file is not the user's"
 }
@@ -142,7 +142,7 @@ removed_file_comes_back() {
 	must mkdir "$CLUSTER_DIR/empty"
 	must ctl 2 apply "$CLUSTER_DIR/empty" "/$name"
 	comes_back "$there/d/f"
-	says 3 'registered again'
+	await_lines 3 'registered again'
 	stop_service
 	must is_absent "$there/d/f"
 }
@@ -152,16 +152,16 @@ taken_name_is_left_alone_until_it_is_free() {
 	serve "$here/f"
 	echo theirs >"$there/new"
 	must mv "$there/new" "$there/f"
-	says 1 'taken the name'
+	await_lines 1 'taken the name'
 	commit=$(status_of 3 commit)
 	sleep 2 # three further attempts
 	(($(status_of 3 commit) < commit + 3)) || fail "each attempt costs a commit"
-	says 1 .
+	await_lines 1 .
 	must rm "$there/f"
 	comes_back "$there/f"
 	echo theirs >"$there/new"
 	must mv "$there/new" "$there/f"
-	says 2 'taken the name'
+	await_lines 2 'taken the name'
 	stop_service
 	must has_value "$there/f" theirs
 }
@@ -172,13 +172,13 @@ file_comes_back_in_a_new_mount_and_never_below_it() {
 	must cd "$TOP"
 	must node_stop 1
 	must wait_for 10 is_absent "$there/d/f"
-	says 1 'not mounted'
+	await_lines 1 'not mounted'
 	must mkdir -p "$here/d" # on the local disk
 	sleep 1.1               # another attempt
 	must rmdir "$here/d" "$here"
 	node_start 1
 	comes_back "$there/d/f"
-	says 1 'not mounted'
+	await_lines 1 'not mounted'
 	stop_service
 	must is_absent "$there/d/f"
 }
@@ -215,7 +215,7 @@ frozen_daemon_does_not_keep_it_from_exiting() {
 	stop_service
 	must is_dead "$service"
 	wait_for 5 is_dead "$reader" || fail "stderr stays open"
-	says 1 'removal is not confirmed'
+	await_lines 1 'removal is not confirmed'
 	exits_with 69 register "$here/g" v -- touch "$there/ran"
 	must kill -CONT "$(daemon_of 1)"
 	must wait_for 20 cluster_is_one
@@ -226,7 +226,7 @@ without_a_quorum_nothing_starts() {
 	freeze "$(daemon_of 2)"
 	freeze "$(daemon_of 3)"
 	exits_with 69 register "$here/f" v -- touch "$CLUSTER_DIR/ran"
-	says 1 .
+	await_lines 1 .
 	must kill -CONT "$(daemon_of 2)" "$(daemon_of 3)"
 	must wait_for 20 cluster_is_one
 	must wait_for 10 is_absent "$there/f"

@@ -7,19 +7,13 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 export LC_ALL=C
 
-nobody() { setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
-answers() { # EXIT_CODE PATTERN COMMAND...
-	local output
-	output=$("${@:3}" 2>&1)
-	[[ $? = "$1" && $output = *$2* ]] || fail "${*:3}: $output"
-}
 is_closed() { # the directory and all in it
 	must test "$(stat -c '%u %a' "${DATA[1]}")" = '0 700'
 	must test -z "$(find "${DATA[1]}" ! -uid 0)"
-	answers 0 OK ctl 1 health
+	mentions 0 OK ctl 1 health
 }
 is_refused() { # TEXT OPTION...
-	answers 1 "$1" within $((20 * SLOW)) "$RAFTFS" -f --no-mount --data "${DATA[1]}" "${@:2}"
+	mentions 1 "$1" within $((20 * SLOW)) "$RAFTFS" -f --no-mount --data "${DATA[1]}" "${@:2}"
 	must test -z "$(find "${DATA[1]}" ! -uid 65534)"
 }
 
@@ -29,17 +23,17 @@ must chmod 1777 "$CLUSTER_DIR"
 D=${DATA[1]} outside=$CLUSTER_DIR/outside
 
 note "a directory with other files is refused and stays"
-must nobody mkdir -m 775 "$D"
-must nobody touch "$D/thesis"
+must as_nobody mkdir -m 775 "$D"
+must as_nobody touch "$D/thesis"
 is_refused "holds 'thesis'" --id n1
 must rm "$D/thesis"
 
 note "a new directory is taken, and its links lead nowhere"
 echo unchanged >"$outside"
-must nobody ln -s "$outside" "$D/identity.new"
-must nobody ln -s "$outside.missing" "$D/lock"
-must nobody ln -s "$outside.missing" "$D/state-1"
-must nobody mkfifo "$D/raftfs.log"
+must as_nobody ln -s "$outside" "$D/identity.new"
+must as_nobody ln -s "$outside.missing" "$D/lock"
+must as_nobody ln -s "$outside.missing" "$D/state-1"
+must as_nobody mkfifo "$D/raftfs.log"
 cluster_start
 is_closed
 must test "$(cat "$outside")" = unchanged -a ! -e "$outside.missing"
@@ -50,7 +44,7 @@ note "another node's directory, and one in use, are refused and stay"
 must chown -R 65534:65534 "$D"
 is_refused 'belongs to node n1' --id n2
 exec 7<"$D/lock" && must flock 7
-must nobody touch "$D/control" # so the holder of the lock seems to serve
+must as_nobody touch "$D/control" # so the holder of the lock seems to serve
 is_refused 'in use' --id n1
 
 note "a node's data is taken, and old descriptors and hard links see nothing new"
@@ -65,7 +59,7 @@ is_closed
 must test "$(ctl 1 get /key)" = first
 must ctl 1 set /key written-by-root
 must grep -rq written-by-root "$D/log"
-answers 1 '' grep -q written-by-root /dev/fd/8
+mentions 1 '' grep -q written-by-root /dev/fd/8
 must test "$(stat -c '%u %h' "$CLUSTER_DIR/linked")" = '65534 1'
 must node_stop 1
 exec 7<&- 8<&-
@@ -83,7 +77,7 @@ must mv "$D/log" "$CLUSTER_DIR/disk"
 must ln -s "$CLUSTER_DIR/disk" "$D/log"
 must chown -R 65534 "$D"
 cluster_start
-answers 1 "'log' is another user's symbolic link" ctl 1 health
+mentions 1 "'log' is another user's symbolic link" ctl 1 health
 must test "$(ctl 1 get /key)" = written-by-root
 must node_stop 1
 must rm "$D/log"
@@ -95,13 +89,13 @@ must chmod 775 "$D"
 printf '#!/bin/sh\nexec setpriv --bounding-set -chown "%s" "$@"\n' "$RAFTFS" >"$CLUSTER_DIR/weak"
 must chmod +x "$CLUSTER_DIR/weak"
 RAFTFS=$CLUSTER_DIR/weak cluster_start
-answers 1 "$D is not closed to other users (cannot change the owner" ctl 1 health
-answers 1 '"about": "data"' ctl 1 health --json
+mentions 1 "$D is not closed to other users (cannot change the owner" ctl 1 health
+mentions 1 '"about": "data"' ctl 1 health --json
 must test "$(ctl 1 get /key)" = written-by-root
 must node_stop 1
 
 note "a parent that others can write to is logged, and an untrusted link is a problem"
-must nobody mkdir "$CLUSTER_DIR/home"
+must as_nobody mkdir "$CLUSTER_DIR/home"
 DATA[1]=$CLUSTER_DIR/home/data
 must mv "$D" "${DATA[1]}"
 cluster_start
@@ -109,6 +103,6 @@ is_closed
 must grep -qF "can write to $CLUSTER_DIR/home," "${LOG[1]}"
 must node_stop 1
 must mv "${DATA[1]}" "$D"
-must nobody ln -s "$D" "${DATA[1]}"
+must as_nobody ln -s "$D" "${DATA[1]}"
 cluster_start
-answers 1 "link 'data' belongs to uid 65534" ctl 1 health
+mentions 1 "link 'data' belongs to uid 65534" ctl 1 health

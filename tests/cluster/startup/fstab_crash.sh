@@ -13,9 +13,7 @@ if [ -z "${HAS_NAMESPACE:-}" ]; then
 	HAS_NAMESPACE=1 exec unshare --mount --propagation private \
 		tests/cluster/startup/fstab_crash.sh
 fi
-# The new mount namespace has inherited the mounts of other tests.
-findmnt --list --noheadings --types fuse.raftfs --output TARGET |
-	xargs --no-run-if-empty umount --lazy --no-canonicalize
+drop_inherited_mounts
 
 mount_all() { must within 60 mount --all --fstab "$CLUSTER_DIR/fstab"; }
 mounts() { findmnt --noheadings --output ID --mountpoint "${MNT[1]}"; }

@@ -207,7 +207,7 @@ part_interruption() {
 	invite n1 'invite far --learner'
 	note 'A member that accepts connections but does not answer'
 	daemon=$(pgrep --newest --exact raftfs) # this part has its own pids
-	must kill -STOP "$daemon"
+	freeze "$daemon"
 	is_refused n2 "raftfsctl join $INVITATION timeout=1 & $INTERRUPT" '*join: interrupted'
 	must kill -CONT "$daemon"
 
@@ -256,9 +256,7 @@ part_service() {
 }
 
 if [ $# = 1 ]; then # one part, in its namespaces
-	# The new mount namespace has inherited the mounts of other tests.
-	findmnt --noheadings --list --types fuse.raftfs --output TARGET |
-		xargs --no-run-if-empty umount --lazy --no-canonicalize
+	drop_inherited_mounts
 	must install -D -t "$MACHINES/local/bin" "$RAFTFS" "$RAFTFSCTL"
 	must mount --bind "$MACHINES/local" /usr/local
 	must ip link add switch up type bridge

@@ -28,23 +28,22 @@ launch() { # N HOSTNAME OPTION...
 	cluster_state "pid $! ${MNT[n]}"
 }
 line_of() { ctl "$1" status 2>/dev/null | sed -n "s/^$2: *//p"; } # N KEY: the value in the status
-answers() { [ -n "$(line_of "$1" role)" ]; }
-has_quorum() { [ "$(line_of "$1" quorum)" = yes ]; }
-says() { grep -qF -- "$2" "${LOG[$1]}"; } # N TEXT
+shows_a_role() { [ -n "$(line_of "$1" role)" ]; }
+shows_a_quorum() { [ "$(line_of "$1" quorum)" = yes ]; }
 hosts() { printf '%s\n' '127.0.0.1 localhost' "$@" >"$CLUSTER_DIR/hosts"; }
 
 late() { # at boot, the names do not resolve yet
 	local net=${ADDR[1]%.*} i
 	hosts
 	launch 1 n1 --id n1 --peers "$names"
-	wait_for 10 says 1 "trying again" || fail "it does not say that it waits"
-	wait_for 10 answers 1 || fail "n1 does not answer"
+	wait_for 10 has_logged 1 "trying again" || fail "it does not say that it waits"
+	wait_for 10 shows_a_role 1 || fail "n1 does not answer"
 	[[ $(line_of 1 listen) == "none "*na.test:7420* ]] || fail "listen: $(line_of 1 listen)"
 	hosts "$net.1 na.test" "$net.2 nb.test" "$net.3 nc.test"
 	launch 2 n2 --id n2 --peers "$names"
 	launch 3 n3 --id n3 --peers "$names"
 	for i in 1 2 3; do
-		wait_for 15 has_quorum "$i" || fail "n$i: $(line_of "$i" quorum)"
+		wait_for 15 shows_a_quorum "$i" || fail "n$i: $(line_of "$i" quorum)"
 	done
 	[ "$(line_of 1 listen)" = na.test:7420 ] || fail "listen: $(line_of 1 listen)"
 }
@@ -55,7 +54,7 @@ moved() { # a restarted container has another address
 	hosts "$net.1 na.test" "$net.9 nb.test" "$net.3 nc.test"
 	launch 2 n2 --id n2 --peers "$names"
 	must node_stop 3
-	wait_for 15 has_quorum 1 || fail "n1 does not find n2: $(line_of 1 quorum)"
+	wait_for 15 shows_a_quorum 1 || fail "n1 does not find n2: $(line_of 1 quorum)"
 	must ctl 1 set /found yes
 	must node_stop 1
 	must node_stop 2
@@ -64,7 +63,7 @@ moved() { # a restarted container has another address
 mistaken() { # one host in --peers does not exist, but the cluster has the right address
 	launch 1 n1 --id n1 --peers "${names/nb.test/nowhere.test}"
 	launch 2 n2 --id n2 --peers "${names/na.test/nowhere.test}"
-	wait_for 15 has_quorum 1 || fail "n1 tries one address: $(line_of 1 quorum)"
+	wait_for 15 shows_a_quorum 1 || fail "n1 tries one address: $(line_of 1 quorum)"
 	must node_stop 1
 	must node_stop 2
 }
@@ -73,7 +72,7 @@ hidden() { # a system that resolves the host's own name to a loopback address
 	hosts "127.0.1.1 na.test" "192.0.2.2 nb.test"
 	DATA[1]=$CLUSTER_DIR/hidden
 	NET=--net launch 1 n1 --id n1 --peers n1=na.test:7420,n2=nb.test:7420
-	wait_for 10 says 1 "na.test:7420 is a loopback address on this machine" ||
+	wait_for 10 has_logged 1 "na.test:7420 is a loopback address on this machine" ||
 		fail "n1 does not say that nobody can call it"
 	wait_for 10 health_says 1 '^CRITICAL: .*: in /etc/hosts of this machine' ||
 		fail "n1 advises: $(ctl 1 health)"
@@ -88,18 +87,18 @@ hidden() { # a system that resolves the host's own name to a loopback address
 renamed() { # the machine gets a new name, and the node has no --id
 	local peers=old-name=${ADDR[4]},other=${ADDR[5]}
 	launch 4 old-name
-	wait_for 15 has_quorum 4 || fail "n4 does not start"
+	wait_for 15 shows_a_quorum 4 || fail "n4 does not start"
 	must node_stop 4
 	launch 4 new-name
-	wait_for 15 has_quorum 4 || fail "n4 does not start: $(tail -n 1 "${LOG[4]}")"
+	wait_for 15 shows_a_quorum 4 || fail "n4 does not start: $(tail -n 1 "${LOG[4]}")"
 	[ "$(line_of 4 name)" = old-name ] || fail "it is $(line_of 4 name) now"
 	must node_stop 4
 
 	launch 5 old-name --peers "$peers" # its cluster is not founded yet
-	wait_for 15 answers 5 || fail "n5 does not answer"
+	wait_for 15 shows_a_role 5 || fail "n5 does not answer"
 	must node_stop 5
 	launch 5 new-name --peers "$peers"
-	wait_for 15 answers 5 || fail "n5 does not start: $(tail -n 1 "${LOG[5]}")"
+	wait_for 15 shows_a_role 5 || fail "n5 does not start: $(tail -n 1 "${LOG[5]}")"
 	must node_stop 5
 
 	launch 4 new-name --id new-name
@@ -137,9 +136,9 @@ copied() { # the command line was copied from another node
 		>>"${LOG[5]}" 2>&1 </dev/null &
 	PID[5]=$!
 	cluster_state "pid $! ${MNT[5]}"
-	wait_for 10 says 5 "trying again" || fail "it does not say that it waits"
+	wait_for 10 has_logged 5 "trying again" || fail "it does not say that it waits"
 	must ip -n "$net" address add 10.77.1.3/32 dev lo
-	wait_for 10 says 5 "listening on 10.77.1.3:7420" || fail "it does not listen"
+	wait_for 10 has_logged 5 "listening on 10.77.1.3:7420" || fail "it does not listen"
 	must node_stop 5
 }
 

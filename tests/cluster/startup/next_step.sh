@@ -6,7 +6,7 @@ set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
-says() { # PATTERN COMMAND...
+advises() { # PATTERN COMMAND...
 	local said
 	said=$(within 30 "${@:2}" 2>&1 </dev/null)
 	# shellcheck disable=SC2053 # it is a pattern
@@ -20,15 +20,16 @@ MACHINE=(unshare --mount --net --pid --fork --kill-child --mount-proc --propagat
 		echo "hosts: files" >/etc/nsswitch.conf
 		printf "%s\n" "127.0.1.1 n1" "192.0.2.2 n2" >/etc/hosts
 		ip link set lo up && eval "$3"; umount "$2" 2>/dev/null' _)
-machine_says() { says "$1" "${MACHINE[@]}" "$RAFTFS" "${MNT[2]}" "$2"; } # PATTERN SCRIPT
+machine_says() { advises "$1" "${MACHINE[@]}" "$RAFTFS" "${MNT[2]}" "$2"; } # PATTERN SCRIPT
 
 a_running_node_is_stopped_as_it_was_started() {
 	node_start 1
-	says "*in use by a running node*: umount ${MNT[1]}" "$RAFTFSCTL" --data "${DATA[1]}" recover
-	says '*address already in use*ss -ltnp*' "$RAFTFS" -f --no-mount --id n2 \
+	advises "*in use by a running node*: umount ${MNT[1]}" \
+		"$RAFTFSCTL" --data "${DATA[1]}" recover
+	advises '*address already in use*ss -ltnp*' "$RAFTFS" -f --no-mount --id n2 \
 		--data "${DATA[2]}" --listen "${ADDR[1]}"
 	echo '0::/system.slice/system-raftfs.slice/raftfs@b.service' >"$CLUSTER_DIR/cgroup"
-	says '*: systemctl stop raftfs@b' unshare --mount --propagation private bash -c \
+	advises '*: systemctl stop raftfs@b' unshare --mount --propagation private bash -c \
 		'mount --bind "$1" "$2" && "$3" --data "$4" recover' _ \
 		"$CLUSTER_DIR/cgroup" "/proc/${PID[1]}/cgroup" "$RAFTFSCTL" "${DATA[1]}"
 }

@@ -204,9 +204,7 @@ part_scripts() { guide_found && run_the_cron_line && follow_a_registry; }
 part_state() { guide_found_by_hand && recipe_counter && recipe_setting; }
 
 if [ $# = 1 ]; then # one part, in its namespaces
-	# The new mount namespace has inherited the mounts of other tests.
-	findmnt --noheadings --types fuse.raftfs --output TARGET |
-		xargs --no-run-if-empty umount --lazy
+	drop_inherited_mounts
 	must mount --bind "$INSTALLED/usr/local" /usr/local
 	must ip link add switch up type bridge
 	"part_$1"

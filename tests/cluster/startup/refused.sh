@@ -22,7 +22,7 @@ mounts() { # wrong mount options
 }
 
 # Runs a command as a user who is not root, with a /dev/fuse of this mode.
-as_user() { # MODE COMMAND...
+with_fuse_mode() { # MODE COMMAND...
 	# shellcheck disable=SC2016 # the inner shell expands it
 	unshare --mount bash -c 'mode=$1; shift
 		mount -t tmpfs none /dev && mknod -m 666 /dev/null c 1 3 &&
@@ -32,11 +32,11 @@ as_user() { # MODE COMMAND...
 			exec setpriv --reuid=65534 --regid=65534 --clear-groups "$@"' \
 		_ "$@"
 }
-export -f as_user
+export -f with_fuse_mode
 
 users() { # what only root may do
 	# shellcheck disable=SC2016 # the inner shell expands it
-	local as=(bash -c 'as_user "$@"' _)
+	local as=(bash -c 'with_fuse_mode "$@"' _)
 	local raftfs=("$where/raftfs" -f --data "$where/home/data")
 	cp "$RAFTFS" "$where/raftfs"
 	mkdir "$where/home" "$where/home/mnt"

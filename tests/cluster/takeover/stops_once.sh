@@ -12,12 +12,11 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/puppet.sh
 
 start() { node_start 1 --keep-mount --holder "$CLUSTER_DIR/holder"; }
-leads() { [ "$(status_of 1 role)" = leader ]; }
 
 follower_stop() { must node_stop 1; }
 leader_stop() {
-	leads || must ctl 1 transfer n1
-	must wait_for 10 leads
+	leads 1 || must ctl 1 transfer n1
+	must wait_for 10 leads 1
 	must node_stop 1
 }
 # The next daemon exits as soon as it has got the old requests.

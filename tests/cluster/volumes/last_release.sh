@@ -7,8 +7,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/volumes.sh
 
-works() { SAID=$(ask "$@") || fail "$*: $SAID"; }
-says() { [[ $1 == *"$2"* ]] || fail "'$1' lacks '$2'"; } # ANSWER TEXT
+answer_has() { [[ $1 == *"$2"* ]] || fail "'$1' lacks '$2'"; } # ANSWER TEXT
 
 old=$(tests/lib/sh/released.sh 0.3.0) || { rc=$?; echo "$old"; exit "$rc"; }
 cluster_begin 1
@@ -18,13 +17,13 @@ own=${MNT[1]}/volumes/.plugin
 plugin_start 1
 RAFTFS_VOLUMES=$old/raftfs-volumes plugin_start 2
 
-says "$(ask 1 Create Name=data Opts.size=1M)" "needs raftfs 0.4.0 on all nodes and level 6"
-says "$(ask 1 Get Name=data)" "no such volume"
+answer_has "$(ask 1 Create Name=data Opts.size=1M)" "needs raftfs 0.4.0 on all nodes and level 6"
+answer_has "$(ask 1 Get Name=data)" "no such volume"
 works 1 Create Name=data
 must eval "echo kept >'${MNT[1]}/volumes/data/file'"
 for user in 1 2; do
 	works "$user" Mount Name=data ID=a
-	says "$(ask $((3 - user)) Remove Name=data)" "in use on"
+	answer_has "$(ask $((3 - user)) Remove Name=data)" "in use on"
 	works "$user" Unmount Name=data ID=a
 done
 

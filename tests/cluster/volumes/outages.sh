@@ -10,8 +10,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/volumes.sh
 
-works() { SAID=$(ask "$@") || fail "$*: $SAID"; }
-says() { # TEXT N CALL [MEMBER=VALUE...]
+plugin_says() { # TEXT N CALL [MEMBER=VALUE...]
 	SAID=$(ask "${@:2}")
 	[[ $SAID == *"$1"* ]] || fail "${*:2}: '$SAID' lacks '$1'"
 }
@@ -31,12 +30,12 @@ n1_serves_without_the_tree() { # TEXT of its errors [VOLUME that it cannot mount
 	local call pid pids=()
 	works 1 Get Name=unused &
 	pids+=($!)
-	says '"unused"' 1 List &
+	plugin_says '"unused"' 1 List &
 	pids+=($!)
 	for call in "Get Name=other" "Create Name=other" "Mount Name=${2:-unused} ID=c" \
 		"Remove Name=spare"; do
 		# shellcheck disable=SC2086 # words
-		says "$1" 1 $call &
+		plugin_says "$1" 1 $call &
 		pids+=($!)
 	done
 	for pid in "${pids[@]}"; do
@@ -100,18 +99,18 @@ uses_become 1
 
 note "a Mount waits no longer than its plugin runs, and no longer than --wait"
 must node_stop 1
-says "not mounted" 1 Mount Name=unused ID=w &
+plugin_says "not mounted" 1 Mount Name=unused ID=w &
 waiting=$!
 logged "waits for the node volume=unused"
 must plugin_stop 1
 wait "$waiting" || exit 1
 plugin_start 1 1
-says "not mounted" 1 Mount Name=unused ID=w
+plugin_says "not mounted" 1 Mount Name=unused ID=w
 must plugin_stop 1
 plugin_start 1
 node_start 1
 uses_become 1
-says "in use on" 2 Remove Name=shared
+plugin_says "in use on" 2 Remove Name=shared
 
 note "the node loses its session"
 idle_threads=$(threads)
@@ -153,8 +152,8 @@ works 1 Create Name=shared
 works 1 Mount Name=shared ID=a
 n2_leads
 node_kill9 1
-says "in use on" 2 Remove Name=shared
-says "does not run" 1 Mount Name=shared ID=b
+plugin_says "in use on" 2 Remove Name=shared
+plugin_says "does not run" 1 Mount Name=shared ID=b
 uses_become 0
 works 2 Remove Name=shared
 node_start 1
@@ -176,8 +175,8 @@ node_start 1
 for name in lost renewed kept; do
 	works 1 Mount Name=$name ID=a
 done
-says "no quorum" 1 Mount Name=other ID=a
-says "in use on this machine" 1 Remove Name=kept
+plugin_says "no quorum" 1 Mount Name=other ID=a
+plugin_says "in use on this machine" 1 Remove Name=kept
 must plugin_stop 1
 plugin_start 1
 node_start 2
@@ -185,7 +184,7 @@ logged "the volume lost is gone"
 logged "the volume renewed was removed and made anew"
 uses_become 1
 works 2 Remove Name=renewed
-says "in use on" 2 Remove Name=kept
+plugin_says "in use on" 2 Remove Name=kept
 ! grep "the volume kept \(is\|was\)" "${LOG[1]}" || fail "n1 has raised a false alarm"
 for n in 1 2; do
 	plugin_stop "$n" || fail "the plugin of n$n exits with code $?"

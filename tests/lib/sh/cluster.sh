@@ -83,6 +83,25 @@ within() {
 	shift
 	timeout --kill-after=2 "$seconds" "$@"
 }
+in_time() { within $((20 * SLOW)) "$@"; }
+as_user() { in_time setpriv --reuid 1234 --regid 1234 --clear-groups "$@"; }
+as_nobody() { in_time setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
+
+# The command must exit with that code, and its whole output must match the pattern.
+replies() { # EXIT_CODE PATTERN COMMAND...
+	local output
+	output=$("${@:3}" 2>&1)
+	# shellcheck disable=SC2053 # a pattern
+	[[ $? = "$1" && $output = $2 ]] || fail "${*:3}: $output"
+}
+mentions() { replies "$1" "*$2*" "${@:3}"; } # the same for a part of its output
+
+# A new, private mount namespace has copies of the mounts of other tests, and would keep those
+# alive. They may hang, so nothing here looks into them.
+drop_inherited_mounts() {
+	findmnt --noheadings --list --types fuse.raftfs --output TARGET | sort -r |
+		xargs --no-run-if-empty --delimiter '\n' umount --lazy --no-canonicalize
+}
 
 cluster_state() { echo "$*" >>"$CLUSTER_STATE"; }
 
@@ -189,6 +208,8 @@ node_is_gone() {
 }
 node_answers() { [ -n "$(status_of "$1" role)" ]; }
 health_says() { ctl "$1" health | grep -q "$2"; } # N TEXT
+has_logged() { grep -qF -- "$2" "${LOG[$1]}"; } # N TEXT
+has_no_quorum() { [[ $(status_of "$1" quorum) = no* ]]; } # N
 has_metric() { ctl "$1" metrics | grep -qxF "raftfs_$2"; } # N LINE
 
 # The value of the line "key: value" in the status file; empty if there is none.
@@ -299,6 +320,8 @@ leader() {
 }
 # Waits for a leader and prints its number: l=$(the_leader) || exit 1
 the_leader() { wait_for 10 leader || fail "no leader"; }
+leads() { [ "$(leader_by "$1")" = "$1" ]; } # N: according to itself
+is_agreed_leader() { [ "$(leader)" = "$1" ]; } # N
 leader_is_known() { leader >/dev/null; }
 node_has_applied() { # N INDEX
 	local applied

@@ -19,14 +19,11 @@ HOLDER_TIMEOUT=$((2 * SLOW))
 # Runs the script again in a private mount namespace; call it before cluster_begin.
 # Copies of the mounts of other tests are removed, because they would keep those alive.
 enter_mount_namespace() { # SCRIPT
-	local place
 	if [ -z "${HAS_NAMESPACE:-}" ]; then
 		unshare --mount true || skip "needs mount namespaces"
 		HAS_NAMESPACE=1 exec unshare --mount --propagation private "$1"
 	fi
-	while read -r place; do
-		umount --lazy --no-canonicalize "$place"
-	done < <(awk '$3 == "fuse.raftfs" { print $2 }' /proc/mounts)
+	drop_inherited_mounts
 }
 open_fuse_to_all() { # in that namespace
 	must mkdir "$CLUSTER_DIR/dev"

@@ -24,6 +24,8 @@ BASE=$CACHE/systemd-12
 PACKAGES='caddy, certbot, cron, haproxy, needrestart, nginx, openssl'
 declare -A SPAWNER INIT
 
+run() { type_on n1 "$1"; } # LINE: for scripts with one machine
+
 # --- Outside: what needs the package mirror ---------------------------------------
 
 # Sets RELEASED to the directory with the package of $RELEASE. It is built only once.
@@ -93,9 +95,7 @@ remove_groups() {
 machines_begin() {
 	local options
 	[ -n "${MACHINES:-}" ] || run_inside
-	# The new mount namespace has inherited the mounts of other tests.
-	findmnt --noheadings --list --types fuse.raftfs --output TARGET |
-		xargs --no-run-if-empty umount --lazy --no-canonicalize
+	drop_inherited_mounts
 	must mount -t tmpfs tmpfs /run
 	must mount -t sysfs sysfs /sys
 	# The options of this mount, such as nsdelegate, become those of the whole machine.

@@ -22,8 +22,8 @@ install_on_all() { # PACKAGE...
 give_program() { # PATH LINE: a script on all machines, in the place of the user's program
 	on_all "printf '%s\n' '#!/bin/sh' ${2@Q} >$1 && chmod +x $1"
 }
-has_quorum() { eventually "$1" 'touch /mnt/raftfs/probe'; } # NAME
-has_no_quorum() { eventually "$1" 'raftfsctl status | grep "^quorum: no"'; } # NAME
+await_quorum() { eventually "$1" 'touch /mnt/raftfs/probe'; } # NAME
+await_no_quorum() { eventually "$1" 'raftfsctl status | grep "^quorum: no"'; } # NAME
 give_host_names() { on_all "printf '10.0.0.%s n%s\n' 1 1 2 2 3 3 >>/etc/hosts"; }
 
 # --- HAProxy. Each web server answers /name with the name of its machine ----------
@@ -77,12 +77,12 @@ recipe_counter() {
 	gives n1 'sort -n /mnt/raftfs/drawn' "$(seq 4 18)"
 
 	machine_cut n3
-	has_no_quorum n3
-	has_quorum n1
+	await_no_quorum n3
+	await_quorum n1
 	type_on n1 "$line"
 	! succeeds n3 "$line" || fail "n3 counts without a quorum"
 	machine_heal n3
-	has_quorum n3
+	await_quorum n3
 	type_on n3 "$line"
 	must test "$SAID" = 20
 }
@@ -94,7 +94,7 @@ recipe_setting() {
 	gives n3 "$show" 'workers = 4'
 
 	machine_cut n2
-	has_quorum n1
+	await_quorum n1
 	type_on n1 "echo 'workers = 8' >/mnt/raftfs/nodes/n2/app.conf"
 	gives n2 "$show" 'workers = 16'
 	gives n1 "$show" 'workers = 4'

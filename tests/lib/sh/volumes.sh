@@ -15,6 +15,7 @@ declare -a PLUGIN
 ask() { # N CALL [MEMBER=VALUE...]
 	SLOW=$SLOW python3 -S "$PYTHONPATH/volume_client.py" "$CLUSTER_DIR/p$1.sock" "${@:2}"
 }
+works() { SAID=$(ask "$@") || fail "$*: $SAID"; } # N CALL [MEMBER=VALUE...]
 plugin_answers() { ask "$1" Activate >/dev/null 2>&1; } # N
 
 plugin_start() { # N [SECONDS]
