@@ -39,19 +39,19 @@ struct open_inode *handles_find(struct handles *h, uint64_t ino)
 
 void handle_make_fresh_locked(struct handle *handle)
 {
-	handle->is_fresh = true;
-	if (!handle->in_fresh) {
-		handle->in_fresh = true;
-		LIST_INSERT_HEAD(&handle->inode->fresh, handle, fresh_link);
+	handle->opening.is_fresh = true;
+	if (!handle->opening.is_listed) {
+		handle->opening.is_listed = true;
+		LIST_INSERT_HEAD(&handle->inode->fresh, handle, opening.link);
 	}
 }
 
 /* With the lock held. */
 static void unlist_fresh(struct handle *handle)
 {
-	if (handle->in_fresh) {
-		handle->in_fresh = false;
-		LIST_REMOVE(handle, fresh_link);
+	if (handle->opening.is_listed) {
+		handle->opening.is_listed = false;
+		LIST_REMOVE(handle, opening.link);
 	}
 }
 
@@ -59,10 +59,10 @@ static void unlist_fresh(struct handle *handle)
  * or NULL. With the lock held. */
 static struct handle *skip_used(struct handle *handle)
 {
-	while (handle != NULL && !handle->is_fresh) {
+	while (handle != NULL && !handle->opening.is_fresh) {
 		struct handle *used = handle;
 
-		handle = LIST_NEXT(used, fresh_link);
+		handle = LIST_NEXT(used, opening.link);
 		unlist_fresh(used);
 	}
 	return handle;
@@ -93,7 +93,7 @@ struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
 	handle->inode = inode;
 	handle->users = 1;
 	handle->is_dir = is_dir;
-	handle->opener = opener;
+	handle->opening.caller = opener;
 	if (!is_dir) {
 		handle_make_fresh_locked(handle);
 	}
@@ -127,8 +127,8 @@ static struct handle *get(struct handles *h, uint64_t id, bool is_flush)
 	HASH_FIND(hh, h->published, &id, sizeof id, handle);
 	if (handle == NULL || handle->is_closed) {
 		handle = NULL;
-	} else if (!(is_flush && handle->opener < 0) &&
-		   atomic_exchange(&handle->is_fresh, false)) {
+	} else if (!(is_flush && handle->opening.caller < 0) &&
+		   atomic_exchange(&handle->opening.is_fresh, false)) {
 		handles_save_locked(h, handle);
 	}
 	pthread_mutex_unlock(&h->lock);
@@ -166,7 +166,7 @@ void handles_unuse_locked(struct handles *h, struct handle *handle)
 	CHECK(!truncate_state_is_busy(&handle->trunc));
 	handles_timer_remove(h, handle);
 	if (handle->trunc.state != TRUNC_NONE) {
-		LIST_REMOVE(handle, trunc_link);
+		LIST_REMOVE(handle, deferred.link);
 	}
 	unlist_fresh(handle);
 	handle_fence_free_locked(h, handle);
@@ -179,7 +179,7 @@ void handles_unuse_locked(struct handles *h, struct handle *handle)
 	h->fence_source_count -= handle->is_fence_source ? 1 : 0;
 	takeover_state_remove(h->takeover_state, TAKEOVER_STATE_HANDLES,
 			      handle->slot);
-	listing_head_free(handle->head);
+	listing_head_free(handle->listing.head);
 	mem_free(handle);
 	inode->opens--;
 	if (inode->opens > 0) {
@@ -214,7 +214,8 @@ void handles_deinit(struct handles *h)
 
 void handle_touch(struct handle *handle)
 {
-	atomic_store_explicit(&handle->is_fresh, false, memory_order_relaxed);
+	atomic_store_explicit(&handle->opening.is_fresh, false,
+			      memory_order_relaxed);
 }
 
 /* With the lock held. */
@@ -227,8 +228,8 @@ static struct handle *find_fresh(struct handles *h, uint64_t ino, pid_t pid)
 		return NULL;
 	}
 	handle = skip_used(LIST_FIRST(&inode->fresh));
-	while (handle != NULL && handle->opener != pid) {
-		handle = skip_used(LIST_NEXT(handle, fresh_link));
+	while (handle != NULL && handle->opening.caller != pid) {
+		handle = skip_used(LIST_NEXT(handle, opening.link));
 	}
 	return handle;
 }
@@ -469,9 +470,9 @@ void handles_timer_add(struct handles *h, struct handle *handle,
 		       uint64_t now_ms)
 {
 	handles_timer_remove(h, handle);
-	handle->due_ms = now_ms + LIMIT_TRUNCATE_MS;
-	handle->in_timer = true;
-	TAILQ_INSERT_TAIL(&h->timers, handle, timer_link);
+	handle->timer.due_ms = now_ms + LIMIT_TRUNCATE_MS;
+	handle->timer.is_set = true;
+	TAILQ_INSERT_TAIL(&h->timers, handle, timer.link);
 	if (h->timer_is_idle) {
 		pthread_cond_signal(&h->timer_wake);
 	}
@@ -479,9 +480,9 @@ void handles_timer_add(struct handles *h, struct handle *handle,
 
 void handles_timer_remove(struct handles *h, struct handle *handle)
 {
-	if (handle->in_timer) {
-		TAILQ_REMOVE(&h->timers, handle, timer_link);
-		handle->in_timer = false;
+	if (handle->timer.is_set) {
+		TAILQ_REMOVE(&h->timers, handle, timer.link);
+		handle->timer.is_set = false;
 	}
 }
 
@@ -527,20 +528,21 @@ void handles_save_locked(struct handles *h, struct handle *handle)
 	struct handle_record record = {
 		.id = handle->id,
 		.ino = handle->inode->ino,
-		.end = handle->is_dir ? handle->end
+		.end = handle->is_dir ? handle->listing.end
 				      : handle->inode->valid_index,
-		.truncator = t->state == TRUNC_SERVED ? handle->served_by->id
-						      : handle->id,
-		.flushed_by = handle->flushed_by,
-		.opener = handle->opener,
+		.truncator = t->state == TRUNC_SERVED
+				     ? handle->deferred.served_by->id
+				     : handle->id,
+		.flushed_by = handle->deferred.flushed_by,
+		.opener = handle->opening.caller,
 		.trunc_state = (uint8_t)t->state,
 		.flushes = flushes_of(handle),
 		.kind = (uint8_t)handle->kind,
 		.is_dir = handle->is_dir,
-		.is_fresh = handle->is_fresh,
+		.is_fresh = handle->opening.is_fresh,
 		.is_closed = handle->is_closed,
 		.was_emptied = handle->was_emptied,
-		.awaits_undo = handle->awaits_undo,
+		.awaits_undo = handle->refused.awaits_undo,
 		.process = handle->process,
 	};
 
@@ -616,7 +618,7 @@ static void restore(struct handles *h, const struct handle_record *record,
 
 	handle->slot = slot;
 	if (record->is_dir) {
-		handle->end = record->end;
+		handle->listing.end = record->end;
 	} else if (record->end > handle->inode->valid_index) {
 		handle->inode->valid_index = record->end;
 	}
@@ -627,14 +629,14 @@ static void restore(struct handles *h, const struct handle_record *record,
 	if (record->flushes & IS_FENCE_SOURCE) {
 		handle_make_fence_source(h, handle);
 	}
-	handle->flushed_by = record->flushed_by;
-	handle->is_fresh = record->is_fresh;
+	handle->deferred.flushed_by = record->flushed_by;
+	handle->opening.is_fresh = record->is_fresh;
 	handle->is_closed = record->is_closed;
 	handle->was_emptied = record->was_emptied;
-	handle->awaits_undo = record->awaits_undo;
+	handle->refused.awaits_undo = record->awaits_undo;
 	handle->process = record->process;
 	handle->trunc = trunc_of(h->takeover_state, record);
-	handle->trunc_error = ETIMEDOUT;
+	handle->deferred.error = ETIMEDOUT;
 	(void)handles_filling(h, record->ino, 0); /* handle.h, H4 */
 	handle_publish(h, handle, record->id, record->kind,
 		       HOLDING_UID_UNKNOWN);

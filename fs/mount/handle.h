@@ -69,70 +69,89 @@ struct open_inode {
 	UT_hash_handle hh;
 };
 
+/* The open(2) that made a handle, which may still be in progress
+ * (truncate_order.h). */
+struct handle_opening {
+	pid_t caller;	      /* caller_id() */
+	atomic_bool is_fresh; /* no request came through the handle yet */
+	bool has_quorum;      /* the barrier of the open reached a quorum */
+	bool is_listed;	      /* in the list `fresh` of its inode */
+	LIST_ENTRY(handle) link;
+};
+
+/* What truncate_order.c knows of a deferred truncation, besides its state. */
+struct handle_deferred {
+	struct fs_origin origin;
+	uint64_t opened_ms;	  /* when it was deferred */
+	uint64_t flushed_by;	  /* the last FLUSH that it has counted */
+	struct handle *served_by; /* SERVED: whose write carries it */
+	int error;		 /* positive errno of the last one sent alone */
+	LIST_ENTRY(handle) link; /* in the list `truncs` of its inode */
+	STAILQ_ENTRY(handle) send_link; /* among those to send */
+};
+
+/* How long a handle waits for a truncation or its write (truncate_timer.h). */
+struct handle_timer {
+	uint64_t due_ms; /* when truncate_order_expire() is due */
+	unsigned delays; /* how often due_ms was postponed */
+	bool has_waited; /* for the cluster, at the last due_ms */
+	bool is_set;	 /* it is in handles.timers */
+	TAILQ_ENTRY(handle) link;
+};
+
+/* The WRITEs through a handle that were refused (handle_cache.h). */
+struct handle_refused {
+	unsigned count;		 /* of those not from pages; under the lock */
+	atomic_bool awaits_undo; /* the kernel may be about to undo one */
+	_Atomic uint64_t end;	 /* of that WRITE */
+};
+
+/* The listing of an open directory. */
+struct handle_listing {
+	uint64_t end; /* its last cookie, fixed at its start */
+	struct listing_head *_Atomic head; /* owned; or NULL */
+	bool has_passed_barrier; /* in OPENDIR, for the first READDIR */
+};
+
 struct handle {
 	/* The kernel's number of the request that opened it, which is never
 	 * reused. 0: it is not published yet. */
 	uint64_t id;
-	uint32_t slot;	/* in the takeover state */
-	uint32_t uid;	/* for which it counts, once it is published */
-	bool is_closed; /* only its truncation is left */
-	enum database_file kind;
+	uint32_t slot; /* in the takeover state */
+	uint32_t uid;  /* for which it counts, once it is published */
 	struct open_inode *inode;
 	int users;
+	bool is_closed; /* only its truncation is left */
+
+	/* How it was opened. */
 	bool is_dir;
+	bool is_writable;	   /* with O_WRONLY or O_RDWR */
+	bool may_map;		   /* it may be open for reading and writing */
+	bool was_emptied;	   /* with O_TRUNC */
+	atomic_bool is_write_only; /* O_WRONLY; not kept in a takeover */
+	atomic_bool is_for_exec;   /* execve(2) has opened it */
+	enum database_file kind;
+	_Atomic pid_t process; /* hard/lock_loss.h, LS2 */
+	struct handle_opening opening;
+
+	/* How it was used. */
+	atomic_bool has_written; /* or has tried to, or has created the file */
+	atomic_bool is_loss_logged; /* of a lock, or of mapped stores */
 	/* See databases.h. is_shut_out: another node has refused its last
 	 * try. */
 	atomic_bool is_fence_source, is_shut_out;
-	atomic_bool has_written; /* or has tried to, or has created the file */
-	atomic_bool is_for_exec; /* execve(2) has opened it */
-	bool is_writable;	 /* opened with O_WRONLY or O_RDWR */
-	bool may_map;		 /* it may be open for reading and writing */
-	atomic_bool is_write_only;  /* O_WRONLY; not kept in a takeover */
-	atomic_bool is_loss_logged; /* of a lock, or of mapped stores */
-
-	_Atomic pid_t process; /* hard/lock_loss.h, LS2 */
-
-	/* The open(2) that made it may still be in progress
-	 * (truncate_order.h). */
-	pid_t opener;	      /* caller_id() */
-	atomic_bool is_fresh; /* no request came through the handle yet */
-	bool in_fresh;	      /* the list of its inode */
-	bool has_quorum;      /* the barrier of the open reached a quorum */
-
-	/* Files: whether it was opened with O_TRUNC, and whether the kernel may
-	 * be about to undo a refused WRITE. */
-	bool was_emptied;
-	atomic_bool awaits_undo;
-	_Atomic uint64_t refused_end; /* of that WRITE */
-	unsigned refusals;   /* of WRITEs not from pages; under the lock */
-	struct read_run run; /* only for read_ahead.h */
-
+	struct handle_refused refused;
+	struct read_run run;		  /* only for read_ahead.h */
 	LIST_HEAD(, handle_fence) fences; /* handle_fence.h */
-
-	/* Directories: the last cookie of a listing, fixed at its start. */
-	uint64_t end;
-	struct listing_head *_Atomic head; /* owned; or NULL */
-	bool has_passed_barrier; /* in OPENDIR, for the first READDIR */
+	struct handle_listing listing;
 
 	/* Files that were opened with O_TRUNC. */
 	struct truncation trunc;
-	struct fs_origin origin; /* of the truncation */
-	uint64_t flushed_by;	 /* the last FLUSH that it has counted */
-	struct handle
-		*served_by; /* SERVED: the handle whose write carries it */
-	int trunc_error;    /* positive errno of the last one sent alone */
-	uint64_t opened_ms; /* when it was deferred */
-	uint64_t due_ms;    /* when truncate_order_expire() is due */
-	bool in_timer;
-	bool has_waited; /* for the cluster, at the last due_ms */
-	unsigned delays; /* how often due_ms was postponed */
-	LIST_ENTRY(handle) trunc_link;
-	TAILQ_ENTRY(handle) timer_link;
-	STAILQ_ENTRY(handle)
-	send_link; /* in truncate_order.c */
+	struct handle_deferred deferred;
+	struct handle_timer timer;
+
 	LIST_ENTRY(handle) all_link;
 	LIST_ENTRY(handle) inode_link;
-	LIST_ENTRY(handle) fresh_link;
 	UT_hash_handle hh;
 };
 STAILQ_HEAD(handle_queue, handle);

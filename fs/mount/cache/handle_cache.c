@@ -166,7 +166,7 @@ bool handle_write_end(struct handles *h, struct handle *handle, bool applied,
 
 	pthread_mutex_lock(&h->lock);
 	inode->writes--;
-	handle->refusals += applied || from_pages ? 0 : 1;
+	handle->refused.count += applied || from_pages ? 0 : 1;
 	if (applied) {
 		inode->writes_applied++;
 		inode->kernel_size_min = most(inode->kernel_size_min, end);
@@ -247,7 +247,7 @@ void handle_queue_piece(struct handles *h, struct request *r)
 	struct open_inode *inode = r->handle->inode;
 
 	pthread_mutex_lock(&h->lock);
-	r->piece.refusals = r->handle->refusals;
+	r->piece.refusals = r->handle->refused.count;
 	STAILQ_INSERT_TAIL(&inode->pieces, r, queue);
 	pthread_mutex_unlock(&h->lock);
 }
@@ -278,8 +278,9 @@ enum piece handle_next_piece(struct handles *h, struct request *r,
 	enum piece piece = PIECE_WAITS;
 
 	pthread_mutex_lock(&h->lock);
-	if (r->handle->refusals != r->piece.refusals ||
-	    (r->handle->awaits_undo && r->handle->refused_end == r->offset)) {
+	if (r->handle->refused.count != r->piece.refusals ||
+	    (r->handle->refused.awaits_undo &&
+	     r->handle->refused.end == r->offset)) {
 		piece = PIECE_REFUSED;
 	} else if (inode->writes == 0 && is_next(inode, r, may_be_first)) {
 		piece = PIECE_BEGINS;
@@ -297,7 +298,7 @@ enum piece handle_next_piece(struct handles *h, struct request *r,
 
 void handle_expect_undo(struct handles *h, struct handle *handle, uint64_t end)
 {
-	handle->refused_end = end;
-	handle->awaits_undo = true;
+	handle->refused.end = end;
+	handle->refused.awaits_undo = true;
 	handle_save(h, handle);
 }

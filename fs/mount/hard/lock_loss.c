@@ -77,5 +77,5 @@ bool lock_loss_of_truncation(struct mount *m, const struct handle *handle)
 	return locker_has_losses(m->locker) &&
 	       locker_process_has_lost(
 		       m->locker, (uint32_t)caller_process(handle->process),
-		       handle->opened_ms - 1);
+		       handle->deferred.opened_ms - 1);
 }

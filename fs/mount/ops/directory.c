@@ -34,7 +34,8 @@ static void opendir_ready(struct request *r, int error)
 	r->handle = handle;
 	/* An NFS server may continue an earlier listing with this handle. */
 	if (mount_has_root(m)) {
-		error = -fs_dir_end(kv_newest(m->kv), r->ino, &handle->end);
+		error = -fs_dir_end(kv_newest(m->kv), r->ino,
+				    &handle->listing.end);
 	}
 	if (error != 0) {
 		handle_unuse(&m->handles, handle);
@@ -43,7 +44,7 @@ static void opendir_ready(struct request *r, int error)
 	}
 	/* Otherwise the first READDIR waits for a barrier, because the root can
 	 * be opened without a quorum. */
-	handle->has_passed_barrier =
+	handle->listing.has_passed_barrier =
 		!r->fell_back && (read_mode_of(m, r->ino) == m->config.reads ||
 				  m->config.reads == KV_READS_FRESH);
 	request_publish_handle(r);
@@ -130,8 +131,8 @@ static int begin_listing(struct request *r, struct kv_reader *reader,
 	uint64_t end;
 	int rc = fs_dir_end(reader, r->ino, &end);
 
-	if (end != r->handle->end) {
-		r->handle->end = end;
+	if (end != r->handle->listing.end) {
+		r->handle->listing.end = end;
 		handle_save(&r->mount->handles, r->handle);
 	}
 	p->source = r->ino;
@@ -160,12 +161,13 @@ static int page_add_entries(struct request *r, struct kv_reader *reader,
 		p->head = NULL;
 	}
 	p->is_current = p->source == r->ino;
-	if (after >= r->handle->end) {
+	if (after >= r->handle->listing.end) {
 		return 0;
 	}
-	return p->source == 0 ? -ESTALE
-			      : fs_readdir(reader, p->source, after,
-					   r->handle->end, page_add_entry, p);
+	return p->source == 0
+		       ? -ESTALE
+		       : fs_readdir(reader, p->source, after,
+				    r->handle->listing.end, page_add_entry, p);
 }
 
 static int page_fill(struct request *r, struct kv_reader *reader,
@@ -192,9 +194,10 @@ static int page_fill(struct request *r, struct kv_reader *reader,
 	if (!has_root) {
 		return 0;
 	}
-	rc = r->offset == 0 ? begin_listing(r, reader, p)
-			    : fs_listing_source(reader, r->ino, r->handle->end,
-						&p->source);
+	rc = r->offset == 0
+		     ? begin_listing(r, reader, p)
+		     : fs_listing_source(reader, r->ino, r->handle->listing.end,
+					 &p->source);
 	return rc != 0 ? rc : page_add_entries(r, reader, p, after);
 }
 
@@ -208,9 +211,9 @@ static void readdir_now(struct request *r)
 	page.data = (char *)buffer_reserve(&r->text, r->size);
 	r->since = kv_applied(m->kv);
 	view = kv_view_open(m->kv);
-	page.head = atomic_exchange(&r->handle->head, NULL);
+	page.head = atomic_exchange(&r->handle->listing.head, NULL);
 	error = -page_fill(r, &view->reader, &page);
-	listing_head_free(atomic_exchange(&r->handle->head, page.head));
+	listing_head_free(atomic_exchange(&r->handle->listing.head, page.head));
 	kv_view_close(m->kv, view);
 	if (error == ESTALE && page.source != 0) {
 		error = 0; /* a removed directory is empty */
@@ -252,11 +255,11 @@ static void list(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	r->readdir.is_plus = is_plus;
 	r->offset = (uint64_t)offset;
 	request_use_handle(r, fi);
-	if (offset == 0 && !r->handle->has_passed_barrier) {
+	if (offset == 0 && !r->handle->listing.has_passed_barrier) {
 		request_barrier(r, m->config.reads, rewound_ready);
 		return;
 	}
-	r->handle->has_passed_barrier = false;
+	r->handle->listing.has_passed_barrier = false;
 	readdir_now(r);
 }
 

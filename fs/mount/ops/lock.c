@@ -292,7 +292,7 @@ void ops_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 static uint32_t flock_process(const struct request *r)
 {
 	pid_t opener = r->handle->process != 0 ? r->handle->process
-					       : r->handle->opener;
+					       : r->handle->opening.caller;
 	char name[FS_PROCESS_NAME_BYTES + 1] = "";
 
 	if (hard_is_on(r->mount) && opener > 0) {

@@ -118,7 +118,7 @@ static void open_ready(struct request *r, int error)
 		attr_cache_revoke(m->attrs, r->ino); /* see truncate_order.h */
 		truncate_order_expect(m, r->handle);
 	}
-	r->handle->has_quorum =
+	r->handle->opening.has_quorum =
 		!r->fell_back && m->config.reads != KV_READS_LOCAL;
 	error = -fs_getattr(kv_newest(m->kv), r->ino, &r->attr);
 	if (error != 0) {
@@ -217,7 +217,7 @@ static void create_applied(struct request *r, int error)
 	r->handle->has_written = r->result.created;
 	r->handle->was_emptied = (r->fi.flags & O_TRUNC) != 0;
 	if (!r->result.created && r->handle->was_emptied) {
-		r->handle->origin = request_origin(r);
+		r->handle->deferred.origin = request_origin(r);
 		error = caller_fence_defer_truncation(r, r->handle);
 		if (error != 0) {
 			open_end(r, error);

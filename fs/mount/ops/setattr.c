@@ -117,7 +117,7 @@ static void truncate_later(struct request *r)
 		return;
 	}
 	r->handle = NULL;
-	handle->origin = request_origin(r);
+	handle->deferred.origin = request_origin(r);
 	if (truncate_order_open_late(m, handle)) {
 		request_reply_attr(r, &r->attr);
 		return;
@@ -168,7 +168,7 @@ static void truncate_on_open(fuse_req_t req, struct handle *handle)
 	if (r->pending.record != NULL) {
 		r->pending.record->opens = handle->id;
 	}
-	if (handle->has_quorum && !may_be_refused(r)) {
+	if (handle->opening.has_quorum && !may_be_refused(r)) {
 		truncate_later(r); /* the OPEN has just proved it */
 		return;
 	}
@@ -184,20 +184,20 @@ static void truncate_on_open(fuse_req_t req, struct handle *handle)
 static bool may_undo_write(const struct request *r)
 {
 	if (r->handle == NULL || r->op.valid != FS_SET_SIZE ||
-	    !r->handle->awaits_undo) {
+	    !r->handle->refused.awaits_undo) {
 		return false;
 	}
 	if (!caller_truncates(fuse_req_ctx(r->req)->pid)) {
 		return true;
 	}
-	r->handle->awaits_undo = false;
+	r->handle->refused.awaits_undo = false;
 	return false;
 }
 
 /* The kernel ignores the result of its own truncation. */
 static void undo_end(struct request *r, int error)
 {
-	r->handle->awaits_undo = false;
+	r->handle->refused.awaits_undo = false;
 	setattr_applied(r, error == ECANCELED ? EIO : error);
 }
 

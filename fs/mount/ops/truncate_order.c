@@ -31,7 +31,7 @@ static void settle(struct handles *h, struct handle *handle, bool applied,
 	truncate_state_settle(&handle->trunc, applied);
 	handles_save_locked(h, handle);
 	if (handle->trunc.state == TRUNC_NONE) {
-		LIST_REMOVE(handle, trunc_link);
+		LIST_REMOVE(handle, deferred.link);
 	}
 	STAILQ_CONCAT(woken, &handle->inode->waiters);
 }
@@ -51,7 +51,7 @@ static void sent(void *context, int status, struct bytes encoded)
 		error = result.error;
 	}
 	pthread_mutex_lock(&m->handles.lock);
-	s->handle->trunc_error = error;
+	s->handle->deferred.error = error;
 	settle(&m->handles, s->handle, error == 0, &woken);
 	handles_unuse_locked(&m->handles, s->handle);
 	pthread_mutex_unlock(&m->handles.lock);
@@ -70,7 +70,7 @@ static void collect(struct handles *h, struct handle *handle,
 	handles_timer_remove(h, handle);
 	atomic_fetch_add(&h->unproposed, 1);
 	handle->users++;
-	STAILQ_INSERT_TAIL(list, handle, send_link);
+	STAILQ_INSERT_TAIL(list, handle, deferred.send_link);
 }
 
 static bool has_lost(void *context)
@@ -141,9 +141,9 @@ static void send_all(struct mount *m, struct handle_queue *list)
 		struct fs_op op = {.kind = FS_OP_SETATTR,
 				   .ino = handle->inode->ino,
 				   .valid = FS_SET_SIZE,
-				   .origin = handle->origin};
+				   .origin = handle->deferred.origin};
 
-		STAILQ_REMOVE_HEAD(list, send_link);
+		STAILQ_REMOVE_HEAD(list, deferred.send_link);
 		handle_fence_of_truncation(&m->handles, handle,
 					   &op.caller_fence);
 		if (kv_level(m->kv) >= FS_LEVEL_CONDITIONS &&
@@ -185,7 +185,7 @@ static enum verdict check_truncations(struct request *r,
 	enum verdict verdict = PASSES;
 	struct handle *t;
 
-	LIST_FOREACH (t, &inode->truncs, trunc_link) {
+	LIST_FOREACH (t, &inode->truncs, deferred.link) {
 		bool is_own = t == r->handle;
 
 		if (r->order.way == TRUNCATE_ORDER_SYNC && !is_own) {
@@ -214,7 +214,7 @@ static void drop_truncation(struct handles *h, struct handle *handle)
 {
 	truncate_state_abandon(&handle->trunc);
 	handles_save_locked(h, handle);
-	LIST_REMOVE(handle, trunc_link);
+	LIST_REMOVE(handle, deferred.link);
 	handles_timer_remove(h, handle);
 }
 
@@ -230,7 +230,7 @@ static void drop_other_truncations(struct handles *h, const struct request *r,
 	for (t = LIST_FIRST(&inode->truncs); t != NULL; t = next) {
 		enum truncate_state state = t->trunc.state;
 
-		next = LIST_NEXT(t, trunc_link);
+		next = LIST_NEXT(t, deferred.link);
 		if (t == r->handle) {
 			continue;
 		}
@@ -254,10 +254,10 @@ static void carry(struct handles *h, const struct request *r)
 	}
 	handles_save_locked(h, handle);
 	handles_timer_remove(h, handle);
-	LIST_FOREACH (t, &handle->inode->truncs, trunc_link) {
+	LIST_FOREACH (t, &handle->inode->truncs, deferred.link) {
 		if (t->trunc.state == TRUNC_PENDING) {
 			truncate_state_serve(&t->trunc);
-			t->served_by = handle;
+			t->deferred.served_by = handle;
 			handles_save_locked(h, t);
 			t->users++;
 			handles_timer_remove(h, t);
@@ -274,13 +274,14 @@ static void carried(struct handles *h, struct handle *handle, bool applied,
 	struct handle *t, *next;
 
 	for (t = LIST_FIRST(&handle->inode->truncs); t != NULL; t = next) {
-		next = LIST_NEXT(t, trunc_link);
+		next = LIST_NEXT(t, deferred.link);
 		if (t->trunc.state == TRUNC_AGAIN) {
 			/* Its write may have waited in the kernel for this
 			 * one. */
 			handles_timer_add(h, t, clock_ms());
 		}
-		if (t->trunc.state != TRUNC_SERVED || t->served_by != handle) {
+		if (t->trunc.state != TRUNC_SERVED ||
+		    t->deferred.served_by != handle) {
 			continue;
 		}
 		truncate_state_served(&t->trunc, applied);
@@ -321,11 +322,11 @@ static void review_own(struct handles *h, const struct request *r)
 
 static void defer(struct handles *h, struct handle *handle)
 {
-	handle->opened_ms = clock_ms();
-	LIST_INSERT_HEAD(&handle->inode->truncs, handle, trunc_link);
+	handle->deferred.opened_ms = clock_ms();
+	LIST_INSERT_HEAD(&handle->inode->truncs, handle, deferred.link);
 	if (handle->trunc.state == TRUNC_PENDING ||
 	    handle->trunc.state == TRUNC_AGAIN) {
-		handles_timer_add(h, handle, handle->opened_ms);
+		handles_timer_add(h, handle, handle->deferred.opened_ms);
 	}
 }
 
@@ -346,15 +347,15 @@ static void adopt(struct handles *h, struct request *r)
 	struct handle *own = r->handle;
 	struct handle *t;
 
-	LIST_FOREACH (t, &own->inode->truncs, trunc_link) {
-		if (t->opener == own->opener &&
+	LIST_FOREACH (t, &own->inode->truncs, deferred.link) {
+		if (t->opening.caller == own->opening.caller &&
 		    t->trunc.state == TRUNC_PENDING) {
 			t->has_written = false;
 			drop_truncation(h, t);
 			handle_make_fresh_locked(t);
 			handles_save_locked(h, t);
 			handles_timer_add(h, t, clock_ms());
-			own->origin = t->origin;
+			own->deferred.origin = t->deferred.origin;
 			begin_deferred(h, own);
 			r->order.has_adopted = true;
 			return;
@@ -391,7 +392,7 @@ static void try_to_pass(struct request *r)
 		review_own(h, r);
 	}
 	if (r->order.way == TRUNCATE_ORDER_WRITE && r->handle != NULL &&
-	    r->handle->in_timer && r->handle->trunc.state == TRUNC_NONE) {
+	    r->handle->timer.is_set && r->handle->trunc.state == TRUNC_NONE) {
 		handles_timer_remove(h, r->handle);
 		adopt(h, r);
 	}
@@ -408,7 +409,7 @@ static void try_to_pass(struct request *r)
 	if (verdict == WAITS && !is_hard) {
 		STAILQ_INSERT_TAIL(&inode->waiters, r, queue);
 	} else if (verdict == REFUSED) {
-		error = r->handle->trunc_error;
+		error = r->handle->deferred.error;
 	} else if (verdict == PASSES && r->order.way == TRUNCATE_ORDER_WRITE &&
 		   r->handle != NULL) {
 		r->order.carries = truncate_state_carry(&r->handle->trunc);
@@ -491,7 +492,7 @@ void truncate_order_leave(struct request *r, bool applied)
 
 void truncate_order_expect(struct mount *m, struct handle *handle)
 {
-	if (handle->opener < 0) {
+	if (handle->opening.caller < 0) {
 		pthread_mutex_lock(&m->handles.lock);
 		handles_timer_add(&m->handles, handle, clock_ms());
 		pthread_mutex_unlock(&m->handles.lock);
@@ -528,7 +529,7 @@ void truncate_order_abandon(struct mount *m, struct handle *handle)
 {
 	struct handles *h = &m->handles;
 
-	if (handle->opener < 0) {
+	if (handle->opening.caller < 0) {
 		/* Any truncation that the handle has came from another open. */
 		truncate_order_close(m, handle);
 		return;
@@ -567,10 +568,10 @@ bool truncate_order_count_flush(struct request *r)
 	bool waits;
 
 	pthread_mutex_lock(&h->lock);
-	if (handle->flushed_by == r->pending.unique) {
+	if (handle->deferred.flushed_by == r->pending.unique) {
 		handle->trunc.flushes--; /* an earlier daemon has counted it */
 	}
-	handle->flushed_by = r->pending.unique;
+	handle->deferred.flushed_by = r->pending.unique;
 	waits = truncate_state_flush(&handle->trunc);
 	handles_save_locked(h, handle);
 	pthread_mutex_unlock(&h->lock);
@@ -587,19 +588,21 @@ void truncate_order_resume(struct mount *m)
 	LIST_FOREACH (handle, &h->all, all_link) {
 		if (handle->trunc.state != TRUNC_NONE) {
 			/* The takeover state does not record the user. */
-			handle->origin = caller_origin(
-				m->node_name, FS_UID_UNKNOWN, handle->opener);
+			handle->deferred.origin =
+				caller_origin(m->node_name, FS_UID_UNKNOWN,
+					      handle->opening.caller);
 			defer(h, handle);
-		} else if (handle->is_fresh && handle->opener < 0) {
+		} else if (handle->opening.is_fresh &&
+			   handle->opening.caller < 0) {
 			handles_timer_add(h, handle, clock_ms());
 		}
 		if (handle->is_closed) {
-			STAILQ_INSERT_TAIL(&closed, handle, send_link);
+			STAILQ_INSERT_TAIL(&closed, handle, deferred.send_link);
 		}
 	}
 	pthread_mutex_unlock(&h->lock);
 	while ((handle = STAILQ_FIRST(&closed)) != NULL) {
-		STAILQ_REMOVE_HEAD(&closed, send_link);
+		STAILQ_REMOVE_HEAD(&closed, deferred.send_link);
 		truncate_order_close(m, handle);
 	}
 }
@@ -627,7 +630,7 @@ void truncate_order_expire(struct mount *m, uint64_t due_ms)
 
 	pthread_mutex_lock(&h->lock);
 	while ((handle = TAILQ_FIRST(&h->timers)) != NULL &&
-	       handle->due_ms <= due_ms) {
+	       handle->timer.due_ms <= due_ms) {
 		expire(h, handle, &list);
 	}
 	pthread_mutex_unlock(&h->lock);
@@ -642,10 +645,10 @@ bool truncate_order_holds_back(void *context, uint64_t since_ms)
 
 	pthread_mutex_lock(&h->lock);
 	holds_back = atomic_load(&h->unproposed) > 0;
-	TAILQ_FOREACH (handle, &h->timers, timer_link) {
+	TAILQ_FOREACH (handle, &h->timers, timer.link) {
 		holds_back =
 			holds_back || (handle->trunc.state == TRUNC_PENDING &&
-				       handle->opened_ms <= since_ms);
+				       handle->deferred.opened_ms <= since_ms);
 	}
 	pthread_mutex_unlock(&h->lock);
 	return holds_back;

@@ -52,7 +52,7 @@ static bool is_waiting(struct mount *m, const struct handle *handle,
 
 		if (r->ino == handle->inode->ino) {
 			waits = waits || is_slow || r->order.carries;
-		} else if (request_caller(r->req) == handle->opener) {
+		} else if (request_caller(r->req) == handle->opening.caller) {
 			waits = waits || is_slow;
 		}
 	}
@@ -71,13 +71,13 @@ static void postpone(struct mount *m, uint64_t due_ms, bool has_stalled)
 	pthread_mutex_lock(&h->lock);
 	now_ms = clock_ms();
 	for (struct handle *handle = TAILQ_FIRST(&h->timers);
-	     handle != NULL && handle->due_ms <= due_ms; handle = next) {
-		bool has_waited = handle->has_waited;
+	     handle != NULL && handle->timer.due_ms <= due_ms; handle = next) {
+		bool has_waited = handle->timer.has_waited;
 
-		next = TAILQ_NEXT(handle, timer_link);
-		handle->has_waited = is_waiting(m, handle, now_ms);
-		if ((has_stalled || has_waited || handle->has_waited) &&
-		    handle->delays++ < delays_max) {
+		next = TAILQ_NEXT(handle, timer.link);
+		handle->timer.has_waited = is_waiting(m, handle, now_ms);
+		if ((has_stalled || has_waited || handle->timer.has_waited) &&
+		    handle->timer.delays++ < delays_max) {
 			handles_timer_add(h, handle, now_ms);
 		}
 	}
@@ -100,12 +100,13 @@ static uint64_t await_due(struct handles *h)
 			h->timer_is_idle = true;
 			pthread_cond_wait(&h->timer_wake, &h->lock);
 			h->timer_is_idle = false;
-		} else if (first->due_ms > now_ms) {
+		} else if (first->timer.due_ms > now_ms) {
 			wait_at_most(&h->timer_wake, &h->lock,
-				     first->due_ms - now_ms);
+				     first->timer.due_ms - now_ms);
 		} else {
-			due_ms = first->due_ms > began_ms ? first->due_ms
-							  : began_ms;
+			due_ms = first->timer.due_ms > began_ms
+					 ? first->timer.due_ms
+					 : began_ms;
 		}
 	}
 	pthread_mutex_unlock(&h->lock);

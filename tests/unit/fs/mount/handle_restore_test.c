@@ -204,7 +204,7 @@ static void a_write_that_the_holder_failed_leaves_the_content(void **state)
 	WHEN_TAKEN_OVER();
 	assert_false(truncate_order_count_flush(arrive(FUSE_FLUSH, 30)));
 	assert_false(truncate_order_count_flush(arrive(FUSE_FLUSH, 32)));
-	assert_true(handles_get(&m->handles, ID)->awaits_undo);
+	assert_true(handles_get(&m->handles, ID)->refused.awaits_undo);
 	THEN_TRUNCATIONS_FOLLOW(0);
 }
 

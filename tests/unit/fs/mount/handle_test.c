@@ -239,7 +239,7 @@ static void pieces_begin_one_by_one_in_the_order_of_the_file(void **state)
 	assert_int_equal(handle_next_piece(&h, &third, false), PIECE_WAITS);
 	(void)handle_write_end(&h, writer, false, false, 0);
 	assert_int_equal(handle_next_piece(&h, &third, false), PIECE_REFUSED);
-	assert_true(writer->awaits_undo);
+	assert_true(writer->refused.awaits_undo);
 	handles_deinit(&h);
 }
 
