@@ -489,7 +489,12 @@ void handles_timer_remove(struct handles *h, struct handle *handle)
 /* --- Records in the takeover state ---------------------------------------- */
 
 /* The record has no space for more fields, and release 0.2.0 must be able to
- * read it. So these bits share a byte with the number of FLUSH requests. */
+ * read it. So these share one byte. */
+struct flags {
+	unsigned flushes; /* FLUSH requests; more than two count as two */
+	bool may_map, is_fence_source, has_written, is_for_exec, is_writable;
+};
+
 enum {
 	FLUSHES_MASK = 3,
 	CANNOT_MAP = 1 << 2,
@@ -499,32 +504,47 @@ enum {
 	IS_WRITABLE = 1 << 6,
 };
 
+static uint8_t encode_flags(struct flags f)
+{
+	return (uint8_t)((f.flushes < 2 ? f.flushes : 2) |
+			 (f.may_map ? 0 : CANNOT_MAP) |
+			 (f.is_fence_source ? IS_FENCE_SOURCE : 0) |
+			 (f.has_written ? HAS_WRITTEN : 0) |
+			 (f.is_for_exec ? IS_FOR_EXEC : 0) |
+			 (f.is_writable ? IS_WRITABLE : 0));
+}
+
+static struct flags decode_flags(uint8_t byte)
+{
+	return (struct flags){.flushes = byte & FLUSHES_MASK,
+			      .may_map = (byte & CANNOT_MAP) == 0,
+			      .is_fence_source = (byte & IS_FENCE_SOURCE) != 0,
+			      .has_written = (byte & HAS_WRITTEN) != 0,
+			      .is_for_exec = (byte & IS_FOR_EXEC) != 0,
+			      .is_writable = (byte & IS_WRITABLE) != 0};
+}
+
 struct handle_record {
 	uint64_t id, ino;
 	uint64_t end; /* of a directory's listing, or a file's valid_index */
 	uint64_t truncator; /* the handle whose entry does its truncation */
 	uint64_t flushed_by;
 	int32_t opener;
-	uint8_t trunc_state, flushes, kind;
+	uint8_t trunc_state, flags, kind;
 	bool is_dir, is_fresh, is_closed, was_emptied, awaits_undo;
 	int32_t process; /* padding before release 0.4.0 */
 };
 static_assert(sizeof(struct handle_record) == 56, "takeover_state.h, LE3");
 
-static uint8_t flushes_of(const struct handle *handle)
-{
-	return (uint8_t)((handle->trunc.flushes < 2 ? handle->trunc.flushes
-						    : 2) |
-			 (handle->may_map ? 0 : CANNOT_MAP) |
-			 (handle->is_fence_source ? IS_FENCE_SOURCE : 0) |
-			 (handle->is_writable ? IS_WRITABLE : 0) |
-			 (handle->has_written ? HAS_WRITTEN : 0) |
-			 (handle->is_for_exec ? IS_FOR_EXEC : 0));
-}
-
 void handles_save_locked(struct handles *h, struct handle *handle)
 {
 	const struct truncation *t = &handle->trunc;
+	struct flags flags = {.flushes = t->flushes,
+			      .may_map = handle->may_map,
+			      .is_fence_source = handle->is_fence_source,
+			      .has_written = handle->has_written,
+			      .is_for_exec = handle->is_for_exec,
+			      .is_writable = handle->is_writable};
 	struct handle_record record = {
 		.id = handle->id,
 		.ino = handle->inode->ino,
@@ -536,7 +556,7 @@ void handles_save_locked(struct handles *h, struct handle *handle)
 		.flushed_by = handle->deferred.flushed_by,
 		.opener = handle->opening.caller,
 		.trunc_state = (uint8_t)t->state,
-		.flushes = flushes_of(handle),
+		.flags = encode_flags(flags),
 		.kind = (uint8_t)handle->kind,
 		.is_dir = handle->is_dir,
 		.is_fresh = handle->opening.is_fresh,
@@ -588,7 +608,7 @@ static struct truncation trunc_of(const struct takeover_state *state,
 				  const struct handle_record *record)
 {
 	struct truncation t = {record->trunc_state,
-			       record->flushes & FLUSHES_MASK};
+			       decode_flags(record->flags).flushes};
 	enum kv_outcome outcome;
 
 	if (!truncate_state_is_busy(&t)) {
@@ -615,6 +635,7 @@ static void restore(struct handles *h, const struct handle_record *record,
 {
 	struct handle *handle =
 		handle_new(h, record->ino, record->is_dir, record->opener);
+	struct flags flags = decode_flags(record->flags);
 
 	handle->slot = slot;
 	if (record->is_dir) {
@@ -622,11 +643,11 @@ static void restore(struct handles *h, const struct handle_record *record,
 	} else if (record->end > handle->inode->valid_index) {
 		handle->inode->valid_index = record->end;
 	}
-	handle->may_map = !record->is_dir && !(record->flushes & CANNOT_MAP);
-	handle->has_written = (record->flushes & HAS_WRITTEN) != 0;
-	handle->is_writable = (record->flushes & IS_WRITABLE) != 0;
-	handle->is_for_exec = (record->flushes & IS_FOR_EXEC) != 0;
-	if (record->flushes & IS_FENCE_SOURCE) {
+	handle->may_map = !record->is_dir && flags.may_map;
+	handle->has_written = flags.has_written;
+	handle->is_writable = flags.is_writable;
+	handle->is_for_exec = flags.is_for_exec;
+	if (flags.is_fence_source) {
 		handle_make_fence_source(h, handle);
 	}
 	handle->deferred.flushed_by = record->flushed_by;
@@ -667,7 +688,7 @@ void handles_list_recorded_mappers(const struct takeover_state *state,
 
 	while ((record = takeover_state_next(state, TAKEOVER_STATE_HANDLES,
 					     &slot)) != NULL) {
-		if (record->ino == ino && !(record->flushes & CANNOT_MAP)) {
+		if (record->ino == ino && decode_flags(record->flags).may_map) {
 			buffer_append(processes, &record->process,
 				      sizeof record->process);
 		}

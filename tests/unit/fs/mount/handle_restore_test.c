@@ -17,7 +17,7 @@
 enum { INO = 7, ID = 20, OTHER_ID = 22, OPENER = 100 };
 
 /* Each test has two daemons. One that has crashed is never freed. */
-static struct mount daemons[32];
+static struct mount daemons[40];
 static struct mount *m = daemons;
 static struct request request;
 static size_t proposed_before; /* by earlier daemons */
@@ -218,6 +218,38 @@ static void a_daemon_that_has_left_sends_no_truncation(void **state)
 	THEN_TRUNCATIONS_FOLLOW(1);
 }
 
+static void THEN_THE_FLAGS_ARE(struct handle *handle, uint8_t expected)
+{
+	enum { FLAGS_POS = 45 };
+	const uint8_t *record;
+	uint32_t slot = 0;
+
+	handle_save(&m->handles, handle);
+	record = takeover_state_next(m->config.takeover_state,
+				     TAKEOVER_STATE_HANDLES, &slot);
+	assert_int_equal(record[FLAGS_POS], expected);
+}
+
+/* Daemons and holders of other releases read them. */
+static void the_stored_flags_keep_their_bits(void **state)
+{
+	struct handle *handle = handles_get(&m->handles, ID);
+
+	(void)state;
+	THEN_THE_FLAGS_ARE(handle, 0x14); /* has written, cannot map */
+	handle->may_map = true;
+	THEN_THE_FLAGS_ARE(handle, 0x10);
+	handle_make_fence_source(&m->handles, handle);
+	THEN_THE_FLAGS_ARE(handle, 0x18);
+	handle->is_for_exec = true;
+	THEN_THE_FLAGS_ARE(handle, 0x38);
+	handle->is_writable = true;
+	handle->trunc.flushes = 5;
+	THEN_THE_FLAGS_ARE(handle, 0x7a);
+	WHEN_TAKEN_OVER();
+	THEN_THE_FLAGS_ARE(handles_get(&m->handles, ID), 0x7a);
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
@@ -236,6 +268,7 @@ int main(void)
 		TEST(a_late_truncation_is_still_carried_by_a_write),
 		TEST(a_write_that_the_holder_failed_leaves_the_content),
 		TEST(a_daemon_that_has_left_sends_no_truncation),
+		TEST(the_stored_flags_keep_their_bits),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
