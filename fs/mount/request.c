@@ -424,7 +424,7 @@ static struct kv_saved_result *saved_result_for(struct request *r,
 {
 	return op->kind == FS_OP_SETATTR && op->valid == 0
 		       ? NULL
-		       : pending_new_saved_result(&r->pending, r->size);
+		       : pending_new_saved_result(&r->pending, r->done_bytes);
 }
 
 pid_t request_caller(fuse_req_t req)
@@ -493,7 +493,8 @@ static bool is_hard(const struct request *r, const struct fs_op *op)
 void request_propose(struct request *r, const struct fs_op *op,
 		     request_next applied)
 {
-	enum kv_outcome outcome = pending_outcome(r->pending.record, r->size);
+	enum kv_outcome outcome =
+		pending_outcome(r->pending.record, r->done_bytes);
 	bool goes_hard = is_hard(r, op);
 	struct mount *m = r->mount;
 	struct fs_op attributed = *op;

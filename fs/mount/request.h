@@ -129,6 +129,7 @@ struct request {
 	int error;		 /* a positive errno, kept across a wait */
 	bool fell_back;		 /* the last barrier has not reached a quorum */
 	struct fs_result result; /* of the last proposal, if that succeeded */
+	size_t done_bytes;	 /* by the proposals so far (pending.h) */
 
 	/* Arguments and results that many handlers use. */
 	uint64_t ino;
@@ -167,7 +168,8 @@ struct request {
 		} piece;
 		/* A WRITE of dirty pages (dirty_pages.h). */
 		struct {
-			bool has_turn; /* handle_take_turn() */
+			struct bytes pages; /* all that the kernel has sent */
+			bool has_turn;	    /* handle_take_turn() */
 			/* The condition that failed. */
 			uint64_t refused_version;
 			LIST_ENTRY(request) link; /* in handles.write_backs */
@@ -204,8 +206,8 @@ pid_t request_caller(fuse_req_t req); /* its caller_id() */
 struct fs_origin request_origin(const struct request *r);
 /* Propose op and call applied(). Its error is that of the proposal or of the
  * result. If there is none, r->result is set. op is encoded before this
- * returns. r->size tells the proposals of one request apart (pending.h). What
- * an earlier daemon has proposed is not proposed again. The operation gets the
+ * returns. r->done_bytes tells the proposals of one request apart. What an
+ * earlier daemon has proposed is not proposed again. The operation gets the
  * fence of the caller (caller_fence.h). */
 void request_propose(struct request *r, const struct fs_op *op,
 		     request_next applied);

@@ -10,15 +10,17 @@
 #include "fs/mount/hard/patience.h"
 #include "fs/mount/ops/truncate_order.h"
 
-/* A request takes one or more patches. r->text has the pages, r->size counts
- * the bytes that are done, and r->op is the patch in progress. Patches with a
- * condition take turns, because each would make those of the others fail. */
+/* A request takes one or more patches, and r->op is the patch in progress.
+ * Patches with a condition take turns, because each would make those of the
+ * others fail. */
 static void advance(struct request *r);
 
 static struct bytes content_of(const struct request *r, size_t size)
 {
-	return bytes_of(r->text.data + r->size,
-			MIN(size, r->text.size - r->size));
+	struct bytes pages = r->write_back.pages;
+
+	return bytes_of(pages.data + r->done_bytes,
+			MIN(size, pages.size - r->done_bytes));
 }
 
 static void finish(struct request *r, int error)
@@ -36,7 +38,7 @@ static void finish(struct request *r, int error)
 		invalidate_queue_add(&r->mount->invalidations, r->ino);
 		request_reply_error(r, error);
 	} else {
-		request_reply_written(r, r->size);
+		request_reply_written(r, r->done_bytes);
 	}
 	if (next != NULL) {
 		advance(next);
@@ -61,7 +63,7 @@ static void patch_applied(struct request *r, int error)
 		finish(r, error);
 		return;
 	}
-	r->size += content_of(r, r->result.written).size;
+	r->done_bytes += content_of(r, r->result.written).size;
 	r->write_back.refused_version = 0;
 	advance(r);
 }
@@ -103,12 +105,13 @@ static void advance(struct request *r)
 	struct page_patch patch = {.is_empty = true};
 	struct buffer data = {0};
 
-	while (patch.is_empty && (r->size += patch.size) < r->text.size) {
+	while (patch.is_empty &&
+	       (r->done_bytes += patch.size) < r->write_back.pages.size) {
 		patch = page_copies_compare(m->copies, r->ino,
-					    r->offset + r->size,
+					    r->offset + r->done_bytes,
 					    content_of(r, SIZE_MAX), &data);
 	}
-	r->op.offset = r->offset + r->size;
+	r->op.offset = r->offset + r->done_bytes;
 	r->op.length = patch.size;
 	r->op.version = patch.version;
 	if (patch.is_empty) {
@@ -135,7 +138,8 @@ void dirty_pages_serve(struct request *r)
 	handle_fence_begin_write_back(&r->mount->handles, r);
 	(void)caller_fence_of(r); /* the run may end while r waits */
 	truncate_order_keep_data(r);
+	r->write_back.pages = r->op.data;
 	r->op.kind = FS_OP_PATCH;
-	r->size = pending_done_bytes(&r->pending);
+	r->done_bytes = pending_done_bytes(&r->pending);
 	truncate_order_enter(r, TRUNCATE_ORDER_CHANGE, passed);
 }

@@ -97,20 +97,20 @@ void ops_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset,
 /* --- copy_file_range ------------------------------------------------------ */
 
 /* A copy takes one entry for each LIMIT_WRITE_BYTES. r->op is what remains, and
- * r->size counts what is done. The kernel itself refuses a target with
- * O_APPEND, so a copy never appends. */
+ * r->done_bytes counts what is done. The kernel itself refuses a target
+ * with O_APPEND, so a copy never appends. */
 static void copy_piece(struct request *r);
 
 static void copy_reply(struct request *r, int error)
 {
 	(void)error;
-	request_reply_written(r, r->size);
+	request_reply_written(r, r->done_bytes);
 }
 
 static void copy_continue(struct request *r, int error)
 {
 	(void)error;
-	if (r->error != 0 && r->size == 0) {
+	if (r->error != 0 && r->done_bytes == 0) {
 		request_reply_error(r, r->error);
 	} else if (r->error == 0 && r->op.length > 0 &&
 		   !atomic_load(&r->interrupt.has_arrived)) {
@@ -129,7 +129,7 @@ static void copy_piece_end(struct request *r, int error)
 	struct mount *m = r->mount;
 	bool must_invalidate =
 		handle_write_end(&m->handles, r->handle, error == 0, false,
-				 r->size > 0 ? r->op.offset : 0);
+				 r->done_bytes > 0 ? r->op.offset : 0);
 
 	truncate_order_leave(r, error == 0);
 	r->error = error;
@@ -148,7 +148,7 @@ static void copy_piece_end(struct request *r, int error)
 
 static void copy_advance(struct request *r, uint64_t size)
 {
-	r->size += size;
+	r->done_bytes += size;
 	r->op.offset += size;
 	r->op.source_offset += size;
 	r->op.length -= size;

@@ -441,7 +441,8 @@ static void pass_again(struct request_queue *waiters)
 
 static void frames_passed(struct request *r, int error)
 {
-	enum kv_outcome outcome = pending_outcome(r->pending.record, r->size);
+	enum kv_outcome outcome =
+		pending_outcome(r->pending.record, r->done_bytes);
 
 	r->next = r->order.passed;
 	/* A hard mount will learn the outcome, so the write carries again. */
