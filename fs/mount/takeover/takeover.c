@@ -20,13 +20,9 @@
 #include "fs/mount/takeover/repair_wait.h"
 #include "fs/mount/virtual/event_file.h"
 
-enum {
-	PROTOCOL_MINOR_MIN =
-		29, /* Linux 5.1, for kernel_request_is_awaited() */
-	/* A request that has outlived this many daemons may be the cause of
-	 * their crashes. */
-	REPLAYS_MAX = 10,
-};
+/* A request that has outlived this many daemons may be the cause of their
+ * crashes. */
+enum { REPLAYS_MAX = 10 };
 
 /* --- The mount as the last daemon left it --------------------------------- */
 
@@ -37,27 +33,6 @@ static bool is_connected(int device)
 	return poll(&wait, 1, 0) == 0;
 }
 
-/* INIT is the first request, and its record is never removed. */
-static bool is_kernel_too_old(const struct takeover_state *state)
-{
-	struct buffer request = {0};
-	uint32_t slot = 0;
-	uint32_t minor;
-
-	if (takeover_state_next(state, TAKEOVER_STATE_REQUESTS, &slot) ==
-	    NULL) {
-		return false;
-	}
-	takeover_state_attachment(state, TAKEOVER_STATE_REQUESTS, slot,
-				  &request);
-	memcpy(&minor,
-	       request.data + sizeof(struct fuse_in_header) +
-		       offsetof(struct fuse_init_in, minor),
-	       sizeof minor);
-	buffer_deinit(&request);
-	return minor < PROTOCOL_MINOR_MIN;
-}
-
 const char *takeover_obstacle(const struct takeover_state *state, int device)
 {
 	if (!is_connected(device) || takeover_is_unmounted(state)) {
@@ -66,7 +41,7 @@ const char *takeover_obstacle(const struct takeover_state *state, int device)
 	if (takeover_state_head(state)->unrecorded > 0) {
 		return "too many files are open, or too many calls wait";
 	}
-	return is_kernel_too_old(state) ? "that needs Linux 5.1" : NULL;
+	return NULL;
 }
 
 bool takeover_is_unmounted(const struct takeover_state *state)
