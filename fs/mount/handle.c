@@ -8,6 +8,7 @@
 #include "base/wait.h"
 #include "fs/mount/cache/handle_cache.h"
 #include "fs/mount/fence/handle_fence.h"
+#include "fs/mount/handle_invariants.h"
 #include "fs/mount/takeover/pending.h"
 #include "fs/status/holdings.h"
 
@@ -99,7 +100,7 @@ struct handle *handle_new(struct handles *h, uint64_t ino, bool is_dir,
 	}
 	LIST_INSERT_HEAD(&inode->handles, handle, inode_link);
 	LIST_INSERT_HEAD(&h->all, handle, all_link);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	if (is_first) {
 		kv_ref(h->kv, ino);
 	}
@@ -116,7 +117,7 @@ void handle_publish(struct handles *h, struct handle *handle, uint64_t id,
 	handle->kind = kind;
 	HASH_ADD(hh, h->published, id, sizeof handle->id, handle);
 	handles_save_locked(h, handle);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 static struct handle *get(struct handles *h, uint64_t id, bool is_flush)
@@ -131,7 +132,7 @@ static struct handle *get(struct handles *h, uint64_t id, bool is_flush)
 		   atomic_exchange(&handle->opening.is_fresh, false)) {
 		handles_save_locked(h, handle);
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return handle;
 }
 
@@ -149,7 +150,7 @@ void handle_save(struct handles *h, struct handle *handle)
 {
 	pthread_mutex_lock(&h->lock);
 	handles_save_locked(h, handle);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 /* kv counts references, so the order of this kv_unref() and the kv_ref() of a
@@ -196,7 +197,7 @@ void handle_unuse(struct handles *h, struct handle *handle)
 {
 	pthread_mutex_lock(&h->lock);
 	handles_unuse_locked(h, handle);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 void handles_deinit(struct handles *h)
@@ -243,7 +244,7 @@ void handles_walked(struct handles *h, uint64_t ino, pid_t pid)
 		handle_touch(handle);
 		handles_save_locked(h, handle);
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 bool handles_is_opening(struct handles *h, uint64_t ino, pid_t pid)
@@ -252,7 +253,7 @@ bool handles_is_opening(struct handles *h, uint64_t ino, pid_t pid)
 
 	pthread_mutex_lock(&h->lock);
 	is = find_fresh(h, ino, pid) != NULL;
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return is;
 }
 
@@ -265,7 +266,7 @@ bool handles_may_truncate(struct handles *h, uint64_t ino)
 	inode = handles_find(h, ino);
 	may = inode != NULL && (!LIST_EMPTY(&inode->truncs) ||
 				skip_used(LIST_FIRST(&inode->fresh)) != NULL);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return may;
 }
 
@@ -279,7 +280,7 @@ struct handle *handles_opening(struct handles *h, uint64_t ino, pid_t pid)
 		handle_touch(handle);
 		handle->users++;
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return handle;
 }
 
@@ -296,7 +297,7 @@ void handles_list_mappers(struct handles *h, const struct handle *handle,
 			buffer_append(processes, &process, sizeof process);
 		}
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 bool handle_hides_content(struct handles *h, const struct handle *handle)
@@ -305,7 +306,7 @@ bool handle_hides_content(struct handles *h, const struct handle *handle)
 
 	pthread_mutex_lock(&h->lock);
 	hides = truncate_state_hides_content(&handle->trunc);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return hides;
 }
 
@@ -320,7 +321,7 @@ bool handle_record_write(struct handles *h, struct handle *handle,
 		handles_save_locked(h, handle);
 	}
 	lacks_mark = session == 0 || handle->inode->marked_session != session;
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return lacks_mark;
 }
 
@@ -329,7 +330,7 @@ void handle_record_mark(struct handles *h, struct handle *handle,
 {
 	pthread_mutex_lock(&h->lock);
 	handle->inode->marked_session = session;
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 bool handles_may_mark(struct handles *h)
@@ -338,7 +339,7 @@ bool handles_may_mark(struct handles *h)
 
 	pthread_mutex_lock(&h->lock);
 	may = HASH_COUNT(h->inodes) < LIMIT_UNCLOSED_FILES;
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return may;
 }
 
@@ -361,7 +362,7 @@ static bool has_handle(struct handles *h, uint64_t ino,
 
 	pthread_mutex_lock(&h->lock);
 	has = has_handle_locked(handles_find(h, ino), is_wanted);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return has;
 }
 
@@ -404,7 +405,7 @@ bool handles_latest_is_write_only(struct handles *h, uint64_t ino)
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
 	is = inode != NULL && LIST_FIRST(&inode->handles)->is_write_only;
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return is;
 }
 
@@ -415,7 +416,7 @@ void handle_make_fence_source(struct handles *h, struct handle *handle)
 		h->fence_source_count++;
 		handles_save_locked(h, handle);
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 void handles_list_fence_sources(struct handles *h, uint64_t ino,
@@ -434,7 +435,7 @@ void handles_list_fence_sources(struct handles *h, uint64_t ino,
 			}
 		}
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 static bool may_be_mapped(const struct handle *handle)
@@ -462,7 +463,7 @@ uint64_t *handles_files(struct handles *h, bool only_writable, size_t *count)
 			inos[(*count)++] = inode->ino;
 		}
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return inos;
 }
 
@@ -701,6 +702,9 @@ void handles_restore(struct handles *h, struct kernel_inodes *inodes)
 	const struct pending_record *p;
 	uint32_t slot = 0;
 
+	pthread_mutex_lock(&h->lock);
+	h->is_restoring = true;
+	handles_unlock(h);
 	while ((record = takeover_state_next(h->takeover_state,
 					     TAKEOVER_STATE_HANDLES, &slot)) !=
 	       NULL) {
@@ -727,7 +731,7 @@ size_t handles_fail_truncations(struct handles *h)
 		truncate_state_outdate(&handle->trunc);
 		handles_save_locked(h, handle);
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return count;
 }
 
@@ -744,6 +748,6 @@ void handles_refuse_write(struct handles *h, uint64_t id, uint64_t end)
 		truncate_state_settle(&handle->trunc, false);
 		handles_timer_remove(h, handle);
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	handle_expect_undo(h, handle, end);
 }

@@ -13,6 +13,10 @@
  *   H4  The kernel has pages of an inode only if `filled` is above `dropped`. A
  *       READ that fills pages is counted before it looks at the state, and a
  *       drop waits for the pages of the READs that are in progress.
+ *   H5  A handle is in the list `truncs` of its inode exactly while it has a
+ *       truncation. A fresh one is in the list `fresh`.
+ *
+ * handle_invariants.h executes these.
  *
  * Any thread; one lock, held for a few instructions. The users of a handle are
  * counted: the open file, a truncation in progress, an open in progress. */
@@ -66,6 +70,7 @@ struct open_inode {
 	struct request_queue pieces;  /* waiting: handle_queue_piece() */
 	LIST_HEAD(, handle) truncs;   /* handles whose truncation is not NONE */
 	struct request_queue waiters; /* for a truncation in progress */
+	uint64_t checked_version;     /* handle_invariants.c */
 	UT_hash_handle hh;
 };
 
@@ -147,6 +152,7 @@ struct handle {
 
 	/* Files that were opened with O_TRUNC. */
 	struct truncation trunc;
+	enum truncate_state checked_state; /* handle_invariants.c */
 	struct handle_deferred deferred;
 	struct handle_timer timer;
 
@@ -175,6 +181,10 @@ struct handles {
 	 * handle wakes up in time. */
 	bool timer_is_idle;  /* protected by lock */
 	bool timer_stopping; /* protected by lock */
+	/* From handles_restore() to truncate_order_resume(), truncations are in
+	 * no list. */
+	bool is_restoring;
+	bool was_checked; /* at the last unlock (handle_invariants.c) */
 };
 
 void handles_init(struct handles *h, struct kv *kv,

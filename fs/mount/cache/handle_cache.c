@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/cache/handle_cache.h"
 
+#include "fs/mount/handle_invariants.h"
 #include "fs/mount/request.h"
 
 /* With the lock held. */
@@ -24,7 +25,7 @@ bool handles_must_drop(struct handles *h, uint64_t ino, uint64_t version)
 			inode->pages_version = version;
 		}
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return must;
 }
 
@@ -34,7 +35,7 @@ bool handle_has_pages(struct handles *h, const struct handle *handle)
 
 	pthread_mutex_lock(&h->lock);
 	may = may_have_pages(handle->inode);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return may;
 }
 
@@ -49,7 +50,7 @@ uint64_t handles_filling(struct handles *h, uint64_t ino, uint64_t now_ms)
 		inode->filled = ++h->fills;
 		dropped_ms = inode->dropped_ms;
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return now_ms - dropped_ms;
 }
 
@@ -64,7 +65,7 @@ bool handles_dropping(struct handles *h, uint64_t ino, uint64_t *fills)
 	if (inode != NULL) {
 		may = may_have_pages(inode);
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return may;
 }
 
@@ -84,7 +85,7 @@ void handles_dropped(struct handles *h, uint64_t ino, uint64_t version,
 			inode->pages_version = version;
 		}
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 void handles_distrust_pages(struct handles *h, uint64_t ino)
@@ -96,7 +97,7 @@ void handles_distrust_pages(struct handles *h, uint64_t ino)
 	if (inode != NULL) {
 		inode->pages_version = 0;
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 /* --- Size ----------------------------------------------------------------- */
@@ -120,7 +121,7 @@ void handles_sized(struct handles *h, uint64_t ino, uint64_t size)
 	if (inode != NULL) {
 		inode->kernel_size_min = least(inode->kernel_size_min, size);
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 bool handles_is_open(struct handles *h, uint64_t ino)
@@ -129,7 +130,7 @@ bool handles_is_open(struct handles *h, uint64_t ino)
 
 	pthread_mutex_lock(&h->lock);
 	is_open = handles_find(h, ino) != NULL;
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return is_open;
 }
 
@@ -147,7 +148,7 @@ bool handles_changed(struct handles *h, uint64_t ino)
 	} else if (inode != NULL) {
 		must = true;
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return must;
 }
 
@@ -155,7 +156,7 @@ void handle_write_begin(struct handles *h, struct handle *handle)
 {
 	pthread_mutex_lock(&h->lock);
 	handle->inode->writes++;
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 bool handle_write_end(struct handles *h, struct handle *handle, bool applied,
@@ -177,7 +178,7 @@ bool handle_write_end(struct handles *h, struct handle *handle, bool applied,
 		inode->changes_seen = 0;
 		inode->writes_applied = 0;
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return must;
 }
 
@@ -190,7 +191,7 @@ bool handle_is_inside(struct handles *h, const struct handle *handle,
 
 	pthread_mutex_lock(&h->lock);
 	is_inside = offset < handle->inode->kernel_size_min;
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return is_inside;
 }
 
@@ -207,7 +208,7 @@ bool handle_take_turn(struct handles *h, struct request *r)
 	if (!has_turn) {
 		STAILQ_INSERT_TAIL(&inode->turns, r, queue);
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return has_turn;
 }
 
@@ -223,7 +224,7 @@ struct request *handle_pass_turn(struct handles *h, struct request *r)
 		STAILQ_REMOVE_HEAD(&inode->turns, queue);
 		next->write_back.has_turn = true;
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return next;
 }
 
@@ -237,7 +238,7 @@ void handles_save_valid_index(struct handles *h, uint64_t ino, uint64_t index)
 		inode->valid_index = index;
 		handles_save_latest_locked(h, inode);
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 /* --- Pieces of a long write ----------------------------------------------- */
@@ -249,7 +250,7 @@ void handle_queue_piece(struct handles *h, struct request *r)
 	pthread_mutex_lock(&h->lock);
 	r->piece.refusals = r->handle->refused.count;
 	STAILQ_INSERT_TAIL(&inode->pieces, r, queue);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 /* Can r begin now? The piece before it may not have arrived yet. There may also
@@ -289,7 +290,7 @@ enum piece handle_next_piece(struct handles *h, struct request *r,
 	if (piece != PIECE_WAITS) {
 		STAILQ_REMOVE(&inode->pieces, r, request, queue);
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	if (piece == PIECE_REFUSED) {
 		handle_expect_undo(h, r->handle, r->offset + r->op.data.size);
 	}

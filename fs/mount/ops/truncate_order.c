@@ -9,6 +9,7 @@
 #include "fs/control/errmap.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/fence/handle_fence.h"
+#include "fs/mount/handle_invariants.h"
 #include "fs/mount/hard/lock_loss.h"
 #include "fs/mount/sqlite/wal_frames.h"
 
@@ -54,7 +55,7 @@ static void sent(void *context, int status, struct bytes encoded)
 	s->handle->deferred.error = error;
 	settle(&m->handles, s->handle, error == 0, &woken);
 	handles_unuse_locked(&m->handles, s->handle);
-	pthread_mutex_unlock(&m->handles.lock);
+	handles_unlock(&m->handles);
 	pending_end(m->config.takeover_state, &s->pending);
 	mem_free(s);
 	pass_again(&woken);
@@ -384,6 +385,7 @@ static void try_to_pass(struct request *r)
 	struct handle_queue list = STAILQ_HEAD_INITIALIZER(list);
 	enum verdict verdict = PASSES;
 	struct open_inode *inode;
+	bool is_change_passing;
 	int error = 0;
 
 	pthread_mutex_lock(&h->lock);
@@ -399,8 +401,9 @@ static void try_to_pass(struct request *r)
 	if (inode != NULL) {
 		verdict = check_truncations(r, inode, &list);
 	}
-	if (inode != NULL && verdict == PASSES &&
-	    r->order.way != TRUNCATE_ORDER_SYNC) {
+	is_change_passing = inode != NULL && verdict == PASSES &&
+			    r->order.way != TRUNCATE_ORDER_SYNC;
+	if (is_change_passing) {
 		drop_other_truncations(h, r, inode);
 	}
 	if (verdict == WAITS) {
@@ -418,7 +421,11 @@ static void try_to_pass(struct request *r)
 			r->order.has_lost_truncation = false;
 		}
 	}
-	pthread_mutex_unlock(&h->lock);
+	if (HANDLE_INVARIANTS_ARE_ON && is_change_passing) {
+		handle_invariants_check_change(inode, r->handle,
+					       r->order.carries);
+	}
+	handles_unlock(h);
 	send_all(m, &list);
 	if (is_hard && (verdict == WAITS || error == EROFS)) {
 		r->order.has_tried = r->order.has_tried && error == 0;
@@ -484,7 +491,7 @@ void truncate_order_leave(struct request *r, bool applied)
 		truncate_state_insist(&r->handle->trunc);
 		collect(h, r->handle, &list);
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	send_all(m, &list);
 	pass_again(&woken);
 }
@@ -496,7 +503,7 @@ void truncate_order_expect(struct mount *m, struct handle *handle)
 	if (handle->opening.caller < 0) {
 		pthread_mutex_lock(&m->handles.lock);
 		handles_timer_add(&m->handles, handle, clock_ms());
-		pthread_mutex_unlock(&m->handles.lock);
+		handles_unlock(&m->handles);
 	}
 }
 
@@ -506,7 +513,7 @@ void truncate_order_open(struct mount *m, struct handle *handle)
 
 	pthread_mutex_lock(&h->lock);
 	begin_deferred(h, handle);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 bool truncate_order_open_late(struct mount *m, struct handle *handle)
@@ -522,7 +529,7 @@ bool truncate_order_open_late(struct mount *m, struct handle *handle)
 		begin_deferred(h, handle);
 	}
 	handles_unuse_locked(h, handle);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return is_open;
 }
 
@@ -540,7 +547,7 @@ void truncate_order_abandon(struct mount *m, struct handle *handle)
 		drop_truncation(h, handle);
 	}
 	handles_unuse_locked(h, handle);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 void truncate_order_close(struct mount *m, struct handle *handle)
@@ -558,7 +565,7 @@ void truncate_order_close(struct mount *m, struct handle *handle)
 		collect(h, handle, &list);
 	}
 	handles_unuse_locked(h, handle);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	send_all(m, &list);
 }
 
@@ -575,7 +582,7 @@ bool truncate_order_count_flush(struct request *r)
 	handle->deferred.flushed_by = r->pending.unique;
 	waits = truncate_state_flush(&handle->trunc);
 	handles_save_locked(h, handle);
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return waits;
 }
 
@@ -586,6 +593,7 @@ void truncate_order_resume(struct mount *m)
 	struct handle *handle;
 
 	pthread_mutex_lock(&h->lock);
+	h->is_restoring = false;
 	LIST_FOREACH (handle, &h->all, all_link) {
 		if (handle->trunc.state != TRUNC_NONE) {
 			/* The takeover state does not record the user. */
@@ -601,7 +609,7 @@ void truncate_order_resume(struct mount *m)
 			STAILQ_INSERT_TAIL(&closed, handle, deferred.send_link);
 		}
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	while ((handle = STAILQ_FIRST(&closed)) != NULL) {
 		STAILQ_REMOVE_HEAD(&closed, deferred.send_link);
 		truncate_order_close(m, handle);
@@ -634,7 +642,7 @@ void truncate_order_expire(struct mount *m, uint64_t due_ms)
 	       handle->timer.due_ms <= due_ms) {
 		expire(h, handle, &list);
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	send_all(m, &list);
 }
 
@@ -651,6 +659,6 @@ bool truncate_order_holds_back(void *context, uint64_t since_ms)
 			holds_back || (handle->trunc.state == TRUNC_PENDING &&
 				       handle->deferred.opened_ms <= since_ms);
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return holds_back;
 }

@@ -23,12 +23,15 @@
  * does the truncations of other handles. If any other change waits for a
  * truncation, that is proposed alone.
  *
- * Once a change has passed, other handles no longer retry or repeat their
- * truncations, which could erase it (truncate_state.h).
- *
  *   TO1  A truncation ends before any request that waited for it passes.
  *   TO2  When any truncation of an inode ends, all requests that wait for the
- *        inode are woken and checked again. */
+ *        inode are woken and checked again.
+ *   TO3  A truncation changes its state only as the table in
+ *        handle_invariants.c allows.
+ *   TO4  The timer ends PENDING and AGAIN, if nothing else does.
+ *   TO5  Once a change has passed, other handles no longer retry or repeat their
+ *        truncations, which could erase it (truncate_state.h). The exception is
+ *        a write that carries a truncation itself. */
 #ifndef FS_MOUNT_OPS_TRUNCATE_ORDER_H
 #define FS_MOUNT_OPS_TRUNCATE_ORDER_H
 

@@ -6,6 +6,7 @@
 #include "base/thread.h"
 #include "base/wait.h"
 #include "fs/mount/fuse_threads.h"
+#include "fs/mount/handle_invariants.h"
 #include "fs/mount/ops/truncate_order.h"
 
 enum {
@@ -81,7 +82,7 @@ static void postpone(struct mount *m, uint64_t due_ms, bool has_stalled)
 			handles_timer_add(h, handle, now_ms);
 		}
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 }
 
 /* Wait until a handle is due, and return when the wait should have ended. 0:
@@ -109,7 +110,7 @@ static uint64_t await_due(struct handles *h)
 					 : began_ms;
 		}
 	}
-	pthread_mutex_unlock(&h->lock);
+	handles_unlock(h);
 	return due_ms;
 }
 
@@ -138,6 +139,6 @@ void truncate_timer_stop(struct mount *m)
 	pthread_mutex_lock(&m->handles.lock);
 	m->handles.timer_stopping = true;
 	pthread_cond_signal(&m->handles.timer_wake);
-	pthread_mutex_unlock(&m->handles.lock);
+	handles_unlock(&m->handles);
 	pthread_join(m->timer, NULL);
 }
