@@ -1,0 +1,311 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/unit/fs/mount/lock/locker_fixture.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+struct test_node node;
+struct call a, b;
+
+/* --- The kv --------------------------------------------------------------- */
+
+uint64_t clock_ms(void)
+{
+	return node.now_ms;
+}
+
+uint64_t clock_wall_ns(void)
+{
+	return node.now_ms * 1000000;
+}
+
+uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
+		    kv_done done, void *context)
+{
+	(void)kv;
+	(void)deadline_ms;
+	assert_true(node.done == NULL); /* locker.h, LC1 */
+	buffer_reset(&node.operation);
+	buffer_append_bytes(&node.operation, operation);
+	node.done = done;
+	node.context = context;
+	return 1;
+}
+
+uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
+		       uint64_t deadline_ms, kv_done done, void *context,
+		       struct kv_saved_result *saved_result)
+{
+	(void)saved_result;
+	assert_int_equal(session, node.session);
+	assert_true(deadline_ms == KV_NO_DEADLINE);
+	return kv_propose(kv, operation, deadline_ms, done, context);
+}
+
+void answer_proposal(int status)
+{
+	kv_done done = node.done;
+
+	CHECK(done != NULL);
+	node.done = NULL;
+	done(node.context, status, buffer_bytes(&node.fixture.encoded_result));
+}
+
+void kv_interrupt(struct kv *kv, uint64_t number)
+{
+	(void)kv;
+	(void)number;
+	answer_proposal(STATUS_INTERRUPTED);
+}
+
+void kv_expire(struct kv *kv, uint64_t number)
+{
+	(void)kv;
+	(void)number;
+	answer_proposal(STATUS_UNKNOWN);
+}
+
+void kv_wake(struct kv *kv)
+{
+	(void)kv;
+}
+
+uint64_t kv_deadline(struct kv *kv, uint64_t deadline_ms)
+{
+	(void)kv;
+	return deadline_ms;
+}
+
+uint64_t kv_session_in_use(struct kv *kv)
+{
+	return node.is_cut_off ? 0 : kv_session(kv);
+}
+
+void kv_keep_sessions(struct kv *kv, uint64_t first)
+{
+	(void)kv;
+	node.first_kept = first;
+}
+
+/* The test has put the outcome to be found into `number`. */
+bool kv_settle(struct kv *kv, struct kv_saved_result *saved_result)
+{
+	(void)kv;
+	saved_result->outcome = (uint32_t)saved_result->number;
+	return true;
+}
+
+struct kv_reader *kv_newest(struct kv *kv)
+{
+	(void)kv;
+	return fixture_reader(&node.fixture);
+}
+
+uint64_t kv_session(struct kv *kv)
+{
+	(void)kv;
+	return node.session;
+}
+
+bool kv_session_has_ended(struct kv *kv, uint64_t session)
+{
+	return session == 0 || session != kv_session_in_use(kv);
+}
+
+bool kv_session_is_confirmed(struct kv *kv, uint64_t session)
+{
+	return session == kv_session(kv) && !node.is_unconfirmed;
+}
+
+void kv_watch(struct kv *kv, kv_notified on_notification, void *context)
+{
+	(void)kv;
+	(void)context;
+	node.on_notification = on_notification;
+}
+
+void kv_unwatch(struct kv *kv, kv_notified on_notification, void *context)
+{
+	(void)on_notification;
+	kv_watch(kv, NULL, context);
+}
+
+static void on_wake(void *context)
+{
+	(void)context;
+	assert_false(node.is_tick_due);
+	node.is_tick_due = true;
+}
+
+static bool on_holds_back(void *context, uint64_t since_ms)
+{
+	(void)context;
+	(void)since_ms;
+	return node.holds_back;
+}
+
+/* --- Steps ---------------------------------------------------------------- */
+
+static void tell_watcher(void)
+{
+	node.on_notification(node.locker, 0,
+			     bytes_of("", 0)); /* as after a snapshot */
+}
+
+void apply_proposal(void)
+{
+	assert_true(node.done != NULL);
+	node.fixture.session = node.session;
+	(void)fixture_apply_bytes(&node.fixture, buffer_bytes(&node.operation));
+	tell_watcher();
+}
+
+void commit(void)
+{
+	apply_proposal();
+	answer_proposal(0);
+}
+
+void pass(uint64_t ms)
+{
+	node.now_ms += ms;
+	if (node.is_tick_due) {
+		node.is_tick_due = false;
+		locker_tick(node.locker);
+	}
+}
+
+void lose_session(void)
+{
+	fixture_end_session(&node.fixture, node.session++);
+	tell_watcher();
+}
+
+int other_node(enum fs_lock_type type)
+{
+	struct fs_lock lock = {.type = type, .ticket = node.fixture.index};
+	struct fs_op op = {.kind = FS_OP_LOCK, .ino = INO};
+	struct buffer data = {0};
+	int error;
+
+	fs_lock_encode(&lock, &data);
+	op.data = buffer_bytes(&data);
+	node.fixture.session = OTHER_SESSION;
+	error = fixture_apply(&node.fixture, &op);
+	buffer_deinit(&data);
+	tell_watcher();
+	return error;
+}
+
+void on_answer(struct locker_call *call)
+{
+	struct call *c = CONTAINER_OF(call, struct call, call);
+
+	assert_int_equal(c->answer, UNANSWERED);
+	c->answer = call->error;
+}
+
+void set(struct call *c, enum fs_lock_type type, bool may_wait)
+{
+	uint64_t id = c == &a ? 1 : 2;
+
+	c->answer = UNANSWERED;
+	c->call = (struct locker_call){
+		.ino = INO,
+		.lock = {.type = type, .owner = id, .handle = id, .pid = 1},
+		.fences_process = !node.is_no_database,
+		.may_wait = may_wait,
+		.done = on_answer};
+	c->call.lock.flags = node.lock_flags;
+	c->call.lock.last = node.lock_flags != 0 ? FS_LOCK_END : 0;
+	locker_set(node.locker, &c->call);
+}
+
+void GIVEN_A_HOLDS(void)
+{
+	set(&a, FS_EXCLUSIVE, false);
+	commit();
+	assert_int_equal(a.answer, 0);
+}
+
+void GIVEN_A_WAITS(void)
+{
+	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
+	set(&a, FS_EXCLUSIVE, true);
+	commit();
+	assert_int_equal(a.answer, UNANSWERED);
+}
+
+void THEN_NO_LOCK_IS_LEFT(void)
+{
+	assert_true(node.done == NULL);
+	assert_int_equal(fixture_keys(&node.fixture, 'l'), 0);
+	assert_int_equal(locker_fence(node.locker, INO, 1), 0);
+}
+
+static void start_locker(void)
+{
+	struct locker_config config = {.timeout_ms = TIMEOUT_MS,
+				       .wake = on_wake,
+				       .holds_back = on_holds_back,
+				       .takeover_state = node.takeover_state};
+
+	node.is_tick_due = false;
+	node.locker = locker_new(&config);
+}
+
+int set_up(void **state)
+{
+	(void)state;
+	fixture_open(&node.fixture);
+	node.fixture.level = FS_LEVEL_POSIX;
+	node.now_ms = 1;
+	node.session = 10;
+	node.closed = 0;
+	node.holds_back = false;
+	node.is_cut_off = false;
+	node.lock_flags = 0;
+	node.is_no_database = false;
+	node.takeover_state = takeover_state_create();
+	start_locker();
+	return 0;
+}
+
+int tear_down(void **state)
+{
+	(void)state;
+	locker_stop(node.locker);
+	locker_free(node.locker);
+	if (node.done != NULL) {
+		answer_proposal(STATUS_ENDED);
+	}
+	buffer_deinit(&node.operation);
+	takeover_state_close(node.takeover_state);
+	fixture_close(&node.fixture);
+	return 0;
+}
+
+static bool is_open(void *context, uint64_t handle)
+{
+	(void)context;
+	return handle != node.closed;
+}
+
+void take_over(void)
+{
+	static void *volatile crashed[32];
+	static size_t count;
+
+	CHECK(count + 2 <= COUNT_OF(crashed));
+	crashed[count++] = node.locker;
+	crashed[count++] = node.context;
+	node.done = NULL;
+	start_locker();
+	locker_set_hard(node.locker,
+			node.fixture.level >= FS_LEVEL_HARD_MOUNTS);
+	locker_resume(node.locker, is_open);
+}
