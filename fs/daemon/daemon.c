@@ -73,7 +73,8 @@ static void on_fatal(void *context, const char *line)
 {
 	struct daemon *d = context;
 
-	if (!d->daemonize.has_reported && !d->fd_store.takes_over) {
+	if (!d->daemonize.has_reported &&
+	    d->fd_store.keeping.origin == ORIGIN_SELF) {
 		struct timespec until = wait_until(MOUNTING_MS);
 
 		(void)pthread_mutex_clocklock(&mounting, CLOCK_MONOTONIC,
@@ -225,7 +226,7 @@ static int open_node(struct daemon *d, struct buffer *problem)
 		 * because it continues requests that have passed their
 		 * barrier. With a holder, the shutdown prevents the takeover. */
 		config.is_shutting_down =
-			d->fd_store.takes_over && !d->fd_store.uses_holder
+			d->fd_store.keeping.origin == ORIGIN_PREDECESSOR
 				? NULL
 				: is_shutting_down;
 		rc = open_kv(d, &config, problem);
@@ -365,7 +366,7 @@ static int open_mount(struct daemon *d, struct buffer *problem)
 			: &unshared;
 	int rc;
 
-	if (!d->fd_store.takes_over) {
+	if (d->fd_store.keeping.origin == ORIGIN_SELF) {
 		covered_dir_measure(o->mountpoint, covered,
 				    &d->readiness.covered);
 	} else if (mount_facts_have_other_pids(
@@ -403,7 +404,7 @@ static void warn_if_in_memory(const char *data)
 
 static int start(struct daemon *d, struct buffer *problem)
 {
-	bool uses_holder = d->fd_store.uses_holder;
+	bool uses_holder = d->fd_store.keeping.origin == ORIGIN_HOLDER;
 	int rc = uses_holder ? kept_mount_claim(&d->fd_store, problem) : 0;
 
 	if (rc == 0) {
@@ -417,7 +418,7 @@ static int start(struct daemon *d, struct buffer *problem)
 		mount_health_set_kept(d->options.keeps_mount);
 		rc = open_control(d, problem);
 	}
-	if (rc == 0 && d->fd_store.takes_over) {
+	if (rc == 0 && d->fd_store.keeping.origin != ORIGIN_SELF) {
 		readiness_start_early(&d->readiness);
 	}
 	if (rc == 0 && uses_holder) {
@@ -579,7 +580,7 @@ static int wait_for_resources(struct daemon *d, struct buffer *problem)
 	const struct options *o = &d->options;
 	struct mount_config mount = mount_config_of(d);
 	struct buffer ignored = {0};
-	int rc = o->no_mount || d->fd_store.uses_holder
+	int rc = o->no_mount || d->fd_store.keeping.origin == ORIGIN_HOLDER
 			 ? 0
 			 : mount_prepare(&mount, problem);
 
@@ -601,8 +602,8 @@ int daemon_prepare(struct daemon *d, struct buffer *problem)
 {
 	int rc = raise_file_limit(problem);
 
-	if (d->fd_store.takes_over) {
-		/* A request to the mount point would wait for this daemon. */
+	if (d->fd_store.takeover_state != NULL) {
+		/* A request to the inherited mount would wait for this daemon. */
 		return rc;
 	}
 	if (rc == 0 && d->options.makes_mountpoint) {

@@ -117,7 +117,7 @@ static int start_again(const struct daemon *d)
 	struct reexec next = d->reexec;
 
 	log_info("the data disk is mounted: starting again");
-	if (next.guard < 0 && getenv("NOTIFY_SOCKET") != NULL) {
+	if (d->fd_store.keeping.restarter == RESTARTER_SYSTEMD) {
 		return EXIT_DISK_HAS_COME;
 	}
 	/* After a restart, a kept mount that is missing counts as unmounted. */

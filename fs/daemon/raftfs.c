@@ -112,6 +112,7 @@ static int daemonize_and_run(struct daemon *d)
 	if (is_first && fork_parents(d, &rc)) {
 		return rc;
 	}
+	fd_store_forked(&d->fd_store);
 	watchdog_init();
 	if (o->lacks_disk) {
 		return disk_wait_run(d);

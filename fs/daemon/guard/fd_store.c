@@ -30,11 +30,53 @@
 
 enum { ALARM_POLL_MS = 100 };
 
+/* --- Who keeps the mount -------------------------------------------------- */
+
+struct keeping fd_store_derive(struct keeping_facts facts)
+{
+	struct keeping k = {RESTARTER_NOBODY, KEEPER_NOBODY, ORIGIN_SELF};
+
+	if (facts.has_guard) {
+		k.restarter = RESTARTER_GUARD;
+		k.keeper = KEEPER_GUARD;
+	} else if (facts.has_systemd) {
+		k.restarter = RESTARTER_SYSTEMD;
+		k.keeper = KEEPER_SYSTEMD;
+	}
+	k.keeper = facts.keeps_mount ? KEEPER_HOLDER : k.keeper;
+	if (facts.keeps_mount || facts.finds_holder) {
+		k.origin = ORIGIN_HOLDER;
+	} else if (facts.has_inherited) {
+		k.origin = ORIGIN_PREDECESSOR;
+	}
+	return k;
+}
+
+static void derive(struct fd_store *s, bool finds_holder)
+{
+	s->keeping = fd_store_derive((struct keeping_facts){
+		.has_guard = s->reexec->guard >= 0,
+		.has_systemd = getenv("NOTIFY_SOCKET") != NULL,
+		.keeps_mount = s->options->keeps_mount,
+		.has_inherited = s->takeover_state != NULL,
+		.finds_holder = finds_holder});
+}
+
+void fd_store_forked(struct fd_store *s)
+{
+	derive(s, s->keeping.origin == ORIGIN_HOLDER);
+}
+
+static struct takeover_state_head *head_of(const struct fd_store *s)
+{
+	return takeover_state_head(s->takeover_state);
+}
+
 /* --- The guard and systemd ------------------------------------------------ */
 
 struct descriptors fd_store_descriptors(const struct fd_store *s)
 {
-	if (s->link != NULL && s->options->keeps_mount) {
+	if (s->link != NULL && s->keeping.keeper == KEEPER_HOLDER) {
 		return holder_link_descriptors(s->link);
 	}
 	if (s->takeover_state == NULL) {
@@ -47,7 +89,7 @@ struct descriptors fd_store_descriptors(const struct fd_store *s)
 
 static void remove_stored(const struct fd_store *s, char message)
 {
-	if (s->reexec->guard >= 0) {
+	if (s->keeping.restarter == RESTARTER_GUARD) {
 		(void)descriptors_send(s->reexec->guard, bytes_of(&message, 1),
 				       &(struct descriptors){0});
 	} else {
@@ -65,14 +107,14 @@ static uint32_t successor_ms(const struct fd_store *s)
 {
 	const struct options *o = s->options;
 
-	return o->is_hard && !o->keeps_mount
+	return o->is_hard && s->keeping.keeper != KEEPER_HOLDER
 		       ? MAX(o->timeout_ms, LIMIT_HARD_ABSENCE_MS)
 		       : o->timeout_ms;
 }
 
 static void send_to_guard(const struct fd_store *s, char message)
 {
-	bool is_held = s->options->keeps_mount || !s->is_stored;
+	bool is_held = s->keeping.keeper == KEEPER_HOLDER || !s->is_stored;
 	struct descriptors stored =
 		is_held ? (struct descriptors){0} : fd_store_descriptors(s);
 	struct buffer text = {0};
@@ -113,12 +155,13 @@ static void store_config_copy(const struct fd_store *s)
 	struct bytes text = buffer_bytes(&s->options->config_text);
 	int fd;
 
-	if (s->reexec->guard >= 0) {
+	if (s->keeping.restarter == RESTARTER_GUARD) {
 		config_copy_write(s->reexec->config, text);
 		return;
 	}
 	remove_config_copy();
-	if (s->options->keeps_mount && (fd = config_copy_create()) >= 0) {
+	if (s->keeping.keeper == KEEPER_HOLDER &&
+	    (fd = config_copy_create()) >= 0) {
 		config_copy_write(fd, text);
 		(void)sd_pid_notify_with_fds(
 			0, 0, "FDSTORE=1\nFDPOLL=0\nFDNAME=" REEXEC_CONFIG_NAME,
@@ -175,8 +218,7 @@ void fd_store_load_config(const struct reexec *r, struct options *o)
 static const char *find_obstacle(struct fd_store *s)
 {
 	const struct options *o = s->options;
-	struct takeover_state_head *head =
-		takeover_state_head(s->takeover_state);
+	struct takeover_state_head *head = head_of(s);
 
 	if (o->no_mount || strcmp(head->mountpoint, o->mountpoint) != 0 ||
 	    strcmp(head->data, o->data) != 0) {
@@ -217,12 +259,12 @@ static bool inherit_nothing(struct fd_store *s)
 
 	/* No caller waits in a mount, so the guard needs no deadline for this
 	 * start. */
-	if (r->cause == REEXEC_UPGRADE && r->guard >= 0) {
+	if (r->cause == REEXEC_UPGRADE &&
+	    s->keeping.restarter == RESTARTER_GUARD) {
 		remove_stored(s, GUARD_GIVEN_UP);
 	}
-	if (!o->keeps_mount) {
-		s->uses_holder =
-			is_mounted(o) && holder_link_is_possible(o->holder);
+	if (s->keeping.keeper != KEEPER_HOLDER) {
+		derive(s, is_mounted(o) && holder_link_is_possible(o->holder));
 	} else if (r->cause == REEXEC_RESTART && !is_mounted(o) &&
 		   !holder_link_is_possible(o->holder)) {
 		remove_stored(s, GUARD_EXITING);
@@ -236,8 +278,8 @@ bool fd_store_inherit(struct fd_store *s, struct reexec *r,
 {
 	const char *obstacle;
 
-	*s = (struct fd_store){
-		.reexec = r, .options = o, .uses_holder = o->keeps_mount};
+	*s = (struct fd_store){.reexec = r, .options = o};
+	derive(s, false);
 	if (r->stored.count == 0) {
 		return inherit_nothing(s);
 	}
@@ -255,28 +297,27 @@ bool fd_store_inherit(struct fd_store *s, struct reexec *r,
 		remove_stored(s, GUARD_EXITING);
 		return false;
 	}
-	if (takeover_state_head(s->takeover_state)->holder[0] != '\0') {
-		s->uses_holder = s->takes_over = true;
+	if (head_of(s)->holder[0] != '\0') {
+		derive(s, true);
 		return true;
 	}
 	obstacle = find_obstacle(s);
-	s->takes_over = obstacle == NULL;
-	if (!s->takes_over) {
+	if (obstacle != NULL) {
 		give_up(s, obstacle);
 		takeover_state_close(s->takeover_state);
 		close(s->device);
 		s->takeover_state = NULL;
 		s->device = 0;
 	}
+	derive(s, false);
 	return true;
 }
 
 /* The flag of a daemon that was stopped is not for one that a user starts. */
-void fd_store_yield_to_holder(struct fd_store *s)
+void fd_store_yield_to_holder(const struct fd_store *s)
 {
-	s->takes_over = true;
 	if (s->reexec->cause == REEXEC_FIRST) {
-		takeover_state_head(s->takeover_state)->is_told_to_end = false;
+		head_of(s)->is_told_to_end = false;
 	}
 	sentry_arm(0, s->takeover_state, s->device);
 	remove_stored(s, GUARD_GIVEN_UP);
@@ -322,7 +363,7 @@ static void create_takeover_state(struct fd_store *s)
 			 strerror(errno));
 		return;
 	}
-	head = takeover_state_head(s->takeover_state);
+	head = head_of(s);
 	mount_facts_record(head, s->options);
 	snprintf(head->data, sizeof head->data, "%s", s->options->data);
 }
@@ -341,22 +382,19 @@ static void end_with_guard(const struct fd_store *s)
 struct kv_session_resume fd_store_begin(struct fd_store *s)
 {
 	struct kv_session_resume resume = {0};
-	bool has_guard = s->reexec->guard >= 0;
+	const struct keeping k = s->keeping;
 
-	s->is_wanted = has_guard || getenv("NOTIFY_SOCKET") != NULL ||
-		       s->options->keeps_mount;
-	if (has_guard && s->options->foreground) {
+	if (k.restarter == RESTARTER_GUARD && s->options->foreground) {
 		/* The caller knows only the process id of the guard. */
 		end_with_guard(s);
 	}
-	if (s->is_wanted && !s->options->no_mount && !s->takes_over) {
+	if (k.keeper != KEEPER_NOBODY && k.origin == ORIGIN_SELF &&
+	    !s->options->no_mount) {
 		create_takeover_state(s);
 	}
 	if (s->takeover_state != NULL) {
-		resume.resume_point =
-			&takeover_state_head(s->takeover_state)->resume_point;
-		shutdown_set_signal_flag(&takeover_state_head(s->takeover_state)
-						  ->is_told_to_end);
+		resume.resume_point = &head_of(s)->resume_point;
+		shutdown_set_signal_flag(&head_of(s)->is_told_to_end);
 	}
 	if (!s->options->no_mount) {
 		invalidate_process_start(s->options->mountpoint);
@@ -365,23 +403,21 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 				     s->options->timeout_ms);
 		mount_health_watch(MOUNT_HEALTH_NO_SENTRY, s->sentry);
 	}
-	if (s->uses_holder) {
+	if (k.origin == ORIGIN_HOLDER) {
 		holder_link_start(s->link);
 		s->deadline_ms = clock_ms() + s->options->timeout_ms;
 	}
-	if (s->takes_over) {
+	if (k.origin != ORIGIN_SELF) {
 		/* The mount must be served in time even without a quorum. */
 		resume.deadline_ms =
 			s->deadline_ms - s->options->timeout_ms / 10;
 		takeover_list_saved_results(s->takeover_state, &resume,
 					    &s->saved_results);
 		if (hard_mount_is_on()) {
-			resume.kept_session =
-				takeover_state_head(s->takeover_state)
-					->kept_session;
+			resume.kept_session = head_of(s)->kept_session;
 		}
 	}
-	if (s->takes_over && !s->uses_holder) {
+	if (k.origin == ORIGIN_PREDECESSOR) {
 		sem_init(&s->is_in_time, 0, 0);
 		thread_start(&s->alarm, "raftfs-alarm", await_deadline, s);
 	}
@@ -390,7 +426,7 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 
 void fd_store_node_opened(struct fd_store *s)
 {
-	if (s->takes_over && !s->uses_holder) {
+	if (s->keeping.origin == ORIGIN_PREDECESSOR) {
 		sem_post(&s->is_in_time);
 		pthread_join(s->alarm, NULL);
 		sem_destroy(&s->is_in_time);
@@ -400,7 +436,7 @@ void fd_store_node_opened(struct fd_store *s)
 
 void fd_store_announce(struct fd_store *s)
 {
-	if (s->reexec->guard >= 0 && !s->is_announced) {
+	if (s->keeping.restarter == RESTARTER_GUARD && !s->is_announced) {
 		send_to_guard(s, GUARD_SERVING);
 	}
 	s->is_announced = true;
@@ -408,35 +444,34 @@ void fd_store_announce(struct fd_store *s)
 
 void fd_store_put(struct fd_store *s, int device)
 {
-	bool systemd_holds = s->is_wanted && s->reexec->guard < 0 &&
-			     !s->options->keeps_mount;
+	const struct keeping k = s->keeping;
 
 	s->device = device;
 	if (s->takeover_state != NULL) {
-		sentry_arm(systemd_holds ? s->sentry : 0, s->takeover_state,
-			   device);
+		sentry_arm(k.keeper == KEEPER_SYSTEMD ? s->sentry : 0,
+			   s->takeover_state, device);
 		record_config(s);
 		store_config_copy(s);
-		takeover_state_head(s->takeover_state)->unserved_ms = 0;
-		if (takeover_state_head(s->takeover_state)->is_told_to_end) {
+		head_of(s)->unserved_ms = 0;
+		if (head_of(s)->is_told_to_end) {
 			shutdown_begin();
 		}
 	}
 	s->is_stored = true;
-	if (s->reexec->guard >= 0) {
+	if (k.restarter == RESTARTER_GUARD) {
 		send_to_guard(s, GUARD_SERVING);
-	} else if (s->takeover_state != NULL && !s->options->keeps_mount &&
-		   (!s->takes_over || s->uses_holder)) {
+	} else if (s->takeover_state != NULL && k.keeper == KEEPER_SYSTEMD &&
+		   k.origin != ORIGIN_PREDECESSOR) {
 		send_to_systemd(s);
 	}
-	while (s->is_wanted && waitpid(-1, NULL, WNOHANG) > 0) {
+	while (k.keeper != KEEPER_NOBODY && waitpid(-1, NULL, WNOHANG) > 0) {
 		/* Reap the children that the program had before an upgrade. */
 	}
 }
 
 void fd_store_expect_successor(const struct fd_store *s, bool expects)
 {
-	if (s->reexec->guard >= 0) {
+	if (s->keeping.restarter == RESTARTER_GUARD) {
 		send_to_guard(s, expects ? GUARD_UPGRADING : GUARD_SERVING);
 	}
 }

@@ -3,10 +3,27 @@
  * systemd, so that a successor can take the mount over.
  *
  * The main thread calls these functions in the order below, from the start of
- * the daemon to its exit. With neither a guard nor systemd, they do nothing.
+ * the daemon to its exit.
  *
- * With --keep-mount only the holder has the descriptors and the deadline
- * (fs/daemon/holder/kept_mount.h). The guard and systemd only restart then. */
+ * Calls in a mount that no daemon serves must fail at a deadline. The table has
+ * the legal values of struct keeping, and who enforces that deadline:
+ *
+ *   restarter  keeper   origin       while this daemon starts  after its exit
+ *   nobody     nobody   self         no call waits             (1)
+ *   guard      guard    self         no call waits             guard
+ *   systemd    systemd  self         no call waits             sentry
+ *   nobody     nobody   predecessor  alarm (2)                 (1)
+ *   guard      guard    predecessor  alarm, guard              guard
+ *   systemd    systemd  predecessor  alarm, the last sentry    sentry
+ *   nobody     nobody   holder (3)   holder                    (1)
+ *   guard      guard    holder (3)   holder                    guard
+ *   systemd    systemd  holder (3)   holder                    sentry
+ *   any        holder   holder       holder                    holder
+ *
+ * (1) The mount ends with the daemon; the sentry aborts what is left (sentry.h).
+ * (2) The thread raftfs-alarm, from fd_store_begin() until the node is open.
+ * (3) --keep-mount has been turned off, so the holder is dismissed once this daemon
+ *     has the mount (fs/daemon/holder/kept_mount.h). */
 #ifndef FS_DAEMON_GUARD_FD_STORE_H
 #define FS_DAEMON_GUARD_FD_STORE_H
 
@@ -17,16 +34,37 @@
 #include "fs/daemon/options/options.h"
 #include "fs/mount/takeover/takeover_state.h"
 
+/* Who starts a successor after a crash. */
+enum restarter { RESTARTER_NOBODY, RESTARTER_GUARD, RESTARTER_SYSTEMD };
+/* Who keeps the descriptors of the mount for that successor. */
+enum keeper { KEEPER_NOBODY, KEEPER_GUARD, KEEPER_SYSTEMD, KEEPER_HOLDER };
+/* Where the mount comes from. SELF: this daemon mounts, unless it has --no-mount. */
+enum mount_origin { ORIGIN_SELF, ORIGIN_PREDECESSOR, ORIGIN_HOLDER };
+
+struct keeping {
+	enum restarter restarter;
+	enum keeper keeper;
+	enum mount_origin origin;
+};
+
+struct keeping_facts {
+	bool has_guard;
+	bool has_systemd;
+	bool keeps_mount; /* the option */
+	bool has_inherited; /* the descriptors of a mount that can be taken over */
+	bool finds_holder; /* one has the mount at present */
+};
+
+struct keeping fd_store_derive(struct keeping_facts facts); /* pure */
+
 struct fd_store {
 	const struct reexec *reexec;
 	const struct options *options;
-	bool is_wanted; /* there is a guard, systemd or --keep-mount */
+	struct keeping keeping; /* constant after fd_store_forked() */
 	struct takeover_state *takeover_state; /* NULL: no mount is stored */
-	int device; /* of the mount; 0: there is none yet */
-	int sentry; /* its socket; 0: there is none */
-	bool takes_over;
-	bool uses_holder;	  /* the mount comes from a holder */
-	bool has_renewed;	  /* that holder has replaced it */
+	int device;		  /* of the mount; 0: there is none yet */
+	int sentry;		  /* its socket; 0: there is none */
+	bool has_renewed;	  /* the holder has replaced the mount */
 	struct holder_link *link; /* NULL: there is none */
 	bool is_announced; /* the guard knows that this daemon has started */
 	atomic_bool is_stored; /* fd_store_put() has been called */
@@ -45,8 +83,10 @@ void fd_store_load_config(const struct reexec *r, struct options *o);
  * r and o are lent forever. */
 MUST_USE bool fd_store_inherit(struct fd_store *s, struct reexec *r,
 			       const struct options *o);
+/* Call it after the forks, which may add a guard and leave systemd behind. */
+void fd_store_forked(struct fd_store *s);
 /* A holder has the mount now, so the guard and systemd must let go of it. */
-void fd_store_yield_to_holder(struct fd_store *s);
+void fd_store_yield_to_holder(const struct fd_store *s);
 /* Call it before the node is opened, while no thread but the log's runs. Without
  * a holder: if callers in the mount have waited for --timeout before the node is
  * open, the mount is given up and the program is executed again. A hard mount waits

@@ -29,8 +29,9 @@ static void restart(const struct fd_store *s, const char *what)
 	}
 	next.repaired_ms = now_ms;
 	next.cause = REEXEC_RESTART;
-	next.stored = s->takes_over || s->is_stored ? fd_store_descriptors(s)
-						    : (struct descriptors){0};
+	next.stored = s->keeping.origin != ORIGIN_SELF || s->is_stored
+			      ? fd_store_descriptors(s)
+			      : (struct descriptors){0};
 	log_error("%s: the daemon starts again, to be repaired from its peers",
 		  what);
 	log_flush();
@@ -45,7 +46,7 @@ void repair_restart(const struct fd_store *s, struct daemonize *daemonize,
 {
 	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
-	if (!s->is_wanted || shutdown_wait(0)) {
+	if (s->keeping.keeper == KEEPER_NOBODY || shutdown_wait(0)) {
 		return;
 	}
 	pthread_mutex_lock(&lock);

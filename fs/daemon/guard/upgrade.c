@@ -33,7 +33,7 @@ static const char *find_obstacle(const struct fd_store *s, const char *program)
 	if (!s->is_stored) {
 		return "the daemon does not serve its mount yet";
 	}
-	if (!s->is_wanted) {
+	if (s->keeping.keeper == KEEPER_NOBODY) {
 		return "the daemon runs without systemd and without "
 		       "--supervise";
 	}
@@ -98,7 +98,7 @@ static void try_upgrade(struct upgrade *u, const char *program,
 static int confirm(const struct fd_store *s, struct buffer *line)
 {
 	if (s->reexec->cause != REEXEC_UPGRADE || s->has_renewed ||
-	    (!s->takes_over && !s->options->no_mount)) {
+	    (s->keeping.origin == ORIGIN_SELF && !s->options->no_mount)) {
 		buffer_printf(line,
 			      "the daemon was restarted instead; see its log");
 		return STATUS_ENDED;

@@ -5,7 +5,7 @@
  * state tells which session to continue. It takes the device as late as it can.
  * Until then the holder answers the kernel, so the start may take any time.
  *
- * The main thread calls these functions in this order, if s->uses_holder. Their
+ * The main thread calls these functions in this order, for ORIGIN_HOLDER. Their
  * errors are those of holder_link.h. */
 #ifndef FS_DAEMON_HOLDER_KEPT_MOUNT_H
 #define FS_DAEMON_HOLDER_KEPT_MOUNT_H
