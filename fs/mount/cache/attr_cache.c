@@ -19,7 +19,9 @@ struct sent_attr {
 	uint64_t version; /* of a file's content */
 };
 
-/* An inode that the kernel knows. */
+/* An inode that the kernel knows. One record for this and kernel_inodes.h would
+ * be smaller, but that table's lock must not be held during a revocation. So each
+ * GETATTR would take two locks in the place of one. */
 struct known {
 	uint64_t ino;
 	uint64_t lookups;
