@@ -18,13 +18,21 @@ enum { WITHHELD = 2 };
 /* --- A disk that stalls when a segment is retired ------------------------- */
 
 static atomic_bool is_stalled;
+static struct node *stalled_node;
 static struct disk_ops stalling_ops;
 static int (*real_rename)(struct disk *d, const char *from, const char *to);
 static int (*real_remove)(struct disk *d, const char *name);
 
+static bool has_dropped_withheld(void *node)
+{
+	return log_term(((struct node *)node)->log, WITHHELD) == 0;
+}
+
+/* The disk works until the withheld entry is dropped. Which segment has it depends
+ * on how the entries were batched, and the saver may have other work before. */
 static void stall(void)
 {
-	while (atomic_load(&is_stalled)) {
+	while (atomic_load(&is_stalled) && has_dropped_withheld(stalled_node)) {
 		(void)poll(NULL, 0, 1);
 	}
 }
@@ -47,6 +55,7 @@ static void give_newcomer(struct fixture_node *k)
 {
 	struct disk *disk = k->node->files.log_disk;
 
+	stalled_node = k->node;
 	real_rename = disk->ops->rename;
 	real_remove = disk->ops->remove;
 	stalling_ops = *disk->ops;
@@ -55,11 +64,6 @@ static void give_newcomer(struct fixture_node *k)
 	disk->ops = &stalling_ops;
 	k->node->erasure.has_newcomer = true;
 	atomic_store(&k->node->erasure.withheld, UINT64_MAX);
-}
-
-static bool has_dropped_withheld(void *node)
-{
-	return log_term(((struct node *)node)->log, WITHHELD) == 0;
 }
 
 /* --- Tests ---------------------------------------------------------------- */
