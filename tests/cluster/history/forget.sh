@@ -46,6 +46,7 @@ M=${MNT[f]}
 
 kept=$(new_secret kept)
 must ctl "$f" set /kept "$kept"
+must ctl "$f" limits --history-interval 86399 >/dev/null # no version falls between the writes
 must mkdir "$M/keys"
 new_secret overwritten >"$M/keys/overwritten"
 new_secret deleted >"$M/keys/deleted"

@@ -32,7 +32,7 @@ a_stop_costs_no_error_and_no_lock() {
 	does closer try posix ex
 	puppet victim 1 victim
 	does victim try posix ex
-	within 30 "$RAFTFSCTL" run --wait 1 "${MNT[1]}/service" -- true &
+	within 30 "$RAFTFSCTL" run --wait "$SLOW" "${MNT[1]}/service" -- true &
 	standby=$!
 	must wait_for 10 waiters_are 1 1
 	must node_stop 1
