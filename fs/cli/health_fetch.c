@@ -80,7 +80,7 @@ enum health_severity health_fetch_failed(const struct arguments *a, int error,
 		}
 		health_add(h, severity, "daemon",
 			   advice.size > 0 ? buffer_text(&advice) : action,
-			   mem_strdup(problem));
+			   "%s", problem);
 	}
 	if (a->json) {
 		health_json(h, out);

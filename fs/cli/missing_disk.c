@@ -50,7 +50,7 @@ bool missing_disk_report(const struct arguments *a, int error, struct health *h)
 			   "mount it; raftfs waits for that, and then goes on "
 			   "by itself; if the data has moved, remove that line "
 			   "of /etc/fstab or that record",
-			   mem_strdup(buffer_text(&what)));
+			   "%s", buffer_text(&what));
 	}
 	buffer_deinit(&what);
 	mem_free(data);

@@ -44,28 +44,37 @@ bool health_has(const struct health *h, const char *about)
 	return false;
 }
 
-void health_add(struct health *h, enum health_severity severity,
-		const char *about, const char *action, char *what)
+struct health_problem *health_add(struct health *h,
+				  enum health_severity severity,
+				  const char *about, const char *action,
+				  const char *format, ...)
 {
+	va_list args;
+
 	if (h->count == HEALTH_PROBLEMS) {
-		mem_free(what);
-		return;
+		return NULL;
 	}
-	h->problems[h->count++] = (struct health_problem){
+	va_start(args, format);
+	h->problems[h->count] = (struct health_problem){
 		.severity = severity,
 		.about = about,
-		.what = what,
+		.what = mem_vprintf(format, args),
 		.action = mem_strdup(action),
 	};
+	va_end(args);
+	return &h->problems[h->count++];
 }
 
-void health_note(struct health *h, const char *about, char *what)
+void health_note(struct health *h, const char *about, const char *format, ...)
 {
-	if (h->note_count == HEALTH_NOTES) {
-		mem_free(what);
-		return;
+	va_list args;
+
+	if (h->note_count < HEALTH_NOTES) {
+		va_start(args, format);
+		h->notes[h->note_count++] =
+			(struct health_note){about, mem_vprintf(format, args)};
+		va_end(args);
 	}
-	h->notes[h->note_count++] = (struct health_note){about, what};
 }
 
 void health_deinit(struct health *h)

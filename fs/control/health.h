@@ -12,6 +12,7 @@
 #define FS_CONTROL_HEALTH_H
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/limits.h"
 
 /* The exit codes of monitoring plugins (Nagios, Icinga, ...). */
@@ -48,6 +49,7 @@ struct health_problem {
 	const char *about; /* a keyword for programs: "quorum"; static */
 	char *what;	   /* owned: what is wrong, and where */
 	char *action;	   /* owned: what helps */
+	const char *unit; /* "bytes" or "inodes" if the tree is full; or NULL */
 };
 
 struct health_note {
@@ -67,15 +69,19 @@ struct health {
 	struct health_note notes[HEALTH_NOTES];
 };
 
-/* Add a problem. h takes over `what`, and copies `action`. Problems
- * beyond HEALTH_PROBLEMS are dropped. */
-void health_add(struct health *h, enum health_severity severity,
-		const char *about, const char *action, char *what);
-/* Add a note. h takes over `what`, which is ASCII. Every user can read it, so it
+/* Add a problem, and return it. The format gives `what`; `action` is copied. Problems
+ * beyond HEALTH_PROBLEMS are dropped, and NULL is returned. */
+PRINTF_LIKE(5, 6)
+struct health_problem *health_add(struct health *h,
+				  enum health_severity severity,
+				  const char *about, const char *action,
+				  const char *format, ...);
+/* Add a note, whose text must be ASCII. Every user can read it, so it
  * has no paths. It has no ";", which separates the notes of a line, and no "|",
  * with which the performance data of a monitoring plugin begins. Notes beyond
  * HEALTH_NOTES are dropped. */
-void health_note(struct health *h, const char *about, char *what);
+PRINTF_LIKE(3, 4)
+void health_note(struct health *h, const char *about, const char *format, ...);
 void health_deinit(struct health *h);
 
 bool health_has(const struct health *h, const char *about);

@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-
 static const struct kv_peer *peers;
 static size_t peer_count;
 
@@ -175,7 +173,7 @@ void advice_health(const struct kv_status *status, struct health *h)
 		health_add(h, HEALTH_WARNING, "joining",
 			   "follow the line advice of raftfsctl status, or "
 			   "take them out of --peers",
-			   mem_strdup(buffer_text(&missing)));
+			   "%s", buffer_text(&missing));
 	}
 	buffer_deinit(&missing);
 }

@@ -3,8 +3,6 @@
 
 #include <stdatomic.h>
 
-#include "base/mem.h"
-
 static atomic_int directory = -1;
 static atomic_int measured_count;
 
@@ -23,12 +21,11 @@ void covered_report_health(struct health *h)
 		return;
 	}
 	health_note(h, "hidden",
-		    mem_printf("%s%d local file%s %s hidden below the mount "
-			       "point: bind-mount its parent directory "
-			       "elsewhere to get there",
-			       count == COVERED_DIR_COUNT_MAX ? "at least "
-							      : "",
-			       count, count == 1 ? "" : "s",
-			       present < 0 ? (count == 1 ? "was" : "were")
-					   : (count == 1 ? "is" : "are")));
+		    "%s%d local file%s %s hidden below the mount "
+		    "point: bind-mount its parent directory "
+		    "elsewhere to get there",
+		    count == COVERED_DIR_COUNT_MAX ? "at least " : "", count,
+		    count == 1 ? "" : "s",
+		    present < 0 ? (count == 1 ? "was" : "were")
+				: (count == 1 ? "is" : "are"));
 }

@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 
-#include "base/mem.h"
 #include "fs/tree/tree.h"
 
 enum { LONG_WAIT_MS = 1000 }; /* shorter waits are part of normal work */
@@ -48,18 +47,16 @@ void hard_report_health(const struct kv_status *s, struct health *h)
 	const char *obstacle = hard_report_obstacle(s);
 
 	if (obstacle[0] != '\0') {
-		health_note(h, "hard",
-			    mem_printf("the mount is not hard yet, because %s",
-				       obstacle));
+		health_note(h, "hard", "the mount is not hard yet, because %s",
+			    obstacle);
 	}
 	if (facts.waiting_ms >= LONG_WAIT_MS) {
 		health_add(h, HEALTH_WARNING, "waiting",
 			   "restore the quorum; to make them fail and lose "
 			   "their locks, set hard = no and run raftfsctl "
 			   "upgrade",
-			   mem_printf("calls wait in the hard mount: %zu, the "
-				      "oldest for %" PRIu64 " s",
-				      facts.waiting_count,
-				      facts.waiting_ms / 1000));
+			   "calls wait in the hard mount: %zu, the "
+			   "oldest for %" PRIu64 " s",
+			   facts.waiting_count, facts.waiting_ms / 1000);
 	}
 }

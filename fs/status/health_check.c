@@ -39,18 +39,16 @@ static void check_quorum(const struct kv_status *s, struct health *h)
 	if (!s->quorum) {
 		link_report_quorum_remedy(s, &remedy);
 		health_add(h, HEALTH_CRITICAL, "quorum", buffer_text(&remedy),
-			   mem_printf("writes %s: %s",
-				      hard_report_is_in_effect(s) ? "wait"
-								  : "fail",
-				      s->why[0] != '\0'
-					      ? s->why
-					      : "no quorum is known yet"));
+			   "writes %s: %s",
+			   hard_report_is_in_effect(s) ? "wait" : "fail",
+			   s->why[0] != '\0' ? s->why
+					     : "no quorum is known yet");
 	} else if (s->session == 0) {
 		health_add(h, HEALTH_WARNING, "session",
 			   "wait; if it lasts, see the log of this node and of "
 			   "the leader",
-			   mem_strdup("writes wait: this node has no session "
-				      "with its cluster yet"));
+			   "writes wait: this node has no session "
+			   "with its cluster yet");
 	}
 	buffer_deinit(&remedy);
 }
@@ -71,19 +69,18 @@ static void check_member(const struct kv_status *s, const struct node_member *m,
 			 struct health *h)
 {
 	if (m->has_diverged && !kv_status_is_self(s, m)) {
-		health_add(
-			h, HEALTH_WARNING, "diverged", DIVERGED_REMEDY,
-			mem_printf("%s has diverged and takes no part: it may "
-				   "have the only copy of acknowledged writes",
-				   m->name));
+		health_add(h, HEALTH_WARNING, "diverged", DIVERGED_REMEDY,
+			   "%s has diverged and takes no part: it may "
+			   "have the only copy of acknowledged writes",
+			   m->name);
 	} else if (link_report_is_broken(s, m)) {
 		link_report_member(s, m, h);
 	} else if (m->repairing && !kv_status_is_self(s, m)) {
 		health_add(h, HEALTH_WARNING, "repair",
 			   "wait, and look at its disk",
-			   mem_printf("%s is being repaired from the others, "
-				      "and does not vote until it is whole",
-				      m->name));
+			   "%s is being repaired from the others, "
+			   "and does not vote until it is whole",
+			   m->name);
 	}
 }
 
@@ -94,10 +91,10 @@ static void check_repair(const struct kv_status *s, struct health *h)
 	if (s->node.damage[0] != '\0') {
 		health_add(h, HEALTH_WARNING, "repair",
 			   "wait, and look at its disk",
-			   mem_printf("this node is being repaired from the "
-				      "others, and does not vote until it is "
-				      "whole (%s)",
-				      s->node.damage));
+			   "this node is being repaired from the "
+			   "others, and does not vote until it is "
+			   "whole (%s)",
+			   s->node.damage);
 	}
 }
 
@@ -106,23 +103,21 @@ static void check_disk(const struct kv_status *s, struct health *h)
 	if (s->disk_low) {
 		health_add(h, HEALTH_CRITICAL, "disk",
 			   "free up space on the disk of its data directory",
-			   mem_strdup("writes are refused here: the data disk "
-				      "of this node is nearly full"));
+			   "writes are refused here: the data disk "
+			   "of this node is nearly full");
 	} else if (s->full) {
-		health_add(
-			h, HEALTH_CRITICAL, "disk",
-			"free up space on the disks of the others' data "
-			"directories",
-			mem_strdup(
-				"writes are refused: the data disks of other "
-				"members are nearly full"));
+		health_add(h, HEALTH_CRITICAL, "disk",
+			   "free up space on the disks of the others' data "
+			   "directories",
+			   "writes are refused: the data disks of other "
+			   "members are nearly full");
 	} else if (s->disk_free < s->disk_bytes / 10 &&
 		   s->disk_free < DISK_ENOUGH_BYTES) {
 		health_add(h, HEALTH_WARNING, "disk",
 			   "free up space there before writes are refused",
-			   mem_printf("the data disk of this node has %" PRIu64
-				      " MiB left of %" PRIu64,
-				      s->disk_free >> 20, s->disk_bytes >> 20));
+			   "the data disk of this node has %" PRIu64
+			   " MiB left of %" PRIu64,
+			   s->disk_free >> 20, s->disk_bytes >> 20);
 	}
 }
 
@@ -132,9 +127,8 @@ static void check_lag(const struct kv_status *s, struct health *h)
 		health_add(h, HEALTH_WARNING, "lag",
 			   "wait; if it lasts, look at the load and the disk "
 			   "of this node",
-			   mem_printf("this node lags %" PRIu64
-				      " s behind its leader",
-				      s->behind_ms / 1000));
+			   "this node lags %" PRIu64 " s behind its leader",
+			   s->behind_ms / 1000);
 	}
 }
 
@@ -147,9 +141,9 @@ static void check_clocks(const struct kv_status *s, struct health *h)
 		health_add(h, HEALTH_WARNING, "clock",
 			   "set the wrong one right, and keep it so: "
 			   "timedatectl set-ntp true",
-			   mem_printf("wall clocks differ, and the leader's "
-				      "stamps all files: %s",
-				      buffer_text(&text)));
+			   "wall clocks differ, and the leader's "
+			   "stamps all files: %s",
+			   buffer_text(&text));
 	}
 	buffer_deinit(&text);
 }
@@ -170,9 +164,9 @@ static void check_listener(const struct kv_status *s, struct health *h)
 					? "start it again"
 					: "start it again, with --secret FILE "
 					  "unless that is a loopback address",
-				mem_printf("this node listens nowhere, but "
-					   "the cluster calls it at %s",
-					   m->address));
+				"this node listens nowhere, but "
+				"the cluster calls it at %s",
+				m->address);
 		}
 	}
 }
@@ -184,17 +178,16 @@ static void check_address(const struct kv_status *s, struct health *h)
 			   "bring up its network or VPN, or make the name "
 			   "resolve; if the machine has moved, give it "
 			   "--listen and run raftfsctl member address",
-			   mem_printf("this node waits for its address %s, "
-				      "which this machine does not have yet",
-				      s->node.advertised_address));
+			   "this node waits for its address %s, "
+			   "which this machine does not have yet",
+			   s->node.advertised_address);
 	} else if (s->node.advertised_address[0] != '\0') {
 		health_add(h, HEALTH_WARNING, "address",
 			   "start it again, or tell the cluster: raftfsctl "
 			   "member address",
-			   mem_printf("this node listens on %s, but the "
-				      "cluster calls it at %s",
-				      s->node.listens,
-				      s->node.advertised_address));
+			   "this node listens on %s, but the "
+			   "cluster calls it at %s",
+			   s->node.listens, s->node.advertised_address);
 	}
 }
 
@@ -204,15 +197,13 @@ static void note_read_lease(const struct kv_status *s, struct health *h)
 	enum raft_refusal refusal = s->node.raft.read_lease_refusal;
 
 	if (refusal == RAFT_REFUSAL_DELAY || refusal == RAFT_REFUSAL_BEHIND) {
-		health_note(
-			h, "lease",
-			mem_printf(
-				"calls are slow here, because this node "
-				"gets no read lease: %s",
-				refusal == RAFT_REFUSAL_DELAY
-					? "it has delayed the writes of others"
-					: "changes come faster than it "
-					  "confirms them"));
+		health_note(h, "lease",
+			    "calls are slow here, because this node "
+			    "gets no read lease: %s",
+			    refusal == RAFT_REFUSAL_DELAY
+				    ? "it has delayed the writes of others"
+				    : "changes come faster than it "
+				      "confirms them");
 	}
 }
 
@@ -231,11 +222,10 @@ static void note_tolerance(const struct kv_status *s, struct health *h)
 				      s->node.members[i].name);
 		}
 	}
-	health_note(h, "tolerance",
-		    mem_printf("tolerates %u failure%s%s%s",
-			       s->tolerated_failures,
-			       s->tolerated_failures == 1 ? "" : "s",
-			       buffer_text(&names), names.size > 0 ? ")" : ""));
+	health_note(h, "tolerance", "tolerates %u failure%s%s%s",
+		    s->tolerated_failures,
+		    s->tolerated_failures == 1 ? "" : "s", buffer_text(&names),
+		    names.size > 0 ? ")" : "");
 	buffer_deinit(&names);
 }
 
@@ -269,7 +259,7 @@ void health_check_status(const struct kv_status *status, struct health *h)
 	if (status->node.raft.has_diverged) {
 		/* It has no links, so it knows nothing of the others. */
 		health_add(h, HEALTH_CRITICAL, "diverged", DIVERGED_REMEDY,
-			   mem_strdup(NODE_DIVERGED_TEXT));
+			   NODE_DIVERGED_TEXT);
 		check_disk(status, h);
 		return;
 	}
@@ -322,7 +312,7 @@ void health_of_daemon(struct kv *kv, const struct kv_status *status,
 		health_add(h, HEALTH_WARNING, "data",
 			   "stop raftfs, and copy the data as root to a place "
 			   "that only root can write to, such as /var/lib",
-			   mem_strdup(data_danger));
+			   "%s", data_danger);
 	}
 	holdings_report_health(h);
 	mount_health_report(h);
@@ -330,7 +320,7 @@ void health_of_daemon(struct kv *kv, const struct kv_status *status,
 	if (poll(&guard, 1, 0) > 0 && (guard.revents & POLLHUP) != 0) {
 		health_add(h, HEALTH_WARNING, "guard",
 			   "stop raftfs and start it again when convenient",
-			   mem_strdup("the guard has ended, so nothing "
-				      "restarts this daemon after a crash"));
+			   "the guard has ended, so nothing "
+			   "restarts this daemon after a crash");
 	}
 }

@@ -54,40 +54,36 @@ static bool is_near(uint64_t amount, uint64_t max)
 	return max != 0 && 100 * amount >= WARNING_PERCENT * max;
 }
 
-/* NULL: there is no problem. */
-static char *describe(const struct wording *w, const struct holding_use *use)
+static void check(const struct wording *w, const struct holding_use *use,
+		  struct health *h)
 {
 	char *user = use->top_uid == HOLDING_UID_UNKNOWN
 			     ? mem_strdup("whoever used the previous daemon")
 			     : mem_printf("uid %" PRIu32, use->top_uid);
-	char *text = NULL;
 
 	if (is_near(use->total, use->limits.max)) {
-		text = mem_printf("this node has %" PRIu64 " of %" PRIu64
-				  " %s, and %s holds %" PRIu64
-				  " of them; beyond that, %s",
-				  use->total, use->limits.max, w->unit, user,
-				  use->top_amount, w->consequence);
+		health_add(h, HEALTH_WARNING, "resource", w->action,
+			   "this node has %" PRIu64 " of %" PRIu64
+			   " %s, and %s holds %" PRIu64
+			   " of them; beyond that, %s",
+			   use->total, use->limits.max, w->unit, user,
+			   use->top_amount, w->consequence);
 	} else if (is_near(use->top_amount, use->limits.user_max)) {
-		text = mem_printf("%s holds %" PRIu64 " of the %" PRIu64
-				  " %s that one user may have on this node; "
-				  "beyond that, %s",
-				  user, use->top_amount, use->limits.user_max,
-				  w->unit, w->consequence);
+		health_add(h, HEALTH_WARNING, "resource", w->action,
+			   "%s holds %" PRIu64 " of the %" PRIu64
+			   " %s that one user may have on this node; "
+			   "beyond that, %s",
+			   user, use->top_amount, use->limits.user_max, w->unit,
+			   w->consequence);
 	}
 	mem_free(user);
-	return text;
 }
 
 void holdings_report_health(struct health *h)
 {
 	for (enum holding kind = 0; kind < HOLDINGS; kind++) {
 		struct holding_use use = holding_use(kind);
-		char *text = describe(&wordings[kind], &use);
 
-		if (text != NULL) {
-			health_add(h, HEALTH_WARNING, "resource",
-				   wordings[kind].action, text);
-		}
+		check(&wordings[kind], &use, h);
 	}
 }

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/address.h"
-#include "base/mem.h"
 #include "fs/status/health_check.h"
 
 /* Why a member is down. A later cause tells more, and decides the advice for the
@@ -105,10 +104,10 @@ void link_report_listener(const struct kv_status *s, struct health *h)
 {
 	if (is_hidden(s)) {
 		health_add(h, HEALTH_WARNING, "address", address_remedy(s),
-			   mem_printf("this node listens on %s, which is a "
-				      "loopback address here, so other "
-				      "machines cannot call it",
-				      s->node.listens));
+			   "this node listens on %s, which is a "
+			   "loopback address here, so other "
+			   "machines cannot call it",
+			   s->node.listens);
 	}
 }
 
@@ -313,8 +312,8 @@ void link_report_member(const struct kv_status *s, const struct node_member *m,
 	} else {
 		advise(s, m, &action);
 	}
-	health_add(h, HEALTH_WARNING, "member", buffer_text(&action),
-		   mem_strdup(buffer_text(&what)));
+	health_add(h, HEALTH_WARNING, "member", buffer_text(&action), "%s",
+		   buffer_text(&what));
 	buffer_deinit(&what);
 	buffer_deinit(&action);
 }

@@ -5,7 +5,6 @@
 #include <stdatomic.h>
 
 #include "base/log.h"
-#include "base/mem.h"
 
 static const struct {
 	enum health_severity severity;
@@ -103,8 +102,7 @@ void mount_health_report(struct health *h)
 	for (enum mount_health_problem i = 0; i < MOUNT_HEALTH_PROBLEMS; i++) {
 		if (mount_health_has(i)) {
 			health_add(h, problems[i].severity, problems[i].about,
-				   problems[i].action,
-				   mem_strdup(problems[i].what));
+				   problems[i].action, "%s", problems[i].what);
 		}
 	}
 }

@@ -2,17 +2,11 @@
 #include "fs/status/tree_report.h"
 
 #include <inttypes.h>
-#include <string.h>
-
-#include "base/mem.h"
 
 enum {
 	WARNING_PERCENT = 90,
 	CRITICAL_PERCENT = 95, /* as in packaging/alerts.yml */
 };
-
-/* tree_report_find_use() knows a problem by this. */
-#define CANNOT_GROW " %s, and cannot grow beyond them"
 
 static bool is_above(uint64_t used, uint64_t max, unsigned percent)
 {
@@ -45,26 +39,21 @@ static void print_top(const struct fs_resource *r, const char *what,
 	tree_report_print_user(r->top_uid, text);
 }
 
-static void add(struct health *h, enum health_severity severity,
-		const char *about, const char *action, struct buffer *text)
-{
-	health_add(h, severity, about, action, mem_strdup(buffer_text(text)));
-	buffer_deinit(text);
-}
-
 static void check_use(const char *unit, uint64_t used,
 		      const struct fs_resource *deleted, struct health *h)
 {
 	const char *action =
 		"remove files, or raise the limit: raftfsctl limits";
 	struct buffer text = {0};
+	struct health_problem *problem;
 
 	if (!is_above(used, deleted->max, WARNING_PERCENT)) {
 		return;
 	}
 	buffer_printf(&text,
-		      "the tree uses %" PRIu64 " of %" PRIu64 CANNOT_GROW, used,
-		      deleted->max, unit);
+		      "the tree uses %" PRIu64 " of %" PRIu64
+		      " %s, and cannot grow beyond them",
+		      used, deleted->max, unit);
 	if (deleted->used > 0) {
 		buffer_printf(
 			&text,
@@ -75,55 +64,31 @@ static void check_use(const char *unit, uint64_t used,
 			 "node), remove "
 			 "files, or raise the limit: raftfsctl limits";
 	}
-	add(h,
-	    is_above(used, deleted->max, CRITICAL_PERCENT) ? HEALTH_CRITICAL
-							   : HEALTH_WARNING,
-	    "tree", action, &text);
-}
-
-char **tree_report_find_use(struct health *h, const char *unit)
-{
-	char *mark = mem_printf(CANNOT_GROW, unit);
-	char **found = NULL;
-
-	for (size_t i = 0; i < h->count; i++) {
-		if (strcmp(h->problems[i].about, "tree") == 0 &&
-		    strstr(h->problems[i].what, mark) != NULL) {
-			found = &h->problems[i].what;
-		}
+	problem = health_add(h,
+			     is_above(used, deleted->max, CRITICAL_PERCENT)
+				     ? HEALTH_CRITICAL
+				     : HEALTH_WARNING,
+			     "tree", action, "%s", buffer_text(&text));
+	if (problem != NULL) {
+		problem->unit = unit;
 	}
-	mem_free(mark);
-	return found;
+	buffer_deinit(&text);
 }
 
-static void check_locks(const struct fs_resource *r, const char *unit,
-			const char *top, struct health *h)
+/* what follows the two numbers, and top the number of the user who has most. */
+static void check_shared(const struct fs_resource *r, const char *about,
+			 const char *what, const char *top, const char *action,
+			 struct health *h)
 {
-	struct buffer text = {0};
+	struct buffer user = {0};
 
 	if (is_above(r->used, r->max, WARNING_PERCENT)) {
-		buffer_printf(&text,
-			      "the tree has %" PRIu64 " of %" PRIu64
-			      " %s, and further requests may fail",
-			      r->used, r->max, unit);
-		print_top(r, top, &text);
-		add(h, HEALTH_WARNING, "locks",
-		    "end the programs that have them: raftfsctl locks", &text);
-	}
-}
-
-static void check_registrations(const struct fs_resource *r, struct health *h)
-{
-	struct buffer text = {0};
-
-	if (is_above(r->used, r->max, WARNING_PERCENT)) {
-		buffer_printf(&text,
-			      "the tree has %" PRIu64 " of %" PRIu64
-			      " registered files, and further ones may fail",
-			      r->used, r->max);
-		print_top(r, "of them belong to", &text);
-		add(h, HEALTH_WARNING, "tree",
-		    "end the programs that have registered them", &text);
+		print_top(r, top, &user);
+		health_add(h, HEALTH_WARNING, about, action,
+			   "the tree has %" PRIu64 " of %" PRIu64
+			   " %s may fail%s",
+			   r->used, r->max, what, buffer_text(&user));
+		buffer_deinit(&user);
 	}
 }
 
@@ -139,23 +104,28 @@ static void note_history(const struct fs_resources *all, struct health *h)
 	    r->top_uid != all->tree_uid && all->history_owner_count > 1) {
 		tree_report_print_user(r->top_uid, &text);
 		health_note(h, "history",
-			    mem_printf("the history uses %" PRIu64
-				       " of %" PRIu64
-				       " bytes, most of them for %s, whose "
-				       "old versions are dropped first",
-				       r->used, r->max, buffer_text(&text)));
+			    "the history uses %" PRIu64 " of %" PRIu64
+			    " bytes, most of them for %s, whose "
+			    "old versions are dropped first",
+			    r->used, r->max, buffer_text(&text));
 		buffer_deinit(&text);
 	}
 }
 
 void tree_report_health(const struct fs_resources *all, struct health *h)
 {
+	const char *unlock = "end the programs that have them: raftfsctl locks";
+
 	check_use("bytes", all->usage.bytes_used, &all->deleted_bytes, h);
 	check_use("inodes", all->usage.inodes_used, &all->deleted_inodes, h);
-	check_locks(&all->locks, "locks", "of them belong to", h);
-	check_locks(&all->contended_files, "files with waiting lock requests",
-		    "such requests belong to", h);
-	check_registrations(&all->registrations, h);
+	check_shared(&all->locks, "locks", "locks, and further requests",
+		     "of them belong to", unlock, h);
+	check_shared(&all->contended_files, "locks",
+		     "files with waiting lock requests, and further requests",
+		     "such requests belong to", unlock, h);
+	check_shared(&all->registrations, "tree",
+		     "registered files, and further ones", "of them belong to",
+		     "end the programs that have registered them", h);
 	note_history(all, h);
 }
 

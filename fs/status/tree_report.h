@@ -10,12 +10,9 @@
 /* Add a problem for each resource that is nearly used up; for the history, a note. */
 void tree_report_health(const struct fs_resources *all, struct health *h);
 
-/* These three are for usage_report.h. */
+/* These two are for usage_report.h. */
 bool tree_report_is_full(uint64_t used, uint64_t max);
 void tree_report_print_user(uint32_t uid, struct buffer *text);
-/* Find the text of the problem that the tree is full of "bytes" or of "inodes". NULL:
- * there is none. */
-char **tree_report_find_use(struct health *h, const char *unit);
 
 struct tree_report_row {
 	const char *label; /* the value of the label `resource`; static */

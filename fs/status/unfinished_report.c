@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 
-#include "base/mem.h"
 #include "fs/status/level.h"
 
 static void check_level(const struct kv_status *s, struct health *h)
@@ -21,8 +20,7 @@ static void check_level(const struct kv_status *s, struct health *h)
 			   ? "raftfsctl level auto"
 			   : "end the upgrade: install this version on "
 			     "them, or remove who is gone for good",
-		   mem_printf("the cluster stays at level %s",
-			      buffer_text(&text)));
+		   "the cluster stays at level %s", buffer_text(&text));
 	buffer_deinit(&text);
 }
 
@@ -33,9 +31,9 @@ static void check_encryption(const struct kv_status *s, struct health *h)
 			h, HEALTH_WARNING, "encrypt",
 			"start all members with the same --secret, or remove "
 			"those that are gone for good",
-			mem_printf("the traffic is not encrypted yet, because "
-				   "the cluster waits for %s",
-				   s->node.encryption_missing));
+			"the traffic is not encrypted yet, because "
+			"the cluster waits for %s",
+			s->node.encryption_missing);
 	}
 }
 
@@ -63,7 +61,7 @@ static void note_joining(const struct kv_status *s, enum wire_standing standing,
 		}
 	}
 	if (text.size > 0) {
-		health_note(h, "joining", mem_strdup(buffer_text(&text)));
+		health_note(h, "joining", "%s", buffer_text(&text));
 	}
 	buffer_deinit(&text);
 }
@@ -76,9 +74,9 @@ static void check_joining(const struct kv_status *s, struct health *h)
 				h, HEALTH_WARNING, "joining",
 				"renew it with raftfsctl invite, or withdraw "
 				"it with raftfsctl member remove",
-				mem_printf("%s has not joined, and its "
-					   "invitation has expired",
-					   s->node.members[i].name));
+				"%s has not joined, and its "
+				"invitation has expired",
+				s->node.members[i].name);
 		}
 	}
 	note_joining(s, WIRE_INVITED, "not come yet: ", h);
@@ -96,28 +94,25 @@ bool unfinished_report_is_erasing(const struct kv_status *s)
 static void check_erasure(const struct kv_status *s, struct health *h)
 {
 	if (s->erasure.has_failed) {
-		health_add(
-			h, HEALTH_WARNING, "erasure",
-			"free up space on its data disk, and see its log",
-			mem_strdup(
-				"forgotten content is not erased, and backups "
-				"fail: this node cannot rewrite its database"));
+		health_add(h, HEALTH_WARNING, "erasure",
+			   "free up space on its data disk, and see its log",
+			   "forgotten content is not erased, and backups "
+			   "fail: this node cannot rewrite its database");
 	} else if (s->erasure.in_use_count > 0) {
-		health_add(
-			h, HEALTH_WARNING, "erasure",
-			"close them (lsof -a +L1 MOUNTPOINT on each node)",
-			mem_printf("forgotten files are not erased while they "
-				   "are in use (%" PRIu64 ")",
-				   s->erasure.in_use_count));
+		health_add(h, HEALTH_WARNING, "erasure",
+			   "close them (lsof -a +L1 MOUNTPOINT on each node)",
+			   "forgotten files are not erased while they "
+			   "are in use (%" PRIu64 ")",
+			   s->erasure.in_use_count);
 	} else if (s->erasure.is_due) {
 		health_note(h, "erasure",
-			    mem_strdup("forgotten content is not erased yet"));
+			    "forgotten content is not erased yet");
 	} else if (s->erasure.has_damaged) {
 		/* It may as well have been erased before the repair. */
 		health_note(h, "erasure",
-			    mem_strdup("forgotten content may be left until "
-				       "\"damaged\" is removed from the data "
-				       "directory"));
+			    "forgotten content may be left until "
+			    "\"damaged\" is removed from the data "
+			    "directory");
 	}
 }
 

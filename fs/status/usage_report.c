@@ -101,7 +101,7 @@ static void note_full(struct survey *s, struct health *h)
 			      s->full_count - NAMED_MAX);
 	}
 	if (s->full_count > 0) {
-		health_note(h, "directory", mem_strdup(buffer_text(&s->note)));
+		health_note(h, "directory", "%s", buffer_text(&s->note));
 	}
 }
 
@@ -130,11 +130,24 @@ static void name_top(struct kv_reader *r, const struct fs_resource *owner,
 	buffer_deinit(&path);
 }
 
+/* Find the text of the problem that the tree is full of "bytes" or of "inodes". NULL:
+ * there is none. */
+static char **find_use(struct health *h, const char *unit)
+{
+	for (struct health_problem *p = h->problems; p < h->problems + h->count;
+	     p++) {
+		if (p->unit != NULL && strcmp(p->unit, unit) == 0) {
+			return &p->what;
+		}
+	}
+	return NULL;
+}
+
 void usage_report_health(struct kv_reader *r, struct fs_census *census,
 			 struct health *h)
 {
-	char **bytes = tree_report_find_use(h, "bytes");
-	char **inodes = tree_report_find_use(h, "inodes");
+	char **bytes = find_use(h, "bytes");
+	char **inodes = find_use(h, "inodes");
 	struct survey s = {.r = r,
 			   .wants_largest = bytes != NULL || inodes != NULL};
 	struct fs_usage tree = {0};

@@ -3,8 +3,6 @@
 
 #include <inttypes.h>
 
-#include "base/mem.h"
-
 const char *verify_report_verdict(enum kv_verdict verdict)
 {
 	static const char *const words[] = {
@@ -162,7 +160,7 @@ void verify_report_health(const struct kv_status *s, struct health *h)
 				      v->obstacle);
 		}
 		health_add(h, severity, "replica", verify_report_remedy(s),
-			   mem_strdup(buffer_text(&what)));
+			   "%s", buffer_text(&what));
 	}
 	if (v->is_suspect && severity != HEALTH_CRITICAL) {
 		health_add(h, HEALTH_CRITICAL, "replica",
@@ -170,8 +168,8 @@ void verify_report_health(const struct kv_status *s, struct health *h)
 				   ? "wait for the result of the present round"
 				   : "start all voters, and then: raftfsctl "
 				     "verify",
-			   mem_strdup("an earlier round found that the tree of "
-				      "this node differs from another's"));
+			   "an earlier round found that the tree of "
+			   "this node differs from another's");
 	}
 	buffer_deinit(&what);
 }

@@ -606,8 +606,8 @@ static void a_note_is_no_problem(void **state)
 	(void)state;
 
 	health.summary = mem_strdup("n1 leads");
-	health_note(&health, "a", mem_strdup("one"));
-	health_note(&health, "b", mem_strdup("two"));
+	health_note(&health, "a", "one");
+	health_note(&health, "b", "two");
 	health_text(&health, &text);
 	health_json(&health, &text);
 	assert_string_equal(buffer_text(&text),
@@ -622,7 +622,7 @@ static void a_note_is_no_problem(void **state)
 			    "  ]\n"
 			    "}\n");
 
-	health_add(&health, HEALTH_WARNING, "lag", "wait", mem_strdup("slow"));
+	health_add(&health, HEALTH_WARNING, "lag", "wait", "slow");
 	buffer_reset(&text);
 	health_text(&health, &text);
 	assert_string_equal(buffer_text(&text), "WARNING: slow: wait\n");
