@@ -184,6 +184,15 @@ int directory_list(const char *path,
 	return rc;
 }
 
+bool directory_has(const char *path, const char *name)
+{
+	char *joined = mem_printf("%s/%s", path, name);
+	bool has = access(joined, F_OK) == 0;
+
+	mem_free(joined);
+	return has;
+}
+
 int directory_space(const char *path, uint64_t *unused, uint64_t *total)
 {
 	struct statvfs s;

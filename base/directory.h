@@ -9,6 +9,7 @@
 #ifndef BASE_DIRECTORY_H
 #define BASE_DIRECTORY_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/check.h"
@@ -32,6 +33,8 @@ MUST_USE int directory_sync_name(const char *path);
 MUST_USE int directory_list(const char *path,
 			    int (*visit)(void *context, const char *name),
 			    void *context);
+/* Does the directory have this name? False also if that cannot be determined. */
+bool directory_has(const char *path, const char *name);
 /* How many bytes of the filesystem of path this process can still use, and how
  * many the filesystem has in all. */
 MUST_USE int directory_space(const char *path, uint64_t *unused,

@@ -14,6 +14,7 @@
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
+#include "base/directory.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/os/data_disk.h"
@@ -161,15 +162,6 @@ static int restore(const struct kv_config *config, const char *file,
 	return rc;
 }
 
-static bool has_log(const char *data)
-{
-	char *path = mem_printf("%s/" DAEMONIZE_LOG, data);
-	bool has = access(path, F_OK) == 0;
-
-	mem_free(path);
-	return has;
-}
-
 /* Try again for a while, because the port may belong to a daemon that is
  * shutting down and had another data directory. */
 static int open_kv(struct daemon *d, const struct kv_config *config,
@@ -215,7 +207,7 @@ static int open_node(struct daemon *d, struct buffer *problem)
 	if (rc == 0) {
 		data_owner_take(&d->data_owner, &d->options);
 	}
-	d->had_log = has_log(d->options.data);
+	d->had_log = directory_has(d->options.data, DAEMONIZE_LOG);
 	if (rc == 0 && d->options.restore != NULL) {
 		rc = restore(&config, d->options.restore, problem);
 		progress_bar_end(&d->daemonize.bar);

@@ -3,10 +3,8 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/mem.h"
 
@@ -22,41 +20,25 @@ static bool is_wanted(const struct dirent *entry, enum listing_kind kind)
 	       (kind == LISTING_ALL || entry->d_type == DT_DIR);
 }
 
-static int read_names(struct listing *l, DIR *stream, enum listing_kind kind)
-{
-	for (;;) {
-		const struct dirent *entry;
-
-		errno = 0;
-		entry = readdir(stream);
-		if (entry == NULL) {
-			return -errno;
-		}
-		if (is_wanted(entry, kind)) {
-			l->names = mem_grow(l->names, &l->capacity,
-					    l->count + 1, sizeof *l->names);
-			l->names[l->count++] = mem_strdup(entry->d_name);
-		}
-	}
-}
-
 int listing_read(struct listing *l, int directory, enum listing_kind kind)
 {
-	int fd = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *stream = fd < 0 ? NULL : fdopendir(fd);
-	int rc = stream == NULL ? -errno : 0;
+	struct dirent **entries = NULL;
+	int count = scandirat(directory, ".", &entries, NULL, NULL);
 
 	*l = (struct listing){0};
-	if (stream != NULL) {
-		rc = read_names(l, stream, kind);
-		closedir(stream);
-	} else if (fd >= 0) {
-		close(fd);
+	if (count < 0) {
+		return -errno;
 	}
-	if (l->count > 0) {
-		qsort(l->names, l->count, sizeof *l->names, compare);
+	l->names = mem_alloc(((size_t)count + 1) * sizeof *l->names);
+	for (int i = 0; i < count; i++) {
+		if (is_wanted(entries[i], kind)) {
+			l->names[l->count++] = mem_strdup(entries[i]->d_name);
+		}
+		free(entries[i]);
 	}
-	return rc;
+	free(entries);
+	qsort(l->names, l->count, sizeof *l->names, compare);
+	return 0;
 }
 
 bool listing_has(const struct listing *l, const char *name)

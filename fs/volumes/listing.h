@@ -13,7 +13,6 @@ enum listing_kind { LISTING_ALL, LISTING_DIRECTORIES };
 struct listing {
 	char **names; /* without "." and ".." */
 	size_t count;
-	size_t capacity;
 };
 
 /* Return 0 or a negative errno. Call listing_deinit() in either case. The directory

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include "base/directory.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics/metric.h"
@@ -15,16 +16,6 @@
 #include "kv/store/swappable_store.h"
 
 /* --- What the state asks for ---------------------------------------------- */
-
-static bool has_damaged(const struct kv *kv)
-{
-	char *path = mem_printf("%s/damaged", kv->data);
-	struct stat at;
-	bool exists = stat(path, &at) == 0;
-
-	mem_free(path);
-	return exists;
-}
 
 static void take_forgotten(struct kv *kv)
 {
@@ -57,7 +48,7 @@ void eraser_on_opened(struct kv *kv)
 	e->erased = kv->state_file.erased;
 	e->tables.requested = e->erased;
 	e->tables.freed = e->erased;
-	e->has_damaged = e->erased > 0 && has_damaged(kv);
+	e->has_damaged = e->erased > 0 && directory_has(kv->data, "damaged");
 	eraser_on_applied(kv);
 }
 
@@ -197,7 +188,7 @@ static uint64_t find_erased(struct kv *kv)
 
 static void announce(struct kv *kv, uint64_t index)
 {
-	bool has = has_damaged(kv);
+	bool has = directory_has(kv->data, "damaged");
 
 	log_info("forgotten content is erased index=%" PRIu64, index);
 	if (has) {

@@ -15,11 +15,7 @@ static char *path_of(const char *data)
 
 bool unfinished_exists(const char *data)
 {
-	char *path = path_of(data);
-	bool exists = access(path, F_OK) == 0;
-
-	mem_free(path);
-	return exists;
+	return directory_has(data, "unfinished");
 }
 
 int unfinished_create(const char *data, struct buffer *problem)

@@ -14,24 +14,15 @@ static bool is_from_snapshot(const struct state_file *state)
 	return state->directory > 1;
 }
 
-static bool has_mark(const char *directory, const char *name)
-{
-	char *path = mem_printf("%s/%s", directory, name);
-	bool has = access(path, F_OK) == 0;
-
-	mem_free(path);
-	return has;
-}
-
 struct state_marks state_marks_load(const char *data,
 				    const struct state_file *state)
 {
 	char *directory = state_file_directory(data, state);
 	struct state_marks marks = {
-		.is_suspect = has_mark(directory, "suspect"),
-		.is_outvoted = has_mark(directory, "outvoted"),
+		.is_suspect = directory_has(directory, "suspect"),
+		.is_outvoted = directory_has(directory, "outvoted"),
 		.is_copy = is_from_snapshot(state) &&
-			   !has_mark(directory, "compared"),
+			   !directory_has(directory, "compared"),
 	};
 
 	mem_free(directory);
@@ -50,7 +41,7 @@ static void set_mark(const char *directory, const char *name, bool is_set)
 	char *path = mem_printf("%s/%s", directory, name);
 	struct buffer problem = {0};
 
-	if (has_mark(directory, name) != is_set &&
+	if (directory_has(directory, name) != is_set &&
 	    ((is_set ? create(path) : unlink(path)) != 0 ||
 	     directory_sync(directory) != 0)) {
 		(void)status_failed(&problem, is_set ? "create" : "remove",

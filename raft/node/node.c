@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/directory.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "raft/node/node_internal.h"
@@ -59,22 +60,13 @@ static bool knows_address(const struct node *n)
 	return n->configs.index > 0 || state.base.index == 0;
 }
 
-/* Does the node have an identity? The cluster may then have another address for
- * it than --peers. */
-static bool is_known(const struct node *n)
-{
-	char *path = mem_printf("%s/identity", n->files.path);
-	bool is_there = access(path, F_OK) == 0;
-
-	mem_free(path);
-	return is_there;
-}
-
 /* Take the port before anything is changed. Whether a node with an identity may wait
  * for its address, or for encryption, is decided when that has been read. */
 static int bind_early(struct node *n, bool is_idle, struct buffer *problem)
 {
-	bool may_be_member = is_known(n);
+	/* If the node has an identity, the cluster may have another address for it than
+	 * --peers. */
+	bool may_be_member = directory_has(n->files.path, "identity");
 	size_t start = problem->size;
 	int rc;
 

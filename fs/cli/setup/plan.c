@@ -22,11 +22,7 @@ enum precedent { NO_COMMAND, SAME_COMMAND, OTHER_INIT, OTHER_JOIN };
 
 bool plan_has_data(const char *data)
 {
-	char *path = mem_printf("%s/identity", data);
-	bool has = access(path, F_OK) == 0;
-
-	mem_free(path);
-	return has;
+	return directory_has(data, "identity");
 }
 
 static char *data_of(const struct buffer *text)

@@ -6,10 +6,9 @@
  * cluster refuse this one and are refused by it. They are drawn first, because
  * the client's state must contain them, and saved last, after the log. */
 #include <string.h>
-#include <unistd.h>
 
 #include "base/address.h"
-#include "base/mem.h"
+#include "base/directory.h"
 #include "raft/node/node_internal.h"
 
 int node_name_in(const char *data, char name[LIMIT_NODE_NAME_BYTES + 1],
@@ -49,14 +48,12 @@ int node_name_in(const char *data, char name[LIMIT_NODE_NAME_BYTES + 1],
 /* The file is opened only if it exists, because that would create it. */
 static bool is_only_voter(const char *data, struct disk *disk)
 {
-	char *path = mem_printf("%s/promise", data);
 	struct vote_file votes = {0};
-	bool is = access(path, F_OK) == 0 &&
+	bool is = directory_has(data, "promise") &&
 		  vote_file_open(&votes, disk) == 0 && votes.known &&
 		  !votes.others;
 
 	vote_file_close(&votes);
-	mem_free(path);
 	return is;
 }
 

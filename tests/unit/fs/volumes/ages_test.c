@@ -17,7 +17,7 @@
 enum { MINUTE_MS = 60000, DAY_MINUTES = 24 * 60 };
 
 static char *names[] = {(char[]){"a"}, (char[]){"b"}};
-static const struct listing none, only_a = {names, 1, 0}, both = {names, 2, 0};
+static const struct listing none, only_a = {names, 1}, both = {names, 2};
 static char path[32];
 static struct ages ages;
 static uint64_t now_ms;
