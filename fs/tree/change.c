@@ -167,11 +167,11 @@ void change_touch(struct change *c, struct inode *inode)
 	}
 }
 
-void change_touch_dir(struct change *c, struct inode *dir)
+void change_touch_content(struct change *c, struct inode *inode)
 {
-	dir->attr.mtime_ns = change_now(c);
-	change_touch(c, dir);
-	dir->attr.version = c->at->index;
+	inode->attr.mtime_ns = change_now(c);
+	change_touch(c, inode);
+	inode->attr.version = c->at->index;
 }
 
 void change_result(struct change *c, const struct inode *inode)

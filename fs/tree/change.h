@@ -78,9 +78,9 @@ bool name_is_reserved(uint64_t dir, struct bytes name); /* .raftfs */
 /* Something of inode was changed: update its ctime, and so the version that
  * scripts see (condition.h). */
 void change_touch(struct change *c, struct inode *inode);
-/* An entry of dir was added, removed or changed: update its times and
- * version. */
-void change_touch_dir(struct change *c, struct inode *dir);
+/* The content of a file has changed, or an entry of a directory was added, removed or
+ * changed: update its times and version. */
+void change_touch_content(struct change *c, struct inode *inode);
 /* Check the condition of fs_op.version. -ECANCELED: it does not hold. */
 MUST_USE int change_require_version(const struct change *c,
 				    const struct inode *inode);

@@ -33,9 +33,7 @@ int change_make(struct change *c, struct inode *dir, uint32_t type,
 	made->attr.gid = inherits ? dir->attr.gid : c->op->gid;
 	made->attr.nlink = S_ISDIR(type) ? 2 : 1;
 	made->attr.atime_ns = change_now(c);
-	made->attr.mtime_ns = change_now(c);
-	change_touch(c, made);
-	made->attr.version = c->at->index;
+	change_touch_content(c, made);
 	made->attr.is_registered = c->op->kind == FS_OP_REGISTER;
 	if (S_ISDIR(type)) {
 		made->parent = dir->attr.ino;
@@ -60,7 +58,7 @@ void change_link(struct change *c, struct inode *dir, struct bytes name,
 	if (inode_is_dir(inode)) {
 		dir->attr.nlink++;
 	}
-	change_touch_dir(c, dir);
+	change_touch_content(c, dir);
 	inode_put(c->b, dir);
 	inode_put(c->b, inode);
 	notification_add_entry(c, dir->attr.ino, name, inode->attr.ino);

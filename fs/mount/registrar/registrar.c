@@ -228,7 +228,7 @@ static void examine(struct registrar *g, struct registrant *h)
 	}
 	rc = read_registration(g, h->handle, &found);
 	if (rc == 0 && found.is_in_place && found.ino == h->ino) {
-		mark_ancestors(g, found.dir);
+		mark_ancestors(g, found.name.dir);
 	} else {
 		answer_all(g, h, rc == 0 || rc == -ENOENT ? 0 : EIO);
 	}

@@ -51,20 +51,8 @@ struct search {
 /* The name of the directory ino. */
 struct step {
 	uint64_t ino;
-	uint64_t dir;
-	size_t name_size; /* 0: not found yet */
-	uint8_t name[LIMIT_NAME_BYTES];
+	struct fs_name name; /* its size is 0: not found yet */
 };
-
-static bool take_name(void *context, uint64_t dir, struct bytes name)
-{
-	struct step *step = context;
-
-	step->dir = dir;
-	step->name_size = name.size;
-	memcpy(step->name, name.data, name.size);
-	return false;
-}
 
 /* Decode the key and the record of an entry. */
 static bool is_entry(struct bytes key, struct bytes value, uint64_t *ino,
@@ -89,7 +77,7 @@ static bool on_sibling(void *context, struct bytes key, struct bytes value)
 	uint64_t ino;
 
 	return !is_entry(key, value, &ino, &name) || ino != step->ino ||
-	       take_name(step, key_first(key), name);
+	       fs_name_take(&step->name, key_first(key), name);
 }
 
 static bool step_up(struct kv_reader *r, uint64_t dir, struct step *step)
@@ -98,13 +86,13 @@ static bool step_up(struct kv_reader *r, uint64_t dir, struct step *step)
 	struct key key;
 
 	*step = (struct step){.ino = dir};
-	if (fs_names(r, dir, take_name, step) != 0 &&
+	if (fs_names(r, dir, fs_name_take, &step->name) != 0 &&
 	    fs_parent(r, dir, &parent) == 0) {
 		struct bytes all = key_number(&key, KEY_ENTRY, parent);
 
 		(void)!kv_scan(r, all, all, on_sibling, step);
 	}
-	return step->name_size > 0;
+	return step->name.size > 0;
 }
 
 /* Append the path of name in dir, unless it does not lead to the root. If it is
@@ -130,8 +118,8 @@ static void append_path(struct kv_reader *r, uint64_t dir, struct bytes name,
 			return;
 		}
 		marked = (depth & (depth - 1)) == 0 ? dir : marked;
-		dir = step.dir;
-		name = bytes_of(step.name, step.name_size);
+		dir = step.name.dir;
+		name = fs_name_text(&step.name);
 	}
 	buffer_printf(out, "...");
 	buffer_append(out, path + pos, sizeof path - pos);

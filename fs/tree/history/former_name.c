@@ -21,9 +21,7 @@ enum {
 
 /* A name in a directory, and what it leads to. */
 struct link {
-	uint64_t dir;
-	size_t name_size;
-	uint8_t name[LIMIT_NAME_BYTES];
+	struct fs_name name;
 	struct dentry entry;
 };
 
@@ -57,31 +55,21 @@ static size_t put_prefix(uint8_t *key, uint64_t dir, struct bytes name)
 
 /* --- Saving --------------------------------------------------------------- */
 
-/* As the callback of fs_names(), it takes the first name. */
-static bool set_name(void *context, uint64_t dir, struct bytes name)
-{
-	struct link *link = context;
-
-	link->dir = dir;
-	link->name_size = name.size;
-	memcpy(link->name, name.data, name.size);
-	return false;
-}
-
 static struct link link_of(struct bytes name_key, const struct dentry *entry)
 {
 	struct link link = {.entry = *entry};
 
-	set_name(&link, key_first(name_key),
-		 bytes_of(name_key.data + NAME_POS, name_key.size - NAME_POS));
+	fs_name_take(&link.name, key_first(name_key),
+		     bytes_of(name_key.data + NAME_POS,
+			      name_key.size - NAME_POS));
 	return link;
 }
 
 static int save(struct history *h, const struct link *link, uint32_t owner)
 {
 	struct key key;
-	size_t size = put_prefix(key.data, link->dir,
-				 bytes_of(link->name, link->name_size));
+	size_t size =
+		put_prefix(key.data, link->name.dir, fs_name_text(&link->name));
 
 	put_be64(key.data + size, link->entry.ino);
 	key.data[size + 8] = (uint8_t)(link->entry.type >> TYPE_SHIFT);
@@ -95,10 +83,12 @@ static int save_with_parents(struct history *h, struct link link,
 {
 	int rc = save(h, &link, owner);
 
-	for (int i = 0; rc == 0 && i < NEW_DEPTH_MAX && is_new(h, link.dir);
-	     i++) {
-		link.entry = (struct dentry){.ino = link.dir, .type = S_IFDIR};
-		rc = fs_names(h->c->r, link.entry.ino, set_name, &link);
+	for (int i = 0;
+	     rc == 0 && i < NEW_DEPTH_MAX && is_new(h, link.name.dir); i++) {
+		link.entry =
+			(struct dentry){.ino = link.name.dir, .type = S_IFDIR};
+		rc = fs_names(h->c->r, link.entry.ino, fs_name_take,
+			      &link.name);
 		if (rc == 0) {
 			rc = save(h, &link, owner);
 		}
@@ -140,8 +130,8 @@ static int find_in_version(struct history *h, struct bytes name_key,
 static int on_losing(struct history *h, struct bytes name_key)
 {
 	struct link link = link_of(name_key, &(struct dentry){0});
-	int rc = dentry_get(h->c->r, link.dir,
-			    bytes_of(link.name, link.name_size), &link.entry);
+	int rc = dentry_get(h->c->r, link.name.dir, fs_name_text(&link.name),
+			    &link.entry);
 
 	if (rc != 0 || is_new(h, link.entry.ino) || link.entry.is_registered) {
 		return rc == -ENOENT ? 0 : rc;
@@ -161,17 +151,17 @@ static int on_discarding(struct history *h, struct bytes name_key)
 {
 	struct link link = link_of(name_key, &(struct dentry){0});
 	struct staging staging;
-	int rc = staging_get(h->c->r, link.dir, &staging);
+	int rc = staging_get(h->c->r, link.name.dir, &staging);
 
 	if (rc != 0 || staging.target == 0) {
 		return rc == -ECANCELED ? 0 : rc;
 	}
-	rc = dentry_get(h->c->r, link.dir, bytes_of(link.name, link.name_size),
+	rc = dentry_get(h->c->r, link.name.dir, fs_name_text(&link.name),
 			&link.entry);
 	if (rc == 0) {
 		rc = find_in_version(h, name_key, link.entry.ino);
 	}
-	link.dir = staging.target;
+	link.name.dir = staging.target;
 	return rc == 0 ? save_for_inode(h, link) : rc == -ENOENT ? 0 : rc;
 }
 

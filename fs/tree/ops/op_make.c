@@ -33,7 +33,7 @@ int op_init_root(struct change *c)
 	root.attr.atime_ns = change_now(c);
 	root.parent = FS_ROOT;
 	root.cookie = DENTRY_COOKIE_NONE;
-	change_touch_dir(c, &root);
+	change_touch_content(c, &root);
 	inode_put(c->b, &root);
 	notification_add_attr(c, FS_ROOT);
 	change_result(c, &root);
@@ -98,9 +98,7 @@ static int open_existing(struct change *c, uint64_t ino)
 			rc = op_xattr_drop_privileges(c, &file);
 		}
 		if (rc == 0) {
-			file.attr.mtime_ns = change_now(c);
-			change_touch(c, &file);
-			file.attr.version = c->at->index;
+			change_touch_content(c, &file);
 			inode_put(c->b, &file);
 			notification_add_content(c, ino);
 		}
@@ -275,9 +273,7 @@ static int set_existing(struct change *c, const struct dentry *entry)
 		rc = op_xattr_drop_privileges(c, &file);
 	}
 	if (rc == 0) {
-		file.attr.mtime_ns = change_now(c);
-		change_touch(c, &file);
-		file.attr.version = c->at->index;
+		change_touch_content(c, &file);
 		inode_put(c->b, &file);
 		notification_add_content(c, entry->ino);
 		change_result(c, &file);

@@ -17,7 +17,7 @@ static void remove_name(struct change *c, struct inode *dir,
 	if (inode_is_dir(inode)) {
 		dir->attr.nlink--;
 	}
-	change_touch_dir(c, dir);
+	change_touch_content(c, dir);
 	change_unlink(c, inode);
 	inode_put(c->b, dir);
 	notification_add_entry(c, dir->attr.ino, c->op->name, entry->ino);

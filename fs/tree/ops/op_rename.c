@@ -256,10 +256,10 @@ static void stage(struct change *c, struct rename *m)
 		move(c, m);
 	}
 	inode_put(c->b, &m->moved);
-	change_touch_dir(c, &m->from);
+	change_touch_content(c, &m->from);
 	inode_put(c->b, &m->from);
 	if (m->to != &m->from) {
-		change_touch_dir(c, m->to);
+		change_touch_content(c, m->to);
 		inode_put(c->b, m->to);
 	}
 }

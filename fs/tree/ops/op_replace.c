@@ -210,7 +210,7 @@ static void put_in(struct change *c, const struct side *from, struct inode *dir)
 		}
 		notification_add_entry(c, c->op->dir, name_of(m), m->entry.ino);
 	}
-	change_touch_dir(c, dir);
+	change_touch_content(c, dir);
 	inode_put(c->b, dir);
 }
 

@@ -6,13 +6,6 @@
 #include "fs/tree/content/block.h"
 #include "fs/tree/ops/condition.h"
 
-static void touch_content(struct change *c, struct inode *inode)
-{
-	inode->attr.mtime_ns = change_now(c);
-	change_touch(c, inode);
-	inode->attr.version = c->at->index;
-}
-
 int op_write_finish(struct change *c, struct inode *inode)
 {
 	int rc = op_xattr_drop_privileges(c, inode);
@@ -20,7 +13,7 @@ int op_write_finish(struct change *c, struct inode *inode)
 	if (rc != 0) {
 		return rc;
 	}
-	touch_content(c, inode);
+	change_touch_content(c, inode);
 	inode_put(c->b, inode);
 	notification_add_content(c, inode->attr.ino);
 	return 0;
@@ -107,7 +100,7 @@ int op_setattr(struct change *c)
 	if (rc == 0) {
 		if (op->valid != 0) {
 			if (sizes) {
-				touch_content(c, &inode);
+				change_touch_content(c, &inode);
 				notification_add_content(c, op->ino);
 			} else {
 				notification_add_attr(c, op->ino);

@@ -92,21 +92,6 @@ static int find_place(struct kv_reader *r, uint64_t dir, struct bytes name,
 	return rc == -ELOOP ? 0 : rc;
 }
 
-static struct bytes name_of(const struct fs_registration *registration)
-{
-	return bytes_of(registration->name, registration->name_size);
-}
-
-static bool take_name(void *context, uint64_t dir, struct bytes name)
-{
-	struct fs_registration *found = context;
-
-	found->dir = dir;
-	found->name_size = name.size;
-	memcpy(found->name, name.data, name.size);
-	return false;
-}
-
 /* The file got its backlink when it was made, so it needs no backfill. */
 static int find(struct kv_reader *r, uint64_t session, uint64_t registrant,
 		struct registration_record *record,
@@ -119,7 +104,7 @@ static int find(struct kv_reader *r, uint64_t session, uint64_t registrant,
 		return rc;
 	}
 	found->ino = record->ino;
-	rc = fs_names(r, record->ino, take_name, found);
+	rc = fs_names(r, record->ino, fs_name_take, &found->name);
 	return rc == -ENOENT || rc == -EAGAIN ? 0 : rc;
 }
 
@@ -130,10 +115,10 @@ int fs_registration_get(struct kv_reader *r, uint64_t session,
 	uint64_t place;
 	int rc = find(r, session, registrant, &record, found);
 
-	if (rc != 0 || found->dir == 0) {
+	if (rc != 0 || found->name.dir == 0) {
 		return rc;
 	}
-	rc = find_place(r, found->dir, name_of(found), &place);
+	rc = find_place(r, found->name.dir, fs_name_text(&found->name), &place);
 	found->is_in_place = rc == 0 && place == record.place;
 	return rc == -ENOENT || rc == -ENAMETOOLONG ? 0 : rc;
 }
@@ -160,13 +145,14 @@ int fs_registration_registrants(struct kv_reader *r, uint64_t session,
 /* An operation with OP_HAS_NAME needs a name, even if the file has none. */
 struct fs_op fs_registration_end(const struct fs_registration *registration)
 {
-	return (struct fs_op){.kind = FS_OP_UNREGISTER,
-			      .holder = registration->registrant,
-			      .ino = registration->ino,
-			      .dir = registration->dir,
-			      .name = registration->dir != 0
-					      ? name_of(registration)
-					      : bytes_of_text(".")};
+	return (struct fs_op){
+		.kind = FS_OP_UNREGISTER,
+		.holder = registration->registrant,
+		.ino = registration->ino,
+		.dir = registration->name.dir,
+		.name = registration->name.dir != 0
+				? fs_name_text(&registration->name)
+				: bytes_of_text(".")};
 }
 
 /* --- Registering ---------------------------------------------------------- */

@@ -35,15 +35,14 @@
 #ifndef FS_TREE_OPS_REGISTRATION_H
 #define FS_TREE_OPS_REGISTRATION_H
 
+#include "fs/tree/records/backlink.h"
 #include "fs/tree/tree.h"
 
 struct fs_registration {
 	uint64_t registrant;
 	uint64_t ino;
-	uint64_t dir; /* that has the name of the file; 0: it has no name */
-	size_t name_size;
-	uint8_t name[LIMIT_NAME_BYTES];
-	bool is_in_place; /* it still has the path that it was made with */
+	struct fs_name name; /* of the file; its dir is 0: it has no name */
+	bool is_in_place;    /* it still has the path that it was made with */
 };
 
 /* -ENOENT: the registrant has no registration. */

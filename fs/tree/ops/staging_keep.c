@@ -20,27 +20,6 @@
 static_assert(FS_CLAIMS_MAX * FS_CLAIM_BYTES <= LIMIT_WRITE_BYTES,
 	      "the claims fit in an operation");
 
-struct name {
-	uint64_t dir;
-	size_t size;
-	uint8_t data[LIMIT_NAME_BYTES];
-};
-
-static struct bytes text_of(const struct name *name)
-{
-	return bytes_of(name->data, name->size);
-}
-
-static bool take_name(void *context, uint64_t dir, struct bytes text)
-{
-	struct name *name = context;
-
-	name->dir = dir;
-	name->size = text.size;
-	memcpy(name->data, text.data, text.size);
-	return false;
-}
-
 /* --- Claims --------------------------------------------------------------- */
 
 struct bytes fs_keep_name(char memory[FS_KEEP_NAME_BYTES], uint64_t copy)
@@ -100,7 +79,7 @@ static int require_below(struct kv_reader *r, uint64_t top, uint64_t dir)
 }
 
 /* Append the name and those of the directories above it, up to top. */
-static int climb(struct kv_reader *r, uint64_t top, struct name name,
+static int climb(struct kv_reader *r, uint64_t top, struct fs_name name,
 		 struct buffer *names)
 {
 	int rc = require_below(r, top, name.dir);
@@ -110,7 +89,7 @@ static int climb(struct kv_reader *r, uint64_t top, struct name name,
 		if (name.dir == top) {
 			break;
 		}
-		rc = fs_names(r, name.dir, take_name, &name);
+		rc = fs_names(r, name.dir, fs_name_take, &name);
 	}
 	return rc;
 }
@@ -120,18 +99,18 @@ int fs_find_twin(struct kv_reader *r, struct fs_dir_pair pair, uint64_t dir,
 {
 	struct dentry entry = {.ino = pair.to};
 	struct buffer names = {0};
-	struct name last;
+	struct fs_name last;
 	int rc;
 
-	take_name(&last, dir, name);
+	fs_name_take(&last, dir, name);
 	rc = climb(r, pair.from, last, &names);
 	for (size_t i = names.size / sizeof last; rc == 0 && i > 0; i--) {
-		const struct name *all = (const void *)names.data;
+		const struct fs_name *all = (const void *)names.data;
 
-		buffer_append_bytes(path, text_of(&all[i - 1]));
+		buffer_append_bytes(path, fs_name_text(&all[i - 1]));
 		buffer_append(path, "/", i > 1 ? 1 : 0);
 		if (entry.ino != 0) { /* a file simply has no entries */
-			rc = dentry_get(r, entry.ino, text_of(&all[i - 1]),
+			rc = dentry_get(r, entry.ino, fs_name_text(&all[i - 1]),
 					&entry);
 		}
 		if (rc == -ENOENT) {
@@ -163,14 +142,14 @@ int staging_keep_check(struct change *c)
 
 /* One of the two names that exchange their inodes. */
 struct place {
-	struct name name;
+	struct fs_name name;
 	struct dentry entry;
 	struct fs_attr attr;
 };
 
 static int load_place(struct kv_reader *r, struct place *p)
 {
-	int rc = dentry_get(r, p->name.dir, text_of(&p->name), &p->entry);
+	int rc = dentry_get(r, p->name.dir, fs_name_text(&p->name), &p->entry);
 
 	return rc != 0 ? rc : fs_getattr(r, p->entry.ino, &p->attr);
 }
@@ -179,9 +158,9 @@ static int find_places(struct change *c, uint64_t ino, struct place *link,
 		       struct place *copy)
 {
 	char memory[FS_KEEP_NAME_BYTES];
-	int rc = fs_names(c->r, ino, take_name, &copy->name);
+	int rc = fs_names(c->r, ino, fs_name_take, &copy->name);
 
-	take_name(&link->name, c->op->links_dir, fs_keep_name(memory, ino));
+	fs_name_take(&link->name, c->op->links_dir, fs_keep_name(memory, ino));
 	if (rc == 0) {
 		rc = load_place(c->r, copy);
 	}
@@ -202,7 +181,7 @@ static int verify(struct change *c, const uint8_t *claim,
 
 	if (rc == 0) {
 		rc = fs_find_twin(c->r, pair, copy->name.dir,
-				  text_of(&copy->name), &path, &twin);
+				  fs_name_text(&copy->name), &path, &twin);
 	}
 	buffer_deinit(&path);
 	if (rc == 0 &&
@@ -222,9 +201,9 @@ static void point_to(struct change *c, const struct place *p, uint64_t ino)
 	struct dentry entry = {
 		.ino = ino, .type = p->entry.type, .cookie = p->entry.cookie};
 
-	dentry_put(c->b, p->name.dir, text_of(&p->name), &entry);
-	backlink_remove(c, p->entry.ino, p->name.dir, text_of(&p->name));
-	backlink_add_primary(c, ino, p->name.dir, text_of(&p->name));
+	dentry_put(c->b, p->name.dir, fs_name_text(&p->name), &entry);
+	backlink_remove(c, p->entry.ino, p->name.dir, fs_name_text(&p->name));
+	backlink_add_primary(c, ino, p->name.dir, fs_name_text(&p->name));
 }
 
 int staging_keep_apply(struct change *c)

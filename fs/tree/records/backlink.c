@@ -177,6 +177,21 @@ static int visit_others(struct kv_reader *r, uint64_t ino, fs_name_visit visit,
 	return rc != 0 ? record_error(rc) : v.error;
 }
 
+bool fs_name_take(void *context, uint64_t dir, struct bytes name)
+{
+	struct fs_name *taken = context;
+
+	taken->dir = dir;
+	taken->size = name.size;
+	memcpy(taken->data, name.data, name.size);
+	return false;
+}
+
+struct bytes fs_name_text(const struct fs_name *name)
+{
+	return bytes_of(name->data, name->size);
+}
+
 int fs_names(struct kv_reader *r, uint64_t ino, fs_name_visit visit,
 	     void *context)
 {

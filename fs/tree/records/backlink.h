@@ -22,6 +22,17 @@ struct change;
 /* Return false to stop. name is borrowed. The map must not be changed. */
 typedef bool (*fs_name_visit)(void *context, uint64_t dir, struct bytes name);
 
+/* A name in a directory, copied. */
+struct fs_name {
+	uint64_t dir;
+	size_t size;
+	uint8_t data[LIMIT_NAME_BYTES];
+};
+/* Set the struct fs_name at context, and return false. As the callback of fs_names(),
+ * it takes the first name. */
+bool fs_name_take(void *context, uint64_t dir, struct bytes name);
+struct bytes fs_name_text(const struct fs_name *name);
+
 /* Visit the names of ino, the primary one first. There are up to LIMIT_LINKS.
  * -ENOENT: it has none. -EAGAIN: none is known, but the backfill may find
  * one. */
