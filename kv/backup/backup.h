@@ -45,10 +45,6 @@ void kv_backup_interrupt(struct kv *kv);
 /* After STATUS_CORRUPT, call this once the user has been told. If the node can be
  * repaired, the process exits for that. */
 void kv_backup_damaged(struct kv *kv);
-/* Verify a backup. STATUS_CORRUPT: it is damaged. STATUS_NOT_FOUND, ...: it
- * cannot be read. */
-MUST_USE int kv_backup_check(const char *path, struct kv_backup_info *info,
-			     struct buffer *problem);
 
 /* kv_restore() and kv_recover() work on a data directory that no daemon uses.
  * Of config they use name, data, listen, peers (only this node's own address)

@@ -24,18 +24,6 @@ static void describe(const struct archive *a, struct kv_backup_info *info)
 	kv_cluster_text(a->cluster, info->cluster);
 }
 
-int kv_backup_check(const char *path, struct kv_backup_info *info,
-		    struct buffer *problem)
-{
-	struct archive a;
-	int rc = archive_load(path, NULL, &a, problem);
-
-	if (rc == 0) {
-		describe(&a, info);
-	}
-	return rc;
-}
-
 /* Is this a name that the filesystem itself creates? */
 static bool is_of_disk(const char *name)
 {

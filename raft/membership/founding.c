@@ -190,17 +190,6 @@ void founding_waiting(const struct founding *f, struct buffer *out)
 
 /* --- Checking a HELLO ----------------------------------------------------- */
 
-static const struct wire_member *listed(const struct wire_member *members,
-					size_t count, const char *name)
-{
-	for (size_t i = 0; i < count; i++) {
-		if (strcmp(members[i].name, name) == 0) {
-			return &members[i];
-		}
-	}
-	return NULL;
-}
-
 bool founding_is_foreign(const struct identity *self,
 			 const struct wire_hello *hello)
 {
@@ -292,7 +281,7 @@ int founding_check(const struct founding_self *self,
 		return STATUS_NOT_FOUND;
 	}
 	if (!id->founded &&
-	    listed(self->members, self->count, hello->name) == NULL) {
+	    identity_find(self->members, self->count, hello->name) == NULL) {
 		buffer_printf(problem, "%s is not among the peers",
 			      hello->name);
 		return STATUS_FOREIGN;

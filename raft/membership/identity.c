@@ -99,15 +99,21 @@ void identity_join(struct identity *id, struct bytes record,
 	id->log_begun = true;
 }
 
-const struct wire_member *identity_member(const struct wire_config *founding,
-					  const char *name)
+const struct wire_member *identity_find(const struct wire_member *members,
+					size_t count, const char *name)
 {
-	for (size_t i = 0; i < founding->count; i++) {
-		if (strcmp(founding->members[i].name, name) == 0) {
-			return &founding->members[i];
+	for (size_t i = 0; i < count; i++) {
+		if (strcmp(members[i].name, name) == 0) {
+			return &members[i];
 		}
 	}
 	return NULL;
+}
+
+const struct wire_member *identity_member(const struct wire_config *founding,
+					  const char *name)
+{
+	return identity_find(founding->members, founding->count, name);
 }
 
 /* --- The file ------------------------------------------------------------- */

@@ -77,7 +77,9 @@ void identity_found(struct identity *id, struct bytes record,
 /* The same for a node that joins an existing cluster. */
 void identity_join(struct identity *id, struct bytes record,
 		   const struct wire_config *config);
-/* The member of that name in the founding record; NULL: there is none. */
+/* The member of that name in a list, or in the founding record; NULL: there is none. */
+const struct wire_member *identity_find(const struct wire_member *members,
+					size_t count, const char *name);
 const struct wire_member *identity_member(const struct wire_config *founding,
 					  const char *name);
 

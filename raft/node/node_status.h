@@ -56,8 +56,6 @@ struct node_snapshots {
 	uint64_t bytes_sent;
 	uint64_t bytes_kept; /* that receivers had already */
 	uint64_t bytes_taken;
-	/* Of the last snapshot installed; 0: none. */
-	raft_index installed_index;
 };
 
 struct node_status {

@@ -123,9 +123,8 @@ struct links {
 	struct unauthenticated unauthenticated;
 	bool outdated; /* the links must follow a new configuration */
 	bool seeded;   /* it is known who answers at --join */
-	raft_ms denied_logged_at;   /* when a refused caller was last logged */
-	uint64_t bad_frames;	    /* counted by refuse_bad_frame() */
-	uint64_t bad_frames_logged; /* that count when it was last logged */
+	raft_ms denied_logged_at; /* when a refused caller was last logged */
+	uint64_t bad_frames;	  /* counted by refuse_bad_frame() */
 	raft_ms bad_frames_logged_at;
 };
 

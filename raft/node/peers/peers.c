@@ -88,12 +88,8 @@ const struct wire_member *peers_own(const struct node *n)
 static const struct wire_member *configured(const struct node *n,
 					    const char *name)
 {
-	for (size_t i = 0; i < n->options.founder_count; i++) {
-		if (strcmp(n->options.founders[i].name, name) == 0) {
-			return &n->options.founders[i];
-		}
-	}
-	return NULL;
+	return identity_find(n->options.founders, n->options.founder_count,
+			     name);
 }
 
 /* Does --peers still have the address that the member had when the cluster was

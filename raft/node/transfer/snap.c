@@ -352,7 +352,6 @@ static void loaded(struct snap *snap)
 	snap->loading = false;
 	snap->staging_used = 0;
 	snap->counts.installed++;
-	snap->counts.installed_index = pos.index;
 	log_info("loaded the snapshot of %s index=%" PRIu64 " term=%" PRIu64,
 		 peers_name_of(n, snap->staged.from), pos.index, pos.term);
 	(void)driver_step(n, &ev);

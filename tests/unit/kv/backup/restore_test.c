@@ -55,11 +55,10 @@ static void a_backup_becomes_a_new_cluster(void **state)
 
 	GIVEN_BACKUP(w, old);
 	close_node(w);
-	assert_int_equal(kv_backup_check(at(w, "backup"), &info, &problem), 0);
-	assert_string_equal(info.cluster, old);
-	assert_string_equal(info.name, "n1");
 	assert_int_equal(kv_restore(&config, at(w, "backup"), &info, &problem),
 			 0);
+	assert_string_equal(info.cluster, old);
+	assert_string_equal(info.name, "n1");
 	assert_string_equal(info.cluster, old);
 
 	open_node(w, "n9", "d2");
