@@ -6,6 +6,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <ini.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -355,4 +356,22 @@ char *config_file_data(const struct config_file *f)
 	}
 	return mem_printf(DEFAULT_DATA_OF_ROOT "-%.*s", (int)(dot - name),
 			  name);
+}
+
+const char *config_file_value(const struct config_file *f, const char *key,
+			      const char *absent)
+{
+	const struct config_setting *s = config_file_find(f, key);
+
+	return s != NULL ? s->value : absent;
+}
+
+int config_file_switch(const char *value)
+{
+	const int flags = FNM_EXTMATCH | FNM_CASEFOLD;
+
+	if (fnmatch("@(yes|true|on|1)", value, flags) == 0) {
+		return 1;
+	}
+	return fnmatch("@(no|false|off|0)", value, flags) == 0 ? 0 : -1;
 }

@@ -14,6 +14,12 @@
 #define CONFIG_FILE_DIRECTORY "/etc/raftfs/"
 #define CONFIG_FILE_DEFAULT CONFIG_FILE_DIRECTORY "raftfs.conf"
 
+/* For a node with `never-found` and without data. It takes the directory and the name. */
+#define CONFIG_FILE_DATA_IS_LOST                                               \
+	"but its data is not in %s; is the disk mounted? If the data is "      \
+	"lost, run on another member: raftfsctl member replace %s; without "   \
+	"one, restore a backup"
+
 enum { CONFIG_FILE_BYTES = 1 << 20, CONFIG_FILE_SETTINGS = 64 };
 
 struct config_setting {
@@ -52,6 +58,11 @@ char *config_file_key(const char *name);
 /* Return the first setting with this key, or NULL. */
 const struct config_setting *config_file_find(const struct config_file *f,
 					      const char *key);
+/* Return its value, which is lent, or else `absent`. */
+const char *config_file_value(const struct config_file *f, const char *key,
+			      const char *absent);
+/* Return 1 for a word that means yes, 0 for one that means no, and -1 for others. */
+int config_file_switch(const char *value);
 /* Return the data directory that the file names or implies; mem_free() it.
  * NULL: the usual default. /etc/raftfs/NAME.conf implies /var/lib/raftfs-NAME,
  * so that several services do not meet in one directory. */

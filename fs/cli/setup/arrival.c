@@ -2,33 +2,15 @@
 #include "fs/cli/setup/arrival.h"
 
 #include <errno.h>
-#include <jansson.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/clock.h"
-#include "fs/cli/arguments.h"
 #include "fs/cli/client.h"
+#include "fs/cli/top/sample.h"
 
 enum { POLL_MS = 50, PATIENCE_MS = 15000, SLOW_MS = 3000 };
-
-static const char *text_of(const json_t *object, const char *key)
-{
-	const char *text = json_string_value(json_object_get(object, key));
-
-	return text != NULL ? text : "";
-}
-
-static json_int_t number_of(const json_t *object, const char *key)
-{
-	return json_integer_value(json_object_get(object, key));
-}
-
-static bool is_set(const json_t *object, const char *key)
-{
-	return json_is_true(json_object_get(object, key));
-}
 
 /* NULL: the daemon has exited, or is too busy to answer. */
 static json_t *fetch_status(const char *socket, struct arrival *a)
@@ -53,13 +35,13 @@ static bool judge(const json_t *status, struct arrival *a)
 	for (size_t i = 0; i < a->member_count; i++) {
 		const json_t *member = json_array_get(members, i);
 
-		self = is_set(member, "self") ? member : self;
+		self = sample_flag(member, "self") ? member : self;
 	}
-	a->serves =
-		is_set(status, "quorum") && number_of(status, "session") != 0;
-	a->votes = a->votes || is_set(self, "voter");
-	a->will_vote = strcmp(text_of(self, "becomes"), "learner") != 0;
-	return a->has_exited || (a->serves && !is_set(status, "joint") &&
+	a->serves = sample_flag(status, "quorum") &&
+		    sample_number(status, "session") != 0;
+	a->votes = a->votes || sample_flag(self, "voter");
+	a->will_vote = strcmp(sample_text(self, "becomes"), "learner") != 0;
+	return a->has_exited || (a->serves && !sample_flag(status, "joint") &&
 				 (a->votes || !a->will_vote));
 }
 
@@ -67,22 +49,22 @@ static bool judge(const json_t *status, struct arrival *a)
 static bool makes_progress(const json_t *before, const json_t *now,
 			   const struct arrival *a)
 {
-	return !a->serves &&
-	       (text_of(now, "transfer")[0] != '\0' ||
-		number_of(now, "applied") > number_of(before, "applied"));
+	return !a->serves && (sample_text(now, "transfer")[0] != '\0' ||
+			      sample_number(now, "applied") >
+				      sample_number(before, "applied"));
 }
 
 /* A node listens once a member has admitted it. If no entry follows, the call back fails. */
 static void explain(const json_t *status, struct buffer *problem)
 {
-	const char *port = strrchr(text_of(status, "listen"), ':');
-	const char *why = text_of(status, "why");
+	const char *port = strrchr(sample_text(status, "listen"), ':');
+	const char *why = sample_text(status, "why");
 
-	if (port != NULL && number_of(status, "last") == 0) {
+	if (port != NULL && sample_number(status, "last") == 0) {
 		buffer_printf(problem,
 			      "the cluster cannot call this machine at %s; "
 			      "check that no firewall closes TCP port %s",
-			      text_of(status, "listen"), port + 1);
+			      sample_text(status, "listen"), port + 1);
 	} else {
 		buffer_printf(problem, "the node does not serve: %s",
 			      why[0] != '\0' ? why : "see its log");

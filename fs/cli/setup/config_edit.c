@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "fs/control/config_file.h"
 
 #define ORIGIN "# This node was set up by: raftfsctl "
 
@@ -29,13 +28,10 @@ static size_t skip_line(const struct buffer *text, size_t pos)
 
 static void remove_line_at(struct buffer *text, size_t pos)
 {
-	struct buffer kept = {0};
 	size_t end = skip_line(text, pos);
 
-	buffer_append(&kept, text->data, pos);
-	buffer_append(&kept, text->data + end, text->size - end);
-	buffer_deinit(text);
-	*text = kept;
+	memmove(text->data + pos, text->data + end, text->size - end);
+	text->size -= end - pos;
 }
 
 static void end_last_line(struct buffer *text)
@@ -47,7 +43,7 @@ static void end_last_line(struct buffer *text)
 
 /* --- Settings ------------------------------------------------------------- */
 
-static void parse(const struct buffer *text, struct config_file *file)
+void config_edit_parse(const struct buffer *text, struct config_file *file)
 {
 	struct buffer ignored = {0};
 
@@ -56,62 +52,37 @@ static void parse(const struct buffer *text, struct config_file *file)
 	}
 }
 
-/* Return the value as config_edit_get() does, and where its line begins. */
-static char *find(const struct buffer *text, const char *key, size_t *pos)
+/* Return the line of the key. 0: it is missing, or value is given and differs. */
+static int find(const struct buffer *text, const char *key, const char *value)
 {
 	struct config_file file;
 	const struct config_setting *s;
-	char *value;
+	int line;
 
-	parse(text, &file);
+	config_edit_parse(text, &file);
 	s = config_file_find(&file, key);
-	value = s != NULL ? mem_strdup(s->value) : NULL;
-	*pos = 0;
-	for (int line = 1; s != NULL && line < s->line; line++) {
-		*pos = skip_line(text, *pos);
-	}
+	line = s != NULL && (value == NULL || strcmp(s->value, value) == 0)
+		       ? s->line
+		       : 0;
 	config_file_deinit(&file);
-	return value;
-}
-
-char *config_edit_get(const struct buffer *text, const char *key)
-{
-	size_t pos;
-
-	return find(text, key, &pos);
-}
-
-bool config_edit_has(const struct buffer *text, const char *key)
-{
-	char *value = config_edit_get(text, key);
-	bool has = value != NULL;
-
-	mem_free(value);
-	return has;
-}
-
-static bool has_value(const struct buffer *text, const char *key,
-		      const char *value)
-{
-	char *found = config_edit_get(text, key);
-	bool has = found != NULL && strcmp(found, value) == 0;
-
-	mem_free(found);
-	return has;
+	return line;
 }
 
 bool config_edit_set(struct buffer *text, const char *key, const char *value)
 {
 	const char *quote;
-	size_t pos;
-	char *old;
+	int line;
 
-	if (value != NULL && has_value(text, key, value)) {
+	if (value != NULL && find(text, key, value) != 0) {
 		return true;
 	}
-	while ((old = find(text, key, &pos)) != NULL) {
+	while ((line = find(text, key, NULL)) != 0) {
+		size_t pos = 0;
+
+		while (--line > 0) {
+			pos = skip_line(text, pos);
+		}
 		remove_line_at(text, pos);
-		mem_free(old);
 	}
 	if (value == NULL) {
 		return true;
@@ -119,25 +90,20 @@ bool config_edit_set(struct buffer *text, const char *key, const char *value)
 	quote = strchr(value, '#') != NULL ? "\"" : "";
 	end_last_line(text);
 	buffer_printf(text, "%s = %s%s%s\n", key, quote, value, quote);
-	return has_value(text, key, value);
+	return find(text, key, value) != 0;
 }
 
-int config_edit_first_edit(const struct buffer *text)
+int config_edit_first_edit(const struct config_file *file)
 {
-	struct config_file file;
-	int line = 0;
-
-	parse(text, &file);
-	for (size_t i = 0; i < file.count && line == 0; i++) {
-		const struct config_setting *s = &file.settings[i];
+	for (size_t i = 0; i < file->count; i++) {
+		const struct config_setting *s = &file->settings[i];
 
 		if (strcmp(s->key, "mountpoint") != 0 ||
 		    strcmp(s->value, CONFIG_EDIT_MOUNTPOINT) != 0) {
-			line = s->line;
+			return s->line;
 		}
 	}
-	config_file_deinit(&file);
-	return line;
+	return 0;
 }
 
 /* --- The origin ----------------------------------------------------------- */

@@ -4,12 +4,11 @@
 #ifndef FS_CLI_SETUP_CONFIG_EDIT_H
 #define FS_CLI_SETUP_CONFIG_EDIT_H
 
-#include "base/bytes.h"
 #include "base/check.h"
+#include "fs/control/config_file.h"
 
-/* Return the value of the key, or NULL; mem_free() it. */
-char *config_edit_get(const struct buffer *text, const char *key);
-bool config_edit_has(const struct buffer *text, const char *key);
+/* Read the settings up to the first bad line. Call config_file_deinit(). */
+void config_edit_parse(const struct buffer *text, struct config_file *file);
 /* Append the setting, and remove other lines with that key, unless the key has this
  * value already. A value of NULL only removes. False: a file cannot hold this key or
  * value, and the text must be discarded. */
@@ -21,7 +20,7 @@ char *config_edit_get_origin(const struct buffer *text);
 void config_edit_set_origin(struct buffer *text, const char *origin);
 
 /* Return the line of the first setting that no release has installed, or 0. */
-int config_edit_first_edit(const struct buffer *text);
+int config_edit_first_edit(const struct config_file *file);
 
 #define CONFIG_EDIT_MOUNTPOINT "/mnt/raftfs"
 

@@ -2,7 +2,6 @@
 #include "fs/cli/setup/plan.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -14,7 +13,6 @@
 #include "fs/cli/setup/config_edit.h"
 #include "fs/cli/setup/network.h"
 #include "fs/cli/setup/service.h"
-#include "fs/control/config_file.h"
 #include "fs/control/default_data.h"
 
 /* How the command relates to the one that the file names. */
@@ -25,11 +23,14 @@ bool plan_has_data(const char *data)
 	return directory_has(data, "identity");
 }
 
-static char *data_of(const struct buffer *text)
+static const char *data_of(const struct config_file *file)
 {
-	char *data = config_edit_get(text, "data");
+	return config_file_value(file, "data", DEFAULT_DATA_OF_ROOT);
+}
 
-	return data != NULL ? data : mem_strdup(DEFAULT_DATA_OF_ROOT);
+static const char *mountpoint_of(const struct config_file *file)
+{
+	return config_file_value(file, "mountpoint", CONFIG_EDIT_MOUNTPOINT);
 }
 
 /* Without an address, that of init is any init. */
@@ -50,22 +51,19 @@ static void describe_command(const struct plan_request *r, const char *address,
 static enum precedent find_precedent(const struct plan *p,
 				     const struct plan_request *r)
 {
-	char *origin = config_edit_get_origin(&p->old_text);
 	struct buffer own = {0};
-	enum precedent found = NO_COMMAND;
+	enum precedent found;
 
+	if (p->origin == NULL) {
+		return NO_COMMAND;
+	}
 	describe_command(r, r->address, &own);
-	if (origin != NULL) {
-		found = strncmp(origin, "init", 4) == 0 ? OTHER_INIT
-							: OTHER_JOIN;
-		if (strcmp(origin, buffer_text(&own)) == 0 ||
-		    (found == OTHER_INIT &&
-		     strcmp(buffer_text(&own), "init ") == 0)) {
-			found = SAME_COMMAND;
-		}
+	found = strncmp(p->origin, "init", 4) == 0 ? OTHER_INIT : OTHER_JOIN;
+	if (strcmp(p->origin, buffer_text(&own)) == 0 ||
+	    (found == OTHER_INIT && strcmp(buffer_text(&own), "init ") == 0)) {
+		found = SAME_COMMAND;
 	}
 	buffer_deinit(&own);
-	mem_free(origin);
 	return found;
 }
 
@@ -102,8 +100,7 @@ static int refuse_data(const struct plan *p, const char *data,
 		       struct buffer *problem)
 {
 	struct mount_table_mount mount;
-	char *place = config_edit_get(&p->old_text, "mountpoint");
-	const char *at = place != NULL ? place : CONFIG_EDIT_MOUNTPOINT;
+	const char *at = mountpoint_of(&p->old);
 
 	buffer_printf(
 		problem,
@@ -115,40 +112,32 @@ static int refuse_data(const struct plan *p, const char *data,
 	} else if (mount_table_at(at, &mount) && mount.is_own) {
 		buffer_printf(problem, "umount %s && flock %s/lock ", at, data);
 	}
-	mem_free(place);
 	return plan_advise_moving_data(data, problem);
 }
 
 /* A node with data may need its file, so the data is named first. */
 static int refuse_edited(const struct plan *p, struct buffer *problem)
 {
-	char *data = data_of(&p->old_text);
+	const char *data = data_of(&p->old);
 
 	buffer_printf(problem,
 		      "%s has been edited (line %d), and is left alone",
-		      p->config, config_edit_first_edit(&p->old_text));
+		      p->config, config_edit_first_edit(&p->old));
 	if (plan_has_data(data) || data_disk_is_missing(data, NULL)) {
 		buffer_printf(problem, ". This machine has a node already; to "
 				       "add another: raftfsctl invite NAME. ");
-		refuse_data(p, data, problem);
-	} else {
-		buffer_printf(problem,
-			      "; to do without it, type this and repeat the "
-			      "command, with your settings as KEY=VALUE: ");
-		advise_move(p->config, problem);
+		return refuse_data(p, data, problem);
 	}
-	mem_free(data);
-	return STATUS_INVALID;
+	buffer_printf(problem, "; to do without it, type this and repeat the "
+			       "command, with your settings as KEY=VALUE: ");
+	return advise_move(p->config, problem);
 }
 
 static int refuse_lost(const struct plan *p, struct buffer *problem)
 {
 	buffer_printf(problem,
-		      "this machine was set up as %s, but its data is not in "
-		      "%s; is the disk mounted? If the data is lost, run on "
-		      "another member: raftfsctl member replace %s; or restore "
-		      "a backup. If the "
-		      "whole cluster is given up, begin anew after: ",
+		      "this machine was set up as %s, " CONFIG_FILE_DATA_IS_LOST
+		      ". If the whole cluster is given up, begin anew after: ",
 		      p->name, p->data, p->name);
 	return advise_move(p->config, problem);
 }
@@ -195,17 +184,15 @@ static int check_complete(struct plan *p, const struct plan_request *r,
 static int check_data(const struct plan *p, bool continues,
 		      struct buffer *problem)
 {
-	char *old = data_of(&p->old_text);
+	const char *old = data_of(&p->old);
 	bool is_same = strcmp(old, p->data) == 0;
-	int rc = 0;
 
 	if (plan_has_data(old) && !(continues && is_same)) {
-		rc = refuse_data(p, old, problem);
-	} else if (!is_same && plan_has_data(p->data)) {
-		rc = refuse_data(p, p->data, problem);
+		return refuse_data(p, old, problem);
 	}
-	mem_free(old);
-	return rc;
+	return !is_same && plan_has_data(p->data)
+		       ? refuse_data(p, p->data, problem)
+		       : 0;
 }
 
 static int refuse_name(void *context, const char *name)
@@ -243,15 +230,11 @@ static int check_mountpoint(const char *path, bool may_be_kept,
 	return 0;
 }
 
-static bool keeps_name(const struct plan *p, const struct plan_request *r)
+static bool was_named(const struct plan *p, const char *name)
 {
-	char *old = config_edit_get(&p->old_text, "id");
-	bool keeps = old != NULL &&
-		     strcmp(old, r->invitation != NULL ? r->invitation->name
-						       : p->name) == 0;
+	const char *old = config_file_value(&p->old, "id", NULL);
 
-	mem_free(old);
-	return keeps;
+	return old != NULL && strcmp(old, name) == 0;
 }
 
 /* The data of a join that was begun may go on with another invitation for its name,
@@ -260,14 +243,16 @@ static int check_machine(struct plan *p, const struct plan_request *r,
 			 struct buffer *problem)
 {
 	enum precedent precedent = find_precedent(p, r);
-	bool is_complete = config_edit_has(&p->old_text, "never-found");
-	bool continues = !is_complete && keeps_name(p, r) &&
-			 (precedent == SAME_COMMAND ||
-			  (precedent == OTHER_JOIN && r->invitation != NULL));
+	bool is_complete = config_file_find(&p->old, "never-found") != NULL;
+	bool continues =
+		!is_complete &&
+		was_named(p, r->invitation != NULL ? r->invitation->name
+						   : p->name) &&
+		(precedent == SAME_COMMAND ||
+		 (precedent == OTHER_JOIN && r->invitation != NULL));
 	int rc = 0;
 
-	if (precedent == NO_COMMAND &&
-	    config_edit_first_edit(&p->old_text) != 0) {
+	if (precedent == NO_COMMAND && config_edit_first_edit(&p->old) != 0) {
 		return refuse_edited(p, problem);
 	}
 	if (data_disk_is_missing(p->data, problem)) {
@@ -296,7 +281,6 @@ static int check_machine(struct plan *p, const struct plan_request *r,
 
 static int read_old(struct plan *p, struct buffer *problem)
 {
-	struct config_file file = {0};
 	int rc;
 
 	if (access(p->config, F_OK) != 0 && errno == ENOENT) {
@@ -304,11 +288,11 @@ static int read_old(struct plan *p, struct buffer *problem)
 	}
 	rc = config_file_load(p->config, &p->old_text, problem);
 	if (rc == 0 &&
-	    config_file_parse(&file, p->config, buffer_bytes(&p->old_text),
+	    config_file_parse(&p->old, p->config, buffer_bytes(&p->old_text),
 			      problem) != 0) {
 		rc = status_invalid(problem, "; correct that line first");
 	}
-	config_file_deinit(&file);
+	p->origin = config_edit_get_origin(&p->old_text);
 	buffer_append_bytes(&p->text, buffer_bytes(&p->old_text));
 	return rc;
 }
@@ -338,26 +322,11 @@ static int take_setting(struct plan *p, const char *setting,
 	return rc;
 }
 
-static bool has_no_mount(const struct buffer *text)
+static const char *default_name(struct plan *p, const struct plan_request *r)
 {
-	char *value = config_edit_get(text, "no-mount");
-	bool is_on = value != NULL && (strchr("yYtT1", value[0]) != NULL ||
-				       strcasecmp(value, "on") == 0);
-
-	mem_free(value);
-	return is_on;
-}
-
-static char *default_name(const struct plan_request *r)
-{
-	char name[HOST_NAME_MAX + 1] = "";
-
-	if (r->invitation != NULL) {
-		return mem_strdup(r->invitation->name);
-	}
-	(void)gethostname(name, sizeof name - 1);
-	name[strcspn(name, ".")] = '\0';
-	return mem_strdup(name);
+	(void)gethostname(p->host, sizeof p->host - 1);
+	p->host[strcspn(p->host, ".")] = '\0';
+	return r->invitation != NULL ? r->invitation->name : p->host;
 }
 
 static int take_settings(struct plan *p, const struct plan_request *r,
@@ -368,15 +337,14 @@ static int take_settings(struct plan *p, const struct plan_request *r,
 			return STATUS_INVALID;
 		}
 	}
-	if (has_no_mount(&p->text)) {
-		config_edit_set(&p->text, "mountpoint", NULL);
-	} else if (!config_edit_has(&p->text, "mountpoint")) {
-		config_edit_set(&p->text, "mountpoint", CONFIG_EDIT_MOUNTPOINT);
+	config_edit_parse(&p->text, &p->given);
+	if (config_file_switch(
+		    config_file_value(&p->given, "no-mount", "no")) != 1) {
+		p->mountpoint = mountpoint_of(&p->given);
 	}
-	p->mountpoint = config_edit_get(&p->text, "mountpoint");
-	p->data = data_of(&p->text);
-	p->name = config_edit_get(&p->text, "id");
-	p->name = p->name != NULL ? p->name : default_name(r);
+	config_edit_set(&p->text, "mountpoint", p->mountpoint);
+	p->data = data_of(&p->given);
+	p->name = config_file_value(&p->given, "id", default_name(p, r));
 	return 0;
 }
 
@@ -384,7 +352,7 @@ static int take_settings(struct plan *p, const struct plan_request *r,
 static int choose_address(struct plan *p, const char *given,
 			  struct buffer *problem)
 {
-	char *listen = config_edit_get(&p->text, "listen");
+	const char *listen = config_file_value(&p->given, "listen", NULL);
 	struct address parts = {.port = NETWORK_PORT};
 	struct buffer host = {0};
 	int rc = 0;
@@ -409,7 +377,6 @@ static int choose_address(struct plan *p, const char *given,
 		rc = network_try_listen(buffer_text(&p->address), problem);
 	}
 	buffer_deinit(&host);
-	mem_free(listen);
 	return rc;
 }
 
@@ -417,28 +384,23 @@ static int choose_address(struct plan *p, const char *given,
 static int find_address(struct plan *p, const char *given,
 			struct buffer *problem)
 {
-	char *origin = config_edit_get_origin(&p->old_text);
-	const char *begun = origin != NULL && plan_has_data(p->data)
-				    ? strchr(origin, ' ')
+	const char *begun = p->origin != NULL && plan_has_data(p->data)
+				    ? strchr(p->origin, ' ')
 				    : NULL;
-	int rc = choose_address(p, begun != NULL ? begun + 1 : given, problem);
 
-	mem_free(origin);
-	return rc;
+	return choose_address(p, begun != NULL ? begun + 1 : given, problem);
 }
 
 /* An id in the old text is that of an earlier node, so the invitation replaces it. */
 static int add_cluster(struct plan *p, const struct plan_request *r,
 		       struct buffer *problem)
 {
-	char *old_name = config_edit_get(&p->old_text, "id");
 	struct buffer origin = {0};
 	char *peers = mem_printf("%s=%s", p->name, buffer_text(&p->address));
 	bool joins = r->invitation != NULL;
 
-	if (joins && old_name != NULL && strcmp(old_name, p->name) == 0) {
-		mem_free(p->name);
-		p->name = default_name(r);
+	if (joins && was_named(p, p->name)) {
+		p->name = r->invitation->name;
 	}
 	describe_command(r, buffer_text(&p->address), &origin);
 	config_edit_set_origin(&p->text, buffer_text(&origin));
@@ -449,7 +411,6 @@ static int add_cluster(struct plan *p, const struct plan_request *r,
 			joins ? buffer_text(&origin) + strlen("join ") : NULL);
 	buffer_deinit(&origin);
 	mem_free(peers);
-	mem_free(old_name);
 	if (!name_valid(p->name)) {
 		return status_invalid(problem,
 				      "'%s' cannot name a node; give id=NAME, "
@@ -464,8 +425,7 @@ static int check_and_add_secret(struct plan *p, const char *directory,
 				struct buffer *problem)
 {
 	char *own = mem_printf("%ssecret", directory);
-	char *named = config_edit_get(&p->text, "secret");
-	const char *path = named != NULL ? named : own;
+	const char *path = config_file_value(&p->given, "secret", own);
 	int rc;
 
 	if (strcmp(path, own) == 0 && access(own, F_OK) != 0) {
@@ -474,7 +434,6 @@ static int check_and_add_secret(struct plan *p, const char *directory,
 	config_edit_set(&p->text, "secret", p->secret != NULL ? NULL : path);
 	rc = service_check(buffer_bytes(&p->text), problem);
 	config_edit_set(&p->text, "secret", path);
-	mem_free(named);
 	mem_free(own);
 	return rc;
 }
@@ -506,9 +465,9 @@ void plan_deinit(struct plan *p)
 	mem_free(p->config);
 	buffer_deinit(&p->old_text);
 	buffer_deinit(&p->text);
-	mem_free(p->name);
-	mem_free(p->data);
-	mem_free(p->mountpoint);
+	config_file_deinit(&p->old);
+	config_file_deinit(&p->given);
+	mem_free(p->origin);
 	mem_free(p->secret);
 	buffer_deinit(&p->address);
 }

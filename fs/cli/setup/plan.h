@@ -11,8 +11,10 @@
 #ifndef FS_CLI_SETUP_PLAN_H
 #define FS_CLI_SETUP_PLAN_H
 
-#include "base/bytes.h"
+#include <limits.h>
+
 #include "base/invitation.h"
+#include "fs/control/config_file.h"
 
 /* Everything is borrowed. */
 struct plan_request {
@@ -21,17 +23,22 @@ struct plan_request {
 	const char *const *settings;	     /* KEY=VALUE; a NULL follows */
 };
 
-/* It begins as all zeros, and owns everything. */
+/* It begins as all zeros, and owns everything but the name that an invitation gives. */
 struct plan {
 	char *config; /* the path of the file */
 	struct buffer old_text;
+	struct config_file old; /* its settings */
+	char *origin;		/* the command that it names, or NULL */
+	struct config_file
+		given;	    /* the same, and the settings of the command */
 	struct buffer text; /* for the first start */
-	char *name;
-	char *data;
-	char *mountpoint;      /* NULL: the node has no mount */
-	char *secret;	       /* the file to make; NULL: it is not needed */
-	struct buffer address; /* with which init founds */
-	bool is_complete;      /* this command has succeeded before */
+	char host[HOST_NAME_MAX + 1];
+	const char *name;
+	const char *data;
+	const char *mountpoint; /* NULL: the node has no mount */
+	char *secret;		/* the file to make; NULL: it is not needed */
+	struct buffer address;	/* with which init founds */
+	bool is_complete;	/* this command has succeeded before */
 };
 
 /* directory: of the configuration, with a final slash. Return 0, or STATUS_INVALID with

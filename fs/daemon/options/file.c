@@ -47,16 +47,10 @@ static int check_path(const struct config_setting *s, struct buffer *cause)
 static int set_switch(struct options *o, const struct setting *setting,
 		      const struct config_setting *s, struct buffer *cause)
 {
-	static const char *const words[][2] = {
-		{"yes", "no"}, {"true", "false"}, {"on", "off"}, {"1", "0"}};
+	int is_on = config_file_switch(s->value);
 
-	for (size_t k = 0; k < COUNT_OF(words); k++) {
-		if (strcasecmp(s->value, words[k][0]) == 0) {
-			return options_table_set(o, setting, "", cause);
-		}
-		if (strcasecmp(s->value, words[k][1]) == 0) {
-			return 0;
-		}
+	if (is_on >= 0) {
+		return is_on ? options_table_set(o, setting, "", cause) : 0;
 	}
 	return status_invalid(cause, "bad %s '%s': expected yes or no", s->key,
 			      s->value);

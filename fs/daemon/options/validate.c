@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/os/data_disk.h"
 #include "base/status.h"
+#include "fs/control/config_file.h"
 #include "fs/control/default_data.h"
 #include "fs/daemon/holder/holder_socket.h"
 #include "fs/daemon/options/path.h"
@@ -324,12 +325,10 @@ static int check_founding(struct options *o, struct buffer *problem)
 		return 0;
 	}
 	o->checked_key = "never-found";
-	return status_invalid(problem,
-			      "%s is a member of a cluster, but its data is "
-			      "not in %s; is the disk mounted? If the data is "
-			      "lost, run on another member: raftfsctl member "
-			      "replace %s; without one, restore a backup",
-			      o->id, o->data, o->id);
+	return status_invalid(
+		problem,
+		"%s is a member of a cluster, " CONFIG_FILE_DATA_IS_LOST, o->id,
+		o->data, o->id);
 }
 
 static bool may_meet_others(const struct options *o, const char *name)

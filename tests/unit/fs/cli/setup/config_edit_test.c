@@ -44,18 +44,25 @@ static void value_is_read_back_or_refused(void **state)
 	assert_false(config_edit_set(given(""), "#data", "/a"));
 }
 
+static int first_edit(const char *content)
+{
+	struct config_file file;
+	int line;
+
+	config_edit_parse(given(content), &file);
+	line = config_edit_first_edit(&file);
+	config_file_deinit(&file);
+	return line;
+}
+
 static void only_a_changed_setting_is_an_edit(void **state)
 {
 	(void)state;
-	assert_int_equal(config_edit_first_edit(given("")), 0);
-	assert_int_equal(config_edit_first_edit(given(
-				 "# mine\r\nmountpoint=/mnt/raftfs \r\n")),
+	assert_int_equal(first_edit(""), 0);
+	assert_int_equal(first_edit("# mine\r\nmountpoint=/mnt/raftfs \r\n"),
 			 0);
-	assert_int_equal(config_edit_first_edit(given("\nmountpoint = /srv\n")),
-			 2);
-	assert_int_equal(config_edit_first_edit(
-				 given("mountpoint = /mnt/raftfs\nhard = no")),
-			 2);
+	assert_int_equal(first_edit("\nmountpoint = /srv\n"), 2);
+	assert_int_equal(first_edit("mountpoint = /mnt/raftfs\nhard = no"), 2);
 }
 
 static void origin_is_replaced(void **state)
@@ -69,7 +76,7 @@ static void origin_is_replaced(void **state)
 	assert_null(strstr(buffer_text(&text), "a:1"));
 	origin = config_edit_get_origin(&text);
 	assert_string_equal(origin, "init b:2");
-	assert_true(config_edit_has(&text, "hard"));
+	assert_memory_equal(buffer_text(&text), "hard = yes\n", 11);
 	mem_free(origin);
 }
 
