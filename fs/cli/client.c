@@ -162,26 +162,38 @@ const char *client_socket(const struct client *client)
 	return client->address.sun_path;
 }
 
-int client_fetch(const char *socket, unsigned silence_s, const char *command,
-		 struct buffer *out)
+int client_ask(const char *socket, unsigned silence_s,
+	       const struct message_request *request,
+	       struct message_response *response, struct buffer *out)
 {
-	struct message_request request = {.json = true};
-	struct message_response response = {.more = true};
 	struct client *client = NULL;
 	int rc = client_open(socket, silence_s, &client);
+	bool has_more = true;
 
 	if (client == NULL) {
 		return rc;
 	}
-	(void)snprintf(request.command, sizeof request.command, "%s", command);
-	rc = client_send(client, &request);
-	while (rc == 0 && response.more) {
-		rc = client_receive(client, &response);
-		if (rc == 0) {
-			buffer_append_bytes(out, response.data);
-			rc = -response.error;
+	rc = client_send(client, request);
+	while (rc == 0 && has_more) {
+		rc = client_receive(client, response);
+		has_more =
+			out != NULL && response->more && response->error == 0;
+		if (rc == 0 && out != NULL) {
+			buffer_append_bytes(out, response->data);
 		}
 	}
 	client_close(client);
 	return rc;
+}
+
+int client_fetch(const char *socket, unsigned silence_s, const char *command,
+		 struct buffer *out)
+{
+	struct message_request request = {.json = true};
+	struct message_response response = {0};
+	int rc;
+
+	(void)snprintf(request.command, sizeof request.command, "%s", command);
+	rc = client_ask(socket, silence_s, &request, &response, out);
+	return rc != 0 ? rc : -response.error;
 }

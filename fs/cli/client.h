@@ -26,8 +26,14 @@ bool client_wait(const struct client *client, int timeout_ms);
 int client_fd(const struct client *client);		/* for poll(2) */
 const char *client_socket(const struct client *client); /* its path */
 
-/* Run a command without arguments over a connection of its own, and append the
- * whole answer, as JSON if the command has that. 0, or a negative errno of the
+/* Send a request over a connection of its own, and append the whole answer. With a NULL
+ * for out, only the first response is read. `response` begins as zeros, and ends as the
+ * last one, whose data is gone. Return the errors of the connection. */
+MUST_USE int client_ask(const char *socket, unsigned silence_s,
+			const struct message_request *request,
+			struct message_response *response, struct buffer *out);
+/* The same for a command without arguments. The
+ * answer is JSON if the command has that. 0, or a negative errno of the
  * connection or of the daemon. */
 int client_fetch(const char *socket, unsigned silence_s, const char *command,
 		 struct buffer *out);

@@ -182,10 +182,9 @@ static int look_by_child(looker look, const char *path, unsigned timeout_s,
 
 int find_socket_ask_holder(const char *path, struct buffer *problem)
 {
-	struct answer *answer = mem_zalloc(sizeof *answer);
-	int rc = look_by_child(ask_holder, path, GUESS_S, answer);
+	struct answer answer = {0};
+	int rc = look_by_child(ask_holder, path, GUESS_S, &answer);
 
-	mem_free(answer);
 	if (!is_holder_answer(-rc)) {
 		return 0;
 	}
@@ -219,11 +218,11 @@ static bool is_in_mount(const char *path)
 static int ask_mount(const char *mountpoint, unsigned timeout_s,
 		     struct buffer *socket, struct buffer *problem)
 {
-	struct answer *answer = mem_zalloc(sizeof *answer);
+	struct answer answer = {0};
 	char *path = mem_printf("%s/.raftfs/socket", mountpoint);
-	int rc = look_by_child(read_file, path, timeout_s, answer);
+	int rc = look_by_child(read_file, path, timeout_s, &answer);
 
-	answer->text[strcspn(answer->text, "\n")] = '\0';
+	answer.text[strcspn(answer.text, "\n")] = '\0';
 	if (rc == -ETIMEDOUT) {
 		buffer_printf(problem,
 			      "%s: its daemon does not answer within %u s",
@@ -239,15 +238,14 @@ static int ask_mount(const char *mountpoint, unsigned timeout_s,
 			"%s: inside a raftfs mount, but not its mount point",
 			mountpoint);
 		rc = -EXDEV;
-	} else if (rc != 0 || answer->text[0] == '\0') {
+	} else if (rc != 0 || answer.text[0] == '\0') {
 		buffer_printf(problem, "%s: not a raftfs mount: %s", mountpoint,
 			      rc != 0 ? strerror(-rc) : "it names no socket");
 		rc = rc != 0 ? rc : -ENOENT;
 	} else {
-		buffer_printf(socket, "%s", answer->text);
+		buffer_printf(socket, "%s", answer.text);
 	}
 	mem_free(path);
-	mem_free(answer);
 	return rc;
 }
 
@@ -379,7 +377,7 @@ static bool find_mount(const char *socket, unsigned timeout_s,
 bool find_socket_read_health(const struct arguments *a, const char *socket,
 			     struct buffer *out)
 {
-	struct answer *answer = mem_zalloc(sizeof *answer);
+	struct answer answer = {0};
 	unsigned timeout_s = a->command->timeout_s;
 	struct buffer path = {0};
 	bool is_read = false;
@@ -390,21 +388,19 @@ bool find_socket_read_health(const struct arguments *a, const char *socket,
 	if (path.size > 0 || find_mount(socket, timeout_s, &path)) {
 		buffer_printf(&path, "/.raftfs/health");
 		is_read = look_by_child(read_file, buffer_text(&path),
-					timeout_s, answer) == 0;
+					timeout_s, &answer) == 0;
 	}
 	if (is_read) {
-		buffer_printf(out, "%s", answer->text);
+		buffer_printf(out, "%s", answer.text);
 	}
 	buffer_deinit(&path);
-	mem_free(answer);
 	return is_read;
 }
 
 bool find_socket_is_directory(const char *path)
 {
-	struct answer *answer = mem_zalloc(sizeof *answer);
-	int rc = look_by_child(find_directory, path, GUESS_S, answer);
+	struct answer answer = {0};
+	int rc = look_by_child(find_directory, path, GUESS_S, &answer);
 
-	mem_free(answer);
 	return rc == 0 || rc == -ETIMEDOUT;
 }

@@ -93,22 +93,6 @@ enum health_severity health_fetch_failed(const struct arguments *a, int error,
 	return severity;
 }
 
-static int ask(struct client *client, bool json,
-	       struct message_response *response)
-{
-	struct message_request *request = mem_zalloc(sizeof *request);
-	int rc;
-
-	strcpy(request->command, "health");
-	request->json = json;
-	rc = client_send(client, request);
-	if (rc == 0) {
-		rc = client_receive(client, response);
-	}
-	mem_free(request);
-	return rc;
-}
-
 static void explain(const char *socket, int error, unsigned timeout_s,
 		    struct buffer *text)
 {
@@ -138,17 +122,14 @@ enum health_severity health_fetch(const struct arguments *a, const char *socket,
 				  struct buffer *out)
 {
 	unsigned timeout_s = a->command->timeout_s;
+	const struct message_request request = {.command = "health",
+						.json = a->json};
 	struct message_response response = {.error = 0};
 	struct buffer text = {0};
-	struct client *client = NULL;
 	enum health_severity severity;
-	int rc = client_open(socket, timeout_s, &client);
+	int rc = client_ask(socket, timeout_s, &request, &response, out);
 
-	if (rc == 0) {
-		rc = ask(client, a->json, &response);
-	}
 	if (rc == 0 && response.error == 0) {
-		buffer_append_bytes(out, response.data);
 		severity = (enum health_severity)response.exit_code;
 	} else if (rc == 0) { /* an older daemon lacks this command */
 		buffer_printf(&text, "the daemon at %s does not say it: %s",
@@ -158,9 +139,6 @@ enum health_severity health_fetch(const struct arguments *a, const char *socket,
 	} else {
 		explain(socket, rc, timeout_s, &text);
 		severity = health_fetch_failed(a, rc, buffer_text(&text), out);
-	}
-	if (client != NULL) {
-		client_close(client);
 	}
 	buffer_deinit(&text);
 	return severity;

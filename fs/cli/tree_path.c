@@ -48,20 +48,12 @@ static int probe(const struct run *run, const char *command,
 		 const char *mountpoint)
 {
 	struct message_request request = {0};
-	struct message_response response;
-	struct client *client;
-	int rc = client_open(run->socket, run->timeout_s, &client);
+	struct message_response response = {0};
+	int rc;
 
-	if (rc != 0) {
-		return EIO;
-	}
 	snprintf(request.command, sizeof request.command, "%s", command);
 	memcpy(request.path, mountpoint, 1 + strcspn(mountpoint + 1, "/"));
-	rc = client_send(client, &request);
-	if (rc == 0) {
-		rc = client_receive(client, &response);
-	}
-	client_close(client);
+	rc = client_ask(run->socket, run->timeout_s, &request, &response, NULL);
 	return rc == 0 ? response.error : EIO;
 }
 
