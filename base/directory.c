@@ -13,18 +13,10 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "base/status.h"
 
 enum { DEPTH_MAX = 8 };
-
-/* Close fd and keep the errno of the call that has failed before. */
-static void close_fd(int fd)
-{
-	int error = errno;
-
-	close(fd);
-	errno = error;
-}
 
 int directory_sync(const char *path)
 {
@@ -37,7 +29,7 @@ int directory_sync(const char *path)
 	if (fsync(fd) != 0) {
 		rc = status_of_errno(errno);
 	}
-	close_fd(fd);
+	descriptors_close_one(&fd);
 	return rc;
 }
 
@@ -88,7 +80,7 @@ static int empty(int fd, int depth)
 
 	if (dir == NULL) {
 		rc = status_of_errno(errno);
-		close_fd(fd);
+		descriptors_close_one(&fd);
 		return rc;
 	}
 	while (rc == 0 && (d = readdir(dir)) != NULL) {

@@ -11,6 +11,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "base/os/heap_trim.h"
 #include "base/thread.h"
 #include "base/wait.h"
@@ -112,9 +113,7 @@ static void kv_free(struct kv *kv)
 	pthread_cond_destroy(&kv->apply_thread.wake);
 	pthread_mutex_destroy(&kv->state_file_lock);
 	pthread_mutex_destroy(&kv->lock);
-	if (kv->directory >= 0) {
-		close(kv->directory);
-	}
+	descriptors_close_one(&kv->directory);
 	mem_free(kv->data);
 	mem_free(kv->name);
 	mem_free(kv);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 
 enum {
 	NAMED = 3,
@@ -34,9 +35,7 @@ static int list(int at, const char *path, struct buffer *names)
 	int count = 0;
 
 	if (dir == NULL) {
-		if (fd >= 0) {
-			close(fd);
-		}
+		descriptors_close_one(&fd);
 		return -1;
 	}
 	while (count < COVERED_DIR_COUNT_MAX &&
@@ -128,9 +127,7 @@ void covered_dir_measure_below(const char *mountpoint, struct covered_dir *dir)
 		*dir = (struct covered_dir){st.st_dev, st.st_ino,
 					    (uint64_t)count};
 	}
-	if (fd >= 0) {
-		close(fd);
-	}
+	descriptors_close_one(&fd);
 }
 
 int covered_dir_open(const char *mountpoint, const struct covered_dir *dir)

@@ -62,6 +62,17 @@ void descriptors_close(struct descriptors *fds)
 	}
 }
 
+void descriptors_close_one(int *fd)
+{
+	int error = errno;
+
+	if (*fd >= 0) {
+		close(*fd);
+	}
+	*fd = -1;
+	errno = error;
+}
+
 void descriptors_close_others(int first,
 			      bool (*is_kept)(int fd, const void *context),
 			      const void *context)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* descriptors.h - passes descriptors between processes. */
+/* descriptors.h - passes descriptors between processes, and closes them. */
 #ifndef BASE_OS_DESCRIPTORS_H
 #define BASE_OS_DESCRIPTORS_H
 
@@ -22,6 +22,8 @@ bool descriptors_send(int socket, struct bytes message,
 ssize_t descriptors_receive(int socket, void *message, size_t size,
 			    struct descriptors *fds);
 void descriptors_close(struct descriptors *fds);
+/* Close *fd unless it is negative, and set it to -1. errno stays as it is. */
+void descriptors_close_one(int *fd);
 /* Close all descriptors from `first` on, except those for which is_kept() is
  * true. These are closed at the next execve(2). */
 void descriptors_close_others(int first,

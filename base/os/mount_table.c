@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "base/status.h"
 
 static const char own_table[] = "/proc/self/mountinfo";
@@ -208,8 +208,5 @@ bool mount_table_is_unused(const struct mount_table_watch *watch)
 
 void mount_table_unwatch(struct mount_table_watch *watch)
 {
-	if (watch->fd >= 0) {
-		(void)close(watch->fd);
-	}
-	watch->fd = -1;
+	descriptors_close_one(&watch->fd);
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "base/os/mount_table.h"
 
 enum { LINKS_MAX = 40 }; /* the limit of the kernel */
@@ -48,9 +49,7 @@ static bool is_of_type(int fd, const char *type)
 
 static void go_to(struct walk *w, int fd)
 {
-	if (w->fd >= 0) {
-		close(w->fd);
-	}
+	descriptors_close_one(&w->fd);
 	w->fd = fd;
 }
 

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/os/descriptors.h"
 
 enum { DEPTH_MAX = 8 };
 enum { OPEN_FLAGS = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC };
@@ -77,12 +78,8 @@ static void replace_file(struct walk *w, int dir, const char *name, off_t size)
 		fail(w, "copy", name);
 		(void)unlinkat(dir, RECLAIM_COPY_NAME, 0);
 	}
-	if (to >= 0) {
-		close(to);
-	}
-	if (from >= 0) {
-		close(from);
-	}
+	descriptors_close_one(&to);
+	descriptors_close_one(&from);
 }
 
 static void remove_special(struct walk *w, int dir, const char *name)
@@ -158,9 +155,7 @@ static void visit_all(struct walk *w, const struct directory *d,
 
 	if (listing == NULL) {
 		fail(w, "list", name);
-		if (fd >= 0) {
-			close(fd);
-		}
+		descriptors_close_one(&fd);
 		return;
 	}
 	for (errno = 0; (entry = readdir(listing)) != NULL; errno = 0) {

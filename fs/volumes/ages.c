@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/os/descriptors.h"
 
 static void add_step(int directory, const char *name)
 {
@@ -20,9 +21,7 @@ static void add_step(int directory, const char *name)
 			 "directory: %s; it stays longer",
 			 strerror(errno));
 	}
-	if (fd >= 0) {
-		close(fd);
-	}
+	descriptors_close_one(&fd);
 }
 
 static void forget_others(int directory, const struct listing *names)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "fs/control/ioctl.h"
 
 enum { OPEN_FLAGS = O_RDONLY | O_DIRECTORY | O_CLOEXEC };
@@ -90,13 +91,6 @@ static int check_mount(struct layout *l, int fd)
 					       : check_owner(fd, S_ISVTX);
 }
 
-static void close_if_open(int fd)
-{
-	if (fd >= 0) {
-		close(fd);
-	}
-}
-
 static int enter_all(struct layout *l, int mount, const char *directory)
 {
 	int rc = enter(l, mount, directory, 0755, &l->volumes);
@@ -132,10 +126,10 @@ int layout_open(struct layout *l, const struct layout_place *place)
 
 void layout_close(struct layout *l)
 {
-	close_if_open(l->volumes);
-	close_if_open(l->own);
-	close_if_open(l->uses);
-	close_if_open(l->trash);
+	descriptors_close_one(&l->volumes);
+	descriptors_close_one(&l->own);
+	descriptors_close_one(&l->uses);
+	descriptors_close_one(&l->trash);
 }
 
 int layout_open_removed(const struct layout *l, bool may_make)
@@ -144,7 +138,7 @@ int layout_open_removed(const struct layout *l, bool may_make)
 	int rc = enter(l, l->own, "removed", may_make ? 0700 : 0, &fd);
 
 	if (rc != 0) {
-		close_if_open(fd);
+		descriptors_close_one(&fd);
 	}
 	return rc != 0 ? rc : fd;
 }
@@ -185,7 +179,7 @@ static bool is_on_raftfs(const char *path)
 		at = dirname(at);
 	}
 	(void)ioctl(fd, RAFTFS_INFO, &info);
-	close_if_open(fd);
+	descriptors_close_one(&fd);
 	mem_free(copy);
 	return info.session_ms != 0;
 }

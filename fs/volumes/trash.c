@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "base/thread.h"
 #include "fs/volumes/listing.h"
 #include "fs/volumes/plugin.h"
@@ -121,9 +122,7 @@ static int empty_directory(const struct layout *l, int top)
 
 		rc = empty_up_to_limits(l, limited, &nested);
 		close(limited);
-		if (nested >= 0) {
-			close(nested);
-		}
+		descriptors_close_one(&nested);
 		if (rc != 0) {
 			return rc;
 		}

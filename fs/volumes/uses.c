@@ -13,6 +13,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "fs/volumes/listing.h"
 
 enum { BOOT_ID_BYTES = 36, RECORD_BYTES = 96 };
@@ -69,9 +70,7 @@ static int read_text(int directory, const char *name, char *text, size_t size)
 	ssize_t got = fd < 0 ? -1 : read(fd, text, size - 1);
 	int rc = got < 0 ? -errno : 0;
 
-	if (fd >= 0) {
-		close(fd);
-	}
+	descriptors_close_one(&fd);
 	text[got < 0 ? 0 : got] = '\0';
 	return rc;
 }

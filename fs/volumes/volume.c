@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/os/descriptors.h"
 #include "base/text/format.h"
 #include "fs/control/client/draft.h"
 #include "fs/volumes/handle_store.h"
@@ -293,9 +294,7 @@ static int try_remove(const struct layout *l, const char *name,
 	if (fd >= 0 && rc != 0) {
 		(void)unlinkat(removed, file, AT_REMOVEDIR);
 	}
-	if (fd >= 0) {
-		close(fd);
-	}
+	descriptors_close_one(&fd);
 	close(removed);
 	return rc;
 }

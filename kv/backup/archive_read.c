@@ -10,6 +10,7 @@
 
 #include "base/directory.h"
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "base/status.h"
 #include "kv/backup/archive_format.h"
 #include "proto/codec.h"
@@ -355,9 +356,7 @@ static int unpack(const struct archive_source *source, const char *into,
 	};
 	int rc = read_parts(&r);
 
-	if (r.out >= 0) {
-		close(r.out);
-	}
+	descriptors_close_one(&r.out);
 	mem_free(r.bytes);
 	return rc;
 }

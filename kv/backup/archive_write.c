@@ -10,6 +10,7 @@
 #include "base/directory.h"
 #include "base/mem.h"
 #include "base/metrics/metric.h"
+#include "base/os/descriptors.h"
 #include "base/status.h"
 #include "kv/backup/archive_format.h"
 #include "proto/codec.h"
@@ -162,9 +163,7 @@ static int write_file(struct writer *w, const char *name)
 	if (rc == 0) {
 		rc = write_content(w, fd, path, record.size);
 	}
-	if (fd >= 0) {
-		close(fd);
-	}
+	descriptors_close_one(&fd);
 	w->archive->files++;
 	w->archive->bytes += record.size;
 	mem_free(path);

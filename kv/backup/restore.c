@@ -7,6 +7,7 @@
 
 #include "base/directory.h"
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "kv/backup/archive.h"
 #include "kv/backup/backup.h"
 #include "kv/backup/new_cluster.h"
@@ -111,9 +112,7 @@ static int place_state(const struct kv_config *config, const char *file,
 		state_file.term = a->term;
 		rc = state_file_save(directory, data, &state_file, problem);
 	}
-	if (directory >= 0) {
-		close(directory);
-	}
+	descriptors_close_one(&directory);
 	mem_free(path);
 	return rc;
 }

@@ -10,6 +10,7 @@
 
 #include "base/frame.h"
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "proto/codec.h"
 #include "proto/kv.pb.h"
 
@@ -76,9 +77,7 @@ int state_file_load(int directory, const char *data, struct state_file *m,
 				path);
 		}
 	}
-	if (fd >= 0) {
-		close(fd);
-	}
+	descriptors_close_one(&fd);
 	mem_free(path);
 	return rc;
 }

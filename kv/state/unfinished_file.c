@@ -6,6 +6,7 @@
 
 #include "base/directory.h"
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "base/status.h"
 
 static char *path_of(const char *data)
@@ -27,9 +28,7 @@ int unfinished_create(const char *data, struct buffer *problem)
 	if (fd < 0 || directory_sync_name(path) != 0) {
 		rc = status_failed(problem, "write", path);
 	}
-	if (fd >= 0) {
-		close(fd);
-	}
+	descriptors_close_one(&fd);
 	mem_free(path);
 	return rc;
 }

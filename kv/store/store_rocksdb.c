@@ -13,6 +13,7 @@
 #include "base/directory.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "kv/store/store_internal.h"
 
 #define DAMAGED_FILE "damaged"
@@ -233,9 +234,7 @@ static void rocks_free(struct rocks *r)
 {
 	rocksdb_writeoptions_destroy(r->write);
 	rocksdb_options_destroy(r->options);
-	if (r->directory >= 0) {
-		(void)close(r->directory);
-	}
+	descriptors_close_one(&r->directory);
 	mem_free(r);
 }
 
@@ -366,9 +365,7 @@ static int open_directory(const char *path, int *directory,
 	buffer_printf(problem, "cannot open the directory %s: %s", path,
 		      status == STATUS_BUSY ? status_text(status)
 					    : strerror(errno));
-	if (*directory >= 0) {
-		(void)close(*directory);
-	}
+	descriptors_close_one(&*directory);
 	return status;
 }
 

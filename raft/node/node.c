@@ -15,6 +15,7 @@
 #include "base/directory.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "raft/node/node_internal.h"
 #include "raft/node/options.h"
 #include "raft/node/transfer/snap.h"
@@ -31,9 +32,7 @@ static void free_node(struct node *n)
 	if (n->files.disk != NULL) {
 		n->files.disk->ops->free(n->files.disk);
 	}
-	if (n->listener.fd >= 0) {
-		close(n->listener.fd);
-	}
+	descriptors_close_one(&n->listener.fd);
 	if (n->files.lock_fd >= 0) {
 		if (n->files.clear_on_close) {
 			data_directory_clear(n->files.path,

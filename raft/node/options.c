@@ -13,6 +13,7 @@
 
 #include "base/address.h"
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 
 /* --- Options -------------------------------------------------------------- */
 
@@ -329,9 +330,7 @@ static int sync_name(const char *path)
 		rc = fd >= 0 ? syncfs(fd) : -1;
 	}
 	error = errno;
-	if (fd >= 0) {
-		close(fd);
-	}
+	descriptors_close_one(&fd);
 	mem_free(parent);
 	errno = error;
 	return rc;

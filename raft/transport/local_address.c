@@ -7,9 +7,9 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "base/address.h"
+#include "base/os/descriptors.h"
 
 static struct addrinfo *find(const char *text)
 {
@@ -57,9 +57,7 @@ static bool can_bind(const struct addrinfo *at)
 			at->ai_protocol);
 	bool can = fd >= 0 && bind(fd, at->ai_addr, at->ai_addrlen) == 0;
 
-	if (fd >= 0) {
-		close(fd);
-	}
+	descriptors_close_one(&fd);
 	return can;
 }
 

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/os/descriptors.h"
 #include "fs/cli/commands/table.h"
 #include "fs/cli/error.h"
 #include "fs/cli/scripts/exit_codes.h"
@@ -314,9 +315,7 @@ static void occupy_standard_descriptors(void)
 	do {
 		fd = open("/dev/null", O_RDONLY);
 	} while (fd >= 0 && fd <= STDERR_FILENO);
-	if (fd >= 0) {
-		close(fd);
-	}
+	descriptors_close_one(&fd);
 }
 
 static int update(const struct arguments *a)

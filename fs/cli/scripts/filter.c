@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/os/descriptors.h"
 #include "fs/cli/error.h"
 #include "fs/cli/scripts/supervise/descendants.h"
 #include "fs/cli/scripts/supervise/program.h"
@@ -41,14 +42,6 @@ void filter_ending_signals(sigset_t *set)
 		    action.sa_handler != SIG_IGN) {
 			sigaddset(set, numbers[i]);
 		}
-	}
-}
-
-static void close_once(int *fd)
-{
-	if (*fd >= 0) {
-		close(*fd);
-		*fd = -1;
 	}
 }
 
@@ -104,7 +97,7 @@ static int start(struct child *c, const sigset_t *signals, struct bytes input)
 	if (c->pid < 0) {
 		return errno;
 	}
-	close_once(&c->output[1]);
+	descriptors_close_one(&c->output[1]);
 	return 0;
 }
 
@@ -176,7 +169,7 @@ static int take_output(struct child *c, struct buffer *output)
 		return errno;
 	}
 	if (got == 0) {
-		close_once(&c->output[0]);
+		descriptors_close_one(&c->output[0]);
 	}
 	buffer_grow(output, (size_t)got);
 	return output->size > LIMIT_WRITE_BYTES ? EFBIG : 0;
@@ -245,10 +238,10 @@ int filter_run(struct filter *f, struct bytes input, struct buffer *output)
 	}
 	f->has_ignored_input = error == 0 && input.size > 0 &&
 			       lseek(c.input, 0, SEEK_CUR) == 0;
-	close_once(&c.signals);
-	close_once(&c.input);
-	close_once(&c.output[0]);
-	close_once(&c.output[1]);
+	descriptors_close_one(&c.signals);
+	descriptors_close_one(&c.input);
+	descriptors_close_one(&c.output[0]);
+	descriptors_close_one(&c.output[1]);
 	sigprocmask(SIG_SETMASK, &c.mask, NULL);
 	return report(&c, error);
 }

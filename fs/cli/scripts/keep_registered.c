@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/os/descriptors.h"
 #include "base/thread.h"
 #include "base/wait.h"
 #include "fs/cli/error.h"
@@ -63,10 +64,7 @@ struct registration {
 
 static void release(struct registration *r)
 {
-	if (r->handle >= 0) {
-		close(r->handle);
-	}
-	r->handle = -1;
+	descriptors_close_one(&r->handle);
 }
 
 /* If the mount has just gone, the path leads to the disk below it. */
@@ -101,9 +99,7 @@ static int create(struct registration *r)
 		target.handle = r->handle;
 		error = -draft_create(&target, r->content);
 	}
-	if (target.directory >= 0) {
-		close(target.directory);
-	}
+	descriptors_close_one(&target.directory);
 	if (error != 0) {
 		release(r);
 	}

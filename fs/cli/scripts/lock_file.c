@@ -9,6 +9,8 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "base/os/descriptors.h"
+
 enum { FLAGS = O_RDONLY | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC };
 
 /* The mount may have gone since it was found, and uncovered the local disk. */
@@ -81,10 +83,7 @@ int lock_file_open(struct lock_file *f, const char *typed)
 
 void lock_file_close(struct lock_file *f)
 {
-	if (f->fd >= 0) {
-		close(f->fd);
-	}
-	f->fd = -1;
+	descriptors_close_one(&f->fd);
 }
 
 int lock_file_try(const struct lock_file *f)

@@ -6,9 +6,9 @@
 #include <signal.h>
 #include <sys/param.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "base/clock.h"
+#include "base/os/descriptors.h"
 
 #define TURN_BYTE ((off_t)1 << 62)
 
@@ -144,8 +144,6 @@ void turn_await(struct turn *t, const struct turn_request *request)
 
 void turn_end(struct turn *t)
 {
-	if (t->fd >= 0) {
-		close(t->fd);
-	}
+	descriptors_close_one(&t->fd);
 	*t = TURN_NONE;
 }

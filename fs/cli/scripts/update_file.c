@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "base/os/descriptors.h"
 #include "fs/cli/find_socket.h"
 #include "fs/control/client/draft.h"
 
@@ -66,14 +67,6 @@ static int unless_expired(int error)
 
 /* --- Beginning and end ---------------------------------------------------- */
 
-static void close_file(struct update_file *f)
-{
-	if (f->fd >= 0) {
-		close(f->fd);
-		f->fd = -1;
-	}
-}
-
 int update_file_init(struct update_file *f, const char *typed)
 {
 	*f = (struct update_file){.fd = -1};
@@ -84,7 +77,7 @@ int update_file_init(struct update_file *f, const char *typed)
 
 void update_file_deinit(struct update_file *f)
 {
-	close_file(f);
+	descriptors_close_one(&f->fd);
 	buffer_deinit(&f->content);
 	if (f->has_timer) {
 		timer_delete(f->timer);
@@ -198,9 +191,7 @@ static int replace(struct update_file *f, struct bytes content)
 		rc = draft_replace(fd, f->version, content);
 		f->is_in_doubt = draft_is_in_doubt(rc);
 	}
-	if (fd >= 0) {
-		close(fd);
-	}
+	descriptors_close_one(&fd);
 	f->refused_version = rc == -ECANCELED ? f->version : 0;
 	return rc == -ECANCELED ? EAGAIN : -rc;
 }
@@ -287,7 +278,7 @@ static int create(struct update_file *f, struct bytes content)
 
 int update_file_open(struct update_file *f)
 {
-	close_file(f);
+	descriptors_close_one(&f->fd);
 	restart_timer(f);
 	if (stat(f->path.typed, &f->st) == 0) {
 		return unless_expired(open_existing(f));

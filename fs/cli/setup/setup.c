@@ -12,6 +12,7 @@
 
 #include "base/directory.h"
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "base/os/mount_table.h"
 #include "base/status.h"
 #include "fs/cli/commands/cmd_secret.h"
@@ -76,9 +77,7 @@ static int replace_file(const char *name, const struct buffer *text,
 		rc = status_failed(problem, "write", path);
 		(void)unlink(draft);
 	}
-	if (fd >= 0) {
-		close(fd);
-	}
+	descriptors_close_one(&fd);
 	mem_free(draft);
 	free(real);
 	return rc;

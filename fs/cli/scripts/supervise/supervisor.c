@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/os/descriptors.h"
 #include "fs/cli/error.h"
 #include "fs/cli/scripts/exit_codes.h"
 #include "fs/cli/scripts/supervise/agent.h"
@@ -227,9 +228,7 @@ static int start_command(struct supervisor *s, int held)
 		fds.gate = gate[1];
 		keeper_run(s->shared, &fds);
 	}
-	if (held >= 0) {
-		close(held);
-	}
+	descriptors_close_one(&held);
 	exit_code = await_child(s, &s->keeper, NULL);
 	if (exit_code == GOES_ON) {
 		s->shared->has_started = true;
