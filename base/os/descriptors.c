@@ -62,6 +62,23 @@ void descriptors_close(struct descriptors *fds)
 	}
 }
 
+bool descriptors_write(int fd, struct bytes data, off_t offset)
+{
+	for (size_t done = 0; done < data.size;) {
+		ssize_t put =
+			offset < 0
+				? write(fd, data.data + done, data.size - done)
+				: pwrite(fd, data.data + done, data.size - done,
+					 offset + (off_t)done);
+
+		if (put < 0 && errno != EINTR) {
+			return false;
+		}
+		done += put > 0 ? (size_t)put : 0;
+	}
+	return true;
+}
+
 void descriptors_close_one(int *fd)
 {
 	int error = errno;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* descriptors.h - passes descriptors between processes, and closes them. */
+/* descriptors.h - writes to descriptors, passes them between processes, and closes them. */
 #ifndef BASE_OS_DESCRIPTORS_H
 #define BASE_OS_DESCRIPTORS_H
 
@@ -13,6 +13,10 @@ struct descriptors {
 	size_t count;
 	int at[DESCRIPTORS_MAX];
 };
+
+/* Write all of the data at this offset, or with -1 at the position of fd. False: errno
+ * says why not. */
+bool descriptors_write(int fd, struct bytes data, off_t offset);
 
 /* Send a message with copies of the descriptors over a Unix socket that keeps
  * message boundaries. False: the other side has closed it. */

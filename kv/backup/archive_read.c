@@ -275,16 +275,8 @@ static int take_data(struct reader *r)
 		return damage(r, "more content than the file has");
 	}
 	r->left -= data.size;
-	while (r->out >= 0 && data.size > 0) {
-		ssize_t written = write(r->out, data.data, data.size);
-
-		if (written < 0 && errno != EINTR) {
-			return status_failed(r->problem, "write", r->out_name);
-		}
-		if (written > 0) {
-			data = bytes_of(data.data + written,
-					data.size - (size_t)written);
-		}
+	if (r->out >= 0 && !descriptors_write(r->out, data, -1)) {
+		return status_failed(r->problem, "write", r->out_name);
 	}
 	return 0;
 }

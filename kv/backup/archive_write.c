@@ -43,17 +43,8 @@ static int write_all(struct writer *w, const uint8_t *data, size_t size)
 			       ? 0
 			       : STATUS_INTERRUPTED;
 	}
-	while (size > 0) {
-		ssize_t written = write(w->fd, data, size);
-
-		if (written < 0 && errno == EINTR) {
-			continue;
-		}
-		if (written < 0) {
-			return status_failed(w->problem, "write", w->path);
-		}
-		data += written;
-		size -= (size_t)written;
+	if (!descriptors_write(w->fd, bytes_of(data, size), -1)) {
+		return status_failed(w->problem, "write", w->path);
 	}
 	return 0;
 }

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "base/status.h"
 
 struct directory {
@@ -179,22 +180,9 @@ static int file_read(struct disk_file *file, uint64_t at, void *data,
 static int file_write(struct disk_file *file, uint64_t at, const void *data,
 		      size_t size)
 {
-	const uint8_t *from = data;
-
-	while (size > 0) {
-		ssize_t put = pwrite(file->fd, from, size, (off_t)at);
-
-		if (put < 0 && errno == EINTR) {
-			continue;
-		}
-		if (put < 0) {
-			return status_of_errno(errno);
-		}
-		from += put;
-		at += (uint64_t)put;
-		size -= (size_t)put;
-	}
-	return 0;
+	return descriptors_write(file->fd, bytes_of(data, size), (off_t)at)
+		       ? 0
+		       : status_of_errno(errno);
 }
 
 static void file_reread(struct disk_file *file)

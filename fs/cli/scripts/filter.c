@@ -49,22 +49,9 @@ void filter_ending_signals(sigset_t *set)
 
 static int open_input(struct child *c, struct bytes input)
 {
-	size_t done = 0;
-
 	c->input = memfd_create("raftfs-update", MFD_CLOEXEC);
-	if (c->input < 0) {
-		return errno;
-	}
-	while (done < input.size) {
-		ssize_t written = pwrite(c->input, input.data + done,
-					 input.size - done, (off_t)done);
-
-		if (written < 0) {
-			return errno;
-		}
-		done += (size_t)written;
-	}
-	return 0;
+	return c->input >= 0 && descriptors_write(c->input, input, 0) ? 0
+								      : errno;
 }
 
 static _Noreturn void execute(const struct child *c, pid_t parent)

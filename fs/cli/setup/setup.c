@@ -69,9 +69,7 @@ static int replace_file(const char *name, const struct buffer *text,
 	int fd = mkostemp(draft, O_CLOEXEC);
 	int rc = 0;
 
-	errno = fd >= 0 ? ENOSPC : errno; /* a short write sets none */
-	if (fd < 0 ||
-	    write(fd, text->data, text->size) != (ssize_t)text->size ||
+	if (fd < 0 || !descriptors_write(fd, buffer_bytes(text), 0) ||
 	    fchmod(fd, mode) != 0 || fsync(fd) != 0 ||
 	    directory_move(draft, path) != 0) {
 		rc = status_failed(problem, "write", path);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "fs/daemon/offline/extract_internal.h"
 
 #define LINKS "links" /* the name of x->links in the private directory */
@@ -75,20 +76,6 @@ static int fail_damaged(struct extract *x, const struct tree_walk_entry *entry)
 
 /* --- Content -------------------------------------------------------------- */
 
-static bool write_all(int fd, struct bytes data, uint64_t offset)
-{
-	for (size_t done = 0; done < data.size;) {
-		ssize_t written = pwrite(fd, data.data + done, data.size - done,
-					 (off_t)(offset + done));
-
-		if (written < 0 && errno != EINTR) {
-			return false;
-		}
-		done += written > 0 ? (size_t)written : 0;
-	}
-	return true;
-}
-
 static int copy_range(struct extract *x, const struct tree_walk_entry *entry,
 		      int fd, uint64_t start, uint64_t end)
 {
@@ -101,7 +88,7 @@ static int copy_range(struct extract *x, const struct tree_walk_entry *entry,
 		    x->data.size != size) {
 			return fail_damaged(x, entry);
 		}
-		if (!write_all(fd, buffer_bytes(&x->data), at)) {
+		if (!descriptors_write(fd, buffer_bytes(&x->data), (off_t)at)) {
 			return leave_out(x, entry, "the file");
 		}
 		x->progress(x->context, x->done_bytes + at + size);
