@@ -141,25 +141,6 @@ bool data_disk_will_hide(const char *data, const char *path)
 	return find_missing(data, place, NULL) && is_below(path, place);
 }
 
-/* place is "" for the root filesystem. */
-static void find_mount(const char *data, char place[PATH_MAX])
-{
-	struct mount_table table;
-	struct mount_table_line line;
-	char real[PATH_MAX];
-
-	place[0] = '\0';
-	resolve_existing(data, real);
-	(void)mount_table_open(&table, "self");
-	while (mount_table_next(&table, &line)) {
-		if (is_below(real, line.place) &&
-		    strlen(line.place) > strlen(place)) {
-			(void)snprintf(place, PATH_MAX, "%s", line.place);
-		}
-	}
-	mount_table_close(&table);
-}
-
 static bool write_record(const char *record, const char *place)
 {
 	int directory =
@@ -178,17 +159,20 @@ static bool write_record(const char *record, const char *place)
 
 void data_disk_record(const char *data)
 {
-	char place[PATH_MAX], recorded[PATH_MAX];
+	char real[PATH_MAX], recorded[PATH_MAX];
 	char *record = record_of(data);
+	struct buffer place = {0}; /* empty for the root filesystem */
 
-	find_mount(data, place);
+	resolve_existing(data, real);
+	(void)mount_table_above(bytes_of_text(real), &place);
 	read_record(record, recorded);
-	if (strcmp(place, recorded) != 0 &&
+	if (strcmp(buffer_text(&place), recorded) != 0 &&
 	    access(DATA_DISK_RECORDS, W_OK) == 0 &&
-	    !write_record(record, place)) {
+	    !write_record(record, buffer_text(&place))) {
 		log_warn("cannot write %s: %s; unless /etc/fstab has the data "
 			 "disk, a start will not wait for it",
 			 record, strerror(errno));
 	}
+	buffer_deinit(&place);
 	mem_free(record);
 }

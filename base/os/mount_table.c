@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 
 #include "base/mem.h"
 #include "base/os/descriptors.h"
@@ -113,6 +114,47 @@ bool mount_table_find_only(struct buffer *place)
 	}
 	mount_table_close(&table);
 	return count == 1;
+}
+
+bool mount_table_above(struct bytes path, struct buffer *place)
+{
+	struct mount_table table;
+	struct mount_table_line line;
+	size_t longest = 0;
+	bool is_own = false;
+
+	(void)mount_table_open(&table, "self");
+	while (mount_table_next(&table, &line)) {
+		size_t size = strlen(line.place);
+
+		if (size >= longest && size > 1 &&
+		    bytes_starts_with(path, bytes_of(line.place, size)) &&
+		    (size == path.size || path.data[size] == '/')) {
+			longest = size;
+			is_own = line.mount.is_own;
+		}
+	}
+	mount_table_close(&table);
+	buffer_append(place, path.data, longest);
+	return is_own;
+}
+
+bool mount_table_has(dev_t device, const char *type)
+{
+	char text[MOUNT_TABLE_DEVICE_BYTES];
+	struct mount_table table;
+	struct mount_table_line line;
+	bool has = false;
+
+	(void)snprintf(text, sizeof text, "%u:%u", major(device),
+		       minor(device));
+	(void)mount_table_open(&table, "self");
+	while (!has && mount_table_next(&table, &line)) {
+		has = strcmp(line.mount.device, text) == 0 &&
+		      strcmp(line.type, type) == 0;
+	}
+	mount_table_close(&table);
+	return has;
 }
 
 /* Find the last line that is_wanted() accepts: of several mounts at one place,

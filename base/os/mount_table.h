@@ -10,6 +10,7 @@
 
 #include <stdbool.h>
 #include <stdio.h>
+#include <sys/types.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -59,6 +60,11 @@ MUST_USE bool mount_table_find_only(struct buffer *place);
  * there, or the table cannot be read. */
 MUST_USE bool mount_table_at(const char *place,
 			     struct mount_table_mount *mount);
+/* Append the longest mount point, other than the root, that the path begins with. No name
+ * is looked up. Return whether raftfs is mounted there. */
+bool mount_table_above(struct bytes path, struct buffer *place);
+/* Is a filesystem of this device and this type mounted? */
+bool mount_table_has(dev_t device, const char *type);
 
 /* Watches one mount; for one thread. */
 struct mount_table_watch {

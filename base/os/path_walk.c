@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -27,24 +28,11 @@ struct walk {
 static bool is_of_type(int fd, const char *type)
 {
 	struct statx st;
-	char device[MOUNT_TABLE_DEVICE_BYTES];
-	struct mount_table table;
-	struct mount_table_line line;
-	bool found = false;
 
-	if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE,
-		  &st) != 0) {
-		return false;
-	}
-	(void)snprintf(device, sizeof device, "%u:%u", st.stx_dev_major,
-		       st.stx_dev_minor);
-	(void)mount_table_open(&table, "self");
-	while (!found && mount_table_next(&table, &line)) {
-		found = strcmp(line.mount.device, device) == 0 &&
-			strcmp(line.type, type) == 0;
-	}
-	mount_table_close(&table);
-	return found;
+	return statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE,
+		     &st) == 0 &&
+	       mount_table_has(makedev(st.stx_dev_major, st.stx_dev_minor),
+			       type);
 }
 
 static void go_to(struct walk *w, int fd)

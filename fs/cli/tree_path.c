@@ -11,31 +11,6 @@
 #include "fs/cli/find_socket.h"
 #include "fs/control/revision_parse.h"
 
-/* The first path_size bytes of the path are names. Append the mount point of the
- * file system that they lead into, if that is a raftfs. */
-static void find_mountpoint(const char *path, size_t path_size,
-			    struct buffer *mountpoint)
-{
-	struct mount_table table;
-	struct mount_table_line line;
-	size_t longest = 0;
-
-	(void)mount_table_open(&table, "self");
-	while (mount_table_next(&table, &line)) {
-		size_t size = strlen(line.place);
-
-		if (size >= longest && strncmp(path, line.place, size) == 0 &&
-		    (size == path_size ||
-		     (size < path_size && path[size] == '/'))) {
-			longest = size;
-			buffer_reset(mountpoint);
-			buffer_printf(mountpoint, "%s",
-				      line.mount.is_own ? line.place : "");
-		}
-	}
-	mount_table_close(&table);
-}
-
 static bool has_dot_dot(const char *path, size_t size)
 {
 	return memmem(path, size, "/../", 4) != NULL ||
@@ -79,10 +54,8 @@ static void remove_mountpoint(struct run *run, unsigned use)
 			      : strlen(path);
 	struct buffer mountpoint = {0};
 
-	if (use != TREE_PATH_LITERAL && !has_dot_dot(path, size)) {
-		find_mountpoint(path, size, &mountpoint);
-	}
-	if (mountpoint.size > 0 &&
+	if (use != TREE_PATH_LITERAL && !has_dot_dot(path, size) &&
+	    mount_table_above(bytes_of(path, size), &mountpoint) &&
 	    may_remove(run, buffer_text(&mountpoint), use)) {
 		const char *rest = path + mountpoint.size;
 

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "base/os/mount_table.h"
@@ -145,23 +144,10 @@ static int resolve(struct mount_path *p)
 
 static bool is_mount_of_raftfs(int fd)
 {
-	char device[MOUNT_TABLE_DEVICE_BYTES];
-	struct mount_table_line line;
-	struct mount_table table;
-	bool is_own = false;
 	struct stat st;
 
-	if (fstat(fd, &st) != 0 || mount_table_open(&table, "self") != 0) {
-		return false;
-	}
-	snprintf(device, sizeof device, "%u:%u", major(st.st_dev),
-		 minor(st.st_dev));
-	while (!is_own && mount_table_next(&table, &line)) {
-		is_own = line.mount.is_own &&
-			 strcmp(line.mount.device, device) == 0;
-	}
-	mount_table_close(&table);
-	return is_own;
+	return fstat(fd, &st) == 0 &&
+	       mount_table_has(st.st_dev, MOUNT_TABLE_OWN_TYPE);
 }
 
 static int ask(int fd, struct raftfs_info *info)
