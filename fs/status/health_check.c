@@ -15,6 +15,7 @@
 #include "fs/status/holdings_report.h"
 #include "fs/status/link_report.h"
 #include "fs/status/mount_health.h"
+#include "fs/status/status.h"
 #include "fs/status/tree_report.h"
 #include "fs/status/unfinished_report.h"
 #include "fs/status/verify_report.h"
@@ -152,22 +153,17 @@ static void check_clocks(const struct kv_status *s, struct health *h)
  * listener. */
 static void check_listener(const struct kv_status *s, struct health *h)
 {
-	for (size_t i = 0; i < s->node.member_count; i++) {
-		const struct node_member *m = &s->node.members[i];
+	const char *address = status_unserved_address(s);
 
-		if (kv_status_is_self(s, m) && m->address[0] != '\0' &&
-		    s->node.listens[0] == '\0' &&
-		    s->node.advertised_address[0] == '\0') {
-			health_add(
-				h, HEALTH_WARNING, "address",
-				s->node.is_encrypted
-					? "start it again"
-					: "start it again, with --secret FILE "
-					  "unless that is a loopback address",
-				"this node listens nowhere, but "
-				"the cluster calls it at %s",
-				m->address);
-		}
+	if (address[0] != '\0' && s->node.advertised_address[0] == '\0') {
+		health_add(h, HEALTH_WARNING, "address",
+			   s->node.is_encrypted
+				   ? "start it again"
+				   : "start it again, with --secret FILE "
+				     "unless that is a loopback address",
+			   "this node listens nowhere, but the cluster calls "
+			   "it at %s",
+			   address);
 	}
 }
 

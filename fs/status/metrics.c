@@ -153,9 +153,13 @@ static void add_work(struct writer *w, const struct metrics *m)
 	}
 }
 
-static bool has_joined(const struct node_member *m)
+/* An invited node has no values. */
+static void of_member(struct writer *w, const struct node_member *m,
+		      uint64_t value)
 {
-	return m->standing != WIRE_INVITED;
+	if (m->standing != WIRE_INVITED) {
+		labeled(w, "member", m->name, value);
+	}
 }
 
 static void add_members(struct writer *w, const struct kv_status *s)
@@ -166,9 +170,7 @@ static void add_members(struct writer *w, const struct kv_status *s)
 	for (size_t i = 0; i < s->node.member_count; i++) {
 		const struct node_member *m = &s->node.members[i];
 
-		if (has_joined(m)) {
-			labeled(w, "member", m->name, !health_is_down(s, m));
-		}
+		of_member(w, m, !health_is_down(s, m));
 		voters += m->voter;
 		available += m->voter && !health_is_down(s, m) && !m->repairing;
 	}
@@ -186,9 +188,7 @@ static void add_diverged(struct writer *w, const struct kv_status *s)
 	for (size_t i = 0; i < s->node.member_count; i++) {
 		const struct node_member *m = &s->node.members[i];
 
-		if (has_joined(m)) {
-			labeled(w, "member", m->name, m->has_diverged);
-		}
+		of_member(w, m, m->has_diverged);
 	}
 }
 
@@ -199,9 +199,7 @@ static void add_marks(struct writer *w, const struct kv_status *s)
 	for (size_t i = 0; i < s->node.member_count; i++) {
 		const struct node_member *m = &s->node.members[i];
 
-		if (has_joined(m)) {
-			labeled(w, "member", m->name, m->avoids_leading);
-		}
+		of_member(w, m, m->avoids_leading);
 	}
 }
 
@@ -212,12 +210,10 @@ static void add_member_lags(struct writer *w, const struct kv_status *s)
 	for (size_t i = 0; i < s->node.member_count; i++) {
 		const struct node_member *m = &s->node.members[i];
 
-		if (has_joined(m)) {
-			labeled(w, "member", m->name,
-				s->node.raft.commit > m->match
-					? s->node.raft.commit - m->match
-					: 0);
-		}
+		of_member(w, m,
+			  s->node.raft.commit > m->match
+				  ? s->node.raft.commit - m->match
+				  : 0);
 	}
 }
 

@@ -29,6 +29,7 @@ struct status_field {
 	 * the line "key: value". */
 	void (*text)(const struct kv_status *status, struct buffer *out);
 	const char *remark; /* follows the value in that line; may be NULL */
+	bool is_json_only;  /* the text shows it together with another field */
 };
 
 /* --- Text ----------------------------------------------------------------- */
@@ -165,9 +166,7 @@ static const char *disk_text(const struct kv_status *status)
 			    : "ok";
 }
 
-/* Return the address where the others call this node although it does not
- * listen there, or "". */
-static const char *unserved_address(const struct kv_status *status)
+const char *status_unserved_address(const struct kv_status *status)
 {
 	for (size_t i = 0; i < status->node.member_count; i++) {
 		if (kv_status_is_self(status, &status->node.members[i]) &&
@@ -180,7 +179,7 @@ static const char *unserved_address(const struct kv_status *status)
 
 static void listen_line(const struct kv_status *status, struct buffer *out)
 {
-	const char *at = unserved_address(status);
+	const char *at = status_unserved_address(status);
 
 	if (status->node.listens[0] == 0 &&
 	    status->node.advertised_address[0] != 0) {
@@ -348,13 +347,6 @@ static void pin_line(const struct kv_status *status, struct buffer *out)
 	}
 }
 
-/* For a field that the text shows together with another one. */
-static void no_line(const struct kv_status *status, struct buffer *out)
-{
-	(void)status;
-	(void)out;
-}
-
 static void plain_line(const struct status_field *field, struct buffer *out)
 {
 	for (const char *c = field->key; *c != 0; c++) {
@@ -378,7 +370,7 @@ static void fields_text(const struct kv_status *status,
 	for (size_t i = 0; i < count; i++) {
 		if (fields[i].text != NULL) {
 			fields[i].text(status, out);
-		} else {
+		} else if (!fields[i].is_json_only) {
 			plain_line(&fields[i], out);
 		}
 	}
@@ -477,7 +469,7 @@ static void fields_json(const struct kv_status *status,
 #define STRING(value) FIELD_STRING, .string = (value)
 #define FLAG(value) FIELD_FLAG, .flag = (value)
 #define NUMBER(value) FIELD_NUMBER, .number = (value)
-#define JSON_ONLY .text = no_line
+#define JSON_ONLY .is_json_only = true
 
 typedef void (*status_format)(const struct kv_status *status,
 			      const struct status_field *fields, size_t count,

@@ -18,6 +18,9 @@ void status_text_lines(const struct kv_status *status, enum kv_reads reads,
 void status_json(const struct kv_status *status, enum kv_reads reads,
 		 struct buffer *out);
 
+/* Return the address where the others call this node although it does not
+ * listen there, or "". */
+const char *status_unserved_address(const struct kv_status *status);
 /* Return the value of the key "lag". */
 uint64_t status_lag(const struct kv_status *status);
 
