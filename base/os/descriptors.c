@@ -79,6 +79,16 @@ bool descriptors_write(int fd, struct bytes data, off_t offset)
 	return true;
 }
 
+bool descriptors_occupy_standard(int flags)
+{
+	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+		if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", flags) < 0) {
+			return false;
+		}
+	}
+	return true;
+}
+
 void descriptors_close_one(int *fd)
 {
 	int error = errno;

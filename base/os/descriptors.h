@@ -18,6 +18,10 @@ struct descriptors {
  * says why not. */
 bool descriptors_write(int fd, struct bytes data, off_t offset);
 
+/* Open /dev/null with these flags as each of stdin, stdout and stderr that is closed.
+ * Otherwise a file could get that number, and the output. False: errno says why not. */
+bool descriptors_occupy_standard(int flags);
+
 /* Send a message with copies of the descriptors over a Unix socket that keeps
  * message boundaries. False: the other side has closed it. */
 bool descriptors_send(int socket, struct bytes message,

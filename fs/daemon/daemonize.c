@@ -15,6 +15,7 @@
 
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/os/descriptors.h"
 #include "fs/daemon/print.h"
 
 /* The report is READY or FAILED, followed by a line without a newline. Before
@@ -51,16 +52,6 @@ static int number_in(const char *file)
 		       : -1;
 }
 
-static void open_standard_fds(void)
-{
-	for (int fd = 0; fd < FIRST_FD; fd++) {
-		if (fcntl(fd, F_GETFD) < 0 && errno == EBADF &&
-		    open("/dev/null", O_RDWR) < 0) {
-			return; /* nothing better can be done */
-		}
-	}
-}
-
 struct wanted {
 	const struct reexec *reexec;
 	int last;
@@ -80,7 +71,7 @@ void daemonize_drop_inherited(const struct reexec *r, const char *file)
 	struct wanted wanted = {r, last_passed_fd(), number_in(file)};
 	sigset_t none;
 
-	open_standard_fds();
+	(void)descriptors_occupy_standard(O_RDWR);
 	descriptors_close_others(FIRST_FD, is_wanted, &wanted);
 	if (r->cause == REEXEC_FIRST) {
 		sigemptyset(&none);

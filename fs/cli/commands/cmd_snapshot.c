@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/os/descriptors.h"
 #include "fs/cli/commands/snapshot_save.h"
 #include "fs/cli/commands/table.h"
 #include "fs/cli/daemon_program.h"
@@ -51,12 +52,6 @@ static int run_save(const struct invocation *in)
 			      : snapshot_save_file(in->a, in->operands[0]);
 }
 
-/* Otherwise a file that raftfs opens would get the number, and its output. */
-static bool occupy(int fd)
-{
-	return fcntl(fd, F_GETFD) >= 0 || open("/dev/null", O_RDONLY) == fd;
-}
-
 static int run_reader(const struct invocation *in)
 {
 	const char *path = in->operands[1] != NULL ? in->operands[1] : "/";
@@ -76,8 +71,7 @@ static int run_reader(const struct invocation *in)
 	}
 	program = daemon_program();
 	args[0] = program;
-	if (occupy(STDIN_FILENO) && occupy(STDOUT_FILENO) &&
-	    occupy(STDERR_FILENO)) {
+	if (descriptors_occupy_standard(O_RDONLY)) {
 		execvp(program, (char **)args);
 	}
 	error_print("snapshot %s: cannot run %s: %s", in->sub->name, program,

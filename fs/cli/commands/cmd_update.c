@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/os/descriptors.h"
@@ -307,17 +306,6 @@ static int print_output(const struct update *u)
 	return EXIT_SUCCESS;
 }
 
-/* Otherwise the file could get the number of stderr. */
-static void occupy_standard_descriptors(void)
-{
-	int fd;
-
-	do {
-		fd = open("/dev/null", O_RDONLY);
-	} while (fd >= 0 && fd <= STDERR_FILENO);
-	descriptors_close_one(&fd);
-}
-
 static int update(const struct arguments *a)
 {
 	struct update u = {.filter = {.path = a->args[0], .argv = a->args + 1},
@@ -344,7 +332,7 @@ static int run_update(const struct arguments *a)
 	if (a->dashed_count == 0 || a->arg_count != a->dashed_count + 1) {
 		return error_usage("update needs FILE -- FILTER...");
 	}
-	occupy_standard_descriptors();
+	(void)descriptors_occupy_standard(O_RDONLY);
 	exit_code = program_check("update", a->args[1]);
 	return exit_code == EXIT_SUCCESS ? update(a) : exit_code;
 }
