@@ -208,6 +208,17 @@ struct snap_copy *snap_copy_get(struct snap *snap, raft_index withheld, int *rc)
 	return NULL;
 }
 
+void snap_hang_up(struct conn **conn)
+{
+	struct conn *c = *conn;
+
+	*conn = NULL;
+	if (c != NULL) {
+		c->peer = NULL;
+		conn_close(c, STATUS_ENDED, "the transfer is over");
+	}
+}
+
 void snap_copy_put(struct snap *snap)
 {
 	CHECK(snap->copy_users > 0);

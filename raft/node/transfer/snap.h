@@ -131,6 +131,8 @@ struct snap_copy *snap_copy_get(struct snap *snap, raft_index withheld,
 void snap_copy_put(struct snap *snap);
 /* Remove what was received of an incomplete snapshot. */
 void snap_clean(struct snap *snap);
+/* Close the connection of a transfer, if it has one, without telling the transfer. */
+void snap_hang_up(struct conn **conn);
 
 /* --- snap_send.c ---------------------------------------------------------- */
 

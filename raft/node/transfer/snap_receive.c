@@ -75,17 +75,6 @@ static void move(struct snap_receive *r, enum receive_state state)
 	r->snap->staging_used = clock_ms();
 }
 
-static void hang_up(struct snap_receive *r)
-{
-	struct conn *c = r->conn;
-
-	r->conn = NULL;
-	if (c != NULL) {
-		c->peer = NULL;
-		conn_close(c, STATUS_ENDED, "the transfer is over");
-	}
-}
-
 static void over(struct snap_receive *r)
 {
 	if (r->snap->receiving == r) {
@@ -446,7 +435,7 @@ void snap_receive_welcome(struct node *n, struct conn *c, raft_id from)
 static void forget(struct snap_receive *r)
 {
 	LIST_REMOVE(r, link);
-	hang_up(r);
+	snap_hang_up(&r->conn);
 	snap_intake_free(r->intake);
 	buffer_deinit(&r->members);
 	mem_free(r);
@@ -507,7 +496,7 @@ void snap_receive_stop(struct snap *snap)
 
 	LIST_FOREACH (r, &snap->receives, link) {
 		r->state = RECEIVE_OVER;
-		hang_up(r);
+		snap_hang_up(&r->conn);
 	}
 }
 

@@ -95,17 +95,6 @@ static void unpin(struct snap_send *s)
 	s->pin = 0;
 }
 
-static void hang_up(struct snap_send *s)
-{
-	struct conn *c = s->conn;
-
-	s->conn = NULL;
-	if (c != NULL) {
-		c->peer = NULL;
-		conn_close(c, STATUS_ENDED, "the transfer is over");
-	}
-}
-
 /* Give the transfer up. The core is told only after after_ms, so that a refused
  * transfer is not repeated at once. */
 static void lose(struct snap_send *s, raft_ms after_ms, const char *why)
@@ -120,7 +109,7 @@ static void lose(struct snap_send *s, raft_ms after_ms, const char *why)
 	s->due = s->moved + after_ms;
 	unpin(s);
 	snap->counts.failed++;
-	hang_up(s);
+	snap_hang_up(&s->conn);
 	log_info("snapshot to %s not sent: %s; bytes=%" PRIu64,
 		 peers_name_of(n, s->to), why, s->sent);
 }
@@ -317,7 +306,7 @@ static void on_verdict(struct snap_send *s)
 		 " ms=%" PRIu64,
 		 peers_name_of(snap->node, s->to), s->index, s->sent,
 		 s->moved - s->began);
-	hang_up(s);
+	snap_hang_up(&s->conn);
 }
 
 /* The receiver's disk is working. That counts as progress, however long the
@@ -591,7 +580,7 @@ static void forget(struct snap_send *s)
 {
 	LIST_REMOVE(s, link);
 	unpin(s);
-	hang_up(s);
+	snap_hang_up(&s->conn);
 	snap_reader_free(s->reader);
 	if (s->copy != NULL) {
 		snap_copy_put(s->snap);
@@ -648,7 +637,7 @@ void snap_send_stop(struct snap *snap)
 
 	LIST_FOREACH (s, &snap->sends, link) {
 		s->state = SEND_LOST;
-		hang_up(s);
+		snap_hang_up(&s->conn);
 	}
 }
 
