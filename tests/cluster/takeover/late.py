@@ -310,12 +310,15 @@ def stores_never_undo_a_later_write(here, there):
     with opened(here / "f") as fd, mmap.mmap(fd, 3) as pages:
         pages[0] = ord("O")
         yield
+        # A stop writes the store back. Before a kill, a drop of the page may have done so.
+        has_landed = IS_STOPPED or (there / "f").read_bytes() == b"Old"
         with opened(there / "f") as other:
             os.pwrite(other, b"D", 2)
         yield
         synced = outcome(pages.flush)
-        expect("msync", synced in ([None] if IS_STOPPED else ["EIO", "ETIMEDOUT"]), True)
-        expect("content", (there / "f").read_bytes(), b"OlD" if IS_STOPPED else b"olD")
+        allowed = [None] * has_landed + ["EIO", "ETIMEDOUT"] * (not IS_STOPPED)
+        expect(f"msync's {synced} is among {allowed}", synced in allowed, True)
+        expect("content", (there / "f").read_bytes(), b"OlD" if has_landed else b"olD")
 
 
 # --- Events --------------------------------------------------------------------
