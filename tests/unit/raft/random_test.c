@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* slow */
 /* Promise: random clusters keep every invariant of
  * tests/lib/models/core_cluster.h, and make progress once the faults end. The
  * runs mix network faults, crashes, membership changes, leadership transfers,

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* slow */
 /* Promise: a file that is read in sequence is served from pieces that were
  * loaded ahead, never with the content of another version, and with little
  * waste. The pieces are kept for the next reader, within a limit of memory and
