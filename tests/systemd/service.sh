@@ -273,7 +273,8 @@ mount_and_fstab_start_a_node() {
 	run 'echo fstab >/mnt/raftfs/key && systemctl disable --now raftfs'
 	run "mount --fake -t raftfs none /mnt/raftfs && $UNMOUNTED"
 	gives n1 'mount -t raftfs -o nonsense none /mnt/raftfs; echo $?' $'*nonsense*\n1'
-	gives n1 'mount -t raftfs none /mnt/missing; echo $?' $'*not exist; make it: mkdir -p /mnt/missing\n32'
+	gives n1 'mount -t raftfs none /mnt/missing; echo $?' \
+		$'*not exist; make it: mkdir -p /mnt/missing\n32'
 	grep -m 1 '^none /mnt' man/mount.raftfs.8 >"$ROOT/etc/fstab"
 	run "echo 'options = ro' >>$CONF && mount -a && mount -a"
 	gives n1 'findmnt -no OPTIONS /mnt/raftfs' 'ro,nosuid,nodev,*'
