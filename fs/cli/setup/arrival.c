@@ -45,22 +45,27 @@ static bool judge(const json_t *status, struct arrival *a)
 				 (a->votes || !a->will_vote));
 }
 
+static bool has_grown(const json_t *before, const json_t *now, const char *key)
+{
+	return sample_number(now, key) > sample_number(before, key);
+}
+
 /* A node that serves applies entries for ever, so that is no progress. */
 static bool makes_progress(const json_t *before, const json_t *now,
 			   const struct arrival *a)
 {
-	return !a->serves && (sample_text(now, "transfer")[0] != '\0' ||
-			      sample_number(now, "applied") >
-				      sample_number(before, "applied"));
+	return !a->serves && (has_grown(before, now, "applied") ||
+			      has_grown(before, now, "snapshot_bytes_taken"));
 }
 
-/* A node listens once a member has admitted it. If no entry follows, the call back fails. */
+/* A node listens once a member has admitted it. If no data follows, the call back fails. */
 static void explain(const json_t *status, struct buffer *problem)
 {
 	const char *port = strrchr(sample_text(status, "listen"), ':');
 	const char *why = sample_text(status, "why");
 
-	if (port != NULL && sample_number(status, "last") == 0) {
+	if (port != NULL && sample_number(status, "last") == 0 &&
+	    sample_number(status, "snapshot_bytes_taken") == 0) {
 		buffer_printf(problem,
 			      "the cluster cannot call this machine at %s; "
 			      "check that no firewall closes TCP port %s",

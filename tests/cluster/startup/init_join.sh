@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # limit: 180
+# long half
 # init_join.sh - init, invite and join make an encrypted cluster, can be repeated, and
 # replace a node. A mistake gets one line, and leaves nothing that blocks the repetition.
 #
@@ -221,6 +222,17 @@ part_interruption() {
 	gives n2 "raftfsctl join $INVITATION" '*as far, and is a learner*'
 }
 
+# The snapshot takes longer than join waits for a node that makes no progress.
+part_large_state() {
+	machine_boot n1 n2
+	type_on n1 'raftfsctl init snapshot-rate=1'
+	type_on n1 'head -c 24M /dev/urandom >/mnt/raftfs/heavy'
+	type_on n1 'for _ in {1..16}; do head -c 8M /dev/zero | tr "\0" x >/mnt/raftfs/hot; done'
+	invite n1 'invite n2'
+	gives n2 "raftfsctl join $INVITATION" '*catch up*as n2, and votes*'
+	gives n2 'raftfsctl status' '*snapshots-installed: 1*'
+}
+
 # The machines have only IPv6. On n2, the programs are under another prefix, and a script
 # stands in for systemctl.
 part_service() {
@@ -266,7 +278,8 @@ fi
 
 cluster_begin 0
 declare -A runner
-for part in ${PARTS:-cluster init_mistakes join_mistakes interruption service}; do
+parts="cluster init_mistakes join_mistakes interruption service ${LONG:+large_state}"
+for part in ${PARTS:-$parts}; do
 	MACHINES=$CLUSTER_DIR/$part unshare --net --mount --pid --fork --kill-child \
 		--mount-proc --propagation private "$0" "$part" >"$CLUSTER_DIR/$part.out" 2>&1 &
 	cluster_state "pid $! init_join.sh"
