@@ -233,6 +233,17 @@ part_large_state() {
 	gives n2 'raftfsctl status' '*snapshots-installed: 1*'
 }
 
+part_expiry() {
+	machine_boot n1 n2
+	must "${CC:-gcc}" -shared -fPIC -o /usr/local/clock.so tests/tools/wrongclock.c
+	type_on n1 'raftfsctl init'
+	invite n1 'invite n2'
+	type_on n1 "$STOP; WRONGCLOCK=3601 LD_PRELOAD=/usr/local/clock.so raftfs --config $CONF"
+	is_refused n2 "raftfsctl join $INVITATION" '*has expired*raftfsctl invite n2*'
+	invite n1 'invite n2'
+	gives n2 "raftfsctl join $INVITATION" '*as n2, and votes*'
+}
+
 # The machines have only IPv6. On n2, the programs are under another prefix, and a script
 # stands in for systemctl.
 part_service() {
@@ -278,7 +289,7 @@ fi
 
 cluster_begin 0
 declare -A runner
-parts="cluster init_mistakes join_mistakes interruption service ${LONG:+large_state}"
+parts="cluster init_mistakes join_mistakes interruption service ${LONG:+large_state expiry}"
 for part in ${PARTS:-$parts}; do
 	MACHINES=$CLUSTER_DIR/$part unshare --net --mount --pid --fork --kill-child \
 		--mount-proc --propagation private "$0" "$part" >"$CLUSTER_DIR/$part.out" 2>&1 &
