@@ -8,7 +8,11 @@
  *
  * For each cache key the index of the last such entry is kept. Keys share the
  * slots of a fixed table, so nothing is ever removed. A collision, or an entry
- * that was truncated, only makes a read ask the leader. */
+ * that was truncated, only makes a read ask the leader.
+ *
+ * While an entry that may end a session is not applied, no read is covered. To
+ * except ordinary files would save no round trip, because the entry may change
+ * any directory of their paths. */
 #ifndef KV_READ_LEASE_H
 #define KV_READ_LEASE_H
 

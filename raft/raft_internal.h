@@ -250,7 +250,9 @@ uint64_t members_agree(const struct raft *r, members_value value);
 /* The result of the election, by the members' answers so far. */
 enum quorum_verdict members_elect(const struct raft *r);
 
-/* Elections. */
+/* Elections. After a restart even the only voter may have to wait. A leader that
+ * has removed itself may still answer reads under a lease that this node has
+ * acknowledged (election.c, has_led_alone()). */
 void election_init(struct raft *r, const struct raft_boot *boot);
 void election_on_prevote(struct raft *r, const struct raft_msg *m);
 void election_on_prevote_reply(struct raft *r, const struct raft_msg *m);

@@ -7,6 +7,9 @@
  * NAME@ID with the kernel's boot ID, the count and the volume's inode number. Records
  * of another boot are dropped, so they need not be durable.
  *
+ * A use that a killed engine has left stays until the next boot. Only /proc could tell
+ * whether its container still runs, and a wrong guess would let a volume in use be deleted.
+ *
  * Functions return 0 or an error of layout.h. Any thread; none waits for another
  * thread's call on the mount. */
 #ifndef FS_VOLUMES_USES_H

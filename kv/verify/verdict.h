@@ -8,7 +8,9 @@
  *   VD2  A snapshot copies a fault, so its receiver is no independent witness
  *        until a round has found all voters equal. Against other voters, a
  *        state prevails only if its witnesses outnumber the voters of each
- *        other state. Copies count among those: they may be right.
+ *        other state. Copies count among those: they may be right. Otherwise a
+ *        wrong leader and its fresh copy would replace the only right state of
+ *        three. That case is left to the administrator.
  *   VD3  A different node is repaired only while every other voter answers, has
  *        a digest in the same round, and is not under repair.
  *   VD4  Of the different voters, only the one with the lowest id is repaired.

@@ -6,6 +6,7 @@
  * An operation names its directory by the inode number, which is known only when
  * that directory has been made. The queue looks past the steps that wait for such a
  * number. So a copy waits once for each level of its tree, not for each directory.
+ * An operation that makes many files would need a new level of the cluster.
  *
  *   SQ1  A step that makes a name waits for the earlier steps of its directory,
  *        but not for those that make other names in it.

@@ -3,6 +3,7 @@
  *
  * The journal is part of the state, so all nodes have the same events, and
  * snapshots and backups carry them. An entry of the log may have several.
+ * For each event, every node finds the path and writes two keys.
  *
  *   JO1  Events are numbered from 0 without gaps, in the order of the log.
  *   JO2  The newest are kept: at most LIMIT_JOURNAL_EVENTS, and at most

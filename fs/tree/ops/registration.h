@@ -14,7 +14,8 @@
  *   FS_OP_UNREGISTER  End the registration of `holder`, if there is one, and
  *                     remove its file. The operation must name the inode and its
  *                     present name, because its cache keys follow from them
- *                     (cache_key.h). EAGAIN: it does not.
+ *                     (cache_key.h). EAGAIN: it does not, as after a rename. So it
+ *                     never removes another file that has taken the name.
  *
  *   RG1  A registered file has at most one name, because it cannot be linked. It
  *        can be written, renamed and removed like any file. Its registration
