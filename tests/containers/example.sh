@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# long half
+# long
 # limit: 600
 # example.sh - docker/raftfs-example works as docs/docker.md and its README say. Applications
 # keep their volume while a node's container is stopped, killed or replaced. They never start
-# on the local disk, and no mount is left at the end. The long half uses each version of
+# on the local disk, and no mount is left at the end. The test uses each version of
 # Compose, replaces a holder, stops a node for longer than its timeout and restarts the engine.
 #
 # The images have the programs of the build. tests/docker/run.sh builds the real ones.
@@ -115,13 +115,11 @@ walk() {
 	eventually n1 "$COMPOSE exec -T n1 raftfsctl status | grep 'hard: yes'"
 	keep_a_file_open
 	outlives_its_node
-	if [ -n "${LONG:-}" ]; then
-		outlives_a_long_stop
-		outlives_its_holder
-		another_user_gets_events
-		returns_after_a_restart_of_the_engine
-		does_not_start_without_the_tree
-	fi
+	outlives_a_long_stop
+	outlives_its_holder
+	another_user_gets_events
+	returns_after_a_restart_of_the_engine
+	does_not_start_without_the_tree
 	compose_type 'Take the example down'
 	nothing_is_mounted_or_local
 	gives n1 'docker ps --all --quiet; docker volume ls --quiet --filter name=raftfs' ''
@@ -132,11 +130,10 @@ host_boot n1
 host_start_docker n1
 must install tests/lib/sh/systemctl.sh "$SANDBOX/n1/usr/local/bin/systemctl"
 image_of_raftfs "$SANDBOX/raftfs.tar" raftfs-node:latest curl jq
-image_of_tools "$SANDBOX/tools.tar" debian:12-slim ${LONG:+inotifywait}
+image_of_tools "$SANDBOX/tools.tar" debian:12-slim inotifywait
 type_on n1 'docker load --input $SANDBOX/raftfs.tar && docker load --input $SANDBOX/tools.tar &&
 	docker tag raftfs-node raftfs-holder'
 shopt -s extglob
 for COMPOSE in "${COMPOSES[@]}"; do
 	walk
-	[ -n "${LONG:-}" ] || break
 done

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# long
 # bench.sh - the benchmark measures every figure that has a target, updates its
 # page and chart, compares two daemons, and leaves nothing behind. The sizes are
 # tiny, and no speed is judged.

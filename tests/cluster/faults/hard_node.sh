@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # limit: 300
-# long half
+# long
 # hard_node.sh - a reload turns `hard` on and off. On a hard node without a quorum, the
 # status, `health` and the metrics report the calls that wait, raftfsctl and the volume
 # plugin keep their time limits and exit codes, and the daemon stops and starts in time.
 #
-# The long half repeats this with strict reads, and with a daemon that cannot recognize
+# It repeats this with strict reads, and with a daemon that cannot recognize
 # its callers. PARTS=NAME runs one part.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
@@ -194,5 +194,5 @@ node_launch 2 --no-supervise
 start
 run_parts waiting_calls_are_reported programs_keep_their_limits \
 	the_daemon_stops_and_starts_without_a_quorum \
-	${LONG:+a_write_back_holds_up_no_stop} \
-	${LONG:+strict_reads_keep_the_limits hidden_programs_keep_their_limits}
+	a_write_back_holds_up_no_stop \
+	strict_reads_keep_the_limits hidden_programs_keep_their_limits

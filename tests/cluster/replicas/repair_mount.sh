@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # limit: 240
+# long
 # repair_mount.sh - under a guard or systemd, a repair does not cost the mount,
 # and nothing of the wrong state outlives it. A node that is damaged again and
 # again, or that cannot be repaired, ends. More cases are in repair_mount.py;

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # limit: 240
-# long half
+# long
 # wal_programs.sh - with real SQLite in WAL mode, a query makes no commit and a
 # transaction one. However SQLite is used, another node has each transaction as soon as
 # it has returned. The cases are in wal_programs.py; ONLY=NAME runs one of them.
 #
-# The long half tries every kind of transaction with every page size.
+# With LONG, it tries every kind of transaction with every page size.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
