@@ -348,7 +348,9 @@ def watch_gets_what_it_has_missed(here, there):
     seen = []
     while "CREATE end" not in seen:
         seen += next_events(fd)
-    expect("events", seen, ([] if "gap" in TRAITS else missed) + ["CREATE end"])
+    if "gap" in TRAITS:  # only the freeing of the inode may still show: raftfs-inotify(7)
+        missed = ["DELETE_SELF"] * ("DELETE_SELF" in seen)
+    expect("events", seen, missed + ["CREATE end"])
     os.close(fd)
 
 
