@@ -8,7 +8,8 @@
  *
  *   KU1  A deleted inode is in use while the kernel has it. The kernel is made
  *        to drop the names that it has cached and to end the watches, so it
- *        forgets an inode that nobody holds.
+ *        forgets an inode that nobody holds. One case is left to its own eviction:
+ *        a deleted directory in which it has cached an open file that lives on.
  *   KU2  An inode that was reported as unused is never given to the kernel
  *        again. Some requests can give the kernel an inode. A report covers
  *        only inodes that were deleted before the oldest unanswered request of

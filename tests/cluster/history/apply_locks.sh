@@ -25,9 +25,11 @@ warns() { # PATTERN COMMAND...: the pattern is for all of stderr
 	[[ $said == $1 ]] || fail "${*:2} says: $said"
 	must test "$(wc -l <"$CLUSTER_DIR/stdout")" = 1
 }
-nothing_is_left() {
+# The kernel of n2 holds the two old directories through which the deep file was opened.
+nothing_else_is_left() {
 	[ "$(stat -c %h "$app/lock" "$app/run/deep/lock" | sort -u)" = 1 ] &&
-		[ $(($(stat -f -c '%c - %d' "$app"))) = "$(find "${MNT[3]}" | wc -l)" ]
+		has_metric 3 'resource_used{resource="deleted_inodes"} 2' &&
+		[ $(($(stat -f -c '%c - %d - 2' "$app"))) = "$(find "${MNT[3]}" | wc -l)" ]
 }
 
 cluster_begin 3
@@ -63,7 +65,7 @@ must test "$(cat "$app/conf")" = first
 
 if [ -n "${LONG:-}" ]; then
 	note "the further names and the unused copies are removed"
-	must wait_for 60 nothing_is_left
+	must wait_for 60 nothing_else_is_left
 	all_are_held
 fi
 
