@@ -57,7 +57,7 @@ check: ## unit tests, scenarios and checks of the sources: about two minutes, wi
 	@$(RUN) check
 test: ## the main tests of each kind: check, sim, sanitizers, cluster, posix, docker, fuzz
 	@packaging/deps.sh build run deb dist test
-	@LONG= $(RUN) check sim fuzz ahead docker posix cluster asan tsan timed
+	@LONG= $(RUN) check sim fuzz ahead docker containers posix cluster asan tsan timed
 LONG_GROUPS = check timed sim posix cluster tsan asan fuzz docker containers systemd mutants
 long: ## the long tests, for hours; only some with TESTS="posix cluster/faults systemd/boots"
 	@packaging/deps.sh build run deb dist test long kubernetes
