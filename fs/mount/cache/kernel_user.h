@@ -8,8 +8,9 @@
  *
  *   KU1  A deleted inode is in use while the kernel has it. The kernel is made
  *        to drop the names that it has cached and to end the watches, so it
- *        forgets an inode that nobody holds. One case is left to its own eviction:
- *        a deleted directory in which it has cached an open file that lives on.
+ *        forgets an inode that nobody holds. There is one exception. If a file
+ *        was open when its directory was deleted, and has a name elsewhere, the
+ *        directory stays until the kernel evicts the file's old name.
  *   KU2  An inode that was reported as unused is never given to the kernel
  *        again. Some requests can give the kernel an inode. A report covers
  *        only inodes that were deleted before the oldest unanswered request of
