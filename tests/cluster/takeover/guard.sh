@@ -110,10 +110,13 @@ daemon_ends_if_its_guard_dies_during_its_start() {
 	start
 	puppet_kill holder
 	program_install "$RAFTFS.good"
-	script_install "$RAFTFS" 'kill -KILL $PPID
+	script_install "$RAFTFS" 'echo $$ >"$0.pid"; kill -KILL $PPID
 		while [ -e /proc/$PPID/exe ]; do :; done
 		exec "$0.good" "$@"'
 	daemon_kill9 1
+	must wait_for 10 node_is_gone 1
+	# all_end could miss it, because a process has no command line during execve(2).
+	wait_for 10 is_dead "$(<"$RAFTFS.pid")" || fail "the daemon goes on"
 	! all_end || fail "the guard exited with code 0"
 	! node_is_mounted 1 || fail "the mount is left"
 }
