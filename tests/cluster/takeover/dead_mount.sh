@@ -26,6 +26,8 @@ page = mmap.mmap(fd, 1)
 for line in sys.stdin:
     if line == "store\n":
         page[0] += 1
+    elif line == "load\n":
+        page[0]
     else:
         os.fstatvfs(fd)
     print("ok")'
@@ -35,30 +37,29 @@ one_waits() { grep -qs '^State:.D' "/proc/$1/status" "/proc/$2/status"; } # PID 
 # Node N is frozen just before a dirty page of n1 is dropped. So n1 does not read the
 # write-back (1), or cannot commit it (2).
 block_write_back() { # N
-	local pages file=$((++files))-shm # Linux 6.1 maps only such files
+	local pages minor file=$((++files))-shm # Linux 6.1 maps only such files
 	must truncate -s 1M "${MNT[2]}/$file"
 	must chmod 666 "${MNT[2]}/$file"
 	puppet_start mapper 1 "${AS[@]}" /usr/bin/python3 -ISuc "$MAPPER" "${MNT[1]}/$file"
 	does mapper stat
-	exec 9>"$CONTROLS/$("${AS[@]}" stat -c %Ld "${MNT[1]}")/abort"
+	minor=$("${AS[@]}" stat -c %Ld "${MNT[1]}")
+	exec 9>"$CONTROLS/$minor/abort"
+	# A new mount has no share of the dirty pages, so the kernel soon writes them back.
+	# Before Linux 6.16, a drop does not wait for a write-back that has begun.
+	kernel_is_at_least 6 16 || echo 1 >"/sys/class/bdi/0:$minor/min_ratio"
 	mapfile -t pages < <(processes raftfs-pages)
 	must test "${#pages[@]}" = 2
 	freeze "${pages[0]}"
 	freeze "${pages[1]}"
-	does mapper store
+	does mapper load
 	echo more >>"${MNT[2]}/$file"
 	must wait_for 10 has_order "${pages[@]}"
 	node_freeze "$1"
 	must wait_for 10 all_threads_are_frozen "${PID[$1]}"
-	tell mapper store # any sync(2) on this machine may have cleaned the page
-	must wait_for 10 has_stored_or_waits
+	does mapper store
 	must kill -CONT "${pages[@]}"
 	must wait_for 10 one_waits "${pages[@]}"
 	OLD=$(processes 'raftfs.*')
-}
-has_stored_or_waits() {
-	read -rt 0 -u "${PUPPET_OUT[mapper]}" ||
-		grep -q '^State:.D' "/proc/${PUPPET[mapper]}/status"
 }
 all_threads_are_frozen() { ! grep -qs '^State:.[^T]' "/proc/$1"/task/*/status; } # PID
 old_ones_exit() {
@@ -66,7 +67,7 @@ old_ones_exit() {
 	for pid in $OLD; do
 		wait_for 10 is_dead "$pid" || fail "$(<"/proc/$pid/comm") is left"
 	done
-	puppet_is_gone mapper || puppet_kill mapper # a store that waits gets SIGBUS
+	puppet_kill mapper
 }
 abort_last_mount() { # EXIT-CODE: so that a failed test leaves no process
 	echo 1 2>/dev/null >&9
@@ -112,7 +113,6 @@ frozen_guard_keeps_the_mount() {
 	kill_all 'raftfs(-pages)?'
 	fails_with 'does not answer' "$RAFTFS" --timeout 1 --data "${DATA[1]}" "${MNT[1]}"
 	must kill -CONT "$(processes raftfs-guard)"
-	answers mapper ok
 	does mapper stat
 	puppet_kill mapper
 	stop
