@@ -208,11 +208,17 @@ void recovery_await(void)
 {
 	const struct sim_oracle *oracle = sim.options.oracle;
 	uint64_t limit = sim.now + RECOVERY_LIMIT_MS * SIM_MS;
+	uint64_t grace_ns = 0;
 	struct buffer problem = {0};
 	bool is_done = false;
 
 	while (!is_done) {
-		if (sim.now > limit + SIM_MS * ERASURE_WAIT_MS *
+		if (sim.now > limit && grace_ns == 0 && oracle != NULL &&
+		    oracle->grace_ns != NULL) {
+			grace_ns = oracle->grace_ns();
+		}
+		if (sim.now > limit + grace_ns +
+				      SIM_MS * ERASURE_WAIT_MS *
 					      count_overdue_erasures()) {
 			sim_fail("no progress: %s", buffer_text(&problem));
 		}

@@ -326,5 +326,6 @@ const struct sim_oracle oracle = {
 	.died = on_died,
 	.recovery = verdict_safety_recovery,
 	.satisfied = on_satisfied,
+	.grace_ns = lock_client_yield_ns,
 	.end = on_end,
 };

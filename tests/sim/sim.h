@@ -378,6 +378,8 @@ struct sim_oracle {
 	 * happen? If not, the hook describes in problem what is missing. When
 	 * the time is up, the run fails with that text. */
 	bool (*satisfied)(struct buffer *problem);
+	/* The time is up. How much longer may that take by the product's rules? */
+	uint64_t (*grace_ns)(void);
 	/* The run is over and has not failed. The nodes are not torn down
 	 * yet. */
 	void (*end)(void);
