@@ -300,8 +300,7 @@ asan_sim() {
 		return
 	fi
 	queue "$CORE" asan/sim 3600 "${make[@]}" FROM=20001 COUNT=40 WORKERS=1 sim
-	# To find uses after return, the sanitizer keeps memory for each killed task of
-	# the simulator: about 60 MiB a seed. So only the runs above look for them.
+	# Looking for uses after return takes 60 % longer, so only the runs above do.
 	ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=0 queue "$WHOLE" \
 		asan/many 3600 "${make[@]}" KEPT=/dev/null FROM=30001 COUNT=2000 sim
 }

@@ -111,8 +111,27 @@ void fiber_make(struct fiber *f, void (*entry)(void))
 	prepare(f, entry);
 }
 
+/* To find uses after return, the sanitizer gives each fiber a second stack. It frees that
+ * when the fiber is left for the last time, so pretend to switch there and back. */
+static void free_fake_stack(const struct fiber *f)
+{
+#ifdef __SANITIZE_ADDRESS__
+	void *own;
+	const void *bottom;
+	size_t bytes;
+
+	__sanitizer_start_switch_fiber(&own, f->bottom, f->bytes);
+	__sanitizer_finish_switch_fiber(f->fake, &bottom, &bytes);
+	__sanitizer_start_switch_fiber(NULL, bottom, bytes);
+	__sanitizer_finish_switch_fiber(own, NULL, NULL);
+#else
+	(void)f;
+#endif
+}
+
 void fiber_drop(struct fiber *f)
 {
+	free_fake_stack(f);
 	CHECK(kept_count < STACKS_KEPT);
 	kept[kept_count++] = f->bottom;
 	f->bottom = NULL;
