@@ -44,6 +44,7 @@ a_dead_reader_ends_the_backup() {
 }
 
 start_unread_backup() { # the test reads it from descriptor 3
+	exec 3<&- # or the pipe would keep the bytes of the last backup
 	"$RAFTFSCTL" --data "${DATA[1]}" snapshot save --stdout >fifo 2>err &
 	saver=$!
 	cluster_state "pid $saver --stdout"
