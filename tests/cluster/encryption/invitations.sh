@@ -99,11 +99,16 @@ n=$(follower 2)
 connections() { # of that follower with n2; false if there are none
 	in_net "$n" ss -Htn state established dst 10.77.0.2 | awk '{ print $3, $4 }' | grep .
 }
-is_linked() { ctl "$n" member list | grep -q '^n2 .* connected'; }
+# A connection in its handshake is no link yet, and stays. With n2 frozen, none becomes one.
+is_frozen_and_linked() {
+	node_freeze 2
+	connections >"$CLUSTER_DIR/connections" &&
+		ctl "$n" member list | grep -q '^n2 .* connected' && return
+	node_thaw 2
+	return 1
+}
 replicates 2 "$n"
-must wait_for 20 is_linked
-node_freeze 2
-must connections >"$CLUSTER_DIR/connections"
+must wait_for 20 is_frozen_and_linked
 must ctl "$n" member remove n2
 replicates "$n" 5
 ! connections | grep -xFf "$CLUSTER_DIR/connections" || fail "n$n keeps these connections"
