@@ -137,15 +137,17 @@ a_takeover_without_a_quorum_is_not_cut_short() {
 		run 'systemctl daemon-reload && systemctl start --no-block raftfs@b'
 		start 'data = /var/lib/pair' 'timeout = 120' "keep-mount = $keep" "${both[@]}"
 		eventually n1 'touch /mnt/raftfs/key'
-		run 'systemctl kill --kill-whom main --signal STOP raftfs@b'
-		run 'mkdir /mnt/raftfs/$RANDOM &>/dev/null &'
-		eventually n1 "raftfsctl --config $CONF status | grep -x 'proposals: 1'"
+		# The file is open already, because a lookup might wait for the quorum, too.
+		run 'exec 3<>/mnt/raftfs/key && b=$(systemctl show -P MainPID raftfs@b) &&
+			kill -STOP $b && until grep -q ^State:.T /proc/$b/status; do :; done &&
+			{ head -c 1 /dev/zero >&3 2>/dev/null & }'
+		eventually n1 "raftfsctl --config $CONF status | grep '^proposals: [1-9]'"
 		run "kill -KILL $(daemon)"
 		eventually n1 'systemctl show -p NRestarts raftfs | grep =1'
 		eventually n1 'systemctl is-active raftfs'
 		took_at_most_30_s raftfs
 		run 'systemctl kill --kill-whom main --signal CONT raftfs@b'
-		eventually n1 'touch /mnt/raftfs/key && ! pgrep mkdir'
+		eventually n1 'touch /mnt/raftfs/key && ! pgrep -x head'
 		gives n1 'systemctl show --value --property NRestarts raftfs' 1
 	done
 	run 'systemctl stop raftfs raftfs@b'
