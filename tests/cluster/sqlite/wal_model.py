@@ -156,10 +156,20 @@ class Program:
     def kill(self):
         os.kill(self.pid, signal.SIGKILL)
 
+    def has_answered(self):
+        """Wait for as long as the program writes: a statement may need thousands of commits."""
+        before = None
+        while not self.pipe.poll(PATIENCE_SECONDS):
+            written = Path(f"/proc/{self.pid}/io").read_text().partition("wchar:")[2].split()[0]
+            if written == before:
+                return False
+            before = written
+        return True
+
     def __call__(self, statement):
         try:
             self.pipe.send(statement)
-            if not self.pipe.poll(PATIENCE_SECONDS):
+            if not self.has_answered():
                 raise Wrong(f"{statement} hangs")
             answer = self.pipe.recv()
         except (EOFError, ConnectionError):
