@@ -285,7 +285,8 @@ static void do_rot(void)
 static void do_jump(void)
 {
 	int node = any_node();
-	int64_t ms = (int64_t)sim_below(r(), 60000) - 30000;
+	int64_t ms = (int64_t)sim_below(r(), 2 * (uint64_t)JUMP_MAX_MS) -
+		     JUMP_MAX_MS;
 
 	sim.hosts[node].wall_ns += ms * (int64_t)SIM_MS;
 	sim_count(SIM_CLOCK_JUMPS);

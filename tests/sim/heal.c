@@ -2,6 +2,7 @@
 /* heal.c - heals a drawn quorum, which must then make progress. The other nodes
  * are left as they are, unless they could block progress or are not voters. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "tests/sim/quorums.h"
 
@@ -208,6 +209,8 @@ void recovery_await(void)
 {
 	const struct sim_oracle *oracle = sim.options.oracle;
 	uint64_t limit = sim.now + RECOVERY_LIMIT_MS * SIM_MS;
+	/* Only jumps of a wall clock earn a grace, whatever the product's stamps say. */
+	uint64_t jumps_ns = sim.counts[SIM_CLOCK_JUMPS] * JUMP_MAX_MS * SIM_MS;
 	uint64_t grace_ns = 0;
 	struct buffer problem = {0};
 	bool is_done = false;
@@ -215,7 +218,7 @@ void recovery_await(void)
 	while (!is_done) {
 		if (sim.now > limit && grace_ns == 0 && oracle != NULL &&
 		    oracle->grace_ns != NULL) {
-			grace_ns = oracle->grace_ns();
+			grace_ns = MIN(oracle->grace_ns(), jumps_ns);
 		}
 		if (sim.now > limit + grace_ns +
 				      SIM_MS * ERASURE_WAIT_MS *

@@ -353,6 +353,8 @@ struct sim_run {
 };
 extern struct sim_run sim;
 
+enum { JUMP_MAX_MS = 30000 }; /* of a wall clock, in either direction */
+
 void plan_draw(void);
 void bulk_begin(void);
 void churn_begin(void);
