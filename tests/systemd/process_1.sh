@@ -141,6 +141,7 @@ a_takeover_without_a_quorum_is_not_cut_short() {
 		run 'exec 3<>/mnt/raftfs/key && b=$(systemctl show -P MainPID raftfs@b) &&
 			kill -STOP $b && until grep -q ^State:.T /proc/$b/status; do :; done &&
 			{ head -c 1 /dev/zero >&3 2>/dev/null & }'
+		eventually n1 'grep request_wait_answer /proc/$(pgrep -x head)/wchan'
 		eventually n1 "raftfsctl --config $CONF status | grep '^proposals: [1-9]'"
 		run "kill -KILL $(daemon)"
 		eventually n1 'systemctl show -p NRestarts raftfs | grep =1'
