@@ -8,6 +8,7 @@
 #include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/fence/handle_fence.h"
 #include "fs/mount/hard/patience.h"
+#include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/truncate_order.h"
 
 /* A request takes one or more patches, and r->op is the patch in progress.
@@ -32,6 +33,8 @@ static void finish(struct request *r, int error)
 	handle_fence_end_write_back(&r->mount->handles, r);
 	if (error != 0 && error != EIO && hard_is_on(r->mount)) {
 		locker_lose(r->mount->locker, r->ino);
+	} else if (error != 0) {
+		databases_lose_memory(r);
 	}
 	if (error != 0) {
 		/* The pages have bytes that the file lacks. */

@@ -50,6 +50,13 @@ static uint64_t find_file(struct mount *m, uint64_t dir, struct bytes name)
 								  : 0;
 }
 
+static uint64_t find_sqlite_database(struct mount *m,
+				     const struct kernel_name *name)
+{
+	return find_file(m, name->dir,
+			 database_file_sqlite_name(bytes_of_text(name->text)));
+}
+
 /* --- Fences (DB2) --------------------------------------------------------- */
 
 /* Hidden callers all have the process id 0, so their fence goes by database. If
@@ -61,9 +68,7 @@ static uint64_t fence_of_process(const struct request *r)
 	uint64_t database = 0;
 
 	if (process == 0 && find_name(r, &name)) {
-		database = find_file(
-			r->mount, name.dir,
-			database_file_sqlite_name(bytes_of_text(name.text)));
+		database = find_sqlite_database(r->mount, &name);
 	}
 	return locker_fence_of_process(r->mount->locker, (uint32_t)process,
 				       database);
@@ -87,6 +92,24 @@ uint64_t databases_fence(const struct request *r)
 int databases_fenced_read_error(const struct request *r)
 {
 	return is_of_sqlite(r) ? ENOLCK : EIO;
+}
+
+/* If the fence has ended, the locks may be those of a new connection. Those on the
+ * database go first, because they fence the changes of their processes. */
+void databases_lose_memory(const struct request *r)
+{
+	struct mount *m = r->mount;
+	uint64_t fence = locker_fence(m->locker, r->ino, r->handle->id);
+	struct kernel_name name;
+
+	if (r->handle->kind != DATABASE_SQLITE_MEMORY || fence == 0 ||
+	    fence != kv_session_in_use(m->kv)) {
+		return;
+	}
+	if (find_name(r, &name)) {
+		locker_lose(m->locker, find_sqlite_database(m, &name));
+	}
+	locker_lose(m->locker, r->ino);
 }
 
 /* A process that has lost its lock may still have a fence source open, so the

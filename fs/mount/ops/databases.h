@@ -34,6 +34,10 @@ void databases_unlink(struct request *r, request_next allowed);
  * false if the lock must fail with EAGAIN. */
 bool databases_lock(struct request *r, bool is_test);
 void databases_locked(struct request *r); /* the locker has answered */
+/* A write-back by r has failed, so its pages will return to an older content. With an
+ * older NAME-shm, SQLite would overwrite committed frames. So its programs lose their
+ * locks, and the next connection builds that file anew. */
+void databases_lose_memory(const struct request *r);
 
 /* Return the fence of DB2 for a change through r->handle; 0: there is none. */
 uint64_t databases_fence(const struct request *r);

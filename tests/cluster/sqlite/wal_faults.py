@@ -252,6 +252,17 @@ class Play(ExitStack):
         if error is not None and error_of(self.go_on) is not None:
             self.reopen(self.writer)
 
+    def survive_failed_write_back(self):
+        """The cut outlasts a call but not the session, so the locks would stay."""
+        self.story.append("a write-back fails")
+        self.writer.play(one_row)
+        self.node.link("down")
+        self.writer.sql("WRITE BACK")
+        self.node.link("up")
+        wait_for_nodes()
+        if error_of(self.go_on) is not None:
+            self.reopen(self.writer)
+
     def reopen(self, last_writer):
         self.story.append("opened again")
         with suppress(Failed):  # the program may have died
@@ -269,6 +280,9 @@ class Play(ExitStack):
         self.open({})
         for fault in self.faults:
             self.survive(fault)
+        has_memory = self.pragmas["locking_mode"] == "NORMAL"
+        if has_memory and self.node is SOFT and short_cut in self.faults:
+            self.survive_failed_write_back()
         self.work(self.writer)
         self.writer.check("a copy at the end", rows_of_copy(OTHER / self.name))
         self.writer.sql("CLOSE")

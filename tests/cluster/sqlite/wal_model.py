@@ -57,8 +57,20 @@ def connect(path, parameters=""):
     return connection
 
 
+def write_back():
+    """Write NAME-shm back, as the kernel does when it likes. Nobody hears of a failure."""
+    ms_sync = 4
+    for line in Path("/proc/self/maps").read_text().splitlines():
+        if line.endswith("-shm"):
+            start, end = (int(number, 16) for number in line.split()[0].split("-"))
+            LIBC.msync(ctypes.c_void_p(start), ctypes.c_size_t(end - start), ms_sync)
+
+
 def execute(connection, statement):
     """IN A BACKUP runs a statement in a copy, and then restores the database from that."""
+    if statement == "WRITE BACK":
+        write_back()
+        return []
     if not statement.startswith("IN A BACKUP "):
         return connection.execute(statement).fetchall()
     with closing(connect(":memory:")) as copy:
