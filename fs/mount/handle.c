@@ -419,6 +419,21 @@ void handle_make_fence_source(struct handles *h, struct handle *handle)
 	handles_unlock(h);
 }
 
+/* Any of the handles may be the last one, so each records the loss. */
+bool handle_lose_memory(struct handles *h, struct handle *handle)
+{
+	struct handle *each;
+	bool was_lost;
+
+	pthread_mutex_lock(&h->lock);
+	was_lost = atomic_exchange(&handle->inode->has_lost_memory, true);
+	LIST_FOREACH (each, &handle->inode->handles, inode_link) {
+		handles_save_locked(h, each);
+	}
+	handles_unlock(h);
+	return !was_lost;
+}
+
 void handles_list_fence_sources(struct handles *h, uint64_t ino,
 				struct buffer *ids)
 {
@@ -494,6 +509,7 @@ void handles_timer_remove(struct handles *h, struct handle *handle)
 struct flags {
 	unsigned flushes; /* FLUSH requests; more than two count as two */
 	bool may_map, is_fence_source, has_written, is_for_exec, is_writable;
+	bool has_lost_memory;
 };
 
 enum {
@@ -503,6 +519,7 @@ enum {
 	HAS_WRITTEN = 1 << 4,
 	IS_FOR_EXEC = 1 << 5,
 	IS_WRITABLE = 1 << 6,
+	HAS_LOST_MEMORY = 1 << 7,
 };
 
 static uint8_t encode_flags(struct flags f)
@@ -512,7 +529,8 @@ static uint8_t encode_flags(struct flags f)
 			 (f.is_fence_source ? IS_FENCE_SOURCE : 0) |
 			 (f.has_written ? HAS_WRITTEN : 0) |
 			 (f.is_for_exec ? IS_FOR_EXEC : 0) |
-			 (f.is_writable ? IS_WRITABLE : 0));
+			 (f.is_writable ? IS_WRITABLE : 0) |
+			 (f.has_lost_memory ? HAS_LOST_MEMORY : 0));
 }
 
 static struct flags decode_flags(uint8_t byte)
@@ -522,7 +540,8 @@ static struct flags decode_flags(uint8_t byte)
 			      .is_fence_source = (byte & IS_FENCE_SOURCE) != 0,
 			      .has_written = (byte & HAS_WRITTEN) != 0,
 			      .is_for_exec = (byte & IS_FOR_EXEC) != 0,
-			      .is_writable = (byte & IS_WRITABLE) != 0};
+			      .is_writable = (byte & IS_WRITABLE) != 0,
+			      .has_lost_memory = (byte & HAS_LOST_MEMORY) != 0};
 }
 
 struct handle_record {
@@ -545,7 +564,9 @@ void handles_save_locked(struct handles *h, struct handle *handle)
 			      .is_fence_source = handle->is_fence_source,
 			      .has_written = handle->has_written,
 			      .is_for_exec = handle->is_for_exec,
-			      .is_writable = handle->is_writable};
+			      .is_writable = handle->is_writable,
+			      .has_lost_memory =
+				      handle->inode->has_lost_memory};
 	struct handle_record record = {
 		.id = handle->id,
 		.ino = handle->inode->ino,
@@ -648,6 +669,9 @@ static void restore(struct handles *h, const struct handle_record *record,
 	handle->has_written = flags.has_written;
 	handle->is_writable = flags.is_writable;
 	handle->is_for_exec = flags.is_for_exec;
+	if (flags.has_lost_memory) {
+		handle->inode->has_lost_memory = true;
+	}
 	if (flags.is_fence_source) {
 		handle_make_fence_source(h, handle);
 	}

@@ -65,6 +65,7 @@ struct open_inode {
 	uint64_t valid_index;
 	/* The session in which the tree has marked it as unclosed. */
 	uint64_t marked_session;
+	atomic_bool has_lost_memory; /* database_files.h, DB3 */
 	bool is_turn_taken;
 	struct request_queue turns;   /* waiting: handle_take_turn() */
 	struct request_queue pieces;  /* waiting: handle_queue_piece() */
@@ -257,6 +258,8 @@ bool handles_is_executed(struct handles *h, uint64_t ino);
 /* Is the latest handle of ino open only for writing? */
 bool handles_latest_is_write_only(struct handles *h, uint64_t ino);
 void handle_make_fence_source(struct handles *h, struct handle *handle);
+/* Set has_lost_memory of its inode. False: that was set already. */
+bool handle_lose_memory(struct handles *h, struct handle *handle);
 /* Append the ids of the fence sources of ino, 8 bytes each. */
 void handles_list_fence_sources(struct handles *h, uint64_t ino,
 				struct buffer *ids);

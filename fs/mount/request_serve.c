@@ -4,6 +4,7 @@
 #include <linux/fuse.h>
 
 #include "fs/mount/inotify/inotify.h"
+#include "fs/mount/ops/databases.h"
 #include "fs/mount/takeover/kernel_request.h"
 #include "fs/mount/takeover/repair_wait.h"
 
@@ -30,6 +31,8 @@ void request_refuse(struct mount *m, struct pending pending,
 
 	if (kernel_request_is_direct_write(request, &in)) {
 		handles_refuse_write(&m->handles, in.fh, in.offset + in.size);
+	} else if (kernel_request_is_write_back(request, &in)) {
+		databases_lose_memory(m, handles_get(&m->handles, in.fh));
 	}
 	if (!mount_has_left(m)) {
 		(void)kernel_request_reply(mount_device(m), pending.unique,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* database_files.h - recognizes the files of embedded databases by name. Pure.
  *
- * Plain locks would not keep such a database consistent in two cases:
+ * Plain locks would not keep such a database consistent in three cases:
  *
  *   DB1  Its processes share memory through a mapped file, and memory is shared
  *        within one machine only. So one lock on that file is exclusive between
@@ -10,6 +10,11 @@
  *        each open for writing.
  *   DB2  One descriptor holds the lock under which a process changes other
  *        files. These changes get the fence of that descriptor (locker.h, LC5).
+ *   DB3  After a failed write-back, the memory would return to an older content, and
+ *        its processes would overwrite committed transactions. So the memory counts
+ *        as lost until the file is no longer open: no page is filled, and no open
+ *        succeeds. The locks stay, because a soft mount could not stop the changes
+ *        that are on their way.
  *
  *   program      memory                lock      fenced
  *   SQLite       NAME-shm              byte 128  NAME, NAME-wal, NAME-journal,

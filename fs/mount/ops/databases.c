@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "base/log_limit.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/sqlite/wal_frames.h"
@@ -94,24 +95,6 @@ int databases_fenced_read_error(const struct request *r)
 	return is_of_sqlite(r) ? ENOLCK : EIO;
 }
 
-/* If the fence has ended, the locks may be those of a new connection. Those on the
- * database go first, because they fence the changes of their processes. */
-void databases_lose_memory(const struct request *r)
-{
-	struct mount *m = r->mount;
-	uint64_t fence = locker_fence(m->locker, r->ino, r->handle->id);
-	struct kernel_name name;
-
-	if (r->handle->kind != DATABASE_SQLITE_MEMORY || fence == 0 ||
-	    fence != kv_session_in_use(m->kv)) {
-		return;
-	}
-	if (find_name(r, &name)) {
-		locker_lose(m->locker, find_sqlite_database(m, &name));
-	}
-	locker_lose(m->locker, r->ino);
-}
-
 /* A process that has lost its lock may still have a fence source open, so the
  * newest fence counts. */
 static uint64_t newest_fence(struct mount *m, uint64_t ino)
@@ -157,6 +140,28 @@ static bool inherit_fence(struct request *r)
 				 ops_locking_process(r->req));
 	}
 	return fence != 0;
+}
+
+/* --- Lost memory (DB3) ---------------------------------------------------- */
+
+/* If the fence has ended, DB2 applies, and a new process may have rebuilt the memory. */
+void databases_lose_memory(struct mount *m, struct handle *handle)
+{
+	static struct log_limit limit;
+	uint64_t ino = handle->inode->ino;
+	uint64_t fence = locker_fence(m->locker, ino, handle->id);
+
+	if ((handle->kind == DATABASE_SQLITE_MEMORY ||
+	     handle->is_fence_source) &&
+	    (fence == 0 || !kv_session_has_ended(m->kv, fence)) &&
+	    handle_lose_memory(&m->handles, handle)) {
+		log_limit_warn(
+			&limit, clock_ms(),
+			"the shared memory of a database could not be "
+			"written back, so its programs get SIGBUS; end "
+			"all of them before you open it again: inode=%llu",
+			(unsigned long long)ino);
+	}
 }
 
 /* --- The mount's own lock ------------------------------------------------- */
@@ -240,7 +245,9 @@ void databases_open(struct request *r, request_next opened)
 	struct fs_lock *lock = &r->call.lock;
 	bool writes = (r->fi.flags & O_ACCMODE) != O_RDONLY;
 
-	if (writes && needs_own_lock(r, request_database_file(r))) {
+	if (r->handle->inode->has_lost_memory) {
+		opened(r, EIO);
+	} else if (writes && needs_own_lock(r, request_database_file(r))) {
 		r->admitted = opened;
 		describe_lock(r, r->ino, open_locked);
 		lock->pid = ops_locking_process(r->req);

@@ -20,7 +20,7 @@ bool databases_use_cache(const struct mount *m, enum database_file kind,
  * by its name in the tree; otherwise DATABASE_NONE. */
 enum database_file databases_inherited_kind(const struct request *r);
 /* r->handle is new and not published. Call opened(r, error), at once or later.
- * ETXTBSY: the database is in use on another node. */
+ * ETXTBSY: the database is in use on another node. EIO: DB3. */
 void databases_open(struct request *r, request_next opened);
 /* r is about to create a file. Call admitted(r, error), at once or later. If
  * Berkeley DB cannot open its memory files, it replaces them or does without.
@@ -34,10 +34,8 @@ void databases_unlink(struct request *r, request_next allowed);
  * false if the lock must fail with EAGAIN. */
 bool databases_lock(struct request *r, bool is_test);
 void databases_locked(struct request *r); /* the locker has answered */
-/* A write-back by r has failed, so its pages will return to an older content. With an
- * older NAME-shm, SQLite would overwrite committed frames. So its programs lose their
- * locks, and the next connection builds that file anew. */
-void databases_lose_memory(const struct request *r);
+/* A write-back through the handle is about to fail (DB3). */
+void databases_lose_memory(struct mount *m, struct handle *handle);
 
 /* Return the fence of DB2 for a change through r->handle; 0: there is none. */
 uint64_t databases_fence(const struct request *r);

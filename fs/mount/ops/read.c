@@ -194,7 +194,9 @@ void ops_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	request_use_handle(r, fi);
 	r->read.fills_pages = fills_pages(fi);
 	if (r->read.fills_pages) {
-		int error = caller_fence_expect_stores(r);
+		int error = r->handle->inode->has_lost_memory
+				    ? EIO
+				    : caller_fence_expect_stores(r);
 
 		if (error != 0) {
 			request_reply_error(r, error);

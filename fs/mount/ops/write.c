@@ -42,6 +42,9 @@ static void write_refused(struct request *r, int error)
 	struct mount *m = r->mount;
 
 	wal_frames_written(r, error);
+	if (r->fi.writepage) {
+		databases_lose_memory(m, r->handle);
+	}
 	if (handle_write_end(&m->handles, r->handle, false, is_from_pages(r),
 			     0)) {
 		invalidate_queue_add(&m->invalidations, r->ino);

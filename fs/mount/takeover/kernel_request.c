@@ -35,6 +35,14 @@ bool kernel_request_is_direct_write(struct bytes request,
 	       !(in->write_flags & FUSE_WRITE_CACHE);
 }
 
+bool kernel_request_is_write_back(struct bytes request,
+				  struct fuse_write_in *in)
+{
+	return kernel_request_header(request).opcode == FUSE_WRITE &&
+	       kernel_request_arguments(request, in, sizeof *in) &&
+	       (in->write_flags & FUSE_WRITE_CACHE);
+}
+
 bool kernel_request_is_unlock(struct bytes request)
 {
 	uint32_t opcode = kernel_request_header(request).opcode;

@@ -18,6 +18,9 @@ MUST_USE bool kernel_request_arguments(struct bytes request, void *arguments,
 /* Is it a WRITE that does not come from pages? If so, *in is set. */
 MUST_USE bool kernel_request_is_direct_write(struct bytes request,
 					     struct fuse_write_in *in);
+/* The same for a WRITE that does. */
+MUST_USE bool kernel_request_is_write_back(struct bytes request,
+					   struct fuse_write_in *in);
 /* Is it a SETLK or SETLKW that unlocks? */
 bool kernel_request_is_unlock(struct bytes request);
 

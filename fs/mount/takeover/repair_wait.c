@@ -48,15 +48,6 @@ static const struct fuse_in_header *header_of(struct bytes request)
 	return (const void *)request.data;
 }
 
-static bool is_write_back(struct bytes request)
-{
-	struct fuse_write_in in;
-
-	return header_of(request)->opcode == FUSE_WRITE &&
-	       kernel_request_arguments(request, &in, sizeof in) &&
-	       (in.write_flags & FUSE_WRITE_CACHE) != 0;
-}
-
 static bool needs_tree(struct bytes request)
 {
 	const struct fuse_in_header *in = header_of(request);
@@ -175,13 +166,15 @@ static void refuse_write_back(struct repair_wait *w, struct bytes request,
 bool repair_wait_takes(struct repair_wait *w, struct bytes request,
 		       struct pending *p)
 {
+	struct fuse_write_in in;
+
 	if (w == NULL || !w->has_old_pages || is_releasing) {
 		return false;
 	}
 	if (header_of(request)->opcode == FUSE_INTERRUPT) {
 		return interrupt(w, request);
 	}
-	if (is_write_back(request)) {
+	if (kernel_request_is_write_back(request, &in)) {
 		refuse_write_back(w, request, *p);
 	} else if (!needs_tree(request) || !enqueue(w, request, *p)) {
 		return false;

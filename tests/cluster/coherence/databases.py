@@ -2,6 +2,7 @@
 """The cases of databases.sh."""
 import fcntl
 import multiprocessing
+import os
 import resource
 import sqlite3
 import subprocess
@@ -11,7 +12,7 @@ from contextlib import ExitStack, contextmanager
 
 import lmdb
 
-from cases import CLUSTER, NODES, SLOW, attempt, frozen, play_all, run
+from cases import CLUSTER, NODES, SLOW, attempt, error_of, frozen, play_all, run
 from kernel import kernel_allows
 from takeover_client import Wrong, expect, opened, wait_for
 
@@ -52,14 +53,14 @@ def is_unlocked(path):
 
 
 @contextmanager
-def lock_lost(path):
-    """The block runs while CONTAINED is suspended, and after its session has ended."""
-    session = CONTAINED.status("session")
-    with frozen(CONTAINED.daemon()):
+def lock_lost(path, node=CONTAINED):
+    """The block runs while the node is suspended, and after its session has ended."""
+    session = node.status("session")
+    with frozen(node.daemon()):
         wait_for("the lock is lost", lambda: is_unlocked(SECOND / path), 20 * SLOW)
         yield
     wait_for("the node has a new session",
-             lambda: CONTAINED.status("session") not in (session, "0", "none"))
+             lambda: node.status("session") not in (session, "0", "none"))
 
 
 def readers_are_let_in(directory, shared_file):
@@ -165,6 +166,44 @@ def suspended_node_cannot_damage_lmdb(directory):
             raise Wrong("the node that has lost its lock has changed the database")
         does(successor, lmdb_add, b"later", 1)
         expect("rows and total", does(successor, lmdb_counts), (3, 3))
+
+
+def new_program_uses_lmdb_beside_one_that_has_lost_its_lock(directory):
+    """Its open makes the kernel write the loser's memory back, and that fails."""
+    with program() as loser, program() as successor:
+        expect("the open", does(loser, lmdb_open, FIRST / directory), None)
+        does(loser, lmdb_add, b"before", 1)
+        with lock_lost(directory / "lock.mdb", FIRST):
+            pass
+        expect("the next open", does(successor, lmdb_open, FIRST / directory), None)
+        does(successor, lmdb_add, b"successor", 1)
+        expect("rows and total", does(successor, lmdb_counts), (2, 2))
+
+
+def lmdb_read_twice():
+    with database.begin(), database.begin():
+        pass
+
+
+def lmdb_loses_no_commit_in_a_full_directory(directory):
+    """The second reader takes a slot beyond the bytes that are stored of lock.mdb."""
+    path = FIRST / directory
+    FIRST.ctl("limits", f"/{directory}", "--bytes", "1M")
+    with program() as writer:
+        expect("the open", does(writer, lmdb_open, path), None)
+        does(writer, lmdb_add, b"written back", 2)
+        with opened(path / "lock.mdb") as fd:
+            os.fsync(fd)
+            does(writer, lmdb_add, b"only in memory", 1)
+            FIRST.ctl("limits", f"/{directory}", "--bytes", "4K")
+            does(writer, lmdb_read_twice)
+            expect("the write-back", error_of(os.fsync, fd), "ENOSPC")
+        FIRST.ctl("limits", f"/{directory}", "--bytes", "1M")
+        error_of((path / "lock.mdb").read_bytes)  # an open drops the pages
+        rows = 3 + (writer.submit(lmdb_add, b"afterwards", 1).exception(60 * SLOW) is None)
+    with program() as successor:
+        wait_for("the database opens again", lambda: does(successor, lmdb_open, path) is None)
+        expect("rows and total", does(successor, lmdb_counts), (rows, rows))
 
 
 # --- Berkeley DB ---------------------------------------------------------------
@@ -345,6 +384,9 @@ if kernel_allows(6, 6, "LMDB with MDB_NOSUBDIR, whose data file has any name"):
 play_all([
     *((lmdb_works_on_one_node_at_a_time, layout) for layout in layouts),
     lmdb_keeps_its_node_over_a_takeover, suspended_node_cannot_damage_lmdb,
+    new_program_uses_lmdb_beside_one_that_has_lost_its_lock,
+    *([lmdb_loses_no_commit_in_a_full_directory]
+      if kernel_allows(6, 6, "write-backs of single bytes") else []),
     *((berkeley_db_works_on_one_node_at_a_time, way) for way in ("steady", "kill", "upgrade")),
     berkeley_tools_do_not_write_from_a_second_node,
     lost_sqlite_lock_stops_only_its_database, query_under_a_lost_lock_fails_once,

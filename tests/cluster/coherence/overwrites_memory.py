@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A file that a database uses as shared memory works on one node at a time.
+"""A file that a database uses as shared memory works on one node at a time, and
+never returns to an older content under its programs.
 
-These are cases of overwrites.sh. They make the calls of LMDB and Berkeley DB on
-files with their names; databases.sh runs the libraries themselves.
+These are cases of overwrites.sh. They make the calls of SQLite, LMDB and Berkeley DB
+on files with their names; databases.sh runs the libraries themselves.
 """
 import fcntl
+import os
+import resource
+import signal
 from contextlib import ExitStack, contextmanager
 
 from cases import LONG, NODES, PAGE, Map, error_of, fork, join, play_all
-from takeover_client import Wrong, expect, opened
+from takeover_client import Wrong, expect, opened, wait_for
 
 FIRST, SECOND, _ = NODES
 
@@ -30,6 +34,14 @@ def like_berkeley_db(path):
         memory = Map(fd, PAGE)
     with memory:
         yield memory
+
+
+@contextmanager
+def like_sqlite(path):
+    with opened(path) as fd:
+        fcntl.lockf(fd, fcntl.LOCK_SH | fcntl.LOCK_NB, 1, 128)
+        with Map(fd, PAGE) as memory:
+            yield memory
 
 
 def shared_memory_is_on_one_node_at_a_time(directory, name):
@@ -61,8 +73,67 @@ def plain_shared_lock_is_not_refused(directory, name):
             fcntl.lockf(stack.enter_context(opened(node / directory / name)), fcntl.LOCK_SH, 1, 0)
 
 
+def given_hole_in_full_directory(path):
+    FIRST.ctl("limits", f"/{path.parent}", "--bytes", str(PAGE))
+    (FIRST / path).touch()
+    os.truncate(FIRST / path, 16 * PAGE)
+    (FIRST / path.parent / "filler").write_bytes(b"x" * PAGE)
+
+
+def fail_to_write_back(memory):
+    memory.store(0, b"a")
+    expect("the error of msync", error_of(memory.sync), "ENOSPC")
+
+
+def is_gone(memory):
+    """Does a load raise SIGBUS? Until the page is dropped, it finds the store."""
+    child = fork(lambda: expect("the shared memory", memory.load(0), b"a"))
+    code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    if code not in (0, -signal.SIGBUS):
+        raise Wrong("the shared memory has returned to an older content")
+    return code != 0
+
+
+def memory_is_lost_with_its_write_back(directory, name):
+    use = {"app-shm": like_sqlite, "lock.mdb": like_lmdb, "__db.003": like_berkeley_db}[name]
+    path = directory / name
+
+    def store(node):
+        with use(node / path) as memory:
+            memory.store(0, b"b")
+            memory.sync()
+
+    given_hole_in_full_directory(path)
+    with opened(FIRST / path):  # a program that is about to join
+        with use(FIRST / path) as memory:
+            fail_to_write_back(memory)
+            (FIRST / directory / "filler").unlink()
+            wait_for("a load raises SIGBUS", lambda: is_gone(memory))
+            with FIRST.killed():
+                pass
+            expect("SIGBUS after a takeover", is_gone(memory), True)
+            if error_of(store, SECOND) is None:
+                raise Wrong("the lock no longer keeps a second node out")
+        expect("an open before the last close", error_of((FIRST / path).read_bytes), "EIO")
+    wait_for("the file opens again", lambda: error_of((FIRST / path).read_bytes) is None)
+    store(FIRST)
+
+
+def other_file_of_such_a_name_shows_what_it_has(directory):
+    path = directory / "app-lock"
+    given_hole_in_full_directory(path)
+    with opened(FIRST / path) as fd, Map(fd, PAGE) as memory:
+        fcntl.lockf(fd, fcntl.LOCK_EX)
+        fail_to_write_back(memory)
+        with opened(FIRST / path):
+            wait_for("the store is undone", lambda: memory.load(0) == b"\0")
+
+
+resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 play_all([
     *((shared_memory_is_on_one_node_at_a_time, name)
       for name in ["lock.mdb", "__db.001"] + ["store.mdb-lock", "__db.002"] * LONG),
     *((plain_shared_lock_is_not_refused, name) for name in ["data.mdb", "app-lock", "db.001"]),
+    *((memory_is_lost_with_its_write_back, name) for name in ["app-shm", "lock.mdb", "__db.003"]),
+    other_file_of_such_a_name_shows_what_it_has,
 ])
