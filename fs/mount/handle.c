@@ -420,22 +420,24 @@ void handle_make_fence_source(struct handles *h, struct handle *handle)
 }
 
 /* Any of the handles may be the last one, so each records the loss. */
-bool handle_lose_memory(struct handles *h, struct handle *handle)
+bool handles_lose_memory(struct handles *h, uint64_t ino)
 {
-	struct handle *each;
+	struct open_inode *inode;
+	struct handle *handle;
 	bool was_lost;
 
 	pthread_mutex_lock(&h->lock);
-	was_lost = atomic_exchange(&handle->inode->has_lost_memory, true);
-	LIST_FOREACH (each, &handle->inode->handles, inode_link) {
-		handles_save_locked(h, each);
+	inode = handles_find(h, ino);
+	was_lost = atomic_exchange(&inode->has_lost_memory, true);
+	LIST_FOREACH (handle, &inode->handles, inode_link) {
+		handles_save_locked(h, handle);
 	}
 	handles_unlock(h);
 	return !was_lost;
 }
 
-void handles_list_fence_sources(struct handles *h, uint64_t ino,
-				struct buffer *ids)
+void handles_list_memory_users(struct handles *h, uint64_t ino,
+			       struct buffer *ids)
 {
 	const struct open_inode *inode;
 	const struct handle *handle;
@@ -444,7 +446,8 @@ void handles_list_fence_sources(struct handles *h, uint64_t ino,
 	inode = handles_find(h, ino);
 	if (inode != NULL) {
 		LIST_FOREACH (handle, &inode->handles, inode_link) {
-			if (handle->is_fence_source) {
+			if (handle->is_fence_source ||
+			    handle->kind == DATABASE_SQLITE_MEMORY) {
 				buffer_append(ids, &handle->id,
 					      sizeof handle->id);
 			}
@@ -669,9 +672,7 @@ static void restore(struct handles *h, const struct handle_record *record,
 	handle->has_written = flags.has_written;
 	handle->is_writable = flags.is_writable;
 	handle->is_for_exec = flags.is_for_exec;
-	if (flags.has_lost_memory) {
-		handle->inode->has_lost_memory = true;
-	}
+	handle->inode->has_lost_memory |= flags.has_lost_memory;
 	if (flags.is_fence_source) {
 		handle_make_fence_source(h, handle);
 	}

@@ -258,11 +258,11 @@ bool handles_is_executed(struct handles *h, uint64_t ino);
 /* Is the latest handle of ino open only for writing? */
 bool handles_latest_is_write_only(struct handles *h, uint64_t ino);
 void handle_make_fence_source(struct handles *h, struct handle *handle);
-/* Set has_lost_memory of its inode. False: that was set already. */
-bool handle_lose_memory(struct handles *h, struct handle *handle);
-/* Append the ids of the fence sources of ino, 8 bytes each. */
-void handles_list_fence_sources(struct handles *h, uint64_t ino,
-				struct buffer *ids);
+/* Set has_lost_memory of an open inode. False: that was set already. */
+bool handles_lose_memory(struct handles *h, uint64_t ino);
+/* Append the ids, 8 bytes each, of the handles that use ino as a database's memory. */
+void handles_list_memory_users(struct handles *h, uint64_t ino,
+			       struct buffer *ids);
 /* Append the process of each handle that may map the file of this one. */
 void handles_list_mappers(struct handles *h, const struct handle *handle,
 			  struct buffer *processes);

@@ -32,7 +32,7 @@ void request_refuse(struct mount *m, struct pending pending,
 	if (kernel_request_is_direct_write(request, &in)) {
 		handles_refuse_write(&m->handles, in.fh, in.offset + in.size);
 	} else if (kernel_request_is_write_back(request, &in)) {
-		databases_lose_memory(m, handles_get(&m->handles, in.fh));
+		databases_lose_memory(m, kernel_request_header(request).nodeid);
 	}
 	if (!mount_has_left(m)) {
 		(void)kernel_request_reply(mount_device(m), pending.unique,

@@ -34,7 +34,7 @@ static void finish(struct request *r, int error)
 	if (error != 0 && error != EIO && hard_is_on(r->mount)) {
 		locker_lose(r->mount->locker, r->ino);
 	} else if (error != 0) {
-		databases_lose_memory(r->mount, r->handle);
+		databases_lose_memory(r->mount, r->ino);
 	}
 	if (error != 0) {
 		/* The pages have bytes that the file lacks. */

@@ -11,10 +11,10 @@
  *   DB2  One descriptor holds the lock under which a process changes other
  *        files. These changes get the fence of that descriptor (locker.h, LC5).
  *   DB3  After a failed write-back, the memory would return to an older content, and
- *        its processes would overwrite committed transactions. So the memory counts
- *        as lost until the file is no longer open: no page is filled, and no open
- *        succeeds. The locks stay, because a soft mount could not stop the changes
- *        that are on their way.
+ *        its processes would overwrite committed transactions. On a hard mount they
+ *        lose their locks. A soft one could not stop the changes on their way, so
+ *        it keeps the locks, and fills no page until the file is no longer open. It
+ *        also refuses opens, except Berkeley DB's, which would do without the file.
  *
  *   program      memory                lock      fenced
  *   SQLite       NAME-shm              byte 128  NAME, NAME-wal, NAME-journal,

@@ -95,7 +95,7 @@ int databases_fenced_read_error(const struct request *r)
 	return is_of_sqlite(r) ? ENOLCK : EIO;
 }
 
-/* A process that has lost its lock may still have a fence source open, so the
+/* A process that has lost its lock may still have the memory open, so the
  * newest fence counts. */
 static uint64_t newest_fence(struct mount *m, uint64_t ino)
 {
@@ -103,7 +103,7 @@ static uint64_t newest_fence(struct mount *m, uint64_t ino)
 	uint64_t newest = 0;
 	uint64_t id;
 
-	handles_list_fence_sources(&m->handles, ino, &ids);
+	handles_list_memory_users(&m->handles, ino, &ids);
 	for (size_t pos = 0; pos < ids.size; pos += sizeof id) {
 		uint64_t fence;
 
@@ -144,22 +144,22 @@ static bool inherit_fence(struct request *r)
 
 /* --- Lost memory (DB3) ---------------------------------------------------- */
 
-/* If the fence has ended, DB2 applies, and a new process may have rebuilt the memory. */
-void databases_lose_memory(struct mount *m, struct handle *handle)
+/* A write-back may come through any handle, so the locks of all count. If their
+ * session has ended on a soft mount, DB2 applies, and a new process may begin. */
+void databases_lose_memory(struct mount *m, uint64_t ino)
 {
 	static struct log_limit limit;
-	uint64_t ino = handle->inode->ino;
-	uint64_t fence = locker_fence(m->locker, ino, handle->id);
+	uint64_t fence = newest_fence(m, ino);
 
-	if ((handle->kind == DATABASE_SQLITE_MEMORY ||
-	     handle->is_fence_source) &&
-	    (fence == 0 || !kv_session_has_ended(m->kv, fence)) &&
-	    handle_lose_memory(&m->handles, handle)) {
+	if (fence != 0 && hard_is_on(m)) {
+		locker_lose(m->locker, ino);
+	} else if (fence != 0 && !kv_session_has_ended(m->kv, fence) &&
+		   handles_lose_memory(&m->handles, ino)) {
 		log_limit_warn(
 			&limit, clock_ms(),
 			"the shared memory of a database could not be "
-			"written back, so its programs get SIGBUS; end "
-			"all of them before you open it again: inode=%llu",
+			"written back, so its programs get SIGBUS; end them "
+			"all, and run db_recover for Berkeley DB: inode=%llu",
 			(unsigned long long)ino);
 	}
 }
@@ -243,11 +243,13 @@ void databases_admit(struct request *r, request_next admitted)
 void databases_open(struct request *r, request_next opened)
 {
 	struct fs_lock *lock = &r->call.lock;
+	enum database_file kind = request_database_file(r);
 	bool writes = (r->fi.flags & O_ACCMODE) != O_RDONLY;
 
-	if (r->handle->inode->has_lost_memory) {
+	if (r->handle->inode->has_lost_memory &&
+	    kind != DATABASE_BERKELEY_MEMORY) {
 		opened(r, EIO);
-	} else if (writes && needs_own_lock(r, request_database_file(r))) {
+	} else if (writes && needs_own_lock(r, kind)) {
 		r->admitted = opened;
 		describe_lock(r, r->ino, open_locked);
 		lock->pid = ops_locking_process(r->req);

@@ -34,8 +34,8 @@ void databases_unlink(struct request *r, request_next allowed);
  * false if the lock must fail with EAGAIN. */
 bool databases_lock(struct request *r, bool is_test);
 void databases_locked(struct request *r); /* the locker has answered */
-/* A write-back through the handle is about to fail (DB3). */
-void databases_lose_memory(struct mount *m, struct handle *handle);
+/* A write-back of the file is about to fail (DB3). */
+void databases_lose_memory(struct mount *m, uint64_t ino);
 
 /* Return the fence of DB2 for a change through r->handle; 0: there is none. */
 uint64_t databases_fence(const struct request *r);

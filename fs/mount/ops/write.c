@@ -43,7 +43,7 @@ static void write_refused(struct request *r, int error)
 
 	wal_frames_written(r, error);
 	if (r->fi.writepage) {
-		databases_lose_memory(m, r->handle);
+		databases_lose_memory(m, r->ino);
 	}
 	if (handle_write_end(&m->handles, r->handle, false, is_from_pages(r),
 			     0)) {

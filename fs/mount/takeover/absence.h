@@ -14,7 +14,7 @@
  *   AB4  If a FLUSH, an unlock or such a request for a lock has failed, the
  *        session may have locks that no program will free. It is given up. So it
  *        is after a failed write-back: the stores are lost, and a database must
- *        not go on with older shared memory (database_files.h, DB1).
+ *        not go on with older shared memory (database_files.h, DB3).
  *   AB5  On a hard mount, one program that is killed or gives up must not cost
  *        all others their locks. So a failed FLUSH is kept, and its unlock is
  *        done later. And AB4 does not apply to the unlocks and flock(2) requests

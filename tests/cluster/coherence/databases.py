@@ -6,13 +6,14 @@ import os
 import resource
 import sqlite3
 import subprocess
+import sys
 import time
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 
 import lmdb
 
-from cases import CLUSTER, NODES, SLOW, attempt, error_of, frozen, play_all, run
+from cases import CLUSTER, NODES, SLOW, Map, attempt, error_of, frozen, play_all, run
 from kernel import kernel_allows
 from takeover_client import Wrong, expect, opened, wait_for
 
@@ -277,6 +278,27 @@ def berkeley_tools_do_not_write_from_a_second_node(directory):
     expect("the rows that were acknowledged", berkeley_rows(first), (2 + is_acknowledged) * ROWS)
 
 
+def berkeley_tools_do_not_write_beside_lost_memory(directory):
+    """An idle server has the first region open, and its write-back has failed."""
+    home = FIRST / directory
+    FIRST.ctl("limits", f"/{directory}", "--bytes", "1G")
+    run("db5.3_recover", "-h", home, "-e")
+    berkeley_add(home, "before")
+    with opened(home / "__db.001") as fd:
+        size = os.fstat(fd).st_size + (1 << 20)
+        os.ftruncate(fd, size)
+        FIRST.ctl("limits", f"/{directory}", "--bytes", "4K")
+        with Map(fd, size) as memory:
+            memory.store(size - 1, b"a")
+            expect("the write-back", error_of(memory.sync), "ENOSPC")
+        FIRST.ctl("limits", f"/{directory}", "--bytes", "1G")
+        if berkeley_load(home, "beside it", "rows.db") == 0:
+            raise Wrong("db5.3_load has gone on without the environment")
+    wait_for("the recovery works", lambda: attempt("db5.3_recover", "-h", home).returncode == 0)
+    run("db5.3_verify", "-h", home, "rows.db")
+    expect("the rows", berkeley_rows(home), ROWS)
+
+
 # --- SQLite, for callers that the daemon cannot tell apart ---------------------
 
 
@@ -376,8 +398,35 @@ def loss_between_the_first_two_locks_leaves_no_fence(directory):
         expect("a read", file.read(1), b"x")
 
 
+# --- A hard mount --------------------------------------------------------------
+
+
+def hold_lock(path):
+    fcntl.lockf(os.open(path, os.O_RDWR | os.O_CREAT), fcntl.LOCK_EX)
+
+
+def memory_is_lost_with_the_locks_of_any_of_its_programs(directory):
+    """The kernel writes back through the last map, whose locks do not come back."""
+    path, memory = FIRST / directory / "app.db", FIRST / directory / "app.db-shm"
+    with program() as writer, program() as loser:
+        expect("the schema", does(writer, sql, "PRAGMA journal_mode = WAL; CREATE TABLE t(v)",
+                                  path), [])
+        expect("a query", does(loser, sql, "SELECT v FROM t", path), [])
+        does(loser, hold_lock, FIRST / directory / "other")
+        expect("a transaction", does(writer, sql, "INSERT INTO t VALUES('confirmed')"), [])
+        with lock_lost(directory / "other", FIRST):
+            pass
+        error_of(memory.read_bytes)  # an open drops the pages
+        writer.submit(sql, "INSERT INTO t VALUES('afterwards')").exception(60 * SLOW)
+    with program() as successor:
+        expect("the first row", does(successor, sql, "SELECT v FROM t LIMIT 1", path),
+               [("confirmed",)])
+
+
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 SECOND.lead()
+if sys.argv[1:] == ["hard"]:
+    play_all([memory_is_lost_with_the_locks_of_any_of_its_programs])
 layouts = ["directory"]
 if kernel_allows(6, 6, "LMDB with MDB_NOSUBDIR, whose data file has any name"):
     layouts.append("file")
@@ -389,6 +438,7 @@ play_all([
       if kernel_allows(6, 6, "write-backs of single bytes") else []),
     *((berkeley_db_works_on_one_node_at_a_time, way) for way in ("steady", "kill", "upgrade")),
     berkeley_tools_do_not_write_from_a_second_node,
+    berkeley_tools_do_not_write_beside_lost_memory,
     lost_sqlite_lock_stops_only_its_database, query_under_a_lost_lock_fails_once,
     loss_between_the_first_two_locks_leaves_no_fence, second_connection_has_lost_the_lock_too,
 ])

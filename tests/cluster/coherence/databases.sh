@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # limit: 300
 # long
-# databases.sh - LMDB and Berkeley DB work on one node at a time, and a lost lock
-# on one SQLite database does not stop the others in a container. The cases are in
-# databases.py; ONLY=NAME runs one of them.
+# databases.sh - LMDB and Berkeley DB work on one node at a time, no database goes on
+# with older memory, and a lost lock on one SQLite database does not stop the others in a
+# container. The cases are in databases.py; ONLY=NAME runs one of them.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -15,5 +15,10 @@ PATH=/usr/bin:$PATH # the Python for which Debian installs modules
 python3 -c 'import lmdb' 2>/dev/null || skip "needs python3-lmdb"
 command -v db5.3_load >/dev/null || skip "needs db5.3-util"
 guard_begin 3
-unequal_cluster_start --timeout 30 --session-timeout 5
+TIMEOUTS=(--timeout 30 --session-timeout 5)
+unequal_cluster_start "${TIMEOUTS[@]}"
 run_cases tests/cluster/coherence/databases.py
+must node_stop 1
+node_start 1 "${TIMEOUTS[@]}" --hard
+must wait_for 20 cluster_is_one
+run_cases tests/cluster/coherence/databases.py hard

@@ -85,10 +85,13 @@ def fail_to_write_back(memory):
     expect("the error of msync", error_of(memory.sync), "ENOSPC")
 
 
+def exit_code_of(function, *arguments):
+    return os.waitstatus_to_exitcode(os.waitpid(fork(function, *arguments), 0)[1])
+
+
 def is_gone(memory):
     """Does a load raise SIGBUS? Until the page is dropped, it finds the store."""
-    child = fork(lambda: expect("the shared memory", memory.load(0), b"a"))
-    code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    code = exit_code_of(lambda: expect("the shared memory", memory.load(0), b"a"))
     if code not in (0, -signal.SIGBUS):
         raise Wrong("the shared memory has returned to an older content")
     return code != 0
@@ -114,16 +117,18 @@ def memory_is_lost_with_its_write_back(directory, name):
             expect("SIGBUS after a takeover", is_gone(memory), True)
             if error_of(store, SECOND) is None:
                 raise Wrong("the lock no longer keeps a second node out")
-        expect("an open before the last close", error_of((FIRST / path).read_bytes), "EIO")
-    wait_for("the file opens again", lambda: error_of((FIRST / path).read_bytes) is None)
-    store(FIRST)
+        if use is not like_berkeley_db:
+            expect("an open before the last close", error_of((FIRST / path).read_bytes), "EIO")
+    wait_for("the memory works again", lambda: exit_code_of(store, FIRST) == 0)
 
 
-def other_file_of_such_a_name_shows_what_it_has(directory):
-    path = directory / "app-lock"
+def other_file_of_such_a_name_shows_what_it_has(directory, name):
+    """LMDB locks only the first byte, and SQLite is never without a lock."""
+    path = directory / name
     given_hole_in_full_directory(path)
     with opened(FIRST / path) as fd, Map(fd, PAGE) as memory:
-        fcntl.lockf(fd, fcntl.LOCK_EX)
+        if name == "app-lock":
+            fcntl.lockf(fd, fcntl.LOCK_EX)
         fail_to_write_back(memory)
         with opened(FIRST / path):
             wait_for("the store is undone", lambda: memory.load(0) == b"\0")
@@ -135,5 +140,5 @@ play_all([
       for name in ["lock.mdb", "__db.001"] + ["store.mdb-lock", "__db.002"] * LONG),
     *((plain_shared_lock_is_not_refused, name) for name in ["data.mdb", "app-lock", "db.001"]),
     *((memory_is_lost_with_its_write_back, name) for name in ["app-shm", "lock.mdb", "__db.003"]),
-    other_file_of_such_a_name_shows_what_it_has,
+    *((other_file_of_such_a_name_shows_what_it_has, name) for name in ["app-lock", "ring-shm"]),
 ])

@@ -253,7 +253,7 @@ class Play(ExitStack):
             self.reopen(self.writer)
 
     def survive_failed_write_back(self):
-        """The cut outlasts a call but not the session, so the locks would stay."""
+        """The cut outlasts a call but not the session, so the locks stay."""
         self.story.append("a write-back fails")
         self.writer.play(one_row)
         self.node.link("down")
