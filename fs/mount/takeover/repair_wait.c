@@ -43,14 +43,9 @@ static _Thread_local bool is_releasing;
 
 /* --- Which requests wait -------------------------------------------------- */
 
-static const struct fuse_in_header *header_of(struct bytes request)
-{
-	return (const void *)request.data;
-}
-
 static bool needs_tree(struct bytes request)
 {
-	const struct fuse_in_header *in = header_of(request);
+	const struct fuse_in_header *in = (const void *)request.data;
 	const char *name = (const char *)(in + 1);
 
 	switch (in->opcode) {
@@ -129,7 +124,7 @@ static bool interrupt(struct repair_wait *w, struct bytes request)
 static bool enqueue(struct repair_wait *w, struct bytes request,
 		    struct pending p)
 {
-	struct waiter waiter = waiter_of(w, header_of(request), p);
+	struct waiter waiter = waiter_of(w, (const void *)request.data, p);
 	bool is_due = p.record == NULL || waiter.due_ms <= clock_ms();
 	bool is_on;
 	bool waits;
@@ -158,7 +153,8 @@ static void refuse_write_back(struct repair_wait *w, struct bytes request,
 		log_warn("stores into a memory map are refused with EIO, "
 			 "because its pages were read before the repair: "
 			 "inode=%llu",
-			 (unsigned long long)header_of(request)->nodeid);
+			 (unsigned long long)kernel_request_header(request)
+				 .nodeid);
 	}
 	request_refuse(w->mount, p, request, EIO);
 }
@@ -171,7 +167,7 @@ bool repair_wait_takes(struct repair_wait *w, struct bytes request,
 	if (w == NULL || !w->has_old_pages || is_releasing) {
 		return false;
 	}
-	if (header_of(request)->opcode == FUSE_INTERRUPT) {
+	if (kernel_request_header(request).opcode == FUSE_INTERRUPT) {
 		return interrupt(w, request);
 	}
 	if (kernel_request_is_write_back(request, &in)) {
