@@ -325,7 +325,7 @@ static int restore(struct uses *u, const struct layout *l,
 }
 
 /* The table is copied before the listing is read, so a file that the listing lacks is
- * not just too new. */
+ * not just too new. An Unmount changes the table before it removes the file. */
 int uses_restore(struct uses *u, const struct layout *l)
 {
 	struct listing files = {0};
@@ -334,8 +334,12 @@ int uses_restore(struct uses *u, const struct layout *l)
 	int rc = count == 0 ? 0 : listing_read(&files, l->uses, LISTING_ALL);
 
 	for (size_t i = 0; i < count && rc == 0; i++) {
-		rc = restore(u, l, &copies[i],
-			     listing_has(&files, copies[i].registered.file));
+		bool has_file = listing_has(&files, copies[i].registered.file);
+
+		pthread_mutex_lock(&u->lock);
+		has_file = has_file || find_unchanged(u, &copies[i]) == NULL;
+		pthread_mutex_unlock(&u->lock);
+		rc = restore(u, l, &copies[i], has_file);
 	}
 	listing_deinit(&files);
 	mem_free(copies);

@@ -297,6 +297,37 @@ def many_uses_begin_at_once(directory):
         expect(len(uses_of(name)), files)
 
 
+def an_ended_use_is_not_registered_again(directory):
+    """The plugin looks for lost files while uses end. Its listing is long, so some end
+    before it is complete. A file that came back for a moment would take an inode number."""
+    name, uses = directory.name, NODES[0] / "volumes/.plugin/uses"
+    fillers = [uses / f"filler@{number:0240}" for number in range(500)]
+    groups = [range(first, first + 10) for first in range(0, 200, 10)]
+
+    def call_all(call, group):
+        calls = [send(ONE, encode(call, Name=name, ID=str(use))) for use in group]
+        expect([answer for answer in map(answer_of, calls) if "Err" in answer], [])
+
+    def next_inode(file):
+        (NODES[0] / directory / file).touch()
+        return (NODES[0] / directory / file).stat().st_ino
+
+    works(ONE, "Create", Name=name)
+    for filler in fillers:
+        filler.touch()
+    for group in groups:
+        call_all("Mount", group)
+    before = next_inode("before")
+    for group in groups:
+        time.sleep(0.07)  # longer than the plugin pauses between two looks
+        os.utime(uses)
+        call_all("Unmount", group)
+    after = next_inode("after")
+    for filler in fillers:
+        filler.unlink()
+    expect(after - before, 1)
+
+
 # --- Sizes ---------------------------------------------------------------------
 
 
@@ -637,6 +668,7 @@ play_all([
     a_removed_file_of_a_use_comes_back,
     a_full_tree_is_explained,
     many_uses_begin_at_once,
+    an_ended_use_is_not_registered_again,
     a_link_is_no_volume,
     a_volume_with_a_mount_on_it_is_refused,
     directories_that_others_can_change_are_refused,
