@@ -320,7 +320,7 @@ static int restore(struct uses *u, const struct layout *l,
 	} else if (rc == 0 && !has_file) {
 		replace(u, copy, &registered);
 	}
-	volume_drop_use(&registered);
+	volume_end_use(&registered);
 	return rc == -ENOENT || rc == -ENOTDIR || rc == -EXDEV ? 0 : rc;
 }
 
