@@ -420,7 +420,7 @@ void handle_make_fence_source(struct handles *h, struct handle *handle)
 }
 
 /* Any of the handles may be the last one, so each records the loss. */
-bool handles_lose_memory(struct handles *h, uint64_t ino)
+bool handles_set_memory_lost(struct handles *h, uint64_t ino, bool is_lost)
 {
 	struct open_inode *inode;
 	struct handle *handle;
@@ -428,12 +428,12 @@ bool handles_lose_memory(struct handles *h, uint64_t ino)
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	was_lost = atomic_exchange(&inode->has_lost_memory, true);
+	was_lost = atomic_exchange(&inode->has_lost_memory, is_lost);
 	LIST_FOREACH (handle, &inode->handles, inode_link) {
 		handles_save_locked(h, handle);
 	}
 	handles_unlock(h);
-	return !was_lost;
+	return was_lost != is_lost;
 }
 
 void handles_list_memory_users(struct handles *h, uint64_t ino,

@@ -258,8 +258,8 @@ bool handles_is_executed(struct handles *h, uint64_t ino);
 /* Is the latest handle of ino open only for writing? */
 bool handles_latest_is_write_only(struct handles *h, uint64_t ino);
 void handle_make_fence_source(struct handles *h, struct handle *handle);
-/* Set has_lost_memory of an open inode. False: that was set already. */
-bool handles_lose_memory(struct handles *h, uint64_t ino);
+/* Set has_lost_memory of an open inode. Return whether it has changed. */
+bool handles_set_memory_lost(struct handles *h, uint64_t ino, bool is_lost);
 /* Append the ids, 8 bytes each, of the handles that use ino as a database's memory. */
 void handles_list_memory_users(struct handles *h, uint64_t ino,
 			       struct buffer *ids);

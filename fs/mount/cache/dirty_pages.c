@@ -31,12 +31,11 @@ static void finish(struct request *r, int error)
 				       : NULL;
 
 	handle_fence_end_write_back(&r->mount->handles, r);
-	if (error != 0 && error != EIO && hard_is_on(r->mount)) {
-		locker_lose(r->mount->locker, r->ino);
-	} else if (error != 0) {
-		databases_lose_memory(r->mount, r->ino);
-	}
 	if (error != 0) {
+		databases_lose_memory(r->mount, r->ino);
+		if (error != EIO && hard_is_on(r->mount)) {
+			locker_lose(r->mount->locker, r->ino);
+		}
 		/* The pages have bytes that the file lacks. */
 		invalidate_queue_add(&r->mount->invalidations, r->ino);
 		request_reply_error(r, error);

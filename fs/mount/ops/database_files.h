@@ -11,10 +11,11 @@
  *   DB2  One descriptor holds the lock under which a process changes other
  *        files. These changes get the fence of that descriptor (locker.h, LC5).
  *   DB3  After a failed write-back, the memory would return to an older content, and
- *        its processes would overwrite committed transactions. On a hard mount they
- *        lose their locks. A soft one could not stop the changes on their way, so
- *        it keeps the locks, and fills no page until the file is no longer open. It
- *        also refuses opens, except Berkeley DB's, which would do without the file.
+ *        its processes would overwrite committed transactions. So no page is filled
+ *        until the file is no longer open, or a process gets the lock of DB1
+ *        exclusively, which makes it rebuild the memory. Freeing the locks would
+ *        stop neither a process that is joining nor a change on its way. An open
+ *        is not refused, because Berkeley DB would then do without the file.
  *
  *   program      memory                lock      fenced
  *   SQLite       NAME-shm              byte 128  NAME, NAME-wal, NAME-journal,

@@ -144,17 +144,14 @@ static bool inherit_fence(struct request *r)
 
 /* --- Lost memory (DB3) ---------------------------------------------------- */
 
-/* A write-back may come through any handle, so the locks of all count. If their
- * session has ended on a soft mount, DB2 applies, and a new process may begin. */
+/* A write-back may come through any handle, so the locks of all count. So do lost ones,
+ * because a process that has seen them may be about to join. */
 void databases_lose_memory(struct mount *m, uint64_t ino)
 {
 	static struct log_limit limit;
-	uint64_t fence = newest_fence(m, ino);
 
-	if (fence != 0 && hard_is_on(m)) {
-		locker_lose(m->locker, ino);
-	} else if (fence != 0 && !kv_session_has_ended(m->kv, fence) &&
-		   handles_lose_memory(&m->handles, ino)) {
+	if (newest_fence(m, ino) != 0 &&
+	    handles_set_memory_lost(&m->handles, ino, true)) {
 		log_limit_warn(
 			&limit, clock_ms(),
 			"the shared memory of a database could not be "
@@ -243,13 +240,9 @@ void databases_admit(struct request *r, request_next admitted)
 void databases_open(struct request *r, request_next opened)
 {
 	struct fs_lock *lock = &r->call.lock;
-	enum database_file kind = request_database_file(r);
 	bool writes = (r->fi.flags & O_ACCMODE) != O_RDONLY;
 
-	if (r->handle->inode->has_lost_memory &&
-	    kind != DATABASE_BERKELEY_MEMORY) {
-		opened(r, EIO);
-	} else if (writes && needs_own_lock(r, kind)) {
+	if (writes && needs_own_lock(r, request_database_file(r))) {
 		r->admitted = opened;
 		describe_lock(r, r->ino, open_locked);
 		lock->pid = ops_locking_process(r->req);
@@ -367,5 +360,11 @@ void databases_locked(struct request *r)
 	}
 	if (r->handle->is_fence_source && is_lmdb_try(r)) {
 		r->handle->is_shut_out = r->call.is_refused_remotely;
+	}
+	if (r->handle->inode->has_lost_memory && r->call.error == 0 &&
+	    r->call.lock.type == FS_EXCLUSIVE &&
+	    is_lock_of(r, r->handle->kind)) { /* DB3 */
+		(void)handles_set_memory_lost(&r->mount->handles, r->ino,
+					      false);
 	}
 }

@@ -9,11 +9,12 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from concurrent.futures.process import BrokenProcessPool
 from contextlib import ExitStack, contextmanager
 
 import lmdb
 
-from cases import CLUSTER, NODES, SLOW, Map, attempt, error_of, frozen, play_all, run
+from cases import CLUSTER, NODES, PAGE, SLOW, Map, attempt, error_of, frozen, play_all, run
 from kernel import kernel_allows
 from takeover_client import Wrong, expect, opened, wait_for
 
@@ -203,7 +204,7 @@ def lmdb_loses_no_commit_in_a_full_directory(directory):
         error_of((path / "lock.mdb").read_bytes)  # an open drops the pages
         rows = 3 + (writer.submit(lmdb_add, b"afterwards", 1).exception(60 * SLOW) is None)
     with program() as successor:
-        wait_for("the database opens again", lambda: does(successor, lmdb_open, path) is None)
+        expect("the next open", does(successor, lmdb_open, path), None)
         expect("rows and total", does(successor, lmdb_counts), (rows, rows))
 
 
@@ -423,10 +424,32 @@ def memory_is_lost_with_the_locks_of_any_of_its_programs(directory):
                [("confirmed",)])
 
 
+def join_lmdb(fd):
+    """The program has found the database in use, so it does not rebuild the memory."""
+    fcntl.lockf(fd, fcntl.LOCK_SH, 1, 0)
+    return Map(fd, PAGE).load(0, 4)
+
+
+def joining_program_does_not_get_older_memory(directory):
+    path = FIRST / directory
+    FIRST.ctl("limits", f"/{directory}", "--bytes", "1M")
+    with program() as writer, program() as joining:
+        expect("the open", does(writer, lmdb_open, path), None)
+        fd = does(joining, os.open, path / "lock.mdb", os.O_RDWR)
+        FIRST.ctl("limits", f"/{directory}", "--bytes", "4K")
+        does(writer, lmdb_read_twice)
+        expect("the write-back", does(joining, error_of, os.fsync, fd) is not None, True)
+        error_of((path / "lock.mdb").read_bytes)  # an open drops the pages
+        if not isinstance(joining.submit(join_lmdb, fd).exception(60 * SLOW), BrokenProcessPool):
+            raise Wrong("the program has not died of its first load")
+
+
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 SECOND.lead()
+writes_bytes_back = kernel_allows(6, 6, "write-backs of single bytes")
 if sys.argv[1:] == ["hard"]:
-    play_all([memory_is_lost_with_the_locks_of_any_of_its_programs])
+    play_all([memory_is_lost_with_the_locks_of_any_of_its_programs,
+              *[joining_program_does_not_get_older_memory] * writes_bytes_back])
 layouts = ["directory"]
 if kernel_allows(6, 6, "LMDB with MDB_NOSUBDIR, whose data file has any name"):
     layouts.append("file")
@@ -434,11 +457,11 @@ play_all([
     *((lmdb_works_on_one_node_at_a_time, layout) for layout in layouts),
     lmdb_keeps_its_node_over_a_takeover, suspended_node_cannot_damage_lmdb,
     new_program_uses_lmdb_beside_one_that_has_lost_its_lock,
-    *([lmdb_loses_no_commit_in_a_full_directory]
-      if kernel_allows(6, 6, "write-backs of single bytes") else []),
+    *[lmdb_loses_no_commit_in_a_full_directory] * writes_bytes_back,
     *((berkeley_db_works_on_one_node_at_a_time, way) for way in ("steady", "kill", "upgrade")),
     berkeley_tools_do_not_write_from_a_second_node,
-    berkeley_tools_do_not_write_beside_lost_memory,
+    *([berkeley_tools_do_not_write_beside_lost_memory]
+      if kernel_allows(6, 6, "SIGBUS for db5.3_load, whose read(2) would fail first") else []),
     lost_sqlite_lock_stops_only_its_database, query_under_a_lost_lock_fails_once,
     loss_between_the_first_two_locks_leaves_no_fence, second_connection_has_lost_the_lock_too,
 ])

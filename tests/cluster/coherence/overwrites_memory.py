@@ -39,6 +39,7 @@ def like_berkeley_db(path):
 @contextmanager
 def like_sqlite(path):
     with opened(path) as fd:
+        error_of(fcntl.lockf, fd, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, 128)
         fcntl.lockf(fd, fcntl.LOCK_SH | fcntl.LOCK_NB, 1, 128)
         with Map(fd, PAGE) as memory:
             yield memory
@@ -107,7 +108,7 @@ def memory_is_lost_with_its_write_back(directory, name):
             memory.sync()
 
     given_hole_in_full_directory(path)
-    with opened(FIRST / path):  # a program that is about to join
+    with opened(FIRST / path) as joining:
         with use(FIRST / path) as memory:
             fail_to_write_back(memory)
             (FIRST / directory / "filler").unlink()
@@ -115,10 +116,13 @@ def memory_is_lost_with_its_write_back(directory, name):
             with FIRST.killed():
                 pass
             expect("SIGBUS after a takeover", is_gone(memory), True)
+            expect("the end of a new program", exit_code_of(store, FIRST), -signal.SIGBUS)
             if error_of(store, SECOND) is None:
                 raise Wrong("the lock no longer keeps a second node out")
+        with Map(joining, PAGE) as memory:
+            expect("SIGBUS for a program that was joining", is_gone(memory), True)
         if use is not like_berkeley_db:
-            expect("an open before the last close", error_of((FIRST / path).read_bytes), "EIO")
+            store(FIRST)  # it is the only one with a lock, so it rebuilds the memory
     wait_for("the memory works again", lambda: exit_code_of(store, FIRST) == 0)
 
 
