@@ -77,7 +77,7 @@ def commits_are_as_few_for_every_caller(directory, caller):
 
 
 def large_transaction_makes_one_commit(directory):
-    """On a slow machine, most of them last long enough to meet a write-back."""
+    """On a slow machine, each lasts for seconds, so several may meet a write-back."""
     with database(directory, wal_autocheckpoint=0) as writer:
         expect("the commits",
                commits_of(FIRST.mount, lambda: writer.play(one_row, 950_000, 0), min), 1)
@@ -263,7 +263,7 @@ FORMATS = [{"page_size": size, "synchronous": level}
 COUNTED_FORMATS = FORMATS[:2] + FORMATS[-2:]
 MODES = [{"psow": 0, "synchronous": "FULL", "page_size": 512}, {"psow": 0, "synchronous": "FULL"},
          {"locking_mode": "EXCLUSIVE"}, {"wal_autocheckpoint": 10, "journal_size_limit": 10000}]
-FIRST.lead()
+SECOND.lead()  # a leader makes commits of its own every few seconds
 play_all([
     *((query_makes_no_commit_and_transaction_one, settings) for settings in COUNTED_FORMATS),
     *((commits_are_as_few_for_every_caller, caller) for caller in CALLERS),
