@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # limit: 300
 # long
-# databases.sh - LMDB and Berkeley DB work on one node at a time, no database goes on
-# with older memory, and a lost lock on one SQLite database does not stop the others in a
+# databases.sh - LMDB and Berkeley DB work on one node at a time, no program goes on
+# with lost memory, and a lost lock on one SQLite database does not stop the others in a
 # container. The cases are in databases.py; ONLY=NAME runs one of them.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1

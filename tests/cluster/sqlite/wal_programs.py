@@ -263,7 +263,7 @@ FORMATS = [{"page_size": size, "synchronous": level}
 COUNTED_FORMATS = FORMATS[:2] + FORMATS[-2:]
 MODES = [{"psow": 0, "synchronous": "FULL", "page_size": 512}, {"psow": 0, "synchronous": "FULL"},
          {"locking_mode": "EXCLUSIVE"}, {"wal_autocheckpoint": 10, "journal_size_limit": 10000}]
-SECOND.lead()  # a leader makes commits of its own every few seconds
+SECOND.lead()  # the count of a leader would include its own entries
 play_all([
     *((query_makes_no_commit_and_transaction_one, settings) for settings in COUNTED_FORMATS),
     *((commits_are_as_few_for_every_caller, caller) for caller in CALLERS),
