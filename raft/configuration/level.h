@@ -29,7 +29,7 @@
 
 enum {
 	LEVEL_FIRST = 1,
-	LEVEL_NEWEST = 6,      /* that this build knows */
+	LEVEL_NEWEST = 7,      /* that this build knows */
 	LEVEL_BULK_QUEUES = 2, /* a build that knows it has bulk_queue.h */
 	LEVEL_READ_LEASES =
 		3,	  /* nodes ask for read leases (raft/read_lease.h) */
@@ -61,7 +61,7 @@ bool levels_has(struct levels levels, uint32_t level);
  * build. */
 const char *level_release(uint32_t level);
 /* Append what is needed for the level: "raftfs 0.2.0 or later" or, if this
- * build does not know the level, "a newer raftfs, which knows level 7". */
+ * build does not know the level, "a newer raftfs, which knows level 9". */
 void level_needs(uint32_t level, struct buffer *out);
 /* The same, but nothing is appended if every release knows the level. */
 void level_needs_unless_first(uint32_t level, struct buffer *out);

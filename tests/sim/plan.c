@@ -11,7 +11,7 @@
 
 /* A higher level would change the runs in tests/sim/SEEDS and
  * tests/sim/mutants/TABLE. */
-enum { LEVEL_OF_LOW_SEEDS = 5 };
+enum { LEVEL_OF_LOW_SEEDS = 5, LEVEL_OF_COMBINED_SEEDS = 6 };
 
 static struct sim_random *r(void)
 {
@@ -308,7 +308,7 @@ static void draw_features(struct sim_plan *p)
 {
 	struct sim_random random = sim_stream(STREAM_FEATURES);
 
-	p->level_newest = LEVEL_NEWEST;
+	p->level_newest = LEVEL_OF_COMBINED_SEEDS;
 	p->rocksdb = sim_chance(&random, 20000);
 	p->has_locks = sim_chance(&random, 400000);
 	p->has_registrations = sim_chance(&random, 250000);

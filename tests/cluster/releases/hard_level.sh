@@ -19,7 +19,7 @@ is_soft_because() { # TEXT
 	node_thaw 2
 	must wait_for 20 cluster_is_one
 }
-has_level_6() { [ "$(status_of 1 level)" = 6 ]; }
+has_level_6() { (($(status_of 1 level | cut -d " " -f 1) >= 6)); }
 
 guard_begin 2
 HOLDER_TIMEOUT=$SLOW

@@ -136,13 +136,13 @@ static void a_restored_cluster_has_the_level_of_its_backup(void **state)
 				       &info, &problem),
 			 STATUS_VERSION);
 	assert_string_equal(buffer_text(&problem),
-			    "the backup needs raftfs 0.4.0 or later");
+			    "the backup needs raftfs 0.5.0 or later");
 	assert_false(there(w, "d2/state-1"));
 
 	assert_int_equal(kv_restore(&config, at(w, "backup"), &info, &problem),
 			 0);
 	open_node(w, "n9", "d2");
-	assert_int_equal(w->kv->applier.level, 6);
+	assert_int_equal(w->kv->applier.level, 7);
 	buffer_deinit(&problem);
 }
 
@@ -179,7 +179,7 @@ static void only_a_backup_of_level_1_is_for_every_release(void **state)
 	propose(w, "a");
 	assert_int_equal(save(w, "backup-2"), 0);
 	assert_begins(w, "backup-2",
-		      "requires raftfs 0.4.0 or later\nraftfsbk");
+		      "requires raftfs 0.5.0 or later\nraftfsbk");
 	buffer_deinit(&problem);
 }
 

@@ -188,7 +188,7 @@ static void an_old_program_refuses_the_directory_of_a_higher_level(void **state)
 			 STATUS_VERSION);
 
 	assert_non_null(strstr(buffer_text(&problem),
-			       "is too old: raftfs 0.4.0 or later is needed "
+			       "is too old: raftfs 0.5.0 or later is needed "
 			       "for the data in "));
 	buffer_deinit(&problem);
 }
