@@ -172,6 +172,15 @@ void change_touch_content(struct change *c, struct inode *inode)
 	inode->attr.mtime_ns = change_now(c);
 	change_touch(c, inode);
 	inode->attr.version = c->at->index;
+	lineage_rewrite(&inode->lineage, c->at->index);
+}
+
+/* A file that has never had content needs no stored lineage. */
+void change_note_emptying(struct change *c, struct inode *file)
+{
+	if (c->at->level >= FS_LEVEL_EMPTYING && file->attr.size > 0) {
+		file->lineage.gone_below = c->at->index;
+	}
 }
 
 void change_result(struct change *c, const struct inode *inode)

@@ -79,8 +79,11 @@ bool name_is_reserved(uint64_t dir, struct bytes name); /* .raftfs */
  * scripts see (condition.h). */
 void change_touch(struct change *c, struct inode *inode);
 /* The content of a file has changed, or an entry of a directory was added, removed or
- * changed: update its times and version. */
+ * changed: update its times and version. For a file this counts as a rewrite
+ * (lineage.h). */
 void change_touch_content(struct change *c, struct inode *inode);
+/* All content of a file is about to be removed (lineage.h, LI1). */
+void change_note_emptying(struct change *c, struct inode *file);
 /* Check the condition of fs_op.version. -ECANCELED: it does not hold. */
 MUST_USE int change_require_version(const struct change *c,
 				    const struct inode *inode);
@@ -127,6 +130,7 @@ MUST_USE int op_rename(struct change *c);
 MUST_USE int op_write(struct change *c);
 MUST_USE int op_set(struct change *c);
 MUST_USE int op_setattr(struct change *c);
+MUST_USE int op_empty(struct change *c);
 MUST_USE int op_xattr(struct change *c); /* SETXATTR and REMOVEXATTR */
 MUST_USE int op_purge(struct change *c);
 MUST_USE int op_limits(struct change *c);
@@ -147,6 +151,9 @@ MUST_USE int op_write_data(struct change *c, struct bytes data);
 /* The content of inode was written to: clear its privileges, update its times,
  * stage it and tell the watchers. This is never refused. */
 MUST_USE int op_write_finish(struct change *c, struct inode *inode);
+/* The same after an append or a trim, which leave the file with this lineage. */
+MUST_USE int op_write_finish_with(struct change *c, struct inode *inode,
+				  const struct lineage *lineage);
 /* Return how many bytes a COPY writes if its source is long enough. */
 size_t op_copy_bytes_max(const struct fs_op *op);
 

@@ -39,6 +39,11 @@ static size_t moved_names(const struct fs_op *op)
 	return LIMIT_WRITE_BYTES;
 }
 
+static size_t moved_appends(const struct fs_op *op)
+{
+	return op->size > 0 ? LIMIT_WRITE_BYTES : 0;
+}
+
 static size_t rest_of_patched_range(const struct fs_op *op)
 {
 	return op->length <= FS_PATCH_BYTES_MAX
@@ -167,6 +172,10 @@ static const struct op_row rows[] = {
 			   .fields = OP_HAS_DATA},
 	[FS_OP_QUOTA] = {op_quota, .level = FS_LEVEL_QUOTAS, .flags = FS_EXCL,
 			 .changes = OP_CHANGES_ATTR, .event = FS_EVENT_ATTRIB},
+	[FS_OP_EMPTY] = {op_empty, .level = FS_LEVEL_EMPTYING,
+			 .flags = FS_KILLPRIV | FS_UNCLOSED,
+			 .changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
+			 .extra_bytes = moved_appends},
 };
 
 const struct op_row *op_table_row(const struct fs_op *op)

@@ -35,6 +35,8 @@ enum { FS_LEVEL_CONDITIONS = 5 };
 enum { FS_LEVEL_HARD_MOUNTS = KV_LEVEL_KEPT_SESSIONS };
 /* The level from which a directory can have limits (records/quota.h). */
 enum { FS_LEVEL_QUOTAS = 6 };
+/* The level that brings FS_OP_EMPTY (records/lineage.h). */
+enum { FS_LEVEL_EMPTYING = 7 };
 
 struct usage_part {
 	uint64_t bytes;
@@ -128,6 +130,12 @@ enum fs_op_kind {
 	 * is the root, or a limit is out of range; EPERM, with FS_EXCL: it has other
 	 * limits. */
 	FS_OP_QUOTA,
+	/* Remove from ino what an open with O_TRUNC saw: the `size` bytes of its
+	 * `version`. Later appends stay, and move to the start. If those bytes are gone
+	 * already, it succeeds and changes nothing, so it is idempotent. It is never
+	 * refused for space. ECANCELED: the file was changed in another way, or more
+	 * than LIMIT_WRITE_BYTES were appended; EINVAL: ino never had that version. */
+	FS_OP_EMPTY,
 };
 
 enum fs_op_flags {
@@ -248,7 +256,7 @@ struct fs_op {
 	};
 	uint32_t valid;
 	union {
-		uint64_t size;	      /* of the file, for SETATTR */
+		uint64_t size;	      /* of the file: SETATTR, EMPTY */
 		uint64_t length;      /* of the range that begins at offset */
 		uint64_t cooldown_ms; /* RUN_CHECK, RUN_BEGIN */
 	};
@@ -278,7 +286,7 @@ struct fs_op {
 	/* Any kind: it fails with EIO unless fs_caller_fence_check() passes. */
 	struct fs_caller_fence caller_fence;
 	/* SETATTR, PATCH: fail with ECANCELED if the version of ino is above
-	 * this one. 0: there is no such condition. */
+	 * this one. 0: there is no such condition. EMPTY: what the open saw. */
 	uint64_t version;
 	uint64_t if_version; /* with FS_IF_VERSION */
 	uint64_t holder;     /* REGISTER, UNREGISTER: the registrant */

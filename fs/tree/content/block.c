@@ -330,6 +330,9 @@ int content_write(struct change *c, struct inode *inode, bool cut,
 	if (rc != 0) {
 		return rc;
 	}
+	if (cut) {
+		change_note_emptying(c, inode);
+	}
 	rc = end <= LIMIT_INLINE_BYTES && (cut || !inode->in_blocks)
 		     ? write_inline(c, inode, cut, offset, data)
 		     : write_blocks(c, inode, cut, offset, data);

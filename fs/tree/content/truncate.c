@@ -183,6 +183,9 @@ int content_cut(struct change *c, struct inode *inode, uint64_t size)
 	if (size > inode->attr.size) {
 		return grow(c, inode, size);
 	}
+	if (size == 0) {
+		change_note_emptying(c, inode);
+	}
 	if (!inode->in_blocks) {
 		rc = cut_inline(c, inode,
 				size < LIMIT_INLINE_BYTES ? (size_t)size

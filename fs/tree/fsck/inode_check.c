@@ -43,6 +43,14 @@ static bool check_content(struct check *k, const struct inode *inode)
 	return first.id == 0 || chunk_check_owned(k, inode, 0, &first);
 }
 
+static bool check_lineage(struct check *k, const struct inode *inode)
+{
+	return lineage_is_sound(&inode->lineage, inode->attr.version) ||
+	       check_fail(
+		       k, check_inode(inode->attr.ino),
+		       "LI3: the lineage of a file does not fit its version");
+}
+
 static bool check_charge(struct check *k, const struct inode *inode)
 {
 	bool has_name = inode->attr.nlink > 0;
@@ -115,8 +123,8 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 	}
 	buffer_append_bytes(&inode.record, value);
 	is_sound = check_xattrs(k, &inode) && check_content(k, &inode) &&
-		   check_charge(k, &inode) && check_links(k, &inode) &&
-		   usage_check_inode(k, key, value) &&
+		   check_lineage(k, &inode) && check_charge(k, &inode) &&
+		   check_links(k, &inode) && usage_check_inode(k, key, value) &&
 		   quota_check_inode(k, &inode, key);
 	inode_deinit(&inode);
 	return is_sound;

@@ -6,7 +6,9 @@
 #include "fs/tree/content/block.h"
 #include "fs/tree/ops/condition.h"
 
-int op_write_finish(struct change *c, struct inode *inode)
+/* lineage: NULL after a rewrite. */
+static int finish(struct change *c, struct inode *inode,
+		  const struct lineage *lineage)
 {
 	int rc = op_xattr_drop_privileges(c, inode);
 
@@ -14,9 +16,24 @@ int op_write_finish(struct change *c, struct inode *inode)
 		return rc;
 	}
 	change_touch_content(c, inode);
+	if (lineage != NULL) {
+		inode->lineage = *lineage;
+	}
 	inode_put(c->b, inode);
 	notification_add_content(c, inode->attr.ino);
 	return 0;
+}
+
+int op_write_finish(struct change *c, struct inode *inode)
+{
+	return finish(c, inode, NULL);
+}
+
+int op_write_finish_with(struct change *c, struct inode *inode,
+			 const struct lineage *lineage)
+{
+	return finish(c, inode,
+		      c->at->level >= FS_LEVEL_EMPTYING ? lineage : NULL);
 }
 
 int op_write_data(struct change *c, struct bytes data)
@@ -34,7 +51,12 @@ int op_write_data(struct change *c, struct bytes data)
 		rc = content_write(c, &inode, cut, offset, data);
 	}
 	if (rc == 0 && (cut || data.size > 0)) {
-		rc = op_write_finish(c, &inode);
+		/* An append to an empty file has no earlier bytes to keep track of. */
+		bool appends = (op->flags & FS_APPEND) && offset > 0;
+		struct lineage before = inode.lineage;
+
+		rc = appends ? op_write_finish_with(c, &inode, &before)
+			     : op_write_finish(c, &inode);
 	}
 	if (rc == 0) {
 		c->result->written = data.size;

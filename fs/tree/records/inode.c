@@ -17,7 +17,11 @@
  * content: the lower 32 bits at 20, and the upper 16 at 6.
  *
  * With the flag IN_QUOTA, the number of the quota precedes the inline content. With
- * QUOTA_TOP, its limits of bytes and of inodes follow that. Each has 8 bytes. */
+ * QUOTA_TOP, its limits of bytes and of inodes follow that. Each has 8 bytes.
+ *
+ * With the flag HAS_LINEAGE, the lineage of a file comes next (lineage.h). The usual
+ * file has none: its last change was a rewrite, and it was either never emptied, or
+ * by that same change, which the flag REPLACED says. */
 #include "fs/tree/records/inode.h"
 
 #include <string.h>
@@ -34,6 +38,8 @@ enum flags {
 	REGISTERED = 1 << 1,
 	IN_QUOTA = 1 << 2,
 	QUOTA_TOP = 1 << 3,
+	REPLACED = 1 << 4,
+	HAS_LINEAGE = 1 << 5,
 };
 
 /* Appends can take a file a little beyond INT64_MAX. Below this bound, no end of
@@ -53,12 +59,17 @@ void inode_deinit(struct inode *inode)
 	buffer_deinit(&inode->xattrs);
 }
 
-static size_t head_size(const struct inode *inode)
+static size_t lineage_pos(const struct inode *inode)
 {
 	if (inode->attr.quota == 0) {
 		return HEAD_BYTES;
 	}
 	return inode->attr.is_quota_top ? QUOTA_TOP_BYTES : IN_QUOTA_BYTES;
+}
+
+static size_t head_size(const struct inode *inode)
+{
+	return lineage_pos(inode) + inode->lineage_bytes;
 }
 
 static int read_quota(struct inode *inode, struct bytes record)
@@ -101,6 +112,74 @@ void inode_set_quota(struct inode *inode, uint64_t number, bool is_top)
 	buffer_reset(&inode->record);
 	(void)buffer_reserve(&inode->record, head_size(inode));
 	buffer_grow(&inode->record, head_size(inode));
+}
+
+static int read_lineage(struct inode *inode, struct bytes record)
+{
+	struct lineage *l = &inode->lineage;
+	size_t pos = lineage_pos(inode);
+	int rc;
+
+	l->gone_below = record.data[1] & REPLACED ? inode->attr.version : 0;
+	lineage_rewrite(l, inode->attr.version);
+	inode->lineage_bytes = 0;
+	if ((record.data[1] & HAS_LINEAGE) == 0) {
+		return 0;
+	}
+	rc = lineage_decode(bytes_of(record.data + pos, record.size - pos), l);
+	if (rc == 0) {
+		inode->lineage_bytes = lineage_encoded_size(l);
+	}
+	return rc;
+}
+
+/* Read what lies between the fixed fields and the inline content. */
+static int read_optional(struct inode *inode, struct bytes record)
+{
+	int rc = read_quota(inode, record);
+
+	return rc != 0 ? rc : read_lineage(inode, record);
+}
+
+/* Return the flag that describes the lineage, or 0. */
+static uint8_t lineage_flag(const struct inode *inode)
+{
+	const struct lineage *l = &inode->lineage;
+	uint64_t version = inode->attr.version;
+
+	if (!inode_is_file(inode)) {
+		return 0;
+	}
+	if (l->appended_after != version ||
+	    (l->gone_below != 0 && l->gone_below != version)) {
+		return HAS_LINEAGE;
+	}
+	return l->gone_below != 0 ? REPLACED : 0;
+}
+
+/* Move the inline content so that the lineage fits, and write it. */
+static void write_lineage(struct inode *inode)
+{
+	struct buffer *record = &inode->record;
+	uint8_t flag = lineage_flag(inode);
+	size_t size =
+		flag == HAS_LINEAGE ? lineage_encoded_size(&inode->lineage) : 0;
+	size_t pos = lineage_pos(inode);
+
+	if (size != inode->lineage_bytes) {
+		size_t content_size = inode_content(inode).size;
+
+		(void)buffer_reserve(record, size);
+		memmove(record->data + pos + size,
+			record->data + head_size(inode), content_size);
+		buffer_reset(record);
+		buffer_grow(record, pos + size + content_size);
+		inode->lineage_bytes = size;
+	}
+	record->data[1] |= flag;
+	if (flag == HAS_LINEAGE) {
+		lineage_encode(&inode->lineage, record->data + pos);
+	}
 }
 
 static void read_change_index(struct inode *file, const uint8_t *head)
@@ -162,7 +241,7 @@ int inode_of_head(struct bytes record, struct inode *inode)
 
 	if (rc == 0) {
 		head_read(inode, record.data);
-		rc = read_quota(inode, record);
+		rc = read_optional(inode, record);
 	}
 	return rc;
 }
@@ -180,7 +259,7 @@ int inode_get(struct kv_reader *r, uint64_t ino, struct inode *inode)
 	head_read(inode, inode->record.data);
 	inode->attr.blocks = (inode->stored + SECTOR_BYTES - 1) / SECTOR_BYTES;
 	return inode->attr.size <= size_max
-		       ? read_quota(inode, buffer_bytes(&inode->record))
+		       ? read_optional(inode, buffer_bytes(&inode->record))
 		       : -EUCLEAN;
 }
 
@@ -239,6 +318,7 @@ void inode_put(struct kv_batch *b, struct inode *inode)
 	if (attr->quota != 0) {
 		write_quota(inode, head);
 	}
+	write_lineage(inode);
 	kv_put(b, key_number(&key, KEY_INODE, attr->ino),
 	       buffer_bytes(&inode->record));
 	if (inode->xattrs_changed) {

@@ -21,6 +21,7 @@
 #ifndef FS_TREE_RECORDS_INODE_H
 #define FS_TREE_RECORDS_INODE_H
 
+#include "fs/tree/records/lineage.h"
 #include "fs/tree/tree.h"
 
 struct inode {
@@ -36,6 +37,8 @@ struct inode {
 	uint64_t chunk_stored; /* files: bytes in chunk 0 */
 	bool in_blocks;	       /* files: nothing is inline */
 	struct usage_part quota_max; /* the top of a quota: its limits */
+	struct lineage lineage;	     /* files */
+	size_t lineage_bytes;	     /* that `record` has room for */
 	struct buffer record;	     /* header and inline content */
 	/* Extended attributes (xattr.h). */
 	uint16_t xattr_bytes;

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* op_empty.c - FS_OP_EMPTY, the truncation of an open with O_TRUNC that is applied
+ * some time after that open has returned.
+ *
+ * Whatever was written meanwhile came after the truncation, and must stay. So the
+ * result is the file as it would be had the truncation been applied at the open
+ * (records/lineage.h). Where that is not known, nothing changes. */
+#include "fs/tree/content/block.h"
+#include "fs/tree/content/chunk.h"
+
+static int empty(struct change *c, struct inode *file)
+{
+	int rc = content_cut(c, file, 0);
+
+	return rc != 0 ? rc : op_write_finish(c, file);
+}
+
+/* Remove the first bytes, and move the appended ones to the start. An append leaves
+ * no hole, so they are charged already and no limit refuses this. */
+static int trim(struct change *c, struct inode *file, uint64_t bytes)
+{
+	struct lineage lineage = file->lineage;
+	struct buffer appended = {0};
+	int rc;
+
+	if (bytes > file->attr.size ||
+	    file->attr.size - bytes > LIMIT_WRITE_BYTES) {
+		return -ECANCELED;
+	}
+	rc = content_read(c->r, file, bytes, file->attr.size - bytes,
+			  &appended);
+	if (rc == 0) {
+		rc = content_write(c, file, true, 0, buffer_bytes(&appended));
+	}
+	buffer_deinit(&appended);
+	lineage_trim(&lineage, c->at->index, c->op->version, bytes);
+	return rc != 0 ? rc : op_write_finish_with(c, file, &lineage);
+}
+
+static int remove_seen(struct change *c, struct inode *file)
+{
+	const struct fs_op *op = c->op;
+	uint64_t left_bytes;
+
+	if (op->version == 0 || op->version > file->attr.version) {
+		return -EINVAL;
+	}
+	if (op->version == file->attr.version) {
+		return empty(c, file);
+	}
+	if (file->attr.size == 0) {
+		return 0;
+	}
+	if (!lineage_find_left(&file->lineage, op->version, op->size,
+			       &left_bytes)) {
+		return -ECANCELED;
+	}
+	return left_bytes > 0 ? trim(c, file, left_bytes) : 0;
+}
+
+int op_empty(struct change *c)
+{
+	struct inode file = {0};
+	int rc = inode_get_file(c->r, c->op->ino, &file);
+
+	if (rc == 0) {
+		rc = remove_seen(c, &file);
+	}
+	if (rc == 0) {
+		change_result(c, &file);
+	}
+	inode_deinit(&file);
+	return rc;
+}

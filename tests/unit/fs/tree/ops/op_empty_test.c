@@ -1,0 +1,406 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: a late truncation removes what its open saw and nothing else, or else
+ * fails and changes nothing. It can be repeated, and needs no room. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <sys/stat.h>
+
+#include <cmocka.h>
+
+#include "fs/tree/content/block.h"
+#include "fs/tree/records/key.h"
+#include "tests/unit/fs/tree/tree_fixture.h"
+
+static struct tree_fixture k;
+static uint64_t file;
+
+static int set_up(void **state)
+{
+	(void)state;
+	fixture_open(&k);
+	k.level = FS_LEVEL_EMPTYING;
+	file = GIVEN_TEXT(&k, FS_ROOT, "f", "old");
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	assert_sound(&k);
+	fixture_close(&k);
+	return 0;
+}
+
+/* Return the truncation that an open with O_TRUNC owes now. */
+static struct fs_op open_file(void)
+{
+	struct fs_attr seen = fixture_attr(&k, file);
+
+	return (struct fs_op){FS_OP_EMPTY, .ino = file, .version = seen.version,
+			      .size = seen.size};
+}
+
+static void append(const char *text)
+{
+	assert_int_equal(fixture_write(&k, file, 0, text, FS_APPEND), 0);
+}
+
+static void assert_leaves(const struct fs_op *op, const char *text)
+{
+	assert_int_equal(fixture_apply(&k, op), 0);
+	assert_content(&k, file, text);
+	assert_int_equal(k.result.attr.size, bytes_of_text(text).size);
+}
+
+static void assert_does_nothing(const struct fs_op *op)
+{
+	assert_int_equal(fixture_apply(&k, op), 0);
+	assert_int_equal(k.puts + k.notifications, 0);
+}
+
+static size_t record_size(void)
+{
+	struct buffer record = {0};
+	struct key key;
+	size_t size;
+
+	assert_int_equal(kv_get(fixture_reader(&k),
+				key_number(&key, KEY_INODE, file), &record),
+			 0);
+	size = record.size;
+	buffer_deinit(&record);
+	return size;
+}
+
+static void an_unchanged_file_is_emptied_even_if_it_is_empty(void **state)
+{
+	(void)state;
+
+	for (int i = 0; i < 2; i++) {
+		struct fs_op op = open_file();
+		uint64_t now_ns = k.time_ns;
+
+		assert_leaves(&op, "");
+		assert_int_equal(k.result.attr.mtime_ns, now_ns);
+		assert_int_equal(k.result.attr.version, k.index);
+		assert_int_equal(k.notifications, 1);
+	}
+}
+
+static void later_appends_stay_however_often_it_is_repeated(void **state)
+{
+	struct fs_op op = open_file();
+	(void)state;
+
+	append("a");
+	append("b");
+
+	assert_leaves(&op, "ab");
+	assert_int_equal(k.notifications, 1);
+	assert_does_nothing(&op);
+	append("c");
+	assert_does_nothing(&op);
+	assert_int_equal(fixture_write(&k, file, 0, "A", 0), 0);
+	assert_does_nothing(&op);
+	assert_content(&k, file, "Abc");
+}
+
+static void nothing_happens_after_any_replacement(void **state)
+{
+	struct fs_op ops[] = {
+		{FS_OP_WRITE, FS_TRUNCATE, .ino = file,
+		 .data = bytes_of_text("older")},
+		{FS_OP_WRITE, FS_TRUNCATE | FS_APPEND, .ino = file,
+		 .data = bytes_of_text("x")},
+		{FS_OP_SET, .dir = FS_ROOT, .name = bytes_of_text("f"),
+		 .data = bytes_of_text("longer than before")},
+		{FS_OP_CREATE, FS_TRUNCATE, .dir = FS_ROOT,
+		 .name = bytes_of_text("f")},
+		{FS_OP_SETATTR, .ino = file, .valid = FS_SET_SIZE},
+		{FS_OP_COPY, FS_TRUNCATE, .ino = file, .source = file,
+		 .length = 2},
+	};
+	(void)state;
+
+	for (size_t i = 0; i < COUNT_OF(ops); i++) {
+		struct fs_op op = open_file();
+
+		assert_int_equal(fixture_apply(&k, &ops[i]), 0);
+		assert_does_nothing(&op);
+		append("more");
+		assert_does_nothing(&op);
+		assert_int_equal(fixture_write(&k, file, 1, "!", 0), 0);
+		assert_does_nothing(&op);
+	}
+}
+
+static void an_open_that_saw_an_empty_file_has_nothing_to_remove(void **state)
+{
+	struct fs_op op;
+	(void)state;
+
+	file = GIVEN_FILE(&k, FS_ROOT, "new");
+	op = open_file();
+	assert_int_equal(fixture_write(&k, file, 5, "x", 0), 0);
+
+	assert_does_nothing(&op);
+}
+
+static void any_other_change_cancels_it(void **state)
+{
+	struct fs_op ops[] = {
+		{FS_OP_WRITE, .ino = file, .offset = 4,
+		 .data = bytes_of_text("end")},
+		{FS_OP_WRITE, .ino = file, .data = bytes_of_text("O")},
+		{FS_OP_PATCH, .ino = file, .length = 1,
+		 .data = bytes_of_text("\001x")},
+		{FS_OP_SETATTR, .ino = file, .valid = FS_SET_SIZE, .size = 2},
+		{FS_OP_SETATTR, .ino = file, .valid = FS_SET_SIZE, .size = 20},
+		{FS_OP_PUNCH, .ino = file, .length = 1},
+		{FS_OP_ALLOCATE, .ino = file, .length = 100},
+		{FS_OP_COPY, .ino = file, .offset = 200, .source = file,
+		 .length = 2},
+	};
+	(void)state;
+
+	for (size_t i = 0; i < COUNT_OF(ops); i++) {
+		struct fs_op op = open_file();
+
+		append("a");
+		assert_int_equal(fixture_apply(&k, &ops[i]), 0);
+		append("b");
+		assert_int_equal(fixture_apply(&k, &op), ECANCELED);
+	}
+}
+
+static void a_change_of_attributes_does_not_matter(void **state)
+{
+	struct fs_op op = open_file();
+	struct fs_op chmod = {FS_OP_SETATTR, .ino = file, .valid = FS_SET_MODE,
+			      .mode = 04755};
+	(void)state;
+
+	append("a");
+	assert_int_equal(fixture_apply(&k, &chmod), 0);
+	assert_int_equal(fixture_link(&k, file, FS_ROOT, "g"), 0);
+	op.flags = FS_KILLPRIV;
+
+	assert_leaves(&op, "a");
+	assert_int_equal(k.result.attr.mode, S_IFREG | 0755);
+}
+
+static void at_most_one_entry_of_appends_is_moved(void **state)
+{
+	struct fs_op op;
+	(void)state;
+
+	assert_int_equal(fixture_fill(&k, file, CHUNK_BYTES - 9, 5, 'o', 0), 0);
+	op = open_file();
+	assert_int_equal(fixture_fill(&k, file, 0, 1 << 20, 'a', FS_APPEND), 0);
+	assert_int_equal(fixture_apply(&k, &op), 0);
+	assert_int_equal(k.result.attr.size, 1 << 20);
+	assert_filled(&k, file, 0, 1 << 20, 'a');
+	assert_int_equal(fixture_usage(&k).bytes_used, 1 << 20);
+
+	op = open_file();
+	assert_int_equal(fixture_fill(&k, file, 0, 1 << 20, 'b', FS_APPEND), 0);
+	append("c");
+	assert_int_equal(fixture_apply(&k, &op), ECANCELED);
+}
+
+/* Each open is followed by an append, and so is each truncation. */
+static void overlap(const unsigned order[3])
+{
+	static const char *const after_open[] = {"012", "12", "2"};
+	struct fs_op ops[3];
+	unsigned newest = 0;
+	struct buffer expected = {0};
+
+	assert_int_equal(fixture_set(&k, FS_ROOT, "f", "old"), 0);
+	for (unsigned i = 0; i < 3; i++) {
+		ops[i] = open_file();
+		append((char[]){(char)('0' + i), 0});
+	}
+	for (unsigned i = 0; i < 3; i++) {
+		newest = order[i] > newest ? order[i] : newest;
+		buffer_reset(&expected);
+		buffer_printf(&expected, "%s%.*s", after_open[newest], (int)i,
+			      "++");
+		assert_leaves(&ops[order[i]], buffer_text(&expected));
+		append("+");
+	}
+	buffer_deinit(&expected);
+}
+
+static void overlapping_truncations_succeed_in_every_order(void **state)
+{
+	static const unsigned orders[][3] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2},
+					     {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
+	(void)state;
+
+	for (size_t i = 0; i < COUNT_OF(orders); i++) {
+		overlap(orders[i]);
+	}
+}
+
+static void an_open_between_two_truncations_counts_only_the_second(void **state)
+{
+	struct fs_op first = open_file(), second, third;
+	(void)state;
+
+	append("aa");
+	second = open_file();
+	append("b");
+	assert_leaves(&first, "aab");
+	third = open_file();
+	append("c");
+
+	assert_leaves(&second, "bc");
+	assert_leaves(&third, "c");
+}
+
+static void too_many_overlapping_truncations_cancel_the_last(void **state)
+{
+	struct fs_op ops[LINEAGE_TRIMS_MAX + 2];
+	(void)state;
+
+	for (size_t i = 0; i < COUNT_OF(ops); i++) {
+		ops[i] = open_file();
+		append("x");
+	}
+	for (size_t i = 0; i <= LINEAGE_TRIMS_MAX; i++) {
+		assert_int_equal(fixture_apply(&k, &ops[i]), 0);
+	}
+
+	assert_int_equal(fixture_apply(&k, &ops[LINEAGE_TRIMS_MAX + 1]),
+			 ECANCELED);
+	assert_content(&k, file, "xx");
+}
+
+static void changes_at_a_lower_level_cancel_it(void **state)
+{
+	struct fs_op before_append = open_file(), before_set, after;
+	(void)state;
+
+	k.level = FS_LEVEL_QUOTAS;
+	append("a");
+	before_set = open_file();
+	assert_int_equal(fixture_set(&k, FS_ROOT, "f", "longer"), 0);
+	append("b");
+	assert_int_equal(record_size(), 96 + 7);
+	after = open_file();
+	k.level = FS_LEVEL_EMPTYING;
+	append("c");
+
+	assert_int_equal(fixture_apply(&k, &before_append), ECANCELED);
+	assert_int_equal(fixture_apply(&k, &before_set), ECANCELED);
+	assert_leaves(&after, "c");
+}
+
+static void only_a_file_that_needs_a_lineage_stores_one(void **state)
+{
+	(void)state;
+
+	assert_int_equal(fixture_write(&k, file, 3, "er", 0), 0);
+	assert_int_equal(record_size(), 96 + 5);
+	assert_int_equal(fixture_write(&k, file, 0, "new", FS_TRUNCATE), 0);
+	assert_int_equal(record_size(), 96 + 3);
+	append("er");
+	assert_int_equal(record_size(), 96 + 17 + 5);
+	assert_int_equal(fixture_set(&k, FS_ROOT, "f", "v"), 0);
+	assert_int_equal(record_size(), 96 + 1);
+}
+
+static void it_needs_no_room_above_lowered_limits(void **state)
+{
+	uint64_t dir = GIVEN_DIR(&k, FS_ROOT, "d");
+	struct fs_op limit = {FS_OP_QUOTA, .ino = dir, .limits.bytes = 1 << 20};
+	struct fs_op op;
+	(void)state;
+
+	assert_int_equal(fixture_apply(&k, &limit), 0);
+	file = GIVEN_TEXT(&k, dir, "f", "o");
+	op = open_file();
+	assert_int_equal(fixture_fill(&k, file, 0, 4097, 'a', FS_APPEND), 0);
+	limit.limits.bytes = LIMIT_QUOTA_BYTES_MIN;
+	assert_int_equal(fixture_apply(&k, &limit), 0);
+	fixture_limits(&k, 4096, 1, 1);
+
+	assert_int_equal(fixture_apply(&k, &op), 0);
+
+	assert_int_equal(k.result.attr.size, 4097);
+	assert_filled(&k, file, 0, 4097, 'a');
+}
+
+static void a_deleted_file_is_emptied_too(void **state)
+{
+	struct fs_op op = open_file();
+	(void)state;
+
+	append("a");
+	assert_int_equal(fixture_unlink(&k, FS_ROOT, "f"), 0);
+	append("b");
+	fixture_limits(&k, 4096, 1, 1);
+
+	assert_leaves(&op, "ab");
+}
+
+static void a_full_disk_does_not_refuse_it(void **state)
+{
+	struct fs_op op = open_file();
+	struct buffer encoded = {0};
+	(void)state;
+
+	fs_op_encode(&op, &encoded);
+	assert_false(k.machine.adds(k.machine.context, buffer_bytes(&encoded)));
+	buffer_deinit(&encoded);
+}
+
+static void wrong_arguments_and_lost_locks_are_refused(void **state)
+{
+	struct fs_op op = open_file();
+	(void)state;
+
+	op.fence = 77;
+	assert_int_equal(fixture_apply(&k, &op), EIO);
+	op = open_file();
+	op.version++;
+	assert_int_equal(fixture_apply(&k, &op), EINVAL);
+	op.version = 0;
+	assert_int_equal(fixture_apply(&k, &op), EINVAL);
+	op = open_file();
+	op.size = 5;
+	append("a");
+	assert_int_equal(fixture_apply(&k, &op), ECANCELED);
+	op.ino = FS_ROOT;
+	assert_int_equal(fixture_apply(&k, &op), EISDIR);
+	assert_int_equal(fs_op_level(&op), 7);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(an_unchanged_file_is_emptied_even_if_it_is_empty),
+		TEST(later_appends_stay_however_often_it_is_repeated),
+		TEST(nothing_happens_after_any_replacement),
+		TEST(an_open_that_saw_an_empty_file_has_nothing_to_remove),
+		TEST(any_other_change_cancels_it),
+		TEST(a_change_of_attributes_does_not_matter),
+		TEST(at_most_one_entry_of_appends_is_moved),
+		TEST(overlapping_truncations_succeed_in_every_order),
+		TEST(an_open_between_two_truncations_counts_only_the_second),
+		TEST(too_many_overlapping_truncations_cancel_the_last),
+		TEST(changes_at_a_lower_level_cancel_it),
+		TEST(only_a_file_that_needs_a_lineage_stores_one),
+		TEST(it_needs_no_room_above_lowered_limits),
+		TEST(a_deleted_file_is_emptied_too),
+		TEST(a_full_disk_does_not_refuse_it),
+		TEST(wrong_arguments_and_lost_locks_are_refused),
+	};
+
+	return cmocka_run_group_tests_name("tree/op_empty", tests, NULL, NULL);
+}
