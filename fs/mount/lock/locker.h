@@ -28,7 +28,8 @@
  *
  *   LC8  In each new session, the dormant locks of a process are reclaimed
  *        together (fs/tree/lock/dormant.h). Their fences become that session, or
- *        they are all lost. Nothing else is proposed until that is decided.
+ *        they are all lost. Until that is decided for all processes, nothing else
+ *        is proposed, and no local lock (LC11) is granted.
  *   LC9  A lost lock never comes back. It counts as lost for as long as LC5 keeps
  *        its fence.
  *   LC10 A change is judged anew for each session, and takes effect only in the

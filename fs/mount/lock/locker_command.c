@@ -194,13 +194,21 @@ static void encode_end_of_run(const struct lock_file *f,
 	fs_op_encode(&op, out);
 }
 
-/* The changes that wait on a hard mount go first (locker.h, LC10). */
+/* On a hard mount, no command is decided while a dormant lock may still come back
+ * (locker.h, LC8), or before the changes that wait (LC10). */
+static bool is_held_up(struct locker *l)
+{
+	return l->parked_count > 0 ||
+	       (l->is_hard && kv_session(l->config.kv) != l->settled_session &&
+		reclaim_settled_session(l) == 0);
+}
+
 static void serve_locally(struct lock_file *f)
 {
 	struct lock_command *next;
 
 	for (struct lock_command *c = TAILQ_FIRST(&f->queue);
-	     c != NULL && f->proposed == NULL && f->locker->parked_count == 0;
+	     c != NULL && f->proposed == NULL && !is_held_up(f->locker);
 	     c = next) {
 		enum local_verdict verdict = local_serve(f, c);
 

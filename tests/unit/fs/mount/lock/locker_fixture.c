@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -43,16 +44,33 @@ uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
 	(void)saved_result;
 	assert_int_equal(session, node.session);
 	assert_true(deadline_ms == KV_NO_DEADLINE);
-	return kv_propose(kv, operation, deadline_ms, done, context);
+	if (node.done == NULL) {
+		return kv_propose(kv, operation, deadline_ms, done, context);
+	}
+	assert_true(node.later_count < COUNT_OF(node.later));
+	node.later[node.later_count] =
+		(struct proposal){.done = done, .context = context};
+	buffer_append_bytes(&node.later[node.later_count++].operation,
+			    operation);
+	return 1;
 }
 
 void answer_proposal(int status)
 {
 	kv_done done = node.done;
+	void *context = node.context;
 
 	CHECK(done != NULL);
 	node.done = NULL;
-	done(node.context, status, buffer_bytes(&node.fixture.encoded_result));
+	if (node.later_count > 0) {
+		buffer_deinit(&node.operation);
+		node.operation = node.later[0].operation;
+		node.done = node.later[0].done;
+		node.context = node.later[0].context;
+		memmove(node.later, node.later + 1,
+			--node.later_count * sizeof *node.later);
+	}
+	done(context, status, buffer_bytes(&node.fixture.encoded_result));
 }
 
 void kv_interrupt(struct kv *kv, uint64_t number)
@@ -280,7 +298,7 @@ int tear_down(void **state)
 	(void)state;
 	locker_stop(node.locker);
 	locker_free(node.locker);
-	if (node.done != NULL) {
+	while (node.done != NULL) {
 		answer_proposal(STATUS_ENDED);
 	}
 	buffer_deinit(&node.operation);

@@ -9,6 +9,12 @@
 
 enum { INO = 7, TIMEOUT_MS = 5000, UNANSWERED = -1, OTHER_SESSION = 1 };
 
+struct proposal {
+	struct buffer operation;
+	kv_done done;
+	void *context;
+};
+
 struct test_node {
 	struct tree_fixture fixture;
 	struct locker *locker;
@@ -28,6 +34,9 @@ struct test_node {
 	struct buffer operation;
 	kv_done done;
 	void *context;
+	/* Those behind it. Only a hard mount may have any. */
+	struct proposal later[4];
+	size_t later_count;
 };
 
 struct call {

@@ -108,6 +108,52 @@ static void commit_reclaim(void)
 	pass(20);
 }
 
+/* The process `pid` has that number as its owner and its handle, too. The flags are
+ * those that the mount gives to a lock on SQLite's NAME-shm. */
+static void set_bytes(struct call *c, uint32_t pid, enum fs_lock_type type,
+		      uint64_t first, uint64_t last)
+{
+	c->answer = UNANSWERED;
+	c->call = (struct locker_call){.ino = INO,
+				       .lock = {.type = type,
+						.first = first,
+						.last = last,
+						.owner = pid,
+						.handle = pid,
+						.pid = pid},
+				       .done = on_answer};
+	if (first == FS_LOCK_NODE_BYTE) {
+		c->call.lock.flags = FS_LOCK_ONE_NODE;
+	} else if (first < FS_LOCK_NODE_BYTE && last >= FS_LOCK_LOCAL_FIRST) {
+		c->call.lock.flags = FS_LOCK_LOCAL_RANGE;
+	}
+	locker_set(node.locker, &c->call);
+}
+
+static void GIVEN_NODE_LOCK(uint32_t pid)
+{
+	set_bytes(&a, pid, FS_SHARED, FS_LOCK_NODE_BYTE, FS_LOCK_NODE_BYTE);
+	commit();
+	assert_int_equal(a.answer, 0);
+}
+
+static void a_dormant_local_lock_is_not_granted_again(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	GIVEN_NODE_LOCK(1);
+	GIVEN_NODE_LOCK(2);
+	set_bytes(&b, 2, FS_EXCLUSIVE, 120, 120);
+	assert_true(b.call.is_local);
+	begin_outage();
+	set_bytes(&a, 1, FS_EXCLUSIVE, 120, 120);
+	end_outage();
+	commit_reclaim(); /* of process 1 */
+	assert_int_equal(a.answer, UNANSWERED);
+	commit_reclaim();
+	assert_int_equal(a.answer, EAGAIN);
+}
+
 static void a_lock_comes_back_before_the_change_that_waits(void **state)
 {
 	(void)state;
@@ -169,7 +215,6 @@ a_change_that_overtakes_the_release_of_a_lost_lock_lands(void **state)
 	propose_change(false);
 	pass(1);
 	locker_release(node.locker, INO, 1);
-	node.holds_back = true; /* the fake takes one proposal at a time */
 	pass(20);
 	assert_int_equal(proposed_kind(), FS_OP_MKDIR);
 }
@@ -293,6 +338,7 @@ an_inherited_change_is_repeated_only_if_it_had_no_effect(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		TEST(a_dormant_local_lock_is_not_granted_again),
 		TEST(a_lock_comes_back_before_the_change_that_waits),
 		TEST(a_reclaim_is_repeated_after_another_outage),
 		TEST(closing_a_lost_lock_frees_only_later_changes),
