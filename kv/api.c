@@ -37,7 +37,8 @@ static uint64_t enqueue(struct kv *kv, const uint64_t *session,
 			struct kv_saved_result *saved_result)
 {
 	uint64_t now = clock_ms();
-	bool full = kv_space_refuses(kv, operation);
+	uint64_t paced_bytes;
+	bool full = kv_space_refuses(kv, operation, &paced_bytes);
 	uint64_t id = 0;
 	int status = 0;
 	uint64_t limit;
@@ -61,6 +62,9 @@ static uint64_t enqueue(struct kv *kv, const uint64_t *session,
 		deadline_ms = deadline_ms < limit ? deadline_ms : limit;
 		id = proposals_add(&kv->proposals, operation, deadline_ms, done,
 				   context, &status);
+	}
+	if (id != 0 && paced_bytes > 0) {
+		proposals_pace(&kv->proposals, paced_bytes);
 	}
 	if (id != 0 && session != NULL) {
 		proposals_bind(&kv->proposals);

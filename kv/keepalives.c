@@ -85,6 +85,7 @@ bool keepalives_hear(struct keepalives *k, const struct alive *a, uint64_t node,
 	e->heard_ms = now_ms;
 	e->applied = a->newest != 0 ? a->newest : a->applied;
 	e->low = a->low;
+	e->has_margin = a->has_margin;
 	e->can_lead = a->can_lead;
 	e->unready = a->unready;
 	e->compared = a->compared;

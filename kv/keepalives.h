@@ -26,6 +26,7 @@ struct keepalives_entry {
 	uint64_t ended_ms; /* when its end was proposed; 0: never */
 	uint64_t applied;
 	bool low;		       /* the node's data disk is nearly full */
+	bool has_margin;	       /* with `low` (space.h) */
 	bool can_lead;		       /* leadership/successor.h */
 	struct unready_voters unready; /* as that node sees it */
 	/* ahead_ms is known: the node's clock minus this leader's. */

@@ -64,6 +64,7 @@ static void on_alive(struct kv *kv, raft_id from, const struct alive *a)
 				   &heard.unready);
 	}
 	heard.full = kv->space.is_full;
+	heard.has_margin = kv->space.cluster_has_margin;
 	pthread_mutex_unlock(&kv->lock);
 	mem_free(status);
 	kv_space_do(kv, &due);
@@ -126,6 +127,7 @@ static raft_id prepare_alive(struct kv *kv, uint64_t now,
 		.sent_ms = now,
 		.newest = atomic_load(&kv->applied),
 		.low = kv->space.is_low,
+		.has_margin = kv->space.has_margin,
 		.can_lead = kv->successor.can_lead,
 		.compared = kv->clocks.compared,
 		.ahead_ms = kv->clocks.ahead_ms,
@@ -182,7 +184,7 @@ static void on_heard(struct kv *kv, const struct heard *h)
 		client_session_renew(kv, h->sent_ms);
 	}
 	if (h->session == kv->proposals.session && !kv->leading) {
-		(void)kv_space_set(kv, h->full);
+		(void)kv_space_set(kv, h->full, h->has_margin);
 	}
 	if (h->wall_ms != 0) {
 		ready_voters_hear(&kv->ready_voters, &h->unready, clock_ms());
@@ -353,6 +355,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 		proposals_shorten(&kv->proposals, kv_leader_deadline(kv));
 	}
 	space = kv_space_tick(kv, status);
+	kv_space_pace(kv, now, &answers);
 	successor_tick(kv, status, now);
 	successor = space.to == 0 ? successor_of_marked(kv, status, now) : 0;
 	ready_voters_tick(&kv->ready_voters, status->raft.commit, now);

@@ -58,6 +58,11 @@ void proposals_bind(struct proposals *p)
 	TAILQ_LAST(&p->waiting, proposal_list)->session = p->session;
 }
 
+void proposals_pace(struct proposals *p, uint64_t bytes)
+{
+	TAILQ_LAST(&p->waiting, proposal_list)->paced_bytes = bytes;
+}
+
 static struct proposal **slot(struct proposals *p, uint64_t number)
 {
 	return &p->window[number % LIMIT_WINDOW_PROPOSALS];
@@ -137,6 +142,7 @@ static bool next_fits_window(const struct proposals *p)
 	const struct proposal *first = TAILQ_FIRST(&p->waiting);
 
 	return first != NULL && p->next - p->low < LIMIT_WINDOW_PROPOSALS &&
+	       (first->paced_bytes == 0 || p->credit_bytes > 0) &&
 	       (p->handed_bytes == 0 ||
 		p->handed_bytes + first->entry->size <= LIMIT_WINDOW_BYTES);
 }
@@ -190,6 +196,7 @@ static void enter_window(struct proposals *p, struct proposal *a)
 	TAILQ_REMOVE(&p->waiting, a, link);
 	p->waiting_bytes -= a->entry->size;
 	p->handed_bytes += a->entry->size;
+	p->credit_bytes -= (int64_t)a->paced_bytes;
 	a->number = p->next++;
 	CHECK(*slot(p, a->number) == NULL); /* P4 */
 	*slot(p, a->number) = a;
@@ -417,6 +424,20 @@ void proposals_lost(struct proposals *p, struct proposal_list *answers)
 	}
 	CHECK(p->low == p->next && p->handed_bytes == 0);
 	leave_session(p, answers);
+}
+
+void proposals_refuse_paced(struct proposals *p, struct proposal_list *answers)
+{
+	struct proposal *next;
+
+	for (struct proposal *at = TAILQ_FIRST(&p->waiting); at != NULL;
+	     at = next) {
+		next = TAILQ_NEXT(at, link);
+		if (at->paced_bytes > 0) {
+			answer(p, at, STATUS_NO_SPACE, bytes_of("", 0),
+			       answers);
+		}
+	}
 }
 
 void proposals_shorten(struct proposals *p, uint64_t due_ms)

@@ -6,7 +6,8 @@
  *            +---------+         +-------------+
  *              |    ^    session ended |   |
  *              |    +------------------+   +--> answered: UNKNOWN, INTERRUPTED
- *              +--> answered: TIMED_OUT, INTERRUPTED, ENDED, SESSION_ENDED
+ *              +--> answered: TIMED_OUT, INTERRUPTED, ENDED, SESSION_ENDED,
+ *                             NO_SPACE
  *
  *   P1  A proposal is answered exactly once, and is removed from here then.
  *   P2  A proposal that was handed over has its own number in the session. It
@@ -26,6 +27,8 @@
  *   P4  The numbers handed over lie in [low, low + LIMIT_WINDOW_PROPOSALS).
  *   P5  A proposal that is bound to a session is handed over in no other. It is
  *       answered when the node learns of the end of that session.
+ *   P6  A paced proposal is handed over only while there is credit, and uses some
+ *       up. Those behind it wait too, so the order stays.
  *
  * `low` is the lowest number that is not answered yet. If a copy of an answered
  * proposal comes after an entry with a higher low, every replica ignores it. So
@@ -44,11 +47,12 @@
 #include "raft/log/entry.h"
 
 struct proposal {
-	uint64_t id;	  /* for kv_interrupt() */
-	uint64_t number;  /* in the session; 0: not handed over */
-	bool offer;	  /* it was handed over and must be offered again */
-	bool interrupted; /* its answer at the deadline is INTERRUPTED */
-	uint64_t session; /* to which it is bound; 0: none */
+	uint64_t id;	      /* for kv_interrupt() */
+	uint64_t number;      /* in the session; 0: not handed over */
+	bool offer;	      /* it was handed over and must be offered again */
+	bool interrupted;     /* its answer at the deadline is INTERRUPTED */
+	uint64_t session;     /* to which it is bound; 0: none */
+	uint64_t paced_bytes; /* the credit that it needs (P6); 0: not paced */
 	uint64_t due_ms;
 	uint64_t began_ns;   /* for the metrics */
 	struct entry *entry; /* as first handed over, or not stamped yet */
@@ -70,7 +74,8 @@ struct proposals {
 	size_t count;
 	struct proposal_list waiting; /* in the order of arrival */
 	uint64_t waiting_bytes;
-	uint64_t due_ms; /* no proposal has an earlier deadline */
+	int64_t credit_bytes; /* P6; the owner adds to it */
+	uint64_t due_ms;      /* no proposal has an earlier deadline */
 
 	uint64_t session; /* 0: none. The numbers below belong to it. */
 	bool usable;	  /* proposals may be handed over in it */
@@ -95,6 +100,10 @@ uint64_t proposals_add(struct proposals *p, struct bytes operation,
 
 /* Bind the proposal that was just added to the session in use (P5). */
 void proposals_bind(struct proposals *p);
+/* Pace the proposal that was just added (P6). */
+void proposals_pace(struct proposals *p, uint64_t bytes);
+/* Answer the paced proposals that are not handed over with STATUS_NO_SPACE. */
+void proposals_refuse_paced(struct proposals *p, struct proposal_list *answers);
 /* Store a result, and then say that it is valid. */
 void proposals_save_result(struct kv_saved_result *saved_result,
 			   struct bytes result);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "kv/space.h"
 
+#include <sys/param.h>
+
 #include "base/log.h"
 #include "base/wait.h"
 #include "kv/apply/command.h"
@@ -15,22 +17,67 @@ enum {
 	/* A rough bound on what an entry adds to the state besides its
 	 * content. */
 	ENTRY_OVERHEAD_BYTES = 1 << 10,
+	/* At this pace, all write-backs that a kernel sends at once take half of the
+	 * default timeout. */
+	OVERWRITE_BYTES_PER_MS = 16 << 10,
+	OVERWRITE_OVERHEAD_BYTES =
+		LIMIT_BLOCK_BYTES, /* a block is written whole */
 };
 
-bool kv_space_refuses(const struct kv *kv, struct bytes operation)
+static bool is_accepted_overwrite(struct kv *kv, struct bytes operation)
 {
-	return atomic_load(&kv->space.is_refusing) &&
-	       kv->machine.adds != NULL &&
-	       kv->machine.adds(kv->machine.context, operation);
+	return !atomic_load(&kv->space.is_refusing_overwrites) &&
+	       kv->machine.overwrites != NULL &&
+	       kv->machine.overwrites(kv->machine.context, kv_newest(kv),
+				      operation);
 }
 
-bool kv_space_set(struct kv *kv, bool full)
+bool kv_space_refuses(struct kv *kv, struct bytes operation,
+		      uint64_t *paced_bytes)
 {
-	bool changed = full != kv->space.is_full;
+	const struct kv_machine *m = &kv->machine;
 
-	kv->space.is_full = full;
-	atomic_store(&kv->space.is_refusing,
-		     kv->space.is_full || kv->space.is_low);
+	*paced_bytes = 0;
+	if (!atomic_load(&kv->space.is_refusing) || m->adds == NULL ||
+	    !m->adds(m->context, operation)) {
+		return false;
+	}
+	if (!is_accepted_overwrite(kv, operation)) {
+		return true;
+	}
+	*paced_bytes = operation.size + OVERWRITE_OVERHEAD_BYTES;
+	if (m->extra_bytes != NULL) {
+		*paced_bytes += m->extra_bytes(m->context, operation);
+	}
+	return false;
+}
+
+void kv_space_pace(struct kv *kv, uint64_t now_ms,
+		   struct proposal_list *answers)
+{
+	int64_t *credit = &kv->proposals.credit_bytes;
+	uint64_t elapsed_ms = MIN(kv_elapsed(kv->space.paced_ms, now_ms), 1000);
+
+	kv->space.paced_ms = now_ms;
+	*credit = MIN(*credit + (int64_t)elapsed_ms * OVERWRITE_BYTES_PER_MS,
+		      (int64_t)KV_TICK_MS * OVERWRITE_BYTES_PER_MS);
+	if (atomic_load(&kv->space.is_refusing_overwrites)) {
+		proposals_refuse_paced(&kv->proposals, answers);
+	}
+}
+
+bool kv_space_set(struct kv *kv, bool full, bool has_margin)
+{
+	struct kv_space *s = &kv->space;
+	bool changed = full != s->is_full;
+	bool had_margin = s->cluster_has_margin;
+
+	s->is_full = full;
+	s->cluster_has_margin = full && has_margin;
+	atomic_store(&s->is_refusing_overwrites,
+		     (s->is_full && !s->cluster_has_margin) ||
+			     (s->is_low && !s->has_margin));
+	atomic_store(&s->is_refusing, s->is_full || s->is_low);
 	if (changed && full) {
 		log_warn("the data disks are nearly full: writes that add data "
 			 "are refused");
@@ -38,7 +85,7 @@ bool kv_space_set(struct kv *kv, bool full)
 		log_info("the data disks have free space: writes are accepted "
 			 "again");
 	}
-	return changed;
+	return changed || had_margin != s->cluster_has_margin;
 }
 
 void kv_space_on_elected(struct kv *kv)
@@ -70,19 +117,40 @@ static bool is_self(const struct node_status *s, const struct node_member *m)
  * no reports yet, and in a full cluster must not take that for free space. Lock
  * held. */
 static bool is_low(const struct kv *kv, const struct node_status *s,
-		   const struct node_member *m, bool low)
+		   const struct node_member *m)
 {
 	const struct keepalives_entry *report =
 		keepalives_last_report(&kv->keepalives, m->id);
 
 	if (is_self(s, m)) {
-		return low;
+		return kv->space.is_low;
 	}
 	return report != NULL ? report->low
 			      : kv->space.is_full &&
 					kv_elapsed(kv->space.elected_full_ms,
 						   clock_ms()) < HEAR_MS;
 }
+
+/* Has the member used up its margin? Without a report, the new leader of a full
+ * cluster keeps to what the last one said. Lock held. */
+static bool lacks_margin(const struct kv *kv, const struct node_status *s,
+			 const struct node_member *m)
+{
+	const struct keepalives_entry *report =
+		keepalives_last_report(&kv->keepalives, m->id);
+
+	if (!is_low(kv, s, m)) {
+		return false;
+	}
+	if (is_self(s, m)) {
+		return !kv->space.has_margin;
+	}
+	return report != NULL ? !report->has_margin
+			      : !kv->space.cluster_has_margin;
+}
+
+typedef bool (*shortage)(const struct kv *kv, const struct node_status *s,
+			 const struct node_member *m);
 
 /* A joint configuration has two halves and needs a majority in each. */
 static bool is_in_half(const struct node_member *m, bool is_new)
@@ -92,8 +160,8 @@ static bool is_in_half(const struct node_member *m, bool is_new)
 }
 
 /* Lock held. */
-static bool majority_has_space(const struct kv *kv, const struct node_status *s,
-			       bool is_new, bool low)
+static bool half_has_space(const struct kv *kv, const struct node_status *s,
+			   bool is_new, shortage is_short)
 {
 	size_t voters = 0;
 	size_t with_space = 0;
@@ -103,28 +171,40 @@ static bool majority_has_space(const struct kv *kv, const struct node_status *s,
 
 		if (is_in_half(m, is_new)) {
 			voters++;
-			with_space += is_low(kv, s, m, low) ? 0 : 1;
+			with_space += is_short(kv, s, m) ? 0 : 1;
 		}
 	}
 	return 2 * with_space > voters || voters == 0;
 }
 
+/* Lock held. */
+static bool majority_has_space(const struct kv *kv, const struct node_status *s,
+			       shortage is_short)
+{
+	return half_has_space(kv, s, false, is_short) &&
+	       half_has_space(kv, s, true, is_short);
+}
+
 struct kv_space_due kv_space_tick(struct kv *kv, const struct node_status *s)
 {
 	bool low = node_space_low(kv->node);
+	bool has_margin = low && node_space_has_margin(kv->node);
+	bool cluster_has_margin = kv->space.cluster_has_margin;
 	uint64_t now = clock_ms();
 	uint64_t low_ms = low_leads_for(kv, low, now);
 	struct kv_space_due due = {false, 0};
 	bool full = kv->space.is_full;
 	raft_id to = 0;
 
-	if (low != kv->space.is_low) {
+	if (low != kv->space.is_low || has_margin != kv->space.has_margin) {
 		kv->space.is_low = low;
+		kv->space.has_margin = has_margin;
 		kv->session.is_alive_urgent = true;
 	}
 	if (kv->leading) {
-		full = !majority_has_space(kv, s, false, low) ||
-		       !majority_has_space(kv, s, true, low);
+		cluster_has_margin = (!low || has_margin) &&
+				     majority_has_space(kv, s, lacks_margin);
+		full = !majority_has_space(kv, s, is_low);
 		to = low && !full ? successor_with_space(kv, s, now) : 0;
 		full = full ||
 		       (low && low_ms >= (to != 0 ? HAND_OVER_MS : HEAR_MS));
@@ -134,7 +214,7 @@ struct kv_space_due kv_space_tick(struct kv *kv, const struct node_status *s)
 		successor_note_attempt(kv, to, now);
 		due.to = to;
 	}
-	due.tell = kv_space_set(kv, full) && kv->leading;
+	due.tell = kv_space_set(kv, full, cluster_has_margin) && kv->leading;
 	return due;
 }
 
@@ -154,6 +234,7 @@ static void tell(struct kv *kv)
 				.session = at->session,
 				.sent_ms = at->sent_ms,
 				.full = kv->space.is_full,
+				.has_margin = kv->space.cluster_has_margin,
 				.session_ms = kv->session_ms,
 			};
 		}

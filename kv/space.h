@@ -14,6 +14,14 @@
  * Those that remove data continue, with the space that the reserve has
  * released.
  *
+ * An overwrite replaces stored bytes, and its author has been told already that it
+ * succeeded, as after a store into a memory map. So it is still accepted. But it does
+ * take space: in the log, in tables that are not compacted yet, and because the new
+ * bytes may compress less well. To leave room for removals, overwrites are refused too
+ * once the margin is gone, which is half of the reserve. That is judged in the same way:
+ * for the node itself, for the leader, and for a majority. Until then they are paced
+ * (propose.h, P6), because a burst would use up the rest before the reports arrive.
+ *
  * The cluster does not wait for a minority without free space. Saves on these
  * nodes stall (saver.h), they fall behind, and they catch up once they have
  * free space. Meanwhile such a node refuses to add data for its own users,
@@ -32,29 +40,40 @@
 #include "raft/node/node.h"
 
 struct kv;
+struct proposal_list;
 
 struct kv_space {
 	/* is_low or is_full, readable without the lock. */
 	atomic_bool is_refusing;
+	atomic_bool is_refusing_overwrites;
 	/* (apply) Applied since the free space was last measured. */
 	uint64_t unmeasured_bytes;
 
 	/* (lock): all below. */
-	bool is_low;  /* this node's data disk is nearly full */
-	bool is_full; /* the leader counts the cluster as full */
+	bool is_low;		 /* this node's data disk is nearly full */
+	bool is_full;		 /* the leader counts the cluster as full */
+	bool has_margin;	 /* is_low, but the margin is left */
+	bool cluster_has_margin; /* the same for is_full */
 	/* When this node was elected, if the cluster was full then; else 0. */
 	uint64_t elected_full_ms;
 	/* Since when this node has led while is_low is set; 0: it does not. */
 	uint64_t low_leads_ms;
 	/* When it last tried to transfer the leadership for that reason. */
 	uint64_t hand_over_ms;
+	uint64_t paced_ms; /* when overwrites last got credit */
 };
 
-/* Must this operation be refused with STATUS_NO_SPACE? */
-bool kv_space_refuses(const struct kv *kv, struct bytes operation);
-/* Store whether the cluster counts as full, and return whether that changed.
+/* Must this operation be refused with STATUS_NO_SPACE? *paced_bytes is the credit
+ * that it needs, or 0. */
+bool kv_space_refuses(struct kv *kv, struct bytes operation,
+		      uint64_t *paced_bytes);
+/* Give credit to the overwrites that wait, or refuse them. Call this at each tick.
  * Lock held. */
-bool kv_space_set(struct kv *kv, bool full);
+void kv_space_pace(struct kv *kv, uint64_t now_ms,
+		   struct proposal_list *answers);
+/* Store whether the cluster counts as full and whether it has the margin then, and
+ * return whether that changed. Lock held. */
+bool kv_space_set(struct kv *kv, bool full, bool has_margin);
 void kv_space_on_elected(struct kv *kv); /* lock held */
 
 /* What the node must do about its disk space, without the lock. */

@@ -154,6 +154,8 @@ MUST_USE int op_write_finish(struct change *c, struct inode *inode);
 /* The same after an append or a trim, which leave the file with this lineage. */
 MUST_USE int op_write_finish_with(struct change *c, struct inode *inode,
 				  const struct lineage *lineage);
+/* Would this PATCH store no more bytes than r has? False if that is not known. */
+bool op_patch_fills_no_hole(struct kv_reader *r, const struct fs_op *op);
 /* Return how many bytes a COPY writes if its source is long enough. */
 size_t op_copy_bytes_max(const struct fs_op *op);
 

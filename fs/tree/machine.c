@@ -151,6 +151,16 @@ static bool adds(void *context, struct bytes operation)
 		op.data.size > 0);
 }
 
+static bool overwrites(void *context, struct kv_reader *r,
+		       struct bytes operation)
+{
+	struct fs_op op;
+
+	(void)context;
+	return fs_op_decode(operation, &op) == 0 && op.kind == FS_OP_PATCH &&
+	       op_patch_fills_no_hole(r, &op);
+}
+
 static size_t extra_bytes(void *context, struct bytes operation)
 {
 	struct fs_op op;
@@ -229,6 +239,7 @@ void fs_machine(uint32_t uid, uint32_t gid, struct kv_machine *machine)
 		.end_session = end_session,
 		.forget_session = forget_session,
 		.adds = adds,
+		.overwrites = overwrites,
 		.extra_bytes = extra_bytes,
 		.cache_keys = cache_keys,
 		.init_root = init_root,

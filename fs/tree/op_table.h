@@ -40,7 +40,7 @@ enum op_changes {
 /* An operation that adds data is refused while the disks are full. Everything
  * else still works then: what frees space, what only changes existing names or
  * attributes (rm, truncate, mv, chmod), and locks, which are small and limited
- * in number. */
+ * in number. A PATCH that fills no hole is an overwrite (kv/space.h). */
 enum op_adds { OP_ADDS_NOTHING, OP_ADDS_ALWAYS, OP_ADDS_ITS_DATA };
 
 struct op_row {

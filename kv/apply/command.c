@@ -205,6 +205,7 @@ void alive_encode(const struct alive *a, struct buffer *out)
 	m.alive.applied = a->applied;
 	m.alive.many = a->many;
 	m.alive.low = a->low;
+	m.alive.has_margin = a->has_margin;
 	m.alive.can_lead = a->can_lead;
 	m.alive.compared = a->compared;
 	m.alive.ahead_ms = a->ahead_ms;
@@ -227,6 +228,7 @@ void heard_encode(const struct heard *h, struct buffer *out)
 	m.heard.session = h->session;
 	m.heard.sent_ms = h->sent_ms;
 	m.heard.full = h->full;
+	m.heard.has_margin = h->has_margin;
 	m.heard.session_ms = h->session_ms;
 	m.heard.wall_ms = h->wall_ms;
 	m.heard.applied = h->applied;
@@ -272,6 +274,7 @@ static void decode_heard(const kv_Heard *m, struct heard *h)
 		.session = m->session,
 		.sent_ms = m->sent_ms,
 		.full = m->full,
+		.has_margin = m->has_margin,
 		.session_ms = m->session_ms,
 		.wall_ms = m->wall_ms < (uint64_t)clock_ms_max
 				   ? m->wall_ms
@@ -322,6 +325,7 @@ int peer_decode(struct bytes message, enum peer_kind *kind, struct alive *a,
 		.applied = m.alive.applied,
 		.many = m.alive.many,
 		.low = m.alive.low,
+		.has_margin = m.alive.has_margin,
 		.can_lead = m.alive.can_lead,
 		.compared = m.alive.compared,
 		.ahead_ms = bounded(m.alive.ahead_ms),

@@ -80,6 +80,7 @@ struct alive {
 	uint64_t applied;
 	bool many;
 	bool low;	   /* the node's data disk is nearly full */
+	bool has_margin;   /* with `low` (kv/space.h) */
 	bool can_lead;	   /* kv/leadership/successor.h */
 	bool compared;	   /* ahead_ms is known */
 	int64_t ahead_ms;  /* the node's wall clock minus the leader's */
@@ -107,6 +108,7 @@ struct heard {
 	uint64_t session;
 	uint64_t sent_ms;
 	bool full;	     /* propose nothing that adds to the state */
+	bool has_margin;     /* with `full`: except overwrites */
 	uint32_t session_ms; /* of the leader; 0: not included */
 	/* The leader's wall clock. 0: neither this nor the fields below are
 	 * included. */

@@ -148,6 +148,10 @@ struct kv_machine {
 	 * Such operations are refused while the disks are full. NULL: none can.
 	 * Called on any thread. */
 	bool (*adds)(void *context, struct bytes operation);
+	/* Is such an operation an overwrite (kv/space.h)? It must only replace
+	 * bytes that r has stored. NULL: none is. Called on any thread. */
+	bool (*overwrites)(void *context, struct kv_reader *r,
+			   struct bytes operation);
 	/* Return how many bytes the operation may write that it does not
 	 * contain, as a copy does. With its own size these are at most
 	 * LIMIT_ENTRY_BYTES. NULL: always 0. */

@@ -157,7 +157,9 @@ static void update_low(struct reserve *r)
 	bool was_low = atomic_load(&r->low);
 	bool low = (r->tried && r->held < RESERVE_PIECES) ||
 		   r->free < (was_low ? r->bytes : r->bytes / 2);
+	uint64_t left = (r->is_doubted ? 0 : r->free) + held_bytes(r);
 
+	atomic_store(&r->has_margin, left >= r->bytes / 2);
 	atomic_store(&r->low, low);
 	if (low && !was_low && r->is_doubted) {
 		log_warn("the data disk refuses writes although it reports "
@@ -220,6 +222,7 @@ void reserve_open(struct reserve *r, struct disk *disk, bool wanted)
 {
 	r->disk = disk;
 	atomic_init(&r->low, false);
+	atomic_init(&r->has_margin, true);
 	atomic_init(&r->wanted, wanted);
 	CHECK(pthread_mutex_init(&r->mutex, NULL) == 0);
 	pthread_mutex_lock(&r->mutex);
@@ -307,6 +310,11 @@ void reserve_begin(struct reserve *r, uint64_t bytes)
 bool reserve_is_low(const struct reserve *r)
 {
 	return atomic_load(&r->low);
+}
+
+bool reserve_has_margin(const struct reserve *r)
+{
+	return atomic_load(&r->has_margin);
 }
 
 uint64_t reserve_pace(const struct reserve *r)

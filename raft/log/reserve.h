@@ -22,6 +22,7 @@
  *           being low when the whole size is free and the reserve is complete
  *   in use  begins when the node itself finds no space, not before. It ends
  *           when twice the size is free, counting what is left of the reserve
+ *   margin  at least half the size is free, counting what is left of the reserve
  *
  * The space that the file system reports as free may not be available: there
  * may be a quota, or btrfs may lack space for its own metadata. A refused write
@@ -53,6 +54,7 @@ enum {
 struct reserve {
 	struct disk *disk; /* lent */
 	atomic_bool low;
+	atomic_bool has_margin;
 	/* The node is in a cluster, so it needs a reserve. */
 	atomic_bool wanted;
 	atomic_uint_fast64_t pace;
@@ -93,5 +95,7 @@ uint64_t reserve_pace(const struct reserve *r);
 
 /* Is the disk low, as of the last look? Never blocks. */
 bool reserve_is_low(const struct reserve *r);
+/* The same for the margin. */
+bool reserve_has_margin(const struct reserve *r);
 
 #endif

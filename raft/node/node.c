@@ -200,6 +200,11 @@ bool node_space_low(const struct node *n)
 	return reserve_is_low(&n->files.reserve);
 }
 
+bool node_space_has_margin(const struct node *n)
+{
+	return reserve_has_margin(&n->files.reserve);
+}
+
 int node_read(struct node *n, raft_index index, struct entry **entry)
 {
 	return log_read(n->log, index, entry);

@@ -329,6 +329,8 @@ void node_send(struct node *node, raft_id to, struct bytes message);
  * should be added without need. */
 void node_space_look(struct node *node);
 bool node_space_low(const struct node *node);
+/* (any) Was half of the reserve left at the last measurement? */
+bool node_space_has_margin(const struct node *node);
 /* (any) Is there space for so many bytes? This measures it and releases a part
  * of the reserve if necessary. */
 bool node_space_has(struct node *node, uint64_t bytes);

@@ -73,7 +73,7 @@ static int check_length(struct change *c, const struct inode *inode,
 }
 
 /* Fill in the present sizes of the blocks of the span. */
-static int span_had(struct change *c, const struct inode *inode, bool cut,
+static int span_had(struct kv_reader *r, const struct inode *inode, bool cut,
 		    struct span *s)
 {
 	struct chunk chunk = {0};
@@ -91,10 +91,10 @@ static int span_had(struct change *c, const struct inode *inode, bool cut,
 			continue;
 		}
 		if (i == 0 || n % CHUNK_BLOCKS == 0) {
-			rc = chunk_get(c->r, inode, n / CHUNK_BLOCKS, &chunk);
+			rc = chunk_get(r, inode, n / CHUNK_BLOCKS, &chunk);
 		}
 		if (rc == 0) {
-			rc = block_size(c->r, &chunk, n % CHUNK_BLOCKS,
+			rc = block_size(r, &chunk, n % CHUNK_BLOCKS,
 					&s->had[i]);
 		}
 	}
@@ -116,6 +116,16 @@ static uint64_t span_adds(const struct span *s)
 		more += span_has(s, i) - s->had[i];
 	}
 	return more;
+}
+
+int content_measure_write(struct kv_reader *r, const struct inode *inode,
+			  uint64_t offset, size_t size, uint64_t *bytes)
+{
+	struct span span = span_of(offset, (struct bytes){.size = size});
+	int rc = span_had(r, inode, false, &span);
+
+	*bytes = span_adds(&span);
+	return rc;
 }
 
 /* -EFBIG: with the write, the file would have too many bytes or too many
@@ -292,7 +302,7 @@ static int write_blocks(struct change *c, struct inode *inode, bool cut,
 	int rc = change_counters(c); /* a chunk may need an id */
 
 	if (rc == 0) {
-		rc = span_had(c, inode, cut, &span);
+		rc = span_had(c->r, inode, cut, &span);
 	}
 	if (rc == 0) {
 		rc = check_stored(c, inode, stored, &span);

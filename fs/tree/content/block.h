@@ -49,6 +49,10 @@ static_assert((int)CHUNK_BLOCKS <= (int)LIMIT_PURGE_BLOCKS,
  * changed in memory, including its size; the caller puts it. */
 MUST_USE int content_write(struct change *c, struct inode *inode, bool cut,
 			   uint64_t offset, struct bytes data);
+/* Get by how many bytes content_write() without cut would make the file grow. */
+MUST_USE int content_measure_write(struct kv_reader *r,
+				   const struct inode *inode, uint64_t offset,
+				   size_t size, uint64_t *bytes);
 /* Set the size. Truncated content is removed; an extension is a hole. -EFBIG:
  * too long. */
 MUST_USE int content_cut(struct change *c, struct inode *inode, uint64_t size);

@@ -58,46 +58,75 @@ static bool is_well_formed(const struct fs_op *op)
 	return op->data.size == mask_bytes(op->length) + count;
 }
 
-/* Change content, which begins at the start of the range. Return the part of it
- * from the first changed byte to the last. */
-static struct bytes overlay(const struct fs_op *op, struct buffer *content,
-			    size_t *first)
+/* The part of the range that a patch writes: from the first byte that it changes in
+ * the file to the last. */
+struct extent {
+	size_t pos;
+	size_t size;
+};
+
+static struct extent extent_in(const struct fs_op *op, const struct inode *file)
+{
+	size_t end = MIN(op->length,
+			 file->attr.size - MIN(op->offset, file->attr.size));
+	size_t pos = 0;
+
+	while (end > 0 && !is_set(op->data.data, end - 1)) {
+		end--;
+	}
+	while (pos < end && !is_set(op->data.data, pos)) {
+		pos++;
+	}
+	return (struct extent){pos, end - pos};
+}
+
+static void overlay(const struct fs_op *op, struct extent extent,
+		    uint8_t *content)
 {
 	const uint8_t *value = op->data.data + mask_bytes(op->length);
-	size_t end = 0;
 
-	*first = 0;
-	for (size_t pos = 0; pos < content->size; pos++) {
-		if (is_set(op->data.data, pos)) {
-			content->data[pos] = *value++;
-			*first = end == 0 ? pos : *first;
-			end = pos + 1;
+	for (size_t i = 0; i < extent.size; i++) {
+		if (is_set(op->data.data, extent.pos + i)) {
+			content[i] = *value++;
 		}
 	}
-	return bytes_of(content->data + *first, end - *first);
 }
 
 static int patch(struct change *c, struct inode *inode)
 {
-	const struct fs_op *op = c->op;
+	struct extent extent = extent_in(c->op, inode);
+	uint64_t offset = c->op->offset + extent.pos;
 	struct buffer content = {0};
-	size_t first;
 	int rc;
 
-	if (op->offset >= inode->attr.size || op->length == 0) {
+	if (extent.size == 0) {
 		return 0;
 	}
-	rc = content_read(c->r, inode, op->offset,
-			  MIN(op->length, inode->attr.size - op->offset),
-			  &content);
+	rc = content_read(c->r, inode, offset, extent.size, &content);
 	if (rc == 0) {
-		struct bytes changed = overlay(op, &content, &first);
-
-		rc = content_write(c, inode, false, op->offset + first,
-				   changed);
+		overlay(c->op, extent, content.data);
+		rc = content_write(c, inode, false, offset,
+				   buffer_bytes(&content));
 	}
 	buffer_deinit(&content);
 	return rc;
+}
+
+bool op_patch_fills_no_hole(struct kv_reader *r, const struct fs_op *op)
+{
+	struct inode file = {0};
+	uint64_t more = 0;
+	int rc = is_well_formed(op) ? inode_get_file(r, op->ino, &file)
+				    : -EINVAL;
+	struct extent extent =
+		rc == 0 ? extent_in(op, &file) : (struct extent){0};
+
+	if (extent.size > 0) {
+		rc = content_measure_write(r, &file, op->offset + extent.pos,
+					   extent.size, &more);
+	}
+	inode_deinit(&file);
+	return rc == 0 && more == 0;
 }
 
 int op_patch(struct change *c)

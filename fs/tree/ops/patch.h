@@ -7,7 +7,10 @@
  * bit for each of them, lowest bit first. The new value of each byte whose bit
  * is set follows. A patch never extends its file: bytes beyond the end are
  * dropped, as if the truncation had come later. The result has `length` as
- * `written`. */
+ * `written`.
+ *
+ * A patch stores everything from the first byte that it changes to the last. If that
+ * fills no hole, no limit refuses it, and it is an overwrite (kv/space.h). */
 #ifndef FS_TREE_OPS_PATCH_H
 #define FS_TREE_OPS_PATCH_H
 

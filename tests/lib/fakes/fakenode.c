@@ -19,6 +19,7 @@ struct node {
 	uint64_t tick_due;
 	struct buffer sent_copy;
 	atomic_bool low;
+	atomic_bool has_margin;
 	atomic_bool out_of_space;
 	atomic_uint refusals;
 	void (*stops)(void *context);
@@ -199,6 +200,11 @@ void fakenode_out_of_space(struct node *n, bool out_of_space)
 void fakenode_low(struct node *n, bool low)
 {
 	atomic_store(&n->low, low);
+}
+
+void fakenode_margin(struct node *n, bool has_margin)
+{
+	atomic_store(&n->has_margin, has_margin);
 }
 
 void fakenode_voters(struct node *n, size_t count)
@@ -692,6 +698,11 @@ bool node_has_diverged(const struct node *node)
 bool node_space_low(const struct node *node)
 {
 	return atomic_load(&node->low);
+}
+
+bool node_space_has_margin(const struct node *node)
+{
+	return !node_space_low(node) || atomic_load(&node->has_margin);
 }
 
 void node_hand_over(struct node *n, raft_id to)

@@ -59,6 +59,8 @@ void fakenode_diverge(struct node *n);
 
 /* Set whether the data disk is nearly full. The next tick reports it. */
 void fakenode_low(struct node *n, bool low);
+/* Set whether such a disk has half of its reserve left. At first it has not. */
+void fakenode_margin(struct node *n, bool has_margin);
 /* Set whether the disk is completely full. */
 void fakenode_out_of_space(struct node *n, bool out_of_space);
 /* Return how often a refused write was reported to the node. */

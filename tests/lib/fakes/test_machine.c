@@ -61,6 +61,14 @@ static bool test_machine_adds(void *context, struct bytes operation)
 	return !bytes_starts_with(operation, bytes_of_text("free"));
 }
 
+static bool test_machine_overwrites(void *context, struct kv_reader *r,
+				    struct bytes operation)
+{
+	(void)context;
+	(void)r;
+	return bytes_starts_with(operation, bytes_of_text("over"));
+}
+
 struct kv_machine test_machine_new(void *context)
 {
 	return (struct kv_machine){
@@ -69,6 +77,7 @@ struct kv_machine test_machine_new(void *context)
 		.init_root = test_machine_init_root,
 		.gc = test_machine_gc,
 		.adds = test_machine_adds,
+		.overwrites = test_machine_overwrites,
 	};
 }
 

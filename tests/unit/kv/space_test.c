@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "kv/apply/command.h"
+#include "kv/space.h"
 #include "kv/status/status.h"
 #include "tests/lib/fakes/test_machine.h"
 #include "tests/unit/kv/other_node_fixture.h"
@@ -24,18 +25,22 @@ enum { OTHER_SESSION = 3, THIRD_SESSION = 4, FOURTH_SESSION = 5 };
 
 /* --- Refusing ------------------------------------------------------------- */
 
-static void WHEN_LEADER_SAYS_FULL(struct kv_fixture *fixture, bool full)
+static void WHEN_LEADER_SAYS(struct kv_fixture *fixture, struct heard heard)
 {
-	struct heard heard = {.session = KV_FIXTURE_FIRST_SESSION,
-			      .full = full};
 	struct buffer reply = {0};
 
+	heard.session = KV_FIXTURE_FIRST_SESSION;
 	fakenode_sleep(fixture->node,
 		       KV_FIXTURE_SESSION / 5); /* it asks again */
 	heard.sent_ms = clock_ms();
 	heard_encode(&heard, &reply);
 	fakenode_message(fixture->node, FAKENODE_OTHER, buffer_bytes(&reply));
 	buffer_deinit(&reply);
+}
+
+static void WHEN_LEADER_SAYS_FULL(struct kv_fixture *fixture, bool full)
+{
+	WHEN_LEADER_SAYS(fixture, (struct heard){.full = full});
 }
 
 static void growth_is_refused_while_the_leader_reports_full(void **state)
@@ -83,6 +88,89 @@ static void a_follower_tells_at_once_that_its_disk_is_low(void **state)
 	assert_true(alive.low);
 }
 
+static bool refuses(struct kv_fixture *fixture, const char *operation)
+{
+	uint64_t paced_bytes;
+
+	return kv_space_refuses(fixture->kv, bytes_of_text(operation),
+				&paced_bytes);
+}
+
+/* An older leader never reports a margin. */
+static void overwrites_go_on_while_the_leader_reports_a_margin(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	GIVEN_FOLLOWER(fixture);
+	WHEN_LEADER_SAYS(fixture,
+			 (struct heard){.full = true, .has_margin = true});
+	assert_true(refuses(fixture, "a"));
+	assert_false(refuses(fixture, "overwrite"));
+
+	WHEN_LEADER_SAYS_FULL(fixture, true);
+	assert_true(refuses(fixture, "overwrite"));
+}
+
+static void overwrites_go_on_until_the_own_margin_is_gone(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	enum peer_kind kind;
+	struct alive alive;
+	struct heard heard;
+	raft_id to;
+
+	GIVEN_FOLLOWER(fixture);
+	fakenode_low(fixture->node, true);
+	for (int has_margin = 1; has_margin >= 0; has_margin--) {
+		(void)fakenode_sent(fixture->node, &to);
+		fakenode_margin(fixture->node, has_margin);
+		fakenode_sleep(fixture->node, 100);
+
+		assert_true(refuses(fixture, "a"));
+		assert_int_equal(refuses(fixture, "overwrite"), !has_margin);
+		assert_int_equal(peer_decode(fakenode_sent(fixture->node, &to),
+					     &kind, &alive, &heard),
+				 0);
+		assert_int_equal(alive.has_margin, has_margin);
+	}
+}
+
+static void count_answer(void *context, int status, struct bytes result)
+{
+	atomic_uint *counts = context;
+
+	(void)result;
+	counts[status == 0 ? 0 : status == STATUS_NO_SPACE ? 1 : 2]++;
+}
+
+/* Each costs a block, so the credit of a tick is enough for 50. */
+static void
+a_burst_of_overwrites_is_paced_and_ends_with_the_margin(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	atomic_uint counts[3] = {0}; /* applied, refused, others */
+
+	GIVEN_FOLLOWER(fixture);
+	fakenode_low(fixture->node, true);
+	fakenode_margin(fixture->node, true);
+	fakenode_sleep(fixture->node, 100);
+	for (int i = 0; i < 300; i++) {
+		(void)kv_propose(fixture->kv, bytes_of_text("over"),
+				 clock_ms() + 5000, count_answer, counts);
+	}
+	fakenode_settle(fixture->node);
+	assert_int_equal(counts[0], 50);
+	fakenode_sleep(fixture->node, 100);
+	fakenode_settle(fixture->node);
+	assert_int_equal(counts[0], 100);
+
+	fakenode_margin(fixture->node, false);
+	fakenode_sleep(fixture->node, 100);
+	fakenode_settle(fixture->node);
+	assert_int_equal(counts[0], 100);
+	assert_int_equal(counts[1], 200);
+}
+
 static uint64_t GIVEN_SESSION(struct kv_fixture *fixture, raft_id id,
 			      uint64_t boot)
 {
@@ -106,19 +194,50 @@ static void GIVEN_LEADER_OF_THREE(struct kv_fixture *fixture)
 			 THIRD_SESSION);
 }
 
-static void WHEN_VOTER_SAYS(struct kv_fixture *fixture, uint64_t session,
-			    uint64_t applied, bool low)
+static void WHEN_VOTER_SENDS(struct kv_fixture *fixture, struct alive a)
 {
-	raft_id id = session == THIRD_SESSION	 ? FAKENODE_THIRD
-		     : session == FOURTH_SESSION ? FAKENODE_FOURTH
-						 : FAKENODE_OTHER;
-	struct alive a = {.session = session, .applied = applied, .low = low};
+	raft_id id = a.session == THIRD_SESSION	   ? FAKENODE_THIRD
+		     : a.session == FOURTH_SESSION ? FAKENODE_FOURTH
+						   : FAKENODE_OTHER;
 	struct buffer message = {0};
 
 	a.sent_ms = clock_ms();
 	alive_encode(&a, &message);
 	fakenode_message(fixture->node, id, buffer_bytes(&message));
 	buffer_deinit(&message);
+}
+
+static void WHEN_VOTER_SAYS(struct kv_fixture *fixture, uint64_t session,
+			    uint64_t applied, bool low)
+{
+	WHEN_VOTER_SENDS(fixture, (struct alive){.session = session,
+						 .applied = applied,
+						 .low = low});
+}
+
+static void overwrites_need_a_majority_with_a_margin(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	struct alive third = {
+		.session = THIRD_SESSION, .low = true, .has_margin = true};
+	enum peer_kind kind;
+	struct alive alive;
+	struct heard heard;
+	raft_id to;
+
+	GIVEN_LEADER_OF_THREE(fixture);
+	WHEN_VOTER_SAYS(fixture, OTHER_SESSION, 0, true);
+	WHEN_VOTER_SENDS(fixture, third);
+	assert_true(refuses(fixture, "a"));
+	assert_false(refuses(fixture, "overwrite"));
+	assert_int_equal(peer_decode(fakenode_sent(fixture->node, &to), &kind,
+				     &alive, &heard),
+			 0);
+	assert_true(heard.full && heard.has_margin);
+
+	third.has_margin = false;
+	WHEN_VOTER_SENDS(fixture, third);
+	assert_true(refuses(fixture, "overwrite"));
 }
 
 static bool is_full(struct kv_fixture *fixture)
@@ -490,6 +609,12 @@ int main(void)
 			growth_is_refused_while_the_leader_reports_full),
 		KV_FIXTURE_TEST(a_follower_tells_at_once_that_its_disk_is_low),
 		KV_FIXTURE_TEST(a_leader_low_on_space_refuses_growth),
+		KV_FIXTURE_TEST(
+			overwrites_go_on_while_the_leader_reports_a_margin),
+		KV_FIXTURE_TEST(overwrites_go_on_until_the_own_margin_is_gone),
+		KV_FIXTURE_TEST(
+			a_burst_of_overwrites_is_paced_and_ends_with_the_margin),
+		KV_FIXTURE_TEST(overwrites_need_a_majority_with_a_margin),
 		KV_FIXTURE_TEST(
 			a_new_leader_of_a_full_cluster_waits_for_reports),
 		KV_FIXTURE_TEST(

@@ -13,6 +13,7 @@
 
 static struct tree_fixture k;
 static uint64_t file;
+static bool was_overwrite; /* the last patch, before it was applied */
 
 static int set_up(void **state)
 {
@@ -34,7 +35,7 @@ static int tear_down(void **state)
 static int patch(uint64_t offset, const char *before, const char *now,
 		 uint64_t version)
 {
-	struct buffer data = {0};
+	struct buffer data = {0}, encoded = {0};
 	struct fs_op op = {.kind = FS_OP_PATCH,
 			   .ino = file,
 			   .offset = offset,
@@ -46,7 +47,11 @@ static int patch(uint64_t offset, const char *before, const char *now,
 	(void)fs_patch_add(&data, 0, bytes_of_text(now),
 			   (const uint8_t *)before);
 	op.data = buffer_bytes(&data);
+	fs_op_encode(&op, &encoded);
+	was_overwrite = k.machine.overwrites(NULL, fixture_reader(&k),
+					     buffer_bytes(&encoded));
 	error = fixture_apply(&k, &op);
+	buffer_deinit(&encoded);
 	buffer_deinit(&data);
 	return error;
 }
@@ -116,6 +121,70 @@ static void a_mask_that_does_not_fit_the_values_is_refused(void **state)
 	assert_content(&k, file, "abcdefghij");
 }
 
+/* The file has 10 bytes and a hole; `is_large`: also two blocks at 1 MiB. */
+static void GIVEN_FILE_ABOVE_ALL_LIMITS(const char *name, bool is_large)
+{
+	uint64_t dir = GIVEN_DIR(&k, FS_ROOT, name);
+	struct fs_op limit = {FS_OP_QUOTA, .ino = dir, .limits.bytes = 1 << 20};
+
+	assert_int_equal(fixture_apply(&k, &limit), 0);
+	assert_int_equal(fixture_fill(&k, GIVEN_FILE(&k, dir, "other"), 0, 9000,
+				      'o', 0),
+			 0);
+	file = GIVEN_TEXT(&k, dir, "f", "abcdefghij");
+	if (is_large) {
+		assert_int_equal(fixture_fill(&k, file, 1 << 20, 40000, 'a', 0),
+				 0);
+	}
+	assert_int_equal(fixture_truncate(&k, file, 2 << 20), 0);
+	limit.limits.bytes = LIMIT_QUOTA_BYTES_MIN;
+	assert_int_equal(fixture_apply(&k, &limit), 0);
+	fixture_limits(&k, 4096, 1, 1);
+}
+
+static void assert_only_holes_need_room(bool is_large)
+{
+	assert_int_equal(patch(8, "ij..", "IJ..", 0), 0);
+	assert_true(was_overwrite);
+	assert_int_equal(patch(2 << 20, NULL, "beyond the end", 0), 0);
+	assert_true(was_overwrite);
+	assert_int_equal(patch(8, "IJ..", "IJ.x", 0),
+			 is_large ? EFBIG : ENOSPC);
+	assert_false(was_overwrite);
+	if (is_large) {
+		assert_int_equal(patch((1 << 20) + LIMIT_BLOCK_BYTES - 1, NULL,
+				       "xy", 0),
+				 0);
+		assert_true(was_overwrite);
+		assert_int_equal(patch((1 << 20) - 1, NULL, "xy", 0), EFBIG);
+		assert_false(was_overwrite);
+	}
+}
+
+static void a_patch_that_fills_no_hole_needs_no_room(void **state)
+{
+	(void)state;
+
+	k.level = FS_LEVEL_QUOTAS;
+	for (int is_large = 0; is_large <= 1; is_large++) {
+		const char *name = is_large ? "large" : "small";
+		struct fs_op count = {FS_OP_COUNT_ORPHANS, .ino_count = 1};
+
+		fixture_limits(&k, 1 << 30, 1 << 30, 100);
+		GIVEN_FILE_ABOVE_ALL_LIMITS(name, is_large);
+		assert_only_holes_need_room(is_large);
+		assert_int_equal(fixture_unlink(&k,
+						(uint64_t)fixture_lookup(
+							&k, FS_ROOT, name),
+						"f"),
+				 0);
+		assert_only_holes_need_room(is_large);
+		count.inos[0] = file;
+		assert_int_equal(fixture_apply(&k, &count), 0);
+		assert_only_holes_need_room(is_large);
+	}
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -124,6 +193,7 @@ int main(void)
 		TEST(bytes_that_were_not_stored_keep_later_writes),
 		TEST(bytes_beyond_the_end_are_dropped),
 		TEST(a_hole_in_a_large_file_can_be_patched),
+		TEST(a_patch_that_fills_no_hole_needs_no_room),
 		TEST(a_later_change_fails_the_condition),
 		TEST(a_mask_that_does_not_fit_the_values_is_refused),
 	};

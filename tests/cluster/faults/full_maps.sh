@@ -1,0 +1,78 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# full_maps.sh - while the data disks are nearly full, stores into a memory map
+# that fill no hole are still written. However many there are, they leave room
+# for removals.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+
+DISK_MIB=300
+FILE_MIB=128 # of zeros, which the database compresses to almost nothing
+
+# Stores random bytes, and has the kernel write them all back at once.
+stores() { # FILE MIB
+	within $((60 * SLOW)) python3 - "$@" 2>"$CLUSTER_DIR/error" <<'END'
+import mmap, os, sys
+size = int(sys.argv[2]) << 20
+memory = mmap.mmap(os.open(sys.argv[1], os.O_RDWR), size)
+memory[:] = os.urandom(size)
+memory.flush()
+END
+}
+lacked_space() { grep -q 'No space left' "$CLUSTER_DIR/error"; }
+
+leave_free() { # N MIB
+	local mib
+	mib=$(($(df --output=avail "${DATA[$1]}" | tail -n 1) / 1024 - $2))
+	((mib <= 0)) || must fallocate -l "${mib}M" "$(mktemp "${DATA[$1]}/filler.XXXXXX")"
+}
+writes() { echo x 2>"$CLUSTER_DIR/error" >>"${MNT[$1]}/probe"; }
+# A node first frees space by dropping its log, up to two segments.
+is_filled() { # N
+	local log_mib
+	log_mib=$(du -sm "${DATA[$1]}/log" 2>/dev/null | cut -f 1)
+	leave_free "$1" 8
+	((log_mib <= 33)) && [[ $(status_of "$1" disk) == *"nearly full"* ]]
+}
+is_refused() { ! writes "$1" && lacked_space; }
+
+cluster_begin 3
+for ((i = 1; i <= NODES; i++)); do
+	mkdir "${DATA[i]}"
+	cluster_state "mount ${DATA[i]}"
+	mount -t tmpfs -o "size=${DISK_MIB}m,mode=0700" raftfs-test "${DATA[i]}" ||
+		skip "needs to mount a tmpfs"
+done
+cluster_start
+for ((i = 1; i <= NODES; i++)); do
+	wait_for 10 test -s "${DATA[i]}/reserve-start" || fail "n$i has no reserve"
+done
+must dd if=/dev/zero of="${MNT[1]}/zeros" bs=1M count=$FILE_MIB status=none
+must truncate -s 1M "${MNT[1]}/hole"
+
+note "the disk of n1 is nearly full"
+wait_for 20 is_filled 1 && wait_for 10 is_refused 1 || fail "n1 takes writes"
+stores "${MNT[1]}/zeros" 1 || fail "n1: $(cat "$CLUSTER_DIR/error")"
+! cmp -s -n 4096 "${MNT[2]}/zeros" /dev/zero || fail "n2 lacks the stores"
+! stores "${MNT[1]}/hole" 1 && lacked_space || fail "n1 takes stores into a hole"
+
+note "two disks are nearly full"
+wait_for 20 is_filled 2 && wait_for 20 is_filled 1 && wait_for 10 is_refused 3 ||
+	fail "n3 takes writes"
+stores "${MNT[3]}/zeros" 1 || fail "n3: $(cat "$CLUSTER_DIR/error")"
+
+note "n3 stores more than fits"
+! stores "${MNT[3]}/zeros" $FILE_MIB && lacked_space ||
+	fail "the stores did not end with ENOSPC: $(cat "$CLUSTER_DIR/error")"
+for ((i = 1; i <= NODES; i++)); do
+	must within $((10 * SLOW)) chmod "60$i" "${MNT[i]}/hole"
+done
+must within $((10 * SLOW)) rm "${MNT[1]}/zeros"
+
+must rm "${DATA[1]}"/filler.* "${DATA[2]}"/filler.*
+for ((i = 1; i <= NODES; i++)); do
+	wait_for 30 writes "$i" || fail "n$i: writes do not resume"
+done
+trees_are_equal || fail "the trees differ"
+note "stores in place went on, and left room for a removal"
