@@ -11,7 +11,8 @@
 #   tree.gz        all that users saw of the tree: tree_of in tests/lib/sh/cluster.sh
 # A later release restores that backup, adds attributes, ACLs, limits, old
 # versions and held locks. From 0.3.0 on it also adds runs, a registered file, an
-# erasure and a marked member, and from level 6 on a limited directory. It writes:
+# erasure and a marked member. From level 6 on it adds a limited directory, a kept
+# session with dormant locks, and the run of a reader. It writes:
 #   data-RELEASE.tar.gz  the data directory of the only voter of an encrypted
 #                  cluster, which was killed; its key is used nowhere else
 #   backup-RELEASE.gz, facts-RELEASE.gz   its backup, and what facts.sh saw
@@ -160,7 +161,7 @@ write_erasure_and_mark() {
 	must mv "${MNT[1]}/draft" "${MNT[1]}/secret"
 	end_version >/dev/null
 	must ctl 1 rm /secret
-	must ctl 1 forget --wait /secret
+	must within 120 "$RAFTFSCTL" --data "${DATA[1]}" forget --wait /secret # takes about 20 s
 	must ctl 1 member mark n2
 }
 
@@ -171,9 +172,33 @@ write_limited_directory() {
 		printf end | dd of=sparse bs=32K seek=1000 status=none) || fail "writing"
 }
 
+# The session of n3 is kept. Its lock on dir/small is intact, and that on moved is
+# defeated.
+leave_dormant_locks() {
+	invite 1 3 --learner
+	start 3
+	await_members 1 "n1=voter n2=learner n3=learner"
+	puppet intact 3 dir/small
+	does intact try flock ex, try posix sh 1 2
+	puppet defeated 3 moved
+	does defeated try flock ex
+	must node_stop 3
+	puppets_end
+	must ctl 1 member remove n3
+	must within 20 flock "${MNT[1]}/moved" true
+}
+
+run_as_reader() {
+	must cp "$RAFTFSCTL" "$CLUSTER_DIR/raftfsctl"
+	must chmod 755 "$CLUSTER_DIR" "$CLUSTER_DIR/n2"
+	must setpriv --reuid 1234 --regid 1234 --clear-groups \
+		"$CLUSTER_DIR/raftfsctl" run "${MNT[2]}/scripts/ended" -- true
+}
+
 # From level 5 on: a run that has ended, one that goes on, and a registered file.
 begin_scripts() {
 	must "$RAFTFSCTL" run "${MNT[2]}/scripts/ended" -- true
+	(($(ctl 1 level) < 6)) || run_as_reader
 	"$RAFTFSCTL" run "${MNT[2]}/scripts/running" -- sleep 60 &
 	scripts=("$!")
 	"$RAFTFSCTL" register "${MNT[2]}/scripts/service" 10.0.0.2:80 &
@@ -197,7 +222,7 @@ make_with_facts() { # NAME
 	write_attributes
 	write_history
 	[ "$1" = 0.2.0 ] || write_erasure_and_mark
-	(($(ctl 1 level) < 6)) || write_limited_directory
+	(($(ctl 1 level) < 6)) || { write_limited_directory && leave_dormant_locks; }
 	must node_stop 1 # what follows is in the log alone
 	start 1
 	must wait_for 20 ctl 2 set /over third
@@ -223,7 +248,7 @@ starts=0
 if [ "$1" = 0.1.0 ]; then
 	cluster_begin 1
 else
-	encrypted_begin 2 1
+	encrypted_begin 3 1
 fi
 case $1 in
 0.1.0) make_first ;;

@@ -5,7 +5,8 @@
 # released_facts.sh - the current programs open the encrypted data directories and
 # the backups that releases from 0.2.0 on wrote (tests/released/make.sh). They find
 # the same tree, attributes, limits, journal, history, locks, runs and registered files,
-# also after the level has risen.
+# also after the level has risen. Dormant locks block nobody, and are forgotten with their
+# session after a day.
 #
 # In the long half, the release takes its directory back and restores a new backup
 # before the level rises. Afterwards it refuses both, and changes nothing.
@@ -89,11 +90,12 @@ backup_opens() {
 data_opens() {
 	unpack facts
 	mkdir "${DATA[1]}" && must tar -C "${DATA[1]}" -xzf "tests/released/data-$name.tar.gz"
-	start --session-timeout 600
+	node_start_on "2025-01-01 12:00" 1 --session-timeout 600 # sessions are still kept
 	facts_hold "the data directory"
 	must test "$(status_of 1 encrypted)" = yes
 	must members_are 1 "n1=voter n2=learner"
 	locks_are_held
+	must within 20 flock -n "${MNT[1]}/dir/small" true # from level 6 on, a lock is dormant
 	[ "$name" = 0.2.0 ] || scripts_go_on
 	must node_stop 1
 	start --session-timeout 2

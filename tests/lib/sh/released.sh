@@ -21,6 +21,7 @@ declare -A COMMIT_OF=(
 	[0.1.0]=f5475c79f420a38bde82ad0e1de0198c249bcf31
 	[0.2.0]=d8591caeab7bc7a7d4aafda83250e52fff4b0788
 	[0.3.0]=226d55780cd5987531f4a91fd6999439407c8aae
+	[0.4.0]=916623ee10c72d46b90f68fbfc3321c0ea9e4c69
 )
 BUILD=${BUILD:-build}
 case $BUILD in /*) ;; *) BUILD=$PWD/$BUILD ;; esac
