@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # python.sh - flake8 finds nothing in the tests that are written in Python, and
-# the type annotations of the benchmark are complete and right.
+# the type annotations of the benchmark and the checker are complete and right.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
@@ -10,5 +10,7 @@ for tool in flake8 mypy; do
 done
 status=0
 flake8 --isolated --max-line-length=100 tests || status=1
-mypy --config-file= --cache-dir=/dev/null --strict tests/bench || status=1
+for directory in tests/bench tests/posix/checker; do
+	mypy --config-file= --cache-dir=/dev/null --strict "$directory" || status=1
+done
 exit "$status"

@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# usage: [VARIABLE=VALUE...] checker.sh
+# checker.sh - under random faults, random programs on three nodes get results that a local
+# disk could have given, or errors for a cause that raftfs(7) names (checker/verdict.py).
+#
+#   SEED=7        the first seed; a fresh one by default
+#   COUNT=10      so many seeds, or MINUTES=30: seeds for so long
+#   SHRINK=90     the seconds for shrinking the first finding of each kind; 0 does not shrink
+#   STORY='...'   plays what a finding has printed, COUNT times
+#
+# It goes on after a finding. Several instances can run side by side.
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/holder.sh
+
+PYTHON=/usr/bin/python3 # the one that has Debian's modules
+[ "$(id -u)" = 0 ] || skip "needs root, to mount"
+[ -c /dev/fuse ] || skip "needs /dev/fuse"
+"$PYTHON" -c 'import lmdb' || skip "needs python3-lmdb"
+enter_mount_namespace tests/posix/checker.sh
+kernel_allows 6 6 "random programs with shared maps" || export NO_MAPS=1
+exec "$PYTHON" -u tests/posix/checker/main.py

@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: Apache-2.0
+"""SQLite and LMDB as lists of values. A transaction appends one value."""
+import os
+import sqlite3
+from typing import Any, Union
+
+import lmdb  # type: ignore[import]
+
+
+class Damaged(Exception):
+    """The database has failed its own check."""
+
+
+ERRORS = (sqlite3.Error, lmdb.Error, Damaged)
+
+
+def name_of(error: Exception) -> str:
+    """Return BUSY, DAMAGED, or the library's name of the error."""
+    name = getattr(error, "sqlite_errorname", type(error).__name__)
+    if name.startswith(("SQLITE_BUSY", "SQLITE_LOCKED", "SQLITE_PROTOCOL", "LockError")):
+        return "BUSY"
+    if name.startswith(("SQLITE_CORRUPT", "SQLITE_NOTADB", "Damaged", "Corrupted", "PageNotFound",
+                        "Invalid")):
+        return "DAMAGED"
+    return f"LMDB({str(error).rpartition(': ')[2]})" if name == "Error" else name
+
+
+class Sqlite:
+    value = 0  # that the open transaction adds
+
+    def __init__(self, path: str, synchronous: str) -> None:
+        os.close(os.open(path, os.O_RDONLY | os.O_CREAT, 0o666))  # for both users
+        self.connection = sqlite3.connect(path, timeout=0.05, isolation_level=None)
+        try:
+            self.connection.execute(f"PRAGMA synchronous = {synchronous}")
+            if path.endswith("wal"):
+                self.connection.execute("PRAGMA journal_mode = WAL").fetchall()
+            self.connection.execute("CREATE TABLE IF NOT EXISTS list (row BLOB)")
+        except sqlite3.Error:
+            self.close()
+            raise
+
+    def execute(self, statement: str, *arguments: bytes) -> None:
+        try:
+            self.connection.execute(statement, arguments)
+        except sqlite3.Error:
+            self.connection.rollback()
+            raise
+
+    def begin(self, row: bytes) -> None:
+        self.execute("BEGIN IMMEDIATE")
+        self.execute("INSERT INTO list VALUES (?)", row)
+
+    def commit(self) -> None:
+        self.execute("COMMIT")
+
+    def query(self) -> list[int]:
+        if self.connection.execute("PRAGMA integrity_check").fetchall() != [("ok",)]:
+            raise Damaged
+        rows = self.connection.execute("SELECT row FROM list ORDER BY rowid").fetchall()
+        return [value_of(row) for row, in rows]
+
+    def checkpoint(self) -> None:
+        self.connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchall()
+
+    def close(self) -> None:
+        self.connection.close()
+
+
+class Lmdb:
+    value = 0
+
+    def __init__(self, path: str) -> None:
+        self.environment = lmdb.open(path, mode=0o777, map_size=64 << 20, max_spare_txns=0)
+        self.transaction: Any = None
+
+    def begin(self, row: bytes) -> None:
+        transaction = self.environment.begin(write=True)
+        transaction.put(b"%04d" % sum(1 for _ in transaction.cursor()), row)
+        self.transaction = transaction
+
+    def commit(self) -> None:
+        self.transaction.commit()
+
+    def query(self) -> list[int]:
+        with self.environment.begin() as transaction:
+            return [value_of(row) for _, row in transaction.cursor()]
+
+    def checkpoint(self) -> None:
+        self.environment.sync(True)
+
+    def close(self) -> None:
+        self.environment.close()
+
+
+Connection = Union[Sqlite, Lmdb]
+
+
+def value_of(row: bytes) -> int:
+    if len(set(row)) != 1:
+        raise Damaged
+    return row[0]
+
+
+def connect(path: str, synchronous: str) -> Connection:
+    return Lmdb(path) if path.endswith("lmdb") else Sqlite(path, synchronous)

@@ -1,0 +1,279 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Draws the plan of a seed.
+
+Each seed uses a few kinds of fault, and each program a few kinds of operation, because few kinds
+meet more often than many (Groce et al., "Swarm testing", 2012, section 2).
+"""
+from random import Random
+from typing import Callable
+
+from plan import DATABASES, FILES, NODES, Plan, Program, Step
+
+PROGRAMS = 16
+CELLS = 4  # offsets and sizes stay below, except by appending
+STEPS_MAX = 200  # each may need a value of its own, which is one byte
+FAULTS = {"cut": 6, "flap": 1, "freeze": 1, "stop": 2, "kill": 3, "crash": 1, "restart": 1,
+          "upgrade": 2, "transfer": 1, "snapshot": 2, "fill-disk": 2, "fill-directory": 2}
+ABSENCES = ("cut", "freeze", "stop")
+
+
+def draw_faults(random: Random, victim: int) -> list[Step]:
+    kinds = random.choices(list(FAULTS), list(FAULTS.values()), k=random.randint(1, 3))
+    write_backs = random.choice((0, 0.3, 0.6))
+    faults: list[Step] = []
+
+    def add(*words: object, may_overlap: bool = False) -> None:
+        overlaps = may_overlap and random.random() < 0.3
+        faults.append(Step(len(faults), "", tuple(map(str, words)), overlaps))
+
+    def add_trouble(kind: str) -> None:
+        node = victim if random.random() < 0.8 else random.choice(NODES)
+        if kind == "snapshot":
+            add(random.choice(("cut", "stop")), node)
+        add(kind, node, may_overlap=True)
+        if kind in ABSENCES and random.random() < 0.7:
+            add("outlast")
+        if random.random() < write_backs:
+            add("write-back", node)
+
+    for _ in range(random.randint(1, 2)):
+        for kind in random.sample(kinds, random.randint(1, len(kinds))):
+            add_trouble(kind)
+        if random.random() < 0.3:
+            add("heal")
+            if random.random() < 0.5:
+                add_trouble(random.choice(kinds))
+        add("settle")
+        if random.random() < write_backs:
+            add(random.choice(("write-back", "evict")), victim)
+    return faults
+
+
+class Author:
+    """Writes one program. It guesses which descriptors are open, so that few steps are skipped."""
+
+    def __init__(self, random: Random, victim: int, has_maps: bool) -> None:
+        self.random = random
+        self.steps: list[Step] = []
+        self.phase = 0
+        self.files = FILES[:random.randint(1, 2)]
+        others = [node for node in NODES if node != victim]
+        self.actors = [f"a{victim}", f"a{random.choice(others)}"]
+        self.actors += [random.choice("bc") + str(random.choice((victim, *NODES)))
+                        for _ in range(random.randint(0, 3))]
+        self.actor = self.actors[0]
+        self.home = str(victim)  # most users of a database are on one node
+        self.held: dict[str, dict[str, str]] = {}  # for each actor: slot, map or database
+        self.lock_kinds = self.some(["flock", "posix", "ofd"], 0.4)
+        self.flags = self.some(["trunc", "append", "excl", "sync", "direct", "nonblock"], 0.3)
+        self.database = random.choice(DATABASES)
+        self.operations = self.draw_operations(has_maps)
+
+    def some(self, items: list[str], share: float) -> list[str]:
+        return [i for i in items if self.random.random() < share] or [self.random.choice(items)]
+
+    def draw_operations(self, has_maps: bool) -> list[Callable[[], object]]:
+        groups: dict[str, list[Callable[[], object]]] = {
+            "content": [self.write, self.write, self.append, self.resize, self.fsync],
+            "emptying": [self.replace, self.empty, self.empty, self.append, self.read],
+            "names": [self.unlink, self.rename, self.replace, self.open],
+            "maps": [self.store, self.store, self.store, self.load, self.msync, self.unmap],
+            "locks": [self.lock, self.lock, self.lock, self.unlock, self.write],
+            "database": [self.transaction, self.transaction, self.transaction, self.use_database],
+        }
+        if not has_maps:
+            del groups["maps"]
+        names = self.random.sample(list(groups), self.random.choice((1, 1, 2, 2, 2, 3)))
+        chosen = [operation for name in names for operation in groups[name]]
+        extras: list[Callable[[], object]] = [self.end, self.pause]
+        if names != ["database"]:
+            extras += [self.open, self.close, self.close, self.dup, self.fork, self.read,
+                       self.write, self.unlink]
+        return chosen + [operation for operation in extras if self.random.random() < 0.5]
+
+    def write_phase(self, phase: int, count: int) -> None:
+        self.phase = phase
+        if self.random.random() < 0.15:
+            self.home = self.random.choice(self.actors)[1]
+        for _ in range(count):
+            if self.random.random() < 0.6:
+                self.actor = self.random.choice(self.actors)
+            self.random.choice(self.operations)()
+
+    def add(self, *calls: str) -> None:
+        """The calls follow each other at once."""
+        for i, call in enumerate(calls, 1):
+            overlaps = i < len(calls) or self.random.random() < 0.1
+            self.steps.append(Step(self.phase, self.actor, tuple(call.split()), overlaps))
+
+    @property
+    def holds(self) -> dict[str, str]:
+        return self.held.setdefault(self.actor, {})
+
+    def file(self) -> str:
+        return self.random.choice(self.files)
+
+    def cell(self) -> int:
+        return self.random.randrange(CELLS)
+
+    def slot(self, *modes: str) -> str:
+        """Return a descriptor with one of the modes, which is opened if necessary."""
+        slots = [slot for slot in "01" if self.holds.get(slot) in modes]
+        if slots and self.random.random() < 0.9:
+            return self.random.choice(slots)
+        return self.open("rw" if self.random.random() < 0.7 else self.random.choice(modes))
+
+    def open(self, mode: str = "") -> str:
+        slot = self.random.choice([slot for slot in "01" if slot not in self.holds] or ["0", "1"])
+        self.holds[slot] = mode or self.random.choice(("r", "w", "rw"))
+        flags = [flag for flag in self.flags if self.random.random() < (0.1 if mode else 0.4)]
+        flags += ["creat"] * (self.random.random() < 0.8)
+        self.add(f"open {slot} {self.file()} {','.join([self.holds[slot], *flags])}")
+        return slot
+
+    def close(self) -> None:
+        slot = self.random.choice([slot for slot in "01" if slot in self.holds] or ["0"])
+        self.holds.pop(slot, None)
+        self.add(f"close {slot}")
+
+    def dup(self) -> None:
+        slot = self.slot("r", "w", "rw")
+        other = "1" if slot == "0" else "0"
+        self.holds[other] = self.holds[slot]
+        self.add(f"dup {slot} {other}")
+
+    def fork(self) -> None:
+        child = "k" + self.actor[1]
+        if self.actor != child:
+            self.add("fork")
+            self.held[child] = dict(self.holds)
+            self.actors += [child] * (child not in self.actors)
+
+    def end(self) -> None:
+        self.holds.clear()
+        self.add(self.random.choice(("exit", "kill")))
+
+    def pause(self) -> None:
+        self.add("pause")
+
+    def briefly(self, name: str, flags: str, *calls: str) -> None:
+        """Open, use and close a file. A shell first moves the descriptor to another number."""
+        if self.random.random() < 0.3:
+            self.add(f"open 3 {name} {flags}", "dup 3 2", "close 3", *calls, "close 2")
+        else:
+            self.add(f"open 2 {name} {flags}", *calls, "close 2")
+
+    def create(self, name: str) -> None:
+        self.briefly(name, "w,creat", f"write 2 0 {self.random.randint(1, CELLS)}")
+
+    def replace(self) -> None:
+        self.briefly(self.file(), "w,creat,trunc", f"write 2 0 {1 + self.cell()}")
+
+    def empty(self) -> None:
+        if self.random.random() < 0.6:
+            self.briefly(self.file(), "w,creat,trunc")
+        else:
+            self.holds["1"] = "w"
+            self.add(f"open 1 {self.file()} w,trunc")
+
+    def append(self) -> None:
+        self.briefly(self.file(), "w,creat,append", "write 2 0 1")
+
+    def read(self) -> None:
+        way = self.random.randrange(5)
+        if way < 2:
+            self.briefly(self.file(), "r", "read 2")
+        elif way == 2:
+            self.add(f"stat {self.file()}")
+        else:
+            self.add(f"{self.random.choice(('read', 'read', 'fstat'))} {self.slot('r', 'rw')}")
+
+    def write(self) -> None:
+        self.add(f"write {self.slot('w', 'rw')} {self.cell()} {self.random.randint(1, 2)}")
+
+    def resize(self) -> None:
+        slot = self.slot("w", "rw")
+        self.add(self.random.choice((f"truncate {slot} {self.cell()}", f"truncate {slot} {CELLS}",
+                                     f"allocate {slot} {1 + self.cell()}")))
+
+    def fsync(self) -> None:
+        self.add(f"fsync {self.slot('w', 'rw')}")
+
+    def unlink(self) -> None:
+        self.add(f"unlink {self.file()}")
+
+    def rename(self) -> None:
+        self.add("rename " + " ".join(self.random.sample(FILES, 2)))
+
+    def mapped(self) -> str:
+        slots = [slot for slot in "01" if f"map {slot}" in self.holds]
+        if slots and self.random.random() < 0.9:
+            return self.random.choice(slots)
+        slot = self.slot("rw")
+        self.holds[f"map {slot}"] = "rw"
+        self.add(f"map {slot}")
+        return slot
+
+    def store(self) -> None:
+        self.add(f"store {self.mapped()} {self.cell()}")
+
+    def load(self) -> None:
+        self.add(f"load {self.mapped()} {self.cell()}")
+
+    def msync(self) -> None:
+        self.add(f"msync {self.mapped()}")
+
+    def unmap(self) -> None:
+        slot = self.random.choice("01")
+        if self.holds.pop(f"map {slot}", None):
+            self.add(f"unmap {slot}")
+
+    def lock(self, mode: str = "") -> None:
+        kind = self.random.choice(self.lock_kinds)
+        part = "all" if kind == "flock" else self.random.choice(("all", "all", "0", "1"))
+        mode = mode or self.random.choice(("ex", "ex", "ex", "sh"))
+        way = "wait" if mode != "un" and self.random.random() < 0.3 else "try"
+        self.add(f"lock {self.slot('rw')} {kind} {mode} {part} {way}")
+
+    def unlock(self) -> None:
+        self.lock("un")
+
+    def connected(self) -> str:
+        if self.actor[1] != self.home and self.random.random() < 0.9:
+            self.actor = self.random.choice("ab") + self.home
+        if self.database not in self.holds or self.random.random() < 0.1:
+            self.holds[self.database] = "rw"
+            self.add(f"connect {self.database} {self.random.choice(('full', 'off'))}")
+        return self.database
+
+    def transaction(self) -> None:
+        name = self.connected()
+        self.add(f"begin {name}", f"commit {name}")
+
+    def use_database(self) -> None:
+        name = self.connected()
+        verb = self.random.choice(("query", "query", "begin", "checkpoint", "disconnect"))
+        self.add(f"{verb} {name}")
+        if verb == "disconnect":
+            del self.holds[name]
+
+
+def draw_program(random: Random, victim: int, phases: int, has_maps: bool) -> Program:
+    author = Author(random, victim, has_maps)
+    author.actor = random.choice(author.actors)
+    for name in author.files:
+        author.create(name)
+    pace = random.choice((2, 4, 6))
+    author.write_phase(0, random.randint(2, 8))
+    for phase in range(1, phases):
+        author.write_phase(phase, random.randint(0, pace))
+    return Program(random.choice((8, 8, 2048, 4096, 20480)), tuple(author.steps[:STEPS_MAX]))
+
+
+def draw_plan(seed: int, has_maps: bool) -> Plan:
+    random = Random(seed)
+    victim = random.choice(NODES)  # n1 leads at first
+    faults = draw_faults(random, victim)
+    programs = [draw_program(random, victim, len(faults) + 1, has_maps) for _ in range(PROGRAMS)]
+    return Plan(random.random() < 0.65, random.choice(("fresh", "fresh", "fresh", "strict")),
+                tuple(faults), tuple(programs))

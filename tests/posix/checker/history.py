@@ -1,0 +1,169 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What was recorded of one program. All times are those of the monotonic clock."""
+import math
+import re
+from collections import defaultdict
+from dataclasses import dataclass, field
+from typing import Any, Iterable, Optional
+
+from plan import DATABASES
+
+NEVER = math.inf
+CHANGES = ("write", "truncate", "allocate", "unlink", "rename")
+
+
+@dataclass
+class Episode:
+    """A time of trouble. Its facts are pairs of a word and a node:
+
+    outage    calls may have had to wait, on any node
+    old       the node was cut off from its leader
+    lapse     the node's session has ended
+    takeover  the node's daemon was replaced; stop: it had none for a while
+    full      the node's disk was nearly full, or the directory was full
+    snapshot  the node has missed more than the log keeps
+    """
+    begin: float
+    end: float = NEVER
+    facts: set[tuple[str, int]] = field(default_factory=set)
+
+    @property
+    def is_over(self) -> bool:
+        return self.end != NEVER
+
+
+@dataclass(eq=False)
+class Process:
+    name: str
+    node: int
+    parent: Optional["Process"] = None
+
+    @property
+    def family(self) -> "Process":
+        return self.parent.family if self.parent else self
+
+
+@dataclass(eq=False)
+class Call:
+    """The end of each process is a call too: exit, kill, or die after a signal."""
+    number: int
+    process: Process
+    words: tuple[str, ...]
+    value: int = 0  # that it writes
+    begin: float = NEVER
+    end: float = NEVER
+    error: str = ""  # also KILLED, HANGS, or the signal that ended the process
+    result: Any = None
+    description: int = 0  # the number of the open
+    inode: int = 0
+    cell: int = 0  # of a store or a load
+
+    @property
+    def verb(self) -> str:
+        return self.words[0]
+
+    @property
+    def node(self) -> int:
+        return self.process.node
+
+    @property
+    def flags(self) -> list[str]:
+        return self.words[3].split(",") if self.verb == "open" else []
+
+    @property
+    def database(self) -> str:
+        return self.words[1] if self.words[1:] and self.words[1] in DATABASES else ""
+
+    @property
+    def is_last(self) -> bool:
+        return self.verb in ("exit", "kill", "die")
+
+    @property
+    def is_refused(self) -> bool:
+        """It has certainly changed nothing."""
+        return self.error in ("ENOSPC", "EROFS", "ENOENT", "EEXIST", "EAGAIN", "EDEADLOCK", "BUSY")
+
+    def __str__(self) -> str:
+        return f"{self.process.name} {' '.join(self.words)}"
+
+
+@dataclass
+class Reference:
+    """A descriptor, a map or a connection, in one process."""
+    process: Process
+    kind: str  # the call that ends it: close, unmap or disconnect
+    origin: Call  # the open, the map or the connect
+    made: Call  # the same, a dup or a fork
+    ended: Call
+
+
+@dataclass
+class Finding:
+    kind: str  # is the same for all findings of this sort
+    call: Optional[Call]
+    text: str = ""
+
+
+class History:
+    def __init__(self, directory: str, is_hard: bool, calls: list[Call], episodes: list[Episode],
+                 health: dict[int, str], quiet: float) -> None:
+        self.directory, self.is_hard = directory, is_hard
+        self.calls = sorted(calls, key=lambda call: call.begin)
+        self.episodes, self.health = episodes, health
+        self.quiet = quiet  # Later calls only read the final tree.
+        self.opens = {call.number: call for call in calls if call.verb == "open"}
+        self.references: list[Reference] = []
+        self.follow_references()
+
+    def follow_references(self) -> None:
+        held: dict[Process, dict[tuple[str, str], tuple[Call, Call]]] = defaultdict(dict)
+        enders = {"open": "close", "map": "unmap", "connect": "disconnect"}
+        for call in self.calls:
+            own = held[call.process]
+            for kind, slot in list(own):
+                if call.is_last or call.words == (kind, slot):
+                    self.references.append(Reference(call.process, kind, *own.pop((kind, slot)),
+                                                     call))
+            if call.verb == "fork" and call.result:
+                held[call.result] = {key: (origin, call) for key, (origin, _) in own.items()}
+            elif call.error:
+                continue
+            elif call.verb in enders:
+                own[enders[call.verb], call.words[1]] = call, call
+            elif call.verb == "dup":
+                own["close", call.words[2]] = own["close", call.words[1]][0], call
+
+    def where(self, *verbs: str, **facts: object) -> list[Call]:
+        return [call for call in self.calls if (not verbs or call.verb in verbs)
+                and all(getattr(call, name) == fact for name, fact in facts.items())]
+
+    def descriptors(self, description: int) -> list[Reference]:
+        return [r for r in self.references if r.kind == "close" and r.origin.number == description]
+
+    def during(self, fact: str, begin: float, end: float, node: int = 0) -> list[Episode]:
+        """Return the episodes of this time with the fact, for the node or else for any."""
+        return [e for e in self.episodes if e.begin <= end and begin <= e.end
+                and any(word == fact and node in (0, n) for word, n in e.facts)]
+
+    def names_of(self, inode: int) -> set[str]:
+        """Return the names that the file may have had."""
+        names = {call.words[2] for call in self.where("open", inode=inode)}
+        return names | {name for call in self.where("rename") for name in call.words[1:]}
+
+    def removals(self, inode: int) -> list[Call]:
+        """Return the calls that may have removed or replaced the file."""
+        return [call for call in self.where("unlink", "rename")
+                if not call.is_refused and call.words[-1] in self.names_of(inode)]
+
+    def is_named_by_health(self, node: int, inode: int) -> bool:
+        names = [f"{self.directory}/{name}" for name in self.names_of(inode)] + [f"inode {inode}"]
+        return re.search(rf"\b({'|'.join(names)})\b", self.health[node]) is not None
+
+
+def settled(call: Call) -> float:
+    """Return the time after which a change cannot take effect any more."""
+    return NEVER if call.error and not call.is_refused else call.end
+
+
+def overlap(calls: Iterable[Call], begin: float, end: float) -> list[Call]:
+    return [call for call in calls if call.begin <= end and begin <= settled(call)]

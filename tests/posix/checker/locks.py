@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Who held which lock when, for certain and possibly, and who has lost one."""
+from dataclasses import dataclass
+from typing import Iterator, Optional
+
+from history import NEVER, Call, Episode, Finding, History
+
+
+@dataclass(eq=False)
+class Holding:
+    """A request for the flock of a file, for one of its two bytes, or for a database."""
+    call: Call
+    target: tuple[object, str]
+    owner: object
+    is_exclusive: bool
+    certain_until: float  # It is certainly held from the end of the call until then, unless lost.
+    possible_until: float  # It is held at most from the begin of the call until then.
+
+    def conflicts_with(self, other: "Holding") -> bool:
+        return (self.target == other.target and self.owner != other.owner
+                and (self.is_exclusive or other.is_exclusive))
+
+
+def parts_of(call: Call) -> tuple[str, ...]:
+    _, _, kind, _, part, _ = call.words
+    return ("flock",) if kind == "flock" else ("0", "1") if part == "all" else (part,)
+
+
+def owner_of(call: Call) -> object:
+    return call.process if call.words[2] == "posix" else call.description
+
+
+class Locks:
+    def __init__(self, history: History) -> None:
+        self.history = history
+        self.requests = [self.holding(call, part) for call in history.where("lock")
+                         if call.words[3] != "un" for part in parts_of(call)]
+        self.holdings = [h for h in self.requests if not h.call.is_refused]
+        for call in history.where("connect"):
+            end = next((r.ended.end for r in history.references if r.origin is call), call.end)
+            self.holdings.append(Holding(call, (call.database, ""), call.node, True, 0, end))
+
+    def holding(self, call: Call, part: str) -> Holding:
+        history = self.history
+        later = [c for c in history.where("lock", inode=call.inode) if c is not call
+                 and c.end > call.begin and owner_of(c) == owner_of(call) and part in parts_of(c)]
+        if call.words[2] == "posix":
+            ends = [r.ended for r in history.references if r.process is call.process
+                    and r.kind == "close" and r.origin.inode == call.inode
+                    and r.ended.end >= call.end]
+            certain = min((c.begin for c in ends), default=NEVER)
+            possible = min((c.end for c in ends), default=NEVER)
+        else:
+            certain = max(r.ended.begin for r in history.descriptors(call.description))
+            possible = max(r.ended.end for r in history.references
+                           if r.origin.description == call.description)
+        # A refused flock has given up the lock that it was to convert.
+        certain = min([certain] + [c.begin for c in later if part == "flock" or not c.is_refused])
+        possible = min([possible] + [c.end for c in later if not c.error and c.begin > call.end])
+        return Holding(call, (call.inode, part), owner_of(call), call.words[3] == "ex",
+                       0 if call.error else certain, possible)
+
+    def successor(self, holding: Holding) -> Optional[Call]:
+        """Return the first call that has certainly got a conflicting lock after this one."""
+        granted = holding.call.end
+        calls = [h.call for h in self.requests if h.conflicts_with(holding) and not h.call.error
+                 and h.call.end > granted and h.certain_until > h.call.end
+                 and (h.call.begin > granted
+                      or not self.history.during("lapse", h.call.begin, h.call.end, h.call.node))]
+        return min(calls, key=lambda call: call.end) if calls else None
+
+    def lapses(self, holding: Holding) -> list[Episode]:
+        return self.history.during("lapse", holding.call.begin, holding.possible_until,
+                                   holding.call.node)
+
+    def is_wanted(self, holding: Holding, episode: Episode) -> bool:
+        """Has another node possibly taken the lock, or removed its file, in this episode?"""
+        node = holding.call.node
+        spans = [(h.call.begin, h.possible_until) for h in self.holdings
+                 if h.conflicts_with(holding) and h.call.node != node]
+        spans += [(c.begin, NEVER if c.error else c.end)
+                  for c in self.history.removals(holding.call.inode) if c.node != node]
+        return any(begin <= episode.end and episode.begin <= end for begin, end in spans)
+
+    def covers(self, holding: Holding, call: Call) -> bool:
+        """Must this change fail if the lock is lost?"""
+        lock = holding.call
+        if call.process is not lock.process or call.begin < lock.end:
+            return False
+        closed = min((r.ended.begin for r in self.history.descriptors(lock.description)
+                      if r.process is lock.process and r.ended.end >= lock.end), default=0)
+        is_opener = self.history.opens[lock.description].process is lock.process
+        return call.begin < min(closed, holding.certain_until) and (
+            call.description == lock.description or (self.history.is_hard and is_opener))
+
+    def deadline(self, call: Call) -> float:
+        """Return the time after which a change must not land, because another has the lock."""
+        ends = [NEVER]
+        for holding in self.requests:
+            if self.covers(holding, call) and (successor := self.successor(holding)):
+                is_lost = successor.end < holding.certain_until
+                if is_lost or (call.inode == holding.call.inode and call.verb != "open"):
+                    ends.append(successor.end)
+        return min(ends)
+
+    def judge(self) -> Iterator[Finding]:
+        for holding in self.requests:
+            call, successor = holding.call, self.successor(holding)
+            if (successor and successor.end < holding.certain_until
+                    and not self.history.during("lapse", call.begin, successor.end, call.node)):
+                yield Finding("two conflicting locks are held", successor, f"{call} holds one")
+        for call in self.history.where("lock", error="EAGAIN"):
+            if not any(self.may_block(other, holding) for holding in self.requests
+                       if holding.call is call for other in self.holdings):
+                yield Finding("a free lock is refused", call)
+
+    def may_block(self, holding: Holding, request: Holding) -> bool:
+        end = holding.possible_until
+        is_unlocked = any(call.end == end for call in self.history.where("lock"))
+        if not is_unlocked and (holding.call.words[2:3] != ("posix",) or holding.call.error):
+            end = NEVER  # The kernel reports the last close late.
+        end = max([end] + [episode.end for episode in self.history.during("outage", end, end)])
+        return (holding.conflicts_with(request) and holding.call.begin <= request.call.end
+                and request.call.begin <= end)

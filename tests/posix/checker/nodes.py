@@ -1,0 +1,222 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Three nodes and their faults. It records what trouble there was, as episodes.
+
+An episode begins with a fault, and ends when all nodes have been seen to work again. The logs
+say which nodes lost their session or their leader. If they say so outside of all episodes, as on
+an overloaded machine, the whole time between two episodes becomes one.
+"""
+import asyncio
+import os
+import re
+import subprocess
+import time
+from datetime import datetime
+from pathlib import Path
+
+from history import Episode
+from plan import NODES, Plan
+
+SLOW = int(os.environ.get("SLOW", "1"))
+SESSION_SECONDS = 2
+TIMEOUT_SECONDS = 1
+LOGGED = {"lapse": "session counts as ended|session ended|session of the last daemon",
+          "old": "no leader with a quorum answers",
+          "outage": "leader=none reason=(?!higher term|leadership transfer)"}
+CRASH = r".*(raftfs: bug:|Sanitizer|runtime error:|has died.*signal=(?!9\b)).*"
+NEED_DAEMON = ("freeze", "stop", "kill", "crash", "restart", "upgrade", "transfer")
+
+
+class Broken(Exception):
+    """The nodes cannot go on."""
+
+
+class Nodes:
+    def __init__(self, plan: Plan) -> None:
+        options = ["--hard"] * plan.is_hard + [
+            "--reads", plan.reads, "--session-timeout", str(SESSION_SECONDS),
+            "--timeout", str(TIMEOUT_SECONDS)]
+        self.shell = subprocess.Popen([str(Path(__file__).with_name("nodes.sh")), *options],
+                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+        self.output = asyncio.StreamReader()
+        self.directory = Path()
+        self.began = 0.0
+        self.episodes: list[Episode] = []
+        self.active: set[tuple[str, int]] = set()  # faults that last until they are healed
+        self.health: dict[int, str] = dict.fromkeys(NODES, "")
+        self.faults: list[tuple[float, str]] = []
+        self.snapshots = 0
+
+    async def open(self, directories: list[str]) -> None:
+        await asyncio.get_running_loop().connect_read_pipe(
+            lambda: asyncio.StreamReaderProtocol(self.output), self.shell.stdout)
+        self.directory = Path((await self.answer()).splitlines()[-1])
+        await self.run("settle")
+        await self.run("make_directories", *directories)
+        await self.run("settle")
+        self.began = time.monotonic()
+
+    def close(self) -> None:
+        assert self.shell.stdin
+        self.shell.stdin.close()
+        self.shell.wait()
+
+    def path(self, node: int, directory: str) -> str:
+        return f"{self.directory}/n{node}/programs/{directory}"
+
+    async def answer(self) -> str:
+        text = ""
+        while (line := (await self.output.readline()).decode()) != "done\n":
+            if not line or line.startswith("FAILED: "):
+                raise Broken(text + line + self.last_words())
+            text += line
+        return text
+
+    async def run(self, *words: object) -> str:
+        assert self.shell.stdin
+        self.shell.stdin.write(" ".join(map(str, words)).encode() + b"\n")
+        return await self.answer()
+
+    def has_daemon(self, node: int) -> bool:
+        return not self.active & {("stop", node), ("freeze", node)}
+
+    def reachable(self) -> list[int]:
+        return [n for n in NODES if self.has_daemon(n) and ("cut", n) not in self.active]
+
+    async def ask_health(self, *nodes: int) -> None:
+        for node in filter(self.has_daemon, nodes):
+            self.health[node] += await self.run("health", node)
+
+    def note(self, node: int, *facts: str) -> None:
+        if not self.episodes or self.episodes[-1].is_over:
+            self.episodes.append(Episode(time.monotonic()))
+        self.episodes[-1].facts |= {(fact, node) for fact in facts}
+
+    async def inflict(self, kind: str, word: str = "0") -> None:
+        node = int(word)
+        if (kind, node) in self.active or (kind in NEED_DAEMON and not self.has_daemon(node)):
+            return
+        if kind in NEED_DAEMON:
+            await self.ask_health(node)
+        self.faults.append((time.monotonic(), f"{kind} n{node}" if node else kind))
+        await getattr(self, kind.replace("-", "_"))(*[node] * bool(node))
+
+    async def begin_lasting(self, kind: str, node: int, function: str, *facts: str) -> None:
+        self.note(node, *facts)
+        self.active.add((kind, node))
+        await self.run(function, node)
+
+    # The faults
+
+    async def cut(self, node: int) -> None:
+        await self.begin_lasting("cut", node, "node_cut", "outage", "old")
+
+    async def flap(self, node: int) -> None:
+        self.note(node, "outage", "old")
+        for seconds in (0.05, 0.6, 0.2):
+            await self.run("node_cut", node)
+            await asyncio.sleep(seconds)
+            await self.run("node_heal", node)
+            await asyncio.sleep(0.1)
+        self.active.discard(("cut", node))
+
+    async def freeze(self, node: int) -> None:
+        await self.begin_lasting("freeze", node, "freeze_daemon", "outage", "old")
+
+    async def stop(self, node: int) -> None:
+        await self.begin_lasting("stop", node, "stop", "outage", "takeover", "lapse", "stop")
+
+    async def restart(self, node: int) -> None:
+        await self.stop(node)
+        await self.run("start", node)
+        self.active.remove(("stop", node))
+
+    async def kill(self, node: int) -> None:
+        self.note(node, "outage", "takeover")
+        await self.run("kill_daemon", node)
+
+    async def crash(self, node: int) -> None:
+        """The guard dies too, so the node stays away."""
+        await self.begin_lasting("stop", node, "kill_with_guard", "outage", "takeover", "stop")
+
+    async def upgrade(self, node: int) -> None:
+        self.note(node, "outage", "takeover")
+        await self.run("upgrade", node)
+
+    async def transfer(self, node: int) -> None:
+        self.note(node, "outage")
+        await self.run("transfer", node)
+
+    async def outlast(self) -> None:
+        await asyncio.sleep(SESSION_SECONDS)
+
+    async def snapshot(self, node: int) -> None:
+        """The others write so much that this node, if it is away, needs a snapshot."""
+        others = self.reachable()
+        if len(others) == 2 and node not in others and all(
+                kind != "fill-disk" for kind, _ in self.active):
+            self.note(node, "snapshot")
+            await self.run("outrun_log", others[0])
+            await asyncio.sleep(1.2)  # The log is shortened once a second.
+
+    async def fill_disk(self, node: int) -> None:
+        await self.begin_lasting("fill-disk", node, "fill_disk", "outage", "full")
+
+    async def fill_directory(self, node: int) -> None:
+        if len(self.reachable()) >= 2:
+            await self.begin_lasting("fill-directory", self.reachable()[0], "fill_directory",
+                                     "full")
+
+    async def write_back(self, node: int) -> None:
+        await self.run("write_back", node)
+        await asyncio.sleep(0.05)
+
+    async def evict(self, node: int) -> None:
+        await self.run("evict", node)
+
+    async def heal(self) -> None:
+        for kind, function in (("fill-disk", "free_disk"), ("cut", "node_heal"),
+                               ("freeze", "thaw_daemon"), ("stop", "start"),
+                               ("fill-directory", "empty_directory")):
+            for node in NODES:
+                if (kind, node) in self.active:
+                    await self.run(function, node)
+        self.active.clear()
+
+    async def settle(self) -> None:
+        await self.heal()
+        await self.run("settle")
+        if self.episodes and not self.episodes[-1].is_over:
+            self.episodes[-1].end = time.monotonic()
+            for fact, node in self.episodes[-1].facts:
+                if fact == "snapshot":
+                    self.snapshots += (await self.run("snapshots_installed", node)).strip() != "0"
+
+    # The logs
+
+    def log(self, node: int) -> str:
+        path = self.directory / f"n{node}.log"
+        return path.read_text(errors="replace") if path.exists() else ""
+
+    def last_words(self) -> str:
+        return "".join(line for n in NODES for line in self.log(n).splitlines(True)[-8:])
+
+    def crashes(self) -> list[str]:
+        return [match[0] for node in NODES for match in re.finditer(CRASH, self.log(node))]
+
+    def read_logs(self) -> None:
+        offset = time.time() - time.monotonic()
+        for node in NODES:
+            for fact, pattern in LOGGED.items():
+                for match in re.finditer(rf"^(\S+)Z .*(?:{pattern})", self.log(node), re.M):
+                    moment = datetime.fromisoformat(match[1] + "+00:00").timestamp() - offset
+                    if moment > self.began:
+                        self.episode_at(moment).facts |= {(fact, node), ("outage", node)}
+
+    def episode_at(self, moment: float) -> Episode:
+        for episode in self.episodes:
+            if episode.begin <= moment <= episode.end:
+                return episode
+        begin = max((e.end for e in self.episodes if e.end < moment), default=self.began)
+        end = min((e.end for e in self.episodes if e.end > moment), default=time.monotonic())
+        self.episodes.append(Episode(begin, end, {("unplanned", 0)}))
+        return self.episodes[-1]

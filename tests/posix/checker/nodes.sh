@@ -1,0 +1,101 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# usage: nodes.sh OPTION...
+# nodes.sh - starts three nodes for nodes.py, and runs the functions that it names on stdin.
+# The output of each ends with the line "done". At the end of the input, all is removed.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/guard.sh
+. tests/lib/sh/holder.sh
+. tests/lib/sh/services.sh
+
+DISK_MIB=512
+LIMITED=programs # the directory of all programs
+
+begin() { # OPTION...
+	local n
+	CLUSTER_NET=netns
+	guard_begin 3
+	trap end EXIT
+	holder_begin
+	must chmod 755 "$CLUSTER_DIR"
+	NODE_OPTIONS+=" $*"
+	for n in 1 2 3; do
+		cluster_state "mount ${DATA[n]}"
+		must mount --mkdir -t tmpfs -o "size=${DISK_MIB}m,mode=0700" disk "${DATA[n]}"
+		kept_launch "$n"
+	done
+	wait_for 30 ctl 1 mkdir -p "/$LIMITED" 2>/dev/null || fail "the nodes do not start"
+	wait_for 30 free_directory 2>/dev/null || fail "the directory gets no limit"
+	transfer 1
+	echo "$CLUSTER_DIR"
+}
+end() { # Forcing ends the calls that still wait.
+	umount --force --lazy --no-canonicalize "${MNT[@]}" 2>/dev/null
+	cluster_end >/dev/null
+}
+make_directories() { (cd "${MNT[1]}/$LIMITED" && mkdir -m 777 "$@") || fail "mkdir $*"; }
+
+# A hard mount makes a change only after its locks have come back.
+works() { # N
+	local status
+	status=$(ctl "$1" status --json 2>/dev/null) &&
+		[[ $status = *'"quorum": true'*'"cut_off": false'*'"disk_low": false'* ]] &&
+		[[ $status = *'"full": false'* ]] && in_time touch "${MNT[$1]}/probe" 2>/dev/null
+}
+settle() {
+	local n
+	for n in 1 2 3; do
+		wait_for 60 works "$n" || fail "n$n does not work again: $(ctl "$n" health 2>&1)"
+	done
+}
+health() { ctl "$1" health 2>&1; }
+
+answers() { ctl "$1" status >/dev/null 2>&1; }
+comes_back() { wait_for 60 answers "$1" || fail "n$1 does not come back"; }
+kill_daemon() { daemon_kill9 "$1" && comes_back "$1"; }
+kill_with_guard() {
+	node_freeze "$1"
+	daemon_kill9 "$1"
+	node_kill9 "$1" 2>/dev/null
+	wait_for 15 flock --nonblock "${DATA[$1]}/lock" true || fail "n$1 keeps its data"
+}
+stop() { SLOW=$((6 * SLOW)) node_stop "$1" || fail "n$1 exits with an error"; }
+start() { kept_launch "$1" && comes_back "$1"; }
+upgrade() { ctl "$1" upgrade && comes_back "$1"; } # It may be refused in an outage.
+freeze_daemon() { freeze "$(daemon_of "$1")"; }
+thaw_daemon() { must kill -CONT "$(daemon_of "$1")"; }
+transfer() { ctl "$1" transfer "n$1" >/dev/null 2>&1; }
+
+# The log keeps up to 64 MiB and one segment for a node that is away.
+outrun_log() { # N: a node that is not away
+	wait_for 10 has_quorum "$1" &&
+		within 20 dd if=/dev/zero bs=512K count=200 status=none of="${MNT[$1]}/ballast" &&
+		ctl "$1" rm /ballast
+}
+snapshots_installed() { ctl_status_of "$1" snapshots-installed; }
+
+resize_disk() { must mount -o "remount,size=$2k" "${DATA[$1]}"; } # N KIB
+disk_is_low() { [[ $(ctl_status_of "$1" disk) = *full* ]]; }
+fill_disk() {
+	resize_disk "$1" $(($(df --output=used "${DATA[$1]}" | tail -n 1) + 16 * 1024))
+	wait_for 2 disk_is_low "$1"
+}
+free_disk() { resize_disk "$1" $((DISK_MIB * 1024)); }
+limit_directory() { ctl "$1" limits --bytes "$2" "/$LIMITED" >/dev/null; } # N SIZE
+fill_directory() { limit_directory "$1" 1; }
+free_directory() { limit_directory 1 1G; }
+empty_directory() { wait_for 60 free_directory || fail "the limit cannot be raised"; }
+
+# These wait with the mount, so they run in the background.
+write_back() { sync --file-system "${MNT[$1]}" >/dev/null 2>&1 </dev/null & }
+evict() {
+	mount --internal-only --options remount --target "${MNT[$1]}" >/dev/null 2>&1 </dev/null &
+}
+
+exec 2>&1
+begin "$@"
+while echo 'done' && read -ra words; do
+	"${words[@]}" </dev/null
+done

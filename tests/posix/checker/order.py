@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Searches for one order of events that respects real time and explains all results.
+
+This is the search of Wing and Gong, with the cache of Lowe ("Testing for linearizability", 2017,
+section 3). tests/tools/judge_register.c needs no search, but handles only whole overwrites.
+"""
+from dataclasses import dataclass
+from typing import Callable, Generic, Hashable, Optional, TypeVar
+
+from history import Call
+
+State = TypeVar("State", bound=Hashable)
+STATES_MAX = 100_000
+
+
+class Undecided(Exception):
+    """The search has become too large."""
+
+
+@dataclass(frozen=True)
+class Event(Generic[State]):
+    """It happens at one moment between its begin and its end, or never if it is optional."""
+    call: Call
+    begin: float
+    end: float
+    apply: Callable[[State], Optional[State]]  # None if it cannot happen in this state
+    is_read: bool = False
+    is_optional: bool = False
+    after: tuple[Call, ...] = ()  # whose events come first, although they may end later
+
+
+def has_order(events: list[Event[State]], first: State) -> bool:
+    """Sets of events are masks of bits."""
+    def mask(is_member: Callable[[Event[State]], bool]) -> int:
+        return sum(1 << i for i, event in enumerate(events) if is_member(event))
+
+    events = sorted((e for e in events if e.begin <= e.end or not e.is_optional),
+                    key=lambda event: event.end)
+    needed = mask(lambda event: not event.is_optional)
+    before = [mask(lambda e: e.end < event.begin or e.call in event.after) for event in events]
+    stack, seen = [(0, first)], {(0, first)}
+    while stack:
+        past, state = stack.pop()
+        if needed & ~past == 0:
+            return True
+        choices = []
+        for i, event in enumerate(events):
+            if past >> i & 1 or before[i] & needed & ~past:
+                continue
+            if (then := event.apply(state)) is not None:
+                choices.append((past | 1 << i | before[i], then))
+                if event.is_read and before[i] & ~past == 0:  # It rules nothing out.
+                    choices = choices[-1:]
+                    break
+        stack += [choice for choice in reversed(choices) if choice not in seen]
+        seen.update(choices)
+        if len(seen) > STATES_MAX:
+            raise Undecided
+    return False

@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a run does, and its form as text.
+
+A plan has several programs, which share the faults. Each program has its own directory and its
+own processes, and is judged alone. A step is valid whatever came before it; at worst it is
+skipped. So any step and any fault can be left out when a plan is shrunk.
+
+The text of a plan with one program is a story:
+
+    hard fresh 8; a1 open 0 f w,creat; cut 1; a1 write 0 0 1 &; heal
+
+It begins with the kind of mount, the mode of reads and the size of a cell in bytes. Offsets and
+sizes count cells. A step names its process by a letter and a node, and process.py has its calls.
+nodes.py has the faults. After "&", the next step does not wait.
+"""
+from dataclasses import dataclass
+
+NODES = (1, 2, 3)
+FILES = ("f", "g")
+DATABASES = ("journal", "wal", "lmdb")
+
+
+@dataclass(frozen=True)
+class Step:
+    phase: int  # the number of faults before it
+    actor: str  # empty for a fault
+    words: tuple[str, ...]
+    overlaps: bool = False
+
+    def __str__(self) -> str:
+        return " ".join([self.actor, *self.words, "&" * self.overlaps]).strip()
+
+
+@dataclass(frozen=True)
+class Program:
+    cell_bytes: int
+    steps: tuple[Step, ...]
+
+
+@dataclass(frozen=True)
+class Plan:
+    is_hard: bool
+    reads: str
+    faults: tuple[Step, ...]  # each follows the steps of its phase
+    programs: tuple[Program, ...]
+
+
+def to_story(plan: Plan) -> str:
+    program, = plan.programs
+    steps = sorted(program.steps + plan.faults, key=lambda step: step.phase)
+    mount = "hard" if plan.is_hard else "soft"
+    return "; ".join([f"{mount} {plan.reads} {program.cell_bytes}", *map(str, steps)])
+
+
+def from_story(story: str) -> Plan:
+    (mount, reads, cell_bytes), *lines = (part.split() for part in story.split(";"))
+    faults: list[Step] = []
+    steps: list[Step] = []
+    for line in lines:
+        words = tuple(word for word in line if word != "&")
+        if words[0][-1].isdigit():
+            steps.append(Step(len(faults), words[0], words[1:], "&" in line))
+        else:
+            faults.append(Step(len(faults), "", words, "&" in line))
+    return Plan(mount == "hard", reads, tuple(faults), (Program(int(cell_bytes), tuple(steps)),))

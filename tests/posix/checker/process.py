@@ -1,0 +1,290 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A process that makes the calls which play.py sends to it, and reports when they begin and end.
+
+A file consists of cells. A write fills cells with one value, which no other call of the program
+uses. A store changes only the first byte of a cell, because larger stores are not atomic. So the
+first bytes of the cells are the content that is judged.
+
+Each public method of Calls is a call. Its arguments are the words of the step.
+"""
+import ctypes
+import errno
+import faulthandler
+import fcntl
+import gc
+import json
+import mmap
+import os
+import resource
+import signal
+import socket
+import struct
+import time
+import traceback
+from dataclasses import dataclass
+from typing import Any, NoReturn
+
+import databases
+
+LIBC = ctypes.CDLL(None, use_errno=True)
+LIBC.mmap.restype = ctypes.c_long
+LIBC.mmap.argtypes = [ctypes.c_long] * 6
+LIBC.munmap.argtypes = [ctypes.c_long] * 2
+LIBC.msync.argtypes = [ctypes.c_long] * 3
+AT_EMPTY_PATH, AT_STATX_DONT_SYNC, STATX_INO, MS_SYNC = 0x1000, 0x4000, 0x100, 4
+FLAGS = {"r": os.O_RDONLY, "w": os.O_WRONLY, "rw": os.O_RDWR, "creat": os.O_CREAT,
+         "excl": os.O_EXCL, "trunc": os.O_TRUNC, "append": os.O_APPEND, "sync": os.O_SYNC,
+         "direct": os.O_DIRECT, "nonblock": os.O_NONBLOCK}
+FLOCKS = {"sh": fcntl.LOCK_SH, "ex": fcntl.LOCK_EX, "un": fcntl.LOCK_UN}
+RECORD_LOCKS = {"sh": fcntl.F_RDLCK, "ex": fcntl.F_WRLCK, "un": fcntl.F_UNLCK}
+COMMANDS = {"posix": (fcntl.F_SETLK, fcntl.F_SETLKW),
+            "ofd": (fcntl.F_OFD_SETLK, fcntl.F_OFD_SETLKW)}
+READ_BYTES = 512 << 10  # one request of the kernel
+PAUSE_SECONDS = 0.15  # longer than a truncation is deferred
+
+
+class Skipped(Exception):
+    """The step needs something that this process does not have."""
+
+
+@dataclass(frozen=True)
+class Handle:
+    """A descriptor or a map."""
+    number: int  # or address
+    description: int  # the number of the call that opened it
+    inode: int
+    flags: tuple[str, ...]
+    cells: int = 0
+
+
+def checked(result: int) -> int:
+    if result == -1:
+        raise OSError(ctypes.get_errno(), "")
+    return result
+
+
+def inode_of(fd: int) -> int:
+    """Unlike fstat(2), this sends no request that could change what the daemon does."""
+    buffer = ctypes.create_string_buffer(256)
+    checked(LIBC.statx(fd, b"", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_INO, buffer))
+    return int(struct.unpack_from("Q", buffer, 32)[0])
+
+
+class Calls:
+    def __init__(self, address: str, directory: str, cell_bytes: int) -> None:
+        self.address, self.directory, self.cell_bytes = address, directory, cell_bytes
+        self.fds: dict[str, Handle] = {}
+        self.maps: dict[str, Handle] = {}
+        self.connections: dict[str, databases.Connection] = {}
+        self.order: dict[str, Any] = {}
+
+    def _serve(self, serial: int) -> NoReturn:
+        self.socket = socket.socket(socket.AF_UNIX)
+        self.socket.connect(self.address)
+        faulthandler.enable(self.socket.fileno())  # names the signal that ends this process
+        self._report(serial=serial, pid=os.getpid())
+        for line in self.socket.makefile():
+            self.order = json.loads(line)
+            verb, *arguments = self.order["words"]
+            try:
+                result = getattr(self, verb)(*arguments)
+                self._report(end=time.monotonic(), result=result)
+            except Skipped:
+                self._report(skipped=True)
+            except (OSError, *databases.ERRORS) as error:
+                name = errno.errorcode[error.errno or 0] if isinstance(error, OSError) else ""
+                self._report(end=time.monotonic(), error=name or databases.name_of(error))
+        os._exit(0)
+
+    def _report(self, **facts: object) -> None:
+        self.socket.sendall(json.dumps(facts).encode() + b"\n")
+
+    def _begin(self, **facts: object) -> None:
+        self._report(begin=time.monotonic(), **facts)
+
+    def _use(self, handles: dict[str, Handle], slot: str, need: str = "", **facts: object) -> int:
+        handle = handles.get(slot)
+        if handle is None or need not in handle.flags[0]:
+            raise Skipped
+        self._begin(description=handle.description, inode=handle.inode, **facts)
+        return handle.number
+
+    def _path(self, name: str) -> str:
+        return f"{self.directory}/{name}"
+
+    def _bytes(self, cells: str) -> int:
+        return int(cells) * self.cell_bytes
+
+    # Descriptors and processes. play.py closes a slot before it is used again.
+
+    def open(self, slot: str, name: str, words: str) -> int:
+        flags = tuple(words.split(","))
+        self._begin()
+        fd = os.open(self._path(name), sum(FLAGS[flag] for flag in flags), 0o666)
+        self.fds[slot] = Handle(fd, self.order["number"], inode_of(fd), flags)
+        return self.fds[slot].inode
+
+    def close(self, slot: str) -> None:
+        fd = self._use(self.fds, slot)
+        del self.fds[slot]
+        os.close(fd)
+
+    def dup(self, slot: str, other: str) -> None:
+        fd, old = os.dup(self._use(self.fds, slot)), self.fds[slot]
+        self.fds[other] = Handle(fd, old.description, old.inode, old.flags)
+
+    def fork(self) -> None:
+        if self.connections:  # both libraries forbid it
+            raise Skipped
+        self._begin()
+        if os.fork() == 0:
+            os.close(self.socket.detach())
+            self._serve(self.order["child"])
+
+    def exit(self) -> None:
+        self._begin()
+        os._exit(0)
+
+    def pause(self) -> None:
+        self._begin()
+        time.sleep(PAUSE_SECONDS)
+
+    # Content and names
+
+    def write(self, slot: str, cell: str, count: str) -> None:
+        data = bytes([self.order["value"]]) * self._bytes(count)
+        fd = self._use(self.fds, slot, "w")
+        appends = "append" in self.fds[slot].flags
+        if (os.write(fd, data) if appends else os.pwrite(fd, data, self._bytes(cell))) < len(data):
+            raise OSError(errno.EMSGSIZE, "a short write")
+
+    def read(self, slot: str) -> list[int]:
+        data = os.pread(self._use(self.fds, slot, "r"), READ_BYTES, 0)
+        if len(data) == READ_BYTES:
+            raise Skipped
+        return list(data[::self.cell_bytes])
+
+    def fstat(self, slot: str) -> float:
+        return os.fstat(self._use(self.fds, slot)).st_size / self.cell_bytes
+
+    def truncate(self, slot: str, cells: str) -> None:
+        os.ftruncate(self._use(self.fds, slot, "w"), self._bytes(cells))
+
+    def allocate(self, slot: str, cells: str) -> None:
+        os.posix_fallocate(self._use(self.fds, slot, "w"), 0, self._bytes(cells))
+
+    def fsync(self, slot: str) -> None:
+        os.fsync(self._use(self.fds, slot))
+
+    def stat(self, name: str) -> tuple[int, float]:
+        self._begin()
+        status = os.stat(self._path(name))
+        return status.st_ino, status.st_size / self.cell_bytes
+
+    def unlink(self, name: str) -> None:
+        self._begin()
+        os.unlink(self._path(name))
+
+    def rename(self, old: str, new: str) -> None:
+        self._begin()
+        os.rename(self._path(old), self._path(new))
+
+    # Maps
+
+    def map(self, slot: str) -> int:
+        fd, file = self._use(self.fds, slot, "rw"), self.fds[slot]
+        cells = os.fstat(fd).st_size // self.cell_bytes
+        if cells == 0:
+            raise Skipped
+        address = checked(LIBC.mmap(0, cells * self.cell_bytes, mmap.PROT_READ | mmap.PROT_WRITE,
+                                    mmap.MAP_SHARED, fd, 0))
+        self.maps[slot] = Handle(address, file.description, file.inode, file.flags, cells)
+        return cells
+
+    def _byte(self, slot: str, word: str) -> ctypes.c_ubyte:
+        cell = int(word) % self.maps[slot].cells if slot in self.maps else 0
+        address = self._use(self.maps, slot, cell=cell)
+        return ctypes.c_ubyte.from_address(address + cell * self.cell_bytes)
+
+    def store(self, slot: str, cell: str) -> None:
+        self._byte(slot, cell).value = self.order["value"]
+
+    def load(self, slot: str, cell: str) -> int:
+        return self._byte(slot, cell).value
+
+    def msync(self, slot: str) -> None:
+        address = self._use(self.maps, slot)
+        checked(LIBC.msync(address, self.maps[slot].cells * self.cell_bytes, MS_SYNC))
+
+    def unmap(self, slot: str) -> None:
+        address = self._use(self.maps, slot)
+        checked(LIBC.munmap(address, self.maps.pop(slot).cells * self.cell_bytes))
+
+    # Locks
+
+    def lock(self, slot: str, kind: str, mode: str, part: str, way: str) -> None:
+        fd = self._use(self.fds, slot, "rw")
+        if kind == "flock":
+            fcntl.flock(fd, FLOCKS[mode] | (0 if way == "wait" else fcntl.LOCK_NB))
+            return
+        start, length = (0, 0) if part == "all" else (int(part), 1)
+        fcntl.fcntl(fd, COMMANDS[kind][way == "wait"],
+                    struct.pack("hhqqi4x", RECORD_LOCKS[mode], os.SEEK_SET, start, length, 0))
+
+    # Databases
+
+    def _connection(self, name: str, in_transaction: bool) -> databases.Connection:
+        connection = self.connections.get(name)
+        if connection is None or in_transaction != (connection.value != 0):
+            raise Skipped
+        self._begin(value=connection.value or self.order["value"])
+        return connection
+
+    def connect(self, name: str, synchronous: str) -> None:
+        self._begin()
+        self.connections[name] = databases.connect(self._path(name), synchronous)
+
+    def disconnect(self, name: str) -> None:
+        if name not in self.connections:
+            raise Skipped
+        self._begin()
+        self.connections.pop(name).close()
+
+    def begin(self, name: str) -> None:
+        connection = self._connection(name, False)
+        connection.begin(bytes([self.order["value"]]) * self.cell_bytes)
+        connection.value = self.order["value"]
+
+    def commit(self, name: str) -> None:
+        connection = self._connection(name, True)
+        connection.value = 0
+        connection.commit()
+
+    def query(self, name: str) -> list[int]:
+        return self._connection(name, False).query()
+
+    def checkpoint(self, name: str) -> None:
+        self._connection(name, False).checkpoint()
+
+
+def start(calls: Calls, serial: int, user: int) -> int:
+    """Return the process ID of a new process."""
+    pid = os.fork()
+    if pid != 0:
+        return pid
+    try:
+        gc.freeze()  # The objects of the parent must not close descriptors.
+        os.closerange(3, 4096)
+        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+        signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        os.umask(0)
+        os.setgroups([])
+        os.setgid(user)
+        os.setuid(user)
+        calls._serve(serial)
+    except ConnectionError:
+        pass
+    except BaseException:
+        traceback.print_exc()
+    os._exit(1)

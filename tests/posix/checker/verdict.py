@@ -1,0 +1,111 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Judges the history of one program.
+
+V1  One order of the calls respects real time, and explains their results and the final tree.
+V2  No two conflicting locks are held, and nothing lands from a process that has lost one.
+V3  Each error and each signal has a cause that excuses.py names.
+V4  When the faults are over, each call ends and each lock can be taken.
+"""
+from collections import Counter
+from dataclasses import replace
+from typing import Iterator
+
+from excuses import Excuses
+from history import Call, Finding, History
+from locks import Locks
+from model import Directory, File, FileModel, database_event, name_events
+from order import Event, State, Undecided, has_order
+from plan import DATABASES
+
+NAME_CALLS = ("open", "stat", "unlink", "rename")
+
+
+def is_ordinary(call: Call) -> bool:
+    """A local disk gives these results too. V1 and V2 check that they are right."""
+    return (call.error in ("", "KILLED")
+            or (call.error in ("ENOENT", "EEXIST") and call.verb in NAME_CALLS)
+            or (call.verb == "lock"
+                and call.error == ("EDEADLOCK" if call.words[-1] == "wait" else "EAGAIN")))
+
+
+def what(call: Call) -> str:
+    return "O_TRUNC" if "trunc" in call.flags else f"{call.verb} {call.database}".strip()
+
+
+class Verdict:
+    def __init__(self, history: History, counts: Counter[str]) -> None:
+        self.history, self.counts = history, counts
+        self.locks = Locks(history)
+        self.excuses = Excuses(history, self.locks)
+
+    def findings(self) -> Iterator[Finding]:
+        history, excuses = self.history, self.excuses
+        yield from self.locks.judge()
+        for call in history.calls:
+            if not is_ordinary(call) and not excuses.excuse_error(call):
+                yield Finding(f"{what(call)} gets {call.error} without a cause", call)
+                break  # Later errors may only follow from this one.
+        yield from self.judge([event for call in history.where(*NAME_CALLS)
+                               for event in name_events(call, excuses)], Directory())
+        for inode in sorted({call.inode for call in history.calls} - {0}):
+            yield from self.judge(list(FileModel(inode, excuses).events()), File())
+        for name in DATABASES:
+            calls = [c for c in history.where("commit", "query", database=name)
+                     if not c.error or (c.verb == "commit" and not c.is_refused)]
+            yield from self.judge([database_event(call, excuses) for call in calls], File())
+        self.counts.update({f"excuse: {name}": count for name, count in excuses.used.items()})
+
+    def fenced(self, event: Event[State]) -> Event[State]:
+        call = event.call
+        if event.is_read or call.database:
+            return event
+        deadline = self.locks.deadline(call)
+        if deadline >= event.end:
+            return event
+        self.counts["changes that a lock has bounded"] += 1
+        # These two are answered before they are made, so they cannot always be refused.
+        is_void = deadline < event.begin and call.verb in ("store", "open")
+        return replace(event, end=deadline, is_optional=event.is_optional or is_void)
+
+    def judge(self, free: list[Event[State]], first: State) -> Iterator[Finding]:
+        is_directory = isinstance(first, Directory)
+        events = [e if is_directory and e.call.verb in ("open", "stat") else self.fenced(e)
+                  for e in free]
+        try:
+            if not has_order(events, first):
+                yield self.explain(events, free, first)
+            self.counts["events in order"] += len(events)
+        except Undecided:
+            self.counts["undecided searches"] += 1
+
+    def explain(self, events: list[Event[State]], free: list[Event[State]],
+                first: State) -> Finding:
+        """Find one event without whose promise there is an order."""
+        def helps(i: int, event: Event[State]) -> bool:
+            try:
+                return has_order(events[:i] + [event] + events[i + 1:], first)
+            except Undecided:
+                return False
+
+        latest_first = list(enumerate(events))[::-1]
+        for i, event in latest_first:
+            if event is not free[i] and helps(i, free[i]):
+                return Finding(f"{what(event.call)} lands after its lock has gone", event.call)
+        for i, event in latest_first:
+            if not event.is_read and helps(i, replace(event, is_optional=True)):
+                return Finding(f"{what(event.call)} is lost", event.call)
+        for i, event in latest_first:
+            if not event.is_read and helps(i, replace(event, end=self.history.quiet)):
+                return Finding(f"{what(event.call)} lands late", event.call)
+        for i, event in latest_first:
+            if event.is_read and helps(i, replace(event, is_optional=True)):
+                return Finding(f"{what(event.call)} has a wrong result", event.call)
+        subject = events[0].call.database or type(first).__name__.lower()
+        return Finding(f"no order explains the {subject}", events[-1].call)
+
+
+def judge(history: History, counts: Counter[str]) -> list[Finding]:
+    counts.update(f"call: {call.verb}" for call in history.calls)
+    for call in history.where(error="HANGS"):
+        return [Finding(f"{what(call)} hangs", call)]
+    return list(Verdict(history, counts).findings())
