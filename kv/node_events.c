@@ -332,8 +332,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	bool was_cut_off, is_cut_off;
 	bool silent;
 	bool wake;
-	raft_id successor;
-	raft_id leader;
+	raft_id successor, leader;
 	raft_ms due;
 
 	node_status(kv->node, status);
