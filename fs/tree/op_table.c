@@ -32,6 +32,19 @@ static size_t blocks_at_both_ends(const struct fs_op *op)
 	return 2 * (size_t)LIMIT_BLOCK_BYTES;
 }
 
+static size_t reserved_part(const struct fs_op *op)
+{
+	return op->flags & FS_RESERVE
+		       ? MIN(op->length + blocks_at_both_ends(op),
+			     LIMIT_WRITE_BYTES)
+		       : 0;
+}
+
+static size_t zeroed_part(const struct fs_op *op)
+{
+	return MAX(reserved_part(op), blocks_at_both_ends(op));
+}
+
 /* This is an estimate for a directory with many names. */
 static size_t moved_names(const struct fs_op *op)
 {
@@ -103,18 +116,20 @@ static const struct op_row rows[] = {
 			   .fields = OP_HAS_DATA},
 	[FS_OP_GRANT] = {op_lock, .level = FS_LEVEL_POSIX},
 	[FS_OP_ALLOCATE] = {op_range, .level = FS_LEVEL_POSIX,
-			    .flags = FS_KEEP_SIZE | FS_KILLPRIV | FS_UNCLOSED,
+			    .flags = FS_KEEP_SIZE | FS_KILLPRIV | FS_UNCLOSED |
+				     FS_RESERVE,
 			    .changes = OP_CHANGES_CONTENT,
-			    .event = FS_EVENT_WRITE, .adds = OP_ADDS_ALWAYS},
+			    .event = FS_EVENT_WRITE, .adds = OP_ADDS_ALWAYS,
+			    .extra_bytes = reserved_part},
 	[FS_OP_PUNCH] = {op_range, .level = FS_LEVEL_POSIX,
 			 .flags = FS_KILLPRIV | FS_UNCLOSED,
 			 .changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
 			 .extra_bytes = blocks_at_both_ends},
 	[FS_OP_ZERO] = {op_range, .level = FS_LEVEL_POSIX,
-			.flags = FS_KEEP_SIZE | FS_KILLPRIV | FS_UNCLOSED,
+			.flags = FS_KEEP_SIZE | FS_KILLPRIV | FS_UNCLOSED |
+				 FS_RESERVE,
 			.changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
-			.adds = OP_ADDS_ALWAYS,
-			.extra_bytes = blocks_at_both_ends},
+			.adds = OP_ADDS_ALWAYS, .extra_bytes = zeroed_part},
 	[FS_OP_COPY] = {op_copy, .level = FS_LEVEL_POSIX,
 			.flags = FS_TRUNCATE | FS_KILLPRIV | FS_UNCLOSED,
 			.changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
@@ -206,6 +221,9 @@ uint32_t fs_op_level(const struct fs_op *op)
 {
 	if (op_table_row(op)->level > FS_LEVEL_CONDITIONS) {
 		return op_table_row(op)->level;
+	}
+	if (op->flags & FS_RESERVE) {
+		return FS_LEVEL_RESERVING;
 	}
 	if (op->flags & FS_BY_READER) {
 		return FS_LEVEL_HARD_MOUNTS;

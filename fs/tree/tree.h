@@ -37,6 +37,8 @@ enum { FS_LEVEL_HARD_MOUNTS = KV_LEVEL_KEPT_SESSIONS };
 enum { FS_LEVEL_QUOTAS = 6 };
 /* The level that brings FS_OP_EMPTY (records/lineage.h). */
 enum { FS_LEVEL_EMPTYING = 7 };
+/* The level that brings FS_RESERVE. */
+enum { FS_LEVEL_RESERVING = 7 };
 
 struct usage_part {
 	uint64_t bytes;
@@ -168,7 +170,14 @@ enum fs_op_flags {
 	/* STAGE: it joins the quota of dir. REPLACE: dir, which is the top of a
 	 * quota, gets `limits`. */
 	FS_QUOTA = 1 << 17,
+	/* ALLOCATE, ZERO: store zeros in the holes of the range, as far as it lies in
+	 * the file and unless they exceed FS_RESERVE_BYTES_MAX. ZERO frees nothing.
+	 * One entry does a bounded part, whose length is `written`. Propose the rest
+	 * with FS_KEEP_SIZE. */
+	FS_RESERVE = 1 << 18,
 };
+
+enum { FS_RESERVE_BYTES_MAX = 64 << 20 };
 
 /* This value in fs_op.limits leaves a limit as it is; 0 lifts it. */
 #define FS_QUOTA_KEEP UINT64_MAX
@@ -314,7 +323,7 @@ struct fs_result {
 	int error;    /* 0, or a positive errno: nothing has changed */
 	bool created; /* the operation made a new inode with a name */
 	union {
-		uint64_t written; /* WRITE, COPY, PATCH: number of bytes */
+		uint64_t written; /* WRITE, COPY, PATCH, FS_RESERVE: bytes */
 		uint64_t forgotten_count; /* FORGET: number of versions */
 	};
 	union {

@@ -48,6 +48,22 @@ static void fallocate_extends_punches_and_zeroes(void)
 	close(fd);
 }
 
+static void fallocate_reserves_all_but_large_holes(void)
+{
+	int fd = GIVEN_OPEN("f", "abc");
+
+	EXPECT(0, fallocate(fd, 0, 0, 3 * MIB));
+	TRUE(stat_of("f").st_blocks == 3 * MIB / 512);
+	TRUE(pwrite(fd, "x", 1, 3 * MIB - 1) == 1);
+	EXPECT(0, fallocate(fd, ZERO, 1, 4 * MIB - 1));
+	TRUE(stat_of("f").st_blocks == 4 * MIB / 512);
+	EXPECT(0, fallocate(fd, 0, 0, 1024 * MIB));
+	TRUE(stat_of("f").st_blocks == 4 * MIB / 512);
+	EXPECT(0, ftruncate(fd, 3 * MIB));
+	TRUE(ends_with(fd, 3 * MIB - 1, "\0", 1));
+	close(fd);
+}
+
 static void allocation_follows_the_truncation_of_the_open(void)
 {
 	int fd;
@@ -137,6 +153,8 @@ static void what_is_missing_is_refused_as_on_nfs(void)
 const struct promise promises_ranges[] = {
 	{"fallocate extends, punches and zeroes",
 	 fallocate_extends_punches_and_zeroes},
+	{"fallocate reserves all but large holes",
+	 fallocate_reserves_all_but_large_holes},
 	{"allocation follows the truncation of the open",
 	 allocation_follows_the_truncation_of_the_open},
 	{"seeks find data and holes", seeks_find_data_and_holes},

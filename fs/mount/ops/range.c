@@ -34,25 +34,67 @@ static uint32_t privilege_flags(fuse_req_t req)
 
 /* --- fallocate ------------------------------------------------------------ */
 
+/* With FS_RESERVE, a request may take several entries. r->op is what remains, and
+ * r->done_bytes counts what is done. */
+static void allocate_piece(struct request *r);
+
+static void allocate_advance(struct request *r, uint64_t size)
+{
+	r->done_bytes += size;
+	r->op.offset += size;
+	r->op.length -= size;
+	if (r->done_bytes > 0) { /* the first entry has set the size */
+		r->op.flags |= FS_KEEP_SIZE;
+	}
+}
+
+static void allocate_reply(struct request *r, int error)
+{
+	request_reply_error(r, r->error != 0 ? r->error : error);
+}
+
 /* The operation may have changed nothing, so it is not counted like a write
  * (handle_write_begin()). Instead the kernel's cache is always invalidated. */
 static void allocate_applied(struct request *r, int error)
 {
-	if (error != 0) {
-		request_reply_error(r, error);
-		return;
+	uint64_t written = error == 0 ? r->result.written : 0;
+
+	r->error = error;
+	if (written > 0 && written < r->op.length) {
+		allocate_advance(r, written);
+		if (!atomic_load(&r->interrupt.is_hurried)) {
+			allocate_piece(r);
+			return;
+		}
+		r->error = EINTR;
 	}
-	request_drop_pages(r, r->ino, r->result.attr.version,
-			   request_reply_error);
+	if (error != 0 && r->done_bytes == 0) {
+		request_reply_error(r, error);
+	} else {
+		request_drop_pages(r, r->ino,
+				   error == 0 ? r->result.attr.version : 0,
+				   allocate_reply);
+	}
 }
 
 static void allocate_passed(struct request *r, int error)
 {
 	if (error != 0) {
-		request_reply_error(r, error);
+		allocate_applied(r, error);
 		return;
 	}
 	request_propose(r, &r->op, allocate_applied);
+}
+
+static void allocate_piece(struct request *r)
+{
+	if (r->op.kind == FS_OP_ALLOCATE && (r->op.flags & FS_KEEP_SIZE) != 0) {
+		/* This changes no content, so a deferred truncation can go on waiting
+		 * for its write. */
+		allocate_passed(r, 0);
+		return;
+	}
+	truncate_order_enter(r, TRUNCATE_ORDER_CHANGE, allocate_passed);
 }
 
 /* Set the kind and the flags of op. False: there is none for this mode. */
@@ -85,13 +127,12 @@ void ops_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset,
 	r = request_new(req);
 	r->op = op;
 	r->op.fence = use_file(r, ino, fi);
-	if (mode == FALLOC_FL_KEEP_SIZE) {
-		/* This only checks the limits, so a deferred truncation can go
-		 * on waiting for its write. */
-		allocate_passed(r, 0);
-		return;
+	if (op.kind != FS_OP_PUNCH &&
+	    kv_level(r->mount->kv) >= FS_LEVEL_RESERVING) {
+		r->op.flags |= FS_RESERVE;
 	}
-	truncate_order_enter(r, TRUNCATE_ORDER_CHANGE, allocate_passed);
+	allocate_advance(r, pending_done_bytes(&r->pending));
+	allocate_piece(r);
 }
 
 /* --- copy_file_range ------------------------------------------------------ */

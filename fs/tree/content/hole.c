@@ -168,3 +168,23 @@ int hole_measure(struct kv_reader *r, const struct inode *inode, uint64_t from,
 	}
 	return rc;
 }
+
+int hole_skip_stored(struct kv_reader *r, const struct inode *inode,
+		     uint64_t *offset)
+{
+	if (*offset < inode_content(inode).size) {
+		*offset = inode_content(inode).size;
+	}
+	while (*offset < inode->attr.size) {
+		uint64_t start = *offset - *offset % CHUNK_BYTES;
+		uint64_t size = least(CHUNK_BYTES, inode->attr.size - start);
+		struct chunk chunk;
+		int rc = chunk_get(r, inode, start / CHUNK_BYTES, &chunk);
+
+		if (rc != 0 || chunk.stored < size) {
+			return rc;
+		}
+		*offset = start + size;
+	}
+	return 0;
+}

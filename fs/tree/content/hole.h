@@ -19,5 +19,9 @@ MUST_USE int hole_punch(struct change *c, struct inode *inode, uint64_t from,
  * lie inside it. */
 MUST_USE int hole_measure(struct kv_reader *r, const struct inode *inode,
 			  uint64_t from, uint64_t to, uint64_t *bytes);
+/* Move *offset forward over inline content and over chunks that have no hole, at most
+ * to the end of the file. */
+MUST_USE int hole_skip_stored(struct kv_reader *r, const struct inode *inode,
+			      uint64_t *offset);
 
 #endif

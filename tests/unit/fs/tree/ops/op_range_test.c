@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include <cmocka.h>
 
@@ -52,6 +53,29 @@ static int range(enum fs_op_kind kind, uint64_t offset, uint64_t size,
 	return fixture_apply(&k, &op);
 }
 
+static unsigned entry_count; /* of the last reserve() */
+
+/* Propose the pieces as the mount does. */
+static int reserve(enum fs_op_kind kind, uint64_t offset, uint64_t size,
+		   uint32_t flags)
+{
+	k.level = FS_LEVEL_RESERVING;
+	for (entry_count = 0; size > 0; entry_count++) {
+		int error = range(kind, offset, size, flags | FS_RESERVE);
+
+		if (error != 0) {
+			return error;
+		}
+		/* 32 blocks, their copies for the history, and some records. */
+		assert_in_range(k.puts, 0, 3 * 32);
+		assert_in_range(k.result.written, 1, size);
+		offset += k.result.written;
+		size -= k.result.written;
+		flags |= FS_KEEP_SIZE;
+	}
+	return 0;
+}
+
 static int copy(uint64_t source, uint64_t from, uint64_t to, uint64_t size,
 		uint32_t flags)
 {
@@ -89,6 +113,87 @@ static void allocation_refuses_what_would_not_fit(void **state)
 
 	assert_int_equal(k.result.attr.size, 10000);
 	assert_int_equal(fixture_usage(&k).bytes_used, 8000);
+}
+
+static void a_reserved_range_can_be_written_in_a_full_tree(void **state)
+{
+	uint64_t other = GIVEN_FILE(&k, FS_ROOT, "other");
+	(void)state;
+	fixture_limits(&k, 8 * MIB, 3 * MIB + 100, 10);
+	assert_int_equal(fixture_write(&k, file, 0, "kept", 0), 0);
+
+	assert_int_equal(reserve(FS_OP_ALLOCATE, 0, 4 * MIB, 0), ENOSPC);
+	assert_content(&k, file, "kept");
+	assert_int_equal(reserve(FS_OP_ALLOCATE, 0, 3 * MIB, 0), 0);
+
+	assert_int_equal(entry_count, 3);
+	assert_int_equal(k.result.attr.blocks, 3 * MIB / 512);
+	assert_filled(&k, file, 3, 1, 't');
+	assert_filled(&k, file, 4, MIB, 0);
+	assert_int_equal(fixture_fill(&k, other, 0, 101, 'o', 0), ENOSPC);
+	assert_int_equal(fixture_fill(&k, other, 0, 100, 'o', 0), 0);
+	assert_int_equal(fixture_fill(&k, file, 2 * MIB, MIB, 'a', 0), 0);
+}
+
+static void filling_holes_is_no_change_of_the_content(void **state)
+{
+	struct fs_attr before;
+	(void)state;
+	assert_int_equal(fixture_truncate(&k, file, 2 * MIB), 0);
+	before = k.result.attr;
+
+	assert_int_equal(reserve(FS_OP_ALLOCATE, MIB, 9 * MIB, FS_KEEP_SIZE),
+			 0);
+
+	assert_int_equal(k.notifications, 1);
+	assert_int_equal(fixture_usage(&k).bytes_used, MIB);
+	assert_int_equal(fixture_attr(&k, file).size, 2 * MIB);
+	assert_int_equal(fixture_attr(&k, file).version, before.version);
+	assert_int_equal(fixture_attr(&k, file).mtime_ns, before.mtime_ns);
+}
+
+static void only_holes_count_for_the_bound_and_for_the_work(void **state)
+{
+	(void)state;
+
+	assert_int_equal(reserve(FS_OP_ALLOCATE, 0, 64 * MIB, 0), 0);
+	assert_int_equal(entry_count, 64);
+	assert_int_equal(reserve(FS_OP_ALLOCATE, 0, 65 * MIB, 0), 0);
+	assert_int_equal(entry_count, 1);
+	assert_int_equal(fixture_usage(&k).bytes_used, 65 * MIB);
+
+	assert_int_equal(reserve(FS_OP_ALLOCATE, 0, 129 * MIB + 1, 0), 0);
+	assert_int_equal(entry_count, 1);
+	assert_int_equal(k.result.attr.size, 129 * MIB + 1);
+	assert_int_equal(fixture_usage(&k).bytes_used, 65 * MIB);
+}
+
+static void zeroing_keeps_the_room_and_fills_holes(void **state)
+{
+	(void)state;
+	assert_int_equal(fixture_fill(&k, file, 0, MIB, 'a', 0), 0);
+
+	assert_int_equal(reserve(FS_OP_ZERO, 1, 2 * MIB, 0), 0);
+	assert_int_equal(fixture_usage(&k).bytes_used, 2 * MIB + 1);
+	fixture_limits(&k, MIB, MIB, 10);
+	assert_int_equal(reserve(FS_OP_ZERO, 1, 2 * MIB, 0), 0);
+
+	assert_int_equal(fixture_usage(&k).bytes_used, 2 * MIB + 1);
+	assert_filled(&k, file, 0, 1, 'a');
+	assert_filled(&k, file, 1, MIB, 0);
+}
+
+static void zeroing_skips_large_holes(void **state)
+{
+	(void)state;
+	assert_int_equal(fixture_fill(&k, file, 300 * MIB, MIB, 'a', 0), 0);
+
+	assert_int_equal(reserve(FS_OP_ZERO, 0, 1024 * MIB, 0), 0);
+
+	assert_int_equal(entry_count, 2);
+	assert_int_equal(k.result.attr.size, 1024 * MIB);
+	assert_int_equal(fixture_usage(&k).bytes_used, MIB);
+	assert_filled(&k, file, 300 * MIB, MIB, 0);
 }
 
 static void a_long_punch_leaves_whole_chunks_to_the_purge(void **state)
@@ -204,6 +309,7 @@ struct model {
 	uint64_t span;
 	uint64_t size;
 	uint8_t *bytes;
+	bool reserves;
 };
 
 /* Return an offset below the span, often next to the start of a block. */
@@ -225,6 +331,19 @@ static uint64_t step_copy(struct model *m, uint64_t at, uint64_t size)
 	assert_int_equal(copy(file, m->base + from, m->base + at, size, 0), 0);
 	memmove(m->bytes + at, m->bytes + from, count);
 	return count > 0 ? at + count : 0;
+}
+
+static void assert_needs_no_room(uint64_t offset, size_t size)
+{
+	struct inode inode = {0};
+	uint64_t more;
+
+	assert_int_equal(inode_get(fixture_reader(&k), file, &inode), 0);
+	assert_int_equal(content_measure_write(fixture_reader(&k), &inode,
+					       offset, size, &more),
+			 0);
+	assert_int_equal(more, 0);
+	inode_deinit(&inode);
 }
 
 /* Make a random change to the file and to the model. */
@@ -254,11 +373,19 @@ static void step(struct model *m, char fill)
 	} else if (kind == FS_OP_COPY) {
 		end = step_copy(m, at, size);
 	} else {
-		assert_int_equal(range(kind, m->base + at, size, flags), 0);
+		bool reserves = m->reserves && kind != FS_OP_PUNCH;
+
+		assert_int_equal((reserves ? reserve : range)(
+					 kind, m->base + at, size, flags),
+				 0);
 		memset(m->bytes + at, 0, kind == FS_OP_ALLOCATE ? 0 : size);
 		end = kind == FS_OP_PUNCH || flags != 0 ? 0 : end;
 	}
 	m->size = end > m->size ? end : m->size;
+	if (m->reserves && (kind == FS_OP_ALLOCATE || kind == FS_OP_ZERO) &&
+	    at < m->size) {
+		assert_needs_no_room(m->base + at, MIN(size, m->size - at));
+	}
 }
 
 /* Read the file as cp(1) does: only what the seeks report as data. */
@@ -296,11 +423,12 @@ static void random_changes_agree_with_the_model(void **state)
 	};
 	(void)state;
 
-	for (unsigned seed = 1; seed <= 24; seed++) {
+	for (unsigned seed = 1; seed <= 36; seed++) {
 		struct model m = places[seed % COUNT_OF(places)];
 
 		treegen_init(&m.random, seed, m.span);
 		m.bytes = mem_zalloc(m.span);
+		m.reserves = seed > 24;
 		assert_int_equal(fixture_truncate(&k, file, 0), 0);
 		assert_int_equal(fixture_truncate(&k, file, m.base), 0);
 		for (int i = 1; i <= 100; i++) {
@@ -322,6 +450,11 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(allocation_refuses_what_would_not_fit),
+		TEST(a_reserved_range_can_be_written_in_a_full_tree),
+		TEST(filling_holes_is_no_change_of_the_content),
+		TEST(only_holes_count_for_the_bound_and_for_the_work),
+		TEST(zeroing_keeps_the_room_and_fills_holes),
+		TEST(zeroing_skips_large_holes),
 		TEST(a_long_punch_leaves_whole_chunks_to_the_purge),
 		TEST(small_punches_free_a_block_and_its_chunk),
 		TEST(a_seek_crosses_full_chunks_and_long_holes),
