@@ -59,12 +59,16 @@ struct locker_config {
 	struct kv *kv;
 	uint32_t timeout_ms;
 	struct takeover_state *takeover_state; /* or NULL */
-	/* The two callbacks run under the locker's mutex and must not call it.
+	/* The callbacks run under the locker's mutex and must not call it.
 	 * This one asks for one call of locker_tick() in about 20 ms. */
 	void (*wake)(void *context);
 	/* Is a change still held back that a program made by since_ms? An
 	 * unlock waits for it, because the next lock owner must come after it. */
 	bool (*holds_back)(void *context, uint64_t since_ms);
+	/* On a hard mount, process pid has lost a lock that it has not freed, so it
+	 * is fenced (LC9). This precedes the judgement of any change in the new
+	 * session, and may be repeated, as by locker_resume(). NULL: not wanted. */
+	void (*lost)(void *context, uint32_t pid);
 	void *context;
 };
 
@@ -155,9 +159,12 @@ void locker_propose(struct locker *l, const struct locker_change *change);
  * the reclaims that are due. */
 uint64_t locker_sound_session(struct locker *l);
 bool locker_has_losses(struct locker *l); /* is any lock lost (LC9)? */
-/* Is a lock of this handle lost? */
+/* Is a lock of this handle lost, even one that has been freed since? */
 bool locker_has_lost(struct locker *l, uint64_t ino, uint64_t handle);
-/* Is a lock of this process lost whose handle was still open at since_ms? */
+/* The same, but a lock that was freed by since_ms does not count. */
+bool locker_handle_has_lost(struct locker *l, uint64_t ino, uint64_t handle,
+			    uint64_t since_ms);
+/* Is a lock of this process lost that it had not freed by since_ms? */
 bool locker_process_has_lost(struct locker *l, uint32_t pid, uint64_t since_ms);
 /* Free this node's locks on the file, and count them as lost. */
 void locker_lose(struct locker *l, uint64_t ino);

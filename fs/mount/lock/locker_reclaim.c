@@ -37,6 +37,10 @@ void holder_set_lost(struct locker *l, struct holder *h, bool is_lost)
 {
 	l->lost_count = l->lost_count + is_lost - h->is_lost;
 	h->is_lost = is_lost;
+	if (is_lost && l->is_hard && l->config.lost != NULL && !l->is_stopped &&
+	    h->released_ms == 0 && !holder_is_only_fenced(h)) {
+		l->config.lost(l->config.context, h->pid);
+	}
 }
 
 /* The unlock names no handle, so no fence stops it, and the fence stays. */
@@ -132,6 +136,13 @@ bool locker_has_lost(struct locker *l, uint64_t ino, uint64_t handle)
 	}
 	pthread_mutex_unlock(&l->mutex);
 	return h != NULL;
+}
+
+bool locker_handle_has_lost(struct locker *l, uint64_t ino, uint64_t handle,
+			    uint64_t since_ms)
+{
+	(void)since_ms;
+	return locker_has_lost(l, ino, handle);
 }
 
 bool locker_process_has_lost(struct locker *l, uint32_t pid, uint64_t since_ms)
