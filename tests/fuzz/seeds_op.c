@@ -108,6 +108,28 @@ static void write_quota_seed(FILE *file)
 	}
 }
 
+/* The file is 2. The entries have the indexes from 2 on. */
+static void write_emptying_seed(FILE *file)
+{
+	const struct bytes text = bytes_of_text("text");
+	const struct fs_op ops[] = {
+		{FS_OP_SET, .dir = FS_ROOT, .name = text, .data = text},
+		{FS_OP_WRITE, FS_APPEND, .ino = 2, .data = text},
+		{FS_OP_WRITE, FS_APPEND, .ino = 2, .data = text},
+		{FS_OP_EMPTY, .ino = 2, .version = 2, .size = 4},
+		{FS_OP_EMPTY, FS_KILLPRIV, .ino = 2, .version = 3, .size = 8},
+		{FS_OP_ALLOCATE, FS_RESERVE, .ino = 2, .length = 5000},
+		{FS_OP_ZERO, FS_RESERVE | FS_KEEP_SIZE, .ino = 2, .offset = 1,
+		 .length = 9000},
+		{FS_OP_EMPTY, FS_UNCLOSED, .ino = 2, .version = 8,
+		 .size = 5000},
+	};
+
+	for (size_t i = 0; i < COUNT_OF(ops); i++) {
+		write_entry(file, &ops[i]);
+	}
+}
+
 static int write_seed(const char *directory, const char *name,
 		      void (*fill)(FILE *file))
 {
@@ -131,5 +153,6 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	return write_seed(argv[1], "op-file", write_file_seed) ||
-	       write_seed(argv[1], "op-quota", write_quota_seed);
+	       write_seed(argv[1], "op-quota", write_quota_seed) ||
+	       write_seed(argv[1], "op-emptying", write_emptying_seed);
 }

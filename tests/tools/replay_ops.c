@@ -408,6 +408,13 @@ static void fill_conditions(struct replay_ops *g, struct fs_op *op,
 	g->tree.has_quotas = level >= FS_LEVEL_QUOTAS;
 	g->tree.quota_bytes_max = SIZE_MAX_BYTES;
 #endif
+#if __has_include("fs/tree/records/lineage.h")
+	g->tree.has_empties = level >= FS_LEVEL_EMPTYING;
+	if (level >= FS_LEVEL_RESERVING &&
+	    (op->kind == FS_OP_ALLOCATE || op->kind == FS_OP_ZERO)) {
+		op->flags |= maybe(g, FS_RESERVE);
+	}
+#endif
 	if (below(g, 6) == 0) { /* runs and registrations need several steps */
 		uint64_t kind =
 			FS_OP_RUN_CHECK +

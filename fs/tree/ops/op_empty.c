@@ -55,6 +55,9 @@ static int remove_seen(struct change *c, struct inode *file)
 			       &left_bytes)) {
 		return -ECANCELED;
 	}
+	if (left_bytes == file->attr.size) {
+		return empty(c, file);
+	}
 	return left_bytes > 0 ? trim(c, file, left_bytes) : 0;
 }
 

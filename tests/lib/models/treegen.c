@@ -49,6 +49,10 @@ void treegen_learn(struct treegen *g, const struct fs_op *op,
 	uint64_t ino = result->attr.ino;
 
 	g->new_dir = result->created && S_ISDIR(result->attr.mode) ? ino : 0;
+	if (g->has_empties && result->error == 0 &&
+	    S_ISREG(result->attr.mode)) {
+		g->opens[treegen_random(g, TREEGEN_OPENS)] = result->attr;
+	}
 	if (result->error == 0 && ino != 0) {
 		bool is_dir = S_ISDIR(result->attr.mode);
 
@@ -217,12 +221,30 @@ static struct fs_op any_quota(struct treegen *g)
 	return op;
 }
 
+/* Return a late truncation, or an append to a file that may get one. */
+static struct fs_op any_after_open(struct treegen *g)
+{
+	const struct fs_attr *seen =
+		&g->opens[treegen_random(g, TREEGEN_OPENS)];
+	struct fs_op op = {FS_OP_EMPTY, .ino = seen->ino,
+			   .version = seen->version, .size = seen->size};
+
+	if (treegen_random(g, 2) == 0) {
+		op = (struct fs_op){FS_OP_WRITE, FS_APPEND, .ino = seen->ino,
+				    .data = any_data(g, 20000)};
+	}
+	return op;
+}
+
 struct fs_op treegen_next(struct treegen *g)
 {
 	struct fs_op op = {.kind = any_kind(g)};
 
 	if (g->has_quotas && treegen_random(g, g->new_dir != 0 ? 2 : 50) == 0) {
 		return any_quota(g);
+	}
+	if (g->has_empties && treegen_random(g, 3) == 0) {
+		return any_after_open(g);
 	}
 	op.dir = any_dir(g);
 	op.ino = any_ino(g);

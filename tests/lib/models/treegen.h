@@ -9,7 +9,7 @@
 
 #include "fs/tree/tree.h"
 
-enum { TREEGEN_INOS = 48 };
+enum { TREEGEN_INOS = 48, TREEGEN_OPENS = 6 };
 
 struct treegen {
 	uint64_t random;
@@ -20,6 +20,10 @@ struct treegen {
 	bool has_quotas;
 	uint64_t quota_bytes_max; /* 0: only inodes are limited */
 	uint64_t new_dir;	  /* that the last operation has made, or 0 */
+	/* The caller may set this from FS_LEVEL_EMPTYING on. */
+	bool has_empties;
+	struct fs_attr
+		opens[TREEGEN_OPENS]; /* what recent results said of files */
 	char name[2][8];
 	struct buffer data;
 };

@@ -14,9 +14,19 @@
 
 enum { NODES_MAX = 65536, NAMES_MAX = 4096 };
 
+/* What is left of the content that a file had at one version. */
+struct remnant {
+	uint64_t version;
+	uint64_t bytes; /* at the start of the file, unless is_rewritten */
+	bool is_gone;
+	bool is_rewritten;
+};
+
 struct node {
 	struct fs_attr attr;
-	uint8_t *data; /* file: attr.size bytes; link: its target */
+	uint8_t *data;		  /* file: attr.size bytes; link: its target */
+	struct remnant *remnants; /* of all earlier versions of a file */
+	size_t remnant_count;
 	struct node *parent;
 	bool purged;
 	bool is_limited;
@@ -210,8 +220,28 @@ static void drop_link(struct model *m, struct node *node)
 	node->attr.ctime_ns = m->now;
 }
 
+/* The content is about to change, and will then have `size` bytes. */
+static void keep_remnant(struct model *m, struct node *node, uint64_t size)
+{
+	bool rewrites =
+		m->op->kind != FS_OP_EMPTY && !(m->op->flags & FS_APPEND);
+
+	node->remnants = mem_realloc(
+		node->remnants, ++node->remnant_count * sizeof *node->remnants);
+	node->remnants[node->remnant_count - 1] =
+		(struct remnant){node->attr.version, node->attr.size,
+				 .is_gone = node->attr.size == 0};
+	for (size_t i = 0; i < node->remnant_count; i++) {
+		node->remnants[i].is_gone |= size == 0;
+		node->remnants[i].is_rewritten |= rewrites;
+	}
+}
+
 static void resize(struct model *m, struct node *node, uint64_t size)
 {
+	if (node->attr.version != m->index || size == 0) {
+		keep_remnant(m, node, size);
+	}
 	if (size > node->attr.size) {
 		node->data = mem_realloc(node->data, size);
 		memset(node->data + node->attr.size, 0, size - node->attr.size);
@@ -629,6 +659,49 @@ static int do_setattr(struct model *m)
 	return 0;
 }
 
+static void trim(struct model *m, struct node *node, uint64_t bytes)
+{
+	memmove(node->data, node->data + bytes, node->attr.size - bytes);
+	resize(m, node, node->attr.size - bytes);
+	for (size_t i = 0; i < node->remnant_count; i++) {
+		struct remnant *each = &node->remnants[i];
+
+		each->is_gone |= each->version <= m->op->version;
+		each->bytes -= each->is_gone ? each->bytes : bytes;
+	}
+}
+
+/* The generator names only versions that the file has had. */
+static int do_empty(struct model *m)
+{
+	struct node *node = model_find(m, m->op->ino);
+	const struct remnant *seen;
+
+	if (node == NULL) {
+		return ESTALE;
+	}
+	m->about = node;
+	if (node->attr.version == m->op->version) {
+		resize(m, node, 0);
+		return 0;
+	}
+	for (seen = node->remnants; seen < node->remnants + node->remnant_count;
+	     seen++) {
+		if (seen->version != m->op->version || seen->is_gone) {
+			continue;
+		}
+		if (seen->is_rewritten ||
+		    node->attr.size - seen->bytes > 1 << 20) {
+			return ECANCELED;
+		}
+		if (seen->bytes > 0) {
+			trim(m, node, seen->bytes);
+		}
+		break;
+	}
+	return 0;
+}
+
 static int do_purge(struct model *m)
 {
 	for (size_t i = 0; i < m->op->ino_count; i++) {
@@ -700,6 +773,8 @@ static int model_expect(struct model *m)
 		return do_purge(m);
 	case FS_OP_QUOTA: /* without a limit of bytes */
 		return do_quota(m);
+	case FS_OP_EMPTY:
+		return do_empty(m);
 	default: /* the model lacks the other operations after level 1 */
 		return EINVAL;
 	}
@@ -739,6 +814,7 @@ void model_free(struct model *m)
 {
 	for (size_t i = 0; i < m->node_count; i++) {
 		mem_free(m->nodes[i]->data);
+		mem_free(m->nodes[i]->remnants);
 		mem_free(m->nodes[i]);
 	}
 	mem_free(m);

@@ -38,7 +38,7 @@ struct reading {
 };
 
 static struct tree_fixture k;
-static unsigned changes[FS_OP_LIMITS + 1]; /* by the kind of operation */
+static unsigned changes[FS_OP_EMPTY + 1]; /* by the kind of operation */
 
 /* --- Reading the tree ----------------------------------------------------- */
 
@@ -215,8 +215,9 @@ static void run(uint64_t seed)
 	struct treegen g;
 
 	fixture_open(&k);
-	k.level = FS_LEVEL_POSIX;
+	k.level = seed <= 60 ? FS_LEVEL_POSIX : FS_LEVEL_EMPTYING;
 	treegen_init(&g, seed, FILE_BYTES);
+	g.has_empties = k.level >= FS_LEVEL_EMPTYING;
 	take_picture(&before);
 	for (int i = 0; i < OPERATIONS; i++) {
 		struct fs_op op = next_op(&g);
@@ -240,7 +241,7 @@ static void cache_keys_cover_every_change(void **state)
 {
 	(void)state;
 
-	for (uint64_t seed = 1; seed <= 60; seed++) {
+	for (uint64_t seed = 1; seed <= 70; seed++) {
 		run(seed);
 	}
 	for (int kind = FS_OP_CREATE; kind <= FS_OP_REMOVEXATTR; kind++) {
@@ -248,6 +249,7 @@ static void cache_keys_cover_every_change(void **state)
 
 		assert_int_equal(changes[kind] > 0, is_visible);
 	}
+	assert_true(changes[FS_OP_EMPTY] > 0);
 }
 
 static void a_write_has_only_the_key_of_its_file(void **state)

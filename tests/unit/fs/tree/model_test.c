@@ -29,6 +29,7 @@ static void run(uint32_t level, uint64_t seed, uint64_t size_max,
 	k.level = level;
 	treegen_init(&g, seed, size_max);
 	g.has_quotas = level >= FS_LEVEL_QUOTAS;
+	g.has_empties = level >= FS_LEVEL_EMPTYING;
 	m = model_new(&k, FILE_BYTES, 70);
 	for (unsigned i = 1; i <= count; i++) {
 		struct fs_op op = treegen_next(&g);
@@ -56,6 +57,7 @@ static void small_files_and_many_names_agree_with_the_model(void **state)
 	run(1, 1, 6000, 12000);
 	run(FS_LEVEL_CONDITIONS, 2, 6000, 12000);
 	run(FS_LEVEL_QUOTAS, 4, 6000, 12000);
+	run(FS_LEVEL_EMPTYING, 6, 6000, 18000);
 }
 
 static void large_files_agree_with_the_model(void **state)
@@ -68,9 +70,10 @@ static void large_files_agree_with_the_model(void **state)
 /* This shows that the random histories were varied enough. */
 static void every_outcome_has_come_up(void **state)
 {
-	static const int errors[] = {EPERM,	ENOENT, EEXIST, ENOTDIR, EISDIR,
-				     EINVAL,	EFBIG,	ENOSPC, EBUSY,	 ESTALE,
-				     ENOTEMPTY, ELOOP,	EXDEV};
+	static const int errors[] = {EPERM,  ENOENT,   EEXIST,	  ENOTDIR,
+				     EISDIR, EINVAL,   EFBIG,	  ENOSPC,
+				     EBUSY,  ESTALE,   ENOTEMPTY, ELOOP,
+				     EXDEV,  ECANCELED};
 	(void)state;
 
 	assert_true(seen[0] > 8000);

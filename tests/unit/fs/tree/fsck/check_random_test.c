@@ -72,7 +72,7 @@ static void every_level_is_accepted(void **state)
 	struct replay_ops g;
 
 	replay_ops_init(&g, 1);
-	for (k->level = 1; k->level <= FS_LEVEL_HARD_MOUNTS; k->level++) {
+	for (k->level = 1; k->level <= FS_LEVEL_EMPTYING; k->level++) {
 		for (int i = 0; i < 100; i++) {
 			apply_random(k, &g, 4);
 			assert_sound(k);
@@ -80,6 +80,7 @@ static void every_level_is_accepted(void **state)
 	}
 	assert_true(g.succeeded >> FS_OP_RECLAIM & 1);
 	assert_true(g.succeeded >> FS_OP_QUOTA & 1);
+	assert_true(g.succeeded >> FS_OP_EMPTY & 1);
 	replay_ops_deinit(&g);
 }
 

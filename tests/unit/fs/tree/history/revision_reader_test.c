@@ -278,6 +278,7 @@ static void run_at_random(uint64_t seed, uint64_t bytes_max, bool is_whole)
 	struct treegen g;
 
 	treegen_init(&g, seed, 100000);
+	g.has_empties = k->level >= FS_LEVEL_EMPTYING;
 	assert_int_equal(limit(FS_HISTORY_BYTES, bytes_max), 0);
 	for (int i = 0; i < MINUTES; i++) {
 		picture(fixture_reader(k), &pictures[next_minute()]);
@@ -304,6 +305,13 @@ static void every_revision_of_a_random_run_comes_back(void **state)
 	(void)state;
 	run_at_random(1, 1 << 30, true);
 	assert_int_equal(revisions().oldest, 1);
+}
+
+static void late_truncations_change_no_revision(void **state)
+{
+	(void)state;
+	k->level = FS_LEVEL_EMPTYING;
+	run_at_random(4, 1 << 30, true);
 }
 
 static void the_oldest_revisions_make_space(void **state)
@@ -579,6 +587,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(every_revision_of_a_random_run_comes_back),
+		TEST(late_truncations_change_no_revision),
 		TEST(the_oldest_revisions_make_space),
 		TEST(a_dropped_version_is_never_mistaken_for_another),
 		TEST(changes_within_a_minute_make_one_version),

@@ -261,6 +261,22 @@ static void an_open_between_two_truncations_counts_only_the_second(void **state)
 	assert_leaves(&third, "c");
 }
 
+static void
+a_truncation_that_leaves_nothing_ends_all_earlier_opens(void **state)
+{
+	struct fs_op first = open_file(), second, third;
+	(void)state;
+
+	append("a");
+	second = open_file();
+	assert_leaves(&first, "a");
+	third = open_file();
+	assert_leaves(&second, "");
+	append("b");
+
+	assert_does_nothing(&third);
+}
+
 static void too_many_overlapping_truncations_cancel_the_last(void **state)
 {
 	struct fs_op ops[LINEAGE_TRIMS_MAX + 2];
@@ -379,6 +395,56 @@ static void wrong_arguments_and_lost_locks_are_refused(void **state)
 	assert_int_equal(fs_op_level(&op), 7);
 }
 
+/* The file was made by entry 2. */
+static void the_stored_lineage_has_these_bytes(void **state)
+{
+	static const char expected[] = "\1"
+				       "\3\0\0\0\0\0\0\0"
+				       "\2\0\0\0\0\0\0\0"
+				       "\4\0\0\0\0\0\0\0"
+				       "\3\0\0\0\0\0\0\0"
+				       "new";
+	struct fs_op op = open_file();
+	struct buffer record = {0};
+	struct key key;
+	(void)state;
+
+	append("new");
+	assert_leaves(&op, "new");
+
+	assert_int_equal(kv_get(fixture_reader(&k),
+				key_number(&key, KEY_INODE, file), &record),
+			 0);
+	assert_int_equal(record.data[1], 0x20);
+	assert_int_equal(record.size, 96 + sizeof expected - 1);
+	assert_memory_equal(record.data + 96, expected, sizeof expected - 1);
+	buffer_deinit(&record);
+}
+
+static void a_damaged_lineage_is_found(void **state)
+{
+	static const size_t places[] = {96, 96 + 8, 96 + 16};
+	struct buffer record = {0}, problem = {0};
+	struct key memory;
+	struct bytes key = key_number(&memory, KEY_INODE, file);
+	(void)state;
+
+	append("a");
+	assert_int_equal(kv_get(fixture_reader(&k), key, &record), 0);
+	for (size_t i = 0; i < COUNT_OF(places); i++) {
+		struct kv_batch *b = k.store->ops->begin(k.store, NULL, NULL);
+
+		record.data[places[i]] ^= 1;
+		kv_put(b, key, buffer_bytes(&record));
+		assert_int_equal(fs_check(&b->reader, &problem), -EUCLEAN);
+		record.data[places[i]] ^= 1;
+		kv_put(b, key, buffer_bytes(&record));
+		assert_int_equal(k.store->ops->commit(k.store, b), 0);
+	}
+	buffer_deinit(&record);
+	buffer_deinit(&problem);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -393,12 +459,15 @@ int main(void)
 		TEST(at_most_one_entry_of_appends_is_moved),
 		TEST(overlapping_truncations_succeed_in_every_order),
 		TEST(an_open_between_two_truncations_counts_only_the_second),
+		TEST(a_truncation_that_leaves_nothing_ends_all_earlier_opens),
 		TEST(too_many_overlapping_truncations_cancel_the_last),
 		TEST(changes_at_a_lower_level_cancel_it),
 		TEST(only_a_file_that_needs_a_lineage_stores_one),
 		TEST(it_needs_no_room_above_lowered_limits),
 		TEST(a_deleted_file_is_emptied_too),
 		TEST(a_full_disk_does_not_refuse_it),
+		TEST(the_stored_lineage_has_these_bytes),
+		TEST(a_damaged_lineage_is_found),
 		TEST(wrong_arguments_and_lost_locks_are_refused),
 	};
 

@@ -480,6 +480,10 @@ static void vary(struct treegen *g, struct fs_op *op)
 		op->name = op->data = bytes_of_text("user.a");
 	} else if (op->kind == FS_OP_COUNT_ORPHANS) {
 		op->inos[op->ino_count++] = op->ino;
+	} else if (op->kind == FS_OP_ZERO && treegen_random(g, 2) == 0) {
+		op->kind =
+			treegen_random(g, 2) == 0 ? FS_OP_ZERO : FS_OP_ALLOCATE;
+		op->flags = FS_RESERVE;
 	} else if (op->kind == FS_OP_STAGE) {
 		op->flags = FS_QUOTA;
 	} else if (op->kind == FS_OP_REPLACE || op->kind == FS_OP_DISCARD) {
@@ -504,6 +508,7 @@ static bool apply_within_limits(struct tree_fixture *k, const struct fs_op *op)
 
 	(void)!fs_quota_of(fixture_reader(k), ino, &before);
 	error = fixture_apply(k, op);
+	assert_false(op->kind == FS_OP_EMPTY && error == ENOSPC);
 	if (fs_quota_of(fixture_reader(k), ino, &after) == 0 &&
 	    op->kind != FS_OP_COUNT_ORPHANS && op->kind != FS_OP_REPLACE) {
 		assert_false(has_overrun(before.used.bytes, after.used.bytes,
@@ -520,10 +525,11 @@ static void no_random_operation_overruns_a_limit(void **state)
 	unsigned refused_count = 0;
 	struct treegen g;
 
-	k->level = FS_LEVEL_QUOTAS;
+	k->level = FS_LEVEL_EMPTYING;
 	k->batch_size = 100;
 	treegen_init(&g, 6, 12000);
 	g.has_quotas = true;
+	g.has_empties = true;
 	g.quota_bytes_max = 30000;
 	for (unsigned i = 1; i <= 12000; i++) {
 		struct fs_op op = treegen_next(&g);
