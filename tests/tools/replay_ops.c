@@ -3,7 +3,7 @@
 
 #include <sys/stat.h>
 
-enum { SIZE_MAX_BYTES = 12 << 20 };
+enum { SIZE_MAX_BYTES = 12 << 20, QUOTA_BYTES = 100000 };
 
 void replay_ops_init(struct replay_ops *g, uint64_t seed)
 {
@@ -142,11 +142,12 @@ static void fill_history(struct replay_ops *g, struct fs_op *op, uint64_t dir)
 #if __has_include("fs/tree/lock/dormant.h")
 #include "fs/tree/lock/dormant.h"
 #include "fs/tree/records/key.h"
+#include "fs/tree/records/quota.h"
 #include "kv/apply/record.h"
 
 static enum fs_op_kind last_kind_after_history(uint32_t level)
 {
-	return level >= FS_LEVEL_HARD_MOUNTS  ? FS_OP_RECLAIM
+	return level >= FS_LEVEL_QUOTAS	      ? FS_OP_QUOTA
 	       : level >= FS_LEVEL_CONDITIONS ? FS_OP_UNREGISTER
 					      : FS_OP_FORGET;
 }
@@ -203,7 +204,96 @@ static void fill_reclaim(struct replay_ops *g, struct fs_op *op,
 	op->kept_session = s.kept;
 	op->data = buffer_bytes(&g->data);
 }
+
+static bool on_quota(void *context, const struct fs_quota *quota)
+{
+	struct replay_ops *g = context;
+
+	g->limited = quota->top;
+	return below(g, 3) != 0;
+}
+
+static uint64_t any_limit(struct replay_ops *g, uint64_t bound)
+{
+	return below(g, 4) == 0 ? FS_QUOTA_KEEP : below(g, bound);
+}
+
+static void fill_quota_limits(struct replay_ops *g, struct fs_op *op)
+{
+	op->limits.bytes = any_limit(g, QUOTA_BYTES);
+	op->limits.inodes = any_limit(g, 20);
+}
+
+static bool takes_room(const struct fs_op *op)
+{
+	return (op->kind >= FS_OP_CREATE && op->kind <= FS_OP_SETATTR) ||
+	       (op->kind >= FS_OP_ALLOCATE && op->kind <= FS_OP_SETXATTR) ||
+	       op->kind == FS_OP_PATCH;
+}
+
+/* Move an operation into a limited directory, so that it meets the limits. */
+static void aim_at_quota(struct replay_ops *g, struct fs_op *op)
+{
+	struct fs_attr file;
+
+	op->dir = g->limited;
+	if (op->ino != 0 && op->kind != FS_OP_LINK &&
+	    fs_lookup(g->state, g->limited, bytes_of_text("a"), &file) == 0) {
+		op->ino = file.ino;
+	} else if (op->kind == FS_OP_SET || op->kind == FS_OP_CREATE) {
+		op->name = bytes_of_text("a");
+	}
+}
+
+/* Give a record lock the range and the flags of one of SQLite. */
+static void fill_local_range(struct replay_ops *g, struct fs_op *op)
+{
+	struct fs_lock lock = {.type = FS_SHARED,
+			       .flags = FS_LOCK_ONE_NODE,
+			       .first = FS_LOCK_NODE_BYTE,
+			       .owner = 1,
+			       .handle = 1,
+			       .ticket = ++g->tickets};
+
+	if (below(g, 2) == 0) {
+		lock.flags = FS_LOCK_LOCAL_RANGE;
+		lock.first = FS_LOCK_LOCAL_FIRST;
+	}
+	lock.last = lock.first;
+	buffer_reset(&g->data);
+	fs_lock_encode(&lock, &g->data);
+	op->data = buffer_bytes(&g->data);
+}
+
+/* Add what level 6 brings to an operation of any kind. */
+static void fill_level_6(struct replay_ops *g, struct fs_op *op)
+{
+	(void)!fs_quota_each(g->state, on_quota, g);
+	if (op->kind == FS_OP_RUN_CHECK || op->kind == FS_OP_RUN_BEGIN) {
+		op->flags |= maybe(g, FS_BY_READER);
+	} else if (op->kind == FS_OP_LOCK && below(g, 8) == 0) {
+		fill_local_range(g, op);
+	} else if (op->kind == FS_OP_QUOTA && op->limits.bytes == 0) {
+		op->ino = g->limited;
+		op->flags = maybe(g, FS_EXCL);
+		fill_quota_limits(g, op);
+	} else if (op->kind == FS_OP_STAGE || op->kind == FS_OP_REPLACE) {
+		if (below(g, 2) == 0) {
+			op->dir = g->limited;
+			op->flags |= FS_QUOTA;
+			fill_quota_limits(g, op);
+		}
+	} else if (takes_room(op) && g->limited != 0 && below(g, 3) == 0) {
+		aim_at_quota(g, op);
+		op->allowance.bytes = maybe(g, 20000);
+		op->allowance.inodes = maybe(g, 1);
+	}
+}
 #else /* release 0.3.0 */
+static void fill_level_6(struct replay_ops *g, struct fs_op *op)
+{
+}
+
 static enum fs_op_kind last_kind_after_history(uint32_t level)
 {
 	return level >= FS_LEVEL_CONDITIONS ? FS_OP_UNREGISTER : FS_OP_FORGET;
@@ -217,7 +307,7 @@ static void fill_reclaim(struct replay_ops *g, struct fs_op *op,
 
 static void fill_patch(struct replay_ops *g, struct fs_op *op)
 {
-	op->offset = below(g, 5000);
+	op->offset = below(g, below(g, 2) == 0 ? 5000 : 100000);
 	op->length = 4 + below(g, 5000);
 	fs_patch_begin(&g->data, op->length);
 	(void)fs_patch_add(&g->data, below(g, op->length - 3),
@@ -406,7 +496,7 @@ static void fill_conditions(struct replay_ops *g, struct fs_op *op,
 	}
 #if __has_include("fs/tree/records/quota.h")
 	g->tree.has_quotas = level >= FS_LEVEL_QUOTAS;
-	g->tree.quota_bytes_max = SIZE_MAX_BYTES;
+	g->tree.quota_bytes_max = QUOTA_BYTES;
 #endif
 #if __has_include("fs/tree/records/lineage.h")
 	g->tree.has_empties = level >= FS_LEVEL_EMPTYING;
@@ -428,6 +518,9 @@ static void fill_conditions(struct replay_ops *g, struct fs_op *op,
 		buffer_reset(&g->data);
 	}
 	fill_new_kind(g, op, session);
+	if (level > FS_LEVEL_CONDITIONS) {
+		fill_level_6(g, op);
+	}
 	if ((op->kind == FS_OP_SET || op->kind == FS_OP_UNLINK ||
 	     op->kind == FS_OP_WRITE) &&
 	    below(g, 5) == 0) {

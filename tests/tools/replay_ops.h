@@ -3,8 +3,8 @@
  *
  * To those of treegen.h it adds locks, ranges, extended attributes, limits,
  * staging directories, the expiry of the history, patches, closes, conditions,
- * runs, registered files and claims of dormant locks. Built with the sources of a
- * release, it has only the operations of that release. */
+ * runs, registered files, claims of dormant locks and quotas. Built with the
+ * sources of a release, it has only the operations of that release. */
 #ifndef TESTS_TOOLS_REPLAY_OPS_H
 #define TESTS_TOOLS_REPLAY_OPS_H
 
@@ -15,6 +15,7 @@ struct replay_ops {
 	struct kv_reader *state; /* during replay_ops_next() */
 	uint64_t files[4];	 /* the regular files that were used last */
 	uint64_t staging;	 /* the newest staging directory */
+	uint64_t limited;	 /* a directory that has or had limits */
 	uint64_t tickets;
 	uint64_t succeeded; /* a bit for each kind */
 	struct buffer data;

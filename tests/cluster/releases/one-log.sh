@@ -8,12 +8,12 @@
 #
 # The short half has the first and the last release.
 #
-# Variables: SEEDS (1 and 3; the long half: 40 others) and COUNT entries (3000).
+# Variables: SEEDS (1, 3, 5 and 7; the long half: 40 others) and COUNT entries (3000).
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 
 new=${BUILD:-build}/tests/tools/replay
-[ -z "${LONG:-}" ] || SEEDS=${SEEDS:-$(seq 5 2 83)} COUNT=${COUNT:-6000}
+[ -z "${LONG:-}" ] || SEEDS=${SEEDS:-$(seq 9 2 87)} COUNT=${COUNT:-6000}
 work=$(mktemp -d) || exit 1
 trap 'rm -rf "$work"' EXIT
 
@@ -33,11 +33,11 @@ compare() { # WHAT: both programs play $work/log
 	echo "$1: $(tail -n 1 "$work/new"), the same state and answers"
 }
 
-for pair in 0.1.0:1 ${LONG:+0.2.0:4} 0.3.0:5; do
+for pair in 0.1.0:1 ${LONG:+0.2.0:4 0.3.0:5} 0.4.0:6; do
 	release=${pair%:*} level=${pair#*:}
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	maker=$new next=$old/replay
-	for seed in ${SEEDS:-1 3}; do
+	for seed in ${SEEDS:-1 3 5 7}; do
 		"$maker" make "$seed" "${COUNT:-3000}" "$level" >"$work/log" || exit 1
 		compare "$release, seed $seed, written by $maker"
 		last=$maker maker=$next next=$last
