@@ -4,7 +4,8 @@
 # other_releases.sh - raftfsctl of each release works with the new daemon, and the
 # new raftfsctl with the daemon of each release: the exit codes and the output are
 # those that the release has by itself. The short half has the first and the last
-# release. In the long half, commands also say that 0.2.0 and its level are too old.
+# release. In the long half, commands also say that 0.2.0, 0.3.0 and their levels are
+# too old.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -64,12 +65,20 @@ commands_of_level_5() {
 	succeeds update --print d/f -- tr 1 2
 }
 
+commands_of_level_6() {
+	try mkdir /q
+	try limits /q --bytes 1M --inodes 2
+	try limits /q --json
+	try limits /d --bytes 1M
+}
+
 session() { # RELEASE DAEMON CLIENT
 	local RAFTFS=$2 RAFTFSCTL=$3
 	cluster_start
 	first_commands
 	[ "$1" = 0.1.0 ] || later_commands
 	[[ $1 == 0.[12].0 ]] || commands_of_level_5
+	[[ $1 == 0.[123].0 ]] || commands_of_level_6
 	try member add n2 "${ADDR[1]%:*}:7421" --learner | head -n 1
 	members_of 1
 	must node_stop 1
@@ -79,7 +88,7 @@ session() { # RELEASE DAEMON CLIENT
 cluster_begin 1
 must mkdir "$CLUSTER_DIR/local"
 echo one >"$CLUSTER_DIR/local/f"
-for release in 0.1.0 ${LONG:+0.2.0} 0.3.0; do
+for release in 0.1.0 ${LONG:+0.2.0 0.3.0} 0.4.0; do
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	session "$release" "$old/raftfs" "$old/raftfsctl" >"$CLUSTER_DIR/alone"
 	grep -q 'n2=' "$CLUSTER_DIR/alone" || fail "$release: $(cat "$CLUSTER_DIR/alone")"
@@ -89,6 +98,9 @@ for release in 0.1.0 ${LONG:+0.2.0} 0.3.0; do
 	must diff "$CLUSTER_DIR/alone" "$CLUSTER_DIR/new-client"
 	note "$release: $(grep -c '^exit code 0' "$CLUSTER_DIR/alone") commands succeed alike"
 done
+
+[ -n "${LONG:-}" ] || exit 0
+old=$(tests/lib/sh/released.sh 0.3.0) || { rc=$?; echo "$old"; exit "$rc"; }
 
 note "an old daemon and an old level take no limit of a directory for one of the tree"
 refuses_directory_limit() {
@@ -106,7 +118,6 @@ cluster_start
 refuses_directory_limit
 rm -rf "${DATA[1]}"
 
-[ -n "${LONG:-}" ] || exit 0
 old=$(tests/lib/sh/released.sh 0.2.0) || { rc=$?; echo "$old"; exit "$rc"; }
 
 note "forget --wait and verify say which release they need"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# long
 # hard_level.sh - a mount with --hard stays soft below level 6 and under a holder of
 # release 0.3.0. The status and `health` say why, and it becomes hard by itself.
 set -u
@@ -8,6 +9,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/guard.sh
 . tests/lib/sh/puppet.sh
 . tests/lib/sh/holder.sh
+RELEASE=0.3.0
 . tests/lib/sh/two_releases.sh
 
 hard_is() { [[ $(status_of 1 hard) =~ ^$1 ]]; } # PATTERN

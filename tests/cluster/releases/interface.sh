@@ -146,6 +146,20 @@ script_facts() { # PROGRAMS
 		json_facts | label 'locks --json of a run'
 }
 
+# What came with release 0.4.0.
+# shellcheck disable=SC2086 # each string is a list of arguments
+quota_facts() {
+	local words
+	for words in 'mkdir /q' 'limits /q --bytes 1M --inodes 2' 'limits /q' 'limits /none' \
+		'limits /s --bytes 1M' 'limits /q --bytes 1' 'set /q/a 1' 'set /q/b 1' \
+		'set /q/c 1' 'init --help' 'init --nonsense' 'join --help' 'join --nonsense'; do
+		exit_code "$RAFTFSCTL" $words
+	done
+	ctl 1 limits /q --json | json_facts | label 'limits PATH --json'
+	ctl 1 health --json | json_facts | label 'health --json with a full directory'
+	ctl 1 metrics | metric_facts | label 'metrics with a full directory'
+}
+
 describe() { # NAME PROGRAMS MANUALS: writes the facts to $CLUSTER_DIR/NAME
 	local RAFTFS=$2/raftfs RAFTFSCTL=$2/raftfsctl facts=$CLUSTER_DIR/$1 program
 	for program in raftfs raftfsctl; do
@@ -160,6 +174,7 @@ describe() { # NAME PROGRAMS MANUALS: writes the facts to $CLUSTER_DIR/NAME
 		ctl 1 verify --json | json_facts | label 'verify --json' >>"$facts"
 	[ "$1" = 0.1.0 ] || later_facts >>"$facts"
 	[ ! -x "$2/raftfs-volumes" ] || script_facts "$2" >>"$facts"
+	! grep -qx 'raftfs --help: --hard' "$facts" || quota_facts >>"$facts"
 	running_facts >>"$facts"
 	must node_stop 1
 	{
@@ -176,7 +191,7 @@ only_in() { comm -23 "$CLUSTER_DIR/$1" "$CLUSTER_DIR/$2"; } # NAME OTHER
 
 cluster_begin 1
 describe new "$RAFTFS_BUILD" man
-for release in ${1:-0.1.0 ${LONG:+0.2.0} 0.3.0}; do
+for release in ${1:-0.1.0 ${LONG:+0.2.0 0.3.0} 0.4.0}; do
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	describe "$release" "$old" "$old/man"
 	only_in "$release" new | label missing | grep . &&
@@ -194,7 +209,7 @@ ln -s "$RAFTFS_BUILD/raftfs-volumes" "$lossy/"
 cat >"$lossy/raftfsctl" <<END
 #!/usr/bin/env bash
 "$RAFTFSCTL" "\$@" | sed -E -e '/--socket|^  transfer|^lag:|"voter":/d' \\
-	-e '/^raftfs_term |"max_file":/d' -e 's/"old_path"/"from"/; s/ mv rename / mv move /' \\
+	-e '/^raftfs_term |"max_file":|"bytes_used":/d' -e 's/"old_path"/"from"/; s/ mv rename / mv move /' \\
 	-e 's/"term": ([0-9]+)/"term": "\\1"/'
 exit \$((PIPESTATUS[0] != 0))
 END
@@ -211,6 +226,7 @@ for fact in 'raftfsctl --help: --socket' 'raftfsctl --help: transfer' \
 	'.raftfs: leader' 'status: lag: number' 'status --json: .members[].voter bool' \
 	'status --json: .term int' 'manuals: --at-start' 'metrics: raftfs_term' \
 	'limits --json: .max_file int' 'log --json: .old_path str' \
+	'limits PATH --json: .bytes_used int' \
 	'log: n1 root mv rename /g /f' 'exit code 2: raftfsctl log --count x'; do
 	only_in "$release" reduced | grep -qxF "$fact" || fail "this loss was not noticed: $fact"
 done

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 4500
+# limit: 6000
 # long half
 # upgrade.sh - three nodes of each release are upgraded and rolled back one
 # by one, in random order, while clients write on all of them. Some are killed
@@ -23,10 +23,11 @@ COUNT=${COUNT:-1}
 SEED=${SEED:-$$}
 RANDOM=$((SEED % 32768))
 new=$RAFTFS
-declare -A LEVEL_OF=([0.1.0]=1 [0.2.0]=4 [0.3.0]=5) REFUSAL_OF=(
+declare -A LEVEL_OF=([0.1.0]=1 [0.2.0]=4 [0.3.0]=5 [0.4.0]=6) REFUSAL_OF=(
 	[0.1.0]="cannot read the file identity: unknown version"
 	[0.2.0]="this raftfs, 0.2.0, is too old"
 	[0.3.0]="this raftfs, 0.3.0, is too old"
+	[0.4.0]="this raftfs, 0.4.0, is too old"
 )
 declare -a RUNS=() # the program that each node runs
 
@@ -101,7 +102,7 @@ no_way_back() {
 
 cluster_begin 3
 echo "seed $SEED"
-for release in ${RELEASES:-0.1.0 ${LONG:+0.2.0} 0.3.0}; do
+for release in ${RELEASES:-0.1.0 ${LONG:+0.2.0 0.3.0} 0.4.0}; do
 	note "release $release"
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	old=$old/raftfs

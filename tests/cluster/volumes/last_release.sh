@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# long
 # The plugin works beside that of release 0.3.0, on a node of that release. Each respects the
 # uses of the other, the old one leaves removed volumes alone, and a size is refused.
 set -u
