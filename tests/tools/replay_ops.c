@@ -141,6 +141,7 @@ static void fill_history(struct replay_ops *g, struct fs_op *op, uint64_t dir)
 
 #if __has_include("fs/tree/lock/dormant.h")
 #include "fs/tree/lock/dormant.h"
+#include "fs/tree/ops/staging.h"
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/quota.h"
 #include "kv/apply/record.h"
@@ -283,6 +284,11 @@ static void fill_level_6(struct replay_ops *g, struct fs_op *op)
 			op->flags |= FS_QUOTA;
 			fill_quota_limits(g, op);
 		}
+	} else if (op->kind == FS_OP_DISCARD && below(g, 2) == 0) {
+		struct staging record = {0};
+
+		(void)!staging_get(g->state, op->staging_dir, &record);
+		op->dir = record.target;
 	} else if (takes_room(op) && g->limited != 0 && below(g, 3) == 0) {
 		aim_at_quota(g, op);
 		op->allowance.bytes = maybe(g, 20000);

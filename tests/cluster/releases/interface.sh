@@ -209,7 +209,8 @@ ln -s "$RAFTFS_BUILD/raftfs-volumes" "$lossy/"
 cat >"$lossy/raftfsctl" <<END
 #!/usr/bin/env bash
 "$RAFTFSCTL" "\$@" | sed -E -e '/--socket|^  transfer|^lag:|"voter":/d' \\
-	-e '/^raftfs_term |"max_file":|"bytes_used":/d' -e 's/"old_path"/"from"/; s/ mv rename / mv move /' \\
+	-e '/^raftfs_term |"max_file":|"bytes_used":/d' \\
+	-e 's/"old_path"/"from"/; s/ mv rename / mv move /' \\
 	-e 's/"term": ([0-9]+)/"term": "\\1"/'
 exit \$((PIPESTATUS[0] != 0))
 END
