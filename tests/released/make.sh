@@ -12,7 +12,8 @@
 # A later release restores that backup, adds attributes, ACLs, limits, old
 # versions and held locks. From 0.3.0 on it also adds runs, a registered file, an
 # erasure and a marked member. From level 6 on it adds a limited directory, a kept
-# session with dormant locks, and the run of a reader. It writes:
+# session with dormant locks, and the run of a reader. From level 7 on it adds files
+# with a lineage, and one with reserved room. It writes:
 #   data-RELEASE.tar.gz  the data directory of the only voter of an encrypted
 #                  cluster, which was killed; its key is used nowhere else
 #   backup-RELEASE.gz, facts-RELEASE.gz   its backup, and what facts.sh saw
@@ -172,6 +173,15 @@ write_limited_directory() {
 		printf end | dd of=sparse bs=32K seek=1000 status=none) || fail "writing"
 }
 
+# The records have the flag REPLACED, a lineage, and a lineage after a quota's number.
+write_lineages_and_reserve() {
+	must ctl 1 set /replaced old
+	must ctl 1 set /replaced new
+	seq 2000 >"${MNT[1]}/appended" && echo more >>"${MNT[1]}/appended" &&
+		echo more >>"${MNT[1]}/limited/sub/small" || fail "appending"
+	must fallocate --length 40K "${MNT[1]}/reserved"
+}
+
 # The session of n3 is kept. Its lock on dir/small is intact, and that on moved is
 # defeated.
 leave_dormant_locks() {
@@ -223,6 +233,7 @@ make_with_facts() { # NAME
 	write_history
 	[ "$1" = 0.2.0 ] || write_erasure_and_mark
 	(($(ctl 1 level) < 6)) || { write_limited_directory && leave_dormant_locks; }
+	(($(ctl 1 level) < 7)) || write_lineages_and_reserve
 	must node_stop 1 # what follows is in the log alone
 	start 1
 	must wait_for 20 ctl 2 set /over third
