@@ -139,6 +139,16 @@ static void fill_history(struct replay_ops *g, struct fs_op *op, uint64_t dir)
 #include "fs/tree/ops/patch.h"
 #include "fs/tree/ops/registration.h"
 
+static void fill_patch(struct replay_ops *g, struct fs_op *op)
+{
+	op->offset = below(g, below(g, 2) == 0 ? 5000 : 100000);
+	op->length = 4 + below(g, 5000);
+	fs_patch_begin(&g->data, op->length);
+	(void)fs_patch_add(&g->data, below(g, op->length - 3),
+			   bytes_of_text("abcd"), NULL);
+	op->data = buffer_bytes(&g->data);
+}
+
 #if __has_include("fs/tree/lock/dormant.h")
 #include "fs/tree/lock/dormant.h"
 #include "fs/tree/ops/staging.h"
@@ -246,6 +256,33 @@ static void aim_at_quota(struct replay_ops *g, struct fs_op *op)
 	}
 }
 
+/* Take a step towards a patch or an allocation in a hole of a limited file. Such
+ * operations are too rare otherwise. */
+static void fill_limited_hole(struct replay_ops *g, struct fs_op *op)
+{
+	struct bytes name = bytes_of_text("sparse");
+	struct fs_attr file = {0};
+	int rc = fs_lookup(g->state, g->limited, name, &file);
+
+	*op = (struct fs_op){.ino = file.ino};
+	if (rc != 0) {
+		op->kind = FS_OP_CREATE;
+		op->dir = g->limited;
+		op->name = name;
+	} else if (file.size < QUOTA_BYTES) {
+		op->kind = FS_OP_SETATTR;
+		op->valid = FS_SET_SIZE;
+		op->size = 10ULL * QUOTA_BYTES;
+	} else {
+		op->kind = below(g, 3) == 0 ? FS_OP_ALLOCATE : FS_OP_PATCH;
+		fill_patch(g, op);
+		op->offset = below(g, file.size);
+		if (op->kind == FS_OP_ALLOCATE) {
+			op->data = bytes_of("", 0);
+		}
+	}
+}
+
 /* Give a record lock the range and the flags of one of SQLite. */
 static void fill_local_range(struct replay_ops *g, struct fs_op *op)
 {
@@ -289,6 +326,8 @@ static void fill_level_6(struct replay_ops *g, struct fs_op *op)
 
 		(void)!staging_get(g->state, op->staging_dir, &record);
 		op->dir = record.target;
+	} else if (takes_room(op) && g->limited != 0 && below(g, 6) == 0) {
+		fill_limited_hole(g, op);
 	} else if (takes_room(op) && g->limited != 0 && below(g, 3) == 0) {
 		aim_at_quota(g, op);
 		op->allowance.bytes = maybe(g, 20000);
@@ -310,16 +349,6 @@ static void fill_reclaim(struct replay_ops *g, struct fs_op *op,
 {
 }
 #endif
-
-static void fill_patch(struct replay_ops *g, struct fs_op *op)
-{
-	op->offset = below(g, below(g, 2) == 0 ? 5000 : 100000);
-	op->length = 4 + below(g, 5000);
-	fs_patch_begin(&g->data, op->length);
-	(void)fs_patch_add(&g->data, below(g, op->length - 3),
-			   bytes_of_text("abcd"), NULL);
-	op->data = buffer_bytes(&g->data);
-}
 
 struct lock_search {
 	struct replay_ops *g;
