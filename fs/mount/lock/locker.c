@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+
 #include "base/mem.h"
 #include "fs/mount/lock/locker_internal.h"
 
@@ -10,15 +12,26 @@
  * LC2 and LC3). All of those remove locks, so their order does not matter.
  * But the end of a run needs the fence, so it must precede the release. */
 
+/* Release 0.4.0 takes CLAIMED for LOST, because it cannot find such locks. */
+enum { RECORD_LOST = 1, RECORD_CLAIMED = 2 };
+
 struct holder_record {
 	uint64_t ino, handle, owner, fence;
 	uint32_t pid;
 	bool is_flock, may_hold, fences_process;
-	uint8_t is_lost;	  /* padding before release 0.4.0 */
-	struct local_locks local; /* zeros before that release */
+	uint8_t fate; /* RECORD_*; padding before release 0.4.0 */
+	/* The local locks; zeros before that release. */
+	uint64_t held : 8, exclusive : 8;
+	/* Zeros before release 0.5.0. until_ms is released_ms if is_released, else
+	 * freed_ms. */
+	uint64_t needs_no_name : 1, is_released : 1, has_freed : 1;
+	uint64_t until_ms : 45;
+	uint64_t since_ns;
 };
 static_assert(sizeof(struct holder_record) == 56, "takeover_state.h, LE3");
+#define UNTIL_MS_MAX ((1ULL << 45) - 1)
 
+/* From release 0.5.0 on, freed_ms of the command is attached. */
 struct unlock_record {
 	uint64_t ino, handle, owner, ticket, first, last;
 	uint32_t flags;
@@ -28,6 +41,7 @@ static_assert(sizeof(struct unlock_record) == 56, "takeover_state.h, LE3");
 
 void holder_save(struct lock_file *f, struct holder *h)
 {
+	uint64_t until_ms = h->released_ms != 0 ? h->released_ms : h->freed_ms;
 	struct holder_record record = {
 		.ino = f->ino,
 		.handle = h->handle,
@@ -37,8 +51,16 @@ void holder_save(struct lock_file *f, struct holder *h)
 		.is_flock = h->is_flock,
 		.may_hold = h->may_hold || h->commands > 0,
 		.fences_process = h->fences_process,
-		.is_lost = h->is_lost || h->is_claimed,
-		.local = h->local,
+		.fate = h->is_lost	? RECORD_LOST
+			: h->is_claimed ? RECORD_CLAIMED
+					: 0,
+		.held = h->local.held,
+		.exclusive = h->local.exclusive,
+		.needs_no_name = f->needs_no_name,
+		.is_released = h->released_ms != 0,
+		.has_freed = h->freed_ms != 0,
+		.until_ms = until_ms & UNTIL_MS_MAX,
+		.since_ns = h->local.since_ns,
 	};
 
 	takeover_state_put(f->locker->config.takeover_state,
@@ -59,9 +81,13 @@ void command_save(struct lock_file *f, struct lock_command *c)
 		.withdraws = c->kind != COMMAND_UNLOCK,
 	};
 
-	takeover_state_put(f->locker->config.takeover_state,
-			   TAKEOVER_STATE_UNLOCKS, &c->slot,
-			   bytes_of(&record, sizeof record));
+	if (c->slot == 0) {
+		(void)takeover_state_add(f->locker->config.takeover_state,
+					 TAKEOVER_STATE_UNLOCKS, &c->slot,
+					 bytes_of(&record, sizeof record),
+					 bytes_of(&c->freed_ms,
+						  sizeof c->freed_ms));
+	}
 }
 
 /* --- Holders; the mutex is held ------------------------------------------- */
@@ -205,19 +231,21 @@ void holders_update(struct lock_file *f, const struct lock_command *c,
 			if (!result->holds &&
 			    (h->fence == result->session || ends_loss(h, c))) {
 				h->fence = 0;
-				holder_set_lost(f->locker, h, false);
+				holder_set_loss(f->locker, h, false, 0);
 				holder_save(f, h); /* before c's record goes */
 			}
 		} else if (c->kind == COMMAND_RELEASE &&
 			   h->handle == c->lock.handle) {
 			h->may_hold = false;
 			h->fence = 0;
-			holder_set_lost(f->locker, h, false);
+			holder_set_loss(f->locker, h, false, 0);
 		}
 	}
 }
 
-/* Free the holders that are not needed, and record the others. */
+/* Free the holders that are not needed, and record the others. The commands of a
+ * file follow the changes that began before them, so none of those is left to be
+ * fenced (locker.h, LC13) once the queue is empty. */
 static void holders_sweep(struct lock_file *f)
 {
 	struct holder *next;
@@ -227,14 +255,17 @@ static void holders_sweep(struct lock_file *f)
 
 		next = LIST_NEXT(h, link);
 		if (h->commands == 0 && (!is_needed || f->locker->is_stopped)) {
-			holder_set_lost(f->locker, h, false);
+			holder_set_loss(f->locker, h, false, 0);
 			LIST_REMOVE(h, link);
 			takeover_state_remove(f->locker->config.takeover_state,
 					      TAKEOVER_STATE_HOLDERS, h->slot);
 			mem_free(h);
-		} else {
-			holder_save(f, h);
+			continue;
 		}
+		if (TAILQ_EMPTY(&f->queue)) {
+			holder_set_loss(f->locker, h, h->is_lost, 0);
+		}
+		holder_save(f, h);
 	}
 }
 
@@ -288,11 +319,50 @@ static void set_ticking(struct lock_file *f, bool is_ticking)
 	}
 }
 
+void lock_file_want_tick(struct lock_file *f)
+{
+	set_ticking(f, true);
+}
+
+static bool is_nameless(const struct lock_file *f)
+{
+	struct fs_attr attr;
+	int rc = fs_getattr(kv_newest(f->locker->config.kv), f->ino, &attr);
+
+	return rc == -ESTALE || (rc == 0 && attr.nlink == 0);
+}
+
+/* locker.h, LC14. The sessions are read after the state, so the file had lost its
+ * name while they were confirmed. If one is in doubt, this is repeated. */
+static void look_up_name(struct lock_file *f)
+{
+	struct kv *kv = f->locker->config.kv;
+	const struct holder *h;
+
+	f->may_be_nameless = false;
+	if (!f->locker->is_hard || f->needs_no_name || !is_nameless(f)) {
+		return;
+	}
+	LIST_FOREACH (h, &f->holders, link) {
+		if (h->fence != 0 && !h->is_lost &&
+		    !kv_session_is_confirmed(kv, h->fence)) {
+			f->may_be_nameless =
+				!kv_session_has_ended(kv, h->fence);
+			return;
+		}
+	}
+	f->needs_no_name = true;
+}
+
 void lock_file_advance(struct lock_file *f)
 {
 	commands_advance(f);
+	if (f->may_be_nameless) {
+		look_up_name(f);
+	}
 	holders_sweep(f);
 	set_ticking(f, !TAILQ_EMPTY(&f->queue) || !TAILQ_EMPTY(&f->lingering) ||
+			       f->may_be_nameless ||
 			       (f->has_changed && !TAILQ_EMPTY(&f->waiting)));
 	if (!f->is_ticking && LIST_EMPTY(&f->holders)) {
 		HASH_DEL(f->locker->files, f);
@@ -306,7 +376,8 @@ static void advance_all(struct locker *l)
 	struct lock_file *next;
 
 	HASH_ITER (hh, l->files, f, next) {
-		f->has_changed = true;
+		f->has_changed = f->may_be_nameless = true;
+		f->knows_foreign = false;
 		lock_file_advance(f);
 	}
 }
@@ -372,6 +443,7 @@ static void on_done(void *context, int status, struct bytes encoded)
 
 	pthread_mutex_lock(&l->mutex);
 	l->users--;
+	f->knows_foreign = false;
 	command_done(f, status, encoded);
 	lock_file_advance(f);
 	locker_unlock_and_act(l);
@@ -385,10 +457,33 @@ static void watch_session(struct locker *l)
 	}
 }
 
+/* The state may be ahead of the notification, so the last one of a name decides who
+ * has removed the file. A rename announces the file that it replaces only by its
+ * attributes. */
+static void on_file_changed(struct lock_file *f,
+			    const struct fs_notification *n)
+{
+	const char *name = f->locker->config.node_name;
+
+	if (n->kind == FS_NOTIFICATION_LOCKS) {
+		watch_session(f->locker);
+		f->has_changed = true;
+		f->knows_foreign = false;
+	} else {
+		f->may_be_nameless = true;
+	}
+	if (n->kind == FS_NOTIFICATION_ENTRY) {
+		f->needs_no_name = name != NULL &&
+				   bytes_equal(n->mount, bytes_of_text(name)) &&
+				   is_nameless(f);
+	}
+	lock_file_advance(f);
+}
+
 static void on_notification(void *context, uint64_t index, struct bytes encoded)
 {
 	struct locker *l = context;
-	struct fs_notification notification;
+	struct fs_notification n;
 
 	(void)index;
 	if (encoded.size == 0) {
@@ -396,16 +491,16 @@ static void on_notification(void *context, uint64_t index, struct bytes encoded)
 		watch_session(l);
 		advance_all(l);
 		locker_unlock_and_act(l);
-	} else if (fs_notification_decode(encoded, &notification) == 0 &&
-		   notification.kind == FS_NOTIFICATION_LOCKS) {
+	} else if (fs_notification_decode(encoded, &n) == 0 &&
+		   (n.kind == FS_NOTIFICATION_LOCKS ||
+		    n.kind == FS_NOTIFICATION_ENTRY ||
+		    n.kind == FS_NOTIFICATION_ATTR)) {
 		struct lock_file *f;
 
 		pthread_mutex_lock(&l->mutex);
-		f = lock_file_find(l, notification.ino);
+		f = lock_file_find(l, n.ino);
 		if (f != NULL) {
-			watch_session(l);
-			f->has_changed = true;
-			lock_file_advance(f);
+			on_file_changed(f, &n);
 		}
 		locker_unlock_and_act(l);
 	}
@@ -428,24 +523,46 @@ struct locker *locker_new(const struct locker_config *config)
 	return l;
 }
 
-static struct holder *restore_holder(struct lock_file *f,
-				     const struct holder_record *record)
+static void restore_holder(struct lock_file *f, struct holder_record record,
+			   uint32_t slot)
 {
-	struct fs_lock like = {.handle = record->handle,
-			       .owner = record->owner,
-			       .flags = record->is_flock ? FS_LOCK_FLOCK : 0};
+	struct fs_lock like = {.handle = record.handle,
+			       .owner = record.owner,
+			       .flags = record.is_flock ? FS_LOCK_FLOCK : 0};
 	struct holder *h = holder_of(f, &like);
+	struct locker *l = f->locker;
 
-	h->fence = record->fence;
-	h->pid = record->pid;
-	h->local = record->local;
-	h->may_hold = record->may_hold;
-	h->fences_process = record->fences_process;
-	if (record->is_lost != 0 && h->fence != 0 && f->locker->is_hard &&
-	    h->fence != kv_session(f->locker->config.kv)) {
-		holder_set_lost(f->locker, h, true);
+	f->needs_no_name = f->needs_no_name || record.needs_no_name;
+	h->slot = slot;
+	h->fence = record.fence;
+	h->pid = record.pid;
+	h->local = (struct local_locks){record.held, record.exclusive,
+					record.since_ns};
+	h->may_hold = record.may_hold;
+	h->fences_process = record.fences_process;
+	h->is_claimed = record.fate == RECORD_CLAIMED;
+	h->released_ms = record.is_released ? record.until_ms : 0;
+	holder_set_loss(l, h,
+			record.fate == RECORD_LOST && h->fence != 0 &&
+				l->is_hard &&
+				h->fence != kv_session(l->config.kv),
+			record.has_freed ? record.until_ms : 0);
+}
+
+/* Return `otherwise` if the record has no time. */
+static uint64_t restore_freed_ms(struct locker *l, uint32_t slot,
+				 uint64_t otherwise)
+{
+	struct buffer attachment = {0};
+	uint64_t freed_ms = otherwise;
+
+	takeover_state_attachment(l->config.takeover_state,
+				  TAKEOVER_STATE_UNLOCKS, slot, &attachment);
+	if (attachment.size == sizeof freed_ms) {
+		memcpy(&freed_ms, attachment.data, sizeof freed_ms);
 	}
-	return h;
+	buffer_deinit(&attachment);
+	return freed_ms;
 }
 
 static void restore_unlock(struct lock_file *f,
@@ -463,6 +580,7 @@ static void restore_unlock(struct lock_file *f,
 
 	c->lock = lock;
 	c->slot = slot;
+	c->freed_ms = restore_freed_ms(f->locker, slot, c->began_ms + 1);
 }
 
 static void restore(struct locker *l)
@@ -472,10 +590,11 @@ static void restore(struct locker *l)
 	const struct unlock_record *unlock;
 	uint32_t slot = 0;
 
+	l->kept_session = takeover_state_head(takeover_state)->kept_session;
 	while ((holder = takeover_state_next(takeover_state,
 					     TAKEOVER_STATE_HOLDERS, &slot)) !=
 	       NULL) {
-		restore_holder(file_get(l, holder->ino), holder)->slot = slot;
+		restore_holder(file_get(l, holder->ino), *holder, slot);
 	}
 	slot = 0;
 	while ((unlock = takeover_state_next(takeover_state,
@@ -485,22 +604,42 @@ static void restore(struct locker *l)
 	}
 }
 
-static void release_closed(struct locker *l,
+static void release(struct lock_file *f, struct holder *h)
+{
+	command_add(f, COMMAND_RELEASE, h, NULL)->freed_ms = h->released_ms;
+}
+
+/* If the time of the close is not known, the calls that are repeated now count as
+ * earlier. */
+static void resume_holder(struct lock_file *f, struct holder *h, bool is_open)
+{
+	if (!is_open) {
+		h->closing_ms = UINT64_MAX;
+		h->released_ms =
+			h->released_ms != 0 ? h->released_ms : clock_ms() + 1;
+	}
+	holder_announce_loss(f->locker, h);
+	/* A reclaim may have brought its locks back. */
+	if (h->may_hold &&
+	    (h->is_lost || (h->is_claimed && !f->locker->is_hard))) {
+		holder_free_locks(f, h);
+	}
+	if (!is_open) {
+		release(f, h);
+	}
+}
+
+static void resume_holders(struct locker *l,
 			   bool (*is_open)(void *context, uint64_t handle))
 {
 	struct holder *h;
 
 	for (struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
 		LIST_FOREACH (h, &f->holders, link) {
-			if (h->is_lost && h->may_hold) {
-				holder_free_locks(f,
-						  h); /* it may be reclaimed */
-			}
-			if (h->slot != 0 &&
-			    !is_open(l->config.context, h->handle)) {
-				h->closing_ms = UINT64_MAX;
-				h->released_ms = UINT64_MAX; /* unknown */
-				(void)command_add(f, COMMAND_RELEASE, h, NULL);
+			if (h->slot != 0) {
+				resume_holder(f, h,
+					      is_open(l->config.context,
+						      h->handle));
 			}
 		}
 	}
@@ -511,7 +650,8 @@ void locker_resume(struct locker *l,
 {
 	pthread_mutex_lock(&l->mutex);
 	restore(l);
-	release_closed(l, is_open);
+	resume_holders(l, is_open);
+	l->is_resuming = l->is_hard && l->files != NULL;
 	l->settled_session = 0;
 	watch_session(l);
 	advance_all(l);
@@ -524,8 +664,13 @@ void locker_set_hard(struct locker *l, bool is_hard)
 	if (l->is_hard != is_hard) {
 		l->is_hard = is_hard;
 		l->settled_session = 0;
-		reclaim_lose_dormant(l);
+		loss_of_dormant_locks(l);
 		watch_session(l);
+		for (struct lock_file *f = l->files; f != NULL && is_hard;
+		     f = f->hh.next) {
+			f->may_be_nameless = true;
+			lock_file_want_tick(f);
+		}
 	}
 	if (!is_hard) {
 		reclaim_keep_sessions(l, 0);
@@ -555,7 +700,7 @@ void locker_tick(struct locker *l)
 	struct lock_file *next;
 
 	pthread_mutex_lock(&l->mutex);
-	l->is_tick_due = false;
+	l->is_tick_due = l->is_resuming = false;
 	pthread_mutex_unlock(&l->mutex);
 	changes_advance(l);
 	pthread_mutex_lock(&l->mutex);
@@ -670,7 +815,7 @@ void locker_release(struct locker *l, uint64_t ino, uint64_t handle)
 	f = lock_file_find(l, ino);
 	holder = f != NULL ? holders_closing(f, handle, UINT64_MAX) : NULL;
 	if (holder != NULL) {
-		command_add(f, COMMAND_RELEASE, holder, NULL);
+		release(f, holder);
 		lock_file_advance(f);
 	}
 	locker_unlock_and_act(l);

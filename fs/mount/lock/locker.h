@@ -34,6 +34,14 @@
  *        its fence.
  *   LC10 A change is judged anew for each session, and takes effect only in the
  *        one for which it was judged. Those that wait go before all unlocks.
+ *   LC13 What a process has unlocked, closed or downgraded before the reclaim need
+ *        not come back. If it is lost, that fences only the changes that began
+ *        earlier. A grant that the process was never told of fences nothing.
+ *   LC14 The locks of a file without a name come back only if this node has removed
+ *        the name, or saw the file without it before the outage.
+ *
+ * Below FS_LEVEL_WAIVERS, LC13 needs all locks of the owner on that file to be
+ * freed, and no lock of a file without a name comes back.
  *
  * SQLite in WAL mode takes a lock for each query. So on any mount:
  *
@@ -59,6 +67,9 @@ struct locker_config {
 	struct kv *kv;
 	uint32_t timeout_ms;
 	struct takeover_state *takeover_state; /* or NULL */
+	/* As in the notifications of this mount's changes; lent. NULL: LC14 misses a
+	 * removal that was in flight when the outage began. */
+	const char *node_name;
 	/* The callbacks run under the locker's mutex and must not call it.
 	 * This one asks for one call of locker_tick() in about 20 ms. */
 	void (*wake)(void *context);
@@ -69,6 +80,8 @@ struct locker_config {
 	 * is fenced (LC9). This precedes the judgement of any change in the new
 	 * session, and may be repeated, as by locker_resume(). NULL: not wanted. */
 	void (*lost)(void *context, uint32_t pid);
+	/* The same for a lock that pid had freed before its loss was found (LC13). */
+	void (*overtaken)(void *context, uint32_t pid);
 	void *context;
 };
 
@@ -116,7 +129,8 @@ struct locker_change {
 struct locker *locker_new(const struct locker_config *config);
 /* Continue with the locks that the takeover state lists; before any other call.
  * Those of handles that are no longer open are freed. is_open() gets
- * config.context. */
+ * config.context. No reclaim begins before the next locker_tick(), so the calls
+ * that the last daemon has not answered should be repeated before that (LC13). */
 void locker_resume(struct locker *l,
 		   bool (*is_open)(void *context, uint64_t handle));
 /* Make the mount hard, which needs FS_LEVEL_HARD_MOUNTS, or soft. Locks whose

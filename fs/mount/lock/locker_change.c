@@ -19,6 +19,7 @@ struct change {
 	struct locker_change call;
 	enum change_state state;
 	uint64_t began_ms;
+	uint64_t session;      /* in which it was last proposed */
 	bool counts_as_parked; /* until it is proposed again or answered */
 	bool is_enqueuing;     /* enqueue() is still using it */
 	uint64_t number; /* kv's; 0: not known, or kv was told to end it */
@@ -49,6 +50,16 @@ static void free_if_unused(struct change *c)
 		buffer_deinit(&c->call.operation);
 		mem_free(c);
 	}
+}
+
+bool changes_lag(const struct locker *l, uint64_t session)
+{
+	const struct change *c = TAILQ_FIRST(&l->changes);
+
+	while (c != NULL && (c->state != PROPOSED || c->session == session)) {
+		c = TAILQ_NEXT(c, link);
+	}
+	return c != NULL;
 }
 
 /* --- The mutex is not held ------------------------------------------------ */
@@ -108,6 +119,7 @@ static void enqueue(struct change *c, uint64_t session)
 
 	pthread_mutex_lock(&l->mutex);
 	c->state = PROPOSED;
+	c->session = session;
 	c->is_enqueuing = true;
 	c->number = 0;
 	pthread_mutex_unlock(&l->mutex);

@@ -22,8 +22,25 @@ static void move(struct lock_command *c, struct command_list *list)
 	c->list = list;
 }
 
+/* The owner takes its exclusive lock for held, but only a shared one came back. */
+static void fail_downgrade(struct lock_file *f, const struct lock_command *c)
+{
+	struct holder *h;
+
+	LIST_FOREACH (h, &f->holders, link) {
+		if (h->owner == c->holder->owner &&
+		    h->is_flock == c->holder->is_flock) {
+			holder_give_up(f, h);
+		}
+	}
+}
+
 static void answer(struct lock_file *f, struct lock_command *c, int error)
 {
+	if (c->call != NULL && c->frees_loss && error != 0 &&
+	    !f->locker->is_stopped) {
+		fail_downgrade(f, c);
+	}
 	if (c->call != NULL) {
 		c->call->error = error;
 		STAILQ_INSERT_TAIL(&f->locker->answers, c->call, link);
@@ -65,10 +82,22 @@ struct lock_command *command_add(struct lock_file *f, enum command_kind kind,
 	if (c->lock.ticket == 0) {
 		c->lock.ticket = ++f->locker->last_ticket;
 	}
-	c->began_ms = clock_ms();
+	c->began_ms = c->freed_ms = clock_ms();
 	c->list = kind == COMMAND_TEST ? &f->lingering : &f->queue;
 	TAILQ_INSERT_TAIL(c->list, c, link);
 	return c;
+}
+
+void command_withdraw_first(struct lock_file *f, const struct lock_command *c)
+{
+	struct lock_command *first =
+		command_add(f, COMMAND_WITHDRAW, c->holder, NULL);
+
+	CHECK(f->proposed == NULL);
+	first->lock = c->lock;
+	command_save(f, first);
+	TAILQ_REMOVE(&f->queue, first, link);
+	TAILQ_INSERT_HEAD(&f->queue, first, link);
 }
 
 static void grant(struct lock_file *f, struct lock_command *c)
@@ -81,6 +110,7 @@ static void grant(struct lock_file *f, struct lock_command *c)
 	if (c->holder->fence == 0 && !c->call->sets_no_fence) {
 		c->holder->fence = c->lock.session;
 	}
+	f->may_be_nameless = true;
 	finish(f, c, 0);
 }
 
@@ -207,8 +237,11 @@ static void serve_locally(struct lock_file *f)
 {
 	struct lock_command *next;
 
-	for (struct lock_command *c = TAILQ_FIRST(&f->queue);
-	     c != NULL && f->proposed == NULL && !is_held_up(f->locker);
+	if (TAILQ_EMPTY(&f->queue) || f->proposed != NULL ||
+	    is_held_up(f->locker)) {
+		return;
+	}
+	for (struct lock_command *c = TAILQ_FIRST(&f->queue); c != NULL;
 	     c = next) {
 		enum local_verdict verdict = local_serve(f, c);
 
@@ -220,23 +253,36 @@ static void serve_locally(struct lock_file *f)
 	}
 }
 
+static bool has_losses(const struct lock_file *f)
+{
+	const struct holder *h = LIST_FIRST(&f->holders);
+
+	while (h != NULL && !holder_has_loss(h)) {
+		h = LIST_NEXT(h, link);
+	}
+	return h != NULL;
+}
+
 static void propose_next(struct lock_file *f)
 {
-	struct lock_command *c = TAILQ_FIRST(&f->queue);
 	struct locker *l = f->locker;
+	struct lock_command *c;
 	struct fs_lock local;
 
-	if (c == NULL || f->proposed != NULL || f->has_failed) {
+	if (TAILQ_EMPTY(&f->queue) || f->proposed != NULL || f->has_failed) {
 		return;
 	}
+	/* This may put a command in front of the queue. */
+	f->session = l->is_hard ? reclaim_settled_session(l) : 0;
+	c = TAILQ_FIRST(&f->queue);
 	/* A shared lock may be a downgrade, which lets others in as well. */
 	if (c->lock.type != FS_EXCLUSIVE && c->holder->may_hold &&
 	    l->config.holds_back(l->config.context, c->began_ms)) {
 		return;
 	}
-	f->session = l->is_hard ? reclaim_settled_session(l) : 0;
-	if (l->is_hard && (f->session == 0 || l->parked_count > 0 ||
-			   (c->holder->is_lost && l->new_count > 0))) {
+	if (l->is_hard &&
+	    (f->session == 0 || l->parked_count > 0 ||
+	     (l->lost_count > 0 && l->new_count > 0 && has_losses(f)))) {
 		return; /* locker.h, LC8 and LC10 */
 	}
 	f->proposed = c;
@@ -356,6 +402,11 @@ static void linger(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 		return;
 	}
 	if (c->kind == COMMAND_TEST) {
+		/* The state does not list a lock that is about to come back. */
+		if (blocker.type == FS_UNLOCKED &&
+		    now_ms < c->began_ms + INTERRUPT_MS && reclaim_is_due(f)) {
+			return;
+		}
 		if (blocker.session != c->lock.session) {
 			/* On this node the pid would name another process. */
 			blocker.pid = 0;

@@ -38,8 +38,12 @@ struct holder {
 	uint64_t fence;
 	bool fences_process; /* the fence is that of the process `pid` too */
 	uint32_t pid;
-	bool is_lost;	 /* locker.h, LC9; set by holder_set_lost() */
-	bool is_claimed; /* an FS_OP_RECLAIM names it */
+	/* holder_set_loss() sets these two. */
+	bool is_lost;	   /* locker.h, LC9 */
+	uint64_t freed_ms; /* when it freed a lost lock (LC13); 0: it has not */
+	/* An FS_OP_RECLAIM may have moved its locks to a later session. */
+	bool is_claimed;
+	uint64_t refused_hash; /* of the last one that was refused; 0: none */
 	struct local_locks local;
 	unsigned commands;
 	/* The release of the handle is expected until then; 0: it is not
@@ -66,7 +70,11 @@ struct lock_command {
 	bool may_wait;
 	bool has_waited;    /* so it has no deadline (locker.h, LC4) */
 	bool may_be_stored; /* so it has to be withdrawn (locker.h, LC3) */
+	bool frees_loss;    /* a downgrade that must not fail (LC13) */
 	uint64_t began_ms;
+	/* When the program gave up what the command frees. That is before began_ms
+	 * after a close or a takeover. */
+	uint64_t freed_ms;
 	uint64_t refused_ms; /* when it last began to linger */
 	unsigned refusals;
 	uint32_t slot; /* in the takeover state, if it has outlived its call */
@@ -89,6 +97,12 @@ struct lock_file {
 	bool has_failed;    /* nothing is proposed until a tick */
 	bool has_changed;   /* `waiting` must be compared with the state */
 	bool is_ticking;
+	bool needs_no_name;	    /* locker.h, LC14 */
+	bool may_be_nameless;	    /* that has to be looked up */
+	struct claim_file *claimed; /* only while reclaims are being planned */
+	/* The local range, as other sessions hold it or may get it back. */
+	struct local_locks foreign;
+	bool knows_foreign;
 	LIST_ENTRY(lock_file) ticking_link;
 	STAILQ_ENTRY(lock_file) proposing_link;
 	UT_hash_handle hh;
@@ -108,7 +122,9 @@ struct locker {
 
 	bool is_hard;
 	uint64_t settled_session; /* the last one without dormant locks */
-	size_t lost_count;	  /* of holders */
+	uint64_t kept_session;	  /* reclaim_keep_sessions() */
+	bool is_resuming;	  /* from locker_resume() to the next tick */
+	size_t lost_count;	  /* of holders with any loss */
 	/* The latest closing_ms of a lost holder. */
 	_Atomic uint64_t lost_closing_ms;
 	size_t reclaim_count;				/* in progress */
@@ -125,6 +141,11 @@ static inline bool holder_is_only_fenced(const struct holder *h)
 	return h->owner == ~h->handle;
 }
 
+static inline bool holder_has_loss(const struct holder *h)
+{
+	return h->is_lost || h->freed_ms != 0;
+}
+
 /* locker.c */
 
 /* Unlock the mutex and carry out what was collected under it. */
@@ -133,6 +154,7 @@ void locker_want_tick(struct locker *l);
 struct lock_file *lock_file_find(struct locker *l, uint64_t ino);
 /* Advance its commands. This frees the file if nothing is left of it. */
 void lock_file_advance(struct lock_file *f);
+void lock_file_want_tick(struct lock_file *f);
 void holder_save(struct lock_file *f, struct holder *h);
 /* The caller of c is about to be answered, but c must still take effect. */
 void command_save(struct lock_file *f, struct lock_command *c);
@@ -149,6 +171,9 @@ void holders_update(struct lock_file *f, const struct lock_command *c,
 struct lock_command *command_add(struct lock_file *f, enum command_kind kind,
 				 struct holder *holder,
 				 struct locker_call *call);
+/* Withdraw what an ended session has granted to c, before any other command.
+ * Nothing is proposed. */
+void command_withdraw_first(struct lock_file *f, const struct lock_command *c);
 /* kv has answered the proposal of f->proposed, with the arguments of
  * kv_done. */
 void command_done(struct lock_file *f, int status, struct bytes encoded);
@@ -167,12 +192,23 @@ bool local_next_to_publish(struct lock_file *f, const struct lock_command *c,
 bool local_find_blocker(const struct lock_file *f, const struct fs_lock *wanted,
 			struct fs_lock *blocker);
 
-/* locker_reclaim.c */
+/* locker_loss.c */
 
-void holder_set_lost(struct locker *l, struct holder *h, bool is_lost);
+void holder_set_loss(struct locker *l, struct holder *h, bool is_lost,
+		     uint64_t freed_ms);
+/* Call locker_config.lost() or overtaken(), if h has a loss. */
+void holder_announce_loss(const struct locker *l, const struct holder *h);
+void holder_lose(struct lock_file *f, struct holder *h);
+/* The same for locks that may still be held, so they are freed, too. */
+void holder_give_up(struct lock_file *f, struct holder *h);
 /* Free all locks of its owner on the file. Nobody waits for that. */
 void holder_free_locks(struct lock_file *f, struct holder *h);
-void reclaim_lose_dormant(struct locker *l);
+void loss_of_dormant_locks(struct locker *l);
+void loss_log(const struct lock_file *f, const struct holder *h);
+
+/* locker_reclaim.c */
+
+bool reclaim_is_due(const struct lock_file *f); /* is a lock of it dormant? */
 /* Have the state keep this node's ended sessions from `first` on; 0: none. */
 void reclaim_keep_sessions(struct locker *l, uint64_t first);
 /* Return the session in use if no lock is dormant in it, else 0. This begins
@@ -183,6 +219,8 @@ void reclaim_propose_all(
 
 /* locker_change.c */
 
+/* Does kv still have a change of a session other than this one? */
+bool changes_lag(const struct locker *l, uint64_t session);
 void changes_advance(struct locker *l); /* without the mutex */
 
 #endif

@@ -136,13 +136,49 @@ static struct stored stored_of(const struct lock_file *f,
 	return rc == 0 ? s : (struct stored){0};
 }
 
+static void add_foreign(void *context, uint64_t ino, const struct fs_lock *lock,
+			bool is_waiting)
+{
+	struct stored *s = context;
+
+	if (lock->session != s->holder->fence) {
+		add_stored(context, ino, lock, is_waiting);
+	}
+}
+
+/* A local grant would not defeat the dormant lock of another session, which could
+ * then come back beside it. Such a lock may be held or dormant at any time, so both
+ * kinds are read in one view. The node lock of h keeps further ones out. */
+static struct local_locks foreign_of(struct lock_file *f,
+				     const struct holder *h)
+{
+	struct kv *kv = f->locker->config.kv;
+	struct stored s = {.holder = h};
+	struct kv_view *view;
+
+	if (f->knows_foreign) {
+		return f->foreign;
+	}
+	view = kv_view_open(kv);
+	f->knows_foreign =
+		fs_locks_of(&view->reader, f->ino, add_foreign, &s) == 0 &&
+		fs_dormant_locks_of(&view->reader, f->ino, add_foreign, &s) ==
+			0;
+	kv_view_close(kv, view);
+	f->foreign = f->knows_foreign
+			     ? (struct local_locks){s.held, s.exclusive, 0}
+			     : (struct local_locks){UINT8_MAX, UINT8_MAX, 0};
+	return f->foreign;
+}
+
 /* --- Commands ------------------------------------------------------------- */
 
 /* A request that waits in the state counts as an exclusive lock, because it can
  * be granted at any time. */
-static bool needs_state(const struct lock_file *f, const struct lock_command *c)
+static bool needs_state(struct lock_file *f, const struct lock_command *c)
 {
 	const struct fs_lock *lock = &c->lock;
+	struct local_locks foreign;
 	struct stored s;
 
 	if (!(lock->flags & FS_LOCK_LOCAL_RANGE) || c->may_be_stored ||
@@ -152,8 +188,13 @@ static bool needs_state(const struct lock_file *f, const struct lock_command *c)
 		return true;
 	}
 	s = stored_of(f, c->holder);
-	return s.node_lock.type == FS_UNLOCKED ||
-	       (bits_of(lock) & (lock->type == FS_EXCLUSIVE ? s.held
+	if (s.node_lock.type == FS_UNLOCKED) {
+		return true;
+	}
+	foreign = foreign_of(f, c->holder);
+	s.held |= foreign.held;
+	s.exclusive |= foreign.exclusive;
+	return (bits_of(lock) & (lock->type == FS_EXCLUSIVE ? s.held
 				 : lock->type == FS_SHARED ? s.own | s.exclusive
 							   : s.own)) != 0;
 }

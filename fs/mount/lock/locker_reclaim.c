@@ -1,24 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* locker_reclaim.c - brings dormant locks back in a new session, or finds them
- * lost (locker.h, LC8 and LC9). The mutex is held, unless a function takes it.
+ * lost (locker.h, LC8 and LC13). The mutex is held, unless a function takes it.
  *
  * The lock of a holder is dormant if its fence is an earlier session and it is
- * not lost. A session is settled once no lock is dormant in it. */
-#include <errno.h>
-#include <inttypes.h>
+ * not lost. A session is settled once no lock is dormant in it.
+ *
+ * Each attempt begins by reading where the state has the locks of a process, and
+ * which of them are defeated (fs/tree/lock/claim.h). So an attempt can be repeated
+ * after any outcome, even by a daemon that does not know the outcome. */
 #include <stdlib.h>
+#include <sys/param.h>
+#include <xxhash.h>
 
-#include "base/log_limit.h"
 #include "base/mem.h"
 #include "fs/mount/lock/locker_internal.h"
+#include "fs/tree/lock/claim.h"
 
-/* The first entry of a log is a configuration, so no session has this id. */
-enum { ENDED_SESSION = 1 };
-
-struct claim {
+struct claimant {
 	struct lock_file *file;
 	struct holder *holder;
-	uint64_t group; /* group_of() */
 };
 
 /* The FS_OP_RECLAIM of one process. Each holder counts it as a command. */
@@ -26,197 +26,50 @@ struct reclaim {
 	struct locker *locker;
 	uint64_t session;
 	struct buffer operation;
+	uint64_t hash; /* of the operation */
 	STAILQ_ENTRY(reclaim) link;
 	size_t count;
-	struct claim claims[];
+	struct claimant claimants[];
 };
-
-/* --- Losses --------------------------------------------------------------- */
-
-void holder_set_lost(struct locker *l, struct holder *h, bool is_lost)
-{
-	l->lost_count = l->lost_count + is_lost - h->is_lost;
-	h->is_lost = is_lost;
-	if (is_lost && l->is_hard && l->config.lost != NULL && !l->is_stopped &&
-	    h->released_ms == 0 && !holder_is_only_fenced(h)) {
-		l->config.lost(l->config.context, h->pid);
-	}
-}
-
-/* The unlock names no handle, so no fence stops it, and the fence stays. */
-void holder_free_locks(struct lock_file *f, struct holder *h)
-{
-	struct lock_command *c = command_add(f, COMMAND_UNLOCK, h, NULL);
-
-	c->lock.handle = 0;
-	c->lock.owner = h->owner;
-	c->lock.flags = h->is_flock ? FS_LOCK_FLOCK : 0;
-	c->lock.last = FS_LOCK_END;
-	command_save(f, c);
-}
-
-static void log_loss(const struct claim *c)
-{
-	static struct log_limit limit;
-
-	log_limit_warn(&limit, clock_ms(),
-		       "a program has lost its locks, and its changes fail "
-		       "with EIO until it closes the locked files: pid=%" PRIu32
-		       " inode=%" PRIu64,
-		       c->holder->pid, c->file->ino);
-}
-
-void reclaim_lose_dormant(struct locker *l)
-{
-	uint64_t session = kv_session_in_use(l->config.kv);
-	struct holder *h;
-
-	for (struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
-		LIST_FOREACH (h, &f->holders, link) {
-			if (h->fence != 0 && h->fence != session) {
-				holder_set_lost(l, h, true);
-				holder_save(f, h);
-			}
-		}
-	}
-}
-
-void locker_lose(struct locker *l, uint64_t ino)
-{
-	struct lock_file *f;
-	struct holder *h;
-
-	pthread_mutex_lock(&l->mutex);
-	f = lock_file_find(l, ino);
-	if (f != NULL && !l->is_stopped) {
-		LIST_FOREACH (h, &f->holders, link) {
-			if (h->fence != 0 && !h->is_lost) {
-				h->fence = ENDED_SESSION;
-				holder_set_lost(l, h, true);
-				holder_free_locks(f, h);
-				log_loss(&(struct claim){f, h, 0});
-			}
-		}
-		lock_file_advance(f);
-	}
-	locker_unlock_and_act(l);
-}
-
-uint64_t locker_sound_session(struct locker *l)
-{
-	uint64_t session;
-
-	pthread_mutex_lock(&l->mutex);
-	session = reclaim_settled_session(l);
-	session = l->lost_count == 0 ? session : 0;
-	locker_unlock_and_act(l);
-	return session;
-}
-
-bool locker_has_losses(struct locker *l)
-{
-	bool has;
-
-	pthread_mutex_lock(&l->mutex);
-	has = l->lost_count > 0;
-	pthread_mutex_unlock(&l->mutex);
-	return has;
-}
-
-bool locker_has_lost(struct locker *l, uint64_t ino, uint64_t handle)
-{
-	const struct lock_file *f;
-	const struct holder *h;
-
-	pthread_mutex_lock(&l->mutex);
-	f = lock_file_find(l, ino);
-	h = f != NULL ? LIST_FIRST(&f->holders) : NULL;
-	while (h != NULL && !(h->is_lost && h->handle == handle)) {
-		h = LIST_NEXT(h, link);
-	}
-	pthread_mutex_unlock(&l->mutex);
-	return h != NULL;
-}
-
-bool locker_handle_has_lost(struct locker *l, uint64_t ino, uint64_t handle,
-			    uint64_t since_ms)
-{
-	(void)since_ms;
-	return locker_has_lost(l, ino, handle);
-}
-
-bool locker_process_has_lost(struct locker *l, uint32_t pid, uint64_t since_ms)
-{
-	const struct holder *h;
-	bool has_lost = false;
-
-	pthread_mutex_lock(&l->mutex);
-	for (const struct lock_file *f = l->lost_count > 0 ? l->files : NULL;
-	     f != NULL && !has_lost; f = f->hh.next) {
-		LIST_FOREACH (h, &f->holders, link) {
-			has_lost = has_lost || (h->is_lost && h->pid == pid &&
-						!holder_is_only_fenced(h) &&
-						(h->released_ms == 0 ||
-						 h->released_ms > since_ms));
-		}
-	}
-	pthread_mutex_unlock(&l->mutex);
-	return has_lost;
-}
 
 /* --- The result ----------------------------------------------------------- */
 
-enum verdict { UNDECIDED, BACK, LOST, MAY_BE_BACK };
-
-static enum verdict verdict_of(int status, struct bytes encoded)
-{
-	struct fs_result result;
-
-	if (status != 0) {
-		return status == STATUS_UNKNOWN ? MAY_BE_BACK : UNDECIDED;
-	}
-	if (fs_result_decode(encoded, &result) != 0) {
-		return MAY_BE_BACK;
-	}
-	return result.error == 0 ? BACK : LOST;
-}
-
 /* A holder may have been unlocked or lost since it was claimed. */
-static void conclude(const struct reclaim *r, const struct claim *c,
-		     enum verdict verdict)
+static void come_back(struct claimant c, uint64_t session)
 {
-	struct holder *h = c->holder;
+	struct holder *h = c.holder;
 
 	h->is_claimed = false;
-	if (h->fence == 0 || verdict == UNDECIDED) {
-		return;
+	h->refused_hash = 0;
+	if (h->is_lost) {
+		holder_free_locks(c.file, h);
+	} else if (h->fence != 0) {
+		h->fence = session;
+		c.file->may_be_nameless = true;
 	}
-	if (verdict == BACK && !h->is_lost) {
-		h->fence = r->session;
-		return;
-	}
-	holder_set_lost(r->locker, h, true);
-	if (verdict != LOST) {
-		holder_free_locks(c->file, h);
-	}
+	holder_save(c.file, h);
 }
 
 static void on_done(void *context, int status, struct bytes encoded)
 {
-	enum verdict verdict = verdict_of(status, encoded);
 	struct reclaim *r = context;
 	struct locker *l = r->locker;
+	struct fs_result result;
+	bool is_known = status == 0 && fs_result_decode(encoded, &result) == 0;
 
 	pthread_mutex_lock(&l->mutex);
 	for (size_t i = 0; i < r->count; i++) {
-		conclude(r, &r->claims[i], verdict);
-	}
-	if (verdict == LOST) {
-		log_loss(&r->claims[0]);
+		struct holder *h = r->claimants[i].holder;
+
+		if (h->is_lost || (is_known && result.error == 0)) {
+			come_back(r->claimants[i], r->session);
+		} else if (is_known) {
+			h->refused_hash = r->hash;
+		}
 	}
 	for (size_t i = 0; i < r->count; i++) {
-		r->claims[i].holder->commands--;
-		lock_file_advance(r->claims[i].file);
+		r->claimants[i].holder->commands--;
+		lock_file_advance(r->claimants[i].file);
 	}
 	mem_free(r);
 	l->reclaim_count--;
@@ -236,7 +89,7 @@ void reclaim_propose_all(struct reclaim_queue *reclaims)
 		STAILQ_REMOVE_HEAD(reclaims, link);
 		if (takeover_state_is_frozen(
 			    r->locker->config.takeover_state)) {
-			/* The next daemon may not know of it (begin()). */
+			/* The next daemon may not know what judge() found. */
 			on_done(r, STATUS_ENDED, bytes_of("", 0));
 		} else {
 			(void)kv_enqueue_in(kv, r->session,
@@ -248,124 +101,459 @@ void reclaim_propose_all(struct reclaim_queue *reclaims)
 	}
 }
 
-/* --- Claiming ------------------------------------------------------------- */
+/* --- One holder ----------------------------------------------------------- */
 
-/* The claims are those of one process. A fence without a lock of its own
- * cannot come back alone, because nothing would show its loss. */
-static bool may_come_back(const struct claim *claims, size_t count)
+/* The dormant locks of one process. */
+struct attempt {
+	struct locker *locker;
+	uint64_t session;
+	const struct claimant *claimants;
+	size_t count;
+	uint64_t source; /* the ended session that has the locks */
+	bool may_waive;	 /* fs_reclaim_waive() */
+	struct buffer data;
+};
+
+static struct fs_lock owner_of(const struct holder *h)
 {
-	bool has_lock = false;
-
-	for (size_t i = 0; i < count; i++) {
-		const struct holder *h = claims[i].holder;
-
-		if (h->is_lost || h->fence != claims[0].holder->fence) {
-			return false;
-		}
-		has_lock = has_lock || !holder_is_only_fenced(h);
-	}
-	return has_lock && count <= FS_RECLAIM_OWNERS_MAX;
+	return (struct fs_lock){.type = FS_EXCLUSIVE,
+				.flags = h->is_flock ? FS_LOCK_FLOCK : 0,
+				.last = FS_LOCK_END,
+				.session = h->fence,
+				.owner = h->owner,
+				.handle = h->handle};
 }
 
-/* Until the result is known, the takeover state lists the holders as lost. The
- * next daemon could not tell in which session their locks are. */
-static void begin(struct locker *l, uint64_t session,
-		  const struct claim *claims, size_t count)
+static bool has_any(const struct lock_list *list,
+		    bool (*is)(const struct fs_lock *lock))
 {
-	struct reclaim *r = mem_zalloc(sizeof *r + count * sizeof *claims);
-	struct fs_op op = {.kind = FS_OP_RECLAIM,
-			   .kept_session = claims[0].holder->fence};
-	struct buffer owners = {0};
+	for (size_t i = 0; i < list->count; i++) {
+		if (is(&list->at[i])) {
+			return true;
+		}
+	}
+	return false;
+}
 
+static bool is_armed(const struct fs_lock *lock)
+{
+	return (lock->flags & FS_LOCK_RUN) != 0;
+}
+
+/* The state has forgotten what h held, so it may have been anything. */
+static void lose_unknown_locks(struct claim *claim, const struct holder *h)
+{
+	struct fs_lock all = owner_of(h);
+
+	all.session = 0;
+	lock_list_add(&claim->lost, all);
+}
+
+/* Local locks depend on their node lock (locker.h, LC11). */
+static void lose_local_locks(struct claim *claim, const struct holder *h)
+{
+	struct fs_lock lock = owner_of(h);
+
+	lock.session = 0;
+	for (unsigned i = 0; h->local.held >> i != 0; i++) {
+		if ((h->local.held >> i) & 1) {
+			lock.first = lock.last = FS_LOCK_LOCAL_FIRST + i;
+			lock_list_add(&claim->lost, lock);
+		}
+	}
+}
+
+/* The process was never told that c was granted, so it has lost nothing with that
+ * grant. But a part of it may come back, and the state would take that part for
+ * the whole when c is proposed again. */
+static void take_back_grant(struct lock_file *f, struct lock_command *c,
+			    struct claim *claim)
+{
+	if (claim_withdraw(claim, c->lock.ticket) &&
+	    c->kind == COMMAND_ACQUIRE) {
+		command_withdraw_first(f, c);
+	}
+}
+
+/* Return whether c frees a lost lock. */
+static bool frees_loss(struct lock_file *f, struct lock_command *c,
+		       struct claim *claim)
+{
+	switch (c->kind) {
+	case COMMAND_UNLOCK:
+		return claim_unlock(claim, &c->lock);
+	case COMMAND_RELEASE:
+		return claim_release(claim, c->lock.handle);
+	case COMMAND_ACQUIRE:
+		take_back_grant(f, c, claim);
+		if (c->call == NULL || c->lock.type != FS_SHARED ||
+		    !claim_downgrade(claim, &c->lock)) {
+			return false;
+		}
+		c->frees_loss = true;
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* Remove from the claim what the commands of the file free. Return when the last
+ * lost lock was freed; 0: none was. */
+static uint64_t subtract_commands(struct lock_file *f, struct claim *claim)
+{
+	struct lock_command *c;
+	uint64_t freed_ms = 0;
+
+	TAILQ_FOREACH (c, &f->queue, link) {
+		if (c->kind == COMMAND_WITHDRAW) {
+			take_back_grant(f, c, claim);
+		}
+	}
+	TAILQ_FOREACH (c, &f->waiting, link) {
+		take_back_grant(f, c, claim);
+	}
+	TAILQ_FOREACH (c, &f->queue, link) {
+		if (claim->lost.count > 0 && frees_loss(f, c, claim)) {
+			freed_ms = MAX(freed_ms, c->freed_ms);
+		}
+	}
+	return freed_ms;
+}
+
+/* Return false if the holder still relies on a lost lock. Otherwise only the changes
+ * that precede the unlock are fenced (locker.h, LC13). The end of a run has to name
+ * the session of its lock, so the holder of an armed lock keeps its fence. */
+static bool judge(struct claimant c, struct claim *claim)
+{
+	bool lacks_node_lock = has_any(&claim->lost, fs_lock_is_node_lock) &&
+			       !has_any(&claim->intact, fs_lock_is_node_lock);
+	bool was_armed = has_any(&claim->lost, is_armed);
+	struct holder *h = c.holder;
+	uint64_t freed_ms;
+
+	if (claim->lost.count == 0) {
+		return true;
+	}
+	if (lacks_node_lock) {
+		lose_local_locks(claim, h);
+	}
+	freed_ms = subtract_commands(c.file, claim);
+	if (claim->lost.count > 0) {
+		return false;
+	}
+	if (lacks_node_lock) {
+		h->local = (struct local_locks){0};
+	}
+	holder_set_loss(c.file->locker, h, was_armed,
+			MAX(h->freed_ms, freed_ms));
+	holder_announce_loss(c.file->locker, h);
+	return true;
+}
+
+/* --- One process ---------------------------------------------------------- */
+
+static void begin_claim(const struct attempt *a, struct claimant c,
+			struct claim *claim)
+{
+	struct fs_lock owner = owner_of(c.holder);
+
+	claim_init(claim, c.file->claimed, &owner, a->source);
+}
+
+/* Name the locks of c in the operation, if any can come back. Return false if c
+ * relies on one that cannot. */
+static bool add_claimant(struct attempt *a, struct claimant c)
+{
+	const struct claim_file *file = c.file->claimed;
+	bool is_nameless = !file->has_name && c.file->needs_no_name;
+	struct claim claim = {0};
+	bool needs_waiver;
+	bool may_go_on;
+
+	begin_claim(a, c, &claim);
+	needs_waiver = claim.lost.count > 0 || is_nameless;
+	if ((!file->has_name && !is_nameless) ||
+	    (needs_waiver && !a->may_waive)) {
+		claim_lose_all(&claim);
+	}
+	if (claim.intact.count > 0) {
+		fs_reclaim_add(&a->data, c.file->ino, c.holder->owner,
+			       c.holder->is_flock);
+	}
+	if (claim.intact.count > 0 && needs_waiver) {
+		fs_reclaim_waive(&a->data, c.file->ino, is_nameless,
+				 claim_file_defeats(file, a->source));
+	}
+	may_go_on = judge(c, &claim);
+	claim_deinit(&claim);
+	return may_go_on;
+}
+
+/* Nothing comes back, but what the process has freed still does not fence it. An
+ * earlier attempt may have brought some locks back. */
+static void lose_process(const struct attempt *a, bool is_known)
+{
+	bool is_logged = false;
+
+	for (size_t i = 0; i < a->count; i++) {
+		struct claimant c = a->claimants[i];
+		bool may_be_back = c.holder->is_claimed;
+		struct claim claim = {0};
+
+		if (is_known) {
+			begin_claim(a, c, &claim);
+			claim_lose_all(&claim);
+		} else {
+			lose_unknown_locks(&claim, c.holder);
+		}
+		if (judge(c, &claim)) {
+			come_back(c, a->session);
+		} else {
+			c.holder->is_claimed = false;
+			holder_lose(c.file, c.holder);
+			if (may_be_back) {
+				holder_free_locks(c.file, c.holder);
+			}
+			if (!is_logged) {
+				loss_log(c.file, c.holder);
+			}
+			is_logged = true;
+		}
+		claim_deinit(&claim);
+	}
+}
+
+/* Return false if the state has refused this very operation. */
+static bool propose(const struct attempt *a)
+{
+	struct reclaim *r =
+		mem_zalloc(sizeof *r + a->count * sizeof *a->claimants);
+	struct locker *l = a->locker;
+
+	fs_op_encode(&(struct fs_op){.kind = FS_OP_RECLAIM,
+				     .kept_session = a->source,
+				     .data = buffer_bytes(&a->data)},
+		     &r->operation);
+	r->hash = XXH3_64bits(r->operation.data, r->operation.size) | 1;
+	if (r->hash == a->claimants[0].holder->refused_hash) {
+		buffer_deinit(&r->operation);
+		mem_free(r);
+		return false;
+	}
 	r->locker = l;
-	r->session = session;
-	for (r->count = 0; r->count < count; r->count++) {
-		struct claim c = claims[r->count];
+	r->session = a->session;
+	for (r->count = 0; r->count < a->count; r->count++) {
+		struct claimant c = a->claimants[r->count];
 
-		r->claims[r->count] = c;
+		r->claimants[r->count] = c;
 		c.holder->commands++;
 		c.holder->is_claimed = true;
 		holder_save(c.file, c.holder);
-		fs_reclaim_add(&owners, c.file->ino, c.holder->owner,
-			       c.holder->is_flock);
 	}
-	op.data = buffer_bytes(&owners);
-	fs_op_encode(&op, &r->operation);
-	buffer_deinit(&owners);
 	l->reclaim_count++;
 	l->users++;
 	STAILQ_INSERT_TAIL(&l->reclaiming, r, link);
+	return true;
 }
 
-static void claim_for_process(struct locker *l, uint64_t session,
-			      const struct claim *claims, size_t count)
+/* Set a->source. Return false if the state cannot tell what the process has held. */
+static bool find_source(struct attempt *a)
 {
-	if (l->is_hard && may_come_back(claims, count)) {
-		begin(l, session, claims, count);
-		return;
+	for (size_t i = 0; i < a->count; i++) {
+		const struct claim_file *file = a->claimants[i].file->claimed;
+		struct fs_lock owner = owner_of(a->claimants[i].holder);
+
+		if (file == NULL || kv_session_find_kept(file->r, owner.session,
+							 a->session) != 0) {
+			return false;
+		}
+		a->source = MAX(a->source, claim_last_session(file, &owner));
+	}
+	return true;
+}
+
+static void claim_for_process(struct attempt *a)
+{
+	bool is_known = find_source(a);
+	bool may_go_on = is_known;
+
+	for (size_t i = 0; i < a->count && may_go_on; i++) {
+		may_go_on = add_claimant(a, a->claimants[i]);
+	}
+	if (may_go_on && a->data.size == 0) {
+		for (size_t i = 0; i < a->count; i++) {
+			come_back(a->claimants[i], a->session);
+		}
+	} else if (!may_go_on || a->data.size > LIMIT_WRITE_BYTES ||
+		   !propose(a)) {
+		lose_process(a, is_known);
+	}
+	buffer_deinit(&a->data);
+}
+
+/* --- All processes -------------------------------------------------------- */
+
+static bool is_dormant(const struct holder *h, uint64_t session)
+{
+	return h->fence != 0 && h->fence != session && !h->is_lost;
+}
+
+bool reclaim_is_due(const struct lock_file *f)
+{
+	uint64_t session = kv_session_in_use(f->locker->config.kv);
+	const struct holder *h = LIST_FIRST(&f->holders);
+
+	while (h != NULL && !is_dormant(h, session)) {
+		h = LIST_NEXT(h, link);
+	}
+	return h != NULL && f->locker->is_hard;
+}
+
+static int by_process(const void *a, const void *b)
+{
+	const struct holder *x = ((const struct claimant *)a)->holder;
+	const struct holder *y = ((const struct claimant *)b)->holder;
+
+	if (x->pid != y->pid) {
+		return x->pid < y->pid ? -1 : 1;
+	}
+	return (x->handle > y->handle) - (x->handle < y->handle);
+}
+
+/* Return the holders of dormant locks, sorted by process; mem_free() the result. */
+static struct claimant *list_claimants(struct locker *l, uint64_t session,
+				       size_t *count)
+{
+	struct claimant *all = NULL;
+	size_t capacity = 0;
+	struct holder *h;
+
+	*count = 0;
+	for (struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
+		LIST_FOREACH (h, &f->holders, link) {
+			if (is_dormant(h, session) &&
+			    !holder_is_only_fenced(h)) {
+				all = mem_grow(all, &capacity, *count + 1,
+					       sizeof *all);
+				all[(*count)++] = (struct claimant){f, h};
+			}
+		}
+	}
+	if (*count > 0) {
+		qsort(all, *count, sizeof *all, by_process);
+	}
+	return all;
+}
+
+static void forget_file(struct lock_file *f)
+{
+	if (f->claimed != NULL) {
+		claim_file_deinit(f->claimed);
+		mem_free(f->claimed);
+		f->claimed = NULL;
+	}
+}
+
+static void read_file(struct lock_file *f, struct kv_reader *r,
+		      uint64_t session)
+{
+	if (f->claimed == NULL) {
+		f->claimed = mem_zalloc(sizeof *f->claimed);
+		if (claim_file_get(r, f->ino, session, f->claimed) != 0) {
+			forget_file(f);
+		}
+	}
+}
+
+static void claim_each(struct locker *l, uint64_t session,
+		       const struct claimant *all, size_t count)
+{
+	bool may_waive = kv_level(l->config.kv) >= FS_LEVEL_WAIVERS;
+	struct kv_view *view = kv_view_open(l->config.kv);
+
+	for (size_t i = 0; i < count; i++) {
+		read_file(all[i].file, &view->reader, session);
+	}
+	for (size_t first = 0, end = 1; first < count; end++) {
+		if (end == count ||
+		    all[end].holder->pid != all[first].holder->pid) {
+			claim_for_process(&(struct attempt){
+				l, session, all + first, end - first,
+				.may_waive = may_waive});
+			first = end;
+		}
 	}
 	for (size_t i = 0; i < count; i++) {
-		holder_set_lost(l, claims[i].holder, true);
-		holder_save(claims[i].file, claims[i].holder);
+		forget_file(all[i].file);
+		lock_file_want_tick(all[i].file);
 	}
+	kv_view_close(l->config.kv, view);
 }
 
-/* The locks that a process has closed are claimed apart, for the sake of its
- * earlier changes. So it does not lose the others with them. One owner is never in
- * both groups, because the second reclaim would find nothing. */
-static uint64_t group_of(const struct lock_file *f, const struct holder *h)
+/* Does the process have a lock in this session, and none that is lost? */
+static bool is_back(const struct locker *l, uint32_t pid, uint64_t session)
 {
-	const struct holder *open = LIST_FIRST(&f->holders);
+	const struct holder *h;
+	bool has_lock = false;
 
-	if (h->released_ms == 0) {
-		return (uint64_t)h->pid << 1;
+	for (const struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
+		LIST_FOREACH (h, &f->holders, link) {
+			if (h->pid != pid || holder_is_only_fenced(h)) {
+				continue;
+			}
+			if (h->is_lost && h->released_ms == 0) {
+				return false;
+			}
+			has_lock = has_lock ||
+				   (h->fence == session && h->freed_ms == 0);
+		}
 	}
-	while (open != NULL &&
-	       (open->owner != h->owner || open->released_ms != 0)) {
-		open = LIST_NEXT(open, link);
-	}
-	return (uint64_t)h->pid << 1 | (open == NULL);
+	return has_lock;
 }
 
-static int by_group(const void *a, const void *b)
+/* A fence without a lock of its own follows the locks of its process, because
+ * nothing else would show its loss. One from before the last settled session
+ * stems from a lock that was lost earlier. */
+static void settle_fences(struct locker *l, uint64_t session)
 {
-	const struct claim *x = a;
-	const struct claim *y = b;
-
-	if (x->group != y->group) {
-		return x->group < y->group ? -1 : 1;
-	}
-	return (x->holder->handle > y->holder->handle) -
-	       (x->holder->handle < y->holder->handle);
-}
-
-static void claim_all(struct locker *l, uint64_t session)
-{
-	struct claim *claims = NULL;
-	size_t count = 0, capacity = 0;
 	struct holder *h;
 
 	for (struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
 		LIST_FOREACH (h, &f->holders, link) {
-			if (h->fence != 0 && h->fence != session) {
-				claims = mem_grow(claims, &capacity, count + 1,
-						  sizeof *claims);
-				claims[count++] =
-					(struct claim){f, h, group_of(f, h)};
+			if (!is_dormant(h, session)) {
+				continue;
+			}
+			if (l->kept_session != 0 &&
+			    h->fence >= l->kept_session &&
+			    is_back(l, h->pid, session)) {
+				come_back((struct claimant){f, h}, session);
+			} else {
+				holder_lose(f, h);
 			}
 		}
 	}
-	if (count > 0) {
-		qsort(claims, count, sizeof *claims, by_group);
+}
+
+/* Return whether no lock is dormant any more. Until a proposal of an ended session
+ * is answered, its command does not tell what the state has seen, and its change is
+ * not parked, so an unlock could overtake it. */
+static bool claim_all(struct locker *l, uint64_t session)
+{
+	size_t count;
+	struct claimant *all = list_claimants(l, session, &count);
+	bool is_ready =
+		count == 0 || (!l->is_resuming && !changes_lag(l, session));
+
+	for (size_t i = 0; i < count; i++) {
+		is_ready = is_ready && all[i].file->proposed == NULL;
 	}
-	for (size_t first = 0, end = 1; first < count; end++) {
-		if (end == count || claims[end].group != claims[first].group) {
-			claim_for_process(l, session, claims + first,
-					  end - first);
-			first = end;
-		}
+	if (!is_ready) {
+		locker_want_tick(l);
+	} else if (count > 0) {
+		claim_each(l, session, all, count);
 	}
-	mem_free(claims);
+	mem_free(all);
+	return is_ready && l->reclaim_count == 0;
 }
 
 void reclaim_keep_sessions(struct locker *l, uint64_t first)
@@ -375,6 +563,7 @@ void reclaim_keep_sessions(struct locker *l, uint64_t first)
 		takeover_state_head(l->config.takeover_state)->kept_session =
 			first;
 	}
+	l->kept_session = first;
 	kv_keep_sessions(l->config.kv, first);
 }
 
@@ -387,11 +576,25 @@ uint64_t reclaim_settled_session(struct locker *l)
 	}
 	if (session != 0 && session != l->settled_session &&
 	    l->reclaim_count == 0 && !l->is_stopped) {
-		claim_all(l, session);
-		if (l->reclaim_count == 0) {
+		if (!l->is_hard) {
+			loss_of_dormant_locks(l);
+		}
+		if (claim_all(l, session)) {
+			settle_fences(l, session);
 			l->settled_session = session;
 			reclaim_keep_sessions(l, l->is_hard ? session : 0);
 		}
 	}
 	return session == l->settled_session ? session : 0;
+}
+
+uint64_t locker_sound_session(struct locker *l)
+{
+	uint64_t session;
+
+	pthread_mutex_lock(&l->mutex);
+	session = reclaim_settled_session(l);
+	session = l->lost_count == 0 ? session : 0;
+	locker_unlock_and_act(l);
+	return session;
 }

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/tree/lock/dormant.h"
 
+#include <sys/param.h>
+
 #include "base/mem.h"
 #include "fs/tree/lock/lock_rules.h"
+#include "fs/tree/ops/condition.h"
 #include "fs/tree/records/key.h"
 
 void dormant_deinit(struct dormant *d)
@@ -44,6 +47,37 @@ void dormant_put(struct kv_batch *b, struct dormant *d)
 		       &d->defeated);
 }
 
+int fs_dormant_locks_of(struct kv_reader *r, uint64_t ino, fs_lock_visit visit,
+			void *context)
+{
+	struct dormant d = {0};
+	int rc = dormant_get(r, ino, &d);
+
+	for (size_t i = 0; i < d.intact.count && rc == 0; i++) {
+		visit(context, ino, &d.intact.at[i], false);
+	}
+	dormant_deinit(&d);
+	return rc;
+}
+
+uint64_t dormant_count_defeats(const struct dormant *d, uint64_t session)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < d->defeated.count; i++) {
+		count += d->defeated.at[i].session == session;
+	}
+	return count;
+}
+
+int dormant_find_name(struct kv_reader *r, uint64_t ino, bool *has_name)
+{
+	int rc = ino != FS_ROOT ? condition_require_name(r, ino) : 0;
+
+	*has_name = rc == 0;
+	return record_failed(rc) ? rc : 0;
+}
+
 int dormant_keep(struct change *c, const struct lock_table *t)
 {
 	struct dormant d = {0};
@@ -69,6 +103,47 @@ int dormant_keep(struct change *c, const struct lock_table *t)
 	return rc;
 }
 
+/* DL4. Defeat the part of intact lock i that conflicts with the grant. The node
+ * lock conflicts with a request that it does not overlap, and is defeated whole. */
+static void defeat_part(struct dormant *d, size_t i,
+			const struct fs_lock *grant)
+{
+	struct fs_lock lock = d->intact.at[i];
+	struct fs_lock part = lock;
+	struct lock_list rest = {0};
+
+	if (!fs_lock_is_node_lock(&lock)) {
+		part.first = MAX(lock.first, grant->first);
+		part.last = MIN(lock.last, grant->last);
+	}
+	lock_list_add(&d->defeated, part);
+	part.type = FS_SHARED;
+	lock_list_add(&rest, lock);
+	(void)lock_weaken(&rest, &part,
+			  lock_conflicts(&part, grant) ? FS_UNLOCKED
+						       : FS_SHARED);
+	d->intact.at[i].type = FS_UNLOCKED;
+	for (size_t n = 0; n < rest.count; n++) {
+		lock_list_add(&d->intact, rest.at[n]);
+	}
+	mem_free(rest.at);
+}
+
+/* Return whether the grant has defeated anything. */
+static bool defeat_parts(struct dormant *d, const struct fs_lock *grant)
+{
+	size_t defeated_count = d->defeated.count;
+
+	for (size_t i = 0, count = d->intact.count; i < count; i++) {
+		if (d->intact.count + d->defeated.count < DORMANT_SPLIT_MAX &&
+		    lock_conflicts(&d->intact.at[i], grant)) {
+			defeat_part(d, i, grant);
+		}
+	}
+	lock_list_compact(&d->intact);
+	return d->defeated.count > defeated_count;
+}
+
 static bool is_defeated(const struct fs_lock *lock,
 			const struct lock_list *grants)
 {
@@ -90,6 +165,11 @@ int dormant_defeat(struct change *c, const struct lock_table *t)
 		return 0;
 	}
 	rc = dormant_get(c->r, t->ino, &d);
+	if (rc == 0 && c->at->level >= FS_LEVEL_WAIVERS) {
+		for (size_t i = 0; i < t->granted.count; i++) {
+			has_changed |= defeat_parts(&d, &t->granted.at[i]);
+		}
+	}
 	for (size_t i = 0; i < d.intact.count && rc == 0; i++) {
 		if (is_defeated(&d.intact.at[i], &t->granted)) {
 			lock_list_add(&d.defeated, d.intact.at[i]);

@@ -16,6 +16,11 @@
  *   DL3  Every lock that a kept session held at its end is dormant, unless it was
  *        reclaimed. Defeated locks stay for this reason: an owner without dormant
  *        locks has lost nothing.
+ *   DL4  From FS_LEVEL_WAIVERS on, a grant defeats only the bytes that it has
+ *        locked. If it is shared, an exclusive lock on them is defeated but also
+ *        stays intact as a shared one. So what its owner has unlocked or downgraded
+ *        in the outage can be told from the rest (claim.h). Once the file has
+ *        DORMANT_SPLIT_MAX dormant locks, whole locks are defeated.
  *
  * A lock that is reclaimed defeats nothing, because it is no new grant. Two
  * processes that shared a lock with FS_LOCK_ONE_NODE come back one after the
@@ -28,6 +33,8 @@
 
 #include "fs/tree/change.h"
 #include "fs/tree/lock/lock_record.h"
+
+enum { DORMANT_SPLIT_MAX = 2 * LIMIT_FILE_LOCKS };
 
 struct dormant {
 	uint64_t ino;
@@ -42,6 +49,11 @@ MUST_USE int dormant_decode(struct bytes key, struct bytes value,
 			    struct dormant *d);
 /* Stage d without the locks whose type was set to FS_UNLOCKED. */
 void dormant_put(struct kv_batch *b, struct dormant *d);
+
+uint64_t dormant_count_defeats(const struct dormant *d, uint64_t session);
+/* Without a name, the locks of a file come back only by a waiver (lock.h). */
+MUST_USE int dormant_find_name(struct kv_reader *r, uint64_t ino,
+			       bool *has_name);
 
 /* These three are never refused. */
 

@@ -31,7 +31,9 @@
  *                   back: the session is not kept or is another node's, a lock
  *                   is defeated, its file has no name in the tree, a held lock
  *                   conflicts with it or has its owner, or even the reserves
- *                   have no room (lock_limits.h). */
+ *                   have no room (lock_limits.h). From FS_LEVEL_WAIVERS on, the
+ *                   node can accept defeats and the lack of a name
+ *                   (fs_reclaim_waive()). */
 #ifndef FS_TREE_LOCK_LOCK_H
 #define FS_TREE_LOCK_LOCK_H
 
@@ -39,6 +41,10 @@
 #include "kv/store/batch.h"
 
 #define FS_LOCK_END ((uint64_t)INT64_MAX) /* the last byte of any file */
+
+/* A grant defeats only the part of a dormant lock that conflicts with it, and the
+ * rest can come back. */
+enum { FS_LEVEL_WAIVERS = 7 };
 
 enum fs_lock_type { FS_UNLOCKED, FS_SHARED, FS_EXCLUSIVE };
 
@@ -99,6 +105,11 @@ enum {
  * not matter, nor do duplicates. */
 void fs_reclaim_add(struct buffer *data, uint64_t ino, uint64_t owner,
 		    bool is_flock);
+/* Append that the intact locks on ino come back without the defeated ones, provided
+ * that the kept session has exactly defeat_count of those on the file. With
+ * is_nameless, the file need not have a name, nor even exist. */
+void fs_reclaim_waive(struct buffer *data, uint64_t ino, bool is_nameless,
+		      uint64_t defeat_count);
 
 /* The functions below return 0 or an error of the store (tree.h). */
 
@@ -118,6 +129,10 @@ MUST_USE int fs_locks(struct kv_reader *r, fs_lock_visit visit, void *context);
 /* The same for one file. */
 MUST_USE int fs_locks_of(struct kv_reader *r, uint64_t ino, fs_lock_visit visit,
 			 void *context);
+
+/* Visit the dormant locks of one file that can still come back (dormant.h). */
+MUST_USE int fs_dormant_locks_of(struct kv_reader *r, uint64_t ino,
+				 fs_lock_visit visit, void *context);
 
 /* --- Keeping locked files over a REPLACE (staging_keep.h) ------------------ */
 

@@ -109,10 +109,8 @@ static void split(struct lock_list *held, size_t i, const struct fs_lock *range)
 	}
 }
 
-/* Lower to `type` what the owner of range holds within it. Return whether
- * anything was stronger. */
-static bool weaken(struct lock_list *held, const struct fs_lock *range,
-		   enum fs_lock_type type)
+bool lock_weaken(struct lock_list *held, const struct fs_lock *range,
+		 enum fs_lock_type type)
 {
 	bool has_changed = false;
 
@@ -142,7 +140,7 @@ static bool can_join(const struct fs_lock *a, const struct fs_lock *b)
 /* Replace by lock what its owner holds in its range. */
 static void replace(struct lock_list *held, struct fs_lock lock)
 {
-	(void)weaken(held, &lock, FS_UNLOCKED);
+	(void)lock_weaken(held, &lock, FS_UNLOCKED);
 	for (size_t i = 0; i < held->count; i++) {
 		struct fs_lock *other = &held->at[i];
 
@@ -159,13 +157,16 @@ static void replace(struct lock_list *held, struct fs_lock lock)
 	lock_list_add(held, lock);
 }
 
+/* An owner has at most one ticket, but a defeat may have split its lock. */
 void lock_merge(struct lock_table *t, const struct fs_lock *owner)
 {
-	for (size_t i = 0; i < t->held.count; i++) {
+	for (size_t i = 0; i < t->held.count;) {
 		if (t->held.at[i].ticket != 0 &&
 		    lock_same_owner(&t->held.at[i], owner)) {
 			replace(&t->held, t->held.at[i]);
-			return; /* an owner has at most one with a ticket */
+			i = 0;
+		} else {
+			i++;
 		}
 	}
 }
@@ -173,7 +174,7 @@ void lock_merge(struct lock_table *t, const struct fs_lock *owner)
 void lock_unlock(struct lock_table *t, const struct fs_lock *range)
 {
 	lock_merge(t, range);
-	(void)weaken(&t->held, range, FS_UNLOCKED);
+	(void)lock_weaken(&t->held, range, FS_UNLOCKED);
 }
 
 /* --- Granting ------------------------------------------------------------- */
@@ -185,7 +186,7 @@ bool lock_grant(struct lock_table *t, const struct fs_lock *wanted,
 	bool has_downgraded;
 
 	lock_merge(t, wanted);
-	has_downgraded = weaken(&t->held, wanted, wanted->type);
+	has_downgraded = lock_weaken(&t->held, wanted, wanted->type);
 	granted.since_ns = now_ns;
 	lock_list_add(&t->granted, granted);
 	/* A node that takes a node lock later finds this lock in the state. */

@@ -34,6 +34,11 @@ const struct fs_lock *lock_blocker(const struct lock_table *t,
 bool lock_must_wait(const struct lock_table *t, const struct fs_lock *wanted,
 		    size_t older_count, uint64_t now_ns);
 
+/* Lower to `type` what the owner of range has within it. Return whether anything
+ * was stronger. range must not lie in the list. */
+bool lock_weaken(struct lock_list *held, const struct fs_lock *range,
+		 enum fs_lock_type type);
+
 /* The locks that the next three functions take must not lie in t->held. */
 
 /* Merge the locks of this lock's owner (LK4). */

@@ -3,7 +3,9 @@
  *
  * An owner in its data is two big-endian numbers: twice the inode number, plus 1
  * for a flock(2) lock, and the owner. Sorted as bytes, the owners of a file are
- * neighbors. All files are checked before the first is staged (change.h). */
+ * neighbors. A waiver has the same size: WAIVER plus twice the inode number, plus 1
+ * if the file needs no name, and the number of defeats. Waivers are sorted last.
+ * All files are checked before the first is staged (change.h). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,10 +13,11 @@
 #include "fs/tree/lock/dormant.h"
 #include "fs/tree/lock/lock_limits.h"
 #include "fs/tree/lock/lock_rules.h"
-#include "fs/tree/ops/condition.h"
 
 static_assert((int)FS_RECLAIM_OWNERS_MAX >= (int)LIMIT_LOCKS,
 	      "one operation can name all locks of a user");
+
+#define WAIVER (1ULL << 63)
 
 struct reclaim {
 	struct change *c;
@@ -24,10 +27,11 @@ struct reclaim {
 };
 
 /* One file, whose dormant locks have been changed in memory. */
-struct claim {
+struct file_claim {
 	struct dormant dormant;
 	struct lock_list returning;
 	struct lock_table table; /* read only if a lock returns */
+	bool needs_no_name;
 };
 
 static void encode_owner(uint8_t at[FS_RECLAIM_OWNER_BYTES], uint64_t ino,
@@ -45,30 +49,56 @@ void fs_reclaim_add(struct buffer *data, uint64_t ino, uint64_t owner,
 	buffer_grow(data, FS_RECLAIM_OWNER_BYTES);
 }
 
+void fs_reclaim_waive(struct buffer *data, uint64_t ino, bool is_nameless,
+		      uint64_t defeat_count)
+{
+	fs_reclaim_add(data, WAIVER >> 1 | ino, defeat_count, is_nameless);
+}
+
 static int by_bytes(const void *a, const void *b)
 {
 	return memcmp(a, b, FS_RECLAIM_OWNER_BYTES);
 }
 
+static bool has(const struct reclaim *r, uint64_t ino, uint64_t owner,
+		bool is_flock)
+{
+	uint8_t wanted[FS_RECLAIM_OWNER_BYTES];
+
+	encode_owner(wanted, ino, owner, is_flock);
+	return bsearch(wanted, r->owners.data, r->owners.size / sizeof wanted,
+		       sizeof wanted, by_bytes) != NULL;
+}
+
 static bool is_claimed(const struct reclaim *r, uint64_t ino,
 		       const struct fs_lock *lock)
 {
-	uint8_t owner[FS_RECLAIM_OWNER_BYTES];
-
-	encode_owner(owner, ino, lock->owner, lock->flags & FS_LOCK_FLOCK);
 	return lock->session == r->c->op->kept_session &&
-	       bsearch(owner, r->owners.data, r->owners.size / sizeof owner,
-		       sizeof owner, by_bytes) != NULL;
+	       has(r, ino, lock->owner, lock->flags & FS_LOCK_FLOCK);
+}
+
+static bool has_waiver(const struct reclaim *r, const struct dormant *d,
+		       bool is_nameless)
+{
+	return r->c->at->level >= FS_LEVEL_WAIVERS &&
+	       has(r, WAIVER >> 1 | d->ino,
+		   dormant_count_defeats(d, r->c->op->kept_session),
+		   is_nameless);
 }
 
 /* Move the claimed locks of a file to claim->returning. */
-static int take(const struct reclaim *r, uint64_t ino, struct claim *claim)
+static int take(const struct reclaim *r, uint64_t ino, struct file_claim *claim)
 {
 	struct dormant *d = &claim->dormant;
 	int rc = dormant_get(r->c->r, ino, d);
 
 	for (size_t i = 0; i < d->defeated.count && rc == 0; i++) {
 		rc = is_claimed(r, ino, &d->defeated.at[i]) ? -ECANCELED : 0;
+	}
+	claim->needs_no_name = has_waiver(r, d, true);
+	if (rc == -ECANCELED &&
+	    (claim->needs_no_name || has_waiver(r, d, false))) {
+		rc = 0;
 	}
 	for (size_t i = 0; i < d->intact.count && rc == 0; i++) {
 		struct fs_lock lock = d->intact.at[i];
@@ -97,10 +127,11 @@ static bool is_hindered(const struct lock_table *t, const struct fs_lock *lock)
 	return false;
 }
 
-static int check(struct reclaim *r, struct claim *claim)
+static int check(struct reclaim *r, struct file_claim *claim)
 {
 	const struct lock_table *t = &claim->table;
 	size_t count = claim->returning.count;
+	bool has_name = true;
 	int rc;
 
 	r->checked_count += count;
@@ -113,12 +144,14 @@ static int check(struct reclaim *r, struct claim *claim)
 			return -ECANCELED;
 		}
 	}
-	rc = t->ino != FS_ROOT ? condition_require_name(r->c->r, t->ino) : 0;
-	return rc == 0 || record_failed(rc) ? rc : -ECANCELED;
+	rc = claim->needs_no_name
+		     ? 0
+		     : dormant_find_name(r->c->r, t->ino, &has_name);
+	return rc != 0 || has_name ? rc : -ECANCELED;
 }
 
 /* The ledger may have given the place of an account to another user. */
-static int stage(struct reclaim *r, struct claim *claim)
+static int stage(struct reclaim *r, struct file_claim *claim)
 {
 	struct ledger *accounts = &r->summary.accounts;
 
@@ -137,9 +170,10 @@ static int stage(struct reclaim *r, struct claim *claim)
 	return 0;
 }
 
-/* Call step for each file on which a lock is claimed. */
+/* Call step for each file on which a lock is claimed. A waiver looks like an owner
+ * on a file that does not exist. */
 static int each_file(struct reclaim *r,
-		     int (*step)(struct reclaim *r, struct claim *claim))
+		     int (*step)(struct reclaim *r, struct file_claim *claim))
 {
 	uint64_t last = UINT64_MAX;
 	int rc = 0;
@@ -147,7 +181,7 @@ static int each_file(struct reclaim *r,
 	for (size_t at = 0; at < r->owners.size && rc == 0;
 	     at += FS_RECLAIM_OWNER_BYTES) {
 		uint64_t ino = get_be64(r->owners.data + at) >> 1;
-		struct claim claim = {0};
+		struct file_claim claim = {0};
 
 		rc = ino != last ? take(r, ino, &claim) : 0;
 		if (rc == 0 && claim.returning.count > 0) {

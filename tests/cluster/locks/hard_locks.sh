@@ -4,7 +4,7 @@
 # long half
 # hard_locks.sh - on a hard mount, calls wait for the quorum, locks that nobody has
 # wanted come back, and a process that has lost one changes nothing more. All cases
-# but the first two are the long half. ONLY=NAME runs one case.
+# but the first three are the long half. ONLY=NAME runs one case.
 #
 # n1 is cut off, and n2 is the other node.
 set -u
@@ -80,6 +80,34 @@ a_process_that_has_lost_a_lock_changes_nothing() {
 	must has_content "$file.data" before
 	gets old EIO use 0, close, use 3, open "${MNT[1]}/$file.new"
 	does old use 1, close, use 3, open "${MNT[1]}/$file.new", write again
+}
+
+what_a_process_has_given_up_does_not_fence_it() {
+	local name
+	for name in freed part downgraded unlinked; do
+		puppet "$name" 1 "$file.$name"
+	done
+	does freed try flock sh
+	does part try posix ex 0 10
+	does downgraded try posix ex
+	does unlinked try flock ex, unlink "${MNT[1]}/$file.unlinked"
+	lose_session
+	tell freed try flock un
+	tell part try posix un 3 4
+	tell downgraded try posix sh
+	answers freed ok
+	answers part ok
+	calls_wait 1
+	puppet new 2 "$file.freed"
+	does new try flock ex, use 1, open "${MNT[2]}/$file.part", try posix ex 3 4, \
+		use 2, open "${MNT[2]}/$file.downgraded", try posix sh
+	node_heal 1
+	answers downgraded ok
+	for name in freed part downgraded unlinked; do
+		does "$name" use 1, open "${MNT[1]}/$file.data", write "$name"
+	done
+	gets new EAGAIN try posix ex
+	gets new EAGAIN use 1, try posix sh 7 1
 }
 
 the_lock_of_a_replaced_file_is_lost() {
@@ -252,6 +280,7 @@ node_launch 3
 start
 run unwanted_locks_come_back_and_calls_wait
 run a_process_that_has_lost_a_lock_changes_nothing
+run what_a_process_has_given_up_does_not_fence_it
 [ -n "${LONG:-}${ONLY:-}" ] || exit 0
 run the_lock_of_a_replaced_file_is_lost
 run a_shell_that_has_used_flock_is_fenced

@@ -123,6 +123,24 @@ struct kv_reader *kv_newest(struct kv *kv)
 	return fixture_reader(&node.fixture);
 }
 
+struct kv_view *kv_view_open(struct kv *kv)
+{
+	(void)kv;
+	return node.fixture.store->ops->view(node.fixture.store);
+}
+
+void kv_view_close(struct kv *kv, struct kv_view *view)
+{
+	(void)kv;
+	node.fixture.store->ops->view_close(node.fixture.store, view);
+}
+
+uint32_t kv_level(struct kv *kv)
+{
+	(void)kv;
+	return node.fixture.level;
+}
+
 uint64_t kv_session(struct kv *kv)
 {
 	(void)kv;
@@ -166,6 +184,18 @@ static bool on_holds_back(void *context, uint64_t since_ms)
 	return node.holds_back;
 }
 
+static void on_lost(void *context, uint32_t pid)
+{
+	(void)context;
+	node.lost_pid = pid;
+}
+
+static void on_overtaken(void *context, uint32_t pid)
+{
+	(void)context;
+	node.overtaken_pid = pid;
+}
+
 /* --- Steps ---------------------------------------------------------------- */
 
 static void tell_watcher(void)
@@ -203,9 +233,13 @@ void lose_session(void)
 	tell_watcher();
 }
 
-int other_node(enum fs_lock_type type)
+static int other_node_sets(enum fs_lock_type type, uint64_t first,
+			   uint64_t last)
 {
-	struct fs_lock lock = {.type = type, .ticket = node.fixture.index};
+	struct fs_lock lock = {.type = type,
+			       .first = first,
+			       .last = last,
+			       .ticket = node.fixture.index};
 	struct fs_op op = {.kind = FS_OP_LOCK, .ino = INO};
 	struct buffer data = {0};
 	int error;
@@ -217,6 +251,18 @@ int other_node(enum fs_lock_type type)
 	buffer_deinit(&data);
 	tell_watcher();
 	return error;
+}
+
+int other_node(enum fs_lock_type type)
+{
+	return other_node_sets(type, 0, 0);
+}
+
+int other_node_uses(enum fs_lock_type type, uint64_t first, uint64_t last)
+{
+	int error = other_node_sets(type, first, last);
+
+	return error != 0 ? error : other_node_sets(FS_UNLOCKED, first, last);
 }
 
 void on_answer(struct locker_call *call)
@@ -268,6 +314,9 @@ void THEN_NO_LOCK_IS_LEFT(void)
 static void start_locker(void)
 {
 	struct locker_config config = {.timeout_ms = TIMEOUT_MS,
+				       .node_name = "n1",
+				       .lost = on_lost,
+				       .overtaken = on_overtaken,
 				       .wake = on_wake,
 				       .holds_back = on_holds_back,
 				       .takeover_state = node.takeover_state};
@@ -284,6 +333,7 @@ int set_up(void **state)
 	node.now_ms = 1;
 	node.session = 10;
 	node.closed = 0;
+	node.lost_pid = node.overtaken_pid = 0;
 	node.holds_back = false;
 	node.is_cut_off = false;
 	node.lock_flags = 0;
@@ -315,12 +365,13 @@ static bool is_open(void *context, uint64_t handle)
 
 void take_over(void)
 {
-	static void *volatile crashed[32];
+	static void *volatile crashed[256];
 	static size_t count;
 
 	CHECK(count + 2 <= COUNT_OF(crashed));
 	crashed[count++] = node.locker;
 	crashed[count++] = node.context;
+	CHECK(node.later_count == 0);
 	node.done = NULL;
 	start_locker();
 	locker_set_hard(node.locker,

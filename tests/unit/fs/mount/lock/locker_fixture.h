@@ -28,6 +28,8 @@ struct test_node {
 	bool is_cut_off;     /* it has no session in use */
 	uint64_t first_kept; /* kv_keep_sessions() */
 	bool is_no_database; /* the calls lack fences_process */
+	uint32_t lost_pid;   /* of the last locker_config.lost() */
+	uint32_t overtaken_pid;
 	uint32_t lock_flags; /* of the calls */
 	kv_notified on_notification;
 	/* The proposal in progress. */
@@ -53,6 +55,8 @@ void commit(void);
 void pass(uint64_t ms);
 void lose_session(void);
 int other_node(enum fs_lock_type type);
+/* The other node locks these bytes, and unlocks them if it gets them. */
+int other_node_uses(enum fs_lock_type type, uint64_t first, uint64_t last);
 void on_answer(struct locker_call *call);
 /* a has owner and handle 1, b has 2. */
 void set(struct call *c, enum fs_lock_type type, bool may_wait);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: on a hard mount, a lock comes back after an outage before any change of
  * its process takes effect, or else that change is refused (fs/mount/lock/locker.h,
- * LC8 to LC10). */
+ * LC8 to LC10, LC13 and LC14). */
 #include <errno.h>
 #include <limits.h>
 #include <setjmp.h>
@@ -70,17 +70,20 @@ static enum fs_op_kind proposed_kind(void)
 }
 
 /* A lock comes back only on a file that has a name. */
-static void GIVEN_A_HOLDS_ON_A_HARD_MOUNT(void)
+static void GIVEN_A_HARD_MOUNT(uint32_t level)
 {
-	node.fixture.level = FS_LEVEL_HARD_MOUNTS;
-	for (char name[] = "a"; node.fixture.result.attr.ino != INO;
-	     name[0]++) {
-		assert_true(name[0] < 'z');
-		assert_int_equal(
-			fixture_create(&node.fixture, FS_ROOT, name, 0), 0);
+	node.fixture.level = level;
+	for (char name[] = "a"; name[0] <= 'f'; name[0]++) {
+		(void)GIVEN_FILE(&node.fixture, FS_ROOT, name);
 	}
+	assert_int_equal(fixture_lookup(&node.fixture, FS_ROOT, "f"), INO);
 	fixture_open_session(&node.fixture, node.session, 2);
 	locker_set_hard(node.locker, true);
+}
+
+static void GIVEN_A_HOLDS_ON_A_HARD_MOUNT(void)
+{
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	GIVEN_A_HOLDS();
 }
 
@@ -108,6 +111,12 @@ static void commit_reclaim(void)
 	pass(20);
 }
 
+static int always_patient(struct locker_call *call)
+{
+	(void)call;
+	return 0;
+}
+
 /* The process `pid` has that number as its owner and its handle, too. The flags are
  * those that the mount gives to a lock on SQLite's NAME-shm. */
 static void set_bytes(struct call *c, uint32_t pid, enum fs_lock_type type,
@@ -121,6 +130,7 @@ static void set_bytes(struct call *c, uint32_t pid, enum fs_lock_type type,
 						.owner = pid,
 						.handle = pid,
 						.pid = pid},
+				       .patience = always_patient,
 				       .done = on_answer};
 	if (first == FS_LOCK_NODE_BYTE) {
 		c->call.lock.flags = FS_LOCK_ONE_NODE;
@@ -193,7 +203,7 @@ static void closing_a_lost_lock_frees_only_later_changes(void **state)
 	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
 	locker_release(node.locker, INO, 1);
 	end_outage();
-	commit_reclaim();
+	assert_int_equal(node.lost_pid, 0);
 	assert_int_equal(change.answer, STATUS_IO);
 	assert_int_equal(proposed_kind(), FS_OP_RELEASE);
 	assert_false(locker_process_has_lost(node.locker, 1, node.now_ms));
@@ -209,7 +219,7 @@ a_change_that_overtakes_the_release_of_a_lost_lock_lands(void **state)
 	begin_outage();
 	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
 	end_outage();
-	commit_reclaim();
+	assert_int_equal(node.lost_pid, 1);
 	(void)locker_closing(node.locker, INO, 1, 1);
 	pass(1);
 	propose_change(false);
@@ -303,20 +313,6 @@ static void the_next_daemon_reclaims_a_dormant_lock(void **state)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 11);
 }
 
-/* A second reclaim from the first session would find nothing, and succeed. */
-static void a_crash_during_a_reclaim_loses_the_lock(void **state)
-{
-	(void)state;
-	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
-	begin_outage();
-	end_outage();
-	apply_proposal();
-	take_over();
-	assert_true(locker_has_lost(node.locker, INO, 1));
-	commit();
-	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
-}
-
 static void
 an_inherited_change_is_repeated_only_if_it_had_no_effect(void **state)
 {
@@ -335,6 +331,377 @@ an_inherited_change_is_repeated_only_if_it_had_no_effect(void **state)
 	assert_int_equal(change.answer, 0);
 }
 
+/* --- Locks that were freed in the outage (LC13) ---------------------------- */
+
+static void commit_all(void)
+{
+	for (pass(20); node.done != NULL; pass(20)) {
+		commit();
+	}
+}
+
+static void GIVEN_BYTES(enum fs_lock_type type, uint64_t first, uint64_t last)
+{
+	set_bytes(&a, 1, type, first, last);
+	commit();
+	assert_int_equal(a.answer, 0);
+}
+
+static void unlock_in_outage(uint64_t first, uint64_t last)
+{
+	set_bytes(&a, 1, FS_UNLOCKED, first, last);
+	pass(TIMEOUT_MS);
+	assert_int_equal(a.answer, 0);
+}
+
+/* Return the answer to a change that process 1 begins now. */
+static int change_after_outage(void)
+{
+	propose_change(false);
+	end_outage();
+	commit_all();
+	assert_int_equal(node.lost_pid, change.answer == 0 ? 0 : 1);
+	return change.answer;
+}
+
+static void a_lock_that_was_unlocked_fences_nothing_later(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	GIVEN_BYTES(FS_SHARED, 0, 9);
+	begin_outage();
+	unlock_in_outage(0, 9);
+	assert_int_equal(other_node_uses(FS_EXCLUSIVE, 0, 9), 0);
+	end_outage();
+	assert_true(locker_has_lost(node.locker, INO, 1));
+	assert_int_equal(node.overtaken_pid, 1);
+	assert_false(locker_handle_has_lost(node.locker, INO, 1, node.now_ms));
+	assert_int_equal(change_after_outage(), 0);
+	assert_false(locker_has_losses(node.locker));
+	THEN_NO_LOCK_IS_LEFT();
+}
+
+static void an_unlock_does_not_excuse_an_earlier_change(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
+	propose_change(false);
+	node.now_ms++;
+	set_bytes(&a, 1, FS_UNLOCKED, 0, 9);
+	node.is_cut_off = true;
+	lose_session();
+	assert_int_equal(other_node_uses(FS_EXCLUSIVE, 0, 9), 0);
+	end_outage(); /* before kv has answered the old proposals */
+	answer_proposal(STATUS_SESSION_ENDED);
+	answer_proposal(STATUS_SESSION_ENDED);
+	commit_all();
+	assert_int_equal(change.answer, STATUS_IO);
+}
+
+static void the_rest_of_a_partly_unlocked_range_comes_back(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
+	begin_outage();
+	unlock_in_outage(3, 6);
+	assert_int_equal(other_node_uses(FS_EXCLUSIVE, 4, 5), 0);
+	assert_int_equal(change_after_outage(), 0);
+	assert_int_equal(other_node_uses(FS_SHARED, 2, 2), EAGAIN);
+	assert_int_equal(other_node_uses(FS_EXCLUSIVE, 3, 6), 0);
+	assert_int_equal(other_node_uses(FS_SHARED, 7, 7), EAGAIN);
+}
+
+static void one_lost_byte_that_was_not_unlocked_fences(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
+	begin_outage();
+	unlock_in_outage(3, 6);
+	assert_int_equal(other_node_uses(FS_SHARED, 6, 7), 0);
+	assert_int_equal(change_after_outage(), STATUS_IO);
+	assert_int_equal(other_node_uses(FS_EXCLUSIVE, 0, 9), 0);
+}
+
+/* The node has planned the reclaim when the other node comes. */
+static void a_grant_that_overtakes_the_reclaim_is_judged(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
+	begin_outage();
+	unlock_in_outage(3, 6);
+	end_outage();
+	assert_int_equal(other_node_uses(FS_EXCLUSIVE, 3, 3), 0);
+	commit_reclaim();
+	assert_int_equal(node.lost_pid, 0);
+	assert_int_equal(proposed_kind(), FS_OP_RECLAIM);
+	assert_int_equal(other_node_uses(FS_EXCLUSIVE, 9, 9), 0);
+	assert_int_equal(change_after_outage(), STATUS_IO);
+}
+
+static void a_downgrade_lets_readers_in_but_no_writer(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	for (int type = FS_SHARED; type <= FS_EXCLUSIVE; type++) {
+		GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
+		begin_outage();
+		set_bytes(&a, 1, FS_SHARED, 0, 9);
+		assert_int_equal(other_node_uses(type, 5, 5), 0);
+		assert_int_equal(change_after_outage(),
+				 type == FS_SHARED ? 0 : STATUS_IO);
+		assert_int_equal(a.answer, type == FS_SHARED ? 0 : EIO);
+		assert_int_equal(other_node_uses(FS_EXCLUSIVE, 5, 5),
+				 type == FS_SHARED ? EAGAIN : 0);
+	}
+}
+
+static void a_downgrade_that_fails_after_all_loses_the_lock(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
+	begin_outage();
+	set_bytes(&a, 1, FS_SHARED, 0, 9);
+	assert_int_equal(other_node_uses(FS_SHARED, 5, 5), 0);
+	end_outage();
+	commit_reclaim();
+	a.call.patience = NULL;
+	pass(TIMEOUT_MS);
+	assert_int_equal(a.answer, ETIMEDOUT);
+	assert_true(locker_process_has_lost(node.locker, 1, node.now_ms));
+}
+
+static void a_grant_that_was_never_reported_fences_nothing(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_BYTES(FS_EXCLUSIVE, 20, 20);
+	set_bytes(&a, 1, FS_EXCLUSIVE, 0, 9);
+	node.is_unconfirmed = true;
+	commit();
+	begin_outage();
+	node.is_unconfirmed = false;
+	assert_int_equal(other_node(FS_EXCLUSIVE), 0); /* it keeps byte 0 */
+	assert_int_equal(change_after_outage(), 0);
+	assert_int_equal(a.answer, EAGAIN);
+	assert_int_equal(other_node_uses(FS_EXCLUSIVE, 1, 9), 0);
+	assert_int_equal(other_node_uses(FS_SHARED, 20, 20), EAGAIN);
+}
+
+static void a_lost_lock_takes_no_later_one_with_it(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	locker_lose(node.locker, INO);
+	commit();
+	set(&b, FS_EXCLUSIVE, false);
+	commit();
+	begin_outage();
+	end_outage();
+	commit_all();
+	assert_false(locker_has_lost(node.locker, INO, 2));
+	assert_int_equal(other_node(FS_EXCLUSIVE), EAGAIN);
+}
+
+static void a_fence_that_is_set_during_the_reclaim_comes_back(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	begin_outage();
+	end_outage();
+	locker_set_fence(node.locker, INO - 1, 5, 10, 1);
+	locker_set_fence(node.locker, INO - 1, 6, 10, 2); /* it has no lock */
+	commit_all();
+	assert_int_equal(locker_fence(node.locker, INO - 1, 5), 11);
+	assert_true(locker_has_lost(node.locker, INO - 1, 6));
+}
+
+/* --- Files without a name (LC14) ------------------------------------------- */
+
+static void unlink_on(const char *mount)
+{
+	struct fs_op op = {.kind = FS_OP_UNLINK,
+			   .dir = FS_ROOT,
+			   .name = bytes_of_text("f")};
+	uint8_t entry[] = {
+		FS_NOTIFICATION_ENTRY, INO, [9] = FS_ROOT, [17] = 2, 'n',
+		(uint8_t)mount[1],     'f'};
+
+	assert_int_equal(fixture_apply(&node.fixture, &op), 0);
+	node.on_notification(node.locker, 0, bytes_of(entry, sizeof entry));
+}
+
+static void the_lock_of_a_file_removed_earlier_comes_back(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HOLDS();
+	unlink_on("n2");
+	begin_outage();
+	take_over();
+	assert_int_equal(fixture_purge(&node.fixture, INO), 0);
+	assert_int_equal(change_after_outage(), 0);
+	assert_int_equal(other_node(FS_EXCLUSIVE), EAGAIN);
+}
+
+static void a_lock_that_is_taken_after_the_removal_comes_back(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	unlink_on("n1");
+	GIVEN_A_HOLDS();
+	begin_outage();
+	assert_int_equal(change_after_outage(), 0);
+}
+
+static void a_removal_in_flight_at_the_outage_is_the_nodes_own(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HOLDS();
+	node.is_cut_off = node.is_unconfirmed = true;
+	unlink_on("n1");
+	begin_outage();
+	node.is_unconfirmed = false;
+	assert_int_equal(change_after_outage(), 0);
+}
+
+/* The session has not even ended yet. */
+static void a_removal_by_another_node_in_the_outage_is_a_loss(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HOLDS();
+	node.is_unconfirmed = true;
+	unlink_on("n2");
+	begin_outage();
+	node.is_unconfirmed = false;
+	assert_int_equal(change_after_outage(), STATUS_IO);
+}
+
+/* --- Takeovers ------------------------------------------------------------ */
+
+static void a_crash_during_a_reclaim_loses_no_lock(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	for (int i = 0; i < 4; i++) {
+		begin_outage();
+		end_outage();
+		if (i & 1) {
+			apply_proposal();
+		}
+		take_over();
+		if (i & 2) {
+			begin_outage();
+			end_outage();
+		}
+		commit_all();
+		assert_false(locker_has_losses(node.locker));
+		assert_int_equal(locker_fence(node.locker, INO, 1),
+				 node.session);
+		assert_int_equal(other_node(FS_EXCLUSIVE), EAGAIN);
+	}
+}
+
+/* A second reclaim from the first session would find nothing, and succeed. */
+static void a_crash_during_a_reclaim_hides_no_later_loss(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	begin_outage();
+	end_outage();
+	apply_proposal();
+	take_over();
+	begin_outage();
+	assert_int_equal(other_node_uses(FS_EXCLUSIVE, 0, 0), 0);
+	assert_int_equal(change_after_outage(), STATUS_IO);
+	node.lost_pid = 0;
+	take_over();
+	assert_int_equal(node.lost_pid, 1);
+}
+
+static void the_next_daemon_knows_when_a_lock_was_freed(void **state)
+{
+	uint64_t before_ms;
+
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	for (int is_close = 0; is_close <= 1; is_close++) {
+		GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
+		begin_outage();
+		before_ms = node.now_ms++;
+		if (is_close) {
+			locker_release(node.locker, INO, 1);
+			node.closed = 1;
+		} else {
+			unlock_in_outage(0, 9);
+		}
+		assert_int_equal(other_node_uses(FS_EXCLUSIVE, 0, 9), 0);
+		pass(1000);
+		take_over();
+		end_outage();
+		assert_true(locker_process_has_lost(node.locker, 1, before_ms));
+		assert_false(
+			locker_process_has_lost(node.locker, 1, before_ms + 1));
+		commit_all();
+	}
+}
+
+/* --- Local locks ---------------------------------------------------------- */
+
+static void a_local_grant_defeats_the_dormant_lock_of_another_node(void **state)
+{
+	struct fs_lock lock = {FS_EXCLUSIVE, FS_LOCK_LOCAL_RANGE, 120, 120,
+			       .ticket = 1};
+	struct fs_op op = {.kind = FS_OP_LOCK, .ino = INO};
+	struct buffer data = {0};
+
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	fixture_open_session(&node.fixture, 5, 3);
+	node.fixture.session = 5;
+	fs_lock_encode(&lock, &data);
+	op.data = buffer_bytes(&data);
+	assert_int_equal(fixture_apply(&node.fixture, &op), 0);
+	fixture_end_session(&node.fixture, 5);
+	GIVEN_NODE_LOCK(1);
+	set_bytes(&a, 1, FS_EXCLUSIVE, 120, 120);
+	commit_all();
+	set_bytes(&a, 1, FS_UNLOCKED, 120, 120);
+	commit_all();
+
+	buffer_reset(&data);
+	fs_reclaim_add(&data, INO, 0, false);
+	op = (struct fs_op){FS_OP_RECLAIM, .kept_session = 5,
+			    .data = buffer_bytes(&data)};
+	fixture_open_session(&node.fixture, 6, 3);
+	node.fixture.session = 6;
+	assert_int_equal(fixture_apply(&node.fixture, &op), ECANCELED);
+	buffer_deinit(&data);
+	set_bytes(&a, 1, FS_EXCLUSIVE, 120, 120);
+	assert_true(a.call.is_local);
+}
+
+static void a_test_finds_a_lock_that_is_coming_back(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	begin_outage();
+	end_outage();
+	b.answer = UNANSWERED;
+	b.call = (struct locker_call){
+		.ino = INO, .lock = {FS_SHARED, .owner = 2}, .done = on_answer};
+	locker_test(node.locker, &b.call);
+	commit_all();
+	assert_int_equal(b.answer, 0);
+	assert_int_equal(b.call.lock.type, FS_EXCLUSIVE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -350,8 +717,26 @@ int main(void)
 		TEST(a_lock_that_is_given_up_is_freed_and_stays_lost),
 		TEST(a_change_fails_when_its_patience_ends),
 		TEST(the_next_daemon_reclaims_a_dormant_lock),
-		TEST(a_crash_during_a_reclaim_loses_the_lock),
 		TEST(an_inherited_change_is_repeated_only_if_it_had_no_effect),
+		TEST(a_lock_that_was_unlocked_fences_nothing_later),
+		TEST(an_unlock_does_not_excuse_an_earlier_change),
+		TEST(the_rest_of_a_partly_unlocked_range_comes_back),
+		TEST(one_lost_byte_that_was_not_unlocked_fences),
+		TEST(a_grant_that_overtakes_the_reclaim_is_judged),
+		TEST(a_downgrade_lets_readers_in_but_no_writer),
+		TEST(a_downgrade_that_fails_after_all_loses_the_lock),
+		TEST(a_grant_that_was_never_reported_fences_nothing),
+		TEST(a_lost_lock_takes_no_later_one_with_it),
+		TEST(a_fence_that_is_set_during_the_reclaim_comes_back),
+		TEST(the_lock_of_a_file_removed_earlier_comes_back),
+		TEST(a_lock_that_is_taken_after_the_removal_comes_back),
+		TEST(a_removal_in_flight_at_the_outage_is_the_nodes_own),
+		TEST(a_removal_by_another_node_in_the_outage_is_a_loss),
+		TEST(a_crash_during_a_reclaim_loses_no_lock),
+		TEST(a_crash_during_a_reclaim_hides_no_later_loss),
+		TEST(the_next_daemon_knows_when_a_lock_was_freed),
+		TEST(a_local_grant_defeats_the_dormant_lock_of_another_node),
+		TEST(a_test_finds_a_lock_that_is_coming_back),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -365,6 +365,84 @@ static void an_armed_lock_never_comes_back(void **state)
 	assert_int_equal(reclaim('b', 'a'), ECANCELED);
 }
 
+/* --- Waivers -------------------------------------------------------------- */
+
+static void GIVEN_A_PARTLY_DEFEATED_LOCK(void)
+{
+	take('a', f, (struct fs_lock){FS_EXCLUSIVE, .last = 9, .owner = ONE});
+	end('a');
+	take('x', f, byte(ONE, FS_EXCLUSIVE, 2));
+	take('x', f, byte(ONE, FS_UNLOCKED, 2));
+	take('x', f, byte(ONE, FS_SHARED, 9));
+}
+
+static void a_waiver_brings_back_what_no_grant_has_touched(void **state)
+{
+	(void)state;
+	fixture.level = FS_LEVEL_WAIVERS;
+	GIVEN_A_PARTLY_DEFEATED_LOCK();
+
+	assert_int_equal(reclaim_one(), ECANCELED);
+	fs_reclaim_waive(&owners, f, false, 1); /* it has missed a defeat */
+	assert_int_equal(reclaim_one(), ECANCELED);
+	fs_reclaim_waive(&owners, g, false, 2);
+	assert_int_equal(reclaim_one(), ECANCELED);
+	fs_reclaim_waive(&owners, f, false, 2);
+	OK(reclaim_one());
+	assert_locks("f:x1@9 f:b1@0 f:b1@9 f:b1@3 ");
+}
+
+static void below_level_7_a_waiver_changes_nothing(void **state)
+{
+	(void)state;
+	GIVEN_A_PARTLY_DEFEATED_LOCK();
+
+	fs_reclaim_waive(&owners, f, true, 1);
+	assert_int_equal(reclaim_one(), ECANCELED);
+}
+
+static void a_waiver_brings_back_the_lock_of_a_purged_file(void **state)
+{
+	(void)state;
+	fixture.level = FS_LEVEL_WAIVERS;
+	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
+	OK(fixture_unlink(&fixture, FS_ROOT, "f"));
+	end('a');
+	OK(fixture_purge(&fixture, f));
+
+	fs_reclaim_waive(&owners, f, false, 0);
+	assert_int_equal(reclaim_one(), ECANCELED);
+	fs_reclaim_waive(&owners, f, true, 0);
+	OK(reclaim_one());
+	assert_locks("f:b1@1 ");
+}
+
+static void grants_cannot_split_a_lock_without_end(void **state)
+{
+	struct kv_batch *b;
+	struct dormant d = {0};
+	(void)state;
+
+	fixture.level = FS_LEVEL_WAIVERS;
+	take('a', f, (struct fs_lock){FS_EXCLUSIVE, .last = 9, .owner = ONE});
+	end('a');
+	b = fixture.store->ops->begin(fixture.store, NULL, NULL);
+	OK(dormant_get(&b->reader, f, &d));
+	while (d.defeated.count < DORMANT_SPLIT_MAX) {
+		lock_list_add(&d.defeated, d.intact.at[0]);
+	}
+	dormant_put(b, &d);
+	OK(fixture.store->ops->commit(fixture.store, b));
+	dormant_deinit(&d);
+	take('x', f, byte(ONE, FS_SHARED, 5));
+
+	d = (struct dormant){0};
+	OK(dormant_get(fixture_reader(&fixture), f, &d));
+	assert_int_equal(d.intact.count, 0);
+	assert_int_equal(d.defeated.count, DORMANT_SPLIT_MAX + 1);
+	dormant_deinit(&d);
+}
+
 /* --- Other refusals ------------------------------------------------------- */
 
 static void only_a_kept_session_of_the_node_can_be_claimed(void **state)
@@ -612,6 +690,10 @@ int main(void)
 		TEST(a_grant_after_yielding_defeats),
 		TEST(a_grant_at_the_end_of_a_run_defeats),
 		TEST(an_armed_lock_never_comes_back),
+		TEST(a_waiver_brings_back_what_no_grant_has_touched),
+		TEST(below_level_7_a_waiver_changes_nothing),
+		TEST(a_waiver_brings_back_the_lock_of_a_purged_file),
+		TEST(grants_cannot_split_a_lock_without_end),
 		TEST(only_a_kept_session_of_the_node_can_be_claimed),
 		TEST(the_file_of_a_lock_must_have_a_name),
 		TEST(an_owner_that_has_locked_again_gets_nothing_back),
