@@ -26,6 +26,7 @@ const struct health_check health_checks[] = {
 	{"resource", "no resource of this daemon is nearly used up", false},
 	{"waiting", NULL, false}, /* only in a hard mount */
 	{"guard", NULL, false},	  /* not every daemon has one */
+	{"loss", NULL, false},
 	{"holder", NULL, false},
 	{"mount", NULL, false},
 	{"encrypt", NULL, false}, /* these three are seldom in progress */

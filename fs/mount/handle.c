@@ -153,6 +153,13 @@ void handle_save(struct handles *h, struct handle *handle)
 	handles_unlock(h);
 }
 
+static void remove_extra(struct handles *h, struct handle *handle)
+{
+	takeover_state_remove(h->takeover_state, TAKEOVER_STATE_HANDLE_EXTRAS,
+			      handle->extra_slot);
+	handle->extra_slot = 0;
+}
+
 /* kv counts references, so the order of this kv_unref() and the kv_ref() of a
  * concurrent open does not matter. */
 void handles_unuse_locked(struct handles *h, struct handle *handle)
@@ -180,6 +187,7 @@ void handles_unuse_locked(struct handles *h, struct handle *handle)
 	h->fence_source_count -= handle->is_fence_source ? 1 : 0;
 	takeover_state_remove(h->takeover_state, TAKEOVER_STATE_HANDLES,
 			      handle->slot);
+	remove_extra(h, handle);
 	listing_head_free(handle->listing.head);
 	mem_free(handle);
 	inode->opens--;
@@ -378,8 +386,7 @@ static bool is_program(const struct handle *handle)
 
 static bool is_truncating(const struct handle *handle)
 {
-	return handle->trunc.state == TRUNC_PENDING ||
-	       truncate_state_is_busy(&handle->trunc);
+	return truncate_state_is_undecided(&handle->trunc);
 }
 
 bool handles_is_truncating(struct handles *h, uint64_t ino)
@@ -390,6 +397,21 @@ bool handles_is_truncating(struct handles *h, uint64_t ino)
 bool handles_has_writer(struct handles *h, uint64_t ino)
 {
 	return has_handle(h, ino, is_writer);
+}
+
+bool handle_has_other_writer(struct handles *h, const struct handle *handle)
+{
+	const struct handle *other;
+
+	pthread_mutex_lock(&h->lock);
+	LIST_FOREACH (other, &handle->inode->handles, inode_link) {
+		if (other != handle && other->is_writable &&
+		    !other->is_closed) {
+			break;
+		}
+	}
+	handles_unlock(h);
+	return other != NULL;
 }
 
 bool handles_is_executed(struct handles *h, uint64_t ino)
@@ -559,6 +581,24 @@ struct handle_record {
 };
 static_assert(sizeof(struct handle_record) == 56, "takeover_state.h, LE3");
 
+/* What few handles have, and their record has no room for. */
+struct extra_record {
+	uint64_t id;
+	struct seen_content seen;
+};
+
+/* The next daemon can do without what an open has seen (takeover.c). So
+ * a user who fills the table does not prevent a takeover. */
+static void save_extra(struct handles *h, struct handle *handle)
+{
+	struct extra_record record = {handle->id, handle->deferred.seen};
+
+	takeover_state_put_if_room(h->takeover_state,
+				   TAKEOVER_STATE_HANDLE_EXTRAS,
+				   &handle->extra_slot,
+				   bytes_of(&record, sizeof record));
+}
+
 void handles_save_locked(struct handles *h, struct handle *handle)
 {
 	const struct truncation *t = &handle->trunc;
@@ -591,10 +631,16 @@ void handles_save_locked(struct handles *h, struct handle *handle)
 		.process = handle->process,
 	};
 
-	if (handle->id != 0) {
-		takeover_state_put(h->takeover_state, TAKEOVER_STATE_HANDLES,
-				   &handle->slot,
-				   bytes_of(&record, sizeof record));
+	if (handle->id == 0) {
+		return;
+	}
+	if (t->state != TRUNC_NONE && handle->deferred.seen.version != 0) {
+		save_extra(h, handle);
+	}
+	takeover_state_put(h->takeover_state, TAKEOVER_STATE_HANDLES,
+			   &handle->slot, bytes_of(&record, sizeof record));
+	if (t->state == TRUNC_NONE) {
+		remove_extra(h, handle);
 	}
 }
 
@@ -628,7 +674,8 @@ static enum kv_outcome outcome_of_truncation(const struct takeover_state *state,
 	return best;
 }
 
-/* A truncation that was in flight gets the outcome of its entry. */
+/* A truncation that was in flight gets the outcome of its entry. One that was sent
+ * alone can be sent again, whatever has become of it. */
 static struct truncation trunc_of(const struct takeover_state *state,
 				  const struct handle_record *record)
 {
@@ -640,15 +687,11 @@ static struct truncation trunc_of(const struct takeover_state *state,
 		return t;
 	}
 	outcome = outcome_of_truncation(state, record->truncator);
-	if (outcome == KV_NOT_APPLIED) {
+	if (outcome == KV_NOT_APPLIED ||
+	    (outcome == KV_UNKNOWN && t.state == TRUNC_SENDING)) {
 		t.state = TRUNC_PENDING;
 	} else if (t.state == TRUNC_SERVED) {
 		truncate_state_served(&t, outcome == KV_APPLIED);
-		if (outcome == KV_UNKNOWN &&
-		    takeover_state_head(state)->is_hard) {
-			truncate_state_outdate(
-				&t); /* that write may yet succeed */
-		}
 	} else {
 		truncate_state_settle(&t, outcome == KV_APPLIED);
 	}
@@ -683,10 +726,33 @@ static void restore(struct handles *h, const struct handle_record *record,
 	handle->refused.awaits_undo = record->awaits_undo;
 	handle->process = record->process;
 	handle->trunc = trunc_of(h->takeover_state, record);
-	handle->deferred.error = ETIMEDOUT;
+	handle->deferred.error = EIO;
 	(void)handles_filling(h, record->ino, 0); /* handle.h, H4 */
 	handle_publish(h, handle, record->id, record->kind,
 		       HOLDING_UID_UNKNOWN);
+}
+
+static void restore_extras(struct handles *h)
+{
+	const struct extra_record *record;
+	uint32_t slot = 0;
+
+	while ((record = takeover_state_next(h->takeover_state,
+					     TAKEOVER_STATE_HANDLE_EXTRAS,
+					     &slot)) != NULL) {
+		struct handle *handle;
+
+		HASH_FIND(hh, h->published, &record->id, sizeof record->id,
+			  handle);
+		if (handle != NULL) {
+			handle->extra_slot = slot;
+			handle->deferred.seen = record->seen;
+		} else {
+			takeover_state_remove(h->takeover_state,
+					      TAKEOVER_STATE_HANDLE_EXTRAS,
+					      slot);
+		}
+	}
 }
 
 /* Undo what the request has done for an open(2), because it is served again. */
@@ -736,6 +802,7 @@ void handles_restore(struct handles *h, struct kernel_inodes *inodes)
 		kernel_inodes_open(inodes, record->ino, record->kind);
 		restore(h, record, slot);
 	}
+	restore_extras(h);
 	slot = 0;
 	while ((p = takeover_state_next(h->takeover_state,
 					TAKEOVER_STATE_REQUESTS, &slot)) !=
@@ -743,21 +810,6 @@ void handles_restore(struct handles *h, struct kernel_inodes *inodes)
 		undo_open(h, p);
 		generated_files_close(&h->generated_files, p->unique);
 	}
-}
-
-size_t handles_fail_truncations(struct handles *h)
-{
-	struct handle *handle;
-	size_t count = 0;
-
-	pthread_mutex_lock(&h->lock);
-	LIST_FOREACH (handle, &h->all, all_link) {
-		count += handle->trunc.state == TRUNC_PENDING ? 1 : 0;
-		truncate_state_outdate(&handle->trunc);
-		handles_save_locked(h, handle);
-	}
-	handles_unlock(h);
-	return count;
 }
 
 void handles_refuse_write(struct handles *h, uint64_t id, uint64_t end)

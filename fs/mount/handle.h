@@ -85,14 +85,23 @@ struct handle_opening {
 	LIST_ENTRY(handle) link;
 };
 
+/* The content that an open with O_TRUNC has seen. */
+struct seen_content {
+	uint64_t version; /* 0: it is not known */
+	uint64_t size;
+};
+
 /* What truncate_order.c knows of a deferred truncation, besides its state. */
 struct handle_deferred {
 	struct fs_origin origin;
-	uint64_t opened_ms;	  /* when it was deferred */
-	uint64_t flushed_by;	  /* the last FLUSH that it has counted */
-	struct handle *served_by; /* SERVED: whose write carries it */
-	int error;		 /* positive errno of the last one sent alone */
-	LIST_ENTRY(handle) link; /* in the list `truncs` of its inode */
+	struct seen_content seen;
+	uint64_t number;		/* in the order of the truncations */
+	uint64_t opened_ms;		/* when it was deferred */
+	uint64_t flushed_by;		/* the last FLUSH that it has counted */
+	struct handle *served_by;	/* SERVED: whose write carries it */
+	int error;			/* FAILED: a positive errno */
+	int earlier_descriptors;	/* truncate_wait_opening() */
+	LIST_ENTRY(handle) link;	/* in the list `truncs` of its inode */
 	STAILQ_ENTRY(handle) send_link; /* among those to send */
 };
 
@@ -123,8 +132,8 @@ struct handle {
 	/* The kernel's number of the request that opened it, which is never
 	 * reused. 0: it is not published yet. */
 	uint64_t id;
-	uint32_t slot; /* in the takeover state */
-	uint32_t uid;  /* for which it counts, once it is published */
+	uint32_t slot, extra_slot; /* in the takeover state */
+	uint32_t uid; /* for which it counts, once it is published */
 	struct open_inode *inode;
 	int users;
 	bool is_closed; /* only its truncation is left */
@@ -172,6 +181,7 @@ struct handles {
 	struct takeover_state *takeover_state; /* or NULL */
 	atomic_uint fence_source_count; /* of handles with is_fence_source */
 	atomic_uint unproposed;		/* truncations about to be sent alone */
+	uint64_t last_truncation;	/* its deferred.number */
 	LIST_HEAD(, handle) all;
 	LIST_HEAD(, handle_fence) fences;	/* of all handles */
 	LIST_HEAD(, request) write_backs;	/* handle_fence.h, HF4 */
@@ -199,10 +209,6 @@ void handles_restore(struct handles *h, struct kernel_inodes *inodes);
 /* As handles_list_mappers(), for the holder, which has only the records. */
 void handles_list_recorded_mappers(const struct takeover_state *state,
 				   uint64_t ino, struct buffer *processes);
-/* The handles that were just restored have been without a daemon for long. A
- * deferred truncation could remove what others have written since, so it counts
- * as failed (truncate_state.h). Return how many there are. */
-size_t handles_fail_truncations(struct handles *h);
 /* A WRITE through the handle with this id fails although no handler has seen
  * it. It would have ended at `end`. */
 void handles_refuse_write(struct handles *h, uint64_t id, uint64_t end);
@@ -254,6 +260,8 @@ void handle_record_mark(struct handles *h, struct handle *handle,
 /* Are so few files open that one more may be marked? */
 bool handles_may_mark(struct handles *h);
 bool handles_has_writer(struct handles *h, uint64_t ino);
+/* Is the file of this handle open for writing through another one? */
+bool handle_has_other_writer(struct handles *h, const struct handle *handle);
 bool handles_is_executed(struct handles *h, uint64_t ino);
 /* Is the latest handle of ino open only for writing? */
 bool handles_latest_is_write_only(struct handles *h, uint64_t ino);

@@ -16,8 +16,8 @@ static const unsigned next_states[] = {
 		TO(NONE) | TO(SENDING) | TO(CARRIED) | TO(SERVED) | TO(REFUSED),
 	[TRUNC_SENDING] = TO(NONE) | TO(FAILED),
 	[TRUNC_CARRIED] = TO(NONE) | TO(REFUSED) | TO(SENDING),
-	[TRUNC_FAILED] = TO(NONE) | TO(SENDING) | TO(CARRIED) | TO(REFUSED),
-	[TRUNC_REFUSED] = TO(NONE) | TO(SENDING) | TO(CARRIED) | TO(FAILED),
+	[TRUNC_FAILED] = TO(NONE) | TO(CARRIED) | TO(REFUSED),
+	[TRUNC_REFUSED] = TO(NONE) | TO(SENDING) | TO(CARRIED),
 	[TRUNC_SERVED] = TO(AGAIN) | TO(SENDING),
 	[TRUNC_AGAIN] = TO(NONE) | TO(CARRIED),
 };
@@ -123,7 +123,8 @@ void handle_invariants_check_change(const struct open_inode *inode,
 
 		CHECK(goes_along ||
 		      !truncate_state_is_busy(&t->trunc)); /* TS2 */
-		CHECK(!truncate_state_is_owed(&t->trunc)); /* TO1 */
-		CHECK(carries || t == own);		   /* TO5 */
+		CHECK(t->trunc.state != TRUNC_PENDING);	   /* TO1 */
+		CHECK(carries || t == own ||
+		      t->trunc.state == TRUNC_FAILED); /* TO5 */
 	}
 }

@@ -98,6 +98,13 @@ static struct mount *mount_new(const struct mount_config *config)
 			   (struct holding_limits){LIMIT_LOCK_WAITS,
 						   LIMIT_USER_LOCK_WAITS,
 						   LIMIT_RESERVE_LOCK_WAITS});
+	if (config->takeover_state != NULL) {
+		struct takeover_state_head *head =
+			takeover_state_head(config->takeover_state);
+
+		m->inherited_index = head->shown_index;
+		loss_report_keep_in(&head->losses);
+	}
 	handles_init(&m->handles, m->kv, config->takeover_state);
 	m->closes = close_queue_new(m);
 	m->drafts = drafts_new();
@@ -115,6 +122,7 @@ static void mount_free(struct mount *m)
 	kernel_inodes_deinit(&m->inodes);
 	handles_deinit(&m->handles);
 	wal_transactions_deinit(m);
+	loss_report_keep_in(NULL);
 	hard_deinit(&m->hard);
 	pthread_cond_destroy(&m->idle);
 	pthread_mutex_destroy(&m->lock);

@@ -90,6 +90,7 @@ struct mount {
 	atomic_bool failed;		   /* the device failed */
 	atomic_bool fuse_threads_stopping; /* they must exit */
 	bool has_selinux;		   /* this machine runs it */
+	uint64_t inherited_index; /* up to which the last daemon had applied */
 	int64_t start_ns; /* timestamp of files that are not in the tree */
 
 	/* From INIT; written before the first other request. */

@@ -79,12 +79,14 @@ struct request_proposal {
 struct request_order {
 	unsigned way; /* enum truncate_order_way */
 	request_next passed;
-	bool has_tried; /* it has had the truncation of its handle sent once */
-	bool carries;	/* this write includes the truncation of its handle */
+	bool carries;	  /* this write includes the truncation of its handle */
 	bool has_adopted; /* that truncation came from another handle */
 	/* An earlier daemon has proposed it with a truncation that it no longer
 	 * carries, so it must not be proposed again. */
 	bool has_lost_truncation;
+	/* truncate_wait.h: the last truncation that a reader waits for, or 0. */
+	uint64_t awaited_number;
+	bool sees_empty;
 };
 
 /* What sqlite/wal_frames.h knows of a request. */

@@ -14,6 +14,7 @@
 #include "fs/status/hard_report.h"
 #include "fs/status/holdings_report.h"
 #include "fs/status/link_report.h"
+#include "fs/status/loss_report.h"
 #include "fs/status/mount_health.h"
 #include "fs/status/status.h"
 #include "fs/status/tree_report.h"
@@ -294,7 +295,7 @@ void health_set_guard(int socket)
 }
 
 void health_of_daemon(struct kv *kv, const struct kv_status *status,
-		      struct health *h)
+		      struct kv_reader *names, struct health *h)
 {
 	struct pollfd guard = {.fd = guard_socket};
 	struct fs_resources resources;
@@ -312,6 +313,7 @@ void health_of_daemon(struct kv *kv, const struct kv_status *status,
 	}
 	holdings_report_health(h);
 	mount_health_report(h);
+	loss_report_health(names, h);
 	hard_report_health(status, h);
 	if (poll(&guard, 1, 0) > 0 && (guard.revents & POLLHUP) != 0) {
 		health_add(h, HEALTH_WARNING, "guard",

@@ -7,13 +7,15 @@
 #include "fs/control/health.h"
 #include "kv/status/status.h"
 
+struct kv_reader;
+
 /* Fill in the zeroed h with the problems that the status shows. Call
  * health_deinit() afterwards. */
 void health_check_status(const struct kv_status *status, struct health *h);
 /* The same, and also check the limits of the tree and the guard. Any thread; it
- * waits for no other node. */
+ * waits for no other node. names: as for loss_report_health(). */
 void health_of_daemon(struct kv *kv, const struct kv_status *status,
-		      struct health *h);
+		      struct kv_reader *names, struct health *h);
 /* Set the socket that leads to the guard (fs/daemon/guard/guard.h). It is lent
  * forever; -1: the daemon has no guard. Call this before the daemon serves. */
 void health_set_guard(int socket);

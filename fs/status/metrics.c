@@ -379,7 +379,7 @@ void metrics_file(struct kv *kv, enum kv_reads reads, struct buffer *out)
 
 	(void)reads;
 	kv_status(kv, status);
-	health_of_daemon(kv, status, health);
+	health_of_daemon(kv, status, NULL, health);
 	metrics_text(status, health, has_tree ? &all.usage : NULL,
 		     &process_metrics, out);
 	add_resources(&(struct writer){.out = out}, has_tree ? &all : NULL);

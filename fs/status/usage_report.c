@@ -27,12 +27,10 @@ struct survey {
 	struct buffer note;
 };
 
-/* Escape the characters that health.h keeps out of notes. A long path loses
- * its beginning. False: the directory is not in the tree any more. */
-static bool print_path(struct kv_reader *r, uint64_t dir, struct buffer *out)
+bool usage_report_path(struct kv_reader *r, uint64_t ino, struct buffer *out)
 {
 	struct buffer path = {0};
-	bool is_found = fs_display_path(r, dir, &path) == 0;
+	bool is_found = fs_display_path(r, ino, &path) == 0;
 	size_t cut =
 		path.size > PATH_BYTES_MAX ? path.size - PATH_BYTES_MAX : 0;
 
@@ -59,7 +57,7 @@ static void add_full(struct survey *s, uint64_t dir, uint64_t used,
 	}
 	if (s->full_count >= NAMED_MAX) {
 		s->full_count++;
-	} else if (print_path(s->r, dir, &path)) {
+	} else if (usage_report_path(s->r, dir, &path)) {
 		s->full_count++;
 		buffer_printf(&s->note,
 			      "%s %s uses %" PRIu64 " of %" PRIu64 " %s",
@@ -120,7 +118,7 @@ static void name_top(struct kv_reader *r, const struct fs_resource *owner,
 			      is_complete ? "most: " : "at least ",
 			      owner->top_used);
 	}
-	if (l.used > used / 10 && print_path(r, l.dir, &path)) {
+	if (l.used > used / 10 && usage_report_path(r, l.dir, &path)) {
 		buffer_printf(&text, "; the directory %s has %" PRIu64,
 			      buffer_text(&path), l.used);
 	}

@@ -14,5 +14,8 @@
  * a full tree. r must not change. The caller keeps the census from call to call. */
 void usage_report_health(struct kv_reader *r, struct fs_census *census,
 			 struct health *h);
+/* Append the path of ino, and escape the characters that health.h keeps out of notes. A
+ * long path loses its beginning. False: ino is not in the tree any more. */
+bool usage_report_path(struct kv_reader *r, uint64_t ino, struct buffer *out);
 
 #endif

@@ -13,6 +13,7 @@
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/inotify/mount_search.h"
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/ops/truncate_wait.h"
 #include "fs/mount/sqlite/wal_frames.h"
 #include "fs/mount/virtual/history_directory.h"
 #include "fs/mount/virtual/status_files.h"
@@ -201,8 +202,11 @@ void ops_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 static void getattr_reply(struct request *r, int error)
 {
 	(void)error;
-	if (r->handle != NULL &&
-	    handle_hides_content(&r->mount->handles, r->handle)) {
+	if (r->order.sees_empty ||
+	    (r->handle != NULL &&
+	     handle_hides_content(&r->mount->handles, r->handle))) {
+		/* Or the kernel could cache this size for others. */
+		attr_cache_revoke(r->mount->attrs, r->ino);
 		r->attr.size = 0;
 		r->attr.blocks = 0;
 		request_reply_attr(r, &r->attr);
@@ -246,8 +250,17 @@ static void getattr_ready(struct request *r, int error)
 
 static void getattr_passed(struct request *r, int error)
 {
+	if (error != 0) {
+		request_reply_error(r, error);
+	} else {
+		request_barrier_for_inode(r, getattr_ready);
+	}
+}
+
+static void frames_passed(struct request *r, int error)
+{
 	(void)error;
-	request_barrier_for_inode(r, getattr_ready);
+	truncate_wait_stat(r, getattr_passed);
 }
 
 /* With a cached name, this GETATTR is all that tells truncate(2) from the end
@@ -296,7 +309,7 @@ void ops_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		getattr_ready(r, 0);
 		return;
 	}
-	wal_frames_await(r, WAL_LOOK, getattr_passed);
+	wal_frames_await(r, WAL_LOOK, frames_passed);
 }
 
 /* --- readlink ------------------------------------------------------------- */

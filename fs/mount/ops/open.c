@@ -20,6 +20,7 @@
 #include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_order.h"
+#include "fs/mount/ops/truncate_wait.h"
 #include "fs/mount/sqlite/wal_frames.h"
 #include "fs/mount/virtual/history_directory.h"
 #include "fs/mount/virtual/status_files.h"
@@ -129,6 +130,15 @@ static void open_ready(struct request *r, int error)
 	request_invalidate_pages(r, open_reply);
 }
 
+static void open_passed(struct request *r, int error)
+{
+	if (error != 0) {
+		request_reply_error(r, error);
+	} else {
+		request_barrier_for_inode(r, open_ready);
+	}
+}
+
 void ops_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct request *r;
@@ -144,7 +154,11 @@ void ops_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	r = request_new(req);
 	r->ino = ino;
 	r->fi = *fi;
-	request_barrier_for_inode(r, open_ready);
+	if (is_for_writing(fi->flags)) {
+		open_passed(r, 0);
+	} else {
+		truncate_wait_read(r, open_passed);
+	}
 }
 
 /* --- create --------------------------------------------------------------- */
@@ -195,6 +209,14 @@ static bool may_open(struct request *r, const struct fs_attr *attr)
 	return (bits & want) == want;
 }
 
+void ops_describe_truncation(const struct request *r, struct handle *handle)
+{
+	handle->deferred.origin = request_origin(r);
+	handle->deferred.seen =
+		(struct seen_content){r->attr.version, r->attr.size};
+	truncate_wait_opening(r, handle);
+}
+
 static void create_applied(struct request *r, int error)
 {
 	struct mount *m = r->mount;
@@ -212,12 +234,13 @@ static void create_applied(struct request *r, int error)
 	}
 	r->attr = r->result.attr;
 	r->ino = r->result.attr.ino;
-	r->handle = handle_new(&m->handles, r->ino, false, 0);
+	r->handle = handle_new(&m->handles, r->ino, false,
+			       fuse_req_ctx(r->req)->pid);
 	handle_touch(r->handle); /* no SETATTR follows a CREATE */
 	r->handle->has_written = r->result.created;
 	r->handle->was_emptied = (r->fi.flags & O_TRUNC) != 0;
 	if (!r->result.created && r->handle->was_emptied) {
-		r->handle->deferred.origin = request_origin(r);
+		ops_describe_truncation(r, r->handle);
 		error = caller_fence_defer_truncation(r, r->handle);
 		if (error != 0) {
 			open_end(r, error);
@@ -283,7 +306,7 @@ static struct request *sync_request(fuse_req_t req, uint64_t ino,
 static void flush_passed(struct request *r, int error)
 {
 	(void)error;
-	if (truncate_order_count_flush(r)) {
+	if (truncate_order_count_flush(r) || truncate_wait_is_last_close(r)) {
 		truncate_order_enter(r, TRUNCATE_ORDER_SYNC,
 				     ops_unlock_at_close);
 	} else {

@@ -25,6 +25,9 @@ bool ops_lacks_xattr(struct mount *m, uint64_t ino, const char *name);
 /* Give an operation that makes an inode the caller's ids and umask. */
 void ops_set_creator(fuse_req_t req, struct fs_op *op);
 
+/* r opens the handle with O_TRUNC, and r->attr is of its file. */
+void ops_describe_truncation(const struct request *r, struct handle *handle);
+
 /* Set m->locker, after the workers have started. */
 void ops_start_locker(struct mount *m);
 /* Return fs_op.fence for a change through r->handle, which may be NULL. */

@@ -9,6 +9,7 @@
 #include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/ops/truncate_wait.h"
 #include "fs/mount/sqlite/wal_frames.h"
 #include "fs/mount/virtual/event_file.h"
 #include "fs/mount/virtual/history_directory.h"
@@ -162,6 +163,15 @@ static void read_passed(struct request *r, int error)
 	}
 }
 
+static void frames_passed(struct request *r, int error)
+{
+	if (error != 0 || r->read.fills_pages) {
+		read_passed(r, error);
+	} else {
+		truncate_wait_read(r, read_passed);
+	}
+}
+
 /* A READ for read(2) names the owner of its locks. One that fills pages does
  * not. */
 static bool fills_pages(const struct fuse_file_info *fi)
@@ -205,5 +215,5 @@ void ops_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 		r->read.dropped_ms =
 			handles_filling(&m->handles, ino, clock_ms());
 	}
-	wal_frames_await(r, WAL_READ, read_passed);
+	wal_frames_await(r, WAL_READ, frames_passed);
 }

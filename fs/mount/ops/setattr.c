@@ -117,7 +117,7 @@ static void truncate_later(struct request *r)
 		return;
 	}
 	r->handle = NULL;
-	handle->deferred.origin = request_origin(r);
+	ops_describe_truncation(r, handle);
 	if (truncate_order_open_late(m, handle)) {
 		request_reply_attr(r, &r->attr);
 		return;

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/control/errmap.h"
@@ -12,6 +11,7 @@
 #include "fs/mount/handle_invariants.h"
 #include "fs/mount/hard/lock_loss.h"
 #include "fs/mount/sqlite/wal_frames.h"
+#include "fs/status/loss_report.h"
 
 /* --- Sending a truncation alone ------------------------------------------- */
 
@@ -20,9 +20,11 @@ struct sending {
 	struct handle *handle; /* in use */
 	struct pending pending;
 	struct hard_wait wait;
+	struct work work; /* the next attempt */
 };
 
 static void pass_again(struct request_queue *waiters);
+static void attempt(struct sending *s);
 
 /* The truncation has ended. Move the requests that wait for it to `woken`. The
  * lock is held. */
@@ -37,19 +39,14 @@ static void settle(struct handles *h, struct handle *handle, bool applied,
 	STAILQ_CONCAT(woken, &handle->inode->waiters);
 }
 
-static void sent(void *context, int status, struct bytes encoded)
+/* Nobody misses the content of a file that no longer exists. */
+static void decided(struct sending *s, int error)
 {
-	struct sending *s = context;
 	struct mount *m = s->mount;
 	struct request_queue woken = STAILQ_HEAD_INITIALIZER(woken);
-	struct fs_result result = {0};
-	int error = errmap_status(status);
 
-	if (error == 0 && fs_result_decode(encoded, &result) != 0) {
-		error = EIO;
-	}
-	if (error == 0) {
-		error = result.error;
+	if (error != 0 && error != ESTALE && !mount_has_left(m)) {
+		loss_report_add(LOSS_TRUNCATION, s->handle->inode->ino, 0);
 	}
 	pthread_mutex_lock(&m->handles.lock);
 	s->handle->deferred.error = error;
@@ -60,6 +57,73 @@ static void sent(void *context, int status, struct bytes encoded)
 	mem_free(s);
 	pass_again(&woken);
 	mount_done(m);
+}
+
+static void attempt_run(struct work *work)
+{
+	attempt(CONTAINER_OF(work, struct sending, work));
+}
+
+/* TO6. The requests that wait have had the time of a change, so they fail. A sync
+ * learns that the truncation may still take effect, and a change that it was not
+ * made. */
+static void repeat(struct sending *s, int error)
+{
+	struct mount *m = s->mount;
+	struct request_queue waiters = STAILQ_HEAD_INITIALIZER(waiters);
+	struct request *r;
+
+	pthread_mutex_lock(&m->handles.lock);
+	STAILQ_CONCAT(&waiters, &s->handle->inode->waiters);
+	atomic_fetch_add(&m->handles.unproposed, 1);
+	handles_unlock(&m->handles);
+	while ((r = STAILQ_FIRST(&waiters)) != NULL) {
+		STAILQ_REMOVE_HEAD(&waiters, queue);
+		if (r->order.way == TRUNCATE_ORDER_SYNC) {
+			r->next(r, ETIMEDOUT);
+		} else {
+			r->next(r, error == EAGAIN ? EAGAIN : EROFS);
+		}
+	}
+	s->work.run = attempt_run;
+	workers_submit_later(&m->workers, &s->work);
+}
+
+/* Below FS_LEVEL_EMPTYING, any later change makes the condition fail, even an earlier
+ * attempt. That is no loss if nothing is left to remove. */
+static int error_of_conflict(const struct sending *s)
+{
+	const struct seen_content *seen = &s->handle->deferred.seen;
+	struct fs_attr attr;
+	int rc = fs_getattr(kv_newest(s->mount->kv), s->handle->inode->ino,
+			    &attr);
+
+	return (seen->version != 0 && seen->size == 0) ||
+			       (rc == 0 && attr.size == 0)
+		       ? 0
+		       : EIO;
+}
+
+/* Below FS_LEVEL_CONDITIONS the truncation has no condition, so it is not repeated.
+ * STATUS_IO is the verdict that its process has lost a lock. */
+static void sent(void *context, int status, struct bytes encoded)
+{
+	struct sending *s = context;
+	struct mount *m = s->mount;
+	struct fs_result result;
+
+	hard_wait_end(m, &s->wait);
+	if (status != 0 && status != STATUS_IO && !m->stopping &&
+	    !mount_has_left(m) && kv_level(m->kv) >= FS_LEVEL_CONDITIONS) {
+		repeat(s, errmap_status(status));
+	} else if (status != 0) {
+		decided(s, errmap_status(status));
+	} else if (fs_result_decode(encoded, &result) != 0) {
+		decided(s, EIO);
+	} else {
+		decided(s, result.error == ECANCELED ? error_of_conflict(s)
+						     : result.error);
+	}
 }
 
 /* Add the truncation to the list of those to send. The lock is held. */
@@ -81,14 +145,12 @@ static bool has_lost(void *context)
 	return lock_loss_of_truncation(s->mount, s->handle);
 }
 
-/* In a later session, the truncation could remove what others have written
- * meanwhile. So it is repeated there only for a request that waits for it. But
- * it is not given up in its own session, or a late copy could follow a write. */
 static int patience(void *context, bool is_proposed)
 {
 	struct sending *s = context;
 
-	return is_proposed ? 0 : hard_patience(s->mount, &s->wait);
+	(void)is_proposed;
+	return hard_patience(s->mount, &s->wait);
 }
 
 static void propose_unjudged(struct sending *s, struct locker_change *change)
@@ -117,11 +179,10 @@ static void propose(struct sending *s, const struct fs_op *op)
 				       .context = s};
 
 	if (mount_has_left(m)) {
-		sent(s, STATUS_ENDED, bytes_of(NULL, 0));
+		decided(s, ENOTCONN);
 		return;
 	}
-	s->wait =
-		(struct hard_wait){.since_ms = clock_ms(), .is_limited = true};
+	s->wait = (struct hard_wait){.since_ms = clock_ms()};
 	change.saved_result = pending_new_saved_result(&s->pending, 0);
 	fs_op_encode(op, &change.operation);
 	if (hard_is_on(m) && !m->stopping) {
@@ -132,6 +193,45 @@ static void propose(struct sending *s, const struct fs_op *op)
 	kv_wake(m->kv);
 }
 
+static struct fs_op operation_of(struct mount *m, const struct handle *handle)
+{
+	const struct seen_content *seen = &handle->deferred.seen;
+	uint32_t level = kv_level(m->kv);
+	struct fs_op op = {.ino = handle->inode->ino,
+			   .origin = handle->deferred.origin};
+
+	if (level >= FS_LEVEL_EMPTYING) {
+		op.kind = FS_OP_EMPTY;
+		op.size = seen->size;
+	} else {
+		op.kind = FS_OP_SETATTR;
+		op.valid = FS_SET_SIZE;
+	}
+	if (level >= FS_LEVEL_CONDITIONS) {
+		op.version = seen->version;
+		op.flags = handles_may_mark(&m->handles) ? FS_UNCLOSED : 0;
+	}
+	handle_fence_of_truncation(&m->handles, handle, &op.caller_fence);
+	return op;
+}
+
+/* s is counted in `unproposed`. The lock is not held. */
+static void attempt(struct sending *s)
+{
+	struct mount *m = s->mount;
+
+	mount_busy(m); /* s may end before it is counted below */
+	if (s->handle->deferred.seen.version == 0) {
+		decided(s, error_of_conflict(s));
+	} else {
+		struct fs_op op = operation_of(m, s->handle);
+
+		propose(s, &op);
+	}
+	atomic_fetch_sub(&m->handles.unproposed, 1);
+	mount_done(m);
+}
+
 /* Send the truncations in the list. The lock is not held. */
 static void send_all(struct mount *m, struct handle_queue *list)
 {
@@ -139,26 +239,13 @@ static void send_all(struct mount *m, struct handle_queue *list)
 
 	while ((handle = STAILQ_FIRST(list)) != NULL) {
 		struct sending *s = mem_alloc(sizeof *s);
-		struct fs_op op = {.kind = FS_OP_SETATTR,
-				   .ino = handle->inode->ino,
-				   .valid = FS_SET_SIZE,
-				   .origin = handle->deferred.origin};
 
 		STAILQ_REMOVE_HEAD(list, deferred.send_link);
-		handle_fence_of_truncation(&m->handles, handle,
-					   &op.caller_fence);
-		if (kv_level(m->kv) >= FS_LEVEL_CONDITIONS &&
-		    handles_may_mark(&m->handles)) {
-			op.flags = FS_UNCLOSED;
-		}
 		*s = (struct sending){.mount = m, .handle = handle};
 		s->pending = pending_begin_truncation(m->config.takeover_state,
 						      handle->id);
-		mount_busy(m); /* until sent() */
-		mount_busy(m); /* until it is counted below */
-		propose(s, &op);
-		atomic_fetch_sub(&m->handles.unproposed, 1);
-		mount_done(m);
+		mount_busy(m); /* until decided() */
+		attempt(s);
 	}
 }
 
@@ -177,7 +264,8 @@ static bool is_carrier(const struct request *r)
 	       r->handle->trunc.state != TRUNC_NONE;
 }
 
-/* The lock is held. */
+/* A failed truncation is no reason to refuse a lock, under which the program
+ * probably writes. The lock of the handles is held. */
 static enum verdict check_truncations(struct request *r,
 				      struct open_inode *inode,
 				      struct handle_queue *list)
@@ -197,12 +285,10 @@ static enum verdict check_truncations(struct request *r,
 		} else if ((is_own && r->order.way == TRUNCATE_ORDER_WRITE) ||
 			   is_carrier(r)) {
 			continue; /* r carries it or serves it */
-		} else if (is_own && r->order.has_tried &&
-			   t->trunc.state == TRUNC_FAILED) {
+		} else if (is_own && t->trunc.state == TRUNC_FAILED &&
+			   r->kind != METRIC_LOCK) {
 			return REFUSED;
-		} else if (t->trunc.state == TRUNC_PENDING ||
-			   (is_own && t->trunc.state == TRUNC_FAILED)) {
-			r->order.has_tried = r->order.has_tried || is_own;
+		} else if (t->trunc.state == TRUNC_PENDING) {
 			collect(h, t, list);
 			verdict = WAITS;
 		}
@@ -219,25 +305,17 @@ static void drop_truncation(struct handles *h, struct handle *handle)
 	handles_timer_remove(h, handle);
 }
 
-/* r passes, so it will be acknowledged. A truncation of another handle that has
- * failed must not remove its data later. The same holds for one that may be
- * repeated, unless r itself replaces the whole content. The lock is held. */
+/* r passes, so it will be acknowledged. No other handle may then repeat its
+ * truncation, unless r itself replaces the whole content. The lock is held. */
 static void drop_other_truncations(struct handles *h, const struct request *r,
 				   struct open_inode *inode)
 {
-	bool replaces = is_carrier(r);
 	struct handle *t, *next;
 
 	for (t = LIST_FIRST(&inode->truncs); t != NULL; t = next) {
-		enum truncate_state state = t->trunc.state;
-
 		next = LIST_NEXT(t, deferred.link);
-		if (t == r->handle) {
-			continue;
-		}
-		if (state == TRUNC_FAILED ||
-		    (!replaces &&
-		     (state == TRUNC_REFUSED || state == TRUNC_AGAIN))) {
+		if (t != r->handle && (t->trunc.state == TRUNC_REFUSED ||
+				       t->trunc.state == TRUNC_AGAIN)) {
 			drop_truncation(h, t);
 		}
 	}
@@ -318,11 +396,13 @@ static void review_own(struct handles *h, const struct request *r)
 	} else if (handle->trunc.state == TRUNC_REFUSED && allocates) {
 		truncate_state_insist(&handle->trunc);
 		handles_save_locked(h, handle);
+		handles_timer_add(h, handle, clock_ms());
 	}
 }
 
 static void defer(struct handles *h, struct handle *handle)
 {
+	handle->deferred.number = ++h->last_truncation;
 	handle->deferred.opened_ms = clock_ms();
 	LIST_INSERT_HEAD(&handle->inode->truncs, handle, deferred.link);
 	if (handle->trunc.state == TRUNC_PENDING ||
@@ -357,6 +437,7 @@ static void adopt(struct handles *h, struct request *r)
 			handles_save_locked(h, t);
 			handles_timer_add(h, t, clock_ms());
 			own->deferred.origin = t->deferred.origin;
+			own->deferred.seen = t->deferred.seen;
 			begin_deferred(h, own);
 			r->order.has_adopted = true;
 			return;
@@ -403,7 +484,7 @@ static void try_to_pass(struct request *r)
 	}
 	is_change_passing = inode != NULL && verdict == PASSES &&
 			    r->order.way != TRUNCATE_ORDER_SYNC;
-	if (is_change_passing) {
+	if (is_change_passing && !is_carrier(r)) {
 		drop_other_truncations(h, r, inode);
 	}
 	if (verdict == WAITS) {
@@ -427,8 +508,7 @@ static void try_to_pass(struct request *r)
 	}
 	handles_unlock(h);
 	send_all(m, &list);
-	if (is_hard && (verdict == WAITS || error == EROFS)) {
-		r->order.has_tried = r->order.has_tried && error == 0;
+	if (is_hard && verdict == WAITS) {
 		request_pause(r, try_again);
 	} else if (verdict != WAITS) {
 		r->next(r, error);
@@ -558,9 +638,6 @@ void truncate_order_close(struct mount *m, struct handle *handle)
 	pthread_mutex_lock(&h->lock);
 	handle->is_closed = true;
 	handles_save_locked(h, handle);
-	/* Nobody was told that a failed truncation took effect, and by now it
-	 * could remove what others have written since. So it is not sent again;
-	 * handles_unuse_locked() drops it. */
 	if (handle->trunc.state == TRUNC_PENDING) {
 		collect(h, handle, &list);
 	}

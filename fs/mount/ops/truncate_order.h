@@ -18,7 +18,7 @@
  *
  * The open came first, so whatever this node changes afterwards must be ordered
  * after the truncation. A change of an inode passes, which means that it may be
- * proposed, when no truncation of the inode is in flight or owed. The exception
+ * proposed, when no truncation of the inode is pending or in flight. The exception
  * is a write that carries the truncation of its own handle. Such a write also
  * does the truncations of other handles. If any other change waits for a
  * truncation, that is proposed alone.
@@ -29,9 +29,15 @@
  *   TO3  A truncation changes its state only as the table in
  *        handle_invariants.c allows.
  *   TO4  The timer ends PENDING and AGAIN, if nothing else does.
- *   TO5  Once a change has passed, other handles no longer retry or repeat their
+ *   TO5  Once a change has passed, other handles no longer repeat their
  *        truncations, which could erase it (truncate_state.h). The exception is
- *        a write that carries a truncation itself. */
+ *        a write that carries a truncation itself.
+ *   TO6  A truncation that is sent alone removes only what its open saw
+ *        (FS_OP_EMPTY), because other nodes have not waited for it. So it may come
+ *        at any time, and it is repeated until the tree has decided it. If it
+ *        is refused, its handle and `health` report that.
+ *
+ * truncate_wait.h says which closes and reads wait for a truncation. */
 #ifndef FS_MOUNT_OPS_TRUNCATE_ORDER_H
 #define FS_MOUNT_OPS_TRUNCATE_ORDER_H
 
@@ -59,16 +65,15 @@ void truncate_order_leave(struct request *r, bool applied);
 
 /* The handle was opened for writing, so a truncation may follow. */
 void truncate_order_expect(struct mount *m, struct handle *handle);
-/* The handle was opened with O_TRUNC, and the file existed. */
+/* The handle was opened with O_TRUNC, and the file existed. The caller has set
+ * deferred.origin and deferred.seen. */
 void truncate_order_open(struct mount *m, struct handle *handle);
 /* The same for a handle from handles_opening(), whose use ends here. Return
  * false if the file was closed in the meantime; nothing is deferred then. */
 bool truncate_order_open_late(struct mount *m, struct handle *handle);
 /* The caller of that open no longer exists, so nothing is truncated. */
 void truncate_order_abandon(struct mount *m, struct handle *handle);
-/* The handle is closed. A pending truncation is sent, and nobody waits for it.
- * One that was sent alone and failed is dropped, because it could now come
- * after changes by others. */
+/* The handle is closed. A pending truncation is sent, and nobody waits for it. */
 void truncate_order_close(struct mount *m, struct handle *handle);
 /* r is a FLUSH. Return true if it has to wait for the truncation. */
 bool truncate_order_count_flush(struct request *r);

@@ -20,6 +20,11 @@ bool truncate_state_is_owed(const struct truncation *t)
 	return t->state == TRUNC_PENDING || t->state == TRUNC_FAILED;
 }
 
+bool truncate_state_is_undecided(const struct truncation *t)
+{
+	return t->state == TRUNC_PENDING || truncate_state_is_busy(t);
+}
+
 bool truncate_state_hides_content(const struct truncation *t)
 {
 	return truncate_state_is_owed(t) || truncate_state_is_busy(t);
@@ -38,12 +43,12 @@ bool truncate_state_carry(struct truncation *t)
 void truncate_state_insist(struct truncation *t)
 {
 	CHECK(t->state == TRUNC_REFUSED);
-	t->state = TRUNC_FAILED;
+	t->state = TRUNC_PENDING;
 }
 
 void truncate_state_send(struct truncation *t)
 {
-	CHECK(truncate_state_is_owed(t)); /* TS1 */
+	CHECK(t->state == TRUNC_PENDING); /* TS1 */
 	t->state = TRUNC_SENDING;
 }
 
@@ -74,16 +79,8 @@ void truncate_state_served(struct truncation *t, bool applied)
 bool truncate_state_flush(struct truncation *t)
 {
 	t->flushes++;
-	return t->flushes >= 2 && truncate_state_hides_content(t);
-}
-
-void truncate_state_outdate(struct truncation *t)
-{
-	if (t->state == TRUNC_PENDING) {
-		t->state = TRUNC_FAILED;
-	} else if (t->state == TRUNC_AGAIN) {
-		t->state = TRUNC_NONE;
-	}
+	return t->state == TRUNC_FAILED ||
+	       (t->flushes >= 2 && truncate_state_is_undecided(t));
 }
 
 void truncate_state_abandon(struct truncation *t)

@@ -16,14 +16,16 @@
  *    |                    v                            REFUSED
  *    '<-- settle(ok) -- SENDING
  *                         |
- *         settle(refused) '--> FAILED, which may be sent or carried again
+ *         settle(refused) '--> FAILED, which only a write may still carry
+ *
+ * SENDING: the truncation is sent alone, and is repeated until it is decided.
  *
  * REFUSED: the write that carried the truncation was refused. The file keeps
  * its old content, as the writer was told. A later write through the handle
  * carries the truncation again, but closing the file must not empty it.
  *
- * FAILED: the truncation was sent alone and refused. The next write, fsync or
- * second FLUSH through this handle tries again; its close does not.
+ * FAILED: the truncation was sent alone, and the tree has refused it for good. The
+ * file keeps its content, and the closes and syncs of the handle report that.
  *
  * SERVED: a write through another handle carries that handle's truncation,
  * which also does the work of this one. If that write is refused, this
@@ -33,9 +35,8 @@
  * the handle carries it once more. So if two programs run `echo v > f` at the
  * same time, each of them replaces the whole content in one entry.
  *
- * FAILED, REFUSED and AGAIN end (truncate_state_abandon()) when a change
- * through another handle passes (truncate_order.h). So a truncation never
- * removes what was acknowledged in the meantime.
+ * REFUSED and AGAIN end (truncate_state_abandon()) when a change through
+ * another handle passes (truncate_order.h).
  *
  *   TS1  Only one entry with the truncation is in flight at any time.
  *   TS2  While it is, no other change through this mount passes. */
@@ -64,17 +65,19 @@ struct truncation {
 void truncate_state_open(struct truncation *t);
 /* An entry with the truncation is in progress, so changes must wait. */
 bool truncate_state_is_busy(const struct truncation *t);
-/* The truncation still has to be sent, alone or with a write. */
+/* The next write has to carry the truncation, which its opener relies on. */
 bool truncate_state_is_owed(const struct truncation *t);
+/* It is waiting for a write, or is in flight. */
+bool truncate_state_is_undecided(const struct truncation *t);
 /* A read through this handle sees an empty file, whatever the state
  * contains. */
 bool truncate_state_hides_content(const struct truncation *t);
 /* A write is about to be proposed; not while busy. Return true if it has to
  * carry the truncation. */
 bool truncate_state_carry(struct truncation *t);
-/* It can no longer wait for a write; only when REFUSED. It is FAILED then. */
+/* It can no longer wait for a write; only when REFUSED. It is PENDING then. */
 void truncate_state_insist(struct truncation *t);
-/* The truncation is sent alone; only when owed. */
+/* The truncation is sent alone; only when PENDING. */
 void truncate_state_send(struct truncation *t);
 /* The entry that was in progress was applied or refused. */
 void truncate_state_settle(struct truncation *t, bool applied);
@@ -82,13 +85,9 @@ void truncate_state_settle(struct truncation *t, bool applied);
 void truncate_state_serve(struct truncation *t);
 /* That write was applied or refused. */
 void truncate_state_served(struct truncation *t, bool applied);
-/* Count a FLUSH. Return true if it has to wait for the truncation. The first
- * FLUSH does not wait, because it is not the last close: for `echo v > f` a
- * shell causes one before the write. */
+/* Count a FLUSH. Return true if it has to wait for the truncation, or to report
+ * its failure. For the first FLUSH, see truncate_wait.h, TW1. */
 bool truncate_state_flush(struct truncation *t);
-/* Too much time has passed to send or repeat it unasked: PENDING becomes FAILED,
- * and AGAIN ends. */
-void truncate_state_outdate(struct truncation *t);
 /* The reply to the open never reached its caller; not while busy. */
 void truncate_state_abandon(struct truncation *t);
 

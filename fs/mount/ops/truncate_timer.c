@@ -51,6 +51,9 @@ static bool is_waiting(struct mount *m, const struct handle *handle,
 	LIST_FOREACH (r, &m->in_flight, stage.link) {
 		bool is_slow = now_ms >= r->arrived_ms + SLOW_REQUEST_MS;
 
+		if (r->order.awaited_number != 0) {
+			continue; /* a reader, which waits for this timer */
+		}
 		if (r->ino == handle->inode->ino) {
 			waits = waits || is_slow || r->order.carries;
 		} else if (request_caller(r->req) == handle->opening.caller) {

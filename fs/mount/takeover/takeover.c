@@ -157,24 +157,6 @@ enum takeover_fit takeover_fit(const struct takeover_state *state,
 
 /* --- What the holder has answered (absence.h) ----------------------------- */
 
-static void fail_late_truncations(struct mount *m)
-{
-	const struct takeover_state_head *head =
-		takeover_state_head(m->config.takeover_state);
-	bool is_late =
-		head->has_failed_requests ||
-		(head->absent_since_ms != 0 &&
-		 clock_ms() > head->absent_since_ms + m->config.timeout_ms);
-	size_t count = is_late ? handles_fail_truncations(&m->handles) : 0;
-
-	if (count > 0) {
-		log_warn("files that were opened with O_TRUNC just before the "
-			 "last daemon ended keep their content until they are "
-			 "written: count=%zu",
-			 count);
-	}
-}
-
 static void refuse_kept_writes(struct mount *m)
 {
 	struct buffer request = {0};
@@ -272,13 +254,36 @@ static bool is_open(void *context, uint64_t handle)
 	return handles_get(&((struct mount *)context)->handles, handle) != NULL;
 }
 
+/* Releases up to 0.4.0 do not record what an open with O_TRUNC has seen. If the file
+ * has not changed since the last daemon ended, that daemon would have removed its
+ * present content. Otherwise the truncation will fail. Release 0.2.0 does not record
+ * its index either, but it is only ever taken over at once. */
+static void recall_truncations(struct mount *m)
+{
+	struct handle *handle;
+	struct fs_attr attr;
+
+	LIST_FOREACH (handle, &m->handles.all, all_link) {
+		if (handle->trunc.state != TRUNC_NONE &&
+		    handle->deferred.seen.version == 0 &&
+		    fs_getattr(kv_newest(m->kv), handle->inode->ino, &attr) ==
+			    0 &&
+		    (attr.version <= m->inherited_index ||
+		     m->inherited_index == 0)) {
+			handle->deferred.seen =
+				(struct seen_content){attr.version, attr.size};
+			handle_save(&m->handles, handle);
+		}
+	}
+}
+
 static void restore_handles(struct mount *m)
 {
 	handles_restore(&m->handles, &m->inodes);
 	handle_fence_restore(&m->handles);
 	wal_transactions_restore(m);
 	refuse_kept_writes(m);
-	fail_late_truncations(m);
+	recall_truncations(m);
 	mapped_files_resume(m);
 }
 

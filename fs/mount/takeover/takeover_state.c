@@ -53,6 +53,7 @@ static const struct shape {
 					  128},
 	[TAKEOVER_STATE_TRANSACTIONS] = {TAKEOVER_STATE_TRANSACTIONS_MAX, 120,
 					 256},
+	[TAKEOVER_STATE_HANDLE_EXTRAS] = {1 << 15, 56, 128},
 };
 
 struct cell {
@@ -349,6 +350,17 @@ void takeover_state_put(struct takeover_state *state,
 					 bytes_of(NULL, 0));
 	} else if (*slot != SLOT_NOT_STORED && !state->is_frozen) {
 		(void)store(cell_at(state, table, *slot), table, record);
+	}
+}
+
+void takeover_state_put_if_room(struct takeover_state *state,
+				enum takeover_state_table table, uint32_t *slot,
+				struct bytes record)
+{
+	takeover_state_put(state, table, slot, record);
+	if (*slot == SLOT_NOT_STORED) {
+		takeover_state_remove(state, table, *slot);
+		*slot = 0;
 	}
 }
 

@@ -23,6 +23,7 @@
 
 #include "base/os/covered_dir.h"
 #include "base/os/mount_table.h"
+#include "fs/status/loss_report.h"
 #include "kv/kv.h"
 
 enum {
@@ -56,6 +57,8 @@ enum takeover_state_table {
 	TAKEOVER_STATE_HANDLE_FENCES, /* handle_fence.c */
 	/* wal_transaction.c. It is empty below level 6, and so for release 0.3.0. */
 	TAKEOVER_STATE_TRANSACTIONS,
+	/* handle.c. Release 0.4.0 ignores it, and may leave it outdated. */
+	TAKEOVER_STATE_HANDLE_EXTRAS,
 	TAKEOVER_STATE_TABLES,
 };
 
@@ -94,7 +97,8 @@ struct takeover_state_head {
 	 * it has seen none. */
 	uint8_t cluster[16];
 	_Atomic uint64_t shown_index;
-	/* absence.h. The next takeover clears these. */
+	/* absence.h. The next takeover clears these. Only daemons up to release
+	 * 0.4.0 read absent_since_ms and has_failed_requests. */
 	_Atomic uint64_t absent_since_ms, kept_count;
 	atomic_bool has_failed_requests, must_end_session;
 	/* fs/daemon/holder/mount_facts.h */
@@ -109,6 +113,7 @@ struct takeover_state_head {
 	atomic_bool was_stopped;
 	_Atomic uint64_t kept_session; /* kv_keep_sessions() */
 	bool has_request_timeout;      /* mount_facts.h */
+	struct losses losses;
 };
 
 struct takeover_state;
@@ -138,7 +143,7 @@ takeover_state_head(const struct takeover_state *state);
  * requests. */
 void *takeover_state_inbox(const struct takeover_state *state, size_t i);
 
-/* The three functions that write do nothing if state is NULL. *slot belongs to
+/* The functions that write do nothing if state is NULL. *slot belongs to
  * the takeover state, and is 0 while there is no record. */
 
 /* Add a record, with an attachment that never changes. Return the takeover
@@ -151,6 +156,10 @@ void *takeover_state_add(struct takeover_state *state,
 void takeover_state_put(struct takeover_state *state,
 			enum takeover_state_table table, uint32_t *slot,
 			struct bytes record);
+/* The same for a record that the next daemon can do without. LE2 does not apply. */
+void takeover_state_put_if_room(struct takeover_state *state,
+				enum takeover_state_table table, uint32_t *slot,
+				struct bytes record);
 void takeover_state_remove(struct takeover_state *state,
 			   enum takeover_state_table table, uint32_t slot);
 

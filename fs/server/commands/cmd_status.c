@@ -33,9 +33,10 @@ static enum call_progress start_health(struct command_call *call)
 {
 	struct kv_status *status = call_node_status(call);
 	struct health *health = mem_zalloc(sizeof *health);
+	struct kv_reader *view = call_open_view(call);
 
-	health_of_daemon(call->kv, status, health);
-	usage_report_health(call_open_view(call), call->env->census, health);
+	health_of_daemon(call->kv, status, view, health);
+	usage_report_health(view, call->env->census, health);
 	call_close_view(call);
 	if (call->request.json) {
 		health_json(health, &call->out);

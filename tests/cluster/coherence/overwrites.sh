@@ -19,6 +19,7 @@ chmod 711 "$CLUSTER_DIR" # other users must reach the mounts
 unequal_cluster_start --timeout 60 --session-timeout 60
 ! wanted async || run_cases tests/cluster/coherence/overwrites_async.py
 ! wanted echo || run_cases tests/cluster/coherence/overwrites_echo.py
+! wanted emptying || run_cases tests/cluster/coherence/overwrites_emptying.py
 ! wanted growth || run_cases tests/cluster/coherence/overwrites_growth.py
 ! wanted memory || run_cases tests/cluster/coherence/overwrites_memory.py
 if wanted maps && kernel_allows 6 6 "shared maps of ordinary files"; then

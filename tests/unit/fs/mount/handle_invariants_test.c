@@ -148,7 +148,7 @@ static void a_change_beside_a_truncation_in_flight_is_found(void **state)
 static void a_change_before_an_owed_truncation_is_found(void **state)
 {
 	(void)state;
-	THEN_IS_BROKEN(a_change, "is_owed");
+	THEN_IS_BROKEN(a_change, "TRUNC_PENDING");
 }
 
 static void a_change_that_could_be_erased_later_is_found(void **state)

@@ -45,13 +45,6 @@ static void WHEN_TAKEN_OVER(void)
 	truncate_order_resume(m);
 }
 
-static void WHEN_TAKEN_OVER_LATE(void)
-{
-	restore();
-	(void)handles_fail_truncations(&m->handles);
-	truncate_order_resume(m);
-}
-
 static void THEN_TRUNCATIONS_FOLLOW(size_t count)
 {
 	truncate_order_expire(m, UINT64_MAX);
@@ -63,6 +56,7 @@ static void open_truncating(uint64_t id)
 	struct handle *handle = handle_new(&m->handles, INO, false, OPENER);
 
 	handle_publish(&m->handles, handle, id, DATABASE_SQLITE_JOURNAL, 0);
+	handle->deferred.seen = (struct seen_content){SEEN_VERSION, SEEN_SIZE};
 	truncate_order_open(m, handles_get(&m->handles, id));
 }
 
@@ -179,21 +173,22 @@ static void a_replayed_flush_counts_once(void **state)
 	assert_true(truncate_order_count_flush(arrive(FUSE_FLUSH, 32)));
 }
 
-static void a_late_truncation_is_not_sent_unasked(void **state)
+static void the_next_daemon_knows_what_the_open_saw(void **state)
 {
 	(void)state;
-	WHEN_TAKEN_OVER_LATE();
-	THEN_TRUNCATIONS_FOLLOW(0);
-	truncate_order_close(m, handles_get(&m->handles, ID));
-	THEN_TRUNCATIONS_FOLLOW(0);
+	WHEN_TAKEN_OVER();
+	THEN_TRUNCATIONS_FOLLOW(1);
+	assert_int_equal(proposed[proposed_count - 1].op.version, SEEN_VERSION);
+	assert_int_equal(proposed[proposed_count - 1].op.size, SEEN_SIZE);
 }
 
-static void a_late_truncation_is_still_carried_by_a_write(void **state)
+static void a_truncation_with_an_unknown_outcome_is_sent_again(void **state)
 {
 	(void)state;
-	WHEN_TAKEN_OVER_LATE();
-	write_until(KV_APPLIED);
-	assert_true(request.order.carries);
+	truncate_order_close(m, handles_get(&m->handles, ID));
+	proposed[proposed_count - 1].saved_result->outcome = KV_UNKNOWN;
+	WHEN_TAKEN_OVER();
+	THEN_TRUNCATIONS_FOLLOW(1);
 }
 
 static void a_write_that_the_holder_failed_leaves_the_content(void **state)
@@ -264,8 +259,8 @@ int main(void)
 		TEST(an_unanswered_open_leaves_no_handle),
 		TEST(an_unanswered_setattr_is_recognised_again),
 		TEST(a_replayed_flush_counts_once),
-		TEST(a_late_truncation_is_not_sent_unasked),
-		TEST(a_late_truncation_is_still_carried_by_a_write),
+		TEST(the_next_daemon_knows_what_the_open_saw),
+		TEST(a_truncation_with_an_unknown_outcome_is_sent_again),
 		TEST(a_write_that_the_holder_failed_leaves_the_content),
 		TEST(a_daemon_that_has_left_sends_no_truncation),
 		TEST(the_stored_flags_keep_their_bits),

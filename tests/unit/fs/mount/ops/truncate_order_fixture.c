@@ -6,15 +6,21 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include <cmocka.h>
 
 #include "fs/mount/hard/lock_loss.h"
 #include "fs/mount/sqlite/wal_frames.h"
+#include "fs/tree/records/inode.h"
 
 struct proposal proposed[PROPOSALS_MAX];
 size_t proposed_count;
 int outstanding;
+uint32_t level = FS_LEVEL_EMPTYING;
+uint64_t file_size;
+size_t loss_count;
+static struct work *later;
 
 uint64_t clock_ms(void)
 {
@@ -36,7 +42,74 @@ void kv_unref(struct kv *kv, uint64_t id)
 uint32_t kv_level(struct kv *kv)
 {
 	(void)kv;
-	return FS_LEVEL_CONDITIONS;
+	return level;
+}
+
+static struct buffer *wanted_record;
+
+static void put_record(struct kv_batch *b, struct bytes key, struct bytes value)
+{
+	(void)b;
+	(void)key;
+	buffer_reset(wanted_record);
+	buffer_append_bytes(wanted_record, value);
+}
+
+/* Each inode is a file with a hole of file_size bytes. */
+static int get_record(struct kv_reader *r, struct bytes key,
+		      struct buffer *value)
+{
+	static const struct kv_batch_ops ops = {.put = put_record};
+	struct inode inode = {0};
+
+	(void)r;
+	(void)key;
+	inode_init(&inode, 7, S_IFREG);
+	inode.in_blocks = true;
+	inode.attr.size = file_size;
+	wanted_record = value;
+	inode_put(&(struct kv_batch){.ops = &ops}, &inode);
+	inode_deinit(&inode);
+	return 0;
+}
+
+struct kv_reader *kv_newest(struct kv *kv)
+{
+	static const struct kv_reader_ops ops = {.get = get_record};
+	static struct kv_reader reader = {&ops};
+
+	(void)kv;
+	return &reader;
+}
+
+void loss_report_add(enum loss_kind kind, uint64_t ino, int32_t pid)
+{
+	(void)ino;
+	(void)pid;
+	assert_int_equal(kind, LOSS_TRUNCATION);
+	loss_count++;
+}
+
+void workers_submit_later(struct workers *w, struct work *work)
+{
+	(void)w;
+	assert_null(later);
+	later = work;
+}
+
+void hard_wait_end(struct mount *m, struct hard_wait *w)
+{
+	(void)m;
+	(void)w;
+}
+
+void WHEN_REPEATED(void)
+{
+	struct work *work = later;
+
+	assert_non_null(work);
+	later = NULL;
+	work->run(work);
 }
 
 void kv_wake(struct kv *kv)
@@ -116,9 +189,9 @@ void mount_done(struct mount *m)
 	outstanding--;
 }
 
-void answer(size_t nth, int status)
+static void end(size_t nth, int status, int error)
 {
-	struct fs_result result = {0};
+	struct fs_result result = {.error = error};
 	struct buffer encoded = {0};
 
 	fs_result_encode(&result, &encoded);
@@ -126,6 +199,16 @@ void answer(size_t nth, int status)
 			   status == 0 ? buffer_bytes(&encoded)
 				       : bytes_of(NULL, 0));
 	buffer_deinit(&encoded);
+}
+
+void answer(size_t nth, int status)
+{
+	end(nth, status, 0);
+}
+
+void refuse(size_t nth, int error)
+{
+	end(nth, 0, error);
 }
 
 /* --- Givens --------------------------------------------------------------- */
@@ -141,6 +224,9 @@ void GIVEN_MOUNT(struct mount *m)
 	memset(proposed, 0, sizeof proposed);
 	proposed_count = 0;
 	outstanding = 0;
+	level = FS_LEVEL_EMPTYING;
+	file_size = SEEN_SIZE;
+	loss_count = 0;
 	handles_init(&m->handles, NULL, NULL);
 }
 
@@ -148,6 +234,7 @@ struct handle *GIVEN_TRUNCATING(struct mount *m, uint64_t ino)
 {
 	struct handle *handle = handle_new(&m->handles, ino, false, 1);
 
+	handle->deferred.seen = (struct seen_content){SEEN_VERSION, SEEN_SIZE};
 	truncate_order_open(m, handle);
 	return handle;
 }

@@ -8,6 +8,7 @@
 #include "fs/mount/ops/truncate_order.h"
 
 enum { PROPOSALS_MAX = 32, NOT_PASSED = -1 };
+enum { SEEN_VERSION = 40, SEEN_SIZE = 5 }; /* by each open with O_TRUNC */
 
 struct proposal {
 	struct kv_saved_result *saved_result;
@@ -19,6 +20,9 @@ struct proposal {
 extern struct proposal proposed[PROPOSALS_MAX];
 extern size_t proposed_count;
 extern int outstanding; /* calls of mount_busy() without mount_done() */
+extern uint32_t level;
+extern uint64_t file_size; /* in the state */
+extern size_t loss_count;  /* that `health` would report */
 
 void GIVEN_MOUNT(struct mount *m);
 /* Return a handle that was opened with O_TRUNC. */
@@ -28,7 +32,11 @@ struct handle *GIVEN_TRUNCATING(struct mount *m, uint64_t ino);
 void enter(struct request *r, struct mount *m, struct handle *handle,
 	   uint64_t ino, enum truncate_order_way way);
 void on_passed(struct request *r, int error);
-/* The nth proposal (from 0) is applied, or refused with this status. */
+/* The nth proposal (from 0) is applied, or ends with this status. */
 void answer(size_t nth, int status);
+/* The tree refuses it with this errno. */
+void refuse(size_t nth, int error);
+/* The pause before the next attempt of a truncation is over. */
+void WHEN_REPEATED(void);
 
 #endif

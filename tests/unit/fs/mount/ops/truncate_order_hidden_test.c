@@ -20,6 +20,8 @@ static struct handle *GIVEN_MISTAKEN(struct mount *m, struct handle **other)
 	*other = handle_new(&m->handles, 7, false, -1);
 	truncate_order_expect(m, *other);
 	assert_ptr_equal(handles_opening(&m->handles, 7, -1), *other);
+	(*other)->deferred.seen =
+		(struct seen_content){SEEN_VERSION, SEEN_SIZE};
 	assert_true(truncate_order_open_late(m, *other));
 	return writer;
 }
@@ -54,7 +56,7 @@ static void an_adopted_truncation_outlives_a_refused_write(void **state)
 	truncate_order_leave(&r, false);
 
 	assert_int_equal(proposed_count, 1);
-	assert_int_equal(proposed[0].op.valid, FS_SET_SIZE);
+	assert_int_equal(proposed[0].op.kind, FS_OP_EMPTY);
 	answer(0, 0);
 	handles_deinit(&m.handles);
 }
@@ -87,7 +89,7 @@ an_open_that_fails_does_not_lose_the_truncation_of_another(void **state)
 	truncate_order_abandon(&m, other);
 
 	assert_int_equal(proposed_count, 1);
-	assert_int_equal(proposed[0].op.valid, FS_SET_SIZE);
+	assert_int_equal(proposed[0].op.kind, FS_OP_EMPTY);
 	answer(0, 0);
 	handles_deinit(&m.handles);
 }

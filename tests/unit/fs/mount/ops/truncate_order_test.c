@@ -102,8 +102,9 @@ static void a_change_through_another_handle_comes_after_it(void **state)
 	enter(&r, &m, other, 7, TRUNCATE_ORDER_WRITE);
 	assert_int_equal(r.error, NOT_PASSED);
 	assert_int_equal(proposed_count, 1);
-	assert_int_equal(proposed[0].op.kind, FS_OP_SETATTR);
-	assert_int_equal(proposed[0].op.valid, FS_SET_SIZE);
+	assert_int_equal(proposed[0].op.kind, FS_OP_EMPTY);
+	assert_int_equal(proposed[0].op.version, SEEN_VERSION);
+	assert_int_equal(proposed[0].op.size, SEEN_SIZE);
 	assert_int_equal(proposed[0].op.ino, 7);
 	answer(0, 0);
 
@@ -124,7 +125,7 @@ a_refused_truncation_of_another_handle_is_not_its_error(void **state)
 	(void)GIVEN_TRUNCATING(&m, 7);
 
 	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
-	answer(0, STATUS_TIMED_OUT);
+	refuse(0, ECANCELED);
 
 	assert_int_equal(r.error, 0);
 	handles_deinit(&m.handles);
@@ -146,6 +147,7 @@ static void a_sync_sends_it_and_has_its_error(void **state)
 	assert_int_equal(r.error, ETIMEDOUT);
 
 	enter(&r, &m, handle, 7, TRUNCATE_ORDER_SYNC);
+	WHEN_REPEATED();
 	answer(1, 0);
 	assert_int_equal(r.error, 0);
 	handles_deinit(&m.handles);
@@ -279,35 +281,52 @@ static void a_served_handle_does_not_empty_the_file_at_its_close(void **state)
 	handles_deinit(&m.handles);
 }
 
-/* The truncation of `exec 3>f` is sent alone and fails. Then `echo y >>f` is
- * acknowledged, and `exec 3>&-` follows. */
-static void a_failed_truncation_never_cuts_off_what_came_after(void **state)
+static void a_truncation_is_repeated_until_it_is_decided(void **state)
 {
-	struct handle *failed, *other;
+	static const int statuses[] = {STATUS_UNKNOWN, STATUS_TIMED_OUT,
+				       STATUS_ENDED, STATUS_FULL};
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	truncate_order_close(&m, GIVEN_TRUNCATING(&m, 7));
+
+	for (size_t i = 0; i < COUNT_OF(statuses); i++) {
+		answer(i, statuses[i]);
+		assert_true(truncate_order_holds_back(&m, 0));
+		WHEN_REPEATED();
+		assert_int_equal(proposed[i + 1].op.version, SEEN_VERSION);
+	}
+	answer(COUNT_OF(statuses), 0);
+
+	assert_int_equal(loss_count, 0);
+	assert_int_equal(outstanding, 0);
+	assert_null(handles_find(&m.handles, 7));
+	handles_deinit(&m.handles);
+}
+
+static void no_change_overtakes_a_truncation_that_is_repeated(void **state)
+{
 	struct request r;
 	struct mount m;
 	(void)state;
 
 	GIVEN_MOUNT(&m);
-	failed = GIVEN_TRUNCATING(&m, 7);
-	other = handle_new(&m.handles, 7, false, 2);
-	/* This write sends the truncation and waits. */
-	enter(&r, &m, other, 7, TRUNCATE_ORDER_WRITE);
-	answer(0, STATUS_TIMED_OUT);
+	(void)GIVEN_TRUNCATING(&m, 7);
+
+	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
+	answer(0, STATUS_UNKNOWN);
+	assert_int_equal(r.error, EROFS);
+
+	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
+	WHEN_REPEATED();
+	assert_int_equal(r.error, NOT_PASSED);
+	answer(1, 0);
 	assert_int_equal(r.error, 0);
-	truncate_order_leave(&r, true);
-
-	enter(&r, &m, failed, 7, TRUNCATE_ORDER_WRITE);
-	assert_false(r.order.carries);
-	truncate_order_close(&m, failed);
-
-	assert_int_equal(proposed_count, 1);
-	truncate_order_close(&m, other);
-	assert_null(handles_find(&m.handles, 7));
 	handles_deinit(&m.handles);
 }
 
-static void a_failed_truncation_is_not_sent_at_close(void **state)
+static void a_refused_truncation_is_reported_and_not_sent_again(void **state)
 {
 	struct handle *failed;
 	struct request r;
@@ -316,13 +335,40 @@ static void a_failed_truncation_is_not_sent_at_close(void **state)
 
 	GIVEN_MOUNT(&m);
 	failed = GIVEN_TRUNCATING(&m, 7);
-	enter(&r, &m, failed, 7, TRUNCATE_ORDER_SYNC);
-	answer(0, STATUS_TIMED_OUT);
+	truncate_order_expire(&m, UINT64_MAX);
+	refuse(0, ECANCELED);
+	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
+	assert_int_equal(r.error, 0);
 
+	enter(&r, &m, failed, 7, TRUNCATE_ORDER_SYNC);
 	truncate_order_close(&m, failed);
 
+	assert_int_equal(r.error, EIO);
+	assert_int_equal(loss_count, 1);
 	assert_int_equal(proposed_count, 1);
 	assert_null(handles_find(&m.handles, 7));
+	handles_deinit(&m.handles);
+}
+
+static void below_level_7_the_version_is_the_condition(void **state)
+{
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	level = 6;
+	truncate_order_close(&m, GIVEN_TRUNCATING(&m, 7));
+	truncate_order_close(&m, GIVEN_TRUNCATING(&m, 8));
+	assert_int_equal(proposed[0].op.kind, FS_OP_SETATTR);
+	assert_int_equal(proposed[0].op.valid, FS_SET_SIZE);
+	assert_int_equal(proposed[0].op.size, 0);
+	assert_int_equal(proposed[0].op.version, SEEN_VERSION);
+
+	refuse(0, ECANCELED);
+	assert_int_equal(loss_count, 1);
+	file_size = 0; /* somebody else has emptied it */
+	refuse(1, ECANCELED);
+	assert_int_equal(loss_count, 1);
 	handles_deinit(&m.handles);
 }
 
@@ -390,7 +436,7 @@ static void what_a_refused_write_served_is_sent_alone(void **state)
 	truncate_order_leave(&r, false);
 
 	assert_int_equal(proposed_count, 1);
-	assert_int_equal(proposed[0].op.kind, FS_OP_SETATTR);
+	assert_int_equal(proposed[0].op.kind, FS_OP_EMPTY);
 	answer(0, 0);
 	truncate_order_close(&m, writer);
 	assert_int_equal(proposed_count, 1);
@@ -455,9 +501,12 @@ int main(void)
 			a_write_with_a_truncation_serves_the_other_handles),
 		cmocka_unit_test(
 			a_served_handle_does_not_empty_the_file_at_its_close),
+		cmocka_unit_test(a_truncation_is_repeated_until_it_is_decided),
 		cmocka_unit_test(
-			a_failed_truncation_never_cuts_off_what_came_after),
-		cmocka_unit_test(a_failed_truncation_is_not_sent_at_close),
+			no_change_overtakes_a_truncation_that_is_repeated),
+		cmocka_unit_test(
+			a_refused_truncation_is_reported_and_not_sent_again),
+		cmocka_unit_test(below_level_7_the_version_is_the_condition),
 		cmocka_unit_test(
 			a_served_truncation_is_not_repeated_over_an_append),
 		cmocka_unit_test(

@@ -1,0 +1,143 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A file that was opened with O_TRUNC is empty, even if no write follows.
+
+These are cases of overwrites.sh. The truncation is deferred for 0.1 s, so a case
+that acts within that time checks that it was fast enough.
+"""
+import os
+import sys
+import time
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Iterator
+
+from cases import NODES, Node, NotReached, append, attempt, error_of, play_all, run, write_at
+from takeover_client import Wrong, expect, opened, wait_for
+
+PLAIN, OTHER, CONTAINED = NODES
+OLD = b"old\n"
+ROUNDS = 10
+
+
+def old_file(directory: Path) -> Path:
+    path = directory / "f"
+    (OTHER / path).write_bytes(OLD)
+    return path
+
+
+def require_pending(path: Path) -> None:
+    if not (OTHER / path).read_bytes().startswith(OLD[:1]):
+        raise NotReached("the truncation was committed already")
+
+
+@contextmanager
+def truncating(node: Node, path: Path) -> Iterator[int]:
+    with opened(node / path, os.O_TRUNC) as fd:
+        yield fd
+
+
+COMMANDS = {
+    "cp": 'cp /dev/null "$0"',
+    "cp-beside-another-handle": 'exec 3>>"$0"; cp /dev/null "$0"',
+    "colon": ': >"$0"',
+    "exit": f'{sys.executable} -c "import os, sys; os.open(sys.argv[1], 0o1001); os._exit(0)" "$0"',
+}
+
+
+def last_close_waits_for_the_commit(directory: Path, name: str) -> None:
+    """The shell reads on another node, without starting a program for it."""
+    script = f'echo old >"$0"; {COMMANDS[name]}; ! read -r _ <"$1"'
+    for _ in range(ROUNDS):
+        done = attempt("bash", "-c", script, PLAIN / directory / "f", OTHER / directory / "f")
+        expect("the exit code", done.returncode, 0)
+
+
+def close_at_exec_does_not_hang(directory: Path) -> None:
+    path = old_file(directory)
+    run(sys.executable, "-c", "import os, sys; os.open(sys.argv[1], os.O_WRONLY | os.O_TRUNC);"
+        "os.execv('/bin/true', ['true'])", PLAIN / path)
+    wait_for("the file is empty", lambda: (OTHER / path).read_bytes() == b"")
+
+
+def this_node_never_sees_the_old_content(directory: Path, node: Node) -> None:
+    path = old_file(directory)
+    with open(node / path, "rb", buffering=0) as earlier, truncating(node, path):
+        expect("a read through an earlier descriptor", earlier.read(10), b"")
+    old_file(directory)
+    with truncating(node, path):
+        expect("the size for the opener", (node / path).stat().st_size, 0)
+        expect("the content", (node / path).read_bytes(), b"")
+    old_file(directory)
+    with truncating(node, path):
+        expect("the size for another process", run("stat", "-c", "%s", node / path), "0\n")
+
+
+def fstat_does_not_split_a_replacement(directory: Path, node: Node) -> None:
+    """A child that has inherited the descriptor asks, as stdio does before it writes."""
+    path = old_file(directory)
+    began = time.monotonic()
+    run("bash", "-c", 'exec >"$0"; /bin/echo new', node / path)
+    taken = time.monotonic() - began
+    (OTHER / path).stat()  # a barrier
+    writes = OTHER.ctl("log", f"/{path}", "--json").count('"kind": "write"')
+    if writes != 2 and taken > 0.08:
+        raise NotReached(f"the writer took {taken:.2f} s")
+    expect("the number of writes, with that of the old content", writes, 2)
+
+
+def later_append_stays(directory: Path, node: Node) -> None:
+    path = old_file(directory)
+    with truncating(node, path) as fd:
+        append(OTHER / path, b"new\n")
+        require_pending(path)
+        os.fsync(fd)
+    expect("the content", (OTHER / path).read_bytes(), b"new\n")
+
+
+def later_replacement_stays(directory: Path) -> None:
+    path = old_file(directory)
+    with truncating(PLAIN, path) as fd:
+        (OTHER / path).write_bytes(b"a longer value\n")
+        os.fsync(fd)
+    expect("the content", (OTHER / path).read_bytes(), b"a longer value\n")
+
+
+def later_append_stays_over_a_crash(directory: Path) -> None:
+    path = old_file(directory)
+    with truncating(PLAIN, path) as fd:
+        with PLAIN.killed():
+            append(OTHER / path, b"new\n")
+            was_pending = (OTHER / path).read_bytes() != b"new\n"
+        os.fsync(fd)
+    expect("the content", (OTHER / path).read_bytes(), b"new\n")
+    if not was_pending:
+        raise NotReached("the truncation was committed before the crash")
+
+
+def conflict_is_reported(directory: Path) -> None:
+    """The write in place cannot be told from what the open saw, so both stay."""
+    path = old_file(directory)
+    fd = os.open(PLAIN / path, os.O_WRONLY | os.O_TRUNC)
+    try:
+        write_at(OTHER / path, 1, b"W")
+        require_pending(path)
+        expect("fsync", error_of(os.fsync, fd), "EIO")
+    finally:
+        closed = error_of(os.close, fd)
+    expect("close", closed, "EIO")
+    expect("the content", (OTHER / path).read_bytes(), b"oWd\n")
+    health = attempt(os.environ["RAFTFSCTL"], "--data", PLAIN.data, "health").stdout
+    if f"could not be emptied: /{path}" not in health:
+        raise Wrong(f"health does not name the file: {health}")
+    if str(path) in (PLAIN / ".raftfs/health").read_text():
+        raise Wrong("every user can read the path")
+
+
+play_all([
+    *[(last_close_waits_for_the_commit, name) for name in COMMANDS],
+    close_at_exec_does_not_hang,
+    *[(case, node) for node in (PLAIN, CONTAINED)
+      for case in (this_node_never_sees_the_old_content, fstat_does_not_split_a_replacement,
+                   later_append_stays)],
+    later_replacement_stays, later_append_stays_over_a_crash, conflict_is_reported,
+])
