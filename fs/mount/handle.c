@@ -25,6 +25,7 @@ void handles_init(struct handles *h, struct kv *kv,
 			   (struct holding_limits){LIMIT_FILE_FENCES,
 						   LIMIT_USER_FILE_FENCES,
 						   LIMIT_RESERVE_FILE_FENCES});
+	database_memory_set_limits();
 	generated_files_init(&h->generated_files, takeover_state);
 	pthread_mutex_init(&h->lock, NULL);
 	wait_init(&h->timer_wake);
@@ -188,6 +189,7 @@ void handles_unuse_locked(struct handles *h, struct handle *handle)
 	takeover_state_remove(h->takeover_state, TAKEOVER_STATE_HANDLES,
 			      handle->slot);
 	remove_extra(h, handle);
+	inode->fenced_count -= handle->fenced.is_set ? 1 : 0;
 	listing_head_free(handle->listing.head);
 	mem_free(handle);
 	inode->opens--;
@@ -198,6 +200,7 @@ void handles_unuse_locked(struct handles *h, struct handle *handle)
 	CHECK(STAILQ_EMPTY(&inode->waiters));
 	HASH_DEL(h->inodes, inode); /* H1 */
 	kv_unref(h->kv, inode->ino);
+	database_memory_free(inode->memory);
 	mem_free(inode);
 }
 
@@ -442,23 +445,87 @@ void handle_make_fence_source(struct handles *h, struct handle *handle)
 }
 
 /* Any of the handles may be the last one, so each records the loss. */
-bool handles_set_memory_lost(struct handles *h, uint64_t ino, bool is_lost)
+void handles_set_stores_lost(struct handles *h, uint64_t ino, bool is_lost)
 {
 	struct open_inode *inode;
 	struct handle *handle;
-	bool was_lost;
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	was_lost = atomic_exchange(&inode->has_lost_memory, is_lost);
-	LIST_FOREACH (handle, &inode->handles, inode_link) {
-		handles_save_locked(h, handle);
+	if (inode != NULL &&
+	    atomic_exchange(&inode->has_lost_stores, is_lost) != is_lost) {
+		LIST_FOREACH (handle, &inode->handles, inode_link) {
+			handles_save_locked(h, handle);
+		}
 	}
 	handles_unlock(h);
-	return was_lost != is_lost;
 }
 
-void handles_list_memory_users(struct handles *h, uint64_t ino,
+/* With the lock held. */
+static void fence_stores(struct handles *h, struct handle *handle,
+			 pid_t process)
+{
+	handle->inode->fenced_count += handle->fenced.is_set ? 0 : 1;
+	handle->fenced = (struct handle_fenced){true, process};
+	handles_save_locked(h, handle);
+}
+
+void handle_fence_stores(struct handles *h, struct handle *handle,
+			 pid_t process)
+{
+	pthread_mutex_lock(&h->lock);
+	fence_stores(h, handle, process);
+	handles_unlock(h);
+}
+
+/* A child may have filled the latest page of a map that its parent still uses. */
+void handles_fence_stores(struct handles *h, pid_t process, struct buffer *inos)
+{
+	struct handle *handle;
+
+	pthread_mutex_lock(&h->lock);
+	LIST_FOREACH (handle, &h->all, all_link) {
+		if (handle->may_map && !handle->fenced.is_set &&
+		    (handle->process == process ||
+		     (process != 0 && handle->opening.caller == process))) {
+			fence_stores(h, handle, process);
+			buffer_append(inos, &handle->inode->ino,
+				      sizeof handle->inode->ino);
+		}
+	}
+	handles_unlock(h);
+}
+
+struct handle_fenced handle_fenced_mapper(struct handles *h,
+					  const struct handle *handle)
+{
+	struct handle_fenced fenced = {0};
+	const struct handle *any;
+
+	if (handle->inode->fenced_count == 0) {
+		return fenced;
+	}
+	pthread_mutex_lock(&h->lock);
+	LIST_FOREACH (any, &handle->inode->handles, inode_link) {
+		fenced = any->fenced.is_set ? any->fenced : fenced;
+	}
+	handles_unlock(h);
+	return fenced;
+}
+
+void handle_keep_memory(struct handles *h, struct handle *handle)
+{
+	struct open_inode *inode = handle->inode;
+
+	pthread_mutex_lock(&h->lock);
+	if (inode->memory == NULL) {
+		inode->memory = database_memory_new(h->takeover_state,
+						    inode->ino, handle->uid);
+	}
+	handles_unlock(h);
+}
+
+void handles_list_memory_users(struct handles *h, uint64_t ino, bool joining,
 			       struct buffer *ids)
 {
 	const struct open_inode *inode;
@@ -468,8 +535,9 @@ void handles_list_memory_users(struct handles *h, uint64_t ino,
 	inode = handles_find(h, ino);
 	if (inode != NULL) {
 		LIST_FOREACH (handle, &inode->handles, inode_link) {
-			if (handle->is_fence_source ||
-			    handle->kind == DATABASE_SQLITE_MEMORY) {
+			if ((handle->is_fence_source ||
+			     handle->kind == DATABASE_SQLITE_MEMORY) &&
+			    (joining || !handle->is_joining)) {
 				buffer_append(ids, &handle->id,
 					      sizeof handle->id);
 			}
@@ -534,7 +602,7 @@ void handles_timer_remove(struct handles *h, struct handle *handle)
 struct flags {
 	unsigned flushes; /* FLUSH requests; more than two count as two */
 	bool may_map, is_fence_source, has_written, is_for_exec, is_writable;
-	bool has_lost_memory;
+	bool has_lost_stores;
 };
 
 enum {
@@ -544,7 +612,7 @@ enum {
 	HAS_WRITTEN = 1 << 4,
 	IS_FOR_EXEC = 1 << 5,
 	IS_WRITABLE = 1 << 6,
-	HAS_LOST_MEMORY = 1 << 7,
+	HAS_LOST_STORES = 1 << 7,
 };
 
 static uint8_t encode_flags(struct flags f)
@@ -555,7 +623,7 @@ static uint8_t encode_flags(struct flags f)
 			 (f.has_written ? HAS_WRITTEN : 0) |
 			 (f.is_for_exec ? IS_FOR_EXEC : 0) |
 			 (f.is_writable ? IS_WRITABLE : 0) |
-			 (f.has_lost_memory ? HAS_LOST_MEMORY : 0));
+			 (f.has_lost_stores ? HAS_LOST_STORES : 0));
 }
 
 static struct flags decode_flags(uint8_t byte)
@@ -566,7 +634,7 @@ static struct flags decode_flags(uint8_t byte)
 			      .has_written = (byte & HAS_WRITTEN) != 0,
 			      .is_for_exec = (byte & IS_FOR_EXEC) != 0,
 			      .is_writable = (byte & IS_WRITABLE) != 0,
-			      .has_lost_memory = (byte & HAS_LOST_MEMORY) != 0};
+			      .has_lost_stores = (byte & HAS_LOST_STORES) != 0};
 }
 
 struct handle_record {
@@ -585,18 +653,29 @@ static_assert(sizeof(struct handle_record) == 56, "takeover_state.h, LE3");
 struct extra_record {
 	uint64_t id;
 	struct seen_content seen;
+	uint64_t opened_ms;
+	struct handle_fenced fenced;
 };
+static_assert(sizeof(struct extra_record) == 40, "takeover_state.h, LE3");
 
-/* The next daemon can do without what an open has seen (takeover.c). So
- * a user who fills the table does not prevent a takeover. */
+static bool has_extra(const struct handle *handle)
+{
+	return handle->fenced.is_set || (handle->trunc.state != TRUNC_NONE &&
+					 handle->deferred.seen.version != 0);
+}
+
+/* The next daemon can do without what an open has seen (takeover.c). So a user who
+ * fills the table with truncations does not prevent a takeover. */
 static void save_extra(struct handles *h, struct handle *handle)
 {
-	struct extra_record record = {handle->id, handle->deferred.seen};
+	struct extra_record record = {handle->id, handle->deferred.seen,
+				      handle->deferred.opened_ms,
+				      handle->fenced};
 
-	takeover_state_put_if_room(h->takeover_state,
-				   TAKEOVER_STATE_HANDLE_EXTRAS,
-				   &handle->extra_slot,
-				   bytes_of(&record, sizeof record));
+	(handle->fenced.is_set ? takeover_state_put
+			       : takeover_state_put_if_room)(
+		h->takeover_state, TAKEOVER_STATE_HANDLE_EXTRAS,
+		&handle->extra_slot, bytes_of(&record, sizeof record));
 }
 
 void handles_save_locked(struct handles *h, struct handle *handle)
@@ -608,8 +687,8 @@ void handles_save_locked(struct handles *h, struct handle *handle)
 			      .has_written = handle->has_written,
 			      .is_for_exec = handle->is_for_exec,
 			      .is_writable = handle->is_writable,
-			      .has_lost_memory =
-				      handle->inode->has_lost_memory};
+			      .has_lost_stores =
+				      handle->inode->has_lost_stores};
 	struct handle_record record = {
 		.id = handle->id,
 		.ino = handle->inode->ino,
@@ -634,12 +713,12 @@ void handles_save_locked(struct handles *h, struct handle *handle)
 	if (handle->id == 0) {
 		return;
 	}
-	if (t->state != TRUNC_NONE && handle->deferred.seen.version != 0) {
+	if (has_extra(handle)) {
 		save_extra(h, handle);
 	}
 	takeover_state_put(h->takeover_state, TAKEOVER_STATE_HANDLES,
 			   &handle->slot, bytes_of(&record, sizeof record));
-	if (t->state == TRUNC_NONE) {
+	if (!has_extra(handle)) {
 		remove_extra(h, handle);
 	}
 }
@@ -715,7 +794,7 @@ static void restore(struct handles *h, const struct handle_record *record,
 	handle->has_written = flags.has_written;
 	handle->is_writable = flags.is_writable;
 	handle->is_for_exec = flags.is_for_exec;
-	handle->inode->has_lost_memory |= flags.has_lost_memory;
+	handle->inode->has_lost_stores |= flags.has_lost_stores;
 	if (flags.is_fence_source) {
 		handle_make_fence_source(h, handle);
 	}
@@ -747,10 +826,31 @@ static void restore_extras(struct handles *h)
 		if (handle != NULL) {
 			handle->extra_slot = slot;
 			handle->deferred.seen = record->seen;
+			handle->deferred.opened_ms = record->opened_ms;
+			handle->fenced = record->fenced;
+			handle->inode->fenced_count += record->fenced.is_set;
 		} else {
 			takeover_state_remove(h->takeover_state,
 					      TAKEOVER_STATE_HANDLE_EXTRAS,
 					      slot);
+		}
+	}
+}
+
+static void restore_memories(struct handles *h)
+{
+	struct database_memory *memory;
+	uint32_t slot = 0;
+	uint64_t ino;
+
+	while ((memory = database_memory_restore(h->takeover_state, &slot,
+						 &ino)) != NULL) {
+		struct open_inode *inode = handles_find(h, ino);
+
+		if (inode != NULL) {
+			inode->memory = memory;
+		} else {
+			database_memory_free(memory);
 		}
 	}
 }
@@ -803,6 +903,7 @@ void handles_restore(struct handles *h, struct kernel_inodes *inodes)
 		restore(h, record, slot);
 	}
 	restore_extras(h);
+	restore_memories(h);
 	slot = 0;
 	while ((p = takeover_state_next(h->takeover_state,
 					TAKEOVER_STATE_REQUESTS, &slot)) !=

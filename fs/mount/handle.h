@@ -34,6 +34,7 @@
 #include "fs/mount/cache/listing_head.h"
 #include "fs/mount/cache/read_ahead.h"
 #include "fs/mount/ops/database_files.h"
+#include "fs/mount/ops/database_memory.h"
 #include "fs/mount/ops/truncate_state.h"
 #include "fs/mount/takeover/takeover_state.h"
 #include "fs/mount/virtual/generated_file.h"
@@ -65,7 +66,9 @@ struct open_inode {
 	uint64_t valid_index;
 	/* The session in which the tree has marked it as unclosed. */
 	uint64_t marked_session;
-	atomic_bool has_lost_memory; /* database_files.h, DB3 */
+	atomic_bool has_lost_stores; /* cache/lost_stores.h, ST1 */
+	atomic_uint fenced_count;    /* of its handles with `fenced` */
+	struct database_memory *_Atomic memory; /* owned; or NULL */
 	bool is_turn_taken;
 	struct request_queue turns;   /* waiting: handle_take_turn() */
 	struct request_queue pieces;  /* waiting: handle_queue_piece() */
@@ -121,6 +124,12 @@ struct handle_refused {
 	_Atomic uint64_t end;	 /* of that WRITE */
 };
 
+/* A process that has lost a lock may store through the handle (hard/lock_loss.h, LS2). */
+struct handle_fenced {
+	bool is_set;
+	pid_t process;
+};
+
 /* The listing of an open directory. */
 struct handle_listing {
 	uint64_t end; /* its last cookie, fixed at its start */
@@ -147,14 +156,16 @@ struct handle {
 	atomic_bool is_for_exec;   /* execve(2) has opened it */
 	enum database_file kind;
 	_Atomic pid_t process; /* hard/lock_loss.h, LS2 */
+	struct handle_fenced fenced;
 	struct handle_opening opening;
 
 	/* How it was used. */
 	atomic_bool has_written; /* or has tried to, or has created the file */
-	atomic_bool is_loss_logged; /* of a lock, or of mapped stores */
+	atomic_bool is_loss_logged; /* of a lock */
 	/* See databases.h. is_shut_out: another node has refused its last
-	 * try. */
-	atomic_bool is_fence_source, is_shut_out;
+	 * try. is_joining: its shared lock does not count yet (DB4). */
+	atomic_bool is_fence_source, is_shut_out, is_joining;
+	uint64_t tried_index; /* kv_applied() after that try */
 	struct handle_refused refused;
 	struct read_run run;		  /* only for read_ahead.h */
 	LIST_HEAD(, handle_fence) fences; /* handle_fence.h */
@@ -266,11 +277,24 @@ bool handles_is_executed(struct handles *h, uint64_t ino);
 /* Is the latest handle of ino open only for writing? */
 bool handles_latest_is_write_only(struct handles *h, uint64_t ino);
 void handle_make_fence_source(struct handles *h, struct handle *handle);
-/* Set has_lost_memory of an open inode. Return whether it has changed. */
-bool handles_set_memory_lost(struct handles *h, uint64_t ino, bool is_lost);
-/* Append the ids, 8 bytes each, of the handles that use ino as a database's memory. */
-void handles_list_memory_users(struct handles *h, uint64_t ino,
+/* Set has_lost_stores of the inode, if it is open. */
+void handles_set_stores_lost(struct handles *h, uint64_t ino, bool is_lost);
+/* Give the file of the handle a database_memory, unless it has one or there is no room. */
+void handle_keep_memory(struct handles *h, struct handle *handle);
+/* Append the ids, 8 bytes each, of the handles that use ino as a database's memory.
+ * Those that are joining are left out, unless `joining` is set. */
+void handles_list_memory_users(struct handles *h, uint64_t ino, bool joining,
 			       struct buffer *ids);
+/* Set `fenced` of a handle. */
+void handle_fence_stores(struct handles *h, struct handle *handle,
+			 pid_t process);
+/* The same for all handles through which the process may store. Append the inode
+ * numbers of those that were not fenced yet. */
+void handles_fence_stores(struct handles *h, pid_t process,
+			  struct buffer *inos);
+/* Return `fenced` of any handle of the same file for which it is set. */
+struct handle_fenced handle_fenced_mapper(struct handles *h,
+					  const struct handle *handle);
 /* Append the process of each handle that may map the file of this one. */
 void handles_list_mappers(struct handles *h, const struct handle *handle,
 			  struct buffer *processes);

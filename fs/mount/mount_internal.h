@@ -86,6 +86,7 @@ struct mount {
 	int wake_fd;			/* eventfd for mount_stop() */
 	struct mount_table_watch watch; /* reports an unmount from outside */
 	atomic_bool stopping;
+	atomic_bool is_taking_over;
 	atomic_bool has_root;		   /* the root exists */
 	atomic_bool failed;		   /* the device failed */
 	atomic_bool fuse_threads_stopping; /* they must exit */

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/request_serve.h"
 
+#include <errno.h>
 #include <linux/fuse.h>
 
+#include "fs/mount/cache/lost_stores.h"
 #include "fs/mount/inotify/inotify.h"
-#include "fs/mount/ops/databases.h"
 #include "fs/mount/takeover/kernel_request.h"
 #include "fs/mount/takeover/repair_wait.h"
 
@@ -24,16 +25,22 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 	}
 }
 
-void request_refuse(struct mount *m, struct pending pending,
-		    struct bytes request, int error)
+void request_record_failure(struct mount *m, struct bytes request)
 {
 	struct fuse_write_in in;
 
 	if (kernel_request_is_direct_write(request, &in)) {
 		handles_refuse_write(&m->handles, in.fh, in.offset + in.size);
 	} else if (kernel_request_is_write_back(request, &in)) {
-		databases_lose_memory(m, kernel_request_header(request).nodeid);
+		lost_stores_record(m, kernel_request_header(request).nodeid,
+				   handles_get(&m->handles, in.fh), EIO);
 	}
+}
+
+void request_refuse(struct mount *m, struct pending pending,
+		    struct bytes request, int error)
+{
+	request_record_failure(m, request);
 	if (!mount_has_left(m)) {
 		(void)kernel_request_reply(mount_device(m), pending.unique,
 					   error);

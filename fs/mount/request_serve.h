@@ -13,5 +13,7 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
  * record. */
 void request_refuse(struct mount *m, struct pending pending,
 		    struct bytes request, int error);
+/* Only record what such a failure means for its file. The holder may have answered. */
+void request_record_failure(struct mount *m, struct bytes request);
 
 #endif

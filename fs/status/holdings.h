@@ -28,6 +28,7 @@ enum holding {
 	HOLDING_ENROLLMENTS,  /* fs/mount/fence/enrollments.h */
 	HOLDING_FILE_FENCES,  /* fs/mount/fence/handle_fence.h */
 	HOLDING_TRANSACTIONS, /* fs/mount/sqlite/wal_transaction.h */
+	HOLDING_DATABASES,    /* fs/mount/ops/database_memory.h */
 	HOLDINGS,
 };
 

@@ -42,6 +42,10 @@ static const struct wording {
 	[HOLDING_TRANSACTIONS] = {"transactions", "open transactions of SQLite",
 				  "further ones are slower",
 				  "see who has them: raftfsctl locks"},
+	[HOLDING_DATABASES] =
+		{"databases", "open databases with shared memory",
+		 "further ones are slower, and can get SIGBUS in an outage",
+		 "see who has them: raftfsctl locks"},
 };
 
 const char *holdings_report_label(enum holding kind)

@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#include "base/log_limit.h"
+#include "fs/mount/cache/lost_stores.h"
 #include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/fence/handle_fence.h"
+#include "fs/mount/hard/lock_loss.h"
 #include "fs/mount/hard/patience.h"
-#include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/truncate_order.h"
 
 /* A request takes one or more patches, and r->op is the patch in progress.
@@ -32,12 +32,11 @@ static void finish(struct request *r, int error)
 
 	handle_fence_end_write_back(&r->mount->handles, r);
 	if (error != 0) {
-		databases_lose_memory(r->mount, r->ino);
+		lost_stores_record(r->mount, r->ino, r->handle, error);
+		error = error == ECANCELED ? EIO : error;
 		if (error != EIO && hard_is_on(r->mount)) {
 			locker_lose(r->mount->locker, r->ino);
 		}
-		/* The pages have bytes that the file lacks. */
-		invalidate_queue_add(&r->mount->invalidations, r->ino);
 		request_reply_error(r, error);
 	} else {
 		request_reply_written(r, r->done_bytes);
@@ -82,18 +81,10 @@ static bool is_hopeless(struct request *r)
 
 static void propose(struct request *r, const struct buffer *data)
 {
-	static struct log_limit limit;
 	struct fs_op op = r->op;
 
 	if (is_hopeless(r)) {
-		if (!atomic_exchange(&r->handle->is_loss_logged, true)) {
-			log_limit_warn(&limit, clock_ms(),
-				       "stores into a memory map are refused "
-				       "with EIO, because they could undo "
-				       "writes of another node: inode=%llu",
-				       (unsigned long long)r->ino);
-		}
-		finish(r, EIO);
+		finish(r, ECANCELED);
 		return;
 	}
 	op.data = buffer_bytes(data);
@@ -137,11 +128,25 @@ static void passed(struct request *r, int error)
 
 void dirty_pages_serve(struct request *r)
 {
+	struct database_memory *memory = r->handle->inode->memory;
+	size_t kept = 0;
+	pid_t process;
+
 	handle_fence_begin_write_back(&r->mount->handles, r);
+	if (lock_loss_of_stores(r->mount, r->handle, &process) ||
+	    (memory != NULL &&
+	     !database_memory_write(memory, r->offset, r->op.data, &kept))) {
+		finish(r, EIO);
+		return;
+	}
+	r->done_bytes = MAX(kept, pending_done_bytes(&r->pending));
+	if (r->done_bytes == r->op.data.size) {
+		finish(r, 0);
+		return;
+	}
 	(void)caller_fence_of(r); /* the run may end while r waits */
 	truncate_order_keep_data(r);
 	r->write_back.pages = r->op.data;
 	r->op.kind = FS_OP_PATCH;
-	r->done_bytes = pending_done_bytes(&r->pending);
 	truncate_order_enter(r, TRUNCATE_ORDER_CHANGE, passed);
 }

@@ -2,9 +2,10 @@
 /* dirty_pages.h - WRITE requests that come from dirty pages of shared memory
  * maps.
  *
- * They become patches (page_copies.h). A patch whose condition fails is refused
- * with EIO, which msync(2) and fsync(2) report. Below FS_LEVEL_CONDITIONS there
- * are no patches, so pages are written whole. */
+ * They become patches (page_copies.h), unless they are the memory of a database
+ * (database_memory.h). A patch whose condition fails is refused with EIO, which
+ * msync(2) and fsync(2) report. lost_stores.h says what else follows a failure. Below
+ * FS_LEVEL_CONDITIONS there are no patches, so pages are written whole. */
 #ifndef FS_MOUNT_CACHE_DIRTY_PAGES_H
 #define FS_MOUNT_CACHE_DIRTY_PAGES_H
 

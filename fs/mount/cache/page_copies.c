@@ -268,9 +268,6 @@ void page_copies_changed(struct page_copies *c, uint64_t ino, uint64_t index,
 
 		*last = MAX(*last, index);
 	}
-	for (f = c->files; ino == 0 && f != NULL; f = f->hh.next) {
-		f->foreign_index = MAX(f->foreign_index, index);
-	}
 	pthread_mutex_unlock(&c->lock);
 }
 
@@ -294,6 +291,18 @@ uint64_t page_copies_valid_index(struct page_copies *c, uint64_t ino)
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
 	index = f != NULL ? own_until(f, f->dropped_index) : 0;
+	pthread_mutex_unlock(&c->lock);
+	return index;
+}
+
+uint64_t page_copies_foreign_index(struct page_copies *c, uint64_t ino)
+{
+	const struct file *f;
+	uint64_t index;
+
+	pthread_mutex_lock(&c->lock);
+	f = find(c, ino);
+	index = f != NULL ? f->foreign_index : 0;
 	pthread_mutex_unlock(&c->lock);
 	return index;
 }

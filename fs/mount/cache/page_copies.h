@@ -57,13 +57,16 @@ struct page_fill {
 void page_copies_fill(struct page_copies *c, const struct page_fill *fill);
 
 /* The entry at index has changed the content. Changes through this mount must
- * be reported after all earlier ones. ino 0: any file may have changed. */
+ * be reported after all earlier ones. */
 void page_copies_changed(struct page_copies *c, uint64_t ino, uint64_t index,
 			 bool is_own);
 /* The kernel has dropped all pages that it had when `index` was applied. */
 void page_copies_dropped(struct page_copies *c, uint64_t ino, uint64_t index);
 /* Return the index for page_copies_open() of the next daemon; 0: not open. */
 uint64_t page_copies_valid_index(struct page_copies *c, uint64_t ino);
+
+/* Return the index of the last change that was not made through this mount, or 0. */
+uint64_t page_copies_foreign_index(struct page_copies *c, uint64_t ino);
 
 /* The first part of a write-back, as one FS_OP_PATCH. */
 struct page_patch {

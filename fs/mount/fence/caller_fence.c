@@ -91,6 +91,24 @@ bool caller_fence_is_lost(struct request *r)
 	return fence->count > 0 && check(r->mount, fence) != 0;
 }
 
+bool caller_fence_refuses_stores(const struct request *r)
+{
+	struct fs_caller_fence fence = {.count = 1};
+	struct buffer locks = {0};
+	bool refuses = false;
+
+	if (r->mount->maps_direct_io) {
+		handle_fence_list_mapped(&r->mount->handles, r->handle, &locks);
+	}
+	for (size_t pos = 0; pos < locks.size && !refuses;
+	     pos += sizeof fence.locks[0]) {
+		memcpy(fence.locks, locks.data + pos, sizeof fence.locks[0]);
+		refuses = check(r->mount, &fence) != 0;
+	}
+	buffer_deinit(&locks);
+	return refuses;
+}
+
 void caller_fence_explain(struct request *r)
 {
 	static struct log_limit limit;

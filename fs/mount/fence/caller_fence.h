@@ -38,5 +38,7 @@ MUST_USE int caller_fence_defer_truncation(struct request *r,
 /* r opens r->handle or fills pages through it, so its caller may store into a
  * shared memory map of the file. */
 MUST_USE int caller_fence_expect_stores(struct request *r);
+/* Has a run lost its lock that may store into the file of r (handle_fence.h, HF2)? */
+bool caller_fence_refuses_stores(const struct request *r);
 
 #endif

@@ -2,14 +2,18 @@
 #include "fs/mount/hard/lock_loss.h"
 
 #include "fs/mount/caller.h"
+#include "fs/mount/ops/databases.h"
 
-/* A soft mount may become hard, but should not pay for that. So it remembers only
- * the thread. */
+enum { RELEASE_MS = 100 }; /* from the last close to the RELEASE, at most */
+
+/* A soft mount may become hard, but `echo v >file` should not pay for that. So it
+ * remembers only the thread. */
 void lock_loss_remember(struct request *r, struct handle *handle)
 {
 	pid_t caller = fuse_req_ctx(r->req)->pid;
 
-	if (r->mount->hard.is_wanted && caller != handle->process) {
+	if ((r->mount->hard.is_wanted || handle->may_map) &&
+	    caller != handle->process) {
 		caller = caller_process(caller);
 	}
 	if (atomic_exchange(&handle->process, caller) != caller &&
@@ -28,44 +32,85 @@ pid_t lock_loss_process(const struct request *r)
 	return caller_process(caller);
 }
 
-static bool has_handle_lost(struct mount *m, const struct handle *handle)
+static bool has_handle_lost(struct mount *m, const struct handle *handle,
+			    uint64_t since_ms)
 {
 	return handle != NULL &&
-	       locker_has_lost(m->locker, handle->inode->ino, handle->id);
+	       locker_handle_has_lost(m->locker, handle->inode->ino, handle->id,
+				      since_ms);
 }
 
-static bool has_mapper_lost(struct request *r)
+/* Programs that have the pages already get SIGBUS only after a drop. */
+void lock_loss_mark_handles(void *context, uint32_t process)
 {
-	struct buffer processes = {0};
-	bool has_lost = false;
-	pid_t process;
+	struct mount *m = context;
+	struct buffer inos = {0};
+	uint64_t ino;
 
-	if (database_file_lock_byte(r->handle->kind) == UINT64_MAX) {
-		handles_list_mappers(&r->mount->handles, r->handle, &processes);
+	handles_fence_stores(&m->handles, (pid_t)process, &inos);
+	for (size_t pos = 0; pos < inos.size; pos += sizeof ino) {
+		memcpy(&ino, inos.data + pos, sizeof ino);
+		invalidate_queue_add(&m->invalidations, ino);
 	}
-	for (size_t pos = 0; pos < processes.size && !has_lost;
-	     pos += sizeof process) {
-		memcpy(&process, processes.data + pos, sizeof process);
-		has_lost = locker_process_has_lost(
-			r->mount->locker, (uint32_t)caller_process(process),
-			r->arrived_ms);
+	buffer_deinit(&inos);
+}
+
+bool lock_loss_delays_mapper(struct request *r)
+{
+	struct mount *m = r->mount;
+	pid_t process = r->handle->process;
+
+	if (!r->handle->may_map || !hard_is_on(m) ||
+	    !locker_process_has_lost(m->locker, (uint32_t)process,
+				     clock_ms())) {
+		return false;
 	}
-	buffer_deinit(&processes);
-	return has_lost;
+	if (clock_ms() < r->arrived_ms + RELEASE_MS) {
+		return true;
+	}
+	handle_fence_stores(&m->handles, r->handle, process);
+	invalidate_queue_add(&m->invalidations, r->ino);
+	return false;
+}
+
+/* Before Linux 6.6, only the files of databases can be mapped for writing. */
+bool lock_loss_of_stores(struct mount *m, const struct handle *handle,
+			 pid_t *process)
+{
+	struct handle_fenced fenced = handle_fenced_mapper(&m->handles, handle);
+
+	*process = fenced.process;
+	return fenced.is_set &&
+	       (m->maps_direct_io || database_file_is_mapped(handle->kind)) &&
+	       !databases_is_memory(m, handle);
+}
+
+bool lock_loss_is_mapper_fenced(const struct request *r)
+{
+	struct handles *h = &r->mount->handles;
+	struct handle_fenced fenced;
+
+	pthread_mutex_lock(&h->lock);
+	fenced = r->handle->fenced;
+	pthread_mutex_unlock(&h->lock);
+	return fenced.is_set && fenced.process == r->handle->process;
 }
 
 bool lock_loss_of_request(struct request *r)
 {
 	struct mount *m = r->mount;
+	pid_t process;
 
+	if (r->fi.writepage) {
+		return lock_loss_of_stores(m, r->handle, &process) ||
+		       has_handle_lost(m, r->handle, 0);
+	}
 	if (!locker_has_losses(m->locker)) {
 		return false;
 	}
-	if (has_handle_lost(m, r->handle) || has_handle_lost(m, r->source)) {
+	if (has_handle_lost(m, r->handle, r->arrived_ms) ||
+	    has_handle_lost(m, r->source, r->arrived_ms)) {
 		return true;
-	}
-	if (r->fi.writepage) {
-		return has_mapper_lost(r);
 	}
 	return locker_process_has_lost(
 		m->locker, (uint32_t)lock_loss_process(r), r->arrived_ms);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* database_files.h - recognizes the files of embedded databases by name. Pure.
  *
- * Plain locks would not keep such a database consistent in three cases:
+ * Plain locks would not keep such a database consistent in these cases:
  *
  *   DB1  Its processes share memory through a mapped file, and memory is shared
  *        within one machine only. So one lock on that file is exclusive between
@@ -10,12 +10,15 @@
  *        each open for writing.
  *   DB2  One descriptor holds the lock under which a process changes other
  *        files. These changes get the fence of that descriptor (locker.h, LC5).
- *   DB3  After a failed write-back, the memory would return to an older content, and
- *        its processes would overwrite committed transactions. So no page is filled
- *        until the file is no longer open, or a process gets the lock of DB1
- *        exclusively, which makes it rebuild the memory. Freeing the locks would
- *        stop neither a process that is joining nor a change on its way. An open
- *        is not refused, because Berkeley DB would then do without the file.
+ *   DB3  After a failed write-back, no page of the memory is filled (cache/lost_stores.h,
+ *        ST1). That ends early if a process gets the lock of DB1 exclusively, which
+ *        makes it rebuild the memory.
+ *   DB4  SQLite and LMDB keep what that process has built on its node
+ *        (database_memory.h). Other processes join it with a shared lock. If nobody
+ *        here holds the lock any more by then, another node may have used the database
+ *        meanwhile, so the join fails with EAGAIN. SQLite then starts again, as the
+ *        first. LMDB does not, so it is refused only if another node has changed the
+ *        file since its try. For that, each rebuild of LMDB counts as a change.
  *
  *   program      memory                lock      fenced
  *   SQLite       NAME-shm              byte 128  NAME, NAME-wal, NAME-journal,

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "base/log_limit.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/sqlite/wal_frames.h"
@@ -103,7 +102,7 @@ static uint64_t newest_fence(struct mount *m, uint64_t ino)
 	uint64_t newest = 0;
 	uint64_t id;
 
-	handles_list_memory_users(&m->handles, ino, &ids);
+	handles_list_memory_users(&m->handles, ino, true, &ids);
 	for (size_t pos = 0; pos < ids.size; pos += sizeof id) {
 		uint64_t fence;
 
@@ -142,23 +141,12 @@ static bool inherit_fence(struct request *r)
 	return fence != 0;
 }
 
-/* --- Lost memory (DB3) ---------------------------------------------------- */
-
 /* A write-back may come through any handle, so the locks of all count. So do lost ones,
  * because a process that has seen them may be about to join. */
-void databases_lose_memory(struct mount *m, uint64_t ino)
+bool databases_is_memory(struct mount *m, const struct handle *handle)
 {
-	static struct log_limit limit;
-
-	if (newest_fence(m, ino) != 0 &&
-	    handles_set_memory_lost(&m->handles, ino, true)) {
-		log_limit_warn(
-			&limit, clock_ms(),
-			"the shared memory of a database could not be "
-			"written back, so its programs get SIGBUS; end them "
-			"all, and run db_recover for Berkeley DB: inode=%llu",
-			(unsigned long long)ino);
-	}
+	return handle->inode->memory != NULL ||
+	       newest_fence(m, handle->inode->ino) != 0;
 }
 
 /* --- The mount's own lock ------------------------------------------------- */
@@ -335,6 +323,99 @@ bool databases_lock(struct request *r, bool is_test)
 	return true;
 }
 
+/* --- Memory that stays on this node (DB4) --------------------------------- */
+
+static bool keeps_memory(const struct request *r)
+{
+	return (r->call.lock.flags & FS_LOCK_ONE_NODE) &&
+	       kv_level(r->mount->kv) >= DATABASE_MEMORY_LEVEL;
+}
+
+/* Does a program hold the lock of DB1 here that has built the memory or has joined it? On
+ * a hard mount, a lock that may come back counts. */
+static bool is_memory_in_use(struct mount *m, uint64_t ino)
+{
+	struct buffer ids = {0};
+	bool is_used = false;
+	uint64_t id;
+
+	handles_list_memory_users(&m->handles, ino, false, &ids);
+	for (size_t pos = 0; pos < ids.size && !is_used; pos += sizeof id) {
+		uint64_t fence;
+
+		memcpy(&id, ids.data + pos, sizeof id);
+		fence = locker_fence(m->locker, ino, id);
+		is_used = fence != 0 && !locker_has_lost(m->locker, ino, id) &&
+			  (hard_is_on(m) || fence == kv_session(m->kv));
+	}
+	buffer_deinit(&ids);
+	return is_used;
+}
+
+static bool may_join(const struct request *r)
+{
+	struct mount *m = r->mount;
+
+	return is_memory_in_use(m, r->ino) ||
+	       (r->handle->is_fence_source &&
+		page_copies_foreign_index(m->copies, r->ino) <=
+			r->handle->tried_index);
+}
+
+/* LMDB shares its lock when it has built the memory. Other programs use such names too,
+ * but do not do that. The change is a truncation to the size that the file has. */
+static void announce_rebuild(struct request *r, request_next announced)
+{
+	struct fs_op op = {.kind = FS_OP_SETATTR,
+			   .ino = r->ino,
+			   .valid = FS_SET_SIZE,
+			   .fence = ops_fence(r)};
+	int error = -fs_getattr(kv_newest(r->mount->kv), r->ino, &r->attr);
+
+	if (error != 0) {
+		announced(r, error);
+		return;
+	}
+	op.size = r->attr.size;
+	handle_keep_memory(&r->mount->handles, r->handle);
+	request_propose(r, &op, announced);
+}
+
+void databases_prepare_lock(struct request *r, request_next prepared)
+{
+	struct handle *handle = r->handle;
+
+	if (!keeps_memory(r) || r->call.lock.type != FS_SHARED) {
+		prepared(r, 0);
+	} else if (locker_fence(r->mount->locker, r->ino, handle->id) == 0) {
+		handle->is_joining = true;
+		prepared(r, may_join(r) ? 0 : EAGAIN);
+	} else if (handle->is_fence_source && !handle->is_joining) {
+		announce_rebuild(r, prepared);
+	} else {
+		prepared(r, 0);
+	}
+}
+
+/* r has got the lock of DB1. */
+static void begin_use(struct request *r)
+{
+	struct handles *h = &r->mount->handles;
+
+	if (r->call.lock.type == FS_EXCLUSIVE) {
+		handles_set_stores_lost(h, r->ino, false); /* DB3 */
+		if (keeps_memory(r)) {
+			handle_keep_memory(h, r->handle);
+		}
+	} else if (r->handle->is_joining && !may_join(r)) {
+		r->call.error = EAGAIN;
+		return;
+	}
+	r->handle->is_joining = false;
+}
+
+/* --- Granted locks -------------------------------------------------------- */
+
 /* r has got the write lock on NAME-shm. */
 static void begin_transaction(const struct request *r)
 {
@@ -360,11 +441,10 @@ void databases_locked(struct request *r)
 	}
 	if (r->handle->is_fence_source && is_lmdb_try(r)) {
 		r->handle->is_shut_out = r->call.is_refused_remotely;
+		r->handle->tried_index = kv_applied(r->mount->kv);
 	}
-	if (r->handle->inode->has_lost_memory && r->call.error == 0 &&
-	    r->call.lock.type == FS_EXCLUSIVE &&
-	    is_lock_of(r, r->handle->kind)) { /* DB3 */
-		(void)handles_set_memory_lost(&r->mount->handles, r->ino,
-					      false);
+	if (r->call.error == 0 && r->call.lock.type != FS_UNLOCKED &&
+	    is_lock_of(r, r->handle->kind)) {
+		begin_use(r);
 	}
 }

@@ -33,9 +33,13 @@ void databases_unlink(struct request *r, request_next allowed);
 /* r->call is a record lock or a test for one. Add what DB1 and DB2 need. Return
  * false if the lock must fail with EAGAIN. */
 bool databases_lock(struct request *r, bool is_test);
-void databases_locked(struct request *r); /* the locker has answered */
-/* A write-back of the file is about to fail (DB3). */
-void databases_lose_memory(struct mount *m, uint64_t ino);
+/* Then call prepared(r, error), at once or later, unless it is a test (DB4). */
+void databases_prepare_lock(struct request *r, request_next prepared);
+/* The locker has answered. This may turn its answer into EAGAIN; the program then closes
+ * the file, which frees the lock. */
+void databases_locked(struct request *r);
+/* Is the file of the handle in use as the shared memory of a database? */
+bool databases_is_memory(struct mount *m, const struct handle *handle);
 
 /* Return the fence of DB2 for a change through r->handle; 0: there is none. */
 uint64_t databases_fence(const struct request *r);

@@ -24,10 +24,15 @@
 
 /* --- The locker ----------------------------------------------------------- */
 
+/* A tick begins the reclaims, which must know the unlocks that a takeover replays. */
 static void tick_run(struct work *work)
 {
 	struct mount *m = CONTAINER_OF(work, struct mount, locker_work);
 
+	if (m->is_taking_over) {
+		workers_submit_later(&m->workers, work);
+		return;
+	}
 	locker_tick(m->locker);
 	mount_done(m);
 }
@@ -48,6 +53,7 @@ void ops_start_locker(struct mount *m)
 					       m->config.takeover_state,
 				       .wake = on_wake,
 				       .holds_back = truncate_order_holds_back,
+				       .lost = lock_loss_mark_handles,
 				       .context = m};
 	struct kv_status *status = mem_alloc(sizeof *status);
 
@@ -264,6 +270,15 @@ static void set(struct request *r)
 	truncate_order_enter(r, TRUNCATE_ORDER_SYNC, set_passed);
 }
 
+static void setlk_prepared(struct request *r, int error)
+{
+	if (error != 0) {
+		request_reply_error(r, error);
+	} else {
+		set(r);
+	}
+}
+
 void ops_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 	       struct flock *range, int may_wait)
 {
@@ -281,7 +296,7 @@ void ops_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 		r->call.lock.flags |= FS_LOCK_PROCESS;
 	}
 	if (databases_lock(r, false)) {
-		set(r);
+		databases_prepare_lock(r, setlk_prepared);
 	} else {
 		request_reply_error(r, EAGAIN);
 	}

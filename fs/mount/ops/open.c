@@ -80,8 +80,9 @@ static void open_run(struct work *work)
 {
 	struct request *r = CONTAINER_OF(work, struct request, work);
 
-	if (r->handle->is_for_exec &&
-	    inotify_delays_exec(r->mount->inotify, r)) {
+	if (lock_loss_delays_mapper(r) ||
+	    (r->handle->is_for_exec &&
+	     inotify_delays_exec(r->mount->inotify, r))) {
 		work->run = open_run;
 		workers_submit_soon(&r->mount->workers, work);
 	} else {

@@ -5,8 +5,10 @@
 #include <errno.h>
 
 #include "fs/mount/cache/invalidate.h"
+#include "fs/mount/cache/lost_stores.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/fence/caller_fence.h"
+#include "fs/mount/hard/lock_loss.h"
 #include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/ops/truncate_wait.h"
@@ -97,6 +99,7 @@ static bool reply_from_ahead(struct request *r)
 	struct read_loan loan;
 
 	if (r->offset + r->size < READ_AHEAD_PIECE_BYTES / 4 ||
+	    r->handle->inode->memory != NULL ||
 	    fs_getattr(kv_newest(m->kv), r->ino, &r->attr) != 0) {
 		return false;
 	}
@@ -110,6 +113,13 @@ static bool reply_from_ahead(struct request *r)
 	read_ahead_return(ahead, &loan);
 	request_replied(r);
 	return true;
+}
+
+/* The memory of a database is on this node. So its pages need no quorum, and a lost lock
+ * is reported by the next call instead of by SIGBUS. */
+static bool fills_local_pages(const struct request *r)
+{
+	return r->read.fills_pages && r->handle->inode->memory != NULL;
 }
 
 static void read_ready(struct request *r, int error)
@@ -136,7 +146,12 @@ static void read_ready(struct request *r, int error)
 		return;
 	}
 	error = -read_view(m, r->ino, r->offset, r->size, &r->text, &r->attr);
-	if (ops_is_fenced(r)) { /* after reading the view, to cover it */
+	if (r->handle->inode->memory != NULL) {
+		database_memory_read(r->handle->inode->memory, r->offset,
+				     &r->text);
+	}
+	/* This is asked after reading the view, to cover it. */
+	if (!fills_local_pages(r) && ops_is_fenced(r)) {
 		buffer_reset(&r->text);
 		if (ops_awaits_lock(r, read_ready)) {
 			return;
@@ -165,10 +180,30 @@ static void read_passed(struct request *r, int error)
 
 static void frames_passed(struct request *r, int error)
 {
-	if (error != 0 || r->read.fills_pages) {
+	if (error != 0) {
 		read_passed(r, error);
 	} else {
 		truncate_wait_read(r, read_passed);
+	}
+}
+
+static void fill_run(struct work *work)
+{
+	struct request *r = CONTAINER_OF(work, struct request, work);
+	struct mount *m = r->mount;
+	int error;
+
+	if (lock_loss_delays_mapper(r)) {
+		work->run = fill_run;
+		workers_submit_soon(&m->workers, work);
+		return;
+	}
+	r->read.dropped_ms = handles_filling(&m->handles, r->ino, clock_ms());
+	error = lost_stores_admit_fill(r);
+	if (error != 0 || fills_local_pages(r)) {
+		read_ready(r, error);
+	} else {
+		wal_frames_await(r, WAL_READ, read_passed);
 	}
 }
 
@@ -182,7 +217,6 @@ static bool fills_pages(const struct fuse_file_info *fi)
 void ops_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	      struct fuse_file_info *fi)
 {
-	struct mount *m = mount_of(req);
 	struct request *r;
 
 	if (ino == EVENT_FILE_NODE) {
@@ -204,16 +238,14 @@ void ops_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 	request_use_handle(r, fi);
 	r->read.fills_pages = fills_pages(fi);
 	if (r->read.fills_pages) {
-		int error = r->handle->inode->has_lost_memory
-				    ? EIO
-				    : caller_fence_expect_stores(r);
+		int error = caller_fence_expect_stores(r);
 
 		if (error != 0) {
 			request_reply_error(r, error);
-			return;
+		} else {
+			fill_run(&r->work);
 		}
-		r->read.dropped_ms =
-			handles_filling(&m->handles, ino, clock_ms());
+		return;
 	}
 	wal_frames_await(r, WAL_READ, frames_passed);
 }

@@ -403,17 +403,17 @@ static void review_own(struct handles *h, const struct request *r)
 static void defer(struct handles *h, struct handle *handle)
 {
 	handle->deferred.number = ++h->last_truncation;
-	handle->deferred.opened_ms = clock_ms();
 	LIST_INSERT_HEAD(&handle->inode->truncs, handle, deferred.link);
 	if (handle->trunc.state == TRUNC_PENDING ||
 	    handle->trunc.state == TRUNC_AGAIN) {
-		handles_timer_add(h, handle, handle->deferred.opened_ms);
+		handles_timer_add(h, handle, clock_ms());
 	}
 }
 
 static void begin_deferred(struct handles *h, struct handle *handle)
 {
 	truncate_state_open(&handle->trunc);
+	handle->deferred.opened_ms = clock_ms();
 	handle->was_emptied = true;
 	handle->has_written = true;
 	handles_save_locked(h, handle);

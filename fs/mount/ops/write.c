@@ -6,6 +6,7 @@
 #include <fcntl.h>
 
 #include "fs/mount/cache/dirty_pages.h"
+#include "fs/mount/cache/lost_stores.h"
 #include "fs/mount/caller.h"
 #include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/fuse_threads.h"
@@ -43,7 +44,7 @@ static void write_refused(struct request *r, int error)
 
 	wal_frames_written(r, error);
 	if (r->fi.writepage) {
-		databases_lose_memory(m, r->ino);
+		lost_stores_record(m, r->ino, r->handle, error);
 	}
 	if (handle_write_end(&m->handles, r->handle, false, is_from_pages(r),
 			     0)) {

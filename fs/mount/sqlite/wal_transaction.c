@@ -14,7 +14,7 @@ enum {
 	USER_TRANSACTIONS_MAX = 64
 };
 
-/* The bytes are the record's frames (takeover_state_put_frames()). */
+/* The bytes are the record's content (takeover_state_put_content()). */
 struct transaction_record {
 	struct wal_lock lock;
 	uint64_t ino, handle, process, offset;
@@ -70,8 +70,9 @@ void wal_transaction_begin(struct mount *m, uint64_t ino, struct wal_lock lock,
 
 bool wal_transaction_append(struct wal_transaction *t, struct bytes data)
 {
-	if (!takeover_state_put_frames(t->mount->config.takeover_state, t->slot,
-				       t->bytes.size, data)) {
+	if (!takeover_state_put_content(t->mount->config.takeover_state,
+					TAKEOVER_STATE_TRANSACTIONS, t->slot,
+					t->bytes.size, data)) {
 		return false;
 	}
 	buffer_append_bytes(&t->bytes, data);
@@ -137,7 +138,8 @@ void wal_transactions_restore(struct mount *m)
 		t->op.offset = record->offset;
 		t->op.flags = record->flags;
 		t->op.origin = caller_origin(m->node_name, t->uid, 0);
-		takeover_state_frames(state, slot, record->size, &t->bytes);
+		takeover_state_content(state, TAKEOVER_STATE_TRANSACTIONS, slot,
+				       record->size, &t->bytes);
 		if (t->handle == 0 ||
 		    handles_get(&m->handles, t->lock.handle) == NULL) {
 			wal_transaction_end(t);

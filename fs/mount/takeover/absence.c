@@ -19,14 +19,17 @@ static_assert(sizeof(struct fuse_in_header) + sizeof(struct fuse_write_in) <=
 
 /* A handle of which a WRITE is kept (AB2). */
 struct refused_handle {
-	uint64_t id;
+	struct refusal {
+		uint64_t id;
+		uint64_t is_write_back;
+	} key;
 	UT_hash_handle hh;
 };
 
 struct absence {
 	struct takeover_state *state;
 	int device;
-	struct refused_handle *refused; /* uthash by id */
+	struct refused_handle *refused; /* uthash by key */
 	/* By slot: a daemon may have begun to serve the request (AB3). */
 	bool is_inherited[TAKEOVER_STATE_REQUESTS_MAX + 1];
 };
@@ -61,23 +64,27 @@ bool absence_lets_wait(struct absence_watch *w, uint64_t now_ms)
 
 /* --- Answers -------------------------------------------------------------- */
 
-/* Return whether the request is the first failed WRITE of its handle. The
- * kernel does not undo the write-back of a page. */
+/* Return whether the request is the first failed WRITE of its kind through its
+ * handle. */
 static bool add_refused(struct absence *a, struct bytes request)
 {
 	struct refused_handle *found;
 	struct fuse_write_in in;
+	struct refusal key = {0};
 
-	if (!kernel_request_is_direct_write(request, &in)) {
+	key.is_write_back = kernel_request_is_write_back(request, &in);
+	if (!key.is_write_back &&
+	    !kernel_request_is_direct_write(request, &in)) {
 		return false;
 	}
-	HASH_FIND(hh, a->refused, &in.fh, sizeof in.fh, found);
+	key.id = in.fh;
+	HASH_FIND(hh, a->refused, &key, sizeof key, found);
 	if (found != NULL) {
 		return false;
 	}
 	found = mem_zalloc(sizeof *found);
-	found->id = in.fh;
-	HASH_ADD(hh, a->refused, id, sizeof found->id, found);
+	found->key = key;
+	HASH_ADD(hh, a->refused, key, sizeof key, found);
 	return true;
 }
 

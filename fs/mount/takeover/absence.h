@@ -8,19 +8,20 @@
  *   AB1  The kernel never repeats a RELEASE, so it is kept and served later.
  *   AB2  After a failed WRITE, the kernel may truncate the file (setattr.c), and
  *        a deferred truncation must not empty it. So the first one of each
- *        handle is kept.
+ *        handle is kept. So is its first failed write-back, because the next
+ *        daemon must tell that loss (cache/lost_stores.h).
  *   AB3  The last daemon may have begun to serve a request that fails. Its
  *        record stays, so that the next daemon can undo that.
  *   AB4  If a FLUSH, an unlock or such a request for a lock has failed, the
  *        session may have locks that no program will free. It is given up. So it
- *        is after a failed write-back: the stores are lost, and a database must
- *        not go on with older shared memory (database_files.h, DB3).
+ *        is after a failed write-back: daemons up to release 0.4.0 would let a
+ *        database go on with older shared memory.
  *   AB5  On a hard mount, one program that is killed or gives up must not cost
  *        all others their locks. So a failed FLUSH is kept, and its unlock is
  *        done later. And AB4 does not apply to the unlocks and flock(2) requests
  *        of a caller that is about to close the file.
  *
- * So at most two requests of each handle are kept, and a limited number of FLUSHes.
+ * So at most three requests of each handle are kept, and a limited number of FLUSHes.
  * The holder may be of an older release than the daemon (takeover_state.h, LE3).
  * One thread. */
 #ifndef FS_MOUNT_TAKEOVER_ABSENCE_H

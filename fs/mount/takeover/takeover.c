@@ -160,15 +160,10 @@ enum takeover_fit takeover_fit(const struct takeover_state *state,
 static void refuse_kept_writes(struct mount *m)
 {
 	struct buffer request = {0};
-	struct fuse_write_in in;
 
 	for (uint64_t i = 0;
 	     takeover_state_kept(m->config.takeover_state, i, &request); i++) {
-		if (kernel_request_is_direct_write(buffer_bytes(&request),
-						   &in)) {
-			handles_refuse_write(&m->handles, in.fh,
-					     in.offset + in.size);
-		}
+		request_record_failure(m, buffer_bytes(&request));
 	}
 	buffer_deinit(&request);
 }
@@ -272,6 +267,7 @@ static void recall_truncations(struct mount *m)
 		     m->inherited_index == 0)) {
 			handle->deferred.seen =
 				(struct seen_content){attr.version, attr.size};
+			handle->deferred.opened_ms = clock_ms();
 			handle_save(&m->handles, handle);
 		}
 	}
@@ -336,6 +332,7 @@ void takeover_resume(struct mount *m)
 	struct pending *all;
 	size_t count;
 
+	m->is_taking_over = true;
 	kv_await_saved_results(m->kv);
 	if (head->must_end_session || head->was_stopped) {
 		kv_give_up_continued_session(m->kv);
@@ -355,6 +352,7 @@ void takeover_resume(struct mount *m)
 		}
 	}
 	mem_free(all);
+	m->is_taking_over = false;
 	end_absence(state);
 	close_queue_resume(m->closes);
 	invalidate_queue_add_all(&m->invalidations);

@@ -54,6 +54,7 @@ static const struct shape {
 	[TAKEOVER_STATE_TRANSACTIONS] = {TAKEOVER_STATE_TRANSACTIONS_MAX, 120,
 					 256},
 	[TAKEOVER_STATE_HANDLE_EXTRAS] = {1 << 15, 56, 128},
+	[TAKEOVER_STATE_DATABASES] = {TAKEOVER_STATE_DATABASES_MAX, 56, 128},
 };
 
 struct cell {
@@ -107,11 +108,19 @@ static void *attachment_in(struct cell *c, enum takeover_state_table table)
 		       : NULL;
 }
 
-/* The frames of transactions use the places of a table that has no attachments. */
+static bool has_content(enum takeover_state_table table)
+{
+	return table == TAKEOVER_STATE_TRANSACTIONS ||
+	       table == TAKEOVER_STATE_DATABASES;
+}
+
+/* The content of records uses the places of tables that have no attachments. */
 static off_t outside_pos(enum takeover_state_table table, uint32_t slot)
 {
-	if (table == TAKEOVER_STATE_TRANSACTIONS) {
-		table = TAKEOVER_STATE_HOLDERS;
+	if (has_content(table)) {
+		table = table == TAKEOVER_STATE_TRANSACTIONS
+				? TAKEOVER_STATE_HOLDERS
+				: TAKEOVER_STATE_UNLOCKS;
 	}
 	return (off_t)start_of(TAKEOVER_STATE_FIRST_TABLES) +
 	       ((off_t)slot * TAKEOVER_STATE_FIRST_TABLES + table) *
@@ -378,8 +387,7 @@ void takeover_state_remove(struct takeover_state *state,
 	}
 	c = cell_at(state, table, slot);
 	c->copy = 0;
-	if (attachment_in(c, table) == NULL ||
-	    table == TAKEOVER_STATE_TRANSACTIONS) {
+	if (attachment_in(c, table) == NULL || has_content(table)) {
 		(void)fallocate(state->fd,
 				FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
 				outside_pos(table, slot), ATTACHMENT_BYTES);
@@ -426,22 +434,23 @@ void takeover_state_attachment(const struct takeover_state *state,
 	}
 }
 
-bool takeover_state_put_frames(struct takeover_state *state, uint32_t slot,
-			       size_t pos, struct bytes frames)
+bool takeover_state_put_content(struct takeover_state *state,
+				enum takeover_state_table table, uint32_t slot,
+				size_t pos, struct bytes content)
 {
-	CHECK(pos + frames.size <= LIMIT_WRITE_BYTES);
+	CHECK(has_content(table) && pos + content.size <= LIMIT_WRITE_BYTES);
 	return state == NULL ||
 	       (!state->is_frozen &&
-		pwrite(state->fd, frames.data, frames.size,
-		       outside_pos(TAKEOVER_STATE_TRANSACTIONS, slot) +
-			       (off_t)pos) == (ssize_t)frames.size);
+		pwrite(state->fd, content.data, content.size,
+		       outside_pos(table, slot) + (off_t)pos) ==
+			(ssize_t)content.size);
 }
 
-void takeover_state_frames(const struct takeover_state *state, uint32_t slot,
-			   size_t size, struct buffer *out)
+void takeover_state_content(const struct takeover_state *state,
+			    enum takeover_state_table table, uint32_t slot,
+			    size_t size, struct buffer *out)
 {
-	append_from(state, outside_pos(TAKEOVER_STATE_TRANSACTIONS, slot), size,
-		    out);
+	append_from(state, outside_pos(table, slot), size, out);
 }
 
 /* --- Kept requests -------------------------------------------------------- */

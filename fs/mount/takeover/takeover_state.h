@@ -38,6 +38,7 @@ enum {
 	TAKEOVER_STATE_ENROLLMENTS_MAX = 1 << 13,
 	TAKEOVER_STATE_HANDLE_FENCES_MAX = 1 << 16,
 	TAKEOVER_STATE_TRANSACTIONS_MAX = 128,
+	TAKEOVER_STATE_DATABASES_MAX = 512,
 	/* The largest request. */
 	TAKEOVER_STATE_INBOX_BYTES = LIMIT_WRITE_BYTES + 4096,
 	TAKEOVER_STATE_KEPT_BYTES = 80, /* of each kept request */
@@ -59,6 +60,7 @@ enum takeover_state_table {
 	TAKEOVER_STATE_TRANSACTIONS,
 	/* handle.c. Release 0.4.0 ignores it, and may leave it outdated. */
 	TAKEOVER_STATE_HANDLE_EXTRAS,
+	TAKEOVER_STATE_DATABASES, /* database_memory.c; empty below level 7 */
 	TAKEOVER_STATE_TABLES,
 };
 
@@ -171,14 +173,17 @@ void takeover_state_attachment(const struct takeover_state *state,
 			       enum takeover_state_table table, uint32_t slot,
 			       struct buffer *out);
 
-/* A record of TAKEOVER_STATE_TRANSACTIONS has room for LIMIT_WRITE_BYTES of frames.
- * Store some at pos, unless state is NULL. False: the system refuses the memory. */
-MUST_USE bool takeover_state_put_frames(struct takeover_state *state,
-					uint32_t slot, size_t pos,
-					struct bytes frames);
-/* Append the first `size` bytes of them to `out`. */
-void takeover_state_frames(const struct takeover_state *state, uint32_t slot,
-			   size_t size, struct buffer *out);
+/* A record of TAKEOVER_STATE_TRANSACTIONS or TAKEOVER_STATE_DATABASES has room for
+ * LIMIT_WRITE_BYTES of content. Store some at pos, unless state is NULL. False: the system
+ * refuses the memory. */
+MUST_USE bool takeover_state_put_content(struct takeover_state *state,
+					 enum takeover_state_table table,
+					 uint32_t slot, size_t pos,
+					 struct bytes content);
+/* Append its first `size` bytes to `out`. */
+void takeover_state_content(const struct takeover_state *state,
+			    enum takeover_state_table table, uint32_t slot,
+			    size_t size, struct buffer *out);
 
 /* Append the beginning of a request to the list of kept ones (absence.h).
  * False: the system refuses the memory; errno is set. One thread. */

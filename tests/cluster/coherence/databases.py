@@ -9,12 +9,11 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
-from concurrent.futures.process import BrokenProcessPool
 from contextlib import ExitStack, contextmanager
 
 import lmdb
 
-from cases import CLUSTER, NODES, PAGE, SLOW, Map, attempt, error_of, frozen, play_all, run
+from cases import CLUSTER, NODES, SLOW, Map, attempt, error_of, frozen, play_all, run
 from kernel import kernel_allows
 from takeover_client import Wrong, expect, opened, wait_for
 
@@ -187,7 +186,7 @@ def lmdb_read_twice():
         pass
 
 
-def lmdb_loses_no_commit_in_a_full_directory(directory):
+def lmdb_goes_on_in_a_full_directory(directory):
     """The second reader takes a slot beyond the bytes that are stored of lock.mdb."""
     path = FIRST / directory
     FIRST.ctl("limits", f"/{directory}", "--bytes", "1M")
@@ -199,13 +198,13 @@ def lmdb_loses_no_commit_in_a_full_directory(directory):
             does(writer, lmdb_add, b"only in memory", 1)
             FIRST.ctl("limits", f"/{directory}", "--bytes", "4K")
             does(writer, lmdb_read_twice)
-            expect("the write-back", error_of(os.fsync, fd), "ENOSPC")
+            expect("the write-back", error_of(os.fsync, fd), None)
         FIRST.ctl("limits", f"/{directory}", "--bytes", "1M")
         error_of((path / "lock.mdb").read_bytes)  # an open drops the pages
-        rows = 3 + (writer.submit(lmdb_add, b"afterwards", 1).exception(60 * SLOW) is None)
+        does(writer, lmdb_add, b"afterwards", 1)
     with program() as successor:
         expect("the next open", does(successor, lmdb_open, path), None)
-        expect("rows and total", does(successor, lmdb_counts), (rows, rows))
+        expect("rows and total", does(successor, lmdb_counts), (4, 4))
 
 
 # --- Berkeley DB ---------------------------------------------------------------
@@ -406,7 +405,7 @@ def hold_lock(path):
     fcntl.lockf(os.open(path, os.O_RDWR | os.O_CREAT), fcntl.LOCK_EX)
 
 
-def memory_is_lost_with_the_locks_of_any_of_its_programs(directory):
+def memory_outlives_the_locks_of_one_of_its_programs(directory):
     """The kernel writes back through the last map, whose locks do not come back."""
     path, memory = FIRST / directory / "app.db", FIRST / directory / "app.db-shm"
     with program() as writer, program() as loser:
@@ -418,38 +417,67 @@ def memory_is_lost_with_the_locks_of_any_of_its_programs(directory):
         with lock_lost(directory / "other", FIRST):
             pass
         error_of(memory.read_bytes)  # an open drops the pages
-        writer.submit(sql, "INSERT INTO t VALUES('afterwards')").exception(60 * SLOW)
+        expect("the next one", does(writer, sql, "INSERT INTO t VALUES('afterwards')"), [])
     with program() as successor:
-        expect("the first row", does(successor, sql, "SELECT v FROM t LIMIT 1", path),
-               [("confirmed",)])
+        expect("the rows", does(successor, sql, "SELECT v FROM t", path),
+               [("confirmed",), ("afterwards",)])
 
 
-def join_lmdb(fd):
-    """The program has found the database in use, so it does not rebuild the memory."""
-    fcntl.lockf(fd, fcntl.LOCK_SH, 1, 0)
-    return Map(fd, PAGE).load(0, 4)
+# --- Joining memory that stays on its node -------------------------------------
 
 
-def joining_program_does_not_get_older_memory(directory):
+def lock_byte(fd, kind, byte):
+    return error_of(fcntl.lockf, fd, kind, 1, byte)
+
+
+def lmdb_does_not_join_outdated_memory(directory, is_used_elsewhere):
+    """A program has found the database in use, and stalls before its shared lock."""
     path = FIRST / directory
-    FIRST.ctl("limits", f"/{directory}", "--bytes", "1M")
-    with program() as writer, program() as joining:
+    with program() as writer, program() as joining, program() as elsewhere:
         expect("the open", does(writer, lmdb_open, path), None)
         fd = does(joining, os.open, path / "lock.mdb", os.O_RDWR)
-        FIRST.ctl("limits", f"/{directory}", "--bytes", "4K")
-        does(writer, lmdb_read_twice)
-        expect("the write-back", does(joining, error_of, os.fsync, fd) is not None, True)
-        error_of((path / "lock.mdb").read_bytes)  # an open drops the pages
-        if not isinstance(joining.submit(join_lmdb, fd).exception(60 * SLOW), BrokenProcessPool):
-            raise Wrong("the program has not died of its first load")
+        expect("the try", does(joining, lock_byte, fd, fcntl.LOCK_EX | fcntl.LOCK_NB, 0),
+               "EAGAIN")
+        does(writer, close)
+        if is_used_elsewhere:
+            expect("the open elsewhere", does(elsewhere, lmdb_open, SECOND / directory), None)
+            does(elsewhere, lmdb_add, b"elsewhere", 1)
+            does(elsewhere, close)
+        expect("the shared lock", does(joining, lock_byte, fd, fcntl.LOCK_SH, 0),
+               "EAGAIN" if is_used_elsewhere else None)
+
+
+def sqlite_does_not_join_memory_that_nobody_uses(directory):
+    """The program has seen the lock of another, which has closed the database since."""
+    path = FIRST / directory / "app.db"
+    with program() as writer, program() as joining:
+        expect("the schema", does(writer, sql, "PRAGMA journal_mode = WAL; CREATE TABLE t(v)",
+                                  path), [])
+        fd = does(joining, os.open, f"{path}-shm", os.O_RDWR)
+        does(writer, close)
+        expect("the shared lock",
+               does(joining, lock_byte, fd, fcntl.LOCK_SH | fcntl.LOCK_NB, 128), "EAGAIN")
+
+
+def memory_outlives_its_daemon(directory):
+    """Its pages are only in the takeover state when the daemon is killed."""
+    path, memory = FIRST / directory / "app.db", directory / "app.db-shm"
+    with program() as writer:
+        expect("the schema", does(writer, sql, "PRAGMA journal_mode = WAL; CREATE TABLE t(v);"
+                                  "INSERT INTO t VALUES('before')", path), [])
+        written = (FIRST / memory).read_bytes()  # an open writes the pages back
+        expect("the memory in the tree", (SECOND / memory).read_bytes()[4:].strip(b"\0"), b"")
+        with FIRST.killed():
+            pass
+        expect("the memory", (FIRST / memory).read_bytes(), written)
+        expect("a transaction", does(writer, sql, "INSERT INTO t VALUES('after')"), [])
+        expect("the rows", does(writer, sql, "SELECT v FROM t"), [("before",), ("after",)])
 
 
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 SECOND.lead()
-writes_bytes_back = kernel_allows(6, 6, "write-backs of single bytes")
 if sys.argv[1:] == ["hard"]:
-    play_all([memory_is_lost_with_the_locks_of_any_of_its_programs,
-              *[joining_program_does_not_get_older_memory] * writes_bytes_back])
+    play_all([memory_outlives_the_locks_of_one_of_its_programs])
 layouts = ["directory"]
 if kernel_allows(6, 6, "LMDB with MDB_NOSUBDIR, whose data file has any name"):
     layouts.append("file")
@@ -457,7 +485,9 @@ play_all([
     *((lmdb_works_on_one_node_at_a_time, layout) for layout in layouts),
     lmdb_keeps_its_node_over_a_takeover, suspended_node_cannot_damage_lmdb,
     new_program_uses_lmdb_beside_one_that_has_lost_its_lock,
-    *[lmdb_loses_no_commit_in_a_full_directory] * writes_bytes_back,
+    lmdb_goes_on_in_a_full_directory,
+    *((lmdb_does_not_join_outdated_memory, elsewhere) for elsewhere in (False, True)),
+    sqlite_does_not_join_memory_that_nobody_uses, memory_outlives_its_daemon,
     *((berkeley_db_works_on_one_node_at_a_time, way) for way in ("steady", "kill", "upgrade")),
     berkeley_tools_do_not_write_from_a_second_node,
     *([berkeley_tools_do_not_write_beside_lost_memory]

@@ -192,9 +192,11 @@ static void only_some_failures_cost_the_session(void **state)
 	assert_true(atomic_exchange(&head->must_end_session, false));
 	WHEN_ANSWERED(write_back, ETIMEDOUT);
 	assert_true(atomic_exchange(&head->must_end_session, false));
-	assert_int_equal(head->kept_count, 0);
+	assert_int_equal(head->kept_count, 1); /* the write-back */
 	WHEN_ANSWERED(lock_of(F_WRLCK), ETIMEDOUT);
 	assert_false(head->must_end_session);
+	WHEN_ANSWERED(write_back, ETIMEDOUT);
+	assert_int_equal(head->kept_count, 1);
 }
 
 static void a_daemon_that_has_left_changes_no_record(void **state)

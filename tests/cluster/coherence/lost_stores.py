@@ -1,0 +1,157 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A store into a shared map is written, or its loss is told.
+
+These are the cases of lost_stores.sh. HERE is a hard mount.
+"""
+import fcntl
+import multiprocessing
+import os
+import resource
+from concurrent.futures import ProcessPoolExecutor
+from concurrent.futures.process import BrokenProcessPool
+from pathlib import Path
+from typing import Any, Callable
+
+from cases import NODES, PAGE, SLOW, Map, attempt, error_of, frozen, play_all, write_at
+from takeover_client import Wrong, expect, opened, wait_for
+
+HERE, THERE, THIRD = NODES
+kept: dict[str, Any] = {}  # what a program has open
+
+
+class Program(ProcessPoolExecutor):
+    """A process of its own, which calls the functions that it is given."""
+
+    def __init__(self) -> None:
+        super().__init__(1, multiprocessing.get_context("fork"))
+
+    def does(self, function: Callable[..., Any], *arguments: Any) -> Any:
+        try:
+            return self.submit(function, *arguments).result(60 * SLOW)
+        except BrokenProcessPool:
+            return "killed"
+
+
+def map_file(path: Path) -> None:
+    kept["data"] = os.open(path, os.O_RDWR)
+    kept["map"] = Map(kept["data"], PAGE)
+
+
+def store(data: bytes) -> None:
+    kept["map"].store(0, data)
+
+
+def load() -> Any:
+    return kept["map"].load(0, 3)
+
+
+def sync() -> Any:
+    return error_of(kept["map"].sync)
+
+
+def unmap() -> None:
+    kept.pop("map").__exit__()
+    error_of(os.close, kept.pop("data"))
+
+
+def lock(path: Path) -> None:
+    kept["lock"] = os.open(path, os.O_RDWR | os.O_CREAT)
+    fcntl.flock(kept["lock"], fcntl.LOCK_EX)
+
+
+def close_lock() -> None:
+    os.close(kept.pop("lock"))
+
+
+def expect_in_health(*texts: str) -> None:
+    health = attempt(os.environ["RAFTFSCTL"], "--data", HERE.data, "health").stdout
+    if not any(all(text in line for text in texts) for line in health.splitlines()):
+        raise Wrong(f"health does not mention {texts}: {health}")
+
+
+def lose_lock(directory: Path) -> None:
+    """Another node takes the lock and writes the data while HERE is suspended."""
+    with frozen(HERE.daemon()), opened(THERE / directory / "lock") as fd:
+        fcntl.flock(fd, fcntl.LOCK_EX)
+        write_at(THERE / directory / "data", 0, b"new")
+    (HERE / directory / "back").mkdir()
+
+
+def content(directory: Path) -> bytes:
+    with open(THIRD / directory / "data", "rb") as file:
+        return file.read(3)
+
+
+def failed_write_back_ends_the_map(directory: Path, crashes: bool) -> None:
+    """The page lies in a hole of a full directory, and its program never calls msync."""
+    HERE.ctl("limits", f"/{directory}", "--bytes", "1M")
+    with opened(HERE / directory / "data", os.O_CREAT) as fd:
+        os.pwrite(fd, bytes(8192), 1 << 19)
+    HERE.ctl("limits", f"/{directory}", "--bytes", "4K")
+    with Program() as program:
+        program.does(map_file, HERE / directory / "data")
+        program.does(store, b"abc")
+        os.close(os.open(HERE / directory / "data", os.O_RDONLY))  # this writes it back
+        HERE.ctl("limits", f"/{directory}", "--bytes", "1M")
+        if crashes:
+            with HERE.killed():
+                pass
+        wait_for("the program dies of a load", lambda: program.does(load) == "killed")
+    expect_in_health("could not be written", f"/{directory}/data")
+
+    def successor_stores() -> bool:
+        with Program() as successor:
+            successor.does(map_file, HERE / directory / "data")
+            return successor.does(store, b"def") is None and successor.does(sync) is None
+
+    wait_for("the file can be mapped again once it is closed", successor_stores)
+    expect("the content", content(directory), b"def")
+
+
+def fenced_stores_never_land(directory: Path, order: str) -> None:
+    """The program closes its lost lock before its stores are written back."""
+    (HERE / directory / "data").write_bytes(b"old")
+    with Program() as program:
+        program.does(lock, HERE / directory / "lock")
+        if order != "maps-late":
+            program.does(map_file, HERE / directory / "data")
+        lose_lock(directory)
+        if order == "maps-late":
+            program.does(map_file, HERE / directory / "data")
+        program.does(close_lock)
+        if order == "crashes":
+            with HERE.killed():
+                pass
+        wait_for("its other changes work again", lambda: program.does(
+            error_of, os.utime, HERE / directory / "back") is None)
+        program.does(store, b"BAD")
+        expect("msync", program.does(sync), "EIO")
+    expect("the content", content(directory), b"new")
+    expect_in_health("lost a lock", f"/{directory}/data")
+
+
+def bystander_is_told(directory: Path) -> None:
+    """The fenced program is idle, but nobody can tell whose stores a page has."""
+    (HERE / directory / "data").write_bytes(b"old")
+    with Program() as idle, Program() as bystander, Program() as successor:
+        idle.does(lock, HERE / directory / "lock")
+        idle.does(map_file, HERE / directory / "data")
+        lose_lock(directory)
+        bystander.does(map_file, HERE / directory / "data")
+        expect("the store", bystander.does(store, b"abc"), "killed")
+        expect_in_health(f"/{directory}/data", f"process {idle.does(os.getpid)}")
+        idle.does(unmap)
+        (HERE / directory / "released").mkdir()
+        successor.does(map_file, HERE / directory / "data")
+        expect("a store afterwards", (successor.does(store, b"def"), successor.does(sync)),
+               (None, None))
+    expect("the content", content(directory), b"def")
+
+
+resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+THERE.lead()
+play_all([
+    *((failed_write_back_ends_the_map, crashes) for crashes in (False, True)),
+    *((fenced_stores_never_land, order) for order in ("maps-early", "maps-late", "crashes")),
+    bystander_is_told,
+])

@@ -1,0 +1,16 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# lost_stores.sh - a store into a shared map is written, or its program gets an error or
+# SIGBUS and health names the file. The stores of a process that has lost a lock never
+# land. The cases are in lost_stores.py; ONLY=NAME runs one of them.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/guard.sh
+. tests/lib/sh/cases.sh
+
+kernel_allows 6 6 "shared maps of ordinary files" || exit 0
+guard_begin 3
+unequal_cluster_start --timeout 30 --session-timeout 3 --hard
+run_cases tests/cluster/coherence/lost_stores.py
+trees_are_equal || fail "the trees differ"
