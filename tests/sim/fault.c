@@ -89,6 +89,16 @@ static void end_node(int node, enum sim_death death)
 	}
 }
 
+void sim_kill_soon(int node, unsigned points)
+{
+	struct host *h = &sim.hosts[node];
+
+	if (h->death_point == 0) {
+		h->death_point = h->points + points;
+		h->death_kind = SIM_KILLED;
+	}
+}
+
 static void count_death(enum sim_death death)
 {
 	switch (death) {

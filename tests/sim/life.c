@@ -353,6 +353,9 @@ static int open_kv(int node, struct buffer *problem)
 		peers[i].name = sim.hosts[i].name;
 		peers[i].address = sim.hosts[i].address;
 	}
+	if (life_oracle()->inheritance != NULL) {
+		config.session_resume = life_oracle()->inheritance(node);
+	}
 	fs_machine(0, 0, &lives[node].tree);
 	/* These use no context. */
 	machine.cache_keys = lives[node].tree.cache_keys;

@@ -20,6 +20,8 @@
 #include "tests/sim/registration_history.h"
 #include "tests/sim/replica_agreement.h"
 #include "tests/sim/stat_client.h"
+#include "tests/sim/takeover_client.h"
+#include "tests/sim/takeover_history.h"
 #include "tests/sim/verdict_safety.h"
 #include "tests/sim/vote_record.h"
 #include "tests/sim/workload.h"
@@ -66,6 +68,9 @@ static const char *const names[ORACLE_COUNTS] = {
 	[ORACLE_LOCKS_BACK_TOGETHER] = "returns of several locks",
 	[ORACLE_LOCKS_BACK_TWICE] = "locks that came back twice",
 	[ORACLE_LOCKS_BACK_ONE_NODE] = "locks of one node that came back",
+	[ORACLE_LOCKS_LOCAL] = "locks granted locally",
+	[ORACLE_LOCKS_BACK_LOCAL] = "changes under local locks that came back",
+	[ORACLE_TAKEOVERS] = "takeovers",
 	[ORACLE_RUNS] = "runs",
 	[ORACLE_RUNS_AFTER_LOSS] = "runs after a lost lock",
 	[ORACLE_REGISTRATIONS] = "files registered",
@@ -149,6 +154,8 @@ static void on_begin(void)
 	verdict_safety_begin();
 	marked_leader_begin();
 	quota_client_begin();
+	takeover_history_begin();
+	takeover_client_begin();
 }
 
 static void on_event(const struct sim_event *event)
@@ -165,7 +172,9 @@ static void on_event(const struct sim_event *event)
 	if (event->node >= 0 && event->kind == SIM_EV_LIFE &&
 	    strncmp(event->text, "wipe", 4) == 0) {
 		history_node_lost(event->node, 0);
+		takeover_client_unmount(event->node);
 	}
+	takeover_history_event(event);
 	marked_leader_event(event);
 	if (watch_event != NULL) {
 		watch_event(event);
@@ -195,6 +204,7 @@ static void on_stepped(int node, const struct raft *core,
 	if (event->kind == RAFT_EV_SNAP_LOADED) {
 		lock_history_installed(node);
 		hard_history_installed(node);
+		takeover_history_skipped(node);
 		registration_history_installed(node);
 	}
 	for (size_t i = 0; watch_role != NULL && i < out->count; i++) {
@@ -210,6 +220,7 @@ static void on_applied(int node, const struct kv_at *at, struct bytes operation,
 	agreement_applied(node, at, operation, result);
 	lock_history_applied(at, operation, result);
 	hard_history_applied(node, at, operation, result);
+	takeover_history_applied(node, at, operation, result);
 	registration_history_applied(node, at, operation, result);
 	name_record_applied(node, at->index, operation);
 	quota_client_applied(node, at, operation, result);
@@ -219,6 +230,7 @@ static void on_session_ended(const struct kv_at *at)
 {
 	lock_history_session_ended(at);
 	hard_history_session_ended(at);
+	takeover_history_session_ended(at);
 	registration_history_session_ended(at);
 }
 
@@ -233,6 +245,7 @@ static void on_up(int node)
 	workload_up(node);
 	lock_client_up(node);
 	hard_client_up(node);
+	takeover_client_up(node);
 	registration_client_up(node);
 	stat_client_up(node);
 }
@@ -241,7 +254,7 @@ static bool on_busy(int node)
 {
 	return stat_client_busy(node) || registration_client_busy(node) ||
 	       client_busy(node) || lock_client_busy(node) ||
-	       hard_client_busy(node);
+	       hard_client_busy(node) || takeover_client_busy(node);
 }
 
 static void on_died(int node, enum sim_death why, const char *line)
@@ -254,6 +267,7 @@ static void on_died(int node, enum sim_death why, const char *line)
 	lease_safety_died(node);
 	stat_client_died(node, why);
 	registration_client_died(node, why);
+	takeover_client_died(node, why);
 	verdict_safety_died(node);
 	marked_leader_died(node);
 	invariants_died(node);
@@ -272,6 +286,7 @@ static bool are_holders_done(struct buffer *problem)
 		}
 	}
 	return lock_client_is_done(problem) && hard_client_is_done(problem) &&
+	       takeover_client_is_done(problem) &&
 	       registration_client_is_done(problem);
 }
 
@@ -321,6 +336,7 @@ const struct sim_oracle oracle = {
 	.marked = verdict_safety_marked,
 	.discards = on_discards,
 	.offers = verdict_safety_offers,
+	.inheritance = takeover_client_inheritance,
 	.up = on_up,
 	.busy = on_busy,
 	.died = on_died,

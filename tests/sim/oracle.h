@@ -13,6 +13,8 @@
  *   lock_client.h        that waiters are served and no lock is left
  *   hard_history.h       that locks come back, or else fence their process
  *   hard_client.h        that every call on a hard mount is answered
+ *   takeover_history.h   the same byte by byte, with local locks and takeovers
+ *   takeover_client.h    that every call is answered after a takeover
  *   run_client.h         that two commands never run at the same time
  *   registration_history.h  which registered files exist, and who sees them
  *   registration_client.h   that holders are told, and no such file is left
@@ -63,6 +65,9 @@ enum oracle_count {
 	ORACLE_LOCKS_BACK_TOGETHER,
 	ORACLE_LOCKS_BACK_TWICE,
 	ORACLE_LOCKS_BACK_ONE_NODE,
+	ORACLE_LOCKS_LOCAL,
+	ORACLE_LOCKS_BACK_LOCAL,
+	ORACLE_TAKEOVERS,
 	ORACLE_RUNS,
 	ORACLE_RUNS_AFTER_LOSS,
 	ORACLE_REGISTRATIONS,

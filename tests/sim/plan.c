@@ -291,6 +291,19 @@ static void draw_hard_mounts(struct sim_rates *s)
 	}
 }
 
+/* Nodes lose their sessions often, and most come back soon. No disk is damaged or
+ * full, because a real mount then waits for its state before it takes over
+ * (fs/mount/takeover/repair_wait.h), which takeover_client.h does not model. */
+static void draw_takeovers(struct sim_rates *s)
+{
+	s->lapse_ms = (uint32_t)scaled(200, 1000);
+	s->full_ms = s->corrupt_ms = s->sync_fail_ms = s->all_ms = 0;
+	s->outage = 0;
+	if (maybe(75)) {
+		s->power_ms = s->cut_ms = 0;
+	}
+}
+
 static void select_features_by_digits(struct sim_plan *p)
 {
 	p->level_newest = LEVEL_OF_LOW_SEEDS;
@@ -339,7 +352,11 @@ void plan_draw(void)
 
 	p->nodes = draw_nodes();
 	p->lossless = maybe(70);
-	if (p->seed >= SIM_SEED_COMBINED) {
+	if (p->seed >= SIM_SEED_TAKEOVERS) {
+		p->level_newest = LEVEL_NEWEST;
+		p->has_takeovers = true;
+		p->nodes = 3 + (p->nodes > 5);
+	} else if (p->seed >= SIM_SEED_COMBINED) {
 		draw_features(p);
 	} else {
 		select_features_by_digits(p);
@@ -348,6 +365,12 @@ void plan_draw(void)
 	if ((p->has_locks || p->has_registrations || p->has_hard_mounts) &&
 	    p->seed % 3 != 0) {
 		p->session_ms = LIMIT_SESSION_MS_MIN; /* so that many expire */
+	}
+	if (p->has_takeovers) {
+		p->session_ms = LIMIT_SESSION_MS_MIN;
+		p->faults_ms = (unsigned)between(8000, 16000);
+		p->heartbeat_ms = LIMIT_HEARTBEAT_MS;
+		p->election_ms = LIMIT_ELECTION_MS;
 	}
 	draw_sizes(p);
 	/* Without these syncs, the lower seeds keep their runs. */
@@ -388,6 +411,9 @@ void plan_draw(void)
 	}
 	if (p->has_hard_mounts) {
 		draw_hard_mounts(&sim.rates);
+	}
+	if (p->has_takeovers) {
+		draw_takeovers(&sim.rates);
 	}
 	for (unsigned i = 0; i < sim_nodes(); i++) {
 		struct host *h = &sim.hosts[i];

@@ -134,6 +134,9 @@ enum { SIM_SEED_COMBINED = 1000001 };
 /* From this seed on, a run may also have limited directories. */
 enum { SIM_SEED_QUOTAS = 2000001 };
 
+/* From this seed on, processes outlive their daemon, and runs have no other feature. */
+enum { SIM_SEED_TAKEOVERS = 3000001 };
+
 enum sim_phase { SIM_FOUNDING, SIM_FAULTS, SIM_RECOVERY };
 
 /* The drawn settings that oracles may need. */
@@ -161,6 +164,7 @@ struct sim_plan {
 	bool has_marks;		/* members are marked and demoted */
 	bool has_hard_mounts;	/* hard_client.h */
 	bool has_quotas;	/* quota_client.h */
+	bool has_takeovers;	/* takeover_client.h */
 	uint32_t hard_nodes;	/* bit i: the mount of node i is hard */
 	uint64_t verify_rate;	/* as in struct kv_backend */
 };
@@ -262,6 +266,8 @@ static inline bool sim_has(const raft_id *ids, uint32_t count, raft_id id)
 	}
 	return i < count;
 }
+/* Kill the node at a later switch point, unless its end is planned already. */
+void sim_kill_soon(int node, unsigned points);
 raft_id sim_id(int node);	 /* incarnation; 0: not known yet */
 uint64_t sim_clock_ms(int node); /* the node's CLOCK_BOOTTIME */
 /* Return what sim_now() is when that clock reaches clock_ms; 0: it has. */
@@ -364,6 +370,8 @@ struct sim_oracle {
 	void (*discards)(int node, bool by_verdict);
 	/* The node offers a snapshot to another. */
 	void (*offers)(int node, bool has_rot);
+	/* Return what the node's next life inherits. This runs as the node. */
+	struct kv_session_resume (*inheritance)(int node);
 	/* kv_open() has returned. The node can be watched and read now. */
 	void (*up)(int node);
 	/* Called in SIM_STOPPING: is a task of the node still inside a call of

@@ -31,8 +31,8 @@ void upgrade_begin(void)
 	upgrade.random = sim_stream(STREAM_UPGRADE);
 	chance = sim_below(r, 100);
 	upgrade.kind = chance < 60 ? TODAY : chance < 70 ? ALL_OLD : MIXED;
-	if (sim.plan.has_state_faults) {
-		upgrade.kind = TODAY; /* only that verifies */
+	if (sim.plan.has_state_faults || sim.plan.has_takeovers) {
+		upgrade.kind = TODAY; /* no old release has what these need */
 	}
 	if ((sim.plan.has_registrations || sim.plan.has_marks ||
 	     sim.plan.has_quotas) &&

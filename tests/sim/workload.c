@@ -60,6 +60,9 @@ void workload_begin(void)
 	memset(&load, 0, sizeof load);
 	load.clients = 1 + (unsigned)sim_below(&r, 3);
 	load.operations_max = 200 + (unsigned)sim_below(&r, 500);
+	if (sim_plan()->has_takeovers) {
+		load.operations_max /= 4; /* those runs are for the locks */
+	}
 	load.think_ns = sim_plan()->faults_ms * SIM_MS * load.clients *
 			sim_plan()->nodes / load.operations_max;
 	load.read = 200000 + (unsigned)sim_below(&r, 500000);
