@@ -651,7 +651,10 @@ void locker_resume(struct locker *l,
 	pthread_mutex_lock(&l->mutex);
 	restore(l);
 	resume_holders(l, is_open);
-	l->is_resuming = l->is_hard && l->files != NULL;
+	l->is_resuming = l->is_hard;
+	if (l->is_resuming) {
+		locker_want_tick(l);
+	}
 	l->settled_session = 0;
 	watch_session(l);
 	advance_all(l);

@@ -129,8 +129,9 @@ struct locker_change {
 struct locker *locker_new(const struct locker_config *config);
 /* Continue with the locks that the takeover state lists; before any other call.
  * Those of handles that are no longer open are freed. is_open() gets
- * config.context. No reclaim begins before the next locker_tick(), so the calls
- * that the last daemon has not answered should be repeated before that (LC13). */
+ * config.context. A hard mount proposes nothing before the next locker_tick(). The
+ * calls that the last daemon has not answered must be repeated before that, because
+ * they decide which locks (LC13) and which sessions are still needed. */
 void locker_resume(struct locker *l,
 		   bool (*is_open)(void *context, uint64_t handle));
 /* Make the mount hard, which needs FS_LEVEL_HARD_MOUNTS, or soft. Locks whose

@@ -19,7 +19,9 @@ struct change {
 	struct locker_change call;
 	enum change_state state;
 	uint64_t began_ms;
-	uint64_t session;      /* in which it was last proposed */
+	uint64_t session; /* in which it was last proposed */
+	/* Until then: the one in which an earlier daemon proposed it, or 0. */
+	uint64_t inherited_session;
 	bool counts_as_parked; /* until it is proposed again or answered */
 	bool is_enqueuing;     /* enqueue() is still using it */
 	uint64_t number; /* kv's; 0: not known, or kv was told to end it */
@@ -60,6 +62,19 @@ bool changes_lag(const struct locker *l, uint64_t session)
 		c = TAILQ_NEXT(c, link);
 	}
 	return c != NULL;
+}
+
+uint64_t changes_first_session(const struct locker *l, uint64_t session)
+{
+	const struct change *c;
+
+	TAILQ_FOREACH (c, &l->changes, link) {
+		if (c->inherited_session != 0 &&
+		    c->inherited_session < session) {
+			session = c->inherited_session;
+		}
+	}
+	return session;
 }
 
 /* --- The mutex is not held ------------------------------------------------ */
@@ -120,6 +135,7 @@ static void enqueue(struct change *c, uint64_t session)
 	pthread_mutex_lock(&l->mutex);
 	c->state = PROPOSED;
 	c->session = session;
+	c->inherited_session = 0;
 	c->is_enqueuing = true;
 	c->number = 0;
 	pthread_mutex_unlock(&l->mutex);
@@ -201,6 +217,9 @@ void locker_propose(struct locker *l, const struct locker_change *change)
 			     .call = *change,
 			     .state = JUDGED,
 			     .began_ms = clock_ms()};
+	if (change->is_inherited) {
+		c->inherited_session = change->saved_result->session;
+	}
 	pthread_mutex_lock(&l->mutex);
 	TAILQ_INSERT_TAIL(&l->changes, c, link);
 	l->users += 2; /* the change, and this call */

@@ -221,6 +221,9 @@ void reclaim_propose_all(
 
 /* Does kv still have a change of a session other than this one? */
 bool changes_lag(const struct locker *l, uint64_t session);
+/* Return the oldest session whose results an inherited change still needs, or
+ * `session` if that is older. */
+uint64_t changes_first_session(const struct locker *l, uint64_t session);
 void changes_advance(struct locker *l); /* without the mutex */
 
 #endif

@@ -542,7 +542,7 @@ static bool claim_all(struct locker *l, uint64_t session)
 	size_t count;
 	struct claimant *all = list_claimants(l, session, &count);
 	bool is_ready =
-		count == 0 || (!l->is_resuming && !changes_lag(l, session));
+		!l->is_resuming && (count == 0 || !changes_lag(l, session));
 
 	for (size_t i = 0; i < count; i++) {
 		is_ready = is_ready && all[i].file->proposed == NULL;
@@ -582,7 +582,10 @@ uint64_t reclaim_settled_session(struct locker *l)
 		if (claim_all(l, session)) {
 			settle_fences(l, session);
 			l->settled_session = session;
-			reclaim_keep_sessions(l, l->is_hard ? session : 0);
+			reclaim_keep_sessions(
+				l, l->is_hard
+					   ? changes_first_session(l, session)
+					   : 0);
 		}
 	}
 	return session == l->settled_session ? session : 0;

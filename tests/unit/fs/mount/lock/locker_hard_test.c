@@ -652,6 +652,23 @@ static void the_next_daemon_knows_when_a_lock_was_freed(void **state)
 	}
 }
 
+/* The daemon may be killed before it has looked the outcome up. */
+static void the_session_of_an_inherited_change_stays_kept(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	assert_int_equal(locker_sound_session(node.locker), 10);
+	begin_outage();
+	end_outage();
+	take_over();
+	change.saved_result.session = 10;
+	change.saved_result.number = KV_APPLIED;
+	propose_change(true);
+	pass(20);
+	assert_int_equal(change.answer, 0);
+	assert_int_equal(node.first_kept, 10);
+}
+
 /* --- Local locks ---------------------------------------------------------- */
 
 static void a_local_grant_defeats_the_dormant_lock_of_another_node(void **state)
@@ -735,6 +752,7 @@ int main(void)
 		TEST(a_crash_during_a_reclaim_loses_no_lock),
 		TEST(a_crash_during_a_reclaim_hides_no_later_loss),
 		TEST(the_next_daemon_knows_when_a_lock_was_freed),
+		TEST(the_session_of_an_inherited_change_stays_kept),
 		TEST(a_local_grant_defeats_the_dormant_lock_of_another_node),
 		TEST(a_test_finds_a_lock_that_is_coming_back),
 	};
