@@ -23,6 +23,8 @@ struct place {
 	/* The same, but it falls only once the locker has got the call. */
 	enum fs_lock_type needed;
 	enum fs_lock_type asked; /* by the request in progress */
+	enum fs_lock_type
+		during; /* the most since the change in progress began */
 	/* The strongest lock that another process was granted since, and the
 	 * strongest that another node may have been granted. */
 	enum fs_lock_type taken, wanted;
@@ -44,7 +46,10 @@ struct process {
 	unsigned ends; /* when the request in progress began */
 	struct {
 		uint64_t number; /* 0: there is none */
-		bool is_unlink, has_landed, must_fail, may_fail;
+		bool is_unlink, has_landed, must_fail;
+		/* The process has lost a lock, or has freed one, or one that it
+		 * has held meanwhile was wanted. */
+		bool has_lost, has_freed, was_wanted;
 	} change;
 };
 
@@ -193,8 +198,9 @@ void takeover_history_calling(const struct locker_call *call)
 		if (place_is_in(&call->lock, i)) {
 			at->asked = call->lock.type;
 			at->held = MIN(at->held, call->lock.type);
-			at->ends =
-				at->needed == FS_UNLOCKED ? p->ends : at->ends;
+			if (MAX(at->needed, at->during) == FS_UNLOCKED) {
+				at->ends = p->ends;
+			}
 		}
 	}
 }
@@ -209,7 +215,7 @@ void takeover_history_called(const struct locker_call *call)
 
 		if (at->needed > at->held) {
 			at->needed = at->held;
-			p->change.may_fail = true;
+			p->change.has_freed = true;
 		}
 	}
 }
@@ -258,6 +264,9 @@ static void granted(struct process *p, const struct locker_call *call)
 			at->wanted = FS_UNLOCKED;
 		}
 		at->held = at->needed = call->lock.type;
+		if (p->change.number != 0) {
+			at->during = MAX(at->during, at->held);
+		}
 	}
 	for (unsigned i = 0; i < ALL && !may_be_late(p->node); i++) {
 		take_from(&history.processes[i], p, call);
@@ -333,7 +342,7 @@ void takeover_history_lost(uint32_t pid)
 			 "node has wanted what it holds",
 			 pid, sim_name(node));
 	}
-	p->is_lost = p->change.may_fail = true;
+	p->is_lost = p->change.has_lost = true;
 	sim_leave(node);
 }
 
@@ -347,30 +356,19 @@ void takeover_history_change(uint32_t pid, struct fs_op *op)
 	memset(&p->change, 0, sizeof p->change);
 	p->change.number = ++history.last_change;
 	p->change.is_unlink = op->kind == FS_OP_UNLINK;
-	p->change.may_fail = p->is_lost;
+	p->change.has_lost = p->is_lost;
 	op->mtime_ns = (int64_t)(p->change.number << 32 | pid);
 	for (unsigned n = 0; n < TAKEOVER_FILES; n++) {
 		for (unsigned i = 0; i < PLACES; i++) {
-			p->files[n].under[i] = p->files[n].places[i].held;
+			struct place *at = &p->files[n].places[i];
+
+			p->files[n].under[i] = at->during = at->held;
+			p->change.was_wanted |= conflicts(at->held, at->wanted);
 		}
 	}
 	sim_note(node, "process %u, change %" PRIu64 ": begins%s", pid,
 		 p->change.number, p->change.is_unlink ? " to unlink" : "");
 	sim_leave(node);
-}
-
-/* Has the process lost a lock, or held a wanted one during the change? */
-static bool may_be_fenced(const struct process *p)
-{
-	bool was_wanted = p->is_lost || p->may_lose_unlinked;
-
-	for (unsigned n = 0; n < TAKEOVER_FILES; n++) {
-		for (unsigned i = 0; i < PLACES; i++) {
-			was_wanted |=
-				p->files[n].places[i].wanted != FS_UNLOCKED;
-		}
-	}
-	return p->change.may_fail && was_wanted;
 }
 
 void takeover_history_changed(uint32_t pid, int error)
@@ -387,7 +385,9 @@ void takeover_history_changed(uint32_t pid, int error)
 			 pid, sim_name(node), strerror(error),
 			 p->change.has_landed ? "" : " not");
 	}
-	if (error == EIO && !may_be_fenced(p)) {
+	if (error == EIO && !p->change.has_lost &&
+	    !(p->change.has_freed &&
+	      (p->change.was_wanted || p->may_lose_unlinked))) {
 		sim_fail("TH6 a change of process %u on %s is fenced without a "
 			 "cause",
 			 pid, sim_name(node));
@@ -395,6 +395,12 @@ void takeover_history_changed(uint32_t pid, int error)
 	oracle_count(error == 0 ? ORACLE_HARD_CHANGES
 				: ORACLE_HARD_CHANGES_FENCED);
 	memset(&p->change, 0, sizeof p->change);
+	for (unsigned n = 0; n < TAKEOVER_FILES; n++) {
+		for (unsigned i = 0; i < PLACES; i++) {
+			p->files[n].under[i] = FS_UNLOCKED;
+			p->files[n].places[i].during = FS_UNLOCKED;
+		}
+	}
 	sim_leave(node);
 }
 
@@ -495,7 +501,7 @@ static void learn_session(struct kv_reader *state, uint64_t id)
 /* A node lock stands for the local range, so it is wanted with any byte of that, and
  * the local locks go with it. A request that waits can be granted only once the
  * session of the process has ended. */
-static void mark_wanted(const struct process *p, struct file *f,
+static void mark_wanted(struct process *p, struct file *f,
 			const struct listed *l)
 {
 	bool wants_node_lock = false;
@@ -513,7 +519,10 @@ static void mark_wanted(const struct process *p, struct file *f,
 		if (is_local(i) && wants_node_lock) {
 			type = FS_EXCLUSIVE;
 		}
-		if (has_ended && conflicts(type, MAX(at->needed, at->asked))) {
+		if (has_ended &&
+		    conflicts(type,
+			      MAX(at->during, MAX(at->needed, at->asked)))) {
+			p->change.was_wanted = true;
 			at->wanted = MAX(at->wanted, type);
 			wants_node_lock = wants_node_lock || i == NODE_PLACE;
 		}
