@@ -91,7 +91,7 @@ def failed_write_back_ends_the_map(directory: Path, crashes: bool) -> None:
     with Program() as program:
         program.does(map_file, HERE / directory / "data")
         program.does(store, b"abc")
-        os.close(os.open(HERE / directory / "data", os.O_RDONLY))  # this writes it back
+        error_of((HERE / directory / "data").read_bytes)  # an open writes it back
         HERE.ctl("limits", f"/{directory}", "--bytes", "1M")
         if crashes:
             with HERE.killed():
