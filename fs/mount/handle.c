@@ -479,7 +479,8 @@ void handle_fence_stores(struct handles *h, struct handle *handle,
 }
 
 /* A child may have filled the latest page of a map that its parent still uses. */
-void handles_fence_stores(struct handles *h, pid_t process, struct buffer *inos)
+void handles_list_mapped(struct handles *h, pid_t process, bool fences,
+			 struct buffer *inos)
 {
 	struct handle *handle;
 
@@ -488,7 +489,9 @@ void handles_fence_stores(struct handles *h, pid_t process, struct buffer *inos)
 		if (handle->may_map && !handle->fenced.is_set &&
 		    (handle->process == process ||
 		     (process != 0 && handle->opening.caller == process))) {
-			fence_stores(h, handle, process);
+			if (fences) {
+				fence_stores(h, handle, process);
+			}
 			buffer_append(inos, &handle->inode->ino,
 				      sizeof handle->inode->ino);
 		}

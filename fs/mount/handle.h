@@ -288,10 +288,10 @@ void handles_list_memory_users(struct handles *h, uint64_t ino, bool joining,
 /* Set `fenced` of a handle. */
 void handle_fence_stores(struct handles *h, struct handle *handle,
 			 pid_t process);
-/* The same for all handles through which the process may store. Append the inode
- * numbers of those that were not fenced yet. */
-void handles_fence_stores(struct handles *h, pid_t process,
-			  struct buffer *inos);
+/* Append the inode number of each handle through which the process may store, and that is
+ * not fenced yet. fences: set `fenced` of those. */
+void handles_list_mapped(struct handles *h, pid_t process, bool fences,
+			 struct buffer *inos);
 /* Return `fenced` of any handle of the same file for which it is set. */
 struct handle_fenced handle_fenced_mapper(struct handles *h,
 					  const struct handle *handle);

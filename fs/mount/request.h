@@ -174,6 +174,7 @@ struct request {
 			bool has_turn;	    /* handle_take_turn() */
 			/* The condition that failed. */
 			uint64_t refused_version;
+			unsigned discards;	  /* of the patch in progress */
 			LIST_ENTRY(request) link; /* in handles.write_backs */
 		} write_back;
 		uint64_t refused_ms; /* a registration that has got EBUSY */

@@ -58,6 +58,10 @@ static void patch_applied(struct request *r, int error)
 		advance(r);
 		return;
 	}
+	if (error == EIO && lock_loss_outdates_patch(r)) {
+		advance(r);
+		return;
+	}
 	page_copies_written(m->copies, r->ino, r->op.offset,
 			    content_of(r, r->op.length), error == 0);
 	if (error != 0) {
@@ -107,6 +111,7 @@ static void advance(struct request *r)
 	r->op.offset = r->offset + r->done_bytes;
 	r->op.length = patch.size;
 	r->op.version = patch.version;
+	r->write_back.discards = patch.discards;
 	if (patch.is_empty) {
 		finish(r, 0);
 	} else if (patch.version == 0 || r->write_back.has_turn ||

@@ -38,7 +38,7 @@ struct user {
 struct file {
 	uint64_t ino;
 	struct user *user;
-	unsigned opens;
+	unsigned opens, discards;
 	uint64_t opened_index;
 	uint64_t dropped_index;
 	/* Of the last change through this mount, and of the last other one. */
@@ -283,6 +283,33 @@ void page_copies_dropped(struct page_copies *c, uint64_t ino, uint64_t index)
 	pthread_mutex_unlock(&c->lock);
 }
 
+void page_copies_discard(struct page_copies *c, uint64_t ino)
+{
+	struct file *f;
+
+	pthread_mutex_lock(&c->lock);
+	f = find(c, ino);
+	if (f != NULL) {
+		f->discards++;
+		for (struct page *p = f->pages; p != NULL; p = p->hh.next) {
+			drop_copy(c, p);
+		}
+	}
+	pthread_mutex_unlock(&c->lock);
+}
+
+unsigned page_copies_discards(struct page_copies *c, uint64_t ino)
+{
+	const struct file *f;
+	unsigned discards;
+
+	pthread_mutex_lock(&c->lock);
+	f = find(c, ino);
+	discards = f != NULL ? f->discards : 0;
+	pthread_mutex_unlock(&c->lock);
+	return discards;
+}
+
 uint64_t page_copies_valid_index(struct page_copies *c, uint64_t ino)
 {
 	const struct file *f;
@@ -358,6 +385,7 @@ struct page_patch page_copies_compare(struct page_copies *c, uint64_t ino,
 	content.size = MIN(content.size, FS_PATCH_BYTES_MAX);
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
+	patch.discards = f != NULL ? f->discards : 0;
 	while (patch.size < content.size) {
 		const struct page *p = find_page(f, offset + patch.size);
 		uint64_t version =

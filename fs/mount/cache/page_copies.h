@@ -62,6 +62,10 @@ void page_copies_changed(struct page_copies *c, uint64_t ino, uint64_t index,
 			 bool is_own);
 /* The kernel has dropped all pages that it had when `index` was applied. */
 void page_copies_dropped(struct page_copies *c, uint64_t ino, uint64_t index);
+/* Discard the copies of a file, so that PC2 applies to the pages that the kernel has. */
+void page_copies_discard(struct page_copies *c, uint64_t ino);
+/* Return how often that has happened. */
+unsigned page_copies_discards(struct page_copies *c, uint64_t ino);
 /* Return the index for page_copies_open() of the next daemon; 0: not open. */
 uint64_t page_copies_valid_index(struct page_copies *c, uint64_t ino);
 
@@ -71,8 +75,9 @@ uint64_t page_copies_foreign_index(struct page_copies *c, uint64_t ino);
 /* The first part of a write-back, as one FS_OP_PATCH. */
 struct page_patch {
 	size_t size;
-	uint64_t version; /* its condition (PC2), or 0 */
-	bool is_empty;	  /* nothing has to be written */
+	uint64_t version;  /* its condition (PC2), or 0 */
+	bool is_empty;	   /* nothing has to be written */
+	unsigned discards; /* page_copies_discards() */
 };
 
 /* content begins at offset, the start of a page. `data` is replaced. */

@@ -47,12 +47,32 @@ void lock_loss_mark_handles(void *context, uint32_t process)
 	struct buffer inos = {0};
 	uint64_t ino;
 
-	handles_fence_stores(&m->handles, (pid_t)process, &inos);
+	handles_list_mapped(&m->handles, (pid_t)process, true, &inos);
 	for (size_t pos = 0; pos < inos.size; pos += sizeof ino) {
 		memcpy(&ino, inos.data + pos, sizeof ino);
 		invalidate_queue_add(&m->invalidations, ino);
 	}
 	buffer_deinit(&inos);
+}
+
+void lock_loss_doubt_stores(void *context, uint32_t process)
+{
+	struct mount *m = context;
+	struct buffer inos = {0};
+	uint64_t ino;
+
+	handles_list_mapped(&m->handles, (pid_t)process, false, &inos);
+	for (size_t pos = 0; pos < inos.size; pos += sizeof ino) {
+		memcpy(&ino, inos.data + pos, sizeof ino);
+		page_copies_discard(m->copies, ino);
+	}
+	buffer_deinit(&inos);
+}
+
+bool lock_loss_outdates_patch(const struct request *r)
+{
+	return r->write_back.discards !=
+	       page_copies_discards(r->mount->copies, r->ino);
 }
 
 bool lock_loss_delays_mapper(struct request *r)
@@ -103,7 +123,8 @@ bool lock_loss_of_request(struct request *r)
 
 	if (r->fi.writepage) {
 		return lock_loss_of_stores(m, r->handle, &process) ||
-		       has_handle_lost(m, r->handle, 0);
+		       has_handle_lost(m, r->handle, 0) ||
+		       lock_loss_outdates_patch(r);
 	}
 	if (!locker_has_losses(m->locker)) {
 		return false;

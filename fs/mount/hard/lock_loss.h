@@ -9,6 +9,9 @@
  *        process may store, until that is released. The kernel does not say who has
  *        stored, so all write-backs of such a file are refused (handle_fence.h, HF2).
  *        The shared memory of a database depends only on its own locks.
+ *   LS3  A process that has freed a lock in an outage is not fenced. But if another node
+ *        has taken that lock, the unwritten stores of the process may be older than what
+ *        that node wrote. So they land only in files that no other node has changed.
  *
  * Any thread, without a lock. */
 #ifndef FS_MOUNT_HARD_LOCK_LOSS_H
@@ -23,6 +26,10 @@ void lock_loss_remember(struct request *r, struct handle *handle);
 pid_t lock_loss_process(const struct request *r);
 /* The callback `lost` of the locker; context: the mount. */
 void lock_loss_mark_handles(void *context, uint32_t process);
+/* The callback `overtaken` (LS3). */
+void lock_loss_doubt_stores(void *context, uint32_t process);
+/* r is a write-back. Was its patch made before that, so that it must be made again? */
+bool lock_loss_outdates_patch(const struct request *r);
 /* The caller of r opens r->handle, or fills its pages. Mark it if that process has lost a
  * lock. True: the release that ends the loss may be on its way, so ask again soon. */
 bool lock_loss_delays_mapper(struct request *r);

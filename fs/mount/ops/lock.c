@@ -54,6 +54,8 @@ void ops_start_locker(struct mount *m)
 				       .wake = on_wake,
 				       .holds_back = truncate_order_holds_back,
 				       .lost = lock_loss_mark_handles,
+				       .overtaken = lock_loss_doubt_stores,
+				       .node_name = m->node_name,
 				       .context = m};
 	struct kv_status *status = mem_alloc(sizeof *status);
 

@@ -9,10 +9,11 @@ import os
 import resource
 from concurrent.futures import ProcessPoolExecutor
 from concurrent.futures.process import BrokenProcessPool
+from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any, Callable, Iterator
 
-from cases import NODES, PAGE, SLOW, Map, attempt, error_of, frozen, play_all, write_at
+from cases import NODES, PAGE, SLOW, Map, attempt, error_of, frozen, play_all, run, write_at
 from takeover_client import Wrong, expect, opened, wait_for
 
 HERE, THERE, THIRD = NODES
@@ -59,6 +60,10 @@ def lock(path: Path) -> None:
     fcntl.flock(kept["lock"], fcntl.LOCK_EX)
 
 
+def unlock() -> None:
+    fcntl.flock(kept["lock"], fcntl.LOCK_UN)
+
+
 def close_lock() -> None:
     os.close(kept.pop("lock"))
 
@@ -67,6 +72,17 @@ def expect_in_health(*texts: str) -> None:
     health = attempt(os.environ["RAFTFSCTL"], "--data", HERE.data, "health").stdout
     if not any(all(text in line for text in texts) for line in health.splitlines()):
         raise Wrong(f"health does not mention {texts}: {health}")
+
+
+@contextmanager
+def cut_off() -> Iterator[None]:
+    """The block runs while HERE has no network."""
+    link = "ip", "-n", os.environ["SWITCH"], "link", "set", "to1"
+    run(*link, "down")
+    try:
+        yield
+    finally:
+        run(*link, "up")
 
 
 def lose_lock(directory: Path) -> None:
@@ -130,6 +146,24 @@ def fenced_stores_never_land(directory: Path, order: str) -> None:
     expect_in_health("lost a lock", f"/{directory}/data")
 
 
+def freed_lock_lets_no_old_store_overwrite(directory: Path, is_written: bool) -> None:
+    """The program stores and unlocks in an outage. Another node gets the lock first."""
+    (HERE / directory / "data").write_bytes(b"old")
+    with Program() as program:
+        program.does(lock, HERE / directory / "lock")
+        program.does(map_file, HERE / directory / "data")
+        program.does(load)
+        with cut_off(), opened(THERE / directory / "lock") as fd:
+            program.does(store, b"own")
+            program.does(unlock)
+            fcntl.flock(fd, fcntl.LOCK_EX)
+            if is_written:
+                write_at(THERE / directory / "data", 0, b"new")
+        expect("a later change", program.does(error_of, os.mkdir, HERE / directory / "d"), None)
+        expect("msync", program.does(sync), "EIO" if is_written else None)
+    expect("the content", content(directory), b"new" if is_written else b"own")
+
+
 def bystander_is_told(directory: Path) -> None:
     """The fenced program is idle, but nobody can tell whose stores a page has."""
     (HERE / directory / "data").write_bytes(b"old")
@@ -153,5 +187,6 @@ THERE.lead()
 play_all([
     *((failed_write_back_ends_the_map, crashes) for crashes in (False, True)),
     *((fenced_stores_never_land, order) for order in ("maps-early", "maps-late", "crashes")),
+    *((freed_lock_lets_no_old_store_overwrite, is_written) for is_written in (False, True)),
     bystander_is_told,
 ])

@@ -10,7 +10,8 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cases.sh
 
 kernel_allows 6 6 "shared maps of ordinary files" || exit 0
+CLUSTER_NET=netns
 guard_begin 3
-unequal_cluster_start --timeout 30 --session-timeout 3 --hard
-run_cases tests/cluster/coherence/lost_stores.py
+must cluster_start --timeout 3 --session-timeout 3 --hard
+SWITCH=$(net_name 0) run_cases tests/cluster/coherence/lost_stores.py
 trees_are_equal || fail "the trees differ"
