@@ -299,6 +299,13 @@ static int someone(int node)
 	return node;
 }
 
+static struct kv_session_resume inheritance(int node)
+{
+	return life_oracle()->inheritance != NULL
+		       ? life_oracle()->inheritance(node)
+		       : (struct kv_session_resume){0};
+}
+
 static int open_kv(int node, struct buffer *problem)
 {
 	struct host *h = &sim.hosts[node];
@@ -343,6 +350,7 @@ static int open_kv(int node, struct buffer *problem)
 		.timeout_ms = p->timeout_ms,
 		.session_ms = p->session_ms,
 		.machine = &machine,
+		.session_resume = inheritance(node),
 		.failed = on_failed,
 		.context = h,
 	};
@@ -352,9 +360,6 @@ static int open_kv(int node, struct buffer *problem)
 	for (unsigned i = 0; i < p->nodes; i++) {
 		peers[i].name = sim.hosts[i].name;
 		peers[i].address = sim.hosts[i].address;
-	}
-	if (life_oracle()->inheritance != NULL) {
-		config.session_resume = life_oracle()->inheritance(node);
 	}
 	fs_machine(0, 0, &lives[node].tree);
 	/* These use no context. */

@@ -346,6 +346,20 @@ static void draw_features(struct sim_plan *p)
 	p->rocksdb = p->rocksdb && !p->has_kernel && !p->has_state_faults;
 }
 
+static void name_hosts(void)
+{
+	for (unsigned i = 0; i < sim_nodes(); i++) {
+		struct host *h = &sim.hosts[i];
+
+		(void)snprintf(h->name, sizeof h->name, "n%u", i + 1);
+		(void)snprintf(h->address, sizeof h->address, "10.0.0.%u:7000",
+			       i + 1);
+		(void)snprintf(h->directory, sizeof h->directory, "/sim/data");
+		h->state = SIM_DOWN;
+		h->on = true;
+	}
+}
+
 void plan_draw(void)
 {
 	struct sim_plan *p = &sim.plan;
@@ -415,16 +429,7 @@ void plan_draw(void)
 	if (p->has_takeovers) {
 		draw_takeovers(&sim.rates);
 	}
-	for (unsigned i = 0; i < sim_nodes(); i++) {
-		struct host *h = &sim.hosts[i];
-
-		(void)snprintf(h->name, sizeof h->name, "n%u", i + 1);
-		(void)snprintf(h->address, sizeof h->address, "10.0.0.%u:7000",
-			       i + 1);
-		(void)snprintf(h->directory, sizeof h->directory, "/sim/data");
-		h->state = SIM_DOWN;
-		h->on = true;
-	}
+	name_hosts();
 }
 
 const struct sim_plan *sim_plan(void)
