@@ -306,6 +306,14 @@ static struct kv_session_resume inheritance(int node)
 		       : (struct kv_session_resume){0};
 }
 
+static void list_founders(struct kv_peer *peers)
+{
+	for (unsigned i = 0; i < sim.plan.nodes; i++) {
+		peers[i].name = sim.hosts[i].name;
+		peers[i].address = sim.hosts[i].address;
+	}
+}
+
 static int open_kv(int node, struct buffer *problem)
 {
 	struct host *h = &sim.hosts[node];
@@ -357,10 +365,7 @@ static int open_kv(int node, struct buffer *problem)
 	struct kv *kv;
 	int rc;
 
-	for (unsigned i = 0; i < p->nodes; i++) {
-		peers[i].name = sim.hosts[i].name;
-		peers[i].address = sim.hosts[i].address;
-	}
+	list_founders(peers);
 	fs_machine(0, 0, &lives[node].tree);
 	/* These use no context. */
 	machine.cache_keys = lives[node].tree.cache_keys;

@@ -70,7 +70,7 @@ static struct {
 	uint64_t pause_ns; /* the longest between two calls */
 	unsigned weights[STEP_KINDS];
 	/* Chances, in percent. */
-	unsigned own_file, shared, wait, second_thread, kill;
+	unsigned own_file, shared, wait, second_thread, kill, frees_when_cut;
 	uint32_t last_pid;
 	uint64_t last_ticket;
 	struct mount mounts[SIM_NODES_MAX];
@@ -115,6 +115,7 @@ void takeover_client_begin(void)
 	world.wait = 25 * below(3);
 	world.second_thread = 40 * below(3);
 	world.kill = 25 * below(4);
+	world.frees_when_cut = 45 * below(3);
 	for (int n = 0; n < SIM_NODES_MAX && sim_plan()->has_takeovers; n++) {
 		takeover_client_unmount(n);
 	}
@@ -373,6 +374,30 @@ static void end_close(struct process *p)
 
 /* --- The life of a process ------------------------------------------------ */
 
+static bool is_cut_off(int node)
+{
+	return !sim_reaches(node, node == 0 ? 1 : 0) &&
+	       !sim_reaches(node, node == 2 ? 1 : 2);
+}
+
+/* Meanwhile the others lock single bytes, so they often take only what is freed. */
+static bool is_any_cut_off(void)
+{
+	return is_cut_off(0) || is_cut_off(1) || is_cut_off(2);
+}
+
+/* Any other call would block the process for the rest of the outage. */
+static void free_something(struct process *p, unsigned file)
+{
+	unsigned place = below(PLACES);
+
+	if (p->files[file].held[place] == FS_EXCLUSIVE) {
+		begin_call(p, file, describe(p, file, FS_SHARED, place, place));
+	} else {
+		unlock(p, file);
+	}
+}
+
 static enum step draw_step(void)
 {
 	unsigned sum = 0;
@@ -394,7 +419,9 @@ static void take_step(struct process *p, enum step step, unsigned file)
 	if (step == FLOCK) {
 		lock(p, file, FLOCK_PLACE, FLOCK_PLACE);
 	} else if (step == RANGE) {
-		lock(p, file, first, first + below(TAKEOVER_BYTES - first));
+		lock(p, file, first,
+		     is_any_cut_off() ? first
+				      : first + below(TAKEOVER_BYTES - first));
 	} else if (step == LOCAL) {
 		lock_local(p, file);
 	} else if (step == UNLOCK) {
@@ -418,7 +445,12 @@ static void work(struct process *p)
 	unsigned file = maybe(50) ? 0 : below(TAKEOVER_FILES);
 
 	p->steps_left--;
-	if (p->files[file].ino != 0) {
+	if (p->files[file].ino == 0) {
+		return;
+	}
+	if (is_cut_off(p->node) && maybe(world.frees_when_cut)) {
+		free_something(p, file);
+	} else {
 		take_step(p, draw_step(), file);
 	}
 }
