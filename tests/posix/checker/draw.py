@@ -9,17 +9,21 @@ from typing import Callable
 
 from plan import DATABASES, FILES, NODES, Plan, Program, Step
 
-PROGRAMS = 16
+PROGRAMS = 24
 CELLS = 4  # offsets and sizes stay below, except by appending
 STEPS_MAX = 200  # each may need a value of its own, which is one byte
-FAULTS = {"cut": 6, "flap": 1, "freeze": 1, "stop": 2, "kill": 3, "crash": 1, "restart": 1,
-          "upgrade": 2, "transfer": 1, "snapshot": 2, "fill-disk": 2, "fill-directory": 2}
-ABSENCES = ("cut", "freeze", "stop")
+FAULTS = {"cut": 8, "flap": 1, "freeze": 1, "stop": 2, "kill": 3, "crash": 1, "restart": 1,
+          "upgrade": 2, "transfer": 1, "snapshot": 2, "fill-disk": 3, "fill-directory": 3}
+# What is answered before the commit, and the locks that guard it, weigh most.
+GROUPS = {"content": 1, "emptying": 2, "names": 1, "maps": 3, "locks": 4, "database": 2}
+ABSENCES = ("cut", "freeze", "stop", "crash")
+
+Operation = Callable[[], object]
 
 
 def draw_faults(random: Random, victim: int) -> list[Step]:
     kinds = random.choices(list(FAULTS), list(FAULTS.values()), k=random.randint(1, 3))
-    write_backs = random.choice((0, 0.3, 0.6))
+    write_backs = random.choice((0, 0.4, 0.8))
     faults: list[Step] = []
 
     def add(*words: object, may_overlap: bool = False) -> None:
@@ -29,14 +33,14 @@ def draw_faults(random: Random, victim: int) -> list[Step]:
     def add_trouble(kind: str) -> None:
         node = victim if random.random() < 0.8 else random.choice(NODES)
         if kind == "snapshot":
-            add(random.choice(("cut", "stop")), node)
+            add(random.choice(("cut", "stop", "crash")), node)
         add(kind, node, may_overlap=True)
-        if kind in ABSENCES and random.random() < 0.7:
+        if kind in ABSENCES and random.random() < 0.8:
             add("outlast")
         if random.random() < write_backs:
             add("write-back", node)
 
-    for _ in range(random.randint(1, 2)):
+    for _ in range(random.choice((1, 1, 2))):
         for kind in random.sample(kinds, random.randint(1, len(kinds))):
             add_trouble(kind)
         if random.random() < 0.3:
@@ -60,43 +64,52 @@ class Author:
         others = [node for node in NODES if node != victim]
         self.actors = [f"a{victim}", f"a{random.choice(others)}"]
         self.actors += [random.choice("bc") + str(random.choice((victim, *NODES)))
-                        for _ in range(random.randint(0, 3))]
+                        for _ in range(random.randint(0, 2))]
         self.actor = self.actors[0]
         self.home = str(victim)  # most users of a database are on one node
         self.held: dict[str, dict[str, str]] = {}  # for each actor: slot, map or database
-        self.lock_kinds = self.some(["flock", "posix", "ofd"], 0.4)
+        self.lock_kinds = self.some(["flock", "posix", "ofd"], 0.25)
         self.flags = self.some(["trunc", "append", "excl", "sync", "direct", "nonblock"], 0.3)
-        self.database = random.choice(DATABASES)
+        self.database = random.choice((*DATABASES, "wal"))
+        self.curiosity = random.choice((0, 0.5))
         self.operations = self.draw_operations(has_maps)
 
     def some(self, items: list[str], share: float) -> list[str]:
         return [i for i in items if self.random.random() < share] or [self.random.choice(items)]
 
-    def draw_operations(self, has_maps: bool) -> list[Callable[[], object]]:
-        groups: dict[str, list[Callable[[], object]]] = {
-            "content": [self.write, self.write, self.append, self.resize, self.fsync],
-            "emptying": [self.replace, self.empty, self.empty, self.append, self.read],
+    def draw_operations(self, has_maps: bool) -> list[Operation]:
+        groups: dict[str, list[Operation]] = {
+            "content": [self.write, self.append, self.resize, self.fsync],
+            "emptying": [self.empty, self.append, self.replace, self.read],
             "names": [self.unlink, self.rename, self.replace, self.open],
-            "maps": [self.store, self.store, self.store, self.load, self.msync, self.unmap],
-            "locks": [self.lock, self.lock, self.lock, self.unlock, self.write],
-            "database": [self.transaction, self.transaction, self.transaction, self.use_database],
+            "maps": [self.store, self.load, self.msync, self.unmap, self.resize],
+            "locks": [self.lock, self.unlock, self.write, self.close],
+            "database": [self.transaction, self.begin, self.use_database],
         }
-        if not has_maps:
-            del groups["maps"]
-        names = self.random.sample(list(groups), self.random.choice((1, 1, 2, 2, 2, 3)))
-        chosen = [operation for name in names for operation in groups[name]]
-        extras: list[Callable[[], object]] = [self.end, self.pause]
-        if names != ["database"]:
-            extras += [self.open, self.close, self.close, self.dup, self.fork, self.read,
-                       self.write, self.unlink]
-        return chosen + [operation for operation in extras if self.random.random() < 0.5]
+        weights = [weight * (has_maps or name != "maps") for name, weight in GROUPS.items()]
+        names = self.random.choices(list(GROUPS), weights, k=self.random.choice((1, 2, 2, 3)))
+        operations: list[Operation] = []
+        for first, *others in (groups[name] for name in dict.fromkeys(names)):
+            operations += [first] * 3
+            for operation in others:
+                operations += [operation] * self.random.choice((0, 0, 1, 2))
+        extras: list[Operation] = [self.end, self.pause]
+        if set(names) == {"database"}:
+            self.files = ()
+        else:
+            extras += [self.open, self.close, self.dup, self.fork, self.read, self.write,
+                       self.unlink]
+        return operations + [operation for operation in extras if self.random.random() < 0.25]
 
     def write_phase(self, phase: int, count: int) -> None:
         self.phase = phase
-        if self.random.random() < 0.15:
+        if self.random.random() < 0.1:
             self.home = self.random.choice(self.actors)[1]
-        for _ in range(count):
-            if self.random.random() < 0.6:
+        if phase > 0 and self.files and self.random.random() < self.curiosity:
+            self.actor = "o" + self.random.choice(self.actors)[1]  # It does nothing but look.
+            self.add(f"open 2 {self.file()} r", "read 2", "close 2")
+        for i in range(count):
+            if i == 0 or self.random.random() < 0.6:
                 self.actor = self.random.choice(self.actors)
             self.random.choice(self.operations)()
 
@@ -164,7 +177,8 @@ class Author:
             self.add(f"open 2 {name} {flags}", *calls, "close 2")
 
     def create(self, name: str) -> None:
-        self.briefly(name, "w,creat", f"write 2 0 {self.random.randint(1, CELLS)}")
+        verb = self.random.choice(("write 2 0",) * 3 + ("truncate 2", "allocate 2"))
+        self.add(f"open 2 {name} w,creat", f"{verb} {self.random.randint(2, CELLS)}", "close 2")
 
     def replace(self) -> None:
         self.briefly(self.file(), "w,creat,trunc", f"write 2 0 {1 + self.cell()}")
@@ -228,18 +242,19 @@ class Author:
         if self.holds.pop(f"map {slot}", None):
             self.add(f"unmap {slot}")
 
-    def lock(self, mode: str = "") -> None:
-        kind = self.random.choice(self.lock_kinds)
+    def lock(self) -> None:
+        slot, kind = self.slot("rw"), self.random.choice(self.lock_kinds)
         part = "all" if kind == "flock" else self.random.choice(("all", "all", "0", "1"))
-        mode = mode or self.random.choice(("ex", "ex", "ex", "sh"))
-        way = "wait" if mode != "un" and self.random.random() < 0.3 else "try"
-        self.add(f"lock {self.slot('rw')} {kind} {mode} {part} {way}")
+        mode = self.random.choice(("ex", "ex", "ex", "sh"))
+        self.holds["unlock"] = f"lock {slot} {kind} un {self.random.choice((part, 'all'))} try"
+        self.add(f"lock {slot} {kind} {mode} {part} {self.random.choice(('wait', 'try', 'try'))}")
 
     def unlock(self) -> None:
-        self.lock("un")
+        if "unlock" in self.holds:
+            self.add(self.holds.pop("unlock"))
 
     def connected(self) -> str:
-        if self.actor[1] != self.home and self.random.random() < 0.9:
+        if self.random.random() < 0.9:
             self.actor = self.random.choice("ab") + self.home
         if self.database not in self.holds or self.random.random() < 0.1:
             self.holds[self.database] = "rw"
@@ -250,9 +265,12 @@ class Author:
         name = self.connected()
         self.add(f"begin {name}", f"commit {name}")
 
+    def begin(self) -> None:
+        self.add(f"begin {self.connected()}")
+
     def use_database(self) -> None:
         name = self.connected()
-        verb = self.random.choice(("query", "query", "begin", "checkpoint", "disconnect"))
+        verb = self.random.choice(("query", "query", "checkpoint", "disconnect"))
         self.add(f"{verb} {name}")
         if verb == "disconnect":
             del self.holds[name]
@@ -264,7 +282,7 @@ def draw_program(random: Random, victim: int, phases: int, has_maps: bool) -> Pr
     for name in author.files:
         author.create(name)
     pace = random.choice((2, 4, 6))
-    author.write_phase(0, random.randint(2, 8))
+    author.write_phase(0, random.randint(1, 2 * pace))
     for phase in range(1, phases):
         author.write_phase(phase, random.randint(0, pace))
     return Program(random.choice((8, 8, 2048, 4096, 20480)), tuple(author.steps[:STEPS_MAX]))
@@ -275,5 +293,5 @@ def draw_plan(seed: int, has_maps: bool) -> Plan:
     victim = random.choice(NODES)  # n1 leads at first
     faults = draw_faults(random, victim)
     programs = [draw_program(random, victim, len(faults) + 1, has_maps) for _ in range(PROGRAMS)]
-    return Plan(random.random() < 0.65, random.choice(("fresh", "fresh", "fresh", "strict")),
+    return Plan(random.random() < 0.7, random.choice(("fresh", "fresh", "fresh", "strict")),
                 tuple(faults), tuple(programs))

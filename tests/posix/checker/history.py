@@ -27,10 +27,6 @@ class Episode:
     end: float = NEVER
     facts: set[tuple[str, int]] = field(default_factory=set)
 
-    @property
-    def is_over(self) -> bool:
-        return self.end != NEVER
-
 
 @dataclass(eq=False)
 class Process:
@@ -102,6 +98,7 @@ class Finding:
     kind: str  # is the same for all findings of this sort
     call: Optional[Call]
     text: str = ""
+    setting: str = ""  # tells findings of one kind apart
 
 
 class History:

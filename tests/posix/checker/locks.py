@@ -80,7 +80,8 @@ class Locks:
                  if h.conflicts_with(holding) and h.call.node != node]
         spans += [(c.begin, NEVER if c.error else c.end)
                   for c in self.history.removals(holding.call.inode) if c.node != node]
-        return any(begin <= episode.end and episode.begin <= end for begin, end in spans)
+        until = min(episode.end, holding.possible_until)
+        return any(begin <= until and episode.begin <= end for begin, end in spans)
 
     def covers(self, holding: Holding, call: Call) -> bool:
         """Must this change fail if the lock is lost?"""

@@ -9,7 +9,6 @@ from dataclasses import replace
 from typing import Iterator
 
 from draw import draw_plan
-from history import Finding, History
 from plan import Plan, from_story
 from play import play
 from report import tell
@@ -18,15 +17,6 @@ from verdict import judge
 
 SHRINK_SECONDS = float(os.environ.get("SHRINK", "90"))
 STORY_COPIES = 4
-
-
-def circumstances(finding: Finding, history: History) -> str:
-    """Findings of one kind are told apart by the trouble that came last before them."""
-    assert finding.call
-    episodes = [e for e in history.episodes if e.begin <= finding.call.end][-1:]
-    facts = {fact for episode in episodes for fact, _ in episode.facts}
-    gravest = [f for f in ("full", "snapshot", "lapse", "takeover", "outage") if f in facts]
-    return ", ".join(["hard" if history.is_hard else "soft"] + gravest[:1])
 
 
 class Session:
@@ -53,7 +43,7 @@ class Session:
                 print(finding.text)
         for program, history in zip(plan.programs, outcome.histories):
             for finding in judge(history, self.counts):
-                if self.is_new(f"{finding.kind} ({circumstances(finding, history)})", name):
+                if self.is_new(f"{finding.kind} ({finding.setting})", name):
                     example = Example(replace(plan, programs=(program,)), finding, history,
                                       outcome.faults)
                     if shrinks:

@@ -13,7 +13,7 @@ import time
 from datetime import datetime
 from pathlib import Path
 
-from history import Episode
+from history import NEVER, Episode
 from plan import NODES, Plan
 
 SLOW = int(os.environ.get("SLOW", "1"))
@@ -50,7 +50,6 @@ class Nodes:
         await asyncio.get_running_loop().connect_read_pipe(
             lambda: asyncio.StreamReaderProtocol(self.output), self.shell.stdout)
         self.directory = Path((await self.answer()).splitlines()[-1])
-        await self.run("settle")
         await self.run("make_directories", *directories)
         await self.run("settle")
         self.began = time.monotonic()
@@ -86,8 +85,11 @@ class Nodes:
         for node in filter(self.has_daemon, nodes):
             self.health[node] += await self.run("health", node)
 
+    def is_in_trouble(self) -> bool:
+        return bool(self.episodes) and self.episodes[-1].end == NEVER
+
     def note(self, node: int, *facts: str) -> None:
-        if not self.episodes or self.episodes[-1].is_over:
+        if not self.is_in_trouble():
             self.episodes.append(Episode(time.monotonic()))
         self.episodes[-1].facts |= {(fact, node) for fact in facts}
 
@@ -185,7 +187,7 @@ class Nodes:
     async def settle(self) -> None:
         await self.heal()
         await self.run("settle")
-        if self.episodes and not self.episodes[-1].is_over:
+        if self.is_in_trouble():
             self.episodes[-1].end = time.monotonic()
             for fact, node in self.episodes[-1].facts:
                 if fact == "snapshot":

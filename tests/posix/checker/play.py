@@ -241,8 +241,11 @@ class Player:
         if not await self.until(lambda: not puppet.queue, HANG_SECONDS):
             raise asyncio.TimeoutError
 
+    def names(self) -> list[str]:
+        return [name for name in FILES if any(name in call.words for call in self.calls)]
+
     async def read_files(self) -> None:
-        for node, name in itertools.product(NODES, FILES):
+        for node, name in itertools.product(NODES, self.names()):
             await self.perform(f"z{node}", f"open 0 {name} r", "read 0", "close 0")
 
     async def read_database(self, node: int, name: str) -> None:
@@ -260,15 +263,15 @@ class Player:
     async def finish(self) -> None:
         if not await self.end_processes():
             return
-        used = {step.words[0] for step in self.program.steps}
         try:
-            await self.read_files()  # This waits for the truncations that are still on their way.
+            if any("trunc" in call.flags for call in self.calls):
+                await self.read_files()  # This waits for the truncations that are on their way.
             self.quiet = time.monotonic()
             await self.read_files()
             for name in {call.database for call in self.calls} - {""}:
                 for node in NODES:
                     await self.read_database(node, name)
-            for name in FILES if "lock" in used else ():
+            for name in self.names() if any(call.verb == "lock" for call in self.calls) else ():
                 await self.perform("z1", f"open 0 {name} rw", "lock 0 flock ex all wait",
                                    "lock 0 posix ex all wait", "close 0")
         except asyncio.TimeoutError:
@@ -310,10 +313,10 @@ class Stage:
                 if not fault.overlaps:
                     await running.pop()
         await asyncio.gather(*running)
-        await self.nodes.inflict("settle")
+        if self.nodes.is_in_trouble():
+            await self.nodes.inflict("settle")
         await self.nodes.ask_health(*NODES)
         await asyncio.gather(*(player.finish() for player in self.players))
-        await self.nodes.settle()
         await self.nodes.ask_health(*NODES)
         self.nodes.read_logs()
 

@@ -92,20 +92,34 @@ class Verdict:
             if event is not free[i] and helps(i, free[i]):
                 return Finding(f"{what(event.call)} lands after its lock has gone", event.call)
         for i, event in latest_first:
+            if event.is_read and helps(i, replace(event, is_optional=True)):
+                return Finding(f"{what(event.call)} has a wrong result", event.call)
+        for i, event in latest_first:
             if not event.is_read and helps(i, replace(event, is_optional=True)):
                 return Finding(f"{what(event.call)} is lost", event.call)
         for i, event in latest_first:
             if not event.is_read and helps(i, replace(event, end=self.history.quiet)):
                 return Finding(f"{what(event.call)} lands late", event.call)
-        for i, event in latest_first:
-            if event.is_read and helps(i, replace(event, is_optional=True)):
-                return Finding(f"{what(event.call)} has a wrong result", event.call)
         subject = events[0].call.database or type(first).__name__.lower()
         return Finding(f"no order explains the {subject}", events[-1].call)
+
+    def setting(self, call: Call) -> str:
+        """Name the gravest trouble while the call could take effect."""
+        history, excuses = self.history, self.excuses
+        end = (excuses.deferred_until(call) if "trunc" in call.flags and not call.error
+               else excuses.lands_until(call) if call.verb == "store" else call.end)
+        words = ["hard" if history.is_hard else "soft"]
+        words += [fact for fact in ("full", "snapshot", "lapse", "takeover", "outage")
+                  if history.during(fact, call.begin, end)][:1]
+        if any(excuses.lost_since(holding) < end for holding in self.locks.holdings):
+            words.append("lost lock")
+        return ", ".join(words)
 
 
 def judge(history: History, counts: Counter[str]) -> list[Finding]:
     counts.update(f"call: {call.verb}" for call in history.calls)
     for call in history.where(error="HANGS"):
-        return [Finding(f"{what(call)} hangs", call)]
-    return list(Verdict(history, counts).findings())
+        return [Finding(f"{what(call)} hangs", call, setting="at the end")]
+    verdict = Verdict(history, counts)
+    return [replace(finding, setting=verdict.setting(finding.call))
+            for finding in verdict.findings() if finding.call]
