@@ -7,7 +7,7 @@
 #   SEED=7        the first seed; a fresh one by default
 #   COUNT=10      so many seeds, or MINUTES=30: seeds for so long
 #   SHRINK=90     the seconds for shrinking the first finding of each kind; 0 does not shrink
-#   STORY='...'   plays what a finding has printed, COUNT times
+#   STORY='...'   plays what a finding has printed, COUNT times; it shrinks only with SHRINK
 #
 # It goes on after a finding. Several instances can run side by side.
 set -u

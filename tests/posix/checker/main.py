@@ -90,7 +90,8 @@ def main() -> bool:
     if story := os.environ.get("STORY"):
         plan = from_story(story)
         for _ in range(int(os.environ.get("COUNT") or 1)):
-            session.run("the story", replace(plan, programs=plan.programs * STORY_COPIES), False)
+            session.run("the story", replace(plan, programs=plan.programs * STORY_COPIES),
+                        bool(os.environ.get("SHRINK")))
         return session.sum_up()
     for seed in seeds(session.began):
         print(f"seed {seed}")

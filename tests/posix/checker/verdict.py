@@ -88,18 +88,18 @@ class Verdict:
                 return False
 
         latest_first = list(enumerate(events))[::-1]
-        for i, event in latest_first:
-            if event is not free[i] and helps(i, free[i]):
-                return Finding(f"{what(event.call)} lands after its lock has gone", event.call)
-        for i, event in latest_first:
-            if event.is_read and helps(i, replace(event, is_optional=True)):
-                return Finding(f"{what(event.call)} has a wrong result", event.call)
-        for i, event in latest_first:
-            if not event.is_read and helps(i, replace(event, is_optional=True)):
-                return Finding(f"{what(event.call)} is lost", event.call)
-        for i, event in latest_first:
-            if not event.is_read and helps(i, replace(event, end=self.history.quiet)):
-                return Finding(f"{what(event.call)} lands late", event.call)
+        suspects = [(i, free[i], "lands after its lock has gone")
+                    for i, event in latest_first if event is not free[i]]
+        # A store can land so late that a read is easily blamed for its loss.
+        for i, event in sorted(latest_first, key=lambda e: (e[1].call.verb != "store",
+                                                            not e[1].is_read)):
+            suspects.append((i, replace(event, is_optional=True),
+                             "has a wrong result" if event.is_read else "is lost"))
+        suspects += [(i, replace(event, end=self.history.quiet), "lands late")
+                     for i, event in latest_first if not event.is_read]
+        for i, event, fault in suspects:
+            if event != events[i] and helps(i, event):
+                return Finding(f"{what(event.call)} {fault}", event.call)
         subject = events[0].call.database or type(first).__name__.lower()
         return Finding(f"no order explains the {subject}", events[-1].call)
 
