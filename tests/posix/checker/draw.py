@@ -12,7 +12,7 @@ from plan import DATABASES, FILES, NODES, Plan, Program, Step
 PROGRAMS = 24
 CELLS = 4  # offsets and sizes stay below, except by appending
 STEPS_MAX = 200  # each may need a value of its own, which is one byte
-FAULTS = {"cut": 8, "flap": 1, "freeze": 1, "stop": 2, "kill": 3, "crash": 1, "restart": 1,
+FAULTS = {"cut": 10, "flap": 1, "freeze": 1, "stop": 2, "kill": 3, "crash": 1, "restart": 1,
           "upgrade": 2, "transfer": 1, "snapshot": 2, "fill-disk": 3, "fill-directory": 3}
 # What is answered before the commit, and the locks that guard it, weigh most.
 GROUPS = {"content": 1, "emptying": 2, "names": 1, "maps": 3, "locks": 4, "database": 2}
@@ -83,8 +83,8 @@ class Author:
             "emptying": [self.empty, self.append, self.replace, self.read],
             "names": [self.unlink, self.rename, self.replace, self.open],
             "maps": [self.store, self.load, self.msync, self.unmap, self.resize],
-            "locks": [self.lock, self.unlock, self.write, self.close],
-            "database": [self.transaction, self.begin, self.use_database],
+            "locks": [self.lock, self.unlock, self.unlock, self.write, self.append, self.close],
+            "database": [self.transaction, self.begin, self.begin, self.use_database],
         }
         weights = [weight * (has_maps or name != "maps") for name, weight in GROUPS.items()]
         names = self.random.choices(list(GROUPS), weights, k=self.random.choice((1, 2, 2, 3)))
@@ -101,17 +101,20 @@ class Author:
                        self.unlink]
         return operations + [operation for operation in extras if self.random.random() < 0.25]
 
-    def write_phase(self, phase: int, count: int) -> None:
+    def write_phase(self, phase: int, pace: int) -> None:
         self.phase = phase
         if self.random.random() < 0.1:
             self.home = self.random.choice(self.actors)[1]
         if phase > 0 and self.files and self.random.random() < self.curiosity:
             self.actor = "o" + self.random.choice(self.actors)[1]  # It does nothing but look.
             self.add(f"open 2 {self.file()} r", "read 2", "close 2")
-        for i in range(count):
-            if i == 0 or self.random.random() < 0.6:
-                self.actor = self.random.choice(self.actors)
-            self.random.choice(self.operations)()
+        # The node that meets the trouble goes first, so that it has something to lose.
+        turns = self.random.sample(self.actors, len(self.actors)) if phase else self.actors[:]
+        for i, actor in enumerate(turns):
+            for _ in range(self.random.randint(2, 4) if phase == i == 0
+                           else self.random.randint(0, pace)):
+                self.actor = actor
+                self.random.choice(self.operations)()
 
     def add(self, *calls: str) -> None:
         """The calls follow each other at once."""
@@ -129,20 +132,26 @@ class Author:
     def cell(self) -> int:
         return self.random.randrange(CELLS)
 
-    def slot(self, *modes: str) -> str:
+    def slot(self, *modes: str, name: str = "") -> str:
         """Return a descriptor with one of the modes, which is opened if necessary."""
-        slots = [slot for slot in "01" if self.holds.get(slot) in modes]
+        slots = [slot for slot in "01" if self.holds.get(slot) in modes
+                 and name in ("", self.holds.get(f"name {slot}"))]
         if slots and self.random.random() < 0.9:
             return self.random.choice(slots)
-        return self.open("rw" if self.random.random() < 0.7 else self.random.choice(modes))
+        return self.open("rw" if self.random.random() < 0.7 else self.random.choice(modes), name)
 
-    def open(self, mode: str = "") -> str:
+    def open(self, mode: str = "", name: str = "") -> str:
         slot = self.random.choice([slot for slot in "01" if slot not in self.holds] or ["0", "1"])
         self.holds[slot] = mode or self.random.choice(("r", "w", "rw"))
+        self.holds[f"name {slot}"] = name = name or self.file()
         flags = [flag for flag in self.flags if self.random.random() < (0.1 if mode else 0.4)]
         flags += ["creat"] * (self.random.random() < 0.8)
-        self.add(f"open {slot} {self.file()} {','.join([self.holds[slot], *flags])}")
+        self.add(f"open {slot} {name} {','.join([self.holds[slot], *flags])}")
         return slot
+
+    def mostly(self, name: str) -> str:
+        """Programs tend to lock one file and to map another."""
+        return name if self.random.random() < 0.8 else ""
 
     def close(self) -> None:
         slot = self.random.choice([slot for slot in "01" if slot in self.holds] or ["0"])
@@ -223,7 +232,7 @@ class Author:
         slots = [slot for slot in "01" if f"map {slot}" in self.holds]
         if slots and self.random.random() < 0.9:
             return self.random.choice(slots)
-        slot = self.slot("rw")
+        slot = self.slot("rw", name=self.mostly(self.files[-1]))
         self.holds[f"map {slot}"] = "rw"
         self.add(f"map {slot}")
         return slot
@@ -243,7 +252,8 @@ class Author:
             self.add(f"unmap {slot}")
 
     def lock(self) -> None:
-        slot, kind = self.slot("rw"), self.random.choice(self.lock_kinds)
+        slot = self.slot("rw", name=self.mostly(self.files[0]))
+        kind = self.random.choice(self.lock_kinds)
         part = "all" if kind == "flock" else self.random.choice(("all", "all", "0", "1"))
         mode = self.random.choice(("ex", "ex", "ex", "sh"))
         self.holds["unlock"] = f"lock {slot} {kind} un {self.random.choice((part, 'all'))} try"
@@ -252,10 +262,12 @@ class Author:
     def unlock(self) -> None:
         if "unlock" in self.holds:
             self.add(self.holds.pop("unlock"))
+        else:
+            self.lock()
 
     def connected(self) -> str:
-        if self.random.random() < 0.9:
-            self.actor = self.random.choice("ab") + self.home
+        if self.actor[1] != self.home and self.random.random() < 0.9:
+            self.actor = "b" + self.home
         if self.database not in self.holds or self.random.random() < 0.1:
             self.holds[self.database] = "rw"
             self.add(f"connect {self.database} {self.random.choice(('full', 'off'))}")
@@ -281,10 +293,9 @@ def draw_program(random: Random, victim: int, phases: int, has_maps: bool) -> Pr
     author.actor = random.choice(author.actors)
     for name in author.files:
         author.create(name)
-    pace = random.choice((2, 4, 6))
-    author.write_phase(0, random.randint(1, 2 * pace))
-    for phase in range(1, phases):
-        author.write_phase(phase, random.randint(0, pace))
+    pace = random.choice((1, 2, 2, 3))
+    for phase in range(phases):
+        author.write_phase(phase, pace)
     return Program(random.choice((8, 8, 2048, 4096, 20480)), tuple(author.steps[:STEPS_MAX]))
 
 

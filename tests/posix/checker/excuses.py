@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Everything that a local disk would not do and a mount may, with the words of raftfs(7).
 
-No other file of the checker grants anything. main.py checks that the manual has these words.
+tests/check/checker_verdict.sh checks that the manual has these words.
 """
 from collections import Counter
 from typing import Iterator
@@ -20,6 +20,8 @@ EXCUSES = {
     "soft": "A mount is soft by default: a call that cannot be served in time fails.",
     "full": "A change that does not fit fails whole with ENOSPC",
     "lost lock": "A process that has lost a lock gets EIO for every change in the tree",
+    "late close": "The kernel reports the last close late",
+    "late unlock": "Without a quorum an unlock succeeds, and takes effect when the quorum is back.",
     "write-back": "Then msync and fsync fail with EIO.",
     "deleted": "a deleted open file then gives ESTALE",
     "one node": "Until that node closes the database, others are refused",
@@ -188,6 +190,16 @@ class Excuses:
             r.process.family is call.process.family and begin <= r.ended.end
             and (r.origin.inode, r.origin.database) in files for r in self.history.references
         ) or (since <= end and any(h.call is call for h in family))
+
+    def may_block(self, holding: Holding, request: Holding) -> bool:
+        if not holding.conflicts_with(request) or holding.call.begin > request.call.end:
+            return False
+        end = holding.possible_until
+        is_closed = all(call.end != end for call in self.history.where("lock"))
+        return request.call.begin <= end or self.grant(
+            "late close", is_closed and (holding.call.words[2] != "posix" or holding.call.error)
+        ) or self.grant("late unlock", any(request.call.begin <= episode.end for episode
+                                           in self.history.during("outage", end, end)))
 
     def is_deleted(self, call: Call, end: float) -> bool:
         opening = self.history.opens.get(call.description, call)

@@ -104,22 +104,9 @@ class Locks:
                     ends.append(successor.end)
         return min(ends)
 
-    def judge(self) -> Iterator[Finding]:
+    def double_grants(self) -> Iterator[Finding]:
         for holding in self.requests:
             call, successor = holding.call, self.successor(holding)
             if (successor and successor.end < holding.certain_until
                     and not self.history.during("lapse", call.begin, successor.end, call.node)):
                 yield Finding("two conflicting locks are held", successor, f"{call} holds one")
-        for call in self.history.where("lock", error="EAGAIN"):
-            if not any(self.may_block(other, holding) for holding in self.requests
-                       if holding.call is call for other in self.holdings):
-                yield Finding("a free lock is refused", call)
-
-    def may_block(self, holding: Holding, request: Holding) -> bool:
-        end = holding.possible_until
-        is_unlocked = any(call.end == end for call in self.history.where("lock"))
-        if not is_unlocked and (holding.call.words[2:3] != ("posix",) or holding.call.error):
-            end = NEVER  # The kernel reports the last close late.
-        end = max([end] + [episode.end for episode in self.history.during("outage", end, end)])
-        return (holding.conflicts_with(request) and holding.call.begin <= request.call.end
-                and request.call.begin <= end)

@@ -77,7 +77,7 @@ class Session:
 
 
 def seeds(began: float) -> Iterator[int]:
-    first = int(os.environ.get("SEED") or int.from_bytes(os.urandom(4), "big"))
+    first = int(os.environ.get("SEED") or int.from_bytes(os.urandom(3), "big") * 100)
     minutes = float(os.environ.get("MINUTES") or 0)
     if minutes:
         return itertools.takewhile(lambda _: time.monotonic() < began + 60 * minutes,

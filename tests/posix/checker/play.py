@@ -22,7 +22,7 @@ from nodes import SLOW, Broken, Nodes
 from plan import FILES, NODES, Plan, Program, Step
 
 USERS = (1234, 65534)
-PATIENCE_SECONDS = 0.1 * SLOW  # for a call that has a reason to wait
+PATIENCE_SECONDS = 0.1  # for a call that has a reason to wait
 HANG_SECONDS = 60 * SLOW
 SERIALS = itertools.count(1)
 SIGNALS = {"Bus error": "SIGBUS", "Segmentation fault": "SIGSEGV", "Aborted": "SIGABRT"}

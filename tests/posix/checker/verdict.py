@@ -28,6 +28,10 @@ def is_ordinary(call: Call) -> bool:
                 and call.error == ("EDEADLOCK" if call.words[-1] == "wait" else "EAGAIN")))
 
 
+def is_look_up(event: Event[State], first: State) -> bool:
+    return isinstance(first, Directory) and event.call.verb in ("open", "stat")
+
+
 def what(call: Call) -> str:
     return "O_TRUNC" if "trunc" in call.flags else f"{call.verb} {call.database}".strip()
 
@@ -40,7 +44,11 @@ class Verdict:
 
     def findings(self) -> Iterator[Finding]:
         history, excuses = self.history, self.excuses
-        yield from self.locks.judge()
+        yield from self.locks.double_grants()
+        for call in history.where("lock", error="EAGAIN"):
+            if not any(excuses.may_block(holding, request) for request in self.locks.requests
+                       if request.call is call for holding in self.locks.holdings):
+                yield Finding("a free lock is refused", call)
         for call in history.calls:
             if not is_ordinary(call) and not excuses.excuse_error(call):
                 yield Finding(f"{what(call)} gets {call.error} without a cause", call)
@@ -68,22 +76,22 @@ class Verdict:
         return replace(event, end=deadline, is_optional=event.is_optional or is_void)
 
     def judge(self, free: list[Event[State]], first: State) -> Iterator[Finding]:
-        is_directory = isinstance(first, Directory)
-        events = [e if is_directory and e.call.verb in ("open", "stat") else self.fenced(e)
-                  for e in free]
+        events = [event if is_look_up(event, first) else self.fenced(event) for event in free]
         try:
-            if not has_order(events, first):
-                yield self.explain(events, free, first)
-            self.counts["events in order"] += len(events)
+            is_explained = has_order(events, first)
         except Undecided:
             self.counts["undecided searches"] += 1
+            return
+        self.counts["events in order"] += len(events)
+        if not is_explained:
+            yield self.explain(events, free, first)
 
     def explain(self, events: list[Event[State]], free: list[Event[State]],
                 first: State) -> Finding:
         """Find one event without whose promise there is an order."""
-        def helps(i: int, event: Event[State]) -> bool:
+        def helps(changed: dict[int, Event[State]]) -> bool:
             try:
-                return has_order(events[:i] + [event] + events[i + 1:], first)
+                return has_order([changed.get(i, event) for i, event in enumerate(events)], first)
             except Undecided:
                 return False
 
@@ -93,13 +101,18 @@ class Verdict:
         # A store can land so late that a read is easily blamed for its loss.
         for i, event in sorted(latest_first, key=lambda e: (e[1].call.verb != "store",
                                                             not e[1].is_read)):
+            only_looks = event.is_read or is_look_up(event, first)
             suspects.append((i, replace(event, is_optional=True),
-                             "has a wrong result" if event.is_read else "is lost"))
+                             "has a wrong result" if only_looks else "is lost"))
         suspects += [(i, replace(event, end=self.history.quiet), "lands late")
                      for i, event in latest_first if not event.is_read]
         for i, event, fault in suspects:
-            if event != events[i] and helps(i, event):
+            if event != events[i] and helps({i: event}):
                 return Finding(f"{what(event.call)} {fault}", event.call)
+        stores = {i: replace(event, is_optional=True) for i, event in latest_first
+                  if event.call.verb == "store"}
+        if stores and helps(stores):
+            return Finding("several stores are lost", events[min(stores)].call)
         subject = events[0].call.database or type(first).__name__.lower()
         return Finding(f"no order explains the {subject}", events[-1].call)
 

@@ -1,0 +1,100 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The verdict finds each kind of planted fault, and accepts the nearest history that is right.
+
+A history is written as calls that follow each other, with their results after "=". A line that
+begins with "*" starts an episode with these facts on n1, or without facts ends it.
+"""
+import json
+import sys
+from collections import Counter
+from pathlib import Path
+
+from excuses import EXCUSES
+from history import Call, Episode, History, Process
+from verdict import judge
+
+FILE = "a1 open 0 f rw,creat = 7; a1 write 0 0 2; a2 open 0 f rw,append = 7;"  # has [1, 1]
+MAP = FILE + "a1 map 0 = 2; a1 store 0 0;"
+LOCK = FILE + "a1 lock 0 flock ex all try;"
+TAKEN = LOCK + "* outage lapse; a2 lock 0 flock ex all try; *;"
+WAL = "a1 connect wal off; a1 begin wal; a1 commit wal;"
+CASES = [  # the common part, the right end, the wrong end, and its finding
+    (FILE + "a2 write 0 0 1; z3 open 0 f r = 7;", "z3 read 0 = [1,1,2]", "z3 read 0 = [1,1]",
+     "read has a wrong result"),
+    (FILE + "a1 unlink f;", "a2 stat f = ENOENT", "a2 stat f = [7,2]", "stat has a wrong result"),
+    (FILE + "a2 write 0 0 1;", "* outage old; a1 read 0 = [1,1]", "a1 read 0 = [1,1]",
+     "read has a wrong result"),
+    (FILE + "b1 open 0 f w,trunc = 7;", "a2 read 0 = [1,1]", "a1 read 0 = [1,1]",
+     "read has a wrong result"),
+    (FILE + "b1 open 0 f w,trunc = 7; a2 write 0 0 1; b1 close 0;", "a2 read 0 = [2]",
+     "a2 read 0 = []; a1 read 0 = []", "write is lost"),
+    (MAP + "z2 open 0 f r = 7;", "z2 read 0 = [2,1]", "z2 read 0 = [1,1]", "store is lost"),
+    (MAP + "* outage full;", "a1 write 0 0 1 = ENOSPC", "a1 msync 0 = ENOSPC",
+     "msync gets ENOSPC without a cause"),
+    (LOCK, "a2 lock 0 flock sh all try = EAGAIN", "a2 lock 0 flock sh all try",
+     "two conflicting locks are held"),
+    (LOCK + "a1 lock 0 flock un all try;", "a2 lock 0 flock ex all try",
+     "a2 lock 0 flock ex all try = EAGAIN", "a free lock is refused"),
+    (TAKEN, "a1 write 0 0 1 = EIO", "a1 write 0 0 1", "write lands after its lock has gone"),
+    (TAKEN + "a1 map 0 = 2; a1 store 0 0; z2 open 0 f r = 7;", "z2 read 0 = [1,1]",
+     "z2 read 0 = [2,1]", "store lands after its lock has gone"),
+    (LOCK + "* outage lapse; *;", "a1 write 0 0 1", "a1 write 0 0 1 = EIO",
+     "write gets EIO without a cause"),
+    (WAL, "a1 query wal = [1]", "a1 query wal = []; a1 query wal = []", "commit wal is lost"),
+    (WAL + "* outage full;", "a1 begin wal = SQLITE_FULL", "a1 begin wal = SIGBUS",
+     "begin wal gets SIGBUS without a cause"),
+]
+
+
+def make_call(number: int, process: Process, line: str, earlier: list[Call]) -> Call:
+    text, _, result = line.partition(" = ")
+    call = Call(number, process, tuple(text.split()), begin=number, end=number + 0.5)
+    call.value = 1 + sum(c.verb in ("write", "store", "commit") for c in earlier)
+    if result[:1].isalpha():
+        call.error = result
+    elif result:
+        call.result = json.loads(result)
+    if call.verb == "open":
+        call.description, call.inode = number, call.result
+    for opening in earlier:
+        if opening.process is process and opening.words[:2] == ("open", *call.words[1:2]):
+            call.description, call.inode = opening.number, opening.inode
+    return call
+
+
+def findings_of(story: str) -> list[str]:
+    """The mounts are hard, and the calls of z read the final tree."""
+    processes: dict[str, Process] = {}
+    calls: list[Call] = []
+    episodes: list[Episode] = []
+    for number, line in enumerate(story.split(";"), 1):
+        name, _, rest = line.strip().partition(" ")
+        if name != "*":
+            process = processes.setdefault(name, Process(name, int(name[1])))
+            calls.append(make_call(number, process, rest, calls))
+        elif rest:
+            episodes.append(Episode(number, facts={(fact, 1) for fact in rest.split()}))
+        else:
+            episodes[-1].end = number
+    quiet = min((call.begin for call in calls if call.process.name[0] == "z"), default=99) - 0.1
+    calls += [Call(0, process, ("exit",), begin=100, end=101) for process in processes.values()]
+    history = History("p0", True, calls, episodes, {1: "", 2: "", 3: ""}, quiet)
+    return [finding.kind for finding in judge(history, Counter())]
+
+
+def main() -> int:
+    complaints = []
+    for common, right, wrong, kind in CASES:
+        for story, expected in ((common + right, []), (common + wrong, [kind])):
+            if (found := findings_of(story)) != expected:
+                complaints.append(f"{story}: expected {expected}, got {found}")
+    manual = " ".join((Path(__file__).parents[3] / "man/raftfs.7").read_text().split())
+    complaints += [f'raftfs(7) no longer grants the excuse "{name}": {words}'
+                   for name, words in EXCUSES.items() if words not in manual]
+    for complaint in complaints:
+        print("FAILED:", complaint)
+    return len(complaints)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
