@@ -33,6 +33,7 @@ struct place {
 
 struct file {
 	uint64_t ino;
+	bool has_asked_for_node; /* for a node lock */
 	struct place places[PLACES];
 	/* What was held when the change began, until an unlock is applied. */
 	enum fs_lock_type under[PLACES];
@@ -192,6 +193,7 @@ void takeover_history_calling(const struct locker_call *call)
 	}
 	note_call(p, call, call->may_wait ? "waits" : "begins");
 	p->ends = history.ends[p->node];
+	f->has_asked_for_node |= fs_lock_is_node_lock(&call->lock);
 	for (unsigned i = 0; i < PLACES; i++) {
 		struct place *at = &f->places[i];
 
@@ -498,33 +500,34 @@ static void learn_session(struct kv_reader *state, uint64_t id)
 	}
 }
 
-/* A node lock stands for the local range, so it is wanted with any byte of that, and
- * the local locks go with it. A request that waits can be granted only once the
- * session of the process has ended. */
+static bool is_in_node_range(unsigned place)
+{
+	return is_local(place) || place == NODE_PLACE;
+}
+
+/* A node lock stands for the whole local range, and the local locks go with it. So once
+ * a process has asked for one, a lock on any of these places wants them all. A request
+ * that waits can be granted only after the session of the process has ended. */
 static void mark_wanted(struct process *p, struct file *f,
 			const struct listed *l)
 {
-	bool wants_node_lock = false;
+	bool wants_node_range = false;
 
-	for (unsigned i = PLACES; i-- > 0;) {
+	for (unsigned i = 0; i < PLACES && f->has_asked_for_node; i++) {
+		wants_node_range |=
+			is_in_node_range(i) && place_is_in(&l->lock, i);
+	}
+	for (unsigned i = 0; i < PLACES; i++) {
 		struct place *at = &f->places[i];
-		enum fs_lock_type type = strength(&l->lock, i, false);
-		bool has_ended = at->ends != history.ends[p->node];
+		enum fs_lock_type own =
+			MAX(at->during, MAX(at->needed, at->asked));
+		enum fs_lock_type type = wants_node_range && is_in_node_range(i)
+						 ? FS_EXCLUSIVE
+						 : strength(&l->lock, i, false);
 
-		if (i == NODE_PLACE && has_ended &&
-		    (place_is_in(&l->lock, i - 1) ||
-		     place_is_in(&l->lock, i - 2))) {
-			type = FS_EXCLUSIVE;
-		}
-		if (is_local(i) && wants_node_lock) {
-			type = FS_EXCLUSIVE;
-		}
-		if (has_ended &&
-		    conflicts(type,
-			      MAX(at->during, MAX(at->needed, at->asked)))) {
+		if (at->ends != history.ends[p->node] && conflicts(type, own)) {
 			p->change.was_wanted = true;
 			at->wanted = MAX(at->wanted, type);
-			wants_node_lock = wants_node_lock || i == NODE_PLACE;
 		}
 	}
 }
