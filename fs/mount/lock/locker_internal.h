@@ -16,6 +16,7 @@
 #include <pthread.h>
 #include <uthash.h>
 
+#include "base/log_limit.h"
 #include "fs/mount/lock/locker.h"
 #include "fs/tree/tree.h"
 
@@ -125,6 +126,7 @@ struct locker {
 	uint64_t kept_session;	  /* reclaim_keep_sessions() */
 	bool is_resuming;	  /* from locker_resume() to the next tick */
 	size_t lost_count;	  /* of holders with any loss */
+	struct log_limit loss_log_limit;
 	/* The latest closing_ms of a lost holder. */
 	_Atomic uint64_t lost_closing_ms;
 	size_t reclaim_count;				/* in progress */

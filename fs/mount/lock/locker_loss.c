@@ -3,7 +3,6 @@
  * LC13). The mutex is held, unless a function takes it. */
 #include <inttypes.h>
 
-#include "base/log_limit.h"
 #include "fs/mount/lock/locker_internal.h"
 
 /* The first entry of a log is a configuration, so no session has this id. */
@@ -51,9 +50,7 @@ void holder_free_locks(struct lock_file *f, struct holder *h)
 
 void loss_log(const struct lock_file *f, const struct holder *h)
 {
-	static struct log_limit limit;
-
-	log_limit_warn(&limit, clock_ms(),
+	log_limit_warn(&f->locker->loss_log_limit, clock_ms(),
 		       "a program has lost its locks, and its changes fail "
 		       "with EIO until it closes the locked files: pid=%" PRIu32
 		       " inode=%" PRIu64,
