@@ -71,6 +71,9 @@ static struct {
 	unsigned weights[STEP_KINDS];
 	/* Chances, in percent. */
 	unsigned own_file, shared, wait, second_thread, kill, frees_when_cut;
+	/* The processes of a node mostly contend for local locks, and ask for them
+	 * when they are cut off. No change then waits and holds the requests up. */
+	bool is_database;
 	uint32_t last_pid;
 	uint64_t last_ticket;
 	struct mount mounts[SIM_NODES_MAX];
@@ -116,6 +119,13 @@ void takeover_client_begin(void)
 	world.second_thread = 40 * below(3);
 	world.kill = 25 * below(4);
 	world.frees_when_cut = 45 * below(3);
+	world.is_database = sim_plan()->seed % 8 == 0;
+	if (world.is_database) {
+		world.own_file = 100;
+		world.shared = 20;
+		world.weights[LOCAL] = 24;
+		world.weights[CHANGE] = 12;
+	}
 	for (int n = 0; n < SIM_NODES_MAX && sim_plan()->has_takeovers; n++) {
 		takeover_client_unmount(n);
 	}
@@ -448,7 +458,9 @@ static void work(struct process *p)
 	if (p->files[file].ino == 0) {
 		return;
 	}
-	if (is_cut_off(p->node) && maybe(world.frees_when_cut)) {
+	if (is_cut_off(p->node) && world.is_database) {
+		lock_local(p, file);
+	} else if (is_cut_off(p->node) && maybe(world.frees_when_cut)) {
 		free_something(p, file);
 	} else {
 		take_step(p, draw_step(), file);

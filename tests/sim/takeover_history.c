@@ -239,7 +239,8 @@ static void take_from(struct process *q, const struct process *p,
 		if (!conflicts(type, at->held)) {
 			continue;
 		}
-		if (at->ends == history.ends[q->node]) {
+		if (at->ends == history.ends[q->node] ||
+		    (p->node == q->node && !q->is_lost)) {
 			sim_fail("TH1 process %u on %s and process %u on %s "
 				 "both hold place %u of inode %" PRIu64,
 				 p->pid, sim_name(p->node), q->pid,

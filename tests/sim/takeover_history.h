@@ -7,7 +7,8 @@
  * downgrade or close.
  *
  *   TH1  No process is granted a lock while another one holds a conflicting one,
- *        unless a session of that one's node has ended since it asked.
+ *        unless a session of that one's node has ended since it asked. On the same
+ *        node, its loss must have been announced, too.
  *   TH2  No change of a process lands while it holds a lock that conflicts with a
  *        later grant, be that on the same node or on another one. Nor does a change
  *        land that began under such a lock, unless the unlock has overtaken it.
