@@ -484,6 +484,13 @@ static const struct oracle_floor quota_floors[] = {
 	{ORACLE_QUOTA_CROSSINGS, 750},
 };
 
+/* The only ones for the seeds from SIM_SEED_TAKEOVERS on. */
+static const struct oracle_floor takeover_floors[] = {
+	{ORACLE_HARD_CHANGES, 30000},	{ORACLE_HARD_CHANGES_FENCED, 150},
+	{ORACLE_LOCKS_BACK, 2500},	{ORACLE_LOCKS_LOCAL, 4000},
+	{ORACLE_LOCKS_BACK_LOCAL, 500}, {ORACLE_TAKEOVERS, 1200},
+};
+
 static bool is_enough(const char *name, uint64_t count, uint64_t floor,
 		      uint64_t played)
 {
@@ -513,6 +520,10 @@ bool seeds_floors(const struct seeds_totals *t)
 {
 	bool enough = true;
 
+	if (t->next > SIM_SEED_TAKEOVERS) {
+		return are_enough(t, takeover_floors,
+				  COUNT_OF(takeover_floors));
+	}
 	for (size_t i = 0; i < COUNT_OF(sim_floors); i++) {
 		enum sim_count c = sim_floors[i].count;
 

@@ -74,6 +74,9 @@ static struct {
 	/* The processes of a node mostly contend for local locks, and ask for them
 	 * when they are cut off. No change then waits and holds the requests up. */
 	bool is_database;
+	/* The processes lock whole ranges. In an outage they free or downgrade the
+	 * first byte, and those of other nodes want only that one. */
+	bool is_partial;
 	uint32_t last_pid;
 	uint64_t last_ticket;
 	struct mount mounts[SIM_NODES_MAX];
@@ -120,6 +123,11 @@ void takeover_client_begin(void)
 	world.kill = 25 * below(4);
 	world.frees_when_cut = 45 * below(3);
 	world.is_database = sim_plan()->seed % 8 == 0;
+	world.is_partial = sim_plan()->seed % 8 == 5;
+	if (world.is_partial) {
+		world.own_file = world.wait = 0;
+		world.shared = 40;
+	}
 	if (world.is_database) {
 		world.own_file = 100;
 		world.shared = 20;
@@ -449,6 +457,22 @@ static void take_step(struct process *p, enum step step, unsigned file)
 	}
 }
 
+static void take_partial_step(struct process *p, unsigned file)
+{
+	enum fs_lock_type held = p->files[file].held[0];
+
+	if (is_cut_off(p->node) && held != FS_UNLOCKED) {
+		begin_call(p, file,
+			   describe(p, file,
+				    held == FS_EXCLUSIVE && maybe(50)
+					    ? FS_SHARED
+					    : FS_UNLOCKED,
+				    0, 0));
+	} else if (!is_cut_off(p->node)) {
+		lock(p, file, 0, is_any_cut_off() ? 0 : TAKEOVER_BYTES - 1);
+	}
+}
+
 /* A process opens each file once, so that no handle is used again. */
 static void work(struct process *p)
 {
@@ -458,7 +482,11 @@ static void work(struct process *p)
 	if (p->files[file].ino == 0) {
 		return;
 	}
-	if (is_cut_off(p->node) && world.is_database) {
+	if (world.is_partial && maybe(80)) {
+		take_partial_step(p, file);
+	} else if (world.is_partial) {
+		take_step(p, maybe(50) ? CHANGE : UNLOCK, file);
+	} else if (is_cut_off(p->node) && world.is_database) {
 		lock_local(p, file);
 	} else if (is_cut_off(p->node) && maybe(world.frees_when_cut)) {
 		free_something(p, file);
