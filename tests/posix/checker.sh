@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# usage: [VARIABLE=VALUE...] checker.sh
+# limit: 3000
+# long half
 # checker.sh - under random faults, random programs on three nodes get results that a local
 # disk could have given, or errors for a cause that raftfs(7) names (checker/verdict.py).
 #
-#   SEED=7        the first seed; a fresh one by default
-#   COUNT=10      so many seeds, or MINUTES=30: seeds for so long
+#   COUNT=10      so many seeds (2), from SEED on (1)
+#   MINUTES=30    seeds for so long (the long half: 30), from SEED on (a fresh one)
 #   SHRINK=90     the seconds for shrinking the first finding of each kind; 0 does not shrink
 #   STORY='...'   plays what a finding has printed, COUNT times; it shrinks only with SHRINK
 #
@@ -21,4 +22,5 @@ PYTHON=/usr/bin/python3 # the one that has Debian's modules
 "$PYTHON" -c 'import lmdb' || skip "needs python3-lmdb"
 enter_mount_namespace tests/posix/checker.sh
 kernel_allows 6 6 "random programs with shared maps" || export NO_MAPS=1
+[ -z "${LONG:-}" ] || [ -n "${COUNT:-}" ] || export MINUTES=${MINUTES:-30}
 exec "$PYTHON" -u tests/posix/checker/main.py

@@ -12,7 +12,7 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 SCRIPTS=(
-	posix/semantics posix/sqlite posix/single_node posix/atomic posix/locks
+	posix/semantics posix/sqlite posix/single_node posix/atomic posix/locks posix/checker
 	cluster/coherence/{read_methods,databases,overwrites} cluster/inotify/inotify
 	cluster/takeover/{takeover,late,dead_mount} cluster/scripts/run
 	cluster/holder/{stop,holder_restored} cluster/sqlite/{wal_calls,wal_programs}

@@ -2,6 +2,7 @@
 """Runs seeds or a story, and sums up. tests/posix/checker.sh describes the variables."""
 import itertools
 import os
+import random
 import sys
 import time
 from collections import Counter
@@ -77,12 +78,12 @@ class Session:
 
 
 def seeds(began: float) -> Iterator[int]:
-    first = int(os.environ.get("SEED") or int.from_bytes(os.urandom(3), "big") * 100)
     minutes = float(os.environ.get("MINUTES") or 0)
+    first = int(os.environ.get("SEED") or (random.randrange(1, 1 << 24) * 1000 if minutes else 1))
     if minutes:
         return itertools.takewhile(lambda _: time.monotonic() < began + 60 * minutes,
                                    itertools.count(first))
-    return iter(range(first, first + int(os.environ.get("COUNT") or 1)))
+    return iter(range(first, first + int(os.environ.get("COUNT") or 2)))
 
 
 def main() -> bool:

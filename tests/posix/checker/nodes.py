@@ -154,8 +154,8 @@ class Nodes:
     async def snapshot(self, node: int) -> None:
         """The others write so much that this node, if it is away, needs a snapshot."""
         others = self.reachable()
-        if len(others) == 2 and node not in others and all(
-                kind != "fill-disk" for kind, _ in self.active):
+        if (len(others) == 2 and node not in others
+                and not {"snapshot", "full"} & {fact for fact, _ in self.episodes[-1].facts}):
             self.note(node, "snapshot")
             await self.run("outrun_log", others[0])
             await asyncio.sleep(1.2)  # The log is shortened once a second.
