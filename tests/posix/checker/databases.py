@@ -48,19 +48,24 @@ class Sqlite:
             raise
 
     def begin(self, row: bytes) -> None:
-        self.execute("BEGIN IMMEDIATE")
+        if not self.connection.in_transaction:
+            self.execute("BEGIN IMMEDIATE")
         self.execute("INSERT INTO list VALUES (?)", row)
 
     def commit(self) -> None:
         self.execute("COMMIT")
 
-    def query(self) -> list[int]:
+    def query(self, stays_open: bool) -> list[int]:
+        self.connection.rollback()
         if self.connection.execute("PRAGMA integrity_check").fetchall() != [("ok",)]:
             raise Damaged
+        if stays_open:
+            self.execute("BEGIN")
         rows = self.connection.execute("SELECT row FROM list ORDER BY rowid").fetchall()
         return [value_of(row) for row, in rows]
 
     def checkpoint(self) -> None:
+        self.connection.rollback()
         self.connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchall()
 
     def close(self) -> None:
@@ -73,6 +78,7 @@ class Lmdb:
     def __init__(self, path: str) -> None:
         self.environment = lmdb.open(path, mode=0o777, map_size=64 << 20, max_spare_txns=0)
         self.transaction: Any = None
+        self.reader: Any = None
 
     def begin(self, row: bytes) -> None:
         transaction = self.environment.begin(write=True)
@@ -82,9 +88,10 @@ class Lmdb:
     def commit(self) -> None:
         self.transaction.commit()
 
-    def query(self) -> list[int]:
-        with self.environment.begin() as transaction:
-            return [value_of(row) for _, row in transaction.cursor()]
+    def query(self, stays_open: bool) -> list[int]:
+        reader = self.environment.begin()
+        self.reader = reader if stays_open else None  # It ends with its last reference.
+        return [value_of(row) for _, row in reader.cursor()]
 
     def checkpoint(self) -> None:
         self.environment.sync(True)

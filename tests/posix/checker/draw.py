@@ -84,7 +84,8 @@ class Author:
             "names": [self.unlink, self.rename, self.replace, self.open],
             "maps": [self.store, self.load, self.msync, self.unmap, self.resize],
             "locks": [self.lock, self.unlock, self.unlock, self.write, self.append, self.close],
-            "database": [self.transaction, self.begin, self.begin, self.use_database],
+            "database": [self.transaction, self.begin, self.begin, self.view, self.view,
+                         self.use_database],
         }
         weights = [weight * (has_maps or name != "maps") for name, weight in GROUPS.items()]
         names = self.random.choices(list(GROUPS), weights, k=self.random.choice((1, 2, 2, 3)))
@@ -268,7 +269,7 @@ class Author:
     def connected(self) -> str:
         if self.actor[1] != self.home and self.random.random() < 0.9:
             self.actor = "b" + self.home
-        if self.database not in self.holds or self.random.random() < 0.1:
+        if self.database not in self.holds or self.random.random() < 0.05:
             self.holds[self.database] = "rw"
             self.add(f"connect {self.database} {self.random.choice(('full', 'off'))}")
         return self.database
@@ -279,6 +280,9 @@ class Author:
 
     def begin(self) -> None:
         self.add(f"begin {self.connected()}")
+
+    def view(self) -> None:
+        self.add(f"query {self.connected()} open")
 
     def use_database(self) -> None:
         name = self.connected()

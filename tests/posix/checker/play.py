@@ -79,8 +79,8 @@ class Puppet:
         self.flush()
 
     def may_wait_for_a_lock(self) -> bool:
-        return bool(self.queue) and (self.queue[0].words[-1] == "wait"
-                                     or self.queue[0].database == "lmdb")
+        words = self.queue[0].words if self.queue else ("",)
+        return words[-1] == "wait" or words[:2] in (("begin", "lmdb"), ("connect", "wal"))
 
     async def listen(self, pid: int, reader: asyncio.StreamReader,
                      writer: asyncio.StreamWriter) -> None:
@@ -214,7 +214,7 @@ class Player:
         return [puppet for puppet in self.puppets if not puppet.is_gone]
 
     async def end_processes(self) -> bool:
-        """Programs can deadlock, so those that only wait for locks are killed, one by one."""
+        """Programs can deadlock, so those that only wait for locks are killed."""
         for puppet in self.alive():
             puppet.send("exit")
         self.actors.clear()
@@ -222,7 +222,8 @@ class Player:
         while not await self.until(lambda: not self.alive(), 3 * PATIENCE_SECONDS):
             born = [puppet for puppet in self.alive() if puppet.writer]
             if born and all(puppet.may_wait_for_a_lock() for puppet in born):
-                born[0].kill()
+                for puppet in born:
+                    puppet.kill()
             if time.monotonic() > deadline:
                 self.record_hangs()
                 return False

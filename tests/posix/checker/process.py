@@ -260,8 +260,9 @@ class Calls:
         connection.value = 0
         connection.commit()
 
-    def query(self, name: str) -> list[int]:
-        return self._connection(name, False).query()
+    def query(self, name: str, way: str = "") -> list[int]:
+        """With the word "open", the transaction stays open, and a later one continues it."""
+        return self._connection(name, False).query(way == "open")
 
     def checkpoint(self, name: str) -> None:
         self._connection(name, False).checkpoint()
