@@ -332,7 +332,7 @@ group_tsan() {
 # and a million above it. These take no slot: they use the time in which the
 # later groups wait.
 group_sim() {
-	local from=${SEEDS_FROM:-100001} combined=1000000 quotas=2000000
+	local from=${SEEDS_FROM:-100001} combined=1000000 quotas=2000000 takeovers=3000000
 	build sim/build build-sim || return
 	if [ -n "$LONG" ]; then
 		queue "$WHOLE" sim/floors 3600 "$MAKE" --no-print-directory sim
@@ -344,6 +344,8 @@ group_sim() {
 			KEPT=/dev/null FROM="$from" COUNT=10000 sim
 		queue 0 sim/combined-many 14400 chrt --idle 0 "$MAKE" --no-print-directory \
 			KEPT=/dev/null FROM=$((combined + from)) COUNT=10000 sim
+		queue 0 sim/takeovers-many 14400 chrt --idle 0 "$MAKE" --no-print-directory \
+			KEPT=/dev/null FROM=$((takeovers + 1)) COUNT=10000 sim
 	else
 		queue "$CORE" sim/seeds 1200 "$MAKE" --no-print-directory \
 			FROM=606 COUNT=385 WORKERS=1 sim
@@ -351,6 +353,8 @@ group_sim() {
 			KEPT=/dev/null FROM=$((combined + 1)) COUNT=100 WORKERS=1 sim
 		queue "$CORE" sim/quotas 1200 "$MAKE" --no-print-directory \
 			KEPT=/dev/null FROM=$((quotas + 1)) COUNT=50 WORKERS=1 sim
+		queue "$CORE" sim/takeovers 1200 "$MAKE" --no-print-directory \
+			KEPT=/dev/null FROM=$((takeovers + 1)) COUNT=100 WORKERS=1 sim
 		queue "$UNIT" sim/starved 240 tests/sim/starved.sh
 	fi
 }
