@@ -5,7 +5,7 @@
 # checker.sh - under random faults, random programs on three nodes get results that a local
 # disk could have given, or errors for a cause that raftfs(7) names (checker/verdict.py).
 #
-#   COUNT=10      so many seeds (2), from SEED on (1)
+#   COUNT=10      so many seeds (3), from SEED on (6)
 #   MINUTES=30    seeds for so long (the long half: 30), from SEED on (a fresh one)
 #   SHRINK=90     the seconds for shrinking the first finding of each kind; 0 does not shrink
 #   STORY='...'   plays what a finding has printed, COUNT times; it shrinks only with SHRINK

@@ -79,11 +79,11 @@ class Session:
 
 def seeds(began: float) -> Iterator[int]:
     minutes = float(os.environ.get("MINUTES") or 0)
-    first = int(os.environ.get("SEED") or (random.randrange(1, 1 << 24) * 1000 if minutes else 1))
+    first = int(os.environ.get("SEED") or (random.randrange(1, 1 << 24) * 1000 if minutes else 6))
     if minutes:
         return itertools.takewhile(lambda _: time.monotonic() < began + 60 * minutes,
                                    itertools.count(first))
-    return iter(range(first, first + int(os.environ.get("COUNT") or 2)))
+    return iter(range(first, first + int(os.environ.get("COUNT") or 3)))
 
 
 def main() -> bool:
