@@ -316,7 +316,7 @@ bool handle_hides_content(struct handles *h, const struct handle *handle)
 	bool hides;
 
 	pthread_mutex_lock(&h->lock);
-	hides = truncate_state_hides_content(&handle->trunc);
+	hides = truncate_state_is_undecided(&handle->trunc);
 	handles_unlock(h);
 	return hides;
 }
@@ -924,7 +924,7 @@ void handles_refuse_write(struct handles *h, uint64_t id, uint64_t end)
 		return;
 	}
 	pthread_mutex_lock(&h->lock);
-	if (truncate_state_is_owed(&handle->trunc)) {
+	if (handle->trunc.state == TRUNC_PENDING) {
 		(void)truncate_state_carry(&handle->trunc);
 		truncate_state_settle(&handle->trunc, false);
 		handles_timer_remove(h, handle);

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "fs/mount/ops/ops.h"
-#include "fs/mount/ops/truncate_wait.h"
 #include "fs/mount/sqlite/wal_frames.h"
 #include "fs/mount/virtual/history_directory.h"
 #include "fs/mount/virtual/status_files.h"
@@ -77,18 +76,9 @@ static void hole_ready(struct request *r, int error)
 
 static void seek_passed(struct request *r, int error)
 {
-	if (error != 0) {
-		request_reply_error(r, error);
-		return;
-	}
+	(void)error;
 	request_barrier(r, r->mount->config.reads,
 			r->seek.wants_data ? data_ready : hole_ready);
-}
-
-static void frames_passed(struct request *r, int error)
-{
-	(void)error;
-	truncate_wait_read(r, seek_passed);
 }
 
 void ops_lseek(fuse_req_t req, fuse_ino_t ino, off_t offset, int whence,
@@ -117,5 +107,5 @@ void ops_lseek(fuse_req_t req, fuse_ino_t ino, off_t offset, int whence,
 	r->offset = (uint64_t)offset; /* if negative, it lies beyond the end */
 	request_use_handle(r, fi);
 	r->seek.wants_data = wants_data;
-	wal_frames_await(r, WAL_LOOK, frames_passed);
+	wal_frames_await(r, WAL_LOOK, seek_passed);
 }

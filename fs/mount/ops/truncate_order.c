@@ -261,11 +261,17 @@ enum verdict {
 static bool is_carrier(const struct request *r)
 {
 	return r->order.way == TRUNCATE_ORDER_WRITE && r->handle != NULL &&
-	       r->handle->trunc.state != TRUNC_NONE;
+	       r->handle->trunc.state != TRUNC_NONE &&
+	       r->handle->trunc.state != TRUNC_FAILED;
 }
 
-/* A failed truncation is no reason to refuse a lock, under which the program
- * probably writes. The lock of the handles is held. */
+/* A lock changes no content, and a write-back may have the stores of other handles. */
+static bool reports_failure(const struct request *r)
+{
+	return r->kind != METRIC_LOCK && !r->fi.writepage;
+}
+
+/* The lock is held. */
 static enum verdict check_truncations(struct request *r,
 				      struct open_inode *inode,
 				      struct handle_queue *list)
@@ -274,6 +280,10 @@ static enum verdict check_truncations(struct request *r,
 	enum verdict verdict = PASSES;
 	struct handle *t;
 
+	if (r->handle != NULL && r->handle->trunc.state == TRUNC_FAILED &&
+	    reports_failure(r)) {
+		return REFUSED;
+	}
 	LIST_FOREACH (t, &inode->truncs, deferred.link) {
 		bool is_own = t == r->handle;
 
@@ -282,12 +292,8 @@ static enum verdict check_truncations(struct request *r,
 		}
 		if (truncate_state_is_busy(&t->trunc)) {
 			verdict = WAITS;
-		} else if ((is_own && r->order.way == TRUNCATE_ORDER_WRITE) ||
-			   is_carrier(r)) {
+		} else if (is_carrier(r)) {
 			continue; /* r carries it or serves it */
-		} else if (is_own && t->trunc.state == TRUNC_FAILED &&
-			   r->kind != METRIC_LOCK) {
-			return REFUSED;
 		} else if (t->trunc.state == TRUNC_PENDING) {
 			collect(h, t, list);
 			verdict = WAITS;
@@ -383,7 +389,8 @@ void truncate_order_keep_data(struct request *r)
 }
 
 /* The next write through r's handle may be due to carry a truncation again.
- * That must not undo a size that r sets. The lock is held. */
+ * That must not undo a size that r sets. And a truncation to 0 makes up for one that has
+ * failed. The lock is held. */
 static void review_own(struct handles *h, const struct request *r)
 {
 	bool allocates =
@@ -391,7 +398,9 @@ static void review_own(struct handles *h, const struct request *r)
 	bool resizes = allocates || (r->op.valid & FS_SET_SIZE) != 0;
 	struct handle *handle = r->handle;
 
-	if (handle->trunc.state == TRUNC_AGAIN && resizes) {
+	if ((handle->trunc.state == TRUNC_AGAIN && resizes) ||
+	    (handle->trunc.state == TRUNC_FAILED && resizes && !allocates &&
+	     r->op.size == 0)) {
 		drop_truncation(h, handle);
 	} else if (handle->trunc.state == TRUNC_REFUSED && allocates) {
 		truncate_state_insist(&handle->trunc);
@@ -494,13 +503,10 @@ static void try_to_pass(struct request *r)
 		STAILQ_INSERT_TAIL(&inode->waiters, r, queue);
 	} else if (verdict == REFUSED) {
 		error = r->handle->deferred.error;
-	} else if (verdict == PASSES && r->order.way == TRUNCATE_ORDER_WRITE &&
-		   r->handle != NULL) {
+	} else if (verdict == PASSES && is_carrier(r)) {
 		r->order.carries = truncate_state_carry(&r->handle->trunc);
-		if (r->order.carries) {
-			carry(h, r);
-			r->order.has_lost_truncation = false;
-		}
+		carry(h, r);
+		r->order.has_lost_truncation = false;
 	}
 	if (HANDLE_INVARIANTS_ARE_ON && is_change_passing) {
 		handle_invariants_check_change(inode, r->handle,
@@ -623,7 +629,7 @@ void truncate_order_abandon(struct mount *m, struct handle *handle)
 		return;
 	}
 	pthread_mutex_lock(&h->lock);
-	if (truncate_state_is_owed(&handle->trunc)) {
+	if (handle->trunc.state == TRUNC_PENDING) {
 		drop_truncation(h, handle);
 	}
 	handles_unuse_locked(h, handle);

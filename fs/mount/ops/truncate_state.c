@@ -15,24 +15,15 @@ bool truncate_state_is_busy(const struct truncation *t)
 	       t->state == TRUNC_SERVED;
 }
 
-bool truncate_state_is_owed(const struct truncation *t)
-{
-	return t->state == TRUNC_PENDING || t->state == TRUNC_FAILED;
-}
-
 bool truncate_state_is_undecided(const struct truncation *t)
 {
 	return t->state == TRUNC_PENDING || truncate_state_is_busy(t);
 }
 
-bool truncate_state_hides_content(const struct truncation *t)
-{
-	return truncate_state_is_owed(t) || truncate_state_is_busy(t);
-}
-
 bool truncate_state_carry(struct truncation *t)
 {
 	CHECK(!truncate_state_is_busy(t)); /* TS1 */
+	CHECK(t->state != TRUNC_FAILED);
 	if (t->state == TRUNC_NONE) {
 		return false;
 	}

@@ -16,7 +16,7 @@
  *    |                    v                            REFUSED
  *    '<-- settle(ok) -- SENDING
  *                         |
- *         settle(refused) '--> FAILED, which only a write may still carry
+ *         settle(refused) '--> FAILED
  *
  * SENDING: the truncation is sent alone, and is repeated until it is decided.
  *
@@ -25,7 +25,9 @@
  * carries the truncation again, but closing the file must not empty it.
  *
  * FAILED: the truncation was sent alone, and the tree has refused it for good. The
- * file keeps its content, and the closes and syncs of the handle report that.
+ * file keeps its content. Closes, syncs and changes through the handle report that,
+ * until it truncates the file itself. No write carries the truncation any more, because
+ * that could erase any amount of what others have written since.
  *
  * SERVED: a write through another handle carries that handle's truncation,
  * which also does the work of this one. If that write is refused, this
@@ -65,14 +67,10 @@ struct truncation {
 void truncate_state_open(struct truncation *t);
 /* An entry with the truncation is in progress, so changes must wait. */
 bool truncate_state_is_busy(const struct truncation *t);
-/* The next write has to carry the truncation, which its opener relies on. */
-bool truncate_state_is_owed(const struct truncation *t);
-/* It is waiting for a write, or is in flight. */
+/* It is waiting for a write, or is in flight. A read through this handle then sees an
+ * empty file, whatever the state contains. */
 bool truncate_state_is_undecided(const struct truncation *t);
-/* A read through this handle sees an empty file, whatever the state
- * contains. */
-bool truncate_state_hides_content(const struct truncation *t);
-/* A write is about to be proposed; not while busy. Return true if it has to
+/* A write is about to be proposed; not while busy or FAILED. Return true if it has to
  * carry the truncation. */
 bool truncate_state_carry(struct truncation *t);
 /* It can no longer wait for a write; only when REFUSED. It is PENDING then. */

@@ -13,7 +13,7 @@
  *   TW3  A process that has the file open for writing may be about to write, so
  *        its stat gets the size 0 at once. For a caller that cannot be examined,
  *        it is enough that its user has opened the file with O_TRUNC.
- *   TW4  A GETATTR with a handle and the filling of a page never wait, because
+ *   TW4  A GETATTR with a handle, an LSEEK and the filling of a page never wait, because
  *        their callers hold locks that the write needs.
  *
  * What /proc shows decides only who waits. The truncation is committed in any case.

@@ -114,6 +114,17 @@ def later_append_stays_over_a_crash(directory: Path) -> None:
         raise NotReached("the truncation was committed before the crash")
 
 
+def ftruncate_makes_up_for_a_failure(directory: Path) -> None:
+    path = old_file(directory)
+    with truncating(PLAIN, path) as fd:
+        write_at(OTHER / path, 1, b"W")
+        require_pending(path)
+        expect("fsync", error_of(os.fsync, fd), "EIO")
+        os.ftruncate(fd, 0)
+        os.write(fd, b"x")
+    expect("the content", (OTHER / path).read_bytes(), b"x")
+
+
 def conflict_is_reported(directory: Path) -> None:
     """The write in place cannot be told from what the open saw, so both stay."""
     path = old_file(directory)
@@ -122,6 +133,8 @@ def conflict_is_reported(directory: Path) -> None:
         write_at(OTHER / path, 1, b"W")
         require_pending(path)
         expect("fsync", error_of(os.fsync, fd), "EIO")
+        expect("a write, which could erase more", error_of(os.write, fd, b"x"), "EIO")
+        expect("the size", os.lseek(fd, 0, os.SEEK_END), len(OLD))
     finally:
         closed = error_of(os.close, fd)
     expect("close", closed, "EIO")
@@ -140,4 +153,5 @@ play_all([
       for case in (this_node_never_sees_the_old_content, fstat_does_not_split_a_replacement,
                    later_append_stays)],
     later_replacement_stays, later_append_stays_over_a_crash, conflict_is_reported,
+    ftruncate_makes_up_for_a_failure,
 ])

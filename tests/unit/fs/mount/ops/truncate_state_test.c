@@ -36,12 +36,12 @@ static void the_handle_sees_an_empty_file_until_then(void **state)
 	struct truncation t = GIVEN_OPENED();
 	(void)state;
 
-	assert_true(truncate_state_hides_content(&t));
+	assert_true(truncate_state_is_undecided(&t));
 	truncate_state_send(&t);
-	assert_true(truncate_state_hides_content(&t));
+	assert_true(truncate_state_is_undecided(&t));
 	truncate_state_settle(&t, true);
 
-	assert_false(truncate_state_hides_content(&t));
+	assert_false(truncate_state_is_undecided(&t));
 }
 
 /* bash: OPEN, FLUSH, WRITE, FLUSH, RELEASE (and no WRITE for `: > f`). */
@@ -75,10 +75,9 @@ static void a_refused_write_is_not_followed_by_an_empty_file(void **state)
 	assert_true(truncate_state_carry(&t));
 	truncate_state_settle(&t, false);
 
-	assert_false(truncate_state_is_owed(&t));
 	assert_false(truncate_state_flush(&t));
 	assert_false(truncate_state_flush(&t));
-	assert_false(truncate_state_hides_content(&t));
+	assert_false(truncate_state_is_undecided(&t));
 }
 
 static void a_write_after_a_refused_one_carries_it_again(void **state)
@@ -92,7 +91,7 @@ static void a_write_after_a_refused_one_carries_it_again(void **state)
 	assert_true(truncate_state_carry(&t));
 }
 
-static void sent_alone_and_refused_it_is_still_owed(void **state)
+static void sent_alone_and_refused_it_is_only_reported(void **state)
 {
 	struct truncation t = GIVEN_OPENED();
 	(void)state;
@@ -100,8 +99,8 @@ static void sent_alone_and_refused_it_is_still_owed(void **state)
 	truncate_state_send(&t);
 	truncate_state_settle(&t, false);
 
-	assert_true(truncate_state_is_owed(&t));
-	assert_true(truncate_state_carry(&t));
+	assert_false(truncate_state_is_undecided(&t));
+	assert_true(truncate_state_flush(&t));
 }
 
 static void an_abandoned_open_owes_nothing(void **state)
@@ -111,7 +110,7 @@ static void an_abandoned_open_owes_nothing(void **state)
 
 	truncate_state_abandon(&t);
 
-	assert_false(truncate_state_is_owed(&t));
+	assert_false(truncate_state_is_undecided(&t));
 	assert_false(truncate_state_carry(&t));
 }
 
@@ -126,7 +125,7 @@ int main(void)
 		cmocka_unit_test(
 			a_refused_write_is_not_followed_by_an_empty_file),
 		cmocka_unit_test(a_write_after_a_refused_one_carries_it_again),
-		cmocka_unit_test(sent_alone_and_refused_it_is_still_owed),
+		cmocka_unit_test(sent_alone_and_refused_it_is_only_reported),
 		cmocka_unit_test(an_abandoned_open_owes_nothing),
 	};
 
