@@ -528,7 +528,7 @@ void handle_keep_memory(struct handles *h, struct handle *handle)
 	handles_unlock(h);
 }
 
-void handles_list_memory_users(struct handles *h, uint64_t ino, bool joining,
+void handles_list_memory_users(struct handles *h, uint64_t ino, bool any_role,
 			       struct buffer *ids)
 {
 	const struct open_inode *inode;
@@ -540,7 +540,7 @@ void handles_list_memory_users(struct handles *h, uint64_t ino, bool joining,
 		LIST_FOREACH (handle, &inode->handles, inode_link) {
 			if ((handle->is_fence_source ||
 			     handle->kind == DATABASE_SQLITE_MEMORY) &&
-			    (joining || !handle->is_joining)) {
+			    (any_role || handle->role == MEMORY_USER)) {
 				buffer_append(ids, &handle->id,
 					      sizeof handle->id);
 			}
@@ -658,13 +658,19 @@ struct extra_record {
 	struct seen_content seen;
 	uint64_t opened_ms;
 	struct handle_fenced fenced;
+	uint64_t role;
 };
-static_assert(sizeof(struct extra_record) == 40, "takeover_state.h, LE3");
+static_assert(sizeof(struct extra_record) == 48, "takeover_state.h, LE3");
+
+static bool needs_extra(const struct handle *handle)
+{
+	return handle->fenced.is_set || handle->role != MEMORY_USER;
+}
 
 static bool has_extra(const struct handle *handle)
 {
-	return handle->fenced.is_set || (handle->trunc.state != TRUNC_NONE &&
-					 handle->deferred.seen.version != 0);
+	return needs_extra(handle) || (handle->trunc.state != TRUNC_NONE &&
+				       handle->deferred.seen.version != 0);
 }
 
 /* The next daemon can do without what an open has seen (takeover.c). So a user who
@@ -673,12 +679,18 @@ static void save_extra(struct handles *h, struct handle *handle)
 {
 	struct extra_record record = {handle->id, handle->deferred.seen,
 				      handle->deferred.opened_ms,
-				      handle->fenced};
+				      handle->fenced, handle->role};
+	struct bytes bytes = bytes_of(&record, sizeof record);
 
-	(handle->fenced.is_set ? takeover_state_put
-			       : takeover_state_put_if_room)(
-		h->takeover_state, TAKEOVER_STATE_HANDLE_EXTRAS,
-		&handle->extra_slot, bytes_of(&record, sizeof record));
+	if (needs_extra(handle)) {
+		takeover_state_put(h->takeover_state,
+				   TAKEOVER_STATE_HANDLE_EXTRAS,
+				   &handle->extra_slot, bytes);
+	} else {
+		takeover_state_put_if_room(h->takeover_state,
+					   TAKEOVER_STATE_HANDLE_EXTRAS,
+					   &handle->extra_slot, bytes);
+	}
 }
 
 void handles_save_locked(struct handles *h, struct handle *handle)
@@ -831,6 +843,7 @@ static void restore_extras(struct handles *h)
 			handle->deferred.seen = record->seen;
 			handle->deferred.opened_ms = record->opened_ms;
 			handle->fenced = record->fenced;
+			handle->role = (enum memory_role)record->role;
 			handle->inode->fenced_count += record->fenced.is_set;
 		} else {
 			takeover_state_remove(h->takeover_state,

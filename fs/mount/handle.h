@@ -130,6 +130,14 @@ struct handle_fenced {
 	pid_t process;
 };
 
+/* How far a program is in taking the lock on a database's memory (database_files.h, DB4).
+ * The takeover state stores these numbers. */
+enum memory_role {
+	MEMORY_USER, /* if it has the lock */
+	MEMORY_JOINER,
+	MEMORY_BUILDER,
+};
+
 /* The listing of an open directory. */
 struct handle_listing {
 	uint64_t end; /* its last cookie, fixed at its start */
@@ -163,9 +171,9 @@ struct handle {
 	atomic_bool has_written; /* or has tried to, or has created the file */
 	atomic_bool is_loss_logged; /* of a lock */
 	/* See databases.h. is_shut_out: another node has refused its last
-	 * try. is_joining: its shared lock does not count yet (DB4). */
-	atomic_bool is_fence_source, is_shut_out, is_joining;
-	uint64_t tried_index; /* kv_applied() after that try */
+	 * try. */
+	atomic_bool is_fence_source, is_shut_out;
+	_Atomic enum memory_role role;
 	struct handle_refused refused;
 	struct read_run run;		  /* only for read_ahead.h */
 	LIST_HEAD(, handle_fence) fences; /* handle_fence.h */
@@ -282,8 +290,8 @@ void handles_set_stores_lost(struct handles *h, uint64_t ino, bool is_lost);
 /* Give the file of the handle a database_memory, unless it has one or there is no room. */
 void handle_keep_memory(struct handles *h, struct handle *handle);
 /* Append the ids, 8 bytes each, of the handles that use ino as a database's memory.
- * Those that are joining are left out, unless `joining` is set. */
-void handles_list_memory_users(struct handles *h, uint64_t ino, bool joining,
+ * Joiners and builders are left out, unless any_role is set. */
+void handles_list_memory_users(struct handles *h, uint64_t ino, bool any_role,
 			       struct buffer *ids);
 /* Set `fenced` of a handle. */
 void handle_fence_stores(struct handles *h, struct handle *handle,

@@ -322,18 +322,6 @@ uint64_t page_copies_valid_index(struct page_copies *c, uint64_t ino)
 	return index;
 }
 
-uint64_t page_copies_foreign_index(struct page_copies *c, uint64_t ino)
-{
-	const struct file *f;
-	uint64_t index;
-
-	pthread_mutex_lock(&c->lock);
-	f = find(c, ino);
-	index = f != NULL ? f->foreign_index : 0;
-	pthread_mutex_unlock(&c->lock);
-	return index;
-}
-
 /* --- Pages ---------------------------------------------------------------- */
 
 static void fill_page(struct page_copies *c, struct file *f,

@@ -69,9 +69,6 @@ unsigned page_copies_discards(struct page_copies *c, uint64_t ino);
 /* Return the index for page_copies_open() of the next daemon; 0: not open. */
 uint64_t page_copies_valid_index(struct page_copies *c, uint64_t ino);
 
-/* Return the index of the last change that was not made through this mount, or 0. */
-uint64_t page_copies_foreign_index(struct page_copies *c, uint64_t ino);
-
 /* The first part of a write-back, as one FS_OP_PATCH. */
 struct page_patch {
 	size_t size;

@@ -64,6 +64,20 @@ uint64_t database_file_lock_byte(enum database_file kind)
 	}
 }
 
+/* LMDB's memory begins with a magic number, and that of SQLite has the flag isInit. */
+bool database_file_is_built(enum database_file kind, struct bytes head)
+{
+	static const uint32_t lmdb_magic = 0xBEEFC0DE;
+	enum { SQLITE_IS_INIT_POS = 12 };
+
+	if (head.size < DATABASE_HEAD_BYTES) {
+		return false;
+	}
+	return kind == DATABASE_SQLITE_MEMORY
+		       ? head.data[SQLITE_IS_INIT_POS] != 0
+		       : memcmp(head.data, &lmdb_magic, sizeof lmdb_magic) == 0;
+}
+
 struct bytes database_file_sqlite_name(struct bytes name)
 {
 	if (database_file_is_sqlite(database_file_of(name))) {

@@ -15,10 +15,10 @@
  *        makes it rebuild the memory.
  *   DB4  SQLite and LMDB keep what that process has built on its node
  *        (database_memory.h). Other processes join it with a shared lock. If nobody
- *        here holds the lock any more by then, another node may have used the database
- *        meanwhile, so the join fails with EAGAIN. SQLite then starts again, as the
- *        first. LMDB does not, so it is refused only if another node has changed the
- *        file since its try. For that, each rebuild of LMDB counts as a change.
+ *        here uses the memory by then, it may be half built or outdated, so the join
+ *        fails with EAGAIN unless the memory is blank. SQLite then starts again, as the
+ *        first. LMDB does not. So each of its rebuilds changes the file's version, and
+ *        it may also join if the last one was made here.
  *
  *   program      memory                lock      fenced
  *   SQLite       NAME-shm              byte 128  NAME, NAME-wal, NAME-journal,
@@ -35,6 +35,7 @@ enum {
 	SQLITE_FIRST_LOCK_BYTE = 1 << 30,
 	SQLITE_LAST_LOCK_BYTE = SQLITE_FIRST_LOCK_BYTE + 511,
 	SQLITE_WRITE_LOCK_BYTE = 120, /* of NAME-shm */
+	DATABASE_HEAD_BYTES = 16,     /* for database_file_is_built() */
 };
 
 #define BERKELEY_FIRST_MEMORY "__db.001"
@@ -56,6 +57,9 @@ bool database_file_is_mapped(enum database_file kind);
 /* Return the byte of the lock of DB1; FS_LOCK_END: the mount takes it.
  * UINT64_MAX: the file is not shared memory. */
 uint64_t database_file_lock_byte(enum database_file kind);
+
+/* Would the database use a memory that begins with these bytes as it is? */
+bool database_file_is_built(enum database_file kind, struct bytes head);
 
 /* Return the name of the SQLite database to which a file belongs. It is a part
  * of the file's name. */

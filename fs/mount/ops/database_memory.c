@@ -16,12 +16,12 @@ enum {
 
 /* The bytes are the content of the record (takeover_state_put_content()). */
 struct memory_record {
-	uint64_t ino;
+	uint64_t ino, version;
 	uint32_t uid;
 	uint32_t size;		    /* of the bytes */
 	uint8_t is_kept[PAGES / 8]; /* a bit for each page */
 };
-static_assert(sizeof(struct memory_record) == 48, "takeover_state.h, LE3");
+static_assert(sizeof(struct memory_record) == 56, "takeover_state.h, LE3");
 
 struct database_memory {
 	pthread_mutex_t lock; /* for all below */
@@ -100,6 +100,24 @@ void database_memory_free(struct database_memory *d)
 		pthread_mutex_destroy(&d->lock);
 		mem_free(d);
 	}
+}
+
+void database_memory_set_version(struct database_memory *d, uint64_t version)
+{
+	pthread_mutex_lock(&d->lock);
+	d->record.version = version;
+	save(d);
+	pthread_mutex_unlock(&d->lock);
+}
+
+uint64_t database_memory_version(struct database_memory *d)
+{
+	uint64_t version;
+
+	pthread_mutex_lock(&d->lock);
+	version = d->record.version;
+	pthread_mutex_unlock(&d->lock);
+	return version;
 }
 
 /* --- Pages ---------------------------------------------------------------- */

@@ -44,6 +44,10 @@ MUST_USE bool database_memory_write(struct database_memory *d, uint64_t offset,
 /* content was read from the tree at offset. Put the kept pages over it. */
 void database_memory_read(struct database_memory *d, uint64_t offset,
 			  struct buffer *content);
+/* The memory is up to date for as long as the file has this version; 0: it is not known to
+ * be. */
+void database_memory_set_version(struct database_memory *d, uint64_t version);
+uint64_t database_memory_version(struct database_memory *d);
 /* The file was truncated to this size. */
 void database_memory_cut(struct database_memory *d, uint64_t size);
 

@@ -352,14 +352,51 @@ static bool is_memory_in_use(struct mount *m, uint64_t ino)
 	return is_used;
 }
 
+static bool is_memory_outdated(const struct request *r)
+{
+	struct database_memory *memory = r->handle->inode->memory;
+	struct kv_view *view = kv_view_open(r->mount->kv);
+	struct buffer head = {0};
+	struct fs_attr attr;
+	bool is = fs_read(&view->reader, r->ino, 0, DATABASE_HEAD_BYTES, &head,
+			  &attr) != 0;
+
+	kv_view_close(r->mount->kv, view);
+	if (!is && memory != NULL) {
+		database_memory_read(memory, 0, &head);
+	}
+	is = is ||
+	     (database_file_is_built(r->handle->kind, buffer_bytes(&head)) &&
+	      (memory == NULL ||
+	       database_memory_version(memory) != attr.version));
+	buffer_deinit(&head);
+	return is;
+}
+
 static bool may_join(const struct request *r)
 {
-	struct mount *m = r->mount;
+	return is_memory_in_use(r->mount, r->ino) || !is_memory_outdated(r);
+}
 
-	return is_memory_in_use(m, r->ino) ||
-	       (r->handle->is_fence_source &&
-		page_copies_foreign_index(m->copies, r->ino) <=
-			r->handle->tried_index);
+static void set_role(struct request *r, enum memory_role role)
+{
+	if (kv_level(r->mount->kv) >= DATABASE_MEMORY_LEVEL &&
+	    atomic_exchange(&r->handle->role, role) != role) {
+		handle_save(&r->mount->handles, r->handle);
+	}
+}
+
+static void rebuild_announced(struct request *r, int error)
+{
+	struct database_memory *memory = r->handle->inode->memory;
+
+	if (error == 0 && memory != NULL) {
+		database_memory_set_version(memory, r->result.attr.version);
+	}
+	if (error == 0) {
+		set_role(r, MEMORY_USER);
+	}
+	r->admitted(r, error);
 }
 
 /* LMDB shares its lock when it has built the memory. Other programs use such names too,
@@ -378,40 +415,51 @@ static void announce_rebuild(struct request *r, request_next announced)
 	}
 	op.size = r->attr.size;
 	handle_keep_memory(&r->mount->handles, r->handle);
-	request_propose(r, &op, announced);
+	r->admitted = announced;
+	request_propose(r, &op, rebuild_announced);
 }
 
+/* A joiner of SQLite that will be refused should not take the lock, which would make
+ * others try to join, too. One of LMDB may be waiting for the builder. */
 void databases_prepare_lock(struct request *r, request_next prepared)
 {
-	struct handle *handle = r->handle;
+	bool is_lmdb = r->handle->is_fence_source;
 
 	if (!keeps_memory(r) || r->call.lock.type != FS_SHARED) {
 		prepared(r, 0);
-	} else if (locker_fence(r->mount->locker, r->ino, handle->id) == 0) {
-		handle->is_joining = true;
-		prepared(r, may_join(r) ? 0 : EAGAIN);
-	} else if (handle->is_fence_source && !handle->is_joining) {
+	} else if (locker_fence(r->mount->locker, r->ino, r->handle->id) == 0) {
+		set_role(r, MEMORY_JOINER);
+		prepared(r, is_lmdb || may_join(r) ? 0 : EAGAIN);
+	} else if (is_lmdb && r->handle->role == MEMORY_BUILDER) {
 		announce_rebuild(r, prepared);
 	} else {
 		prepared(r, 0);
 	}
 }
 
-/* r has got the lock of DB1. */
+/* r has got the lock of DB1. SQLite builds blank memory under the shared lock, too. */
 static void begin_use(struct request *r)
 {
 	struct handles *h = &r->mount->handles;
+	struct handle *handle = r->handle;
+	bool is_exclusive = r->call.lock.type == FS_EXCLUSIVE;
+	bool is_first = is_exclusive || (handle->role == MEMORY_JOINER &&
+					 !is_memory_in_use(r->mount, r->ino));
 
-	if (r->call.lock.type == FS_EXCLUSIVE) {
-		handles_set_stores_lost(h, r->ino, false); /* DB3 */
-		if (keeps_memory(r)) {
-			handle_keep_memory(h, r->handle);
-		}
-	} else if (r->handle->is_joining && !may_join(r)) {
+	if (is_first && !is_exclusive && is_memory_outdated(r)) {
 		r->call.error = EAGAIN;
 		return;
 	}
-	r->handle->is_joining = false;
+	if (is_first && keeps_memory(r) && !handle->is_fence_source) {
+		handle_keep_memory(h, handle);
+	}
+	if (is_exclusive) {
+		handles_set_stores_lost(h, r->ino, false); /* DB3 */
+	}
+	if (is_exclusive && handle->inode->memory != NULL) {
+		database_memory_set_version(handle->inode->memory, 0);
+	}
+	set_role(r, is_exclusive ? MEMORY_BUILDER : MEMORY_USER);
 }
 
 /* --- Granted locks -------------------------------------------------------- */
@@ -441,7 +489,6 @@ void databases_locked(struct request *r)
 	}
 	if (r->handle->is_fence_source && is_lmdb_try(r)) {
 		r->handle->is_shut_out = r->call.is_refused_remotely;
-		r->handle->tried_index = kv_applied(r->mount->kv);
 	}
 	if (r->call.error == 0 && r->call.lock.type != FS_UNLOCKED &&
 	    is_lock_of(r, r->handle->kind)) {

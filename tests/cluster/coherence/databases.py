@@ -445,6 +445,14 @@ def lmdb_does_not_join_outdated_memory(directory, is_used_elsewhere):
             does(elsewhere, close)
         expect("the shared lock", does(joining, lock_byte, fd, fcntl.LOCK_SH, 0),
                "EAGAIN" if is_used_elsewhere else None)
+        # The refused program still has the lock, so another one takes it for a user.
+        second = does(writer, os.open, path / "lock.mdb", os.O_RDWR)
+        expect("the next try", does(writer, lock_byte, second, fcntl.LOCK_EX | fcntl.LOCK_NB, 0),
+               "EAGAIN")
+        with FIRST.killed():
+            pass
+        expect("the next shared lock", does(writer, lock_byte, second, fcntl.LOCK_SH, 0),
+               "EAGAIN" if is_used_elsewhere else None)
 
 
 def sqlite_does_not_join_memory_that_nobody_uses(directory):

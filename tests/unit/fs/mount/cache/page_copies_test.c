@@ -101,7 +101,6 @@ static void only_changes_through_this_mount_relax_a_condition(void **state)
 	assert_int_equal(compare(1).version, 14);
 
 	page_copies_changed(c, INO, 15, false);
-	assert_int_equal(page_copies_foreign_index(c, INO), 15);
 	page_copies_changed(c, INO, 16, true);
 	assert_int_equal(compare(1).version, 13);
 }
