@@ -289,6 +289,32 @@ pid_t caller_process(pid_t pid)
 			    : search_process(pid);
 }
 
+static long number_of(const char *status, const char *name)
+{
+	const char *line = strstr(status, name);
+
+	return line != NULL ? strtol(line + strlen(name), NULL, 10) : 0;
+}
+
+/* The size of the code stands for the program, because /proc/PID/exe and the flags in
+ * /proc/PID/stat wait while the process is in execve(2). */
+pid_t caller_forked_from(pid_t process)
+{
+	char status[4096];
+	long code_size;
+	pid_t parent;
+
+	if (!read_proc(process, "status", status, sizeof status)) {
+		return 0;
+	}
+	code_size = number_of(status, "\nVmExe:");
+	parent = (pid_t)number_of(status, "\nPPid:");
+	return read_proc(parent, "status", status, sizeof status) &&
+			       number_of(status, "\nVmExe:") == code_size
+		       ? parent
+		       : 0;
+}
+
 enum {
 	NAME_FILES_MIN = 8,
 	NAME_FILES_MAX = 128,

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/wait.h"
 #include "fs/mount/cache/handle_cache.h"
+#include "fs/mount/caller.h"
 #include "fs/mount/fence/handle_fence.h"
 #include "fs/mount/handle_invariants.h"
 #include "fs/mount/takeover/pending.h"
@@ -478,19 +479,35 @@ void handle_fence_stores(struct handles *h, struct handle *handle,
 	handles_unlock(h);
 }
 
-/* A child may have filled the latest page of a map that its parent still uses. */
-void handles_list_mapped(struct handles *h, pid_t process, bool fences,
-			 struct buffer *inos)
+/* Any relative may have filled the latest page, so the opener counts too. A child that
+ * touches no new page is never seen. */
+static bool may_store_through(const struct handle *handle,
+			      const struct process_kin *kin)
+{
+	bool has_pages = handle->inode->filled != 0;
+	pid_t filler = handle->process;
+	pid_t opener = caller_process(handle->opening.caller);
+
+	for (size_t i = 0; i < (has_pages ? kin->count : 1); i++) {
+		if (filler == kin->processes[i] ||
+		    opener == kin->processes[i]) {
+			return true;
+		}
+	}
+	return false;
+}
+
+void handles_list_mapped(struct handles *h, const struct process_kin *kin,
+			 bool fences, struct buffer *inos)
 {
 	struct handle *handle;
 
 	pthread_mutex_lock(&h->lock);
 	LIST_FOREACH (handle, &h->all, all_link) {
 		if (handle->may_map && !handle->fenced.is_set &&
-		    (handle->process == process ||
-		     (process != 0 && handle->opening.caller == process))) {
+		    may_store_through(handle, kin)) {
 			if (fences) {
-				fence_stores(h, handle, process);
+				fence_stores(h, handle, kin->processes[0]);
 			}
 			buffer_append(inos, &handle->inode->ino,
 				      sizeof handle->inode->ino);

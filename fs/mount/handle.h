@@ -296,10 +296,15 @@ void handles_list_memory_users(struct handles *h, uint64_t ino, bool any_role,
 /* Set `fenced` of a handle. */
 void handle_fence_stores(struct handles *h, struct handle *handle,
 			 pid_t process);
+/* A process, and the ancestors whose memory maps it may have inherited. */
+struct process_kin {
+	size_t count;
+	pid_t processes[16]; /* it is the first */
+};
 /* Append the inode number of each handle through which the process may store, and that is
  * not fenced yet. fences: set `fenced` of those. */
-void handles_list_mapped(struct handles *h, pid_t process, bool fences,
-			 struct buffer *inos);
+void handles_list_mapped(struct handles *h, const struct process_kin *kin,
+			 bool fences, struct buffer *inos);
 /* Return `fenced` of any handle of the same file for which it is set. */
 struct handle_fenced handle_fenced_mapper(struct handles *h,
 					  const struct handle *handle);

@@ -40,6 +40,19 @@ static bool has_handle_lost(struct mount *m, const struct handle *handle,
 				      since_ms);
 }
 
+static void list_mapped(struct mount *m, uint32_t process, bool fences,
+			struct buffer *inos)
+{
+	struct process_kin kin = {1, {(pid_t)process}};
+	pid_t parent = caller_forked_from((pid_t)process);
+
+	while (parent != 0 && kin.count < COUNT_OF(kin.processes)) {
+		kin.processes[kin.count++] = parent;
+		parent = caller_forked_from(parent);
+	}
+	handles_list_mapped(&m->handles, &kin, fences, inos);
+}
+
 /* Programs that have the pages already get SIGBUS only after a drop. */
 void lock_loss_mark_handles(void *context, uint32_t process)
 {
@@ -47,7 +60,7 @@ void lock_loss_mark_handles(void *context, uint32_t process)
 	struct buffer inos = {0};
 	uint64_t ino;
 
-	handles_list_mapped(&m->handles, (pid_t)process, true, &inos);
+	list_mapped(m, process, true, &inos);
 	for (size_t pos = 0; pos < inos.size; pos += sizeof ino) {
 		memcpy(&ino, inos.data + pos, sizeof ino);
 		invalidate_queue_add(&m->invalidations, ino);
@@ -61,7 +74,7 @@ void lock_loss_doubt_stores(void *context, uint32_t process)
 	struct buffer inos = {0};
 	uint64_t ino;
 
-	handles_list_mapped(&m->handles, (pid_t)process, false, &inos);
+	list_mapped(m, process, false, &inos);
 	for (size_t pos = 0; pos < inos.size; pos += sizeof ino) {
 		memcpy(&ino, inos.data + pos, sizeof ino);
 		page_copies_discard(m->copies, ino);
@@ -81,6 +94,7 @@ bool lock_loss_delays_mapper(struct request *r)
 	pid_t process = r->handle->process;
 
 	if (!r->handle->may_map || !hard_is_on(m) ||
+	    lock_loss_is_mapper_fenced(r) ||
 	    !locker_process_has_lost(m->locker, (uint32_t)process,
 				     clock_ms())) {
 		return false;

@@ -164,6 +164,21 @@ def freed_lock_lets_no_old_store_overwrite(directory: Path, is_written: bool) ->
     expect("the content", content(directory), b"new" if is_written else b"own")
 
 
+def inherited_map_is_fenced(directory: Path) -> None:
+    """The page is in memory before the fork, so the daemon never sees the child use it."""
+    (HERE / directory / "data").write_bytes(b"old")
+    map_file(HERE / directory / "data")
+    load()
+    with Program() as child:
+        child.does(lock, HERE / directory / "lock")
+        lose_lock(directory)
+        child.does(close_lock)
+        if child.does(store, b"BAD") is None:
+            expect("msync", child.does(sync), "EIO")
+    unmap()
+    expect("the content", content(directory), b"new")
+
+
 def bystander_is_told(directory: Path) -> None:
     """The fenced program is idle, but nobody can tell whose stores a page has."""
     (HERE / directory / "data").write_bytes(b"old")
@@ -188,5 +203,5 @@ play_all([
     *((failed_write_back_ends_the_map, crashes) for crashes in (False, True)),
     *((fenced_stores_never_land, order) for order in ("maps-early", "maps-late", "crashes")),
     *((freed_lock_lets_no_old_store_overwrite, is_written) for is_written in (False, True)),
-    bystander_is_told,
+    inherited_map_is_fenced, bystander_is_told,
 ])
