@@ -88,13 +88,15 @@ static bool add_refused(struct absence *a, struct bytes request)
 	return true;
 }
 
-static void keep(struct absence *a, struct bytes request)
+static bool keep(struct absence *a, struct bytes request)
 {
 	if (!takeover_state_keep(a->state, request)) {
 		log_warn("cannot keep a request for the next daemon, so a file "
 			 "may stay open: %s",
 			 strerror(errno));
+		return false;
 	}
+	return true;
 }
 
 static bool is_inherited(const struct absence *a, struct pending p)
@@ -139,6 +141,8 @@ static bool spare_session(struct absence *a, struct bytes request,
 		       kernel_request_arguments(request, &in, sizeof in) &&
 		       ((in.lk_flags & FUSE_LK_FLOCK) != 0 ||
 			kernel_request_is_unlock(request));
+	case FUSE_WRITE:
+		return takeover_state_head(a->state)->tells_lost_stores;
 	default:
 		return false;
 	}
@@ -148,13 +152,12 @@ static void record_failure(struct absence *a, struct pending p,
 			   struct bytes request, bool will_close)
 {
 	struct takeover_state_head *head = takeover_state_head(a->state);
+	bool is_known = !add_refused(a, request) || keep(a, request);
 
 	head->has_failed_requests = true;
-	if (add_refused(a, request)) {
-		keep(a, request);
-	}
 	if (costs_session(a, p, request) &&
-	    !(head->is_hard && spare_session(a, request, will_close))) {
+	    !(head->is_hard && is_known &&
+	      spare_session(a, request, will_close))) {
 		head->must_end_session = true;
 	}
 }
@@ -166,7 +169,7 @@ void absence_answer(struct absence *a, struct pending p, struct bytes request,
 	bool is_release = opcode == FUSE_RELEASE || opcode == FUSE_RELEASEDIR;
 
 	if (is_release) {
-		keep(a, request);
+		(void)keep(a, request);
 	} else if (error != 0) {
 		record_failure(a, p, request, will_close);
 	}

@@ -19,7 +19,8 @@
  *   AB5  On a hard mount, one program that is killed or gives up must not cost
  *        all others their locks. So a failed FLUSH is kept, and its unlock is
  *        done later. And AB4 does not apply to the unlocks and flock(2) requests
- *        of a caller that is about to close the file.
+ *        of a caller that is about to close the file, nor to write-backs if no
+ *        daemon of release 0.4.0 can follow.
  *
  * So at most three requests of each handle are kept, and a limited number of FLUSHes.
  * The holder may be of an older release than the daemon (takeover_state.h, LE3).

@@ -116,6 +116,10 @@ void takeover_on_notification(void *context, uint64_t index,
 		return;
 	}
 	head = takeover_state_head(state);
+	if (!head->tells_lost_stores) {
+		head->tells_lost_stores =
+			kv_level(m->kv) >= DATABASE_MEMORY_LEVEL;
+	}
 	if (head->shown_index == 0) {
 		(void)kv_cluster(m->kv, head->cluster);
 	}

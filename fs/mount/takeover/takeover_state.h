@@ -116,6 +116,9 @@ struct takeover_state_head {
 	_Atomic uint64_t kept_session; /* kv_keep_sessions() */
 	bool has_request_timeout;      /* mount_facts.h */
 	struct losses losses;
+	/* The level is 7 or higher, so the next daemon tells of a write-back that the
+	 * holder fails (absence.h, AB5). */
+	atomic_bool tells_lost_stores;
 };
 
 struct takeover_state;

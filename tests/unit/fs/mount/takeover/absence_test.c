@@ -199,6 +199,19 @@ static void only_some_failures_cost_the_session(void **state)
 	assert_int_equal(head->kept_count, 1);
 }
 
+static void a_lost_write_back_costs_a_hard_mount_no_locks(void **state)
+{
+	struct request write_back = request_of(FUSE_WRITE, 3);
+
+	(void)state;
+	write_back.write.write_flags = FUSE_WRITE_CACHE;
+	head->is_hard = head->tells_lost_stores = true;
+	WHEN_THE_DAEMON_IS_GONE();
+	WHEN_ANSWERED(write_back, ETIMEDOUT);
+	assert_false(head->must_end_session);
+	assert_int_equal(head->kept_count, 1);
+}
+
 static void a_daemon_that_has_left_changes_no_record(void **state)
 {
 	struct pending read = GIVEN_UNANSWERED(request_of(FUSE_READ, 1));
@@ -222,6 +235,7 @@ int main(void)
 		TEST(a_request_of_the_daemon_fails_once_and_stays),
 		TEST(a_request_in_an_inbox_is_answered),
 		TEST(only_some_failures_cost_the_session),
+		TEST(a_lost_write_back_costs_a_hard_mount_no_locks),
 		TEST(a_daemon_that_has_left_changes_no_record),
 	};
 
