@@ -298,10 +298,10 @@ def overwriting_is_atomic(here, there):
         heat(here / "f")
         began = time.monotonic()
         with open(here / "f", "w") as file:
-            between = size(here / "f"), (there / "f").read_text()
+            between = size(here / "f"), size(there / "f")
             if time.monotonic() - began > TRUNCATE_SECONDS * 0.9:
                 return False
-            expect("between open and write", between, (3, "old"))
+            expect("the sizes between open and write", between, (0, 0 if here == there else 3))
             file.write("v")
         expect("after the write", (size(here / "f"), (there / "f").read_text()), (1, "v"))
         return True

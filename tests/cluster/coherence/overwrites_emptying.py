@@ -5,6 +5,7 @@ These are cases of overwrites.sh. The truncation is deferred for 0.1 s, so a cas
 that acts within that time checks that it was fast enough.
 """
 import os
+import signal
 import sys
 import time
 from contextlib import contextmanager
@@ -104,7 +105,9 @@ def later_replacement_stays(directory: Path) -> None:
 
 def later_append_stays_over_a_crash(directory: Path) -> None:
     path = old_file(directory)
+    daemon = PLAIN.daemon()
     with truncating(PLAIN, path) as fd:
+        os.kill(daemon, signal.SIGSTOP)  # at once, because killed() takes a while
         with PLAIN.killed():
             append(OTHER / path, b"new\n")
             was_pending = (OTHER / path).read_bytes() != b"new\n"

@@ -63,8 +63,11 @@ wait_for 20 is_filled 2 && wait_for 20 is_filled 1 && wait_for 10 is_refused 3 |
 stores "${MNT[3]}/zeros" 1 || fail "n3: $(cat "$CLUSTER_DIR/error")"
 
 note "n3 stores more than fits"
-! stores "${MNT[3]}/zeros" $FILE_MIB && lacked_space ||
-	fail "the stores did not end with ENOSPC: $(cat "$CLUSTER_DIR/error")"
+# The kernel may begin to write back before all are made. The next store then gets SIGBUS.
+stores "${MNT[3]}/zeros" $FILE_MIB
+code=$?
+[ "$code" = $((128 + $(kill -l BUS))) ] || lacked_space ||
+	fail "the stores ended with exit code $code: $(cat "$CLUSTER_DIR/error")"
 for ((i = 1; i <= NODES; i++)); do
 	must within $((10 * SLOW)) chmod "60$i" "${MNT[i]}/hole"
 done

@@ -309,17 +309,19 @@ def inherited_descriptors_are_fenced_by_who_uses_them(d):
 
 
 def many_runs_may_map_one_file(d):
-    (N1 / d / "file").write_text("base")
+    for name in "file", "other":
+        (N1 / d / name).write_text("base")
     top = outsider()
     runners = [top.child().does("begin", N1 / d / f"lock{i}").does("enroll") for i in range(10)]
     for runner in runners:
         process = runner.child().does("hold", "file", N1 / d / "file", os.O_RDWR)
+        process.does("hold", "other", N1 / d / "other", os.O_RDWR)
     process.does("open_map", "file").does("store", b"good")
     lose(runners[0])
     process.fails("EIO", "store")
     runners[0].does("end")
     expect("the content", (N2 / d / "file").read_text(), "good")
-    process.does("store")
+    process.does("open_map", "other").does("store")
 
 
 def write_backs_precede_the_end_of_their_run(d):

@@ -122,7 +122,7 @@ def a_deferred_truncation_is_not_exposed(d):
         draft(fd, b"update")
         with opened(N1 / d / "f", os.O_WRONLY | os.O_TRUNC) as shell:
             error = error_of(replace, fd, old_version, 6)
-            if os.pread(fd, 9, 0) == b"":
+            if (N2 / d / "f").read_bytes() == b"":
                 raise NotReached("the truncation was sent")
             os.write(shell, b"v")
     expect("the replacement", error, "EAGAIN")
