@@ -56,6 +56,11 @@ bool caller_is_killed(pid_t pid)
 	CHECK(false);
 }
 
+pid_t caller_process(pid_t pid)
+{
+	return pid;
+}
+
 void mount_busy(struct mount *m)
 {
 	(void)m;
