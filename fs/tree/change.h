@@ -151,7 +151,7 @@ MUST_USE int op_write_data(struct change *c, struct bytes data);
 /* The content of inode was written to: clear its privileges, update its times,
  * stage it and tell the watchers. This is never refused. */
 MUST_USE int op_write_finish(struct change *c, struct inode *inode);
-/* The same after an append or a trim, which leave the file with this lineage. */
+/* The same after a change that is no rewrite and leaves the file with this lineage. */
 MUST_USE int op_write_finish_with(struct change *c, struct inode *inode,
 				  const struct lineage *lineage);
 /* Would this PATCH store no more bytes than r has? False if that is not known. */

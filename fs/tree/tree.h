@@ -133,10 +133,12 @@ enum fs_op_kind {
 	 * limits. */
 	FS_OP_QUOTA,
 	/* Remove from ino what an open with O_TRUNC saw: the `size` bytes of its
-	 * `version`. Later appends stay, and move to the start. If those bytes are gone
-	 * already, it succeeds and changes nothing, so it is idempotent. It is never
-	 * refused for space. ECANCELED: the file was changed in another way, or more
-	 * than LIMIT_WRITE_BYTES were appended; EINVAL: ino never had that version. */
+	 * `version`. Later appends stay, and move to the start. If the first later write
+	 * was a positional one at or beyond the end, the seen bytes become zeros and
+	 * nothing moves. If they are gone already, it succeeds and changes nothing, so it
+	 * is idempotent. It is never refused for space. ECANCELED: the file was changed
+	 * in another way, or more than LIMIT_WRITE_BYTES would move; EINVAL: ino never
+	 * had that version. */
 	FS_OP_EMPTY,
 };
 

@@ -34,26 +34,28 @@ static struct range part_of(struct range range, uint64_t start, uint64_t size)
 }
 
 /* Zero a part of data, and return the size without the zeros at its end. So a
- * block is also freed if it is punched in several steps. */
-static size_t zero(uint8_t *data, size_t size, struct range part)
+ * block is also freed if it is punched in several steps. keeps_zeros: those
+ * outside the part stay. */
+static size_t zero(uint8_t *data, size_t size, struct range part,
+		   bool keeps_zeros)
 {
 	if (part.to == size) {
 		size = part.from;
 	} else {
 		memset(data + part.from, 0, length_of(part));
 	}
-	while (size > 0 && data[size - 1] == 0) {
+	while (!keeps_zeros && size > 0 && data[size - 1] == 0) {
 		size--;
 	}
 	return size;
 }
 
 static int punch_inline(struct change *c, struct inode *inode,
-			struct range range)
+			struct range range, bool keeps_zeros)
 {
 	size_t had = inode_content(inode).size;
 	size_t keeps = zero(inode_content_resize(inode, had), had,
-			    part_of(range, 0, had));
+			    part_of(range, 0, had), keeps_zeros);
 
 	inode_content_resize(inode, keeps);
 	return change_charge(c, inode, keeps);
@@ -61,7 +63,7 @@ static int punch_inline(struct change *c, struct inode *inode,
 
 /* range is counted from the start of the chunk. */
 static int punch_block(struct change *c, struct chunk *chunk, uint64_t n,
-		       struct range range)
+		       struct range range, bool keeps_zeros)
 {
 	struct buffer block = {0};
 	struct key key;
@@ -70,7 +72,7 @@ static int punch_block(struct change *c, struct chunk *chunk, uint64_t n,
 	struct range part = part_of(range, n * LIMIT_BLOCK_BYTES, block.size);
 
 	if (rc == 0 && length_of(part) > 0) {
-		size_t keeps = zero(block.data, block.size, part);
+		size_t keeps = zero(block.data, block.size, part, keeps_zeros);
 
 		chunk->stored -= block.size - keeps;
 		if (keeps > 0) {
@@ -85,7 +87,7 @@ static int punch_block(struct change *c, struct chunk *chunk, uint64_t n,
 
 /* Punch a part of chunk n. *freed grows by the bytes that it loses. */
 static int punch_chunk(struct change *c, struct inode *inode, uint64_t n,
-		       struct range part, uint64_t *freed)
+		       struct range part, bool keeps_zeros, uint64_t *freed)
 {
 	struct chunk chunk;
 	int rc = chunk_get(c->r, inode, n, &chunk);
@@ -100,7 +102,7 @@ static int punch_chunk(struct change *c, struct inode *inode, uint64_t n,
 	}
 	for (uint64_t i = part.from / LIMIT_BLOCK_BYTES;
 	     i * LIMIT_BLOCK_BYTES < part.to && rc == 0; i++) {
-		rc = punch_block(c, &chunk, i, part);
+		rc = punch_block(c, &chunk, i, part, keeps_zeros);
 	}
 	*freed -= chunk.stored;
 	if (chunk.stored > 0) {
@@ -111,8 +113,8 @@ static int punch_chunk(struct change *c, struct inode *inode, uint64_t n,
 	return rc;
 }
 
-int hole_punch(struct change *c, struct inode *inode, uint64_t from,
-	       uint64_t to)
+static int punch(struct change *c, struct inode *inode, uint64_t from,
+		 uint64_t to, bool keeps_zeros)
 {
 	struct range range =
 		part_of((struct range){from, to}, 0, inode->attr.size);
@@ -121,7 +123,7 @@ int hole_punch(struct change *c, struct inode *inode, uint64_t from,
 	int rc;
 
 	if (!inode->in_blocks) {
-		return punch_inline(c, inode, range);
+		return punch_inline(c, inode, range, keeps_zeros);
 	}
 	rc = history_share_before_change(c, inode);
 	if (rc != 0) {
@@ -136,12 +138,23 @@ int hole_punch(struct change *c, struct inode *inode, uint64_t from,
 		if (length_of(part) == 0) {
 			break;
 		}
-		rc = punch_chunk(c, inode, n, part, &freed);
+		rc = punch_chunk(c, inode, n, part, keeps_zeros, &freed);
 	}
 	if (rc == 0 && freed > inode->stored) {
 		rc = -EUCLEAN;
 	}
 	return rc == 0 ? change_charge(c, inode, inode->stored - freed) : rc;
+}
+
+int hole_punch(struct change *c, struct inode *inode, uint64_t from,
+	       uint64_t to)
+{
+	return punch(c, inode, from, to, false);
+}
+
+int hole_punch_start(struct change *c, struct inode *inode, uint64_t bytes)
+{
+	return punch(c, inode, 0, bytes, true);
 }
 
 int hole_measure(struct kv_reader *r, const struct inode *inode, uint64_t from,

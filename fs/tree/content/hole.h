@@ -14,6 +14,10 @@
  * is never refused, and the size stays. The caller puts *inode. */
 MUST_USE int hole_punch(struct change *c, struct inode *inode, uint64_t from,
 			uint64_t to);
+/* The same for the first bytes of the file, but all that is stored after them stays
+ * stored, even zeros. */
+MUST_USE int hole_punch_start(struct change *c, struct inode *inode,
+			      uint64_t bytes);
 /* Get a lower bound of the bytes that writing the whole range would add. No
  * block is read, so all bytes of a chunk at an end of the range are assumed to
  * lie inside it. */

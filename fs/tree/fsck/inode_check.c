@@ -45,10 +45,11 @@ static bool check_content(struct check *k, const struct inode *inode)
 
 static bool check_lineage(struct check *k, const struct inode *inode)
 {
-	return lineage_is_sound(&inode->lineage, inode->attr.version) ||
-	       check_fail(
-		       k, check_inode(inode->attr.ino),
-		       "LI3: the lineage of a file does not fit its version");
+	return lineage_is_sound(&inode->lineage, inode->attr.version,
+				inode->attr.size) ||
+	       check_fail(k, check_inode(inode->attr.ino),
+			  "LI3, LI4: the lineage of a file does not fit its "
+			  "version or size");
 }
 
 static bool check_charge(struct check *k, const struct inode *inode)

@@ -7,6 +7,7 @@
  * (records/lineage.h). Where that is not known, nothing changes. */
 #include "fs/tree/content/block.h"
 #include "fs/tree/content/chunk.h"
+#include "fs/tree/content/hole.h"
 
 static int empty(struct change *c, struct inode *file)
 {
@@ -37,9 +38,20 @@ static int trim(struct change *c, struct inode *file, uint64_t bytes)
 	return rc != 0 ? rc : op_write_finish_with(c, file, &lineage);
 }
 
+/* Zero the first bytes. The later ones stay charged, because a trim may move them. */
+static int punch(struct change *c, struct inode *file, uint64_t bytes)
+{
+	struct lineage lineage = file->lineage;
+	int rc = hole_punch_start(c, file, bytes);
+
+	lineage_punch(&lineage, c->op->version);
+	return rc != 0 ? rc : op_write_finish_with(c, file, &lineage);
+}
+
 static int remove_seen(struct change *c, struct inode *file)
 {
 	const struct fs_op *op = c->op;
+	enum lineage_later later;
 	uint64_t left_bytes;
 
 	if (op->version == 0 || op->version > file->attr.version) {
@@ -51,14 +63,19 @@ static int remove_seen(struct change *c, struct inode *file)
 	if (file->attr.size == 0) {
 		return 0;
 	}
-	if (!lineage_find_left(&file->lineage, op->version, op->size,
-			       &left_bytes)) {
+	later = lineage_find_left(&file->lineage, op->version, op->size,
+				  &left_bytes);
+	if (later == LINEAGE_UNKNOWN) {
 		return -ECANCELED;
 	}
 	if (left_bytes == file->attr.size) {
 		return empty(c, file);
 	}
-	return left_bytes > 0 ? trim(c, file, left_bytes) : 0;
+	if (left_bytes == 0) {
+		return 0;
+	}
+	return later == LINEAGE_IN_PLACE ? punch(c, file, left_bytes)
+					 : trim(c, file, left_bytes);
 }
 
 int op_empty(struct change *c)

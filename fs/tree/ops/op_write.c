@@ -36,27 +36,39 @@ int op_write_finish_with(struct change *c, struct inode *inode,
 		      c->at->level >= FS_LEVEL_EMPTYING ? lineage : NULL);
 }
 
+static int finish_write(struct change *c, struct inode *inode,
+			uint64_t old_size, uint64_t offset)
+{
+	struct lineage lineage = inode->lineage;
+
+	/* An empty file has no earlier bytes to keep track of. */
+	if (old_size == 0 || offset < old_size) {
+		return op_write_finish(c, inode);
+	}
+	if ((c->op->flags & FS_APPEND) == 0) {
+		lineage_extend(&lineage, old_size, inode->attr.size);
+	}
+	return op_write_finish_with(c, inode, &lineage);
+}
+
 int op_write_data(struct change *c, struct bytes data)
 {
 	const struct fs_op *op = c->op;
 	bool cut = (op->flags & FS_TRUNCATE) != 0;
 	uint64_t offset = op->offset;
+	uint64_t old_size = 0;
 	struct inode inode = {0};
 	int rc = inode_get_file(c->r, op->ino, &inode);
 
 	if (rc == 0) {
+		old_size = cut ? 0 : inode.attr.size;
 		if (op->flags & FS_APPEND) {
-			offset = cut ? 0 : inode.attr.size;
+			offset = old_size;
 		}
 		rc = content_write(c, &inode, cut, offset, data);
 	}
 	if (rc == 0 && (cut || data.size > 0)) {
-		/* An append to an empty file has no earlier bytes to keep track of. */
-		bool appends = (op->flags & FS_APPEND) && offset > 0;
-		struct lineage before = inode.lineage;
-
-		rc = appends ? op_write_finish_with(c, &inode, &before)
-			     : op_write_finish(c, &inode);
+		rc = finish_write(c, &inode, old_size, offset);
 	}
 	if (rc == 0) {
 		c->result->written = data.size;

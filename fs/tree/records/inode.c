@@ -150,7 +150,7 @@ static uint8_t lineage_flag(const struct inode *inode)
 	if (!inode_is_file(inode)) {
 		return 0;
 	}
-	if (l->appended_after != version ||
+	if (l->extended_after != version ||
 	    (l->gone_below != 0 && l->gone_below != version)) {
 		return HAS_LINEAGE;
 	}

@@ -5,12 +5,26 @@
 #include <string.h>
 #include <sys/param.h>
 
-enum { TRIMS_POS = 17, TRIM_BYTES = 16 };
+enum { TRIMS_POS = 17, TRIM_BYTES = 16, RUN_BYTES = 16 };
 
 void lineage_rewrite(struct lineage *l, uint64_t index)
 {
-	l->appended_after = index;
+	l->extended_after = index;
 	l->trim_count = 0;
+	l->run_count = 0;
+}
+
+void lineage_extend(struct lineage *l, uint64_t from, uint64_t to)
+{
+	if (l->run_count > 0 && l->runs[l->run_count - 1].to == from) {
+		l->runs[l->run_count - 1].to = to;
+		return;
+	}
+	if (l->run_count == LINEAGE_RUNS_MAX) {
+		l->run_count--;
+		memmove(l->runs, l->runs + 1, l->run_count * sizeof *l->runs);
+	}
+	l->runs[l->run_count++] = (struct lineage_run){from, to};
 }
 
 static void drop_oldest_trim(struct lineage *l)
@@ -19,38 +33,74 @@ static void drop_oldest_trim(struct lineage *l)
 	memmove(l->trims, l->trims + 1, l->trim_count * sizeof *l->trims);
 }
 
-void lineage_trim(struct lineage *l, uint64_t index, uint64_t version,
-		  uint64_t bytes)
+void lineage_punch(struct lineage *l, uint64_t version)
 {
 	l->gone_below = version + 1;
 	while (l->trim_count > 0 && l->trims[0].index <= l->gone_below) {
 		drop_oldest_trim(l);
 	}
+}
+
+void lineage_trim(struct lineage *l, uint64_t index, uint64_t version,
+		  uint64_t bytes)
+{
+	lineage_punch(l, version);
+	l->run_count = 0;
 	if (l->trim_count == LINEAGE_TRIMS_MAX) {
-		l->appended_after = l->trims[0].index;
+		l->extended_after = l->trims[0].index;
 		drop_oldest_trim(l);
 	}
 	l->trims[l->trim_count++] = (struct lineage_trim){index, bytes};
 }
 
-bool lineage_find_left(const struct lineage *l, uint64_t version, uint64_t size,
-		       uint64_t *left_bytes)
+/* Judge the extensions since the file had this size. If an append came before a
+ * positional write, only some of the later bytes would have to move. */
+static enum lineage_later find_later(const struct lineage *l, uint64_t size)
+{
+	for (size_t i = 0; i < l->run_count; i++) {
+		if (size < l->runs[i].to) {
+			return size >= l->runs[i].from ? LINEAGE_IN_PLACE
+						       : LINEAGE_UNKNOWN;
+		}
+	}
+	return LINEAGE_AT_START;
+}
+
+enum lineage_later lineage_find_left(const struct lineage *l, uint64_t version,
+				     uint64_t size, uint64_t *left_bytes)
 {
 	*left_bytes = version < l->gone_below ? 0 : size;
 	if (*left_bytes == 0) {
-		return true;
+		return LINEAGE_IN_PLACE;
 	}
 	for (size_t i = 0; i < l->trim_count; i++) {
 		if (l->trims[i].index > version) {
 			*left_bytes -= MIN(*left_bytes, l->trims[i].bytes);
 		}
 	}
-	return version >= l->appended_after;
+	if (version < l->extended_after) {
+		return LINEAGE_UNKNOWN;
+	}
+	return *left_bytes > 0 ? find_later(l, *left_bytes) : LINEAGE_IN_PLACE;
 }
 
-bool lineage_is_sound(const struct lineage *l, uint64_t version)
+static bool are_runs_sound(const struct lineage *l, uint64_t size)
 {
-	uint64_t last = MAX(l->gone_below, l->appended_after);
+	uint64_t end = 0;
+
+	for (size_t i = 0; i < l->run_count; i++) {
+		if (l->runs[i].from <= end ||
+		    l->runs[i].to <= l->runs[i].from) {
+			return false;
+		}
+		end = l->runs[i].to;
+	}
+	return end <= size;
+}
+
+bool lineage_is_sound(const struct lineage *l, uint64_t version, uint64_t size)
+{
+	uint64_t last = MAX(l->gone_below, l->extended_after);
 
 	for (size_t i = 0; i < l->trim_count; i++) {
 		if (l->trims[i].index <= last) {
@@ -58,43 +108,63 @@ bool lineage_is_sound(const struct lineage *l, uint64_t version)
 		}
 		last = l->trims[i].index;
 	}
-	return last <= version;
+	return last <= version && are_runs_sound(l, size);
 }
 
-size_t lineage_encoded_size(const struct lineage *l)
+static size_t runs_pos(const struct lineage *l)
 {
 	return TRIMS_POS + l->trim_count * TRIM_BYTES;
 }
 
+size_t lineage_encoded_size(const struct lineage *l)
+{
+	return runs_pos(l) + l->run_count * RUN_BYTES;
+}
+
 void lineage_encode(const struct lineage *l, uint8_t *out)
 {
-	out[0] = (uint8_t)l->trim_count;
+	out[0] = (uint8_t)(l->run_count << 4 | l->trim_count);
 	put_le64(out + 1, l->gone_below);
-	put_le64(out + 9, l->appended_after);
+	put_le64(out + 9, l->extended_after);
 	for (size_t i = 0; i < l->trim_count; i++) {
 		uint8_t *trim = out + TRIMS_POS + i * TRIM_BYTES;
 
 		put_le64(trim, l->trims[i].index);
 		put_le64(trim + 8, l->trims[i].bytes);
 	}
+	for (size_t i = 0; i < l->run_count; i++) {
+		uint8_t *run = out + runs_pos(l) + i * RUN_BYTES;
+
+		put_le64(run, l->runs[i].from);
+		put_le64(run + 8, l->runs[i].to);
+	}
 }
 
 int lineage_decode(struct bytes encoded, struct lineage *l)
 {
-	if (encoded.size < TRIMS_POS || encoded.data[0] > LINEAGE_TRIMS_MAX) {
+	if (encoded.size < TRIMS_POS ||
+	    (encoded.data[0] & 0xf) > LINEAGE_TRIMS_MAX ||
+	    encoded.data[0] >> 4 > LINEAGE_RUNS_MAX) {
 		return -EUCLEAN;
 	}
-	l->trim_count = encoded.data[0];
+	l->trim_count = encoded.data[0] & 0xf;
+	l->run_count = encoded.data[0] >> 4;
 	if (encoded.size < lineage_encoded_size(l)) {
 		return -EUCLEAN;
 	}
 	l->gone_below = get_le64(encoded.data + 1);
-	l->appended_after = get_le64(encoded.data + 9);
+	l->extended_after = get_le64(encoded.data + 9);
 	for (size_t i = 0; i < l->trim_count; i++) {
 		const uint8_t *trim = encoded.data + TRIMS_POS + i * TRIM_BYTES;
 
 		l->trims[i].index = get_le64(trim);
 		l->trims[i].bytes = get_le64(trim + 8);
+	}
+	for (size_t i = 0; i < l->run_count; i++) {
+		const uint8_t *run = encoded.data + runs_pos(l) + i * RUN_BYTES;
+
+		l->runs[i].from = get_le64(run);
+		l->runs[i].to = get_le64(run + 8);
 	}
 	return 0;
 }

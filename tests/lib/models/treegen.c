@@ -221,7 +221,18 @@ static struct fs_op any_quota(struct treegen *g)
 	return op;
 }
 
-/* Return a late truncation, or an append to a file that may get one. */
+static uint64_t newest_size(const struct treegen *g, const struct fs_attr *seen)
+{
+	for (size_t i = 0; i < TREEGEN_OPENS; i++) {
+		if (g->opens[i].ino == seen->ino &&
+		    g->opens[i].version > seen->version) {
+			seen = &g->opens[i];
+		}
+	}
+	return seen->size;
+}
+
+/* Return a late truncation, or an extension of a file that may get one. */
 static struct fs_op any_after_open(struct treegen *g)
 {
 	const struct fs_attr *seen =
@@ -232,6 +243,10 @@ static struct fs_op any_after_open(struct treegen *g)
 	if (treegen_random(g, 2) == 0) {
 		op = (struct fs_op){FS_OP_WRITE, FS_APPEND, .ino = seen->ino,
 				    .data = any_data(g, 20000)};
+		if (treegen_random(g, 2) == 0) {
+			op.flags = 0;
+			op.offset = newest_size(g, seen) + treegen_random(g, 2);
+		}
 	}
 	return op;
 }

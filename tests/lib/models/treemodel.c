@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "base/mem.h"
+#include "fs/tree/records/lineage.h"
 #include "fs/tree/records/quota.h"
 
 enum { NODES_MAX = 65536, NAMES_MAX = 4096 };
@@ -20,6 +21,10 @@ struct remnant {
 	uint64_t bytes; /* at the start of the file, unless is_rewritten */
 	bool is_gone;
 	bool is_rewritten;
+	/* These describe the writes that have extended the file since. */
+	bool begins_with_append;
+	bool ends_with_positional;
+	unsigned positional_runs;
 };
 
 struct node {
@@ -220,11 +225,20 @@ static void drop_link(struct model *m, struct node *node)
 	node->attr.ctime_ns = m->now;
 }
 
+static void note_extension(struct remnant *r, bool appends)
+{
+	r->begins_with_append |= appends && r->positional_runs == 0;
+	r->positional_runs += !appends && !r->ends_with_positional;
+	r->ends_with_positional = !appends;
+}
+
 /* The content is about to change, and will then have `size` bytes. */
 static void keep_remnant(struct model *m, struct node *node, uint64_t size)
 {
-	bool rewrites =
-		m->op->kind != FS_OP_EMPTY && !(m->op->flags & FS_APPEND);
+	bool appends = (m->op->flags & FS_APPEND) != 0;
+	bool extends = m->op->kind == FS_OP_WRITE &&
+		       (appends || m->op->offset >= node->attr.size);
+	bool rewrites = m->op->kind != FS_OP_EMPTY && !extends;
 
 	node->remnants = mem_realloc(
 		node->remnants, ++node->remnant_count * sizeof *node->remnants);
@@ -234,6 +248,9 @@ static void keep_remnant(struct model *m, struct node *node, uint64_t size)
 	for (size_t i = 0; i < node->remnant_count; i++) {
 		node->remnants[i].is_gone |= size == 0;
 		node->remnants[i].is_rewritten |= rewrites;
+		if (extends) {
+			note_extension(&node->remnants[i], appends);
+		}
 	}
 }
 
@@ -671,6 +688,38 @@ static void trim(struct model *m, struct node *node, uint64_t bytes)
 	}
 }
 
+static void punch(struct model *m, struct node *node, uint64_t bytes)
+{
+	memset(node->data, 0, bytes);
+	resize(m, node, node->attr.size);
+	for (size_t i = 0; i < node->remnant_count; i++) {
+		node->remnants[i].is_gone |=
+			node->remnants[i].version <= m->op->version;
+	}
+}
+
+static int remove_remnant(struct model *m, struct node *node,
+			  struct remnant seen)
+{
+	if (seen.is_rewritten) {
+		return ECANCELED;
+	}
+	if (seen.bytes == 0) {
+		return 0;
+	}
+	if (seen.positional_runs == 0 &&
+	    node->attr.size - seen.bytes <= 1 << 20) {
+		trim(m, node, seen.bytes);
+		return 0;
+	}
+	if (seen.begins_with_append ||
+	    seen.positional_runs > LINEAGE_RUNS_MAX) {
+		return ECANCELED;
+	}
+	punch(m, node, seen.bytes);
+	return 0;
+}
+
 /* The generator names only versions that the file has had. */
 static int do_empty(struct model *m)
 {
@@ -687,17 +736,9 @@ static int do_empty(struct model *m)
 	}
 	for (seen = node->remnants; seen < node->remnants + node->remnant_count;
 	     seen++) {
-		if (seen->version != m->op->version || seen->is_gone) {
-			continue;
+		if (seen->version == m->op->version && !seen->is_gone) {
+			return remove_remnant(m, node, *seen);
 		}
-		if (seen->is_rewritten ||
-		    node->attr.size - seen->bytes > 1 << 20) {
-			return ECANCELED;
-		}
-		if (seen->bytes > 0) {
-			trim(m, node, seen->bytes);
-		}
-		break;
 	}
 	return 0;
 }

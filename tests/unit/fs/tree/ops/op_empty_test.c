@@ -47,6 +47,26 @@ static void append(const char *text)
 	assert_int_equal(fixture_write(&k, file, 0, text, FS_APPEND), 0);
 }
 
+/* Write without O_APPEND, `gap` bytes beyond the end. */
+static void extend(uint64_t gap, const char *text)
+{
+	uint64_t offset = fixture_attr(&k, file).size + gap;
+
+	assert_int_equal(fixture_write(&k, file, offset, text, 0), 0);
+}
+
+/* The file must then have `zeros` zeros, followed by the text. */
+static void assert_leaves_hole(const struct fs_op *op, size_t zeros,
+			       const char *text)
+{
+	assert_int_equal(fixture_apply(&k, op), 0);
+	assert_int_equal(k.result.attr.size, zeros + bytes_of_text(text).size);
+	assert_filled(&k, file, 0, zeros, 0);
+	for (size_t i = 0; text[i] != 0; i++) {
+		assert_filled(&k, file, zeros + i, 1, text[i]);
+	}
+}
+
 static void assert_leaves(const struct fs_op *op, const char *text)
 {
 	assert_int_equal(fixture_apply(&k, op), 0);
@@ -105,6 +125,115 @@ static void later_appends_stay_however_often_it_is_repeated(void **state)
 	assert_int_equal(fixture_write(&k, file, 0, "A", 0), 0);
 	assert_does_nothing(&op);
 	assert_content(&k, file, "Abc");
+}
+
+static void later_positional_writes_stay_in_place_after_a_hole(void **state)
+{
+	struct fs_op op = open_file();
+	(void)state;
+
+	extend(2, "a");
+	append("b");
+	extend(0, "c");
+
+	assert_leaves_hole(&op, 5, "abc");
+	assert_int_equal(k.notifications, 1);
+	assert_does_nothing(&op);
+	assert_int_equal(fixture_write(&k, file, 0, "again", 0), 0);
+	assert_does_nothing(&op);
+	assert_content(&k, file, "againabc");
+}
+
+static void a_hole_frees_room_and_may_precede_any_amount(void **state)
+{
+	struct fs_op op;
+	(void)state;
+
+	assert_int_equal(fixture_fill(&k, file, CHUNK_BYTES - 5, 5, 'o', 0), 0);
+	op = open_file();
+	assert_int_equal(fixture_fill(&k, file, CHUNK_BYTES, 1 << 20, 'a', 0),
+			 0);
+	extend(0, "a");
+	fixture_limits(&k, 4096, 1, 1);
+
+	assert_int_equal(fixture_apply(&k, &op), 0);
+
+	assert_filled(&k, file, 0, 3, 0);
+	assert_filled(&k, file, CHUNK_BYTES - 5, 5, 0);
+	assert_filled(&k, file, CHUNK_BYTES, 1 << 20, 'a');
+	assert_int_equal(fixture_usage(&k).bytes_used, (1 << 20) + 1);
+}
+
+static void a_write_before_the_end_prevents_the_hole(void **state)
+{
+	struct fs_op op = open_file();
+	(void)state;
+
+	extend(0, "a");
+	assert_int_equal(fixture_write(&k, file, 2, "later", 0), 0);
+	extend(0, "b");
+
+	assert_int_equal(fixture_apply(&k, &op), ECANCELED);
+}
+
+static void each_overlapping_truncation_goes_by_its_next_write(void **state)
+{
+	struct fs_op first = open_file(), second, third, fourth, fifth;
+	(void)state;
+
+	append("aa");
+	second = open_file();
+	assert_leaves(&first, "aa");
+	extend(0, "b");
+	third = open_file();
+	extend(0, "c");
+	fourth = open_file();
+	append("d");
+	fifth = open_file();
+
+	assert_leaves_hole(&second, 2, "bcd");
+	assert_leaves_hole(&third, 3, "cd");
+	assert_does_nothing(&second);
+	assert_leaves(&fourth, "d");
+	assert_does_nothing(&third);
+	assert_leaves(&fifth, "");
+}
+
+static void too_many_changes_between_kinds_of_writes_cancel_it(void **state)
+{
+	struct fs_op first = open_file(), second;
+	(void)state;
+
+	extend(0, "x");
+	append("y");
+	second = open_file();
+	for (size_t i = 0; i < LINEAGE_RUNS_MAX; i++) {
+		extend(0, "a");
+		append("b");
+	}
+
+	assert_int_equal(fixture_apply(&k, &first), ECANCELED);
+	assert_leaves_hole(&second, 5, "abababababababab");
+}
+
+static void appended_zeros_need_no_room_to_move_after_a_hole(void **state)
+{
+	static const size_t sizes[] = {100, 20000};
+	(void)state;
+
+	for (size_t i = 0; i < COUNT_OF(sizes); i++) {
+		struct fs_op first = open_file(), second;
+
+		fixture_limits(&k, 1 << 20, LIMIT_TOTAL_BYTES, 10);
+		extend(0, "a");
+		second = open_file();
+		assert_int_equal(
+			fixture_fill(&k, file, 0, sizes[i], 0, FS_APPEND), 0);
+		fixture_limits(&k, 4096, 1, 1);
+
+		assert_int_equal(fixture_apply(&k, &first), 0);
+		assert_leaves_hole(&second, sizes[i], "");
+	}
 }
 
 static void nothing_happens_after_any_replacement(void **state)
@@ -319,8 +448,11 @@ static void only_a_file_that_needs_a_lineage_stores_one(void **state)
 {
 	(void)state;
 
-	assert_int_equal(fixture_write(&k, file, 3, "er", 0), 0);
+	assert_int_equal(fixture_write(&k, file, 2, "der", 0), 0);
 	assert_int_equal(record_size(), 96 + 5);
+	extend(0, "a");
+	extend(1, "b");
+	assert_int_equal(record_size(), 96 + 17 + 16 + 8);
 	assert_int_equal(fixture_write(&k, file, 0, "new", FS_TRUNCATE), 0);
 	assert_int_equal(record_size(), 96 + 3);
 	append("er");
@@ -398,12 +530,14 @@ static void wrong_arguments_and_lost_locks_are_refused(void **state)
 /* The file was made by entry 2. */
 static void the_stored_lineage_has_these_bytes(void **state)
 {
-	static const char expected[] = "\1"
+	static const char expected[] = "\x11"
 				       "\3\0\0\0\0\0\0\0"
 				       "\2\0\0\0\0\0\0\0"
 				       "\4\0\0\0\0\0\0\0"
 				       "\3\0\0\0\0\0\0\0"
-				       "new";
+				       "\3\0\0\0\0\0\0\0"
+				       "\5\0\0\0\0\0\0\0"
+				       "newer";
 	struct fs_op op = open_file();
 	struct buffer record = {0};
 	struct key key;
@@ -411,6 +545,7 @@ static void the_stored_lineage_has_these_bytes(void **state)
 
 	append("new");
 	assert_leaves(&op, "new");
+	extend(0, "er");
 
 	assert_int_equal(kv_get(fixture_reader(&k),
 				key_number(&key, KEY_INODE, file), &record),
@@ -423,13 +558,13 @@ static void the_stored_lineage_has_these_bytes(void **state)
 
 static void a_damaged_lineage_is_found(void **state)
 {
-	static const size_t places[] = {96, 96 + 8, 96 + 16};
+	static const size_t places[] = {96, 96 + 8, 96 + 16, 96 + 24, 96 + 32};
 	struct buffer record = {0}, problem = {0};
 	struct key memory;
 	struct bytes key = key_number(&memory, KEY_INODE, file);
 	(void)state;
 
-	append("a");
+	extend(0, "a");
 	assert_int_equal(kv_get(fixture_reader(&k), key, &record), 0);
 	for (size_t i = 0; i < COUNT_OF(places); i++) {
 		struct kv_batch *b = k.store->ops->begin(k.store, NULL, NULL);
@@ -452,6 +587,12 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(an_unchanged_file_is_emptied_even_if_it_is_empty),
 		TEST(later_appends_stay_however_often_it_is_repeated),
+		TEST(later_positional_writes_stay_in_place_after_a_hole),
+		TEST(a_hole_frees_room_and_may_precede_any_amount),
+		TEST(a_write_before_the_end_prevents_the_hole),
+		TEST(each_overlapping_truncation_goes_by_its_next_write),
+		TEST(too_many_changes_between_kinds_of_writes_cancel_it),
+		TEST(appended_zeros_need_no_room_to_move_after_a_hole),
 		TEST(nothing_happens_after_any_replacement),
 		TEST(an_open_that_saw_an_empty_file_has_nothing_to_remove),
 		TEST(any_other_change_cancels_it),
