@@ -423,14 +423,14 @@ static void announce_rebuild(struct request *r, request_next announced)
  * others try to join, too. One of LMDB may be waiting for the builder. */
 void databases_prepare_lock(struct request *r, request_next prepared)
 {
+	bool is_shared = keeps_memory(r) && r->call.lock.type == FS_SHARED;
 	bool is_lmdb = r->handle->is_fence_source;
 
-	if (!keeps_memory(r) || r->call.lock.type != FS_SHARED) {
-		prepared(r, 0);
-	} else if (locker_fence(r->mount->locker, r->ino, r->handle->id) == 0) {
+	if (is_shared &&
+	    locker_fence(r->mount->locker, r->ino, r->handle->id) == 0) {
 		set_role(r, MEMORY_JOINER);
 		prepared(r, is_lmdb || may_join(r) ? 0 : EAGAIN);
-	} else if (is_lmdb && r->handle->role == MEMORY_BUILDER) {
+	} else if (is_shared && is_lmdb && r->handle->role == MEMORY_BUILDER) {
 		announce_rebuild(r, prepared);
 	} else {
 		prepared(r, 0);

@@ -19,10 +19,7 @@ static_assert(sizeof(struct fuse_in_header) + sizeof(struct fuse_write_in) <=
 
 /* A handle of which a WRITE is kept (AB2). */
 struct refused_handle {
-	struct refusal {
-		uint64_t id;
-		uint64_t is_write_back;
-	} key;
+	uint64_t key; /* twice its id, plus 1 for a write-back */
 	UT_hash_handle hh;
 };
 
@@ -70,14 +67,13 @@ static bool add_refused(struct absence *a, struct bytes request)
 {
 	struct refused_handle *found;
 	struct fuse_write_in in;
-	struct refusal key = {0};
+	bool is_write_back = kernel_request_is_write_back(request, &in);
+	uint64_t key;
 
-	key.is_write_back = kernel_request_is_write_back(request, &in);
-	if (!key.is_write_back &&
-	    !kernel_request_is_direct_write(request, &in)) {
+	if (!is_write_back && !kernel_request_is_direct_write(request, &in)) {
 		return false;
 	}
-	key.id = in.fh;
+	key = 2 * in.fh + is_write_back;
 	HASH_FIND(hh, a->refused, &key, sizeof key, found);
 	if (found != NULL) {
 		return false;
