@@ -19,7 +19,6 @@ struct sending {
 	struct mount *mount;
 	struct handle *handle; /* in use */
 	struct pending pending;
-	struct hard_wait wait;
 	struct work work; /* the next attempt */
 };
 
@@ -112,7 +111,6 @@ static void sent(void *context, int status, struct bytes encoded)
 	struct mount *m = s->mount;
 	struct fs_result result;
 
-	hard_wait_end(m, &s->wait);
 	if (status != 0 && status != STATUS_IO && !m->stopping &&
 	    !mount_has_left(m) && kv_level(m->kv) >= FS_LEVEL_CONDITIONS) {
 		repeat(s, errmap_status(status));
@@ -145,12 +143,14 @@ static bool has_lost(void *context)
 	return lock_loss_of_truncation(s->mount, s->handle);
 }
 
+/* The requests that wait for the truncation have a patience of their own. */
 static int patience(void *context, bool is_proposed)
 {
-	struct sending *s = context;
+	const struct sending *s = context;
 
 	(void)is_proposed;
-	return hard_patience(s->mount, &s->wait);
+	return hard_is_on(s->mount) && !s->mount->stopping ? 0
+							   : STATUS_TIMED_OUT;
 }
 
 static void propose_unjudged(struct sending *s, struct locker_change *change)
@@ -182,7 +182,6 @@ static void propose(struct sending *s, const struct fs_op *op)
 		decided(s, ENOTCONN);
 		return;
 	}
-	s->wait = (struct hard_wait){.since_ms = clock_ms()};
 	change.saved_result = pending_new_saved_result(&s->pending, 0);
 	fs_op_encode(op, &change.operation);
 	if (hard_is_on(m) && !m->stopping) {

@@ -62,7 +62,7 @@ bool truncate_wait_is_last_close(const struct request *r)
 struct pending_truncations {
 	uint64_t last_number; /* 0: there are none */
 	uint64_t opened_ms;   /* of the oldest */
-	bool is_of_caller;    /* it has opened one of them */
+	bool is_of_caller;    /* it still has one of them open */
 	bool is_of_user;      /* its user has */
 };
 
@@ -85,8 +85,10 @@ static struct pending_truncations find(const struct request *r,
 			}
 			found.opened_ms = t->deferred.opened_ms;
 			found.is_of_caller |=
+				!t->is_closed &&
 				t->opening.caller == request_caller(r->req);
-			found.is_of_user |= t->uid == fuse_req_ctx(r->req)->uid;
+			found.is_of_user |= !t->is_closed &&
+					    t->uid == fuse_req_ctx(r->req)->uid;
 		}
 	}
 	pthread_mutex_unlock(&h->lock);

@@ -97,12 +97,6 @@ void workers_submit_later(struct workers *w, struct work *work)
 	later = work;
 }
 
-void hard_wait_end(struct mount *m, struct hard_wait *w)
-{
-	(void)m;
-	(void)w;
-}
-
 void WHEN_REPEATED(void)
 {
 	struct work *work = later;
@@ -132,7 +126,7 @@ uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 	return ++proposed_count;
 }
 
-/* The mount is soft, so the next five are never called. */
+/* The mount is soft, so the next four are never called. */
 uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
 		       uint64_t deadline_ms, kv_done done, void *context,
 		       struct kv_saved_result *saved_result)
@@ -140,13 +134,6 @@ uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
 	(void)session;
 	return kv_enqueue(kv, operation, deadline_ms, done, context,
 			  saved_result);
-}
-
-int hard_patience(struct mount *m, struct hard_wait *w)
-{
-	(void)m;
-	(void)w;
-	CHECK(false);
 }
 
 bool lock_loss_of_truncation(struct mount *m, const struct handle *handle)
