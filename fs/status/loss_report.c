@@ -12,14 +12,14 @@ static const struct wording {
 	const char *what;
 	const char *action;
 } wordings[LOSS_KINDS] = {
-	[LOSS_TRUNCATION] = {"a file that was opened with O_TRUNC could not be "
-			     "emptied",
-			     "look at its content, and empty it again if "
-			     "necessary"},
-	[LOSS_STORES] = {"stores into a memory map could not be written, and "
-			 "its programs get SIGBUS",
-			 "end all programs that have the file open on this "
-			 "node, and check its content"},
+	[LOSS_TRUNCATION] =
+		{"a file that was opened with O_TRUNC could not be "
+		 "emptied",
+		 "look at its content; truncate -s 0 empties it in any case"},
+	[LOSS_STORES] = {"stores into a memory map could not be written, for "
+			 "lack of room or of a quorum, or after a lost lock",
+			 "check the content of the file; its maps on this node "
+			 "raise SIGBUS until all programs have closed it"},
 	[LOSS_CONFLICT] = {"stores into a memory map were dropped, because "
 			   "they could have undone writes of another node",
 			   "check the content of the file"},
