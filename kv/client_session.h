@@ -39,6 +39,7 @@ struct client_session {
 	uint64_t
 		opened_index; /* known to be committed at kv_open(); constant */
 	size_t void_count;    /* void proposals in flight (session_resume.h) */
+	bool has_unsettled;   /* one of them got no result in time */
 	/* Signaled when the session ends or a void proposal is answered. */
 	pthread_cond_t ended;
 };

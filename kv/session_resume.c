@@ -19,10 +19,10 @@ static void on_settled(void *context, int status, struct bytes result)
 {
 	struct kv *kv = context;
 
-	(void)status;
 	(void)result;
 	pthread_mutex_lock(&kv->lock);
 	kv->session.void_count--;
+	kv->session.has_unsettled |= status != 0;
 	pthread_cond_broadcast(&kv->session.ended);
 	pthread_mutex_unlock(&kv->lock);
 }
@@ -76,35 +76,6 @@ void kv_continue_session(struct kv *kv, const struct kv_session_resume *s)
 		 kv->proposals.session, kv->session.void_count);
 }
 
-/* This watches the deadline itself, because a node that has failed has no
- * ticks. */
-void kv_await_saved_results(struct kv *kv)
-{
-	struct proposal_list answers = TAILQ_HEAD_INITIALIZER(answers);
-
-	pthread_mutex_lock(&kv->lock);
-	while (kv->session.void_count > 0) {
-		wait_at_most(&kv->session.ended, &kv->lock, KV_TICK_MS);
-		proposals_expire(&kv->proposals, clock_ms(), &answers);
-		pthread_mutex_unlock(&kv->lock);
-		proposals_tell(&answers);
-		pthread_mutex_lock(&kv->lock);
-	}
-	pthread_mutex_unlock(&kv->lock);
-}
-
-void kv_resume(struct kv *kv)
-{
-	pthread_mutex_lock(&kv->lock);
-	kv->session.is_resuming = false;
-	pthread_mutex_unlock(&kv->lock);
-}
-
-bool kv_began_under_repair(const struct kv *kv)
-{
-	return kv->began_under_repair;
-}
-
 /* `so` is the consequence, for the log. */
 static void give_up_continued(struct kv *kv, const char *so)
 {
@@ -123,6 +94,43 @@ static void give_up_continued(struct kv *kv, const char *so)
 			 so, session);
 		node_wake(kv->node);
 	}
+}
+
+/* This watches the deadline itself, because a node that has failed has no ticks.
+ *
+ * Any further proposal in the session would make the state forget the results that are
+ * still unknown (SU2). So if the session will be kept, it is given up for kv_settle(). */
+void kv_await_saved_results(struct kv *kv)
+{
+	struct proposal_list answers = TAILQ_HEAD_INITIALIZER(answers);
+	bool needs_results;
+
+	pthread_mutex_lock(&kv->lock);
+	while (kv->session.void_count > 0) {
+		wait_at_most(&kv->session.ended, &kv->lock, KV_TICK_MS);
+		proposals_expire(&kv->proposals, clock_ms(), &answers);
+		pthread_mutex_unlock(&kv->lock);
+		proposals_tell(&answers);
+		pthread_mutex_lock(&kv->lock);
+	}
+	needs_results =
+		kv->session.has_unsettled && kv->session.keeps_from != 0;
+	pthread_mutex_unlock(&kv->lock);
+	if (needs_results) {
+		give_up_continued(kv, "to learn the outcome of its changes");
+	}
+}
+
+void kv_resume(struct kv *kv)
+{
+	pthread_mutex_lock(&kv->lock);
+	kv->session.is_resuming = false;
+	pthread_mutex_unlock(&kv->lock);
+}
+
+bool kv_began_under_repair(const struct kv *kv)
+{
+	return kv->began_under_repair;
 }
 
 void kv_give_up_continued_session(struct kv *kv)
