@@ -28,10 +28,11 @@ declare -A sets=(
 	[lint]='clang-tidy shellcheck flake8 mypy libcmocka-dev'
 	[test]="libcmocka-dev clang clang-format $runtime
 		git patch vim ed rsync sqlite3 xxd file acl attr man-db curl jq
-		python3 iproute2 util-linux debootstrap iptables tmux btrfs-progs xfsprogs haproxy"
+		python3 python3-lmdb iproute2 util-linux debootstrap iptables tmux btrfs-progs
+		xfsprogs haproxy"
 	[long]='inotify-tools prometheus prometheus-node-exporter
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
-		python3-lmdb db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
+		db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
 		qemu-system-x86 qemu-user kmod pebble redis-server python3-plyvel podman
 		resource-agents psmisc'
 	[kubernetes]='containernetworking-plugins etcd-server'
