@@ -6,9 +6,10 @@
  *   LS2  A truncation or a write-back comes without its caller, so the handle
  *        remembers a process for it. When a write-back arrives says nothing about
  *        when its stores were made. So a lost lock marks each handle through which its
- *        process may store, also an inherited one, until that is released. The kernel does not say who has
- *        stored, so all write-backs of such a file are refused (handle_fence.h, HF2).
- *        The shared memory of a database depends only on its own locks.
+ *        process may store, also an inherited one, until that is released. The kernel
+ *        does not say who has stored, so all write-backs of such a file are refused
+ *        (handle_fence.h, HF2). The shared memory of a database depends only on its own
+ *        locks.
  *   LS3  A process that has freed a lock in an outage is not fenced. But if another node
  *        has taken that lock, the unwritten stores of the process may be older than what
  *        that node wrote. So they land only in files that no other node has changed.
