@@ -15,6 +15,8 @@ from cases import LONG, NODES, PAGE, Map, error_of, fork, join, play_all
 from takeover_client import Wrong, expect, opened, wait_for
 
 FIRST, SECOND, _ = NODES
+FAR = 1 << 20  # from here on, even the memory of SQLite and LMDB is replicated
+SIZE = FAR + PAGE
 
 
 @contextmanager
@@ -23,7 +25,7 @@ def like_lmdb(path):
     with opened(path) as fd:
         error_of(fcntl.lockf, fd, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, 0)
         fcntl.lockf(fd, fcntl.LOCK_SH, 1, 0)
-        with Map(fd, PAGE) as memory:
+        with Map(fd, SIZE) as memory:
             yield memory
 
 
@@ -31,7 +33,7 @@ def like_lmdb(path):
 def like_berkeley_db(path):
     """It takes no lock, and closes the file once it is mapped."""
     with opened(path) as fd:
-        memory = Map(fd, PAGE)
+        memory = Map(fd, SIZE)
     with memory:
         yield memory
 
@@ -41,7 +43,7 @@ def like_sqlite(path):
     with opened(path) as fd:
         error_of(fcntl.lockf, fd, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, 128)
         fcntl.lockf(fd, fcntl.LOCK_SH | fcntl.LOCK_NB, 1, 128)
-        with Map(fd, PAGE) as memory:
+        with Map(fd, SIZE) as memory:
             yield memory
 
 
@@ -65,7 +67,8 @@ def shared_memory_is_on_one_node_at_a_time(directory, name):
             expect("the size that a reader gets", len(reader.read()), PAGE)
         memory.store(2, b"c")
     with use(second) as memory:
-        expect("the memory on the next node", memory.load(0, 4), b"abc\0")
+        expect("the memory on the next node", memory.load(0, 4),
+               b"abc\0" if use is like_berkeley_db else bytes(4))
 
 
 def plain_shared_lock_is_not_refused(directory, name):
@@ -77,12 +80,12 @@ def plain_shared_lock_is_not_refused(directory, name):
 def given_hole_in_full_directory(path):
     FIRST.ctl("limits", f"/{path.parent}", "--bytes", str(PAGE))
     (FIRST / path).touch()
-    os.truncate(FIRST / path, 16 * PAGE)
+    os.truncate(FIRST / path, SIZE)
     (FIRST / path.parent / "filler").write_bytes(b"x" * PAGE)
 
 
 def fail_to_write_back(memory):
-    memory.store(0, b"a")
+    memory.store(FAR, b"a")
     expect("the error of msync", error_of(memory.sync), "ENOSPC")
 
 
@@ -92,10 +95,23 @@ def exit_code_of(function, *arguments):
 
 def is_gone(memory):
     """Does a load raise SIGBUS? Until the page is dropped, it finds the store."""
-    code = exit_code_of(lambda: expect("the shared memory", memory.load(0), b"a"))
+    code = exit_code_of(lambda: expect("the shared memory", memory.load(FAR), b"a"))
     if code not in (0, -signal.SIGBUS):
         raise Wrong("the shared memory has returned to an older content")
     return code != 0
+
+
+def memory_needs_no_room(directory, name):
+    path = directory / name
+    given_hole_in_full_directory(path)
+    with (like_sqlite if name == "app-shm" else like_lmdb)(FIRST / path) as memory:
+        memory.store(0, b"a")
+        expect("the error of msync", error_of(memory.sync), None)
+        with FIRST.killed():
+            pass
+        expect("a read, whose open drops the pages", (FIRST / path).read_bytes()[:1], b"a")
+        expect("the memory", memory.load(0), b"a")
+        expect("the tree", (SECOND / path).read_bytes()[:1], b"\0")
 
 
 def memory_is_lost_with_its_write_back(directory, name):
@@ -104,7 +120,7 @@ def memory_is_lost_with_its_write_back(directory, name):
 
     def store(node):
         with use(node / path) as memory:
-            memory.store(0, b"b")
+            memory.store(FAR, b"b")
             memory.sync()
 
     given_hole_in_full_directory(path)
@@ -119,23 +135,22 @@ def memory_is_lost_with_its_write_back(directory, name):
             expect("the end of a new program", exit_code_of(store, FIRST), -signal.SIGBUS)
             if error_of(store, SECOND) is None:
                 raise Wrong("the lock no longer keeps a second node out")
-        with Map(joining, PAGE) as memory:
+        with Map(joining, SIZE) as memory:
             expect("SIGBUS for a program that was joining", is_gone(memory), True)
         if use is not like_berkeley_db:
             store(FIRST)  # it is the only one with a lock, so it rebuilds the memory
     wait_for("the memory works again", lambda: exit_code_of(store, FIRST) == 0)
 
 
-def other_file_of_such_a_name_shows_what_it_has(directory, name):
+def other_file_of_such_a_name_is_replicated(directory, name):
     """LMDB locks only the first byte, and SQLite is never without a lock."""
     path = directory / name
     given_hole_in_full_directory(path)
-    with opened(FIRST / path) as fd, Map(fd, PAGE) as memory:
+    with opened(FIRST / path) as fd, Map(fd, SIZE) as memory:
         if name == "app-lock":
             fcntl.lockf(fd, fcntl.LOCK_EX)
-        fail_to_write_back(memory)
-        with opened(FIRST / path):
-            wait_for("the store is undone", lambda: memory.load(0) == b"\0")
+        memory.store(0, b"a")
+        expect("the error of msync", error_of(memory.sync), "ENOSPC")
 
 
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
@@ -143,6 +158,7 @@ play_all([
     *((shared_memory_is_on_one_node_at_a_time, name)
       for name in ["lock.mdb", "__db.001"] + ["store.mdb-lock", "__db.002"] * LONG),
     *((plain_shared_lock_is_not_refused, name) for name in ["data.mdb", "app-lock", "db.001"]),
+    *((memory_needs_no_room, name) for name in ["app-shm", "lock.mdb"]),
     *((memory_is_lost_with_its_write_back, name) for name in ["app-shm", "lock.mdb", "__db.003"]),
-    *((other_file_of_such_a_name_shows_what_it_has, name) for name in ["app-lock", "ring-shm"]),
+    *((other_file_of_such_a_name_is_replicated, name) for name in ["app-lock", "ring-shm"]),
 ])
