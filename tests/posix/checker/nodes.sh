@@ -84,7 +84,9 @@ fill_disk() {
 }
 free_disk() { resize_disk "$1" $((DISK_MIB * 1024)); }
 limit_directory() { ctl "$1" limits --bytes "$2" "/$LIMITED" >/dev/null; } # N SIZE
-fill_directory() { limit_directory "$1" 1; }
+fill_directory() { # It may fail in an outage, but not for its arguments.
+	limit_directory "$1" 4K || [ $? != 2 ] || fail "the lowest limit is refused"
+}
 free_directory() { limit_directory 1 1G; }
 empty_directory() { wait_for 60 free_directory || fail "the limit cannot be raised"; }
 
