@@ -2,14 +2,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # rows.sh - each bug of docs/known-bugs.md has a test in tests/sim/mutants/TABLE, or
 # the reason why it has none, and the document names one of these tests. Each test in
-# TABLE exists and is run with the others, and each scenario is listed under the bug
-# that it is named after. (tests/sim/mutants.sh checks that the tests fail when the
-# bugs are put back.)
+# TABLE exists and is run with the others, and each scenario and each story is listed
+# under the bug that it is named after. (tests/sim/mutants.sh checks that the tests fail
+# when the bugs are put back.)
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
 known=docs/known-bugs.md
 table=tests/sim/mutants/TABLE
+stories=tests/posix/checker/stories
 units=$("${MAKE:-make}" --no-print-directory -s unit-list)
 
 named() { # DOCUMENT: print NUMBER KIND TEST for each of its bugs
@@ -17,6 +18,7 @@ named() { # DOCUMENT: print NUMBER KIND TEST for each of its bugs
 		/^  Test: .*,$/ { start = $0; getline; $0 = start $0 }
 		/^  Test: / { print number, $0 }' "$1" |
 		sed -E 's|  Test: `tests/scenarios/(.*)\.txt`|scenario \1|
+			s|  Test: `tests/posix/checker/stories/(.*)\.txt`|story \1|
 			s|  Test: simulator, seeds |sim |
 			s|  Test: `tests/unit/(.*)\.c`, *`(.*)`|unit \1:\2|'
 }
@@ -33,6 +35,11 @@ test_exists() { # BUG KIND ARGUMENTS...: print what is wrong
 	scenario)
 		[ -s "tests/scenarios/$1.txt" ] || echo "bug $bug: no scenario $1"
 		[[ $1 =~ ^0*${bug%[a-z]}- ]] || echo "bug $bug: $1 is named after another"
+		;;
+	story)
+		grep -qs '^# finding: .' "$stories/$1.txt" ||
+			echo "bug $bug: no story $1 that names its finding"
+		[[ $1 == "${bug%[a-z]}"-* ]] || echo "bug $bug: $1 is named after another"
 		;;
 	unit)
 		file=${1%%:*} name=${1#*:}
@@ -52,6 +59,12 @@ test_exists() { # BUG KIND ARGUMENTS...: print what is wrong
 		;;
 	*) echo "bug $bug: $kind is no kind of test" ;;
 	esac
+}
+
+unlisted() { # TABLE KIND DIRECTORY
+	comm -23 <(cd "$3" && printf '%s\n' *.txt | sort) \
+		<(sed -nE "s/.* $2 ([^ ]+) : .*/\1.txt/p" "$1" | sort -u) |
+		sed 's/$/: TABLE does not list it/'
 }
 
 declare -A fine # what was found to exist
@@ -78,9 +91,8 @@ check() { # TABLE DOCUMENT: print what is wrong
 		wrong=$(test_exists "$bug" "$kind" $words)
 		[ -n "$wrong" ] && echo "$wrong" || fine[$bug $kind $words]=yes
 	done <"$1"
-	comm -23 <(cd tests/scenarios && printf '%s\n' *.txt | sort) \
-		<(sed -nE 's/.* scenario ([^ ]+) : .*/\1.txt/p' "$1" | sort -u) |
-		sed 's/$/: TABLE does not list it/'
+	unlisted "$1" scenario tests/scenarios
+	unlisted "$1" story "$stories"
 }
 
 rc=0
@@ -114,6 +126,9 @@ planted "a scenario that does not exist" '$a7 scenario 07-nothing : x'
 planted "a scenario of another bug" \
 	'$a8 scenario 07-logs-ordered-by-term-then-index : x'
 planted "a scenario of no bug" '/ scenario 17-/d'
+planted "a story that does not exist" '$a124 story 124-nothing : x'
+planted "a story of another bug" '$a125 story 124-two-writers : x'
+planted "a story of no bug" '/ story 124-/d'
 planted "a unit test that does not exist" \
 	's/quorum_test:value_agrees_with_brute_force/quorum_test:x/'
 planted "a unit test file that does not exist" \

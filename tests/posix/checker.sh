@@ -22,5 +22,6 @@ PYTHON=/usr/bin/python3 # the one that has Debian's modules
 "$PYTHON" -c 'import lmdb' || skip "needs python3-lmdb"
 enter_mount_namespace tests/posix/checker.sh
 kernel_allows 6 6 "random programs with shared maps" || export NO_MAPS=1
+[[ -z ${NO_MAPS:-} || ${STORY:-} != *" map "* ]] || skip "needs Linux 6.6, for a story with maps"
 [ -z "${LONG:-}" ] || [ -n "${COUNT:-}" ] || export MINUTES=${MINUTES:-30}
 exec "$PYTHON" -u tests/posix/checker/main.py

@@ -19,10 +19,11 @@ declare -A passes # what is known to pass without a bug
 
 # --- What catches -------------------------------------------------------------
 # Each kind of test has three functions:
-#   target_KIND  prints the make target that the test needs.
+#   target_KIND  prints the make targets that the test needs.
 #   short_KIND   prints arguments with which the test ends soon without the bug.
 #   catch_KIND   runs the test in the root of a tree, for at most $limit seconds.
 #                If it finds a bug, it fails and describes the bug in $evidence.
+#                It returns 77 if the machine cannot run the test.
 
 target_explore() { echo tests/explore/explore; }
 short_explore() { echo "$* STATES=100000"; }
@@ -79,6 +80,21 @@ catch_sim() { # FIRST-LAST: one of these seeds
 	return "$code"
 }
 
+target_story() { printf '%s\n' raftfs raftfsctl; }
+short_story() { echo "$1 strict"; }
+catch_story() { # NAME [strict]: the finding that the story names, or with strict any failure
+	local out code file=tests/posix/checker/stories/$1.txt
+	out=$(STORY=$(grep -v '^#' "$file" | paste -s -d ';') COUNT=1 \
+		RAFTFS=$PWD/build/raftfs RAFTFSCTL=$PWD/build/raftfsctl \
+		env -u SHRINK timeout "$limit" tests/posix/checker.sh 2>&1)
+	code=$?
+	evidence=$(grep -m 1 -E "^FAILED [0-9]+ times: ($(sed -n 's/^# finding: //p' "$file")) " \
+		<<<"$out")
+	[ -z "$evidence" ] || return 1
+	evidence="exit code $code: $(tail -n 1 <<<"$out")"
+	[ -z "${2:-}" ] || return "$code"
+}
+
 # --- The trees ------------------------------------------------------------------
 
 build() { # TREE TARGET...
@@ -106,6 +122,16 @@ prepare() {
 	build "$work/clean" $targets || exit 1
 }
 
+catch_in() { # TREE KIND ARGUMENTS...
+	local code
+	cd "$work/$1" || exit 1
+	evidence=
+	"catch_$2" "${@:3}"
+	code=$?
+	cd "$OLDPWD" || exit 1
+	return "$code"
+}
+
 judge() { # BUG KIND ARGUMENTS...
 	local bug=$1 kind=$2 patch what start=$SECONDS
 	shift 2
@@ -113,28 +139,32 @@ judge() { # BUG KIND ARGUMENTS...
 	what="$bug: $kind $*"
 	limit=600
 	# shellcheck disable=SC2046 # arguments are words
-	if [ -z "${passes["$kind $*"]:-}" ] &&
-		! (cd "$work/clean" && "catch_$kind" $("short_$kind" "$@")); then
-		echo "$what: FAILS WITHOUT THE BUG"
+	[ -n "${passes["$kind $*"]:-}" ] || catch_in clean "$kind" $("short_$kind" "$@")
+	case $? in
+	0) ;;
+	77)
+		echo "skipped: $what: $evidence"
+		return 0
+		;;
+	*)
+		echo "$what: FAILS WITHOUT THE BUG; $evidence"
 		return 1
-	fi
+		;;
+	esac
 	passes["$kind $*"]=yes
 	rm -rf "$work/mutant"
 	cp -a "$work/clean" "$work/mutant" || exit 1
+	# shellcheck disable=SC2046 # targets are words
 	if ! patch --directory="$work/mutant" --strip=1 --quiet <"$patch" ||
-		! build "$work/mutant" "$("target_$kind" "$@")"; then
+		! build "$work/mutant" $("target_$kind" "$@"); then
 		echo "$what: NO SUCH MUTANT"
 		return 1
 	fi
-	[ "$kind" = explore ] || [ "$kind" = sim ] || limit=60
-	cd "$work/mutant" || exit 1
-	evidence=
-	if "catch_$kind" "$@"; then
+	case $kind in scenario | unit) limit=60 ;; esac
+	if catch_in mutant "$kind" "$@"; then
 		echo "$what: NOT CAUGHT; $evidence"
-		cd "$OLDPWD" || exit 1
 		return 1
 	fi
-	cd "$OLDPWD" || exit 1
 	echo "$what: caught ($((SECONDS - start)) s): ${evidence:-no end}"
 }
 
