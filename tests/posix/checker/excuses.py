@@ -20,6 +20,7 @@ EXCUSES = {
     "soft": "A mount is soft by default: a call that cannot be served in time fails.",
     "full": "A change that does not fit fails whole with ENOSPC",
     "lost lock": "A process that has lost a lock gets EIO for every change in the tree",
+    "given up": "after a repair or a replacement of the node, a failed write-back, or a reload",
     "late close": "The kernel reports the last close late",
     "late unlock": "Without a quorum an unlock succeeds, and takes effect when the quorum is back.",
     "write-back": "Then msync and fsync fail with EIO.",
@@ -126,10 +127,6 @@ class Excuses:
             return bool(sync.error)
         return self.history.is_named_by_health(store.node, store.inode)
 
-    def may_be_hole(self, inode: int) -> bool:
-        calls = self.history.where("write", "truncate", "allocate", inode=inode)
-        return any(call.verb != "write" or call.words[2] != "0" for call in calls)
-
     def write_back_can_fail(self, store: Call, end: float = NEVER) -> bool:
         history, node = self.history, store.node
         begin, end = store.begin, min(end, self.lands_until(store))
@@ -141,7 +138,7 @@ class Excuses:
                   if c.begin <= end and begin <= c.end]
         return bool(
             self.is_soft_outage(begin, end)
-            or (history.during("full", begin, end) and self.may_be_hole(store.inode))
+            or (history.during("full", begin, end) and history.may_be_hole(store.inode))
             or (history.during("takeover", mapped, end, node)
                 and any(c.begin < end for c in changes))
             or any(history.during("outage", c.begin, c.end) for c in killed)
@@ -176,10 +173,11 @@ class Excuses:
 
     def lost_since(self, holding: Holding) -> float:
         """Return the time from which the lock may be lost."""
-        for episode in self.locks.lapses(holding):
-            if not self.history.is_hard or self.locks.is_wanted(holding, episode):
-                return episode.begin
-        return NEVER
+        lapses = [episode.begin for episode in self.locks.lapses(holding)
+                  if not self.history.is_hard or self.locks.is_wanted(holding, episode)]
+        given_up = self.locks.given_up_since(holding)
+        self.grant("given up", given_up != NEVER)
+        return min(lapses + [given_up])
 
     def may_have_lost_lock(self, call: Call, begin: float, end: float) -> bool:
         """The locks of a process are lost together, and a child shares those of its parent."""

@@ -142,6 +142,10 @@ class History:
         return [e for e in self.episodes if e.begin <= end and begin <= e.end
                 and any(word == fact and node in (0, n) for word, n in e.facts)]
 
+    def may_be_hole(self, inode: int) -> bool:
+        calls = self.where("write", "truncate", "allocate", inode=inode)
+        return any(call.verb != "write" or call.words[2] != "0" for call in calls)
+
     def names_of(self, inode: int) -> set[str]:
         """Return the names that the file may have had."""
         names = {call.words[2] for call in self.where("open", inode=inode)}

@@ -73,6 +73,16 @@ class Locks:
         return self.history.during("lapse", holding.call.begin, holding.possible_until,
                                    holding.call.node)
 
+    def given_up_since(self, holding: Holding) -> float:
+        """A hard mount gives up the locks of a file whose write-back finds no room."""
+        history, call = self.history, holding.call
+        if not history.is_hard or not history.may_be_hole(call.inode):
+            return NEVER
+        return min((max(episode.begin, store.begin)
+                    for episode in history.during("full", call.begin, holding.possible_until)
+                    for store in history.where("store", node=call.node, inode=call.inode)
+                    if store.begin <= min(episode.end, holding.possible_until)), default=NEVER)
+
     def is_wanted(self, holding: Holding, episode: Episode) -> bool:
         """Has another node possibly taken the lock, or removed its file, in this episode?"""
         node = holding.call.node
@@ -108,5 +118,6 @@ class Locks:
         for holding in self.requests:
             call, successor = holding.call, self.successor(holding)
             if (successor and successor.end < holding.certain_until
+                    and successor.end < self.given_up_since(holding)
                     and not self.history.during("lapse", call.begin, successor.end, call.node)):
                 yield Finding("two conflicting locks are held", successor, f"{call} holds one")
