@@ -481,8 +481,19 @@ static void begin_transaction(const struct request *r)
 	}
 }
 
+/* If an unlock of its memory fails, SQLite believes that it still holds the lock. It would
+ * never ask for that again, and would answer queries from its outdated cache. */
+static bool is_fenced_unlock_of_sqlite(const struct request *r)
+{
+	return r->call.error == EIO && r->call.lock.type == FS_UNLOCKED &&
+	       r->handle->kind == DATABASE_SQLITE_MEMORY;
+}
+
 void databases_locked(struct request *r)
 {
+	if (is_fenced_unlock_of_sqlite(r)) {
+		r->call.error = 0;
+	}
 	if (r->call.is_local && r->call.lock.type == FS_EXCLUSIVE &&
 	    r->call.lock.first == SQLITE_WRITE_LOCK_BYTE) {
 		begin_transaction(r);

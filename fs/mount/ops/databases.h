@@ -36,7 +36,7 @@ bool databases_lock(struct request *r, bool is_test);
 /* Then call prepared(r, error), at once or later, unless it is a test (DB4). */
 void databases_prepare_lock(struct request *r, request_next prepared);
 /* The locker has answered. This may turn its answer into EAGAIN; the program then closes
- * the file, which frees the lock. */
+ * the file, which frees the lock. It lets SQLite unlock what it has lost. */
 void databases_locked(struct request *r);
 /* Is the file of the handle in use as the shared memory of a database? */
 bool databases_is_memory(struct mount *m, const struct handle *handle);
