@@ -112,8 +112,8 @@ bool kv_has_diverged(struct kv *kv);
 
 /* --- From one daemon to the next (session_resume.h) ----------------------- */
 
-/* Wait until the saved results of the previous daemon no longer change.
- * Blocks. */
+/* Wait until the saved results of the previous daemon no longer change. If one is
+ * still unknown and its session will be kept, that session is given up. Blocks. */
 void kv_await_saved_results(struct kv *kv);
 /* Find the outcome of a saved result that is still KV_UNKNOWN after
  * kv_await_saved_results(). False: it cannot be told before a later session is in

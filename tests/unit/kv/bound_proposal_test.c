@@ -247,7 +247,9 @@ static void GIVEN_SUCCESSOR(struct kv_fixture *fixture, uint64_t kept_session)
 	fakenode_commit_entry(fixture->node, first);
 	assert_int_equal(saved[0].outcome, KV_UNKNOWN);
 
-	assert_int_equal(kv_session_in_use(fixture->kv), FIRST);
+	/* A session that will be kept is given up before it can forget a result. */
+	assert_int_equal(kv_session_in_use(fixture->kv),
+			 kept_session != 0 ? 0 : FIRST);
 	assert_false(kv_settle(fixture->kv, &saved[0]));
 	assert_int_equal(kv_session_in_use(fixture->kv), 0);
 	assert_false(kv_settle(fixture->kv, &saved[0]));
