@@ -96,6 +96,8 @@ rot() { # N: changes bytes of the file "large" in the node's tables
 }
 
 a_damaged_node_says_so() {
+	# Otherwise the verification that follows a node's start might find the rot first.
+	must ctl 1 verify >/dev/null
 	rot 2
 	ctl 2 snapshot save rotten 2>err && fail "the rot is saved"
 	error_has 'this node is damaged, so nothing was saved: save the backup on another node'
