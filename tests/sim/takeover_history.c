@@ -22,7 +22,8 @@ struct place {
 	enum fs_lock_type held;
 	/* The same, but it falls only once the locker has got the call. */
 	enum fs_lock_type needed;
-	enum fs_lock_type asked; /* by the request in progress */
+	enum fs_lock_type asked;  /* by the request in progress */
+	enum fs_lock_type before; /* what was held when that began */
 	enum fs_lock_type
 		during; /* the most since the change in progress began */
 	/* The strongest lock that another process was granted since, and the
@@ -199,6 +200,7 @@ void takeover_history_calling(const struct locker_call *call)
 
 		if (place_is_in(&call->lock, i)) {
 			at->asked = call->lock.type;
+			at->before = at->held;
 			at->held = MIN(at->held, call->lock.type);
 			if (MAX(at->needed, at->during) == FS_UNLOCKED) {
 				at->ends = p->ends;
@@ -309,7 +311,13 @@ void takeover_history_answered(const struct locker_call *call)
 		granted(p, call);
 	}
 	for (unsigned i = 0; i < PLACES; i++) {
-		f->places[i].asked = FS_UNLOCKED;
+		struct place *at = &f->places[i];
+
+		/* A request that is refused has downgraded nothing. */
+		if (call->error == EAGAIN && place_is_in(&call->lock, i)) {
+			at->held = at->needed = at->before;
+		}
+		at->asked = FS_UNLOCKED;
 	}
 }
 
