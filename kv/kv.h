@@ -134,6 +134,8 @@ bool kv_cluster(struct kv *kv, uint8_t cluster[16]);
  * applied? If kv_open() found fewer, a new session is opened to find out.
  * *has_gone_back is set if the whole cluster has lost them. */
 bool kv_has_regained(struct kv *kv, uint64_t index, bool *has_gone_back);
+/* Propose nothing more in the session in use, and open a new one. */
+void kv_give_up_session(struct kv *kv);
 /* If the previous daemon's session is in use, give it up, with its locks. */
 void kv_give_up_continued_session(struct kv *kv);
 /* Keep the resume point in this memory from now on; it is lent until

@@ -133,6 +133,16 @@ bool kv_began_under_repair(const struct kv *kv)
 	return kv->began_under_repair;
 }
 
+void kv_give_up_session(struct kv *kv)
+{
+	pthread_mutex_lock(&kv->lock);
+	if (kv->proposals.usable) {
+		client_session_give_up(kv);
+	}
+	pthread_mutex_unlock(&kv->lock);
+	node_wake(kv->node);
+}
+
 void kv_give_up_continued_session(struct kv *kv)
 {
 	give_up_continued(kv, "and its locks are lost");

@@ -681,9 +681,21 @@ void locker_set_hard(struct locker *l, bool is_hard)
 	pthread_mutex_unlock(&l->mutex);
 }
 
+/* The next daemon needs the results of the changes that this one leaves in flight. Any
+ * later proposal in their session would make the state forget them
+ * (kv/session_resume.h, SU2), so that session is given up first. */
 void locker_stop(struct locker *l)
 {
+	bool leaves_changes;
+
 	kv_unwatch(l->config.kv, on_notification, l);
+	pthread_mutex_lock(&l->mutex);
+	leaves_changes = !TAILQ_EMPTY(&l->changes) &&
+			 takeover_state_is_frozen(l->config.takeover_state);
+	pthread_mutex_unlock(&l->mutex);
+	if (leaves_changes) {
+		kv_give_up_session(l->config.kv);
+	}
 	pthread_mutex_lock(&l->mutex);
 	l->is_stopped = true;
 	advance_all(l);

@@ -100,6 +100,11 @@ bool kv_has_regained(struct kv *kv, uint64_t index, bool *has_gone_back)
 	return true;
 }
 
+void kv_give_up_session(struct kv *kv)
+{
+	(void)kv;
+}
+
 void kv_give_up_continued_session(struct kv *kv)
 {
 	(void)kv;

@@ -109,6 +109,12 @@ void kv_keep_sessions(struct kv *kv, uint64_t first)
 	node.first_kept = first;
 }
 
+void kv_give_up_session(struct kv *kv)
+{
+	(void)kv;
+	node.has_given_up = true;
+}
+
 /* The test has put the outcome to be found into `number`. */
 bool kv_settle(struct kv *kv, struct kv_saved_result *saved_result)
 {

@@ -27,6 +27,7 @@ struct test_node {
 	bool is_unconfirmed;
 	bool is_cut_off;     /* it has no session in use */
 	uint64_t first_kept; /* kv_keep_sessions() */
+	bool has_given_up;   /* kv_give_up_session() */
 	bool is_no_database; /* the calls lack fences_process */
 	uint32_t lost_pid;   /* of the last locker_config.lost() */
 	uint32_t overtaken_pid;

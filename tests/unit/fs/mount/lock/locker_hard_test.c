@@ -669,6 +669,16 @@ static void the_session_of_an_inherited_change_stays_kept(void **state)
 	assert_int_equal(node.first_kept, 10);
 }
 
+static void a_change_that_is_left_behind_ends_its_session(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	propose_change(false);
+	takeover_state_freeze(node.takeover_state);
+	locker_stop(node.locker);
+	assert_true(node.has_given_up);
+}
+
 /* --- Local locks ---------------------------------------------------------- */
 
 static void a_local_grant_defeats_the_dormant_lock_of_another_node(void **state)
@@ -753,6 +763,7 @@ int main(void)
 		TEST(a_crash_during_a_reclaim_hides_no_later_loss),
 		TEST(the_next_daemon_knows_when_a_lock_was_freed),
 		TEST(the_session_of_an_inherited_change_stays_kept),
+		TEST(a_change_that_is_left_behind_ends_its_session),
 		TEST(a_local_grant_defeats_the_dormant_lock_of_another_node),
 		TEST(a_test_finds_a_lock_that_is_coming_back),
 	};
