@@ -545,6 +545,18 @@ void handle_keep_memory(struct handles *h, struct handle *handle)
 	handles_unlock(h);
 }
 
+void handles_cut_memory(struct handles *h, uint64_t ino, uint64_t size)
+{
+	const struct open_inode *inode;
+
+	pthread_mutex_lock(&h->lock);
+	inode = handles_find(h, ino);
+	if (inode != NULL && inode->memory != NULL) {
+		database_memory_cut(inode->memory, size);
+	}
+	handles_unlock(h);
+}
+
 void handles_list_memory_users(struct handles *h, uint64_t ino, bool any_role,
 			       struct buffer *ids)
 {

@@ -289,6 +289,8 @@ void handle_make_fence_source(struct handles *h, struct handle *handle);
 void handles_set_stores_lost(struct handles *h, uint64_t ino, bool is_lost);
 /* Give the file of the handle a database_memory, unless it has one or there is no room. */
 void handle_keep_memory(struct handles *h, struct handle *handle);
+/* Call database_memory_cut() if the file has a memory. */
+void handles_cut_memory(struct handles *h, uint64_t ino, uint64_t size);
 /* Append the ids, 8 bytes each, of the handles that use ino as a database's memory.
  * Joiners and builders are left out, unless any_role is set. */
 void handles_list_memory_users(struct handles *h, uint64_t ino, bool any_role,

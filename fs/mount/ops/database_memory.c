@@ -164,6 +164,25 @@ bool database_memory_write(struct database_memory *d, uint64_t offset,
 	return is_done;
 }
 
+/* A page that is kept has its place in the takeover state, so keep() cannot fail. */
+void database_memory_update(struct database_memory *d, uint64_t offset,
+			    struct bytes data)
+{
+	uint64_t end, next;
+
+	pthread_mutex_lock(&d->lock);
+	end = MIN(offset + data.size, DATABASE_MEMORY_BYTES);
+	for (uint64_t pos = offset; pos < end; pos = next) {
+		next = MIN(end, (pos / PAGE_BYTES + 1) * PAGE_BYTES);
+		if (is_kept(d, pos / PAGE_BYTES)) {
+			(void)keep(d, pos,
+				   bytes_of(data.data + (pos - offset),
+					    next - pos));
+		}
+	}
+	pthread_mutex_unlock(&d->lock);
+}
+
 void database_memory_read(struct database_memory *d, uint64_t offset,
 			  struct buffer *content)
 {

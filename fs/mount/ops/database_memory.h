@@ -9,6 +9,8 @@
  *   DM2  It is in the takeover state before its write-back is answered.
  *   DM3  Only the first DATABASE_MEMORY_BYTES of a file are kept. A file counts as that
  *        much against its user. Whatever is not kept is replicated like any map.
+ *   DM4  A write(2) or a truncation on this node changes the kept pages, too. Other ways
+ *        to change the content are refused as not supported.
  *
  * The open inode owns its memory, so that is forgotten at the last close. Any thread,
  * while it uses a handle of the file. Nothing here depends on FUSE. */
@@ -41,6 +43,9 @@ void database_memory_free(struct database_memory *d); /* or NULL */
  * its first bytes that covers (DM3). False: the system refuses the memory. */
 MUST_USE bool database_memory_write(struct database_memory *d, uint64_t offset,
 				    struct bytes pages, size_t *kept);
+/* write(2) has put these bytes into the tree. Put them into the kept pages, too. */
+void database_memory_update(struct database_memory *d, uint64_t offset,
+			    struct bytes data);
 /* content was read from the tree at offset. Put the kept pages over it. */
 void database_memory_read(struct database_memory *d, uint64_t offset,
 			  struct buffer *content);

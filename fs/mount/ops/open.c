@@ -216,6 +216,9 @@ void ops_describe_truncation(const struct request *r, struct handle *handle)
 	handle->deferred.seen =
 		(struct seen_content){r->attr.version, r->attr.size};
 	truncate_wait_opening(r, handle);
+	if (handle->inode->memory != NULL) {
+		database_memory_cut(handle->inode->memory, 0);
+	}
 }
 
 static void create_applied(struct request *r, int error)

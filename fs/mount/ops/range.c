@@ -27,6 +27,12 @@ static uint64_t use_file(struct request *r, uint64_t ino,
 	return ops_fence(r);
 }
 
+/* database_memory.h, DM4 */
+static bool is_kept_here(const struct handle *handle)
+{
+	return handle->inode->memory != NULL;
+}
+
 static uint32_t privilege_flags(fuse_req_t req)
 {
 	return fuse_req_ctx(req)->uid != 0 ? FS_KILLPRIV : 0;
@@ -127,6 +133,10 @@ void ops_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset,
 	r = request_new(req);
 	r->op = op;
 	r->op.fence = use_file(r, ino, fi);
+	if (op.kind != FS_OP_ALLOCATE && is_kept_here(r->handle)) {
+		request_reply_error(r, EOPNOTSUPP);
+		return;
+	}
 	if (op.kind != FS_OP_PUNCH &&
 	    kv_level(r->mount->kv) >= FS_LEVEL_RESERVING) {
 		r->op.flags |= FS_RESERVE;
@@ -248,6 +258,10 @@ void ops_copy_file_range(fuse_req_t req, fuse_ino_t source, off_t source_offset,
 	}
 	r->source = r->handle;
 	fence = use_file(r, ino, fi);
+	if (is_kept_here(r->source) || is_kept_here(r->handle)) {
+		request_reply_error(r, EOPNOTSUPP);
+		return;
+	}
 	if (fence != 0 && source_fence != 0 && fence != source_fence &&
 	    !hard_is_on(r->mount)) {
 		request_reply_error(r, EIO); /* one of the sessions has ended */

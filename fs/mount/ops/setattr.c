@@ -74,9 +74,9 @@ static void setattr_applied(struct request *r, int error)
 		request_reply_error(r, error);
 		return;
 	}
-	if (r->handle != NULL && r->handle->inode->memory != NULL) {
-		database_memory_cut(r->handle->inode->memory,
-				    r->result.attr.size);
+	if (r->op.valid & FS_SET_SIZE) {
+		handles_cut_memory(&r->mount->handles, r->ino,
+				   r->result.attr.size);
 	}
 	/* The kernel never discards this reply. */
 	kernel_inodes_raise_size(&r->mount->inodes, r->ino,

@@ -100,6 +100,9 @@ static void write_applied(struct request *r, int error)
 	if (r->fi.writepage) {
 		page_copies_written(m->copies, r->ino, r->offset, r->op.data,
 				    true);
+	} else if (r->text.size > 0 && r->handle->inode->memory != NULL) {
+		database_memory_update(r->handle->inode->memory,
+				       r->result.offset, r->op.data);
 	}
 	truncate_order_leave(r, true);
 	if (r->result.offset + r->result.written != r->offset + r->size) {
@@ -238,8 +241,8 @@ void ops_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 		return;
 	}
 	(void)caller_fence_of(r); /* an asynchronous writer may exit */
-	if (fi->writepage) {
-		/* For the page copies, in case the level rises. */
+	if (fi->writepage || r->handle->inode->memory != NULL) {
+		/* write_applied() needs the data. */
 		truncate_order_keep_data(r);
 	}
 	if (appends(r)) {

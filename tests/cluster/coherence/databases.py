@@ -482,6 +482,27 @@ def memory_outlives_its_daemon(directory):
         expect("the rows", does(writer, sql, "SELECT v FROM t"), [("before",), ("after",)])
 
 
+def calls_change_the_memory_that_stays_here(directory):
+    """Each read follows an open, which writes the pages back and drops them."""
+    path, memory = FIRST / directory / "app.db", FIRST / directory / "app.db-shm"
+    copy = FIRST / directory / "copy"
+    with program() as writer:
+        expect("the schema", does(writer, sql, "PRAGMA journal_mode = WAL; CREATE TABLE t(v)",
+                                  path), [])
+        before = memory.read_bytes()
+        with opened(memory) as fd, opened(copy, os.O_CREAT) as target:
+            os.pwrite(fd, b"new", 2)
+            os.copy_file_range(fd, target, 8, 0, 0)
+        expect("the memory", memory.read_bytes()[:8], before[:2] + b"new" + before[5:8])
+        expect("its copy", copy.read_bytes(), memory.read_bytes()[:8])
+        os.truncate(memory, 0)
+        os.truncate(memory, len(before))
+        expect("the truncated memory", memory.read_bytes().strip(b"\0"), b"")
+        expect("a query", does(writer, sql, "SELECT v FROM t"), [])
+        memory.write_bytes(bytes(len(before)))
+        expect("the replaced memory", memory.read_bytes().strip(b"\0"), b"")
+
+
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 SECOND.lead()
 if sys.argv[1:] == ["hard"]:
@@ -496,6 +517,7 @@ play_all([
     lmdb_goes_on_in_a_full_directory,
     *((lmdb_does_not_join_outdated_memory, elsewhere) for elsewhere in (False, True)),
     sqlite_does_not_join_memory_that_nobody_uses, memory_outlives_its_daemon,
+    calls_change_the_memory_that_stays_here,
     *((berkeley_db_works_on_one_node_at_a_time, way) for way in ("steady", "kill", "upgrade")),
     berkeley_tools_do_not_write_from_a_second_node,
     *([berkeley_tools_do_not_write_beside_lost_memory]
