@@ -19,6 +19,10 @@
  *        fails with EAGAIN unless the memory is blank. SQLite then starts again, as the
  *        first. LMDB does not. So each of its rebuilds changes the file's version, and
  *        it may also join if the last one was made here.
+ *   DB5  SQLite trusts its cache while the memory is unchanged, and a second connection
+ *        takes no lock that its process already has. So once nobody here uses the
+ *        memory, a process that has lost its lock sees it blank. It then tries to
+ *        rebuild it, and fails.
  *
  *   program      memory                lock      fenced
  *   SQLite       NAME-shm              byte 128  NAME, NAME-wal, NAME-journal,

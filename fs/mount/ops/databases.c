@@ -352,6 +352,19 @@ static bool is_memory_in_use(struct mount *m, uint64_t ino)
 	return is_used;
 }
 
+/* The pages are dropped when another node truncates the file to rebuild the memory, and on
+ * a hard mount again when the loss is found. */
+bool databases_hide_memory(const struct request *r)
+{
+	struct mount *m = r->mount;
+
+	return r->handle->kind == DATABASE_SQLITE_MEMORY && ops_is_fenced(r) &&
+	       (!hard_is_on(m) ||
+		locker_handle_has_lost(m->locker, r->ino, r->handle->id,
+				       UINT64_MAX)) &&
+	       !is_memory_in_use(m, r->ino);
+}
+
 static bool is_memory_outdated(const struct request *r)
 {
 	struct database_memory *memory = r->handle->inode->memory;

@@ -41,6 +41,10 @@ void databases_locked(struct request *r);
 /* Is the file of the handle in use as the shared memory of a database? */
 bool databases_is_memory(struct mount *m, const struct handle *handle);
 
+/* r reads a file that has a database_memory. Must it get the content of the tree instead
+ * (database_files.h, DB5)? */
+bool databases_hide_memory(const struct request *r);
+
 /* Return the fence of DB2 for a change through r->handle; 0: there is none. */
 uint64_t databases_fence(const struct request *r);
 /* Return the errno for a read of r that is fenced. SQLite would report EIO as a

@@ -146,7 +146,7 @@ static void read_ready(struct request *r, int error)
 		return;
 	}
 	error = -read_view(m, r->ino, r->offset, r->size, &r->text, &r->attr);
-	if (r->handle->inode->memory != NULL) {
+	if (r->handle->inode->memory != NULL && !databases_hide_memory(r)) {
 		database_memory_read(r->handle->inode->memory, r->offset,
 				     &r->text);
 	}

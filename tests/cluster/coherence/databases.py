@@ -384,6 +384,26 @@ def second_connection_has_lost_the_lock_too(directory):
         expect("the rows", does(successor, sql, "SELECT v FROM t"), [("first",), ("next",)])
 
 
+def share_a_read_lock(path):
+    """The first connection stays in its transaction, so the second needs no lock."""
+    global unfinished
+    sql("PRAGMA journal_mode = WAL; CREATE TABLE t(v); INSERT INTO t VALUES('first');"
+        "BEGIN; SELECT v FROM t", path)
+    unfinished = database
+    return sql("PRAGMA busy_timeout = 0; SELECT v FROM t", path)
+
+
+def second_connection_reads_no_old_rows(directory):
+    path = directory / "app.db"
+    with program() as loser, program() as successor:
+        expect("the rows", does(loser, share_a_read_lock, FIRST / path), [("first",)])
+        with lock_lost(f"{path}-shm", FIRST):
+            expect("the successor",
+                   does(successor, sql, "INSERT INTO t VALUES('next')", SECOND / path), [])
+        wait_for("the query fails",
+                 lambda: does(loser, sql, "SELECT v FROM t") == "database is locked")
+
+
 def loss_between_the_first_two_locks_leaves_no_fence(directory):
     """SQLite takes these locks before it reads. If the second fails, it frees only the first."""
     path, pending = directory / "app.db", 1 << 30
@@ -506,7 +526,8 @@ def calls_change_the_memory_that_stays_here(directory):
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 SECOND.lead()
 if sys.argv[1:] == ["hard"]:
-    play_all([memory_outlives_the_locks_of_one_of_its_programs])
+    play_all([memory_outlives_the_locks_of_one_of_its_programs,
+              second_connection_reads_no_old_rows])
 layouts = ["directory"]
 if kernel_allows(6, 6, "LMDB with MDB_NOSUBDIR, whose data file has any name"):
     layouts.append("file")
@@ -524,4 +545,5 @@ play_all([
       if kernel_allows(6, 6, "SIGBUS for db5.3_load, whose read(2) would fail first") else []),
     lost_sqlite_lock_stops_only_its_database, query_under_a_lost_lock_fails_once,
     loss_between_the_first_two_locks_leaves_no_fence, second_connection_has_lost_the_lock_too,
+    second_connection_reads_no_old_rows,
 ])
