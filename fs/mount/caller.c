@@ -289,30 +289,39 @@ pid_t caller_process(pid_t pid)
 			    : search_process(pid);
 }
 
-static long number_of(const char *status, const char *name)
+/* 0: /proc/PID/status has no such line. */
+static long status_number(pid_t process, const char *name)
 {
-	const char *line = strstr(status, name);
+	char status[4096];
+	const char *line = read_proc(process, "status", status, sizeof status)
+				   ? strstr(status, name)
+				   : NULL;
 
 	return line != NULL ? strtol(line + strlen(name), NULL, 10) : 0;
 }
 
 /* The size of the code stands for the program, because /proc/PID/exe and the flags in
  * /proc/PID/stat wait while the process is in execve(2). */
+long caller_program(pid_t process)
+{
+	return status_number(process, "\nVmExe:");
+}
+
 pid_t caller_forked_from(pid_t process)
 {
-	char status[4096];
-	long code_size;
-	pid_t parent;
+	pid_t parent = (pid_t)status_number(process, "\nPPid:");
+	long program = caller_program(parent);
 
-	if (!read_proc(process, "status", status, sizeof status)) {
-		return 0;
-	}
-	code_size = number_of(status, "\nVmExe:");
-	parent = (pid_t)number_of(status, "\nPPid:");
-	return read_proc(parent, "status", status, sizeof status) &&
-			       number_of(status, "\nVmExe:") == code_size
-		       ? parent
-		       : 0;
+	return program == 0 || program == caller_program(process) ? parent : 0;
+}
+
+bool caller_has_exited(pid_t process)
+{
+	char status[512];
+
+	return process != 0 &&
+	       (!read_proc(process, "status", status, sizeof status) ||
+		strstr(status, "\nState:\tZ") != NULL);
 }
 
 enum {

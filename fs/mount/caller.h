@@ -51,9 +51,14 @@ bool caller_waits_for_ofd_lock(pid_t pid);
 /* Return the process to which the thread belongs, also if /proc hides it. If the
  * thread has exited or has no id here: pid. */
 pid_t caller_process(pid_t pid);
-/* Return the parent of a process if it runs the same program, and else 0. The process may
+/* Return a number that all processes of one program have, and few others. If the process
+ * is exiting or hidden: 0. */
+long caller_program(pid_t process);
+/* Return the parent of a process if it may run the same program, and else 0. The process may
  * then have the memory maps of that parent. */
 pid_t caller_forked_from(pid_t process);
+/* Has the process finished exiting? If it has no id here: no. If /proc hides it: yes. */
+bool caller_has_exited(pid_t process);
 /* Get the name of its program. If hidden: "". */
 void caller_name(pid_t pid, char *name, size_t size);
 /* Return the origin of what it does through the mount of this node. */

@@ -479,6 +479,16 @@ void handle_fence_stores(struct handles *h, struct handle *handle,
 	handles_unlock(h);
 }
 
+/* Nothing shows which processes an exited one has forked. So any process of the same
+ * program may have inherited its maps. */
+static bool may_be_heir(const struct handle *handle, long program)
+{
+	return (handle->program == 0 || program == 0 ||
+		handle->program == program) &&
+	       (caller_has_exited(handle->process) ||
+		caller_has_exited(handle->first_process));
+}
+
 /* Any relative may have filled the latest page, so the opener counts too. A child that
  * touches no new page is never seen. */
 static bool may_store_through(const struct handle *handle,
@@ -494,7 +504,7 @@ static bool may_store_through(const struct handle *handle,
 			return true;
 		}
 	}
-	return false;
+	return has_pages && may_be_heir(handle, kin->program);
 }
 
 void handles_list_mapped(struct handles *h, const struct process_kin *kin,

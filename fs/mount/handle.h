@@ -164,6 +164,10 @@ struct handle {
 	atomic_bool is_for_exec;   /* execve(2) has opened it */
 	enum database_file kind;
 	_Atomic pid_t process; /* hard/lock_loss.h, LS2 */
+	/* The first such process, and caller_program() of the one that first filled a
+	 * page. 0: it is not known, as after a takeover. */
+	_Atomic pid_t first_process;
+	atomic_long program;
 	struct handle_fenced fenced;
 	struct handle_opening opening;
 
@@ -300,6 +304,7 @@ void handle_fence_stores(struct handles *h, struct handle *handle,
 			 pid_t process);
 /* A process, and the ancestors whose memory maps it may have inherited. */
 struct process_kin {
+	long program; /* caller_program() */
 	size_t count;
 	pid_t processes[16]; /* it is the first */
 };

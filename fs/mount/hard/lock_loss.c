@@ -16,9 +16,21 @@ void lock_loss_remember(struct request *r, struct handle *handle)
 	    caller != handle->process) {
 		caller = caller_process(caller);
 	}
+	if (handle->first_process == 0) {
+		handle->first_process = caller;
+	}
 	if (atomic_exchange(&handle->process, caller) != caller &&
 	    handle->id != 0) {
 		handle_save(&r->mount->handles, handle);
+	}
+}
+
+void lock_loss_remember_filler(struct request *r)
+{
+	struct handle *handle = r->handle;
+
+	if (handle->may_map && handle->program == 0 && hard_is_on(r->mount)) {
+		handle->program = caller_program(fuse_req_ctx(r->req)->pid);
 	}
 }
 
@@ -40,46 +52,47 @@ static bool has_handle_lost(struct mount *m, const struct handle *handle,
 				      since_ms);
 }
 
-static void list_mapped(struct mount *m, uint32_t process, bool fences,
-			struct buffer *inos)
+/* Call visit() for each file into which the process may store. */
+static void each_mapped(struct mount *m, uint32_t process, bool fences,
+			void (*visit)(struct mount *m, uint64_t ino))
 {
-	struct process_kin kin = {1, {(pid_t)process}};
+	struct process_kin kin = {
+		caller_program((pid_t)process), 1, {(pid_t)process}};
 	pid_t parent = caller_forked_from((pid_t)process);
+	struct buffer inos = {0};
+	uint64_t ino;
 
 	while (parent != 0 && kin.count < COUNT_OF(kin.processes)) {
 		kin.processes[kin.count++] = parent;
 		parent = caller_forked_from(parent);
 	}
-	handles_list_mapped(&m->handles, &kin, fences, inos);
+	handles_list_mapped(&m->handles, &kin, fences, &inos);
+	for (size_t pos = 0; pos < inos.size; pos += sizeof ino) {
+		memcpy(&ino, inos.data + pos, sizeof ino);
+		visit(m, ino);
+	}
+	buffer_deinit(&inos);
+}
+
+static void drop_pages(struct mount *m, uint64_t ino)
+{
+	invalidate_queue_add(&m->invalidations, ino);
 }
 
 /* Programs that have the pages already get SIGBUS only after a drop. */
 void lock_loss_mark_handles(void *context, uint32_t process)
 {
-	struct mount *m = context;
-	struct buffer inos = {0};
-	uint64_t ino;
+	each_mapped(context, process, true, drop_pages);
+}
 
-	list_mapped(m, process, true, &inos);
-	for (size_t pos = 0; pos < inos.size; pos += sizeof ino) {
-		memcpy(&ino, inos.data + pos, sizeof ino);
-		invalidate_queue_add(&m->invalidations, ino);
-	}
-	buffer_deinit(&inos);
+static void discard_copies(struct mount *m, uint64_t ino)
+{
+	page_copies_discard(m->copies, ino);
 }
 
 void lock_loss_doubt_stores(void *context, uint32_t process)
 {
-	struct mount *m = context;
-	struct buffer inos = {0};
-	uint64_t ino;
-
-	list_mapped(m, process, false, &inos);
-	for (size_t pos = 0; pos < inos.size; pos += sizeof ino) {
-		memcpy(&ino, inos.data + pos, sizeof ino);
-		page_copies_discard(m->copies, ino);
-	}
-	buffer_deinit(&inos);
+	each_mapped(context, process, false, discard_copies);
 }
 
 bool lock_loss_outdates_patch(const struct request *r)

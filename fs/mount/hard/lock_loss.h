@@ -22,6 +22,7 @@
 
 /* The caller of r may change the file through the handle (LS2). */
 void lock_loss_remember(struct request *r, struct handle *handle);
+void lock_loss_remember_filler(struct request *r); /* r fills pages */
 /* Return the process of r. If its thread has exited, as that of an asynchronous
  * write may, this is the process of its handle. */
 pid_t lock_loss_process(const struct request *r);

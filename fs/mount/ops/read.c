@@ -243,6 +243,7 @@ void ops_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 		if (error != 0) {
 			request_reply_error(r, error);
 		} else {
+			lock_loss_remember_filler(r);
 			fill_run(&r->work);
 		}
 		return;

@@ -9,7 +9,8 @@ import os
 import resource
 from concurrent.futures import ProcessPoolExecutor
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, Callable, Iterator
 
@@ -179,6 +180,39 @@ def inherited_map_is_fenced(directory: Path) -> None:
     expect("the content", content(directory), b"new")
 
 
+def daemonize(directory: Path, connection: Connection) -> None:
+    """Map the data and exit. A child goes on, and calls the functions that it is sent."""
+    map_file(HERE / directory / "data")
+    load()
+    if os.fork() == 0:
+        while call := connection.recv():
+            connection.send(call[0](*call[1:]))
+    os._exit(0)
+
+
+def map_of_an_exited_parent_is_fenced(directory: Path) -> None:
+    def does(*call: Any) -> Any:
+        near.send(call)
+        return near.recv()
+
+    (HERE / directory / "data").write_bytes(b"old")
+    near, far = multiprocessing.Pipe()
+    parent = os.fork()
+    if parent == 0:
+        daemonize(directory, far)
+    far.close()
+    os.waitpid(parent, 0)
+    does(lock, HERE / directory / "lock")
+    lose_lock(directory)
+    does(close_lock)
+    with suppress(EOFError, ConnectionError):  # it may die of SIGBUS
+        does(store, b"BAD")
+        result = does(sync)
+        near.send(None)
+        expect("msync", result, "EIO")
+    expect("the content", content(directory), b"new")
+
+
 def bystander_is_told(directory: Path) -> None:
     """The fenced program is idle, but nobody can tell whose stores a page has."""
     (HERE / directory / "data").write_bytes(b"old")
@@ -203,5 +237,5 @@ play_all([
     *((failed_write_back_ends_the_map, crashes) for crashes in (False, True)),
     *((fenced_stores_never_land, order) for order in ("maps-early", "maps-late", "crashes")),
     *((freed_lock_lets_no_old_store_overwrite, is_written) for is_written in (False, True)),
-    inherited_map_is_fenced, bystander_is_told,
+    inherited_map_is_fenced, map_of_an_exited_parent_is_fenced, bystander_is_told,
 ])

@@ -61,6 +61,12 @@ pid_t caller_process(pid_t pid)
 	return pid;
 }
 
+bool caller_has_exited(pid_t process)
+{
+	(void)process;
+	CHECK(false);
+}
+
 void mount_busy(struct mount *m)
 {
 	(void)m;
