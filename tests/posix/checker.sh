@@ -5,12 +5,13 @@
 # checker.sh - under random faults, random programs on three nodes get results that a local
 # disk could have given, or errors for a cause that raftfs(7) names (checker/verdict.py).
 #
-#   COUNT=10      so many seeds (3), from SEED on (6)
+#   COUNT=10      so many seeds (3), from SEED on (20)
 #   MINUTES=30    seeds for so long (the long half: 30), from SEED on (a fresh one)
-#   SHRINK=90     the seconds for shrinking the first finding of each kind; 0 does not shrink
+#   SHRINK=150    the seconds for shrinking the new findings of a seed; 0 does not shrink
 #   STORY='...'   plays what a finding has printed, COUNT times; it shrinks only with SHRINK
 #
-# It goes on after a finding. Several instances can run side by side.
+# It goes on after a finding. With MINUTES, findings are shrunk only in the second half of the time.
+# Several instances can run side by side.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/cluster.sh

@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """SQLite and LMDB as lists of values. A transaction appends one value."""
+import ctypes
 import os
 import sqlite3
+import time
+from contextlib import suppress
 from typing import Any, Union
 
 import lmdb  # type: ignore[import]
@@ -12,6 +15,23 @@ class Damaged(Exception):
 
 
 ERRORS = (sqlite3.Error, lmdb.Error, Damaged)
+Sleep = ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_void_p, ctypes.c_int)
+
+
+class Vfs(ctypes.Structure):
+    """The struct sqlite3_vfs, up to xSleep."""
+    _fields_ = [("numbers", ctypes.c_int * 3), ("pointers", ctypes.c_void_p * 12), ("sleep", Sleep)]
+
+
+def sleep_briefly(_: int, microseconds: int) -> int:
+    """In WAL mode SQLite tries a refused lock 100 times, which would take 10 s for each call."""
+    time.sleep(min(microseconds / 1e6, 0.01))
+    return microseconds
+
+
+SQLITE = ctypes.CDLL("libsqlite3.so.0")
+SQLITE.sqlite3_vfs_find.restype = ctypes.POINTER(Vfs)
+SLEEP = SQLITE.sqlite3_vfs_find(None).contents.sleep = Sleep(sleep_briefly)
 
 
 def name_of(error: Exception) -> str:
@@ -29,7 +49,9 @@ class Sqlite:
     value = 0  # that the open transaction adds
 
     def __init__(self, path: str, synchronous: str) -> None:
-        os.close(os.open(path, os.O_RDONLY | os.O_CREAT, 0o666))  # for both users
+        # Create it for both users. To close an existing file would free the locks of this process.
+        with suppress(FileExistsError):
+            os.close(os.open(path, os.O_RDONLY | os.O_CREAT | os.O_EXCL, 0o666))
         self.connection = sqlite3.connect(path, timeout=0.05, isolation_level=None)
         try:
             self.connection.execute(f"PRAGMA synchronous = {synchronous}")

@@ -2,76 +2,92 @@
 """Draws the plan of a seed.
 
 Each seed uses a few kinds of fault, and each program a few kinds of operation, because few kinds
-meet more often than many (Groce et al., "Swarm testing", 2012, section 2).
+meet more often than many (Groce et al., "Swarm testing", 2012, section 2). A program lives as a
+service does: it takes hold of things, works now and then, and uses after the trouble what it holds.
 """
+from dataclasses import replace
 from random import Random
 from typing import Callable
 
 from plan import DATABASES, FILES, NODES, Plan, Program, Step
 
-PROGRAMS = 24
+PROGRAMS = 32
 CELLS = 4  # offsets and sizes stay below, except by appending
 STEPS_MAX = 200  # each may need a value of its own, which is one byte
-FAULTS = {"cut": 10, "flap": 1, "freeze": 1, "stop": 2, "kill": 3, "crash": 1, "restart": 1,
-          "upgrade": 2, "transfer": 1, "snapshot": 2, "fill-disk": 3, "fill-directory": 3}
+# Seeds rotate through each row, so that no kind of fault has to wait for its luck. The lengths
+# have no common divisor, so every combination has its turn.
+ABSENCES = ("cut", "", "cut", "crash", "cut", "", "cut", "stop", "cut", "", "cut", "freeze", "cut")
+INTERRUPTIONS = ("", "kill", "", "upgrade", "", "flap", "", "kill", "", "restart", "", "transfer",
+                 "", "upgrade")
+PRESSURES = ("", "snapshot", "fill-directory", "", "fill-disk")
+FAULTS = [kind for kind in ABSENCES + INTERRUPTIONS + PRESSURES if kind]
 # What is answered before the commit, and the locks that guard it, weigh most.
-GROUPS = {"content": 1, "emptying": 2, "names": 1, "maps": 3, "locks": 4, "database": 2}
-ABSENCES = ("cut", "freeze", "stop", "crash")
+GROUPS = {"content": 1, "emptying": 3, "names": 1, "maps": 4, "locks": 5, "database": 4}
+# The programs share the daemons, and one call that waits there changes the path of all others. So
+# in about half of the seeds, the node in trouble gets only calls of one kind.
+RESTRAINTS: list[tuple[str, ...]] = [
+    *[()] * 6, *[("lock", "begin", "query")] * 5, ("store", "load", "msync", "unmap"),
+    ("open", "dup", "close", "read", "stat", "fstat")]
 
 Operation = Callable[[], object]
 
 
-def draw_faults(random: Random, victim: int) -> list[Step]:
-    kinds = random.choices(list(FAULTS), list(FAULTS.values()), k=random.randint(1, 3))
-    write_backs = random.choice((0, 0.4, 0.8))
+def draw_faults(random: Random, seed: int, victim: int) -> list[Step]:
     faults: list[Step] = []
 
     def add(*words: object, may_overlap: bool = False) -> None:
-        overlaps = may_overlap and random.random() < 0.3
+        overlaps = may_overlap and random.random() < 0.2
         faults.append(Step(len(faults), "", tuple(map(str, words)), overlaps))
 
-    def add_trouble(kind: str) -> None:
-        node = victim if random.random() < 0.8 else random.choice(NODES)
-        if kind == "snapshot":
-            add(random.choice(("cut", "stop", "crash")), node)
-        add(kind, node, may_overlap=True)
-        if kind in ABSENCES and random.random() < 0.8:
+    def add_trouble(kinds: list[str]) -> None:
+        if "snapshot" in kinds and not set(kinds) & {"cut", "crash", "stop", "freeze"}:
+            kinds = [random.choice(("cut", "crash")), *kinds]
+        elif "snapshot" not in kinds and random.random() < 0.3:
+            random.shuffle(kinds)
+        for i, kind in enumerate(kinds):
+            is_spread = i > 0 and kind != "snapshot" and random.random() < 0.1
+            add(kind, random.choice(NODES) if is_spread else victim, may_overlap=True)
+        if set(kinds) & {*ABSENCES, "fill-disk"} and random.random() < 0.85:
             add("outlast")
-        if random.random() < write_backs:
-            add("write-back", node)
+        if random.random() < (0.8 if set(kinds) & {"fill-directory", "fill-disk"} else 0.2):
+            add("write-back", victim)
 
-    for _ in range(random.choice((1, 1, 2))):
-        for kind in random.sample(kinds, random.randint(1, len(kinds))):
-            add_trouble(kind)
-        if random.random() < 0.3:
-            add("heal")
-            if random.random() < 0.5:
-                add_trouble(random.choice(kinds))
-        add("settle")
-        if random.random() < write_backs:
-            add(random.choice(("write-back", "evict")), victim)
+    kinds = [row[seed % len(row)] for row in (ABSENCES, INTERRUPTIONS, PRESSURES)]
+    add_trouble([kind for kind in kinds if kind] or [random.choice(FAULTS)])
+    if random.random() < 0.25:  # More trouble comes during the recovery, or after it.
+        add(random.choice(("heal", "settle")))
+        add_trouble([random.choice(FAULTS)])
+    add("settle")
+    if random.random() < 0.2:
+        add(random.choice(("write-back", "evict")), victim)
     return faults
 
 
 class Author:
     """Writes one program. It guesses which descriptors are open, so that few steps are skipped."""
 
-    def __init__(self, random: Random, victim: int, has_maps: bool) -> None:
+    def __init__(self, random: Random, victim: int, database: str, has_maps: bool) -> None:
         self.random = random
         self.steps: list[Step] = []
         self.phase = 0
         self.files = FILES[:random.randint(1, 2)]
         others = [node for node in NODES if node != victim]
-        self.actors = [f"a{victim}", f"a{random.choice(others)}"]
-        self.actors += [random.choice("bc") + str(random.choice((victim, *NODES)))
-                        for _ in range(random.randint(0, 2))]
+        self.actors = [f"a{victim}", *[f"b{victim}"] * (random.random() < 0.8),
+                       f"a{random.choice(others)}",
+                       *[f"c{random.choice(NODES)}"] * (random.random() < 0.25)]
         self.actor = self.actors[0]
-        self.home = str(victim)  # most users of a database are on one node
+        self.victim = self.home = str(victim)  # most users of a database are on one node
         self.held: dict[str, dict[str, str]] = {}  # for each actor: slot, map or database
-        self.lock_kinds = self.some(["flock", "posix", "ofd"], 0.25)
+        self.lock_kinds = self.some(["flock", "posix", "ofd"], 0.15)
         self.flags = self.some(["trunc", "append", "excl", "sync", "direct", "nonblock"], 0.3)
-        self.database = random.choice((*DATABASES, "wal"))
-        self.curiosity = random.choice((0, 0.5))
+        self.database = database
+        self.connections = [self.database]  # LMDB forbids a second one in a process.
+        self.connections += [f"{self.database}:2"] * (self.database != "lmdb"
+                                                      and random.random() < 0.25)
+        self.curiosity = random.choice((0, 0, 0.5))
+        self.pace = random.choice((1, 1, 2, 3))
+        self.is_filled = random.random() < 0.5
+        self.beginnings: list[Operation] = []
         self.operations = self.draw_operations(has_maps)
 
     def some(self, items: list[str], share: float) -> list[str]:
@@ -80,42 +96,75 @@ class Author:
     def draw_operations(self, has_maps: bool) -> list[Operation]:
         groups: dict[str, list[Operation]] = {
             "content": [self.write, self.append, self.resize, self.fsync],
-            "emptying": [self.empty, self.append, self.replace, self.read],
+            "emptying": [self.empty_or_append, self.empty, self.replace, self.read],
             "names": [self.unlink, self.rename, self.replace, self.open],
             "maps": [self.store, self.load, self.msync, self.unmap, self.resize],
-            "locks": [self.lock, self.unlock, self.unlock, self.write, self.append, self.close],
-            "database": [self.transaction, self.begin, self.begin, self.view, self.view,
-                         self.use_database],
+            "locks": [self.lock_or_unlock, self.lock, self.write, self.append, self.close],
+            "database": [self.advance, self.transaction, self.use_database],
         }
         weights = [weight * (has_maps or name != "maps") for name, weight in GROUPS.items()]
         names = self.random.choices(list(GROUPS), weights, k=self.random.choice((1, 2, 2, 3)))
         operations: list[Operation] = []
         for first, *others in (groups[name] for name in dict.fromkeys(names)):
-            operations += [first] * 3
+            self.beginnings.append(first)
+            operations += [first] * 5
             for operation in others:
                 operations += [operation] * self.random.choice((0, 0, 1, 2))
         extras: list[Operation] = [self.end, self.pause]
+        if {"locks", "maps"} <= set(names):
+            self.files = FILES
         if set(names) == {"database"}:
             self.files = ()
         else:
             extras += [self.open, self.close, self.dup, self.fork, self.read, self.write,
                        self.unlink]
-        return operations + [operation for operation in extras if self.random.random() < 0.25]
+        return operations + [operation for operation in extras if self.random.random() < 0.15]
 
-    def write_phase(self, phase: int, pace: int) -> None:
+    def work(self, count: int) -> None:
+        actor = self.actor
+        for _ in range(count):
+            self.random.choice(self.operations)()
+            self.actor = actor
+
+    def write_beginning(self) -> None:
+        """The node that meets the trouble goes first, so that it has something to lose."""
+        self.actor = self.random.choice(self.actors)
+        for name in self.files:
+            self.create(name)
+        for self.actor in self.actors[:]:
+            for operation in self.beginnings:
+                if self.random.random() < (0.9 if self.actor[1] == self.victim else 0.15):
+                    operation()
+            self.work(self.random.choice((0, self.pace - 1)))
+
+    def write_phase(self, phase: int, share: float) -> None:
+        """This share of the processes works, and more on the nodes that are not in trouble."""
         self.phase = phase
-        if self.random.random() < 0.1:
+        if self.random.random() < 0.05:
             self.home = self.random.choice(self.actors)[1]
-        if phase > 0 and self.files and self.random.random() < self.curiosity:
+        if self.files and self.random.random() < self.curiosity:
             self.actor = "o" + self.random.choice(self.actors)[1]  # It does nothing but look.
             self.add(f"open 2 {self.file()} r", "read 2", "close 2")
-        # The node that meets the trouble goes first, so that it has something to lose.
-        turns = self.random.sample(self.actors, len(self.actors)) if phase else self.actors[:]
-        for i, actor in enumerate(turns):
-            for _ in range(self.random.randint(2, 4) if phase == i == 0
-                           else self.random.randint(0, pace)):
-                self.actor = actor
-                self.random.choice(self.operations)()
+        for self.actor in self.random.sample(self.actors, len(self.actors)):
+            if self.random.random() < (share if self.actor[1] == self.victim else 1.5 * share):
+                self.work(self.random.randint(1, self.pace))
+
+    def use_what_is_held(self) -> None:
+        """A loss shows only when the process goes on. Many then close a descriptor."""
+        uses = []
+        for key, state in self.holds.items():
+            if key.startswith("map"):
+                verb = self.random.choice(("store", "store", "store", "store", "load", "msync"))
+                uses.append(f"{verb} {key[-1]} {self.cell() if verb != 'msync' else ''}")
+            elif key in ("0", "1") and "w" in state and f"map {key}" not in self.holds:
+                uses.append(f"write {key} {self.cell()} 1")
+            elif key in self.connections:
+                uses.append(f"{'commit' if state == 'writing' else 'query'} {key}")
+        for call in self.random.sample(uses, len(uses)):
+            if self.random.random() < 0.9:
+                self.add(call)
+        if self.holds.keys() & {"0", "1"} and self.random.random() < 0.7:
+            self.close()
 
     def add(self, *calls: str) -> None:
         """The calls follow each other at once."""
@@ -200,6 +249,11 @@ class Author:
             self.holds["1"] = "w"
             self.add(f"open 1 {self.file()} w,trunc")
 
+    def empty_or_append(self) -> None:
+        """They take turns, because emptying an empty file shows nothing."""
+        self.is_filled = not self.is_filled
+        (self.append if self.is_filled else self.empty)()
+
     def append(self) -> None:
         self.briefly(self.file(), "w,creat,append", "write 2 0 1")
 
@@ -260,7 +314,7 @@ class Author:
         self.holds["unlock"] = f"lock {slot} {kind} un {self.random.choice((part, 'all'))} try"
         self.add(f"lock {slot} {kind} {mode} {part} {self.random.choice(('wait', 'try', 'try'))}")
 
-    def unlock(self) -> None:
+    def lock_or_unlock(self) -> None:
         if "unlock" in self.holds:
             self.add(self.holds.pop("unlock"))
         else:
@@ -268,21 +322,33 @@ class Author:
 
     def connected(self) -> str:
         if self.actor[1] != self.home and self.random.random() < 0.9:
-            self.actor = "b" + self.home
-        if self.database not in self.holds or self.random.random() < 0.05:
-            self.holds[self.database] = "rw"
-            self.add(f"connect {self.database} {self.random.choice(('full', 'off'))}")
-        return self.database
+            self.actor = "d" + self.home
+            self.actors += [self.actor] * (self.actor not in self.actors)
+        name = self.random.choice(self.connections)
+        if name not in self.holds or self.random.random() < 0.05:
+            self.holds[name] = "idle"
+            self.add(f"connect {name} {self.random.choice(('full', 'off'))}")
+        return name
+
+    def advance(self) -> None:
+        """Begin or end a transaction. Readers and writers tend to meet."""
+        name = self.connected()
+        state = self.holds[name]
+        has_reader = any("reading" in holds.values() for holds in self.held.values())
+        if state == "writing":
+            self.holds[name] = "idle"
+            self.add(f"commit {name}")
+        elif state == "reading" or self.random.random() < (0.8 if has_reader else 0.3):
+            self.holds[name] = "writing"
+            self.add(f"begin {name}")
+        else:
+            self.holds[name] = "reading"
+            self.add(f"query {name} open")
 
     def transaction(self) -> None:
         name = self.connected()
+        self.holds[name] = "idle"
         self.add(f"begin {name}", f"commit {name}")
-
-    def begin(self) -> None:
-        self.add(f"begin {self.connected()}")
-
-    def view(self) -> None:
-        self.add(f"query {self.connected()} open")
 
     def use_database(self) -> None:
         name = self.connected()
@@ -292,21 +358,45 @@ class Author:
             del self.holds[name]
 
 
-def draw_program(random: Random, victim: int, phases: int, has_maps: bool) -> Program:
-    author = Author(random, victim, has_maps)
-    author.actor = random.choice(author.actors)
-    for name in author.files:
-        author.create(name)
-    pace = random.choice((1, 2, 2, 3))
-    for phase in range(phases):
-        author.write_phase(phase, pace)
+def draw_program(author: Author, faults: list[Step]) -> Program:
+    """Most is done when a trouble has lasted longest.
+
+    Before that many programs are idle, because a process whose call waits can do nothing else.
+    Nearly every call on a database waits.
+    """
+    random = author.random
+    author.write_beginning()
+    for phase, following in enumerate(faults[1:], 1):
+        is_climax = following.words[0] in ("heal", "settle", "write-back")
+        is_early = random.random() < (0.6 if author.files else 0.2)
+        author.write_phase(phase, 0.7 if is_climax or is_early else 0)
+    author.write_phase(len(faults), 0.35)
+    for author.actor in random.sample(author.actors, len(author.actors)):
+        author.use_what_is_held()
     return Program(random.choice((8, 8, 2048, 4096, 20480)), tuple(author.steps[:STEPS_MAX]))
+
+
+def restrain(program: Program, faults: list[Step], victim: int, verbs: tuple[str, ...]) -> Program:
+    """Put the victim's other calls off, and all that follow them, until the first trouble ends."""
+    end = next(i for i, fault in enumerate(faults, 1) if fault.words[0] in ("heal", "settle"))
+    steps: list[Step] = []
+    waiting = set()
+    for step in program.steps:
+        if 0 < step.phase < end and step.actor[1] == str(victim) and step.words[0] not in verbs:
+            waiting.add(step.actor)
+        steps.append(replace(step, phase=max(step.phase, end)) if step.actor in waiting else step)
+    steps.sort(key=lambda step: step.phase)
+    return replace(program, steps=tuple(steps))
 
 
 def draw_plan(seed: int, has_maps: bool) -> Plan:
     random = Random(seed)
     victim = random.choice(NODES)  # n1 leads at first
-    faults = draw_faults(random, victim)
-    programs = [draw_program(random, victim, len(faults) + 1, has_maps) for _ in range(PROGRAMS)]
-    return Plan(random.random() < 0.7, random.choice(("fresh", "fresh", "fresh", "strict")),
+    faults = draw_faults(random, seed, victim)
+    database = random.choice((*DATABASES, "wal", "wal"))
+    programs = [draw_program(Author(random, victim, database, has_maps), faults)
+                for _ in range(PROGRAMS)]
+    if verbs := random.choice(RESTRAINTS):
+        programs = [restrain(program, faults, victim, verbs) for program in programs]
+    return Plan(random.random() < 0.75, random.choice(("fresh", "fresh", "fresh", "strict")),
                 tuple(faults), tuple(programs))

@@ -20,6 +20,7 @@ EXCUSES = {
     "soft": "A mount is soft by default: a call that cannot be served in time fails.",
     "full": "A change that does not fit fails whole with ENOSPC",
     "lost lock": "A process that has lost a lock gets EIO for every change in the tree",
+    "bystander": "so other programs on that node that map such a file get SIGBUS meanwhile",
     "given up": "after a repair or a replacement of the node, a failed write-back, or a reload",
     "late close": "The kernel reports the last close late",
     "late unlock": "Without a quorum an unlock succeeds, and takes effect when the quorum is back.",
@@ -127,6 +128,16 @@ class Excuses:
             return bool(sync.error)
         return self.history.is_named_by_health(store.node, store.inode)
 
+    def may_miss_extension(self, store: Call) -> bool:
+        """The file has shrunk, and the map may not show yet that another node has extended it."""
+        mapped = self.map_of(store).begin
+        short = [c for c in self.history.where("truncate", "open", inode=store.inode)
+                 if ("trunc" in c.flags or c.verb == "truncate" and int(c.words[2]) <= store.cell)
+                 and overlap([c], mapped, store.end)]
+        others = [c for c in self.history.where(*CHANGES, inode=store.inode)
+                  if c.node != store.node]
+        return self.grant("lagging map", any(overlap(others, c.begin, store.end) for c in short))
+
     def write_back_can_fail(self, store: Call, end: float = NEVER) -> bool:
         history, node = self.history, store.node
         begin, end = store.begin, min(end, self.lands_until(store))
@@ -148,8 +159,9 @@ class Excuses:
         """Can a process of this node that may have lost a lock store into this file?"""
         return any(self.may_have_lost_lock(r.made, r.made.begin, min(end, r.ended.end))
                    for r in self.history.references
-                   if r.process.node == call.node and r.origin.inode == call.inode
-                   and (r.kind == "unmap" or "rw" in r.origin.flags))
+                   if r.process.node == call.node
+                   and (r.origin.inode, r.origin.database) == (call.inode, call.database)
+                   and (r.kind != "close" or "rw" in r.origin.flags))
 
     def follows_failed_write_back(self, call: Call) -> bool:
         inodes = {call.inode} if call.inode else {
@@ -212,8 +224,9 @@ class Excuses:
         history = self.history
         users = [h for h in self.locks.holdings if h.call.database == call.database]
         if call.error == "BUSY":
-            return self.grant("one node", any(h.call.process is not call.process for h in users)
-                              or history.during("outage", 0, call.end))
+            others = {(h.call.process, h.call.words[1]) for h in users} - {
+                (call.process, call.words[1])}
+            return self.grant("one node", others or history.during("outage", 0, call.end))
         if call.error == "DAMAGED" or call.error.startswith("SIG") and call.error != "SIGBUS":
             return False
         begin = min(h.call.begin for h in users if h.call.process is call.process)
@@ -222,8 +235,11 @@ class Excuses:
                 for h in users if h.call.node == call.node)):
             return True
         if call.error == "SIGBUS":
-            return self.grant("soft", self.has_timed_out(call) or (
-                not history.is_hard and history.during("stop", call.begin, call.end, call.node)))
+            is_stopped = history.during("stop", call.begin, call.end, call.node)
+            return (self.grant("bystander", call.database == "lmdb"
+                               and self.is_marked(call, call.end))
+                    or self.grant("soft", self.has_timed_out(call)
+                                  or (is_stopped and not history.is_hard)))
         return (self.grant("full", history.during("full", begin, call.end))
                 or self.grant("soft", self.is_soft_outage(begin, call.end)
                               or self.has_timed_out(call)))

@@ -20,7 +20,7 @@ class Episode:
     old       the node was cut off from its leader
     lapse     the node's session has ended
     takeover  the node's daemon was replaced; stop: it had none for a while
-    full      the node's disk was nearly full, or the directory was full
+    full      there was no room; disk: on the node's disk; directory: in the limited directory
     snapshot  the node has missed more than the log keeps
     """
     begin: float
@@ -68,7 +68,8 @@ class Call:
 
     @property
     def database(self) -> str:
-        return self.words[1] if self.words[1:] and self.words[1] in DATABASES else ""
+        name = self.words[1].partition(":")[0] if self.words[1:] else ""
+        return name if name in DATABASES else ""
 
     @property
     def is_last(self) -> bool:
@@ -98,7 +99,15 @@ class Finding:
     kind: str  # is the same for all findings of this sort
     call: Optional[Call]
     text: str = ""
-    setting: str = ""  # tells findings of one kind apart
+    symptom: str = ""  # is the same for kinds that one fault easily causes side by side
+    setting: frozenset[str] = frozenset()  # the kinds of trouble and of operation in the history
+
+    def explains(self, other: "Finding") -> bool:
+        """Does the other have this symptom, and everything that was there when this one arose?"""
+        return self.symptom == other.symptom and self.setting <= other.setting
+
+    def __str__(self) -> str:
+        return f"{self.kind} ({', '.join(sorted(self.setting))})"
 
 
 class History:

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Callable, Iterator, NamedTuple, Optional
 
 from excuses import Excuses
-from history import NEVER, Call, settled
+from history import CHANGES, NEVER, Call, settled
 from order import Event
 from plan import FILES
 
@@ -120,9 +120,12 @@ class FileModel:
         writes = [write for write in self.excuses.first_write(opening) if not write.is_refused]
         if not self.is_echo(opening, writes):
             is_optional = self.excuses.grant("one step", writes)
+            # Even an old copy has the changes that its node has confirmed.
+            own = self.history.where(*CHANGES, node=opening.node, inode=self.inode, error="")
             yield Event(opening, self.excuses.earliest_view(opening), opening.end,
                         lambda s: File(b"", s.emptied | {opening.number}),
-                        is_optional=is_optional or self.excuses.may_not_empty(opening))
+                        is_optional=is_optional or self.excuses.may_not_empty(opening),
+                        after=tuple(call for call in own if call.end < opening.begin))
 
     def is_echo(self, opening: Call, writes: list[Call]) -> bool:
         """Did the write follow so soon and so undisturbed that both must be one step?"""
@@ -157,7 +160,8 @@ class FileModel:
         if call.verb == "store":
             self.excuses.grant("late store")
             return Event(call, call.begin, self.excuses.lands_until(call), apply,
-                         is_optional=bool(call.error) or self.excuses.may_lose_store(call),
+                         is_optional=bool(call.error) or self.excuses.may_lose_store(call)
+                         or self.excuses.may_miss_extension(call),
                          after=self.earlier_stores(call, range(call.cell, call.cell + 1)))
         first = int(call.words[2])
         cells = range(first, first + int(call.words[3])) if call.verb == "write" else range(0)

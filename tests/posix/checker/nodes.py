@@ -145,11 +145,22 @@ class Nodes:
         await self.run("upgrade", node)
 
     async def transfer(self, node: int) -> None:
+        """If this node is cut off, another one is to lead, because the request would only wait."""
         self.note(node, "outage")
-        await self.run("transfer", node)
+        await self.run("transfer", node if node in self.reachable() else node % len(NODES) + 1)
 
     async def outlast(self) -> None:
+        """Wait until both sides have ended the session of a node that is cut off, if they can."""
+        def has_logged(pattern: str, *nodes: int) -> bool:
+            return any(moment > self.episodes[-1].begin
+                       for node in nodes for moment in self.logged(pattern, node))
+
         await asyncio.sleep(SESSION_SECONDS)
+        deadline = time.monotonic() + SESSION_SECONDS
+        while time.monotonic() < deadline and not all(
+                has_logged(LOGGED["lapse"], node) and has_logged("a session timed out", *NODES)
+                for node in NODES if ("cut", node) in self.active and self.has_daemon(node)):
+            await asyncio.sleep(0.1)
 
     async def snapshot(self, node: int) -> None:
         """The others write so much that this node, if it is away, needs a snapshot."""
@@ -161,16 +172,16 @@ class Nodes:
             await asyncio.sleep(1.2)  # The log is shortened once a second.
 
     async def fill_disk(self, node: int) -> None:
-        await self.begin_lasting("fill-disk", node, "fill_disk", "outage", "full")
+        await self.begin_lasting("fill-disk", node, "fill_disk", "outage", "full", "disk")
 
     async def fill_directory(self, node: int) -> None:
         if len(self.reachable()) >= 2:
             await self.begin_lasting("fill-directory", self.reachable()[0], "fill_directory",
-                                     "full")
+                                     "full", "directory")
 
     async def write_back(self, node: int) -> None:
         await self.run("write_back", node)
-        await asyncio.sleep(0.05)
+        await asyncio.sleep(0.3)  # sync(2) does not wait for the answers of a FUSE daemon.
 
     async def evict(self, node: int) -> None:
         await self.run("evict", node)
@@ -205,12 +216,16 @@ class Nodes:
     def crashes(self) -> list[str]:
         return [match[0] for node in NODES for match in re.finditer(CRASH, self.log(node))]
 
-    def read_logs(self) -> None:
+    def logged(self, pattern: str, node: int) -> list[float]:
+        """Return the times at which the node has logged such a line."""
         offset = time.time() - time.monotonic()
+        return [datetime.fromisoformat(stamp + "+00:00").timestamp() - offset
+                for stamp in re.findall(rf"^(\S+)Z .*(?:{pattern})", self.log(node), re.M)]
+
+    def read_logs(self) -> None:
         for node in NODES:
             for fact, pattern in LOGGED.items():
-                for match in re.finditer(rf"^(\S+)Z .*(?:{pattern})", self.log(node), re.M):
-                    moment = datetime.fromisoformat(match[1] + "+00:00").timestamp() - offset
+                for moment in self.logged(pattern, node):
                     if moment > self.began:
                         self.episode_at(moment).facts |= {(fact, node), ("outage", node)}
 

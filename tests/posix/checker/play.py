@@ -13,7 +13,7 @@ import signal
 import time
 from collections import deque
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Callable, Optional
 
 import process
@@ -80,7 +80,7 @@ class Puppet:
 
     def may_wait_for_a_lock(self) -> bool:
         words = self.queue[0].words if self.queue else ("",)
-        return words[-1] == "wait" or words[:2] in (("begin", "lmdb"), ("connect", "wal"))
+        return words[-1] == "wait" or " ".join(words).startswith(("begin lmdb", "connect wal"))
 
     async def listen(self, pid: int, reader: asyncio.StreamReader,
                      writer: asyncio.StreamWriter) -> None:
@@ -232,8 +232,9 @@ class Player:
     def record_hangs(self) -> None:
         for puppet in self.alive():
             call = puppet.queue[0] if puppet.queue else Call(0, puppet.who, ("kill",))
-            call.begin, call.error = min(call.begin, puppet.killed, time.monotonic()), "HANGS"
-            self.calls.append(call)
+            # This must be a copy, because the kill gives the call another result.
+            self.calls.append(replace(call, begin=min(call.begin, puppet.killed, time.monotonic()),
+                                      error="HANGS"))
             puppet.kill()
 
     async def perform(self, actor: str, *calls: str) -> None:

@@ -231,7 +231,7 @@ class Calls:
         fcntl.fcntl(fd, COMMANDS[kind][way == "wait"],
                     struct.pack("hhqqi4x", RECORD_LOCKS[mode], os.SEEK_SET, start, length, 0))
 
-    # Databases
+    # Databases. A second connection of a process has a name like "wal:2".
 
     def _connection(self, name: str, in_transaction: bool) -> databases.Connection:
         connection = self.connections.get(name)
@@ -242,7 +242,7 @@ class Calls:
 
     def connect(self, name: str, synchronous: str) -> None:
         self._begin()
-        self.connections[name] = databases.connect(self._path(name), synchronous)
+        self.connections[name] = databases.connect(self._path(name.partition(":")[0]), synchronous)
 
     def disconnect(self, name: str) -> None:
         if name not in self.connections:

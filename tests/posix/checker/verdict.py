@@ -10,7 +10,7 @@ from collections import Counter
 from dataclasses import replace
 from typing import Iterator
 
-from excuses import Excuses
+from excuses import MAP_CALLS, Excuses
 from history import Call, Finding, History
 from locks import Locks
 from model import Directory, File, FileModel, database_event, name_events
@@ -18,6 +18,8 @@ from order import Event, State, Undecided, has_order
 from plan import DATABASES
 
 NAME_CALLS = ("open", "stat", "unlink", "rename")
+SETTINGS = {"outage", "lapse", "takeover", "snapshot", "disk", "directory", "soft",
+            "O_TRUNC", "store", "lock", "unlink", "rename", "fork", *DATABASES}
 
 
 def is_ordinary(call: Call) -> bool:
@@ -116,23 +118,32 @@ class Verdict:
         subject = events[0].call.database or type(first).__name__.lower()
         return Finding(f"no order explains the {subject}", events[-1].call)
 
-    def setting(self, call: Call) -> str:
-        """Name the gravest trouble while the call could take effect."""
-        history, excuses = self.history, self.excuses
-        end = (excuses.deferred_until(call) if "trunc" in call.flags and not call.error
-               else excuses.lands_until(call) if call.verb == "store" else call.end)
-        words = ["hard" if history.is_hard else "soft"]
-        words += [fact for fact in ("full", "snapshot", "lapse", "takeover", "outage")
-                  if history.during(fact, call.begin, end)][:1]
-        if any(excuses.lost_since(holding) < end for holding in self.locks.holdings):
-            words.append("lost lock")
-        return ", ".join(words)
+    def symptom(self, finding: Finding, call: Call) -> str:
+        """Which call meets a fault first is chance. It matters whether its process was fenced."""
+        if finding.kind.endswith("has a wrong result"):
+            return f"{call.database or 'file'} gives a wrong result"
+        if finding.kind.endswith("without a cause"):
+            subject = call.database or ("map" if call.verb in ("msync", *MAP_CALLS) else "file")
+            return f"{subject} gives {call.error.partition('_')[0]}"
+        is_fenced = self.excuses.may_have_lost_lock(call, call.begin, self.history.quiet)
+        return finding.kind.replace("several stores are", "store is") + " (fenced)" * (
+            is_fenced and call.verb == "store")
+
+
+def setting(history: History) -> frozenset[str]:
+    calls = [call for call in history.calls if call.process.name[0] != "z"]
+    words = {call.database or ("O_TRUNC" if "trunc" in call.flags else call.verb) for call in calls}
+    words |= {fact for episode in history.episodes for fact, _ in episode.facts}
+    if not history.is_hard and "outage" in words:
+        words.add("soft")
+    return frozenset(words & SETTINGS)
 
 
 def judge(history: History, counts: Counter[str]) -> list[Finding]:
     counts.update(f"call: {call.verb}" for call in history.calls)
     for call in history.where(error="HANGS"):
-        return [Finding(f"{what(call)} hangs", call, setting="at the end")]
+        return [Finding(f"{what(call)} hangs", call, "", "a call hangs", setting(history))]
     verdict = Verdict(history, counts)
-    return [replace(finding, setting=verdict.setting(finding.call))
+    return [replace(finding, symptom=verdict.symptom(finding, finding.call),
+                    setting=setting(history))
             for finding in verdict.findings() if finding.call]
