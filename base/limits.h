@@ -202,12 +202,12 @@ enum {
 	LIMIT_USER_ENROLLMENTS = 1024,
 	LIMIT_RESERVE_ENROLLMENTS = 16,
 	/* The same for the locks that open files keep for the processes of runs
-	 * (fs/mount/fence/handle_fence.h). */
+	 * (fs/mount/handle/handle_fence.h). */
 	LIMIT_FILE_FENCES = 20480,
 	LIMIT_USER_FILE_FENCES = 12288,
 	LIMIT_RESERVE_FILE_FENCES = 256,
 	/* The same for drafts, and how long the permit of one is valid
-	 * (fs/mount/ioctl/drafts.h). */
+	 * (fs/mount/handle/drafts.h). */
 	LIMIT_DRAFT_BYTES = 64 << 20,
 	LIMIT_DRAFT_USER_BYTES = 32 << 20,
 	LIMIT_DRAFT_RESERVE_BYTES = 2 << 20,

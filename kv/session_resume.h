@@ -18,7 +18,7 @@
  *        state forgets the result then.
  *
  * Both structs are a part of the takeover state's format
- * (fs/mount/takeover/takeover_state.h). */
+ * (fs/mount/saved/takeover_state.h). */
 #ifndef KV_SESSION_RESUME_H
 #define KV_SESSION_RESUME_H
 

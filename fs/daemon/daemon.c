@@ -29,7 +29,7 @@
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/fence/enrollments.h"
 #include "fs/mount/mount.h"
-#include "fs/mount/takeover/takeover.h"
+#include "fs/mount/serve/takeover.h"
 #include "fs/status/covered_report.h"
 #include "fs/status/mount_health.h"
 #include "fs/tree/tree.h"

@@ -10,7 +10,7 @@
  * 4. The FUSE threads exit, the mount is removed, and the tables are freed.
  *
  * A mount that is left to the next daemon has no threads that take requests or
- * call the kernel when this begins (takeover/leave.h). */
+ * call the kernel when this begins (serve/leave.h). */
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
@@ -22,20 +22,20 @@
 #include "base/mem.h"
 #include "base/os/memory_limit.h"
 #include "base/status.h"
-#include "fs/mount/cache/mapped_files.h"
-#include "fs/mount/cache/reply_cache.h"
-#include "fs/mount/fuse_threads.h"
+#include "fs/mount/handle/drafts.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
-#include "fs/mount/ioctl/drafts.h"
 #include "fs/mount/ioctl/registered_file.h"
-#include "fs/mount/kernel_session.h"
+#include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/ops/ops.h"
-#include "fs/mount/ops/truncate_order.h"
-#include "fs/mount/ops/truncate_timer.h"
-#include "fs/mount/takeover/leave.h"
-#include "fs/mount/takeover/repair_wait.h"
-#include "fs/mount/takeover/takeover.h"
+#include "fs/mount/request/reply_cache.h"
+#include "fs/mount/serve/fuse_threads.h"
+#include "fs/mount/serve/kernel_session.h"
+#include "fs/mount/serve/leave.h"
+#include "fs/mount/serve/repair_wait.h"
+#include "fs/mount/serve/takeover.h"
+#include "fs/mount/truncate/truncate_order.h"
+#include "fs/mount/truncate/truncate_timer.h"
 #include "fs/mount/virtual/event_file.h"
 #include "fs/status/holdings.h"
 #include "fs/status/local_locks.h"

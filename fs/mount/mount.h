@@ -85,7 +85,7 @@ struct mount_waits mount_get_waits(struct mount *mount);
 void mount_stop(struct mount *mount);
 void mount_close(struct mount *mount); /* unmounts; answers all requests */
 /* As mount_close(), but the mount stays for a later daemon, with its open files
- * and its unanswered requests (takeover/leave.h). Only this process's descriptor
+ * and its unanswered requests (serve/leave.h). Only this process's descriptor
  * of the device is closed. There must be a takeover state; it is frozen. */
 void mount_leave(struct mount *mount);
 

@@ -24,11 +24,11 @@ enum holding {
 	HOLDING_LOCK_WAITS,   /* lock requests that may wait */
 	HOLDING_WATCHES,      /* requests of `raftfsctl watch` */
 	HOLDING_COMMANDS,     /* other requests on the control socket */
-	HOLDING_DRAFT_BYTES,  /* fs/mount/ioctl/drafts.h */
+	HOLDING_DRAFT_BYTES,  /* fs/mount/handle/drafts.h */
 	HOLDING_ENROLLMENTS,  /* fs/mount/fence/enrollments.h */
-	HOLDING_FILE_FENCES,  /* fs/mount/fence/handle_fence.h */
-	HOLDING_TRANSACTIONS, /* fs/mount/sqlite/wal_transaction.h */
-	HOLDING_DATABASES,    /* fs/mount/ops/database_memory.h */
+	HOLDING_FILE_FENCES,  /* fs/mount/handle/handle_fence.h */
+	HOLDING_TRANSACTIONS, /* fs/mount/database/wal_transaction.h */
+	HOLDING_DATABASES,    /* fs/mount/handle/database_memory.h */
 	HOLDINGS,
 };
 

@@ -13,7 +13,7 @@
  * The floor is the least that a filesystem with the promises of raftfs can
  * cost. It makes one bare commit for each change (bare_commit.h), and gets only
  * the requests that these promises need: it has no page cache and no
- * ATOMIC_O_TRUNC, and it serves GETXATTR. fs/mount/init.c has the reasons. As
+ * ATOMIC_O_TRUNC, and it serves GETXATTR. fs/mount/serve/init.c has the reasons. As
  * in raftfs, a truncation shares the commit of the write that follows it.
  *
  * The program stays in the foreground and has one thread. The number of an

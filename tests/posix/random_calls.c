@@ -72,7 +72,7 @@ void calls_stop(void)
 }
 
 /* The new file replaces that of the slot. The fsync makes the truncation of
- * O_TRUNC visible, which would wait for the first write (fs/mount/ops/truncate_order.h). */
+ * O_TRUNC visible, which would wait for the first write (fs/mount/truncate/truncate_order.h). */
 static int open_slot(int root, const char *path, const struct step *s)
 {
 	int fd = openat(root, path, O_RDWR | O_NOFOLLOW | s->flags, 0644);

@@ -84,7 +84,7 @@ static void a_change_of_names_shows_in_the_times(void)
 	TRUE(differs(before.st_mtim, after.st_mtim));
 }
 
-/* The names are too long to fit into fs/mount/cache/listing_head.h. */
+/* The names are too long to fit into fs/mount/handle/listing_head.h. */
 static void GIVEN_ENTRIES(const char *prefix)
 {
 	char name[64];

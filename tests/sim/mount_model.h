@@ -3,7 +3,7 @@
  *
  * Tasks of the node answer LOOKUP, GETATTR and FORGET with the real attr_cache.h
  * and dentry_cache.h. They make the same calls in the same order as
- * fs/mount/ops/lookup.c and fs/mount/cache/reply_cache.c, which need libfuse. So a change of
+ * fs/mount/ops/lookup.c and fs/mount/request/reply_cache.c, which need libfuse. So a change of
  * that order must be made here, too. */
 #ifndef TESTS_SIM_MOUNT_MODEL_H
 #define TESTS_SIM_MOUNT_MODEL_H

@@ -293,7 +293,7 @@ static void draw_hard_mounts(struct sim_rates *s)
 
 /* Nodes lose their sessions often, and most come back soon. No disk is damaged or
  * full, because a real mount then waits for its state before it takes over
- * (fs/mount/takeover/repair_wait.h), which takeover_client.h does not model. */
+ * (fs/mount/serve/repair_wait.h), which takeover_client.h does not model. */
 static void draw_takeovers(struct sim_rates *s)
 {
 	s->lapse_ms = (uint32_t)scaled(200, 1000);

@@ -24,8 +24,8 @@
 #include "fs/daemon/holder/mount_facts.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/cache/invalidate_process.h"
-#include "fs/mount/takeover/absence.h"
-#include "fs/mount/takeover/takeover.h"
+#include "fs/mount/hard/absence.h"
+#include "fs/mount/serve/takeover.h"
 #include "fs/status/mount_health.h"
 
 enum { ALARM_POLL_MS = 100 };

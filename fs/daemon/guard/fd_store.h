@@ -32,7 +32,7 @@
 
 #include "fs/daemon/guard/reexec.h"
 #include "fs/daemon/options/options.h"
-#include "fs/mount/takeover/takeover_state.h"
+#include "fs/mount/saved/takeover_state.h"
 
 /* Who starts a successor after a crash. */
 enum restarter { RESTARTER_NOBODY, RESTARTER_GUARD, RESTARTER_SYSTEMD };

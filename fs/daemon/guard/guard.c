@@ -17,7 +17,7 @@
 #include "base/os/process_title.h"
 #include "fs/daemon/guard/config_copy.h"
 #include "fs/daemon/shutdown.h"
-#include "fs/mount/takeover/takeover.h"
+#include "fs/mount/serve/takeover.h"
 
 enum {
 	/* A successor that is able to run gives the mount up itself after

@@ -9,9 +9,9 @@
 #include "base/os/descriptors.h"
 #include "base/os/subprocess.h"
 #include "fs/daemon/guard/watchdog.h"
+#include "fs/mount/hard/absence.h"
 #include "fs/mount/mountpoint/fuse_connection.h"
-#include "fs/mount/takeover/absence.h"
-#include "fs/mount/takeover/takeover.h"
+#include "fs/mount/serve/takeover.h"
 
 enum {
 	/* A successor that is able to run gives the mount up itself after

@@ -12,7 +12,7 @@
 #ifndef FS_DAEMON_GUARD_SENTRY_H
 #define FS_DAEMON_GUARD_SENTRY_H
 
-#include "fs/mount/takeover/takeover_state.h"
+#include "fs/mount/saved/takeover_state.h"
 
 /* Start the process while no thread but the log's runs. Return the socket to it,
  * or 0 if there is none; the other functions accept that. Without a state, it

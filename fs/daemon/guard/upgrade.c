@@ -12,7 +12,7 @@
 #include "fs/daemon/guard/upgrade_check.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/mount.h"
-#include "fs/mount/takeover/takeover.h"
+#include "fs/mount/serve/takeover.h"
 
 struct attempt {
 	struct upgrade *upgrade;

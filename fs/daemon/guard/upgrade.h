@@ -5,7 +5,7 @@
  * independent of this node (kv_prepare_exit()), has dirty pages written back,
  * and calls execve(2) while it still serves. Nothing is closed before, so
  * nothing is lost if that fails. The new program then takes over as after a
- * crash (fs/mount/takeover/takeover.h). */
+ * crash (fs/mount/serve/takeover.h). */
 #ifndef FS_DAEMON_GUARD_UPGRADE_H
 #define FS_DAEMON_GUARD_UPGRADE_H
 

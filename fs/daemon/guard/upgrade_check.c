@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "fs/mount/takeover/takeover_state.h"
+#include "fs/mount/saved/takeover_state.h"
 #include "raft/node/node.h"
 
 /* Positions in the arguments. */

@@ -17,7 +17,7 @@
 #include "fs/daemon/options/path.h"
 #include "fs/mount/mountpoint/mount_point.h"
 #include "fs/mount/mountpoint/mount_swap.h"
-#include "fs/mount/takeover/takeover.h"
+#include "fs/mount/serve/takeover.h"
 
 enum { PROBE_MS = 200, VERDICT_MS = 1000 };
 

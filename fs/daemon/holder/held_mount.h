@@ -6,7 +6,7 @@
 
 #include "base/os/descriptors.h"
 #include "fs/daemon/options/options.h"
-#include "fs/mount/takeover/takeover_state.h"
+#include "fs/mount/saved/takeover_state.h"
 
 /* All zeros: there is no mount. */
 struct held_mount {

@@ -20,8 +20,8 @@
 #include "fs/daemon/holder/holder_socket.h"
 #include "fs/daemon/holder/protocol.h"
 #include "fs/daemon/holder/waiting_calls.h"
-#include "fs/mount/takeover/kernel_request.h"
-#include "fs/mount/takeover/takeover.h"
+#include "fs/mount/saved/kernel_request.h"
+#include "fs/mount/serve/takeover.h"
 
 enum {
 	CLIENTS_MAX = 8, /* that have not sent a request yet */
@@ -151,7 +151,7 @@ static void read_probe(struct holder *h)
 }
 
 /* Closing the device may not end a hard mount. The last daemon's raftfs-pages has it
- * open too, for as long as that waits for a write-back (takeover/leave.h). */
+ * open too, for as long as that waits for a write-back (serve/leave.h). */
 static void remove_mount(struct holder *h)
 {
 	if (h->mount.state != NULL && h->daemon < 0 &&

@@ -20,7 +20,7 @@
 #include "fs/daemon/holder/holder_socket.h"
 #include "fs/daemon/holder/protocol.h"
 #include "fs/daemon/shutdown.h"
-#include "fs/mount/takeover/takeover.h"
+#include "fs/mount/serve/takeover.h"
 #include "fs/status/mount_health.h"
 
 enum {

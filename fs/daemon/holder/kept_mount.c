@@ -13,7 +13,7 @@
 #include "fs/daemon/holder/holder_link.h"
 #include "fs/daemon/holder/mount_facts.h"
 #include "fs/daemon/shutdown.h"
-#include "fs/mount/takeover/takeover.h"
+#include "fs/mount/serve/takeover.h"
 #include "fs/status/mount_health.h"
 
 static void record_holder(const struct fd_store *s, const char *path)

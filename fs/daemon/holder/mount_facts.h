@@ -6,7 +6,7 @@
 #define FS_DAEMON_HOLDER_MOUNT_FACTS_H
 
 #include "fs/daemon/options/options.h"
-#include "fs/mount/takeover/takeover_state.h"
+#include "fs/mount/saved/takeover_state.h"
 
 /* This process makes the mount. */
 void mount_facts_record(struct takeover_state_head *head,

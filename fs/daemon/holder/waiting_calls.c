@@ -7,12 +7,12 @@
 
 #include "base/mem.h"
 #include "fs/daemon/holder/mount_facts.h"
-#include "fs/mount/caller.h"
-#include "fs/mount/handle.h"
+#include "fs/mount/handle/handle.h"
+#include "fs/mount/hard/absence.h"
 #include "fs/mount/hard/soft_callers.h"
-#include "fs/mount/request.h"
-#include "fs/mount/takeover/absence.h"
-#include "fs/mount/takeover/kernel_request.h"
+#include "fs/mount/kernel/caller.h"
+#include "fs/mount/request/request.h"
+#include "fs/mount/saved/kernel_request.h"
 
 enum { HARD_POLL_MS = 100, MAPPERS_POLL_MS = 1000 };
 

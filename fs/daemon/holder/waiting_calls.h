@@ -4,7 +4,7 @@
  * A request is recorded in the takeover state, so a daemon that comes in time
  * serves it. It fails at the deadline, and so does what the last daemon has left
  * unanswered. After the deadline, requests fail at once. The errors, and what
- * the next daemon learns of them, are those of fs/mount/takeover/absence.h.
+ * the next daemon learns of them, are those of fs/mount/hard/absence.h.
  *
  * A RELEASE never waits: the kernel has only a few slots for such background
  * requests, and other callers would wait for a slot without any deadline. A
@@ -18,7 +18,7 @@
 #ifndef FS_DAEMON_HOLDER_WAITING_CALLS_H
 #define FS_DAEMON_HOLDER_WAITING_CALLS_H
 
-#include "fs/mount/takeover/takeover_state.h"
+#include "fs/mount/saved/takeover_state.h"
 
 struct waiting_calls;
 

@@ -6,7 +6,7 @@
 
 #include "base/log.h"
 #include "fs/mount/cache/invalidate_process.h"
-#include "fs/mount/cache/mapped_files.h"
+#include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/mountpoint/fuse_connection.h"
 
 static_assert((int)INVALIDATE_THREADS == (int)INVALIDATE_PROCESSES,

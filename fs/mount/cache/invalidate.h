@@ -14,7 +14,7 @@
 #ifndef FS_MOUNT_CACHE_INVALIDATE_H
 #define FS_MOUNT_CACHE_INVALIDATE_H
 
-#include "fs/mount/mount_internal.h"
+#include "fs/mount/request/mount_internal.h"
 
 /* Make the kernel drop its pages of ino and tell it the size. On return it has
  * nothing older than `version`. Blocks for pages that a READ or WRITE in

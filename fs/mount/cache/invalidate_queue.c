@@ -9,9 +9,9 @@
 #include "base/thread.h"
 #include "base/wait.h"
 #include "fs/mount/cache/invalidate.h"
-#include "fs/mount/caller.h"
-#include "fs/mount/mount_internal.h"
-#include "fs/mount/request.h"
+#include "fs/mount/kernel/caller.h"
+#include "fs/mount/request/mount_internal.h"
+#include "fs/mount/request/request.h"
 
 struct drop {
 	uint64_t ino;

@@ -28,7 +28,7 @@
 #include <sys/queue.h>
 
 #include "base/workers.h"
-#include "fs/mount/handle.h"
+#include "fs/mount/handle/handle.h"
 
 /* With two, one blocked file does not delay all others. */
 enum { INVALIDATE_THREADS = 2 };

@@ -20,7 +20,7 @@
 
 #include <sys/types.h>
 
-#include "fs/mount/takeover/takeover_state.h"
+#include "fs/mount/saved/takeover_state.h"
 #include "fs/tree/tree.h"
 
 /* Continue with the records of the takeover state, which may be NULL. */

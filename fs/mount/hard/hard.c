@@ -3,8 +3,8 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "fs/mount/caller.h"
-#include "fs/mount/mount_internal.h"
+#include "fs/mount/kernel/caller.h"
+#include "fs/mount/request/mount_internal.h"
 
 enum { INIT_POLL_MS = 100 };
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "fs/mount/caller.h"
+#include "fs/mount/kernel/caller.h"
 
 /* A holder outlives upgrades, so the programs must keep these names. */
 static const char *const names[] = {

@@ -11,7 +11,7 @@
 #ifndef FS_MOUNT_INOTIFY_CLOSE_QUEUE_H
 #define FS_MOUNT_INOTIFY_CLOSE_QUEUE_H
 
-#include "fs/mount/request.h"
+#include "fs/mount/request/request.h"
 
 struct close_queue *close_queue_new(struct mount *m);
 /* Call it after the workers have stopped. */

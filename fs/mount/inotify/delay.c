@@ -2,8 +2,8 @@
 /* delay.c - decides when another caller waits for the injector (inotify.h,
  * MI5). All these waits are bounded, and none affects what is stored. */
 #include "fs/mount/cache/invalidate.h"
-#include "fs/mount/caller.h"
 #include "fs/mount/inotify/inotify_internal.h"
+#include "fs/mount/kernel/caller.h"
 
 enum {
 	GETATTR_MS = 50,

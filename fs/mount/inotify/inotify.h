@@ -30,7 +30,7 @@
 #ifndef FS_MOUNT_INOTIFY_INOTIFY_H
 #define FS_MOUNT_INOTIFY_INOTIFY_H
 
-#include "fs/mount/request.h"
+#include "fs/mount/request/request.h"
 
 /* Call these in this order. Requests may be served from inotify_new() to
  * inotify_free(). */

@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "fs/mount/cache/invalidate.h"
-#include "fs/mount/caller.h"
 #include "fs/mount/inotify/inotify_internal.h"
-#include "fs/mount/kernel_format.h"
-#include "fs/mount/read_mode.h"
+#include "fs/mount/kernel/caller.h"
+#include "fs/mount/kernel/kernel_format.h"
+#include "fs/mount/kernel/read_mode.h"
 #include "fs/mount/virtual/status_files.h"
 
 struct reply {

@@ -7,9 +7,9 @@
  * the kernel moves that. */
 #include <errno.h>
 
-#include "fs/mount/cache/kernel_user.h"
 #include "fs/mount/inotify/inotify_internal.h"
 #include "fs/mount/inotify/mount_search.h"
+#include "fs/mount/request/kernel_user.h"
 #include "fs/tree/records/backlink.h"
 
 bool rules_kernel_has(struct inotify *inotify, uint64_t ino)

@@ -5,8 +5,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "fs/mount/cache/kernel_user.h"
 #include "fs/mount/inotify/inotify_internal.h"
+#include "fs/mount/request/kernel_user.h"
 #include "fs/tree/records/backlink.h"
 
 struct plan {

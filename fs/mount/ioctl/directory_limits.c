@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fs/mount/caller.h"
+#include "fs/mount/kernel/caller.h"
 #include "fs/tree/records/quota.h"
 
 static_assert((int)RAFTFS_LIMITS_LEVEL == (int)FS_LEVEL_QUOTAS,

@@ -8,7 +8,7 @@
 #define FS_MOUNT_IOCTL_DISPATCH_H
 
 #include "fs/control/ioctl.h"
-#include "fs/mount/request.h"
+#include "fs/mount/request/request.h"
 
 /* r has `ino`, `fi` and `handle`, which belong to the tree, and the level is
  * high enough. `argument` is borrowed for the call and may be unaligned. It has the

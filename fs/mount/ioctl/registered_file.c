@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
-#include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/ioctl/dispatch.h"
+#include "fs/mount/request/caller_fence.h"
 #include "fs/status/holdings.h"
 #include "fs/tree/ops/registration.h"
 

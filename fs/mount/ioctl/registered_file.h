@@ -7,7 +7,7 @@
 #ifndef FS_MOUNT_IOCTL_REGISTERED_FILE_H
 #define FS_MOUNT_IOCTL_REGISTERED_FILE_H
 
-#include "fs/mount/request.h"
+#include "fs/mount/request/request.h"
 
 /* Set m->registrar. The handles of an earlier daemon must be restored, and none of
  * its requests served yet. */

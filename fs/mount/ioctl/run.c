@@ -7,10 +7,10 @@
 #include <sys/param.h>
 
 #include "base/mem.h"
-#include "fs/mount/fence/caller_fence.h"
 #include "fs/mount/fence/enrollments.h"
-#include "fs/mount/fence/handle_fence.h"
+#include "fs/mount/handle/handle_fence.h"
 #include "fs/mount/ioctl/dispatch.h"
+#include "fs/mount/request/caller_fence.h"
 #include "fs/tree/lock/run.h"
 #include "fs/tree/records/acl.h"
 

@@ -7,7 +7,7 @@
 #ifndef FS_MOUNT_IOCTL_RUN_H
 #define FS_MOUNT_IOCTL_RUN_H
 
-#include "fs/mount/request.h"
+#include "fs/mount/request/request.h"
 
 void ioctl_run_check(struct request *r, const void *argument);
 void ioctl_run_begin(struct request *r, const void *argument);

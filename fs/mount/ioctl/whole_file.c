@@ -3,10 +3,10 @@
 
 #include <errno.h>
 
-#include "fs/mount/ioctl/drafts.h"
+#include "fs/mount/handle/drafts.h"
 #include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/ops/ops.h"
-#include "fs/mount/ops/truncate_order.h"
+#include "fs/mount/truncate/truncate_order.h"
 
 static void reply(struct request *r, int error)
 {

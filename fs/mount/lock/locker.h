@@ -59,7 +59,7 @@
 
 #include <sys/queue.h>
 
-#include "fs/mount/takeover/takeover_state.h"
+#include "fs/mount/saved/takeover_state.h"
 #include "fs/tree/lock/lock.h"
 #include "kv/kv.h"
 

@@ -2,7 +2,7 @@
 /* Requests that list directories. OPENDIR waits for a barrier, and so does a later
  * READDIR at offset 0 (rewinddir). Each READDIR reads from a view of its own. The
  * one at offset 0 records where the listing will end, and copies its first entries
- * (fs/mount/cache/listing_head.h). An offset names the
+ * (fs/mount/handle/listing_head.h). An offset names the
  * last entry returned: 1 is ".", 2 is "..", and a higher one is the cookie of a
  * name (fs/tree/records/dentry.h). If the content of the directory is replaced,
  * a listing in progress continues with the old one (fs/tree/ops/staging.h,
@@ -10,12 +10,12 @@
 #include <errno.h>
 
 #include "base/mem.h"
-#include "fs/mount/cache/reply_cache.h"
-#include "fs/mount/ioctl/drafts.h"
-#include "fs/mount/kernel_format.h"
+#include "fs/mount/handle/drafts.h"
+#include "fs/mount/kernel/kernel_format.h"
+#include "fs/mount/kernel/read_mode.h"
 #include "fs/mount/ops/ops.h"
-#include "fs/mount/ops/truncate_order.h"
-#include "fs/mount/read_mode.h"
+#include "fs/mount/request/reply_cache.h"
+#include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/history_directory.h"
 #include "fs/mount/virtual/status_files.h"
 

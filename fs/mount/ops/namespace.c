@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "fs/mount/database/databases.h"
 #include "fs/mount/ioctl/whole_file.h"
-#include "fs/mount/ops/databases.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/virtual/status_files.h"
 

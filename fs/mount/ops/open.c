@@ -11,17 +11,17 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "fs/mount/cache/mapped_files.h"
-#include "fs/mount/fence/caller_fence.h"
-#include "fs/mount/hard/lock_loss.h"
+#include "fs/mount/database/databases.h"
+#include "fs/mount/database/wal_frames.h"
+#include "fs/mount/handle/drafts.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
-#include "fs/mount/ioctl/drafts.h"
-#include "fs/mount/ops/databases.h"
+#include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/ops/ops.h"
-#include "fs/mount/ops/truncate_order.h"
-#include "fs/mount/ops/truncate_wait.h"
-#include "fs/mount/sqlite/wal_frames.h"
+#include "fs/mount/request/caller_fence.h"
+#include "fs/mount/request/lock_loss.h"
+#include "fs/mount/truncate/truncate_order.h"
+#include "fs/mount/truncate/truncate_wait.h"
 #include "fs/mount/virtual/history_directory.h"
 #include "fs/mount/virtual/status_files.h"
 

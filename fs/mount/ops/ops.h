@@ -5,7 +5,7 @@
 #ifndef FS_MOUNT_OPS_OPS_H
 #define FS_MOUNT_OPS_OPS_H
 
-#include "fs/mount/request.h"
+#include "fs/mount/request/request.h"
 
 /* Return 0, or a positive errno if this name in this directory cannot be
  * changed. */

@@ -8,7 +8,7 @@
 #include <fcntl.h>
 
 #include "fs/mount/ops/ops.h"
-#include "fs/mount/ops/truncate_order.h"
+#include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
 
 static bool is_supported(fuse_req_t req, uint64_t ino)

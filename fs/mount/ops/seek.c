@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "fs/mount/database/wal_frames.h"
 #include "fs/mount/ops/ops.h"
-#include "fs/mount/sqlite/wal_frames.h"
 #include "fs/mount/virtual/history_directory.h"
 #include "fs/mount/virtual/status_files.h"
 

@@ -4,11 +4,11 @@
  * checked the permissions (default_permissions). */
 #include <errno.h>
 
-#include "fs/mount/caller.h"
-#include "fs/mount/fence/caller_fence.h"
-#include "fs/mount/hard/lock_loss.h"
+#include "fs/mount/kernel/caller.h"
 #include "fs/mount/ops/ops.h"
-#include "fs/mount/ops/truncate_order.h"
+#include "fs/mount/request/caller_fence.h"
+#include "fs/mount/request/lock_loss.h"
+#include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
 
 static int64_t ns_of(const struct timespec *t)

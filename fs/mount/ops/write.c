@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests that write. When WRITE is answered, the write is committed or
  * refused, because `echo` checks no later result. The one exception is in
- * fs/mount/sqlite/wal_frames.h. */
+ * fs/mount/database/wal_frames.h. */
 #include <errno.h>
 #include <fcntl.h>
 
-#include "fs/mount/cache/dirty_pages.h"
-#include "fs/mount/cache/lost_stores.h"
-#include "fs/mount/caller.h"
-#include "fs/mount/fence/caller_fence.h"
-#include "fs/mount/fuse_threads.h"
-#include "fs/mount/ops/databases.h"
+#include "fs/mount/database/databases.h"
+#include "fs/mount/database/wal_frames.h"
+#include "fs/mount/kernel/caller.h"
+#include "fs/mount/maps/dirty_pages.h"
+#include "fs/mount/maps/lost_stores.h"
 #include "fs/mount/ops/ops.h"
-#include "fs/mount/ops/truncate_order.h"
-#include "fs/mount/sqlite/wal_frames.h"
+#include "fs/mount/request/caller_fence.h"
+#include "fs/mount/serve/fuse_threads.h"
+#include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
 
 static void write_reply(struct request *r)

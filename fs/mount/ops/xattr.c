@@ -9,9 +9,9 @@
 #include <sys/xattr.h>
 
 #include "base/mem.h"
+#include "fs/mount/kernel/read_mode.h"
 #include "fs/mount/ops/ops.h"
-#include "fs/mount/ops/truncate_order.h"
-#include "fs/mount/read_mode.h"
+#include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/history_directory.h"
 #include "fs/mount/virtual/status_files.h"
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "fs/mount/request.h"
+#include "fs/mount/request/request.h"
 #include "fs/status/event_text.h"
 
 enum { READ_BYTES_MAX = 65536 };

@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text/format.h"
-#include "fs/mount/kernel_format.h"
+#include "fs/mount/kernel/kernel_format.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/status/revision.h"
 

@@ -10,7 +10,7 @@
 #ifndef FS_MOUNT_VIRTUAL_STATUS_FILES_H
 #define FS_MOUNT_VIRTUAL_STATUS_FILES_H
 
-#include "fs/mount/mount_internal.h"
+#include "fs/mount/request/mount_internal.h"
 
 #define VIRTUAL_DIRECTORY (1ULL << 63)
 

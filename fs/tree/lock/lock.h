@@ -54,7 +54,7 @@ enum fs_lock_flags {
 	 * such requests can be part of a deadlock. */
 	FS_LOCK_PROCESS = 1 << 1,
 	/* Only owners on one node can share it
-	 * (fs/mount/ops/database_files.h). */
+	 * (fs/mount/handle/database_files.h). */
 	FS_LOCK_ONE_NODE = 1 << 2,
 	FS_LOCK_RUN = 1 << 3, /* it is armed or lost (run.h); never requested */
 	/* From FS_LEVEL_HARD_MOUNTS on: the request overlaps the local range, so

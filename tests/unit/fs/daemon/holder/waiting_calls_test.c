@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 #include "fs/daemon/holder/waiting_calls.h"
-#include "fs/mount/takeover/pending.h"
+#include "fs/mount/saved/pending.h"
 
 enum { DEADLINE_MS = 5000, NO_REPLY = -1 };
 

@@ -15,7 +15,7 @@
 #include "base/status.h"
 #include "fs/daemon/options/options.h"
 #include "fs/daemon/options/path.h"
-#include "fs/mount/mount_internal.h"
+#include "fs/mount/request/mount_internal.h"
 
 #define ID_RULE                                                                \
 	"1 to 63 letters, digits, '.', '_' or '-', not beginning with '.' or " \

@@ -14,9 +14,9 @@
 
 #include "base/mem.h"
 #include "fs/mount/cache/invalidate.h"
-#include "fs/mount/caller.h"
-#include "fs/mount/mount_internal.h"
-#include "fs/mount/request.h"
+#include "fs/mount/kernel/caller.h"
+#include "fs/mount/request/mount_internal.h"
+#include "fs/mount/request/request.h"
 
 /* Records the notifications to the kernel, in any order. A test can block
  * them. */

@@ -389,6 +389,6 @@ int main(void)
 		TEST(a_signal_or_a_stop_ends_a_wait),
 	};
 
-	return cmocka_run_group_tests_name("fs/mount/registrar", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/mount/registrar/registrar",
+					   tests, NULL, NULL);
 }

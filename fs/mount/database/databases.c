@@ -1,0 +1,521 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/database/databases.h"
+
+#include <errno.h>
+#include <fcntl.h>
+
+#include "fs/mount/database/wal_frames.h"
+#include "fs/mount/kernel/caller.h"
+#include "fs/mount/ops/ops.h"
+#include "fs/tree/records/backlink.h"
+
+bool databases_use_cache(const struct mount *m, enum database_file kind,
+			 int flags)
+{
+	return !m->maps_direct_io && (flags & O_ACCMODE) == O_RDWR &&
+	       database_file_is_mapped(kind);
+}
+
+/* --- Names ---------------------------------------------------------------- */
+
+/* Find a name of the file that r uses, creates or removes. */
+static bool find_name(const struct request *r, struct kernel_name *name)
+{
+	struct mount *m = r->mount;
+
+	if (r->dir != 0) {
+		return !kernel_name_take(name, r->dir, buffer_bytes(&r->text));
+	}
+	return kernel_inodes_name(&m->inodes, r->ino, 0, name) ||
+	       fs_names(kv_newest(m->kv), r->ino, kernel_name_take, name) == 0;
+}
+
+enum database_file databases_inherited_kind(const struct request *r)
+{
+	struct kernel_inodes *inodes = &r->mount->inodes;
+	struct kernel_name name;
+
+	return inodes->is_incomplete && !kernel_inodes_has(inodes, r->ino) &&
+			       find_name(r, &name)
+		       ? database_file_of(bytes_of_text(name.text))
+		       : DATABASE_NONE;
+}
+
+/* 0: there is no such file. */
+static uint64_t find_file(struct mount *m, uint64_t dir, struct bytes name)
+{
+	struct fs_attr attr;
+
+	return fs_lookup(kv_newest(m->kv), dir, name, &attr) == 0 ? attr.ino
+								  : 0;
+}
+
+static uint64_t find_sqlite_database(struct mount *m,
+				     const struct kernel_name *name)
+{
+	return find_file(m, name->dir,
+			 database_file_sqlite_name(bytes_of_text(name->text)));
+}
+
+/* --- Fences (DB2) --------------------------------------------------------- */
+
+/* Hidden callers all have the process id 0, so their fence goes by database. If
+ * that cannot be found, the locks on all databases count. */
+static uint64_t fence_of_process(const struct request *r)
+{
+	pid_t process = caller_process(fuse_req_ctx(r->req)->pid);
+	struct kernel_name name;
+	uint64_t database = 0;
+
+	if (process == 0 && find_name(r, &name)) {
+		database = find_sqlite_database(r->mount, &name);
+	}
+	return locker_fence_of_process(r->mount->locker, (uint32_t)process,
+				       database);
+}
+
+/* Is the file of r an SQLite database, or one of its other files? */
+static bool is_of_sqlite(const struct request *r)
+{
+	struct mount *m = r->mount;
+
+	return database_file_is_sqlite(
+		       kernel_inodes_kind(&m->inodes, r->ino)) ||
+	       locker_fences_processes(m->locker, r->ino);
+}
+
+uint64_t databases_fence(const struct request *r)
+{
+	return is_of_sqlite(r) ? fence_of_process(r) : 0;
+}
+
+int databases_fenced_read_error(const struct request *r)
+{
+	return is_of_sqlite(r) ? ENOLCK : EIO;
+}
+
+/* A process that has lost its lock may still have the memory open, so the
+ * newest fence counts. */
+static uint64_t newest_fence(struct mount *m, uint64_t ino)
+{
+	struct buffer ids = {0};
+	uint64_t newest = 0;
+	uint64_t id;
+
+	handles_list_memory_users(&m->handles, ino, true, &ids);
+	for (size_t pos = 0; pos < ids.size; pos += sizeof id) {
+		uint64_t fence;
+
+		memcpy(&id, ids.data + pos, sizeof id);
+		fence = locker_fence(m->locker, ino, id);
+		newest = fence > newest ? fence : newest;
+	}
+	buffer_deinit(&ids);
+	return newest;
+}
+
+/* Give r's handle the fence of a fence source beside its file. Return whether
+ * there was one. */
+static bool inherit_fence(struct request *r)
+{
+	struct mount *m = r->mount;
+	struct buffer source = {0};
+	struct kernel_name name;
+	uint64_t fence = 0;
+
+	if (m->handles.fence_source_count == 0 || !find_name(r, &name)) {
+		return false;
+	}
+	for (size_t i = 0;
+	     fence == 0 &&
+	     database_file_fence_source(bytes_of_text(name.text), i, &source);
+	     i++) {
+		fence = newest_fence(m, find_file(m, name.dir,
+						  buffer_bytes(&source)));
+	}
+	buffer_deinit(&source);
+	if (fence != 0) {
+		locker_set_fence(m->locker, r->ino, r->pending.unique, fence,
+				 ops_locking_process(r->req));
+	}
+	return fence != 0;
+}
+
+/* A write-back may come through any handle, so the locks of all count. So do lost ones,
+ * because a process that has seen them may be about to join. */
+bool databases_is_memory(struct mount *m, const struct handle *handle)
+{
+	return handle->inode->memory != NULL ||
+	       newest_fence(m, handle->inode->ino) != 0;
+}
+
+/* --- The mount's own lock ------------------------------------------------- */
+
+static void describe_lock(struct request *r, uint64_t ino,
+			  void (*done)(struct locker_call *call))
+{
+	r->call = (struct locker_call){.ino = ino,
+				       .lock = {.type = FS_SHARED,
+						.flags = FS_LOCK_ONE_NODE,
+						.first = FS_LOCK_END,
+						.last = FS_LOCK_END,
+						.owner = r->pending.unique,
+						.handle = r->pending.unique,
+						.ticket = r->pending.unique},
+				       .is_repeated =
+					       pending_is_replayed(&r->pending),
+				       .expects_release = true,
+				       .done = done};
+}
+
+static void open_locked(struct locker_call *call)
+{
+	struct request *r = CONTAINER_OF(call, struct request, call);
+
+	fuse_req_interrupt_func(r->req, NULL, NULL);
+	if (call->error == 0) {
+		handle_make_fence_source(&r->mount->handles, r->handle);
+	}
+	r->admitted(r, call->error == EAGAIN ? ETXTBSY : call->error);
+}
+
+static bool needs_own_lock(const struct request *r, enum database_file kind)
+{
+	return database_file_lock_byte(kind) == FS_LOCK_END &&
+	       kv_level(r->mount->kv) >= FS_LEVEL_POSIX;
+}
+
+static void admit_tested(struct locker_call *call)
+{
+	struct request *r = CONTAINER_OF(call, struct request, call);
+	bool is_used = call->lock.type != FS_UNLOCKED &&
+		       (call->lock.flags & FS_LOCK_ONE_NODE);
+
+	r->admitted(r, call->error != 0 ? call->error : is_used ? ETXTBSY : 0);
+}
+
+/* If the barrier has failed, so will the changes that follow. */
+static void admit_ready(struct request *r, int error)
+{
+	if (error == EINTR) {
+		r->admitted(r, error);
+	} else {
+		locker_test(r->mount->locker, &r->call);
+	}
+}
+
+void databases_admit(struct request *r, request_next admitted)
+{
+	struct mount *m = r->mount;
+	struct kernel_name name;
+	uint64_t memory = 0;
+
+	if (kv_level(m->kv) >= FS_LEVEL_POSIX &&
+	    pending_outcome(r->pending.record, 0) == KV_NOT_APPLIED &&
+	    find_name(r, &name)) {
+		memory = find_file(m, name.dir,
+				   bytes_of_text(BERKELEY_FIRST_MEMORY));
+	}
+	if (memory == 0 || newest_fence(m, memory) != 0) {
+		admitted(r, 0);
+		return;
+	}
+	r->admitted = admitted;
+	describe_lock(r, memory, admit_tested);
+	request_barrier(r, KV_READS_FRESH, admit_ready);
+}
+
+void databases_open(struct request *r, request_next opened)
+{
+	struct fs_lock *lock = &r->call.lock;
+	bool writes = (r->fi.flags & O_ACCMODE) != O_RDONLY;
+
+	if (writes && needs_own_lock(r, request_database_file(r))) {
+		r->admitted = opened;
+		describe_lock(r, r->ino, open_locked);
+		lock->pid = ops_locking_process(r->req);
+		memcpy(lock->node, r->mount->node_name, sizeof lock->node);
+		caller_name((pid_t)lock->pid, lock->process,
+			    sizeof lock->process);
+		if (hard_is_on(r->mount)) {
+			ops_watch_call(r);
+		}
+		locker_set(r->mount->locker, &r->call);
+	} else if (!writes || inherit_fence(r) || r->dir != 0) {
+		opened(r, 0);
+	} else {
+		databases_admit(r, opened);
+	}
+}
+
+void databases_unlink(struct request *r, request_next allowed)
+{
+	enum database_file kind = database_file_of(r->op.name);
+
+	if (database_file_is_sqlite(kind)) {
+		r->op.fence = fence_of_process(r);
+	}
+	if (needs_own_lock(r, kind)) {
+		databases_admit(r, allowed);
+	} else {
+		allowed(r, 0);
+	}
+}
+
+/* --- The programs' locks (DB1) -------------------------------------------- */
+
+static bool is_lock_of(const struct request *r, enum database_file kind)
+{
+	const struct fs_lock *lock = &r->call.lock;
+
+	return lock->first == database_file_lock_byte(kind) &&
+	       lock->last == lock->first &&
+	       kernel_inodes_kind(&r->mount->inodes, r->ino) == kind;
+}
+
+/* LMDB first tries the exclusive lock, and then takes or waits for the shared
+ * one. Other programs use such names too, and their locks stay ordinary. If
+ * another node has refused the try, the wait would end with memory that nobody
+ * has set up on this node. */
+static bool is_lmdb_try(const struct request *r)
+{
+	return r->call.lock.type == FS_EXCLUSIVE && !r->call.may_wait &&
+	       is_lock_of(r, DATABASE_LMDB_MEMORY);
+}
+
+/* SQLite holds this lock on its pending byte only while it asks for its shared
+ * lock. If that request fails, it never unlocks the whole file, so nothing would
+ * end a fence. */
+static bool is_shared_pending_lock(const struct fs_lock *lock)
+{
+	return lock->type == FS_SHARED &&
+	       lock->first == SQLITE_FIRST_LOCK_BYTE &&
+	       lock->last == lock->first;
+}
+
+/* The name does not matter, because another node may know the file as NAME-shm. */
+static bool has_local_range(const struct request *r)
+{
+	return r->call.lock.first < FS_LOCK_NODE_BYTE &&
+	       r->call.lock.last >= FS_LOCK_LOCAL_FIRST &&
+	       kv_level(r->mount->kv) >= FS_LEVEL_HARD_MOUNTS;
+}
+
+bool databases_lock(struct request *r, bool is_test)
+{
+	struct fs_lock *lock = &r->call.lock;
+
+	r->call.fences_process = lock->first >= SQLITE_FIRST_LOCK_BYTE &&
+				 lock->last <= SQLITE_LAST_LOCK_BYTE;
+	r->call.sets_no_fence = is_shared_pending_lock(lock);
+	if (is_lock_of(r, DATABASE_SQLITE_MEMORY)) {
+		lock->flags |= FS_LOCK_ONE_NODE;
+	} else if (has_local_range(r)) {
+		lock->flags |= FS_LOCK_LOCAL_RANGE;
+	} else if (!is_test && is_lmdb_try(r)) {
+		handle_make_fence_source(&r->mount->handles, r->handle);
+	} else if (!is_test && lock->type == FS_SHARED &&
+		   r->handle->is_fence_source &&
+		   is_lock_of(r, DATABASE_LMDB_MEMORY)) {
+		lock->flags |= FS_LOCK_ONE_NODE;
+		return !atomic_exchange(&r->handle->is_shut_out, false);
+	}
+	return true;
+}
+
+/* --- Memory that stays on this node (DB4) --------------------------------- */
+
+static bool keeps_memory(const struct request *r)
+{
+	return (r->call.lock.flags & FS_LOCK_ONE_NODE) &&
+	       kv_level(r->mount->kv) >= DATABASE_MEMORY_LEVEL;
+}
+
+/* Does a program hold the lock of DB1 here that has built the memory or has joined it? On
+ * a hard mount, a lock that may come back counts. */
+static bool is_memory_in_use(struct mount *m, uint64_t ino)
+{
+	struct buffer ids = {0};
+	bool is_used = false;
+	uint64_t id;
+
+	handles_list_memory_users(&m->handles, ino, false, &ids);
+	for (size_t pos = 0; pos < ids.size && !is_used; pos += sizeof id) {
+		uint64_t fence;
+
+		memcpy(&id, ids.data + pos, sizeof id);
+		fence = locker_fence(m->locker, ino, id);
+		is_used = fence != 0 && !locker_has_lost(m->locker, ino, id) &&
+			  (hard_is_on(m) || fence == kv_session(m->kv));
+	}
+	buffer_deinit(&ids);
+	return is_used;
+}
+
+/* The pages are dropped when another node truncates the file to rebuild the memory, and on
+ * a hard mount again when the loss is found. */
+bool databases_hide_memory(const struct request *r)
+{
+	struct mount *m = r->mount;
+
+	return r->handle->kind == DATABASE_SQLITE_MEMORY && ops_is_fenced(r) &&
+	       (!hard_is_on(m) ||
+		locker_handle_has_lost(m->locker, r->ino, r->handle->id,
+				       UINT64_MAX)) &&
+	       !is_memory_in_use(m, r->ino);
+}
+
+static bool is_memory_outdated(const struct request *r)
+{
+	struct database_memory *memory = r->handle->inode->memory;
+	struct kv_view *view = kv_view_open(r->mount->kv);
+	struct buffer head = {0};
+	struct fs_attr attr;
+	bool is = fs_read(&view->reader, r->ino, 0, DATABASE_HEAD_BYTES, &head,
+			  &attr) != 0;
+
+	kv_view_close(r->mount->kv, view);
+	if (!is && memory != NULL) {
+		database_memory_read(memory, 0, &head);
+	}
+	is = is ||
+	     (database_file_is_built(r->handle->kind, buffer_bytes(&head)) &&
+	      (memory == NULL ||
+	       database_memory_version(memory) != attr.version));
+	buffer_deinit(&head);
+	return is;
+}
+
+static bool may_join(const struct request *r)
+{
+	return is_memory_in_use(r->mount, r->ino) || !is_memory_outdated(r);
+}
+
+static void set_role(struct request *r, enum memory_role role)
+{
+	if (kv_level(r->mount->kv) >= DATABASE_MEMORY_LEVEL &&
+	    atomic_exchange(&r->handle->role, role) != role) {
+		handle_save(&r->mount->handles, r->handle);
+	}
+}
+
+static void rebuild_announced(struct request *r, int error)
+{
+	struct database_memory *memory = r->handle->inode->memory;
+
+	if (error == 0 && memory != NULL) {
+		database_memory_set_version(memory, r->result.attr.version);
+	}
+	if (error == 0) {
+		set_role(r, MEMORY_USER);
+	}
+	r->admitted(r, error);
+}
+
+/* LMDB shares its lock when it has built the memory. Other programs use such names too,
+ * but do not do that. The change is a truncation to the size that the file has. */
+static void announce_rebuild(struct request *r, request_next announced)
+{
+	struct fs_op op = {.kind = FS_OP_SETATTR,
+			   .ino = r->ino,
+			   .valid = FS_SET_SIZE,
+			   .fence = ops_fence(r)};
+	int error = -fs_getattr(kv_newest(r->mount->kv), r->ino, &r->attr);
+
+	if (error != 0) {
+		announced(r, error);
+		return;
+	}
+	op.size = r->attr.size;
+	handle_keep_memory(&r->mount->handles, r->handle);
+	r->admitted = announced;
+	request_propose(r, &op, rebuild_announced);
+}
+
+/* A joiner of SQLite that will be refused should not take the lock, which would make
+ * others try to join, too. One of LMDB may be waiting for the builder. */
+void databases_prepare_lock(struct request *r, request_next prepared)
+{
+	bool is_shared = keeps_memory(r) && r->call.lock.type == FS_SHARED;
+	bool is_lmdb = r->handle->is_fence_source;
+
+	if (is_shared &&
+	    locker_fence(r->mount->locker, r->ino, r->handle->id) == 0) {
+		set_role(r, MEMORY_JOINER);
+		prepared(r, is_lmdb || may_join(r) ? 0 : EAGAIN);
+	} else if (is_shared && is_lmdb && r->handle->role == MEMORY_BUILDER) {
+		announce_rebuild(r, prepared);
+	} else {
+		prepared(r, 0);
+	}
+}
+
+/* r has got the lock of DB1. SQLite builds blank memory under the shared lock, too. */
+static void begin_use(struct request *r)
+{
+	struct handles *h = &r->mount->handles;
+	struct handle *handle = r->handle;
+	bool is_exclusive = r->call.lock.type == FS_EXCLUSIVE;
+	bool is_first = is_exclusive || (handle->role == MEMORY_JOINER &&
+					 !is_memory_in_use(r->mount, r->ino));
+
+	if (is_first && !is_exclusive && is_memory_outdated(r)) {
+		r->call.error = EAGAIN;
+		return;
+	}
+	if (is_first && keeps_memory(r) && !handle->is_fence_source) {
+		handle_keep_memory(h, handle);
+	}
+	if (is_exclusive) {
+		handles_set_stores_lost(h, r->ino, false); /* DB3 */
+	}
+	if (is_exclusive && handle->inode->memory != NULL) {
+		database_memory_set_version(handle->inode->memory, 0);
+	}
+	set_role(r, is_exclusive ? MEMORY_BUILDER : MEMORY_USER);
+}
+
+/* --- Granted locks -------------------------------------------------------- */
+
+/* r has got the write lock on NAME-shm. */
+static void begin_transaction(const struct request *r)
+{
+	struct kernel_name name;
+	char *suffix = find_name(r, &name) ? strrchr(name.text, '-') : NULL;
+	uint64_t wal;
+
+	if (suffix == NULL || strcmp(suffix, "-shm") != 0) {
+		return;
+	}
+	memcpy(suffix, "-wal", sizeof "-wal");
+	wal = find_file(r->mount, name.dir, bytes_of_text(name.text));
+	if (wal != 0) {
+		wal_frames_begin(r, wal);
+	}
+}
+
+/* If an unlock of its memory fails, SQLite believes that it still holds the lock. It would
+ * never ask for that again, and would answer queries from its outdated cache. */
+static bool is_fenced_unlock_of_sqlite(const struct request *r)
+{
+	return r->call.error == EIO && r->call.lock.type == FS_UNLOCKED &&
+	       r->handle->kind == DATABASE_SQLITE_MEMORY;
+}
+
+void databases_locked(struct request *r)
+{
+	if (is_fenced_unlock_of_sqlite(r)) {
+		r->call.error = 0;
+	}
+	if (r->call.is_local && r->call.lock.type == FS_EXCLUSIVE &&
+	    r->call.lock.first == SQLITE_WRITE_LOCK_BYTE) {
+		begin_transaction(r);
+	}
+	if (r->handle->is_fence_source && is_lmdb_try(r)) {
+		r->handle->is_shut_out = r->call.is_refused_remotely;
+	}
+	if (r->call.error == 0 && r->call.lock.type != FS_UNLOCKED &&
+	    is_lock_of(r, r->handle->kind)) {
+		begin_use(r);
+	}
+}

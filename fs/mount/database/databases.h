@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* databases.h - keeps embedded databases consistent, by the rules of
+ * database_files.h.
+ *
+ * A fence source is an open memory file of LMDB or Berkeley DB through which
+ * the lock of DB1 is taken. A file that is opened for writing beside it gets
+ * its fence. SQLite opens its files before it locks them, so its fence goes by
+ * process. */
+#ifndef FS_MOUNT_DATABASE_DATABASES_H
+#define FS_MOUNT_DATABASE_DATABASES_H
+
+#include "fs/mount/request/request.h"
+
+/* Is this open file served through the page cache? Before Linux 6.6, only such
+ * a file can be mapped. flags: of open(2). */
+bool databases_use_cache(const struct mount *m, enum database_file kind,
+			 int flags);
+
+/* r opens a file. If an earlier daemon has answered its LOOKUP, return its kind
+ * by its name in the tree; otherwise DATABASE_NONE. */
+enum database_file databases_inherited_kind(const struct request *r);
+/* r->handle is new and not published. Call opened(r, error), at once or later.
+ * ETXTBSY: the database is in use on another node. */
+void databases_open(struct request *r, request_next opened);
+/* r is about to create a file. Call admitted(r, error), at once or later. If
+ * Berkeley DB cannot open its memory files, it replaces them or does without.
+ * So while another node uses those in a directory, no file there can be opened
+ * for writing, and they cannot be removed: ETXTBSY. */
+void databases_admit(struct request *r, request_next admitted);
+/* The same for an unlink, which is r->op. This also sets its fence. */
+void databases_unlink(struct request *r, request_next allowed);
+
+/* r->call is a record lock or a test for one. Add what DB1 and DB2 need. Return
+ * false if the lock must fail with EAGAIN. */
+bool databases_lock(struct request *r, bool is_test);
+/* Then call prepared(r, error), at once or later, unless it is a test (DB4). */
+void databases_prepare_lock(struct request *r, request_next prepared);
+/* The locker has answered. This may turn its answer into EAGAIN; the program then closes
+ * the file, which frees the lock. It lets SQLite unlock what it has lost. */
+void databases_locked(struct request *r);
+/* Is the file of the handle in use as the shared memory of a database? */
+bool databases_is_memory(struct mount *m, const struct handle *handle);
+
+/* r reads a file that has a database_memory. Must it get the content of the tree instead
+ * (database_files.h, DB5)? */
+bool databases_hide_memory(const struct request *r);
+
+/* Return the fence of DB2 for a change through r->handle; 0: there is none. */
+uint64_t databases_fence(const struct request *r);
+/* Return the errno for a read of r that is fenced. SQLite would report EIO as a
+ * malformed database, and some services then discard theirs. */
+int databases_fenced_read_error(const struct request *r);
+
+#endif

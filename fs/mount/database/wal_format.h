@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* wal_format.h - follows the writes with which SQLite appends frames to NAME-wal.
+ * Pure.
+ *
+ * The file has a header, and then frames. SQLite writes each frame in two calls: its
+ * header, and a page. The last frame of a transaction is marked as its commit frame.
+ * Source: SQLite, "Database File Format", section 4. */
+#ifndef FS_MOUNT_DATABASE_WAL_FORMAT_H
+#define FS_MOUNT_DATABASE_WAL_FORMAT_H
+
+#include "base/bytes.h"
+#include "base/check.h"
+
+enum { WAL_HEADER_BYTES = 32, WAL_FRAME_HEADER_BYTES = 24 };
+
+/* With all zeros, it accepts no write. */
+struct wal_cursor {
+	uint32_t page_bytes;
+	uint8_t salts[8]; /* which each frame repeats */
+	uint64_t pos;	  /* of the next write */
+	bool awaits_page;
+	bool is_commit; /* the last frame header was that of a commit frame */
+};
+
+/* Expect a frame at pos. False: the header of the file is not valid, or no frame
+ * can begin there. */
+MUST_USE bool wal_cursor_init(struct wal_cursor *c, struct bytes header,
+			      uint64_t pos);
+/* Advance over a write. False: it is not the expected one, and c is unchanged. */
+MUST_USE bool wal_cursor_advance(struct wal_cursor *c, uint64_t pos,
+				 struct bytes data);
+
+#endif

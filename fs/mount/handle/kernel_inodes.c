@@ -1,0 +1,380 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/handle/kernel_inodes.h"
+
+#include <sys/queue.h>
+#include <sys/stat.h>
+#include <uthash.h>
+
+#include "base/mem.h"
+#include "fs/tree/cache_key.h"
+
+struct kernel_dentry {
+	uint64_t cache_key; /* of its name, which serves as the key */
+	uint64_t dir;
+	struct kernel_inode *inode;
+	TAILQ_ENTRY(kernel_dentry) link;
+	UT_hash_handle hh;
+	char text[];
+};
+
+struct kernel_inode {
+	uint64_t ino;
+	uint64_t lookups;
+	uint64_t size_min;
+	uint64_t last_dir; /* of its newest name, even if that is gone */
+	TAILQ_HEAD(dentry_list, kernel_dentry) names; /* newest first */
+	uint32_t name_count;
+	enum database_file kind;
+	bool is_dir;
+	bool is_growing;
+	bool is_unlinked;
+	bool has_hidden_user;
+	UT_hash_handle hh;
+};
+
+/* --- With the lock held --------------------------------------------------- */
+
+static struct kernel_inode *find(const struct kernel_inodes *k, uint64_t ino)
+{
+	struct kernel_inode *inode;
+
+	HASH_FIND(hh, k->by_ino, &ino, sizeof ino, inode);
+	return inode;
+}
+
+static struct kernel_inode *add(struct kernel_inodes *k, uint64_t ino)
+{
+	struct kernel_inode *inode = mem_zalloc(sizeof *inode);
+
+	inode->ino = ino;
+	TAILQ_INIT(&inode->names);
+	HASH_ADD(hh, k->by_ino, ino, sizeof inode->ino, inode);
+	return inode;
+}
+
+static struct kernel_dentry *find_name(const struct kernel_inodes *k,
+				       uint64_t dir, struct bytes name)
+{
+	uint64_t cache_key = fs_cache_key_of_name(dir, name);
+	struct kernel_dentry *d;
+
+	HASH_FIND(hh, k->by_name, &cache_key, sizeof cache_key, d);
+	return d;
+}
+
+/* Return the inode that had the name. d may be NULL. */
+static struct kernel_inode *remove_name(struct kernel_inodes *k,
+					struct kernel_dentry *d)
+{
+	struct kernel_inode *inode;
+
+	if (d == NULL) {
+		return NULL;
+	}
+	inode = d->inode;
+	CHECK(k->by_name != NULL);
+	HASH_DEL(k->by_name, d);
+	TAILQ_REMOVE(&inode->names, d, link);
+	inode->name_count--;
+	mem_free(d);
+	return inode;
+}
+
+static void add_name(struct kernel_inodes *k, struct kernel_inode *inode,
+		     uint64_t dir, struct bytes name)
+{
+	struct kernel_dentry *d = find_name(k, dir, name);
+	enum database_file kind;
+
+	if (d != NULL && d == TAILQ_FIRST(&inode->names)) {
+		return;
+	}
+	(void)remove_name(k, d);
+	if (inode->name_count == (inode->is_dir ? 1 : KERNEL_NAMES_MAX)) {
+		(void)remove_name(k, TAILQ_LAST(&inode->names, dentry_list));
+	}
+	d = mem_zalloc(sizeof *d + name.size + 1);
+	d->cache_key = fs_cache_key_of_name(dir, name);
+	d->dir = dir;
+	d->inode = inode;
+	memcpy(d->text, name.data, name.size);
+	HASH_ADD(hh, k->by_name, cache_key, sizeof d->cache_key, d);
+	TAILQ_INSERT_HEAD(&inode->names, d, link);
+	inode->name_count++;
+	inode->last_dir = dir;
+	kind = database_file_of(name);
+	inode->kind = kind != DATABASE_NONE ? kind : inode->kind;
+}
+
+/* --- Inodes --------------------------------------------------------------- */
+
+void kernel_inodes_init(struct kernel_inodes *k, bool is_incomplete)
+{
+	*k = (struct kernel_inodes){.is_incomplete = is_incomplete};
+	pthread_mutex_init(&k->lock, NULL);
+	add(k, FS_ROOT)->lookups = 1;
+}
+
+void kernel_inodes_deinit(struct kernel_inodes *k)
+{
+	while (k->by_ino != NULL) {
+		kernel_inodes_forget(k, k->by_ino->ino, UINT64_MAX);
+	}
+	pthread_mutex_destroy(&k->lock);
+}
+
+void kernel_inodes_learn(struct kernel_inodes *k, const struct fs_attr *attr,
+			 uint64_t dir, struct bytes name, bool is_hidden_user)
+{
+	struct kernel_inode *inode;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, attr->ino);
+	if (inode == NULL) {
+		inode = add(k, attr->ino);
+		/* A new inode gets the size of the reply in any case. */
+		inode->size_min = k->is_incomplete ? 0 : attr->size;
+	}
+	inode->lookups++;
+	inode->is_dir = S_ISDIR(attr->mode);
+	inode->has_hidden_user |= is_hidden_user;
+	if (name.size > 0) {
+		add_name(k, inode, dir, name);
+	}
+	pthread_mutex_unlock(&k->lock);
+}
+
+void kernel_inodes_open(struct kernel_inodes *k, uint64_t ino,
+			enum database_file kind)
+{
+	struct kernel_inode *inode;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	if (inode == NULL) {
+		inode = add(k, ino);
+		inode->lookups = 1; /* the kernel's count is at least that */
+	}
+	inode->kind = inode->kind != DATABASE_NONE ? inode->kind : kind;
+	pthread_mutex_unlock(&k->lock);
+}
+
+void kernel_inodes_forget(struct kernel_inodes *k, uint64_t ino, uint64_t count)
+{
+	struct kernel_inode *inode;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	if (inode != NULL && inode->lookups > count) {
+		inode->lookups -= count;
+	} else if (inode != NULL) {
+		while (inode->name_count > 0) {
+			(void)remove_name(k, TAILQ_FIRST(&inode->names));
+		}
+		HASH_DEL(k->by_ino, inode);
+		mem_free(inode);
+	}
+	pthread_mutex_unlock(&k->lock);
+}
+
+bool kernel_inodes_has(struct kernel_inodes *k, uint64_t ino)
+{
+	bool has;
+
+	pthread_mutex_lock(&k->lock);
+	has = find(k, ino) != NULL;
+	pthread_mutex_unlock(&k->lock);
+	return has;
+}
+
+enum database_file kernel_inodes_kind(struct kernel_inodes *k, uint64_t ino)
+{
+	const struct kernel_inode *inode;
+	enum database_file kind;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	kind = inode != NULL ? inode->kind : DATABASE_NONE;
+	pthread_mutex_unlock(&k->lock);
+	return kind;
+}
+
+bool kernel_inodes_is_unlinked(struct kernel_inodes *k, uint64_t ino)
+{
+	const struct kernel_inode *inode;
+	bool is_unlinked;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	is_unlinked = inode != NULL && inode->is_unlinked;
+	pthread_mutex_unlock(&k->lock);
+	return is_unlinked;
+}
+
+void kernel_inodes_set_unlinked(struct kernel_inodes *k, uint64_t ino,
+				bool is_unlinked)
+{
+	struct kernel_inode *inode;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	if (inode != NULL) {
+		inode->is_unlinked = is_unlinked;
+	}
+	pthread_mutex_unlock(&k->lock);
+}
+
+/* --- Names ---------------------------------------------------------------- */
+
+bool kernel_name_take(void *context, uint64_t dir, struct bytes text)
+{
+	struct kernel_name *name = context;
+
+	name->dir = dir;
+	memcpy(name->text, text.data, text.size);
+	name->text[text.size] = '\0';
+	return false;
+}
+
+void kernel_inodes_remove(struct kernel_inodes *k, uint64_t dir,
+			  struct bytes name)
+{
+	pthread_mutex_lock(&k->lock);
+	(void)remove_name(k, find_name(k, dir, name));
+	pthread_mutex_unlock(&k->lock);
+}
+
+void kernel_inodes_rename(struct kernel_inodes *k, const struct fs_op *op)
+{
+	struct kernel_inode *moved;
+	struct kernel_inode *other;
+
+	pthread_mutex_lock(&k->lock);
+	moved = remove_name(k, find_name(k, op->dir, op->name));
+	other = remove_name(k, find_name(k, op->new_dir, op->new_name));
+	if (moved != NULL) {
+		add_name(k, moved, op->new_dir, op->new_name);
+	}
+	if (other != NULL && (op->flags & FS_EXCHANGE)) {
+		add_name(k, other, op->dir, op->name);
+	}
+	pthread_mutex_unlock(&k->lock);
+}
+
+struct kernel_entry kernel_inodes_at(struct kernel_inodes *k, uint64_t dir,
+				     struct bytes name)
+{
+	struct kernel_entry entry = {0};
+	const struct kernel_dentry *d;
+
+	pthread_mutex_lock(&k->lock);
+	d = find_name(k, dir, name);
+	if (d != NULL) {
+		entry = (struct kernel_entry){d->inode->ino, d->inode->is_dir,
+					      d->inode->has_hidden_user};
+	}
+	pthread_mutex_unlock(&k->lock);
+	return entry;
+}
+
+bool kernel_inodes_name(struct kernel_inodes *k, uint64_t ino, size_t i,
+			struct kernel_name *name)
+{
+	const struct kernel_inode *inode;
+	const struct kernel_dentry *d;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	d = inode != NULL ? TAILQ_FIRST(&inode->names) : NULL;
+	for (; d != NULL && i > 0; i--) {
+		d = TAILQ_NEXT(d, link);
+	}
+	if (d != NULL) {
+		name->dir = d->dir;
+		memcpy(name->text, d->text, strlen(d->text) + 1);
+	}
+	pthread_mutex_unlock(&k->lock);
+	return d != NULL;
+}
+
+uint64_t kernel_inodes_last_dir(struct kernel_inodes *k, uint64_t ino)
+{
+	const struct kernel_inode *inode;
+	uint64_t dir;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	dir = inode != NULL ? inode->last_dir : 0;
+	pthread_mutex_unlock(&k->lock);
+	return dir;
+}
+
+/* --- Sizes ---------------------------------------------------------------- */
+
+void kernel_inodes_lower_size(struct kernel_inodes *k, uint64_t ino,
+			      uint64_t size)
+{
+	struct kernel_inode *inode;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	if (inode != NULL && size < inode->size_min) {
+		inode->size_min = size;
+	}
+	pthread_mutex_unlock(&k->lock);
+}
+
+void kernel_inodes_raise_size(struct kernel_inodes *k, uint64_t ino,
+			      uint64_t size)
+{
+	struct kernel_inode *inode;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	if (inode != NULL && size > inode->size_min) {
+		inode->size_min = size;
+	}
+	pthread_mutex_unlock(&k->lock);
+}
+
+bool kernel_inodes_lags(struct kernel_inodes *k, uint64_t ino, uint64_t size)
+{
+	const struct kernel_inode *inode;
+	bool lags;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	lags = inode != NULL && (inode->is_growing || size > inode->size_min);
+	pthread_mutex_unlock(&k->lock);
+	return lags;
+}
+
+/* The size is raised first, so that a reply can lower it again meanwhile. */
+bool kernel_inodes_begin_growth(struct kernel_inodes *k, uint64_t ino,
+				uint64_t size)
+{
+	struct kernel_inode *inode;
+	bool grows;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	grows = inode != NULL && size > inode->size_min;
+	if (grows) {
+		inode->size_min = size;
+		inode->is_growing = true;
+	}
+	pthread_mutex_unlock(&k->lock);
+	return grows;
+}
+
+void kernel_inodes_end_growth(struct kernel_inodes *k, uint64_t ino)
+{
+	struct kernel_inode *inode;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	if (inode != NULL) {
+		inode->is_growing = false;
+	}
+	pthread_mutex_unlock(&k->lock);
+}

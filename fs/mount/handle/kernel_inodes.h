@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* kernel_inodes.h - the inodes that the kernel has, with the names under which
+ * it has cached them and the sizes that it knows.
+ *
+ *   KI1  An inode is listed from before the reply that gives it to the kernel
+ *        until the kernel has forgotten it. After a takeover, those that only
+ *        an earlier daemon has given are missing.
+ *   KI2  The kernel drops names without telling, so a listed name may be gone.
+ *        A name that the kernel has is listed, unless KERNEL_NAMES_MAX newer
+ *        names of its inode are listed. A directory has one name at most.
+ *   KI3  The kernel's size of a file is at least the listed one. A reply can
+ *        only lower that, because the kernel may discard the reply and still
+ *        pass its size on to the caller.
+ *
+ * Any thread; one lock, and no call blocks. */
+#ifndef FS_MOUNT_HANDLE_KERNEL_INODES_H
+#define FS_MOUNT_HANDLE_KERNEL_INODES_H
+
+#include <pthread.h>
+
+#include "fs/mount/handle/database_files.h"
+#include "fs/tree/tree.h"
+
+enum { KERNEL_NAMES_MAX = 1024 };
+
+struct kernel_inodes {
+	bool is_incomplete; /* the mount was taken over (KI1); constant */
+	pthread_mutex_t lock;
+	struct kernel_inode *by_ino;
+	struct kernel_dentry *by_name;
+};
+
+struct kernel_name {
+	uint64_t dir;
+	char text[LIMIT_NAME_BYTES + 1];
+};
+
+/* What the kernel has under a name. */
+struct kernel_entry {
+	uint64_t ino; /* 0: nothing */
+	bool is_dir;
+	/* A process outside this PID namespace has looked the inode up. */
+	bool has_hidden_user;
+};
+
+void kernel_inodes_init(struct kernel_inodes *k, bool is_incomplete);
+void kernel_inodes_deinit(struct kernel_inodes *k);
+
+/* A reply is about to give the kernel one more reference to the inode. name is
+ * copied; it is empty if the inode was asked for by its number. */
+void kernel_inodes_learn(struct kernel_inodes *k, const struct fs_attr *attr,
+			 uint64_t dir, struct bytes name, bool is_hidden_user);
+/* The kernel has this file open, so it is listed from now on. kind is for a
+ * file whose name only an earlier daemon has seen. */
+void kernel_inodes_open(struct kernel_inodes *k, uint64_t ino,
+			enum database_file kind);
+void kernel_inodes_forget(struct kernel_inodes *k, uint64_t ino,
+			  uint64_t count);
+bool kernel_inodes_has(struct kernel_inodes *k, uint64_t ino);
+enum database_file kernel_inodes_kind(struct kernel_inodes *k, uint64_t ino);
+/* Has the kernel been told that the inode has no links? */
+bool kernel_inodes_is_unlinked(struct kernel_inodes *k, uint64_t ino);
+void kernel_inodes_set_unlinked(struct kernel_inodes *k, uint64_t ino,
+				bool is_unlinked);
+
+/* --- Names ---------------------------------------------------------------- */
+
+/* Set the struct kernel_name at context, and return false. As the callback of
+ * fs_names(), it takes the first name. */
+bool kernel_name_take(void *context, uint64_t dir, struct bytes text);
+
+/* A reply is about to tell the kernel that the name is gone. */
+void kernel_inodes_remove(struct kernel_inodes *k, uint64_t dir,
+			  struct bytes name);
+/* The same for a rename. op is an FS_OP_RENAME. */
+void kernel_inodes_rename(struct kernel_inodes *k, const struct fs_op *op);
+struct kernel_entry kernel_inodes_at(struct kernel_inodes *k, uint64_t dir,
+				     struct bytes name);
+/* Get name number i of the inode, counted from the newest. False: it has
+ * fewer. */
+bool kernel_inodes_name(struct kernel_inodes *k, uint64_t ino, size_t i,
+			struct kernel_name *name);
+/* Return the directory of its newest name, even if that is gone; 0: unknown. */
+uint64_t kernel_inodes_last_dir(struct kernel_inodes *k, uint64_t ino);
+
+/* --- Sizes (KI3) ---------------------------------------------------------- */
+
+/* The kernel may learn this size, from a reply or from a short READ. */
+void kernel_inodes_lower_size(struct kernel_inodes *k, uint64_t ino,
+			      uint64_t size);
+/* The reply to a write or truncation makes the kernel's size at least this. */
+void kernel_inodes_raise_size(struct kernel_inodes *k, uint64_t ino,
+			      uint64_t size);
+/* May the kernel's size be smaller than this one? */
+bool kernel_inodes_lags(struct kernel_inodes *k, uint64_t ino, uint64_t size);
+/* Return whether the kernel must be told of this size. If so, it lags until
+ * kernel_inodes_end_growth(). One thread at a time for each inode. */
+MUST_USE bool kernel_inodes_begin_growth(struct kernel_inodes *k, uint64_t ino,
+					 uint64_t size);
+void kernel_inodes_end_growth(struct kernel_inodes *k, uint64_t ino);
+
+#endif

@@ -1,0 +1,474 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/kernel/caller.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/capability.h>
+#include <pthread.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+
+pid_t caller_id(pid_t pid, uid_t uid)
+{
+	return pid != 0 ? pid : -1 - (pid_t)(uid % INT32_MAX);
+}
+
+static int open_proc(pid_t pid, const char *file)
+{
+	char path[64];
+
+	snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, file);
+	return open(path, O_RDONLY | O_CLOEXEC);
+}
+
+/* Read /proc/PID/file; false: hidden, or the thread is gone (errno). */
+static bool read_proc(pid_t pid, const char *file, char *text, size_t size)
+{
+	ssize_t count;
+	int error;
+	int fd;
+
+	if (pid <= 0) {
+		errno = EPERM;
+		return false;
+	}
+	fd = open_proc(pid, file);
+	if (fd < 0) {
+		return false;
+	}
+	count = read(fd, text, size - 1);
+	error = errno;
+	close(fd);
+	errno = error;
+	if (count <= 0) {
+		return false;
+	}
+	text[count] = '\0';
+	return true;
+}
+
+enum {
+	ARGUMENTS = 6,
+	NO_CALL = -1, /* reported by the kernel for a page fault */
+	RUNNING = -2,
+	HIDDEN = -3, /* or gone */
+	/* Such as a worker of io_uring. It has no instruction pointer, and
+	 * shows a call that it is not in. */
+	KERNEL_THREAD = -4,
+	LOOKS = 1000, /* reads, for a thread that is about to wait */
+};
+
+struct call {
+	long number; /* or NO_CALL, RUNNING, HIDDEN, KERNEL_THREAD */
+	unsigned long arguments[ARGUMENTS];
+};
+
+/* /proc/PID/syscall contains "running", or the number and the arguments of the
+ * call. A thread sends its request a moment before it waits for the answer. So
+ * the file is read again while it says "running", at most `looks` times. */
+static struct call call_of(pid_t pid, int looks)
+{
+	struct call call = {.number = RUNNING};
+	char text[256] = "r";
+	char *at = text;
+
+	for (; looks > 0 && text[0] == 'r'; looks--) {
+		if (!read_proc(pid, "syscall", text, sizeof text)) {
+			call.number = HIDDEN;
+			return call;
+		}
+		if (text[0] == 'r') {
+			sched_yield();
+		}
+	}
+	if (text[0] != 'r') {
+		call.number = strtol(at, &at, 10);
+		for (int i = 0; i < ARGUMENTS; i++) {
+			call.arguments[i] = strtoul(at, &at, 16);
+		}
+		(void)strtoul(at, &at, 16); /* the stack pointer */
+		if (call.number >= 0 && strtoul(at, &at, 16) == 0) {
+			call.number = KERNEL_THREAD;
+		}
+	}
+	return call;
+}
+
+bool caller_writes_synchronously(pid_t pid)
+{
+	long number = call_of(pid, LOOKS).number;
+
+	return number == SYS_write || number == SYS_writev ||
+	       number == SYS_pwrite64 || number == SYS_pwritev ||
+	       number == SYS_pwritev2 || number == SYS_sendfile ||
+	       number == SYS_splice || number == SYS_copy_file_range;
+}
+
+bool caller_truncates(pid_t pid)
+{
+	return call_of(pid, LOOKS).number == SYS_ftruncate;
+}
+
+/* A thread that is running may be in such a call: if the READ is only a
+ * read-ahead, it does not wait for it. */
+bool caller_splices(pid_t pid)
+{
+	struct call call = call_of(pid, 1);
+
+	return call.number == HIDDEN || call.number == RUNNING ||
+	       call.number == SYS_sendfile || call.number == SYS_splice ||
+	       call.number == SYS_copy_file_range ||
+	       call.number == SYS_io_submit ||
+	       call.number == SYS_io_uring_enter ||
+	       call.number == KERNEL_THREAD;
+}
+
+bool caller_waits_for_ofd_lock(pid_t pid)
+{
+	struct call call = call_of(pid, LOOKS);
+
+	return call.number == SYS_fcntl && call.arguments[1] == F_OFD_SETLKW;
+}
+
+bool caller_opens(pid_t pid)
+{
+	struct call call = call_of(pid, LOOKS);
+
+#ifdef SYS_open
+	if (call.number == SYS_open || call.number == SYS_creat) {
+		return true;
+	}
+#endif
+	return call.number == SYS_openat || call.number == SYS_openat2;
+}
+
+/* Return the letter of its state, or 0 if that is hidden. /proc/PID/stat has it
+ * too, but waits while the thread is in execve(2). */
+static char state_of(pid_t pid)
+{
+	static const char key[] = "\nState:\t";
+	char text[256];
+	const char *line = read_proc(pid, "status", text, sizeof text)
+				   ? strstr(text, key)
+				   : NULL;
+
+	return line != NULL ? line[strlen(key)] : '\0';
+}
+
+bool caller_is_blocked(pid_t pid)
+{
+	char state = state_of(pid);
+
+	return state != 'R' && state != 'S';
+}
+
+bool caller_is_hidden(pid_t pid)
+{
+	return state_of(pid) == '\0';
+}
+
+/* Any process can get all capabilities in a user namespace of its own. */
+bool caller_is_admin(pid_t pid)
+{
+	struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3,
+						  pid};
+	struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3] = {0};
+	struct stat own, its;
+	char path[64];
+
+	snprintf(path, sizeof path, "/proc/%d/ns/user", (int)pid);
+	return pid > 0 && syscall(SYS_capget, &header, sets) == 0 &&
+	       (sets[0].effective & CAP_TO_MASK(CAP_SYS_ADMIN)) != 0 &&
+	       stat("/proc/self/ns/user", &own) == 0 && stat(path, &its) == 0 &&
+	       own.st_dev == its.st_dev && own.st_ino == its.st_ino;
+}
+
+/* An exiting process gives up its memory before it waits for anything. The last
+ * thread does that, and the first one is a zombie by then. */
+bool caller_is_exiting(pid_t pid)
+{
+	char status[4096];
+
+	return read_proc(pid, "status", status, sizeof status) &&
+	       strstr(status, "\nVmSize:") == NULL &&
+	       (strstr(status, "\nState:\tZ") == NULL ||
+		strstr(status, "\nThreads:\t2\n") != NULL);
+}
+
+bool caller_init_is_stuck(uint64_t *since_ms, uint32_t timeout_ms)
+{
+	if (state_of(1) != 'D') {
+		*since_ms = 0;
+	} else if (*since_ms == 0) {
+		*since_ms = clock_ms();
+	}
+	return *since_ms != 0 && clock_ms() >= *since_ms + timeout_ms;
+}
+
+/* A thread in state D may be waiting for memory while it processes a reply, so
+ * it counts as running. */
+uint64_t caller_progress(pid_t pid)
+{
+	char state = state_of(pid);
+	char text[256];
+
+	if (state == '\0') {
+		return kill(pid, 0) != 0 && errno == ESRCH ? UINT64_MAX : 0;
+	}
+	if (state != 'R' && state != 'D') {
+		return UINT64_MAX;
+	}
+	return read_proc(pid, "schedstat", text, sizeof text)
+		       ? strtoull(text, NULL, 10) / 1000000
+		       : 0;
+}
+
+/* Signal 0 is not sent. Only ESRCH denies that the process has this thread. */
+static bool has_thread(pid_t process, pid_t thread)
+{
+	return process > 0 &&
+	       (tgkill(process, thread, 0) == 0 || errno != ESRCH);
+}
+
+/* A fence must not depend on /proc. So try recent results, and then all ids. Those
+ * just below the thread's come first, because its process is older than it. */
+static pid_t search_process(pid_t thread)
+{
+	enum { KERNEL_PID_MAX = 1 << 22, RECENT_COUNT = 64 };
+	static _Atomic pid_t recent[RECENT_COUNT];
+	static atomic_uint found_count;
+
+	if (kill(thread, 0) != 0 && errno == ESRCH) {
+		return thread;
+	}
+	for (size_t i = 0; i < RECENT_COUNT; i++) {
+		pid_t process = recent[i];
+
+		if (has_thread(process, thread)) {
+			return process;
+		}
+	}
+	for (pid_t step = 1; step < KERNEL_PID_MAX; step++) {
+		pid_t process = step < thread ? thread - step : step + 1;
+
+		if (has_thread(process, thread)) {
+			recent[found_count++ % RECENT_COUNT] = process;
+			return process;
+		}
+	}
+	return thread; /* it has exited meanwhile */
+}
+
+pid_t caller_process(pid_t pid)
+{
+	static const char key[] = "\nTgid:";
+	char status[256];
+	const char *line = NULL;
+
+	if (pid <= 0 || has_thread(pid, pid)) {
+		return pid; /* it is the first thread, as most are */
+	}
+	if (read_proc(pid, "status", status, sizeof status)) {
+		line = strstr(status, key);
+	}
+	return line != NULL ? (pid_t)strtol(line + strlen(key), NULL, 10)
+			    : search_process(pid);
+}
+
+/* 0: /proc/PID/status has no such line. */
+static long status_number(pid_t process, const char *name)
+{
+	char status[4096];
+	const char *line = read_proc(process, "status", status, sizeof status)
+				   ? strstr(status, name)
+				   : NULL;
+
+	return line != NULL ? strtol(line + strlen(name), NULL, 10) : 0;
+}
+
+/* The size of the code stands for the program, because /proc/PID/exe and the flags in
+ * /proc/PID/stat wait while the process is in execve(2). */
+long caller_program(pid_t process)
+{
+	return status_number(process, "\nVmExe:");
+}
+
+pid_t caller_forked_from(pid_t process)
+{
+	pid_t parent = (pid_t)status_number(process, "\nPPid:");
+	long program = caller_program(parent);
+
+	return program == 0 || program == caller_program(process) ? parent : 0;
+}
+
+bool caller_has_exited(pid_t process)
+{
+	char status[512];
+
+	return process != 0 &&
+	       (!read_proc(process, "status", status, sizeof status) ||
+		strstr(status, "\nState:\tZ") != NULL);
+}
+
+enum {
+	NAME_FILES_MIN = 8,
+	NAME_FILES_MAX = 128,
+	NAME_FILES_SHARE = 128, /* of the files that the process may open */
+};
+
+/* Every change records the name of its program, and opening /proc/PID/comm is
+ * most of that cost. So the files of recent callers stay open. The names
+ * themselves cannot be kept, because execve(2) changes them. The file of a
+ * thread that has exited cannot be read, even if its id is in use again. */
+static struct name_file {
+	pthread_mutex_t lock;
+	pid_t pid; /* 0: none is open */
+	int fd;
+} name_files[NAME_FILES_MAX];
+static size_t name_file_count;
+
+static void init_name_files(void)
+{
+	struct rlimit limit;
+	rlim_t share = getrlimit(RLIMIT_NOFILE, &limit) == 0
+			       ? limit.rlim_cur / NAME_FILES_SHARE
+			       : 0;
+
+	name_file_count = MIN(MAX(share, NAME_FILES_MIN), NAME_FILES_MAX);
+	for (size_t i = 0; i < name_file_count; i++) {
+		pthread_mutex_init(&name_files[i].lock, NULL);
+	}
+}
+
+static struct name_file *name_file_of(pid_t pid)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	pthread_once(&once, init_name_files);
+	return &name_files[(size_t)pid % name_file_count];
+}
+
+static ssize_t read_name(struct name_file *f, pid_t pid, char *name,
+			 size_t size)
+{
+	ssize_t count = f->pid == pid ? pread(f->fd, name, size, 0) : -1;
+
+	if (count >= 0) {
+		return count;
+	}
+	if (f->pid != 0) {
+		close(f->fd);
+	}
+	f->fd = open_proc(pid, "comm");
+	f->pid = f->fd >= 0 ? pid : 0;
+	return f->fd >= 0 ? pread(f->fd, name, size, 0) : -1;
+}
+
+void caller_name(pid_t pid, char *name, size_t size)
+{
+	ssize_t count = 0;
+
+	if (pid > 0) {
+		struct name_file *f = name_file_of(pid);
+
+		pthread_mutex_lock(&f->lock);
+		count = read_name(f, pid, name, size - 1);
+		pthread_mutex_unlock(&f->lock);
+	}
+	name[count > 0 ? count : 0] = '\0';
+	name[strcspn(name, "\n")] = '\0';
+}
+
+struct fs_origin caller_origin(const char *node, uint32_t uid, pid_t pid)
+{
+	struct fs_origin origin = {.uid = uid, .is_mount = true};
+
+	memcpy(origin.node, node, strnlen(node, LIMIT_NODE_NAME_BYTES));
+	caller_name(pid, origin.process, sizeof origin.process);
+	return origin;
+}
+
+/* A hidden caller is not assumed to append. Writes at a chosen offset are much
+ * more frequent, and would go to the wrong place. */
+static void warn_hidden(void)
+{
+	static atomic_flag is_logged = ATOMIC_FLAG_INIT;
+
+	if (!atomic_flag_test_and_set(&is_logged)) {
+		log_warn("cannot inspect the system calls of some programs: "
+			 "their appends with RWF_APPEND may overwrite those of "
+			 "other nodes; give raftfs CAP_SYS_PTRACE");
+	}
+}
+
+static bool has_write_flag(pid_t pid, unsigned long flag)
+{
+	struct call call = call_of(pid, LOOKS);
+
+	if (call.number == HIDDEN && (errno == EPERM || errno == EACCES)) {
+		warn_hidden();
+	}
+	return call.number == SYS_pwritev2 && (call.arguments[5] & flag) != 0;
+}
+
+bool caller_appends(pid_t pid)
+{
+	return has_write_flag(pid, RWF_APPEND);
+}
+
+bool caller_writes_in_place(pid_t pid)
+{
+	enum { NOAPPEND = 0x20 }; /* RWF_NOAPPEND, since Linux 6.9 */
+
+	return has_write_flag(pid, NOAPPEND);
+}
+
+/* Return a set of signals from /proc/PID/status. It is hexadecimal, and signal
+ * 1 is the lowest bit. */
+static uint64_t signals_of(const char *status, const char *name)
+{
+	const char *line = strstr(status, name);
+
+	return line != NULL ? strtoull(line + strlen(name), NULL, 16) : 0;
+}
+
+static uint64_t bit_of(int number)
+{
+	return 1ULL << (number - 1);
+}
+
+/* All signals that are not harmless kill a process by default (signal(7)). The
+ * kernel turns most of them into a SIGKILL for every thread, but not those that
+ * write a core file. */
+bool caller_is_killed(pid_t pid)
+{
+	const uint64_t harmless = bit_of(SIGCHLD) | bit_of(SIGCONT) |
+				  bit_of(SIGURG) | bit_of(SIGWINCH) |
+				  bit_of(SIGSTOP) | bit_of(SIGTSTP) |
+				  bit_of(SIGTTIN) | bit_of(SIGTTOU);
+	char status[4096];
+	uint64_t pending;
+
+	if (!read_proc(pid, "status", status, sizeof status)) {
+		return false;
+	}
+	pending = signals_of(status, "\nSigPnd:") |
+		  signals_of(status, "\nShdPnd:");
+	return (pending & ~(harmless | signals_of(status, "\nSigBlk:") |
+			    signals_of(status, "\nSigIgn:") |
+			    signals_of(status, "\nSigCgt:"))) != 0;
+}

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* caller.h - what the caller of a request is doing.
+ *
+ * Some answers depend on details that the request does not contain. The thread
+ * that made the request waits for the answer, so /proc shows them. They may be
+ * hidden from this process (no CAP_SYS_PTRACE, or another PID namespace); each
+ * function says what it assumes then. pid is the thread id in fuse_ctx, or 0 if
+ * the kernel cannot name the thread. */
+#ifndef FS_MOUNT_KERNEL_CALLER_H
+#define FS_MOUNT_KERNEL_CALLER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "fs/tree/origin.h"
+
+/* Return a number for the caller: its thread id, or a negative number for its
+ * user if it is outside this PID namespace. */
+pid_t caller_id(pid_t pid, uid_t uid);
+
+/* Is it in sendfile(2), splice(2) or copy_file_range(2)? If hidden: yes. */
+bool caller_splices(pid_t pid);
+/* Is it in pwritev2(2) with RWF_APPEND, or with RWF_NOAPPEND? If hidden: no,
+ * and a warning about the consequences is logged once. */
+bool caller_appends(pid_t pid);
+bool caller_writes_in_place(pid_t pid);
+/* Is it in write(2) or another call that sends one WRITE at a time, and not in
+ * one of io_uring(7) or Linux AIO? If hidden: no. */
+bool caller_writes_synchronously(pid_t pid);
+/* Is it in ftruncate(2)? If hidden: no. */
+bool caller_truncates(pid_t pid);
+
+/* Is a signal pending that will kill the caller once it stops waiting for this
+ * daemon? If hidden: no. */
+bool caller_is_killed(pid_t pid);
+
+/* Has it CAP_SYS_ADMIN in the user namespace of this process? If hidden: no. */
+bool caller_is_admin(pid_t pid);
+
+/* Is the process exiting? If hidden: no. */
+bool caller_is_exiting(pid_t pid);
+/* Can caller_is_killed() not examine it? */
+bool caller_is_hidden(pid_t pid);
+/* Has process 1 waited for a lock in the kernel for timeout_ms? Call this about
+ * every 100 ms. *since_ms is 0 at first, and belongs to this function. */
+bool caller_init_is_stuck(uint64_t *since_ms, uint32_t timeout_ms);
+
+/* Is it in fcntl(2) with F_OFD_SETLKW? If hidden: no. */
+bool caller_waits_for_ofd_lock(pid_t pid);
+/* Return the process to which the thread belongs, also if /proc hides it. If the
+ * thread has exited or has no id here: pid. */
+pid_t caller_process(pid_t pid);
+/* Return a number that all processes of one program have, and few others. If the process
+ * is exiting or hidden: 0. */
+long caller_program(pid_t process);
+/* Return the parent of a process if it may run the same program, and else 0. The process may
+ * then have the memory maps of that parent. */
+pid_t caller_forked_from(pid_t process);
+/* Has the process finished exiting? If it has no id here: no. If /proc hides it: yes. */
+bool caller_has_exited(pid_t process);
+/* Get the name of its program. If hidden: "". */
+void caller_name(pid_t pid, char *name, size_t size);
+/* Return the origin of what it does through the mount of this node. */
+struct fs_origin caller_origin(const char *node, uint32_t uid, pid_t pid);
+/* Is the thread known to be in open(2)? */
+bool caller_opens(pid_t pid);
+/* Does it wait for a lock in the kernel, or is it stopped? If hidden: yes. */
+bool caller_is_blocked(pid_t pid);
+/* Return UINT64_MAX if the thread sleeps or has exited. Otherwise return the
+ * milliseconds of processor time that it has used, or 0 if they are hidden. */
+uint64_t caller_progress(pid_t pid);
+
+#endif

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/kernel/descriptors.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { EXAMINED_MAX = 1024, PROC_PATH_BYTES = 64 };
+
+enum phase { HIDDEN, EXITING, RUNNING };
+
+/* execve(2) closes descriptors while it holds a lock that recent kernels also take
+ * to follow a link in /proc/PID/fd. The new program has no code yet at that point.
+ * /proc/PID/statm shows that without a lock: its fourth number is the size of the
+ * code. A thread that exits has no memory at all. */
+static enum phase phase_of(pid_t thread)
+{
+	char text[128] = "", path[PROC_PATH_BYTES];
+	unsigned long pages[4];
+	char *at = text;
+	ssize_t size;
+	int fd;
+
+	snprintf(path, sizeof path, "/proc/%d/statm", (int)thread);
+	fd = thread > 0 ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	if (fd < 0) {
+		return HIDDEN;
+	}
+	size = read(fd, text, sizeof text - 1);
+	close(fd);
+	for (int i = 0; i < 4; i++) {
+		pages[i] = strtoul(at, &at, 10);
+	}
+	if (size > 0 && pages[0] == 0) {
+		return EXITING;
+	}
+	return pages[3] != 0 ? RUNNING : HIDDEN;
+}
+
+/* Return 1 if the link is a writable descriptor of the file, 0 if it is not, and
+ * DESCRIPTORS_HIDDEN if it may not be followed. The mode of the link itself shows
+ * how the file was opened. */
+static int examine(int dir, const char *link, uint32_t connection, uint64_t ino)
+{
+	struct statx file;
+	struct stat own;
+
+	if (statx(dir, link, AT_STATX_DONT_SYNC, STATX_INO, &file) != 0) {
+		return errno == ENOENT ? 0 : DESCRIPTORS_HIDDEN;
+	}
+	return file.stx_ino == ino && file.stx_dev_major == 0 &&
+	       file.stx_dev_minor == connection &&
+	       fstatat(dir, link, &own, AT_SYMLINK_NOFOLLOW) == 0 &&
+	       (own.st_mode & S_IWUSR) != 0;
+}
+
+/* Another filesystem may refuse single descriptors, so only a refusal of all means
+ * that the thread is hidden. */
+static int count_in(DIR *dir, uint32_t connection, uint64_t ino, int count_max)
+{
+	int count = 0, examined = 0, refused = 0;
+	const struct dirent *entry;
+
+	while (count < count_max && examined < EXAMINED_MAX &&
+	       (entry = readdir(dir)) != NULL) {
+		if (entry->d_name[0] != '.') {
+			int found = examine(dirfd(dir), entry->d_name,
+					    connection, ino);
+
+			examined++;
+			refused += found == DESCRIPTORS_HIDDEN;
+			count += found == 1;
+		}
+	}
+	return refused > 0 && refused == examined ? DESCRIPTORS_HIDDEN : count;
+}
+
+int descriptors_count_writable(pid_t thread, uint32_t connection, uint64_t ino,
+			       int count_max)
+{
+	enum phase phase = phase_of(thread);
+	char path[PROC_PATH_BYTES];
+	DIR *dir;
+	int count;
+
+	if (phase != RUNNING) {
+		return phase == EXITING ? 0 : DESCRIPTORS_HIDDEN;
+	}
+	/* For `echo v >file`, standard output answers the question. */
+	snprintf(path, sizeof path, "/proc/%d/fd/1", (int)thread);
+	if (count_max == 1 && examine(AT_FDCWD, path, connection, ino) == 1) {
+		return 1;
+	}
+	snprintf(path, sizeof path, "/proc/%d/fd", (int)thread);
+	dir = opendir(path);
+	if (dir == NULL) {
+		return DESCRIPTORS_HIDDEN;
+	}
+	count = count_in(dir, connection, ino, count_max);
+	closedir(dir);
+	return count;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* descriptors.h - which descriptors of a file a caller has, as /proc shows them.
+ *
+ * The kernel does not say which close is the last one, nor through which
+ * descriptor fstat(2) came. No request reaches any filesystem for this. */
+#ifndef FS_MOUNT_KERNEL_DESCRIPTORS_H
+#define FS_MOUNT_KERNEL_DESCRIPTORS_H
+
+#include <stdint.h>
+#include <sys/types.h>
+
+enum { DESCRIPTORS_HIDDEN = -1 };
+
+/* Count the descriptors through which the thread can write the inode of this FUSE
+ * connection, up to count_max. Only its first 1024 descriptors are examined.
+ * DESCRIPTORS_HIDDEN: as in caller.h, or the thread is in execve(2).
+ *
+ * The thread must be waiting for an answer of this daemon. Any other could begin
+ * execve(2), and make this call wait for it. */
+int descriptors_count_writable(pid_t thread, uint32_t connection, uint64_t ino,
+			       int count_max);
+
+#endif

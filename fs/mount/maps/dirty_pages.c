@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/maps/dirty_pages.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+#include "fs/mount/handle/handle_fence.h"
+#include "fs/mount/maps/lost_stores.h"
+#include "fs/mount/request/caller_fence.h"
+#include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/patience.h"
+#include "fs/mount/truncate/truncate_order.h"
+
+/* A request takes one or more patches, and r->op is the patch in progress.
+ * Patches with a condition take turns, because each would make those of the
+ * others fail. */
+static void advance(struct request *r);
+
+static struct bytes content_of(const struct request *r, size_t size)
+{
+	struct bytes pages = r->write_back.pages;
+
+	return bytes_of(pages.data + r->done_bytes,
+			MIN(size, pages.size - r->done_bytes));
+}
+
+static void finish(struct request *r, int error)
+{
+	struct request *next = r->write_back.has_turn
+				       ? handle_pass_turn(&r->mount->handles, r)
+				       : NULL;
+
+	handle_fence_end_write_back(&r->mount->handles, r);
+	if (error != 0) {
+		lost_stores_record(r->mount, r->ino, r->handle, error);
+		error = error == ECANCELED ? EIO : error;
+		if (error != EIO && hard_is_on(r->mount)) {
+			locker_lose(r->mount->locker, r->ino);
+		}
+		request_reply_error(r, error);
+	} else {
+		request_reply_written(r, r->done_bytes);
+	}
+	if (next != NULL) {
+		advance(next);
+	}
+}
+
+static void patch_applied(struct request *r, int error)
+{
+	struct mount *m = r->mount;
+
+	if (handle_write_end(&m->handles, r->handle, error == 0, true, 0)) {
+		invalidate_queue_add(&m->invalidations, r->ino);
+	}
+	if (error == ECANCELED) {
+		r->write_back.refused_version = r->op.version;
+		advance(r);
+		return;
+	}
+	if (error == EIO && lock_loss_outdates_patch(r)) {
+		advance(r);
+		return;
+	}
+	page_copies_written(m->copies, r->ino, r->op.offset,
+			    content_of(r, r->op.length), error == 0);
+	if (error != 0) {
+		finish(r, error);
+		return;
+	}
+	r->done_bytes += content_of(r, r->result.written).size;
+	r->write_back.refused_version = 0;
+	advance(r);
+}
+
+/* A condition that has failed is tried again if the change was one of this
+ * mount. */
+static bool is_hopeless(struct request *r)
+{
+	return r->write_back.refused_version != 0 &&
+	       (r->op.version <= r->write_back.refused_version ||
+		(clock_ms() > r->arrived_ms + r->mount->config.timeout_ms &&
+		 !patience_is_unlimited(r)));
+}
+
+static void propose(struct request *r, const struct buffer *data)
+{
+	struct fs_op op = r->op;
+
+	if (is_hopeless(r)) {
+		finish(r, ECANCELED);
+		return;
+	}
+	op.data = buffer_bytes(data);
+	handle_write_begin(&r->mount->handles, r->handle);
+	request_propose(r, &op, patch_applied);
+}
+
+static void advance(struct request *r)
+{
+	struct mount *m = r->mount;
+	struct page_patch patch = {.is_empty = true};
+	struct buffer data = {0};
+
+	while (patch.is_empty &&
+	       (r->done_bytes += patch.size) < r->write_back.pages.size) {
+		patch = page_copies_compare(m->copies, r->ino,
+					    r->offset + r->done_bytes,
+					    content_of(r, SIZE_MAX), &data);
+	}
+	r->op.offset = r->offset + r->done_bytes;
+	r->op.length = patch.size;
+	r->op.version = patch.version;
+	r->write_back.discards = patch.discards;
+	if (patch.is_empty) {
+		finish(r, 0);
+	} else if (patch.version == 0 || r->write_back.has_turn ||
+		   handle_take_turn(&m->handles, r)) {
+		propose(r, &data);
+	}
+	buffer_deinit(&data);
+}
+
+static void passed(struct request *r, int error)
+{
+	r->op.data = bytes_of(NULL, 0);
+	if (error != 0) {
+		finish(r, error);
+	} else {
+		advance(r);
+	}
+}
+
+void dirty_pages_serve(struct request *r)
+{
+	struct database_memory *memory = r->handle->inode->memory;
+	size_t kept = 0;
+	pid_t process;
+
+	handle_fence_begin_write_back(&r->mount->handles, r);
+	if (lock_loss_of_stores(r->mount, r->handle, &process) ||
+	    (memory != NULL &&
+	     !database_memory_write(memory, r->offset, r->op.data, &kept))) {
+		finish(r, EIO);
+		return;
+	}
+	r->done_bytes = MAX(kept, pending_done_bytes(&r->pending));
+	if (r->done_bytes == r->op.data.size) {
+		finish(r, 0);
+		return;
+	}
+	(void)caller_fence_of(r); /* the run may end while r waits */
+	truncate_order_keep_data(r);
+	r->write_back.pages = r->op.data;
+	r->op.kind = FS_OP_PATCH;
+	truncate_order_enter(r, TRUNCATE_ORDER_CHANGE, passed);
+}

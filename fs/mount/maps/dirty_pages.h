@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* dirty_pages.h - WRITE requests that come from dirty pages of shared memory
+ * maps.
+ *
+ * They become patches (page_copies.h), unless they are the memory of a database
+ * (database_memory.h). A patch whose condition fails is refused with EIO, which
+ * msync(2) and fsync(2) report. lost_stores.h says what else follows a failure. Below
+ * FS_LEVEL_CONDITIONS there are no patches, so pages are written whole. */
+#ifndef FS_MOUNT_MAPS_DIRTY_PAGES_H
+#define FS_MOUNT_MAPS_DIRTY_PAGES_H
+
+#include "fs/mount/request/request.h"
+
+/* Serve r, whose r->op is the FS_OP_WRITE of the whole pages. */
+void dirty_pages_serve(struct request *r);
+
+#endif

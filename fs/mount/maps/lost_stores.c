@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/maps/lost_stores.h"
+
+#include <errno.h>
+
+#include "fs/mount/database/databases.h"
+#include "fs/mount/request/caller_fence.h"
+#include "fs/mount/request/lock_loss.h"
+#include "fs/status/loss_report.h"
+
+static void report(struct mount *m, uint64_t ino, const struct handle *handle)
+{
+	pid_t process = 0;
+
+	if (handle != NULL && lock_loss_of_stores(m, handle, &process)) {
+		loss_report_add(LOSS_FENCED, ino, process);
+	} else if (handle != NULL && handle->kind == DATABASE_BERKELEY_MEMORY) {
+		loss_report_add(LOSS_BERKELEY, ino, 0);
+	} else {
+		loss_report_add(LOSS_STORES, ino, 0);
+	}
+}
+
+/* The next daemon repeats a write-back that this one no longer answers. Nobody can look
+ * at a file that no longer exists. */
+void lost_stores_record(struct mount *m, uint64_t ino, struct handle *handle,
+			int error)
+{
+	if (mount_has_left(m)) {
+		return;
+	}
+	if (error == ECANCELED && !databases_is_memory(m, handle)) {
+		loss_report_add(LOSS_CONFLICT, ino, 0);
+	} else {
+		handles_set_stores_lost(&m->handles, ino, true);
+		if (error != ESTALE) {
+			report(m, ino, handle);
+		}
+	}
+	invalidate_queue_add(&m->invalidations, ino);
+}
+
+int lost_stores_admit_fill(struct request *r)
+{
+	struct mount *m = r->mount;
+	pid_t process;
+
+	if (r->handle->inode->has_lost_stores ||
+	    (lock_loss_of_stores(m, r->handle, &process) &&
+	     !lock_loss_is_mapper_fenced(r))) {
+		report(m, r->ino, r->handle);
+		return EIO;
+	}
+	if (caller_fence_refuses_stores(r) && !caller_fence_is_lost(r)) {
+		loss_report_add(LOSS_FENCED, r->ino, 0);
+		return EIO;
+	}
+	return 0;
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* mapped_files.h - tells page_copies.h about the files that may be mapped for
+ * writing: when they are opened and closed, when they change, and when their
+ * pages are dropped. The takeover state records which changes the pages are
+ * known to contain.
+ *
+ * Any thread. */
+#ifndef FS_MOUNT_MAPS_MAPPED_FILES_H
+#define FS_MOUNT_MAPS_MAPPED_FILES_H
+
+#include "fs/mount/request/request.h"
+
+/* r->handle is new, and r->attr is of its file. */
+void mapped_files_open(struct request *r);
+void mapped_files_close(struct mount *m, const struct handle *handle);
+/* Continue with the handles that handles_restore() has made. */
+void mapped_files_resume(struct mount *m);
+
+/* The callback for kv_watch(); context: the mount. */
+void mapped_files_on_notification(void *context, uint64_t index,
+				  struct bytes notification);
+/* The kernel has dropped the pages of ino that it had when index was
+ * applied. */
+void mapped_files_dropped(struct mount *m, uint64_t ino, uint64_t index);
+
+#endif

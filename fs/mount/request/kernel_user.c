@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/request/kernel_user.h"
+
+#include <errno.h>
+
+#include "fs/mount/inotify/inotify.h"
+
+atomic_uint *kernel_user_begin(struct kernel_user *u, enum metric_op kind)
+{
+	atomic_uint *counter = &u->requests[u->epoch % 2];
+
+	if (kind != METRIC_LOOKUP && kind != METRIC_CREATE &&
+	    kind != METRIC_READDIR) {
+		return NULL;
+	}
+	++*counter;
+	return counter;
+}
+
+void kernel_user_end(atomic_uint *counter)
+{
+	if (counter != NULL) {
+		--*counter;
+	}
+}
+
+/* Only the kernel knows what an earlier daemon has given it. Invalidating the
+ * attributes of any other inode fails with ENOENT, and does not block. */
+bool kernel_user_has(struct mount *m, uint64_t ino)
+{
+	return kernel_inodes_has(&m->inodes, ino) ||
+	       (m->inodes.is_incomplete &&
+		fuse_lowlevel_notify_inval_inode(m->session, ino, -1, 0) !=
+			-ENOENT);
+}
+
+static uint64_t settled(void *context)
+{
+	struct mount *m = context;
+	struct kernel_user *u = &m->user;
+
+	if (u->requests[(u->epoch + 1) % 2] == 0) {
+		u->settled_index = u->epoch_index;
+		u->epoch_index = kv_applied(m->kv);
+		u->epoch++;
+	}
+	return u->settled_index;
+}
+
+static bool uses(void *context, uint64_t ino)
+{
+	struct mount *m = context;
+	struct kernel_name name;
+	bool has = kernel_user_has(m, ino);
+
+	if (kernel_inodes_name(&m->inodes, ino, 0, &name)) {
+		inotify_drop_names(m->inotify, ino);
+	} else if (has && !handles_is_open(&m->handles, ino) &&
+		   !kernel_inodes_is_unlinked(&m->inodes, ino)) {
+		inotify_end_watches(m->inotify, ino);
+	}
+	return has;
+}
+
+void kernel_user_start(struct mount *m)
+{
+	m->user.callbacks = (struct kv_user){m, settled, uses};
+	kv_set_user(m->kv, &m->user.callbacks);
+}
+
+void kernel_user_stop(struct mount *m)
+{
+	kv_set_user(m->kv, NULL);
+}

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/request/patience.h"
+
+#include <linux/fuse.h>
+
+#include "base/mem.h"
+#include "fs/mount/hard/soft_callers.h"
+#include "fs/mount/kernel/caller.h"
+#include "fs/mount/request/lock_loss.h"
+
+enum { LOOK_MS = 250 };
+
+/* A program that exits by itself cannot be killed any more. It waits for its
+ * stores, but not for the shared memory of a database, which holds no data. */
+static bool holds_up_exit(struct request *r)
+{
+	bool is_memory = database_file_lock_byte(r->handle->kind) != UINT64_MAX;
+	struct buffer processes = {0};
+	bool holds_up = false;
+	pid_t process;
+
+	handles_list_mappers(&r->mount->handles, r->handle, &processes);
+	for (size_t pos = 0; pos < processes.size && !holds_up;
+	     pos += sizeof process) {
+		memcpy(&process, processes.data + pos, sizeof process);
+		holds_up = caller_is_killed(process) ||
+			   (is_memory && caller_is_exiting(process));
+	}
+	buffer_deinit(&processes);
+	return holds_up;
+}
+
+static bool must_be_limited(struct request *r, bool is_first_look)
+{
+	pid_t caller = fuse_req_ctx(r->req)->pid;
+
+	if (r->fi.writepage) {
+		return holds_up_exit(r);
+	}
+	if ((r->opcode == FUSE_FLUSH || r->opcode == FUSE_WRITE) &&
+	    caller_is_killed(lock_loss_process(r))) {
+		return true;
+	}
+	return is_first_look && (r->opcode == FUSE_IOCTL || caller == 1 ||
+				 soft_callers_has(caller));
+}
+
+int patience_of(struct request *r)
+{
+	uint64_t now_ms = clock_ms();
+
+	if (atomic_load(&r->interrupt.is_hurried)) {
+		return STATUS_INTERRUPTED;
+	}
+	if (!r->hard_wait.is_limited && now_ms >= r->looked_ms + LOOK_MS) {
+		r->hard_wait.is_limited = must_be_limited(r, r->looked_ms == 0);
+		r->looked_ms = now_ms;
+	}
+	return hard_patience(r->mount, &r->hard_wait);
+}
+
+int patience_of_lock_call(struct locker_call *call)
+{
+	return patience_of(CONTAINER_OF(call, struct request, call));
+}
+
+bool patience_is_unlimited(struct request *r)
+{
+	return hard_is_on(r->mount) && patience_of(r) == 0 &&
+	       !r->hard_wait.is_limited;
+}
+
+bool patience_repeats_barrier(struct request *r)
+{
+	return patience_is_unlimited(r) ||
+	       (patience_of(r) == 0 &&
+		(r->opcode == FUSE_IOCTL ||
+		 soft_callers_has(fuse_req_ctx(r->req)->pid)));
+}

@@ -1,0 +1,566 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/request/request.h"
+
+#include <errno.h>
+#include <linux/fuse.h>
+
+#include "base/mem.h"
+#include "base/metrics/trace.h"
+#include "base/status.h"
+#include "fs/control/errmap.h"
+#include "fs/mount/cache/invalidate.h"
+#include "fs/mount/hard/soft_callers.h"
+#include "fs/mount/inotify/close_queue.h"
+#include "fs/mount/inotify/inotify.h"
+#include "fs/mount/kernel/caller.h"
+#include "fs/mount/kernel/read_mode.h"
+#include "fs/mount/request/caller_fence.h"
+#include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/patience.h"
+
+enum { ANY_NUMBER = 1 }; /* for a stage of the kind STAGE_PATIENT */
+
+static const enum metric_op kinds[] = {
+	[FUSE_LOOKUP] = METRIC_LOOKUP,
+	[FUSE_GETATTR] = METRIC_GETATTR,
+	[FUSE_SETATTR] = METRIC_SETATTR,
+	[FUSE_OPEN] = METRIC_OPEN,
+	[FUSE_OPENDIR] = METRIC_OPEN,
+	[FUSE_CREATE] = METRIC_CREATE,
+	[FUSE_MKNOD] = METRIC_CREATE,
+	[FUSE_MKDIR] = METRIC_CREATE,
+	[FUSE_SYMLINK] = METRIC_CREATE,
+	[FUSE_LINK] = METRIC_CREATE,
+	[FUSE_READ] = METRIC_READ,
+	[FUSE_READLINK] = METRIC_READ,
+	[FUSE_WRITE] = METRIC_WRITE,
+	[FUSE_FALLOCATE] = METRIC_WRITE,
+	[FUSE_COPY_FILE_RANGE] = METRIC_WRITE,
+	[FUSE_UNLINK] = METRIC_REMOVE,
+	[FUSE_RMDIR] = METRIC_REMOVE,
+	[FUSE_RENAME] = METRIC_RENAME,
+	[FUSE_RENAME2] = METRIC_RENAME,
+	[FUSE_READDIR] = METRIC_READDIR,
+	[FUSE_READDIRPLUS] = METRIC_READDIR,
+	[FUSE_GETXATTR] = METRIC_XATTR,
+	[FUSE_SETXATTR] = METRIC_XATTR,
+	[FUSE_LISTXATTR] = METRIC_XATTR,
+	[FUSE_REMOVEXATTR] = METRIC_XATTR,
+	[FUSE_GETLK] = METRIC_LOCK,
+	[FUSE_SETLK] = METRIC_LOCK,
+	[FUSE_SETLKW] = METRIC_LOCK,
+};
+
+/* Return the group of a request for the metrics. */
+static enum metric_op kind_of(uint32_t opcode)
+{
+	return opcode < COUNT_OF(kinds) ? kinds[opcode] : METRIC_OTHER;
+}
+
+/* The barrier that this thread is starting. */
+struct beginning {
+	struct request *r;
+	bool arrived; /* it has ended before kv_barrier() returned */
+};
+static _Thread_local struct beginning *beginning;
+
+/* Set while this thread is in request_run_handler(). */
+static _Thread_local bool is_serving, has_enqueued;
+static _Thread_local const struct fuse_in_header *served_header;
+static _Thread_local struct pending served; /* until request_new() takes it */
+
+void request_run_handler(struct mount *m, const struct fuse_buf *buf,
+			 struct pending pending)
+{
+	served = pending;
+	served_header = buf->mem;
+	is_serving = true;
+	fuse_session_process_buf(m->session, buf);
+	is_serving = false;
+	pending_end(m->config.takeover_state, &served);
+	if (has_enqueued) {
+		has_enqueued = false;
+		kv_drive(m->kv);
+	}
+}
+
+void request_run_init(struct mount *m, const struct fuse_buf *buf)
+{
+	served_header = buf->mem;
+	fuse_session_process_buf(m->session, buf);
+}
+
+uint64_t request_unique(void)
+{
+	return served.unique;
+}
+
+const void *request_arguments(void)
+{
+	return served_header + 1;
+}
+
+/* --- Life cycle ----------------------------------------------------------- */
+
+struct request *request_new(fuse_req_t req)
+{
+	struct request *r = mem_zalloc(sizeof *r);
+
+	trace_change(TRACE_REQUESTED, r);
+	r->mount = mount_of(req);
+	r->req = req;
+	r->pending = served;
+	served = (struct pending){0};
+	r->arrived_ms = clock_ms();
+	r->hard_wait.since_ms = r->arrived_ms;
+	r->opcode = served_header->opcode;
+	r->kind = kind_of(r->opcode);
+	r->epoch = kernel_user_begin(&r->mount->user, r->kind);
+	r->began_ns = metric_begin();
+	r->stage.has_ended = true;
+	atomic_init(&r->users, 1);
+	pthread_mutex_init(&r->stage.lock, NULL);
+	mount_busy(r->mount);
+	return r;
+}
+
+void request_use_handle(struct request *r, const struct fuse_file_info *fi)
+{
+	r->handle = handles_get(&r->mount->handles, fi->fh);
+	CHECK(r->handle != NULL);
+}
+
+enum database_file request_database_file(struct request *r)
+{
+	return r->dir != 0 ? database_file_of(buffer_bytes(&r->text))
+			   : kernel_inodes_kind(&r->mount->inodes, r->ino);
+}
+
+void request_publish_handle(struct request *r)
+{
+	r->fi.fh = r->pending.unique;
+	handle_publish(&r->mount->handles, r->handle, r->fi.fh,
+		       request_database_file(r), fuse_req_ctx(r->req)->uid);
+}
+
+void request_use(struct request *r)
+{
+	atomic_fetch_add(&r->users, 1);
+}
+
+void request_unuse(struct request *r)
+{
+	struct mount *m = r->mount;
+
+	if (atomic_fetch_sub(&r->users, 1) != 1) {
+		return;
+	}
+	buffer_deinit(&r->text);
+	pthread_mutex_destroy(&r->stage.lock);
+	mem_free(r);
+	mount_done(m);
+}
+
+void request_replied(struct request *r)
+{
+	trace_change(TRACE_REPLIED, r);
+	metric_end(&process_metrics.requests[r->kind], r->began_ns);
+	pending_end(r->mount->config.takeover_state, &r->pending);
+	hard_wait_end(r->mount, &r->hard_wait);
+	kernel_user_end(r->epoch);
+	request_unuse(r);
+}
+
+/* --- Stages and interrupts ------------------------------------------------ */
+
+void request_hurry(struct request *r)
+{
+	uint64_t number = 0;
+	enum request_stage_kind kind;
+
+	atomic_store(&r->interrupt.is_hurried, true);
+	pthread_mutex_lock(&r->stage.lock);
+	if (!r->stage.has_ended) {
+		number = r->stage.number;
+	}
+	kind = r->stage.kind;
+	pthread_mutex_unlock(&r->stage.lock);
+	if (number == 0) {
+		return;
+	}
+	if (kind == STAGE_BARRIER) {
+		kv_barrier_interrupt(r->mount->kv, number);
+	} else if (kind == STAGE_PROPOSAL) {
+		kv_interrupt(r->mount->kv, number);
+	}
+}
+
+static bool is_ended_by_signal(const struct request *r)
+{
+	pid_t caller = r->interrupt.caller;
+
+	return caller_is_killed(caller) ||
+	       (clock_ms() - r->interrupt.arrived_ms >= SIGNAL_MS &&
+		(!hard_is_on(r->mount) || caller_is_hidden(caller) ||
+		 soft_callers_has(caller)));
+}
+
+/* The kernel reports only the first signal, but a later one may kill the
+ * caller. So the caller is examined again until the request is answered. */
+static void interrupt_run(struct work *work)
+{
+	struct request *r = CONTAINER_OF(work, struct request, interrupt.work);
+
+	if (atomic_load(&r->users) == 1) {
+		request_unuse(r); /* it was answered */
+		return;
+	}
+	if (is_ended_by_signal(r)) {
+		request_hurry(r);
+	}
+	workers_submit_later(&r->mount->workers, work);
+}
+
+/* Called by libfuse with the lock of req held (Q4), for each stage again. */
+void request_on_interrupt(fuse_req_t req, void *context)
+{
+	struct request *r = context;
+
+	if (!atomic_exchange(&r->interrupt.has_arrived, true)) {
+		request_use(r);
+		r->interrupt.caller = fuse_req_ctx(req)->pid;
+		r->interrupt.arrived_ms = clock_ms();
+		r->interrupt.work.run = interrupt_run;
+		workers_submit(&r->mount->workers, &r->interrupt.work);
+	}
+}
+
+static unsigned stage_begin(struct request *r, enum request_stage_kind kind)
+{
+	unsigned stage;
+
+	request_use(r); /* for stage_announce() */
+	pthread_mutex_lock(&r->stage.lock);
+	CHECK(r->stage.has_ended);
+	r->stage.has_ended = false;
+	r->stage.kind = kind;
+	r->stage.number = 0;
+	stage = ++r->stage.count;
+	pthread_mutex_unlock(&r->stage.lock);
+	return stage;
+}
+
+static void stage_announce(struct request *r, unsigned stage, uint64_t number)
+{
+	struct mount *m = r->mount;
+
+	pthread_mutex_lock(&r->stage.lock);
+	if (r->stage.count == stage && !r->stage.has_ended && number != 0) {
+		r->stage.number = number;
+		r->stage.is_registered = true;
+		pthread_mutex_lock(&m->lock);
+		LIST_INSERT_HEAD(&m->in_flight, r, stage.link);
+		pthread_mutex_unlock(&m->lock);
+		fuse_req_interrupt_func(r->req, request_on_interrupt, r);
+	}
+	pthread_mutex_unlock(&r->stage.lock);
+	request_unuse(r);
+}
+
+static void stage_end(struct request *r)
+{
+	struct mount *m = r->mount;
+	bool was_registered;
+
+	pthread_mutex_lock(&r->stage.lock);
+	CHECK(!r->stage.has_ended);
+	r->stage.has_ended = true;
+	was_registered = r->stage.is_registered;
+	r->stage.is_registered = false;
+	pthread_mutex_unlock(&r->stage.lock);
+	if (was_registered) {
+		pthread_mutex_lock(&m->lock);
+		LIST_REMOVE(r, stage.link);
+		pthread_mutex_unlock(&m->lock);
+		fuse_req_interrupt_func(r->req, NULL, NULL);
+	}
+}
+
+/* --- Pause ---------------------------------------------------------------- */
+
+static void pause_run(struct work *work)
+{
+	struct request *r = CONTAINER_OF(work, struct request, work);
+	int status = patience_of(r);
+
+	stage_end(r);
+	r->resumed(r, status == STATUS_TIMED_OUT ? ETIMEDOUT
+						 : errmap_status(status));
+}
+
+void request_pause(struct request *r, request_next resumed)
+{
+	struct workers *workers = &r->mount->workers;
+
+	r->resumed = resumed;
+	r->work.run = pause_run;
+	stage_announce(r, stage_begin(r, STAGE_PATIENT), ANY_NUMBER);
+	if (clock_ms() < r->arrived_ms + WORKERS_LATER_MS) {
+		workers_submit_soon(workers, &r->work);
+	} else {
+		workers_submit_later(workers, &r->work);
+	}
+}
+
+/* --- Barrier -------------------------------------------------------------- */
+
+static void repeat_barrier(struct request *r, int error)
+{
+	if (error != 0) {
+		r->next(r, error);
+	} else {
+		request_barrier(r, r->reads, r->next);
+	}
+}
+
+static void ready_run(struct work *work)
+{
+	struct request *r = CONTAINER_OF(work, struct request, work);
+
+	if (r->error == ETIMEDOUT && patience_repeats_barrier(r)) {
+		request_pause(r, repeat_barrier);
+	} else {
+		r->next(r, r->error);
+	}
+}
+
+static void on_ready(void *context, int status, bool fell_back)
+{
+	struct request *r = context;
+
+	r->error = errmap_status(status);
+	r->fell_back = fell_back;
+	stage_end(r);
+	if (beginning != NULL && beginning->r == r) {
+		beginning->arrived = true; /* request_barrier() goes on */
+		return;
+	}
+	r->work.run = ready_run; /* a read may be slow: not on kv's thread */
+	workers_submit(&r->mount->workers, &r->work);
+}
+
+void request_barrier(struct request *r, enum kv_reads reads, request_next ready)
+{
+	struct beginning *outer = beginning;
+	struct beginning own = {.r = r};
+	unsigned stage = stage_begin(r, STAGE_BARRIER);
+	uint64_t number;
+
+	r->next = ready;
+	r->reads = reads;
+	beginning = &own;
+	number = kv_barrier(r->mount->kv, reads, on_ready, r);
+	beginning = outer;
+	stage_announce(r, stage, number);
+	if (own.arrived) {
+		ready_run(&r->work);
+	}
+}
+
+void request_barrier_for_inode(struct request *r, request_next ready)
+{
+	if (read_mode_is_covered(r->mount, r->ino)) {
+		r->fell_back = false;
+		ready(r, 0);
+	} else {
+		request_barrier(r, read_mode_of(r->mount, r->ino), ready);
+	}
+}
+
+/* --- Proposal ------------------------------------------------------------- */
+
+static void conclude(struct request *r, int status, struct bytes encoded)
+{
+	int error = errmap_status(status);
+
+	r->result = (struct fs_result){0};
+	if (error == 0 && fs_result_decode(encoded, &r->result) != 0) {
+		error = EIO;
+	}
+	if (error == 0) {
+		error = r->result.error;
+	}
+	if (error == EIO) {
+		caller_fence_explain(r);
+	}
+	if (status == STATUS_UNKNOWN || status == STATUS_INTERRUPTED) {
+		inotify_add_unknown_outcome(r->mount->inotify,
+					    r->proposal.event_key,
+					    r->proposal.index);
+	}
+	close_queue_unload(r->mount->closes, r, status, error);
+	r->next(r, error);
+}
+
+static void on_done(void *context, int status, struct bytes encoded)
+{
+	stage_end(context);
+	conclude(context, status, encoded);
+}
+
+static void conclude_from_saved_result(struct request *r)
+{
+	const struct kv_saved_result *saved_result =
+		&r->pending.record->saved_result;
+
+	conclude(r, saved_result->outcome == KV_APPLIED ? 0 : STATUS_UNKNOWN,
+		 bytes_of(saved_result->result, saved_result->result_size));
+}
+
+/* An operation that changes nothing may be repeated, and a change may follow it
+ * in the same request. */
+static struct kv_saved_result *saved_result_for(struct request *r,
+						const struct fs_op *op)
+{
+	return op->kind == FS_OP_SETATTR && op->valid == 0
+		       ? NULL
+		       : pending_new_saved_result(&r->pending, r->done_bytes);
+}
+
+pid_t request_caller(fuse_req_t req)
+{
+	return caller_id(fuse_req_ctx(req)->pid, fuse_req_ctx(req)->uid);
+}
+
+struct fs_origin request_origin(const struct request *r)
+{
+	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
+
+	return caller_origin(r->mount->node_name, caller->uid, caller->pid);
+}
+
+static void enqueue(struct request *r, const struct fs_op *op)
+{
+	struct mount *m = r->mount;
+	unsigned stage = stage_begin(r, STAGE_PROPOSAL);
+	struct buffer encoded = {0};
+
+	fs_op_encode(op, &encoded);
+	stage_announce(r, stage,
+		       kv_enqueue(m->kv, buffer_bytes(&encoded),
+				  clock_ms() + m->config.timeout_ms, on_done, r,
+				  saved_result_for(r, op)));
+	buffer_deinit(&encoded);
+}
+
+static bool has_lost(void *context)
+{
+	return lock_loss_of_request(context);
+}
+
+static int patience(void *context, bool is_proposed)
+{
+	(void)is_proposed;
+	return patience_of(context);
+}
+
+/* The locker judges the change, so that it can take effect in a later session. */
+static void enqueue_hard(struct request *r, struct fs_op *op, bool is_inherited)
+{
+	unsigned stage = stage_begin(r, STAGE_PATIENT);
+	struct locker_change change = {
+		.saved_result = is_inherited ? &r->pending.record->saved_result
+					     : saved_result_for(r, op),
+		.is_inherited = is_inherited,
+		.has_lost = has_lost,
+		.patience = patience,
+		.done = on_done,
+		.context = r};
+
+	op->fence = 0;
+	fs_op_encode(op, &change.operation);
+	locker_propose(r->mount->locker, &change);
+	stage_announce(r, stage, ANY_NUMBER);
+}
+
+/* Runs and registered files end with their session, on any mount. */
+static bool is_hard(const struct request *r, const struct fs_op *op)
+{
+	return hard_is_on(r->mount) &&
+	       (op->kind < FS_OP_RUN_CHECK || op->kind > FS_OP_UNREGISTER);
+}
+
+void request_propose(struct request *r, const struct fs_op *op,
+		     request_next applied)
+{
+	enum kv_outcome outcome =
+		pending_outcome(r->pending.record, r->done_bytes);
+	bool goes_hard = is_hard(r, op);
+	struct mount *m = r->mount;
+	struct fs_op attributed = *op;
+
+	if (atomic_load(&m->stopping) || mount_has_left(m)) {
+		applied(r, ENOTCONN);
+		return;
+	}
+	r->next = applied;
+	r->proposal.event_key =
+		r->proposal.bypasses_kernel ? 0 : inotify_event_key(op);
+	r->proposal.index = kv_applied(m->kv);
+	if (outcome == KV_APPLIED ||
+	    (outcome == KV_UNKNOWN &&
+	     (!goes_hard || r->order.has_lost_truncation))) {
+		conclude_from_saved_result(r);
+		return;
+	}
+	attributed.origin = request_origin(r);
+	attributed.caller_fence = *caller_fence_of(r);
+	if (r->proposal.bypasses_kernel) {
+		attributed.origin.is_mount = false;
+		close_queue_flush(m->closes);
+	} else {
+		close_queue_load(m->closes, r, &attributed);
+	}
+	has_enqueued = is_serving;
+	request_use(r); /* keeps the mount */
+	if (goes_hard) {
+		enqueue_hard(r, &attributed, outcome == KV_UNKNOWN);
+	} else {
+		enqueue(r, &attributed);
+	}
+	if (!is_serving) {
+		kv_wake(m->kv);
+	}
+	request_unuse(r);
+}
+
+/* --- Invalidation --------------------------------------------------------- */
+
+void request_drop_pages(struct request *r, uint64_t ino, uint64_t version,
+			request_next dropped)
+{
+	r->next = dropped;
+	invalidate_queue_add_request(&r->mount->invalidations, ino, version, r);
+}
+
+static void invalidate_run(struct work *work)
+{
+	struct request *r = CONTAINER_OF(work, struct request, work);
+	struct mount *m = r->mount;
+
+	if (S_ISREG(r->attr.mode) && inotify_delays_size(m->inotify, r)) {
+		work->run = invalidate_run;
+		workers_submit_soon(&m->workers, work);
+	} else if (invalidate_is_needed(m, &r->attr)) {
+		invalidate_queue_add_request(&m->invalidations, r->attr.ino,
+					     r->attr.version, r);
+	} else {
+		r->next(r, 0);
+	}
+}
+
+void request_invalidate_pages(struct request *r, request_next dropped)
+{
+	r->next = dropped;
+	invalidate_run(&r->work);
+}

@@ -1,0 +1,274 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* request.h - one request from the kernel, until its reply.
+ *
+ * A handler creates the request and sends it through one or more stages: a
+ * barrier, a proposal, a pause, a wait for truncations (truncate_order.h) or a drop of
+ * pages. A request is in one stage at a time. When that ends, it calls the
+ * continuation of the request. After the last one, the handler sends exactly
+ * one reply.
+ *
+ *   Q1  Each request gets one reply: every request_reply_*() ends the request.
+ *   Q2  The continuation may run on any thread, even before the call that
+ *       started the stage has returned. So nobody touches the request after
+ *       starting a stage.
+ *   Q3  A signal changes nothing, as on a local disk: the kernel goes on
+ *       waiting, and the caller handles the signal after the answer. There are
+ *       two exceptions: no answer has come after SIGNAL_MS, or the signal will
+ *       kill the caller, so that nobody will see the answer. In both cases kv
+ *       cuts this stage and all later ones short. On a hard mount the first
+ *       exception applies only to a caller that cannot be examined.
+ *   Q4  A barrier or proposal is registered with libfuse for interrupts once
+ *       its number in kv is known. That is done under stage.lock, and only if
+ *       the stage has not ended. It is unregistered without that lock, before
+ *       the continuation runs. libfuse calls back with its own lock held, so a
+ *       worker continues from there. */
+#ifndef FS_MOUNT_REQUEST_REQUEST_H
+#define FS_MOUNT_REQUEST_REQUEST_H
+
+#include "base/metrics/metric.h"
+#include "fs/mount/request/mount_internal.h"
+#include "fs/mount/saved/pending.h"
+
+enum { SIGNAL_MS = 1000 };
+
+struct request;
+
+/* Continues a request when its stage has ended. error: 0 or a positive
+ * errno. */
+typedef void (*request_next)(struct request *r, int error);
+
+enum request_stage_kind {
+	STAGE_BARRIER,
+	STAGE_PROPOSAL,
+	STAGE_PATIENT, /* it has no number in kv, and asks patience_of() */
+};
+
+/* The current barrier, proposal or pause (Q4). */
+struct request_stage {
+	pthread_mutex_t lock; /* protects the fields up to `number` */
+	unsigned count;	      /* of these stages so far */
+	bool has_ended;
+	enum request_stage_kind kind;
+	bool is_registered;	  /* with libfuse, and in mount.in_flight */
+	uint64_t number;	  /* kv's; 0: not known yet */
+	LIST_ENTRY(request) link; /* in mount.in_flight */
+};
+
+/* The first signal that the caller got (Q3). */
+struct request_interrupt {
+	atomic_bool has_arrived;
+	atomic_bool is_hurried; /* by request_hurry() */
+	uint64_t arrived_ms;
+	pid_t caller;
+	struct work work; /* examines the caller until the reply */
+};
+
+/* The proposal in flight. */
+struct request_proposal {
+	uint64_t event_key;   /* inotify_event_key() */
+	uint64_t index;	      /* kv_applied() before it was proposed */
+	struct buffer closes; /* those that it carries (close_queue.h) */
+	bool marks;	      /* it marks the file of the handle as unclosed */
+	/* The kernel does not know that the request changes a file. So the
+	 * change counts as one of raftfsctl: this node drops its caches and
+	 * raises the events, as all others do. */
+	bool bypasses_kernel;
+};
+
+/* What truncate_order.h knows of a request. */
+struct request_order {
+	unsigned way; /* enum truncate_order_way */
+	request_next passed;
+	bool carries;	  /* this write includes the truncation of its handle */
+	bool has_adopted; /* that truncation came from another handle */
+	/* An earlier daemon has proposed it with a truncation that it no longer
+	 * carries, so it must not be proposed again. */
+	bool has_lost_truncation;
+	/* truncate_wait.h: the last truncation that a reader waits for, or 0. */
+	uint64_t awaited_number;
+	bool sees_empty;
+};
+
+/* What database/wal_frames.h knows of a request. */
+struct request_wal {
+	struct wal_transaction *carried; /* whose bytes this write includes */
+	unsigned access;		 /* enum wal_access */
+	request_next passed;
+	uint64_t last_number; /* it need not wait for later transactions */
+	int earlier_error;
+	bool needs_bytes; /* so it waits even without a quorum */
+	bool lacks_quorum;
+};
+
+struct request {
+	struct mount *mount;
+	fuse_req_t req;
+	struct pending pending;
+	atomic_int users;
+	uint64_t arrived_ms;
+	uint32_t opcode;
+	enum metric_op kind;
+	uint64_t began_ns;  /* for the metric of its kind */
+	atomic_uint *epoch; /* kernel_user_begin() */
+
+	/* How it waits, and what it does afterwards. */
+	request_next next;
+	struct work work;	     /* to continue on a worker */
+	STAILQ_ENTRY(request) queue; /* it waits in one queue at a time */
+	struct request_stage stage;
+	enum kv_reads reads;	    /* of the last barrier */
+	request_next resumed;	    /* after a pause */
+	struct hard_wait hard_wait; /* request/patience.h */
+	uint64_t looked_ms;	    /* when that last examined the caller */
+	struct request_interrupt interrupt;
+	struct request_proposal proposal;
+	struct request_order order;
+	struct request_wal wal;
+	atomic_bool has_caller_fence; /* caller_fence_of() has found it */
+	struct fs_caller_fence caller_fence;
+
+	/* The outcomes of stages. */
+	int error;		 /* a positive errno, kept across a wait */
+	bool fell_back;		 /* the last barrier has not reached a quorum */
+	struct fs_result result; /* of the last proposal, if that succeeded */
+	size_t done_bytes;	 /* by the proposals so far (pending.h) */
+
+	/* Arguments and results that many handlers use. */
+	uint64_t ino;
+	uint64_t dir; /* in which a name is made or removed */
+	uint64_t offset;
+	size_t size;
+	struct handle *handle;
+	struct handle *source; /* of a copy */
+	struct fuse_file_info fi;
+	struct fs_op op;
+	struct buffer text; /* owns what op points to, if r has to wait */
+	struct fs_attr attr;
+	uint64_t since; /* kv_applied() before attr was read */
+
+	/* What only one family of requests uses. It begins as all zeros. */
+	union {
+		struct {
+			uint64_t awaited_index; /* inotify_delays_getattr() */
+			unsigned blocked_polls;
+		} getattr;
+		struct {
+			bool is_plus; /* it is a READDIRPLUS */
+		} readdir;
+		struct {
+			bool wants_data;
+		} seek;
+		struct {
+			bool fills_pages;    /* of the kernel */
+			uint64_t dropped_ms; /* since those were dropped */
+		} read;
+		/* A WRITE that waits in handle_queue_piece(). */
+		struct {
+			/* The handle's refused WRITEs when it was queued. */
+			unsigned refusals;
+			unsigned polls;
+		} piece;
+		/* A WRITE of dirty pages (dirty_pages.h). */
+		struct {
+			struct bytes pages; /* all that the kernel has sent */
+			bool has_turn;	    /* handle_take_turn() */
+			/* The condition that failed. */
+			uint64_t refused_version;
+			unsigned discards;	  /* of the patch in progress */
+			LIST_ENTRY(request) link; /* in handles.write_backs */
+		} write_back;
+		uint64_t refused_ms; /* a registration that has got EBUSY */
+		/* When RAFTFS_RUN_END last saw a write-back. */
+		uint64_t busy_ms;
+		struct registrar_wait wait; /* RAFTFS_REGISTER_WAIT */
+		/* The requests that may call the locker: those for locks,
+		 * FLUSH, and those that databases.h has to admit. */
+		struct {
+			struct locker_call call;
+			request_next admitted; /* the handler's continuation */
+		};
+	};
+};
+
+/* Create a request. Its reply frees it. */
+struct request *request_new(fuse_req_t req);
+/* Make the open file of fi the handle of r. */
+void request_use_handle(struct request *r, const struct fuse_file_info *fi);
+/* Return the kind of the file that r uses or creates. */
+enum database_file request_database_file(struct request *r);
+/* Give r->handle its number, which the reply tells the kernel. */
+void request_publish_handle(struct request *r);
+
+/* Set r->fell_back and call ready() once a read in the mode `reads` may be
+ * answered: before this returns, or later on a worker. */
+void request_barrier(struct request *r, enum kv_reads reads,
+		     request_next ready);
+/* The same for a request that reads only r->ino, in the mode of read_mode.h. */
+void request_barrier_for_inode(struct request *r, request_next ready);
+pid_t request_caller(fuse_req_t req); /* its caller_id() */
+struct fs_origin request_origin(const struct request *r);
+/* Propose op and call applied(). Its error is that of the proposal or of the
+ * result. If there is none, r->result is set. op is encoded before this
+ * returns. r->done_bytes tells the proposals of one request apart. What an
+ * earlier daemon has proposed is not proposed again. The operation gets the
+ * fence of the caller (caller_fence.h). */
+void request_propose(struct request *r, const struct fs_op *op,
+		     request_next applied);
+/* Call dropped(r, 0) when the kernel has neither pages of the file that are
+ * older than r->attr nor a smaller size: at once or later. */
+void request_invalidate_pages(struct request *r, request_next dropped);
+/* Have the kernel drop its pages of ino, and tell it the size, even if both
+ * seem current. Then call dropped(r, 0). version: the newest that r has found,
+ * or 0. */
+void request_drop_pages(struct request *r, uint64_t ino, uint64_t version,
+			request_next dropped);
+
+/* Call resumed(r, 0) in a moment, so that it can try again. If r
+ * has no patience left, it gets EINTR or ETIMEDOUT instead. r->next stays. */
+void request_pause(struct request *r, request_next resumed);
+/* A callback for fuse_req_interrupt_func() that applies Q3; context: r. */
+void request_on_interrupt(fuse_req_t req, void *context);
+/* Tell kv to end the current stage of r soon. Any thread. */
+void request_hurry(struct request *r);
+void request_use(struct request *r);
+void request_unuse(struct request *r);
+/* End the request, after its reply was sent to the kernel. */
+void request_replied(struct request *r);
+
+/* Replies. */
+void request_reply_error(struct request *r, int error); /* 0: done */
+void request_reply_attr(struct request *r, const struct fs_attr *attr);
+/* This and request_reply_create() answer for the name r->text in r->dir. */
+void request_reply_entry(struct request *r, const struct fs_attr *attr);
+void request_reply_data(struct request *r, const void *data, size_t size);
+void request_reply_lock(struct request *r, const struct flock *range);
+void request_reply_offset(struct request *r); /* r->offset */
+void request_reply_xattr_size(struct request *r, size_t size);
+void request_reply_written(struct request *r, size_t size);
+/* Answer with success. The caller's argument is overwritten with `size` bytes. */
+void request_reply_ioctl(struct request *r, const void *result, size_t size);
+/* False: the caller no longer exists, so no RELEASE will follow. */
+MUST_USE bool request_reply_open(struct request *r);
+MUST_USE bool request_reply_create(struct request *r,
+				   const struct fs_attr *attr);
+
+/* Fill in a part of a reply, and record what the kernel learns from it. The
+ * name is empty if it is not known. */
+void request_fill_stat(struct request *r, const struct fs_attr *attr,
+		       struct stat *st);
+void request_fill_entry(struct request *r, const struct fs_attr *attr,
+			uint64_t dir, struct bytes name,
+			struct fuse_entry_param *e);
+
+/* Run the handler for what was read from the kernel. What the handler proposes
+ * is sent afterwards, by the same thread. */
+void request_run_handler(struct mount *m, const struct fuse_buf *buf,
+			 struct pending pending);
+/* The same for INIT, which needs only m->session. */
+void request_run_init(struct mount *m, const struct fuse_buf *buf);
+/* Return the kernel's number of the request whose handler this thread runs. */
+uint64_t request_unique(void);
+/* Return what follows the header of that request (linux/fuse.h). */
+const void *request_arguments(void);
+
+#endif

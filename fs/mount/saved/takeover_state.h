@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* takeover_state.h - what the next daemon needs to take over the mount.
+ *
+ * The takeover state is a file in memory (memfd_create(2)) that is kept beside
+ * the descriptor of /dev/fuse. It has tables of records. Each part of the mount
+ * writes its records while it works, and reads them only at a takeover. The
+ * takeover state never reaches a disk or another machine, so records are plain
+ * structs.
+ *
+ *   LE1  Wherever the process is killed, each record is whole: it has its old
+ *        or its new value.
+ *   LE2  A record that finds no free slot is counted in `unrecorded`. The mount
+ *        goes on, but cannot be taken over until that record is removed.
+ *   LE3  TAKEOVER_STATE_FORMAT changes with the layout or the meaning of any
+ *        record, and with the reply to INIT, because the kernel keeps the first
+ *        one.
+ *
+ * Any thread, but only one at a time for each record. */
+#ifndef FS_MOUNT_SAVED_TAKEOVER_STATE_H
+#define FS_MOUNT_SAVED_TAKEOVER_STATE_H
+
+#include <limits.h>
+
+#include "base/os/covered_dir.h"
+#include "base/os/mount_table.h"
+#include "fs/status/loss_report.h"
+#include "kv/kv.h"
+
+enum {
+	TAKEOVER_STATE_FORMAT = 3,
+	/* That of release 0.2.0. Such a takeover state keeps its number, which
+	 * the guard of that release checks. */
+	TAKEOVER_STATE_FORMAT_OLDEST = 2,
+	TAKEOVER_STATE_INBOXES = 8,
+	TAKEOVER_STATE_REQUESTS_MAX = 1 << 15,
+	TAKEOVER_STATE_HANDLES_MAX = 1 << 20,
+	TAKEOVER_STATE_TEXTS_MAX = 1 << 16,
+	TAKEOVER_STATE_ENROLLMENTS_MAX = 1 << 13,
+	TAKEOVER_STATE_HANDLE_FENCES_MAX = 1 << 16,
+	TAKEOVER_STATE_TRANSACTIONS_MAX = 128,
+	TAKEOVER_STATE_DATABASES_MAX = 512,
+	/* The largest request. */
+	TAKEOVER_STATE_INBOX_BYTES = LIMIT_WRITE_BYTES + 4096,
+	TAKEOVER_STATE_KEPT_BYTES = 80, /* of each kept request */
+};
+
+enum takeover_state_table {
+	TAKEOVER_STATE_REQUESTS,      /* pending.h */
+	TAKEOVER_STATE_HANDLES,	      /* handle.c */
+	TAKEOVER_STATE_TEXTS,	      /* generated_file.c */
+	TAKEOVER_STATE_HOLDERS,	      /* locker.c */
+	TAKEOVER_STATE_UNLOCKS,	      /* locker.c */
+	TAKEOVER_STATE_CONFIG,	      /* fs/daemon/guard/fd_store.c */
+	TAKEOVER_STATE_EVENT_READERS, /* event_file.c */
+	/* Release 0.2.0 does not have the tables from here on. Their records have
+	 * no attachments. */
+	TAKEOVER_STATE_ENROLLMENTS,   /* enrollments.c */
+	TAKEOVER_STATE_HANDLE_FENCES, /* handle_fence.c */
+	/* wal_transaction.c. It is empty below level 6, and so for release 0.3.0. */
+	TAKEOVER_STATE_TRANSACTIONS,
+	/* handle.c. Release 0.4.0 ignores it, and may leave it outdated. */
+	TAKEOVER_STATE_HANDLE_EXTRAS,
+	TAKEOVER_STATE_DATABASES, /* database_memory.c; empty below level 7 */
+	TAKEOVER_STATE_TABLES,
+};
+
+enum {
+	TAKEOVER_STATE_FIRST_TABLES = TAKEOVER_STATE_ENROLLMENTS,
+	TAKEOVER_STATE_LATER_TABLES_MAX = 8,
+};
+
+struct takeover_state_head {
+	uint32_t format;
+	/* The daemon was told to exit. An upgrade must not lose that signal. */
+	atomic_bool is_told_to_end;
+	/* When a daemon found the mount unserved; 0: it has been served
+	 * since. */
+	_Atomic uint64_t unserved_ms;
+	struct kv_resume_point resume_point;
+	/* inotify.h: its position in the journal, and its latest injectors. */
+	_Atomic uint64_t inotify_next_event;
+	_Atomic int32_t injector_pids[16];
+	uint32_t injector_count;
+	struct mount_table_mount mount;
+	char mountpoint[PATH_MAX];
+	char data[PATH_MAX];
+	_Atomic uint32_t unrecorded; /* LE2 */
+	/* The highest slot so far. */
+	_Atomic uint32_t used[TAKEOVER_STATE_FIRST_TABLES];
+	/* How many daemons have served the mount (sentry.h). */
+	_Atomic uint32_t serving_generation;
+	/* Fields are added at the end, where an older takeover state has
+	 * zeros. */
+	_Atomic uint64_t inotify_next_close;
+	atomic_bool awaits_repair; /* repair_wait.h */
+	_Atomic uint32_t later_used[TAKEOVER_STATE_LATER_TABLES_MAX];
+	struct covered_dir covered; /* measured by whoever has mounted */
+	/* The kernel may have seen this cluster's tree up to this index. Zeros:
+	 * it has seen none. */
+	uint8_t cluster[16];
+	_Atomic uint64_t shown_index;
+	/* absence.h. The next takeover clears these. Only daemons up to release
+	 * 0.4.0 read absent_since_ms and has_failed_requests. */
+	_Atomic uint64_t absent_since_ms, kept_count;
+	atomic_bool has_failed_requests, must_end_session;
+	/* fs/daemon/holder/mount_facts.h */
+	uint64_t pid_namespace;
+	char options[256];
+	char holder[108]; /* its socket, as the daemon sees it; "": none */
+	/* Only a hard mount sets the next three fields. It needs level 6, so no
+	 * release that would leave them stale can serve the mount next. */
+	atomic_bool is_hard; /* hard/hard.h */
+	/* The last daemon has ended its session, but its locks may come
+	 * back. */
+	atomic_bool was_stopped;
+	_Atomic uint64_t kept_session; /* kv_keep_sessions() */
+	bool has_request_timeout;      /* mount_facts.h */
+	struct losses losses;
+	/* The level is 7 or higher, so the next daemon tells of a write-back that the
+	 * holder fails (absence.h, AB5). */
+	atomic_bool tells_lost_stores;
+};
+
+struct takeover_state;
+
+static inline bool takeover_state_knows_format(uint32_t format)
+{
+	return format >= TAKEOVER_STATE_FORMAT_OLDEST &&
+	       format <= TAKEOVER_STATE_FORMAT;
+}
+
+/* NULL: the system refuses the memory; errno is set. */
+struct takeover_state *takeover_state_create(void);
+/* Use the takeover state of another process. fd is given, unless the result is
+ * NULL: it is not a takeover state of a known format. */
+struct takeover_state *takeover_state_open(int fd);
+void takeover_state_close(struct takeover_state *state);
+/* Another process has added or removed records, and has stopped doing so. */
+void takeover_state_reload(struct takeover_state *state);
+/* From now on, this process adds, replaces and removes no records. */
+void takeover_state_freeze(struct takeover_state *state);
+bool takeover_state_is_frozen(const struct takeover_state *state); /* or NULL */
+
+int takeover_state_fd(const struct takeover_state *state);
+struct takeover_state_head *
+takeover_state_head(const struct takeover_state *state);
+/* Return TAKEOVER_STATE_INBOX_BYTES of memory into which one thread reads
+ * requests. */
+void *takeover_state_inbox(const struct takeover_state *state, size_t i);
+
+/* The functions that write do nothing if state is NULL. *slot belongs to
+ * the takeover state, and is 0 while there is no record. */
+
+/* Add a record, with an attachment that never changes. Return the takeover
+ * state's copy of the record, in which single fields may be changed; NULL:
+ * there is none. */
+void *takeover_state_add(struct takeover_state *state,
+			 enum takeover_state_table table, uint32_t *slot,
+			 struct bytes record, struct bytes attachment);
+/* Add or replace a record. */
+void takeover_state_put(struct takeover_state *state,
+			enum takeover_state_table table, uint32_t *slot,
+			struct bytes record);
+/* The same for a record that the next daemon can do without. LE2 does not apply. */
+void takeover_state_put_if_room(struct takeover_state *state,
+				enum takeover_state_table table, uint32_t *slot,
+				struct bytes record);
+void takeover_state_remove(struct takeover_state *state,
+			   enum takeover_state_table table, uint32_t slot);
+
+/* Advance *slot, which begins at 0, and return that record; NULL: the end. */
+void *takeover_state_next(const struct takeover_state *state,
+			  enum takeover_state_table table, uint32_t *slot);
+/* Replace the content of `out` by the attachment of a record. */
+void takeover_state_attachment(const struct takeover_state *state,
+			       enum takeover_state_table table, uint32_t slot,
+			       struct buffer *out);
+
+/* A record of TAKEOVER_STATE_TRANSACTIONS or TAKEOVER_STATE_DATABASES has room for
+ * LIMIT_WRITE_BYTES of content. Store some at pos, unless state is NULL. False: the system
+ * refuses the memory. */
+MUST_USE bool takeover_state_put_content(struct takeover_state *state,
+					 enum takeover_state_table table,
+					 uint32_t slot, size_t pos,
+					 struct bytes content);
+/* Append its first `size` bytes to `out`. */
+void takeover_state_content(const struct takeover_state *state,
+			    enum takeover_state_table table, uint32_t slot,
+			    size_t size, struct buffer *out);
+
+/* Append the beginning of a request to the list of kept ones (absence.h).
+ * False: the system refuses the memory; errno is set. One thread. */
+MUST_USE bool takeover_state_keep(struct takeover_state *state,
+				  struct bytes request);
+/* Replace the content of `out` by kept request number i. False: there are
+ * fewer. */
+MUST_USE bool takeover_state_kept(const struct takeover_state *state,
+				  uint64_t i, struct buffer *out);
+void takeover_state_clear_kept(struct takeover_state *state);
+
+#endif

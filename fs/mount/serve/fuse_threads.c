@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/serve/fuse_threads.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/thread.h"
+#include "fs/mount/serve/request_serve.h"
+
+enum { WAKE_UP_NS = 10000000 };
+
+static void on_wake_up(int number)
+{
+	(void)number; /* the signal only has to interrupt a read(2) */
+}
+
+/* All pages of the takeover state's inbox are touched first. A page fault fails
+ * in a process that is being killed, and the kernel would then fail the
+ * request. */
+static void *take_inbox(struct mount *m, size_t own)
+{
+	if (m->config.takeover_state == NULL) {
+		return mem_alloc(TAKEOVER_STATE_INBOX_BYTES);
+	}
+	return memset(takeover_state_inbox(m->config.takeover_state, own), 0,
+		      TAKEOVER_STATE_INBOX_BYTES);
+}
+
+static void *serve(void *context)
+{
+	struct mount *m = context;
+	struct takeover_state *takeover_state = m->config.takeover_state;
+	size_t own = m->inboxes_taken++;
+	struct fuse_buf buf = {.mem = take_inbox(m, own)};
+	sigset_t wake_up;
+	int rc;
+
+	sigemptyset(&wake_up);
+	sigaddset(&wake_up, SIGUSR1);
+	pthread_sigmask(SIG_UNBLOCK, &wake_up, NULL);
+	do {
+		rc = fuse_session_receive_buf(m->session, &buf);
+		if (rc > 0) {
+			m->serving_ms[own] = clock_ms();
+			request_serve(
+				m, &buf,
+				pending_begin(takeover_state,
+					      bytes_of(buf.mem, buf.size)));
+			m->serving_ms[own] = 0;
+		}
+	} while ((rc > 0 || rc == -EINTR) &&
+		 !atomic_load(&m->fuse_threads_stopping));
+	if (takeover_state == NULL) {
+		mem_free(buf.mem);
+	}
+	if (rc < 0 && rc != -EINTR) {
+		atomic_store(&m->failed, true);
+		log_error("reading from /dev/fuse failed: %s", strerror(-rc));
+	}
+	mount_stop(m);
+	return NULL;
+}
+
+void fuse_threads_start(struct mount *m)
+{
+	struct sigaction action = {.sa_handler = on_wake_up};
+	size_t i;
+
+	sigemptyset(&action.sa_mask);
+	sigaction(SIGUSR1, &action, NULL); /* no SA_RESTART */
+	for (i = 0; i < FUSE_THREADS; i++) {
+		thread_start(&m->fuse_threads[i], "raftfs-fuse", serve, m);
+	}
+}
+
+/* A signal may arrive just before the read(2) that it has to interrupt, so it
+ * is repeated. (The threads are not cancelled, because the thread sanitizer
+ * cannot follow that inside libfuse.) */
+void fuse_threads_stop(struct mount *m)
+{
+	size_t i;
+
+	atomic_store(&m->fuse_threads_stopping, true);
+	for (i = 0; i < FUSE_THREADS; i++) {
+		struct timespec until;
+
+		do {
+			pthread_kill(m->fuse_threads[i], SIGUSR1);
+			clock_gettime(CLOCK_REALTIME, &until);
+			until.tv_nsec += WAKE_UP_NS;
+			if (until.tv_nsec >= 1000000000) {
+				until.tv_nsec -= 1000000000;
+				until.tv_sec++;
+			}
+		} while (pthread_timedjoin_np(m->fuse_threads[i], NULL,
+					      &until) != 0);
+	}
+}
+
+bool fuse_threads_are_behind(struct mount *m, uint64_t by_ms)
+{
+	struct pollfd device = {.fd = mount_device(m), .events = POLLIN};
+	bool is_behind = poll(&device, 1, 0) > 0 && (device.revents & POLLIN);
+
+	for (size_t i = 0; i < FUSE_THREADS; i++) {
+		uint64_t taken_ms = m->serving_ms[i];
+
+		is_behind = is_behind || (taken_ms != 0 && taken_ms <= by_ms);
+	}
+	return is_behind;
+}

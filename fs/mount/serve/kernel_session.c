@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/serve/kernel_session.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/status.h"
+#include "fs/mount/mountpoint/mount_point.h"
+#include "fs/mount/mountpoint/user_options.h"
+#include "fs/mount/ops/ops.h"
+#include "fs/mount/serve/init.h"
+
+/* --- libfuse's messages --------------------------------------------------- */
+
+/* Collects what libfuse logs while mounting. It logs one line in several
+ * pieces. */
+static _Thread_local struct buffer *captured;
+
+PRINTF_LIKE(2, 0)
+static void on_fuse_log(enum fuse_log_level level, const char *format,
+			va_list args)
+{
+	char piece[512];
+
+	vsnprintf(piece, sizeof piece, format, args);
+	if (captured != NULL) {
+		buffer_printf(captured, "%s", piece);
+		return;
+	}
+	piece[strcspn(piece, "\n")] = '\0';
+	if (level >= FUSE_LOG_INFO) {
+		log_debug("%s", piece);
+	} else {
+		log_warn("%s", piece);
+	}
+}
+
+/* Append what libfuse has logged, as one line. */
+static void append_messages(struct buffer *problem,
+			    const struct buffer *messages)
+{
+	size_t size = messages->size;
+
+	while (size > 0 && messages->data[size - 1] == '\n') {
+		size--;
+	}
+	for (size_t i = 0; i < size; i++) {
+		if (messages->data[i] == '\n') {
+			buffer_printf(problem, "; ");
+		} else {
+			buffer_append(problem, messages->data + i, 1);
+		}
+	}
+}
+
+/* --- Opening -------------------------------------------------------------- */
+
+/* Escape commas, which would end the option. */
+static void append_escaped(struct buffer *out, const char *text)
+{
+	for (; *text != '\0'; text++) {
+		buffer_printf(out, "%s%c",
+			      *text == ',' || *text == '\\' ? "\\" : "", *text);
+	}
+}
+
+static struct fuse_session *session_new(struct mount *m)
+{
+	const struct mount_config *config = &m->config;
+	struct buffer options = {0};
+	struct fuse_args args = FUSE_ARGS_INIT(0, NULL);
+	struct fuse_session *session = NULL;
+
+	buffer_printf(&options, "default_permissions,subtype=raftfs,fsname=");
+	append_escaped(&options, config->source);
+	if (geteuid() == 0) {
+		buffer_printf(&options, ",allow_other");
+	}
+	if (config->options != NULL) {
+		buffer_printf(&options, ",%s", config->options);
+	}
+	if (config->debug) {
+		buffer_printf(&options, ",debug");
+	}
+	if (fuse_opt_add_arg(&args, "raftfs") == 0 &&
+	    fuse_opt_add_arg(&args, "-o") == 0 &&
+	    fuse_opt_add_arg(&args, buffer_text(&options)) == 0) {
+		session = fuse_session_new(&args, &ops_table, sizeof ops_table,
+					   m);
+	}
+	fuse_opt_free_args(&args);
+	buffer_deinit(&options);
+	return session;
+}
+
+static bool has_selinux(void)
+{
+	return access("/sys/fs/selinux/enforce", F_OK) == 0;
+}
+
+int mount_prepare(const struct mount_config *config, struct buffer *problem)
+{
+	const struct mount_user user = {
+		.is_root = geteuid() == 0,
+		.has_selinux = has_selinux(),
+		.fuse_conf = "/etc/fuse.conf",
+	};
+	struct mount probe = {.config = *config};
+	struct buffer messages = {0};
+	struct fuse_session *session;
+	int rc = user_options_check(&user, config->options, problem);
+
+	if (rc != 0) {
+		return rc;
+	}
+	captured = &messages;
+	fuse_set_log_func(on_fuse_log);
+	session = session_new(&probe);
+	captured = NULL;
+	if (session != NULL) {
+		fuse_session_destroy(session);
+	} else {
+		buffer_printf(problem, "libfuse refuses the options: ");
+		append_messages(problem, &messages);
+		rc = STATUS_INVALID;
+	}
+	buffer_deinit(&messages);
+	return rc == 0 ? mount_point_prepare(config->mountpoint,
+					     config->timeout_ms, problem)
+		       : rc;
+}
+
+/* Create the session and mount it. problem: one line, from libfuse or errno. */
+static int mount_now(struct mount *m, struct buffer *problem)
+{
+	struct buffer messages = {0};
+	int rc = 0;
+
+	captured = &messages;
+	fuse_set_log_func(on_fuse_log);
+	m->session = session_new(m);
+	if (m->session == NULL ||
+	    (m->config.inherited_device == 0 &&
+	     fuse_session_mount(m->session, m->config.mountpoint) != 0)) {
+		int error = errno;
+
+		rc = error == EPERM || error == EACCES ? STATUS_DENIED
+						       : STATUS_IO;
+		buffer_printf(problem,
+			      "mounting at %s failed: ", m->config.mountpoint);
+		if (messages.size > 0) {
+			append_messages(problem, &messages);
+		} else {
+			buffer_printf(problem, "%s", strerror(error));
+		}
+	}
+	captured = NULL;
+	buffer_deinit(&messages);
+	return rc;
+}
+
+static void watch_mount_point(struct mount *m)
+{
+	struct takeover_state *state = m->config.takeover_state;
+
+	if (m->config.inherited_device != 0) {
+		mount_table_watch_again(&m->watch,
+					&takeover_state_head(state)->mount);
+		return;
+	}
+	mount_table_watch(&m->watch, m->config.mountpoint);
+	if (state != NULL) {
+		takeover_state_head(state)->mount = m->watch.mount;
+	}
+}
+
+int kernel_session_open(struct mount *m, struct buffer *problem)
+{
+	int inherited = m->config.inherited_device;
+	int rc = mount_now(m, problem);
+
+	m->has_selinux = has_selinux();
+	if (rc == 0 &&
+	    init_attach_device(m, inherited != 0 ? inherited
+						 : mount_device(m)) != 0) {
+		rc = STATUS_IO;
+		buffer_printf(problem, "libfuse refused the device");
+		fuse_session_unmount(m->session);
+	}
+	if (rc == 0) {
+		watch_mount_point(m);
+	} else if (m->session != NULL) {
+		fuse_session_destroy(m->session);
+	}
+	return rc;
+}
+
+/* --- Closing -------------------------------------------------------------- */
+
+/* libfuse unmounts by path, whatever is mounted there by now, unless the device
+ * reports that its mount is gone (POLLERR). The device does not report that
+ * while copies of the mount exist. So it is replaced by a pipe without a
+ * reader, which does. That also closes the device, and thus ends the copies. */
+static void disconnect_device(struct mount *m)
+{
+	int ends[2];
+
+	if (pipe2(ends, O_CLOEXEC) == 0) {
+		close(ends[0]);
+		(void)dup3(ends[1], fuse_session_fd(m->session), O_CLOEXEC);
+		close(ends[1]);
+	}
+}
+
+static void end_session(struct mount *m)
+{
+	fuse_session_unmount(m->session);
+	fuse_session_destroy(m->session);
+	mount_table_unwatch(&m->watch);
+}
+
+void kernel_session_close(struct mount *m)
+{
+	if (mount_has_left(m) || mount_table_is_gone(&m->watch)) {
+		disconnect_device(m);
+	} else if (m->config.inherited_device != 0) {
+		disconnect_device(m); /* libfuse does not know this mount */
+		(void)mount_point_detach(m->config.mountpoint);
+	}
+	end_session(m);
+}
+
+/* --- Mounting for a later daemon ------------------------------------------ */
+
+/* INIT is the first request, and the kernel has sent it during the mount. */
+static int answer_init(struct mount *m)
+{
+	struct fuse_buf buf = {.mem = mem_alloc(TAKEOVER_STATE_INBOX_BYTES)};
+	int rc;
+
+	do {
+		rc = fuse_session_receive_buf(m->session, &buf);
+	} while (rc == -EINTR);
+	if (rc > 0) {
+		(void)pending_begin(m->config.takeover_state,
+				    bytes_of(buf.mem, buf.size));
+		request_run_init(m, &buf);
+	}
+	mem_free(buf.mem);
+	return rc > 0 && !fuse_session_exited(m->session) ? 0 : STATUS_IO;
+}
+
+int mount_hold(const struct mount_config *config, int *device,
+	       struct buffer *problem)
+{
+	struct mount m = {.config = *config, .watch.fd = -1};
+	int rc = mount_prepare(config, problem);
+
+	if (rc == 0) {
+		covered_dir_measure(
+			config->mountpoint,
+			&takeover_state_head(config->takeover_state)->covered,
+			NULL);
+		rc = kernel_session_open(&m, problem);
+	}
+	if (rc != 0) {
+		return rc;
+	}
+	*device = answer_init(&m) == 0
+			  ? fcntl(mount_device(&m), F_DUPFD_CLOEXEC, 3)
+			  : -1;
+	if (*device < 0) {
+		buffer_printf(problem, "mounting at %s failed: %s",
+			      config->mountpoint, strerror(errno));
+		kernel_session_close(&m);
+		return STATUS_IO;
+	}
+	disconnect_device(&m);
+	end_session(&m);
+	return 0;
+}

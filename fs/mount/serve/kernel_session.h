@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* kernel_session.h - libfuse's session: its options, its messages, and the
+ * mount and unmount in the kernel. mount_prepare() and mount_hold() are defined
+ * here, too. */
+#ifndef FS_MOUNT_SERVE_KERNEL_SESSION_H
+#define FS_MOUNT_SERVE_KERNEL_SESSION_H
+
+#include "fs/mount/request/mount_internal.h"
+
+/* Set m->session, m->watch and m->has_selinux. Mount, unless the device is inherited. No
+ * request is served yet. Errors as for mount_prepare(). */
+MUST_USE int kernel_session_open(struct mount *m, struct buffer *problem);
+/* Unmount, unless the mount was left to the next daemon. No request is served
+ * any more. */
+void kernel_session_close(struct mount *m);
+
+#endif

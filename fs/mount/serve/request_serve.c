@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/serve/request_serve.h"
+
+#include <errno.h>
+#include <linux/fuse.h>
+
+#include "fs/mount/inotify/inotify.h"
+#include "fs/mount/maps/lost_stores.h"
+#include "fs/mount/saved/kernel_request.h"
+#include "fs/mount/serve/repair_wait.h"
+
+void request_serve(struct mount *m, const struct fuse_buf *buf,
+		   struct pending pending)
+{
+	struct bytes request = bytes_of(buf->mem, buf->size);
+
+	if (m->config.has_foreign_pids) {
+		((struct fuse_in_header *)buf->mem)->pid = 0;
+	}
+	if (inotify_serve(m->inotify, request) ||
+	    repair_wait_takes(m->repair_wait, request, &pending)) {
+		pending_end(m->config.takeover_state, &pending);
+	} else {
+		request_run_handler(m, buf, pending);
+	}
+}
+
+void request_record_failure(struct mount *m, struct bytes request)
+{
+	struct fuse_write_in in;
+
+	if (kernel_request_is_direct_write(request, &in)) {
+		handles_refuse_write(&m->handles, in.fh, in.offset + in.size);
+	} else if (kernel_request_is_write_back(request, &in)) {
+		lost_stores_record(m, kernel_request_header(request).nodeid,
+				   handles_get(&m->handles, in.fh), EIO);
+	}
+}
+
+void request_refuse(struct mount *m, struct pending pending,
+		    struct bytes request, int error)
+{
+	request_record_failure(m, request);
+	if (!mount_has_left(m)) {
+		(void)kernel_request_reply(mount_device(m), pending.unique,
+					   error);
+	}
+	pending_end(m->config.takeover_state, &pending);
+}

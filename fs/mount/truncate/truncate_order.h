@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* truncate_order.h - orders changes around a deferred truncation.
+ *
+ * How an open with O_TRUNC is recognized: ATOMIC_O_TRUNC is off, because with
+ * it the kernel considers the file empty at once, and other readers on this
+ * node would see that. So the kernel sends OPEN and then, within the same
+ * system call and thus from the same thread, SETATTR with size 0 and without a
+ * handle. truncate(2) sends the same SETATTR, but looks up the name first
+ * (LOOKUP). If the name is cached, it still checks the permissions (GETATTR),
+ * because OPEN has revoked the attributes. The reply to that SETATTR contains
+ * the old size, so the kernel changes nothing. CREATE has O_TRUNC in its flags.
+ *
+ * Callers outside the daemon's PID namespace are hidden: they have no thread
+ * id. Their SETATTR counts as part of an open if the same user has just opened
+ * the file for writing and has not used it. If there are several such handles,
+ * the first that writes adopts the truncation. That is the right order in any
+ * case.
+ *
+ * The open came first, so whatever this node changes afterwards must be ordered
+ * after the truncation. A change of an inode passes, which means that it may be
+ * proposed, when no truncation of the inode is pending or in flight. The exception
+ * is a write that carries the truncation of its own handle. Such a write also
+ * does the truncations of other handles. If any other change waits for a
+ * truncation, that is proposed alone.
+ *
+ *   TO1  A truncation ends before any request that waited for it passes.
+ *   TO2  When any truncation of an inode ends, all requests that wait for the
+ *        inode are woken and checked again.
+ *   TO3  A truncation changes its state only as the table in
+ *        handle_invariants.c allows.
+ *   TO4  The timer ends PENDING and AGAIN, if nothing else does.
+ *   TO5  Once a change has passed, other handles no longer repeat their
+ *        truncations, which could erase it (truncate_state.h). The exception is
+ *        a write that carries a truncation itself.
+ *   TO6  A truncation that is sent alone removes only what its open saw
+ *        (FS_OP_EMPTY), because other nodes have not waited for it. So it may come
+ *        at any time, and it is repeated until the tree has decided it. If it
+ *        is refused, its handle and `health` report that.
+ *
+ * truncate_wait.h says which closes and reads wait for a truncation. */
+#ifndef FS_MOUNT_TRUNCATE_TRUNCATE_ORDER_H
+#define FS_MOUNT_TRUNCATE_TRUNCATE_ORDER_H
+
+#include "fs/mount/request/request.h"
+
+enum truncate_order_way {
+	/* A write. It may carry the truncation of r->handle, and then gets
+	 * r->order.carries. */
+	TRUNCATE_ORDER_WRITE,
+	TRUNCATE_ORDER_CHANGE, /* any other change of the inode */
+	TRUNCATE_ORDER_SYNC,   /* waits only for the truncation of r->handle */
+};
+
+/* Call passed(r, error), at once or later. This first waits for kept frames
+ * (wal_frames.h, WF2). error: these or the truncation of r->handle were refused.
+ * Everything that r uses must be valid until then; op.data is copied. */
+void truncate_order_enter(struct request *r, enum truncate_order_way way,
+			  request_next passed);
+/* Copy r->op.data, which belongs to a thread that is about to serve another
+ * request. It is for requests that call truncate_order_enter() later. */
+void truncate_order_keep_data(struct request *r);
+/* The write that carried a truncation was applied or refused. Call it before
+ * the reply. */
+void truncate_order_leave(struct request *r, bool applied);
+
+/* The handle was opened for writing, so a truncation may follow. */
+void truncate_order_expect(struct mount *m, struct handle *handle);
+/* The handle was opened with O_TRUNC, and the file existed. The caller has set
+ * deferred.origin and deferred.seen. */
+void truncate_order_open(struct mount *m, struct handle *handle);
+/* The same for a handle from handles_opening(), whose use ends here. Return
+ * false if the file was closed in the meantime; nothing is deferred then. */
+bool truncate_order_open_late(struct mount *m, struct handle *handle);
+/* The caller of that open no longer exists, so nothing is truncated. */
+void truncate_order_abandon(struct mount *m, struct handle *handle);
+/* The handle is closed. A pending truncation is sent, and nobody waits for it. */
+void truncate_order_close(struct mount *m, struct handle *handle);
+/* r is a FLUSH. Return true if it has to wait for the truncation. */
+bool truncate_order_count_flush(struct request *r);
+/* Continue the truncations of the handles that handles_restore() has made. */
+void truncate_order_resume(struct mount *m);
+/* End the wait of the handles that are due by due_ms: a pending truncation is
+ * sent alone, and none is repeated or expected any more. */
+void truncate_order_expire(struct mount *m, uint64_t due_ms);
+/* Is a truncation that was deferred by since_ms not proposed yet? context: the
+ * mount. */
+bool truncate_order_holds_back(void *context, uint64_t since_ms);
+
+#endif

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* truncate_wait.h - which closes and reads on this node wait for a deferred
+ * truncation (truncate_order.h), so that an emptied file is empty.
+ *
+ *   TW1  The first FLUSH waits if the opener has no descriptor of the handle left.
+ *        For `echo v >file` a shell causes one before the write, so that one must
+ *        not wait. Neither does one whose caller cannot be examined, or every
+ *        echo in a container would be split. Any later FLUSH waits.
+ *   TW2  A read-only open, a read and a stat wait for the truncations that are
+ *        pending when they arrive, but do not hurry them. So they see the new
+ *        content or the empty file, and later writers cannot starve them. Without
+ *        a quorum they go on, as READS in raftfs(7) says.
+ *   TW3  A process that has the file open for writing may be about to write, so
+ *        its stat gets the size 0 at once. For a caller that cannot be examined,
+ *        it is enough that its user has opened the file with O_TRUNC.
+ *   TW4  A GETATTR with a handle, an LSEEK and the filling of a page never wait, because
+ *        their callers hold locks that the write needs.
+ *
+ * What /proc shows decides only who waits. The truncation is committed in any case.
+ * Any thread, without a lock. */
+#ifndef FS_MOUNT_TRUNCATE_TRUNCATE_WAIT_H
+#define FS_MOUNT_TRUNCATE_TRUNCATE_WAIT_H
+
+#include "fs/mount/request/request.h"
+
+/* The caller of r is about to get the descriptor of this truncating handle. */
+void truncate_wait_opening(const struct request *r, struct handle *handle);
+/* r is a FLUSH that does not wait by its count. Must it wait by TW1? */
+bool truncate_wait_is_last_close(const struct request *r);
+
+/* r reads r->ino. Call passed(r, error), at once or later (TW2). */
+void truncate_wait_read(struct request *r, request_next passed);
+/* The same for a GETATTR. Instead of waiting, it may set r->order.sees_empty (TW3). */
+void truncate_wait_stat(struct request *r, request_next passed);
+
+#endif

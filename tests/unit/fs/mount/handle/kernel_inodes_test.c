@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: the table lists what the kernel may have, under each name that it
+ * may have cached, and never takes the kernel's size for larger than it is. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include <cmocka.h>
+
+#include "fs/mount/handle/kernel_inodes.h"
+
+static struct kernel_inodes k;
+
+static int setup(void **state)
+{
+	(void)state;
+	kernel_inodes_init(&k, false);
+	return 0;
+}
+
+static int teardown(void **state)
+{
+	(void)state;
+	kernel_inodes_deinit(&k);
+	return 0;
+}
+
+static void learn(uint64_t ino, uint32_t type, const char *name, uint64_t size)
+{
+	struct fs_attr attr = {.ino = ino, .mode = type, .size = size};
+
+	kernel_inodes_learn(&k, &attr, FS_ROOT, bytes_of_text(name), false);
+}
+
+static uint64_t at(const char *name)
+{
+	return kernel_inodes_at(&k, FS_ROOT, bytes_of_text(name)).ino;
+}
+
+static void an_inode_stays_until_all_references_are_forgotten(void **state)
+{
+	(void)state;
+	learn(7, S_IFREG, "a", 0);
+	learn(7, S_IFREG, "b", 0);
+
+	kernel_inodes_forget(&k, 7, 1);
+	assert_true(kernel_inodes_has(&k, 7));
+	assert_int_equal(at("a"), 7);
+	assert_int_equal(at("b"), 7);
+
+	kernel_inodes_forget(&k, 7, 1);
+	assert_false(kernel_inodes_has(&k, 7));
+	assert_int_equal(at("a"), 0);
+}
+
+static void a_directory_has_only_its_last_name(void **state)
+{
+	(void)state;
+	learn(7, S_IFDIR, "a", 0);
+	learn(7, S_IFDIR, "b", 0);
+
+	assert_int_equal(at("a"), 0);
+	assert_int_equal(at("b"), 7);
+}
+
+static void a_name_has_only_its_last_inode(void **state)
+{
+	struct kernel_name name;
+	(void)state;
+
+	learn(7, S_IFREG, "a", 0);
+	learn(8, S_IFREG, "a", 0);
+
+	assert_int_equal(at("a"), 8);
+	assert_false(kernel_inodes_name(&k, 7, 0, &name));
+	assert_true(kernel_inodes_has(&k, 7));
+}
+
+static void renames_move_and_exchange_names(void **state)
+{
+	struct fs_op op = {.dir = FS_ROOT,
+			   .name = bytes_of_text("a"),
+			   .new_dir = FS_ROOT,
+			   .new_name = bytes_of_text("b"),
+			   .flags = FS_EXCHANGE};
+	(void)state;
+
+	learn(7, S_IFREG, "a", 0);
+	learn(8, S_IFDIR, "b", 0);
+	kernel_inodes_rename(&k, &op);
+	assert_int_equal(at("a"), 8);
+	assert_int_equal(at("b"), 7);
+
+	op.flags = 0;
+	kernel_inodes_rename(&k, &op);
+	assert_int_equal(at("a"), 0);
+	assert_int_equal(at("b"), 8);
+}
+
+static void the_names_of_an_inode_are_bounded(void **state)
+{
+	char text[16];
+	(void)state;
+
+	for (int i = 0; i <= KERNEL_NAMES_MAX; i++) {
+		snprintf(text, sizeof text, "%d", i);
+		learn(7, S_IFREG, text, 0);
+	}
+
+	assert_int_equal(at("0"), 0);
+	assert_int_equal(at("1"), 7);
+}
+
+static void a_later_reply_does_not_raise_the_size(void **state)
+{
+	(void)state;
+	learn(7, S_IFREG, "a", 10);
+	assert_false(kernel_inodes_lags(&k, 7, 10));
+
+	learn(7, S_IFREG, "a", 20);
+	assert_true(kernel_inodes_lags(&k, 7, 20));
+}
+
+static void the_size_lags_until_the_kernel_has_been_told(void **state)
+{
+	(void)state;
+	learn(7, S_IFREG, "a", 10);
+
+	assert_true(kernel_inodes_begin_growth(&k, 7, 20));
+	assert_true(kernel_inodes_lags(&k, 7, 20));
+	kernel_inodes_end_growth(&k, 7);
+	assert_false(kernel_inodes_lags(&k, 7, 20));
+	assert_false(kernel_inodes_begin_growth(&k, 7, 20));
+
+	kernel_inodes_lower_size(&k, 7, 4);
+	assert_true(kernel_inodes_lags(&k, 7, 5));
+}
+
+static void after_a_takeover_no_size_is_known(void **state)
+{
+	(void)state;
+	k.is_incomplete = true;
+	learn(7, S_IFREG, "a", 10);
+
+	assert_true(kernel_inodes_lags(&k, 7, 1));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(an_inode_stays_until_all_references_are_forgotten),
+		TEST(a_directory_has_only_its_last_name),
+		TEST(a_name_has_only_its_last_inode),
+		TEST(renames_move_and_exchange_names),
+		TEST(the_names_of_an_inode_are_bounded),
+		TEST(a_later_reply_does_not_raise_the_size),
+		TEST(the_size_lags_until_the_kernel_has_been_told),
+		TEST(after_a_takeover_no_size_is_known),
+	};
+
+	return cmocka_run_group_tests_name("fs/mount/handle/kernel_inodes",
+					   tests, NULL, NULL);
+}

@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: the next daemon finds what it must know of the holder's answers, and
+ * the takeover state does not grow with the calls that fail. The device is
+ * /dev/null, so the kernel seems to wait for every request. */
+#include <errno.h>
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "base/mem.h"
+#include "fs/mount/hard/absence.h"
+#include "fs/mount/saved/kernel_request.h"
+
+struct request {
+	struct fuse_in_header header;
+	union {
+		struct fuse_write_in write;
+		struct fuse_lk_in lock;
+	};
+};
+
+static struct takeover_state *daemons, *holders; /* two views of one state */
+static struct takeover_state_head *head;
+static struct absence *absence;
+static int device;
+
+static int set_up(void **state)
+{
+	(void)state;
+	daemons = takeover_state_create();
+	holders = takeover_state_open(dup(takeover_state_fd(daemons)));
+	head = takeover_state_head(holders);
+	device = open("/dev/null", O_WRONLY);
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	absence_end(absence);
+	takeover_state_close(daemons);
+	takeover_state_close(holders);
+	return close(device);
+}
+
+static struct request request_of(uint32_t opcode, uint64_t handle)
+{
+	static uint64_t unique;
+
+	return (struct request){.header = {.len = sizeof(struct request),
+					   .opcode = opcode,
+					   .unique = unique += 2},
+				.write.fh = handle};
+}
+
+static struct request lock_of(uint32_t type)
+{
+	struct request r = request_of(FUSE_SETLK, 1);
+
+	r.lock.lk.type = type;
+	return r;
+}
+
+static struct pending GIVEN_UNANSWERED(struct request r) {
+	return pending_begin(daemons, bytes_of(&r, sizeof r));
+}
+
+static void
+WHEN_THE_DAEMON_IS_GONE(void)
+{
+	absence = absence_begin(holders, device);
+}
+
+static void WHEN_ANSWERED(struct request r, int error)
+{
+	struct bytes request = bytes_of(&r, sizeof r);
+
+	absence_answer(absence, pending_begin(holders, request), request, error,
+		       false);
+}
+
+/* Return how many there were. */
+static size_t WHEN_THE_UNANSWERED_FAIL(void)
+{
+	struct buffer request = {0};
+	size_t count;
+	struct pending *all = absence_unanswered(absence, &count);
+
+	for (size_t i = 0; i < count; i++) {
+		takeover_state_attachment(holders, TAKEOVER_STATE_REQUESTS,
+					  all[i].slot, &request);
+		absence_answer(absence, all[i], buffer_bytes(&request),
+			       ETIMEDOUT, false);
+	}
+	buffer_deinit(&request);
+	mem_free(all);
+	return count;
+}
+
+static size_t record_count(void)
+{
+	size_t count;
+
+	mem_free(pending_list(daemons, &count));
+	return count;
+}
+
+static void more_releases_than_records_are_kept(void **state)
+{
+	enum { COUNT = TAKEOVER_STATE_REQUESTS_MAX + 1 };
+	struct buffer kept = {0};
+	struct fuse_release_in in;
+
+	(void)state;
+	WHEN_THE_DAEMON_IS_GONE();
+	for (uint64_t handle = 1; handle <= COUNT; handle++) {
+		WHEN_ANSWERED(request_of(FUSE_RELEASE, handle), 0);
+	}
+	assert_int_equal(record_count(), 0);
+	assert_false(head->has_failed_requests);
+	assert_true(takeover_state_kept(daemons, COUNT - 1, &kept));
+	assert_true(
+		kernel_request_arguments(buffer_bytes(&kept), &in, sizeof in));
+	assert_int_equal(in.fh, COUNT);
+	takeover_state_clear_kept(daemons);
+	assert_false(takeover_state_kept(daemons, 0, &kept));
+	buffer_deinit(&kept);
+}
+
+static void one_failed_write_of_each_handle_is_kept(void **state)
+{
+	(void)state;
+	WHEN_THE_DAEMON_IS_GONE();
+	WHEN_ANSWERED(request_of(FUSE_WRITE, 1), ETIMEDOUT);
+	WHEN_ANSWERED(request_of(FUSE_WRITE, 1), ETIMEDOUT);
+	absence_end(absence);
+	WHEN_THE_DAEMON_IS_GONE();
+	WHEN_ANSWERED(request_of(FUSE_WRITE, 1), ETIMEDOUT);
+	WHEN_ANSWERED(request_of(FUSE_WRITE, 2), EINTR);
+	WHEN_ANSWERED(request_of(FUSE_LOOKUP, 0), ENOMEM);
+	assert_int_equal(head->kept_count, 2);
+	assert_int_equal(record_count(), 0);
+	assert_true(head->has_failed_requests);
+	assert_false(head->must_end_session);
+}
+
+static void a_request_of_the_daemon_fails_once_and_stays(void **state)
+{
+	struct pending open = GIVEN_UNANSWERED(request_of(FUSE_OPEN, 0));
+
+	(void)state;
+	(void)GIVEN_UNANSWERED(request_of(FUSE_INIT, 0));
+	(void)pending_begin_truncation(daemons, 1);
+	WHEN_THE_DAEMON_IS_GONE();
+	assert_int_equal(WHEN_THE_UNANSWERED_FAIL(), 1);
+	absence_end(absence);
+	WHEN_THE_DAEMON_IS_GONE();
+	assert_int_equal(WHEN_THE_UNANSWERED_FAIL(), 0);
+	WHEN_ANSWERED(request_of(FUSE_LOOKUP, 0), ENOMEM);
+	assert_int_equal(record_count(), 3);
+	assert_int_equal(open.record->replays, PENDING_FAILED);
+}
+
+static void a_request_in_an_inbox_is_answered(void **state)
+{
+	struct request r = request_of(FUSE_GETATTR, 0);
+
+	(void)state;
+	memcpy(takeover_state_inbox(daemons, 5), &r, sizeof r);
+	WHEN_THE_DAEMON_IS_GONE();
+	assert_int_equal(WHEN_THE_UNANSWERED_FAIL(), 1);
+}
+
+static void only_some_failures_cost_the_session(void **state)
+{
+	struct request write_back = request_of(FUSE_WRITE, 3);
+
+	(void)state;
+	write_back.write.write_flags = FUSE_WRITE_CACHE;
+	(void)GIVEN_UNANSWERED(lock_of(F_WRLCK));
+	WHEN_THE_DAEMON_IS_GONE();
+	assert_int_equal(WHEN_THE_UNANSWERED_FAIL(), 1);
+	assert_true(atomic_exchange(&head->must_end_session, false));
+	WHEN_ANSWERED(lock_of(F_UNLCK), ETIMEDOUT);
+	assert_true(atomic_exchange(&head->must_end_session, false));
+	WHEN_ANSWERED(request_of(FUSE_FLUSH, 1), ETIMEDOUT);
+	assert_true(atomic_exchange(&head->must_end_session, false));
+	WHEN_ANSWERED(write_back, ETIMEDOUT);
+	assert_true(atomic_exchange(&head->must_end_session, false));
+	assert_int_equal(head->kept_count, 1); /* the write-back */
+	WHEN_ANSWERED(lock_of(F_WRLCK), ETIMEDOUT);
+	assert_false(head->must_end_session);
+	WHEN_ANSWERED(write_back, ETIMEDOUT);
+	assert_int_equal(head->kept_count, 1);
+}
+
+static void a_lost_write_back_costs_a_hard_mount_no_locks(void **state)
+{
+	struct request write_back = request_of(FUSE_WRITE, 3);
+
+	(void)state;
+	write_back.write.write_flags = FUSE_WRITE_CACHE;
+	head->is_hard = head->tells_lost_stores = true;
+	WHEN_THE_DAEMON_IS_GONE();
+	WHEN_ANSWERED(write_back, ETIMEDOUT);
+	assert_false(head->must_end_session);
+	assert_int_equal(head->kept_count, 1);
+}
+
+static void a_daemon_that_has_left_changes_no_record(void **state)
+{
+	struct pending read = GIVEN_UNANSWERED(request_of(FUSE_READ, 1));
+
+	(void)state;
+	takeover_state_freeze(daemons);
+	pending_end(daemons, &read);
+	assert_null(pending_begin_truncation(daemons, 1).record);
+	WHEN_THE_DAEMON_IS_GONE();
+	assert_int_equal(record_count(), 1);
+	assert_int_equal(WHEN_THE_UNANSWERED_FAIL(), 1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(more_releases_than_records_are_kept),
+		TEST(one_failed_write_of_each_handle_is_kept),
+		TEST(a_request_of_the_daemon_fails_once_and_stays),
+		TEST(a_request_in_an_inbox_is_answered),
+		TEST(only_some_failures_cost_the_session),
+		TEST(a_lost_write_back_costs_a_hard_mount_no_locks),
+		TEST(a_daemon_that_has_left_changes_no_record),
+	};
+
+	return cmocka_run_group_tests_name("fs/mount/hard/absence", tests, NULL,
+					   NULL);
+}

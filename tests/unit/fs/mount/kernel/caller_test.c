@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: /proc shows which system call a waiting thread is in, and whether a
+ * signal will kill the thread. If /proc hides that, the least harmful case is
+ * assumed. */
+#include <fcntl.h>
+#include <pthread.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/uio.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "fs/mount/kernel/caller.h"
+
+static void on_signal(int number)
+{
+	(void)number;
+}
+
+/* A process that is stopped, so that signals stay pending. */
+static pid_t GIVEN_STOPPED(void (*handler)(int))
+{
+	pid_t pid = fork();
+
+	if (pid == 0) {
+		signal(SIGTERM, handler);
+		raise(SIGSTOP);
+		_exit(0);
+	}
+	assert_true(pid > 0);
+	assert_int_equal(waitpid(pid, NULL, WUNTRACED), pid);
+	return pid;
+}
+
+static void end(pid_t pid)
+{
+	kill(pid, SIGKILL);
+	waitpid(pid, NULL, 0);
+}
+
+static void a_signal_that_ends_it_is_seen(void **state)
+{
+	pid_t pid = GIVEN_STOPPED(SIG_DFL);
+	(void)state;
+
+	assert_false(caller_is_killed(pid));
+	kill(pid, SIGWINCH);
+	assert_false(caller_is_killed(pid));
+	kill(pid, SIGTERM);
+	assert_true(caller_is_killed(pid));
+	end(pid);
+}
+
+static void a_signal_that_it_handles_does_not_end_it(void **state)
+{
+	pid_t pid = GIVEN_STOPPED(on_signal);
+	(void)state;
+
+	kill(pid, SIGTERM);
+
+	assert_false(caller_is_killed(pid));
+	end(pid);
+}
+
+/* The parent polls until it sees the child blocked in splice(2). */
+static void a_splice_is_seen(void **state)
+{
+	int from[2], to[2];
+	pid_t pid;
+	(void)state;
+
+	assert_int_equal(pipe(from), 0);
+	assert_int_equal(pipe(to), 0);
+	pid = fork();
+	if (pid == 0) {
+		_exit(splice(from[0], NULL, to[1], NULL, 1, 0) == 1 ? 0 : 1);
+	}
+	while (!caller_splices(pid)) {
+	}
+	end(pid);
+	pid = GIVEN_STOPPED(SIG_DFL);
+	assert_false(caller_splices(pid));
+	end(pid);
+}
+
+/* The child blocks in pwritev2(2) on a full pipe. */
+static void an_append_is_seen(void **state)
+{
+	struct iovec v = {.iov_base = (char[]){"x"}, .iov_len = 1};
+	int full[2];
+	pid_t pid;
+	(void)state;
+
+	assert_int_equal(pipe2(full, O_NONBLOCK), 0);
+	while (write(full[1], "x", 1) == 1) {
+	}
+	assert_int_equal(fcntl(full[1], F_SETFL, 0), 0);
+	pid = fork();
+	if (pid == 0) {
+		_exit(pwritev2(full[1], &v, 1, -1, RWF_APPEND) == 1 ? 0 : 1);
+	}
+	while (!caller_appends(pid)) {
+	}
+	assert_false(caller_writes_in_place(pid));
+	assert_true(caller_writes_synchronously(pid));
+	assert_false(caller_truncates(pid));
+	assert_false(caller_splices(pid));
+	end(pid);
+}
+
+static void a_new_name_is_seen(void **state)
+{
+	char name[16];
+	(void)state;
+
+	assert_int_equal(prctl(PR_SET_NAME, "first"), 0);
+	caller_name(getpid(), name, sizeof name);
+	assert_string_equal(name, "first");
+	assert_int_equal(prctl(PR_SET_NAME, "second"), 0);
+	caller_name(getpid(), name, sizeof name);
+	assert_string_equal(name, "second");
+}
+
+/* The caller is in another PID namespace, or may not be inspected. */
+static void a_hidden_caller_is_taken_for_what_does_least_harm(void **state)
+{
+	(void)state;
+
+	assert_true(caller_splices(0));
+	assert_false(caller_writes_synchronously(0));
+	assert_false(caller_truncates(0));
+	assert_false(caller_appends(0));
+	assert_false(caller_writes_in_place(0));
+	assert_false(caller_is_killed(0));
+}
+
+static void *find_own_process(void *process)
+{
+	*(pid_t *)process = caller_process(gettid());
+	return NULL;
+}
+
+/* Without a free descriptor, /proc is as closed as with hidepid. */
+static void the_process_of_a_thread_is_found_without_proc(void **state)
+{
+	pid_t processes[2] = {0};
+	struct rlimit before;
+	pthread_t thread;
+	(void)state;
+
+	assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
+	assert_int_equal(setrlimit(RLIMIT_NOFILE,
+				   &(struct rlimit){0, before.rlim_max}),
+			 0);
+
+	for (size_t i = 0; i < 2; i++) {
+		assert_int_equal(pthread_create(&thread, NULL, find_own_process,
+						&processes[i]),
+				 0);
+		assert_int_equal(pthread_join(thread, NULL), 0);
+	}
+
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
+	assert_int_equal(processes[0], getpid());
+	assert_int_equal(processes[1], getpid());
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_signal_that_ends_it_is_seen),
+		cmocka_unit_test(a_signal_that_it_handles_does_not_end_it),
+		cmocka_unit_test(a_splice_is_seen),
+		cmocka_unit_test(an_append_is_seen),
+		cmocka_unit_test(a_new_name_is_seen),
+		cmocka_unit_test(the_process_of_a_thread_is_found_without_proc),
+		cmocka_unit_test(
+			a_hidden_caller_is_taken_for_what_does_least_harm),
+	};
+
+	return cmocka_run_group_tests_name("fs/mount/kernel/caller", tests,
+					   NULL, NULL);
+}

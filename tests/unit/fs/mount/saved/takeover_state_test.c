@@ -1,0 +1,212 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: another process finds each record of the takeover state whole,
+ * wherever its writer was killed. */
+#include <sched.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "fs/mount/saved/takeover_state.h"
+
+static struct takeover_state *takeover_state;
+
+static int set_up(void **state)
+{
+	(void)state;
+	takeover_state = takeover_state_create();
+	return takeover_state == NULL;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	takeover_state_close(takeover_state);
+	return 0;
+}
+
+static void reopen(void)
+{
+	int fd = dup(takeover_state_fd(takeover_state));
+
+	takeover_state_close(takeover_state);
+	takeover_state = takeover_state_open(fd);
+	assert_non_null(takeover_state);
+}
+
+static uint32_t add(const char *letter, struct bytes attachment)
+{
+	uint32_t slot = 0;
+
+	(void)takeover_state_add(takeover_state, TAKEOVER_STATE_TEXTS, &slot,
+				 bytes_of(letter, 2), attachment);
+	return slot;
+}
+
+static void the_next_process_finds_records_and_free_slots(void **state)
+{
+	uint32_t a = add("a", bytes_of_text(""));
+	uint32_t b = add("b", bytes_of_text(""));
+	uint32_t slot = 0;
+
+	(void)state;
+	takeover_state_put(takeover_state, TAKEOVER_STATE_TEXTS, &b,
+			   bytes_of("c", 2));
+	takeover_state_remove(takeover_state, TAKEOVER_STATE_TEXTS, a);
+	reopen();
+
+	assert_string_equal(takeover_state_next(takeover_state,
+						TAKEOVER_STATE_TEXTS, &slot),
+			    "c");
+	assert_null(takeover_state_next(takeover_state, TAKEOVER_STATE_TEXTS,
+					&slot));
+	assert_int_equal(add("d", bytes_of_text("")), a);
+}
+
+static void attachments_come_back_and_their_memory_is_freed(void **state)
+{
+	static const size_t sizes[] = {1, 8, 9, TAKEOVER_STATE_INBOX_BYTES, 8};
+	static uint8_t content[TAKEOVER_STATE_INBOX_BYTES];
+	struct buffer read = {0};
+	struct stat before, after;
+
+	(void)state;
+	for (size_t i = 0; i < COUNT_OF(sizes); i++) {
+		(void)add("a", bytes_of(memset(content, (int)i + 1, sizes[i]),
+					sizes[i]));
+	}
+	reopen();
+	assert_int_equal(fstat(takeover_state_fd(takeover_state), &before), 0);
+	for (uint32_t i = 0; i < COUNT_OF(sizes); i++) {
+		takeover_state_attachment(takeover_state, TAKEOVER_STATE_TEXTS,
+					  i + 1, &read);
+		assert_int_equal(read.size, sizes[i]);
+		assert_memory_equal(read.data,
+				    memset(content, (int)i + 1, sizes[i]),
+				    sizes[i]);
+		takeover_state_remove(takeover_state, TAKEOVER_STATE_TEXTS,
+				      i + 1);
+	}
+	assert_int_equal(fstat(takeover_state_fd(takeover_state), &after), 0);
+	assert_true((before.st_blocks - after.st_blocks) * 512 >= 1 << 20);
+	buffer_deinit(&read);
+}
+
+static void a_record_without_a_slot_is_counted_until_removal(void **state)
+{
+	uint32_t slot;
+
+	(void)state;
+	for (int i = 0; i < 65536; i++) {
+		(void)add("a", bytes_of_text(""));
+	}
+	assert_int_equal(takeover_state_head(takeover_state)->unrecorded, 0);
+	slot = add("b", bytes_of_text(""));
+	takeover_state_put(takeover_state, TAKEOVER_STATE_TEXTS, &slot,
+			   bytes_of("c", 2));
+	assert_int_equal(takeover_state_head(takeover_state)->unrecorded, 1);
+	takeover_state_remove(takeover_state, TAKEOVER_STATE_TEXTS, slot);
+	assert_int_equal(takeover_state_head(takeover_state)->unrecorded, 0);
+}
+
+static void another_format_is_refused(void **state)
+{
+	(void)state;
+	takeover_state_head(takeover_state)->format++;
+	assert_null(takeover_state_open(takeover_state_fd(takeover_state)));
+	assert_null(takeover_state_open(-1));
+}
+
+/* These are the numbers of release 0.2.0. */
+static void a_released_state_gets_the_later_tables(void **state)
+{
+	const off_t released_bytes = 487165952;
+	const off_t text_pos = released_bytes + (1 * 7 + 2) * (off_t)(2 << 20);
+	int fd = takeover_state_fd(takeover_state);
+	char text[10] = "";
+	uint32_t slot = 0;
+
+	(void)state;
+	takeover_state_head(takeover_state)->format = 2;
+	assert_int_equal(ftruncate(fd, released_bytes), 0);
+	reopen();
+	takeover_state_put(takeover_state, TAKEOVER_STATE_TABLES - 1, &slot,
+			   bytes_of("e", 2));
+	(void)add("a", bytes_of_text("123456789"));
+	reopen();
+
+	slot = 0;
+	assert_string_equal(takeover_state_next(takeover_state,
+						TAKEOVER_STATE_TABLES - 1,
+						&slot),
+			    "e");
+	assert_int_equal(
+		pread(takeover_state_fd(takeover_state), text, 9, text_pos), 9);
+	assert_string_equal(text, "123456789");
+}
+
+enum { RECORD_BYTES = 640 };
+
+static NORETURN void rewrite_until_killed(void)
+{
+	uint8_t record[RECORD_BYTES];
+	uint32_t slot = takeover_state_head(takeover_state)
+				->used[TAKEOVER_STATE_REQUESTS];
+
+	alarm(10);
+	for (uint8_t value = 0;; value++) {
+		takeover_state_put(
+			takeover_state, TAKEOVER_STATE_REQUESTS, &slot,
+			bytes_of(memset(record, value, sizeof record),
+				 sizeof record));
+		takeover_state_head(takeover_state)->unserved_ms = 1;
+	}
+}
+
+static void a_killed_writer_leaves_a_whole_record(void **state)
+{
+	(void)state;
+	for (int round = 0; round < 100; round++) {
+		const uint8_t *record;
+		uint32_t slot = 0;
+		pid_t writer;
+
+		takeover_state_head(takeover_state)->unserved_ms = 0;
+		writer = fork();
+		CHECK(writer >= 0);
+		if (writer == 0) {
+			rewrite_until_killed();
+		}
+		while (takeover_state_head(takeover_state)->unserved_ms == 0) {
+			sched_yield();
+		}
+		assert_int_equal(kill(writer, SIGKILL), 0);
+		assert_int_equal(waitpid(writer, NULL, 0), writer);
+		record = takeover_state_next(takeover_state,
+					     TAKEOVER_STATE_REQUESTS, &slot);
+		assert_memory_equal(record, record + 1, RECORD_BYTES - 1);
+	}
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(the_next_process_finds_records_and_free_slots),
+		TEST(attachments_come_back_and_their_memory_is_freed),
+		TEST(a_record_without_a_slot_is_counted_until_removal),
+		TEST(another_format_is_refused),
+		TEST(a_released_state_gets_the_later_tables),
+		TEST(a_killed_writer_leaves_a_whole_record),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/unit/fs/mount/truncate/truncate_order_fixture.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include <cmocka.h>
+
+#include "fs/mount/database/wal_frames.h"
+#include "fs/mount/request/lock_loss.h"
+#include "fs/tree/records/inode.h"
+
+struct proposal proposed[PROPOSALS_MAX];
+size_t proposed_count;
+int outstanding;
+uint32_t level = FS_LEVEL_EMPTYING;
+uint64_t file_size;
+size_t loss_count;
+static struct work *later;
+
+uint64_t clock_ms(void)
+{
+	return 1000;
+}
+
+void kv_ref(struct kv *kv, uint64_t id)
+{
+	(void)kv;
+	(void)id;
+}
+
+void kv_unref(struct kv *kv, uint64_t id)
+{
+	(void)kv;
+	(void)id;
+}
+
+uint32_t kv_level(struct kv *kv)
+{
+	(void)kv;
+	return level;
+}
+
+static struct buffer *wanted_record;
+
+static void put_record(struct kv_batch *b, struct bytes key, struct bytes value)
+{
+	(void)b;
+	(void)key;
+	buffer_reset(wanted_record);
+	buffer_append_bytes(wanted_record, value);
+}
+
+/* Each inode is a file with a hole of file_size bytes. */
+static int get_record(struct kv_reader *r, struct bytes key,
+		      struct buffer *value)
+{
+	static const struct kv_batch_ops ops = {.put = put_record};
+	struct inode inode = {0};
+
+	(void)r;
+	(void)key;
+	inode_init(&inode, 7, S_IFREG);
+	inode.in_blocks = true;
+	inode.attr.size = file_size;
+	wanted_record = value;
+	inode_put(&(struct kv_batch){.ops = &ops}, &inode);
+	inode_deinit(&inode);
+	return 0;
+}
+
+struct kv_reader *kv_newest(struct kv *kv)
+{
+	static const struct kv_reader_ops ops = {.get = get_record};
+	static struct kv_reader reader = {&ops};
+
+	(void)kv;
+	return &reader;
+}
+
+void loss_report_add(enum loss_kind kind, uint64_t ino, int32_t pid)
+{
+	(void)ino;
+	(void)pid;
+	assert_int_equal(kind, LOSS_TRUNCATION);
+	loss_count++;
+}
+
+void workers_submit_later(struct workers *w, struct work *work)
+{
+	(void)w;
+	assert_null(later);
+	later = work;
+}
+
+void WHEN_REPEATED(void)
+{
+	struct work *work = later;
+
+	assert_non_null(work);
+	later = NULL;
+	work->run(work);
+}
+
+void kv_wake(struct kv *kv)
+{
+	(void)kv;
+}
+
+uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
+		    kv_done done, void *context,
+		    struct kv_saved_result *saved_result)
+{
+	(void)kv;
+	(void)deadline_ms;
+	assert_true(proposed_count < PROPOSALS_MAX);
+	assert_int_equal(fs_op_decode(operation, &proposed[proposed_count].op),
+			 0);
+	proposed[proposed_count].saved_result = saved_result;
+	proposed[proposed_count].done = done;
+	proposed[proposed_count].context = context;
+	return ++proposed_count;
+}
+
+/* The mount is soft, so the next four are never called. */
+uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
+		       uint64_t deadline_ms, kv_done done, void *context,
+		       struct kv_saved_result *saved_result)
+{
+	(void)session;
+	return kv_enqueue(kv, operation, deadline_ms, done, context,
+			  saved_result);
+}
+
+bool lock_loss_of_truncation(struct mount *m, const struct handle *handle)
+{
+	(void)m;
+	(void)handle;
+	CHECK(false);
+}
+
+void locker_propose(struct locker *l, const struct locker_change *change)
+{
+	(void)l;
+	(void)change;
+	CHECK(false);
+}
+
+void request_pause(struct request *r, request_next resumed)
+{
+	(void)r;
+	(void)resumed;
+	CHECK(false);
+}
+
+void wal_frames_await(struct request *r, enum wal_access access,
+		      request_next passed)
+{
+	(void)access;
+	passed(r, 0);
+}
+
+void mount_busy(struct mount *m)
+{
+	(void)m;
+	outstanding++;
+}
+
+void mount_done(struct mount *m)
+{
+	(void)m;
+	outstanding--;
+}
+
+static void end(size_t nth, int status, int error)
+{
+	struct fs_result result = {.error = error};
+	struct buffer encoded = {0};
+
+	fs_result_encode(&result, &encoded);
+	proposed[nth].done(proposed[nth].context, status,
+			   status == 0 ? buffer_bytes(&encoded)
+				       : bytes_of(NULL, 0));
+	buffer_deinit(&encoded);
+}
+
+void answer(size_t nth, int status)
+{
+	end(nth, status, 0);
+}
+
+void refuse(size_t nth, int error)
+{
+	end(nth, 0, error);
+}
+
+/* --- Givens --------------------------------------------------------------- */
+
+void on_passed(struct request *r, int error)
+{
+	r->error = error;
+}
+
+void GIVEN_MOUNT(struct mount *m)
+{
+	memset(m, 0, sizeof *m);
+	memset(proposed, 0, sizeof proposed);
+	proposed_count = 0;
+	outstanding = 0;
+	level = FS_LEVEL_EMPTYING;
+	file_size = SEEN_SIZE;
+	loss_count = 0;
+	handles_init(&m->handles, NULL, NULL);
+}
+
+struct handle *GIVEN_TRUNCATING(struct mount *m, uint64_t ino)
+{
+	struct handle *handle = handle_new(&m->handles, ino, false, 1);
+
+	handle->deferred.seen = (struct seen_content){SEEN_VERSION, SEEN_SIZE};
+	truncate_order_open(m, handle);
+	return handle;
+}
+
+void enter(struct request *r, struct mount *m, struct handle *handle,
+	   uint64_t ino, enum truncate_order_way way)
+{
+	memset(r, 0, sizeof *r);
+	r->mount = m;
+	r->handle = handle;
+	r->ino = ino;
+	r->error = NOT_PASSED;
+	truncate_order_enter(r, way, on_passed);
+}

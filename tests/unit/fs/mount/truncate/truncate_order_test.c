@@ -1,0 +1,521 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: a change that this node makes after an open(O_TRUNC) takes effect
+ * after the truncation. If no truncation is pending, no change waits. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/mem.h"
+#include "base/status.h"
+#include "tests/unit/fs/mount/truncate/truncate_order_fixture.h"
+
+static void without_o_trunc_everything_passes(void **state)
+{
+	struct mount m;
+	struct request r;
+	struct handle *handle;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	handle = handle_new(&m.handles, 7, false, 1);
+
+	enter(&r, &m, handle, 7, TRUNCATE_ORDER_WRITE);
+	assert_int_equal(r.error, 0);
+	assert_false(r.order.carries);
+	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
+	assert_int_equal(r.error, 0);
+	enter(&r, &m, NULL, 99, TRUNCATE_ORDER_CHANGE);
+	assert_int_equal(r.error, 0);
+	assert_int_equal(proposed_count, 0);
+	handles_deinit(&m.handles);
+}
+
+static void the_first_write_passes_with_the_truncation(void **state)
+{
+	struct mount m;
+	struct request r;
+	struct handle *handle;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	handle = GIVEN_TRUNCATING(&m, 7);
+
+	enter(&r, &m, handle, 7, TRUNCATE_ORDER_WRITE);
+	assert_int_equal(r.error, 0);
+	assert_true(r.order.carries);
+	truncate_order_leave(&r, true);
+
+	enter(&r, &m, handle, 7, TRUNCATE_ORDER_WRITE);
+	assert_int_equal(r.error, 0);
+	assert_false(r.order.carries);
+	assert_int_equal(proposed_count, 0);
+	handles_deinit(&m.handles);
+}
+
+static void a_second_write_waits_for_the_first_and_keeps_its_data(void **state)
+{
+	struct mount m;
+	struct request first;
+	struct request second = {0};
+	struct handle *handle;
+	char data[] = "second";
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	handle = GIVEN_TRUNCATING(&m, 7);
+	enter(&first, &m, handle, 7, TRUNCATE_ORDER_WRITE);
+	second.mount = &m;
+	second.handle = handle;
+	second.ino = 7;
+	second.error = NOT_PASSED;
+	second.op.data = bytes_of(data, 6);
+
+	truncate_order_enter(&second, TRUNCATE_ORDER_WRITE, on_passed);
+	assert_int_equal(second.error, NOT_PASSED);
+	memset(data, '-', 6);
+	truncate_order_leave(&first, true);
+
+	assert_int_equal(second.error, 0);
+	assert_false(second.order.carries);
+	assert_memory_equal(second.op.data.data, "second", 6);
+	buffer_deinit(&second.text);
+	handles_deinit(&m.handles);
+}
+
+/* exec 3>f; echo x >>f: x must not be cut off by the descriptor's O_TRUNC. */
+static void a_change_through_another_handle_comes_after_it(void **state)
+{
+	struct mount m;
+	struct request r;
+	struct handle *other;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	(void)GIVEN_TRUNCATING(&m, 7);
+	other = handle_new(&m.handles, 7, false, 1);
+
+	enter(&r, &m, other, 7, TRUNCATE_ORDER_WRITE);
+	assert_int_equal(r.error, NOT_PASSED);
+	assert_int_equal(proposed_count, 1);
+	assert_int_equal(proposed[0].op.kind, FS_OP_EMPTY);
+	assert_int_equal(proposed[0].op.version, SEEN_VERSION);
+	assert_int_equal(proposed[0].op.size, SEEN_SIZE);
+	assert_int_equal(proposed[0].op.ino, 7);
+	answer(0, 0);
+
+	assert_int_equal(r.error, 0);
+	assert_false(r.order.carries);
+	assert_int_equal(outstanding, 0);
+	handles_deinit(&m.handles);
+}
+
+static void
+a_refused_truncation_of_another_handle_is_not_its_error(void **state)
+{
+	struct mount m;
+	struct request r;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	(void)GIVEN_TRUNCATING(&m, 7);
+
+	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
+	refuse(0, ECANCELED);
+
+	assert_int_equal(r.error, 0);
+	handles_deinit(&m.handles);
+}
+
+static void a_sync_sends_it_and_has_its_error(void **state)
+{
+	struct mount m;
+	struct request r;
+	struct handle *handle;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	handle = GIVEN_TRUNCATING(&m, 7);
+
+	enter(&r, &m, handle, 7, TRUNCATE_ORDER_SYNC);
+	assert_int_equal(r.error, NOT_PASSED);
+	answer(0, STATUS_UNKNOWN);
+	assert_int_equal(r.error, ETIMEDOUT);
+
+	enter(&r, &m, handle, 7, TRUNCATE_ORDER_SYNC);
+	WHEN_REPEATED();
+	answer(1, 0);
+	assert_int_equal(r.error, 0);
+	handles_deinit(&m.handles);
+}
+
+static void a_sync_does_not_wait_for_another_handle(void **state)
+{
+	struct mount m;
+	struct request r;
+	struct handle *other;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	(void)GIVEN_TRUNCATING(&m, 7);
+	other = handle_new(&m.handles, 7, false, 1);
+
+	enter(&r, &m, other, 7, TRUNCATE_ORDER_SYNC);
+
+	assert_int_equal(r.error, 0);
+	assert_int_equal(proposed_count, 0);
+	handles_deinit(&m.handles);
+}
+
+static void
+a_close_sends_what_is_owed_and_keeps_the_inode_till_then(void **state)
+{
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	truncate_order_close(&m, GIVEN_TRUNCATING(&m, 7));
+	assert_int_equal(proposed_count, 1);
+	assert_non_null(handles_find(&m.handles, 7));
+
+	answer(0, 0);
+
+	assert_null(handles_find(&m.handles, 7));
+	handles_deinit(&m.handles);
+}
+
+static void a_close_after_a_refused_write_leaves_the_old_content(void **state)
+{
+	struct mount m;
+	struct request r;
+	struct handle *handle;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	handle = GIVEN_TRUNCATING(&m, 7);
+	enter(&r, &m, handle, 7, TRUNCATE_ORDER_WRITE);
+	truncate_order_leave(&r, false);
+
+	truncate_order_close(&m, handle);
+
+	assert_int_equal(proposed_count, 0);
+	assert_null(handles_find(&m.handles, 7));
+	handles_deinit(&m.handles);
+}
+
+static void a_refused_truncation_does_not_undo_an_allocation(void **state)
+{
+	struct mount m;
+	struct request r;
+	struct handle *handle;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	handle = GIVEN_TRUNCATING(&m, 7);
+	enter(&r, &m, handle, 7, TRUNCATE_ORDER_WRITE);
+	truncate_order_leave(&r, false);
+
+	r.op.kind = FS_OP_ALLOCATE;
+	truncate_order_enter(&r, TRUNCATE_ORDER_CHANGE, on_passed);
+	assert_int_equal(proposed_count, 1);
+	answer(0, 0);
+
+	enter(&r, &m, handle, 7, TRUNCATE_ORDER_WRITE);
+	assert_false(r.order.carries);
+	handles_deinit(&m.handles);
+}
+
+/* Two `echo v > f` run concurrently. Each replaces the whole content. */
+static void a_write_with_a_truncation_serves_the_other_handles(void **state)
+{
+	struct handle *first, *second;
+	struct request r, later;
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	first = GIVEN_TRUNCATING(&m, 7);
+	second = GIVEN_TRUNCATING(&m, 7);
+
+	enter(&r, &m, first, 7, TRUNCATE_ORDER_WRITE);
+	assert_int_equal(r.error, 0);
+	assert_true(r.order.carries);
+	enter(&later, &m, second, 7, TRUNCATE_ORDER_WRITE);
+	assert_int_equal(later.error, NOT_PASSED);
+	truncate_order_leave(&r, true);
+
+	assert_int_equal(later.error, 0);
+	assert_true(later.order.carries);
+	truncate_order_leave(&later, true);
+	assert_int_equal(proposed_count, 0);
+	truncate_order_close(&m, first);
+	truncate_order_close(&m, second);
+	assert_int_equal(proposed_count, 0);
+	assert_null(handles_find(&m.handles, 7));
+	handles_deinit(&m.handles);
+}
+
+/* `exec 3> f; echo v > f; exec 3>&-` leaves v. */
+static void a_served_handle_does_not_empty_the_file_at_its_close(void **state)
+{
+	struct handle *held, *writer;
+	struct request r;
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	held = GIVEN_TRUNCATING(&m, 7);
+	writer = GIVEN_TRUNCATING(&m, 7);
+	enter(&r, &m, writer, 7, TRUNCATE_ORDER_WRITE);
+	truncate_order_close(&m, held); /* while the write is in progress */
+	truncate_order_leave(&r, true);
+
+	truncate_order_close(&m, writer);
+
+	assert_int_equal(proposed_count, 0);
+	assert_null(handles_find(&m.handles, 7));
+	handles_deinit(&m.handles);
+}
+
+static void a_truncation_is_repeated_until_it_is_decided(void **state)
+{
+	static const int statuses[] = {STATUS_UNKNOWN, STATUS_TIMED_OUT,
+				       STATUS_ENDED, STATUS_FULL};
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	truncate_order_close(&m, GIVEN_TRUNCATING(&m, 7));
+
+	for (size_t i = 0; i < COUNT_OF(statuses); i++) {
+		answer(i, statuses[i]);
+		assert_true(truncate_order_holds_back(&m, 0));
+		WHEN_REPEATED();
+		assert_int_equal(proposed[i + 1].op.version, SEEN_VERSION);
+	}
+	answer(COUNT_OF(statuses), 0);
+
+	assert_int_equal(loss_count, 0);
+	assert_int_equal(outstanding, 0);
+	assert_null(handles_find(&m.handles, 7));
+	handles_deinit(&m.handles);
+}
+
+static void no_change_overtakes_a_truncation_that_is_repeated(void **state)
+{
+	struct request r;
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	(void)GIVEN_TRUNCATING(&m, 7);
+
+	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
+	answer(0, STATUS_UNKNOWN);
+	assert_int_equal(r.error, EROFS);
+
+	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
+	WHEN_REPEATED();
+	assert_int_equal(r.error, NOT_PASSED);
+	answer(1, 0);
+	assert_int_equal(r.error, 0);
+	handles_deinit(&m.handles);
+}
+
+static void a_refused_truncation_is_reported_and_not_sent_again(void **state)
+{
+	struct handle *failed;
+	struct request r;
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	failed = GIVEN_TRUNCATING(&m, 7);
+	truncate_order_expire(&m, UINT64_MAX);
+	refuse(0, ECANCELED);
+	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
+	assert_int_equal(r.error, 0);
+
+	enter(&r, &m, failed, 7, TRUNCATE_ORDER_SYNC);
+	truncate_order_close(&m, failed);
+
+	assert_int_equal(r.error, EIO);
+	assert_int_equal(loss_count, 1);
+	assert_int_equal(proposed_count, 1);
+	assert_null(handles_find(&m.handles, 7));
+	handles_deinit(&m.handles);
+}
+
+static void below_level_7_the_version_is_the_condition(void **state)
+{
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	level = 6;
+	truncate_order_close(&m, GIVEN_TRUNCATING(&m, 7));
+	truncate_order_close(&m, GIVEN_TRUNCATING(&m, 8));
+	assert_int_equal(proposed[0].op.kind, FS_OP_SETATTR);
+	assert_int_equal(proposed[0].op.valid, FS_SET_SIZE);
+	assert_int_equal(proposed[0].op.size, 0);
+	assert_int_equal(proposed[0].op.version, SEEN_VERSION);
+
+	refuse(0, ECANCELED);
+	assert_int_equal(loss_count, 1);
+	file_size = 0; /* somebody else has emptied it */
+	refuse(1, ECANCELED);
+	assert_int_equal(loss_count, 1);
+	handles_deinit(&m.handles);
+}
+
+/* `exec 3>f; echo v >f; echo x >>f; echo y >&3` keeps x. */
+static void a_served_truncation_is_not_repeated_over_an_append(void **state)
+{
+	struct handle *served, *writer, *appender;
+	struct request r;
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	served = GIVEN_TRUNCATING(&m, 7);
+	writer = GIVEN_TRUNCATING(&m, 7);
+	appender = handle_new(&m.handles, 7, false, 2);
+	enter(&r, &m, writer, 7, TRUNCATE_ORDER_WRITE);
+	truncate_order_leave(&r, true);
+	enter(&r, &m, appender, 7, TRUNCATE_ORDER_WRITE);
+	assert_int_equal(r.error, 0);
+	truncate_order_leave(&r, true);
+
+	enter(&r, &m, served, 7, TRUNCATE_ORDER_WRITE);
+
+	assert_int_equal(r.error, 0);
+	assert_false(r.order.carries);
+	truncate_order_close(&m, served);
+	truncate_order_close(&m, writer);
+	truncate_order_close(&m, appender);
+	assert_null(handles_find(&m.handles, 7));
+	handles_deinit(&m.handles);
+}
+
+/* The SETATTR of another thread was attributed to an open whose handle has been
+ * closed since. */
+static void an_open_that_was_closed_meanwhile_defers_nothing(void **state)
+{
+	struct handle *handle;
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	handle = handle_new(&m.handles, 7, false, 5);
+	assert_ptr_equal(handles_opening(&m.handles, 7, 5), handle);
+	truncate_order_close(&m, handle);
+
+	assert_false(truncate_order_open_late(&m, handle));
+
+	assert_null(handles_find(&m.handles, 7));
+	assert_int_equal(proposed_count, 0);
+	handles_deinit(&m.handles);
+}
+
+static void what_a_refused_write_served_is_sent_alone(void **state)
+{
+	struct handle *closed, *writer;
+	struct request r;
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	closed = GIVEN_TRUNCATING(&m, 7);
+	writer = GIVEN_TRUNCATING(&m, 7);
+	enter(&r, &m, writer, 7, TRUNCATE_ORDER_WRITE);
+	truncate_order_close(&m, closed);
+	truncate_order_leave(&r, false);
+
+	assert_int_equal(proposed_count, 1);
+	assert_int_equal(proposed[0].op.kind, FS_OP_EMPTY);
+	answer(0, 0);
+	truncate_order_close(&m, writer);
+	assert_int_equal(proposed_count, 1);
+	assert_int_equal(outstanding, 0);
+	assert_null(handles_find(&m.handles, 7));
+	handles_deinit(&m.handles);
+}
+
+static void the_end_of_the_mount_sends_everything(void **state)
+{
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	(void)GIVEN_TRUNCATING(&m, 7);
+	(void)GIVEN_TRUNCATING(&m, 8);
+
+	truncate_order_expire(&m, UINT64_MAX);
+
+	assert_int_equal(proposed_count, 2);
+	answer(1, 0);
+	answer(0, 0);
+	assert_int_equal(outstanding, 0);
+	handles_deinit(&m.handles);
+}
+
+static void an_abandoned_open_sends_nothing(void **state)
+{
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	truncate_order_abandon(&m, GIVEN_TRUNCATING(&m, 7));
+
+	truncate_order_expire(&m, UINT64_MAX);
+
+	assert_int_equal(proposed_count, 0);
+	assert_null(handles_find(&m.handles, 7));
+	handles_deinit(&m.handles);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(
+			a_refused_truncation_does_not_undo_an_allocation),
+		cmocka_unit_test(without_o_trunc_everything_passes),
+		cmocka_unit_test(the_first_write_passes_with_the_truncation),
+		cmocka_unit_test(
+			a_second_write_waits_for_the_first_and_keeps_its_data),
+		cmocka_unit_test(
+			a_change_through_another_handle_comes_after_it),
+		cmocka_unit_test(
+			a_refused_truncation_of_another_handle_is_not_its_error),
+		cmocka_unit_test(a_sync_sends_it_and_has_its_error),
+		cmocka_unit_test(a_sync_does_not_wait_for_another_handle),
+		cmocka_unit_test(
+			a_close_sends_what_is_owed_and_keeps_the_inode_till_then),
+		cmocka_unit_test(
+			a_close_after_a_refused_write_leaves_the_old_content),
+		cmocka_unit_test(
+			a_write_with_a_truncation_serves_the_other_handles),
+		cmocka_unit_test(
+			a_served_handle_does_not_empty_the_file_at_its_close),
+		cmocka_unit_test(a_truncation_is_repeated_until_it_is_decided),
+		cmocka_unit_test(
+			no_change_overtakes_a_truncation_that_is_repeated),
+		cmocka_unit_test(
+			a_refused_truncation_is_reported_and_not_sent_again),
+		cmocka_unit_test(below_level_7_the_version_is_the_condition),
+		cmocka_unit_test(
+			a_served_truncation_is_not_repeated_over_an_append),
+		cmocka_unit_test(
+			an_open_that_was_closed_meanwhile_defers_nothing),
+		cmocka_unit_test(what_a_refused_write_served_is_sent_alone),
+		cmocka_unit_test(the_end_of_the_mount_sends_everything),
+		cmocka_unit_test(an_abandoned_open_sends_nothing),
+	};
+
+	return cmocka_run_group_tests_name("fs/mount/truncate/truncate_order",
+					   tests, NULL, NULL);
+}
