@@ -22,12 +22,16 @@
 #include "base/mem.h"
 #include "base/os/memory_limit.h"
 #include "base/status.h"
+#include "fs/mount/cache/read_ahead.h"
+#include "fs/mount/database/wal_frames.h"
+#include "fs/mount/database/wal_transaction.h"
 #include "fs/mount/handle/drafts.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/request/lock_loss.h"
 #include "fs/mount/request/reply_cache.h"
 #include "fs/mount/serve/fuse_threads.h"
 #include "fs/mount/serve/kernel_session.h"
@@ -39,6 +43,7 @@
 #include "fs/mount/virtual/event_file.h"
 #include "fs/status/holdings.h"
 #include "fs/status/local_locks.h"
+#include "kv/status/status.h"
 
 static_assert(2 * LIMIT_LOCK_WAITS + LIMIT_USER_LOCK_WAITS <
 		      TAKEOVER_STATE_REQUESTS_MAX,
@@ -52,12 +57,12 @@ int mount_serve(struct mount *m)
 {
 	struct pollfd wait[] = {
 		{.fd = m->wake_fd, .events = POLLIN},
-		{.fd = m->watch.fd, .events = POLLPRI},
+		{.fd = m->common.watch.fd, .events = POLLPRI},
 	};
 
 	bool is_woken = false;
 
-	while (!is_woken && !mount_table_is_unused(&m->watch)) {
+	while (!is_woken && !mount_table_is_unused(&m->common.watch)) {
 		is_woken = poll(wait, COUNT_OF(wait), -1) >= 0
 				   ? wait[0].revents != 0
 				   : errno != EINTR;
@@ -69,6 +74,61 @@ void mount_write_back(struct mount *m)
 {
 	invalidate_queue_add_all(&m->invalidations);
 	invalidate_queue_await(&m->invalidations, m->config.timeout_ms);
+}
+
+void mount_set_hard(struct mount *m, bool is_hard)
+{
+	hard_set(&m->hard, is_hard);
+}
+
+struct mount_waits mount_get_waits(struct mount *m)
+{
+	return hard_get_waits(&m->hard);
+}
+
+/* --- The locker ----------------------------------------------------------- */
+
+/* A tick begins the reclaims, which must know the unlocks that a takeover replays. */
+static void tick_run(struct work *work)
+{
+	struct mount *m = CONTAINER_OF(work, struct mount, locker_work);
+
+	if (m->is_taking_over) {
+		workers_submit_later(&m->common.workers, work);
+		return;
+	}
+	locker_tick(m->locker);
+	mount_done(&m->common);
+}
+
+static void on_wake(void *context)
+{
+	struct mount *m = context;
+
+	mount_busy(&m->common);
+	workers_submit_later(&m->common.workers, &m->locker_work);
+}
+
+static void start_locker(struct mount *m)
+{
+	struct locker_config config = {.kv = m->kv,
+				       .timeout_ms = m->config.timeout_ms,
+				       .takeover_state =
+					       m->config.takeover_state,
+				       .wake = on_wake,
+				       .holds_back = truncate_order_holds_back,
+				       .lost = lock_loss_mark_handles,
+				       .overtaken = lock_loss_doubt_stores,
+				       .node_name = m->common.node_name,
+				       .context = m};
+	struct kv_status *status = mem_alloc(sizeof *status);
+
+	kv_status(m->kv, status);
+	memcpy(m->common.node_name, status->name, sizeof m->common.node_name);
+	mem_free(status);
+	m->locker_work.run = tick_run;
+	m->locker = m->hard.locker = locker_new(&config);
+	local_locks_set_source(locker_list_local, m->locker);
 }
 
 /* --- Opening -------------------------------------------------------------- */
@@ -83,17 +143,20 @@ static struct mount *mount_new(const struct mount_config *config)
 	m->config.source = mem_strdup(config->source);
 	m->config.options =
 		config->options != NULL ? mem_strdup(config->options) : NULL;
-	m->kv = config->kv;
-	m->watch.fd = -1;
+	m->kv = m->common.kv = config->kv;
+	m->common.config = &m->config;
+	m->common.watch.fd = -1;
 	m->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (m->wake_fd < 0) {
 		log_fatal("no eventfd for the mount: %s", strerror(errno));
 	}
 	pthread_mutex_init(&m->lock, NULL);
-	pthread_cond_init(&m->idle, NULL);
+	pthread_mutex_init(&m->common.lock, NULL);
+	pthread_cond_init(&m->common.idle, NULL);
 	LIST_INIT(&m->in_flight);
-	hard_init(&m->hard);
+	hard_init(&m->hard, &m->common);
 	wal_transactions_init(m);
+	m->may_keep_bytes = wal_frames_may_keep;
 	holding_set_limits(HOLDING_LOCK_WAITS,
 			   (struct holding_limits){LIMIT_LOCK_WAITS,
 						   LIMIT_USER_LOCK_WAITS,
@@ -106,10 +169,12 @@ static struct mount *mount_new(const struct mount_config *config)
 		loss_report_keep_in(&head->losses);
 	}
 	handles_init(&m->handles, m->kv, config->takeover_state);
-	m->closes = close_queue_new(m);
+	m->closes = close_queue_new(&m->common, &m->handles);
 	m->drafts = drafts_new();
 	m->copies = page_copies_new();
 	kernel_inodes_init(&m->inodes, config->inherited_device != 0);
+	m->invalidator = (struct invalidator){&m->common, &m->handles,
+					      &m->inodes, m->copies};
 	return m;
 }
 
@@ -124,8 +189,9 @@ static void mount_free(struct mount *m)
 	wal_transactions_deinit(m);
 	loss_report_keep_in(NULL);
 	hard_deinit(&m->hard);
-	pthread_cond_destroy(&m->idle);
+	pthread_cond_destroy(&m->common.idle);
 	pthread_mutex_destroy(&m->lock);
+	pthread_mutex_destroy(&m->common.lock);
 	close(m->wake_fd);
 	mem_free((void *)(uintptr_t)m->config.mountpoint);
 	mem_free((void *)(uintptr_t)m->config.source);
@@ -154,16 +220,16 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	}
 	takeover_on_notification(m, kv_applied(m->kv), bytes_of(NULL, 0));
 	kv_watch(m->kv, takeover_on_notification, m);
-	workers_start(&m->workers, "raftfs-work", WORKER_THREADS);
+	workers_start(&m->common.workers, "raftfs-work", WORKER_THREADS);
 	m->read_ahead =
 		read_ahead_new(ops_load_piece, m, memory_limit_bytes(""));
-	invalidate_queue_start(&m->invalidations, m);
-	kv_watch(m->kv, invalidate_queue_on_notification, m);
+	invalidate_queue_start(&m->invalidations, &m->invalidator);
+	kv_watch(m->kv, invalidate_queue_on_notification, &m->invalidations);
 	reply_cache_start(m);
-	ops_start_locker(m);
+	start_locker(m);
 	kv_watch(m->kv, mapped_files_on_notification, m);
 	event_file_start(m);
-	m->inotify = inotify_new(m);
+	m->inotify = inotify_new(&m->invalidations, m->attrs);
 	kernel_user_start(m);
 	if (inherited != 0) {
 		takeover_resume(m);
@@ -217,16 +283,17 @@ static void drain(struct mount *m, bool is_served)
 	hurry_all(m);
 	clock_gettime(CLOCK_REALTIME, &until);
 	until.tv_sec += DRAIN_SECONDS;
-	pthread_mutex_lock(&m->lock);
-	while (m->outstanding > 0) {
+	pthread_mutex_lock(&m->common.lock);
+	while (m->common.outstanding > 0) {
 		if (!is_served) {
-			pthread_cond_wait(&m->idle, &m->lock);
-		} else if (pthread_cond_timedwait(&m->idle, &m->lock, &until) ==
-			   ETIMEDOUT) {
+			pthread_cond_wait(&m->common.idle, &m->common.lock);
+		} else if (pthread_cond_timedwait(&m->common.idle,
+						  &m->common.lock,
+						  &until) == ETIMEDOUT) {
 			break;
 		}
 	}
-	pthread_mutex_unlock(&m->lock);
+	pthread_mutex_unlock(&m->common.lock);
 }
 
 /* Refuse new changes, and answer the requests that wait without a deadline. */
@@ -234,9 +301,9 @@ static void stop_waits(struct mount *m)
 {
 	m->hard.last_session =
 		hard_is_on(m) ? locker_sound_session(m->locker) : 0;
-	atomic_store(&m->stopping, true);
+	atomic_store(&m->common.stopping, true);
 	repair_wait_stop(m->repair_wait);
-	kv_unwatch(m->kv, invalidate_queue_on_notification, m);
+	kv_unwatch(m->kv, invalidate_queue_on_notification, &m->invalidations);
 	event_file_stop(m);
 	inotify_stop(m->inotify);
 	locker_stop(m->locker);
@@ -247,7 +314,7 @@ static void stop_waits(struct mount *m)
 static void finish(struct mount *m)
 {
 	drain(m, false); /* later requests, which have deadlines */
-	workers_stop(&m->workers);
+	workers_stop(&m->common.workers);
 	read_ahead_free(m->read_ahead);
 	kernel_user_stop(m);
 	inotify_free(m->inotify);

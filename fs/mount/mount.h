@@ -9,37 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "kv/kv.h"
-
-/* Which changes of other nodes raise events (inotify.h)? */
-enum mount_inotify {
-	MOUNT_INOTIFY_WATCHED,
-	MOUNT_INOTIFY_ALL,
-	MOUNT_INOTIFY_OFF
-};
-
-struct mount_config {
-	struct kv *kv;			 /* lent until mount_close() */
-	struct enrollments *enrollments; /* lent in the same way */
-	const char *mountpoint;		 /* absolute */
-	const char *source;		 /* first field of mtab; "raftfs" */
-	const char *options; /* for FUSE, comma-separated; may be NULL */
-	enum kv_reads reads;
-	enum mount_inotify inotify;
-	bool hides_history; /* .raftfs has no directory `history` */
-	/* The kernel names callers in another PID namespace than this one. So
-	 * they all count as unknown (caller.h). */
-	bool has_foreign_pids;
-	bool is_hard; /* at first; see mount_set_hard() */
-	uint32_t timeout_ms;
-	uint32_t session_ms; /* only to tell programs */
-	bool debug;	     /* libfuse's own request log */
-	/* For the next daemon; lent until mount_close(). NULL: none follows. */
-	struct takeover_state *takeover_state;
-	/* Continue the mount of this descriptor of /dev/fuse, which is given
-	 * (takeover.h). 0: make a new mount. */
-	int inherited_device;
-};
+#include "fs/mount/hard/hard.h"
 
 struct mount;
 
@@ -73,11 +43,6 @@ MUST_USE int mount_serve(struct mount *mount);
 void mount_write_back(struct mount *mount);
 
 /* Both functions may be called on any thread (hard/hard.h). */
-struct mount_waits {
-	bool is_hard;	   /* that is in effect */
-	size_t count;	   /* of the calls that wait for a quorum */
-	uint64_t since_ms; /* when the oldest began */
-};
 void mount_set_hard(struct mount *mount, bool is_hard);
 struct mount_waits mount_get_waits(struct mount *mount);
 

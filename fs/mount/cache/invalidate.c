@@ -6,15 +6,11 @@
 
 #include "base/log.h"
 #include "fs/mount/cache/invalidate_process.h"
-#include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/mountpoint/fuse_connection.h"
 
-static_assert((int)INVALIDATE_THREADS == (int)INVALIDATE_PROCESSES,
-	      "each has its own");
-
-static void check(struct mount *m, uint64_t ino, int rc)
+static void check(const struct invalidator *i, uint64_t ino, int rc)
 {
-	if (rc != 0 && rc != -ENOENT && !atomic_load(&m->stopping)) {
+	if (rc != 0 && rc != -ENOENT && !atomic_load(&i->common->stopping)) {
 		/* ENOENT: the kernel has forgotten it. */
 		log_debug("telling the kernel of a change failed ino=%llu "
 			  "error=%s",
@@ -22,40 +18,65 @@ static void check(struct mount *m, uint64_t ino, int rc)
 	}
 }
 
-void invalidate_inode(struct mount *m, uint64_t ino, uint64_t version)
+void invalidate_save_valid_index(const struct invalidator *i, uint64_t ino)
+{
+	uint64_t index = page_copies_valid_index(i->copies, ino);
+
+	if (index != 0) {
+		handles_save_valid_index(i->handles, ino, index);
+	}
+}
+
+void invalidate_inode(const struct invalidator *i, uint64_t ino,
+		      uint64_t version)
 {
 	struct fs_attr attr;
-	uint64_t index = kv_applied(m->kv);
-	uint32_t connection = fuse_connection_of(&m->watch.mount);
+	uint64_t index = kv_applied(i->common->kv);
+	uint32_t connection = fuse_connection_of(&i->common->watch.mount);
 	uint64_t fills;
 
-	if (handles_dropping(&m->handles, ino, &fills)) {
-		check(m, ino,
-		      invalidate_process_drop(mount_device(m), connection,
-					      ino));
+	if (handles_dropping(i->handles, ino, &fills)) {
+		check(i, ino,
+		      invalidate_process_drop(
+			      fuse_session_fd(i->common->session), connection,
+			      ino));
 	}
-	if (fs_getattr(kv_newest(m->kv), ino, &attr) == 0 &&
+	if (fs_getattr(kv_newest(i->common->kv), ino, &attr) == 0 &&
 	    S_ISREG(attr.mode) &&
-	    kernel_inodes_begin_growth(&m->inodes, ino, attr.size)) {
-		check(m, ino,
-		      invalidate_process_grow(mount_device(m), connection, ino,
-					      attr.size));
-		kernel_inodes_end_growth(&m->inodes, ino);
+	    kernel_inodes_begin_growth(i->inodes, ino, attr.size)) {
+		check(i, ino,
+		      invalidate_process_grow(
+			      fuse_session_fd(i->common->session), connection,
+			      ino, attr.size));
+		kernel_inodes_end_growth(i->inodes, ino);
 	}
-	mapped_files_dropped(m, ino, index > version ? index : version);
-	handles_dropped(&m->handles, ino, version, fills, clock_ms());
+	page_copies_dropped(i->copies, ino, index > version ? index : version);
+	invalidate_save_valid_index(i, ino);
+	handles_dropped(i->handles, ino, version, fills, clock_ms());
 }
 
-bool invalidate_is_needed(struct mount *m, const struct fs_attr *attr)
+bool invalidate_is_needed(const struct invalidator *i,
+			  const struct fs_attr *attr)
 {
 	return S_ISREG(attr->mode) &&
-	       (handles_must_drop(&m->handles, attr->ino, attr->version) ||
-		(kernel_inodes_lags(&m->inodes, attr->ino, attr->size) &&
-		 handles_is_open(&m->handles, attr->ino)));
+	       (handles_must_drop(i->handles, attr->ino, attr->version) ||
+		(kernel_inodes_lags(i->inodes, attr->ino, attr->size) &&
+		 handles_is_open(i->handles, attr->ino)));
 }
 
-void invalidate_record_size(struct mount *m, uint64_t ino, uint64_t size)
+void invalidate_record_size(const struct invalidator *i, uint64_t ino,
+			    uint64_t size)
 {
-	handles_sized(&m->handles, ino, size);
-	kernel_inodes_lower_size(&m->inodes, ino, size);
+	handles_sized(i->handles, ino, size);
+	kernel_inodes_lower_size(i->inodes, ino, size);
+}
+
+/* Only the kernel knows what an earlier daemon has given it. Invalidating the
+ * attributes of any other inode fails with ENOENT, and does not block. */
+bool invalidate_finds_inode(const struct invalidator *i, uint64_t ino)
+{
+	return kernel_inodes_has(i->inodes, ino) ||
+	       (i->inodes->is_incomplete &&
+		fuse_lowlevel_notify_inval_inode(i->common->session, ino, -1,
+						 0) != -ENOENT);
 }

@@ -14,17 +14,34 @@
 #ifndef FS_MOUNT_CACHE_INVALIDATE_H
 #define FS_MOUNT_CACHE_INVALIDATE_H
 
-#include "fs/mount/request/mount_internal.h"
+#include "fs/mount/cache/page_copies.h"
+#include "fs/mount/common/mount_common.h"
+#include "fs/mount/handle/handle_cache.h"
+
+/* The parts that record what the kernel has. All are lent. */
+struct invalidator {
+	struct mount_common *common;
+	struct handles *handles;
+	struct kernel_inodes *inodes;
+	struct page_copies *copies;
+};
 
 /* Make the kernel drop its pages of ino and tell it the size. On return it has
  * nothing older than `version`. Blocks for pages that a READ or WRITE in
  * progress has locked, so call it only on a thread of invalidate_queue.h. */
-void invalidate_inode(struct mount *m, uint64_t ino, uint64_t version);
+void invalidate_inode(const struct invalidator *i, uint64_t ino,
+		      uint64_t version);
 /* Must that precede a reply which depends on these attributes? A reply cannot
  * be trusted to raise the size by itself (kernel_inodes.h, KI3). Any thread. */
-bool invalidate_is_needed(struct mount *m, const struct fs_attr *attr);
+bool invalidate_is_needed(const struct invalidator *i,
+			  const struct fs_attr *attr);
 /* The kernel may learn this size of a file, from a reply or from a short
  * READ. */
-void invalidate_record_size(struct mount *m, uint64_t ino, uint64_t size);
+void invalidate_record_size(const struct invalidator *i, uint64_t ino,
+			    uint64_t size);
+/* Does the kernel have this inode, or is it about to get it? */
+bool invalidate_finds_inode(const struct invalidator *i, uint64_t ino);
+/* Record page_copies_valid_index() for the next daemon. */
+void invalidate_save_valid_index(const struct invalidator *i, uint64_t ino);
 
 #endif

@@ -8,58 +8,62 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "base/wait.h"
-#include "fs/mount/cache/invalidate.h"
+#include "fs/mount/cache/invalidate_process.h"
 #include "fs/mount/kernel/caller.h"
-#include "fs/mount/request/mount_internal.h"
-#include "fs/mount/request/request.h"
+
+static_assert((int)INVALIDATE_THREADS == (int)INVALIDATE_PROCESSES,
+	      "each has its own");
+
+STAILQ_HEAD(waiter_queue, drop_waiter);
 
 struct drop {
 	uint64_t ino;
 	uint64_t version; /* the newest that a waiter found */
 	uint64_t number;  /* rises from drop to drop */
 	uint64_t due_ms;  /* of an expiry; else 0 */
-	struct request_queue waiters;
+	struct waiter_queue waiters;
 	STAILQ_ENTRY(drop) link;
 };
 
 enum { KILLS_MS = 500 }; /* how often the callers of waiters are examined */
 
-static void resume_all(struct request_queue *waiters, int error)
+static void resume_all(struct waiter_queue *waiters, int error)
 {
-	struct request *r;
+	struct drop_waiter *w;
 
-	while ((r = STAILQ_FIRST(waiters)) != NULL) {
-		STAILQ_REMOVE_HEAD(waiters, queue);
-		r->next(r, error);
+	while ((w = STAILQ_FIRST(waiters)) != NULL) {
+		STAILQ_REMOVE_HEAD(waiters, link);
+		w->done(w, error);
 	}
 }
 
-static void drop_run(struct mount *m, struct drop *d)
+static void drop_run(struct invalidate_queue *q, struct drop *d)
 {
-	struct request_queue waiters = STAILQ_HEAD_INITIALIZER(waiters);
+	struct waiter_queue waiters = STAILQ_HEAD_INITIALIZER(waiters);
 
-	if (!mount_has_left(m)) {
-		invalidate_inode(m, d->ino, d->version);
+	if (!mount_has_left(q->common)) {
+		invalidate_inode(q->invalidator, d->ino, d->version);
 	}
-	pthread_mutex_lock(&m->invalidations.lock);
+	pthread_mutex_lock(&q->lock);
 	STAILQ_CONCAT(&waiters, &d->waiters);
-	pthread_mutex_unlock(&m->invalidations.lock);
+	pthread_mutex_unlock(&q->lock);
 	resume_all(&waiters, 0);
 }
 
 /* Return whether any waiter is left. The lock is held. */
-static bool take_killed(struct drop_queue *drops, struct request_queue *killed)
+static bool take_killed(struct drop_queue *drops, struct waiter_queue *killed)
 {
-	struct request *r, *next;
+	struct drop_waiter *w, *next;
 	bool has_waiters = false;
 	struct drop *d;
 
 	STAILQ_FOREACH (d, drops, link) {
-		for (r = STAILQ_FIRST(&d->waiters); r != NULL; r = next) {
-			next = STAILQ_NEXT(r, queue);
-			if (caller_is_killed(fuse_req_ctx(r->req)->pid)) {
-				STAILQ_REMOVE(&d->waiters, r, request, queue);
-				STAILQ_INSERT_TAIL(killed, r, queue);
+		for (w = STAILQ_FIRST(&d->waiters); w != NULL; w = next) {
+			next = STAILQ_NEXT(w, link);
+			if (caller_is_killed(w->caller)) {
+				STAILQ_REMOVE(&d->waiters, w, drop_waiter,
+					      link);
+				STAILQ_INSERT_TAIL(killed, w, link);
 			}
 		}
 		has_waiters = has_waiters || !STAILQ_EMPTY(&d->waiters);
@@ -73,8 +77,7 @@ static void kills_run(struct work *work)
 {
 	struct invalidate_queue *q =
 		CONTAINER_OF(work, struct invalidate_queue, kills_work);
-	struct request_queue killed = STAILQ_HEAD_INITIALIZER(killed);
-	struct mount *m = q->mount;
+	struct waiter_queue killed = STAILQ_HEAD_INITIALIZER(killed);
 	bool goes_on;
 
 	pthread_mutex_lock(&q->lock);
@@ -88,9 +91,9 @@ static void kills_run(struct work *work)
 	pthread_mutex_unlock(&q->lock);
 	resume_all(&killed, EINTR);
 	if (goes_on) {
-		workers_submit_later(&m->workers, work);
+		workers_submit_later(&q->common->workers, work);
 	} else {
-		mount_done(m);
+		mount_done(q->common);
 	}
 }
 
@@ -150,7 +153,7 @@ static void *run_thread(void *context)
 			STAILQ_REMOVE(&q->drops, d, drop, link);
 			STAILQ_INSERT_TAIL(&q->running, d, link);
 			pthread_mutex_unlock(&q->lock);
-			drop_run(q->mount, d);
+			drop_run(q, d);
 			pthread_mutex_lock(&q->lock);
 			STAILQ_REMOVE(&q->running, d, drop, link);
 			mem_free(d);
@@ -167,11 +170,13 @@ static void *run_thread(void *context)
 	return NULL;
 }
 
-void invalidate_queue_start(struct invalidate_queue *q, struct mount *mount)
+void invalidate_queue_start(struct invalidate_queue *q,
+			    const struct invalidator *invalidator)
 {
 	size_t i;
 
-	q->mount = mount;
+	q->invalidator = invalidator;
+	q->common = invalidator->common;
 	q->is_paused = false;
 	q->stopping = false;
 	pthread_mutex_init(&q->lock, NULL);
@@ -209,27 +214,27 @@ static struct drop *drop_in(struct invalidate_queue *q,
 	return d != NULL ? d : drop_add(q, queue, ino);
 }
 
-void invalidate_queue_add_request(struct invalidate_queue *q, uint64_t ino,
-				  uint64_t version, struct request *r)
+void invalidate_queue_add_waiter(struct invalidate_queue *q, uint64_t ino,
+				 uint64_t version, struct drop_waiter *w)
 {
 	struct drop *d;
 
 	pthread_mutex_lock(&q->lock);
 	if (q->stopping) {
 		pthread_mutex_unlock(&q->lock);
-		r->next(r, 0);
+		w->done(w, 0);
 		return;
 	}
 	d = drop_in(q, &q->drops, ino);
 	if (version > d->version) {
 		d->version = version;
 	}
-	STAILQ_INSERT_TAIL(&d->waiters, r, queue);
-	if (q->kills_ms == 0 && hard_is_on(q->mount)) {
+	STAILQ_INSERT_TAIL(&d->waiters, w, link);
+	if (q->kills_ms == 0 && w->caller != 0) {
 		q->kills_ms = clock_ms() + KILLS_MS;
 		q->kills_work.run = kills_run;
-		mount_busy(q->mount);
-		workers_submit_later(&q->mount->workers, &q->kills_work);
+		mount_busy(q->common);
+		workers_submit_later(&q->common->workers, &q->kills_work);
 	}
 	pthread_mutex_unlock(&q->lock);
 }
@@ -259,7 +264,7 @@ static void add_files(struct invalidate_queue *q, bool only_writable)
 {
 	size_t count;
 	uint64_t *inos =
-		handles_files(&q->mount->handles, only_writable, &count);
+		handles_files(q->invalidator->handles, only_writable, &count);
 
 	pthread_mutex_lock(&q->lock);
 	for (size_t i = 0; i < count && !q->stopping; i++) {
@@ -306,18 +311,18 @@ void invalidate_queue_await(struct invalidate_queue *q, uint32_t timeout_ms)
 void invalidate_queue_on_notification(void *context, uint64_t index,
 				      struct bytes notification)
 {
-	struct mount *m = context;
+	struct invalidate_queue *q = context;
 	struct fs_notification change;
 
 	if (notification.size == 0) {
 		log_info("the state was replaced: dropping the pages of all "
 			 "open files index=%llu",
 			 (unsigned long long)index);
-		invalidate_queue_add_all(&m->invalidations);
+		invalidate_queue_add_all(q);
 	} else if (fs_notification_decode(notification, &change) == 0 &&
 		   change.kind == FS_NOTIFICATION_CONTENT &&
-		   handles_changed(&m->handles, change.ino)) {
-		invalidate_queue_add(&m->invalidations, change.ino);
+		   handles_changed(q->invalidator->handles, change.ino)) {
+		invalidate_queue_add(q, change.ino);
 	}
 }
 

@@ -27,18 +27,24 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "base/workers.h"
-#include "fs/mount/handle/handle.h"
+#include "fs/mount/cache/invalidate.h"
 
 /* With two, one blocked file does not delay all others. */
 enum { INVALIDATE_THREADS = 2 };
 
+/* A request that waits for a drop. */
+struct drop_waiter {
+	void (*done)(struct drop_waiter *w, int error);
+	pid_t caller; /* if it is killed, the wait ends with EINTR; 0: none */
+	STAILQ_ENTRY(drop_waiter) link;
+};
+
 struct drop;
-struct mount;
 STAILQ_HEAD(drop_queue, drop);
 
 struct invalidate_queue {
-	struct mount *mount;
+	const struct invalidator *invalidator;
+	struct mount_common *common;
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
 	pthread_cond_t ended;	    /* a drop has ended */
@@ -53,12 +59,12 @@ struct invalidate_queue {
 	pthread_t threads[INVALIDATE_THREADS];
 };
 
-void invalidate_queue_start(struct invalidate_queue *q, struct mount *mount);
-/* Drop the pages of ino that are older than this version, which r has found.
- * Then call r->next(r, 0). On a hard mount, a killed caller gets EINTR without the
- * drop. Any thread; does not block. */
-void invalidate_queue_add_request(struct invalidate_queue *q, uint64_t ino,
-				  uint64_t version, struct request *r);
+void invalidate_queue_start(struct invalidate_queue *q,
+			    const struct invalidator *invalidator);
+/* Drop the pages of ino that are older than this version. Then call w->done(w, 0). Any
+ * thread; does not block. */
+void invalidate_queue_add_waiter(struct invalidate_queue *q, uint64_t ino,
+				 uint64_t version, struct drop_waiter *w);
 /* The content of ino changed. Any thread; does not block. */
 void invalidate_queue_add(struct invalidate_queue *q, uint64_t ino);
 /* A READ has filled pages of ino; drop them after delay_ms. Any thread; does
@@ -72,7 +78,7 @@ void invalidate_queue_add_writable(struct invalidate_queue *q);
 /* Wait until the drops that are queued now have ended, but at most
  * timeout_ms. */
 void invalidate_queue_await(struct invalidate_queue *q, uint32_t timeout_ms);
-/* The callback for kv_watch(); context: the mount. */
+/* The callback for kv_watch(); context: the queue. */
 void invalidate_queue_on_notification(void *context, uint64_t index,
 				      struct bytes notification);
 /* Begin no further drop until invalidate_queue_stop(), and wait for those that

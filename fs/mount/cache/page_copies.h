@@ -16,8 +16,6 @@
  *   PC4  A copy outlives a drop of its page. Before Linux 6.16, a drop does not
  *        wait for a write-back that has begun.
  *
- * A page here has PAGE_BYTES, which divides the size of the kernel's pages.
- *
  * Any thread; one lock. Nothing here depends on FUSE. */
 #ifndef FS_MOUNT_CACHE_PAGE_COPIES_H
 #define FS_MOUNT_CACHE_PAGE_COPIES_H
@@ -27,9 +25,9 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "fs/mount/kernel/kernel_format.h"
 
 enum {
-	PAGE_BYTES = 4096,
 	PAGE_COPIES_BYTES = 64 << 20,
 	PAGE_RECORDS_MAX = 1 << 18,
 };

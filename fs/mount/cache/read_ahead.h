@@ -31,6 +31,7 @@
 
 #include <sys/uio.h>
 
+#include "fs/mount/handle/handle.h"
 #include "fs/tree/tree.h"
 
 enum {
@@ -44,13 +45,6 @@ enum {
 	/* Kept pieces at most, and the share of the memory that they take. */
 	READ_AHEAD_KEPT_MAX = 64,
 	READ_AHEAD_KEPT_SHARE = 16,
-};
-
-/* What was read in sequence through one open file. All zero at first. */
-struct read_run {
-	uint64_t version;
-	uint64_t start;
-	uint64_t end;
 };
 
 /* The content of one read, in up to two pieces. */

@@ -6,7 +6,6 @@
 
 #include "fs/mount/database/wal_frames.h"
 #include "fs/mount/kernel/caller.h"
-#include "fs/mount/ops/ops.h"
 #include "fs/tree/records/backlink.h"
 
 bool databases_use_cache(const struct mount *m, enum database_file kind,
@@ -94,26 +93,6 @@ int databases_fenced_read_error(const struct request *r)
 	return is_of_sqlite(r) ? ENOLCK : EIO;
 }
 
-/* A process that has lost its lock may still have the memory open, so the
- * newest fence counts. */
-static uint64_t newest_fence(struct mount *m, uint64_t ino)
-{
-	struct buffer ids = {0};
-	uint64_t newest = 0;
-	uint64_t id;
-
-	handles_list_memory_users(&m->handles, ino, true, &ids);
-	for (size_t pos = 0; pos < ids.size; pos += sizeof id) {
-		uint64_t fence;
-
-		memcpy(&id, ids.data + pos, sizeof id);
-		fence = locker_fence(m->locker, ino, id);
-		newest = fence > newest ? fence : newest;
-	}
-	buffer_deinit(&ids);
-	return newest;
-}
-
 /* Give r's handle the fence of a fence source beside its file. Return whether
  * there was one. */
 static bool inherit_fence(struct request *r)
@@ -130,23 +109,16 @@ static bool inherit_fence(struct request *r)
 	     fence == 0 &&
 	     database_file_fence_source(bytes_of_text(name.text), i, &source);
 	     i++) {
-		fence = newest_fence(m, find_file(m, name.dir,
-						  buffer_bytes(&source)));
+		fence = memory_users_fence(&m->handles, m->locker,
+					   find_file(m, name.dir,
+						     buffer_bytes(&source)));
 	}
 	buffer_deinit(&source);
 	if (fence != 0) {
 		locker_set_fence(m->locker, r->ino, r->pending.unique, fence,
-				 ops_locking_process(r->req));
+				 request_locking_process(r->req));
 	}
 	return fence != 0;
-}
-
-/* A write-back may come through any handle, so the locks of all count. So do lost ones,
- * because a process that has seen them may be about to join. */
-bool databases_is_memory(struct mount *m, const struct handle *handle)
-{
-	return handle->inode->memory != NULL ||
-	       newest_fence(m, handle->inode->ino) != 0;
 }
 
 /* --- The mount's own lock ------------------------------------------------- */
@@ -216,7 +188,8 @@ void databases_admit(struct request *r, request_next admitted)
 		memory = find_file(m, name.dir,
 				   bytes_of_text(BERKELEY_FIRST_MEMORY));
 	}
-	if (memory == 0 || newest_fence(m, memory) != 0) {
+	if (memory == 0 ||
+	    memory_users_fence(&m->handles, m->locker, memory) != 0) {
 		admitted(r, 0);
 		return;
 	}
@@ -233,12 +206,13 @@ void databases_open(struct request *r, request_next opened)
 	if (writes && needs_own_lock(r, request_database_file(r))) {
 		r->admitted = opened;
 		describe_lock(r, r->ino, open_locked);
-		lock->pid = ops_locking_process(r->req);
-		memcpy(lock->node, r->mount->node_name, sizeof lock->node);
+		lock->pid = request_locking_process(r->req);
+		memcpy(lock->node, r->mount->common.node_name,
+		       sizeof lock->node);
 		caller_name((pid_t)lock->pid, lock->process,
 			    sizeof lock->process);
 		if (hard_is_on(r->mount)) {
-			ops_watch_call(r);
+			request_watch_call(r);
 		}
 		locker_set(r->mount->locker, &r->call);
 	} else if (!writes || inherit_fence(r) || r->dir != 0) {
@@ -325,6 +299,11 @@ bool databases_lock(struct request *r, bool is_test)
 
 /* --- Memory that stays on this node (DB4) --------------------------------- */
 
+static uint64_t own_fence(const struct request *r)
+{
+	return locker_fence(r->mount->locker, r->ino, r->handle->id);
+}
+
 static bool keeps_memory(const struct request *r)
 {
 	return (r->call.lock.flags & FS_LOCK_ONE_NODE) &&
@@ -357,8 +336,10 @@ static bool is_memory_in_use(struct mount *m, uint64_t ino)
 bool databases_hide_memory(const struct request *r)
 {
 	struct mount *m = r->mount;
+	uint64_t fence = own_fence(r);
 
-	return r->handle->kind == DATABASE_SQLITE_MEMORY && ops_is_fenced(r) &&
+	return r->handle->kind == DATABASE_SQLITE_MEMORY && fence != 0 &&
+	       kv_session_has_ended(m->kv, fence) &&
 	       (!hard_is_on(m) ||
 		locker_handle_has_lost(m->locker, r->ino, r->handle->id,
 				       UINT64_MAX)) &&
@@ -419,7 +400,7 @@ static void announce_rebuild(struct request *r, request_next announced)
 	struct fs_op op = {.kind = FS_OP_SETATTR,
 			   .ino = r->ino,
 			   .valid = FS_SET_SIZE,
-			   .fence = ops_fence(r)};
+			   .fence = own_fence(r)};
 	int error = -fs_getattr(kv_newest(r->mount->kv), r->ino, &r->attr);
 
 	if (error != 0) {
@@ -439,8 +420,7 @@ void databases_prepare_lock(struct request *r, request_next prepared)
 	bool is_shared = keeps_memory(r) && r->call.lock.type == FS_SHARED;
 	bool is_lmdb = r->handle->is_fence_source;
 
-	if (is_shared &&
-	    locker_fence(r->mount->locker, r->ino, r->handle->id) == 0) {
+	if (is_shared && own_fence(r) == 0) {
 		set_role(r, MEMORY_JOINER);
 		prepared(r, is_lmdb || may_join(r) ? 0 : EAGAIN);
 	} else if (is_shared && is_lmdb && r->handle->role == MEMORY_BUILDER) {

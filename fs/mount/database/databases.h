@@ -38,8 +38,6 @@ void databases_prepare_lock(struct request *r, request_next prepared);
 /* The locker has answered. This may turn its answer into EAGAIN; the program then closes
  * the file, which frees the lock. It lets SQLite unlock what it has lost. */
 void databases_locked(struct request *r);
-/* Is the file of the handle in use as the shared memory of a database? */
-bool databases_is_memory(struct mount *m, const struct handle *handle);
 
 /* r reads a file that has a database_memory. Must it get the content of the tree instead
  * (database_files.h, DB5)? */

@@ -6,13 +6,12 @@
 
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/lock_loss.h"
-#include "fs/mount/truncate/truncate_order.h"
 
 /* Return the newest transaction of the file, or NULL. An older one has lost its
  * write lock, or has released it without a quorum. The lock is held. */
 static struct wal_transaction *find(struct mount *m, uint64_t ino)
 {
-	struct wal_transaction *t = LIST_FIRST(&m->wal.all);
+	struct wal_transaction *t = LIST_FIRST(&m->wal->all);
 
 	while (t != NULL && t->op.ino != ino) {
 		t = LIST_NEXT(t, link);
@@ -25,7 +24,7 @@ void wal_frames_begin(const struct request *r, uint64_t ino)
 	struct mount *m = r->mount;
 	const struct wal_transaction *older;
 
-	pthread_mutex_lock(&m->wal.lock);
+	pthread_mutex_lock(&m->wal->lock);
 	older = find(m, ino);
 	if (older == NULL ||
 	    (older->error != 0 && older->lock.handle != r->handle->id)) {
@@ -34,37 +33,37 @@ void wal_frames_begin(const struct request *r, uint64_t ino)
 							r->call.lock.owner},
 				      fuse_req_ctx(r->req)->uid);
 	}
-	pthread_mutex_unlock(&m->wal.lock);
+	pthread_mutex_unlock(&m->wal->lock);
 }
 
 void wal_frames_release(struct mount *m, uint64_t handle)
 {
 	struct wal_transaction *next;
 
-	if (m->wal.count == 0) {
+	if (m->wal->count == 0) {
 		return;
 	}
-	pthread_mutex_lock(&m->wal.lock);
-	for (struct wal_transaction *t = LIST_FIRST(&m->wal.all); t != NULL;
+	pthread_mutex_lock(&m->wal->lock);
+	for (struct wal_transaction *t = LIST_FIRST(&m->wal->all); t != NULL;
 	     t = next) {
 		next = LIST_NEXT(t, link);
 		if (t->lock.handle == handle) {
 			wal_transaction_end(t);
 		}
 	}
-	pthread_mutex_unlock(&m->wal.lock);
+	pthread_mutex_unlock(&m->wal->lock);
 }
 
 bool wal_frames_may_keep(struct mount *m, uint64_t ino)
 {
 	bool may;
 
-	if (m->wal.count == 0) {
+	if (m->wal->count == 0) {
 		return false;
 	}
-	pthread_mutex_lock(&m->wal.lock);
+	pthread_mutex_lock(&m->wal->lock);
 	may = find(m, ino) != NULL;
-	pthread_mutex_unlock(&m->wal.lock);
+	pthread_mutex_unlock(&m->wal->lock);
 	return may;
 }
 
@@ -162,13 +161,13 @@ bool wal_frames_keep(struct request *r)
 	struct wal_transaction *t;
 	bool is_kept;
 
-	if (m->wal.count == 0) {
+	if (m->wal->count == 0) {
 		return false;
 	}
-	pthread_mutex_lock(&m->wal.lock);
+	pthread_mutex_lock(&m->wal->lock);
 	t = find(m, r->ino);
 	is_kept = t != NULL && !t->is_in_flight && t->error == 0 && keep(t, r);
-	pthread_mutex_unlock(&m->wal.lock);
+	pthread_mutex_unlock(&m->wal->lock);
 	return is_kept;
 }
 
@@ -180,9 +179,9 @@ void wal_frames_written(struct request *r, int error)
 		r->wal.carried = NULL;
 		r->op.offset = r->offset;
 		r->op.data = (struct bytes){.size = t->cursor.page_bytes};
-		pthread_mutex_lock(&r->mount->wal.lock);
+		pthread_mutex_lock(&r->mount->wal->lock);
 		wal_transaction_settle(t, error);
-		pthread_mutex_unlock(&r->mount->wal.lock);
+		pthread_mutex_unlock(&r->mount->wal->lock);
 	}
 }
 
@@ -290,20 +289,20 @@ static void try_to_pass(struct request *r, int error)
 	r->wal.lacks_quorum =
 		error != 0 || r->fell_back ||
 		clock_ms() >= r->arrived_ms + m->config.timeout_ms;
-	pthread_mutex_lock(&m->wal.lock);
-	for (struct wal_transaction *t = LIST_FIRST(&m->wal.all);
+	pthread_mutex_lock(&m->wal->lock);
+	for (struct wal_transaction *t = LIST_FIRST(&m->wal->all);
 	     t != NULL && !o.must_wait && o.error == 0; t = next) {
 		next = LIST_NEXT(t, link);
 		if (t->number <= r->wal.last_number && concerns(t, r)) {
 			examine(t, r, &o);
 		}
 	}
-	pthread_mutex_unlock(&m->wal.lock);
+	pthread_mutex_unlock(&m->wal->lock);
 	if (o.to_send != NULL) {
 		wal_transaction_send(o.to_send);
 	}
 	if (o.must_wait) {
-		truncate_order_keep_data(r);
+		request_keep_data(r);
 		request_pause(r, paused);
 	} else {
 		r->error = r->wal.earlier_error;
@@ -314,12 +313,12 @@ static void try_to_pass(struct request *r, int error)
 void wal_frames_await(struct request *r, enum wal_access access,
 		      request_next passed)
 {
-	if (r->mount->wal.count == 0) {
+	if (r->mount->wal->count == 0) {
 		passed(r, 0);
 		return;
 	}
 	r->wal.access = access;
-	r->wal.last_number = r->mount->wal.last_number;
+	r->wal.last_number = r->mount->wal->last_number;
 	r->wal.passed = passed;
 	r->wal.earlier_error = r->error;
 	try_to_pass(r, 0);

@@ -26,13 +26,14 @@
 #ifndef FS_MOUNT_DATABASE_WAL_FRAMES_H
 #define FS_MOUNT_DATABASE_WAL_FRAMES_H
 
+#include "fs/mount/database/wal_transaction.h"
 #include "fs/mount/request/request.h"
 
 /* r->call has got the write lock for the WAL file `ino`. */
 void wal_frames_begin(const struct request *r, uint64_t ino);
 /* End the transaction whose write lock was taken through this closed handle. */
 void wal_frames_release(struct mount *m, uint64_t handle);
-/* May the kernel know of bytes of this file that the state lacks? */
+/* For mount.may_keep_bytes. */
 bool wal_frames_may_keep(struct mount *m, uint64_t ino);
 
 /* r->op is a write. True: it is kept, and the caller answers it. Otherwise the

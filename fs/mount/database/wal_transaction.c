@@ -50,13 +50,13 @@ static struct wal_transaction *add(struct mount *m, uint64_t ino,
 	struct wal_transaction *t = mem_zalloc(sizeof *t);
 
 	t->mount = m;
-	t->number = ++m->wal.last_number;
+	t->number = ++m->wal->last_number;
 	t->lock = lock;
 	t->uid = uid;
 	t->op.kind = FS_OP_WRITE;
 	t->op.ino = ino;
-	LIST_INSERT_HEAD(&m->wal.all, t, link);
-	m->wal.count++;
+	LIST_INSERT_HEAD(&m->wal->all, t, link);
+	m->wal->count++;
 	return t;
 }
 
@@ -103,7 +103,7 @@ void wal_transaction_end(struct wal_transaction *t)
 				      TAKEOVER_STATE_TRANSACTIONS, t->slot);
 		holding_release(HOLDING_TRANSACTIONS, t->uid, 1);
 		LIST_REMOVE(t, link);
-		t->mount->wal.count--;
+		t->mount->wal->count--;
 		buffer_deinit(&t->bytes);
 		mem_free(t);
 	}
@@ -111,7 +111,8 @@ void wal_transaction_end(struct wal_transaction *t)
 
 void wal_transactions_init(struct mount *m)
 {
-	pthread_mutex_init(&m->wal.lock, NULL);
+	m->wal = mem_zalloc(sizeof *m->wal);
+	pthread_mutex_init(&m->wal->lock, NULL);
 	holding_set_limits(
 		HOLDING_TRANSACTIONS,
 		(struct holding_limits){.max = TRANSACTIONS_MAX,
@@ -137,7 +138,7 @@ void wal_transactions_restore(struct mount *m)
 		t->error = record->error;
 		t->op.offset = record->offset;
 		t->op.flags = record->flags;
-		t->op.origin = caller_origin(m->node_name, t->uid, 0);
+		t->op.origin = caller_origin(m->common.node_name, t->uid, 0);
 		takeover_state_content(state, TAKEOVER_STATE_TRANSACTIONS, slot,
 				       record->size, &t->bytes);
 		if (t->handle == 0 ||
@@ -151,13 +152,14 @@ void wal_transactions_deinit(struct mount *m)
 {
 	struct wal_transaction *next;
 
-	for (struct wal_transaction *t = LIST_FIRST(&m->wal.all); t != NULL;
+	for (struct wal_transaction *t = LIST_FIRST(&m->wal->all); t != NULL;
 	     t = next) {
 		next = LIST_NEXT(t, link);
 		CHECK(!t->is_in_flight);
 		wal_transaction_end(t);
 	}
-	pthread_mutex_destroy(&m->wal.lock);
+	pthread_mutex_destroy(&m->wal->lock);
+	mem_free(m->wal);
 }
 
 /* --- Sending the bytes alone ---------------------------------------------- */
@@ -173,11 +175,11 @@ static void sent(void *context, int status, struct bytes encoded)
 		error = fs_result_decode(encoded, &result) == 0 ? result.error
 								: EIO;
 	}
-	hard_wait_end(m, &t->wait);
-	pthread_mutex_lock(&m->wal.lock);
+	hard_wait_end(&m->hard, &t->wait);
+	pthread_mutex_lock(&m->wal->lock);
 	wal_transaction_settle(t, error);
-	pthread_mutex_unlock(&m->wal.lock);
-	mount_done(m);
+	pthread_mutex_unlock(&m->wal->lock);
+	mount_done(&m->common);
 }
 
 static bool has_lost(void *context)
@@ -194,7 +196,7 @@ static int patience(void *context, bool is_proposed)
 	struct wal_transaction *t = context;
 
 	(void)is_proposed;
-	return hard_patience(t->mount, &t->wait);
+	return hard_patience(&t->mount->hard, &t->wait);
 }
 
 void wal_transaction_send(struct wal_transaction *t)
@@ -207,10 +209,10 @@ void wal_transaction_send(struct wal_transaction *t)
 	uint64_t fence = locker_fence(m->locker, t->lock.ino, t->lock.handle);
 	struct fs_op op = t->op;
 
-	mount_busy(m);
+	mount_busy(&m->common);
 	t->wait.since_ms = clock_ms();
 	op.data = buffer_bytes(&t->bytes);
-	if (fence == 0 || m->stopping || mount_has_left(m)) {
+	if (fence == 0 || m->common.stopping || mount_has_left(&m->common)) {
 		sent(t, STATUS_IO, bytes_of(NULL, 0));
 	} else if (hard_is_on(m)) {
 		fs_op_encode(&op, &change.operation);

@@ -16,7 +16,7 @@
 #include <sys/queue.h>
 
 #include "fs/mount/database/wal_format.h"
-#include "fs/mount/hard/hard.h"
+#include "fs/mount/request/mount_internal.h"
 #include "fs/tree/tree.h"
 
 /* The write lock, on NAME-shm. */
@@ -57,10 +57,10 @@ void wal_transactions_restore(struct mount *m);
 void wal_transactions_deinit(struct mount *m);
 
 /* Propose the bytes of t, which the caller has marked as in flight. They take effect
- * only while the write lock holds. m->wal.lock is not held. */
+ * only while the write lock holds. m->wal->lock is not held. */
 void wal_transaction_send(struct wal_transaction *t);
 
-/* --- m->wal.lock is held -------------------------------------------------- */
+/* --- m->wal->lock is held -------------------------------------------------- */
 
 /* This does nothing if the user or the node has too many. */
 void wal_transaction_begin(struct mount *m, uint64_t ino, struct wal_lock lock,

@@ -6,7 +6,7 @@
 #include <sys/param.h>
 
 #include "base/mem.h"
-#include "fs/mount/cache/page_copies.h"
+#include "fs/mount/kernel/kernel_format.h"
 #include "fs/status/holdings.h"
 
 enum {

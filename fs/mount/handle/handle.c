@@ -543,51 +543,6 @@ struct handle_fenced handle_fenced_mapper(struct handles *h,
 	return fenced;
 }
 
-void handle_keep_memory(struct handles *h, struct handle *handle)
-{
-	struct open_inode *inode = handle->inode;
-
-	pthread_mutex_lock(&h->lock);
-	if (inode->memory == NULL) {
-		inode->memory = database_memory_new(h->takeover_state,
-						    inode->ino, handle->uid);
-	}
-	handles_unlock(h);
-}
-
-void handles_cut_memory(struct handles *h, uint64_t ino, uint64_t size)
-{
-	const struct open_inode *inode;
-
-	pthread_mutex_lock(&h->lock);
-	inode = handles_find(h, ino);
-	if (inode != NULL && inode->memory != NULL) {
-		database_memory_cut(inode->memory, size);
-	}
-	handles_unlock(h);
-}
-
-void handles_list_memory_users(struct handles *h, uint64_t ino, bool any_role,
-			       struct buffer *ids)
-{
-	const struct open_inode *inode;
-	const struct handle *handle;
-
-	pthread_mutex_lock(&h->lock);
-	inode = handles_find(h, ino);
-	if (inode != NULL) {
-		LIST_FOREACH (handle, &inode->handles, inode_link) {
-			if ((handle->is_fence_source ||
-			     handle->kind == DATABASE_SQLITE_MEMORY) &&
-			    (any_role || handle->role == MEMORY_USER)) {
-				buffer_append(ids, &handle->id,
-					      sizeof handle->id);
-			}
-		}
-	}
-	handles_unlock(h);
-}
-
 static bool may_be_mapped(const struct handle *handle)
 {
 	return handle->may_map;

@@ -30,7 +30,6 @@
 #include <sys/queue.h>
 #include <sys/types.h>
 
-#include "fs/mount/cache/read_ahead.h"
 #include "fs/mount/handle/database_files.h"
 #include "fs/mount/handle/database_memory.h"
 #include "fs/mount/handle/generated_file.h"
@@ -39,6 +38,7 @@
 #include "fs/mount/handle/truncate_state.h"
 #include "fs/mount/saved/takeover_state.h"
 #include "fs/tree/origin.h"
+#include "fs/tree/tree.h"
 #include "kv/kv.h"
 
 #include <uthash.h>
@@ -70,7 +70,7 @@ struct open_inode {
 	atomic_uint fenced_count;    /* of its handles with `fenced` */
 	struct database_memory *_Atomic memory; /* owned; or NULL */
 	bool is_turn_taken;
-	struct request_queue turns;   /* waiting: handle_take_turn() */
+	struct request_queue turns;   /* waiting: dirty_pages.c */
 	struct request_queue pieces;  /* waiting: handle_queue_piece() */
 	LIST_HEAD(, handle) truncs;   /* handles whose truncation is not NONE */
 	struct request_queue waiters; /* for a truncation in progress */
@@ -136,6 +136,13 @@ enum memory_role {
 	MEMORY_USER, /* if it has the lock */
 	MEMORY_JOINER,
 	MEMORY_BUILDER,
+};
+
+/* What was read in sequence through one open file. All zero at first. */
+struct read_run {
+	uint64_t version;
+	uint64_t start;
+	uint64_t end;
 };
 
 /* The listing of an open directory. */
@@ -291,14 +298,6 @@ bool handles_latest_is_write_only(struct handles *h, uint64_t ino);
 void handle_make_fence_source(struct handles *h, struct handle *handle);
 /* Set has_lost_stores of the inode, if it is open. */
 void handles_set_stores_lost(struct handles *h, uint64_t ino, bool is_lost);
-/* Give the file of the handle a database_memory, unless it has one or there is no room. */
-void handle_keep_memory(struct handles *h, struct handle *handle);
-/* Call database_memory_cut() if the file has a memory. */
-void handles_cut_memory(struct handles *h, uint64_t ino, uint64_t size);
-/* Append the ids, 8 bytes each, of the handles that use ino as a database's memory.
- * Joiners and builders are left out, unless any_role is set. */
-void handles_list_memory_users(struct handles *h, uint64_t ino, bool any_role,
-			       struct buffer *ids);
 /* Set `fenced` of a handle. */
 void handle_fence_stores(struct handles *h, struct handle *handle,
 			 pid_t process);

@@ -2,7 +2,6 @@
 #include "fs/mount/handle/handle_cache.h"
 
 #include "fs/mount/handle/handle_invariants.h"
-#include "fs/mount/request/request.h"
 
 /* With the lock held. */
 static bool may_have_pages(const struct open_inode *inode)
@@ -197,37 +196,6 @@ bool handle_is_inside(struct handles *h, const struct handle *handle,
 
 /* --- Write-backs ---------------------------------------------------------- */
 
-bool handle_take_turn(struct handles *h, struct request *r)
-{
-	struct open_inode *inode = r->handle->inode;
-	bool has_turn;
-
-	pthread_mutex_lock(&h->lock);
-	has_turn = r->write_back.has_turn = !inode->is_turn_taken;
-	inode->is_turn_taken = true;
-	if (!has_turn) {
-		STAILQ_INSERT_TAIL(&inode->turns, r, queue);
-	}
-	handles_unlock(h);
-	return has_turn;
-}
-
-struct request *handle_pass_turn(struct handles *h, struct request *r)
-{
-	struct open_inode *inode = r->handle->inode;
-	struct request *next;
-
-	pthread_mutex_lock(&h->lock);
-	next = STAILQ_FIRST(&inode->turns);
-	inode->is_turn_taken = next != NULL;
-	if (next != NULL) {
-		STAILQ_REMOVE_HEAD(&inode->turns, queue);
-		next->write_back.has_turn = true;
-	}
-	handles_unlock(h);
-	return next;
-}
-
 void handles_save_valid_index(struct handles *h, uint64_t ino, uint64_t index)
 {
 	struct open_inode *inode;
@@ -239,62 +207,6 @@ void handles_save_valid_index(struct handles *h, uint64_t ino, uint64_t index)
 		handles_save_latest_locked(h, inode);
 	}
 	handles_unlock(h);
-}
-
-/* --- Pieces of a long write ----------------------------------------------- */
-
-void handle_queue_piece(struct handles *h, struct request *r)
-{
-	struct open_inode *inode = r->handle->inode;
-
-	pthread_mutex_lock(&h->lock);
-	r->piece.refusals = r->handle->refused.count;
-	STAILQ_INSERT_TAIL(&inode->pieces, r, queue);
-	handles_unlock(h);
-}
-
-/* Can r begin now? The piece before it may not have arrived yet. There may also
- * be none, if another node made the file shorter than the kernel believes. So r
- * does not wait for ever. It counts its polls instead of the time, which also
- * passes while the daemon does not run. The lock is held. */
-static bool is_next(const struct open_inode *inode, struct request *r,
-		    bool may_be_first)
-{
-	enum { ARRIVAL_POLLS = 1000 / WORKERS_SOON_MS };
-	const struct request *other;
-
-	STAILQ_FOREACH (other, &inode->pieces, queue) {
-		if (other->offset < r->offset) {
-			return false;
-		}
-	}
-	return may_be_first || inode->kernel_size_min >= r->offset ||
-	       ++r->piece.polls >= ARRIVAL_POLLS;
-}
-
-enum piece handle_next_piece(struct handles *h, struct request *r,
-			     bool may_be_first)
-{
-	struct open_inode *inode = r->handle->inode;
-	enum piece piece = PIECE_WAITS;
-
-	pthread_mutex_lock(&h->lock);
-	if (r->handle->refused.count != r->piece.refusals ||
-	    (r->handle->refused.awaits_undo &&
-	     r->handle->refused.end == r->offset)) {
-		piece = PIECE_REFUSED;
-	} else if (inode->writes == 0 && is_next(inode, r, may_be_first)) {
-		piece = PIECE_BEGINS;
-		inode->writes++;
-	}
-	if (piece != PIECE_WAITS) {
-		STAILQ_REMOVE(&inode->pieces, r, request, queue);
-	}
-	handles_unlock(h);
-	if (piece == PIECE_REFUSED) {
-		handle_expect_undo(h, r->handle, r->offset + r->op.data.size);
-	}
-	return piece;
 }
 
 void handle_expect_undo(struct handles *h, struct handle *handle, uint64_t end)

@@ -40,28 +40,10 @@ bool handles_changed(struct handles *h, uint64_t ino);
 void handle_write_begin(struct handles *h, struct handle *handle);
 bool handle_write_end(struct handles *h, struct handle *handle, bool applied,
 		      bool from_pages, uint64_t end);
-/* r appends a later piece of a long write. It waits until the piece before it
- * was applied, and then begins as by handle_write_begin(). It is refused if any
- * WRITE of the file is refused before that, or if the piece before it was.
- * may_be_first: no earlier piece can still arrive. */
-enum piece {
-	PIECE_WAITS, /* ask again after WORKERS_SOON_MS */
-	PIECE_BEGINS,
-	PIECE_REFUSED,
-};
-void handle_queue_piece(struct handles *h, struct request *r);
-MUST_USE enum piece handle_next_piece(struct handles *h, struct request *r,
-				      bool may_be_first);
 /* A WRITE that ends at `end` is about to fail, and may be asynchronous. The
  * kernel then truncates the file (setattr.c, may_undo_write()). PIECE_REFUSED
  * implies this call. */
 void handle_expect_undo(struct handles *h, struct handle *handle, uint64_t end);
-/* The conditional write-backs of a file take turns (dirty_pages.c). Return false
- * if r has to wait for its turn. It is then returned by a later
- * handle_pass_turn(). */
-MUST_USE bool handle_take_turn(struct handles *h, struct request *r);
-/* r gives up its turn. Return the request that has it now, or NULL. */
-MUST_USE struct request *handle_pass_turn(struct handles *h, struct request *r);
 void handles_save_valid_index(struct handles *h, uint64_t ino, uint64_t index);
 /* Does a WRITE begin below the size that the kernel had when it sent it? Then
  * the kernel did not place it at the end of the file. */

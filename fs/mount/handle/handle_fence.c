@@ -2,7 +2,6 @@
 #include "fs/mount/handle/handle_fence.h"
 
 #include "base/mem.h"
-#include "fs/mount/request/request.h"
 #include "fs/status/holdings.h"
 
 static_assert(2 * LIMIT_FILE_FENCES + 2 * LIMIT_USER_FILE_FENCES <=
@@ -144,20 +143,6 @@ void handle_fence_list_mapped(struct handles *h, const struct handle *handle,
 	pthread_mutex_unlock(&h->lock);
 }
 
-void handle_fence_begin_write_back(struct handles *h, struct request *r)
-{
-	pthread_mutex_lock(&h->lock);
-	LIST_INSERT_HEAD(&h->write_backs, r, write_back.link);
-	pthread_mutex_unlock(&h->lock);
-}
-
-void handle_fence_end_write_back(struct handles *h, struct request *r)
-{
-	pthread_mutex_lock(&h->lock);
-	LIST_REMOVE(r, write_back.link);
-	pthread_mutex_unlock(&h->lock);
-}
-
 /* A file whose pages were never filled has none to write back. */
 bool handle_fence_is_mapped(struct handles *h, struct fs_run_lock lock)
 {
@@ -173,21 +158,6 @@ bool handle_fence_is_mapped(struct handles *h, struct fs_run_lock lock)
 	}
 	pthread_mutex_unlock(&h->lock);
 	return f != NULL;
-}
-
-bool handle_fence_is_writing_back(struct handles *h, struct fs_run_lock lock)
-{
-	const struct request *r;
-
-	pthread_mutex_lock(&h->lock);
-	LIST_FOREACH (r, &h->write_backs, write_back.link) {
-		if (!r->has_caller_fence ||
-		    fs_caller_fence_has(&r->caller_fence, lock)) {
-			break;
-		}
-	}
-	pthread_mutex_unlock(&h->lock);
-	return r != NULL;
 }
 
 void handle_fence_end_run(struct handles *h, uint64_t lock_handle)

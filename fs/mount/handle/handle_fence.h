@@ -36,13 +36,8 @@ void handle_fence_of_truncation(struct handles *h, const struct handle *handle,
  * for, and some may be repeated. */
 void handle_fence_list_mapped(struct handles *h, const struct handle *handle,
 			      struct buffer *locks);
-/* r is a write-back. It begins before its fence is found, and ends before its
- * reply. */
-void handle_fence_begin_write_back(struct handles *h, struct request *r);
-void handle_fence_end_write_back(struct handles *h, struct request *r);
-/* The two conditions of HF4. Ask in this order. */
+/* The first condition of HF4. Then ask caller_fence_is_writing_back(). */
 bool handle_fence_is_mapped(struct handles *h, struct fs_run_lock lock);
-bool handle_fence_is_writing_back(struct handles *h, struct fs_run_lock lock);
 /* The run under the lock of this handle has ended (HF2). */
 void handle_fence_end_run(struct handles *h, uint64_t lock_handle);
 /* The handle is about to be freed. The lock is held. */

@@ -19,11 +19,9 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
-#include "base/workers.h"
+#include "fs/mount/common/mount_common.h"
 
 enum { HARD_WAIT_MS = 1000 };
-
-struct mount;
 
 /* The wait of one call. Its owner zeroes it and sets since_ms. */
 struct hard_wait {
@@ -33,7 +31,15 @@ struct hard_wait {
 	LIST_ENTRY(hard_wait) link;
 };
 
+struct mount_waits {
+	bool is_hard;	   /* that is in effect */
+	size_t count;	   /* of the calls that wait for a quorum */
+	uint64_t since_ms; /* when the oldest began */
+};
+
 struct hard {
+	struct mount_common *common;
+	struct locker *locker;
 	atomic_bool is_on;
 	/* Held while is_on changes; taken before the locker's mutex. */
 	pthread_mutex_t switch_lock;
@@ -48,11 +54,13 @@ struct hard {
 	uint64_t init_seen_ms, init_stuck_ms; /* caller_init_is_stuck() */
 };
 
-void hard_init(struct hard *h);
+void hard_init(struct hard *h, struct mount_common *common);
 void hard_deinit(struct hard *h);
+void hard_set(struct hard *h, bool is_hard); /* once h->locker is set */
+struct mount_waits hard_get_waits(struct hard *h);
 
 /* Return 0 if the call goes on waiting, else STATUS_TIMED_OUT. */
-int hard_patience(struct mount *m, struct hard_wait *w);
-void hard_wait_end(struct mount *m, struct hard_wait *w);
+int hard_patience(struct hard *h, struct hard_wait *w);
+void hard_wait_end(struct hard *h, struct hard_wait *w);
 
 #endif

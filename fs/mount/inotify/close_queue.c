@@ -9,7 +9,8 @@
 enum { AGAIN_MS = 1000 };
 
 struct close_queue {
-	struct mount *mount;
+	struct mount_common *common;
+	struct handles *handles;
 	struct work work;
 	pthread_mutex_t lock;
 	struct buffer inos; /* uint64_t, oldest first */
@@ -32,10 +33,10 @@ static void put(struct close_queue *q, struct bytes inos, uint64_t delay_ms)
 		q->due_ms = clock_ms() + delay_ms;
 	}
 	buffer_append_bytes(&q->inos, inos);
-	if (!q->is_queued && !q->mount->stopping) {
+	if (!q->is_queued && !q->common->stopping) {
 		q->is_queued = true;
-		mount_busy(q->mount);
-		workers_submit_later(&q->mount->workers, &q->work);
+		mount_busy(q->common);
+		workers_submit_later(&q->common->workers, &q->work);
 	}
 	pthread_mutex_unlock(&q->lock);
 }
@@ -68,7 +69,7 @@ static void settle(struct close_queue *q, struct buffer *taken, int status)
 
 void close_queue_add(struct close_queue *q, uint64_t ino)
 {
-	if (kv_level(q->mount->kv) >= FS_LEVEL_CONDITIONS) {
+	if (kv_level(q->common->kv) >= FS_LEVEL_CONDITIONS) {
 		put(q, bytes_of(&ino, sizeof ino), WORKERS_LATER_MS);
 	}
 }
@@ -78,17 +79,17 @@ void close_queue_add(struct close_queue *q, uint64_t ino)
 static void sent(void *context, int status, struct bytes result)
 {
 	struct sending *s = context;
-	struct mount *m = s->queue->mount;
+	struct mount_common *c = s->queue->common;
 
 	(void)result;
 	settle(s->queue, &s->inos, status);
 	mem_free(s);
-	mount_done(m);
+	mount_done(c);
 }
 
 static bool send_some(struct close_queue *q)
 {
-	struct mount *m = q->mount;
+	struct mount_common *c = q->common;
 	struct fs_op op = {.kind = FS_OP_CLOSE,
 			   .origin = {.uid = FS_UID_UNKNOWN, .is_mount = true}};
 	struct sending s = {.queue = q};
@@ -97,11 +98,11 @@ static bool send_some(struct close_queue *q)
 	if (!take(q, &op, &s.inos)) {
 		return false;
 	}
-	memcpy(op.origin.node, m->node_name, sizeof op.origin.node);
+	memcpy(op.origin.node, c->node_name, sizeof op.origin.node);
 	fs_op_encode(&op, &encoded);
-	mount_busy(m);
-	(void)kv_propose(m->kv, buffer_bytes(&encoded),
-			 clock_ms() + m->config.timeout_ms, sent,
+	mount_busy(c);
+	(void)kv_propose(c->kv, buffer_bytes(&encoded),
+			 clock_ms() + c->config->timeout_ms, sent,
 			 mem_copy(&s, sizeof s));
 	buffer_deinit(&encoded);
 	return true;
@@ -112,12 +113,12 @@ static bool send_some(struct close_queue *q)
 static void run(struct work *work)
 {
 	struct close_queue *q = CONTAINER_OF(work, struct close_queue, work);
-	struct mount *m = q->mount;
+	struct mount_common *c = q->common;
 	size_t entries = 0;
 	bool is_queued;
 
 	pthread_mutex_lock(&q->lock);
-	if (clock_ms() >= q->due_ms && !m->stopping) {
+	if (clock_ms() >= q->due_ms && !c->stopping) {
 		entries =
 			howmany(q->inos.size, FS_PURGE_MAX * sizeof(uint64_t));
 	}
@@ -126,12 +127,12 @@ static void run(struct work *work)
 		entries--;
 	}
 	pthread_mutex_lock(&q->lock);
-	is_queued = q->is_queued = q->inos.size > 0 && !m->stopping;
+	is_queued = q->is_queued = q->inos.size > 0 && !c->stopping;
 	pthread_mutex_unlock(&q->lock);
 	if (is_queued) {
-		workers_submit_later(&m->workers, work);
+		workers_submit_later(&c->workers, work);
 	} else {
-		mount_done(m);
+		mount_done(c);
 	}
 }
 
@@ -158,43 +159,44 @@ static bool writes(const struct fs_op *op)
 	}
 }
 
-void close_queue_load(struct close_queue *q, struct request *r,
-		      struct fs_op *op)
+void close_queue_load(struct close_queue *q, struct close_load *load,
+		      struct handle *handle, struct fs_op *op)
 {
-	struct mount *m = q->mount;
+	struct mount_common *c = q->common;
 	bool marks = op->kind == FS_OP_CREATE;
 
-	if (r->handle != NULL && writes(op)) {
-		marks = handle_record_write(&m->handles, r->handle,
-					    kv_session(m->kv));
+	if (handle != NULL && writes(op)) {
+		marks = handle_record_write(q->handles, handle,
+					    kv_session(c->kv));
 	}
-	if (kv_level(m->kv) >= FS_LEVEL_CONDITIONS) {
-		op->flags |= marks && handles_may_mark(&m->handles)
-				     ? FS_UNCLOSED
-				     : 0;
-		r->proposal.marks = marks && r->handle != NULL;
-		(void)take(q, op, &r->proposal.closes);
+	if (kv_level(c->kv) >= FS_LEVEL_CONDITIONS) {
+		op->flags |=
+			marks && handles_may_mark(q->handles) ? FS_UNCLOSED : 0;
+		load->marked = marks ? handle : NULL;
+		(void)take(q, op, &load->closes);
 	}
 }
 
-void close_queue_unload(struct close_queue *q, struct request *r, int status,
-			int error)
+void close_queue_unload(struct close_queue *q, struct close_load *load,
+			int status, int error)
 {
-	if (r->proposal.marks && error == 0) {
-		handle_record_mark(&q->mount->handles, r->handle,
-				   kv_session(q->mount->kv));
+	if (load->marked != NULL && error == 0) {
+		handle_record_mark(q->handles, load->marked,
+				   kv_session(q->common->kv));
 	}
-	r->proposal.marks = false;
-	settle(q, &r->proposal.closes, status);
+	load->marked = NULL;
+	settle(q, &load->closes, status);
 }
 
 /* --- Life cycle ----------------------------------------------------------- */
 
-struct close_queue *close_queue_new(struct mount *m)
+struct close_queue *close_queue_new(struct mount_common *common,
+				    struct handles *handles)
 {
 	struct close_queue *q = mem_zalloc(sizeof *q);
 
-	q->mount = m;
+	q->common = common;
+	q->handles = handles;
 	q->work.run = run;
 	pthread_mutex_init(&q->lock, NULL);
 	return q;
@@ -209,14 +211,14 @@ void close_queue_free(struct close_queue *q)
 
 void close_queue_resume(struct close_queue *q)
 {
-	struct mount *m = q->mount;
+	struct mount_common *c = q->common;
 	struct buffer inos = {0};
 	uint64_t ino;
-	int rc = fs_unclosed(kv_newest(m->kv), kv_session(m->kv), &inos);
+	int rc = fs_unclosed(kv_newest(c->kv), kv_session(c->kv), &inos);
 
 	for (size_t pos = 0; rc == 0 && pos < inos.size; pos += sizeof ino) {
 		memcpy(&ino, inos.data + pos, sizeof ino);
-		if (!handles_has_writer(&m->handles, ino)) {
+		if (!handles_has_writer(q->handles, ino)) {
 			close_queue_add(q, ino);
 		}
 	}

@@ -11,9 +11,17 @@
 #ifndef FS_MOUNT_INOTIFY_CLOSE_QUEUE_H
 #define FS_MOUNT_INOTIFY_CLOSE_QUEUE_H
 
-#include "fs/mount/request/request.h"
+#include "fs/mount/common/mount_common.h"
+#include "fs/mount/handle/handle.h"
 
-struct close_queue *close_queue_new(struct mount *m);
+/* What one proposal carries. All zeros at first. */
+struct close_load {
+	struct buffer closes;
+	struct handle *marked; /* it marks that file as unclosed; or NULL */
+};
+
+struct close_queue *close_queue_new(struct mount_common *common,
+				    struct handles *handles);
 /* Call it after the workers have stopped. */
 void close_queue_free(struct close_queue *q);
 /* Report the closes that the previous daemon has left unreported. Call it after
@@ -24,13 +32,13 @@ void close_queue_add(struct close_queue *q, uint64_t ino);
 /* Propose the waiting closes now, ahead of an operation that cannot carry them
  * because its origin is not this mount. */
 void close_queue_flush(struct close_queue *q);
-/* r is about to propose op. Let it carry closes, and mark its file if
- * necessary. */
-void close_queue_load(struct close_queue *q, struct request *r,
-		      struct fs_op *op);
+/* op is about to be proposed through this handle, which may be NULL. Let it carry closes,
+ * and mark its file if necessary. */
+void close_queue_load(struct close_queue *q, struct close_load *load,
+		      struct handle *handle, struct fs_op *op);
 /* kv has answered that proposal with this status, and the tree with this
  * error. */
-void close_queue_unload(struct close_queue *q, struct request *r, int status,
-			int error);
+void close_queue_unload(struct close_queue *q, struct close_load *load,
+			int status, int error);
 
 #endif

@@ -57,14 +57,15 @@ bool inotify_is_pending(struct inotify *inotify, uint64_t dir)
 /* Once a request has waited in vain, no other waits until the event of that
  * change is raised. Otherwise, during a backlog, each path through the
  * directory would be delayed by the full GETATTR_MS. */
-static bool is_worth_waiting(struct inotify *inotify, const struct request *r)
+static bool is_worth_waiting(struct inotify *inotify, uint64_t index,
+			     uint64_t arrived_ms)
 {
 	bool is_worth;
 
 	pthread_mutex_lock(&inotify->lock);
 	if (inotify->late_index <= inotify->raised_index &&
-	    clock_ms() >= r->arrived_ms + GETATTR_MS) {
-		inotify->late_index = r->getattr.awaited_index;
+	    clock_ms() >= arrived_ms + GETATTR_MS) {
+		inotify->late_index = index;
 	}
 	is_worth = inotify->late_index <= inotify->raised_index;
 	pthread_mutex_unlock(&inotify->lock);
@@ -73,19 +74,18 @@ static bool is_worth_waiting(struct inotify *inotify, const struct request *r)
 
 /* The caller may hold the lock of the directory, for which the injector
  * waits. */
-bool inotify_delays_getattr(struct inotify *inotify, struct request *r)
+bool inotify_delays_getattr(struct inotify *inotify, uint64_t dir,
+			    uint64_t arrived_ms, struct inotify_getattr *wait)
 {
 	enum { BLOCKED_POLLS = 3 };
 
-	if (!S_ISDIR(r->attr.mode) ||
-	    !is_pending(inotify, r->ino, &r->getattr.awaited_index) ||
-	    !is_worth_waiting(inotify, r)) {
+	if (!is_pending(inotify, dir, &wait->awaited_index) ||
+	    !is_worth_waiting(inotify, wait->awaited_index, arrived_ms)) {
 		return false;
 	}
-	r->getattr.blocked_polls = caller_is_blocked(injector_pid())
-					   ? r->getattr.blocked_polls + 1
-					   : 0;
-	return r->getattr.blocked_polls < BLOCKED_POLLS;
+	wait->blocked_polls =
+		caller_is_blocked(injector_pid()) ? wait->blocked_polls + 1 : 0;
+	return wait->blocked_polls < BLOCKED_POLLS;
 }
 
 /* --- Programs ------------------------------------------------------------- */
@@ -102,22 +102,23 @@ static void set_opened(struct inotify *inotify, uint64_t ino)
 bool delay_set_open(struct inotify *inotify, uint64_t ino)
 {
 	set_opened(inotify, ino);
-	if (ino != 0 && handles_is_executed(&inotify->mount->handles, ino)) {
+	if (ino != 0 && handles_is_executed(inotify->handles, ino)) {
 		set_opened(inotify, 0);
 		return false;
 	}
 	return true;
 }
 
-bool inotify_delays_exec(struct inotify *inotify, const struct request *r)
+bool inotify_delays_exec(struct inotify *inotify, uint64_t ino,
+			 uint64_t arrived_ms)
 {
 	bool delays;
 
 	pthread_mutex_lock(&inotify->lock);
-	delays = inotify->opened_ino == r->ino;
+	delays = inotify->opened_ino == ino;
 	pthread_mutex_unlock(&inotify->lock);
 	return delays &&
-	       clock_ms() < r->arrived_ms + r->mount->config.timeout_ms;
+	       clock_ms() < arrived_ms + inotify->common->config->timeout_ms;
 }
 
 /* --- Sizes ---------------------------------------------------------------- */
@@ -126,30 +127,30 @@ bool inotify_delays_exec(struct inotify *inotify, const struct request *r)
  * the meantime. */
 void delay_set_size(struct inotify *inotify, uint64_t ino, uint64_t size)
 {
-	struct mount *m = inotify->mount;
 	uint64_t last_ino, last_size;
 
 	pthread_mutex_lock(&inotify->lock);
 	last_ino = ino == 0 ? inotify->sized_ino : 0;
 	last_size = inotify->size;
 	if (last_ino != 0) {
-		invalidate_record_size(m, last_ino, last_size);
+		invalidate_record_size(inotify->invalidator, last_ino,
+				       last_size);
 	}
 	inotify->sized_ino = ino;
 	inotify->size = size;
 	pthread_mutex_unlock(&inotify->lock);
-	if (last_ino != 0 && handles_is_open(&m->handles, last_ino)) {
-		invalidate_queue_add(&m->invalidations, last_ino);
+	if (last_ino != 0 && handles_is_open(inotify->handles, last_ino)) {
+		invalidate_queue_add(inotify->invalidations, last_ino);
 	}
 }
 
-bool inotify_delays_size(struct inotify *inotify, const struct request *r)
+bool inotify_delays_size(struct inotify *inotify, const struct fs_attr *attr,
+			 uint64_t arrived_ms)
 {
 	bool delays;
 
 	pthread_mutex_lock(&inotify->lock);
-	delays = inotify->sized_ino == r->attr.ino &&
-		 r->attr.size > inotify->size;
+	delays = inotify->sized_ino == attr->ino && attr->size > inotify->size;
 	pthread_mutex_unlock(&inotify->lock);
-	return delays && clock_ms() < r->arrived_ms + CALL_MS;
+	return delays && clock_ms() < arrived_ms + CALL_MS;
 }

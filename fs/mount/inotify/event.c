@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <stdio.h>
 
+#include "base/metrics/metric.h"
 #include "fs/mount/inotify/inotify_internal.h"
 
 enum {
@@ -97,7 +98,7 @@ static int touch_current(struct inotify *inotify, const struct fs_event *e)
 		.call = INJECT_TOUCH, .index = e->index, .name = name_of(e, 0)};
 	struct fs_attr current;
 
-	if (fs_lookup(kv_newest(inotify->mount->kv), e->dir,
+	if (fs_lookup(kv_newest(inotify->kv), e->dir,
 		      bytes_of_text(step.name.at.text), &current) == 0) {
 		step.name.ino = current.ino;
 		step.name.type = current.mode & S_IFMT;
@@ -138,7 +139,7 @@ static bool touch_if_kept(struct inotify *inotify, const struct fs_event *e,
 {
 	struct fs_attr attr;
 
-	if (fs_getattr(kv_newest(inotify->mount->kv), ino, &attr) != 0 ||
+	if (fs_getattr(kv_newest(inotify->kv), ino, &attr) != 0 ||
 	    attr.nlink == 0) {
 		return false;
 	}
@@ -205,8 +206,7 @@ static int raise_rename(struct inotify *inotify, const struct fs_event *e)
 	struct fs_attr other;
 
 	if (e->kind == FS_EVENT_EXCHANGE &&
-	    fs_getattr(kv_newest(inotify->mount->kv), e->replaced, &other) ==
-		    0) {
+	    fs_getattr(kv_newest(inotify->kv), e->replaced, &other) == 0) {
 		step.name.type = other.mode & S_IFMT;
 	}
 	step.from.is_moved = step.from.needs_lookup = true;
@@ -245,10 +245,10 @@ static bool implies_close(struct inotify *inotify, const struct fs_event *e)
 {
 	struct fs_attr attr;
 
-	if (kv_level(inotify->mount->kv) >= FS_LEVEL_CONDITIONS) {
+	if (kv_level(inotify->kv) >= FS_LEVEL_CONDITIONS) {
 		return !e->origin.is_mount;
 	}
-	return fs_getattr(kv_newest(inotify->mount->kv), e->ino, &attr) != 0 ||
+	return fs_getattr(kv_newest(inotify->kv), e->ino, &attr) != 0 ||
 	       (attr.mode & 0111) == 0;
 }
 
@@ -298,16 +298,17 @@ int event_raise_close(struct inotify *inotify, const struct fs_event *e)
  * the name of the highest also drops all that is unused below it. From the
  * bottom, each name of a deep directory would cost a walk of its whole path. No
  * path has more names than are climbed. */
-static uint64_t highest_deleted(struct mount *m, uint64_t ino)
+static uint64_t highest_deleted(struct inotify *inotify, uint64_t ino)
 {
 	struct kernel_name name, above;
 	struct fs_attr dir;
 
-	for (int i = 0; i < LIMIT_PATH_BYTES / 2 &&
-			kernel_inodes_name(&m->inodes, ino, 0, &name) &&
-			kernel_inodes_name(&m->inodes, name.dir, 0, &above) &&
-			fs_getattr(kv_newest(m->kv), name.dir, &dir) == 0 &&
-			dir.nlink == 0;
+	for (int i = 0;
+	     i < LIMIT_PATH_BYTES / 2 &&
+	     kernel_inodes_name(inotify->inodes, ino, 0, &name) &&
+	     kernel_inodes_name(inotify->inodes, name.dir, 0, &above) &&
+	     fs_getattr(kv_newest(inotify->kv), name.dir, &dir) == 0 &&
+	     dir.nlink == 0;
 	     i++) {
 		ino = name.dir;
 	}
@@ -322,7 +323,7 @@ static void drop_names(struct inotify *inotify, uint64_t ino)
 
 	for (size_t i = 0;
 	     i < KERNEL_NAMES_MAX &&
-	     kernel_inodes_name(&inotify->mount->inodes, ino, 0, &step.name.at);
+	     kernel_inodes_name(inotify->inodes, ino, 0, &step.name.at);
 	     i++) {
 		if (script_run(inotify, &step) != 0) {
 			break;
@@ -345,7 +346,7 @@ bool event_drop_names(struct inotify *inotify)
 		if (ino == 0) {
 			return false;
 		}
-		drop_names(inotify, highest_deleted(inotify->mount, ino));
+		drop_names(inotify, highest_deleted(inotify, ino));
 	}
 	return true;
 }
@@ -354,8 +355,7 @@ bool event_drop_names(struct inotify *inotify)
  * be dropped. That empties the kernel's cache, and is therefore done once. */
 void event_drop_inherited_names(struct inotify *inotify)
 {
-	if (inotify->mount->inodes.is_incomplete &&
-	    !inotify->has_dropped_inherited) {
+	if (inotify->inodes->is_incomplete && !inotify->has_dropped_inherited) {
 		int error = script_run(
 			inotify, &(struct script_step){.call = INJECT_REMOUNT,
 						       .index = UINT64_MAX,
@@ -394,13 +394,12 @@ static int end_watches(struct inotify *inotify, uint64_t ino, uint32_t type)
  * usage scan asks again for a file that has failed, which still has content. */
 void event_end_watches(struct inotify *inotify, uint64_t ino)
 {
-	struct mount *m = inotify->mount;
 	struct fs_attr attr;
-	bool is_freed = fs_getattr(kv_newest(m->kv), ino, &attr) != 0;
+	bool is_freed = fs_getattr(kv_newest(inotify->kv), ino, &attr) != 0;
 	uint32_t type = is_freed ? S_IFREG : attr.mode & S_IFMT;
 	int error;
 
-	if (kernel_inodes_is_unlinked(&m->inodes, ino) ||
+	if (kernel_inodes_is_unlinked(inotify->inodes, ino) ||
 	    (S_ISDIR(type) && !inotify->raises_all &&
 	     !watch_scan_has(&inotify->watched, ino))) {
 		return;
@@ -409,7 +408,7 @@ void event_end_watches(struct inotify *inotify, uint64_t ino)
 	if (error == EISDIR && is_freed) {
 		error = end_watches(inotify, ino, S_IFDIR);
 	}
-	kernel_inodes_set_unlinked(&m->inodes, ino,
+	kernel_inodes_set_unlinked(inotify->inodes, ino,
 				   error == 0 || S_ISDIR(type));
 }
 

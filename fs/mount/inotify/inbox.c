@@ -38,7 +38,7 @@ void inotify_add_unknown_outcome(struct inotify *inotify, uint64_t event_key,
 	struct unknown_outcome outcome = {event_key, index, UINT64_MAX, 0};
 
 	if (event_key == 0 ||
-	    inotify->mount->config.inotify == MOUNT_INOTIFY_OFF) {
+	    inotify->common->config->inotify == MOUNT_INOTIFY_OFF) {
 		return;
 	}
 	pthread_mutex_lock(&inotify->lock);

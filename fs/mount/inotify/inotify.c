@@ -50,7 +50,7 @@ static bool is_in(const struct buffer *watched, const struct fs_event *e)
 /* The kernel has raised the events of this mount's own changes. */
 static bool is_wanted(struct inotify *inotify, const struct fs_event *e)
 {
-	return !mount_is_origin(inotify->mount, &e->origin) &&
+	return !mount_is_origin(inotify->common, &e->origin) &&
 	       (is_in(&inotify->watched, e) ||
 		(inotify->raises_all && rules_may_be_watched(inotify, e)));
 }
@@ -83,10 +83,10 @@ static void log_missed(struct inotify *inotify)
 static void save_position(const struct inotify *inotify,
 			  struct journal_position at)
 {
-	if (inotify->mount->config.takeover_state != NULL &&
+	if (inotify->common->config->takeover_state != NULL &&
 	    !inotify->is_stopping) {
 		struct takeover_state_head *head = takeover_state_head(
-			inotify->mount->config.takeover_state);
+			inotify->common->config->takeover_state);
 
 		head->inotify_next_event = at.event;
 		head->inotify_next_close = at.close;
@@ -99,7 +99,7 @@ static int next_change(struct inotify *inotify, struct journal_position *at,
 		       struct journal_position end, struct buffer memory[2],
 		       struct fs_event *e, bool *is_close)
 {
-	struct kv_reader *state = kv_newest(inotify->mount->kv);
+	struct kv_reader *state = kv_newest(inotify->kv);
 	struct fs_event close;
 
 	*is_close = false;
@@ -182,7 +182,7 @@ static void raise_range(struct inotify *inotify, struct journal_position at,
 /* May there be a watch that the last scan has not found? */
 static bool is_unsure(const struct inotify *inotify)
 {
-	return inotify->mount->config.inotify == MOUNT_INOTIFY_WATCHED &&
+	return inotify->common->config->inotify == MOUNT_INOTIFY_WATCHED &&
 	       inotify->used_ms + WATCH_AFTER_MS >= inotify->scanned_ms;
 }
 
@@ -233,7 +233,7 @@ static void scan_some(struct inotify *inotify, bool has_changes)
 {
 	if (!inotify->scan.is_running && is_scan_due(inotify, has_changes)) {
 		inotify->scan_position = inotify->seen;
-		watch_scan_begin(&inotify->scan, &inotify->mount->watch.mount,
+		watch_scan_begin(&inotify->scan, &inotify->common->watch.mount,
 				 clock_ms());
 	}
 	while (inotify->scan.is_running) {
@@ -251,7 +251,7 @@ static void update_scope(struct inotify *inotify)
 {
 	pthread_mutex_lock(&inotify->lock);
 	inotify->raises_all =
-		inotify->mount->config.inotify == MOUNT_INOTIFY_ALL ||
+		inotify->common->config->inotify == MOUNT_INOTIFY_ALL ||
 		(is_unsure(inotify) && inotify->scan.cost_us > CHEAP_US);
 	pthread_mutex_unlock(&inotify->lock);
 	if (inotify->raises_all) {
@@ -268,13 +268,13 @@ static bool get_journal_range(struct inotify *inotify,
 			      struct journal_position *first,
 			      struct journal_position *end)
 {
-	struct kv_view *view = kv_view_open(inotify->mount->kv);
+	struct kv_view *view = kv_view_open(inotify->kv);
 	struct fs_journal_span events, closes;
 	bool is_read =
 		fs_journal_span(&view->reader, &events) == 0 &&
 		journal_ring_span(&view->reader, KEY_CLOSES, &closes) == 0;
 
-	kv_view_close(inotify->mount->kv, view);
+	kv_view_close(inotify->kv, view);
 	if (is_read) {
 		*first = (struct journal_position){events.first, closes.first};
 		*end = (struct journal_position){events.next, closes.next};
@@ -303,7 +303,7 @@ static void skip_lost(struct inotify *inotify, uint64_t first, uint64_t *seen,
 /* Return whether there were changes. */
 static bool catch_up(struct inotify *inotify)
 {
-	uint64_t applied = kv_applied(inotify->mount->kv);
+	uint64_t applied = kv_applied(inotify->kv);
 	struct journal_position first, end;
 	bool has_changes = get_journal_range(inotify, &first, &end) &&
 			   is_before(inotify->seen, end);
@@ -341,7 +341,7 @@ static void find_freed(struct inotify *inotify)
 
 	for (size_t i = 0; i < inotify->watched.size / sizeof *inos; i++) {
 		if (inos[i] < PLACEHOLDER_INO_MIN &&
-		    fs_getattr(kv_newest(inotify->mount->kv), inos[i], &attr) ==
+		    fs_getattr(kv_newest(inotify->kv), inos[i], &attr) ==
 			    -ESTALE) {
 			inotify_end_watches(inotify, inos[i]);
 		}
@@ -366,7 +366,7 @@ static bool end_next_watches(struct inotify *inotify)
 		buffer_reset(&inotify->new_endings);
 		pthread_mutex_unlock(&inotify->lock);
 		if (endings->size > 0 &&
-		    inotify->mount->config.inotify != MOUNT_INOTIFY_OFF) {
+		    inotify->common->config->inotify != MOUNT_INOTIFY_OFF) {
 			(void)get_journal_range(inotify, &first,
 						&inotify->endings_position);
 		}
@@ -419,7 +419,7 @@ static void *follow_journal(void *context)
 
 	while (!inotify->is_stopping) {
 		restart_if_gone(inotify, 0);
-		if (inotify->mount->config.inotify != MOUNT_INOTIFY_OFF) {
+		if (inotify->common->config->inotify != MOUNT_INOTIFY_OFF) {
 			scan_some(inotify, catch_up(inotify));
 			unknown_outcomes_resolve(inotify);
 			log_missed(inotify);
@@ -439,7 +439,7 @@ static void on_notification(void *context, uint64_t index, struct bytes encoded)
 
 	if (fs_notification_decode(encoded, &notification) == 0 &&
 	    notification.kind == FS_NOTIFICATION_ENTRY &&
-	    !mount_has_made(inotify->mount, &notification)) {
+	    !mount_has_made(inotify->common, &notification)) {
 		delay_set_pending(inotify, notification.dir, index);
 	}
 	inbox_wake(inotify);
@@ -447,12 +447,20 @@ static void on_notification(void *context, uint64_t index, struct bytes encoded)
 
 /* --- Life cycle ----------------------------------------------------------- */
 
-struct inotify *inotify_new(struct mount *m)
+struct inotify *inotify_new(struct invalidate_queue *invalidations,
+			    struct attr_cache *attrs)
 {
+	const struct invalidator *invalidator = invalidations->invalidator;
 	struct inotify *inotify = mem_zalloc(sizeof *inotify);
 	struct journal_position first;
 
-	inotify->mount = m;
+	*inotify = (struct inotify){.common = invalidator->common,
+				    .kv = invalidator->common->kv,
+				    .handles = invalidator->handles,
+				    .inodes = invalidator->inodes,
+				    .attrs = attrs,
+				    .invalidations = invalidations,
+				    .invalidator = invalidator};
 	inotify->used_ms = clock_ms();
 	/* The kernel may still have the placeholders of earlier daemons. */
 	inotify->last_placeholder = PLACEHOLDER_INO_MIN + (clock_ms() << 16);
@@ -461,11 +469,11 @@ struct inotify *inotify_new(struct mount *m)
 	wait_init(&inotify->wake);
 	wait_init(&inotify->barrier_passed);
 	(void)get_journal_range(inotify, &first, &inotify->seen);
-	if (m->config.inherited_device != 0) {
-		const struct takeover_state_head *head =
-			takeover_state_head(m->config.takeover_state);
+	if (inotify->common->config->inherited_device != 0) {
+		const struct takeover_state_head *head = takeover_state_head(
+			inotify->common->config->takeover_state);
 
-		inotify->inherited_index = kv_applied(m->kv);
+		inotify->inherited_index = kv_applied(inotify->kv);
 		inotify->has_inherited_position = head->inotify_next_event != 0;
 		if (inotify->has_inherited_position) {
 			inotify->seen = (struct journal_position){
@@ -483,7 +491,7 @@ void inotify_on_repaired(struct inotify *inotify)
 	struct journal_position *seen = &inotify->seen;
 	struct journal_position first, end;
 
-	inotify->inherited_index = kv_applied(inotify->mount->kv);
+	inotify->inherited_index = kv_applied(inotify->kv);
 	if (get_journal_range(inotify, &first, &end)) {
 		seen->event = seen->event < end.event ? seen->event : end.event;
 		seen->close = seen->close < end.close ? seen->close : end.close;
@@ -494,7 +502,7 @@ void inotify_on_repaired(struct inotify *inotify)
 void inotify_start(struct inotify *inotify)
 {
 	bool raises = injector_is_wanted() &&
-		      inotify->mount->config.inotify != MOUNT_INOTIFY_OFF;
+		      inotify->common->config->inotify != MOUNT_INOTIFY_OFF;
 
 	save_position(inotify,
 		      raises ? inotify->seen : (struct journal_position){0});
@@ -503,7 +511,7 @@ void inotify_start(struct inotify *inotify)
 	}
 	restart_record_pid(inotify, true);
 	if (raises) {
-		kv_watch(inotify->mount->kv, on_notification, inotify);
+		kv_watch(inotify->kv, on_notification, inotify);
 	}
 	thread_start(&inotify->thread, "raftfs-events", follow_journal,
 		     inotify);
@@ -514,8 +522,8 @@ void inotify_stop(struct inotify *inotify)
 	if (!injector_is_wanted() || inotify->is_stopping) {
 		return;
 	}
-	if (inotify->mount->config.inotify != MOUNT_INOTIFY_OFF) {
-		kv_unwatch(inotify->mount->kv, on_notification, inotify);
+	if (inotify->common->config->inotify != MOUNT_INOTIFY_OFF) {
+		kv_unwatch(inotify->kv, on_notification, inotify);
 	}
 	pthread_mutex_lock(&inotify->lock);
 	inotify->is_stopping = true;

@@ -30,11 +30,13 @@
 #ifndef FS_MOUNT_INOTIFY_INOTIFY_H
 #define FS_MOUNT_INOTIFY_INOTIFY_H
 
-#include "fs/mount/request/request.h"
+#include "fs/mount/cache/attr_cache.h"
+#include "fs/mount/cache/invalidate_queue.h"
 
 /* Call these in this order. Requests may be served from inotify_new() to
  * inotify_free(). */
-struct inotify *inotify_new(struct mount *m);
+struct inotify *inotify_new(struct invalidate_queue *invalidations,
+			    struct attr_cache *attrs);
 void inotify_start(struct inotify *inotify);
 void inotify_stop(struct inotify *inotify);
 void inotify_free(struct inotify *inotify);
@@ -73,13 +75,21 @@ bool inotify_is_pending(struct inotify *inotify, uint64_t dir);
 /* If one of the following functions returns true, the request has to wait. Ask
  * again after WORKERS_SOON_MS. */
 
-/* Must the GETATTR r wait for a pending event of its directory? It waits for at
+struct inotify_getattr { /* all zeros at first */
+	uint64_t awaited_index;
+	unsigned blocked_polls;
+};
+
+/* Must a GETATTR wait for a pending event of its directory? It waits for at
  * most 50 ms, and not at all while the injector lags by more than that. */
-bool inotify_delays_getattr(struct inotify *inotify, struct request *r);
+bool inotify_delays_getattr(struct inotify *inotify, uint64_t dir,
+			    uint64_t arrived_ms, struct inotify_getattr *wait);
 /* May the injector have the file open for writing? execve(2) would fail then.
  * The caller's handle must have is_for_exec already. */
-bool inotify_delays_exec(struct inotify *inotify, const struct request *r);
-/* May the injector still give the kernel a size below that of r->attr? */
-bool inotify_delays_size(struct inotify *inotify, const struct request *r);
+bool inotify_delays_exec(struct inotify *inotify, uint64_t ino,
+			 uint64_t arrived_ms);
+/* May the injector still give the kernel a size below that of attr? */
+bool inotify_delays_size(struct inotify *inotify, const struct fs_attr *attr,
+			 uint64_t arrived_ms);
 
 #endif

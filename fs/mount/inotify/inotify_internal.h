@@ -73,7 +73,13 @@ struct journal_position {
 };
 
 struct inotify {
-	struct mount *mount;
+	struct mount_common *common;
+	struct kv *kv;
+	struct handles *handles;
+	struct kernel_inodes *inodes;
+	struct attr_cache *attrs;
+	struct invalidate_queue *invalidations;
+	const struct invalidator *invalidator;
 	pthread_t thread;
 	/* An earlier daemon may have shown the changes up to this index. */
 	uint64_t inherited_index;

@@ -60,7 +60,7 @@ void replaced_tree_each(struct inotify *inotify, const struct fs_event *replace,
 	uint64_t emptied = 0;
 
 	while (!inotify->is_stopping) {
-		if (!read_next(inotify->mount->kv, &w)) {
+		if (!read_next(inotify->kv, &w)) {
 			if (above.size == 0) {
 				break;
 			}

@@ -10,11 +10,10 @@
 #include <unistd.h>
 
 #include "fs/mount/cache/invalidate.h"
+#include "fs/mount/common/read_mode.h"
 #include "fs/mount/inotify/inotify_internal.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/kernel/kernel_format.h"
-#include "fs/mount/kernel/read_mode.h"
-#include "fs/mount/virtual/status_files.h"
 
 struct reply {
 	int error;
@@ -52,14 +51,14 @@ static void on_ready(void *context, int status, bool fell_back)
  * thread waits here. */
 static bool pass_barrier(struct inotify *inotify, uint64_t ino)
 {
-	struct mount *m = inotify->mount;
 	struct barrier_wait w = {.inotify = inotify};
 
 	if (ino == 0 || ino >= PLACEHOLDER_INO_MIN ||
-	    read_mode_is_covered(m, ino)) {
+	    read_mode_is_covered(inotify->common, ino)) {
 		return true;
 	}
-	(void)kv_barrier(m->kv, read_mode_of(m, ino), on_ready, &w);
+	(void)kv_barrier(inotify->kv, read_mode_of(inotify->common, ino),
+			 on_ready, &w);
 	pthread_mutex_lock(&inotify->lock);
 	while (!w.is_over) {
 		pthread_cond_wait(&inotify->barrier_passed, &inotify->lock);
@@ -111,19 +110,19 @@ static struct fs_attr get_attr(struct inotify *inotify, uint64_t ino,
 
 	type = name != NULL ? name->type : type;
 	if (ino >= PLACEHOLDER_INO_MIN ||
-	    fs_getattr(kv_newest(inotify->mount->kv), ino, &attr) != 0) {
+	    fs_getattr(kv_newest(inotify->kv), ino, &attr) != 0) {
 		attr = made_up_attr(ino, type);
 	}
 	if (ino == inotify->script.unlinked) {
 		attr.nlink = 0;
 	}
-	kernel_inodes_set_unlinked(&inotify->mount->inodes, ino, false);
+	kernel_inodes_set_unlinked(inotify->inodes, ino, false);
 	if ((attr.nlink == 0 && ino != inotify->script.unlinked) ||
 	    (name != NULL && name->is_removed && !inotify->script.is_done)) {
 		attr.nlink++;
 	}
 	if (S_ISREG(attr.mode)) {
-		invalidate_record_size(inotify->mount, ino, attr.size);
+		invalidate_record_size(inotify->invalidator, ino, attr.size);
 	}
 	return attr;
 }
@@ -169,8 +168,7 @@ static void fill_attr(struct inotify *inotify, const struct fuse_in_header *in,
 		delay_set_size(inotify, in->nodeid, 0);
 	}
 	if (in->nodeid == inotify->script.unlinked) { /* it may be inherited */
-		kernel_inodes_open(&inotify->mount->inodes, in->nodeid,
-				   DATABASE_NONE);
+		kernel_inodes_open(inotify->inodes, in->nodeid, DATABASE_NONE);
 	}
 	attr = get_attr(inotify, in->nodeid, S_IFDIR);
 	if (sets_size) {
@@ -183,15 +181,14 @@ static void fill_attr(struct inotify *inotify, const struct fuse_in_header *in,
 static void fill_entry(struct inotify *inotify, const struct script_name *name,
 		       struct reply *r)
 {
-	struct mount *m = inotify->mount;
 	struct bytes text = bytes_of_text(name->at.text);
 	bool is_dropped =
 		inotify->script.call == INJECT_LOOK_UP &&
-		kernel_inodes_at(&m->inodes, name->at.dir, text).ino == 0;
+		kernel_inodes_at(inotify->inodes, name->at.dir, text).ino == 0;
 	struct fs_attr attr;
 
 	if (name->ino == 0 || name->ino >= PLACEHOLDER_INO_MIN) {
-		kernel_inodes_remove(&m->inodes, name->at.dir, text);
+		kernel_inodes_remove(inotify->inodes, name->at.dir, text);
 	}
 	if (name->ino == 0) {
 		r->error = is_dropped ? INJECTOR_ABSENT : ENOENT;
@@ -199,9 +196,9 @@ static void fill_entry(struct inotify *inotify, const struct script_name *name,
 	}
 	attr = get_attr(inotify, name->ino, name->type);
 	if (name->ino < PLACEHOLDER_INO_MIN) {
-		kernel_inodes_learn(&m->inodes, &attr, name->at.dir, text,
+		kernel_inodes_learn(inotify->inodes, &attr, name->at.dir, text,
 				    false);
-		attr_cache_learn(m->attrs, &attr, 0, bytes_of(NULL, 0));
+		attr_cache_learn(inotify->attrs, &attr, 0, bytes_of(NULL, 0));
 	}
 	r->entry.nodeid = name->ino;
 	r->entry.attr = encode(&attr);
@@ -257,7 +254,7 @@ static void move_names(struct inotify *inotify)
 		const struct kernel_name *from = &name_at(s, 1)->at;
 
 		kernel_inodes_rename(
-			&inotify->mount->inodes,
+			inotify->inodes,
 			&(struct fs_op){.flags = s->call == INJECT_EXCHANGE
 							 ? FS_EXCHANGE
 							 : 0,
@@ -266,7 +263,7 @@ static void move_names(struct inotify *inotify)
 					.new_dir = to->dir,
 					.new_name = bytes_of_text(to->text)});
 	} else {
-		kernel_inodes_remove(&inotify->mount->inodes, to->dir,
+		kernel_inodes_remove(inotify->inodes, to->dir,
 				     bytes_of_text(to->text));
 	}
 }
@@ -371,7 +368,8 @@ static void send_reply(struct inotify *inotify, uint64_t unique,
 				      -r->error, unique};
 	struct iovec parts[] = {{&out, sizeof out}, {&r->entry, r->size}};
 
-	if (writev(mount_device(inotify->mount), parts, COUNT_OF(parts)) < 0) {
+	if (writev(fuse_session_fd(inotify->common->session), parts,
+		   COUNT_OF(parts)) < 0) {
 		return; /* the mount has ended */
 	}
 }
@@ -414,12 +412,12 @@ bool inotify_serve(struct inotify *inotify, struct bytes request)
 {
 	const struct fuse_in_header *in = (const void *)request.data;
 	const struct takeover_state *state =
-		inotify->mount->config.takeover_state;
+		inotify->common->config->takeover_state;
 	pid_t pid = (pid_t)in->pid;
 	bool is_own = pid == injector_pid();
 	struct reply r = {0};
 
-	if (in->nodeid >= READABLE_INO_MIN && !status_files_owns(in->nodeid) &&
+	if (in->nodeid >= READABLE_INO_MIN && in->nodeid < VIRTUAL_DIRECTORY &&
 	    (pid == 0 || !is_own || !is_part_of_a_call(in->opcode))) {
 		return serve_empty_file(inotify, in);
 	}
@@ -431,7 +429,7 @@ bool inotify_serve(struct inotify *inotify, struct bytes request)
 		atomic_store_explicit(&inotify->used_ms, clock_ms(),
 				      memory_order_relaxed);
 		if (inotify->is_asleep &&
-		    inotify->mount->config.inotify == MOUNT_INOTIFY_WATCHED) {
+		    inotify->common->config->inotify == MOUNT_INOTIFY_WATCHED) {
 			inbox_wake(inotify); /* a watch may follow */
 		}
 		return false;

@@ -10,9 +10,9 @@ enum { RESTART_MS = 100, LOG_MS = 60000, LOSSES_MAX = 10 };
 
 void restart_record_pid(struct inotify *inotify, bool is_first)
 {
-	if (inotify->mount->config.takeover_state != NULL) {
+	if (inotify->common->config->takeover_state != NULL) {
 		struct takeover_state_head *head = takeover_state_head(
-			inotify->mount->config.takeover_state);
+			inotify->common->config->takeover_state);
 
 		head->injector_count += is_first ? 1 : 0;
 		head->injector_pids[(head->injector_count - 1) %

@@ -9,12 +9,11 @@
 
 #include "fs/mount/inotify/inotify_internal.h"
 #include "fs/mount/inotify/mount_search.h"
-#include "fs/mount/request/kernel_user.h"
 #include "fs/tree/records/backlink.h"
 
 bool rules_kernel_has(struct inotify *inotify, uint64_t ino)
 {
-	return ino != 0 && kernel_user_has(inotify->mount, ino);
+	return ino != 0 && invalidate_finds_inode(inotify->invalidator, ino);
 }
 
 bool rules_may_be_watched(struct inotify *inotify, const struct fs_event *e)
@@ -28,7 +27,7 @@ bool rules_may_be_watched(struct inotify *inotify, const struct fs_event *e)
 bool rules_is_in_tree(struct inotify *inotify, uint64_t ino)
 {
 	struct buffer path = {0};
-	int rc = fs_display_path(kv_newest(inotify->mount->kv), ino, &path);
+	int rc = fs_display_path(kv_newest(inotify->kv), ino, &path);
 
 	buffer_deinit(&path);
 	return rc != -ENOENT;
@@ -39,8 +38,7 @@ bool rules_would_move(struct inotify *inotify, const struct script_name *name)
 	struct kernel_name cached;
 
 	return S_ISDIR(name->type) &&
-	       kernel_inodes_name(&inotify->mount->inodes, name->ino, 0,
-				  &cached) &&
+	       kernel_inodes_name(inotify->inodes, name->ino, 0, &cached) &&
 	       (cached.dir != name->at.dir ||
 		strcmp(cached.text, name->at.text) != 0) &&
 	       rules_is_in_tree(inotify, name->ino);
@@ -54,8 +52,8 @@ static struct kernel_entry find_entry(struct inotify *inotify,
 				      const struct kernel_name *at,
 				      const struct fs_attr *current)
 {
-	struct kernel_entry entry = kernel_inodes_at(
-		&inotify->mount->inodes, at->dir, bytes_of_text(at->text));
+	struct kernel_entry entry = kernel_inodes_at(inotify->inodes, at->dir,
+						     bytes_of_text(at->text));
 
 	if (entry.ino == 0 && s->index <= inotify->inherited_index &&
 	    rules_kernel_has(inotify, current->ino)) {
@@ -71,7 +69,7 @@ static bool may_be_mounted(struct inotify *inotify,
 			   const struct kernel_entry *entry, const char *name)
 {
 	return entry->has_hidden_user ||
-	       mount_search_name(inotify->mount->watch.mount.device, name);
+	       mount_search_name(inotify->common->watch.mount.device, name);
 }
 
 /* May the kernel drop this entry? For a deleted inode it may, because any
@@ -82,7 +80,7 @@ static bool may_lose_name(struct inotify *inotify, const struct script *s,
 {
 	struct fs_attr attr;
 
-	if (fs_getattr(kv_newest(inotify->mount->kv), entry->ino, &attr) != 0 ||
+	if (fs_getattr(kv_newest(inotify->kv), entry->ino, &attr) != 0 ||
 	    attr.nlink == 0) {
 		return true;
 	}
@@ -102,7 +100,7 @@ enum script_refusal rules_check(struct inotify *inotify, const struct script *s,
 	if (rules_would_move(inotify, name)) {
 		return REFUSAL_OUTDATED;
 	}
-	if (fs_lookup(kv_newest(inotify->mount->kv), name->at.dir,
+	if (fs_lookup(kv_newest(inotify->kv), name->at.dir,
 		      bytes_of_text(name->at.text), &current) != 0) {
 		current.ino = 0;
 	}

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "fs/mount/inotify/inotify_internal.h"
-#include "fs/mount/request/kernel_user.h"
 #include "fs/tree/records/backlink.h"
 
 struct plan {
@@ -20,12 +19,14 @@ struct plan {
 /* Return the parent in which a removed directory appears. A look-up moves the
  * kernel's entry of the directory, which may be a process's working directory.
  * So its ".." must stay the same. */
-static uint64_t last_parent(struct mount *m, uint64_t dir)
+static uint64_t last_parent(struct inotify *inotify, uint64_t dir)
 {
-	uint64_t parent = kernel_inodes_last_dir(&m->inodes, dir);
+	uint64_t parent = kernel_inodes_last_dir(inotify->inodes, dir);
 
-	if (parent == 0 && (fs_parent(kv_newest(m->kv), dir, &parent) != 0 ||
-			    parent == dir || !kernel_user_has(m, parent))) {
+	if (parent == 0 &&
+	    (fs_parent(kv_newest(inotify->kv), dir, &parent) != 0 ||
+	     parent == dir ||
+	     !invalidate_finds_inode(inotify->invalidator, parent))) {
 		parent = FS_ROOT;
 	}
 	return parent;
@@ -37,15 +38,15 @@ static uint64_t last_parent(struct mount *m, uint64_t dir)
  * under a name with INJECTOR_REMOVED_PREFIX. */
 static struct script_name name_of_dir(struct plan *p, uint64_t dir)
 {
-	struct mount *m = p->inotify->mount;
+	struct inotify *inotify = p->inotify;
 	struct script_name name = {
 		.ino = dir, .type = S_IFDIR, .is_on_path = true};
 
-	if (!kernel_inodes_name(&m->inodes, dir, 0, &name.at) &&
+	if (!kernel_inodes_name(inotify->inodes, dir, 0, &name.at) &&
 	    (!rules_is_in_tree(p->inotify, dir) ||
-	     fs_names(kv_newest(m->kv), dir, kernel_name_take, &name.at) !=
-		     0)) {
-		name.at.dir = last_parent(m, dir);
+	     fs_names(kv_newest(inotify->kv), dir, kernel_name_take,
+		      &name.at) != 0)) {
+		name.at.dir = last_parent(inotify, dir);
 		snprintf(name.at.text, sizeof name.at.text,
 			 INJECTOR_REMOVED_PREFIX "%" PRIu64, dir);
 		buffer_append(&p->removed_dirs, &dir, sizeof dir);
@@ -89,7 +90,7 @@ static uint64_t choose_file(struct inotify *inotify,
 	struct fs_attr attr;
 
 	if (!step->avoids_inode &&
-	    fs_getattr(kv_newest(inotify->mount->kv), ino, &attr) == 0 &&
+	    fs_getattr(kv_newest(inotify->kv), ino, &attr) == 0 &&
 	    (rules_kernel_has(inotify, ino) ||
 	     (attr.nlink > 0 && (step->call == INJECT_CLOSE ||
 				 inotify->scan.has_met_fanotify)))) {

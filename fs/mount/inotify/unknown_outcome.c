@@ -53,8 +53,8 @@ static void raise_own(struct inotify *inotify, const struct fs_event *e)
 		rules_may_be_watched(inotify, e) ? event_raise(inotify, e) : -1;
 
 	if (error == 0 && writes &&
-	    kv_level(inotify->mount->kv) >= FS_LEVEL_CONDITIONS &&
-	    !handles_has_writer(&inotify->mount->handles, e->ino)) {
+	    kv_level(inotify->kv) >= FS_LEVEL_CONDITIONS &&
+	    !handles_has_writer(inotify->handles, e->ino)) {
 		(void)event_raise_close(inotify, e);
 	}
 }
@@ -63,7 +63,7 @@ static void raise_own(struct inotify *inotify, const struct fs_event *e)
 static bool resolve(struct inotify *inotify, struct unknown_outcome *u,
 		    struct buffer *memory)
 {
-	struct kv *kv = inotify->mount->kv;
+	struct kv *kv = inotify->kv;
 	struct fs_event e;
 
 	if (u->number == UINT64_MAX) {
@@ -77,7 +77,7 @@ static bool resolve(struct inotify *inotify, struct unknown_outcome *u,
 	}
 	for (; u->number < inotify->seen.event; u->number++) {
 		if (fs_journal_get(kv_newest(kv), u->number, memory, &e) == 0 &&
-		    mount_is_origin(inotify->mount, &e.origin) &&
+		    mount_is_origin(inotify->common, &e.origin) &&
 		    event_key_of(&e) == u->event_key) {
 			raise_own(inotify, &e);
 			return false;

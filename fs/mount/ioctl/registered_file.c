@@ -33,15 +33,15 @@ static void tick_run(struct work *work)
 	struct mount *m = CONTAINER_OF(work, struct mount, registrar_work);
 
 	registrar_tick(m->registrar);
-	mount_done(m);
+	mount_done(&m->common);
 }
 
 static void on_wake(void *context)
 {
 	struct mount *m = context;
 
-	mount_busy(m);
-	workers_submit_later(&m->workers, &m->registrar_work);
+	mount_busy(&m->common);
+	workers_submit_later(&m->common.workers, &m->registrar_work);
 }
 
 static bool is_open(void *context, uint64_t handle)
@@ -53,7 +53,7 @@ void registered_file_start(struct mount *m)
 {
 	struct registrar_config config = {.kv = m->kv,
 					  .timeout_ms = m->config.timeout_ms,
-					  .node = m->node_name,
+					  .node = m->common.node_name,
 					  .wake = on_wake,
 					  .is_open = is_open,
 					  .context = m};
@@ -79,14 +79,14 @@ static void linger_run(struct work *work)
 	bool is_going =
 		is_gone || registrar_is_removing(m->registrar, attr.ino);
 
-	if (atomic_load(&m->stopping)) {
+	if (atomic_load(&m->common.stopping)) {
 		reply(r, ENOTCONN);
 	} else if (!has_time(r)) {
 		reply(r, is_going ? EROFS : EBUSY);
 	} else if (is_gone) {
 		request_propose(r, &r->op, create_applied);
 	} else if (is_going || clock_ms() < r->refused_ms + RELEASE_MS) {
-		workers_submit_later(&m->workers, work);
+		workers_submit_later(&m->common.workers, work);
 	} else {
 		reply(r, EBUSY);
 	}
@@ -100,7 +100,7 @@ static void create_applied(struct request *r, int error)
 	}
 	r->refused_ms = clock_ms();
 	r->work.run = linger_run;
-	workers_submit(&r->mount->workers, &r->work);
+	workers_submit(&r->mount->common.workers, &r->work);
 }
 
 void registered_file_create(struct request *r)

@@ -221,7 +221,7 @@ static bool awaits_stores(struct request *r)
 	bool is_mapped = handle_fence_is_mapped(h, lock);
 	uint64_t now_ms = clock_ms();
 
-	if (handle_fence_is_writing_back(h, lock)) {
+	if (caller_fence_is_writing_back(h, lock)) {
 		r->busy_ms = now_ms;
 	} else if (!is_mapped || now_ms >= r->busy_ms + LIMIT_WRITE_BACK_MS) {
 		return false;
@@ -235,7 +235,7 @@ static void end_run(struct work *work)
 	struct request *r = CONTAINER_OF(work, struct request, work);
 
 	if (awaits_stores(r)) {
-		workers_submit_later(&r->mount->workers, work);
+		workers_submit_later(&r->mount->common.workers, work);
 	} else if (handle_has_pages(&r->mount->handles, r->handle)) {
 		request_drop_pages(r, r->ino, 0, end_now);
 	} else {

@@ -73,29 +73,6 @@ void whole_file_draft(struct request *r, const void *argument)
 }
 
 /* The file gets no setuid or setgid bit, because a write would clear them. */
-bool whole_file_permit(fuse_req_t req, uint64_t dir, const char *name,
-		       mode_t mode)
-{
-	const struct fuse_ctx *caller = fuse_req_ctx(req);
-	struct draft_permit permit = {.dir = dir,
-				      .uid = caller->uid,
-				      .gid = caller->gid,
-				      .mode = mode & ACCESSPERMS,
-				      .umask = caller->umask,
-				      .given_ms = clock_ms()};
-	int error;
-
-	if (!S_ISREG(mode) || !drafts_is_token(name)) {
-		return false;
-	}
-	error = ops_refuse_name(dir, name);
-	if (error == 0) {
-		error = drafts_permit(mount_of(req)->drafts, name, &permit);
-	}
-	fuse_reply_err(req, error != 0 ? error : EINPROGRESS);
-	return true;
-}
-
 /* --- RAFTFS_REPLACE ------------------------------------------------------- */
 
 static void replace_applied(struct request *r, int error)

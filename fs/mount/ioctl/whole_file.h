@@ -17,8 +17,4 @@ void whole_file_draft(struct request *r, const void *argument);
 void whole_file_replace(struct request *r, const void *argument);
 void whole_file_create(struct request *r, const void *argument);
 
-/* If this MKNOD asks for a permit, answer it and return true. */
-bool whole_file_permit(fuse_req_t req, uint64_t dir, const char *name,
-		       mode_t mode);
-
 #endif

@@ -3,7 +3,19 @@
 #ifndef FS_MOUNT_KERNEL_KERNEL_FORMAT_H
 #define FS_MOUNT_KERNEL_KERNEL_FORMAT_H
 
-#include "fs/mount/request/mount_internal.h"
+#include "fs/mount/kernel/libfuse.h"
+#include "fs/tree/tree.h"
+
+enum { PAGE_BYTES = 4096 }; /* it divides the size of the kernel's pages */
+
+/* The inode numbers of `.raftfs` begin here. Those of the tree never reach it. */
+#define VIRTUAL_DIRECTORY (1ULL << 63)
+
+enum { KERNEL_OPEN_FOR_EXEC = 0x20 }; /* the kernel's __FMODE_EXEC */
+
+/* A file of up to this size shows no holes. cp(1) copies each piece of data
+ * with a call of its own, and would not replace its target in one step. */
+enum { KERNEL_DENSE_BYTES = 65536 };
 
 void kernel_format_stat(const struct fs_attr *attr, struct stat *st);
 /* Write one entry of a listing if it fits, and return its size. If e->ino is 0,

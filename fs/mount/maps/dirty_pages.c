@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "fs/mount/handle/handle_fence.h"
+#include "fs/mount/handle/handle_invariants.h"
 #include "fs/mount/maps/lost_stores.h"
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/lock_loss.h"
@@ -24,13 +25,46 @@ static struct bytes content_of(const struct request *r, size_t size)
 			MIN(size, pages.size - r->done_bytes));
 }
 
+/* Return false if r has to wait for its turn. A later pass_turn() returns it then. */
+static bool take_turn(struct handles *h, struct request *r)
+{
+	struct open_inode *inode = r->handle->inode;
+	bool has_turn;
+
+	pthread_mutex_lock(&h->lock);
+	has_turn = r->write_back.has_turn = !inode->is_turn_taken;
+	inode->is_turn_taken = true;
+	if (!has_turn) {
+		STAILQ_INSERT_TAIL(&inode->turns, r, queue);
+	}
+	handles_unlock(h);
+	return has_turn;
+}
+
+/* Return the request that has the turn now, or NULL. */
+static struct request *pass_turn(struct handles *h, struct request *r)
+{
+	struct open_inode *inode = r->handle->inode;
+	struct request *next;
+
+	pthread_mutex_lock(&h->lock);
+	next = STAILQ_FIRST(&inode->turns);
+	inode->is_turn_taken = next != NULL;
+	if (next != NULL) {
+		STAILQ_REMOVE_HEAD(&inode->turns, queue);
+		next->write_back.has_turn = true;
+	}
+	handles_unlock(h);
+	return next;
+}
+
 static void finish(struct request *r, int error)
 {
 	struct request *next = r->write_back.has_turn
-				       ? handle_pass_turn(&r->mount->handles, r)
+				       ? pass_turn(&r->mount->handles, r)
 				       : NULL;
 
-	handle_fence_end_write_back(&r->mount->handles, r);
+	caller_fence_end_write_back(&r->mount->handles, r);
 	if (error != 0) {
 		lost_stores_record(r->mount, r->ino, r->handle, error);
 		error = error == ECANCELED ? EIO : error;
@@ -115,7 +149,7 @@ static void advance(struct request *r)
 	if (patch.is_empty) {
 		finish(r, 0);
 	} else if (patch.version == 0 || r->write_back.has_turn ||
-		   handle_take_turn(&m->handles, r)) {
+		   take_turn(&m->handles, r)) {
 		propose(r, &data);
 	}
 	buffer_deinit(&data);
@@ -137,7 +171,7 @@ void dirty_pages_serve(struct request *r)
 	size_t kept = 0;
 	pid_t process;
 
-	handle_fence_begin_write_back(&r->mount->handles, r);
+	caller_fence_begin_write_back(&r->mount->handles, r);
 	if (lock_loss_of_stores(r->mount, r->handle, &process) ||
 	    (memory != NULL &&
 	     !database_memory_write(memory, r->offset, r->op.data, &kept))) {
@@ -150,7 +184,7 @@ void dirty_pages_serve(struct request *r)
 		return;
 	}
 	(void)caller_fence_of(r); /* the run may end while r waits */
-	truncate_order_keep_data(r);
+	request_keep_data(r);
 	r->write_back.pages = r->op.data;
 	r->op.kind = FS_OP_PATCH;
 	truncate_order_enter(r, TRUNCATE_ORDER_CHANGE, passed);

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "fs/mount/database/databases.h"
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/lock_loss.h"
 #include "fs/status/loss_report.h"
@@ -26,10 +25,11 @@ static void report(struct mount *m, uint64_t ino, const struct handle *handle)
 void lost_stores_record(struct mount *m, uint64_t ino, struct handle *handle,
 			int error)
 {
-	if (mount_has_left(m)) {
+	if (mount_has_left(&m->common)) {
 		return;
 	}
-	if (error == ECANCELED && !databases_is_memory(m, handle)) {
+	if (error == ECANCELED &&
+	    !memory_users_exist(&m->handles, m->locker, handle)) {
 		loss_report_add(LOSS_CONFLICT, ino, 0);
 	} else {
 		handles_set_stores_lost(&m->handles, ino, true);

@@ -6,22 +6,13 @@
 #include "base/mem.h"
 #include "fs/tree/history/journal.h"
 
-static void record(struct mount *m, uint64_t ino)
-{
-	uint64_t index = page_copies_valid_index(m->copies, ino);
-
-	if (index != 0) {
-		handles_save_valid_index(&m->handles, ino, index);
-	}
-}
-
 /* The kernel drops all pages of a file when it is opened. */
 void mapped_files_open(struct request *r)
 {
 	if (r->handle->may_map) {
 		page_copies_open(r->mount->copies, r->ino, r->attr.version,
 				 fuse_req_ctx(r->req)->uid);
-		record(r->mount, r->ino);
+		invalidate_save_valid_index(&r->mount->invalidator, r->ino);
 	}
 }
 
@@ -30,12 +21,6 @@ void mapped_files_close(struct mount *m, const struct handle *handle)
 	if (handle->may_map) {
 		page_copies_close(m->copies, handle->inode->ino);
 	}
-}
-
-void mapped_files_dropped(struct mount *m, uint64_t ino, uint64_t index)
-{
-	page_copies_dropped(m->copies, ino, index);
-	record(m, ino);
 }
 
 /* --- Changes -------------------------------------------------------------- */
@@ -87,7 +72,7 @@ static void replay_journal(const struct review *v, uint64_t index)
 		}
 		if (e.kind == FS_EVENT_WRITE) {
 			page_copies_changed(v->mount->copies, e.ino, e.index,
-					    mount_is_origin(v->mount,
+					    mount_is_origin(&v->mount->common,
 							    &e.origin));
 		}
 	}
@@ -125,8 +110,8 @@ void mapped_files_on_notification(void *context, uint64_t index,
 		review_files(m, kv_newest(m->kv));
 	} else if (notification.kind == FS_NOTIFICATION_CONTENT) {
 		page_copies_changed(m->copies, notification.ino, index,
-				    mount_has_made(m, &notification));
-		record(m, notification.ino);
+				    mount_has_made(&m->common, &notification));
+		invalidate_save_valid_index(&m->invalidator, notification.ino);
 	}
 }
 

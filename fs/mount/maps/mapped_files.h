@@ -19,8 +19,5 @@ void mapped_files_resume(struct mount *m);
 /* The callback for kv_watch(); context: the mount. */
 void mapped_files_on_notification(void *context, uint64_t index,
 				  struct bytes notification);
-/* The kernel has dropped the pages of ino that it had when index was
- * applied. */
-void mapped_files_dropped(struct mount *m, uint64_t ino, uint64_t index);
 
 #endif

@@ -18,12 +18,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/os/mount_table.h"
 #include "base/os/subprocess.h"
 #include "base/status.h"
-#include "fs/mount/mount.h"
 #include "fs/mount/mountpoint/fuse_connection.h"
 #include "fs/mount/mountpoint/mount_point.h"
 

@@ -10,9 +10,9 @@
 #include <errno.h>
 
 #include "base/mem.h"
+#include "fs/mount/common/read_mode.h"
 #include "fs/mount/handle/drafts.h"
 #include "fs/mount/kernel/kernel_format.h"
-#include "fs/mount/kernel/read_mode.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/request/reply_cache.h"
 #include "fs/mount/truncate/truncate_order.h"
@@ -45,8 +45,9 @@ static void opendir_ready(struct request *r, int error)
 	/* Otherwise the first READDIR waits for a barrier, because the root can
 	 * be opened without a quorum. */
 	handle->listing.has_passed_barrier =
-		!r->fell_back && (read_mode_of(m, r->ino) == m->config.reads ||
-				  m->config.reads == KV_READS_FRESH);
+		!r->fell_back &&
+		(read_mode_of(&m->common, r->ino) == m->config.reads ||
+		 m->config.reads == KV_READS_FRESH);
 	request_publish_handle(r);
 	if (!request_reply_open(r)) {
 		handle_unuse(&m->handles, handle);

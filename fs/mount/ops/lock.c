@@ -9,63 +9,16 @@
 #include <sys/file.h>
 
 #include "base/log_limit.h"
-#include "base/mem.h"
 #include "fs/mount/database/databases.h"
 #include "fs/mount/database/wal_frames.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/request/lock_loss.h"
-#include "fs/mount/request/patience.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
 #include "fs/status/holdings.h"
-#include "fs/status/local_locks.h"
-#include "kv/status/status.h"
 
-/* --- The locker ----------------------------------------------------------- */
-
-/* A tick begins the reclaims, which must know the unlocks that a takeover replays. */
-static void tick_run(struct work *work)
-{
-	struct mount *m = CONTAINER_OF(work, struct mount, locker_work);
-
-	if (m->is_taking_over) {
-		workers_submit_later(&m->workers, work);
-		return;
-	}
-	locker_tick(m->locker);
-	mount_done(m);
-}
-
-static void on_wake(void *context)
-{
-	struct mount *m = context;
-
-	mount_busy(m);
-	workers_submit_later(&m->workers, &m->locker_work);
-}
-
-void ops_start_locker(struct mount *m)
-{
-	struct locker_config config = {.kv = m->kv,
-				       .timeout_ms = m->config.timeout_ms,
-				       .takeover_state =
-					       m->config.takeover_state,
-				       .wake = on_wake,
-				       .holds_back = truncate_order_holds_back,
-				       .lost = lock_loss_mark_handles,
-				       .overtaken = lock_loss_doubt_stores,
-				       .node_name = m->node_name,
-				       .context = m};
-	struct kv_status *status = mem_alloc(sizeof *status);
-
-	kv_status(m->kv, status);
-	memcpy(m->node_name, status->name, sizeof m->node_name);
-	mem_free(status);
-	m->locker_work.run = tick_run;
-	m->locker = locker_new(&config);
-	local_locks_set_source(locker_list_local, m->locker);
-}
+/* --- Fences --------------------------------------------------------------- */
 
 uint64_t ops_fence(const struct request *r)
 {
@@ -113,27 +66,6 @@ bool ops_awaits_lock(struct request *r, request_next again)
 
 /* --- Calls ---------------------------------------------------------------- */
 
-static void on_interrupt(fuse_req_t req, void *context)
-{
-	struct request *r = context;
-
-	locker_interrupt(r->mount->locker, &r->call);
-	if (hard_is_on(r->mount)) {
-		request_on_interrupt(req, r);
-	}
-}
-
-void ops_watch_call(struct request *r)
-{
-	r->call.patience = hard_is_on(r->mount) ? patience_of_lock_call : NULL;
-	fuse_req_interrupt_func(r->req, on_interrupt, r);
-}
-
-uint32_t ops_locking_process(fuse_req_t req)
-{
-	return (uint32_t)caller_process(fuse_req_ctx(req)->pid);
-}
-
 static void call_begin(struct request *r,
 		       void (*done)(struct locker_call *call))
 {
@@ -142,7 +74,7 @@ static void call_begin(struct request *r,
 	r->call.lock.uid = fuse_req_ctx(r->req)->uid;
 	r->call.lock.ticket = r->pending.unique;
 	r->call.is_repeated = pending_is_replayed(&r->pending);
-	ops_watch_call(r);
+	request_watch_call(r);
 }
 
 static struct request *call_end(struct locker_call *call)
@@ -267,7 +199,7 @@ static void set(struct request *r)
 		set_passed(r, 0);
 		return;
 	}
-	memcpy(lock->node, r->mount->node_name, sizeof lock->node);
+	memcpy(lock->node, r->mount->common.node_name, sizeof lock->node);
 	caller_name((pid_t)lock->pid, lock->process, sizeof lock->process);
 	truncate_order_enter(r, TRUNCATE_ORDER_SYNC, set_passed);
 }
@@ -316,7 +248,7 @@ static uint32_t flock_process(const struct request *r)
 		caller_name(fuse_req_ctx(r->req)->pid, name, sizeof name);
 	}
 	return strcmp(name, "flock") == 0 ? (uint32_t)caller_process(opener)
-					  : ops_locking_process(r->req);
+					  : request_locking_process(r->req);
 }
 
 void ops_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,

@@ -75,10 +75,10 @@ static bool may_have_mounts(struct request *r)
 {
 	struct mount *m = r->mount;
 
-	return kernel_user_has(m, r->attr.ino) &&
+	return invalidate_finds_inode(&m->invalidator, r->attr.ino) &&
 	       (kernel_inodes_at(&m->inodes, r->ino, buffer_bytes(&r->text))
 			.has_hidden_user ||
-		mount_search_name(m->watch.mount.device,
+		mount_search_name(m->common.watch.mount.device,
 				  buffer_text(&r->text)));
 }
 
@@ -97,7 +97,7 @@ static void lookup_ready(struct request *r, int error)
 		error = 0;
 	}
 	if (error != EINTR && (found == EUCLEAN || found == EIO) &&
-	    mount_search_name(r->mount->watch.mount.device,
+	    mount_search_name(r->mount->common.watch.mount.device,
 			      buffer_text(&r->text))) {
 		error = ENOMEM;
 	}
@@ -227,10 +227,12 @@ static void getattr_run(struct work *work)
 		request_reply_error(r, error);
 	} else if (dentry_cache_is_closed(m->names, &r->attr)) {
 		work->run = getattr_run;
-		workers_submit_later(&m->workers, work);
-	} else if (inotify_delays_getattr(m->inotify, r)) {
+		workers_submit_later(&m->common.workers, work);
+	} else if (S_ISDIR(r->attr.mode) &&
+		   inotify_delays_getattr(m->inotify, r->ino, r->arrived_ms,
+					  &r->getattr)) {
 		work->run = getattr_run;
-		workers_submit_soon(&m->workers, work);
+		workers_submit_soon(&m->common.workers, work);
 	} else {
 		request_invalidate_pages(r, getattr_reply);
 	}

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "fs/mount/database/databases.h"
-#include "fs/mount/ioctl/whole_file.h"
+#include "fs/mount/handle/drafts.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/virtual/status_files.h"
 
@@ -87,6 +87,30 @@ static void make(fuse_req_t req, struct fs_op *op, const char *name)
 	request_propose(request_for(req, op), op, entry_applied);
 }
 
+/* If this MKNOD asks for the permit of a draft, answer it and return true. */
+static bool give_permit(fuse_req_t req, uint64_t dir, const char *name,
+			mode_t mode)
+{
+	const struct fuse_ctx *caller = fuse_req_ctx(req);
+	struct draft_permit permit = {.dir = dir,
+				      .uid = caller->uid,
+				      .gid = caller->gid,
+				      .mode = mode & ACCESSPERMS,
+				      .umask = caller->umask,
+				      .given_ms = clock_ms()};
+	int error;
+
+	if (!S_ISREG(mode) || !drafts_is_token(name)) {
+		return false;
+	}
+	error = ops_refuse_name(dir, name);
+	if (error == 0) {
+		error = drafts_permit(mount_of(req)->drafts, name, &permit);
+	}
+	fuse_reply_err(req, error != 0 ? error : EINPROGRESS);
+	return true;
+}
+
 void ops_mknod(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 	       dev_t rdev)
 {
@@ -95,7 +119,7 @@ void ops_mknod(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 			   .mode = mode,
 			   .rdev = (uint32_t)rdev};
 
-	if (!whole_file_permit(req, dir, name, mode)) {
+	if (!give_permit(req, dir, name, mode)) {
 		make(req, &op, name);
 	}
 }

@@ -82,9 +82,9 @@ static void open_run(struct work *work)
 
 	if (lock_loss_delays_mapper(r) ||
 	    (r->handle->is_for_exec &&
-	     inotify_delays_exec(r->mount->inotify, r))) {
+	     inotify_delays_exec(r->mount->inotify, r->ino, r->arrived_ms))) {
 		work->run = open_run;
-		workers_submit_soon(&r->mount->workers, work);
+		workers_submit_soon(&r->mount->common.workers, work);
 	} else {
 		databases_open(r, open_end);
 	}
@@ -92,7 +92,7 @@ static void open_run(struct work *work)
 
 static void open_reply(struct request *r, int error)
 {
-	r->handle->is_for_exec = (r->fi.flags & OPS_OPEN_FOR_EXEC) != 0;
+	r->handle->is_for_exec = (r->fi.flags & KERNEL_OPEN_FOR_EXEC) != 0;
 	r->handle->may_map = may_map(r->fi.flags);
 	r->handle->is_write_only = (r->fi.flags & O_ACCMODE) == O_WRONLY;
 	error = caller_fence_expect_stores(r);

@@ -14,12 +14,6 @@ int ops_refuse_name(uint64_t dir, const char *name);
 int ops_load_piece(void *context, uint64_t ino, uint64_t offset,
 		   struct buffer *out, struct fs_attr *attr);
 
-enum { OPS_OPEN_FOR_EXEC = 0x20 }; /* the kernel's __FMODE_EXEC */
-
-/* A file of up to this size shows no holes. cp(1) copies each piece of data
- * with a call of its own, and would not replace its target in one step. */
-enum { OPS_DENSE_BYTES = 65536 };
-
 /* Is the attribute certainly absent in the newest applied state? */
 bool ops_lacks_xattr(struct mount *m, uint64_t ino, const char *name);
 /* Give an operation that makes an inode the caller's ids and umask. */
@@ -28,8 +22,6 @@ void ops_set_creator(fuse_req_t req, struct fs_op *op);
 /* r opens the handle with O_TRUNC, and r->attr is of its file. */
 void ops_describe_truncation(const struct request *r, struct handle *handle);
 
-/* Set m->locker, after the workers have started. */
-void ops_start_locker(struct mount *m);
 /* Return fs_op.fence for a change through r->handle, which may be NULL. */
 uint64_t ops_fence(const struct request *r);
 /* Has r->handle lost a lock? A request that changes nothing asks this after its
@@ -38,10 +30,6 @@ bool ops_is_fenced(const struct request *r);
 /* r is fenced. If its lock may still come back, pause it until again(), and return
  * true. */
 bool ops_awaits_lock(struct request *r, request_next again);
-/* Let signals reach r->call, and give it the patience of r. Its done() must first
- * call fuse_req_interrupt_func() with NULL. */
-void ops_watch_call(struct request *r);
-uint32_t ops_locking_process(fuse_req_t req); /* for fs_lock.pid */
 /* Free the record locks of the process of a FLUSH, then reply with error. */
 void ops_unlock_at_close(struct request *r, int error);
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "fs/mount/cache/invalidate.h"
+#include "fs/mount/cache/read_ahead.h"
 #include "fs/mount/database/databases.h"
 #include "fs/mount/database/wal_frames.h"
 #include "fs/mount/kernel/caller.h"
@@ -65,7 +66,7 @@ static void pages_reply(struct request *r)
 
 	copy_pages(r);
 	if (is_short) {
-		invalidate_record_size(m, ino, end);
+		invalidate_record_size(&m->invalidator, ino, end);
 	}
 	request_reply_data(r, r->text.data, r->text.size);
 	if (expires) {
@@ -195,7 +196,7 @@ static void fill_run(struct work *work)
 
 	if (lock_loss_delays_mapper(r)) {
 		work->run = fill_run;
-		workers_submit_soon(&m->workers, work);
+		workers_submit_soon(&m->common.workers, work);
 		return;
 	}
 	r->read.dropped_ms = handles_filling(&m->handles, r->ino, clock_ms());

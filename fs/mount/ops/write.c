@@ -12,7 +12,7 @@
 #include "fs/mount/maps/lost_stores.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/request/caller_fence.h"
-#include "fs/mount/serve/fuse_threads.h"
+#include "fs/mount/request/write_pieces.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
 
@@ -194,11 +194,11 @@ static void piece_run(struct work *work)
 	struct mount *m = r->mount;
 	/* An earlier piece has left the device before this one. */
 	bool may_be_first =
-		!is_beyond_end(r) && !fuse_threads_are_behind(m, r->arrived_ms);
+		!is_beyond_end(r) && !mount_is_behind(m, r->arrived_ms);
 
 	switch (handle_next_piece(&m->handles, r, may_be_first)) {
 	case PIECE_WAITS:
-		workers_submit_soon(&m->workers, work);
+		workers_submit_soon(&m->common.workers, work);
 		break;
 	case PIECE_BEGINS:
 		truncate_order_enter(r, TRUNCATE_ORDER_WRITE, write_passed);
@@ -211,10 +211,10 @@ static void piece_run(struct work *work)
 
 static void queue_piece(struct request *r)
 {
-	truncate_order_keep_data(r);
+	request_keep_data(r);
 	handle_queue_piece(&r->mount->handles, r);
 	r->work.run = piece_run;
-	workers_submit_soon(&r->mount->workers, &r->work);
+	workers_submit_soon(&r->mount->common.workers, &r->work);
 }
 
 void ops_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
@@ -243,7 +243,7 @@ void ops_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 	(void)caller_fence_of(r); /* an asynchronous writer may exit */
 	if (fi->writepage || r->handle->inode->memory != NULL) {
 		/* write_applied() needs the data. */
-		truncate_order_keep_data(r);
+		request_keep_data(r);
 	}
 	if (appends(r)) {
 		r->op.flags |= FS_APPEND;

@@ -9,7 +9,7 @@
 #include <sys/xattr.h>
 
 #include "base/mem.h"
-#include "fs/mount/kernel/read_mode.h"
+#include "fs/mount/common/read_mode.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/history_directory.h"
@@ -203,9 +203,10 @@ void ops_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 	r = request_new(req);
 	r->ino = ino;
 	r->size = size;
-	request_barrier(
-		r, mount_has_root(m) ? read_mode_of(m, ino) : m->config.reads,
-		list_ready);
+	request_barrier(r,
+			mount_has_root(m) ? read_mode_of(&m->common, ino)
+					  : m->config.reads,
+			list_ready);
 }
 
 /* --- Changing ------------------------------------------------------------- */

@@ -187,3 +187,34 @@ int caller_fence_expect_stores(struct request *r)
 	}
 	return error;
 }
+
+/* --- Write-backs (handle_fence.h, HF4) ------------------------------------ */
+
+void caller_fence_begin_write_back(struct handles *h, struct request *r)
+{
+	pthread_mutex_lock(&h->lock);
+	LIST_INSERT_HEAD(&h->write_backs, r, write_back.link);
+	pthread_mutex_unlock(&h->lock);
+}
+
+void caller_fence_end_write_back(struct handles *h, struct request *r)
+{
+	pthread_mutex_lock(&h->lock);
+	LIST_REMOVE(r, write_back.link);
+	pthread_mutex_unlock(&h->lock);
+}
+
+bool caller_fence_is_writing_back(struct handles *h, struct fs_run_lock lock)
+{
+	const struct request *r;
+
+	pthread_mutex_lock(&h->lock);
+	LIST_FOREACH (r, &h->write_backs, write_back.link) {
+		if (!r->has_caller_fence ||
+		    fs_caller_fence_has(&r->caller_fence, lock)) {
+			break;
+		}
+	}
+	pthread_mutex_unlock(&h->lock);
+	return r != NULL;
+}

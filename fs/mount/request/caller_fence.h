@@ -41,4 +41,11 @@ MUST_USE int caller_fence_expect_stores(struct request *r);
 /* Has a run lost its lock that may store into the file of r (handle_fence.h, HF2)? */
 bool caller_fence_refuses_stores(const struct request *r);
 
+/* r is a write-back. It begins before its fence is found, and ends before its
+ * reply. */
+void caller_fence_begin_write_back(struct handles *h, struct request *r);
+void caller_fence_end_write_back(struct handles *h, struct request *r);
+/* May a write-back in progress have this lock in its fence? */
+bool caller_fence_is_writing_back(struct handles *h, struct fs_run_lock lock);
+
 #endif

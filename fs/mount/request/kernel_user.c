@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "fs/mount/inotify/inotify.h"
+#include "fs/mount/request/mount_internal.h"
 
 atomic_uint *kernel_user_begin(struct kernel_user *u, enum metric_op kind)
 {
@@ -24,16 +25,6 @@ void kernel_user_end(atomic_uint *counter)
 	}
 }
 
-/* Only the kernel knows what an earlier daemon has given it. Invalidating the
- * attributes of any other inode fails with ENOENT, and does not block. */
-bool kernel_user_has(struct mount *m, uint64_t ino)
-{
-	return kernel_inodes_has(&m->inodes, ino) ||
-	       (m->inodes.is_incomplete &&
-		fuse_lowlevel_notify_inval_inode(m->session, ino, -1, 0) !=
-			-ENOENT);
-}
-
 static uint64_t settled(void *context)
 {
 	struct mount *m = context;
@@ -51,7 +42,7 @@ static bool uses(void *context, uint64_t ino)
 {
 	struct mount *m = context;
 	struct kernel_name name;
-	bool has = kernel_user_has(m, ino);
+	bool has = invalidate_finds_inode(&m->invalidator, ino);
 
 	if (kernel_inodes_name(&m->inodes, ino, 0, &name)) {
 		inotify_drop_names(m->inotify, ino);

@@ -46,7 +46,4 @@ void kernel_user_stop(struct mount *m); /* when no request is served any more */
 atomic_uint *kernel_user_begin(struct kernel_user *u, enum metric_op kind);
 void kernel_user_end(atomic_uint *counter); /* after its reply */
 
-/* Does the kernel have this inode, or is it about to get it? */
-bool kernel_user_has(struct mount *m, uint64_t ino);
-
 #endif

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/request/lock_loss.h"
 
-#include "fs/mount/database/databases.h"
 #include "fs/mount/kernel/caller.h"
 
 enum { RELEASE_MS = 100 }; /* from the last close to the RELEASE, at most */
@@ -129,7 +128,7 @@ bool lock_loss_of_stores(struct mount *m, const struct handle *handle,
 	*process = fenced.process;
 	return fenced.is_set &&
 	       (m->maps_direct_io || database_file_is_mapped(handle->kind)) &&
-	       !databases_is_memory(m, handle);
+	       !memory_users_exist(&m->handles, m->locker, handle);
 }
 
 bool lock_loss_is_mapper_fenced(const struct request *r)

@@ -1,24 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/request/mount_internal.h"
 
+#include <poll.h>
 #include <unistd.h>
-
-void mount_busy(struct mount *m)
-{
-	pthread_mutex_lock(&m->lock);
-	m->outstanding++;
-	pthread_mutex_unlock(&m->lock);
-}
-
-void mount_done(struct mount *m)
-{
-	pthread_mutex_lock(&m->lock);
-	m->outstanding--;
-	if (m->outstanding == 0) {
-		pthread_cond_signal(&m->idle);
-	}
-	pthread_mutex_unlock(&m->lock);
-}
 
 void mount_stop(struct mount *m)
 {
@@ -31,7 +15,7 @@ void mount_stop(struct mount *m)
 
 int mount_device(const struct mount *m)
 {
-	return fuse_session_fd(m->session);
+	return fuse_session_fd(m->common.session);
 }
 
 bool mount_has_root(struct mount *m)
@@ -46,4 +30,17 @@ bool mount_has_root(struct mount *m)
 	}
 	atomic_store(&m->has_root, true);
 	return true;
+}
+
+bool mount_is_behind(struct mount *m, uint64_t by_ms)
+{
+	struct pollfd device = {.fd = mount_device(m), .events = POLLIN};
+	bool is_behind = poll(&device, 1, 0) > 0 && (device.revents & POLLIN);
+
+	for (size_t i = 0; i < FUSE_THREADS; i++) {
+		uint64_t taken_ms = m->serving_ms[i];
+
+		is_behind = is_behind || (taken_ms != 0 && taken_ms <= by_ms);
+	}
+	return is_behind;
 }

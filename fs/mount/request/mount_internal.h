@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* mount_internal.h - what the files of the mount share.
+/* mount_internal.h - the whole mount, for the floors from request/ on.
  *
  * Threads: FUSE_THREADS threads take requests from /dev/fuse and never wait for
  * another node. They also send their own proposals (kv_drive()). The threads of
@@ -15,27 +15,19 @@
 #ifndef FS_MOUNT_REQUEST_MOUNT_INTERNAL_H
 #define FS_MOUNT_REQUEST_MOUNT_INTERNAL_H
 
-#define FUSE_USE_VERSION 312
-#include <fuse_lowlevel.h>
-#include <stdatomic.h>
-#include <string.h>
-
-#include "base/os/mount_table.h"
-#include "base/workers.h"
 #include "fs/mount/cache/attr_cache.h"
 #include "fs/mount/cache/dentry_cache.h"
 #include "fs/mount/cache/invalidate_queue.h"
 #include "fs/mount/cache/page_copies.h"
-#include "fs/mount/database/wal_transaction.h"
 #include "fs/mount/handle/handle.h"
 #include "fs/mount/handle/handle_cache.h"
 #include "fs/mount/handle/kernel_inodes.h"
+#include "fs/mount/handle/memory_users.h"
 #include "fs/mount/hard/hard.h"
 #include "fs/mount/lock/locker.h"
 #include "fs/mount/mount.h"
 #include "fs/mount/registrar/registrar.h"
 #include "fs/mount/request/kernel_user.h"
-#include "fs/tree/tree.h"
 
 enum {
 	FUSE_THREADS = TAKEOVER_STATE_INBOXES,
@@ -47,12 +39,8 @@ enum {
 struct mount {
 	struct mount_config config; /* the mount owns the strings */
 	struct kv *kv;
-	struct fuse_session *session;
-	/* For work that must not run on a thread of kv or FUSE. A callback of kv
-	 * must return soon, so a read continues here after its barrier.
-	 * Interrupts are handled here too (request.h, Q4), and are examined
-	 * again until the request is answered. */
-	struct workers workers;
+	struct mount_common common;
+	struct invalidator invalidator;
 	struct invalidate_queue invalidations;
 	atomic_uint writes_in_drops; /* WRITEs that wait for a drop */
 	struct handles handles;
@@ -73,19 +61,18 @@ struct mount {
 	struct locker *locker;
 	struct work locker_work; /* its next tick */
 	struct hard hard;
-	struct wal_transactions wal;
+	struct wal_transactions *wal;
+	/* May the kernel know of bytes of this file that the state lacks? */
+	bool (*may_keep_bytes)(struct mount *m, uint64_t ino);
 	struct registrar *registrar;
 	struct work registrar_work; /* its next tick */
-	char node_name[LIMIT_NODE_NAME_BYTES + 1];
 	pthread_t fuse_threads[FUSE_THREADS];
 	atomic_size_t inboxes_taken;
 	/* When each FUSE thread took the request whose handler it runs; 0:
 	 * none. */
 	_Atomic uint64_t serving_ms[FUSE_THREADS];
 	pthread_t timer;
-	int wake_fd;			/* eventfd for mount_stop() */
-	struct mount_table_watch watch; /* reports an unmount from outside */
-	atomic_bool stopping;
+	int wake_fd; /* eventfd for mount_stop() */
 	atomic_bool is_taking_over;
 	atomic_bool has_root;		   /* the root exists */
 	atomic_bool failed;		   /* the device failed */
@@ -105,15 +92,12 @@ struct mount {
 	atomic_uint answers;
 
 	pthread_mutex_t lock;
-	pthread_cond_t idle;
-	/* Protected by lock. */
-	size_t outstanding;		/* requests and truncations */
-	LIST_HEAD(, request) in_flight; /* requests that wait for kv */
+	LIST_HEAD(, request) in_flight; /* wait for kv; protected by lock */
 };
 
-/* Begin or end something that mount_close() has to wait for. */
-void mount_busy(struct mount *m);
-void mount_done(struct mount *m);
+/* Does a request wait in the device, or is the handler still running for one
+ * that was taken by by_ms? Any thread. */
+bool mount_is_behind(struct mount *m, uint64_t by_ms);
 
 /* Does this node have the first state of the cluster? Until then, the root is
  * empty here. The cluster may still have files, so a read first waits for a
@@ -123,25 +107,6 @@ bool mount_has_root(struct mount *m);
 static inline bool hard_is_on(const struct mount *m)
 {
 	return atomic_load(&m->hard.is_on);
-}
-
-/* Does the mount belong to the next daemon by now (leave.h)? */
-static inline bool mount_has_left(const struct mount *m)
-{
-	return takeover_state_is_frozen(m->config.takeover_state);
-}
-
-/* Was the change made through this mount, under any daemon? */
-static inline bool mount_has_made(const struct mount *m,
-				  const struct fs_notification *notification)
-{
-	return bytes_equal(notification->mount, bytes_of_text(m->node_name));
-}
-
-static inline bool mount_is_origin(const struct mount *m,
-				   const struct fs_origin *origin)
-{
-	return origin->is_mount && strcmp(origin->node, m->node_name) == 0;
 }
 
 static inline struct mount *mount_of(fuse_req_t req)

@@ -56,7 +56,7 @@ int patience_of(struct request *r)
 		r->hard_wait.is_limited = must_be_limited(r, r->looked_ms == 0);
 		r->looked_ms = now_ms;
 	}
-	return hard_patience(r->mount, &r->hard_wait);
+	return hard_patience(&r->mount->hard, &r->hard_wait);
 }
 
 int patience_of_lock_call(struct locker_call *call)

@@ -18,7 +18,7 @@ void request_fill_stat(struct request *r, const struct fs_attr *attr,
 	if (!S_ISREG(attr->mode)) {
 		return;
 	}
-	invalidate_record_size(r->mount, attr->ino, attr->size);
+	invalidate_record_size(&r->mount->invalidator, attr->ino, attr->size);
 	if (handles_latest_is_write_only(&r->mount->handles, attr->ino)) {
 		st->st_blksize = LIMIT_WRITE_BYTES;
 	}
@@ -40,7 +40,7 @@ void request_fill_entry(struct request *r, const struct fs_attr *attr,
 
 void request_reply_error(struct request *r, int error)
 {
-	if (error != 0 && atomic_load(&r->mount->stopping)) {
+	if (error != 0 && atomic_load(&r->mount->common.stopping)) {
 		error = ENOTCONN;
 	}
 	fuse_reply_err(r->req, error);

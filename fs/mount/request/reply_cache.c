@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "fs/mount/cache/invalidate.h"
-#include "fs/mount/database/wal_frames.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/tree/cache_key.h"
@@ -15,7 +14,8 @@ static bool revoke_attr(void *context, uint64_t ino)
 {
 	struct mount *m = context;
 
-	return fuse_lowlevel_notify_inval_inode(m->session, ino, -1, 0) == 0;
+	return fuse_lowlevel_notify_inval_inode(m->common.session, ino, -1,
+						0) == 0;
 }
 
 static void on_notification(void *context, uint64_t index, struct bytes encoded)
@@ -66,7 +66,7 @@ static uint32_t attr_timeout_of(const struct request *r,
 	 * of them true later then finds it, and revokes the attributes. */
 	if (timeout_ms != 0 && (dentry_cache_is_closed(m->names, attr) ||
 				inotify_is_pending(m->inotify, attr->ino) ||
-				wal_frames_may_keep(m, attr->ino) ||
+				m->may_keep_bytes(m, attr->ino) ||
 				handles_may_truncate(&m->handles, attr->ino))) {
 		return 0;
 	}
@@ -202,7 +202,7 @@ void reply_cache_add(struct request *r, struct reply_cache_listing *l,
 	}
 	/* A look-up would have to wait for a barrier or for an invalidation. */
 	if (!kv_is_fresh(m->kv, &cache_keys, r->since) ||
-	    invalidate_is_needed(m, &attr)) {
+	    invalidate_is_needed(&m->invalidator, &attr)) {
 		return;
 	}
 	l->entries++;

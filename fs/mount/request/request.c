@@ -9,11 +9,9 @@
 #include "base/status.h"
 #include "fs/control/errmap.h"
 #include "fs/mount/cache/invalidate.h"
+#include "fs/mount/common/read_mode.h"
 #include "fs/mount/hard/soft_callers.h"
-#include "fs/mount/inotify/close_queue.h"
-#include "fs/mount/inotify/inotify.h"
 #include "fs/mount/kernel/caller.h"
-#include "fs/mount/kernel/read_mode.h"
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/lock_loss.h"
 #include "fs/mount/request/patience.h"
@@ -75,7 +73,7 @@ void request_run_handler(struct mount *m, const struct fuse_buf *buf,
 	served = pending;
 	served_header = buf->mem;
 	is_serving = true;
-	fuse_session_process_buf(m->session, buf);
+	fuse_session_process_buf(m->common.session, buf);
 	is_serving = false;
 	pending_end(m->config.takeover_state, &served);
 	if (has_enqueued) {
@@ -87,7 +85,7 @@ void request_run_handler(struct mount *m, const struct fuse_buf *buf,
 void request_run_init(struct mount *m, const struct fuse_buf *buf)
 {
 	served_header = buf->mem;
-	fuse_session_process_buf(m->session, buf);
+	fuse_session_process_buf(m->common.session, buf);
 }
 
 uint64_t request_unique(void)
@@ -120,7 +118,7 @@ struct request *request_new(fuse_req_t req)
 	r->stage.has_ended = true;
 	atomic_init(&r->users, 1);
 	pthread_mutex_init(&r->stage.lock, NULL);
-	mount_busy(r->mount);
+	mount_busy(&r->mount->common);
 	return r;
 }
 
@@ -158,7 +156,7 @@ void request_unuse(struct request *r)
 	buffer_deinit(&r->text);
 	pthread_mutex_destroy(&r->stage.lock);
 	mem_free(r);
-	mount_done(m);
+	mount_done(&m->common);
 }
 
 void request_replied(struct request *r)
@@ -166,7 +164,7 @@ void request_replied(struct request *r)
 	trace_change(TRACE_REPLIED, r);
 	metric_end(&process_metrics.requests[r->kind], r->began_ns);
 	pending_end(r->mount->config.takeover_state, &r->pending);
-	hard_wait_end(r->mount, &r->hard_wait);
+	hard_wait_end(&r->mount->hard, &r->hard_wait);
 	kernel_user_end(r->epoch);
 	request_unuse(r);
 }
@@ -218,7 +216,7 @@ static void interrupt_run(struct work *work)
 	if (is_ended_by_signal(r)) {
 		request_hurry(r);
 	}
-	workers_submit_later(&r->mount->workers, work);
+	workers_submit_later(&r->mount->common.workers, work);
 }
 
 /* Called by libfuse with the lock of req held (Q4), for each stage again. */
@@ -231,7 +229,7 @@ void request_on_interrupt(fuse_req_t req, void *context)
 		r->interrupt.caller = fuse_req_ctx(req)->pid;
 		r->interrupt.arrived_ms = clock_ms();
 		r->interrupt.work.run = interrupt_run;
-		workers_submit(&r->mount->workers, &r->interrupt.work);
+		workers_submit(&r->mount->common.workers, &r->interrupt.work);
 	}
 }
 
@@ -286,6 +284,27 @@ static void stage_end(struct request *r)
 	}
 }
 
+static void on_call_interrupt(fuse_req_t req, void *context)
+{
+	struct request *r = context;
+
+	locker_interrupt(r->mount->locker, &r->call);
+	if (hard_is_on(r->mount)) {
+		request_on_interrupt(req, r);
+	}
+}
+
+void request_watch_call(struct request *r)
+{
+	r->call.patience = hard_is_on(r->mount) ? patience_of_lock_call : NULL;
+	fuse_req_interrupt_func(r->req, on_call_interrupt, r);
+}
+
+uint32_t request_locking_process(fuse_req_t req)
+{
+	return (uint32_t)caller_process(fuse_req_ctx(req)->pid);
+}
+
 /* --- Pause ---------------------------------------------------------------- */
 
 static void pause_run(struct work *work)
@@ -300,7 +319,7 @@ static void pause_run(struct work *work)
 
 void request_pause(struct request *r, request_next resumed)
 {
-	struct workers *workers = &r->mount->workers;
+	struct workers *workers = &r->mount->common.workers;
 
 	r->resumed = resumed;
 	r->work.run = pause_run;
@@ -346,7 +365,7 @@ static void on_ready(void *context, int status, bool fell_back)
 		return;
 	}
 	r->work.run = ready_run; /* a read may be slow: not on kv's thread */
-	workers_submit(&r->mount->workers, &r->work);
+	workers_submit(&r->mount->common.workers, &r->work);
 }
 
 void request_barrier(struct request *r, enum kv_reads reads, request_next ready)
@@ -369,11 +388,12 @@ void request_barrier(struct request *r, enum kv_reads reads, request_next ready)
 
 void request_barrier_for_inode(struct request *r, request_next ready)
 {
-	if (read_mode_is_covered(r->mount, r->ino)) {
+	if (read_mode_is_covered(&r->mount->common, r->ino)) {
 		r->fell_back = false;
 		ready(r, 0);
 	} else {
-		request_barrier(r, read_mode_of(r->mount, r->ino), ready);
+		request_barrier(r, read_mode_of(&r->mount->common, r->ino),
+				ready);
 	}
 }
 
@@ -398,7 +418,7 @@ static void conclude(struct request *r, int status, struct bytes encoded)
 					    r->proposal.event_key,
 					    r->proposal.index);
 	}
-	close_queue_unload(r->mount->closes, r, status, error);
+	close_queue_unload(r->mount->closes, &r->proposal.load, status, error);
 	r->next(r, error);
 }
 
@@ -436,7 +456,8 @@ struct fs_origin request_origin(const struct request *r)
 {
 	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
 
-	return caller_origin(r->mount->node_name, caller->uid, caller->pid);
+	return caller_origin(r->mount->common.node_name, caller->uid,
+			     caller->pid);
 }
 
 static void enqueue(struct request *r, const struct fs_op *op)
@@ -499,7 +520,7 @@ void request_propose(struct request *r, const struct fs_op *op,
 	struct mount *m = r->mount;
 	struct fs_op attributed = *op;
 
-	if (atomic_load(&m->stopping) || mount_has_left(m)) {
+	if (atomic_load(&m->common.stopping) || mount_has_left(&m->common)) {
 		applied(r, ENOTCONN);
 		return;
 	}
@@ -519,7 +540,8 @@ void request_propose(struct request *r, const struct fs_op *op,
 		attributed.origin.is_mount = false;
 		close_queue_flush(m->closes);
 	} else {
-		close_queue_load(m->closes, r, &attributed);
+		close_queue_load(m->closes, &r->proposal.load, r->handle,
+				 &attributed);
 	}
 	has_enqueued = is_serving;
 	request_use(r); /* keeps the mount */
@@ -536,11 +558,21 @@ void request_propose(struct request *r, const struct fs_op *op,
 
 /* --- Invalidation --------------------------------------------------------- */
 
+static void on_dropped(struct drop_waiter *w, int error)
+{
+	struct request *r = CONTAINER_OF(w, struct request, drop);
+
+	r->next(r, error);
+}
+
 void request_drop_pages(struct request *r, uint64_t ino, uint64_t version,
 			request_next dropped)
 {
 	r->next = dropped;
-	invalidate_queue_add_request(&r->mount->invalidations, ino, version, r);
+	r->drop.done = on_dropped;
+	r->drop.caller = hard_is_on(r->mount) ? fuse_req_ctx(r->req)->pid : 0;
+	invalidate_queue_add_waiter(&r->mount->invalidations, ino, version,
+				    &r->drop);
 }
 
 static void invalidate_run(struct work *work)
@@ -548,12 +580,12 @@ static void invalidate_run(struct work *work)
 	struct request *r = CONTAINER_OF(work, struct request, work);
 	struct mount *m = r->mount;
 
-	if (S_ISREG(r->attr.mode) && inotify_delays_size(m->inotify, r)) {
+	if (S_ISREG(r->attr.mode) &&
+	    inotify_delays_size(m->inotify, &r->attr, r->arrived_ms)) {
 		work->run = invalidate_run;
-		workers_submit_soon(&m->workers, work);
-	} else if (invalidate_is_needed(m, &r->attr)) {
-		invalidate_queue_add_request(&m->invalidations, r->attr.ino,
-					     r->attr.version, r);
+		workers_submit_soon(&m->common.workers, work);
+	} else if (invalidate_is_needed(&m->invalidator, &r->attr)) {
+		request_drop_pages(r, r->attr.ino, r->attr.version, r->next);
 	} else {
 		r->next(r, 0);
 	}

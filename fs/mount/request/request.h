@@ -26,6 +26,8 @@
 #define FS_MOUNT_REQUEST_REQUEST_H
 
 #include "base/metrics/metric.h"
+#include "fs/mount/inotify/close_queue.h"
+#include "fs/mount/inotify/inotify.h"
 #include "fs/mount/request/mount_internal.h"
 #include "fs/mount/saved/pending.h"
 
@@ -65,10 +67,9 @@ struct request_interrupt {
 
 /* The proposal in flight. */
 struct request_proposal {
-	uint64_t event_key;   /* inotify_event_key() */
-	uint64_t index;	      /* kv_applied() before it was proposed */
-	struct buffer closes; /* those that it carries (close_queue.h) */
-	bool marks;	      /* it marks the file of the handle as unclosed */
+	uint64_t event_key; /* inotify_event_key() */
+	uint64_t index;	    /* kv_applied() before it was proposed */
+	struct close_load load;
 	/* The kernel does not know that the request changes a file. So the
 	 * change counts as one of raftfsctl: this node drops its caches and
 	 * raises the events, as all others do. */
@@ -115,6 +116,7 @@ struct request {
 	request_next next;
 	struct work work;	     /* to continue on a worker */
 	STAILQ_ENTRY(request) queue; /* it waits in one queue at a time */
+	struct drop_waiter drop;
 	struct request_stage stage;
 	enum kv_reads reads;	    /* of the last barrier */
 	request_next resumed;	    /* after a pause */
@@ -148,10 +150,7 @@ struct request {
 
 	/* What only one family of requests uses. It begins as all zeros. */
 	union {
-		struct {
-			uint64_t awaited_index; /* inotify_delays_getattr() */
-			unsigned blocked_polls;
-		} getattr;
+		struct inotify_getattr getattr;
 		struct {
 			bool is_plus; /* it is a READDIRPLUS */
 		} readdir;
@@ -171,7 +170,7 @@ struct request {
 		/* A WRITE of dirty pages (dirty_pages.h). */
 		struct {
 			struct bytes pages; /* all that the kernel has sent */
-			bool has_turn;	    /* handle_take_turn() */
+			bool has_turn;	    /* dirty_pages.c */
 			/* The condition that failed. */
 			uint64_t refused_version;
 			unsigned discards;	  /* of the patch in progress */
@@ -194,6 +193,15 @@ struct request {
 struct request *request_new(fuse_req_t req);
 /* Make the open file of fi the handle of r. */
 void request_use_handle(struct request *r, const struct fuse_file_info *fi);
+/* Copy r->op.data, which belongs to a thread that is about to serve another
+ * request. It is for requests that call truncate_order_enter() later. */
+static inline void request_keep_data(struct request *r)
+{
+	if (r->op.data.size > 0 && r->text.size == 0) {
+		buffer_append_bytes(&r->text, r->op.data);
+		r->op.data = buffer_bytes(&r->text);
+	}
+}
 /* Return the kind of the file that r uses or creates. */
 enum database_file request_database_file(struct request *r);
 /* Give r->handle its number, which the reply tells the kernel. */
@@ -228,6 +236,10 @@ void request_drop_pages(struct request *r, uint64_t ino, uint64_t version,
 void request_pause(struct request *r, request_next resumed);
 /* A callback for fuse_req_interrupt_func() that applies Q3; context: r. */
 void request_on_interrupt(fuse_req_t req, void *context);
+/* Let signals reach r->call, and give it the patience of r. Its done() must first
+ * call fuse_req_interrupt_func() with NULL. */
+void request_watch_call(struct request *r);
+uint32_t request_locking_process(fuse_req_t req); /* for fs_lock.pid */
 /* Tell kv to end the current stage of r soon. Any thread. */
 void request_hurry(struct request *r);
 void request_use(struct request *r);
@@ -264,7 +276,7 @@ void request_fill_entry(struct request *r, const struct fs_attr *attr,
  * is sent afterwards, by the same thread. */
 void request_run_handler(struct mount *m, const struct fuse_buf *buf,
 			 struct pending pending);
-/* The same for INIT, which needs only m->session. */
+/* The same for INIT, which needs only m->common.session. */
 void request_run_init(struct mount *m, const struct fuse_buf *buf);
 /* Return the kernel's number of the request whose handler this thread runs. */
 uint64_t request_unique(void);

@@ -2,7 +2,6 @@
 #include "fs/mount/serve/fuse_threads.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <time.h>
@@ -44,7 +43,7 @@ static void *serve(void *context)
 	sigaddset(&wake_up, SIGUSR1);
 	pthread_sigmask(SIG_UNBLOCK, &wake_up, NULL);
 	do {
-		rc = fuse_session_receive_buf(m->session, &buf);
+		rc = fuse_session_receive_buf(m->common.session, &buf);
 		if (rc > 0) {
 			m->serving_ms[own] = clock_ms();
 			request_serve(
@@ -100,17 +99,4 @@ void fuse_threads_stop(struct mount *m)
 		} while (pthread_timedjoin_np(m->fuse_threads[i], NULL,
 					      &until) != 0);
 	}
-}
-
-bool fuse_threads_are_behind(struct mount *m, uint64_t by_ms)
-{
-	struct pollfd device = {.fd = mount_device(m), .events = POLLIN};
-	bool is_behind = poll(&device, 1, 0) > 0 && (device.revents & POLLIN);
-
-	for (size_t i = 0; i < FUSE_THREADS; i++) {
-		uint64_t taken_ms = m->serving_ms[i];
-
-		is_behind = is_behind || (taken_ms != 0 && taken_ms <= by_ms);
-	}
-	return is_behind;
 }

@@ -11,8 +11,5 @@
 
 void fuse_threads_start(struct mount *m);
 void fuse_threads_stop(struct mount *m); /* blocks */
-/* Does a request wait in the device, or is the handler still running for one
- * that was taken by by_ms? Any thread. */
-bool fuse_threads_are_behind(struct mount *m, uint64_t by_ms);
 
 #endif

@@ -141,7 +141,7 @@ static ssize_t device_writev(int fd, struct iovec *parts, int count,
 {
 	struct mount *m = context;
 
-	if (mount_has_left(m) && is_reply(parts)) {
+	if (mount_has_left(&m->common) && is_reply(parts)) {
 		return 0;
 	}
 	if (!atomic_load_explicit(&m->init_answered, memory_order_relaxed) &&
@@ -169,5 +169,5 @@ int init_attach_device(struct mount *m, int device)
 	static const struct fuse_custom_io io = {.read = device_read,
 						 .writev = device_writev};
 
-	return fuse_session_custom_io(m->session, &io, device);
+	return fuse_session_custom_io(m->common.session, &io, device);
 }

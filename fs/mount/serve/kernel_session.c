@@ -143,10 +143,11 @@ static int mount_now(struct mount *m, struct buffer *problem)
 
 	captured = &messages;
 	fuse_set_log_func(on_fuse_log);
-	m->session = session_new(m);
-	if (m->session == NULL ||
+	m->common.session = session_new(m);
+	if (m->common.session == NULL ||
 	    (m->config.inherited_device == 0 &&
-	     fuse_session_mount(m->session, m->config.mountpoint) != 0)) {
+	     fuse_session_mount(m->common.session, m->config.mountpoint) !=
+		     0)) {
 		int error = errno;
 
 		rc = error == EPERM || error == EACCES ? STATUS_DENIED
@@ -169,13 +170,13 @@ static void watch_mount_point(struct mount *m)
 	struct takeover_state *state = m->config.takeover_state;
 
 	if (m->config.inherited_device != 0) {
-		mount_table_watch_again(&m->watch,
+		mount_table_watch_again(&m->common.watch,
 					&takeover_state_head(state)->mount);
 		return;
 	}
-	mount_table_watch(&m->watch, m->config.mountpoint);
+	mount_table_watch(&m->common.watch, m->config.mountpoint);
 	if (state != NULL) {
-		takeover_state_head(state)->mount = m->watch.mount;
+		takeover_state_head(state)->mount = m->common.watch.mount;
 	}
 }
 
@@ -190,12 +191,12 @@ int kernel_session_open(struct mount *m, struct buffer *problem)
 						 : mount_device(m)) != 0) {
 		rc = STATUS_IO;
 		buffer_printf(problem, "libfuse refused the device");
-		fuse_session_unmount(m->session);
+		fuse_session_unmount(m->common.session);
 	}
 	if (rc == 0) {
 		watch_mount_point(m);
-	} else if (m->session != NULL) {
-		fuse_session_destroy(m->session);
+	} else if (m->common.session != NULL) {
+		fuse_session_destroy(m->common.session);
 	}
 	return rc;
 }
@@ -212,21 +213,23 @@ static void disconnect_device(struct mount *m)
 
 	if (pipe2(ends, O_CLOEXEC) == 0) {
 		close(ends[0]);
-		(void)dup3(ends[1], fuse_session_fd(m->session), O_CLOEXEC);
+		(void)dup3(ends[1], fuse_session_fd(m->common.session),
+			   O_CLOEXEC);
 		close(ends[1]);
 	}
 }
 
 static void end_session(struct mount *m)
 {
-	fuse_session_unmount(m->session);
-	fuse_session_destroy(m->session);
-	mount_table_unwatch(&m->watch);
+	fuse_session_unmount(m->common.session);
+	fuse_session_destroy(m->common.session);
+	mount_table_unwatch(&m->common.watch);
 }
 
 void kernel_session_close(struct mount *m)
 {
-	if (mount_has_left(m) || mount_table_is_gone(&m->watch)) {
+	if (mount_has_left(&m->common) ||
+	    mount_table_is_gone(&m->common.watch)) {
 		disconnect_device(m);
 	} else if (m->config.inherited_device != 0) {
 		disconnect_device(m); /* libfuse does not know this mount */
@@ -244,7 +247,7 @@ static int answer_init(struct mount *m)
 	int rc;
 
 	do {
-		rc = fuse_session_receive_buf(m->session, &buf);
+		rc = fuse_session_receive_buf(m->common.session, &buf);
 	} while (rc == -EINTR);
 	if (rc > 0) {
 		(void)pending_begin(m->config.takeover_state,
@@ -252,13 +255,15 @@ static int answer_init(struct mount *m)
 		request_run_init(m, &buf);
 	}
 	mem_free(buf.mem);
-	return rc > 0 && !fuse_session_exited(m->session) ? 0 : STATUS_IO;
+	return rc > 0 && !fuse_session_exited(m->common.session) ? 0
+								 : STATUS_IO;
 }
 
 int mount_hold(const struct mount_config *config, int *device,
 	       struct buffer *problem)
 {
-	struct mount m = {.config = *config, .watch.fd = -1};
+	struct mount m = {.config = *config,
+			  .common = {.config = &m.config, .watch.fd = -1}};
 	int rc = mount_prepare(config, problem);
 
 	if (rc == 0) {

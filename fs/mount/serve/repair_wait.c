@@ -131,7 +131,7 @@ static bool enqueue(struct repair_wait *w, struct bytes request,
 
 	pthread_mutex_lock(&w->lock);
 	is_on = w->mount->awaits_repair;
-	waits = is_on && !is_due && !w->mount->stopping;
+	waits = is_on && !is_due && !w->mount->common.stopping;
 	if (waits) {
 		struct waiter *copy = mem_copy(&waiter, sizeof waiter);
 
@@ -140,7 +140,8 @@ static bool enqueue(struct repair_wait *w, struct bytes request,
 	pthread_mutex_unlock(&w->lock);
 	if (is_on && !waits && waiter.error != 0) {
 		request_refuse(w->mount, p, request,
-			       w->mount->stopping ? ENOTCONN : waiter.error);
+			       w->mount->common.stopping ? ENOTCONN
+							 : waiter.error);
 		return true;
 	}
 	return waits;
@@ -191,7 +192,7 @@ static void release(struct mount *m, const struct waiter *waiter, int error)
 				  TAKEOVER_STATE_REQUESTS, p.slot, &request);
 	if (error != 0) {
 		request_refuse(m, p, buffer_bytes(&request),
-			       m->stopping ? ENOTCONN : error);
+			       m->common.stopping ? ENOTCONN : error);
 	} else {
 		request_serve(m,
 			      &(struct fuse_buf){.mem = request.data,
@@ -239,7 +240,7 @@ static void end_wait(struct repair_wait *w)
 	pthread_mutex_unlock(&w->lock);
 	release_due(w, UINT64_MAX);
 	invalidate_queue_await(&m->invalidations, UINT32_MAX);
-	if (mount_has_left(m)) {
+	if (mount_has_left(&m->common)) {
 		return; /* the next daemon drops the pages */
 	}
 	w->has_old_pages = false;
@@ -254,11 +255,11 @@ static void *await_session(void *context)
 	struct mount *m = w->mount;
 
 	is_releasing = true;
-	while (!m->stopping && kv_session(m->kv) == 0) {
+	while (!m->common.stopping && kv_session(m->kv) == 0) {
 		release_due(w, clock_ms());
 		(void)poll(NULL, 0, POLL_MS);
 	}
-	if (m->stopping) {
+	if (m->common.stopping) {
 		release_due(w, UINT64_MAX);
 		inotify_start(m->inotify); /* mount_close() stops it */
 	} else {

@@ -32,7 +32,7 @@ struct repair_wait *repair_wait_new(struct mount *m);
 /* Call it after the FUSE threads have started. inotify_start() is called now,
  * or at the end of the wait. */
 void repair_wait_start(struct mount *m);
-/* Fail what waits. Call it when m->stopping is set. Blocks, and requests must
+/* Fail what waits. Call it when m->common.stopping is set. Blocks, and requests must
  * still be answered until it returns. */
 void repair_wait_stop(struct repair_wait *w);
 void repair_wait_free(

@@ -41,7 +41,7 @@ void request_refuse(struct mount *m, struct pending pending,
 		    struct bytes request, int error)
 {
 	request_record_failure(m, request);
-	if (!mount_has_left(m)) {
+	if (!mount_has_left(&m->common)) {
 		(void)kernel_request_reply(mount_device(m), pending.unique,
 					   error);
 	}

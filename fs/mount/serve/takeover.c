@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "fs/mount/database/wal_transaction.h"
 #include "fs/mount/handle/handle_fence.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/ioctl/registered_file.h"
@@ -112,7 +113,7 @@ void takeover_on_notification(void *context, uint64_t index,
 	struct takeover_state_head *head;
 
 	(void)notification;
-	if (state == NULL || mount_has_left(m)) {
+	if (state == NULL || mount_has_left(&m->common)) {
 		return;
 	}
 	head = takeover_state_head(state);
@@ -321,10 +322,10 @@ static void resume_locks_and_truncations(struct mount *m)
 	m->handles.unproposed++; /* unlocks wait for the truncations */
 	if (head->is_hard && !head->must_end_session &&
 	    m->repair_wait == NULL) {
-		mount_set_hard(m, m->config.is_hard);
+		hard_set(&m->hard, m->config.is_hard);
 	}
 	locker_resume(m->locker, is_open);
-	mount_set_hard(m, m->config.is_hard);
+	hard_set(&m->hard, m->config.is_hard);
 	truncate_order_resume(m);
 	m->handles.unproposed--;
 }

@@ -44,7 +44,7 @@ static void decided(struct sending *s, int error)
 	struct mount *m = s->mount;
 	struct request_queue woken = STAILQ_HEAD_INITIALIZER(woken);
 
-	if (error != 0 && error != ESTALE && !mount_has_left(m)) {
+	if (error != 0 && error != ESTALE && !mount_has_left(&m->common)) {
 		loss_report_add(LOSS_TRUNCATION, s->handle->inode->ino, 0);
 	}
 	pthread_mutex_lock(&m->handles.lock);
@@ -55,7 +55,7 @@ static void decided(struct sending *s, int error)
 	pending_end(m->config.takeover_state, &s->pending);
 	mem_free(s);
 	pass_again(&woken);
-	mount_done(m);
+	mount_done(&m->common);
 }
 
 static void attempt_run(struct work *work)
@@ -85,7 +85,7 @@ static void repeat(struct sending *s, int error)
 		}
 	}
 	s->work.run = attempt_run;
-	workers_submit_later(&m->workers, &s->work);
+	workers_submit_later(&m->common.workers, &s->work);
 }
 
 /* Below FS_LEVEL_EMPTYING, any later change makes the condition fail, even an earlier
@@ -111,8 +111,9 @@ static void sent(void *context, int status, struct bytes encoded)
 	struct mount *m = s->mount;
 	struct fs_result result;
 
-	if (status != 0 && status != STATUS_IO && !m->stopping &&
-	    !mount_has_left(m) && kv_level(m->kv) >= FS_LEVEL_CONDITIONS) {
+	if (status != 0 && status != STATUS_IO && !m->common.stopping &&
+	    !mount_has_left(&m->common) &&
+	    kv_level(m->kv) >= FS_LEVEL_CONDITIONS) {
 		repeat(s, errmap_status(status));
 	} else if (status != 0) {
 		decided(s, errmap_status(status));
@@ -149,8 +150,9 @@ static int patience(void *context, bool is_proposed)
 	const struct sending *s = context;
 
 	(void)is_proposed;
-	return hard_is_on(s->mount) && !s->mount->stopping ? 0
-							   : STATUS_TIMED_OUT;
+	return hard_is_on(s->mount) && !s->mount->common.stopping
+		       ? 0
+		       : STATUS_TIMED_OUT;
 }
 
 static void propose_unjudged(struct sending *s, struct locker_change *change)
@@ -159,7 +161,7 @@ static void propose_unjudged(struct sending *s, struct locker_change *change)
 	struct bytes operation = buffer_bytes(&change->operation);
 	uint64_t deadline_ms = clock_ms() + m->config.timeout_ms;
 
-	if (m->stopping && hard_is_on(m)) {
+	if (m->common.stopping && hard_is_on(m)) {
 		kv_enqueue_in(m->kv, m->hard.last_session, operation,
 			      deadline_ms, sent, s, change->saved_result);
 	} else {
@@ -178,13 +180,13 @@ static void propose(struct sending *s, const struct fs_op *op)
 				       .done = sent,
 				       .context = s};
 
-	if (mount_has_left(m)) {
+	if (mount_has_left(&m->common)) {
 		decided(s, ENOTCONN);
 		return;
 	}
 	change.saved_result = pending_new_saved_result(&s->pending, 0);
 	fs_op_encode(op, &change.operation);
-	if (hard_is_on(m) && !m->stopping) {
+	if (hard_is_on(m) && !m->common.stopping) {
 		locker_propose(m->locker, &change);
 	} else {
 		propose_unjudged(s, &change);
@@ -219,7 +221,7 @@ static void attempt(struct sending *s)
 {
 	struct mount *m = s->mount;
 
-	mount_busy(m); /* s may end before it is counted below */
+	mount_busy(&m->common); /* s may end before it is counted below */
 	if (s->handle->deferred.seen.version == 0) {
 		decided(s, error_of_conflict(s));
 	} else {
@@ -228,7 +230,7 @@ static void attempt(struct sending *s)
 		propose(s, &op);
 	}
 	atomic_fetch_sub(&m->handles.unproposed, 1);
-	mount_done(m);
+	mount_done(&m->common);
 }
 
 /* Send the truncations in the list. The lock is not held. */
@@ -243,7 +245,7 @@ static void send_all(struct mount *m, struct handle_queue *list)
 		*s = (struct sending){.mount = m, .handle = handle};
 		s->pending = pending_begin_truncation(m->config.takeover_state,
 						      handle->id);
-		mount_busy(m); /* until decided() */
+		mount_busy(&m->common); /* until decided() */
 		attempt(s);
 	}
 }
@@ -379,14 +381,6 @@ static void carried(struct handles *h, struct handle *handle, bool applied,
 	}
 }
 
-void truncate_order_keep_data(struct request *r)
-{
-	if (r->op.data.size > 0 && r->text.size == 0) {
-		buffer_append_bytes(&r->text, r->op.data);
-		r->op.data = buffer_bytes(&r->text);
-	}
-}
-
 /* The next write through r's handle may be due to carry a truncation again.
  * That must not undo a size that r sets. And a truncation to 0 makes up for one that has
  * failed. The lock is held. */
@@ -496,7 +490,7 @@ static void try_to_pass(struct request *r)
 		drop_other_truncations(h, r, inode);
 	}
 	if (verdict == WAITS) {
-		truncate_order_keep_data(r);
+		request_keep_data(r);
 	}
 	if (verdict == WAITS && !is_hard) {
 		STAILQ_INSERT_TAIL(&inode->waiters, r, queue);
@@ -680,7 +674,8 @@ void truncate_order_resume(struct mount *m)
 		if (handle->trunc.state != TRUNC_NONE) {
 			/* The takeover state does not record the user. */
 			handle->deferred.origin =
-				caller_origin(m->node_name, FS_UID_UNKNOWN,
+				caller_origin(m->common.node_name,
+					      FS_UID_UNKNOWN,
 					      handle->opening.caller);
 			defer(h, handle);
 		} else if (handle->opening.is_fresh &&

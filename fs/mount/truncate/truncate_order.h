@@ -56,9 +56,6 @@ enum truncate_order_way {
  * Everything that r uses must be valid until then; op.data is copied. */
 void truncate_order_enter(struct request *r, enum truncate_order_way way,
 			  request_next passed);
-/* Copy r->op.data, which belongs to a thread that is about to serve another
- * request. It is for requests that call truncate_order_enter() later. */
-void truncate_order_keep_data(struct request *r);
 /* The write that carried a truncation was applied or refused. Call it before
  * the reply. */
 void truncate_order_leave(struct request *r, bool applied);

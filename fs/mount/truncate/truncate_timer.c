@@ -6,7 +6,6 @@
 #include "base/thread.h"
 #include "base/wait.h"
 #include "fs/mount/handle/handle_invariants.h"
-#include "fs/mount/serve/fuse_threads.h"
 #include "fs/mount/truncate/truncate_order.h"
 
 enum {
@@ -31,7 +30,7 @@ static bool settle(struct mount *m, uint64_t since_ms)
 		if (clock_ms() > began_ms + SETTLE_MS + LATE_MS) {
 			return false;
 		}
-		if (!fuse_threads_are_behind(m, since_ms + SETTLE_MS)) {
+		if (!mount_is_behind(m, since_ms + SETTLE_MS)) {
 			break;
 		}
 	}

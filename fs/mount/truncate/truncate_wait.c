@@ -15,7 +15,8 @@ static int count_descriptors(const struct request *r, int count_max)
 {
 	return descriptors_count_writable(
 		fuse_req_ctx(r->req)->pid,
-		fuse_connection_of(&r->mount->watch.mount), r->ino, count_max);
+		fuse_connection_of(&r->mount->common.watch.mount), r->ino,
+		count_max);
 }
 
 /* --- Closes (TW1) --------------------------------------------------------- */

@@ -133,7 +133,7 @@ static int take(struct event_file *f, struct reader *reader, struct request *r)
 static void serve(struct event_file *f, struct reader *reader,
 		  struct request *r)
 {
-	int error = f->mount->stopping	       ? ENOTCONN
+	int error = f->mount->common.stopping  ? ENOTCONN
 		    : r->interrupt.has_arrived ? EINTR
 					       : take(f, reader, r);
 
@@ -154,7 +154,7 @@ static bool is_ready(const struct event_file *f, const struct reader *reader)
 {
 	struct fs_journal_span span;
 
-	return f->mount->stopping ||
+	return f->mount->common.stopping ||
 	       fs_journal_span(kv_newest(f->mount->kv), &span) != 0 ||
 	       reader->record.after.number < span.next ||
 	       is_lost(f, &reader->record.after, &span);
@@ -200,7 +200,7 @@ static void serve_all(struct work *work)
 static void serve_soon(struct event_file *f)
 {
 	if (f->reader_count > 0 && !atomic_exchange(&f->is_queued, true)) {
-		workers_submit(&f->mount->workers, &f->work);
+		workers_submit(&f->mount->common.workers, &f->work);
 	}
 }
 

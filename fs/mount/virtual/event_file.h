@@ -20,7 +20,7 @@
 
 /* Set m->events, after the workers have started. */
 void event_file_start(struct mount *m);
-/* Answer the waiting reads, once m->stopping is set. */
+/* Answer the waiting reads, once m->common.stopping is set. */
 void event_file_stop(struct mount *m);
 void event_file_free(struct mount *m); /* after the workers have stopped */
 

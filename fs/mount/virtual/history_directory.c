@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/text/format.h"
 #include "fs/mount/kernel/kernel_format.h"
-#include "fs/mount/ops/ops.h"
+#include "fs/mount/request/request.h"
 #include "fs/status/revision.h"
 
 /* A node has the low bits of its revision above those of its inode. */
@@ -230,7 +230,7 @@ void history_directory_open(fuse_req_t req, uint64_t node,
 	if ((fi->flags & O_ACCMODE) != O_RDONLY || (fi->flags & O_TRUNC)) {
 		rc = -EACCES; /* as for the status files */
 	}
-	if (rc == 0 && (fi->flags & OPS_OPEN_FOR_EXEC) &&
+	if (rc == 0 && (fi->flags & KERNEL_OPEN_FOR_EXEC) &&
 	    ((p.attr.mode & (S_ISUID | S_ISGID)) ||
 	     fs_getxattr(&p.at.reader, p.attr.ino, bytes_of_text(FS_CAPABILITY),
 			 NULL) != -ENODATA)) {
@@ -266,7 +266,7 @@ void history_directory_seek(fuse_req_t req, uint64_t node, enum fs_seek what,
 	int rc = place_open(&p, req, node);
 
 	if (rc == 0) {
-		rc = p.attr.size > OPS_DENSE_BYTES
+		rc = p.attr.size > KERNEL_DENSE_BYTES
 			     ? fs_seek(&p.at.reader, p.attr.ino, what, &offset)
 			     : fs_seek_dense(p.attr.size, what, &offset);
 	}

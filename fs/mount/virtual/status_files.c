@@ -35,7 +35,7 @@ bool status_files_answer_question(fuse_req_t req, const char *name)
 		return false;
 	}
 	fuse_reply_err(req,
-		       mount_get_waits(mount_of(req)).is_hard &&
+		       hard_get_waits(&mount_of(req)->hard).is_hard &&
 				       !soft_callers_has(fuse_req_ctx(req)->pid)
 			       ? HARD_CALLS_WAIT
 			       : HARD_CALLS_FAIL);

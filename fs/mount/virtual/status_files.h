@@ -5,14 +5,11 @@
  * the cluster is founded and without a quorum. The text of a file is made when
  * its name is looked up (generated_file.h). Listings of the root omit the
  * directory, so that `cp -a`, `find` and `rm -r` do not meet it. Its name
- * cannot be used for anything else. Their inode numbers begin at
- * VIRTUAL_DIRECTORY, which those of the tree never reach. */
+ * cannot be used for anything else. */
 #ifndef FS_MOUNT_VIRTUAL_STATUS_FILES_H
 #define FS_MOUNT_VIRTUAL_STATUS_FILES_H
 
 #include "fs/mount/request/mount_internal.h"
-
-#define VIRTUAL_DIRECTORY (1ULL << 63)
 
 bool status_files_owns(uint64_t ino);
 /* Is this name `.raftfs`, or in it? Then it cannot be changed. */

@@ -16,7 +16,6 @@
 #include "fs/mount/cache/invalidate.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/request/mount_internal.h"
-#include "fs/mount/request/request.h"
 
 /* Records the notifications to the kernel, in any order. A test can block
  * them. */
@@ -31,9 +30,10 @@ static struct {
 	PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, {0}, 0, false, 0};
 static atomic_uint now_ms;
 
-void invalidate_inode(struct mount *m, uint64_t ino, uint64_t version)
+void invalidate_inode(const struct invalidator *i, uint64_t ino,
+		      uint64_t version)
 {
-	(void)m;
+	(void)i;
 	(void)version;
 	pthread_mutex_lock(&kernel.lock);
 	kernel.inos[kernel.count++] = ino;
@@ -67,19 +67,19 @@ bool caller_has_exited(pid_t process)
 	CHECK(false);
 }
 
-void mount_busy(struct mount *m)
+void mount_busy(struct mount_common *c)
 {
-	(void)m;
+	(void)c;
 	CHECK(false);
 }
 
-void mount_done(struct mount *m)
+void mount_done(struct mount_common *c)
 {
-	(void)m;
+	(void)c;
 	CHECK(false);
 }
 
-static void on_dropped(struct request *r, int error)
+static void on_dropped(struct drop_waiter *r, int error)
 {
 	(void)error;
 	(void)r;
@@ -108,7 +108,10 @@ static int setup(void **state)
 	kernel.went_on = 0;
 	atomic_store(&now_ms, 0);
 	handles_init(&m->handles, NULL, NULL);
-	invalidate_queue_start(&m->invalidations, m);
+	m->common.config = &m->config;
+	m->invalidator = (struct invalidator){.common = &m->common,
+					      .handles = &m->handles};
+	invalidate_queue_start(&m->invalidations, &m->invalidator);
 	*state = m;
 	return 0;
 }
@@ -139,16 +142,16 @@ static bool was_invalidated(uint64_t ino)
 }
 
 static void add_request(struct mount *m, uint64_t ino, uint64_t version,
-			struct request *r)
+			struct drop_waiter *r)
 {
-	r->next = on_dropped;
-	invalidate_queue_add_request(&m->invalidations, ino, version, r);
+	r->done = on_dropped;
+	invalidate_queue_add_waiter(&m->invalidations, ino, version, r);
 }
 
 static void a_request_goes_on_after_its_drop(void **state)
 {
 	struct mount *m = *state;
-	struct request *r = mem_zalloc(sizeof *r);
+	struct drop_waiter *r = mem_zalloc(sizeof *r);
 
 	add_request(m, 7, 11, r);
 	stop(m);
@@ -179,7 +182,7 @@ static void await_calls(size_t count)
 static void requests_share_a_drop_that_has_not_begun(void **state)
 {
 	struct mount *m = *state;
-	struct request *r = mem_zalloc(5 * sizeof *r);
+	struct drop_waiter *r = mem_zalloc(5 * sizeof *r);
 
 	hold(true);
 	add_request(m, 1, 1, &r[0]);
@@ -205,16 +208,17 @@ static void a_replaced_state_drops_every_open_file(void **state)
 	assert_non_null(handle_new(&m->handles, 7, false, 1));
 	assert_non_null(handle_new(&m->handles, 8, false, 1));
 	assert_non_null(handle_new(&m->handles, 9, true, 1));
-	invalidate_queue_on_notification(m, 5, bytes_of("note", 4));
+	invalidate_queue_on_notification(&m->invalidations, 5,
+					 bytes_of("note", 4));
 	assert_int_equal(kernel.count, 0);
-	invalidate_queue_on_notification(m, 5, bytes_of("", 0));
+	invalidate_queue_on_notification(&m->invalidations, 5, bytes_of("", 0));
 	stop(m);
 
 	assert_int_equal(kernel.count, 2);
 	assert_true(was_invalidated(7));
 	assert_true(was_invalidated(8));
 	/* Too late: the mount is ending. */
-	invalidate_queue_on_notification(m, 6, bytes_of("", 0));
+	invalidate_queue_on_notification(&m->invalidations, 6, bytes_of("", 0));
 	assert_int_equal(kernel.count, 2);
 }
 
@@ -224,16 +228,19 @@ static void a_change_invalidates_only_open_files(void **state)
 	uint8_t notification[18] = {FS_NOTIFICATION_CONTENT, 7};
 
 	assert_non_null(handle_new(&m->handles, 7, false, 1));
-	invalidate_queue_on_notification(
-		m, 5, bytes_of(notification, sizeof notification));
+	invalidate_queue_on_notification(&m->invalidations, 5,
+					 bytes_of(notification,
+						  sizeof notification));
 	await_calls(1);
 	notification[1] = 8;
-	invalidate_queue_on_notification(
-		m, 6, bytes_of(notification, sizeof notification));
+	invalidate_queue_on_notification(&m->invalidations, 6,
+					 bytes_of(notification,
+						  sizeof notification));
 	notification[0] = FS_NOTIFICATION_ATTR;
 	notification[1] = 7;
-	invalidate_queue_on_notification(
-		m, 7, bytes_of(notification, sizeof notification));
+	invalidate_queue_on_notification(&m->invalidations, 7,
+					 bytes_of(notification,
+						  sizeof notification));
 	stop(m);
 
 	assert_int_equal(kernel.count, 1);

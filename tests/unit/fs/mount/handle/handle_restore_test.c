@@ -27,6 +27,7 @@ static void start(struct takeover_state *takeover_state)
 	CHECK(takeover_state != NULL && m + 1 < daemons + COUNT_OF(daemons));
 	m++;
 	m->config.takeover_state = takeover_state;
+	m->common.config = &m->config;
 	handles_init(&m->handles, NULL, takeover_state);
 	kernel_inodes_init(&m->inodes, true);
 }

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "fs/mount/handle/handle.h"
-#include "fs/mount/request/request.h"
+#include "fs/mount/request/write_pieces.h"
 
 static int holds;
 

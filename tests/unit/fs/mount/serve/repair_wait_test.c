@@ -15,7 +15,8 @@
 static enum kv_outcome outcome_after_repair(enum kv_outcome before, int error)
 {
 	struct takeover_state *state = takeover_state_create();
-	struct mount m = {.config.takeover_state = state};
+	struct mount m = {.config.takeover_state = state,
+			  .common.config = &m.config};
 	struct pending p = pending_begin_truncation(state, 1);
 	struct kv_saved_result *saved = pending_new_saved_result(&p, 0);
 	struct buffer result = {0};

@@ -164,15 +164,15 @@ void wal_frames_await(struct request *r, enum wal_access access,
 	passed(r, 0);
 }
 
-void mount_busy(struct mount *m)
+void mount_busy(struct mount_common *c)
 {
-	(void)m;
+	(void)c;
 	outstanding++;
 }
 
-void mount_done(struct mount *m)
+void mount_done(struct mount_common *c)
 {
-	(void)m;
+	(void)c;
 	outstanding--;
 }
 
@@ -208,6 +208,7 @@ void on_passed(struct request *r, int error)
 void GIVEN_MOUNT(struct mount *m)
 {
 	memset(m, 0, sizeof *m);
+	m->common.config = &m->config;
 	memset(proposed, 0, sizeof proposed);
 	proposed_count = 0;
 	outstanding = 0;
