@@ -15,7 +15,8 @@ static const struct wording {
 	[LOSS_TRUNCATION] =
 		{"a file that was opened with O_TRUNC could not be "
 		 "emptied",
-		 "look at its content; truncate -s 0 empties it in any case"},
+		 "look at its content, and restart the program that has opened "
+		 "it, whose writes fail; truncate -s 0 empties it"},
 	[LOSS_STORES] = {"stores into a memory map could not be written, for "
 			 "lack of room or of a quorum, or after a lost lock",
 			 "check the content of the file; its maps on this node "
