@@ -483,8 +483,8 @@ void handle_fence_stores(struct handles *h, struct handle *handle,
  * program may have inherited its maps. */
 static bool may_be_heir(const struct handle *handle, long program)
 {
-	return (handle->program == 0 || program == 0 ||
-		handle->program == program) &&
+	return program != 0 &&
+	       (handle->program == 0 || handle->program == program) &&
 	       (caller_has_exited(handle->process) ||
 		caller_has_exited(handle->first_process));
 }

@@ -7,6 +7,7 @@ import fcntl
 import multiprocessing
 import os
 import resource
+import signal
 from concurrent.futures import ProcessPoolExecutor
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager, suppress
@@ -190,7 +191,8 @@ def daemonize(directory: Path, connection: Connection) -> None:
     os._exit(0)
 
 
-def map_of_an_exited_parent_is_fenced(directory: Path) -> None:
+def map_of_an_exited_parent(directory: Path, has_the_lock: bool) -> None:
+    """Its child is fenced if it loses a lock, but not if a shell does that has exited."""
     def does(*call: Any) -> Any:
         near.send(call)
         return near.recv()
@@ -202,15 +204,22 @@ def map_of_an_exited_parent_is_fenced(directory: Path) -> None:
         daemonize(directory, far)
     far.close()
     os.waitpid(parent, 0)
-    does(lock, HERE / directory / "lock")
+    if has_the_lock:
+        does(lock, HERE / directory / "lock")
+    else:
+        job = int(run("sh", "-c", 'exec 9>"$0"; flock 9; sleep 60 >&- 2>&- & echo $!',
+                      HERE / directory / "lock"))
     lose_lock(directory)
-    does(close_lock)
+    if has_the_lock:
+        does(close_lock)
+    else:
+        os.kill(job, signal.SIGKILL)
     with suppress(EOFError, ConnectionError):  # it may die of SIGBUS
-        does(store, b"BAD")
+        does(store, b"own")
         result = does(sync)
         near.send(None)
-        expect("msync", result, "EIO")
-    expect("the content", content(directory), b"new")
+        expect("msync", result, "EIO" if has_the_lock else None)
+    expect("the content", content(directory), b"new" if has_the_lock else b"own")
 
 
 def bystander_is_told(directory: Path) -> None:
@@ -237,5 +246,6 @@ play_all([
     *((failed_write_back_ends_the_map, crashes) for crashes in (False, True)),
     *((fenced_stores_never_land, order) for order in ("maps-early", "maps-late", "crashes")),
     *((freed_lock_lets_no_old_store_overwrite, is_written) for is_written in (False, True)),
-    inherited_map_is_fenced, map_of_an_exited_parent_is_fenced, bystander_is_told,
+    *((map_of_an_exited_parent, has_the_lock) for has_the_lock in (True, False)),
+    inherited_map_is_fenced, bystander_is_told,
 ])
