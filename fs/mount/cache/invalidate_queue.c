@@ -308,6 +308,15 @@ void invalidate_queue_await(struct invalidate_queue *q, uint32_t timeout_ms)
 	pthread_mutex_unlock(&q->lock);
 }
 
+/* What a program sees of a database's memory depends on its locks (database_files.h, DB5). */
+static bool outdates_pages(struct handles *h, const struct fs_notification *n)
+{
+	return n->kind == FS_NOTIFICATION_LOCKS
+		       ? handles_has_memory(h, n->ino)
+		       : n->kind == FS_NOTIFICATION_CONTENT &&
+				 handles_changed(h, n->ino);
+}
+
 void invalidate_queue_on_notification(void *context, uint64_t index,
 				      struct bytes notification)
 {
@@ -320,8 +329,7 @@ void invalidate_queue_on_notification(void *context, uint64_t index,
 			 (unsigned long long)index);
 		invalidate_queue_add_all(q);
 	} else if (fs_notification_decode(notification, &change) == 0 &&
-		   change.kind == FS_NOTIFICATION_CONTENT &&
-		   handles_changed(q->invalidator->handles, change.ino)) {
+		   outdates_pages(q->invalidator->handles, &change)) {
 		invalidate_queue_add(q, change.ino);
 	}
 }

@@ -3,7 +3,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 
+#include "base/log_limit.h"
 #include "fs/mount/database/wal_frames.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/tree/records/backlink.h"
@@ -331,19 +333,22 @@ static bool is_memory_in_use(struct mount *m, uint64_t ino)
 	return is_used;
 }
 
-/* The pages are dropped when another node truncates the file to rebuild the memory, and on
- * a hard mount again when the loss is found. */
+/* On a hard mount, a lock whose session has ended may still come back. */
+static bool has_lost_memory(struct mount *m, uint64_t ino, uint64_t handle,
+			    uint64_t fence)
+{
+	return fence != 0 && kv_session_has_ended(m->kv, fence) &&
+	       (!hard_is_on(m) ||
+		locker_handle_has_lost(m->locker, ino, handle, UINT64_MAX));
+}
+
+/* The pages are dropped when the locks of the file change, and on a hard mount again when the
+ * loss is found. */
 bool databases_hide_memory(const struct request *r)
 {
-	struct mount *m = r->mount;
-	uint64_t fence = own_fence(r);
-
-	return r->handle->kind == DATABASE_SQLITE_MEMORY && fence != 0 &&
-	       kv_session_has_ended(m->kv, fence) &&
-	       (!hard_is_on(m) ||
-		locker_handle_has_lost(m->locker, r->ino, r->handle->id,
-				       UINT64_MAX)) &&
-	       !is_memory_in_use(m, r->ino);
+	return r->handle->kind == DATABASE_SQLITE_MEMORY &&
+	       has_lost_memory(r->mount, r->ino, r->handle->id, own_fence(r)) &&
+	       !is_memory_in_use(r->mount, r->ino);
 }
 
 static bool is_memory_outdated(const struct request *r)
@@ -415,7 +420,7 @@ static void announce_rebuild(struct request *r, request_next announced)
 
 /* A joiner of SQLite that will be refused should not take the lock, which would make
  * others try to join, too. One of LMDB may be waiting for the builder. */
-void databases_prepare_lock(struct request *r, request_next prepared)
+static void prepare_use(struct request *r, request_next prepared)
 {
 	bool is_shared = keeps_memory(r) && r->call.lock.type == FS_SHARED;
 	bool is_lmdb = r->handle->is_fence_source;
@@ -453,6 +458,126 @@ static void begin_use(struct request *r)
 		database_memory_set_version(handle->inode->memory, 0);
 	}
 	set_role(r, is_exclusive ? MEMORY_BUILDER : MEMORY_USER);
+}
+
+/* --- Lost locks under which a program still stores (DB6) ------------------ */
+
+/* Return the bits of handle.memory_locks that the range of r->call covers. */
+static uint8_t memory_locks_of(const struct request *r)
+{
+	const struct fs_lock *lock = &r->call.lock;
+	unsigned bits = 0;
+
+	if (lock->flags & FS_LOCK_FLOCK) {
+		return 0;
+	}
+	if (r->handle->kind != DATABASE_SQLITE_MEMORY) {
+		return r->handle->is_fence_source && lock->first == 0;
+	}
+	for (unsigned i = FS_LOCK_LOCAL_FIRST; i < FS_LOCK_NODE_BYTE; i++) {
+		if (lock->first <= i && i <= lock->last) {
+			bits |= 1U << (i - FS_LOCK_LOCAL_FIRST);
+		}
+	}
+	return (uint8_t)bits;
+}
+
+static void record_memory_locks(struct request *r)
+{
+	const struct fs_lock *lock = &r->call.lock;
+	struct handle *handle = r->handle;
+	bool stores = handle->is_fence_source
+			      ? (lock->flags & FS_LOCK_ONE_NODE) != 0
+			      : lock->type == FS_EXCLUSIVE;
+	uint8_t before = handle->memory_locks;
+	uint8_t bits = r->call.error == 0 ? memory_locks_of(r) : 0;
+
+	if (stores) {
+		handle->memory_locks |= bits;
+	} else {
+		handle->memory_locks &= (uint8_t)~bits;
+	}
+	if (handle->memory_locks != before) {
+		handle_save(&r->mount->handles, handle);
+	}
+}
+
+/* Return the memory_locks of others that r->call conflicts with. */
+static uint8_t conflicting_locks(const struct request *r)
+{
+	const struct fs_lock *lock = &r->call.lock;
+
+	if (lock->type == FS_EXCLUSIVE && is_lock_of(r, r->handle->kind)) {
+		return UINT8_MAX;
+	}
+	return lock->type != FS_UNLOCKED && !r->handle->is_fence_source
+		       ? memory_locks_of(r)
+		       : 0;
+}
+
+enum blocker { BLOCKER_NONE, BLOCKER_LOST, BLOCKER_ALIVE };
+
+/* A lock that is alive counts too, because it may be lost while r waits in the locker. A
+ * handle without a fence has lost its locks to a close of another descriptor. */
+static enum blocker find_blocker(const struct request *r)
+{
+	struct mount *m = r->mount;
+	enum blocker found = BLOCKER_NONE;
+	uint8_t locks = conflicting_locks(r);
+	struct buffer ids = {0};
+	uint64_t id;
+
+	if (locks != 0) {
+		memory_users_list_blockers(&m->handles, r->handle, locks, &ids);
+	}
+	for (size_t pos = 0; pos < ids.size && found != BLOCKER_ALIVE;
+	     pos += sizeof id) {
+		uint64_t fence;
+
+		memcpy(&id, ids.data + pos, sizeof id);
+		fence = locker_fence(m->locker, r->ino, id);
+		if (fence != 0) {
+			found = has_lost_memory(m, r->ino, id, fence)
+					? BLOCKER_LOST
+					: BLOCKER_ALIVE;
+		}
+	}
+	buffer_deinit(&ids);
+	return found;
+}
+
+/* The program that has lost its lock may have closed the file a moment ago. LMDB goes on to
+ * join, which it can as long as no other node has had the database. */
+static void look_for_blocker(struct request *r, int error)
+{
+	static struct log_limit limit;
+	enum blocker blocker = find_blocker(r);
+
+	if (blocker == BLOCKER_NONE ||
+	    (blocker == BLOCKER_ALIVE && r->call.may_wait)) {
+		prepare_use(r, r->admitted);
+	} else if (blocker == BLOCKER_ALIVE) {
+		r->admitted(r, EAGAIN);
+	} else if (error == 0 && clock_ms() < r->arrived_ms + RELEASE_MS) {
+		request_pause(r, look_for_blocker);
+	} else {
+		r->handle->is_shut_out =
+			is_lmdb_try(r) && is_memory_outdated(r);
+		if (r->handle->is_shut_out || !is_lmdb_try(r)) {
+			log_limit_warn(
+				&limit, clock_ms(),
+				"a database is refused until a program that "
+				"has lost its lock closes it: inode=%" PRIu64,
+				r->ino);
+		}
+		r->admitted(r, EAGAIN);
+	}
+}
+
+void databases_prepare_lock(struct request *r, request_next prepared)
+{
+	r->admitted = prepared;
+	look_for_blocker(r, 0);
 }
 
 /* --- Granted locks -------------------------------------------------------- */
@@ -498,4 +623,5 @@ void databases_locked(struct request *r)
 	    is_lock_of(r, r->handle->kind)) {
 		begin_use(r);
 	}
+	record_memory_locks(r);
 }

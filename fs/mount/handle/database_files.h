@@ -23,6 +23,10 @@
  *        takes no lock that its process already has. So once nobody here uses the
  *        memory, a process that has lost its lock sees it blank. It then tries to
  *        rebuild it, and fails.
+ *   DB6  Stores into the memory need no call, so no fence stops them. A lock under which a
+ *        program stores there therefore keeps the programs of its own node out even if it is
+ *        lost, until it is unlocked or closed. These are the exclusive locks of SQLite, and
+ *        the shared lock of LMDB. Nobody rebuilds the memory under them.
  *
  *   program      memory                lock      fenced
  *   SQLite       NAME-shm              byte 128  NAME, NAME-wal, NAME-journal,

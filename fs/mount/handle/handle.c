@@ -652,13 +652,16 @@ struct extra_record {
 	struct seen_content seen;
 	uint64_t opened_ms;
 	struct handle_fenced fenced;
-	uint64_t role;
+	uint32_t role, memory_locks;
 };
 static_assert(sizeof(struct extra_record) == 48, "takeover_state.h, LE3");
 
+/* A fence source needs no record of its memory_locks, because it holds the lock of DB1 for
+ * as long as it is open. */
 static bool needs_extra(const struct handle *handle)
 {
-	return handle->fenced.is_set || handle->role != MEMORY_USER;
+	return handle->fenced.is_set || handle->role != MEMORY_USER ||
+	       (handle->memory_locks != 0 && !handle->is_fence_source);
 }
 
 static bool has_extra(const struct handle *handle)
@@ -671,9 +674,12 @@ static bool has_extra(const struct handle *handle)
  * fills the table with truncations does not prevent a takeover. */
 static void save_extra(struct handles *h, struct handle *handle)
 {
-	struct extra_record record = {handle->id, handle->deferred.seen,
+	struct extra_record record = {handle->id,
+				      handle->deferred.seen,
 				      handle->deferred.opened_ms,
-				      handle->fenced, handle->role};
+				      handle->fenced,
+				      handle->role,
+				      handle->memory_locks};
 	struct bytes bytes = bytes_of(&record, sizeof record);
 
 	if (needs_extra(handle)) {
@@ -805,6 +811,7 @@ static void restore(struct handles *h, const struct handle_record *record,
 	handle->is_for_exec = flags.is_for_exec;
 	handle->inode->has_lost_stores |= flags.has_lost_stores;
 	if (flags.is_fence_source) {
+		handle->memory_locks = 1;
 		handle_make_fence_source(h, handle);
 	}
 	handle->deferred.flushed_by = record->flushed_by;
@@ -838,6 +845,7 @@ static void restore_extras(struct handles *h)
 			handle->deferred.opened_ms = record->opened_ms;
 			handle->fenced = record->fenced;
 			handle->role = (enum memory_role)record->role;
+			handle->memory_locks = (uint8_t)record->memory_locks;
 			handle->inode->fenced_count += record->fenced.is_set;
 		} else {
 			takeover_state_remove(h->takeover_state,

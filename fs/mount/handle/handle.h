@@ -185,6 +185,7 @@ struct handle {
 	 * try. */
 	atomic_bool is_fence_source, is_shut_out;
 	_Atomic enum memory_role role;
+	_Atomic uint8_t memory_locks; /* database_files.h, DB6 */
 	struct handle_refused refused;
 	struct read_run run;		  /* only for read_ahead.h */
 	LIST_HEAD(, handle_fence) fences; /* handle_fence.h */

@@ -123,6 +123,18 @@ void handles_sized(struct handles *h, uint64_t ino, uint64_t size)
 	handles_unlock(h);
 }
 
+bool handles_has_memory(struct handles *h, uint64_t ino)
+{
+	const struct open_inode *inode;
+	bool has;
+
+	pthread_mutex_lock(&h->lock);
+	inode = handles_find(h, ino);
+	has = inode != NULL && inode->memory != NULL;
+	handles_unlock(h);
+	return has;
+}
+
 bool handles_is_open(struct handles *h, uint64_t ino)
 {
 	bool is_open;

@@ -29,6 +29,20 @@ void handles_cut_memory(struct handles *h, uint64_t ino, uint64_t size)
 	handles_unlock(h);
 }
 
+void memory_users_list_blockers(struct handles *h, const struct handle *handle,
+				uint8_t locks, struct buffer *ids)
+{
+	const struct handle *other;
+
+	pthread_mutex_lock(&h->lock);
+	LIST_FOREACH (other, &handle->inode->handles, inode_link) {
+		if (other != handle && (other->memory_locks & locks) != 0) {
+			buffer_append(ids, &other->id, sizeof other->id);
+		}
+	}
+	handles_unlock(h);
+}
+
 void handles_list_memory_users(struct handles *h, uint64_t ino, bool any_role,
 			       struct buffer *ids)
 {

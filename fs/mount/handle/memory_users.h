@@ -19,6 +19,9 @@ void handles_list_memory_users(struct handles *h, uint64_t ino, bool any_role,
 			       struct buffer *ids);
 /* Return the newest fence of these handles; 0: none has one. */
 uint64_t memory_users_fence(struct handles *h, struct locker *l, uint64_t ino);
+/* Append the ids of the other handles of this file that have any of these memory_locks. */
+void memory_users_list_blockers(struct handles *h, const struct handle *handle,
+				uint8_t locks, struct buffer *ids);
 /* Is the file of the handle in use as such memory? */
 bool memory_users_exist(struct handles *h, struct locker *l,
 			const struct handle *handle);

@@ -10,7 +10,7 @@
 
 /* How long a refused registration expects that the registrant of the name has just
  * closed its handle. The kernel sends RELEASEDIR after the process has exited. */
-enum { RELEASE_MS = 200 };
+enum { UNREGISTER_MS = 200 };
 
 static void reply(struct request *r, int error)
 {
@@ -85,7 +85,7 @@ static void linger_run(struct work *work)
 		reply(r, is_going ? EROFS : EBUSY);
 	} else if (is_gone) {
 		request_propose(r, &r->op, create_applied);
-	} else if (is_going || clock_ms() < r->refused_ms + RELEASE_MS) {
+	} else if (is_going || clock_ms() < r->refused_ms + UNREGISTER_MS) {
 		workers_submit_later(&m->common.workers, work);
 	} else {
 		reply(r, EBUSY);

@@ -63,6 +63,8 @@
 #include "fs/tree/lock/lock.h"
 #include "kv/kv.h"
 
+enum { RELEASE_MS = 100 }; /* from the last close to the RELEASE, at most */
+
 struct locker_config {
 	struct kv *kv;
 	uint32_t timeout_ms;

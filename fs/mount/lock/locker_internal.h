@@ -20,8 +20,6 @@
 #include "fs/mount/lock/locker.h"
 #include "fs/tree/tree.h"
 
-enum { RELEASE_MS = 100 }; /* from the last close to the RELEASE, at most */
-
 /* locker.h, LC11. Each byte of the local range has a bit. */
 struct local_locks {
 	uint8_t held;

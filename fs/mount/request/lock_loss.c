@@ -3,8 +3,6 @@
 
 #include "fs/mount/kernel/caller.h"
 
-enum { RELEASE_MS = 100 }; /* from the last close to the RELEASE, at most */
-
 /* A soft mount may become hard, but `echo v >file` should not pay for that. So it
  * remembers only the thread. */
 void lock_loss_remember(struct request *r, struct handle *handle)

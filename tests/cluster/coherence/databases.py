@@ -181,6 +181,19 @@ def new_program_uses_lmdb_beside_one_that_has_lost_its_lock(directory):
         expect("rows and total", does(successor, lmdb_counts), (2, 2))
 
 
+def lmdb_is_not_rebuilt_under_a_program_that_has_lost_its_lock(directory):
+    """The loser would later free a reader's slot that belongs to another program by then."""
+    with program() as loser, program() as elsewhere, program() as successor:
+        expect("the open", does(loser, lmdb_open, FIRST / directory), None)
+        with lock_lost(directory / "lock.mdb", FIRST):
+            expect("the open elsewhere", does(elsewhere, lmdb_open, SECOND / directory), None)
+            does(elsewhere, close)
+        if does(successor, lmdb_open, FIRST / directory) is None:
+            raise Wrong("the memory is rebuilt while the loser maps it")
+        does(loser, close)
+        expect("the loser's next open", does(loser, lmdb_open, FIRST / directory), None)
+
+
 def lmdb_read_twice():
     with database.begin(), database.begin():
         pass
@@ -398,10 +411,38 @@ def second_connection_reads_no_old_rows(directory):
     with program() as loser, program() as successor:
         expect("the rows", does(loser, share_a_read_lock, FIRST / path), [("first",)])
         with lock_lost(f"{path}-shm", FIRST):
-            expect("the successor",
-                   does(successor, sql, "INSERT INTO t VALUES('next')", SECOND / path), [])
+            # In this mode it leaves the file of the memory alone.
+            expect("the successor", does(successor, sql, "PRAGMA locking_mode = EXCLUSIVE;"
+                                         "INSERT INTO t VALUES('next')", SECOND / path), [])
         wait_for("the query fails",
                  lambda: does(loser, sql, "SELECT v FROM t") == "database is locked")
+
+
+def lost_transaction_keeps_writers_of_its_node_out(directory, is_joined):
+    """A rollback erases the index of all later frames from the memory, without any call."""
+    path, insert = FIRST / directory / "app.db", "PRAGMA busy_timeout = 0; INSERT INTO t VALUES(1)"
+    with program() as loser, program() as writer:
+        expect("a transaction", does(
+            loser, sql, "PRAGMA journal_mode = WAL; CREATE TABLE t(v); PRAGMA cache_size = 10;"
+            "BEGIN; SAVEPOINT s; INSERT INTO t VALUES(zeroblob(200000))", path), [])
+        if is_joined:
+            expect("a query", does(writer, sql, "SELECT v FROM t", path), [])
+        does(loser, hold_lock, FIRST / directory / "other")
+        with lock_lost(directory / "other", FIRST):
+            pass
+        with FIRST.killed():
+            pass
+        if is_joined:
+            expect("a write beside it", does(writer, sql, insert), "database is locked")
+        else:
+            fd = does(writer, os.open, f"{path}-shm", os.O_RDWR)
+            expect("the lock for a rebuild",
+                   does(writer, lock_byte, fd, fcntl.LOCK_EX | fcntl.LOCK_NB, 128), "EAGAIN")
+            does(writer, os.close, fd)
+        does(loser, sql, "ROLLBACK TO s")
+        does(loser, sql, "ROLLBACK")
+        expect("a write afterwards", does(writer, sql, insert, None if is_joined else path), [])
+        expect("the rows", does(writer, sql, "SELECT v FROM t"), [(1,)])
 
 
 def loss_between_the_first_two_locks_leaves_no_fence(directory):
@@ -527,7 +568,9 @@ resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 SECOND.lead()
 if sys.argv[1:] == ["hard"]:
     play_all([memory_outlives_the_locks_of_one_of_its_programs,
-              second_connection_reads_no_old_rows])
+              second_connection_reads_no_old_rows,
+              (lost_transaction_keeps_writers_of_its_node_out, False),
+              (lost_transaction_keeps_writers_of_its_node_out, True)])
 layouts = ["directory"]
 if kernel_allows(6, 6, "LMDB with MDB_NOSUBDIR, whose data file has any name"):
     layouts.append("file")
@@ -545,5 +588,6 @@ play_all([
       if kernel_allows(6, 6, "SIGBUS for db5.3_load, whose read(2) would fail first") else []),
     lost_sqlite_lock_stops_only_its_database, query_under_a_lost_lock_fails_once,
     loss_between_the_first_two_locks_leaves_no_fence, second_connection_has_lost_the_lock_too,
-    second_connection_reads_no_old_rows,
+    second_connection_reads_no_old_rows, (lost_transaction_keeps_writers_of_its_node_out, False),
+    lmdb_is_not_rebuilt_under_a_program_that_has_lost_its_lock,
 ])
