@@ -112,6 +112,24 @@ while read -r key words; do
 	esac
 done <<<"$table"
 
+# The directories of fs/mount, lowest first (ARCHITECTURE.md, "The floors of the mount").
+# mount.c stands above all. Its header is the interface, which request/ and above may see.
+floors='kernel mountpoint saved common lock registrar handle cache fence hard inotify'
+floors+=' request database truncate maps virtual ops ioctl serve mount.c'
+declare -A floor_of=()
+for directory in $floors; do floor_of[$directory]=${#floor_of[@]}; done
+floor_of[mount.h]=${floor_of[request]}
+
+judge_floors() { # FILE HEADER
+	local from=${1#fs/mount/} to=${2#fs/mount/}
+	from=${floor_of[${from%%/*}]:-} to=${floor_of[${to%%/*}]:-}
+	if [ -z "$from" ]; then
+		echo "$1: on no floor"
+	elif [[ $2 == fs/mount/* ]] && ((${to:-0} > from)); then
+		echo "$1: $2 is on a higher floor"
+	fi
+}
+
 # Sets $name to the library that a system header belongs to; empty
 # if it is none of these.
 name_library() {
@@ -152,6 +170,7 @@ judge() { # FILE KIND HEADER
 		echo "$1: in no component"
 		return
 	fi
+	[ "$component" != mount ] || judge_floors "$1" "$3"
 	name_library "$3"
 	# shellcheck disable=SC2086 # patterns are words
 	if [ "$2" = '"' ]; then
@@ -225,6 +244,10 @@ planted kv/apply/feed.c '#include "kv/kv.h"'
 planted fs/control/command.c '#include "fs/status/status.h"'
 planted fs/status/status.c '#include "fs/server/control.h"'
 planted fs/mount/mount.c '#include "fs/server/control.h"'
+planted fs/mount/cache/invalidate.c '#include "fs/mount/request/mount_internal.h"'
+planted fs/mount/hard/hard.c '#include "fs/mount/mount.h"'
+planted fs/mount/database/databases.c '#include "fs/mount/truncate/truncate_order.h"'
+planted fs/mount/attic/loose.c '#include "base/bytes.h"'
 planted fs/cli/run.c '#include "fs/status/status.h"'
 planted fs/cli/run.c '#include "fs/server/control.h"'
 planted fs/cli/run.c '#include <microhttpd.h>'

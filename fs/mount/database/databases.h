@@ -2,6 +2,12 @@
 /* databases.h - keeps embedded databases consistent, by the rules of
  * database_files.h.
  *
+ * The promise: a transaction that has returned is durable, and no outage damages a database.
+ * Only the node that has the database to itself answers early: SQLite's locks within a
+ * transaction (lock/locker.h, LC11), its frames before the commit frame (wal_frames.h), and
+ * write-backs of the shared memory (handle/database_memory.h). That is safe because the write
+ * of the commit frame reports the outcome of all, and the next node rebuilds the memory.
+ *
  * A fence source is an open memory file of LMDB or Berkeley DB through which
  * the lock of DB1 is taken. A file that is opened for writing beside it gets
  * its fence. SQLite opens its files before it locks them, so its fence goes by

@@ -2,7 +2,12 @@
 /* dirty_pages.h - WRITE requests that come from dirty pages of shared memory
  * maps.
  *
- * They become patches (page_copies.h), unless they are the memory of a database
+ * The promise: a store into a shared map is written, or its loss is told. A store needs no
+ * call, so it always succeeds before its commit. That is safe because a write-back carries
+ * only what has changed, and because a failure ends the map (lost_stores.h). The stores of a
+ * process that has lost a lock are refused (request/lock_loss.h, LS2).
+ *
+ * The requests become patches (page_copies.h), unless they are the memory of a database
  * (database_memory.h). A patch whose condition fails is refused with EIO, which
  * msync(2) and fsync(2) report. lost_stores.h says what else follows a failure. Below
  * FS_LEVEL_CONDITIONS there are no patches, so pages are written whole. */

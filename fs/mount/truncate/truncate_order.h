@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* truncate_order.h - orders changes around a deferred truncation.
  *
+ * The promise: `echo v >file` is one commit, and an emptied file is empty. So an open with
+ * O_TRUNC is answered before its truncation is committed, if there is a quorum. That is safe
+ * because nothing on this node overtakes the truncation (TO1), because it erases nothing
+ * newer, and because its failure is told (TO6). handle/truncate_state.h has its states.
+ *
  * How an open with O_TRUNC is recognized: ATOMIC_O_TRUNC is off, because with
  * it the kernel considers the file empty at once, and other readers on this
  * node would see that. So the kernel sends OPEN and then, within the same
