@@ -29,7 +29,8 @@ static struct kv_changing *take(struct kv *kv, uint64_t ticket)
 	return found;
 }
 
-static void answer(struct kv *kv, uint64_t ticket, int status, const char *text)
+static void answer(struct kv *kv, uint64_t ticket, int status, const char *text,
+		   const struct member_invited *invited)
 {
 	struct kv_changing *c;
 
@@ -37,7 +38,7 @@ static void answer(struct kv *kv, uint64_t ticket, int status, const char *text)
 	c = take(kv, ticket);
 	pthread_mutex_unlock(&kv->lock);
 	if (c != NULL) {
-		c->changed(c->context, status, text);
+		c->changed(c->context, status, text, invited);
 		mem_free(c);
 	}
 }
@@ -58,25 +59,26 @@ uint64_t kv_change(struct kv *kv, const struct member_change *change,
 	pthread_mutex_unlock(&kv->lock);
 	if (node_change(kv->node, ticket, change) != 0) {
 		answer(kv, ticket, STATUS_INVALID,
-		       "invalid node name or address");
+		       "invalid node name or address", NULL);
 	}
 	return ticket;
 }
 
 void kv_change_interrupt(struct kv *kv, uint64_t number)
 {
-	answer(kv, number, STATUS_INTERRUPTED, "it may still be done");
+	answer(kv, number, STATUS_INTERRUPTED, "it may still be done", NULL);
 }
 
-void kv_on_changed(void *context, uint64_t ticket, int status, const char *text)
+void kv_on_changed(void *context, uint64_t ticket, int status, const char *text,
+		   const struct member_invited *invited)
 {
-	answer(context, ticket, status, text);
+	answer(context, ticket, status, text, invited);
 }
 
 void kv_changes_deinit(struct kv *kv)
 {
 	while (kv->changes.first != NULL) {
 		answer(kv, kv->changes.first->ticket, STATUS_ENDED,
-		       "this node is ending");
+		       "this node is ending", NULL);
 	}
 }

@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 struct kv;
+struct member_invited;
 
 /* Both fields are (lock). */
 struct kv_changes {
@@ -17,8 +18,8 @@ struct kv_changes {
 };
 
 /* node_client.changed; context is kv. */
-void kv_on_changed(void *context, uint64_t ticket, int status,
-		   const char *text);
+void kv_on_changed(void *context, uint64_t ticket, int status, const char *text,
+		   const struct member_invited *invited);
 /* Answer all changes that wait with STATUS_ENDED. */
 void kv_changes_deinit(struct kv *kv);
 

@@ -12,13 +12,15 @@ struct kv;
 
 /* Called exactly once for each kv_change(), on a thread of kv's or the
  * caller's. text is a line for the user; it is borrowed and may be empty.
- * 0: the change is committed.
+ * 0: the change is committed. If it has invited a node, `invited` is not NULL, and
+ * text is only a remark.
  * STATUS_UNKNOWN, STATUS_INTERRUPTED: it may still take effect.
  * STATUS_BUSY: a node that runs cannot be replaced under its own name.
  * STATUS_TIMED_OUT: there is no leader.
  * STATUS_NOT_FOUND, STATUS_EXISTS, STATUS_INVALID, STATUS_FULL, STATUS_PENDING,
  * STATUS_ENDED: refused; text says why. Nothing was changed. */
-typedef void (*kv_changed)(void *context, int status, const char *text);
+typedef void (*kv_changed)(void *context, int status, const char *text,
+			   const struct member_invited *invited);
 
 /* Change the members or the leader. This works on any node and takes up to
  * about ten seconds. change is copied. Return a number for

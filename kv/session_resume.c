@@ -248,8 +248,10 @@ bool kv_has_regained(struct kv *kv, uint64_t index, bool *has_gone_back)
 
 /* --- Exiting -------------------------------------------------------------- */
 
-static void ignore_answer(void *context, int status, const char *text)
+static void ignore_answer(void *context, int status, const char *text,
+			  const struct member_invited *invited)
 {
+	(void)invited;
 	(void)context;
 	(void)status;
 	(void)text;

@@ -358,6 +358,7 @@ int run_receive(struct run *run, struct client *client)
 			error_print("%s: %s", run->a->command->name,
 				    response.reason);
 		}
+		run->invitation = response.invitation;
 		if (run->collected != NULL) {
 			buffer_append_bytes(run->collected, response.data);
 		} else {

@@ -33,6 +33,7 @@ struct run {
 	int (*receive)(struct client *client,
 		       struct message_response *response);
 	struct buffer *collected; /* gets the data instead of stdout; or NULL */
+	struct message_invitation invitation; /* of the last response */
 	bool expects_close; /* a closed connection gives RUN_CLOSED, not an error */
 	bool expects_absent; /* ENOENT gives RUN_ABSENT, not an error */
 	/* A change that may still take effect gives EXIT_IN_DOUBT. The commands of

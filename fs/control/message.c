@@ -63,6 +63,11 @@ void message_encode_response(const struct message_response *response,
 	m.has_progress = response->progress.is_present;
 	m.progress.done = response->progress.done;
 	m.progress.total = response->progress.total;
+	m.has_invitation = response->invitation.word[0] != '\0';
+	memcpy(m.invitation.word, response->invitation.word,
+	       sizeof m.invitation.word);
+	memcpy(m.invitation.remark, response->invitation.remark,
+	       sizeof m.invitation.remark);
 	codec_give(&m.data, &data);
 	encode(control_Response_fields, &m, MESSAGE_RESPONSE, number, out);
 }
@@ -111,6 +116,10 @@ int message_decode_response(struct bytes body,
 	response->error = (int)m.error;
 	memcpy(response->reason, m.reason, sizeof response->reason);
 	response->is_in_doubt = m.is_in_doubt;
+	memcpy(response->invitation.word, m.invitation.word,
+	       sizeof m.invitation.word);
+	memcpy(response->invitation.remark, m.invitation.remark,
+	       sizeof m.invitation.remark);
 	response->more = !m.last;
 	response->exit_code = (int)m.exit_code;
 	response->progress = (struct message_progress){

@@ -46,6 +46,12 @@ struct message_progress {
 	uint64_t total; /* 0: not known yet */
 };
 
+struct message_invitation {
+	char word[MESSAGE_REASON_BYTES +
+		  1]; /* base/invitation.h; "": there is none */
+	char remark[MESSAGE_REASON_BYTES + 1];
+};
+
 struct message_response {
 	int error; /* a positive errno, or 0 */
 	/* The reason of the error. Without an error: a warning for the user, or
@@ -55,6 +61,7 @@ struct message_response {
 	bool more;
 	int exit_code; /* for raftfsctl, if there is no error; up to 255 */
 	struct message_progress progress; /* may stand in place of data */
+	struct message_invitation invitation;
 	struct bytes data;
 };
 

@@ -8,6 +8,7 @@
 #define RAFT_CONFIGURATION_MEMBER_CHANGE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 /* These numbers are sent to other nodes and must not change. */
 enum member_change_kind {
@@ -53,6 +54,18 @@ struct member_change {
 	const char *old;     /* REPLACE; else NULL */
 	const char *address; /* ADD, INVITE, REPLACE, ADDRESS; else NULL */
 	bool stay;	     /* ADD, INVITE: it remains a learner */
+};
+
+/* What a node that has been invited needs for its start. All is borrowed for the call. */
+struct member_invited {
+	enum member_change_kind kind; /* ADD, INVITE or REPLACE */
+	const char *name;
+	const char *
+		contact; /* the address of this node; NULL: it has none to give */
+	const uint8_t *
+		secret; /* base/invitation.h; NULL: the cluster does not encrypt */
+	bool replaces_itself;
+	bool leaves_machine; /* one of the two addresses is not a loopback address */
 };
 
 #endif

@@ -62,9 +62,10 @@ struct node_client {
 	void (*message)(void *context, raft_id from, struct bytes message);
 	/* The role, the term or the leader has changed. */
 	void (*role)(void *context, const struct raft_status *status);
-	/* Answers node_change(). text is a line for the user. */
+	/* Answers node_change(). text is a line for the user. If a node has been invited,
+	 * `invited` is not NULL, and text is only a remark or empty. */
 	void (*changed)(void *context, uint64_t ticket, int status,
-			const char *text);
+			const char *text, const struct member_invited *invited);
 	/* A timer: return when it should be called next. It is also called at
 	 * least once a second. */
 	raft_ms (*tick)(void *context, raft_ms now);

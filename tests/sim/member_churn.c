@@ -39,11 +39,13 @@ static int draw(int count)
 
 /* --- Asking --------------------------------------------------------------- */
 
-static void on_changed(void *context, int status, const char *text)
+static void on_changed(void *context, int status, const char *text,
+		       const struct member_invited *invited)
 {
 	struct ask *ask = context;
 	int was = sim_enter(SIM_WORLD);
 
+	(void)invited;
 	if (ask->answered) {
 		sim_fail("%s answers a change twice", sim_name(ask->node));
 	}

@@ -108,26 +108,46 @@ static int add_args(struct run *run)
 	return exit_code;
 }
 
-/* The daemon's line starts raftfs by hand, and scripts read it. People get the line for
- * the service. A remark of the daemon follows the invitation after a semicolon. */
-static void print_for_terminal(const char *answer)
+/* A daemon before 0.5.0 sends only its line, in which a remark follows a semicolon. */
+static void find_released_invitation(const char *line,
+				     struct message_invitation *out)
 {
 	struct invitation invitation;
 	struct buffer word = {0};
-	const char *quote, *remark;
+	const char *remark;
 
-	if (invitation_find(answer, &invitation) != 0) {
-		fputs(answer, stdout);
+	if (invitation_find(line, &invitation) == 0) {
+		invitation_print(&invitation, &word);
+		(void)snprintf(out->word, sizeof out->word, "%s",
+			       buffer_text(&word));
+		remark = strstr(strchr(line, '@'), "; ");
+		remark = remark != NULL ? remark + 2 : "";
+		(void)snprintf(out->remark, sizeof out->remark, "%.*s",
+			       (int)strcspn(remark, "\n"), remark);
+	}
+	buffer_deinit(&word);
+}
+
+/* The daemon's line starts raftfs by hand, and scripts read it. People get the line for
+ * the service. */
+static void print_for_terminal(const char *line,
+			       struct message_invitation *sent)
+{
+	struct invitation invitation;
+	const char *quote;
+
+	if (sent->word[0] == '\0') {
+		find_released_invitation(line, sent);
+	}
+	if (invitation_parse(sent->word, &invitation) != 0) {
+		fputs(line, stdout);
 		return;
 	}
-	invitation_print(&invitation, &word);
 	quote = invitation.address[0] == '[' ? "'" : "";
-	remark = strchr(strchr(answer, '@'), ';');
-	printf("Type this as root on %s, within an hour%s"
+	printf("Type this as root on %s, within an hour%s%s\n"
 	       "    raftfsctl join %s%s%s\n",
-	       invitation.name, remark != NULL ? remark : ":\n", quote,
-	       buffer_text(&word), quote);
-	buffer_deinit(&word);
+	       invitation.name, sent->remark[0] != '\0' ? "; " : ":",
+	       sent->remark, quote, sent->word, quote);
 }
 
 static int send_change(struct run *run)
@@ -141,7 +161,7 @@ static int send_change(struct run *run)
 	run->collected = &answer;
 	exit_code = run_send(run);
 	run->collected = NULL;
-	print_for_terminal(buffer_text(&answer));
+	print_for_terminal(buffer_text(&answer), &run->invitation);
 	buffer_deinit(&answer);
 	return exit_code == EXIT_SUCCESS ? error_check_stdout() : exit_code;
 }

@@ -2,8 +2,10 @@
 /* The commands member, invite, transfer and level. Each shows or changes the
  * configuration of the cluster. */
 #include <errno.h>
+#include <stdio.h>
 
 #include "base/mem.h"
+#include "fs/control/invited_line.h"
 #include "fs/control/member_args.h"
 #include "fs/server/answer.h"
 #include "fs/server/commands/table.h"
@@ -17,6 +19,33 @@ static void interrupt_change(struct command_call *call)
 	kv_change_interrupt(call->kv, call->number);
 }
 
+static void on_changed(void *context, int status, const char *text,
+		       const struct member_invited *invited)
+{
+	struct command_call *call = context;
+	struct message_invitation *invitation = call->state;
+	struct buffer word = {0}, line = {0};
+
+	if (invited != NULL) {
+		invited_word(invited, &word);
+		invited_line(invited, text, &line);
+		(void)snprintf(invitation->word, sizeof invitation->word, "%s",
+			       buffer_text(&word));
+		(void)snprintf(invitation->remark, sizeof invitation->remark,
+			       "%s", text);
+	}
+	call_wake_with_text(call, status,
+			    invited != NULL ? buffer_text(&line) : text);
+	buffer_deinit(&word);
+	buffer_deinit(&line);
+}
+
+static enum call_progress answer_change(struct command_call *call)
+{
+	call->response.invitation = *(struct message_invitation *)call->state;
+	return answer_text(call);
+}
+
 static enum call_progress start_change(struct command_call *call)
 {
 	struct member_change change;
@@ -25,18 +54,20 @@ static enum call_progress start_change(struct command_call *call)
 	if (usage != NULL) {
 		return answer_refuse(call, EINVAL, "%s", usage);
 	}
-	call->number = kv_change(call->kv, &change, call_wake_with_text, call);
-	return call_wait(call, answer_text, interrupt_change);
+	call->number = kv_change(call->kv, &change, on_changed, call);
+	return call_wait(call, answer_change, interrupt_change);
 }
 
 const struct server_command server_invite = {
 	.name = "invite",
 	.start = start_change,
+	.state_bytes = sizeof(struct message_invitation),
 };
 
 const struct server_command server_transfer = {
 	.name = "transfer",
 	.start = start_change,
+	.state_bytes = sizeof(struct message_invitation),
 };
 
 static enum call_progress start_member(struct command_call *call)
@@ -57,6 +88,7 @@ static enum call_progress start_member(struct command_call *call)
 const struct server_command server_member = {
 	.name = "member",
 	.start = start_member,
+	.state_bytes = sizeof(struct message_invitation),
 };
 
 static enum call_progress start_level(struct command_call *call)
@@ -76,4 +108,5 @@ static enum call_progress start_level(struct command_call *call)
 const struct server_command server_level = {
 	.name = "level",
 	.start = start_level,
+	.state_bytes = sizeof(struct message_invitation),
 };

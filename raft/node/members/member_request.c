@@ -48,14 +48,15 @@ void member_request_add(struct node *n, const struct wire_change *change)
 
 	if (n->requests.count == REQUESTS_MAX) {
 		n->client->changed(n->context, change->ticket, STATUS_FULL,
-				   "too many changes are in progress");
+				   "too many changes are in progress", NULL);
 		return;
 	}
 	if (change->kind == MEMBER_INVITE && n->identity.pinned.serial == 0) {
 		n->client->changed(n->context, change->ticket, STATUS_INVALID,
 				   "this node is in no encrypted cluster: "
 				   "start each member with --secret FILE, or "
-				   "use raftfsctl member add");
+				   "use raftfsctl member add",
+				   NULL);
 		return;
 	}
 	*r = (struct member_request){
@@ -73,13 +74,44 @@ void member_request_add(struct node *n, const struct wire_change *change)
 	n->loop.dirty = true;
 }
 
+static struct member_invited invited_by(const struct node *n,
+					const struct wire_change *change)
+{
+	const struct wire_member *own =
+		config_of(&n->configs.now, n->identity.self);
+	const char *contact = own != NULL && address_is_callable(own->address)
+				      ? own->address
+				      : NULL;
+
+	return (struct member_invited){
+		.kind = change->kind,
+		.name = change->name,
+		.contact = contact,
+		.secret = change->invitation.expires_s != 0
+				  ? change->invitation.secret
+				  : NULL,
+		.replaces_itself = change->kind == MEMBER_REPLACE &&
+				   strcmp(change->old, change->name) == 0,
+		.leaves_machine =
+			(contact != NULL && !address_is_loopback(contact)) ||
+			!address_is_loopback(change->address)};
+}
+
 static void done(struct node *n, struct member_request *r, int status,
 		 const char *text)
 {
-	uint64_t ticket = r->change.ticket;
+	struct wire_change change = r->change;
+	struct member_invited invited;
+	bool invites = status == 0 && (change.kind == MEMBER_ADD ||
+				       change.kind == MEMBER_INVITE ||
+				       change.kind == MEMBER_REPLACE);
 
+	if (invites) {
+		invited = invited_by(n, &change);
+	}
 	*r = n->requests.at[--n->requests.count];
-	n->client->changed(n->context, ticket, status, text);
+	n->client->changed(n->context, change.ticket, status, text,
+			   invites ? &invited : NULL);
 }
 
 /* May a leader have begun the change, or still begin it? */
@@ -137,47 +169,6 @@ static void describe_promoted_later(const struct wire_member *m,
 						  : "caught up");
 }
 
-static void describe_invitation(const struct wire_change *change,
-				const char *from, struct buffer *out)
-{
-	struct invitation invitation;
-
-	name_copy(invitation.name, sizeof invitation.name, change->name);
-	name_copy(invitation.address, sizeof invitation.address,
-		  from != NULL ? from : "HOST:PORT");
-	memcpy(invitation.secret, change->invitation.secret,
-	       sizeof invitation.secret);
-	if (change->kind != MEMBER_INVITE) {
-		buffer_printf(out, "%s is invited; start it within an hour: ",
-			      change->name);
-	}
-	buffer_printf(out, "raftfs --join ");
-	invitation_print(&invitation, out);
-	buffer_printf(out, " /mnt/raftfs");
-}
-
-/* If a node with this name has lost its data, it can be started with the same
- * options as before. from is the address of this node, or NULL. */
-static void describe_invited(const struct wire_change *change, const char *from,
-			     struct buffer *out)
-{
-	bool again = change->kind == MEMBER_REPLACE &&
-		     strcmp(change->old, change->name) == 0;
-	bool open = (from != NULL && !address_is_loopback(from)) ||
-		    !address_is_loopback(change->address);
-
-	if (change->invitation.expires_s != 0) {
-		describe_invitation(change, from, out);
-		return;
-	}
-	buffer_printf(out,
-		      "%s is invited; start it%s: raftfs --id %s%s --join %s "
-		      "...",
-		      change->name, again ? " as before, or" : "", change->name,
-		      open ? " --insecure" : "",
-		      from != NULL ? from : "HOST:PORT");
-}
-
 /* The new node could not connect to this one. */
 static void describe_unheard(const struct node *n,
 			     const struct wire_member *own, struct buffer *out)
@@ -186,7 +177,7 @@ static void describe_unheard(const struct node *n,
 	    n->listener.advertised_address[0] == 0) {
 		buffer_printf(
 			out,
-			"; but first start %s again%s: it is not listening yet",
+			"but first start %s again%s: it is not listening yet",
 			own->name,
 			address_is_loopback(own->address) ||
 					n->identity.pinned.serial > 0
@@ -278,12 +269,6 @@ static bool shows(struct node *n, const struct member_request *r,
 	case MEMBER_ADD:
 	case MEMBER_INVITE:
 	case MEMBER_REPLACE:
-		describe_invited(
-			change,
-			own != NULL && address_is_callable(own->address)
-				? own->address
-				: NULL,
-			out);
 		describe_unheard(n, own, out);
 		break;
 	case MEMBER_PROMOTE:

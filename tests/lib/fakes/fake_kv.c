@@ -618,9 +618,9 @@ uint64_t kv_change(struct kv *kv, const struct member_change *change,
 {
 	(void)kv;
 	if (change->kind == MEMBER_REMOVE) {
-		changed(context, STATUS_INVALID, "n1 is the only voter");
+		changed(context, STATUS_INVALID, "n1 is the only voter", NULL);
 	} else {
-		changed(context, 0, change->name ? change->name : "");
+		changed(context, 0, change->name ? change->name : "", NULL);
 	}
 	return 1;
 }

@@ -175,7 +175,7 @@ uint64_t fakenode_change(const struct node *n, struct member_change *change)
 void fakenode_changed(struct node *n, uint64_t ticket, int status,
 		      const char *text)
 {
-	n->client->changed(n->context, ticket, status, text);
+	n->client->changed(n->context, ticket, status, text, NULL);
 }
 
 void fakenode_founding(struct node *n)

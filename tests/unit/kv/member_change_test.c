@@ -17,10 +17,12 @@ struct asker {
 	char text[64];
 };
 
-static void on_changed(void *context, int status, const char *text)
+static void on_changed(void *context, int status, const char *text,
+		       const struct member_invited *invited)
 {
 	struct asker *a = context;
 
+	(void)invited;
 	a->answers++;
 	a->status = status;
 	(void)snprintf(a->text, sizeof a->text, "%s", text);

@@ -56,8 +56,10 @@ static void a_survivor_becomes_a_new_cluster(void **state)
 	buffer_deinit(&problem);
 }
 
-static void on_moved(void *context, int status, const char *text)
+static void on_moved(void *context, int status, const char *text,
+		     const struct member_invited *invited)
 {
+	(void)invited;
 	answer(context, status, bytes_of_text(text));
 }
 

@@ -143,12 +143,20 @@ static void on_role(void *context, const struct raft_status *status)
 }
 
 static void on_changed(void *context, uint64_t ticket, int status,
-		       const char *text)
+		       const char *text, const struct member_invited *invited)
 {
 	struct fixture_node *k = context;
 
 	pthread_mutex_lock(&k->mutex);
 	CHECK(ticket == k->change_ticket);
+	if (invited != NULL) {
+		(void)snprintf(k->invited_text, sizeof k->invited_text,
+			       "%s%s%s at %s", invited->name,
+			       invited->replaces_itself ? " again" : "",
+			       invited->leaves_machine ? " from afar" : "",
+			       invited->contact != NULL ? invited->contact
+							: "no address");
+	}
 	k->change_ticket = 0;
 	k->change_status = status;
 	(void)snprintf(k->change_text, sizeof k->change_text, "%s", text);

@@ -66,6 +66,7 @@ struct fixture_node {
 	uint64_t change_ticket;
 	int change_status;
 	char change_text[256];
+	char invited_text[256]; /* the last struct member_invited */
 	raft_id message_from;
 	size_t message_size;
 	bool holding; /* delivered entries are not reported as applied */

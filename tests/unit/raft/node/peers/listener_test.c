@@ -137,36 +137,27 @@ static void an_invitation_says_how_to_start_it(void **state)
 
 	fixture->count = 3;
 	GIVEN_CLUSTER(fixture);
-	buffer_printf(&line,
-		      "n4 is invited; start it: raftfs --id n4 --join "
-		      "%s ...",
-		      first->address);
+	buffer_printf(&line, "n4 at %s", first->address);
 	assert_int_equal(fixture_change(k, MEMBER_ADD, "n4", NULL,
 					fixture->nodes[3].address, false),
 			 0);
-	assert_string_equal(k->change_text, buffer_text(&line));
+	assert_string_equal(k->invited_text, buffer_text(&line));
 
 	buffer_reset(&line);
-	buffer_printf(&line,
-		      "n5 is invited; start it: raftfs --id n5 "
-		      "--insecure --join %s ...",
-		      first->address);
+	buffer_printf(&line, "n5 from afar at %s", first->address);
 	assert_int_equal(fixture_change(k, MEMBER_ADD, "n5", NULL,
 					"[100::1]:7420", true),
 			 0);
-	assert_string_equal(k->change_text, buffer_text(&line));
+	assert_string_equal(k->invited_text, buffer_text(&line));
 
 	fixture_stop(&fixture->nodes[2]);
 	fixture_leader(fixture);
 	buffer_reset(&line);
-	buffer_printf(&line,
-		      "n3 is invited; start it as before, or: raftfs "
-		      "--id n3 --join %s ...",
-		      first->address);
+	buffer_printf(&line, "n3 again at %s", first->address);
 	assert_int_equal(fixture_change(k, MEMBER_REPLACE, "n3", "n3",
 					fixture->nodes[2].address, false),
 			 0);
-	assert_string_equal(k->change_text, buffer_text(&line));
+	assert_string_equal(k->invited_text, buffer_text(&line));
 	buffer_deinit(&line);
 }
 

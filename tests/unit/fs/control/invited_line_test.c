@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: the line for an invited node reads as in all releases, because scripts read it. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "fs/control/invited_line.h"
+
+#define WORD "n4-ab000000000000000000000000000000@h:7"
+
+static void assert_line(struct member_invited invited, const char *remark,
+			const char *expected)
+{
+	struct buffer line = {0};
+
+	invited.name = "n4";
+	invited_line(&invited, remark, &line);
+	assert_string_equal(buffer_text(&line), expected);
+	buffer_deinit(&line);
+}
+
+static void a_plain_cluster_names_the_options(void **state)
+{
+	(void)state;
+	assert_line((struct member_invited){MEMBER_ADD, .contact = "h:7"}, "",
+		    "n4 is invited; start it: raftfs --id n4 --join h:7 ...");
+	assert_line((struct member_invited){MEMBER_ADD, .leaves_machine = true},
+		    "but wait",
+		    "n4 is invited; start it: raftfs --id n4 --insecure "
+		    "--join HOST:PORT ...; but wait");
+	assert_line((struct member_invited){MEMBER_REPLACE, .contact = "h:7",
+					    .replaces_itself = true},
+		    "",
+		    "n4 is invited; start it as before, or: raftfs --id n4 "
+		    "--join h:7 ...");
+}
+
+static void an_encrypted_cluster_gives_the_invitation(void **state)
+{
+	const uint8_t secret[16] = {0xab};
+
+	(void)state;
+	assert_line((struct member_invited){MEMBER_INVITE, .contact = "h:7",
+					    .secret = secret},
+		    "", "raftfs --join " WORD " /mnt/raftfs");
+	assert_line((struct member_invited){MEMBER_ADD, .contact = "h:7",
+					    .secret = secret},
+		    "",
+		    "n4 is invited; start it within an hour: "
+		    "raftfs --join " WORD " /mnt/raftfs");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_plain_cluster_names_the_options),
+		cmocka_unit_test(an_encrypted_cluster_gives_the_invitation),
+	};
+
+	return cmocka_run_group_tests_name("fs/control/invited_line", tests,
+					   NULL, NULL);
+}
