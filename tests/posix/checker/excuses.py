@@ -6,7 +6,7 @@ tests/check/checker_verdict.sh checks that the manual has these words.
 from collections import Counter
 from typing import Iterator
 
-from history import CHANGES, NEVER, Call, History, overlap, settled
+from history import CHANGES, NEVER, Call, History, Reference, overlap, settled
 from locks import Holding, Locks
 from nodes import TIMEOUT_SECONDS
 
@@ -21,6 +21,8 @@ EXCUSES = {
     "full": "A change that does not fit fails whole with ENOSPC",
     "lost lock": "A process that has lost a lock gets EIO for every change in the tree",
     "bystander": "so other programs on that node that map such a file get SIGBUS meanwhile",
+    "freed lock": "unwritten stores are refused in the files that another node has changed",
+    "heir": "the maps that any process of the same program has left to its children by exiting",
     "given up": "after a repair or a replacement of the node, a failed write-back, or a reload",
     "late close": "The kernel reports the last close late",
     "late unlock": "Without a quorum an unlock succeeds, and takes effect when the quorum is back.",
@@ -93,6 +95,8 @@ class Excuses:
         others = [c for c in self.history.where("write", "truncate", "allocate", "store",
                                                 inode=call.inode)
                   if c.node != call.node or c.verb == "store"]
+        if self.may_have_lost_lock(opening, opening.begin, until):
+            return True
         return self.is_soft_outage(opening.begin, until) or any(
             c.begin <= until and self.earliest_view(opening) <= self.lands_until(c) for c in others)
 
@@ -152,12 +156,35 @@ class Excuses:
             or (history.during("full", begin, end) and history.may_be_hole(store.inode))
             or (history.during("takeover", mapped, end, node)
                 and any(c.begin < end for c in changes))
+            or self.grant("freed lock", any(c.begin < end for c in changes)
+                          and self.was_overtaken(node, mapped, end))
             or any(history.during("outage", c.begin, c.end) for c in killed)
             or self.is_deleted(store, end) or self.is_marked(store, end))
+
+    def was_overtaken(self, node: int, begin: float, end: float) -> bool:
+        """Has another node possibly taken a lock that this one held when its trouble began?"""
+        holdings = self.locks.holdings
+        return any(other.call.begin <= episode.end and episode.begin <= other.possible_until
+                   for own in holdings if own.call.node == node
+                   for episode in self.locks.lapses(own)
+                   if episode.begin <= end and begin <= episode.end
+                   for other in holdings if other.call.node != node and other.conflicts_with(own))
+
+    def is_inherited_beside_a_loss(self, reference: Reference, end: float) -> bool:
+        """All processes of a run are one program, so a loss in any history may count."""
+        opener = self.history.opens.get(reference.origin.description)
+        if not opener or not self.history.is_hard:
+            return False
+        family = [c for c in self.history.calls if c.process.family is opener.process.family]
+        return self.grant("heir", any(
+            c.is_last and c.process is not reference.process and c.begin <= episode.end
+            for c in family for episode in self.history.during(
+                "lapse", opener.begin, min(end, reference.ended.end), opener.node)))
 
     def is_marked(self, call: Call, end: float) -> bool:
         """Can a process of this node that may have lost a lock store into this file?"""
         return any(self.may_have_lost_lock(r.made, r.made.begin, min(end, r.ended.end))
+                   or self.is_inherited_beside_a_loss(r, end)
                    for r in self.history.references
                    if r.process.node == call.node
                    and (r.origin.inode, r.origin.database) == (call.inode, call.database)
