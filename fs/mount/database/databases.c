@@ -517,30 +517,40 @@ static uint8_t conflicting_locks(const struct request *r)
 
 enum blocker { BLOCKER_NONE, BLOCKER_LOST, BLOCKER_ALIVE };
 
-/* A lock that is alive counts too, because it may be lost while r waits in the locker. A
- * handle without a fence has lost its locks to a close of another descriptor. */
-static enum blocker find_blocker(const struct request *r)
+/* A lock that is alive counts too if r would wait in the locker, because it may be lost
+ * meanwhile. Otherwise the locker knows better: the lock may have been freed through another
+ * descriptor. A handle without a fence has no lock at all. */
+static enum blocker judge_blocker(const struct request *r, uint64_t handle)
 {
 	struct mount *m = r->mount;
+	uint64_t fence = locker_fence(m->locker, r->ino, handle);
+
+	if (has_lost_memory(m, r->ino, handle, fence)) {
+		return BLOCKER_LOST;
+	}
+	return fence != 0 && (is_lmdb_try(r) ||
+			      !kv_session_is_confirmed(m->kv, fence))
+		       ? BLOCKER_ALIVE
+		       : BLOCKER_NONE;
+}
+
+static enum blocker find_blocker(const struct request *r)
+{
 	enum blocker found = BLOCKER_NONE;
 	uint8_t locks = conflicting_locks(r);
 	struct buffer ids = {0};
 	uint64_t id;
 
 	if (locks != 0) {
-		memory_users_list_blockers(&m->handles, r->handle, locks, &ids);
+		memory_users_list_blockers(&r->mount->handles, r->handle, locks,
+					   &ids);
 	}
-	for (size_t pos = 0; pos < ids.size && found != BLOCKER_ALIVE;
-	     pos += sizeof id) {
-		uint64_t fence;
+	for (size_t pos = 0; pos < ids.size; pos += sizeof id) {
+		enum blocker each;
 
 		memcpy(&id, ids.data + pos, sizeof id);
-		fence = locker_fence(m->locker, r->ino, id);
-		if (fence != 0) {
-			found = has_lost_memory(m, r->ino, id, fence)
-					? BLOCKER_LOST
-					: BLOCKER_ALIVE;
-		}
+		each = judge_blocker(r, id);
+		found = each > found ? each : found;
 	}
 	buffer_deinit(&ids);
 	return found;
@@ -611,6 +621,11 @@ void databases_locked(struct request *r)
 {
 	if (is_fenced_unlock_of_sqlite(r)) {
 		r->call.error = 0;
+	}
+	if (r->call.error == 0 && !r->handle->is_fence_source &&
+	    find_blocker(r) == BLOCKER_LOST) {
+		r->call.error = EAGAIN; /* it was lost while r was proposed */
+		return;
 	}
 	if (r->call.is_local && r->call.lock.type == FS_EXCLUSIVE &&
 	    r->call.lock.first == SQLITE_WRITE_LOCK_BYTE) {
