@@ -71,23 +71,37 @@ struct database_memory *database_memory_new(struct takeover_state *state,
 	return d;
 }
 
+static struct database_memory *load(struct takeover_state *state,
+				    const struct memory_record *record,
+				    uint32_t slot)
+{
+	struct database_memory *d = make(state, *record);
+
+	d->slot = slot;
+	takeover_state_content(state, TAKEOVER_STATE_DATABASES, slot,
+			       record->size, &d->bytes);
+	return d;
+}
+
+static void unload(struct database_memory *d)
+{
+	buffer_deinit(&d->bytes);
+	pthread_mutex_destroy(&d->lock);
+	mem_free(d);
+}
+
 struct database_memory *database_memory_restore(struct takeover_state *state,
 						uint32_t *slot, uint64_t *ino)
 {
 	const struct memory_record *record =
 		takeover_state_next(state, TAKEOVER_STATE_DATABASES, slot);
-	struct database_memory *d;
 
 	if (record == NULL) {
 		return NULL;
 	}
-	d = make(state, *record);
-	d->slot = *slot;
-	takeover_state_content(state, TAKEOVER_STATE_DATABASES, *slot,
-			       record->size, &d->bytes);
 	holding_add(HOLDING_DATABASES, record->uid, 1);
 	*ino = record->ino;
-	return d;
+	return load(state, record, *slot);
 }
 
 void database_memory_free(struct database_memory *d)
@@ -96,9 +110,7 @@ void database_memory_free(struct database_memory *d)
 		takeover_state_remove(d->state, TAKEOVER_STATE_DATABASES,
 				      d->slot);
 		holding_release(HOLDING_DATABASES, d->record.uid, 1);
-		buffer_deinit(&d->bytes);
-		pthread_mutex_destroy(&d->lock);
-		mem_free(d);
+		unload(d);
 	}
 }
 
@@ -162,6 +174,28 @@ bool database_memory_write(struct database_memory *d, uint64_t offset,
 	is_done = *kept == 0 || keep(d, offset, bytes_of(pages.data, *kept));
 	pthread_mutex_unlock(&d->lock);
 	return is_done;
+}
+
+bool database_memory_write_recorded(struct takeover_state *state, uint64_t ino,
+				    uint64_t offset, struct bytes pages)
+{
+	const struct memory_record *record;
+	struct database_memory *d;
+	uint32_t slot = 0;
+	size_t kept;
+	bool is_done;
+
+	do {
+		record = takeover_state_next(state, TAKEOVER_STATE_DATABASES,
+					     &slot);
+	} while (record != NULL && record->ino != ino);
+	if (record == NULL) {
+		return false;
+	}
+	d = load(state, record, slot);
+	is_done = database_memory_write(d, offset, pages, &kept);
+	unload(d);
+	return is_done && kept == pages.size;
 }
 
 /* A page that is kept has its place in the takeover state, so keep() cannot fail. */

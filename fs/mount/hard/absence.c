@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "fs/mount/handle/database_memory.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/saved/kernel_request.h"
 
@@ -158,19 +159,41 @@ static void record_failure(struct absence *a, struct pending p,
 	}
 }
 
+/* AB6. Return whether the request is answered. */
+static bool keep_memory(struct absence *a, struct pending p,
+			struct bytes request)
+{
+	size_t pos =
+		sizeof(struct fuse_in_header) + sizeof(struct fuse_write_in);
+	struct fuse_write_in in;
+
+	if (!kernel_request_is_write_back(request, &in) ||
+	    request.size != pos + in.size ||
+	    !database_memory_write_recorded(
+		    a->state, kernel_request_header(request).nodeid, in.offset,
+		    bytes_of(request.data + pos, in.size))) {
+		return false;
+	}
+	(void)kernel_request_reply_written(a->device, p.unique, in.size);
+	return true;
+}
+
 void absence_answer(struct absence *a, struct pending p, struct bytes request,
 		    int error, bool will_close)
 {
 	uint32_t opcode = kernel_request_header(request).opcode;
 	bool is_release = opcode == FUSE_RELEASE || opcode == FUSE_RELEASEDIR;
+	bool is_served = is_release || keep_memory(a, p, request);
 
 	if (is_release) {
 		(void)keep(a, request);
-	} else if (error != 0) {
+	} else if (!is_served && error != 0) {
 		record_failure(a, p, request, will_close);
 	}
-	(void)kernel_request_reply(a->device, p.unique, error);
-	if (is_inherited(a, p) && !is_release) {
+	if (is_release || !is_served) {
+		(void)kernel_request_reply(a->device, p.unique, error);
+	}
+	if (is_inherited(a, p) && !is_served) {
 		p.record->replays = PENDING_FAILED;
 		return;
 	}

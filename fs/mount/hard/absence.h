@@ -21,6 +21,8 @@
  *        done later. And AB4 does not apply to the unlocks and flock(2) requests
  *        of a caller that is about to close the file, nor to write-backs if no
  *        daemon of release 0.4.0 can follow.
+ *   AB6  A write-back of a database's memory does not fail, because that memory is in the
+ *        takeover state anyway (handle/database_memory.h).
  *
  * So at most three requests of each handle are kept, and a limited number of FLUSHes.
  * The holder may be of an older release than the daemon (takeover_state.h, LE3).

@@ -60,6 +60,16 @@ int kernel_request_reply(int device, uint64_t unique, int error)
 	return write(device, &header, sizeof header) < 0 ? errno : 0;
 }
 
+int kernel_request_reply_written(int device, uint64_t unique, uint32_t size)
+{
+	struct {
+		struct fuse_out_header header;
+		struct fuse_write_out out;
+	} reply = {{sizeof reply, 0, unique}, {.size = size}};
+
+	return write(device, &reply, sizeof reply) < 0 ? errno : 0;
+}
+
 /* This answers an interrupt of the request with EAGAIN. The kernel refuses that
  * with ENOENT if it does not know the request. */
 bool kernel_request_is_awaited(int device, uint64_t unique)

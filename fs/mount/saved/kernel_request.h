@@ -26,6 +26,7 @@ bool kernel_request_is_unlock(struct bytes request);
 
 /* Answer with a positive errno or 0, and no data. Return 0 or an errno. */
 int kernel_request_reply(int device, uint64_t unique, int error);
+int kernel_request_reply_written(int device, uint64_t unique, uint32_t size);
 /* Does the kernel still wait for the reply? If the caller has got a signal, the
  * kernel then reports that again. */
 bool kernel_request_is_awaited(int device, uint64_t unique);
