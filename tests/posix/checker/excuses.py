@@ -15,6 +15,7 @@ EXCUSES = {
     "one step": "The truncation is committed together with the first write.",
     "deferred": "If no write follows the truncation of O_TRUNC, readers see the empty file after",
     "not emptied": "After a failed write, closing it does not empty the file.",
+    "overtaken": "The next write through it does, unless this node has changed the file in between",
     "late store": "Stores into a shared map are durable after msync, fsync or an unlock",
     "lagging map": "A map shows a change of another node after some milliseconds",
     "soft": "A mount is soft by default: a call that cannot be served in time fails.",
@@ -63,6 +64,15 @@ class Excuses:
             if all(earlier.error or earlier.end > write.begin for earlier in writes):
                 writes.append(write)
         return writes
+
+    def is_overtaken(self, opening: Call) -> bool:
+        """Did this node change the file between a failed first write and the next one?"""
+        writes = self.first_write(opening)
+        return self.grant("overtaken", len(writes) > 1 and any(
+            c.description != opening.number and c.begin < writes[-1].end
+            and writes[0].begin < self.lands_until(c)
+            for c in self.history.where("write", "truncate", "allocate", "store",
+                                        node=opening.node, inode=opening.inode)))
 
     def deferred_until(self, opening: Call) -> float:
         """Return the time from which other nodes must see the truncation."""
@@ -149,7 +159,9 @@ class Excuses:
                                             inode=store.inode)
                    if c.node != node and (c.verb != "open" or "trunc" in c.flags)]
         mapped = min(c.begin for c in history.where("map", node=node, inode=store.inode))
-        killed = [c for c in history.where(node=node, error="KILLED")
+        kills = [r.ended for r in history.references if r.kind == "unmap" and r.ended.verb == "kill"
+                 and (r.process.node, r.origin.inode) == (node, store.inode)]
+        killed = [c for c in history.where(node=node, error="KILLED") + kills
                   if c.begin <= end and begin <= c.end]
         return bool(
             self.is_soft_outage(begin, end)

@@ -122,7 +122,8 @@ class FileModel:
             is_optional = self.excuses.grant("one step", writes)
             # Even an old copy has the changes that its node has confirmed.
             own = self.history.where(*CHANGES, node=opening.node, inode=self.inode, error="")
-            yield Event(opening, self.excuses.earliest_view(opening), opening.end,
+            end = writes[-1].end if writes and self.excuses.is_overtaken(opening) else opening.end
+            yield Event(opening, self.excuses.earliest_view(opening), end,
                         lambda s: File(b"", s.emptied | {opening.number}),
                         is_optional=is_optional or self.excuses.may_not_empty(opening),
                         after=tuple(call for call in own if call.end < opening.begin))
@@ -150,7 +151,8 @@ class FileModel:
     def change(self, call: Call) -> Event[File]:
         opening = self.history.opens[call.description]
         appends = "append" in opening.flags
-        may_empty = opening in self.emptyings and call in self.excuses.first_write(opening)
+        may_empty = (opening in self.emptyings and call in self.excuses.first_write(opening)
+                     and not self.excuses.is_overtaken(opening))
 
         def apply(state: File) -> File:
             if may_empty and opening.number not in state.emptied:
