@@ -577,7 +577,8 @@ static void look_for_blocker(struct request *r, int error)
 			log_limit_warn(
 				&limit, clock_ms(),
 				"a database is refused until a program that "
-				"has lost its lock closes it: inode=%" PRIu64,
+				"has lost its lock ends its transaction or "
+				"closes it: inode=%" PRIu64,
 				r->ino);
 		}
 		r->admitted(r, EAGAIN);

@@ -24,9 +24,10 @@
  *        memory, a process that has lost its lock sees it blank. It then tries to
  *        rebuild it, and fails.
  *   DB6  Stores into the memory need no call, so no fence stops them. A lock under which a
- *        program stores there therefore keeps the programs of its own node out even if it is
- *        lost, until it is unlocked or closed. These are the exclusive locks of SQLite, and
- *        the shared lock of LMDB. Nobody rebuilds the memory under them.
+ *        program stores there therefore still counts on its own node after it is lost, until
+ *        it is unlocked or closed. An exclusive lock of SQLite keeps other programs from the
+ *        same bytes. The shared lock of LMDB lets them join. Under both, nobody rebuilds the
+ *        memory.
  *
  *   program      memory                lock      fenced
  *   SQLite       NAME-shm              byte 128  NAME, NAME-wal, NAME-journal,
