@@ -47,8 +47,8 @@ struct message_progress {
 };
 
 struct message_invitation {
-	char word[MESSAGE_REASON_BYTES +
-		  1]; /* base/invitation.h; "": there is none */
+	/* See base/invitation.h. It is empty if there is no invitation. */
+	char word[MESSAGE_REASON_BYTES + 1];
 	char remark[MESSAGE_REASON_BYTES + 1];
 };
 

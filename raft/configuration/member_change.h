@@ -60,10 +60,10 @@ struct member_change {
 struct member_invited {
 	enum member_change_kind kind; /* ADD, INVITE or REPLACE */
 	const char *name;
-	const char *
-		contact; /* the address of this node; NULL: it has none to give */
-	const uint8_t *
-		secret; /* base/invitation.h; NULL: the cluster does not encrypt */
+	/* The address of this node, or NULL if it has none to give. */
+	const char *contact;
+	/* See base/invitation.h. It is NULL if the cluster does not encrypt. */
+	const uint8_t *secret;
 	bool replaces_itself;
 	bool leaves_machine; /* one of the two addresses is not a loopback address */
 };

@@ -72,7 +72,6 @@ void whole_file_draft(struct request *r, const void *argument)
 	}
 }
 
-/* The file gets no setuid or setgid bit, because a write would clear them. */
 /* --- RAFTFS_REPLACE ------------------------------------------------------- */
 
 static void replace_applied(struct request *r, int error)

@@ -87,7 +87,8 @@ static void make(fuse_req_t req, struct fs_op *op, const char *name)
 	request_propose(request_for(req, op), op, entry_applied);
 }
 
-/* If this MKNOD asks for the permit of a draft, answer it and return true. */
+/* If this MKNOD asks for the permit of a draft, answer it and return true. The file gets no
+ * setuid or setgid bit, because a write would clear them. */
 static bool give_permit(fuse_req_t req, uint64_t dir, const char *name,
 			mode_t mode)
 {

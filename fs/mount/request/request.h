@@ -194,7 +194,7 @@ struct request *request_new(fuse_req_t req);
 /* Make the open file of fi the handle of r. */
 void request_use_handle(struct request *r, const struct fuse_file_info *fi);
 /* Copy r->op.data, which belongs to a thread that is about to serve another
- * request. It is for requests that call truncate_order_enter() later. */
+ * request. Call it if r needs the data after its handler has returned. */
 static inline void request_keep_data(struct request *r)
 {
 	if (r->op.data.size > 0 && r->text.size == 0) {
