@@ -96,6 +96,27 @@ static bool refuses(struct kv_fixture *fixture, const char *operation)
 				&paced_bytes);
 }
 
+/* Scripts wait for the status before they write again. */
+static void the_status_shows_free_space_only_when_writes_work(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	struct kv_status *status = calloc(1, sizeof *status);
+
+	GIVEN_FOLLOWER(fixture);
+	fakenode_low(fixture->node, true);
+	fakenode_sleep(fixture->node, 100);
+	fakenode_low(fixture->node, false);
+	kv_status(fixture->kv, status);
+	assert_true(refuses(fixture, "a"));
+	assert_true(status->disk_low);
+
+	fakenode_sleep(fixture->node, 100);
+	kv_status(fixture->kv, status);
+	assert_false(refuses(fixture, "a"));
+	assert_false(status->disk_low);
+	free(status);
+}
+
 /* An older leader never reports a margin. */
 static void overwrites_go_on_while_the_leader_reports_a_margin(void **state)
 {
@@ -608,6 +629,8 @@ int main(void)
 		KV_FIXTURE_TEST(
 			growth_is_refused_while_the_leader_reports_full),
 		KV_FIXTURE_TEST(a_follower_tells_at_once_that_its_disk_is_low),
+		KV_FIXTURE_TEST(
+			the_status_shows_free_space_only_when_writes_work),
 		KV_FIXTURE_TEST(a_leader_low_on_space_refuses_growth),
 		KV_FIXTURE_TEST(
 			overwrites_go_on_while_the_leader_reports_a_margin),
