@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs seeds or a story, and sums up. tests/posix/checker.sh describes the variables."""
 import itertools
+import math
 import os
 import random
 import sys
@@ -99,7 +100,7 @@ class Session:
         counts = self.counts
         is_enough = (counts["events in order"] >= 100 * counts["runs"] > 0
                      and counts["episode: outage"] + counts["episode: full"] >= counts["runs"] / 2
-                     and counts["undecided searches"] <= counts["programs"] / 10)
+                     and counts["undecided searches"] <= math.ceil(counts["runs"] / 4))
         if not is_enough:
             print("FAILED: too few calls were judged, or too few faults happened")
         return is_enough
