@@ -66,6 +66,10 @@ static int decode(struct bytes operation, uint32_t level, struct fs_op *op)
 {
 	int rc = fs_op_decode(operation, op);
 
+	if (rc == 0 && level < FS_LEVEL_LARGEST_OFFSET &&
+	    fs_op_is_near_largest_offset(op)) {
+		return STATUS_MALFORMED;
+	}
 	if (rc == 0 && level < FS_LEVEL_QUOTAS) {
 		op->allowance = (struct usage_part){0};
 	}

@@ -216,9 +216,17 @@ bool op_table_has_claims(const struct fs_op *op)
 	return op->claims.size > 0 && may_have(op, OP_HAS_CLAIMS);
 }
 
+bool fs_op_is_near_largest_offset(const struct fs_op *op)
+{
+	return op->offset > (uint64_t)INT64_MAX - LIMIT_WRITE_BYTES;
+}
+
 /* Some fields and flags are newer than the operations that have them. */
 uint32_t fs_op_level(const struct fs_op *op)
 {
+	if (fs_op_is_near_largest_offset(op)) {
+		return FS_LEVEL_LARGEST_OFFSET;
+	}
 	if (op_table_row(op)->level > FS_LEVEL_CONDITIONS) {
 		return op_table_row(op)->level;
 	}
@@ -280,7 +288,9 @@ static bool fits(const struct fs_op *op)
 	       (op->data.size == 0 ||
 		may_have(op, OP_HAS_DATA | OP_HAS_CLAIMS)) &&
 	       op->data.size <= LIMIT_WRITE_BYTES &&
-	       op->offset <= (uint64_t)INT64_MAX - LIMIT_WRITE_BYTES &&
+	       op->offset <= (uint64_t)INT64_MAX &&
+	       (!fs_op_is_near_largest_offset(op) ||
+		(op_table_row(op)->changes & OP_CHANGES_CONTENT) != 0) &&
 	       op->size <= (uint64_t)INT64_MAX;
 }
 

@@ -39,6 +39,8 @@ enum { FS_LEVEL_QUOTAS = 6 };
 enum { FS_LEVEL_EMPTYING = 7 };
 /* The level that brings FS_RESERVE. */
 enum { FS_LEVEL_RESERVING = 7 };
+/* From this level on, a file can be changed up to the largest offset, and no further. */
+enum { FS_LEVEL_LARGEST_OFFSET = 7 };
 
 struct usage_part {
 	uint64_t bytes;
@@ -317,6 +319,9 @@ void fs_op_encode(const struct fs_op *op, struct buffer *out);
 MUST_USE int fs_op_decode(struct bytes encoded, struct fs_op *op);
 /* Return the level that must be in force before op is proposed; 0: any. */
 uint32_t fs_op_level(const struct fs_op *op);
+/* Does op begin within LIMIT_WRITE_BYTES of the largest offset, or beyond it? Below
+ * FS_LEVEL_LARGEST_OFFSET, that makes it malformed. */
+bool fs_op_is_near_largest_offset(const struct fs_op *op);
 /* Does op name files that were closed (closes.h)? */
 bool fs_op_closes(const struct fs_op *op);
 

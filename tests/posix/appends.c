@@ -71,7 +71,7 @@ static int append(const char *path, const struct way *way, const char *tag,
 	return close(fd);
 }
 
-/* The tree refuses a write at this offset at every level (fs/tree/op.c). */
+/* The tree refuses a write at this offset below level 7. */
 #define BEYOND (INT64_MAX - 4096)
 
 /* Write beyond the largest offset. The file itself is short. */
@@ -84,7 +84,7 @@ static int write_beyond(int fd)
 			     .size = 1,
 			     .offset = BEYOND};
 
-	return async_submit(&t) == -1 && errno == EINVAL ? 0 : 1;
+	return async_submit(&t) == -1 && errno == EFBIG ? 0 : 1;
 }
 
 /* Truncate with io_uring(7). A truncation after a refused write of any kind

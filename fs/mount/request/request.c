@@ -524,6 +524,11 @@ void request_propose(struct request *r, const struct fs_op *op,
 		applied(r, ENOTCONN);
 		return;
 	}
+	if (fs_op_is_near_largest_offset(op) &&
+	    kv_level(m->kv) < FS_LEVEL_LARGEST_OFFSET) {
+		applied(r, EFBIG);
+		return;
+	}
 	r->next = applied;
 	r->proposal.event_key =
 		r->proposal.bypasses_kernel ? 0 : inotify_event_key(op);

@@ -61,6 +61,9 @@ static int check_length(struct change *c, const struct inode *inode,
 {
 	int rc;
 
+	if (c->at->level >= FS_LEVEL_LARGEST_OFFSET && end > INT64_MAX) {
+		return -EFBIG; /* the kernel cannot foresee this of an append */
+	}
 	if (c->at->level >= LEVEL_SPARSE || end <= inode->attr.size ||
 	    end <= LIMIT_INLINE_BYTES) {
 		return 0;

@@ -42,8 +42,8 @@ enum flags {
 	HAS_LINEAGE = 1 << 5,
 };
 
-/* Appends can take a file a little beyond INT64_MAX. Below this bound, no end of
- * a write overflows. */
+/* Below FS_LEVEL_LARGEST_OFFSET, appends can take a file a little beyond INT64_MAX.
+ * Below this bound, no end of a write overflows. */
 static const uint64_t size_max = 3ULL << 62;
 
 void inode_init(struct inode *inode, uint64_t ino, uint32_t mode)

@@ -180,9 +180,11 @@ static void what_is_not_known_is_of_a_newer_build(void **state)
 
 static void numbers_beyond_off_t_are_refused(void **state)
 {
-	struct fs_op op = {.kind = FS_OP_WRITE, .offset = INT64_MAX};
+	struct fs_op op = {.kind = FS_OP_WRITE, .offset = 1ULL << 63};
 	(void)state;
 
+	assert_int_equal(refused(&op), STATUS_MALFORMED);
+	op = (struct fs_op){.kind = FS_OP_PURGE, .offset = INT64_MAX};
 	assert_int_equal(refused(&op), STATUS_MALFORMED);
 	op = (struct fs_op){.kind = FS_OP_SETATTR,
 			    .valid = FS_SET_SIZE,

@@ -444,6 +444,54 @@ static void random_changes_agree_with_the_model(void **state)
 	}
 }
 
+static void the_end_of_the_longest_file_can_be_changed(void **state)
+{
+	const uint64_t end = INT64_MAX;
+	struct fs_op copy = {.kind = FS_OP_COPY,
+			     .ino = file,
+			     .offset = end - 3,
+			     .length = 3,
+			     .source =
+				     GIVEN_TEXT(&k, FS_ROOT, "source", "ccc")};
+	(void)state;
+
+	assert_int_equal(reserve(FS_OP_ALLOCATE, end - MIB + 1, MIB - 1, 0), 0);
+	assert_int_equal(fixture_fill(&k, file, end - 9, 9, 'w', 0), 0);
+	assert_int_equal(range(FS_OP_PUNCH, end - 8, 2, 0), 0);
+	assert_int_equal(reserve(FS_OP_ZERO, end - 6, 2, 0), 0);
+	assert_int_equal(fixture_apply(&k, &copy), 0);
+
+	assert_filled(&k, file, end - 9, 1, 'w');
+	assert_filled(&k, file, end - 8, 4, 0);
+	assert_filled(&k, file, end - 4, 1, 'w');
+	assert_filled(&k, file, end - 3, 3, 'c');
+}
+
+static void no_file_grows_beyond_the_largest_offset(void **state)
+{
+	(void)state;
+	k.level = FS_LEVEL_LARGEST_OFFSET;
+	assert_int_equal(fixture_truncate(&k, file, INT64_MAX - 1), 0);
+
+	assert_int_equal(fixture_write(&k, file, 0, "xx", FS_APPEND), EFBIG);
+	assert_int_equal(fixture_write(&k, file, INT64_MAX - 1, "xx", 0),
+			 EFBIG);
+	assert_int_equal(range(FS_OP_ALLOCATE, INT64_MAX, INT64_MAX, 0), EFBIG);
+	assert_int_equal(fixture_write(&k, file, 0, "x", FS_APPEND), 0);
+	assert_true(fixture_attr(&k, file).size == INT64_MAX);
+}
+
+static void level_6_keeps_its_results_near_the_largest_offset(void **state)
+{
+	(void)state;
+	k.level = 6;
+	assert_int_equal(fixture_write(&k, file, INT64_MAX - MIB, "x", 0), 0);
+	assert_int_equal(fixture_write(&k, file, INT64_MAX - MIB + 1, "x", 0),
+			 EINVAL);
+	assert_int_equal(fixture_truncate(&k, file, INT64_MAX), 0);
+	assert_int_equal(fixture_write(&k, file, 0, "x", FS_APPEND), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -460,6 +508,9 @@ int main(void)
 		TEST(a_seek_crosses_full_chunks_and_long_holes),
 		TEST(a_copy_replaces_the_content_or_changes_nothing),
 		TEST(one_entry_copies_no_more_than_a_write),
+		TEST(the_end_of_the_longest_file_can_be_changed),
+		TEST(no_file_grows_beyond_the_largest_offset),
+		TEST(level_6_keeps_its_results_near_the_largest_offset),
 		TEST(each_operation_clears_setuid),
 		TEST(random_changes_agree_with_the_model),
 	};
