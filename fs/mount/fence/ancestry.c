@@ -10,6 +10,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "fs/mount/kernel/proc_status.h"
+
 /* A walk begins again when an ancestor exits, which shortens the lineage. */
 enum { WALKS_MAX = ANCESTRY_DEPTH_MAX };
 
@@ -23,32 +25,25 @@ int process_open(pid_t thread)
 	return open(path, O_RDONLY | O_CLOEXEC);
 }
 
-/* Return 0 if the line is missing, as the later ones are after a long list of
- * groups. The kernel escapes line breaks in the name of the program. */
-static uint64_t number_after(const char *text, const char *key, int base)
-{
-	const char *line = strstr(text, key);
-
-	return line != NULL ? strtoull(line + strlen(key), NULL, base) : 0;
-}
-
 static bool read_once(int fd, struct process_status *status)
 {
-	char text[4096];
-	ssize_t count = pread(fd, text, sizeof text - 1, 0);
+	struct buffer memory = {0};
+	const char *text = proc_status_read(fd, &memory);
 
-	if (count <= 0) {
-		return false;
-	}
-	text[count] = '\0';
-	*status = (struct process_status){
-		.process = (pid_t)number_after(text, "\nTgid:", 10),
-		.parent = (pid_t)number_after(text, "\nPPid:", 10),
-		.uid = (uint32_t)number_after(text, "\nUid:", 10),
-		.may_kill_all = (number_after(text, "\nCapEff:", 16) &
+	if (text != NULL) {
+		*status = (struct process_status){
+			.process =
+				(pid_t)proc_status_number(text, "\nTgid:", 10),
+			.parent =
+				(pid_t)proc_status_number(text, "\nPPid:", 10),
+			.uid = (uint32_t)proc_status_number(text, "\nUid:", 10),
+			.may_kill_all =
+				(proc_status_number(text, "\nCapEff:", 16) &
 				 CAP_TO_MASK(CAP_KILL)) != 0,
-	};
-	return status->process != 0;
+		};
+	}
+	buffer_deinit(&memory);
+	return text != NULL && status->process != 0;
 }
 
 /* A process that is reaped during the read shows no parent. */

@@ -21,6 +21,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "fs/mount/kernel/proc_status.h"
 
 pid_t caller_id(pid_t pid, uid_t uid)
 {
@@ -35,7 +36,8 @@ static int open_proc(pid_t pid, const char *file)
 	return open(path, O_RDONLY | O_CLOEXEC);
 }
 
-/* Read /proc/PID/file; false: hidden, or the thread is gone (errno). */
+/* Read the beginning of /proc/PID/file; false: hidden, or the thread is gone (errno).
+ * Of `status`, that is enough for the lines before the groups (proc_status.h). */
 static bool read_proc(pid_t pid, const char *file, char *text, size_t size)
 {
 	ssize_t count;
@@ -59,6 +61,19 @@ static bool read_proc(pid_t pid, const char *file, char *text, size_t size)
 	}
 	text[count] = '\0';
 	return true;
+}
+
+/* Return all of /proc/PID/status, or "" if the thread is hidden or gone. */
+static const char *read_status(pid_t pid, struct buffer *text)
+{
+	int fd = pid > 0 ? open_proc(pid, "status") : -1;
+	const char *status = NULL;
+
+	if (fd >= 0) {
+		status = proc_status_read(fd, text);
+		close(fd);
+	}
+	return status != NULL ? status : "";
 }
 
 enum {
@@ -201,12 +216,15 @@ bool caller_is_admin(pid_t pid)
  * thread does that, and the first one is a zombie by then. */
 bool caller_is_exiting(pid_t pid)
 {
-	char status[4096];
+	struct buffer text = {0};
+	const char *status = read_status(pid, &text);
+	bool is_exiting = status[0] != '\0' &&
+			  strstr(status, "\nVmSize:") == NULL &&
+			  (strstr(status, "\nState:\tZ") == NULL ||
+			   strstr(status, "\nThreads:\t2\n") != NULL);
 
-	return read_proc(pid, "status", status, sizeof status) &&
-	       strstr(status, "\nVmSize:") == NULL &&
-	       (strstr(status, "\nState:\tZ") == NULL ||
-		strstr(status, "\nThreads:\t2\n") != NULL);
+	buffer_deinit(&text);
+	return is_exiting;
 }
 
 bool caller_init_is_stuck(uint64_t *since_ms, uint32_t timeout_ms)
@@ -292,12 +310,12 @@ pid_t caller_process(pid_t pid)
 /* 0: /proc/PID/status has no such line. */
 static long status_number(pid_t process, const char *name)
 {
-	char status[4096];
-	const char *line = read_proc(process, "status", status, sizeof status)
-				   ? strstr(status, name)
-				   : NULL;
+	struct buffer text = {0};
+	uint64_t number =
+		proc_status_number(read_status(process, &text), name, 10);
 
-	return line != NULL ? strtol(line + strlen(name), NULL, 10) : 0;
+	buffer_deinit(&text);
+	return (long)number;
 }
 
 /* The size of the code stands for the program, because /proc/PID/exe and the flags in
@@ -441,9 +459,7 @@ bool caller_writes_in_place(pid_t pid)
  * 1 is the lowest bit. */
 static uint64_t signals_of(const char *status, const char *name)
 {
-	const char *line = strstr(status, name);
-
-	return line != NULL ? strtoull(line + strlen(name), NULL, 16) : 0;
+	return proc_status_number(status, name, 16);
 }
 
 static uint64_t bit_of(int number)
@@ -460,15 +476,14 @@ bool caller_is_killed(pid_t pid)
 				  bit_of(SIGURG) | bit_of(SIGWINCH) |
 				  bit_of(SIGSTOP) | bit_of(SIGTSTP) |
 				  bit_of(SIGTTIN) | bit_of(SIGTTOU);
-	char status[4096];
-	uint64_t pending;
-
-	if (!read_proc(pid, "status", status, sizeof status)) {
-		return false;
-	}
-	pending = signals_of(status, "\nSigPnd:") |
-		  signals_of(status, "\nShdPnd:");
-	return (pending & ~(harmless | signals_of(status, "\nSigBlk:") |
+	struct buffer text = {0};
+	const char *status = read_status(pid, &text);
+	uint64_t pending = signals_of(status, "\nSigPnd:") |
+			   signals_of(status, "\nShdPnd:");
+	uint64_t survived = harmless | signals_of(status, "\nSigBlk:") |
 			    signals_of(status, "\nSigIgn:") |
-			    signals_of(status, "\nSigCgt:"))) != 0;
+			    signals_of(status, "\nSigCgt:");
+
+	buffer_deinit(&text);
+	return (pending & ~survived) != 0;
 }

@@ -3,6 +3,8 @@
  * signal will kill the thread. If /proc hides that, the least harmful case is
  * assumed. */
 #include <fcntl.h>
+#include <grp.h>
+#include <limits.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -66,6 +68,31 @@ static void a_signal_that_it_handles_does_not_end_it(void **state)
 	kill(pid, SIGTERM);
 
 	assert_false(caller_is_killed(pid));
+	end(pid);
+}
+
+/* The groups precede the memory and the signals in /proc/PID/status. */
+static void any_number_of_groups_hides_nothing(void **state)
+{
+	static gid_t own[NGROUPS_MAX], many[NGROUPS_MAX];
+	int own_count = getgroups(NGROUPS_MAX, own);
+	pid_t pid;
+	(void)state;
+
+	for (gid_t i = 0; i < NGROUPS_MAX; i++) {
+		many[i] = 2000000000 + i;
+	}
+	if (setgroups(NGROUPS_MAX, many) != 0) {
+		skip(); /* it needs root */
+	}
+	pid = GIVEN_STOPPED(SIG_DFL);
+	assert_int_equal(setgroups((size_t)own_count, own), 0);
+
+	kill(pid, SIGTERM);
+
+	assert_true(caller_is_killed(pid));
+	assert_false(caller_is_exiting(pid));
+	assert_int_equal(caller_program(pid), caller_program(getpid()));
 	end(pid);
 }
 
@@ -177,6 +204,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_signal_that_ends_it_is_seen),
 		cmocka_unit_test(a_signal_that_it_handles_does_not_end_it),
+		cmocka_unit_test(any_number_of_groups_hides_nothing),
 		cmocka_unit_test(a_splice_is_seen),
 		cmocka_unit_test(an_append_is_seen),
 		cmocka_unit_test(a_new_name_is_seen),
