@@ -195,7 +195,28 @@ enum {
 	LIMIT_LOCK_WAITS = 10240,
 	LIMIT_USER_LOCK_WAITS = 8192,
 	LIMIT_RESERVE_LOCK_WAITS = 64,
-	LIMIT_WAITING_BYTES = 256 << 20, /* of the changes of a hard mount */
+	/* The same for the changes that wait in a hard mount. Each counts as its
+	 * data plus the last of these. */
+	LIMIT_WAITING_BYTES = 256 << 20,
+	LIMIT_USER_WAITING_BYTES = 224 << 20,
+	LIMIT_RESERVE_WAITING_BYTES = 8 << 20,
+	LIMIT_WAITING_BYTES_MIN = 16 << 10,
+	/* A soft mount takes fewer, because a change fails if those before it take
+	 * longer than --timeout. */
+	LIMIT_SOFT_WAITING_BYTES = 112 << 20,
+	LIMIT_USER_SOFT_WAITING_BYTES = 80 << 20,
+	/* The same for calls that wait for a read barrier. */
+	LIMIT_WAITING_READS = 16384,
+	LIMIT_USER_WAITING_READS = 8192,
+	LIMIT_RESERVE_WAITING_READS = 256,
+	/* The same for open files of the tree. */
+	LIMIT_OPEN_FILES = 1 << 20,
+	LIMIT_USER_OPEN_FILES = 3 << 18,
+	LIMIT_RESERVE_OPEN_FILES = 1024,
+	/* The same for copies of listings (fs/mount/handle/listing_head.h). */
+	LIMIT_LISTINGS = 256,
+	LIMIT_USER_LISTINGS = 192,
+	LIMIT_RESERVE_LISTINGS = 8,
 	/* The same for processes that are enrolled with the lock of a run. Each
 	 * takes a descriptor of the daemon. */
 	LIMIT_ENROLLMENTS = 1536,
@@ -235,6 +256,9 @@ static_assert((int)LIMIT_ELECTION_MS >= 4 * (int)LIMIT_HEARTBEAT_MS,
 static_assert((int)LIMIT_SESSION_MS_MIN >=
 		      2 * (int)LIMIT_ELECTION_MS + 4 * (int)LIMIT_HEARTBEAT_MS,
 	      "a session outlives an election");
+static_assert((int)LIMIT_PROPOSALS >= 2 * (int)LIMIT_WAITING_READS +
+					      2 * (int)LIMIT_USER_WAITING_READS,
+	      "kv takes as many barriers as the shares of all users admit");
 static_assert(LIMIT_INLINE_BYTES <= LIMIT_BLOCK_BYTES,
 	      "inline content fits in the first block");
 

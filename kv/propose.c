@@ -9,7 +9,6 @@
 #include "kv/apply/command.h"
 
 enum {
-	WAITING_BYTES = LIMIT_UNCOMMITTED_BYTES,
 	/* How long an interrupted proposal waits for its outcome. */
 	INTERRUPT_MS = 1000,
 };
@@ -30,7 +29,8 @@ uint64_t proposals_add(struct proposals *p, struct bytes operation,
 		*status = STATUS_TOO_BIG;
 		return 0;
 	}
-	if (p->count >= LIMIT_PROPOSALS || p->waiting_bytes >= WAITING_BYTES) {
+	if (p->count >= LIMIT_PROPOSALS ||
+	    p->waiting_bytes >= LIMIT_WAITING_BYTES) {
 		*status = STATUS_FULL;
 		return 0;
 	}

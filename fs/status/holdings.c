@@ -30,6 +30,9 @@ static struct tally {
 	[HOLDING_TRANSACTIONS] = {.lock = PTHREAD_MUTEX_INITIALIZER},
 	[HOLDING_DATABASES] = {.lock = PTHREAD_MUTEX_INITIALIZER},
 	[HOLDING_FILE_FENCES] = {.lock = PTHREAD_MUTEX_INITIALIZER},
+	[HOLDING_WAITING_BYTES] = {.lock = PTHREAD_MUTEX_INITIALIZER},
+	[HOLDING_WAITING_READS] = {.lock = PTHREAD_MUTEX_INITIALIZER},
+	[HOLDING_LISTINGS] = {.lock = PTHREAD_MUTEX_INITIALIZER},
 };
 
 /* --- With the lock held --------------------------------------------------- */
@@ -97,6 +100,17 @@ bool holding_take(enum holding kind, uint32_t uid, uint64_t amount)
 	}
 	pthread_mutex_unlock(&t->lock);
 	return is_granted;
+}
+
+bool holding_has_room(enum holding kind, uint32_t uid, uint64_t amount)
+{
+	struct tally *t = &tallies[kind];
+	bool has_room;
+
+	pthread_mutex_lock(&t->lock);
+	has_room = is_within_limits(t, uid, amount);
+	pthread_mutex_unlock(&t->lock);
+	return has_room;
 }
 
 void holding_add(enum holding kind, uint32_t uid, uint64_t amount)

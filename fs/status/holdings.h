@@ -19,16 +19,19 @@
 #include "base/check.h"
 
 enum holding {
-	HOLDING_OPEN_FILES,   /* of the tree, with directories; never refused */
-	HOLDING_STATUS_BYTES, /* the texts of open files in `.raftfs` */
-	HOLDING_LOCK_WAITS,   /* lock requests that may wait */
-	HOLDING_WATCHES,      /* requests of `raftfsctl watch` */
-	HOLDING_COMMANDS,     /* other requests on the control socket */
-	HOLDING_DRAFT_BYTES,  /* fs/mount/handle/drafts.h */
-	HOLDING_ENROLLMENTS,  /* fs/mount/fence/enrollments.h */
-	HOLDING_FILE_FENCES,  /* fs/mount/handle/handle_fence.h */
-	HOLDING_TRANSACTIONS, /* fs/mount/database/wal_transaction.h */
-	HOLDING_DATABASES,    /* fs/mount/handle/database_memory.h */
+	HOLDING_OPEN_FILES,    /* of the tree, with directories */
+	HOLDING_STATUS_BYTES,  /* the texts of open files in `.raftfs` */
+	HOLDING_LOCK_WAITS,    /* lock requests that may wait */
+	HOLDING_WATCHES,       /* requests of `raftfsctl watch` */
+	HOLDING_COMMANDS,      /* other requests on the control socket */
+	HOLDING_DRAFT_BYTES,   /* fs/mount/handle/drafts.h */
+	HOLDING_ENROLLMENTS,   /* fs/mount/fence/enrollments.h */
+	HOLDING_FILE_FENCES,   /* fs/mount/handle/handle_fence.h */
+	HOLDING_TRANSACTIONS,  /* fs/mount/database/wal_transaction.h */
+	HOLDING_DATABASES,     /* fs/mount/handle/database_memory.h */
+	HOLDING_WAITING_BYTES, /* fs/mount/request/shares.h */
+	HOLDING_WAITING_READS, /* fs/mount/request/shares.h */
+	HOLDING_LISTINGS,      /* fs/mount/handle/listing_head.h */
 	HOLDINGS,
 };
 
@@ -53,6 +56,8 @@ void holding_set_limits(enum holding kind, struct holding_limits limits);
 
 /* False: that would exceed a limit, and nothing is counted. */
 MUST_USE bool holding_take(enum holding kind, uint32_t uid, uint64_t amount);
+/* Would holding_take() grant it now? */
+bool holding_has_room(enum holding kind, uint32_t uid, uint64_t amount);
 /* Count the amount whatever the limits are. */
 void holding_add(enum holding kind, uint32_t uid, uint64_t amount);
 void holding_release(enum holding kind, uint32_t uid, uint64_t amount);

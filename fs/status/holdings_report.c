@@ -14,7 +14,8 @@ static const struct wording {
 	const char *action;
 } wordings[HOLDINGS] = {
 	[HOLDING_OPEN_FILES] = {"open_files", "open files",
-				"the mount survives no upgrade or crash",
+				"opening another fails, or the mount survives "
+				"no upgrade or crash",
 				"have that user's programs close files"},
 	[HOLDING_STATUS_BYTES] = {"status_bytes",
 				  "bytes for open files in .raftfs",
@@ -46,6 +47,17 @@ static const struct wording {
 		{"databases", "open databases with shared memory",
 		 "further ones are slower, and can get SIGBUS in an outage",
 		 "see who has them: raftfsctl locks"},
+	[HOLDING_WAITING_BYTES] =
+		{"waiting_bytes", "bytes of waiting changes",
+		 "further ones fail",
+		 "restore the quorum, or have that user write less at a time"},
+	[HOLDING_WAITING_READS] =
+		{"waiting_reads", "waiting reads", "further ones fail",
+		 "restore the quorum, or have that user read less at a time"},
+	[HOLDING_LISTINGS] = {"listings", "unfinished listings of directories",
+			      "a listing is more likely to miss a file that is "
+			      "renamed meanwhile",
+			      "have that user's programs close directories"},
 };
 
 const char *holdings_report_label(enum holding kind)

@@ -13,15 +13,23 @@
 #include "fs/mount/saved/pending.h"
 #include "fs/status/holdings.h"
 
+static_assert((int)LIMIT_OPEN_FILES <= (int)TAKEOVER_STATE_HANDLES_MAX,
+	      "the takeover state has a record for each open file");
+
 void handles_init(struct handles *h, struct kv *kv,
 		  struct takeover_state *takeover_state)
 {
 	*h = (struct handles){.kv = kv, .takeover_state = takeover_state};
 	TAILQ_INIT(&h->timers);
 	LIST_INIT(&h->all);
-	holding_set_limits(
-		HOLDING_OPEN_FILES,
-		(struct holding_limits){.max = TAKEOVER_STATE_HANDLES_MAX});
+	holding_set_limits(HOLDING_OPEN_FILES,
+			   (struct holding_limits){LIMIT_OPEN_FILES,
+						   LIMIT_USER_OPEN_FILES,
+						   LIMIT_RESERVE_OPEN_FILES});
+	holding_set_limits(HOLDING_LISTINGS,
+			   (struct holding_limits){LIMIT_LISTINGS,
+						   LIMIT_USER_LISTINGS,
+						   LIMIT_RESERVE_LISTINGS});
 	holding_set_limits(HOLDING_FILE_FENCES,
 			   (struct holding_limits){LIMIT_FILE_FENCES,
 						   LIMIT_USER_FILE_FENCES,

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/handle/listing_head.h"
 
-#include <stdatomic.h>
 #include <string.h>
 
 #include "base/mem.h"
+#include "fs/status/holdings.h"
 
 /* In listing_head.entries, the name follows. */
 struct record {
@@ -13,8 +13,6 @@ struct record {
 	uint32_t type;
 	uint32_t name_size;
 };
-
-static atomic_uint head_count;
 
 static bool add_entry(void *context, const struct fs_dirent *entry)
 {
@@ -32,13 +30,17 @@ static bool add_entry(void *context, const struct fs_dirent *entry)
 }
 
 struct listing_head *listing_head_new(struct kv_reader *r, uint64_t dir,
-				      uint64_t end)
+				      uint64_t end, uint32_t uid)
 {
-	struct listing_head *head = mem_zalloc(sizeof *head);
+	struct listing_head *head;
 	struct fs_attr attr;
 
-	if (++head_count > LISTING_HEADS_MAX ||
-	    fs_getattr(r, dir, &attr) != 0 ||
+	if (!holding_take(HOLDING_LISTINGS, uid, 1)) {
+		return NULL;
+	}
+	head = mem_zalloc(sizeof *head);
+	head->uid = uid;
+	if (fs_getattr(r, dir, &attr) != 0 ||
 	    fs_readdir(r, dir, 0, end, add_entry, head) != 0) {
 		listing_head_free(head);
 		return NULL;
@@ -51,8 +53,8 @@ void listing_head_free(struct listing_head *head)
 {
 	if (head != NULL) {
 		buffer_deinit(&head->entries);
+		holding_release(HOLDING_LISTINGS, head->uid, 1);
 		mem_free(head);
-		head_count--;
 	}
 }
 

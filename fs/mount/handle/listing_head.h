@@ -14,20 +14,18 @@
 
 #include "fs/tree/tree.h"
 
-enum {
-	LISTING_HEAD_BYTES = 64 << 10,
-	LISTING_HEADS_MAX = 256, /* in the process */
-};
+enum { LISTING_HEAD_BYTES = 64 << 10 };
 
 struct listing_head {
+	uint32_t uid;
 	uint64_t version; /* of the directory */
 	struct buffer entries;
 };
 
 /* Copy the first entries of dir, whose highest cookie is `end`. r must not change
- * meanwhile. NULL: there are too many heads, or dir cannot be read. */
+ * meanwhile. NULL: the user has too many heads, or dir cannot be read. */
 struct listing_head *listing_head_new(struct kv_reader *r, uint64_t dir,
-				      uint64_t end);
+				      uint64_t end, uint32_t uid);
 void listing_head_free(struct listing_head *head); /* or NULL */
 
 /* Visit the entries whose cookie is above `after`. False: the visitor has stopped. */

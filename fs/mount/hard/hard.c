@@ -5,10 +5,23 @@
 #include "base/mem.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/lock/locker.h"
+#include "fs/status/holdings.h"
 
 enum { INIT_POLL_MS = 100 };
 
 /* --- Hard or soft --------------------------------------------------------- */
+
+static void set_shares(bool is_on)
+{
+	struct holding_limits hard = {LIMIT_WAITING_BYTES,
+				      LIMIT_USER_WAITING_BYTES,
+				      LIMIT_RESERVE_WAITING_BYTES};
+	struct holding_limits soft = {LIMIT_SOFT_WAITING_BYTES,
+				      LIMIT_USER_SOFT_WAITING_BYTES,
+				      LIMIT_RESERVE_WAITING_BYTES};
+
+	holding_set_limits(HOLDING_WAITING_BYTES, is_on ? hard : soft);
+}
 
 /* The locker is hard whenever a request can find the mount so. */
 static void switch_to(struct hard *h, bool is_on)
@@ -17,6 +30,7 @@ static void switch_to(struct hard *h, bool is_on)
 		atomic_store(&h->is_on, false);
 	}
 	locker_set_hard(h->locker, is_on);
+	set_shares(is_on);
 	atomic_store(&h->is_on, is_on);
 	if (h->common->config->takeover_state != NULL &&
 	    !mount_has_left(h->common)) {
@@ -64,6 +78,12 @@ void hard_init(struct hard *h, struct mount_common *common)
 	pthread_mutex_init(&h->switch_lock, NULL);
 	pthread_mutex_init(&h->lock, NULL);
 	h->level_work.run = level_run;
+	set_shares(false);
+	holding_set_limits(
+		HOLDING_WAITING_READS,
+		(struct holding_limits){LIMIT_WAITING_READS,
+					LIMIT_USER_WAITING_READS,
+					LIMIT_RESERVE_WAITING_READS});
 }
 
 void hard_deinit(struct hard *h)

@@ -123,7 +123,7 @@ struct locker_change {
 	/* Return 0 to go on waiting, STATUS_TIMED_OUT or STATUS_INTERRUPTED. It is
 	 * called at each tick, under the mutex. is_proposed: kv has the change. */
 	int (*patience)(void *context, bool is_proposed);
-	/* STATUS_IO: has_lost() was true. STATUS_FULL: LIMIT_WAITING_BYTES. */
+	/* STATUS_IO: has_lost() was true. */
 	kv_done done;
 	void *context;
 };
@@ -170,7 +170,7 @@ void locker_closed(struct locker *l, uint64_t ino, uint64_t owner);
 void locker_release(struct locker *l, uint64_t ino, uint64_t handle);
 
 /* Propose a change (LC10). The struct is copied. kv_drive() or kv_wake() must
- * follow, as after kv_enqueue(). */
+ * follow, as after kv_enqueue(). The caller bounds how many changes wait. */
 void locker_propose(struct locker *l, const struct locker_change *change);
 /* Return the session in use if no lock is dormant or lost, else 0. This also begins
  * the reclaims that are due. */

@@ -9,9 +9,6 @@
 #include "base/mem.h"
 #include "fs/mount/lock/locker_internal.h"
 
-/* What a change counts for besides its operation. */
-enum { OVERHEAD_BYTES = 4096 };
-
 enum change_state { PARKED, JUDGED, PROPOSED, ANSWERED };
 
 struct change {
@@ -47,7 +44,6 @@ static void free_if_unused(struct change *c)
 	if (c->state == ANSWERED && !c->is_enqueuing) {
 		count_as_parked(c, false);
 		TAILQ_REMOVE(&l->changes, c, link);
-		l->change_bytes -= c->call.operation.size + OVERHEAD_BYTES;
 		l->users--;
 		buffer_deinit(&c->call.operation);
 		mem_free(c);
@@ -211,7 +207,6 @@ void locker_propose(struct locker *l, const struct locker_change *change)
 {
 	struct change *c = mem_zalloc(sizeof *c);
 	uint64_t session;
-	bool is_full;
 
 	*c = (struct change){.locker = l,
 			     .call = *change,
@@ -224,15 +219,9 @@ void locker_propose(struct locker *l, const struct locker_change *change)
 	TAILQ_INSERT_TAIL(&l->changes, c, link);
 	l->users += 2; /* the change, and this call */
 	l->new_count++;
-	l->change_bytes += change->operation.size + OVERHEAD_BYTES;
-	is_full = l->change_bytes > LIMIT_WAITING_BYTES;
 	session = l->is_stopped ? 0 : reclaim_settled_session(l);
 	locker_unlock_and_act(l);
-	if (is_full) {
-		refuse(c, STATUS_FULL);
-	} else {
-		judge(c, session);
-	}
+	judge(c, session);
 	pthread_mutex_lock(&l->mutex);
 	l->new_count--;
 	l->users--;

@@ -130,7 +130,6 @@ struct locker {
 	size_t reclaim_count;				/* in progress */
 	STAILQ_HEAD(reclaim_queue, reclaim) reclaiming; /* to be proposed */
 	TAILQ_HEAD(, change) changes;
-	size_t change_bytes;
 	size_t parked_count; /* of these changes */
 	size_t new_count; /* of those that are being judged for the first time */
 };

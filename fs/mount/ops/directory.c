@@ -138,7 +138,8 @@ static int begin_listing(struct request *r, struct kv_reader *reader,
 	}
 	p->source = r->ino;
 	listing_head_free(p->head);
-	p->head = listing_head_new(reader, r->ino, end);
+	p->head = listing_head_new(reader, r->ino, end,
+				   fuse_req_ctx(r->req)->uid);
 	return rc;
 }
 

@@ -15,6 +15,7 @@
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/lock_loss.h"
 #include "fs/mount/request/patience.h"
+#include "fs/mount/request/shares.h"
 
 enum { ANY_NUMBER = 1 }; /* for a stage of the kind STAGE_PATIENT */
 
@@ -166,6 +167,7 @@ void request_replied(struct request *r)
 	pending_end(r->mount->config.takeover_state, &r->pending);
 	hard_wait_end(&r->mount->hard, &r->hard_wait);
 	kernel_user_end(r->epoch);
+	shares_release(r);
 	request_unuse(r);
 }
 
@@ -372,9 +374,15 @@ void request_barrier(struct request *r, enum kv_reads reads, request_next ready)
 {
 	struct beginning *outer = beginning;
 	struct beginning own = {.r = r};
-	unsigned stage = stage_begin(r, STAGE_BARRIER);
+	unsigned stage;
 	uint64_t number;
 
+	if (!shares_admit_read(r)) {
+		r->fell_back = true;
+		ready(r, EAGAIN);
+		return;
+	}
+	stage = stage_begin(r, STAGE_BARRIER);
 	r->next = ready;
 	r->reads = reads;
 	beginning = &own;
@@ -527,6 +535,10 @@ void request_propose(struct request *r, const struct fs_op *op,
 	if (fs_op_is_near_largest_offset(op) &&
 	    kv_level(m->kv) < FS_LEVEL_LARGEST_OFFSET) {
 		applied(r, EFBIG);
+		return;
+	}
+	if (!shares_admit_change(r, op)) {
+		applied(r, EAGAIN);
 		return;
 	}
 	r->next = applied;

@@ -101,6 +101,13 @@ struct request_wal {
 	bool lacks_quorum;
 };
 
+/* What the request holds of its user's shares (shares.h). */
+struct request_share {
+	uint32_t uid;
+	uint32_t read_count;
+	uint32_t change_bytes;
+};
+
 struct request {
 	struct mount *mount;
 	fuse_req_t req;
@@ -126,6 +133,7 @@ struct request {
 	struct request_proposal proposal;
 	struct request_order order;
 	struct request_wal wal;
+	struct request_share share;
 	atomic_bool has_caller_fence; /* caller_fence_of() has found it */
 	struct fs_caller_fence caller_fence;
 

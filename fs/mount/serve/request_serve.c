@@ -6,6 +6,7 @@
 
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/maps/lost_stores.h"
+#include "fs/mount/request/shares.h"
 #include "fs/mount/saved/kernel_request.h"
 #include "fs/mount/serve/repair_wait.h"
 
@@ -20,6 +21,8 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 	if (inotify_serve(m->inotify, request) ||
 	    repair_wait_takes(m->repair_wait, request, &pending)) {
 		pending_end(m->config.takeover_state, &pending);
+	} else if (!shares_admit_open(request, &pending)) {
+		request_refuse(m, pending, request, EMFILE);
 	} else {
 		request_run_handler(m, buf, pending);
 	}

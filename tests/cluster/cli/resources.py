@@ -2,8 +2,10 @@
 """resources.py MOUNT WATCHES RAFTFSCTL... - the work of resources.sh."""
 import errno
 import fcntl
+import multiprocessing
 import os
 import resource
+import signal
 import subprocess
 import sys
 import threading
@@ -77,6 +79,54 @@ def open_files_and_waiting_locks_are_counted():
     await_used("open_files", 0)
 
 
+def unfinished_listings_are_bounded_for_each_user():
+    os.mkdir(MOUNT + "/long")
+    for i in range(200):
+        os.mknod(f"{MOUNT}/long/{i:0>200}")
+
+    def begin_listing(uid):
+        os.seteuid(uid)
+        listing = os.scandir(MOUNT + "/long")
+        next(listing)
+        os.seteuid(0)
+        return listing
+
+    listings = [begin_listing(60004) for _ in range(300)]
+    assert metric("used", "listings") == 192
+    listings.append(begin_listing(60005))
+    assert metric("used", "listings") == 193
+    for listing in listings:
+        listing.close()
+    await_used("listings", 0)
+
+
+def open_files_are_bounded_for_each_user():
+    def hold_files():
+        os.setuid(60006)
+        try:
+            for _ in range(10000):
+                os.open(MOUNT + "/lock", os.O_RDONLY)
+        except OSError as error:
+            print(errno.errorcode[error.errno], file=report)
+        else:
+            print("more", file=report)
+        signal.pause()
+
+    reports, report = os.pipe()
+    reports, report = os.fdopen(reports), os.fdopen(report, "w", buffering=1)
+    holders, said = [], "more\n"
+    while said == "more\n":
+        assert len(holders) < 80, "there is no bound"
+        holders.append(multiprocessing.Process(target=hold_files, daemon=True))
+        holders[-1].start()
+        said = reports.readline()
+    assert said == "EMFILE\n" and metric("top_used", "open_files") == 786432, said
+    os.close(open_as(60007, MOUNT + "/lock"))
+    for holder in holders:
+        holder.kill()
+    await_used("open_files", 0)
+
+
 def waiting_locks_are_bounded():
     def wait_for(path):
         fd = os.open(path, os.O_RDONLY)
@@ -142,7 +192,9 @@ limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
 status_files_are_bounded_for_each_user()
 open_files_and_waiting_locks_are_counted()
+unfinished_listings_are_bounded_for_each_user()
 if os.environ.get("LONG"):
+    open_files_are_bounded_for_each_user()
     waiting_locks_are_bounded()
 started = []
 try:

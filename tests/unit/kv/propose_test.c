@@ -522,7 +522,7 @@ static void what_is_too_big_or_too_many_is_refused(void **state)
 	}
 
 	assert_int_equal(status, STATUS_FULL);
-	assert_int_equal(count, LIMIT_UNCOMMITTED_BYTES / LIMIT_WRITE_BYTES);
+	assert_int_equal(count, LIMIT_WAITING_BYTES / LIMIT_WRITE_BYTES);
 	assert_int_equal(t.done_count, 0);
 	drop(&t);
 	free(bytes);
