@@ -2,6 +2,7 @@
 """SQLite and LMDB as lists of values. A transaction appends one value."""
 import ctypes
 import os
+import re
 import sqlite3
 import time
 from contextlib import suppress
@@ -14,7 +15,11 @@ class Damaged(Exception):
     """The database has failed its own check."""
 
 
-ERRORS = (sqlite3.Error, lmdb.Error, Damaged)
+class Unreadable(Exception):
+    """A read has failed during that check, which SQLite reports as a row and not as an error."""
+
+
+ERRORS = (sqlite3.Error, lmdb.Error, Damaged, Unreadable)
 Sleep = ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_void_p, ctypes.c_int)
 
 
@@ -79,8 +84,9 @@ class Sqlite:
 
     def query(self, stays_open: bool) -> list[int]:
         self.connection.rollback()
-        if self.connection.execute("PRAGMA integrity_check").fetchall() != [("ok",)]:
-            raise Damaged
+        report = self.connection.execute("PRAGMA integrity_check").fetchall()
+        if report != [("ok",)]:
+            raise Unreadable if re.search("to get (the )?page", str(report)) else Damaged
         if stays_open:
             self.execute("BEGIN")
         rows = self.connection.execute("SELECT row FROM list ORDER BY rowid").fetchall()
