@@ -111,6 +111,21 @@ static void handle_events(struct kv *kv, struct proposal_list *answers)
 	}
 }
 
+void kv_publish_clock(struct kv *kv)
+{
+	uint64_t now_ns = kv->applier.applied.clock.now_ns;
+
+	atomic_store(&kv->clock_offset_ns,
+		     now_ns != 0 ? now_ns - clock_ns() : 0);
+}
+
+uint64_t kv_cluster_time_ns(struct kv *kv)
+{
+	uint64_t offset_ns = atomic_load(&kv->clock_offset_ns);
+
+	return offset_ns != 0 ? offset_ns + clock_ns() : 0;
+}
+
 static void finish_batch(struct kv *kv, uint64_t bytes, size_t count)
 {
 	struct proposal_list answers = TAILQ_HEAD_INITIALIZER(answers);
@@ -119,6 +134,7 @@ static void finish_batch(struct kv *kv, uint64_t bytes, size_t count)
 	bool wake;
 
 	trace_entries(TRACE_APPLIED, index);
+	kv_publish_clock(kv);
 	feed_tell(&kv->feed);
 	eraser_on_applied(kv);
 	verifier_on_applied(kv);

@@ -97,6 +97,9 @@ struct kv {
 	 * are answered. */
 	atomic_uint_fast64_t applied;
 	_Atomic uint32_t level; /* of the state; published before `applied` */
+	/* The cluster clock minus clock_ns(), as of the last batch. 0: that clock
+	 * has not started. */
+	_Atomic uint64_t clock_offset_ns;
 
 	/* The threads run, so damage to the state makes the process exit. */
 	atomic_bool running;

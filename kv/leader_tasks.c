@@ -230,9 +230,10 @@ static void on_propose(const struct kv_gc *t, struct bytes operation)
 	propose(CONTAINER_OF(t, const struct gc_run, gc)->kv, operation);
 }
 
-/* Tell the machine what the members have last reported of their clocks and
- * disks. Reports confirm this node's clock only if it has not jumped since they
- * were made. No report is older than the session timeout. */
+/* Tell the machine what the members have last reported of their disks. Their wall
+ * clocks matter only before the cluster clock has started. Reports confirm this node's
+ * clock only if it has not jumped since they were made. No report is older than the
+ * session timeout. */
 static void set_clock_and_disks(struct kv *kv, struct kv_gc *t)
 {
 	struct node_status *status = mem_alloc(sizeof *status);
@@ -256,10 +257,11 @@ static void set_clock_and_disks(struct kv *kv, struct kv_gc *t)
 		voters += m->voter ? 1 : 0;
 		agreeing += m->voter && agrees ? 1 : 0;
 	}
-	t->is_clock_right =
-		clocks_steady_ms(&kv->clocks, clock_ms(), t->now_ns / 1000000) >
-			kv->session_ms &&
-		2 * agreeing > voters;
+	t->is_clock_in_doubt =
+		!age_is_cluster_time(t->now_ns) &&
+		(clocks_steady_ms(&kv->clocks, clock_ms(),
+				  t->now_ns / 1000000) <= kv->session_ms ||
+		 2 * agreeing <= voters);
 	pthread_mutex_unlock(&kv->lock);
 	mem_free(status);
 }
@@ -340,10 +342,11 @@ void leader_tasks_run(struct kv *kv)
 {
 	struct live live = {.count = 0};
 	uint64_t now = clock_ms();
+	uint64_t cluster_ns = kv_cluster_time_ns(kv);
 	struct gc_run run = {
 		.gc = {.reader = &kv->store->reader,
 		       .level = kv_level(kv),
-		       .now_ns = clock_wall_ns(),
+		       .now_ns = cluster_ns != 0 ? cluster_ns : clock_wall_ns(),
 		       .held = on_held,
 		       .propose = on_propose},
 		.kv = kv,

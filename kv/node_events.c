@@ -410,6 +410,11 @@ static void on_repair_wanted(void *context, const char *what)
 	}
 }
 
+static uint64_t on_cluster_time(void *context)
+{
+	return kv_cluster_time_ns(context);
+}
+
 const struct node_client kv_client = {
 	.take = kv_route_on_take,
 	.commit = kv_on_commit,
@@ -425,6 +430,7 @@ const struct node_client kv_client = {
 	.changed = kv_on_changed,
 	.flush = eraser_on_flush,
 	.may_snapshot = eraser_may_snapshot,
+	.cluster_time_ns = on_cluster_time,
 	.is_suspect = verifier_is_suspect,
 	.snapshot = kv_on_snapshot,
 	.load = kv_on_load,

@@ -12,12 +12,12 @@
 
 /* A time in the future is refused, because it is usually in the wrong time
  * zone. A few seconds are allowed, because the leader's clock stamps the
- * changes. *time_s is not set for a version. */
+ * changes. *time_s and *found are not set for a version. */
 static int open_text(struct kv_reader *r, const char *text,
-		     struct fs_revision_reader *reader, int64_t *time_s)
+		     struct fs_revision_reader *reader, int64_t *time_s,
+		     struct fs_dated_revision *found)
 {
 	int64_t now_s = time(NULL);
-	uint64_t revision;
 	int rc;
 
 	if (revision_is_version(text)) {
@@ -30,16 +30,18 @@ static int open_text(struct kv_reader *r, const char *text,
 	if (*time_s > now_s + LIMIT_STAMP_SKEW_MS / 1000) {
 		return -ERANGE;
 	}
-	rc = fs_revision_at(r, *time_s, &revision);
-	return rc != 0 ? rc : fs_revision_reader_init(reader, r, revision);
+	rc = fs_revision_at(r, *time_s, now_s, found);
+	return rc != 0 ? rc
+		       : fs_revision_reader_init(reader, r, found->revision);
 }
 
 int revision_open(struct kv_reader *r, const char *text,
 		  struct fs_revision_reader *reader)
 {
+	struct fs_dated_revision found;
 	int64_t time_s;
 
-	return open_text(r, text, reader, &time_s);
+	return open_text(r, text, reader, &time_s, &found);
 }
 
 static void explain_range(struct kv_reader *r, struct buffer *problem)
@@ -67,11 +69,19 @@ int revision_open_path(struct kv_reader *r, char *path,
 {
 	char *at = strrchr(path, '@');
 	int64_t time_s = INT64_MIN;
-	int rc = at != NULL ? open_text(r, at + 1, reader, &time_s) : -EINVAL;
+	struct fs_dated_revision found = {0};
+	int rc = at != NULL ? open_text(r, at + 1, reader, &time_s, &found)
+			    : -EINVAL;
 
 	if (rc == 0) {
 		*at = '\0';
-		if (time_s != INT64_MIN) {
+		if (found.is_in_doubt) {
+			buffer_printf(
+				problem,
+				"a leader's clock has been set back, so this "
+				"time may mean another version than %" PRIu64,
+				found.revision);
+		} else if (time_s != INT64_MIN) {
 			rc = revision_gap_describe(reader, path, time_s,
 						   problem);
 		}

@@ -11,8 +11,8 @@
 MUST_USE int revision_open(struct kv_reader *r, const char *text,
 			   struct fs_revision_reader *reader);
 /* The same for PATH@VERSION-or-TIME, which is cut down to PATH. After -EINVAL
- * and -ERANGE, problem has one line for the user. After 0 it may have the
- * warning of revision_gap.h. */
+ * and -ERANGE, problem has one line for the user. After 0 it may have a
+ * warning: that the time is in doubt, or that of revision_gap.h. */
 MUST_USE int revision_open_path(struct kv_reader *r, char *path,
 				struct fs_revision_reader *reader,
 				struct buffer *problem);

@@ -147,9 +147,15 @@ static void on_notification(void *context, struct bytes notification)
 	feed_add(a->feed, a->index, notification);
 }
 
+static struct kv_at at_of(const struct applier *a, uint64_t session)
+{
+	return (struct kv_at){a->index, a->applied.time_ns, a->level, session,
+			      a->applied.clock.now_ns};
+}
+
 int applier_end_session(struct applier *a, struct kv_batch *b, uint64_t session)
 {
-	struct kv_at at = {a->index, a->applied.time_ns, a->level, session};
+	struct kv_at at = at_of(a, session);
 
 	if (a->machine->end_session == NULL) {
 		return 0;
@@ -160,7 +166,7 @@ int applier_end_session(struct applier *a, struct kv_batch *b, uint64_t session)
 int applier_forget_sessions(struct applier *a, struct kv_batch *b,
 			    struct bytes ids)
 {
-	struct kv_at at = {a->index, a->applied.time_ns, a->level, 0};
+	struct kv_at at = at_of(a, 0);
 	int rc = 0;
 
 	if (a->machine->forget_session == NULL) {
@@ -176,7 +182,7 @@ int applier_forget_sessions(struct applier *a, struct kv_batch *b,
 static int run_machine(struct applier *a, struct kv_batch *b,
 		       const struct kv_command *c)
 {
-	struct kv_at at = {a->index, a->applied.time_ns, a->level, c->session};
+	struct kv_at at = at_of(a, c->session);
 	int rc;
 
 	buffer_reset(&a->result);
@@ -237,8 +243,9 @@ static int apply_init_root(struct applier *a, struct kv_batch *b,
 static int forget_sessions(struct applier *a, struct kv_batch *b,
 			   const struct kv_command *opening)
 {
+	struct kv_at at = at_of(a, 0);
 	struct buffer ids = {0};
-	int rc = session_forget(b, opening, a->applied.time_ns, &ids);
+	int rc = session_forget(b, opening, kv_at_stamp_ns(&at), &ids);
 
 	if (rc == 0) {
 		rc = applier_forget_sessions(a, b, buffer_bytes(&ids));
@@ -250,7 +257,7 @@ static int forget_sessions(struct applier *a, struct kv_batch *b,
 static int apply_session(struct applier *a, struct kv_batch *b,
 			 const struct kv_command *c)
 {
-	struct kv_at at = {a->index, a->applied.time_ns, a->level, c->session};
+	struct kv_at at = at_of(a, c->session);
 	struct session_change change;
 	int rc = c->kind == COMMAND_OPEN
 			 ? session_open(b, &at, &c->owner, &change)
@@ -323,16 +330,15 @@ static int apply_entry(struct applier *a, struct kv_batch *b,
 
 	CHECK(e->index == a->applied.index + 1); /* K1 */
 	a->index = e->index;
-	switch (e->kind) {
-	case ENTRY_COMMAND:
-		rc = apply_command(a, b, e);
-		break;
-	case ENTRY_MEMBERS:
+	if (e->kind == ENTRY_MEMBERS) {
 		membership_stage(b, e->index, entry_bytes(e));
 		take_level(a, entry_bytes(e));
-		break;
-	case ENTRY_NOOP:
-		break;
+	}
+	if (a->level >= CLUSTER_CLOCK_LEVEL) {
+		cluster_clock_advance(&a->applied.clock, e);
+	}
+	if (e->kind == ENTRY_COMMAND) {
+		rc = apply_command(a, b, e);
 	}
 	a->applied.index = e->index;
 	a->applied.term = e->term;

@@ -13,6 +13,7 @@
 #ifndef KV_APPLY_MACHINE_H
 #define KV_APPLY_MACHINE_H
 
+#include "base/age.h"
 #include "kv/store/batch.h"
 
 /* Where and when an operation takes effect, equal on every replica. */
@@ -21,8 +22,16 @@ struct kv_at {
 	uint64_t time_ns; /* since 1970; if it falls, then by 10 s or more */
 	/* The level in force (raft/configuration/level.h); below 2: level 1. */
 	uint32_t level;
-	uint64_t session; /* of the node that proposed it (session.h) */
+	uint64_t session;  /* of the node that proposed it (session.h) */
+	uint64_t clock_ns; /* cluster_clock.h; 0: it has not started */
 };
+
+/* Return the time from which an age is to be counted, with age_of_ms(). time_ns is only
+ * for dates. */
+static inline uint64_t kv_at_stamp_ns(const struct kv_at *at)
+{
+	return at->clock_ns != 0 ? at->clock_ns : at->time_ns;
+}
 
 /* The machine keeps two kinds of objects only for as long as some node uses
  * them. A deleted object has lost its last name. A staged object is not in the
@@ -47,10 +56,13 @@ MUST_USE int kv_session_find_kept(struct kv_reader *r, uint64_t kept,
  * apply() must check whatever gc() concludes from it. */
 struct kv_gc {
 	struct kv_reader *reader; /* newest applied state */
-	uint64_t now_ns;	  /* CLOCK_REALTIME of this node */
-	uint32_t level;		  /* in force */
-	bool is_clock_right; /* a majority of the voters agrees with now_ns */
-	bool is_disk_low;    /* some member's disk is nearly full */
+	/* An estimate of the cluster clock. Before that has started, this is the
+	 * wall clock of this node, which may be wrong. */
+	uint64_t now_ns;
+	uint32_t level; /* in force */
+	/* now_ns is wall time, and no majority of the voters has confirmed it. */
+	bool is_clock_in_doubt;
+	bool is_disk_low; /* some member's disk is nearly full */
 	/* Every node with a live session has applied the log up to here, and
 	 * has reported what it uses of the objects that were deleted or staged
 	 * by then. */

@@ -113,8 +113,13 @@ int applied_load(struct kv_reader *r, struct applied *a)
 		rc = STATUS_CORRUPT;
 	}
 	if (rc == 0) {
-		*a = (struct applied){record.index, record.term,
-				      record.time_ns};
+		*a = (struct applied){
+			.index = record.index,
+			.term = record.term,
+			.time_ns = record.time_ns,
+			.clock = {record.clock_ns, record.stamp_ns,
+				  record.is_after_noop},
+		};
 	}
 	buffer_deinit(&value);
 	return rc == STATUS_NOT_FOUND ? 0 : rc;
@@ -122,7 +127,14 @@ int applied_load(struct kv_reader *r, struct applied *a)
 
 void applied_stage(struct kv_batch *b, const struct applied *a)
 {
-	kv_Applied record = {a->index, a->term, a->time_ns};
+	kv_Applied record = {
+		.index = a->index,
+		.term = a->term,
+		.time_ns = a->time_ns,
+		.clock_ns = a->clock.now_ns,
+		.stamp_ns = a->clock.stamp_ns,
+		.is_after_noop = a->clock.is_after_noop,
+	};
 
 	CHECK(a->index > 0);
 	stage(b, record_applied(), kv_Applied_fields, &record);

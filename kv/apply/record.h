@@ -14,6 +14,7 @@
 #ifndef KV_APPLY_RECORD_H
 #define KV_APPLY_RECORD_H
 
+#include "kv/apply/cluster_clock.h"
 #include "kv/store/batch.h"
 
 enum { RECORD_KEY_BYTES = 18 }; /* the longest of kv's keys */
@@ -43,6 +44,7 @@ struct applied {
 	uint64_t index;
 	uint64_t term;
 	uint64_t time_ns;
+	struct cluster_clock clock;
 };
 
 /* Identifies one opening of a session by one run of a node. Within an

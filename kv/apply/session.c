@@ -63,7 +63,7 @@ static void remove_session(struct kv_batch *b, const struct kv_at *at,
 	struct record_key key = record_session(s->id);
 
 	if (at->level >= KV_LEVEL_KEPT_SESSIONS) {
-		s->ended_ns = at->time_ns;
+		s->ended_ns = kv_at_stamp_ns(at);
 		kept_session_stage(b, s);
 	} else {
 		forget_results(b, s, UINT64_MAX);
@@ -158,9 +158,9 @@ static bool add_if_forgotten(void *context, const struct session *s)
 	bool is_unwanted = s->owner.incarnation == c->owner.incarnation &&
 			   is_earlier(&s->owner, &c->owner) &&
 			   (c->keeps_from == 0 || s->id < c->keeps_from);
-	bool is_old =
-		f->now_ns > s->ended_ns &&
-		f->now_ns - s->ended_ns > LIMIT_KEPT_SESSION_MS * 1000000ULL;
+	uint64_t ended_ns = age_stamp_ns(f->now_ns, s->ended_ns);
+	bool is_old = f->now_ns > ended_ns &&
+		      f->now_ns - ended_ns > LIMIT_KEPT_SESSION_MS * 1000000ULL;
 
 	if (is_unwanted || is_old) {
 		put_le64(buffer_reserve(f->ids, sizeof s->id), s->id);

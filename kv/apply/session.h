@@ -20,7 +20,7 @@
  *        earlier openings: those below keeps_from, or all if that is 0. It spares
  *        a session that a copy of itself has made, because a node that lags may
  *        still use that. It also forgets the kept sessions of any node that ended
- *        more than LIMIT_KEPT_SESSION_MS before.
+ *        more than LIMIT_KEPT_SESSION_MS before, by the cluster clock.
  *
  * All functions work within a batch and do the same on every replica. */
 #ifndef KV_APPLY_SESSION_H

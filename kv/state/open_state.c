@@ -279,6 +279,7 @@ int kv_load(struct kv *kv, struct buffer *problem)
 	verifier_on_opened(kv);
 	eraser_on_opened(kv);
 	atomic_store(&kv->level, kv->applier.level);
+	kv_publish_clock(kv);
 	atomic_store(&kv->applied, kv->applier.applied.index);
 	return 0;
 }

@@ -384,6 +384,7 @@ static void tell(struct kv *kv, const struct outcomes *f,
 	settle(kv, f, &answers);
 	flusher_on_installed(kv);
 	atomic_store(&kv->level, kv->applier.level);
+	kv_publish_clock(kv);
 	atomic_store(&kv->applied, index);
 	barriers_applied(&kv->barriers, index, &barriers);
 	wake = kv_route_has_entry(kv, clock_ms());

@@ -7,6 +7,7 @@
 #ifndef RAFT_CONFIGURATION_CONFIGURATION_H
 #define RAFT_CONFIGURATION_CONFIGURATION_H
 
+#include "base/age.h"
 #include "base/invitation.h"
 #include "raft/configuration/level.h"
 #include "raft/configuration/pin.h"
@@ -29,8 +30,26 @@ enum wire_standing {
 struct wire_invitation {
 	uint8_t secret[INVITATION_SECRET_BYTES];
 	uint64_t expires_s;	  /* wall clock; 0: there is no invitation */
+	uint64_t made_ns;	  /* cluster clock; 0: before its start */
 	bool takes_shared_secret; /* that of --secret will do as well */
 };
+
+/* The two clocks by which an invitation expires. */
+struct invitation_time {
+	uint64_t wall_s;
+	uint64_t cluster_ns; /* 0: that clock has not started */
+};
+
+/* The wall clock can only shorten an invitation. It counts the time in which all
+ * nodes were off. */
+static inline bool config_has_expired(const struct wire_invitation *invitation,
+				      struct invitation_time now)
+{
+	return now.wall_s >= invitation->expires_s ||
+	       (now.cluster_ns != 0 &&
+		age_of_ms(now.cluster_ns, invitation->made_ns) / 1000 >=
+			LIMIT_INVITATION_S);
+}
 
 /* A leader's signature on the key of a node that it has let in. */
 struct wire_endorsement {

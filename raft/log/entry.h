@@ -12,7 +12,7 @@
 #include "raft/raft.h"
 
 enum entry_kind {
-	ENTRY_NOOP = 1,	   /* the first entry of a new leader */
+	ENTRY_NOOP = 1,	   /* a new leader's first, or see stamper.h */
 	ENTRY_MEMBERS = 2, /* raft.proto Config; entry 1 is the first */
 	ENTRY_COMMAND = 3, /* an operation; opaque to raft/ */
 };
@@ -22,7 +22,7 @@ struct entry {
 	enum entry_kind kind;
 	raft_index index;
 	raft_term term;
-	uint64_t time_ns; /* CLOCK_REALTIME of the leader that appended it */
+	uint64_t time_ns; /* since 1970 (raft/node/stamper.h) */
 	uint32_t size;
 	/* No caller waits for this proposal. Known only where it was made. */
 	bool is_background;

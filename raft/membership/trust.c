@@ -115,7 +115,8 @@ bool trust_check(const struct trust_self *self, const struct tls *tls,
 	}
 	invitation = proved_invitation(self, tls, hello);
 	return trust_is_pinned(self, hello->id, pin) ||
-	       (invitation != NULL && self->now_s < invitation->expires_s) ||
+	       (invitation != NULL &&
+		!config_has_expired(invitation, self->now)) ||
 	       has_left(self->pinned, hello, pin) ||
 	       endorsement_leads_to(self->pinned, &hello->endorsements, pin);
 }

@@ -24,7 +24,7 @@ struct trust_self {
 	const struct wire_config *newest;
 	struct bytes secret;	 /* of --secret; may be empty */
 	struct bytes invitation; /* secret of this node's own; may be empty */
-	uint64_t now_s;		 /* wall clock */
+	struct invitation_time now;
 };
 
 /* Add the proofs and endorsements to a HELLO whose target is set. */

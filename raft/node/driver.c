@@ -20,6 +20,38 @@ static void unref_all(struct entry **entries, size_t count)
 	}
 }
 
+/* --- Stamps --------------------------------------------------------------- */
+
+struct stamper_time driver_read_clocks(void)
+{
+	struct stamper_time time = {.before_ns = clock_ns()};
+
+	time.wall_ns = clock_wall_ns();
+	time.now_ns = clock_ns();
+	return time;
+}
+
+/* Return the stamp of an entry. 0: the log does not have it any more. */
+static uint64_t time_of(struct node *n, raft_index index)
+{
+	struct entry *e = n->raft.loading || index < n->raft.first
+				  ? NULL
+				  : entries_get(n, index);
+	uint64_t time_ns = e != NULL ? e->time_ns : 0;
+
+	entry_unref(e);
+	return time_ns;
+}
+
+/* The stamp tells apart the entries of two leaders of one term
+ * (raft/divergence.c). 0: the log has no such entry. */
+static uint64_t time_at(struct node *n, struct raft_pos pos)
+{
+	return raft_term_at(n->core, pos.index) == pos.term
+		       ? time_of(n, pos.index)
+		       : 0;
+}
+
 /* --- Actions -------------------------------------------------------------- */
 
 /* Collect the entries of a save, with one reference each, and set their index
@@ -30,7 +62,7 @@ static size_t save_entries(struct node *n, const struct raft_action *action,
 	raft_index keep = action->save.keep;
 	size_t count = (size_t)(action->save.last - keep);
 	const struct wire_message *m = &n->scratch.message;
-	uint64_t wall = clock_wall_ns();
+	struct stamper_time time = driver_read_clocks();
 
 	switch (action->save.source) {
 	case RAFT_FROM_NOTHING:
@@ -42,6 +74,7 @@ static size_t save_entries(struct node *n, const struct raft_action *action,
 	case RAFT_FROM_NOOP:
 		CHECK(count == 1);
 		entries[0] = entry_new(ENTRY_NOOP, NULL, 0);
+		stamper_lead(&n->stamper, time_of(n, keep), &time);
 		break;
 	case RAFT_FROM_PROPOSAL:
 		CHECK(count == n->batch.count);
@@ -63,13 +96,15 @@ static size_t save_entries(struct node *n, const struct raft_action *action,
 			entries[i]->index = keep + 1 + i;
 			entries[i]->term = from->term;
 			entries[i]->time_ns = from->time_ns;
+			stamper_follow(&n->stamper, time.now_ns);
 		}
 		return count;
 	}
 	for (size_t i = 0; i < count; i++) {
 		entries[i]->index = keep + 1 + i;
 		entries[i]->term = action->save.hard.term;
-		entries[i]->time_ns = wall;
+		entries[i]->time_ns =
+			stamper_next(&n->stamper, entries[i]->kind, &time);
 	}
 	return count;
 }
@@ -106,26 +141,6 @@ static bool has_entries(const struct raft_msg *msg)
 static bool is_ack(const struct raft_msg *msg)
 {
 	return msg->kind == RAFT_APPEND_REPLY && !msg->reject;
-}
-
-/* Return the time of the entry at pos. It tells apart the entries of two
- * leaders of one term (raft/divergence.c). 0: the log has no such entry. */
-static uint64_t time_at(struct node *n, struct raft_pos pos)
-{
-	struct entry *e;
-	uint64_t time_ns;
-
-	if (n->raft.loading || pos.index < n->raft.first ||
-	    raft_term_at(n->core, pos.index) != pos.term) {
-		return 0;
-	}
-	e = entries_get(n, pos.index);
-	if (e == NULL) {
-		return 0;
-	}
-	time_ns = e->time_ns;
-	entry_unref(e);
-	return time_ns;
 }
 
 static bool is_other_entry(struct node *n, const struct raft_msg *msg)

@@ -96,6 +96,7 @@ int node_open(const struct node_config *config, struct node **node,
 	CHECK(pthread_mutex_init(&n->published.mutex, NULL) == 0);
 	CHECK(pthread_mutex_init(&n->repair.mutex, NULL) == 0);
 	n->repair.enabled = config->repair;
+	stamper_follow(&n->stamper, clock_ns());
 	n->restored.process_nonce = random_id();
 	n->options.levels =
 		(struct levels){LEVEL_FIRST, config->level_newest != 0

@@ -73,6 +73,9 @@ struct node_client {
 	 * it. line is for the user. Called once. */
 	void (*failed)(void *context, const char *line);
 
+	/* Return the time of the cluster clock (base/age.h), by which invitations
+	 * expire. 0 or NULL: there is none. */
+	uint64_t (*cluster_time_ns)(void *context);
 	/* May the state be wrong? No snapshot is offered then. NULL: never. */
 	bool (*is_suspect)(void *context);
 	/* These two are called only after node_erase() or node_withhold(). */

@@ -195,6 +195,7 @@ struct node {
 	/* The path of an entry, from its proposal until it is dropped. */
 	struct route route;
 	struct proposal_batch batch;
+	struct stamper stamper;
 	struct tail tail;
 	struct saver *saver;
 	raft_seq saved; /* the last save that is durable */

@@ -293,7 +293,7 @@ static void fill_member(struct node *n, const struct wire_member *member,
 	to->becomes = config_becomes(member);
 	to->is_invitation_expired =
 		member->invitation.expires_s != 0 &&
-		member->invitation.expires_s <= clock_wall_ns() / 1000000000;
+		config_has_expired(&member->invitation, member_request_time(n));
 	to->avoids_leading = member->avoids_leading;
 	old = config != NULL ? config_of(config, member->replaces) : NULL;
 	if (old != NULL) {

@@ -9,6 +9,7 @@
 
 #include "raft/node/node.h"
 #include "raft/node/peers/links.h"
+#include "raft/node/stamper.h"
 
 enum {
 	TAIL_BYTES = LIMIT_UNAPPLIED_BYTES,
@@ -96,6 +97,7 @@ struct delivery_chunk {
 /* driver.c: step the core with *ev, set ev->now, and carry out the resulting
  * actions. Return the result of raft_step(). */
 int driver_step(struct node *n, struct raft_event *ev);
+struct stamper_time driver_read_clocks(void);
 void driver_saved(struct node *n, raft_seq seq);
 void driver_receive(struct node *n, struct conn *c, struct peer *p);
 /* Let the core keep the sizes of a log of `count` entries, and of those that one

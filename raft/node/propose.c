@@ -139,6 +139,25 @@ static void name_proposer(const struct node *n, struct raft_event *ev)
 	}
 }
 
+/* Put a no-op before the batch if its stamps need one. A full batch leaves that to the
+ * next. */
+static void bridge_stamps(struct node *n)
+{
+	struct proposal_batch *batch = &n->batch;
+	struct stamper_time time = driver_read_clocks();
+
+	if (!node_leads(n) || batch->count == LIMIT_MESSAGE_ENTRIES ||
+	    !stamper_wants_noop(&n->stamper, &time)) {
+		return;
+	}
+	for (size_t i = batch->count++; i > 0; i--) {
+		batch->entries[i] = batch->entries[i - 1];
+		batch->sizes[i] = batch->sizes[i - 1];
+	}
+	batch->entries[0] = entry_new(ENTRY_NOOP, NULL, 0);
+	batch->sizes[0] = 0;
+}
+
 /* Propose the collected entries. If the core refuses them, every node that has
  * entries among them is told. */
 static void propose_batch(struct node *n)
@@ -147,15 +166,15 @@ static void propose_batch(struct node *n)
 	raft_id origins[COUNT_OF(n->links.peers)];
 	struct raft_event ev = {
 		.kind = RAFT_EV_PROPOSE,
-		.propose = {.sizes = batch->sizes,
-			    .count = batch->count,
-			    .origins = origins},
+		.propose = {.sizes = batch->sizes, .origins = origins},
 	};
 	int rc;
 
 	if (batch->count == 0) {
 		return;
 	}
+	bridge_stamps(n);
+	ev.propose.count = batch->count;
 	for (size_t i = 0; i < n->links.peer_count; i++) {
 		if (n->links.peers[i]->batched) {
 			origins[ev.propose.origin_count++] =

@@ -53,6 +53,7 @@ static bool copy_invitation(raft_Invitation *to,
 {
 	memcpy(to->secret, from->secret, sizeof to->secret);
 	to->expires_s = from->expires_s;
+	to->made_ns = from->made_ns;
 	to->takes_shared_secret = from->takes_shared_secret;
 	return from->expires_s != 0;
 }

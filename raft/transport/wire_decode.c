@@ -68,6 +68,7 @@ static void read_invitation(const raft_Invitation *from,
 	if (from->expires_s != 0) {
 		memcpy(to->secret, from->secret, sizeof to->secret);
 		to->expires_s = from->expires_s;
+		to->made_ns = from->made_ns;
 		to->takes_shared_secret = from->takes_shared_secret;
 	}
 }

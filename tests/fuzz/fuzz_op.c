@@ -47,7 +47,7 @@ static void replace_sessions(const struct kv_machine *machine,
 {
 	for (uint64_t id = first_session; id < first_session + 2; id++) {
 		struct kv_at at = {index, index * 1000, FS_LEVEL_HARD_MOUNTS,
-				   id};
+				   id, 0};
 		struct session_change change;
 
 		session_stage(b, &(struct session){.id = id, .low = 1});

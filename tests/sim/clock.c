@@ -4,6 +4,7 @@
  * A node's boot clock has its own rate and never goes back. A reboot of the
  * machine resets it, but a restart of the process does not. The wall clock has
  * the same rate and its own offset, and it can be set. */
+#include <sys/param.h>
 #include <sys/random.h>
 #include <time.h>
 
@@ -35,6 +36,24 @@ uint64_t clock_boot_ns(int node)
 	const struct host *h = &sim.hosts[node];
 
 	return h->boot_ns + scaled(h, sim.now);
+}
+
+/* kv/apply/cluster_clock.h, CC1 and CC2 */
+void clock_check_cluster_time(int node, const struct kv_at *at)
+{
+	uint64_t fastest_ns = 0;
+
+	for (int i = 0; i < SIM_NODES_MAX; i++) {
+		fastest_ns = MAX(fastest_ns, scaled(&sim.hosts[i], sim.now));
+	}
+	if (at->level >= CLUSTER_CLOCK_LEVEL &&
+	    at->clock_ns - AGE_CLOCK_START_NS > fastest_ns) {
+		sim_fail("CC2 the cluster clock of %s is at %llu ms, but only "
+			 "%llu ms have passed",
+			 sim_name(node),
+			 (at->clock_ns - AGE_CLOCK_START_NS) / SIM_MS,
+			 fastest_ns / SIM_MS);
+	}
 }
 
 uint64_t clock_world_ns(int node, uint64_t ns)

@@ -298,6 +298,12 @@ static void do_jump(void)
 	int64_t ms = (int64_t)sim_below(r(), 2 * (uint64_t)JUMP_MAX_MS) -
 		     JUMP_MAX_MS;
 
+	/* With the cluster clock, it may also be wrong by hours or years. */
+	if (sim.plan.level_newest >= CLUSTER_CLOCK_LEVEL &&
+	    sim_below(r(), 2) == 0) {
+		ms = ms * (sim_below(r(), 2) == 0 ? 1000 : 10000000) -
+		     sim.hosts[node].wall_ns / (int64_t)SIM_MS;
+	}
 	sim.hosts[node].wall_ns += ms * (int64_t)SIM_MS;
 	sim_count(SIM_CLOCK_JUMPS);
 	report(SIM_EV_CLOCK, node, "the wall clock is set %+ld ms", (long)ms);

@@ -209,8 +209,12 @@ void recovery_await(void)
 {
 	const struct sim_oracle *oracle = sim.options.oracle;
 	uint64_t limit = sim.now + RECOVERY_LIMIT_MS * SIM_MS;
-	/* Only jumps of a wall clock earn a grace, whatever the product's stamps say. */
-	uint64_t jumps_ns = sim.counts[SIM_CLOCK_JUMPS] * JUMP_MAX_MS * SIM_MS;
+	/* Only jumps of a wall clock earn a grace, whatever the product's stamps say,
+	 * and only without the cluster clock. */
+	uint64_t jumps_ns =
+		sim.plan.level_newest < CLUSTER_CLOCK_LEVEL
+			? sim.counts[SIM_CLOCK_JUMPS] * JUMP_MAX_MS * SIM_MS
+			: 0;
 	uint64_t grace_ns = 0;
 	struct buffer problem = {0};
 	bool is_done = false;

@@ -61,6 +61,7 @@ static int on_apply(void *context, struct kv_batch *b, const struct kv_at *at,
 
 	sim_trace(at->index ^ (uint64_t)node << 48);
 	upgrade_saw(at->level);
+	clock_check_cluster_time(node, at);
 	if (at->index > sim.commits) {
 		sim.commits = at->index;
 		sim_count(SIM_COMMITS);

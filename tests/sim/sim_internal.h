@@ -256,6 +256,7 @@ void upgrade_recover(int node);	  /* the node is being healed */
 
 /* --- Clocks (clock.c) ----------------------------------------------------- */
 
+void clock_check_cluster_time(int node, const struct kv_at *at);
 void clock_begin(int node);
 uint64_t clock_boot_ns(int node);
 /* The virtual time in which the node's clock advances by ns. */

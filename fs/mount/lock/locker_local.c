@@ -261,7 +261,8 @@ bool local_next_to_publish(struct lock_file *f, const struct lock_command *c,
 		if (bits_concerned(h, &c->lock) != 0) {
 			*lock = s.node_lock;
 			describe(h, bits_concerned(h, &c->lock), lock);
-			lock->has_account = false;
+			lock->has_account = false; /* a request has neither */
+			lock->clock_ns = 0;
 			lock->ticket =
 				PUBLISHED_TICKET | ++f->locker->last_ticket;
 			return true;

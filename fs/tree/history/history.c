@@ -38,11 +38,10 @@ static void enqueue(struct history *h, struct bytes object, uint64_t cost)
 
 /* --- Intervals ------------------------------------------------------------ */
 
-static int begin_interval(struct history *h, int64_t now_s)
+static int begin_interval(struct history *h, int64_t now_s, uint64_t clock_s)
 {
 	struct history_summary *s = &h->summary;
-	int64_t since_s = s->since_s == HISTORY_UNKNOWN_S ? now_s : s->since_s;
-	struct history_key key;
+	struct history_time time = {s->since_s, s->clock_s, s->stretch};
 	struct counters before;
 	int rc = counters_get(h->c->r, &before);
 
@@ -55,28 +54,43 @@ static int begin_interval(struct history *h, int64_t now_s)
 	if (s->newest - s->oldest >= LIMIT_HISTORY_REVISIONS) {
 		s->oldest++;
 	}
-	history_record_put(
-		h->b, history_key_number(&key, HISTORY_REVISION, s->newest),
-		&since_s, sizeof since_s, former_name_revision_body(h));
+	if (s->since_s == HISTORY_UNKNOWN_S) {
+		time = (struct history_time){now_s, clock_s, s->stretch};
+	}
+	history_time_put(h->b, s->newest, &time, former_name_revision_body(h));
 	enqueue(h, nothing, HISTORY_REVISION_COST);
 	return 0;
 }
 
-/* A clock that goes back begins an interval too. Otherwise one wrong stamp in
- * the future would suspend the history until then. */
+static uint64_t clock_s_of(const struct kv_at *at)
+{
+	return at->clock_ns != 0
+		       ? at->clock_ns / 1000000000 - AGE_CLOCK_START_S + 1
+		       : 0;
+}
+
+/* Intervals begin at round dates, so that a round date selects a revision exactly. Dates
+ * advance with monotonic time, and a step of the wall clock only ends an interval early.
+ * A step back begins a stretch, and so does the start of the cluster clock, because
+ * nothing is known of the dates before it. */
 static int record_time(struct history *h)
 {
 	struct history_summary *s = &h->summary;
 	int64_t now_s = (int64_t)(h->c->at->time_ns / 1000000000);
 	int64_t start_s = now_s - now_s % (int64_t)s->interval_s;
+	uint64_t clock_s = clock_s_of(h->c->at);
+	bool begins_stretch = clock_s != 0 && s->since_s != HISTORY_UNKNOWN_S &&
+			      (s->clock_s == 0 || now_s + 1 < s->since_s);
 	int rc = 0;
 
-	if (start_s != s->start_s || h->wants_cut) {
-		rc = begin_interval(h, now_s);
+	if (start_s != s->start_s || h->wants_cut || begins_stretch) {
+		rc = begin_interval(h, now_s, clock_s);
 	}
 	h->wants_cut = false;
 	s->start_s = start_s;
 	s->since_s = now_s + 1;
+	s->clock_s = clock_s;
+	s->stretch = begins_stretch ? s->newest + 1 : s->stretch;
 	return rc;
 }
 
@@ -361,15 +375,13 @@ static int on_scan(struct kv_reader *r, struct bytes from, struct bytes prefix,
 
 static int commit(struct history *h)
 {
-	struct history_key key;
 	int rc = h->rc != 0 ? h->rc : former_name_after_operation(h);
 
 	if (rc == 0) {
 		rc = history_expiry_make_space(h);
 	}
 	if (rc == 0 && memcmp(&h->summary, &h->stored, sizeof h->stored) != 0) {
-		history_record_put(h->b, history_key(&key, HISTORY_SUMMARY),
-				   &h->summary, sizeof h->summary, nothing);
+		history_summary_put(h->b, &h->summary);
 	}
 	history_owner_commit(h);
 	return rc;

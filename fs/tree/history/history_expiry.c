@@ -265,20 +265,25 @@ int history_expiry_make_space(struct history *h)
 	return rc;
 }
 
-/* Find the revision that the tree had s->days days ago. Times in the future came
- * from a wrong clock, and must not keep later revisions from expiring. */
+/* Find the revision that the tree had s->days days ago. Before the cluster clock has
+ * started, a time in the future must not keep later revisions from expiring. */
 static int oldest_by_age(struct kv_reader *r, const struct history_summary *s,
 			 uint64_t now_ns, uint64_t *oldest)
 {
 	int64_t now_s = (int64_t)(now_ns / 1000000000);
-	int64_t since_s;
+	struct history_time time;
 	int rc = 0;
 
 	*oldest = s->oldest;
 	for (uint64_t n = s->oldest + 1;
 	     n <= s->oldest + REVISIONS_PER_GC &&
-	     (rc = fs_revision_time(r, n, &since_s)) == 0;
+	     (rc = history_time_get(r, s, n, &time)) == 0;
 	     n++) {
+		int64_t since_s =
+			age_is_cluster_time(now_ns)
+				? (int64_t)(AGE_CLOCK_START_S + time.clock_s)
+				: time.since_s;
+
 		if (since_s <= now_s - (int64_t)(uint32_t)s->days * DAY_S) {
 			*oldest = n;
 		} else if (since_s <= now_s) {
@@ -300,7 +305,7 @@ static int raise_oldest(struct change *c, struct history_summary *s)
 		return 0;
 	}
 	if (c->at->level >= FS_LEVEL_CONDITIONS) {
-		rc = oldest_by_age(c->r, s, c->at->time_ns, &allowed);
+		rc = oldest_by_age(c->r, s, kv_at_stamp_ns(c->at), &allowed);
 	}
 	s->oldest = wanted < allowed ? wanted : allowed;
 	return rc;
@@ -344,7 +349,7 @@ void history_expiry_gc(const struct kv_gc *t)
 		return;
 	}
 	op.oldest_revision = s.oldest;
-	if (t->is_clock_right &&
+	if (!t->is_clock_in_doubt &&
 	    oldest_by_age(t->reader, &s, t->now_ns, &op.oldest_revision) != 0) {
 		return;
 	}

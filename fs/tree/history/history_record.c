@@ -2,11 +2,12 @@
 #include "fs/tree/history/history_record.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "fs/tree/records/dentry.h"
 #include "fs/tree/records/record.h"
 
-enum { NUMBER_BYTES = 8, VERSION_COST = 192 };
+enum { NUMBER_BYTES = 8, CLOCK_BYTES = 8, VERSION_COST = 192 };
 
 /* --- Keys ----------------------------------------------------------------- */
 
@@ -168,8 +169,15 @@ int history_record_seek(struct kv_reader *r, struct history_key *key,
 
 /* --- The tables ----------------------------------------------------------- */
 
+static size_t summary_size(bool has_clock)
+{
+	return has_clock ? sizeof(struct history_summary)
+			 : offsetof(struct history_summary, clock_s);
+}
+
 int history_summary_get(struct kv_reader *r, struct history_summary *s)
 {
+	struct buffer value = {0};
 	struct history_key key;
 	int rc;
 
@@ -182,12 +190,27 @@ int history_summary_get(struct kv_reader *r, struct history_summary *s)
 		.since_s = HISTORY_UNKNOWN_S,
 		.start_s = HISTORY_UNKNOWN_S,
 	};
-	rc = history_record_get(r, history_key(&key, HISTORY_SUMMARY), s,
-				sizeof *s);
+	rc = record_get(r, history_key(&key, HISTORY_SUMMARY), 1, &value,
+			-ENOENT);
+	if (rc == 0) {
+		rc = history_record_decode(
+			buffer_bytes(&value), s,
+			summary_size(value.size >= NUMBER_BYTES + sizeof *s),
+			NULL);
+	}
+	buffer_deinit(&value);
 	if (s->interval_s == 0 || s->oldest > s->newest + 1) {
 		return -EUCLEAN;
 	}
 	return rc == -ENOENT ? 0 : rc;
+}
+
+void history_summary_put(struct kv_batch *b, const struct history_summary *s)
+{
+	struct history_key key;
+
+	history_record_put(b, history_key(&key, HISTORY_SUMMARY), s,
+			   summary_size(s->clock_s != 0), bytes_of(NULL, 0));
 }
 
 bool history_summary_is_on(const struct history_summary *s)
@@ -210,6 +233,59 @@ uint64_t history_summary_limit_now(const struct history_summary *s,
 	return s->is_disk_low && limit > LIMIT_HISTORY_SQUEEZED_BYTES
 		       ? LIMIT_HISTORY_SQUEEZED_BYTES
 		       : limit;
+}
+
+int history_time_get(struct kv_reader *r, const struct history_summary *s,
+		     uint64_t revision, struct history_time *time)
+{
+	struct buffer value = {0};
+	struct history_key key;
+	int rc;
+
+	if (revision < s->oldest || revision > s->newest + 1) {
+		return -ERANGE;
+	}
+	if (revision > s->newest) {
+		*time = (struct history_time){s->since_s, s->clock_s,
+					      s->stretch};
+		return s->since_s == HISTORY_UNKNOWN_S ? -ERANGE : 0;
+	}
+	*time = (struct history_time){0};
+	rc = record_get(r, history_key_number(&key, HISTORY_REVISION, revision),
+			2 * (size_t)NUMBER_BYTES, &value, -EUCLEAN);
+	if (rc == 0) {
+		time->since_s = (int64_t)get_le64(value.data + NUMBER_BYTES);
+	}
+	if (rc == 0 && value.size >= 2 * NUMBER_BYTES + CLOCK_BYTES) {
+		const uint8_t *clock = value.data + value.size - CLOCK_BYTES;
+
+		time->clock_s = get_le32(clock);
+		time->stretch = revision - MIN(get_le32(clock + 4), revision);
+	}
+	buffer_deinit(&value);
+	return rc;
+}
+
+/* A stretch that begins further back than a revision can be read may be cut short. */
+void history_time_put(struct kv_batch *b, uint64_t revision,
+		      const struct history_time *time, struct bytes mark)
+{
+	uint8_t clock[CLOCK_BYTES];
+	struct buffer body = {0};
+	struct history_key key;
+
+	buffer_append_bytes(&body, mark);
+	if (time->clock_s != 0) {
+		put_le32(clock, (uint32_t)MIN(time->clock_s, UINT32_MAX));
+		put_le32(clock + 4, (uint32_t)MIN(revision - time->stretch,
+						  LIMIT_HISTORY_REVISIONS));
+		buffer_append(&body, clock, sizeof clock);
+	}
+	history_record_put(b,
+			   history_key_number(&key, HISTORY_REVISION, revision),
+			   &time->since_s, sizeof time->since_s,
+			   buffer_bytes(&body));
+	buffer_deinit(&body);
 }
 
 int history_chain_get(struct kv_reader *r, struct bytes object,

@@ -5,7 +5,9 @@
  * name (former_name.h).
  *
  *   hs                      struct history_summary
- *   hm revision             the first second of an old revision
+ *   hm revision             the first second of an old revision, a mark
+ *                           (former_name.h, FN4), and from level 7 on its clock_s and
+ *                           the distance to its stretch, in 4 bytes each
  *   hv object 0 revision    struct version, then the old records of the object
  *   hh object               struct chain
  *   hl dir cookie revision  the name of a version, in listing order
@@ -70,6 +72,20 @@ struct history_summary {
 	 * indexes. */
 	uint64_t copy_window;
 	uint64_t copy_bytes;
+	/* Of the present revision (struct history_time). Both are 0 and not stored
+	 * before the first change under the cluster clock. */
+	uint64_t clock_s;
+	uint64_t stretch;
+};
+
+/* When the last change that a revision includes was made. Each time is rounded up. */
+struct history_time {
+	int64_t since_s; /* its date */
+	/* Seconds since the start of the cluster clock; 0: it was made before. */
+	uint64_t clock_s;
+	/* A stretch is a series of revisions whose dates do not fall. This is the first
+	 * revision of that stretch. All from before the cluster clock count as one. */
+	uint64_t stretch;
 };
 
 /* The state of an object in the revisions in (previous, revision]. The body of
@@ -137,6 +153,7 @@ MUST_USE int history_record_seek(struct kv_reader *r, struct history_key *key,
 /* A tree without the record has the defaults. */
 MUST_USE int history_summary_get(struct kv_reader *r,
 				 struct history_summary *s);
+void history_summary_put(struct kv_batch *b, const struct history_summary *s);
 bool history_summary_is_on(const struct history_summary *s);
 /* Return the limit that was set, and the one that applies now. The second is
  * lower while a disk is nearly full. */
@@ -144,6 +161,13 @@ uint64_t history_summary_limit(const struct history_summary *s,
 			       uint64_t tree_bytes_max);
 uint64_t history_summary_limit_now(const struct history_summary *s,
 				   uint64_t tree_bytes_max);
+
+/* -ERANGE: the revision has expired or is yet to come. */
+MUST_USE int history_time_get(struct kv_reader *r,
+			      const struct history_summary *s,
+			      uint64_t revision, struct history_time *time);
+void history_time_put(struct kv_batch *b, uint64_t revision,
+		      const struct history_time *time, struct bytes mark);
 
 /* An object without versions has a chain of zeros. */
 MUST_USE int history_chain_get(struct kv_reader *r, struct bytes object,

@@ -7,6 +7,7 @@
 #include "fs/tree/history/revision_reader.h"
 
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "base/mem.h"
@@ -24,54 +25,81 @@ int fs_revisions(struct kv_reader *r, struct fs_revisions *revisions)
 	return rc;
 }
 
-static int time_of(struct kv_reader *r, const struct history_summary *s,
-		   uint64_t revision, int64_t *time_s)
-{
-	struct history_key key;
-	int rc;
-
-	if (revision < s->oldest || revision > s->newest + 1) {
-		return -ERANGE;
-	}
-	if (revision > s->newest) {
-		*time_s = s->since_s;
-		return s->since_s == HISTORY_UNKNOWN_S ? -ERANGE : 0;
-	}
-	rc = history_record_get(
-		r, history_key_number(&key, HISTORY_REVISION, revision), time_s,
-		sizeof *time_s);
-	return rc == -ENOENT ? -EUCLEAN : rc;
-}
-
 int fs_revision_time(struct kv_reader *r, uint64_t revision, int64_t *time_s)
 {
 	struct history_summary s;
+	struct history_time time;
 	int rc = history_summary_get(r, &s);
 
-	return rc != 0 ? rc : time_of(r, &s, revision, time_s);
+	rc = rc != 0 ? rc : history_time_get(r, &s, revision, &time);
+	if (rc == 0) {
+		*time_s = time.since_s;
+	}
+	return rc;
 }
 
-/* If a clock went back, several revisions fit, and this finds one of them. */
-int fs_revision_at(struct kv_reader *r, int64_t time_s, uint64_t *revision)
+struct date_search {
+	struct kv_reader *r;
+	struct history_summary summary;
+	int64_t time_s;
+	int rc; /* the first failure */
+};
+
+static struct history_time time_of(struct date_search *d, uint64_t revision)
 {
-	struct history_summary s;
-	int rc = history_summary_get(r, &s);
-	uint64_t low = s.oldest;
-	uint64_t high = s.newest + 2;
+	struct history_time time = {0};
 
-	while (rc == 0 && low < high) {
-		uint64_t middle = low + (high - low) / 2;
-		int64_t since_s = 0;
+	if (d->rc == 0) {
+		d->rc = history_time_get(d->r, &d->summary, revision, &time);
+	}
+	return time;
+}
 
-		rc = time_of(r, &s, middle, &since_s);
-		if (since_s <= time_s) {
-			low = middle + 1;
+/* Return the first revision of a stretch that is dated after the time, or `end`. The last
+ * one is tried first, because dates from before the cluster clock may fall. */
+static uint64_t find_later(struct date_search *d, uint64_t first, uint64_t end)
+{
+	for (uint64_t n = end - 1; first < end; n = first + (end - first) / 2) {
+		if (time_of(d, n).since_s <= d->time_s) {
+			first = n + 1;
 		} else {
-			high = middle;
+			end = n;
 		}
 	}
-	*revision = low - 1;
-	return rc == 0 && low == s.oldest ? -ERANGE : rc;
+	return first;
+}
+
+/* The stretches are searched from the newest on. The result is in doubt if the first
+ * revision of a stretch that seems too new is dated after something newer. */
+int fs_revision_at(struct kv_reader *r, int64_t time_s, int64_t now_s,
+		   struct fs_dated_revision *found)
+{
+	struct date_search d = {.r = r, .time_s = time_s};
+	int64_t newer_s = now_s + LIMIT_STAMP_SKEW_MS / 1000;
+	uint64_t end;
+
+	d.rc = history_summary_get(r, &d.summary);
+	end = d.summary.newest + 2;
+	*found = (struct fs_dated_revision){0};
+	if (time_s >= now_s && time_of(&d, end - 1).since_s > newer_s + 1) {
+		found->revision = end - 1; /* no change since a step back */
+	}
+	while (d.rc == 0 && end > d.summary.oldest) {
+		uint64_t stretch = time_of(&d, end - 1).stretch;
+		uint64_t first = MIN(MAX(stretch, d.summary.oldest), end - 1);
+		uint64_t later = find_later(&d, first, end);
+		int64_t first_s = time_of(&d, first).since_s;
+
+		if (found->revision == 0 && later > first) {
+			found->revision = later - 1;
+		}
+		if (later < end && time_of(&d, later).since_s > newer_s + 1) {
+			found->is_in_doubt = true;
+		}
+		newer_s = MIN(newer_s, first_s - 1);
+		end = first;
+	}
+	return d.rc == 0 && found->revision == 0 ? -ERANGE : d.rc;
 }
 
 /* --- Objects -------------------------------------------------------------- */

@@ -56,10 +56,15 @@ struct fs_revisions {
 	uint64_t present;
 };
 MUST_USE int fs_revisions(struct kv_reader *r, struct fs_revisions *revisions);
-/* Find the newest revision that includes no change made at time_s (seconds
- * since 1970) or later. -ERANGE: the history does not reach back that far. */
-MUST_USE int fs_revision_at(struct kv_reader *r, int64_t time_s,
-			    uint64_t *revision);
+struct fs_dated_revision {
+	uint64_t revision;
+	bool is_in_doubt; /* a leader's clock went back, so another may be meant */
+};
+/* Find the newest revision whose last change is dated before time_s (seconds since
+ * 1970). now_s is the caller's wall clock. -ERANGE: the history does not reach back that
+ * far. */
+MUST_USE int fs_revision_at(struct kv_reader *r, int64_t time_s, int64_t now_s,
+			    struct fs_dated_revision *found);
 /* Get the first second after the last change that the revision includes.
  * -ERANGE. */
 MUST_USE int fs_revision_time(struct kv_reader *r, uint64_t revision,

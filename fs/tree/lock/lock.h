@@ -80,6 +80,7 @@ struct fs_lock {
 	uint64_t handle;   /* the open file through which it was requested */
 	uint64_t ticket;   /* the request; 0: it can no longer be withdrawn */
 	uint64_t since_ns; /* when it was granted or began to wait */
+	uint64_t clock_ns; /* the same by the cluster clock, or 0 */
 	/* Who requests it. A stored lock has its account here (lock_limits.h). */
 	uint32_t uid;
 	bool has_account; /* set when the request is applied */
@@ -93,6 +94,12 @@ static inline bool fs_lock_is_node_lock(const struct fs_lock *lock)
 {
 	return (lock->flags & FS_LOCK_ONE_NODE) &&
 	       lock->first == FS_LOCK_NODE_BYTE;
+}
+
+/* Return from when the age of a lock is counted (base/age.h). */
+static inline uint64_t fs_lock_stamp_ns(const struct fs_lock *lock)
+{
+	return lock->clock_ns != 0 ? lock->clock_ns : lock->since_ns;
 }
 
 void fs_lock_encode(const struct fs_lock *lock, struct buffer *out);

@@ -10,8 +10,8 @@
  *   the summary                  8  8  first byte      64  -  node, process
  *   0  1  version               16  8  last byte
  *   1  1  1: it has accounts    If flags has HAS_ACCOUNT, 4 bytes with the
- *   2  2  zero                  account follow the process.
- *   4  4  number of all locks
+ *   2  2  zero                  account follow the process. If it has
+ *   4  4  number of all locks   HAS_CLOCK, 8 bytes with clock_ns come last.
  *   8  -  contended inodes, 8 bytes each */
 #include "fs/tree/lock/lock_record.h"
 
@@ -24,6 +24,7 @@
 
 enum { HEAD_BYTES = 8, LOCK_BYTES = 64, INO_BYTES = 8 };
 enum { HAS_ACCOUNT = 0x80, ACCOUNT_BYTES = 4 };
+enum { HAS_CLOCK = 0x40, CLOCK_BYTES = 8 };
 
 static void append_head(struct buffer *out, uint64_t count)
 {
@@ -42,6 +43,7 @@ void fs_lock_encode(const struct fs_lock *lock, struct buffer *out)
 				  (uint8_t)strlen(lock->process)};
 
 	at[1] |= lock->has_account ? HAS_ACCOUNT : 0;
+	at[1] |= lock->clock_ns != 0 ? HAS_CLOCK : 0;
 	put_le32(at + 4, lock->pid);
 	put_le64(at + 8, lock->first);
 	put_le64(at + 16, lock->last);
@@ -57,6 +59,10 @@ void fs_lock_encode(const struct fs_lock *lock, struct buffer *out)
 		put_le32(at, lock->uid);
 		buffer_append(out, at, ACCOUNT_BYTES);
 	}
+	if (lock->clock_ns != 0) {
+		put_le64(at, lock->clock_ns);
+		buffer_append(out, at, CLOCK_BYTES);
+	}
 }
 
 bool lock_decode(struct bytes *rest, struct fs_lock *lock)
@@ -64,15 +70,17 @@ bool lock_decode(struct bytes *rest, struct fs_lock *lock)
 	const uint8_t *at = rest->data;
 	bool has_account;
 	uint8_t flags;
+	size_t clock_pos;
 	size_t size;
 
 	if (rest->size < LOCK_BYTES) {
 		return false;
 	}
 	has_account = (at[1] & HAS_ACCOUNT) != 0;
-	flags = at[1] & (uint8_t)~HAS_ACCOUNT;
-	size = (size_t)LOCK_BYTES + at[2] + at[3] +
-	       (has_account ? ACCOUNT_BYTES : 0);
+	flags = at[1] & (uint8_t) ~(HAS_ACCOUNT | HAS_CLOCK);
+	clock_pos = (size_t)LOCK_BYTES + at[2] + at[3] +
+		    (has_account ? ACCOUNT_BYTES : 0);
+	size = clock_pos + (at[1] & HAS_CLOCK ? CLOCK_BYTES : 0);
 	if (rest->size < size || at[0] > FS_EXCLUSIVE ||
 	    flags >= FS_LOCK_LOCAL_RANGE << 1 ||
 	    at[2] > LIMIT_NODE_NAME_BYTES || at[3] > FS_PROCESS_NAME_BYTES) {
@@ -89,13 +97,16 @@ bool lock_decode(struct bytes *rest, struct fs_lock *lock)
 		.handle = get_le64(at + 40),
 		.ticket = get_le64(at + 48),
 		.since_ns = get_le64(at + 56),
-		.uid = has_account ? get_le32(at + size - ACCOUNT_BYTES) : 0,
+		.clock_ns = size > clock_pos ? get_le64(at + clock_pos) : 0,
+		.uid = has_account ? get_le32(at + clock_pos - ACCOUNT_BYTES)
+				   : 0,
 		.has_account = has_account,
 	};
 	memcpy(lock->node, at + LOCK_BYTES, at[2]);
 	memcpy(lock->process, at + LOCK_BYTES + at[2], at[3]);
 	*rest = bytes_of(at + size, rest->size - size);
-	return lock->first <= lock->last && lock->last <= FS_LOCK_END;
+	return lock->first <= lock->last && lock->last <= FS_LOCK_END &&
+	       (size == clock_pos || age_is_cluster_time(lock->clock_ns));
 }
 
 /* --- Lists ---------------------------------------------------------------- */

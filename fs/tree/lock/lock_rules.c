@@ -44,17 +44,19 @@ const struct fs_lock *lock_blocker(const struct lock_table *t,
 
 /* --- Fairness (LK3) ------------------------------------------------------- */
 
-/* If the clock has gone back, the time counts as over. */
+/* Before the cluster clock has started, now_ns can go back. The time then counts as
+ * over. */
 static bool has_yielded(const struct fs_lock *wanted,
 			const struct fs_lock *older, uint64_t now_ns)
 {
+	uint64_t wanted_ns = age_stamp_ns(now_ns, fs_lock_stamp_ns(wanted));
+	uint64_t older_ns = age_stamp_ns(now_ns, fs_lock_stamp_ns(older));
 	uint64_t yield_ns = LIMIT_YIELD_MS * 1000000ULL;
 
-	if (wanted->since_ns > older->since_ns + yield_ns) {
-		yield_ns = wanted->since_ns - older->since_ns;
+	if (wanted_ns > older_ns + yield_ns) {
+		yield_ns = wanted_ns - older_ns;
 	}
-	return now_ns < wanted->since_ns ||
-	       now_ns - wanted->since_ns >= yield_ns;
+	return now_ns < wanted_ns || now_ns - wanted_ns >= yield_ns;
 }
 
 static bool waits_for_owner(const struct lock_table *t,
@@ -179,15 +181,21 @@ void lock_unlock(struct lock_table *t, const struct fs_lock *range)
 
 /* --- Granting ------------------------------------------------------------- */
 
+void lock_stamp(struct fs_lock *lock, const struct kv_at *at)
+{
+	lock->since_ns = at->time_ns;
+	lock->clock_ns = at->clock_ns;
+}
+
 bool lock_grant(struct lock_table *t, const struct fs_lock *wanted,
-		uint64_t now_ns)
+		const struct kv_at *at)
 {
 	struct fs_lock granted = *wanted;
 	bool has_downgraded;
 
 	lock_merge(t, wanted);
 	has_downgraded = lock_weaken(&t->held, wanted, wanted->type);
-	granted.since_ns = now_ns;
+	lock_stamp(&granted, at);
 	lock_list_add(&t->granted, granted);
 	/* A node that takes a node lock later finds this lock in the state. */
 	granted.flags &= ~(uint32_t)FS_LOCK_LOCAL_RANGE;
@@ -195,7 +203,7 @@ bool lock_grant(struct lock_table *t, const struct fs_lock *wanted,
 	return has_downgraded;
 }
 
-bool lock_grant_waiting(struct lock_table *t, uint64_t now_ns)
+bool lock_grant_waiting(struct lock_table *t, const struct kv_at *at)
 {
 	size_t count = t->waiting.count;
 	bool has_downgraded;
@@ -206,8 +214,8 @@ bool lock_grant_waiting(struct lock_table *t, uint64_t now_ns)
 		     i++) {
 			struct fs_lock *wanted = &t->waiting.at[i];
 
-			if (!lock_must_wait(t, wanted, i, now_ns)) {
-				has_downgraded = lock_grant(t, wanted, now_ns);
+			if (!lock_must_wait(t, wanted, i, kv_at_stamp_ns(at))) {
+				has_downgraded = lock_grant(t, wanted, at);
 				wanted->type = FS_UNLOCKED;
 			}
 		}

@@ -39,6 +39,9 @@ bool lock_must_wait(const struct lock_table *t, const struct fs_lock *wanted,
 bool lock_weaken(struct lock_list *held, const struct fs_lock *range,
 		 enum fs_lock_type type);
 
+/* The lock begins to wait, is granted or is lost now. */
+void lock_stamp(struct fs_lock *lock, const struct kv_at *at);
+
 /* The locks that the next three functions take must not lie in t->held. */
 
 /* Merge the locks of this lock's owner (LK4). */
@@ -47,10 +50,10 @@ void lock_merge(struct lock_table *t, const struct fs_lock *owner);
 void lock_unlock(struct lock_table *t, const struct fs_lock *range);
 /* Grant a lock that has no blocker. Return whether that downgraded another. */
 bool lock_grant(struct lock_table *t, const struct fs_lock *wanted,
-		uint64_t now_ns);
+		const struct kv_at *at);
 /* Grant all requests that need not wait any more. Return whether there were
  * any. */
-bool lock_grant_waiting(struct lock_table *t, uint64_t now_ns);
+bool lock_grant_waiting(struct lock_table *t, const struct kv_at *at);
 
 /* lock_deadlock.c: may `wanted` begin to wait for the file of t? -EDEADLK: a
  * lock owner that it would wait for waits, directly or not, for its owner. */

@@ -57,7 +57,7 @@ static void remove_all(struct lock_table *t, lock_matches matches,
 static int grant_and_put(struct change *c, struct lock_table *t,
 			 struct lock_summary *s)
 {
-	(void)lock_grant_waiting(t, c->at->time_ns);
+	(void)lock_grant_waiting(t, c->at);
 	lock_table_put(c->b, t, s);
 	notification_add_locks(c, t->ino);
 	return dormant_defeat(c, t);
@@ -95,10 +95,10 @@ static int acquire(struct change *c, struct lock_table *t,
 		return 0;
 	}
 	if (lock_must_wait(t, lock, may_wait ? t->waiting.count : 0,
-			   c->at->time_ns)) {
+			   kv_at_stamp_ns(c->at))) {
 		return may_wait ? enqueue(c, t, s, lock) : -EAGAIN;
 	}
-	(void)lock_grant(t, lock, c->at->time_ns);
+	(void)lock_grant(t, lock, c->at);
 	return 0;
 }
 
@@ -129,13 +129,14 @@ static int decode_request(const struct change *c, const struct lock_summary *s,
 	struct bytes rest = c->op->data;
 
 	if (!lock_decode(&rest, lock) || rest.size > 0 || lock->ticket == 0 ||
-	    lock->has_account || (lock->flags & FS_LOCK_RUN) ||
+	    lock->has_account || lock->clock_ns != 0 ||
+	    (lock->flags & FS_LOCK_RUN) ||
 	    ((lock->flags & FS_LOCK_LOCAL_RANGE) &&
 	     c->at->level < FS_LEVEL_HARD_MOUNTS)) {
 		return -EINVAL;
 	}
 	lock->session = c->at->session;
-	lock->since_ns = c->at->time_ns;
+	lock_stamp(lock, c->at);
 	if (c->at->level >= FS_LEVEL_CONDITIONS) {
 		lock->uid = ledger_admit(&s->accounts, c->op->uid);
 		lock->has_account = true;
@@ -232,11 +233,12 @@ int op_lock_end_session(struct change *c)
 static void gc_file(const struct kv_gc *t, uint64_t ino)
 {
 	struct fs_op op = {.kind = FS_OP_GRANT, .ino = ino};
+	struct kv_at at = {.time_ns = t->now_ns};
 	struct buffer operation = {0};
 	struct lock_table table = {0};
 
 	if (lock_table_get(t->reader, ino, &table) == 0 &&
-	    lock_grant_waiting(&table, t->now_ns)) {
+	    lock_grant_waiting(&table, &at)) {
 		fs_op_encode(&op, &operation);
 		t->propose(t, buffer_bytes(&operation));
 	}

@@ -29,25 +29,28 @@ static int get_run(struct change *c, uint64_t ino, struct fs_run *run)
 
 /* --- The cooldown --------------------------------------------------------- */
 
-/* A time in the future counts only if it is near, too. Otherwise a clock that was
- * wrong once would prevent runs for years. */
-static bool is_within(const struct change *c, uint64_t time_ns,
-		      uint64_t span_ms)
+/* The cluster clock stands still while all nodes are off, so a daily job could be
+ * skipped. Therefore the wall clock may shorten a cooldown, but never lengthen it. */
+static bool is_cooling(const struct change *c, struct run_time began)
 {
 	uint64_t now_ns = c->at->time_ns;
+	uint64_t stamp_ns =
+		began.clock_ns != 0 ? began.clock_ns : began.time_ns;
 
-	return (MAX(now_ns, time_ns) - MIN(now_ns, time_ns)) / 1000000 <
-	       span_ms;
+	return age_of_ms(kv_at_stamp_ns(c->at), stamp_ns) <
+		       c->op->cooldown_ms &&
+	       (now_ns < began.time_ns ||
+		(now_ns - began.time_ns) / 1000000 < c->op->cooldown_ms);
 }
 
 /* RU5 */
 static bool holds_back(const struct change *c, struct run_begin last)
 {
-	if (last.reader_ns != 0 && (c->op->flags & FS_BY_READER)) {
-		return is_within(c, last.reader_ns, c->op->cooldown_ms);
+	if (last.reader.time_ns != 0 && (c->op->flags & FS_BY_READER)) {
+		return is_cooling(c, last.reader);
 	}
-	return (last.reader_ns == 0 || last.writer_ns != 0) &&
-	       is_within(c, last.writer_ns, c->op->cooldown_ms);
+	return (last.reader.time_ns == 0 || last.writer.time_ns != 0) &&
+	       is_cooling(c, last.writer);
 }
 
 static int require_cooled(struct change *c, struct run_begin *last)
@@ -72,8 +75,8 @@ static bool is_about_to_begin(const struct change *c,
 		if (lock->type == FS_EXCLUSIVE &&
 		    (lock->flags & (FS_LOCK_FLOCK | FS_LOCK_RUN)) ==
 			    FS_LOCK_FLOCK &&
-		    is_within(c, lock->since_ns,
-			      MIN(c->op->cooldown_ms, LIMIT_RUN_GRANT_MS))) {
+		    age_of_ms(kv_at_stamp_ns(c->at), fs_lock_stamp_ns(lock)) <
+			    MIN(c->op->cooldown_ms, LIMIT_RUN_GRANT_MS)) {
 			return true;
 		}
 	}
@@ -123,6 +126,7 @@ static int begin_anew(struct change *c)
 	const struct fs_op *op = c->op;
 	struct fs_run run = {.session = c->at->session,
 			     .delay_ms = op->delay_ms};
+	struct run_time now = {c->at->time_ns, c->at->clock_ns};
 	struct run_begin last;
 	int rc = require_cooled(c, &last);
 
@@ -139,9 +143,9 @@ static int begin_anew(struct change *c)
 	}
 	run_put(c->b, op->ino, &run);
 	if (op->flags & FS_BY_READER) {
-		last.reader_ns = c->at->time_ns;
+		last.reader = now;
 	} else {
-		last = (struct run_begin){.writer_ns = c->at->time_ns};
+		last = (struct run_begin){.writer = now};
 	}
 	run_put_begin(c->b, op->ino, last, run.fence);
 	c->result->run_fence = run.fence;
@@ -229,7 +233,7 @@ static int change_table(struct change *c, struct lock_table *t)
 		rc = c->op->kind == FS_OP_RUN_BEGIN ? begin(c, t) : end(c, t);
 	}
 	if (rc == 0) {
-		(void)lock_grant_waiting(t, c->at->time_ns);
+		(void)lock_grant_waiting(t, c->at);
 		lock_table_put(c->b, t, &summary);
 		lock_summary_put(c->b, &summary);
 		notification_add_locks(c, t->ino);
@@ -260,7 +264,7 @@ int op_run(struct change *c)
 static void lose(const struct change *c, struct fs_lock *lock)
 {
 	lock->session = 0;
-	lock->since_ns = c->at->time_ns;
+	lock_stamp(lock, c->at);
 }
 
 bool op_run_on_request(const struct change *c, struct lock_table *t,

@@ -6,7 +6,7 @@
  *    1  3  zero           1  7  zero
  *    4  4  delay          8  8  nanoseconds since 1970, or the fence
  *    8  8  session       16  8  only after a reader's run: its nanoseconds
- *   16  8  fence
+ *   16  8  fence         24 16  from level 7 on: both by the cluster clock
  *   24  8  lost index
  *   32  -  command */
 #include "fs/tree/lock/run_record.h"
@@ -17,7 +17,12 @@
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/record.h"
 
-enum { RUN_BYTES = 32, NUMBER_BYTES = 16, READER_BYTES = 24 };
+enum {
+	RUN_BYTES = 32,
+	NUMBER_BYTES = 16,
+	READER_BYTES = 24,
+	CLOCKS_BYTES = 40
+};
 
 /* --- The lock ------------------------------------------------------------- */
 
@@ -140,12 +145,18 @@ int run_decode_number(struct bytes value, uint64_t *number)
 
 int run_decode_begin(struct bytes value, struct run_begin *begin)
 {
-	begin->reader_ns = 0;
+	*begin = (struct run_begin){0};
+	if (value.size == CLOCKS_BYTES) {
+		begin->writer.clock_ns = get_le64(value.data + READER_BYTES);
+		begin->reader.clock_ns =
+			get_le64(value.data + READER_BYTES + 8);
+		value.size = READER_BYTES;
+	}
 	if (value.size == READER_BYTES) {
-		begin->reader_ns = get_le64(value.data + NUMBER_BYTES);
+		begin->reader.time_ns = get_le64(value.data + NUMBER_BYTES);
 		value.size = NUMBER_BYTES;
 	}
-	return run_decode_number(value, &begin->writer_ns);
+	return run_decode_number(value, &begin->writer.time_ns);
 }
 
 int run_get_last_fence(struct kv_reader *r, uint64_t *fence)
@@ -181,14 +192,18 @@ int run_get_begin(struct kv_reader *r, uint64_t ino, struct run_begin *begin)
 void run_put_begin(struct kv_batch *b, uint64_t ino, struct run_begin begin,
 		   uint64_t fence)
 {
-	uint8_t value[READER_BYTES] = {RECORD_VERSION};
+	uint8_t value[CLOCKS_BYTES] = {RECORD_VERSION};
+	size_t size = begin.reader.time_ns != 0 ? READER_BYTES : NUMBER_BYTES;
 	struct key key;
 
-	put_le64(value + 8, begin.writer_ns);
-	put_le64(value + NUMBER_BYTES, begin.reader_ns);
-	kv_put(b, key_number(&key, KEY_LAST_RUN, ino),
-	       bytes_of(value,
-			begin.reader_ns != 0 ? READER_BYTES : NUMBER_BYTES));
+	put_le64(value + 8, begin.writer.time_ns);
+	put_le64(value + NUMBER_BYTES, begin.reader.time_ns);
+	put_le64(value + READER_BYTES, begin.writer.clock_ns);
+	put_le64(value + READER_BYTES + 8, begin.reader.clock_ns);
+	if (begin.writer.clock_ns != 0 || begin.reader.clock_ns != 0) {
+		size = CLOCKS_BYTES;
+	}
+	kv_put(b, key_number(&key, KEY_LAST_RUN, ino), bytes_of(value, size));
 	put_le64(value + 8, fence);
 	kv_put(b, key_all(&key, KEY_LAST_RUN), bytes_of(value, NUMBER_BYTES));
 }

@@ -20,10 +20,15 @@ MUST_USE int run_decode(struct bytes value, struct fs_run *run);
 void run_put(struct kv_batch *b, uint64_t ino, const struct fs_run *run);
 void run_remove(struct kv_batch *b, uint64_t ino);
 
+struct run_time {
+	uint64_t time_ns;
+	uint64_t clock_ns; /* 0: before the start of the cluster clock */
+};
+
 /* When the last runs of a file began (run.h, RU5). */
 struct run_begin {
-	uint64_t writer_ns; /* 0: there were only readers */
-	uint64_t reader_ns; /* 0: the last run was a writer's */
+	struct run_time writer; /* zeros: there were only readers */
+	struct run_time reader; /* zeros: the last run was a writer's */
 };
 
 MUST_USE int run_decode_number(struct bytes value, uint64_t *number);

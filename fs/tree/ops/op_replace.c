@@ -331,7 +331,7 @@ static void exchange(struct change *c, struct replace *p)
 	p->record.state = STAGING_RETIRED;
 	p->record.target = c->op->dir;
 	p->record.index = c->at->index;
-	p->record.time_ns = c->at->time_ns;
+	p->record.time_ns = kv_at_stamp_ns(c->at);
 	staging_put(c->b, &p->record);
 	record_events(c, p);
 	change_result(c, &p->target.dir);

@@ -6,7 +6,7 @@
  *    1  1  state                1  7  zero
  *    2  6  zero                 8  8  cookie
  *    8  8  log index
- *   16  8  time, nanoseconds
+ *   16  8  stamp (kv_at_stamp_ns())
  *   24  8  target
  *   32  8  end_above
  *   40  8  end_max */
@@ -143,10 +143,11 @@ int op_stage(struct change *c)
 	}
 	if (rc == 0) {
 		inode_put(c->b, &directory);
-		staging_put(c->b, &(struct staging){.ino = directory.attr.ino,
-						    .state = STAGING_FILLING,
-						    .index = c->at->index,
-						    .time_ns = c->at->time_ns});
+		staging_put(c->b, &(struct staging){
+					  .ino = directory.attr.ino,
+					  .state = STAGING_FILLING,
+					  .index = c->at->index,
+					  .time_ns = kv_at_stamp_ns(c->at)});
 		change_result(c, &directory);
 	}
 	inode_deinit(&nowhere);
@@ -396,9 +397,7 @@ static bool empty_directory(struct sweep *s, uint64_t ino)
  * LIMIT_OLD_LISTING_MS. */
 static bool is_in_use(const struct kv_gc *t, const struct staging *record)
 {
-	uint64_t age_ms = t->now_ns > record->time_ns
-				  ? (t->now_ns - record->time_ns) / 1000000
-				  : 0;
+	uint64_t age_ms = age_of_ms(t->now_ns, record->time_ns);
 
 	if (record->index > t->applied_everywhere || age_ms < LIMIT_ORPHAN_MS) {
 		return true;

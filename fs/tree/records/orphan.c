@@ -5,7 +5,7 @@
  *    1  1  1: it is forgotten (erasure.h); else 0
  *    2  6  zero
  *    8  8  log index of the entry that removed its last name
- *   16  8  time of that entry, nanoseconds since 1970 */
+ *   16  8  stamp of that entry (kv_at_stamp_ns()) */
 #include "fs/tree/records/orphan.h"
 
 #include <sys/param.h>
@@ -24,15 +24,13 @@ enum {
 	CHUNKS_A_PURGE = LIMIT_PURGE_BLOCKS / CHUNK_BLOCKS,
 };
 
-static const uint64_t grace_ns = LIMIT_ORPHAN_MS * 1000000ULL;
-
 void orphan_put(struct kv_batch *b, uint64_t ino, const struct kv_at *at)
 {
 	uint8_t value[ORPHAN_BYTES] = {RECORD_VERSION};
 	struct key key;
 
 	put_le64(value + 8, at->index);
-	put_le64(value + 16, at->time_ns);
+	put_le64(value + 16, kv_at_stamp_ns(at));
 	kv_put(b, key_number(&key, KEY_ORPHAN, ino),
 	       bytes_of(value, sizeof(value)));
 }
@@ -161,10 +159,9 @@ static bool found(struct search *s, uint64_t number)
 /* May the orphan with this record be purged unless it is held? */
 static bool is_due(const struct kv_gc *t, struct bytes value)
 {
-	uint64_t time_ns = get_le64(value.data + 16);
-
 	return get_le64(value.data + 8) <= t->applied_everywhere &&
-	       t->now_ns >= time_ns && t->now_ns - time_ns >= grace_ns;
+	       age_of_ms(t->now_ns, get_le64(value.data + 16)) >=
+		       LIMIT_ORPHAN_MS;
 }
 
 static bool on_orphan(void *context, struct bytes key, struct bytes value)
@@ -222,14 +219,14 @@ void orphan_gc(const struct kv_gc *t)
 	buffer_deinit(&s.operation);
 }
 
-bool orphan_is_younger(const struct kv_gc *t, uint64_t ino, uint64_t age_ms)
+bool orphan_is_younger(const struct kv_gc *t, uint64_t ino, uint64_t limit_ms)
 {
 	struct buffer value = {0};
 	struct key key;
 	bool is_younger =
 		record_get(t->reader, key_number(&key, KEY_ORPHAN, ino),
 			   ORPHAN_BYTES, &value, -ENOENT) == 0 &&
-		t->now_ns - get_le64(value.data + 16) < age_ms * 1000000;
+		age_of_ms(t->now_ns, get_le64(value.data + 16)) < limit_ms;
 
 	buffer_deinit(&value);
 	return is_younger;
@@ -274,16 +271,12 @@ struct awaited {
 	bool is_found;
 };
 
-/* A wrong clock can put the purge of an orphan off for years. That must not
- * hold up what is forgotten of other files. */
 static bool on_awaited(void *context, struct bytes key, struct bytes value)
 {
 	struct awaited *a = context;
 	const struct kv_gc *t = a->t;
 
-	if (value.size < ORPHAN_BYTES || get_le64(value.data + 8) > a->index ||
-	    (value.data[FORGOTTEN_POS] == 0 &&
-	     get_le64(value.data + 16) > t->now_ns + grace_ns)) {
+	if (value.size < ORPHAN_BYTES || get_le64(value.data + 8) > a->index) {
 		return true;
 	}
 	a->is_found = !is_due(t, value) || !t->held(t, key_first(key));

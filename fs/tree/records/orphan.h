@@ -27,8 +27,8 @@ typedef bool (*orphan_visit)(void *context, uint64_t ino, uint64_t index);
 MUST_USE bool orphan_each(struct kv_reader *r, orphan_visit visit,
 			  void *context);
 
-/* Was the orphan deleted less than this long ago? Not if the clock has gone back. */
-bool orphan_is_younger(const struct kv_gc *t, uint64_t ino, uint64_t age_ms);
+/* Was the orphan deleted less than this long ago? */
+bool orphan_is_younger(const struct kv_gc *t, uint64_t ino, uint64_t limit_ms);
 
 /* These four are for erasure.h. */
 /* -ENOENT: ino is no orphan, or is marked already. */

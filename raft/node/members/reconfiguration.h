@@ -112,6 +112,7 @@ raft_index log_configurations_committed(const struct node *n);
 void log_configurations_enforced(struct node *n, raft_index index);
 
 /* member_request.c */
+struct invitation_time member_request_time(const struct node *n);
 void member_request_add(struct node *n, const struct wire_change *change);
 void member_request_answered(struct node *n,
 			     const struct wire_changed *changed);

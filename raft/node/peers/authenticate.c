@@ -28,7 +28,7 @@ static struct trust_self self_of(const struct node *n)
 	struct trust_self self = {
 		.secret = buffer_bytes(&n->encryption.secret),
 		.invitation = own_invitation(n),
-		.now_s = clock_wall_ns() / 1000000000,
+		.now = member_request_time(n),
 	};
 
 	if (pinned->serial > 0) {

@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# history_expiry.sh - a leader with a wrong clock expires no version, but a
-# majority of clocks does. Removing small files frees a follower's full disk,
-# although the history would keep them.
+# history_expiry.sh - before the cluster clock has started, a leader with a wrong clock
+# expires no version, but a majority of clocks does. Removing small files frees a
+# follower's full disk, although the history would keep them.
 # long
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/history.sh
 NODE_OPTIONS='--session-timeout 5'
+level_6=$(tests/lib/sh/released.sh 0.4.0) || { rc=$?; echo "$level_6"; exit "$rc"; }
 
 restart_40_days_later() { # N
 	must node_stop "$1"
@@ -26,7 +27,10 @@ must "${CC:-gcc}" -shared -fPIC -o "$CLUSTER_DIR/clock.so" tests/tools/wrongcloc
 must mkdir "${DATA[3]}"
 cluster_state "mount ${DATA[3]}"
 must mount -t tmpfs -o size=300m,mode=0700 raftfs-test "${DATA[3]}"
-cluster_start
+RAFTFS=$level_6/raftfs cluster_start
+must node_stop 3
+node_start 3
+must wait_for 30 cluster_is_one
 must ctl 1 set /f old
 old=$(end_version) || exit 1
 must ctl 1 set /f new

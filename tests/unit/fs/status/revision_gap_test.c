@@ -25,12 +25,14 @@ static const char *warning(const char *path, int64_t second)
 {
 	int64_t time_s = 2000000040 + second;
 	struct fs_revision_reader past;
-	uint64_t revision;
+	struct fs_dated_revision found;
 
-	assert_int_equal(fs_revision_at(fixture_reader(k), time_s, &revision),
+	assert_int_equal(fs_revision_at(fixture_reader(k), time_s, INT32_MAX,
+					&found),
 			 0);
-	assert_int_equal(
-		fs_revision_reader_init(&past, fixture_reader(k), revision), 0);
+	assert_int_equal(fs_revision_reader_init(&past, fixture_reader(k),
+						 found.revision),
+			 0);
 	buffer_reset(&text);
 	assert_int_equal(revision_gap_describe(&past, path, time_s, &text), 0);
 	return buffer_text(&text);

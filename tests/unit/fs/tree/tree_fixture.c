@@ -174,7 +174,8 @@ static void need_batch(struct tree_fixture *k)
 
 void fixture_end_session(struct tree_fixture *k, uint64_t session)
 {
-	struct kv_at at = {++k->index, k->time_ns, k->level, session};
+	struct kv_at at = {++k->index, k->time_ns, k->level, session,
+			   k->clock_ns};
 	struct session_change change;
 
 	need_batch(k);
@@ -225,6 +226,7 @@ static int apply(struct tree_fixture *k, struct bytes operation)
 		.session = k->session,
 		.index = ++k->index,
 		.time_ns = k->time_ns,
+		.clock_ns = k->clock_ns,
 		.level = k->level,
 	};
 

@@ -231,7 +231,6 @@ static void run_gc(struct leader *l, struct kv_reader *r)
 	*l = (struct leader){.gc = {.reader = r,
 				    .now_ns = at.time_ns,
 				    .level = LEVEL,
-				    .is_clock_right = true,
 				    .applied_everywhere = at.index,
 				    .held = is_held,
 				    .propose = collect}};

@@ -42,7 +42,7 @@ static int begin(void **state)
 	checker = (struct trust_self){.pinned = &pinned,
 				      .newest = &pinned,
 				      .secret = SECRET,
-				      .now_s = 99};
+				      .now.wall_s = 99};
 	caller = (struct trust_self){.newest = &later};
 	return 0;
 }
@@ -96,9 +96,26 @@ static void invitation_is_for_one_name_and_ends_in_time(void **state)
 	caller.invitation = bytes_of_text(INVITATION);
 	assert_true(trusts(3, 3));
 	assert_false(trusts(4, 4));
-	checker.now_s = 100;
+	checker.now.wall_s = 100;
 	assert_false(trusts(3, 3));
 	assert_denial(WIRE_DENIED_EXPIRED);
+}
+
+static void a_wall_clock_cannot_lengthen_an_invitation(void **state)
+{
+	const uint64_t hour_ns = UINT64_C(3600000000000);
+
+	(void)state;
+	caller.invitation = bytes_of_text(INVITATION);
+	checker.now.cluster_ns = AGE_CLOCK_START_NS + hour_ns - 1;
+	assert_true(trusts(3, 3));
+	checker.now.cluster_ns++; /* it was made before the clock's start */
+	assert_false(trusts(3, 3));
+
+	pinned.members[2].invitation.made_ns = checker.now.cluster_ns;
+	assert_true(trusts(3, 3));
+	checker.now.cluster_ns += hour_ns;
+	assert_false(trusts(3, 3));
 }
 
 static void invitation_works_once(void **state)
@@ -176,6 +193,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(
 			invitation_is_for_one_name_and_ends_in_time, begin,
 			end),
+		cmocka_unit_test_setup_teardown(
+			a_wall_clock_cannot_lengthen_an_invitation, begin, end),
 		cmocka_unit_test_setup_teardown(invitation_works_once, begin,
 						end),
 		cmocka_unit_test_setup_teardown(

@@ -103,10 +103,11 @@ static bool on_held(const struct kv_gc *t, uint64_t id)
 static void gc(bool is_clock_right, bool is_disk_low)
 {
 	struct kv_gc t = {
-		.now_ns = k->time_ns + 60 * SECOND_NS,
+		.now_ns = k->clock_ns != 0 ? k->clock_ns
+					   : k->time_ns + 60 * SECOND_NS,
 		.applied_everywhere = UINT64_MAX,
 		.level = k->level,
-		.is_clock_right = is_clock_right,
+		.is_clock_in_doubt = !is_clock_right,
 		.is_disk_low = is_disk_low,
 		.held = on_held,
 		.propose = on_propose,
@@ -363,7 +364,7 @@ static void a_time_shows_no_later_change(void **state)
 {
 	const int64_t start_s = (int64_t)(k->time_ns / SECOND_NS);
 	static const int64_t expected[][2] = {{0, 1}, {1, 2}, {61, 2}, {62, 3}};
-	uint64_t revision;
+	struct fs_dated_revision found;
 
 	(void)state;
 	assert_int_equal(fixture_set(k, FS_ROOT, "f", "0"), 0);
@@ -371,14 +372,15 @@ static void a_time_shows_no_later_change(void **state)
 	assert_int_equal(fixture_set(k, FS_ROOT, "f", "60"), 0);
 	assert_int_equal(fixture_set(k, FS_ROOT, "f", "61"), 0);
 	assert_int_equal(fs_revision_at(fixture_reader(k), start_s - 1,
-					&revision),
+					INT32_MAX, &found),
 			 -ERANGE);
 	for (size_t i = 0; i < 4; i++) {
 		assert_int_equal(fs_revision_at(fixture_reader(k),
 						start_s + expected[i][0],
-						&revision),
+						INT32_MAX, &found),
 				 0);
-		assert_int_equal(revision, expected[i][1]);
+		assert_int_equal(found.revision, expected[i][1]);
+		assert_false(found.is_in_doubt);
 	}
 }
 
@@ -432,6 +434,87 @@ static void versions_expire_only_by_a_right_clock(void **state)
 	assert_string_equal(shown("/f", 3), "(expired)");
 	assert_int_equal(used_bytes(), 0);
 	assert_int_equal(fixture_keys(k, KEY_BLOCK), 1);
+}
+
+static void versions_expire_by_the_cluster_clock_alone(void **state)
+{
+	(void)state;
+	replace("f", 'a');
+	k->time_ns += 400 * DAY_NS;
+	replace("f", 'b'); /* the last change before the clock starts */
+	k->level = FS_LEVEL_EMPTYING;
+	k->clock_ns = AGE_CLOCK_START_NS + DAY_NS;
+	replace("f", 'c');
+	k->time_ns -= 800 * DAY_NS;
+	k->clock_ns += DAY_NS;
+	replace("f", 'd');
+
+	k->clock_ns = AGE_CLOCK_START_NS + 30 * DAY_NS - 1;
+	gc(true, false);
+	assert_int_equal(revisions().oldest, 1);
+	k->clock_ns++;
+	gc(true, false);
+	assert_string_equal(shown("/f", revisions().oldest), "bbb");
+	k->clock_ns += DAY_NS + SECOND_NS;
+	gc(true, false);
+	assert_string_equal(shown("/f", revisions().oldest), "ccc");
+}
+
+static void set_on_day(uint64_t day, const char *text)
+{
+	k->time_ns = (20000 + day) * DAY_NS;
+	assert_int_equal(fixture_set(k, FS_ROOT, "f", text), 0);
+}
+
+/* Return what /f had at noon of that day, and "?" if that is in doubt. */
+static const char *shown_on_day(int64_t day, int64_t today)
+{
+	static char text[32];
+	struct fs_dated_revision found;
+
+	assert_int_equal(
+		fs_revision_at(fixture_reader(k), (20000 + day) * 86400 + 43200,
+			       (20000 + today) * 86400 + 43200, &found),
+		0);
+	(void)snprintf(text, sizeof text, "%s%s", shown("/f", found.revision),
+		       found.is_in_doubt ? "?" : "");
+	return text;
+}
+
+static void a_date_is_searched_in_the_newest_stretch_first(void **state)
+{
+	(void)state;
+	k->level = FS_LEVEL_EMPTYING;
+	k->clock_ns = AGE_CLOCK_START_NS;
+	set_on_day(1, "one");
+	set_on_day(2, "two");
+	for (uint64_t day = 3000; day < 3010; day++) {
+		set_on_day(day, "far");
+	}
+	assert_string_equal(shown_on_day(4, 4), "far?");
+	assert_string_equal(shown_on_day(3, 4), "two?");
+
+	set_on_day(6, "six");
+	set_on_day(10, "ten");
+	set_on_day(12, "end");
+	assert_string_equal(shown_on_day(1, 20), "one");
+	assert_string_equal(shown_on_day(4, 20), "two?");
+	assert_string_equal(shown_on_day(7, 20), "six?");
+	assert_string_equal(shown_on_day(11, 20), "ten?");
+	assert_string_equal(shown_on_day(20, 20), "end?");
+}
+
+static void a_clock_that_was_behind_leaves_later_dates_certain(void **state)
+{
+	(void)state;
+	k->level = FS_LEVEL_EMPTYING;
+	k->clock_ns = AGE_CLOCK_START_NS;
+	set_on_day(6, "six");
+	set_on_day(8, "mid");
+	set_on_day(1, "one");
+	set_on_day(10, "ten");
+	assert_string_equal(shown_on_day(7, 20), "one?");
+	assert_string_equal(shown_on_day(10, 20), "ten");
 }
 
 /* Make eight files of 1 MiB, and remove them a minute later. */
@@ -595,6 +678,9 @@ int main(void)
 		TEST(a_large_file_is_shown_until_its_content_changes),
 		TEST(replacing_by_rename_counts_as_versions),
 		TEST(versions_expire_only_by_a_right_clock),
+		TEST(versions_expire_by_the_cluster_clock_alone),
+		TEST(a_date_is_searched_in_the_newest_stretch_first),
+		TEST(a_clock_that_was_behind_leaves_later_dates_certain),
 		TEST(removing_frees_a_full_tree_and_a_full_disk),
 		TEST(a_removal_beyond_the_limit_keeps_what_fits),
 		TEST(copies_for_one_batch_are_bounded),

@@ -101,7 +101,8 @@ static void THEN(const char *expected)
 
 static void on_propose(const struct kv_gc *t, struct bytes operation)
 {
-	fixture.time_ns = t->now_ns;
+	(void)t;
+	fixture.time_ns = now_ns;
 	OK(fixture_apply_bytes(&fixture, operation));
 }
 
@@ -111,7 +112,8 @@ static void WHEN_SECONDS_PASS(uint64_t seconds)
 			   .propose = on_propose};
 
 	now_ns += seconds * SECOND;
-	gc.now_ns = now_ns;
+	fixture.clock_ns += fixture.clock_ns != 0 ? seconds * SECOND : 0;
+	gc.now_ns = fixture.clock_ns != 0 ? fixture.clock_ns : now_ns;
 	fixture.machine.gc(fixture.machine.context, &gc);
 }
 
@@ -158,6 +160,22 @@ static void a_reader_yields_for_as_long_as_the_writer_had_waited(void **state)
 	OK(TRY('a', READ, 0, 9));
 	OK(WAIT('b', WRITE, 0, 9));
 	WHEN_SECONDS_PASS(5);
+	OK(WAIT('c', READ, 0, 9));
+	WHEN_SECONDS_PASS(4);
+	THEN("a:r0-9 b?w0-9 c?r0-9 ");
+	WHEN_SECONDS_PASS(1);
+	THEN("a:r0-9 c:r0-9 b?w0-9 ");
+}
+
+static void a_step_of_the_wall_clock_does_not_count_as_waiting(void **state)
+{
+	(void)state;
+	fixture.level = FS_LEVEL_WAIVERS;
+	OK(TRY('a', READ, 0, 9));
+	OK(WAIT('b', WRITE, 0, 9));
+	fixture.clock_ns = AGE_CLOCK_START_NS;
+	WHEN_SECONDS_PASS(5);
+	now_ns += 86400 * SECOND;
 	OK(WAIT('c', READ, 0, 9));
 	WHEN_SECONDS_PASS(4);
 	THEN("a:r0-9 b?w0-9 c?r0-9 ");
@@ -353,6 +371,7 @@ int main(void)
 		TEST(flock_and_record_locks_ignore_each_other),
 		TEST(waiting_requests_are_granted_in_order),
 		TEST(a_reader_yields_for_as_long_as_the_writer_had_waited),
+		TEST(a_step_of_the_wall_clock_does_not_count_as_waiting),
 		TEST(a_holder_does_not_yield_to_a_request_that_waits_for_it),
 		TEST(a_granted_downgrade_lets_an_older_reader_in),
 		TEST(two_flock_upgrades_do_not_wait_for_each_other),

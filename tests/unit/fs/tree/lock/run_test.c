@@ -389,6 +389,21 @@ static void a_wrong_clock_does_not_prevent_runs_for_years(void **state)
 	OK(check('b', 60000, 0));
 }
 
+static void the_wall_clock_can_only_shorten_a_cooldown(void **state)
+{
+	(void)state;
+	fixture.level = FS_LEVEL_WAIVERS;
+	fixture.clock_ns = AGE_CLOCK_START_NS + YEAR;
+	(void)GIVEN_RUN('a');
+	fixture.clock_ns += 59 * SECOND;
+	now_ns += 60 * SECOND; /* all nodes were off for a second */
+	OK(check('b', 60000, 0));
+	now_ns -= 10 * YEAR;
+	assert_int_equal(check('b', 60000, 0), EALREADY);
+	fixture.clock_ns += SECOND;
+	OK(check('b', 60000, 0));
+}
+
 static void only_a_fresh_grant_to_another_counts_as_a_run(void **state)
 {
 	(void)state;
@@ -486,6 +501,7 @@ int main(void)
 		TEST(a_cooldown_counts_from_the_last_begin),
 		TEST(a_reader_holds_back_only_readers),
 		TEST(a_wrong_clock_does_not_prevent_runs_for_years),
+		TEST(the_wall_clock_can_only_shorten_a_cooldown),
 		TEST(only_a_fresh_grant_to_another_counts_as_a_run),
 		TEST(fences_rise_whatever_the_clock_does),
 		TEST(fences_rise_in_a_tree_from_an_older_backup),

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# long
+# limit: 300
+# future_stamps.sh - a cluster of 0.4.0 has deleted files and replaced a directory while
+# its clocks were ten years ahead. After the upgrade to level 7, that garbage is freed.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/clocks.sh
+. tests/lib/sh/guard.sh
+. tests/lib/sh/two_releases.sh
+
+set_all() { for n in 1 2 3; do set_wall_clock "$n" "$1"; done; } # SECONDS
+site_uses() { ctl 1 limits /site --json | grep -q "\"bytes_used\": $1\b"; } # BYTES
+
+guard_begin 3
+clocks_begin
+for n in 1 2 3; do clocked "$n" launch "$n" "$old/raftfs"; done
+must wait_for 30 cluster_is_one
+must mkdir "${MNT[1]}/site" "$CLUSTER_DIR/site"
+must ctl 1 limits /site --bytes 2M >/dev/null
+head -c 400K /dev/urandom | tee "$CLUSTER_DIR/site/page" >"${MNT[1]}/site/key"
+must ctl 1 set /f before
+
+set_all $((3650 * 86400))
+must ctl 1 apply "$CLUSTER_DIR/site" /site >/dev/null
+must ctl 1 set /f ahead
+must ctl 1 apply "$CLUSTER_DIR/site" /site >/dev/null
+set_all 0
+must ctl 1 set /f after
+sleep 15 # garbage is freed after 10 s
+! site_uses 409600 || fail "the release has freed the garbage"
+
+for n in 1 2 3; do clocked "$n" restart "$n" "$BUILT"; done
+must ctl 1 level now
+must wait_for 20 all_are_at 7
+must wait_for 90 site_uses 409600
+must ctl 1 forget --wait /site/key
+must test "$(ctl 2 show /f@0s 2>/dev/null)" = after
