@@ -9,7 +9,7 @@ from dataclasses import replace
 from random import Random
 from typing import Callable
 
-from plan import DATABASES, FILES, NODES, Plan, Program, Step
+from plan import CLOCK_STEPS, DATABASES, FILES, NODES, Plan, Program, Step
 
 PROGRAMS = 32
 CELLS = 4  # offsets and sizes stay below, except by appending
@@ -60,7 +60,15 @@ def draw_faults(random: Random, seed: int, victim: int) -> list[Step]:
     add("settle")
     if random.random() < 0.2:
         add(random.choice(("write-back", "evict")), victim)
-    return faults
+    return with_clock_steps(Random(f"clocks {seed}"), faults) if seed % 11 < 4 else faults
+
+
+def with_clock_steps(random: Random, faults: list[Step]) -> list[Step]:
+    """Mostly the clock of n1 is wrong, because it leads at first."""
+    for _ in range(random.randint(1, 3)):
+        words = random.choice(list(CLOCK_STEPS)), str(random.choice((1, *NODES)))
+        faults.insert(random.randrange(len(faults)), Step(0, "", words))
+    return [replace(fault, phase=phase) for phase, fault in enumerate(faults)]
 
 
 class Author:

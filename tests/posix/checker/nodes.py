@@ -14,7 +14,7 @@ from datetime import datetime
 from pathlib import Path
 
 from history import NEVER, Episode
-from plan import NODES, Plan
+from plan import CLOCK_STEPS, NODES, Plan
 
 SLOW = int(os.environ.get("SLOW", "1"))
 SESSION_SECONDS = 2
@@ -35,7 +35,9 @@ class Nodes:
         options = ["--hard"] * plan.is_hard + [
             "--reads", plan.reads, "--session-timeout", str(SESSION_SECONDS),
             "--timeout", str(TIMEOUT_SECONDS)]
+        steps_clocks = any(fault.words[0] in CLOCK_STEPS for fault in plan.faults)
         self.shell = subprocess.Popen([str(Path(__file__).with_name("nodes.sh")), *options],
+                                      env={**os.environ, "STEPS_CLOCKS": "1" * steps_clocks},
                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         self.output = asyncio.StreamReader()
         self.directory = Path()
@@ -100,7 +102,10 @@ class Nodes:
         if kind in NEED_DAEMON:
             await self.ask_health(node)
         self.faults.append((time.monotonic(), f"{kind} n{node}" if node else kind))
-        await getattr(self, kind.replace("-", "_"))(*[node] * bool(node))
+        if kind in CLOCK_STEPS:
+            await self.run("set_wall_clock", node, CLOCK_STEPS[kind])
+        else:
+            await getattr(self, kind.replace("-", "_"))(*[node] * bool(node))
 
     async def begin_lasting(self, kind: str, node: int, function: str, *facts: str) -> None:
         self.note(node, *facts)
@@ -218,8 +223,11 @@ class Nodes:
 
     def logged(self, pattern: str, node: int) -> list[float]:
         """Return the times at which the node has logged such a line."""
-        offset = time.time() - time.monotonic()
-        return [datetime.fromisoformat(stamp + "+00:00").timestamp() - offset
+        def moment(stamp: str) -> float:
+            ago = time.time() - datetime.fromisoformat(stamp + "+00:00").timestamp()
+            return time.monotonic() - min((ago + step for step in CLOCK_STEPS.values()), key=abs)
+
+        return [moment(stamp)
                 for stamp in re.findall(rf"^(\S+)Z .*(?:{pattern})", self.log(node), re.M)]
 
     def read_logs(self) -> None:

@@ -3,9 +3,11 @@
 # usage: nodes.sh OPTION...
 # nodes.sh - starts three nodes for nodes.py, and runs the functions that it names on stdin.
 # The output of each ends with the line "done". At the end of the input, all is removed.
+# With STEPS_CLOCKS, the wall clocks of the nodes can be set.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
+. tests/lib/sh/clocks.sh
 . tests/lib/sh/guard.sh
 . tests/lib/sh/holder.sh
 . tests/lib/sh/services.sh
@@ -13,6 +15,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 DISK_MIB=512
 LIMITED=programs # the directory of all programs
 
+launch() { ${STEPS_CLOCKS:+clocked "$1"} kept_launch "$1"; }
 begin() { # OPTION...
 	local n
 	CLUSTER_NET=netns
@@ -20,11 +23,12 @@ begin() { # OPTION...
 	trap end EXIT
 	holder_begin
 	must chmod 755 "$CLUSTER_DIR"
+	[ -z "${STEPS_CLOCKS:-}" ] || clocks_begin
 	NODE_OPTIONS+=" $*"
 	for n in 1 2 3; do
 		cluster_state "mount ${DATA[n]}"
 		must mount --mkdir -t tmpfs -o "size=${DISK_MIB}m,mode=0700" disk "${DATA[n]}"
-		kept_launch "$n"
+		launch "$n"
 	done
 	wait_for 30 ctl 1 mkdir -p "/$LIMITED" 2>/dev/null || fail "the nodes do not start"
 	wait_for 30 free_directory 2>/dev/null || fail "the directory gets no limit"
@@ -62,7 +66,7 @@ kill_with_guard() {
 	wait_for 15 flock --nonblock "${DATA[$1]}/lock" true || fail "n$1 keeps its data"
 }
 stop() { SLOW=$((6 * SLOW)) node_stop "$1" || fail "n$1 exits with an error"; }
-start() { kept_launch "$1" && comes_back "$1"; }
+start() { launch "$1" && comes_back "$1"; }
 upgrade() { ctl "$1" upgrade && comes_back "$1"; } # It may be refused in an outage.
 freeze_daemon() { freeze "$(daemon_of "$1")"; }
 thaw_daemon() { must kill -CONT "$(daemon_of "$1")"; }

@@ -18,6 +18,9 @@ from dataclasses import dataclass
 NODES = (1, 2, 3)
 FILES = ("f", "g")
 DATABASES = ("journal", "wal", "lmdb")
+# These faults put a node's wall clock so many seconds ahead. They excuse nothing.
+CLOCK_STEPS = {"clock-right": 0, "clock-day-ahead": 90_000, "clock-day-behind": -90_000,
+               "clock-years-ahead": 320_000_000, "clock-years-behind": -320_000_000}
 
 
 @dataclass(frozen=True)
