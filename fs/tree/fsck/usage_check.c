@@ -87,8 +87,8 @@ static bool on_counted(void *context, struct bytes key, struct bytes value)
 					 "OC1: an orphan is miscounted");
 	}
 	ledger_open(&t->ledger, count.account)->inode_count--;
-	t->sum.bytes += count.uncharged_bytes;
-	t->sum.inodes++;
+	t->sum.bytes += orphan_count_in_tree(&count).bytes;
+	t->sum.inodes += orphan_count_in_tree(&count).inodes;
 	quota_check_add(t->k, count.quota,
 			(struct usage_part){count.uncharged_bytes, 1});
 	return true;

@@ -79,8 +79,9 @@ int counters_get(struct kv_reader *r, struct counters *counters)
 
 void counters_put(struct kv_batch *b, const struct counters *counters)
 {
-	bool has_parts =
-		counters->counted_below != 0 || counters->orphans.inodes != 0;
+	bool has_parts = counters->counted_below != 0 ||
+			 counters->orphans.inodes != 0 ||
+			 counters->orphans.bytes != 0;
 	uint8_t value[WITH_PARTS_BYTES] = {RECORD_VERSION, has_parts,
 					   counters->has_quotas};
 	struct key key;

@@ -2,9 +2,9 @@
 /* orphan_count.c - the record of a counted orphan:
  *
  *    0  1  version          8  8  log index
- *    1  3  zero            16  8  bytes
- *    4  4  account         24  8  uncharged bytes
- *                          32  8  quota, unless that is 0 */
+ *    1  1  excess          16  8  bytes
+ *    2  2  zero            24  8  uncharged bytes
+ *    4  4  account         32  8  quota, unless that is 0 */
 #include "fs/tree/records/orphan_count.h"
 
 #include "fs/tree/records/key.h"
@@ -12,6 +12,7 @@
 #include "fs/tree/records/orphan.h"
 
 enum { COUNT_BYTES = 32, WITH_QUOTA_BYTES = 40, NUMBER_KEY_BYTES = 9 };
+enum { EXCESS_BYTES = 1, EXCESS_INODE = 2 };
 
 int orphan_count_decode(struct bytes key, struct bytes value,
 			struct orphan_count *count)
@@ -21,6 +22,7 @@ int orphan_count_decode(struct bytes key, struct bytes value,
 		return -EUCLEAN;
 	}
 	*count = (struct orphan_count){
+		.excess = value.data[1],
 		.account = get_le32(value.data + 4),
 		.index = get_le64(value.data + 8),
 		.bytes = get_le64(value.data + 16),
@@ -49,16 +51,40 @@ static int get(struct kv_reader *r, uint64_t ino, struct orphan_count *count)
 
 /* --- Counting ------------------------------------------------------------- */
 
+struct usage_part orphan_count_in_tree(const struct orphan_count *count)
+{
+	return (struct usage_part){
+		.bytes = count->excess & EXCESS_BYTES ? 0
+						      : count->uncharged_bytes,
+		.inodes = count->excess & EXCESS_INODE ? 0 : 1,
+	};
+}
+
+/* OC3 */
+static uint8_t excess_of(struct change *c, const struct inode *inode)
+{
+	struct usage_part content = {
+		.bytes = inode->stored + inode->xattr_bytes - inode->charged};
+	struct usage_part itself = {.inodes = 1};
+
+	if (c->at->level < FS_LEVEL_EXCESS) {
+		return 0;
+	}
+	return (quota_require_room(c, inode, content) != 0 ? EXCESS_BYTES : 0) |
+	       (quota_require_room(c, inode, itself) != 0 ? EXCESS_INODE : 0);
+}
+
 /* Add an orphan to the sums of OC2, or subtract it if sign is -1. */
 static void add(struct change *c, struct ledger *l,
 		const struct orphan_count *count, int sign)
 {
 	struct account *a = ledger_open(l, count->account);
+	struct usage_part in_tree = orphan_count_in_tree(count);
 
 	a->amount += (uint64_t)sign * count->bytes;
 	a->inode_count += (uint64_t)sign;
-	c->counters.orphans.bytes += (uint64_t)sign * count->uncharged_bytes;
-	c->counters.orphans.inodes += (uint64_t)sign;
+	c->counters.orphans.bytes += (uint64_t)sign * in_tree.bytes;
+	c->counters.orphans.inodes += (uint64_t)sign * in_tree.inodes;
 	c->counters_changed = true;
 	quota_add_to(c, count->quota, sign * (int64_t)count->uncharged_bytes,
 		     sign);
@@ -67,7 +93,7 @@ static void add(struct change *c, struct ledger *l,
 static void put(struct change *c, struct ledger *l, const struct inode *inode,
 		struct orphan_count count)
 {
-	uint8_t value[WITH_QUOTA_BYTES] = {RECORD_VERSION};
+	uint8_t value[WITH_QUOTA_BYTES] = {RECORD_VERSION, count.excess};
 	struct key key;
 
 	count.bytes = inode->stored + inode->xattr_bytes;
@@ -100,6 +126,7 @@ static int recount(struct change *c, const struct orphan_count *old,
 		add(c, &l, old, -1);
 	} else if (rc == 0) {
 		count.account = ledger_admit(&l, inode->attr.uid);
+		count.excess = excess_of(c, inode);
 	}
 	if (rc == 0 && inode != NULL) {
 		put(c, &l, inode, count);

@@ -10,7 +10,7 @@
  *   QU1  An inode is charged to the quota whose number it has, unless it is the top.
  *        Each of its names is in a directory with that number. So quotas do not nest.
  *   QU2  `used` is what the inodes that are charged to the quota add to
- *        counters_total().
+ *        counters_total(), plus their excess (orphan_count.h, OC3).
  *   QU3  The record exists as long as an inode has its number, and counts those
  *        inodes. So the limits hold for open files after their directory is gone.
  *   QU4  `top` is the only top with that number, or has been purged. It has a copy

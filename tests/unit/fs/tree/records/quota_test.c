@@ -10,6 +10,7 @@
 
 #include "fs/tree/content/block.h"
 #include "fs/tree/records/key.h"
+#include "fs/tree/records/orphan_count.h"
 #include "fs/tree/records/quota.h"
 #include "tests/lib/models/treegen.h"
 #include "tests/unit/fs/tree/tree_gc.h"
@@ -213,6 +214,50 @@ static void an_open_file_stays_bound_after_its_directory_is_gone(void **state)
 	assert_used(k, gc.held_ino, 10000, 1);
 	when_all_is_collected(k, &(struct tree_gc){0});
 	assert_int_equal(fixture_keys(k, 'Q'), 0);
+}
+
+/* Write and delete three files of 9000 bytes, and only then have them counted.
+ * Return by how much the use of the tree has grown. */
+static struct usage_part keep_three_files(struct tree_fixture *k, uint64_t top)
+{
+	struct fs_op count = {.kind = FS_OP_COUNT_ORPHANS};
+	struct fs_usage before = fixture_usage(k);
+
+	while (count.ino_count < 3) {
+		uint64_t file = GIVEN_FILE(k, top, "f");
+
+		assert_int_equal(fixture_fill(k, file, 0, 9000, 'x', 0), 0);
+		assert_int_equal(fixture_unlink(k, top, "f"), 0);
+		count.inos[count.ino_count++] = file;
+	}
+	assert_int_equal(fixture_apply(k, &count), 0);
+	assert_used(k, top, 27000, 3);
+	return (struct usage_part){
+		fixture_usage(k).bytes_used - before.bytes_used,
+		fixture_usage(k).inodes_used - before.inodes_used};
+}
+
+static void
+deleted_files_beyond_a_limit_take_no_room_from_the_tree(void **state)
+{
+	struct tree_fixture *k = *state;
+	uint64_t old = given_limited(k, FS_ROOT, "old", 10000, 2);
+	uint64_t by_bytes = given_limited(k, FS_ROOT, "bytes", 10000, 0);
+	uint64_t by_inodes = given_limited(k, FS_ROOT, "inodes", 0, 2);
+	struct usage_part grown = keep_three_files(k, old);
+
+	assert_true(grown.bytes == 27000 && grown.inodes == 3); /* level 6 */
+	k->level = FS_LEVEL_EXCESS;
+	grown = keep_three_files(k, by_bytes);
+	assert_true(grown.bytes == 9000 && grown.inodes == 3);
+	grown = keep_three_files(k, by_inodes);
+	assert_true(grown.bytes == 27000 && grown.inodes == 2);
+	assert_int_equal(fixture_set(k, by_bytes, "more", "x"), ENOSPC);
+	assert_int_equal(fixture_set(k, by_inodes, "more", "x"), ENOSPC);
+
+	when_all_is_collected(k, &(struct tree_gc){0});
+	assert_used(k, by_bytes, 0, 0);
+	assert_int_equal(fixture_usage(k).bytes_used, 0);
 }
 
 static void the_end_of_a_session_frees_its_registered_files(void **state)
@@ -557,6 +602,8 @@ int main(void)
 		TREE_TEST(scattered_bytes_count_with_their_padding),
 		TREE_TEST(above_a_lowered_limit_removing_works),
 		TREE_TEST(an_open_file_stays_bound_after_its_directory_is_gone),
+		TREE_TEST(
+			deleted_files_beyond_a_limit_take_no_room_from_the_tree),
 		TREE_TEST(the_end_of_a_session_frees_its_registered_files),
 		TREE_TEST(only_the_directory_itself_moves),
 		TREE_TEST(files_outside_pay_nothing),
