@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "fs/mount/inotify/inotify.h"
+#include "fs/mount/request/deleted_files.h"
 #include "fs/mount/request/mount_internal.h"
 
 atomic_uint *kernel_user_begin(struct kernel_user *u, enum metric_op kind)
@@ -57,9 +58,11 @@ void kernel_user_start(struct mount *m)
 {
 	m->user.callbacks = (struct kv_user){m, settled, uses};
 	kv_set_user(m->kv, &m->user.callbacks);
+	m->user.deleted = deleted_files_start(m);
 }
 
 void kernel_user_stop(struct mount *m)
 {
+	deleted_files_stop(m->user.deleted);
 	kv_set_user(m->kv, NULL);
 }

@@ -35,6 +35,7 @@ struct kernel_user {
 	atomic_uint requests[2];
 	uint64_t epoch_index; /* applied before this epoch began */
 	uint64_t settled_index;
+	struct deleted_files *deleted; /* deleted_files.h */
 };
 
 /* After m->inotify is set, and before the first request. */

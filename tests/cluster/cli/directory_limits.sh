@@ -90,6 +90,16 @@ a_database_survives_its_limit() {
 	must in_time rm -r "$B/sql"
 }
 
+deleted_files_in_use_count() {
+	local name
+	must ctl 1 mkdir /scratch
+	for name in closed open replaced path empty remote; do
+		given_limited "/scratch/$name" --bytes 64K --inodes 10
+	done
+	must within $((60 * SLOW)) python3 tests/cluster/cli/deleted_files.py {"$A","$B"}/scratch
+	must in_time rm -r "$A/scratch"
+}
+
 only_an_administrator_changes_limits() {
 	mentions 1 'No data available' ioctl "$A/v/b"
 	mentions 1 'not permitted' in_time setpriv --reuid 65534 --regid 65534 --clear-groups \
@@ -177,7 +187,7 @@ cluster_start
 must chmod 755 "$CLUSTER_DIR"
 A=${MNT[1]} B=${MNT[2]}
 for promise in bad_arguments_are_explained writers_on_all_nodes_meet_the_limits_exactly \
-	nothing_crosses_the_boundary a_database_survives_its_limit \
+	nothing_crosses_the_boundary a_database_survives_its_limit deleted_files_in_use_count \
 	only_an_administrator_changes_limits a_full_tree_names_who_has_most \
 	new_content_may_take_the_place_of_old a_restore_brings_limits_back \
 	limits_outlast_restarts_and_backups; do
