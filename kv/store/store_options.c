@@ -41,6 +41,9 @@ enum {
 	REMOVED_TRIGGER = 512,
 	BLOOM_BITS = 10,
 	MANIFEST_BYTES = 64 << 10, /* preallocated; the default is 4 MiB */
+	/* Each flush appends to the manifest, and each backup and snapshot copies it.
+	 * At this size it is rewritten; the default is 1 GiB. */
+	MANIFEST_BYTES_MAX = 256 << 10,
 	INFO_LOG_FATAL = 4,
 	TABLE_FORMAT = 5,
 	TABLE_CHECKSUM_XXH3 = 4,
@@ -166,6 +169,7 @@ rocksdb_options_t *rocks_options_new(const char *path)
 	rocksdb_options_set_max_open_files(o, OPEN_FILES);
 	rocksdb_options_set_max_background_jobs(o, BACKGROUND_JOBS);
 	rocksdb_options_set_manifest_preallocation_size(o, MANIFEST_BYTES);
+	rocksdb_options_set_max_manifest_file_size(o, MANIFEST_BYTES_MAX);
 	rocksdb_options_set_info_log_level(o, INFO_LOG_FATAL);
 	rocksdb_options_set_stats_dump_period_sec(o, 0);
 	return o;

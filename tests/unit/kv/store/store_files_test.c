@@ -177,6 +177,37 @@ static void the_manifest_does_not_name_the_database(void **state)
 	buffer_deinit(&manifest);
 }
 
+/* The record of each new table has its first and its last key. So with a key of
+ * 16 KiB, the flushes write more than 1 MiB to manifests. */
+static void the_manifest_does_not_grow_with_the_flushes(void **state)
+{
+	static char key[16 << 10];
+	struct disk *d = *state;
+	struct buffer manifest = {0};
+	struct buffer value = {0};
+
+	memset(key, 'k', sizeof key);
+	GIVEN_STORE(d);
+	for (int i = 0; i < 32; i++) {
+		struct kv_batch *b = d->store->ops->begin(d->store, NULL, NULL);
+
+		kv_put(b, bytes_of(key, sizeof key), bytes_of(&i, sizeof i));
+		assert_int_equal(d->store->ops->commit(d->store, b), 0);
+		assert_int_equal(d->store->ops->flush(d->store), 0);
+	}
+	close_store(d);
+
+	read_file(d, "MANIFEST", &manifest);
+	assert_in_range(manifest.size, 1, 768 << 10);
+	GIVEN_STORE(d);
+	assert_int_equal(kv_get(&d->store->reader, bytes_of(key, sizeof key),
+				&value),
+			 0);
+	assert_memory_equal(value.data, &(int){31}, sizeof(int));
+	buffer_deinit(&manifest);
+	buffer_deinit(&value);
+}
+
 /* RocksDB would write 17 KB of log at each opening, and keep two such files. */
 static void no_log_of_its_own_is_left(void **state)
 {
@@ -233,6 +264,7 @@ int main(void)
 		FILES_TEST(a_table_is_of_the_form_that_all_builds_read),
 		FILES_TEST(a_table_of_a_later_form_is_no_damage),
 		FILES_TEST(the_manifest_does_not_name_the_database),
+		FILES_TEST(the_manifest_does_not_grow_with_the_flushes),
 		FILES_TEST(no_log_of_its_own_is_left),
 		FILES_TEST(closing_does_not_flush),
 	};
