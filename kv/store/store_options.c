@@ -72,9 +72,10 @@ static rocksdb_options_t *named_options(void)
 		/* What is not flushed is in the Raft log, or will be removed
 		 * with the directory. */
 		"avoid_flush_during_shutdown=true",
-		/* Nothing reads the options file, and there may be no space for
-		 * it. */
-		"fail_if_options_file_error=false",
+		/* RocksDB 10.2 has lost this option, and always fails to open
+		 * if it cannot write its options file. So all versions are made
+		 * to. The caller frees space for an opening anyway. */
+		"fail_if_options_file_error=true",
 		/* SF3 */
 		"write_dbid_to_manifest=false",
 		/* Otherwise COMPACTION_BYTES does not bound what a compaction

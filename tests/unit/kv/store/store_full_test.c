@@ -2,6 +2,7 @@
 /* Promise: a store that has found the disk full continues once there is free
  * space. If it keeps failing, reopening it clears the error. */
 #include <fcntl.h>
+#include <glob.h>
 #include <poll.h>
 #include <sched.h>
 #include <setjmp.h>
@@ -15,6 +16,7 @@
 
 #include <cmocka.h>
 
+#include "base/mem.h"
 #include "kv/store/store.h"
 
 enum { MIB = 1 << 20, KEYS = 10000, KEY_BYTES = 4096, STEP = 400 };
@@ -184,9 +186,46 @@ static void a_start_on_a_disk_without_a_free_byte_says_so(void **state)
 	buffer_deinit(&value);
 }
 
+/* Which file finds no space depends on how much is left. If it is the options file, the
+ * start fails in the same way, and so does not depend on the version of RocksDB. */
+static void a_start_with_little_space_works_or_says_so(void **state)
+{
+	struct disk *d = *state;
+	struct buffer problem = {0};
+	int rc = STATUS_NO_SPACE;
+	char *options;
+	glob_t found;
+
+	if (d->store == NULL) {
+		skip(); /* needs root */
+		return;
+	}
+	d->store->ops->close(d->store);
+	options = mem_printf("%s/OPTIONS-*", d->path);
+	assert_int_equal(glob(options, 0, NULL, &found), 0);
+	assert_int_equal(unlink(found.gl_pathv[0]), 0);
+	globfree(&found);
+	for (uint64_t left = 0; rc == STATUS_NO_SPACE; left += 4096) {
+		assert_in_range(left, 0, MIB);
+		(void)unlink(d->filler);
+		fill(d, left);
+		rc = store_open_rocksdb(d->path, &d->store, &problem);
+	}
+
+	assert_int_equal(rc, 0);
+	assert_int_equal(glob(options, 0, NULL, &found), 0);
+	assert_null(strstr(found.gl_pathv[found.gl_pathc - 1], ".dbtmp"));
+	globfree(&found);
+	mem_free(options);
+	buffer_deinit(&problem);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(
+			a_start_with_little_space_works_or_says_so, setup,
+			teardown),
 		cmocka_unit_test_setup_teardown(
 			a_start_on_a_disk_without_a_free_byte_says_so, setup,
 			teardown),
