@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "base/os/memory_limit.h"
 #include "base/status.h"
+#include "base/wait.h"
 #include "fs/mount/cache/read_ahead.h"
 #include "fs/mount/database/wal_frames.h"
 #include "fs/mount/database/wal_transaction.h"
@@ -152,7 +153,7 @@ static struct mount *mount_new(const struct mount_config *config)
 	}
 	pthread_mutex_init(&m->lock, NULL);
 	pthread_mutex_init(&m->common.lock, NULL);
-	pthread_cond_init(&m->common.idle, NULL);
+	wait_init(&m->common.idle);
 	LIST_INIT(&m->in_flight);
 	hard_init(&m->hard, &m->common);
 	wal_transactions_init(m);
@@ -281,8 +282,7 @@ static void drain(struct mount *m, bool is_served)
 
 	truncate_order_expire(m, UINT64_MAX);
 	hurry_all(m);
-	clock_gettime(CLOCK_REALTIME, &until);
-	until.tv_sec += DRAIN_SECONDS;
+	until = wait_until((uint64_t)DRAIN_SECONDS * 1000);
 	pthread_mutex_lock(&m->common.lock);
 	while (m->common.outstanding > 0) {
 		if (!is_served) {

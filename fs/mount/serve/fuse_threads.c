@@ -11,7 +11,7 @@
 #include "base/thread.h"
 #include "fs/mount/serve/request_serve.h"
 
-enum { WAKE_UP_NS = 10000000 };
+enum { JOIN_PAUSE_NS = 100000, JOINS_PER_SIGNAL = 50 };
 
 static void on_wake_up(int number)
 {
@@ -79,24 +79,21 @@ void fuse_threads_start(struct mount *m)
 
 /* A signal may arrive just before the read(2) that it has to interrupt, so it
  * is repeated. (The threads are not cancelled, because the thread sanitizer
- * cannot follow that inside libfuse.) */
+ * cannot follow that inside libfuse. The only timed join that it knows goes by
+ * the wall clock.) */
 void fuse_threads_stop(struct mount *m)
 {
 	size_t i;
 
 	atomic_store(&m->fuse_threads_stopping, true);
 	for (i = 0; i < FUSE_THREADS; i++) {
-		struct timespec until;
-
-		do {
-			pthread_kill(m->fuse_threads[i], SIGUSR1);
-			clock_gettime(CLOCK_REALTIME, &until);
-			until.tv_nsec += WAKE_UP_NS;
-			if (until.tv_nsec >= 1000000000) {
-				until.tv_nsec -= 1000000000;
-				until.tv_sec++;
+		for (unsigned tries = 0;
+		     pthread_tryjoin_np(m->fuse_threads[i], NULL) != 0;
+		     tries++) {
+			if (tries % JOINS_PER_SIGNAL == 0) {
+				pthread_kill(m->fuse_threads[i], SIGUSR1);
 			}
-		} while (pthread_timedjoin_np(m->fuse_threads[i], NULL,
-					      &until) != 0);
+			nanosleep(&(struct timespec){0, JOIN_PAUSE_NS}, NULL);
+		}
 	}
 }
