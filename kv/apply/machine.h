@@ -44,6 +44,9 @@ static inline uint64_t kv_at_stamp_ns(const struct kv_at *at)
  * STATUS_CORRUPT, STATUS_IO: the store failed. */
 MUST_USE int kv_sessions_sum(struct kv_reader *r, uint64_t *sum);
 
+/* STATUS_NOT_FOUND: the session has ended. STATUS_CORRUPT, STATUS_IO: the store failed. */
+MUST_USE int kv_session_find_live(struct kv_reader *r, uint64_t session);
+
 /* From this level on, a session that ends is kept (session.h, SE4). */
 enum { KV_LEVEL_KEPT_SESSIONS = 6 };
 /* Is the session `kept` kept, and does it belong to the node of the session

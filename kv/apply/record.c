@@ -303,6 +303,13 @@ int kv_sessions_sum(struct kv_reader *r, uint64_t *sum)
 	return session_each(r, add_id, sum);
 }
 
+int kv_session_find_live(struct kv_reader *r, uint64_t session)
+{
+	struct session found;
+
+	return session_load(r, session, &found);
+}
+
 int kv_session_find_kept(struct kv_reader *r, uint64_t kept, uint64_t live)
 {
 	struct session ended;

@@ -465,12 +465,18 @@ static void read_file(struct lock_file *f, struct kv_reader *r,
 	}
 }
 
-static void claim_each(struct locker *l, uint64_t session,
+/* The end of a session is in the state before this node is told of it. Such a state cannot
+ * tell which kept sessions are this node's, so return false and wait for the next session. */
+static bool claim_each(struct locker *l, uint64_t session,
 		       const struct claimant *all, size_t count)
 {
 	bool may_waive = kv_level(l->config.kv) >= FS_LEVEL_WAIVERS;
 	struct kv_view *view = kv_view_open(l->config.kv);
 
+	if (kv_session_find_live(&view->reader, session) == STATUS_NOT_FOUND) {
+		kv_view_close(l->config.kv, view);
+		return false;
+	}
 	for (size_t i = 0; i < count; i++) {
 		read_file(all[i].file, &view->reader, session);
 	}
@@ -488,6 +494,7 @@ static void claim_each(struct locker *l, uint64_t session,
 		lock_file_want_tick(all[i].file);
 	}
 	kv_view_close(l->config.kv, view);
+	return true;
 }
 
 /* Does the process have a lock in this session, and none that is lost? */
@@ -547,10 +554,10 @@ static bool claim_all(struct locker *l, uint64_t session)
 	for (size_t i = 0; i < count; i++) {
 		is_ready = is_ready && all[i].file->proposed == NULL;
 	}
+	is_ready =
+		is_ready && (count == 0 || claim_each(l, session, all, count));
 	if (!is_ready) {
 		locker_want_tick(l);
-	} else if (count > 0) {
-		claim_each(l, session, all, count);
 	}
 	mem_free(all);
 	return is_ready && l->reclaim_count == 0;

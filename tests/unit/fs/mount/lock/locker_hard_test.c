@@ -729,6 +729,25 @@ static void a_test_finds_a_lock_that_is_coming_back(void **state)
 	assert_int_equal(b.call.lock.type, FS_EXCLUSIVE);
 }
 
+/* A link that flaps can deliver the opening and the end of a session together. */
+static void
+locks_survive_a_session_that_ends_before_the_node_knows(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	begin_outage();
+	fixture_open_session(&node.fixture, node.session, 2);
+	fixture_end_session(&node.fixture, node.session);
+	node.is_cut_off = false;
+	pass(20);
+	assert_int_equal(node.lost_pid, 0);
+
+	node.session++;
+	end_outage();
+	commit_reclaim();
+	assert_int_equal(locker_sound_session(node.locker), node.session);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -766,6 +785,7 @@ int main(void)
 		TEST(a_change_that_is_left_behind_ends_its_session),
 		TEST(a_local_grant_defeats_the_dormant_lock_of_another_node),
 		TEST(a_test_finds_a_lock_that_is_coming_back),
+		TEST(locks_survive_a_session_that_ends_before_the_node_knows),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
