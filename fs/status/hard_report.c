@@ -2,6 +2,7 @@
 #include "fs/status/hard_report.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "fs/tree/tree.h"
 
@@ -41,6 +42,26 @@ bool hard_report_is_in_effect(const struct kv_status *s)
 	       hard_report_obstacle(s)[0] == '\0';
 }
 
+/* A kernel without the detector has no such files. */
+static bool is_set(const char *sysctl)
+{
+	FILE *file = fopen(sysctl, "re");
+	bool is = file != NULL && fgetc(file) > '0';
+
+	if (file != NULL) {
+		(void)fclose(file);
+	}
+	return is;
+}
+
+/* The kernel counts a call that waits for the lock of a file or a directory as a hung
+ * task. The settings can change at any time. */
+static bool panics_over_hung_tasks(void)
+{
+	return is_set("/proc/sys/kernel/hung_task_panic") &&
+	       is_set("/proc/sys/kernel/hung_task_timeout_secs");
+}
+
 void hard_report_health(const struct kv_status *s, struct health *h)
 {
 	struct hard_report_facts facts = hard_report_facts();
@@ -49,6 +70,13 @@ void hard_report_health(const struct kv_status *s, struct health *h)
 	if (obstacle[0] != '\0') {
 		health_note(h, "hard", "the mount is not hard yet, because %s",
 			    obstacle);
+	}
+	if (facts.is_wanted && panics_over_hung_tasks()) {
+		health_add(
+			h, HEALTH_WARNING, "mount",
+			"set kernel.hung_task_panic to 0, or hard = no",
+			"the kernel panics over hung tasks, and so it can "
+			"when calls wait in the hard mount during an outage");
 	}
 	if (facts.waiting_ms >= LONG_WAIT_MS) {
 		health_add(h, HEALTH_WARNING, "waiting",
