@@ -51,12 +51,18 @@ static size_t call_count(const struct waiting_calls *w)
 	return w->calls.size / sizeof(struct call);
 }
 
+static pid_t thread_of(const struct waiting_calls *w,
+		       struct fuse_in_header header)
+{
+	return w->has_foreign_pids ? 0 : (pid_t)header.pid;
+}
+
 /* The close of a program that is already exiting may bring no INTERRUPT. */
 static void examine_caller(const struct waiting_calls *w, struct call *call,
 			   struct bytes request)
 {
 	struct fuse_in_header header = kernel_request_header(request);
-	pid_t thread = w->has_foreign_pids ? 0 : (pid_t)header.pid;
+	pid_t thread = thread_of(w, header);
 	struct fuse_write_in in;
 	char name[32];
 
@@ -82,7 +88,7 @@ static struct call call_of(const struct waiting_calls *w, struct pending p,
 		return call;
 	}
 	call.due_ms = w->deadline_ms;
-	call.error = absence_error(header.opcode);
+	call.error = absence_error(header.opcode, thread_of(w, header));
 	if (takeover_state_head(w->state)->is_hard) {
 		examine_caller(w, &call, request);
 	}

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "fs/mount/handle/database_memory.h"
 #include "fs/mount/kernel/caller.h"
+#include "fs/mount/kernel/kubelet.h"
 #include "fs/mount/saved/kernel_request.h"
 
 enum { KEPT_FLUSHES_MAX = 1 << 16 };
@@ -32,9 +33,10 @@ struct absence {
 	bool is_inherited[TAKEOVER_STATE_REQUESTS_MAX + 1];
 };
 
-int absence_error(uint32_t opcode)
+int absence_error(uint32_t opcode, pid_t thread)
 {
-	return opcode == FUSE_LOOKUP ? ENOMEM : ETIMEDOUT;
+	return opcode == FUSE_LOOKUP ? ENOMEM
+				     : kubelet_error(opcode, thread, ETIMEDOUT);
 }
 
 static bool init_awaits_reply(void)

@@ -34,8 +34,8 @@
 
 /* Return the errno for a request that cannot be served in time. A LOOKUP gets
  * ENOMEM, because every other error but EINTR makes the kernel detach what is
- * mounted on the name or below it. */
-int absence_error(uint32_t opcode);
+ * mounted on the name or below it. thread: the caller, or 0 (kernel/kubelet.h). */
+int absence_error(uint32_t opcode, pid_t thread);
 
 /* It begins as zeros, apart from the first two fields. */
 struct absence_watch {

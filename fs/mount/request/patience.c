@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "fs/mount/hard/soft_callers.h"
 #include "fs/mount/kernel/caller.h"
+#include "fs/mount/kernel/kubelet.h"
 #include "fs/mount/request/lock_loss.h"
 
 enum { LOOK_MS = 250 };
@@ -42,7 +43,8 @@ static bool must_be_limited(struct request *r, bool is_first_look)
 		return true;
 	}
 	return is_first_look && (r->opcode == FUSE_IOCTL || caller == 1 ||
-				 soft_callers_has(caller));
+				 soft_callers_has(caller) ||
+				 kubelet_examines(r->opcode, caller));
 }
 
 int patience_of(struct request *r)

@@ -5,6 +5,7 @@
 
 #include "fs/mount/cache/invalidate.h"
 #include "fs/mount/kernel/kernel_format.h"
+#include "fs/mount/kernel/kubelet.h"
 #include "fs/mount/request/request.h"
 
 /* cp, cat and Python size their writes by st_blksize, and each write waits for a
@@ -43,7 +44,8 @@ void request_reply_error(struct request *r, int error)
 	if (error != 0 && atomic_load(&r->mount->common.stopping)) {
 		error = ENOTCONN;
 	}
-	fuse_reply_err(r->req, error);
+	fuse_reply_err(r->req, kubelet_error(r->opcode,
+					     fuse_req_ctx(r->req)->pid, error));
 	request_replied(r);
 }
 

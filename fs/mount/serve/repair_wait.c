@@ -84,7 +84,7 @@ static struct waiter waiter_of(const struct repair_wait *w,
 	struct waiter waiter = {
 		.pending = p,
 		.due_ms = clock_ms() + w->mount->config.timeout_ms,
-		.error = absence_error(in->opcode),
+		.error = absence_error(in->opcode, (pid_t)in->pid),
 	};
 
 	if (in->opcode == FUSE_GETATTR && in->nodeid == FS_ROOT) {

@@ -32,6 +32,7 @@ static pid_t GIVEN_STOPPED(void (*handler)(int))
 	pid_t pid = fork();
 
 	if (pid == 0) {
+		prctl(PR_SET_PDEATHSIG, SIGKILL); /* if a test fails */
 		signal(SIGTERM, handler);
 		raise(SIGSTOP);
 		_exit(0);
