@@ -99,6 +99,9 @@ static void tick_run(struct work *work)
 		return;
 	}
 	locker_tick(m->locker);
+	if (hard_has_outage(&m->hard)) {
+		background_slots_watch(&m->slots);
+	}
 	mount_done(&m->common);
 }
 
@@ -156,6 +159,7 @@ static struct mount *mount_new(const struct mount_config *config)
 	wait_init(&m->common.idle);
 	LIST_INIT(&m->in_flight);
 	hard_init(&m->hard, &m->common);
+	m->slots.hard = &m->hard;
 	wal_transactions_init(m);
 	m->may_keep_bytes = wal_frames_may_keep;
 	holding_set_limits(HOLDING_LOCK_WAITS,
@@ -237,6 +241,9 @@ int mount_open(const struct mount_config *config, struct mount **mount,
 	} else {
 		mount_set_hard(m, config->is_hard);
 		registered_file_start(m);
+	}
+	if (inherited != 0 && hard_is_on(m)) {
+		background_slots_watch(&m->slots);
 	}
 	kv_resume(m->kv);
 	truncate_timer_start(m);

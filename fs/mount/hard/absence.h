@@ -61,7 +61,7 @@ void absence_end(struct absence *a);
 struct pending *absence_unanswered(const struct absence *a, size_t *count);
 /* Answer a request with a positive errno or 0, and remove or keep its record. p
  * is from absence_unanswered() or pending_begin(). RELEASE and RELEASEDIR
- * should be answered at once, because the kernel sends only BACKGROUND_MAX
+ * should be answered at once, because the kernel sends only BACKGROUND_SLOTS
  * asynchronous requests at a time. will_close: see AB5. */
 void absence_answer(struct absence *a, struct pending p, struct bytes request,
 		    int error, bool will_close);

@@ -158,6 +158,14 @@ void hard_wait_end(struct hard *h, struct hard_wait *w)
 	}
 }
 
+/* The deadline of a change is --timeout after the loss of the leader. */
+bool hard_has_outage(struct hard *h)
+{
+	return h->is_on && kv_deadline(h->common->kv, UINT64_MAX) <=
+				   clock_ms() + h->common->config->timeout_ms -
+					   HARD_WAIT_MS;
+}
+
 /* A call that no longer asks waits for something else, such as a lock. */
 struct mount_waits hard_get_waits(struct hard *h)
 {

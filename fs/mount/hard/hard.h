@@ -58,6 +58,8 @@ void hard_init(struct hard *h, struct mount_common *common);
 void hard_deinit(struct hard *h);
 void hard_set(struct hard *h, bool is_hard); /* once h->locker is set */
 struct mount_waits hard_get_waits(struct hard *h);
+/* Is the mount hard, and has the node had no leader for HARD_WAIT_MS? */
+bool hard_has_outage(struct hard *h);
 
 /* Return 0 if the call goes on waiting, else STATUS_TIMED_OUT. */
 int hard_patience(struct hard *h, struct hard_wait *w);

@@ -41,18 +41,28 @@ static int open_controls(void)
 		       : open("/sys/fs/fuse/connections", O_PATH | O_CLOEXEC);
 }
 
-int fuse_connection_open_abort(uint32_t connection)
+static int open_control(uint32_t connection, const char *file)
 {
 	int directory = open_controls();
 	char name[32];
 	int fd = -1;
 
 	if (directory >= 0) {
-		snprintf(name, sizeof name, "%u/abort", connection);
+		snprintf(name, sizeof name, "%u/%s", connection, file);
 		fd = openat(directory, name, O_WRONLY | O_CLOEXEC);
 		close(directory);
 	}
 	return fd;
+}
+
+int fuse_connection_open_abort(uint32_t connection)
+{
+	return open_control(connection, "abort");
+}
+
+int fuse_connection_open_background(uint32_t connection)
+{
+	return open_control(connection, "max_background");
 }
 
 /* The data of the clone's entry in a waiter's set. That of the original is 0. */

@@ -26,6 +26,8 @@ uint32_t fuse_connection_of(const struct mount_table_mount *mount);
 /* Open the file that aborts the connection when it is written to, or return -1.
  * Only root can do without /sys/fs/fuse/connections. */
 int fuse_connection_open_abort(uint32_t connection);
+/* The same for the file that sets how many asynchronous requests may be in flight. */
+int fuse_connection_open_background(uint32_t connection);
 
 /* In a waiter: replace the device by a clone, if one can be made. Descriptor 0
  * must be a new epoll set. */

@@ -66,11 +66,11 @@ static void write_dropped(struct request *r, int error)
 }
 
 /* A drop waits for locked pages, and the READ that fills them may wait for one
- * of the kernel's BACKGROUND_MAX slots. So asynchronous WRITEs that wait for a
+ * of the kernel's BACKGROUND_SLOTS. So asynchronous WRITEs that wait for a
  * drop must never hold all of them. */
 static bool may_await_drop(const struct request *r)
 {
-	if (r->mount->writes_in_drops++ < BACKGROUND_MAX / 2 ||
+	if (r->mount->writes_in_drops++ < BACKGROUND_SLOTS / 2 ||
 	    caller_writes_synchronously(fuse_req_ctx(r->req)->pid)) {
 		return true;
 	}
@@ -201,9 +201,11 @@ static void piece_run(struct work *work)
 		workers_submit_soon(&m->common.workers, work);
 		break;
 	case PIECE_BEGINS:
+		m->slots.piece_count--;
 		truncate_order_enter(r, TRUNCATE_ORDER_WRITE, write_passed);
 		break;
 	case PIECE_REFUSED:
+		m->slots.piece_count--;
 		request_reply_error(r, EIO);
 		break;
 	}
@@ -212,6 +214,7 @@ static void piece_run(struct work *work)
 static void queue_piece(struct request *r)
 {
 	request_keep_data(r);
+	r->mount->slots.piece_count++;
 	handle_queue_piece(&r->mount->handles, r);
 	r->work.run = piece_run;
 	workers_submit_soon(&r->mount->common.workers, &r->work);

@@ -23,18 +23,14 @@
 #include "fs/mount/handle/handle_cache.h"
 #include "fs/mount/handle/kernel_inodes.h"
 #include "fs/mount/handle/memory_users.h"
+#include "fs/mount/hard/background_slots.h"
 #include "fs/mount/hard/hard.h"
 #include "fs/mount/lock/locker.h"
 #include "fs/mount/mount.h"
 #include "fs/mount/registrar/registrar.h"
 #include "fs/mount/request/kernel_user.h"
 
-enum {
-	FUSE_THREADS = TAKEOVER_STATE_INBOXES,
-	/* The kernel sends at most this many asynchronous requests at a
-	 * time. */
-	BACKGROUND_MAX = 64,
-};
+enum { FUSE_THREADS = TAKEOVER_STATE_INBOXES };
 
 struct mount {
 	struct mount_config config; /* the mount owns the strings */
@@ -61,6 +57,7 @@ struct mount {
 	struct locker *locker;
 	struct work locker_work; /* its next tick */
 	struct hard hard;
+	struct background_slots slots;
 	struct wal_transactions *wal;
 	/* May the kernel know of bytes of this file that the state lacks? */
 	bool (*may_keep_bytes)(struct mount *m, uint64_t ino);

@@ -11,6 +11,24 @@
 
 enum { LOOK_MS = 250 };
 
+/* Thousands of write-backs may ask about the same few processes. */
+static bool was_killed_lately(pid_t process)
+{
+	static _Thread_local struct look {
+		pid_t process;
+		uint64_t ms;
+		bool is_killed;
+	} looks[64];
+	struct look *look = &looks[(size_t)process % COUNT_OF(looks)];
+	uint64_t now_ms = clock_ms();
+
+	if (look->process != process || now_ms >= look->ms + WORKERS_LATER_MS) {
+		*look = (struct look){process, now_ms,
+				      caller_is_killed(process)};
+	}
+	return look->is_killed;
+}
+
 /* A program that exits by itself cannot be killed any more. It waits for its
  * stores, but not for the shared memory of a database, which holds no data. */
 static bool holds_up_exit(struct request *r)
@@ -24,7 +42,7 @@ static bool holds_up_exit(struct request *r)
 	for (size_t pos = 0; pos < processes.size && !holds_up;
 	     pos += sizeof process) {
 		memcpy(&process, processes.data + pos, sizeof process);
-		holds_up = caller_is_killed(process) ||
+		holds_up = was_killed_lately(process) ||
 			   (is_memory && caller_is_exiting(process));
 	}
 	buffer_deinit(&processes);

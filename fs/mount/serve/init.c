@@ -79,7 +79,7 @@ void init_negotiate(void *context, struct fuse_conn_info *conn)
 		       FUSE_CAP_DONT_MASK | FUSE_CAP_POSIX_LOCKS |
 		       FUSE_CAP_FLOCK_LOCKS | FUSE_CAP_EXPORT_SUPPORT);
 	conn->max_write = LIMIT_WRITE_BYTES;
-	conn->max_background = BACKGROUND_MAX;
+	conn->max_background = BACKGROUND_SLOTS;
 	m->maps_direct_io = offers_direct_io_maps();
 	m->wants_parallel_dirops =
 		(conn->capable & FUSE_CAP_PARALLEL_DIROPS) != 0;
