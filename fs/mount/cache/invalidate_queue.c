@@ -60,7 +60,8 @@ static bool take_killed(struct drop_queue *drops, struct waiter_queue *killed)
 	STAILQ_FOREACH (d, drops, link) {
 		for (w = STAILQ_FIRST(&d->waiters); w != NULL; w = next) {
 			next = STAILQ_NEXT(w, link);
-			if (caller_is_killed(w->caller)) {
+			if (caller_is_killed(w->caller) ||
+			    (w->gives_up != NULL && w->gives_up(w))) {
 				STAILQ_REMOVE(&d->waiters, w, drop_waiter,
 					      link);
 				STAILQ_INSERT_TAIL(killed, w, link);
@@ -72,7 +73,7 @@ static bool take_killed(struct drop_queue *drops, struct waiter_queue *killed)
 }
 
 /* On a hard mount, a drop waits for write-backs that wait for a quorum. A killed
- * program must still be able to exit. */
+ * program must still be able to exit, and a reader to go on. */
 static void kills_run(struct work *work)
 {
 	struct invalidate_queue *q =
@@ -230,7 +231,7 @@ void invalidate_queue_add_waiter(struct invalidate_queue *q, uint64_t ino,
 		d->version = version;
 	}
 	STAILQ_INSERT_TAIL(&d->waiters, w, link);
-	if (q->kills_ms == 0 && w->caller != 0) {
+	if (q->kills_ms == 0 && (w->caller != 0 || w->gives_up != NULL)) {
 		q->kills_ms = clock_ms() + KILLS_MS;
 		q->kills_work.run = kills_run;
 		mount_busy(q->common);

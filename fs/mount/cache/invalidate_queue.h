@@ -36,6 +36,9 @@ enum { INVALIDATE_THREADS = 2 };
 struct drop_waiter {
 	void (*done)(struct drop_waiter *w, int error);
 	pid_t caller; /* if it is killed, the wait ends with EINTR; 0: none */
+	/* The wait also ends once this, which may be NULL, returns true. It is
+	 * called with the lock of the queue held. */
+	bool (*gives_up)(struct drop_waiter *w);
 	STAILQ_ENTRY(drop_waiter) link;
 };
 

@@ -887,6 +887,22 @@ bool locker_fences_processes(struct locker *l, uint64_t ino)
 	return h != NULL;
 }
 
+bool locker_process_has_record_lock(struct locker *l, uint32_t pid,
+				    uint64_t ino)
+{
+	const struct lock_file *f;
+	const struct holder *h;
+
+	pthread_mutex_lock(&l->mutex);
+	f = lock_file_find(l, ino);
+	h = f != NULL ? LIST_FIRST(&f->holders) : NULL;
+	while (h != NULL && (h->is_flock || h->pid != pid)) {
+		h = LIST_NEXT(h, link);
+	}
+	pthread_mutex_unlock(&l->mutex);
+	return h != NULL;
+}
+
 uint64_t locker_fence_of_process(struct locker *l, uint32_t pid, uint64_t ino)
 {
 	const struct holder *h;

@@ -197,5 +197,8 @@ void locker_set_fence(struct locker *l, uint64_t ino, uint64_t handle,
 uint64_t locker_fence_of_process(struct locker *l, uint32_t pid, uint64_t ino);
 /* Has any process taken such a lock on this file? */
 bool locker_fences_processes(struct locker *l, uint64_t ino);
+/* May the process have a record lock on this file? */
+bool locker_process_has_record_lock(struct locker *l, uint32_t pid,
+				    uint64_t ino);
 
 #endif

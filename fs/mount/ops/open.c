@@ -20,6 +20,7 @@
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/outage_reads.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/truncate/truncate_wait.h"
 #include "fs/mount/virtual/history_directory.h"
@@ -64,6 +65,7 @@ static void open_end(struct request *r, int error)
 	r->fi.direct_io =
 		!databases_use_cache(m, request_database_file(r), r->fi.flags);
 	r->fi.keep_cache = 0; /* an earlier open may have left pages */
+	outage_reads_open(r);
 	handle->is_writable = is_for_writing(r->fi.flags);
 	mapped_files_open(r);
 	request_publish_handle(r);

@@ -80,7 +80,8 @@ struct mount {
 
 	/* From INIT; written before the first other request. */
 	bool wants_parallel_dirops;
-	bool maps_direct_io; /* the kernel supports that (init.c) */
+	bool maps_direct_io;	/* the kernel supports that (init.c) */
+	bool close_locks_inode; /* outage_reads.h, OR3 */
 	atomic_bool init_answered;
 
 	/* A thread that takes a request sees everything that another thread did

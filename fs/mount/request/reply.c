@@ -6,6 +6,7 @@
 #include "fs/mount/cache/invalidate.h"
 #include "fs/mount/kernel/kernel_format.h"
 #include "fs/mount/kernel/kubelet.h"
+#include "fs/mount/request/outage_reads.h"
 #include "fs/mount/request/request.h"
 
 /* cp, cat and Python size their writes by st_blksize, and each write waits for a
@@ -19,6 +20,7 @@ void request_fill_stat(struct request *r, const struct fs_attr *attr,
 	if (!S_ISREG(attr->mode)) {
 		return;
 	}
+	outage_reads_keep_pages(r, attr->ino);
 	invalidate_record_size(&r->mount->invalidator, attr->ino, attr->size);
 	if (handles_latest_is_write_only(&r->mount->handles, attr->ino)) {
 		st->st_blksize = LIMIT_WRITE_BYTES;

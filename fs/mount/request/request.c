@@ -14,6 +14,7 @@
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/outage_reads.h"
 #include "fs/mount/request/patience.h"
 #include "fs/mount/request/shares.h"
 
@@ -582,11 +583,21 @@ static void on_dropped(struct drop_waiter *w, int error)
 	r->next(r, error);
 }
 
+static bool gives_up_drop(struct drop_waiter *w)
+{
+	return outage_reads_skips_drop(CONTAINER_OF(w, struct request, drop));
+}
+
 void request_drop_pages(struct request *r, uint64_t ino, uint64_t version,
 			request_next dropped)
 {
 	r->next = dropped;
+	if (outage_reads_skips_drop(r)) {
+		dropped(r, 0);
+		return;
+	}
 	r->drop.done = on_dropped;
+	r->drop.gives_up = outage_reads_may_skip_drop(r) ? gives_up_drop : NULL;
 	r->drop.caller = hard_is_on(r->mount) ? fuse_req_ctx(r->req)->pid : 0;
 	invalidate_queue_add_waiter(&r->mount->invalidations, ino, version,
 				    &r->drop);

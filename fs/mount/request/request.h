@@ -235,7 +235,7 @@ void request_propose(struct request *r, const struct fs_op *op,
 void request_invalidate_pages(struct request *r, request_next dropped);
 /* Have the kernel drop its pages of ino, and tell it the size, even if both
  * seem current. Then call dropped(r, 0). version: the newest that r has found,
- * or 0. */
+ * or 0. In an outage, a reader does without (outage_reads.h, OR1). */
 void request_drop_pages(struct request *r, uint64_t ino, uint64_t version,
 			request_next dropped);
 

@@ -38,6 +38,7 @@ enum {
 	INIT_MAX_PAGES = LIMIT_WRITE_BYTES / 4096 + 2 * IOV_MAX,
 	INIT_FLAGS2_OFFSET = 32,
 	INIT_DIRECT_IO_ALLOW_MMAP = 1 << 4, /* bit 36 of all */
+	MINOR_OF_LINUX_6_16 = 44,	    /* of the protocol */
 };
 
 /* libfuse does not pass flags2 on. It is valid if INIT_EXT is set. */
@@ -81,6 +82,7 @@ void init_negotiate(void *context, struct fuse_conn_info *conn)
 	conn->max_write = LIMIT_WRITE_BYTES;
 	conn->max_background = BACKGROUND_SLOTS;
 	m->maps_direct_io = offers_direct_io_maps();
+	m->close_locks_inode = conn->proto_minor < MINOR_OF_LINUX_6_16;
 	m->wants_parallel_dirops =
 		(conn->capable & FUSE_CAP_PARALLEL_DIROPS) != 0;
 }
