@@ -15,7 +15,8 @@ SCRIPTS=(
 	posix/semantics posix/sqlite posix/single_node posix/atomic posix/locks posix/checker
 	cluster/coherence/{read_methods,databases,overwrites} cluster/inotify/inotify
 	cluster/takeover/{takeover,late,dead_mount} cluster/scripts/run
-	cluster/holder/{stop,holder_restored} cluster/sqlite/{wal_calls,wal_programs}
+	cluster/locks/hard_locks cluster/faults/hard_readers
+	cluster/holder/{stop,hard_stop,holder_restored} cluster/sqlite/{wal_calls,wal_programs}
 )
 [ -z "${ONLY:-}" ] || read -ra SCRIPTS <<<"$ONLY"
 
