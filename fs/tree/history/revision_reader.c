@@ -69,19 +69,44 @@ static uint64_t find_later(struct date_search *d, uint64_t first, uint64_t end)
 	return first;
 }
 
-/* The stretches are searched from the newest on. The result is in doubt if the first
- * revision of a stretch that seems too new is dated after something newer. */
+/* The cluster clock is never fast. So if it has counted more time between two revisions
+ * than their dates show, the older one was dated by a clock that was ahead. */
+static bool is_dated_ahead(struct history_time older, struct history_time newer)
+{
+	return older.since_s + (int64_t)(newer.clock_s - older.clock_s) >
+	       newer.since_s + LIMIT_STAMP_SKEW_MS / 1000;
+}
+
+/* The stretches are considered from the newest on. An older one wins if its date is nearer
+ * and can be right, because then the newer one began under a clock that was behind. */
+static void consider(struct date_search *d, uint64_t revision,
+		     struct fs_dated_revision *found)
+{
+	struct history_time time = time_of(d, revision);
+
+	if (found->revision == 0) {
+		found->revision = revision;
+	} else if (time.since_s > time_of(d, found->revision).since_s) {
+		found->is_in_doubt = true;
+		if (!is_dated_ahead(time, time_of(d, d->summary.newest + 1))) {
+			found->revision = revision;
+		}
+	}
+}
+
+/* The result is also in doubt if the first revision of a stretch that seems too new is
+ * dated after something newer. */
 int fs_revision_at(struct kv_reader *r, int64_t time_s, int64_t now_s,
 		   struct fs_dated_revision *found)
 {
 	struct date_search d = {.r = r, .time_s = time_s};
-	int64_t newer_s = now_s + LIMIT_STAMP_SKEW_MS / 1000;
+	int64_t newer_s = now_s + LIMIT_STAMP_SKEW_MS / 1000 + 1;
 	uint64_t end;
 
 	d.rc = history_summary_get(r, &d.summary);
 	end = d.summary.newest + 2;
 	*found = (struct fs_dated_revision){0};
-	if (time_s >= now_s && time_of(&d, end - 1).since_s > newer_s + 1) {
+	if (time_s >= now_s && time_of(&d, end - 1).since_s > newer_s) {
 		found->revision = end - 1; /* no change since a step back */
 	}
 	while (d.rc == 0 && end > d.summary.oldest) {
@@ -90,13 +115,13 @@ int fs_revision_at(struct kv_reader *r, int64_t time_s, int64_t now_s,
 		uint64_t later = find_later(&d, first, end);
 		int64_t first_s = time_of(&d, first).since_s;
 
-		if (found->revision == 0 && later > first) {
-			found->revision = later - 1;
+		if (later > first) {
+			consider(&d, later - 1, found);
 		}
-		if (later < end && time_of(&d, later).since_s > newer_s + 1) {
+		if (later < end && time_of(&d, later).since_s > newer_s) {
 			found->is_in_doubt = true;
 		}
-		newer_s = MIN(newer_s, first_s - 1);
+		newer_s = MIN(newer_s, first_s);
 		end = first;
 	}
 	return d.rc == 0 && found->revision == 0 ? -ERANGE : d.rc;

@@ -504,7 +504,7 @@ static void a_date_is_searched_in_the_newest_stretch_first(void **state)
 	assert_string_equal(shown_on_day(20, 20), "end?");
 }
 
-static void a_clock_that_was_behind_leaves_later_dates_certain(void **state)
+static void a_clock_that_was_behind_hides_no_version(void **state)
 {
 	(void)state;
 	k->level = FS_LEVEL_EMPTYING;
@@ -512,9 +512,24 @@ static void a_clock_that_was_behind_leaves_later_dates_certain(void **state)
 	set_on_day(6, "six");
 	set_on_day(8, "mid");
 	set_on_day(1, "one");
+	assert_string_equal(shown_on_day(9, 9), "one?");
 	set_on_day(10, "ten");
-	assert_string_equal(shown_on_day(7, 20), "one?");
+	assert_string_equal(shown_on_day(7, 20), "six?");
+	assert_string_equal(shown_on_day(9, 20), "mid?");
 	assert_string_equal(shown_on_day(10, 20), "ten");
+}
+
+static void a_date_that_was_ahead_is_not_selected_when_it_comes(void **state)
+{
+	(void)state;
+	k->level = FS_LEVEL_EMPTYING;
+	k->clock_ns = AGE_CLOCK_START_NS;
+	set_on_day(3, "far");
+	set_on_day(1, "one");
+	assert_string_equal(shown_on_day(4, 4), "one?");
+	k->clock_ns += 9 * DAY_NS;
+	set_on_day(10, "ten");
+	assert_string_equal(shown_on_day(4, 20), "one?");
 }
 
 /* Make eight files of 1 MiB, and remove them a minute later. */
@@ -680,7 +695,8 @@ int main(void)
 		TEST(versions_expire_only_by_a_right_clock),
 		TEST(versions_expire_by_the_cluster_clock_alone),
 		TEST(a_date_is_searched_in_the_newest_stretch_first),
-		TEST(a_clock_that_was_behind_leaves_later_dates_certain),
+		TEST(a_clock_that_was_behind_hides_no_version),
+		TEST(a_date_that_was_ahead_is_not_selected_when_it_comes),
 		TEST(removing_frees_a_full_tree_and_a_full_disk),
 		TEST(a_removal_beyond_the_limit_keeps_what_fits),
 		TEST(copies_for_one_batch_are_bounded),
