@@ -7,8 +7,8 @@
 
 void cluster_clock_advance(struct cluster_clock *c, const struct entry *e)
 {
-	bool is_noop = e->kind == ENTRY_NOOP;
-	bool is_new_wall_time = c->is_after_noop && !is_noop;
+	bool is_command = e->kind == ENTRY_COMMAND;
+	bool is_new_wall_time = c->is_after_bridge && is_command;
 
 	if (c->now_ns == 0) {
 		c->now_ns = AGE_CLOCK_START_NS;
@@ -17,5 +17,5 @@ void cluster_clock_advance(struct cluster_clock *c, const struct entry *e)
 			MIN(e->time_ns - c->stamp_ns, UINT64_MAX - c->now_ns);
 	}
 	c->stamp_ns = e->time_ns;
-	c->is_after_noop = is_noop;
+	c->is_after_bridge = !is_command;
 }

@@ -25,7 +25,7 @@ struct cluster_clock {
 	uint64_t now_ns; /* 0: it has not started */
 	/* Of the last entry. */
 	uint64_t stamp_ns;
-	bool is_after_noop;
+	bool is_after_bridge;
 };
 
 /* Call this for each entry from CLUSTER_CLOCK_LEVEL on. */

@@ -118,7 +118,7 @@ int applied_load(struct kv_reader *r, struct applied *a)
 			.term = record.term,
 			.time_ns = record.time_ns,
 			.clock = {record.clock_ns, record.stamp_ns,
-				  record.is_after_noop},
+				  record.is_after_bridge},
 		};
 	}
 	buffer_deinit(&value);
@@ -133,7 +133,7 @@ void applied_stage(struct kv_batch *b, const struct applied *a)
 		.time_ns = a->time_ns,
 		.clock_ns = a->clock.now_ns,
 		.stamp_ns = a->clock.stamp_ns,
-		.is_after_noop = a->clock.is_after_noop,
+		.is_after_bridge = a->clock.is_after_bridge,
 	};
 
 	CHECK(a->index > 0);

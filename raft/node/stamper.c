@@ -35,18 +35,18 @@ static uint64_t continued_ns(const struct stamper *s, uint64_t now_ns)
 uint64_t stamper_next(struct stamper *s, enum entry_kind kind,
 		      const struct stamper_time *time)
 {
-	s->stamp_ns = s->is_after_noop && kind != ENTRY_NOOP
+	s->stamp_ns = s->is_after_bridge && kind == ENTRY_COMMAND
 			      ? time->wall_ns
 			      : continued_ns(s, time->now_ns);
 	s->appended_ns = time->now_ns;
-	s->is_after_noop = kind == ENTRY_NOOP;
+	s->is_after_bridge = kind != ENTRY_COMMAND;
 	return s->stamp_ns;
 }
 
 bool stamper_wants_noop(const struct stamper *s,
 			const struct stamper_time *time)
 {
-	if (s->is_after_noop) {
+	if (s->is_after_bridge) {
 		return (time->now_ns - s->appended_ns) / 1000000 >
 		       UNCOUNTED_MS_MAX;
 	}

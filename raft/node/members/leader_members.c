@@ -579,6 +579,20 @@ static void advise_on_existing(struct node *n, const struct wire_change *change,
 	}
 }
 
+/* The leader dates an invitation, because the node that asks may be far behind. */
+static int change_draft(struct node *n, struct wire_change change,
+			struct buffer *problem)
+{
+	if (wire_change_is_of_level(&change)) {
+		return level_raise_change(n, &change, &n->scratch.draft,
+					  problem);
+	}
+	if (change.invitation.expires_s != 0) {
+		change.invitation.made_ns = member_request_time(n).cluster_ns;
+	}
+	return config_change(&n->scratch.draft, &change, problem);
+}
+
 static int perform(struct node *n, const struct leader_request *a,
 		   struct buffer *problem)
 {
@@ -606,9 +620,7 @@ static int perform(struct node *n, const struct leader_request *a,
 		return refuse_silent(n, a, m, problem);
 	}
 	memcpy(&n->scratch.draft, now, sizeof *now); /* with its padding */
-	rc = wire_change_is_of_level(change)
-		     ? level_raise_change(n, change, &n->scratch.draft, problem)
-		     : config_change(&n->scratch.draft, change, problem);
+	rc = change_draft(n, *change, problem);
 	if (rc == 0) {
 		rc = refuse_running(n, a, problem);
 	} else if (rc == STATUS_EXISTS) {

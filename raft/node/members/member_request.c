@@ -39,17 +39,16 @@ struct invitation_time member_request_time(const struct node *n)
 
 /* The secret is drawn here and not by the leader, so that a request which is
  * sent again stays the same (MR2). */
-static void add_invitation(const struct node *n, struct wire_change *change)
+static void add_invitation(struct wire_change *change)
 {
-	struct invitation_time now = member_request_time(n);
 	struct wire_invitation *invitation = &change->invitation;
 
 	invitation->takes_shared_secret =
 		change->kind == MEMBER_ADD || change->kind == MEMBER_REPLACE;
 	if (invitation->takes_shared_secret || change->kind == MEMBER_INVITE) {
 		random_bytes(invitation->secret, sizeof invitation->secret);
-		invitation->expires_s = now.wall_s + LIMIT_INVITATION_S;
-		invitation->made_ns = now.cluster_ns;
+		invitation->expires_s =
+			clock_wall_ns() / 1000000000 + LIMIT_INVITATION_S;
 	}
 }
 
@@ -79,7 +78,7 @@ void member_request_add(struct node *n, const struct wire_change *change)
 		r->change.kind = MEMBER_UNINVITE;
 	}
 	if (n->identity.pinned.serial > 0) {
-		add_invitation(n, &r->change);
+		add_invitation(&r->change);
 	}
 	n->requests.count++;
 	n->loop.dirty = true;

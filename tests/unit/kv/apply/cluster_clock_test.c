@@ -31,11 +31,6 @@ static int tear_down(void **state)
 	return 0;
 }
 
-static void start_at(uint64_t time_s)
-{
-	apply_at(&r, members_at(CLUSTER_CLOCK_LEVEL), time_s * SECOND_NS);
-}
-
 static void noop_at(uint64_t time_s)
 {
 	apply_at(&r, entry_new(ENTRY_NOOP, "", 0), time_s * SECOND_NS);
@@ -47,6 +42,12 @@ static void command_at(uint64_t time_s)
 	struct session_owner owner = {OTHER_NODE, 1, r.applier.applied.index};
 
 	apply_at(&r, command_open(&owner, 0), time_s * SECOND_NS);
+}
+
+static void start_at(uint64_t time_s)
+{
+	apply_at(&r, members_at(CLUSTER_CLOCK_LEVEL), time_s * SECOND_NS);
+	command_at(time_s);
 }
 
 /* It is read from the store, as after a restart. */
@@ -78,7 +79,7 @@ static void a_noop_bridges_steps_in_both_directions(void **state)
 	(void)state;
 	start_at(1000);
 	noop_at(1010);
-	noop_at(1030);
+	apply_at(&r, members_at(CLUSTER_CLOCK_LEVEL), 1030ULL * SECOND_NS);
 	assert_int_equal(clock_s(), 30);
 	command_at(900000);
 	assert_int_equal(clock_s(), 30);

@@ -59,6 +59,7 @@ static void idle_time_after_an_election_needs_a_second_noop(void **state)
 {
 	(void)state;
 	(void)GIVEN_ELECTED(7000, at(130, 5000));
+	assert_int_equal(stamp_s(ENTRY_MEMBERS, at(170, 5040)), 7070);
 	assert_true(wants_noop(at(190, 5060)));
 	assert_int_equal(stamp_s(ENTRY_NOOP, at(190, 5060)), 7090);
 	assert_int_equal(stamp_s(ENTRY_COMMAND, at(190, 5060)), 5060);
@@ -74,7 +75,7 @@ static void a_step_reaches_the_stamps_only_over_a_noop(void **state)
 
 		(void)GIVEN_ELECTED(7000, at(130, 5000));
 		(void)stamp_s(ENTRY_COMMAND, at(130, 5000));
-		assert_int_equal(stamp_s(ENTRY_MEMBERS, time), 5010);
+		assert_int_equal(stamp_s(ENTRY_COMMAND, time), 5010);
 		assert_true(wants_noop(time));
 		assert_int_equal(stamp_s(ENTRY_NOOP, time), 5010);
 		assert_int_equal(stamp_s(ENTRY_COMMAND, time), walls_s[i]);
