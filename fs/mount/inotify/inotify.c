@@ -4,8 +4,13 @@
  * A scan for watches (watch_scan.h) is too expensive to run for each change. If
  * the last scan found a watch for a change, the event is raised at once. Any
  * other change is examined again after the next scan, which finds every watch
- * that existed before the change. If that scan is too expensive, every inode
- * counts as watched. */
+ * that existed before the change.
+ *
+ * If scans are too expensive to repeat that often, the thread guesses that every
+ * inode is watched. Guesses get only a slice of each round, so they cannot build a
+ * backlog in front of a known watch. If they fall behind, a scan settles them all
+ * at once. If a round still takes long, the node is short of CPU time, and the
+ * daemon raises its priority (priority.h). */
 #include <errno.h>
 
 #include "base/log.h"
@@ -18,11 +23,13 @@ enum {
 	/* Scans use at most 1/SCAN_SHARE of a processor. */
 	SCAN_SHARE = 250,
 	/* While changes wait for a scan, it is repeated after RESCAN_MS,
-	 * provided that it takes at most CHEAP_US. After OVERDUE_MS it runs
-	 * to its end without a pause for new events. */
+	 * provided that it takes at most CHEAP_US. Once they have waited for
+	 * OVERDUE_MS, any scan gets as much time as the events. */
 	CHEAP_US = 25000,
 	RESCAN_MS = 500,
-	OVERDUE_MS = 800,
+	OVERDUE_MS = 200,
+	GUESS_MS = 50, /* of each round */
+	LATE_MS = 100, /* a round that takes longer raises the priority */
 	/* Adding a watch needs a permission check. So every new watch comes at
 	 * most this long after a request, because the cached attributes
 	 * expire. */
@@ -52,7 +59,9 @@ static bool is_wanted(struct inotify *inotify, const struct fs_event *e)
 {
 	return !mount_is_origin(inotify->common, &e->origin) &&
 	       (is_in(&inotify->watched, e) ||
-		(inotify->raises_all && rules_may_be_watched(inotify, e)));
+		((inotify->guess_until_ms != 0 ||
+		  inotify->common->config->inotify == MOUNT_INOTIFY_ALL) &&
+		 rules_may_be_watched(inotify, e)));
 }
 
 static void count_missed(struct inotify *inotify, uint64_t count, int error)
@@ -128,6 +137,19 @@ static bool is_before(struct journal_position a, struct journal_position b)
 	return a.event < b.event || a.close < b.close;
 }
 
+static void hurry_if_late(struct inotify *inotify)
+{
+	if (clock_ms() >= inotify->round_ms + LATE_MS) {
+		priority_raise(&inotify->priority, injector_pid());
+	}
+}
+
+static bool has_time(const struct inotify *inotify)
+{
+	return !inotify->is_stopping && (inotify->guess_until_ms == 0 ||
+					 clock_ms() < inotify->guess_until_ms);
+}
+
 static void raise_replaced(struct inotify *inotify, const struct fs_event *e,
 			   const void *done)
 {
@@ -138,18 +160,21 @@ static void raise_replaced(struct inotify *inotify, const struct fs_event *e,
 	if (error != 0) {
 		count_missed(inotify, 1, error);
 	}
+	hurry_if_late(inotify);
 }
 
 /* Raise the wanted changes from `at` to `end`, except for the inodes in `done`.
- * Their events have been raised up to `seen`, and the next daemon must not
- * repeat them. */
-static void raise_range(struct inotify *inotify, struct journal_position at,
-			struct journal_position end, const struct buffer *done)
+ * Their events have been raised already, and the next daemon must not repeat
+ * them. Return the position at which it has stopped. */
+static struct journal_position raise_range(struct inotify *inotify,
+					   struct journal_position at,
+					   struct journal_position end,
+					   const struct buffer *done)
 {
 	struct buffer memory[2] = {{0}};
 
 	while ((inotify->watched.size > 0 || inotify->raises_all) &&
-	       is_before(at, end) && !inotify->is_stopping) {
+	       is_before(at, end) && has_time(inotify)) {
 		struct fs_event e;
 		bool is_close;
 		int error = next_change(inotify, &at, end, memory, &e,
@@ -165,8 +190,11 @@ static void raise_range(struct inotify *inotify, struct journal_position at,
 			delay_set_raised(inotify, e.index - 1);
 			error = is_close ? event_raise_close(inotify, &e)
 					 : event_raise(inotify, &e);
-			save_position(inotify,
-				      done->size > 0 ? inotify->seen : at);
+			if (is_before(inotify->raised, at)) {
+				inotify->raised = at;
+			}
+			save_position(inotify, inotify->raised);
+			hurry_if_late(inotify);
 		}
 		if (error != 0) {
 			count_missed(inotify, 1, error);
@@ -175,6 +203,22 @@ static void raise_range(struct inotify *inotify, struct journal_position at,
 	}
 	buffer_deinit(&memory[0]);
 	buffer_deinit(&memory[1]);
+	return at;
+}
+
+/* Raise the events of all inodes, first those that wait for a scan, and then
+ * those up to `end`. So the order is kept unless the time runs out. */
+static void guess(struct inotify *inotify, struct journal_position end)
+{
+	inotify->guess_until_ms = clock_ms() + GUESS_MS;
+	inotify->decided = raise_range(inotify, inotify->decided, inotify->seen,
+				       &inotify->watched);
+	if (!is_before(inotify->decided, inotify->seen)) {
+		inotify->undecided_ms = inotify->round_ms;
+		inotify->decided = inotify->seen = raise_range(
+			inotify, inotify->seen, end, &(struct buffer){0});
+	}
+	inotify->guess_until_ms = 0;
 }
 
 /* --- Scans ---------------------------------------------------------------- */
@@ -186,12 +230,19 @@ static bool is_unsure(const struct inotify *inotify)
 	       inotify->used_ms + WATCH_AFTER_MS >= inotify->scanned_ms;
 }
 
+static bool is_overdue(const struct inotify *inotify)
+{
+	return is_before(inotify->decided, inotify->seen) &&
+	       clock_ms() >= inotify->undecided_ms + OVERDUE_MS;
+}
+
 static bool is_scan_due(const struct inotify *inotify, bool has_changes)
 {
 	uint64_t age_ms = clock_ms() - inotify->scanned_ms;
 
 	if (is_unsure(inotify) && is_before(inotify->decided, inotify->seen) &&
-	    inotify->scan.cost_us <= CHEAP_US && age_ms >= RESCAN_MS) {
+	    (inotify->scan.cost_us <= CHEAP_US ? age_ms >= RESCAN_MS
+					       : is_overdue(inotify))) {
 		return true;
 	}
 	return (is_unsure(inotify) ||
@@ -211,7 +262,8 @@ static void end_scan(struct inotify *inotify)
 	inotify->scanned_ms = inotify->scan.began_ms;
 	if (!bytes_equal(buffer_bytes(&before),
 			 buffer_bytes(&inotify->watched))) {
-		raise_range(inotify, inotify->decided, inotify->seen, &before);
+		(void)raise_range(inotify, inotify->decided, inotify->seen,
+				  &before);
 	}
 	if (is_before(inotify->decided, inotify->scan_position)) {
 		inotify->decided = inotify->scan_position;
@@ -220,33 +272,28 @@ static void end_scan(struct inotify *inotify)
 	buffer_deinit(&before);
 }
 
-/* Finishing a cheap scan takes less time than raising a backlog of changes that
- * nobody watches. */
-static bool is_scan_urgent(const struct inotify *inotify)
-{
-	return is_before(inotify->decided, inotify->seen) &&
-	       clock_ms() >= inotify->undecided_ms + OVERDUE_MS &&
-	       inotify->scan.cost_us <= CHEAP_US;
-}
-
 static void scan_some(struct inotify *inotify, bool has_changes)
 {
+	uint64_t until_ms = clock_ms() + (clock_ms() - inotify->round_ms);
+
 	if (!inotify->scan.is_running && is_scan_due(inotify, has_changes)) {
 		inotify->scan_position = inotify->seen;
 		watch_scan_begin(&inotify->scan, &inotify->common->watch.mount,
 				 clock_ms());
 	}
+	if (inotify->raises_all && is_overdue(inotify)) {
+		priority_raise(&inotify->priority, injector_pid());
+	}
 	while (inotify->scan.is_running) {
 		if (!watch_scan_continue(&inotify->scan)) {
 			end_scan(inotify);
-		} else if (!is_scan_urgent(inotify)) {
+		} else if (!is_overdue(inotify) || clock_ms() >= until_ms) {
 			break;
 		}
 	}
 }
 
-/* Decide whether every inode counts as watched. If so, raise the events that
- * have been waiting for a scan. */
+/* Decide whether every inode counts as watched. */
 static void update_scope(struct inotify *inotify)
 {
 	pthread_mutex_lock(&inotify->lock);
@@ -254,11 +301,6 @@ static void update_scope(struct inotify *inotify)
 		inotify->common->config->inotify == MOUNT_INOTIFY_ALL ||
 		(is_unsure(inotify) && inotify->scan.cost_us > CHEAP_US);
 	pthread_mutex_unlock(&inotify->lock);
-	if (inotify->raises_all) {
-		raise_range(inotify, inotify->decided, inotify->seen,
-			    &inotify->watched);
-		inotify->decided = inotify->seen;
-	}
 }
 
 /* --- The thread ----------------------------------------------------------- */
@@ -307,23 +349,27 @@ static bool catch_up(struct inotify *inotify)
 	struct journal_position first, end;
 	bool has_changes = get_journal_range(inotify, &first, &end) &&
 			   is_before(inotify->seen, end);
+	bool is_sure = !is_unsure(inotify);
 
 	update_scope(inotify);
 	if (has_changes) {
-		bool is_sure = inotify->raises_all || !is_unsure(inotify);
-
 		skip_lost(inotify, first.event, &inotify->seen.event,
 			  &inotify->decided.event);
 		skip_lost(inotify, first.close, &inotify->seen.close,
 			  &inotify->decided.close);
-		if (!is_before(inotify->decided, inotify->seen)) {
-			inotify->undecided_ms = clock_ms();
-			inotify->decided = is_sure ? end : inotify->decided;
-		}
-		raise_range(inotify, inotify->seen, end, &(struct buffer){0});
+	}
+	if (!is_before(inotify->decided, inotify->seen)) {
+		inotify->undecided_ms = clock_ms();
+	}
+	if (inotify->raises_all && !is_sure) {
+		guess(inotify, has_changes ? end : inotify->seen);
+	}
+	if (has_changes) {
+		(void)raise_range(inotify, inotify->seen, end,
+				  &(struct buffer){0});
 		inotify->seen = end;
 	}
-	if (!is_unsure(inotify)) {
+	if (is_sure) {
 		inotify->decided = inotify->seen;
 	}
 	if (!is_before(inotify->decided, inotify->seen)) {
@@ -387,7 +433,7 @@ static bool has_tasks(const struct inotify *inotify)
 	return is_unsure(inotify) ||
 	       is_before(inotify->decided, inotify->seen) ||
 	       inotify->missed > 0 || inotify->endings.size > 0 ||
-	       injector_is_gone();
+	       inotify->priority.until_ms != 0 || injector_is_gone();
 }
 
 /* During the first pause the thread does not count as idle, so a stream of
@@ -419,16 +465,23 @@ static void *follow_journal(void *context)
 
 	while (!inotify->is_stopping) {
 		restart_if_gone(inotify, 0);
+		inotify->round_ms = clock_ms();
+		if (inotify->round_ms >= inotify->priority.until_ms) {
+			priority_restore(&inotify->priority, injector_pid());
+		}
 		if (inotify->common->config->inotify != MOUNT_INOTIFY_OFF) {
 			scan_some(inotify, catch_up(inotify));
 			unknown_outcomes_resolve(inotify);
 			log_missed(inotify);
 		}
 		if (!event_drop_names(inotify) && !end_next_watches(inotify) &&
-		    !inotify->scan.is_running) {
+		    !inotify->scan.is_running &&
+		    !(inotify->raises_all &&
+		      is_before(inotify->decided, inotify->seen))) {
 			await_work(inotify);
 		}
 	}
+	priority_restore(&inotify->priority, injector_pid());
 	return NULL;
 }
 
@@ -466,6 +519,7 @@ struct inotify *inotify_new(struct invalidate_queue *invalidations,
 	inotify->last_placeholder = PLACEHOLDER_INO_MIN + (clock_ms() << 16);
 	pthread_mutex_init(&inotify->script_lock, NULL);
 	pthread_mutex_init(&inotify->lock, NULL);
+	mount_search_cache_init(&inotify->mounts);
 	wait_init(&inotify->wake);
 	wait_init(&inotify->barrier_passed);
 	(void)get_journal_range(inotify, &first, &inotify->seen);
@@ -536,6 +590,7 @@ void inotify_stop(struct inotify *inotify)
 void inotify_free(struct inotify *inotify)
 {
 	watch_scan_deinit(&inotify->scan);
+	mount_search_cache_deinit(&inotify->mounts);
 	buffer_deinit(&inotify->watched);
 	buffer_deinit(&inotify->new_outcomes);
 	buffer_deinit(&inotify->unknown_outcomes);

@@ -5,6 +5,8 @@
 
 #include "fs/mount/inotify/injector.h"
 #include "fs/mount/inotify/inotify.h"
+#include "fs/mount/inotify/mount_search.h"
+#include "fs/mount/inotify/priority.h"
 #include "fs/mount/inotify/watch_scan.h"
 #include "fs/tree/history/journal.h"
 
@@ -93,6 +95,7 @@ struct inotify {
 	/* Held while a request of the injector is served. */
 	pthread_mutex_t script_lock;
 	struct script script;
+	struct mount_search_cache mounts;
 
 	pthread_mutex_t lock; /* protects the fields up to `drops` */
 	pthread_cond_t wake, barrier_passed;
@@ -115,7 +118,12 @@ struct inotify {
 	 * compared with `watched`. Each change before `decided` has also been
 	 * compared with a scan that began after the change. */
 	struct journal_position seen, decided;
-	uint64_t undecided_ms; /* since when `decided` lags behind `seen` */
+	struct journal_position
+		raised;		 /* after the newest change that had an event */
+	uint64_t undecided_ms;	 /* since when `decided` lags behind `seen` */
+	uint64_t round_ms;	 /* when this round of the thread began */
+	uint64_t guess_until_ms; /* 0: the thread is not guessing (inotify.c) */
+	struct priority priority;
 	struct watch_scan scan;
 	struct journal_position scan_position; /* `seen` when the scan began */
 	uint64_t scanned_ms; /* when the last complete scan began */

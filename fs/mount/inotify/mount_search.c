@@ -6,23 +6,37 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 #include <xxhash.h>
 
-#include "base/bytes.h"
+#include "base/clock.h"
 #include "base/os/mount_table.h"
+
+enum {
+	/* A complete search serves for this many times as long as it took. */
+	CACHE_FACTOR = 20,
+	CACHE_MS_MAX = 1000,
+	CALLERS_MAX = 256, /* different tables */
+};
+
+struct known_table {
+	uint64_t key;	 /* table_key() */
+	pid_t pid;	 /* of a process that has it */
+	bool is_suspect; /* it has a mount inside the tree, or may get one */
+};
 
 struct search {
 	const char *device;
 	const char *name;
-	/* The table_key() of each table that was read, as uint64_t. */
-	struct buffer tables;
+	struct buffer *tables; /* struct known_table: those that were read */
 };
 
 struct mount_row {
 	int id, parent;
-	bool is_tree;
+	bool is_tree, is_at_root;
 	bool root_has_name, place_has_name;
 };
 
@@ -39,58 +53,74 @@ static bool has_name(const char *path, const char *name)
 	return false;
 }
 
-/* A process in a chroot does not see the mount that has its root. */
-static bool is_found(const struct mount_row *rows, size_t count,
-		     const struct mount_row *row)
+static const struct mount_row *parent_of(const struct mount_row *rows,
+					 size_t count,
+					 const struct mount_row *row)
 {
 	for (size_t i = 0; i < count; i++) {
 		if (rows[i].id == row->parent) {
-			return rows[i].is_tree &&
-			       (rows[i].root_has_name || row->place_has_name);
+			return &rows[i];
 		}
 	}
-	return row->place_has_name;
+	return NULL;
 }
 
-static bool search_table(const struct search *s, struct mount_table *table)
+/* A process in a chroot does not see the mount that has its root. */
+static bool search_rows(const struct mount_row *rows, size_t count,
+			bool *is_suspect)
 {
-	struct buffer memory = {0};
-	const struct mount_row *rows;
+	for (const struct mount_row *row = rows; row < rows + count; row++) {
+		const struct mount_row *parent = parent_of(rows, count, row);
+
+		if (parent != NULL ? parent->is_tree : !row->is_at_root) {
+			*is_suspect = true;
+			if (row->place_has_name ||
+			    (parent != NULL && parent->root_has_name)) {
+				return true;
+			}
+		}
+	}
+	return false;
+}
+
+static bool search_table(const struct search *s, struct mount_table *table,
+			 bool *is_suspect)
+{
+	struct buffer rows = {0};
 	struct mount_table_line line;
-	bool is_named = false, found = false;
+	bool found;
 
 	while (mount_table_next(table, &line)) {
-		struct mount_row row = {line.mount.id, line.parent,
+		struct mount_row row = {line.mount.id,
+					line.parent,
 					strcmp(line.mount.device, s->device) ==
 						0,
+					strcmp(line.place, "/") == 0,
 					has_name(line.root, s->name),
 					has_name(line.place, s->name)};
 
-		is_named = is_named || row.root_has_name || row.place_has_name;
-		buffer_append(&memory, &row, sizeof row);
+		buffer_append(&rows, &row, sizeof row);
 	}
-	rows = (const void *)memory.data;
-	for (size_t i = 0; is_named && !found && i < memory.size / sizeof *rows;
-	     i++) {
-		found = is_found(rows, memory.size / sizeof *rows, &rows[i]);
-	}
-	buffer_deinit(&memory);
+	found = rows.size > 0 &&
+		search_rows((const void *)rows.data,
+			    rows.size / sizeof(struct mount_row), is_suspect);
+	buffer_deinit(&rows);
 	return found;
 }
 
 /* Processes with the same namespace and the same root have the same table.
  * Reading these links sends no request to any filesystem. 0: the links cannot
  * be read. */
-static uint64_t table_key(const char *pid)
+static uint64_t table_key(pid_t pid)
 {
 	static const char *const links[] = {"ns/mnt", "root"};
 	uint64_t key = 0;
 
 	for (size_t i = 0; i < COUNT_OF(links); i++) {
-		char path[NAME_MAX + 32], target[PATH_MAX];
+		char path[32], target[PATH_MAX];
 		ssize_t size;
 
-		snprintf(path, sizeof path, "/proc/%s/%s", pid, links[i]);
+		snprintf(path, sizeof path, "/proc/%d/%s", pid, links[i]);
 		size = readlink(path, target, sizeof target);
 		if (size < 0) {
 			return 0;
@@ -100,42 +130,183 @@ static uint64_t table_key(const char *pid)
 	return key;
 }
 
-/* A process that has exited has no table. */
-static bool search_process(struct search *s, const char *pid)
+static struct known_table *table_at(const struct buffer *tables, size_t i)
 {
-	uint64_t key = table_key(pid);
+	return i < tables->size / sizeof(struct known_table)
+		       ? (struct known_table *)(void *)tables->data + i
+		       : NULL;
+}
+
+static struct known_table *find_table(const struct buffer *tables, uint64_t key)
+{
+	struct known_table *t;
+
+	for (size_t i = 0; key != 0 && (t = table_at(tables, i)) != NULL; i++) {
+		if (t->key == key) {
+			return t;
+		}
+	}
+	return NULL;
+}
+
+/* Return 0 or an errno. */
+static int read_table(const struct search *s, struct known_table *t,
+		      bool *found)
+{
 	struct mount_table table;
-	bool found;
+	char pid[16];
 	int error;
 
-	if (key != 0 && s->tables.size > 0 &&
-	    memmem(s->tables.data, s->tables.size, &key, sizeof key) != NULL) {
+	snprintf(pid, sizeof pid, "%d", t->pid);
+	error = mount_table_open(&table, pid);
+	if (error == 0) {
+		*found = search_table(s, &table, &t->is_suspect);
+		mount_table_close(&table);
+	}
+	return error;
+}
+
+/* A process that has exited has no table. */
+static bool search_process(const struct search *s, pid_t pid)
+{
+	struct known_table t = {table_key(pid), pid, false};
+	bool found = false;
+	int error;
+
+	if (find_table(s->tables, t.key) != NULL) {
 		return false;
 	}
-	error = mount_table_open(&table, pid);
+	error = read_table(s, &t, &found);
 	if (error != 0) {
 		return error != ENOENT && error != ESRCH && error != EINVAL;
 	}
-	found = search_table(s, &table);
-	mount_table_close(&table);
-	buffer_append(&s->tables, &key, sizeof key);
+	buffer_append(s->tables, &t, sizeof t);
+	return found;
+}
+
+static bool search_all(const struct search *s)
+{
+	DIR *processes = opendir("/proc");
+	const struct dirent *entry;
+	bool found = processes == NULL;
+
+	buffer_reset(s->tables);
+	while (!found && (entry = readdir(processes)) != NULL) {
+		found = isdigit((unsigned char)entry->d_name[0]) &&
+			search_process(s, atoi(entry->d_name));
+	}
+	if (processes != NULL) {
+		(void)closedir(processes);
+	}
 	return found;
 }
 
 bool mount_search_name(const char *device, const char *name)
 {
-	struct search s = {device, name, {0}};
-	DIR *processes = opendir("/proc");
-	const struct dirent *entry;
-	bool found = processes == NULL;
+	struct buffer tables = {0};
+	bool found = search_all(&(struct search){device, name, &tables});
 
-	while (!found && (entry = readdir(processes)) != NULL) {
-		found = isdigit((unsigned char)entry->d_name[0]) &&
-			search_process(&s, entry->d_name);
-	}
-	if (processes != NULL) {
-		(void)closedir(processes);
-	}
-	buffer_deinit(&s.tables);
+	buffer_deinit(&tables);
 	return found;
+}
+
+/* --- The cache ------------------------------------------------------------ */
+
+void mount_search_cache_init(struct mount_search_cache *c)
+{
+	*c = (struct mount_search_cache){0};
+	pthread_mutex_init(&c->lock, NULL);
+}
+
+void mount_search_cache_deinit(struct mount_search_cache *c)
+{
+	buffer_deinit(&c->tables);
+	buffer_deinit(&c->callers);
+	pthread_mutex_destroy(&c->lock);
+}
+
+/* The key is read now, because mount(8) may have exited before the next search. */
+void mount_search_on_lookup(struct mount_search_cache *c, pid_t caller)
+{
+	struct known_table t = {.pid = caller};
+
+	if (clock_ms() >= c->until_ms) {
+		return;
+	}
+	t.key = table_key(caller);
+	pthread_mutex_lock(&c->lock);
+	if (c->callers.size >= CALLERS_MAX * sizeof t) {
+		c->until_ms = 0;
+	} else if (find_table(&c->callers, t.key) == NULL) {
+		buffer_append(&c->callers, &t, sizeof t);
+	}
+	pthread_mutex_unlock(&c->lock);
+}
+
+/* Return whether the cache is valid, and knows the tables of all callers. */
+static bool suspect_callers(struct mount_search_cache *c)
+{
+	const struct known_table *caller;
+	bool is_valid;
+
+	pthread_mutex_lock(&c->lock);
+	is_valid = clock_ms() < c->until_ms;
+	for (size_t i = 0;
+	     is_valid && (caller = table_at(&c->callers, i)) != NULL; i++) {
+		struct known_table *t = find_table(&c->tables, caller->key);
+
+		is_valid = t != NULL;
+		if (is_valid) {
+			t->is_suspect = true;
+		}
+	}
+	pthread_mutex_unlock(&c->lock);
+	return is_valid;
+}
+
+/* Return false if a table can no longer be read through its process. */
+static bool search_suspects(const struct search *s, bool *found)
+{
+	struct known_table *t;
+
+	for (size_t i = 0; !*found && (t = table_at(s->tables, i)) != NULL;
+	     i++) {
+		if (t->is_suspect && (read_table(s, t, found) != 0 ||
+				      table_key(t->pid) != t->key)) {
+			return false;
+		}
+	}
+	return true;
+}
+
+/* A search that finds a mount has not seen all tables, so it is not cached. */
+static bool refill(struct mount_search_cache *c, const struct search *s)
+{
+	uint64_t began_ms = clock_ms();
+	bool found;
+
+	pthread_mutex_lock(&c->lock);
+	buffer_reset(&c->callers);
+	c->until_ms = UINT64_MAX;
+	pthread_mutex_unlock(&c->lock);
+	found = search_all(s);
+	pthread_mutex_lock(&c->lock);
+	c->until_ms = found || c->until_ms == 0
+			      ? 0
+			      : clock_ms() + MIN((clock_ms() - began_ms) *
+							 CACHE_FACTOR,
+						 CACHE_MS_MAX);
+	pthread_mutex_unlock(&c->lock);
+	return found;
+}
+
+bool mount_search_cached(struct mount_search_cache *c, const char *device,
+			 const char *name)
+{
+	struct search s = {device, name, &c->tables};
+	bool found = false;
+
+	return suspect_callers(c) && search_suspects(&s, &found)
+		       ? found
+		       : refill(c, &s);
 }

@@ -428,6 +428,9 @@ bool inotify_serve(struct inotify *inotify, struct bytes request)
 	    !(is_own || (state != NULL && is_of_earlier_daemon(state, pid)))) {
 		atomic_store_explicit(&inotify->used_ms, clock_ms(),
 				      memory_order_relaxed);
+		if (in->opcode == FUSE_LOOKUP && pid != 0) {
+			mount_search_on_lookup(&inotify->mounts, pid);
+		}
 		if (inotify->is_asleep &&
 		    inotify->common->config->inotify == MOUNT_INOTIFY_WATCHED) {
 			inbox_wake(inotify); /* a watch may follow */

@@ -8,7 +8,6 @@
 #include <errno.h>
 
 #include "fs/mount/inotify/inotify_internal.h"
-#include "fs/mount/inotify/mount_search.h"
 #include "fs/tree/records/backlink.h"
 
 bool rules_kernel_has(struct inotify *inotify, uint64_t ino)
@@ -69,7 +68,8 @@ static bool may_be_mounted(struct inotify *inotify,
 			   const struct kernel_entry *entry, const char *name)
 {
 	return entry->has_hidden_user ||
-	       mount_search_name(inotify->common->watch.mount.device, name);
+	       mount_search_cached(&inotify->mounts,
+				   inotify->common->watch.mount.device, name);
 }
 
 /* May the kernel drop this entry? For a deleted inode it may, because any

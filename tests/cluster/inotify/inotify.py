@@ -6,10 +6,11 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import time
 from pathlib import Path
 
 from inotify_client import (HERE, THERE, Watch, approximations, daemon, exchange, injector,
-                            lagging, run, run_cases, running)
+                            lagging, processes, run, run_cases, running)
 from takeover_client import expect, wait_for
 
 ROUND = ("CREATE f", "MODIFY f", "CLOSE_WRITE f", "MODIFY f", "CLOSE_WRITE f",
@@ -251,6 +252,16 @@ def a_takeover_misses_and_changes_nothing(here, there):
     expect("names", sorted(os.listdir(there)), sorted(names + ["last"]))
 
 
+def a_takeover_misses_nothing_while_everything_counts_as_watched(here, there):
+    """The daemon finds one watch, and then puts off the search that would find the other."""
+    (here / "known").mkdir()
+    (here / "guessed").mkdir()
+    with processes(2000):
+        Watch(here / "known").rest(there / "known")
+        time.sleep(2)  # until the daemon has seen how long a search takes
+        a_takeover_misses_and_changes_nothing(here / "guessed", there / "guessed")
+
+
 def kill_injector():
     def is_replaced():
         try:
@@ -322,4 +333,5 @@ run_cases([each_kind_is_seen, each_change_is_seen_once, a_watched_file_ends_with
            others_never_see_the_past, a_mount_inside_the_tree_stays_untouched,
            a_killed_injector_misses_and_repeats_nothing, a_takeover_misses_and_changes_nothing],
           long=[inotifywait_sees_a_thousand_rounds, tail_follows_a_thousand_files,
-                health_warns_while_no_injector_can_start])
+                health_warns_while_no_injector_can_start,
+                a_takeover_misses_nothing_while_everything_counts_as_watched])

@@ -120,6 +120,21 @@ def lagging(here):
         here.exists()
 
 
+@contextmanager
+def processes(count):
+    """Each has 16 descriptors, and ends when the pipe is closed."""
+    reader, writer = os.pipe()
+    fds = [os.open(os.devnull, os.O_RDONLY) for _ in range(13)]
+    children = [subprocess.Popen("cat", stdin=reader, pass_fds=fds) for _ in range(count)]
+    try:
+        yield
+    finally:
+        for fd in writer, reader, *fds:
+            os.close(fd)
+        for child in children:
+            child.wait()
+
+
 def run_cases(cases, long=()):
     for case in [*cases, *(long if os.environ.get("LONG") else ())]:
         if os.environ.get("ONLY", case.__name__) == case.__name__:

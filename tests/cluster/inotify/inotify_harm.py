@@ -8,11 +8,11 @@ import subprocess
 import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from inotify_client import (Watch, approximations, daemon, exchange, lagging, run, run_cases,
-                            running)
+from inotify_client import (Watch, approximations, daemon, exchange, lagging, processes, run,
+                            run_cases, running)
 from takeover_client import expect
 
 UNWATCHED = Path(sys.argv[4])
@@ -138,6 +138,26 @@ def a_volume_outlives_a_takeover(here, there):
             os.kill(daemon(), signal.SIGKILL)
         watch.rest(there)
         expect("volumes", [box.read(here / "dir"), box.read(here / "file")], ["private"] * 2)
+
+
+def a_volume_is_found_right_after_a_search_for_mounts(here, there):
+    """Many processes make the daemon reuse the search for "seen". One container exists during that
+    search, and the other does not."""
+    watch = Watch(here)
+    with processes(1000), ExitStack() as stack:
+        box = stack.enter_context(container())
+        for name in "old", "new":
+            watch.rest(there)
+            with lagging(here):
+                (there / f"seen-{name}").symlink_to("nowhere")
+                (here / f"seen-{name}").lstat()
+            watch.sees(f"CREATE seen-{name}")
+            with lagging(here):
+                os.mknod(there / name)
+                box = stack.enter_context(container()) if name == "new" else box
+                box.mount(here / name)
+            watch.sees(f"ATTRIB {name}")
+            expect("the volume", box.read(here / name), "private")
 
 
 def a_harmful_event_becomes_attrib_and_is_counted(here, there):
@@ -283,4 +303,5 @@ run_cases([a_volume_outlives_the_events_of_earlier_changes, a_volume_follows_lat
            a_watcher_that_lists_and_reads_hears_of_each_file,
            the_size_is_right_after_a_write_elsewhere, the_size_is_right_after_a_write_here,
            a_volume_outlives_a_takeover],
-          long=[a_recursive_watcher_does_not_disturb_a_reader])
+          long=[a_recursive_watcher_does_not_disturb_a_reader,
+                a_volume_is_found_right_after_a_search_for_mounts])

@@ -1,0 +1,17 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# limit: 400
+# alone
+# long
+# inotify_load.sh - a change on another node reaches a watcher within a second on a machine with
+# 2,000 processes, and within five seconds at a load of 20. It prints the delays. The watcher, its
+# node and the 20 busy processes share one CPU. The cases are in inotify_load.py.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/guard.sh
+
+guard_begin 3
+cluster_start --timeout 60 --session-timeout 60
+leads 2 || must ctl 2 transfer n2
+must within 380 python3 -B tests/cluster/inotify/inotify_load.py "${MNT[1]}" "${MNT[2]}" "${PID[1]}"
