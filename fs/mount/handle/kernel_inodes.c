@@ -187,6 +187,18 @@ bool kernel_inodes_has(struct kernel_inodes *k, uint64_t ino)
 	return has;
 }
 
+void kernel_inodes_directories(struct kernel_inodes *k, struct buffer *out)
+{
+	pthread_mutex_lock(&k->lock);
+	for (const struct kernel_inode *inode = k->by_ino; inode != NULL;
+	     inode = inode->hh.next) {
+		if (inode->is_dir) {
+			buffer_append(out, &inode->ino, sizeof inode->ino);
+		}
+	}
+	pthread_mutex_unlock(&k->lock);
+}
+
 enum database_file kernel_inodes_kind(struct kernel_inodes *k, uint64_t ino)
 {
 	const struct kernel_inode *inode;

@@ -57,6 +57,8 @@ void kernel_inodes_open(struct kernel_inodes *k, uint64_t ino,
 void kernel_inodes_forget(struct kernel_inodes *k, uint64_t ino,
 			  uint64_t count);
 bool kernel_inodes_has(struct kernel_inodes *k, uint64_t ino);
+/* Append the numbers of all listed directories, as uint64_t. */
+void kernel_inodes_directories(struct kernel_inodes *k, struct buffer *out);
 enum database_file kernel_inodes_kind(struct kernel_inodes *k, uint64_t ino);
 /* Has the kernel been told that the inode has no links? */
 bool kernel_inodes_is_unlinked(struct kernel_inodes *k, uint64_t ino);

@@ -39,9 +39,8 @@ static int run_with_retries(struct inotify *inotify,
 	return error;
 }
 
-/* Return the last name of path, in dir. */
-static struct script_name name_in(uint64_t dir, struct bytes path, uint64_t ino,
-				  uint32_t type)
+struct script_name event_name_in(uint64_t dir, struct bytes path, uint64_t ino,
+				 uint32_t type)
 {
 	struct script_name name = {.at.dir = dir, .ino = ino, .type = type};
 	size_t pos = path.size;
@@ -56,7 +55,7 @@ static struct script_name name_in(uint64_t dir, struct bytes path, uint64_t ino,
 
 static struct script_name name_of(const struct fs_event *e, uint64_t ino)
 {
-	return name_in(e->dir, e->path, ino, e->type);
+	return event_name_in(e->dir, e->path, ino, e->type);
 }
 
 /* If the kernel has the directory, it is touched under the kernel's name for
@@ -144,7 +143,7 @@ static bool touch_if_kept(struct inotify *inotify, const struct fs_event *e,
 		return false;
 	}
 	(void)touch(inotify, INJECT_TOUCH, e->index,
-		    name_in(e->dir, e->path, ino, attr.mode & S_IFMT));
+		    event_name_in(e->dir, e->path, ino, attr.mode & S_IFMT));
 	return true;
 }
 
@@ -202,7 +201,8 @@ static int raise_rename(struct inotify *inotify, const struct fs_event *e)
 						   : INJECT_EXCHANGE,
 		.index = e->index,
 		.name = name_of(e, e->replaced),
-		.from = name_in(e->old_dir, e->old_path, e->ino, e->type)};
+		.from = event_name_in(e->old_dir, e->old_path, e->ino,
+				      e->type)};
 	struct fs_attr other;
 
 	if (e->kind == FS_EVENT_EXCHANGE &&
@@ -363,6 +363,21 @@ void event_drop_inherited_names(struct inotify *inotify)
 
 		inotify->has_dropped_inherited = error != ETIMEDOUT;
 	}
+}
+
+/* --- Following moves ------------------------------------------------------ */
+
+int event_follow(struct inotify *inotify, uint64_t ino,
+		 const struct kernel_name *to)
+{
+	struct script_step step = {.call = INJECT_FOLLOW,
+				   .index = UINT64_MAX,
+				   .name = {.at = *to,
+					    .ino = ino,
+					    .type = S_IFDIR,
+					    .needs_lookup = true}};
+
+	return run_with_retries(inotify, &step);
 }
 
 /* --- Ending watches ------------------------------------------------------- */

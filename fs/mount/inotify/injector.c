@@ -121,6 +121,15 @@ static int look_up(int dir, const char *name)
 	return close_after(fd, -1);
 }
 
+/* The descriptor is not used, and may belong to a mount on the directory. The daemon
+ * checks that the name was looked up. */
+static int follow(const struct injector_order *o, int dir)
+{
+	int fd = openat(dir, o->place.name, O_PATH | O_NOFOLLOW);
+
+	return fd < 0 ? -1 : close_after(fd, 0);
+}
+
 static int get_stat(int fd, int sync, struct statx *st)
 {
 	return statx(fd, "", AT_EMPTY_PATH | sync, STATX_TYPE | STATX_NLINK,
@@ -225,6 +234,8 @@ static int call(const struct injector_order *o, int dir)
 		return move(o, dir);
 	case INJECT_LOOK_UP:
 		return look_up(dir, o->place.name);
+	case INJECT_FOLLOW:
+		return follow(o, dir);
 	case INJECT_STAT:
 		return stat_unlinked(o, dir);
 	case INJECT_REMOUNT:

@@ -38,6 +38,7 @@ enum injector_call {
 	INJECT_TOUCH, /* IN_ATTRIB */
 	INJECT_CLOSE, /* IN_OPEN and IN_CLOSE_WRITE */
 	INJECT_LOOK_UP,
+	INJECT_FOLLOW,	/* a look-up of the new name of a directory */
 	INJECT_STAT,	/* of an inode without links */
 	INJECT_REMOUNT, /* of the root; it needs CAP_SYS_ADMIN */
 };

@@ -29,7 +29,6 @@ enum {
 	RESCAN_MS = 500,
 	OVERDUE_MS = 200,
 	GUESS_MS = 50, /* of each round */
-	LATE_MS = 100, /* a round that takes longer raises the priority */
 	/* Adding a watch needs a permission check. So every new watch comes at
 	 * most this long after a request, because the cached attributes
 	 * expire. */
@@ -137,13 +136,6 @@ static bool is_before(struct journal_position a, struct journal_position b)
 	return a.event < b.event || a.close < b.close;
 }
 
-static void hurry_if_late(struct inotify *inotify)
-{
-	if (clock_ms() >= inotify->round_ms + LATE_MS) {
-		priority_raise(&inotify->priority, injector_pid());
-	}
-}
-
 static bool has_time(const struct inotify *inotify)
 {
 	return !inotify->is_stopping && (inotify->guess_until_ms == 0 ||
@@ -160,7 +152,6 @@ static void raise_replaced(struct inotify *inotify, const struct fs_event *e,
 	if (error != 0) {
 		count_missed(inotify, 1, error);
 	}
-	hurry_if_late(inotify);
 }
 
 /* Raise the wanted changes from `at` to `end`, except for the inodes in `done`.
@@ -194,7 +185,6 @@ static struct journal_position raise_range(struct inotify *inotify,
 				inotify->raised = at;
 			}
 			save_position(inotify, inotify->raised);
-			hurry_if_late(inotify);
 		}
 		if (error != 0) {
 			count_missed(inotify, 1, error);
@@ -239,9 +229,14 @@ static bool is_overdue(const struct inotify *inotify)
 static bool is_scan_due(const struct inotify *inotify, bool has_changes)
 {
 	uint64_t age_ms = clock_ms() - inotify->scanned_ms;
+	/* Programs get a wrong path while a moved directory waits. */
+	uint64_t rescan_ms =
+		inotify->moved.moves.size > 0
+			? inotify->scan.cost_us * RESCAN_MS / CHEAP_US
+			: RESCAN_MS;
 
 	if (is_unsure(inotify) && is_before(inotify->decided, inotify->seen) &&
-	    (inotify->scan.cost_us <= CHEAP_US ? age_ms >= RESCAN_MS
+	    (inotify->scan.cost_us <= CHEAP_US ? age_ms >= rescan_ms
 					       : is_overdue(inotify))) {
 		return true;
 	}
@@ -329,7 +324,8 @@ static bool get_journal_range(struct inotify *inotify,
 static bool may_have_watches(const struct inotify *inotify)
 {
 	return inotify->watched.size > 0 || inotify->raises_all ||
-	       (inotify->has_inherited_position && inotify->scanned_ms == 0);
+	       (inotify->has_inherited_position && inotify->scanned_ms == 0 &&
+		inotify->common->config->inotify != MOUNT_INOTIFY_OFF);
 }
 
 static void skip_lost(struct inotify *inotify, uint64_t first, uint64_t *seen,
@@ -353,10 +349,14 @@ static bool catch_up(struct inotify *inotify)
 
 	update_scope(inotify);
 	if (has_changes) {
+		inotify->moved.is_incomplete |=
+			inotify->seen.event < first.event;
 		skip_lost(inotify, first.event, &inotify->seen.event,
 			  &inotify->decided.event);
 		skip_lost(inotify, first.close, &inotify->seen.close,
 			  &inotify->decided.close);
+		moved_directories_collect(inotify, inotify->seen.event,
+					  end.event);
 	}
 	if (!is_before(inotify->decided, inotify->seen)) {
 		inotify->undecided_ms = clock_ms();
@@ -411,8 +411,7 @@ static bool end_next_watches(struct inotify *inotify)
 				    buffer_bytes(&inotify->new_endings));
 		buffer_reset(&inotify->new_endings);
 		pthread_mutex_unlock(&inotify->lock);
-		if (endings->size > 0 &&
-		    inotify->common->config->inotify != MOUNT_INOTIFY_OFF) {
+		if (endings->size > 0) {
 			(void)get_journal_range(inotify, &first,
 						&inotify->endings_position);
 		}
@@ -433,6 +432,7 @@ static bool has_tasks(const struct inotify *inotify)
 	return is_unsure(inotify) ||
 	       is_before(inotify->decided, inotify->seen) ||
 	       inotify->missed > 0 || inotify->endings.size > 0 ||
+	       inotify->moved.moves.size > 0 ||
 	       inotify->priority.until_ms != 0 || injector_is_gone();
 }
 
@@ -469,11 +469,10 @@ static void *follow_journal(void *context)
 		if (inotify->round_ms >= inotify->priority.until_ms) {
 			priority_restore(&inotify->priority, injector_pid());
 		}
-		if (inotify->common->config->inotify != MOUNT_INOTIFY_OFF) {
-			scan_some(inotify, catch_up(inotify));
-			unknown_outcomes_resolve(inotify);
-			log_missed(inotify);
-		}
+		scan_some(inotify, catch_up(inotify));
+		unknown_outcomes_resolve(inotify);
+		moved_directories_follow(inotify);
+		log_missed(inotify);
 		if (!event_drop_names(inotify) && !end_next_watches(inotify) &&
 		    !inotify->scan.is_running &&
 		    !(inotify->raises_all &&
@@ -555,18 +554,14 @@ void inotify_on_repaired(struct inotify *inotify)
 
 void inotify_start(struct inotify *inotify)
 {
-	bool raises = injector_is_wanted() &&
-		      inotify->common->config->inotify != MOUNT_INOTIFY_OFF;
-
-	save_position(inotify,
-		      raises ? inotify->seen : (struct journal_position){0});
+	save_position(inotify, injector_is_wanted()
+				       ? inotify->seen
+				       : (struct journal_position){0});
 	if (!injector_is_wanted()) {
 		return;
 	}
 	restart_record_pid(inotify, true);
-	if (raises) {
-		kv_watch(inotify->kv, on_notification, inotify);
-	}
+	kv_watch(inotify->kv, on_notification, inotify);
 	thread_start(&inotify->thread, "raftfs-events", follow_journal,
 		     inotify);
 }
@@ -576,9 +571,7 @@ void inotify_stop(struct inotify *inotify)
 	if (!injector_is_wanted() || inotify->is_stopping) {
 		return;
 	}
-	if (inotify->common->config->inotify != MOUNT_INOTIFY_OFF) {
-		kv_unwatch(inotify->kv, on_notification, inotify);
-	}
+	kv_unwatch(inotify->kv, on_notification, inotify);
 	pthread_mutex_lock(&inotify->lock);
 	inotify->is_stopping = true;
 	pthread_cond_signal(&inotify->wake);
@@ -594,6 +587,7 @@ void inotify_free(struct inotify *inotify)
 	buffer_deinit(&inotify->watched);
 	buffer_deinit(&inotify->new_outcomes);
 	buffer_deinit(&inotify->unknown_outcomes);
+	buffer_deinit(&inotify->moved.moves);
 	buffer_deinit(&inotify->new_endings);
 	buffer_deinit(&inotify->endings);
 	buffer_deinit(&inotify->drops);

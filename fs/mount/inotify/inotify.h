@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* inotify.h - raises the events of inotify(7) for changes that were made on
- * other nodes, and makes the kernel drop the cached names of deleted inodes.
+ * other nodes, and makes the kernel drop the cached names of deleted inodes and
+ * learn those of moved directories.
  *
- * The kernel does either only for a system call on this mount. So a thread
+ * The kernel does these only for a system call on this mount. So a thread
  * follows the journal (inotify.c). For each change of a watched inode, it
  * chooses the system call that raises the matching event (event.c), and has a
  * subprocess, the injector, make that call (injector.h). The FUSE requests of
@@ -17,7 +18,8 @@
  *        other caller.
  *   MI3  The injector never moves the kernel's view backwards where a program
  *        could notice. A directory or mount point that still exists keeps its
- *        name, unless the call renames it as the change did. If a change cannot
+ *        name, unless the call renames it as the change did, or another
+ *        directory has that name now (moved_directory.c). If a change cannot
  *        be replayed under this rule (rules.c), IN_ATTRIB is raised instead.
  *   MI4  A reply to the injector waits for the same barrier as a reply to any
  *        other caller, because the kernel may serve other callers from it.

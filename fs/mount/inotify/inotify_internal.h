@@ -74,6 +74,11 @@ struct journal_position {
 	uint64_t event, close;
 };
 
+struct moved_directories {
+	struct buffer moves; /* those that are still to be followed */
+	bool is_incomplete;  /* any directory of the kernel may have moved */
+};
+
 struct inotify {
 	struct mount_common *common;
 	struct kv *kv;
@@ -128,6 +133,7 @@ struct inotify {
 	struct journal_position scan_position; /* `seen` when the scan began */
 	uint64_t scanned_ms; /* when the last complete scan began */
 	struct buffer unknown_outcomes;
+	struct moved_directories moved;
 	/* Taken from new_endings when the journal ended at endings_position. */
 	struct buffer endings;
 	struct journal_position endings_position;
@@ -158,6 +164,20 @@ void event_end_watches(struct inotify *inotify, uint64_t ino);
 bool event_drop_names(struct inotify *inotify);
 /* The kernel has a deleted inode, perhaps only for a name from before a takeover. */
 void event_drop_inherited_names(struct inotify *inotify);
+/* Have the kernel move its entry of this directory to its current name. */
+int event_follow(struct inotify *inotify, uint64_t ino,
+		 const struct kernel_name *to);
+/* Return the last name of path, in dir. This does not block. */
+struct script_name event_name_in(uint64_t dir, struct bytes path, uint64_t ino,
+				 uint32_t type);
+
+/* --- moved_directory.c ---------------------------------------------------- */
+
+/* Find the moves among these events of the journal. */
+void moved_directories_collect(struct inotify *inotify, uint64_t first,
+			       uint64_t end);
+/* Tell the kernel of the moves before `decided`. Blocks. */
+void moved_directories_follow(struct inotify *inotify);
 
 /* --- replaced_tree.c ------------------------------------------------------ */
 

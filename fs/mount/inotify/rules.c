@@ -74,7 +74,8 @@ static bool may_be_mounted(struct inotify *inotify,
 
 /* May the kernel drop this entry? For a deleted inode it may, because any
  * program's next look-up would drop it, too. But a mount below a directory that
- * `raftfsctl apply` has replaced may still be in use. */
+ * `raftfsctl apply` has replaced may still be in use. A directory that
+ * loses its name to INJECT_FOLLOW has moved, too, and is followed next. */
 static bool may_lose_name(struct inotify *inotify, const struct script *s,
 			  const struct kernel_entry *entry, const char *name)
 {
@@ -84,7 +85,7 @@ static bool may_lose_name(struct inotify *inotify, const struct script *s,
 	    attr.nlink == 0) {
 		return true;
 	}
-	if (rules_is_in_tree(inotify, entry->ino) &&
+	if (s->call != INJECT_FOLLOW && rules_is_in_tree(inotify, entry->ino) &&
 	    (entry->is_dir || s->call == INJECT_LOOK_UP)) {
 		return false;
 	}
@@ -94,10 +95,11 @@ static bool may_lose_name(struct inotify *inotify, const struct script *s,
 enum script_refusal rules_check(struct inotify *inotify, const struct script *s,
 				const struct script_name *name)
 {
+	bool follows = s->call == INJECT_FOLLOW && !name->is_on_path;
 	struct kernel_entry entry;
 	struct fs_attr current;
 
-	if (rules_would_move(inotify, name)) {
+	if (!follows && rules_would_move(inotify, name)) {
 		return REFUSAL_OUTDATED;
 	}
 	if (fs_lookup(kv_newest(inotify->kv), name->at.dir,
@@ -105,6 +107,11 @@ enum script_refusal rules_check(struct inotify *inotify, const struct script *s,
 		current.ino = 0;
 	}
 	entry = find_entry(inotify, s, &name->at, &current);
+	if (follows && (current.ino != name->ino ||
+			(entry.ino == 0 && inotify->inodes->is_incomplete &&
+			 may_be_mounted(inotify, &entry, name->at.text)))) {
+		return REFUSAL_HARMFUL;
+	}
 	if (entry.ino == 0 || (entry.ino == name->ino &&
 			       !(name->is_moved && entry.ino == current.ino))) {
 		return REFUSAL_NONE;

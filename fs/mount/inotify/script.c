@@ -8,6 +8,8 @@
 #include "fs/mount/inotify/inotify_internal.h"
 #include "fs/tree/records/backlink.h"
 
+enum { LATE_MS = 100 }; /* a round that takes longer raises the priority */
+
 struct plan {
 	struct inotify *inotify;
 	const struct script_step *step;
@@ -116,8 +118,9 @@ static uint64_t plan_name(struct plan *p, struct script_name name,
 	    (call == INJECT_WRITE || call == INJECT_TOUCH ||
 	     call == INJECT_CLOSE)) {
 		name.ino = choose_file(inotify, p->step);
-	} else if (name.ino != 0 && (!rules_kernel_has(inotify, name.ino) ||
-				     rules_would_move(inotify, &name))) {
+	} else if (name.ino != 0 && call != INJECT_FOLLOW &&
+		   (!rules_kernel_has(inotify, name.ino) ||
+		    rules_would_move(inotify, &name))) {
 		name.ino = ++inotify->last_placeholder;
 	}
 	memcpy(place->name, name.at.text, sizeof place->name);
@@ -151,6 +154,11 @@ static void exchange_script(struct inotify *inotify, struct script *script)
  * (dentry_cache.h). */
 static int error_of(const struct script *s, int error)
 {
+	const struct script_name *first = (const void *)s->names.data;
+
+	if (error == 0 && s->call == INJECT_FOLLOW && first->needs_lookup) {
+		return EAGAIN;
+	}
 	if (error == 0 || s->refusal == REFUSAL_HARMFUL) {
 		return error == 0 ? 0 : EPERM;
 	}
@@ -204,6 +212,9 @@ int script_run(struct inotify *inotify, const struct script_step *step)
 	unsigned losses = 0;
 	int error;
 
+	if (clock_ms() >= inotify->round_ms + LATE_MS) {
+		priority_raise(&inotify->priority, injector_pid());
+	}
 	while ((error = run_step(inotify, step)) == EPIPE &&
 	       !inotify->is_stopping) {
 		restart_if_gone(inotify, ++losses);

@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* moved_directory.c - gives the kernel the new path of a directory that another node
+ * has moved.
+ *
+ * getcwd(3) and ".." send no request. They use the kernel's entry of the directory,
+ * which moves only when its new name is looked up. So the injector looks that up.
+ * This waits until the change is decided, because afterwards the rename could no
+ * longer be replayed for a watcher (inotify.h, MI3). */
+#include "fs/mount/inotify/inotify_internal.h"
+#include "fs/tree/records/backlink.h"
+
+enum {
+	MOVES_MAX = 4096,
+	FOLLOW_MS = 50, /* of each round, so that events do not wait long */
+};
+
+/* A directory, and the name that a change has given it. */
+struct move {
+	uint64_t number; /* of the change in the journal */
+	uint64_t ino;
+	struct kernel_name to;
+};
+
+static void add_move(struct inotify *inotify, uint64_t number,
+		     struct script_name name)
+{
+	struct moved_directories *m = &inotify->moved;
+	struct move move = {number, name.ino, name.at};
+	struct fs_attr attr;
+
+	if (!rules_kernel_has(inotify, name.ino) ||
+	    fs_getattr(kv_newest(inotify->kv), name.ino, &attr) != 0 ||
+	    !S_ISDIR(attr.mode)) {
+		return;
+	}
+	if (move.to.text[0] == '\0' ||
+	    m->moves.size >= MOVES_MAX * sizeof move) {
+		m->is_incomplete = true;
+	} else {
+		buffer_append(&m->moves, &move, sizeof move);
+	}
+}
+
+void moved_directories_collect(struct inotify *inotify, uint64_t first,
+			       uint64_t end)
+{
+	struct buffer memory = {0};
+	struct fs_event e;
+
+	for (uint64_t number = first; number < end; number++) {
+		if (fs_journal_get(kv_newest(inotify->kv), number, &memory,
+				   &e) != 0) {
+			inotify->moved.is_incomplete = true;
+		} else if (e.old_dir != 0 &&
+			   !mount_is_origin(inotify->common, &e.origin)) {
+			add_move(inotify, number,
+				 event_name_in(e.dir, e.path, e.ino, 0));
+			if (e.kind == FS_EVENT_EXCHANGE) {
+				add_move(inotify, number,
+					 event_name_in(e.old_dir, e.old_path,
+						       e.replaced, 0));
+			}
+		}
+	}
+	buffer_deinit(&memory);
+}
+
+static bool is_same(const struct kernel_name *a, const struct kernel_name *b)
+{
+	return a->dir == b->dir && strcmp(a->text, b->text) == 0;
+}
+
+/* Does the kernel have the directory under another name than its current one, or
+ * under none? */
+static bool is_misplaced(struct inotify *inotify, uint64_t ino,
+			 struct kernel_name *current)
+{
+	struct kernel_name cached;
+
+	return !inotify->is_stopping && ino != FS_ROOT &&
+	       fs_names(kv_newest(inotify->kv), ino, kernel_name_take,
+			current) == 0 &&
+	       !(kernel_inodes_name(inotify->inodes, ino, 0, &cached) &&
+		 is_same(&cached, current)) &&
+	       rules_kernel_has(inotify, ino) && rules_is_in_tree(inotify, ino);
+}
+
+/* If the directory has moved again, a later change leads to its name. */
+static bool is_needed(struct inotify *inotify, const struct move *move)
+{
+	struct kernel_name current;
+
+	return is_misplaced(inotify, move->ino, &current) &&
+	       is_same(&current, &move->to);
+}
+
+/* A directory may have to wait for another: for one that still has its name and a
+ * mount, or for its new parent, which the kernel still has below it. */
+static void follow_all(struct inotify *inotify)
+{
+	struct buffer all = {0};
+	struct kernel_name current;
+	size_t before;
+
+	kernel_inodes_directories(inotify->inodes, &all);
+	do {
+		uint64_t *inos = (void *)all.data;
+		size_t kept = 0;
+
+		before = all.size;
+		for (size_t i = 0; i < before / sizeof *inos; i++) {
+			if (is_misplaced(inotify, inos[i], &current) &&
+			    event_follow(inotify, inos[i], &current) != 0) {
+				inos[kept++] = inos[i];
+			}
+		}
+		all.size = kept * sizeof *inos;
+	} while (all.size < before);
+	buffer_deinit(&all);
+}
+
+void moved_directories_follow(struct inotify *inotify)
+{
+	struct moved_directories *m = &inotify->moved;
+	struct move *moves = (void *)m->moves.data;
+	uint64_t until_ms = clock_ms() + FOLLOW_MS;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < m->moves.size / sizeof *moves; i++) {
+		if (moves[i].number >= inotify->decided.event ||
+		    clock_ms() >= until_ms) {
+			moves[kept++] = moves[i];
+		} else if (is_needed(inotify, &moves[i]) &&
+			   event_follow(inotify, moves[i].ino, &moves[i].to) !=
+				   0) {
+			m->is_incomplete |= is_needed(inotify, &moves[i]);
+		}
+	}
+	m->moves.size = kept * sizeof *moves;
+	if (m->is_incomplete && kept == 0) {
+		m->is_incomplete = false;
+		follow_all(inotify);
+	}
+}

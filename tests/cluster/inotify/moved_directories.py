@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The cases of moved_directories.sh. After the arguments of inotify_client.py comes a mount with
+`--inotify off`."""
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from inotify_client import Watch, daemon, exchange, lagging, run, run_cases
+from takeover_client import expect, wait_for
+
+UNWATCHED = Path(sys.argv[4])
+
+
+def shell(script, top):
+    subprocess.run(["sh", "-ec", script], cwd=top, check=True)
+
+
+def path_of(fd):
+    """Return what getcwd(3) says in this directory, without looking a name up."""
+    os.fchdir(fd)
+    try:
+        return Path.cwd()
+    except FileNotFoundError:
+        return None
+    finally:
+        os.chdir("/")
+
+
+def expect_paths(here, there, script, moves, used=()):
+    """`moves` maps the old paths to the new ones. The paths in `used` are looked up after the
+    script, and on HERE before the injector can run."""
+    top = there / Path(tempfile.mkdtemp(dir=there)).name
+    views = (here / top.name).resolve(), (UNWATCHED / here.name / top.name).resolve()
+    for path in "a/sub", "b/sub":
+        (top / path).mkdir(parents=True)
+    held = {(view, old): os.open(view / old, os.O_PATH) for view in views for old in moves}
+    with lagging(here):
+        script(top) if callable(script) else shell(script, top)
+        for view in views:
+            for path in used:
+                (view / path).exists()
+    for (view, old), fd in held.items():
+        wait_for(f"after `{script}`, {view / old} is {moves[old]}",
+                 lambda: path_of(fd) == (moves[old] and view / moves[old]))
+        os.close(fd)
+
+
+def a_working_directory_follows_a_move(here, there):
+    expect_paths(here, there, "mv a b/c", {"a": "b/c", "a/sub": "b/c/sub"})
+    expect_paths(here, there, "mkdir -p p/q; mv a c; mv c p/q", {"a/sub": "p/q/c/sub"})
+
+
+def it_follows_after_its_old_name_was_used(here, there):
+    expect_paths(here, there, "mv a old; mv b a", {"a/sub": "old/sub", "b/sub": "a/sub"}, ["a/sub"])
+    expect_paths(here, there, "mv a c", {"a": "c"}, ["a"])
+
+
+def both_sides_of_an_exchange_follow(here, there):
+    moves = {"a/sub": "b/sub", "b/sub": "a/sub"}
+    expect_paths(here, there, lambda top: exchange(top / "a", top / "b"), moves)
+    expect_paths(here, there, "mv a c; mv b a; mv c b", moves)
+
+
+def a_parent_follows_into_its_child(here, there):
+    expect_paths(here, there, "mv a/sub c; mv a c; mv c d", {"a": "d/a", "a/sub": "d"})
+
+
+def a_removed_directory_has_no_path(here, there):
+    expect_paths(here, there, "rm -r a; mv b a", {"a/sub": None, "b/sub": "a/sub"}, ["a/sub"])
+
+
+def a_directory_that_apply_has_replaced_has_no_path(here, there):
+    def apply(top):
+        with tempfile.TemporaryDirectory() as source:
+            Path(source, "a/sub").mkdir(parents=True)
+            run(os.environ["RAFTFSCTL"], there.parent, "apply", source, f"/{there.name}/{top.name}")
+
+    expect_paths(here, there, apply, {"a": None, "a/sub": None, "b/sub": None}, ["a/sub"])
+
+
+def a_new_watch_still_hears_the_rename(here, there):
+    (here / "a").mkdir()
+    fd, watch = os.open(here / "a", os.O_PATH), Watch(here)
+    (there / "a").rename(there / "b")
+    expect("events", watch.rest(there), ["MOVED_FROM a/", "MOVED_TO b/"])
+    expect("the path", path_of(fd), here.resolve() / "b")
+    os.close(fd)
+
+
+def it_follows_after_a_takeover(here, there):
+    def move(top):
+        shell("mv a c", top)
+        os.kill(daemon(), signal.SIGKILL)
+
+    expect_paths(here, there, move, {"a/sub": "c/sub"})
+
+
+run_cases([a_working_directory_follows_a_move, it_follows_after_its_old_name_was_used,
+           both_sides_of_an_exchange_follow, a_parent_follows_into_its_child,
+           a_removed_directory_has_no_path, a_new_watch_still_hears_the_rename,
+           it_follows_after_a_takeover], long=[a_directory_that_apply_has_replaced_has_no_path])

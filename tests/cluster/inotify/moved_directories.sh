@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# limit: 200
+# long half
+# moved_directories.sh - a working directory gets its new path when another node has moved it, also
+# if nobody looks the new name up. n1 has the default options, n2 makes the changes, and n3 raises
+# no events. The cases are in moved_directories.py.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/guard.sh
+
+guard_begin 3
+NODE_OPTIONS+=" --timeout 60 --session-timeout 60"
+node_launch 1
+node_launch 2
+node_launch 3 --inotify off
+for n in 1 2 3; do
+	wait_for 20 node_is_up $n || fail "n$n did not start"
+done
+wait_for 20 cluster_is_one || fail "they did not become one cluster"
+RAFTFSCTL=$RAFTFSCTL must within 180 python3 -B tests/cluster/inotify/moved_directories.py \
+	"${MNT[1]}" "${MNT[2]}" "${PID[1]}" "${MNT[3]}"
