@@ -27,10 +27,43 @@ void invalidate_save_valid_index(const struct invalidator *i, uint64_t ino)
 	}
 }
 
+static uint64_t file_size(const struct invalidator *i, uint64_t ino)
+{
+	struct fs_attr attr;
+
+	return fs_getattr(kv_newest(i->common->kv), ino, &attr) == 0 &&
+			       S_ISREG(attr.mode)
+		       ? attr.size
+		       : 0;
+}
+
+/* The size is read again, because a request that has found a smaller one before the
+ * growth began does not wait for it. */
+static void grow(const struct invalidator *i, uint64_t ino, uint32_t connection)
+{
+	uint64_t size = file_size(i, ino);
+	uint64_t current;
+
+	if (!kernel_inodes_begin_growth(i->inodes, ino, size)) {
+		return;
+	}
+	current = file_size(i, ino);
+	if (current < size) {
+		size = current;
+		kernel_inodes_lower_size(i->inodes, ino, size);
+	}
+	if (size > 0) {
+		check(i, ino,
+		      invalidate_process_grow(
+			      fuse_session_fd(i->common->session), connection,
+			      ino, size));
+	}
+	kernel_inodes_end_growth(i->inodes, ino);
+}
+
 void invalidate_inode(const struct invalidator *i, uint64_t ino,
 		      uint64_t version)
 {
-	struct fs_attr attr;
 	uint64_t index = kv_applied(i->common->kv);
 	uint32_t connection = fuse_connection_of(&i->common->watch.mount);
 	uint64_t fills;
@@ -41,15 +74,7 @@ void invalidate_inode(const struct invalidator *i, uint64_t ino,
 			      fuse_session_fd(i->common->session), connection,
 			      ino));
 	}
-	if (fs_getattr(kv_newest(i->common->kv), ino, &attr) == 0 &&
-	    S_ISREG(attr.mode) &&
-	    kernel_inodes_begin_growth(i->inodes, ino, attr.size)) {
-		check(i, ino,
-		      invalidate_process_grow(
-			      fuse_session_fd(i->common->session), connection,
-			      ino, attr.size));
-		kernel_inodes_end_growth(i->inodes, ino);
-	}
+	grow(i, ino, connection);
 	page_copies_dropped(i->copies, ino, index > version ? index : version);
 	invalidate_save_valid_index(i, ino);
 	handles_dropped(i->handles, ino, version, fills, clock_ms());
@@ -62,6 +87,19 @@ bool invalidate_is_needed(const struct invalidator *i,
 	       (handles_must_drop(i->handles, attr->ino, attr->version) ||
 		(kernel_inodes_lags(i->inodes, attr->ino, attr->size) &&
 		 handles_is_open(i->handles, attr->ino)));
+}
+
+/* A failure is not repeated, because it comes from a thread that cannot be examined. */
+void invalidate_refresh_size(const struct invalidator *i, uint64_t ino,
+			     pid_t thread)
+{
+	kernel_inodes_begin_refresh(i->inodes, ino);
+	check(i, ino,
+	      invalidate_process_refresh(
+		      fuse_session_fd(i->common->session),
+		      fuse_connection_of(&i->common->watch.mount), ino,
+		      thread));
+	kernel_inodes_end_refresh(i->inodes, ino);
 }
 
 void invalidate_record_size(const struct invalidator *i, uint64_t ino,

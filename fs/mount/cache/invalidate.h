@@ -9,8 +9,14 @@
  *
  * Outdated pages are dropped. If the cached size is too small, the kernel gets
  * a STORE at the end of the file, because no other notification makes that
- * size grow. A cached size that is too large does no harm: the READ that
- * follows is short, and the kernel then reduces its size. */
+ * size grow. If it is too large, the READ that follows is short, and the kernel
+ * then reduces its size.
+ *
+ * lseek(2) with SEEK_END sends GETATTR, but then uses the cached size. The kernel
+ * discards the reply if it has accepted another one in the meantime, which may be
+ * older (fuse_change_attributes() in Linux). No notification lowers a size. So if
+ * the cached size may be too large, it is refreshed before the reply: another
+ * process calls stat(2) until the kernel has accepted the result. */
 #ifndef FS_MOUNT_CACHE_INVALIDATE_H
 #define FS_MOUNT_CACHE_INVALIDATE_H
 
@@ -35,6 +41,11 @@ void invalidate_inode(const struct invalidator *i, uint64_t ino,
  * be trusted to raise the size by itself (kernel_inodes.h, KI3). Any thread. */
 bool invalidate_is_needed(const struct invalidator *i,
 			  const struct fs_attr *attr);
+/* Refresh the size of ino through a descriptor of this thread. That causes a GETATTR,
+ * which may wait for a drop. So only one thread of invalidate_queue.h at a time may
+ * call this. */
+void invalidate_refresh_size(const struct invalidator *i, uint64_t ino,
+			     pid_t thread);
 /* The kernel may learn this size of a file, from a reply or from a short
  * READ. */
 void invalidate_record_size(const struct invalidator *i, uint64_t ino,

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/cache/invalidate_process.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/fuse.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -22,6 +26,7 @@ struct order {
 	uint64_t ino;
 	uint64_t size; /* 0: drop all pages */
 	uint32_t connection;
+	pid_t thread; /* not 0: refresh the size instead */
 };
 
 static struct subprocess processes[INVALIDATE_PROCESSES];
@@ -67,8 +72,60 @@ static int grow(int device, uint64_t ino, uint64_t size)
 	return drop(device, ino, store.offset, 1);
 }
 
+static bool stat_file(DIR *fds, const char *link, int sync, struct order order,
+		      struct statx *st)
+{
+	return statx(dirfd(fds), link, sync, STATX_INO | STATX_SIZE, st) == 0 &&
+	       st->stx_ino == order.ino && st->stx_dev_major == 0 &&
+	       st->stx_dev_minor == order.connection;
+}
+
+/* The caller gets the size of the reply even if the kernel has discarded that. */
+static int refresh_through(DIR *fds, const char *link, struct order order)
+{
+	enum { ATTEMPTS = 16 };
+	struct statx told, kept;
+
+	for (int i = 0;
+	     i < ATTEMPTS &&
+	     stat_file(fds, link, AT_STATX_FORCE_SYNC, order, &told) &&
+	     stat_file(fds, link, AT_STATX_DONT_SYNC, order, &kept);
+	     i++) {
+		if (kept.stx_size <= told.stx_size) {
+			return 0;
+		}
+	}
+	return -EAGAIN;
+}
+
+static int refresh(struct order order)
+{
+	const struct dirent *entry;
+	struct statx st;
+	char path[32];
+	int rc = -EBADF;
+	DIR *fds;
+
+	snprintf(path, sizeof path, "/proc/%d/fd", order.thread);
+	fds = opendir(path);
+	if (fds == NULL) {
+		return -errno;
+	}
+	while (rc == -EBADF && (entry = readdir(fds)) != NULL) {
+		if (stat_file(fds, entry->d_name, AT_STATX_DONT_SYNC, order,
+			      &st)) {
+			rc = refresh_through(fds, entry->d_name, order);
+		}
+	}
+	(void)closedir(fds);
+	return rc;
+}
+
 static int carry_out(int device, struct order order)
 {
+	if (order.thread != 0) {
+		return refresh(order);
+	}
 	return order.size == 0 ? drop(device, order.ino, 0, 0)
 			       : grow(device, order.ino, order.size);
 }
@@ -145,7 +202,8 @@ static bool ask(const struct subprocess *process, int device,
 	       recv(process->socket, rc, sizeof *rc, 0) > 0;
 }
 
-/* A thread that cannot get a process does the work itself. */
+/* A thread that cannot get a process does the work itself, unless that is a call on
+ * the mount. */
 static int send_order(int device, struct order order)
 {
 	static atomic_size_t thread_count;
@@ -164,16 +222,23 @@ static int send_order(int device, struct order order)
 			return rc;
 		}
 	}
-	return is_abandoned ? -ENOTCONN : carry_out(device, order);
+	return is_abandoned || order.thread != 0 ? -ENOTCONN
+						 : carry_out(device, order);
 }
 
 int invalidate_process_drop(int device, uint32_t connection, uint64_t ino)
 {
-	return send_order(device, (struct order){ino, 0, connection});
+	return send_order(device, (struct order){ino, 0, connection, 0});
 }
 
 int invalidate_process_grow(int device, uint32_t connection, uint64_t ino,
 			    uint64_t size)
 {
-	return send_order(device, (struct order){ino, size, connection});
+	return send_order(device, (struct order){ino, size, connection, 0});
+}
+
+int invalidate_process_refresh(int device, uint32_t connection, uint64_t ino,
+			       pid_t thread)
+{
+	return send_order(device, (struct order){ino, 0, connection, thread});
 }

@@ -13,6 +13,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 enum { INVALIDATE_PROCESSES = 2 };
 
@@ -25,11 +26,14 @@ bool invalidate_process_stop(void);
  * -ENOTCONN. Nobody waits for the processes, which exit by themselves. */
 void invalidate_process_abandon(void);
 
-/* Both block, and return 0 or a negative errno. device: /dev/fuse. At most
+/* These block, and return 0 or a negative errno. device: /dev/fuse. At most
  * INVALIDATE_PROCESSES threads ever call them. */
 int invalidate_process_drop(int device, uint32_t connection, uint64_t ino);
 /* Raise the size that the kernel caches. */
 int invalidate_process_grow(int device, uint32_t connection, uint64_t ino,
 			    uint64_t size);
+/* Have the kernel ask for the size, through a descriptor of this thread. */
+int invalidate_process_refresh(int device, uint32_t connection, uint64_t ino,
+			       pid_t thread);
 
 #endif

@@ -17,7 +17,9 @@ static_assert((int)INVALIDATE_THREADS == (int)INVALIDATE_PROCESSES,
 STAILQ_HEAD(waiter_queue, drop_waiter);
 
 struct drop {
-	uint64_t ino;
+	uint64_t ino; /* 0 for all refreshes, so they run one at a time */
+	uint64_t refreshed_ino;
+	pid_t refreshes;
 	uint64_t version; /* the newest that a waiter found */
 	uint64_t number;  /* rises from drop to drop */
 	uint64_t due_ms;  /* of an expiry; else 0 */
@@ -41,7 +43,10 @@ static void drop_run(struct invalidate_queue *q, struct drop *d)
 {
 	struct waiter_queue waiters = STAILQ_HEAD_INITIALIZER(waiters);
 
-	if (!mount_has_left(q->common)) {
+	if (!mount_has_left(q->common) && d->refreshes != 0) {
+		invalidate_refresh_size(q->invalidator, d->refreshed_ino,
+					d->refreshes);
+	} else if (!mount_has_left(q->common)) {
 		invalidate_inode(q->invalidator, d->ino, d->version);
 	}
 	pthread_mutex_lock(&q->lock);
@@ -226,7 +231,10 @@ void invalidate_queue_add_waiter(struct invalidate_queue *q, uint64_t ino,
 		w->done(w, 0);
 		return;
 	}
-	d = drop_in(q, &q->drops, ino);
+	d = w->refreshes != 0 ? drop_add(q, &q->drops, 0)
+			      : drop_in(q, &q->drops, ino);
+	d->refreshed_ino = ino;
+	d->refreshes = w->refreshes;
 	if (version > d->version) {
 		d->version = version;
 	}

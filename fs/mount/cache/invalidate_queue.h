@@ -39,6 +39,8 @@ struct drop_waiter {
 	/* The wait also ends once this, which may be NULL, returns true. It is
 	 * called with the lock of the queue held. */
 	bool (*gives_up)(struct drop_waiter *w);
+	/* Not 0: it waits for invalidate_refresh_size() with this thread instead. */
+	pid_t refreshes;
 	STAILQ_ENTRY(drop_waiter) link;
 };
 

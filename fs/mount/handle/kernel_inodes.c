@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/handle/kernel_inodes.h"
 
+#include <sys/param.h>
 #include <sys/queue.h>
 #include <sys/stat.h>
 #include <uthash.h>
@@ -20,8 +21,9 @@ struct kernel_dentry {
 struct kernel_inode {
 	uint64_t ino;
 	uint64_t lookups;
-	uint64_t size_min;
-	uint64_t last_dir; /* of its newest name, even if that is gone */
+	uint64_t size_min, size_max;
+	uint64_t next_size_max; /* of the sizes since the last refresh began */
+	uint64_t last_dir;	/* of its newest name, even if that is gone */
 	TAILQ_HEAD(dentry_list, kernel_dentry) names; /* newest first */
 	uint32_t name_count;
 	enum database_file kind;
@@ -47,6 +49,7 @@ static struct kernel_inode *add(struct kernel_inodes *k, uint64_t ino)
 	struct kernel_inode *inode = mem_zalloc(sizeof *inode);
 
 	inode->ino = ino;
+	inode->size_max = k->is_incomplete ? UINT64_MAX : 0;
 	TAILQ_INIT(&inode->names);
 	HASH_ADD(hh, k->by_ino, ino, sizeof inode->ino, inode);
 	return inode;
@@ -323,6 +326,14 @@ uint64_t kernel_inodes_last_dir(struct kernel_inodes *k, uint64_t ino)
 
 /* --- Sizes ---------------------------------------------------------------- */
 
+static void note_size(struct kernel_inode *inode, uint64_t size)
+{
+	if (inode != NULL) {
+		inode->size_max = MAX(inode->size_max, size);
+		inode->next_size_max = MAX(inode->next_size_max, size);
+	}
+}
+
 void kernel_inodes_lower_size(struct kernel_inodes *k, uint64_t ino,
 			      uint64_t size)
 {
@@ -330,6 +341,7 @@ void kernel_inodes_lower_size(struct kernel_inodes *k, uint64_t ino,
 
 	pthread_mutex_lock(&k->lock);
 	inode = find(k, ino);
+	note_size(inode, size);
 	if (inode != NULL && size < inode->size_min) {
 		inode->size_min = size;
 	}
@@ -343,6 +355,7 @@ void kernel_inodes_raise_size(struct kernel_inodes *k, uint64_t ino,
 
 	pthread_mutex_lock(&k->lock);
 	inode = find(k, ino);
+	note_size(inode, size);
 	if (inode != NULL && size > inode->size_min) {
 		inode->size_min = size;
 	}
@@ -374,6 +387,7 @@ bool kernel_inodes_begin_growth(struct kernel_inodes *k, uint64_t ino,
 	if (grows) {
 		inode->size_min = size;
 		inode->is_growing = true;
+		note_size(inode, size);
 	}
 	pthread_mutex_unlock(&k->lock);
 	return grows;
@@ -387,6 +401,42 @@ void kernel_inodes_end_growth(struct kernel_inodes *k, uint64_t ino)
 	inode = find(k, ino);
 	if (inode != NULL) {
 		inode->is_growing = false;
+	}
+	pthread_mutex_unlock(&k->lock);
+}
+
+bool kernel_inodes_exceeds(struct kernel_inodes *k, uint64_t ino, uint64_t size)
+{
+	const struct kernel_inode *inode;
+	bool exceeds;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	exceeds = inode != NULL && inode->size_max > size;
+	pthread_mutex_unlock(&k->lock);
+	return exceeds;
+}
+
+void kernel_inodes_begin_refresh(struct kernel_inodes *k, uint64_t ino)
+{
+	struct kernel_inode *inode;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	if (inode != NULL) {
+		inode->next_size_max = 0;
+	}
+	pthread_mutex_unlock(&k->lock);
+}
+
+void kernel_inodes_end_refresh(struct kernel_inodes *k, uint64_t ino)
+{
+	struct kernel_inode *inode;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	if (inode != NULL) {
+		inode->size_max = inode->next_size_max;
 	}
 	pthread_mutex_unlock(&k->lock);
 }

@@ -11,6 +11,8 @@
  *   KI3  The kernel's size of a file is at least the listed one. A reply can
  *        only lower that, because the kernel may discard the reply and still
  *        pass its size on to the caller.
+ *   KI4  It is at most the largest size that the kernel has been told since the
+ *        last refresh began (invalidate.h).
  *
  * Any thread; one lock, and no call blocks. */
 #ifndef FS_MOUNT_HANDLE_KERNEL_INODES_H
@@ -85,7 +87,7 @@ bool kernel_inodes_name(struct kernel_inodes *k, uint64_t ino, size_t i,
 /* Return the directory of its newest name, even if that is gone; 0: unknown. */
 uint64_t kernel_inodes_last_dir(struct kernel_inodes *k, uint64_t ino);
 
-/* --- Sizes (KI3) ---------------------------------------------------------- */
+/* --- Sizes (KI3, KI4) ----------------------------------------------------- */
 
 /* The kernel may learn this size, from a reply or from a short READ. */
 void kernel_inodes_lower_size(struct kernel_inodes *k, uint64_t ino,
@@ -100,5 +102,11 @@ bool kernel_inodes_lags(struct kernel_inodes *k, uint64_t ino, uint64_t size);
 MUST_USE bool kernel_inodes_begin_growth(struct kernel_inodes *k, uint64_t ino,
 					 uint64_t size);
 void kernel_inodes_end_growth(struct kernel_inodes *k, uint64_t ino);
+/* May the kernel's size be larger than this one? */
+bool kernel_inodes_exceeds(struct kernel_inodes *k, uint64_t ino,
+			   uint64_t size);
+/* Between these two, the kernel is given the current size. One thread at a time. */
+void kernel_inodes_begin_refresh(struct kernel_inodes *k, uint64_t ino);
+void kernel_inodes_end_refresh(struct kernel_inodes *k, uint64_t ino);
 
 #endif

@@ -215,6 +215,23 @@ static void getattr_reply(struct request *r, int error)
 	reply_cache_reply_attr(r);
 }
 
+/* A GETATTR with a handle may come from lseek(2) (invalidate.h). The stat of the refresh
+ * would wait for a deferred truncation (truncate_wait.h, TW4). No new one can begin,
+ * because lseek holds the lock of the inode. */
+static void getattr_refresh(struct request *r, int error)
+{
+	struct mount *m = r->mount;
+
+	if (error == 0 && r->handle != NULL && fuse_req_ctx(r->req)->pid != 0 &&
+	    kernel_inodes_exceeds(&m->inodes, r->ino, r->attr.size) &&
+	    !handles_is_truncating(&m->handles, r->ino)) {
+		r->drop.refreshes = fuse_req_ctx(r->req)->pid;
+		request_drop_pages(r, r->ino, 0, getattr_reply);
+	} else {
+		getattr_reply(r, error);
+	}
+}
+
 static void getattr_run(struct work *work)
 {
 	struct request *r = CONTAINER_OF(work, struct request, work);
@@ -234,7 +251,7 @@ static void getattr_run(struct work *work)
 		work->run = getattr_run;
 		workers_submit_soon(&m->common.workers, work);
 	} else {
-		request_invalidate_pages(r, getattr_reply);
+		request_invalidate_pages(r, getattr_refresh);
 	}
 }
 

@@ -282,6 +282,21 @@ def the_size_is_right_after_a_write_elsewhere(here, there):
     expect("there are events", "MODIFY f" in watch.rest(there), True)
 
 
+def the_size_is_right_after_a_truncation_elsewhere(here, there):
+    """The reply to the injector, or to the other process, can make the kernel discard the one that
+    lseek waits for."""
+    poller = "import os, sys; f = open(sys.argv[1]); print(flush=True)\nwhile 1: os.stat(f.name)"
+    (there / "f").write_bytes(bytes(10 * ROUNDS))
+    with open(there / "f", "r+b", 0) as writer, open(here / "f", "rb", 0) as reader, running(
+            sys.executable, "-c", poller, here / "f") as lines:
+        next(lines)
+        watch = Watch(here / "f")
+        for size in reversed(range(10 * ROUNDS)):
+            writer.truncate(size)
+            expect("lseek", reader.seek(0, os.SEEK_END), size)
+    watch.sees("MODIFY")
+
+
 def the_size_is_right_after_a_write_here(here, there):
     with open(here / "f", "wb", 0) as writer, ThreadPoolExecutor() as pool:
         watch = Watch(here)
@@ -302,6 +317,6 @@ run_cases([a_volume_outlives_the_events_of_earlier_changes, a_volume_follows_lat
            paths_are_right_while_events_are_raised,
            a_watcher_that_lists_and_reads_hears_of_each_file,
            the_size_is_right_after_a_write_elsewhere, the_size_is_right_after_a_write_here,
-           a_volume_outlives_a_takeover],
+           the_size_is_right_after_a_truncation_elsewhere, a_volume_outlives_a_takeover],
           long=[a_recursive_watcher_does_not_disturb_a_reader,
                 a_volume_is_found_right_after_a_search_for_mounts])

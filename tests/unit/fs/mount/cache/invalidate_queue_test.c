@@ -44,6 +44,13 @@ void invalidate_inode(const struct invalidator *i, uint64_t ino,
 	pthread_mutex_unlock(&kernel.lock);
 }
 
+void invalidate_refresh_size(const struct invalidator *i, uint64_t ino,
+			     pid_t thread)
+{
+	(void)thread;
+	invalidate_inode(i, ino, 0);
+}
+
 uint64_t clock_ms(void)
 {
 	return atomic_load(&now_ms);
@@ -200,6 +207,26 @@ static void requests_share_a_drop_that_has_not_begun(void **state)
 	mem_free(r);
 }
 
+/* The stat of a refresh may wait for a drop of its file. */
+static void refreshes_leave_a_thread_for_drops(void **state)
+{
+	struct mount *m = *state;
+	struct drop_waiter r[] = {{.refreshes = 100}, {.refreshes = 101}, {0}};
+
+	hold(true);
+	add_request(m, 7, 0, &r[0]);
+	await_calls(1);
+	add_request(m, 8, 0, &r[1]);
+	add_request(m, 7, 1, &r[2]);
+	await_calls(2);
+	hold(false);
+	stop(m);
+
+	assert_int_equal(kernel.inos[1], 7);
+	assert_int_equal(kernel.inos[2], 8);
+	assert_int_equal(kernel.went_on, 3);
+}
+
 static void a_replaced_state_drops_every_open_file(void **state)
 {
 	struct mount *m = *state;
@@ -290,6 +317,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		NOTIFY_TEST(a_request_goes_on_after_its_drop),
 		NOTIFY_TEST(requests_share_a_drop_that_has_not_begun),
+		NOTIFY_TEST(refreshes_leave_a_thread_for_drops),
 		NOTIFY_TEST(a_replaced_state_drops_every_open_file),
 		NOTIFY_TEST(a_change_invalidates_only_open_files),
 		NOTIFY_TEST(pages_expire_in_their_time),
