@@ -11,8 +11,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from inotify_client import (Watch, approximations, daemon, exchange, lagging, processes, run,
-                            run_cases, running)
+from inotify_client import (Watch, approximations, daemon, exchange, injector, lagging, processes,
+                            run, run_cases, running, stopped)
 from takeover_client import expect
 
 UNWATCHED = Path(sys.argv[4])
@@ -142,9 +142,9 @@ def a_volume_outlives_a_takeover(here, there):
 
 def a_volume_is_found_right_after_a_search_for_mounts(here, there):
     """Many processes make the daemon reuse the search for "seen". One container exists during that
-    search, and the other does not."""
-    watch = Watch(here)
-    with processes(1000), ExitStack() as stack:
+    search, and the other does not. lagging() would take too long to find the injector."""
+    watch, pid = Watch(here), injector()
+    with processes(2000), ExitStack() as stack:
         box = stack.enter_context(container())
         for name in "old", "new":
             watch.rest(there)
@@ -152,7 +152,7 @@ def a_volume_is_found_right_after_a_search_for_mounts(here, there):
                 (there / f"seen-{name}").symlink_to("nowhere")
                 (here / f"seen-{name}").lstat()
             watch.sees(f"CREATE seen-{name}")
-            with lagging(here):
+            with stopped(pid):
                 os.mknod(there / name)
                 box = stack.enter_context(container()) if name == "new" else box
                 box.mount(here / name)
