@@ -10,7 +10,7 @@ import select
 import statistics
 import subprocess
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from threading import Event
@@ -20,7 +20,7 @@ from takeover_client import expect
 
 CPUS = os.sched_getaffinity(0)
 SHARED_CPU = {max(CPUS)}
-SECONDS, PAUSE_SECONDS, CHANGES_PER_SECOND = 5, 0.25, 200
+CERTIFICATES, PAUSE_SECONDS, CHANGES_PER_SECOND = 20, 0.25, 200
 
 
 # --- The machine ---
@@ -77,17 +77,16 @@ def repeat(step, there, stop):
 # --- Measuring ---
 
 def deliver(there, sent):
-    for number in range(int(SECONDS / PAUSE_SECONDS)):
+    for number in range(CERTIFICATES):
         time.sleep(PAUSE_SECONDS)
         (there / "new").write_text("certificate")
         (there / "new").rename(there / f"{number}.pem")
         sent[f"{number}.pem"] = time.monotonic()
 
 
-def listen(here, watch, heard, count, seconds):
+def listen(here, watch, heard, stop):
     os.sched_setaffinity(0, SHARED_CPU)
-    end = time.monotonic() + seconds
-    while len(heard) < count and time.monotonic() < end:
+    while len(heard) < CERTIFICATES and not stop.is_set():
         if watch.unread or select.select([watch.fd], [], [], 0.1)[0]:
             kind, _, name = watch.next().partition(" ")
             if kind == "MOVED_TO":
@@ -106,13 +105,13 @@ def measure(here, there, step, limit_seconds):
     watch, other = Watch(here), Watch(here / "busy")
     with ThreadPoolExecutor() as pool:
         rate = pool.submit(repeat, step, there, stop)
-        listener = pool.submit(listen, here, watch, heard, SECONDS / PAUSE_SECONDS,
-                               SECONDS + limit_seconds + 3)
+        listener = pool.submit(listen, here, watch, heard, stop)
         try:
             deliver(there, sent)
-            listener.result()
+            wait([listener], 2 * limit_seconds)
         finally:
             stop.set()
+    listener.result()
     for fd in watch.fd, other.fd:
         os.close(fd)
     delays = [max(0, heard.get(name, float("inf")) - sent[name]) for name in sent]
