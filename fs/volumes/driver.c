@@ -82,23 +82,28 @@ static json_t *list_known(const struct plugin *p, const char *cause)
 	return answer;
 }
 
+/* An Unmount has taken effect on this machine before it calls the mount. */
+bool driver_can_do_without_tree(const struct plugin *p,
+				const struct volume_request *request)
+{
+	if (request->call == VOLUME_GET || request->call == VOLUME_PATH) {
+		return known_names_has(p->known_names, request->name);
+	}
+	return request->call == VOLUME_LIST || request->call == VOLUME_UNMOUNT;
+}
+
 json_t *driver_serve_without_tree(const struct plugin *p,
 				  const struct volume_request *request,
 				  const char *cause)
 {
-	switch (request->call) {
-	case VOLUME_LIST:
-		return list_known(p, cause);
-	case VOLUME_GET:
-	case VOLUME_PATH:
-		return known_names_has(p->known_names, request->name)
-			       ? found(p, request)
-			       : driver_error("%s", cause);
-	case VOLUME_UNMOUNT:
-		return json_object();
-	default:
+	if (!driver_can_do_without_tree(p, request)) {
 		return driver_error("%s", cause);
 	}
+	if (request->call == VOLUME_LIST) {
+		return list_known(p, cause);
+	}
+	return request->call == VOLUME_UNMOUNT ? json_object()
+					       : found(p, request);
 }
 
 static json_t *tree_failure(const struct plugin *p,

@@ -20,6 +20,9 @@ json_t *driver_serve(const struct plugin *p,
 		     const struct volume_request *request);
 /* From now on, no Mount waits for the node. */
 void driver_stop_waiting(void);
+/* Does the next function have a better answer than an error? */
+bool driver_can_do_without_tree(const struct plugin *p,
+				const struct volume_request *request);
 /* Answer without the tree, which cannot be used for this cause. */
 json_t *driver_serve_without_tree(const struct plugin *p,
 				  const struct volume_request *request,

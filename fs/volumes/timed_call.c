@@ -60,7 +60,6 @@ static void *run(void *context)
 	return NULL;
 }
 
-/* An Unmount has taken effect on this machine before it calls the mount. */
 static uint64_t limit_ms(const struct call *c)
 {
 	uint64_t mount_ms = c->plugin->wait_ms + TIMED_CALL_LAST_ATTEMPT_MS;
@@ -69,9 +68,10 @@ static uint64_t limit_ms(const struct call *c)
 	if (call == VOLUME_MOUNT && mount_ms > TIMED_CALL_CHANGE_MS) {
 		return mount_ms;
 	}
-	return call < VOLUME_CREATE || call == VOLUME_UNMOUNT
-		       ? TIMED_CALL_READ_MS
-		       : TIMED_CALL_CHANGE_MS;
+	if (driver_can_do_without_tree(c->plugin, &c->request)) {
+		return TIMED_CALL_FALLBACK_MS;
+	}
+	return call < VOLUME_CREATE ? TIMED_CALL_READ_MS : TIMED_CALL_CHANGE_MS;
 }
 
 /* NULL: the call is abandoned. */

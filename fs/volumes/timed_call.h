@@ -9,6 +9,11 @@
 #include "fs/volumes/driver.h"
 
 enum {
+	/* For a call that can succeed without the tree. Podman waits 5 s by default. After
+	 * that it forgets its volumes, or misses the end of a use. */
+	TIMED_CALL_FALLBACK_MS = 3000,
+	/* For a query of an unknown name. It outlasts an election, because Docker makes a
+	 * local volume after an error. */
 	TIMED_CALL_READ_MS = 8000,
 	TIMED_CALL_CHANGE_MS = 25000,
 	/* Docker gives a Mount 120 s. The last attempt must end well before that. */

@@ -42,6 +42,18 @@ n1_serves_without_the_tree() { # TEXT of its errors [VOLUME that it cannot mount
 		wait "$pid" || exit 1
 	done
 }
+# Podman gives up early. But only the tree can tell whether an unknown name is a new volume.
+known_volumes_are_answered_first() {
+	local unknown list
+	ask 1 Get Name=other >"$CLUSTER_DIR/unknown" &
+	unknown=$!
+	plugin_says '"unused"' 1 List &
+	list=$!
+	works 1 Get Name=unused
+	wait "$list" || exit 1
+	[ ! -s "$CLUSTER_DIR/unknown" ] || fail "an unknown name waits no longer than a known one"
+	disown "$unknown"
+}
 
 cluster_begin 3
 NODE_OPTIONS+=" --timeout $SLOW --session-timeout $((3 * SLOW))"
@@ -115,6 +127,7 @@ plugin_says "in use on" 2 Remove Name=shared
 note "the node loses its session"
 idle_threads=$(threads)
 node_freeze 1
+known_volumes_are_answered_first
 uses_become 0
 if [ -n "${LONG:-}" ]; then
 	n1_serves_without_the_tree "does not answer in time"
