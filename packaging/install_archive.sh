@@ -18,6 +18,19 @@ fail() {
 	exit 1
 }
 
+# BusyBox's realpath has no options, and needs the path to exist.
+without_dots() ( # ABSOLUTE-PATH
+	IFS=/ path=''
+	for name in $1; do
+		case $name in
+		'' | .) ;;
+		..) path=${path%/*} ;;
+		*) path=$path/$name ;;
+		esac
+	done
+	echo "${path:-/}"
+)
+
 read_arguments() {
 	while [ $# -gt 0 ]; do
 		case $1 in
@@ -35,12 +48,12 @@ read_arguments() {
 		fail "bad prefix '$prefix': expected an absolute path of letters, digits and ._+-"
 		;;
 	esac
-	prefix=$(realpath --canonicalize-missing --no-symlinks "$prefix")
+	prefix=$(without_dots "$prefix")
 	[ "$prefix" != / ] || fail "bad prefix '/': give /usr or /usr/local"
 }
 
 is_system_wide() { [ "$prefix" = /usr ] || [ "$prefix" = /usr/local ]; }
-is_at_least() { printf '%s\n' "$1" "$2" | sort -C -V; } # OLDEST VERSION
+is_at_least() { printf '%s\n' "$1" "$2" | sort -c -V 2>/dev/null; } # OLDEST VERSION
 
 # /usr and /usr/local share mount.raftfs, the configuration and the names of the units.
 check_others() {
@@ -91,7 +104,7 @@ install_files() {
 	check_machine
 	PREFIX=$prefix packaging/install.sh install bin ||
 		fail "the installation is incomplete: remove the cause above, and repeat it"
-	sync --file-system "$prefix"
+	sync -f "$prefix"
 	echo "$said is installed in $prefix/bin. To remove it: $prefix/lib/raftfs/uninstall"
 	! is_system_wide || [ ! -d /run/systemd/system ] || upgrade_nodes
 	[ -z "$refused" ] || fail "a service does not run the new program; see journalctl$refused"
@@ -108,7 +121,8 @@ uninstall_files() {
 			/proc/mounts
 }
 
-[ -z "$root" ] || root=$(realpath --canonicalize-missing "$root")
+case $root in [!/]*) root=$PWD/$root ;; esac
+[ ! -d "$root" ] || root=$(realpath "$root")
 export DESTDIR="$root"
 self=$(realpath "$0")
 cd "${self%/*}"

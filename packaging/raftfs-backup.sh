@@ -54,7 +54,7 @@ lock_directory() {
 	[ -z "$(find "$directory/." -maxdepth 0 -perm -o+w)" ] ||
 		fail "everybody may write to $directory: give a private directory"
 	exec 9>>"$directory/.$name.lock" || fail "cannot write to $directory"
-	flock --nonblock 9 || fail "another raftfs-backup is using $directory"
+	flock -n 9 || fail "another raftfs-backup is using $directory"
 }
 
 # Prints what follows "NAME-" in the name of each backup, the newest first.
@@ -71,7 +71,9 @@ list_backups() {
 save_and_verify() { # FILE
 	warning=$({ "$RAFTFSCTL" "${place[@]}" snapshot save --stdout >"$1"; } 2>&1) ||
 		fail "no backup was saved, and none was removed: $warning"
-	dd if="$1" iflag=nocache count=0 status=none # what is verified comes from the disk
+	# What is verified should come from the disk.
+	dd if="$1" iflag=nocache count=0 status=none 2>/dev/null ||
+		echo "this dd cannot drop cached pages, so the backup is verified from the cache"
 	"$RAFTFSCTL" snapshot verify -- "$1" ||
 		fail "the new backup was not verified and is discarded; no other was removed"
 }
