@@ -21,6 +21,7 @@ case $prefix in
 *) etc=$prefix/etc sbin=$prefix/sbin ;;
 esac
 units=${UNITDIR:-$prefix/lib/systemd/system}
+[ "$prefix" = /usr ] && quadlets=/usr/share/containers/systemd || quadlets=$etc/containers/systemd
 config=$root$etc/raftfs/raftfs.conf
 home=$prefix/lib/raftfs documents=$prefix/share/doc/raftfs
 installed=$root$home/installed
@@ -71,6 +72,9 @@ each_file() { # FUNCTION: calls it with TARGET MODE SOURCE, and NAME for a templ
 	"$1" "$units/docker.service.d/raftfs.conf" 644 packaging/raftfs-volumes-docker.conf
 	"$1" "$units/plocate-updatedb.service.d/raftfs.conf" 644 packaging/updatedb.conf
 	"$1" "$units/kubepods.slice.d/raftfs.conf" 644 packaging/kubepods.conf
+	for kind in container kube pod volume; do
+		"$1" "$quadlets/$kind.d/raftfs.conf" 644 packaging/quadlet.conf
+	done
 	"$1" "$etc/needrestart/conf.d/raftfs.conf" 644 packaging/needrestart.conf
 }
 
@@ -151,6 +155,8 @@ uninstall)
 	rmdir "$root$etc/raftfs" "$root$units/plocate-updatedb.service.d" \
 		"$root$prefix/include/raftfs" "$root$etc/needrestart/conf.d" \
 		"$root$etc/needrestart" "$root$units/docker.service.d" \
+		"$root$quadlets/container.d" "$root$quadlets/kube.d" "$root$quadlets/pod.d" \
+		"$root$quadlets/volume.d" \
 		"$root$units/kubepods.slice.d" "$root$home/packaging" "$root$home" \
 		"$root$documents/docs" "$root$documents/licenses" "$root$documents" 2>/dev/null || true
 	;;

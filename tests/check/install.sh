@@ -33,6 +33,9 @@ PATH=$root/usr/local/bin:$PATH
 expect "$(grep -rIl '@[A-Z]*@' "$root")" ''
 expect "$(grep ^ExecStart= "$root/usr/local/lib/systemd/system/raftfs@.service")" \
 	'ExecStart=/usr/local/bin/raftfs -f --config /etc/raftfs/%i.conf'
+# Quadlet does not look below /usr/local.
+expect "$(grep -h ^After= "$root"/etc/containers/systemd/{container,kube}.d/raftfs.conf | xargs)" \
+	'After=raftfs-containers.target After=raftfs-containers.target'
 
 # The examples in the file are right.
 sed -i -E '/^#(peers|secret|join)/! s/^#([a-z])/\1/' "$config"

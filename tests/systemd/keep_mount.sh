@@ -39,7 +39,7 @@ add_unit() { printf '%s\n' "${@:2}" >"$ROOT/etc/systemd/system/$1"; } # NAME LIN
 # Like "docker run -v /mnt/raftfs/NAME:/srv", the container makes its directory and
 # binds it in a mount namespace. It appends rising numbers through one descriptor, and
 # records on the disk which were acknowledged. It takes $2 seconds to stop, and
-# the pod takes longer than Docker, whose order would otherwise cover it.
+# each takes longer than the one before, whose order would otherwise cover it.
 add_container() {
 	cat >"$ROOT/root/container" <<-'END'
 		mkdir -p "/mnt/raftfs/$1" && mount --bind "/mnt/raftfs/$1" /srv || exit
@@ -72,10 +72,15 @@ add_engines() {
 	add_unit docker.service '[Unit]' \
 		{Wants,After}='network-online.target containerd.service' \
 		'[Service]' "ExecStart=-$container docker 1" KillMode=mixed "${install[@]}"
+	ln -s /bin/true "$ROOT/usr/local/bin/docker" # for raftfs-volumes-load.service
 	add_unit kubelet.service '[Unit]' {Wants,After}=network-online.target \
 		'[Service]' Type=oneshot RemainAfterExit=yes \
 		'ExecStart=sh /root/slices' "ExecStart=$in_pod $container pod 4" \
 		"${install[@]}"
+	# Quadlet merges its drop-ins into the unit that it makes.
+	add_unit quadlet.service '[Unit]' {Wants,After}=network-online.target \
+		'[Service]' "ExecStart=-$container quadlet 7" KillMode=mixed "${install[@]}" \
+		"$(cat "$ROOT"/usr/share/containers/systemd/container.d/*.conf)"
 	# The network comes after containerd, and later than calls wait for a daemon.
 	add_unit slow-network.service '[Unit]' After=containerd.service \
 		Before=network-online.target '[Service]' Type=oneshot RemainAfterExit=yes \
@@ -149,16 +154,19 @@ without_the_key_nothing_is_held_or_ordered() {
 containers_start_after_the_node_and_stop_before() {
 	local before
 	start_kept
-	run 'systemctl enable containerd docker kubelet slow-network'
+	run 'systemctl enable containerd docker kubelet quadlet slow-network raftfs-volumes'
 	reboot
 	gives n1 'cat /run/mounts' 1
 	for before in true 'systemctl daemon-reload'; do
 		container_writes docker
 		container_writes pod
+		container_writes quadlet
 		run "rm -f /mnt/raftfs/*/end && $before"
 		reboot
-		gives n1 'cat /mnt/raftfs/{docker,pod}/end' $'stopped\nstopped'
+		gives n1 'cat /mnt/raftfs/{docker,pod,quadlet}/end' $'stopped\nstopped\nstopped'
 		the_shutdown_was_clean
+		gives n1 'grep -oE "Stopped quadlet|Stopping raftfs-volumes" last' \
+			'*quadlet*volumes'
 	done
 	nothing_is_on_the_disk
 }
@@ -460,7 +468,7 @@ add_engines
 for promise in ${ONLY:-$PROMISES}; do
 	note "$promise"
 	must succeeds n1 'systemctl disable --now containerd docker kubelet slow-network &&
-		systemctl stop kubepods.slice &&
+		systemctl disable --now quadlet && systemctl stop kubepods.slice &&
 		systemctl disable --now raftfs-volumes raftfs raftfs@b &&
 		systemctl stop raftfs-holder{,@b} raftfs-containers{,@b}.target &&
 		systemctl revert raftfs && systemctl daemon-reload && systemctl reset-failed'
