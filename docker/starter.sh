@@ -12,8 +12,10 @@ api() { # PATH [OPTION...]
 	curl --silent --fail --unix-socket /run/docker.sock "$@" "http://docker/containers/$path"
 }
 
-exited() {
-	api json --get --data-urlencode 'filters={"label":["raftfs.start"],"status":["exited"]}' |
+# A container whose very first start has failed is still "created".
+not_running() {
+	api json --get --data-urlencode \
+		'filters={"label":["raftfs.start"],"status":["created","exited"]}' |
 		jq --raw-output '.[].Id'
 }
 
@@ -24,7 +26,7 @@ name_if_failed() { # ID
 
 trap exit TERM
 while :; do
-	for id in $(exited); do
+	for id in $(not_running); do
 		name=$(name_if_failed "$id")
 		[ -z "$name" ] || ! api "$id/start" --request POST || echo "started ${name#/}"
 	done
