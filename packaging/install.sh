@@ -6,8 +6,8 @@
 # usage: DESTDIR= UNITDIR= PREFIX=/usr/local packaging/install.sh install|uninstall BUILD
 #
 # With the prefixes /usr and /usr/local, the configuration goes to /etc, and
-# mount.raftfs to /usr/sbin, because mount(8) looks nowhere else. With any other
-# prefix, nothing is written outside it.
+# mount.raftfs to /usr/sbin, because mount(8) looks nowhere else. If /usr/local is a
+# mount of its own, the units go to /usr. With any other prefix, nothing is written outside it.
 #
 # It runs at the top of the sources, or of the archive of `make dist`. An archive also installs
 # its libraries and documents, and a list of all files. So it can be removed without the archive.
@@ -20,13 +20,23 @@ case $prefix in
 /usr | /usr/local) etc=/etc sbin=/usr/sbin ;;
 *) etc=$prefix/etc sbin=$prefix/sbin ;;
 esac
-units=${UNITDIR:-$prefix/lib/systemd/system}
+units=${UNITDIR:-$prefix/lib/systemd/system} early_units=/usr/lib/systemd/system
 [ "$prefix" = /usr ] && quadlets=/usr/share/containers/systemd || quadlets=$etc/containers/systemd
 config=$root$etc/raftfs/raftfs.conf
 home=$prefix/lib/raftfs documents=$prefix/share/doc/raftfs
 installed=$root$home/installed
 
 is_archive() { [ -d lib/raftfs ]; }
+is_under_systemd() { [ "$root$etc" = /etc ] && [ -d /run/systemd/system ]; }
+
+# At boot, systemd reads its units when only / and /usr are mounted. Units that were once put
+# into /usr for that reason stay there, so that a removal finds them.
+needs_early_units() {
+	[ "$prefix" = /usr/local ] && [ -z "${UNITDIR:-}" ] || return 1
+	! grep -qs "^ExecStart=$prefix/bin/" "$root$early_units/raftfs.service" || return 0
+	[ "$action" = install ] && is_under_systemd &&
+		findmnt --noheadings --output TARGET --target "$prefix" | grep -qvxE '/|/usr'
+}
 
 # The libraries come before the programs that need them.
 each_file_of_archive() { # FUNCTION
@@ -101,7 +111,11 @@ put_link() { ln -sf "$2" "$root$1"; }
 remove() { rm -f "$root$1" "$root$1.new"; }
 remove_listed() { while read -r file; do remove "$file"; done; }
 print_target() { echo "$1"; }
-is_under_systemd() { [ "$root$etc" = /etc ] && [ -d /run/systemd/system ]; }
+
+# A unit below /usr/local would hide the new one as soon as that is mounted.
+remove_late_unit() {
+	case $1 in "$early_units"/*) remove "$prefix${1#/usr}" ;; esac
+}
 
 # A holder that a node has started is left over in the unit of the node.
 stop_holders() {
@@ -124,11 +138,13 @@ remove_previous_archive() {
 	mv -f "$installed.new" "$installed"
 }
 
+! needs_early_units || units=$early_units
 case $action in
 install)
 	! is_archive || begin_archive
 	each_file put
 	each_link put_link
+	! needs_early_units || each_file remove_late_unit
 	! is_archive || remove_previous_archive
 	[ -e "$config" ] || install -D -m 644 packaging/raftfs.conf "$config"
 	;;

@@ -5,6 +5,7 @@
 # process_1.sh - systemd and the node never wait for each other for long. A frozen daemon is
 # replaced while process 1 waits in the mount, path units follow each new mount, and a node
 # that lacks its quorum or its disk neither holds up the boot nor makes a unit give up.
+# systemd finds the units even if /usr/local is a mount of its own.
 # ONLY="PROMISE..." runs some of the promises.
 # shellcheck disable=SC2016 # the machine expands its commands
 set -u
@@ -203,10 +204,31 @@ a_node_in_fstab_waits_for_its_disk() {
 	eventually n1 '! pgrep raftfs'
 }
 
+# systemd reads its units before it mounts /usr/local. The link that has enabled the service
+# still points to where an earlier release put the unit.
+a_node_below_a_mounted_usr_local_starts_at_boot() {
+	start 'keep-mount = yes'
+	run 'echo old >/mnt/raftfs/key && systemctl disable raftfs'
+	run 'mkdir -p sources/bin /srv/local && cp /usr/bin/raftfs{,ctl,-volumes} sources/bin'
+	must cp -r --parents packaging man fs/control/ioctl.h "$ROOT/root/sources"
+	put /etc/fstab '/srv/local /usr/local none bind 0 0'
+	run 'apt remove raftfs && mount /usr/local && cd sources &&
+		UNITDIR=/usr/local/lib/systemd/system packaging/install.sh install bin'
+	run 'systemctl enable raftfs && cd sources && packaging/install.sh install bin'
+	reboot
+	run 'systemctl is-active raftfs && systemctl is-active raftfs-holder'
+	gives n1 'systemctl is-enabled raftfs; cat /mnt/raftfs/key' $'enabled\nold'
+	nothing_went_wrong
+	run 'cd sources && packaging/install.sh uninstall bin'
+	gives n1 'find /usr /etc/systemd/system/*.wants -name "*raftfs*"' ''
+	run 'umount /usr/local && : >/etc/fstab && apt install ./raftfs_*.deb'
+}
+
 PROMISES='a_frozen_daemon_is_replaced_while_process_1_waits path_units_follow_each_new_mount
 	one_path_unit_does_not_hide_a_deaf_one
 	a_long_timeout_does_not_hold_up_the_boot a_takeover_without_a_quorum_is_not_cut_short
-	units_outlast_a_late_disk a_node_in_fstab_waits_for_its_disk'
+	units_outlast_a_late_disk a_node_in_fstab_waits_for_its_disk
+	a_node_below_a_mounted_usr_local_starts_at_boot'
 
 machine_boot n1
 run 'apt install ./raftfs_*.deb'
