@@ -367,6 +367,8 @@ void event_drop_inherited_names(struct inotify *inotify)
 
 /* --- Following moves ------------------------------------------------------ */
 
+/* The kernel may reject the reply, as when it still has the new parent below the
+ * directory. The name must not count as cached then. */
 int event_follow(struct inotify *inotify, uint64_t ino,
 		 const struct kernel_name *to)
 {
@@ -376,8 +378,14 @@ int event_follow(struct inotify *inotify, uint64_t ino,
 					    .ino = ino,
 					    .type = S_IFDIR,
 					    .needs_lookup = true}};
+	struct bytes text = bytes_of_text(to->text);
+	int error = run_with_retries(inotify, &step);
 
-	return run_with_retries(inotify, &step);
+	if (error != 0 &&
+	    kernel_inodes_at(inotify->inodes, to->dir, text).ino == ino) {
+		kernel_inodes_remove(inotify->inodes, to->dir, text);
+	}
+	return error;
 }
 
 /* --- Ending watches ------------------------------------------------------- */

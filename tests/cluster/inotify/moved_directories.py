@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cases of moved_directories.sh. After the arguments of inotify_client.py comes a mount with
-`--inotify off`."""
+`--inotify off`, and its guard."""
 import os
 import signal
 import subprocess
@@ -8,10 +8,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-from inotify_client import Watch, daemon, exchange, lagging, run, run_cases
+from inotify_client import Watch, child_of, daemon, exchange, lagging, run, run_cases, stopped
 from takeover_client import expect, wait_for
 
-UNWATCHED = Path(sys.argv[4])
+UNWATCHED, UNWATCHED_GUARD = Path(sys.argv[4]), int(sys.argv[5])
 
 
 def shell(script, top):
@@ -31,13 +31,13 @@ def path_of(fd):
 
 def expect_paths(here, there, script, moves, used=()):
     """`moves` maps the old paths to the new ones. The paths in `used` are looked up after the
-    script, and on HERE before the injector can run."""
+    script, before the injectors can run."""
     top = there / Path(tempfile.mkdtemp(dir=there)).name
     views = (here / top.name).resolve(), (UNWATCHED / here.name / top.name).resolve()
     for path in "a/sub", "b/sub":
         (top / path).mkdir(parents=True)
     held = {(view, old): os.open(view / old, os.O_PATH) for view in views for old in moves}
-    with lagging(here):
+    with lagging(here), stopped(child_of(daemon(UNWATCHED_GUARD), "raftfs-inotify")):
         script(top) if callable(script) else shell(script, top)
         for view in views:
             for path in used:
@@ -65,7 +65,9 @@ def both_sides_of_an_exchange_follow(here, there):
 
 
 def a_parent_follows_into_its_child(here, there):
-    expect_paths(here, there, "mv a/sub c; mv a c; mv c d", {"a": "d/a", "a/sub": "d"})
+    """The move of b keeps the daemon waiting for the injector, so it finds the others together."""
+    expect_paths(here, there, "mv b e; sleep 1; mv a/sub c; mv a c; mv c d",
+                 {"b": "e", "a": "d/a", "a/sub": "d"})
 
 
 def a_removed_directory_has_no_path(here, there):

@@ -20,4 +20,4 @@ for n in 1 2 3; do
 done
 wait_for 20 cluster_is_one || fail "they did not become one cluster"
 RAFTFSCTL=$RAFTFSCTL must within 180 python3 -B tests/cluster/inotify/moved_directories.py \
-	"${MNT[1]}" "${MNT[2]}" "${PID[1]}" "${MNT[3]}"
+	"${MNT[1]}" "${MNT[2]}" "${PID[1]}" "${MNT[3]}" "${PID[3]}"
