@@ -1,0 +1,124 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# long
+# limit: 4500
+# churn.sh - after an hour of changes, restarts, backups and steps of the wall clocks, no
+# node has more memory, descriptors or data than after the first quarter, within 20 %.
+#
+# The log and the database grow and shrink in cycles. So each node is measured after every
+# round, and the mean of the last eighth of the time is compared with that of the eighth
+# that ends the first quarter. n1 is never restarted, because that would hide a leak.
+#
+# MINUTES=30 shortens the run. The caches take dozens of rounds to fill, so a run fails if it
+# is too short for that to happen in its first eighth.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+MINUTES=${MINUTES:-60}
+YEAR=$((365 * 86400))
+# One node's clock is wrong by each of these for a round, in turn with the others.
+STEPS=($((10 * YEAR)) -86400 3600 $((-5 * YEAR)) 0)
+
+launch() { # N
+	LD_PRELOAD=$CLUSTER_DIR/clock.so WRONGCLOCK_LINK=$CLUSTER_DIR/clock$1 node_launch "$1"
+}
+set_clock() { must ln -sfn -- "$2" "$CLUSTER_DIR/clock$1"; } # N SECONDS
+patiently() { within $((60 * SLOW)) "$@"; }
+
+make_source() {
+	must mkdir -p "$SOURCE/small"
+	head -c 64K /dev/urandom | must split -b 2K - "$SOURCE/small/"
+	head -c 8M /dev/urandom | must split -b 2M - "$SOURCE/large."
+}
+
+# Each round uses new names, and leaves the tree as large as it was.
+change_the_tree() { # WRITER READER
+	local here=${MNT[$1]}/round$round there=${MNT[$2]}/round$round held
+	must patiently cp -r "$SOURCE" "$here"
+	must patiently diff -r "$SOURCE" "$there"
+	must patiently flock "$there/lock" cp "$SOURCE/large.aa" "$there/large.ab"
+	must patiently mv "$here/large.ac" "${MNT[$1]}/latest"
+	# The daemon keeps descriptors for recent callers. Many callers fill that cache early.
+	must patiently "$RAFTFSCTL" run "$here/job" -- \
+		find "$here/small" -type f -exec touch {} ';'
+	exec {held}<"$there/large.ad"
+	must patiently rm -r "$here"
+	must patiently cmp "$SOURCE/large.ad" - <&"$held"
+	exec {held}<&-
+}
+
+restart() { # N
+	if ((round % 4 == 0)); then node_kill9 "$1"; else must node_stop "$1"; fi
+	launch "$1"
+	must wait_for 30 node_is_up "$1"
+	must wait_for 30 cluster_is_one
+}
+
+# Appends a line for each node: seconds, node, KiB of memory, descriptors, KiB of data.
+measure() {
+	local n descriptors
+	for n in 1 2 3; do
+		descriptors=("/proc/${PID[n]}/fd"/*)
+		# The reserve has a fixed size, and would only hide growth. du complains of
+		# the files that go while it looks.
+		echo "$SECONDS n$n" \
+			"$(awk '/^Rss(Anon|Shmem)/ { kib += $2 } END { print kib }' \
+				"/proc/${PID[n]}/status")" \
+			"${#descriptors[@]}" \
+			"$(du -sk --exclude 'reserve-*' "${DATA[n]}" 2>/dev/null | cut -f 1)"
+	done >>"$CLUSTER_DIR/samples"
+}
+
+# False if something has grown, or was not measured.
+compare() {
+	awk -v eighth=$((MINUTES * 60 / 8)) '
+	BEGIN { split("KiB of memory,descriptors,KiB of data", what, ",") }
+	$1 >= eighth && $1 < 2 * eighth || $1 >= 7 * eighth {
+		is_late = $1 >= 7 * eighth
+		count[$2, is_late]++
+		for (i = 1; i <= 3; i++) sum[$2, is_late, i] += $(i + 2)
+	}
+	END {
+		for (n = 1; n <= 3; n++) for (i = 1; i <= 3; i++) {
+			if (!sum["n" n, 0, i] || !sum["n" n, 1, i]) {
+				print "too few rounds to compare n" n
+				exit 1
+			}
+			early = sum["n" n, 0, i] / count["n" n, 0]
+			late = sum["n" n, 1, i] / count["n" n, 1]
+			printf "n%d: %.0f %s after a quarter, %.0f at the end%s\n", n, early,
+				what[i], late, (late > 1.2 * early ? ": TOO MUCH" : "")
+			grown += late > 1.2 * early
+		}
+		exit grown > 0
+	}' "$CLUSTER_DIR/samples"
+}
+
+cluster_begin 3
+SOURCE=$CLUSTER_DIR/source NODE_OPTIONS+=" --timeout 60"
+must "${CC:-gcc}" -shared -fPIC -o "$CLUSTER_DIR/clock.so" tests/tools/wrongclock.c
+make_source
+for n in 1 2 3; do
+	launch "$n"
+done
+must wait_for 30 cluster_is_one
+# By default, the history may grow for 30 days.
+must ctl 1 limits --history-bytes 4M --history-interval 5s >/dev/null
+
+SECONDS=0
+for ((round = 0; SECONDS < MINUTES * 60; round++)); do
+	node=$((round % 3 + 1))
+	set_clock "$node" "${STEPS[round % ${#STEPS[@]}]}"
+	change_the_tree "$node" $((node % 3 + 1))
+	set_clock "$node" 0
+	must patiently "$RAFTFSCTL" --data "${DATA[node]}" snapshot save "$CLUSTER_DIR/backup" \
+		>/dev/null
+	must rm "$CLUSTER_DIR/backup"
+	measure
+	((round % 2 == 1)) || restart $((round % 8 < 4 ? 2 : 3))
+	# The leader's clock is the one that stamps, so each node has to lead at times.
+	((round % 7 != 0)) || leads "$node" || must ctl "$node" transfer "n$node" >/dev/null
+done
+note "$round rounds"
+compare || fail "a node has grown"
+trees_are_equal || fail "the trees differ"
