@@ -81,6 +81,7 @@ a_killed_program_leaves_no_lock() {
 
 # A stop would write the page back, so the daemon crashes.
 a_killed_program_gives_up_its_stores() {
+	kernel_allows 6 6 "the stores of a killed program" || return 0
 	puppet victim 1 mapped
 	does victim write old, store new
 	freeze "${PID[1]}"

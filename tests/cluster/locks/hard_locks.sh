@@ -75,7 +75,7 @@ a_process_that_has_lost_a_lock_changes_nothing() {
 	gets old EIO unlink "${MNT[1]}/$file.data"
 	gets old EIO use 3, open "${MNT[1]}/$file.data" trunc
 	gets old EIO open "${MNT[1]}/$file.new"
-	gets old EIO use 2, store mapped, fsync
+	! kernel_allows 6 6 "stores after a lost lock" || gets old EIO use 2, store mapped, fsync
 	does new use 1, open "${MNT[2]}/$file.shared", try flock ex
 	must has_content "$file.data" before
 	gets old EIO use 0, close, use 3, open "${MNT[1]}/$file.new"
