@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # long
 # limit: 4500
-# churn.sh - after an hour of changes, restarts, backups and steps of the wall clocks, no
+# no_growth.sh - after an hour of changes, restarts, backups and steps of the wall clocks, no
 # node has more memory, descriptors or data than after the first quarter, within 20 %.
 #
 # The log and the database grow and shrink in cycles. So each node is measured after every
