@@ -123,7 +123,8 @@ static bool costs_session(const struct absence *a, struct pending p,
 }
 
 /* AB5. The lock of flock(2) ends with its handle. A record lock that the last daemon
- * has asked for could be granted after the FLUSH. */
+ * has asked for could be granted after the FLUSH, so the next daemon must be one that
+ * withdraws the request. */
 static bool spare_session(struct absence *a, struct bytes request,
 			  bool will_close)
 {
@@ -139,7 +140,8 @@ static bool spare_session(struct absence *a, struct bytes request,
 		return will_close &&
 		       kernel_request_arguments(request, &in, sizeof in) &&
 		       ((in.lk_flags & FUSE_LK_FLOCK) != 0 ||
-			kernel_request_is_unlock(request));
+			kernel_request_is_unlock(request) ||
+			takeover_state_head(a->state)->tells_lost_stores);
 	case FUSE_WRITE:
 		return takeover_state_head(a->state)->tells_lost_stores;
 	default:

@@ -19,8 +19,8 @@
  *   AB5  On a hard mount, one program that is killed or gives up must not cost
  *        all others their locks. So a failed FLUSH is kept, and its unlock is
  *        done later. And AB4 does not apply to the unlocks and flock(2) requests
- *        of a caller that is about to close the file, nor to write-backs if no
- *        daemon of release 0.4.0 can follow.
+ *        of a caller that is about to close the file, nor, if no daemon of release
+ *        0.4.0 can follow, to its requests for record locks and to write-backs.
  *   AB6  A write-back of a database's memory does not fail, because that memory is in the
  *        takeover state anyway (handle/database_memory.h).
  *

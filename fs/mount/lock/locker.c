@@ -645,6 +645,15 @@ static void resume_holders(struct locker *l,
 	}
 }
 
+void locker_disown(struct locker *l, uint64_t ino,
+		   const struct fs_lock *request)
+{
+	command_save(&(struct lock_file){.locker = l, .ino = ino},
+		     &(struct lock_command){.kind = COMMAND_WITHDRAW,
+					    .lock = *request,
+					    .freed_ms = clock_ms()});
+}
+
 void locker_resume(struct locker *l,
 		   bool (*is_open)(void *context, uint64_t handle))
 {

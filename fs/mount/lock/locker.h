@@ -129,6 +129,10 @@ struct locker_change {
 };
 
 struct locker *locker_new(const struct locker_config *config);
+/* The last daemon may have proposed this request, but it has failed. Record that it is
+ * to be withdrawn. This must precede locker_resume(). */
+void locker_disown(struct locker *l, uint64_t ino,
+		   const struct fs_lock *request);
 /* Continue with the locks that the takeover state lists; before any other call.
  * Those of handles that are no longer open are freed. is_open() gets
  * config.context. A hard mount proposes nothing before the next locker_tick(). The

@@ -117,7 +117,7 @@ struct takeover_state_head {
 	bool has_request_timeout;      /* mount_facts.h */
 	struct losses losses;
 	/* The level is 7 or higher, so the next daemon tells of a write-back that the
-	 * holder fails (absence.h, AB5). */
+	 * holder fails, and withdraws a failed request for a lock (absence.h, AB5). */
 	atomic_bool tells_lost_stores;
 };
 

@@ -173,6 +173,29 @@ static void refuse_kept_writes(struct mount *m)
 	buffer_deinit(&request);
 }
 
+/* AB5. The ticket and the owner are those of ops/lock.c. */
+static void withdraw_failed_lock(struct mount *m, struct pending p)
+{
+	struct buffer request = {0};
+	struct fuse_lk_in in;
+
+	if (p.record->opcode != FUSE_SETLK && p.record->opcode != FUSE_SETLKW) {
+		return;
+	}
+	takeover_state_attachment(m->config.takeover_state,
+				  TAKEOVER_STATE_REQUESTS, p.slot, &request);
+	if (kernel_request_arguments(buffer_bytes(&request), &in, sizeof in) &&
+	    in.lk.type != F_UNLCK && (in.lk_flags & FUSE_LK_FLOCK) == 0) {
+		locker_disown(
+			m->locker,
+			kernel_request_header(buffer_bytes(&request)).nodeid,
+			&(struct fs_lock){.handle = in.fh,
+					  .owner = in.owner,
+					  .ticket = p.unique});
+	}
+	buffer_deinit(&request);
+}
+
 /* The kernel ignores the replies. */
 static void serve_kept_releases(struct mount *m)
 {
@@ -300,6 +323,7 @@ static struct pending *list_replays(struct mount *m, size_t *count)
 	for (size_t i = 0; i < *count; i++) {
 		if (all[i].record->replays == PENDING_FAILED) {
 			event_file_undo(m, all[i].unique);
+			withdraw_failed_lock(m, all[i]);
 			pending_end(state, &all[i]);
 		} else if (all[i].unique == 0) {
 			pending_end(state, &all[i]);

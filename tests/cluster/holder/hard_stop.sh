@@ -79,6 +79,29 @@ a_killed_program_leaves_no_lock() {
 	puppets_end
 }
 
+# The daemon has left the request in the state, and a child keeps the open file.
+a_killed_waiter_costs_nobody_a_lock() {
+	local child
+	puppet service 1 wanted
+	does service try posix ex
+	puppet victim 1 wanted
+	gets victim '[0-9]+' fork
+	child=$ANSWER
+	blocks victim wait posix ex
+	freeze "${PID[1]}"
+	daemon_kill9 1
+	puppet_kill victim
+	must kill -CONT "${PID[1]}"
+	daemon_returns 1
+	does service write 4
+	must wait_for 10 waiters_are 1 0
+	does service close
+	puppet next 1 wanted
+	does next wait posix ex
+	must kill -KILL "$child"
+	puppets_end
+}
+
 # A stop would write the page back, so the daemon crashes.
 a_killed_program_gives_up_its_stores() {
 	kernel_allows 6 6 "the stores of a killed program" || return 0
@@ -137,5 +160,6 @@ holder_begin
 NODE_OPTIONS+=" -o hard"
 start
 run_parts a_stop_costs_no_error_and_no_lock a_killed_program_leaves_no_lock \
+	a_killed_waiter_costs_nobody_a_lock \
 	a_killed_program_gives_up_its_stores ${LONG:+calls_fail_after_two_minutes} \
 	a_slow_takeover_keeps_the_mount
