@@ -71,12 +71,12 @@ static void check_unauthenticated(struct bytes body)
 		.members = {{.name = "a", .id = 1},
 			    {.name = "b",
 			     .standing = WIRE_INVITED,
-			     .invitation = {{1}, 1, true}}},
+			     .invitation = {{1}, 1, 1, true}}},
 	};
 	static struct wire_message message;
 	static struct tls_fixture fixture;
-	const struct trust_self member = {&pinned, &pinned, TEXT, TEXT, 0};
-	const struct trust_self empty = {NULL, NULL, TEXT, TEXT, 0};
+	const struct trust_self member = {&pinned, &pinned, TEXT, TEXT, {0}};
+	const struct trust_self empty = {NULL, NULL, TEXT, TEXT, {0}};
 
 	if (fixture.called == NULL) {
 		tls_fixture_connect(&fixture, 0, 1);
