@@ -302,7 +302,7 @@ static bool is_awaited(int node, int voter)
 	const struct host *h = &sim.hosts[voter];
 
 	return voter != node && !rewind_state.has_met[voter] && h->in_use &&
-	       h->state != SIM_REFUSED &&
+	       h->state != SIM_REFUSED && !upgrade_is_too_old(voter) &&
 	       (h->state != SIM_DOWN || h->back_at != 0) &&
 	       (sim_has(m->voters, m->voter_count, h->id) ||
 		sim_has(m->outgoing, m->outgoing_count, h->id));

@@ -251,8 +251,9 @@ void upgrade_start(int node, struct node_config *tuning);
 /* The node's data directory has a higher level than its release knows. Switch
  * to the newest release. Return false if the node already had it. */
 bool upgrade_needed(int node, struct node_config *tuning);
-void upgrade_saw(uint32_t level); /* an entry is applied at this level */
-void upgrade_recover(int node);	  /* the node is being healed */
+void upgrade_saw(uint32_t level);  /* an entry is applied at this level */
+bool upgrade_is_too_old(int node); /* for that level: the others refuse it */
+void upgrade_recover(int node);	   /* the node is being healed */
 
 /* --- Clocks (clock.c) ----------------------------------------------------- */
 

@@ -89,6 +89,11 @@ void upgrade_saw(uint32_t level)
 	}
 }
 
+bool upgrade_is_too_old(int node)
+{
+	return upgrade.newest[node] < upgrade.level;
+}
+
 void upgrade_recover(int node)
 {
 	if (upgrade.kind == MIXED &&
