@@ -61,6 +61,7 @@ must diff <(find "$CLUSTER_DIR/root" -type f -printf '%P\n' | sort) <(
 		usr/bin/raftfs-volumes usr/lib/systemd/system/raftfs-volumes.{service,socket} \
 		usr/lib/systemd/system/{raftfs-volumes-load.service,docker.service.d/raftfs.conf} \
 		etc/needrestart/conf.d/raftfs.conf \
+		usr/share/containers/systemd/{container,kube,pod,volume}.d/raftfs.conf \
 		usr/lib/systemd/system/{plocate-updatedb.service,kubepods.slice}.d/raftfs.conf \
 		man/* | sed -E 's|^man/(.*(.))$|usr/share/man/man\2/\1|' | sort
 )
