@@ -73,7 +73,10 @@ static void examine_caller(const struct waiting_calls *w, struct call *call,
 	call->may_be_killed = header.opcode == FUSE_FLUSH;
 	if (header.opcode == FUSE_WRITE &&
 	    !kernel_request_is_direct_write(request, &in)) {
+		/* Whoever has caused it, a write-back has the stores of others. */
 		call->mapped_ino = header.nodeid;
+		call->will_close = false;
+		call->is_hard = true;
 	}
 }
 

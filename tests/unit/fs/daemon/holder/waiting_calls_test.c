@@ -7,6 +7,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -270,6 +271,24 @@ static void process_1_and_soft_callers_keep_the_deadline(void **unused)
 	assert_int_equal(reply_to(4), ETIMEDOUT);
 }
 
+/* The daemon's own drop of pages causes write-backs, in the name of raftfs-pages. */
+static void a_write_back_waits_whoever_has_caused_it(void **unused)
+{
+	struct fuse_write_in in = {.write_flags = FUSE_WRITE_CACHE};
+	struct request r = request_of(FUSE_WRITE, 2);
+
+	(void)unused;
+	memcpy(r.arguments, &in, sizeof in);
+	r.header.pid = (uint32_t)getpid();
+	takeover_state_head(state)->is_hard = true;
+	prctl(PR_SET_NAME, "raftfs-pages");
+	waiting_calls_add(calls, bytes_of(&r, sizeof r), 1000);
+	prctl(PR_SET_NAME, "test");
+
+	(void)waiting_calls_expire(calls, 60000);
+	assert_int_equal(reply_to(2), NO_REPLY);
+}
+
 static void any_signal_ends_the_wait_of_a_hidden_caller(void **unused)
 {
 	(void)unused;
@@ -300,6 +319,7 @@ int main(void)
 		TEST(hard_calls_wait_for_two_minutes),
 		TEST(a_starting_daemon_prolongs_or_ends_the_wait),
 		TEST(process_1_and_soft_callers_keep_the_deadline),
+		TEST(a_write_back_waits_whoever_has_caused_it),
 		TEST(any_signal_ends_the_wait_of_a_hidden_caller),
 	};
 
