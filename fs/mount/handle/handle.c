@@ -411,6 +411,14 @@ bool handles_has_writer(struct handles *h, uint64_t ino)
 	return has_handle(h, ino, is_writer);
 }
 
+void handle_set_writable(struct handles *h, struct handle *handle,
+			 bool is_writable)
+{
+	pthread_mutex_lock(&h->lock);
+	handle->is_writable = is_writable;
+	handles_unlock(h);
+}
+
 bool handle_has_other_writer(struct handles *h, const struct handle *handle)
 {
 	const struct handle *other;

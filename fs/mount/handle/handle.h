@@ -293,6 +293,9 @@ bool handles_may_mark(struct handles *h);
 bool handles_has_writer(struct handles *h, uint64_t ino);
 /* Is the file of this handle open for writing through another one? */
 bool handle_has_other_writer(struct handles *h, const struct handle *handle);
+/* Other opens of the file may read this even before the handle is published. */
+void handle_set_writable(struct handles *h, struct handle *handle,
+			 bool is_writable);
 bool handles_is_executed(struct handles *h, uint64_t ino);
 /* Is the latest handle of ino open only for writing? */
 bool handles_latest_is_write_only(struct handles *h, uint64_t ino);

@@ -66,7 +66,7 @@ static void open_end(struct request *r, int error)
 		!databases_use_cache(m, request_database_file(r), r->fi.flags);
 	r->fi.keep_cache = 0; /* an earlier open may have left pages */
 	outage_reads_open(r);
-	handle->is_writable = is_for_writing(r->fi.flags);
+	handle_set_writable(&m->handles, handle, is_for_writing(r->fi.flags));
 	mapped_files_open(r);
 	request_publish_handle(r);
 	reached = r->dir != 0 ? request_reply_create(r, &r->attr)
