@@ -45,8 +45,9 @@ block_write_back() { # N
 	minor=$("${AS[@]}" stat -c %Ld "${MNT[1]}")
 	exec 9>"$CONTROLS/$minor/abort"
 	# A new mount has no share of the dirty pages, so the kernel soon writes them back.
-	# Before Linux 6.16, a drop does not wait for a write-back that has begun.
-	kernel_is_at_least 6 16 || echo 1 >"/sys/class/bdi/0:$minor/min_ratio"
+	# Before Linux 6.16, a drop does not wait for a write-back that has begun. And
+	# without a share, a store may be throttled until the frozen daemon has written.
+	echo 1 >"/sys/class/bdi/0:$minor/min_ratio"
 	mapfile -t pages < <(processes raftfs-pages)
 	must test "${#pages[@]}" = 2
 	freeze "${pages[0]}"
