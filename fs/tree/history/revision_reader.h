@@ -61,8 +61,8 @@ struct fs_dated_revision {
 	bool is_in_doubt; /* a leader's clock went back, so another may be meant */
 };
 /* Find the newest revision whose last change is dated before time_s (seconds since
- * 1970). now_s is the caller's wall clock. -ERANGE: the history does not reach back that
- * far. */
+ * 1970). If a leader's clock went back, several can fit, and the likeliest is chosen.
+ * now_s is the caller's wall clock. -ERANGE: the history does not reach back that far. */
 MUST_USE int fs_revision_at(struct kv_reader *r, int64_t time_s, int64_t now_s,
 			    struct fs_dated_revision *found);
 /* Get the first second after the last change that the revision includes.
