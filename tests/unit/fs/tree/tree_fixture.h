@@ -21,8 +21,8 @@ struct tree_fixture {
 	unsigned in_batch;
 	uint64_t index;	  /* of the last operation */
 	uint64_t time_ns; /* of the next operation; each adds a second */
-	uint64_t
-		clock_ns; /* the cluster clock, which only the test moves; 0: none */
+	/* The cluster clock, which only the test moves. 0: there is none. */
+	uint64_t clock_ns;
 	uint32_t level;	  /* in force; 0 means 1 */
 	uint64_t session; /* that proposes the next operation */
 	struct fs_result result;
