@@ -305,16 +305,16 @@ struct handle *handles_opening(struct handles *h, uint64_t ino, pid_t pid)
 }
 
 void handles_list_mappers(struct handles *h, const struct handle *handle,
-			  struct buffer *processes)
+			  struct buffer *mappers)
 {
 	const struct handle *any;
 
 	pthread_mutex_lock(&h->lock);
 	LIST_FOREACH (any, &handle->inode->handles, inode_link) {
-		pid_t process = any->process;
+		struct mapper mapper = {any->id, any->process};
 
 		if (any->id != 0 && any->may_map) {
-			buffer_append(processes, &process, sizeof process);
+			buffer_append(mappers, &mapper, sizeof mapper);
 		}
 	}
 	handles_unlock(h);

@@ -318,9 +318,13 @@ void handles_list_mapped(struct handles *h, const struct process_kin *kin,
 /* Return `fenced` of any handle of the same file for which it is set. */
 struct handle_fenced handle_fenced_mapper(struct handles *h,
 					  const struct handle *handle);
-/* Append the process of each handle that may map the file of this one. */
+struct mapper {
+	uint64_t handle;
+	pid_t process;
+};
+/* Append a struct mapper for each handle that may map the file of this one. */
 void handles_list_mappers(struct handles *h, const struct handle *handle,
-			  struct buffer *processes);
+			  struct buffer *mappers);
 /* This handle sees an empty file (truncate_state.h). */
 bool handle_hides_content(struct handles *h, const struct handle *handle);
 

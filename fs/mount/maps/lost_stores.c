@@ -7,11 +7,20 @@
 #include "fs/mount/request/lock_loss.h"
 #include "fs/status/loss_report.h"
 
+static bool has_mapper_lost(struct mount *m, const struct handle *handle,
+			    pid_t *process)
+{
+	uint64_t fence = lock_loss_fence_of_stores(m, handle, process);
+
+	return (fence != 0 && kv_session_has_ended(m->kv, fence)) ||
+	       lock_loss_of_stores(m, handle, process);
+}
+
 static void report(struct mount *m, uint64_t ino, const struct handle *handle)
 {
 	pid_t process = 0;
 
-	if (handle != NULL && lock_loss_of_stores(m, handle, &process)) {
+	if (handle != NULL && has_mapper_lost(m, handle, &process)) {
 		loss_report_add(LOSS_FENCED, ino, process);
 	} else if (handle != NULL && handle->kind == DATABASE_BERKELEY_MEMORY) {
 		loss_report_add(LOSS_BERKELEY, ino, 0);

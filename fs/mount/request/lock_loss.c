@@ -129,6 +129,33 @@ bool lock_loss_of_stores(struct mount *m, const struct handle *handle,
 	       !memory_users_exist(&m->handles, m->locker, handle);
 }
 
+uint64_t lock_loss_fence_of_stores(struct mount *m, const struct handle *handle,
+				   pid_t *process)
+{
+	struct buffer mappers = {0};
+	struct mapper mapper;
+	uint64_t oldest = 0;
+
+	if (hard_is_on(m) ||
+	    memory_users_exist(&m->handles, m->locker, handle)) {
+		return 0;
+	}
+	handles_list_mappers(&m->handles, handle, &mappers);
+	for (size_t pos = 0; pos < mappers.size; pos += sizeof mapper) {
+		uint64_t fence;
+
+		memcpy(&mapper, mappers.data + pos, sizeof mapper);
+		fence = locker_fence(m->locker, handle->inode->ino,
+				     mapper.handle);
+		if (fence != 0 && (oldest == 0 || fence < oldest)) {
+			oldest = fence;
+			*process = mapper.process;
+		}
+	}
+	buffer_deinit(&mappers);
+	return oldest;
+}
+
 bool lock_loss_is_mapper_fenced(const struct request *r)
 {
 	struct handles *h = &r->mount->handles;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lock_loss.h - finds out on a hard mount whether a caller has lost a lock.
+/* lock_loss.h - finds out whether a caller has lost a lock. On a hard mount:
  *
  *   LS1  A change is refused if a lock of its handle is lost, or a lock of its
  *        process whose descriptor was open when the change arrived.
@@ -13,6 +13,12 @@
  *   LS3  A process that has freed a lock in an outage is not fenced. But if another node
  *        has taken that lock, the unwritten stores of the process may be older than what
  *        that node wrote. So they land only in files that no other node has changed.
+ *
+ * On a soft mount, a lock fences only its own handle (locker.h, LC5). But:
+ *
+ *   LS4  The kernel may write the stores of that handle back through any other that maps
+ *        the file. So a write-back carries the oldest fence of all of them. Pages are
+ *        filled until one has failed, because most programs that lock a file never map it.
  *
  * Any thread, without a lock. */
 #ifndef FS_MOUNT_REQUEST_LOCK_LOSS_H
@@ -39,6 +45,10 @@ bool lock_loss_delays_mapper(struct request *r);
  * cause; 0: it is hidden. */
 bool lock_loss_of_stores(struct mount *m, const struct handle *handle,
 			 pid_t *process);
+/* Return the fence of LS4 for a write-back through this handle, and set the process that
+ * has it. 0: LS4 adds none to the handle's own. */
+uint64_t lock_loss_fence_of_stores(struct mount *m, const struct handle *handle,
+				   pid_t *process);
 /* Is the caller of r the process for which its handle is marked? */
 bool lock_loss_is_mapper_fenced(const struct request *r);
 bool lock_loss_of_request(struct request *r);

@@ -34,18 +34,18 @@ static bool was_killed_lately(pid_t process)
 static bool holds_up_exit(struct request *r)
 {
 	bool is_memory = database_file_lock_byte(r->handle->kind) != UINT64_MAX;
-	struct buffer processes = {0};
+	struct buffer mappers = {0};
 	bool holds_up = false;
-	pid_t process;
+	struct mapper mapper;
 
-	handles_list_mappers(&r->mount->handles, r->handle, &processes);
-	for (size_t pos = 0; pos < processes.size && !holds_up;
-	     pos += sizeof process) {
-		memcpy(&process, processes.data + pos, sizeof process);
-		holds_up = was_killed_lately(process) ||
-			   (is_memory && caller_is_exiting(process));
+	handles_list_mappers(&r->mount->handles, r->handle, &mappers);
+	for (size_t pos = 0; pos < mappers.size && !holds_up;
+	     pos += sizeof mapper) {
+		memcpy(&mapper, mappers.data + pos, sizeof mapper);
+		holds_up = was_killed_lately(mapper.process) ||
+			   (is_memory && caller_is_exiting(mapper.process));
 	}
-	buffer_deinit(&processes);
+	buffer_deinit(&mappers);
 	return holds_up;
 }
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A store into a shared map is written, or its loss is told.
 
-These are the cases of lost_stores.sh. HERE is a hard mount.
+These are the cases of lost_stores.sh. HERE is a hard mount, and THIRD a soft one.
 """
 import fcntl
 import multiprocessing
@@ -15,7 +15,8 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, Callable, Iterator
 
-from cases import NODES, PAGE, SLOW, Map, attempt, error_of, frozen, play_all, run, write_at
+from cases import (NODES, PAGE, SLOW, Map, Node, NotReached, attempt, error_of, frozen, play_all,
+                   run, write_at)
 from takeover_client import Wrong, expect, opened, wait_for
 
 HERE, THERE, THIRD = NODES
@@ -70,8 +71,8 @@ def close_lock() -> None:
     os.close(kept.pop("lock"))
 
 
-def expect_in_health(*texts: str) -> None:
-    health = attempt(os.environ["RAFTFSCTL"], "--data", HERE.data, "health").stdout
+def expect_in_health(*texts: str, node: Node = HERE) -> None:
+    health = attempt(os.environ["RAFTFSCTL"], "--data", node.data, "health").stdout
     if not any(all(text in line for text in texts) for line in health.splitlines()):
         raise Wrong(f"health does not mention {texts}: {health}")
 
@@ -240,6 +241,31 @@ def bystander_is_told(directory: Path) -> None:
     expect("the content", content(directory), b"def")
 
 
+def lock_data(kind: Callable[[int, int], None]) -> None:
+    kind(kept["data"], fcntl.LOCK_EX)
+
+
+def soft_mount_fences_all_maps_of_the_file(directory: Path, kind: str, maps_first: bool) -> None:
+    """The kernel writes back through the latest map, which may be that of the neighbour."""
+    path = THIRD / directory / "data"
+    path.write_bytes(b"old")
+    with Program() as owner, Program() as neighbour:
+        for program in (owner, neighbour) if maps_first else (neighbour, owner):
+            program.does(map_file, path)
+        owner.does(lock_data, getattr(fcntl, kind))
+        with frozen(THIRD.daemon()), opened(THERE / directory / "data") as fd:
+            getattr(fcntl, kind)(fd, fcntl.LOCK_EX)
+            os.pwrite(fd, b"new", 0)
+        wait_for("the node is back", lambda: error_of(os.utime, THIRD / directory) is None)
+        expect("a read", content(directory), b"new")
+        expect("the neighbour's load", neighbour.does(load), b"new")
+        if owner.does(store, b"BAD") == "killed":
+            raise NotReached("the page stays until the store")
+        expect("msync", owner.does(sync), "EIO")
+        expect("the content", (THERE / directory / "data").read_bytes(), b"new")
+        expect_in_health(f"/{directory}/data", f"process {owner.does(os.getpid)}", node=THIRD)
+
+
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 THERE.lead()
 play_all([
@@ -248,4 +274,7 @@ play_all([
     *((freed_lock_lets_no_old_store_overwrite, is_written) for is_written in (False, True)),
     *((map_of_an_exited_parent, has_the_lock) for has_the_lock in (True, False)),
     inherited_map_is_fenced, bystander_is_told,
+    (soft_mount_fences_all_maps_of_the_file, "flock", True),
+    (soft_mount_fences_all_maps_of_the_file, "lockf", True),
+    (soft_mount_fences_all_maps_of_the_file, "flock", False),
 ])

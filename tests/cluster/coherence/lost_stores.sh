@@ -12,6 +12,13 @@ cd "$(dirname "$0")/../../.." || exit 1
 kernel_allows 6 6 "shared maps of ordinary files" || exit 0
 CLUSTER_NET=netns
 guard_begin 3
-must cluster_start --timeout 3 --session-timeout 3 --hard
+NODE_OPTIONS+=" --timeout 3 --session-timeout 3"
+node_launch 1 --hard
+node_launch 2 --hard
+node_launch 3
+for n in 1 2 3; do
+	must wait_for 20 node_is_up "$n"
+done
+must wait_for 20 cluster_is_one
 SWITCH=$(net_name 0) run_cases tests/cluster/coherence/lost_stores.py
 trees_are_equal || fail "the trees differ"
