@@ -14,15 +14,13 @@
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
+. tests/lib/sh/clocks.sh
 MINUTES=${MINUTES:-60}
 YEAR=$((365 * 86400))
 # One node's clock is wrong by each of these for a round, in turn with the others.
 STEPS=($((10 * YEAR)) -86400 3600 $((-5 * YEAR)) 0)
 
-launch() { # N
-	LD_PRELOAD=$CLUSTER_DIR/clock.so WRONGCLOCK_LINK=$CLUSTER_DIR/clock$1 node_launch "$1"
-}
-set_clock() { must ln -sfn -- "$2" "$CLUSTER_DIR/clock$1"; } # N SECONDS
+launch() { clocked "$1" node_launch "$1"; } # N
 patiently() { within $((60 * SLOW)) "$@"; }
 
 make_source() {
@@ -96,7 +94,7 @@ compare() {
 
 cluster_begin 3
 SOURCE=$CLUSTER_DIR/source NODE_OPTIONS+=" --timeout 60"
-must "${CC:-gcc}" -shared -fPIC -o "$CLUSTER_DIR/clock.so" tests/tools/wrongclock.c
+clocks_begin
 make_source
 for n in 1 2 3; do
 	launch "$n"
@@ -108,9 +106,9 @@ must ctl 1 limits --history-bytes 4M --history-interval 5s >/dev/null
 SECONDS=0
 for ((round = 0; SECONDS < MINUTES * 60; round++)); do
 	node=$((round % 3 + 1))
-	set_clock "$node" "${STEPS[round % ${#STEPS[@]}]}"
+	set_wall_clock "$node" "${STEPS[round % ${#STEPS[@]}]}"
 	change_the_tree "$node" $((node % 3 + 1))
-	set_clock "$node" 0
+	set_wall_clock "$node" 0
 	must patiently "$RAFTFSCTL" --data "${DATA[node]}" snapshot save "$CLUSTER_DIR/backup" \
 		>/dev/null
 	must rm "$CLUSTER_DIR/backup"
