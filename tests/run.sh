@@ -326,13 +326,12 @@ group_tsan() {
 }
 
 # Whole clusters in one process, each decided by a seed: the seeds in
-# tests/sim/SEEDS and 535 others. Of those, 150 come from the ranges that combine
-# features (tests/sim/sim.h), as do half of all below. With LONG, 6,285 others, of which
-# 6,000 must reach given minimums, and then 20,000 more that begin at SEEDS_FROM
-# and a million above it. These take no slot: they use the time in which the
-# later groups wait.
+# tests/sim/SEEDS, and some of each range (tests/sim/sim.h). With LONG, 6,000 must reach
+# given minimums, and then many more follow, some from SEEDS_FROM on. These take no slot:
+# they use the time in which the later groups wait.
 group_sim() {
 	local from=${SEEDS_FROM:-100001} combined=1000000 quotas=2000000 takeovers=3000000
+	local clocks=4000000
 	build sim/build build-sim || return
 	if [ -n "$LONG" ]; then
 		queue "$WHOLE" sim/floors 3600 "$MAKE" --no-print-directory sim
@@ -346,6 +345,8 @@ group_sim() {
 			KEPT=/dev/null FROM=$((combined + from)) COUNT=10000 sim
 		queue 0 sim/takeovers-many 14400 chrt --idle 0 "$MAKE" --no-print-directory \
 			KEPT=/dev/null FROM=$((takeovers + 1)) COUNT=10000 sim
+		queue 0 sim/clocks-many 14400 chrt --idle 0 "$MAKE" --no-print-directory \
+			KEPT=/dev/null FROM=$((clocks + 1)) COUNT=5000 sim
 	else
 		queue "$CORE" sim/seeds 1200 "$MAKE" --no-print-directory \
 			FROM=606 COUNT=385 WORKERS=1 sim
@@ -355,6 +356,8 @@ group_sim() {
 			KEPT=/dev/null FROM=$((quotas + 1)) COUNT=50 WORKERS=1 sim
 		queue "$CORE" sim/takeovers 1200 "$MAKE" --no-print-directory \
 			KEPT=/dev/null FROM=$((takeovers + 1)) COUNT=100 WORKERS=1 sim
+		queue "$CORE" sim/clocks 1200 "$MAKE" --no-print-directory \
+			KEPT=/dev/null FROM=$((clocks + 1)) COUNT=50 WORKERS=1 sim
 		queue "$UNIT" sim/starved 240 tests/sim/starved.sh
 	fi
 }

@@ -321,7 +321,8 @@ static void draw_features(struct sim_plan *p)
 {
 	struct sim_random random = sim_stream(STREAM_FEATURES);
 
-	p->level_newest = LEVEL_OF_COMBINED_SEEDS;
+	p->level_newest = p->seed >= SIM_SEED_CLOCKS ? LEVEL_NEWEST
+						     : LEVEL_OF_COMBINED_SEEDS;
 	p->rocksdb = sim_chance(&random, 20000);
 	p->has_locks = sim_chance(&random, 400000);
 	p->has_registrations = sim_chance(&random, 250000);
@@ -366,7 +367,7 @@ void plan_draw(void)
 
 	p->nodes = draw_nodes();
 	p->lossless = maybe(70);
-	if (p->seed >= SIM_SEED_TAKEOVERS) {
+	if (p->seed >= SIM_SEED_TAKEOVERS && p->seed < SIM_SEED_CLOCKS) {
 		p->level_newest = LEVEL_NEWEST;
 		p->has_takeovers = true;
 		p->nodes = 3 + (p->nodes > 5);
@@ -428,6 +429,9 @@ void plan_draw(void)
 	}
 	if (p->has_takeovers) {
 		draw_takeovers(&sim.rates);
+	}
+	if (p->seed >= SIM_SEED_CLOCKS) {
+		sim.rates.jump_ms = (uint32_t)scaled(200, 2000);
 	}
 	name_hosts();
 }

@@ -484,7 +484,7 @@ static const struct oracle_floor quota_floors[] = {
 	{ORACLE_QUOTA_CROSSINGS, 750},
 };
 
-/* The only ones for the seeds from SIM_SEED_TAKEOVERS on. */
+/* The only ones for the seeds from SIM_SEED_TAKEOVERS to SIM_SEED_CLOCKS. */
 static const struct oracle_floor takeover_floors[] = {
 	{ORACLE_HARD_CHANGES, 30000},	{ORACLE_HARD_CHANGES_FENCED, 150},
 	{ORACLE_LOCKS_BACK, 2500},	{ORACLE_LOCKS_LOCAL, 4000},
@@ -520,7 +520,7 @@ bool seeds_floors(const struct seeds_totals *t)
 {
 	bool enough = true;
 
-	if (t->next > SIM_SEED_TAKEOVERS) {
+	if (t->next > SIM_SEED_TAKEOVERS && t->next <= SIM_SEED_CLOCKS) {
 		return are_enough(t, takeover_floors,
 				  COUNT_OF(takeover_floors));
 	}

@@ -136,6 +136,9 @@ enum { SIM_SEED_QUOTAS = 2000001 };
 
 /* From this seed on, processes outlive their daemon, and runs have no other feature. */
 enum { SIM_SEED_TAKEOVERS = 3000001 };
+/* From this seed on, features are combined again, at the newest level and with steps of
+ * the wall clocks in every run. */
+enum { SIM_SEED_CLOCKS = 4000001 };
 
 enum sim_phase { SIM_FOUNDING, SIM_FAULTS, SIM_RECOVERY };
 
