@@ -113,10 +113,12 @@ static struct drop *drop_find(struct drop_queue *queue, uint64_t ino)
 	return d;
 }
 
-/* Return the first drop that may begin, or NULL. The lock is held. */
+/* Return the first drop that may begin, or NULL. A running refresh may wait for a drop, so
+ * a pause takes effect only after it. The lock is held. */
 static struct drop *drop_next(struct invalidate_queue *q)
 {
-	struct drop *d = q->is_paused ? NULL : STAILQ_FIRST(&q->drops);
+	bool is_paused = q->is_paused && drop_find(&q->running, 0) == NULL;
+	struct drop *d = is_paused ? NULL : STAILQ_FIRST(&q->drops);
 
 	while (d != NULL && drop_find(&q->running, d->ino) != NULL) {
 		d = STAILQ_NEXT(d, link);

@@ -227,6 +227,23 @@ static void refreshes_leave_a_thread_for_drops(void **state)
 	assert_int_equal(kernel.went_on, 3);
 }
 
+static void a_pause_lets_a_running_refresh_have_its_drop(void **state)
+{
+	struct mount *m = *state;
+	struct drop_waiter r[] = {{.refreshes = 100}, {0}};
+
+	hold(true);
+	add_request(m, 7, 0, &r[0]);
+	await_calls(1);
+	invalidate_queue_pause(&m->invalidations, 0);
+	add_request(m, 7, 1, &r[1]);
+	await_calls(2);
+	hold(false);
+	stop(m);
+
+	assert_int_equal(kernel.went_on, 2);
+}
+
 static void a_replaced_state_drops_every_open_file(void **state)
 {
 	struct mount *m = *state;
@@ -318,6 +335,7 @@ int main(void)
 		NOTIFY_TEST(a_request_goes_on_after_its_drop),
 		NOTIFY_TEST(requests_share_a_drop_that_has_not_begun),
 		NOTIFY_TEST(refreshes_leave_a_thread_for_drops),
+		NOTIFY_TEST(a_pause_lets_a_running_refresh_have_its_drop),
 		NOTIFY_TEST(a_replaced_state_drops_every_open_file),
 		NOTIFY_TEST(a_change_invalidates_only_open_files),
 		NOTIFY_TEST(pages_expire_in_their_time),
