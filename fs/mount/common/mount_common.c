@@ -17,3 +17,13 @@ void mount_done(struct mount_common *c)
 	}
 	pthread_mutex_unlock(&c->lock);
 }
+
+size_t mount_busy_count(struct mount_common *c)
+{
+	size_t count;
+
+	pthread_mutex_lock(&c->lock);
+	count = c->outstanding;
+	pthread_mutex_unlock(&c->lock);
+	return count;
+}

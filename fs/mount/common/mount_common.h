@@ -38,6 +38,7 @@ struct mount_common {
 /* Begin or end something that mount_close() has to wait for. */
 void mount_busy(struct mount_common *c);
 void mount_done(struct mount_common *c);
+size_t mount_busy_count(struct mount_common *c);
 
 /* Does the mount belong to the next daemon by now (leave.h)? */
 static inline bool mount_has_left(const struct mount_common *c)

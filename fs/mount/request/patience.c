@@ -65,6 +65,16 @@ static bool must_be_limited(struct request *r, bool is_first_look)
 				 kubelet_examines(r->opcode, caller));
 }
 
+/* A look into /proc may hold the locker's mutex, which applying entries needs too. If each
+ * of thousands of requests looked every LOOK_MS, the node would do nothing else. So the
+ * looks are scattered over a time that grows with the number of requests. */
+static uint64_t next_look_ms(const struct request *r, uint64_t now_ms)
+{
+	return now_ms + LOOK_MS +
+	       (r->pending.unique + now_ms) %
+		       mount_busy_count(&r->mount->common);
+}
+
 int patience_of(struct request *r)
 {
 	uint64_t now_ms = clock_ms();
@@ -72,9 +82,10 @@ int patience_of(struct request *r)
 	if (atomic_load(&r->interrupt.is_hurried)) {
 		return STATUS_INTERRUPTED;
 	}
-	if (!r->hard_wait.is_limited && now_ms >= r->looked_ms + LOOK_MS) {
-		r->hard_wait.is_limited = must_be_limited(r, r->looked_ms == 0);
-		r->looked_ms = now_ms;
+	if (!r->hard_wait.is_limited && now_ms >= r->look_due_ms) {
+		r->hard_wait.is_limited =
+			must_be_limited(r, r->look_due_ms == 0);
+		r->look_due_ms = next_look_ms(r, now_ms);
 	}
 	return hard_patience(&r->mount->hard, &r->hard_wait);
 }

@@ -128,7 +128,7 @@ struct request {
 	enum kv_reads reads;	    /* of the last barrier */
 	request_next resumed;	    /* after a pause */
 	struct hard_wait hard_wait; /* request/patience.h */
-	uint64_t looked_ms;	    /* when that last examined the caller */
+	uint64_t look_due_ms;	    /* when that examines the caller next */
 	struct request_interrupt interrupt;
 	struct request_proposal proposal;
 	struct request_order order;

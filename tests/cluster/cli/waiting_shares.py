@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""waiting_shares.py KIND MOUNT OTHER-DAEMON RAFTFSCTL... - one outage of waiting_shares.sh."""
+"""waiting_shares.py KIND MOUNT DAEMON OTHER-DAEMON RAFTFSCTL... - one outage of waiting_shares.sh."""
 import errno
 import multiprocessing
 import os
@@ -8,14 +8,19 @@ import subprocess
 import sys
 import threading
 import time
+from contextlib import contextmanager
+from pathlib import Path
 
-KIND, MOUNT, OTHER = sys.argv[1], sys.argv[2], int(sys.argv[3])
-CTL = sys.argv[4:]
+from aio import Writes
+
+KIND, MOUNT, DAEMON, OTHER = sys.argv[1], sys.argv[2], sys.argv[3], int(sys.argv[4])
+CTL = sys.argv[5:]
 GREEDY, MODEST, ROOT = 60001, 60002, 0
 DATA = bytes(1000000)
 WRITE_COST = len(DATA) + (16 << 10)
 RESOURCE, COST, SHARE = {"hard_writes": ("waiting_bytes", WRITE_COST, 224 << 20),
                          "soft_writes": ("waiting_bytes", WRITE_COST, 80 << 20),
+                         "tiny_writes": ("waiting_bytes", 1 + (16 << 10), 224 << 20),
                          "reads": ("waiting_reads", 1, 8192)}[KIND]
 
 
@@ -70,24 +75,57 @@ def new_file(name):
     return os.open(f"{MOUNT}/{KIND}.{name}", os.O_WRONLY | os.O_CREAT, 0o666)
 
 
-count = SHARE // COST + 10
-# The kernel lets one write into a file at a time.
-many = [new_file("all")] * count if KIND == "reads" else [new_file(i) for i in range(count)]
-single = {uid: new_file(f"of-{uid}") for uid in (MODEST, ROOT)}
+@contextmanager
+def outage():
+    os.kill(OTHER, signal.SIGSTOP)
+    try:
+        wait_until(lambda: "quorum: no" in ctl("status"))
+        yield
+    finally:
+        os.kill(OTHER, signal.SIGCONT)
 
-os.kill(OTHER, signal.SIGSTOP)
-try:
-    wait_until(lambda: "quorum: no" in ctl("status"))
-    greedy = User(GREEDY, many)
-    others = [User(uid, [fd]) for uid, fd in single.items()]
-    assert [user.refused.value for user in others] == [0, 0], "others are refused"
-    assert greedy.refused.value == 10, greedy.refused.value
-    assert f"uid {GREEDY} holds" in ctl("health"), ctl("health")
-    greedy.process.kill()
-    wait_until(lambda: waiting_count() == 2)
-finally:
-    os.kill(OTHER, signal.SIGCONT)
-for user in others:
-    user.process.join()
-    assert user.done.value == 1
+
+def only_the_greedy_user_is_refused():
+    count = SHARE // COST + 10
+    # The kernel lets one write into a file at a time.
+    many = [new_file("all")] * count if KIND == "reads" else [new_file(i) for i in range(count)]
+    single = {uid: new_file(f"of-{uid}") for uid in (MODEST, ROOT)}
+    with outage():
+        greedy = User(GREEDY, many)
+        others = [User(uid, [fd]) for uid, fd in single.items()]
+        assert [user.refused.value for user in others] == [0, 0], "others are refused"
+        assert greedy.refused.value == 10, greedy.refused.value
+        assert f"uid {GREEDY} holds" in ctl("health"), ctl("health")
+        greedy.process.kill()
+        wait_until(lambda: waiting_count() == 2)
+    for user in others:
+        user.process.join()
+        assert user.done.value == 1
+
+
+def read_calls_of_daemon():
+    return int(Path("/proc", DAEMON, "io").read_text().split("syscr:")[1].split()[0])
+
+
+def waiting_writes_do_not_occupy_the_daemon():
+    """The daemon reads /proc to see whether their caller was killed."""
+    count = 8000
+    writes = Writes(b"x", count)
+    fd = os.open(f"{MOUNT}/{KIND}", os.O_WRONLY | os.O_CREAT | os.O_DIRECT)
+    os.ftruncate(fd, 1)
+    with outage():
+        for _ in range(count):
+            writes.submit(fd)
+        wait_until(lambda: waiting_count() == count)
+        began, before = time.monotonic(), read_calls_of_daemon()
+        wait_until(lambda: read_calls_of_daemon() > before + 5 * count)
+        rate = 5 * count / (time.monotonic() - began)
+        assert rate < 20000, f"the daemon makes {rate:.0f} reads a second"
+    assert [writes.result() for _ in range(count)] == [1] * count
+
+
+if KIND == "tiny_writes":
+    waiting_writes_do_not_occupy_the_daemon()
+else:
+    only_the_greedy_user_is_refused()
 wait_until(lambda: waiting_count() == 0)

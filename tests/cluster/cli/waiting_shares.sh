@@ -4,6 +4,7 @@
 # limit: 300
 # waiting_shares.sh - in an outage, a user with too many waiting calls gets EAGAIN, and
 # health names that user. The calls of root and of other users still wait, and succeed.
+# Thousands of waiting writes leave the daemon time for its other work.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -12,7 +13,7 @@ outage() { # HERE THERE KIND
 	note "n$1: $3"
 	must wait_for 20 cluster_is_one
 	must within $((200 * SLOW)) python3 tests/cluster/cli/waiting_shares.py "$3" "${MNT[$1]}" \
-		"${PID[$2]}" "$RAFTFSCTL" --data "${DATA[$1]}"
+		"${PID[$1]}" "${PID[$2]}" "$RAFTFSCTL" --data "${DATA[$1]}"
 }
 
 cluster_begin 2
@@ -21,5 +22,6 @@ NODE_OPTIONS="--timeout 60 --session-timeout 60 --reads strict"
 node_launch 1 --hard
 node_launch 2
 outage 1 2 hard_writes
+outage 1 2 tiny_writes
 outage 2 1 soft_writes
 [ -z "${LONG:-}" ] || outage 1 2 reads
