@@ -168,10 +168,10 @@ static void admit_tested(struct locker_call *call)
 	r->admitted(r, call->error != 0 ? call->error : is_used ? ETXTBSY : 0);
 }
 
-/* If the barrier has failed, so will the changes that follow. */
+/* Without a quorum, the changes that follow will fail. */
 static void admit_ready(struct request *r, int error)
 {
-	if (error == EINTR) {
+	if (request_barrier_is_undecided(error)) {
 		r->admitted(r, error);
 	} else {
 		locker_test(r->mount->locker, &r->call);

@@ -277,7 +277,8 @@ static void paused(struct request *r, int error)
 	}
 }
 
-/* This is rare, so the request polls. That lets it notice signals and a lost quorum. */
+/* This is rare, so the request polls. That lets it notice signals and a lost quorum. A
+ * barrier that was refused with EAGAIN shows neither. */
 static void try_to_pass(struct request *r, int error)
 {
 	bool may_fail = r->wal.needs_bytes ||
@@ -287,7 +288,7 @@ static void try_to_pass(struct request *r, int error)
 	struct wal_transaction *next;
 
 	r->wal.lacks_quorum =
-		error != 0 || r->fell_back ||
+		(error != EAGAIN && (error != 0 || r->fell_back)) ||
 		clock_ms() >= r->arrived_ms + m->config.timeout_ms;
 	pthread_mutex_lock(&m->wal->lock);
 	for (struct wal_transaction *t = LIST_FIRST(&m->wal->all);

@@ -25,6 +25,8 @@
 #ifndef FS_MOUNT_REQUEST_REQUEST_H
 #define FS_MOUNT_REQUEST_REQUEST_H
 
+#include <errno.h>
+
 #include "base/metrics/metric.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
@@ -219,6 +221,12 @@ void request_publish_handle(struct request *r);
  * answered: before this returns, or later on a worker. */
 void request_barrier(struct request *r, enum kv_reads reads,
 		     request_next ready);
+/* Was a barrier interrupted or refused? Unlike its other errors, these do not show that
+ * there is no quorum. */
+static inline bool request_barrier_is_undecided(int error)
+{
+	return error == EINTR || error == EAGAIN;
+}
 /* The same for a request that reads only r->ino, in the mode of read_mode.h. */
 void request_barrier_for_inode(struct request *r, request_next ready);
 pid_t request_caller(fuse_req_t req); /* its caller_id() */

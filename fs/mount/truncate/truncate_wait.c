@@ -101,7 +101,8 @@ static void look_again(struct request *r, int error);
 static void quorum_asked(struct request *r, int error)
 {
 	if (error != 0 || r->fell_back) {
-		r->order.passed(r, error == EINTR ? EINTR : 0);
+		r->order.passed(r, request_barrier_is_undecided(error) ? error
+								       : 0);
 	} else {
 		request_pause(r, look_again);
 	}
