@@ -76,12 +76,12 @@ int revision_open_path(struct kv_reader *r, char *path,
 	if (rc == 0) {
 		*at = '\0';
 		if (found.is_in_doubt) {
-			buffer_printf(problem,
-				      "a leader's clock has been set back, so "
-				      "version "
-				      "%" PRIu64
-				      " may not be the one of this time",
-				      found.revision);
+			buffer_printf(
+				problem,
+				"a leader's clock has been set back, so the "
+				"tree may have differed from version %" PRIu64
+				" at that time",
+				found.revision);
 		} else if (time_s != INT64_MIN) {
 			rc = revision_gap_describe(reader, path, time_s,
 						   problem);
