@@ -24,20 +24,21 @@ bool heap_trim_watch(struct heap_trim *t, uint64_t now_ms,
 {
 	uint64_t period_ms = now_ms - t->began_ms;
 	uint64_t used_ms = processor_ms - t->processor_ms;
+	bool is_busy = used_ms * 100 >= period_ms * HEAP_TRIM_BUSY_PERCENT;
+	bool is_due;
 
 	if (period_ms < HEAP_TRIM_PERIOD_MS) {
 		return false;
 	}
 	t->began_ms = now_ms;
 	t->processor_ms = processor_ms;
-	if (used_ms * 100 >= period_ms * HEAP_TRIM_BUSY_PERCENT) {
-		t->is_wanted = true;
+	is_due = is_busy ? ++t->busy_periods == HEAP_TRIM_BUSY_PERIODS_MAX
+			 : t->is_wanted;
+	t->is_wanted = is_busy;
+	if (!is_due) {
 		return false;
 	}
-	if (!t->is_wanted) {
-		return false;
-	}
-	t->is_wanted = false;
+	t->busy_periods = 0;
 	(void)malloc_trim(0);
 	return true;
 }

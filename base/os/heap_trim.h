@@ -6,7 +6,8 @@
  * end. So a few blocks of a cache keep all that was freed below them. A trim locks
  * the arenas in turn, and the pages must be faulted in again later. It therefore
  * waits for a period in which the process is idle. Reads are work, too, so the
- * measure is processor time.
+ * measure is processor time. A process that is never idle is trimmed twice a minute,
+ * because each of its arenas would otherwise stay as large as it has ever been.
  *
  * For one thread. */
 #ifndef BASE_OS_HEAP_TRIM_H
@@ -19,12 +20,14 @@ enum {
 	HEAP_TRIM_PERIOD_MS = 5000,
 	HEAP_TRIM_BUSY_PERCENT =
 		5, /* of one core; below it, a period is idle */
+	HEAP_TRIM_BUSY_PERIODS_MAX = 6,
 };
 
 /* It begins as all zeros. */
 struct heap_trim {
 	uint64_t began_ms;     /* the current period */
 	uint64_t processor_ms; /* of the process, when it began */
+	unsigned busy_periods; /* since the last trim */
 	bool is_wanted;
 };
 

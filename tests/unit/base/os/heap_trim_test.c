@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: the heap is trimmed once after work, and never while the process is busy. */
+/* Promise: the heap is trimmed once after work, and only rarely while the process is busy. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -35,11 +35,24 @@ static void a_request_waits_for_an_idle_period(void **state)
 	assert_false(heap_trim_watch(&t, 20000, 3040));
 }
 
+static void endless_work_is_trimmed_twice_a_minute(void **state)
+{
+	struct heap_trim t = {0};
+
+	(void)state;
+	for (uint64_t ms = 5000; ms <= 60000; ms += 5000) {
+		assert_int_equal(heap_trim_watch(&t, ms, ms), ms % 30000 == 0);
+	}
+	assert_true(
+		heap_trim_watch(&t, 65000, 60000)); /* it has ended after all */
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(work_is_followed_by_one_trim),
 		cmocka_unit_test(a_request_waits_for_an_idle_period),
+		cmocka_unit_test(endless_work_is_trimmed_twice_a_minute),
 	};
 
 	return cmocka_run_group_tests_name("base/os/heap_trim", tests, NULL,
