@@ -6,7 +6,12 @@
 
 #include "tests/sim/quorums.h"
 
-enum { RECOVERY_LIMIT_MS = 60000, ERASURE_WAIT_MS = 30000, LOOK_MS = 20 };
+enum {
+	RECOVERY_LIMIT_MS = 60000,
+	ERASURE_WAIT_MS = 30000,
+	SLOW_ROUND_MS = 30000,
+	LOOK_MS = 20
+};
 
 static struct sim_random *r(void)
 {
@@ -107,14 +112,10 @@ static void heal_node(int node)
 	}
 }
 
-static void end_faults(void)
+/* Nodes of the first release wait for whole frames, and a heartbeat may wait behind a
+ * chunk of a snapshot. */
+void heal_bandwidth(void)
 {
-	struct sim_rates *s = &sim.rates;
-
-	s->lose = s->lose_other = s->duplicate = s->reorder = s->corrupt = 0;
-	s->refuse = s->slow_sync = 0;
-	/* Slow links stay slow but get a minimum bandwidth, because nodes of
-	 * the first release wait for whole frames. */
 	for (int i = 0; i < SIM_NODES_MAX; i++) {
 		for (int j = 0; j < SIM_NODES_MAX; j++) {
 			uint64_t least =
@@ -126,6 +127,15 @@ static void end_faults(void)
 			}
 		}
 	}
+}
+
+static void end_faults(void)
+{
+	struct sim_rates *s = &sim.rates;
+
+	s->lose = s->lose_other = s->duplicate = s->reorder = s->corrupt = 0;
+	s->refuse = s->slow_sync = 0;
+	heal_bandwidth();
 	if (s->is_slow) {
 		s->jitter_ns = SIM_MS;
 		for (int i = 0; i < SIM_NODES_MAX; i++) {
@@ -205,6 +215,15 @@ static unsigned count_overdue_erasures(void)
 	return count;
 }
 
+/* A round repairs one voter at most (verdict_safety.h, VS3), so each repair earns the time
+ * for another round. The bound ends a run in which repairs never help. */
+static uint64_t further_rounds_ns(uint64_t earlier_repairs)
+{
+	uint64_t count = sim.counts[SIM_DISCARDS_BY_VERDICT] - earlier_repairs;
+
+	return MIN(count, sim_nodes()) * SLOW_ROUND_MS * SIM_MS;
+}
+
 void recovery_await(void)
 {
 	const struct sim_oracle *oracle = sim.options.oracle;
@@ -215,6 +234,7 @@ void recovery_await(void)
 		sim.plan.level_newest < CLUSTER_CLOCK_LEVEL
 			? sim.counts[SIM_CLOCK_JUMPS] * JUMP_MAX_MS * SIM_MS
 			: 0;
+	uint64_t earlier_repairs = sim.counts[SIM_DISCARDS_BY_VERDICT];
 	uint64_t grace_ns = 0;
 	struct buffer problem = {0};
 	bool is_done = false;
@@ -225,6 +245,7 @@ void recovery_await(void)
 			grace_ns = MIN(oracle->grace_ns(), jumps_ns);
 		}
 		if (sim.now > limit + grace_ns +
+				      further_rounds_ns(earlier_repairs) +
 				      SIM_MS * ERASURE_WAIT_MS *
 					      count_overdue_erasures()) {
 			sim_fail("no progress: %s", buffer_text(&problem));

@@ -270,6 +270,7 @@ static void await_caught_up(int node, raft_id id, struct raft_pos end)
 		}
 		if (sim.now > limit && !rewind_state.is_late) {
 			rewind_state.is_late = true;
+			heal_bandwidth();
 			limit = sim.now + CATCH_UP_MS * SIM_MS;
 		} else if (sim.now > limit) {
 			sim_fail("%s went back in time, and has not caught up "

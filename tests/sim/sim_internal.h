@@ -362,7 +362,9 @@ void bulk_begin(void);
 void churn_begin(void);
 void round_requests_begin(void);
 void recovery_begin(void);
-void recovery_await(void);	/* waits until the oracle is satisfied */
+void recovery_await(void); /* waits until the oracle is satisfied */
+/* Give slow links the least bandwidth with which a cluster must make progress. */
+void heal_bandwidth(void);
 void fault_main(void *context); /* the task that directs the run */
 void fault_died(int node, enum sim_death death);
 void fault_start_due(void);
