@@ -62,6 +62,7 @@ struct raft_progress {
 	/* For commit_notice.c. notice_due 0: no notice is held back. */
 	raft_ms notice_due;
 	raft_ms active_until;
+	raft_ms batch_due; /* idle_learner.c; 0: nothing is held back */
 	/* For early_commit.c: the end of the log after the member's newest
 	 * proposal, and the newest offer over the present connection. */
 	raft_index proposed;

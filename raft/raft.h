@@ -316,6 +316,8 @@ struct raft_config {
 	uint32_t disk_stall_ms;
 	/* An idle member learns of a commit at most so much later. */
 	uint32_t notice_ms;
+	/* The same for the entries and commits of an idle learner; 0: as for a voter. */
+	uint32_t learner_batch_ms;
 	uint32_t message_entries; /* at most so many in one APPEND */
 	/* The payload of one APPEND. A single entry may be larger. */
 	uint32_t message_bytes;

@@ -308,6 +308,14 @@ bool commit_notice_is_due(struct raft *r, struct raft_progress *p,
 raft_index commit_notice_take(const struct raft *r, struct raft_progress *p);
 raft_ms commit_notice_deadline(const struct raft *r);
 
+/* idle_learner.c */
+/* Does p get nothing in this step? commit is the index that it could be told. */
+bool idle_learner_waits(struct raft *r, struct raft_progress *p,
+			raft_index commit);
+/* p has got the entries that its window has space for. */
+void idle_learner_on_sent(const struct raft *r, struct raft_progress *p);
+raft_ms idle_learner_deadline(const struct raft *r);
+
 /* early_commit.c */
 /* Leader: the log now ends with proposals of this member. */
 void early_commit_on_proposal(struct raft *r, raft_id origin);

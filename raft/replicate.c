@@ -7,7 +7,8 @@
  * append if it must hear something: a heartbeat, a read round, a new commit
  * index (commit_notice.c), an offer (early_commit.c), or the first message over
  * a new connection. The leader sends entries without waiting for its own disk,
- * which counts like that of any other voter.
+ * which counts like that of any other voter. Idle learners are served less
+ * often (idle_learner.c).
  *
  * On a slow link entries can take longer than an election timeout. An empty
  * append behind them would come too late, so the leader sends it ahead of them
@@ -223,6 +224,9 @@ static void flush_peer(struct raft *r, struct raft_progress *p)
 	raft_index commit = is_long(r, p) ? commit_ahead(r, p) : r->commit;
 	bool wanted;
 
+	if (idle_learner_waits(r, p, commit)) {
+		return;
+	}
 	if (commit_notice_is_due(r, p, commit)) {
 		p->wanted = true;
 	}
@@ -234,6 +238,7 @@ static void flush_peer(struct raft *r, struct raft_progress *p)
 	}
 	wanted = p->wanted;
 	send_entries(r, p);
+	idle_learner_on_sent(r, p);
 	if (early_commit_offer(r, p)) {
 		wanted = p->wanted = true;
 	}

@@ -14,6 +14,7 @@ raft_ms raft_deadline(const struct raft *r)
 	raft_ms due = earlier(election_deadline(r), read_deadline(r));
 
 	due = earlier(due, commit_notice_deadline(r));
+	due = earlier(due, idle_learner_deadline(r));
 	due = earlier(due, read_lease_grant_deadline(r));
 	due = earlier(due, read_lease_hold_deadline(r));
 	return save_stalled(r) ? due : earlier(due, save_overdue_at(r));

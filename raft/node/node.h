@@ -143,7 +143,8 @@ struct node_config {
 	 * how long all members must have known a level before it comes into
 	 * force. 0: as in level.h and limits.h. */
 	uint32_t level_newest, level_rest_ms;
-	uint32_t commit_sync_ms; /* for simulations; 0: as in pipeline.h */
+	uint32_t commit_sync_ms;      /* for simulations; 0: as in pipeline.h */
+	bool serves_learners_at_once; /* for simulations */
 	/* Size of the log that is kept for absent members. */
 	uint32_t log_bytes;
 	/* Bytes a second that are sent of snapshots; 0: as in limits.h. */

@@ -190,6 +190,8 @@ int options_take(struct node *n, const struct node_config *config,
 		.election_ms = config->election_ms,
 		.disk_stall_ms = config->disk_stall_ms,
 		.notice_ms = NOTICE_MS,
+		.learner_batch_ms =
+			config->serves_learners_at_once ? 0 : LEARNER_BATCH_MS,
 	};
 	n->options.only_loopback = config->only_loopback;
 	marks_init(n, config);

@@ -20,6 +20,8 @@ enum {
 	GATHER_MS = 5, /* propose.c, NP6 */
 	GATHER_BYTES = 64 << 10,
 	NOTICE_MS = 3, /* raft/commit_notice.c */
+	/* raft/idle_learner.c. With the sync of a batch, a watch lags by up to 20 ms. */
+	LEARNER_BATCH_MS = 15,
 	REOPEN_FULL_MS = 20,
 	REOPEN_REFUSED_MS = 500,
 };

@@ -335,6 +335,8 @@ static int open_kv(int node, struct buffer *problem)
 		.election_ms = p->election_ms,
 		.disk_stall_ms = p->disk_stall_ms,
 		.commit_sync_ms = p->commit_sync_ms,
+		/* The lower seeds keep their runs. */
+		.serves_learners_at_once = p->seed < SIM_SEED_CLOCKS,
 		.segment_bytes = p->segment_bytes,
 		.message_bytes = p->message_bytes,
 		.cut_tail_entries = p->cut_tail_entries,

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: an idle learner gets entries and commits together, after at most
+ * learner_batch_ms. One that is in use gets them at once, like a voter. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "raft/raft_internal.h"
+#include "tests/unit/raft/single_core.h"
+
+enum { LEARNER = 4, BATCH_MS = 15 };
+
+static struct single_core s;
+
+static const struct raft_msg *sent(void)
+{
+	const struct raft_action *action =
+		single_core_sent(&s, RAFT_APPEND, LEARNER, 0);
+
+	return action != NULL ? &action->send : NULL;
+}
+
+static void assert_sent(raft_index last, raft_index commit)
+{
+	struct raft_msg m = sent() != NULL ? *sent() : (struct raft_msg){0};
+
+	assert_int_equal(m.last, last);
+	assert_int_equal(m.commit, commit);
+}
+
+static void commit_up_to(raft_index index)
+{
+	single_core_save_newest(&s);
+	single_core_acknowledge(&s, 2, index);
+	assert_int_equal(single_core_status(&s).commit, index);
+}
+
+/* The learner has the log up to its configuration, entry 3. */
+static int set_up(void **state)
+{
+	(void)state;
+	single_core_init_leader(&s);
+	s.core->config.notice_ms = 3;
+	s.core->config.learner_batch_ms = BATCH_MS;
+	assert_int_equal(single_core_change(&s, MEMBERS(VOTERS(1, 2, 3),
+							LEARNERS(LEARNER))),
+			 0);
+	commit_up_to(3);
+	single_core_acknowledge(&s, LEARNER, 3);
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	single_core_deinit(&s);
+	return 0;
+}
+
+static void GIVEN_HELD_BACK(raft_index index)
+{
+	assert_int_equal(single_core_propose(&s), 0);
+	assert_non_null(single_core_sent(&s, RAFT_APPEND, 2, 0));
+	assert_null(sent());
+	commit_up_to(index);
+	assert_null(sent());
+}
+
+static void entries_and_their_commit_share_one_append(void **state)
+{
+	(void)state;
+	GIVEN_HELD_BACK(4);
+	single_core_clock(&s, 5);
+	GIVEN_HELD_BACK(5);
+	single_core_clock(&s, 9);
+	assert_null(sent());
+	assert_int_equal(raft_deadline(s.core), s.now + 1);
+	single_core_clock(&s, 1);
+	assert_sent(5, 5);
+	GIVEN_HELD_BACK(6);
+}
+
+static void a_commit_after_the_batch_comes_with_the_next(void **state)
+{
+	(void)state;
+	assert_int_equal(single_core_propose(&s), 0);
+	single_core_save_newest(&s);
+	single_core_clock(&s, BATCH_MS);
+	assert_sent(4, 3);
+	single_core_acknowledge(&s, 2, 4);
+	assert_null(sent());
+	single_core_clock(&s, BATCH_MS);
+	assert_sent(4, 4);
+}
+
+static void assert_served_at_once_after(enum raft_msg_kind kind)
+{
+	GIVEN_HELD_BACK(4);
+	single_core_recv(&s, (struct raft_msg){.kind = kind,
+					       .from = LEARNER,
+					       .term = 2,
+					       .round = 1,
+					       .lease = true});
+	assert_sent(4, 4);
+	assert_int_equal(single_core_propose(&s), 0);
+	assert_sent(5, 4);
+}
+
+static void a_reader_is_served_at_once(void **state)
+{
+	(void)state;
+	assert_served_at_once_after(RAFT_READ);
+}
+
+static void the_holder_of_a_lease_is_served_at_once(void **state)
+{
+	(void)state;
+	assert_served_at_once_after(RAFT_READ_LEASE_REPORT);
+}
+
+static void a_writer_is_served_at_once(void **state)
+{
+	const uint32_t size = 10;
+	const raft_id origin = LEARNER;
+
+	(void)state;
+	GIVEN_HELD_BACK(4);
+	single_core_step(&s,
+			 (struct raft_event){.kind = RAFT_EV_PROPOSE,
+					     .propose = {.sizes = &size,
+							 .count = 1,
+							 .origins = &origin,
+							 .origin_count = 1}});
+	assert_sent(5, 4);
+}
+
+static void a_configuration_is_sent_at_once(void **state)
+{
+	(void)state;
+	assert_int_equal(single_core_change(&s, MEMBERS(VOTERS(1, 2, 3),
+							LEARNERS(LEARNER, 5))),
+			 0);
+	assert_sent(4, 3);
+}
+
+static void the_rest_of_a_batch_waits_only_for_the_window(void **state)
+{
+	(void)state;
+	s.core->config.message_entries = 1;
+	s.core->config.inflight_messages = 1;
+	GIVEN_HELD_BACK(4);
+	GIVEN_HELD_BACK(5);
+	single_core_clock(&s, BATCH_MS);
+	assert_sent(4, 5);
+	assert_true(raft_deadline(s.core) > s.now);
+	single_core_acknowledge(&s, LEARNER, 4);
+	assert_sent(5, 5);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+	const struct CMUnitTest tests[] = {
+		TEST(entries_and_their_commit_share_one_append),
+		TEST(a_commit_after_the_batch_comes_with_the_next),
+		TEST(a_reader_is_served_at_once),
+		TEST(the_holder_of_a_lease_is_served_at_once),
+		TEST(a_writer_is_served_at_once),
+		TEST(a_configuration_is_sent_at_once),
+		TEST(the_rest_of_a_batch_waits_only_for_the_window),
+	};
+
+	return cmocka_run_group_tests_name("raft/idle_learner", tests, NULL,
+					   NULL);
+}
