@@ -8,6 +8,7 @@
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/redundant_change.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
 
@@ -90,7 +91,7 @@ static void setattr_passed(struct request *r, int error)
 		request_reply_error(r, error);
 		return;
 	}
-	request_propose(r, &r->op, setattr_applied);
+	redundant_change_skip_or_propose(r, setattr_applied);
 }
 
 /* --- open(O_TRUNC): OPEN, then SETATTR without a handle ------------------- */

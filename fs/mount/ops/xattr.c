@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "fs/mount/common/read_mode.h"
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/request/redundant_change.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/history_directory.h"
 #include "fs/mount/virtual/status_files.h"
@@ -217,7 +218,7 @@ static void change_passed(struct request *r, int error)
 		request_reply_error(r, error);
 		return;
 	}
-	request_propose(r, &r->op, request_reply_error);
+	redundant_change_skip_or_propose(r, request_reply_error);
 }
 
 /* The change goes through truncate_order.h. Otherwise a deferred truncation

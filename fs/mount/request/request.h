@@ -72,6 +72,8 @@ struct request_proposal {
 	uint64_t event_key; /* inotify_event_key() */
 	uint64_t index;	    /* kv_applied() before it was proposed */
 	struct close_load load;
+	request_next
+		applied; /* while redundant_change.h waits for its barrier */
 	/* The kernel does not know that the request changes a file. So the
 	 * change counts as one of raftfsctl: this node drops its caches and
 	 * raises the events, as all others do. */

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/request/redundant_change.h"
+
+#include <stdlib.h>
+
+#include "fs/mount/request/caller_fence.h"
+#include "fs/tree/ops/redundant.h"
+
+enum { NS_PER_MS = 1000000 };
+
+static bool may_be_fenced(struct request *r)
+{
+	return r->op.fence != 0 || caller_fence_of(r)->count > 0 ||
+	       (hard_is_on(r->mount) &&
+		locker_sound_session(r->mount->locker) == 0);
+}
+
+static bool is_recent(int64_t time_ns)
+{
+	return llabs((int64_t)clock_wall_ns() / NS_PER_MS -
+		     time_ns / NS_PER_MS) < LIMIT_CTIME_SLACK_MS;
+}
+
+/* This sets the result that the commit would have had. */
+static bool may_skip(struct request *r)
+{
+	struct kv_view *view = kv_view_open(r->mount->kv);
+	bool is_redundant =
+		fs_op_is_redundant(&view->reader, &r->op, &r->result.attr);
+
+	kv_view_close(r->mount->kv, view);
+	return is_redundant && is_recent(r->result.attr.ctime_ns) &&
+	       !may_be_fenced(r);
+}
+
+static void barrier_passed(struct request *r, int error)
+{
+	if (error == EINTR || (error == 0 && !r->fell_back && may_skip(r))) {
+		r->proposal.applied(r, error);
+	} else {
+		request_propose(r, &r->op, r->proposal.applied);
+	}
+}
+
+/* The first look spares a real change the barrier. */
+void redundant_change_skip_or_propose(struct request *r, request_next applied)
+{
+	if (fs_op_sets_only_rights(&r->op) &&
+	    !pending_is_replayed(&r->pending) && may_skip(r)) {
+		r->proposal.applied = applied;
+		request_barrier(r, KV_READS_FRESH, barrier_passed);
+	} else {
+		request_propose(r, &r->op, applied);
+	}
+}
