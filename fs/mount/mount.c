@@ -178,6 +178,7 @@ static struct mount *mount_new(const struct mount_config *config)
 	m->drafts = drafts_new();
 	m->copies = page_copies_new();
 	kernel_inodes_init(&m->inodes, config->inherited_device != 0);
+	inode_pruner_init(&m->pruner, &m->common, &m->inodes);
 	m->invalidator = (struct invalidator){&m->common, &m->handles,
 					      &m->inodes, m->copies};
 	return m;

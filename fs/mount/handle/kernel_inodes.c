@@ -129,6 +129,7 @@ void kernel_inodes_deinit(struct kernel_inodes *k)
 void kernel_inodes_learn(struct kernel_inodes *k, const struct fs_attr *attr,
 			 uint64_t dir, struct bytes name, bool is_hidden_user)
 {
+	bool wants_pruning = false;
 	struct kernel_inode *inode;
 
 	pthread_mutex_lock(&k->lock);
@@ -137,6 +138,10 @@ void kernel_inodes_learn(struct kernel_inodes *k, const struct fs_attr *attr,
 		inode = add(k, attr->ino);
 		/* A new inode gets the size of the reply in any case. */
 		inode->size_min = k->is_incomplete ? 0 : attr->size;
+		/* Two for each new one, because some are in use. */
+		wants_pruning =
+			HASH_COUNT(k->by_ino) > KERNEL_INODES_KEPT &&
+			++k->added_count % (KERNEL_PRUNE_BATCH / 2) == 0;
 	}
 	inode->lookups++;
 	inode->is_dir = S_ISDIR(attr->mode);
@@ -145,6 +150,9 @@ void kernel_inodes_learn(struct kernel_inodes *k, const struct fs_attr *attr,
 		add_name(k, inode, dir, name);
 	}
 	pthread_mutex_unlock(&k->lock);
+	if (wants_pruning && k->wants_pruning != NULL) {
+		k->wants_pruning(k->context);
+	}
 }
 
 void kernel_inodes_open(struct kernel_inodes *k, uint64_t ino,
@@ -174,10 +182,31 @@ void kernel_inodes_forget(struct kernel_inodes *k, uint64_t ino, uint64_t count)
 		while (inode->name_count > 0) {
 			(void)remove_name(k, TAILQ_FIRST(&inode->names));
 		}
+		if (k->prune_next == inode) {
+			k->prune_next = inode->hh.next;
+		}
 		HASH_DEL(k->by_ino, inode);
 		mem_free(inode);
 	}
 	pthread_mutex_unlock(&k->lock);
+}
+
+bool kernel_inodes_to_prune(struct kernel_inodes *k,
+			    uint64_t inos[KERNEL_PRUNE_BATCH])
+{
+	bool has_too_many;
+
+	pthread_mutex_lock(&k->lock);
+	has_too_many = HASH_COUNT(k->by_ino) > KERNEL_INODES_KEPT;
+	for (size_t i = 0; i < KERNEL_PRUNE_BATCH && has_too_many; i++) {
+		const struct kernel_inode *inode =
+			k->prune_next != NULL ? k->prune_next : k->by_ino;
+
+		inos[i] = inode->ino;
+		k->prune_next = inode->hh.next;
+	}
+	pthread_mutex_unlock(&k->lock);
+	return has_too_many;
 }
 
 bool kernel_inodes_has(struct kernel_inodes *k, uint64_t ino)

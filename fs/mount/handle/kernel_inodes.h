@@ -23,13 +23,22 @@
 #include "fs/mount/handle/database_files.h"
 #include "fs/tree/tree.h"
 
-enum { KERNEL_NAMES_MAX = 1024 };
+enum {
+	KERNEL_NAMES_MAX = 1024,
+	KERNEL_INODES_KEPT = 32768, /* more are pruned (cache/inode_pruner.h) */
+	KERNEL_PRUNE_BATCH = 512,
+};
 
 struct kernel_inodes {
 	bool is_incomplete; /* the mount was taken over (KI1); constant */
 	pthread_mutex_t lock;
 	struct kernel_inode *by_ino;
 	struct kernel_dentry *by_name;
+	/* Called without the lock when a batch should be pruned; may be NULL. */
+	void (*wants_pruning)(void *context);
+	void *context;
+	struct kernel_inode *prune_next; /* NULL: the oldest */
+	size_t added_count;		 /* above KERNEL_INODES_KEPT */
 };
 
 struct kernel_name {
@@ -58,6 +67,10 @@ void kernel_inodes_open(struct kernel_inodes *k, uint64_t ino,
 			enum database_file kind);
 void kernel_inodes_forget(struct kernel_inodes *k, uint64_t ino,
 			  uint64_t count);
+/* Get the next inodes to prune, from the oldest on and in rotation. So those that the kernel
+ * cannot give up do not shield the others. False: there are few enough by now. */
+bool kernel_inodes_to_prune(struct kernel_inodes *k,
+			    uint64_t inos[KERNEL_PRUNE_BATCH]);
 bool kernel_inodes_has(struct kernel_inodes *k, uint64_t ino);
 /* Append the numbers of all listed directories, as uint64_t. */
 void kernel_inodes_directories(struct kernel_inodes *k, struct buffer *out);

@@ -17,6 +17,7 @@
 
 #include "fs/mount/cache/attr_cache.h"
 #include "fs/mount/cache/dentry_cache.h"
+#include "fs/mount/cache/inode_pruner.h"
 #include "fs/mount/cache/invalidate_queue.h"
 #include "fs/mount/cache/page_copies.h"
 #include "fs/mount/handle/handle.h"
@@ -41,6 +42,7 @@ struct mount {
 	atomic_uint writes_in_drops; /* WRITEs that wait for a drop */
 	struct handles handles;
 	struct kernel_inodes inodes;
+	struct inode_pruner pruner;
 	struct kernel_user user;
 	struct page_copies *copies;
 	struct attr_cache *attrs;
