@@ -25,7 +25,8 @@ enum {
 static int log_fd;
 static off_t log_pos;
 static struct {
-	uint32_t size; /* in whole sectors, with this field */
+	uint32_t size; /* in whole sectors, with these fields */
+	uint32_t copy_count;
 	char data[BARE_COMMIT_BYTES_MAX + SECTOR_BYTES];
 } record;
 
@@ -59,19 +60,24 @@ static void log_open(const char *directory, int number)
 
 static void log_append(void)
 {
-	if (log_pos + record.size > FILE_BYTES) {
-		log_pos = 0;
+	for (uint32_t i = 0; i < record.copy_count; i++) {
+		if (log_pos + record.size > FILE_BYTES) {
+			log_pos = 0;
+		}
+		if (pwrite(log_fd, &record, record.size, log_pos) !=
+		    record.size) {
+			die("the log");
+		}
+		log_pos += record.size;
 	}
-	if (pwrite(log_fd, &record, record.size, log_pos) != record.size ||
-	    fdatasync(log_fd) != 0) {
+	if (fdatasync(log_fd) != 0) {
 		die("the log");
 	}
-	log_pos += record.size;
 }
 
-static void record_fill(const void *data, size_t size)
+static void record_fill(const void *data, size_t size, uint32_t copy_count)
 {
-	size_t used = sizeof record.size + size;
+	size_t used = sizeof record - sizeof record.data + size;
 
 	if (size > BARE_COMMIT_BYTES_MAX) {
 		errno = EMSGSIZE;
@@ -79,6 +85,7 @@ static void record_fill(const void *data, size_t size)
 	}
 	record.size = (uint32_t)((used + SECTOR_BYTES - 1) / SECTOR_BYTES *
 				 SECTOR_BYTES);
+	record.copy_count = copy_count;
 	memcpy(record.data, data, size);
 }
 
@@ -169,9 +176,8 @@ static void take_replies(void)
 	}
 }
 
-void bare_commit(const void *data, size_t size)
+static void commit_record(void)
 {
-	record_fill(data, size);
 	for (int i = 0; i < FOLLOWERS; i++) {
 		if (!socket_send(followers[i].fd, &record, record.size)) {
 			die("a follower has ended");
@@ -185,8 +191,20 @@ void bare_commit(const void *data, size_t size)
 	}
 }
 
+void bare_commit(const void *data, size_t size)
+{
+	record_fill(data, size, 1);
+	commit_record();
+}
+
+void bare_commit_twice(const void *data, size_t size)
+{
+	record_fill(data, size, 2);
+	commit_record();
+}
+
 void bare_commit_locally(const void *data, size_t size)
 {
-	record_fill(data, size);
+	record_fill(data, size, 1);
 	log_append();
 }

@@ -2,6 +2,7 @@
 /* large.c - measures one large file, in calls of 1 MiB.
  *
  *   large write FILE MIB    writes and syncs it
+ *   large dsync FILE MIB    the same with O_DSYNC
  *   large read FILE MIB     reads it
  *
  * The content is random, so that a filesystem gains nothing by compression. */
@@ -22,7 +23,8 @@ static void print_speed(const char *name, size_t size_mib, int64_t start_ns)
 	       (double)size_mib * 1e9 / (double)(clock_ns() - start_ns));
 }
 
-static void write_file(const char *path, size_t size_mib)
+static void write_file(const char *name, const char *path, size_t size_mib,
+		       int flags)
 {
 	char *data = malloc(size_mib * MIB);
 	int64_t start;
@@ -34,7 +36,7 @@ static void write_file(const char *path, size_t size_mib)
 		}
 	}
 	start = clock_ns();
-	fd = open(path, O_WRONLY | O_CREAT | O_EXCL, 0644);
+	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | flags, 0644);
 	for (size_t i = 0; i < size_mib; i++) {
 		if (fd < 0 || write(fd, data + i * MIB, MIB) != MIB) {
 			die(path);
@@ -43,7 +45,7 @@ static void write_file(const char *path, size_t size_mib)
 	if (fsync(fd) != 0 || close(fd) != 0) {
 		die(path);
 	}
-	print_speed("large-write", size_mib, start);
+	print_speed(name, size_mib, start);
 	free(data);
 }
 
@@ -67,11 +69,13 @@ int main(int argc, char **argv)
 	int size_mib = argc == 4 ? atoi(argv[3]) : 0;
 
 	if (size_mib > 0 && strcmp(argv[1], "write") == 0) {
-		write_file(argv[2], (size_t)size_mib);
+		write_file("large-write", argv[2], (size_t)size_mib, 0);
+	} else if (size_mib > 0 && strcmp(argv[1], "dsync") == 0) {
+		write_file("large-dsync", argv[2], (size_t)size_mib, O_DSYNC);
 	} else if (size_mib > 0 && strcmp(argv[1], "read") == 0) {
 		read_file(argv[2], (size_t)size_mib);
 	} else {
-		fputs("usage: large write|read FILE MIB\n", stderr);
+		fputs("usage: large write|dsync|read FILE MIB\n", stderr);
 		return 2;
 	}
 	return 0;

@@ -7,14 +7,14 @@
 export LC_ALL=C PATH=$PATH:/usr/sbin BUILD=${BUILD:-build}
 # The rows run in this order. What leaves a system busy comes late.
 LOOPBACK_ROWS='idle overwrite create append wear read stat absent flock threads synced parallel'
-LOOPBACK_ROWS+=' seen walk tree sqlite wal gitea apply list cp large'
+LOOPBACK_ROWS+=' seen walk tree sqlite wal gitea apply list cp large dsync'
 NETWORK_ROWS='rtt1 rtt20 bulk reader far'
 declare -A ROWS_OF_DISK=(
 	[slow]='overwrite create read flock threads synced tree sqlite wal gitea large'
 	[real]="${LOOPBACK_ROWS/ gitea/} $NETWORK_ROWS"
 )
 SLOW_SYNC_MICROSECONDS=2000
-SINGLE_TURN_ROWS='idle gitea apply list bulk reader far'
+SINGLE_TURN_ROWS='idle gitea apply list dsync bulk reader far'
 # To save time in a whole run, only these have several turns, and only on the real disk.
 REPEATED_ROWS='overwrite create append read'
 CHOSEN_ROWS=${ROWS:-}
@@ -91,6 +91,7 @@ make_archive() {
 make_input() {
 	make_archive && mkdir "$BENCH_SCRATCH/small" &&
 		"$BUILD/tests/bench/small" spread "$BENCH_SCRATCH/small" "$APPLY_FILES" &&
+		tar -C "$BENCH_SCRATCH/small" -cf "$BENCH_SCRATCH/small.tar" . &&
 		head -c 8M /dev/urandom >"$BENCH_SCRATCH/8MiB" || return
 	! has_gitea ||
 		python3 -B tests/bench/services.py install-gitea "$BENCH_SCRATCH/gitea" "$ISSUES"

@@ -29,8 +29,8 @@ applies() { # COLUMN ROW TURN
 	case $1:$2 in
 	leader:list | glusterfs:list | glusterfs:walk) return 1 ;;
 	leader:* | follower:* | local:gitea) ;;
-	*:idle | *:apply | *:gitea | local:seen | floor:threads | floor:parallel) return 1 ;;
-	floor:* | fuse:*) [[ $2 != @(wear|flock|synced|seen|tree|sqlite|wal) ]] ;;
+	*:idle | *:gitea | local:seen | floor:threads | floor:parallel) return 1 ;;
+	floor:* | fuse:*) [[ $2 != @(wear|flock|synced|seen|tree|sqlite|wal|apply|dsync) ]] ;;
 	esac
 }
 
@@ -163,6 +163,7 @@ turn_of_floor() { # ROW TURN
 	case $1:$2 in
 	large:0) "${floor[@]}" "$(times_each 5)" commit-large | grep -F .rate ;;
 	*:0) ;;
+	dsync:*) "${floor[@]}" "$(times_each 10)" commit-twice | grep -F .rate ;;
 	overwrite:*) "${floor[@]}" "$SECONDS_EACH" fdatasync commit ;;
 	tree:* | sqlite:*) "${floor[@]}" "$SECONDS_EACH" commit ;;
 	esac | record floor || exit 1

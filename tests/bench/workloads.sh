@@ -179,6 +179,11 @@ row_large() {
 	for _ in 1 2 3; do read_large hot; done
 }
 
+row_dsync() {
+	program large dsync "$HERE/file" "$LARGE_MIB"
+	settle
+}
+
 # The repository is beside the tree, so that rm removes only what tar has made.
 row_tree() {
 	local git=(env -i "PATH=$PATH" GIT_CONFIG_NOSYSTEM=1 git -C "$HERE")
@@ -207,7 +212,15 @@ row_cp() { # [FIGURE]
 	settle
 }
 
+# A FUSE mount does not pass syncfs(2) on, so the disk below its servers is synced too.
+unpack_durably() {
+	timed apply 1 sh -ec 'tar -C "$1" --no-same-owner --no-same-permissions -xf "$2"
+		[ -n "${BENCH_NO_SYNC:-}" ] || sync --file-system "$1" "$3"' \
+		_ "$HERE" "$BENCH_SCRATCH/small.tar" "$CLUSTER_DIR"
+}
+
 row_apply() { # [FIGURE]
+	[ -n "$NODE" ] || { unpack_durably; return; }
 	timed "${1:-apply}" 1 "$RAFTFSCTL" --data "${DATA[NODE]}" \
 		apply "$BENCH_SCRATCH/small" "${HERE#"${MNT[NODE]}"}"
 }

@@ -61,8 +61,20 @@ report_has '| ≤ 1.03 requests | 5 | not judged |'
 report_has '| tar x, a file (µs) | leader | 13 | bare commits |'
 report_has '| 20 ms: apply of 1,000 files | leader | 1,230 | 60 |'
 report_has '| ≤ 60 round trips | 60 | perhaps held |'
-report_has 'Targets: 1 held, 2 missed, 1 not judged, 14 not measured,'\
+report_has 'Targets: 1 held, 2 missed, 1 not judged, 16 not measured,'\
 ' 2 perhaps held, 1 perhaps missed.'
+
+given results <<'END'
+leader large-dsync 40
+glusterfs large-dsync 50
+floor commit-twice.rate 80
+leader flock.p50 900
+glusterfs flock.p50 1000
+END
+output=$(report show "$scratch/results" >/dev/null && tr -s ' ' <"$scratch/report.md")
+report_has '| 40 | 50 | each node writes a byte about three times |'
+report_has '| 900 | 1,000 | |'
+report_has '| ≥ 0.85 x floor of two copies | 0.5 | perhaps missed |'
 
 given old <<'END'
 leader overwrite.p50 100 100 100 100
@@ -83,7 +95,7 @@ END
 output=$(report compare "$scratch/old" "$scratch/new")
 report_has 'slower: overwrite (µs), leader: from 100 ±0% to 120 ±0%'
 report_has 'slower: overwrites, 32 threads (/s), follower'
-report_has 'Of the 11 figures under "Ratios": 3 compared, 1 slower.'
+report_has 'Of the 14 figures under "Ratios": 3 compared, 1 slower.'
 report_has 'Of 6 figures: 2 slower, 2 perhaps slower, 1 faster.'
 
 costs() { python3 -B tests/bench/report/cost_report.py "$scratch" "$scratch/page.md" 2>&1; }

@@ -14,6 +14,7 @@ from pathlib import Path
 from textwrap import fill
 
 from chart import chart
+from losses import reason
 from results import (AT_ROUND_TRIP, COUNTS, FIGURES, LOOPBACK, RAFTFS, SLOW_DISK, SLOW_PREFIX,
                      SYSTEMS, WORST_COUNTS, Results, is_speed, number, round_trip, summary, unit)
 from targets import RATIOS, TARGETS
@@ -21,8 +22,8 @@ from targets import RATIOS, TARGETS
 BEGIN, END = "<!-- begin of what make bench-docs writes -->", "<!-- end of it -->"
 MAIN_FIGURES = """overwrite.p50 overwrite-synced.p50 create.p50 create-synced.p50 read.p50
     walk-stat.p50 flock.p50 seen-again-total.p50 overwrite-many.rate overwrite-many-synced.rate
-    read-many.rate tar sqlite wal-query wal-insert large-write large-hot wear idle-memory
-    idle-written""".split()
+    read-many.rate tar apply sqlite wal-query wal-insert large-write large-dsync large-hot wear
+    idle-memory idle-written""".split()
 COMMITS = [figure for figure in COUNTS if unit(figure) == "commits"]
 NETWORK_ON_PAGE = """overwrite-1ms.p50 overwrite-20ms.p50 apply-20ms cp-20ms paced.p50
     paced-reader.p50 paced-reader.p99 cat-150ms echo-150ms""".split()
@@ -93,13 +94,24 @@ def introduction(results: Results) -> str:
     return fill(" ".join([words, *dict.fromkeys(results.remarks["note"])]), 92)
 
 
+def explained_table(results: Results, head: list[str], rows: dict[str, list[str]]) -> str:
+    """The keys of the rows are their figures."""
+    if not any(reason(results, figure) for figure in rows):
+        return table(head, list(rows.values()))
+    return table([*head, "why a peer is ahead: in raftfs, ..."],
+                 [[*row, reason(results, figure)] for figure, row in rows.items()])
+
+
 def figure_table(results: Results, wanted: Iterable[str], omitted: str = "",
                  among: Collection[str] = tuple(SYSTEMS)) -> str:
     figures = [f for f in wanted if any(results.values(s, f) for s in among)]
     systems = [s for s in among if any(results.values(s, f) for f in figures)]
-    return table(["figure", *(SYSTEMS[s] for s in systems)],
-                 [[results.label(f).removeprefix(omitted), *(cell(results, s, f) for s in systems)]
-                  for f in figures])
+    head = ["figure", *(SYSTEMS[s] for s in systems)]
+    rows = {f: [results.label(f).removeprefix(omitted), *(cell(results, s, f) for s in systems)]
+            for f in figures}
+    if wanted in (MAIN_FIGURES, SLOW_DISK):
+        return explained_table(results, head, rows)
+    return table(head, list(rows.values()))
 
 
 def network_table(results: Results) -> str:
@@ -163,8 +175,8 @@ def readme_text(results: Results) -> str:
                **{s: peers[s] for s in SYSTEMS if s in peers}}
     cores = results.settings["machine"].partition(" (")[0]
     head = ["medians of `make bench-docs`", *columns.values()]
-    rows = [[title, *(starred(s, figure, amount(results, s, figure)) for s in columns)]
-            for figure, title in IN_README.items()]
+    rows = {figure: [title, *(starred(s, figure, amount(results, s, figure)) for s in columns)]
+            for figure, title in IN_README.items()}
     words = [f"Three nodes share one machine with {cores}."]
     if sync := amount(results, "floor", "slow-fdatasync.p50"):
         words.append(f"For every system a sync is slowed to {sync}, as on a consumer SSD.")
@@ -174,7 +186,8 @@ def readme_text(results: Results) -> str:
     if all(far):
         words.append(f"With a fast disk and round trips of 20 ms, an overwrite takes {far[0]} "
                      f"on the leader and {far[1]} on a follower.")
-    return "\n\n".join([table(head, rows), *footnote(results), fill(" ".join(words), 92)])
+    return "\n\n".join([explained_table(results, head, rows), *footnote(results),
+                        fill(" ".join(words), 92)])
 
 
 def replace_results(page: Path, text: str, begin: str = BEGIN, end: str = END) -> None:

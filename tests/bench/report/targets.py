@@ -67,6 +67,9 @@ RATIOS = [
     floor("follower", "list-second"),
     floor("leader", "large-hot"),
     Ratio("leader", "large-write", "x bare commit of 1 MiB", ("floor", "commit-large.rate")),
+    Ratio("leader", "large-dsync", "x GlusterFS", ("glusterfs", "large-dsync")),
+    Ratio("leader", "apply", "x GlusterFS", ("glusterfs", "apply")),
+    Ratio("leader", "apply", "x MooseFS", ("moosefs", "apply")),
     *(Ratio("leader", job, "bare commits", ("floor", "commit.p50"))
       for job in ("tar", "git", "sqlite")),
 ]
@@ -80,6 +83,8 @@ TARGETS = [
     # One for each file. The rest allows for looking up each of the 26 directories.
     Target("leader", "walk-stat.requests", 1.03, size=("WALK_FILES", "1,000")),
     Target("leader", "cp.commits", 10),
+    Target("leader", "tar.commits", 4.8, size=("TREE_FILES", "60")),
+    Target("leader", "large-dsync", 0.85, "x floor of two copies", ("floor", "commit-twice.rate")),
     Target("follower", "overwrite-20ms.p50", 1.1, "x the leader's",
            ("leader", "overwrite-20ms.p50")),
     Target("leader", "apply-20ms", 60, "round trips", round_trip(20), ("APPLY_FILES", "1,000")),

@@ -31,7 +31,7 @@ SYSTEMS=ours ROWS='' must tests/bench/run.sh "$out/page.md" "$out/README.md"
 # Some targets are judged only at their full sizes. Two need Gitea, and five more WAL mode.
 unmeasured=2
 kernel_allows 6 6 "the rows in WAL mode" || unmeasured=7
-must grep -q "^Targets: 2 not judged, $unmeasured not measured," "$out/report.md"
+must grep -q "^Targets: 3 not judged, $unmeasured not measured," "$out/report.md"
 must grep -q '^### Further figures' "$out/report.md"
 must grep -q '^| tar x, a file (commits) ' "$out/page.md"
 ! grep -E '^### (Targets|Further figures)' "$out/page.md" || fail "the page has the report's tables"
