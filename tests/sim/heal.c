@@ -6,12 +6,7 @@
 
 #include "tests/sim/quorums.h"
 
-enum {
-	RECOVERY_LIMIT_MS = 60000,
-	ERASURE_WAIT_MS = 30000,
-	SLOW_ROUND_MS = 30000,
-	LOOK_MS = 20
-};
+enum { RECOVERY_LIMIT_MS = 60000, ERASURE_WAIT_MS = 30000, LOOK_MS = 20 };
 
 static struct sim_random *r(void)
 {
@@ -215,13 +210,27 @@ static unsigned count_overdue_erasures(void)
 	return count;
 }
 
-/* A round repairs one voter at most (verdict_safety.h, VS3), so each repair earns the time
- * for another round. The bound ends a run in which repairs never help. */
-static uint64_t further_rounds_ns(uint64_t earlier_repairs)
+/* Return the time for the scans of a run that makes them slow. A round may be in progress, the
+ * next finds the wrong replicas, and each repairs one voter at most (verdict_safety.h, VS3). */
+static uint64_t slow_scans_ns(uint64_t earlier_repairs)
 {
-	uint64_t count = sim.counts[SIM_DISCARDS_BY_VERDICT] - earlier_repairs;
+	uint64_t repairs =
+		sim.counts[SIM_DISCARDS_BY_VERDICT] - earlier_repairs;
+	uint64_t work = 0;
 
-	return MIN(count, sim_nodes()) * SLOW_ROUND_MS * SIM_MS;
+	if (!sim.plan.has_state_faults || sim.plan.verify_rate == 0) {
+		return 0;
+	}
+	for (int i = 0; i < (int)sim_nodes(); i++) {
+		const struct kv *kv = sim.hosts[i].kv;
+
+		if (kv != NULL) {
+			work = MAX(work, kv->verifier.round.members[0]
+						 .latest.work_expected);
+		}
+	}
+	return (2 + MIN(repairs, sim_nodes())) * work * SIM_S /
+	       sim.plan.verify_rate;
 }
 
 void recovery_await(void)
@@ -245,7 +254,7 @@ void recovery_await(void)
 			grace_ns = MIN(oracle->grace_ns(), jumps_ns);
 		}
 		if (sim.now > limit + grace_ns +
-				      further_rounds_ns(earlier_repairs) +
+				      slow_scans_ns(earlier_repairs) +
 				      SIM_MS * ERASURE_WAIT_MS *
 					      count_overdue_erasures()) {
 			sim_fail("no progress: %s", buffer_text(&problem));
