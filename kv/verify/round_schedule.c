@@ -40,8 +40,13 @@ void schedule_on_began(struct round_schedule *s, bool is_requested,
 void schedule_on_ended(struct round_schedule *s, enum kv_verdict verdict,
 		       uint64_t now_ms)
 {
-	s->cost_ms =
+	uint64_t cost_ms =
 		now_ms > s->last_ms ? COST_FACTOR * (now_ms - s->last_ms) : 0;
+
+	/* A requested round may have run faster than the next one will. */
+	if (!s->is_requested || cost_ms > s->cost_ms) {
+		s->cost_ms = cost_ms;
+	}
 	if (!s->is_requested) {
 		s->paid_ms =
 			(s->paid_ms > s->last_ms ? s->paid_ms : s->last_ms) +

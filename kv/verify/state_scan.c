@@ -11,10 +11,23 @@ enum {
 	WORK_OF_KEY = 128,
 	WORK_OF_LOOK_UP = 1024,
 	SLICES_PER_S = 200,
+	QUIET_MS = 250,
 	OWN_SUBJECT = 0, /* of kv's records */
 };
 
 /* --- The rate ------------------------------------------------------------- */
+
+static bool may_hurry(struct state_scan *s, uint64_t now_ms)
+{
+	if (s->applied == NULL) {
+		return false;
+	}
+	if (*s->applied > s->seen_index) {
+		s->seen_index = *s->applied;
+		s->quiet_ms = now_ms + QUIET_MS;
+	}
+	return now_ms >= s->quiet_ms;
+}
 
 /* Count work, and pause after each slice of it. Time that a slice has lost is
  * not made up for later. Return false if the scan has failed or is canceled. */
@@ -30,8 +43,10 @@ static bool pace(void *context, size_t work)
 	if (s->failure != 0 || slice < s->work_per_s / SLICES_PER_S) {
 		return s->failure == 0;
 	}
-	due_ms = s->paused_ms + 1000 * slice / s->work_per_s;
 	now_ms = clock_ms();
+	due_ms = may_hurry(s, now_ms)
+			 ? now_ms
+			 : s->paused_ms + 1000 * slice / s->work_per_s;
 	if (!s->pause(s->context, s->work_done,
 		      due_ms > now_ms ? due_ms - now_ms : 0)) {
 		s->failure = STATUS_ENDED;

@@ -18,6 +18,10 @@ struct state_scan {
 	const struct kv_machine *machine; /* lent */
 	struct kv_reader *state;	  /* a view; lent */
 	uint64_t work_per_s;
+	/* The rate is bounded for the sake of writers. If this is not NULL, the scan runs
+	 * at full speed unless that index has lately risen above seen_index. */
+	const _Atomic uint64_t *applied;
+	uint64_t seen_index;
 	/* Called every few milliseconds: wait for `ms`, which may be 0. If it
 	 * returns false, the scan is canceled. */
 	bool (*pause)(void *context, uint64_t work_done, uint64_t ms);
@@ -27,6 +31,7 @@ struct state_scan {
 	uint64_t work_done;
 	uint64_t paused_work; /* work_done at the last pause */
 	uint64_t paused_ms;   /* the end of that */
+	uint64_t quiet_ms;    /* from then on, no entry was applied lately */
 	int failure;	      /* the first; STATUS_ENDED: canceled */
 	struct kv_reader paced;
 };

@@ -91,6 +91,10 @@ static void scan(struct kv *kv)
 	job_init(&j, kv);
 	j.scan.state = &view->reader;
 	j.shows_progress = true;
+	if (v->schedule.is_requested && kv->backend.verify_rate == 0) {
+		j.scan.applied = &kv->applied;
+		j.scan.seen_index = v->round.index;
+	}
 	hash->seed = v->round.index;
 	v->view = NULL;
 	pthread_mutex_unlock(&kv->lock);

@@ -417,6 +417,8 @@ void plan_draw(void)
 	}
 	if (p->has_rounds && maybe(60)) {
 		p->verify_rate = scaled(128 << 10, 4 << 20);
+	} else if (p->seed < SIM_SEED_CLOCKS) { /* these keep their runs */
+		p->verify_rate = LIMIT_VERIFY_RATE;
 	}
 	if (p->has_state_faults) {
 		draw_state_faults(&sim.rates, p);

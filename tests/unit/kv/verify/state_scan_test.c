@@ -20,12 +20,16 @@ struct run {
 	uint64_t last_ms;
 	unsigned pauses;
 	unsigned cancel_at; /* the number of a pause; 0: never */
+	bool is_requested;
+	bool has_writer;
+	_Atomic uint64_t applied;
 };
 
 static bool on_pause(void *context, uint64_t work_done, uint64_t ms)
 {
 	struct run *r = context;
 
+	r->applied += r->has_writer;
 	r->last_ms = ms;
 	r->work_done = work_done;
 	return ++r->pauses != r->cancel_at;
@@ -75,6 +79,8 @@ static void scan(struct store *s, struct kv_reader *reader, struct run *r)
 				  .machine = &machine,
 				  .state = reader,
 				  .work_per_s = WORK_PER_S,
+				  .applied =
+					  r->is_requested ? &r->applied : NULL,
 				  .pause = on_pause,
 				  .context = r};
 
@@ -105,6 +111,19 @@ static void pauses_keep_the_rate(void **state)
 	scan(s, &s->reader, &r);
 	assert_in_range(r.pauses, KEYS, 3 * KEYS);
 	assert_in_range(r.last_ms, r.work_done * 9 / 10, r.work_done);
+}
+
+static void a_requested_scan_pauses_only_for_writers(void **state)
+{
+	struct store *s = *state;
+	struct run quiet = {.is_requested = true};
+	struct run busy = {
+		.is_requested = true, .has_writer = true, .applied = 1};
+
+	scan(s, &s->reader, &quiet);
+	assert_int_equal(quiet.last_ms, 0);
+	scan(s, &s->reader, &busy);
+	assert_in_range(busy.last_ms, busy.work_done * 9 / 10, busy.work_done);
 }
 
 static void the_finding_of_the_check_is_reported(void **state)
@@ -159,6 +178,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(the_records_of_kv_are_covered_too),
 		TEST(pauses_keep_the_rate),
+		TEST(a_requested_scan_pauses_only_for_writers),
 		TEST(the_finding_of_the_check_is_reported),
 		TEST(a_canceled_scan_ends_at_once_without_a_digest),
 		TEST(a_read_that_fails_in_the_check_is_damage),
