@@ -60,6 +60,8 @@ struct mount {
 	struct work locker_work; /* its next tick */
 	struct hard hard;
 	struct background_slots slots;
+	_Atomic uint64_t
+		skips_changes_ms; /* from then on; redundant_change.h, RD4 */
 	struct wal_transactions *wal;
 	/* May the kernel know of bytes of this file that the state lacks? */
 	bool (*may_keep_bytes)(struct mount *m, uint64_t ino);

@@ -6,7 +6,7 @@
 #include "fs/mount/request/caller_fence.h"
 #include "fs/tree/ops/redundant.h"
 
-enum { NS_PER_MS = 1000000 };
+enum { NS_PER_MS = 1000000, SLOW_BARRIER_MS = 10, PAUSE_MS = 1000 };
 
 static bool may_be_fenced(struct request *r)
 {
@@ -33,9 +33,18 @@ static bool may_skip(struct request *r)
 	       !may_be_fenced(r);
 }
 
+/* A barrier gives up earlier than a change, which waits for an election. */
 static void barrier_passed(struct request *r, int error)
 {
-	if (error == EINTR || (error == 0 && !r->fell_back && may_skip(r))) {
+	uint64_t waited_ms = clock_ms() - r->arrived_ms;
+	bool has_failed =
+		error == EINTR ||
+		(error != 0 && waited_ms >= r->mount->config.timeout_ms);
+
+	if (waited_ms >= SLOW_BARRIER_MS) {
+		r->mount->skips_changes_ms = clock_ms() + PAUSE_MS;
+	}
+	if (has_failed || (error == 0 && may_skip(r))) {
 		r->proposal.applied(r, error);
 	} else {
 		request_propose(r, &r->op, r->proposal.applied);
@@ -46,9 +55,10 @@ static void barrier_passed(struct request *r, int error)
 void redundant_change_skip_or_propose(struct request *r, request_next applied)
 {
 	if (fs_op_sets_only_rights(&r->op) &&
+	    r->arrived_ms >= r->mount->skips_changes_ms &&
 	    !pending_is_replayed(&r->pending) && may_skip(r)) {
 		r->proposal.applied = applied;
-		request_barrier(r, KV_READS_FRESH, barrier_passed);
+		request_barrier(r, KV_READS_STRICT, barrier_passed);
 	} else {
 		request_propose(r, &r->op, applied);
 	}

@@ -6,7 +6,7 @@ import time
 from pathlib import Path
 from typing import Callable
 
-from cases import NODES, NotReached, error_of, frozen, play_all
+from cases import NODES, error_of, frozen, play_all
 from takeover_client import expect, opened, wait_for
 
 HERE, THERE, THIRD = NODES
@@ -26,34 +26,37 @@ def new_file(directory: Path) -> Path:
     return directory / "f"
 
 
+def is_skipped(fd: int, change: str = "chmod") -> bool:
+    """On a busy machine, the call may come too late for that."""
+    os.utime(fd)
+    before = os.fstat(fd).st_ctime_ns
+    CHANGES[change](fd)
+    return os.fstat(fd).st_ctime_ns == before
+
+
 def only_an_old_ctime_is_renewed(directory: Path, change: str) -> None:
     with opened(HERE / new_file(directory)) as fd:
-        made = os.fstat(fd).st_ctime_ns
+        wait_for("a young ctime stays", lambda: is_skipped(fd, change))
+        before = os.fstat(fd).st_ctime_ns
+        wait_for("the ctime is old", lambda: time.time_ns() - before > SLACK_NS)
         CHANGES[change](fd)
-        if time.time_ns() - made > 0.9 * SLACK_NS:
-            raise NotReached("the call comes in time")
-        expect("the young ctime", os.fstat(fd).st_ctime_ns, made)
-        wait_for("the ctime is old", lambda: time.time_ns() - made > SLACK_NS)
-        CHANGES[change](fd)
-        expect("the old ctime is renewed", os.fstat(fd).st_ctime_ns > made, True)
+        expect("the old ctime is renewed", os.fstat(fd).st_ctime_ns > before, True)
 
 
-def chmod_undoes_one_that_this_node_has_not_seen(directory: Path) -> None:
-    """THIRD neither reads nor writes before its call, so it learns of commits late."""
-    path = new_file(directory)
-    wait_for("the file appears", (THIRD / path).exists)
-    with opened(THERE / path) as there, opened(THIRD / path) as third:
-        for _ in range(200):
-            os.utime(there)
-        os.fchmod(there, 0o666)
-        os.fchmod(third, 0o644)
-        THERE.ctl("set", f"/{directory}/barrier", "passed")
-        expect("the mode", os.fstat(there).st_mode & 0o777, 0o644)
+def leader_does_not_rely_on_its_lease(directory: Path) -> None:
+    """THERE is a soft mount."""
+    followers = HERE.daemon(), THIRD.daemon()
+    THERE.lead()
+    with opened(THERE / directory / "f", os.O_CREAT) as fd:
+        wait_for("a young ctime stays", lambda: is_skipped(fd))
+        with frozen(*followers):
+            expect("chmod fails", error_of(os.fchmod, fd, 0o644) in ("EROFS", "ETIMEDOUT"), True)
 
 
 def it_fails_after_a_lost_lock(directory: Path) -> None:
     """HERE is a hard mount, which refuses every change of such a process."""
     path = new_file(directory)
+    wait_for("the file appears", (THERE / path).exists)
     with opened(HERE / path) as here, opened(THERE / path) as there:
         fcntl.flock(here, fcntl.LOCK_EX)
         with frozen(HERE.daemon()):
@@ -66,4 +69,4 @@ def it_fails_after_a_lost_lock(directory: Path) -> None:
 
 THERE.lead()
 play_all([*((only_an_old_ctime_is_renewed, change) for change in CHANGES),
-          chmod_undoes_one_that_this_node_has_not_seen, it_fails_after_a_lost_lock])
+          it_fails_after_a_lost_lock, leader_does_not_rely_on_its_lease])

@@ -9,5 +9,12 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cases.sh
 
 guard_begin 3
-must cluster_start --reads local --hard --timeout 3 --session-timeout 3
+NODE_OPTIONS+=" --timeout 3 --session-timeout 3"
+node_launch 1 --reads local --hard
+node_launch 2
+node_launch 3
+for n in 1 2 3; do
+	must wait_for 20 node_is_up "$n"
+done
+must wait_for 20 cluster_is_one
 run_cases tests/cluster/coherence/redundant_changes.py
