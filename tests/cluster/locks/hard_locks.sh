@@ -153,19 +153,19 @@ an_asynchronous_write_is_refused_after_the_loss() {
 	must has_content "$file.data" old
 }
 
-# The drop of the pages waits for the write-back of another program.
+# An unlock drops the pages, and so waits for the write-back of another program.
 a_program_behind_a_write_back_can_be_killed() {
-	local seeker
+	local unlocker
 	puppet mapper 1 "$file"
 	does mapper write old
 	lose_session
 	does mapper store two
-	python3 -c 'import os, sys; os.lseek(os.open(sys.argv[1], 0), 0, os.SEEK_DATA)' \
+	python3 -c 'import fcntl, os, sys; fcntl.flock(os.open(sys.argv[1], 0), fcntl.LOCK_UN)' \
 		"${MNT[1]}/$file" &
-	seeker=$!
+	unlocker=$!
 	calls_wait 1
-	must kill -KILL "$seeker"
-	must wait_for 5 has_exited "$seeker"
+	must kill -KILL "$unlocker"
+	must wait_for 5 has_exited "$unlocker"
 	node_heal 1
 	does mapper fsync
 	must has_content "$file" two
