@@ -361,6 +361,30 @@ static void name_hosts(void)
 	}
 }
 
+static void draw_rates_of_features(struct sim_plan *p)
+{
+	if (p->has_rounds && maybe(60)) {
+		p->verify_rate = scaled(128 << 10, 4 << 20);
+	} else if (p->seed < SIM_SEED_CLOCKS) { /* these keep their runs */
+		p->verify_rate = LIMIT_VERIFY_RATE;
+	}
+	if (p->has_state_faults) {
+		draw_state_faults(&sim.rates, p);
+	}
+	if (p->has_marks) {
+		draw_marks(&sim.rates);
+	}
+	if (p->has_hard_mounts) {
+		draw_hard_mounts(&sim.rates);
+	}
+	if (p->has_takeovers) {
+		draw_takeovers(&sim.rates);
+	}
+	if (p->seed >= SIM_SEED_CLOCKS) {
+		sim.rates.jump_ms = (uint32_t)scaled(200, 2000);
+	}
+}
+
 void plan_draw(void)
 {
 	struct sim_plan *p = &sim.plan;
@@ -415,26 +439,7 @@ void plan_draw(void)
 	if (maybe(30) && sim.rates.corrupt_ms == 0) {
 		sim.rates.corrupt_ms = (uint32_t)scaled(500, 8000);
 	}
-	if (p->has_rounds && maybe(60)) {
-		p->verify_rate = scaled(128 << 10, 4 << 20);
-	} else if (p->seed < SIM_SEED_CLOCKS) { /* these keep their runs */
-		p->verify_rate = LIMIT_VERIFY_RATE;
-	}
-	if (p->has_state_faults) {
-		draw_state_faults(&sim.rates, p);
-	}
-	if (p->has_marks) {
-		draw_marks(&sim.rates);
-	}
-	if (p->has_hard_mounts) {
-		draw_hard_mounts(&sim.rates);
-	}
-	if (p->has_takeovers) {
-		draw_takeovers(&sim.rates);
-	}
-	if (p->seed >= SIM_SEED_CLOCKS) {
-		sim.rates.jump_ms = (uint32_t)scaled(200, 2000);
-	}
+	draw_rates_of_features(p);
 	name_hosts();
 }
 

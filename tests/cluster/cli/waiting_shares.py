@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""waiting_shares.py KIND MOUNT DAEMON OTHER-DAEMON RAFTFSCTL... - one outage of waiting_shares.sh."""
+"""waiting_shares.py KIND MOUNT DAEMON OTHER-DAEMON RAFTFSCTL...
+
+One outage of waiting_shares.sh.
+"""
 import errno
 import multiprocessing
 import os
