@@ -552,6 +552,13 @@ void faultdisk_limit(struct faultdisk *f, uint64_t bytes)
 	pthread_mutex_unlock(&f->mutex);
 }
 
+void faultdisk_fill(struct faultdisk *f)
+{
+	pthread_mutex_lock(&f->mutex);
+	f->limit = used_bytes(f);
+	pthread_mutex_unlock(&f->mutex);
+}
+
 void faultdisk_quota(struct faultdisk *f, uint64_t bytes)
 {
 	pthread_mutex_lock(&f->mutex);

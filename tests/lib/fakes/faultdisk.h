@@ -44,6 +44,8 @@ void faultdisk_crash(struct faultdisk *f, uint64_t seed);
 void faultdisk_restart(struct faultdisk *f);
 /* Limit the total size of all files. Exceeding it gives STATUS_NO_SPACE. */
 void faultdisk_limit(struct faultdisk *f, uint64_t bytes);
+/* Limit it to what they have now. */
+void faultdisk_fill(struct faultdisk *f);
 /* Like faultdisk_limit(), but space() does not report the limit. */
 void faultdisk_quota(struct faultdisk *f, uint64_t bytes);
 /* From now on, overwriting data needs as much free space as writing new

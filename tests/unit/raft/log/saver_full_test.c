@@ -105,7 +105,9 @@ static void GIVEN_A_SAVE_THAT_WAITS(struct saver_fixture *f)
 		last++;
 		log_state(f->fixture.log, &s);
 	} while (s.segments < 3);
-	faultdisk_limit(f->fixture.disk, 0);
+	/* While the preparer is busy, a cut removes its file instead of reusing it. That
+	 * must make room, too. */
+	faultdisk_fill(f->fixture.disk);
 	f->space_at = UINT_MAX;
 	saver_fixture_start(f);
 	saver_fixture_queue(f, 1, last, 3,
