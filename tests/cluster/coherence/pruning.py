@@ -31,7 +31,6 @@ def make_many_files(directory: Path) -> None:
 
 def only_unused_inodes_are_evicted(directory: Path) -> None:
     here, there = HERE / directory, THERE / directory
-    make_many_files(directory)
     for name in "unused", "open", "watched":
         (here / name).write_text("old")
     (here / "cwd").mkdir()
@@ -42,6 +41,8 @@ def only_unused_inodes_are_evicted(directory: Path) -> None:
     expect("the inode is listed", "fanotify ino:" in mark.read_text(), True)
     with opened(here / "open") as fd:
         (here / "open").unlink()
+        # Only now, because the kernel may learn of some through their events.
+        make_many_files(directory)
         expect("the files", sum(path.is_file() for path in here.glob("*/*")), 35000)
         wait_for("the unused inode is evicted", lambda: "fanotify ino:" not in mark.read_text())
         expect("the open file", os.read(fd, 9), b"old")

@@ -150,9 +150,45 @@ static void after_a_takeover_no_size_is_known(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+/* A kernel that uses its first 5,000 inodes, and forgets any other when asked. */
+static void prune(void *context)
+{
+	uint64_t inos[KERNEL_PRUNE_BATCH];
+
+	assert_true(kernel_inodes_to_prune(context, inos));
+	for (size_t i = 0; i < COUNT_OF(inos); i++) {
+		if (inos[i] > 5000) {
+			kernel_inodes_forget(context, inos[i], 1);
+		}
+	}
+}
+
+static void inodes_in_use_do_not_keep_others_from_being_pruned(void **state)
+{
+	struct kernel_inodes many;
+	unsigned count = 0;
+
+	(void)state;
+	kernel_inodes_init(&many, false);
+	many.wants_pruning = prune;
+	many.context = &many;
+	for (uint64_t ino = 2; ino <= 60000; ino++) {
+		kernel_inodes_learn(&many, &(struct fs_attr){.ino = ino}, 0,
+				    bytes_of("", 0), false);
+	}
+	for (uint64_t ino = 1; ino <= 60000; ino++) {
+		count += kernel_inodes_has(&many, ino);
+	}
+	assert_in_range(count, 32768 - 512, 32768 + 512);
+	assert_true(kernel_inodes_has(&many, 50000));
+	kernel_inodes_deinit(&many);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(
+			inodes_in_use_do_not_keep_others_from_being_pruned),
 		TEST(an_inode_stays_until_all_references_are_forgotten),
 		TEST(a_directory_has_only_its_last_name),
 		TEST(a_name_has_only_its_last_inode),
