@@ -8,6 +8,8 @@
 # The log and the database grow and shrink in cycles. So each node is measured after every
 # round, and the mean of the last eighth of the time is compared with that of the eighth
 # that ends the first quarter. n1 is never restarted, because that would hide a leak.
+# Garbage and log entries stay for some seconds, so their size follows the rate of changes.
+# Rounds therefore begin at a fixed pace, whatever else the machine does.
 #
 # MINUTES=30 shortens the run. The caches take dozens of rounds to fill, so a run fails if it
 # is too short for that to happen in its first eighth.
@@ -16,6 +18,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/clocks.sh
 MINUTES=${MINUTES:-60}
+ROUND_SECONDS=8
 YEAR=$((365 * 86400))
 # One node's clock is wrong by each of these for a round, in turn with the others.
 STEPS=($((10 * YEAR)) -86400 3600 $((-5 * YEAR)) 0)
@@ -105,7 +108,7 @@ must ctl 1 limits --history-bytes 4M --history-interval 5s >/dev/null
 
 SECONDS=0
 for ((round = 0; SECONDS < MINUTES * 60; round++)); do
-	node=$((round % 3 + 1))
+	node=$((round % 3 + 1)) due=$((SECONDS + ROUND_SECONDS))
 	set_wall_clock "$node" "${STEPS[round % ${#STEPS[@]}]}"
 	change_the_tree "$node" $((node % 3 + 1))
 	set_wall_clock "$node" 0
@@ -116,6 +119,7 @@ for ((round = 0; SECONDS < MINUTES * 60; round++)); do
 	((round % 2 == 1)) || restart $((round % 8 < 4 ? 2 : 3))
 	# The leader's clock is the one that stamps, so each node has to lead at times.
 	((round % 7 != 0)) || leads "$node" || must ctl "$node" transfer "n$node" >/dev/null
+	((SECONDS >= due)) || sleep $((due - SECONDS))
 done
 note "$round rounds"
 compare || fail "a node has grown"
