@@ -31,7 +31,7 @@ struct state_scan {
 	uint64_t work_done;
 	uint64_t paused_work; /* work_done at the last pause */
 	uint64_t paused_ms;   /* the end of that */
-	uint64_t quiet_ms;    /* from then on, no entry was applied lately */
+	uint64_t quiet_ms;    /* when it may run at full speed again */
 	int failure;	      /* the first; STATUS_ENDED: canceled */
 	struct kv_reader paced;
 };

@@ -87,7 +87,7 @@ void invalidate_queue_await(struct invalidate_queue *q, uint32_t timeout_ms);
 void invalidate_queue_on_notification(void *context, uint64_t index,
 				      struct bytes notification);
 /* Begin no further drop until invalidate_queue_stop(), and wait for those that
- * have begun, for at most timeout_ms.
+ * have begun, for at most timeout_ms. Drops still begin while a refresh runs.
  * Requests must still be answered until it returns. */
 void invalidate_queue_pause(struct invalidate_queue *q, uint32_t timeout_ms);
 /* Carry out what is queued, then stop the threads. Blocks, and requests must

@@ -138,7 +138,7 @@ void kernel_inodes_learn(struct kernel_inodes *k, const struct fs_attr *attr,
 		inode = add(k, attr->ino);
 		/* A new inode gets the size of the reply in any case. */
 		inode->size_min = k->is_incomplete ? 0 : attr->size;
-		/* Two for each new one, because some are in use. */
+		/* Offer two inodes for each new one, because some are in use. */
 		wants_pruning =
 			HASH_COUNT(k->by_ino) > KERNEL_INODES_KEPT &&
 			++k->added_count % (KERNEL_PRUNE_BATCH / 2) == 0;
