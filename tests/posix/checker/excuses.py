@@ -11,25 +11,25 @@ from locks import Holding, Locks
 from nodes import TIMEOUT_SECONDS
 
 EXCUSES = {
-    "old read": "Until it hears a leader again, it answers all reads at once from its own copy.",
+    "old read": "it answers all reads immediately from its own copy, which may be stale",
     "one step": "The truncation is committed together with the first write.",
-    "deferred": "If no write follows the truncation of O_TRUNC, readers see the empty file after",
+    "deferred": "If no write follows within 0.1 s, the truncation is committed on its own",
     "not emptied": "If that write fails, closing the descriptor does not empty the file.",
-    "overtaken": "does, unless this node has changed the file in between",
+    "overtaken": "retries the truncation, unless this node has changed the file in between",
     "late store": "Stores into a shared map are durable after msync, fsync or an unlock",
-    "lagging map": "A map shows a change of another node after some milliseconds",
+    "lagging map": "A change made on another node appears in a map after a few milliseconds",
     "soft": "A mount is soft by default: a call that cannot be served in time fails.",
-    "full": "A change that does not fit fails whole with ENOSPC",
+    "full": "A change that does not fit fails with ENOSPC and has no effect",
     "lost lock": "A process that has lost a lock gets EIO for every change in the tree",
-    "bystander": "so other programs on that node that map such a file get SIGBUS meanwhile",
-    "freed lock": "unwritten stores are refused in the files that another node has changed",
-    "heir": "the maps that any process of the same program has left to its children by exiting",
-    "given up": "after a repair or a replacement of the node, a failed write-back, or a reload",
-    "late close": "The kernel reports the last close late",
+    "bystander": "so other programs on the node that map such a file get SIGBUS during this time",
+    "freed lock": "write-backs of dirty pages are refused in files that another node has changed",
+    "heir": "children have inherited from any process of the same program that has since exited",
+    "given up": "The node was repaired or replaced, a write-back failed, or a configuration reload",
+    "late close": "The kernel reports the last close of a file asynchronously",
     "late unlock": "Without a quorum an unlock succeeds, and takes effect when the quorum is back.",
-    "write-back": "Then msync and fsync fail with EIO.",
-    "deleted": "a deleted open file then gives ESTALE",
-    "one node": "Until that node closes the database, others are refused",
+    "write-back": "In that case msync and fsync fail with EIO.",
+    "deleted": "a deleted file that is still open then returns ESTALE",
+    "one node": "Until that node closes the database, other nodes are refused",
 }
 WAITS = ("ETIMEDOUT", "EROFS", "ENOMEM")
 MAP_CALLS = ("store", "load")
