@@ -102,6 +102,7 @@ OLDEST = 'glibc 2.34 unistd.h closefrom' \
 	'RocksDB 7.7 rocksdb/c.h rocksdb_block_based_options_set_checksum' \
 	'xxHash 0.8 xxhash.h XXH3_64bits'
 PREPROCESS = $(CC) $(ALL_CPPFLAGS) $(CFLAGS) -DFUSE_USE_VERSION=31 -E -P 2>/dev/null
+HAS_APT = command -v apt-get >/dev/null
 $(BUILD)/deps:
 	@mkdir -p $(@D)
 	@! echo __SIZEOF_POINTER__ | $(PREPROCESS) - | grep -qx 4 || \
@@ -110,7 +111,7 @@ $(BUILD)/deps:
 		printf '#if !__has_include(<%s>)\n%s\n#endif\n' $(foreach h,$(NEEDED_H),$(h) $(h)) | \
 		$(PREPROCESS) - | grep -v '^#'); \
 	[ -z "$$missing" ] || { echo "missing:" $$missing; \
-		echo "To install what building needs, type: make deps"; exit 1; } >&2
+		! $(HAS_APT) || echo "To install what building needs, type: make deps"; exit 1; } >&2
 	@old=$$(printf '%s\n' $(OLDEST) | while read -r name version header word; do \
 		echo "#include <$$header>" | $(PREPROCESS) -dD - | grep -qw "$$word" || \
 			printf '%s %s, ' "$$name" "$$version"; done); \
@@ -137,9 +138,11 @@ $(BUILD)/proto/%.pb.o: $(BUILD)/proto/%.pb.c
 
 # --- Install and try -------------------------------------------------------------
 deps: ## install the packages for building and running (Debian, Ubuntu)
-	@packaging/deps.sh build run deb
+	@packaging/deps.sh --or-fail build run deb
+# On Linux without apt, the build itself finds out whether anything is missing.
 demo: ## three nodes on this machine write, read and lose the leader; KEEP=1 leaves them up
-	@packaging/deps.sh build run
+	@if $(HAS_APT) || [ $$(uname -s) != Linux ]; then packaging/deps.sh build run; fi
+	@$(HAS_APT) || $(MAKE) --silent $(BUILD)/deps || packaging/deps.sh --or-fail build run
 	@$(MAKE) --no-print-directory --jobs=$$(nproc) all
 	@BUILD=$(BUILD) packaging/demo.sh
 install: all ## install into DESTDIR and PREFIX (/usr/local)
@@ -150,10 +153,13 @@ install uninstall:
 GIVEN_ARCH = $(if $(findstring command,$(origin ARCH)),$(ARCH))
 deb: ## build the Debian package into the build directory; ARCH=arm64 into build-arm64
 	@packaging/deb.sh $(BUILD) $(VERSION) $(GIVEN_ARCH)
+OS_RELEASE = /etc/os-release
 dist: ## build the archive for any distribution into the build directory, on Debian 12
 	@$(if $(GIVEN_ARCH),$(error make dist builds only for this machine: leave ARCH out))
-	@grep -qs =bookworm /etc/os-release || { echo "make dist needs Debian 12, also as a container:" \
-		"the libraries of later systems need more than glibc 2.34" >&2; exit 1; }
+	@grep -qs =bookworm $(OS_RELEASE) || { echo "make dist needs Debian 12, because" \
+		"the libraries of later systems need more than glibc 2.34. To build in a container, type"; \
+		echo '    docker run --rm --security-opt label=disable -v "$$PWD:/src" -w /src debian:12' \
+		"sh -c 'packaging/deps.sh build && make dist BUILD=build-debian12'"; exit 1; } >&2
 	@packaging/deps.sh build dist
 	@$(MAKE) --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,--jobs=$$(nproc)) portable
 	@packaging/dist.sh $(BUILD) $(VERSION)

@@ -2,14 +2,30 @@
 # SPDX-License-Identifier: Apache-2.0
 # deps.sh - installs missing packages on Debian 12, Debian 13 and Ubuntu
 # 24.04. On other systems it prints their names and leaves it to the build
-# to find what is missing.
+# to find what is missing. With --or-fail, it fails there instead.
 #
-# usage: packaging/deps.sh SET...     (build run deb dist arm64 check lint test long kubernetes)
+# usage: packaging/deps.sh [--or-fail] SET...
+#        (build run deb dist arm64 playground check lint test long kubernetes)
 #
 # If no package is missing, it does nothing and uses no network. Otherwise it
 # runs apt-get as root or through sudo. If neither is possible, it prints the
 # command to type and exits with code 1.
 set -u
+
+fail_with_docker_advice() {
+	echo "To run three nodes in Docker instead, type" >&2
+	echo "    docker compose -f docker/compose.yaml up --build --wait" >&2
+	exit 1
+}
+
+# This comes first, because the rest needs a newer bash than macOS has.
+if [ "$(uname -s)" != Linux ]; then
+	echo "deps.sh: raftfs builds only on Linux, and this is $(uname -s)." >&2
+	fail_with_docker_advice
+fi
+
+must_install=''
+[ "${1:-}" != --or-fail ] || { must_install=yes && shift; }
 
 # The package with the runtime of clang's sanitizers.
 runtime=libclang-rt-dev
@@ -24,8 +40,9 @@ declare -A sets=(
 	[deb]='build-essential debhelper'
 	[dist]='binutils g++ libbz2-dev libgflags-dev libsnappy-dev libzstd-dev zlib1g-dev'
 	[arm64]='gcc-aarch64-linux-gnu libc6-dev-arm64-cross'
+	[playground]='make clang lld wasi-libc patch'
 	[check]='libcmocka-dev git patch'
-	[lint]='clang-tidy shellcheck flake8 mypy libcmocka-dev'
+	[lint]='clang-tidy shellcheck flake8 mypy eslint node-typescript libcmocka-dev'
 	[test]="libcmocka-dev clang clang-format $runtime
 		git patch vim ed rsync sqlite3 xxd file acl attr man-db curl jq
 		python3 python3-lmdb iproute2 util-linux debootstrap iptables tmux btrfs-progs
@@ -43,6 +60,9 @@ command -v dockerd >/dev/null || sets[test]+=' docker.io'
 command -v docker-compose >/dev/null || docker compose version >/dev/null 2>&1 ||
 	sets[test]+=' docker-compose'
 command -v busybox >/dev/null || sets[test]+=' busybox-static'
+sets[test]+=" ${sets[playground]}"
+# Ubuntu has Chromium only as a snap.
+grep -qs '^ID=ubuntu$' /etc/os-release || sets[test]+=' chromium'
 
 wanted=()
 for set in "$@"; do
@@ -55,9 +75,10 @@ for set in "$@"; do
 done
 
 if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
-	echo "deps.sh: no Debian here; if the build misses anything, install the" \
-		"equivalents of" >&2
+	echo "deps.sh: this system has no apt, so nothing was installed. You need its" \
+		"equivalents of these Debian packages:" >&2
 	echo "    ${wanted[*]}" >&2
+	[ -z "$must_install" ] || fail_with_docker_advice
 	exit 0
 fi
 

@@ -3,6 +3,7 @@
 # deps.sh - `make check` installs the packages that it needs, or names them,
 # before it builds anything. They include the package of each system header that
 # the sources use. `make` names what is missing before it builds anything, too.
+# Where packages cannot be installed, the targets for users name a way with Docker.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
@@ -46,6 +47,34 @@ said=$("${MAKE:-make}" --no-print-directory all BUILD="$scratch/build" \
 	CC="$scratch/compiler" 2>&1 </dev/null) && { echo "it builds: $said"; exit 1; }
 [[ $said == "missing: fuse_lowlevel.h"$'\n'*"type: make deps"* && $said != *"CC "* ]] ||
 	{ echo "it does not say what is missing: $said"; exit 1; }
+
+# A system with all programs of this one, but without apt.
+mkdir "$scratch/no-apt"
+ln -s /usr/bin/* "$scratch/no-apt"
+rm "$scratch"/no-apt/{apt,dpkg}*
+without_apt() { # ARGUMENT...: of make
+	said=$(PATH=$scratch/no-apt "${MAKE:-make}" --no-print-directory BUILD="$scratch/build" \
+		"$@" 2>&1 </dev/null)
+}
+fails_with() { # PATTERN ARGUMENT...
+	! without_apt "${@:2}" && [[ $said == *$1* && $said != *"make deps"* ]] ||
+		{ echo "make ${*:2} does not fail with '$1': $said"; exit 1; }
+}
+compose='docker compose -f docker/compose.yaml up --build --wait'
+fails_with "nothing was installed*libfuse3-dev*$compose" deps
+fails_with "missing: fuse_lowlevel.h*$compose" demo CC="$scratch/compiler"
+fails_with "too old*$compose" demo CC=true
+fails_with "docker run *debian:12 *make dist" dist OS_RELEASE=/dev/null
+
+# If it has all libraries, nothing stands in the way.
+without_apt "$scratch/build/deps" check RUN='echo runs' && [[ $said == *"runs check"* ]] ||
+	{ echo "make check needs apt: $said"; exit 1; }
+stand_in builder 'case $* in *" all") echo begins to build; exit 1 ;; esac; exec make "$@"'
+fails_with "begins to build" demo MAKE="$scratch/builder"
+
+stand_in uname 'echo Darwin'
+mv "$scratch/uname" "$scratch/no-apt"
+fails_with "only on Linux*$compose" demo
 
 # The paths of all system headers that the sources include. The compiler's own
 # ones are elsewhere and are left out.
