@@ -44,7 +44,9 @@
 #include "kv/state/state_file.h"
 #include "kv/status/clock_skew.h"
 #include "kv/status/cluster_trace.h"
+#include "kv/status/overview.h"
 #include "kv/status/ready_voters.h"
+#include "kv/status/status_events.h"
 #include "kv/usage/usage_scan.h"
 #include "kv/verify/verifier.h"
 #include "raft/node/node.h"
@@ -137,6 +139,8 @@ struct kv {
 	struct clocks clocks;
 	struct ready_voters ready_voters;
 	struct cluster_trace tracing;
+	struct kv_overview overviews[LIMIT_PEERS];
+	struct status_events status_events; /* needs no lock */
 	struct verifier verifier;
 };
 

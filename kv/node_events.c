@@ -210,7 +210,8 @@ static void on_message(void *context, raft_id from, struct bytes message)
 
 	if (cluster_trace_receive(kv, from, message) ||
 	    erasure_poll_receive(kv, from, message) ||
-	    verifier_receive(kv, from, message)) {
+	    verifier_receive(kv, from, message) ||
+	    overview_receive(kv, from, message)) {
 		return;
 	}
 	if (peer_decode(message, &kind, &a, &h) != 0) {
@@ -316,6 +317,7 @@ static void hand_over_as_marked(struct kv *kv, raft_id to)
 	if (to != 0) {
 		log_info("this node should not lead: transferring leadership "
 			 "to an unmarked voter");
+		status_events_hand_over(kv, "it is marked avoid-leading");
 		node_hand_over(kv->node, to);
 	}
 }
@@ -330,8 +332,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	struct node_status *status = mem_alloc(sizeof *status);
 	struct kv_space_due space;
 	bool was_cut_off, is_cut_off;
-	bool silent;
-	bool wake;
+	bool silent, wake;
 	raft_id successor, leader;
 	raft_ms due;
 
@@ -370,6 +371,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	kv->tick.due_ms = due;
 	pthread_mutex_unlock(&kv->lock);
 	verifier_tick(kv, status, now);
+	status_events_tick(kv, status, now);
 	mem_free(status);
 
 	if (silent) {

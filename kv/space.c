@@ -256,6 +256,7 @@ void kv_space_do(struct kv *kv, const struct kv_space_due *due)
 	if (due->to != 0) {
 		log_info("this leader's data disk is nearly full: transferring "
 			 "leadership to a voter with free space");
+		status_events_hand_over(kv, "its data disk is nearly full");
 		node_hand_over(kv->node, due->to);
 	}
 }

@@ -476,6 +476,7 @@ static void carry_out(struct kv *kv, struct tick *t)
 		verifier_log(kv);
 	}
 	if (t->hand_over_to != 0) {
+		status_events_hand_over(kv, "its replica may be damaged");
 		node_hand_over(kv->node, t->hand_over_to);
 	}
 	if (t->must_wake_node) {

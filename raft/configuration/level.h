@@ -38,7 +38,8 @@ enum {
 	LEVEL_VERIFY = 5, /* replicas are compared (kv/verify/verify.h) */
 	/* Every member finds out a divergence (raft/divergence.c). */
 	LEVEL_DIVERGENCE = 5,
-	LEVEL_MARKS = 5, /* members can be marked, and voters demoted */
+	LEVEL_MARKS = 5,    /* members can be marked, and voters demoted */
+	LEVEL_OVERVIEW = 7, /* a build that knows it has kv/status/overview.h */
 	LEVEL_RELEASE_BYTES = 31, /* of a release's name */
 	/* A flag in the field `level` of an encoded configuration: the level
 	 * must not rise. It has no field of its own because a leader of release

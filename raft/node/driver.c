@@ -252,6 +252,7 @@ static void perform(struct node *n, const struct raft_action *action)
 		return;
 	case RAFT_DO_ROLE:
 		log_role(n, action);
+		election_events_on_role(n, action);
 		n->client->role(n->context, &n->raft);
 		return;
 	case RAFT_DO_MEMBERS:
@@ -451,6 +452,9 @@ void driver_receive(struct node *n, struct conn *c, struct peer *p)
 	if (m->core.kind == RAFT_APPEND &&
 	    m->core.commit > process_metrics.leader_commit) {
 		process_metrics.leader_commit = m->core.commit;
+	}
+	if (m->core.kind == RAFT_VOTE) {
+		election_events_on_vote_request(n, &m->core);
 	}
 	update_repairing(p, &m->core);
 	if (!log_configurations_receive(n, &ev)) {

@@ -302,6 +302,7 @@ static bool leave(struct node *n)
 	}
 	log_info("handing over to %s",
 		 peers_name_of(n, n->raft.transfer_target));
+	election_events_on_transfer(n, "its daemon is stopping");
 	n->ending.hand_over_until =
 		clock_ms() + n->options.core.lease_ms + HAND_OVER_MS;
 	return true;

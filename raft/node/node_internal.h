@@ -41,6 +41,7 @@
 #include "raft/node/erasure.h"
 #include "raft/node/event_loop.h"
 #include "raft/node/inbox.h"
+#include "raft/node/members/election_events.h"
 #include "raft/node/members/reconfiguration.h"
 #include "raft/node/node.h"
 #include "raft/node/peers/encryption.h"
@@ -190,6 +191,7 @@ struct node {
 	struct raft_size_ring size_ring; /* lent to the core */
 	struct raft_status raft;	 /* after the last step */
 	struct raft_status role_logged;
+	struct election_events election_events;
 	struct node_read_lease read_lease;
 
 	/* The path of an entry, from its proposal until it is dropped. */

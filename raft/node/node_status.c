@@ -232,6 +232,7 @@ static void fill_self(const struct node *n, struct node_member *to)
 	to->repairing = n->raft.repairing;
 	to->has_diverged = n->raft.has_diverged;
 	to->can_trace = true;
+	to->has_overview = true;
 }
 
 static void fill_peer(const struct node *n, const struct peer *p,
@@ -256,6 +257,7 @@ static void fill_peer(const struct node *n, const struct peer *p,
 	to->foreign = p->foreign;
 	to->is_denied = p->is_denied;
 	to->can_trace = p->levels.newest >= LEVEL_TRACES;
+	to->has_overview = p->levels.newest >= LEVEL_OVERVIEW;
 	if (n->core != NULL &&
 	    raft_peer(n->core, p->member.id, &progress) == 0) {
 		to->match = progress.match;

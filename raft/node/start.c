@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/metrics/recent_events.h"
 #include "raft/membership/admission.h"
 #include "raft/node/node_internal.h"
 #include "raft/node/options.h"
@@ -174,6 +175,7 @@ void start_core(struct node *n)
 	n->loop.dirty = true;
 	mem_free(runs);
 	mem_free(sizes);
+	recent_saw(RECENT_MEMBER, 0, "%s started", n->identity.name);
 	log_info("started term=%llu last=%llu commit=%llu applied=%llu",
 		 (unsigned long long)state.hard.term,
 		 (unsigned long long)state.last,

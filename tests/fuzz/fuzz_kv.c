@@ -6,6 +6,7 @@
  * its bytes. */
 #include "kv/apply/apply.h"
 #include "kv/apply/command.h"
+#include "kv/status/overview_message.h"
 #include "kv/status/trace_message.h"
 #include "kv/usage/report.h"
 #include "kv/verify/round_report.h"
@@ -41,8 +42,14 @@ static void read_message(struct bytes message)
 	struct alive a;
 	struct heard h;
 	struct trace_message trace;
+	struct overview_message overview;
 
 	read_round_report(message);
+	if (overview_message_decode(message, &overview) == 0) {
+		for (size_t i = 0; i < overview.event_count; i++) {
+			CHECK(overview.events[i].kind < RECENT_KINDS);
+		}
+	}
 	if (trace_message_decode(message, &trace) == 0) {
 		CHECK(trace.seconds <= LIMIT_TRACE_S);
 	}

@@ -14,6 +14,7 @@
 	X(status) \
 	X(health) \
 	X(metrics) \
+	X(overview) \
 	X(trace) \
 	X(upgrade) \
 	X(get) \

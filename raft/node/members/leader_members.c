@@ -521,6 +521,7 @@ static int perform_transfer(struct node *n, const struct leader_request *a,
 	rc = m != NULL && m->id == 0 ? STATUS_NOT_FOUND : driver_step(n, &ev);
 	transfer_text(rc, change->name, problem);
 	if (rc == 0) {
+		election_events_on_transfer(n, "requested with raftfsctl");
 		n->leader.requested_transfer = (struct requested_transfer){
 			.from = a->from,
 			.change = *change,

@@ -9,6 +9,7 @@
 #include "base/directory.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/metrics/recent_events.h"
 
 static const char COPY_PREFIX[] = "snapshot-";
 static const char INCOMING[] = "incoming";
@@ -363,6 +364,10 @@ static void loaded(struct snap *snap)
 	snap->loading = false;
 	snap->staging_used = 0;
 	snap->counts.installed++;
+	recent_did(RECENT_CATCH_UP, n->identity.self - pos.index,
+		   "%s installed a snapshot from %s, up to log index %" PRIu64,
+		   n->identity.name, peers_name_of(n, snap->staged.from),
+		   pos.index);
 	log_info("loaded the snapshot of %s index=%" PRIu64 " term=%" PRIu64,
 		 peers_name_of(n, snap->staged.from), pos.index, pos.term);
 	(void)driver_step(n, &ev);
