@@ -42,6 +42,7 @@ static void advance(void *context)
 	sample_deinit(&t->before);
 	t->before = t->now;
 	sample_take(&t->now, t->arguments, t->socket);
+	sample_add_activity(&t->now, t->arguments, t->socket);
 }
 
 static void lay_out(void *context, struct page *page)

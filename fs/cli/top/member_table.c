@@ -9,7 +9,7 @@
 
 enum { STATE_COLUMNS = 10 };
 
-static bool is_up(const json_t *m)
+bool member_is_up(const json_t *m)
 {
 	return sample_flag(m, "connected") &&
 	       json_is_integer(json_object_get(m, "heard_ms")) &&
@@ -17,7 +17,7 @@ static bool is_up(const json_t *m)
 }
 
 /* A voter counts as a follower if it answers while there is a leader. */
-static const char *role_of(const struct sample *s, const json_t *m)
+const char *member_role(const struct sample *s, const json_t *m)
 {
 	const char *standing = sample_text(m, "standing");
 
@@ -30,53 +30,29 @@ static const char *role_of(const struct sample *s, const json_t *m)
 	if (sample_flag(m, "self")) {
 		return sample_text(s->status, "role");
 	}
-	return is_up(m) && sample_flag(s->status, "quorum") ? "follower"
-							    : standing;
+	return member_is_up(m) && sample_flag(s->status, "quorum") ? "follower"
+								   : standing;
 }
 
-static void add_state(struct page *p, const json_t *m)
+void member_add_state(struct page *p, const json_t *m, int columns,
+		      const char *activity)
 {
 	if (strcmp(sample_text(m, "standing"), "invited") == 0) {
-		page_cell(p, TONE_PLAIN, STATE_COLUMNS, "-");
+		page_cell(p, TONE_PLAIN, columns, "-");
 	} else if (sample_flag(m, "diverged")) {
-		page_cell(p, TONE_BAD, STATE_COLUMNS, "diverged");
-	} else if (!is_up(m)) {
-		page_cell(p, TONE_BAD, STATE_COLUMNS, "no link");
+		page_cell(p, TONE_BAD, columns, "diverged");
+	} else if (!member_is_up(m)) {
+		page_cell(p, TONE_BAD, columns, "no link");
 	} else if (sample_flag(m, "repairing")) {
-		page_cell(p, TONE_WARNING, STATE_COLUMNS, "repairing");
+		page_cell(p, TONE_WARNING, columns, "repairing");
+	} else if (activity != NULL) {
+		page_cell(p, TONE_WARNING, columns, activity);
 	} else {
-		page_cell(p, TONE_GOOD, STATE_COLUMNS, "up");
+		page_cell(p, TONE_GOOD, columns, "up");
 	}
 }
 
-static void add_member(struct page *p, const struct sample *s, const json_t *m,
-		       int name_columns)
-{
-	const char *name = sample_text(m, "name");
-	const char *address = sample_text(m, "address");
-	double lag = metrics_value(s->metrics,
-				   "member_lag_entries{member=\"%s\"}", name);
-	char lag_text[32] = "-", heard[32] = "never";
-
-	if (sample_flag(m, "self")) {
-		lag = metrics_value(s->metrics, "lag_entries");
-		(void)snprintf(heard, sizeof heard, "self");
-	} else if (json_is_integer(json_object_get(m, "heard_ms"))) {
-		(void)snprintf(heard, sizeof heard, "%.1f s",
-			       (double)sample_number(m, "heard_ms") / 1000);
-	}
-	if (!isnan(lag)) {
-		(void)snprintf(lag_text, sizeof lag_text, "%.0f", lag);
-	}
-	buffer_printf(&p->text, "%-*s  %-14s", name_columns, name,
-		      role_of(s, m));
-	add_state(p, m);
-	buffer_printf(&p->text, "%7s %9s  %s%s\n", lag_text, heard,
-		      address[0] != '\0' ? address : "-",
-		      sample_flag(m, "avoid_leading") ? "  avoid-leading" : "");
-}
-
-void member_table(struct page *p, const struct sample *s)
+int member_name_columns(const struct sample *s)
 {
 	const json_t *members = json_object_get(s->status, "members");
 	size_t columns = strlen("MEMBER ");
@@ -87,11 +63,73 @@ void member_table(struct page *p, const struct sample *s)
 
 		columns = size > columns ? size : columns;
 	}
+	return (int)columns + 2;
+}
+
+static void add_contact(struct page *p, const json_t *m)
+{
+	const char *address = sample_text(m, "address");
+	char heard[32] = "never";
+
+	if (sample_flag(m, "self")) {
+		(void)snprintf(heard, sizeof heard, "self");
+	} else if (json_is_integer(json_object_get(m, "heard_ms"))) {
+		(void)snprintf(heard, sizeof heard, "%.1f s",
+			       (double)sample_number(m, "heard_ms") / 1000);
+	}
+	buffer_printf(&p->text, "%9s  %s%s\n", heard,
+		      address[0] != '\0' ? address : "-",
+		      sample_flag(m, "avoid_leading") ? "  avoid-leading" : "");
+}
+
+static void add_member(struct page *p, const struct sample *s, const json_t *m,
+		       int name_columns)
+{
+	const char *name = sample_text(m, "name");
+	double lag = metrics_value(s->metrics,
+				   "member_lag_entries{member=\"%s\"}", name);
+	char lag_text[32] = "-";
+
+	if (sample_flag(m, "self")) {
+		lag = metrics_value(s->metrics, "lag_entries");
+	}
+	if (!isnan(lag)) {
+		(void)snprintf(lag_text, sizeof lag_text, "%.0f", lag);
+	}
+	buffer_printf(&p->text, "%-*s%-14s", name_columns, name,
+		      member_role(s, m));
+	member_add_state(p, m, STATE_COLUMNS, NULL);
+	buffer_printf(&p->text, "%7s ", lag_text);
+	add_contact(p, m);
+}
+
+void member_table(struct page *p, const struct sample *s)
+{
+	const json_t *members = json_object_get(s->status, "members");
+	int columns = member_name_columns(s);
+
 	buffer_printf(&p->text, "\n");
-	page_cell(p, TONE_HEADING, (int)columns + 2, "MEMBER");
+	page_cell(p, TONE_HEADING, columns, "MEMBER");
 	page_cell(p, TONE_HEADING, 0,
 		  "ROLE          STATE         LAG     HEARD  ADDRESS\n");
 	for (size_t i = 0; i < json_array_size(members); i++) {
-		add_member(p, s, json_array_get(members, i), (int)columns);
+		add_member(p, s, json_array_get(members, i), columns);
+	}
+}
+
+void address_table(struct page *p, const struct sample *s)
+{
+	const json_t *members = json_object_get(s->status, "members");
+	int columns = member_name_columns(s);
+
+	buffer_printf(&p->text, "\n");
+	page_cell(p, TONE_HEADING, columns, "MEMBER");
+	page_cell(p, TONE_HEADING, 0, "    HEARD  ADDRESS\n");
+	for (size_t i = 0; i < json_array_size(members); i++) {
+		const json_t *m = json_array_get(members, i);
+
+		buffer_printf(&p->text, "%-*s", columns,
+			      sample_text(m, "name"));
+		add_contact(p, m);
 	}
 }

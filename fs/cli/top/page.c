@@ -10,6 +10,16 @@ bool page_is_tone(int byte)
 	return byte >= TONE_PLAIN && byte <= TONE_BAD;
 }
 
+size_t page_line_count(const struct page *p)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < p->text.size; i++) {
+		count += p->text.data[i] == '\n';
+	}
+	return count;
+}
+
 void page_cell(struct page *p, enum tone tone, int width, const char *text)
 {
 	buffer_printf(&p->text, "%c%-*s%c", tone, width, text, TONE_PLAIN);

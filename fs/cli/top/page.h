@@ -12,9 +12,11 @@ enum tone { TONE_PLAIN = 1, TONE_HEADING, TONE_GOOD, TONE_WARNING, TONE_BAD };
 struct page {
 	struct buffer text;
 	size_t columns;
+	size_t rows; /* that are visible without scrolling; 0: all */
 };
 
 bool page_is_tone(int byte);
+size_t page_line_count(const struct page *p);
 /* Append the text, padded to `width` columns. */
 void page_cell(struct page *p, enum tone tone, int width, const char *text);
 /* Append the text and a newline. The cursor is at the column `indent`, where each

@@ -1,12 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/cli/top/sample.h"
 
+#include <poll.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "fs/cli/client.h"
 #include "fs/cli/health_fetch.h"
+#include "fs/cli/top/recent_changes.h"
+
+/* The pauses while members answer. They double, and add up to half a second. */
+enum { PAUSE_MS_MIN = 2, PAUSE_MS_MAX = 256 };
 
 static json_t *consume_json(struct buffer *text)
 {
@@ -36,10 +41,49 @@ void sample_take(struct sample *s, const struct arguments *a,
 	buffer_deinit(&text);
 }
 
+static json_t *fetch_overview(const char *socket, unsigned timeout_s, bool asks)
+{
+	struct message_request request = {.command = "overview",
+					  .args = {"ask"},
+					  .arg_count = asks ? 1 : 0};
+	struct message_response response = {0};
+	struct buffer text = {0};
+	json_t *overview = NULL;
+
+	if (client_ask(socket, timeout_s, &request, &response, &text) == 0 &&
+	    response.error == 0) {
+		overview = consume_json(&text);
+	}
+	buffer_deinit(&text);
+	return overview;
+}
+
+void sample_add_activity(struct sample *s, const struct arguments *a,
+			 const char *socket)
+{
+	unsigned timeout_s = a->command->timeout_s;
+
+	if (s->status == NULL) {
+		return;
+	}
+	s->overview = fetch_overview(socket, timeout_s, true);
+	for (int pause_ms = PAUSE_MS_MIN;
+	     pause_ms <= PAUSE_MS_MAX && sample_flag(s->overview, "awaited");
+	     pause_ms *= 2) {
+		(void)poll(NULL, 0, pause_ms);
+		json_decref(s->overview);
+		s->overview = fetch_overview(socket, timeout_s, false);
+	}
+	s->changes = recent_changes_fetch(socket, timeout_s,
+					  sample_text(s->status, "cluster"));
+}
+
 void sample_deinit(struct sample *s)
 {
 	json_decref(s->health);
 	json_decref(s->status);
+	json_decref(s->overview);
+	json_decref(s->changes);
 	mem_free(s->metrics);
 	*s = (struct sample){0};
 }

@@ -14,11 +14,17 @@ struct sample {
 	json_t *health; /* as from `health --json`, even if no daemon answers */
 	json_t *status; /* as from `status --json`; NULL: no daemon answers */
 	char *metrics;	/* "": the daemon has none */
+	/* Only after sample_add_activity(). Either may be NULL. */
+	json_t *overview; /* see fs/server/commands/cmd_overview.c */
+	json_t *changes;  /* see recent_changes.h */
 };
 
 /* Fill s. Blocks for a->command->timeout_s if the daemon hangs. */
 void sample_take(struct sample *s, const struct arguments *a,
 		 const char *socket);
+/* Add the logs of all members and the recent events, as far as the daemon has them. */
+void sample_add_activity(struct sample *s, const struct arguments *a,
+			 const char *socket);
 void sample_deinit(struct sample *s);
 bool sample_has_problem(const struct sample *s, const char *about);
 

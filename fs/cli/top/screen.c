@@ -32,11 +32,8 @@ static chtype attribute_of(int tone, bool is_colored)
 /* Return the nearest first row at which the page still fills the window. */
 static int limit_scrolling(const struct page *p, int first_row)
 {
-	int hidden = 1 - LINES;
+	int hidden = (int)page_line_count(p) - (LINES - 1);
 
-	for (size_t i = 0; i < p->text.size; i++) {
-		hidden += p->text.data[i] == '\n';
-	}
 	first_row = first_row < hidden ? first_row : hidden;
 	return first_row > 0 ? first_row : 0;
 }
@@ -60,7 +57,9 @@ static void draw(const struct page *p, int first_row, bool is_colored)
 			column++;
 		}
 	}
-	mvaddnstr(LINES - 1, 0, "q: quit   up, down: scroll", COLS);
+	mvaddnstr(LINES - 1, 0,
+		  "q: quit   up, down: scroll to problems, addresses and rates",
+		  COLS);
 	/* Others write to the terminal too, as wall(1) does. So forget where the cursor is
 	 * and what is shown. clearok() would flicker. */
 	mvcur(-1, -1, 0, 0);
@@ -92,7 +91,8 @@ static void show(const struct screen_source *source, bool is_colored)
 	int first_row = 0;
 
 	for (int key = ERR; key != 'q' && isatty(STDIN_FILENO); key = getch()) {
-		struct page page = {.columns = (size_t)COLS};
+		struct page page = {.columns = (size_t)COLS,
+				    .rows = (size_t)LINES - 1};
 		uint64_t now_ms = clock_ms();
 
 		if (now_ms >= due_ms) {

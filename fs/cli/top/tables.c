@@ -193,6 +193,25 @@ static void add_sizes(struct page *p, const struct sample *s)
 	buffer_printf(&p->text, " free\n");
 }
 
+/* The list of all problems may be below the window. */
+static void add_worst_problem(struct page *p, const struct sample *s)
+{
+	const json_t *problems = json_object_get(s->health, "problems");
+	const char *worst = sample_text(s->health, "health");
+
+	for (size_t i = 0; p->rows > 0 && i < json_array_size(problems); i++) {
+		const json_t *problem = json_array_get(problems, i);
+
+		if (strcmp(sample_text(problem, "severity"), worst) == 0) {
+			page_cell(p, tone_of(worst), STATE_COLUMNS, worst);
+			page_wrap(p, STATE_COLUMNS,
+				  sample_text(problem, "what"));
+			break;
+		}
+	}
+	buffer_printf(&p->text, "\n");
+}
+
 void tables_top(struct page *p, const struct sample *before,
 		const struct sample *s, uint64_t *lag_max)
 {
@@ -201,13 +220,18 @@ void tables_top(struct page *p, const struct sample *before,
 		add_sizes(p, s);
 	}
 	add_bars(p, s, lag_max);
+	if (s->status != NULL) {
+		log_table(p, s);
+		add_worst_problem(p, s);
+		event_table(p, s);
+	}
 	if (s->severity != HEALTH_OK) {
 		add_heading(p);
 		add_problems(p, s, false);
 		add_problems(p, s, true);
 	}
 	if (s->status != NULL) {
-		member_table(p, s);
+		address_table(p, s);
 		rate_table(p, before, s);
 	}
 }

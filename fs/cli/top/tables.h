@@ -15,7 +15,18 @@ void tables_top(struct page *p, const struct sample *before,
 
 /* Append one table of those pages. The daemon must have answered. */
 void member_table(struct page *p, const struct sample *s);
+void address_table(struct page *p, const struct sample *s);
+void log_table(struct page *p, const struct sample *s);
+void event_table(struct page *p, const struct sample *s); /* fills p->rows */
 void rate_table(struct page *p, const struct sample *before,
 		const struct sample *s);
+
+/* What the tables of members share. m is one of the members in s->status. */
+bool member_is_up(const json_t *m);
+const char *member_role(const struct sample *s, const json_t *m);
+int member_name_columns(const struct sample *s); /* with the gap that follows */
+/* Unless `activity` is NULL, it is shown instead of "up". */
+void member_add_state(struct page *p, const json_t *m, int columns,
+		      const char *activity);
 
 #endif

@@ -30,6 +30,7 @@ shows "$bar"
 shows 'it is catching up: see raftfsctl top'
 must ctl 2 top >"$CLUSTER_DIR/shown"
 shows "^$bar"
+await_top 1 '^n2 +learner +snapshot ' "^  $bar"
 await_metric 1 'member_lag_entries{member="n2"}' -ge 64
 await_metric 2 lag_entries -ge 64
 
@@ -39,5 +40,5 @@ node_start 1
 await_metric 2 tree_bytes -ge $((64 << 20)) 2>/dev/null
 await_metric 2 'transfer_running{kind="snapshot"}' = 0
 await_metric 2 lag_entries = 0
-must ctl 2 top >"$CLUSTER_DIR/shown"
+await_top 2 'n2 installed a snapshot from n1, up to log index [0-9]+$'
 lacks 'receiving snapshot'

@@ -18,3 +18,12 @@ on_terminal() { # COMMAND...
 has_shown() { grep -qE -- "$1" "$CLUSTER_DIR/shown"; } # PATTERN
 shows() { has_shown "$1" || fail "no $1 in: $(cat -v "$CLUSTER_DIR/shown")"; }
 lacks() { ! has_shown "$1" || fail "$1 in: $(cat -v "$CLUSTER_DIR/shown")"; }
+
+top_has() { # N PATTERN...: one frame of `raftfsctl top` has them all
+	local pattern
+	ctl "$1" top >"$CLUSTER_DIR/shown" || return
+	for pattern in "${@:2}"; do has_shown "$pattern" || return; done
+}
+await_top() {
+	wait_for 20 top_has "$@" || fail "not all of ${*:2} in: $(cat -v "$CLUSTER_DIR/shown")"
+}

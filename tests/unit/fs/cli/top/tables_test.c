@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: what the daemon counts arrives in the metrics, and from there in the
- * rates, latencies and bars of `raftfsctl top`. */
+ * rates, latencies and bars of `raftfsctl top`. Its logs and events fit 80 by 24. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -30,6 +30,7 @@ static int setup(void **state)
 		.node.raft.role = RAFT_LEADER,
 		.quorum = true,
 		.node.raft.commit = 100,
+		.node.raft.last = 100,
 		.applied = 100,
 		.node.member_count = 3,
 		.node.raft.self = 1,
@@ -127,16 +128,18 @@ static void a_new_daemon_gives_no_negative_rate(void **state)
 	assert_has(buffer_text(&frame), "failed            2          - ");
 }
 
-static void only_the_leader_reports_the_lag_of_members(void **state)
+static void without_reports_only_the_leader_knows_the_lag(void **state)
 {
 	(void)state;
 	two_seconds_pass();
-	assert_has(buffer_text(&frame), "follower      up              7 ");
+	assert_has(buffer_text(&frame), "#.......    ]      -      7\n");
 	assert_null(strstr(now.metrics, "n3"));
 	status.node.raft.role = RAFT_FOLLOWER;
+	status.node.members[1].match = 0;
 	two_seconds_pass();
 	assert_null(strstr(now.metrics, "member_lag"));
-	assert_has(buffer_text(&frame), "follower      up              - ");
+	assert_has(buffer_text(&frame),
+		   "n2       follower  up             -  [ unknown ");
 }
 
 static void a_bar_follows_a_node_that_catches_up(void **state)
@@ -151,6 +154,101 @@ static void a_bar_follows_a_node_that_catches_up(void **state)
 	status.applied = 8090;
 	two_seconds_pass();
 	assert_null(strstr(buffer_text(&frame), "catching up"));
+}
+
+static const char *drawn(void (*table)(struct page *, const struct sample *),
+			 size_t rows)
+{
+	struct page page = {.columns = 80, .rows = rows};
+
+	table(&page, &now);
+	assert_in_range(page_line_count(&page), 1, rows);
+	buffer_reset(&frame);
+	page_render(&page, false, &frame);
+	buffer_deinit(&page.text);
+	for (const char *at = buffer_text(&frame); *at != '\0'; at++) {
+		assert_in_range(strcspn(at, "\n"), 0, 79);
+		assert_true(*at == '\n' || (*at >= ' ' && *at <= '~'));
+	}
+	return buffer_text(&frame);
+}
+
+static json_t *report(const char *name, int commit, int last)
+{
+	return json_pack("{sssssisisi}", "name", name, "role", "follower",
+			 "commit", commit, "applied", commit, "last", last);
+}
+
+static void bars_show_committed_uncommitted_and_missing_entries(void **state)
+{
+	(void)state;
+	two_seconds_pass();
+	now.overview = json_pack("{s[oo]}", "members", report("n1", 100, 102),
+				 report("n2", 95, 96));
+	assert_has(drawn(log_table, 6), "LOG 79 to 104 ");
+	assert_has(buffer_text(&frame),
+		   "[######################++  ]    100      0\n");
+	assert_has(buffer_text(&frame),
+		   "[#################+....    ]     95      5\n");
+}
+
+static void a_coarse_bar_hides_no_lag(void **state)
+{
+	(void)state;
+	status.node.raft.commit = status.applied = 1000000000;
+	two_seconds_pass();
+	now.overview = json_pack("{s[oo]}", "members",
+				 report("n1", 999999999, 999999999),
+				 report("n2", 0, 0));
+	assert_has(drawn(log_table, 6),
+		   "[##############.   ]  999999999          1\n");
+	assert_has(buffer_text(&frame),
+		   "catching up    0  [...............   ]");
+}
+
+static json_t *event(int time_ms, const char *kind, const char *text)
+{
+	return json_pack("{sissss}", "time_ms", time_ms, "kind", kind, "text",
+			 text);
+}
+
+static json_t *renaming(const char *from, const char *to)
+{
+	return json_pack("{sssssssssssi}", "time", "2020-01-01T00:00:00.000Z",
+			 "node", "n1", "kind", "rename", "old_path", from,
+			 "path", to, "index", 7);
+}
+
+static void no_flood_of_events_hides_the_last_election(void **state)
+{
+	json_t *events = json_pack("[oo]", event(2, "election", "n2 elected"),
+				   event(1, "election", "n1 elected"));
+
+	(void)state;
+	now.overview = json_pack("{so}", "events", events);
+	now.changes = json_array();
+	for (int i = 10; i < 50; i++) {
+		json_array_append_new(events, event(i, "link", "lost contact"));
+		json_array_append_new(now.changes, renaming("/a", "/b"));
+	}
+	assert_has(drawn(event_table, 8), "  n2 elected\n");
+	assert_has(buffer_text(&frame), "  lost contact\n");
+	assert_has(buffer_text(&frame), "  n1 renamed /a -> /b (index 7)\n");
+	assert_null(strstr(buffer_text(&frame), "n1 elected"));
+}
+
+static void names_are_escaped_and_keep_to_one_line(void **state)
+{
+	char path[300] = "";
+
+	(void)state;
+	memset(path, 'x', sizeof path - 1);
+	now.overview = json_pack("{s[o]}", "events", event(1, "link", "\033c"));
+	now.changes = json_pack("[oo]", renaming("/\033[2J\n", "/\005\303\244"),
+				renaming(path, path));
+	assert_has(drawn(event_table, 5),
+		   " /\\033[2J\\012 -> /\\005\\303\\244 ");
+	assert_has(buffer_text(&frame), "xxx -> ...xxx");
 }
 
 static void advice_wraps_under_its_column(void **state)
@@ -213,8 +311,12 @@ int main(void)
 		TEST(health_ends_with_the_worst_problem),
 		TEST(rates_and_times_are_those_of_the_last_interval),
 		TEST(a_new_daemon_gives_no_negative_rate),
-		TEST(only_the_leader_reports_the_lag_of_members),
+		TEST(without_reports_only_the_leader_knows_the_lag),
 		TEST(a_bar_follows_a_node_that_catches_up),
+		TEST(bars_show_committed_uncommitted_and_missing_entries),
+		TEST(a_coarse_bar_hides_no_lag),
+		TEST(no_flood_of_events_hides_the_last_election),
+		TEST(names_are_escaped_and_keep_to_one_line),
 		TEST(advice_wraps_under_its_column),
 	};
 
