@@ -5,12 +5,13 @@
 # plugin.sh - containers with a volume of the plugin return after a stop of their node and
 # after a power cut. What docs/docker.md says about sizes, filling, moving and removing
 # volumes and about Compose works on two engines as it is written, and so does turning the
-# plugin off as in its manual.
+# plugin off as in its manual, and rolling a volume back as in docs/recipes.md.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/hosts.sh
 . tests/lib/sh/images.sh
 . tests/lib/sh/compose.sh
+. tests/lib/sh/recipes.sh
 compose_find
 hosts_begin "$@"
 
@@ -120,6 +121,13 @@ a_removed_volume_comes_back() {
 	gives n3 "find $VOLUMES -name passwd" ''
 }
 
+a_volume_is_rolled_back() {
+	local DOCUMENTS=(docs/recipes.md)
+	type_on n1 'mount -t tmpfs backups /var/backups'
+	recipe_rollback
+	gives n2 "docker run --rm --user 1000 -v uploads:/data $IMAGE cat /data/photo" good
+}
+
 # Docker sends no Unmount then.
 a_volume_that_is_removed_under_a_container_leaves_no_use() {
 	type_on n1 'systemctl stop raftfs-volumes'
@@ -147,5 +155,6 @@ compose_works_on_both_engines
 a_restart_waits_for_the_node
 the_first_machine_starts_its_containers_after_a_power_cut
 a_removed_volume_comes_back
+a_volume_is_rolled_back
 a_volume_that_is_removed_under_a_container_leaves_no_use
 the_plugin_is_turned_off_and_the_data_stays

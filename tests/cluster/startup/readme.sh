@@ -202,6 +202,15 @@ part_recovery() { guide_found && guide_restore_and_recover; }
 part_sites() { guide_found && guide_tie_breaker && guide_sites && guide_two_servers; }
 part_scripts() { guide_found && run_the_cron_line && follow_a_registry; }
 part_state() { guide_found_by_hand && recipe_counter && recipe_setting; }
+part_directories() {
+	guide_found
+	recipe_quota
+	# tests/containers/plugin.sh does the same with a volume that Docker has created.
+	type_on n1 'raftfsctl mkdir -p /volumes/uploads &&
+		raftfsctl limits /volumes/uploads --bytes 100M'
+	recipe_rollback
+	recipe_validation
+}
 
 if [ $# = 1 ]; then # one part, in its namespaces
 	drop_inherited_mounts
@@ -218,7 +227,7 @@ must env DESTDIR="$INSTALLED" bash -c "$(head -n 1 <<<"$TRIAL")" >"$CLUSTER_DIR/
 add_stand_ins
 
 declare -A runner
-for part in ${PARTS:-by_hand members diverged recovery sites scripts state}; do
+for part in ${PARTS:-by_hand members diverged recovery sites scripts state directories}; do
 	MACHINES=$CLUSTER_DIR/$part unshare --net --mount --pid --fork --kill-child \
 		--mount-proc --propagation private "$0" "$part" >"$CLUSTER_DIR/$part.out" 2>&1 &
 	cluster_state "pid $! readme.sh"

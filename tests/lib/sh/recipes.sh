@@ -101,3 +101,80 @@ recipe_setting() {
 	machine_heal n2
 	eventually n2 "$show | grep -x 'workers = 8'"
 }
+
+recipe_quota() {
+	local teams=/mnt/raftfs/teams full='*No space left on device*'
+	local member='setpriv --reuid 1234 --regid 1234 --groups 3000'
+	local write="$member dd if=/dev/zero bs=1M count=6 status=none of=$teams/design"
+	type_section 'Give a team a quota'
+	gives n3 "$member df -h --output=size,itotal $teams/design | tail -n 1 | xargs" '10M 1000'
+	gives n2 "${member/3000/3001} touch $teams/design/a" '*Permission denied'
+	gives n2 "$member mv $teams/design $teams/away" '*Permission denied'
+
+	note 'The writes of two nodes count together'
+	type_on n2 "$write/a"
+	gives n3 "$write/b" "$full"
+	type_on n3 "head -c 1M /dev/zero >$teams/outside"
+	gives n3 "ln $teams/outside $teams/design/" '*cross-device*'
+	type_on n1 'raftfsctl limits /teams/design --bytes none --inodes 2'
+	type_on n3 "$write/b"
+	gives n2 "$member touch $teams/design/c" "$full"
+	type_on n1 "rm $teams/design/[ab] $teams/outside"
+
+	type_on n2 "install -d -m 2770 -g 3000 $teams/sales && $member touch $teams/sales/.plan"
+	gives n1 'raftfsctl limits /teams/sales --bytes 10M' '*empty*'
+	type_section 'Add a quota to a directory that has files'
+	gives n3 "cd $teams/sales && stat -c '%a %g' . && stat -c %u .plan" $'2770 3000\n1234'
+	gives n3 "df -h --output=size,iused $teams/sales | tail -n 1 | xargs" '10M 1'
+}
+
+recipe_validation() {
+	local deployed=/mnt/raftfs/haproxy/haproxy.cfg draft=/opt/new-haproxy/haproxy.cfg
+	local lines deploy edit changes
+	lines=$(commands_of 'Check a configuration before you deploy it' | sed '1s|# |&cd /opt; |')
+	deploy=$(sed -n '1s/^n1# //p' <<<"$lines")
+	edit=$(sed -n '$s/^n2# //p' <<<"$lines")
+	type_on n1 "mkdir ${draft%/*} && printf '%s\n' 'listen a' 'bind :81' 'maxconn 1' >$draft"
+	type_lines "$lines"
+	gives n3 "cat $deployed" $'listen a\nbind :81\nmaxconn 200'
+
+	note 'A configuration that HAProxy rejects never reaches the tree'
+	changes=$(on n3 'raftfsctl log /haproxy | wc -l')
+	gives n1 "echo 'maxcon 5' >>$draft; $deploy; echo \$?" $'*unknown keyword*\n1'
+	gives n2 "${edit/maxconn 200/maxcon 5}; echo \$?" $'*unknown keyword*\n1'
+	gives n3 'raftfsctl log /haproxy | wc -l' "$changes"
+
+	lines=$(commands_of "Check raftfs's own configuration" | sed 's/^n3# //')
+	gives n3 "${lines/hard =/hrad =}; echo \$?" $'*/etc/raftfs/draft:[0-9]*hrad*\n2'
+	gives n3 'grep -c hrad /etc/raftfs/raftfs.conf' 0
+	type_section "Check raftfs's own configuration"
+	eventually n3 'raftfsctl status | grep -x "hard: yes"'
+}
+
+# The volume "uploads" must exist, with a size of 100 MiB.
+recipe_rollback() {
+	local enter='cd /mnt/raftfs/volumes/uploads' from_backup good_time
+	local small="$enter && cat config photo && stat -c '%u %a' photo && test ! -e new && echo ."
+	local damage="$enter && echo bad | tee config new ../../other && rm photo && echo bad >>db"
+	from_backup=$(commands_of 'Roll a volume back from a backup')
+	type_on n1 'raftfsctl limits --history-interval 1s'
+	type_on n2 "$enter && echo good >config && install -o 1000 -m 640 config photo &&
+		seq 200000 | dd of=db bs=1M iflag=fullblock"
+	type_lines "$(head -n 1 <<<"$from_backup")"
+	# The damage must begin in a later interval of the history.
+	good_time=$((EPOCHSECONDS + 2))
+	eventually n1 "((EPOCHSECONDS >= $good_time))"
+	type_on n2 "$damage"
+
+	type_lines "$(commands_of 'Roll a volume back' |
+		sed "s/2026-12-30T14:00Z/$(date -u -d "@$good_time" +%FT%TZ)/")"
+	[[ $SAID == *warning*db* ]] || fail "no warning names the large file: $SAID"
+	gives n3 "$small" $'good\ngood\n1000 640\n.'
+	gives n3 "$enter && tail -q -n 1 db ../../other" $'bad\nbad'
+
+	type_on n2 "$damage"
+	type_lines "$(tail -n +2 <<<"$from_backup")"
+	gives n3 "$small" $'good\ngood\n1000 640\n.'
+	gives n3 "$enter && seq 200000 | cmp - db && cat ../../other" bad
+	gives n3 "$enter && df -h --output=size . | tail -n 1 | xargs" 100M
+}
