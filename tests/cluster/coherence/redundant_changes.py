@@ -43,6 +43,16 @@ def only_an_old_ctime_is_renewed(directory: Path, change: str) -> None:
         expect("the old ctime is renewed", os.fstat(fd).st_ctime_ns > before, True)
 
 
+def chmod_undoes_that_of_another_node(directory: Path) -> None:
+    """HERE learns of a commit later than THERE, so its own chmod looks redundant at first."""
+    path = new_file(directory)
+    with opened(HERE / path) as here, opened(THERE / path) as there:
+        for _ in range(100):
+            os.fchmod(there, 0o666)
+            os.fchmod(here, 0o644)
+            expect("the mode", os.fstat(there).st_mode & 0o777, 0o644)
+
+
 def leader_does_not_rely_on_its_lease(directory: Path) -> None:
     """THERE is a soft mount."""
     followers = HERE.daemon(), THIRD.daemon()
@@ -69,4 +79,5 @@ def it_fails_after_a_lost_lock(directory: Path) -> None:
 
 THERE.lead()
 play_all([*((only_an_old_ctime_is_renewed, change) for change in CHANGES),
-          it_fails_after_a_lost_lock, leader_does_not_rely_on_its_lease])
+          chmod_undoes_that_of_another_node, it_fails_after_a_lost_lock,
+          leader_does_not_rely_on_its_lease])
