@@ -72,7 +72,7 @@ leader flock.p50 900
 glusterfs flock.p50 1000
 END
 output=$(report show "$scratch/results" >/dev/null && tr -s ' ' <"$scratch/report.md")
-report_has '| 40 | 50 | each node writes a byte about three times |'
+report_has '| 40 | 50 | flushes and compactions compete with the log for the disk |'
 report_has '| 900 | 1,000 | |'
 report_has '| ≥ 0.85 x floor of two copies | 0.5 | perhaps missed |'
 

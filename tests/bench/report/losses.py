@@ -15,7 +15,7 @@ REASONS = {
     "each lock and each write is synced": ("sqlite",),
     "the commit is synced on a majority": ("wal-insert",),
     "each write is synced, and not only the last": ("large-write",),
-    "each node writes a byte about three times": ("large-dsync",),
+    "flushes and compactions compete with the log for the disk": ("large-dsync",),
 }
 
 
