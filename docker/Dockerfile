@@ -11,7 +11,8 @@ WORKDIR /src
 COPY packaging/deps.sh packaging/
 RUN packaging/deps.sh build deb
 COPY . .
-RUN DEB_BUILD_OPTIONS=noautodbgsym make deb
+# The package is stripped, so debug information would only slow the build.
+RUN DEB_BUILD_OPTIONS=noautodbgsym DEB_CFLAGS_STRIP=-g make deb
 
 FROM debian:12-slim
 COPY --from=build /src/build/raftfs_*.deb /tmp/

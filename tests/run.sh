@@ -385,8 +385,11 @@ group_posix() {
 	build posix/build "${DAEMONS[@]}" || return
 	queue_scripts posix tests/posix
 }
+# Each of them compiles raftfs. The long ones would also compete for the engine's cache.
 group_docker() {
-	queue_scripts docker tests/docker
+	local slots=$CORE
+	[ -z "$LONG" ] || slots=$WHOLE
+	SCRIPT=$slots queue_scripts docker tests/docker
 }
 # Engines and kubelets keep a core busy.
 queue_containers() { # GROUP DIRECTORY
