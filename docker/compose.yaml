@@ -1,28 +1,42 @@
 # SPDX-License-Identifier: Apache-2.0
-# Three nodes of raftfs, each with its own mount at /mnt/raftfs.
+# Three nodes of raftfs, each with its own mount at /mnt/raftfs. See docs/tutorial.md.
 #
-#   (umask 077; head -c 32 /dev/urandom | base64 >secret)
-#   docker compose up --build --detach        (or docker-compose)
+#   docker compose up --build --wait
 #   docker compose exec n1 sh -c 'echo v >/mnt/raftfs/key'
 #   docker compose exec n2 cat /mnt/raftfs/key
 #
-# The secret lets the nodes found an encrypted cluster; RAFTFS_SECRET may name another
-# file. SYS_PTRACE is for some kinds of appends: see raftfs(7), DETAILS.
-# With AppArmor, mounting also needs security_opt apparmor:unconfined.
+# The nodes create an encrypted cluster with a shared secret, which the first of them writes
+# to the volume `secret`. To use a file of your own, set RAFTFS_SECRET to its path, such as
+# ./secret. The secret only admits new nodes, so an existing cluster runs with either.
 
 x-node: &node
   image: raftfs
-  build:
-    context: ..
-    dockerfile: docker/Dockerfile
+  pull_policy: never
   devices:
     - /dev/fuse
   cap_add:
-    - SYS_ADMIN
-    - SYS_PTRACE
-  networks:
+    - SYS_ADMIN # for mounting
+    - SYS_PTRACE # for some kinds of appends: see raftfs(7), DETAILS
+  security_opt: # the default profiles of AppArmor and SELinux forbid mounting
+    - apparmor=unconfined
+    - label=disable
+  entrypoint:
+    - sh
+    - -ec
+    - |
+      secret=/secret
+      if [ -d /secret ]; then
+        secret=/secret/secret
+        flock /secret sh -c "test -s $$secret || raftfsctl secret >$$secret"
+      fi
+      install -D -m 600 $$secret /run/secrets/raftfs
+      exec raftfs -f --supervise "$$@"
     - raftfs
-  secrets:
+  healthcheck: # it reads through the mount, so a healthy node is ready for the first write
+    test: "grep -qx 'quorum: yes' /mnt/raftfs/.raftfs/status"
+    interval: 2s
+    start_period: 60s
+  networks:
     - raftfs
   restart: unless-stopped
   stop_grace_period: 15s
@@ -30,22 +44,28 @@ x-node: &node
 services:
   n1:
     <<: *node
+    build: # only here, so that the image is built once
+      context: ..
+      dockerfile: docker/Dockerfile
     hostname: n1
     command: --id n1 --listen 0.0.0.0:7000 --secret /run/secrets/raftfs --peers n1=n1:7000,n2=n2:7000,n3=n3:7000 /mnt/raftfs
     volumes:
       - n1:/var/lib/raftfs
+      - ${RAFTFS_SECRET:-secret}:/secret
   n2:
     <<: *node
     hostname: n2
     command: --id n2 --listen 0.0.0.0:7000 --secret /run/secrets/raftfs --peers n1=n1:7000,n2=n2:7000,n3=n3:7000 /mnt/raftfs
     volumes:
       - n2:/var/lib/raftfs
+      - ${RAFTFS_SECRET:-secret}:/secret
   n3:
     <<: *node
     hostname: n3
     command: --id n3 --listen 0.0.0.0:7000 --secret /run/secrets/raftfs --peers n1=n1:7000,n2=n2:7000,n3=n3:7000 /mnt/raftfs
     volumes:
       - n3:/var/lib/raftfs
+      - ${RAFTFS_SECRET:-secret}:/secret
 
 networks:
   raftfs:
@@ -54,7 +74,4 @@ volumes:
   n1:
   n2:
   n3:
-
-secrets:
-  raftfs:
-    file: ${RAFTFS_SECRET:-./secret}
+  secret:

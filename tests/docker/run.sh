@@ -22,7 +22,7 @@ NETWORK=${PROJECT}_raftfs
 
 compose() {
 	# shellcheck disable=SC2086 # it may be two words
-	timeout 120 $COMPOSE --project-name "$PROJECT" \
+	timeout $((120 * SLOW)) $COMPOSE --project-name "$PROJECT" \
 		--file docker/compose.yaml "$@"
 }
 
@@ -47,7 +47,7 @@ check() { # NAME COMMAND...
 
 container() { echo "${CONTAINER[$1]}"; }
 in_node() { # NODE SHELL-TEXT: runs it with bash, because dash does not print the errno
-	timeout "${LIMIT:-30}" docker exec "$(container "$1")" bash -c "$2"
+	timeout $((${LIMIT:-30} * SLOW)) docker exec "$(container "$1")" bash -c "$2"
 }
 # Runs a command and prints its output, then a line "EXIT-CODE MILLISECONDS".
 # The time is taken in the container, without that of docker.
@@ -102,7 +102,7 @@ leader_is_found() { # sets LOST to the leader, which is lost next
 returns_within() { # MS NODE SHELL-TEXT: it succeeds in that time
 	local rc took
 	read -r rc took <<<"$(timed "$2" "{ $3; } >/dev/null 2>&1")"
-	echo "  $2: $3: exit code ${rc:-unknown} after ${took:-more than 30000} ms"
+	echo "  $2: $3: exit code ${rc:-unknown} after ${took:-too many} ms"
 	[ "$rc" = 0 ] && [ "$took" -le "$1" ]
 }
 
@@ -138,7 +138,7 @@ trees_are_equal() {
 build_image() {
 	# The legacy builder is always available, and finds images that exist
 	# only here.
-	DOCKER_BUILDKIT=0 timeout 600 docker build --network host \
+	DOCKER_BUILDKIT=0 timeout $((600 * SLOW)) docker build --network host \
 		--tag raftfs --file docker/Dockerfile . >"$WORK/build.log" 2>&1 || {
 		tail -n 30 "$WORK/build.log"
 		return 1
@@ -339,8 +339,12 @@ newcomer_counts() {
 		wait_for 60 is_healthy n3 && wait_for 10 reads n3 two two
 }
 
+# The new containers get a secret file, as users of the releases up to 0.4.0 have one.
 data_outlives_containers() {
-	compose down --timeout 15 >/dev/null 2>&1 && start_all && all_read news back
+	compose down --timeout 15 >/dev/null 2>&1 || return 1
+	export RAFTFS_SECRET=$WORK/secret
+	(umask 077 && head -c 32 /dev/urandom | base64 >"$RAFTFS_SECRET")
+	start_all && all_read news back
 }
 
 # The layers are cached by now. tests/containers/example.sh has the other promises.
@@ -361,8 +365,6 @@ declare -A CONTAINER
 compose_find
 engine_begin "$@"
 WORK=$TMPDIR
-export RAFTFS_SECRET=$WORK/secret
-(umask 077 && head -c 32 /dev/urandom | base64 >"$RAFTFS_SECRET")
 check 'the image builds' build_image
 [ "$FAILED" = 1 ] || check 'three containers become a healthy cluster' start_all
 [ "$FAILED" = 0 ] || finish
@@ -378,6 +380,7 @@ check 'what was acknowledged is on every node, once' load_is_everywhere
 check 'an open file outlives a crash of the daemon' mount_outlives_daemon
 check 'SIGTERM ends a container cleanly' stops_cleanly
 check 'data outlives the containers' data_outlives_containers
+check 'RAFTFS_SECRET names the secret' gives n2 'cat /run/secrets/raftfs' "$(<"$WORK/secret")"
 check 'all trees are equal' trees_are_equal
 [ -n "${LONG:-}" ] || finish
 
