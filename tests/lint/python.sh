@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# python.sh - flake8 finds nothing in the tests that are written in Python, and
-# the type annotations of the benchmark and the checker are complete and right.
+# python.sh - flake8 finds nothing in the Python code, and the type annotations
+# of the benchmark, the checker and the packaging are complete and right.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
@@ -9,8 +9,8 @@ for tool in flake8 mypy; do
 	command -v "$tool" >/dev/null || { echo "$tool is not installed"; exit 77; }
 done
 status=0
-flake8 --isolated --max-line-length=100 tests || status=1
-for directory in tests/bench tests/posix/checker; do
+flake8 --isolated --max-line-length=100 tests packaging || status=1
+for directory in tests/bench tests/posix/checker packaging; do
 	mypy --config-file= --cache-dir=/dev/null --strict "$directory" || status=1
 done
 exit "$status"

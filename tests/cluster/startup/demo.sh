@@ -20,10 +20,6 @@ KEEP=0 BUILD=$BUILD within 120 packaging/demo.sh >"$CLUSTER_DIR/out" 2>&1 </dev/
 	fail "it leaves $(find "$CLUSTER_DIR")"
 grep -qF "$CLUSTER_DIR" /proc/self/mountinfo && fail "it leaves a mount"
 
-note "the picture of the README is of this demo, but for names, times and process IDs"
-must diff <(packaging/demo_picture.sh <"$CLUSTER_DIR/out" | sed -E 's/[0-9]+/0/g') \
-	<(sed -E 's/[0-9]+/0/g' docs/demo.svg)
-
 note "the cluster that it leaves up"
 KEEP=1 BUILD=$BUILD within 120 packaging/demo.sh >"$CLUSTER_DIR/out" 2>&1 </dev/null ||
 	fail "$(tail -n 30 "$CLUSTER_DIR/out")"

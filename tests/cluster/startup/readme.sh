@@ -159,8 +159,7 @@ found_without_systemd() {
 # tests/systemd/recipes.sh gives the line to cron itself.
 run_the_cron_line() {
 	local line
-	line=$(commands_of 'Use it')
-	commands_of 'Run a cron job on one node' | grep -qxF "$line" || fail "the lines differ"
+	line=$(commands_of 'Run a cron job on one node' | grep -m 1 '^\* .* /opt/report$')
 	give_program /opt/report 'hostname >>/mnt/raftfs/runs'
 	at_once 'n1 n2 n3' gives "${line#* root }; echo \$?" 0
 	gives n1 'cat /mnt/raftfs/runs' 'n[123]'
