@@ -157,7 +157,7 @@ static void follow_catch_up(struct kv *kv, const struct node_status *s)
 		recent_did(RECENT_CATCH_UP, s->raft.self + e->catch_up_to,
 			   "%s caught up from log index %" PRIu64
 			   " to %" PRIu64,
-			   kv->name, e->catch_up_from, e->catch_up_to);
+			   kv->name, e->catch_up_from, s->raft.commit);
 	}
 }
 

@@ -18,6 +18,7 @@ enum {
 
 struct log_row {
 	const json_t *member; /* of the status */
+	bool is_self;
 	const char *role;
 	long long term, last, commit, applied; /* or UNKNOWN */
 	struct progress snapshot; /* its total is 0 if there is none */
@@ -31,6 +32,13 @@ struct layout {
 };
 
 /* --- What is known of a member -------------------------------------------- */
+
+/* A new node's own configuration lists it as invited until it has caught up. */
+static bool is_self(const struct sample *s, const json_t *m)
+{
+	return strcmp(sample_text(m, "name"), sample_text(s->status, "name")) ==
+	       0;
+}
 
 /* Return what the member says about itself, or NULL. The last report of a member that is
  * down still tells where its log ended. */
@@ -49,7 +57,7 @@ static const json_t *report_of(const struct sample *s, const json_t *m)
 			return r;
 		}
 	}
-	return sample_flag(m, "self") ? s->status : NULL;
+	return is_self(s, m) ? s->status : NULL;
 }
 
 /* Without a report, only a leader knows something: what the member has acknowledged. */
@@ -57,13 +65,16 @@ static struct log_row row_of(const struct sample *s, const json_t *m)
 {
 	const json_t *report = report_of(s, m);
 	long long match = sample_number(m, "match");
-	struct log_row r = {m,
-			    member_role(s, m),
-			    UNKNOWN,
-			    match > 0 ? match : UNKNOWN,
-			    UNKNOWN,
-			    UNKNOWN,
-			    {.task = PROGRESS_SNAPSHOT}};
+	struct log_row r = {
+		.member = m,
+		.is_self = is_self(s, m),
+		.role = member_role(s, m),
+		.term = UNKNOWN,
+		.last = match > 0 ? match : UNKNOWN,
+		.commit = UNKNOWN,
+		.applied = UNKNOWN,
+		.snapshot.task = PROGRESS_SNAPSHOT,
+	};
 
 	if (report == NULL) {
 		return r;
@@ -73,7 +84,11 @@ static struct log_row row_of(const struct sample *s, const json_t *m)
 		MAX(sample_number(report, "last"), member_is_up(m) ? 0 : match);
 	r.commit = sample_number(report, "commit");
 	r.applied = sample_number(report, "applied");
-	if (member_is_up(m)) {
+	if (report == s->status) {
+		if (!metrics_transfer(s->metrics, &r.snapshot)) {
+			r.snapshot.total = 0;
+		}
+	} else if (member_is_up(m)) {
 		r.snapshot.done =
 			(uint64_t)sample_number(report, "snapshot_done_bytes");
 		r.snapshot.total =
@@ -210,7 +225,7 @@ static void add_row(struct page *p, const struct log_row *r,
 	add_number(p, l->index_columns + 1, lag_of(r, l));
 	buffer_printf(&p->text, "\n");
 	/* The progress of this node itself is at the top of the page. */
-	if (r->snapshot.total > 0 && !sample_flag(r->member, "self")) {
+	if (r->snapshot.total > 0 && !r->is_self) {
 		buffer_printf(&p->text, "  ");
 		progress_text(r->snapshot, MAX(p->columns, 3) - 2, &p->text);
 		buffer_printf(&p->text, "\n");

@@ -38,7 +38,8 @@ void member_add_state(struct page *p, const json_t *m, int columns,
 		      const char *activity)
 {
 	if (strcmp(sample_text(m, "standing"), "invited") == 0) {
-		page_cell(p, TONE_PLAIN, columns, "-");
+		page_cell(p, TONE_PLAIN, columns,
+			  activity != NULL ? activity : "-");
 	} else if (sample_flag(m, "diverged")) {
 		page_cell(p, TONE_BAD, columns, "diverged");
 	} else if (!member_is_up(m)) {

@@ -24,7 +24,7 @@ wait_for 30 hands_over || fail "no transfer in: $(cat "$CLUSTER_DIR/shown")"
 note "logs, members and files, seen from a follower"
 must wait_for 20 ctl 1 set $'/odd\e[2J\n\x05\xc2\x9b\xff' value
 must wait_for 20 ctl 1 member add n4 "${ADDR[1]%:*}:1" --learner
-await_top "$(follower)" '^n'{1,2,3}' +(leader|follower) +up +[0-9]+  \[#+ +\] +[0-9]+ +0$' \
+await_top 3 '^n'{1,2,3}' +(leader|follower) +up +[0-9]+  \[#+ +\] +[0-9]+ +0$' \
 	'n1 (created|wrote) /odd\\033\[2J\\012\\005\\302\\233\\377 \(index [0-9]+\)$' \
 	'membership change: n4 is now invited$'
 LC_ALL=C lacks '[^ -~]'

@@ -30,6 +30,7 @@ shows "$bar"
 shows 'it is catching up: see raftfsctl top'
 must ctl 2 top >"$CLUSTER_DIR/shown"
 shows "^$bar"
+shows '^n2 +[a-z]+ +snapshot +[0-9]+  \[\.+ '
 await_top 1 '^n2 +learner +snapshot ' "^  $bar"
 await_metric 1 'member_lag_entries{member="n2"}' -ge 64
 await_metric 2 lag_entries -ge 64

@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 old=$(tests/lib/sh/released.sh 0.4.0) || { rc=$?; echo "$old"; exit "$rc"; }
 cluster_begin 3
-RAFTFS=$old/raftfs cluster_start
+RAFTFS=$old/raftfs cluster_start --reads fresh
 for n in 2 3; do
 	must node_stop "$n"
 	node_start "$n"
