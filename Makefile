@@ -172,7 +172,7 @@ help: ## print this list
 fmt: ## format the sources in place
 	clang-format -i $$(git ls-files '*.c' '*.h')
 clean: ## remove everything built
-	rm -rf build build-*
+	rm -rf build build-* docs/playground/cores.js
 .PHONY: all deps demo install uninstall deb dist portable help fmt clean
 
 -include tests/tests.mk

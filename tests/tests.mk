@@ -3,7 +3,8 @@
 # includes this file if it exists.
 
 # With any goal but those of users, a warning is an error, also in what is built already.
-USER_GOALS = all deps demo install uninstall deb dist portable help fmt clean $(BUILD)/raftfs%
+USER_GOALS = all deps demo install uninstall deb dist portable help fmt clean $(BUILD)/raftfs% \
+	playground
 export STRICT ?= $(if $(filter-out $(USER_GOALS),$(MAKECMDGOALS)),yes)
 WARNED := $(basename $(shell find $(BUILD) -name '*.o.warned' 2>/dev/null))
 ifneq ($(STRICT),)
@@ -48,7 +49,7 @@ quick-unit-list:
 
 # The simulator, the scenarios, the explorer, and the programs that test scripts run.
 mains_in = $(call programs_of,$(filter-out %_test.c,$(shell grep -l '^int main' $(1)/*.c)))
-include $(wildcard tests/*/*.mk)
+include $(wildcard tests/*/*.mk docs/playground/*.mk)
 
 # --- Running: tests/run.sh does the work -------------------------------------------
 RUN = BUILD=$(BUILD) tests/run.sh
@@ -91,7 +92,7 @@ fuzz: ## feed random input to every decoder; SECONDS_EACH=
 	@BUILD=$(BUILD) tests/fuzz/run.sh
 headers: ## check that every header compiles by itself
 	@BUILD=$(BUILD) tests/check/headers.sh
-lint: ## clang-tidy, shellcheck, flake8 and mypy, over the product and the tests
+lint: ## clang-tidy, shellcheck, flake8, mypy, eslint and tsc, over the product and the tests
 	@packaging/deps.sh build lint
 	@LONG= $(RUN) lint
 lint-flags: $(PROTO_H)

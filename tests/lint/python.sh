@@ -10,7 +10,7 @@ for tool in flake8 mypy; do
 done
 status=0
 flake8 --isolated --max-line-length=100 tests packaging || status=1
-for directory in tests/bench tests/posix/checker packaging; do
+for directory in tests/bench tests/posix/checker tests/cluster/playground packaging; do
 	mypy --config-file= --cache-dir=/dev/null --strict "$directory" || status=1
 done
 exit "$status"

@@ -32,7 +32,7 @@ export -f examine
 mkdir -p "$BUILD/lint" || exit 1
 sources=("$@")
 [ $# -gt 0 ] ||
-	mapfile -t sources < <(find base proto raft kv fs packaging tests -name '*.c' | sort)
+	mapfile -t sources < <(find base proto raft kv fs docs packaging tests -name '*.c' | sort)
 rc=0
 printf '%s\n' "${sources[@]}" |
 	xargs --max-procs="${JOBS:-$(nproc)}" -I {} bash -c 'examine "$1"' bash {} || rc=1

@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: Apache-2.0
+# playground.mk - compiles the Raft core to WebAssembly: once unchanged, and once with each bug
+# that the page offers. tests/tests.mk includes this file, because the driver and the bugs are
+# those of the tests.
+PLAYGROUND = $(BUILD)/playground
+PLAYGROUND_BUGS := $(shell sed -n 's/^\tpatch: "\(.*\)",$$/\1/p' docs/playground/bugs.js)
+PLAYGROUND_PATCHES = $(PLAYGROUND_BUGS:%=tests/sim/mutants/%.patch)
+WASM_SOURCES = $(SOURCES_raft) $(wildcard docs/playground/*.c) \
+	$(patsubst %,tests/lib/models/core_cluster%.c,_members _network _snap _step) \
+	tests/lib/models/core_cluster.c
+WASM_OBJECTS = $(WASM_SOURCES:%.c=$(PLAYGROUND)/%.o)
+WASM_CC = clang --target=wasm32-wasi -std=c11 -D_GNU_SOURCE -I. -Os -mbulk-memory \
+	-fno-strict-aliasing $(filter-out -Wconversion,$(WARNINGS)) $(LENIENT)
+# The C library supplies only malloc() and mem*(). Without -O0, clang looks for wasm-opt.
+WASM_LINK = clang --target=wasm32-wasi -O0 -nostdlib -o $@ \
+	-Wl,--no-entry,--strip-all,--stack-first,-z,stack-size=1048576
+
+playground: ## build docs/playground/index.html, on which the Raft core runs in a browser
+	@packaging/deps.sh playground
+	@$(MAKE) --no-print-directory --silent $(PLAYGROUND)/cores.js
+	@install --compare --mode=644 $(PLAYGROUND)/cores.js docs/playground
+	@echo "Open this page in a browser: file://$(CURDIR)/docs/playground/index.html"
+.PHONY: playground
+
+$(WASM_OBJECTS): $(PLAYGROUND)/%.o: %.c
+	@mkdir -p $(@D)
+	$(Q)$(WASM_CC) -MMD -MP -c -o $@ $<
+$(PLAYGROUND)/correct.wasm: $(WASM_OBJECTS)
+	$(Q)$(WASM_LINK) $^ -lc
+
+# A patch must change exactly one source, which then replaces its original.
+PATCHED = $(shell sed -n 's|^+++ b/||p' $<)
+$(PLAYGROUND)/%.wasm: tests/sim/mutants/%.patch $(WASM_OBJECTS)
+	$(if $(filter-out 1,$(words $(PATCHED))),$(error $< must change exactly one source))
+	$(Q)patch --quiet --force --output=$(@:.wasm=.c) $(PATCHED) $<
+	$(Q)$(WASM_CC) -c -o $(@:.wasm=.o) $(@:.wasm=.c)
+	$(Q)$(WASM_LINK) $(@:.wasm=.o) $(filter-out $< $(PLAYGROUND)/$(PATCHED:.c=.o),$^) -lc
+
+# A page that is opened from a local file can load scripts, but cannot fetch other files.
+$(PLAYGROUND)/cores.js: $(patsubst %,$(PLAYGROUND)/%.wasm,correct $(PLAYGROUND_BUGS)) \
+		$(PLAYGROUND_PATCHES) docs/playground/bugs.js
+	$(Q){ echo 'const BUILT = {'; for file in $(filter-out %.js,$^); do \
+		echo "\"$${file##*/}\": \"$$(base64 --wrap=0 $$file)\","; done; echo '};'; } >$@.new
+	@mv $@.new $@

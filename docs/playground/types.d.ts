@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The data that the scripts share. Times are simulated milliseconds. Nodes count from 1. */
+
+/** The modules and patches in base64, by file name. `make playground` writes them to cores.js. */
+declare const BUILT: Record<string, string>;
+
+interface Entry { kind: "write" | "no-op" | "config" | "joint"; term: number; value: number }
+
+interface RaftNode {
+	id: number;
+	role: "follower" | "pre-candidate" | "candidate" | "leader" | "down";
+	term: number; vote: number; leader: number;
+	/** log[0] is entry 1. The entries up to `base` stand for the snapshot. */
+	log: Entry[];
+	base: number; saved: number; commit: number; applied: number;
+	diskJobs: number;
+	/** When the next timer expires. */
+	deadline: number;
+	/** The configuration in force. Each set has bit i for node i. */
+	membersIndex: number; voters: number; outgoing: number; learners: number;
+}
+
+/** See raft/message.h. `index` and `logTerm` are its `pos`. */
+interface Message {
+	handle: number; kind: string; from: number; to: number;
+	term: number; index: number; logTerm: number; last: number; reject: number;
+	/** The network adds these. A message that is held back is due at Infinity. */
+	id: number; sent: number; due: number;
+}
+
+interface RoleChange { node: number; reason: string }
+/** `committed` is the highest index that was committed when the read began. */
+interface Read { node: number; failed: number; index: number; committed: number }
+interface Records { node: RaftNode[]; message: Message[]; role: RoleChange[]; read: Read[] }
+
+/** A name and its arguments, which are nodes or the id of a message. */
+type Command = [
+	"deliver" | "drop" | "hold" | "release" | "duplicate" | "tick" | "timeout" | "sync" |
+	"crash" | "restart" | "compact" | "write" | "read" | "cut" | "mend" | "isolate" | "heal" |
+	"add" | "promote" | "leave" | "begin",
+	...number[]
+];
+
+/** The whole cluster after one command. Frames never change, and share their parts. */
+interface Frame {
+	command: Command;
+	now: number;
+	nodes: RaftNode[];
+	messages: Message[];
+	cuts: string[];
+	/** The reads that this command has completed. */
+	reads: Read[];
+	text: string;
+	isNotable: boolean;
+	/** Why each broken invariant is broken, by its name. */
+	broken: Record<string, string>;
+}
+
+/** The seed decides the election timeouts. */
+interface Setup { size: number; seed?: number; messageEntries?: number }
+interface Chapter { text: string; end: number }
+interface Story extends Setup {
+	id: string;
+	title: string;
+	/** The heading in docs/learn-raft.md. */
+	section: string;
+	/** Of a bug: its name in tests/sim/mutants, and what it does. */
+	patch?: string;
+	about?: string;
+	play(s: Director): void;
+}
