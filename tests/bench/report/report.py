@@ -182,10 +182,6 @@ def readme_text(results: Results) -> str:
         words.append(f"For every system a sync is slowed to {sync}, as on a consumer SSD.")
     if "moosefs" in peers:
         words.append("MooseFS does not wait for its disks, even in fsync.")
-    far = [amount(results, role, "overwrite-20ms.p50") for role in RAFTFS]
-    if all(far):
-        words.append(f"With a fast disk and round trips of 20 ms, an overwrite takes {far[0]} "
-                     f"on the leader and {far[1]} on a follower.")
     return "\n\n".join([explained_table(results, head, rows), *footnote(results),
                         fill(" ".join(words), 92)])
 
