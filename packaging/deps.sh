@@ -51,7 +51,7 @@ declare -A sets=(
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
 		qemu-system-x86 qemu-user kmod pebble redis-server python3-plyvel podman
-		resource-agents psmisc'
+		resource-agents psmisc openssh-client openssh-server'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )
 # Docker may be installed from another source, and Debian's packages
@@ -119,6 +119,7 @@ declare -A services=(
 	[prometheus]='prometheus.service'
 	[prometheus-node-exporter]='prometheus-node-exporter.service'
 	[nfs-ganesha]='nfs-ganesha.service nfs-ganesha-lock.service'
+	[openssh-server]='ssh.service ssh.socket'
 	[rpcbind]='rpcbind.service rpcbind.socket'
 	[redis-server]='redis-server.service'
 	[resource-agents]='logd.service'
