@@ -39,10 +39,10 @@ _raftfsctl_words() { # PROGRAM WORD PREVIOUS: prints what may come next
 		[[ $3 != -- || ! ${COMP_WORDS[i]} =~ ^(run|register|update)$ ]] ||
 			compgen -c -- "$2" | sort -u
 	elif [[ $2 == -* && ${COMP_WORDS[i]} == snapshot ]]; then
-		"$1" snapshot --help 2>/dev/null | tr '|' '\n' |
+		"$1" snapshot --help 2>/dev/null | sed '/^$/q' | tr '|' '\n' |
 			grep -F -- " ${COMP_WORDS[i + 1]} " | _raftfs_options
 	elif [[ $2 == -* ]]; then
-		"$1" "${COMP_WORDS[i]}" --help 2>/dev/null | sed 's/\[--data[^]]*\]//' |
+		"$1" "${COMP_WORDS[i]}" --help 2>/dev/null | sed 's/\[--data[^]]*\]//; /^$/q' |
 			_raftfs_options
 	else
 		case ${COMP_WORDS[*]:i:COMP_CWORD-i} in

@@ -13,7 +13,9 @@
 #include "base/bytes.h"
 #include "base/check.h"
 
-enum { CLI_OPTIONS_MAX = 8 };
+enum { CLI_OPTIONS_MAX = 8, CLI_TERMS_MAX = 8, CLI_EXAMPLES_MAX = 2 };
+
+#define CLI_JSON_HELP "print JSON instead of text"
 
 /* The usual values of timeout_s. */
 enum {
@@ -49,6 +51,13 @@ enum cli_syntax {
 struct cli_option {
 	const char *name; /* "--since", or a letter such as "-0" */
 	int has_arg;	  /* no_argument or required_argument */
+	const char *help; /* one phrase; the usage names the value */
+};
+
+/* An argument or a subcommand that the help explains. */
+struct cli_term {
+	const char *name;
+	const char *help;
 };
 
 struct arguments;
@@ -59,6 +68,8 @@ struct cli_command {
 	enum cli_group group;
 	const char *usage; /* its lines have at most 69 columns */
 	const char *help;  /* one phrase, without a line break */
+	struct cli_term terms[CLI_TERMS_MAX];
+	const char *examples[CLI_EXAMPLES_MAX];	    /* without "raftfsctl " */
 	struct cli_option options[CLI_OPTIONS_MAX]; /* besides --help and -h */
 	enum cli_syntax syntax;
 	size_t args_max;

@@ -379,6 +379,10 @@ const struct cli_command cli_apply = {
 	.usage = "DIRECTORY PATH",
 	.help = "replace the content of PATH by that of a local directory, in "
 		"one step",
+	.terms = {{"DIRECTORY", "the directory on this machine to copy"},
+		  {"PATH", "the directory in the tree; unlike with cp -r, "
+			   "everything else in it is removed"}},
+	.examples = {"apply ./conf /app/conf"},
 	.args_max = 2,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_apply,

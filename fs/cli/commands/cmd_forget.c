@@ -65,7 +65,10 @@ const struct cli_command cli_forget = {
 	.help = "drop and erase the old versions of a file, or of all files "
 		"below "
 		"a directory",
-	.options = {{"--wait", no_argument}},
+	.examples = {"forget --wait /tls/old.key"},
+	.options = {{"--wait", no_argument,
+		     "wait until all members have erased the content from "
+		     "their disks"}},
 	.args_max = 1,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_forget,

@@ -2,7 +2,8 @@
 /* The commands help and version.
  *
  * The completion for bash reads the help. It takes each line that begins with two
- * spaces and a lower-case word for a command. */
+ * spaces and a lower-case word for a command. It takes the options of a command from
+ * the lines before the first empty one. */
 #include <stdio.h>
 #include <string.h>
 
@@ -49,6 +50,19 @@ static size_t fit(const char *text)
 	return (size_t)(space - text);
 }
 
+/* Finish a line that has `column` characters, and wrap the text. */
+static void print_phrase(const char *text, int column)
+{
+	while (*text != '\0') {
+		int size = (int)fit(text);
+
+		column = move_to(HELP_COLUMN, column);
+		column += printf("%.*s", size, text);
+		text += size + (text[size] == ' ');
+	}
+	putchar('\n');
+}
+
 static void print_command(const struct cli_command *command)
 {
 	int column = printf("  %s", command->name);
@@ -60,14 +74,43 @@ static void print_command(const struct cli_command *command)
 		column += printf("%.*s", size, line);
 		line += size + (line[size] == '\n');
 	}
-	for (const char *line = command->help; *line != '\0';) {
-		int size = (int)fit(line);
+	print_phrase(command->help, column);
+}
 
-		column = move_to(HELP_COLUMN, column);
-		column += printf("%.*s", size, line);
-		line += size + (line[size] == ' ');
+static void print_option(const struct cli_command *command,
+			 const struct cli_option *option)
+{
+	const char *text = option->name;
+	size_t size = strlen(text);
+
+	if (option->has_arg == required_argument) {
+		text = strstr(command->usage, option->name);
+		CHECK(text != NULL);
+		size += 1 + strcspn(text + size + 1, " ]");
 	}
-	putchar('\n');
+	print_phrase(option->help, printf("    %.*s", (int)size, text));
+}
+
+static void print_details(const struct cli_command *c)
+{
+	if (c->terms[0].name != NULL || c->options[0].name != NULL) {
+		putchar('\n');
+	}
+	for (size_t i = 0; i < CLI_TERMS_MAX && c->terms[i].name; i++) {
+		print_phrase(c->terms[i].help,
+			     printf("    %s", c->terms[i].name));
+	}
+	for (size_t i = 0; i < CLI_OPTIONS_MAX && c->options[i].name; i++) {
+		print_option(c, &c->options[i]);
+	}
+	if (strstr(c->usage, "PATH") != NULL) {
+		puts("\nPATH begins at the root of the tree: /a is the file "
+		     "MOUNTPOINT/a.");
+	}
+	printf("\nExample%s:\n", c->examples[1] != NULL ? "s" : "");
+	for (size_t i = 0; i < CLI_EXAMPLES_MAX && c->examples[i]; i++) {
+		printf("    raftfsctl %s\n", c->examples[i]);
+	}
 }
 
 static void print_all(void)
@@ -93,7 +136,9 @@ static void print_all(void)
 	     "  --socket PATH   its socket (DIR/control)\n"
 	     "  MOUNTPOINT      ask the daemon that serves this mount\n"
 	     "  -h, --help      this text\n"
-	     "  -V, --version   the version");
+	     "  -V, --version   the version\n"
+	     "\nEach command explains its options and has an example:\n"
+	     "    raftfsctl status --help");
 }
 
 static int refuse(const char *name)
@@ -121,7 +166,8 @@ static int run_help(const struct arguments *a)
 	}
 	puts(SYNOPSIS);
 	print_command(command);
-	printf("See: man raftfsctl-%s\n", command->name);
+	print_details(command);
+	printf("\nThe full manual is raftfsctl-%s(8).\n", command->name);
 	return error_check_stdout();
 }
 
@@ -130,6 +176,7 @@ const struct cli_command cli_help = {
 	.group = CLI_OFFLINE,
 	.usage = "[COMMAND]",
 	.help = "show the usage of all commands, or of one",
+	.examples = {"help apply"},
 	.args_max = 2, /* as in `help member add` */
 	.yields_to_mount = true,
 	.run = run_help,
@@ -147,6 +194,7 @@ const struct cli_command cli_version = {
 	.group = CLI_OFFLINE,
 	.usage = "",
 	.help = "print the version of raftfsctl",
+	.examples = {"version"},
 	.yields_to_mount = true,
 	.run = run_version,
 };

@@ -133,6 +133,11 @@ const struct cli_command cli_init = {
 	.group = CLI_CLUSTER,
 	.usage = "[ADDRESS[:PORT]] [KEY=VALUE...]",
 	.help = "set up this machine as the first node of a new cluster",
+	.terms = {{"ADDRESS", "where other nodes reach this machine (default: "
+			      "the address of its default route, port 7000)"},
+		  {"KEY=VALUE", "a setting for raftfs.conf, such as id, data, "
+				"mountpoint or hard; see raftfs --help"}},
+	.examples = {"init", "init 10.0.1.1 id=n1 mountpoint=/srv/shared"},
 	.args_max = ARGS_MAX,
 	.yields_to_mount = true,
 	.timeout_s = CLI_QUICK_S,
@@ -144,6 +149,11 @@ const struct cli_command cli_join = {
 	.group = CLI_CLUSTER,
 	.usage = "INVITATION | - [KEY=VALUE...]",
 	.help = "set up this machine as the node that was invited",
+	.terms = {{"INVITATION", "what raftfsctl invite has printed on a "
+				 "member; - reads it from stdin"},
+		  {"KEY=VALUE", "a setting for raftfs.conf, such as data, "
+				"mountpoint or hard; see raftfs --help"}},
+	.examples = {"join - hard=yes <invitation.txt"},
 	.syntax = CLI_DASHED_ARGS,
 	.args_max = ARGS_MAX,
 	.yields_to_mount = true,

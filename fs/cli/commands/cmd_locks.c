@@ -8,7 +8,8 @@ const struct cli_command cli_locks = {
 	.group = CLI_FILES,
 	.usage = "[--json]",
 	.help = "show who holds file locks and who waits",
-	.options = {{"--json", no_argument}},
+	.examples = {"locks"},
+	.options = {{"--json", no_argument, CLI_JSON_HELP}},
 	.timeout_s = CLI_SLOW_S,
 	.run = run_plain,
 };

@@ -111,9 +111,13 @@ const struct cli_command cli_recover = {
 	.usage = "[--yes] [--again] [--id NAME] [--listen HOST:PORT]",
 	.help = "make a new cluster from a stopped node when the majority is "
 		"lost for good",
-	.options = {{"--yes", no_argument},
-		    {"--again", no_argument},
-		    {"--id", required_argument},
-		    {"--listen", required_argument}},
+	.examples = {"recover --listen 10.0.1.1:7000"},
+	.options = {{"--yes", no_argument, "do not ask for confirmation"},
+		    {"--again", no_argument,
+		     "recover even a node that is the only voter"},
+		    {"--id", required_argument,
+		     "refuse unless the node has this name"},
+		    {"--listen", required_argument,
+		     "give the node a new address"}},
 	.run = run_recover,
 };

@@ -50,6 +50,9 @@ const struct cli_command cli_register = {
 	.group = CLI_FILES,
 	.usage = "FILE VALUE|- [-- COMMAND...]",
 	.help = "keep a file on a mount for as long as a command runs",
+	.terms = {{"VALUE", "the content of the file; - reads it from stdin"}},
+	.examples = {"register /mnt/raftfs/web/n1 10.0.1.7:80 -- nginx -g "
+		     "'daemon off;'"},
 	.syntax = CLI_OPTIONS_FIRST,
 	.args_max = SIZE_MAX,
 	.yields_to_mount = true,

@@ -49,9 +49,17 @@ const struct cli_command cli_run = {
 	.usage = "[--wait DURATION] [--grace DURATION] [--cooldown DURATION]\n"
 		 "LOCKFILE -- COMMAND...",
 	.help = "run a command on one node at a time",
-	.options = {{"--wait", required_argument},
-		    {"--grace", required_argument},
-		    {"--cooldown", required_argument}},
+	.examples = {"run --wait 0 --cooldown 20h /mnt/raftfs/report.lock -- "
+		     "report"},
+	.options = {{"--wait", required_argument,
+		     "give up if the lock is not free within this time; with "
+		     "0, try once"},
+		    {"--grace", required_argument,
+		     "the time between SIGTERM and SIGKILL if the command must "
+		     "be stopped (default: 2s)"},
+		    {"--cooldown", required_argument,
+		     "do nothing if the last run on any node began less than "
+		     "this long ago"}},
 	.args_max = SIZE_MAX,
 	.yields_to_mount = true,
 	.works_through_mount = true,

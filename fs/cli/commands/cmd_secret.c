@@ -77,6 +77,8 @@ const struct cli_command cli_secret = {
 	.group = CLI_OFFLINE,
 	.usage = "[FILE]",
 	.help = "make a secret for the founders of a cluster",
+	.terms = {{"FILE", "create this file instead of writing to stdout"}},
+	.examples = {"secret ./secret"},
 	.args_max = 1,
 	.run = run_secret,
 };

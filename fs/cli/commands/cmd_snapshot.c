@@ -151,6 +151,16 @@ const struct cli_command cli_snapshot = {
 		 "ls [-0] FILE [PATH] | extract FILE PATH DESTINATION",
 	.help = "write a backup of this node's state; check one, list it or "
 		"copy files out of it, without a daemon",
+	.terms = {{"save", "write a backup, from which raftfs --restore FILE "
+			   "creates a new cluster"},
+		  {"verify", "check that a backup is complete and undamaged"},
+		  {"ls", "list a directory of a backup"},
+		  {"extract", "copy a file or a directory out of a backup"},
+		  {"--stdout", "with save: write the backup to stdout"},
+		  {"--json", "with verify: print JSON instead of text"},
+		  {"-0", "with ls: end each name with a NUL"}},
+	.examples = {"snapshot save /var/backups/tree",
+		     "snapshot extract /var/backups/tree /app ./app"},
 	.syntax = CLI_DASHED_ARGS,
 	.args_max = OPERANDS_MAX + 2,
 	.timeout_s = CLI_BULK_S,

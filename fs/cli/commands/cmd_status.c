@@ -15,7 +15,8 @@ const struct cli_command cli_status = {
 	.group = CLI_NODE,
 	.usage = "[--json]",
 	.help = "show the state of the node and its cluster",
-	.options = {{"--json", no_argument}},
+	.examples = {"status --json | jq -r .leader"},
+	.options = {{"--json", no_argument, CLI_JSON_HELP}},
 	.timeout_s = CLI_QUICK_S,
 	.run = run_plain,
 };
@@ -59,7 +60,8 @@ const struct cli_command cli_health = {
 	.usage = "[--json]",
 	.help = "show problems and what to do about them; exit code 0 if there "
 		"are none",
-	.options = {{"--json", no_argument}},
+	.examples = {"health || echo \"this node needs attention\""},
+	.options = {{"--json", no_argument, CLI_JSON_HELP}},
 	.usage_exit_code = HEALTH_UNKNOWN,
 	.timeout_s = CLI_AT_ONCE_S,
 	.run = run_health,
@@ -70,6 +72,7 @@ const struct cli_command cli_metrics = {
 	.group = CLI_NODE,
 	.usage = "",
 	.help = "print metrics in the format of Prometheus",
+	.examples = {"metrics | grep leader"},
 	.timeout_s = CLI_AT_ONCE_S,
 	.run = run_plain,
 };
@@ -93,6 +96,7 @@ const struct cli_command cli_top = {
 	.group = CLI_NODE,
 	.usage = "",
 	.help = "show members, rates and latencies, live",
+	.examples = {"top"},
 	.timeout_s = CLI_AT_ONCE_S,
 	.run = run_top,
 };

@@ -59,6 +59,9 @@ const struct cli_command cli_upgrade = {
 	.group = CLI_NODE,
 	.usage = "[PROGRAM]",
 	.help = "replace the daemon's program under the live mount",
+	.terms = {{"PROGRAM", "the new raftfs; by default, the file from which "
+			      "the daemon was started"}},
+	.examples = {"upgrade"},
 	.syntax = CLI_NO_DASHED_ARGS,
 	.args_max = 1,
 	.timeout_s = CLI_SLOW_S,

@@ -46,7 +46,8 @@ const struct cli_command cli_verify = {
 	.group = CLI_CLUSTER,
 	.usage = "[--json]",
 	.help = "have all members check their trees and compare them",
-	.options = {{"--json", no_argument}},
+	.examples = {"verify"},
+	.options = {{"--json", no_argument, CLI_JSON_HELP}},
 	.timeout_s = CLI_SLOW_S,
 	.run = run_verify,
 };

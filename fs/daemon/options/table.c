@@ -442,4 +442,6 @@ void options_help(struct buffer *out)
 		wrap(buffer_text(&text), out->size - start, out);
 		buffer_deinit(&text);
 	}
+	buffer_printf(out, "\nExample, a cluster of one node:\n"
+			   "    raftfs --data ./data ./mnt\n");
 }
