@@ -138,6 +138,10 @@ static int take_mountpoint(struct arguments *a, const char *text,
 	if (strchr(text, '/') == NULL && !find_socket_is_directory(text)) {
 		return refuse_command(text, problem);
 	}
+	if (suggest_knows(text) &&
+	    (next == NULL || cli_command_find(next) == NULL)) {
+		return refuse_command(text, problem); /* despite ./logs */
+	}
 	if (next == NULL) {
 		return wrong(problem, "no command given after ", text);
 	}

@@ -9,6 +9,8 @@
 #include "base/mem.h"
 #include "fs/control/names.h"
 
+static const char *usage_advice;
+
 PRINTF_LIKE(2, 0)
 static void print_line(const char *suffix, const char *format,
 		       va_list arguments)
@@ -31,13 +33,24 @@ void error_print(const char *format, ...)
 	va_end(arguments);
 }
 
+void error_set_usage_advice(const char *advice)
+{
+	usage_advice = advice;
+}
+
 int error_usage(const char *format, ...)
 {
+	struct buffer suffix = {0};
 	va_list arguments;
 
+	if (usage_advice != NULL) {
+		buffer_printf(&suffix, " (%s)", usage_advice);
+	}
+	buffer_printf(&suffix, "; see raftfsctl --help");
 	va_start(arguments, format);
-	print_line("; see raftfsctl --help", format, arguments);
+	print_line(buffer_text(&suffix), format, arguments);
 	va_end(arguments);
+	buffer_deinit(&suffix);
 	return EXIT_USAGE;
 }
 

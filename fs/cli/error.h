@@ -15,6 +15,8 @@ enum { EXIT_USAGE = 2 };
 void error_print(const char *format, ...) PRINTF_LIKE(1, 2);
 /* The same for a wrong command line: point to the help, and return EXIT_USAGE. */
 int error_usage(const char *format, ...) PRINTF_LIKE(1, 2);
+/* Have error_usage() add this text, which is lent for good; NULL: none. */
+void error_set_usage_advice(const char *advice);
 /* Flush stdout. Return EXIT_SUCCESS, or EXIT_FAILURE after a message if not
  * everything was written. */
 MUST_USE int error_check_stdout(void);

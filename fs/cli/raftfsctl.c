@@ -8,16 +8,20 @@
 
 #include "fs/cli/command_line.h"
 #include "fs/cli/error.h"
+#include "fs/cli/suggest.h"
 
 int main(int argc, char **argv)
 {
 	struct arguments a = {0};
 	struct buffer problem = {0};
 	int exit_code;
+	int rc;
 
 	/* Whatever the file is called: fs/mount/hard/soft_callers.h. */
 	(void)prctl(PR_SET_NAME, "raftfsctl");
-	if (command_line_parse(&a, argc, argv, &problem) == 0) {
+	rc = command_line_parse(&a, argc, argv, &problem);
+	error_set_usage_advice(suggest_for_arguments(&a, argv));
+	if (rc == 0) {
 		exit_code = a.command->run(&a);
 	} else {
 		exit_code = error_usage("%s", buffer_text(&problem));

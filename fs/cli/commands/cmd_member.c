@@ -54,19 +54,28 @@ static const char *address_in(const json_t *status, const char *id)
 	return found;
 }
 
-static int add_address_of(struct run *run, const char *id)
+/* Call json_decref() on *status in any case. */
+static int fetch_status(const struct arguments *a, json_t **status)
 {
 	struct buffer text = {0};
 	struct run ask;
-	json_t *status;
 	int exit_code;
 
-	run_init(&ask, run->a);
+	run_init(&ask, a);
 	ask.request =
 		(struct message_request){.command = "status", .json = true};
 	ask.collected = &text;
 	exit_code = run_send(&ask);
-	status = json_loads(buffer_text(&text), 0, NULL);
+	*status = json_loads(buffer_text(&text), 0, NULL);
+	buffer_deinit(&text);
+	return exit_code;
+}
+
+static int add_address_of(struct run *run, const char *id)
+{
+	json_t *status;
+	int exit_code = fetch_status(run->a, &status);
+
 	if (exit_code == EXIT_SUCCESS && address_in(status, id) != NULL) {
 		exit_code = run_add_arg(run, address_in(status, id));
 	} else if (exit_code == EXIT_SUCCESS) {
@@ -76,7 +85,6 @@ static int add_address_of(struct run *run, const char *id)
 		exit_code = EXIT_FAILURE;
 	}
 	json_decref(status);
-	buffer_deinit(&text);
 	return exit_code;
 }
 
@@ -166,7 +174,7 @@ static int send_change(struct run *run)
 	return exit_code == EXIT_SUCCESS ? error_check_stdout() : exit_code;
 }
 
-static int run_member(const struct arguments *a)
+static int run_change(const struct arguments *a)
 {
 	struct run run;
 	int exit_code;
@@ -183,16 +191,45 @@ static int run_member(const struct arguments *a)
 	return exit_code == EXIT_SUCCESS ? send_change(&run) : exit_code;
 }
 
+static int list_as_json(const struct arguments *a)
+{
+	json_t *status;
+	int exit_code = fetch_status(a, &status);
+
+	if (exit_code == EXIT_SUCCESS) {
+		(void)json_dumpf(json_object_get(status, "members"), stdout,
+				 JSON_INDENT(2));
+		putchar('\n');
+		exit_code = error_check_stdout();
+	}
+	json_decref(status);
+	return exit_code;
+}
+
+static int run_member(const struct arguments *a)
+{
+	const char *action = a->arg_count > 0 ? a->args[0] : "list";
+	bool is_ls = strcmp(action, "ls") == 0;
+	bool lists = (is_ls || strcmp(action, "list") == 0) &&
+		     a->arg_count <= 1 &&
+		     arguments_option(a, "--learner") == NULL;
+
+	if (a->json) {
+		return lists ? list_as_json(a)
+			     : error_usage("--json is only for member list");
+	}
+	return lists && is_ls ? run_plain(a) : run_change(a);
+}
+
 const struct cli_command cli_member = {
 	.name = "member",
 	.group = CLI_CLUSTER,
-	.usage = "[list] | add ID HOST:PORT [--learner] | promote ID | demote "
-		 "ID |\n"
-		 "mark ID | unmark ID | remove ID |\n"
+	.usage = "[list] [--json] | add ID HOST:PORT [--learner] |\n"
+		 "promote ID | demote ID | mark ID | unmark ID | remove ID |\n"
 		 "replace ID [HOST:PORT] | replace OLD ID HOST:PORT |\n"
 		 "address ID HOST:PORT",
 	.help = "show or change the members of the cluster",
-	.terms = {{"list", "print one line for each member"},
+	.terms = {{"list, ls", "print one line for each member"},
 		  {"add", "add a node, which votes once it has caught up"},
 		  {"promote, demote",
 		   "turn a learner into a voter, or the reverse"},
@@ -201,7 +238,8 @@ const struct cli_command cli_member = {
 		  {"replace", "replace a member whose machine or data is lost"},
 		  {"address", "give a member a new address"}},
 	.examples = {"member list", "member remove n4"},
-	.options = {{"--learner", no_argument,
+	.options = {{"--json", no_argument, "with list: " CLI_JSON_HELP},
+		    {"--learner", no_argument,
 		     "with add: the node gets a copy of the tree, but does not "
 		     "vote"}},
 	.syntax = CLI_NO_DASHED_ARGS,
@@ -224,7 +262,7 @@ const struct cli_command cli_invite = {
 	.syntax = CLI_NO_DASHED_ARGS,
 	.args_max = 2,
 	.timeout_s = CLI_SLOW_S,
-	.run = run_member,
+	.run = run_change,
 };
 
 const struct cli_command cli_transfer = {
@@ -236,7 +274,7 @@ const struct cli_command cli_transfer = {
 	.syntax = CLI_NO_DASHED_ARGS,
 	.args_max = 1,
 	.timeout_s = CLI_SLOW_S,
-	.run = run_member,
+	.run = run_change,
 };
 
 const struct cli_command cli_level = {
@@ -254,5 +292,5 @@ const struct cli_command cli_level = {
 	.syntax = CLI_NO_DASHED_ARGS,
 	.args_max = 1,
 	.timeout_s = CLI_SLOW_S,
-	.run = run_member,
+	.run = run_change,
 };

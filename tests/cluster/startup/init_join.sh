@@ -164,6 +164,11 @@ part_init_mistakes() {
 	obey n1
 	gives n1 'raftfsctl init id=a "mountpoint=/mnt/a #1" && ls -d /mnt/a*/.raftfs' \
 		'a has founded*10.0.1.1:7000*/mnt/a #1/.raftfs'
+
+	note 'Starting over, as the manual says'
+	type_on n1 'touch /mnt/a\ #1/old && umount /mnt/a* && flock /var/lib/raftfs/lock true'
+	type_on n1 "rm -r /var/lib/raftfs.old; $(grep '^mv -T' man/raftfsctl-init.8)"
+	gives n1 'raftfsctl init && ls /mnt/raftfs | wc -l' $'n1 has founded*\n0'
 }
 
 part_join_mistakes() {

@@ -1,0 +1,51 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# habits.sh - what users of other tools type either works or leads to the right command, and
+# a likely slip is named as what it is.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+
+cluster_begin 1
+cluster_start
+cd "$CLUSTER_DIR" && mkdir logs || exit 1
+
+while IFS='|' read -r typed advice; do
+	# shellcheck disable=SC2086 # several words
+	mentions 2 "$advice" ctl 1 $typed
+done <<'END'
+logs|journalctl -u raftfs*raftfsctl log
+logs -f|journalctl -u raftfs
+leader|mean status?)
+info|mean status?)
+endpoint status|mean status or health
+move-leader n2|mean transfer
+lock name|mean run
+kv get a|get, set, ls and rm
+operator raft list-peers|mean member list
+node ls|mean member list
+get nodes|mean member list
+drain n1|mean member mark
+rollback|mean restore
+restart|systemctl restart raftfs
+stop|systemctl stop raftfs
+push|replicated by itself
+reset|to start over
+help reset|to start over
+restore tree.backup|raftfs --restore
+restore /backups/tree|raftfs --restore
+snapshot restore tree|raftfs --restore
+snapshot status tree|mean snapshot verify
+member rm n1|mean member remove
+member remove n1 --json|only for member list
+member list --write-out=json|mean --json
+status -o json|mean --json
+log -f|mean watch
+log -n 3|mean --count
+rm -rf /a|rm -r on the mount
+apply -f logs|apply DIRECTORY PATH
+--endpoints=n2 status|node of this machine
+END
+
+replies 0 "n1 ${ADDR[1]} voter*" ctl 1 member ls
+must test "$(ctl 1 member list --json | jq -c 'map([.name, .voter])')" = '[["n1",true]]'
