@@ -9,6 +9,7 @@
 #include "base/os/mount_table.h"
 #include "fs/cli/find_socket.h"
 #include "fs/control/default_data.h"
+#include "fs/control/names.h"
 
 /* These commands print what a file in .raftfs shows to every user. */
 static void name_status_file(const struct arguments *a, const char *mountpoint,
@@ -18,8 +19,8 @@ static void name_status_file(const struct arguments *a, const char *mountpoint,
 
 	for (size_t i = 0; i < COUNT_OF(commands); i++) {
 		if (strcmp(a->command->name, commands[i]) == 0) {
-			buffer_printf(out, "; other users: cat %s/.raftfs/%s",
-				      mountpoint, commands[i]);
+			names_fill(out, "; other users: cat {}", mountpoint);
+			buffer_printf(out, "/.raftfs/%s", commands[i]);
 		}
 	}
 }
@@ -79,8 +80,10 @@ static void advise_on_absence(const struct arguments *a, const char *only,
 	if (only != NULL && find_socket_is_served(only)) {
 		buffer_printf(out,
 			      "raftfs runs with another data directory: "
-			      "%sraftfsctl %s %s",
-			      sudo, only, name);
+			      "%sraftfsctl ",
+			      sudo);
+		names_quote(only, out);
+		buffer_printf(out, " %s", name);
 	} else {
 		only = NULL;
 		advise_start(out);

@@ -29,12 +29,25 @@ void names_quote(const char *text, struct buffer *out)
 		return;
 	}
 	names_escape(text, &escaped);
-	buffer_printf(out, "$'");
+	buffer_printf(out, strpbrk(buffer_text(&escaped), "\\'") != NULL ? "$'"
+									 : "'");
 	for (const char *c = buffer_text(&escaped); *c != '\0'; c++) {
 		buffer_printf(out, "%s%c", *c == '\'' ? "\\" : "", *c);
 	}
 	buffer_printf(out, "'");
 	buffer_deinit(&escaped);
+}
+
+void names_fill(struct buffer *out, const char *command, const char *word)
+{
+	const char *gap;
+
+	while ((gap = strstr(command, "{}")) != NULL) {
+		buffer_append(out, command, (size_t)(gap - command));
+		names_quote(word, out);
+		command = gap + strlen("{}");
+	}
+	buffer_printf(out, "%s", command);
 }
 
 void names_print(struct bytes names, enum names_style style, struct buffer *out)

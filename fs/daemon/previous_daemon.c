@@ -16,6 +16,7 @@
 #include "base/os/mount_table.h"
 #include "base/status.h"
 #include "fs/control/config_file.h"
+#include "fs/control/names.h"
 #include "fs/daemon/guard/reexec.h"
 #include "fs/daemon/print.h"
 #include "kv/kv.h"
@@ -160,7 +161,7 @@ static bool advise_umount(int pid, struct buffer *advice)
 			   names_mountpoint(&command_line, line.place);
 	}
 	if (is_found) {
-		buffer_printf(advice, "stop it first: umount %s", line.place);
+		names_fill(advice, "stop it first: umount {}", line.place);
 	}
 	mount_table_close(&table);
 	buffer_deinit(&command_line);

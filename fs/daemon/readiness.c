@@ -11,6 +11,7 @@
 #include "base/thread.h"
 #include "fs/control/config_file.h"
 #include "fs/control/default_data.h"
+#include "fs/control/names.h"
 #include "fs/daemon/guard/watchdog.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/status/advice.h"
@@ -160,19 +161,21 @@ static void describe_state(const struct readiness *r,
 		buffer_printf(
 			remark,
 			"%sthis node runs outside systemd, so no reboot brings "
-			"it back (raftfsctl join sets up the service); "
-			"to hand it over: umount %s && systemctl enable --now "
-			"raftfs",
-			remark->size > 0 ? "; " : "", r->options->mountpoint);
+			"it back (raftfsctl join sets up the service); ",
+			remark->size > 0 ? "; " : "");
+		names_fill(remark,
+			   "to hand it over: umount {} && systemctl enable "
+			   "--now raftfs",
+			   r->options->mountpoint);
 	}
 	if (r->covered.size > 0) {
 		buffer_printf(remark,
-			      "%s%s was not empty: the mount covers %.*s; "
-			      "umount %s to get the old content back",
+			      "%s%s was not empty: the mount covers %.*s; ",
 			      remark->size > 0 ? "; " : "",
 			      r->options->mountpoint, (int)r->covered.size,
-			      (const char *)r->covered.data,
-			      r->options->mountpoint);
+			      (const char *)r->covered.data);
+		names_fill(remark, "umount {} to get the old content back",
+			   r->options->mountpoint);
 	}
 }
 

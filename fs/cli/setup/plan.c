@@ -14,6 +14,7 @@
 #include "fs/cli/setup/network.h"
 #include "fs/cli/setup/service.h"
 #include "fs/control/default_data.h"
+#include "fs/control/names.h"
 
 /* How the command relates to the one that the file names. */
 enum precedent { NO_COMMAND, SAME_COMMAND, OTHER_INIT, OTHER_JOIN };
@@ -79,7 +80,8 @@ static int advise_move(const char *path, struct buffer *problem)
 		buffer_reset(&to);
 		buffer_printf(&to, "%s.old%d", path, i);
 	}
-	buffer_printf(problem, "mv -T %s %s", path, buffer_text(&to));
+	names_fill(problem, "mv -T {} ", path);
+	names_quote(buffer_text(&to), problem);
 	buffer_deinit(&to);
 	return STATUS_INVALID;
 }
@@ -89,9 +91,8 @@ int plan_advise_moving_data(const char *data, struct buffer *problem)
 	struct mount_table_mount mount;
 
 	if (mount_table_at(data, &mount)) {
-		return status_invalid(problem,
-				      "mv %s/* \"$(mktemp -d %s.XXXXXX)\"",
-				      data, data);
+		names_fill(problem, "mv {}/* \"$(mktemp -d {}.XXXXXX)\"", data);
+		return STATUS_INVALID;
 	}
 	return advise_move(data, problem);
 }
@@ -110,7 +111,8 @@ static int refuse_data(const struct plan *p, const char *data,
 	if (service_has_systemd()) {
 		buffer_printf(problem, "systemctl disable --now raftfs; ");
 	} else if (mount_table_at(at, &mount) && mount.is_own) {
-		buffer_printf(problem, "umount %s && flock %s/lock ", at, data);
+		names_fill(problem, "umount {} && ", at);
+		names_fill(problem, "flock {}/lock ", data);
 	}
 	return plan_advise_moving_data(data, problem);
 }

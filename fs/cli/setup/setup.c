@@ -15,6 +15,7 @@
 #include "base/os/descriptors.h"
 #include "base/os/mount_table.h"
 #include "base/status.h"
+#include "base/text/escape.h"
 #include "fs/cli/commands/cmd_secret.h"
 #include "fs/cli/error.h"
 #include "fs/cli/health_fetch.h"
@@ -22,6 +23,7 @@
 #include "fs/cli/setup/config_edit.h"
 #include "fs/cli/setup/service.h"
 #include "fs/control/default_data.h"
+#include "fs/control/names.h"
 
 struct setup {
 	const struct arguments *a;
@@ -198,6 +200,15 @@ static int carry_out(struct setup *s)
 
 /* --- The report ----------------------------------------------------------- */
 
+static void print_with_path(const char *text, const char *path)
+{
+	struct buffer line = {0};
+
+	names_fill(&line, text, path);
+	fputs(buffer_text(&line), stdout);
+	buffer_deinit(&line);
+}
+
 static void print_outcome(struct setup *s)
 {
 	struct plan *p = &s->plan;
@@ -216,13 +227,13 @@ static void print_outcome(struct setup *s)
 		       p->name, buffer_text(&p->address));
 	}
 	if (p->mountpoint != NULL) {
-		printf("The tree is at %s, and the settings are in %s.\n",
-		       p->mountpoint, p->config);
+		print_with_path("The tree is at {}, ", p->mountpoint);
+		print_with_path("and the settings are in {}.\n", p->config);
 	}
 	if (!service_has_systemd()) {
-		printf("There is no systemd, so have this run at boot: raftfs "
-		       "--config %s\n",
-		       p->config);
+		print_with_path("There is no systemd, so have this run at "
+				"boot: raftfs --config {}\n",
+				p->config);
 	}
 }
 
@@ -235,13 +246,14 @@ static void print_health_and_next_step(struct setup *s)
 	fputs(buffer_text(&health), stdout);
 	buffer_deinit(&health);
 	if (s->arrival.member_count < 3) {
-		printf("Three nodes survive the loss of one. To add a node: "
-		       "raftfsctl %s%s%sinvite NAME\n",
-		       is_usual ? "" : "--data ", is_usual ? "" : s->plan.data,
-		       is_usual ? "" : " ");
+		printf("Three nodes survive the loss of one. To add a node: ");
+		print_with_path(is_usual ? "raftfsctl invite NAME\n"
+					 : "raftfsctl --data {} invite NAME\n",
+				s->plan.data);
 	} else if (s->plan.mountpoint != NULL) {
-		printf("Write a file in %s, and read it on another node.\n",
-		       s->plan.mountpoint);
+		print_with_path(
+			"Write a file in {}, and read it on another node.\n",
+			s->plan.mountpoint);
 	}
 }
 
@@ -268,7 +280,12 @@ static void print_problem(struct setup *s)
 			buffer_append(&line, at++, 1);
 		}
 	}
-	error_print("%s: %s", s->a->command->name, buffer_text(&line));
+	/* error_print() would double the backslashes of a quoted path. */
+	buffer_reset(&s->problem);
+	escape_append(&s->problem, buffer_bytes(&line),
+		      ESCAPE_LETTERS | ESCAPE_KEEP_BACKSLASHES);
+	fprintf(stderr, "raftfsctl: %s: %s\n", s->a->command->name,
+		buffer_text(&s->problem));
 	buffer_deinit(&line);
 }
 

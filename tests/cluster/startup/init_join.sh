@@ -171,6 +171,18 @@ part_init_mistakes() {
 	gives n1 'raftfsctl init && ls /mnt/raftfs | wc -l' $'n1 has founded*\n0'
 }
 
+part_odd_paths() {
+	local data="data=/var/lib/it's a\\b" mountpoint=$'mountpoint=/mnt/a \e[31m'
+	machine_boot n1
+	gives n1 "raftfsctl init ${data@Q} ${mountpoint@Q}" '*invite NAME'
+	[[ $SAID != *$'\e'* ]] || fail "init prints an escape sequence"
+	obey n1
+	type_on n1 "sed -i '/set up by/d' $CONF"
+	is_refused n1 'raftfsctl init' '*has a node already*umount*mv -T*'
+	obey n1
+	gives n1 'ls /var/lib' "it's a?b.old"
+}
+
 part_join_mistakes() {
 	local secret
 	machine_boot n1 n2 n3
@@ -294,7 +306,8 @@ fi
 
 cluster_begin 0
 declare -A runner
-parts="cluster init_mistakes join_mistakes interruption service ${LONG:+large_state expiry}"
+parts="cluster init_mistakes odd_paths join_mistakes interruption service"
+parts+=" ${LONG:+large_state expiry}"
 for part in ${PARTS:-$parts}; do
 	MACHINES=$CLUSTER_DIR/$part unshare --net --mount --pid --fork --kill-child \
 		--mount-proc --propagation private "$0" "$part" >"$CLUSTER_DIR/$part.out" 2>&1 &
