@@ -30,6 +30,7 @@ struct setup {
 	const struct plan_request *request;
 	struct plan plan;
 	char *directory; /* of the configuration */
+	char *lock;	 /* the file that this program has locked, or NULL */
 	char *socket;
 	mode_t old_mode; /* of the configuration; 0: there was none */
 	bool had_mount;
@@ -291,10 +292,31 @@ static void print_problem(struct setup *s)
 
 /* --- The command ---------------------------------------------------------- */
 
-/* The lock lasts until this program exits. */
+/* Any user could lock the directory itself, so the lock is on a file that only root can
+ * open. It lasts until this program exits. Its holder removes the file at the end. */
+static int take_lock(struct setup *s)
+{
+	char *path = mem_printf("%s.setup.lock", s->directory);
+	int fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	struct stat st;
+	int rc = 0;
+
+	if (fd < 0) {
+		rc = status_failed(&s->problem, "write", path);
+	} else if ((flock(fd, LOCK_EX | LOCK_NB) != 0 &&
+		    errno == EWOULDBLOCK) ||
+		   (fstat(fd, &st) == 0 && st.st_nlink == 0)) {
+		rc = status_invalid(&s->problem,
+				    "another init or join is in progress");
+	} else {
+		s->lock = mem_strdup(path);
+	}
+	mem_free(path);
+	return rc;
+}
+
 static int lock_directory(struct setup *s)
 {
-	int fd;
 
 	if (geteuid() != 0) {
 		return status_invalid(&s->problem,
@@ -305,15 +327,10 @@ static int lock_directory(struct setup *s)
 	if (s->directory == NULL) {
 		return STATUS_INVALID;
 	}
-	if ((mkdir(s->directory, 0755) != 0 && errno != EEXIST) ||
-	    (fd = open(s->directory, O_RDONLY | O_CLOEXEC)) < 0) {
+	if (mkdir(s->directory, 0755) != 0 && errno != EEXIST) {
 		return status_failed(&s->problem, "make", s->directory);
 	}
-	if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-		return status_invalid(&s->problem,
-				      "another init or join is in progress");
-	}
-	return 0;
+	return take_lock(s);
 }
 
 int setup_run(const struct arguments *a, const struct plan_request *request)
@@ -330,6 +347,10 @@ int setup_run(const struct arguments *a, const struct plan_request *request)
 	} else {
 		print_problem(&s);
 	}
+	if (s.lock != NULL) {
+		(void)unlink(s.lock);
+	}
+	mem_free(s.lock);
 	plan_deinit(&s.plan);
 	buffer_deinit(&s.problem);
 	mem_free(s.directory);

@@ -97,6 +97,9 @@ part_cluster() {
 	note 'Repetitions'
 	changes_nothing n1 'raftfsctl init'
 	changes_nothing n1 'raftfsctl init 10.0.0.1'
+	changes_nothing n1 "flock /etc/raftfs flock $CONF raftfsctl init" # as any user can
+	gives n1 'flock /etc/raftfs/.setup.lock raftfsctl init' '*another init or join*'
+	gives n1 'raftfsctl init >/dev/null && ls -A /etc/raftfs' $'raftfs.conf\nsecret'
 	changes_nothing n3 "raftfsctl join $INVITATION"
 	is_refused n1 'raftfsctl init hard=yes' "*other settings*$CONF"
 	is_refused n2 'raftfsctl init' '*member n2 of a cluster already*'
