@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "base/mem.h"
 #include "base/status.h"
@@ -82,4 +83,9 @@ void invitation_hide(struct buffer *message)
 		}
 		run = 0;
 	}
+}
+
+uint32_t invitation_checksum(const struct invitation *invitation)
+{
+	return XXH32(invitation->secret, sizeof invitation->secret, 0);
 }

@@ -22,6 +22,8 @@ MUST_USE int invitation_parse(const char *text, struct invitation *out);
 /* The same for the first invitation among the words of a text that was pasted. */
 MUST_USE int invitation_find(const char *text, struct invitation *out);
 void invitation_print(const struct invitation *invitation, struct buffer *out);
+/* Return a number that tells secrets apart, and is too short to reveal one. */
+uint32_t invitation_checksum(const struct invitation *invitation);
 /* Overwrite with '*' whatever looks like a secret, or like most of one. This is
  * for messages that quote a wrong argument. */
 void invitation_hide(struct buffer *message);

@@ -34,13 +34,15 @@ static const char *mountpoint_of(const struct config_file *file)
 	return config_file_value(file, "mountpoint", CONFIG_EDIT_MOUNTPOINT);
 }
 
-/* Without an address, that of init is any init. */
+/* Without an address, that of init is any init. The text stays in the file, so it has
+ * only a checksum of an invitation's secret, by which a repetition is recognized. */
 static void describe_command(const struct plan_request *r, const char *address,
 			     struct buffer *out)
 {
 	if (r->invitation != NULL) {
-		buffer_printf(out, "join ");
-		invitation_print(r->invitation, out);
+		buffer_printf(out, "join, as %s through %s (checksum %08x)",
+			      r->invitation->name, r->invitation->address,
+			      invitation_checksum(r->invitation));
 		return;
 	}
 	buffer_printf(out, "init ");
@@ -281,6 +283,23 @@ static int check_machine(struct plan *p, const struct plan_request *r,
 
 /* --- The text ------------------------------------------------------------- */
 
+/* Release 0.4.0 recorded the whole invitation. */
+static char *read_origin(const struct buffer *text)
+{
+	char *origin = config_edit_get_origin(text);
+	struct invitation used;
+	struct buffer line = {0};
+
+	if (origin != NULL && invitation_find(origin, &used) == 0) {
+		describe_command(&(struct plan_request){.invitation = &used},
+				 NULL, &line);
+		mem_free(origin);
+		origin = mem_strdup(buffer_text(&line));
+	}
+	buffer_deinit(&line);
+	return origin;
+}
+
 static int read_old(struct plan *p, struct buffer *problem)
 {
 	int rc;
@@ -294,7 +313,7 @@ static int read_old(struct plan *p, struct buffer *problem)
 			      problem) != 0) {
 		rc = status_invalid(problem, "; correct that line first");
 	}
-	p->origin = config_edit_get_origin(&p->old_text);
+	p->origin = read_origin(&p->old_text);
 	buffer_append_bytes(&p->text, buffer_bytes(&p->old_text));
 	return rc;
 }
@@ -398,6 +417,7 @@ static int add_cluster(struct plan *p, const struct plan_request *r,
 		       struct buffer *problem)
 {
 	struct buffer origin = {0};
+	struct buffer invitation = {0};
 	char *peers = mem_printf("%s=%s", p->name, buffer_text(&p->address));
 	bool joins = r->invitation != NULL;
 
@@ -409,8 +429,12 @@ static int add_cluster(struct plan *p, const struct plan_request *r,
 	config_edit_set(&p->text, "never-found", NULL);
 	config_edit_set(&p->text, "id", p->name);
 	config_edit_set(&p->text, "peers", joins ? NULL : peers);
+	if (joins) {
+		invitation_print(r->invitation, &invitation);
+	}
 	config_edit_set(&p->text, "join",
-			joins ? buffer_text(&origin) + strlen("join ") : NULL);
+			joins ? buffer_text(&invitation) : NULL);
+	buffer_deinit(&invitation);
 	buffer_deinit(&origin);
 	mem_free(peers);
 	if (!name_valid(p->name)) {

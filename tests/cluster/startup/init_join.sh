@@ -101,6 +101,9 @@ part_cluster() {
 	gives n1 'flock /etc/raftfs/.setup.lock raftfsctl init' '*another init or join*'
 	gives n1 'raftfsctl init >/dev/null && ls -A /etc/raftfs' $'raftfs.conf\nsecret'
 	changes_nothing n3 "raftfsctl join $INVITATION"
+	gives n3 "grep -c ${INVITATION:3:32} $CONF" 0
+	type_on n3 "sed -i 's/raftfsctl join, as.*/raftfsctl join $INVITATION/' $CONF" # as 0.4.0
+	changes_nothing n3 "raftfsctl join $INVITATION"
 	is_refused n1 'raftfsctl init hard=yes' "*other settings*$CONF"
 	is_refused n2 'raftfsctl init' '*member n2 of a cluster already*'
 	eventually n1 'raftfsctl invite n2 2>&1 | grep "n2 is a voter already$"'
