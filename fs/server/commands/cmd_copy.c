@@ -4,7 +4,8 @@
  * are in flight at once (step_queue.h), and the first that fails ends the command.
  *
  * Before the commit, each locked file that is unchanged gets an extra link
- * (copy_keep.h). After it, the other locked files are reported (lost_locks.h).
+ * (copy_keep.h). After it, the other locked files are reported (lost_locks.h),
+ * and what an undo would lack (undo_gaps.h).
  *
  * The call holds a reference to the staging directory, and discards the directory
  * if it ends before the commit. If the daemon exits instead, the reference is
@@ -23,6 +24,7 @@
 #include "fs/server/copy/lost_locks.h"
 #include "fs/server/copy/path_list.h"
 #include "fs/server/copy/revision_walk.h"
+#include "fs/server/copy/undo_gaps.h"
 #include "fs/server/proposal_set.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/quota.h"
@@ -47,6 +49,8 @@ struct copy_state {
 	unsigned search_count;
 	bool has_waited; /* since the view was opened */
 	struct lost_locks lost;
+	bool has_undo;
+	struct undo_gaps gaps;
 	struct buffer last_warning;
 };
 
@@ -154,6 +158,17 @@ static enum call_progress propose(struct command_call *call,
 {
 	call_renew_deadline(call);
 	return call_propose(call, op, next);
+}
+
+/* Let other calls run, and show raftfsctl that this one does not hang. */
+static enum call_progress yield_with_progress(struct command_call *call,
+					      call_step next)
+{
+	if (!call->request.may_defer) {
+		return call_yield(call, next);
+	}
+	call->response.progress.is_present = true;
+	return answer_part(call, next);
 }
 
 static void close_view(struct command_call *call)
@@ -374,14 +389,21 @@ static void report_restored(struct command_call *call)
 
 /* The commit has begun a new revision. So the one that was the present just before
  * it has the old content, unless the history is off or too small. */
+static bool can_undo(const struct command_call *call)
+{
+	const struct copy_state *s = call->state;
+	struct fs_revisions now;
+
+	return fs_revisions(kv_newest(call->kv), &now) == 0 &&
+	       s->before.present >= now.oldest &&
+	       s->before.present < now.present;
+}
+
 static void report_undo(struct command_call *call)
 {
 	const struct copy_state *s = call->state;
-	uint64_t revision = s->before.present;
-	struct fs_revisions now;
 
-	if (fs_revisions(kv_newest(call->kv), &now) != 0 ||
-	    revision < now.oldest || revision >= now.present) {
+	if (!s->has_undo) {
 		buffer_printf(&call->out,
 			      "The history does not have the old content.\n");
 		return;
@@ -390,15 +412,23 @@ static void report_undo(struct command_call *call)
 		&call->out,
 		"To undo, except for files above 1 MiB: raftfsctl restore ");
 	names_quote(s->copy.path, &call->out);
-	buffer_printf(&call->out, "@%" PRIu64 "\n", revision);
+	buffer_printf(&call->out, "@%" PRIu64 "\n", s->before.present);
 }
 
 static void report_applied(struct command_call *call)
 {
-	const struct copy_state *s = call->state;
+	struct copy_state *s = call->state;
 	const struct copy *c = &s->copy;
 	bool is_new = c->name[0] != '\0';
 
+	if (c->top_count > LIMIT_REPLACE_NAMES) {
+		buffer_printf(&s->last_warning,
+			      "the directory has %zu names, so the next apply "
+			      "to it will be refused: only one with up to %d "
+			      "can be replaced. Put the files into a "
+			      "subdirectory, which may have any number",
+			      c->top_count, LIMIT_REPLACE_NAMES);
+	}
 	buffer_printf(&call->out, is_new ? "Created " : "Replaced ");
 	names_escape(c->path, &call->out);
 	if (is_new) {
@@ -430,12 +460,18 @@ static enum call_progress report(struct command_call *call)
 	if (!lost_locks_search(&s->lost)) {
 		return call_yield(call, report);
 	}
+	if (s->has_undo && !undo_gaps_search(&s->gaps)) {
+		return yield_with_progress(call, report);
+	}
 	if (s->walk != NULL) {
 		report_restored(call);
 	} else {
 		report_applied(call);
 	}
 	lost_locks_describe(&s->lost, s->level, &s->last_warning);
+	if (s->has_undo) {
+		undo_gaps_describe(&s->gaps, &s->last_warning);
+	}
 	if (s->last_warning.size == 0) {
 		return answer_done(call);
 	}
@@ -455,6 +491,11 @@ static enum call_progress on_committed(struct command_call *call)
 	}
 	s->is_committed = true;
 	lost_locks_begin(&s->lost, open_view(call), &s->copy);
+	s->has_undo =
+		s->walk == NULL && s->copy.name[0] == '\0' && can_undo(call);
+	if (s->has_undo) {
+		undo_gaps_begin(&s->gaps, &s->view->reader, &s->copy);
+	}
 	return report(call);
 }
 
@@ -722,6 +763,7 @@ static void deinit_copy(struct command_call *call)
 	copy_deinit(&s->copy);
 	copy_keep_deinit(&s->keep);
 	lost_locks_deinit(&s->lost);
+	undo_gaps_deinit(&s->gaps);
 	if (s->walk != NULL) {
 		revision_walk_free(s->walk);
 	}

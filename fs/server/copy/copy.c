@@ -86,8 +86,8 @@ static int check_step(struct copy *c, const struct copy_step *step)
 		return step->depth < c->made_count ? 0 : -EINVAL;
 	}
 	/* In a merge the commit moves one name, however many are below it. */
-	if (step->depth == 1 && !merges(c) &&
-	    ++c->top_count > LIMIT_REPLACE_NAMES) {
+	if (step->depth == 1 && ++c->top_count > LIMIT_REPLACE_NAMES &&
+	    !merges(c)) {
 		return -E2BIG;
 	}
 	return step->depth > 0 && step->depth <= c->made_count ? 0 : -EINVAL;

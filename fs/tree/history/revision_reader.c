@@ -16,6 +16,23 @@
 
 /* --- Revisions and their times -------------------------------------------- */
 
+/* The rule is that of has_space() in history.c. */
+int fs_revision_room(struct kv_reader *r, uint64_t *bytes)
+{
+	struct history_summary s;
+	struct fs_usage usage;
+	int rc = history_summary_get(r, &s);
+
+	*bytes = 0;
+	if (rc == 0) {
+		rc = fs_usage(r, &usage);
+	}
+	if (rc == 0 && history_summary_is_on(&s)) {
+		*bytes = history_summary_limit_now(&s, usage.bytes_max) / 4 * 3;
+	}
+	return rc;
+}
+
 int fs_revisions(struct kv_reader *r, struct fs_revisions *revisions)
 {
 	struct history_summary s;

@@ -222,7 +222,9 @@ static const char *warning_of_commit(struct client *client)
 
 	copy_step_encode(&commit, &request);
 	assert_int_equal(client_send(client, &request), 0);
-	assert_int_equal(client_receive(client, &response), 0);
+	do {
+		assert_int_equal(client_receive(client, &response), 0);
+	} while (response.progress.is_present);
 	assert_int_equal(response.error, 0);
 	assert_false(response.more);
 	client_close(client);
@@ -261,7 +263,8 @@ static void all_data_is_compared_but_no_hole(void **state)
 	assert_string_equal(
 		warning_of_commit(client),
 		"warning: replaced or removed 2 files while locked, "
-		"so restart the holders: /more, /end");
+		"so restart the holders: /more, /end; the undo cannot bring "
+		"back 2 files: /more, /end");
 	assert_int_equal(ino_of(*state, "/same"), same);
 }
 
