@@ -24,6 +24,8 @@
 #include "base/os/path_walk.h"
 #include "base/os/trusted_links.h"
 #include "fs/cli/commands/table.h"
+#include "fs/cli/preview/listing.h"
+#include "fs/cli/preview/preview.h"
 #include "fs/cli/tree_path.h"
 #include "fs/control/copy_step.h"
 #include "fs/tree/tree.h"
@@ -115,25 +117,20 @@ static bool send_step(struct upload *u, struct copy_step step)
 		    !commits || !run_is_in_doubt(&response));
 }
 
-/* Send an inode with the first `size` bytes of u->data. As with cp -p, only root gives
- * files away, and a file with another owner loses its privileges. */
+/* Send an inode with the first `size` bytes of u->data. */
 static bool send_inode(struct upload *u, const char *name,
 		       const struct stat *st, size_t size)
 {
-	bool is_root = geteuid() == 0;
+	struct inventory_entry copy = listing_entry_of(st);
 	struct copy_step step = {
 		.kind = u->depth == 0 ? COPY_BEGIN : COPY_MAKE,
 		.name = name,
-		.mode = st->st_mode,
-		.uid = is_root ? st->st_uid : geteuid(),
-		.gid = is_root || group_member(st->st_gid) ? st->st_gid
-							   : getegid(),
+		.mode = copy.mode,
+		.uid = copy.uid,
+		.gid = copy.gid,
 		.data = bytes_of(u->data, size),
 	};
 
-	if (step.uid != st->st_uid || step.gid != st->st_gid) {
-		step.mode &= ~(uint32_t)(S_ISUID | S_ISGID);
-	}
 	return send_step(u, step);
 }
 
@@ -362,6 +359,14 @@ static int run_apply(const struct arguments *a)
 	}
 	run_init(&run, a);
 	exit_code = tree_path_take(&run, a->args[1], TREE_PATH_CHANGED);
+	run.outcome = RUN_UNCHANGED;
+	if (exit_code == EXIT_SUCCESS &&
+	    arguments_option(a, "--dry-run") != NULL) {
+		return preview_list(&run, a->args[0]);
+	}
+	if (exit_code == EXIT_SUCCESS) {
+		exit_code = preview_confirm(&run, a->args[0]);
+	}
 	if (exit_code == EXIT_SUCCESS) {
 		exit_code = run_connect(&run, &client);
 	}
@@ -376,13 +381,19 @@ static int run_apply(const struct arguments *a)
 const struct cli_command cli_apply = {
 	.name = "apply",
 	.group = CLI_FILES,
-	.usage = "DIRECTORY PATH",
+	.usage = "[--dry-run] [--yes] DIRECTORY PATH",
 	.help = "replace the content of PATH by that of a local directory, in "
 		"one step",
 	.terms = {{"DIRECTORY", "the directory on this machine to copy"},
 		  {"PATH", "the directory in the tree; unlike with cp -r, "
 			   "everything else in it is removed"}},
-	.examples = {"apply ./conf /app/conf"},
+	.examples = {"apply --dry-run ./conf /app/conf",
+		     "apply ./conf /app/conf"},
+	.options = {{"--dry-run", no_argument,
+		     "only list what would be added, changed and removed"},
+		    {"--yes", no_argument,
+		     "do not ask before replacing the whole tree, or files "
+		     "that the history cannot bring back"}},
 	.args_max = 2,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_apply,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The commands history, show and restore (raftfsctl-history(8)). */
 #include "fs/cli/commands/table.h"
+#include "fs/cli/preview/preview.h"
 #include "fs/cli/tree_path.h"
 
 static int run_history(const struct arguments *a)
@@ -22,6 +23,9 @@ static int run_restore(const struct arguments *a)
 	run.outcome = RUN_UNCHANGED;
 	exit_code = tree_path_take(&run, a->args[0],
 				   TREE_PATH_VERSIONED | TREE_PATH_CHANGED);
+	if (exit_code == EXIT_SUCCESS) {
+		exit_code = preview_confirm(&run, NULL);
+	}
 	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
 }
 
@@ -54,12 +58,15 @@ const struct cli_command cli_show = {
 const struct cli_command cli_restore = {
 	.name = "restore",
 	.group = CLI_HISTORY,
-	.usage = "PATH@VERSION | PATH@TIME",
+	.usage = "[--yes] PATH@VERSION | PATH@TIME",
 	.help = "bring back an old file or directory, in one step",
 	.terms = {{"VERSION", "a number that raftfsctl history lists"},
 		  {"TIME", "an age such as 15m, 2h or 3d, or a date such as "
 			   "2026-03-01T14:05"}},
 	.examples = {"restore /app/conf@2h"},
+	.options = {{"--yes", no_argument,
+		     "do not ask before removing files that the history cannot "
+		     "bring back"}},
 	.args_max = 1,
 	.timeout_s = CLI_BULK_S,
 	.run = run_restore,

@@ -27,6 +27,7 @@
 	X(stat) \
 	X(mkdir) \
 	X(apply) \
+	X(inventory) \
 	X(locks) \
 	X(limits) \
 	X(limits_of) \

@@ -6,6 +6,79 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 fill() { must ctl 1 apply full /app >/dev/null 2>&1; }
+answer() { # ANSWER LINE: runs the line on a terminal; an empty answer is Ctrl-D
+	printf %b "${1:+$1\n}" | SHELL=$BASH in_time script -qec "$2" /dev/null
+}
+typed() { answer "$1" "exec $CTL ${*:2}"; } # ANSWER ARGUMENT...
+is_intact() { must in_time diff -r full "$M/app"; }
+
+a_person_is_asked_before_a_loss() {
+	local reply
+	for reply in n '' yesterday; do
+		mentions 1 'cannot bring back*/app/sub/large*nothing was changed' \
+			typed "$reply" apply small /app
+	done
+	mentions 1 /app/sub/large typed n apply edited /app/ '</dev/null &>/dev/null'
+	mentions 1 'whole tree' typed n apply small "$M/"
+	mentions 1 'whole tree' typed n apply small /app/..
+	is_intact
+	mentions 0 Replaced typed '' apply full /app
+	mentions 0 'Continue?*Replaced' typed y apply small /app
+	mentions 0 Replaced typed '' apply full/sub /app
+	mentions 0 Replaced typed '' apply --yes small /app
+	must ctl 1 limits --history-days 0 >/dev/null
+	mentions 1 'turned off*/app/a' typed n apply full/sub /app
+	must ctl 1 limits --history-days 30 >/dev/null
+}
+
+# Copies of timeout(1) and script(1) play sudo without and with a terminal of its own.
+a_script_is_not_asked_with_or_without_sudo() {
+	local line apply="$CTL apply small /app"
+	must install -D "$(type -P timeout)" plain/sudo
+	must install -D "$(type -P script)" pty/sudo
+	for line in "$apply" "plain/sudo --foreground 60 $apply" \
+		"pty/sudo -qec 'exec $apply' /dev/null </dev/null"; do
+		mentions 1 'Continue?' answer '' "exec $line"
+		mentions 0 Replaced answer '' "$line; exit \$?"
+		fill
+	done
+}
+
+restore_asks_too() {
+	local before
+	must ctl 1 apply small /app >/dev/null 2>&1
+	before=$(ctl 1 apply full /app)
+	mentions 1 'cannot bring back*/app/sub/large' typed n restore "${before##* }"
+	is_intact
+	mentions 0 Restored typed '' restore --yes "${before##* }"
+	fill
+	must ctl 1 mkdir /other
+	before=$(ctl 1 apply small /other)
+	must ctl 1 set /app/a changed
+	mentions 0 Restored typed '' restore "/@${before##*@}"
+	is_intact
+}
+
+a_dry_run_lists_the_differences() {
+	cp -a edited next && chmod 700 next/sub && mv next/a next/$'\e' && ln -s a next/link
+	must test "$(ctl 1 apply --dry-run next/ /app)" = 'add    /app/\033
+remove /app/a
+add    /app/link
+change /app/sub/
+change /app/sub/large (no undo)
+Dry run: 2 to add, 2 to change, 1 to remove.'
+	is_intact
+	must ctl 1 apply next /app >/dev/null 2>&1
+	replies 0 'Dry run: 0 to add, 0 to change, 0 to remove.' ctl 1 apply --dry-run next /app
+	ln -sf b next/link
+	replies 0 $'change /app/link\nDry run*' ctl 1 apply --dry-run next /app
+	replies 0 $'add    /new/\nadd    /new/a\nDry run*' ctl 1 apply --dry-run small /new
+	mentions 1 'above it must exist' ctl 1 apply --dry-run small /new/below
+	mentions 1 'not a directory' ctl 1 apply --dry-run small /app/link
+	mentions 1 'missing: No such file' ctl 1 apply --dry-run missing /app
+	mkfifo next/fifo
+	mentions 1 'next/fifo: only files' ctl 1 apply --dry-run next /app
+}
 
 the_undo_names_what_it_lacks() {
 	replies 0 'Replaced /app, *@+([0-9])' ctl 1 apply full /app
@@ -20,6 +93,7 @@ the_undo_names_what_it_lacks() {
 a_directory_that_cannot_be_applied_twice_gets_a_warning() {
 	mkdir -p site/wide && touch site/wide/{1..1025}
 	mentions 0 'has 1025 names, so the next apply*1024*subdirectory' ctl 1 apply site/wide /wide
+	mentions 1 'would be refused*1024' ctl 1 apply --dry-run site/wide /wide
 	replies 0 'Created /site.' ctl 1 apply site /site
 	replies 0 'Replaced /site*' ctl 1 apply site /site
 }
@@ -27,11 +101,13 @@ a_directory_that_cannot_be_applied_twice_gets_a_warning() {
 cluster_begin 1
 cluster_start
 M=${MNT[1]}
+CTL="$RAFTFSCTL --data ${DATA[1]}"
 cd "$CLUSTER_DIR" && mkdir small || exit 1
 echo 1 >small/a
 cp -a small full && mkdir full/sub && head -c 2M /dev/urandom >full/sub/large
 cp -a full edited && echo edited | dd of=edited/sub/large bs=1K seek=2047 conv=notrunc status=none
-for promise in the_undo_names_what_it_lacks \
+for promise in a_person_is_asked_before_a_loss a_script_is_not_asked_with_or_without_sudo \
+	restore_asks_too a_dry_run_lists_the_differences the_undo_names_what_it_lacks \
 	a_directory_that_cannot_be_applied_twice_gets_a_warning; do
 	note "$promise"
 	fill

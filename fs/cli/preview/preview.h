@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* preview.h - shows what an apply or a restore would do, before it changes anything.
+ *
+ * The run has its path (tree_path.h). The functions return exit codes, as those of run.h do. */
+#ifndef FS_CLI_PREVIEW_PREVIEW_H
+#define FS_CLI_PREVIEW_PREVIEW_H
+
+#include "fs/cli/run.h"
+
+/* Print each name that an apply of the local directory would add, change or remove. */
+MUST_USE int preview_list(const struct run *run, const char *directory);
+/* If a person has typed the command without --yes, and it would destroy something for good
+ * or apply to the root, ask. directory is NULL for a restore. EXIT_SUCCESS: go on. */
+MUST_USE int preview_confirm(const struct run *run, const char *directory);
+
+#endif
