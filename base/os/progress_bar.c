@@ -19,6 +19,9 @@ static const char *const labels[] = {
 	[PROGRESS_CHECK_TREE] = "checking the tree",
 	[PROGRESS_EXTRACT] = "extracting",
 	[PROGRESS_SNAPSHOT] = "receiving snapshot",
+	[PROGRESS_COPY] = "copying",
+	[PROGRESS_COPY_FILES] = "copying",
+	[PROGRESS_WAIT] = "waiting for the daemon:",
 	[PROGRESS_FREE] = "waiting until deleted files are freed",
 	[PROGRESS_ERASE] = "erasing",
 	[PROGRESS_VERIFY] = "verifying",
@@ -45,6 +48,9 @@ static void add_percentage(struct progress p, struct buffer *out)
 	buffer_printf(out, "] ");
 	if (p.task == PROGRESS_ENTRIES) {
 		buffer_printf(out, "%" PRIu64 " entries left", p.total - done);
+	} else if (p.task == PROGRESS_COPY_FILES) {
+		buffer_printf(out, "%" PRIu64 " of %" PRIu64 " files", done,
+			      p.total);
 	} else if (p.task != PROGRESS_VERIFY) {
 		format_size(out, done, FORMAT_SIZE_FIXED);
 		buffer_printf(out, " of ");
@@ -59,6 +65,9 @@ void progress_text(struct progress p, size_t columns, struct buffer *out)
 	buffer_printf(&line, "%s ", labels[p.task]);
 	if (p.total > 0) {
 		add_percentage(p, &line);
+	} else if (p.task == PROGRESS_COPY_FILES || p.task == PROGRESS_WAIT) {
+		buffer_printf(&line, "%" PRIu64 " %s", p.done,
+			      p.task == PROGRESS_WAIT ? "s" : "files");
 	} else if (p.task != PROGRESS_FREE) {
 		format_size(&line, p.done, FORMAT_SIZE_FIXED);
 	}

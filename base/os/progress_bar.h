@@ -19,7 +19,10 @@ enum progress_task {
 	PROGRESS_CHECK_TREE,
 	PROGRESS_EXTRACT,
 	PROGRESS_SNAPSHOT,
-	PROGRESS_FREE, /* counts nothing */
+	PROGRESS_COPY,
+	PROGRESS_COPY_FILES, /* counts files */
+	PROGRESS_WAIT,	     /* counts seconds */
+	PROGRESS_FREE,	     /* counts nothing */
 	PROGRESS_ERASE,
 	PROGRESS_VERIFY,  /* has no unit */
 	PROGRESS_ENTRIES, /* all others count bytes */

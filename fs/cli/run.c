@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
+#include "base/os/progress_bar.h"
 #include "base/text/duration.h"
 #include "fs/cli/find_socket.h"
 #include "fs/cli/other_daemons.h"
@@ -334,6 +335,22 @@ int run_print(const struct run *run, struct bytes text)
 	return EXIT_SUCCESS;
 }
 
+/* False: the daemon has been silent for the whole timeout. */
+static bool show_wait(const struct run *run, const struct client *client)
+{
+	struct progress p = {.task = PROGRESS_WAIT};
+	struct progress_bar bar = {0};
+
+	if (!run->shows_wait || !isatty(STDERR_FILENO)) {
+		return true;
+	}
+	while (!client_wait(client, 1000) && ++p.done < run->timeout_s) {
+		progress_bar_draw(&bar, p);
+	}
+	progress_bar_end(&bar);
+	return p.done < run->timeout_s;
+}
+
 int run_receive(struct run *run, struct client *client)
 {
 	struct message_response response;
@@ -341,7 +358,9 @@ int run_receive(struct run *run, struct client *client)
 
 	set_outcome(run, RUN_IN_DOUBT);
 	do {
-		int rc = run->receive(client, &response);
+		int rc = show_wait(run, client)
+				 ? run->receive(client, &response)
+				 : -ETIMEDOUT;
 
 		if (rc == -ECONNRESET && run->expects_close) {
 			return RUN_CLOSED;

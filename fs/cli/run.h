@@ -32,6 +32,7 @@ struct run {
 	/* Waits for a response; at first it is client_receive(). */
 	int (*receive)(struct client *client,
 		       struct message_response *response);
+	bool shows_wait; /* a terminal sees the seconds until each response */
 	struct buffer *collected; /* gets the data instead of stdout; or NULL */
 	struct message_invitation invitation; /* of the last response */
 	bool expects_close; /* a closed connection gives RUN_CLOSED, not an error */

@@ -37,7 +37,7 @@ struct message_request {
 	uint64_t if_version;
 	bool if_absent;
 	bool makes_parents; /* mkdir */
-	bool may_defer;	    /* apply (copy_step.h) */
+	bool may_defer;	    /* apply (copy_step.h); restore: send progress */
 };
 
 struct message_progress {

@@ -58,11 +58,18 @@ enum call_lane {
 	CALL_AT_ONCE,
 };
 
+/* What becomes of a call whose client has left. */
+enum call_hangup {
+	CALL_ENDS,    /* when its next response cannot be sent */
+	CALL_GOES_ON, /* to its end; the responses are dropped */
+};
+
 /* One command; commands/table.h lists them all. */
 struct server_command {
 	const char *name;
 	enum call_lane lane;
 	enum call_barrier barrier;
+	enum call_hangup hangup;
 	bool needs_path; /* a request without an absolute path is refused */
 	call_step start;
 	size_t state_bytes; /* of call->state, which begins as all zeros */

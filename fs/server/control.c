@@ -8,7 +8,8 @@
  *   CS2  A connection has at most one call. While it has one, no request is
  *        taken, unless the call wants the next one.
  *   CS3  A call that runs, waits or has proposals in flight outlives its
- *        connection, and keeps its place. Its answer is dropped then.
+ *        connection, and keeps its place. Its answer is dropped then. So does one
+ *        with CALL_GOES_ON, whose further steps run, too.
  *   CS4  The thread exits when the listener is closed, no call is left, and
  *        every connection is closed.
  *   CS5  Commands and watches each have a number of places, beyond which they are
@@ -193,6 +194,11 @@ static bool admit(struct pending_call *pending)
 
 /* --- Closing -------------------------------------------------------------- */
 
+static enum call_hangup hangup_of(const struct command_call *call)
+{
+	return call->command != NULL ? call->command->hangup : CALL_ENDS;
+}
+
 /* Free the call, or have it wait for its proposals first (CS3). */
 static void end_call(struct pending_call *pending)
 {
@@ -231,6 +237,18 @@ static void on_handle_closed(uv_handle_t *handle)
 	}
 }
 
+/* The call has no connection, and neither runs nor waits. */
+static void continue_alone(struct pending_call *pending)
+{
+	if (hangup_of(pending->call) == CALL_GOES_ON &&
+	    pending->call->next != NULL && pending->has_place &&
+	    !pending->control->is_stopping) {
+		run_step(pending);
+	} else {
+		end_call(pending);
+	}
+}
+
 static void abandon(struct pending_call *pending)
 {
 	pending->connection = NULL;
@@ -239,7 +257,7 @@ static void abandon(struct pending_call *pending)
 				 &pending->call->watch);
 	}
 	if (pending->phase != PHASE_RUNS && pending->phase != PHASE_WAITS) {
-		end_call(pending);
+		continue_alone(pending);
 	}
 }
 
@@ -493,7 +511,9 @@ static void run_step(struct pending_call *pending)
 	pending->phase = PHASE_RUNS;
 	pending->is_woken = false;
 	pending->job.run = step;
-	watch_idle(pending->connection, false);
+	if (pending->connection != NULL) {
+		watch_idle(pending->connection, false);
+	}
 	if (lane == CALL_AT_ONCE) {
 		step(&pending->job);
 	} else {
@@ -509,7 +529,7 @@ static void continue_call(struct pending_call *pending)
 	if (pending->progress == CALL_WAITS && !pending->is_woken) {
 		pending->phase = PHASE_WAITS;
 	} else if (pending->connection == NULL) {
-		end_call(pending);
+		continue_alone(pending);
 	} else if (pending->progress == CALL_WAITS) {
 		run_step(pending);
 	} else if (pending->progress == CALL_SLEEPS) {

@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
+#include "base/os/progress_bar.h"
 #include "base/os/trusted_links.h"
 #include "fs/cli/commands/table.h"
 #include "fs/cli/preview/listing.h"
@@ -29,6 +30,9 @@
 #include "fs/cli/tree_path.h"
 #include "fs/control/copy_step.h"
 #include "fs/tree/tree.h"
+
+/* A smaller copy gets no progress bar. */
+enum { BAR_FILES = 256, BAR_BYTES = 1 << 20 };
 
 struct upload {
 	struct client *client;
@@ -39,9 +43,43 @@ struct upload {
 		DIR *dir;
 		size_t local_size;
 	} open[LIMIT_REPLACE_DEPTH + 1];
+	struct progress_bar bar;
+	struct progress progress; /* without a total, it is not shown */
 	char xattr_names[XATTR_LIST_MAX];
 	uint8_t data[LIMIT_WRITE_BYTES];
 };
+
+/* The bar counts bytes, unless the files are so small that their number decides. */
+static struct progress measure(const char *directory)
+{
+	struct progress p = {.task = PROGRESS_COPY};
+	struct buffer ignored = {0};
+	struct listing l = {0};
+
+	if (isatty(STDERR_FILENO) && listing_read(&l, directory, &ignored)) {
+		for (size_t i = 0; i < l.count; i++) {
+			p.total += S_ISREG(l.entries[i].mode)
+					   ? l.entries[i].size
+					   : 0;
+		}
+	}
+	if (l.count < BAR_FILES && p.total < BAR_BYTES) {
+		p.total = 0;
+	} else if (l.count / BAR_FILES > p.total / BAR_BYTES) {
+		p = (struct progress){PROGRESS_COPY_FILES, 0, l.count - 1};
+	}
+	buffer_deinit(&ignored);
+	listing_deinit(&l);
+	return p;
+}
+
+static void add_progress(struct upload *u, enum progress_task task, off_t count)
+{
+	if (u->progress.total > 0 && u->progress.task == task) {
+		u->progress.done += (uint64_t)count;
+		progress_bar_draw(&u->bar, u->progress);
+	}
+}
 
 static bool fail(const char *path, int error, const char *reason,
 		 bool is_certain)
@@ -54,6 +92,7 @@ static bool fail(const char *path, int error, const char *reason,
 
 static bool fail_local(struct upload *u, int error, const char *reason)
 {
+	progress_bar_end(&u->bar);
 	return fail(buffer_text(&u->local), error, reason, true);
 }
 
@@ -90,6 +129,9 @@ static bool send_step(struct upload *u, struct copy_step step)
 	rc = client_send(u->client, &request);
 	if (rc == 0) {
 		rc = receive_outcome(u->client, &response);
+	}
+	if (rc != 0 || response.error != 0 || commits) {
+		progress_bar_end(&u->bar);
 	}
 	if (rc != 0) {
 		return fail(u->path, -rc, "talking to the daemon", !commits);
@@ -194,9 +236,13 @@ static bool send_rest(struct upload *u, int fd, off_t offset, off_t end)
 		ssize_t size;
 
 		if (next < 0 && errno == ENXIO) {
+			add_progress(u, PROGRESS_COPY, end - offset);
 			return send_step(u, step);
 		}
-		offset = next > offset ? next : offset;
+		if (next > offset) {
+			add_progress(u, PROGRESS_COPY, next - offset);
+			offset = next;
+		}
 		size = read_extent(u, fd, offset);
 		if (size <= 0) {
 			return size == 0 || fail_local(u, errno, "");
@@ -207,6 +253,7 @@ static bool send_rest(struct upload *u, int fd, off_t offset, off_t end)
 		if (!send_step(u, step)) {
 			return false;
 		}
+		add_progress(u, PROGRESS_COPY, size);
 		offset += size;
 	}
 	return true;
@@ -233,6 +280,7 @@ static bool send_file(struct upload *u, int fd, const char *name,
 	if (size < 0) {
 		return fail_local(u, errno, "");
 	}
+	add_progress(u, PROGRESS_COPY, size);
 	return send_inode(u, name, st, (size_t)size) &&
 	       send_rest(u, fd, size, st->st_size) && send_xattrs(u, fd) &&
 	       check_unchanged(u, fd, st);
@@ -269,6 +317,7 @@ static bool send_name(struct upload *u, int dir, const char *name)
 	struct stat st;
 	ssize_t size;
 
+	add_progress(u, PROGRESS_COPY_FILES, 1);
 	buffer_printf(&u->local, "/%s", name);
 	if (u->depth > LIMIT_REPLACE_DEPTH) {
 		return fail_local(u, ENAMETOOLONG,
@@ -326,13 +375,14 @@ static bool send_top(struct upload *u, const char *directory)
 }
 
 static int send_directory(struct client *client, const char *directory,
-			  const char *path)
+			  const char *path, struct progress progress)
 {
 	struct upload *u = mem_zalloc(sizeof *u);
 	bool is_sent;
 
 	u->client = client;
 	u->path = path;
+	u->progress = progress;
 	buffer_printf(&u->local, "%s", directory);
 	is_sent = send_top(u, directory);
 	while (is_sent && u->depth > 0) {
@@ -351,6 +401,7 @@ static int send_directory(struct client *client, const char *directory,
 static int run_apply(const struct arguments *a)
 {
 	struct client *client = NULL;
+	struct progress progress = {0};
 	struct run run;
 	int exit_code;
 
@@ -368,11 +419,12 @@ static int run_apply(const struct arguments *a)
 		exit_code = preview_confirm(&run, a->args[0]);
 	}
 	if (exit_code == EXIT_SUCCESS) {
+		progress = measure(a->args[0]);
 		exit_code = run_connect(&run, &client);
 	}
 	if (exit_code == EXIT_SUCCESS) {
-		exit_code =
-			send_directory(client, a->args[0], run.request.path);
+		exit_code = send_directory(client, a->args[0], run.request.path,
+					   progress);
 		client_close(client);
 	}
 	return exit_code;

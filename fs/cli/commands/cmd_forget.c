@@ -49,6 +49,7 @@ static int run_forget(const struct arguments *a)
 	int exit_code;
 
 	run_init(&run, a);
+	run.shows_wait = true;
 	exit_code = tree_path_take(&run, a->args[0], TREE_PATH_LITERAL);
 	if (exit_code == EXIT_SUCCESS &&
 	    arguments_option(a, "--wait") != NULL) {

@@ -180,6 +180,8 @@ static int run_change(const struct arguments *a)
 	int exit_code;
 
 	run_init(&run, a);
+	/* Tools that run commands on a terminal parse the line of invite. */
+	run.shows_wait = a->command != &cli_invite;
 	exit_code = add_args(&run);
 	if (exit_code == EXIT_SUCCESS &&
 	    arguments_option(a, "--learner") != NULL) {

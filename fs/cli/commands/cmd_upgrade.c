@@ -44,6 +44,7 @@ static int run_upgrade(const struct arguments *a)
 		return error_usage("usage: raftfsctl upgrade [PROGRAM]");
 	}
 	run_init(&run, a);
+	run.shows_wait = true;
 	run.expects_close = true;
 	if (program != NULL) {
 		exit_code = run_set_file(&run, program);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/os/progress_bar.h"
 #include "fs/cli/client.h"
 #include "fs/cli/top/sample.h"
 
@@ -76,11 +77,23 @@ static void explain(const json_t *status, struct buffer *problem)
 	}
 }
 
+static void show_snapshot(const json_t *status, struct progress_bar *bar)
+{
+	struct progress p = {.task = PROGRESS_SNAPSHOT,
+			     .done = (uint64_t)sample_number(
+				     status, "snapshot_bytes_taken")};
+
+	if (p.done > 0) {
+		progress_bar_draw(bar, p);
+	}
+}
+
 struct arrival arrival_await(const char *socket,
 			     const volatile sig_atomic_t *is_interrupted,
 			     struct buffer *problem)
 {
 	uint64_t until_ms = clock_ms() + PATIENCE_MS;
+	struct progress_bar bar = {0};
 	struct arrival a = {0};
 	json_t *status = fetch_status(socket, &a);
 
@@ -93,6 +106,8 @@ struct arrival arrival_await(const char *socket,
 			puts("Waiting for the node to catch up with its "
 			     "cluster ...");
 			fflush(stdout);
+		} else if (ms > SLOW_MS) {
+			show_snapshot(status, &bar);
 		}
 		(void)poll(NULL, 0, POLL_MS);
 		status = fetch_status(socket, &a);
@@ -101,6 +116,7 @@ struct arrival arrival_await(const char *socket,
 		}
 		json_decref(before);
 	}
+	progress_bar_end(&bar);
 	if (!a.serves && !a.has_exited && !*is_interrupted) {
 		explain(status, problem);
 	}

@@ -32,6 +32,7 @@
 /* Files may be locked while a search for locked files waits, so it is repeated. */
 enum { SEARCHES_MAX = 3 };
 enum { BLAMED_BYTES = 300 };
+enum { PROGRESS_STEPS = 16 }; /* of a restore, between two reports */
 enum { EXIT_INCOMPLETE = 3 }; /* of a restore */
 
 struct copy_state {
@@ -39,6 +40,7 @@ struct copy_state {
 	bool is_committed;
 	bool is_incomplete;
 	call_step after_progress;
+	uint64_t step_count, file_count; /* taken from the history */
 	struct old_tree old;	    /* of restore; it is in the call's view */
 	struct revision_walk *walk; /* NULL: the command is apply */
 	struct fs_revisions before; /* the commit; zeros: not known */
@@ -164,10 +166,13 @@ static enum call_progress propose(struct command_call *call,
 static enum call_progress yield_with_progress(struct command_call *call,
 					      call_step next)
 {
+	const struct copy_state *s = call->state;
+
 	if (!call->request.may_defer) {
 		return call_yield(call, next);
 	}
-	call->response.progress.is_present = true;
+	call->response.progress = (struct message_progress){
+		.is_present = true, .done = s->file_count};
 	return answer_part(call, next);
 }
 
@@ -614,8 +619,12 @@ static enum call_progress await_step(struct command_call *call)
 	if (!may_take_step(call)) {
 		return await_answer(call, await_step);
 	}
-	return s->walk != NULL ? call_yield(call, take_from_history)
-			       : answer_and_listen(call, take_from_request);
+	if (s->walk == NULL) {
+		return answer_and_listen(call, take_from_request);
+	}
+	return s->step_count % PROGRESS_STEPS == 0
+		       ? yield_with_progress(call, take_from_history)
+		       : call_yield(call, take_from_history);
 }
 
 static enum call_progress complete_copy(struct command_call *call)
@@ -693,6 +702,8 @@ static enum call_progress take_from_history(struct command_call *call)
 		revision_walk_blame(s->walk, &step, &call->out);
 		return fail_at(call, -rc);
 	}
+	s->step_count++;
+	s->file_count += step.kind == COPY_MAKE;
 	return take(call, &step);
 }
 
@@ -784,6 +795,7 @@ const struct server_command server_restore = {
 	.name = "restore",
 	.barrier = CALL_WRITE_BARRIER,
 	.needs_path = true,
+	.hangup = CALL_GOES_ON,
 	.start = start_restore,
 	.state_bytes = sizeof(struct copy_state),
 	.deinit = deinit_copy,
