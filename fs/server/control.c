@@ -523,14 +523,44 @@ static void run_step(struct pending_call *pending)
 	}
 }
 
+static void on_read_waiting(uv_stream_t *stream, ssize_t size,
+			    const uv_buf_t *piece)
+{
+	struct connection *c = stream->data;
+
+	if (size != 0) {
+		dispatch_interrupt(c->pending_call->call);
+		uv_read_stop(stream);
+	}
+	if (size < 0) {
+		connection_close(c);
+	} else if (size > 0) {
+		buffer_append(&c->in, piece->base, (size_t)size);
+	}
+}
+
+static void begin_wait(struct pending_call *pending)
+{
+	struct connection *c = pending->connection;
+
+	pending->phase = PHASE_WAITS;
+	if (hangup_of(pending->call) == CALL_CANCELS &&
+	    (c == NULL || c->in.size > 0 ||
+	     uv_read_start((uv_stream_t *)&c->pipe, on_alloc,
+			   on_read_waiting) != 0)) {
+		dispatch_interrupt(pending->call);
+	}
+}
+
 /* The step has returned, and the call may have been woken. */
 static void continue_call(struct pending_call *pending)
 {
 	if (pending->progress == CALL_WAITS && !pending->is_woken) {
-		pending->phase = PHASE_WAITS;
+		begin_wait(pending);
 	} else if (pending->connection == NULL) {
 		continue_alone(pending);
 	} else if (pending->progress == CALL_WAITS) {
+		uv_read_stop((uv_stream_t *)&pending->connection->pipe);
 		run_step(pending);
 	} else if (pending->progress == CALL_SLEEPS) {
 		begin_sleep(pending);

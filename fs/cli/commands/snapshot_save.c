@@ -38,15 +38,59 @@ static bool draw(struct progress_bar *bar, const char *socket, bool is_saved)
 
 /* --- To a file ------------------------------------------------------------ */
 
+static volatile sig_atomic_t is_interrupted;
+
+static void on_interrupt(int number)
+{
+	(void)number;
+	is_interrupted = 1;
+}
+
+/* The first Ctrl-C lets the daemon cancel the backup and say whether that was in time
+ * (CALL_CANCELS in fs/server/command_call.h). The second one kills this program. */
+static void catch_interrupt(void)
+{
+	struct sigaction action;
+
+	if (sigaction(SIGINT, NULL, &action) == 0 &&
+	    action.sa_handler != SIG_IGN) {
+		action = (struct sigaction){.sa_handler = on_interrupt,
+					    .sa_flags = (int)SA_RESETHAND};
+		(void)sigaction(SIGINT, &action, NULL);
+	}
+}
+
+static int cancel(struct client *client, struct message_response *response)
+{
+	static const struct message_request request = {.command = "cancel"};
+	int rc = client_send(client, &request);
+
+	if (rc == 0) {
+		rc = client_wait(client, CLI_QUICK_S * 1000)
+			     ? client_receive(client, response)
+			     : -ETIMEDOUT;
+	}
+	if (rc == 0 && response->error == EINTR) {
+		strcpy(response->reason, "interrupted; nothing was saved");
+	}
+	return rc;
+}
+
 static int receive_with_bar(struct client *client,
 			    struct message_response *response)
 {
+	uint64_t until_ms = clock_ms() + (uint64_t)CLI_BULK_S * 1000;
 	struct progress_bar bar = {0};
 	bool is_shown = isatty(STDERR_FILENO);
 	int rc;
 
-	while (is_shown && !client_wait(client, POLL_MS)) {
-		is_shown = draw(&bar, client_socket(client), false);
+	catch_interrupt();
+	while (!client_wait(client, POLL_MS)) {
+		if (is_interrupted || clock_ms() >= until_ms) {
+			progress_bar_end(&bar);
+			return cancel(client, response);
+		}
+		is_shown = is_shown && draw(&bar, client_socket(client), false);
 	}
 	rc = client_receive(client, response);
 	if (is_shown && rc == 0 && response->error == 0) {
@@ -74,6 +118,9 @@ int snapshot_save_file(const struct arguments *a, const char *file)
 		error_print(
 			"snapshot: warning: the backup is in a file named -; "
 			"for stdout, give --stdout");
+	}
+	if (is_interrupted) {
+		(void)raise(SIGINT); /* so that a script ends, too */
 	}
 	return exit_code;
 }

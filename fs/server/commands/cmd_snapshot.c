@@ -10,10 +10,16 @@
 #include "base/text/format.h"
 #include "fs/server/answer.h"
 #include "fs/server/commands/backup_relay.h"
+#include "fs/server/commands/backup_turn.h"
 #include "fs/server/commands/table.h"
 #include "kv/backup/backup.h"
 #include "kv/erasure/erasure.h"
 #include "kv/status/status.h"
+
+struct backup {
+	struct backup_turn turn;
+	struct backup_relay *relay; /* of a stream that has begun, or NULL */
+};
 
 static void warn_of_age(struct command_call *call)
 {
@@ -70,7 +76,9 @@ static void add_warnings(struct command_call *call)
 
 static void interrupt_backup(struct command_call *call)
 {
-	kv_backup_interrupt(call->kv);
+	struct backup *backup = call->state;
+
+	backup_turn_cancel(&backup->turn);
 }
 
 /* The node may exit for a repair. That waits for the end of the call, so that the
@@ -80,6 +88,17 @@ static void report_damage(struct command_call *call)
 	if (call->status == STATUS_CORRUPT) {
 		kv_backup_damaged(call->kv);
 	}
+}
+
+static void deinit_backup(struct command_call *call)
+{
+	struct backup *backup = call->state;
+
+	if (backup->relay != NULL) {
+		backup_relay_stop(backup->relay);
+	}
+	backup_turn_end(&backup->turn);
+	report_damage(call);
 }
 
 /* --- To a file ------------------------------------------------------------ */
@@ -92,9 +111,18 @@ static enum call_progress on_saved(struct command_call *call)
 	return answer_text(call);
 }
 
-static enum call_progress start_snapshot(struct command_call *call)
+static void request_file(struct command_call *call)
 {
 	kv_backup(call->kv, call->request.path, call_wake_with_text, call);
+}
+
+static enum call_progress start_snapshot(struct command_call *call)
+{
+	struct backup *backup = call->state;
+
+	if (!backup_turn_begin(&backup->turn, call, request_file)) {
+		return call_wait(call, start_snapshot, NULL);
+	}
 	return call_wait(call, on_saved, interrupt_backup);
 }
 
@@ -102,20 +130,18 @@ const struct server_command server_snapshot = {
 	.name = "snapshot",
 	.barrier = CALL_BACKUP_BARRIER,
 	.needs_path = true,
+	.hangup = CALL_CANCELS,
 	.start = start_snapshot,
-	.deinit = report_damage,
+	.state_bytes = sizeof(struct backup),
+	.deinit = deinit_backup,
 };
 
 /* --- To the client -------------------------------------------------------- */
 
-struct stream {
-	struct backup_relay *relay; /* NULL: the backup has not begun */
-};
-
 static enum call_progress send_part(struct command_call *call)
 {
-	struct stream *stream = call->state;
-	enum backup_relay_state state = backup_relay_take(stream->relay);
+	struct backup *backup = call->state;
+	enum backup_relay_state state = backup_relay_take(backup->relay);
 
 	if (state == BACKUP_RELAY_EMPTY) {
 		return call_wait(call, send_part, interrupt_backup);
@@ -130,28 +156,27 @@ static enum call_progress send_part(struct command_call *call)
 	return answer_done(call);
 }
 
-static enum call_progress start_stream(struct command_call *call)
+static void request_stream(struct command_call *call)
 {
-	struct stream *stream = call->state;
+	struct backup *backup = call->state;
 
-	stream->relay = backup_relay_start(call);
-	return send_part(call);
+	backup->relay = backup_relay_start(call);
 }
 
-static void deinit_stream(struct command_call *call)
+static enum call_progress start_stream(struct command_call *call)
 {
-	struct stream *stream = call->state;
+	struct backup *backup = call->state;
 
-	if (stream->relay != NULL) {
-		backup_relay_stop(stream->relay);
+	if (!backup_turn_begin(&backup->turn, call, request_stream)) {
+		return call_wait(call, start_stream, NULL);
 	}
-	report_damage(call);
+	return send_part(call);
 }
 
 const struct server_command server_snapshot_stream = {
 	.name = "snapshot-stream",
 	.barrier = CALL_BACKUP_BARRIER,
 	.start = start_stream,
-	.state_bytes = sizeof(struct stream),
-	.deinit = deinit_stream,
+	.state_bytes = sizeof(struct backup),
+	.deinit = deinit_backup,
 };

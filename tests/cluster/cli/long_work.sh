@@ -7,6 +7,8 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/monitoring.sh
 
+is_saving() { grep -qsx raftfs-backup "/proc/${PID[1]}"/task/*/comm; }
+
 copies_show_progress() {
 	mkdir -p large many/sub empty && touch many/sub/{1..1500}
 	head -c 3M /dev/urandom >large/file && truncate -s 4M large/file
@@ -41,11 +43,43 @@ a_wait_is_counted() {
 	must wait $!
 }
 
+# A backup waits for seconds while forgotten content is not yet freed.
+an_interrupted_backup_leaves_no_file() {
+	local signal saver
+	echo earlier >backup
+	for signal in INT KILL; do
+		must wait_for 20 eval '! is_saving'
+		must ctl 1 set /secret x && must ctl 1 rm /secret && must ctl 1 forget /secret
+		env --default-signal=INT "${CTL[@]}" snapshot save backup 2>"$signal" &
+		saver=$!
+		cluster_state "pid $saver snapshot"
+		must wait_for 20 is_saving
+		must wait_for 20 grep -q '^SigCgt:.*[2367abef]$' "/proc/$saver/status"
+		kill "-$signal" "$saver"
+		wait "$saver" && fail "it succeeds after SIG$signal"
+	done
+	SLOW=$((3 * SLOW)) must in_time "${CTL[@]}" snapshot save next
+	must test "$(head -c 7 backup)" = earlier -a ! -e backup.partial
+	must grep -q 'interrupted; nothing was saved' INT
+}
+
+# The first backup cannot end, because nobody reads it.
+an_interruption_spares_another_backup() {
+	mkfifo fifo
+	ctl 1 snapshot save --stdout >fifo &
+	exec 3<fifo
+	must dd bs=1 count=1 status=none of=/dev/null <&3
+	timeout 1 "${CTL[@]}" snapshot save second && fail "two backups at a time"
+	cat <&3 >/dev/null
+	must wait $!
+}
+
 cluster_begin 1
 cluster_start
 cd "$CLUSTER_DIR" || exit 1
 CTL=("$RAFTFSCTL" --data "${DATA[1]}")
-for promise in copies_show_progress a_restore_outlives_its_terminal a_wait_is_counted; do
+for promise in an_interrupted_backup_leaves_no_file copies_show_progress \
+	a_restore_outlives_its_terminal a_wait_is_counted an_interruption_spares_another_backup; do
 	note "$promise"
 	"$promise"
 done
