@@ -80,6 +80,12 @@ static int check(const struct arguments *a, const char *path, unsigned use)
 		return error_usage("a path must begin with /: %s", path);
 	}
 	if ((use & TREE_PATH_VERSIONED) != 0 && !revision_ends_path(path)) {
+		const char *at = strrchr(path, '@');
+
+		if (at != NULL && revision_looks_like_date(at + 1)) {
+			return error_usage("there is no such date or time: %s",
+					   at + 1);
+		}
 		return error_usage(REVISION_EXPECTED ", not %s", path);
 	}
 	return EXIT_SUCCESS;

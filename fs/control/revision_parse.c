@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/control/revision_parse.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -75,4 +76,12 @@ bool revision_ends_path(const char *path)
 
 	return at != NULL && (revision_is_version(at + 1) ||
 			      revision_parse_time(at + 1, 0, &time_s));
+}
+
+bool revision_looks_like_date(const char *text)
+{
+	return fnmatch("[0-9][0-9][0-9][0-9]-+([0-9])-+([0-9])?([T "
+		       "]+([0-9]):[0-9][0-9]?(:[0-9][0-9]))?(Z|[-+][0-9][0-9]:["
+		       "0-9][0-9])",
+		       text, FNM_EXTMATCH) == 0;
 }

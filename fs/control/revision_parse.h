@@ -14,6 +14,8 @@
 /* Read a date, a date with a time, or an age such as "2h". False: it is none
  * of these. */
 bool revision_parse_time(const char *text, int64_t now_s, int64_t *time_s);
+/* Does the text have the form of a date, whether or not the calendar has it? */
+bool revision_looks_like_date(const char *text);
 bool revision_is_version(const char *text);
 /* Does the path end with @ and a version or time? */
 bool revision_ends_path(const char *path);

@@ -8,9 +8,28 @@
 
 #include "base/address.h"
 #include "base/invitation.h"
+#include "base/text/ip_typo.h"
 #include "fs/cli/commands/table.h"
+#include "fs/cli/person.h"
 #include "fs/cli/run.h"
 #include "fs/control/member_args.h"
+
+#define NAME_NOT_ADDRESS                                                       \
+	"'%s' looks like an address, but invite takes the name of the new "    \
+	"node: raftfsctl invite NAME [HOST:PORT]"
+
+/* An IPv4 address is a valid name, which a script may rely on. */
+static int check_invited_name(const char *name)
+{
+	if (!ip_typo_in_name(name)) {
+		return EXIT_SUCCESS;
+	}
+	if (!name_valid(name) || person_has_typed()) {
+		return error_usage(NAME_NOT_ADDRESS, name);
+	}
+	error_print("invite: warning: " NAME_NOT_ADDRESS, name);
+	return EXIT_SUCCESS;
+}
 
 static int check_change(const struct message_request *request)
 {
@@ -19,6 +38,10 @@ static int check_change(const struct message_request *request)
 
 	if (usage != NULL) {
 		return error_usage("usage: raftfsctl %s", usage);
+	}
+	if (change.kind == MEMBER_INVITE && change.address == NULL &&
+	    check_invited_name(change.name) != EXIT_SUCCESS) {
+		return EXIT_USAGE;
 	}
 	for (int i = 0; i < 2; i++) {
 		const char *id = i == 0 ? change.old : change.name;
@@ -31,6 +54,11 @@ static int check_change(const struct message_request *request)
 	if (change.address != NULL && !address_valid(change.address)) {
 		return error_usage(
 			"bad address '%s': expected HOST:PORT or [IPv6]:PORT",
+			change.address);
+	}
+	if (change.address != NULL && ip_typo_in_address(change.address)) {
+		return error_usage(
+			"bad address '%s': that is not a valid IP address",
 			change.address);
 	}
 	return EXIT_SUCCESS;

@@ -8,9 +8,11 @@
 #include <unistd.h>
 
 #include "base/address.h"
+#include "base/directory.h"
 #include "base/mem.h"
 #include "base/os/data_disk.h"
 #include "base/status.h"
+#include "base/text/ip_typo.h"
 #include "fs/control/config_file.h"
 #include "fs/control/default_data.h"
 #include "fs/daemon/holder/holder_socket.h"
@@ -225,7 +227,9 @@ static int check_recovery(struct options *o, struct buffer *problem)
 	if (rc == 0 && o->listen != NULL) {
 		rc = check_address(o->listen, problem);
 	}
-	if (rc == 0 && o->listen != NULL && !address_is_callable(o->listen)) {
+	if (rc == 0 && o->listen != NULL &&
+	    (!address_is_callable(o->listen) ||
+	     ip_typo_in_address(o->listen))) {
 		rc = status_invalid(
 			problem,
 			"other nodes could not reach this node at %s: "
@@ -369,11 +373,46 @@ static int check_lone(struct options *o, int rc, struct buffer *problem)
 	return STATUS_INVALID;
 }
 
+/* A node that has run before only gets a warning. Its cluster may have the right address
+ * by now, and earlier releases have started with the wrong one. */
+static int check_ip(struct options *o, const char *key, const char *address,
+		    struct buffer *problem)
+{
+	bool has_run;
+
+	if (address == NULL || !ip_typo_in_address(address)) {
+		return 0;
+	}
+	has_run = directory_has(o->data, "identity");
+	buffer_printf(has_run ? &o->warnings : problem,
+		      "bad address '%s' in %s: that is not a valid IP address",
+		      address, key);
+	if (has_run) {
+		buffer_append(&o->warnings, "", 1);
+		return 0;
+	}
+	o->checked_key = key;
+	return STATUS_INVALID;
+}
+
+static int check_ips(struct options *o, struct buffer *problem)
+{
+	int rc = check_ip(o, "listen", o->listen, problem);
+
+	for (size_t i = 0; rc == 0 && i < o->peer_count; i++) {
+		rc = check_ip(o, "peers", o->peers[i].address, problem);
+	}
+	return rc != 0 ? rc : check_ip(o, "join", o->join, problem);
+}
+
 /* These depend on what the data directory contains. */
 static int check_node(struct options *o, struct buffer *problem)
 {
-	int rc = secret_read(o, problem);
+	int rc = check_ips(o, problem);
 
+	if (rc == 0) {
+		rc = secret_read(o, problem);
+	}
 	if (rc != 0) {
 		return rc;
 	}

@@ -45,7 +45,28 @@ log -n 3|mean --count
 rm -rf /a|rm -r on the mount
 apply -f logs|apply DIRECTORY PATH
 --endpoints=n2 status|node of this machine
+show /f@2026-02-30|no such date or time: 2026-02-30
+restore /f@2026-01-01T25:00Z|no such date or time
+show /f@soon|expected PATH@VERSION
+invite 127.0.0.5:7000|takes the name of the new node
+member add n2 127.0.0.256:7000|not a valid IP address
 END
 
 replies 0 "n1 ${ADDR[1]} voter*" ctl 1 member ls
 must test "$(ctl 1 member list --json | jq -c 'map([.name, .voter])')" = '[["n1",true]]'
+
+mentions 2 'takes the name' \
+	in_time script -qec "exec $RAFTFSCTL --data ${DATA[1]} invite 127.0.0.5" \
+	/dev/null </dev/null
+mentions 1 'warning: *takes the name*encrypt' ctl 1 invite 127.0.0.5
+
+check() { # DATA SETTING
+	printf '%s\n' "$2" "data = $1" 'id = n1' 'no-mount = yes' 'insecure = yes' >conf
+	"$RAFTFS" --check-config conf
+}
+for setting in 'listen = 10.0.0.256:1' 'join = 10.0.0.1.2:1' 'join = [fd00:::1]:1' \
+	'peers = n1=10.0.0.1:1,n2=10.0..2:1'; do
+	mentions 2 'conf:1: *not a valid IP address' check "$PWD/new" "$setting"
+done
+replies 0 'conf: ok*' check "$PWD/new" 'peers = n1=[fe80::1%lo]:1,n2=10.0.0.256.example:1'
+mentions 0 'not a valid IP address' check "${DATA[1]}" "peers = $PEERS,n2=10.0.0.256:1"
