@@ -118,6 +118,8 @@ a_claim_gets_a_directory_of_its_size() {
 	for size in 1610612736 3000000 2000000 1000000000000000 4097; do
 		binds "size$size" && has_limit "size$size" "$size"
 	done
+	hears size1000000000000000 'the whole tree may hold only 8192 MiB'
+	! is_told data 'the whole tree' || fail "a claim that fits gets a warning"
 	gives n1 "stat -c %a $TREE/claims $(path_of data); ls $TREE/claims | wc -l" $'700\n777\n7'
 	gives n1 "head -c 2M /dev/zero >$(path_of data)/file" '*No space left*'
 	gives n1 "stat -f -c %c $(path_of data)" 10128
@@ -152,6 +154,8 @@ a_claim_grows() {
 	must k patch pvc data -p '{"spec": {"resources": {"requests": {"storage": "2Mi"}}}}'
 	becomes pvc/data .status.capacity.storage 2Mi
 	has_limit data 2097152
+	must k patch pvc size4097 -p '{"spec": {"resources": {"requests": {"storage": "100Gi"}}}}'
+	hears size4097 'The claim has 102400 MiB'
 }
 
 a_deleted_namespace_blocks_nothing_and_its_claims_bind_again() {

@@ -35,14 +35,14 @@ change() { # METHOD PATH BODY
 }
 
 # The name of an event depends on its words, so it is made once until Kubernetes drops it.
-warn() { # OBJECT MESSAGE
+warn() { # OBJECT MESSAGE [REASON]
 	local namespace event
 	{ read -r namespace && read -r event; } < <(jq --null-input --raw-output \
-		--argjson object "$1" --arg message "${2:0:1000}" '
+		--argjson object "$1" --arg reason "${3:-NotServed}" --arg message "${2:0:1000}" '
 		($message | gsub("[0-9]"; "") | explode | add) as $sum
 		| ($object.namespace // "default" | @uri), ({
 			metadata: {name: "\($object.uid).\($sum)"}, involvedObject: $object,
-			type: "Warning", reason: "NotServed", message: $message,
+			type: "Warning", reason: $reason, message: $message,
 			source: {component: env.PROVISIONER}, count: 1,
 			firstTimestamp: (now | todate), lastTimestamp: (now | todate)} | tojson)')
 	change POST "namespaces/$namespace/events" "$event" && echo "$1: $2"
@@ -98,6 +98,18 @@ erase() { # DIRECTORY VOLUME-PATH EMPTY-PATCH OPTIONS
 
 # -----------------------------------------------------------------------------------
 
+# A claim's size is a limit and reserves nothing, so it is served even if the tree is smaller.
+warn_of_size() { # OBJECT BYTES
+	local text
+	text=$(raftfsctl limits --json 2>/dev/null | jq --raw-output --argjson wanted "$2" '
+		def mib: "\(. / 1048576 | ceil) MiB";
+		select(.bytes < $wanted)
+		| "The claim has \($wanted | mib), but the whole tree may hold only \(.bytes | mib), " +
+		"so writes will fail before the volume is full. To raise that limit, run this " +
+		"in an admin pod: raftfsctl limits --bytes SIZE"')
+	[ -z "$text" ] || warn "$1" "$text" LargerThanTree
+}
+
 # Returns false if the next round must not wait.
 carry_out() { # TASK OBJECT ARGUMENT...
 	local said
@@ -105,6 +117,7 @@ carry_out() { # TASK OBJECT ARGUMENT...
 		warn "$2" "$3"
 		return 0
 	fi
+	[[ $1 != create && $1 != assign ]] || warn_of_size "$2" "$4" </dev/null
 	said=$("$1" "${@:3}" 2>&1 </dev/null)
 	case $? in
 	0) echo "$2: $1 is done" ;;
