@@ -17,7 +17,7 @@ struct inventory {
 	struct buffer scratch;
 };
 
-/* A restore also leaves a file alone whose version is lost (revision_walk.h). */
+/* A restore also leaves a file alone whose version is known to be lost (revision_walk.h). */
 static bool stays(struct command_call *call)
 {
 	struct inventory *s = call->state;
@@ -31,7 +31,7 @@ static bool stays(struct command_call *call)
 			  s->old.revision.revision, &then) != 0) {
 		return false;
 	}
-	return then.state == FS_VERSION_LOST ||
+	return (then.state == FS_VERSION_LOST && !then.may_be_absent) ||
 	       (then.state == FS_VERSION_KEPT && then.attr.ino == now->ino &&
 		then.attr.version == now->version);
 }

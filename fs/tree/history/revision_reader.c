@@ -563,20 +563,19 @@ int fs_revision_is_incomplete(struct fs_revision_reader *old_tree, uint64_t dir,
 
 /* Like get_name(), but a name that may have left no trace counts as lost. */
 static int follow_name(struct fs_revision_reader *t, struct bytes name,
-		       struct dentry *entry)
+		       struct dentry *entry, bool *is_unknown)
 {
 	uint64_t dir = entry->ino;
-	bool may_be_lost = false;
 	int rc = name_is_dots(name) ? -EINVAL : get_name(t, dir, name, entry);
 
 	if (rc != -ENOENT) {
 		return rc;
 	}
-	rc = fs_revision_has_unknown_names(t, dir, &may_be_lost);
+	rc = fs_revision_has_unknown_names(t, dir, is_unknown);
 	if (rc != 0) {
 		return rc;
 	}
-	return may_be_lost ? -ENODATA : -ENOENT;
+	return *is_unknown ? -ENODATA : -ENOENT;
 }
 
 int fs_version_at(struct kv_reader *r, const char *path, uint64_t revision,
@@ -591,7 +590,8 @@ int fs_version_at(struct kv_reader *r, const char *path, uint64_t revision,
 	     path += strspn(path, "/")) {
 		struct bytes name = bytes_of(path, strcspn(path, "/"));
 
-		rc = follow_name(&old_tree, name, &entry);
+		rc = follow_name(&old_tree, name, &entry,
+				 &version->may_be_absent);
 		path += name.size;
 	}
 	if (rc == 0) {

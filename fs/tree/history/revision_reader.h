@@ -77,6 +77,8 @@ struct fs_version {
 	enum fs_version_state state;
 	struct fs_attr attr; /* if it is kept */
 	uint64_t until;	     /* it is the same at least up to this revision */
+	/* It counts as lost only because a directory on the way has unknown names. */
+	bool may_be_absent;
 };
 /* Find what an absolute path named in a revision. -ERANGE, -ENAMETOOLONG;
  * -EINVAL: the path has "." or "..". */

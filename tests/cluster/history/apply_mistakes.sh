@@ -4,6 +4,7 @@
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
+. tests/lib/sh/history.sh
 
 fill() { must ctl 1 apply full /app >/dev/null 2>&1; }
 answer() { # ANSWER LINE: runs the line on a terminal; an empty answer is Ctrl-D
@@ -59,6 +60,26 @@ restore_asks_too() {
 	is_intact
 }
 
+# A user's rewrites push a name out of the history. Any name may then have existed in that
+# version of the directory, but the restore removes the new ones all the same.
+restore_asks_if_the_old_directory_is_incomplete() {
+	local version
+	must ctl 1 limits --history-bytes 100k >/dev/null
+	must in_time mkdir "$M/shared"
+	must in_time install -o 1234 small/a "$M/shared/gone"
+	must in_time install -o 1234 small/a "$M/busy"
+	version=$(end_version) || exit 1
+	must ctl 1 rm /shared/gone
+	for _ in {1..6}; do
+		must in_time dd if=/dev/urandom of="$M/busy" bs=32k count=1 status=none
+		end_version >/dev/null
+	done
+	mentions 0 '(incomplete)' in_time ls "$M/.raftfs/history/$version/shared"
+	must in_time cp -r full/sub full/sub/large "$M/shared"
+	mentions 1 '2 files*/shared/large*/shared/sub/large' typed n restore "/shared@$version"
+	must ctl 1 limits --history-bytes auto >/dev/null
+}
+
 a_dry_run_lists_the_differences() {
 	cp -a edited next && chmod 700 next/sub && mv next/a next/$'\e' && ln -s a next/link
 	must test "$(ctl 1 apply --dry-run next/ /app)" = 'add    /app/\033
@@ -106,7 +127,8 @@ cd "$CLUSTER_DIR" && mkdir small || exit 1
 echo 1 >small/a
 cp -a small full && mkdir full/sub && head -c 2M /dev/urandom >full/sub/large
 cp -a full edited && echo edited | dd of=edited/sub/large bs=1K seek=2047 conv=notrunc status=none
-for promise in a_person_is_asked_before_a_loss a_script_is_not_asked_with_or_without_sudo \
+for promise in restore_asks_if_the_old_directory_is_incomplete \
+	a_person_is_asked_before_a_loss a_script_is_not_asked_with_or_without_sudo \
 	restore_asks_too a_dry_run_lists_the_differences the_undo_names_what_it_lacks \
 	a_directory_that_cannot_be_applied_twice_gets_a_warning; do
 	note "$promise"
