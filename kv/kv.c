@@ -426,7 +426,7 @@ void kv_close(struct kv *kv)
 {
 	end_session(kv);
 	atomic_store(&kv->ending, true);
-	kv_backup_interrupt(kv);
+	kv_backup_interrupt(kv, NULL);
 	kv_backup_join(kv);
 	/* The node stops last, because the threads may call it until then. */
 	stop_threads(kv);

@@ -188,7 +188,7 @@ static void *run(void *context)
 }
 
 /* Begin a backup if none is in progress. Lock held. */
-static int claim(struct kv *kv)
+static int claim(struct kv *kv, const void *context)
 {
 	if (kv->closing) {
 		return STATUS_ENDED;
@@ -197,6 +197,8 @@ static int claim(struct kv *kv)
 		return STATUS_PENDING;
 	}
 	kv->backup.is_running = true;
+	kv->backup.context = context;
+	atomic_store(&kv->backup.cancelled, false);
 	return 0;
 }
 
@@ -247,8 +249,8 @@ static void *wait_for_turn(void *context)
 	while (rc == STATUS_PENDING && clock_ms() < until) {
 		(void)poll(NULL, 0, TURN_POLL_MS);
 		pthread_mutex_lock(&kv->lock);
-		rc = atomic_load(&kv->backup.cancelled) ? STATUS_INTERRUPTED
-							: claim(kv);
+		rc = kv->backup.waiter.is_cancelled ? STATUS_INTERRUPTED
+						    : claim(kv, r.context);
 		pthread_mutex_unlock(&kv->lock);
 	}
 	if (rc == 0) {
@@ -270,6 +272,7 @@ static bool start_waiter(struct kv *kv, struct backup_request r)
 	}
 	join(w->thread, &w->needs_join);
 	w->request = r;
+	w->is_cancelled = false;
 	w->needs_join = thread_try_start(&w->thread, "raftfs-backup",
 					 wait_for_turn, kv) == 0;
 	atomic_store(&w->is_waiting, w->needs_join);
@@ -282,11 +285,10 @@ static void start(struct kv *kv, struct backup_request r)
 	int rc;
 
 	pthread_mutex_lock(&kv->lock);
-	rc = claim(kv);
+	rc = claim(kv, r.context);
 	waits = rc == STATUS_PENDING && start_waiter(kv, r);
 	pthread_mutex_unlock(&kv->lock);
 	if (rc == 0) {
-		atomic_store(&kv->backup.cancelled, false);
 		begin(kv, r);
 	} else if (!waits) {
 		refuse(r, rc);
@@ -310,9 +312,18 @@ void kv_backup_damaged(struct kv *kv)
 	kv_snapshot_damaged(kv);
 }
 
-void kv_backup_interrupt(struct kv *kv)
+void kv_backup_interrupt(struct kv *kv, const void *context)
 {
-	atomic_store(&kv->backup.cancelled, true);
+	struct backup_thread *b = &kv->backup;
+
+	pthread_mutex_lock(&kv->lock);
+	if (context == NULL || context == b->context) {
+		atomic_store(&b->cancelled, true);
+	}
+	if (context == NULL || context == b->waiter.request.context) {
+		b->waiter.is_cancelled = true;
+	}
+	pthread_mutex_unlock(&kv->lock);
 }
 
 void kv_backup_join(struct kv *kv)

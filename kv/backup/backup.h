@@ -41,7 +41,9 @@ void kv_backup(struct kv *kv, const char *path, kv_saved saved, void *context);
 typedef bool (*kv_backup_take)(void *context, struct bytes part);
 void kv_backup_stream(struct kv *kv, kv_backup_take take, kv_saved saved,
 		      void *context);
-void kv_backup_interrupt(struct kv *kv);
+/* Cancel the backup that was requested with this context, whether it runs or waits for
+ * its turn. NULL: cancel both. */
+void kv_backup_interrupt(struct kv *kv, const void *context);
 /* After STATUS_CORRUPT, call this once the user has been told. If the node can be
  * repaired, the process exits for that. */
 void kv_backup_damaged(struct kv *kv);

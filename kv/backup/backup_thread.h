@@ -19,13 +19,15 @@ struct backup_request {
 /* The thread of a request that waits for the backup in progress. */
 struct backup_waiter {
 	atomic_bool is_waiting;
-	bool needs_join; /* (lock), and at close */
+	bool is_cancelled; /* (lock) */
+	bool needs_join;   /* (lock), and at close */
 	pthread_t thread;
 	struct backup_request request;
 };
 
 struct backup_thread {
-	bool is_running; /* (lock) */
+	bool is_running;     /* (lock) */
+	const void *context; /* (lock) of the request that runs */
 	/* Used only by the caller that begins a backup, and at close. */
 	bool needs_join;
 	pthread_t thread;

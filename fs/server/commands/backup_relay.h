@@ -17,7 +17,8 @@ enum backup_relay_state {
 	BACKUP_RELAY_ENDED, /* call->status and call->text are those of kv_saved */
 };
 
-/* Begin a backup of call->kv. The call is lent until backup_relay_stop(). */
+/* Begin a backup of call->kv, whose context for kv_backup_interrupt() is the relay.
+ * The call is lent until backup_relay_stop(). */
 struct backup_relay *backup_relay_start(struct command_call *call);
 enum backup_relay_state backup_relay_take(struct backup_relay *relay);
 /* A backup that has not ended is cancelled. The call must not be waiting. */

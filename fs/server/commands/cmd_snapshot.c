@@ -10,16 +10,10 @@
 #include "base/text/format.h"
 #include "fs/server/answer.h"
 #include "fs/server/commands/backup_relay.h"
-#include "fs/server/commands/backup_turn.h"
 #include "fs/server/commands/table.h"
 #include "kv/backup/backup.h"
 #include "kv/erasure/erasure.h"
 #include "kv/status/status.h"
-
-struct backup {
-	struct backup_turn turn;
-	struct backup_relay *relay; /* of a stream that has begun, or NULL */
-};
 
 static void warn_of_age(struct command_call *call)
 {
@@ -74,13 +68,6 @@ static void add_warnings(struct command_call *call)
 	}
 }
 
-static void interrupt_backup(struct command_call *call)
-{
-	struct backup *backup = call->state;
-
-	backup_turn_cancel(&backup->turn);
-}
-
 /* The node may exit for a repair. That waits for the end of the call, so that the
  * user learns why. */
 static void report_damage(struct command_call *call)
@@ -88,17 +75,6 @@ static void report_damage(struct command_call *call)
 	if (call->status == STATUS_CORRUPT) {
 		kv_backup_damaged(call->kv);
 	}
-}
-
-static void deinit_backup(struct command_call *call)
-{
-	struct backup *backup = call->state;
-
-	if (backup->relay != NULL) {
-		backup_relay_stop(backup->relay);
-	}
-	backup_turn_end(&backup->turn);
-	report_damage(call);
 }
 
 /* --- To a file ------------------------------------------------------------ */
@@ -111,19 +87,15 @@ static enum call_progress on_saved(struct command_call *call)
 	return answer_text(call);
 }
 
-static void request_file(struct command_call *call)
+static void interrupt_file(struct command_call *call)
 {
-	kv_backup(call->kv, call->request.path, call_wake_with_text, call);
+	kv_backup_interrupt(call->kv, call);
 }
 
 static enum call_progress start_snapshot(struct command_call *call)
 {
-	struct backup *backup = call->state;
-
-	if (!backup_turn_begin(&backup->turn, call, request_file)) {
-		return call_wait(call, start_snapshot, NULL);
-	}
-	return call_wait(call, on_saved, interrupt_backup);
+	kv_backup(call->kv, call->request.path, call_wake_with_text, call);
+	return call_wait(call, on_saved, interrupt_file);
 }
 
 const struct server_command server_snapshot = {
@@ -132,19 +104,29 @@ const struct server_command server_snapshot = {
 	.needs_path = true,
 	.hangup = CALL_CANCELS,
 	.start = start_snapshot,
-	.state_bytes = sizeof(struct backup),
-	.deinit = deinit_backup,
+	.deinit = report_damage,
 };
 
 /* --- To the client -------------------------------------------------------- */
 
+struct stream {
+	struct backup_relay *relay; /* NULL: the backup has not begun */
+};
+
+static void interrupt_stream(struct command_call *call)
+{
+	const struct stream *stream = call->state;
+
+	kv_backup_interrupt(call->kv, stream->relay);
+}
+
 static enum call_progress send_part(struct command_call *call)
 {
-	struct backup *backup = call->state;
-	enum backup_relay_state state = backup_relay_take(backup->relay);
+	struct stream *stream = call->state;
+	enum backup_relay_state state = backup_relay_take(stream->relay);
 
 	if (state == BACKUP_RELAY_EMPTY) {
-		return call_wait(call, send_part, interrupt_backup);
+		return call_wait(call, send_part, interrupt_stream);
 	}
 	if (state == BACKUP_RELAY_PART) {
 		return answer_part(call, send_part);
@@ -156,27 +138,28 @@ static enum call_progress send_part(struct command_call *call)
 	return answer_done(call);
 }
 
-static void request_stream(struct command_call *call)
-{
-	struct backup *backup = call->state;
-
-	backup->relay = backup_relay_start(call);
-}
-
 static enum call_progress start_stream(struct command_call *call)
 {
-	struct backup *backup = call->state;
+	struct stream *stream = call->state;
 
-	if (!backup_turn_begin(&backup->turn, call, request_stream)) {
-		return call_wait(call, start_stream, NULL);
-	}
+	stream->relay = backup_relay_start(call);
 	return send_part(call);
+}
+
+static void deinit_stream(struct command_call *call)
+{
+	struct stream *stream = call->state;
+
+	if (stream->relay != NULL) {
+		backup_relay_stop(stream->relay);
+	}
+	report_damage(call);
 }
 
 const struct server_command server_snapshot_stream = {
 	.name = "snapshot-stream",
 	.barrier = CALL_BACKUP_BARRIER,
 	.start = start_stream,
-	.state_bytes = sizeof(struct backup),
-	.deinit = deinit_backup,
+	.state_bytes = sizeof(struct stream),
+	.deinit = deinit_stream,
 };

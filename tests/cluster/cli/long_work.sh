@@ -7,7 +7,9 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/monitoring.sh
 
-is_saving() { grep -qsx raftfs-backup "/proc/${PID[1]}"/task/*/comm; }
+backup_threads() { grep -sx raftfs-backup "/proc/${PID[1]}"/task/*/comm | wc -l; }
+is_saving() { [ "$(backup_threads)" != 0 ]; }
+has_waited() { [ "$(backup_threads)" = 2 ] || [ -s waiter ]; }
 
 copies_show_progress() {
 	mkdir -p large many/sub empty && touch many/sub/{1..1500}
@@ -48,7 +50,6 @@ an_interrupted_backup_leaves_no_file() {
 	local signal saver
 	echo earlier >backup
 	for signal in INT KILL; do
-		must wait_for 20 eval '! is_saving'
 		must ctl 1 set /secret x && must ctl 1 rm /secret && must ctl 1 forget /secret
 		env --default-signal=INT "${CTL[@]}" snapshot save backup 2>"$signal" &
 		saver=$!
@@ -57,6 +58,7 @@ an_interrupted_backup_leaves_no_file() {
 		must wait_for 20 grep -q '^SigCgt:.*[2367abef]$' "/proc/$saver/status"
 		kill "-$signal" "$saver"
 		wait "$saver" && fail "it succeeds after SIG$signal"
+		must wait_for 20 eval '! is_saving'
 	done
 	SLOW=$((3 * SLOW)) must in_time "${CTL[@]}" snapshot save next
 	must test "$(head -c 7 backup)" = earlier -a ! -e backup.partial
@@ -74,12 +76,35 @@ an_interruption_spares_another_backup() {
 	must wait $!
 }
 
+# A FUSE mount without a daemon hangs like a dead NFS server, until its descriptor is closed.
+a_cancelled_backup_that_hangs_affects_no_other() {
+	local saver
+	must wait_for 20 eval '! is_saving'
+	mkdir dead && exec 4<>/dev/fuse
+	cluster_state "mount $PWD/dead"
+	must mount -i -t fuse -o fd=4,rootmode=40000,user_id=0,group_id=0 dead dead
+	"${CTL[@]}" snapshot save dead/backup 4<&- &
+	saver=$!
+	must wait_for 20 is_saving
+	ctl 1 snapshot save other &>waiter 4<&- &
+	must wait_for 20 has_waited
+	kill "$saver"
+	wait $!
+	mentions 1 'another backup is in progress' ctl 1 snapshot save other
+	mentions 0 'another backup is in progress' cat waiter
+	exec 4<&-
+	must umount --lazy --no-canonicalize "$PWD/dead"
+	must wait_for 20 eval '! is_saving'
+	must ctl 1 snapshot save other
+}
+
 cluster_begin 1
 cluster_start
 cd "$CLUSTER_DIR" || exit 1
 CTL=("$RAFTFSCTL" --data "${DATA[1]}")
 for promise in an_interrupted_backup_leaves_no_file copies_show_progress \
-	a_restore_outlives_its_terminal a_wait_is_counted an_interruption_spares_another_backup; do
+	a_restore_outlives_its_terminal a_wait_is_counted an_interruption_spares_another_backup \
+	a_cancelled_backup_that_hangs_affects_no_other; do
 	note "$promise"
 	"$promise"
 done

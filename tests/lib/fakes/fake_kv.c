@@ -607,9 +607,9 @@ void kv_backup_damaged(struct kv *kv)
 	(void)kv;
 }
 
-void kv_backup_interrupt(struct kv *kv)
+void kv_backup_interrupt(struct kv *kv, const void *context)
 {
-	(void)kv;
+	(void)kv, (void)context;
 }
 
 /* Only a removal is refused. */
