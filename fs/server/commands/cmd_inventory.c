@@ -8,9 +8,11 @@
 #include "fs/server/answer.h"
 #include "fs/server/commands/old_tree.h"
 #include "fs/server/commands/table.h"
-#include "fs/server/copy/old_content.h"
+#include "fs/server/copy/history_room.h"
 
 struct inventory {
+	uint64_t top;
+	struct history_room room;
 	struct old_content content;
 	bool is_for_restore;
 	struct old_tree old;
@@ -81,6 +83,20 @@ static enum call_progress send_entries(struct command_call *call)
 		       : answer_part(call, send_entries);
 }
 
+static enum call_progress measure(struct command_call *call)
+{
+	struct inventory *s = call->state;
+	int rc;
+
+	if (!history_room_measure(&s->room)) {
+		call->response.progress.is_present = true;
+		return answer_part(call, measure);
+	}
+	rc = old_content_begin(&s->content, &call->view->reader, s->top,
+			       s->room.bytes);
+	return rc != 0 ? answer_errno(call, -rc) : send_entries(call);
+}
+
 static enum call_progress answer_missing(struct command_call *call)
 {
 	struct fs_attr parent;
@@ -109,17 +125,19 @@ static enum call_progress start_inventory(struct command_call *call)
 	if (rc == -ENOENT) {
 		return answer_missing(call);
 	}
-	if (rc == 0) {
-		rc = old_content_begin(&s->content, &call->view->reader,
-				       top.ino);
+	if (rc != 0) {
+		return answer_lookup(call, rc);
 	}
-	return rc != 0 ? answer_lookup(call, rc) : send_entries(call);
+	s->top = top.ino;
+	history_room_begin(&s->room, &call->view->reader, 0);
+	return measure(call);
 }
 
 static void deinit_inventory(struct command_call *call)
 {
 	struct inventory *s = call->state;
 
+	history_room_deinit(&s->room);
 	old_content_deinit(&s->content);
 	buffer_deinit(&s->old.warning);
 	buffer_deinit(&s->scratch);

@@ -5,8 +5,6 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
-#include "fs/tree/history/revision_reader.h"
-
 /* An estimate for the versions of an inode and of its name. */
 enum { RECORDS_BYTES = 768 };
 
@@ -36,12 +34,12 @@ static int examine(struct old_content *w, uint64_t ino)
 	return has_names && !w->is_unkept ? enter(w) : 0;
 }
 
-int old_content_begin(struct old_content *w, struct kv_reader *r, uint64_t top)
+int old_content_begin(struct old_content *w, struct kv_reader *r, uint64_t top,
+		      uint64_t room_bytes)
 {
-	int rc = fs_revision_room(r, &w->room_bytes);
-
 	w->r = r;
-	return rc != 0 ? rc : examine(w, top);
+	w->room_bytes = room_bytes;
+	return examine(w, top);
 }
 
 static bool take_name(void *context, const struct fs_dirent *entry)

@@ -18,9 +18,9 @@ struct old_content {
 	bool is_unkept;
 	/* What was found so far may not fit into the history. */
 	bool overflows;
+	uint64_t room_bytes; /* that is left there (history_room.h) */
 
 	struct kv_reader *r;
-	uint64_t room_bytes;
 	uint32_t depth;
 	struct old_content_level {
 		uint64_t dir;
@@ -33,7 +33,7 @@ struct old_content {
 /* Find the top, which may also be a file. r must not change, and is lent until the
  * end. Both functions return 0 or a negative errno; -ENOENT: nothing is left. */
 MUST_USE int old_content_begin(struct old_content *w, struct kv_reader *r,
-			       uint64_t top);
+			       uint64_t top, uint64_t room_bytes);
 MUST_USE int old_content_next(struct old_content *w);
 void old_content_deinit(struct old_content *w);
 

@@ -13,11 +13,12 @@ void undo_gaps_begin(struct undo_gaps *g, struct kv_reader *r,
 		     const struct copy *copy)
 {
 	g->copy = copy;
-	g->rc = old_content_begin(&g->old, r, copy->staging);
+	history_room_begin(&g->room, r, copy->staging);
 }
 
 void undo_gaps_deinit(struct undo_gaps *g)
 {
+	history_room_deinit(&g->room);
 	old_content_deinit(&g->old);
 	buffer_deinit(&g->path);
 	buffer_deinit(&g->files.text);
@@ -57,6 +58,14 @@ static void compare_piece(struct undo_gaps *g)
 
 bool undo_gaps_search(struct undo_gaps *g)
 {
+	if (!g->is_measured) {
+		if (!history_room_measure(&g->room)) {
+			return false;
+		}
+		g->is_measured = true;
+		g->rc = old_content_begin(&g->old, g->room.r, g->copy->staging,
+					  g->room.bytes);
+	}
 	if (g->twin != 0) {
 		compare_piece(g);
 	}

@@ -5,12 +5,14 @@
 #define FS_SERVER_COPY_UNDO_GAPS_H
 
 #include "fs/server/copy/copy.h"
-#include "fs/server/copy/old_content.h"
+#include "fs/server/copy/history_room.h"
 #include "fs/server/copy/path_list.h"
 
 /* It begins as all zeros. */
 struct undo_gaps {
 	const struct copy *copy;
+	struct history_room room;
+	bool is_measured;
 	struct old_content old;
 	int rc;		 /* of the last step in `old` */
 	uint64_t twin;	 /* the new file that is being compared, or 0 */

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "fs/tree/change.h"
 #include "fs/tree/history/history_owner.h"
+#include "fs/tree/ops/staging.h"
 
 /* --- Revisions and their times -------------------------------------------- */
 
@@ -31,6 +32,19 @@ int fs_revision_room(struct kv_reader *r, uint64_t *bytes)
 		*bytes = history_summary_limit_now(&s, usage.bytes_max) / 4 * 3;
 	}
 	return rc;
+}
+
+static bool add_retired(void *dirs, const struct staging *record)
+{
+	if (record->target != 0) {
+		buffer_append(dirs, &record->ino, sizeof record->ino);
+	}
+	return true;
+}
+
+int fs_revision_pending(struct kv_reader *r, struct buffer *dirs)
+{
+	return staging_each(r, add_retired, dirs);
 }
 
 int fs_revisions(struct kv_reader *r, struct fs_revisions *revisions)

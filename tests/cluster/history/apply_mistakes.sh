@@ -111,12 +111,26 @@ the_undo_names_what_it_lacks() {
 	must ctl 1 limits --history-bytes auto >/dev/null
 }
 
+# Replaced files enter the history when they are freed, which the open directory delays.
+two_applies_share_the_history() {
+	mkdir -p half/sub && head -c 5M /dev/urandom | split -b 1M - half/sub/
+	must ctl 1 limits --history-bytes 12M >/dev/null
+	must ctl 1 apply half /first && must ctl 1 apply half /second
+	exec 3<"$M/first/sub"
+	mentions 0 Replaced typed '' apply small /first
+	mentions 1 'too small*/second/sub/aa' typed n apply small /second
+	mentions 0 'the history is too small' ctl 1 apply small /second
+	exec 3<&-
+	must ctl 1 limits --history-bytes auto >/dev/null
+}
+
 a_directory_that_cannot_be_applied_twice_gets_a_warning() {
 	mkdir -p site/wide && touch site/wide/{1..1025}
 	mentions 0 'has 1025 names, so the next apply*1024*subdirectory' ctl 1 apply site/wide /wide
 	mentions 1 'would be refused*1024' ctl 1 apply --dry-run site/wide /wide
 	replies 0 'Created /site.' ctl 1 apply site /site
 	replies 0 'Replaced /site*' ctl 1 apply site /site
+	replies 0 'Dry run*' ctl 1 apply --dry-run full /app # with many names still to be freed
 }
 
 cluster_begin 1
@@ -130,7 +144,7 @@ cp -a full edited && echo edited | dd of=edited/sub/large bs=1K seek=2047 conv=n
 for promise in restore_asks_if_the_old_directory_is_incomplete \
 	a_person_is_asked_before_a_loss a_script_is_not_asked_with_or_without_sudo \
 	restore_asks_too a_dry_run_lists_the_differences the_undo_names_what_it_lacks \
-	a_directory_that_cannot_be_applied_twice_gets_a_warning; do
+	two_applies_share_the_history a_directory_that_cannot_be_applied_twice_gets_a_warning; do
 	note "$promise"
 	fill
 	"$promise"
