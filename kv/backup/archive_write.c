@@ -310,6 +310,10 @@ int archive_save(const char *path, const char *directory, struct archive *a,
 	if (rc == 0) {
 		rc = write_archive(&w);
 		close(w.fd);
+		/* The final sync can take as long as all the writing. */
+		if (rc == 0 && atomic_load(cancelled)) {
+			rc = STATUS_INTERRUPTED;
+		}
 		if (rc != 0) {
 			(void)unlink(partial);
 		}

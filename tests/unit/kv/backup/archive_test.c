@@ -299,6 +299,32 @@ static void a_failed_backup_keeps_the_earlier_one(void **state)
 	buffer_deinit(&problem);
 }
 
+static atomic_bool has_synced;
+
+/* The linker redirects fsync() to this (tests/tests.mk). */
+int __wrap_fsync(int fd);
+int __wrap_fsync(int fd)
+{
+	has_synced = true;
+	return fdatasync(fd);
+}
+
+static void a_backup_can_be_cancelled_during_its_sync(void **state)
+{
+	struct archive a = {.index = 42, .name = "n1"};
+	struct buffer problem = {0};
+	(void)state;
+
+	GIVEN_BACKUP();
+	has_synced = false;
+	assert_int_equal(archive_save(at("late"), at("state"), &a, &has_synced,
+				      &problem),
+			 STATUS_INTERRUPTED);
+	assert_false(there("late"));
+	assert_false(there("late.partial"));
+	buffer_deinit(&problem);
+}
+
 static int save(const char *name, struct buffer *problem)
 {
 	struct archive a = {.index = 42, .name = "n1"};
@@ -489,6 +515,7 @@ int main(void)
 		ARCHIVE_TEST(a_mix_of_two_backups_is_refused),
 		ARCHIVE_TEST(a_foreign_file_is_reported_as_not_a_backup),
 		ARCHIVE_TEST(a_failed_backup_keeps_the_earlier_one),
+		ARCHIVE_TEST(a_backup_can_be_cancelled_during_its_sync),
 		ARCHIVE_TEST(only_a_regular_file_is_replaced),
 		ARCHIVE_TEST(a_file_that_is_in_it_twice_is_named),
 		ARCHIVE_TEST(a_backup_without_files_is_refused),
