@@ -31,7 +31,10 @@ static const char usage[] =
 	"  --state DIR       this machine's own records (" STATE_DEFAULT ")\n"
 	"  --wait DURATION   how long a container's start waits for the node "
 	"(90s)\n"
-	"  --help, --version\n";
+	"  --help, --version\n"
+	"\n"
+	"Example:\n"
+	"    raftfs-volumes --directory volumes /mnt/raftfs\n";
 
 static const struct option options[] = {
 	{"config", required_argument, NULL, 'c'},
