@@ -7,9 +7,9 @@
 
 #include "base/mem.h"
 #include "base/os/mount_table.h"
+#include "base/text/shell_quote.h"
 #include "fs/cli/find_socket.h"
 #include "fs/control/default_data.h"
-#include "fs/control/names.h"
 
 /* These commands print what a file in .raftfs shows to every user. */
 static void name_status_file(const struct arguments *a, const char *mountpoint,
@@ -19,7 +19,8 @@ static void name_status_file(const struct arguments *a, const char *mountpoint,
 
 	for (size_t i = 0; i < COUNT_OF(commands); i++) {
 		if (strcmp(a->command->name, commands[i]) == 0) {
-			names_fill(out, "; other users: cat {}", mountpoint);
+			shell_quote_into(out, "; other users: cat {}",
+					 mountpoint);
 			buffer_printf(out, "/.raftfs/%s", commands[i]);
 		}
 	}
@@ -82,7 +83,7 @@ static void advise_on_absence(const struct arguments *a, const char *only,
 			      "raftfs runs with another data directory: "
 			      "%sraftfsctl ",
 			      sudo);
-		names_quote(only, out);
+		shell_quote(only, out);
 		buffer_printf(out, " %s", name);
 	} else {
 		only = NULL;

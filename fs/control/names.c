@@ -17,39 +17,6 @@ void names_escape(const char *text, struct buffer *out)
 	escape_append(out, bytes_of_text(text), ESCAPE_LETTERS);
 }
 
-void names_quote(const char *text, struct buffer *out)
-{
-	static const char plain[] =
-		"abcdefghijklmnopqrstuvwxyz"
-		"ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+@:";
-	struct buffer escaped = {0};
-
-	if (text[strspn(text, plain)] == '\0') {
-		buffer_printf(out, "%s", text);
-		return;
-	}
-	names_escape(text, &escaped);
-	buffer_printf(out, strpbrk(buffer_text(&escaped), "\\'") != NULL ? "$'"
-									 : "'");
-	for (const char *c = buffer_text(&escaped); *c != '\0'; c++) {
-		buffer_printf(out, "%s%c", *c == '\'' ? "\\" : "", *c);
-	}
-	buffer_printf(out, "'");
-	buffer_deinit(&escaped);
-}
-
-void names_fill(struct buffer *out, const char *command, const char *word)
-{
-	const char *gap;
-
-	while ((gap = strstr(command, "{}")) != NULL) {
-		buffer_append(out, command, (size_t)(gap - command));
-		names_quote(word, out);
-		command = gap + strlen("{}");
-	}
-	buffer_printf(out, "%s", command);
-}
-
 void names_print(struct bytes names, enum names_style style, struct buffer *out)
 {
 	const char **sorted = mem_alloc((names.size + 1) * sizeof *sorted);

@@ -8,11 +8,6 @@
 /* Append the text with the escapes of `ls -b` (base/text/escape.h). */
 void names_escape(const char *text, struct buffer *out);
 
-/* Append the text as one word of bash, in quotes if it needs them. */
-void names_quote(const char *text, struct buffer *out);
-/* Append a command for the user to type, with the quoted word in place of each {}. */
-void names_fill(struct buffer *out, const char *command, const char *word);
-
 enum names_style {
 	NAMES_LINES,	/* as they are, each with a newline */
 	NAMES_TERMINAL, /* the same, but with names_escape() */

@@ -80,8 +80,8 @@ bool revision_ends_path(const char *path)
 
 bool revision_looks_like_date(const char *text)
 {
-	return fnmatch("[0-9][0-9][0-9][0-9]-+([0-9])-+([0-9])?([T "
-		       "]+([0-9]):[0-9][0-9]?(:[0-9][0-9]))?(Z|[-+][0-9][0-9]:["
-		       "0-9][0-9])",
+	return fnmatch("[0-9][0-9][0-9][0-9]-+([0-9])-+([0-9])"
+		       "?([T ]+([0-9]):[0-9][0-9]?(:[0-9][0-9]))"
+		       "?(Z|[-+][0-9][0-9]:[0-9][0-9])",
 		       text, FNM_EXTMATCH) == 0;
 }

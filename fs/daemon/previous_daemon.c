@@ -15,8 +15,8 @@
 #include "base/mem.h"
 #include "base/os/mount_table.h"
 #include "base/status.h"
+#include "base/text/shell_quote.h"
 #include "fs/control/config_file.h"
-#include "fs/control/names.h"
 #include "fs/daemon/guard/reexec.h"
 #include "fs/daemon/print.h"
 #include "kv/kv.h"
@@ -161,7 +161,8 @@ static bool advise_umount(int pid, struct buffer *advice)
 			   names_mountpoint(&command_line, line.place);
 	}
 	if (is_found) {
-		names_fill(advice, "stop it first: umount {}", line.place);
+		shell_quote_into(advice, "stop it first: umount {}",
+				 line.place);
 	}
 	mount_table_close(&table);
 	buffer_deinit(&command_line);

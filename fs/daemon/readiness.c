@@ -8,10 +8,10 @@
 
 #include "base/mem.h"
 #include "base/metrics/metric.h"
+#include "base/text/shell_quote.h"
 #include "base/thread.h"
 #include "fs/control/config_file.h"
 #include "fs/control/default_data.h"
-#include "fs/control/names.h"
 #include "fs/daemon/guard/watchdog.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/status/advice.h"
@@ -163,10 +163,11 @@ static void describe_state(const struct readiness *r,
 			"%sthis node runs outside systemd, so no reboot brings "
 			"it back (raftfsctl join sets up the service); ",
 			remark->size > 0 ? "; " : "");
-		names_fill(remark,
-			   "to hand it over: umount {} && systemctl enable "
-			   "--now raftfs",
-			   r->options->mountpoint);
+		shell_quote_into(
+			remark,
+			"to hand it over: umount {} && systemctl enable "
+			"--now raftfs",
+			r->options->mountpoint);
 	}
 	if (r->covered.size > 0) {
 		buffer_printf(remark,
@@ -174,8 +175,9 @@ static void describe_state(const struct readiness *r,
 			      remark->size > 0 ? "; " : "",
 			      r->options->mountpoint, (int)r->covered.size,
 			      (const char *)r->covered.data);
-		names_fill(remark, "umount {} to get the old content back",
-			   r->options->mountpoint);
+		shell_quote_into(remark,
+				 "umount {} to get the old content back",
+				 r->options->mountpoint);
 	}
 }
 

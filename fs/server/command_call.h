@@ -63,7 +63,7 @@ enum call_hangup {
 	CALL_ENDS,    /* when its next response cannot be sent */
 	CALL_GOES_ON, /* to its end; the responses are dropped */
 	/* Its wait is interrupted at once. A client that wants to learn the outcome sends
- * any further request instead of leaving. */
+	 * any further request instead of leaving. */
 	CALL_CANCELS,
 };
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text/shell_quote.h"
 #include "fs/cli/person.h"
 #include "fs/cli/preview/listing.h"
 #include "fs/cli/preview/same_content.h"
@@ -207,10 +208,11 @@ static void describe_danger(struct preview *p, struct buffer *out)
 	bool overflows = (p->old.flags & INVENTORY_OVERFLOWS) != 0;
 
 	if (p->directory != NULL && (p->old.flags & INVENTORY_ROOT) != 0) {
-		names_fill(out,
-			   "This replaces the whole tree with the content of "
-			   "{}, on all nodes.\n",
-			   p->directory);
+		shell_quote_into(
+			out,
+			"This replaces the whole tree with the content of "
+			"{}, on all nodes.\n",
+			p->directory);
 		buffer_printf(out,
 			      "Files and directories that would be removed: "
 			      "%zu. --dry-run lists them.\n",
@@ -241,10 +243,11 @@ int preview_confirm(const struct run *run, const char *directory)
 	}
 	exit_code = load(&p);
 	if (exit_code == LISTING_OLD_DAEMON) {
-		names_fill(&danger,
-			   "This replaces all that is at {}. The daemon is too "
-			   "old to tell\nwhether that can be undone.\n",
-			   p.top[0] != '\0' ? p.top : "/");
+		shell_quote_into(
+			&danger,
+			"This replaces all that is at {}. The daemon is too "
+			"old to tell\nwhether that can be undone.\n",
+			p.top[0] != '\0' ? p.top : "/");
 		exit_code = EXIT_SUCCESS;
 	} else if (exit_code == EXIT_SUCCESS && find_obstacle(&p) == NULL) {
 		compare(&p);

@@ -10,11 +10,11 @@
 #include "base/os/data_disk.h"
 #include "base/os/mount_table.h"
 #include "base/status.h"
+#include "base/text/shell_quote.h"
 #include "fs/cli/setup/config_edit.h"
 #include "fs/cli/setup/network.h"
 #include "fs/cli/setup/service.h"
 #include "fs/control/default_data.h"
-#include "fs/control/names.h"
 
 /* How the command relates to the one that the file names. */
 enum precedent { NO_COMMAND, SAME_COMMAND, OTHER_INIT, OTHER_JOIN };
@@ -82,8 +82,8 @@ static int advise_move(const char *path, struct buffer *problem)
 		buffer_reset(&to);
 		buffer_printf(&to, "%s.old%d", path, i);
 	}
-	names_fill(problem, "mv -T {} ", path);
-	names_quote(buffer_text(&to), problem);
+	shell_quote_into(problem, "mv -T {} ", path);
+	shell_quote(buffer_text(&to), problem);
 	buffer_deinit(&to);
 	return STATUS_INVALID;
 }
@@ -93,7 +93,8 @@ int plan_advise_moving_data(const char *data, struct buffer *problem)
 	struct mount_table_mount mount;
 
 	if (mount_table_at(data, &mount)) {
-		names_fill(problem, "mv {}/* \"$(mktemp -d {}.XXXXXX)\"", data);
+		shell_quote_into(problem, "mv {}/* \"$(mktemp -d {}.XXXXXX)\"",
+				 data);
 		return STATUS_INVALID;
 	}
 	return advise_move(data, problem);
@@ -113,8 +114,8 @@ static int refuse_data(const struct plan *p, const char *data,
 	if (service_has_systemd()) {
 		buffer_printf(problem, "systemctl disable --now raftfs; ");
 	} else if (mount_table_at(at, &mount) && mount.is_own) {
-		names_fill(problem, "umount {} && ", at);
-		names_fill(problem, "flock {}/lock ", data);
+		shell_quote_into(problem, "umount {} && ", at);
+		shell_quote_into(problem, "flock {}/lock ", data);
 	}
 	return plan_advise_moving_data(data, problem);
 }

@@ -16,6 +16,7 @@
 #include "base/os/mount_table.h"
 #include "base/status.h"
 #include "base/text/escape.h"
+#include "base/text/shell_quote.h"
 #include "fs/cli/commands/cmd_secret.h"
 #include "fs/cli/error.h"
 #include "fs/cli/health_fetch.h"
@@ -23,7 +24,6 @@
 #include "fs/cli/setup/config_edit.h"
 #include "fs/cli/setup/service.h"
 #include "fs/control/default_data.h"
-#include "fs/control/names.h"
 
 struct setup {
 	const struct arguments *a;
@@ -205,7 +205,7 @@ static void print_with_path(const char *text, const char *path)
 {
 	struct buffer line = {0};
 
-	names_fill(&line, text, path);
+	shell_quote_into(&line, text, path);
 	fputs(buffer_text(&line), stdout);
 	buffer_deinit(&line);
 }

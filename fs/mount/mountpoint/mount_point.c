@@ -24,6 +24,7 @@
 #include "base/os/mount_table.h"
 #include "base/os/subprocess.h"
 #include "base/status.h"
+#include "base/text/shell_quote.h"
 #include "fs/mount/mountpoint/fuse_connection.h"
 #include "fs/mount/mountpoint/mount_point.h"
 
@@ -116,10 +117,9 @@ static int refuse_stat(const char *mountpoint, int error,
 {
 	switch (error) {
 	case ENOENT:
-		buffer_printf(
-			problem,
-			"mount point %s does not exist; make it: mkdir -p %s",
-			mountpoint, mountpoint);
+		buffer_printf(problem, "mount point %s does not exist; ",
+			      mountpoint);
+		shell_quote_into(problem, "make it: mkdir -p {}", mountpoint);
 		return STATUS_NOT_FOUND;
 	case ENOTDIR:
 		buffer_printf(problem, "mount point %s is not a directory",
@@ -187,8 +187,9 @@ int mount_point_prepare(const char *mountpoint, uint32_t timeout_ms,
 		buffer_printf(
 			problem,
 			"the mount at %s does not answer; if no daemon is "
-			"left for it, run as root: umount -f -c %s",
-			mountpoint, mountpoint);
+			"left for it, run as root: ",
+			mountpoint);
+		shell_quote_into(problem, "umount -f -c {}", mountpoint);
 		return STATUS_TIMED_OUT;
 	}
 	if (verdict == DEAD) {
@@ -197,8 +198,9 @@ int mount_point_prepare(const char *mountpoint, uint32_t timeout_ms,
 		    is_own_mount(mountpoint)) {
 			buffer_printf(problem,
 				      "a dead mount is at %s and cannot be "
-				      "cleared: umount -l %s",
-				      mountpoint, mountpoint);
+				      "cleared: ",
+				      mountpoint);
+			shell_quote_into(problem, "umount -l {}", mountpoint);
 			return STATUS_DENIED;
 		}
 		log_info("cleared the dead mount of an earlier run at %s",

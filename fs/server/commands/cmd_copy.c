@@ -14,6 +14,7 @@
 #include <inttypes.h>
 
 #include "base/text/format.h"
+#include "base/text/shell_quote.h"
 #include "fs/control/names.h"
 #include "fs/server/answer.h"
 #include "fs/server/commands/old_tree.h"
@@ -416,7 +417,7 @@ static void report_undo(struct command_call *call)
 	buffer_printf(
 		&call->out,
 		"To undo, except for files above 1 MiB: raftfsctl restore ");
-	names_quote(s->copy.path, &call->out);
+	shell_quote(s->copy.path, &call->out);
 	buffer_printf(&call->out, "@%" PRIu64 "\n", s->before.present);
 }
 

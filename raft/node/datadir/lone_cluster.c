@@ -9,6 +9,7 @@
 
 #include "base/address.h"
 #include "base/directory.h"
+#include "base/text/shell_quote.h"
 #include "raft/node/node_internal.h"
 
 int node_name_in(const char *data, char name[LIMIT_NODE_NAME_BYTES + 1],
@@ -81,10 +82,13 @@ void node_describe_lone(const char *data, struct buffer *out)
 		      "the data directory %s holds a cluster of one, from an "
 		      "earlier start without the others; "
 		      "give another --data to join them, or move it away and "
-		      "start again: mv %s %s.old "
-		      "(to keep its files in the cluster, see 'Growing a "
-		      "single node' in raftfs-encryption(7))",
-		      data, data, data);
+		      "start again: ",
+		      data);
+	shell_quote_into(out,
+			 "mv {} {}.old "
+			 "(to keep its files in the cluster, see 'Growing a "
+			 "single node' in raftfs-encryption(7))",
+			 data);
 }
 
 void node_alone(struct node *n, uint32_t level, const char *address,

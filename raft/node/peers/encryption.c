@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/text/shell_quote.h"
 #include "raft/membership/endorsement.h"
 #include "raft/membership/key_file.h"
 #include "raft/node/node_internal.h"
@@ -101,10 +102,10 @@ static void describe_lost_key(const struct node *n, int rc,
 		      : rc == STATUS_CORRUPT ? "damaged"
 					     : "not the key of this node");
 	if (!atomic_load(&n->repair.has_other_voters)) {
-		buffer_printf(problem,
-			      "make a new one with: raftfsctl --data %s "
-			      "recover --again",
-			      n->files.path);
+		shell_quote_into(problem,
+				 "make a new one with: raftfsctl --data {} "
+				 "recover --again",
+				 n->files.path);
 		return;
 	}
 	buffer_printf(problem,

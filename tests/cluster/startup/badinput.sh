@@ -30,6 +30,7 @@ command_line() {
 	local raftfs=("$RAFTFS" -f --data "$where/data")
 	mkdir -p "$where/mnt" "$where/full" "$where/data-there"
 	echo x >"$where/full/file"
+	refused "a missing mount point with a space" "mkdir -p '.*/a b'" "${raftfs[@]}" "$where/a b"
 	refused "an unknown option" 'option|unknown' \
 		"${raftfs[@]}" --no-such-option "$where/mnt"
 	refused "no mount point" 'mount ?point' "${raftfs[@]}"
