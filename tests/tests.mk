@@ -37,7 +37,7 @@ $(call units_in,unit/kv): $(call archives,kv) $(NODE)
 $(call units_in,unit/fs/tree): $(TREE)
 $(filter-out $(call units_in,unit/fs/tree),$(call units_in,unit/fs)): \
 	$(call archives,$(COMPONENTS))
-$(BUILD)/tests/unit/kv/backup/archive_test: override LDFLAGS += -Wl,--wrap=fsync
+$(BUILD)/tests/unit/kv/backup/archive_test: private LDFLAGS += -Xlinker --wrap=fsync
 
 units: $(UNITS)
 # The tests that take long say so in a comment, and start first.
