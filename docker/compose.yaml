@@ -35,7 +35,10 @@ x-node: &node
   healthcheck: # it reads through the mount, so a healthy node is ready for the first write
     test: "grep -qx 'quorum: yes' /mnt/raftfs/.raftfs/status"
     interval: 2s
+    retries: 8
     start_period: 60s
+  # Docker asks the Internet for the name of a stopped node. Offline, that would take 10 s.
+  dns_opt: ['timeout:1', 'attempts:1']
   networks:
     - raftfs
   restart: unless-stopped
