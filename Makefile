@@ -24,14 +24,15 @@ VOLUMES_LIBS = -lmicrohttpd -lsystemd -lxxhash -ljansson -linih
 # Each component is one archive, made of all sources in its directories. The order of
 # the components is that of their layers, highest first (ARCHITECTURE.md, "Components").
 COMPONENTS = daemon server mount status cli volumes control tree kv node raft proto base
+# The order of the sources shows in the programs. Unlike wildcard, sort ignores the locale.
 sources_in = $(sort $(shell find $(1) -name '*.c'))
-PROTO_C = $(patsubst %.proto,$(BUILD)/%.pb.c,$(wildcard proto/*.proto))
+PROTO_C = $(patsubst %.proto,$(BUILD)/%.pb.c,$(sort $(wildcard proto/*.proto)))
 PROTO_H = $(PROTO_C:.c=.h)
 $(foreach c,daemon server mount status cli volumes control tree,\
 	$(eval SOURCES_$(c) := $(call sources_in,fs/$(c))))
 $(foreach c,kv proto base,$(eval SOURCES_$(c) := $(call sources_in,$(c))))
 SOURCES_node := $(call sources_in,raft/*/)
-SOURCES_raft := $(wildcard raft/*.c)
+SOURCES_raft := $(sort $(wildcard raft/*.c))
 
 objects = $(patsubst %.c,$(BUILD)/%.o,$(1))
 archives = $(patsubst %,$(BUILD)/lib/%.a,$(1))
@@ -154,17 +155,23 @@ GIVEN_ARCH = $(if $(findstring command,$(origin ARCH)),$(ARCH))
 deb: ## build the Debian package into the build directory; ARCH=arm64 into build-arm64
 	@packaging/deb.sh $(BUILD) $(VERSION) $(GIVEN_ARCH)
 OS_RELEASE = /etc/os-release
-dist: ## build the archive for any distribution into the build directory, on Debian 12
+dist-platform:
 	@$(if $(GIVEN_ARCH),$(error make dist builds only for this machine: leave ARCH out))
 	@grep -qs =bookworm $(OS_RELEASE) || { echo "make dist needs Debian 12, because" \
 		"the libraries of later systems need more than glibc 2.34. To build in a container, type"; \
 		echo '    docker run --rm --security-opt label=disable -v "$$PWD:/src" -w /src debian:12' \
 		"sh -c 'packaging/deps.sh build && make dist BUILD=build-debian12'"; exit 1; } >&2
+dist: dist-platform ## build the archive for any distribution into the build directory, on Debian 12
 	@packaging/deps.sh build dist
 	@$(MAKE) --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,--jobs=$$(nproc)) portable
 	@packaging/dist.sh $(BUILD) $(VERSION)
 portable: $(PORTABLE)
 	@:
+sbom: dist deb ## build the archive, the package and an SPDX list of their contents
+	@packaging/sbom.py $(BUILD) $(VERSION)
+release: dist-platform ## build those three from the last commit, and sign them with the SSH key KEY=
+	@$(if $(filter file,$(origin VERSION)),,$(error a release has the version of its commit: leave VERSION out))
+	@packaging/release.sh $(BUILD) "$(patsubst ~/%,$(HOME)/%,$(KEY))"
 
 # --- Sources ----------------------------------------------------------------------
 help: ## print this list
@@ -173,7 +180,7 @@ fmt: ## format the sources in place
 	clang-format -i $$(git ls-files '*.c' '*.h')
 clean: ## remove everything built
 	rm -rf build build-* docs/playground/cores.js
-.PHONY: all deps demo install uninstall deb dist portable help fmt clean
+.PHONY: all deps demo install uninstall deb dist-platform dist portable sbom release help fmt clean
 
 -include tests/tests.mk
 -include $(shell find $(BUILD) -type f -name '*.d' 2>/dev/null)

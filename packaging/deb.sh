@@ -10,8 +10,9 @@
 #
 # Debian's tools want debian/ at the top of the sources and write beside them,
 # so they work on a copy in BUILD/deb. The package with the debug symbols stays
-# there.
+# there, as do the .buildinfo file and the lists of the linker's inputs.
 set -euo pipefail
+export LC_ALL=C.UTF-8 TZ=UTC
 umask 022
 
 build=$1 version=$2
@@ -55,5 +56,6 @@ END
 unset MAKEFLAGS MAKELEVEL MFLAGS BUILD CFLAGS DESTDIR PREFIX
 (cd "$source" && dpkg-buildpackage "${options[@]}")
 cp "$build"/deb/raftfs_*.deb "$build"
+cp "$source"/build/*.inputs "$build/deb"
 rm -rf "$source"
 ls "$build"/raftfs_*.deb

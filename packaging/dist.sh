@@ -114,6 +114,6 @@ chmod +x "$top/install"
 
 time=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 tar --create --gzip --file "$top.tar.gz" --directory "$build/dist" --sort=name --mtime="@$time" \
-	--owner=0 --group=0 --numeric-owner --mode=u+w,go-w,a+rX "$name"
+	--owner=0 --group=0 --numeric-owner --mode=u+w,go-w,a+rX,a-s "$name"
 mv "$top.tar.gz" "$build"
 echo "$build/$name.tar.gz"
