@@ -241,13 +241,32 @@ void acked_index_on_early_commit(struct raft *r)
 	take(r, &acked);
 }
 
+/* Where the log would end after a crash. */
+static struct raft_pos durable_end(const struct raft *r)
+{
+	return (struct raft_pos){runs_term(&r->runs, r->saves.index),
+				 r->saves.index};
+}
+
+/* AI3: what has this node lost, if its log ends at `end`? */
+static struct raft_pos lost_after(const struct raft *r, struct raft_pos end)
+{
+	struct raft_acked_index acked = stored(r, r->config.self);
+	struct raft_pos held = later(r->acked_indexes.held, end);
+
+	return acked.term >= r->acked_indexes.booted &&
+			       is_before(held, acked.pos)
+		       ? acked.pos
+		       : (struct raft_pos){0};
+}
+
 /* A known loss must stay known after the next start, whatever its term is
- * (AI3). */
+ * (AI3). Entries that are not durable yet do not make up for it. */
 static struct raft_acked_index to_save(const struct raft *r, raft_id id)
 {
 	struct raft_acked_index acked = raft_acked_index_of(r, id);
 
-	if (id == r->config.self && acked_index_lost(r).index != 0) {
+	if (id == r->config.self && lost_after(r, durable_end(r)).index != 0) {
 		acked.term = r->hard.term;
 	}
 	return acked;
@@ -328,14 +347,7 @@ void acked_index_before_truncation(struct raft *r)
 
 struct raft_pos acked_index_lost(const struct raft *r)
 {
-	struct raft_acked_index acked = stored(r, r->config.self);
-	struct raft_pos held =
-		later(r->acked_indexes.held, runs_last_pos(&r->runs));
-
-	return acked.term >= r->acked_indexes.booted &&
-			       is_before(held, acked.pos)
-		       ? acked.pos
-		       : (struct raft_pos){0};
+	return lost_after(r, runs_last_pos(&r->runs));
 }
 
 void acked_index_hear(struct raft *r, const struct raft_acked_index *acked)
@@ -445,9 +457,19 @@ void acked_index_on_leader(struct raft *r)
 	bool is_informed = !is_doubtful(r) || has_met_all(r);
 
 	if (r->role == RAFT_LEADER ||
-	    (is_informed && reaches(r, runs_last_pos(&r->runs)))) {
+	    (is_informed && reaches(r, durable_end(r)))) {
 		r->acked_indexes.until = 0;
 	}
+}
+
+/* Without a leader, nothing could have told this node what it lacks. With one,
+ * the disk still counts as old while that protects anything, because a restart
+ * would end the protection: during the wait, and until the log itself rules out
+ * the candidates of forgotten terms. */
+bool acked_index_is_disk_current(const struct raft *r)
+{
+	return r->leader != 0 && !is_waiting(r) &&
+	       durable_end(r).term >= acked_index_forgotten_term(r);
 }
 
 /* quiet_until is election_ms after the start (election.c). */

@@ -376,6 +376,7 @@ struct raft_pos acked_index_lost(const struct raft *r);
 /* This node grants no (pre-)vote for this term or an earlier one, because it
  * may have forgotten what it promised there. 0: it has forgotten nothing. */
 raft_term acked_index_forgotten_term(const struct raft *r);
+bool acked_index_is_disk_current(const struct raft *r);
 /* May this node answer a leader (acked_index.c, AI5)? */
 bool acked_index_may_answer(const struct raft *r);
 bool acked_index_may_grant(const struct raft *r, const struct raft_msg *m);

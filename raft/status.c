@@ -91,6 +91,7 @@ void raft_status(const struct raft *r, struct raft_status *status)
 	status->repairing = repair_is_on(r);
 	status->repair_target = r->repair_target;
 	status->lost = acked_index_lost(r);
+	status->is_disk_current = acked_index_is_disk_current(r);
 	status->suspect = r->divergence.suspect;
 	status->has_diverged = r->divergence.is_certain;
 	status->counters = r->counters;

@@ -101,6 +101,9 @@ struct raft_status {
 	/* The node's disk has gone back in time: the node had acknowledged the
 	 * log up to here and no longer has it (acked_index.c). index 0: no. */
 	struct raft_pos lost;
+	/* The driver may record that the disk is in use, so that the next start
+	 * does not take it for old (raft_boot.old). */
+	bool is_disk_current;
 	/* The node whose committed entries contradict this one's; 0: none is
 	 * known. If has_diverged, this node is in the minority and takes part
 	 * in nothing any more (divergence.c). */

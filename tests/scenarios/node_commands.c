@@ -123,7 +123,10 @@ void cmd_image(struct stage *s, const struct words *words)
 
 void cmd_putback(struct stage *s, const struct words *words)
 {
-	core_cluster_restore_image(s->w, node_of(s, words->word[1]));
+	raft_id id = node_of(s, words->word[1]);
+
+	core_cluster_restore_image(s->w, id);
+	s->w->node[id].is_old = words->word[2] != NULL;
 }
 
 static void clock_step(struct stage *s, raft_id id)

@@ -18,6 +18,7 @@
  *   crash A; start A [fresh]  A loses what is not saved
  *   lose A                 A crashes; only its term and vote are left on disk
  *   image A; putback A     copy the disk of A; A crashes and gets that copy
+ *   putback A old          the same, and A notices that the copy is old
  *   fork                   from now on nodes may commit different entries
  *   timeout A              the clock of A goes to its next deadline
  *   wait A 600; pass 600   the time passes on A; on all nodes, in ms

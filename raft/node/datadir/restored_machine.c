@@ -46,15 +46,15 @@ void restored_close(struct node *n)
 	CHECK(pthread_mutex_destroy(&n->restored.file_mutex) == 0);
 }
 
-/* Copy the acked indexes from the core, with the time when there last was a
- * leader. Without a leader, nothing could have told this node that its disk is
- * old. */
+/* Copy the acked indexes from the core, with the time when the disk was last
+ * known to be current. */
 static void take_acked_indexes(struct node *n)
 {
 	struct restored *r = &n->restored;
 
 	r->next.count = raft_acked_indexes(n->core, r->next.acked_indexes);
-	r->next.led_s = n->raft.leader != 0 ? wall_s() : r->file.written_s;
+	r->next.current_s =
+		n->raft.is_disk_current ? wall_s() : r->file.written_s;
 }
 
 static bool is_written(const struct restored *r)
@@ -67,7 +67,7 @@ static bool is_written(const struct restored *r)
 static void write_acked_indexes(struct restored *r)
 {
 	acked_index_file_write(&r->file, r->next.acked_indexes, r->next.count,
-			       r->next.led_s);
+			       r->next.current_s);
 }
 
 /* This node lacks entries that it had acknowledged, and its term rises. In the
@@ -110,7 +110,6 @@ static void write_done(struct snap_job *job, bool ran)
 static void save(struct node *n)
 {
 	struct restored *r = &n->restored;
-	bool is_led = n->raft.leader != 0;
 
 	if (r->file.file == NULL || r->is_writing ||
 	    n->now - r->looked < ACKED_INDEX_SAVE_MS) {
@@ -118,8 +117,8 @@ static void save(struct node *n)
 	}
 	r->looked = n->now;
 	take_acked_indexes(n);
-	if (is_written(r) &&
-	    (!is_led || n->now - r->saved < ACKED_INDEX_STAMP_MS)) {
+	if (is_written(r) && (!n->raft.is_disk_current ||
+			      n->now - r->saved < ACKED_INDEX_STAMP_MS)) {
 		return;
 	}
 	r->saved = n->now;

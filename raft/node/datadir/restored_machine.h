@@ -77,7 +77,7 @@ struct restored {
 	struct {
 		struct raft_acked_index acked_indexes[LIMIT_PEERS];
 		size_t count;
-		uint64_t led_s;
+		uint64_t current_s;
 	} next; /* content of the file */
 	struct snap_job write;
 	bool is_writing;

@@ -173,6 +173,7 @@ void core_cluster_start(struct core_cluster *w, raft_id node, bool fresh)
 		.commit = d->commit,
 		.applied = d->base.index,
 		.fresh = fresh,
+		.old = n->is_old,
 		.read_leases = w->has_leases,
 	};
 	struct raft_run *runs =

@@ -117,6 +117,7 @@ struct core_cluster_node {
 	 * index is 0 if there was no restore or the node has caught up
 	 * again. */
 	struct raft_pos restored_end;
+	bool is_old; /* raft_boot.old, for its next start */
 	struct core_cluster_lease lease;
 	struct core_cluster_lease former_lease; /* of an earlier start */
 };

@@ -195,6 +195,7 @@ int core_cluster_step(struct core_cluster *w, raft_id node,
 		n->lost = 0;
 		w->repairs++;
 	}
+	n->is_old = n->is_old && !s.is_disk_current;
 	n->settled = s.settled;
 	return rc;
 }

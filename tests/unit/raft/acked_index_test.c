@@ -195,6 +195,29 @@ static void a_loss_is_known_to_the_next_start(void **state)
 	single_core_deinit(&s);
 }
 
+/* Term 7 is on the disk. A crash would lose the entries again, and an acked index
+ * of term 3 would then have no effect. */
+static void a_loss_is_kept_until_the_entries_are_durable(void **state)
+{
+	struct raft_acked_index acked_indexes[LIMIT_PEERS];
+	(void)state;
+
+	given_restart(3, false);
+	given_acked_index();
+	single_core_clock(&s, 2 * (raft_ms)s.config.election_ms);
+	single_core_append(&s, 7, POS(3, 3), 0, EMPTY);
+	single_core_save_newest(&s);
+	single_core_append(&s, 7, POS(3, 3), 0, LOG(3, 3, 3, 3, 3, 3));
+	assert_int_equal(single_core_status(&s).last, 9);
+	assert_int_equal(raft_acked_indexes(s.core, acked_indexes), 1);
+	assert_int_equal(acked_indexes[0].term, 7);
+
+	single_core_save_newest(&s);
+	assert_int_equal(raft_acked_indexes(s.core, acked_indexes), 1);
+	assert_int_equal(acked_indexes[0].term, 3);
+	single_core_deinit(&s);
+}
+
 /* --- The leader's part ---------------------------------------------------- */
 
 static void acknowledge(raft_id from, raft_index match)
@@ -385,6 +408,43 @@ a_restarted_node_votes_only_for_logs_with_an_open_offer(void **state)
 	single_core_deinit(&s);
 }
 
+static void a_disk_stays_old_until_the_entries_are_durable(void **state)
+{
+	raft_seq seq;
+	(void)state;
+
+	given_restart(3, true);
+	connect(2, (struct raft_greeting){.term = 3, .last = {3, 4}});
+	connect(3, plain);
+	single_core_clock(&s, 2 * (raft_ms)s.config.election_ms);
+	single_core_append(&s, 3, POS(3, 3), 0, LOG(3));
+	seq = single_core_action(&s, RAFT_DO_SAVE, 0)->save.seq;
+	single_core_append(&s, 3, POS(3, 4), 0, EMPTY);
+	assert_false(single_core_status(&s).is_disk_current);
+
+	single_core_saved(&s, seq);
+	single_core_append(&s, 3, POS(3, 4), 0, EMPTY);
+	assert_true(single_core_status(&s).is_disk_current);
+	single_core_deinit(&s);
+}
+
+/* The node may have voted in term 4, and its wait has run out. */
+static void a_disk_stays_old_while_it_could_vote_twice(void **state)
+{
+	(void)state;
+
+	given_restart(3, true);
+	connect(2, (struct raft_greeting){.term = 4, .last = {4, 4}});
+	single_core_clock(&s, 10000);
+	single_core_append(&s, 4, POS(3, 3), 0, LOG(4));
+	assert_int_equal(single_core_status(&s).leader, 2);
+	assert_false(single_core_status(&s).is_disk_current);
+
+	single_core_save_newest(&s);
+	assert_true(single_core_status(&s).is_disk_current);
+	single_core_deinit(&s);
+}
+
 /* --- Leaders that may have been replaced (acked_index.c, AI5) ------------- */
 
 static bool is_answered(raft_term term)
@@ -506,6 +566,10 @@ int main(void)
 		cmocka_unit_test(a_log_that_was_cut_has_lost_nothing),
 		cmocka_unit_test(a_leader_rolled_back_with_its_memory_resigns),
 		cmocka_unit_test(a_loss_is_known_to_the_next_start),
+		cmocka_unit_test(
+			a_disk_stays_old_until_the_entries_are_durable),
+		cmocka_unit_test(a_disk_stays_old_while_it_could_vote_twice),
+		cmocka_unit_test(a_loss_is_kept_until_the_entries_are_durable),
 		cmocka_unit_test(heartbeats_spread_what_members_acknowledged),
 		cmocka_unit_test(a_leader_that_resigned_still_knows),
 		cmocka_unit_test(an_old_disk_waits_for_every_voter),

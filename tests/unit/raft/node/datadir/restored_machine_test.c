@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: if a node and a copy of its machine both run, exactly one takes
- * part. The order in which the other members meet them does not matter. */
+ * part. The order in which the other members meet them does not matter.
+ * An old disk counts as old for as long as its node waits for other voters. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,7 +10,10 @@
 
 #include <cmocka.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
+#include "raft/log/acked_index_file.h"
+#include "raft/raft_internal.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 /* The cluster is n1 to n4, all stopped; the fifth is a copy of n4. */
@@ -87,10 +91,64 @@ static void one_of_two_copies_goes_on(void **state)
 	fixture_stop(p.copy);
 }
 
+enum { LONG_AGO_S = 1000 };
+
+/* Return the time in the file `notes` of k. Set it first, unless set_s is 0. */
+static uint64_t stamp_of(const struct fixture_node *k, uint64_t set_s)
+{
+	struct acked_index_file file;
+	const struct raft_acked_index none = {0};
+	struct disk *disk;
+	uint64_t written_s;
+
+	assert_int_equal(disk_system(k->directory, &disk), 0);
+	assert_int_equal(acked_index_file_open(&file, disk), 0);
+	if (set_s != 0) {
+		acked_index_file_write(&file, &none, 0, set_s);
+	}
+	written_s = file.written_s;
+	acked_index_file_close(&file);
+	disk->ops->free(disk);
+	return written_s;
+}
+
+/* New entries change the acked indexes, so the file is written every second. */
+static bool is_stamped_after_a_write(void *context)
+{
+	static uint32_t calls;
+
+	if (calls++ % 50 == 0) {
+		fixture_propose(context, calls, 1, 8);
+	}
+	return stamp_of(context, 0) > LONG_AGO_S;
+}
+
+/* n4 follows a leader, but never meets n5. */
+static void a_disk_stays_old_while_its_node_waits(void **state)
+{
+	struct fixture *fixture = *state;
+	struct fixture_node *old = &fixture->nodes[3];
+	uint64_t started_ms;
+
+	(void)GIVEN_CLUSTER(fixture);
+	fixture_propose(old, 0, 1, 8);
+	assert_all_have(fixture, 1);
+	fixture_stop(&fixture->nodes[4]);
+	fixture_stop(old);
+	(void)stamp_of(old, LONG_AGO_S);
+
+	started_ms = clock_ms();
+	fixture_start(old);
+
+	assert_true(fixture_await_until(is_stamped_after_a_write, old));
+	assert_true(clock_ms() - started_ms >= ACKED_INDEX_WAIT_MS);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		FIXTURE_TEST(GIVEN_FIVE, one_of_two_copies_goes_on),
+		FIXTURE_TEST(GIVEN_FIVE, a_disk_stays_old_while_its_node_waits),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/datadir/restored_machine",
