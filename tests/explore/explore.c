@@ -7,6 +7,10 @@
  *   NODES=3 HEARTBEATS=1 ENTRIES=1 LAG=0 PREVOTES=0 PROMISES=0 SYMMETRY=1
  *                                    what can happen: struct bounds, model.h
  *   ACKED_INDEXES=0 REWINDS=0        disks that go back in time
+ *   EXPIRY=0 RECENT=0                variants of that (rewind.h)
+ *   REPAIRS=0                        logs that are lost and repaired
+ *   NOTES=1                          0: a crash loses the acked indexes
+ *   RIVALS=1                         0: one candidate in each term
  *   OFFERS=0                         1: followers commit early
  *   SECONDS=1800 STATES=20000000     limits that end an incomplete search
  *   NEAREST=0                        1: shortest counterexample (search.h)
@@ -62,6 +66,11 @@ static bool set(struct options *o, const char *name, size_t length,
 		{"LAG", &o->bounds.lag, NULL},
 		{"ENTRIES", &o->bounds.entries, NULL},
 		{"REWINDS", &o->bounds.rewinds, NULL},
+		{"REPAIRS", &o->bounds.repairs, NULL},
+		{"EXPIRY", NULL, &o->bounds.expiry},
+		{"RECENT", NULL, &o->bounds.recent},
+		{"NOTES", NULL, &o->bounds.notes},
+		{"RIVALS", NULL, &o->bounds.rivals},
 		{"ACKED_INDEXES", NULL, &o->bounds.acked_indexes},
 		{"HEARTBEATS", NULL, &o->bounds.heartbeats},
 		{"OFFERS", NULL, &o->bounds.offers},
@@ -114,8 +123,9 @@ static bool parse(struct options *o, int count, char **words)
 	return o->bounds.nodes >= 2 && o->bounds.nodes <= NODES_MAX &&
 	       o->bounds.terms <= TERMS_MAX && o->bounds.lag <= LAG_MAX &&
 	       o->bounds.crashes <= UINT16_MAX &&
-	       o->bounds.rewinds <= UINT16_MAX &&
-	       (o->bounds.rewinds == 0 || o->bounds.crashes == 0) &&
+	       o->bounds.rewinds <= UINT8_MAX &&
+	       o->bounds.repairs <= UINT8_MAX &&
+	       (o->bounds.rewinds == 0 || o->bounds.repairs == 0) &&
 	       o->bounds.proposals <= UINT16_MAX && o->bounds.entries > 0 &&
 	       o->bounds.entries <= LIMIT_MESSAGE_ENTRIES;
 }
@@ -156,6 +166,10 @@ static bool explore(const struct options *o, struct model *m)
 		}
 	}
 	report(s, now_s() - start);
+	if (o->bounds.rewinds + o->bounds.repairs > 0) {
+		printf("after a loss: %u states at risk, %u recovered\n",
+		       s->witnesses.at_risk, s->witnesses.recovered);
+	}
 	holds = s->broken == NULL && m->void_choice == 0;
 	if (s->broken != NULL) {
 		search_story(s, stdout);
@@ -179,6 +193,8 @@ int main(int argc, char **argv)
 			   .proposals = 2,
 			   .entries = 1,
 			   .heartbeats = true,
+			   .notes = true,
+			   .rivals = true,
 			   .symmetry = true},
 		.seconds = 1800,
 		.states = 20000000,

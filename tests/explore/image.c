@@ -181,6 +181,7 @@ static void settle_peer(struct raft *r, struct raft_progress *p)
 		if (r->acked_indexes.until != 0) {
 			p->greeted = old.greeted;
 			p->end = old.end;
+			p->open_offer = old.open_offer;
 		}
 		return;
 	}
@@ -195,7 +196,7 @@ static void settle_peer(struct raft *r, struct raft_progress *p)
 	}
 	p->acked_index_cursor = 0; /* step.c */
 	p->greeted = false;
-	p->end = (struct raft_pos){0};
+	p->end = p->open_offer = (struct raft_pos){0};
 	flight_init(&p->flight, IMAGE_NOW); /* config.adapts is false */
 	CHECK(p->window.count < r->config.inflight_messages); /* never full */
 	memset(&p->window, 0, sizeof(p->window));
@@ -214,27 +215,31 @@ static void sort_acked_indexes(struct acked_indexes *n)
 	qsort(n->at, n->count, sizeof(n->at[0]), compare_acked_indexes);
 }
 
-/* Unless its disk was restored, a node lacks nothing and its acked indexes do
- * not restrict it (acked_index.c, AI3). So acked indexes that are never sent do
- * not matter. */
-static void settle_acked_indexes(struct raft *r, const struct bounds *bounds)
+/* Unless its disk was restored or damaged, a node lacks nothing and its acked
+ * indexes do not restrict it (acked_index.c, AI3). So acked indexes that are
+ * never sent do not matter. */
+static void settle_acked_indexes(struct raft *r, const struct bounds *bounds,
+				 const struct disk *disk)
 {
 	struct acked_indexes *n = &r->acked_indexes;
 	struct raft_pos end = runs_last_pos(&r->runs);
 
-	CHECK(n->old || (acked_index_lost(r).index == 0 &&
-			 acked_index_forgotten_term(r) == 0));
+	CHECK(disk->is_restored != 0 || disk->repair != 0 ||
+	      (acked_index_lost(r).index == 0 &&
+	       acked_index_forgotten_term(r) == 0));
 	if (!bounds->acked_indexes && bounds->rewinds == 0) {
 		memset(n, 0, sizeof(*n));
 		return;
 	}
 	sort_acked_indexes(n);
-	n->open_offer = (struct raft_pos){0}; /* every rewound disk is old */
+	if (!bounds->recent) { /* an old disk makes no use of it */
+		n->open_offer = (struct raft_pos){0};
+	}
 	if (n->held.term < end.term ||
 	    (n->held.term == end.term && n->held.index <= end.index)) {
 		n->held = (struct raft_pos){0};
 	}
-	if (!n->old) {
+	if (disk->is_restored == 0) {
 		n->term = n->until = 0;
 	}
 	if (n->until != 0) {
@@ -261,15 +266,16 @@ static raft_seq settle_saves(struct saves *s)
 	return old.durable;
 }
 
-raft_seq image_settle(struct raft *r, const struct bounds *bounds)
+raft_seq image_settle(struct raft *r, const struct bounds *bounds,
+		      const struct disk *disk)
 {
 	uint32_t i;
 
 	settle_time(r, bounds);
+	settle_acked_indexes(r, bounds, disk);
 	for (i = 0; i < r->peer_count; i++) {
 		settle_peer(r, &r->peer[i]);
 	}
-	settle_acked_indexes(r, bounds);
 	CHECK(r->runs.count < RUNS_KEPT && runs_last(&r->runs) <= LOG_MAX);
 	for (i = r->runs.count; i < RUNS_KEPT; i++) {
 		memset(&r->runs.run[i], 0, sizeof(r->runs.run[i]));

@@ -35,7 +35,8 @@ void image_load(const struct image *image, const unsigned char *bytes,
 
 /* Give r the canonical form of all cores that behave like it. Saves are
  * renumbered from 0. Return the amount by which their numbers fell. */
-raft_seq image_settle(struct raft *r, const struct bounds *bounds);
+raft_seq image_settle(struct raft *r, const struct bounds *bounds,
+		      const struct disk *disk);
 
 /* Rename the nodes according to the permutation. */
 void image_reorder(struct raft *r, const struct order *order);

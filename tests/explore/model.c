@@ -27,7 +27,6 @@ static void find_orders(struct model *m)
 struct model *model_new(const struct bounds *bounds)
 {
 	struct model *m = mem_zalloc(sizeof(*m));
-	const struct disk none = {0};
 	raft_id id;
 
 	CHECK(bounds->nodes >= 1 && bounds->nodes <= NODES_MAX);
@@ -62,7 +61,7 @@ struct model *model_new(const struct bounds *bounds)
 	node_boot(m, 1, true);
 	m->image = image_new(m->core);
 	for (id = 1; id <= bounds->nodes; id++) {
-		m->start[id - 1] = site_of(m, node_started(m, id, &none, true),
+		m->start[id - 1] = site_of(m, node_started(m, id, true),
 					   inbox_of(m, NULL, 0));
 	}
 	return m;
@@ -252,8 +251,10 @@ static uint32_t edges_of_void(struct model *m, struct site *s,
 const struct site *site_open(struct model *m, uint32_t site)
 {
 	static const enum choice_kind own[] = {
-		CHOICE_TIMEOUT, CHOICE_HEARTBEAT, CHOICE_RESIGN, CHOICE_PROPOSE,
-		CHOICE_SAVE,	CHOICE_CRASH,	  CHOICE_PASS,	 CHOICE_BACK,
+		CHOICE_TIMEOUT, CHOICE_HEARTBEAT, CHOICE_RESIGN,
+		CHOICE_PROPOSE, CHOICE_SAVE,	  CHOICE_CRASH,
+		CHOICE_PASS,	CHOICE_BACK,	  CHOICE_EXPIRE,
+		CHOICE_DAMAGE,	CHOICE_RELAPSE,
 	};
 	struct site *s = site_at(m, site);
 	const struct sight *sight = node_sight(m, s->node);
@@ -275,7 +276,7 @@ const struct site *site_open(struct model *m, uint32_t site)
 		uint32_t choice =
 			(uint32_t)CHOICE_DELIVER << CHOICE_SHIFT | mail[i];
 
-		CHECK(count + 4 <= CHOICES_MAX);
+		CHECK(count + 6 <= CHOICES_MAX);
 		if (is_void(&packet_at(m, mail[i])->msg, sight)) {
 			count += edges_of_void(m, s, edges + count, choice);
 			continue;

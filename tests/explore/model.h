@@ -66,9 +66,19 @@ struct bounds {
 	/* If true, all messages carry their sender's acked indexes
 	 * (raft/acked_index.c). Otherwise only the greetings of rewind.h do. */
 	bool acked_indexes;
-	/* The number of disks that go back in time (rewind.h). It cannot be
-	 * combined with crashes. */
+	/* The number of disks that go back in time (rewind.h). */
 	uint32_t rewinds;
+	bool expiry; /* the wait of a restored node may run out (rewind.h) */
+	bool recent; /* the driver does not notice the restore (rewind.h) */
+	/* If true, acked indexes survive a crash. Otherwise they are lost, as in
+	 * a power cut (restart.h). */
+	bool notes;
+	/* How often a node loses its log and is repaired (raft/repair.c). It
+	 * cannot be combined with rewinds, because the two together can destroy
+	 * all copies of an entry unnoticed. */
+	uint32_t repairs;
+	/* If false, a node stands only in a term that no node has reached. */
+	bool rivals;
 	/* If true, every proposal comes from all followers, which then commit
 	 * early (raft/early_commit.c). */
 	bool offers;
@@ -82,8 +92,15 @@ struct disk {
 	raft_index last;
 	raft_index commit;
 	uint64_t log;	 /* its terms */
-	uint64_t is_old; /* it was restored from a copy */
-	uint64_t led;	 /* a bit for each term that it led (RP1) */
+	uint32_t is_old; /* raft_boot.old */
+	uint32_t is_repairing;
+	uint32_t repair; /* the number of its last start under repair */
+	/* The rest is history, which the node does not know. */
+	uint32_t is_restored;
+	uint32_t led; /* a bit for each term that it led (RP1) */
+	/* Since the copy was made, it has committed an entry ... */
+	uint16_t has_counted;	  /* as a leader */
+	uint16_t has_taken_offer; /* early */
 };
 
 struct pending {
@@ -118,7 +135,11 @@ struct sight {
 	uint8_t last, disk_last, commit;
 	uint8_t read_index; /* of a leader, for a read that arrives now */
 	uint8_t term, disk_term;
-	uint8_t is_leader, is_candidate, is_old, met, led;
+	uint8_t is_leader, is_candidate, is_restored, met, led;
+	uint8_t is_repairing, was_damaged;
+	/* Bit i of refuses[t]: the rules for a node that has lost entries forbid
+	 * its vote for a log that ends at index i, with term t. */
+	uint16_t refuses[TERMS_MAX + 1];
 	uint16_t rank; /* a measure of progress; most steps raise it */
 	uint8_t match[NODES_MAX];
 };
@@ -126,6 +147,7 @@ struct sight {
 struct packet {
 	struct raft_msg msg;
 	uint64_t terms; /* of its entries; the first in the low bits */
+	struct raft_pos open_offer; /* of a greeting */
 };
 
 /* The summary of an inbox. The first three fields have a byte for each term.
@@ -146,11 +168,14 @@ enum choice_kind {
 	CHOICE_HEARTBEAT,
 	CHOICE_RESIGN, /* a leader gets no replies and steps down */
 	CHOICE_PROPOSE,
-	CHOICE_SAVE,  /* its oldest save is durable */
-	CHOICE_CRASH, /* it crashes and restarts from its disk */
-	CHOICE_PASS,  /* it is woken, and nothing else happens */
-	CHOICE_BACK,  /* it restarts from the copy of its disk */
-	CHOICE_GREET, /* it greets the others, but learns nothing */
+	CHOICE_SAVE,	/* its oldest save is durable */
+	CHOICE_CRASH,	/* it crashes and restarts from its disk */
+	CHOICE_PASS,	/* it is woken, and nothing else happens */
+	CHOICE_BACK,	/* it restarts from the copy of its disk */
+	CHOICE_GREET,	/* it greets the others, but learns nothing */
+	CHOICE_EXPIRE,	/* its wait after a restore runs out */
+	CHOICE_DAMAGE,	/* it restarts without its log, under repair */
+	CHOICE_RELAPSE, /* it crashes before the end of its repair is durable */
 };
 
 /* A choice is kind << CHOICE_SHIFT | packet, plus these flags. */
@@ -165,6 +190,13 @@ enum {
 static inline enum choice_kind choice_kind(uint32_t choice)
 {
 	return (enum choice_kind)(choice >> CHOICE_SHIFT & 15);
+}
+
+static inline bool choice_is_crash(uint32_t choice)
+{
+	return choice_kind(choice) == CHOICE_CRASH ||
+	       choice_kind(choice) == CHOICE_RELAPSE ||
+	       (choice & CHOICE_CUT) != 0;
 }
 
 /* The result of a choice. If node is BROKEN, an invariant is violated. sent[0]
@@ -210,8 +242,9 @@ struct model {
 	raft_ms now;
 	uint32_t sent_count;
 	uint32_t sent[SENT_MAX];
-	bool has_saved;	    /* it has asked for a save in this choice */
-	bool has_crashed;   /* it must be restarted */
+	bool has_saved;	  /* it has asked for a save in this choice */
+	bool has_crashed; /* it must be restarted */
+	struct raft_acked_index notes[NODES_MAX]; /* for that start, by slot */
 	raft_index applied; /* to be reported; 0: nothing */
 	FILE *say;	    /* where steps are printed, or NULL */
 

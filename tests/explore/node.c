@@ -6,6 +6,7 @@
 
 #include "tests/explore/image.h"
 #include "tests/explore/packet.h"
+#include "tests/explore/rewind.h"
 
 enum {
 	NODE_BYTES_MAX = IMAGE_BYTES_MAX + sizeof(struct rest),
@@ -45,6 +46,9 @@ void node_boot(struct model *m, raft_id self, bool fresh)
 		.applied = d->commit,
 		.fresh = fresh,
 		.old = d->is_old != 0,
+		.acked_indexes = m->notes,
+		.acked_index_count = NODES_MAX,
+		.repair = d->is_repairing != 0 ? d->repair : 0,
 	};
 	raft_index i;
 
@@ -62,8 +66,6 @@ void node_boot(struct model *m, raft_id self, bool fresh)
 	}
 	node_config(&m->bounds, self, &config);
 	raft_init(m->core, &config, &boot);
-	m->rest.has_copy = 0;
-	memset(&m->rest.copy, 0, sizeof(m->rest.copy));
 	m->rest.met = 0;
 	m->rest.pending_count = 0;
 	m->rest.held_count = 0;
@@ -85,6 +87,8 @@ static uint16_t rank_of(const struct model *m)
 	uint32_t i, rank = (uint32_t)r->hard.term * 64;
 	struct raft_pos pos = runs_last_pos(&r->runs);
 
+	rank += m->rest.disk.is_restored * 2048 +
+		(uint32_t)__builtin_popcountll(m->rest.met);
 	if (r->role == RAFT_LEADER) {
 		rank += 16;
 		for (i = 0; i < r->peer_count; i++) {
@@ -107,6 +111,24 @@ static uint16_t rank_of(const struct model *m)
 	return (uint16_t)rank;
 }
 
+/* Ask the core about each log, for a term that it has not seen. The flag
+ * `transfer` skips the promises to a leader, which end by themselves. */
+static void see_refusals(const struct raft *r, struct sight *s)
+{
+	const struct raft_msg told = {.kind = RAFT_VOTE, .transfer = true};
+	struct raft_msg vote = {.kind = RAFT_VOTE, .term = TERMS_MAX + 1};
+
+	for (raft_term term = 0; term <= TERMS_MAX; term++) {
+		for (raft_index index = 0; index <= LOG_MAX; index++) {
+			vote.pos = (struct raft_pos){term, index};
+			if (election_must_refuse(r, &told) ||
+			    !acked_index_may_grant(r, &vote)) {
+				s->refuses[term] |= (uint16_t)(1u << index);
+			}
+		}
+	}
+}
+
 static void see(struct model *m)
 {
 	struct sight *s = pool_take(&m->sights, sizeof(*s));
@@ -124,8 +146,17 @@ static void see(struct model *m)
 	s->is_leader = r->role == RAFT_LEADER;
 	s->read_index = s->is_leader ? (uint8_t)read_index_now(r) : 0;
 	s->is_candidate = r->role == RAFT_CANDIDATE;
-	s->is_old = m->rest.disk.is_old != 0;
-	s->met = (uint8_t)m->rest.met;
+	s->is_restored = m->rest.disk.is_restored != 0;
+	s->is_repairing = m->rest.disk.is_repairing != 0;
+	s->was_damaged = m->rest.disk.repair != 0;
+	if (s->is_restored || s->was_damaged) {
+		see_refusals(r, s);
+	}
+	if (rewind_is_connecting(m)) {
+		memset(s->refuses, 0xff, sizeof(s->refuses));
+	}
+	/* After a crash, the node needs the same greetings again. */
+	s->met = m->bounds.crashes == 0 ? (uint8_t)m->rest.met : 0;
 	s->led = (uint8_t)m->rest.disk.led;
 	for (i = 0; i < r->peer_count && s->is_leader; i++) {
 		s->match[i] = (uint8_t)r->peer[i].match;
@@ -173,11 +204,11 @@ static uint32_t store(struct model *m)
 uint32_t node_store(struct model *m)
 {
 	struct rest *rest = &m->rest;
-	raft_seq fell = image_settle(m->core, &m->bounds);
+	raft_seq fell = image_settle(m->core, &m->bounds, &rest->disk);
 	uint32_t i;
 
 	if (m->bounds.rewinds > 0 && m->core->role == RAFT_LEADER) {
-		rest->disk.led |= 1ull << m->core->hard.term;
+		rest->disk.led |= 1u << m->core->hard.term;
 	}
 	for (i = 0; i < rest->pending_count; i++) {
 		rest->pending[i].seq -= fell;
@@ -207,21 +238,23 @@ void node_load(struct model *m, uint32_t node)
 
 /* --- Booted and permuted nodes -------------------------------------------- */
 
-uint32_t node_started(struct model *m, raft_id self, const struct disk *disk,
-		      bool fresh)
+uint32_t node_started(struct model *m, raft_id self, bool fresh)
 {
 	struct {
 		raft_id self;
 		uint64_t fresh;
-		struct disk disk;
-	} key = {self, fresh, *disk};
-	uint32_t before = m->disks.count;
-	uint32_t number = intern_add(&m->disks, &key, sizeof(key));
+		struct disk disk, copy;
+		uint64_t has_copy;
+		struct raft_acked_index notes[NODES_MAX];
+	} key = {self, fresh, m->rest.disk, m->rest.copy, m->rest.has_copy,
+		 {{0}}};
+	uint32_t before = m->disks.count, number;
 	uint32_t *boots;
 
+	memcpy(key.notes, m->notes, sizeof(key.notes));
+	number = intern_add(&m->disks, &key, sizeof(key));
 	if (m->disks.count > before) {
 		boots = pool_take(&m->boots, sizeof(uint64_t));
-		m->rest.disk = *disk;
 		m->now = IMAGE_NOW;
 		node_boot(m, self, fresh);
 		boots[0] = node_store(m);

@@ -10,11 +10,10 @@
 void node_load(struct model *m, uint32_t node);
 /* Settle the current node (image.h) and return its number. */
 uint32_t node_store(struct model *m);
-/* Boot the current node from its disk, at the time m->now. */
+/* Boot the current node from its disk and m->notes, at the time m->now. */
 void node_boot(struct model *m, raft_id self, bool fresh);
-/* Return the number of a node that has just booted from this disk. */
-uint32_t node_started(struct model *m, raft_id self, const struct disk *disk,
-		      bool fresh);
+/* Return the number of a node that has just booted from the current disk. */
+uint32_t node_started(struct model *m, raft_id self, bool fresh);
 uint32_t node_reorder(struct model *m, uint32_t node, uint32_t order);
 const struct sight *node_sight(const struct model *m, uint32_t node);
 

@@ -8,7 +8,8 @@
 struct view {
 	uint32_t count;
 	uint32_t quorum;
-	bool has_old; /* a restored disk lacks acknowledged entries */
+	bool has_old;  /* a restored disk lacks acknowledged entries */
+	bool has_loss; /* that, or a log was damaged */
 	const struct sight *node[NODES_MAX];
 	const struct mail *mail[NODES_MAX];
 };
@@ -62,7 +63,7 @@ static const char *check_votes(const struct view *v)
 		/* A candidate has voted for itself. It may have forgotten that
 		 * with an old disk, before any other node knew of it. */
 		grants[i] = v->mail[i]->grants;
-		if (!v->node[i]->is_old) {
+		if (!v->node[i]->is_restored) {
 			grants[i] |= stands & self;
 		}
 		if ((grants[i] & seen) != 0) {
@@ -145,6 +146,23 @@ static bool is_electable(const struct view *v, uint32_t i, bool on_disk)
 	return votes >= v->quorum;
 }
 
+static bool would_vote(const struct sight *voter, const struct sight *a)
+{
+	return is_behind(voter->log, voter->last, a->log, a->last) &&
+	       (voter->refuses[log_term(a->log, a->last)] >> a->last & 1) == 0;
+}
+
+/* The same, but with the rules for nodes that have lost entries. */
+static bool can_win(const struct view *v, uint32_t i)
+{
+	uint32_t votes = 0;
+
+	for (uint32_t j = 0; j < v->count; j++) {
+		votes += would_vote(v->node[j], v->node[i]);
+	}
+	return votes >= v->quorum && would_vote(v->node[i], v->node[i]);
+}
+
 /* --- What was committed --------------------------------------------------- */
 
 static const char *record_commit(const struct sight *s,
@@ -182,7 +200,7 @@ static const char *check_committed(const struct view *v,
 		bool held = holds(s->log, s->last, global);
 		bool held_on_disk = holds(s->disk, s->disk_last, global);
 
-		disks += held_on_disk;
+		disks += held_on_disk || s->is_repairing;
 		if (s->is_leader && s->term > in && !held) {
 			return "RP4: a later leader misses what was committed";
 		}
@@ -190,9 +208,9 @@ static const char *check_committed(const struct view *v,
 		    s->read_index < global->count) {
 			return "RP8: a read index misses what was committed";
 		}
-		if (!v->has_old &&
-		    ((!held && is_electable(v, i, false)) ||
-		     (!held_on_disk && is_electable(v, i, true)))) {
+		if ((!held && can_win(v, i)) ||
+		    (!v->has_loss && !held_on_disk &&
+		     is_electable(v, i, true))) {
 			return "E1: a node without what was committed can win";
 		}
 	}
@@ -213,7 +231,7 @@ static const char *check_match(const struct view *v)
 			const struct sight *b = v->node[j];
 
 			/* A peer in a later term may have truncated entries. */
-			if (b->disk_term > a->term) {
+			if (b->disk_term > a->term || b->is_repairing) {
 				continue;
 			}
 			if (a->match[j] > b->disk_last ||
@@ -226,12 +244,15 @@ static const char *check_match(const struct view *v)
 	return NULL;
 }
 
-const char *oracle_check(const struct model *m, const uint32_t *sites,
-			 uint32_t slot, struct global_state *global)
+static bool had_loss(const struct sight *s)
+{
+	return s->is_restored || s->was_damaged;
+}
+
+static struct view view_of(const struct model *m, const uint32_t *sites)
 {
 	struct view v = {.count = m->bounds.nodes,
 			 .quorum = m->bounds.nodes / 2 + 1};
-	const char *broken;
 	uint32_t i;
 
 	for (i = 0; i < v.count; i++) {
@@ -239,9 +260,39 @@ const char *oracle_check(const struct model *m, const uint32_t *sites,
 
 		v.node[i] = node_sight(m, s->node);
 		v.mail[i] = inbox_mail(m, s->inbox);
-		v.has_old |= v.node[i]->is_old;
+		v.has_old |= v.node[i]->is_restored;
+		v.has_loss |= had_loss(v.node[i]);
 	}
-	broken = record_commit(v.node[slot], global);
+	return v;
+}
+
+void oracle_count(const struct model *m, const uint32_t *sites,
+		  const struct global_state *global,
+		  struct witnesses *witnesses)
+{
+	struct view v = view_of(m, sites);
+	bool is_at_risk = false, has_recovered = true;
+
+	if (!v.has_loss || global->count == 0) {
+		return;
+	}
+	for (uint32_t i = 0; i < v.count; i++) {
+		const struct sight *s = v.node[i];
+		bool held = holds(s->log, s->last, global);
+
+		is_at_risk |= !held && is_electable(&v, i, false);
+		has_recovered &= !had_loss(s) || (held && would_vote(s, s));
+	}
+	witnesses->at_risk += is_at_risk;
+	witnesses->recovered += has_recovered;
+}
+
+const char *oracle_check(const struct model *m, const uint32_t *sites,
+			 uint32_t slot, struct global_state *global)
+{
+	struct view v = view_of(m, sites);
+	const char *broken = record_commit(v.node[slot], global);
+
 	if (broken == NULL) {
 		broken = check_votes(&v);
 	}

@@ -39,6 +39,8 @@ uint32_t packet_add(struct model *m, const struct raft_msg *msg, uint64_t log)
 	p.msg.round = msg->round != 0; /* only reads need the exact round */
 	p.msg.offer = msg->offer;
 	p.msg.takes_offers = msg->takes_offers && m->bounds.offers;
+	p.msg.repair = msg->repair;
+	p.msg.repair_target = msg->repair_target;
 	p.msg.reject = msg->reject;
 	p.msg.lease = msg->lease;
 	p.msg.transfer = msg->transfer;
@@ -53,6 +55,18 @@ uint32_t packet_add(struct model *m, const struct raft_msg *msg, uint64_t log)
 	}
 	if (msg->kind == RAFT_APPEND) {
 		p.terms = (log & log_mask(msg->last)) >> 4 * msg->pos.index;
+	}
+	return add(m, &p);
+}
+
+uint32_t packet_add_greeting(struct model *m, const struct raft_msg *msg,
+			     struct raft_pos open_offer)
+{
+	struct packet p;
+
+	memcpy(&p, packet_at(m, packet_add(m, msg, 0)), sizeof(p));
+	if (m->bounds.recent) {
+		p.open_offer = open_offer;
 	}
 	return add(m, &p);
 }
@@ -93,6 +107,7 @@ void packet_event(const struct packet *p, struct raft_event *ev,
 			.term = p->msg.term,
 			.last = p->msg.pos,
 			.acked_index = p->msg.acked_index,
+			.open_offer = p->open_offer,
 		};
 		return;
 	}

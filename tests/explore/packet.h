@@ -9,6 +9,9 @@
 /* Intern a message. The entries of an append come from log, the sender's
  * log. */
 uint32_t packet_add(struct model *m, const struct raft_msg *msg, uint64_t log);
+/* The same for a greeting, whose message has the kind RAFT_MSG_NONE. */
+uint32_t packet_add_greeting(struct model *m, const struct raft_msg *msg,
+			     struct raft_pos open_offer);
 const struct packet *packet_at(const struct model *m, uint32_t packet);
 uint32_t packet_reorder(struct model *m, uint32_t packet, uint32_t order);
 /* Build the event for the packet's arrival. The event borrows runs and sizes,

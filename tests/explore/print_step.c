@@ -16,36 +16,40 @@ static void print_log(FILE *out, uint64_t log, raft_index last)
 	}
 }
 
+static void print_delivery(const struct model *m, char who, uint32_t choice)
+{
+	const struct packet *p = packet_at(m, choice & CHOICE_PACKET);
+
+	fprintf(m->say, "%c hears %c%s: ", who, letter(p->msg.from),
+		(choice & CHOICE_LATE) ? ", its promise over" : "");
+	if (p->msg.kind == RAFT_MSG_NONE) {
+		fprintf(m->say, "it is in T%llu, its log ends at (%llu,%llu)\n",
+			(ull)p->msg.term, (ull)p->msg.pos.term,
+			(ull)p->msg.pos.index);
+	} else {
+		print_message(m->say, &p->msg);
+	}
+	if (p->msg.acked_index.id != 0) {
+		fprintf(m->say,
+			"    %c had acknowledged (%llu,%llu) in "
+			"T%llu\n",
+			letter(p->msg.acked_index.id),
+			(ull)p->msg.acked_index.pos.term,
+			(ull)p->msg.acked_index.pos.index,
+			(ull)p->msg.acked_index.term);
+	}
+}
+
 void print_choice(const struct model *m, raft_id node, uint32_t choice)
 {
 	char who = letter(node);
-	const struct packet *p;
 
 	if ((choice & CHOICE_COPY) != 0) {
 		fprintf(m->say, "%c's disk is copied; ", who);
 	}
 	switch (choice_kind(choice)) {
 	case CHOICE_DELIVER:
-		p = packet_at(m, choice & CHOICE_PACKET);
-		fprintf(m->say, "%c hears %c%s: ", who, letter(p->msg.from),
-			(choice & CHOICE_LATE) ? ", its promise over" : "");
-		if (p->msg.kind == RAFT_MSG_NONE) {
-			fprintf(m->say,
-				"it is in T%llu, its log ends at (%llu,%llu)\n",
-				(ull)p->msg.term, (ull)p->msg.pos.term,
-				(ull)p->msg.pos.index);
-		} else {
-			print_message(m->say, &p->msg);
-		}
-		if (p->msg.acked_index.id != 0) {
-			fprintf(m->say,
-				"    %c had acknowledged (%llu,%llu) in "
-				"T%llu\n",
-				letter(p->msg.acked_index.id),
-				(ull)p->msg.acked_index.pos.term,
-				(ull)p->msg.acked_index.pos.index,
-				(ull)p->msg.acked_index.term);
-		}
+		print_delivery(m, who, choice);
 		break;
 	case CHOICE_TIMEOUT:
 		fprintf(m->say, "%c has heard no leader for long\n", who);
@@ -70,6 +74,19 @@ void print_choice(const struct model *m, raft_id node, uint32_t choice)
 		break;
 	case CHOICE_BACK:
 		fprintf(m->say, "%c starts again from the copy of its disk\n",
+			who);
+		break;
+	case CHOICE_EXPIRE:
+		fprintf(m->say, "%c no longer waits for the other voters\n",
+			who);
+		break;
+	case CHOICE_DAMAGE:
+		fprintf(m->say, "%c loses its log and starts under repair\n",
+			who);
+		break;
+	case CHOICE_RELAPSE:
+		fprintf(m->say,
+			"%c crashes before the end of its repair is durable\n",
 			who);
 		break;
 	case CHOICE_GREET:

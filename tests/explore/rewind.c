@@ -11,7 +11,7 @@
 
 bool rewind_copy(struct rest *rest)
 {
-	if (rest->has_copy != 0 || rest->disk.is_old != 0) {
+	if (rest->has_copy != 0 || rest->disk.is_restored != 0) {
 		return false;
 	}
 	rest->copy = rest->disk;
@@ -24,17 +24,66 @@ bool rewind_is_changed(const struct rest *rest)
 	return memcmp(&rest->copy, &rest->disk, sizeof(rest->copy)) != 0;
 }
 
-bool rewind_begin(struct rest *rest)
+bool rewind_begin(struct model *m)
 {
-	uint64_t led = rest->disk.led;
+	struct rest *rest = &m->rest;
+	struct disk *d = &rest->disk;
+	const struct disk *copy = &rest->copy;
 
 	if (rest->has_copy == 0) {
 		return false;
 	}
-	rest->disk = rest->copy;
-	rest->disk.is_old = 1;
-	rest->disk.led = led;
+	if (m->bounds.recent &&
+	    (d->has_counted != 0 || d->hard.term != copy->hard.term ||
+	     d->hard.vote != copy->hard.vote)) {
+		return false;
+	}
+	d->hard = copy->hard;
+	d->log = copy->log;
+	d->last = copy->last;
+	d->commit = copy->commit;
+	d->is_restored = 1;
+	d->is_old = !m->bounds.recent;
+	rest->has_copy = 0;
+	memset(&rest->copy, 0, sizeof(rest->copy));
 	return true;
+}
+
+void rewind_on_commit(struct model *m, const struct raft_event *ev)
+{
+	if (m->rest.has_copy == 0 || (!m->bounds.expiry && !m->bounds.recent)) {
+		return;
+	}
+	if (m->core->role == RAFT_LEADER) {
+		m->rest.disk.has_counted = 1;
+	} else if (ev->kind != RAFT_EV_RECV ||
+		   ev->recv.msg.commit < m->core->commit) {
+		m->rest.disk.has_taken_offer = 1;
+	}
+}
+
+static bool has_met_all(const struct model *m)
+{
+	return (uint32_t)__builtin_popcountll(m->rest.met) ==
+	       m->bounds.nodes - 1;
+}
+
+bool rewind_expire(struct model *m)
+{
+	const struct disk *d = &m->rest.disk;
+
+	if (!m->bounds.expiry || !has_met_all(m) || d->has_counted != 0 ||
+	    d->has_taken_offer != 0) {
+		return false;
+	}
+	m->core->acked_indexes.until = 0;
+	return true;
+}
+
+bool rewind_is_connecting(const struct model *m)
+{
+	return m->bounds.recent && m->rest.disk.is_restored != 0 &&
+	       !has_met_all(m);
 }
 
 void rewind_greet(struct model *m)
@@ -49,20 +98,23 @@ void rewind_greet(struct model *m)
 	for (msg.to = 1; msg.to <= m->bounds.nodes; msg.to++) {
 		msg.acked_index = raft_acked_index_of(r, msg.to);
 		if (msg.to != msg.from) {
-			m->sent[m->sent_count++] = packet_add(m, &msg, 0);
+			m->sent[m->sent_count++] = packet_add_greeting(
+				m, &msg, raft_open_offer(r));
 		}
 	}
 }
 
-bool rewind_accepts(struct rest *rest, const struct raft_msg *msg)
+bool rewind_accepts(struct model *m, const struct raft_msg *msg)
 {
+	struct rest *rest = &m->rest;
 	uint64_t bit = 1ull << msg->from;
 	bool is_met = (rest->met & bit) != 0;
 
 	if (msg->kind != RAFT_MSG_NONE) {
-		return is_met || rest->disk.is_old == 0;
+		return (is_met && !rewind_is_connecting(m)) ||
+		       rest->disk.is_restored == 0;
 	}
-	if (rest->disk.is_old != 0) {
+	if (rest->disk.is_restored != 0) {
 		rest->met |= bit;
 	}
 	return !is_met;

@@ -7,7 +7,20 @@
  *
  * The node then reconnects and exchanges a greeting with each other node. A
  * greeting has the sender's term, log end and acked index. The greetings of the
- * others may arrive late or never. */
+ * others may arrive late or never. If the node crashes, it gets the same
+ * greetings again.
+ *
+ * By default the driver notices that the disk is old, and the node's wait for
+ * the others never runs out. That wait hides the other rules of
+ * raft/acked_index.c, so two variants take it away. Each leaves out the cases
+ * that this file lists as not covered.
+ *
+ *   expiry  The wait may run out once all nodes have greeted, so that only AI3
+ *           is left. It does not if the node has committed an entry on its own
+ *           since the copy, because no other node may know of that.
+ *   recent  The driver notices nothing, so that AI3 and AI6 must do. Since the
+ *           copy, the node has neither changed its term or vote nor committed as
+ *           a leader. It does nothing until all nodes have greeted. */
 #ifndef TESTS_EXPLORE_REWIND_H
 #define TESTS_EXPLORE_REWIND_H
 
@@ -17,13 +30,19 @@
  * restores the copy. Both return false if that is not possible. */
 bool rewind_copy(struct rest *rest);
 bool rewind_is_changed(const struct rest *rest); /* since it was copied */
-bool rewind_begin(struct rest *rest);
+bool rewind_begin(struct model *m);
+/* The event has raised the commit index of the current node. */
+void rewind_on_commit(struct model *m, const struct raft_event *ev);
+/* End the wait of the current node. Return false if that is not possible. */
+bool rewind_expire(struct model *m);
+/* Must the current node be greeted before it does anything else? */
+bool rewind_is_connecting(const struct model *m);
 /* Add the greetings of the current node to m->sent. */
 void rewind_greet(struct model *m);
 /* May the node receive this message? A restored node receives the greeting of
  * each peer once, before any other message of that peer. The other nodes get
  * greetings only from a restored node. */
-bool rewind_accepts(struct rest *rest, const struct raft_msg *msg);
+bool rewind_accepts(struct model *m, const struct raft_msg *msg);
 
 /* Does the state of the cluster allow node `slot` to be restored now? */
 bool rewind_may(const struct model *m, const uint32_t *sites, uint32_t slot);

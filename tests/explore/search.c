@@ -35,7 +35,8 @@ static uint32_t rank_of(const struct search *s, const uint32_t *state)
 	}
 	memcpy(&global, intern_at(&s->globals, state[s->stride - 1], &size),
 	       sizeof(global));
-	rank = global.crashes * 2048u + global.proposals * 4u + global.count;
+	rank = (global.crashes + global.repairs) * 2048u +
+	       global.proposals * 4u + global.count;
 	for (i = 0; i < m->bounds.nodes; i++) {
 		rank += node_sight(m, site_at(m, state[i])->node)->rank;
 	}
@@ -202,7 +203,7 @@ void search_canonical(const struct search *s, const uint32_t *state,
 static bool pay(const struct bounds *b, uint32_t choice,
 		struct global_state *global)
 {
-	if (choice_kind(choice) == CHOICE_CRASH || (choice & CHOICE_CUT) != 0) {
+	if (choice_is_crash(choice)) {
 		if (global->crashes++ == b->crashes) {
 			return false;
 		}
@@ -210,8 +211,25 @@ static bool pay(const struct bounds *b, uint32_t choice,
 	if ((choice & CHOICE_COPY) != 0 && global->copies++ == b->rewinds) {
 		return false;
 	}
+	if (choice_kind(choice) == CHOICE_DAMAGE &&
+	    global->repairs++ == b->repairs) {
+		return false;
+	}
 	return choice_kind(choice) != CHOICE_PROPOSE ||
 	       global->proposals++ < b->proposals;
+}
+
+/* Has another node reached the term in which this outcome stands? */
+static bool has_rival(const struct model *m, const uint32_t *sites,
+		      const struct outcome *o)
+{
+	for (uint32_t i = 0; i < m->bounds.nodes; i++) {
+		if (node_sight(m, site_at(m, sites[i])->node)->term >=
+		    node_sight(m, o->node)->term) {
+			return node_sight(m, o->node)->is_candidate;
+		}
+	}
+	return false;
 }
 
 bool search_follow(struct search *s, const uint32_t *from, uint32_t slot,
@@ -236,6 +254,10 @@ bool search_follow(struct search *s, const uint32_t *from, uint32_t slot,
 	if (o->node == BROKEN) {
 		s->broken = intern_at(&m->bundles, o->sent[0], &size);
 		return true;
+	}
+	if (!m->bounds.rivals && choice_kind(edge->choice) == CHOICE_TIMEOUT &&
+	    has_rival(m, from, o)) {
+		return false;
 	}
 	for (i = 0; i < nodes; i++) {
 		to[i] = i == slot ? edge->site : from[i];
@@ -266,7 +288,12 @@ static void expand(struct search *s, uint32_t state)
 	const uint32_t *from = search_state(s, state);
 	uint32_t to[STRIDE_MAX], least[STRIDE_MAX];
 	uint32_t slot, i;
+	struct global_state global;
+	size_t size;
 
+	memcpy(&global, intern_at(&s->globals, from[s->stride - 1], &size),
+	       sizeof(global));
+	oracle_count(m, from, &global, &s->witnesses);
 	for (slot = 0; slot < m->bounds.nodes; slot++) {
 		const struct site *site = site_open(m, from[slot]);
 

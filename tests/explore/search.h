@@ -28,6 +28,7 @@ struct search {
 	uint32_t expanded;
 	uint32_t dropped;
 	struct intern globals;
+	struct witnesses witnesses; /* among the expanded states */
 
 	struct intern kinds;
 	struct pool heads; /* by kind: its first state + 1, and padding */

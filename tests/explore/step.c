@@ -9,6 +9,7 @@
 #include "tests/explore/node.h"
 #include "tests/explore/packet.h"
 #include "tests/explore/print_step.h"
+#include "tests/explore/restart.h"
 #include "tests/explore/rewind.h"
 
 /* --- Violations ----------------------------------------------------------- */
@@ -150,6 +151,10 @@ static void event(struct model *m, struct raft_event ev)
 	raft_step(m->core, &ev, &out);
 	raft_check(m->core);
 	CHECK(m->core->commit >= commit); /* docs/known-bugs.md, 19 */
+	if (m->core->commit > commit) {
+		rewind_on_commit(m, &ev);
+	}
+	restart_on_event(m);
 	for (i = 0; i < out.count; i++) {
 		if (out.actions[i].kind == RAFT_DO_SAVE) {
 			on_save(m, &out.actions[i]);
@@ -246,7 +251,7 @@ static bool deliver(struct model *m, uint32_t choice)
 		m->now = until;
 	}
 	memset(&ev, 0, sizeof(ev)); /* RAFT_EV_CLOCK */
-	if (rewind_accepts(&m->rest, &p->msg)) {
+	if (rewind_accepts(m, &p->msg)) {
 		packet_event(p, &ev, runs, sizes);
 	}
 	event(m, ev);
@@ -277,7 +282,8 @@ static bool pass_election_timeout(struct model *m)
 	struct raft *r = m->core;
 	struct raft_event ev = {.kind = RAFT_EV_CLOCK};
 
-	if (r->role == RAFT_LEADER || r->hard.term >= m->bounds.terms) {
+	if (r->role == RAFT_LEADER || r->hard.term >= m->bounds.terms ||
+	    rewind_is_connecting(m)) {
 		return false;
 	}
 	if (m->now < r->election_due) {
@@ -364,12 +370,16 @@ static bool happen(struct model *m, uint32_t choice)
 		}
 		return true;
 	case CHOICE_CRASH:
+	case CHOICE_DAMAGE:
+	case CHOICE_RELAPSE:
 		return true;
 	case CHOICE_PASS:
 		event(m, (struct raft_event){.kind = RAFT_EV_CLOCK});
 		return true;
 	case CHOICE_BACK:
-		return rewind_begin(&m->rest);
+		return rewind_begin(m);
+	case CHOICE_EXPIRE:
+		return rewind_expire(m);
 	case CHOICE_GREET:
 		rewind_greet(m);
 		return true;
@@ -386,9 +396,10 @@ bool step_run(struct model *m, uint32_t choice)
 	m->sent_count = 0;
 	m->has_saved = false;
 	m->applied = 0;
-	m->has_crashed = choice_kind(choice) == CHOICE_CRASH ||
+	m->has_crashed = choice_is_crash(choice) ||
 			 choice_kind(choice) == CHOICE_BACK ||
-			 (choice & CHOICE_CUT) != 0;
+			 choice_kind(choice) == CHOICE_DAMAGE;
+	memset(m->notes, 0, sizeof(m->notes));
 	if ((copies && !rewind_copy(&m->rest)) || !happen(m, choice)) {
 		return false;
 	}
@@ -396,6 +407,10 @@ bool step_run(struct model *m, uint32_t choice)
 		settle(m);
 	}
 	if (copies && !rewind_is_changed(&m->rest)) {
+		return false;
+	}
+	if (m->has_crashed && choice_kind(choice) != CHOICE_BACK &&
+	    !restart_prepare(m, choice)) {
 		return false;
 	}
 	return (choice & CHOICE_CUT) == 0 || m->has_saved;
@@ -414,8 +429,7 @@ static uint32_t attempt(struct model *m, uint32_t node, uint32_t choice)
 		return 0;
 	}
 	if (m->has_crashed) {
-		o.node = node_started(m, m->core->config.self, &m->rest.disk,
-				      false);
+		o.node = node_started(m, m->core->config.self, false);
 	} else {
 		o.node = node_store(m);
 	}

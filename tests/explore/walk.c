@@ -53,6 +53,7 @@ static void begin(struct walks *s)
 	struct model *m = s->m;
 	uint32_t i;
 
+	memset(m->notes, 0, sizeof(m->notes));
 	for (i = 0; i < m->bounds.nodes; i++) {
 		struct walker *w = &s->walker[i];
 		struct raft *own;
@@ -73,8 +74,9 @@ static void begin(struct walks *s)
 static uint32_t draw(struct walks *s, uint32_t slot)
 {
 	static const enum choice_kind own[] = {
-		CHOICE_TIMEOUT, CHOICE_HEARTBEAT, CHOICE_RESIGN, CHOICE_PROPOSE,
-		CHOICE_SAVE,	CHOICE_CRASH,	  CHOICE_PASS,
+		CHOICE_TIMEOUT, CHOICE_HEARTBEAT, CHOICE_RESIGN,
+		CHOICE_PROPOSE, CHOICE_SAVE,	  CHOICE_CRASH,
+		CHOICE_PASS,	CHOICE_DAMAGE,	  CHOICE_RELAPSE,
 	};
 	struct model *m = s->m;
 	const uint16_t *mail;

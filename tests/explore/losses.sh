@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# losses.sh - within small bounds, no committed entry is lost when a log is repaired
+# (raft/repair.c) or a disk goes back in time (raft/acked_index.c), even if nodes crash.
+# long half
+# limit: 3600
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+explore=${BUILD:-build}/tests/explore/explore
+
+rc=0
+run() { # EXPECTED NAME=VALUE...
+	local out
+	echo "${*:2}"
+	out=$("$explore" QUIET=1 TERMS=1 CRASHES=0 PROPOSALS=0 HEARTBEATS=0 RIVALS=0 "${@:2}")
+	echo "$out"
+	[[ $out =~ $1 ]] || {
+		echo "expected: $1"
+		rc=1
+	}
+}
+
+safe=' [1-9][0-9]* states at risk, [1-9][0-9]* recovered.complete: nothing is broken'
+run 'the same for real cores' WALK=30 TERMS=5 HEARTBEATS=1 LAG=1 REPAIRS=1
+run "$safe" REPAIRS=1 CRASHES=1 LAG=1
+run "$safe" REWINDS=1 CRASHES=1 EXPIRY=1 RIVALS=1
+# The search finds the first case that raft/acked_index.c lists as not covered.
+run 'broken: E1' REWINDS=1 CRASHES=1 EXPIRY=1 NOTES=0
+[ -n "${LONG:-}" ] || exit "$rc"
+
+run "$safe" REPAIRS=1 CRASHES=1 ACKED_INDEXES=1
+run "$safe" REWINDS=1 CRASHES=1 EXPIRY=1 LAG=1
+run "$safe" REPAIRS=2 CRASHES=1
+run "$safe" REPAIRS=1 TERMS=2
+run "$safe" REPAIRS=1 PROPOSALS=1 OFFERS=1
+run "$safe" REWINDS=1 CRASHES=2 NOTES=0 RIVALS=1
+run "$safe" REWINDS=1 PROPOSALS=1 OFFERS=1 RECENT=1 EXPIRY=1
+exit "$rc"
