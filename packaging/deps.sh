@@ -41,10 +41,10 @@ declare -A sets=(
 	[dist]='binutils g++ libbz2-dev libgflags-dev libsnappy-dev libzstd-dev zlib1g-dev'
 	[arm64]='gcc-aarch64-linux-gnu libc6-dev-arm64-cross'
 	[playground]='make clang lld wasi-libc patch'
-	[check]='libcmocka-dev git patch'
+	[check]='libcmocka-dev git patch spin'
 	[lint]='clang-tidy shellcheck flake8 mypy eslint node-typescript libcmocka-dev'
 	[test]="libcmocka-dev clang clang-format $runtime
-		git patch vim ed rsync sqlite3 xxd file acl attr man-db curl jq
+		git patch spin vim ed rsync sqlite3 xxd file acl attr man-db curl jq
 		python3 python3-lmdb iproute2 util-linux debootstrap iptables tmux btrfs-progs
 		xfsprogs haproxy"
 	[long]='inotify-tools prometheus prometheus-node-exporter
