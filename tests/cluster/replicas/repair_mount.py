@@ -166,9 +166,13 @@ def wrong_pages_are_neither_served_nor_written_back(directory):
 
         if not was_dirty:
             raise NotReached("somebody has called sync(2)")
-        expect("the map", memory.load(0, 13), b"right content")
         expect("msync", error_of(memory.sync), "EIO")
+        status = os.waitpid(fork(lambda: memory.load(0, 13)), 0)[1]
+        expect("a reader of the map", os.waitstatus_to_exitcode(status), -signal.SIGBUS)
         expect("the file", (there / "file").read_text(), "right content")
+
+    with opened(here / "file") as fd, Map(fd, PAGE) as memory:
+        expect("a new map", memory.load(0, 13), b"right content")
         memory.store(0, b"R")
         memory.sync()
         expect("the file after a new store", (there / "file").read_text(), "Right content")
