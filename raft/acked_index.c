@@ -87,6 +87,9 @@
  *   - The disk has gone back by so little that the driver does not notice
  *     (raft_boot.old). Until the node learns that its log does not reach its
  *     own acked index, it votes and answers leaders as after any restart.
+ *   - The node saves a later term and restarts while it knows of no loss, because
+ *     the members that know have not connected yet. It then cannot tell the loss
+ *     from a truncation, and only the wait for all voters protects the entries.
  *   - A former leader is paused for longer than AI5 lasts, and then connects to
  *     the node before a voter that knows of the new leader does.
  *   - The node has forgotten a vote, and no member that knows of its term
@@ -260,13 +263,19 @@ static struct raft_pos lost_after(const struct raft *r, struct raft_pos end)
 		       : (struct raft_pos){0};
 }
 
+/* Entries that are not durable yet do not make up for a loss. */
+static bool has_known_loss(const struct raft *r)
+{
+	return lost_after(r, durable_end(r)).index != 0;
+}
+
 /* A known loss must stay known after the next start, whatever its term is
- * (AI3). Entries that are not durable yet do not make up for it. */
+ * (AI3). */
 static struct raft_acked_index to_save(const struct raft *r, raft_id id)
 {
 	struct raft_acked_index acked = raft_acked_index_of(r, id);
 
-	if (id == r->config.self && lost_after(r, durable_end(r)).index != 0) {
+	if (id == r->config.self && has_known_loss(r)) {
 		acked.term = r->hard.term;
 	}
 	return acked;
@@ -339,10 +348,15 @@ void acked_index_init(struct raft *r, const struct raft_boot *boot)
 	r->acked_indexes.until = boot->now + ACKED_INDEX_WAIT_MS;
 }
 
+/* Even entries that are not durable count as held: their save goes on, and
+ * releases their acknowledgment. But they must not end a known loss, because a
+ * crash would take them away again. */
 void acked_index_before_truncation(struct raft *r)
 {
-	r->acked_indexes.held =
-		later(r->acked_indexes.held, runs_last_pos(&r->runs));
+	if (!has_known_loss(r)) {
+		r->acked_indexes.held =
+			later(r->acked_indexes.held, runs_last_pos(&r->runs));
+	}
 }
 
 struct raft_pos acked_index_lost(const struct raft *r)
@@ -352,7 +366,15 @@ struct raft_pos acked_index_lost(const struct raft *r)
 
 void acked_index_hear(struct raft *r, const struct raft_acked_index *acked)
 {
-	take(r, acked);
+	struct raft_acked_index heard = *acked;
+
+	/* A further acked index replaces the one that shows a known loss. It
+	 * must show the loss too, even if its term is from before this start. */
+	if (heard.id == r->config.self && has_known_loss(r) &&
+	    heard.term < r->acked_indexes.booted) {
+		heard.term = r->acked_indexes.booted;
+	}
+	take(r, &heard);
 	/* This node may be a candidate or even the leader, because the memory
 	 * of a machine can be restored together with its disk. Such a leader
 	 * would append entries that contradict what it had appended in the same

@@ -218,6 +218,64 @@ static void a_loss_is_kept_until_the_entries_are_durable(void **state)
 	single_core_deinit(&s);
 }
 
+/* The leader of term 8 replaces entry 10 while none of the entries is durable. */
+static void a_truncation_does_not_make_up_for_a_loss(void **state)
+{
+	struct raft_acked_index acked_indexes[LIMIT_PEERS];
+	(void)state;
+
+	given_restart(3, false);
+	given_acked_index();
+	single_core_clock(&s, 2 * (raft_ms)s.config.election_ms);
+	single_core_append(&s, 7, POS(3, 3), 0, EMPTY);
+	single_core_save_newest(&s);
+	single_core_append(&s, 7, POS(3, 3), 0, LOG(3, 3, 3, 3, 3, 3, 7));
+	single_core_append(&s, 8, POS(3, 9), 0, LOG(8));
+	assert_int_equal(single_core_status(&s).saved, 3);
+	assert_int_equal(raft_acked_indexes(s.core, acked_indexes), 1);
+	assert_int_equal(acked_indexes[0].term, 8);
+	single_core_deinit(&s);
+}
+
+/* The reply to the leader of term 4 waits for a save, and is sent even though the
+ * entry has been replaced by then. */
+static void an_entry_that_was_cut_before_its_save_is_no_loss(void **state)
+{
+	(void)state;
+
+	given_restart(3, false);
+	single_core_append(&s, 4, POS(3, 3), 0, LOG(4));
+	single_core_append(&s, 5, POS(3, 3), 0, LOG(3));
+	single_core_save_newest(&s);
+	connect(3, (struct raft_greeting){.acked_index = {1, 4, {4, 4}}});
+	assert_int_equal(single_core_status(&s).lost.index, 0);
+	single_core_deinit(&s);
+}
+
+/* The node has learned of a loss in term 1, and has restarted in term 3. Node 3
+ * knows that it has lost even more. */
+static void a_further_acked_index_does_not_hide_a_loss(void **state)
+{
+	static const struct raft_acked_index saved = {1, 3, {1, 5}};
+	struct raft_boot boot = {
+		.hard = {.term = 3},
+		.members = {VOTERS(1, 2, 3)},
+		.acked_indexes = &saved,
+		.acked_index_count = 1,
+	};
+	(void)state;
+
+	single_core_init(&s, 3, 3, 0, EMPTY);
+	boot.now = s.now;
+	s.core = raft_init(s.core, &s.config, &boot);
+	connect(3, (struct raft_greeting){.acked_index = {1, 1, {1, 9}}});
+	single_core_clock(&s, 10000);
+	assert_false(is_granted(RAFT_VOTE, 4, POS(1, 4)));
+	assert_false(is_granted(RAFT_VOTE, 5, POS(1, 8)));
+	assert_true(is_granted(RAFT_VOTE, 6, POS(1, 9)));
+	single_core_deinit(&s);
+}
+
 /* --- The leader's part ---------------------------------------------------- */
 
 static void acknowledge(raft_id from, raft_index match)
@@ -570,6 +628,10 @@ int main(void)
 			a_disk_stays_old_until_the_entries_are_durable),
 		cmocka_unit_test(a_disk_stays_old_while_it_could_vote_twice),
 		cmocka_unit_test(a_loss_is_kept_until_the_entries_are_durable),
+		cmocka_unit_test(a_truncation_does_not_make_up_for_a_loss),
+		cmocka_unit_test(
+			an_entry_that_was_cut_before_its_save_is_no_loss),
+		cmocka_unit_test(a_further_acked_index_does_not_hide_a_loss),
 		cmocka_unit_test(heartbeats_spread_what_members_acknowledged),
 		cmocka_unit_test(a_leader_that_resigned_still_knows),
 		cmocka_unit_test(an_old_disk_waits_for_every_voter),
