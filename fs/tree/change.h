@@ -163,8 +163,9 @@ size_t op_copy_bytes_max(const struct fs_op *op);
 MUST_USE int op_xattr_inherit(struct change *c, struct inode *dir,
 			      struct inode *made);
 /* The content or the owner of inode changes: remove its file capabilities. With
- * FS_KILLPRIV also clear setuid, and setgid if the group may execute. This is
- * never refused, so it may follow staging. The caller puts the inode. */
+ * FS_KILLPRIV also clear setuid, and setgid if the group may execute or with
+ * FS_KILL_SETGID. This is never refused, so it may follow staging. The caller
+ * puts the inode. */
 MUST_USE int op_xattr_drop_privileges(struct change *c, struct inode *inode);
 
 /* Remove the locks and requests of c->at->session. There is no c->op. */

@@ -66,6 +66,8 @@ static size_t rest_of_patched_range(const struct fs_op *op)
 
 /* --- The table ------------------------------------------------------------ */
 
+enum { KILL_FLAGS = FS_KILLPRIV | FS_KILL_SETGID };
+
 static const struct op_row rows[] = {
 	[FS_OP_INIT_ROOT] = {op_init_root, .changes = OP_CHANGES_ROOT},
 	[FS_OP_CREATE] = {op_create, .fields = OP_HAS_NAME,
@@ -96,7 +98,7 @@ static const struct op_row rows[] = {
 			  .changes = OP_CHANGES_NAME | OP_CHANGES_NEW_NAME |
 				     OP_CHANGES_NAMED},
 	[FS_OP_WRITE] = {op_write, .fields = OP_HAS_DATA,
-			 .flags = FS_APPEND | FS_TRUNCATE | FS_KILLPRIV |
+			 .flags = FS_APPEND | FS_TRUNCATE | KILL_FLAGS |
 				  FS_UNCLOSED | FS_IF_VERSION,
 			 .changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
 			 .adds = OP_ADDS_ITS_DATA},
@@ -104,7 +106,7 @@ static const struct op_row rows[] = {
 		       .flags = FS_EXCL | FS_IF_VERSION,
 		       .changes = OP_CHANGES_NAME | OP_CHANGES_NAMED,
 		       .event = FS_EVENT_WRITE, .adds = OP_ADDS_ALWAYS},
-	[FS_OP_SETATTR] = {op_setattr, .flags = FS_KILLPRIV | FS_UNCLOSED,
+	[FS_OP_SETATTR] = {op_setattr, .flags = KILL_FLAGS | FS_UNCLOSED,
 			   .changes = OP_CHANGES_ATTR,
 			   .event = FS_EVENT_ATTRIB},
 	[FS_OP_PURGE] = {op_purge, .fields = OP_HAS_INOS},
@@ -116,22 +118,22 @@ static const struct op_row rows[] = {
 			   .fields = OP_HAS_DATA},
 	[FS_OP_GRANT] = {op_lock, .level = FS_LEVEL_POSIX},
 	[FS_OP_ALLOCATE] = {op_range, .level = FS_LEVEL_POSIX,
-			    .flags = FS_KEEP_SIZE | FS_KILLPRIV | FS_UNCLOSED |
+			    .flags = FS_KEEP_SIZE | KILL_FLAGS | FS_UNCLOSED |
 				     FS_RESERVE,
 			    .changes = OP_CHANGES_CONTENT,
 			    .event = FS_EVENT_WRITE, .adds = OP_ADDS_ALWAYS,
 			    .extra_bytes = reserved_part},
 	[FS_OP_PUNCH] = {op_range, .level = FS_LEVEL_POSIX,
-			 .flags = FS_KILLPRIV | FS_UNCLOSED,
+			 .flags = KILL_FLAGS | FS_UNCLOSED,
 			 .changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
 			 .extra_bytes = blocks_at_both_ends},
 	[FS_OP_ZERO] = {op_range, .level = FS_LEVEL_POSIX,
-			.flags = FS_KEEP_SIZE | FS_KILLPRIV | FS_UNCLOSED |
+			.flags = FS_KEEP_SIZE | KILL_FLAGS | FS_UNCLOSED |
 				 FS_RESERVE,
 			.changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
 			.adds = OP_ADDS_ALWAYS, .extra_bytes = zeroed_part},
 	[FS_OP_COPY] = {op_copy, .level = FS_LEVEL_POSIX,
-			.flags = FS_TRUNCATE | FS_KILLPRIV | FS_UNCLOSED,
+			.flags = FS_TRUNCATE | KILL_FLAGS | FS_UNCLOSED,
 			.changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
 			.adds = OP_ADDS_ALWAYS,
 			.extra_bytes = op_copy_bytes_max},
@@ -232,6 +234,9 @@ uint32_t fs_op_level(const struct fs_op *op)
 	}
 	if (op->flags & FS_RESERVE) {
 		return FS_LEVEL_RESERVING;
+	}
+	if (op->flags & FS_KILL_SETGID) {
+		return FS_LEVEL_KILL_SETGID;
 	}
 	if (op->flags & FS_BY_READER) {
 		return FS_LEVEL_HARD_MOUNTS;

@@ -41,6 +41,8 @@ enum { FS_LEVEL_EMPTYING = 7 };
 enum { FS_LEVEL_RESERVING = 7 };
 /* From this level on, a file can be changed up to the largest offset, and no further. */
 enum { FS_LEVEL_LARGEST_OFFSET = 7 };
+/* The level that brings FS_KILL_SETGID. */
+enum { FS_LEVEL_KILL_SETGID = 7 };
 
 struct usage_part {
 	uint64_t bytes;
@@ -179,6 +181,9 @@ enum fs_op_flags {
 	 * One entry does a bounded part, whose length is `written`. Propose the rest
 	 * with FS_KEEP_SIZE. */
 	FS_RESERVE = 1 << 18,
+	/* With FS_KILLPRIV: the caller is not in the group of the file, so setgid is
+	 * cleared even if the group may not execute. */
+	FS_KILL_SETGID = 1 << 19,
 };
 
 enum { FS_RESERVE_BYTES_MAX = 64 << 20 };

@@ -31,6 +31,11 @@ setgid() { # only a member of the file's group keeps the bit
 	must has_mode "$a/stranger" 750
 }
 
+# If the group may not execute the file, a change clears setgid only for a stranger.
+setgid_changes() {
+	must within 60 /usr/bin/python3 tests/posix/setgid_changes.py "$b" "$a"
+}
+
 setuid() { # the bit is set on another node while the file is open
 	must install -o 1234 -m 755 /dev/null "$a/program"
 	must as_member /usr/bin/python3 -c 'import os, sys
@@ -108,7 +113,7 @@ chmod 711 "$CLUSTER_DIR" # a user without rights must reach the mount
 cluster_start --reads strict
 l=$(the_leader) && f=$(follower "$l") || exit 1
 a=${MNT[l]} b=${MNT[f]}
-for part in ${PARTS:-rights setgid setuid creation copies without_quorum}; do
+for part in ${PARTS:-rights setgid setgid_changes setuid creation copies without_quorum}; do
 	note "$part"
 	"$part"
 done

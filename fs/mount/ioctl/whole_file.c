@@ -6,6 +6,7 @@
 #include "fs/mount/handle/drafts.h"
 #include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/request/privileges.h"
 #include "fs/mount/truncate/truncate_order.h"
 
 static void reply(struct request *r, int error)
@@ -128,7 +129,7 @@ void whole_file_replace(struct request *r, const void *argument)
 			       .data = buffer_bytes(&r->text),
 			       .if_version = replace.version,
 			       .fence = ops_fence(r)};
-	r->op.flags |= caller_of(r).uid != 0 ? FS_KILLPRIV : 0;
+	r->op.flags |= privileges_flags(r->req, r->ino);
 	r->proposal.bypasses_kernel = true;
 	truncate_order_enter(r, TRUNCATE_ORDER_CHANGE, replace_passed);
 }

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/request/privileges.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
 
@@ -31,11 +32,6 @@ static uint64_t use_file(struct request *r, uint64_t ino,
 static bool is_kept_here(const struct handle *handle)
 {
 	return handle->inode->memory != NULL;
-}
-
-static uint32_t privilege_flags(fuse_req_t req)
-{
-	return fuse_req_ctx(req)->uid != 0 ? FS_KILLPRIV : 0;
 }
 
 /* --- fallocate ------------------------------------------------------------ */
@@ -120,8 +116,7 @@ static bool describe_mode(int mode, struct fs_op *op)
 void ops_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset,
 		   off_t size, struct fuse_file_info *fi)
 {
-	struct fs_op op = {.flags = privilege_flags(req),
-			   .ino = ino,
+	struct fs_op op = {.ino = ino,
 			   .offset = (uint64_t)offset,
 			   .length = (uint64_t)size};
 	struct request *r;
@@ -132,6 +127,7 @@ void ops_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset,
 	}
 	r = request_new(req);
 	r->op = op;
+	r->op.flags |= privileges_flags(req, ino);
 	r->op.fence = use_file(r, ino, fi);
 	if (op.kind != FS_OP_ALLOCATE && is_kept_here(r->handle)) {
 		request_reply_error(r, EOPNOTSUPP);
@@ -222,8 +218,8 @@ static void copy_passed(struct request *r, int error)
 		copy_applied(r, error);
 		return;
 	}
-	r->op.flags =
-		privilege_flags(r->req) | (r->order.carries ? FS_TRUNCATE : 0);
+	r->op.flags = privileges_flags(r->req, r->ino) |
+		      (r->order.carries ? FS_TRUNCATE : 0);
 	request_propose(r, &r->op, copy_applied);
 }
 

@@ -8,6 +8,7 @@
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/privileges.h"
 #include "fs/mount/request/redundant_change.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
@@ -235,11 +236,20 @@ static void undo_passed(struct request *r, int error)
 
 /* The kernel clears setuid and setgid only if it knows of them, but another
  * node may have set them since it last asked. */
-static bool kills_privileges(fuse_req_t req, const struct fs_op *op)
+static void drop_privileges(fuse_req_t req, struct fs_op *op)
 {
-	return kv_level(mount_of(req)->kv) >= FS_LEVEL_POSIX &&
-	       ((op->valid & (FS_SET_UID | FS_SET_GID)) ||
-		((op->valid & FS_SET_SIZE) && fuse_req_ctx(req)->uid != 0));
+	bool sets_owner = (op->valid & (FS_SET_UID | FS_SET_GID)) != 0;
+
+	if (kv_level(mount_of(req)->kv) < FS_LEVEL_POSIX ||
+	    !(sets_owner || (op->valid & FS_SET_SIZE))) {
+		return;
+	}
+	op->flags |=
+		privileges_flags(req, op->ino) | (sets_owner ? FS_KILLPRIV : 0);
+	if (op->flags & FS_KILL_SETGID) {
+		/* The mode with which the kernel clears setuid would restore it. */
+		op->mode &= ~(uint32_t)S_ISGID;
+	}
 }
 
 void ops_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
@@ -252,8 +262,10 @@ void ops_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
 		fuse_reply_err(req, EPERM);
 		return;
 	}
+	/* A truncation that also changes the mode is not deferred. */
 	if (fi == NULL && (to_set & NAMED_BITS) == FUSE_SET_ATTR_SIZE &&
-	    st->st_size == 0) {
+	    st->st_size == 0 &&
+	    !(privileges_flags(req, ino) & FS_KILL_SETGID)) {
 		opening = handles_opening(&mount_of(req)->handles, ino,
 					  request_caller(req));
 	}
@@ -269,9 +281,7 @@ void ops_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
 	r->op.ino = ino;
 	r->op.fence = ops_fence(r);
 	setattr_op(&r->op, st, to_set);
-	if (kills_privileges(req, &r->op)) {
-		r->op.flags |= FS_KILLPRIV;
-	}
+	drop_privileges(req, &r->op);
 	truncate_order_enter(r, TRUNCATE_ORDER_CHANGE,
 			     may_undo_write(r) ? undo_passed : setattr_passed);
 }

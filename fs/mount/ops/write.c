@@ -13,6 +13,7 @@
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/privileges.h"
 #include "fs/mount/request/write_pieces.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
@@ -266,10 +267,10 @@ void ops_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 		r->op.flags |= FS_APPEND;
 		r->op.offset = 0;
 	}
-	if (fuse_req_ctx(req)->uid != 0 && !fi->writepage) {
+	if (!fi->writepage) {
 		/* Without a page cache, the kernel leaves this to the
 		 * daemon. */
-		r->op.flags |= FS_KILLPRIV;
+		r->op.flags |= privileges_flags(req, ino);
 	}
 	if (is_later_piece(r)) {
 		queue_piece(r);

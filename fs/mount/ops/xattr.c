@@ -8,9 +8,9 @@
 #include <string.h>
 #include <sys/xattr.h>
 
-#include "base/mem.h"
 #include "fs/mount/common/read_mode.h"
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/request/privileges.h"
 #include "fs/mount/request/redundant_change.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/history_directory.h"
@@ -257,35 +257,6 @@ static void change(fuse_req_t req, const struct fs_op *op, const char *name)
 	}
 }
 
-/* libfuse reads the groups from /proc. If they are hidden: no. */
-static bool has_supplementary_group(fuse_req_t req, gid_t gid)
-{
-	enum { GROUPS_MAX = 65536 };
-	gid_t *groups = mem_alloc(GROUPS_MAX * sizeof *groups);
-	int count = fuse_req_getgroups(req, GROUPS_MAX, groups);
-	bool found = false;
-
-	for (int i = 0; i < count && i < GROUPS_MAX && !found; i++) {
-		found = groups[i] == gid;
-	}
-	mem_free(groups);
-	return found;
-}
-
-/* Like chmod, a new ACL clears setgid unless the caller is in the group of the
- * file. libfuse does not pass on the kernel's decision. Return a group of the
- * caller: that of the file if possible. */
-static gid_t best_group(fuse_req_t req, uint64_t ino)
-{
-	struct fs_attr attr;
-
-	if (fs_getattr(kv_newest(mount_of(req)->kv), ino, &attr) == 0 &&
-	    (attr.mode & S_ISGID) && has_supplementary_group(req, attr.gid)) {
-		return attr.gid;
-	}
-	return fuse_req_ctx(req)->gid;
-}
-
 void ops_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name,
 		  const char *value, size_t size, int flags)
 {
@@ -301,7 +272,7 @@ void ops_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name,
 	}
 	if (strcmp(name, FS_ACL_ACCESS) == 0 && fuse_req_ctx(req)->uid != 0) {
 		op.flags |= FS_KILLPRIV;
-		op.caller_gid = best_group(req, ino);
+		op.caller_gid = privileges_caller_gid(req, ino);
 	}
 	change(req, &op, name);
 }

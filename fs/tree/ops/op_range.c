@@ -111,6 +111,7 @@ static int change_range(struct change *c, struct inode *inode)
 	bool reserves = (op->flags & FS_RESERVE) != 0;
 	bool grows = allocates && (op->flags & FS_KEEP_SIZE) == 0 &&
 		     end > inode->attr.size;
+	bool kills_setgid = (op->flags & FS_KILL_SETGID) != 0;
 	bool has_stored = false;
 	int rc;
 
@@ -134,7 +135,11 @@ static int change_range(struct change *c, struct inode *inode)
 	if (rc == 0 && (grows || zeroes)) {
 		return op_write_finish(c, inode);
 	}
-	if (rc == 0 && has_stored) {
+	if (rc == 0 && kills_setgid) {
+		rc = op_xattr_drop_privileges(c, inode);
+		change_touch(c, inode);
+	}
+	if (rc == 0 && (has_stored || kills_setgid)) {
 		/* The content is the same, so no condition on its version fails. */
 		inode_put(c->b, inode);
 		notification_add_attr(c, op->ino);

@@ -136,7 +136,8 @@ int op_xattr_drop_privileges(struct change *c, struct inode *inode)
 	}
 	if ((c->op->flags & FS_KILLPRIV) != 0) {
 		inode->attr.mode &= ~(uint32_t)S_ISUID;
-		if (inode->attr.mode & S_IXGRP) {
+		if ((inode->attr.mode & S_IXGRP) ||
+		    (c->op->flags & FS_KILL_SETGID)) {
 			inode->attr.mode &= ~(uint32_t)S_ISGID;
 		}
 	}

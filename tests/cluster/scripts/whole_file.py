@@ -180,8 +180,8 @@ def a_new_file_inherits_as_with_open(d):
 
 def only_root_keeps_setuid(d):
     (N1 / d / "f").write_text("old")
-    for uid, mode in (0, 0o6777), (USER, 0o777):
-        os.chmod(N1 / d / "f", 0o6777)
+    for uid, mode in (0, 0o6777), (USER, 0o777), (USER, 0o666):
+        os.chmod(N1 / d / "f", 0o6000 | mode)
         with user(uid), opened(N1 / d / "f", os.O_WRONLY) as fd:
             store(fd, b"new")
             expect(f"the rights after uid {uid}", rights_of(fd), (0, 0, mode))

@@ -300,6 +300,25 @@ static void each_operation_clears_setuid(void **state)
 	}
 }
 
+static void a_stranger_clears_setgid_even_if_no_byte_changes(void **state)
+{
+	struct fs_op chmod = {.kind = FS_OP_SETATTR,
+			      .ino = file,
+			      .valid = FS_SET_MODE,
+			      .mode = 02666};
+	struct fs_op op = {.kind = FS_OP_ALLOCATE,
+			   .flags = FS_KEEP_SIZE | FS_KILLPRIV | FS_KILL_SETGID,
+			   .ino = file,
+			   .length = 1};
+	(void)state;
+
+	assert_int_equal(fs_op_level(&op), 7);
+	k.level = FS_LEVEL_KILL_SETGID;
+	assert_int_equal(fixture_apply(&k, &chmod), 0);
+	assert_int_equal(fixture_apply(&k, &op), 0);
+	assert_int_equal(fixture_attr(&k, file).mode & 07777, 0666);
+}
+
 /* --- Against a model ------------------------------------------------------ */
 
 /* The span bytes of the file from base on. The file ends among them. */
@@ -512,6 +531,7 @@ int main(void)
 		TEST(no_file_grows_beyond_the_largest_offset),
 		TEST(level_6_keeps_its_results_near_the_largest_offset),
 		TEST(each_operation_clears_setuid),
+		TEST(a_stranger_clears_setgid_even_if_no_byte_changes),
 		TEST(random_changes_agree_with_the_model),
 	};
 

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/request/privileges.h"
+
+#include "base/mem.h"
+
+static bool has_supplementary_group(fuse_req_t req, gid_t gid)
+{
+	enum { GROUPS_MAX = 65536 };
+	gid_t *groups = mem_alloc(GROUPS_MAX * sizeof *groups);
+	int count = fuse_req_getgroups(req, GROUPS_MAX, groups);
+	bool found = false;
+
+	for (int i = 0; i < count && i < GROUPS_MAX && !found; i++) {
+		found = groups[i] == gid;
+	}
+	mem_free(groups);
+	return found;
+}
+
+static bool is_in_group(fuse_req_t req, gid_t gid)
+{
+	return fuse_req_ctx(req)->gid == gid ||
+	       has_supplementary_group(req, gid);
+}
+
+static bool has_setgid(fuse_req_t req, uint64_t ino, struct fs_attr *attr)
+{
+	return fs_getattr(kv_newest(mount_of(req)->kv), ino, attr) == 0 &&
+	       (attr->mode & S_ISGID) != 0;
+}
+
+uint32_t privileges_flags(fuse_req_t req, uint64_t ino)
+{
+	struct fs_attr attr;
+
+	if (fuse_req_ctx(req)->uid == 0) {
+		return 0;
+	}
+	if (kv_level(mount_of(req)->kv) >= FS_LEVEL_KILL_SETGID &&
+	    has_setgid(req, ino, &attr) && !S_ISDIR(attr.mode) &&
+	    !is_in_group(req, attr.gid)) {
+		return FS_KILLPRIV | FS_KILL_SETGID;
+	}
+	return FS_KILLPRIV;
+}
+
+gid_t privileges_caller_gid(fuse_req_t req, uint64_t ino)
+{
+	struct fs_attr attr;
+
+	return has_setgid(req, ino, &attr) && is_in_group(req, attr.gid)
+		       ? attr.gid
+		       : fuse_req_ctx(req)->gid;
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* privileges.h - which of the setuid and setgid bits a caller's change clears.
+ *
+ * The kernel clears only some of them itself, and libfuse does not pass on its decision
+ * about the others. The file's mode and group are taken from the newest applied state.
+ * Supplementary groups are read from /proc, so a hidden caller has none (caller.h). */
+#ifndef FS_MOUNT_REQUEST_PRIVILEGES_H
+#define FS_MOUNT_REQUEST_PRIVILEGES_H
+
+#include "fs/mount/request/request.h"
+
+/* Return the fs_op.flags for a change of the content of ino. Root keeps both bits. */
+uint32_t privileges_flags(fuse_req_t req, uint64_t ino);
+/* Return fs_op.caller_gid for a new access ACL of ino. Like chmod, that clears setgid
+ * unless the caller is in the group of the file. */
+gid_t privileges_caller_gid(fuse_req_t req, uint64_t ino);
+
+#endif
