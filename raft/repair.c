@@ -25,6 +25,11 @@
  * everything that this node acknowledged to this leader before the loss. So all
  * of that is at or below the leader's last entry at any time after the loss.
  *
+ * The node also waits until its log agrees with this leader's up to the target.
+ * Safety does not depend on that. Its log began empty, so it is a prefix of the
+ * log of some leader that it has followed since. By the argument above, each of
+ * them has those committed entries, and at the same indexes.
+ *
  * The number ensures that the leader sets the target after the loss, because
  * the node has another number at each start. The leader also resets match then,
  * so that the lost entries no longer count and are sent again. A reply from

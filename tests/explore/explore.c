@@ -7,11 +7,12 @@
  *   NODES=3 HEARTBEATS=1 ENTRIES=1 LAG=0 PREVOTES=0 PROMISES=0 SYMMETRY=1
  *                                    what can happen: struct bounds, model.h
  *   ACKED_INDEXES=0 REWINDS=0        disks that go back in time
- *   EXPIRY=0 RECENT=0                variants of that (rewind.h)
+ *   EXPIRY=0 RECENT=0 QUICK=0        variants of that (rewind.h)
  *   REPAIRS=0                        logs that are lost and repaired
  *   NOTES=1                          0: a crash loses the acked indexes
  *   RIVALS=1                         0: one candidate in each term
  *   OFFERS=0                         1: followers commit early
+ *   OPENING=0                        fixed first steps (opening.c)
  *   SECONDS=1800 STATES=20000000     limits that end an incomplete search
  *   NEAREST=0                        1: shortest counterexample (search.h)
  *   QUIET=0                          1: no progress line every ten seconds
@@ -21,12 +22,13 @@
  *   0  No violation was found. The last line says whether the search is
  *      complete.
  *   1  An invariant is violated, and a counterexample is printed.
- *   2  The usage is wrong. */
+ *   2  The usage is wrong, or the opening does not fit the bounds. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "tests/explore/opening.h"
 #include "tests/explore/search.h"
 #include "tests/explore/step.h"
 #include "tests/explore/walk.h"
@@ -35,6 +37,7 @@ enum { WALK_CHOICES = 400 };
 
 struct options {
 	struct bounds bounds;
+	uint32_t opening;
 	uint32_t seconds;
 	uint32_t states;
 	uint32_t walk;
@@ -69,6 +72,7 @@ static bool set(struct options *o, const char *name, size_t length,
 		{"REPAIRS", &o->bounds.repairs, NULL},
 		{"EXPIRY", NULL, &o->bounds.expiry},
 		{"RECENT", NULL, &o->bounds.recent},
+		{"QUICK", NULL, &o->bounds.quick},
 		{"NOTES", NULL, &o->bounds.notes},
 		{"RIVALS", NULL, &o->bounds.rivals},
 		{"ACKED_INDEXES", NULL, &o->bounds.acked_indexes},
@@ -77,6 +81,7 @@ static bool set(struct options *o, const char *name, size_t length,
 		{"PREVOTES", NULL, &o->bounds.prevotes},
 		{"PROMISES", NULL, &o->bounds.promises},
 		{"SYMMETRY", NULL, &o->bounds.symmetry},
+		{"OPENING", &o->opening, NULL},
 		{"SECONDS", &o->seconds, NULL},
 		{"STATES", &o->states, NULL},
 		{"WALK", &o->walk, NULL},
@@ -122,6 +127,7 @@ static bool parse(struct options *o, int count, char **words)
 	}
 	return o->bounds.nodes >= 2 && o->bounds.nodes <= NODES_MAX &&
 	       o->bounds.terms <= TERMS_MAX && o->bounds.lag <= LAG_MAX &&
+	       opening_steps(o->opening) != NULL &&
 	       o->bounds.crashes <= UINT16_MAX &&
 	       o->bounds.rewinds <= UINT8_MAX &&
 	       o->bounds.repairs <= UINT8_MAX &&
@@ -151,12 +157,23 @@ static void print_void_reply(struct model *m)
 	printf("broken: a reply matters that comes too late to matter\n");
 }
 
-static bool explore(const struct options *o, struct model *m)
+/* Return the exit code. */
+static int explore(const struct options *o, struct model *m)
 {
 	struct search *s = search_new(m, o->nearest);
 	double start = now_s(), told = start, now = start;
+	const char *step = search_begin(s, opening_steps(o->opening));
 	bool going = true, holds;
 
+	if (step != NULL) {
+		fprintf(stderr,
+			"explore: the step \"%s\" of the opening is not "
+			"possible; see tests/explore/README.md for its "
+			"bounds\n",
+			step);
+		search_free(s);
+		return 2;
+	}
 	while (going && now - start < o->seconds && s->count < o->states) {
 		going = search_go(s, 1024);
 		now = now_s();
@@ -181,7 +198,7 @@ static bool explore(const struct options *o, struct model *m)
 		printf("complete: nothing is broken within the bounds\n");
 	}
 	search_free(s);
-	return holds;
+	return holds ? 0 : 1;
 }
 
 int main(int argc, char **argv)
@@ -201,7 +218,7 @@ int main(int argc, char **argv)
 		.seed = 1,
 	};
 	struct model *m;
-	bool holds;
+	int rc;
 
 	if (!parse(&o, argc, argv)) {
 		fprintf(stderr, "usage: explore [NAME=VALUE...], see "
@@ -209,8 +226,8 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	m = model_new(&o.bounds);
-	holds = o.walk > 0 ? walk(m, o.walk, WALK_CHOICES, o.seed, stdout)
-			   : explore(&o, m);
+	rc = o.walk > 0 ? !walk(m, o.walk, WALK_CHOICES, o.seed, stdout)
+			: explore(&o, m);
 	model_free(m);
-	return holds ? 0 : 1;
+	return rc;
 }

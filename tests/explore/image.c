@@ -222,7 +222,9 @@ static void settle_acked_indexes(struct raft *r, const struct bounds *bounds,
 				 const struct disk *disk)
 {
 	struct acked_indexes *n = &r->acked_indexes;
-	struct raft_pos end = runs_last_pos(&r->runs);
+	/* The core also compares `held` with the log that a crash would leave. */
+	struct raft_pos end = {runs_term(&r->runs, r->saves.index),
+			       r->saves.index};
 
 	CHECK(disk->is_restored != 0 || disk->repair != 0 ||
 	      (acked_index_lost(r).index == 0 &&
@@ -272,6 +274,11 @@ raft_seq image_settle(struct raft *r, const struct bounds *bounds,
 	uint32_t i;
 
 	settle_time(r, bounds);
+	/* The node is in the second election timeout after its start. It may
+	 * vote, but AI5 still applies. */
+	if (disk->is_just_restored != 0 && r->quiet_until == 0) {
+		r->quiet_until = IMAGE_NOW;
+	}
 	settle_acked_indexes(r, bounds, disk);
 	for (i = 0; i < r->peer_count; i++) {
 		settle_peer(r, &r->peer[i]);

@@ -254,7 +254,7 @@ const struct site *site_open(struct model *m, uint32_t site)
 		CHOICE_TIMEOUT, CHOICE_HEARTBEAT, CHOICE_RESIGN,
 		CHOICE_PROPOSE, CHOICE_SAVE,	  CHOICE_CRASH,
 		CHOICE_PASS,	CHOICE_BACK,	  CHOICE_EXPIRE,
-		CHOICE_DAMAGE,	CHOICE_RELAPSE,
+		CHOICE_DAMAGE,	CHOICE_RELAPSE,	  CHOICE_OUTLAST,
 	};
 	struct site *s = site_at(m, site);
 	const struct sight *sight = node_sight(m, s->node);

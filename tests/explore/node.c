@@ -87,7 +87,7 @@ static uint16_t rank_of(const struct model *m)
 	uint32_t i, rank = (uint32_t)r->hard.term * 64;
 	struct raft_pos pos = runs_last_pos(&r->runs);
 
-	rank += m->rest.disk.is_restored * 2048 +
+	rank += m->rest.disk.is_restored * 2048u +
 		(uint32_t)__builtin_popcountll(m->rest.met);
 	if (r->role == RAFT_LEADER) {
 		rank += 16;

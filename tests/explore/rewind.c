@@ -43,6 +43,7 @@ bool rewind_begin(struct model *m)
 	d->last = copy->last;
 	d->commit = copy->commit;
 	d->is_restored = 1;
+	d->is_just_restored = m->bounds.quick;
 	d->is_old = !m->bounds.recent;
 	rest->has_copy = 0;
 	memset(&rest->copy, 0, sizeof(rest->copy));
@@ -77,6 +78,15 @@ bool rewind_expire(struct model *m)
 		return false;
 	}
 	m->core->acked_indexes.until = 0;
+	return true;
+}
+
+bool rewind_outlast(struct model *m)
+{
+	if (m->rest.disk.is_just_restored == 0) {
+		return false;
+	}
+	m->rest.disk.is_just_restored = 0;
 	return true;
 }
 

@@ -4,6 +4,9 @@
  * The model assumes that this takes longer than an election timeout. By then,
  * every message of the node has arrived or is lost. A leader or candidate has
  * given up, unless a majority without the node can still answer in its term.
+ * With `quick`, the node may be restored before they have given up. They must
+ * have done so only when it has run for two election timeouts, which is a choice
+ * of its own. Until then, safety depends on raft/acked_index.c, AI5.
  *
  * The node then reconnects and exchanges a greeting with each other node. A
  * greeting has the sender's term, log end and acked index. The greetings of the
@@ -35,6 +38,9 @@ bool rewind_begin(struct model *m);
 void rewind_on_commit(struct model *m, const struct raft_event *ev);
 /* End the wait of the current node. Return false if that is not possible. */
 bool rewind_expire(struct model *m);
+/* Let two election timeouts pass since the quick restore of the current node.
+ * Return false if that is not possible. */
+bool rewind_outlast(struct model *m);
 /* Must the current node be greeted before it does anything else? */
 bool rewind_is_connecting(const struct model *m);
 /* Add the greetings of the current node to m->sent. */
@@ -44,7 +50,7 @@ void rewind_greet(struct model *m);
  * greetings only from a restored node. */
 bool rewind_accepts(struct model *m, const struct raft_msg *msg);
 
-/* Does the state of the cluster allow node `slot` to be restored now? */
+/* Have all leaders and candidates that depend on node `slot` given up? */
 bool rewind_may(const struct model *m, const uint32_t *sites, uint32_t slot);
 /* Connect a node that has just been restored. Return the text of a violation,
  * or NULL. */

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "tests/explore/node.h"
+#include "tests/explore/opening.h"
 #include "tests/explore/packet.h"
 #include "tests/explore/rewind.h"
 #include "tests/explore/step.h"
@@ -247,7 +248,8 @@ bool search_follow(struct search *s, const uint32_t *from, uint32_t slot,
 	if (!pay(&m->bounds, edge->choice, &global)) {
 		return false;
 	}
-	if (choice_kind(edge->choice) == CHOICE_BACK &&
+	if (choice_kind(edge->choice) ==
+		    (m->bounds.quick ? CHOICE_OUTLAST : CHOICE_BACK) &&
 	    !rewind_may(m, from, slot)) {
 		return false;
 	}
@@ -333,13 +335,60 @@ bool search_go(struct search *s, uint32_t states)
 	return true;
 }
 
+/* --- Openings ------------------------------------------------------------- */
+
+static bool follow_named(struct search *s, const uint32_t *from,
+			 const char *step, uint32_t *to)
+{
+	for (uint32_t slot = 0; slot < s->model->bounds.nodes; slot++) {
+		const struct site *site = site_open(s->model, from[slot]);
+
+		for (uint32_t i = 0; i < site->edge_count; i++) {
+			const struct edge *e = &site->edges[i];
+
+			if (opening_names(s->model, step, slot + 1,
+					  e->choice)) {
+				return search_follow(s, from, slot, e, to);
+			}
+		}
+	}
+	return false;
+}
+
+/* The states on the way are stored only for the counterexample. They belong to
+ * no kind, because a state that is not expanded must not cover another. */
+const char *search_begin(struct search *s, const char *const *steps)
+{
+	const struct global_state none = {0};
+	uint32_t state[STRIDE_MAX], next[STRIDE_MAX] = {0}, least[STRIDE_MAX];
+	uint32_t parent = 0;
+
+	memcpy(state, s->model->start, sizeof(s->model->start));
+	state[s->stride - 1] = intern_add(&s->globals, &none, sizeof(none));
+	for (; *steps != NULL; steps++) {
+		search_canonical(s, state, least);
+		append(s, least, parent);
+		parent = s->count - 1;
+		by_state(&s->nexts)[parent] = DROPPED;
+		if (!follow_named(s, state, *steps, next)) {
+			return *steps;
+		}
+		if (s->broken != NULL) {
+			s->broken_parent = parent;
+			return NULL;
+		}
+		memcpy(state, next, sizeof(state));
+	}
+	search_canonical(s, state, least);
+	add(s, least, parent);
+	return NULL;
+}
+
 /* --- Lifecycle ------------------------------------------------------------ */
 
 struct search *search_new(struct model *m, bool nearest_first)
 {
 	struct search *s = mem_zalloc(sizeof(*s));
-	const struct global_state none = {0};
-	uint32_t state[STRIDE_MAX], least[STRIDE_MAX];
 
 	s->model = m;
 	s->nearest_first = nearest_first;
@@ -352,11 +401,6 @@ struct search *search_new(struct model *m, bool nearest_first)
 	pool_open(&s->nexts);
 	pool_open(&s->queue);
 	pool_take(&s->heads, sizeof(uint64_t)); /* kinds begin with 1 */
-
-	memcpy(state, m->start, sizeof(m->start));
-	state[m->bounds.nodes] = intern_add(&s->globals, &none, sizeof(none));
-	search_canonical(s, state, least);
-	add(s, least, 0);
 	return s;
 }
 

@@ -380,6 +380,8 @@ static bool happen(struct model *m, uint32_t choice)
 		return rewind_begin(m);
 	case CHOICE_EXPIRE:
 		return rewind_expire(m);
+	case CHOICE_OUTLAST:
+		return rewind_outlast(m);
 	case CHOICE_GREET:
 		rewind_greet(m);
 		return true;
