@@ -327,11 +327,10 @@ group_tsan() {
 
 # Whole clusters in one process, each decided by a seed: the seeds in
 # tests/sim/SEEDS, and some of each range (tests/sim/sim.h). With LONG, 6,000 must reach
-# given minimums, and then many more follow, some from SEEDS_FROM on. These take no slot:
+# given minimums, and then 30,000 fresh ones follow. These take no slot:
 # they use the time in which the later groups wait.
 group_sim() {
-	local from=${SEEDS_FROM:-100001} combined=1000000 quotas=2000000 takeovers=3000000
-	local clocks=4000000
+	local combined=1000000 quotas=2000000 takeovers=3000000 clocks=4000000
 	build sim/build build-sim || return
 	if [ -n "$LONG" ]; then
 		queue "$WHOLE" sim/floors 3600 "$MAKE" --no-print-directory sim
@@ -339,14 +338,9 @@ group_sim() {
 			KEPT=/dev/null FROM=$((quotas + 1)) sim
 		queue "$WHOLE" sim/combined 1200 "$MAKE" --no-print-directory \
 			KEPT=/dev/null FROM=$((combined + 1)) COUNT=285 sim
-		queue 0 sim/many 14400 chrt --idle 0 "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM="$from" COUNT=10000 sim
-		queue 0 sim/combined-many 14400 chrt --idle 0 "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((combined + from)) COUNT=10000 sim
-		queue 0 sim/takeovers-many 14400 chrt --idle 0 "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((takeovers + 1)) COUNT=10000 sim
-		queue 0 sim/clocks-many 14400 chrt --idle 0 "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((clocks + 1)) COUNT=5000 sim
+		cp tests/sim/LEDGER "$LOGS/LEDGER"
+		queue 0 sim/fresh 14400 chrt --idle 0 "$MAKE" --no-print-directory \
+			LEDGER="$LOGS/LEDGER" COUNT=30000 sim-long
 	else
 		queue "$CORE" sim/seeds 1200 "$MAKE" --no-print-directory \
 			FROM=606 COUNT=385 WORKERS=1 sim
