@@ -51,7 +51,7 @@ declare -A sets=(
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
 		qemu-system-x86 qemu-user kmod pebble redis-server python3-plyvel podman
-		resource-agents psmisc openssh-client openssh-server faketime locales'
+		resource-agents psmisc openssh-client openssh-server faketime locales gcovr'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )
 # Docker may be installed from another source, and Debian's packages

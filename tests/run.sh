@@ -4,7 +4,7 @@
 #
 # usage: [LONG=1] tests/run.sh GROUP[/PART]...
 #        (check lint sim timed asan tsan cluster posix docker containers systemd fuzz
-#        mutants; swarm and kubernetes are parts of containers; ahead only builds)
+#        mutants coverage; swarm and kubernetes are parts of containers; ahead only builds)
 #
 # A PART is the name of one test, as in systemd/boots, or a directory of tests, as in
 # cluster/faults or asan/unit.
@@ -178,20 +178,23 @@ queue_scripts() { # GROUP DIRECTORY: all scripts below it that need no argument
 		[ -x "$script" ] && ! grep -q '^# usage: ' "$script" &&
 			! is_alone "$script" && is_due "$script" || continue
 		echo "$(limit_of "$script") $script"
-	done | sort -s -rn >"$LOGS/$1.list"
+	done | sort -s -rn >"$LOGS/${1//\//-}.list"
 	while read -r limit script; do
 		queue "$SCRIPT" "$1/$(basename "$script" .sh)" "$limit" "$script"
-	done <"$LOGS/$1.list"
+	done <"$LOGS/${1//\//-}.list"
 }
 # The thread sanitizer can find nothing in a test with one thread. The tests of
 # fs/tree and of extract have one, although they are linked with code that can start
 # more. Under a sanitizer, the tests with the line "/* slow */" run only with LONG.
 units_of() { # GROUP BUILD
 	local bin list=unit-list
-	[ "$1" = unit ] || [ -n "$LONG" ] || list=quick-unit-list
+	[[ $1 != ?san || -n $LONG ]] || list=quick-unit-list
 	for bin in $("$MAKE" --no-print-directory -s BUILD="$2" "$list"); do
-		[[ $1 == tsan && ($bin == */unit/fs/tree/* || $bin == */offline/extract_test) ]] ||
-			echo "$bin"
+		case $1:$bin in
+		tsan:*/unit/fs/tree/* | tsan:*/offline/extract_test) ;;
+		coverage:*/raft/random_test | coverage:*/raft/slow_links_test) ;; # many minutes
+		*) echo "$bin" ;;
+		esac
 	done
 }
 has_threads() { # PROGRAM: in doubt, it has
@@ -360,6 +363,27 @@ group_mutants() {
 	queue "$WHOLE" sim/mutants 14400 tests/sim/mutants.sh
 }
 
+# The tests of `make test` with programs that count their lines. Those are slow, so the simulator
+# plays fewer seeds.
+group_coverage() {
+	local dir=$BUILD-coverage from
+	local make=("$MAKE" --no-print-directory "BUILD=$dir")
+	build coverage/tools "${DAEMONS[@]}" || return
+	build coverage/build "BUILD=$dir" counted || return
+	[ -n "$part" ] || rm -f "$dir"/counters/*
+	mkdir -p "$dir/test-logs"
+	SLOW=$((2 * SLOW)) queue_units coverage "$dir"
+	queue "$SCRIPT" coverage/golden 300 "${make[@]}" golden
+	for from in 2000001 3000001 4000001; do
+		queue "$CORE" "coverage/sim-$from" 1200 "${make[@]}" KEPT=/dev/null FROM="$from" \
+			COUNT=60 WORKERS=1 sim
+	done
+	RAFTFS_BUILD=$dir queue_scripts coverage/posix tests/posix
+	RAFTFS_BUILD=$dir queue_scripts coverage/cluster tests/cluster
+	start "$WHOLE" coverage/report 900 tests/coverage/report.sh "$dir"
+	await $! && cat "$LOGS/coverage-report.log"
+}
+
 # Tests that measure how long something takes.
 group_timed() {
 	local script
@@ -411,6 +435,7 @@ limit_of_group() {
 	[ -z "$LONG" ] || { echo 14400; return; }
 	case $1 in
 	check) echo 1200 ;;
+	coverage) echo 7200 ;;
 	ahead) echo 3600 ;;
 	lint) echo 3000 ;;
 	*) echo 1800 ;;
