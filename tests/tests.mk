@@ -61,9 +61,9 @@ check: ## unit tests, scenarios and checks of the sources: about two minutes, wi
 test: ## the main tests of each kind: check, sim, sanitizers, cluster, posix, docker, fuzz
 	@packaging/deps.sh build run deb dist test
 	@LONG= $(RUN) check sim fuzz ahead docker containers posix cluster asan tsan timed
-LONG_GROUPS = check timed sim posix cluster tsan asan fuzz docker containers systemd mutants
+LONG_GROUPS = check lint timed sim posix cluster tsan asan fuzz docker containers systemd mutants
 long: ## the long tests, for hours; only some with TESTS="posix cluster/faults systemd/boots"
-	@packaging/deps.sh build run deb dist test long kubernetes
+	@packaging/deps.sh build run deb dist lint test long kubernetes
 	@LONG=1 $(RUN) $(or $(TESTS),$(LONG_GROUPS))
 asan: ## tests under the address and undefined-behaviour sanitizers
 tsan: ## tests under the thread sanitizer

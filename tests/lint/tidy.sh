@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 1500
+# limit: 3000
+# long half
 # tidy.sh [FILE...] - clang-tidy finds nothing in these sources, or in any source of the
 # product and of the tests. Without arguments it also checks that a planted fault is found.
+#
+# The static analyzer follows the paths through a function until it has spent a budget. Its usual
+# budget takes five times as long, so only named sources and the long half get that.
 #
 # A source that has passed is not examined again until it changes, or one of its headers,
 # the configuration or clang-tidy does. $BUILD/lint has a file for each such result.
@@ -12,8 +16,10 @@ export BUILD=${BUILD:-build}
 
 command -v clang-tidy >/dev/null || { echo "clang-tidy is not installed"; exit 77; }
 FLAGS=$("${MAKE:-make}" --no-print-directory --silent BUILD="$BUILD" lint-flags) || exit 1
-TOOL=$(clang-tidy --version | grep -i version; cat .clang-tidy)
-export FLAGS TOOL
+BUDGET='-Xclang -analyzer-config -Xclang max-nodes=20000'
+[[ $# == 0 && -z ${LONG:-} ]] || BUDGET=''
+TOOL=$(clang-tidy --version | grep -i version; cat .clang-tidy; echo "$BUDGET")
+export FLAGS BUDGET TOOL
 
 # shellcheck disable=SC2086 # FLAGS are words
 examine() { # SOURCE: prints the findings
@@ -21,7 +27,7 @@ examine() { # SOURCE: prints the findings
 	inputs=$("${CC:-gcc}" $FLAGS -MM -MT '' "$1" | tr -d ':\\') || return 1
 	passed=$BUILD/lint/$({ echo "$TOOL $FLAGS $1"; cat $inputs; } | sha256sum | cut -c 1-32)
 	[ ! -e "$passed" ] || return 0
-	if ! found=$(clang-tidy --quiet "$1" -- $FLAGS 2>&1); then
+	if ! found=$(clang-tidy --quiet "$1" -- $FLAGS $BUDGET 2>&1); then
 		grep -v ' generated\.$' <<<"$found"
 		return 1
 	fi
