@@ -185,8 +185,10 @@ queue_scripts() { # GROUP DIRECTORY: all scripts below it that need no argument
 }
 # The thread sanitizer can find nothing in a test with one thread. The tests of
 # fs/tree and of extract have one, although they are linked with code that can start
-# more. Under a sanitizer, the tests with the line "/* slow */" run only with LONG.
+# more. Under a sanitizer, the tests with the line "/* slow */" run only with LONG,
+# and under the thread sanitizer all do.
 units_of() { # GROUP BUILD
+	[[ $1 != tsan || -n $LONG ]] || return 0
 	local bin list=unit-list
 	[[ $1 != ?san || -n $LONG ]] || list=quick-unit-list
 	for bin in $("$MAKE" --no-print-directory -s BUILD="$2" "$list"); do
@@ -421,12 +423,9 @@ group_systemd() {
 	build systemd/build all || return
 	queue_scripts systemd tests/systemd
 }
-# A short run would spend most of its time in the optimizer, so it has a build without.
 group_fuzz() {
-	local each=${SECONDS_EACH:-2} how=("BUILD=$BUILD-short" OPTIMIZE=-O0)
-	[ -z "$LONG" ] || each=${SECONDS_EACH:-60} how=()
-	queue "$CORE" fuzz/run $((900 + 20 * each)) env SECONDS_EACH="$each" "${how[@]}" \
-		tests/fuzz/run.sh
+	local each=${SECONDS_EACH:-60}
+	queue "$CORE" fuzz/run $((900 + 20 * each)) env SECONDS_EACH="$each" tests/fuzz/run.sh
 }
 
 # The time in seconds in which all tests of a group must end. It is

@@ -43,6 +43,8 @@ units: $(UNITS)
 # The tests that take long say so in a comment, and start first.
 SLOW_UNITS = $(call programs_of,$(shell grep -lx '/\* slow \*/' $(UNIT_SOURCES)))
 QUICK_UNITS = $(filter-out $(SLOW_UNITS),$(UNITS))
+# These would spend more time in the optimizer than it saves.
+$(QUICK_UNITS:=.o): private ALL_CFLAGS += -O0
 unit-list:
 	@echo $(SLOW_UNITS) $(QUICK_UNITS)
 quick-unit-list:
@@ -58,9 +60,9 @@ RUN = BUILD=$(BUILD) tests/run.sh
 check: ## unit tests, scenarios and checks of the sources: about two minutes, without root
 	@packaging/deps.sh build check
 	@$(RUN) check
-test: ## the main tests of each kind: check, sim, sanitizers, cluster, posix, docker, fuzz
+test: ## the main tests of each kind: check, sim, sanitizers, cluster, posix, docker
 	@packaging/deps.sh build run deb dist test
-	@LONG= $(RUN) check sim fuzz ahead docker containers posix cluster asan tsan timed
+	@LONG= $(RUN) check sim ahead docker containers posix cluster asan tsan timed
 LONG_GROUPS = check lint timed sim posix cluster tsan asan fuzz docker containers systemd mutants
 long: ## the long tests, for hours; only some with TESTS="posix cluster/faults systemd/boots"
 	@packaging/deps.sh build run deb dist lint test long kubernetes

@@ -4,7 +4,7 @@
 # built by clang with the address and undefined-behaviour sanitizers. Failing
 # inputs are kept in $BUILD-fuzz/found, useful ones in $BUILD-fuzz/corpus.
 #
-# OPTIMIZE (-O1) is for clang. All components are built, so that its warnings show here, too.
+# All components are built, so that clang's warnings show here, too.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 BUILD=${BUILD:-build}-fuzz
@@ -39,7 +39,7 @@ rules=$(tests/lib/links.sh "$BUILD")
 fixtures_of() { sed -n "s|^$BUILD/tests/fuzz/$1:||p" <<<"$rules"; }
 mapfile -t -O "${#objects[@]}" objects < <(fixtures_of '[a-z_]*')
 "${MAKE:-make}" --no-print-directory -j"$(nproc)" BUILD="$BUILD" \
-	CC=clang CFLAGS="${OPTIMIZE:--O1} -g1" SANITIZE="$SAN" "${archives[@]}" "${objects[@]}" \
+	CC=clang CFLAGS="-O1 -g1" SANITIZE="$SAN" "${archives[@]}" "${objects[@]}" \
 	>"$BUILD/build.log" 2>&1 || { tail -n 30 "$BUILD/build.log"; exit 1; }
 
 link() { # NAME FLAG
