@@ -50,7 +50,7 @@ test_exists() { # BUG KIND ARGUMENTS...: print what is wrong
 		grep -qw "tests/unit/$file" <<<"$units" || echo "bug $bug: $file is not run"
 		;;
 	explore)
-		[[ $* =~ ^[A-Z]+=[0-9]+(\ [A-Z]+=[0-9]+)*$ ]] ||
+		[[ $* =~ ^[A-Z_]+=[0-9]+(\ [A-Z_]+=[0-9]+)*$ ]] ||
 			echo "bug $bug: no bounds: $*"
 		;;
 	sim)
