@@ -44,12 +44,14 @@ static void map_counters(void)
 	memcpy(&id, coverage_build_id, sizeof(id));
 	snprintf(path, sizeof(path), "%s/%016" PRIx64, COVERAGE_DIRECTORY, id);
 	fd = (int)syscall(SYS_openat, AT_FDCWD, path, O_RDWR | O_CREAT, 0666);
-	if (fd < 0)
+	if (fd < 0) {
 		return;
+	}
 	syscall(SYS_fchmod, fd, 0666);
-	if (syscall(SYS_ftruncate, fd, size) == 0)
+	if (syscall(SYS_ftruncate, fd, size) == 0) {
 		syscall(SYS_mmap, coverage_start, size, PROT_READ | PROT_WRITE,
 			MAP_SHARED | MAP_FIXED, fd, 0L);
+	}
 	syscall(SYS_close, fd);
 }
 

@@ -5,8 +5,7 @@
 #
 # usage: tests/coverage/report.sh BUILD
 #
-# BUILD/report/index.html shows the sources, and BUILD/report/missing.txt lists the lines that
-# never ran.
+# The directory BUILD/report gets the annotated sources, and a list of the lines that never ran.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 build=$1 report=$1/report
@@ -34,12 +33,13 @@ END {
 	printf "%-12s %7s %10s %9s %9s\n", "component", "lines", "never ran", "executed", "branches"
 	for (i = 1; i <= count; i++) {
 		name = names[i]
-		printf "%-12s %7d %10d %7.1f %% %7.1f %%\n", name, lines[name], lines[name] - executed[name],
-			percent(executed[name], lines[name]), percent(taken[name], branches[name])
+		printf "%-12s %7d %10d %7.1f %% %7.1f %%\n", name, lines[name],
+			lines[name] - executed[name], percent(executed[name], lines[name]),
+			percent(taken[name], branches[name])
 	}
 	for (i = split(guarded, names, " "); i > 0; i--)
 		if (percent(executed[names[i]], lines[names[i]]) < floor) {
-			print "FAILED: less than " floor " % of the lines of " names[i] " were executed"
+			print "FAILED: less than " floor " % of " names[i] " was executed"
 			has_failed = 1
 		}
 	exit has_failed

@@ -15,8 +15,8 @@ ledger=${LEDGER:-tests/sim/LEDGER} left=${COUNT:-10000}
 [[ $left =~ ^[1-9][0-9]*$ ]] || { echo "long.sh: COUNT must be a positive number" >&2; exit 2; }
 
 commit=$(git rev-parse --short HEAD 2>/dev/null || echo unknown)
-git diff --quiet HEAD -- base raft kv fs proto tests/sim tests/lib ':!tests/sim/LEDGER' 2>/dev/null ||
-	commit=$commit+changes
+git diff --quiet HEAD -- base raft kv fs proto tests/sim tests/lib ':!tests/sim/LEDGER' \
+	2>/dev/null || commit=$commit+changes
 
 # Prints the first fresh seed of the range that has run the fewest. Only the last range has no end.
 next_seed() {
