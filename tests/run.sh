@@ -479,5 +479,4 @@ main() {
 	fi
 	[ "$failed" = 0 ] && { [ "$skipped" = 0 ] || [ -z "${NO_SKIPS:-}" ]; }
 }
-main "$@"
-exit
+main "$@"; exit
