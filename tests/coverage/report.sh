@@ -17,8 +17,10 @@ for program in $("${MAKE:-make}" --no-print-directory --silent BUILD="$build" co
 done
 
 rm -rf "$report" && mkdir "$report"
-gcovr --root . --filter '(base|proto|raft|kv|fs)/' --csv "$report/files.csv" \
-	--txt "$report/missing.txt" --html-details "$report/index.html" "$build"
+# By default, gcovr counts a lone brace only if it was executed.
+gcovr --root . --filter '(base|proto|raft|kv|fs)/' --exclude-lines-by-pattern '^\s*[{}]$' \
+	--csv "$report/files.csv" --txt "$report/missing.txt" \
+	--html-details "$report/index.html" "$build"
 
 awk -F , -v floor="$FLOOR" -v guarded="$GUARDED" '
 function percent(part, all) { return all ? 100 * part / all : 0 }
