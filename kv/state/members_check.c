@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "kv/kv_internal.h"
+#include "kv/state/unfinished_file.h"
 
 static uint64_t hash_of(struct bytes members)
 {
@@ -54,6 +55,11 @@ static int compare(struct kv *kv, const struct state_file *found)
 	uint64_t applied = kv->applier.applied.index;
 	raft_index base, commit, last;
 
+	/* An interrupted recovery may have written its new configuration, which is
+	 * in no log. No node starts before the recovery has been repeated. */
+	if (found->members_index == applied && unfinished_exists(kv->data)) {
+		return 0;
+	}
 	node_log(kv->node, &base, &commit, &last);
 	if (found->members_index > applied ||
 	    !fits_state_file(&kv->state_file, applied, base, found)) {

@@ -1,19 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The data of one node becomes a new cluster that knows nothing of the old
  * one. After an interrupted recovery, the node does not start. */
+#include <errno.h>
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
+#include "base/directory.h"
 #include "kv/backup/backup.h"
 #include "kv/kv_internal.h"
 #include "kv/members.h"
+#include "kv/state/unfinished_file.h"
 #include "raft/log/log.h"
 #include "tests/unit/kv/backup/backup_fixture.h"
 
@@ -194,6 +199,64 @@ static void there_must_be_something_to_recover(void **state)
 	buffer_deinit(&problem);
 }
 
+/* Once the recovery of this directory has begun, the nth openat() fails. The state file, the
+ * log and the identity are written that way. */
+static const char *recovered;
+static atomic_int countdown;
+
+int openat(int directory, const char *path, int flags, ...)
+{
+	mode_t mode = 0;
+
+	if (countdown > 0 && unfinished_exists(recovered) && --countdown == 0) {
+		errno = ENFILE;
+		return -1;
+	}
+	if ((flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE) {
+		va_list arguments;
+
+		va_start(arguments, flags);
+		mode = va_arg(arguments, mode_t);
+		va_end(arguments);
+	}
+	return (int)syscall(SYS_openat, directory, path, flags, mode);
+}
+
+/* The survivor has the last copy of the data. Each round starts with a new one. */
+static void whichever_open_fails_a_recovery_can_be_repeated(void **state)
+{
+	struct core_cluster *w = *state;
+	bool has_failed = true;
+	unsigned refusals = 0;
+
+	for (int nth = 1; has_failed; nth++) {
+		struct kv_config config = core_cluster_config(w, "n1", "d1");
+		struct buffer problem = {0};
+		struct kv_survivor s;
+		int rc;
+
+		open_node(w, "n1", "d1");
+		propose(w, "a");
+		close_node(w);
+		GIVEN_UNCOMMITTED_TAIL(w);
+		recovered = config.data;
+		countdown = nth;
+		rc = kv_recover(&config, &s, true, &problem);
+		has_failed = atomic_exchange(&countdown, 0) == 0;
+		refusals += rc != 0;
+		if (rc != 0 && kv_recover(&config, &s, true, &problem) != 0) {
+			fail_msg("after open %d: %s", nth,
+				 buffer_text(&problem));
+		}
+		open_node(w, "n1", "d1");
+		assert_state(w, "root;a;");
+		close_node(w);
+		assert_int_equal(directory_remove(at(w, "d1")), 0);
+		buffer_deinit(&problem);
+	}
+	assert_true(refusals >= 3);
+}
+
 #define BACKUP_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -205,6 +268,7 @@ int main(void)
 			an_interrupted_recovery_must_be_repeated_before_a_start),
 		BACKUP_TEST(the_log_tail_is_not_applied_before_recovery_begins),
 		BACKUP_TEST(there_must_be_something_to_recover),
+		BACKUP_TEST(whichever_open_fails_a_recovery_can_be_repeated),
 	};
 
 	return cmocka_run_group_tests_name("kv/recover", tests, NULL, NULL);
