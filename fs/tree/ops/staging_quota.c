@@ -6,6 +6,7 @@
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/overhead.h"
+#include "fs/tree/records/record.h"
 
 /* --- What a REPLACE frees ------------------------------------------------- */
 
@@ -113,14 +114,16 @@ static void count_shared(struct measure *m)
 static int add_target(struct measure *m, uint64_t dir, struct bytes name)
 {
 	struct fs_attr old;
+	int rc;
 
 	if (name.size == 0) {
 		return add_entries(m, dir);
 	}
-	if (fs_lookup(m->r, dir, name, &old) == 0) {
+	rc = fs_lookup(m->r, dir, name, &old);
+	if (rc == 0) {
 		buffer_append(&m->pending, &old.ino, sizeof old.ino);
 	}
-	return 0;
+	return record_failed(rc) ? rc : 0;
 }
 
 int fs_quota_freed(struct kv_reader *r, const struct fs_quota *quota,
@@ -152,6 +155,7 @@ struct search {
 	struct kv_reader *r;
 	uint64_t target;
 	uint64_t top;
+	int rc;
 };
 
 static bool on_quota(void *context, const struct fs_quota *quota)
@@ -160,18 +164,19 @@ static bool on_quota(void *context, const struct fs_quota *quota)
 	uint64_t dir = quota->top;
 	struct fs_attr top;
 
-	if (fs_getattr(s->r, dir, &top) != 0 || top.nlink == 0) {
+	s->rc = fs_getattr(s->r, dir, &top);
+	if (s->rc == 0 && top.nlink == 0) {
 		return true;
 	}
-	for (unsigned i = 0; i < STAGING_DEPTH_MAX && dir > FS_ROOT &&
-			     fs_parent(s->r, dir, &dir) == 0;
-	     i++) {
-		if (dir == s->target) {
+	for (unsigned i = 0;
+	     i < STAGING_DEPTH_MAX && dir > FS_ROOT && s->rc == 0; i++) {
+		s->rc = fs_parent(s->r, dir, &dir);
+		if (s->rc == 0 && dir == s->target) {
 			s->top = quota->top;
 			return false;
 		}
 	}
-	return true;
+	return !record_failed(s->rc);
 }
 
 int fs_quota_find_below(struct kv_reader *r, uint64_t dir, uint64_t *top)
@@ -180,5 +185,5 @@ int fs_quota_find_below(struct kv_reader *r, uint64_t dir, uint64_t *top)
 	int rc = fs_quota_each(r, on_quota, &s);
 
 	*top = s.top;
-	return rc;
+	return record_failed(s.rc) ? s.rc : rc;
 }

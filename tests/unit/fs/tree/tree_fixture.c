@@ -12,6 +12,8 @@
 #include "fs/tree/records/counters.h"
 #include "kv/apply/session.h"
 
+enum { TRIAL_WORK = 10000 };
+
 /* A batch that counts calls and forwards them to the batch of the store. */
 struct counting {
 	struct kv_batch batch;
@@ -102,7 +104,8 @@ static void open_fixture(struct tree_fixture *k)
 
 void fixture_open(struct tree_fixture *k)
 {
-	*k = (struct tree_fixture){.disk = memdisk_new()};
+	*k = (struct tree_fixture){.disk = memdisk_new(),
+				   .trial_work_max = TRIAL_WORK};
 	open_fixture(k);
 }
 
@@ -248,8 +251,52 @@ static bool closes_files(struct bytes operation)
 	return fs_op_decode(operation, &op) == 0 && fs_op_closes(&op);
 }
 
+static int apply_failing(struct tree_fixture *k, struct bytes operation,
+			 unsigned nth)
+{
+	int rc;
+
+	k->fail_read = nth;
+	rc = apply(k, operation);
+	k->fail_read = 0;
+	k->store->ops->abort(k->store, k->batch);
+	k->batch = NULL;
+	return rc;
+}
+
+/* Each kind has a budget of its own, so that a long preparation does not use up
+ * that of the operation under test. */
+static void fail_each_read(struct tree_fixture *k, struct bytes operation)
+{
+	uint64_t index = k->index, time_ns = k->time_ns;
+	struct fs_op op;
+	int rc = STATUS_IO;
+
+	if (fs_op_decode(operation, &op) != 0) {
+		return;
+	}
+	CHECK(op.kind < COUNT_OF(k->trial_work));
+	for (unsigned nth = 1;
+	     rc != 0 && k->trial_work[op.kind] < k->trial_work_max; nth++) {
+		rc = apply_failing(k, operation, nth);
+		if (rc != (nth <= k->reads ? STATUS_IO : 0)) {
+			fail_msg("an operation of kind %d returns \"%s\" if "
+				 "read "
+				 "%u of %u fails",
+				 op.kind, status_text(rc), nth, k->reads);
+		}
+		k->trial_work[op.kind] +=
+			k->reads + k->puts + operation.size / 1024;
+		k->index = index;
+		k->time_ns = time_ns;
+	}
+}
+
 int fixture_apply_bytes(struct tree_fixture *k, struct bytes operation)
 {
+	if (k->batch == NULL) {
+		fail_each_read(k, operation);
+	}
 	assert_int_equal(apply(k, operation), 0);
 	assert_int_equal(fs_result_decode(buffer_bytes(&k->encoded_result),
 					  &k->result),
@@ -271,11 +318,7 @@ int fixture_apply_failing(struct tree_fixture *k, const struct fs_op *op,
 
 	fixture_commit(k);
 	fs_op_encode(op, &encoded);
-	k->fail_read = nth;
-	rc = apply(k, buffer_bytes(&encoded));
-	k->fail_read = 0;
-	k->store->ops->abort(k->store, k->batch);
-	k->batch = NULL;
+	rc = apply_failing(k, buffer_bytes(&encoded), nth);
 	buffer_deinit(&encoded);
 	return rc;
 }

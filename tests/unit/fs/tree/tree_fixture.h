@@ -3,7 +3,11 @@
  *
  * Every operation is encoded and applied, and its result is decoded. The
  * fixture also checks that a refused operation stages no change and sends no
- * notification (T4 in fs/tree/fsck/check.c). */
+ * notification (T4 in fs/tree/fsck/check.c).
+ *
+ * In memory, the first operation of a batch is also tried with each of its reads
+ * failing, and rolled back. It must report the failure of the store, because any
+ * result would make this replica differ from the others. */
 #ifndef TESTS_UNIT_FS_TREE_TREE_FIXTURE_H
 #define TESTS_UNIT_FS_TREE_TREE_FIXTURE_H
 
@@ -33,6 +37,10 @@ struct tree_fixture {
 	struct buffer last_notification;
 	unsigned fail_read; /* the nth read fails; 0: none does */
 	unsigned reads;
+	/* About how many calls of the store those trials have made for each kind
+	 * of operation, and at how many they end. */
+	size_t trial_work[64];
+	size_t trial_work_max;
 };
 
 /* Open the store and create the root with uid 0, gid 0 and mode 0755. */

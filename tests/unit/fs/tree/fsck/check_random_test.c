@@ -17,43 +17,11 @@
 #include "fs/tree/fsck/subject.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/key.h"
+#include "tests/lib/fakes/failing_batch.h"
 #include "tests/tools/mutation.h"
-#include "tests/tools/replay_ops.h"
-#include "tests/unit/fs/tree/tree_fixture.h"
+#include "tests/unit/fs/tree/tree_random.h"
 
 enum { TREES = 6, FAULTS = 300, FAULTS_AT_ONCE_MAX = 4 };
-
-/* From FS_LEVEL_HARD_MOUNTS on, the three sessions are replaced regularly. */
-static uint64_t next_session(struct tree_fixture *k)
-{
-	enum { ENTRIES = 120 };
-	uint64_t first = 1 + k->index / ENTRIES * 3;
-	uint64_t had = k->session - (k->session - 1) % 3;
-
-	if (k->level < FS_LEVEL_HARD_MOUNTS) {
-		return 1 + k->index % 3;
-	}
-	for (uint64_t i = 0; i < 3 && k->session != 0 && had != first; i++) {
-		fixture_end_session(k, had + i);
-		fixture_open_session(k, first + i, 0);
-	}
-	return first + k->index % 3;
-}
-
-static void apply_random(struct tree_fixture *k, struct replay_ops *g,
-			 unsigned count)
-{
-	for (unsigned i = 0; i < count; i++) {
-		struct fs_op op;
-
-		k->session = next_session(k);
-		k->time_ns += UINT64_C(6000000000);
-		op = replay_ops_next(g, fixture_reader(k), k->level,
-				     k->session);
-		(void)fixture_apply(k, &op);
-		replay_ops_learn(g, &op, &k->result);
-	}
-}
 
 static void GIVEN_TREE(struct tree_fixture *k, uint32_t level, uint64_t seed)
 {
@@ -62,7 +30,7 @@ static void GIVEN_TREE(struct tree_fixture *k, uint32_t level, uint64_t seed)
 	fixture_open(k);
 	k->level = level;
 	replay_ops_init(&g, seed);
-	apply_random(k, &g, 300);
+	tree_random_apply(k, &g, 300);
 	replay_ops_deinit(&g);
 }
 
@@ -74,7 +42,7 @@ static void every_level_is_accepted(void **state)
 	replay_ops_init(&g, 1);
 	for (k->level = 1; k->level <= FS_LEVEL_EMPTYING; k->level++) {
 		for (int i = 0; i < 100; i++) {
-			apply_random(k, &g, 4);
+			tree_random_apply(k, &g, 4);
 			assert_sound(k);
 		}
 	}
@@ -171,52 +139,25 @@ static void random_faults_get_an_answer(void **state)
 
 /* --- A reader that fails -------------------------------------------------- */
 
-struct failing {
-	struct kv_reader reader;
-	struct kv_reader *inner;
-	unsigned calls;
-	unsigned nth; /* only this call fails */
-	int status;
-};
-
-static int failing_get(struct kv_reader *r, struct bytes key,
-		       struct buffer *value)
-{
-	struct failing *f = CONTAINER_OF(r, struct failing, reader);
-
-	return ++f->calls == f->nth ? f->status : kv_get(f->inner, key, value);
-}
-
-static int failing_scan(struct kv_reader *r, struct bytes from,
-			struct bytes prefix, kv_visit visit, void *context)
-{
-	struct failing *f = CONTAINER_OF(r, struct failing, reader);
-
-	return ++f->calls == f->nth
-		       ? f->status
-		       : kv_scan(f->inner, from, prefix, visit, context);
-}
-
 static void a_failure_of_the_reader_is_no_violation(void **state)
 {
 	static const int statuses[] = {STATUS_ENDED, STATUS_CORRUPT, STATUS_IO};
-	static const struct kv_reader_ops ops = {failing_get, failing_scan};
 	struct buffer problem = {0};
 	struct tree_fixture k;
-	struct failing f = {.reader.ops = &ops};
+	struct failing_batch f;
 	unsigned calls;
 	(void)state;
 
 	GIVEN_TREE(&k, FS_LEVEL_HARD_MOUNTS, 1);
 	assert_true(fixture_keys(&k, KEY_DORMANT) > 0);
-	f.inner = fixture_reader(&k);
-	assert_int_equal(fs_check(&f.reader, &problem), 0);
+	failing_batch_init_reader(&f, fixture_reader(&k));
+	assert_int_equal(fs_check(&f.batch.reader, &problem), 0);
 	calls = f.calls;
 
 	for (f.nth = 1; f.nth <= calls; f.nth++) {
 		f.calls = 0;
 		f.status = statuses[f.nth % COUNT_OF(statuses)];
-		assert_int_equal(fs_check(&f.reader, &problem), -EIO);
+		assert_int_equal(fs_check(&f.batch.reader, &problem), -EIO);
 		assert_int_equal(problem.size, 0);
 		assert_int_equal(f.calls, f.nth);
 	}
