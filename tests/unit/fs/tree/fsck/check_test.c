@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "fs/tree/content/chunk.h"
+#include "fs/tree/lock/lock_record.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/counters.h"
 #include "fs/tree/records/dentry.h"
@@ -352,6 +353,84 @@ static void a_damaged_record_is_not_a_result(void **state)
 	assert_breach(&p, "a bad record of an inode: /g");
 }
 
+static void records_that_are_too_short_are_found(void **state)
+{
+	const struct bytes cut = bytes_of_text("\1");
+	struct counters counters;
+	struct planted p;
+	struct key key;
+	(void)state;
+
+	GIVEN_TREE(&p);
+	kv_put(p.b, key_pair(&key, KEY_CHUNK, p.file, 1), cut);
+	assert_int_equal(chunk_get(&p.b->reader, GIVEN_INODE(&p, p.file), 1,
+				   &(struct chunk){0}),
+			 -EUCLEAN);
+	assert_breach(&p, "a bad record of a chunk");
+
+	GIVEN_TREE(&p);
+	assert_int_equal(counters_get(&p.b->reader, &counters), 0);
+	counters.has_quotas = true;
+	counters_put(p.b, &counters);
+	kv_put(p.b, key_number(&key, KEY_QUOTA, p.dir), cut);
+	assert_breach(&p, "QU3: a bad record of a quota");
+}
+
+static void a_block_that_is_too_long_is_not_read(void **state)
+{
+	static const char block[LIMIT_BLOCK_BYTES + 1];
+	struct buffer out = {0};
+	struct planted p;
+	struct key key;
+	(void)state;
+	GIVEN_TREE(&p);
+
+	kv_put(p.b,
+	       key_pair(&key, KEY_BLOCK, GIVEN_INODE(&p, p.file)->chunk, 0),
+	       bytes_of(block, sizeof block));
+
+	assert_int_equal(fs_read(&p.b->reader, p.file, 0, 10, &out, NULL),
+			 -EUCLEAN);
+	buffer_deinit(&out);
+	assert_breach(&p, "T5: ");
+}
+
+static void impossible_attributes_are_found(void **state)
+{
+	struct planted p;
+	(void)state;
+
+	GIVEN_TREE(&p);
+	GIVEN_INODE(&p, p.file)->attr.size = UINT64_MAX;
+	inode_put(p.b, &p.inode);
+	assert_breach(&p, "T2: an impossible size");
+
+	GIVEN_TREE(&p);
+	inode_set_quota(GIVEN_INODE(&p, FS_ROOT), p.dir, false);
+	inode_put(p.b, &p.inode);
+	assert_breach(&p, "QU1: an inode cannot have its quota");
+}
+
+static void conflicting_locks_are_found(void **state)
+{
+	struct lock_summary summary = {0};
+	struct lock_table table = {0};
+	struct planted p;
+	(void)state;
+	GIVEN_TREE(&p);
+
+	assert_int_equal(lock_table_get(&p.b->reader, p.file, &table), 0);
+	lock_list_add(&table.held,
+		      (struct fs_lock){.type = FS_SHARED, .session = 1});
+	lock_list_add(&table.held,
+		      (struct fs_lock){.type = FS_EXCLUSIVE, .session = 2});
+	lock_table_put(p.b, &table, &summary);
+	lock_table_deinit(&table);
+	lock_summary_deinit(&summary);
+
+	assert_breach(&p, "LK1: held locks conflict: /d/f");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -367,6 +446,10 @@ int main(void)
 		cmocka_unit_test(numbers_out_of_range_are_found),
 		cmocka_unit_test(unknown_keys_are_found),
 		cmocka_unit_test(a_damaged_record_is_not_a_result),
+		cmocka_unit_test(records_that_are_too_short_are_found),
+		cmocka_unit_test(a_block_that_is_too_long_is_not_read),
+		cmocka_unit_test(impossible_attributes_are_found),
+		cmocka_unit_test(conflicting_locks_are_found),
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/fsck/check", tests, NULL,

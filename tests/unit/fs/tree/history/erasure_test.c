@@ -210,6 +210,18 @@ static void a_purge_that_is_skipped_leaves_the_file_counted(void **state)
 	assert_int_equal(forgotten(k).kept_count, 1);
 }
 
+static void a_forgotten_file_counts_as_kept_until_it_is_purged(void **state)
+{
+	struct tree_fixture *k = *state;
+	uint64_t ino = GIVEN_DELETED(k, 0);
+
+	assert_false(erasure_is_kept(fixture_reader(k), ino));
+	forget(k, ino);
+	assert_true(erasure_is_kept(fixture_reader(k), ino));
+	assert_int_equal(fixture_purge(k, ino), 0);
+	assert_false(erasure_is_kept(fixture_reader(k), ino));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -221,6 +233,7 @@ int main(void)
 		TREE_TEST(the_oldest_request_is_freed_while_newer_ones_wait),
 		TREE_TEST(chunks_that_were_detached_meanwhile_void_the_entry),
 		TREE_TEST(a_purge_that_is_skipped_leaves_the_file_counted),
+		TREE_TEST(a_forgotten_file_counts_as_kept_until_it_is_purged),
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/history/erasure", tests,

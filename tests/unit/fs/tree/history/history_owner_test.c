@@ -384,6 +384,35 @@ static void no_revision_of_a_random_run_is_wrong_in_silence(void **state)
 	assert_true(gap_count > 100);
 }
 
+/* Each name is made anew in every interval, so that it has had many cookies. */
+static void a_name_with_too_many_versions_is_listed_as_lost_once(void **state)
+{
+	static const char *const names[] = {"a", "b"};
+	struct tree_fixture *k = *state;
+	struct fs_revision_reader old;
+	struct buffer lost = {0};
+	uint64_t revision;
+
+	set_capacity(k, &(struct fs_capacity){
+				.history[FS_HISTORY_VERSIONS] = 2,
+				.sets_history[FS_HISTORY_VERSIONS] = true});
+	make(k, ROOT, FS_ROOT, "a", 1);
+	make(k, ROOT, FS_ROOT, "b", 1);
+	revision = next_minute(k);
+	for (int i = 0; i < 10; i++) {
+		assert_int_equal(fixture_unlink(k, FS_ROOT, names[i % 2]), 0);
+		make(k, ROOT, FS_ROOT, names[i % 2], 2);
+		next_minute(k);
+	}
+
+	assert_int_equal(
+		fs_revision_reader_init(&old, fixture_reader(k), revision), 0);
+	assert_int_equal(fs_revision_lost_names(&old, FS_ROOT, &lost), 0);
+	assert_int_equal(lost.size, 4);
+	assert_memory_equal(lost.data, "a\0b", 4);
+	buffer_deinit(&lost);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -395,6 +424,7 @@ int main(void)
 		TREE_TEST(former_names_push_out_only_their_own),
 		TREE_TEST(a_full_minute_keeps_the_versions_of_others),
 		TREE_TEST(no_revision_of_a_random_run_is_wrong_in_silence),
+		TREE_TEST(a_name_with_too_many_versions_is_listed_as_lost_once),
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/history/history_owner",

@@ -16,6 +16,7 @@
 #include "fs/tree/history/revision_reader.h"
 #include "fs/tree/history/versioned_files.h"
 #include "fs/tree/lock/lock.h"
+#include "fs/tree/ops/staging.h"
 #include "tests/lib/fakes/counting_reader.h"
 #include "tests/lib/models/treegen.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
@@ -439,6 +440,44 @@ static void every_version_is_found_below_the_root(void **state)
 	treegen_deinit(&g);
 }
 
+/* Return whether the only file below /d counts as old content. */
+static bool is_retired(void)
+{
+	struct buffer inos = {0};
+	bool has_retired = false;
+
+	assert_int_equal(fs_versioned_files(fixture_reader(k), "/d", &inos,
+					    &has_retired),
+			 0);
+	buffer_deinit(&inos);
+	return has_retired;
+}
+
+static void old_content_is_recognized_at_any_depth(void **state)
+{
+	struct fs_op replace = {FS_OP_REPLACE, .dir = FS_ROOT};
+	uint64_t dir = FS_ROOT;
+
+	(void)state;
+	fixture_open(k);
+	k->batch_size = 1024;
+	for (int i = 0; i <= STAGING_DEPTH_MAX; i++) {
+		dir = GIVEN_DIR(k, dir, "d");
+	}
+	k->level = FS_LEVEL_CONDITIONS;
+	GIVEN_TEXT(k, dir, "key", "secret");
+	assert_int_equal(fixture_apply(k, &(struct fs_op){.kind = FS_OP_STAGE}),
+			 0);
+	replace.staging_dir = k->result.attr.ino;
+	assert_false(is_retired());
+
+	assert_int_equal(fixture_apply(k, &replace), 0);
+
+	assert_true(is_retired());
+	assert_int_equal(find("/d/..", &(struct buffer){0}), -EINVAL);
+	fixture_close(k);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -456,6 +495,7 @@ int main(void)
 		TEST(only_the_copy_of_a_kept_file_leaves_no_versions),
 		TEST(old_content_is_found_after_its_name_has_expired),
 		TEST(every_version_is_found_below_the_root),
+		cmocka_unit_test(old_content_is_recognized_at_any_depth),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

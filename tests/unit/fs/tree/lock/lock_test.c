@@ -362,6 +362,21 @@ static void random_requests_agree_with_the_model(void **state)
 	}
 }
 
+/* Three threads of a wait. */
+static void a_cycle_through_any_request_of_an_owner_is_a_deadlock(void **state)
+{
+	(void)state;
+	OK(TRY('a', WRITE, 0, 0));
+	for (unsigned i = 1; i <= 3; i++) {
+		OK(TRY('a' + i, WRITE, i, i));
+		OK(WAIT('a', WRITE, i, i));
+	}
+	for (unsigned i = 1; i <= 3; i++) {
+		assert_int_equal(WAIT('a' + i, WRITE, 0, 0), EDEADLK);
+	}
+	OK(WAIT('e', WRITE, 0, 0));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -382,6 +397,7 @@ int main(void)
 		TEST(the_locks_of_a_file_are_limited_but_can_be_freed),
 		TEST(a_bad_request_and_one_at_level_1_change_nothing),
 		TEST(random_requests_agree_with_the_model),
+		TEST(a_cycle_through_any_request_of_an_owner_is_a_deadlock),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

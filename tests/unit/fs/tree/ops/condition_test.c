@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "fs/tree/ops/staging.h"
 #include "fs/tree/records/key.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
@@ -366,6 +367,25 @@ static void one_name_in_the_tree_is_enough(void **state)
 	assert_int_equal(write_if(version_of(file)), 0);
 }
 
+/* The directories are made without a journal, which would look for the path of each. */
+static void a_condition_works_at_any_depth(void **state)
+{
+	(void)state;
+	fixture_close(&k);
+	fixture_open(&k);
+	k.batch_size = 1024;
+	app = FS_ROOT;
+	for (int i = 0; i <= STAGING_DEPTH_MAX; i++) {
+		app = GIVEN_DIR(&k, app, "d");
+	}
+	file = GIVEN_TEXT(&k, app, "file", "old");
+	k.level = FS_LEVEL_CONDITIONS;
+
+	assert_int_equal(set_if("file", version_of(file) + 1), ECANCELED);
+	assert_int_equal(set_if("file", version_of(file)), 0);
+	assert_content(&k, file, "new");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -385,6 +405,7 @@ int main(void)
 		TEST(absent_means_no_inode_of_any_type),
 		TEST(retired_content_takes_no_conditional_change),
 		TEST(one_name_in_the_tree_is_enough),
+		TEST(a_condition_works_at_any_depth),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

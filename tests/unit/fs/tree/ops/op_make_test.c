@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "fs/tree/records/inode.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 static void the_root_is_made_once(void **state)
@@ -378,6 +379,61 @@ static void each_change_has_a_notification(void **state)
 			 STATUS_MALFORMED);
 }
 
+static void set_link_count(struct tree_fixture *k, uint64_t dir, uint32_t count)
+{
+	struct kv_batch *b = k->store->ops->begin(k->store, NULL, NULL);
+	struct inode inode = {0};
+
+	assert_int_equal(inode_get(&b->reader, dir, &inode), 0);
+	inode.attr.nlink = count;
+	inode_put(b, &inode);
+	inode_deinit(&inode);
+	assert_int_equal(k->store->ops->commit(k->store, b), 0);
+}
+
+/* The link count is forged, because so many directories take long to make. */
+static void no_operation_exceeds_the_limit_of_subdirectories(void **state)
+{
+	struct tree_fixture *k = *state;
+	uint64_t full = GIVEN_DIR(k, FS_ROOT, "full");
+	struct fs_op merge = {FS_OP_REPLACE, FS_MERGE, .dir = full};
+
+	k->level = FS_LEVEL_HISTORY;
+	GIVEN_DIR(k, FS_ROOT, "d");
+	GIVEN_FILE(k, full, "f");
+	assert_int_equal(fixture_apply(k, &(struct fs_op){.kind = FS_OP_STAGE}),
+			 0);
+	merge.staging_dir = k->result.attr.ino;
+	GIVEN_DIR(k, merge.staging_dir, "new");
+	set_link_count(k, full, LIMIT_LINKS - 1);
+	GIVEN_DIR(k, full, "last");
+
+	assert_int_equal(fixture_mkdir(k, full, "new"), EMLINK);
+	assert_int_equal(fixture_rename(k, FS_ROOT, "d", full, "new", 0),
+			 EMLINK);
+	assert_int_equal(fixture_rename(k, FS_ROOT, "d", full, "f",
+					FS_EXCHANGE),
+			 EMLINK);
+	assert_int_equal(fixture_rename(k, full, "f", FS_ROOT, "d",
+					FS_EXCHANGE),
+			 EMLINK);
+	assert_int_equal(fixture_apply(k, &merge), EMLINK);
+
+	assert_int_equal(fixture_rename(k, full, "last", full, "new", 0), 0);
+	assert_int_equal(fixture_rename(k, FS_ROOT, "d", full, "new", 0), 0);
+	assert_int_equal(fixture_attr(k, full).nlink, LIMIT_LINKS);
+	set_link_count(k, full, 3);
+}
+
+static void the_target_of_a_link_cannot_contain_a_nul(void **state)
+{
+	struct fs_op op = {FS_OP_SYMLINK, .dir = FS_ROOT,
+			   .name = bytes_of_text("l"),
+			   .data = bytes_of("a\0b", 3)};
+
+	assert_int_equal(fixture_apply(*state, &op), EINVAL);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -401,6 +457,8 @@ int main(void)
 		TREE_TEST(inode_numbers_are_not_used_twice),
 		TREE_TEST(nonsense_changes_nothing),
 		TREE_TEST(each_change_has_a_notification),
+		TREE_TEST(no_operation_exceeds_the_limit_of_subdirectories),
+		TREE_TEST(the_target_of_a_link_cannot_contain_a_nul),
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/ops/op_make", tests, NULL,

@@ -419,6 +419,33 @@ static void a_missing_record_or_mark_is_found(void **state)
 	assert_found(bytes_of("", 0), file, "T1:");
 }
 
+/* The directory is older than the backlinks, and the backfill has not reached it. */
+static void
+a_directory_whose_path_is_not_known_takes_registrations(void **state)
+{
+	uint64_t many;
+	char name[16];
+
+	(void)state;
+	fixture_close(&k);
+	fixture_open(&k);
+	k.batch_size = 1024;
+	many = GIVEN_DIR(&k, FS_ROOT, "many");
+	for (int i = 0; i < 6000; i++) {
+		(void)snprintf(name, sizeof name, "%d", i);
+		GIVEN_FILE(&k, many, name);
+	}
+	dir = GIVEN_DIR(&k, many, "web");
+	k.level = FS_LEVEL_CONDITIONS;
+	k.session = SESSION;
+
+	GIVEN_REGISTERED(1, "a");
+	assert_true(registration_of(1).is_in_place);
+	retire_everything();
+	assert_false(registration_of(1).is_in_place);
+	assert_int_equal(try_register(2, "b"), ENOENT);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -436,6 +463,7 @@ int main(void)
 		TEST(registering_adds_nothing_to_the_history),
 		TEST(old_trees_have_exactly_the_ordinary_files),
 		TEST(a_missing_record_or_mark_is_found),
+		TEST(a_directory_whose_path_is_not_known_takes_registrations),
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/registration", tests, NULL,

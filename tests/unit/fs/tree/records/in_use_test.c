@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "fs/tree/records/in_use.h"
+#include "tests/lib/fakes/failing_batch.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 /* The inodes are /app (2), /app/sub (3), /app/sub/deep (4) and /app/file (5).
@@ -110,6 +111,24 @@ static void a_staging_directory_is_named_with_what_depends_on_it(void **state)
 	assert_string_equal(usage_scan(), "staged6 below3 ");
 }
 
+/* The leader would free whatever an incomplete report leaves out. */
+static void a_scan_that_cannot_read_gives_no_report(void **state)
+{
+	struct failing_batch f;
+	struct kv_usage_scan c = {&f.batch.reader, on_deleted, on_staged,
+				  on_staged_if};
+
+	(void)state;
+	assert_int_equal(fixture_unlink(&k, APP, "file"), 0);
+	failing_batch_init_reader(&f, fixture_reader(&k));
+	assert_true(k.machine.usage_scan(k.machine.context, &c));
+	assert_true(f.calls > 0);
+	for (f.nth = f.calls; f.nth > 0; f.nth--) {
+		f.calls = 0;
+		assert_false(k.machine.usage_scan(k.machine.context, &c));
+	}
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -117,6 +136,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(an_orphan_is_named_with_the_index_of_its_deletion),
 		TEST(a_staging_directory_is_named_with_what_depends_on_it),
+		TEST(a_scan_that_cannot_read_gives_no_report),
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/records/in_use", tests,

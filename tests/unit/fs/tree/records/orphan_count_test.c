@@ -104,6 +104,29 @@ static void a_deleted_file_is_free_at_level_4(void **state)
 	assert_int_equal(fixture_usage(k).bytes_used, 0);
 }
 
+static void more_files_than_one_entry_names_stop_counting_at_once(void **state)
+{
+	struct tree_fixture *k = *state;
+	struct tree_gc gc = {.now_ns = k->time_ns};
+
+	k->level = FS_LEVEL_CONDITIONS;
+	for (int i = 0; i < FS_PURGE_MAX + 1; i++) {
+		struct fs_op count = {FS_OP_COUNT_ORPHANS,
+				      .inos = {GIVEN_FILE(k, FS_ROOT, "f")},
+				      .ino_count = 1};
+
+		assert_int_equal(fixture_unlink(k, FS_ROOT, "f"), 0);
+		assert_int_equal(fixture_apply(k, &count), 0);
+		k->time_ns = gc.now_ns;
+	}
+	assert_int_equal(fixture_usage(k).inodes_used, 1 + FS_PURGE_MAX + 1);
+
+	tree_gc_run(k, &gc);
+
+	assert_int_equal(fixture_keys(k, 'o'), FS_PURGE_MAX + 1);
+	assert_int_equal(fixture_usage(k).inodes_used, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -111,6 +134,8 @@ int main(void)
 		TREE_TEST(changes_of_a_counted_file_count),
 		TREE_TEST(only_orphans_are_counted_and_only_once),
 		TREE_TEST(a_deleted_file_is_free_at_level_4),
+		TREE_TEST(
+			more_files_than_one_entry_names_stop_counting_at_once),
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/records/orphan_count",

@@ -13,6 +13,8 @@
 
 #include "base/mem.h"
 #include "fs/tree/content/block.h"
+#include "fs/tree/records/inode.h"
+#include "fs/tree/records/key.h"
 #include "fs/tree/records/orphan.h"
 #include "kv/apply/record.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
@@ -323,6 +325,37 @@ static void purge_needs_the_reports_of_all_sessions(void **state)
 	assert_int_equal(fixture_keys(k, 'o'), 0);
 }
 
+/* Each file has one byte in each of 200 blocks. */
+static void a_purge_that_names_too_much_leaves_the_rest(void **state)
+{
+	struct tree_fixture *k = *state;
+	struct fs_op op = {.kind = FS_OP_PURGE};
+	struct inode inode = {0};
+
+	k->batch_size = 1024;
+	while (op.ino_count < 8) {
+		uint64_t ino = GIVEN_FILE(k, FS_ROOT, "f");
+
+		for (uint64_t i = 0; i < 200; i++) {
+			assert_int_equal(fixture_write(k, ino,
+						       i * LIMIT_BLOCK_BYTES,
+						       "x", 0),
+					 0);
+		}
+		assert_int_equal(inode_get(fixture_reader(k), ino, &inode), 0);
+		op.inos[op.ino_count++] = inode.chunk;
+		assert_int_equal(fixture_unlink(k, FS_ROOT, "f"), 0);
+		assert_int_equal(fixture_purge(k, ino), 0);
+	}
+	inode_deinit(&inode);
+
+	assert_int_equal(fixture_apply(k, &op), 0);
+	assert_int_equal(fixture_keys(k, KEY_BLOCK), 400);
+	assert_sound(k);
+	assert_int_equal(fixture_apply(k, &op), 0);
+	assert_int_equal(fixture_keys(k, KEY_BLOCK), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -337,6 +370,7 @@ int main(void)
 		TREE_TEST(gc_is_bounded),
 		TREE_TEST(orphans_in_use_do_not_hide_later_ones),
 		TREE_TEST(purge_needs_the_reports_of_all_sessions),
+		TREE_TEST(a_purge_that_names_too_much_leaves_the_rest),
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/records/orphan", tests,

@@ -591,6 +591,46 @@ static void no_random_operation_overruns_a_limit(void **state)
 	treegen_deinit(&g);
 }
 
+static void only_existing_limited_directories_are_found_below(void **state)
+{
+	struct tree_fixture *k = *state;
+	uint64_t outer = GIVEN_DIR(k, FS_ROOT, "outer");
+	uint64_t inner = GIVEN_DIR(k, outer, "inner");
+	uint64_t top = given_limited(k, inner, "top", 0, 5);
+	uint64_t found;
+
+	assert_int_equal(fs_quota_find_below(fixture_reader(k), outer, &found),
+			 0);
+	assert_int_equal(found, top);
+	assert_int_equal(fs_quota_find_below(fixture_reader(k), top, &found),
+			 0);
+	assert_int_equal(found, 0);
+	assert_int_equal(fixture_rmdir(k, inner, "top"), 0);
+	assert_int_equal(fs_quota_find_below(fixture_reader(k), outer, &found),
+			 0);
+	assert_int_equal(found, 0);
+}
+
+/* The staging directory adds one inode. */
+static void replacing_one_name_frees_only_its_file(void **state)
+{
+	struct tree_fixture *k = *state;
+	uint64_t top = given_limited(k, FS_ROOT, "top", 0, 5);
+	struct fs_quota q = quota_of(k, top);
+	struct usage_part freed;
+
+	GIVEN_TEXT(k, top, "a", "text");
+	GIVEN_TEXT(k, top, "b", "another text");
+	assert_int_equal(fs_quota_freed(fixture_reader(k), &q, top,
+					bytes_of_text("a"), 0, &freed),
+			 0);
+	assert_true(freed.bytes == 4 && freed.inodes == 2);
+	assert_int_equal(fs_quota_freed(fixture_reader(k), &q, top,
+					bytes_of_text("c"), 0, &freed),
+			 0);
+	assert_true(freed.bytes == 0 && freed.inodes == 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -614,6 +654,8 @@ int main(void)
 		TREE_TEST(the_check_finds_each_wrong_field),
 		TREE_TEST(a_failed_read_of_the_quota_is_no_result),
 		TREE_TEST(no_random_operation_overruns_a_limit),
+		TREE_TEST(only_existing_limited_directories_are_found_below),
+		TREE_TEST(replacing_one_name_frees_only_its_file),
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/quota", tests, NULL, NULL);
