@@ -147,6 +147,48 @@ static void a_differing_session_timeout_is_logged_once(void **state)
 	assert_non_null(strstr(said, "leader=2.5"));
 }
 
+/* The data directory was put back from a copy, so its count of starts is too low. */
+static void a_session_of_a_later_start_is_replaced(void **state)
+{
+	struct session_owner later = {FAKENODE_SELF, .boot = 50, .opening = 1};
+	struct kv_fixture *fixture = *state;
+	struct session old;
+
+	fakelog_append(&fixture->log, command_open(&later, 0));
+	GIVEN_FOLLOWER(fixture);
+
+	kv_fixture_done(fixture, "a", "a=ok:a; ");
+	assert_int_equal(session_load(kv_newest(fixture->kv), 1, &old),
+			 STATUS_NOT_FOUND);
+}
+
+/* The other replicas have applied a, so it must not be proposed again. */
+static void a_session_that_the_state_has_lost_has_unknown_outcomes(void **state)
+{
+	struct record_key key = record_session(KV_FIXTURE_FIRST_SESSION);
+	struct kv_fixture *fixture = *state;
+	struct kv_batch *b;
+	struct store *s;
+	struct waiter a;
+
+	GIVEN_FOLLOWER(fixture);
+	s = fixture->kv->store;
+	b = s->ops->begin(s, NULL, NULL);
+	kv_remove(b, record_bytes(&key));
+	assert_int_equal(s->ops->commit(s, b), 0);
+	kv_fixture_propose(fixture, &a, "a");
+	fakenode_settle(fixture->node);
+	assert_told(fixture, "");
+
+	pthread_mutex_lock(&fixture->kv->lock);
+	client_session_give_up(fixture->kv);
+	pthread_mutex_unlock(&fixture->kv->lock);
+	fakenode_settle(fixture->node);
+
+	assert_told(fixture, "a=outcome unknown ");
+	kv_fixture_done(fixture, "b", "b=ok:b; ");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -155,6 +197,9 @@ int main(void)
 		KV_FIXTURE_TEST(a_reply_from_the_leader_keeps_a_session_alive),
 		KV_FIXTURE_TEST(a_session_survives_an_outage_of_half_its_time),
 		KV_FIXTURE_TEST(a_differing_session_timeout_is_logged_once),
+		KV_FIXTURE_TEST(a_session_of_a_later_start_is_replaced),
+		KV_FIXTURE_TEST(
+			a_session_that_the_state_has_lost_has_unknown_outcomes),
 	};
 
 	return cmocka_run_group_tests_name("kv/client_session", tests, NULL,

@@ -2,6 +2,7 @@
 /* Promise: a read waits until all acknowledged changes are applied here, or
  * reports that it fell back. A state that does not match the log is refused
  * with a line that says what is wrong and where. */
+#include <semaphore.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -13,7 +14,10 @@
 #include <cmocka.h>
 
 #include "kv/apply/command.h"
+#include "kv/backup/backup.h"
 #include "kv/status/status.h"
+#include "kv/verify/verify.h"
+#include "tests/unit/kv/apply/apply_fixture.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 /* --- Reading -------------------------------------------------------------- */
@@ -560,6 +564,88 @@ static void a_missing_or_damaged_marker_is_refused(void **state)
 	assert_refused(fixture, "missing");
 }
 
+static void on_refused(void *context, int status, const char *text)
+{
+	(void)text;
+	*(int *)context = status;
+}
+
+static void request_while_closing(void *context)
+{
+	struct kv_fixture *fixture = context;
+	struct waiter a, b;
+	int status = 0;
+
+	kv_fixture_propose(fixture, &a, "a");
+	kv_fixture_barrier(fixture, &b, "b", KV_READS_STRICT);
+	kv_backup_stream(fixture->kv, NULL, on_refused, &status);
+	assert_int_equal(status, STATUS_ENDED);
+}
+
+static void a_node_that_closes_refuses_requests_at_once(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	GIVEN_FOLLOWER(fixture);
+	fakenode_on_stop(fixture->node, request_while_closing, fixture);
+	kv_fixture_close(fixture);
+
+	assert_told(fixture, "a=session ended b=session ended ");
+}
+
+static sem_t check_has_begun, check_may_end;
+
+static int check_slowly(struct kv_reader *r, struct buffer *problem)
+{
+	(void)r, (void)problem;
+	sem_post(&check_has_begun);
+	sem_wait(&check_may_end);
+	return 0;
+}
+
+static void a_canceled_verification_has_a_result_at_once(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	enum scan_outcome outcome;
+
+	sem_init(&check_has_begun, 0, 0);
+	sem_init(&check_may_end, 0, 0);
+	fixture->machine.check = check_slowly;
+	GIVEN_FOLLOWER(fixture);
+	fakenode_commit_entry(fixture->node, members_at(LEVEL_VERIFY));
+	fakenode_commit_entry(fixture->node, command_verify(true));
+	sem_wait(&check_has_begun);
+
+	kv_verify_cancel(fixture->kv);
+
+	pthread_mutex_lock(&fixture->kv->lock);
+	outcome = fixture->kv->verifier.round.members[0].result.outcome;
+	pthread_mutex_unlock(&fixture->kv->lock);
+	sem_post(&check_may_end);
+	assert_int_equal(outcome, SCAN_CANCELED);
+}
+
+static void count_wake(void *count)
+{
+	++*(int *)count;
+}
+
+static void those_who_wait_for_a_verification_are_woken_once(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	int count = 0;
+	struct kv_verify_waiter a = {.wake = count_wake, .context = &count};
+	struct kv_verify_waiter b = a;
+
+	GIVEN_FOLLOWER(fixture);
+	kv_verify_wait(fixture->kv, &a);
+	kv_verify_wait(fixture->kv, &b);
+	kv_verify_wake_all(fixture->kv);
+	assert_int_equal(count, 2);
+	kv_verify_wake_all(fixture->kv);
+	assert_int_equal(count, 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -593,6 +679,10 @@ int main(void)
 		KV_FIXTURE_TEST(a_database_ahead_of_the_log_is_refused),
 		KV_FIXTURE_TEST(a_log_that_begins_too_late_is_refused),
 		KV_FIXTURE_TEST(a_missing_or_damaged_marker_is_refused),
+		KV_FIXTURE_TEST(a_node_that_closes_refuses_requests_at_once),
+		KV_FIXTURE_TEST(a_canceled_verification_has_a_result_at_once),
+		KV_FIXTURE_TEST(
+			those_who_wait_for_a_verification_are_woken_once),
 	};
 
 	return cmocka_run_group_tests_name("kv/kv", tests, NULL, NULL);

@@ -4,6 +4,7 @@
  * data are refused, and those that free space work. A leader with a full disk
  * transfers its leadership to a voter with free space. */
 #include <limits.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -511,6 +512,16 @@ a_read_that_waits_for_space_fails_and_shows_nothing_old(void **state)
 	free(status);
 }
 
+/* Wait until the apply thread has taken entries from its queue. */
+static void await_applying(struct kv *kv)
+{
+	for (bool has_taken = false; !has_taken; sched_yield()) {
+		pthread_mutex_lock(&kv->lock);
+		has_taken = kv->apply_thread.has_applier;
+		pthread_mutex_unlock(&kv->lock);
+	}
+}
+
 /* The snapshot covers the waiting entries and later ones. */
 static void a_snapshot_takes_the_place_of_what_waits_for_space(void **state)
 {
@@ -525,6 +536,7 @@ static void a_snapshot_takes_the_place_of_what_waits_for_space(void **state)
 	fakenode_commit_soon(fixture->node,
 			     fakenode_in_flight(fixture->node, 0));
 	fakenode_commit_soon(fixture->node, entry_new(ENTRY_NOOP, "", 0));
+	await_applying(fixture->kv);
 	GIVEN_OTHER(&o, fixture);
 	other_operation(&o, "x");
 	other_load(&o);

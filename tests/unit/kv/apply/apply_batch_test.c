@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "tests/lib/fakes/failing_batch.h"
 #include "tests/unit/kv/apply/apply_fixture.h"
 
 static bool print_item(void *context, struct bytes key, struct bytes value)
@@ -241,6 +242,112 @@ static void a_batch_counts_what_short_operations_write(void **state)
 	entry_unref(copy);
 }
 
+/* --- A store that cannot be read ------------------------------------------ */
+
+static struct {
+	const struct store_ops *ops; /* of the real store */
+	struct kv_batch *below;
+	struct failing_batch batch;
+	unsigned nth;
+} failing;
+
+static struct kv_batch *begin_failing(struct store *s,
+				      void (*notify)(void *context,
+						     struct bytes notification),
+				      void *context)
+{
+	failing.below = failing.ops->begin(s, notify, context);
+	failing_batch_init(&failing.batch, failing.below);
+	failing.batch.nth = failing.nth;
+	return &failing.batch.batch;
+}
+
+static int commit_failing(struct store *s, struct kv_batch *b)
+{
+	(void)b;
+	return failing.ops->commit(s, failing.below);
+}
+
+static void abort_failing(struct store *s, struct kv_batch *b)
+{
+	(void)b;
+	failing.ops->abort(s, failing.below);
+}
+
+/* The sessions are 3 and 7. */
+static void whichever_read_fails_nothing_is_applied(void **state)
+{
+	struct entry *batch[] = {
+		members_at(KV_LEVEL_KEPT_SESSIONS),
+		command_init_root(bytes_of_text("root")),
+		opening(1, 1),
+		operation(3, 1, 1, "a"),
+		operation(3, 1, 1, "a"),
+		operation(3, 2, 2, "b"),
+		opening(1, 2),
+		command_end(7),
+	};
+	struct buffer text = {0};
+	struct store_ops ops;
+	struct replica r;
+	(void)state;
+
+	GIVEN_REPLICA(&r);
+	failing.ops = r.store->ops;
+	ops = *failing.ops;
+	ops.begin = begin_failing;
+	ops.commit = commit_failing;
+	ops.abort = abort_failing;
+	r.store->ops = &ops;
+	for (size_t i = 0; i < COUNT_OF(batch); i++) {
+		batch[i]->index = 1 + i;
+		batch[i]->term = 1;
+	}
+
+	for (failing.nth = 1;
+	     applier_apply(&r.applier, batch, COUNT_OF(batch)) == STATUS_IO;
+	     failing.nth++) {
+		assert_int_equal(r.applier.applied.index, 0);
+		assert_int_equal(r.applier.level, 1);
+		assert_int_equal(r.applier.event_count, 0);
+		assert_int_equal(ops.bytes(r.store), 0);
+	}
+
+	assert_int_equal(failing.batch.calls, failing.nth - 1);
+	assert_string_equal(test_machine_log(&r.store->reader, &text),
+			    "root;a;b;");
+	for (size_t i = 0; i < COUNT_OF(batch); i++) {
+		entry_unref(batch[i]);
+	}
+	buffer_deinit(&text);
+	drop(&r);
+}
+
+static void a_damaged_record_of_kv_is_reported(void **state)
+{
+	static const char *const keys[] = {"mapplied", "mmembersat", "sh1",
+					   "sh12345678"};
+	(void)state;
+
+	for (size_t i = 0; i < COUNT_OF(keys); i++) {
+		struct kv_batch *b;
+		struct replica r;
+		uint64_t sum;
+
+		GIVEN_REPLICA(&r);
+		b = r.store->ops->begin(r.store, NULL, NULL);
+		kv_put(b, bytes_of_text(keys[i]), bytes_of_text("\377"));
+		assert_int_equal(r.store->ops->commit(r.store, b), 0);
+
+		assert_int_equal(keys[i][0] == 'm'
+					 ? applier_reload(&r.applier)
+					 : kv_sessions_sum(&r.store->reader,
+							   &sum),
+				 STATUS_CORRUPT);
+		drop(&r);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -251,6 +358,8 @@ int main(void)
 		cmocka_unit_test(a_batch_that_fails_leaves_the_state_as_it_was),
 		cmocka_unit_test(a_batch_is_bounded_in_entries_and_bytes),
 		cmocka_unit_test(a_batch_counts_what_short_operations_write),
+		cmocka_unit_test(whichever_read_fails_nothing_is_applied),
+		cmocka_unit_test(a_damaged_record_of_kv_is_reported),
 	};
 
 	return cmocka_run_group_tests_name("kv/apply_batch", tests, NULL, NULL);

@@ -78,6 +78,23 @@ static void an_unknown_command_is_skipped_at_level_1_alone(void **state)
 	drop(&r);
 }
 
+static void a_round_of_verification_is_unknown_below_level_5(void **state)
+{
+	struct entry *e = command_verify(false);
+	struct replica r;
+	(void)state;
+
+	GIVEN_REPLICA(&r);
+	apply(&r, members_at(4));
+	e->index = 2;
+	assert_int_equal(applier_apply(&r.applier, &e, 1), STATUS_VERSION);
+
+	apply(&r, members_at(5));
+	apply(&r, e);
+	assert_int_equal(r.applier.events[0].kind, APPLY_VERIFY);
+	drop(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -85,6 +102,8 @@ int main(void)
 			an_operation_is_applied_at_the_level_before_it),
 		cmocka_unit_test(
 			an_unknown_command_is_skipped_at_level_1_alone),
+		cmocka_unit_test(
+			a_round_of_verification_is_unknown_below_level_5),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a backup is read back unchanged, or refused with a line that says
  * where it is damaged. An incomplete backup never appears under its name. */
+#include <errno.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -300,12 +303,22 @@ static void a_failed_backup_keeps_the_earlier_one(void **state)
 }
 
 static atomic_bool has_synced;
+static bool fails_syncs;
+static const char *made_during_sync; /* a directory; NULL: none */
 
 /* The linker redirects fsync() to this (tests/tests.mk). */
 int __wrap_fsync(int fd);
 int __wrap_fsync(int fd)
 {
 	has_synced = true;
+	if (made_during_sync != NULL) {
+		assert_int_equal(mkdir(made_during_sync, 0700), 0);
+		made_during_sync = NULL;
+	}
+	if (fails_syncs) {
+		errno = EIO;
+		return -1;
+	}
 	return fdatasync(fd);
 }
 
@@ -503,6 +516,127 @@ static void unpacking_refuses_an_existing_directory(void **state)
 	buffer_deinit(&problem);
 }
 
+/* B is a header, F a file of nine bytes, D nine bytes of data, and E the end of a backup
+ * with one such file. b and f do not decode, and / is a file outside the directory. */
+static void GIVEN_PARTS(const char *parts)
+{
+	const struct {
+		uint8_t kind;
+		const pb_msgdesc_t *fields;
+		const void *message;
+	} known[] = {
+		{1, kv_Backup_fields, &(kv_Backup){.index = 9}},
+		{2, kv_BackupFile_fields,
+		 &(kv_BackupFile){.name = "f", .size = 9}},
+		{3, kv_BackupEnd_fields, &(kv_BackupEnd){.files = 1}},
+		{4, kv_BackupEnd_fields,
+		 &(kv_BackupEnd){.files = 1, .bytes = 9}},
+		{1, kv_BackupFile_fields, &(kv_BackupFile){.name = "f"}},
+		{2, kv_BackupEnd_fields, &(kv_BackupEnd){.files = 1}},
+		{2, kv_BackupFile_fields,
+		 &(kv_BackupFile){.name = "../f", .size = 9}},
+	};
+	static const char letters[] = "BFDEbf/";
+	FILE *f = fopen(at("backup"), "w");
+
+	assert_non_null(f);
+	assert_int_equal(fwrite("raftfsbk", 8, 1, f), 1);
+	for (size_t i = 0; parts[i] != '\0'; i++) {
+		ptrdiff_t n = strchr(letters, parts[i]) - letters;
+
+		add_part(f, i, known[n].kind, known[n].fields,
+			 known[n].message);
+	}
+	assert_int_equal(fclose(f), 0);
+}
+
+static void wrong_parts_with_valid_checksums_are_refused(void **state)
+{
+	static const struct {
+		const char *parts, *says;
+		int status;
+	} cases[] = {
+		{"bFDE", "header has an unknown format", STATUS_VERSION},
+		{"BfDE", "file record has an unknown format", STATUS_VERSION},
+		{"B/DE", "a file record is invalid", STATUS_CORRUPT},
+		{"BFE", "a file ends too early", STATUS_CORRUPT},
+		{"BFFDE", "a file ends too early", STATUS_CORRUPT},
+		{"BFDDE", "more content than the file has", STATUS_CORRUPT},
+		{"BDE", "more content than the file has", STATUS_CORRUPT},
+		{"BE", "does not match the content", STATUS_CORRUPT},
+		{"BFDBE", "a second header", STATUS_CORRUPT},
+		{"BFDE", "", 0},
+	};
+	(void)state;
+
+	for (size_t i = 0; i < COUNT_OF(cases); i++) {
+		struct buffer problem = {0};
+
+		GIVEN_PARTS(cases[i].parts);
+		if (load("back", &problem) != cases[i].status ||
+		    strstr(buffer_text(&problem), cases[i].says) == NULL) {
+			fail_msg("%s: %s", cases[i].parts,
+				 buffer_text(&problem));
+		}
+		assert_int_equal(there("back"), cases[i].status == 0);
+		assert_false(there("f"));
+		buffer_deinit(&problem);
+	}
+}
+
+static void a_write_that_fails_leaves_nothing(void **state)
+{
+	struct buffer problem = {0};
+	struct rlimit was;
+	int saved, loaded;
+	(void)state;
+
+	GIVEN_BACKUP();
+	(void)signal(SIGXFSZ, SIG_IGN);
+	assert_int_equal(getrlimit(RLIMIT_FSIZE, &was), 0);
+	assert_int_equal(setrlimit(RLIMIT_FSIZE,
+				   &(struct rlimit){300000, was.rlim_max}),
+			 0);
+	saved = save("b", &problem);
+	loaded = load("back", &problem);
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &was), 0);
+	assert_int_equal(saved, STATUS_IO);
+	assert_int_equal(loaded, STATUS_IO);
+	assert_false(there("b") || there("b.partial") || there("back"));
+
+	fails_syncs = true;
+	saved = save("b", &problem);
+	fails_syncs = false;
+	assert_int_equal(saved, STATUS_IO);
+	assert_false(there("b") || there("b.partial"));
+	buffer_deinit(&problem);
+}
+
+static void a_file_that_cannot_be_read_is_not_left_out(void **state)
+{
+	struct buffer problem = {0};
+	(void)state;
+
+	GIVEN_BACKUP();
+	assert_int_equal(symlink("nowhere", at("state/gone")), 0);
+	assert_int_equal(save("b", &problem), STATUS_NOT_FOUND);
+	assert_non_null(strstr(buffer_text(&problem), "state/gone"));
+	assert_false(there("b") || there("b.partial"));
+	buffer_deinit(&problem);
+}
+
+static void the_name_is_checked_again_after_the_writing(void **state)
+{
+	struct buffer problem = {0};
+	(void)state;
+
+	GIVEN_BACKUP();
+	made_during_sync = at("b");
+	assert_int_equal(save("b", &problem), STATUS_EXISTS);
+	assert_false(there("b.partial"));
+	buffer_deinit(&problem);
+}
+
 #define ARCHIVE_TEST(name)                                                     \
 	cmocka_unit_test_setup_teardown(name, setup, teardown)
 
@@ -521,6 +655,10 @@ int main(void)
 		ARCHIVE_TEST(a_backup_without_files_is_refused),
 		ARCHIVE_TEST(a_newer_backup_is_reported_as_newer),
 		ARCHIVE_TEST(unpacking_refuses_an_existing_directory),
+		ARCHIVE_TEST(wrong_parts_with_valid_checksums_are_refused),
+		ARCHIVE_TEST(a_write_that_fails_leaves_nothing),
+		ARCHIVE_TEST(a_file_that_cannot_be_read_is_not_left_out),
+		ARCHIVE_TEST(the_name_is_checked_again_after_the_writing),
 	};
 
 	return cmocka_run_group_tests_name("kv/archive", tests, NULL, NULL);

@@ -17,6 +17,7 @@
 #include <cmocka.h>
 
 #include "base/directory.h"
+#include "kv/backup/archive.h"
 #include "kv/backup/backup.h"
 #include "kv/kv_internal.h"
 #include "tests/unit/kv/backup/backup_fixture.h"
@@ -357,6 +358,31 @@ static void a_backup_waits_for_one_that_is_about_to_end(void **state)
 	assert_true(there(w, "backup"));
 }
 
+static void a_header_that_belongs_to_another_state_is_refused(void **state)
+{
+	struct core_cluster *w = *state;
+	struct kv_config config = core_cluster_config(w, "n9", "d2");
+	const atomic_bool cancelled = false;
+	struct kv_backup_info info;
+	struct buffer problem = {0};
+	struct archive a;
+	char old[33];
+
+	GIVEN_BACKUP(w, old);
+	assert_int_equal(
+		archive_load(at(w, "backup"), at(w, "files"), &a, &problem), 0);
+	a.term++;
+	assert_int_equal(archive_save(at(w, "backup"), at(w, "files"), &a,
+				      &cancelled, &problem),
+			 0);
+
+	assert_int_equal(kv_restore(&config, at(w, "backup"), &info, &problem),
+			 STATUS_CORRUPT);
+	assert_non_null(strstr(buffer_text(&problem), "the backup says"));
+	assert_false(there(w, "d2"));
+	buffer_deinit(&problem);
+}
+
 #define BACKUP_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -373,6 +399,7 @@ int main(void)
 		BACKUP_TEST(a_restoration_that_fails_leaves_what_was_there),
 		BACKUP_TEST(backups_are_made_one_at_a_time),
 		BACKUP_TEST(a_backup_waits_for_one_that_is_about_to_end),
+		BACKUP_TEST(a_header_that_belongs_to_another_state_is_refused),
 	};
 
 	return cmocka_run_group_tests_name("kv/restore", tests, NULL, NULL);

@@ -259,6 +259,35 @@ static void a_poll_gets_answers_and_gives_up_on_the_silent(void **state)
 					   clock_ms() + KV_ERASURE_SILENT_MS));
 }
 
+static void a_backup_that_waits_for_an_erasure_can_be_canceled(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	const atomic_bool is_canceled = true;
+	struct buffer text = {0};
+
+	GIVEN_NODE(fixture);
+	commit(fixture, "forget");
+	assert_int_equal(eraser_await_backup(fixture->kv, &is_canceled, &text),
+			 STATUS_INTERRUPTED);
+	buffer_deinit(&text);
+}
+
+static void an_interrupt_ends_only_its_own_poll(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	struct kv_erasure polls[2] = {{.index = 1000}, {.index = 1000}};
+	int calls[2] = {0};
+
+	GIVEN_NODE(fixture);
+	fakenode_voters(fixture->node, 2);
+	kv_erasure_poll(fixture->kv, &polls[0], count_call, &calls[0]);
+	kv_erasure_poll(fixture->kv, &polls[1], count_call, &calls[1]);
+	kv_erasure_interrupt(fixture->kv, &polls[0]);
+	assert_true(calls[0] == 1 && calls[1] == 0);
+	fakenode_sleep(fixture->node, KV_ERASURE_POLL_MS);
+	assert_true(calls[0] == 1 && calls[1] == 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -270,6 +299,9 @@ int main(void)
 			a_request_that_is_not_freed_delays_copies_for_30_s),
 		KV_FIXTURE_TEST(the_tables_of_a_snapshot_are_rewritten),
 		KV_FIXTURE_TEST(a_poll_gets_answers_and_gives_up_on_the_silent),
+		KV_FIXTURE_TEST(
+			a_backup_that_waits_for_an_erasure_can_be_canceled),
+		KV_FIXTURE_TEST(an_interrupt_ends_only_its_own_poll),
 	};
 
 	return cmocka_run_group_tests_name("kv/erasure/eraser", tests, NULL,

@@ -11,9 +11,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
+#include "base/directory.h"
 #include "kv/apply/command.h"
 #include "kv/store/swappable_store.h"
 #include "tests/lib/fakes/test_machine.h"
@@ -450,6 +452,33 @@ static void a_snapshot_with_the_wrong_last_position_is_refused(void **state)
 	other_deinit(&o);
 }
 
+/* A directory has the name under which the state file is written. */
+static void
+a_snapshot_that_cannot_be_recorded_leaves_the_old_state(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	struct other o;
+	char path[128];
+
+	GIVEN_PAIR(fixture, &o);
+	kv_fixture_done(fixture, "a", "a=ok:a; ");
+	other_operation(&o, "x");
+	other_snapshot(&o);
+	snprintf(path, sizeof path, "%s/state.new", fixture->directory);
+	assert_int_equal(directory_make(path), 0);
+
+	assert_int_equal(fakenode_load(fixture->node, o.directory, o.pos),
+			 STATUS_IO);
+
+	assert_int_equal(rmdir(path), 0);
+	assert_log(fixture, "a;");
+	kv_fixture_close(fixture);
+	GIVEN_OPEN(fixture);
+	assert_log(fixture, "a;");
+	assert_false(kv_fixture_has(fixture, "state-2"));
+	other_deinit(&o);
+}
+
 /* --- Several threads ------------------------------------------------------ */
 
 enum { LOADS = 30, READERS = 3 };
@@ -540,6 +569,8 @@ int main(void)
 			a_snapshot_with_the_wrong_last_position_is_refused),
 		KV_FIXTURE_TEST(readers_live_through_many_installs),
 		KV_FIXTURE_TEST_ON_ROCKSDB(readers_live_through_many_installs),
+		KV_FIXTURE_TEST(
+			a_snapshot_that_cannot_be_recorded_leaves_the_old_state),
 	};
 
 	return cmocka_run_group_tests_name("kv/state/snapshot", tests, NULL,

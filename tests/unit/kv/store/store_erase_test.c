@@ -215,6 +215,50 @@ static void an_empty_store_is_erased_at_once(void **state)
 	assert_int_equal(erase(), 0);
 }
 
+static bool refuse_to_wait(void *context, const struct store_erasure *e)
+{
+	(void)context;
+	return e->phase != STORE_ERASE_VIEWS;
+}
+
+static void the_wait_for_a_view_can_be_ended(void **state)
+{
+	(void)state;
+	change(1, 11);
+	flush();
+	t.view = t.s->ops->view(t.s);
+	change(1, 0);
+	assert_int_equal(t.s->ops->erase(t.s, refuse_to_wait, NULL),
+			 STATUS_ENDED);
+	t.s->ops->view_close(t.s, t.view);
+}
+
+static bool end_at_files(void *context, const struct store_erasure *e)
+{
+	(void)context;
+	return e->phase != STORE_ERASE_FILES;
+}
+
+/* An iterator keeps RocksDB from deleting the tables that it has replaced. */
+static void a_replaced_table_that_is_still_read_is_awaited(void **state)
+{
+	rocksdb_readoptions_t *options = rocksdb_readoptions_create();
+	rocksdb_iterator_t *scan;
+
+	(void)state;
+	change(1, 11);
+	flush();
+	scan = rocksdb_create_iterator(rocks_of(t.s)->db, options);
+	change(1, 0);
+	assert_int_equal(t.s->ops->erase(t.s, end_at_files, NULL),
+			 STATUS_ENDED);
+	assert_true(is_on_disk(11));
+	rocksdb_iter_destroy(scan);
+	rocksdb_readoptions_destroy(options);
+	assert_int_equal(erase(), 0);
+	assert_false(is_on_disk(11));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -226,6 +270,8 @@ int main(void)
 		TEST(a_table_of_the_last_level_is_rewritten),
 		TEST(a_large_store_is_erased_in_steps_that_can_be_ended),
 		TEST(an_empty_store_is_erased_at_once),
+		TEST(the_wait_for_a_view_can_be_ended),
+		TEST(a_replaced_table_that_is_still_read_is_awaited),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

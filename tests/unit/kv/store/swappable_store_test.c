@@ -346,6 +346,24 @@ static void readers_live_through_many_replacements(void **state)
 	assert_true(there(p, p->count));
 }
 
+/* The name is too long for the suffix that a directory gets while it is removed. */
+static void a_directory_that_cannot_be_removed_stays_on_the_list(void **state)
+{
+	struct place *p = *state;
+	char *path = mem_printf("%s/%0255d", p->home, 0);
+
+	assert_int_equal(directory_make(path), 0);
+	swappable_replace(p->front, memstore_open(NULL), path);
+	replace(p, "three");
+
+	assert_int_equal(swappable_sweep(p->front), 1);
+	assert_int_equal(swappable_sweep(p->front), 1);
+	assert_true(swappable_has_replaced(p->front));
+	assert_false(there(p, 1));
+	assert_value(&p->front->reader, "a", "three");
+	mem_free(path);
+}
+
 #define SWAP_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -359,6 +377,9 @@ int main(void)
 		SWAP_TEST(it_is_reopened_when_nobody_uses_it),
 		SWAP_TEST(a_replaced_store_is_released_at_close),
 		SWAP_TEST(readers_live_through_many_replacements),
+		cmocka_unit_test_setup_teardown(
+			a_directory_that_cannot_be_removed_stays_on_the_list,
+			setup, teardown),
 	};
 
 	return cmocka_run_group_tests_name("kv/store/swappable_store", tests,

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "kv/verify/state_scan.h"
+#include "tests/lib/fakes/failing_batch.h"
 #include "tests/lib/fakes/memstore.h"
 
 enum { KEYS = 100, VALUE_BYTES = 10000, WORK_PER_S = 1000 };
@@ -171,6 +172,22 @@ static void a_read_that_fails_in_the_check_is_damage(void **state)
 	assert_int_equal(r.result.outcome, SCAN_DAMAGED);
 }
 
+/* A digest of a part, or a finding of damage, would get a sound replica replaced. */
+static void a_read_that_fails_without_damage_cancels_the_scan(void **state)
+{
+	struct store *s = *state;
+
+	for (unsigned nth = 1; nth <= 2; nth++) {
+		struct failing_batch f;
+		struct run r = {0};
+
+		failing_batch_init_reader(&f, &s->reader);
+		f.nth = nth;
+		scan(s, &f.batch.reader, &r);
+		assert_int_equal(r.result.outcome, SCAN_CANCELED);
+	}
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -182,6 +199,7 @@ int main(void)
 		TEST(the_finding_of_the_check_is_reported),
 		TEST(a_canceled_scan_ends_at_once_without_a_digest),
 		TEST(a_read_that_fails_in_the_check_is_damage),
+		TEST(a_read_that_fails_without_damage_cancels_the_scan),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
