@@ -139,19 +139,29 @@ static bool is_kept(const struct database_memory *d, size_t page)
 	return (d->record.is_kept[page / 8] >> page % 8 & 1) != 0;
 }
 
-/* The lock is held. */
+static bool put(struct database_memory *d, size_t pos, struct bytes content)
+{
+	return takeover_state_put_content(d->state, TAKEOVER_STATE_DATABASES,
+					  d->slot, pos, content);
+}
+
+/* The zeros of a gap go into the takeover state too, because that may still have bytes from
+ * before a truncation. The lock is held. */
 static bool keep(struct database_memory *d, size_t pos, struct bytes pages)
 {
-	size_t end = pos + pages.size;
+	size_t end = pos + pages.size, size = d->bytes.size;
 
-	if (!takeover_state_put_content(d->state, TAKEOVER_STATE_DATABASES,
-					d->slot, pos, pages)) {
+	if (!put(d, pos, pages)) {
 		return false;
 	}
-	if (end > d->bytes.size) {
-		size_t growth = end - d->bytes.size;
+	if (end > size) {
+		size_t growth = end - size;
+		void *zeros =
+			memset(buffer_reserve(&d->bytes, growth), 0, growth);
 
-		memset(buffer_reserve(&d->bytes, growth), 0, growth);
+		if (pos > size && !put(d, size, bytes_of(zeros, pos - size))) {
+			return false;
+		}
 		buffer_grow(&d->bytes, growth);
 	}
 	memcpy(d->bytes.data + pos, pages.data, pages.size);

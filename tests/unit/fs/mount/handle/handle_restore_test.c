@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the truncation of an open(O_TRUNC) happens once, wherever the daemon
- * is killed. The test is kv, and counts the truncations that are sent alone. */
+ * is killed. The test is kv, and counts the truncations that are sent alone.
+ * The next daemon also finds the memory of databases as it was. */
+#include <errno.h>
 #include <linux/fuse.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,12 +14,15 @@
 #include <cmocka.h>
 
 #include "base/status.h"
+#include "fs/mount/handle/database_memory.h"
+#include "fs/mount/handle/handle_fence.h"
+#include "fs/mount/kernel/kernel_format.h"
 #include "tests/unit/fs/mount/truncate/truncate_order_fixture.h"
 
 enum { INO = 7, ID = 20, OTHER_ID = 22, OPENER = 100 };
 
 /* Each test has two daemons. One that has crashed is never freed. */
-static struct mount daemons[40];
+static struct mount daemons[48];
 static struct mount *m = daemons;
 static struct request request;
 static size_t proposed_before; /* by earlier daemons */
@@ -246,6 +251,122 @@ static void the_stored_flags_keep_their_bits(void **state)
 	THEN_THE_FLAGS_ARE(handles_get(&m->handles, ID), 0x7a);
 }
 
+static void a_refused_write_leaves_the_truncation_owed(void **state)
+{
+	struct kv_saved_result *saved;
+	struct buffer result = {0};
+
+	(void)state;
+	write_until(KV_APPLIED);
+	saved = &request.pending.record->saved_result;
+	fs_result_encode(&(struct fs_result){.error = ENOSPC}, &result);
+	memcpy(saved->result, result.data, result.size);
+	saved->result_size = (uint32_t)result.size;
+	buffer_deinit(&result);
+	WHEN_TAKEN_OVER();
+	THEN_TRUNCATIONS_FOLLOW(1);
+}
+
+static struct database_memory *GIVEN_MEMORY(void)
+{
+	struct open_inode *inode = handles_find(&m->handles, INO);
+
+	database_memory_set_limits();
+	inode->memory = database_memory_new(m->config.takeover_state, INO, 0);
+	return inode->memory;
+}
+
+static void THEN_DEPENDENT_RECORDS_EXIST(bool expected)
+{
+	static const enum takeover_state_table tables[] = {
+		TAKEOVER_STATE_HANDLE_EXTRAS, TAKEOVER_STATE_HANDLE_FENCES,
+		TAKEOVER_STATE_DATABASES};
+
+	for (size_t i = 0; i < COUNT_OF(tables); i++) {
+		uint32_t slot = 0;
+
+		assert_int_equal(takeover_state_next(m->config.takeover_state,
+						     tables[i], &slot) != NULL,
+				 expected);
+	}
+}
+
+static void a_crash_while_a_handle_is_freed_leaves_no_record(void **state)
+{
+	struct handle *handle = handles_get(&m->handles, ID);
+	struct fs_caller_fence fence = {.count = 1, .locks = {{9, 1}}};
+
+	(void)state;
+	(void)GIVEN_MEMORY();
+	assert_true(handle_fence_add(&m->handles, handle, ID, HANDLE_FENCE_MAPS,
+				     &fence, 0));
+	takeover_state_remove(m->config.takeover_state, TAKEOVER_STATE_HANDLES,
+			      handle->slot);
+	THEN_DEPENDENT_RECORDS_EXIST(true);
+	restore();
+	handle_fence_restore(&m->handles);
+	handles_refuse_write(&m->handles, ID, 3);
+	THEN_DEPENDENT_RECORDS_EXIST(false);
+}
+
+static void write_back(struct database_memory *d, uint64_t page, char fill,
+		       size_t size)
+{
+	char data[PAGE_BYTES];
+	size_t kept;
+
+	assert_true(database_memory_write(
+		d, page * PAGE_BYTES, bytes_of(memset(data, fill, size), size),
+		&kept));
+	assert_int_equal(kept, size);
+}
+
+/* Compare the first and the last byte of three pages, before and after a takeover. A dot is a
+ * byte of the tree. */
+static void THEN_THE_PAGES_ARE(const char expected[6])
+{
+	struct buffer content = {0};
+
+	for (int is_next = 0; is_next <= 1; is_next++) {
+		if (is_next) {
+			restore();
+		}
+		for (uint64_t i = 0; i < 6; i++) {
+			buffer_reset(&content);
+			buffer_append(&content, ".", 1);
+			database_memory_read(
+				handles_find(&m->handles, INO)->memory,
+				(i + 1) / 2 * PAGE_BYTES - i % 2, &content);
+			assert_int_equal(content.data[0], expected[i]);
+		}
+	}
+	buffer_deinit(&content);
+}
+
+static void a_write_changes_only_the_kept_pages_of_a_memory(void **state)
+{
+	struct database_memory *d = GIVEN_MEMORY();
+
+	(void)state;
+	write_back(d, 1, 'a', PAGE_BYTES);
+	database_memory_update(d, PAGE_BYTES - 1, bytes_of_text("12"));
+	database_memory_update(d, 2 * PAGE_BYTES - 1, bytes_of_text("34"));
+	THEN_THE_PAGES_ARE("..23..");
+}
+
+static void truncated_memory_does_not_come_back(void **state)
+{
+	struct database_memory *d = GIVEN_MEMORY();
+
+	(void)state;
+	write_back(d, 0, 'a', PAGE_BYTES);
+	write_back(d, 1, 'a', PAGE_BYTES);
+	database_memory_cut(d, 3);
+	write_back(d, 0, 'b', 3);
+	write_back(d, 2, 'c', PAGE_BYTES);
+	THEN_THE_PAGES_ARE("b\0..cc");
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
@@ -265,6 +386,10 @@ int main(void)
 		TEST(a_write_that_the_holder_failed_leaves_the_content),
 		TEST(a_daemon_that_has_left_sends_no_truncation),
 		TEST(the_stored_flags_keep_their_bits),
+		TEST(a_refused_write_leaves_the_truncation_owed),
+		TEST(a_crash_while_a_handle_is_freed_leaves_no_record),
+		TEST(a_write_changes_only_the_kept_pages_of_a_memory),
+		TEST(truncated_memory_does_not_come_back),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
