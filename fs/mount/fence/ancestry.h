@@ -36,7 +36,7 @@ int process_open(pid_t thread);
 /* False: the thread is gone. */
 MUST_USE bool process_read(int fd, struct process_status *status);
 /* Return a number that no other process gets until the next boot. Before Linux
- * 6.9, it is the same for all. */
+ * 6.9, it is the same for all. 0: it is unknown. */
 uint64_t process_identity(pid_t process);
 /* Does /proc show all processes, and by the numbers that this one uses? */
 bool process_all_are_visible(void);

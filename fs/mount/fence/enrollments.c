@@ -301,14 +301,16 @@ void enrollments_fence(struct enrollments *e, pid_t thread, uint32_t uid,
 
 /* --- Life cycle ----------------------------------------------------------- */
 
-/* Before Linux 6.9, another process may have taken the number unnoticed. The
- * lock then covers too many. */
+/* Before Linux 6.9, or if an identity is unknown, another process may have taken
+ * the number unnoticed. The lock then covers too many. */
 static void restore(struct enrollments *e,
 		    const struct enrollment_record *record, uint32_t slot)
 {
 	int fd = process_open(record->process);
+	uint64_t identity = process_identity(record->process);
 
-	if (fd >= 0 && process_identity(record->process) != record->identity) {
+	if (fd >= 0 && identity != 0 && record->identity != 0 &&
+	    identity != record->identity) {
 		close(fd);
 		fd = -1;
 	}

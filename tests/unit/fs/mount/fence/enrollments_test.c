@@ -281,6 +281,63 @@ the_next_daemon_has_the_enrollments_that_have_not_ended(void **state)
 	assert_int_equal(holding_use(HOLDING_ENROLLMENTS).top_uid, USER);
 }
 
+/* The enrollment takes the last descriptor, so none is left to identify its process. */
+static void a_process_that_cannot_be_identified_stays_enrolled(void **state)
+{
+	struct rlimit limit;
+	int last;
+
+	(void)state;
+	start_chain(2);
+	OK(enroll(chain[0], 1));
+	enrollments_free(table);
+	last = dup(STDOUT_FILENO);
+	OK(close(last));
+	OK(getrlimit(RLIMIT_NOFILE, &limit));
+	OK(setrlimit(RLIMIT_NOFILE,
+		     &(struct rlimit){(rlim_t)last + 1, limit.rlim_max}));
+	table = enrollments_new(takeover_state);
+	OK(setrlimit(RLIMIT_NOFILE, &limit));
+	assert_int_equal(locks_of(chain[1]), 1);
+}
+
+static void another_process_with_the_same_number_is_not_enrolled(void **state)
+{
+	uint32_t slot = 0;
+	struct {
+		struct fs_run_lock lock;
+		uint64_t identity;
+	} * record;
+
+	(void)state;
+	start_chain(2);
+	OK(enroll(chain[0], 1));
+	enrollments_free(table);
+	record = takeover_state_next(takeover_state, TAKEOVER_STATE_ENROLLMENTS,
+				     &slot);
+	record->identity++;
+	table = enrollments_new(takeover_state);
+	assert_int_equal(locks_of(chain[1]), 0);
+}
+
+static void
+a_caller_that_exits_during_its_enrollment_holds_nothing(void **state)
+{
+	int error = ESRCH;
+
+	(void)state;
+	victim = 0;
+	for (unsigned at = 1; error != 0; at++) {
+		start_chain(1);
+		fatal_read = reads + at;
+		error = enroll(chain[0], 1);
+		assert_true(error == 0 || (error == ESRCH && chain[0] == 0));
+		assert_int_equal(holding_use(HOLDING_ENROLLMENTS).total,
+				 error == 0);
+		assert_int_equal(enrollments_has(table, 1), error == 0);
+	}
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -295,6 +352,9 @@ int main(void)
 		TEST(a_user_cannot_take_all_enrollments),
 		TEST(a_daemon_with_few_descriptors_takes_fewer),
 		TEST(the_next_daemon_has_the_enrollments_that_have_not_ended),
+		TEST(a_process_that_cannot_be_identified_stays_enrolled),
+		TEST(another_process_with_the_same_number_is_not_enrolled),
+		TEST(a_caller_that_exits_during_its_enrollment_holds_nothing),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
