@@ -327,6 +327,17 @@ static void an_expiry_can_be_brought_forward(void **state)
 	stop(m);
 }
 
+static void a_request_after_the_stop_goes_on_at_once(void **state)
+{
+	struct drop_waiter r = {0};
+
+	stop(*state);
+	add_request(*state, 7, 1, &r);
+
+	assert_int_equal(kernel.count, 0);
+	assert_int_equal(kernel.went_on, 1);
+}
+
 #define NOTIFY_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -340,6 +351,7 @@ int main(void)
 		NOTIFY_TEST(a_change_invalidates_only_open_files),
 		NOTIFY_TEST(pages_expire_in_their_time),
 		NOTIFY_TEST(an_expiry_can_be_brought_forward),
+		NOTIFY_TEST(a_request_after_the_stop_goes_on_at_once),
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/cache/invalidate_queue",

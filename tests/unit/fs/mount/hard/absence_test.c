@@ -5,15 +5,19 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
 #include "base/mem.h"
+#include "fs/mount/handle/database_memory.h"
 #include "fs/mount/hard/absence.h"
+#include "fs/mount/kernel/kernel_format.h"
 #include "fs/mount/saved/kernel_request.h"
 
 struct request {
@@ -35,6 +39,7 @@ static int set_up(void **state)
 	daemons = takeover_state_create();
 	holders = takeover_state_open(dup(takeover_state_fd(daemons)));
 	head = takeover_state_head(holders);
+	database_memory_set_limits();
 	device = open("/dev/null", O_WRONLY);
 	return 0;
 }
@@ -225,6 +230,91 @@ static void a_daemon_that_has_left_changes_no_record(void **state)
 	assert_int_equal(WHEN_THE_UNANSWERED_FAIL(), 1);
 }
 
+/* --- The memory of databases (AB6) ---------------------------------------- */
+
+enum { INO = 7 };
+
+/* Write a page of 'x' back, and return the error of the only reply. */
+static int WHEN_WRITTEN_BACK(uint64_t ino, uint64_t offset)
+{
+	struct {
+		struct fuse_in_header header;
+		struct fuse_write_in in;
+		char page[PAGE_BYTES];
+	} r = {.header = {sizeof r, FUSE_WRITE, .unique = 2, .nodeid = ino},
+	       .in = {3, offset, PAGE_BYTES, .write_flags = FUSE_WRITE_CACHE}};
+	struct {
+		struct fuse_out_header header;
+		struct fuse_write_out out;
+	} replies[2] = {0};
+	struct bytes request = bytes_of(&r, sizeof r);
+	ssize_t size;
+	int ends[2];
+
+	memset(r.page, 'x', sizeof r.page);
+	assert_int_equal(pipe2(ends, O_NONBLOCK), 0);
+	assert_int_equal(dup2(ends[1], device), device);
+	absence_answer(absence, pending_begin(holders, request), request,
+		       ETIMEDOUT, false);
+	size = read(ends[0], replies, sizeof replies);
+	close(ends[0]);
+	close(ends[1]);
+	assert_int_equal(size, replies->header.len);
+	assert_int_equal(replies->header.unique, 2);
+	assert_int_equal(replies->out.size,
+			 replies->header.error == 0 ? PAGE_BYTES : 0);
+	return -replies->header.error;
+}
+
+static void the_next_daemon_finds_the_memory_that_was_written_back(void **state)
+{
+	struct database_memory *old = database_memory_new(daemons, INO, 0),
+			       *next;
+	struct buffer content = {0};
+	uint32_t slot = 0;
+	uint64_t ino;
+
+	(void)state;
+	takeover_state_freeze(daemons);
+	database_memory_free(old);
+	WHEN_THE_DAEMON_IS_GONE();
+	assert_int_equal(WHEN_WRITTEN_BACK(INO, PAGE_BYTES), 0);
+	assert_false(head->has_failed_requests || head->must_end_session);
+	assert_int_equal(record_count(), 0);
+	assert_int_equal(WHEN_WRITTEN_BACK(INO + 1, 0), ETIMEDOUT);
+	assert_int_equal(WHEN_WRITTEN_BACK(INO, DATABASE_MEMORY_BYTES),
+			 ETIMEDOUT);
+
+	next = database_memory_restore(holders, &slot, &ino);
+	buffer_printf(&content, "tree");
+	database_memory_read(next, PAGE_BYTES - 2, &content);
+	assert_string_equal(buffer_text(&content), "trxx");
+	database_memory_free(next);
+	buffer_deinit(&content);
+}
+
+/* The limit lies below all that is written into the takeover state with pwrite(2). */
+static void a_loss_that_cannot_be_recorded_costs_the_session(void **state)
+{
+	struct database_memory *memory = database_memory_new(daemons, INO, 0);
+	struct rlimit limit;
+	int error;
+
+	(void)state;
+	head->is_hard = head->tells_lost_stores = true;
+	WHEN_THE_DAEMON_IS_GONE();
+	(void)signal(SIGXFSZ, SIG_IGN);
+	assert_int_equal(getrlimit(RLIMIT_FSIZE, &limit), 0);
+	assert_int_equal(setrlimit(RLIMIT_FSIZE,
+				   &(struct rlimit){1 << 28, limit.rlim_max}),
+			 0);
+	error = WHEN_WRITTEN_BACK(INO, 0);
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &limit), 0);
+	assert_int_equal(error, ETIMEDOUT);
+	assert_true(head->must_end_session);
+	database_memory_free(memory);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -237,6 +327,8 @@ int main(void)
 		TEST(only_some_failures_cost_the_session),
 		TEST(a_lost_write_back_costs_a_hard_mount_no_locks),
 		TEST(a_daemon_that_has_left_changes_no_record),
+		TEST(the_next_daemon_finds_the_memory_that_was_written_back),
+		TEST(a_loss_that_cannot_be_recorded_costs_the_session),
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/hard/absence", tests, NULL,

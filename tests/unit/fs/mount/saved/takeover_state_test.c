@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: another process finds each record of the takeover state whole,
  * wherever its writer was killed. */
+#include <errno.h>
 #include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -8,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -195,6 +197,57 @@ static void a_killed_writer_leaves_a_whole_record(void **state)
 	}
 }
 
+static void an_optional_record_waits_for_a_slot_uncounted(void **state)
+{
+	uint32_t slot = 0;
+
+	(void)state;
+	for (int i = 0; i < 65536; i++) {
+		(void)add("a", bytes_of_text(""));
+	}
+	takeover_state_put_if_room(takeover_state, TAKEOVER_STATE_TEXTS, &slot,
+				   bytes_of("b", 2));
+	assert_int_equal(takeover_state_head(takeover_state)->unrecorded, 0);
+	takeover_state_remove(takeover_state, TAKEOVER_STATE_TEXTS, 5);
+	takeover_state_put_if_room(takeover_state, TAKEOVER_STATE_TEXTS, &slot,
+				   bytes_of("b", 2));
+	assert_int_equal(slot, 5);
+}
+
+static void a_record_is_not_stored_without_its_attachment(void **state)
+{
+	static uint8_t too_large[2 * LIMIT_WRITE_BYTES + 1];
+	uint32_t slot = 0;
+
+	(void)state;
+	(void)add("a", bytes_of(too_large, sizeof too_large));
+	assert_int_equal(takeover_state_head(takeover_state)->unrecorded, 1);
+	assert_null(takeover_state_next(takeover_state, TAKEOVER_STATE_TEXTS,
+					&slot));
+	assert_int_equal(add("b", bytes_of_text("")), 1);
+}
+
+static int error_under_limit(unsigned resource)
+{
+	struct rlimit limit;
+	int error;
+
+	assert_int_equal(getrlimit(resource, &limit), 0);
+	assert_int_equal(setrlimit(resource,
+				   &(struct rlimit){1 << 28, limit.rlim_max}),
+			 0);
+	error = takeover_state_create() == NULL ? errno : 0;
+	assert_int_equal(setrlimit(resource, &limit), 0);
+	return error;
+}
+
+static void resource_limits_refuse_a_new_state(void **state)
+{
+	(void)state;
+	assert_int_equal(error_under_limit(RLIMIT_FSIZE), EFBIG);
+	assert_int_equal(error_under_limit(RLIMIT_AS), ENOMEM);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -206,6 +259,9 @@ int main(void)
 		TEST(another_format_is_refused),
 		TEST(a_released_state_gets_the_later_tables),
 		TEST(a_killed_writer_leaves_a_whole_record),
+		TEST(an_optional_record_waits_for_a_slot_uncounted),
+		TEST(a_record_is_not_stored_without_its_attachment),
+		TEST(resource_limits_refuse_a_new_state),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
