@@ -7,7 +7,8 @@ import signal
 import struct
 from contextlib import closing
 
-from inotify_client import AT_FDCWD, HERE, LIBC, PID, Watch, daemon, lagging, run, run_cases
+from inotify_client import (AT_FDCWD, HERE, LIBC, PID, Watch, daemon, error_of, lagging, run,
+                            run_cases)
 from takeover_client import PATIENCE_SECONDS, expect, wait_for
 
 CLASS_CONTENT, REPORT_FID = 0x4, 0x200
@@ -55,13 +56,28 @@ def a_scanner_reads_what_was_written(here, there):
                 pass
 
 
+def set_and_delete(here, there):
+    with lagging(here):
+        run(os.environ["RAFTFSCTL"], HERE, "set", f"/{here.name}/f", "gone")
+        (there / "f").unlink()
+
+
 def a_deleted_file_is_scanned_as_empty(here, there):
     with closing(Scanner()) as scanner:
         expect("mark", scanner.mark(MARK_INODE, CLOSE_WRITE, here), True)
-        with lagging(here):
-            run(os.environ["RAFTFSCTL"], HERE, "set", f"/{here.name}/f", "gone")
-            (there / "f").unlink()
+        set_and_delete(here, there)
         expect("content", scanner.scan(), b"")
+
+
+def the_empty_file_has_no_attributes_and_cannot_be_changed(here, there):
+    with closing(Scanner()) as scanner:
+        expect("mark", scanner.mark(MARK_INODE, CLOSE_WRITE, here), True)
+        set_and_delete(here, there)
+        fd = EVENT.unpack(scanner.read(EVENT.size))[5]
+        expect("getxattr", error_of(os.getxattr, fd, "user.a"), "ENODATA")
+        expect("write", error_of(os.write, fd, b"x"), "ESTALE")
+        expect("chmod", error_of(os.fchmod, fd, 0o600), "ESTALE")
+        os.close(fd)
 
 
 def a_watcher_hears_whatever_a_scanner_answers(here, there):
@@ -109,5 +125,6 @@ if Scanner().fd < 0:
     print("skipped: fanotify is not available")
 else:
     run_cases([a_scanner_reads_what_was_written, a_deleted_file_is_scanned_as_empty,
+               the_empty_file_has_no_attributes_and_cannot_be_changed,
                a_watcher_hears_whatever_a_scanner_answers, a_handle_opens_what_was_written],
               long=[a_silent_scanner_does_not_prevent_a_stop])

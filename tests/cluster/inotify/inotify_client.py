@@ -6,6 +6,7 @@ is watched, and THERE it is changed. PID is the process that the script has star
 for HERE. ONLY=NAME runs one case.
 """
 import ctypes
+import errno
 import os
 import re
 import select
@@ -57,6 +58,14 @@ class Watch:
         name = f"mark-{time.monotonic_ns()}"
         (there / name).symlink_to("nowhere")
         return list(self.until(f"CREATE {name}"))
+
+
+def error_of(call, *arguments):
+    try:
+        call(*arguments)
+    except OSError as error:
+        return errno.errorcode[error.errno]
+    return "none"
 
 
 def run(*command):

@@ -1,24 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cases of inotify_faults.sh. HERE is the leader. After the arguments of inotify_client.py
 come the process ids of the daemons of THERE and of the third node."""
-import errno
 import os
 import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 
-from inotify_client import Watch, run_cases, stopped
+from inotify_client import PID, Watch, child_of, error_of, run_cases, stopped
 from takeover_client import create, expect, wait_for
 
 THERE_DAEMON, THIRD_DAEMON = int(sys.argv[4]), int(sys.argv[5])
-
-
-def error_of(call, *arguments):
-    try:
-        call(*arguments)
-    except OSError as error:
-        return errno.errorcode[error.errno]
-    return "none"
 
 
 def a_failed_call_raises_its_event_when_it_takes_effect(here, there):
@@ -47,6 +39,24 @@ def a_failed_call_raises_its_event_when_it_takes_effect(here, there):
         missing.discard(event)
 
 
+def an_event_waits_for_the_end_of_an_outage(here, there):
+    """With strict reads, the injector's calls need a quorum, and time out like ours."""
+    def times_out():
+        return error_of(os.fstat, fd) == "ETIMEDOUT"
+
+    os.mknod(here / "f")
+    fd, watch = os.open(here / "f", os.O_PATH), Watch(here)
+    watch.rest(there)
+    with ExitStack() as outage:
+        with stopped(child_of(PID, "raftfs-inotify")):
+            (there / "f").chmod(0o600)
+            expect("mode", os.fstat(fd).st_mode, 0o100600)
+            outage.enter_context(stopped(THERE_DAEMON, THIRD_DAEMON))
+            wait_for("the quorum is lost", times_out)
+        expect("further calls time out", (times_out(), times_out()), (True, True))
+    watch.sees("ATTRIB f")
+
+
 def the_end_of_a_session_closes_its_files(here, there):
     for name in "read", "written":
         os.mknod(there / name)  # this leaves no close to be recorded
@@ -62,4 +72,4 @@ def the_end_of_a_session_closes_its_files(here, there):
 
 
 run_cases([a_failed_call_raises_its_event_when_it_takes_effect,
-           the_end_of_a_session_closes_its_files])
+           an_event_waits_for_the_end_of_an_outage, the_end_of_a_session_closes_its_files])

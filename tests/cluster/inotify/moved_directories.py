@@ -92,6 +92,25 @@ def a_new_watch_still_hears_the_rename(here, there):
     os.close(fd)
 
 
+def a_path_that_is_too_long_holds_up_no_other_change(here, there):
+    """The journal has no such path, so the renames raise no events."""
+    (here / "a").mkdir()
+    deep, watch = os.open(there, os.O_PATH), Watch(here)
+    held = os.open(here / "a", os.O_PATH)
+    for name in ["x" * 255] * 17:
+        os.mkdir(name, dir_fd=deep)
+        parent, deep = deep, os.open(name, os.O_PATH, dir_fd=deep)
+        os.close(parent)
+    watch.rest(there)
+    os.rename(there / "a", "a", dst_dir_fd=deep)
+    watch.rest(there)
+    os.rename("a", there / "b", src_dir_fd=deep)
+    watch.rest(there)
+    wait_for("it follows back", lambda: path_of(held) == here.resolve() / "b")
+    os.close(held)
+    os.close(deep)
+
+
 def it_follows_after_a_takeover(here, there):
     def move(top):
         shell("mv a c", top)
@@ -103,4 +122,5 @@ def it_follows_after_a_takeover(here, there):
 run_cases([a_working_directory_follows_a_move, it_follows_after_its_old_name_was_used,
            both_sides_of_an_exchange_follow, a_parent_follows_into_its_child,
            a_removed_directory_has_no_path, a_new_watch_still_hears_the_rename,
+           a_path_that_is_too_long_holds_up_no_other_change,
            it_follows_after_a_takeover], long=[a_directory_that_apply_has_replaced_has_no_path])

@@ -50,6 +50,9 @@ command_line() {
 		"${raftfs[@]}" "$where/absent"
 	refused "a mount point that is a file" 'director|directory' \
 		"${raftfs[@]}" "$where/full/file"
+	ln -s loop "$where/loop"
+	refused "a mount point that links to itself" 'mount point.*symbolic links' \
+		"${raftfs[@]}" "$where/loop"
 	refused "a mount point inside the data directory" 'data|inside|within' \
 		"$RAFTFS" -f --data "$where/mnt" "$where/mnt"
 	refused "listening to the world" 'insecure' "${raftfs[@]}" --id n1 \

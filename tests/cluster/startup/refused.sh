@@ -46,6 +46,9 @@ users() { # what only root may do
 		"${as[@]}" 600 "${raftfs[@]}" "$where/home/mnt"
 	refused "a mount point of others" 'no right to mount at' \
 		"${as[@]}" 666 "${raftfs[@]}" "$where/mnt"
+	mkdir -m 700 "$where/private" "$where/private/mnt"
+	refused "a mount point out of reach" 'no rights to reach' \
+		"${as[@]}" 666 "${raftfs[@]}" "$where/private/mnt"
 	refused "devices for a user" "'dev' needs root" \
 		"${as[@]}" 666 "${raftfs[@]}" -o rw,dev "$where/home/mnt"
 	grep -qs '^ *user_allow_other' /etc/fuse.conf || refused "others for a user" \
