@@ -193,6 +193,12 @@ static void answer_all(struct registrar *g, struct registrant *h, int error)
 	}
 }
 
+static void review_later(struct registrar *g)
+{
+	g->needs_review = true;
+	want_tick(g);
+}
+
 /* A directory may have moved while this walks up. Its notification is then still
  * to come, and finds its bit. */
 static void mark_ancestors(struct registrar *g, uint64_t dir)
@@ -203,6 +209,7 @@ static void mark_ancestors(struct registrar *g, uint64_t dir)
 		g->ancestors[dir % ANCESTOR_BITS / 8] |=
 			(uint8_t)(1U << dir % 8);
 		if (fs_parent(state, dir, &dir) != 0) {
+			review_later(g);
 			return;
 		}
 	}
@@ -367,8 +374,7 @@ static void take_notification(struct registrar *g,
 	}
 	if (n->kind == FS_NOTIFICATION_ENTRY && !g->needs_review &&
 	    may_be_ancestor(g, n->ino)) {
-		g->needs_review = true;
-		want_tick(g);
+		review_later(g);
 	}
 }
 

@@ -12,12 +12,14 @@
 #include <cmocka.h>
 
 #include "fs/mount/registrar/registrar.h"
+#include "tests/lib/fakes/failing_batch.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 enum { SESSION = 40, HANDLES = 200, IN_FLIGHT_MAX = 64, UNANSWERED = -1 };
 
 static struct {
 	struct tree_fixture tree;
+	struct failing_batch reads; /* of the registrar */
 	struct registrar *registrar;
 	uint64_t dir;
 	bool is_closed[HANDLES];
@@ -52,7 +54,7 @@ uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 struct kv_reader *kv_newest(struct kv *kv)
 {
 	(void)kv;
-	return fixture_reader(k);
+	return &node.reads.batch.reader;
 }
 
 uint64_t kv_session(struct kv *kv)
@@ -202,6 +204,7 @@ static int set_up(void **state)
 	(void)state;
 	memset(&node, 0, sizeof node);
 	fixture_open(k);
+	failing_batch_init_reader(&node.reads, &k->store->reader);
 	k->level = FS_LEVEL_CONDITIONS;
 	k->session = SESSION;
 	node.dir = GIVEN_DIR(k, GIVEN_DIR(k, FS_ROOT, "services"), "web");
@@ -374,6 +377,60 @@ static void a_signal_or_a_stop_ends_a_wait(void **state)
 	start();
 }
 
+/* --- Failed reads --------------------------------------------------------- */
+
+static void fail_each_read_of(void (*story)(void))
+{
+	unsigned nth = 0;
+
+	do {
+		(void)tear_down(NULL);
+		(void)set_up(NULL);
+		node.reads.nth = node.reads.calls + ++nth;
+		story();
+	} while (node.reads.calls >= node.reads.nth);
+	assert_true(nth > 3);
+}
+
+static void close_two_registrants(void)
+{
+	apply_registration(1);
+	load_snapshot();
+	GIVEN_REGISTERED(2);
+	release(1);
+	release(2);
+	while (node.is_tick_due || node.proposal_count > 0) {
+		tick();
+		answer_all(0);
+	}
+	assert_int_equal(file_count(), 0);
+}
+
+static void a_failed_read_leaves_no_file_behind(void **state)
+{
+	(void)state;
+	fail_each_read_of(close_two_registrants);
+}
+
+static void move_an_ancestor_during_a_wait(void)
+{
+	GIVEN_REGISTERED(1);
+	(void)wait_for(1);
+	tick();
+	assert_int_not_equal(node.answer, 0);
+	assert_int_equal(
+		fixture_rename(k, FS_ROOT, "services", FS_ROOT, "x", 0), 0);
+	notify();
+	tick();
+	assert_true(node.answer == 0 || node.answer == EIO);
+}
+
+static void a_failed_read_hides_no_move_from_a_wait(void **state)
+{
+	(void)state;
+	fail_each_read_of(move_an_ancestor_during_a_wait);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -387,6 +444,8 @@ int main(void)
 		TEST(other_changes_cost_a_wait_nothing),
 		TEST(a_wait_ends_when_the_file_loses_its_path),
 		TEST(a_signal_or_a_stop_ends_a_wait),
+		TEST(a_failed_read_leaves_no_file_behind),
+		TEST(a_failed_read_hides_no_move_from_a_wait),
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/registrar/registrar",
