@@ -119,6 +119,9 @@ void kv_give_up_session(struct kv *kv)
 bool kv_settle(struct kv *kv, struct kv_saved_result *saved_result)
 {
 	(void)kv;
+	if (node.cannot_settle) {
+		return false;
+	}
 	saved_result->outcome = (uint32_t)saved_result->number;
 	return true;
 }
@@ -132,13 +135,20 @@ struct kv_reader *kv_newest(struct kv *kv)
 struct kv_view *kv_view_open(struct kv *kv)
 {
 	(void)kv;
-	return node.fixture.store->ops->view(node.fixture.store);
+	CHECK(node.views.below == NULL);
+	node.views.below =
+		&node.fixture.store->ops->view(node.fixture.store)->reader;
+	return CONTAINER_OF(&node.views.batch.reader, struct kv_view, reader);
 }
 
 void kv_view_close(struct kv *kv, struct kv_view *view)
 {
 	(void)kv;
-	node.fixture.store->ops->view_close(node.fixture.store, view);
+	(void)view;
+	node.fixture.store->ops->view_close(
+		node.fixture.store,
+		CONTAINER_OF(node.views.below, struct kv_view, reader));
+	node.views.below = NULL;
 }
 
 uint32_t kv_level(struct kv *kv)
@@ -336,6 +346,7 @@ int set_up(void **state)
 	(void)state;
 	fixture_open(&node.fixture);
 	node.fixture.level = FS_LEVEL_POSIX;
+	failing_batch_init_reader(&node.views, NULL);
 	node.now_ms = 1;
 	node.session = 10;
 	node.closed = 0;

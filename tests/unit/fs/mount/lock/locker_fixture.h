@@ -5,6 +5,7 @@
 #define TESTS_UNIT_FS_MOUNT_LOCK_LOCKER_FIXTURE_H
 
 #include "fs/mount/lock/locker.h"
+#include "tests/lib/fakes/failing_batch.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 enum { INO = 7, TIMEOUT_MS = 5000, UNANSWERED = -1, OTHER_SESSION = 1 };
@@ -31,7 +32,9 @@ struct test_node {
 	bool is_no_database; /* the calls lack fences_process */
 	uint32_t lost_pid;   /* of the last locker_config.lost() */
 	uint32_t overtaken_pid;
-	uint32_t lock_flags; /* of the calls */
+	uint32_t lock_flags;	    /* of the calls */
+	bool cannot_settle;	    /* kv_settle() */
+	struct failing_batch views; /* all of them read through it */
 	kv_notified on_notification;
 	/* The proposal in progress. */
 	struct buffer operation;

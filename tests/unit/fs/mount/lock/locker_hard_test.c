@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "kv/apply/record.h"
 #include "tests/unit/fs/mount/lock/locker_fixture.h"
 
 static struct {
@@ -18,11 +19,19 @@ static struct {
 	int patience;
 	int answer;
 	struct kv_saved_result saved_result;
+	void (*meanwhile)(
+		void); /* what another thread does during the next judgement */
 } change;
 
 static bool change_has_lost(void *context)
 {
+	void (*meanwhile)(void) = change.meanwhile;
+
 	(void)context;
+	change.meanwhile = NULL;
+	if (meanwhile != NULL) {
+		meanwhile();
+	}
 	return locker_process_has_lost(node.locker, 1, change.began_ms);
 }
 
@@ -748,6 +757,185 @@ locks_survive_a_session_that_ends_before_the_node_knows(void **state)
 	assert_int_equal(locker_sound_session(node.locker), node.session);
 }
 
+/* --- Reclaims that go wrong ------------------------------------------------ */
+
+static void forget_session(uint64_t session)
+{
+	struct record_key key = record_kept_session(session);
+
+	node.fixture.batch =
+		node.fixture.store->ops->begin(node.fixture.store, NULL, NULL);
+	kv_remove(node.fixture.batch, record_bytes(&key));
+	fixture_commit(&node.fixture);
+}
+
+static void a_forgotten_session_fences_unless_all_was_unlocked(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	for (int is_part = 0; is_part <= 1; is_part++) {
+		GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
+		begin_outage();
+		unlock_in_outage(0, is_part ? 8 : FS_LOCK_END);
+		forget_session(node.session - 1);
+		assert_int_equal(change_after_outage(),
+				 is_part ? STATUS_IO : 0);
+	}
+}
+
+/* Return false if the reclaim has fewer reads. */
+static bool reclaim_with_failing_read(unsigned nth, bool is_defeated)
+{
+	int answer;
+
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	begin_outage();
+	if (is_defeated) {
+		assert_int_equal(other_node_uses(FS_EXCLUSIVE, 0, 0), 0);
+	}
+	node.views.nth = node.views.calls + nth;
+	answer = change_after_outage();
+	assert_true(answer == STATUS_IO || (answer == 0 && !is_defeated));
+	assert_int_equal(other_node(FS_EXCLUSIVE), answer == 0 ? EAGAIN : 0);
+	return node.views.calls >= node.views.nth;
+}
+
+static void a_failed_read_lets_no_change_land_without_its_lock(void **state)
+{
+	for (int is_defeated = 0; is_defeated <= 1; is_defeated++) {
+		bool has_failed = true;
+
+		for (unsigned nth = 1; has_failed; nth++) {
+			has_failed =
+				reclaim_with_failing_read(nth, is_defeated);
+			assert_true(has_failed || nth > 3);
+			(void)tear_down(state);
+			(void)set_up(state);
+		}
+	}
+}
+
+static void a_failed_read_allows_no_local_grant(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	GIVEN_NODE_LOCK(1);
+	node.views.nth = node.views.calls + 1;
+	set_bytes(&a, 1, FS_EXCLUSIVE, 120, 120);
+	assert_int_equal(a.answer, UNANSWERED);
+	commit();
+	assert_int_equal(a.answer, 0);
+}
+
+static void a_refused_reclaim_is_not_repeated_unchanged(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	begin_outage();
+	end_outage();
+	buffer_reset(&node.fixture.encoded_result);
+	fs_result_encode(&(struct fs_result){.error = ENOLCK},
+			 &node.fixture.encoded_result);
+	answer_proposal(0);
+	assert_int_equal(change_after_outage(), STATUS_IO);
+	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
+}
+
+static void a_lock_that_is_lost_during_its_reclaim_is_freed(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	begin_outage();
+	end_outage();
+	locker_set_hard(node.locker, false);
+	commit_reclaim();
+	commit_all();
+	assert_true(locker_has_lost(node.locker, INO, 1));
+	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
+}
+
+static void a_mount_that_has_become_soft_reclaims_nothing(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	propose_change(false);
+	locker_set_hard(node.locker, false);
+	begin_outage();
+	end_outage();
+	assert_true(node.done == NULL);
+	assert_int_equal(change.answer, STATUS_IO);
+}
+
+static void a_fence_is_lost_with_any_lock_of_its_process(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	locker_lose(node.locker, INO);
+	commit();
+	set(&b, FS_EXCLUSIVE, false);
+	commit();
+	locker_set_fence(node.locker, INO - 1, 5, 10, 1);
+	begin_outage();
+	end_outage();
+	commit_all();
+	assert_true(locker_has_lost(node.locker, INO - 1, 5));
+}
+
+/* --- Races with a change --------------------------------------------------- */
+
+static void close_the_file(void)
+{
+	node.now_ms++;
+	locker_release(node.locker, INO, 1);
+	commit_all();
+}
+
+static void a_close_during_the_judgement_hides_no_loss(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	locker_lose(node.locker, INO);
+	commit();
+	locker_set_fence(node.locker, INO, 5, 10, 2); /* of another process */
+	change.meanwhile = close_the_file;
+	propose_change(false);
+	assert_int_equal(change.answer, STATUS_IO);
+	commit_all();
+	assert_false(locker_has_losses(node.locker));
+}
+
+static void stop_the_locker(void)
+{
+	locker_stop(node.locker);
+}
+
+static void a_stop_leaves_no_change_unanswered(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	change.meanwhile = stop_the_locker;
+	propose_change(false);
+	assert_int_equal(change.answer, STATUS_INTERRUPTED);
+	propose_change(false);
+	assert_int_equal(change.answer, STATUS_ENDED);
+}
+
+static void an_inherited_change_waits_until_its_outcome_is_known(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
+	change.saved_result = (struct kv_saved_result){.number = KV_APPLIED,
+						       .outcome = KV_UNKNOWN};
+	node.cannot_settle = true;
+	propose_change(true);
+	pass(20);
+	node.cannot_settle = false;
+	assert_int_equal(change.answer, INT_MAX);
+	pass(20);
+	assert_int_equal(change.answer, 0);
+	assert_true(node.done == NULL);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -786,6 +974,16 @@ int main(void)
 		TEST(a_local_grant_defeats_the_dormant_lock_of_another_node),
 		TEST(a_test_finds_a_lock_that_is_coming_back),
 		TEST(locks_survive_a_session_that_ends_before_the_node_knows),
+		TEST(a_forgotten_session_fences_unless_all_was_unlocked),
+		TEST(a_failed_read_lets_no_change_land_without_its_lock),
+		TEST(a_failed_read_allows_no_local_grant),
+		TEST(a_refused_reclaim_is_not_repeated_unchanged),
+		TEST(a_lock_that_is_lost_during_its_reclaim_is_freed),
+		TEST(a_mount_that_has_become_soft_reclaims_nothing),
+		TEST(a_fence_is_lost_with_any_lock_of_its_process),
+		TEST(a_close_during_the_judgement_hides_no_loss),
+		TEST(a_stop_leaves_no_change_unanswered),
+		TEST(an_inherited_change_waits_until_its_outcome_is_known),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

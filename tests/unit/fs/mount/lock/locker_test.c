@@ -356,6 +356,20 @@ static void an_unlock_ends_no_loss_of_other_programs(void **state)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 10);
 }
 
+static void a_request_with_an_unreadable_result_is_withdrawn(void **state)
+{
+	(void)state;
+	set(&a, FS_EXCLUSIVE, false);
+	apply_proposal();
+	buffer_reset(&node.fixture.encoded_result);
+	buffer_append(&node.fixture.encoded_result, "\xff", 1);
+	answer_proposal(0);
+	assert_int_equal(a.answer, ETIMEDOUT);
+	pass(20);
+	commit();
+	THEN_NO_LOCK_IS_LEFT();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -382,6 +396,7 @@ int main(void)
 		TEST(the_next_daemon_repeats_an_answered_unlock),
 		TEST(the_next_daemon_withdraws_a_failed_request),
 		TEST(the_next_daemon_frees_the_locks_of_a_closed_file),
+		TEST(a_request_with_an_unreadable_result_is_withdrawn),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
