@@ -94,6 +94,14 @@ static int newer(struct log *log, const char *name, uint64_t at)
 	return STATUS_VERSION;
 }
 
+/* EIO means that a sector is gone, which is damage. */
+static int read_failed(struct recovery *r, int rc)
+{
+	return rc == STATUS_IO && errno == EIO
+		       ? damage(r->log, r->name, 0, strerror(EIO))
+		       : log_trouble(r->log, rc, r->name, "read");
+}
+
 /* --- Finding the files ---------------------------------------------------- */
 
 /* The newest segment says which segments count: those since the last reset. If
@@ -109,12 +117,14 @@ static int find_begin(struct recovery *r)
 
 	segment_name(found->numbers[found->count - 1], r->name);
 	rc = disk->ops->open(disk, r->name, false, &file);
-	if (rc == 0) {
-		rc = disk->ops->read(file, 0, block, sizeof block);
-		disk->ops->close(file);
-	}
-	if (rc != 0 && rc != STATUS_SHORT) {
+	if (rc != 0) {
 		return log_trouble(r->log, rc, r->name, "read");
+	}
+	errno = 0;
+	rc = disk->ops->read(file, 0, block, sizeof block);
+	disk->ops->close(file);
+	if (rc != 0 && rc != STATUS_SHORT) {
+		return read_failed(r, rc);
 	}
 	if (rc == 0) {
 		rc = segment_decode(block, &h);
@@ -216,10 +226,7 @@ static int load(struct recovery *r, bool is_newest)
 	}
 	errno = 0;
 	rc = disk->ops->read(r->file, 0, r->bytes, size);
-	if (rc == STATUS_IO && errno == EIO) { /* a sector is gone */
-		return damage(r->log, r->name, 0, strerror(EIO));
-	}
-	return rc == 0 ? 0 : log_trouble(r->log, rc, r->name, "read");
+	return rc == 0 ? 0 : read_failed(r, rc);
 }
 
 static bool header_continues(const struct log *log,

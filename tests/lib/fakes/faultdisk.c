@@ -27,6 +27,9 @@ struct faultdisk {
 	unsigned calls;
 	unsigned fail_at; /* number of the call that fails; 0: none */
 	unsigned dark_at;
+	unsigned queries_to_failure; /* 0: none fails */
+	const struct inode *unreadable;
+	uint64_t unreadable_at;
 	int fail_status;
 	bool is_dark;
 	uint64_t limit;
@@ -113,6 +116,20 @@ static int count(struct faultdisk *f, bool *in_part)
 	return 0;
 }
 
+/* Count a call that changes nothing. The mutex is not held. */
+static bool query_fails(struct faultdisk *f)
+{
+	bool fails;
+
+	pthread_mutex_lock(&f->mutex);
+	fails = f->queries_to_failure > 0 && --f->queries_to_failure == 0;
+	pthread_mutex_unlock(&f->mutex);
+	if (fails) {
+		errno = ENOMEM;
+	}
+	return fails;
+}
+
 static struct faultdisk *of(struct disk *d)
 {
 	return CONTAINER_OF(d, struct faultdisk, disk);
@@ -143,6 +160,9 @@ static int op_open(struct disk *d, const char *name, bool is_new,
 	struct name *found;
 	int rc = 0;
 
+	if (!is_new && query_fails(f)) {
+		return STATUS_IO;
+	}
 	pthread_mutex_lock(&f->mutex);
 	if (is_new) {
 		rc = create(f, name, &inode);
@@ -194,6 +214,9 @@ static void op_close(struct disk_file *file)
 
 static int op_size(struct disk_file *file, uint64_t *size)
 {
+	if (query_fails(file->f)) {
+		return STATUS_IO;
+	}
 	pthread_mutex_lock(&file->f->mutex);
 	*size = file->inode->now.size;
 	pthread_mutex_unlock(&file->f->mutex);
@@ -217,10 +240,17 @@ static int op_read(struct disk_file *file, uint64_t at, void *data, size_t size)
 	const struct content *now = &file->inode->now;
 	int rc = 0;
 
+	if (query_fails(file->f)) {
+		return STATUS_IO;
+	}
 	pthread_mutex_lock(&file->f->mutex);
 	wait_while_held(file->f, &file->f->hold_reads, file->inode);
 	if (at > now->size || size > now->size - at) {
 		rc = STATUS_SHORT;
+	} else if (file->inode == file->f->unreadable &&
+		   at <= file->f->unreadable_at &&
+		   file->f->unreadable_at < at + size) {
+		rc = broken(STATUS_IO);
 	} else if (size > 0) {
 		memcpy(data, now->data + at, size);
 	}
@@ -370,6 +400,9 @@ static int op_list(struct disk *d,
 {
 	struct faultdisk *f = of(d);
 
+	if (query_fails(f)) {
+		return STATUS_IO;
+	}
 	pthread_mutex_lock(&f->mutex);
 	for (size_t i = 0; i < f->now.count; i++) {
 		visit(context, f->now.items[i].text);
@@ -499,6 +532,17 @@ void faultdisk_fail(struct faultdisk *f, unsigned nth, int status)
 	pthread_mutex_unlock(&f->mutex);
 }
 
+bool faultdisk_fail_query(struct faultdisk *f, unsigned nth)
+{
+	bool was_pending;
+
+	pthread_mutex_lock(&f->mutex);
+	was_pending = f->queries_to_failure > 0;
+	f->queries_to_failure = nth;
+	pthread_mutex_unlock(&f->mutex);
+	return was_pending;
+}
+
 void faultdisk_cut_power(struct faultdisk *f, unsigned nth)
 {
 	pthread_mutex_lock(&f->mutex);
@@ -597,6 +641,14 @@ void faultdisk_flip(struct faultdisk *f, const char *name, uint64_t at,
 	CHECK(at < inode->now.size);
 	inode->now.data[at] ^= mask;
 	inode->durable.data[at] ^= mask;
+	pthread_mutex_unlock(&f->mutex);
+}
+
+void faultdisk_bad_sector(struct faultdisk *f, const char *name, uint64_t at)
+{
+	pthread_mutex_lock(&f->mutex);
+	f->unreadable = inode_of(f, name);
+	f->unreadable_at = at;
 	pthread_mutex_unlock(&f->mutex);
 }
 

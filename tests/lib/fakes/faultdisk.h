@@ -29,6 +29,9 @@ struct disk *faultdisk_disk(struct faultdisk *f);
  * data may never become durable, although reads return it and later syncs
  * succeed. */
 void faultdisk_fail(struct faultdisk *f, unsigned nth, int status);
+/* The same for the calls that change nothing: open, size, read and list. It fails
+ * with STATUS_IO and ENOMEM. Return whether an earlier one was still pending. */
+bool faultdisk_fail_query(struct faultdisk *f, unsigned nth);
 /* Cut the power during the nth counted call from now (0: never). That call may
  * take effect in part, and later calls have no effect. All of them return
  * STATUS_IO until faultdisk_crash(). */
@@ -63,6 +66,8 @@ void faultdisk_direct(struct faultdisk *f, enum faultdisk_direct direct);
 /* Flip the bits of mask in one byte of a file, at once and durably. */
 void faultdisk_flip(struct faultdisk *f, const char *name, uint64_t at,
 		    uint8_t mask);
+/* From now on, reads that include this byte fail with EIO, and no others. */
+void faultdisk_bad_sector(struct faultdisk *f, const char *name, uint64_t at);
 /* Write these bytes into a file, now and durably. No call is counted. */
 void faultdisk_overwrite(struct faultdisk *f, const char *name, uint64_t at,
 			 const void *data, size_t size);

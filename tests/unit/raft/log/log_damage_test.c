@@ -178,6 +178,46 @@ static void a_record_that_breaks_the_rules_is_named(void **state)
 	assert_damage(f, FIRST, "the commit index is above the last entry");
 }
 
+static void a_bad_sector_is_damage_wherever_it_is(void **state)
+{
+	static const char *const names[] = {FIRST, SECOND};
+	struct fixture *f = *state;
+
+	GIVEN_ENTRIES(f, 4);
+	for (size_t i = 0; i < COUNT_OF(names); i++) {
+		for (uint64_t at = 0; at < LOG_FIXTURE_SEGMENT_BYTES;
+		     at += SEGMENT_SECTOR_BYTES) {
+			faultdisk_bad_sector(f->fixture.disk, names[i], at);
+			assert_damage(f, names[i], "Input/output error");
+		}
+	}
+}
+
+/* A report of damage would make the node discard an intact log. */
+static void a_lack_of_memory_is_not_damage(void **state)
+{
+	struct fixture *f = *state;
+	unsigned nth = 0;
+
+	GIVEN_ENTRIES(f, 4);
+	assert_int_equal(log_prepare(f->fixture.log), 0);
+	do {
+		int rc;
+
+		log_fixture_close(&f->fixture);
+		(void)faultdisk_fail_query(f->fixture.disk, ++nth);
+		rc = log_fixture_open(&f->fixture);
+		if (rc != 0) {
+			assert_int_equal(rc, STATUS_IO);
+			assert_non_null(strstr(log_fixture_problem(&f->fixture),
+					       "Cannot allocate memory"));
+		}
+	} while (!faultdisk_fail_query(f->fixture.disk, 0));
+
+	assert_true(nth > 10);
+	assert_holds(f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -193,6 +233,8 @@ int main(void)
 		LOG_TEST(another_format_is_refused_as_such),
 		LOG_TEST(a_header_that_breaks_the_rules_is_named),
 		LOG_TEST(a_record_that_breaks_the_rules_is_named),
+		LOG_TEST(a_bad_sector_is_damage_wherever_it_is),
+		LOG_TEST(a_lack_of_memory_is_not_damage),
 	};
 
 	return cmocka_run_group_tests_name("raft/log/log: damage", tests, NULL,
