@@ -167,6 +167,7 @@ static void make(struct snap *snap, char *path)
 	snap->making = true;
 	snap->dropped = snap->copy;
 	snap->copy = NULL;
+	snap->is_copy_unreadable = false;
 	mem_free(snap->make_path);
 	snap->make_path = path;
 	snap->make = (struct snap_job){.run = run_make, .done = make_done};
@@ -185,7 +186,8 @@ struct snap_copy *snap_copy_get(struct snap *snap, raft_index withheld, int *rc)
 		*rc = STATUS_CORRUPT;
 		return NULL;
 	}
-	if (copy != NULL && copy->info.pos.index >= n->base &&
+	if (copy != NULL && !snap->is_copy_unreadable &&
+	    copy->info.pos.index >= n->base &&
 	    snap->copy_withheld >= withheld) {
 		snap->copy_users++;
 		return copy;

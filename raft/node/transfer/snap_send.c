@@ -158,7 +158,8 @@ static void read_done(struct snap_job *job, bool ran)
 		return;
 	}
 	if (s->rc != 0) {
-		lose(s, SNAP_AGAIN_MS, disk_status_text(s->rc));
+		s->snap->is_copy_unreadable = true;
+		lose(s, SNAP_AGAIN_MS, status_text(s->rc));
 		return;
 	}
 	s->moved = clock_ms();

@@ -3,6 +3,7 @@
 /* Promise: a leader sends a snapshot no faster than the receiver takes it, and
  * omits data that the receiver has. It keeps working after any answer, valid or
  * not. */
+#include <glob.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -432,6 +433,30 @@ static void nonsense_ends_the_transfer(void **state)
 	assert_true(fixture_await_status(s->leader, has_counted, 1));
 }
 
+/* Otherwise each further attempt would fail in the same place. */
+static void a_copy_that_cannot_be_read_is_made_again(void **state)
+{
+	struct stand_in *s = GIVEN_STAND_IN();
+	char *pattern =
+		mem_printf("%s/snapshot-*/000000.sst", s->leader->directory);
+	glob_t found;
+	(void)state;
+
+	GIVEN_OFFER(s);
+	assert_int_equal(glob(pattern, 0, NULL, &found), 0);
+	assert_int_equal(unlink(found.gl_pathv[0]), 0);
+	globfree(&found);
+	mem_free(pattern);
+	say_have(s, NULL, 0);
+	assert_true(fixture_await_status(s->leader, has_failed, 1));
+	close_accepted_call(&s->snap);
+
+	GIVEN_OFFER(s);
+	say_have(s, NULL, 0);
+
+	assert_true(hears(s, SNAP_CHUNK));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -445,6 +470,7 @@ int main(void)
 		TEST(a_copy_may_take_its_time),
 		TEST(a_refused_offer_is_repeated_later),
 		TEST(nonsense_ends_the_transfer),
+		TEST(a_copy_that_cannot_be_read_is_made_again),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/transfer/snap_send",
