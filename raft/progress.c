@@ -88,9 +88,6 @@ void progress_accept(struct raft_progress *p, raft_index match, raft_index held)
 		p->state = PROGRESS_REPLICATE;
 		p->probing = false;
 	}
-	if (p->next <= p->match) {
-		p->next = p->match + 1;
-	}
 }
 
 /* Does the member refuse the last entry that it had acknowledged? An outdated

@@ -272,17 +272,10 @@ static void perform(struct node *n, const struct raft_action *action)
 static void hold(struct node *n, const struct raft_action *action)
 {
 	struct held_queue *q = &n->held;
-	struct held_action held = {.action = *action};
-	const struct raft_msg *msg = &action->send;
 
-	if (action->kind == RAFT_DO_SEND && has_entries(msg)) {
-		held.count = (size_t)(msg->last - msg->pos.index);
-		if (!entries_gather(n, msg->pos.index, msg->last)) {
-			return;
-		}
-		held.entries = mem_copy(n->scratch.gathered,
-					held.count * sizeof(struct entry *));
-	}
+	/* A leader's term and vote are durable, so its appends never wait
+	 * (node_internal.h, N3). */
+	CHECK(action->kind != RAFT_DO_SEND || !has_entries(&action->send));
 	if (action->kind == RAFT_DO_APPLY) {
 		n->held.apply_count++;
 	}
@@ -292,29 +285,22 @@ static void hold(struct node *n, const struct raft_action *action)
 	}
 	q->at = mem_grow(q->at, &q->capacity, q->head + q->count + 1,
 			 sizeof *q->at);
-	q->at[q->head + q->count++] = held;
+	q->at[q->head + q->count++] = *action;
 }
 
 static void release(struct node *n)
 {
 	struct held_queue *q = &n->held;
-	struct held_action held;
+	struct raft_action held;
 
-	while (q->count > 0 && q->at[q->head].action.after <= n->saved) {
+	while (q->count > 0 && q->at[q->head].after <= n->saved) {
 		held = q->at[q->head];
 		q->head++;
 		q->count--;
-		if (held.entries != NULL) {
-			transmit(n, &held.action.send, held.entries,
-				 held.count);
-			unref_all(held.entries, held.count);
-			mem_free(held.entries);
-			continue;
-		}
-		if (held.action.kind == RAFT_DO_APPLY) {
+		if (held.kind == RAFT_DO_APPLY) {
 			n->held.apply_count--;
 		}
-		perform(n, &held.action);
+		perform(n, &held);
 	}
 	if (q->count == 0) {
 		q->head = 0;
@@ -325,10 +311,6 @@ void driver_deinit(struct node *n)
 {
 	struct held_queue *q = &n->held;
 
-	for (size_t i = q->head; i < q->head + q->count; i++) {
-		unref_all(q->at[i].entries, q->at[i].count);
-		mem_free(q->at[i].entries);
-	}
 	mem_free(q->at);
 	*q = (struct held_queue){0};
 	tail_deinit(&n->tail);

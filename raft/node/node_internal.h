@@ -9,9 +9,8 @@
  *       end of the iteration.
  *   N2  The commit index and the leases are published before the actions of a
  *       step are carried out.
- *   N3  Actions that must wait for a save wait in order. The entries that a
- *       waiting SEND needs are fetched when it is queued, because the log may
- *       change until it is sent.
+ *   N3  Actions that must wait for a save wait in order. None of them sends
+ *       entries, because the log may change while they wait.
  *   N4  Every entry is delivered to the client once, in order, and never more
  *       than LIMIT_UNAPPLIED_BYTES ahead of what the client has applied.
  *

@@ -51,14 +51,8 @@ struct proposal_batch {
 
 /* --- Actions that wait, entries that are delivered ------------------------ */
 
-struct held_action {
-	struct raft_action action;
-	struct entry **entries; /* of a SEND */
-	size_t count;
-};
-
 struct held_queue {
-	struct held_action *at;
+	struct raft_action *at;
 	size_t head, count, capacity;
 	size_t apply_count; /* of the actions that are a RAFT_DO_APPLY */
 };
