@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "raft/log/committed_file.h"
 
-#include "base/log.h"
 #include "raft/log/record_file.h"
 
 static const char FILE_NAME[] = "committed";
@@ -55,18 +54,16 @@ int committed_file_open(struct committed_file *f, struct disk *disk)
 	return rc;
 }
 
-void committed_file_reset(struct committed_file *f)
+int committed_file_reset(struct committed_file *f, struct buffer *problem)
 {
-	int rc = 0;
+	int rc = write_index(f, 0);
 
-	if (f->index > 0) {
-		rc = write_index(f, 0);
-		rc = rc == 0 ? f->disk->ops->sync(f->file) : rc;
-	}
+	rc = rc == 0 ? f->disk->ops->sync(f->file) : rc;
 	if (rc != 0) {
-		log_warn("cannot reset the file %s: %s", FILE_NAME,
-			 disk_status_text(rc));
+		buffer_printf(problem, "cannot reset the file %s: %s",
+			      FILE_NAME, disk_status_text(rc));
 	}
+	return rc;
 }
 
 void committed_file_set(struct committed_file *f, raft_index index)

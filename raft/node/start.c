@@ -46,6 +46,18 @@ static int save_first(struct node *n)
 	return rc;
 }
 
+/* A node that founds or joins a cluster has a commit index only if its directory
+ * was emptied in part. */
+static int save_log_begun(struct node *n, struct buffer *problem)
+{
+	struct committed_file *f = &n->files.committed_file;
+	int rc = f->index > 0 ? committed_file_reset(f, problem) : 0;
+
+	n->identity.log_begun = true;
+	return rc == 0 ? identity_save(n->files.disk, &n->identity, problem)
+		       : rc;
+}
+
 int start_log(struct node *n, struct buffer *problem)
 {
 	struct log_state state;
@@ -75,12 +87,7 @@ int start_log(struct node *n, struct buffer *problem)
 	if (rc != 0) {
 		return rc;
 	}
-	if (!n->identity.log_begun) {
-		committed_file_reset(&n->files.committed_file);
-		n->identity.log_begun = true;
-		rc = identity_save(n->files.disk, &n->identity, problem);
-	}
-	return rc;
+	return n->identity.log_begun ? 0 : save_log_begun(n, problem);
 }
 
 /* --- The core ------------------------------------------------------------- */
@@ -251,9 +258,8 @@ static void join(struct node *n, const struct wire_config *config)
 	wire_encode_config(&record, config);
 	identity_join(&n->identity, buffer_bytes(&record), config);
 	buffer_deinit(&record);
-	rc = identity_save(n->files.disk, &n->identity, &problem);
+	rc = save_log_begun(n, &problem);
 	if (rc == 0) {
-		committed_file_reset(&n->files.committed_file);
 		rc = start_log(n, &problem);
 	}
 	if (rc != 0) {

@@ -110,7 +110,7 @@ static int refuse(struct node *n, struct buffer *problem)
 				       "diverged and may have the only copy of "
 				       "acknowledged writes");
 	} else if (!n->files.vote_file.known &&
-		   n->identity.founding.count > 1) {
+		   (n->identity.founding.count > 1 || node_repairs(n))) {
 		buffer_printf(problem,
 			      "; this node's term and vote are lost too: it "
 			      "cannot be repaired and must be replaced, see "
@@ -182,10 +182,17 @@ static int move_log(struct node *n, const char *directory)
 
 int damage_set_aside(struct node *n, struct buffer *problem)
 {
-	char *directory = aside(n);
-	int rc = directory_make(directory);
+	char *directory;
+	int rc;
 
 	CHECK(n->repair.damage.phase == REPAIR_WANTED && n->log == NULL);
+	/* The vote may have been lost since the request (DM2). */
+	if (!n->files.vote_file.known) {
+		buffer_printf(problem, "%s", n->repair.damage.what);
+		return refuse(n, problem);
+	}
+	directory = aside(n);
+	rc = directory_make(directory);
 	if (rc == STATUS_EXISTS) {
 		rc = 0;
 	}
@@ -216,6 +223,12 @@ int node_cleared(struct node *n, struct buffer *problem)
 	int rc;
 
 	CHECK(next.phase == REPAIR_WANTED);
+	/* The old log may have contradicted the cluster's (restored_machine.h,
+	 * RS5). Its commit index would then cover uncommitted entries. */
+	rc = committed_file_reset(&n->files.committed_file, problem);
+	if (rc != 0) {
+		return rc;
+	}
 	next.phase = REPAIR_BEGUN;
 	rc = damage_save(n->files.disk, &next);
 	if (rc != 0) {

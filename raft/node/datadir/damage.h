@@ -56,7 +56,7 @@ struct node;
 MUST_USE int damage_want(struct node *n, const char *what,
 			 struct buffer *problem);
 /* At open, in phase WANTED: move the log aside. None of its files may be
- * open. */
+ * open. STATUS_CORRUPT: the vote is not known, so nothing is moved (DM2). */
 MUST_USE int damage_set_aside(struct node *n, struct buffer *problem);
 /* At open, during a repair: give the log the term and the vote of the file
  * `promise`. */

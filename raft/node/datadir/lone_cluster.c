@@ -152,10 +152,12 @@ int node_begin_alone(struct node *n, struct raft_pos pos,
 	if (rc == 0 && n->identity.pinned.serial > 0) {
 		rc = encryption_save_key(n, problem);
 	}
+	if (rc == 0) {
+		rc = committed_file_reset(&n->files.committed_file, problem);
+	}
 	if (rc != 0) {
 		return rc;
 	}
-	committed_file_reset(&n->files.committed_file);
 	rc = identity_save(n->files.disk, &n->identity, problem);
 	return rc == 0 ? forget_others(n, problem) : rc;
 }

@@ -69,7 +69,7 @@ static void a_new_log_has_no_commit_index(void **state)
 
 	assert_int_equal(committed_file_open(&m, faultdisk_disk(f)), 0);
 	committed_file_set(&m, 9);
-	committed_file_reset(&m);
+	assert_int_equal(committed_file_reset(&m, &(struct buffer){0}), 0);
 	committed_file_set(&m, 2);
 	committed_file_close(&m);
 
@@ -93,7 +93,8 @@ static void a_reset_of_the_commit_index_survives_a_power_cut(void **state)
 		committed_file_set(&m, 9);
 		assert_int_equal(m.disk->ops->sync(m.file), 0);
 		assert_int_equal(m.disk->ops->sync_directory(m.disk), 0);
-		committed_file_reset(&m);
+		assert_int_equal(committed_file_reset(&m, &(struct buffer){0}),
+				 0);
 		committed_file_close(&m);
 		faultdisk_crash(f, seed);
 
