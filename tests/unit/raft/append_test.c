@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "raft/runs.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -224,6 +225,58 @@ static void a_very_slow_disk_only_delays_acknowledgements(void **state)
 	single_core_deinit(&s);
 }
 
+/* Entry i has term i, up to RUNS_MAX. One more entry has that last term. */
+static void GIVEN_NO_SPACE_FOR_A_TERM(raft_term term)
+{
+	static struct raft_run runs[LIMIT_MESSAGE_ENTRIES];
+	static const uint32_t sizes[LIMIT_MESSAGE_ENTRIES];
+
+	single_core_init(&s, 3, term, 1, LOG(1));
+	for (raft_index last = 1; last < RUNS_MAX;) {
+		struct raft_event ev = {.kind = RAFT_EV_RECV,
+					.recv = {.runs = runs, .sizes = sizes}};
+
+		ev.recv.msg = (struct raft_msg){.kind = RAFT_APPEND,
+						.from = 2,
+						.to = 1,
+						.term = term,
+						.pos = POS(last, last),
+						.commit = last};
+		while (ev.recv.run_count < COUNT_OF(runs) && last < RUNS_MAX) {
+			last++;
+			runs[ev.recv.run_count++] =
+				(struct raft_run){.term = last, .last = last};
+		}
+		ev.recv.msg.last = last;
+		single_core_step(&s, ev);
+		single_core_save_newest(&s);
+	}
+	single_core_append(&s, term, POS(RUNS_MAX, RUNS_MAX), RUNS_MAX,
+			   LOG(RUNS_MAX));
+	single_core_save_newest(&s);
+}
+
+static void an_entry_whose_term_has_no_space_is_not_acknowledged(void **state)
+{
+	const raft_term term = RUNS_MAX + 1;
+	const struct raft_action *save, *reply;
+	(void)state;
+
+	GIVEN_NO_SPACE_FOR_A_TERM(term);
+
+	single_core_append(&s, term, POS(RUNS_MAX, RUNS_MAX), RUNS_MAX + 1,
+			   LOG(term));
+
+	/* The conflicting entry is truncated all the same. */
+	save = single_core_action(&s, RAFT_DO_SAVE, 0);
+	assert_int_equal(save->save.keep, RUNS_MAX);
+	assert_int_equal(save->save.last, RUNS_MAX);
+	reply = single_core_sent(&s, RAFT_APPEND_REPLY, 2, 0);
+	assert_int_equal(reply->send.last, RUNS_MAX);
+	assert_int_equal(single_core_status(&s).commit, RUNS_MAX);
+	single_core_deinit(&s);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -240,6 +293,8 @@ int main(void)
 		cmocka_unit_test(committed_entries_are_applied_once_saved),
 		cmocka_unit_test(an_old_leader_is_told_the_term),
 		cmocka_unit_test(a_very_slow_disk_only_delays_acknowledgements),
+		cmocka_unit_test(
+			an_entry_whose_term_has_no_space_is_not_acknowledged),
 	};
 
 	return cmocka_run_group_tests_name("raft/append", tests, NULL, NULL);

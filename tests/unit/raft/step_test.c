@@ -473,6 +473,24 @@ static void only_a_leader_reports_a_peers_progress(void **state)
 	single_core_deinit(&s);
 }
 
+/* Empty entries never reach the limit on bytes. */
+static void the_number_of_uncommitted_entries_is_limited(void **state)
+{
+	static const uint32_t sizes[LIMIT_MESSAGE_ENTRIES];
+	const struct raft_event ev = {.kind = RAFT_EV_PROPOSE,
+				      .propose = {.sizes = sizes,
+						  .count = COUNT_OF(sizes)}};
+	(void)state;
+
+	single_core_init_leader(&s);
+	for (size_t i = 0; i < RAFT_OWN_SIZES / COUNT_OF(sizes); i++) {
+		assert_int_equal(single_core_step(&s, ev), 0);
+	}
+
+	assert_int_equal(single_core_step(&s, ev), STATUS_FULL);
+	single_core_deinit(&s);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -481,6 +499,7 @@ int main(void)
 		cmocka_unit_test(equal_state_and_event_give_equal_actions),
 		cmocka_unit_test(the_largest_cluster_fits_the_actions),
 		cmocka_unit_test(only_a_leader_reports_a_peers_progress),
+		cmocka_unit_test(the_number_of_uncommitted_entries_is_limited),
 	};
 
 	return cmocka_run_group_tests_name("raft/step", tests, NULL, NULL);

@@ -162,20 +162,62 @@ static void a_header_that_breaks_the_rules_is_named(void **state)
 	assert_damage(f, FIRST, "the header makes no sense");
 }
 
+static void write_header(struct fixture *f, const char *name,
+			 const struct segment_header *h)
+{
+	uint8_t block[SEGMENT_HEADER_BYTES];
+
+	segment_encode(h, block);
+	faultdisk_overwrite(f->fixture.disk, name, 0, block, sizeof block);
+}
+
 /* Every checksum is valid, but no correct node writes this
  * (raft/log/log.h, L4). */
 static void a_record_that_breaks_the_rules_is_named(void **state)
 {
+	static const struct {
+		struct raft_hard hard;
+		struct raft_pos keep;
+		raft_index commit;
+		raft_term entry;
+		const char *reason;
+	} cases[] = {
+		{{4, 2}, {4, 9}, 8, 4, "the term falls"},
+		{{5, 3}, {4, 9}, 8, 4, "the vote changes within a term"},
+		{{5, 2}, {4, 10}, 8, 4, "entries are missing before it"},
+		{{5, 2}, {4, 7}, 8, 4, "committed entries are discarded"},
+		{{5, 2}, {3, 9}, 8, 4, "the term before its entries differs"},
+		{{5, 2}, {4, 9}, 11, 4, "commit index is above the last entry"},
+		{{5, 2}, {4, 9}, 8, 3, "terms fall along the log"},
+		{{5, 2}, {4, 9}, 8, 6, "an entry's term is above the node's"},
+	};
+	const struct segment_header h = {.bytes = LOG_FIXTURE_SEGMENT_BYTES,
+					 .number = 1,
+					 .record = 1,
+					 .hard = {5, 2},
+					 .commit = 8,
+					 .last = {4, 9}};
+	const struct record_place place = {.segment = 1, .number = 1};
+	struct entry *e = entry_new(ENTRY_COMMAND, "x", 1);
 	struct fixture *f = *state;
-	struct record_place place = {
-		.seed = 0x5eed, .segment = 1, .number = 1, .chain = 0x5eed};
-	struct log_record record = {.hard = {.term = 1}, .commit = 3};
-	uint8_t bytes[SEGMENT_SECTOR_BYTES];
 
-	record_encode(&place, &record, (struct raft_pos){0}, 3, bytes);
-	faultdisk_overwrite(f->fixture.disk, FIRST, 4096, bytes, sizeof bytes);
+	write_header(f, FIRST, &h);
+	for (size_t i = 0; i < COUNT_OF(cases); i++) {
+		struct log_record record = {.hard = cases[i].hard,
+					    .keep = cases[i].keep.index,
+					    .entries = &e,
+					    .count = 1};
+		uint8_t bytes[SEGMENT_SECTOR_BYTES];
 
-	assert_damage(f, FIRST, "the commit index is above the last entry");
+		e->index = record.keep + 1;
+		e->term = cases[i].entry;
+		record_encode(&place, &record, cases[i].keep, cases[i].commit,
+			      bytes);
+		faultdisk_overwrite(f->fixture.disk, FIRST, 4096, bytes,
+				    sizeof bytes);
+		assert_damage(f, FIRST, cases[i].reason);
+	}
+	entry_unref(e);
 }
 
 static void a_bad_sector_is_damage_wherever_it_is(void **state)
@@ -218,6 +260,58 @@ static void a_lack_of_memory_is_not_damage(void **state)
 	assert_holds(f);
 }
 
+static void a_header_that_does_not_continue_the_log_is_named(void **state)
+{
+	struct fixture *f = *state;
+	uint8_t bytes[LOG_FIXTURE_SEGMENT_BYTES];
+	struct segment_header h;
+	uint64_t *const fields[] = {&h.seed,	  &h.hard.term,	 &h.hard.vote,
+				    &h.last.term, &h.last.index, &h.begun};
+	size_t size;
+
+	GIVEN_ENTRIES(f, 4);
+	assert_int_equal(disk_read_file(faultdisk_disk(f->fixture.disk), SECOND,
+					bytes, sizeof bytes, &size),
+			 0);
+	for (size_t i = 0; i < COUNT_OF(fields); i++) {
+		assert_int_equal(segment_decode(bytes, &h), 0);
+		*fields[i] += 3;
+		write_header(f, SECOND, &h);
+		assert_damage(f, SECOND, "offset 0: the header ");
+	}
+}
+
+/* A segment that was made of one would count as damaged at the next start. */
+static void spares_of_another_size_are_not_used(void **state)
+{
+	struct fixture *f = *state;
+	struct disk *d = faultdisk_disk(f->fixture.disk);
+
+	log_fixture_close(&f->fixture);
+	assert_int_equal(d->ops->allocate(d, "log-spare", 8192), 0);
+	assert_int_equal(d->ops->allocate(d, "log-new", 32768), 0);
+	assert_int_equal(log_fixture_open(&f->fixture), 0);
+
+	GIVEN_ENTRIES(f, 8);
+
+	crash_and_open(f, 1);
+	assert_holds(f);
+}
+
+static void no_segment_is_removed_after_a_failed_save(void **state)
+{
+	const struct log_record vote = {.hard = {2, 1}, .keep = 4};
+	struct fixture *f = *state;
+
+	GIVEN_ENTRIES(f, 4);
+	faultdisk_fail(f->fixture.disk, 1, STATUS_IO);
+	assert_int_equal(log_save(f->fixture.log, &vote), STATUS_IO);
+
+	assert_int_equal(log_compact(f->fixture.log, 3), STATUS_IO);
+	assert_int_equal(log_wipe(f->fixture.log, 4), STATUS_IO);
+	assert_true(faultdisk_has(f->fixture.disk, FIRST));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -235,6 +329,9 @@ int main(void)
 		LOG_TEST(a_record_that_breaks_the_rules_is_named),
 		LOG_TEST(a_bad_sector_is_damage_wherever_it_is),
 		LOG_TEST(a_lack_of_memory_is_not_damage),
+		LOG_TEST(a_header_that_does_not_continue_the_log_is_named),
+		LOG_TEST(spares_of_another_size_are_not_used),
+		LOG_TEST(no_segment_is_removed_after_a_failed_save),
 	};
 
 	return cmocka_run_group_tests_name("raft/log/log: damage", tests, NULL,

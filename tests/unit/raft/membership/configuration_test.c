@@ -594,6 +594,37 @@ static void a_mark_passes_to_the_replacement(void **state)
 	assert_false(config_has_marks(&c));
 }
 
+static void a_renewed_invitation_keeps_or_changes_the_address(void **state)
+{
+	struct wire_config c = GIVEN_VOTERS(1);
+	struct wire_change as_learner = {
+		.kind = MEMBER_INVITE, .name = "n2", .stay = true};
+	struct buffer problem = {0};
+	(void)state;
+
+	assert_int_equal(change(&c, MEMBER_INVITE, "n2", "", "h:2", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_INVITE, "n2", "", "", NULL), 0);
+	assert_string_equal(c.members[1].address, "h:2");
+	assert_int_equal(change(&c, MEMBER_INVITE, "n2", "", "h:1",
+				"h:1 is the address of n1"),
+			 STATUS_EXISTS);
+	assert_int_equal(change(&c, MEMBER_INVITE, "n2", "", "h:3", NULL), 0);
+	assert_string_equal(c.members[1].address, "h:3");
+	assert_int_equal(config_change(&c, &as_learner, &problem),
+			 STATUS_EXISTS);
+	assert_is(&c, "n1:voter n2:invited");
+	buffer_deinit(&problem);
+}
+
+static void only_a_member_can_be_replaced(void **state)
+{
+	struct wire_config c = GIVEN_VOTERS(3);
+	(void)state;
+
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n4", "n9", "h:4", NULL),
+			 STATUS_NOT_FOUND);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -631,6 +662,9 @@ int main(void)
 		cmocka_unit_test(
 			a_completed_change_is_recognised_in_the_configuration),
 		cmocka_unit_test(an_unreachable_configuration_is_invalid),
+		cmocka_unit_test(
+			a_renewed_invitation_keeps_or_changes_the_address),
+		cmocka_unit_test(only_a_member_can_be_replaced),
 	};
 
 	return cmocka_run_group_tests_name("raft/membership/configuration",

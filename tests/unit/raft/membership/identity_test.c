@@ -298,6 +298,36 @@ static void a_directory_is_locked_once(void **state)
 	buffer_deinit(&problem);
 }
 
+/* None of this may look like a missing identity, which would be made anew. */
+static void an_identity_of_any_other_size_is_damaged(void **state)
+{
+	struct faultdisk *f = faultdisk_new();
+	struct disk *disk = faultdisk_disk(f);
+	struct buffer problem = {0};
+	struct identity id;
+	size_t size;
+	(void)state;
+
+	identity_make(&id, "n1");
+	id.boot = 1;
+	GIVEN_FOUNDED(&id);
+	id.level = LEVEL_NEWEST;
+	assert_int_equal(identity_save(disk, &id, &problem), 0);
+	size = faultdisk_written(f).cached;
+
+	faultdisk_resize(f, "identity", 1 << 20);
+	assert_int_equal(identity_load(disk, LEVEL_NEWEST, &id, &problem),
+			 STATUS_CORRUPT);
+	while (size > 0) {
+		faultdisk_resize(f, "identity", --size);
+		assert_int_equal(identity_load(disk, LEVEL_NEWEST, &id,
+					       &problem),
+				 STATUS_CORRUPT);
+	}
+	faultdisk_free(f);
+	buffer_deinit(&problem);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -314,6 +344,7 @@ int main(void)
 		cmocka_unit_test(a_flipped_bit_anywhere_is_named_damage),
 		cmocka_unit_test(a_shortened_file_is_damage),
 		cmocka_unit_test(a_directory_is_locked_once),
+		cmocka_unit_test(an_identity_of_any_other_size_is_damaged),
 	};
 
 	return cmocka_run_group_tests_name("raft/membership/identity", tests,

@@ -274,6 +274,7 @@ int fixture_open(struct fixture_node *k, struct buffer *problem)
 		.name = k->name,
 		.data = k->directory,
 		.listen = k->listen,
+		.secret = k->secret,
 		.peers = k->fixture->peers,
 		.peer_count = k->fixture->count,
 		.heartbeat_ms = 50, /* half the usual: tests wait less */

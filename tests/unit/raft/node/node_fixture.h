@@ -41,6 +41,7 @@ struct fixture_node {
 	const char *join;      /* an address */
 	bool alone;	       /* founds its own cluster and listens */
 	const char *listen;    /* --listen; NULL: not given */
+	struct bytes secret;   /* --secret; empty: not given */
 	uint32_t level_newest; /* that it knows; 0: that of this build */
 	/* Called after the node is opened and before its threads start. It may
 	 * be NULL. */
@@ -77,6 +78,7 @@ struct fixture_node {
 	size_t ballast;		   /* extra files of 1 MiB in each snapshot */
 	unsigned made, loaded;
 	atomic_bool is_suspect;
+	atomic_bool next_copy_fails;
 	bool holding_load, in_load; /* a load waits while it is held */
 	bool holding_copy, in_copy; /* the same for creating a snapshot */
 	/* Where to copy the data directory before and after the next load. */

@@ -51,6 +51,9 @@ int fixture_on_snapshot(void *context, const char *directory,
 	struct buffer state = {0};
 	uint8_t head[HEAD_BYTES];
 
+	if (atomic_exchange(&k->next_copy_fails, false)) {
+		return STATUS_NO_SPACE;
+	}
 	pthread_mutex_lock(&k->mutex);
 	if (k->applied == 0) {
 		pthread_mutex_unlock(&k->mutex);

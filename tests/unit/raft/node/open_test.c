@@ -328,6 +328,60 @@ static void a_saved_commit_index_beyond_the_log_is_ignored(void **state)
 	assert_int_equal(commit_of(fixture), 1);
 }
 
+static void other_bad_options_are_refused(void **state)
+{
+	static const struct node_peer own = {"n1", "127.0.0.1:7001"};
+	static const struct {
+		struct node_config config;
+		const char *line;
+	} cases[] = {
+		{{.name = "n/1"}, "bad name of this node"},
+		{{.name = "n1", .listen = "127.0.0.1"},
+		 "bad address to listen on"},
+		{{.name = "n1", .join = "127.0.0.1"}, "bad address to join at"},
+		{{.name = "n1",
+		  .join = "127.0.0.1:7002",
+		  .peers = &own,
+		  .peer_count = 1},
+		 "not both"},
+		{{.name = "n1", .heartbeat_ms = 100, .election_ms = 199},
+		 "twice the heartbeat"},
+	};
+	struct fixture *fixture = *state;
+
+	for (size_t i = 0; i < COUNT_OF(cases); i++) {
+		struct node_config config = cases[i].config;
+		struct buffer problem = {0};
+		struct node *node;
+
+		config.data = fixture->nodes[0].directory;
+		assert_int_equal(node_open(&config, &node, &problem),
+				 STATUS_INVALID);
+		assert_non_null(strstr(buffer_text(&problem), cases[i].line));
+		assert_no_directory(fixture);
+		buffer_deinit(&problem);
+	}
+}
+
+static void a_file_that_cannot_be_opened_is_not_taken_for_missing(void **state)
+{
+	static const char *const names[] = {"lock",	    "identity",
+					    "identity.new", "promise",
+					    "repair",	    "committed"};
+	struct fixture *fixture = *state;
+
+	assert_int_equal(open_with(fixture, NULL, 0, ""), 0);
+	for (size_t i = 0; i < COUNT_OF(names); i++) {
+		assert_int_equal(setenv("F", names[i], 1), 0);
+		change(fixture,
+		       "test ! -e $D/$F || mv $D/$F $D.$F; mkdir $D/$F");
+		assert_int_not_equal(open_with(fixture, NULL, 0, "cannot "), 0);
+		change(fixture,
+		       "rmdir $D/$F; test ! -e $D.$F || mv $D.$F $D/$F");
+	}
+	assert_int_equal(open_with(fixture, NULL, 0, ""), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -356,6 +410,10 @@ int main(void)
 			     entries_served_before_a_kill_stay_committed),
 		FIXTURE_TEST(GIVEN_TWO,
 			     a_saved_commit_index_beyond_the_log_is_ignored),
+		FIXTURE_TEST(GIVEN_TWO, other_bad_options_are_refused),
+		FIXTURE_TEST(
+			GIVEN_TWO,
+			a_file_that_cannot_be_opened_is_not_taken_for_missing),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/open", tests, NULL, NULL);

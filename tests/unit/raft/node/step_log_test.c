@@ -98,12 +98,45 @@ static void actions_read_as_lines(void **state)
 	assert_action(&role, "role leader term=2 leader=00a1 reason=vote won");
 }
 
+static void snapshots_members_and_leases_read_as_lines(void **state)
+{
+	static const struct raft_members members = {
+		.voter_count = 3, .outgoing_count = 2, .learner_count = 1};
+	const struct raft_pos pos = {.term = 2, .index = 5};
+	const struct raft_event events[] = {
+		{.kind = RAFT_EV_CHANGE, .change.members = &members},
+		{.kind = RAFT_EV_SNAP_SENT,
+		 .snap_sent = {.peer = 1, .index = 5}},
+		{.kind = RAFT_EV_SNAP_RECEIVED,
+		 .snap_received = {.from = 1, .term = 3, .pos = pos}},
+		{.kind = RAFT_EV_SNAP_LOADED, .snap_loaded.pos = pos},
+		{.kind = RAFT_EV_READ_LEASE, .read_lease.wanted = true},
+	};
+	const struct raft_action actions[] = {
+		{.kind = RAFT_DO_MEMBERS, .members.index = 5},
+		{.kind = RAFT_DO_SEND_SNAP, .send_snap.to = 1},
+		{.kind = RAFT_DO_LOAD_SNAP, .load_snap.pos = pos},
+	};
+	(void)state;
+
+	assert_event(&events[0], "0 change voters=3 outgoing=2 learners=1");
+	assert_event(&events[1], "0 snapshot sent to=0001 index=5 failed");
+	assert_event(&events[2],
+		     "0 snapshot received from=0001 term=3 pos=5/2");
+	assert_event(&events[3], "0 snapshot loaded pos=5/2");
+	assert_event(&events[4], "0 lease wanted=1 revoked=0");
+	assert_action(&actions[0], "members index=5");
+	assert_action(&actions[1], "send snapshot to=0001");
+	assert_action(&actions[2], "load snapshot pos=5/2");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(events_read_as_lines),
 		cmocka_unit_test(a_message_shows_all_its_fields),
 		cmocka_unit_test(actions_read_as_lines),
+		cmocka_unit_test(snapshots_members_and_leases_read_as_lines),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/step_log", tests, NULL,

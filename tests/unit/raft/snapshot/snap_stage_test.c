@@ -412,6 +412,35 @@ static void any_failed_call_is_reported_and_staging_resumes(void **state)
 	assert_true(fails > 15);
 }
 
+static void a_failed_read_never_leaves_a_wrong_snapshot(void **state)
+{
+	unsigned nth = 0;
+	bool is_past_last_call;
+	(void)state;
+
+	do {
+		struct snap_stage *s = GIVEN_STAGE();
+		int rc;
+
+		assert_int_equal(send_all(s), 0);
+		snap_stage_free(s);
+		faultdisk_resize(f, "MANIFEST", 100);
+
+		s = GIVEN_STAGE();
+		(void)faultdisk_fail_query(f, ++nth);
+		rc = send_all(s);
+		is_past_last_call = faultdisk_fail_query(f, 0);
+		snap_stage_free(s);
+
+		if (rc == 0) {
+			assert_staged();
+		} else {
+			assert_int_equal(rc, STATUS_IO);
+		}
+	} while (!is_past_last_call);
+	assert_true(nth > 20);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -431,6 +460,7 @@ int main(void)
 		TEST(finishing_ends_when_it_is_asked_to),
 		TEST(staging_resumes_after_a_power_cut_at_any_call),
 		TEST(any_failed_call_is_reported_and_staging_resumes),
+		TEST(a_failed_read_never_leaves_a_wrong_snapshot),
 	};
 
 	return cmocka_run_group_tests_name("raft/snapshot/snap_stage", tests,

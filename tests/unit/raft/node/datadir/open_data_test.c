@@ -32,6 +32,7 @@ enum {
 static char root[] = "/tmp/raftfs-fixture-XXXXXX";
 static struct node *node; /* never started, so there is only one thread */
 static struct buffer problem;
+static struct bytes secret;
 
 /* --- The disk ------------------------------------------------------------- */
 
@@ -113,6 +114,7 @@ static int reopen(void)
 		.name = "n1",
 		.data = DATA,
 		.segment_bytes = SEGMENT_BYTES_MIN,
+		.secret = secret,
 		.repair = true,
 		.client = &client,
 	};
@@ -265,6 +267,15 @@ static void a_failed_first_start_can_be_repeated(void **state)
 		(struct story){GIVEN_NOTHING, reopen, has_its_entry});
 }
 
+static void the_key_of_an_encrypted_node_survives_as_well(void **state)
+{
+	secret = bytes_of_text("the secret of the founders, long enough");
+	a_failed_first_start_can_be_repeated(state);
+	play_with_each_fault((struct story){GIVEN_VOTER, reopen_and_clear,
+					    is_whole_or_has_begun_repair});
+	secret.size = 0;
+}
+
 static void a_failed_restart_loses_nothing_silently(void **state)
 {
 	(void)state;
@@ -384,6 +395,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_failed_first_start_can_be_repeated),
+		cmocka_unit_test(the_key_of_an_encrypted_node_survives_as_well),
 		cmocka_unit_test(a_failed_restart_loses_nothing_silently),
 		cmocka_unit_test(
 			a_repair_keeps_the_vote_but_not_the_commit_index),

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -14,6 +15,7 @@
 #include "base/clock.h"
 #include "base/frame.h"
 #include "base/mem.h"
+#include "raft/node/node_internal.h"
 #include "raft/transport/wire.h"
 #include "tests/lib/fakes/caller.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
@@ -308,6 +310,30 @@ static void different_peer_lists_wait_and_say_so(void **state)
 					  "it was given other peers: n1 n2"));
 }
 
+/* It was started once without --join, with the right secret or with none. */
+static void a_lone_node_does_not_pretend_to_join_with_encryption(void **state)
+{
+	struct fixture *fixture = *state;
+	struct fixture_node *first = &fixture->nodes[0];
+
+	first->secret =
+		bytes_of_text("the secret of the founders, long enough");
+	fixture->nodes[1].secret = first->secret;
+	(void)GIVEN_FOUNDER(fixture);
+	for (size_t i = 1; i < fixture->count; i++) {
+		struct fixture_node *k = &fixture->nodes[i];
+
+		k->alone = true;
+		fixture_start(k);
+		fixture_stop(k);
+		k->alone = false;
+
+		fixture_join(k, first);
+
+		assert_true(fixture_await_failed(k, "a cluster of one"));
+	}
+}
+
 /* --- Bytes that do not belong --------------------------------------------- */
 
 static bool has_bad(const struct node_status *status, uint64_t count)
@@ -497,6 +523,147 @@ static void many_silent_callers_do_not_keep_members_out(void **state)
 	assert_goes_on(fixture);
 }
 
+/* --- Frames of a member that are not taken, or only in part ---------------- */
+
+static bool is_alone(const struct node_status *status, uint64_t unused)
+{
+	(void)unused;
+	return status->raft.role == RAFT_PRECANDIDATE &&
+	       !status->members[1].connected;
+}
+
+static bool has_saved(const struct node_status *status, uint64_t index)
+{
+	return status->raft.saved == index;
+}
+
+static bool is_in_term(const struct node_status *status, uint64_t term)
+{
+	return status->raft.term == term;
+}
+
+/* Return n1, which knows up to level 2 and is at level 1. Its log no longer
+ * changes, because the test plays n2. */
+static struct fixture_node *GIVEN_N1_ALONE(struct fixture *fixture)
+{
+	fixture->nodes[0].level_newest = 2;
+	fixture->nodes[1].level_newest = 1;
+	fixture_propose(GIVEN_CLUSTER(fixture), 0, 1, 8);
+	assert_all_have(fixture, 1);
+	fixture_stop(&fixture->nodes[1]);
+	assert_true(fixture_await_status(&fixture->nodes[0], is_alone, 0));
+	return &fixture->nodes[0];
+}
+
+/* Send body in a new connection of n2, which is returned. */
+static int say_as_n2(struct fixture *fixture, uint8_t kind, struct buffer *body)
+{
+	int fd = caller_links(&fixture->nodes[1], &fixture->nodes[0]);
+	uint64_t number = 1;
+
+	caller_say_frame(fd, &number, kind, body);
+	return fd;
+}
+
+/* Append count copies of this configuration to n1's log, as the leader of term. */
+static int append_as_n2(struct fixture *fixture, raft_term term,
+			struct bytes config, size_t count)
+{
+	const struct fixture_node *k = &fixture->nodes[0];
+	const raft_index last = status_of(k).raft.last;
+	struct raft_msg msg = {.kind = RAFT_APPEND,
+			       .from = fixture->nodes[1].id,
+			       .to = k->id,
+			       .term = term,
+			       .last = last + count};
+	struct entry *e = entry_new(ENTRY_MEMBERS, config.data, config.size);
+	struct entry *entries[LIMIT_MESSAGE_ENTRIES];
+	struct buffer body = {0};
+
+	assert_true(fixture_await_status(&fixture->nodes[0], has_saved, last));
+	msg.pos = (struct raft_pos){log_term(k->node->log, last), last};
+	e->term = term;
+	for (size_t i = 0; i < count; i++) {
+		entries[i] = e;
+	}
+	wire_encode_core(&body, &msg, entries, count);
+	entry_unref(e);
+	return say_as_n2(fixture, WIRE_CORE, &body);
+}
+
+/* Offer n1 its own configuration at that level. Return how many copies it takes. */
+static raft_index takes(struct fixture_node *k, uint32_t level, size_t count)
+{
+	const struct raft_status before = status_of(k).raft;
+	struct buffer record = {0};
+	struct wire_config config;
+	int fd;
+
+	assert_int_equal(wire_decode_config(buffer_bytes(&k->members), &config),
+			 0);
+	config.level = level;
+	wire_encode_config(&record, &config);
+	fd = append_as_n2(k->fixture, before.term + 1, buffer_bytes(&record),
+			  count);
+	assert_true(fixture_await_status(k, is_in_term, before.term + 1));
+	close(fd);
+	buffer_deinit(&record);
+	return status_of(k).raft.last - before.last;
+}
+
+static void
+configurations_that_cannot_be_taken_stay_out_of_the_log(void **state)
+{
+	struct fixture_node *k = GIVEN_N1_ALONE(*state);
+	char *obstacle = mem_printf("%s/identity.new", k->directory);
+
+	assert_int_equal(takes(k, 1, CHANGES_MAX + 1), CHANGES_MAX);
+
+	/* The identity must have a level before the log has it. */
+	assert_int_equal(mkdir(obstacle, 0700), 0);
+	assert_int_equal(takes(k, 2, 1), 0);
+	assert_int_equal(rmdir(obstacle), 0);
+	assert_int_equal(takes(k, 2, 1), 1);
+
+	assert_int_equal(takes(k, 3, 1), 0);
+	assert_true(fixture_await_failed(k, "the cluster is at level 3"));
+	mem_free(obstacle);
+}
+
+static void assert_refused(struct fixture_node *k, int fd, uint64_t bad)
+{
+	assert_int_equal(bad_frames(k, bad), bad);
+	assert_true(caller_is_closed(fd));
+}
+
+static void invalid_frames_of_a_member_are_closed_and_counted(void **state)
+{
+	struct fixture *fixture = *state;
+	struct fixture_node *k = GIVEN_N1_ALONE(fixture);
+	struct buffer body = {0}, hello = {0};
+	uint64_t bad = status_of(k).bad_frames;
+	const struct wire_denied of_another_cluster = {
+		.reason = WIRE_DENIED_REMOVED, .cluster = {1}, .name = "n1"};
+
+	GIVEN_HELLO_OF_N2(fixture, &hello);
+	buffer_append(&body, hello.data + FRAME_HEADER_BYTES,
+		      hello.size - FRAME_HEADER_BYTES);
+	buffer_deinit(&hello);
+	assert_refused(k, say_as_n2(fixture, WIRE_HELLO, &body), ++bad);
+	buffer_append_bytes(&body, buffer_bytes(&k->members));
+	assert_refused(k, say_as_n2(fixture, WIRE_JOIN, &body), ++bad);
+	buffer_append(&body, "noise", 5);
+	assert_refused(k, say_as_n2(fixture, WIRE_CORE, &body), ++bad);
+	assert_refused(k,
+		       append_as_n2(fixture, 1000, bytes_of_text("noise"), 1),
+		       ++bad);
+	wire_encode_denied(&body, &of_another_cluster);
+	assert_refused(k, say_as_n2(fixture, WIRE_DENIED, &body), ++bad);
+
+	assert_string_equal(k->failed, "");
+	assert_true(status_of(k).raft.term < 1000);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -539,6 +706,14 @@ int main(void)
 			     a_message_in_the_name_of_another_is_refused),
 		FIXTURE_TEST(GIVEN_TWO,
 			     many_silent_callers_do_not_keep_members_out),
+		FIXTURE_TEST(
+			GIVEN_TWO,
+			configurations_that_cannot_be_taken_stay_out_of_the_log),
+		FIXTURE_TEST(GIVEN_TWO,
+			     invalid_frames_of_a_member_are_closed_and_counted),
+		FIXTURE_TEST(
+			GIVEN_THREE,
+			a_lone_node_does_not_pretend_to_join_with_encryption),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/refuse", tests, NULL,

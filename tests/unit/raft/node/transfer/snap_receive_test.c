@@ -404,6 +404,28 @@ static void frames_out_of_place_end_the_connection(void **state)
 	assert_int_equal(k->loaded, 0);
 }
 
+static void a_snapshot_that_has_lost_a_file_is_not_loaded(void **state)
+{
+	struct fixture *fixture = *state;
+	struct fixture_node *k = &fixture->nodes[2];
+	struct talk t = GIVEN_OFFER(fixture, pos_of(k, AHEAD));
+	char *path = mem_printf("%s/incoming/000001.sst", k->directory);
+	struct buffer body = {0};
+
+	say_chunk(&t, 0, 0, SNAP_CHUNK_BYTES, 0, 0);
+	assert_true(hears(&t, SNAP_ACK));
+	assert_int_equal(unlink(path), 0);
+	say_chunk(&t, 0, SNAP_CHUNK_BYTES, SNAP_CHUNK_BYTES, 0, 0);
+	say_chunk(&t, 1, 0, content[1].size, 0, 0);
+	snap_encode_done(&body);
+	caller_say_frame(t.ear.fd, &t.number, SNAP_DONE, &body);
+
+	assert_verdict(&t, STATUS_NOT_FOUND);
+	assert_int_equal(k->loaded, 0);
+	mem_free(path);
+	end(&t);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -418,6 +440,7 @@ int main(void)
 		TEST(a_corrupt_chunk_ends_the_connection),
 		TEST(a_file_with_the_wrong_checksum_is_refused),
 		TEST(frames_out_of_place_end_the_connection),
+		TEST(a_snapshot_that_has_lost_a_file_is_not_loaded),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/transfer/snap_receive",

@@ -431,6 +431,12 @@ static void nonsense_ends_the_transfer(void **state)
 	caller_say_frame(s->snap.fd, &s->snap_number, SNAP_HAVE, &noise);
 	assert_true(fixture_await_status(s->leader, has_failed, 2));
 	assert_true(fixture_await_status(s->leader, has_counted, 1));
+	close_accepted_call(&s->snap);
+
+	GIVEN_OFFER(s);
+	say_verdict(s, 0, message.offer.pos.index + 1);
+	assert_true(fixture_await_status(s->leader, has_failed, 3));
+	assert_int_equal(status_of(s->leader).snapshots.sent, 0);
 }
 
 /* Otherwise each further attempt would fail in the same place. */
@@ -457,6 +463,17 @@ static void a_copy_that_cannot_be_read_is_made_again(void **state)
 	assert_true(hears(s, SNAP_CHUNK));
 }
 
+static void a_copy_that_cannot_be_made_is_tried_again(void **state)
+{
+	(void)state;
+	atomic_store(&stand_in.leader->next_copy_fails, true);
+
+	GIVEN_OFFER(GIVEN_STAND_IN());
+
+	assert_false(atomic_load(&stand_in.leader->next_copy_fails));
+	assert_true(fixture_await_status(stand_in.leader, has_failed, 1));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -471,6 +488,7 @@ int main(void)
 		TEST(a_refused_offer_is_repeated_later),
 		TEST(nonsense_ends_the_transfer),
 		TEST(a_copy_that_cannot_be_read_is_made_again),
+		TEST(a_copy_that_cannot_be_made_is_tried_again),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/transfer/snap_send",
