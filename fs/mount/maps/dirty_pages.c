@@ -58,6 +58,13 @@ static struct request *pass_turn(struct handles *h, struct request *r)
 	return next;
 }
 
+static void turn_run(struct work *work)
+{
+	advance(CONTAINER_OF(work, struct request, work));
+}
+
+/* The next request continues on a worker. Thousands may wait, and if each of them failed
+ * at once, nested calls would overflow the stack. */
 static void finish(struct request *r, int error)
 {
 	struct request *next = r->write_back.has_turn
@@ -76,7 +83,8 @@ static void finish(struct request *r, int error)
 		request_reply_written(r, r->done_bytes);
 	}
 	if (next != NULL) {
-		advance(next);
+		next->work.run = turn_run;
+		workers_submit(&next->mount->common.workers, &next->work);
 	}
 }
 

@@ -15,8 +15,8 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, Callable, Iterator
 
-from cases import (NODES, PAGE, SLOW, Map, Node, NotReached, attempt, error_of, frozen, play_all,
-                   run, write_at)
+from cases import (LONG, NODES, PAGE, SLOW, Map, Node, NotReached, attempt, error_of, frozen,
+                   play_all, run, write_at)
 from takeover_client import Wrong, expect, opened, wait_for
 
 HERE, THERE, THIRD = NODES
@@ -266,6 +266,50 @@ def soft_mount_fences_all_maps_of_the_file(directory: Path, kind: str, maps_firs
         expect_in_health(f"/{directory}/data", f"process {owner.does(os.getpid)}", node=THIRD)
 
 
+def map_without_copies(path: Path, size: int) -> None:
+    """The daemon keeps copies only of the last 64 MiB that were read."""
+    size += 64 << 20
+    kept["data"] = os.open(path, os.O_RDWR)
+    kept["map"] = Map(kept["data"], size)
+    for offset in range(0, size, PAGE):
+        kept["map"].load(offset)
+
+
+def store_apart(count: int) -> None:
+    for page in range(count):
+        kept["map"].store(2 * page * PAGE, b"x")
+
+
+def thousands_of_write_backs_fail_together(directory: Path) -> None:
+    """The write-backs of pages without copies wait for each other."""
+    count, daemon = 6000, HERE.daemon()
+
+    def bytes_read() -> int:
+        HERE.status("role")  # a close makes the kernel use the slots that it has gained
+        return int(Path(f"/proc/{daemon}/io").read_text().split()[1])
+
+    # Without a share of the dirty pages, the kernel would write them back before the outage.
+    for name in "max_ratio", "min_ratio":
+        Path(f"/sys/class/bdi/0:{os.minor(HERE.mount.stat().st_dev)}/{name}").write_text("10")
+    with opened(THERE / directory / "data") as fd:
+        os.ftruncate(fd, 128 << 20)
+    with Program() as program, opened(THERE / directory / "lock") as rival:
+        program.does(lock, HERE / directory / "lock")
+        program.does(map_without_copies, HERE / directory / "data", 2 * count * PAGE)
+        before = bytes_read()
+        program.does(store_apart, count)
+        with cut_off():
+            synced = program.submit(sync)
+            wait_for("the daemon has the pages", lambda: bytes_read() > before + count * PAGE)
+            fcntl.flock(rival, fcntl.LOCK_EX)
+            proposed = int(HERE.ctl("metrics").split("\nraftfs_waiting_calls ")[1].split()[0])
+        error = synced.result()
+    expect("the daemon's process", HERE.daemon(), daemon)
+    if proposed + (THERE / directory / "data").read_bytes().count(b"x") > count // 4:
+        raise NotReached("the kernel has read the pages again, or has written them early")
+    expect("msync", error, "EIO")
+
+
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 THERE.lead()
 play_all([
@@ -277,4 +321,5 @@ play_all([
     (soft_mount_fences_all_maps_of_the_file, "flock", True),
     (soft_mount_fences_all_maps_of_the_file, "lockf", True),
     (soft_mount_fences_all_maps_of_the_file, "flock", False),
+    *[thousands_of_write_backs_fail_together] * LONG,
 ])

@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# limit: 180
+# long half
 # lost_stores.sh - a store into a shared map is written, or its program gets an error or
 # SIGBUS and health names the file. The stores of a process that has lost a lock never
 # land. The cases are in lost_stores.py; ONLY=NAME runs one of them.

@@ -286,6 +286,21 @@ def killed_daemon_loses_no_write(directory):
         expect_content(paths["msync"], dots(2 * PAGE, {1: b"Wb"}))
 
 
+def pages_without_copies_do_not_refuse_each_other(directory):
+    """Each is written on the condition that the file has not changed."""
+    size, offsets = 65 << 20, range(0, 20 * PAGE, 2 * PAGE)
+    with opened(HERE / directory / "f") as fd, Map(fd, size) as memory:
+        os.ftruncate(fd, size)
+        for offset in range(0, size, PAGE):
+            memory.load(offset)
+        for offset in offsets:
+            memory.store(offset, b"a")
+        memory.sync()
+    with opened(THERE / directory / "f") as fd:
+        expect("the stores", b"".join(os.pread(fd, 1, offset) for offset in offsets), b"a" * 10)
+    os.unlink(HERE / directory / "f")
+
+
 def huge_map_loses_no_write(directory):
     """The kernel has more pages than the daemon keeps copies or records of."""
     size = 1088 << 20
@@ -320,6 +335,7 @@ def huge_map_loses_no_write(directory):
 
 THIRD.lead()
 play_all([
+    pages_without_copies_do_not_refuse_each_other,
     write_beside_a_store_stays, two_maps_interleave_their_bytes,
     counters_swap_their_nodes_under_record_locks, three_nodes_count_at_once,
     byte_is_stored_back_to_its_old_value, synced_byte_is_not_written_again,
