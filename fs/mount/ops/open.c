@@ -16,6 +16,7 @@
 #include "fs/mount/handle/drafts.h"
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
+#include "fs/mount/kernel/caller.h"
 #include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/request/caller_fence.h"
@@ -180,7 +181,8 @@ static bool mode_decides(struct mount *m, const struct fs_attr *attr)
 /* The kernel does not check permissions for a file that CREATE opens, so this
  * function does. If the answer could depend on supplementary groups or an ACL,
  * or if a truncation might have to clear setuid or setgid, the caller is
- * refused here, and the kernel continues with LOOKUP and OPEN. */
+ * refused here, and the kernel continues with LOOKUP and OPEN. Root in a
+ * container may lack the capability to override the mode. */
 static bool may_open(struct request *r, const struct fs_attr *attr)
 {
 	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
@@ -188,7 +190,7 @@ static bool may_open(struct request *r, const struct fs_attr *attr)
 	uint32_t want = 0;
 	uint32_t bits = attr->mode;
 
-	if (caller->uid == 0) {
+	if (caller->uid == 0 && caller_is_admin(caller->pid)) {
 		return true;
 	}
 	if (attr->mode & (S_ISUID | S_ISGID)) {
