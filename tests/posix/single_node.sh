@@ -8,26 +8,8 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/cluster.sh
+. tests/lib/sh/solo.sh
 
-solo_is_up() { mountpoint -q "${MNT[1]}"; }
-solo_start() { # NAME=VALUE...: for the environment
-	env FAKE_KV_CUT="$CLUSTER_DIR/cut" "$@" "$RAFTFS_BUILD/tests/tools/raftfs-fake-kv" \
-		-f --id solo --data "${DATA[1]}" --timeout 2 \
-		--reads "${READS:-fresh}" "${MNT[1]}" \
-		>"${LOG[1]}" 2>&1 &
-	PID[1]=$!
-	cluster_state "mount ${MNT[1]}"
-	cluster_state "pid ${PID[1]} raftfs-fake-kv"
-	wait_for 10 solo_is_up || fail "no mount: $(cat "${LOG[1]}")"
-	cd "${MNT[1]}" || exit 1
-}
-solo_stop() { # its exit code is 0 only if it has released all holds
-	cd "$TOP" || exit 1
-	kill "${PID[1]}"
-	wait "${PID[1]}" || fail "the end: rc $? $(tail -n 3 "${LOG[1]}")"
-	! mountpoint -q "${MNT[1]}" || fail "the mount is left behind"
-	[ ! -e "${DATA[1]}/control" ] || fail "the socket is left behind"
-}
 cut() { : >"$CLUSTER_DIR/cut"; }
 heal() { rm -f "$CLUSTER_DIR/cut"; }
 is() { # FILE CONTENT

@@ -15,12 +15,10 @@ from fcntl import F_RDLCK, F_UNLCK, F_WRLCK
 
 from cases import CLUSTER, NODES, Map, error_of, frozen, play_all
 from takeover_client import expect, wait_for
+from wal_format import FRAME, HEADER, NODE_LOCK, PAGE, SALTS, WRITE_LOCK, header_of
 
 HERE, THERE, THIRD = NODES
 FLOCK = struct.Struct("hhqqi4x")
-WRITE_LOCK, NODE_LOCK = 120, 128
-PAGE, HEADER, FRAME = 4096, 32, 24 + 4096
-SALTS = b"saltSALT"
 
 
 def opened(path):
@@ -107,15 +105,6 @@ def random_locks_agree_with_a_local_disk(directory, seed):
 
 
 # --- Frames --------------------------------------------------------------------
-
-
-def header_of(magic=0x377f0682, version=3007000):
-    header = struct.pack(">IIII", magic, version, PAGE, 0) + SALTS
-    first = second = 0
-    for one, other in struct.iter_unpack(">II" if magic & 1 else "<II", header):
-        first = (first + one + second) % 2**32
-        second = (second + other + first) % 2**32
-    return header + struct.pack(">II", first, second)
 
 
 class Writer:

@@ -18,6 +18,7 @@
 #include "kv/status/status.h"
 #include "kv/status/trace.h"
 #include "raft/configuration/level.h"
+#include "tests/lib/fakes/fake_kv_faults.h"
 #include "tests/lib/fakes/memstore.h"
 
 enum { POLL_MS = 1, WAIT_HELD_MS = 10000 };
@@ -41,6 +42,7 @@ struct kv {
 	void *notified_context;
 	struct kv_machine machine;
 	struct store *store;
+	struct fake_kv_view newest;
 	char name[LIMIT_NODE_NAME_BYTES + 1];
 	uint32_t timeout_ms;
 	uint64_t applied; /* by the apply thread */
@@ -116,7 +118,7 @@ static void apply(struct kv *kv, struct bytes operation, struct buffer *result)
 
 /* Return the status for a proposal that cannot be committed now, or 0 if it
  * keeps waiting. The lock is held. */
-static int failure_of(const struct kv *kv, const struct waiting *w)
+static int failure_of(const struct kv *kv, const struct waiting *w, bool holds)
 {
 	uint64_t now = clock_ms();
 
@@ -126,9 +128,8 @@ static int failure_of(const struct kv *kv, const struct waiting *w)
 	if (w->interrupted) {
 		return STATUS_INTERRUPTED;
 	}
-	if (!kv->holds_proposals &&
-	    (now >= w->deadline_ms ||
-	     now - kv->cut_since_ms >= kv->timeout_ms)) {
+	if (!holds && (now >= w->deadline_ms ||
+		       now - kv->cut_since_ms >= kv->timeout_ms)) {
 		return STATUS_TIMED_OUT;
 	}
 	return 0;
@@ -138,15 +139,17 @@ static int failure_of(const struct kv *kv, const struct waiting *w)
  * can be applied. The lock is held. */
 static struct waiting *next(struct kv *kv, int *status)
 {
+	bool holds = kv->holds_proposals || fake_kv_faults()->holds_proposals;
 	bool cut = is_cut(kv);
 	struct waiting *w;
 
+	fake_kv_faults()->held_count = holds ? (int)kv->proposal_count : 0;
 	*status = kv->proposal_status;
-	if (*status != 0 || !(cut || kv->closing || kv->holds_proposals)) {
+	if (*status != 0 || !(cut || kv->closing || holds)) {
 		return TAILQ_FIRST(&kv->proposals);
 	}
 	TAILQ_FOREACH (w, &kv->proposals, link) {
-		*status = failure_of(kv, w);
+		*status = failure_of(kv, w, holds);
 		if (*status != 0) {
 			return w;
 		}
@@ -159,6 +162,9 @@ static void answer_proposal(struct kv *kv, struct waiting *w, int status)
 	const char *delay_ms = getenv("FAKE_KV_DELAY_MS");
 	struct buffer result = {0};
 
+	if (status == 0 && fake_kv_fault_hits(&fake_kv_faults()->proposals)) {
+		status = STATUS_NO_SPACE;
+	}
 	if (status == 0) {
 		if (delay_ms != NULL) {
 			usleep(1000 * (useconds_t)atoi(delay_ms));
@@ -204,6 +210,10 @@ static void answer_barrier(struct kv *kv, const struct waiting *w)
 
 	pthread_mutex_lock(&kv->lock);
 	status = kv->barrier_status;
+	if (w->reads != KV_READS_LOCAL &&
+	    fake_kv_fault_hits(&fake_kv_faults()->barriers)) {
+		status = STATUS_FULL;
+	}
 	if (status == 0 && w->reads != KV_READS_LOCAL && is_cut(kv)) {
 		fell_back = w->reads != KV_READS_STRICT;
 		status = fell_back ? 0 : STATUS_NO_QUORUM;
@@ -329,6 +339,7 @@ int kv_open(const struct kv_config *config, struct kv **out,
 	(void)mkdir(config->data, 0700); /* for the control socket */
 	kv->machine = *config->machine;
 	kv->store = memstore_open(NULL);
+	kv->newest = fake_kv_view_of(&kv->store->reader);
 	kv->timeout_ms = config->timeout_ms;
 	snprintf(kv->name, sizeof kv->name, "%s", config->name);
 	pthread_mutex_init(&kv->lock, NULL);
@@ -475,18 +486,26 @@ bool kv_session_has_ended(struct kv *kv, uint64_t session)
 
 struct kv_reader *kv_newest(struct kv *kv)
 {
-	return &kv->store->reader;
+	return &kv->newest.view.reader;
 }
 
 struct kv_view *kv_view_open(struct kv *kv)
 {
+	struct fake_kv_view *outer = mem_alloc(sizeof *outer);
+
 	add(kv, &kv->views, 1);
-	return kv->store->ops->view(kv->store);
+	*outer = fake_kv_view_of(&kv->store->ops->view(kv->store)->reader);
+	return &outer->view;
 }
 
 void kv_view_close(struct kv *kv, struct kv_view *view)
 {
-	kv->store->ops->view_close(kv->store, view);
+	struct fake_kv_view *outer =
+		CONTAINER_OF(view, struct fake_kv_view, view);
+
+	kv->store->ops->view_close(
+		kv->store, CONTAINER_OF(outer->inner, struct kv_view, reader));
+	mem_free(outer);
 	add(kv, &kv->views, -1);
 }
 

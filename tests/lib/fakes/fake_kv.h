@@ -12,6 +12,7 @@
  *   FAKE_KV_LEVEL       the level in force, if not the newest
  *   FAKE_KV_ASYNC       if set, barriers are answered on another thread
  *   FAKE_KV_UNBORN      if set, the machine never gets its first state
+ *   FAKE_KV_FAULTS      a path; see fake_kv_faults.h
  *   FAKE_KV_NO_SESSION  a path; while it exists, the node has no session */
 #ifndef TESTS_LIB_FAKES_FAKE_KV_H
 #define TESTS_LIB_FAKES_FAKE_KV_H
