@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """deleted_files.py HERE THERE - part of directory_limits.sh. Both are the same directory on two
-nodes. Each of its subdirectories is limited to 64 KiB and 10 inodes."""
+nodes. Each of its subdirectories is limited to 64 KiB and 10 inodes, but `many` to 70."""
 import errno
 import os
 import sys
@@ -21,9 +21,9 @@ def replace(path):
     os.rename(path + ".new", path)
 
 
-def count_kept(name, size=60000, holder=HERE, flags=os.O_RDONLY, delete=os.unlink):
+def count_kept(name, size=60000, holder=HERE, flags=os.O_RDONLY, delete=os.unlink, rounds=ROUNDS):
     """Return how many deleted files can be kept in use."""
-    for count in range(ROUNDS):
+    for count in range(rounds):
         try:
             write(f"{HERE}/{name}/f", size)
         except OSError as error:
@@ -31,7 +31,7 @@ def count_kept(name, size=60000, holder=HERE, flags=os.O_RDONLY, delete=os.unlin
             return count
         held.append(os.open(f"{holder}/{name}/f", flags))
         delete(f"{HERE}/{name}/f")
-    return ROUNDS
+    return rounds
 
 
 def a_closed_file_leaves_its_room_at_once():
@@ -46,6 +46,7 @@ def files_in_use_soon_fill_the_directory():
     assert count_kept("replaced", delete=replace) <= 3
     assert count_kept("path", flags=os.O_PATH) <= 3
     assert count_kept("empty", size=0) <= 12
+    assert count_kept("many", size=0, rounds=150) <= 70 + 64  # a node follows 64 files
     assert count_kept("remote", holder=THERE) < ROUNDS  # that node's proposal races with writes
 
 

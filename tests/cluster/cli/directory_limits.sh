@@ -96,6 +96,7 @@ deleted_files_in_use_count() {
 	for name in closed open replaced path empty remote; do
 		given_limited "/scratch/$name" --bytes 64K --inodes 10
 	done
+	given_limited /scratch/many --bytes 64K --inodes 70
 	must within $((60 * SLOW)) python3 tests/cluster/cli/deleted_files.py {"$A","$B"}/scratch
 	must in_time rm -r "$A/scratch"
 }

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Iterator
 
 from cases import NODES, Node, NotReached, append, attempt, error_of, play_all, run, write_at
-from takeover_client import Wrong, expect, opened, wait_for
+from takeover_client import Wrong, expect, lock, opened, wait_for
 
 PLAIN, OTHER, CONTAINED = NODES
 OLD = b"old\n"
@@ -131,12 +131,16 @@ def ftruncate_makes_up_for_a_failure(directory: Path) -> None:
 def conflict_is_reported(directory: Path) -> None:
     """The write in place cannot be told from what the open saw, so both stay."""
     path = old_file(directory)
-    fd = os.open(PLAIN / path, os.O_WRONLY | os.O_TRUNC)
+    fd = os.open(PLAIN / path, os.O_RDWR | os.O_TRUNC)
     try:
         write_at(OTHER / path, 1, b"W")
         require_pending(path)
         expect("fsync", error_of(os.fsync, fd), "EIO")
         expect("a write, which could erase more", error_of(os.write, fd, b"x"), "EIO")
+        expect("fallocate", error_of(os.posix_fallocate, fd, 0, 100), "EIO")
+        expect("a copy", error_of(os.copy_file_range, fd, fd, 1, 0, 2), "EIO")
+        expect("ftruncate", error_of(os.ftruncate, fd, 1), "EIO")
+        expect("a lock, which changes no content", error_of(lock, fd, "flock"), None)
         expect("the size", os.lseek(fd, 0, os.SEEK_END), len(OLD))
     finally:
         closed = error_of(os.close, fd)

@@ -126,7 +126,6 @@ uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 	return ++proposed_count;
 }
 
-/* The mount is soft, so the next four are never called. */
 uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
 		       uint64_t deadline_ms, kv_done done, void *context,
 		       struct kv_saved_result *saved_result)
@@ -136,6 +135,7 @@ uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
 			  saved_result);
 }
 
+/* The mount is soft or stops, so the next three are never called. */
 bool lock_loss_of_truncation(struct mount *m, const struct handle *handle)
 {
 	(void)m;

@@ -305,6 +305,41 @@ static void a_truncation_is_repeated_until_it_is_decided(void **state)
 	handles_deinit(&m.handles);
 }
 
+static void THEN_A_TRUNCATION_IS_LOST(struct mount *m, int status, int error)
+{
+	struct request r;
+
+	enter(&r, m, GIVEN_TRUNCATING(m, 7), 7, TRUNCATE_ORDER_SYNC);
+	answer(0, status);
+
+	assert_int_equal(r.error, error);
+	assert_int_equal(loss_count, 1);
+	assert_int_equal(outstanding, 0);
+	handles_deinit(&m->handles);
+}
+
+static void a_truncation_that_cannot_be_repeated_is_reported(void **state)
+{
+	struct mount m;
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	THEN_A_TRUNCATION_IS_LOST(&m, STATUS_IO, EIO); /* a lost lock */
+
+	GIVEN_MOUNT(&m);
+	level = FS_LEVEL_CONDITIONS - 1;
+	THEN_A_TRUNCATION_IS_LOST(&m, STATUS_UNKNOWN, ETIMEDOUT);
+
+	GIVEN_MOUNT(&m);
+	m.hard.is_on = true;
+	m.common.stopping = true;
+	truncate_order_close(&m, GIVEN_TRUNCATING(&m, 7));
+	answer(0, STATUS_TIMED_OUT);
+	assert_int_equal(loss_count, 1);
+	assert_int_equal(outstanding, 0);
+	handles_deinit(&m.handles);
+}
+
 static void no_change_overtakes_a_truncation_that_is_repeated(void **state)
 {
 	struct request r;
@@ -512,6 +547,8 @@ int main(void)
 		cmocka_unit_test(
 			an_open_that_was_closed_meanwhile_defers_nothing),
 		cmocka_unit_test(what_a_refused_write_served_is_sent_alone),
+		cmocka_unit_test(
+			a_truncation_that_cannot_be_repeated_is_reported),
 		cmocka_unit_test(the_end_of_the_mount_sends_everything),
 		cmocka_unit_test(an_abandoned_open_sends_nothing),
 	};
