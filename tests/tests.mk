@@ -60,7 +60,7 @@ RUN = BUILD=$(BUILD) tests/run.sh
 check: ## unit tests, scenarios and checks of the sources: about two minutes, without root
 	@packaging/deps.sh build check
 	@$(RUN) check
-test: ## the main tests of each kind: check, sim, sanitizers, cluster, posix, docker
+test: ## the main tests: check, sim, sanitizers, cluster, posix, docker
 	@packaging/deps.sh build run deb dist test
 	@LONG= $(RUN) check sim ahead docker containers posix cluster asan tsan timed
 LONG_GROUPS = check lint timed sim posix cluster tsan asan fuzz docker containers systemd mutants
