@@ -54,11 +54,26 @@ int committed_file_open(struct committed_file *f, struct disk *disk)
 	return rc;
 }
 
+/* A missing, empty or torn file means index 0, so only the removal must be durable. */
+static int make_anew(struct committed_file *f)
+{
+	struct disk *disk = f->disk;
+	int rc;
+
+	committed_file_close(f);
+	rc = disk->ops->remove(disk, FILE_NAME);
+	rc = rc == 0 ? disk->ops->sync_directory(disk) : rc;
+	return rc == 0 ? committed_file_open(f, disk) : rc;
+}
+
 int committed_file_reset(struct committed_file *f, struct buffer *problem)
 {
 	int rc = write_index(f, 0);
 
 	rc = rc == 0 ? f->disk->ops->sync(f->file) : rc;
+	if (rc == STATUS_IO) {
+		rc = make_anew(f); /* it may lie on a bad sector */
+	}
 	if (rc != 0) {
 		buffer_printf(problem, "cannot reset the file %s: %s",
 			      FILE_NAME, disk_status_text(rc));

@@ -32,7 +32,7 @@ void committed_file_close(struct committed_file *f);
 /* The log has just been begun anew, so the index in the file belongs to an
  * earlier log. Durable on return, so that the old index does not come back
  * after a power cut. After an error of the disk, which problem describes,
- * the new log must not be used. */
+ * the new log must not be used, and f may only be closed. */
 MUST_USE int committed_file_reset(struct committed_file *f,
 				  struct buffer *problem);
 /* Call this before the entries up to index are applied. A failed write is

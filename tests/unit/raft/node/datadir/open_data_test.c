@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -39,6 +40,7 @@ static struct bytes secret;
 enum fault { READ_FAILS, READ_IS_WRONG, WRITE_FAILS, DISK_IS_FULL, FAULTS };
 static enum fault fault;
 static unsigned calls_to_fault; /* 0: there is none, or it has happened */
+static ino_t unwritable;	/* a file on a bad sector; 0: none */
 
 static bool strikes(enum fault kind)
 {
@@ -66,6 +68,12 @@ ssize_t pread(int fd, void *buf, size_t nbytes, off_t offset)
 
 ssize_t pwrite(int fd, const void *buf, size_t n, off_t offset)
 {
+	struct stat st;
+
+	if (fstat(fd, &st) == 0 && st.st_ino == unwritable) {
+		errno = EIO;
+		return -1;
+	}
 	return write_fails() ? -1 : syscall(SYS_pwrite64, fd, buf, n, offset);
 }
 
@@ -332,6 +340,26 @@ static void a_requested_repair_does_not_begin_without_the_vote(void **state)
 	assert_false(directory_has(DATA, "damaged"));
 }
 
+static void a_bad_sector_below_the_commit_index_prevents_no_repair(void **state)
+{
+	struct stat st;
+	int rc;
+	(void)state;
+
+	GIVEN_REQUESTED_REPAIR();
+	/* The link keeps a new file from getting the same number. */
+	assert_int_equal(link(DATA "/committed", "bad"), 0);
+	assert_int_equal(stat("bad", &st), 0);
+	unwritable = st.st_ino;
+
+	rc = reopen_and_clear();
+
+	unwritable = 0;
+	assert_int_equal(rc, 0);
+	assert_int_equal(reopen(), 0);
+	assert_true(has_begun_repair());
+}
+
 static void a_diverged_node_keeps_its_log_despite_a_request(void **state)
 {
 	(void)state;
@@ -404,6 +432,8 @@ int main(void)
 			a_requested_repair_does_not_begin_without_the_vote),
 		cmocka_unit_test(
 			a_diverged_node_keeps_its_log_despite_a_request),
+		cmocka_unit_test(
+			a_bad_sector_below_the_commit_index_prevents_no_repair),
 		cmocka_unit_test(an_empty_log_is_not_taken_for_a_new_one),
 		cmocka_unit_test(
 			an_entry_that_rots_later_ends_the_node_for_a_repair),
