@@ -12,7 +12,8 @@ $(BUILD)/tests/posix/semantics: $(call objects,$(wildcard tests/posix/semantics_
 # Variants of the daemon. Their objects come before the archives, and so take the
 # place of what those define.
 VARIANT = $(BUILD)/tests/tools/raftfs
-VARIANTS = $(VARIANT)-nosync $(VARIANT)-nodirectsync $(VARIANT)-nodbsync $(VARIANT)-fake-kv
+VARIANTS = $(VARIANT)-nosync $(VARIANT)-nodirectsync $(VARIANT)-nodbsync $(VARIANT)-fake-kv \
+	$(VARIANT)-stopping
 # Its own syncs do nothing, to show that the test of power cuts would notice.
 $(VARIANT)-nosync: $(call objects,tests/tools/nosync.c)
 $(VARIANT)-nosync: private LDFLAGS += -Xlinker --wrap=fdatasync -Xlinker --wrap=fsync
@@ -22,6 +23,9 @@ $(VARIANT)-nodirectsync: private LDFLAGS += -Xlinker --wrap=fdatasync -Xlinker -
 # The syncs of RocksDB do nothing.
 $(VARIANT)-nodbsync: $(call objects,tests/tools/nodbsync.c)
 $(VARIANT)-nodbsync: private LDFLAGS += -Xlinker --allow-multiple-definition
+# It can stop between a truncation and its reply.
+$(VARIANT)-stopping: $(call objects,tests/tools/stopping.c)
+$(VARIANT)-stopping: private LDFLAGS += -Xlinker --wrap=fuse_reply_attr
 # It runs over a map without Raft, whose quorum is a file.
 $(VARIANT)-fake-kv: $(call objects,$(wildcard tests/lib/fakes/fake_kv*.c tests/lib/fakes/mem*.c))
 $(VARIANTS): $(call objects,fs/daemon/raftfs.c) $(DAEMON)

@@ -252,6 +252,19 @@ static void drop_privileges(fuse_req_t req, struct fs_op *op)
 	}
 }
 
+/* A truncation that also clears setgid is not deferred. Its open must end here, because
+ * a replay after a takeover would find the bit cleared, and truncate a second time. */
+static struct handle *find_deferring_handle(fuse_req_t req, fuse_ino_t ino)
+{
+	struct handles *handles = &mount_of(req)->handles;
+
+	if (privileges_flags(req, ino) & FS_KILL_SETGID) {
+		handles_walked(handles, ino, request_caller(req));
+		return NULL;
+	}
+	return handles_opening(handles, ino, request_caller(req));
+}
+
 void ops_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
 		 struct fuse_file_info *fi)
 {
@@ -262,12 +275,9 @@ void ops_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
 		fuse_reply_err(req, EPERM);
 		return;
 	}
-	/* A truncation that also changes the mode is not deferred. */
 	if (fi == NULL && (to_set & NAMED_BITS) == FUSE_SET_ATTR_SIZE &&
-	    st->st_size == 0 &&
-	    !(privileges_flags(req, ino) & FS_KILL_SETGID)) {
-		opening = handles_opening(&mount_of(req)->handles, ino,
-					  request_caller(req));
+	    st->st_size == 0) {
+		opening = find_deferring_handle(req, ino);
 	}
 	if (opening != NULL) {
 		truncate_on_open(req, opening);

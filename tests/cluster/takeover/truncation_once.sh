@@ -1,0 +1,35 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# truncation_once.sh - the O_TRUNC of a setuid or setgid file is committed at once. If the daemon
+# dies before its reply, the next one does not erase what another node has written since.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+. tests/lib/sh/guard.sh
+
+as_stranger() { within 60 setpriv --reuid 1234 --regid 1234 --clear-groups "$@"; }
+is_emptied() { [ "$(stat -c '%a %s' "$1")" = '666 0' ]; }
+
+RAFTFS=$RAFTFS_BUILD/tests/tools/raftfs-stopping
+guard_begin 3
+export STOP_ONCE=$CLUSTER_DIR/stop
+chmod 711 "$CLUSTER_DIR"
+cluster_start --hard
+# With CAP_FSETID, the kernel sees no bit to clear, and only the daemon does.
+for case in 2666:+fsetid 2666:-fsetid 4666:-fsetid; do
+	IFS=: read -r mode capability <<<"$case"
+	l=$(the_leader) && f=$(follower "$l") || exit 1
+	must install -m "$mode" <(echo old) "${MNT[l]}/$mode"
+	touch "$STOP_ONCE"
+	as_stranger --{inh,ambient}-caps="$capability" cp /dev/null "${MNT[f]}/$mode" &
+	opener=$!
+	must wait_for 10 test ! -e "$STOP_ONCE"
+	must wait_for 10 is_emptied "${MNT[l]}/$mode"
+	must cp <(echo later) "${MNT[l]}/$mode"
+
+	daemon_kill9 "$f"
+	daemon_returns "$f"
+
+	wait "$opener" || fail "$case: the open failed"
+	[ "$(<"${MNT[l]}/$mode")" = later ] || fail "$case: the file was truncated twice"
+done
