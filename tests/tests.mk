@@ -53,7 +53,7 @@ quick-unit-list:
 # The simulator, the scenarios, the explorer, and the programs that test scripts run.
 mains_in = $(call programs_of,$(filter-out %_test.c,$(shell grep -l '^int main' $(1)/*.c)))
 include $(filter-out tests/coverage/%,$(wildcard tests/*/*.mk docs/playground/*.mk))
-include tests/coverage/coverage.mk # It adds to the rules of the others.
+-include tests/coverage/coverage.mk # It adds to the rules of the others.
 
 # --- Running: tests/run.sh does the work -------------------------------------------
 RUN = BUILD=$(BUILD) tests/run.sh
