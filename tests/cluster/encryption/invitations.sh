@@ -100,9 +100,10 @@ connections() { # of that follower with n2; false if there are none
 	in_net "$n" ss -Htn state established dst 10.77.0.2 | awk '{ print $3, $4 }' | grep .
 }
 # A connection in its handshake is no link yet, and stays. With n2 frozen, none becomes one.
+# A link has two connections. n3 may have a third, because its invitation names the address of n2.
 is_frozen_and_linked() {
 	node_freeze 2
-	connections >"$CLUSTER_DIR/connections" &&
+	[ "$(connections | tee "$CLUSTER_DIR/connections" | wc -l)" = 2 ] &&
 		ctl "$n" member list | grep -q '^n2 .* connected' && return
 	node_thaw 2
 	return 1
