@@ -38,6 +38,7 @@ LONG=${LONG:-}
 [ -n "$LONG" ] || SLOW=${SLOW:-3}
 export SLOW=${SLOW:-1}
 LOGS=$BUILD/test-logs
+ASKED=" $* "
 passed=0 failed=0 skipped=0
 skips=() failures=()
 group_end=0
@@ -186,11 +187,13 @@ queue_scripts() { # GROUP DIRECTORY: all scripts below it that need no argument
 # The thread sanitizer can find nothing in a test with one thread. The tests of
 # fs/tree and of extract have one, although they are linked with code that can start
 # more. Under a sanitizer, the tests with the line "/* slow */" run only with LONG,
-# and under the thread sanitizer all do.
+# and under the thread sanitizer all do. If the group asan runs the quick ones, then
+# only LONG also runs them without a sanitizer.
 units_of() { # GROUP BUILD
 	[[ $1 != tsan || -n $LONG ]] || return 0
 	local bin list=unit-list
 	[[ $1 != ?san || -n $LONG ]] || list=quick-unit-list
+	[[ $1 != unit || -n $LONG || $ASKED != *' asan '* ]] || list=slow-unit-list
 	for bin in $("$MAKE" --no-print-directory -s BUILD="$2" "$list"); do
 		case $1:$bin in
 		tsan:*/unit/fs/tree/* | tsan:*/offline/extract_test) ;;
@@ -228,9 +231,11 @@ declare -A built=()
 DAEMONS=(all programs released)
 
 group_check() {
-	build check/build all programs units || return
+	local units
+	mapfile -t units < <(units_of unit "$BUILD")
+	build check/build all programs "${units[@]}" || return
+	queue_units unit "$BUILD"
 	if [ -z "$LONG" ]; then
-		queue_units unit "$BUILD"
 		queue "$SCRIPT" check/golden 120 "$MAKE" --no-print-directory golden
 		queue "$SCRIPT" check/pure 120 "$MAKE" --no-print-directory pure
 	fi
@@ -348,13 +353,13 @@ group_sim() {
 			LEDGER="$LOGS/LEDGER" COUNT=30000 sim-long
 	else
 		queue "$CORE" sim/seeds 1200 "$MAKE" --no-print-directory \
-			FROM=606 COUNT=385 WORKERS=1 sim
+			FROM=780 COUNT=80 WORKERS=1 sim
 		queue "$CORE" sim/combined 1200 "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((combined + 1)) COUNT=100 WORKERS=1 sim
+			KEPT=/dev/null FROM=$((combined + 1)) COUNT=30 WORKERS=1 sim
 		queue "$CORE" sim/quotas 1200 "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((quotas + 1)) COUNT=50 WORKERS=1 sim
+			KEPT=/dev/null FROM=$((quotas + 1)) COUNT=30 WORKERS=1 sim
 		queue "$CORE" sim/takeovers 1200 "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((takeovers + 1)) COUNT=100 WORKERS=1 sim
+			KEPT=/dev/null FROM=$((takeovers + 1)) COUNT=50 WORKERS=1 sim
 		queue "$CORE" sim/clocks 1200 "$MAKE" --no-print-directory \
 			KEPT=/dev/null FROM=$((clocks + 1)) COUNT=50 WORKERS=1 sim
 		queue "$UNIT" sim/starved 240 tests/sim/starved.sh

@@ -47,6 +47,8 @@ QUICK_UNITS = $(filter-out $(SLOW_UNITS),$(UNITS))
 $(QUICK_UNITS:=.o): private ALL_CFLAGS += -O0
 unit-list:
 	@echo $(SLOW_UNITS) $(QUICK_UNITS)
+slow-unit-list:
+	@echo $(SLOW_UNITS)
 quick-unit-list:
 	@echo $(QUICK_UNITS)
 
@@ -105,4 +107,4 @@ pure: ## check that the Raft core calls nothing outside but check_failed() and m
 	tests/check/purity.sh $(CC) $(SOURCES_raft)
 .PHONY: again programs units unit-list quick-unit-list check test long asan tsan cluster posix \
 	docker systemd containers kubernetes swarm released powercut bounded fuzz headers lint \
-	lint-flags pure
+	lint-flags pure slow-unit-list
