@@ -288,7 +288,7 @@ static void expand(struct search *s, uint32_t state)
 {
 	struct model *m = s->model;
 	const uint32_t *from = search_state(s, state);
-	uint32_t to[STRIDE_MAX], least[STRIDE_MAX];
+	uint32_t to[STRIDE_MAX] = {0}, least[STRIDE_MAX];
 	uint32_t slot, i;
 	struct global_state global;
 	size_t size;
