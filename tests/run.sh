@@ -186,9 +186,8 @@ queue_scripts() { # GROUP DIRECTORY: all scripts below it that need no argument
 }
 # The thread sanitizer can find nothing in a test with one thread. The tests of
 # fs/tree and of extract have one, although they are linked with code that can start
-# more. Under a sanitizer, the tests with the line "/* slow */" run only with LONG,
-# and under the thread sanitizer all do. If the group asan runs the quick ones, then
-# only LONG also runs them without a sanitizer.
+# more. Without LONG, no unit test runs twice: the thread sanitizer gets none, and the
+# group asan, if it was asked for, takes those without the line "/* slow */".
 units_of() { # GROUP BUILD
 	[[ $1 != tsan || -n $LONG ]] || return 0
 	local bin list=unit-list
@@ -338,7 +337,8 @@ group_tsan() {
 # Whole clusters in one process, each decided by a seed: the seeds in
 # tests/sim/SEEDS, and some of each range (tests/sim/sim.h). With LONG, 6,000 must reach
 # given minimums, and then 30,000 fresh ones follow. These take no slot:
-# they use the time in which the later groups wait.
+# they use the time in which the later groups wait. They are recorded in a copy of the
+# ledger, so the next run repeats them unless that copy replaces tests/sim/LEDGER.
 group_sim() {
 	local combined=1000000 quotas=2000000 takeovers=3000000 clocks=4000000
 	build sim/build build-sim || return
