@@ -21,6 +21,13 @@ memory.flush()
 END
 }
 lacked_space() { grep -q 'No space left' "$CLUSTER_DIR/error"; }
+# The kernel may begin to write back before all stores are made. The next one then gets SIGBUS.
+expect_lost_stores() { # FILE MIB
+	stores "$@"
+	local code=$?
+	[ "$code" = $((128 + $(kill -l BUS))) ] || lacked_space ||
+		fail "stores into $1 ended with exit code $code: $(cat "$CLUSTER_DIR/error")"
+}
 
 leave_free() { # N MIB
 	local mib
@@ -55,7 +62,8 @@ note "the disk of n1 is nearly full"
 wait_for 20 is_filled 1 && wait_for 10 is_refused 1 || fail "n1 takes writes"
 stores "${MNT[1]}/zeros" 1 || fail "n1: $(cat "$CLUSTER_DIR/error")"
 ! cmp -s -n 4096 "${MNT[2]}/zeros" /dev/zero || fail "n2 lacks the stores"
-! stores "${MNT[1]}/hole" 1 && lacked_space || fail "n1 takes stores into a hole"
+expect_lost_stores "${MNT[1]}/hole" 1
+cmp -s -n $((1 << 20)) "${MNT[2]}/hole" /dev/zero || fail "n1 takes stores into a hole"
 
 note "two disks are nearly full"
 wait_for 20 is_filled 2 && wait_for 20 is_filled 1 && wait_for 10 is_refused 3 ||
@@ -63,11 +71,7 @@ wait_for 20 is_filled 2 && wait_for 20 is_filled 1 && wait_for 10 is_refused 3 |
 stores "${MNT[3]}/zeros" 1 || fail "n3: $(cat "$CLUSTER_DIR/error")"
 
 note "n3 stores more than fits"
-# The kernel may begin to write back before all are made. The next store then gets SIGBUS.
-stores "${MNT[3]}/zeros" $FILE_MIB
-code=$?
-[ "$code" = $((128 + $(kill -l BUS))) ] || lacked_space ||
-	fail "the stores ended with exit code $code: $(cat "$CLUSTER_DIR/error")"
+expect_lost_stores "${MNT[3]}/zeros" $FILE_MIB
 for ((i = 1; i <= NODES; i++)); do
 	must within $((10 * SLOW)) chmod "60$i" "${MNT[i]}/hole"
 done
