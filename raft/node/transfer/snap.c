@@ -167,7 +167,7 @@ static void make(struct snap *snap, char *path)
 	snap->making = true;
 	snap->dropped = snap->copy;
 	snap->copy = NULL;
-	snap->is_copy_unreadable = false;
+	snap->is_copy_damaged = false;
 	mem_free(snap->make_path);
 	snap->make_path = path;
 	snap->make = (struct snap_job){.run = run_make, .done = make_done};
@@ -186,7 +186,7 @@ struct snap_copy *snap_copy_get(struct snap *snap, raft_index withheld, int *rc)
 		*rc = STATUS_CORRUPT;
 		return NULL;
 	}
-	if (copy != NULL && !snap->is_copy_unreadable &&
+	if (copy != NULL && !snap->is_copy_damaged &&
 	    copy->info.pos.index >= n->base &&
 	    snap->copy_withheld >= withheld) {
 		snap->copy_users++;

@@ -69,7 +69,7 @@ struct snap {
 	LIST_HEAD(, snap_send) sends;
 	struct snap_copy *copy; /* the newest copy; NULL: none */
 	unsigned copy_users;
-	bool is_copy_unreadable; /* so no further transfer gets it */
+	bool is_copy_damaged; /* so no further transfer gets it */
 	/* Of the newest copy, or the one that is being made: the question to
 	 * may_snapshot(), and its answer (S5). */
 	raft_index copy_withheld, copy_erased;

@@ -158,7 +158,7 @@ static void read_done(struct snap_job *job, bool ran)
 		return;
 	}
 	if (s->rc != 0) {
-		s->snap->is_copy_unreadable = true;
+		s->snap->is_copy_damaged = true;
 		lose(s, SNAP_AGAIN_MS, status_text(s->rc));
 		return;
 	}
@@ -292,6 +292,7 @@ static void on_verdict(struct snap_send *s)
 	const struct snap_verdict *verdict = &snap->message.verdict;
 
 	if (verdict->status != 0) {
+		snap->is_copy_damaged |= verdict->status == STATUS_CORRUPT;
 		lose(s, SNAP_AGAIN_MS, status_text(verdict->status));
 		return;
 	}

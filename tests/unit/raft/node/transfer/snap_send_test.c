@@ -463,6 +463,30 @@ static void a_copy_that_cannot_be_read_is_made_again(void **state)
 	assert_true(hears(s, SNAP_CHUNK));
 }
 
+static void refuse_offer(struct stand_in *s, int status, uint64_t failures)
+{
+	say_verdict(s, status, 0);
+	assert_true(fixture_await_status(s->leader, has_failed, failures));
+	close_accepted_call(&s->snap);
+}
+
+/* A copy can rot without a read error. Only the receiver notices that. */
+static void only_a_copy_that_is_refused_as_damaged_is_made_again(void **state)
+{
+	struct stand_in *s = GIVEN_STAND_IN();
+	(void)state;
+
+	GIVEN_OFFER(s);
+	refuse_offer(s, STATUS_NO_SPACE, 1);
+	GIVEN_OFFER(s);
+	refuse_offer(s, STATUS_CORRUPT, 2);
+
+	GIVEN_OFFER(s);
+	refuse_offer(s, STATUS_NO_SPACE, 3);
+
+	assert_int_equal(status_of(s->leader).snapshots.made, 2);
+}
+
 static void a_copy_that_cannot_be_made_is_tried_again(void **state)
 {
 	(void)state;
@@ -488,6 +512,7 @@ int main(void)
 		TEST(a_refused_offer_is_repeated_later),
 		TEST(nonsense_ends_the_transfer),
 		TEST(a_copy_that_cannot_be_read_is_made_again),
+		TEST(only_a_copy_that_is_refused_as_damaged_is_made_again),
 		TEST(a_copy_that_cannot_be_made_is_tried_again),
 	};
 
