@@ -12,6 +12,7 @@
 
 struct member {
 	struct durable_log log;
+	struct durable_log wiped_log; /* of its previous incarnation */
 	bool is_damaged; /* has corruption that no boot has read yet */
 	/* The life in which the corruption occurred. Its boot may have read the
 	 * data earlier. */
@@ -114,12 +115,20 @@ static bool has_durably(const void *context, raft_id voter)
 	const struct entry *e = context;
 	int at = node_of(voter);
 
+	for (size_t i = 0; i < sim_nodes(); i++) {
+		const struct durable_log *wiped = &cluster.member[i].wiped_log;
+
+		if (wiped->id == voter) {
+			return durable_log_has(wiped, e->index, e->term);
+		}
+	}
 	return at >= 0 &&
 	       (cluster.member[at].is_repairing ||
 		durable_log_has(&cluster.member[at].log, e->index, e->term));
 }
 
-/* RP6. A node under repair counts as one that has the entry. */
+/* RP6. A node under repair counts as one that has the entry. So does a wiped
+ * one that had it: no leader can know of that loss, and the node never votes again. */
 static void check_durable(int node, const struct raft *core,
 			  const struct raft_members *members, raft_index index)
 {
@@ -459,6 +468,9 @@ void invariants_booted(int node, const struct raft *core,
 
 	raft_status(core, &s);
 	if (m->log.id != s.self) {
+		durable_log_reset(&m->wiped_log);
+		m->wiped_log = m->log;
+		m->log = (struct durable_log){0};
 		votes_new_member(node);
 		m->member_since = (struct raft_pos){0};
 		m->settled_without = 0;
