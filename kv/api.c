@@ -154,7 +154,7 @@ uint64_t kv_deadline(struct kv *kv, uint64_t deadline_ms)
 void kv_keep_sessions(struct kv *kv, uint64_t first)
 {
 	pthread_mutex_lock(&kv->lock);
-	kv->session.keeps_from = first;
+	kv->proposals.keeps_from = first;
 	pthread_mutex_unlock(&kv->lock);
 }
 

@@ -29,7 +29,7 @@ struct entry *client_session_take_open(struct kv *kv, uint64_t now)
 
 	kv->session.is_open_offered = true;
 	kv->session.open_offered_ms = now;
-	return command_open(&owner, kv->session.keeps_from);
+	return command_open(&owner, kv->proposals.keeps_from);
 }
 
 static bool is_wanted(const struct kv *kv, const struct session_owner *owner)

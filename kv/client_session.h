@@ -24,7 +24,6 @@ struct client_session {
 	uint64_t opening; /* number of the opening that is wanted or in use */
 	bool is_open_offered; /* the node has taken the entry for that opening */
 	uint64_t open_offered_ms;
-	uint64_t keeps_from; /* for that entry (kv/apply/session.h, SE5) */
 	/* When the last answered keep-alive was sent. The session's timeout
 	 * counts from there. */
 	uint64_t renewed_ms;

@@ -129,6 +129,7 @@ static void save_result(const struct proposal *a, struct bytes result)
 static void save_session_end(struct proposal *a)
 {
 	if (a->is_void) {
+		a->is_void = false;
 		a->saved_result = NULL;
 	} else if (a->saved_result != NULL) {
 		a->saved_result->outcome = KV_NOT_APPLIED;
@@ -347,6 +348,9 @@ static void take_back(struct proposals *p)
 static void answer(struct proposals *p, struct proposal *a, int status,
 		   struct bytes result, struct proposal_list *answers)
 {
+	if (a->is_void && status != 0 && p->keeps_from != 0) {
+		proposals_suspend(p); /* P7 */
+	}
 	if (a->number > 0) {
 		leave_window(p, a);
 	} else {

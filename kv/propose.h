@@ -29,6 +29,9 @@
  *       answered when the node learns of the end of that session.
  *   P6  A paced proposal is handed over only while there is credit, and uses some
  *       up. Those behind it wait too, so the order stays.
+ *   P7  If a void proposal ends without a result, a session that will be kept is
+ *       suspended first. Any further proposal in it, even by the next daemon, would
+ *       make the state forget that result (session_resume.h, SU2).
  *
  * `low` is the lowest number that is not answered yet. If a copy of an answered
  * proposal comes after an entry with a higher low, every replica ignores it. So
@@ -76,6 +79,8 @@ struct proposals {
 	uint64_t waiting_bytes;
 	int64_t credit_bytes; /* P6; the owner adds to it */
 	uint64_t due_ms;      /* no proposal has an earlier deadline */
+
+	uint64_t keeps_from; /* for the next opening (session.h, SE5), and P7 */
 
 	uint64_t session; /* 0: none. The numbers below belong to it. */
 	bool usable;	  /* proposals may be handed over in it */

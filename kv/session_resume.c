@@ -56,7 +56,7 @@ void kv_continue_session(struct kv *kv, const struct kv_session_resume *s)
 	kv->proposals.resume_point = resume_point;
 	kv->session.is_resuming = s->deadline_ms != 0;
 	kv->session.opened_index = known_index(kv);
-	kv->session.keeps_from = s->kept_session;
+	kv->proposals.keeps_from = s->kept_session;
 	if (resume_point == NULL || resume_point->session == 0) {
 		return;
 	}
@@ -77,33 +77,38 @@ void kv_continue_session(struct kv *kv, const struct kv_session_resume *s)
 }
 
 /* `so` is the consequence, for the log. */
+static void on_given_up(struct kv *kv, const char *so)
+{
+	log_warn("the session of the last daemon is given up, %s "
+		 "session=%" PRIu64,
+		 so, kv->session.continued);
+	node_wake(kv->node);
+}
+
 static void give_up_continued(struct kv *kv, const char *so)
 {
-	uint64_t session = 0;
+	bool is_in_use;
 
 	pthread_mutex_lock(&kv->lock);
-	if (kv->proposals.usable &&
-	    kv->proposals.session == kv->session.continued) {
-		session = kv->session.continued;
+	is_in_use = kv->proposals.usable &&
+		    kv->proposals.session == kv->session.continued;
+	if (is_in_use) {
 		client_session_give_up(kv);
 	}
 	pthread_mutex_unlock(&kv->lock);
-	if (session != 0) {
-		log_warn("the session of the last daemon is given up, %s "
-			 "session=%" PRIu64,
-			 so, session);
-		node_wake(kv->node);
+	if (is_in_use) {
+		on_given_up(kv, so);
 	}
 }
 
 /* This watches the deadline itself, because a node that has failed has no ticks.
  *
- * Any further proposal in the session would make the state forget the results that are
- * still unknown (SU2). So if the session will be kept, it is given up for kv_settle(). */
+ * The deadline may suspend the session (propose.h, P7). This daemon has not used its
+ * first opening yet, so that opens the next one. */
 void kv_await_saved_results(struct kv *kv)
 {
 	struct proposal_list answers = TAILQ_HEAD_INITIALIZER(answers);
-	bool needs_results;
+	bool is_suspended;
 
 	pthread_mutex_lock(&kv->lock);
 	while (kv->session.void_count > 0) {
@@ -113,11 +118,13 @@ void kv_await_saved_results(struct kv *kv)
 		proposals_tell(&answers);
 		pthread_mutex_lock(&kv->lock);
 	}
-	needs_results =
-		kv->session.has_unsettled && kv->session.keeps_from != 0;
+	is_suspended = kv->session.has_unsettled &&
+		       kv->proposals.keeps_from != 0 &&
+		       kv->proposals.session == kv->session.continued;
+	kv->session.has_unsettled = false;
 	pthread_mutex_unlock(&kv->lock);
-	if (needs_results) {
-		give_up_continued(kv, "to learn the outcome of its changes");
+	if (is_suspended) {
+		on_given_up(kv, "to learn the outcome of its changes");
 	}
 }
 

@@ -242,14 +242,16 @@ static void GIVEN_SUCCESSOR(struct kv_fixture *fixture, uint64_t kept_session)
 		&resume_point,	       results,		  COUNT_OF(results),
 		bytes_of_text("skip"), clock_ms() + 1000, kept_session};
 	GIVEN_OPEN(fixture);
-	fakenode_sleep(fixture->node, 1000);
+	fakenode_sleep(fixture->node, 1000 + KV_TICK_MS);
+
+	/* A session that will be kept is given up at once. Otherwise the next proposal,
+	 * of this daemon or a later one, would make it forget the results. */
+	assert_int_equal(kv_session_in_use(fixture->kv),
+			 kept_session != 0 ? 0 : FIRST);
+	assert_int_equal(resume_point.session, kv_session_in_use(fixture->kv));
 	kv_await_saved_results(fixture->kv);
 	fakenode_commit_entry(fixture->node, first);
 	assert_int_equal(saved[0].outcome, KV_UNKNOWN);
-
-	/* A session that will be kept is given up before it can forget a result. */
-	assert_int_equal(kv_session_in_use(fixture->kv),
-			 kept_session != 0 ? 0 : FIRST);
 	assert_false(kv_settle(fixture->kv, &saved[0]));
 	assert_int_equal(kv_session_in_use(fixture->kv), 0);
 	assert_false(kv_settle(fixture->kv, &saved[0]));
