@@ -66,7 +66,7 @@ void client_session_on_opened(struct kv *kv, uint64_t session,
 
 void client_session_on_ended(struct kv *kv)
 {
-	/* For a session that was given up, the tick has done this. */
+	/* If the session was given up, the next opening is already wanted. */
 	if (kv->proposals.usable) {
 		want_next(&kv->session);
 	}

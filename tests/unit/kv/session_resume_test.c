@@ -140,6 +140,28 @@ static void the_outcome_is_unknown_at_the_deadline(void **state)
 	assert_int_equal(saved_result.outcome, KV_UNKNOWN);
 }
 
+static void a_late_void_proposal_does_not_cost_the_next_session(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	entry_unref(GIVEN_IN_FLIGHT(fixture));
+	crash(fixture);
+	succeed(fixture);
+	kv_keep_sessions(fixture->kv, KV_FIXTURE_FIRST_SESSION);
+	assert_int_equal(fakenode_take(fixture->node), 1);
+	fakenode_lose(fixture->node);
+	fakenode_commit_entry(fixture->node,
+			      command_end(KV_FIXTURE_FIRST_SESSION));
+	assert_int_equal(fakenode_take(fixture->node), 1);
+	fakenode_commit(fixture->node, 0); /* the opening */
+	assert_true(kv_session_in_use(fixture->kv) > KV_FIXTURE_FIRST_SESSION);
+
+	fakenode_clock(clock_ms() + 1000);
+	kv_await_saved_results(fixture->kv);
+
+	assert_true(kv_session_in_use(fixture->kv) > KV_FIXTURE_FIRST_SESSION);
+}
+
 static void a_session_that_may_have_expired_is_not_continued(void **state)
 {
 	struct kv_fixture *fixture = *state;
@@ -233,6 +255,8 @@ int main(void)
 		KV_FIXTURE_TEST(
 			the_outcome_is_unknown_if_the_session_ends_first),
 		KV_FIXTURE_TEST(the_outcome_is_unknown_at_the_deadline),
+		KV_FIXTURE_TEST(
+			a_late_void_proposal_does_not_cost_the_next_session),
 		KV_FIXTURE_TEST(
 			a_session_that_may_have_expired_is_not_continued),
 		KV_FIXTURE_TEST(only_the_continued_session_is_given_up),
