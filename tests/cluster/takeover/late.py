@@ -373,13 +373,17 @@ def event_reader_misses_nothing(_here, there):
 
 def journal_moves_on(_here, there):
     """Each rename puts two paths of almost 4 KiB into a journal of 16 MiB."""
-    deep = there.joinpath(*["d" * 250] * 15)
+    def rename_below(top):
+        deep = there.joinpath(top, *["d" * 250] * 15)
+        (deep / "0").mkdir(parents=True)
+        fd = os.open(deep, os.O_PATH)
+        for number in range(150):
+            os.rename(str(number), str(number + 1), src_dir_fd=fd, dst_dir_fd=fd)
+        os.close(fd)
+
     yield
-    (deep / "0").mkdir(parents=True)
-    fd = os.open(deep, os.O_PATH)
-    for number in range(2400):
-        os.rename(str(number), str(number + 1), src_dir_fd=fd, dst_dir_fd=fd)
-    os.close(fd)
+    with ThreadPoolExecutor(16) as pool:  # they share their commits
+        list(pool.map(rename_below, map(str, range(16))))
 
 
 CASES = {
