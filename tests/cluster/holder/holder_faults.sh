@@ -18,7 +18,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 ROUNDS=${ROUNDS:-100} SEED=${SEED:-$(date +%s)}
 TIMEOUT_MS=$((HOLDER_TIMEOUT * 1000)) SESSION_MS=$((HOLDER_TIMEOUT * 2000))
-GROWTH_KIB=2048
+GROWTH_KIB=2048 NAME_FILES_MAX=128
 declare -A COUNT=() LONGEST_MS=()
 
 draw() { DRAWN=$(((RANDOM * 32768 + RANDOM) % $1)); } # BOUND
@@ -45,14 +45,17 @@ has_new_holder() { # N PID
 }
 # Its own memory, and the takeover state.
 kib_of() { awk '/^Rss(Anon|Shmem)/ { sum += $2 } END { print sum }' "/proc/$1/status"; }
-descriptors_of() { find "/proc/$1/fd" -mindepth 1 | wc -l; }
+# The name files of recent callers stay open, in a cache of a fixed size (fs/mount/kernel/caller.c).
+name_files_of() { find "/proc/$1/fd" -lname '/proc/*/comm*' | wc -l; }
+descriptors_of() { find "/proc/$1/fd" -mindepth 1 ! -lname '/proc/*/comm*' | wc -l; }
 
 # The holder of n3 is never killed, so it sees all outages of its node.
 holder_has_not_grown() {
 	[ "$(holder_of 3)" = "$OLDEST" ] || fail "n3 has another holder"
 	(($(kib_of "$OLDEST") <= KIB + GROWTH_KIB)) ||
 		fail "the holder has grown from $KIB to $(kib_of "$OLDEST") KiB"
-	(($(descriptors_of "$OLDEST") <= DESCRIPTORS + 2)) ||
+	(($(descriptors_of "$OLDEST") <= DESCRIPTORS + 2)) &&
+		(($(name_files_of "$OLDEST") <= NAME_FILES_MAX)) ||
 		fail "the holder has more descriptors: $(ls -l "/proc/$OLDEST/fd")"
 }
 
