@@ -17,8 +17,9 @@ wanted() { [ "${PART:-$1}" = "$1" ]; }
 guard_begin 3
 chmod 711 "$CLUSTER_DIR" # other users must reach the mounts
 unequal_cluster_start --timeout 60 --session-timeout 60
-! wanted async || run_cases tests/cluster/coherence/overwrites_async.py
+# The first part searches the journal hundreds of times, and the second one fills it.
 ! wanted echo || run_cases tests/cluster/coherence/overwrites_echo.py
+! wanted async || run_cases tests/cluster/coherence/overwrites_async.py
 ! wanted emptying || run_cases tests/cluster/coherence/overwrites_emptying.py
 ! wanted growth || run_cases tests/cluster/coherence/overwrites_growth.py
 ! wanted memory || run_cases tests/cluster/coherence/overwrites_memory.py

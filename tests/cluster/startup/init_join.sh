@@ -250,7 +250,8 @@ part_large_state() {
 	machine_boot n1 n2
 	type_on n1 'raftfsctl init snapshot-rate=1'
 	type_on n1 'head -c 24M /dev/urandom >/mnt/raftfs/heavy'
-	type_on n1 'for _ in {1..16}; do head -c 8M /dev/zero | tr "\0" x >/mnt/raftfs/hot; done'
+	type_on n1 'for _ in {1..16}; do
+		yes | dd of=/mnt/raftfs/hot bs=1M count=8 iflag=fullblock status=none; done'
 	invite n1 'invite n2'
 	gives n2 "raftfsctl join $INVITATION" '*catch up*as n2, and votes*'
 	gives n2 'raftfsctl status' '*snapshots-installed: 1*'
