@@ -94,6 +94,7 @@ report() { # RC NAME SECONDS LOG
 # that always do, and a test of WHOLE runs alone.
 
 CORE=8 SLOTS=$((8 * JOBS)) WHOLE=$SLOTS UNIT=2 SCRIPT=4
+[ -z "$LONG" ] || SCRIPT=5 # long scripts are busier, and their deadlines are not stretched
 used=0
 declare -A name_of=() slots_of=() start_of=()
 
