@@ -479,10 +479,12 @@ static void only_a_copy_that_is_refused_as_damaged_is_made_again(void **state)
 	GIVEN_OFFER(s);
 	refuse_offer(s, STATUS_NO_SPACE, 1);
 	GIVEN_OFFER(s);
-	refuse_offer(s, STATUS_CORRUPT, 2);
+	refuse_offer(s, STATUS_NO_SPACE, 2);
+	GIVEN_OFFER(s);
+	refuse_offer(s, STATUS_CORRUPT, 3);
 
 	GIVEN_OFFER(s);
-	refuse_offer(s, STATUS_NO_SPACE, 3);
+	refuse_offer(s, STATUS_NO_SPACE, 4);
 
 	assert_int_equal(status_of(s->leader).snapshots.made, 2);
 }
