@@ -103,8 +103,8 @@ static void give_up_continued(struct kv *kv, const char *so)
 
 /* This watches the deadline itself, because a node that has failed has no ticks.
  *
- * The deadline may suspend the session (propose.h, P7). This daemon has not used its
- * first opening yet, so that opens the next one. */
+ * The deadline may suspend the session (propose.h, P7). The next session needs no new
+ * opening number, because this daemon has not opened one yet. */
 void kv_await_saved_results(struct kv *kv)
 {
 	struct proposal_list answers = TAILQ_HEAD_INITIALIZER(answers);
