@@ -135,11 +135,16 @@ class Excuses:
         sync = next(self.sync_of(call), None)
         return sync.end if sync and not sync.error else self.history.quiet
 
+    def was_told_before(self, sync: Call, begin: float) -> bool:
+        """As on a local disk, only one of those who share an open file gets the error."""
+        return any(call.error not in ("", "KILLED") and begin <= call.end and call.begin <= sync.end
+                   for call in self.history.where("msync", "fsync", description=sync.description))
+
     def may_lose_store(self, store: Call) -> bool:
         """Was its loss told?"""
         sync = next(self.sync_of(store), None)
         if sync and sync.error != "KILLED":
-            return bool(sync.error)
+            return bool(sync.error) or self.was_told_before(sync, store.begin)
         return self.history.is_named_by_health(store.node, store.inode)
 
     def may_miss_extension(self, store: Call) -> bool:

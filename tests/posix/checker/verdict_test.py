@@ -36,6 +36,10 @@ CASES = [  # the common part, the right end, the wrong end, and its finding
      "a1 write 0 0 1; a1 store 0 0; a1 read 1 = [2]", "store is lost"),
     (MAP + "* outage full;", "a1 write 0 0 1 = ENOSPC", "a1 msync 0 = ENOSPC",
      "msync gets ENOSPC without a cause"),
+    (FILE + "a1 truncate 0 3; a1 map 0 = 3; a1 dup 0 1; a1 map 1 = 3;"
+     "a1 open 2 f rw = 7; a1 map 2 = 3; * full; a1 store 0 2;",
+     "a1 msync 1 = ENOSPC; a1 msync 0; *; z2 open 0 f r = 7; z2 read 0 = [1,1,0]",
+     "a1 msync 2 = ENOSPC; a1 msync 0; *; z2 open 0 f r = 7; z2 read 0 = [1,1,0]", "store is lost"),
     (LOCK, "a2 lock 0 flock sh all try = EAGAIN", "a2 lock 0 flock sh all try",
      "two conflicting locks are held"),
     (LOCK + "a1 lock 0 flock un all try;", "a2 lock 0 flock ex all try",
@@ -69,9 +73,10 @@ def make_call(number: int, process: Process, line: str, earlier: list[Call]) -> 
         call.result = json.loads(result)
     if call.verb == "open":
         call.description, call.inode = number, call.result
-    for opening in earlier:
-        if opening.process is process and opening.words[:2] == ("open", *call.words[1:2]):
-            call.description, call.inode = opening.number, opening.inode
+    for other in earlier:
+        slot = {"open": other.words[1:2], "dup": other.words[2:3]}.get(other.verb)
+        if other.process is process and slot == call.words[1:2]:
+            call.description, call.inode = other.description, other.inode
     return call
 
 
