@@ -99,7 +99,8 @@ static bool is_sound(int node)
 	return sim_stalled_until(node) <= sim_now() &&
 	       sim.hosts[node].foreign == 0 && !kv->space.is_low &&
 	       !status_of(node).repairing && !sim.hosts[node].is_repairing &&
-	       !sim_is_faulty(node) && !verifier_doubts_own_state(kv);
+	       !sim_is_faulty(node) && !verifier_doubts_own_state(kv) &&
+	       !restored_is_mute(kv->node);
 }
 
 static bool is_sound_link(int node, int other)
