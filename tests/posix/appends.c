@@ -2,6 +2,7 @@
 /* appends.c - appends lines to a file, in each way that Linux offers.
  *
  *   appends FILE flag|pwritev2|io_submit|io_uring TAG COUNT
+ *   appends first FILE SAME   a line through SAME, then the first one after O_TRUNC
  *   appends beyond <>FILE     an asynchronous write that must be refused
  *   appends cut <>FILE        refused writes, then a truncation to one byte */
 #include <errno.h>
@@ -71,6 +72,21 @@ static int append(const char *path, const struct way *way, const char *tag,
 	return close(fd);
 }
 
+/* same_path leads to the file on another mount. So the kernel may send the second
+ * append with offset 0, like the write of `echo v > f`. */
+static int append_first(const char *path, const char *same_path)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0644);
+	int other = open(same_path, O_WRONLY | O_APPEND);
+
+	if (fsync(fd) != 0 || write(other, "one\n", 4) != 4 ||
+	    by_pwritev2(fd, (char[]){"two\n"}, 4) != 4) {
+		perror(path);
+		return 1;
+	}
+	return 0;
+}
+
 /* The tree refuses a write at this offset below level 7. */
 #define BEYOND (INT64_MAX - 4096)
 
@@ -108,6 +124,9 @@ int main(int argc, char **argv)
 	}
 	if (argc == 2 && strcmp(argv[1], "cut") == 0) {
 		return cut(STDIN_FILENO);
+	}
+	if (argc == 4 && strcmp(argv[1], "first") == 0) {
+		return append_first(argv[2], argv[3]);
 	}
 	for (size_t i = 0; argc == 5 && i < sizeof ways / sizeof ways[0]; i++) {
 		if (strcmp(argv[2], ways[i].name) == 0) {

@@ -121,6 +121,14 @@ static void write_applied(struct request *r, int error)
 	write_reply(r);
 }
 
+/* Does it look like the write of `echo v > f`? That is the most frequent one, and
+ * mostly carries the truncation. Then an append would go to offset 0, too. */
+static bool may_replace(const struct request *r)
+{
+	return r->offset == 0 && r->handle->was_emptied && !r->fi.writepage &&
+	       (r->fi.flags & O_APPEND) == 0;
+}
+
 static void write_passed(struct request *r, int error)
 {
 	if (error != 0) {
@@ -129,6 +137,9 @@ static void write_passed(struct request *r, int error)
 	}
 	if (r->order.carries) {
 		r->op.flags |= FS_TRUNCATE;
+	} else if (may_replace(r) &&
+		   caller_appends(fuse_req_ctx(r->req)->pid)) {
+		r->op.flags |= FS_APPEND;
 	}
 	request_propose(r, &r->op, write_applied);
 }
@@ -145,7 +156,7 @@ static bool is_below_end(const struct request *r)
  * believes the end to be; when it is applied, it goes to the true end. The
  * request contains O_APPEND, but not RWF_APPEND and RWF_NOAPPEND of
  * pwritev2(2). So the caller is examined if the offset leaves the question
- * open. For `echo v > f`, the most frequent write, that would cost too much. */
+ * open. If the write may replace the content, write_passed() decides. */
 static bool appends(const struct request *r)
 {
 	bool is_inside =
@@ -160,7 +171,7 @@ static bool appends(const struct request *r)
 		return !(is_inside || is_below_end(r)) ||
 		       !caller_writes_in_place(caller);
 	}
-	if (is_inside || (r->offset == 0 && r->handle->was_emptied)) {
+	if (is_inside || may_replace(r)) {
 		return false;
 	}
 	return caller_appends(caller);

@@ -31,3 +31,11 @@ for ((i = 1; i <= NODES; i++)); do
 	done
 done
 [ "$(wc -l <"${MNT[3]}/log")" = $((12 * LINES_EACH)) ] || fail "other lines"
+
+# An append through a descriptor that has created or emptied the file keeps what another node
+# has written since. The kernel soon learns the new size, so one try could miss that.
+for name in first-{1..20}{,}; do
+	must within $((60 * SLOW)) "$BUILD/tests/posix/appends" first \
+		"${MNT[1]}/$name" "${MNT[2]}/$name"
+	[ "$(<"${MNT[3]}/$name")" = $'one\ntwo' ] || fail "$name has: $(<"${MNT[3]}/$name")"
+done
