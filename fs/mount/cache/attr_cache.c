@@ -7,6 +7,7 @@
 #include <uthash.h>
 
 #include "base/mem.h"
+#include "base/wait.h"
 #include "fs/tree/cache_key.h"
 
 /* Attributes are still revoked for this long after their timeout has ended, in
@@ -398,15 +399,30 @@ void attr_cache_inherit(struct attr_cache *c)
 	pthread_mutex_unlock(&c->lock);
 }
 
+/* AC3 holds to the end: the last reply may still be about to create its inode. */
+static void revoke_all(struct attr_cache *c)
+{
+	pthread_cond_t never;
+
+	wait_init(&never);
+	pthread_mutex_lock(&c->lock);
+	while (c->cached != NULL) {
+		revoke_known(c, c->cached);
+		if (c->cached != NULL && c->cached->is_missed) {
+			wait_at_most(&never, &c->lock, 1);
+		}
+	}
+	pthread_mutex_unlock(&c->lock);
+	pthread_cond_destroy(&never);
+}
+
 /* Only this thread changes c->known by now. The cache stays registered until
  * all attributes are revoked. */
 void attr_cache_free(struct attr_cache *c)
 {
+	revoke_all(c);
 	while (c->known != NULL) {
-		uint64_t ino = c->known->ino;
-
-		attr_cache_revoke(c, ino);
-		attr_cache_forget(c, ino, UINT64_MAX);
+		attr_cache_forget(c, c->known->ino, UINT64_MAX);
 	}
 	kv_set_cache(c->kv, NULL);
 	pthread_mutex_destroy(&c->lock);

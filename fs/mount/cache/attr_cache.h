@@ -51,7 +51,7 @@ struct attr_cache;
 typedef bool (*attr_revoke)(void *context, uint64_t ino);
 
 /* The cache registers with kv. attr_cache_free() revokes all cached
- * attributes. */
+ * attributes, which may take until the lease ends (AC3). */
 struct attr_cache *attr_cache_new(struct kv *kv, attr_revoke revoke,
 				  void *context);
 void attr_cache_free(struct attr_cache *c);

@@ -2,6 +2,7 @@
 #include "fs/mount/request/reply_cache.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <string.h>
 
 #include "fs/mount/cache/invalidate.h"
@@ -9,13 +10,20 @@
 #include "fs/mount/kernel/caller.h"
 #include "fs/tree/cache_key.h"
 
-/* A negative offset leaves the pages alone, so this does not block. */
+static bool is_disconnected(const struct mount *m)
+{
+	return poll(&(struct pollfd){.fd = mount_device(m)}, 1, 0) > 0;
+}
+
+/* A negative offset leaves the pages alone, so this does not block. After an
+ * unmount the kernel knows no inode, and none will appear. */
 static bool revoke_attr(void *context, uint64_t ino)
 {
 	struct mount *m = context;
+	int rc =
+		fuse_lowlevel_notify_inval_inode(m->common.session, ino, -1, 0);
 
-	return fuse_lowlevel_notify_inval_inode(m->common.session, ino, -1,
-						0) == 0;
+	return rc == 0 || is_disconnected(m);
 }
 
 static void on_notification(void *context, uint64_t index, struct bytes encoded)
