@@ -118,6 +118,30 @@ is f "what another node has made longer"
 "$BUILD/tests/posix/appends" cut <&3 || fail "no truncation after a refused write"
 is f w
 exec 3<&-
+
+note "a program calls exec while its asynchronous writes are in flight"
+python3 - "$CLUSTER_DIR/executed" <<'EOF' &
+import os
+import sys
+from aio import Writes
+
+writes = Writes(b"new", 40)
+files = [os.open(f"exec-{i}", os.O_RDWR | os.O_CREAT | os.O_DIRECT) for i in range(40)]
+for fd in files:
+    os.ftruncate(fd, 3)  # The kernel would wait for a write that extends the file.
+for fd in files:
+    writes.submit(fd)
+os.execv("/bin/touch", ["touch", sys.argv[1]])
+EOF
+wait_for 20 test -e "$CLUSTER_DIR/executed" || fail "exec and the daemon wait for each other"
+is exec-39 new
+
+if kernel_allows 6 9 RWF_NOAPPEND; then
+	note "RWF_NOAPPEND overrides O_APPEND, inside the file and beyond its end"
+	printf abc >f
+	python3 -c 'import os; [os.pwritev(1, [b"x"], at, 0x20) for at in (1, 5)]' >>f
+	cmp f <(printf 'axc\0\0x') || fail "a write has missed its offset"
+fi
 solo_stop
 
 for READS in strict fresh; do

@@ -7,6 +7,7 @@
 
 #include "fs/mount/database/databases.h"
 #include "fs/mount/database/wal_frames.h"
+#include "fs/mount/kernel/async_caller.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/maps/dirty_pages.h"
 #include "fs/mount/maps/lost_stores.h"
@@ -29,13 +30,21 @@ static bool is_from_pages(const struct request *r)
 	       databases_use_cache(r->mount, r->handle->kind, r->fi.flags);
 }
 
+/* Programs use Linux AIO with O_DIRECT. Other writes do not pay for a thread. */
+static bool ask(const struct request *r, caller_question question)
+{
+	pid_t caller = fuse_req_ctx(r->req)->pid;
+
+	return r->fi.flags & O_DIRECT ? async_caller_ask(caller, question)
+				      : question(caller);
+}
+
 /* May the kernel go on to truncate the file (setattr.c, may_undo_write())? Even
  * a WRITE inside the file may be a piece of a write that extends it. Call this
  * before the answer, while the caller still waits. */
 static bool may_be_undone(const struct request *r)
 {
-	return !r->fi.writepage &&
-	       !caller_writes_synchronously(fuse_req_ctx(r->req)->pid);
+	return !r->fi.writepage && !ask(r, caller_writes_synchronously);
 }
 
 /* The write was counted but changed nothing. Others may have changed the file
@@ -73,7 +82,7 @@ static void write_dropped(struct request *r, int error)
 static bool may_await_drop(const struct request *r)
 {
 	if (r->mount->writes_in_drops++ < BACKGROUND_SLOTS / 2 ||
-	    caller_writes_synchronously(fuse_req_ctx(r->req)->pid)) {
+	    ask(r, caller_writes_synchronously)) {
 		return true;
 	}
 	r->mount->writes_in_drops--;
@@ -126,7 +135,8 @@ static void write_applied(struct request *r, int error)
 static bool may_replace(const struct request *r)
 {
 	return r->offset == 0 && r->handle->was_emptied && !r->fi.writepage &&
-	       (r->fi.flags & O_APPEND) == 0;
+	       (r->fi.flags & O_APPEND) == 0 &&
+	       !handle_is_inside(&r->mount->handles, r->handle, 0);
 }
 
 static void write_passed(struct request *r, int error)
@@ -137,19 +147,18 @@ static void write_passed(struct request *r, int error)
 	}
 	if (r->order.carries) {
 		r->op.flags |= FS_TRUNCATE;
-	} else if (may_replace(r) &&
-		   caller_appends(fuse_req_ctx(r->req)->pid)) {
+	} else if (may_replace(r) && ask(r, caller_appends)) {
 		r->op.flags |= FS_APPEND;
 	}
 	request_propose(r, &r->op, write_applied);
 }
 
-static bool is_below_end(const struct request *r)
+static bool is_off_end(const struct request *r)
 {
 	struct fs_attr attr;
 
 	return fs_getattr(kv_newest(r->mount->kv), r->ino, &attr) == 0 &&
-	       r->offset < attr.size;
+	       r->offset != attr.size;
 }
 
 /* Does the write append? The kernel sends an append with the offset where it
@@ -162,19 +171,18 @@ static bool appends(const struct request *r)
 	bool is_inside =
 		handle_is_inside(&r->mount->handles, r->handle, r->offset);
 	bool by_flag = (r->fi.flags & O_APPEND) != 0;
-	pid_t caller = fuse_req_ctx(r->req)->pid;
 
 	if (r->fi.writepage) {
 		return false;
 	}
 	if (by_flag) {
-		return !(is_inside || is_below_end(r)) ||
-		       !caller_writes_in_place(caller);
+		return !(is_inside || is_off_end(r)) ||
+		       !ask(r, caller_writes_in_place);
 	}
 	if (is_inside || may_replace(r)) {
 		return false;
 	}
-	return caller_appends(caller);
+	return ask(r, caller_appends);
 }
 
 static bool is_beyond_end(const struct request *r)
@@ -196,7 +204,7 @@ static bool is_later_piece(const struct request *r)
 	       pending_outcome(r->pending.record, 0) == KV_NOT_APPLIED &&
 	       (is_beyond_end(r) ||
 		kernel_inodes_lags(&r->mount->inodes, r->ino, r->offset)) &&
-	       !caller_writes_synchronously(fuse_req_ctx(r->req)->pid);
+	       !ask(r, caller_writes_synchronously);
 }
 
 /* If an earlier piece was refused, the whole write fails, so this one must not
