@@ -104,12 +104,28 @@ class Locks:
         return call.begin < min(closed, holding.certain_until) and (
             call.description == lock.description or (self.history.is_hard and is_opener))
 
+    def is_changed_elsewhere(self, store: Call, begin: float, end: float) -> bool:
+        """Has another node certainly changed the file of this store between these times?"""
+        calls = [c for c in self.history.where("write", "store", "msync", inode=store.inode)
+                 if c.node != store.node and begin <= c.begin and c.end <= end and not c.error]
+        syncs = [c for c in calls if c.verb == "msync"]
+        return any(c.verb == "write" or (c.verb == "store" and any(
+            sync.node == c.node and c.end <= sync.begin for sync in syncs)) for c in calls)
+
+    def may_outlive(self, call: Call, holding: Holding, taken: float) -> bool:
+        """Is this a store that LS3 of lock_loss.h lets land, because its lock was freed in time?"""
+        return call.verb == "store" and any(
+            episode.begin <= taken and holding.certain_until <= episode.end
+            and not self.is_changed_elsewhere(call, taken, episode.end)
+            for episode in self.lapses(holding))
+
     def deadline(self, call: Call) -> float:
         """Return the time after which a change must not land, because another has the lock."""
         ends = [NEVER]
         for holding in self.requests:
             if self.covers(holding, call) and (successor := self.successor(holding)):
-                is_lost = successor.end < holding.certain_until
+                is_lost = (successor.end < holding.certain_until
+                           and not self.may_outlive(call, holding, successor.end))
                 if is_lost or (call.inode == holding.call.inode and call.verb != "open"):
                     ends.append(successor.end)
         return min(ends)

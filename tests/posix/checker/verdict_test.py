@@ -17,6 +17,8 @@ FILE = "a1 open 0 f rw,creat = 7; a1 write 0 0 2; a2 open 0 f rw,append = 7;"  #
 MAP = FILE + "a1 map 0 = 2; a1 store 0 0;"
 LOCK = FILE + "a1 lock 0 flock ex all try;"
 TAKEN = LOCK + "* outage lapse; a2 lock 0 flock ex all try; *;"
+OVERTAKEN = LOCK + ("a1 open 1 g rw,creat = 8; a1 write 1 0 2; a1 map 1 = 2; a2 open 1 g rw = 8;"
+                    "* outage lapse; a2 lock 0 flock ex all try; a1 store 1 0;")  # g has [2, 2]
 WAL = "a1 connect wal off; a1 begin wal; a1 commit wal;"
 CASES = [  # the common part, the right end, the wrong end, and its finding
     (FILE + "a2 write 0 0 1; z3 open 0 f r = 7;", "z3 read 0 = [1,1,2]", "z3 read 0 = [1,1]",
@@ -47,6 +49,12 @@ CASES = [  # the common part, the right end, the wrong end, and its finding
     (TAKEN, "a1 write 0 0 1 = EIO", "a1 write 0 0 1", "write lands after its lock has gone"),
     (TAKEN + "a1 map 0 = 2; a1 store 0 0; z2 open 0 f r = 7;", "z2 read 0 = [1,1]",
      "z2 read 0 = [2,1]", "store lands after its lock has gone"),
+    (OVERTAKEN, "a1 close 0; *; z2 open 0 g r = 8; z2 read 0 = [3,2]",
+     "*; a1 close 0; z2 open 0 g r = 8; z2 read 0 = [3,2]", "store lands after its lock has gone"),
+    (OVERTAKEN + "a1 close 0; a2 write 1 0 1; *; z2 open 0 g r = 8;", "z2 read 0 = [4,2]",
+     "z2 read 0 = [3,2]", "store lands after its lock has gone"),
+    (OVERTAKEN + "a1 close 0; a2 map 1 = 2; a2 store 1 0; a2 msync 1; *; z2 open 0 g r = 8;",
+     "z2 read 0 = [4,2]", "z2 read 0 = [3,2]", "store lands after its lock has gone"),
     (LOCK + "* outage lapse; *;", "a1 write 0 0 1", "a1 write 0 0 1 = EIO",
      "write gets EIO without a cause"),
     (LOCK + "a1 truncate 0 4; a1 map 0 = 4; a1 open 1 g w,creat = 8; * full;",
