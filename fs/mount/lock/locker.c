@@ -243,11 +243,24 @@ void holders_update(struct lock_file *f, const struct lock_command *c,
 	}
 }
 
-/* Free the holders that are not needed, and record the others. The commands of a
- * file follow the changes that began before them, so none of those is left to be
- * fenced (locker.h, LC13) once the queue is empty. */
-static void holders_sweep(struct lock_file *f)
+/* May a change that began before an unlock still have to be fenced (locker.h, LC13)? The
+ * commands of a file follow such changes. But after a takeover, the queue lacks the unlock
+ * until its call is repeated. */
+static bool may_have_earlier_changes(const struct lock_file *f,
+				     uint64_t freed_ms)
 {
+	const struct locker *l = f->locker;
+
+	return !TAILQ_EMPTY(&f->queue) || l->is_resuming ||
+	       l->parked_count > 0 ||
+	       l->config.holds_back(l->config.context, freed_ms);
+}
+
+/* Free the holders that are not needed, and record the others. Return true if that
+ * must be repeated, because one still fences earlier changes. */
+static bool holders_sweep(struct lock_file *f)
+{
+	bool must_repeat = false;
 	struct holder *next;
 
 	for (struct holder *h = LIST_FIRST(&f->holders); h != NULL; h = next) {
@@ -262,11 +275,14 @@ static void holders_sweep(struct lock_file *f)
 			mem_free(h);
 			continue;
 		}
-		if (TAILQ_EMPTY(&f->queue)) {
+		if (h->freed_ms != 0 &&
+		    !may_have_earlier_changes(f, h->freed_ms)) {
 			holder_set_loss(f->locker, h, h->is_lost, 0);
 		}
+		must_repeat = must_repeat || h->freed_ms != 0;
 		holder_save(f, h);
 	}
+	return must_repeat;
 }
 
 /* --- Files; the mutex is held --------------------------------------------- */
@@ -356,13 +372,15 @@ static void look_up_name(struct lock_file *f)
 
 void lock_file_advance(struct lock_file *f)
 {
+	bool must_sweep_again;
+
 	commands_advance(f);
 	if (f->may_be_nameless) {
 		look_up_name(f);
 	}
-	holders_sweep(f);
+	must_sweep_again = holders_sweep(f);
 	set_ticking(f, !TAILQ_EMPTY(&f->queue) || !TAILQ_EMPTY(&f->lingering) ||
-			       f->may_be_nameless ||
+			       f->may_be_nameless || must_sweep_again ||
 			       (f->has_changed && !TAILQ_EMPTY(&f->waiting)));
 	if (!f->is_ticking && LIST_EMPTY(&f->holders)) {
 		HASH_DEL(f->locker->files, f);

@@ -661,6 +661,52 @@ static void the_next_daemon_knows_when_a_lock_was_freed(void **state)
 	}
 }
 
+/* The unlock is not answered, so it has no record, and the mount may repeat it late.
+ * Return a time before it. */
+static uint64_t GIVEN_A_TAKEOVER_WHILE_A_LOST_LOCK_IS_FREED(void)
+{
+	uint64_t before_ms;
+
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
+	begin_outage();
+	assert_int_equal(other_node_uses(FS_EXCLUSIVE, 0, 9), 0);
+	before_ms = node.now_ms++;
+	set_bytes(&a, 1, FS_UNLOCKED, 0, 9);
+	end_outage();
+	assert_int_equal(a.answer, UNANSWERED);
+	take_over();
+	return before_ms;
+}
+
+static void a_takeover_keeps_a_loss_for_a_change_that_waits(void **state)
+{
+	uint64_t before_ms = GIVEN_A_TAKEOVER_WHILE_A_LOST_LOCK_IS_FREED();
+
+	(void)state;
+	node.is_cut_off = true;
+	propose_change(false);
+	change.began_ms = before_ms;
+	pass(100);
+	node.is_cut_off = false;
+	pass(20);
+	assert_int_equal(change.answer, STATUS_IO);
+	assert_false(locker_has_losses(node.locker));
+}
+
+static void a_takeover_keeps_a_loss_for_a_deferred_change(void **state)
+{
+	uint64_t before_ms = GIVEN_A_TAKEOVER_WHILE_A_LOST_LOCK_IS_FREED();
+
+	(void)state;
+	node.holds_back = true;
+	pass(100);
+	assert_true(locker_process_has_lost(node.locker, 1, before_ms));
+	node.holds_back = false;
+	pass(20);
+	assert_false(locker_has_losses(node.locker));
+}
+
 /* The daemon may be killed before it has looked the outcome up. */
 static void the_session_of_an_inherited_change_stays_kept(void **state)
 {
@@ -969,6 +1015,8 @@ int main(void)
 		TEST(a_crash_during_a_reclaim_loses_no_lock),
 		TEST(a_crash_during_a_reclaim_hides_no_later_loss),
 		TEST(the_next_daemon_knows_when_a_lock_was_freed),
+		TEST(a_takeover_keeps_a_loss_for_a_change_that_waits),
+		TEST(a_takeover_keeps_a_loss_for_a_deferred_change),
 		TEST(the_session_of_an_inherited_change_stays_kept),
 		TEST(a_change_that_is_left_behind_ends_its_session),
 		TEST(a_local_grant_defeats_the_dormant_lock_of_another_node),
