@@ -25,11 +25,11 @@ struct holder_record {
 	/* Zeros before release 0.5.0. until_ms is released_ms if is_released, else
 	 * freed_ms. */
 	uint64_t needs_no_name : 1, is_released : 1, has_freed : 1;
-	uint64_t until_ms : 45;
+	uint64_t until_ms : 44, must_downgrade : 1;
 	uint64_t since_ns;
 };
 static_assert(sizeof(struct holder_record) == 56, "takeover_state.h, LE3");
-#define UNTIL_MS_MAX ((1ULL << 45) - 1)
+#define UNTIL_MS_MAX ((1ULL << 44) - 1)
 
 /* From release 0.5.0 on, freed_ms of the command is attached. */
 struct unlock_record {
@@ -60,6 +60,7 @@ void holder_save(struct lock_file *f, struct holder *h)
 		.is_released = h->released_ms != 0,
 		.has_freed = h->freed_ms != 0,
 		.until_ms = until_ms & UNTIL_MS_MAX,
+		.must_downgrade = h->must_downgrade,
 		.since_ns = h->local.since_ns,
 	};
 
@@ -559,6 +560,7 @@ static void restore_holder(struct lock_file *f, struct holder_record record,
 	h->may_hold = record.may_hold;
 	h->fences_process = record.fences_process;
 	h->is_claimed = record.fate == RECORD_CLAIMED;
+	h->must_downgrade = record.must_downgrade;
 	h->released_ms = record.is_released ? record.until_ms : 0;
 	holder_set_loss(l, h,
 			record.fate == RECORD_LOST && h->fence != 0 &&

@@ -37,9 +37,11 @@ static void fail_downgrade(struct lock_file *f, const struct lock_command *c)
 
 static void answer(struct lock_file *f, struct lock_command *c, int error)
 {
-	if (c->call != NULL && c->frees_loss && error != 0 &&
-	    !f->locker->is_stopped) {
-		fail_downgrade(f, c);
+	if (c->call != NULL && c->frees_loss && !f->locker->is_stopped) {
+		if (error != 0) {
+			fail_downgrade(f, c);
+		}
+		c->holder->must_downgrade = false;
 	}
 	if (c->call != NULL) {
 		c->call->error = error;
@@ -78,6 +80,9 @@ struct lock_command *command_add(struct lock_file *f, enum command_kind kind,
 		c->may_wait = call->may_wait;
 		c->may_be_stored = call->is_repeated;
 		c->has_waited = call->is_repeated && call->may_wait;
+		c->frees_loss = call->is_repeated && holder != NULL &&
+				holder->must_downgrade &&
+				c->lock.type == FS_SHARED;
 	}
 	if (c->lock.ticket == 0) {
 		c->lock.ticket = ++f->locker->last_ticket;

@@ -42,6 +42,8 @@ struct holder {
 	uint64_t freed_ms; /* when it freed a lost lock (LC13); 0: it has not */
 	/* An FS_OP_RECLAIM may have moved its locks to a later session. */
 	bool is_claimed;
+	/* An unanswered command has frees_loss, and a takeover must restore that. */
+	bool must_downgrade;
 	uint64_t refused_hash; /* of the last one that was refused; 0: none */
 	struct local_locks local;
 	unsigned commands;

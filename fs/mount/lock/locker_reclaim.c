@@ -190,7 +190,8 @@ static bool frees_loss(struct lock_file *f, struct lock_command *c,
 		    !claim_downgrade(claim, &c->lock)) {
 			return false;
 		}
-		c->frees_loss = true;
+		c->frees_loss = c->holder->must_downgrade = true;
+		holder_save(f, c->holder);
 		return true;
 	default:
 		return false;

@@ -468,9 +468,8 @@ static void a_downgrade_lets_readers_in_but_no_writer(void **state)
 	}
 }
 
-static void a_downgrade_that_fails_after_all_loses_the_lock(void **state)
+static void GIVEN_ONLY_THE_DOWNGRADED_LOCK_IS_BACK(void)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 	begin_outage();
@@ -478,10 +477,32 @@ static void a_downgrade_that_fails_after_all_loses_the_lock(void **state)
 	assert_int_equal(other_node_uses(FS_SHARED, 5, 5), 0);
 	end_outage();
 	commit_reclaim();
+}
+
+static void THEN_A_TIMEOUT_LOSES_THE_LOCK(void)
+{
 	a.call.patience = NULL;
 	pass(TIMEOUT_MS);
 	assert_int_equal(a.answer, ETIMEDOUT);
 	assert_true(locker_process_has_lost(node.locker, 1, node.now_ms));
+}
+
+static void a_downgrade_that_fails_after_all_loses_the_lock(void **state)
+{
+	(void)state;
+	GIVEN_ONLY_THE_DOWNGRADED_LOCK_IS_BACK();
+	THEN_A_TIMEOUT_LOSES_THE_LOCK();
+}
+
+static void a_downgrade_that_fails_after_a_takeover_loses_it_too(void **state)
+{
+	(void)state;
+	GIVEN_ONLY_THE_DOWNGRADED_LOCK_IS_BACK();
+	take_over();
+	a.call.is_repeated = true;
+	locker_set(node.locker, &a.call);
+	pass(20);
+	THEN_A_TIMEOUT_LOSES_THE_LOCK();
 }
 
 static void a_grant_that_was_never_reported_fences_nothing(void **state)
@@ -1005,6 +1026,7 @@ int main(void)
 		TEST(a_grant_that_overtakes_the_reclaim_is_judged),
 		TEST(a_downgrade_lets_readers_in_but_no_writer),
 		TEST(a_downgrade_that_fails_after_all_loses_the_lock),
+		TEST(a_downgrade_that_fails_after_a_takeover_loses_it_too),
 		TEST(a_grant_that_was_never_reported_fences_nothing),
 		TEST(a_lost_lock_takes_no_later_one_with_it),
 		TEST(a_fence_that_is_set_during_the_reclaim_comes_back),
