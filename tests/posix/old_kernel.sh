@@ -5,7 +5,7 @@
 # old_kernel.sh - the main tests of the mount pass under Linux 6.1, the kernel of
 # Debian 12. They name what they skip there. SQLite's WAL mode is not skipped.
 #
-# The kernel runs in an emulator, where the tests take about ten minutes.
+# The kernel runs in an emulator, where the tests take almost an hour on a busy host.
 # ONLY=posix/locks runs one script, which need not be in the list.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
