@@ -347,7 +347,8 @@ data_outlives_containers() {
 	start_all && all_read news back
 }
 
-# The layers are cached by now. tests/containers/example.sh has the other promises.
+# Compose 1 does not find the cached layers, so it compiles again.
+# tests/containers/example.sh has the other promises.
 example_builds_and_runs() (
 	local section
 	export CLONE=$TOP HOST_DIRECTORY=$TOP COMPOSE="DOCKER_BUILDKIT=0 $COMPOSE"
