@@ -265,8 +265,17 @@ static uint64_t carried(int from, int to, size_t size)
 	return *busy;
 }
 
+/* Frames may still be on their way for a while, but a machine that is gone cannot go on
+ * sending. Its successor would be taken for a copy. */
 void net_drop_backlog(int node)
 {
+	const uint64_t latest = sim.now + 5 * SIM_S;
+
+	for (struct end *e = net.ends; e != NULL; e = e->next) {
+		if (e->node == node && e->fifo_due > latest) {
+			fail_end(e->other, UV_ECONNRESET);
+		}
+	}
 	for (int i = 0; i < SIM_NODES_MAX; i++) {
 		net.busy_until[node][i] = net.busy_until[i][node] = 0;
 	}
