@@ -18,6 +18,8 @@ struct pair {
 	unsigned attempts;	  /* since the voter was last seen to lead */
 	uint64_t pause_until_ns;  /* after the last of those */
 	raft_index earlier_last;  /* of the leader, at the previous look */
+	raft_index awaited;	  /* an entry that the voter lacks */
+	uint64_t awaited_since_ns;
 };
 
 static struct {
@@ -154,6 +156,23 @@ static bool has_caught_up(int leader, int voter)
 	       raft_term_at(sim_core(leader), peer.match) == s.term;
 }
 
+/* A transfer waits one election timeout for the voter to get all entries. Only one entry
+ * is timed at once, so half of that counts as too slow. */
+static bool has_fallen_behind(int leader, int voter)
+{
+	struct pair *p = &marks.pairs[leader][voter];
+	struct raft_peer_status peer;
+
+	if (p->due_ns == 0 ||
+	    raft_peer(sim_core(leader), sim_id(voter), &peer) != 0 ||
+	    peer.match >= p->awaited) {
+		p->awaited = status_of(leader).last;
+		p->awaited_since_ns = sim_now();
+	}
+	return sim_now() - p->awaited_since_ns >
+	       sim_plan()->election_ms * SIM_MS / 2;
+}
+
 static bool is_unable(int voter)
 {
 	return sim_kv(voter)->space.is_low || status_of(voter).repairing ||
@@ -170,7 +189,8 @@ static void look_at_pair(int leader, int voter)
 	} else if (p->unable_since_ns == 0) {
 		p->unable_since_ns = sim_now();
 	}
-	if (!is_calm || !could_take_over(leader, voter)) {
+	if (!is_calm || !could_take_over(leader, voter) ||
+	    has_fallen_behind(leader, voter)) {
 		p->due_ns = 0;
 	} else if (p->due_ns == 0 && has_caught_up(leader, voter)) {
 		p->due_ns = MAX(sim_now(), p->pause_until_ns) +

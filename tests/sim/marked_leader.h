@@ -3,8 +3,8 @@
  * voter stays a learner.
  *
  *   ML1  A marked leader has stepped down 2 s after an unmarked voter has caught
- *        up, if no fault concerns the two meanwhile. The pause after an earlier,
- *        failed attempt is added.
+ *        up, if no fault concerns the two meanwhile and the voter keeps up. The pause
+ *        after an earlier, failed attempt is added.
  *   ML2  A leader with free space and a right state hands over only if it is
  *        marked, and only to an unmarked voter.
  *   ML3  It does not hand over to a voter that has lacked space, been under
