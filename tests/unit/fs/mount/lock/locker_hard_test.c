@@ -455,7 +455,7 @@ static void a_downgrade_lets_readers_in_but_no_writer(void **state)
 {
 	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
-	for (int type = FS_SHARED; type <= FS_EXCLUSIVE; type++) {
+	for (enum fs_lock_type type = FS_SHARED; type <= FS_EXCLUSIVE; type++) {
 		GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 		begin_outage();
 		set_bytes(&a, 1, FS_SHARED, 0, 9);
