@@ -197,6 +197,7 @@ static void end_copy(struct node *n)
 {
 	struct restored *r = &n->restored;
 	bool is_earlier = n->identity.boot < r->other; /* RS4 */
+	raft_ms patience = is_earlier ? EARLIER_MS : COPY_MS;
 	raft_ms now = clock_ms();
 
 	if (r->copy == 0) {
@@ -205,7 +206,7 @@ static void end_copy(struct node *n)
 	if (now - r->refused >= COPY_SILENT_MS) {
 		r->copy = 0;
 		log_info("the other process with this identity has gone");
-	} else if (now - r->copy >= (is_earlier ? EARLIER_MS : COPY_MS)) {
+	} else if (r->refused - r->copy >= patience) {
 		fail_as_copy(n);
 	}
 }

@@ -18,7 +18,7 @@
  *        connection closes or is silent for HEARD_MS.
  *   RS3  A process that is refused as a copy takes part in nothing, because the
  *        other one may vote.
- *   RS4  It exits after COPY_MS, unless the other one has gone. If members met
+ *   RS4  It exits if it is still refused after COPY_MS. If members met
  *        the two in different order, both are refused, and one has to survive:
  *        the one that started earlier has until EARLIER_MS.
  *
