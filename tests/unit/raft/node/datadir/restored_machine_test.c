@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "raft/log/acked_index_file.h"
+#include "raft/node/node_internal.h"
 #include "raft/raft_internal.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
@@ -91,6 +92,33 @@ static void one_of_two_copies_goes_on(void **state)
 	fixture_stop(p.copy);
 }
 
+static void ignore_failure(void *context, const char *line)
+{
+	(void)context;
+	(void)line;
+}
+
+/* The other process may have ended since the last refusal. */
+static void only_a_late_refusal_ends_a_copy(void **state)
+{
+	static const struct node_client client = {.failed = ignore_failure};
+	static char path[] = "data";
+	static struct node n = {.client = &client, .files.path = path};
+
+	(void)state;
+	restored_refused(&n, 0, "refused");
+	n.restored.copy -= COPY_MS;
+	n.restored.refused -= 1;
+
+	restored_iterate(&n);
+	assert_false(n.ending.failed);
+	assert_true(restored_is_mute(&n));
+
+	restored_refused(&n, 0, "refused");
+	restored_iterate(&n);
+	assert_non_null(strstr(n.ending.failure, "is a copy"));
+}
+
 enum { LONG_AGO_S = 1000 };
 
 /* Return the time in the file `notes` of k. Set it first, unless set_s is 0. */
@@ -148,6 +176,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		FIXTURE_TEST(GIVEN_FIVE, one_of_two_copies_goes_on),
+		cmocka_unit_test(only_a_late_refusal_ends_a_copy),
 		FIXTURE_TEST(GIVEN_FIVE, a_disk_stays_old_while_its_node_waits),
 	};
 
