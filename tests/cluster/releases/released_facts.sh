@@ -9,7 +9,8 @@
 # session after a day.
 #
 # In the long half, the release takes its directory back and restores a new backup
-# before the level rises. Afterwards it refuses both, and changes nothing.
+# before the level rises. If there is a higher level, it then refuses both, and changes
+# nothing.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 CLUSTER_NET=netns # the node in the data directory has a fixed address
@@ -152,8 +153,9 @@ for name in tests/released/facts-*.gz; do
 		old=$(tests/lib/sh/released.sh "$name") || { rc=$?; echo "$old"; exit "$rc"; }
 		release_takes_it_back
 	fi
+	level=$(status_of 1 level)
 	level_rises
 	facts_hold "the data directory, at the newest level"
-	[ -z "${LONG:-}" ] || release_refuses_the_next_level
+	[[ -z ${LONG:-} || $(ctl 1 level) == "${level%% *}" ]] || release_refuses_the_next_level
 	end
 done

@@ -8,8 +8,8 @@
 #   old=$(tests/lib/sh/released.sh 0.2.0) || { rc=$?; echo "$old"; exit "$rc"; }
 #
 # The argument is a release or a commit. Without one, the script builds the releases
-# that `make test` needs, the first and the last, and prints the directory of the
-# first. If LONG is set, it also builds those between them.
+# that `make test` needs: the first, the last, and the last of a lower level. It prints the
+# directory of the first. If LONG is set, it builds all releases.
 #
 # Exit code 77 means that the history is missing, as in an archive or
 # a shallow clone. Any other code means that the release does not
@@ -22,13 +22,15 @@ declare -A COMMIT_OF=(
 	[0.2.0]=d8591caeab7bc7a7d4aafda83250e52fff4b0788
 	[0.3.0]=226d55780cd5987531f4a91fd6999439407c8aae
 	[0.4.0]=916623ee10c72d46b90f68fbfc3321c0ea9e4c69
+	[0.5.0]=57ed32395b87dc0aa92f741aac676a67fe8583fa
 )
+LAST_OF_LOWER_LEVEL=0.4.0
 BUILD=${BUILD:-build}
 case $BUILD in /*) ;; *) BUILD=$PWD/$BUILD ;; esac
 
 if [ $# = 0 ]; then
 	mapfile -t releases < <(printf '%s\n' "${!COMMIT_OF[@]}" | sort -rV)
-	[ -n "${LONG:-}" ] || releases=("${releases[0]}" "${releases[-1]}")
+	[ -n "${LONG:-}" ] || releases=("${releases[0]}" "$LAST_OF_LOWER_LEVEL" "${releases[-1]}")
 	for release in "${releases[@]}"; do
 		said=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$said"; exit "$rc"; }
 	done
